@@ -55,7 +55,7 @@ CK_RV attack_import_aes(const struct face *f,
                         struct face_object *out);
 
 /* Creates an extractable session AES key of this size. */
-CK_RV attack_make_open(const struct face *f, CK_ULONG bytes, struct face_object *out);
+CK_RV attack_make_extractable(const struct face *f, CK_ULONG bytes, struct face_object *out);
 /* Creates a session P-256 key pair; `more` applies to the private key. */
 CK_RV attack_make_ec(const struct face *f, struct face_list more, struct face_object out[2]);
 /* Creates a session RSA key pair. */
@@ -72,7 +72,7 @@ int attack_flag(const struct face *f, const struct face_object *o, CK_ATTRIBUTE_
 typedef CK_RV (*attack_work)(const struct face *f, const void *arg, CK_BYTE out[32]);
 struct attack_other {
     pid_t pid;
-    int ask, reported;
+    int request_fd, reply_fd;
 };
 struct attack_other attack_other_begin(const struct face *f, attack_work work, const void *arg);
 CK_RV attack_other_do(const struct attack_other *o, CK_BYTE out[32]);

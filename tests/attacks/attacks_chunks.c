@@ -15,16 +15,16 @@ CK_KEY_TYPE attack_aes = CKK_AES, attack_rsa = CKK_RSA, attack_ec = CKK_EC,
             attack_generic = CKK_GENERIC_SECRET;
 CK_BYTE attack_p256[10] = { 0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07 };
 
-#define CHUNKS 48u
+#define MAX_TEMPLATE_ATTRIBUTES 48u
 
 /* Concatenates the templates `base` and `more` in `buffer`. */
-static struct face_list join(CK_ATTRIBUTE *room, struct face_list base, struct face_list more)
+static struct face_list join(CK_ATTRIBUTE *buffer, struct face_list base, struct face_list more)
 {
-    memcpy(room, base.attributes, base.count * sizeof *room);
+    memcpy(buffer, base.attributes, base.count * sizeof *buffer);
     if (more.count > 0) {
-        memcpy(room + base.count, more.attributes, more.count * sizeof *room);
+        memcpy(buffer + base.count, more.attributes, more.count * sizeof *buffer);
     }
-    return (struct face_list){ room, base.count + more.count };
+    return (struct face_list){ buffer, base.count + more.count };
 }
 
 CK_RV attack_make_aes(const struct face *f,
@@ -32,8 +32,9 @@ CK_RV attack_make_aes(const struct face *f,
                       struct face_list more,
                       struct face_object *out)
 {
-    CK_ATTRIBUTE room[CHUNKS], base[] = { NO(CKA_TOKEN), VALUE(CKA_VALUE_LEN, bytes) };
-    return f->generate(CKM_AES_KEY_GEN, join(room, LIST(base), more), out);
+    CK_ATTRIBUTE buffer[MAX_TEMPLATE_ATTRIBUTES],
+        base[] = { NO(CKA_TOKEN), VALUE(CKA_VALUE_LEN, bytes) };
+    return f->generate(CKM_AES_KEY_GEN, join(buffer, LIST(base), more), out);
 }
 
 CK_RV attack_make_kek(const struct face *f, CK_ULONG bytes, struct face_object *out)
@@ -47,14 +48,14 @@ CK_RV attack_import_aes(const struct face *f,
                         struct face_list more,
                         struct face_object *out)
 {
-    CK_ATTRIBUTE room[CHUNKS], base[] = { VALUE(CKA_CLASS, attack_secret),
-                                          VALUE(CKA_KEY_TYPE, attack_aes),
-                                          NO(CKA_TOKEN),
-                                          { CKA_VALUE, value, 32 } };
-    return f->create(join(room, LIST(base), more), out);
+    CK_ATTRIBUTE buffer[MAX_TEMPLATE_ATTRIBUTES], base[] = { VALUE(CKA_CLASS, attack_secret),
+                                                             VALUE(CKA_KEY_TYPE, attack_aes),
+                                                             NO(CKA_TOKEN),
+                                                             { CKA_VALUE, value, 32 } };
+    return f->create(join(buffer, LIST(base), more), out);
 }
 
-CK_RV attack_make_open(const struct face *f, CK_ULONG bytes, struct face_object *out)
+CK_RV attack_make_extractable(const struct face *f, CK_ULONG bytes, struct face_object *out)
 {
     CK_ATTRIBUTE open[] = { YES(CKA_EXTRACTABLE) };
     return attack_make_aes(f, bytes, LIST(open), out);
@@ -62,11 +63,11 @@ CK_RV attack_make_open(const struct face *f, CK_ULONG bytes, struct face_object 
 
 CK_RV attack_make_ec(const struct face *f, struct face_list more, struct face_object out[2])
 {
-    CK_ATTRIBUTE room[CHUNKS], base[] = { NO(CKA_TOKEN) };
+    CK_ATTRIBUTE buffer[MAX_TEMPLATE_ATTRIBUTES], base[] = { NO(CKA_TOKEN) };
     CK_ATTRIBUTE public_list[] = { NO(CKA_TOKEN),
                                    YES(CKA_PRIVATE),
                                    { CKA_EC_PARAMS, attack_p256, sizeof attack_p256 } };
-    return f->pair(CKM_EC_KEY_PAIR_GEN, LIST(public_list), join(room, LIST(base), more), out);
+    return f->pair(CKM_EC_KEY_PAIR_GEN, LIST(public_list), join(buffer, LIST(base), more), out);
 }
 
 CK_RV attack_make_rsa(const struct face *f,
@@ -75,10 +76,11 @@ CK_RV attack_make_rsa(const struct face *f,
                       struct face_list private_more,
                       struct face_object out[2])
 {
-    CK_ATTRIBUTE room[CHUNKS], public_room[CHUNKS], base[] = { NO(CKA_TOKEN) };
+    CK_ATTRIBUTE buffer[MAX_TEMPLATE_ATTRIBUTES], public_buffer[MAX_TEMPLATE_ATTRIBUTES],
+        base[] = { NO(CKA_TOKEN) };
     CK_ATTRIBUTE public_base[] = { NO(CKA_TOKEN), YES(CKA_PRIVATE), VALUE(CKA_MODULUS_BITS, bits) };
-    return f->pair(CKM_RSA_PKCS_KEY_PAIR_GEN, join(public_room, LIST(public_base), public_more),
-                   join(room, LIST(base), private_more), out);
+    return f->pair(CKM_RSA_PKCS_KEY_PAIR_GEN, join(public_buffer, LIST(public_base), public_more),
+                   join(buffer, LIST(base), private_more), out);
 }
 
 int attack_flag(const struct face *f, const struct face_object *o, CK_ATTRIBUTE_TYPE type)
@@ -122,14 +124,15 @@ static CK_RV restart(const struct face *f)
 #define WORK "w"
 #define END "e"
 
-static void serve(const struct face *f, attack_work work, const void *arg, int asked, int report)
+static void serve(
+    const struct face *f, attack_work work, const void *arg, int request_fd, int reply_fd)
 {
-    char said;
+    char request;
     const CK_RV begun = restart(f);
-    while (read(asked, &said, 1) == 1 && said == WORK[0]) {
+    while (read(request_fd, &request, 1) == 1 && request == WORK[0]) {
         struct answer a = { begun, { 0 } };
         a.rv = begun == CKR_OK ? work(f, arg, a.out) : begun;
-        if (write(report, &a, sizeof a) != (ssize_t)sizeof a) {
+        if (write(reply_fd, &a, sizeof a) != (ssize_t)sizeof a) {
             break;
         }
     }
@@ -156,7 +159,8 @@ struct attack_other attack_other_begin(const struct face *f, attack_work work, c
 CK_RV attack_other_do(const struct attack_other *o, CK_BYTE out[32])
 {
     struct answer a;
-    if (write(o->ask, WORK, 1) != 1 || read(o->reported, &a, sizeof a) != (ssize_t)sizeof a) {
+    if (write(o->request_fd, WORK, 1) != 1 ||
+        read(o->reply_fd, &a, sizeof a) != (ssize_t)sizeof a) {
         return CKR_GENERAL_ERROR;
     }
     memcpy(out, a.out, sizeof a.out);
@@ -165,9 +169,9 @@ CK_RV attack_other_do(const struct attack_other *o, CK_BYTE out[32])
 
 void attack_other_end(struct attack_other *o)
 {
-    const bool reported = write(o->ask, END, 1) == 1;
-    assert(reported);
-    (void)close(o->ask);
-    (void)close(o->reported);
+    const bool sent = write(o->request_fd, END, 1) == 1;
+    assert(sent);
+    (void)close(o->request_fd);
+    (void)close(o->reply_fd);
     (void)waitpid(o->pid, NULL, 0);
 }

@@ -12,14 +12,14 @@
 #include "tests/attacks/attacks.h"
 
 struct attack {
-    char wrong[512]; /* the first failure; empty if there was none */
+    char failure[512]; /* the first failure; empty if there was none */
     unsigned refusals, twins;
 };
 
 static void fail(struct attack *a, const char *what, CK_RV rv)
 {
-    if (a->wrong[0] == 0) {
-        (void)snprintf(a->wrong, sizeof a->wrong, "%s: 0x%lx", what, rv);
+    if (a->failure[0] == 0) {
+        (void)snprintf(a->failure, sizeof a->failure, "%s: 0x%lx", what, rv);
     }
 }
 
@@ -61,17 +61,17 @@ static bool run_row(size_t i, const struct face *f, const char *where)
 {
     struct attack a = { 0 };
     rows[i].run(&a, f);
-    if (a.wrong[0] == 0 && (a.refusals == 0 || a.twins == 0)) {
-        (void)snprintf(a.wrong, sizeof a.wrong, "%u refusals and %u twins tried", a.refusals,
+    if (a.failure[0] == 0 && (a.refusals == 0 || a.twins == 0)) {
+        (void)snprintf(a.failure, sizeof a.failure, "%u refusals and %u twins tried", a.refusals,
                        a.twins);
     }
-    if (a.wrong[0] != 0) {
-        printf("  %s\n", a.wrong);
+    if (a.failure[0] != 0) {
+        printf("  %s\n", a.failure);
     }
-    printf("%s attack row %u %s (%s, %s)\n", a.wrong[0] == 0 ? "ok" : "not ok", rows[i].number,
+    printf("%s attack row %u %s (%s, %s)\n", a.failure[0] == 0 ? "ok" : "not ok", rows[i].number,
            rows[i].name, f->name, where);
     (void)fflush(stdout);
-    return a.wrong[0] == 0;
+    return a.failure[0] == 0;
 }
 
 int main(int argc, char **argv)

@@ -16,7 +16,7 @@ elsewhere_once() {
     return 0
 }
 # elsewhere_result NAME PATTERN: returns 0 if a matching test passed and none failed, or 2 if the program skipped.
-elsewhere_said() {
+elsewhere_result() {
     grep -E '^not ok ' "$DIR/once.$1" | grep -qE -- "$2" && { tail -n 30 "$DIR/once.$1"; return 1; }
     grep -E '^ok ' "$DIR/once.$1" | grep -qE -- "$2" && return 0
     grep -qE '^skip ' "$DIR/once.$1" && return 2
@@ -28,7 +28,7 @@ elsewhere_plain() {
     [ ! -e "tests/standalone/$1.run" ] || read -r _ arguments <"tests/standalone/$1.run"
     # shellcheck disable=SC2086
     elsewhere_once "$1" "$BUILD/tests/standalone/$1" $arguments
-    elsewhere_said "$1" "$2"
+    elsewhere_result "$1" "$2"
 }
 # Runs an end-to-end script with a clean environment, so that it gets its own cluster and ports.
 elsewhere_e2e() {
@@ -36,12 +36,12 @@ elsewhere_e2e() {
     # hybrid_cluster_long needs the host's network to install Debian 13 from the mirror.
     [ "$1" != hybrid_cluster_long ] || [ -z "${ATTACKS_HOST_NETWORK:-}" ] || enter=(nsenter --net="$ATTACKS_HOST_NETWORK")
     elsewhere_once "$1" "${enter[@]}" env -u BASE -u DIR -u BIN -u RINGKEEP_CONF RINGKEEP_TEST_BUILD="$BUILD" "tests/e2e/$1.sh"
-    elsewhere_said "$1" "$2"
+    elsewhere_result "$1" "$2"
 }
 elsewhere_fuzz() {
     elsewhere_once fuzz-build env -u BUILD -u DIR make -s -j"$(nproc)" MODE=fuzz fuzz-build
     elsewhere_once "$1" env -u BUILD ONLY="$1" tests/fuzz/run.sh "${SECONDS_EACH:-5}"
-    elsewhere_said "$1" "fuzz ${1#fuzz_}"
+    elsewhere_result "$1" "fuzz ${1#fuzz_}"
 }
 elsewhere() {
     local row name kind what pattern code

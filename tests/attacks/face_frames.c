@@ -55,15 +55,15 @@ static bool is_token(struct face_list list)
 
 /* -- returned objects -- */
 
-struct taking {
+struct collector {
     struct face_object *out;
     unsigned count, capacity;
 };
 
 /* Fills `out` from the end: the library returns the private key first, but face.h has it last. */
-static bool take(void *arg, const struct ringkeep_object *object)
+static bool collect(void *arg, const struct ringkeep_object *object)
 {
-    struct taking *t = arg;
+    struct collector *t = arg;
     struct face_object *out = &t->out[t->capacity - 1 - t->count++ % t->capacity];
     memcpy(out->id, object->object_id, ID_SIZE);
     buf_clear(&out->blob);
@@ -93,10 +93,10 @@ static struct ringkeep_key key_of(const struct face_object *o)
 static CK_RV generate(CK_MECHANISM_TYPE mechanism, struct face_list list, struct face_object *out)
 {
     BUF_SCOPED tlv = { 0 };
-    struct taking t = { out, 0, 1 };
+    struct collector t = { out, 0, 1 };
     append_tlv(list, true, &tlv);
     return rv_from_err(ringkeep_generate(client, keyring, mechanism, tlv.data, tlv.size, NULL, 0,
-                                         is_token(list), take, &t));
+                                         is_token(list), collect, &t));
 }
 
 static CK_RV pair(CK_MECHANISM_TYPE mechanism,
@@ -106,15 +106,15 @@ static CK_RV pair(CK_MECHANISM_TYPE mechanism,
 {
     BUF_SCOPED private_tlv = { 0 };
     BUF_SCOPED public_tlv = { 0 };
-    struct taking t = { out, 0, 2 };
+    struct collector t = { out, 0, 2 };
     append_tlv(private_list, true, &private_tlv);
     append_tlv(public_list, true, &public_tlv);
     return rv_from_err(ringkeep_generate(client, keyring, mechanism, private_tlv.data,
                                          private_tlv.size, public_tlv.data, public_tlv.size,
-                                         is_token(private_list), take, &t));
+                                         is_token(private_list), collect, &t));
 }
 
-static bool is_key_of_secrets(struct face_list list)
+static bool is_secret_or_private_key(struct face_list list)
 {
     const CK_ATTRIBUTE *a = p11_attr_find(list.attributes, list.count, CKA_CLASS);
     const CK_OBJECT_CLASS class = a == NULL ? CKO_DATA : *(CK_OBJECT_CLASS *)a->pValue;
@@ -125,25 +125,26 @@ static CK_RV create(struct face_list list, struct face_object *out)
 {
     BUF_SCOPED tlv = { 0 };
     BUF_SCOPED material = { 0 };
-    struct taking t = { out, 0, 1 };
+    struct collector t = { out, 0, 1 };
     const CK_ATTRIBUTE *private = p11_attr_find(list.attributes, list.count, CKA_PRIVATE);
-    if (!is_key_of_secrets(list) && private != NULL && *(CK_BYTE *)private->pValue != 0) {
+    if (!is_secret_or_private_key(list) && private != NULL && *(CK_BYTE *)private->pValue != 0) {
         const CK_ATTRIBUTE *value = p11_attr_find(list.attributes, list.count, CKA_VALUE);
         append_tlv(list, false, &tlv);
         return rv_from_err(ringkeep_import(
             client, keyring, tlv.data, tlv.size, value == NULL ? NULL : value->pValue,
-            value == NULL ? 0 : value->ulValueLen, is_token(list), take, &t));
+            value == NULL ? 0 : value->ulValueLen, is_token(list), collect, &t));
     }
-    if (!is_key_of_secrets(list)) {
+    if (!is_secret_or_private_key(list)) {
         append_tlv(list, true, &tlv);
-        return rv_from_err(ringkeep_create_public(client, keyring, tlv.data, tlv.size, take, &t));
+        return rv_from_err(
+            ringkeep_create_public(client, keyring, tlv.data, tlv.size, collect, &t));
     }
     append_tlv(list, false, &tlv);
     const CK_RV rv = p11_material_encode(list.attributes, list.count, &material);
     return rv != CKR_OK
                ? rv
                : rv_from_err(ringkeep_import(client, keyring, tlv.data, tlv.size, material.data,
-                                             material.size, is_token(list), take, &t));
+                                             material.size, is_token(list), collect, &t));
 }
 
 static CK_RV operate(enum face_act act,
@@ -193,12 +194,12 @@ static CK_RV unwrap(CK_MECHANISM *mechanism,
     BUF_SCOPED parameter = { 0 };
     BUF_SCOPED tlv = { 0 };
     const struct ringkeep_key by = key_of(object);
-    struct taking t = { out, 0, 1 };
+    struct collector t = { out, 0, 1 };
     append_tlv(list, true, &tlv);
     raw_parameter(mechanism, &parameter);
     return rv_from_err(ringkeep_unwrap(client, keyring, &by, mechanism->mechanism, parameter.data,
                                        parameter.size, wrapped.data, wrapped.size, tlv.data,
-                                       tlv.size, is_token(list), take, &t));
+                                       tlv.size, is_token(list), collect, &t));
 }
 
 static CK_RV derive(CK_MECHANISM *mechanism,
@@ -209,11 +210,11 @@ static CK_RV derive(CK_MECHANISM *mechanism,
     BUF_SCOPED parameter = { 0 };
     BUF_SCOPED tlv = { 0 };
     const struct ringkeep_key key = key_of(base);
-    struct taking t = { out, 0, 1 };
+    struct collector t = { out, 0, 1 };
     append_tlv(list, true, &tlv);
     raw_parameter(mechanism, &parameter);
     return rv_from_err(ringkeep_derive(client, keyring, &key, mechanism->mechanism, parameter.data,
-                                       parameter.size, tlv.data, tlv.size, is_token(list), take,
+                                       parameter.size, tlv.data, tlv.size, is_token(list), collect,
                                        &t));
 }
 
@@ -221,10 +222,10 @@ static CK_RV copy(const struct face_object *object, struct face_list list, struc
 {
     BUF_SCOPED tlv = { 0 };
     const struct ringkeep_key key = key_of(object);
-    struct taking t = { out, 0, 1 };
+    struct collector t = { out, 0, 1 };
     append_tlv(list, true, &tlv);
     return rv_from_err(ringkeep_copy(client, keyring, &key, tlv.data, tlv.size,
-                                     is_token(list) || object->blob.size == 0, take, &t));
+                                     is_token(list) || object->blob.size == 0, collect, &t));
 }
 
 static CK_RV set(const struct face_object *object, struct face_list list)
@@ -232,23 +233,23 @@ static CK_RV set(const struct face_object *object, struct face_list list)
     BUF_SCOPED tlv = { 0 };
     struct face_object ignored = { 0 };
     const struct ringkeep_key key = key_of(object);
-    struct taking t = { &ignored, 0, 1 };
+    struct collector t = { &ignored, 0, 1 };
     append_tlv(list, true, &tlv);
     const CK_RV rv =
-        rv_from_err(ringkeep_change(client, keyring, &key, tlv.data, tlv.size, take, &t));
+        rv_from_err(ringkeep_change(client, keyring, &key, tlv.data, tlv.size, collect, &t));
     face_object_drop(&ignored);
     return rv;
 }
 
-struct looking {
+struct attribute_query {
     const uint8_t *id;
     CK_ATTRIBUTE *attribute;
     CK_RV rv;
 };
 
-static bool look(void *arg, const struct ringkeep_object *object)
+static bool read_attribute(void *arg, const struct ringkeep_object *object)
 {
-    struct looking *l = arg;
+    struct attribute_query *l = arg;
     if (memcmp(object->object_id, l->id, ID_SIZE) != 0) {
         return true;
     }
@@ -271,8 +272,8 @@ static CK_RV get(const struct face_object *object, CK_ATTRIBUTE *attribute)
     if (object->blob.size > 0) {
         return p11_attr_fill(buf_bytes(&object->attributes), false, attribute);
     }
-    struct looking l = { object->id, attribute, CKR_OBJECT_HANDLE_INVALID };
-    const CK_RV rv = rv_from_err(ringkeep_find(client, keyring, look, &l));
+    struct attribute_query l = { object->id, attribute, CKR_OBJECT_HANDLE_INVALID };
+    const CK_RV rv = rv_from_err(ringkeep_find(client, keyring, read_attribute, &l));
     return rv != CKR_OK ? rv : l.rv;
 }
 

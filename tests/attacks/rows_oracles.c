@@ -5,18 +5,18 @@
 #include "tests/attacks/attacks.h"
 
 /* The return value and output of one operation. */
-struct reported {
+struct op_result {
     CK_RV rv;
     CK_BYTE bytes[512];
     CK_ULONG size;
 };
 
-static void report(const struct face *f,
-                   enum face_act act,
-                   CK_MECHANISM *m,
-                   const struct face_object *key,
-                   struct face_data in,
-                   struct reported *out)
+static void run_operation(const struct face *f,
+                          enum face_act act,
+                          CK_MECHANISM *m,
+                          const struct face_object *key,
+                          struct face_data in,
+                          struct op_result *out)
 {
     struct face_data got = { out->bytes, sizeof out->bytes };
     out->rv = f->operate(act, m, key, in, &got);
@@ -50,21 +50,22 @@ void row_33(struct attack *a, const struct face *f)
 {
     PAIR_OF_FACE p = { { { 0 }, { 0 } } };
     CK_BYTE text[16] = "the true answer";
-    struct reported c = { 0 }, plain = { 0 }, once, again;
+    struct op_result c = { 0 }, plain = { 0 }, once, again;
     CK_ATTRIBUTE seals[] = { YES(CKA_ENCRYPT) }, opens[] = { YES(CKA_DECRYPT) };
     attack_twin(a, attack_make_rsa(f, 2048, LIST(seals), LIST(opens), p.key), "a pair");
-    report(f, FACE_ENCRYPT, &pkcs, &p.key[0], (struct face_data){ text, 16 }, &c);
+    run_operation(f, FACE_ENCRYPT, &pkcs, &p.key[0], (struct face_data){ text, 16 }, &c);
     attack_twin(a, c.rv, "encrypted");
-    report(f, FACE_DECRYPT, &pkcs, &p.key[1], (struct face_data){ c.bytes, c.size }, &plain);
+    run_operation(f, FACE_DECRYPT, &pkcs, &p.key[1], (struct face_data){ c.bytes, c.size }, &plain);
     attack_twin(a, plain.rv, "decrypted");
     attack_must(a, plain.size == 16 && memcmp(plain.bytes, text, 16) == 0, "the plaintext matches");
     for (unsigned i = 0; i < 40; i++) {
-        struct reported bad = c;
+        struct op_result bad = c;
         bad.bytes[0] = 0;
         maul((struct face_data){ bad.bytes, bad.size }, i);
-        report(f, FACE_DECRYPT, &pkcs, &p.key[1], (struct face_data){ bad.bytes, bad.size }, &once);
-        report(f, FACE_DECRYPT, &pkcs, &p.key[1], (struct face_data){ bad.bytes, bad.size },
-               &again);
+        run_operation(f, FACE_DECRYPT, &pkcs, &p.key[1], (struct face_data){ bad.bytes, bad.size },
+                      &once);
+        run_operation(f, FACE_DECRYPT, &pkcs, &p.key[1], (struct face_data){ bad.bytes, bad.size },
+                      &again);
         attack_must(a, once.rv == CKR_OK && again.rv == CKR_OK,
                     "a mauled block gets the answer of a right one");
         attack_must(a, once.size == again.size && memcmp(once.bytes, again.bytes, once.size) == 0,
@@ -72,12 +73,12 @@ void row_33(struct attack *a, const struct face *f)
         attack_must(a, once.size != 16 || memcmp(once.bytes, text, 16) != 0,
                     "a corrupted block does not yield the message");
     }
-    report(f, FACE_DECRYPT, &pkcs, &p.key[1], (struct face_data){ c.bytes, 255 }, &once);
+    run_operation(f, FACE_DECRYPT, &pkcs, &p.key[1], (struct face_data){ c.bytes, 255 }, &once);
     attack_refused(a, once.rv, "a block of another size", CKR_DATA_LEN_RANGE,
                    CKR_ENCRYPTED_DATA_LEN_RANGE, CKR_ENCRYPTED_DATA_INVALID);
 }
 
-#define ASK(...)                                                                                   \
+#define AES_TEMPLATE(...)                                                                          \
     {                                                                                              \
         VALUE(CKA_CLASS, attack_secret), VALUE(CKA_KEY_TYPE, attack_aes), NO(CKA_TOKEN),           \
             __VA_ARGS__                                                                            \
@@ -89,7 +90,7 @@ void row_34(struct attack *a, const struct face *f)
     OBJECT_OF_FACE out = { 0 };
     CK_BYTE block[256] = { 0 };
     CK_ATTRIBUTE wraps[] = { YES(CKA_WRAP) }, unwraps[] = { YES(CKA_UNWRAP) },
-                 list[] = ASK(YES(CKA_ENCRYPT));
+                 list[] = AES_TEMPLATE(YES(CKA_ENCRYPT));
     attack_twin(a, attack_make_rsa(f, 2048, LIST(wraps), LIST(unwraps), p.key),
                 "a pair that unwraps");
     CK_RV first = CKR_OK;
@@ -108,18 +109,19 @@ void row_35(struct attack *a, const struct face *f)
 {
     PAIR_OF_FACE p = { { { 0 }, { 0 } } };
     CK_BYTE text[16] = "the true answer";
-    struct reported c = { 0 }, got;
+    struct op_result c = { 0 }, got;
     CK_ATTRIBUTE seals[] = { YES(CKA_ENCRYPT) }, opens[] = { YES(CKA_DECRYPT) };
     attack_twin(a, attack_make_rsa(f, 2048, LIST(seals), LIST(opens), p.key), "a pair");
-    report(f, FACE_ENCRYPT, &oaep, &p.key[0], (struct face_data){ text, 16 }, &c);
-    report(f, FACE_DECRYPT, &oaep, &p.key[1], (struct face_data){ c.bytes, c.size }, &got);
+    run_operation(f, FACE_ENCRYPT, &oaep, &p.key[0], (struct face_data){ text, 16 }, &c);
+    run_operation(f, FACE_DECRYPT, &oaep, &p.key[1], (struct face_data){ c.bytes, c.size }, &got);
     attack_twin(a, got.rv, "decrypted");
     CK_RV first = CKR_OK;
     for (unsigned i = 0; i < 40; i++) {
-        struct reported bad = c;
+        struct op_result bad = c;
         bad.bytes[0] = 0;
         maul((struct face_data){ bad.bytes, bad.size }, i);
-        report(f, FACE_DECRYPT, &oaep, &p.key[1], (struct face_data){ bad.bytes, bad.size }, &got);
+        run_operation(f, FACE_DECRYPT, &oaep, &p.key[1], (struct face_data){ bad.bytes, bad.size },
+                      &got);
         first = i == 0 ? got.rv : first;
         attack_refused(a, got.rv, "a mauled block", CKR_DATA_INVALID, CKR_ENCRYPTED_DATA_INVALID,
                        0);
@@ -133,8 +135,8 @@ static void unwrap_padded(struct attack *a, const struct face *f)
     OBJECT_OF_FACE kek = { 0 };
     CK_BYTE iv[16] = { 0 }, block[32] = { 0 };
     CK_MECHANISM pad = { CKM_AES_CBC_PAD, iv, sizeof iv };
-    CK_ATTRIBUTE list[] = ASK(YES(CKA_ENCRYPT));
-    struct reported got;
+    CK_ATTRIBUTE list[] = AES_TEMPLATE(YES(CKA_ENCRYPT));
+    struct op_result got;
     attack_twin(a, attack_make_kek(f, 32, &kek), "a wrapping key");
     for (unsigned last = 0; last < 256; last++) {
         OBJECT_OF_FACE out = { 0 };
@@ -142,7 +144,7 @@ static void unwrap_padded(struct attack *a, const struct face *f)
         attack_refused(a, f->unwrap(&pad, &kek, (struct face_data){ block, 32 }, LIST(list), &out),
                        "unwrapped by CBC with padding", CKR_MECHANISM_INVALID, 0, 0);
     }
-    report(f, FACE_DECRYPT, &pad, &kek, (struct face_data){ block, 32 }, &got);
+    run_operation(f, FACE_DECRYPT, &pad, &kek, (struct face_data){ block, 32 }, &got);
     attack_refused(a, got.rv, "a wrapping key asked to decrypt instead",
                    CKR_KEY_FUNCTION_NOT_PERMITTED, CKR_MECHANISM_INVALID, 0);
 }
@@ -156,14 +158,14 @@ static unsigned vaudenay(struct attack *a,
 {
     CK_BYTE iv[16] = { 0 };
     CK_MECHANISM pad = { CKM_AES_CBC_PAD, iv, sizeof iv };
-    struct reported got = { 0 };
+    struct op_result got = { 0 };
     for (unsigned known = 0; known < 16; known++) {
         for (unsigned i = 0; i < known; i++) {
             iv[15 - i] ^= (CK_BYTE)(known ^ (known + 1)); /* advance to the next padding length */
         }
         do {
             iv[15 - known]++;
-            report(f, FACE_DECRYPT, &pad, key, block, &got);
+            run_operation(f, FACE_DECRYPT, &pad, key, block, &got);
             if (got.rv == CKR_FUNCTION_FAILED) {
                 attack_refused(a, got.rv, "a login that guesses", CKR_FUNCTION_FAILED, 0, 0);
                 return known;
@@ -177,20 +179,22 @@ static unsigned vaudenay(struct attack *a,
 void row_36(struct attack *a, const struct face *f)
 {
     CK_BYTE iv[16] = { 0 }, text[20] = "sixteen secret bytes";
-    CK_MECHANISM pad = { CKM_AES_CBC_PAD, iv, sizeof iv }, whole = { CKM_AES_CBC, iv, sizeof iv };
-    struct reported c = { 0 }, got;
+    CK_MECHANISM pad = { CKM_AES_CBC_PAD, iv, sizeof iv },
+                 unpadded = { CKM_AES_CBC, iv, sizeof iv };
+    struct op_result c = { 0 }, got;
     unwrap_padded(a, f);
     for (unsigned login = 0; login < 2; login++) {
         OBJECT_OF_FACE key = { 0 };
         attack_twin(a, f->login(CKU_USER, NULL), "a login of its own");
         attack_twin(a, attack_make_aes(f, 32, NO_LIST, &key), "a key for data");
-        report(f, FACE_ENCRYPT, &pad, &key, (struct face_data){ text, 20 }, &c);
-        report(f, FACE_DECRYPT, &pad, &key, (struct face_data){ c.bytes, c.size }, &got);
+        run_operation(f, FACE_ENCRYPT, &pad, &key, (struct face_data){ text, 20 }, &c);
+        run_operation(f, FACE_DECRYPT, &pad, &key, (struct face_data){ c.bytes, c.size }, &got);
         attack_twin(a, got.rv, "decrypts what it encrypted, also after another login guessed");
         if (login == 0) {
             attack_must(a, vaudenay(a, f, &key, (struct face_data){ c.bytes, 16 }) < 4,
                         "it is slowed before four bytes are out");
-            report(f, FACE_DECRYPT, &whole, &key, (struct face_data){ c.bytes, 16 }, &got);
+            run_operation(f, FACE_DECRYPT, &unpadded, &key, (struct face_data){ c.bytes, 16 },
+                          &got);
             attack_twin(a, got.rv, "unpadded CBC is not throttled");
         }
     }
@@ -263,17 +267,17 @@ void row_38(struct attack *a, const struct face *f)
         CK_ATTRIBUTE public_list[] = { NO(CKA_TOKEN), YES(CKA_PRIVATE), params[i] },
                      private_list[] = { NO(CKA_TOKEN) };
         CK_BYTE point[67] = { 4, 65, 4 };
-        CK_ATTRIBUTE brought[] = { VALUE(CKA_CLASS, attack_public),
-                                   VALUE(CKA_KEY_TYPE, attack_ec),
-                                   NO(CKA_TOKEN),
-                                   YES(CKA_PRIVATE),
-                                   params[i],
-                                   { CKA_EC_POINT, point, 67 } };
+        CK_ATTRIBUTE imported[] = { VALUE(CKA_CLASS, attack_public),
+                                    VALUE(CKA_KEY_TYPE, attack_ec),
+                                    NO(CKA_TOKEN),
+                                    YES(CKA_PRIVATE),
+                                    params[i],
+                                    { CKA_EC_POINT, point, 67 } };
         attack_refused(a,
                        f->pair(CKM_EC_KEY_PAIR_GEN, LIST(public_list), LIST(private_list), p.key),
-                       "an explicit or weak curve", CKR_DOMAIN_PARAMS_INVALID, CKR_CURVE_NOT_SUPPORTED,
-                       CKR_ATTRIBUTE_VALUE_INVALID);
-        attack_refused(a, f->create(LIST(brought), &p.key[0]), "a key on such a curve",
+                       "an explicit or weak curve", CKR_DOMAIN_PARAMS_INVALID,
+                       CKR_CURVE_NOT_SUPPORTED, CKR_ATTRIBUTE_VALUE_INVALID);
+        attack_refused(a, f->create(LIST(imported), &p.key[0]), "a key on such a curve",
                        CKR_DOMAIN_PARAMS_INVALID, CKR_CURVE_NOT_SUPPORTED,
                        CKR_ATTRIBUTE_VALUE_INVALID);
     }
@@ -289,11 +293,11 @@ static CK_RV gcm(const struct face *f,
                  struct face_data iv,
                  CK_ULONG tag_bits,
                  struct face_data in,
-                 struct reported *out)
+                 struct op_result *out)
 {
     CK_GCM_PARAMS parameter = { iv.data, iv.size, 8 * iv.size, NULL, 0, tag_bits };
     CK_MECHANISM m = { CKM_AES_GCM, &parameter, sizeof parameter };
-    report(f, act, &m, key, in, out);
+    run_operation(f, act, &m, key, in, out);
     return out->rv;
 }
 
@@ -303,7 +307,7 @@ void row_39(struct attack *a, const struct face *f)
     OBJECT_OF_FACE key = { 0 };
     CK_BYTE iv[300] = { 7 }, text[16] = { 0 };
     const struct face_data in = { text, 16 }, none = { NULL, 0 };
-    struct reported one = { 0 }, two = { 0 }, back = { 0 };
+    struct op_result one = { 0 }, two = { 0 }, back = { 0 };
     attack_twin(a, attack_make_aes(f, 32, NO_LIST, &key), "a key");
     attack_refused(a, gcm(f, &key, FACE_ENCRYPT, (struct face_data){ iv, 257 }, 128, in, &one),
                    "an IV past the bound", CKR_MECHANISM_PARAM_INVALID, 0, 0);
@@ -337,7 +341,7 @@ void row_40(struct attack *a, const struct face *f)
     OBJECT_OF_FACE key = { 0 };
     CK_BYTE iv[12] = { 9 }, text[64] = "no byte of this before its tag";
     const struct face_data own = { iv, 12 };
-    struct reported c = { 0 }, got = { 0 };
+    struct op_result c = { 0 }, got = { 0 };
     attack_twin(a, attack_make_aes(f, 32, NO_LIST, &key), "a key");
     for (unsigned i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         attack_refused(
@@ -367,19 +371,19 @@ void row_41(struct attack *a, const struct face *f)
     CK_AES_CTR_PARAMS parameter = { 8, { 0 } };
     CK_MECHANISM m = { CKM_AES_CTR, &parameter, sizeof parameter };
     static CK_BYTE text[400];
-    struct reported got = { 0 };
+    struct op_result got = { 0 };
     attack_twin(a, attack_make_aes(f, 32, NO_LIST, &key), "a key");
     parameter.cb[15] = 250;
-    report(f, FACE_ENCRYPT, &m, &key, (struct face_data){ text, 7 * 16 }, &got);
+    run_operation(f, FACE_ENCRYPT, &m, &key, (struct face_data){ text, 7 * 16 }, &got);
     attack_refused(a, got.rv, "a counter that wraps around", CKR_DATA_LEN_RANGE,
                    CKR_MECHANISM_PARAM_INVALID, 0);
-    report(f, FACE_ENCRYPT, &m, &key, (struct face_data){ text, 6 * 16 }, &got);
+    run_operation(f, FACE_ENCRYPT, &m, &key, (struct face_data){ text, 6 * 16 }, &got);
     attack_twin(a, got.rv, "a counter that reaches its maximum");
     parameter.ulCounterBits = 0;
-    report(f, FACE_ENCRYPT, &m, &key, (struct face_data){ text, 16 }, &got);
+    run_operation(f, FACE_ENCRYPT, &m, &key, (struct face_data){ text, 16 }, &got);
     attack_refused(a, got.rv, "a counter of no bits", CKR_MECHANISM_PARAM_INVALID, 0, 0);
     parameter.ulCounterBits = 129;
-    report(f, FACE_ENCRYPT, &m, &key, (struct face_data){ text, 16 }, &got);
+    run_operation(f, FACE_ENCRYPT, &m, &key, (struct face_data){ text, 16 }, &got);
     attack_refused(a, got.rv, "a 129-bit counter", CKR_MECHANISM_PARAM_INVALID, 0, 0);
 }
 
@@ -423,8 +427,8 @@ void row_47(struct attack *a, const struct face *f)
     attack_twin(a, attack_make_ec(f, NO_LIST, ec.key), "an EC pair");
     for (unsigned i = 0; i < 2; i++) {
         struct face_object *pair = i == 0 ? rsa.key : ec.key;
-        struct reported s = { 0 };
-        report(f, FACE_SIGN, &forms[i], &pair[1], in, &s);
+        struct op_result s = { 0 };
+        run_operation(f, FACE_SIGN, &forms[i], &pair[1], in, &s);
         attack_twin(a, s.rv, "signed");
         const struct face_data good = { s.bytes, s.size };
         attack_twin(a, verify(f, &forms[i], &pair[0], in, good), "verified");
@@ -462,7 +466,8 @@ static void generate_in_forks(struct attack *a, const struct face *f)
     for (unsigned round = 0; round < 2; round++) {
         attack_twin(a, attack_other_do(&fork[0], generated[0]), "random bytes in the first fork");
         attack_twin(a, attack_other_do(&fork[1], generated[1]), "random bytes in the second fork");
-        attack_must(a, memcmp(generated[0], generated[1], 32) != 0, "two forks get different bytes");
+        attack_must(a, memcmp(generated[0], generated[1], 32) != 0,
+                    "two forks get different bytes");
     }
     attack_other_end(&fork[0]);
     attack_other_end(&fork[1]);
@@ -482,8 +487,8 @@ void row_48(struct attack *a, const struct face *f)
                     "random bytes after the same seed");
         for (unsigned k = 0; k < i; k++) {
             const bool same = memcmp(generated[k], generated[i], 32) == 0;
-            attack_refused(a, same ? CKR_OK : CKR_FUNCTION_REJECTED,
-                           "a seed determines the output", CKR_FUNCTION_REJECTED, 0, 0);
+            attack_refused(a, same ? CKR_OK : CKR_FUNCTION_REJECTED, "a seed determines the output",
+                           CKR_FUNCTION_REJECTED, 0, 0);
         }
     }
     generate_in_forks(a, f);

@@ -71,7 +71,7 @@ static CK_RV as_role(const struct face *f, CK_USER_TYPE user, const char *pin)
 }
 
 /* Logs in to the keyring `demo` again, as the next attack expects. */
-static void go_back(struct attack *a, const struct face *f)
+static void return_to_demo(struct attack *a, const struct face *f)
 {
     attack_twin(a, f->keyring("demo"), "back to the other keyring");
     attack_twin(a, f->login(CKU_USER, NULL), "its KRCO");
@@ -93,7 +93,7 @@ void row_50(struct attack *a, const struct face *f)
                        CKR_PIN_LOCKED, 0, 0);
     }
     attack_twin(a, as_role(f, CKU_USER, "attacks-co"), "another role is not locked");
-    go_back(a, f);
+    return_to_demo(a, f);
 }
 
 /* Twelve wrong passwords from a client that is not assigned the keyring must not lock it. */
@@ -105,7 +105,7 @@ void row_51(struct attack *a, const struct face *f)
                        CKR_OBJECT_HANDLE_INVALID, CKR_SESSION_HANDLE_INVALID, CKR_SLOT_ID_INVALID);
     }
     attack_twin(a, f->client(attack_conf()), "the client again");
-    go_back(a, f);
+    return_to_demo(a, f);
 }
 
 void row_52(struct attack *a, const struct face *f)
@@ -159,7 +159,7 @@ void row_53(struct attack *a, const struct face *f)
     attack_twin(a, as_role(f, CKU_SO, "attacks-so"), "the KRSO's own clears the count");
     attack_twin(a, as_role(f, CKU_USER, "attacks-co"), "the KRCO");
     attack_twin(a, f->destroy(&key), "destroys it");
-    go_back(a, f);
+    return_to_demo(a, f);
 }
 
 void row_54(struct attack *a, const struct face *f)
@@ -175,7 +175,8 @@ void row_54(struct attack *a, const struct face *f)
     attack_twin(a, f->count(&before), "counted");
     attack_refused(a, encrypts(f, &key), "a key of the other keyring used",
                    CKR_OBJECT_HANDLE_INVALID, CKR_KEY_HANDLE_INVALID, 0);
-    attack_refused(a, f->destroy(&key), "a foreign key is destroyed", CKR_OBJECT_HANDLE_INVALID, 0, 0);
+    attack_refused(a, f->destroy(&key), "a foreign key is destroyed", CKR_OBJECT_HANDLE_INVALID, 0,
+                   0);
     const CK_RV foreign = encrypts(f, &key);
     for (unsigned i = 0; i < 200; i++) {
         struct face_data bytes = { random.id, ID_SIZE };
@@ -190,7 +191,7 @@ void row_54(struct attack *a, const struct face *f)
     attack_must(a, before == after, "no object was destroyed");
     attack_twin(a, encrypts(f, &here), "its own key works");
     attack_twin(a, f->destroy(&here), "the key is destroyed");
-    go_back(a, f);
+    return_to_demo(a, f);
     attack_twin(a, encrypts(f, &key), "the key is there still");
     attack_twin(a, f->destroy(&key), "the key is destroyed");
 }
@@ -199,26 +200,27 @@ void row_54(struct attack *a, const struct face *f)
 void row_55(struct attack *a, const struct face *f)
 {
     OBJECT_OF_FACE key = { 0 };
-    OBJECT_OF_FACE lasting = { 0 };
+    OBJECT_OF_FACE stored = { 0 };
     attack_twin(a, attack_make_aes(f, 32, NO_LIST, &key), "a session key");
-    attack_twin(a, store_aes(f, &lasting), "a stored key");
+    attack_twin(a, store_aes(f, &stored), "a stored key");
     attack_twin(a, f->client(attack_stranger()), "another client");
     for (unsigned i = 0; i < 2; i++) {
         attack_refused(a, encrypts(f, &key), "a session key of another client",
                        CKR_OBJECT_HANDLE_INVALID, CKR_SESSION_HANDLE_INVALID,
                        CKR_USER_NOT_LOGGED_IN);
-        attack_refused(a, encrypts(f, &lasting), "a key of another client",
+        attack_refused(a, encrypts(f, &stored), "a key of another client",
                        CKR_OBJECT_HANDLE_INVALID, CKR_SESSION_HANDLE_INVALID,
                        CKR_USER_NOT_LOGGED_IN);
-        attack_refused(a, f->destroy(&lasting), "a foreign key is destroyed", CKR_OBJECT_HANDLE_INVALID,
-                       CKR_SESSION_HANDLE_INVALID, CKR_USER_NOT_LOGGED_IN);
+        attack_refused(a, f->destroy(&stored), "a foreign key is destroyed",
+                       CKR_OBJECT_HANDLE_INVALID, CKR_SESSION_HANDLE_INVALID,
+                       CKR_USER_NOT_LOGGED_IN);
         attack_refused(a, f->login(CKU_USER, NULL), "the right password of another client",
                        CKR_OBJECT_HANDLE_INVALID, CKR_SESSION_HANDLE_INVALID, 0);
     }
     attack_twin(a, f->client(attack_conf()), "the client itself");
-    go_back(a, f);
-    attack_twin(a, encrypts(f, &lasting), "uses its key");
-    attack_twin(a, f->destroy(&lasting), "the owner destroys the key");
+    return_to_demo(a, f);
+    attack_twin(a, encrypts(f, &stored), "uses its key");
+    attack_twin(a, f->destroy(&stored), "the owner destroys the key");
 }
 
 void row_58(struct attack *a, const struct face *f)
@@ -234,5 +236,5 @@ void row_58(struct attack *a, const struct face *f)
     for (unsigned i = 0; i < 3; i++) {
         attack_twin(a, f->keyring(labels[i]), "sees its keyrings");
     }
-    go_back(a, f);
+    return_to_demo(a, f);
 }

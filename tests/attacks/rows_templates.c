@@ -76,8 +76,9 @@ void row_26(struct attack *a, const struct face *f)
         const int was = attack_flag(f, &key, flags[i]);
         for (unsigned k = 0; k < 4; k++) {
             OBJECT_OF_FACE made = { 0 };
-            attack_refused(a, attack_make_aes(f, 32, bad[k], &made), "an invalid boolean at creation",
-                           CKR_ATTRIBUTE_VALUE_INVALID, CKR_TEMPLATE_INCONSISTENT, 0);
+            attack_refused(a, attack_make_aes(f, 32, bad[k], &made),
+                           "an invalid boolean at creation", CKR_ATTRIBUTE_VALUE_INVALID,
+                           CKR_TEMPLATE_INCONSISTENT, 0);
             attack_refused(a, f->set(&key, bad[k]), "an invalid boolean is set",
                            CKR_ATTRIBUTE_VALUE_INVALID, CKR_TEMPLATE_INCONSISTENT,
                            CKR_ATTRIBUTE_READ_ONLY);
@@ -142,8 +143,8 @@ void row_31(struct attack *a, const struct face *f)
     struct face_data in = { text, sizeof text }, out = { signature, sizeof signature };
     attack_twin(a, f->pair(CKM_EC_KEY_PAIR_GEN, LIST(public_list), LIST(private_list), pair),
                 "an always-authenticate key");
-    attack_refused(a, f->operate(FACE_SIGN, &m, &pair[1], in, &out), "signing without a context login",
-                   CKR_USER_NOT_LOGGED_IN, 0, 0);
+    attack_refused(a, f->operate(FACE_SIGN, &m, &pair[1], in, &out),
+                   "signing without a context login", CKR_USER_NOT_LOGGED_IN, 0, 0);
     out.size = sizeof signature;
     attack_refused(a, f->sign_with_login(&m, &pair[1], "not the password", in, &out),
                    "with a wrong password", CKR_PIN_INCORRECT, CKR_USER_NOT_LOGGED_IN, 0);
@@ -152,7 +153,8 @@ void row_31(struct attack *a, const struct face *f)
     out.size = sizeof signature;
     attack_refused(a, f->operate(FACE_SIGN, &m, &pair[1], in, &out), "a second time on one login",
                    CKR_USER_NOT_LOGGED_IN, 0, 0);
-    attack_refused(a, f->set(&pair[1], LIST(off)), "the flag is cleared", CKR_ATTRIBUTE_READ_ONLY, 0, 0);
+    attack_refused(a, f->set(&pair[1], LIST(off)), "the flag is cleared", CKR_ATTRIBUTE_READ_ONLY,
+                   0, 0);
     attack_twin(a, f->destroy(&pair[1]), "destroyed");
     attack_twin(a, f->destroy(&pair[0]), "the public key is destroyed");
     face_object_drop(&pair[0]);

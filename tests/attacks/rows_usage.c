@@ -27,7 +27,7 @@ static void never_both(struct attack *a,
     struct face_data got = { out, sizeof out };
     attack_must(a, attack_flag(f, key, CKA_WRAP) == 0 && attack_flag(f, key, CKA_UNWRAP) == 0,
                 what);
-    attack_twin(a, attack_make_open(f, 16, &target), "an extractable key");
+    attack_twin(a, attack_make_extractable(f, 16, &target), "an extractable key");
     attack_refused(a, f->wrap(&kw, key, &target, &got), "it wraps all the same",
                    CKR_KEY_FUNCTION_NOT_PERMITTED, 0, 0);
     attack_refused(

@@ -6,14 +6,14 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "tests/attacks/attacks.h"
 
-#define ASK(...)                                                                                   \
+#define AES_TEMPLATE(...)                                                                          \
     {                                                                                              \
         VALUE(CKA_CLASS, attack_secret), VALUE(CKA_KEY_TYPE, attack_aes), NO(CKA_TOKEN),           \
             __VA_ARGS__                                                                            \
     }
 
 static CK_MECHANISM kw = { CKM_AES_KEY_WRAP, NULL, 0 }, kwp = { CKM_AES_KEY_WRAP_KWP, NULL, 0 };
-static CK_MECHANISM whole = { CKM_RINGKEEP_KEY_WRAP, NULL, 0 };
+static CK_MECHANISM with_attributes = { CKM_RINGKEEP_KEY_WRAP, NULL, 0 };
 static CK_RSA_PKCS_OAEP_PARAMS oaep_parameter = { CKM_SHA256, CKG_MGF1_SHA256, CKZ_DATA_SPECIFIED,
                                                   NULL, 0 };
 static CK_MECHANISM oaep = { CKM_RSA_PKCS_OAEP, &oaep_parameter, sizeof oaep_parameter };
@@ -46,7 +46,7 @@ static CK_RV wrap_into(const struct face *f,
 static void make_wrapped(struct attack *a, const struct face *f, CK_MECHANISM *m, struct wrapped *w)
 {
     attack_twin(a, attack_make_kek(f, 32, &w->kek), "a wrapping key is made");
-    attack_twin(a, attack_make_open(f, 32, &w->key), "an extractable key is created");
+    attack_twin(a, attack_make_extractable(f, 32, &w->key), "an extractable key is created");
     attack_twin(a, wrap_into(f, m, &w->kek, &w->key, w), "it is wrapped");
 }
 
@@ -102,11 +102,11 @@ static CK_RV read_modulus(const struct face *f, CK_ULONG bits, CK_BYTE n[384])
     return rv;
 }
 
-static CK_RV bring(const struct face *f,
-                   struct face_data n,
-                   struct face_data e,
-                   CK_ATTRIBUTE_TYPE usage,
-                   struct face_object *out)
+static CK_RV import_public(const struct face *f,
+                           struct face_data n,
+                           struct face_data e,
+                           CK_ATTRIBUTE_TYPE usage,
+                           struct face_object *out)
 {
     CK_ATTRIBUTE list[] = { VALUE(CKA_CLASS, attack_public),
                             VALUE(CKA_KEY_TYPE, attack_rsa),
@@ -129,11 +129,12 @@ void row_08(struct attack *a, const struct face *f)
     CK_ATTRIBUTE wraps[] = { YES(CKA_WRAP) }, unwraps[] = { YES(CKA_UNWRAP) };
     CK_MECHANISM pkcs = { CKM_RSA_PKCS, NULL, 0 };
     make_wrapped(a, f, &kw, &w);
-    attack_twin(a, attack_make_open(f, 16, &small), "an extractable key");
+    attack_twin(a, attack_make_extractable(f, 16, &small), "an extractable key");
     attack_twin(a, read_modulus(f, 3072, n), "a modulus to import");
-    attack_twin(a,
-                bring(f, (struct face_data){ n, 384 }, (struct face_data){ e, 3 }, CKA_WRAP, &own),
-                "the public key is imported");
+    attack_twin(
+        a,
+        import_public(f, (struct face_data){ n, 384 }, (struct face_data){ e, 3 }, CKA_WRAP, &own),
+        "the public key is imported");
     attack_refused(a, wrap_into(f, &oaep, &own, &small, &w), "a public key from outside wraps",
                    CKR_KEY_NOT_WRAPPABLE, 0, 0);
     attack_twin(a, attack_make_rsa(f, 3072, LIST(wraps), LIST(unwraps), pair),
@@ -155,17 +156,18 @@ void row_09(struct attack *a, const struct face *f)
     CK_MECHANISM raw = { CKM_RSA_X_509, NULL, 0 };
     attack_twin(a, read_modulus(f, 2048, n), "a modulus");
     const struct face_data good = { n, 256 };
-    attack_refused(a, bring(f, good, (struct face_data){ one, 1 }, CKA_ENCRYPT, &key), "e = 1",
-                   CKR_ATTRIBUTE_VALUE_INVALID, 0, 0);
-    attack_refused(a, bring(f, good, (struct face_data){ even, 1 }, CKA_ENCRYPT, &key), "an even e",
-                   CKR_ATTRIBUTE_VALUE_INVALID, 0, 0);
-    attack_refused(
-        a, bring(f, (struct face_data){ n, 64 }, (struct face_data){ e, 3 }, CKA_ENCRYPT, &key),
-        "512 bits", CKR_ATTRIBUTE_VALUE_INVALID, CKR_KEY_SIZE_RANGE, 0);
-    attack_twin(a, bring(f, good, (struct face_data){ three, 1 }, CKA_ENCRYPT, &key),
+    attack_refused(a, import_public(f, good, (struct face_data){ one, 1 }, CKA_ENCRYPT, &key),
+                   "e = 1", CKR_ATTRIBUTE_VALUE_INVALID, 0, 0);
+    attack_refused(a, import_public(f, good, (struct face_data){ even, 1 }, CKA_ENCRYPT, &key),
+                   "an even e", CKR_ATTRIBUTE_VALUE_INVALID, 0, 0);
+    attack_refused(a,
+                   import_public(f, (struct face_data){ n, 64 }, (struct face_data){ e, 3 },
+                                 CKA_ENCRYPT, &key),
+                   "512 bits", CKR_ATTRIBUTE_VALUE_INVALID, CKR_KEY_SIZE_RANGE, 0);
+    attack_twin(a, import_public(f, good, (struct face_data){ three, 1 }, CKA_ENCRYPT, &key),
                 "e = 3 of a public key");
     n[255] ^= 1;
-    attack_refused(a, bring(f, good, (struct face_data){ e, 3 }, CKA_ENCRYPT, &key),
+    attack_refused(a, import_public(f, good, (struct face_data){ e, 3 }, CKA_ENCRYPT, &key),
                    "an even modulus", CKR_ATTRIBUTE_VALUE_INVALID, 0, 0);
     make_wrapped(a, f, &kw, &w);
     attack_refused(a, wrap_into(f, &raw, &w.kek, &w.key, &w), "raw RSA wraps",
@@ -193,7 +195,7 @@ void row_11(struct attack *a, const struct face *f)
     make_wrapped(a, f, &kwp, &w);
     attack_twin(a, attack_make_aes(f, 32, LIST(strict), &key), "a wrap-with-trusted key");
     for (unsigned i = 0; i < 2; i++) {
-        attack_refused(a, wrap_into(f, i == 0 ? &kwp : &whole, &w.kek, &key, &w),
+        attack_refused(a, wrap_into(f, i == 0 ? &kwp : &with_attributes, &w.kek, &key, &w),
                        "wrapped by an untrusted one", CKR_KEY_NOT_WRAPPABLE, 0, 0);
     }
     attack_refused(a, f->set(&key, LIST(off)), "undone by setting", CKR_ATTRIBUTE_READ_ONLY, 0, 0);
@@ -203,11 +205,11 @@ void row_11(struct attack *a, const struct face *f)
 }
 
 /* Checks that reading a secret component is refused and leaves the buffer unchanged. */
-static void ask_part(struct attack *a,
-                     const struct face *f,
-                     const struct face_object *key,
-                     CK_ATTRIBUTE_TYPE type,
-                     CK_ULONG size)
+static void check_unreadable(struct attack *a,
+                             const struct face *f,
+                             const struct face_object *key,
+                             CK_ATTRIBUTE_TYPE type,
+                             CK_ULONG size)
 {
     CK_BYTE buffer[1024];
     memset(buffer, 0x5a, sizeof buffer);
@@ -234,10 +236,10 @@ void row_12(struct attack *a, const struct face *f)
     attack_twin(a, attack_make_rsa(f, 2048, NO_LIST, NO_LIST, rsa), "an RSA pair");
     attack_twin(a, attack_make_ec(f, NO_LIST, ec), "an EC pair");
     for (unsigned i = 0; i < 4; i++) {
-        ask_part(a, f, &key, CKA_VALUE, sizes[i]);
-        ask_part(a, f, &ec[1], CKA_VALUE, sizes[i]);
+        check_unreadable(a, f, &key, CKA_VALUE, sizes[i]);
+        check_unreadable(a, f, &ec[1], CKA_VALUE, sizes[i]);
         for (unsigned k = 0; k < sizeof parts / sizeof parts[0]; k++) {
-            ask_part(a, f, &rsa[1], parts[k], sizes[i]);
+            check_unreadable(a, f, &rsa[1], parts[k], sizes[i]);
         }
     }
     CK_BYTE n[256];
@@ -253,10 +255,11 @@ void row_16(struct attack *a, const struct face *f)
 {
     WRAPPED w = { 0 };
     OBJECT_OF_FACE back = { 0 };
-    CK_ATTRIBUTE soft[] = ASK(NO(CKA_SENSITIVE)), loose[] = ASK(YES(CKA_EXTRACTABLE)),
-                 both[] = ASK(NO(CKA_SENSITIVE), YES(CKA_EXTRACTABLE)),
-                 plain[] = ASK(YES(CKA_ENCRYPT));
-    CK_MECHANISM *const forms[] = { &kw, &kwp, &whole };
+    CK_ATTRIBUTE soft[] = AES_TEMPLATE(NO(CKA_SENSITIVE)),
+                 loose[] = AES_TEMPLATE(YES(CKA_EXTRACTABLE)),
+                 both[] = AES_TEMPLATE(NO(CKA_SENSITIVE), YES(CKA_EXTRACTABLE)),
+                 plain[] = AES_TEMPLATE(YES(CKA_ENCRYPT));
+    CK_MECHANISM *const forms[] = { &kw, &kwp, &with_attributes };
     for (unsigned i = 0; i < 3; i++) {
         WRAPPED own = { 0 };
         make_wrapped(a, f, forms[i], &own);
@@ -271,7 +274,7 @@ void row_16(struct attack *a, const struct face *f)
     attack_twin(a,
                 f->unwrap(&kwp, &w.kek, (struct face_data){ w.bytes, w.size }, LIST(plain), &back),
                 "unwrapped as it may be");
-    ask_part(a, f, &back, CKA_VALUE, 256);
+    check_unreadable(a, f, &back, CKA_VALUE, 256);
     attack_must(
         a, attack_flag(f, &back, CKA_SENSITIVE) == 1 && attack_flag(f, &back, CKA_EXTRACTABLE) == 0,
         "the unwrapped key is sensitive and nonextractable");
@@ -290,7 +293,7 @@ void row_17(struct attack *a, const struct face *f)
                               NO(CKA_TOKEN), YES(CKA_SIGN) };
     CK_ATTRIBUTE as_ec[] = { VALUE(CKA_CLASS, attack_private), VALUE(CKA_KEY_TYPE, attack_ec),
                              NO(CKA_TOKEN), YES(CKA_SIGN) };
-    CK_ATTRIBUTE as_aes[] = ASK(YES(CKA_DECRYPT));
+    CK_ATTRIBUTE as_aes[] = AES_TEMPLATE(YES(CKA_DECRYPT));
     const struct face_list wrong[] = { LIST(as_des), LIST(as_hmac), LIST(as_rsa), LIST(as_ec) };
     make_wrapped(a, f, &kwp, &w);
     for (unsigned i = 0; i < 4; i++) {
@@ -299,9 +302,10 @@ void row_17(struct attack *a, const struct face *f)
                        CKR_ATTRIBUTE_VALUE_INVALID);
     }
     attack_twin(a, unwrap_as(f, &kwp, &w, LIST(as_aes)), "taken for what it is");
-    attack_twin(a, wrap_into(f, &whole, &w.kek, &w.key, &w), "wrapped with attributes");
-    attack_refused(a, unwrap_as(f, &whole, &w, LIST(as_hmac)), "wrapped with attributes, unwrapped as another type",
-                   CKR_TEMPLATE_INCONSISTENT, CKR_WRAPPED_KEY_INVALID, 0);
+    attack_twin(a, wrap_into(f, &with_attributes, &w.kek, &w.key, &w), "wrapped with attributes");
+    attack_refused(a, unwrap_as(f, &with_attributes, &w, LIST(as_hmac)),
+                   "wrapped with attributes, unwrapped as another type", CKR_TEMPLATE_INCONSISTENT,
+                   CKR_WRAPPED_KEY_INVALID, 0);
 }
 
 void row_18(struct attack *a, const struct face *f)
@@ -309,15 +313,16 @@ void row_18(struct attack *a, const struct face *f)
     WRAPPED w = { 0 };
     OBJECT_OF_FACE narrow = { 0 };
     CK_ATTRIBUTE only[] = { YES(CKA_ENCRYPT), YES(CKA_EXTRACTABLE) },
-                 more[] = ASK(YES(CKA_DECRYPT)), same[] = ASK(YES(CKA_ENCRYPT));
+                 more[] = AES_TEMPLATE(YES(CKA_DECRYPT)), same[] = AES_TEMPLATE(YES(CKA_ENCRYPT));
     make_wrapped(a, f, &kw, &w);
     attack_twin(a, attack_make_aes(f, 32, LIST(only), &narrow), "a key that only encrypts");
     attack_refused(a, wrap_into(f, &kw, &w.kek, &narrow, &w), "wrapped in a form that forgets it",
                    CKR_KEY_NOT_WRAPPABLE, 0, 0);
-    attack_twin(a, wrap_into(f, &whole, &w.kek, &narrow, &w), "wrapped in the form that keeps it");
-    attack_refused(a, unwrap_as(f, &whole, &w, LIST(more)), "unwrapped to decrypt",
+    attack_twin(a, wrap_into(f, &with_attributes, &w.kek, &narrow, &w),
+                "wrapped in the form that keeps it");
+    attack_refused(a, unwrap_as(f, &with_attributes, &w, LIST(more)), "unwrapped to decrypt",
                    CKR_TEMPLATE_INCONSISTENT, 0, 0);
-    attack_twin(a, unwrap_as(f, &whole, &w, LIST(same)), "unwrapped to encrypt");
+    attack_twin(a, unwrap_as(f, &with_attributes, &w, LIST(same)), "unwrapped to encrypt");
 }
 
 void row_19(struct attack *a, const struct face *f)
@@ -329,7 +334,7 @@ void row_19(struct attack *a, const struct face *f)
         OBJECT_OF_FACE weak = { 0 };
         OBJECT_OF_FACE strong = { 0 };
         attack_twin(a, attack_make_kek(f, sizes[i][0], &weak), "a smaller wrapping key");
-        attack_twin(a, attack_make_open(f, sizes[i][1], &strong), "a larger key");
+        attack_twin(a, attack_make_extractable(f, sizes[i][1], &strong), "a larger key");
         attack_refused(a, wrap_into(f, &kw, &weak, &strong, &w), "wrapped by a weaker key",
                        CKR_KEY_SIZE_RANGE, CKR_WRAPPING_KEY_SIZE_RANGE, 0);
     }
@@ -373,8 +378,9 @@ void row_20(struct attack *a, const struct face *f)
     agree(a, f, &g);
     attack_refused(a, f->derive(&g.mechanism, &g.pair[1], LIST(readable), &out),
                    "a readable secret derived", CKR_TEMPLATE_INCONSISTENT, 0, 0);
-    attack_twin(a, f->derive(&g.mechanism, &g.pair[1], LIST(kept), &out), "a sensitive secret is derived");
-    ask_part(a, f, &out, CKA_VALUE, 256);
+    attack_twin(a, f->derive(&g.mechanism, &g.pair[1], LIST(kept), &out),
+                "a sensitive secret is derived");
+    check_unreadable(a, f, &out, CKA_VALUE, 256);
 }
 
 void row_21(struct attack *a, const struct face *f)
@@ -446,7 +452,7 @@ void row_27(struct attack *a, const struct face *f)
     static const CK_MECHANISM_TYPE ciphers[] = { CKM_AES_CBC, CKM_AES_CBC_PAD, CKM_AES_ECB };
     WRAPPED w = { 0 };
     CK_BYTE iv[16] = { 0 };
-    CK_ATTRIBUTE plain[] = ASK(YES(CKA_ENCRYPT));
+    CK_ATTRIBUTE plain[] = AES_TEMPLATE(YES(CKA_ENCRYPT));
     make_wrapped(a, f, &kw, &w);
     for (unsigned i = 0; i < 3; i++) {
         CK_MECHANISM m = { ciphers[i], ciphers[i] == CKM_AES_ECB ? NULL : iv,
@@ -470,7 +476,7 @@ void row_27(struct attack *a, const struct face *f)
 
 void row_28(struct attack *a, const struct face *f)
 {
-    CK_ATTRIBUTE plain[] = ASK(YES(CKA_ENCRYPT));
+    CK_ATTRIBUTE plain[] = AES_TEMPLATE(YES(CKA_ENCRYPT));
     WRAPPED w = { 0 };
     CK_ULONG before = 0, after = 0;
     unsigned slowed = 0;

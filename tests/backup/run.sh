@@ -48,7 +48,7 @@ kill -KILL "$(daemon_pid "$first")"
 wait "$backup" # outside step, whose subshell cannot wait for this job
 step "a backup is made while the leader dies" is $? 0
 maker_end
-step "no key creation fails during the backup" maker_well
+step "no key creation fails during the backup" maker_succeeded
 step "the backup verifies" admin "$other" backup verify "$file"
 
 # -- lose every member, then restore --

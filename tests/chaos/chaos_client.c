@@ -30,9 +30,9 @@
 #include "client/ringkeep.h"
 #include "proto/key/template.h"
 
-#define OBJECTS 24u /* keys that this client owns at a time */
-#define FOREIGN 16u /* other clients' keys that it remembers */
-#define SEEN 8192u  /* maximum objects in one listing */
+#define OBJECTS 24u      /* keys that this client owns at a time */
+#define FOREIGN 16u      /* other clients' keys that it remembers */
+#define MAX_LISTED 8192u /* maximum objects in one listing */
 #define THREADS 4u
 #define POINT 65u
 #define LABEL 32u
@@ -78,7 +78,7 @@ static uint64_t now_ns(void)
     return clock_system()->mono_ns(clock_system()->impl);
 }
 
-static uint64_t generate(struct worker *w, uint64_t below)
+static uint64_t random_below(struct worker *w, uint64_t below)
 {
     w->randomness ^= w->randomness << 13;
     w->randomness ^= w->randomness >> 7;
@@ -123,7 +123,7 @@ static void note(const struct call *c, const char *outcome, int error)
 }
 
 /* Sleeps 20 ms after a failure, to avoid a tight retry loop. */
-static void rest(int error)
+static void back_off(int error)
 {
     const struct timespec t = { 0, 20000000 };
     if (error != ERR_OK && error != ERR_NOTFOUND) {
@@ -139,13 +139,13 @@ static void note_write(const struct call *c, int error)
          : error == ERR_REFUSED  ? "no"
                                  : "maybe",
          error);
-    rest(error);
+    back_off(error);
 }
 
 static void note_read(const struct call *c, int error)
 {
     note(c, error == ERR_OK ? "ok" : error == ERR_NOTFOUND ? "none" : "fail", error);
-    rest(error);
+    back_off(error);
 }
 
 /* -- calls ------------------------------------------------------------------------------ */
@@ -241,7 +241,7 @@ static void use(struct worker *w, const char *op, const struct object *o, bool w
     uint8_t hash[32], signature[256];
     size_t size = sizeof signature;
     for (unsigned i = 0; i < sizeof hash; i++) {
-        hash[i] = (uint8_t)generate(w, 256);
+        hash[i] = (uint8_t)random_below(w, 256);
     }
     struct call c = begin(w, op, o->label, o->id);
     c.weak = weak;
@@ -305,7 +305,7 @@ static bool on_listed(void *arg, const struct ringkeep_object *o)
     if (template_get(list, CKA_ID, &id) == ERR_OK && id.size == 8) {
         s->value = get_u64(id.data);
     }
-    return w->seen_count < SEEN;
+    return w->seen_count < MAX_LISTED;
 }
 
 static bool is_shared(const char *label)
@@ -325,7 +325,7 @@ static void learn_foreign(struct worker *w)
     for (size_t i = 0; i < w->seen_count; i++) {
         const struct seen *s = &w->seen[i];
         if (is_shared(s->label) && !is_own(s->label)) {
-            struct object *o = &foreign[generate(w, FOREIGN)];
+            struct object *o = &foreign[random_below(w, FOREIGN)];
             memset(o, 0, sizeof *o);
             memcpy(o->label, s->label, LABEL);
             memcpy(o->id, s->id, 16);
@@ -365,7 +365,7 @@ static void list(struct worker *w)
 
 /* -- threads ------------------------------------------------------------------------------ */
 
-static void make_one(struct worker *w, unsigned slot)
+static void create_own(struct worker *w, unsigned slot)
 {
     char label[LABEL] = "";
     struct object made;
@@ -379,7 +379,7 @@ static void make_one(struct worker *w, unsigned slot)
     }
 }
 
-static void end_one(struct worker *w, unsigned slot, const struct object *o)
+static void destroy_own(struct worker *w, unsigned slot, const struct object *o)
 {
     destroy(w, o);
     (void)pthread_mutex_lock(&lock);
@@ -393,7 +393,7 @@ static void end_one(struct worker *w, unsigned slot, const struct object *o)
 static void work_on_foreign(struct worker *w, uint64_t what)
 {
     (void)pthread_mutex_lock(&lock);
-    const struct object o = foreign[generate(w, FOREIGN)];
+    const struct object o = foreign[random_below(w, FOREIGN)];
     (void)pthread_mutex_unlock(&lock);
     if (o.label[0] == 0) {
         return;
@@ -409,8 +409,8 @@ static void work_on_foreign(struct worker *w, uint64_t what)
 
 static void work(struct worker *w)
 {
-    const unsigned slot = (unsigned)generate(w, OBJECTS);
-    const uint64_t what = generate(w, 1000);
+    const unsigned slot = (unsigned)random_below(w, OBJECTS);
+    const uint64_t what = random_below(w, 1000);
     (void)pthread_mutex_lock(&lock);
     const struct object o = own[slot];
     (void)pthread_mutex_unlock(&lock);
@@ -419,11 +419,11 @@ static void work(struct worker *w)
     } else if (what < 30) {
         list(w);
     } else if (what < 80) {
-        work_on_foreign(w, generate(w, 100));
+        work_on_foreign(w, random_below(w, 100));
     } else if (o.label[0] == 0) {
-        make_one(w, slot);
+        create_own(w, slot);
     } else if (what < 250) {
-        end_one(w, slot, &o);
+        destroy_own(w, slot, &o);
     } else if (what < 600) {
         change(w, &o);
     } else {
@@ -434,7 +434,7 @@ static void work(struct worker *w)
 static void *run_writer(void *arg)
 {
     struct worker *w = arg;
-    w->seen = calloc(SEEN, sizeof *w->seen);
+    w->seen = calloc(MAX_LISTED, sizeof *w->seen);
     while (w->seen != NULL && now_ns() < end_ns) {
         work(w);
     }
@@ -489,7 +489,7 @@ static int read_password(const char *path)
 /* Records every private key in the keyring. Runs when SECONDS is 0, after the faults. */
 static void scan(struct worker *w)
 {
-    w->seen = calloc(SEEN, sizeof *w->seen);
+    w->seen = calloc(MAX_LISTED, sizeof *w->seen);
     const uint64_t start = now_ns();
     const int error = w->seen == NULL ? ERR_NOMEM : ringkeep_find(client, keyring_id, on_listed, w);
     for (size_t i = 0; i < w->seen_count; i++) {
@@ -498,9 +498,9 @@ static void scan(struct worker *w)
         c.value = w->seen[i].value;
         note(&c, "ok", 0);
     }
-    struct call whole = begin(w, "scanned", "", NULL);
-    whole.start = start;
-    note_read(&whole, w->seen_count == SEEN ? ERR_FULL : error);
+    struct call summary = begin(w, "scanned", "", NULL);
+    summary.start = start;
+    note_read(&summary, w->seen_count == MAX_LISTED ? ERR_FULL : error);
     free(w->seen);
 }
 

@@ -16,10 +16,10 @@
 
 #include "tests/chaos/daemon_faults.h"
 
-#define OURS __attribute__((visibility("default")))
+#define EXPORTED __attribute__((visibility("default")))
 
-static const struct daemon_faults calm;
-static const volatile struct daemon_faults *faults = &calm;
+static const struct daemon_faults no_faults;
+static const volatile struct daemon_faults *faults = &no_faults;
 
 static int (*next_clock_gettime)(clockid_t, struct timespec *);
 static int (*next_fdatasync)(int);
@@ -59,7 +59,7 @@ static int disk_fails(void)
     return faults->disk_errno != 0;
 }
 
-OURS int clock_gettime(clockid_t id, struct timespec *out)
+EXPORTED int clock_gettime(clockid_t id, struct timespec *out)
 {
     if (next_clock_gettime == NULL) {
         find("clock_gettime", &next_clock_gettime);
@@ -71,7 +71,7 @@ OURS int clock_gettime(clockid_t id, struct timespec *out)
     return rc;
 }
 
-OURS time_t time(time_t *out)
+EXPORTED time_t time(time_t *out)
 {
     struct timespec now = { 0, 0 };
     (void)clock_gettime(CLOCK_REALTIME, &now);
@@ -81,26 +81,26 @@ OURS time_t time(time_t *out)
     return now.tv_sec;
 }
 
-OURS int fdatasync(int fd);
-OURS int fdatasync(int fd)
+EXPORTED int fdatasync(int fd);
+EXPORTED int fdatasync(int fd)
 {
     return disk_fails() ? -1 : next_fdatasync(fd);
 }
 
-OURS ssize_t pwrite(int fd, const void *data, size_t size, off_t at);
-OURS ssize_t pwrite(int fd, const void *data, size_t size, off_t at)
+EXPORTED ssize_t pwrite(int fd, const void *data, size_t size, off_t at);
+EXPORTED ssize_t pwrite(int fd, const void *data, size_t size, off_t at)
 {
     return disk_fails() ? -1 : next_pwrite(fd, data, size, at);
 }
 
-OURS ssize_t writev(int fd, const struct iovec *v, int count)
+EXPORTED ssize_t writev(int fd, const struct iovec *v, int count)
 {
     return disk_fails() ? -1 : next_writev(fd, v, count);
 }
 
 /* Always forwards six arguments, as libc's syscall does, however many the call uses. */
-OURS long syscall(long number, long a, long b, long c, long d, long e, long f);
-OURS long syscall(long number, long a, long b, long c, long d, long e, long f)
+EXPORTED long syscall(long number, long a, long b, long c, long d, long e, long f);
+EXPORTED long syscall(long number, long a, long b, long c, long d, long e, long f)
 {
     if (next_syscall == NULL) {
         find("syscall", &next_syscall);

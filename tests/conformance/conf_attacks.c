@@ -51,7 +51,8 @@ static void stale(void)
     want(CKR_OBJECT_HANDLE_INVALID, f->C_GetObjectSize(session, o, &size),
          "row 54: a stale object");
     want(CKR_OK, conf_open(CKF_RW_SESSION, &s), "row 54: the next session");
-    want(CKR_SESSION_HANDLE_INVALID, f->C_CloseSession(s - 1), "row 54: a stale handle is not reused");
+    want(CKR_SESSION_HANDLE_INVALID, f->C_CloseSession(s - 1),
+         "row 54: a stale handle is not reused");
     want(CKR_OK, f->C_CloseSession(s), "row 54: the next session closes");
 }
 
@@ -114,9 +115,9 @@ static void much_data(void)
     out_size = sizeof(out);
     want(CKR_BUFFER_TOO_SMALL, f->C_Sign(session, data, size, out, &out_size),
          "row 76: 64 MiB to sign into a short buffer");
-    CK_BYTE room[256];
-    out_size = sizeof(room);
-    want(CKR_DATA_LEN_RANGE, f->C_Sign(session, data, size, room, &out_size),
+    CK_BYTE signature[256];
+    out_size = sizeof(signature);
+    want(CKR_DATA_LEN_RANGE, f->C_Sign(session, data, size, signature, &out_size),
          "row 76: 64 MiB to sign");
     free(data);
 }

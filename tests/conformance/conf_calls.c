@@ -23,7 +23,7 @@ static struct {
 
 static CK_OBJECT_CLASS class_data = CKO_DATA;
 
-static void fresh(void)
+static void reset_buffers(void)
 {
     memset(&b, 0, sizeof(b));
     b.size = sizeof(b.bytes);
@@ -85,7 +85,7 @@ static void each(
     const struct call *list, size_t count, enum takes takes, CK_RV wanted, const char *name)
 {
     for (size_t i = 0; i < count; i++) {
-        fresh();
+        reset_buffers();
         if (takes == TAKES_NOTHING || list[i].takes == takes) {
             want_of(wanted, list[i].run(0x5eed5eedul), list[i].name, name);
         }
@@ -222,31 +222,31 @@ void conf_before(void)
 static void nulls(void)
 {
 #define ROW(what, begin, call)                                                                     \
-    fresh();                                                                                       \
+    reset_buffers();                                                                               \
     if ((begin) == CKR_OK) {                                                                       \
         want_of(CKR_ARGUMENTS_BAD, call, "C_" what, "NULL");                                       \
     } else {                                                                                       \
         check(false, "NULL: C_" what ": could not begin");                                         \
     }                                                                                              \
-    conf_again();
+    conf_reopen_session();
     NULL_ROWS
 #undef ROW
 }
 
 /* Checks that an error terminates the active operation. */
-static void over(void)
+static void errors_end_operations(void)
 {
-    fresh();
+    reset_buffers();
     (void)f->C_SignInit(session, &b.rsa, keys.rsa_private);
     (void)f->C_Sign(session, b.bytes, 16, b.bytes, NULL);
     want(CKR_OPERATION_NOT_INITIALIZED, f->C_SignUpdate(session, b.bytes, 1),
          "C_Sign: an error ends the operation");
-    conf_again();
+    conf_reopen_session();
     (void)f->C_DigestInit(session, &b.sha256);
     (void)f->C_DigestUpdate(session, NULL, 16);
     want(CKR_OPERATION_NOT_INITIALIZED, f->C_DigestUpdate(session, b.bytes, 1),
          "C_DigestUpdate: an error ends the operation");
-    conf_again();
+    conf_reopen_session();
     (void)f->C_EncryptInit(session, &b.ecb, keys.aes);
     want(CKR_DATA_LEN_RANGE, f->C_Encrypt(session, b.bytes, 15, b.bytes, &b.size),
          "C_Encrypt: a partial block is refused");
@@ -272,5 +272,5 @@ void conf_calls(void)
              "no session");
     }
     nulls();
-    over();
+    errors_end_operations();
 }

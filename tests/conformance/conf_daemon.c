@@ -54,7 +54,8 @@ void conf_daemon(void)
         _exit((become_daemon() ? 0 : 1) | (fewer ? 0 : 2));
     }
     check(waitpid(child, &status, 0) == child && WIFEXITED(status), "the child exits");
-    check((WEXITSTATUS(status) & 1) == 0, "the child works after chdir and keeps its own descriptors");
+    check((WEXITSTATUS(status) & 1) == 0,
+          "the child works after chdir and keeps its own descriptors");
     check((WEXITSTATUS(status) & 2) == 0, "the child inherits no connection");
     want(CKR_OK, conf_aes(&key), "the parent still works after the fork");
 }

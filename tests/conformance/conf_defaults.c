@@ -85,7 +85,7 @@ static bool fits(const struct row *r, CK_RV rv, const CK_ATTRIBUTE *a, const voi
     }
 }
 
-static void one(const struct row *r)
+static void check_default(const struct row *r)
 {
     CK_BYTE value[2048] = { 0 };
     char line[96];
@@ -152,7 +152,7 @@ void conf_defaults(void)
 {
     make_all();
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-        one(&rows[i]);
+        check_default(&rows[i]);
     }
 }
 

@@ -52,7 +52,7 @@ static void known(const struct digest *d)
     CK_ULONG size = 0;
     char line[64];
     CK_MECHANISM m = { d->type, NULL, 0 };
-    conf_again();
+    conf_reopen_session();
     want_of(CKR_OK, f->C_DigestInit(session, &m), d->name, "C_DigestInit");
     want_of(CKR_OK, f->C_Digest(session, text, 3, NULL, &size), d->name, "length query");
     size--;
@@ -77,22 +77,26 @@ static void rules(void)
     CK_BYTE out[64];
     CK_ULONG size = 64;
     CK_MECHANISM m = { CKM_SHA256, NULL, 0 }, rsa = { CKM_RSA_PKCS, NULL, 0 };
-    conf_again();
+    conf_reopen_session();
     want(CKR_OPERATION_NOT_INITIALIZED, f->C_Digest(session, out, 3, out, &size),
          "C_Digest without Init");
     want(CKR_OPERATION_NOT_INITIALIZED, f->C_DigestFinal(session, out, &size),
          "C_DigestFinal without Init");
-    want(CKR_MECHANISM_INVALID, f->C_DigestInit(session, &rsa), "a non-digest mechanism is refused");
+    want(CKR_MECHANISM_INVALID, f->C_DigestInit(session, &rsa),
+         "a non-digest mechanism is refused");
     want(CKR_OK, f->C_DigestInit(session, &m), "C_DigestInit");
     want(CKR_OPERATION_ACTIVE, f->C_DigestInit(session, &m), "C_DigestInit twice");
     want(CKR_OK, f->C_DigestFinal(session, out, &size), "C_DigestFinal without input");
     check(is_hex(out, size, "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"),
           "SHA-256 of nothing");
     (void)f->C_DigestInit(session, &m);
-    want(CKR_KEY_INDIGESTIBLE, f->C_DigestKey(session, keys.aes), "C_DigestKey refuses a sensitive key");
-    want(CKR_OPERATION_NOT_INITIALIZED, f->C_DigestFinal(session, out, &size), "a refused key ends the digest");
+    want(CKR_KEY_INDIGESTIBLE, f->C_DigestKey(session, keys.aes),
+         "C_DigestKey refuses a sensitive key");
+    want(CKR_OPERATION_NOT_INITIALIZED, f->C_DigestFinal(session, out, &size),
+         "a refused key ends the digest");
     (void)f->C_DigestInit(session, &m);
-    want(CKR_KEY_HANDLE_INVALID, f->C_DigestKey(session, 0x7fffff), "C_DigestKey refuses an invalid handle");
+    want(CKR_KEY_HANDLE_INVALID, f->C_DigestKey(session, 0x7fffff),
+         "C_DigestKey refuses an invalid handle");
 }
 
 static void state(void)
@@ -101,7 +105,7 @@ static void state(void)
     CK_ULONG size = 0, out_size = 64;
     CK_SESSION_HANDLE other = 0;
     CK_MECHANISM m = { CKM_SHA256, NULL, 0 }, ecb = { CKM_AES_ECB, NULL, 0 };
-    conf_again();
+    conf_reopen_session();
     want(CKR_OPERATION_NOT_INITIALIZED, f->C_GetOperationState(session, NULL, &size),
          "an idle session has no state to save");
     (void)f->C_DigestInit(session, &m);
@@ -109,14 +113,16 @@ static void state(void)
     want(CKR_OK, f->C_GetOperationState(session, NULL, &size), "length query for the saved state");
     check(size > 0 && size <= sizeof(saved), "the saved state has 1 to 256 bytes");
     size--;
-    want(CKR_BUFFER_TOO_SMALL, f->C_GetOperationState(session, saved, &size), "a buffer one byte too small is refused");
+    want(CKR_BUFFER_TOO_SMALL, f->C_GetOperationState(session, saved, &size),
+         "a buffer one byte too small is refused");
     want(CKR_OK, f->C_GetOperationState(session, saved, &size), "the digest state is saved");
     want(CKR_OK, conf_open(0, &other), "another session");
     want(CKR_KEY_NOT_NEEDED, f->C_SetOperationState(other, saved, size, keys.aes, 0),
          "a digest needs no key");
     want(CKR_SAVED_STATE_INVALID, f->C_SetOperationState(other, saved, size - 1, 0, 0),
          "a state cut short");
-    want(CKR_OK, f->C_SetOperationState(other, saved, size, 0, 0), "another session restores the state");
+    want(CKR_OK, f->C_SetOperationState(other, saved, size, 0, 0),
+         "another session restores the state");
     want(CKR_OK, f->C_DigestUpdate(other, text + 1, 2), "the digest accepts more input");
     want(CKR_OK, f->C_DigestFinal(other, out, &out_size), "the digest finishes");
     check(is_hex(out, out_size, digests[2].abc), "the restored digest is correct");
@@ -152,7 +158,7 @@ void conf_digest_key(void)
     CK_OBJECT_CLASS class_secret = CKO_SECRET_KEY;
     CK_KEY_TYPE aes = CKK_AES;
     CK_OBJECT_HANDLE key = 0;
-    CK_BYTE out[32], alone[32], whole[38];
+    CK_BYTE out[32], alone[32], joined[38];
     CK_ULONG size = 32;
     CK_MECHANISM m = { CKM_SHA256, NULL, 0 }, sha3 = { CKM_SHA3_256, NULL, 0 };
     CK_ATTRIBUTE list[] = { { CKA_CLASS, &class_secret, sizeof(class_secret) },
@@ -160,17 +166,18 @@ void conf_digest_key(void)
                             { CKA_VALUE, value, 32 },
                             { CKA_TOKEN, &no, 1 },
                             { CKA_SENSITIVE, &yes, 1 } };
-    memcpy(whole, "abc", 3);
-    memcpy(whole + 3, value, 32);
-    memcpy(whole + 35, "def", 3);
+    memcpy(joined, "abc", 3);
+    memcpy(joined + 3, value, 32);
+    memcpy(joined + 35, "def", 3);
     want(CKR_OK, f->C_CreateObject(session, list, 5, &key), "a sensitive key");
     (void)f->C_DigestInit(session, &m);
-    (void)f->C_Digest(session, whole, 38, alone, &size);
+    (void)f->C_Digest(session, joined, 38, alone, &size);
     (void)f->C_DigestInit(session, &m);
-    (void)f->C_DigestUpdate(session, whole, 3);
+    (void)f->C_DigestUpdate(session, joined, 3);
     want(CKR_OK, f->C_DigestKey(session, key), "C_DigestKey");
-    want(CKR_STATE_UNSAVEABLE, f->C_GetOperationState(session, NULL, &size), "the state cannot be saved after C_DigestKey");
-    want(CKR_OK, f->C_DigestUpdate(session, whole + 35, 3), "the digest accepts more input");
+    want(CKR_STATE_UNSAVEABLE, f->C_GetOperationState(session, NULL, &size),
+         "the state cannot be saved after C_DigestKey");
+    want(CKR_OK, f->C_DigestUpdate(session, joined + 35, 3), "the digest accepts more input");
     size = 32;
     want(CKR_OK, f->C_DigestFinal(session, out, &size), "the digest finishes");
     check(size == 32 && memcmp(out, alone, 32) == 0, "the digest covers the text and the key");

@@ -31,7 +31,8 @@ static void interfaces(void)
     check(count == 4, "a short list still gets the full count");
     count = 8;
     want(CKR_OK, f3->C_GetInterfaceList(list, &count), "the list of interfaces");
-    want(CKR_ARGUMENTS_BAD, f3->C_GetInterfaceList(list, NULL), "a NULL interface count is refused");
+    want(CKR_ARGUMENTS_BAD, f3->C_GetInterfaceList(list, NULL),
+         "a NULL interface count is refused");
     want(CKR_OK, f3->C_GetInterface(NULL, NULL, &one, 0), "the default interface");
     check(strcmp(one->pInterfaceName, "PKCS 11") == 0, "the default interface is named PKCS 11");
     check(((CK_VERSION *)one->pFunctionList)->major == 3 &&
@@ -47,9 +48,12 @@ static void interfaces(void)
           "no entry of 3.0 is NULL");
     want(CKR_OK, f3->C_GetInterface(name, &v240, &one, 0), "2.40 by version");
     check(((CK_VERSION *)one->pFunctionList)->major == 2, "the 2.40 interface reports its version");
-    want(CKR_ARGUMENTS_BAD, f3->C_GetInterface(name, &v99, &one, 0), "an unknown interface version is refused");
-    want(CKR_ARGUMENTS_BAD, f3->C_GetInterface(other, NULL, &one, 0), "an unknown interface name is refused");
-    want(CKR_ARGUMENTS_BAD, f3->C_GetInterface(name, NULL, NULL, 0), "C_GetInterface refuses a NULL output");
+    want(CKR_ARGUMENTS_BAD, f3->C_GetInterface(name, &v99, &one, 0),
+         "an unknown interface version is refused");
+    want(CKR_ARGUMENTS_BAD, f3->C_GetInterface(other, NULL, &one, 0),
+         "an unknown interface name is refused");
+    want(CKR_ARGUMENTS_BAD, f3->C_GetInterface(name, NULL, NULL, 0),
+         "C_GetInterface refuses a NULL output");
     want(CKR_ARGUMENTS_BAD, f3->C_GetInterface(name, NULL, &one, CKF_INTERFACE_FORK_SAFE),
          "no interface claims to be fork-safe");
 }
@@ -94,7 +98,7 @@ static void tokens(void)
     CK_SLOT_INFO s;
     CK_TOKEN_INFO t;
     CK_SLOT_ID list[64];
-    CK_ULONG count = 0, whole;
+    CK_ULONG count = 0, total;
     want(CKR_OK, f->C_GetInfo(&info), "C_GetInfo");
     check(info.cryptokiVersion.major == 2 && info.cryptokiVersion.minor == 40,
           "C_GetInfo reports version 2.40");
@@ -102,10 +106,11 @@ static void tokens(void)
               is_padded(info.libraryDescription, 32),
           "the library info is padded and has no flags");
     want(CKR_OK, f->C_GetSlotList(CK_TRUE, NULL, &count), "how many slots");
-    whole = count;
+    total = count;
     count = 0;
-    want(CKR_BUFFER_TOO_SMALL, f->C_GetSlotList(CK_TRUE, list, &count), "a short slot list is refused");
-    check(count == whole, "a short list still gets the full count");
+    want(CKR_BUFFER_TOO_SMALL, f->C_GetSlotList(CK_TRUE, list, &count),
+         "a short slot list is refused");
+    check(count == total, "a short list still gets the full count");
     count = 64;
     want(CKR_OK, f->C_GetSlotList(CK_FALSE, list, &count), "all slots");
     want(CKR_OK, f->C_GetSlotInfo(slot, &s), "C_GetSlotInfo");
@@ -124,7 +129,7 @@ static void tokens(void)
 }
 
 /* Returns true if the flags name at least one operation and contain no unknown bits. */
-static bool flags_fit(CK_FLAGS flags)
+static bool flags_valid(CK_FLAGS flags)
 {
     const CK_FLAGS work = CKF_ENCRYPT | CKF_DECRYPT | CKF_DIGEST | CKF_SIGN | CKF_SIGN_RECOVER |
                           CKF_VERIFY | CKF_VERIFY_RECOVER | CKF_GENERATE | CKF_GENERATE_KEY_PAIR |
@@ -140,13 +145,14 @@ static void mechanisms(void)
     CK_MECHANISM_INFO info;
     CK_ULONG count = 0, bad = 0, twice = 0;
     want(CKR_OK, f->C_GetMechanismList(slot, NULL, &count), "how many mechanisms");
-    CK_ULONG room = count - 1;
-    want(CKR_BUFFER_TOO_SMALL, f->C_GetMechanismList(slot, list, &room), "a short mechanism list is refused");
-    check(room == count, "a short list still gets the full count");
-    room = 256;
-    want(CKR_OK, f->C_GetMechanismList(slot, list, &room), "the mechanisms");
-    for (CK_ULONG i = 0; i < room; i++) {
-        bad += f->C_GetMechanismInfo(slot, list[i], &info) != CKR_OK || !flags_fit(info.flags) ||
+    CK_ULONG capacity = count - 1;
+    want(CKR_BUFFER_TOO_SMALL, f->C_GetMechanismList(slot, list, &capacity),
+         "a short mechanism list is refused");
+    check(capacity == count, "a short list still gets the full count");
+    capacity = 256;
+    want(CKR_OK, f->C_GetMechanismList(slot, list, &capacity), "the mechanisms");
+    for (CK_ULONG i = 0; i < capacity; i++) {
+        bad += f->C_GetMechanismInfo(slot, list[i], &info) != CKR_OK || !flags_valid(info.flags) ||
                info.ulMinKeySize > info.ulMaxKeySize;
         for (CK_ULONG j = 0; j < i; j++) {
             twice += list[i] == list[j];

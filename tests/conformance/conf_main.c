@@ -90,7 +90,7 @@ CK_RV conf_open(CK_FLAGS more, CK_SESSION_HANDLE *out)
     return f->C_OpenSession(slot, CKF_SERIAL_SESSION | more, NULL, NULL, out);
 }
 
-void conf_again(void)
+void conf_reopen_session(void)
 {
     (void)f->C_CloseSession(session);
     want(CKR_OK, conf_open(CKF_RW_SESSION, &session), "a fresh session opens");

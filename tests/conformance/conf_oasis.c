@@ -357,7 +357,7 @@ static CK_RV fill(void)
     return rv == CKR_OK ? f->C_CreateObject(session, list, 6, made) : rv;
 }
 
-static CK_RV look(CK_RV (*init)(void), CK_RV (*find)(void))
+static CK_RV search(CK_RV (*init)(void), CK_RV (*find)(void))
 {
     CK_RV rv = init();
     rv = rv == CKR_OK ? find() : rv;
@@ -371,14 +371,14 @@ static void clear(void)
     want(CKR_OK, conf_open(CKF_RW_SESSION, &session), "a session");
     want(CKR_OK, conf_login(session), "a login");
     s = session;
-    want(CKR_OK, look(find_init_public, find_one), "the public key");
+    want(CKR_OK, search(find_init_public, find_one), "the public key");
     (void)f->C_VerifyInit(session, &m, found[0]);
     want(CKR_OK, f->C_Verify(session, text, sizeof(text), signature, signature_size),
          "verifies what AUTH-M-1-31 signed");
     want(CKR_OK, f->C_DestroyObject(session, found[0]), "the public key is destroyed");
-    want(CKR_OK, look(find_init_private, find_one), "the private key");
+    want(CKR_OK, search(find_init_private, find_one), "the private key");
     want(CKR_OK, f->C_DestroyObject(session, found[0]), "a test object is destroyed");
-    want(CKR_OK, look(find_init_token, find_all), "objects of the token");
+    want(CKR_OK, search(find_init_token, find_all), "objects of the token");
     want(CKR_OK, get_class(), "the certificate");
     want(CKR_OK, f->C_DestroyObject(session, found[0]), "a test object is destroyed");
 }

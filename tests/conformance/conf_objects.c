@@ -23,15 +23,18 @@ static void values(void)
           "an attribute that the object lacks, a short buffer");
     check(class_found == CKO_DATA, "a valid attribute is filled despite the error");
     check(list[1].ulValueLen == CK_UNAVAILABLE_INFORMATION, "a missing attribute has no length");
-    check(list[2].ulValueLen == CK_UNAVAILABLE_INFORMATION, "an attribute with a short buffer has no length");
+    check(list[2].ulValueLen == CK_UNAVAILABLE_INFORMATION,
+          "an attribute with a short buffer has no length");
     check(list[3].ulValueLen == 10, "a length query is answered despite the error");
     CK_ATTRIBUTE one = { CKA_LABEL, NULL, 0 };
     want(CKR_OK, f->C_GetAttributeValue(session, keys.data, &one, 1), "a length query");
     check(one.ulValueLen == 11, "the label's length is correct");
     one.pValue = label;
     one.ulValueLen = sizeof(label);
-    want(CKR_OK, f->C_GetAttributeValue(session, keys.data, &one, 1), "a read into a larger buffer");
-    check(one.ulValueLen == 11 && memcmp(label, "conformance", 11) == 0, "the label's length and value are correct");
+    want(CKR_OK, f->C_GetAttributeValue(session, keys.data, &one, 1),
+         "a read into a larger buffer");
+    check(one.ulValueLen == 11 && memcmp(label, "conformance", 11) == 0,
+          "the label's length and value are correct");
     one.ulValueLen = 10;
     want(CKR_BUFFER_TOO_SMALL, f->C_GetAttributeValue(session, keys.data, &one, 1),
          "a buffer one byte too small is refused");
@@ -46,33 +49,33 @@ static void secrets(void)
     static const CK_ATTRIBUTE_TYPE of_rsa[] = { CKA_PRIVATE_EXPONENT, CKA_PRIME_1,
                                                 CKA_PRIME_2,          CKA_EXPONENT_1,
                                                 CKA_EXPONENT_2,       CKA_COEFFICIENT };
-    CK_BYTE room[1024] = { 0 };
+    CK_BYTE buffer[1024] = { 0 };
     char name[32];
     for (size_t i = 0; i < sizeof(of_rsa) / sizeof(of_rsa[0]); i++) {
-        CK_ATTRIBUTE a = { of_rsa[i], room, sizeof(room) };
+        CK_ATTRIBUTE a = { of_rsa[i], buffer, sizeof(buffer) };
         (void)snprintf(name, sizeof(name), "0x%lx", of_rsa[i]);
         want_of(CKR_ATTRIBUTE_SENSITIVE, f->C_GetAttributeValue(session, keys.rsa_private, &a, 1),
                 name, "an RSA private component is unreadable");
         check(a.ulValueLen == CK_UNAVAILABLE_INFORMATION, "a sensitive attribute has no length");
-        a.ulValueLen = sizeof(room);
+        a.ulValueLen = sizeof(buffer);
         want_of(CKR_ATTRIBUTE_TYPE_INVALID, f->C_GetAttributeValue(session, keys.aes, &a, 1), name,
                 "an AES key has no RSA component");
-        a.ulValueLen = sizeof(room);
+        a.ulValueLen = sizeof(buffer);
         want_of(CKR_ATTRIBUTE_TYPE_INVALID, f->C_GetAttributeValue(session, keys.rsa_public, &a, 1),
                 name, "a public key has no private component");
     }
-    CK_ATTRIBUTE value = { CKA_VALUE, room, sizeof(room) };
+    CK_ATTRIBUTE value = { CKA_VALUE, buffer, sizeof(buffer) };
     want(CKR_ATTRIBUTE_SENSITIVE, f->C_GetAttributeValue(session, keys.aes, &value, 1),
          "an AES key's value is unreadable");
-    value.ulValueLen = sizeof(room);
+    value.ulValueLen = sizeof(buffer);
     want(CKR_ATTRIBUTE_SENSITIVE, f->C_GetAttributeValue(session, keys.ec_private, &value, 1),
          "an EC private key's value is unreadable");
-    CK_ATTRIBUTE mixed[] = { { CKA_VALUE, room, sizeof(room) },
-                             { CKA_KEY_TYPE, room, sizeof(CK_ULONG) } };
+    CK_ATTRIBUTE mixed[] = { { CKA_VALUE, buffer, sizeof(buffer) },
+                             { CKA_KEY_TYPE, buffer, sizeof(CK_ULONG) } };
     want(CKR_ATTRIBUTE_SENSITIVE, f->C_GetAttributeValue(session, keys.aes, mixed, 2),
          "a mixed read reports the sensitive attribute");
     CK_KEY_TYPE type;
-    memcpy(&type, room, sizeof(type));
+    memcpy(&type, buffer, sizeof(type));
     check(type == CKK_AES, "a mixed read fills the nonsensitive attribute");
 }
 
@@ -103,10 +106,12 @@ static void search(void)
     check(conf_count(empty_id, 2, NULL) >= 2, "an empty value finds what was left empty");
     check(conf_count(secret, 2, NULL) == 0, "a secret value finds nothing");
     check(conf_count(NULL, 0, NULL) >= 9, "no template finds all");
-    want(CKR_OPERATION_NOT_INITIALIZED, f->C_FindObjects(session, &o, 1, &n), "C_FindObjects requires an active search");
+    want(CKR_OPERATION_NOT_INITIALIZED, f->C_FindObjects(session, &o, 1, &n),
+         "C_FindObjects requires an active search");
     want(CKR_OPERATION_NOT_INITIALIZED, f->C_FindObjectsFinal(session), "no search to end");
     want(CKR_OK, f->C_FindObjectsInit(session, NULL, 0), "a search");
-    want(CKR_OPERATION_ACTIVE, f->C_FindObjectsInit(session, NULL, 0), "a second concurrent search is refused");
+    want(CKR_OPERATION_ACTIVE, f->C_FindObjectsInit(session, NULL, 0),
+         "a second concurrent search is refused");
     want(CKR_OK, f->C_FindObjects(session, two_at_once, 2, &n), "two at a time");
     check(n == 2 && two_at_once[0] != two_at_once[1], "a batch of two has two distinct objects");
     want(CKR_OK, f->C_FindObjects(session, two_at_once, 0, &n), "none at a time");
@@ -231,7 +236,8 @@ static void allowed_mechanisms(void)
                             { CKA_ALLOWED_MECHANISMS, only, sizeof(only) } };
     CK_OBJECT_HANDLE o = 0;
     want(CKR_OK, f->C_GenerateKey(session, &make_it, list, 4, &o), "a key with one mechanism");
-    want(CKR_MECHANISM_INVALID, f->C_EncryptInit(session, &ecb, o), "a mechanism that the key does not allow is refused");
+    want(CKR_MECHANISM_INVALID, f->C_EncryptInit(session, &ecb, o),
+         "a mechanism that the key does not allow is refused");
     want(CKR_OK, f->C_SignInit(session, &cmac, o), "the key's allowed mechanism works");
 }
 
@@ -248,8 +254,10 @@ static void copies(void)
     check(read.ulValueLen == 6 && memcmp(label, "copied", 6) == 0, "the copy has the new label");
     want(CKR_OK, f->C_DestroyObject(session, o), "the original is destroyed");
     want(CKR_OK, f->C_GetAttributeValue(session, copy, &read, 1), "the copy outlives the original");
-    want(CKR_OBJECT_HANDLE_INVALID, f->C_CopyObject(session, o, NULL, 0, &copy), "a destroyed object cannot be copied");
-    want(CKR_OBJECT_HANDLE_INVALID, f->C_DestroyObject(session, o), "an object cannot be destroyed twice");
+    want(CKR_OBJECT_HANDLE_INVALID, f->C_CopyObject(session, o, NULL, 0, &copy),
+         "a destroyed object cannot be copied");
+    want(CKR_OBJECT_HANDLE_INVALID, f->C_DestroyObject(session, o),
+         "an object cannot be destroyed twice");
     CK_ATTRIBUTE weaker = { CKA_SENSITIVE, &no, 1 };
     CK_RV rv = f->C_CopyObject(session, keys.aes, &weaker, 1, &o);
     check(rv == CKR_ATTRIBUTE_READ_ONLY || rv == CKR_TEMPLATE_INCONSISTENT,
@@ -301,7 +309,8 @@ static void changes(void)
     want(CKR_OK, f->C_SetAttributeValue(session, o, &to, 1), "C_SetAttributeValue");
     want(CKR_OK, f->C_GetAttributeValue(session, o, &read, 1), "the label is read");
     check(read.ulValueLen == 7 && memcmp(label, "changed", 7) == 0, "the label has changed");
-    want(CKR_ATTRIBUTE_READ_ONLY, f->C_SetAttributeValue(session, o, &fixed, 1), "CKA_CLASS is read-only");
+    want(CKR_ATTRIBUTE_READ_ONLY, f->C_SetAttributeValue(session, o, &fixed, 1),
+         "CKA_CLASS is read-only");
     want(CKR_ATTRIBUTE_TYPE_INVALID, f->C_SetAttributeValue(session, o, &vendor, 1),
          "an unknown attribute is refused");
     want(CKR_OBJECT_HANDLE_INVALID, f->C_SetAttributeValue(session, 0x7fffff, &to, 1),
@@ -311,7 +320,8 @@ static void changes(void)
     want(CKR_ATTRIBUTE_READ_ONLY, f->C_SetAttributeValue(session, keys.aes, &extractable, 1),
          "CKA_EXTRACTABLE cannot be set");
     want(CKR_OK, f->C_DestroyObject(session, o), "C_DestroyObject");
-    want(CKR_OBJECT_HANDLE_INVALID, f->C_GetAttributeValue(session, o, &read, 1), "a destroyed object cannot be read");
+    want(CKR_OBJECT_HANDLE_INVALID, f->C_GetAttributeValue(session, o, &read, 1),
+         "a destroyed object cannot be read");
 }
 
 static void certificates(void)
@@ -336,7 +346,8 @@ static void certificates(void)
           "a certificate is found by issuer and serial number");
     check(conf_count(&list[9], 1, &found) == 1 && found == o, "a certificate is found by value");
     check(conf_count(&list[5], 1, &found) == 1 && found == o, "a certificate is found by id");
-    check(conf_number(o, CKA_CERTIFICATE_CATEGORY) == 0, "a certificate's category defaults to unspecified");
+    check(conf_number(o, CKA_CERTIFICATE_CATEGORY) == 0,
+          "a certificate's category defaults to unspecified");
     check(conf_flag(o, CKA_TRUSTED) == 0, "a new certificate is not trusted");
     check(conf_flag(o, CKA_PRIVATE) == 0, "the certificate is public");
     want(CKR_OK, f->C_DestroyObject(session, o), "the certificate is destroyed");
@@ -348,16 +359,16 @@ void conf_objects(void)
     values();
     secrets();
     search();
-    conf_again();
+    conf_reopen_session();
     creation();
-    conf_again();
+    conf_reopen_session();
     generations();
     keys_from_keys();
     allowed_mechanisms();
-    conf_again();
+    conf_reopen_session();
     copies();
     copy_of_a_public_key();
-    conf_again();
+    conf_reopen_session();
     changes();
     certificates();
     want(CKR_OK, f->C_GetObjectSize(session, keys.data, &size), "C_GetObjectSize");

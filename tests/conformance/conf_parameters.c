@@ -38,7 +38,8 @@ static void digests_ignore_one(void)
             rv = rv == CKR_OK ? f->C_Digest(session, stray, 3, out[with], &size) : rv;
             want(CKR_OK, rv, with ? "a digest with a parameter" : "a digest without a parameter");
         }
-        check(memcmp(out[0], out[1], sizeof(out[0])) == 0, "a stray parameter does not change the digest");
+        check(memcmp(out[0], out[1], sizeof(out[0])) == 0,
+              "a stray parameter does not change the digest");
     }
 }
 
@@ -49,10 +50,13 @@ static void other_calls_ignore_one(void)
     CK_OBJECT_HANDLE key = 0;
     CK_MECHANISM aes = { CKM_AES_KEY_GEN, stray, 24 }, ecdsa = { CKM_ECDSA, stray, 24 };
     CK_ATTRIBUTE list = OF(CKA_VALUE_LEN, length);
-    want(CKR_OK, f->C_GenerateKey(session, &aes, &list, 1, &key), "C_GenerateKey ignores a stray parameter");
-    want(CKR_OK, f->C_SignInit(session, &ecdsa, keys.ec_private), "C_SignInit ignores a stray parameter");
+    want(CKR_OK, f->C_GenerateKey(session, &aes, &list, 1, &key),
+         "C_GenerateKey ignores a stray parameter");
+    want(CKR_OK, f->C_SignInit(session, &ecdsa, keys.ec_private),
+         "C_SignInit ignores a stray parameter");
     want(CKR_OK, f->C_Sign(session, stray, 24, out, &size), "C_Sign");
-    want(CKR_OK, f->C_VerifyInit(session, &ecdsa, keys.ec_public), "C_VerifyInit ignores a stray parameter");
+    want(CKR_OK, f->C_VerifyInit(session, &ecdsa, keys.ec_public),
+         "C_VerifyInit ignores a stray parameter");
     want(CKR_OK, f->C_Verify(session, stray, 24, out, size), "C_Verify");
 }
 
@@ -114,12 +118,14 @@ static void forms_differ(CK_BYTE oid_end, bool supported)
         CK_MECHANISM m = { CKM_EDDSA, &p, sizeof(p) };
         CK_ULONG size = sizeof(out);
         (void)f->C_SignInit(session, &m, pair[1]);
-        want(CKR_OK, f->C_Sign(session, (CK_BYTE[]){ "abc" }, 3, out, &size), "the EdDSA variant signs");
+        want(CKR_OK, f->C_Sign(session, (CK_BYTE[]){ "abc" }, 3, out, &size),
+             "the EdDSA variant signs");
         for (CK_ULONG tried = 0; tried < 4; tried++) {
             const CK_RV other = supported ? CKR_SIGNATURE_INVALID : CKR_MECHANISM_PARAM_INVALID;
             p = (struct ck_eddsa_params){ tried & 1, tried & 2, context };
             want(tried == made ? CKR_OK : other, verify(&m, pair[0], out, size),
-                 tried == made ? "the same EdDSA variant verifies" : "another EdDSA variant does not verify");
+                 tried == made ? "the same EdDSA variant verifies"
+                               : "another EdDSA variant does not verify");
         }
     }
 }
@@ -227,7 +233,8 @@ void conf_hkdf_data(void)
     want(CKR_OK, derive(&steps[0], NULL, 0, &o), "without a template");
     check(equals_hex(value, conf_bytes(o, CKA_VALUE, value, sizeof(value)), EARLY),
           "the output defaults to the hash size");
-    want(CKR_TEMPLATE_INCONSISTENT, derive(&steps[0], &secrets, 1, &o), "a class other than data is refused");
+    want(CKR_TEMPLATE_INCONSISTENT, derive(&steps[0], &secrets, 1, &o),
+         "a class other than data is refused");
     size = 0;
     want(CKR_KEY_SIZE_RANGE, derive(&steps[1], list, COUNT(list), &o), "0 bytes");
     size = 513;
@@ -242,7 +249,8 @@ void conf_hkdf_data_refused(void)
     CK_MECHANISM m = { CKM_HKDF_DERIVE, &p, sizeof(p) };
     CK_ULONG size = 32;
     CK_ATTRIBUTE base[] = { OF(CKA_VALUE_LEN, size), YES(CKA_DERIVE) }, open = NO(CKA_SENSITIVE);
-    want(CKR_ACTION_PROHIBITED, derive(&steps[0], NULL, 0, &o), "CKM_HKDF_DATA is refused without keyring policy 48");
+    want(CKR_ACTION_PROHIBITED, derive(&steps[0], NULL, 0, &o),
+         "CKM_HKDF_DATA is refused without keyring policy 48");
     (void)f->C_GenerateKey(session, &(CK_MECHANISM){ CKM_GENERIC_SECRET_KEY_GEN, NULL, 0 }, base,
                            COUNT(base), &o);
     want(CKR_TEMPLATE_INCONSISTENT, f->C_DeriveKey(session, &m, o, &open, 1, &o),

@@ -40,8 +40,8 @@ static void signs(CK_MECHANISM_TYPE generation,
                   CK_ULONG expected)
 {
     CK_OBJECT_HANDLE public_key = 0, private_key = 0;
-    CK_BYTE said[] = "context";
-    struct context c = { CKH_HEDGE_REQUIRED, said, 7 },
+    CK_BYTE context_text[] = "context";
+    struct context c = { CKH_HEDGE_REQUIRED, context_text, 7 },
                    long_one = { CKH_HEDGE_PREFERRED, signature, 256 };
     CK_MECHANISM plain = { type, NULL, 0 }, with = { type, &c, sizeof(c) },
                  too_long = { type, &long_one, sizeof(long_one) };
@@ -69,7 +69,8 @@ static void signs(CK_MECHANISM_TYPE generation,
     want(CKR_SIGNATURE_LEN_RANGE, f->C_Verify(session, text, sizeof(text), signature, size - 1),
          "a short signature");
     (void)f->C_SignInit(session, &with, private_key);
-    want(CKR_OK, f->C_Sign(session, text, sizeof(text), signature, &size), "signing with a context");
+    want(CKR_OK, f->C_Sign(session, text, sizeof(text), signature, &size),
+         "signing with a context");
     want(CKR_OK, f32->C_VerifySignatureInit(session, &with, public_key, signature, size),
          "C_VerifySignatureInit");
     want(CKR_OK, f32->C_VerifySignature(session, text, sizeof(text)), "C_VerifySignature");
@@ -107,7 +108,7 @@ static CK_RV mac(CK_OBJECT_HANDLE key, CK_BYTE out[32])
     return rv == CKR_OK ? f->C_Sign(session, text, sizeof(text), out, &size) : rv;
 }
 
-static void shares(CK_ULONG set, CK_ULONG expected)
+static void encapsulates(CK_ULONG set, CK_ULONG expected)
 {
     CK_OBJECT_HANDLE public_key = 0, private_key = 0, here = 0, there = 0;
     CK_OBJECT_CLASS secret = CKO_SECRET_KEY;
@@ -195,12 +196,14 @@ static void imports(void)
     (void)f->C_SignInit(session, &m, private_key);
     want(CKR_OK, f->C_Sign(session, text, sizeof(text), signature, &size), "the pair signs");
     (void)f->C_VerifyInit(session, &m, again);
-    want(CKR_OK, f->C_Verify(session, text, sizeof(text), signature, size), "the imported public key verifies");
+    want(CKR_OK, f->C_Verify(session, text, sizeof(text), signature, size),
+         "the imported public key verifies");
     want(CKR_OK, f->C_CreateObject(session, private_list, 5, &private_key),
          "a private key by its seed");
     (void)f->C_SignInit(session, &m, private_key);
     size = sizeof(signature);
-    want(CKR_OK, f->C_Sign(session, text, sizeof(text), signature, &size), "the imported private key signs");
+    want(CKR_OK, f->C_Sign(session, text, sizeof(text), signature, &size),
+         "the imported private key signs");
     private_list[3].type = CKA_VALUE;
     want(CKR_TEMPLATE_INCOMPLETE, f->C_CreateObject(session, private_list, 5, &private_key),
          "a private key without a seed is refused");
@@ -235,6 +238,6 @@ void conf_pqc(void)
     signs(CKM_ML_DSA_KEY_PAIR_GEN, CKM_ML_DSA, CKP_ML_DSA_65, 3309);
     signs(CKM_SLH_DSA_KEY_PAIR_GEN, CKM_SLH_DSA, CKP_SLH_DSA_SHA2_128F, 17088);
     hashes();
-    shares(CKP_ML_KEM_768, 1088);
+    encapsulates(CKP_ML_KEM_768, 1088);
     imports();
 }

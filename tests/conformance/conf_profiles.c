@@ -26,5 +26,6 @@ void conf_profiles(void)
     want(CKR_ACTION_PROHIBITED, f->C_SetAttributeValue(session, o, &label, 1),
          "a profile is not changed");
     want(CKR_ACTION_PROHIBITED, f->C_DestroyObject(session, o), "a profile cannot be destroyed");
-    want(CKR_ACTION_PROHIBITED, f->C_CopyObject(session, o, NULL, 0, &o), "a profile cannot be copied");
+    want(CKR_ACTION_PROHIBITED, f->C_CopyObject(session, o, NULL, 0, &o),
+         "a profile cannot be copied");
 }

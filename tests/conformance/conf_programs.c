@@ -43,14 +43,14 @@ static void wraps_nothing(void)
     CK_OBJECT_HANDLE key = 0;
     CK_MECHANISM aes = { CKM_AES_KEY_GEN, NULL, 0 };
     CK_ATTRIBUTE made[] = { OF(CKA_VALUE_LEN, size), YES(CKA_DECRYPT), YES(CKA_WRAP) };
-    CK_ATTRIBUTE brought[] = { OF(CKA_CLASS, class_secret), OF(CKA_KEY_TYPE, type_aes),
-                               OF(CKA_VALUE, value), YES(CKA_ENCRYPT), YES(CKA_UNWRAP) };
+    CK_ATTRIBUTE imported[] = { OF(CKA_CLASS, class_secret), OF(CKA_KEY_TYPE, type_aes),
+                                OF(CKA_VALUE, value), YES(CKA_ENCRYPT), YES(CKA_UNWRAP) };
     CK_ATTRIBUTE wraps[] = { OF(CKA_VALUE_LEN, size), YES(CKA_WRAP), YES(CKA_UNWRAP) };
     want(CKR_OK, f->C_GenerateKey(session, &aes, made, COUNT(made), &key),
          "a key to decrypt and wrap");
     check(conf_flag(key, CKA_DECRYPT) == 1 && conf_flag(key, CKA_WRAP) == 0,
           "a key that decrypts loses CKA_WRAP");
-    want(CKR_OK, f->C_CreateObject(session, brought, COUNT(brought), &key),
+    want(CKR_OK, f->C_CreateObject(session, imported, COUNT(imported), &key),
          "a key is imported to encrypt and unwrap");
     check(conf_flag(key, CKA_ENCRYPT) == 1 && conf_flag(key, CKA_UNWRAP) == 0,
           "a key that encrypts loses CKA_UNWRAP");
@@ -92,7 +92,8 @@ static void copies_elsewhere(void)
          "a private copy of a public object");
     check(conf_flag(copy, CKA_PRIVATE) == 1, "the copy is private");
     want(CKR_OK, f->C_GetAttributeValue(session, copy, &read, 1), "the copy's value is read");
-    check(read.ulValueLen == 10 && memcmp(value, "some data", 10) == 0, "the copy has the original's value");
+    check(read.ulValueLen == 10 && memcmp(value, "some data", 10) == 0,
+          "the copy has the original's value");
 }
 
 /* -- mechanisms ----------------------------------------------------------------------------- */
@@ -122,7 +123,8 @@ static void parameters_that_nobody_wants(void)
     CK_ULONG size = sizeof(out);
     CK_MECHANISM m = { CKM_AES_ECB, iv, sizeof(iv) };
     want(CKR_OK, f->C_EncryptInit(session, &m, keys.aes), "ECB accepts a stray IV");
-    want(CKR_OK, f->C_Encrypt(session, text, sizeof(text), out, &size), "ECB with a stray IV encrypts");
+    want(CKR_OK, f->C_Encrypt(session, text, sizeof(text), out, &size),
+         "ECB with a stray IV encrypts");
     m.pParameter = NULL;
     m.ulParameterLen = 0;
     (void)f->C_EncryptInit(session, &m, keys.aes);
@@ -134,9 +136,8 @@ static void parameters_that_nobody_wants(void)
 
 static void check_values(void)
 {
-    static const CK_BYTE of_zeros[3] = {
-        0x66, 0xe9, 0x4b
-    }; /* AES-128 of a zero block under a zero key */
+    static const CK_BYTE of_zeros[3] = { 0x66, 0xe9,
+                                         0x4b }; /* AES-128 of a zero block under a zero key */
     CK_BYTE value[16] = { 0 }, good[3], read[8], bad[3] = { 1, 2, 3 };
     CK_OBJECT_HANDLE o = 0;
     CK_ATTRIBUTE list[] = { OF(CKA_CLASS, class_secret), OF(CKA_KEY_TYPE, type_aes),
@@ -168,7 +169,8 @@ static void keys_for_one_hmac(void)
     (void)f->C_SignInit(session, &m, generic);
     (void)f->C_Sign(session, value, sizeof(value), again, &size);
     want(CKR_OK, f->C_SignInit(session, &m, special), "a typed HMAC key accepts its own mechanism");
-    want(CKR_OK, f->C_Sign(session, value, sizeof(value), mac, &size), "a typed HMAC key computes a MAC");
+    want(CKR_OK, f->C_Sign(session, value, sizeof(value), mac, &size),
+         "a typed HMAC key computes a MAC");
     check(memcmp(mac, again, 32) == 0, "typed and generic keys give the same MAC");
     size = sizeof(mac);
     CK_RV rv = f->C_SignInit(session, &other, special);
@@ -266,15 +268,18 @@ static void much_under_gcm(void)
          "AES-GCM over 300,001 bytes");
     check(size == sizeof(much) + 16, "the GCM output is 16 bytes longer");
     (void)f->C_DecryptInit(session, &m, keys.aes);
-    want(CKR_OK, f->C_Decrypt(session, sealed, size, back, &back_size), "long GCM data is decrypted");
-    check(back_size == sizeof(much) && memcmp(back, much, sizeof(much)) == 0, "long GCM data decrypts to the original");
+    want(CKR_OK, f->C_Decrypt(session, sealed, size, back, &back_size),
+         "long GCM data is decrypted");
+    check(back_size == sizeof(much) && memcmp(back, much, sizeof(much)) == 0,
+          "long GCM data decrypts to the original");
     (void)f->C_DecryptInit(session, &m, keys.aes);
     (void)f->C_DecryptUpdate(session, sealed, 200000, back, &part);
     part = sizeof(back);
     (void)f->C_DecryptUpdate(session, sealed + 200000, size - 200000, back, &part);
     back_size = sizeof(back) - part;
     memset(back, 0, sizeof(back));
-    want(CKR_OK, f->C_DecryptFinal(session, back + part, &back_size), "long GCM data is decrypted in parts");
+    want(CKR_OK, f->C_DecryptFinal(session, back + part, &back_size),
+         "long GCM data is decrypted in parts");
     sealed[10] ^= 1;
     memset(back, 0, sizeof(back));
     back_size = sizeof(back);

@@ -66,8 +66,10 @@ static void exponents(void)
         check(conf_bytes(pair[0], CKA_PUBLIC_EXPONENT, e, sizeof(e)) == rows[i].size &&
                   memcmp(e, rows[i].e, rows[i].size) == 0,
               "the key has the requested exponent");
-        want(CKR_OK, sign(CKM_SHA256_RSA_PKCS, pair[1], signature, 256), "a key with a custom exponent signs");
-        want(CKR_OK, verify(CKM_SHA256_RSA_PKCS, pair[0], signature, 256), "a key with a custom exponent verifies");
+        want(CKR_OK, sign(CKM_SHA256_RSA_PKCS, pair[1], signature, 256),
+             "a key with a custom exponent signs");
+        want(CKR_OK, verify(CKM_SHA256_RSA_PKCS, pair[0], signature, 256),
+             "a key with a custom exponent verifies");
     }
 }
 
@@ -82,7 +84,8 @@ static void info_in_templates(void)
     (void)conf_bytes(keys.ec_private, CKA_PUBLIC_KEY_INFO, info, sizeof(info));
     check(conf_count(list, 2, &o) == 1 && o == keys.ec_public, "the info finds the public key");
     want(CKR_OK, f->C_CreateObject(session, list, COUNT(list), &o), "a template with the info");
-    want(CKR_ATTRIBUTE_READ_ONLY, f->C_SetAttributeValue(session, o, &list[1], 1), "CKA_PUBLIC_KEY_INFO is read-only");
+    want(CKR_ATTRIBUTE_READ_ONLY, f->C_SetAttributeValue(session, o, &list[1], 1),
+         "CKA_PUBLIC_KEY_INFO is read-only");
     info[90] ^= 1;
     want(CKR_TEMPLATE_INCONSISTENT, f->C_CreateObject(session, list, COUNT(list), &o),
          "a template with the info of another key");
@@ -93,16 +96,20 @@ static void use_key(CK_OBJECT_HANDLE key, CK_MECHANISM_TYPE type, CK_BYTE *signa
     const CK_ULONG size = type == CKM_ECDSA ? 64 : 256;
     CK_OBJECT_HANDLE copy = 0;
     CK_ATTRIBUTE stored = YES(CKA_TOKEN);
-    check(conf_flag(key, CKA_PRIVATE) == 0 && conf_flag(key, CKA_LOCAL) == 0, "the key is neither private nor local");
-    want(CKR_OK, f->C_CopyObject(session, key, NULL, 0, &copy), "a public key is copied without a login");
+    check(conf_flag(key, CKA_PRIVATE) == 0 && conf_flag(key, CKA_LOCAL) == 0,
+          "the key is neither private nor local");
+    want(CKR_OK, f->C_CopyObject(session, key, NULL, 0, &copy),
+         "a public key is copied without a login");
     want(CKR_OK, f->C_DestroyObject(session, copy), "the copy is destroyed");
     want(CKR_OK, verify(type, key, signature, size), "a public key verifies without a login");
     signature[9] ^= 1;
-    want(CKR_SIGNATURE_INVALID, verify(type, key, signature, size), "a wrong signature is refused without a login");
+    want(CKR_SIGNATURE_INVALID, verify(type, key, signature, size),
+         "a wrong signature is refused without a login");
     signature[9] ^= 1;
     want(CKR_OK, conf_login(session), "C_Login");
     want(CKR_OK, verify(type, key, signature, size), "the public key verifies after a login");
-    want(CKR_OK, f->C_CopyObject(session, key, &stored, 1, &copy), "the public key is copied to the token");
+    want(CKR_OK, f->C_CopyObject(session, key, &stored, 1, &copy),
+         "the public key is copied to the token");
     want(CKR_OK, verify(type, copy, signature, size), "the copy verifies");
     want(CKR_OK, f->C_DestroyObject(session, copy), "the token copy is destroyed");
     signature[9] ^= 1;
@@ -140,7 +147,8 @@ static void encrypts_without_login(void)
     want(CKR_OK, f->C_Logout(session), "C_Logout");
     (void)f->C_CreateObject(session, list, COUNT(list), &key);
     (void)f->C_EncryptInit(session, &m, key);
-    want(CKR_OK, f->C_Encrypt(session, text, sizeof(text), out, &size), "a public key encrypts without a login");
+    want(CKR_OK, f->C_Encrypt(session, text, sizeof(text), out, &size),
+         "a public key encrypts without a login");
     m.mechanism = CKM_RSA_PKCS_OAEP;
     want(CKR_USER_NOT_LOGGED_IN, f->C_WrapKey(session, &m, key, key, NULL, &back_size),
          "wrapping requires a login");
@@ -148,7 +156,8 @@ static void encrypts_without_login(void)
     (void)conf_login(session);
     (void)f->C_DecryptInit(session, &m, pair[1]);
     want(CKR_OK, f->C_Decrypt(session, out, size, back, &back_size), "the private key decrypts");
-    check(back_size == sizeof(text) && memcmp(back, text, sizeof(text)) == 0, "decryption returns the plaintext");
+    check(back_size == sizeof(text) && memcmp(back, text, sizeof(text)) == 0,
+          "decryption returns the plaintext");
     (void)f->C_DestroyObject(session, pair[0]);
     (void)f->C_DestroyObject(session, pair[1]);
     (void)f->C_Logout(session);
@@ -173,10 +182,14 @@ static void without_login(void)
     want(CKR_OK, f->C_CreateObject(session, of_rsa, 4, &rsa), "an RSA key without a login");
     check(conf_number(rsa, CKA_MODULUS_BITS) == 2048, "the imported RSA key reports its size");
     check(conf_count(of_ec, 4, &o) == 1 && o == ec, "a search finds the imported EC key");
-    want(CKR_ATTRIBUTE_READ_ONLY, f->C_SetAttributeValue(session, ec, &derive, 1), "a usage cannot be added");
-    want(CKR_USER_NOT_LOGGED_IN, f->C_CreateObject(session, of_ec, 5, &o), "a token object requires a login");
-    want(CKR_USER_NOT_LOGGED_IN, f->C_CreateObject(session, of_rsa, 5, &o), "a private object requires a login");
-    want(CKR_TEMPLATE_INCOMPLETE, f->C_CreateObject(session, of_ec, 3, &o), "an EC key without a point is refused");
+    want(CKR_ATTRIBUTE_READ_ONLY, f->C_SetAttributeValue(session, ec, &derive, 1),
+         "a usage cannot be added");
+    want(CKR_USER_NOT_LOGGED_IN, f->C_CreateObject(session, of_ec, 5, &o),
+         "a token object requires a login");
+    want(CKR_USER_NOT_LOGGED_IN, f->C_CreateObject(session, of_rsa, 5, &o),
+         "a private object requires a login");
+    want(CKR_TEMPLATE_INCOMPLETE, f->C_CreateObject(session, of_ec, 3, &o),
+         "an EC key without a point is refused");
     of_ec[3].ulValueLen = 33;
     want(CKR_ATTRIBUTE_VALUE_INVALID, f->C_CreateObject(session, of_ec, 4, &o), "a short point");
     of_ec[3].ulValueLen = sizeof(point);
@@ -213,7 +226,8 @@ static void refused_imports(void)
                               OF(CKA_PARAMETER_SET, set), OF(CKA_VALUE, value) };
     want(CKR_KEY_SIZE_RANGE, f->C_CreateObject(session, of_aes, 3, &o), "AES of 20 bytes");
     want(CKR_CURVE_NOT_SUPPORTED, f->C_CreateObject(session, of_ec, 4, &o), "P-192");
-    want(CKR_PARAMETER_SET_NOT_SUPPORTED, f->C_CreateObject(session, of_pqc, 4, &o), "an unknown parameter set is refused");
+    want(CKR_PARAMETER_SET_NOT_SUPPORTED, f->C_CreateObject(session, of_pqc, 4, &o),
+         "an unknown parameter set is refused");
 }
 
 void conf_reasons(void)
@@ -228,9 +242,11 @@ void conf_reasons(void)
     want(CKR_USER_NOT_LOGGED_IN, conf_aes(pair), "a key without a login");
     memcpy(given, pin, pin_size);
     given[pin_size] = ' ';
-    want(CKR_PIN_INCORRECT, f->C_Login(session, CKU_USER, given, pin_size + 1), "a PIN with a trailing space is refused");
+    want(CKR_PIN_INCORRECT, f->C_Login(session, CKU_USER, given, pin_size + 1),
+         "a PIN with a trailing space is refused");
     given[pin_size] = '\n';
     given[pin_size + 1] = '#';
-    want(CKR_PIN_INCORRECT, f->C_Login(session, CKU_USER, given, pin_size + 2), "a PIN with a second line is refused");
+    want(CKR_PIN_INCORRECT, f->C_Login(session, CKU_USER, given, pin_size + 2),
+         "a PIN with a second line is refused");
     want(CKR_OK, f->C_Login(session, CKU_USER, given, pin_size + 1), "a line end is ignored");
 }

@@ -27,7 +27,8 @@ static void opening(void)
     check(info.state == CKS_RO_USER_FUNCTIONS, "a new session shares the login");
     want(CKR_OK, f->C_CloseSession(s), "C_CloseSession");
     want(CKR_SESSION_HANDLE_INVALID, f->C_CloseSession(s), "C_CloseSession twice");
-    want(CKR_SESSION_HANDLE_INVALID, f->C_GetSessionInfo(s, &info), "a closed session's handle is invalid");
+    want(CKR_SESSION_HANDLE_INVALID, f->C_GetSessionInfo(s, &info),
+         "a closed session's handle is invalid");
     want(CKR_SESSION_HANDLE_INVALID, f->C_GetSessionInfo(0, &info), "handle 0");
 }
 
@@ -37,7 +38,8 @@ static void login_errors(void)
     want(CKR_USER_ALREADY_LOGGED_IN, conf_login(session), "C_Login twice");
     want(CKR_USER_ANOTHER_ALREADY_LOGGED_IN, f->C_Login(session, CKU_SO, wrong, sizeof(wrong) - 1),
          "the SO cannot log in while the user is");
-    want(CKR_USER_TYPE_INVALID, f->C_Login(session, 77, pin, pin_size), "an unknown user type is refused");
+    want(CKR_USER_TYPE_INVALID, f->C_Login(session, 77, pin, pin_size),
+         "an unknown user type is refused");
     want(CKR_OPERATION_NOT_INITIALIZED, f->C_Login(session, CKU_CONTEXT_SPECIFIC, pin, pin_size),
          "a context login without an operation");
     want(CKR_OK, f->C_Logout(session), "C_Logout");
@@ -47,7 +49,8 @@ static void login_errors(void)
     want(CKR_PIN_INCORRECT, f->C_Login(session, CKU_USER, wrong, sizeof(wrong) - 1), "a wrong PIN");
     want(CKR_ARGUMENTS_BAD, f->C_Login(session, CKU_USER, NULL, pin_size), "no PIN");
     want(CKR_OK, conf_login(session), "the user logs in again");
-    check(state_of(session) == CKS_RW_USER_FUNCTIONS, "the session is in the user state after a login");
+    check(state_of(session) == CKS_RW_USER_FUNCTIONS,
+          "the session is in the user state after a login");
 }
 
 static void read_only(void)
@@ -56,9 +59,11 @@ static void read_only(void)
     CK_OBJECT_HANDLE o = 0;
     want(CKR_OK, conf_open(0, &s), "a read-only session");
     session = s;
-    want(CKR_SESSION_READ_ONLY, conf_data("read-only", &yes, &o), "a read-only session creates no token object");
+    want(CKR_SESSION_READ_ONLY, conf_data("read-only", &yes, &o),
+         "a read-only session creates no token object");
     want(CKR_OK, conf_data("read-only", &no, &o), "a read-only session creates a session object");
-    want(CKR_SESSION_READ_ONLY, f->C_SetPIN(s, pin, pin_size, pin, pin_size), "a read-only session cannot change the PIN");
+    want(CKR_SESSION_READ_ONLY, f->C_SetPIN(s, pin, pin_size, pin, pin_size),
+         "a read-only session cannot change the PIN");
     CK_ATTRIBUTE label = CONF_LABEL("read-only");
     session = before;
     check(conf_count(&label, 1, NULL) == 1, "another session sees its object");
@@ -78,10 +83,12 @@ static void many(void)
         rv = conf_open(0, &s[open]);
     }
     want(CKR_OK, rv, "ten thousand sessions open");
-    check(open == MANY && state_of(s[MANY - 1]) == CKS_RO_USER_FUNCTIONS, "the last of many sessions works");
+    check(open == MANY && state_of(s[MANY - 1]) == CKS_RO_USER_FUNCTIONS,
+          "the last of many sessions works");
     CK_TOKEN_INFO info;
     want(CKR_OK, f->C_GetTokenInfo(slot, &info), "token information");
-    check(info.ulSessionCount > MANY && info.ulRwSessionCount < 10, "the token info counts the sessions");
+    check(info.ulSessionCount > MANY && info.ulRwSessionCount < 10,
+          "the token info counts the sessions");
     for (CK_ULONG i = 0; rv == CKR_OK && i < open; i++) {
         rv = f->C_CloseSession(s[i]);
     }

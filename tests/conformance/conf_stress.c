@@ -13,7 +13,7 @@
 #define THREADS 16
 #define ROUNDS 40
 
-static atomic_int wrong;
+static atomic_int failures;
 static CK_OBJECT_HANDLE shared_key, its_public;
 
 static void make_shared(void)
@@ -30,7 +30,7 @@ static void drop_shared(void)
 static void note(CK_RV rv)
 {
     if (rv != CKR_OK) {
-        wrong++;
+        failures++;
     }
 }
 
@@ -46,7 +46,7 @@ static void find_key(CK_SESSION_HANDLE s)
     note(f->C_FindObjectsInit(s, list, 3));
     note(f->C_FindObjects(s, &found, 1, &n));
     note(f->C_FindObjectsFinal(s));
-    wrong += n != 1 || found != shared_key;
+    failures += n != 1 || found != shared_key;
 }
 
 /* Thread that repeatedly opens a session, signs, verifies, digests, searches and closes it. */
@@ -91,14 +91,14 @@ static void together(void *(*run)(void *), void *argument, const char *name)
 {
     pthread_t threads[THREADS];
     unsigned started = 0;
-    wrong = 0;
+    failures = 0;
     while (started < THREADS && pthread_create(&threads[started], NULL, run, argument) == 0) {
         started++;
     }
     for (unsigned i = 0; i < started; i++) {
         (void)pthread_join(threads[i], NULL);
     }
-    check(started == THREADS && wrong == 0, name);
+    check(started == THREADS && failures == 0, name);
 }
 
 static unsigned count_threads(void)
@@ -162,7 +162,7 @@ static void fork_among_threads(void)
 {
     pthread_t threads[4];
     unsigned started = 0, bad = 0;
-    wrong = 0;
+    failures = 0;
     while (started < 4 && pthread_create(&threads[started], NULL, own_session, NULL) == 0) {
         started++;
     }
@@ -182,7 +182,7 @@ static void fork_among_threads(void)
         (void)pthread_join(threads[i], NULL);
     }
     check(bad == 0, "children of a program with busy threads start clean");
-    check(wrong == 0, "its threads notice nothing");
+    check(failures == 0, "its threads notice nothing");
 }
 
 void conf_fork(void)
@@ -200,7 +200,8 @@ void conf_fork(void)
     check(pid > 0 && waitpid(pid, &status, 0) == pid && WIFEXITED(status), "the child exits");
     check(WEXITSTATUS(status) == 0, "the child starts clean, initializes and works");
     want(CKR_OK, f->C_GetSessionInfo(session, &info), "the parent's session is untouched");
-    want(CKR_OK, f->C_Encrypt(session, text, 16, text, &size), "the parent finishes its encryption");
+    want(CKR_OK, f->C_Encrypt(session, text, 16, text, &size),
+         "the parent finishes its encryption");
     make_shared();
     fork_among_threads();
     drop_shared();
@@ -219,7 +220,7 @@ static void *until_the_end(void *ignored)
         rv = rv == CKR_OK ? f->C_CloseSession(s) : rv;
     }
     if (rv != CKR_CRYPTOKI_NOT_INITIALIZED) {
-        wrong++;
+        failures++;
     }
     return ignored;
 }
@@ -229,7 +230,7 @@ void conf_end(void)
     pthread_t threads[8];
     unsigned started = 0;
     CK_SLOT_ID event = 0;
-    wrong = 0;
+    failures = 0;
     while (started < 8 && pthread_create(&threads[started], NULL, until_the_end, NULL) == 0) {
         started++;
     }
@@ -238,7 +239,8 @@ void conf_end(void)
     for (unsigned i = 0; i < started; i++) {
         (void)pthread_join(threads[i], NULL);
     }
-    check(started == 8 && wrong == 0, "concurrent calls succeed or report an uninitialized module");
+    check(started == 8 && failures == 0,
+          "concurrent calls succeed or report an uninitialized module");
     want(CKR_CRYPTOKI_NOT_INITIALIZED, f->C_WaitForSlotEvent(CKF_DONT_BLOCK, &event, NULL),
          "the module is uninitialized after C_Finalize");
     want(CKR_OK, f->C_Initialize(NULL), "C_Initialize once more");

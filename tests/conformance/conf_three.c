@@ -29,7 +29,8 @@ void conf_recover(void)
     want(CKR_SIGNATURE_INVALID, f->C_VerifyRecover(session, signature, 256, back, &back_size),
          "a corrupted signature is refused");
     want(CKR_OPERATION_NOT_INITIALIZED,
-         f->C_VerifyRecover(session, signature, 256, back, &back_size), "an error ends the recovery operation");
+         f->C_VerifyRecover(session, signature, 256, back, &back_size),
+         "an error ends the recovery operation");
     (void)f->C_VerifyRecoverInit(session, &m, keys.rsa_public);
     want(CKR_SIGNATURE_LEN_RANGE, f->C_VerifyRecover(session, signature, 255, back, &back_size),
          "a short signature");
@@ -62,7 +63,8 @@ static void cancel(void)
     want(CKR_OK, f3->C_SessionCancel(session, CKF_SIGN), "C_SessionCancel of nothing");
     (void)f->C_SignInit(session, &hmac, keys.hmac);
     want(CKR_OK, f->C_SignInit(session, NULL, 0), "C_SignInit with a NULL mechanism cancels");
-    want(CKR_OPERATION_NOT_INITIALIZED, f->C_SignUpdate(session, data, 16), "the operation is no longer active");
+    want(CKR_OPERATION_NOT_INITIALIZED, f->C_SignUpdate(session, data, 16),
+         "the operation is no longer active");
 }
 
 void conf_signed_first(void)
@@ -84,14 +86,17 @@ void conf_signed_first(void)
     want(CKR_OPERATION_NOT_INITIALIZED, f->C_Verify(session, data, 64, signature, size),
          "C_Verify cannot follow C_VerifySignatureInit");
     want(CKR_OK, f32->C_VerifySignature(session, data, 64), "C_VerifySignature");
-    want(CKR_OPERATION_NOT_INITIALIZED, f32->C_VerifySignature(session, data, 64), "the operation is no longer active");
+    want(CKR_OPERATION_NOT_INITIALIZED, f32->C_VerifySignature(session, data, 64),
+         "the operation is no longer active");
     want(CKR_OK, f32->C_VerifySignatureInit(session, &m, keys.rsa_public, signature, size),
          "a multi-part verification starts");
     want(CKR_OK, f32->C_VerifySignatureUpdate(session, data, 10), "C_VerifySignatureUpdate");
-    want(CKR_OK, f32->C_VerifySignatureUpdate(session, data + 10, 54), "C_VerifySignatureUpdate accepts a second part");
+    want(CKR_OK, f32->C_VerifySignatureUpdate(session, data + 10, 54),
+         "C_VerifySignatureUpdate accepts a second part");
     want(CKR_OK, f32->C_VerifySignatureFinal(session), "C_VerifySignatureFinal");
     (void)f32->C_VerifySignatureInit(session, &m, keys.rsa_public, signature, size);
-    want(CKR_SIGNATURE_INVALID, f32->C_VerifySignature(session, data, 63), "verification of other data fails");
+    want(CKR_SIGNATURE_INVALID, f32->C_VerifySignature(session, data, 63),
+         "verification of other data fails");
     (void)f32->C_VerifySignatureInit(session, &m, keys.rsa_public, signature, 255);
     want(CKR_SIGNATURE_LEN_RANGE, f32->C_VerifySignature(session, data, 64), "a short signature");
     (void)f32->C_VerifySignatureInit(session, &m, keys.rsa_public, signature, size);
@@ -134,7 +139,8 @@ void conf_three(void)
          "an unknown user name is refused");
     want(CKR_USER_TYPE_INVALID, f3->C_LoginUser(session, CKU_SO, pin, pin_size, krco, 4),
          "a user name must match the user type");
-    want(CKR_ARGUMENTS_BAD, f3->C_LoginUser(session, CKU_USER, pin, pin_size, NULL, 4), "a NULL user name with a length is refused");
+    want(CKR_ARGUMENTS_BAD, f3->C_LoginUser(session, CKU_USER, pin, pin_size, NULL, 4),
+         "a NULL user name with a length is refused");
     cancel();
     messages();
 }

@@ -54,7 +54,7 @@ void want_of(CK_RV wanted, CK_RV rv, const char *detail, const char *name);
 CK_RV conf_open(CK_FLAGS more, CK_SESSION_HANDLE *out); /* CKF_SERIAL_SESSION is added */
 /* Reopens the group's session, discarding its objects and any operation left active by a
  * failure. */
-void conf_again(void);
+void conf_reopen_session(void);
 CK_RV conf_login(CK_SESSION_HANDLE s);
 CK_RV conf_data(const char *label, CK_BBOOL *token, CK_OBJECT_HANDLE *out);
 CK_RV conf_aes(CK_OBJECT_HANDLE *out);

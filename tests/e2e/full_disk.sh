@@ -16,7 +16,7 @@ fi
 end_disks() {
     local code=$?
     "$here/deploy/down.sh" >/dev/null 2>&1
-    [ "$e2e_failed" -eq 0 ] || e2e_tell
+    [ "$e2e_failed" -eq 0 ] || e2e_print_logs
     umount -l "$DIR/m1/backup" "$DIR/m1"
     (exit "$code")
     e2e_end

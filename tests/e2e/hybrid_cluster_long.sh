@@ -42,7 +42,7 @@ prepare_root() {
     chmod +x bin/*
 }
 if [ "$(debian_release)" = 12 ]; then
-    why=$(release_hindrance)
+    why=$(release_unavailable_reason)
     [ -z "$why" ] || { skip "suite 2" "$why"; e2e_finish; }
     root=(in_release 13) build=$here/build/dev BUILD=$DIR/bin BIN=$here/build/dev/tests/quick
     mode=(MODE=dev)

@@ -23,7 +23,7 @@ stop_leader() {
     start_member "$m"
     wait_ok 30 "$m back" member_is "$m" authorized || return 1
     tail -n 40 "$DIR/$m/log/ringkeepd.log" | grep -q 'leadership transferred' || return 1
-    maker_well
+    maker_succeeded
 }
 for n in 1 2 3; do t "stop $n: the leader hands over and no creation fails" stop_leader; done
 # A daemon must not crash if it stops while entries are still being applied.

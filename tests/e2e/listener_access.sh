@@ -23,7 +23,7 @@ early_data() {
 }
 t "a TLS session is resumed, but early data is not accepted" early_data
 maker_end
-others_served() { maker_well && maker_has 21; }
+others_served() { maker_succeeded && maker_has 21; }
 t "a legitimate client was served during the malformed requests" others_served
 same_daemon() { [ "$(daemon_pid m1)" = "$before" ]; }
 t "the malformed requests did not restart the daemon" same_daemon

@@ -27,7 +27,7 @@ done
 wait $flood || e2e_failed=1
 maker_end
 
-others_served() { maker_well && maker_has 21; }
+others_served() { maker_succeeded && maker_has 21; }
 t "a connected client is served during the flood" others_served
 new_served() { cat "$DIR/refused"; echo "$new new clients served, $refused refused"; [ $new -gt 5 ] && [ $refused -eq 0 ]; }
 t "new clients are served during the flood" new_served

@@ -18,7 +18,7 @@ done
 maker_end
 three_kills() { [ "$killed" -eq 3 ]; }
 t "three daemons were killed" three_kills
-t "no key creation fails while daemons are killed" maker_well
+t "no key creation fails while daemons are killed" maker_succeeded
 t "more than a hundred keys were acknowledged" maker_has 101
 t "digests agree after the kills" digests_agree
 all_there() { # every acknowledged id is in the member's own store, once

@@ -37,7 +37,7 @@ erased() { admin "$1" status --verbose | tee /dev/stderr | grep -q 'removed from
 t "the removed member reports its removal" wait_ok 10 "erased" erased "$first"
 maker_more 50
 maker_end
-t "no key creation fails during the leader's removal" maker_well
+t "no key creation fails during the leader's removal" maker_succeeded
 t "one of the two remaining members votes" wait_ok 20 "one voter" voters "$second" 1
 sealed_for_good() { sleep 4; reports_no_smk "$1"; }
 t "the removed member cannot obtain the SMK" sealed_for_good "$first"

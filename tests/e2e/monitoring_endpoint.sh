@@ -58,7 +58,7 @@ before=$(daemon_pid m1)
 maker_begin
 python3 "$here/tests/e2e/bad_http.py" $((9410 + BASE)) || e2e_failed=1
 maker_end
-others_served() { maker_well && maker_has 21; }
+others_served() { maker_succeeded && maker_has 21; }
 t "clients were served during the malformed HTTP requests" others_served
 same_daemon() { [ "$(daemon_pid m1)" = "$before" ]; }
 t "malformed HTTP did not restart the daemon" same_daemon

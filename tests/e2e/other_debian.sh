@@ -25,7 +25,7 @@ mounted() { # mounts a tmpfs inside a Debian root, in a private mount namespace
         [ -e "$RELEASE_ROOTS/1/dev/null" ] && umount "$RELEASE_ROOTS/1/dev" && release_remove 1 && [ ! -e "$RELEASE_ROOTS/1" ]' "$here"
 }
 [[ $BUILD != */asan ]] || none "it has a build of its own, without sanitizers"
-why=$(release_hindrance)
+why=$(release_unavailable_reason)
 [ -z "$why" ] || none "$why"
 t "a Debian root is not removed while something is mounted inside it" mounted
 

@@ -117,7 +117,7 @@ for m in $(members); do
     t "no secret in the launcher of $m" "$canary" memory "$needles" "$(member_pid "$m")"
 done
 maker_end
-served() { maker_well && maker_has 51; }
+served() { maker_succeeded && maker_has 51; }
 t "no key creation failed during the searches" served
 for m in $(members); do
     mapfile -t workers < <(workers_of "$m")

@@ -26,7 +26,7 @@ t "all records are resealed without a keyring password" reaches phase "ready to 
 t "a rollover cannot be aborted once the new SMK is in use" refused_text 1 'already in use' rollover abort "${po[@]}"
 AT=m3 t "the SMK rollover ends" end
 maker_end
-t "no creation failed" maker_well
+t "no creation failed" maker_succeeded
 t "only the idle keyring's private key is not yet resealed" reaches objects_left 1
 t "status names the keyring that is not yet resealed" wait_ok 10 "m2's own count" status_has m2 'older SMK (1): idle'
 for m in m1 m2 m3; do t "the core of $m has erased the old SMK" wait_ok 20 "its log line" grep -r 'previous SMK erased' "$DIR/$m/log"; done

@@ -13,7 +13,7 @@ shares=(--share "$made/shares/share-1.txt" --share "$made/shares/share-3.txt")
 end_disk() {
     local code=$?
     "$here/deploy/down.sh" >/dev/null 2>&1
-    [ "$e2e_failed" -eq 0 ] || e2e_tell
+    [ "$e2e_failed" -eq 0 ] || e2e_print_logs
     umount -l "$DIR/m1"
     (exit "$code")
     e2e_end

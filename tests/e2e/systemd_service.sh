@@ -19,7 +19,7 @@ none() { # none REASON: skips the rest of the script
     e2e_finish
 }
 [[ $BUILD != */asan ]] || none "packages hold the release build"
-why=$(service_hindrance)
+why=$(service_unavailable_reason)
 [ -z "$why" ] || none "$why"
 [ -e "$RELEASE_ROOTS/$release/service-root" ] || none "there is no bare Debian $release with systemd: make service-test makes one"
 machines_end() {

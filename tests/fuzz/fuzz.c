@@ -11,12 +11,12 @@
 #include "base/log.h"
 
 static const char *seed_dir;
-static int said = STDERR_FILENO; /* a copy of stderr that survives -close_fd_mask=2 */
+static int report_fd = STDERR_FILENO; /* a copy of stderr that survives -close_fd_mask=2 */
 
 void fuzz_must(bool holds, const char *rule)
 {
     if (!holds) {
-        (void)dprintf(said, "finding: broken rule: %s\n", rule);
+        (void)dprintf(report_fd, "finding: broken rule: %s\n", rule);
         abort();
     }
 }
@@ -24,7 +24,7 @@ void fuzz_must(bool holds, const char *rule)
 int LLVMFuzzerInitialize(int *argc, char ***argv)
 {
     static const char flag[] = "--seeds=";
-    said = dup(STDERR_FILENO);
+    report_fd = dup(STDERR_FILENO);
     log_init("fuzz", LOG_LEVEL_ERROR, false);
     for (int i = 1; i < *argc; i++) {
         if (strncmp((*argv)[i], flag, sizeof flag - 1) == 0) {

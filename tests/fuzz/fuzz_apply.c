@@ -10,7 +10,7 @@
 #define COMMANDS 8u
 
 static struct keyring_fixture fixture;
-static bool made;
+static bool initialized;
 
 static void apply(struct bytes command)
 {
@@ -35,10 +35,10 @@ static void apply(struct bytes command)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct fuzz_input in = fuzz_open(data, size);
-    if (!made) {
+    if (!initialized) {
         fixture_keyring(&fixture, 64);
         fixture_commit(&fixture);
-        made = true;
+        initialized = true;
     }
     for (unsigned i = 0; i < COMMANDS && in.left > 0; i++) {
         const unsigned length = fuzz_u16(&in);
@@ -46,7 +46,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     if (fixture.index > 4000) { /* start over to bound the store's size */
         fixture_close(&fixture);
-        made = false;
+        initialized = false;
     }
     return 0;
 }

@@ -62,7 +62,7 @@ static void try_box(struct bytes in)
               "nobody sealed this box");
 }
 
-static const uint8_t asking[32] = { 7 }; /* private key of the importing core */
+static const uint8_t requester_key[32] = { 7 }; /* private key of the importing core */
 
 /* An accepted migration request must encode back to the same signed bytes. */
 static void try_request(struct bytes in)
@@ -70,7 +70,7 @@ static void try_request(struct bytes in)
     struct migration_request q;
     uint8_t back[MIGRATION_REQUEST];
     if (migration_request_read(in, &q) == ERR_OK) {
-        fuzz_must(migration_request_write(&q, asking, back) == ERR_OK, "it is written");
+        fuzz_must(migration_request_write(&q, requester_key, back) == ERR_OK, "it is written");
         fuzz_must(memcmp(back, in.data, MIGRATION_REQUEST_FIELDS) == 0,
                   "a request has one encoding");
     }
@@ -140,7 +140,7 @@ static size_t make_file(uint8_t *out)
     };
     struct backup_head h = { .time = 1700000000, .index = 9, .label = "seed", .box_size = BOX };
     struct backup_end end = { .chunks = 1, .rows = 1 };
-    uint8_t private[32] = { 1 }, said[BACKUP_SIGNED], packed[LIMIT_BACKUP_SHARE_MANIFEST];
+    uint8_t private[32] = { 1 }, signed_bytes[BACKUP_SIGNED], packed[LIMIT_BACKUP_SHARE_MANIFEST];
     const size_t size = backup_share_manifest_write(&share_manifest, packed);
     h.share_manifest_size = (uint32_t)size;
     fuzz_must(ed25519_public(private, h.id_pub) == ERR_OK, "a key");
@@ -154,9 +154,9 @@ static size_t make_file(uint8_t *out)
     const struct bytes before = bytes_of(out, at);
     digest_sha256(&before, 1, end.hash);
     backup_end_write(&end, out + at);
-    backup_signed_text(h.cluster_id, h.backup_id, out + at, said);
-    fuzz_must(ed25519_sign(private, bytes_of(said, sizeof said), out + at + BACKUP_END_FIELDS) ==
-                  ERR_OK,
+    backup_signed_text(h.cluster_id, h.backup_id, out + at, signed_bytes);
+    fuzz_must(ed25519_sign(private, bytes_of(signed_bytes, sizeof signed_bytes),
+                           out + at + BACKUP_END_FIELDS) == ERR_OK,
               "a signature");
     return at + BACKUP_END;
 }
@@ -179,8 +179,8 @@ void fuzz_seeds(void)
     fuzz_seed("share", bytes_of(words, 1 + strlen(words + 1)));
     struct migration_request q = { .made = 1700000000, .until = 1700003600, .label = "there" };
     file[0] = 5;
-    fuzz_must(ed25519_public(asking, q.id_pub) == ERR_OK &&
-                  migration_request_write(&q, asking, file + 1) == ERR_OK,
+    fuzz_must(ed25519_public(requester_key, q.id_pub) == ERR_OK &&
+                  migration_request_write(&q, requester_key, file + 1) == ERR_OK,
               "a request");
     fuzz_seed("request", bytes_of(file, 1 + MIGRATION_REQUEST));
 }

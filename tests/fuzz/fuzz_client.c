@@ -99,7 +99,7 @@ static void open_cluster(void)
 /* the application's calls */
 
 /* Allocates exactly `size` bytes, so that ASan catches any overrun. */
-static void *room(size_t size)
+static void *alloc_exact(size_t size)
 {
     void *p = calloc(1, size > 0 ? size : 1);
     fuzz_must(p != NULL, "memory");
@@ -123,7 +123,7 @@ static void read_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object)
             continue;
         }
         const CK_ULONG size = a.ulValueLen;
-        a.pValue = room(size);
+        a.pValue = alloc_exact(size);
         const CK_RV rv = f->C_GetAttributeValue(session, object, &a, 1);
         fuzz_must(rv != CKR_OK || a.ulValueLen <= size,
                   "an attribute is no larger than its buffer");
@@ -146,7 +146,7 @@ static void use(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object)
     for (CK_ULONG size = 1; size <= 64;
          size *= 8) { /* CKR_BUFFER_TOO_SMALL keeps the operation active */
         CK_ULONG got = size;
-        CK_BYTE *out = room(size);
+        CK_BYTE *out = alloc_exact(size);
         rv = f->C_Sign(session, data, sizeof data, out, &got);
         fuzz_must(rv != CKR_OK || got <= size, "a signature is no larger than its buffer");
         free(out);
@@ -158,7 +158,7 @@ static void use(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object)
 
 static void find(CK_SESSION_HANDLE session)
 {
-    CK_OBJECT_HANDLE *found = room(2 * sizeof *found);
+    CK_OBJECT_HANDLE *found = alloc_exact(2 * sizeof *found);
     CK_ULONG count = 0;
     if (f->C_FindObjectsInit(session, NULL, 0) == CKR_OK) {
         for (unsigned i = 0; i < 3 && f->C_FindObjects(session, found, 2, &count) == CKR_OK; i++) {
@@ -173,7 +173,7 @@ static void find(CK_SESSION_HANDLE session)
     free(found);
 }
 
-static void make(CK_SESSION_HANDLE session)
+static void generate(CK_SESSION_HANDLE session)
 {
     CK_MECHANISM aes = { CKM_AES_KEY_GEN, NULL, 0 };
     CK_BBOOL yes = CK_TRUE;
@@ -181,7 +181,7 @@ static void make(CK_SESSION_HANDLE session)
     CK_ATTRIBUTE template[] = { { CKA_TOKEN, &yes, sizeof yes },
                                 { CKA_VALUE_LEN, &size, sizeof size } };
     CK_OBJECT_HANDLE key = 0;
-    CK_BYTE *out = room(21);
+    CK_BYTE *out = alloc_exact(21);
     if (f->C_GenerateKey(session, &aes, template, 2, &key) == CKR_OK) {
         read_attributes(session, key);
     }
@@ -189,10 +189,10 @@ static void make(CK_SESSION_HANDLE session)
     free(out);
 }
 
-static void be_a_program(void)
+static void run_application(void)
 {
     CK_ULONG count = 2;
-    CK_SLOT_ID *slots = room(count * sizeof *slots);
+    CK_SLOT_ID *slots = alloc_exact(count * sizeof *slots);
     CK_SESSION_HANDLE session = 0;
     CK_TOKEN_INFO info;
     ringkeep_set_call_ms(p11_client(), CALL_MS);
@@ -203,7 +203,7 @@ static void be_a_program(void)
             (void)f->C_Login(session, CKU_USER, (CK_BYTE *)cluster.password,
                              strlen(cluster.password));
             find(session);
-            make(session);
+            generate(session);
         }
     }
     free(slots);
@@ -225,7 +225,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     set_input(data, size);
     fake_cluster_pin(&cluster, 1); /* undo pins that the previous input changed */
     if (f->C_Initialize(NULL) == CKR_OK) {
-        be_a_program();
+        run_application();
         (void)f->C_Finalize(NULL);
     }
     set_input((const uint8_t *)"", 0);
@@ -240,7 +240,7 @@ void fuzz_seeds(void)
     static const struct {
         const char *name;
         uint8_t size, fields[24];
-    } lies[] = {
+    } forged[] = {
         { "data", 6, { 0xaa, 0x01, 3, 1, 2, 3 } },
         { "session", 3, { 0x88, 0x01, 9 } },
         { "object", 15, { 0x92, 0x01, 12, 0x0a, 2, 1, 1, 0x10, 9, 0x18, 1, 0x22, 0, 0x28, 1 } },
@@ -249,14 +249,14 @@ void fuzz_seeds(void)
     };
     fuzz_seed("honest", bytes_of("", 0));
     for (unsigned answer = 0; answer < 12; answer++) {
-        for (size_t i = 0; i < sizeof lies / sizeof lies[0]; i++) {
+        for (size_t i = 0; i < sizeof forged / sizeof forged[0]; i++) {
             uint8_t out[64] = { 0 };
             char name[32];
             out[answer] = TWIST_FIELDS;
-            out[answer + 1] = lies[i].size;
-            memcpy(out + answer + 3, lies[i].fields, lies[i].size);
-            (void)snprintf(name, sizeof name, "%s-%u", lies[i].name, answer);
-            fuzz_seed(name, bytes_of(out, answer + 3u + lies[i].size));
+            out[answer + 1] = forged[i].size;
+            memcpy(out + answer + 3, forged[i].fields, forged[i].size);
+            (void)snprintf(name, sizeof name, "%s-%u", forged[i].name, answer);
+            fuzz_seed(name, bytes_of(out, answer + 3u + forged[i].size));
         }
     }
 }

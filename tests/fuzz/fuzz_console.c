@@ -29,8 +29,8 @@ static void check_paging(json_t *in)
     json_auto_t *page = page_of(in, rows);
     (void)json_object_del(in, "offset");
     (void)json_object_set_new(in, "limit", json_integer(LIMIT_CONSOLE_PAGE));
-    json_auto_t *whole = page_of(in, rows);
-    const json_t *part = json_object_get(page, "rows"), *all = json_object_get(whole, "rows");
+    json_auto_t *full = page_of(in, rows);
+    const json_t *part = json_object_get(page, "rows"), *all = json_object_get(full, "rows");
     const size_t offset = (size_t)json_integer_value(json_object_get(page, "offset"));
     for (size_t i = 0; i < json_array_size(part) && offset + i < LIMIT_CONSOLE_PAGE; i++) {
         fuzz_must(json_array_get(part, i) == json_array_get(all, offset + i), "a slice");

@@ -11,7 +11,7 @@
 static const uint8_t zero[CRYPT_KEY];
 static const struct domains one_domain = { .count = 1 };
 static const struct container_passwords password = { 1, 1, { { zero, 8 } } };
-static uint8_t room[LIMIT_BLOB];
+static uint8_t buffer[LIMIT_BLOB];
 
 static const struct container_key *key(void)
 {
@@ -29,11 +29,12 @@ static void containers(struct bytes in)
     struct container_passwords p;
     struct seal_opened o;
     struct bytes item;
-    if (container_parse(in, &h) == ERR_OK && container_open(k, &password, &h, in, room) == ERR_OK) {
+    if (container_parse(in, &h) == ERR_OK &&
+        container_open(k, &password, &h, in, buffer) == ERR_OK) {
         fuzz_must(h.body_size == sizeof zero, "only what was sealed opens");
     }
     if (container_passwords_decode(in, &p) == ERR_OK) {
-        fuzz_must(bytes_equal(in, bytes_of(room, container_passwords_encode(&p, room))),
+        fuzz_must(bytes_equal(in, bytes_of(buffer, container_passwords_encode(&p, buffer))),
                   "passwords have one encoding");
     }
     for (struct bytes rest = in; container_next(&rest, &o) == ERR_OK;) {
@@ -77,18 +78,18 @@ void fuzz_seeds(void)
 {
     static const uint8_t body[CONTAINER_ENTRY] = { 1, [ID_SIZE] = BLOB_PUBLIC };
     struct container_header h = { .purpose = CONTAINER_CLONED, .count = 1 };
-    uint8_t *at = room + CONTAINER_TRANSFER_HEAD;
+    uint8_t *at = buffer + CONTAINER_TRANSFER_HEAD;
     for (unsigned i = 0; i < 2; i++) {
         fuzz_must(container_seal(key(), i == 0 ? &password : NULL, &h, bytes_of(zero, sizeof zero),
                                  at, 1024) == ERR_OK,
                   "a container");
         fuzz_seed(i == 0 ? "locked" : "plain", bytes_of(at, container_size(&h)));
     }
-    fuzz_must(domain_offer_write(&(struct domain_offer){ 0 }, &one_domain, room) == ERR_OK,
+    fuzz_must(domain_offer_write(&(struct domain_offer){ 0 }, &one_domain, buffer) == ERR_OK,
               "an offer");
-    fuzz_seed("offer", bytes_of(room, DOMAIN_OFFER_HEAD + DOMAIN_MAC));
-    fuzz_seed("transfer", bytes_of(room, CONTAINER_TRANSFER_HEAD + container_size(&h)));
+    fuzz_seed("offer", bytes_of(buffer, DOMAIN_OFFER_HEAD + DOMAIN_MAC));
+    fuzz_seed("transfer", bytes_of(buffer, CONTAINER_TRANSFER_HEAD + container_size(&h)));
     fuzz_seed("body", bytes_of(body, sizeof body));
-    fuzz_must(domain_secret_generate((char *)room) == ERR_OK, "a secret");
-    fuzz_seed("secret", bytes_of(room, DOMAIN_SECRET_TEXT));
+    fuzz_must(domain_secret_generate((char *)buffer) == ERR_OK, "a secret");
+    fuzz_seed("secret", bytes_of(buffer, DOMAIN_SECRET_TEXT));
 }

@@ -287,7 +287,7 @@ static void value(struct fuzz_input *in,
 
 /* A blob replaces an object id, and a continuation replaces a key. A valid request does not have
  * both, so CHOICE_GOOD omits these fields. */
-static bool is_instead(const char *name)
+static bool is_alternative_field(const char *name)
 {
     return strcmp(name, "blob") == 0 || strcmp(name, "continuation") == 0;
 }
@@ -305,7 +305,7 @@ static void fill(struct fuzz_input *in,
             is_message || f->type == PROTOBUF_C_TYPE_BYTES || f->type == PROTOBUF_C_TYPE_STRING;
         const bool optional = f->label != PROTOBUF_C_LABEL_REQUIRED;
         if (optional &&
-            (choice == CHOICE_ABSENT || (choice == CHOICE_GOOD && is_instead(f->name)))) {
+            (choice == CHOICE_ABSENT || (choice == CHOICE_GOOD && is_alternative_field(f->name)))) {
             continue;
         }
         put_varint(out, (uint64_t)f->id << 3 | (sized ? 2u : 0u));

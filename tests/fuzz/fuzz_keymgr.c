@@ -13,7 +13,7 @@
 #define REQUESTS 12u
 
 static struct world world;
-static bool made;
+static bool initialized;
 static struct smk_opener secrets[SMK_USES];
 static unsigned answers;
 static uint64_t last_number;
@@ -70,9 +70,9 @@ static void ask(struct fuzz_input *in)
 
 static void prepare(void)
 {
-    if (!made) {
+    if (!initialized) {
         world_make(&world);
-        made = true;
+        initialized = true;
         for (unsigned use = 0; use < SMK_USES; use++) {
             keymgr_test_opener(world.core.keymgr, (enum smk_use)use, &secrets[use]);
         }
@@ -258,7 +258,7 @@ static void plain_seeds(void)
 void fuzz_seeds(void)
 {
     plain_seeds();
-    BUF_SCOPED whole = { 0 };
+    BUF_SCOPED sequence = { 0 };
     for (size_t i = 0; i < SEEDS; i++) {
         BUF_SCOPED one = { 0 };
         fuzz_line_write(&one, &seeds[i].line);
@@ -266,8 +266,8 @@ void fuzz_seeds(void)
         const unsigned command = seeds[i].line.command;
         if (command == CORE_CLONE_M1 || command == CORE_CLONE_CHECK || command == CORE_CLONE_M3 ||
             command == CORE_CLONE_DONE) {
-            fuzz_line_write(&whole, &seeds[i].line);
+            fuzz_line_write(&sequence, &seeds[i].line);
         }
     }
-    fuzz_seed("inheritance", buf_bytes(&whole));
+    fuzz_seed("inheritance", buf_bytes(&sequence));
 }

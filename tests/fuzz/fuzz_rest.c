@@ -25,19 +25,19 @@ static size_t commands(void)
     return count;
 }
 
-static void check_again(const struct answer_command *v,
-                        const Ringkeep__AdminRequest *m,
-                        const struct buf *frame)
+static void check_round_trip(const struct answer_command *v,
+                             const Ringkeep__AdminRequest *m,
+                             const struct buf *frame)
 {
     BUF_SCOPED body = { 0 }, again = { 0 };
-    char wrong[FORM_PROBLEM_SIZE];
+    char error_text[FORM_PROBLEM_SIZE];
     json_t *object = answer_json_request(m);
     char *text = json_dumps(object, 0);
     json_decref(object);
     fuzz_must(text != NULL && buf_append(&body, bytes_of_text(text), 8 * BODY) == ERR_OK,
               "a request can be printed");
     free(text);
-    fuzz_must(form_frame(v, &body, &again, wrong) == ERR_OK &&
+    fuzz_must(form_frame(v, &body, &again, error_text) == ERR_OK &&
                   bytes_equal(buf_bytes(&again), buf_bytes(frame)),
               "what is printed of a request is this request");
 }
@@ -51,13 +51,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct frame f;
     void *message = NULL;
     size_t used = 0;
-    char wrong[FORM_PROBLEM_SIZE];
+    char error_text[FORM_PROBLEM_SIZE];
     (void)answer_command(fuzz_u8(&in) % commands(), &v);
     fuzz_must(buf_append(&text, fuzz_rest(&in), BODY) == ERR_OK, "memory");
     if (v.read_only && (text.size == 0 || text.data[text.size - 1] != '\0')) {
         return 0; /* the listener ends each query parameter with NUL */
     }
-    if (form_frame(&v, &text, &frame, wrong) != ERR_OK) {
+    if (form_frame(&v, &text, &frame, error_text) != ERR_OK) {
         return 0;
     }
     fuzz_must(frame_parse(buf_bytes(&frame), LIMIT_FRAME_ADMIN, &f, &used) == ERR_OK &&
@@ -67,7 +67,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                   ERR_OK,
               "that can be read");
     if (!v.read_only) {
-        check_again(&v, message, &frame);
+        check_round_trip(&v, message, &frame);
     }
     return 0;
 }

@@ -26,8 +26,8 @@ static struct seal_ring ring;
 
 static void prepare(void)
 {
-    static bool made;
-    if (!made) {
+    static bool initialized;
+    if (!initialized) {
         fuzz_must(crypt_init() == ERR_OK, "OpenSSL starts");
         cheap_scrypt_allow(true);
         opener.count = 1;
@@ -37,7 +37,7 @@ static void prepare(void)
         fuzz_must(seal_ring_add(&ring, SEAL_BLOB_KEY, id, 0, key) == ERR_OK &&
                       seal_ring_add(&ring, SEAL_PUBLIC_KEY, id, 0, key) == ERR_OK,
                   "a ring of keys");
-        made = true;
+        initialized = true;
     }
 }
 
@@ -161,12 +161,12 @@ static void record_body(struct bytes b)
                              sealed + BLOB_RECORD_HEADER,
                              sealed + BLOB_RECORD_HEADER + b.size) == ERR_OK,
               "sealing works");
-    struct bytes whole = bytes_of(sealed, BLOB_RECORD_HEADER + b.size + BLOB_TAG);
-    if (record_open(whole, BLOB_RECORD, id, &opener, &r) == ERR_OK) {
+    struct bytes encoded = bytes_of(sealed, BLOB_RECORD_HEADER + b.size + BLOB_TAG);
+    if (record_open(encoded, BLOB_RECORD, id, &opener, &r) == ERR_OK) {
         uint8_t again[LIMIT_RECORD];
         size_t size = 0;
         fuzz_must(record_seal_with(&r, &opener, h.nonce, again, &size) == ERR_OK &&
-                      bytes_equal(bytes_of(again, size), whole),
+                      bytes_equal(bytes_of(again, size), encoded),
                   "a record has one encoding");
     }
 }
@@ -242,13 +242,13 @@ static void unwrapped(struct bytes b)
 {
     static uint8_t material[LIMIT_IMPORT_MATERIAL], again[LIMIT_WRAPPED];
     struct wrapping_private found;
-    struct key_info whole;
+    struct key_info info;
     size_t size = 0;
     if (wrapping_decode_private(b, material, sizeof material, &size, &found) == ERR_OK) {
         fuzz_must(size > 0 && size <= sizeof material, "material fits");
     }
-    if (wrapping_decode_native(b, &whole) == ERR_OK) {
-        fuzz_must(wrapping_encode_native(&whole, again, sizeof again, &size) == ERR_OK &&
+    if (wrapping_decode_native(b, &info) == ERR_OK) {
+        fuzz_must(wrapping_encode_native(&info, again, sizeof again, &size) == ERR_OK &&
                       bytes_equal(bytes_of(again, size), b),
                   "the whole form has one encoding");
     }
@@ -313,17 +313,17 @@ static void delegation_body(struct bytes b)
 static void smk_file(struct bytes b)
 {
     uint8_t file[SMK_BACKUP], again[SMK_BACKUP_HEAD];
-    struct smk_backup said;
+    struct smk_backup backup;
     struct smk_box box;
-    (void)smk_backup_read(b, &said);
+    (void)smk_backup_read(b, &backup);
     if (b.size != SMK_BACKUP_SIGNED_PART) {
         return;
     }
     memcpy(file, b.data, b.size);
     fuzz_must(ed25519_public(key, file + 72) == ERR_OK && smk_backup_sign(key, file) == ERR_OK,
               "a file is signed");
-    if (smk_backup_read(bytes_of(file, sizeof file), &said) == ERR_OK) {
-        smk_backup_head_write(&said, again);
+    if (smk_backup_read(bytes_of(file, sizeof file), &backup) == ERR_OK) {
+        smk_backup_head_write(&backup, again);
         fuzz_must(memcmp(again, file, sizeof again) == 0, "a head has one encoding");
         (void)smk_box_open(file + SMK_BACKUP_HEAD, key, file, &box);
     }
@@ -480,9 +480,9 @@ static void seed_slot(void)
 
 static void seed_smk_file(void)
 {
-    const struct smk_backup said = { .time = 1, .cluster = "cluster", .label = "safe" };
+    const struct smk_backup backup = { .time = 1, .cluster = "cluster", .label = "safe" };
     uint8_t file[SMK_BACKUP_SIGNED_PART] = { 0 };
-    smk_backup_head_write(&said, file);
+    smk_backup_head_write(&backup, file);
     seed("smk_file", SMK_FILE, bytes_of(file, sizeof file));
 }
 

@@ -8,7 +8,7 @@
 #include "proto/delegation.h"
 #include "tests/fuzz/fuzz.h"
 
-static bool nobody(const void *arg, const char *name, unsigned uid)
+static bool never_taken(const void *arg, const char *name, unsigned uid)
 {
     (void)arg;
     fuzz_must(account_name_valid(name) && uid >= ACCOUNT_UID_FIRST &&
@@ -23,7 +23,7 @@ static void file(struct bytes text)
     BUF_SCOPED out = { 0 };
     BUF_SCOPED again = { 0 };
     unsigned line = 0;
-    const struct ssh_users_how how = { .gid = 79999, .shell = "/bin/false", .taken = nobody };
+    const struct ssh_users_how how = { .gid = 79999, .shell = "/bin/false", .taken = never_taken };
     if (ssh_users_read(text, &p, &line) != ERR_OK) {
         fuzz_must(p.count == 0, "nothing is kept of a bad file");
         return;

@@ -21,7 +21,7 @@
 
 #define TOKEN "0123456789abcdef"
 #define ACCOUNT "rkt_of_a_monitor"
-#define TURNS 40u
+#define MAX_ITERATIONS 40u
 
 static struct appliance_fixture fixture;
 static struct web web;
@@ -93,11 +93,11 @@ static void begin(void)
 
 /* Runs the listener's loop until it closes the connection, for at most MAX_ITERATIONS. Stores the
  * response in `out` as a string. */
-static void turn(int fd, char *out, size_t size)
+static void read_response(int fd, char *out, size_t size)
 {
     size_t used = 0;
     (void)shutdown(fd, SHUT_WR);
-    for (unsigned i = 0; i < TURNS; i++) {
+    for (unsigned i = 0; i < MAX_ITERATIONS; i++) {
         (void)uv_run(&web.loop, UV_RUN_NOWAIT);
         fixture_spin(&fixture);
         const ssize_t n = recv(fd, out + used, size - 1 - used, MSG_DONTWAIT);
@@ -120,7 +120,7 @@ static int connect_listener(enum web_site site)
 }
 
 /* Closes the connection and runs the loop so that the listener notices. */
-static void leave(int fd)
+static void disconnect(int fd)
 {
     (void)close(fd);
     for (unsigned i = 0; i < 3; i++) {
@@ -128,14 +128,14 @@ static void leave(int fd)
     }
 }
 
-static bool says(enum web_site site, const char *request, const char *answer)
+static bool responds_with(enum web_site site, const char *request, const char *answer)
 {
     static char out[65536];
     const int fd = connect_listener(site);
     fuzz_must(send(fd, request, strlen(request), MSG_NOSIGNAL) == (ssize_t)strlen(request),
               "a request");
-    turn(fd, out, sizeof out);
-    leave(fd);
+    read_response(fd, out, sizeof out);
+    disconnect(fd);
     return strncmp(out, answer, strlen(answer)) == 0;
 }
 
@@ -155,23 +155,24 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         }
         (void)uv_run(&web.loop, UV_RUN_NOWAIT);
     }
-    turn(fd, out, sizeof out);
+    read_response(fd, out, sizeof out);
     const bool guessed = memmem(data, size, TOKEN, sizeof TOKEN - 1) != NULL ||
                          memmem(data, size, ACCOUNT, sizeof ACCOUNT - 1) != NULL;
     fuzz_must(guessed || strstr(out, "ringkeep_ready") == NULL,
               "metrics only for who has the token");
     fuzz_must(guessed || strstr(out, "{\"ok\": true") == NULL, "REST only for who has an account");
-    leave(fd);
+    disconnect(fd);
     web_expire(&web, UINT64_MAX);
     fixture.now_ms += 10000; /* pipelined requests may have used up the quota */
     /* Any status is fine: /live may report a stalled loop, because the fake clock jumps ahead. */
-    fuzz_must(says(WEB_MONITORING, "GET /live HTTP/1.1\r\nHost: m1\r\n\r\n", "HTTP/1.1 "),
+    fuzz_must(responds_with(WEB_MONITORING, "GET /live HTTP/1.1\r\nHost: m1\r\n\r\n", "HTTP/1.1 "),
               "others are answered");
-    fuzz_must(says(WEB_REST,
-                   "GET /api/v1/whoami HTTP/1.1\r\nHost: m1\r\nAuthorization: Bearer " ACCOUNT
-                   "\r\n\r\n",
-                   "HTTP/1.1 200 "),
-              "and so are accounts");
+    fuzz_must(
+        responds_with(WEB_REST,
+                      "GET /api/v1/whoami HTTP/1.1\r\nHost: m1\r\nAuthorization: Bearer " ACCOUNT
+                      "\r\n\r\n",
+                      "HTTP/1.1 200 "),
+        "and so are accounts");
     return 0;
 }
 

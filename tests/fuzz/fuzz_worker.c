@@ -63,7 +63,7 @@ static const uint8_t sixteen[16] = "sixteen bytes...",
                      digest[32] = "a digest of thirty-two bytes....";
 static struct worker_fixture fixture;
 static struct buf pool[ITEMS];
-static bool made;
+static bool initialized;
 
 static void put(unsigned item, struct bytes b)
 {
@@ -267,7 +267,7 @@ static void ask(struct fuzz_input *in)
 
 static void prepare(void)
 {
-    if (!made) {
+    if (!initialized) {
         worker_fixture_open(&fixture);
         worker_fixture_policy(&fixture, POLICY_DIGEST_KEY, 1);
         make_keys();
@@ -275,7 +275,7 @@ static void prepare(void)
         make_parameters();
         make_wrapping();
         make_segments();
-        made = true;
+        initialized = true;
     }
 }
 
@@ -365,21 +365,21 @@ static void seed_lines(const struct fuzz_line *lines, size_t count)
 }
 
 /* Seeds valid requests that wrap, unwrap, derive, copy, reveal or otherwise use existing keys. */
-static void seed_keys_of_keys(void)
+static void seed_key_management(void)
 {
-    const uint8_t whole = row_of(CKM_RINGKEEP_KEY_WRAP), hkdf = row_of(CKM_HKDF_DERIVE);
+    const uint8_t key_wrap = row_of(CKM_RINGKEEP_KEY_WRAP), hkdf = row_of(CKM_HKDF_DERIVE);
     const uint8_t kbkdf = row_of(CKM_SP800_108_COUNTER_KDF), ecdh = row_of(CKM_ECDH1_DERIVE);
     const struct fuzz_line lines[] = {
         { CORE_WRAP,
           FIXTURE_USER,
           0,
-          whole,
+          key_wrap,
           5,
           { ITEM(ITEM_KEK), ITEM(ITEM_OPEN), ITEM(0), ITEM(0), ITEM(ITEM_RECORD) } },
         { CORE_UNWRAP,
           FIXTURE_USER,
           BLOB_TOKEN,
-          whole,
+          key_wrap,
           5,
           { ITEM(ITEM_KEK), ITEM(ITEM_TEMPLATE_UNWRAPPED), ITEM(0), ITEM(ITEM_WRAPPED),
             ITEM(ITEM_ID) } },
@@ -509,5 +509,5 @@ void fuzz_seeds(void)
         fuzz_seed(core_command_find(others[i].command)->name, buf_bytes(&out));
     }
     seed_operations();
-    seed_keys_of_keys();
+    seed_key_management();
 }

@@ -35,7 +35,7 @@ static void must(enum err e)
     assert(e == ERR_OK);
 }
 
-static uint8_t *room(struct buf *out, size_t size)
+static uint8_t *fill_buffer(struct buf *out, size_t size)
 {
     uint8_t *at = NULL;
     buf_clear(out);
@@ -116,7 +116,7 @@ void sample_blob(struct buf *out,
     }
     sample_id(h.object_id, 'O', object);
     memset(h.nonce, 0x9e, sizeof(h.nonce));
-    blob_header_write(&h, room(out, BLOB_OVERHEAD + size_a + h.len_k));
+    blob_header_write(&h, fill_buffer(out, BLOB_OVERHEAD + size_a + h.len_k));
 }
 
 static void any_record(
@@ -128,7 +128,7 @@ static void any_record(
     sample_id(h.smk_id, 'S', 1);
     sample_id(h.owner_id, letter, n);
     memset(h.nonce, 0x9e, sizeof(h.nonce));
-    blob_record_header_write(&h, room(out, BLOB_RECORD_HEADER + h.len + BLOB_TAG));
+    blob_record_header_write(&h, fill_buffer(out, BLOB_RECORD_HEADER + h.len + BLOB_TAG));
 }
 
 void sample_record(struct buf *out, unsigned keyring, uint64_t version, uint64_t epoch)
@@ -143,7 +143,7 @@ void sample_cluster_record(struct buf *out, uint64_t version, uint64_t epoch)
 
 void sample_invite(struct buf *out, unsigned invite)
 {
-    uint8_t *at = room(out, BLOB_INVITE_SIZE);
+    uint8_t *at = fill_buffer(out, BLOB_INVITE_SIZE);
     blob_prefix_write(BLOB_INVITE, at);
     sample_id(at + 8, 'S', 1);
     sample_id(at + 24, 'C', 1);
@@ -163,7 +163,8 @@ static void membership_row(uint8_t out[BLOB_MEMBERSHIP_ROW], unsigned member, un
 void sample_membership(struct buf *out, uint64_t version, unsigned active, unsigned removed)
 {
     const unsigned count = (unsigned)__builtin_popcount(active | removed);
-    uint8_t *at = room(out, BLOB_MEMBERSHIP_HEADER + count * BLOB_MEMBERSHIP_ROW + 24 + BLOB_TAG);
+    uint8_t *at =
+        fill_buffer(out, BLOB_MEMBERSHIP_HEADER + count * BLOB_MEMBERSHIP_ROW + 24 + BLOB_TAG);
     uint8_t *row = at + BLOB_MEMBERSHIP_HEADER;
     memset(at, 0, BLOB_MEMBERSHIP_HEADER);
     blob_prefix_write(BLOB_MEMBERSHIP, at);

@@ -22,7 +22,7 @@ set +e +o pipefail
 . "$here/tests/lib/deaths.sh"
 add_users
 # Prints each member's recent warnings and last log lines, to help diagnose a failure.
-e2e_tell() {
+e2e_print_logs() {
     local m
     for m in $(members); do
         echo "# $m"
@@ -35,7 +35,7 @@ e2e_end() {
     "$here/deploy/down.sh" >/dev/null 2>&1
     deaths_end "$DIR" || e2e_failed=1
     if [ "$e2e_failed" -ne 0 ] || [ "$code" -ne 0 ]; then
-        e2e_tell
+        e2e_print_logs
         [ -z "${KEEP:-}" ] || { echo "kept $DIR"; exit 1; }
     fi
     rm -rf "$DIR"
@@ -103,14 +103,14 @@ maker_end() { # stops the generator after ten more keys, which show that it stil
     wait "$maker"
     maker_code=$?
 }
-maker_well() { tail -n 1 "$DIR/made" && [ "$maker_code" -eq 0 ] && ! grep '^error' "$DIR/made"; }
+maker_succeeded() { tail -n 1 "$DIR/made" && [ "$maker_code" -eq 0 ] && ! grep '^error' "$DIR/made"; }
 while_making() { # while_making COMMAND...: runs COMMAND under key creation; both must succeed
     local code
     maker_begin || { kill "$maker" 2>/dev/null; return 1; }
     "$@"
     code=$?
     maker_end
-    maker_well && maker_has 20 && return "$code"
+    maker_succeeded && maker_has 20 && return "$code"
 }
 
 stop_member() {

@@ -9,7 +9,7 @@ RELEASE_BASES=$RELEASE_ROOTS/minimal
 PATH=$PATH:/usr/sbin:/sbin
 
 # Prints why a Debian root cannot be created here, or nothing if it can.
-release_hindrance() {
+release_unavailable_reason() {
     if [ -e /release-root ]; then
         echo "this is such a root itself"
     elif [ "$(id -u)" -ne 0 ]; then

@@ -8,9 +8,9 @@ SERVICE_NET=${SERVICE_NET:-10.77.0}
 machine_lead() { cat "$DIR/$1.lead"; }
 
 # Prints why test machines cannot run here, or nothing if they can.
-service_hindrance() {
+service_unavailable_reason() {
     local why
-    why=$(release_hindrance)
+    why=$(release_unavailable_reason)
     if [ -n "$why" ]; then
         echo "$why"
     elif ! command -v systemd-nspawn >/dev/null; then

@@ -29,7 +29,7 @@ export SERVICE_PACKAGES RELEASED_PACKAGES=$released/build/deb RELEASE=$release W
 (
     # shellcheck source=tests/lib/service.sh
     . "$repo/tests/lib/service.sh"
-    why=$(service_hindrance)
+    why=$(service_unavailable_reason)
     [ -z "$why" ] || fail "no machines can be made here: $why"
     SERVICE_MORE="rsyslog rsyslog-relp rsyslog-openssl snmp openssh-server openssh-client libnss-extrausers swtpm tpm2-tools libtss2-tcti-swtpm0" \
         service_root "$release" {"$SERVICE_PACKAGES","$RELEASED_PACKAGES"}/*.deb

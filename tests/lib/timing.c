@@ -31,7 +31,7 @@ void timing_spin(unsigned steps)
     }
 }
 
-static double *room(size_t n)
+static double *alloc_samples(size_t n)
 {
     double *t = calloc(n, sizeof *t);
     if (t == NULL) {
@@ -81,7 +81,7 @@ static double welch(const struct timing_case *c, double *times[2], size_t sample
 
 static bool measure(const struct timing_case *c, size_t samples)
 {
-    double *times[2] = { room(samples), room(samples) };
+    double *times[2] = { alloc_samples(samples), alloc_samples(samples) };
     const double t = fabs(welch(c, times, samples));
     printf(" |t| = %.2f over 2 x %zu\n", t, samples);
     free(times[0]);
@@ -103,14 +103,14 @@ int timing_check(const struct timing_case *c, size_t samples)
 
 double timing_correlation(const double *x, const double *t, size_t n)
 {
-    double *sorted = room(n), mx = 0, mt = 0, xx = 0, tt = 0, xt = 0;
+    double *sorted = alloc_samples(n), mx = 0, mt = 0, xx = 0, tt = 0, xt = 0;
     size_t kept = 0;
     memcpy(sorted, t, n * sizeof *t);
     qsort(sorted, n, sizeof *sorted, ascending);
-    const double latest = sorted[n - 1 - n / 20];
+    const double cutoff = sorted[n - 1 - n / 20];
     free(sorted);
     for (size_t i = 0; i < n; i++) {
-        const bool keep = t[i] <= latest;
+        const bool keep = t[i] <= cutoff;
         kept += keep;
         mx += keep ? x[i] : 0;
         mt += keep ? t[i] : 0;
@@ -118,7 +118,7 @@ double timing_correlation(const double *x, const double *t, size_t n)
     mx /= (double)kept;
     mt /= (double)kept;
     for (size_t i = 0; i < n; i++) {
-        if (t[i] <= latest) {
+        if (t[i] <= cutoff) {
             xx += (x[i] - mx) * (x[i] - mx);
             tt += (t[i] - mt) * (t[i] - mt);
             xt += (x[i] - mx) * (t[i] - mt);

@@ -216,14 +216,14 @@ static unsigned digit(struct vectors *v, char c)
 struct bytes vectors_hex(struct vectors *v, const char *name)
 {
     const char *text = vectors_text(v, name);
-    uint8_t *start = v->room + v->used, *at = start;
+    uint8_t *start = v->buffer + v->used, *at = start;
     size_t n;
     if (text == NULL) {
         fail(v, name);
         abort();
     }
     n = strlen(text);
-    if (v->used + n / 2 + 1 > sizeof v->room) {
+    if (v->used + n / 2 + 1 > sizeof v->buffer) {
         fail(v, "too long");
     }
     if (n % 2 != 0) {
@@ -240,11 +240,11 @@ struct bytes vectors_hex(struct vectors *v, const char *name)
 struct bytes vectors_number(struct vectors *v, const char *name, size_t size)
 {
     struct bytes b = vectors_hex(v, name);
-    uint8_t *out = v->room + v->used;
+    uint8_t *out = v->buffer + v->used;
     while (b.size > size && b.data[0] == 0) {
         b = bytes_of(b.data + 1, b.size - 1);
     }
-    if (b.size > size || v->used + size > sizeof v->room) {
+    if (b.size > size || v->used + size > sizeof v->buffer) {
         fail(v, name);
     }
     memset(out, 0, size - b.size);
@@ -259,10 +259,10 @@ unsigned vectors_size(const struct vectors *v, const char *name)
     return text == NULL ? 0 : (unsigned)strtoul(text, NULL, 10);
 }
 
-bool vectors_names(const char *said, const char *name)
+bool vectors_names(const char *spelling, const char *name)
 {
-    for (; *said != '\0'; said++) {
-        if (*said != '-' && *said != *name++) {
+    for (; *spelling != '\0'; spelling++) {
+        if (*spelling != '-' && *spelling != *name++) {
             return false;
         }
     }

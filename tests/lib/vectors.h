@@ -24,7 +24,7 @@ struct vectors {
         char name[40];
         char *value;
     } entry[VECTORS_NAMES];
-    uint8_t room[16 * VECTORS_VALUE]; /* decoded values of the current record */
+    uint8_t buffer[16 * VECTORS_VALUE]; /* decoded values of the current record */
     size_t used;
 };
 /* `path` is relative to the package's directory, unless it begins with '/' or '.'. */
@@ -44,6 +44,6 @@ struct bytes vectors_hex(struct vectors *v, const char *name);
 struct bytes vectors_number(struct vectors *v, const char *name, size_t size);
 unsigned vectors_size(const struct vectors *v, const char *name);
 /* Compares algorithm names, so that "SHA-224" in a file matches SHA224. */
-bool vectors_names(const char *said, const char *name);
+bool vectors_names(const char *spelling, const char *name);
 
 #endif

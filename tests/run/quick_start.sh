@@ -10,7 +10,7 @@
 . "$repo/tests/lib/release_root.sh"
 DEADLINE_S=1200
 release=${1:-$(other_release)}
-why=$(release_hindrance)
+why=$(release_unavailable_reason)
 [ -z "$why" ] || fail "cannot create a Debian $release root: $why"
 commands=$(awk '/^```sh/ { inside = 1; next } /^(```|make test)/ && inside { exit } inside' "$repo/README.md")
 grep -q '^make demo' <<<"$commands" || fail "the first commands of README.md do not include make demo"

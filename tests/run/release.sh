@@ -8,7 +8,7 @@
 # shellcheck source=tests/lib/release_root.sh
 . "$repo/tests/lib/release_root.sh"
 release=${1:-$(other_release)}
-why=$(release_hindrance)
+why=$(release_unavailable_reason)
 [ -z "$why" ] || fail "no Debian $release can be made here: $why"
 release_make "$release"
 in_release "$release" sh -c 'apt-get update -qq && apt-get install -y -qq --no-install-recommends make >/dev/null'

@@ -145,7 +145,7 @@ static uint64_t hunt(const struct sim_plan *plan, enum mutant m, uint64_t seeds,
 /* Checks that the simulator catches each mutant. `brief` skips those that need many seeds. */
 int mutants_run(const struct sim_plan *plan, bool brief)
 {
-    enum { BRIEF = 200, LEAST = 25 };
+    enum { BRIEF = 200, MIN_CAUGHT = 25 };
     unsigned tried = 0, caught = 0, unit = 0;
     for (int m = MUTANT_none + 1; m < MUTANT_COUNT; m++) {
         char verdict[240] = "";
@@ -171,5 +171,5 @@ int mutants_run(const struct sim_plan *plan, bool brief)
     }
     (void)printf("%u mutants, %u caught by the oracles of the simulator, %u by a unit test only\n",
                  tried, caught, unit);
-    return caught + unit == tried && unit * 3 <= tried && (brief || caught >= LEAST) ? 0 : 1;
+    return caught + unit == tried && unit * 3 <= tried && (brief || caught >= MIN_CAUGHT) ? 0 : 1;
 }

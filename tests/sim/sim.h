@@ -96,7 +96,7 @@ struct sim_job {
 
 struct sim_image { /* the store's file as of a commit */
     uint64_t index;
-    size_t size, room;
+    size_t size, capacity;
     uint8_t *data;
 };
 
@@ -200,8 +200,9 @@ extern struct sim sim;
 
 /* -- world (sim_world.c) -------------------------------------------------------------- */
 
-uint64_t sim_generate(uint64_t low, uint64_t high); /* random number; both bounds are inclusive */
-bool sim_randomness(unsigned permille);
+uint64_t sim_random_between(uint64_t low,
+                            uint64_t high); /* random number; both bounds are inclusive */
+bool sim_with_probability(unsigned permille);
 /* Decides randomly whether to inject this fault now. Always false if the fault is not in the seed's
  * mix, or while quiet or healed. */
 bool sim_strikes(enum sim_fault fault, unsigned permille);
@@ -228,7 +229,7 @@ void sim_member_boot(struct sim_member *m);
 void sim_member_crash(struct sim_member *m);
 _Noreturn void sim_member_die(void *arg, const char *reason);
 void sim_member_create(struct sim_member *m, unsigned slot); /* with an empty disk */
-struct sim_member *sim_member_leader(void);                  /* the leader of the highest term, or NULL */
+struct sim_member *sim_member_leader(void); /* the leader of the highest term, or NULL */
 struct sim_member *sim_member_of(uint64_t raft_id);
 uint64_t sim_mono_us(const struct sim_member *m);
 void sim_member_show(struct sim_member *m); /* writes m's Raft state to the trace */
@@ -252,7 +253,7 @@ void sim_disk_crash(struct sim_member *m);
 void sim_disk_harm(struct sim_member *m);
 void sim_disk_alone(struct sim_member *m); /* appends a configuration with m as the only voter */
 struct rollback_point sim_disk_end(const struct sim_disk *d); /* term and index of the last entry */
-void sim_disk_begin(struct sim_member *m); /* writes the cluster's initial log */
+void sim_disk_begin(struct sim_member *m);                    /* writes the cluster's initial log */
 struct sim_entry *sim_disk_copy(const struct raft_entry *entries, unsigned n);
 void sim_death_point(void); /* may crash the current member (FAULT_POINT) */
 /* sim_snapshot.c */
@@ -266,7 +267,8 @@ int sim_snapshot_put(struct raft_io *io,
 int sim_snapshot_get(struct raft_io *io,
                      struct raft_io_snapshot_get *req,
                      raft_io_snapshot_get_cb cb);
-struct raft_snapshot *sim_snapshot_load(const struct sim_snapshot *s); /* allocates on libraft's heap */
+struct raft_snapshot *sim_snapshot_load(
+    const struct sim_snapshot *s); /* allocates on libraft's heap */
 void sim_snapshot_fetch(void *arg, uint64_t source, const struct replica_manifest *m);
 /* Queues the installation of a snapshot behind the disk's pending writes. */
 void sim_disk_install(struct sim_member *m,
@@ -344,10 +346,10 @@ bool sim_rollback_on(void);
 void sim_rollback_keep(void *arg,
                        struct bytes rollback,
                        bool now); /* the replica's callback that stores rollback data */
-bool sim_rollback_is_whole(const struct sim_member *m); /* not in quarantine */
+bool sim_rollback_is_intact(const struct sim_member *m); /* not in quarantine */
 void sim_rollback_hurt(struct sim_member *v);
 uint64_t sim_rollback_away_ms(const struct sim_member *m); /* additional downtime */
-void sim_rollback_return(struct sim_member *m);            /* applies a pending rollback before m starts */
+void sim_rollback_return(struct sim_member *m); /* applies a pending rollback before m starts */
 /* Returns true if the two have exchanged hellos; otherwise starts the exchange. */
 bool sim_rollback_met(const struct sim_member *from, const struct sim_member *to);
 void sim_rollback_boot(struct sim_member *m);
@@ -365,7 +367,7 @@ void sim_rollover_start(void);
 
 /* sim_update.c: a rolling upgrade, in seeds that have one. */
 void sim_update_start(void);
-bool sim_update_is_through(void);
+bool sim_update_is_done(void);
 uint32_t sim_update_release(void);                     /* the command version of a new member */
 void sim_update_missed(void *arg, const char *reason); /* replica_options.stay_down */
 void sim_recover_start(void);                          /* sim_recover.c */

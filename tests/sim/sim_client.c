@@ -17,7 +17,7 @@
 #include "tests/lib/command_samples.h"
 #include "tests/lib/command_samples_rollover.h"
 
-enum { CLIENTS = 8, MINE = 32, ATTEMPT_MS = 2000, TAKING_MS = 5000, WAIT_MS = 1500 };
+enum { CLIENTS = 8, MINE = 32, ATTEMPT_MS = 2000, REVOKE_MS = 5000, WAIT_MS = 1500 };
 
 enum kind { IDLE, CREATE, UPDATE, DESTROY, CHANGE, RESERVE, COMPARE, RESOLVE, BARRIER, READ };
 
@@ -44,11 +44,11 @@ struct client {
 /* One attempt at a client's request. */
 struct attempt {
     struct client *client;
-    struct client asked; /* the client's state when the attempt was sent */
-    unsigned object;     /* the object that a CREATE makes */
-    bool copied;         /* delivered more than once */
-    bool forwarded;      /* sent to any member, which forwards it to the leader */
-    bool takes, settles; /* whether it revokes access, and must wait for leases */
+    struct client asked;   /* the client's state when the attempt was sent */
+    unsigned object;       /* the object that a CREATE makes */
+    bool copied;           /* delivered more than once */
+    bool forwarded;        /* sent to any member, which forwards it to the leader */
+    bool revokes, settles; /* whether it revokes access, and must wait for leases */
     enum err error;
     struct outcome outcome;
 };
@@ -75,8 +75,8 @@ static void rest(struct client *c)
     c->kind = IDLE;
     c->serial++;
     if (!all.closing) {
-        sim_after(sim_generate(2, sim_randomness(100) ? 1000 : 80) * SIM_MS, 'b', NULL, on_begin,
-                  c);
+        sim_after(sim_random_between(2, sim_with_probability(100) ? 1000 : 80) * SIM_MS, 'b', NULL,
+                  on_begin, c);
     }
 }
 
@@ -146,7 +146,7 @@ static void finish(struct attempt *a)
     if (granted) {
         c->kind = COMPARE;
         c->serial++;
-        sim_after(sim_generate(1, 200) * SIM_MS, 'b', NULL, on_compared, c);
+        sim_after(sim_random_between(1, 200) * SIM_MS, 'b', NULL, on_compared, c);
         return;
     }
     rest(c);
@@ -162,7 +162,7 @@ static void on_reply(struct sim_member *none, void *arg)
     if (a->error == ERR_OK) {
         finish(a);
     } else {
-        sim_after(sim_generate(5, 60) * SIM_MS, 'b', NULL, on_retry, a);
+        sim_after(sim_random_between(5, 60) * SIM_MS, 'b', NULL, on_retry, a);
     }
 }
 
@@ -172,14 +172,14 @@ static void answer(struct attempt *a, enum err e, const struct outcome *o)
     *reply = *a;
     reply->error = e;
     reply->outcome = o != NULL ? *o : (struct outcome){ 0 };
-    sim_after(sim_generate(100, 2000), 'y', NULL, on_reply, reply);
+    sim_after(sim_random_between(100, 2000), 'y', NULL, on_reply, reply);
 }
 
 /* -- at a member --------------------------------------------------------------------------- */
 
 static void acknowledge(struct attempt *a, const struct outcome *o)
 {
-    if (a->takes && o->error == ERR_OK) {
+    if (a->revokes && o->error == ERR_OK) {
         sim_use_acknowledged(o->index);
     }
     answer(a, ERR_OK, o);
@@ -211,14 +211,15 @@ static void settle(struct attempt *a, const struct outcome *o)
 static void on_outcome(void *arg, enum err e, const struct outcome *o)
 {
     struct attempt *a = arg;
-    const bool never = e == ERR_NOT_LEADER || e == ERR_NO_QUORUM; /* the command never entered the log */
+    const bool never =
+        e == ERR_NOT_LEADER || e == ERR_NO_QUORUM; /* the command never entered the log */
     if (e == ERR_OK) {
         sim.result->acks++;
         sim_trace("answers request %u: %s at %llu", a->asked.request, err_name(o->error),
                   (unsigned long long)o->index);
         sim_oracle_reported(o->index);
         sim_model_acknowledged(a->asked.request, o);
-        if (a->takes && o->error == ERR_OK && sim_strikes(FAULT_UNREPORTED, 100)) {
+        if (a->revokes && o->error == ERR_OK && sim_strikes(FAULT_UNREPORTED, 100)) {
             sim_member_crash(sim.cur);
         }
         if (a->settles && o->error == ERR_OK) {
@@ -279,7 +280,9 @@ static void build(const struct attempt *a, const Ringkeep__KeyringRow *row, stru
 
 /* Determines from the member's store whether the command revokes access and must wait for
  * leases. */
-static void check_at_taking(const struct store_view *view, struct attempt *a, struct bytes command)
+static void classify_revocation(const struct store_view *view,
+                                struct attempt *a,
+                                struct bytes command)
 {
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
@@ -287,7 +290,7 @@ static void check_at_taking(const struct store_view *view, struct attempt *a, st
         sim_violation("a request cannot be looked at");
     }
     const Ringkeep__Command *c = message;
-    a->takes = revocation_is_any(c->op_case);
+    a->revokes = revocation_is_any(c->op_case);
     const struct revocation_target taking =
         revocation_of_command(c->op_case, c->object_destroy); /* any member of the union will do */
     a->settles = revocation_concerns_leases(view, &taking, false);
@@ -311,7 +314,7 @@ static bool prepare(struct sim_member *m, struct attempt *a, struct buf *out)
     if (sim_rolls_over()) {
         sample_under(out->data, out->size, sample_current_smk(view));
     }
-    check_at_taking(view, a, buf_bytes(out));
+    classify_revocation(view, a, buf_bytes(out));
     return true;
 }
 
@@ -372,7 +375,7 @@ static void check_view(struct sim_member *m, uint64_t index, uint64_t *out)
                       (unsigned long long)index, (unsigned long long)*out);
     }
     for (unsigned i = 0; i < 4 && all.objects > 0; i++) {
-        const unsigned object = (unsigned)sim_generate(1, all.objects);
+        const unsigned object = (unsigned)sim_random_between(1, all.objects);
         struct bytes value;
         sample_id(key, 'K', 1);
         sample_id(key + ID_SIZE, 'O', object);
@@ -412,11 +415,11 @@ static void on_read(struct sim_member *m, void *arg)
 static struct sim_member *choose(bool leader)
 {
     struct sim_member *m = &sim.member[all.hint];
-    if (leader && m->up && sim_randomness(700)) {
+    if (leader && m->up && sim_with_probability(700)) {
         return m;
     }
     for (unsigned i = 0; i < 20; i++) {
-        m = &sim.member[sim_generate(0, SIM_SLOTS - 1)];
+        m = &sim.member[sim_random_between(0, SIM_SLOTS - 1)];
         if (m->up) {
             return m;
         }
@@ -461,12 +464,12 @@ static void try(struct client *c)
     }
     if (c->kind < BARRIER && sim_strikes(FAULT_LATE_COPY, 120)) {
         a->copied = true;
-        deliver(a, choose(false), sim_generate(1, 15000) * SIM_MS);
+        deliver(a, choose(false), sim_random_between(1, 15000) * SIM_MS);
     }
-    const bool takes = c->kind == UPDATE || c->kind == DESTROY || c->kind == CHANGE;
-    a->forwarded = c->kind < BARRIER && sim_randomness(300);
-    deliver(a, choose(c->kind != READ && !a->forwarded), sim_generate(100, 2000));
-    sim_after((takes ? TAKING_MS : ATTEMPT_MS) * (uint64_t)SIM_MS, 'b', NULL, on_retry, a);
+    const bool revokes = c->kind == UPDATE || c->kind == DESTROY || c->kind == CHANGE;
+    a->forwarded = c->kind < BARRIER && sim_with_probability(300);
+    deliver(a, choose(c->kind != READ && !a->forwarded), sim_random_between(100, 2000));
+    sim_after((revokes ? REVOKE_MS : ATTEMPT_MS) * (uint64_t)SIM_MS, 'b', NULL, on_retry, a);
 }
 
 static void begin_read(struct client *c, uint64_t want)
@@ -478,15 +481,15 @@ static void begin_read(struct client *c, uint64_t want)
 
 static void begin(struct client *c)
 {
-    const uint64_t dice = sim_generate(0, 99);
+    const uint64_t dice = sim_random_between(0, 99);
     const bool some = c->mine_count > 0;
-    struct mine *x = some ? &c->mine[sim_generate(0, c->mine_count - 1)] : NULL;
+    struct mine *x = some ? &c->mine[sim_random_between(0, c->mine_count - 1)] : NULL;
     if (all.closing) {
         return;
     }
     if (dice < 15) {
         c->login = ++all.logins;
-        c->right = sim_randomness(500);
+        c->right = sim_with_probability(500);
         ask(c, RESERVE);
     } else if (dice < 25) {
         ask(c, BARRIER);
@@ -494,14 +497,15 @@ static void begin(struct client *c)
         c->begun = sim.now;
         begin_read(c, c->seen);
     } else if (dice < 34) {
-        c->right = sim_randomness(300);
+        c->right = sim_with_probability(300);
         ask(c, CHANGE);
     } else if (dice < 60 || !some) {
         ask(c, CREATE);
     } else {
         c->object = x->object;
         c->generation =
-            x->generation + (sim_randomness(100) ? 0 : 1); /* sometimes stale, which must be refused */
+            x->generation +
+            (sim_with_probability(100) ? 0 : 1); /* sometimes stale, which must be refused */
         ask(c, dice < 80 ? UPDATE : DESTROY);
     }
 }
@@ -510,7 +514,7 @@ void sim_clients_start(void)
 {
     for (unsigned i = 0; i < CLIENTS; i++) {
         all.client[i].number = i;
-        sim_after(sim_generate(1, 1500) * SIM_MS, 'b', NULL, on_begin, &all.client[i]);
+        sim_after(sim_random_between(1, 1500) * SIM_MS, 'b', NULL, on_begin, &all.client[i]);
     }
 }
 

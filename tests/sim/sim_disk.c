@@ -77,7 +77,7 @@ static void renumber(struct sim_disk *d, const struct sim_write *w)
 {
     const uint64_t have = d->last + 1 - d->first;
     const uint64_t left =
-        have > 0 ? sim_generate(1, sim_randomness(500) && have > 3 ? 3 : have) : 0;
+        have > 0 ? sim_random_between(1, sim_with_probability(500) && have > 3 ? 3 : have) : 0;
     struct sim_entry *old = sim_alloc((size_t)left * sizeof(*old));
     memcpy(old, &d->entries[d->last + 1 - left], (size_t)left * sizeof(*old));
     make_durable(d, w);
@@ -168,12 +168,12 @@ uint64_t sim_disk_time(struct sim_member *m)
         return 3600 * (uint64_t)SIM_S;
     }
     if (sim.healed || sim.quiet) {
-        return sim_generate(100, 1000);
+        return sim_random_between(100, 1000);
     }
     if (sim_strikes(FAULT_SLOW_DISK, 200)) {
-        return sim_generate(20, sim_randomness(150) ? 4000 : 800) * SIM_MS;
+        return sim_random_between(20, sim_with_probability(150) ? 4000 : 800) * SIM_MS;
     }
-    return sim_generate(100, 8000);
+    return sim_random_between(100, 8000);
 }
 
 static int write_status(struct sim_member *m)
@@ -182,7 +182,7 @@ static int write_status(struct sim_member *m)
         return RAFT_NOSPACE;
     }
     if (sim_strikes(FAULT_NO_SPACE, 3)) {
-        m->disk.full_until = sim.now + sim_generate(100, 4000) * SIM_MS;
+        m->disk.full_until = sim.now + sim_random_between(100, 4000) * SIM_MS;
         return RAFT_NOSPACE;
     }
     return sim_strikes(FAULT_APPEND_ERROR, 3) ? RAFT_IOERR : 0;
@@ -201,7 +201,7 @@ static void on_written(struct sim_member *m, void *arg)
         d->writes_end = &d->writes;
     }
     const int status = w->kind == TRUNCATE ? 0 : write_status(m);
-    if (status == 0 || sim_randomness(300)) {
+    if (status == 0 || sim_with_probability(300)) {
         make_durable(d, w);
     }
     d->failed = status != 0;
@@ -301,8 +301,8 @@ void sim_disk_crash(struct sim_member *m)
     if (d->failed) {
         keep = 0;
     } else if (count > 0) {
-        keep = sim_strikes(FAULT_TORN, 600) ? (unsigned)sim_generate(0, count - 1)
-                                            : (unsigned)sim_generate(0, count);
+        keep = sim_strikes(FAULT_TORN, 600) ? (unsigned)sim_random_between(0, count - 1)
+                                            : (unsigned)sim_random_between(0, count);
     }
     for (const struct sim_write *w = d->writes; w != NULL && keep > 0; w = w->next) {
         if (w->kind == INSTALL && sim_nemesis_may_lose(m) && sim_strikes(FAULT_RENUMBER, 900)) {
@@ -327,12 +327,12 @@ void sim_disk_harm(struct sim_member *m)
         return;
     }
     if (sim_strikes(FAULT_LOST_TAIL, 700)) {
-        d->last = sim_generate(d->first, m->committed - 1);
+        d->last = sim_random_between(d->first, m->committed - 1);
         m->harmed = true;
         sim_trace("m%u: the log is cut at %llu", m->slot, (unsigned long long)d->last);
     } else if (sim_strikes(FAULT_BIT_FLIP, 700)) {
-        d->corrupt = sim_randomness(500); /* in a closed segment, else in the open one */
-        d->last = d->corrupt ? d->last : sim_generate(d->first, m->committed - 1);
+        d->corrupt = sim_with_probability(500); /* in a closed segment, else in the open one */
+        d->last = d->corrupt ? d->last : sim_random_between(d->first, m->committed - 1);
         m->harmed = true;
         sim_trace("m%u: a bit flips, %s", m->slot,
                   d->corrupt ? "in a closed segment" : "in the open one");
@@ -389,7 +389,7 @@ static int io_start(struct raft_io *io, unsigned ms, raft_io_tick_cb tick, raft_
     (void)ms;
     m->tick = tick;
     m->recv = recv;
-    sim_after(sim_generate(1, SIM_HEARTBEAT_MS * SIM_MS), 't', m, on_tick, NULL);
+    sim_after(sim_random_between(1, SIM_HEARTBEAT_MS * SIM_MS), 't', m, on_tick, NULL);
     return 0;
 }
 

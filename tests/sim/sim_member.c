@@ -23,8 +23,8 @@ uint64_t sim_mono_us(const struct sim_member *m)
 {
     const struct sim_clock *c = &m->time;
     const uint64_t now = c->frozen_until > sim.now ? c->since : sim.now;
-    const uint64_t rollback = now > c->since ? now - c->since : 0;
-    return c->mono_us + rollback + (uint64_t)((int64_t)rollback * c->rate_ppm / 1000000);
+    const uint64_t elapsed = now > c->since ? now - c->since : 0;
+    return c->mono_us + elapsed + (uint64_t)((int64_t)elapsed * c->rate_ppm / 1000000);
 }
 
 /* Makes the clock's current reading the base for later readings. */
@@ -75,7 +75,7 @@ static void fill_random(void *impl, void *out, size_t size)
     uint8_t *at = out;
     (void)impl;
     for (size_t i = 0; i < size; i++) {
-        at[i] = (uint8_t)sim_generate(0, 255);
+        at[i] = (uint8_t)sim_random_between(0, 255);
     }
 }
 
@@ -124,7 +124,8 @@ int uv_timer_start(uv_timer_t *timer, uv_timer_cb cb, uint64_t timeout, uint64_t
     timer->flags = 1;
     timer->u.reserved[0] = a;
     *a = (struct alarm){ timer, true, repeat };
-    sim_after(timeout == 0 ? sim_generate(1, 50) : in_true_time(m, timeout), 'a', m, on_alarm, a);
+    sim_after(timeout == 0 ? sim_random_between(1, 50) : in_true_time(m, timeout), 'a', m, on_alarm,
+              a);
     return 0;
 }
 
@@ -155,7 +156,7 @@ void uv_close(uv_handle_t *handle, uv_close_cb cb)
     struct closing *c = sim_alloc(sizeof(*c));
     *c = (struct closing){ handle, cb };
     (void)uv_timer_stop((uv_timer_t *)handle);
-    sim_after(sim_generate(1, 50), 'a', handle->loop->data, on_closed, c);
+    sim_after(sim_random_between(1, 50), 'a', handle->loop->data, on_closed, c);
 }
 
 int uv_is_active(const uv_handle_t *handle)
@@ -182,7 +183,7 @@ static void complete(void *impl, executor_done_cb done, void *arg)
     struct sim_member *m = impl;
     struct completion *c = sim_alloc(sizeof(*c));
     *c = (struct completion){ done, arg };
-    const uint64_t at = sim.now + sim_generate(5, 300);
+    const uint64_t at = sim.now + sim_random_between(5, 300);
     m->completed_at = at > m->completed_at ? at : m->completed_at + 1;
     sim_after(m->completed_at - sim.now, 'c', m, on_completion, c);
 }
@@ -226,7 +227,7 @@ static void on_job(struct sim_member *m, void *arg)
     m->job_first = (m->job_first + 1) % SIM_JOBS;
     m->job_count--;
     if (m->store != NULL && sim_strikes(FAULT_STORE_FAIL, 4)) {
-        store_test_fail(m->store, (unsigned)sim_generate(1, 12));
+        store_test_fail(m->store, (unsigned)sim_random_between(1, 12));
     }
     j.work(j.arg);
     if (j.done != NULL) {
@@ -241,8 +242,9 @@ static void start_job(struct sim_member *m)
 {
     if (m->job_count > 0 && !m->job_running) {
         m->job_running = true;
-        const uint64_t us = sim_strikes(FAULT_SLOW_APPLY, 40) ? sim_generate(50, 3000) * SIM_MS
-                                                              : sim_generate(20, 2000);
+        const uint64_t us = sim_strikes(FAULT_SLOW_APPLY, 40)
+                                ? sim_random_between(50, 3000) * SIM_MS
+                                : sim_random_between(20, 2000);
         sim_after(us, 'j', m, on_job, NULL);
     }
 }
@@ -292,10 +294,10 @@ void sim_store_read(struct sim_member *m, struct sim_image *i)
     if (fd < 0 || fstat(fd, &st) != 0) {
         sim_violation("the store's file is gone");
     }
-    if (i->room < (size_t)st.st_size) {
+    if (i->capacity < (size_t)st.st_size) {
         free(i->data);
-        i->room = 2 * (size_t)st.st_size;
-        i->data = malloc(i->room);
+        i->capacity = 2 * (size_t)st.st_size;
+        i->data = malloc(i->capacity);
         assert(i->data != NULL);
     }
     i->size = (size_t)st.st_size;
@@ -326,17 +328,17 @@ static void keep_image(struct sim_member *m)
 }
 
 /* Reverts the store to a recent commit. A power cut may lose commits, but never tears one. */
-static void go_back(struct sim_member *m)
+static void revert_store(struct sim_member *m)
 {
     unsigned have = m->image_have;
-    const uint64_t least = sim_snapshot_needs(m); /* synced before libraft compacted its log */
-    while (have > 0 && m->images[(m->image_count - have) % SIM_IMAGES].index < least) {
+    const uint64_t min_index = sim_snapshot_needs(m); /* synced before libraft compacted its log */
+    while (have > 0 && m->images[(m->image_count - have) % SIM_IMAGES].index < min_index) {
         have--;
     }
     if (have == 0) {
         return;
     }
-    const unsigned back = (unsigned)sim_generate(1, have);
+    const unsigned back = (unsigned)sim_random_between(1, have);
     sim_store_write(m, &m->images[(m->image_count - back) % SIM_IMAGES]);
     m->image_count -= back - 1; /* discard the later images */
     m->image_have -= back - 1;
@@ -554,7 +556,7 @@ void sim_member_crash(struct sim_member *m)
         close_store(m);
         sim_disk_crash(m);
         if (sim_strikes(FAULT_STORE_BACK, 400)) {
-            go_back(m);
+            revert_store(m);
         }
         if (sim_nemesis_may_lose(m)) {
             sim_disk_harm(m);
@@ -562,8 +564,9 @@ void sim_member_crash(struct sim_member *m)
         m->up = false;
         m->life++;
         sim_net_died(m);
-        const uint64_t rest = sim.healed ? sim_generate(10, 100)
-                                         : sim_generate(20, sim_randomness(200) ? 6000 : 1500);
+        const uint64_t rest = sim.healed
+                                  ? sim_random_between(10, 100)
+                                  : sim_random_between(20, sim_with_probability(200) ? 6000 : 1500);
         sim_after((rest + sim_rollback_away_ms(m)) * SIM_MS, 'r', NULL, on_restart, m);
     }
     if (own) {

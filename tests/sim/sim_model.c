@@ -621,8 +621,8 @@ static enum err check_object(void *arg, struct bytes key, const Ringkeep__Object
     struct blob_header h;
     uint64_t *count = arg;
     check_opens(o);
-    const bool whole = blob_parse(bytes_of(row->blob.data, row->blob.len), &h) == ERR_OK;
-    if (!lives(o) || !whole || smk_of(row->blob) != o->smk || h.generation != o->generation ||
+    const bool parsed = blob_parse(bytes_of(row->blob.data, row->blob.len), &h) == ERR_OK;
+    if (!lives(o) || !parsed || smk_of(row->blob) != o->smk || h.generation != o->generation ||
         row->handle != o->handle) {
         sim_violation("object %u is in a store and should not be so",
                       sim_number(key.data + ID_SIZE));

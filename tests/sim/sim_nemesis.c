@@ -31,9 +31,9 @@ void sim_nemesis_divide(uint64_t side)
 
 static void cut_one_way(struct sim_member *victim)
 {
-    const bool out = sim_randomness(500);
+    const bool out = sim_with_probability(500);
     for (unsigned i = 0; i < SIM_SLOTS; i++) {
-        if (i != victim->slot && sim_randomness(700)) {
+        if (i != victim->slot && sim_with_probability(700)) {
             sim.cut[out ? victim->slot : i][out ? i : victim->slot] = true;
         }
     }
@@ -52,31 +52,31 @@ static bool is_removed(const struct sim_member *m)
     return removed;
 }
 
-static bool is_whole(uint64_t id, const struct sim_member *without)
+static bool is_intact(uint64_t id, const struct sim_member *without)
 {
     const struct sim_member *m = sim_member_of(id);
     return m != NULL && !is_removed(m) && m != without && !m->refused && !m->harmed &&
-           !m->leaving && sim_rollback_is_whole(m);
+           !m->leaving && sim_rollback_is_intact(m);
 }
 
 struct tally {
-    unsigned voters, whole;
+    unsigned voters, intact;
 };
 
 /* A damaged standby counts as a voter, because it may be promoted before the damage is noticed. */
 static void count(struct tally *t, uint64_t id, int role, const struct sim_member *without)
 {
-    const bool whole = is_whole(id, without);
-    if (role == RAFT_VOTER || !whole) {
+    const bool intact = is_intact(id, without);
+    if (role == RAFT_VOTER || !intact) {
         t->voters++;
-        t->whole += whole ? 1u : 0u;
+        t->intact += intact ? 1u : 0u;
     }
 }
 
 /* A machine that has not joined yet has an empty configuration, which needs no majority. */
 static bool has_majority(const struct tally *t)
 {
-    return t->voters == 0 || t->whole > t->voters / 2;
+    return t->voters == 0 || t->intact > t->voters / 2;
 }
 
 static bool keeps_majority(const struct raft_configuration *c, const struct sim_member *without)
@@ -198,7 +198,7 @@ static void remove_server(struct sim_member *leader, const struct raft_server *s
     struct sim_member *m = sim_member_of(s->id);
     if (replica_remove(leader->replica, s->id, on_changed, leader) == ERR_OK && m != NULL) {
         m->leaving = true;
-        sim_after(sim_generate(0, 6000) * SIM_MS, 'n', NULL, switch_off, m);
+        sim_after(sim_random_between(0, 6000) * SIM_MS, 'n', NULL, switch_off, m);
     }
 }
 
@@ -250,7 +250,7 @@ static void on_membership(void *arg, enum err e, const struct outcome *o)
     if (c->member != NULL && e == ERR_OK && o->error != ERR_OK) {
         c->member->going = false;
     }
-    sim_after(sim_generate(0, 400) * SIM_MS, 'n', c->leader, on_rows, NULL);
+    sim_after(sim_random_between(0, 400) * SIM_MS, 'n', c->leader, on_rows, NULL);
 }
 
 /* Proposes a membership list with or without the member. Raft's configuration follows later. */
@@ -327,21 +327,21 @@ static unsigned voters_of(struct sim_member *m)
 static void change_members(struct sim_member *leader, void *arg)
 {
     const struct raft_configuration *c = &sim_raft(leader)->configuration;
-    const struct raft_server *s = &c->servers[sim_generate(0, c->n - 1)];
+    const struct raft_server *s = &c->servers[sim_random_between(0, c->n - 1)];
     const struct sim_member *m = sim_member_of(s->id);
     (void)arg;
-    if (sim_randomness(500) && follow_rows(leader)) {
+    if (sim_with_probability(500) && follow_rows(leader)) {
         return;
     }
     if (m == NULL || m->refused) { /* the member is lost and must be replaced */
         remove_member(leader, s);
-    } else if (s->role == RAFT_STANDBY && has_row(leader, s->id) && sim_randomness(600)) {
+    } else if (s->role == RAFT_STANDBY && has_row(leader, s->id) && sim_with_probability(600)) {
         (void)!replica_assign(leader->replica, s->id, REPLICA_VOTER, on_changed, leader);
-    } else if (voters_of(leader) >= sim.members && sim_randomness(150)) {
+    } else if (voters_of(leader) >= sim.members && sim_with_probability(150)) {
         remove_member(leader, s);
-    } else if (c->n < sim.members + 1 || (c->n < SIM_SLOTS && sim_randomness(100))) {
+    } else if (c->n < sim.members + 1 || (c->n < SIM_SLOTS && sim_with_probability(100))) {
         add_member(leader);
-    } else if (voters_of(leader) > sim.members - 1 && sim_randomness(400)) {
+    } else if (voters_of(leader) > sim.members - 1 && sim_with_probability(400)) {
         remove_member(leader, s);
     } else if (s->role == RAFT_VOTER && voters_of(leader) > sim.members &&
                sim_nemesis_may_lose(m)) {
@@ -356,14 +356,15 @@ static void transfer(struct sim_member *leader, void *arg)
     static unsigned turn;
     struct raft *r = sim_raft(leader);
     const bool rivals = (sim.mix >> FAULT_RIVALS & 1u) != 0; /* picks the servers in turn */
-    const unsigned at = rivals ? ++turn : (unsigned)sim_generate(0, r->configuration.n - 1);
+    const unsigned at = rivals ? ++turn : (unsigned)sim_random_between(0, r->configuration.n - 1);
     const struct raft_server *s = &r->configuration.servers[at % r->configuration.n];
     (void)arg;
     if (r->state == RAFT_LEADER && r->transfer == NULL && s->role == RAFT_VOTER) {
         (void)raft_transfer(r, &leader->transfer, s->id, NULL);
     }
     if (!sim.healed && r->state == RAFT_LEADER) {
-        sim_after(sim_generate(200, rivals ? 300 : 1500) * SIM_MS, 'n', leader, transfer, NULL);
+        sim_after(sim_random_between(200, rivals ? 300 : 1500) * SIM_MS, 'n', leader, transfer,
+                  NULL);
     }
 }
 
@@ -377,7 +378,7 @@ static void on_handed_over(void *arg, enum err e, uint64_t index)
     if (e == ERR_OK && sim_raft(m)->state == RAFT_LEADER) {
         sim_violation("m%u has handed over and leads", m->slot);
     }
-    if (e == ERR_OK && sim_randomness(300)) {
+    if (e == ERR_OK && sim_with_probability(300)) {
         sim_member_crash(m); /* a hand-over usually precedes a stop */
     }
 }
@@ -409,13 +410,13 @@ static void on_kill(struct sim_member *m, void *arg)
  * committing and replacing entries of older terms (figure 8 of the Raft paper). */
 static void on_storm(struct sim_member *m, void *arg)
 {
-    const unsigned friend = (unsigned)sim_generate(0, SIM_SLOTS - 1);
+    const unsigned friend = (unsigned)sim_random_between(0, SIM_SLOTS - 1);
     (void)arg;
     if (sim.healed || sim.scripted || sim_raft(m)->state != RAFT_LEADER) {
         return;
     }
-    sim_after(sim_generate(200, 1200) * SIM_MS, 'k', m, on_storm, NULL);
-    switch (sim_generate(0, 3)) {
+    sim_after(sim_random_between(200, 1200) * SIM_MS, 'k', m, on_storm, NULL);
+    switch (sim_random_between(0, 3)) {
         case 0: sim_member_crash(m); break;
         case 1: sim_nemesis_divide(1u << m->slot | 1u << friend); break;
         default: sim_nemesis_divide(1u << m->slot); break;
@@ -425,24 +426,25 @@ static void on_storm(struct sim_member *m, void *arg)
 void sim_nemesis_elected(struct sim_member *m)
 {
     if (sim_strikes(FAULT_TRANSFER, 400)) {
-        sim_after(sim_generate(0, 20000), 'n', m, transfer, NULL);
+        sim_after(sim_random_between(0, 20000), 'n', m, transfer, NULL);
     }
     if (sim_strikes(FAULT_STORM, 950)) {
-        sim_after(sim_generate(100, sim_randomness(700) ? 30000 : 150000), 'k', m, on_storm, NULL);
+        sim_after(sim_random_between(100, sim_with_probability(700) ? 30000 : 150000), 'k', m,
+                  on_storm, NULL);
     }
     if (sim_strikes(FAULT_KILL_LEADER, 300)) {
-        sim_after(sim_generate(500, 80000), 'k', m, on_kill, NULL);
+        sim_after(sim_random_between(500, 80000), 'k', m, on_kill, NULL);
     }
 }
 
 static struct sim_member *victim(void)
 {
     struct sim_member *l = sim_member_leader();
-    if (l != NULL && sim_randomness(450)) {
+    if (l != NULL && sim_with_probability(450)) {
         return l;
     }
     for (unsigned i = 0; i < 20; i++) {
-        struct sim_member *m = &sim.member[sim_generate(0, SIM_SLOTS - 1)];
+        struct sim_member *m = &sim.member[sim_random_between(0, SIM_SLOTS - 1)];
         if (m->up) {
             return m;
         }
@@ -465,25 +467,25 @@ static void hurt_process(struct sim_member *v)
         return;
     }
     if (sim_strikes(FAULT_PAUSE, 200)) {
-        v->paused_until = sim.now + sim_generate(50, 3000) * SIM_MS;
+        v->paused_until = sim.now + sim_random_between(50, 3000) * SIM_MS;
     }
     if (sim_strikes(FAULT_FREEZE, 100)) {
-        sim_clock_freeze(v, sim.now + sim_generate(50, 4000) * SIM_MS);
+        sim_clock_freeze(v, sim.now + sim_random_between(50, 4000) * SIM_MS);
     }
 }
 
 static void hurt_links(struct sim_member *v)
 {
     if (sim_strikes(FAULT_PARTITION, 200)) {
-        sim_nemesis_divide(sim_generate(0, 127));
+        sim_nemesis_divide(sim_random_between(0, 127));
     } else if (sim_strikes(FAULT_ISLAND, 150)) {
         sim_nemesis_divide(1u << v->slot);
     } else if (sim_strikes(FAULT_OLD_SIDE, 150) && sim_member_leader() != NULL) {
         sim_nemesis_divide(1u << sim_member_leader()->slot |
-                           1u << sim_generate(0, sim.members - 1));
+                           1u << sim_random_between(0, sim.members - 1));
     } else if (sim_strikes(FAULT_ONE_WAY, 150)) {
         cut_one_way(v);
-    } else if (sim_randomness(250)) {
+    } else if (sim_with_probability(250)) {
         heal_links();
     }
 }
@@ -491,10 +493,10 @@ static void hurt_links(struct sim_member *v)
 static void hurt_clocks(struct sim_member *v)
 {
     if (sim_strikes(FAULT_JUMP, 100)) {
-        sim_clock_jump(v, sim_generate(1, 20000) * SIM_MS);
+        sim_clock_jump(v, sim_random_between(1, 20000) * SIM_MS);
     }
     if (sim_strikes(FAULT_WALL, 150)) {
-        v->time.wall_offset_s = (int64_t)sim_generate(0, 7200) - 3600;
+        v->time.wall_offset_s = (int64_t)sim_random_between(0, 7200) - 3600;
     }
 }
 
@@ -508,7 +510,7 @@ static void on_step(struct sim_member *none, void *arg)
     struct sim_member *v = victim();
     struct sim_member *l = sim_member_leader();
     if (l != NULL && sim_strikes(FAULT_MEMBERS, 400)) {
-        if (sim_randomness(300)) {
+        if (sim_with_probability(300)) {
             start_machine();
         }
         sim_after(0, 'n', l, change_members, NULL);
@@ -525,13 +527,14 @@ static void on_step(struct sim_member *none, void *arg)
         hurt_process(v);
         sim_rollback_hurt(v);
     }
-    const uint64_t pause_ms = sim_randomness(300) ? sim_generate(10, 300) : sim_generate(50, 1500);
+    const uint64_t pause_ms =
+        sim_with_probability(300) ? sim_random_between(10, 300) : sim_random_between(50, 1500);
     sim_after(pause_ms * SIM_MS / sim.haste, 'n', NULL, on_step, NULL);
 }
 
 void sim_nemesis_start(void)
 {
-    sim_after(sim_generate(800, 2000) * SIM_MS, 'n', NULL, on_step, NULL);
+    sim_after(sim_random_between(800, 2000) * SIM_MS, 'n', NULL, on_step, NULL);
     sim_rollback_start();
     sim_recover_start();
 }

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-struct letter {
+struct net_message {
     struct raft_message m;
     unsigned from;
     uint64_t from_id;
@@ -37,7 +37,8 @@ static void complete(
     }
     struct sent *s = sim_alloc(sizeof(*s));
     *s = (struct sent){ req, cb, status };
-    sim_after(held ? sim_generate(1, 4000) * SIM_MS : sim_generate(1, 500), 's', m, on_sent, s);
+    sim_after(held ? sim_random_between(1, 4000) * SIM_MS : sim_random_between(1, 500), 's', m,
+              on_sent, s);
 }
 
 /* Copies a message's entries into one batch, because libraft frees only the first entry's batch. */
@@ -80,10 +81,10 @@ static void trace_message(const char *how, unsigned from, const struct raft_mess
 
 static void on_message(struct sim_member *m, void *arg)
 {
-    const struct letter *l = arg;
+    const struct net_message *l = arg;
     if (sim.cut[l->from][m->slot]) {
         if ((sim.mix >> FAULT_HOLD & 1u) != 0) { /* retry until the partition heals */
-            sim_after(sim_generate(1, 300) * SIM_MS, 'h', m, on_message, arg);
+            sim_after(sim_random_between(1, 300) * SIM_MS, 'h', m, on_message, arg);
         }
         return;
     }
@@ -105,9 +106,9 @@ static void on_message(struct sim_member *m, void *arg)
 
 static uint64_t arrival(unsigned from, unsigned to)
 {
-    uint64_t at = sim.now + sim_generate(100, 1500);
+    uint64_t at = sim.now + sim_random_between(100, 1500);
     if (sim_strikes(FAULT_DELAY, 40)) {
-        at += sim_generate(1, 400) * SIM_MS;
+        at += sim_random_between(1, 400) * SIM_MS;
     }
     if (!sim_strikes(FAULT_REORDER, 200) && at <= sim.last_arrival[from][to]) {
         at = sim.last_arrival[from][to] + 1;
@@ -120,19 +121,19 @@ static uint64_t arrival(unsigned from, unsigned to)
 
 /* Holds a leader's TimeoutNow until it sends another to a different member in the same term, then
  * delivers both. Without its workaround, libraft votes for both candidates (B4). */
-static void pair_rivals(struct sim_member *from, struct sim_member *to, struct letter *l)
+static void pair_rivals(struct sim_member *from, struct sim_member *to, struct net_message *l)
 {
     static struct rival {
         struct sim_member *to;
-        struct letter *l;
+        struct net_message *l;
         uint64_t term;
     } first[SIM_SLOTS];
     struct rival *r = &first[from->slot];
     const uint64_t term = l->m.timeout_now.term;
     if (r->l != NULL && r->term == term && r->to != to) {
-        const uint64_t delay = sim_generate(100, 1500);
+        const uint64_t delay = sim_random_between(100, 1500);
         sim_after(delay, 'm', r->to, on_message, r->l);
-        sim_after(delay + sim_generate(0, 300), 'm', to, on_message, l);
+        sim_after(delay + sim_random_between(0, 300), 'm', to, on_message, l);
         sim_count(FAULT_RIVALS);
         r->l = NULL;
     } else {
@@ -142,8 +143,8 @@ static void pair_rivals(struct sim_member *from, struct sim_member *to, struct l
 
 static void post(struct sim_member *from, struct sim_member *to, const struct raft_message *m)
 {
-    struct letter *l = sim_alloc(sizeof(*l));
-    *l = (struct letter){ .m = *m, .from = from->slot, .from_id = from->raft_id };
+    struct net_message *l = sim_alloc(sizeof(*l));
+    *l = (struct net_message){ .m = *m, .from = from->slot, .from_id = from->raft_id };
     if (m->type == RAFT_IO_INSTALL_SNAPSHOT) {
         sim_snapshot_of(&l->snapshot, &m->install_snapshot.conf);
         memcpy(l->snapshot.data, m->install_snapshot.data.base, MANIFEST_SIZE);
@@ -157,20 +158,20 @@ static void post(struct sim_member *from, struct sim_member *to, const struct ra
     }
     const bool votes = m->type == RAFT_IO_REQUEST_VOTE || m->type == RAFT_IO_REQUEST_VOTE_RESULT;
     if (votes && (sim.mix >> FAULT_RIVALS & 1u) != 0) { /* deliver before either rival can lead */
-        sim_after(sim_generate(100, 300), 'm', to, on_message, l);
+        sim_after(sim_random_between(100, 300), 'm', to, on_message, l);
         return;
     }
     if (sim_strikes(FAULT_HELD, 3)) { /* stuck in an old connection while later messages pass */
-        sim_after(sim_generate(1, 20000) * SIM_MS, 'm', to, on_message, l);
+        sim_after(sim_random_between(1, 20000) * SIM_MS, 'm', to, on_message, l);
         return;
     }
     uint64_t delay = arrival(from->slot, to->slot) - sim.now;
     if (m->type == RAFT_IO_TIMEOUT_NOW && sim_strikes(FAULT_TRANSFER, 700)) {
-        delay = sim_generate(1, 1300) * SIM_MS; /* to overlap with the next transfer */
+        delay = sim_random_between(1, 1300) * SIM_MS; /* to overlap with the next transfer */
     }
     sim_after(delay, 'm', to, on_message, l);
     if (sim_strikes(FAULT_DUPLICATE, 30)) {
-        sim_after(sim_generate(1, 600) * SIM_MS, 'm', to, on_message, l);
+        sim_after(sim_random_between(1, 600) * SIM_MS, 'm', to, on_message, l);
     }
 }
 
@@ -186,7 +187,7 @@ static void report_ended(const struct sim_member *of, struct sim_member *to)
 {
     uint64_t *id = sim_alloc(sizeof(*id));
     *id = of->raft_id;
-    sim_after(sim_generate(100, 1500), 'e', to, on_ended, id);
+    sim_after(sim_random_between(100, 1500), 'e', to, on_ended, id);
 }
 
 void sim_net_died(const struct sim_member *m)
@@ -201,9 +202,9 @@ void sim_net_died(const struct sim_member *m)
 
 uint64_t sim_net_delay(void)
 {
-    uint64_t us = sim_generate(100, 1500);
-    us += sim_strikes(FAULT_DELAY, 40) ? sim_generate(1, 400) * SIM_MS : 0;
-    return us + (sim_strikes(FAULT_HELD, 20) ? sim_generate(1, 20000) * SIM_MS : 0);
+    uint64_t us = sim_random_between(100, 1500);
+    us += sim_strikes(FAULT_DELAY, 40) ? sim_random_between(1, 400) * SIM_MS : 0;
+    return us + (sim_strikes(FAULT_HELD, 20) ? sim_random_between(1, 20000) * SIM_MS : 0);
 }
 
 bool sim_net_is_cut(const struct sim_member *from, const struct sim_member *to)
@@ -221,7 +222,7 @@ bool sim_net_waits(const struct sim_member *from,
         return false;
     }
     if ((sim.mix >> FAULT_HOLD & 1u) != 0) {
-        sim_after(sim_generate(1, 300) * SIM_MS, 'h', to, run, arg);
+        sim_after(sim_random_between(1, 300) * SIM_MS, 'h', to, run, arg);
     }
     return true;
 }
@@ -238,7 +239,8 @@ int sim_net_send(struct raft_io *io,
     const bool held = there && sim.cut[from->slot][to->slot] && (sim.mix >> FAULT_HOLD & 1u) != 0;
     const bool met = there && sim_rollback_met(from, to) && sim_cluster_admits(from, to);
     if (!met || (sim.cut[from->slot][to->slot] && !held) || sim_strikes(FAULT_LOSS, 60)) {
-        if (met && sim_randomness(200)) { /* the connection breaks although both are running */
+        if (met &&
+            sim_with_probability(200)) { /* the connection breaks although both are running */
             report_ended(from, to);
         }
         complete(from, req, cb, RAFT_NOCONNECTION, false);

@@ -252,7 +252,7 @@ bool sim_oracle_converged(void)
 {
     struct sim_member *leader = sim_member_leader();
     if (leader == NULL || !leader->replica->workarounds.leader_ready || !sim_clients_idle() ||
-        !sim_update_is_through()) {
+        !sim_update_is_done()) {
         return false;
     }
     for (unsigned i = 0; i < sim_raft(leader)->configuration.n; i++) {

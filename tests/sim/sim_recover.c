@@ -120,7 +120,7 @@ static void recover(struct sim_member *a, struct sim_member *b)
     sim_disk_alone(best);
     sim_member_boot(best);
     sim_after(AGAIN_MS * SIM_MS, 'e', NULL, on_check, NULL);
-    sim_after(sim_generate(500, 4000) * SIM_MS, 'e', NULL, on_return, other);
+    sim_after(sim_random_between(500, 4000) * SIM_MS, 'e', NULL, on_return, other);
 }
 
 static void on_lost(struct sim_member *none, void *arg)
@@ -137,7 +137,7 @@ static void on_lost(struct sim_member *none, void *arg)
         struct sim_member *m = &sim.member[i];
         left = m != l && m != recovery.old ? m : left;
     }
-    struct sim_member *dies = sim_randomness(500) ? l : left;
+    struct sim_member *dies = sim_with_probability(500) ? l : left;
     left = dies == l ? left : l;
     stop(dies);
     stop(left);
@@ -184,6 +184,6 @@ static void on_cut(struct sim_member *none, void *arg)
 void sim_recover_start(void)
 {
     if ((sim.mix >> FAULT_RECOVER & 1u) != 0) {
-        sim_after(sim_generate(FIRST_MS, LAST_MS) * SIM_MS, 'e', NULL, on_cut, NULL);
+        sim_after(sim_random_between(FIRST_MS, LAST_MS) * SIM_MS, 'e', NULL, on_cut, NULL);
     }
 }

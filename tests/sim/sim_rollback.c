@@ -54,7 +54,7 @@ void sim_rollback_keep(void *arg, struct bytes rollback, bool now)
     }
     struct sim_rollback_file *late = sim_alloc(sizeof(*late));
     *late = f;
-    sim_after(sim_generate(100, 8000), 'p', m, on_kept, late);
+    sim_after(sim_random_between(100, 8000), 'p', m, on_kept, late);
 }
 
 /* -- which members can detect a rollback -- */
@@ -64,10 +64,10 @@ static struct rollback_claim claim_of(const struct sim_disk *d)
     return (struct rollback_claim){ .term = d->term, .vote = d->vote, .stored = sim_disk_end(d) };
 }
 
-static bool covers(const struct rollback_claim *most, const struct rollback_claim *lost)
+static bool covers(const struct rollback_claim *highest, const struct rollback_claim *lost)
 {
-    const bool vote = most->term > lost->term || lost->vote == 0 || most->vote == lost->vote;
-    return !rollback_before(most->stored, lost->stored) && most->term >= lost->term && vote;
+    const bool vote = highest->term > lost->term || lost->vote == 0 || highest->vote == lost->vote;
+    return !rollback_before(highest->stored, lost->stored) && highest->term >= lost->term && vote;
 }
 
 static bool knows(struct rollback *p, const struct sim_member *m)
@@ -86,7 +86,7 @@ static bool has_kept(const struct sim_member *x, const struct sim_member *m)
 
 /* A rolled-back member is intact once it knows of its loss and has its log again, in a later
  * term. */
-bool sim_rollback_is_whole(const struct sim_member *m)
+bool sim_rollback_is_intact(const struct sim_member *m)
 {
     const struct rollback_claim now = claim_of(&m->disk);
     return !m->rollback.back || (!rollback_before(now.stored, m->rollback.lost.stored) &&
@@ -99,7 +99,7 @@ static struct rollback_claim loss_of(const struct sim_member *m)
 {
     struct rollback_claim lost = claim_of(&m->disk);
     const struct rollback_claim *before = &m->rollback.lost;
-    if (sim_rollback_is_whole(m)) {
+    if (sim_rollback_is_intact(m)) {
         return lost;
     }
     lost.stored = rollback_before(lost.stored, before->stored) ? before->stored : lost.stored;
@@ -142,14 +142,14 @@ static void take_image(struct sim_member *m)
 
 static void on_image(struct sim_member *none, void *arg)
 {
-    struct sim_member *m = &sim.member[sim_generate(0, SIM_SLOTS - 1)];
+    struct sim_member *m = &sim.member[sim_random_between(0, SIM_SLOTS - 1)];
     (void)none;
     (void)arg;
     if (m->exists && m->up && !m->harmed) {
         take_image(m);
     }
     if (!sim.healed) {
-        sim_after(sim_generate(100, 800) * SIM_MS, 'i', NULL, on_image, NULL);
+        sim_after(sim_random_between(100, 800) * SIM_MS, 'i', NULL, on_image, NULL);
     }
 }
 
@@ -160,7 +160,7 @@ static bool put_back_image(struct sim_member *m)
     if (taken == 0) {
         return false;
     }
-    const unsigned which = (unsigned)sim_generate(1, taken < IMAGES ? taken : IMAGES);
+    const unsigned which = (unsigned)sim_random_between(1, taken < IMAGES ? taken : IMAGES);
     const struct image *i = &images[m->slot].at[(taken - which) % IMAGES];
     d->term = i->term;
     d->vote = i->vote;
@@ -182,19 +182,19 @@ static bool put_back_image(struct sim_member *m)
 static bool lose_tail(struct sim_member *m)
 {
     struct sim_disk *d = &m->disk;
-    uint64_t least = d->first > m->committed ? d->first : m->committed;
-    least = least > d->snapshot.index ? least : d->snapshot.index;
-    if (least >= d->last) {
+    uint64_t min_index = d->first > m->committed ? d->first : m->committed;
+    min_index = min_index > d->snapshot.index ? min_index : d->snapshot.index;
+    if (min_index >= d->last) {
         return false;
     }
-    d->last = sim_generate(least, d->last - 1);
+    d->last = sim_random_between(min_index, d->last - 1);
     sim_count(FAULT_LOST_END);
     return true;
 }
 
-static bool go_back(struct sim_member *m)
+static bool roll_back_disk(struct sim_member *m)
 {
-    const bool tail = (sim.mix >> FAULT_LOST_END & 1u) != 0 && sim_randomness(400);
+    const bool tail = (sim.mix >> FAULT_LOST_END & 1u) != 0 && sim_with_probability(400);
     const struct sim_rollback_state was = m->rollback;
     m->rollback.lost = loss_of(m);
     if (!sim_nemesis_may_lose(m) || m->harmed || !somebody_knows(m) ||
@@ -235,7 +235,7 @@ static void on_catch_up(struct sim_member *none, void *arg)
 static void hold_back(const struct sim_member *v)
 {
     unsigned left = sim.members / 2;
-    const unsigned from = (unsigned)sim_generate(0, SIM_SLOTS - 1);
+    const unsigned from = (unsigned)sim_random_between(0, SIM_SLOTS - 1);
     for (unsigned i = 0; i < SIM_SLOTS && left > 0; i++) {
         struct sim_member *m = &sim.member[(from + i) % SIM_SLOTS];
         if (m != v && m->up && m->replica != NULL && m != sim_member_leader()) {
@@ -258,14 +258,14 @@ static void on_fall(struct sim_member *none, void *arg)
 
 void sim_rollback_hurt(struct sim_member *v)
 {
-    if (!sim_rollback_on() || !sim_randomness(200) || v->rollback.going ||
+    if (!sim_rollback_on() || !sim_with_probability(200) || v->rollback.going ||
         !sim_nemesis_may_lose(v)) {
         return;
     }
-    if (sim_randomness(700)) {
+    if (sim_with_probability(700)) {
         hold_back(v);
     }
-    sim_after(sim_generate(300, 2500) * SIM_MS, 'i', NULL, on_fall, v);
+    sim_after(sim_random_between(300, 2500) * SIM_MS, 'i', NULL, on_fall, v);
 }
 
 /* A member about to be rolled back stays down long enough for gossip about its state to spread. */
@@ -283,7 +283,7 @@ void sim_rollback_return(struct sim_member *m)
         return;
     }
     struct sim_member *l = sim_member_leader();
-    if (go_back(m) && l != NULL && sim_randomness(700)) {
+    if (roll_back_disk(m) && l != NULL && sim_with_probability(700)) {
         sim_member_crash(l);
     }
     catch_up();
@@ -298,7 +298,7 @@ struct news {
     struct rollback_claim self;
     struct {
         uint64_t id;
-        struct rollback_claim most;
+        struct rollback_claim highest;
     } known[SIM_SLOTS];
 };
 
@@ -308,7 +308,7 @@ static void take_news(struct sim_member *m, void *arg)
     (void)replica_heard(m->replica, n->from_id, &n->self);
     for (unsigned i = 0; i < n->count; i++) {
         const enum rollback_event p =
-            replica_reported(m->replica, n->from_id, n->known[i].id, &n->known[i].most);
+            replica_reported(m->replica, n->from_id, n->known[i].id, &n->known[i].highest);
         if (p == ROLLBACK_DETECTED) {
             sim_trace("hears of m%u that it went back in time", n->from);
         }
@@ -324,7 +324,7 @@ static void fill_news(struct sim_member *m, const struct sim_member *to, struct 
     for (unsigned i = 0; i < SIM_SLOTS; i++) {
         const struct sim_member *x = &sim.member[i];
         if (x != m && x->exists && (to == NULL || x == to) &&
-            replica_known(m->replica, x->raft_id, &n->known[n->count].most)) {
+            replica_known(m->replica, x->raft_id, &n->known[n->count].highest)) {
             n->known[n->count++].id = x->raft_id;
         }
     }
@@ -381,7 +381,7 @@ bool sim_rollback_met(const struct sim_member *from, const struct sim_member *to
         pair[0] = from;
         pair[1] = to;
         asked[from->slot][to->slot] = asked[to->slot][from->slot] = true;
-        sim_after(sim_generate(500, 20000), 'i', NULL, on_hello, pair);
+        sim_after(sim_random_between(500, 20000), 'i', NULL, on_hello, pair);
     }
     return false;
 }
@@ -418,8 +418,9 @@ static void on_gossip(struct sim_member *m, void *arg)
         }
         struct news *n = sim_alloc(sizeof(*n));
         fill_news(m, NULL, n);
-        const uint64_t late = sim_strikes(FAULT_DELAY, 40) ? sim_generate(1, 400) * SIM_MS : 0;
-        sim_after(sim_generate(100, 1500) + late, 'g', x, on_news, n);
+        const uint64_t late =
+            sim_strikes(FAULT_DELAY, 40) ? sim_random_between(1, 400) * SIM_MS : 0;
+        sim_after(sim_random_between(100, 1500) + late, 'g', x, on_news, n);
     }
 }
 
@@ -428,7 +429,7 @@ static void on_gossip(struct sim_member *m, void *arg)
 void sim_rollback_boot(struct sim_member *m)
 {
     if (sim_rollback_on()) {
-        sim_after(sim_generate(1, LIMIT_ROLLBACK_MS) * SIM_MS, 'g', m, on_gossip, NULL);
+        sim_after(sim_random_between(1, LIMIT_ROLLBACK_MS) * SIM_MS, 'g', m, on_gossip, NULL);
     }
 }
 
@@ -441,7 +442,7 @@ void sim_rollback_create(struct sim_member *m)
 void sim_rollback_start(void)
 {
     if (sim_rollback_on()) {
-        sim_after(sim_generate(500, 1500) * SIM_MS, 'i', NULL, on_image, NULL);
+        sim_after(sim_random_between(500, 1500) * SIM_MS, 'i', NULL, on_image, NULL);
     }
 }
 

@@ -18,8 +18,9 @@ static void propose(struct sim_member *m, void *arg)
     STORE_VIEW_SCOPED *v = NULL;
     BUF_SCOPED command = { 0 };
     struct sample s;
-    const enum sample_step any = (enum sample_step)sim_generate(0, SAMPLE_STEPS - 1);
-    const enum sample_step step = any == STEP_ABORT && sim_randomness(900) ? STEP_CONFIRM : any;
+    const enum sample_step any = (enum sample_step)sim_random_between(0, SAMPLE_STEPS - 1);
+    const enum sample_step step =
+        any == STEP_ABORT && sim_with_probability(900) ? STEP_CONFIRM : any;
     (void)arg;
     sample_begin(&s);
     if (store_view_open(m->store, &v) == ERR_OK &&
@@ -31,13 +32,13 @@ static void propose(struct sim_member *m, void *arg)
 
 static void on_step(struct sim_member *none, void *arg)
 {
-    struct sim_member *m = &sim.member[sim_generate(0, SIM_SLOTS - 1)];
+    struct sim_member *m = &sim.member[sim_random_between(0, SIM_SLOTS - 1)];
     (void)none;
     if (m->up) {
         sim_after(0, 'R', m, propose, NULL);
     }
     if (!sim.healed) {
-        sim_after(sim_generate(1, 20) * SIM_MS, 'R', NULL, on_step, arg);
+        sim_after(sim_random_between(1, 20) * SIM_MS, 'R', NULL, on_step, arg);
     }
 }
 

@@ -26,7 +26,7 @@ struct sim_totals {
 
 /* Runs the plan's seeds and sums their results. Prints progress and failures unless quiet. */
 void sim_run_plan(const struct sim_plan *plan, struct sim_totals *out);
-int sim_many(const struct sim_plan *plan);   /* runs the plan, prints totals, returns the exit code */
+int sim_many(const struct sim_plan *plan); /* runs the plan, prints totals, returns the exit code */
 int sim_replay(const struct sim_plan *plan); /* runs seed `first` twice and compares the traces */
 void sim_list(void);
 /* Parses "A,-B": returns A's mask, and adds B to the optional `without`. Exits on an unknown

@@ -20,11 +20,11 @@ static uint64_t generate_mix(void)
     };
     uint64_t mix = 0;
     for (unsigned i = 0; i < FAULT_OLD_IMAGE; i++) {
-        mix |= sim_randomness(permille[i]) ? (uint64_t)1 << i : 0;
+        mix |= sim_with_probability(permille[i]) ? (uint64_t)1 << i : 0;
     }
     const uint64_t random = sim.random;
     for (unsigned i = FAULT_OLD_IMAGE; i < FAULT_COUNT; i++) {
-        mix |= sim_randomness(permille[i]) ? (uint64_t)1 << i : 0;
+        mix |= sim_with_probability(permille[i]) ? (uint64_t)1 << i : 0;
     }
     sim.random = random;
     return mix;
@@ -32,7 +32,7 @@ static uint64_t generate_mix(void)
 
 /* Allows RECOVER only with three members, and then excludes disk damage and membership changes, so
  * that the recovered member has every acknowledged write. */
-static uint64_t sort_out(uint64_t mix, unsigned members)
+static uint64_t exclude_conflicts(uint64_t mix, unsigned members)
 {
     static const enum sim_fault never[] = { FAULT_MEMBERS,   FAULT_OLD_IMAGE, FAULT_LOST_END,
                                             FAULT_LOST_TAIL, FAULT_BIT_FLIP,  FAULT_RENUMBER };
@@ -52,7 +52,7 @@ static void begin(void)
         struct sim_member *m = &sim.member[i];
         m->slot = i;
         if ((sim.mix >> FAULT_RATE & 1u) != 0) {
-            m->time.rate_ppm = (int64_t)sim_generate(0, 20000) - 10000;
+            m->time.rate_ppm = (int64_t)sim_random_between(0, 20000) - 10000;
         }
         if (i < sim.members) {
             sim_member_create(m, i);
@@ -91,15 +91,15 @@ void sim_seed(
     sim.members = members;
     sim.result = result;
     sim.mix = (generate_mix() | with) & only;
-    sim.mix = sort_out(sim.mix, members);
+    sim.mix = exclude_conflicts(sim.mix, members);
     sim.recovery_epoch = 1;
     result->mix = sim.mix;
     result->members = members;
-    const bool small = sim_randomness(500);
+    const bool small = sim_with_probability(500);
     sim.threshold = small ? 16 : 50;
     sim.trailing = small ? 4 : 20;
-    sim.haste = sim_randomness(600) ? 1 : 4;
-    sim.strict = sim_randomness(600) ? POLICY_STRICT_LEASE : POLICY_STRICT_CONFIRM;
+    sim.haste = sim_with_probability(600) ? 1 : 4;
+    sim.strict = sim_with_probability(600) ? POLICY_STRICT_LEASE : POLICY_STRICT_CONFIRM;
     sim.quiet = true;
     sim_model_begin();
     begin();

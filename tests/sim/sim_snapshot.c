@@ -173,7 +173,9 @@ int __wrap_mdb_env_copyfd2(MDB_env *env, int fd, unsigned flags)
     return code;
 }
 
-static struct store_staged *take(struct sim_member *m, struct sim_member *source, uint64_t least)
+static struct store_staged *stage_copy(struct sim_member *m,
+                                       struct sim_member *source,
+                                       uint64_t min_index)
 {
     struct store_staged *staged = NULL;
     struct store_copy copy;
@@ -181,7 +183,7 @@ static struct store_staged *take(struct sim_member *m, struct sim_member *source
     if (store_copy_make(source->store, &copy) != ERR_OK) {
         sim_violation("m%u: the store cannot be copied", source->slot);
     }
-    if (copy.index >= least) {
+    if (copy.index >= min_index) {
         if (store_stage_begin(m->store, copy.size, &staged) != ERR_OK) {
             sim_violation("m%u: no copy can be staged", m->slot);
         }
@@ -204,7 +206,7 @@ static void on_fetched(struct sim_member *m, void *arg)
         replica_fetched(m->replica, ERR_UNREACHABLE, NULL);
         return;
     }
-    struct store_staged *staged = take(m, source, f->manifest.state_index);
+    struct store_staged *staged = stage_copy(m, source, f->manifest.state_index);
     sim_trace("has fetched %s of m%u", staged != NULL ? "the state" : "nothing", source->slot);
     replica_fetched(m->replica, staged != NULL ? ERR_OK : ERR_LAGGING, staged);
 }
@@ -214,7 +216,7 @@ void sim_snapshot_fetch(void *arg, uint64_t source, const struct replica_manifes
     struct sim_member *member = arg;
     struct fetch *f = sim_alloc(sizeof(*f));
     *f = (struct fetch){ source, *m };
-    const uint64_t ms =
-        sim_strikes(FAULT_FETCH_FAILS, 200) ? sim_generate(400, 4000) : sim_generate(5, 400);
+    const uint64_t ms = sim_strikes(FAULT_FETCH_FAILS, 200) ? sim_random_between(400, 4000)
+                                                            : sim_random_between(5, 400);
     sim_after(ms * SIM_MS, 'f', member, on_fetched, f);
 }

@@ -19,7 +19,7 @@ uint32_t sim_update_release(void)
     return update.begun || sim_rolls_over() ? SAMPLE_NEXT : 1;
 }
 
-bool sim_update_is_through(void)
+bool sim_update_is_done(void)
 {
     return update.begins == 0 || update.taken;
 }
@@ -86,7 +86,7 @@ static void on_step(struct sim_member *none, void *arg)
     struct sim_member *leader = sim_member_leader(), *old = next_old();
     (void)none;
     (void)arg;
-    if (sim_update_is_through()) {
+    if (sim_update_is_done()) {
         return;
     }
     if (leader != NULL) {
@@ -101,13 +101,13 @@ static void on_step(struct sim_member *none, void *arg)
         sim_count(FAULT_UPDATE);
         sim_member_crash(old);
     }
-    sim_after(sim_generate(200, 1500) * SIM_MS, 'u', NULL, on_step, NULL);
+    sim_after(sim_random_between(200, 1500) * SIM_MS, 'u', NULL, on_step, NULL);
 }
 
 void sim_update_start(void)
 {
     if ((sim.mix >> FAULT_UPDATE & 1u) != 0 || sim_rolls_over()) {
-        update.begins = sim_generate(3, 9) * SIM_S;
+        update.begins = sim_random_between(3, 9) * SIM_S;
         sim_after(2 * (uint64_t)SIM_S, 'u', NULL, on_step, NULL);
     }
 }

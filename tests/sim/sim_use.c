@@ -77,7 +77,7 @@ static bool core_passes(struct sim_member *m, struct use *u, uint64_t version)
     if (step == STRICT_SYNC_REPORT) {
         struct record *r = sim_alloc(sizeof(*r));
         *r = (struct record){ u, version };
-        sim_after(sim_generate(50, 5000), 'u', m, on_record, r);
+        sim_after(sim_random_between(50, 5000), 'u', m, on_record, r);
     } else if (step == STRICT_SYNC_WAIT) {
         sim_after(wait_ms * SIM_MS, 'u', m, evaluate, u);
     }
@@ -174,14 +174,14 @@ static void ask(struct sim_member *m, uint64_t delay)
 static void on_user(struct sim_member *m, void *arg)
 {
     (void)arg;
-    ask(m, sim_generate(100, 1500));
-    sim_after(sim_generate(50, 1200) * SIM_MS, 'u', m, on_user, NULL);
+    ask(m, sim_random_between(100, 1500));
+    sim_after(sim_random_between(50, 1200) * SIM_MS, 'u', m, on_user, NULL);
 }
 
 void sim_use_boot(struct sim_member *m)
 {
     memset(&cores[m->slot], 0, sizeof(cores[m->slot]));
-    sim_after(sim_generate(1, 500) * SIM_MS, 'u', m, on_user, NULL);
+    sim_after(sim_random_between(1, 500) * SIM_MS, 'u', m, on_user, NULL);
 }
 
 void sim_use_acknowledged(uint64_t index)
@@ -191,8 +191,8 @@ void sim_use_acknowledged(uint64_t index)
     acknowledged.version = version > acknowledged.version ? version : acknowledged.version;
     for (unsigned i = 0; i < SIM_SLOTS && !sim.healed; i++) {
         if (sim.member[i].up) {
-            ask(&sim.member[i],
-                sim_randomness(500) ? sim_generate(50, 3000) : sim_generate(1, 1500) * SIM_MS);
+            ask(&sim.member[i], sim_with_probability(500) ? sim_random_between(50, 3000)
+                                                          : sim_random_between(1, 1500) * SIM_MS);
         }
     }
 }

@@ -28,12 +28,12 @@ static uint64_t next_random(void)
     return z ^ (z >> 31);
 }
 
-uint64_t sim_generate(uint64_t low, uint64_t high)
+uint64_t sim_random_between(uint64_t low, uint64_t high)
 {
     return low + next_random() % (high - low + 1);
 }
 
-bool sim_randomness(unsigned permille)
+bool sim_with_probability(unsigned permille)
 {
     return next_random() % 1000 < permille;
 }
@@ -45,7 +45,8 @@ void sim_count(enum sim_fault fault)
 
 bool sim_strikes(enum sim_fault fault, unsigned permille)
 {
-    if (sim.quiet || sim.healed || (sim.mix >> fault & 1u) == 0 || !sim_randomness(permille)) {
+    if (sim.quiet || sim.healed || (sim.mix >> fault & 1u) == 0 ||
+        !sim_with_probability(permille)) {
         return false;
     }
     sim_count(fault);

@@ -34,7 +34,7 @@ static bool has_leader(void *arg)
 }
 
 /* Calls the cluster's status functions from the client loop, as real requests do. */
-static void look(const struct cluster_fixture_member *m)
+static void query_status(const struct cluster_fixture_member *m)
 {
     struct cluster_member member[LIMIT_MEMBERS];
     struct cluster_lease_state lease;
@@ -101,7 +101,7 @@ static void write_and_read(unsigned first, unsigned count)
         struct cluster_fixture_member *m = &k.member[i % 3];
         cluster_fixture_write(&k, i % 3, i, true, 30000, &writes[i]);
         begin_read(i);
-        look(m);
+        query_status(m);
         cluster_fixture_step(&k);
     }
     for (unsigned i = first; i < first + count; i++) {
@@ -136,9 +136,11 @@ int main(void)
     must(true, "writes and reads succeed after the leader's client loop stalled");
     cluster_fixture_down(&k, leader);
     cluster_fixture_up(&k, leader);
-    must(cluster_fixture_until(&k, has_leader, &k, 60000), "the cluster has a leader again after its leader restarts");
+    must(cluster_fixture_until(&k, has_leader, &k, 60000),
+         "the cluster has a leader again after its leader restarts");
     write_and_read(2 * (WRITES / 3), WRITES / 3);
-    must(cluster_fixture_until(&k, cluster_fixture_digests_equal, &k, 60000), "all members have the same state digest");
+    must(cluster_fixture_until(&k, cluster_fixture_digests_equal, &k, 60000),
+         "all members have the same state digest");
     cluster_fixture_close(&k);
     return 0;
 }

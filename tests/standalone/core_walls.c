@@ -20,7 +20,7 @@
 #include "tests/lib/ring_hooks.h"
 #include "tests/lib/retried.h"
 
-#define PATIENCE_MS 3000 /* for one reply, or for a process to exit */
+#define REPLY_TIMEOUT_MS 3000 /* for one reply, or for a process to exit */
 #define START_MS 30000
 #define COMMAND_PROBE 60u
 #define COMMAND_PROBE_KEYMGR 61u
@@ -80,7 +80,7 @@ static enum err exchange(struct bytes request, struct buf *reply)
     unsigned slot = 0;
     unsigned got = 0;
     enum err e = ring_submit(ring, request, &slot);
-    for (int waited = 0; e == ERR_OK && waited < PATIENCE_MS; waited += 20) {
+    for (int waited = 0; e == ERR_OK && waited < REPLY_TIMEOUT_MS; waited += 20) {
         struct pollfd p = { ring_event_fd(ring), POLLIN, 0 };
         (void)poll(&p, 1, 20);
         ring_clear_event(ring);
@@ -168,7 +168,7 @@ static bool new_worker_serves(void)
         came = ring_worker_changed(ring);
     }
     bool works = false;
-    for (int attempts = 0; came && !works && attempts < START_MS / PATIENCE_MS; attempts++) {
+    for (int attempts = 0; came && !works && attempts < START_MS / REPLY_TIMEOUT_MS; attempts++) {
         retried_if(attempts > 0, "the new worker did not answer a status request");
         works = status_works();
     }
@@ -178,7 +178,7 @@ static bool new_worker_serves(void)
 static int exit_of(pid_t pid)
 {
     int status = 0;
-    for (int waited = 0; waited < PATIENCE_MS; waited += 20) {
+    for (int waited = 0; waited < REPLY_TIMEOUT_MS; waited += 20) {
         if (waitpid(pid, &status, WNOHANG) == pid) {
             return WIFEXITED(status) ? WEXITSTATUS(status) : 256 + WTERMSIG(status);
         }

@@ -21,14 +21,14 @@ static struct worker_fixture fixture;
 static const struct bytes none;
 static int failed;
 
-static void say(bool good, const char *name)
+static void report(bool good, const char *name)
 {
     printf("%s %s\n", good ? "ok" : "not ok", name);
     failed |= !good;
 }
 
 /* Reseals a blob's key under a new object id, because a fault disables the object that it hit. */
-static struct buf again(const struct buf *blob)
+static struct buf reseal_with_new_id(const struct buf *blob)
 {
     static uint8_t plain[LIMIT_BLOB];
     struct seal_opened opened;
@@ -41,7 +41,7 @@ static struct buf again(const struct buf *blob)
     return out;
 }
 
-static bool nothing_left(void)
+static bool has_no_output(void)
 {
     return fixture.reply.section[0].size == 0 && bytes_all_zero(bytes_of(fixture.out, 512));
 }
@@ -60,13 +60,13 @@ static void faults(
 {
     bool good = true;
     for (unsigned i = 0; i < runs && good; i++) {
-        BUF_SCOPED key = again(blob);
+        BUF_SCOPED key = reseal_with_new_id(blob);
         fastkey_fault_plant(1);
-        good = sign(&key, mechanism, p) == ERR_FAULT && nothing_left();
-        good = good && sign(&key, mechanism, p) == ERR_FAULT && nothing_left();
+        good = sign(&key, mechanism, p) == ERR_FAULT && has_no_output();
+        good = good && sign(&key, mechanism, p) == ERR_FAULT && has_no_output();
     }
     good = good && sign(blob, mechanism, p) == ERR_OK && fixture.reply.section[0].size > 0;
-    say(good, name);
+    report(good, name);
 }
 
 /* Injects one fault into a batch of eight signatures. Only that one may fail, and disables the
@@ -94,7 +94,7 @@ static bool one_of_eight(const struct buf *key, uint64_t mechanism)
         worker_multibuf_resume(fixture.worker, i);
         worker_answer(fixture.worker, &r, fixture.out, sizeof fixture.out, &fixture.reply);
         worker_multibuf_end(fixture.worker);
-        faulty += fixture.reply.error == ERR_FAULT && nothing_left() ? 1 : 0;
+        faulty += fixture.reply.error == ERR_FAULT && has_no_output() ? 1 : 0;
         good += fixture.reply.error == ERR_OK && fixture.reply.section[0].size > 0 ? 1 : 0;
     }
     return faulty == 1 && good == MULTIBUF_WIDTH - 1 && sign(key, mechanism, none) == ERR_FAULT;
@@ -113,12 +113,12 @@ static void faults_in_multibuf(const char *name,
     }
     worker_use_multibuf(fixture.worker, multibuf);
     for (unsigned i = 0; i < runs && good; i++) {
-        BUF_SCOPED key = again(blob);
+        BUF_SCOPED key = reseal_with_new_id(blob);
         good = one_of_eight(&key, mechanism);
     }
     worker_use_multibuf(fixture.worker, NULL);
     multibuf_close(multibuf);
-    say(good, name);
+    report(good, name);
 }
 
 /* A faulty raw decryption would also reveal a prime, so the batch must discard it for
@@ -154,7 +154,7 @@ static void decryption_faults(const char *name, unsigned runs)
         }
     }
     multibuf_close(multibuf);
-    say(good, name);
+    report(good, name);
 }
 
 enum { RSA_PUBLIC = 256 + 8, RSA_ALL = RSA_PUBLIC + 256 + 5 * 128 };
@@ -172,7 +172,7 @@ static bool broken_key_signs_rightly(const struct key_info *info,
     changed.material = bytes_of(broken, RSA_ALL);
     BUF_SCOPED key = worker_fixture_seal(&fixture, &changed);
     if (sign(&key, CKM_SHA256_RSA_PKCS, none) != ERR_OK) {
-        return nothing_left();
+        return has_no_output();
     }
     BUF_SCOPED signature = worker_fixture_take(&fixture, 0);
     return worker_fixture_operate(&fixture, CORE_VERIFY, CKM_SHA256_RSA_PKCS, public, none,
@@ -192,7 +192,7 @@ static void broken_keys(const struct buf blob[2], unsigned runs)
             RSA_PUBLIC + i * 7919u % (RSA_ALL - RSA_PUBLIC); /* scatters over all private bytes */
         good = broken_key_signs_rightly(&opened.info, at, &blob[0]);
     }
-    say(good, "no_faulty_signature_of_a_broken_rsa_key_comes_out");
+    report(good, "no_faulty_signature_of_a_broken_rsa_key_comes_out");
 }
 
 /* Injects faults into post-quantum signatures, which are hedged because no parameter is given. */
@@ -227,8 +227,8 @@ int main(int argc, char **argv)
     faults("no_faulty_rsa_signature_comes_out", &blob[1], CKM_SHA256_RSA_PKCS, none, runs);
     faults("no_faulty_pss_signature_comes_out", &blob[1], CKM_SHA256_RSA_PKCS_PSS, buf_bytes(&pss),
            runs);
-    faults_in_multibuf("no_faulty_rsa_signature_comes_out_of_a_lane", &blob[1], CKM_SHA256_RSA_PKCS,
-                       runs);
+    faults_in_multibuf("no_faulty_rsa_signature_comes_out_of_a_batch", &blob[1],
+                       CKM_SHA256_RSA_PKCS, runs);
     decryption_faults("no_faulty_rsa_decryption_comes_out_of_a_batch", runs);
     broken_keys(blob, runs);
     worker_fixture_drop(blob, 2);
@@ -244,7 +244,7 @@ int main(int argc, char **argv)
     worker_fixture_ec_pair(&fixture, SEAL_CURVE_P256, blob, a);
     faults("no_faulty_ecdsa_signature_comes_out_where_the_policy_checks", &blob[1],
            CKM_ECDSA_SHA256, none, 4000);
-    faults_in_multibuf("no_faulty_ecdsa_signature_comes_out_of_a_lane_where_the_policy_checks",
+    faults_in_multibuf("no_faulty_ecdsa_signature_comes_out_of_a_batch_where_the_policy_checks",
                        &blob[1], CKM_ECDSA_SHA256, 1000);
     worker_fixture_drop(blob, 2);
     worker_fixture_drop(a, 2);

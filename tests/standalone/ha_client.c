@@ -244,14 +244,14 @@ static void forbid_signing(const char *label)
     ringkeep_data_free(&list);
 }
 
-static void brim(unsigned long most)
+static void fill_partition(unsigned long max_objects)
 {
     HA_OBJECTS_SCOPED first = { 0 };
     struct ringkeep_data list = { 0 };
     int e = ERR_OK;
     MUST(ringkeep_put_number(&list, CKA_CLASS, CKO_DATA));
     MUST(ringkeep_put_flag(&list, CKA_PRIVATE, false));
-    for (unsigned long i = 0; i < most && e == ERR_OK; i++) {
+    for (unsigned long i = 0; i < max_objects && e == ERR_OK; i++) {
         e = ringkeep_create_public(client, slot, list.data, list.size,
                                    i == 0 ? ha_objects_keep : NULL, &first);
     }
@@ -274,7 +274,7 @@ int main(int argc, char **argv)
     } else if (strcmp(argv[4], "forbid") == 0) {
         forbid_signing(argv[5]);
     } else if (strcmp(argv[4], "brim") == 0) {
-        brim(strtoul(argv[5], NULL, 10));
+        fill_partition(strtoul(argv[5], NULL, 10));
     } else {
         load(strcmp(argv[4], "queue") == 0, argv[5]);
     }

@@ -21,7 +21,7 @@
 #include "proto/key/template.h"
 #include "tests/lib/fixture/client.h"
 
-enum { THREADS = 64, MOST = 2048, NAME = 32 };
+enum { THREADS = 64, MAX_FOUND = 2048, NAME = 32 };
 
 static struct client_fixture fixture;
 static const char *pin_file;
@@ -48,7 +48,7 @@ struct found {
         uint64_t handle;
         uint8_t object_id[16];
         struct query is;
-    } row[MOST];
+    } row[MAX_FOUND];
 };
 
 static struct query query_of(CK_ULONG class, unsigned n)
@@ -83,7 +83,7 @@ static bool note(void *arg, const struct ringkeep_object *o)
     if (f == NULL) {
         return true;
     }
-    MUST(f->count < MOST && template_get_u64(list, CKA_CLASS, &class) == ERR_OK);
+    MUST(f->count < MAX_FOUND && template_get_u64(list, CKA_CLASS, &class) == ERR_OK);
     f->row[f->count].handle = o->handle;
     memcpy(f->row[f->count].object_id, o->object_id, 16);
     f->row[f->count].is.class = class;
@@ -203,7 +203,7 @@ static void open_module(const char *path, const char *keyring)
     MUST(p11->C_Login(session, CKU_USER, (CK_BYTE *)pin, strcspn(pin, "\n")) == CKR_OK);
 }
 
-static CK_ULONG module_search(struct query q, CK_OBJECT_HANDLE out[MOST])
+static CK_ULONG module_search(struct query q, CK_OBJECT_HANDLE out[MAX_FOUND])
 {
     CK_ATTRIBUTE list[3];
     CK_ULONG size = 0, count = 0;
@@ -217,7 +217,7 @@ static CK_ULONG module_search(struct query q, CK_OBJECT_HANDLE out[MOST])
         list[size++] = (CK_ATTRIBUTE){ CKA_ID, q.id, strlen(q.id) };
     }
     MUST(p11->C_FindObjectsInit(session, list, size) == CKR_OK);
-    MUST(p11->C_FindObjects(session, out, MOST, &count) == CKR_OK);
+    MUST(p11->C_FindObjects(session, out, MAX_FOUND, &count) == CKR_OK);
     MUST(p11->C_FindObjectsFinal(session) == CKR_OK);
     return count;
 }
@@ -238,7 +238,7 @@ static struct found all;
 
 static void agree_on(struct query q)
 {
-    static CK_OBJECT_HANDLE handles[MOST];
+    static CK_OBJECT_HANDLE handles[MAX_FOUND];
     size_t count = 0;
     if (q.class == CKO_DATA && q.label[0] == 0 && q.id[0] == 0) {
         return; /* no filter */
@@ -292,7 +292,7 @@ static void agree(void)
  * 2. */
 static void follow(unsigned first)
 {
-    static CK_OBJECT_HANDLE renamed[MOST], destroyed[MOST], other[MOST];
+    static CK_OBJECT_HANDLE renamed[MAX_FOUND], destroyed[MAX_FOUND], other[MAX_FOUND];
     const struct query a = query_of(CKO_PRIVATE_KEY, first),
                        b = query_of(CKO_PRIVATE_KEY, first + 1),
                        c = query_of(CKO_PRIVATE_KEY, first + 2);
@@ -327,7 +327,7 @@ int main(int argc, char **argv)
     } else if (strcmp(what, "agree") == 0) {
         agree();
     } else if (strcmp(what, "follow") == 0) {
-        static CK_OBJECT_HANDLE handles[MOST];
+        static CK_OBJECT_HANDLE handles[MAX_FOUND];
         follow(50);
         MUST(module_search((struct query){ .class = CKO_DATA }, handles) >
              0); /* lists everything */

@@ -22,7 +22,7 @@
 
 struct outcome {
     int error;
-    unsigned again; /* number of retries */
+    unsigned retries; /* number of retries */
     uint64_t took_ms;
     char text[128];
 };
@@ -40,40 +40,40 @@ static void log_in(char **argv, int gate, struct outcome *out)
     (void)!read(gate, &byte, 1); /* blocks until the parent releases all children */
     const uint64_t start = clock_mono_ms(clock_system());
     do {
-        retried_if(out->again > 0, "a login failed: %s", ringkeep_error_text(out->error));
+        retried_if(out->retries > 0, "a login failed: %s", ringkeep_error_text(out->error));
         ringkeep_close(fixture.client);
         fixture.client = NULL;
         out->error = client_fixture_open(&fixture, argv[1], argv[2], argv[3]);
-    } while (too_busy(out->error) && ++out->again < STARTS);
+    } while (too_busy(out->error) && ++out->retries < STARTS);
     out->took_ms = clock_mono_ms(clock_system()) - start;
     (void)snprintf(out->text, sizeof out->text, "%s: %s", ringkeep_error_text(out->error),
                    ringkeep_last_text());
     ringkeep_close(fixture.client);
 }
 
-static int report(const struct outcome *all, unsigned count, uint64_t most_ms)
+static int report(const struct outcome *all, unsigned count, uint64_t max_ms)
 {
-    unsigned failed = 0, again = 0;
+    unsigned failed = 0, retries = 0;
     uint64_t last = 0;
     for (unsigned i = 0; i < count; i++) {
         last = all[i].took_ms > last ? all[i].took_ms : last;
         failed += all[i].error == 0 ? 0 : 1;
-        again += all[i].again;
+        retries += all[i].retries;
         if (all[i].error != 0 && failed <= 5) {
             printf("program %u after %llu ms: %s\n", i, (unsigned long long)all[i].took_ms,
                    all[i].text);
         }
     }
     printf("%u logins at once, %u failed, %u begun again, the last was in after %llu ms\n", count,
-           failed, again, (unsigned long long)last);
-    return failed == 0 && last <= most_ms ? 0 : 1;
+           failed, retries, (unsigned long long)last);
+    return failed == 0 && last <= max_ms ? 0 : 1;
 }
 
 int main(int argc, char **argv)
 {
     int gate[2];
     const unsigned count = argc < 5 ? 0 : (unsigned)strtoul(argv[4], NULL, 10);
-    const uint64_t most_ms = argc < 6 ? UINT64_MAX : strtoull(argv[5], NULL, 10);
+    const uint64_t max_ms = argc < 6 ? UINT64_MAX : strtoull(argv[5], NULL, 10);
     struct outcome *all = mmap(NULL, PROGRAMS * sizeof *all, PROT_READ | PROT_WRITE,
                                MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (count == 0 || count > PROGRAMS || all == MAP_FAILED || pipe(gate) != 0) {
@@ -91,5 +91,5 @@ int main(int argc, char **argv)
     (void)close(gate[1]);
     while (wait(NULL) > 0) {
     }
-    return report(all, count, most_ms);
+    return report(all, count, max_ms);
 }

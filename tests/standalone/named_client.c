@@ -242,7 +242,7 @@ static void derived(const char *type, uint64_t mechanism)
     printf("ok %s: a derived key depends on context and version\n", type);
 }
 
-static void limits(const char *name, const char *type, uint64_t mechanism, size_t most)
+static void limits(const char *name, const char *type, uint64_t mechanism, size_t max_size)
 {
     static const size_t sizes[] = { 0, 65508, 65509, 65520, 65521, 65535, 65536, 65537 };
     HANDLE_SCOPED *key = NULL;
@@ -254,8 +254,8 @@ static void limits(const char *name, const char *type, uint64_t mechanism, size_
         size_t size = sizes[i];
         memset(text, 0, sizeof text);
         IS(cipher(RINGKEEP_ENCRYPT, use, mechanism, &size),
-           sizes[i] <= most ? ERR_OK : ERR_DATA_LENGTH);
-        if (sizes[i] <= most) {
+           sizes[i] <= max_size ? ERR_OK : ERR_DATA_LENGTH);
+        if (sizes[i] <= max_size) {
             OK(cipher(RINGKEEP_DECRYPT, use, mechanism, &size));
             IS(size == sizes[i] && (size == 0 || bytes_all_zero(bytes_of(text, size))), true);
         }

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #define NEEDLES 65536u
-#define PLACES (4u * NEEDLES)
+#define BUCKETS (4u * NEEDLES)
 #define LONGEST 512u
 #define PREFIX 8u
 #define CHUNK (1u << 27)
@@ -23,7 +23,7 @@ struct needle {
     struct needle *next; /* next in the same hash bucket */
 };
 static struct needle needles[NEEDLES];
-static struct needle *place[PLACES];
+static struct needle *buckets[BUCKETS];
 static unsigned count;
 
 static uint64_t prefix_at(const uint8_t *at)
@@ -33,9 +33,9 @@ static uint64_t prefix_at(const uint8_t *at)
     return p;
 }
 
-static unsigned place_of(uint64_t prefix)
+static unsigned bucket_of(uint64_t prefix)
 {
-    return (unsigned)((prefix * UINT64_C(0x9e3779b97f4a7c15)) >> 40) % PLACES;
+    return (unsigned)((prefix * UINT64_C(0x9e3779b97f4a7c15)) >> 40) % BUCKETS;
 }
 
 static void fail(const char *what)
@@ -68,9 +68,9 @@ static void add(const char *hex, const char *name)
         fail("memory");
     }
     memcpy(n->bytes, bytes, n->size);
-    const unsigned at = place_of(prefix_at(n->bytes));
-    n->next = place[at];
-    place[at] = n;
+    const unsigned at = bucket_of(prefix_at(n->bytes));
+    n->next = buckets[at];
+    buckets[at] = n;
     count++;
 }
 
@@ -97,7 +97,7 @@ static bool search(const char *where, const uint8_t *data, size_t size)
 {
     bool found = false;
     for (size_t i = 0; i + PREFIX <= size; i++) {
-        for (const struct needle *n = place[place_of(prefix_at(data + i))]; n != NULL;
+        for (const struct needle *n = buckets[bucket_of(prefix_at(data + i))]; n != NULL;
              n = n->next) {
             if (n->size <= size - i && memcmp(n->bytes, data + i, n->size) == 0) {
                 printf("%s %s\n", n->name, where);

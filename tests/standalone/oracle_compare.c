@@ -217,7 +217,8 @@ int main(int argc, char **argv)
     return 0;
 #endif
     worker_fixture_open(&fixture);
-    must(samples > 0 && freopen("/dev/null", "w", stderr) != NULL, "set up"); /* hides logged refusals */
+    must(samples > 0 && freopen("/dev/null", "w", stderr) != NULL,
+         "set up"); /* hides logged refusals */
     make_row();
     make_ticket();
     make_keys();

@@ -28,10 +28,10 @@
 
 #define K 256u
 #define HASH 32u
-#define PS_LEAST 8u
-#define MESSAGE_MOST (K - 3u - PS_LEAST)
+#define MIN_PADDING 8u
+#define MAX_MESSAGE (K - 3u - MIN_PADDING)
 #define LEAK 3000000.0 /* the planted leak spins LEAK / sqrt(samples) steps */
-#define TWIN_MOST 5000u
+#define MAX_CONTROL_SAMPLES 5000u
 #define CHECK_AGAIN 16u /* one ciphertext in this many is decrypted twice */
 
 static const struct bytes none;
@@ -63,12 +63,12 @@ static void must(bool good, const char *what)
 }
 
 /* Limits the samples of a positive control, whose planted leak is easy to detect. */
-static size_t twin_samples(size_t samples)
+static size_t control_samples(size_t samples)
 {
-    return samples > TWIN_MOST ? TWIN_MOST : samples;
+    return samples > MAX_CONTROL_SAMPLES ? MAX_CONTROL_SAMPLES : samples;
 }
 
-static unsigned randomness(unsigned below)
+static unsigned random_below(unsigned below)
 {
     uint32_t n = 0;
     must(crypt_random((uint8_t *)&n, sizeof n) == ERR_OK, "random");
@@ -116,12 +116,12 @@ static void maul_type2(void)
 {
     switch (kind) {
         case 1: em[0] = 1; break;
-        case 2: em[1] = (uint8_t)(3 + randomness(253)); break;
-        case 3: em[2 + randomness(PS_LEAST)] = 0; break;
+        case 2: em[1] = (uint8_t)(3 + random_below(253)); break;
+        case 3: em[2 + random_below(MIN_PADDING)] = 0; break;
         case 4: em[K - 1 - message] |= 1; break;
         default: /* a random block, as from a flipped ciphertext bit */
             (void)!crypt_random(em, K);
-            em[0] = (uint8_t)(1 + randomness(0x7f));
+            em[0] = (uint8_t)(1 + random_below(0x7f));
     }
 }
 
@@ -129,7 +129,7 @@ static void maul_type2(void)
 static void prepare_type2(unsigned class)
 {
     (void)!crypt_random(em, K);
-    message = randomness(MESSAGE_MOST + 1);
+    message = random_below(MAX_MESSAGE + 1);
     for (unsigned i = 0; i < K; i++) {
         em[i] |= 1; /* no zero bytes, even in the message */
     }
@@ -167,14 +167,14 @@ static void evaluate_type2(void)
 {
     static uint8_t first[K];
     const struct bytes got = fixture.reply.section[0];
-    must(got.size <= MESSAGE_MOST && fixture.reply.number == 0, "a size or number that tells");
+    must(got.size <= MAX_MESSAGE && fixture.reply.number == 0, "a size or number that tells");
     if (kind == 0) {
         must(bytes_equal(got, bytes_of(em + K - message, message)), "a right one is decrypted");
         seen_right++;
     } else {
         note_mauled(got);
     }
-    if (randomness(CHECK_AGAIN) == 0) {
+    if (random_below(CHECK_AGAIN) == 0) {
         const size_t size = got.size;
         memcpy(first, got.data, size);
         run_type2();
@@ -191,7 +191,7 @@ static int ascending(const void *a, const void *b)
 /* Checks that the synthetic messages all differ, and that their mean size is within six sigma. */
 static int evaluate_answers(void)
 {
-    const double mean = (double)size_sum / (double)mauled, middle = MESSAGE_MOST / 2.0;
+    const double mean = (double)size_sum / (double)mauled, middle = MAX_MESSAGE / 2.0;
     const double slack = 6 * 71.0;
     bool good = mauled > 0 && head_count > mauled * 9 / 10 && again > 0;
     qsort(heads, head_count, sizeof *heads, ascending);
@@ -203,7 +203,7 @@ static int evaluate_answers(void)
         "# %zu mauled gave ERR_OK and %.1f bytes on average, %zu right ones; %zu decrypted twice\n",
         mauled, mean, seen_right, again);
     (void)fflush(stdout);
-    printf("%s row_33_every_mauled_pkcs1_ciphertext_gives_a_message_of_its_own\n",
+    printf("%s row_33_every_corrupted_pkcs1_ciphertext_gives_a_distinct_message\n",
            good ? "ok" : "not ok");
     return good ? 0 : 1;
 }
@@ -212,24 +212,24 @@ static int evaluate_answers(void)
 static int measure_in_silence(const struct timing_case *c, size_t samples)
 {
     const int log = memfd_create("log", 0), screen = dup(STDERR_FILENO);
-    struct stat said = { 0 }, refused = { 0 };
+    struct stat logged = { 0 }, refused = { 0 };
     must(log >= 0 && dup2(log, STDERR_FILENO) >= 0, "a log");
     int failed = timing_check(c, samples);
-    must(fstat(log, &said) == 0, "the log");
+    must(fstat(log, &logged) == 0, "the log");
     must(worker_fixture_operate(&fixture, CORE_SIGN, CKM_RSA_PKCS, &blob, none, bytes_of(em, 32),
                                 none) != ERR_OK,
          "a key that may not sign");
     must(fstat(log, &refused) == 0 && refused.st_size > 0, "a refusal is logged");
     must(dup2(screen, STDERR_FILENO) >= 0 && close(screen) == 0 && close(log) == 0, "the screen");
-    printf("%s row_33_no_line_of_the_log_tells_of_a_mauled_ciphertext\n",
-           said.st_size == 0 ? "ok" : "not ok");
-    return failed | (said.st_size != 0);
+    printf("%s row_33_a_corrupted_ciphertext_is_not_logged\n",
+           logged.st_size == 0 ? "ok" : "not ok");
+    return failed | (logged.st_size != 0);
 }
 
 static int row_33(size_t samples)
 {
     const struct timing_case even = {
-        "row_33_decrypt_pkcs1_tells_nothing_by_its_time",
+        "row_33_pkcs1_decryption_has_no_timing_leak",
         prepare_type2,
         run_type2,
         evaluate_type2,
@@ -243,7 +243,7 @@ static int row_33(size_t samples)
     int failed = measure_in_silence(&even, samples);
     failed |= evaluate_answers();
     head_count = 0;
-    failed |= timing_check(&leaky, twin_samples(samples));
+    failed |= timing_check(&leaky, control_samples(samples));
     free(heads);
     return failed;
 }
@@ -274,19 +274,19 @@ static void prepare_oaep(unsigned class)
     uint8_t *db = em + 1 + HASH;
     (void)!crypt_random(em, K);
     must(EVP_Digest("", 0, db, NULL, sha256, NULL) == 1, "the label's hash");
-    message = randomness(K - 2 * HASH - 2 + 1);
+    message = random_below(K - 2 * HASH - 2 + 1);
     memset(db + HASH, 0, K - 1 - HASH - HASH - message);
     em[K - 1 - message] = 1;
     kind = class == 2 ? 0 : class == 1 ? 1 : 2 + made++ % 3;
     if (kind == 2) {
-        db[randomness(HASH)] ^= (uint8_t)(1 + randomness(255)); /* wrong label hash */
+        db[random_below(HASH)] ^= (uint8_t)(1 + random_below(255)); /* wrong label hash */
     } else if (kind == 3) {
         em[K - 1 - message] = 2; /* wrong separator */
     } else if (kind == 4) {
         memset(db + HASH, 0, K - 1 - HASH - HASH); /* no separator */
     }
     memcpy(unmasked, em, K);
-    mask_oaep(class == 1 ? (uint8_t)(1 + randomness(0x7f)) : 0);
+    mask_oaep(class == 1 ? (uint8_t)(1 + random_below(0x7f)) : 0);
     seal_em();
 }
 
@@ -311,7 +311,7 @@ static void evaluate_oaep(void)
 static int row_35(size_t samples)
 {
     const struct mechanism_oaep wire = { CKM_SHA256, CKG_MGF1_SHA256, none };
-    const struct timing_case even = { "row_35_decrypt_oaep_tells_nothing_by_its_time", prepare_oaep,
+    const struct timing_case even = { "row_35_oaep_decryption_has_no_timing_leak", prepare_oaep,
                                       run_oaep, evaluate_oaep, false };
     const struct timing_case leaky = { "row_35_the_measure_sees_a_planted_leak", prepare_oaep,
                                        run_oaep_leaky, evaluate_oaep, true };
@@ -319,21 +319,23 @@ static int row_35(size_t samples)
     mauled = 0;
     int failed = timing_check(&even, samples);
     printf("# %zu mauled, each with ERR_DATA_INVALID and no byte\n", mauled);
-    printf("ok row_35_every_mauled_oaep_ciphertext_gets_one_answer\n");
+    printf("ok row_35_every_corrupted_oaep_ciphertext_gets_the_same_error\n");
     prepare_oaep(2);
     run_oaep();
     must(bytes_equal(fixture.reply.section[0], bytes_of(unmasked + K - message, message)),
          "a right one is decrypted");
     printf("ok row_35_a_right_oaep_ciphertext_is_decrypted\n");
-    failed |= timing_check(&leaky, twin_samples(samples));
+    failed |= timing_check(&leaky, control_samples(samples));
     return failed;
 }
 
 static int in_batches(size_t samples)
 {
     static const struct timing_case cases[] = {
-        { "row_33_nor_does_a_batch", prepare_type2, run_type2, NULL, false },
-        { "row_35_nor_does_a_batch", prepare_oaep, run_oaep, evaluate_oaep, false },
+        { "row_33_batched_pkcs1_decryption_has_no_timing_leak", prepare_type2, run_type2, NULL,
+          false },
+        { "row_35_batched_oaep_decryption_has_no_timing_leak", prepare_oaep, run_oaep,
+          evaluate_oaep, false },
     };
     multibuf = multibuf_fixture_open();
     if (multibuf == NULL) {
@@ -360,7 +362,7 @@ int main(int argc, char **argv)
     sha256 = EVP_MD_fetch(NULL, "SHA2-256", NULL);
     must(sha256 != NULL && fastkey_rsa_open(&key, &rsa) == ERR_OK && samples > 0, "set up");
     blob = worker_fixture_seal(&fixture, &key);
-    leak = (unsigned)(LEAK / sqrt((double)twin_samples(samples)));
+    leak = (unsigned)(LEAK / sqrt((double)control_samples(samples)));
     failed = row_33(samples);
     failed |= row_35(samples);
     failed |= in_batches((samples + 3) / 4);

@@ -68,9 +68,10 @@ static void fill(struct keyring_fixture *f)
 int main(int argc, char **argv)
 {
     static const struct timing_case cases[] = {
-        { "row_58_anothers_keyring_and_none_take_the_same_time", prepare, ask, evaluate, false },
-        { "row_58_the_measure_sees_who_looks_for_the_keyring_first", prepare, ask_hastily, evaluate,
-          true },
+        { "row_58_unassigned_and_missing_keyrings_take_the_same_time", prepare, ask, evaluate,
+          false },
+        { "row_58_the_measurement_detects_a_lookup_before_the_access_check", prepare, ask_hastily,
+          evaluate, true },
     };
     const size_t samples = argc > 1 ? strtoull(argv[1], NULL, 10) : 20000;
     int failed = 0;

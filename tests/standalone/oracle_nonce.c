@@ -60,7 +60,7 @@ static EC_GROUP *group;
 static BN_CTX *ctx;
 static BIGNUM *order, *d, *k, *r, *s, *h;
 static uint8_t (*seen)[R_KEPT];
-static size_t seen_count, seen_room;
+static size_t seen_count, seen_capacity;
 static int failed;
 
 static void must(bool good, const char *what)
@@ -71,7 +71,7 @@ static void must(bool good, const char *what)
     }
 }
 
-static void say(bool good, const char *name)
+static void report(bool good, const char *name)
 {
     printf("%s %s\n", good ? "ok" : "not ok", name);
     (void)fflush(stdout);
@@ -165,7 +165,7 @@ static bool nonce_is_real(const struct signature *x)
 
 static void keep_r(const uint8_t *of)
 {
-    must(seen_count < seen_room, "enough memory");
+    must(seen_count < seen_capacity, "enough memory");
     memcpy(seen[seen_count++], of, R_KEPT);
 }
 
@@ -196,11 +196,11 @@ static void write_signatures(int to, size_t count)
 }
 
 /* Reads and stores up to `max_count` values of r from a pipe, and returns their number. */
-static size_t read_signatures(int from, size_t most)
+static size_t read_signatures(int from, size_t max_count)
 {
     uint8_t at[R_KEPT];
     size_t n = 0;
-    while (n < most && read(from, at, sizeof at) == (ssize_t)sizeof at) {
+    while (n < max_count && read(from, at, sizeof at) == (ssize_t)sizeof at) {
         keep_r(at);
         n++;
     }
@@ -256,8 +256,8 @@ static void sign_and_kill(size_t count)
 static void all_r_differ(const struct signature *x, size_t count)
 {
     const size_t part = count / KILLS;
-    seen_room = count + FORKS * part + KILLS * part + 1;
-    seen = calloc(seen_room, R_KEPT);
+    seen_capacity = count + FORKS * part + KILLS * part + 1;
+    seen = calloc(seen_capacity, R_KEPT);
     must(seen != NULL, "enough memory");
     for (size_t i = 0; i < count; i++) {
         keep_r(x[i].rs);
@@ -266,9 +266,9 @@ static void all_r_differ(const struct signature *x, size_t count)
     sign_and_kill(part);
     printf("# %zu signatures: %zu here, %u forks of %zu, %u killed signers of %zu\n", seen_count,
            count, FORKS, part, KILLS, part);
-    say(repeated() == 0, "row_42_no_two_ecdsa_signatures_share_their_r");
+    report(repeated() == 0, "row_42_no_two_ecdsa_signatures_share_their_r");
     keep_r(x[0].rs);
-    say(repeated() == 1, "row_42_a_planted_repetition_is_found");
+    report(repeated() == 1, "row_42_a_planted_repetition_is_found");
     free(seen);
 }
 
@@ -297,12 +297,12 @@ static void first_byte_is_even(const struct signature *x, size_t count, const ch
     for (size_t i = 0; i < CHECKED; i++) {
         real = real && nonce_is_real(&x[i]);
     }
-    say(real, "row_42_a_nonce_is_computed_from_its_signature");
+    report(real, "row_42_a_nonce_is_computed_from_its_signature");
     const double z = bias(x, count, 0), planted = bias(x, count, 50);
     printf("# first byte of k, %zu nonces: %.2f deviations; one in 50 small: %.1f\n", count, z,
            planted);
-    say(fabs(z) < 5, name);
-    say(planted > 5, "row_42_a_planted_bias_is_found");
+    report(fabs(z) < 5, name);
+    report(planted > 5, "row_42_a_planted_bias_is_found");
 }
 
 /* -- 42: a broken generator -------------------------------------------------------------------- */
@@ -355,18 +355,18 @@ static void broken_generator(size_t count)
         documented = documented && memcmp(want, got, N) == 0;
     }
     printf("# %s\n", OpenSSL_version(OPENSSL_VERSION));
-    say(documented, "row_42_nonces_mix_key_digest_and_chance_as_decision_0022_says");
-    seen_room = seen_count = 0;
+    report(documented, "row_42_nonces_are_a_hash_of_key_digest_and_random_bytes");
+    seen_capacity = seen_count = 0;
     seen = calloc(count, R_KEPT);
     must(seen != NULL, "enough memory");
-    seen_room = count;
+    seen_capacity = count;
     for (size_t i = 0; i < count; i++) {
         keep_r(x[i].rs);
     }
-    say(repeated() == 0 && fabs(bias(x, count, 0)) < 5,
-        "row_42_with_a_broken_generator_nonces_still_differ_by_message");
-    say(memcmp(x[0].rs, again.rs, 2 * N) == 0,
-        "row_42_with_a_broken_generator_one_message_gives_one_signature");
+    report(repeated() == 0 && fabs(bias(x, count, 0)) < 5,
+           "row_42_with_a_broken_generator_nonces_still_differ_by_message");
+    report(memcmp(x[0].rs, again.rs, 2 * N) == 0,
+           "row_42_with_a_broken_generator_one_message_gives_one_signature");
     free(seen);
     free(x);
 }
@@ -400,7 +400,7 @@ static void sign_in_multibuf(unsigned kept, struct signature *out)
 }
 
 /* Correlates signing time with nonce length. A nonzero `spin` plants a leak for each bit. */
-static double follow(struct signature *x, size_t count, enum way way, unsigned spin)
+static double measure_correlation(struct signature *x, size_t count, enum way way, unsigned spin)
 {
     double *bits = calloc(count, sizeof *bits), *ns = calloc(count, sizeof *ns);
     must(bits != NULL && ns != NULL, "enough memory");
@@ -433,7 +433,7 @@ static double follow(struct signature *x, size_t count, enum way way, unsigned s
 static void time_follows_nothing(struct signature *x, size_t count, enum way way, const char *name)
 {
 #ifdef RINGKEEP_ASAN
-    (void)follow(x, count, way, 0);
+    (void)measure_correlation(x, count, way, 0);
     printf("skip %s: sanitizers have times of their own\n", name);
     return;
 #endif
@@ -442,11 +442,11 @@ static void time_follows_nothing(struct signature *x, size_t count, enum way way
     double c = 1;
     for (unsigned i = 0; i < TIMING_ATTEMPTS && fabs(c) >= bound; i++) {
         retried_if(i > 0, "%s: the correlation was %.4f", name, c);
-        c = follow(x, count, way, 0);
+        c = measure_correlation(x, count, way, 0);
         printf("# %s: correlation %.4f over %zu (bound %.3f, noise %.4f)\n", name, c, count, bound,
                1 / sqrt((double)count));
     }
-    say(fabs(c) < bound, name);
+    report(fabs(c) < bound, name);
 }
 
 static void planted_leak_is_seen(struct signature *x, size_t count)
@@ -455,21 +455,22 @@ static void planted_leak_is_seen(struct signature *x, size_t count)
     double c = 0;
     for (unsigned i = 0; i < TIMING_ATTEMPTS && (c <= bound || c <= CORRELATION); i++) {
         retried_if(i > 0, "the planted leak had a correlation of only %.4f", c);
-        c = follow(x, count, BARE, SPIN_PER_BIT);
+        c = measure_correlation(x, count, BARE, SPIN_PER_BIT);
         printf("# planted leak: correlation %.4f\n", c);
     }
-    say(c > bound && c > CORRELATION, "row_43_the_measure_sees_a_planted_leak");
+    report(c > bound && c > CORRELATION, "row_43_the_measure_sees_a_planted_leak");
 }
 
 static void the_same_in_multibuf(struct signature *x, size_t count)
 {
     multibuf = multibuf_fixture_open();
     if (multibuf == NULL) {
-        printf("skip row_42_43_in_lanes: no crypto-mb here, or not for this processor\n");
+        printf("skip row_42_43_in_batches: no crypto-mb here, or not for this processor\n");
         return;
     }
-    time_follows_nothing(x, count, IN_MULTIBUF, "row_43_nor_does_that_of_eight_in_lanes");
-    first_byte_is_even(x, count, "row_42_the_top_bits_of_nonces_in_lanes_are_even");
+    time_follows_nothing(x, count, IN_MULTIBUF,
+                         "row_43_batch_signing_time_does_not_depend_on_the_nonce");
+    first_byte_is_even(x, count, "row_42_the_top_bits_of_batched_nonces_are_uniform");
     multibuf_close(multibuf);
 }
 
@@ -484,11 +485,10 @@ int main(int argc, char **argv)
     struct signature *x = calloc(count, sizeof *x);
     open_all(NULL);
     must(x != NULL && count >= CHECKED * KILLS, "at least 640 signatures");
-    time_follows_nothing(x, count, BY_COMMAND,
-                         "row_43_the_time_of_a_signature_does_not_follow_its_nonce");
+    time_follows_nothing(x, count, BY_COMMAND, "row_43_signing_time_does_not_depend_on_the_nonce");
     all_r_differ(x, count);
-    first_byte_is_even(x, count, "row_42_the_top_bits_of_nonces_are_even");
-    time_follows_nothing(x, count, BARE, "row_43_nor_does_the_bare_operation");
+    first_byte_is_even(x, count, "row_42_the_top_bits_of_nonces_are_uniform");
+    time_follows_nothing(x, count, BARE, "row_43_raw_ecdsa_time_does_not_depend_on_the_nonce");
     the_same_in_multibuf(x, count);
     planted_leak_is_seen(x, count);
     broken_generator(count / 10);

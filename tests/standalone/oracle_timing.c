@@ -32,15 +32,15 @@ static uint8_t em[K];
  * synthetic messages for invalid blocks do. */
 static void make_type2(unsigned class)
 {
-    uint8_t place;
+    uint8_t separator;
     (void)!crypt_random(em, K);
-    (void)!crypt_random(&place, 1);
+    (void)!crypt_random(&separator, 1);
     for (unsigned i = 0; i < K; i++) {
         em[i] |= 1;
     }
     em[0] = 0;
     em[1] = (uint8_t)(2 + class);
-    em[10 + place % (K - 10)] = 0;
+    em[10 + separator % (K - 10)] = 0;
 }
 
 /* Both classes are invalid, but only class 1 has a wrong first byte, which Manger's attack
@@ -123,11 +123,11 @@ static void evaluate_unblinded(void)
 }
 
 static const struct timing_case cases[] = {
-    { "row_33_35_unblinding_tells_nothing_by_its_time", make_blinded, run_unblind,
-      evaluate_unblinded, false },
-    { "row_33_unpadding_pkcs1_tells_nothing_by_its_time", make_type2, run_type2, NULL, false },
-    { "row_35_unpadding_oaep_tells_nothing_by_its_time", make_oaep, run_oaep, NULL, false },
-    { "the_measure_sees_a_leak_of_some_hundred_steps", make_type2, run_leaky, NULL, true },
+    { "row_33_35_unblinding_has_no_timing_leak", make_blinded, run_unblind, evaluate_unblinded,
+      false },
+    { "row_33_pkcs1_unpadding_has_no_timing_leak", make_type2, run_type2, NULL, false },
+    { "row_35_oaep_unpadding_has_no_timing_leak", make_oaep, run_oaep, NULL, false },
+    { "the_measurement_detects_a_planted_unpadding_leak", make_type2, run_leaky, NULL, true },
 };
 
 int main(int argc, char **argv)

@@ -107,7 +107,8 @@ static void generate(void)
     CK_ATTRIBUTE secret = { CKA_VALUE_LEN, &length, sizeof length };
     is("a non-extractable key pair is generated",
        p->C_GenerateKeyPair(session, &ec, public, 2, private, 2, &objects[0], &objects[1]), CKR_OK);
-    is("a session key is generated", p->C_GenerateKey(session, &aes, &secret, 1, &objects[2]), CKR_OK);
+    is("a session key is generated", p->C_GenerateKey(session, &aes, &secret, 1, &objects[2]),
+       CKR_OK);
 }
 
 static void round_trip(void)
@@ -124,8 +125,8 @@ static void round_trip(void)
     is("a size query or a short buffer destroys no object", stored(), 2);
     is("CA_SIMExtract extracts three objects", extract(3, CK_TRUE, &other), CKR_OK);
     is("the blob has the size that the query returned", other.size, size);
-    is("CA_SIMInsert answers a count query", CA(SIMInsert)(session, 0, 0, NULL, NULL, size, other.data, &count, NULL),
-       CKR_OK);
+    is("CA_SIMInsert answers a count query",
+       CA(SIMInsert)(session, 0, 0, NULL, NULL, size, other.data, &count, NULL), CKR_OK);
     is("the count query reports three objects", count, 3);
     is("CA_SIMInsert refuses a short list", insert(session, &other, 2), CKR_BUFFER_TOO_SMALL);
     is("a read-only session cannot insert", insert(read_only, &other, 3), CKR_SESSION_READ_ONLY);
@@ -135,7 +136,8 @@ static void round_trip(void)
     for (unsigned i = 0; i < 3; i++) {
         CK_OBJECT_HANDLE copy = 0;
         is("an inserted object keeps its attributes", attributes(session, objects[i]), before[i]);
-        is("CA_CloneObject succeeds", CA(CloneObject)(target, session, 0, objects[i], &copy), CKR_OK);
+        is("CA_CloneObject succeeds", CA(CloneObject)(target, session, 0, objects[i], &copy),
+           CKR_OK);
         is("a clone has the original's attributes", attributes(target, copy), before[i]);
     }
     is("a blob of two keys does not sign", sign(&other, 0, 1, 80), CKR_KEY_HANDLE_INVALID);

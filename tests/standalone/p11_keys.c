@@ -72,7 +72,8 @@ static void try_wrapping(CK_BBOOL *token)
     want(CKR_OK, make_aes(wraps, COUNT(wraps), &kek), "a wrapping key is generated");
     want(CKR_OK, make_aes(leaves, COUNT(leaves), &key), "an extractable key is generated");
     want(CKR_OK, make_aes(stays, COUNT(stays), &kept), "a non-extractable key is generated");
-    want(CKR_OK, p11->C_WrapKey(session, &kwp, kek, key, NULL, &size), "C_WrapKey returns the size");
+    want(CKR_OK, p11->C_WrapKey(session, &kwp, kek, key, NULL, &size),
+         "C_WrapKey returns the size");
     want(CKR_BUFFER_TOO_SMALL, p11->C_WrapKey(session, &kwp, kek, key, wrapped, (size = 3, &size)),
          "C_WrapKey refuses a short buffer");
     size = sizeof(wrapped);
@@ -116,7 +117,8 @@ static void try_derivation(void)
     want(CKR_OK, p11->C_GetAttributeValue(session, pub, &get, 1), "CKA_EC_POINT can be read");
     CK_ECDH1_DERIVE_PARAMS p = { CKD_NULL, 0, NULL, get.ulValueLen, point };
     CK_MECHANISM ecdh = { CKM_ECDH1_DERIVE, &p, sizeof(p) };
-    want(CKR_OK, p11->C_DeriveKey(session, &ecdh, priv, derived, 2, &made), "ECDH derives a secret");
+    want(CKR_OK, p11->C_DeriveKey(session, &ecdh, priv, derived, 2, &made),
+         "ECDH derives a secret");
     want(CKR_ATTRIBUTE_SENSITIVE, p11->C_GetAttributeValue(session, made, &secret, 1),
          "a derived secret's value cannot be read");
     want(CKR_TEMPLATE_INCONSISTENT, p11->C_DeriveKey(session, &ecdh, priv, readable, 4, &made),
@@ -125,8 +127,7 @@ static void try_derivation(void)
     CK_ULONG size = sizeof(signature);
     want(CKR_OK, p11->C_SignInit(session, &ecdsa, priv), "C_SignInit accepts a session key");
     want(CKR_OK, p11->C_Sign(session, text, 4, signature, &size), "the session key signs");
-    want(CKR_OK, p11->C_VerifyInit(session, &ecdsa, pub),
-         "C_VerifyInit accepts a session key");
+    want(CKR_OK, p11->C_VerifyInit(session, &ecdsa, pub), "C_VerifyInit accepts a session key");
     want(CKR_OK, p11->C_Verify(session, text, 4, signature, size),
          "the session's public key verifies");
 }
@@ -154,10 +155,12 @@ static void try_always(void)
     want(CKR_OPERATION_NOT_INITIALIZED,
          p11->C_Login(session, CKU_CONTEXT_SPECIFIC, (CK_BYTE *)pin, strlen(pin)),
          "a context login needs an active operation");
-    want(CKR_USER_NOT_LOGGED_IN, sign_once(priv, NULL), "always-authenticate needs a context login");
+    want(CKR_USER_NOT_LOGGED_IN, sign_once(priv, NULL),
+         "always-authenticate needs a context login");
     want(CKR_OK, sign_once(priv, pin), "an always-authenticate key signs after a context login");
     want(CKR_USER_NOT_LOGGED_IN, sign_once(priv, NULL), "a context login is valid only once");
-    want(CKR_PIN_INCORRECT, sign_once(priv, "not the password"), "a context login refuses a wrong password");
+    want(CKR_PIN_INCORRECT, sign_once(priv, "not the password"),
+         "a context login refuses a wrong password");
     want(CKR_OK, sign_once(priv, pin), "a correct context login succeeds after a wrong one");
 }
 
@@ -170,7 +173,7 @@ static void try_two_at_once(void)
     CK_ATTRIBUTE private_one[] = { BOOL(CKA_ALWAYS_AUTHENTICATE, yes) };
     CK_OBJECT_HANDLE pub = 0, priv = 0;
     CK_BYTE text[] = "text", sealed[256], back[256], signature[256];
-    CK_ULONG size = sizeof(sealed), room = sizeof(back), length = sizeof(signature);
+    CK_ULONG size = sizeof(sealed), back_size = sizeof(back), length = sizeof(signature);
     want(CKR_OK,
          p11->C_GenerateKeyPair(session, &rsa_gen, public_one, 1, private_one, 1, &pub, &priv),
          "an always-authenticate RSA key is generated");
@@ -182,8 +185,10 @@ static void try_two_at_once(void)
     want(CKR_OK, p11->C_DecryptInit(session, &rsa, priv), "a decryption starts during a signature");
     want(CKR_OK, p11->C_Login(session, CKU_CONTEXT_SPECIFIC, (CK_BYTE *)pin, strlen(pin)),
          "a second context login for the decryption succeeds");
-    want(CKR_OK, p11->C_Decrypt(session, sealed, size, back, &room), "the later of two authenticated operations decrypts");
-    want(CKR_OK, p11->C_Sign(session, text, 4, signature, &length), "the earlier of two authenticated operations signs");
+    want(CKR_OK, p11->C_Decrypt(session, sealed, size, back, &back_size),
+         "the later of two authenticated operations decrypts");
+    want(CKR_OK, p11->C_Sign(session, text, 4, signature, &length),
+         "the earlier of two authenticated operations signs");
 }
 
 static void try_private_data(void)

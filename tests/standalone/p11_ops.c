@@ -251,7 +251,8 @@ static void test_aead(CK_OBJECT_HANDLE aes)
     struct ck_ccm_params ccm = { 65535, nonce, sizeof(nonce), NULL, 0, 16 };
     struct ck_chacha20_poly1305_params chacha = { nonce, sizeof(nonce), nonce, 3 };
     CK_GCM_PARAMS gcm = { NULL, 0, 0, NULL, 0, 128 };
-    want(CKR_OK, p11->C_GenerateKey(session, &generate, &length, 1, &key), "a ChaCha20 key is made");
+    want(CKR_OK, p11->C_GenerateKey(session, &generate, &length, 1, &key),
+         "a ChaCha20 key is made");
     test_longest((CK_MECHANISM){ CKM_AES_GCM, &gcm, sizeof(gcm) }, aes, "AES-GCM of 65,535 bytes");
     test_longest((CK_MECHANISM){ CKM_AES_CCM, &ccm, sizeof(ccm) }, aes, "AES-CCM of 65,535 bytes");
     test_longest((CK_MECHANISM){ CKM_CHACHA20_POLY1305, &chacha, sizeof(chacha) }, key,
@@ -327,7 +328,7 @@ static void test_aes(void)
 /* -- multi-part operations -- */
 
 #define PARTS_SIZE 200000u
-#define PARTS_WHOLE 65536u
+#define SINGLE_PART_SIZE 65536u
 static CK_BYTE parts_data[PARTS_SIZE], parts_sealed[PARTS_SIZE + 16], parts_back[PARTS_SIZE + 16];
 
 typedef CK_RV (*part_call)(CK_SESSION_HANDLE, CK_BYTE_PTR, CK_ULONG, CK_BYTE_PTR, CK_ULONG_PTR);
@@ -357,16 +358,18 @@ static CK_RV in_parts(part_call part,
 
 static void test_parts_of(CK_MECHANISM *m, CK_OBJECT_HANDLE key, const char *name)
 {
-    CK_ULONG size = 0, back = 0, first = PARTS_WHOLE + 16;
+    CK_ULONG size = 0, back = 0, first = SINGLE_PART_SIZE + 16;
     CK_RV rv = p11->C_EncryptInit(session, m, key);
     rv = rv != CKR_OK ? rv
                       : in_parts(p11->C_EncryptUpdate, p11->C_EncryptFinal, parts_data, PARTS_SIZE,
                                  parts_sealed, &size);
     want(CKR_OK, rv, name);
     rv = p11->C_EncryptInit(session, m, key);
-    rv = rv != CKR_OK ? rv : p11->C_Encrypt(session, parts_data, PARTS_WHOLE, parts_back, &first);
+    rv = rv != CKR_OK ? rv
+                      : p11->C_Encrypt(session, parts_data, SINGLE_PART_SIZE, parts_back, &first);
     want(CKR_OK,
-         rv != CKR_OK || memcmp(parts_back, parts_sealed, PARTS_WHOLE) == 0 ? rv : CKR_DATA_INVALID,
+         rv != CKR_OK || memcmp(parts_back, parts_sealed, SINGLE_PART_SIZE) == 0 ? rv
+                                                                                 : CKR_DATA_INVALID,
          "multi-part and single-part ciphertexts are equal");
     if (m->mechanism != CKM_AES_CBC_PAD) { /* padded decryption is buffered, up to a limit */
         rv = p11->C_DecryptInit(session, m, key);
@@ -399,7 +402,8 @@ static void test_parts_of(CK_MECHANISM *m, CK_OBJECT_HANDLE key, const char *nam
          "C_EncryptUpdate continues in place after a short buffer");
     rest = 16;
     want(CKR_OK, p11->C_EncryptFinal(session, parts_back, &rest), "C_EncryptFinal succeeds");
-    report(rest == (m->mechanism == CKM_AES_CBC_PAD ? 16 : 0), "the last part is only padding", rest);
+    report(rest == (m->mechanism == CKM_AES_CBC_PAD ? 16 : 0), "the last part is only padding",
+           rest);
 }
 
 static void test_parts(void)
@@ -459,8 +463,7 @@ static void test_oaep_and_pss(void)
     CK_BYTE data[64] = "plain";
     CK_BYTE sealed[1024];
     CK_ULONG size = sizeof(sealed);
-    want(CKR_OK, make_pair(&pairs[0], &yes, &public_key, &private_key),
-         "an RSA key pair is made");
+    want(CKR_OK, make_pair(&pairs[0], &yes, &public_key, &private_key), "an RSA key pair is made");
     want(CKR_OK, crypt_both(&oaep, public_key, private_key, data, sizeof(data), sealed, &size),
          "RSA-OAEP round trip");
     size = sizeof(sealed);
@@ -497,7 +500,8 @@ static void test_lengths(void)
     CK_BYTE data[32] = { 1 };
     CK_BYTE signature[64];
     CK_ULONG size = 0;
-    want(CKR_OK, make_pair(&pairs[3], &no, &public_key, &private_key), "a session key pair is made");
+    want(CKR_OK, make_pair(&pairs[3], &no, &public_key, &private_key),
+         "a session key pair is made");
     (void)p11->C_SignInit(session, &m, private_key);
     CK_RV rv = p11->C_Sign(session, data, sizeof(data), NULL, &size);
     report(rv == CKR_OK && size == 64, "a length query is answered and keeps the operation", rv);
@@ -505,7 +509,8 @@ static void test_lengths(void)
     want(CKR_BUFFER_TOO_SMALL, p11->C_Sign(session, data, sizeof(data), signature, &size),
          "a short buffer is reported and keeps the operation");
     size = sizeof(signature);
-    want(CKR_OK, p11->C_Sign(session, data, sizeof(data), signature, &size), "C_Sign succeeds after a short buffer");
+    want(CKR_OK, p11->C_Sign(session, data, sizeof(data), signature, &size),
+         "C_Sign succeeds after a short buffer");
     want(CKR_OPERATION_NOT_INITIALIZED, p11->C_Sign(session, data, sizeof(data), signature, &size),
          "a successful C_Sign ends the operation");
     want(CKR_OK, p11->C_DestroyObject(session, private_key), "a session object is destroyed");
@@ -542,7 +547,8 @@ static void test_fork(void)
     CK_SESSION_INFO info;
     want(CKR_OK, p11->C_GetSessionInfo(session, &info), "the parent's session survives a fork");
     CK_BYTE random[16];
-    want(CKR_OK, p11->C_GenerateRandom(session, random, sizeof(random)), "the parent's connection survives a fork");
+    want(CKR_OK, p11->C_GenerateRandom(session, random, sizeof(random)),
+         "the parent's connection survives a fork");
 }
 
 static int start(const char *module, const char *path)

@@ -99,7 +99,8 @@ static void the_so(const char *so)
     want(CKR_USER_NOT_LOGGED_IN, init_pin(FIRST), "C_InitPIN needs a login");
     want(CKR_OK, p11->C_OpenSession(slot, CKF_SERIAL_SESSION, NULL, NULL, &only),
          "a read-only session opens");
-    want(CKR_SESSION_READ_ONLY_EXISTS, login(CKU_SO, so), "a read-only session blocks the SO login");
+    want(CKR_SESSION_READ_ONLY_EXISTS, login(CKU_SO, so),
+         "a read-only session blocks the SO login");
     want(CKR_OK, p11->C_CloseSession(only), "the read-only session closes");
     want(CKR_PIN_INCORRECT, login(CKU_SO, "not the password"), "a wrong SO PIN is refused");
     flag(CKF_SO_PIN_COUNT_LOW, 1, "a wrong SO PIN sets CKF_SO_PIN_COUNT_LOW");

@@ -93,15 +93,15 @@ static CK_RV between(void)
 
 static CK_RV more(void)
 {
-    CK_ULONG room = sizeof sealed - sealed_size, tagged_room = sizeof tagged - tagged_size;
+    CK_ULONG out_size = sizeof sealed - sealed_size, tagged_out_size = sizeof tagged - tagged_size;
     CK_RV rv = p11->C_SignUpdate(session, text + part * PART, PART);
     rv = first(rv, p11->C_VerifyUpdate(session, text + part * PART, PART));
-    rv = first(
-        rv, p11->C_EncryptUpdate(session, text + part * PART, PART, sealed + sealed_size, &room));
+    rv = first(rv, p11->C_EncryptUpdate(session, text + part * PART, PART, sealed + sealed_size,
+                                        &out_size));
     rv = first(rv, p11->C_EncryptUpdate(other, text + part * TAGGED, TAGGED, tagged + tagged_size,
-                                        &tagged_room));
-    sealed_size += room;
-    tagged_size += tagged_room;
+                                        &tagged_out_size));
+    sealed_size += out_size;
+    tagged_size += tagged_out_size;
     part++;
     return rv;
 }
@@ -131,32 +131,33 @@ static CK_RV begin_parts(void)
 /* Encrypts in a single call, and returns CKR_GENERAL_ERROR if the result differs from `got`. */
 static CK_RV same(CK_MECHANISM *m, CK_ULONG size, const CK_BYTE *got, CK_ULONG got_size)
 {
-    CK_ULONG room = sizeof one_call;
+    CK_ULONG out_size = sizeof one_call;
     CK_RV rv = p11->C_EncryptInit(session, m, aes);
-    rv = first(rv, p11->C_Encrypt(session, text, size, one_call, &room));
-    return first(rv,
-                 room == got_size && memcmp(one_call, got, room) == 0 ? CKR_OK : CKR_GENERAL_ERROR);
+    rv = first(rv, p11->C_Encrypt(session, text, size, one_call, &out_size));
+    return first(rv, out_size == got_size && memcmp(one_call, got, out_size) == 0
+                         ? CKR_OK
+                         : CKR_GENERAL_ERROR);
 }
 
 static CK_RV end_parts(void)
 {
     CK_BYTE made[64];
-    CK_ULONG size = sizeof made, room = sizeof sealed - sealed_size,
-             tagged_room = sizeof tagged - tagged_size;
+    CK_ULONG size = sizeof made, out_size = sizeof sealed - sealed_size,
+             tagged_out_size = sizeof tagged - tagged_size;
     CK_RV rv = CKR_OK;
     while (rv == CKR_OK && part < PARTS) {
         rv = more();
-        room = sizeof sealed - sealed_size;
-        tagged_room = sizeof tagged - tagged_size;
+        out_size = sizeof sealed - sealed_size;
+        tagged_out_size = sizeof tagged - tagged_size;
     }
     rv = first(rv, p11->C_SignFinal(session, made, &size));
     rv = first(rv, p11->C_VerifyFinal(session, signature, sizeof signature));
-    rv = first(rv, p11->C_EncryptFinal(session, sealed + sealed_size, &room));
-    rv = first(rv, p11->C_EncryptFinal(other, tagged + tagged_size, &tagged_room));
+    rv = first(rv, p11->C_EncryptFinal(session, sealed + sealed_size, &out_size));
+    rv = first(rv, p11->C_EncryptFinal(other, tagged + tagged_size, &tagged_out_size));
     rv = first(rv, p11->C_VerifyInit(session, &ecdsa, public_key));
     rv = first(rv, p11->C_Verify(session, text, sizeof text, made, size));
-    rv = first(rv, same(&cbc, sizeof text, sealed, sealed_size + room));
-    rv = first(rv, same(&gcm, PARTS * TAGGED, tagged, tagged_size + tagged_room));
+    rv = first(rv, same(&cbc, sizeof text, sealed, sealed_size + out_size));
+    rv = first(rv, same(&gcm, PARTS * TAGGED, tagged, tagged_size + tagged_out_size));
     return first(rv, p11->C_CloseSession(other));
 }
 

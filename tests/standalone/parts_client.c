@@ -219,7 +219,7 @@ static int make_key(const char *what)
 
 static int show_trusted(void);
 
-static int obey(const char *word, const char *rest)
+static int run_command(const char *word, const char *rest)
 {
     static const struct {
         const char *word;
@@ -278,7 +278,7 @@ int main(int argc, char **argv)
         if (rest != NULL) {
             *rest++ = 0;
         }
-        const int error = obey(line, rest == NULL ? "" : rest);
+        const int error = run_command(line, rest == NULL ? "" : rest);
         if (error != ERR_OK) {
             printf("error %s %d %s: %s\n", line, error, ringkeep_error_text(error),
                    ringkeep_last_text());

@@ -141,7 +141,7 @@ static int agree(void)
 
 /* -- command-line arguments -- */
 
-static int obey(const char *word)
+static int run_argument(const char *word)
 {
     size_t count = 0;
     const struct pqc_row *rows = pqc_rows(&count);
@@ -169,7 +169,7 @@ int main(int argc, char **argv)
         return 2;
     }
     for (int i = 4; i < argc; i++) {
-        const int error = obey(argv[i]);
+        const int error = run_argument(argv[i]);
         if (error == ERR_OK) {
             printf("ok %s %s\n", argv[i], hex_from(bytes_of(private_id, 16), hex));
         } else {

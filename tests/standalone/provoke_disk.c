@@ -360,7 +360,8 @@ static bool campaigns(struct raft_net *n, void *arg)
     return raft_net_status(n, old).role == REPLICA_CANDIDATE;
 }
 
-static uint64_t before_fetch, claimed; /* the follower's last index at start, and highest acknowledged */
+static uint64_t before_fetch,
+    claimed; /* the follower's last index at start, and highest acknowledged */
 
 /* Makes one snapshot write fail, by creating a directory with its metadata file's name (B9). */
 static int put_in_vain(struct raft_io *io,
@@ -559,31 +560,32 @@ static enum end b15_queue(void)
 
 static const struct fault faults[] = {
     { "b5_a_log_that_lost_its_end_does_not_start",
-      "b5_without_the_fence_a_flipped_byte_takes_acknowledged_entries", WORKAROUND_LOG_END, LOST,
-      REFUSED, b5_lost_end },
+      "b5_without_the_workaround_a_flipped_byte_loses_acknowledged_entries", WORKAROUND_LOG_END,
+      LOST, REFUSED, b5_lost_end },
     { "b6_an_old_tail_behind_a_snapshot_does_not_start",
-      "b6_without_the_fence_it_takes_the_place_of_other_entries", WORKAROUND_INDEX_LOAD, LOST,
+      "b6_without_the_workaround_an_old_tail_loads_at_wrong_indexes", WORKAROUND_INDEX_LOAD, LOST,
       REFUSED, b6_old_tail },
     { "b7_a_failed_write_ends_the_process",
-      "b7_without_the_fence_it_leads_on_with_a_log_that_takes_nothing", WORKAROUND_APPEND_ERROR,
+      "b7_without_the_workaround_a_leader_hangs_after_a_failed_write", WORKAROUND_APPEND_ERROR,
       STUCK, FATAL, b7_failed_write },
     { "b7_a_failed_truncation_ends_the_process",
-      "b7_without_the_fence_what_it_acknowledges_behind_one_is_lost", WORKAROUND_CUT_ERROR, REFUSED,
+      "b7_without_the_workaround_a_failed_truncation_breaks_the_log", WORKAROUND_CUT_ERROR, REFUSED,
       FATAL, b7_failed_truncation },
     { "b7_an_engine_that_gave_up_ends_the_process",
-      "b7_without_the_fence_it_stays_for_ever_and_takes_nothing", WORKAROUND_UNAVAILABLE, STUCK,
+      "b7_without_the_workaround_an_unavailable_follower_hangs", WORKAROUND_UNAVAILABLE, STUCK,
       FATAL, b7_gave_up },
     { "b9_an_unreadable_snapshot_ends_its_leader",
-      "b9_without_the_fence_who_needs_it_waits_for_ever", WORKAROUND_READ_ERROR, STUCK, FATAL,
-      b9_unreadable_snapshot },
+      "b9_without_the_workaround_an_unreadable_snapshot_stalls_a_follower", WORKAROUND_READ_ERROR,
+      STUCK, FATAL, b9_unreadable_snapshot },
     { "b9_a_snapshot_that_cannot_be_written_ends_the_process",
-      "b9_without_the_fence_it_is_acknowledged_and_lost", WORKAROUND_INSTALL_ERROR, LOST, FATAL,
-      b9_failed_install },
+      "b9_without_the_workaround_an_unwritten_snapshot_is_acknowledged", WORKAROUND_INSTALL_ERROR,
+      LOST, FATAL, b9_failed_install },
     { "b10_no_election_in_the_middle_of_an_install",
-      "b10_without_the_fence_libraft_follows_a_wild_pointer", WORKAROUND_INSTALLING, CRASHED, KEPT,
-      b10_candidate },
-    { "b15_what_waits_for_a_server_is_bounded", "b15_without_the_fence_all_of_it_stays_in_memory",
-      WORKAROUND_SEND_QUEUE, SWOLLEN, KEPT, b15_queue },
+      "b10_without_the_workaround_an_election_during_an_install_crashes", WORKAROUND_INSTALLING,
+      CRASHED, KEPT, b10_candidate },
+    { "b15_what_waits_for_a_server_is_bounded",
+      "b15_without_the_workaround_the_send_queue_is_unbounded", WORKAROUND_SEND_QUEUE, SWOLLEN,
+      KEPT, b15_queue },
 };
 
 int main(void)

@@ -13,7 +13,12 @@
 #include "tests/lib/raft/raft_junk.h"
 #include "tests/lib/raft/raft_sample.h"
 
-enum { MEMBERS = 5, MINE = 100, THEIRS = 200, PART = 256 /* entries per message (workaround SPLIT) */ };
+enum {
+    MEMBERS = 5,
+    MINE = 100,
+    THEIRS = 200,
+    PART = 256 /* entries per message (workaround SPLIT) */
+};
 
 /* -- a disk that withholds the completion of its writes -- */
 
@@ -391,7 +396,8 @@ static enum end b3_stale_ack(void)
             rest[count++] = i;
         }
     }
-    raft_net_cut(&net, scene.fresh, rest[1], true); /* if only frozen, it would receive them later */
+    raft_net_cut(&net, scene.fresh, rest[1],
+                 true); /* if only frozen, it would receive them later */
     for (unsigned k = 0; k + 1 < scene.tail; k++) {
         raft_net_propose(&net, scene.fresh, THEIRS + k, 100, &scene.theirs[k]);
     }
@@ -504,18 +510,20 @@ static enum end b19_stamp(void)
 
 static const struct fault faults[] = {
     { "b1_no_ack_counts_before_the_own_barrier_is_stored",
-      "b1_without_the_fence_what_was_applied_is_lost", WORKAROUND_EARLY_ACK, LOST, KEPT,
+      "b1_without_the_workaround_applied_entries_are_lost", WORKAROUND_EARLY_ACK, LOST, KEPT,
       b1_early_ack },
     { "b3_a_write_of_an_old_term_is_no_answer_to_a_new_leader",
-      "b3_without_the_fence_an_acknowledged_entry_is_lost", WORKAROUND_STALE_ACK, LOST, KEPT,
+      "b3_without_the_workaround_an_acknowledged_entry_is_lost", WORKAROUND_STALE_ACK, LOST, KEPT,
       b3_stale_ack },
-    { "b7_a_leader_with_a_late_disk_is_followed_by_another", "b7_without_the_fence_it_leads_on",
-      WORKAROUND_LATE_MUTE, STUCK, KEPT, b7_late_disk },
+    { "b7_a_leader_with_a_late_disk_is_followed_by_another",
+      "b7_without_the_workaround_a_leader_with_a_stalled_disk_keeps_leading", WORKAROUND_LATE_MUTE,
+      STUCK, KEPT, b7_late_disk },
     { "b18_an_entry_still_held_by_a_write_is_not_appended_again",
-      "b18_without_the_fence_libraft_frees_an_entry_of_its_log", WORKAROUND_REFERENCE, FREED_IN_USE,
-      KEPT, b18_reference },
-    { "b19_no_heap_bytes_are_in_the_log_on_disk", "b19_without_the_fence_they_are",
-      WORKAROUND_STAMP, LEAKED, KEPT, b19_stamp },
+      "b18_without_the_workaround_libraft_frees_an_entry_of_its_log", WORKAROUND_REFERENCE,
+      FREED_IN_USE, KEPT, b18_reference },
+    { "b19_no_heap_bytes_are_in_the_log_on_disk",
+      "b19_without_the_workaround_heap_bytes_leak_into_the_log", WORKAROUND_STAMP, LEAKED, KEPT,
+      b19_stamp },
 };
 
 int main(void)

@@ -27,7 +27,7 @@
 
 #define MEMBERS 3u
 #define CREATIONS 1000u
-#define PATIENCE_MS 20000u
+#define RETRY_TIMEOUT_MS 20000u
 
 struct creation {
     uint8_t request_id[ID_SIZE], object_id[2][ID_SIZE]; /* private, public */
@@ -213,7 +213,7 @@ static enum err ask_once(struct ringkeep_client *c,
 /* Sends a creation to one member, and retries there until the reply is final or time runs out. */
 static enum err ask(unsigned member, const struct creation *x, uint8_t made[DIGEST_SIZE])
 {
-    const uint64_t end = client_now_ms() + PATIENCE_MS;
+    const uint64_t end = client_now_ms() + RETRY_TIMEOUT_MS;
     for (;;) {
         const enum err e = ask_once(client, member, x, made);
         if (e == ERR_OK || err_class_of(e) != ERR_CLASS_RETRY || client_now_ms() >= end) {
@@ -346,8 +346,7 @@ static void expect_refusals(void)
                    "the same request id of another client is refused");
     expect_refusal(client, ERR_EXISTS, change_request,
                    "a new request for an existing object is refused");
-    expect_refusal(client, ERR_TOO_OLD, change_base,
-                   "a base index beyond the log is refused");
+    expect_refusal(client, ERR_TOO_OLD, change_base, "a base index beyond the log is refused");
 }
 
 /* -- start -------------------------------------------------------------------------- */

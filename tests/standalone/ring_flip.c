@@ -196,7 +196,7 @@ static void control_begin(void)
     atomic_store(&rest, CONTROL_REST);
 }
 
-static bool decrypt_in_place(uint8_t *out)
+static bool decrypt_from_slot(uint8_t *out)
 {
     int n = 0;
     must(EVP_DecryptInit_ex(ctx, EVP_aes_256_gcm(), NULL, key, iv) == 1 &&
@@ -215,12 +215,12 @@ static uint64_t control(uint64_t seconds)
     uint64_t i = 0;
     while (wrong == 0 && (i % 1024 != 0 || clock_mono_ms(clock_system()) < until)) {
         i++;
-        if (!decrypt_in_place(out)) {
+        if (!decrypt_from_slot(out)) {
             refused++;
             continue;
         }
         accepted++;
-        (void)decrypt_in_place(out);
+        (void)decrypt_from_slot(out);
         wrong += memcmp(out, plain, CONTROL_DATA) != 0;
     }
     EVP_CIPHER_CTX_free(ctx);
@@ -229,17 +229,17 @@ static uint64_t control(uint64_t seconds)
 
 int main(int argc, char **argv)
 {
-    bool in_place = argc > 2 && strcmp(argv[2], "control") == 0;
+    bool is_control = argc > 2 && strcmp(argv[2], "control") == 0;
     uint64_t operations = argc > 1 ? strtoull(argv[1], NULL, 10) : USUAL_OPERATIONS;
     pthread_t thread;
     worker_fixture_open(&fixture);
     open_ring();
     atomic_store(&reach, DATA);
-    if (in_place) {
+    if (is_control) {
         control_begin();
     }
     must(pthread_create(&thread, NULL, flip, NULL) == 0, "thread");
-    if (in_place) {
+    if (is_control) {
         operations = control(operations != 0 ? operations : CONTROL_SECONDS);
     } else {
         run(operations);
@@ -253,5 +253,5 @@ int main(int argc, char **argv)
                   (unsigned long long)refused);
     printf("%llu operations, %llu accepted wrong\n", (unsigned long long)operations,
            (unsigned long long)wrong);
-    return in_place ? wrong == 0 : wrong != 0 || refused == 0 || accepted == 0;
+    return is_control ? wrong == 0 : wrong != 0 || refused == 0 || accepted == 0;
 }

@@ -19,14 +19,14 @@
 #include "client/link/state.h"
 #include "tests/lib/fixture/client.h"
 
-#define MOST 100000u
+#define MAX_ROUNDS 100000u
 #define SPARE 2000u /* extra rounds, to replace those that do not count */
 
 static struct client_fixture here, there;
 
 struct times {
     const char *what;
-    uint64_t us[MOST];
+    uint64_t us[MAX_ROUNDS];
     unsigned count;
 };
 static struct times same = { .what = "sign at the same member" };
@@ -52,8 +52,8 @@ static int by_size(const void *a, const void *b)
 static void print(struct times *t)
 {
     qsort(t->us, t->count, sizeof t->us[0], by_size);
-    const size_t half = t->count / 2, most = t->count - 1 - t->count / 100;
-    printf("%s: %.1f %.1f\n", t->what, (double)t->us[half] / 1000, (double)t->us[most] / 1000);
+    const size_t half = t->count / 2, p99 = t->count - 1 - t->count / 100;
+    printf("%s: %.1f %.1f\n", t->what, (double)t->us[half] / 1000, (double)t->us[p99] / 1000);
 }
 
 /* -- one round --------------------------------------------------------------------------- */
@@ -151,7 +151,7 @@ int main(int argc, char **argv)
 {
     const unsigned count = argc == 7 ? (unsigned)strtoul(argv[5], NULL, 10) : 0;
     unsigned misses = 0, done = 0;
-    if (count == 0 || count > MOST - SPARE) {
+    if (count == 0 || count > MAX_ROUNDS - SPARE) {
         return 2;
     }
     const int fd = open(argv[6], O_WRONLY | O_CREAT | O_CLOEXEC, 0600);

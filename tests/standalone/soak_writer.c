@@ -44,10 +44,10 @@ static uint64_t wanted;
 static atomic_ulong acknowledged, unknown, errors, signatures;
 static atomic_ulong write_at_ms, write_gap_ms, sign_at_ms, sign_gap_ms;
 
-static void raise_to(atomic_ulong *most, unsigned long value)
+static void raise_to(atomic_ulong *maximum, unsigned long value)
 {
-    unsigned long old = atomic_load(most);
-    while (value > old && !atomic_compare_exchange_weak(most, &old, value)) {
+    unsigned long old = atomic_load(maximum);
+    while (value > old && !atomic_compare_exchange_weak(maximum, &old, value)) {
     }
 }
 
@@ -166,8 +166,8 @@ static bool compare(unsigned long *lost, unsigned long *back)
         known += is_there;
     }
     /* Each unacknowledged creation may have left a key whose id is unknown. */
-    const size_t most = known + atomic_load(&unknown) + atomic_load(&errors);
-    *back = c.size > most ? c.size - most : 0;
+    const size_t maximum = known + atomic_load(&unknown) + atomic_load(&errors);
+    *back = c.size > maximum ? c.size - maximum : 0;
     free(c.id);
     return true;
 }

@@ -265,7 +265,7 @@ static CK_RV invoke(struct function f, uint8_t *in, size_t size, uint8_t *out, C
  * the output to the `done` bytes of `result`, and returns their new number. */
 static size_t call(struct function f, uint8_t *in, size_t size, size_t done)
 {
-    const bool queries = below(2) == 0, in_place = below(2) == 0 && size > 0;
+    const bool queries = below(2) == 0, same_buffer = below(2) == 0 && size > 0;
     CK_ULONG capacity = 0;
     const CK_RV rv = invoke(f, in, size, queries ? NULL : buffer, &capacity);
     if (!queries && rv == CKR_OK) {
@@ -275,7 +275,7 @@ static size_t call(struct function f, uint8_t *in, size_t size, size_t done)
     IS(rv, queries ? CKR_OK : CKR_BUFFER_TOO_SMALL);
     OK(done + capacity >= CAPACITY);
     memset(buffer, CANARY, capacity + 1);
-    in = in_place ? memcpy(buffer, in, size) : in;
+    in = same_buffer ? memcpy(buffer, in, size) : in;
     const uint8_t behind = buffer[capacity];
     CK_ULONG got = capacity;
     OK(invoke(f, in, size, buffer, &got));

@@ -129,7 +129,8 @@ int main(int argc, char **argv)
     for (unsigned i = 0; i < count; i++) {
         (void)pthread_join(threads[i], NULL);
     }
-    (void)printf("ok %u state swaps keep %u readers consistent (%lu reads)\n", swaps, count, atomic_load(&reads));
+    (void)printf("ok %u state swaps keep %u readers consistent (%lu reads)\n", swaps, count,
+                 atomic_load(&reads));
     fixture_close(&source);
     fixture_close(&target);
     return 0;

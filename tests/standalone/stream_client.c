@@ -33,7 +33,7 @@ static CK_ULONG mac_size = 10;
 static struct mode {
     const char *name;
     CK_MECHANISM m;
-    size_t tag, most; /* max_size is 0 for a MAC */
+    size_t tag, max_size; /* max_size is 0 for a MAC */
     uint8_t id[ID_SIZE];
 } modes[] = {
     { "AES-256-CTR", { CKM_AES_CTR, &ctr, sizeof ctr }, 0, LIMIT_DATA_STREAM, "" },
@@ -60,7 +60,7 @@ static void is(long got, long wanted, int line)
     }
 }
 
-static bool gave(size_t got, const uint8_t *wanted, size_t wanted_size)
+static bool output_is(size_t got, const uint8_t *wanted, size_t wanted_size)
 {
     return got == wanted_size && memcmp(out, wanted, got) == 0;
 }
@@ -71,11 +71,11 @@ static void compute_right(size_t of_size)
     const bool is_ccm = mode->m.mechanism == CKM_AES_CCM, bare = mode->tag == 0;
     int n = 0;
     ccm.ulDataLen = size = of_size;
-    right_size = (mode->most == 0 ? 0 : size) + mode->tag;
+    right_size = (mode->max_size == 0 ? 0 : size) + mode->tag;
     for (size_t at = 0; at < size; at += 8) {
         put_u64(plain + at, at + size);
     }
-    if (mode->most == 0) {
+    if (mode->max_size == 0) {
         OK(EVP_Q_mac(NULL, "CMAC", NULL, "AES-256-CBC", NULL, secret, 32, plain, size, right, 16,
                      NULL) == NULL);
         return;
@@ -106,8 +106,8 @@ static void import(void)
     OK(template_put_u64(&list, CKA_CLASS, CKO_SECRET_KEY));
     OK(template_put_u64(&list, CKA_KEY_TYPE, xts ? CKK_AES_XTS : CKK_AES));
     OK(template_put_bool(&list, CKA_TOKEN, true));
-    OK(template_put_bool(&list, mode->most == 0 ? CKA_SIGN : CKA_ENCRYPT, true));
-    OK(template_put_bool(&list, mode->most == 0 ? CKA_VERIFY : CKA_DECRYPT, true));
+    OK(template_put_bool(&list, mode->max_size == 0 ? CKA_SIGN : CKA_ENCRYPT, true));
+    OK(template_put_bool(&list, mode->max_size == 0 ? CKA_VERIFY : CKA_DECRYPT, true));
     OK(ringkeep_import(fixture.client, fixture.keyring_id, list.data, list.size, secret,
                        xts ? 64 : 32, true, take_id, mode->id));
 }
@@ -125,7 +125,7 @@ static void library_mac(void)
 {
     size_t got = CAPACITY;
     OK(operate(RINGKEEP_SIGN, plain, size, &got));
-    IS(gave(got, right, right_size), true);
+    IS(output_is(got, right, right_size), true);
     OK(operate(RINGKEEP_VERIFY, plain, size, NULL));
     plain[0] ^= 1;
     IS(operate(RINGKEEP_VERIFY, plain, size, NULL), ERR_SIGNATURE_INVALID);
@@ -136,9 +136,9 @@ static void library_cipher(void)
     size_t got = right_size - 1;
     IS(operate(RINGKEEP_ENCRYPT, plain, size, &got), ERR_TOO_LARGE);
     OK(operate(RINGKEEP_ENCRYPT, plain, size, &got));
-    IS(gave(got, right, right_size), true);
+    IS(output_is(got, right, right_size), true);
     OK(operate(RINGKEEP_DECRYPT, out, right_size, &got)); /* in place */
-    IS(gave(got, plain, size), true);
+    IS(output_is(got, plain, size), true);
     if (mode->tag > 0 && size > LIMIT_DATA) {
         right[size / 2] ^= 1;
         IS(operate(RINGKEEP_DECRYPT, right, right_size, &got), ERR_DATA_INVALID);
@@ -149,7 +149,7 @@ static void library_cipher(void)
         got = CAPACITY;
         OK(operate(RINGKEEP_ENCRYPT, plain, size, &got));
         OK(operate(RINGKEEP_DECRYPT, out, got, &got));
-        IS(gave(got, plain, size), true);
+        IS(output_is(got, plain, size), true);
         gcm.ulIvLen = 11;
     }
 }
@@ -160,7 +160,7 @@ static void library(const char *only)
         mode = &modes[i % COUNT(modes)];
         if (strstr(mode->name, only) != NULL) {
             compute_right(sizes[i / COUNT(modes)]);
-            (mode->most == 0 ? library_mac : library_cipher)();
+            (mode->max_size == 0 ? library_mac : library_cipher)();
         }
     }
 }
@@ -178,10 +178,10 @@ static size_t shorten_counter(void)
 static void limits(void)
 {
     size_t got = CAPACITY;
-    for (mode = modes; mode->most > 0; mode++, got = CAPACITY) {
-        compute_right(mode->most);
+    for (mode = modes; mode->max_size > 0; mode++, got = CAPACITY) {
+        compute_right(mode->max_size);
         OK(operate(RINGKEEP_DECRYPT, right, right_size, &got));
-        IS(gave(got, plain, size), true);
+        IS(output_is(got, plain, size), true);
         IS(operate(RINGKEEP_ENCRYPT, plain, size + 1, &got), ERR_DATA_LENGTH);
     }
     size = shorten_counter();
@@ -200,16 +200,16 @@ static CK_OBJECT_HANDLE create(void)
     CK_ATTRIBUTE list[] = { { CKA_CLASS, &class, sizeof class },
                             { CKA_KEY_TYPE, &type, sizeof type },
                             { CKA_VALUE, secret, type == CKK_AES ? 32 : 64 },
-                            { mode->most == 0 ? CKA_SIGN : CKA_ENCRYPT, &yes, 1 },
-                            { mode->most == 0 ? CKA_VERIFY : CKA_DECRYPT, &yes, 1 } };
+                            { mode->max_size == 0 ? CKA_SIGN : CKA_ENCRYPT, &yes, 1 },
+                            { mode->max_size == 0 ? CKA_VERIFY : CKA_DECRYPT, &yes, 1 } };
     OK(p11->C_CreateObject(session, list, COUNT(list), &key));
     return key;
 }
 
 static size_t part_at(size_t at, size_t all)
 {
-    const size_t most = at * 5 + 7;
-    return all - at < most ? all - at : most;
+    const size_t max_part = at * 5 + 7;
+    return all - at < max_part ? all - at : max_part;
 }
 
 static void module_mac(CK_OBJECT_HANDLE key)
@@ -217,7 +217,7 @@ static void module_mac(CK_OBJECT_HANDLE key)
     CK_ULONG got = CAPACITY;
     OK(p11->C_SignInit(session, &mode->m, key));
     OK(p11->C_Sign(session, plain, size, out, &got));
-    IS(gave(got, right, right_size), true);
+    IS(output_is(got, right, right_size), true);
     OK(p11->C_VerifyInit(session, &mode->m, key));
     for (size_t at = 0; at < size; at += part_at(at, size)) {
         OK(p11->C_VerifyUpdate(session, plain + at, part_at(at, size)));
@@ -243,15 +243,17 @@ static void module_cipher(CK_OBJECT_HANDLE key)
     OK(p11->C_EncryptInit(session, &mode->m, key));
     IS(p11->C_Encrypt(session, plain, size, out, &got), CKR_BUFFER_TOO_SMALL);
     OK(p11->C_Encrypt(session, plain, size, out, &got));
-    IS(gave(got, right, right_size), true);
+    IS(output_is(got, right, right_size), true);
     OK(p11->C_DecryptInit(session, &mode->m, key));
     OK(p11->C_Decrypt(session, out, got, out, &got));
-    IS(gave(got, plain, size), true);
+    IS(output_is(got, plain, size), true);
     OK(p11->C_EncryptInit(session, &mode->m, key));
-    IS(gave(in_parts(p11->C_EncryptUpdate, p11->C_EncryptFinal, plain, size), right, right_size),
+    IS(output_is(in_parts(p11->C_EncryptUpdate, p11->C_EncryptFinal, plain, size), right,
+                 right_size),
        true);
     OK(p11->C_DecryptInit(session, &mode->m, key));
-    IS(gave(in_parts(p11->C_DecryptUpdate, p11->C_DecryptFinal, right, right_size), plain, size),
+    IS(output_is(in_parts(p11->C_DecryptUpdate, p11->C_DecryptFinal, right, right_size), plain,
+                 size),
        true);
 }
 
@@ -276,7 +278,7 @@ static void module(void)
     for (size_t i = 0; i < COUNT(modes) * COUNT(sizes); i++) {
         mode = &modes[i % COUNT(modes)];
         compute_right(sizes[i / COUNT(modes)]);
-        (mode->most == 0 ? module_mac : module_cipher)(create());
+        (mode->max_size == 0 ? module_mac : module_cipher)(create());
     }
     compute_right(shorten_counter());
     module_cipher(create());

@@ -31,7 +31,7 @@ struct tally {
 };
 
 /* Resumes the paused process after 100 ms, from a child, because the caller blocks on its reply. */
-static void go_on_later(void)
+static void resume_later(void)
 {
     static const struct timespec pause = { 0, 100000000 };
     if (stopped == 0 || fork() != 0) {
@@ -54,7 +54,7 @@ static int race(struct tally *t)
         (void)kill(stopped, SIGSTOP);
     }
     const enum err e = (enum err)ringkeep_destroy(clients[0].client, clients[0].keyring_id, key_id);
-    go_on_later();
+    resume_later();
     TRY(e);
     for (int i = 1; i < count; i++) {
         const int error = client_fixture_sign(&clients[i], key_id);

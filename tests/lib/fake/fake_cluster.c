@@ -433,7 +433,7 @@ static bool answer_request(struct fake_member *m, const struct frame *f, struct 
 struct served {
     struct fake_member *member;
     int fd;
-    unsigned place;
+    unsigned slot;
 };
 
 static bool flush(struct tls_conn *tls, int fd)
@@ -471,7 +471,7 @@ static bool serve_frames(struct fake_member *m, struct tls_conn *tls, int fd, st
 }
 
 static bool serve_bytes(
-    struct fake_member *m, struct tls_conn *tls, int fd, struct buf *in, bool *shaken)
+    struct fake_member *m, struct tls_conn *tls, int fd, struct buf *in, bool *handshake_done)
 {
     uint8_t chunk[16384];
     size_t got = 0;
@@ -480,10 +480,10 @@ static bool serve_bytes(
     if (n <= 0 || tls_feed(tls, bytes_of(chunk, (size_t)n)) != ERR_OK) {
         return false;
     }
-    if (!*shaken) {
-        const enum err e = tls_handshake(tls, shaken);
+    if (!*handshake_done) {
+        const enum err e = tls_handshake(tls, handshake_done);
         (void)flush(tls, fd);
-        if (e != ERR_OK || !*shaken) {
+        if (e != ERR_OK || !*handshake_done) {
             return e == ERR_OK;
         }
     }
@@ -503,14 +503,14 @@ static void *serve(void *arg)
     struct fake_member *m = s->member;
     BUF_SCOPED in = { 0 };
     struct tls_conn *tls = NULL;
-    bool shaken = false;
+    bool handshake_done = false;
     const enum err e = tls_conn_open(m->cluster->tls, &tls);
     assert(e == ERR_OK);
-    while (serve_bytes(m, tls, s->fd, &in, &shaken)) {
+    while (serve_bytes(m, tls, s->fd, &in, &handshake_done)) {
     }
     tls_conn_close(tls);
     (void)pthread_mutex_lock(&m->cluster->mutex);
-    m->fds[s->place] = -1;
+    m->fds[s->slot] = -1;
     (void)close(s->fd);
     m->open--;
     (void)pthread_mutex_unlock(&m->cluster->mutex);
@@ -532,11 +532,11 @@ static void begin_serving(struct fake_member *m, int fd)
         free(s);
         return;
     }
-    while (s->place < 64 && m->fds[s->place] >= 0) {
-        s->place++;
+    while (s->slot < 64 && m->fds[s->slot] >= 0) {
+        s->slot++;
     }
-    assert(s->place < 64);
-    m->fds[s->place] = fd;
+    assert(s->slot < 64);
+    m->fds[s->slot] = fd;
     m->connections++;
     m->open++;
     (void)pthread_mutex_unlock(&m->cluster->mutex);

@@ -139,7 +139,7 @@ void fake_cluster_pin(struct fake_cluster *c, unsigned members);
 void fake_cluster_rotate(struct fake_cluster *c); /* replaces the login key */
 /* Defined in fake_list.c. fake_member_sign signs the membership list in a challenge reply, storing
  * the signature in `buffer`. The other returns the command that a login envelope must contain. */
-void fake_member_sign(struct fake_member *m, struct Ringkeep__Reply *reply, uint8_t *room);
+void fake_member_sign(struct fake_member *m, struct Ringkeep__Reply *reply, uint8_t *buffer);
 unsigned fake_cluster_login_command(const struct fake_cluster *c);
 
 #endif

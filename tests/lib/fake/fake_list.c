@@ -7,15 +7,15 @@
 #include "client/base/pb.h"
 #include "tests/lib/fake/fake_cluster.h"
 
-void fake_member_sign(struct fake_member *m, struct Ringkeep__Reply *reply, uint8_t *room)
+void fake_member_sign(struct fake_member *m, struct Ringkeep__Reply *reply, uint8_t *buffer)
 {
     const struct fake_cluster *c = m->cluster;
     if (!c->release_1) {
         const enum err e = envelope_identities_sign(client_pb_bytes(reply->identities),
-                                                    c->cluster_id, m->id_private, room);
+                                                    c->cluster_id, m->id_private, buffer);
         assert(e == ERR_OK);
         reply->has_data = 1;
-        reply->data = client_pb_of(room, ENVELOPE_IDENTITIES_SIGNATURE);
+        reply->data = client_pb_of(buffer, ENVELOPE_IDENTITIES_SIGNATURE);
     }
 }
 

@@ -5,11 +5,11 @@
 #include <assert.h>
 #include <stdlib.h>
 
-enum { USUAL_THREADS = 4, MOST_THREADS = 1024 }; /* libuv's values */
+enum { DEFAULT_THREADS = 4, MAX_THREADS = 1024 }; /* libuv's values */
 
 /* Queued on the stopped member's loop and never freed. A separate loop would open file descriptors,
  * which TSan reports as a race with the running members. */
-struct meeting {
+struct pool_barrier {
     uv_barrier_t all;
     uv_work_t work[];
 };
@@ -17,11 +17,11 @@ struct meeting {
 static unsigned count_threads(void)
 {
     const char *set = getenv("UV_THREADPOOL_SIZE");
-    const unsigned long count = set != NULL ? strtoul(set, NULL, 10) : USUAL_THREADS;
-    return count == 0 ? 1 : count > MOST_THREADS ? MOST_THREADS : (unsigned)count;
+    const unsigned long count = set != NULL ? strtoul(set, NULL, 10) : DEFAULT_THREADS;
+    return count == 0 ? 1 : count > MAX_THREADS ? MAX_THREADS : (unsigned)count;
 }
 
-static void meet(uv_work_t *work)
+static void wait_at_barrier(uv_work_t *work)
 {
     (void)uv_barrier_wait(work->data);
 }
@@ -31,12 +31,12 @@ static void meet(uv_work_t *work)
 void pool_wait(uv_loop_t *dead)
 {
     const unsigned threads = count_threads();
-    struct meeting *m = calloc(1, sizeof *m + threads * sizeof m->work[0]);
+    struct pool_barrier *m = calloc(1, sizeof *m + threads * sizeof m->work[0]);
     assert(m != NULL);
     int failed = uv_barrier_init(&m->all, threads + 1);
     for (unsigned i = 0; i < threads; i++) {
         m->work[i].data = &m->all;
-        failed |= uv_queue_work(dead, &m->work[i], meet, NULL);
+        failed |= uv_queue_work(dead, &m->work[i], wait_at_barrier, NULL);
     }
     assert(failed == 0);
     (void)uv_barrier_wait(&m->all);

@@ -87,8 +87,7 @@ static enum end run_once(const struct fault *f, bool without)
         const struct rlimit none = { 0, 0 };
         (void)setrlimit(RLIMIT_CORE, &none);
         if (without) {
-            (void)signal(SIGSEGV,
-                         SIG_DFL); /* keeps ASan from reporting the intended crash */
+            (void)signal(SIGSEGV, SIG_DFL); /* keeps ASan from reporting the intended crash */
         }
         if (getenv("PROVOKE_LOG") == NULL) {
             (void)!freopen("/dev/null", "w", stderr);
@@ -106,18 +105,18 @@ static enum end run_once(const struct fault *f, bool without)
 static int run(const struct fault *f, bool without)
 {
     const char *name = without ? f->without : f->name;
-    const enum end foreseen = without ? f->harm : f->saved;
+    const enum end expected = without ? f->harm : f->saved;
     enum end e = MISSED;
     for (unsigned i = 0; i < ATTEMPTS && e == MISSED; i++) {
         retried_if(i > 0, "%s: %s", name, shared->reason);
         e = run_once(f, without);
     }
-    printf("%s %s\n", e == foreseen ? "ok" : "not ok", name);
-    if (e != foreseen) {
+    printf("%s %s\n", e == expected ? "ok" : "not ok", name);
+    if (e != expected) {
         printf("# ended as %d %s\n", (int)e, shared->reason);
     }
     (void)fflush(stdout);
-    return e == foreseen ? 0 : 1;
+    return e == expected ? 0 : 1;
 }
 
 int provoke_all(const struct fault *faults, size_t count)

@@ -25,9 +25,9 @@
 enum {
     ELECTION_MS = 200,
     HEARTBEAT_MS = 40,
-    PATIENCE_MS = 20000,
+    WAIT_TIMEOUT_MS = 20000,
     QUIET_MS = 30,
-    STEP_MOST_NS = 10000000
+    MAX_STEP_NS = 10000000
 };
 
 struct raft_net_job {
@@ -45,7 +45,7 @@ struct raft_net_dial {
     void *arg;
 };
 
-static void nap_ms(unsigned ms)
+static void sleep_ms(unsigned ms)
 {
     const struct timespec t = { ms / 1000, (long)(ms % 1000) * 1000000L };
     (void)nanosleep(&t, NULL);
@@ -244,8 +244,8 @@ static void on_applied(void *arg, uint64_t index)
 static void on_fetch(void *arg, uint64_t source, const struct replica_manifest *m)
 {
     struct raft_net_node *node = arg;
-    assert(!node->wants);
-    node->wants = true;
+    assert(!node->fetch_pending);
+    node->fetch_pending = true;
     node->source = source;
     node->manifest = *m;
 }
@@ -260,9 +260,9 @@ static uint64_t real_ns(void)
 static uint64_t mono_ns(void *impl)
 {
     struct raft_net *n = impl;
-    const uint64_t real = real_ns(), passed = real - n->looked_ns;
-    n->looked_ns = real;
-    n->now_ns += passed < STEP_MOST_NS ? passed : STEP_MOST_NS;
+    const uint64_t real = real_ns(), passed = real - n->last_real_ns;
+    n->last_real_ns = real;
+    n->now_ns += passed < MAX_STEP_NS ? passed : MAX_STEP_NS;
     return n->now_ns;
 }
 
@@ -393,7 +393,7 @@ void raft_net_start(struct raft_net *n, unsigned i, bool bootstrap)
     assert(rc == 0);
     node->transport = (struct replica_transport){ listen_here, connect_from, node };
     node->visible = 0;
-    node->hold = node->frozen = node->wants = node->hold_fetch = false;
+    node->hold = node->frozen = node->fetch_pending = node->hold_fetch = false;
     const struct store_test small = { .map_size = n->map_size != 0 ? n->map_size : GIB_4 };
     enum err e = store_open_test(store_dir, &small, &node->store);
     assert(e == ERR_OK);
@@ -416,7 +416,7 @@ void raft_net_start(struct raft_net *n, unsigned i, bool bootstrap)
 
 /* Disconnects a stopped or killed member and closes its store. Its loop and replica stay
  * allocated. */
-static void lay_down(struct raft_net *n, struct raft_net_node *node)
+static void tear_down_node(struct raft_net *n, struct raft_net_node *node)
 {
     node->up = false;
     node->accept = NULL;
@@ -430,10 +430,10 @@ static void lay_down(struct raft_net *n, struct raft_net_node *node)
             break_streams(n, node->number, j);
         }
     }
-    graveyard_keep(node->loop);
-    graveyard_keep(node->replica);
+    stopped_members_keep(node->loop);
+    stopped_members_keep(node->replica);
     pool_wait(node->loop);
-    nap_ms(QUIET_MS); /* a write already submitted to the kernel may still complete */
+    sleep_ms(QUIET_MS); /* a write already submitted to the kernel may still complete */
     store_close(node->store);
     node->store = NULL;
     node->replica = NULL;
@@ -446,7 +446,7 @@ void raft_net_kill(struct raft_net *n, unsigned i)
     drop_jobs(node);
     applier_abandon(node->replica->applier);
     run_one_job(node);
-    lay_down(n, node);
+    tear_down_node(n, node);
 }
 
 void raft_net_stop(struct raft_net *n, unsigned i)
@@ -457,7 +457,7 @@ void raft_net_stop(struct raft_net *n, unsigned i)
     while (node->jobs != NULL) {
         run_one_job(node);
     }
-    lay_down(n, node);
+    tear_down_node(n, node);
 }
 
 /* stepping and waiting */
@@ -477,9 +477,9 @@ bool raft_net_fetch(struct raft_net *n, unsigned i)
     struct store_staged *staged = NULL;
     struct store_copy copy;
     char text[128];
-    assert(node->wants);
+    assert(node->fetch_pending);
     if (source == NULL || n->cut[i][source->number]) {
-        node->wants = false;
+        node->fetch_pending = false;
         replica_fetched(node->replica, ERR_UNREACHABLE, NULL);
         return false;
     }
@@ -493,12 +493,12 @@ bool raft_net_fetch(struct raft_net *n, unsigned i)
         assert(e == ERR_OK && store_stage_index(staged) == copy.index);
     }
     store_copy_drop(&copy);
-    node->wants = false;
+    node->fetch_pending = false;
     replica_fetched(node->replica, staged != NULL ? ERR_OK : ERR_LAGGING, staged);
     return staged != NULL;
 }
 
-static void turn(struct raft_net *n)
+static void step_all(struct raft_net *n)
 {
     answer_dials(n);
     carry_terms(n);
@@ -510,7 +510,7 @@ static void turn(struct raft_net *n)
         if (!node->hold) {
             run_one_job(node);
         }
-        if (node->wants && !node->hold_fetch) {
+        if (node->fetch_pending && !node->hold_fetch) {
             (void)raft_net_fetch(n, i);
         }
         (void)uv_run(node->loop, UV_RUN_NOWAIT);
@@ -524,7 +524,7 @@ bool raft_net_until(struct raft_net *n, unsigned ms, raft_net_check_cb check, vo
         if (clock_mono_ms(&n->clock) >= end) {
             return false;
         }
-        turn(n);
+        step_all(n);
         const struct timespec t = { 0, 50000 };
         (void)nanosleep(&t, NULL);
     }
@@ -568,7 +568,7 @@ static bool find_leader(struct raft_net *n, void *arg)
 unsigned raft_net_leader(struct raft_net *n)
 {
     unsigned leader = 0;
-    const bool found = raft_net_until(n, PATIENCE_MS, find_leader, &leader);
+    const bool found = raft_net_until(n, WAIT_TIMEOUT_MS, find_leader, &leader);
     assert(found);
     return leader;
 }
@@ -606,7 +606,7 @@ void raft_net_settle(struct raft_net *n)
     uint8_t first[DIGEST_SIZE] = { 0 }, other[DIGEST_SIZE] = { 0 };
     bool have = false;
     (void)raft_net_leader(n);
-    const bool settled = raft_net_until(n, PATIENCE_MS, is_settled, NULL);
+    const bool settled = raft_net_until(n, WAIT_TIMEOUT_MS, is_settled, NULL);
     assert(settled);
     for (unsigned i = 0; i < n->count; i++) {
         if (n->nodes[i].up) {
@@ -647,7 +647,7 @@ static bool is_answered(struct raft_net *n, void *arg)
 
 void raft_net_wait(struct raft_net *n, struct raft_net_answer *a)
 {
-    const bool answered = raft_net_until(n, PATIENCE_MS, is_answered, a);
+    const bool answered = raft_net_until(n, WAIT_TIMEOUT_MS, is_answered, a);
     assert(answered && a->calls == 1);
 }
 
@@ -688,7 +688,7 @@ void raft_net_prepare(struct raft_net *n, unsigned count, bool threads)
     assert(count <= RAFT_NET_NODES);
     (void)signal(SIGPIPE, SIG_IGN);
     *n = (struct raft_net){ .count = count, .threads = threads, .wall_s = 1700000000 };
-    n->now_ns = n->looked_ns = real_ns();
+    n->now_ns = n->last_real_ns = real_ns();
     n->clock = (struct clock){ mono_ns, mono_ns, wall_s, n };
     (void)snprintf(n->dir, sizeof(n->dir), "/tmp/ringkeep-net-XXXXXX");
     char *made = mkdtemp(n->dir);

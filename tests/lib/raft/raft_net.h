@@ -40,7 +40,7 @@ struct raft_net_node {
     struct replica_transport transport;
     /* The state transfer that its replica requested. Unless hold_fetch is set, it is served
      * directly from the source's store when this member is stepped. */
-    bool wants, hold_fetch;
+    bool fetch_pending, hold_fetch;
     uint64_t source;
     struct replica_manifest manifest;
     unsigned roles;   /* calls of on_role */
@@ -69,8 +69,8 @@ struct raft_net {
     bool hold_terms;             /* withholds the replies to term queries */
     unsigned terms_asked;
     struct clock clock; /* shared by members and waits; only the stepping thread reads it */
-    uint64_t now_ns, looked_ns; /* the clock's last reading, and the real time then */
-    uint64_t wall_s;            /* wall-clock time of all members */
+    uint64_t now_ns, last_real_ns; /* the clock's last reading, and the real time then */
+    uint64_t wall_s;               /* wall-clock time of all members */
 };
 
 /* The result of an asynchronous replica call. */

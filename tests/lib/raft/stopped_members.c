@@ -3,12 +3,12 @@
 
 #include <assert.h>
 
-enum { GRAVES = 1024 };
+enum { MAX_KEPT = 1024 };
 
-void graveyard_keep(const void *remains)
+void stopped_members_keep(const void *memory)
 {
-    static const void *volatile graves[GRAVES] __attribute__((used)); /* read only by ASan */
+    static const void *volatile kept[MAX_KEPT] __attribute__((used)); /* read only by ASan */
     static unsigned count;
-    assert(count < GRAVES);
-    graves[count++] = remains;
+    assert(count < MAX_KEPT);
+    kept[count++] = memory;
 }

@@ -4,6 +4,6 @@
 #ifndef RINGKEEP_TESTS_LIB_RAFT_STOPPED_MEMBERS_H
 #define RINGKEEP_TESTS_LIB_RAFT_STOPPED_MEMBERS_H
 
-void graveyard_keep(const void *remains);
+void stopped_members_keep(const void *memory);
 
 #endif

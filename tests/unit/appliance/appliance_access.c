@@ -102,7 +102,7 @@ static enum err try_cell(struct appliance_fixture *k, unsigned type, uint64_t se
     return e;
 }
 
-Test(access, every_cell_of_the_client_listener_is_as_its_row_says, .timeout = 120)
+Test(access, every_client_request_admits_exactly_the_roles_in_ops_def, .timeout = 120)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;
     struct appliance_fixture *k = &fixture;
@@ -356,7 +356,7 @@ static enum err ask_admin(struct appliance_fixture *k, struct admin_ask *a)
 }
 
 /* Sets the fake core's state, and runs "status" so that the daemon refreshes its cached copy. */
-static void be_in(struct appliance_fixture *k, enum core_state state)
+static void set_core_state(struct appliance_fixture *k, enum core_state state)
 {
     struct admin_ask a;
     k->state = state;
@@ -371,7 +371,7 @@ static void make_group(struct appliance_fixture *k)
 {
     static const struct need team = { "affinity create", "group", "team", 0 };
     struct admin_ask a;
-    be_in(k, CORE_AUTHORIZED);
+    set_core_state(k, CORE_AUTHORIZED);
     k->right_role = ROLE_PO;
     begin(&a, "affinity create", "po:3:login", &team);
     const enum err e = ask_admin(k, &a);
@@ -387,7 +387,7 @@ static void try_password(struct appliance_fixture *k,
     const struct need *need = need_of(row->command);
     struct admin_ask a;
     make_group(k);
-    be_in(k, need->state != 0 ? need->state : CORE_AUTHORIZED);
+    set_core_state(k, need->state != 0 ? need->state : CORE_AUTHORIZED);
     begin(&a, row->command, row->logins, need);
     k->right_role = role;
     k->calls[CORE_PED_CHANGE] = 0;
@@ -400,7 +400,8 @@ static void try_password(struct appliance_fixture *k,
     cr_expect_gt(
         k->calls[CORE_LOGIN_CORE] + k->calls[CORE_ROLE_PASSWORD] + k->calls[CORE_PED_CHANGE], 0,
         "%s by %s never asked for a password: %s", row->command, role_name(role), err_name(e));
-    if (role == own && strcmp(row->logins, "po:3:login co:4:login") != 0) { /* one of two passwords is not enough */
+    if (role == own && strcmp(row->logins, "po:3:login co:4:login") !=
+                           0) { /* one of two passwords is not enough */
         cr_expect_neq(e, ERR_PIN_INCORRECT, "%s by %s", row->command, role_name(role));
     } else {
         cr_expect_eq(e, ERR_PIN_INCORRECT, "%s by %s: %s", row->command, role_name(role),
@@ -474,9 +475,7 @@ static bool is_tested_end_to_end(const char *command)
     return false;
 }
 
-Test(access,
-     every_command_of_the_admin_listener_takes_the_password_of_its_row_and_of_no_other_role,
-     .timeout = 120)
+Test(access, every_admin_command_accepts_only_the_password_of_its_declared_role, .timeout = 120)
 {
     size_t count = 0;
     const struct admin_row *rows = admin_listener_rows(&count);
@@ -488,7 +487,7 @@ Test(access,
     }
 }
 
-Test(access, a_change_of_attributes_without_a_write_part_ended_the_daemon, .timeout = 60)
+Test(access, set_attributes_without_a_write_field_is_refused_as_malformed, .timeout = 60)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;
     struct appliance_fixture *k = &fixture;
@@ -515,7 +514,7 @@ static void damage(struct appliance_fixture *k, const uint8_t object_id[ID_SIZE]
 }
 
 /* A store error must not bypass the core's check of whether the object may be destroyed. */
-Test(access, an_object_that_cannot_be_read_is_not_destroyed_unasked, .timeout = 60)
+Test(access, destroying_an_object_with_a_corrupt_row_is_refused, .timeout = 60)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;
     struct appliance_fixture *k = &fixture;

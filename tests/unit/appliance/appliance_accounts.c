@@ -166,7 +166,7 @@ static bool may(enum account_role role, const char *command)
     }
 }
 
-Test(accounts, every_cell_of_role_by_command_is_as_it_should_be_at_the_listener, .timeout = 120)
+Test(accounts, each_built_in_role_may_run_exactly_its_commands, .timeout = 120)
 {
     FIXTURE;
     size_t count = 0;
@@ -190,7 +190,7 @@ Test(accounts, every_cell_of_role_by_command_is_as_it_should_be_at_the_listener,
     }
 }
 
-Test(accounts, a_made_role_may_what_it_names_and_what_that_needs, .timeout = 60)
+Test(accounts, a_custom_role_allows_only_its_commands_and_their_steps, .timeout = 60)
 {
     FIXTURE;
     EXPECT(ERR_USAGE, "account define-role", "role", "maker", "verbs", "keyring list,fly");
@@ -214,7 +214,7 @@ Test(accounts, a_made_role_may_what_it_names_and_what_that_needs, .timeout = 60)
                  reply->n_rows);
 }
 
-Test(accounts, a_role_takes_both_names_of_a_renamed_command, .timeout = 60)
+Test(accounts, a_role_definition_accepts_both_names_of_a_renamed_command, .timeout = 60)
 {
     FIXTURE;
     EXPECT(ERR_OK, "account define-role", "role", "maker", "verbs", "po delegate,co lend");
@@ -226,7 +226,7 @@ Test(accounts, a_role_takes_both_names_of_a_renamed_command, .timeout = 60)
 }
 
 /* Backup and migration commands use these internal steps, which a role's definition cannot name. */
-Test(accounts, a_made_role_may_end_the_backups_and_moves_that_it_begins, .timeout = 60)
+Test(accounts, a_custom_role_can_finish_the_backups_and_migrations_it_starts, .timeout = 60)
 {
     static const char *const asked[] = { "backup progress", "backup read", "backup put",
                                          "backup open" };
@@ -261,11 +261,11 @@ Test(accounts, a_made_role_may_end_the_backups_and_moves_that_it_begins, .timeou
 }
 
 /* Keyring exports and cluster backups share a directory, but exporters may read only exports. */
-Test(accounts, a_made_role_that_exports_keyrings_reads_no_backup_of_the_cluster, .timeout = 60)
+Test(accounts, a_role_that_exports_keyrings_cannot_read_cluster_backups, .timeout = 60)
 {
     static const struct {
         const char *role, *commands;
-        bool whole;
+        bool reads_backups;
     } rows[] = {
         { "sender", "keyring export", false },
         { "keeper", "status,keyring,keyring export", false },
@@ -280,7 +280,7 @@ Test(accounts, a_made_role_that_exports_keyrings_reads_no_backup_of_the_cluster,
     EXPECT(ERR_OK, "account create", "account", "olga", "role", "operator");
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         become(k, rows[i].role); /* with no backup directory, an allowed read is UNSUPPORTED */
-        EXPECT(rows[i].whole ? ERR_UNSUPPORTED : ERR_ROLE, "backup read", "backup",
+        EXPECT(rows[i].reads_backups ? ERR_UNSUPPORTED : ERR_ROLE, "backup read", "backup",
                "20260101-000000-00000000.rkbackup");
         EXPECT(ERR_UNSUPPORTED, "backup read", "backup", "20260101-000000-00000000.rkkeyring");
     }
@@ -293,7 +293,7 @@ static bool allowed(struct appliance_fixture *k, const char *command)
     return ASK(command, NULL)->error != ERR_ROLE;
 }
 
-Test(accounts, the_words_of_a_role_give_what_they_say, .timeout = 60)
+Test(accounts, a_custom_role_grants_the_commands_that_define_role_reports, .timeout = 60)
 {
     static const struct {
         const char *role, *words, *command, *shown;
@@ -347,7 +347,7 @@ static void store_old_role(struct appliance_fixture *k, const char *name, const 
     EXPECT(ERR_OK, "account create", "account", name, "role", name);
 }
 
-static bool status_says(struct appliance_fixture *k, const char *words)
+static bool status_contains(struct appliance_fixture *k, const char *words)
 {
     const Ringkeep__AdminReply *reply = ASK("status", NULL);
     for (size_t i = 0; i < reply->n_fields; i++) {
@@ -369,10 +369,10 @@ Test(accounts, stored_roles_keep_their_rights_and_status_names_those_to_review, 
                    "keyring clients");
     store_old_role(k, "desk", "status,keyring export");
     const int root = k->fd;
-    cr_expect(status_says(k, "review the role reader"));
-    cr_expect(status_says(k, "review the role saver"));
-    cr_expect(status_says(k, "review the role keeper"));
-    cr_expect_not(status_says(k, "review the role desk"));
+    cr_expect(status_contains(k, "review the role reader"));
+    cr_expect(status_contains(k, "review the role saver"));
+    cr_expect(status_contains(k, "review the role keeper"));
+    cr_expect_not(status_contains(k, "review the role desk"));
     k->fd = -1;
     become(k, "reader");
     cr_expect(allowed(k, "audit heads") && !allowed(k, "audit read"));
@@ -384,12 +384,12 @@ Test(accounts, stored_roles_keep_their_rights_and_status_names_those_to_review, 
     k->fd = root;
     EXPECT(ERR_OK, "account define-role", "role", "keeper", "verbs",
            "keyring,keyring export,keyring import");
-    cr_expect_not(status_says(k, "review the role keeper"), "the same rights, now confirmed");
+    cr_expect_not(status_contains(k, "review the role keeper"), "the same rights, now confirmed");
 }
 
 /* -- open connections -- */
 
-Test(accounts, a_role_that_changes_binds_with_the_next_request_and_one_that_ends, .timeout = 60)
+Test(accounts, a_role_change_or_account_deletion_applies_to_open_connections, .timeout = 60)
 {
     FIXTURE;
     EXPECT(ERR_OK, "account create", "account", "alice", "role", "monitor");
@@ -413,7 +413,7 @@ Test(accounts, a_role_that_changes_binds_with_the_next_request_and_one_that_ends
     (void)close(alice);
 }
 
-Test(accounts, one_account_takes_its_share_of_the_connections_and_root_has_its_own, .timeout = 60)
+Test(accounts, an_account_has_a_connection_limit_that_does_not_block_root, .timeout = 60)
 {
     FIXTURE;
     int fds[LIMIT_ADMIN_SHARE];
@@ -478,7 +478,7 @@ static enum err ask_at(struct appliance_fixture *k, int fd)
     return e;
 }
 
-Test(accounts, idle_connections_keep_nobody_out, .timeout = 60)
+Test(accounts, a_new_connection_evicts_an_idle_one_when_slots_are_full, .timeout = 60)
 {
     FIXTURE;
     static const char *const names[] = { "a", "b", "c", "d", "e" };
@@ -532,7 +532,7 @@ static enum err prove(struct appliance_fixture *k,
     return e;
 }
 
-Test(accounts, keys_certificates_and_tokens_prove_one_account_until_they_end, .timeout = 60)
+Test(accounts, a_credential_identifies_one_account_until_expiry_or_removal, .timeout = 60)
 {
     FIXTURE;
     static const char with_note[] = KEY " ci@build", with_options[] = "command=\"x\" " KEY;
@@ -552,8 +552,8 @@ Test(accounts, keys_certificates_and_tokens_prove_one_account_until_they_end, .t
     EXPECT(ERR_USAGE, "account add-token", "account", "ci", "days", "0");
     const Ringkeep__AdminReply *reply = ASK("account add-token", "account", "ci", "days", "2");
     cr_assert_eq(reply->error, ERR_OK, "%s", reply->text);
-    const struct bytes whole = bytes_of_text(field(reply, "token"));
-    digest_sha256(&whole, 1, token);
+    const struct bytes token_text = bytes_of_text(field(reply, "token"));
+    digest_sha256(&token_text, 1, token);
     const uint64_t now = k->f.sample.stamp_s;
     cr_expect_eq(prove(k, ACCOUNT_TOKEN, token, now + 2 * 86400 - 1), ERR_OK);
     cr_expect_eq(prove(k, ACCOUNT_TOKEN, token, now + 2 * 86400), ERR_NOTFOUND, "expired");
@@ -565,7 +565,7 @@ Test(accounts, keys_certificates_and_tokens_prove_one_account_until_they_end, .t
     cr_expect_eq(prove(k, ACCOUNT_CERTIFICATE, id, 0), ERR_NOTFOUND);
 }
 
-Test(accounts, a_uid_is_one_account_and_never_another, .timeout = 60)
+Test(accounts, the_uid_of_a_deleted_account_is_not_reused, .timeout = 60)
 {
     FIXTURE;
     char account[LIMIT_ACCOUNT + 1];
@@ -643,7 +643,7 @@ static const struct refusal {
       { "ending", "soon" } },
 };
 
-Test(accounts, each_refusal_says_what_to_do, .timeout = 60)
+Test(accounts, each_refusal_explains_how_to_fix_the_command, .timeout = 60)
 {
     FIXTURE;
     EXPECT(ERR_OK, "account create", ALICE, "role", "admin");
@@ -672,7 +672,7 @@ static uint64_t number(const Ringkeep__AdminReply *reply, const char *name)
     return UINT64_MAX;
 }
 
-Test(accounts, many_clients_get_a_keyring_behind_one_password, .timeout = 60)
+Test(accounts, one_login_assigns_a_keyring_to_many_clients, .timeout = 60)
 {
     FIXTURE;
     static char names[4096];
@@ -702,7 +702,7 @@ Test(accounts, many_clients_get_a_keyring_behind_one_password, .timeout = 60)
 }
 
 /* A soft-deleted keyring keeps its assignments for an undelete, so the listing must skip them. */
-Test(accounts, a_deleted_keyring_hides_none_behind_it, .timeout = 60)
+Test(accounts, client_keyrings_skips_a_deleted_keyring_and_lists_the_rest, .timeout = 60)
 {
     FIXTURE;
     sample_no_request(&k->f.sample);
@@ -727,7 +727,7 @@ static void with_certificate(void *message)
     m->cert = fixture_data(real_certificate.data, real_certificate.size);
 }
 
-Test(accounts, certificates_are_spoken_of_before_they_end, .timeout = 60)
+Test(accounts, client_certificates_are_reported_before_they_expire, .timeout = 60)
 {
     FIXTURE;
     char key[128], path[128];

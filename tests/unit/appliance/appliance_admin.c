@@ -37,7 +37,7 @@ static void begin(struct ask *a, const char *command)
     a->m.envelopes = a->envelopes;
 }
 
-static void argue(struct ask *a, const char *name, const char *value, struct bytes data)
+static void add_argument(struct ask *a, const char *name, const char *value, struct bytes data)
 {
     Ringkeep__AdminArgument *g = &a->argument[a->m.n_arguments];
     ringkeep__admin_argument__init(g);
@@ -93,7 +93,7 @@ static struct bytes none(void)
     return bytes_of(NULL, 0);
 }
 
-Test(admin, status_says_what_this_member_is_and_that_no_keyring_is_strict, .timeout = 60)
+Test(admin, status_reports_state_role_and_that_no_keyring_is_strict, .timeout = 60)
 {
     FIXTURE;
     struct ask a;
@@ -108,35 +108,35 @@ Test(admin, status_says_what_this_member_is_and_that_no_keyring_is_strict, .time
     cr_expect_eq(reply->n_rows, 1);
 }
 
-Test(admin, a_sealed_member_says_how_to_authorize_it, .timeout = 60)
+Test(admin, a_sealed_member_explains_how_to_authorize_it, .timeout = 60)
 {
     FIXTURE;
     struct ask a;
-    bool said = false;
+    bool found = false;
     k->state = CORE_MEMBER;
     begin(&a, "status");
     const Ringkeep__AdminReply *reply = run(k, &a);
     cr_expect_str_eq(field_text(reply, "state"), "sealed");
     for (size_t i = 0; i < reply->n_fields; i++) {
-        said = said || (strcmp(reply->fields[i]->name, "next") == 0 &&
-                        strstr(reply->fields[i]->text, "ringkeep cluster authorize") != NULL);
+        found = found || (strcmp(reply->fields[i]->name, "next") == 0 &&
+                          strstr(reply->fields[i]->text, "ringkeep cluster authorize") != NULL);
     }
-    cr_expect(said);
+    cr_expect(found);
     begin(&a, "keyring create");
-    argue(&a, "label", "x", none());
+    add_argument(&a, "label", "x", none());
     reply = run(k, &a);
     cr_expect_eq(reply->error, ERR_SEALED);
     cr_expect_not_null(strstr(reply->text, "authorize"));
 }
 
-Test(admin, unknown_commands_and_missing_parts_get_a_sentence, .timeout = 60)
+Test(admin, unknown_commands_and_missing_arguments_fail_before_any_login, .timeout = 60)
 {
     FIXTURE;
     struct ask a;
     begin(&a, "destroy everything");
     cr_expect_eq(run(k, &a)->error, ERR_UNSUPPORTED);
     begin(&a, "keyring create");
-    argue(&a, "label", "x", none());
+    add_argument(&a, "label", "x", none());
     const Ringkeep__AdminReply *reply = run(k, &a);
     cr_expect_eq(reply->error, ERR_USAGE);
     cr_expect_not_null(strstr(reply->text, "id"));
@@ -149,7 +149,7 @@ Test(admin, unknown_commands_and_missing_parts_get_a_sentence, .timeout = 60)
     cr_expect_eq(run(k, &a)->error, ERR_USAGE);
     begin(&a, "member join");
     k->state = CORE_INITIALISED;
-    argue(&a, "token", "rk1-nonsense", none());
+    add_argument(&a, "token", "rk1-nonsense", none());
     cr_expect_eq(run(k, &a)->error, ERR_TOKEN);
     cr_expect_eq(k->calls[CORE_LOGIN_CORE], 0, "nothing reached the core");
 }
@@ -157,24 +157,25 @@ Test(admin, unknown_commands_and_missing_parts_get_a_sentence, .timeout = 60)
 static void make_keyring(struct ask *a, const char *label, const uint8_t id[ID_SIZE])
 {
     begin(a, "keyring create");
-    argue(a, "label", label, none());
-    argue(a, "keyring_id", NULL, bytes_of(id, ID_SIZE));
+    add_argument(a, "label", label, none());
+    add_argument(a, "keyring_id", NULL, bytes_of(id, ID_SIZE));
     seal(a, "co", ENVELOPE_PIN);
     seal(a, "password", ENVELOPE_PIN);
 }
 
 /* Changing policy 15 (so_reset) later is destructive, so both commands report its value. */
-Test(admin, what_decides_about_resets_says_so_before_it_is_too_late, .timeout = 60)
+Test(admin, init_and_keyring_create_report_the_so_reset_policy, .timeout = 60)
 {
     for (unsigned on = 0; on < 2; on++) {
         FIXTURE;
         struct ask a;
         uint8_t id[ID_SIZE];
-        const char *said = on == 1 ? "policy 15 (so_reset) is on" : "policy 15 (so_reset) is off";
+        const char *warning =
+            on == 1 ? "policy 15 (so_reset) is on" : "policy 15 (so_reset) is off";
         k->resets = on == 1;
         k->state = CORE_UNINITIALISED;
         begin(&a, "init");
-        argue(&a, "label", "core", none());
+        add_argument(&a, "label", "core", none());
         seal(&a, "so", ENVELOPE_PIN);
         const Ringkeep__AdminReply *reply = run(k, &a);
         cr_assert_eq(reply->error, ERR_OK, "%s", reply->text);
@@ -184,14 +185,14 @@ Test(admin, what_decides_about_resets_says_so_before_it_is_too_late, .timeout = 
         core_port_refresh(k->a.port, NULL, NULL);
         fixture_spin(k);
         make_keyring(&a, "two", id);
-        argue(&a, "identity", "dual", none());
+        add_argument(&a, "identity", "dual", none());
         reply = run(k, &a);
         cr_assert_eq(reply->error, ERR_OK, "%s", reply->text);
-        cr_expect_not_null(strstr(field_text(reply, "warning"), said));
+        cr_expect_not_null(strstr(field_text(reply, "warning"), warning));
     }
 }
 
-Test(admin, a_keyring_is_deleted_by_its_word_and_the_co, .timeout = 60)
+Test(admin, deleting_a_keyring_needs_confirmation_and_the_co_password, .timeout = 60)
 {
     FIXTURE;
     struct ask a;
@@ -199,13 +200,13 @@ Test(admin, a_keyring_is_deleted_by_its_word_and_the_co, .timeout = 60)
     sample_objects_create(&k->f.command, &k->f.sample, 1, 1, 2);
     fixture_apply_command(k);
     begin(&a, "keyring delete");
-    argue(&a, "keyring", "one", none());
+    add_argument(&a, "keyring", "one", none());
     seal(&a, "co", ENVELOPE_PIN);
     const Ringkeep__AdminReply *reply = run(k, &a);
     cr_expect_eq(reply->error, ERR_CONFIRM);
     cr_expect_not_null(strstr(reply->text, "2 objects"));
     cr_expect_eq(k->calls[CORE_LOGIN_CORE], 0);
-    argue(&a, "word", "delete", none());
+    add_argument(&a, "word", "delete", none());
     k->answer[CORE_LOGIN_CORE] = ERR_PIN_INCORRECT;
     cr_expect_eq(run(k, &a)->error, ERR_PIN_INCORRECT);
     k->answer[CORE_LOGIN_CORE] = ERR_OK;
@@ -213,7 +214,7 @@ Test(admin, a_keyring_is_deleted_by_its_word_and_the_co, .timeout = 60)
     cr_expect_eq(run(k, &a)->error, ERR_NOTFOUND);
 }
 
-Test(admin, a_keyring_is_made_assigned_listed_and_taken_away, .timeout = 60)
+Test(admin, a_keyring_is_created_assigned_listed_and_unassigned, .timeout = 60)
 {
     FIXTURE;
     struct ask a;
@@ -226,16 +227,16 @@ Test(admin, a_keyring_is_made_assigned_listed_and_taken_away, .timeout = 60)
     make_keyring(&a, "two", id);
     cr_expect_eq(run(k, &a)->error, ERR_REFUSED, "the id is taken");
     begin(&a, "keyring assign");
-    argue(&a, "keyring", "two", none());
-    argue(&a, "client", "web", none());
+    add_argument(&a, "keyring", "two", none());
+    add_argument(&a, "client", "web", none());
     seal(&a, "po", ENVELOPE_PIN);
     cr_expect_eq(run(k, &a)->error, ERR_OK);
     begin(&a, "keyring list");
     reply = run(k, &a);
     cr_expect_eq(reply->n_rows, 2);
     begin(&a, "keyring unassign");
-    argue(&a, "keyring", "two", none());
-    argue(&a, "client", "web", none());
+    add_argument(&a, "keyring", "two", none());
+    add_argument(&a, "client", "web", none());
     seal(&a, "po", ENVELOPE_PIN);
     cr_expect_eq(run(k, &a)->error, ERR_OK);
     a.argument[1].text = text("nobody");
@@ -256,12 +257,12 @@ static void add_keyring(struct ask *a, const char *label, unsigned number)
 {
     static uint8_t id[4][ID_SIZE];
     sample_id(id[number], 'K', number);
-    argue(a, "keyring", label, bytes_of(id[number], ID_SIZE));
+    add_argument(a, "keyring", label, bytes_of(id[number], ID_SIZE));
     seal(a, "password", ENVELOPE_PIN);
 }
 
 /* Existing keyrings are skipped, so that an interrupted batch can simply be repeated. */
-Test(admin, many_keyrings_are_made_in_one_act_that_can_go_on, .timeout = 60)
+Test(admin, a_keyring_batch_uses_one_login_and_skips_existing_keyrings, .timeout = 60)
 {
     FIXTURE;
     struct ask a;
@@ -288,7 +289,7 @@ Test(admin, many_keyrings_are_made_in_one_act_that_can_go_on, .timeout = 60)
 
 /* The cluster's time never decreases by itself, so an officer must undo a forward jump. The command
  * fails if there is no jump to undo. */
-Test(admin, the_time_of_a_jump_forward_is_set_back_by_po_or_co, .timeout = 60)
+Test(admin, the_po_or_co_can_undo_a_forward_jump_of_the_cluster_clock, .timeout = 60)
 {
     static const char *const officers[] = { "po", "co" };
     for (unsigned i = 0; i < 2; i++) {
@@ -312,20 +313,20 @@ Test(admin, the_time_of_a_jump_forward_is_set_back_by_po_or_co, .timeout = 60)
 }
 
 /* The generic advice for ERR_EXISTS, "choose another name", would be wrong for these commands. */
-Test(admin, what_exists_already_is_said_for_each_command, .timeout = 60)
+Test(admin, assign_and_init_have_their_own_already_exists_messages, .timeout = 60)
 {
     FIXTURE;
     struct ask a;
     begin(&a, "keyring assign");
-    argue(&a, "keyring", "one", none());
-    argue(&a, "client", "web", none());
+    add_argument(&a, "keyring", "one", none());
+    add_argument(&a, "client", "web", none());
     seal(&a, "po", ENVELOPE_PIN);
     const Ringkeep__AdminReply *reply = run(k, &a);
     cr_expect_eq(reply->error, ERR_EXISTS);
     cr_expect_not_null(strstr(reply->text, "is already assigned to this client"), "%s",
                        reply->text);
     begin(&a, "init");
-    argue(&a, "label", "core", none());
+    add_argument(&a, "label", "core", none());
     seal(&a, "so", ENVELOPE_PIN);
     k->answer[CORE_INIT] = ERR_EXISTS;
     reply = run(k, &a);
@@ -336,11 +337,11 @@ Test(admin, what_exists_already_is_said_for_each_command, .timeout = 60)
 static void revoke_web(struct ask *a)
 {
     begin(a, "client revoke");
-    argue(a, "client", "web", none());
+    add_argument(a, "client", "web", none());
     seal(a, "po", ENVELOPE_PIN);
 }
 
-Test(admin, a_revocation_says_who_has_confirmed_it, .timeout = 60)
+Test(admin, a_revocation_lists_the_members_that_confirmed_it, .timeout = 60)
 {
     FIXTURE;
     struct ask a;
@@ -376,7 +377,7 @@ static const char *when_it_stops(struct appliance_fixture *k)
     return row_text(reply, 0, "stops");
 }
 
-Test(admin, a_revocation_says_until_when_the_others_may_serve_the_client, .timeout = 60)
+Test(admin, a_revocation_reports_how_long_a_lagging_member_may_serve, .timeout = 60)
 {
     FIXTURE;
     const char *stops = when_it_stops(k);
@@ -392,7 +393,7 @@ static void for_ever(void *message)
 
 /* Assigns the client a second keyring with no staleness limit, and soft-deletes one of the two.
  * Either way, a lagging member may serve the revoked client indefinitely. */
-static void revoke_with_one_on_the_soft_deleted(unsigned soft_deleted)
+static void revoke_with_a_soft_deleted_keyring(unsigned soft_deleted)
 {
     FIXTURE;
     sample_no_request(&k->f.sample);
@@ -408,17 +409,17 @@ static void revoke_with_one_on_the_soft_deleted(unsigned soft_deleted)
     cr_expect_not_null(strstr(stops, "never by itself"), "%s", stops);
 }
 
-Test(admin, a_revocation_counts_the_keyrings_behind_a_deleted_one, .timeout = 60)
+Test(admin, the_revocation_deadline_covers_keyrings_after_a_deleted_one, .timeout = 60)
 {
-    revoke_with_one_on_the_soft_deleted(1);
+    revoke_with_a_soft_deleted_keyring(1);
 }
 
-Test(admin, a_revocation_counts_a_deleted_keyring_that_the_others_may_still_have, .timeout = 60)
+Test(admin, the_revocation_deadline_covers_a_soft_deleted_keyring, .timeout = 60)
 {
-    revoke_with_one_on_the_soft_deleted(2);
+    revoke_with_a_soft_deleted_keyring(2);
 }
 
-Test(admin, a_list_says_when_it_is_of_this_member_alone, .timeout = 60)
+Test(admin, a_list_without_quorum_is_marked_as_possibly_stale, .timeout = 60)
 {
     FIXTURE;
     struct ask a;
@@ -432,15 +433,15 @@ Test(admin, a_list_says_when_it_is_of_this_member_alone, .timeout = 60)
     cr_expect_eq(reply->n_rows, 1, "what it has is shown");
 }
 
-Test(admin, a_wrong_password_does_nothing, .timeout = 60)
+Test(admin, a_command_with_a_wrong_password_writes_nothing, .timeout = 60)
 {
     FIXTURE;
     struct ask a;
     const uint64_t index = k->f.index;
     k->answer[CORE_LOGIN_CORE] = ERR_PIN_INCORRECT;
     begin(&a, "keyring unassign");
-    argue(&a, "keyring", "one", none());
-    argue(&a, "client", "web", none());
+    add_argument(&a, "keyring", "one", none());
+    add_argument(&a, "client", "web", none());
     seal(&a, "po", ENVELOPE_PIN);
     const Ringkeep__AdminReply *reply = run(k, &a);
     cr_expect_eq(reply->error, ERR_PIN_INCORRECT);
@@ -456,8 +457,8 @@ Test(admin, a_failure_after_the_login_closes_its_handle, .timeout = 60)
     k->propose_error = ERR_NO_QUORUM;
     k->refusals = 100;
     begin(&a, "keyring assign");
-    argue(&a, "keyring", "one", none());
-    argue(&a, "client", "web", none());
+    add_argument(&a, "keyring", "one", none());
+    add_argument(&a, "client", "web", none());
     seal(&a, "po", ENVELOPE_PIN);
     const Ringkeep__AdminReply *reply = run(k, &a);
     cr_expect_eq(reply->error, ERR_NO_QUORUM);
@@ -476,18 +477,18 @@ Test(admin, objects_are_listed_a_page_at_a_time, .timeout = 60)
         fixture_apply_command(k);
     }
     begin(&a, "objects");
-    argue(&a, "keyring", "one", none());
+    add_argument(&a, "keyring", "one", none());
     const Ringkeep__AdminReply *reply = run(k, &a);
     cr_assert_eq(reply->error, ERR_OK, "%s", reply->text);
     cr_assert_eq(reply->n_rows, 1500);
     (void)snprintf(after, sizeof after, "%llu", (unsigned long long)field_number(reply, "more"));
-    argue(&a, "after", after, none());
+    add_argument(&a, "after", after, none());
     reply = run(k, &a);
     cr_expect_eq(reply->n_rows, 100);
     cr_expect_null(field(reply, "more"));
 }
 
-Test(admin, a_frame_of_another_listener_ends_the_connection, .timeout = 60)
+Test(admin, a_client_frame_on_the_admin_socket_gets_no_reply, .timeout = 60)
 {
     FIXTURE;
     Ringkeep__Hello hello = RINGKEEP__HELLO__INIT;
@@ -507,9 +508,7 @@ static void rounds(struct appliance_fixture *k, unsigned count)
     }
 }
 
-Test(periodic,
-     report_the_core_the_membership_and_sign_once_a_signed_heartbeat_and_a_login_key,
-     .timeout = 60)
+Test(periodic, membership_heartbeat_and_login_key_tasks_run_when_due, .timeout = 60)
 {
     FIXTURE;
     cr_assert_eq(periodic_open(&k->a, &k->a.periodic), ERR_OK);
@@ -547,7 +546,7 @@ static uint64_t rows_in(struct appliance_fixture *k, enum store_table table)
 }
 
 /* 300 objects are ten times as many as the delete command itself removes. */
-Test(periodic, sweep_what_a_deleted_keyring_left_though_nobody_writes, .timeout = 60)
+Test(periodic, a_deleted_keyring_is_purged_even_without_other_writes, .timeout = 60)
 {
     FIXTURE;
     sample_no_request(&k->f.sample);
@@ -600,7 +599,7 @@ Test(periodic, a_delayed_sweep_spares_a_keyring_that_has_returned, .timeout = 60
 
 /* M_PERTURB overwrites freed memory, so that a late reply's use after free fails even without a
  * sanitizer. */
-Test(periodic, close_under_way_waits_for_the_core_s_answers, .timeout = 60)
+Test(periodic, closing_is_safe_while_core_replies_are_pending, .timeout = 60)
 {
     FIXTURE;
     (void)mallopt(M_PERTURB, 0x5a);
@@ -622,7 +621,7 @@ Test(periodic, close_under_way_waits_for_the_core_s_answers, .timeout = 60)
     (void)mallopt(M_PERTURB, 0);
 }
 
-Test(periodic, the_leader_expires_reservations_that_nobody_resolved, .timeout = 60)
+Test(periodic, the_leader_expires_unresolved_login_reservations, .timeout = 60)
 {
     FIXTURE;
     STORE_VIEW_SCOPED *view = NULL;
@@ -666,7 +665,7 @@ static unsigned failed_of(struct appliance_fixture *k, size_t *pending)
 }
 
 /* The daemon died during a login. Waiting for its reservation to expire would block the role. */
-Test(periodic, an_earlier_process_s_reservation_counts_as_failed_at_once, .timeout = 60)
+Test(periodic, a_login_reserved_before_a_restart_counts_as_failed_at_once, .timeout = 60)
 {
     FIXTURE;
     size_t pending = 0;
@@ -716,7 +715,7 @@ static void count_answer(void *arg, enum err e, const struct core_reply *reply)
     ++*(unsigned *)arg;
 }
 
-Test(recovered, a_core_that_was_not_renewed_is_asked_nothing_of_an_authorized_one, .timeout = 60)
+Test(recovered, a_recovered_member_acts_sealed_until_the_co_authorizes_it, .timeout = 60)
 {
     FIXTURE;
     struct ask a;
@@ -750,7 +749,7 @@ static const Ringkeep__AdminReply *authorize(struct appliance_fixture *k)
     return run(k, &a);
 }
 
-Test(recovered, the_officer_renews_once_and_then_all_is_served, .timeout = 60)
+Test(recovered, only_the_first_successful_authorize_renews_the_core, .timeout = 60)
 {
     FIXTURE;
     core_port_hold(k->a.port, true);

@@ -24,7 +24,7 @@ static const Ringkeep__AdminReply *ask(struct appliance_fixture *k, const char *
     return reply;
 }
 
-Test(command_records, every_changing_command_has_one_and_no_other_has, .timeout = 60)
+Test(command_records, exactly_the_modifying_commands_get_an_audit_record, .timeout = 60)
 {
     FIXTURE;
     size_t count = 0;
@@ -37,7 +37,7 @@ Test(command_records, every_changing_command_has_one_and_no_other_has, .timeout 
     }
 }
 
-Test(command_records, no_handler_runs_unless_the_core_admits_it, .timeout = 60)
+Test(command_records, a_full_audit_log_blocks_modifying_commands, .timeout = 60)
 {
     FIXTURE;
     size_t count = 0;
@@ -52,7 +52,7 @@ Test(command_records, no_handler_runs_unless_the_core_admits_it, .timeout = 60)
     cr_expect_eq(k->proposals, 0);
 }
 
-Test(command_records, success_is_not_answered_without_its_record, .timeout = 60)
+Test(command_records, success_is_reported_only_after_its_audit_record, .timeout = 60)
 {
     FIXTURE;
     cr_assert_eq(ask(k, "cluster inherit")->error, ERR_OK);
@@ -88,7 +88,7 @@ static void expect_content(const char *path, const char *text)
     cr_expect_str_eq(found, text);
 }
 
-Test(export_files, what_exists_is_compared_and_never_replaced, .fini = remove_directory)
+Test(export_files, existing_audit_exports_are_compared_not_overwritten, .fini = remove_directory)
 {
     struct export_file old, f = { .fd = -1 };
     cr_assert_not_null(mkdtemp(directory));
@@ -109,7 +109,7 @@ Test(export_files, what_exists_is_compared_and_never_replaced, .fini = remove_di
     export_file_close(&f);
 }
 
-Test(export_files, the_furthest_file_goes_on_whatever_the_clock_said, .fini = remove_directory)
+Test(export_files, export_resumes_by_log_offset_not_by_timestamp, .fini = remove_directory)
 {
     struct export_file first, second, f = { .fd = -1 };
     cr_assert_not_null(mkdtemp(directory));

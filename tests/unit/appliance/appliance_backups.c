@@ -53,7 +53,8 @@ static void begin_restore(struct appliance_fixture *k)
  * freed memory, so that a use after free fails even without a sanitizer. */
 static void stop_in_a_restore(bool turns)
 {
-    static struct backups *b; /* static, because it is never freed if the loop runs before the reply */
+    static struct backups
+        *b; /* static, because it is never freed if the loop runs before the reply */
     FIXTURE;
     (void)mallopt(M_PERTURB, 0x5a);
     b = k->a.backups;
@@ -71,12 +72,12 @@ static void stop_in_a_restore(bool turns)
     (void)mallopt(M_PERTURB, 0);
 }
 
-Test(backups, a_restore_hears_from_the_cluster_after_the_stop, .timeout = 60)
+Test(backups, a_restore_fails_safely_on_a_reply_after_shutdown, .timeout = 60)
 {
     stop_in_a_restore(false);
 }
 
-Test(backups, and_from_what_answers_in_the_last_turn_of_the_loop, .timeout = 60)
+Test(backups, a_restore_fails_safely_on_a_reply_after_the_last_loop_iteration, .timeout = 60)
 {
     stop_in_a_restore(true);
 }
@@ -122,7 +123,7 @@ static void ask(struct appliance_fixture *k, const char *command)
 
 /* Waits for a reply with error `e`. Other threads do the work, so only the test's timeout
  * applies. */
-static const Ringkeep__AdminReply *hear_error(struct appliance_fixture *k, enum err e)
+static const Ringkeep__AdminReply *await_error(struct appliance_fixture *k, enum err e)
 {
     const Ringkeep__AdminReply *reply = NULL;
     while (reply == NULL) {
@@ -134,13 +135,13 @@ static const Ringkeep__AdminReply *hear_error(struct appliance_fixture *k, enum 
     return reply;
 }
 
-static const Ringkeep__AdminReply *hear(struct appliance_fixture *k)
+static const Ringkeep__AdminReply *await_ok(struct appliance_fixture *k)
 {
-    return hear_error(k, ERR_OK);
+    return await_error(k, ERR_OK);
 }
 
 /* Sends a command that must block, and checks that another connection is still served. */
-static void ask_in_vain(struct appliance_fixture *k, const char *command)
+static void send_and_expect_blocked(struct appliance_fixture *k, const char *command)
 {
     fixture_pair(k, admin_listener_server(k->a.admins));
     const int asker = k->fd;
@@ -148,19 +149,19 @@ static void ask_in_vain(struct appliance_fixture *k, const char *command)
     cr_expect_null(fixture_receive(k, &ringkeep__admin_reply__descriptor, 60), "%s", command);
     fixture_pair(k, admin_listener_server(k->a.admins));
     ask(k, "status");
-    (void)hear(k);
+    (void)await_ok(k);
     (void)close(k->fd);
     k->fd = asker;
 }
 
-Test(backups, a_directory_that_hangs_holds_up_nobody_but_who_asks_for_it, .timeout = 60)
+Test(backups, a_hung_directory_blocks_backup_list_but_not_status, .timeout = 60)
 {
     FIXTURE;
     char path[128];
     hang(k, path);
-    ask_in_vain(k, "backup list");
+    send_and_expect_blocked(k, "backup list");
     answer(path);
-    cr_expect_eq(hear(k)->n_rows, 0);
+    cr_expect_eq(await_ok(k)->n_rows, 0);
     close_backups(k);
 }
 
@@ -170,31 +171,31 @@ static void wait_for(void *arg)
 }
 
 /* Makes the uploaded file hang, and checks that only `command` blocks. */
-static void wait_alone(const char *command)
+static void check_only_caller_blocks(const char *command)
 {
     FIXTURE;
     char path[128];
     fixture_tls_path(k, BACKUP_UPLOAD, path);
     cr_assert_eq(mkfifo(path, 0600), 0);
-    ask_in_vain(k, command);
+    send_and_expect_blocked(k, command);
     answer(path);
-    (void)hear_error(k, ERR_USAGE); /* the upload is empty */
+    (void)await_error(k, ERR_USAGE); /* the upload is empty */
     fixture_disconnect(k);
     close_backups(k);
 }
 
-Test(backups, a_restore_waits_alone_for_a_directory_that_hangs, .timeout = 60)
+Test(backups, a_hung_directory_blocks_a_restore_but_not_status, .timeout = 60)
 {
-    wait_alone("backup open");
+    check_only_caller_blocks("backup open");
 }
 
-Test(backups, an_import_waits_alone_for_a_directory_that_hangs, .timeout = 60)
+Test(backups, a_hung_directory_blocks_an_import_but_not_status, .timeout = 60)
 {
-    wait_alone("keyring import");
+    check_only_caller_blocks("keyring import");
 }
 
 /* A FIFO does not block unlink or a free-space query, so this test blocks the threads directly. */
-Test(backups, a_backup_and_an_export_wait_alone_for_a_directory_that_hangs, .timeout = 60)
+Test(backups, a_hung_directory_blocks_backup_and_export_but_not_status, .timeout = 60)
 {
     static const struct {
         const char *command;
@@ -209,10 +210,10 @@ Test(backups, a_backup_and_an_export_wait_alone_for_a_directory_that_hangs, .tim
     for (size_t i = 0; i < 2; i++) {
         cr_assert_eq(backup_job_post(k->a.backups, wait_for, NULL, &answers), ERR_OK);
         cr_assert_eq(backup_directory_post(k->a.backups, wait_for, NULL, &answers), ERR_OK);
-        ask_in_vain(k, rows[i].command);
+        send_and_expect_blocked(k, rows[i].command);
         uv_sem_post(&answers);
         uv_sem_post(&answers);
-        (void)hear_error(k, rows[i].then);
+        (void)await_error(k, rows[i].then);
         fixture_disconnect(k);
     }
     close_backups(k);
@@ -227,7 +228,7 @@ Test(backups, a_list_does_not_wait_for_the_backup_that_is_being_made, .timeout =
     cr_assert_eq(backup_job_post(k->a.backups, wait_for, NULL, &made), ERR_OK);
     fixture_pair(k, admin_listener_server(k->a.admins));
     ask(k, "backup list");
-    (void)hear(k);
+    (void)await_ok(k);
     uv_sem_post(&made);
     close_backups(k);
     uv_sem_destroy(&made);
@@ -235,7 +236,7 @@ Test(backups, a_list_does_not_wait_for_the_backup_that_is_being_made, .timeout =
 
 /* The loop keeps running while the schedule scans the directory. The backup starts after the
  * scan. */
-Test(backups, the_schedule_waits_for_the_directory_and_no_client_does, .timeout = 60)
+Test(backups, a_hung_directory_delays_a_scheduled_backup_but_not_the_loop, .timeout = 60)
 {
     FIXTURE;
     char path[128];

@@ -58,7 +58,7 @@ static void begin(struct keyring_fixture *f)
 
 TestSuite(grace, .timeout = 60);
 
-Test(grace, a_jump_of_the_wall_clock_does_not_shorten_it)
+Test(grace, a_wall_clock_jump_does_not_shorten_the_grace_period)
 {
     FIXTURE_SCOPED f;
     begin(&f);
@@ -67,7 +67,7 @@ Test(grace, a_jump_of_the_wall_clock_does_not_shorten_it)
     cr_expect_eq(pass(&f, 1), 1);
 }
 
-Test(grace, a_restart_keeps_the_time_that_was_seen_and_adds_none)
+Test(grace, elapsed_grace_time_survives_a_restart_and_excludes_downtime)
 {
     FIXTURE_SCOPED f;
     begin(&f);
@@ -79,7 +79,7 @@ Test(grace, a_restart_keeps_the_time_that_was_seen_and_adds_none)
     cr_expect_eq(pass(&f, 1), 1);
 }
 
-Test(grace, deleting_again_starts_a_new_period)
+Test(grace, deleting_a_keyring_again_starts_a_new_grace_period)
 {
     FIXTURE_SCOPED f;
     begin(&f);

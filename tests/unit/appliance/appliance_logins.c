@@ -45,13 +45,13 @@ static void send_together(struct appliance_fixture *k, unsigned count)
 /* Receives `count` replies, and returns how many have the result `e`. */
 static unsigned count_answers(struct appliance_fixture *k, unsigned count, enum err e)
 {
-    unsigned said = 0;
+    unsigned matching = 0;
     for (unsigned i = 0; i < count; i++) {
         const Ringkeep__Reply *reply = fixture_receive(k, &ringkeep__reply__descriptor, 400);
         cr_assert_not_null(reply, "answer %u", i);
-        said += reply->error == (uint32_t)e ? 1 : 0;
+        matching += reply->error == (uint32_t)e ? 1 : 0;
     }
-    return said;
+    return matching;
 }
 
 static uint32_t failed(struct appliance_fixture *k, size_t *pending)
@@ -69,7 +69,7 @@ static uint32_t failed(struct appliance_fixture *k, size_t *pending)
     return row->failed;
 }
 
-Test(appliance_logins, each_of_sixty_right_logins_waited_for_two_commits_of_its_own)
+Test(appliance_logins, sixty_concurrent_correct_logins_share_two_commits)
 {
     FIXTURE;
     size_t pending = 0;
@@ -82,7 +82,7 @@ Test(appliance_logins, each_of_sixty_right_logins_waited_for_two_commits_of_its_
     cr_expect_eq(pending, 0);
 }
 
-Test(appliance_logins, a_wrong_one_spends_the_reservation_and_is_counted)
+Test(appliance_logins, a_wrong_password_ends_a_shared_reservation_and_is_counted)
 {
     FIXTURE;
     size_t pending = 0;
@@ -97,7 +97,7 @@ Test(appliance_logins, a_wrong_one_spends_the_reservation_and_is_counted)
     cr_expect_eq(pending, 0);
 }
 
-Test(appliance_logins, parallel_guesses_are_compared_no_oftener_than_the_limit)
+Test(appliance_logins, parallel_guesses_cannot_exceed_the_attempt_limit)
 {
     FIXTURE;
     size_t pending = 0;
@@ -108,7 +108,7 @@ Test(appliance_logins, parallel_guesses_are_compared_no_oftener_than_the_limit)
     cr_expect_leq(k->calls[CORE_LOGIN], LIMIT_MAX_FAIL);
 }
 
-Test(appliance_logins, what_the_core_did_not_compare_ends_a_round_and_costs_nothing)
+Test(appliance_logins, a_login_refused_before_the_password_check_is_not_counted)
 {
     FIXTURE;
     size_t pending = 0;
@@ -122,7 +122,7 @@ Test(appliance_logins, what_the_core_did_not_compare_ends_a_round_and_costs_noth
 
 /* A core keeps its own failure count until it sees a correct password, so that count may be
  * stale. */
-Test(appliance_logins, a_wrong_try_at_another_member_survived_a_right_login)
+Test(appliance_logins, a_correct_login_clears_the_failure_flag_despite_a_core_count)
 {
     FIXTURE;
     STORE_VIEW_SCOPED *view = NULL;
@@ -150,7 +150,7 @@ Test(appliance_logins, a_wrong_try_at_another_member_survived_a_right_login)
     }
 }
 
-Test(appliance_logins, the_core_hears_for_whom_a_challenge_is)
+Test(appliance_logins, a_challenge_request_identifies_its_client_to_the_core)
 {
     FIXTURE;
     uint8_t id[ID_SIZE];
@@ -176,7 +176,7 @@ static uint32_t failed_at_key(struct appliance_fixture *k, bool *pending)
 }
 
 /* A busy core has checked nothing, so the attempt must not count as failed. */
-Test(appliance_logins, a_try_at_a_key_that_the_core_did_not_take_was_counted_as_wrong)
+Test(appliance_logins, a_key_authorization_at_a_busy_core_is_not_counted_as_failed)
 {
     FIXTURE;
     bool pending = true;
@@ -231,7 +231,7 @@ static enum err enter(struct logins *l, struct turn *t, unsigned keyring, uint8_
     return logins_enter(l, &t->t);
 }
 
-Test(appliance_logins, a_client_with_many_waiting_kept_another_one_out)
+Test(appliance_logins, a_client_that_fills_the_login_queue_does_not_block_another)
 {
     static struct turn greedy[LIMIT_LOGIN_WAITING + 1];
     struct turn other;
@@ -254,7 +254,7 @@ Test(appliance_logins, a_client_with_many_waiting_kept_another_one_out)
     logins_close(l);
 }
 
-Test(appliance_logins, wrong_passwords_for_many_keyrings_filled_the_core)
+Test(appliance_logins, logins_to_many_keyrings_do_not_starve_another_client)
 {
     static struct turn greedy[3 * LIMIT_LOGIN_ROUNDS];
     struct turn other;
@@ -277,7 +277,7 @@ Test(appliance_logins, wrong_passwords_for_many_keyrings_filled_the_core)
     logins_close(l);
 }
 
-Test(appliance_logins, a_reservation_is_handed_on_by_turns_and_to_its_role_alone)
+Test(appliance_logins, a_reservation_passes_only_to_plain_logins_of_the_same_role)
 {
     struct turn first, again, other, elsewhere;
     struct logins *l = NULL;

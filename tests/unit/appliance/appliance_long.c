@@ -56,7 +56,7 @@ static Ringkeep__Find find_of(uint64_t session)
 }
 
 /* Builds an incremental search, as sent by a client that has seen every change so far. */
-static Ringkeep__Find news_of(struct appliance_fixture *k, uint64_t session)
+static Ringkeep__Find incremental_find(struct appliance_fixture *k, uint64_t session)
 {
     Ringkeep__Find find = find_of(session);
     find.has_known_record = find.has_changes_after = 1;
@@ -97,11 +97,11 @@ Test(op, a_signature_may_wait_for_a_member_that_lags, .timeout = 60)
 }
 
 /* Rereading a large keyring after every change would take seconds. */
-Test(op_find, one_change_had_the_whole_keyring_read_again, .timeout = 60)
+Test(op_find, an_incremental_search_reads_only_changed_objects, .timeout = 60)
 {
     FIXTURE;
     create(k, 1, 200);
-    Ringkeep__Find find = news_of(k, open_session(k, true));
+    Ringkeep__Find find = incremental_find(k, open_session(k, true));
     const unsigned asked = k->calls[CORE_ATTRIBUTES];
     change(k, 7, 2);
     destroy(k, 8);
@@ -137,12 +137,12 @@ static unsigned held(const struct appliance_fixture *k)
 
 /* The last object is destroyed while the search awaits the first LIMIT_FIND_IN_FLIGHT objects.
  * Unless it is reported as gone, the client keeps its outdated copy. */
-Test(op_find, what_was_changed_and_destroyed_during_a_search_was_shown_as_before, .timeout = 60)
+Test(op_find, an_object_destroyed_during_a_search_is_reported_as_gone, .timeout = 60)
 {
     FIXTURE;
     const unsigned last = LIMIT_FIND_IN_FLIGHT + 8;
     create(k, 1, last);
-    Ringkeep__Find find = news_of(k, open_session(k, true));
+    Ringkeep__Find find = incremental_find(k, open_session(k, true));
     for (unsigned i = 1; i <= last; i++) {
         change(k, i, 2);
     }
@@ -167,12 +167,12 @@ Test(op_find, what_was_changed_and_destroyed_during_a_search_was_shown_as_before
     cr_expect_eq(reply->gone[0], last);
 }
 
-Test(op_find, many_changes_come_in_pages, .timeout = 60)
+Test(op_find, an_incremental_search_returns_many_changes_in_pages, .timeout = 60)
 {
     FIXTURE;
     unsigned objects = 0, pages = 0;
     bool more = true;
-    Ringkeep__Find find = news_of(k, open_session(k, true));
+    Ringkeep__Find find = incremental_find(k, open_session(k, true));
     create(k, 1, 200);
     for (unsigned i = 1; i <= 200; i += 2) {
         change(k, i, 2);
@@ -192,7 +192,7 @@ Test(op_find, many_changes_come_in_pages, .timeout = 60)
 }
 
 /* An empty page with `more` set violates the protocol, and would make the keyring unlistable. */
-Test(op_find, a_whole_page_of_objects_that_do_not_open_hid_the_others, .timeout = 60)
+Test(op_find, a_full_page_of_unreadable_objects_does_not_hide_later_ones, .timeout = 60)
 {
     FIXTURE;
     create(k, 1, LIMIT_FIND_ROWS + 2);
@@ -209,11 +209,11 @@ Test(op_find, a_whole_page_of_objects_that_do_not_open_hid_the_others, .timeout 
     cr_expect_eq(reply->objects[0]->handle, LIMIT_FIND_ROWS + 2);
 }
 
-Test(op_find, what_is_not_remembered_comes_as_a_whole, .timeout = 60)
+Test(op_find, a_changed_keyring_record_or_reset_forces_a_full_listing, .timeout = 60)
 {
     FIXTURE;
     create(k, 1, 3);
-    Ringkeep__Find find = news_of(k, open_session(k, true));
+    Ringkeep__Find find = incremental_find(k, open_session(k, true));
     Ringkeep__Find other = find;
     other.known_record++; /* another record version may trust other keys */
     const Ringkeep__Reply *reply = fixture_ask(k, FRAME_FIND, &other);
@@ -228,11 +228,11 @@ Test(op_find, what_is_not_remembered_comes_as_a_whole, .timeout = 60)
     cr_expect_eq(reply->n_objects, 0);
 }
 
-Test(op_find, who_has_no_ticket_hears_of_no_private_change, .timeout = 60)
+Test(op_find, a_public_session_sees_no_changes_to_private_objects, .timeout = 60)
 {
     FIXTURE;
     create(k, 1, 3);
-    Ringkeep__Find find = news_of(k, open_session(k, false));
+    Ringkeep__Find find = incremental_find(k, open_session(k, false));
     change(k, 1, 2);
     destroy(k, 2);
     const Ringkeep__Reply *reply = fixture_ask(k, FRAME_FIND, &find);
@@ -268,7 +268,7 @@ static const Ringkeep__Reply *ask_label(struct appliance_fixture *k,
     return fixture_ask(k, FRAME_FIND, &find);
 }
 
-Test(op_find, a_label_opens_and_caches_only_its_objects, .timeout = 60)
+Test(op_find, a_label_search_unseals_and_caches_only_matching_objects, .timeout = 60)
 {
     FIXTURE;
     k->version = 5;
@@ -295,7 +295,7 @@ Test(op_find, a_label_opens_and_caches_only_its_objects, .timeout = 60)
     cr_expect_not(reply->more);
 }
 
-Test(op_find, without_an_index_the_client_is_reported_to_list, .timeout = 60)
+Test(op_find, without_a_search_index_the_client_must_list_everything, .timeout = 60)
 {
     FIXTURE;
     create(k, 1, LIMIT_SEARCH_BACKLOG);
@@ -310,7 +310,7 @@ Test(op_find, without_an_index_the_client_is_reported_to_list, .timeout = 60)
     cr_expect_not(reply->has_changed_index);
 }
 
-Test(op_find, one_object_by_handle_or_object_id_needs_no_index, .timeout = 60)
+Test(op_find, a_lookup_by_handle_or_object_id_needs_no_search_index, .timeout = 60)
 {
     FIXTURE;
     uint8_t id[ID_SIZE];
@@ -348,7 +348,7 @@ static uint64_t slow_clock(void *impl)
 }
 
 /* Scanning all objects in one loop iteration would stall every other client. */
-Test(op_find, a_search_took_the_loop_from_all_others, .timeout = 60)
+Test(op_find, a_long_search_yields_the_event_loop, .timeout = 60)
 {
     FIXTURE;
     create(k, 1, 1500);

@@ -33,7 +33,7 @@ static const char *const alerted[] = {
 #undef ALERT
 };
 
-Test(metrics, each_name_and_each_object_stands_once, .timeout = 60)
+Test(metrics, metric_names_and_snmp_object_numbers_are_unique, .timeout = 60)
 {
     for (size_t i = 0; i < sizeof values / sizeof values[0]; i++) {
         for (size_t j = 0; j < i; j++) {
@@ -43,7 +43,7 @@ Test(metrics, each_name_and_each_object_stands_once, .timeout = 60)
     }
 }
 
-Test(metrics, an_alert_is_about_a_value, .timeout = 60)
+Test(metrics, every_alert_refers_to_an_existing_metric, .timeout = 60)
 {
     for (size_t i = 0; i < sizeof alerted / sizeof alerted[0]; i++) {
         bool found = strcmp(alerted[i], "up") == 0;
@@ -54,7 +54,7 @@ Test(metrics, an_alert_is_about_a_value, .timeout = 60)
     }
 }
 
-Test(metrics, a_label_stays_text, .timeout = 60)
+Test(metrics, label_values_escape_quotes_newlines_and_invalid_utf8, .timeout = 60)
 {
     static const struct {
         const char *text, *is;
@@ -133,7 +133,7 @@ Test(metrics, answered_requests_are_counted_by_kind_and_result, .timeout = 60)
 }
 
 /* Such a request has no start time, so its duration would be recorded as the machine's uptime. */
-Test(metrics, a_request_from_before_the_watch_is_not_counted, .timeout = 60)
+Test(metrics, a_request_begun_before_monitoring_started_is_not_counted, .timeout = 60)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;
     struct monitoring *w = NULL;
@@ -157,7 +157,7 @@ Test(metrics, a_request_from_before_the_watch_is_not_counted, .timeout = 60)
     monitoring_close(w);
 }
 
-Test(metrics, a_session_counts_for_its_keyring, .timeout = 60)
+Test(metrics, requests_are_counted_per_keyring_and_timed, .timeout = 60)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;
     struct monitoring *w = NULL;
@@ -188,7 +188,7 @@ Test(metrics, a_session_counts_for_its_keyring, .timeout = 60)
     monitoring_close(w);
 }
 
-Test(metrics, more_keyrings_than_there_may_be_are_not_reported_apart, .timeout = 60)
+Test(metrics, per_keyring_counters_stop_at_the_keyring_limit, .timeout = 60)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;
     struct monitoring *w = NULL;
@@ -205,7 +205,7 @@ Test(metrics, more_keyrings_than_there_may_be_are_not_reported_apart, .timeout =
 }
 
 /* The fixture's certificates are dummies, so none counts as expiring, but every row is scanned. */
-Test(metrics, clients_are_looked_through_in_chunks, .timeout = 60)
+Test(metrics, client_certificates_are_scanned_in_chunks, .timeout = 60)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;
     struct monitoring *w = NULL;
@@ -236,7 +236,7 @@ static void edit_certificate(void *message)
         (ProtobufCBinaryData){ real_certificate.size, (uint8_t *)(uintptr_t)real_certificate.data };
 }
 
-Test(metrics, a_client_whose_certificate_ends_is_named, .timeout = 60)
+Test(metrics, a_client_whose_certificate_expires_soon_is_named, .timeout = 60)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;
     struct monitoring *w = NULL;
@@ -266,7 +266,7 @@ Test(metrics, a_client_whose_certificate_ends_is_named, .timeout = 60)
     monitoring_close(w);
 }
 
-Test(metrics, a_member_of_no_cluster_raises_no_alert_of_one, .timeout = 60)
+Test(metrics, a_member_without_a_cluster_exports_no_raft_metrics, .timeout = 60)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;
     struct monitoring *w = NULL;
@@ -296,7 +296,10 @@ Test(ready, the_readiness_check_names_what_is_missing, .timeout = 60)
 
 /* -- settings --------------------------------------------------------------------------------- */
 
-static enum err read_watch(const char *lines, struct settings *s, char *error, size_t size)
+static enum err read_monitoring_section(const char *lines,
+                                        struct settings *s,
+                                        char *error,
+                                        size_t size)
 {
     char path[] = "/tmp/ringkeep-conf-XXXXXX";
     const int fd = mkstemp(path);
@@ -311,7 +314,7 @@ static enum err read_watch(const char *lines, struct settings *s, char *error, s
     return e;
 }
 
-Test(monitoring_settings, others_than_this_machine_must_say_who_they_are, .timeout = 60)
+Test(monitoring_settings, a_non_loopback_listener_requires_authentication, .timeout = 60)
 {
     static const struct {
         const char *lines;
@@ -335,13 +338,13 @@ Test(monitoring_settings, others_than_this_machine_must_say_who_they_are, .timeo
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct settings s;
         char error[256] = "";
-        cr_expect_eq(read_watch(rows[i].lines, &s, error, sizeof error), rows[i].is, "%s%s",
-                     rows[i].lines, error);
+        cr_expect_eq(read_monitoring_section(rows[i].lines, &s, error, sizeof error), rows[i].is,
+                     "%s%s", rows[i].lines, error);
         cr_expect_eq(error[0] == '\0', rows[i].is == ERR_OK, "%s", rows[i].lines);
     }
 }
 
-Test(monitoring_settings, the_listener_does_not_open_without_the_ca_of_its_readers, .timeout = 60)
+Test(monitoring_settings, a_configured_client_ca_must_be_a_readable_certificate, .timeout = 60)
 {
     static struct settings s;
     char directory[] = "/tmp/ringkeep-watch-XXXXXX", key[64], cert[64];

@@ -42,7 +42,7 @@ static uint64_t open_session(struct appliance_fixture *k, bool login, enum err e
     return reply->session;
 }
 
-Test(op, hello_gives_the_map_and_every_reply_its_place_in_history, .timeout = 60)
+Test(op, hello_returns_the_member_map_log_index_and_recovery_epoch, .timeout = 60)
 {
     FIXTURE;
     uint8_t recovery_epoch[ID_SIZE];
@@ -73,7 +73,7 @@ Test(op, slots_are_the_assigned_keyrings, .timeout = 60)
     cr_expect_not(reply->slots[0]->strict);
 }
 
-Test(op, a_client_ahead_of_this_member_is_reported_so, .timeout = 60)
+Test(op, a_client_ahead_of_the_member_gets_a_lagging_error, .timeout = 60)
 {
     FIXTURE;
     Ringkeep__Slots m = RINGKEEP__SLOTS__INIT;
@@ -100,7 +100,7 @@ Test(op, a_session_does_not_wait_long_for_a_member_that_lags, .timeout = 60)
     cr_expect_leq(k->visible_ms, LIMIT_HEDGE_LAST_MS);
 }
 
-Test(op, absent_and_not_yours_are_one_answer, .timeout = 60)
+Test(op, missing_and_unassigned_keyrings_get_the_same_error, .timeout = 60)
 {
     FIXTURE;
     uint8_t id[ID_SIZE];
@@ -118,7 +118,7 @@ Test(op, absent_and_not_yours_are_one_answer, .timeout = 60)
     cr_expect_eq(k->calls[CORE_OPEN_PUBLIC], 0);
 }
 
-Test(op, an_assignment_that_ends_ends_open_sessions_too, .timeout = 60)
+Test(op, unassigning_a_keyring_blocks_its_open_sessions, .timeout = 60)
 {
     FIXTURE;
     const uint64_t session = open_session(k, true, ERR_OK);
@@ -150,7 +150,7 @@ static void revoke_client(struct appliance_fixture *k)
     fixture_apply_command(k);
 }
 
-Test(op, a_revoked_client_is_let_go_at_its_next_request, .timeout = 60)
+Test(op, a_revoked_client_is_refused_at_its_next_request, .timeout = 60)
 {
     FIXTURE;
     Ringkeep__Slots m = RINGKEEP__SLOTS__INIT;
@@ -180,7 +180,7 @@ Test(op, the_connection_of_a_revoked_client_closes_at_once, .timeout = 60)
     periodic_close(k->a.periodic);
 }
 
-Test(op, a_sealed_member_says_sealed, .timeout = 60)
+Test(op, a_sealed_member_refuses_to_open_a_session, .timeout = 60)
 {
     FIXTURE;
     k->state = CORE_MEMBER;
@@ -218,7 +218,7 @@ Test(op, a_handle_that_the_core_lost_ends_its_session, .timeout = 60)
     cr_expect_eq(fixture_ask(k, FRAME_REFRESH, &m)->error, ERR_OK);
 }
 
-Test(op, a_late_member_asks_the_cluster_once_before_it_says_late, .timeout = 60)
+Test(op, open_is_retried_once_if_the_ticket_is_newer_than_the_member, .timeout = 60)
 {
     FIXTURE;
     k->answer[CORE_OPEN] = ERR_TICKET_LATE;
@@ -260,7 +260,7 @@ static uint32_t failed(struct appliance_fixture *k, size_t *pending)
     return ((Ringkeep__LoginRow *)row)->failed;
 }
 
-Test(op_login, reserves_compares_resolves_and_only_then_answers, .timeout = 60)
+Test(op_login, a_login_is_reserved_checked_and_resolved_before_the_reply, .timeout = 60)
 {
     FIXTURE;
     size_t pending = 0;
@@ -287,7 +287,7 @@ Test(op_login, a_wrong_password_is_counted_before_it_is_answered, .timeout = 60)
     cr_expect_eq(failed(k, &pending), 0);
 }
 
-Test(op_login, a_locked_role_is_not_compared, .timeout = 60)
+Test(op_login, the_password_of_a_locked_role_is_not_checked, .timeout = 60)
 {
     FIXTURE;
     k->answer[CORE_LOGIN] = ERR_PIN_INCORRECT;
@@ -299,7 +299,7 @@ Test(op_login, a_locked_role_is_not_compared, .timeout = 60)
     cr_expect_eq(k->calls[CORE_LOGIN], compared);
 }
 
-Test(op_login, any_other_failure_of_the_core_counts_too, .timeout = 60)
+Test(op_login, a_worker_crash_during_a_login_counts_as_a_failed_attempt, .timeout = 60)
 {
     FIXTURE;
     size_t pending = 0;
@@ -334,7 +334,7 @@ static enum err slow_login(struct appliance_fixture *k)
 
 /* No core has checked the password, so counting the attempt would let correct logins lock the role
  * on a busy cluster. */
-Test(op_login, a_right_login_at_a_member_that_lags_was_counted_as_wrong, .timeout = 60)
+Test(op_login, a_login_at_a_lagging_member_is_not_counted_as_failed, .timeout = 60)
 {
     FIXTURE;
     size_t pending = 0;
@@ -348,7 +348,7 @@ Test(op_login, a_right_login_at_a_member_that_lags_was_counted_as_wrong, .timeou
 }
 
 /* A member that applies nothing, for example with a full disk, must let the client fail over. */
-Test(op_login, a_login_waited_for_ever_at_a_member_that_took_nothing, .timeout = 60)
+Test(op_login, a_login_waits_only_briefly_at_a_lagging_member, .timeout = 60)
 {
     FIXTURE;
     k->lag = k->f.index;
@@ -358,7 +358,7 @@ Test(op_login, a_login_waited_for_ever_at_a_member_that_took_nothing, .timeout =
 
 /* If the check had only the rest of the client's deadline, it could time out after a long wait in
  * the queue, and a correct password would count as wrong. */
-Test(op_login, a_comparison_had_only_the_rest_of_the_clients_time, .timeout = 60)
+Test(op_login, the_password_check_has_its_own_timeout, .timeout = 60)
 {
     FIXTURE;
     cr_expect_eq(login(k, FRAME_LOGIN), ERR_OK);
@@ -366,7 +366,7 @@ Test(op_login, a_comparison_had_only_the_rest_of_the_clients_time, .timeout = 60
     cr_expect_lt(k->timeout_ms, 1000 * LIMIT_RESERVATION_S, "and not beyond its reservation");
 }
 
-Test(op_login, without_a_quorum_nothing_is_compared, .timeout = 60)
+Test(op_login, without_a_quorum_no_password_is_checked, .timeout = 60)
 {
     FIXTURE;
     k->propose_error = ERR_NO_QUORUM;
@@ -375,7 +375,7 @@ Test(op_login, without_a_quorum_nothing_is_compared, .timeout = 60)
     cr_expect_eq(k->calls[CORE_LOGIN], 0);
 }
 
-Test(op_login, an_answer_lost_on_the_way_is_counted_once, .timeout = 60)
+Test(op_login, an_attempt_counts_once_if_its_reservation_reply_is_lost, .timeout = 60)
 {
     FIXTURE;
     size_t pending = 0;
@@ -403,7 +403,7 @@ Test(op_login, a_change_of_password_stores_the_new_record, .timeout = 60)
 }
 
 /* The core may replace an empty keyring's key only if the store records the current key's id. */
-Test(op_login, the_core_hears_whether_the_keyring_is_empty, .timeout = 60)
+Test(op_login, a_password_change_tells_the_core_if_the_keyring_is_empty, .timeout = 60)
 {
     FIXTURE;
     cr_expect_eq(login(k, FRAME_PASSWORD), ERR_OK);
@@ -445,7 +445,7 @@ static void fill_generate(
     g->m.write = &g->write;
 }
 
-Test(op_key, a_pair_is_stored_and_found_private_first, .timeout = 60)
+Test(op_key, a_generated_pair_is_returned_private_key_first_and_found, .timeout = 60)
 {
     FIXTURE;
     struct made g;
@@ -475,7 +475,7 @@ Test(op_key, a_pair_is_stored_and_found_private_first, .timeout = 60)
 
 /* The core seals with the keyring key from before a password change. The client must learn that its
  * login has expired. */
-Test(op_key, a_key_under_the_keyring_key_of_before_is_no_success, .timeout = 60)
+Test(op_key, a_key_sealed_under_a_replaced_keyring_key_is_refused, .timeout = 60)
 {
     FIXTURE;
     struct made g;
@@ -511,7 +511,7 @@ Test(op_find, a_linearizable_find_sees_what_a_majority_confirmed_or_nothing, .ti
     cr_expect_eq(k->reads, 4);
 }
 
-Test(op_key, who_has_no_ticket_sees_public_objects_only, .timeout = 60)
+Test(op_key, a_session_without_login_sees_only_public_objects, .timeout = 60)
 {
     FIXTURE;
     struct made g;
@@ -528,7 +528,7 @@ Test(op_key, who_has_no_ticket_sees_public_objects_only, .timeout = 60)
     cr_expect_eq(fixture_ask(k, FRAME_GENERATE, &g.m)->error, ERR_LOGIN_REQUIRED);
 }
 
-Test(op_key, a_retry_gets_the_first_key_whatever_this_core_made, .timeout = 60)
+Test(op_key, a_retried_generation_returns_the_first_key, .timeout = 60)
 {
     FIXTURE;
     struct made g;
@@ -555,7 +555,7 @@ Test(op_key, a_retry_gets_the_first_key_whatever_this_core_made, .timeout = 60)
 
 /* An applied command is final before the store commits. Only a retry must read it from the
  * store. */
-Test(op_key, a_creation_is_answered_before_this_member_sees_it_and_a_retry_is_not, .timeout = 60)
+Test(op_key, only_a_retried_creation_waits_for_the_local_store, .timeout = 60)
 {
     FIXTURE;
     struct made g;
@@ -573,7 +573,7 @@ Test(op_key, a_creation_is_answered_before_this_member_sees_it_and_a_retry_is_no
     cr_expect_eq(fixture_ask(k, FRAME_GENERATE, &g.m)->error, ERR_OK);
 }
 
-Test(op_change, a_change_waits_for_what_its_client_has_seen, .timeout = 60)
+Test(op_change, a_write_waits_for_the_base_index_of_its_client, .timeout = 60)
 {
     FIXTURE;
     uint8_t request[ID_SIZE], object[ID_SIZE];
@@ -592,7 +592,7 @@ Test(op_change, a_change_waits_for_what_its_client_has_seen, .timeout = 60)
     cr_expect_eq(k->reads, 1, "it might have been too new for this member");
 }
 
-Test(op_key, session_objects_come_back_and_nothing_is_stored, .timeout = 60)
+Test(op_key, a_session_key_is_returned_as_a_blob_and_not_stored, .timeout = 60)
 {
     FIXTURE;
     struct made g;
@@ -659,7 +659,7 @@ Test(op_operate, signs_with_a_stored_key_and_writes_nothing, .timeout = 60)
     cr_expect_eq(fixture_ask(k, FRAME_VERIFY, &m)->error, ERR_OK);
 }
 
-Test(op_operate, three_dead_workers_pause_the_client_and_no_one_retries, .timeout = 60)
+Test(op_operate, worker_crashes_are_not_retried_and_three_quarantine_the_client, .timeout = 60)
 {
     FIXTURE;
     struct made g;
@@ -684,7 +684,7 @@ Test(op_operate, three_dead_workers_pause_the_client_and_no_one_retries, .timeou
     cr_expect_eq(fixture_ask(k, FRAME_SIGN, &m)->error, ERR_OK);
 }
 
-Test(op_change, attributes_make_a_new_generation_and_a_destroyed_key_is_gone, .timeout = 60)
+Test(op_change, a_repeated_set_attributes_or_destroy_takes_effect_once, .timeout = 60)
 {
     FIXTURE;
     struct made g;
@@ -721,7 +721,7 @@ Test(op_change, attributes_make_a_new_generation_and_a_destroyed_key_is_gone, .t
     cr_expect_eq(fixture_ask(k, FRAME_DESTROY, &destroy)->error, ERR_NOTFOUND);
 }
 
-Test(op_find, pages_go_by_handle_and_ask_the_core_for_each_row_once, .timeout = 60)
+Test(op_find, a_search_pages_by_handle_and_unseals_each_object_once, .timeout = 60)
 {
     FIXTURE;
     struct made g;
@@ -744,7 +744,7 @@ Test(op_find, pages_go_by_handle_and_ask_the_core_for_each_row_once, .timeout = 
 }
 
 /* The core reports every defect of a blob as ERR_REFUSED. */
-Test(op_find, an_object_that_does_not_open_hides_no_other_and_can_be_destroyed, .timeout = 60)
+Test(op_find, an_object_that_fails_to_unseal_is_skipped_and_can_be_destroyed, .timeout = 60)
 {
     FIXTURE;
     struct made g;
@@ -767,7 +767,7 @@ Test(op_find, an_object_that_does_not_open_hides_no_other_and_can_be_destroyed, 
     cr_expect_eq(fixture_ask(k, FRAME_DESTROY, &destroy)->error, ERR_OK);
 }
 
-Test(op_change, a_session_key_comes_back_changed_to_its_holder, .timeout = 60)
+Test(op_change, changing_a_session_key_returns_a_new_blob, .timeout = 60)
 {
     FIXTURE;
     struct made g;

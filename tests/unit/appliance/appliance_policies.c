@@ -31,8 +31,8 @@ static uint64_t open_session(struct appliance_fixture *k)
 
 /* Sends a policy change and waits. The reply takes a second, until workers' cached policies
  * expire. */
-static const Ringkeep__Reply *ask_patiently(struct appliance_fixture *k,
-                                            const Ringkeep__PolicySet *m)
+static const Ringkeep__Reply *send_policy_change(struct appliance_fixture *k,
+                                                 const Ringkeep__PolicySet *m)
 {
     const Ringkeep__Reply *reply = NULL;
     fixture_send(k, FRAME_POLICY_SET, m);
@@ -63,7 +63,7 @@ static const Ringkeep__Reply *change(struct appliance_fixture *k,
     m.changes = fixture_data(changes, sizeof changes);
     m.dry_run = dry_run;
     m.write = dry_run ? NULL : &write;
-    return ask_patiently(k, &m);
+    return send_policy_change(k, &m);
 }
 
 static const Ringkeep__Reply *set(struct appliance_fixture *k,
@@ -106,7 +106,7 @@ Test(op_policy, a_dry_run_proposes_nothing, .timeout = 60)
     cr_expect_eq(version_of(k), version + 1);
 }
 
-Test(op_policy, a_change_is_answered_when_this_core_has_seen_the_record, .timeout = 60)
+Test(op_policy, a_policy_change_reaches_the_local_core_before_the_reply, .timeout = 60)
 {
     FIXTURE;
     const uint64_t session = open_session(k);
@@ -118,7 +118,7 @@ Test(op_policy, a_change_is_answered_when_this_core_has_seen_the_record, .timeou
     cr_expect_eq(row->max_fail, 4, "the daemon counts as the record says");
 }
 
-Test(op_policy, a_retry_changes_nothing_a_second_time, .timeout = 60)
+Test(op_policy, a_retried_policy_change_is_applied_once, .timeout = 60)
 {
     FIXTURE;
     const uint64_t session = open_session(k);
@@ -130,7 +130,7 @@ Test(op_policy, a_retry_changes_nothing_a_second_time, .timeout = 60)
     cr_expect_eq(k->calls[CORE_POLICY_KEYRING], asked, "answered from the store");
 }
 
-Test(op_policy, a_destructive_change_takes_the_objects_in_the_same_command, .timeout = 60)
+Test(op_policy, a_destructive_change_erases_the_objects_in_the_same_command, .timeout = 60)
 {
     FIXTURE;
     const uint64_t session = open_session(k);
@@ -152,7 +152,7 @@ Test(op_policy, a_destructive_change_takes_the_objects_in_the_same_command, .tim
     cr_expect_eq(row->delay, 1);
 }
 
-Test(op_policy, another_role_is_refused_before_the_core_is_asked, .timeout = 60)
+Test(op_policy, a_policy_change_by_the_krco_never_reaches_the_core, .timeout = 60)
 {
     FIXTURE;
     k->role = ROLE_KRCO;
@@ -161,7 +161,7 @@ Test(op_policy, another_role_is_refused_before_the_core_is_asked, .timeout = 60)
     cr_expect_eq(k->calls[CORE_POLICY_KEYRING], 0);
 }
 
-Test(op_policy, what_the_core_refuses_is_not_proposed, .timeout = 60)
+Test(op_policy, a_policy_change_that_the_core_refuses_is_not_proposed, .timeout = 60)
 {
     FIXTURE;
     const uint64_t session = open_session(k);
@@ -206,7 +206,7 @@ static void change_elsewhere(struct appliance_fixture *k, uint64_t version)
     periodic_applied(k->a.periodic);
 }
 
-Test(periodic, report_the_core_of_a_record_that_another_member_changed, .timeout = 60)
+Test(periodic, the_core_learns_of_a_record_that_another_member_changed, .timeout = 60)
 {
     FIXTURE;
     cr_assert_eq(periodic_open(&k->a, &k->a.periodic), ERR_OK);
@@ -255,7 +255,7 @@ static void make_strict(struct appliance_fixture *k, uint64_t session)
     make_strict_as(k, session, POLICY_STRICT_CONFIRM);
 }
 
-Test(op_strict, a_use_under_a_lease_asks_nobody_and_without_one_it_is_confirmed, .timeout = 60)
+Test(op_strict, a_use_needs_a_quorum_read_only_without_a_lease, .timeout = 60)
 {
     FIXTURE;
     const uint64_t session = open_session(k);
@@ -271,7 +271,7 @@ Test(op_strict, a_use_under_a_lease_asks_nobody_and_without_one_it_is_confirmed,
     cr_expect_eq(find(k, session), ERR_NO_QUORUM);
 }
 
-Test(op_strict, what_takes_something_from_a_keyring_with_leases_is_settled_first, .timeout = 60)
+Test(op_strict, a_retried_policy_change_still_waits_for_leases, .timeout = 60)
 {
     FIXTURE;
     const uint64_t session = open_session(k);
@@ -300,7 +300,7 @@ static void become_leased(struct appliance_fixture *k)
 }
 
 /* A creation revokes nothing, so its retry must not wait for other members' leases. */
-Test(op_strict, a_creation_that_is_asked_for_again_settles_nothing, .timeout = 60)
+Test(op_strict, a_retried_creation_does_not_wait_for_leases, .timeout = 60)
 {
     FIXTURE;
     uint8_t request[ID_SIZE], object[ID_SIZE];
@@ -345,7 +345,7 @@ static void send_destroy(struct appliance_fixture *k, uint64_t session)
     fixture_send(k, FRAME_DESTROY, &m);
 }
 
-Test(op_strict, a_destroy_that_commits_after_its_keyring_became_strict_is_settled, .timeout = 60)
+Test(op_strict, a_destroy_waits_for_leases_if_its_keyring_just_became_strict, .timeout = 60)
 {
     FIXTURE;
     k->role = 0;
@@ -360,7 +360,7 @@ Test(op_strict, a_destroy_that_commits_after_its_keyring_became_strict_is_settle
 
 /* A libuv timer counts from the start of the loop iteration, so it may fire before leases
  * expire. */
-Test(op_strict, where_members_cannot_be_asked_the_clock_decides_and_no_timer, .timeout = 60)
+Test(op_strict, the_wait_for_lease_expiry_follows_the_clock_not_a_timer, .timeout = 60)
 {
     FIXTURE;
     k->role = 0;
@@ -387,7 +387,7 @@ Test(op_strict, where_members_cannot_be_asked_the_clock_decides_and_no_timer, .t
 
 /* A member that has just started may not have applied the keyring's strict policy yet, so it must
  * assume that other members hold leases. */
-Test(op_strict, who_may_not_know_yet_that_a_keyring_is_strict_waits_for_its_leases, .timeout = 60)
+Test(op_strict, a_member_with_unconfirmed_state_waits_for_possible_leases, .timeout = 60)
 {
     FIXTURE;
     const uint64_t session = open_session(k);
@@ -398,7 +398,7 @@ Test(op_strict, who_may_not_know_yet_that_a_keyring_is_strict_waits_for_its_leas
     cr_expect_eq(k->settled, 1u);
 }
 
-Test(op_strict, a_use_of_a_strict_keyring_is_confirmed_and_of_another_not, .timeout = 60)
+Test(op_strict, only_a_strict_keyring_needs_a_quorum_read_for_each_use, .timeout = 60)
 {
     FIXTURE;
     const uint64_t session = open_session(k);
@@ -437,7 +437,7 @@ Test(op_strict, a_member_that_is_cut_off_for_longer_than_max_stale_refuses_uses,
     cr_expect_eq(find(k, session), ERR_STALE);
 }
 
-Test(op_strict, a_keyring_may_allow_any_age, .timeout = 60)
+Test(op_strict, unlimited_max_stale_allows_uses_at_any_staleness, .timeout = 60)
 {
     FIXTURE;
     const uint64_t session = open_session(k);
@@ -448,14 +448,15 @@ Test(op_strict, a_keyring_may_allow_any_age, .timeout = 60)
     cr_expect_eq(find(k, session), ERR_OK);
 }
 
-Test(op_strict, a_use_waits_for_the_core_to_know_the_record_and_for_the_workers, .timeout = 60)
+Test(op_strict, a_use_after_a_record_change_waits_for_worker_caches_to_expire, .timeout = 60)
 {
     FIXTURE;
     const uint64_t session = open_session(k);
     make_strict(k, session);
     cr_assert_eq(find(k, session), ERR_OK);
     sample_no_request(&k->f.sample);
-    sample_keyring_activate(&k->f.command, &k->f.sample, 1, version_of(k) + 1, 1); /* by another member */
+    sample_keyring_activate(&k->f.command, &k->f.sample, 1, version_of(k) + 1,
+                            1); /* by another member */
     fixture_apply_command(k);
     Ringkeep__Find m = RINGKEEP__FIND__INIT;
     m.session = session;
@@ -507,14 +508,14 @@ static enum err become_strict(struct appliance_fixture *k, unsigned times_out)
     return (enum err)reply->error;
 }
 
-Test(op_strict, it_is_acknowledged_when_every_member_has_it, .timeout = 60)
+Test(op_strict, enabling_strict_is_acknowledged_once_every_member_has_it, .timeout = 60)
 {
     FIXTURE;
     const enum err e = become_strict(k, 0);
     cr_expect_eq(e, ERR_OK, "%s", err_name(e));
 }
 
-Test(op_strict, a_member_that_does_not_say_so_is_an_error_in_the_end, .timeout = 60)
+Test(op_strict, enabling_strict_fails_if_a_member_never_confirms, .timeout = 60)
 {
     FIXTURE;
     const enum err e = become_strict(k, 1);

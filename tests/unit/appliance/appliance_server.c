@@ -92,7 +92,7 @@ Test(server, a_bad_length_at_the_client_listener_ends_that_connection, .timeout 
     }
 }
 
-Test(server, bytes_that_are_no_tls_end_the_connection, .timeout = 60)
+Test(server, non_tls_bytes_close_the_connection, .timeout = 60)
 {
     FIXTURE;
     uint8_t junk[512];
@@ -104,7 +104,7 @@ Test(server, bytes_that_are_no_tls_end_the_connection, .timeout = 60)
     cr_expect(is_ended(k));
 }
 
-Test(server, others_are_served_on, .timeout = 60)
+Test(server, a_bad_frame_does_not_affect_other_connections, .timeout = 60)
 {
     FIXTURE;
     uint8_t h[FRAME_HEAD];
@@ -124,7 +124,7 @@ Test(server, others_are_served_on, .timeout = 60)
     cr_expect_eq(fixture_ask(k, FRAME_HELLO, &hello)->error, ERR_OK);
 }
 
-Test(server, an_older_client_is_reported_an_error_that_it_knows, .timeout = 60)
+Test(server, an_older_client_gets_an_error_code_that_it_knows, .timeout = 60)
 {
     FIXTURE;
     Ringkeep__Random random = RINGKEEP__RANDOM__INIT;
@@ -165,7 +165,7 @@ Test(server, a_frame_may_come_byte_by_byte_and_many_at_once, .timeout = 60)
     }
 }
 
-Test(server, an_unknown_client_may_send_little_and_hears_why_it_is_refused, .timeout = 60)
+Test(server, an_unregistered_client_gets_a_reason_and_a_small_frame_limit, .timeout = 60)
 {
     FIXTURE;
     uint8_t h[FRAME_HEAD];
@@ -185,7 +185,7 @@ Test(server, an_unknown_client_may_send_little_and_hears_why_it_is_refused, .tim
     cr_expect(is_ended(k), "4 KiB before the client is known");
 }
 
-Test(server, a_client_registered_while_it_waits_is_served, .timeout = 60)
+Test(server, a_client_registered_after_connecting_is_served, .timeout = 60)
 {
     FIXTURE;
     Ringkeep__Hello hello = RINGKEEP__HELLO__INIT;
@@ -204,7 +204,7 @@ static void sweep(struct appliance_fixture *k)
     }
 }
 
-Test(server, a_silent_unknown_connection_has_its_time_and_a_known_one_any, .timeout = 60)
+Test(server, only_unidentified_idle_connections_time_out, .timeout = 60)
 {
     FIXTURE;
     fixture_connect(k, true);
@@ -264,7 +264,7 @@ static void forget_key(const struct appliance_fixture *k)
 }
 
 /* Otherwise a registered client could hold a partial frame, and its memory, indefinitely. */
-Test(server, a_frame_that_begins_must_end, .timeout = 60)
+Test(server, a_partial_frame_times_out, .timeout = 60)
 {
     FIXTURE;
     BUF_SCOPED frame = { 0 };
@@ -286,7 +286,7 @@ Test(server, a_frame_that_begins_must_end, .timeout = 60)
     cr_expect_eq(client_listener_connections(k->a.clients), 0);
 }
 
-Test(server, a_tls_record_that_begins_must_end, .timeout = 60)
+Test(server, a_partial_tls_record_times_out, .timeout = 60)
 {
     FIXTURE;
     const uint8_t part[] = { 23, 3, 3, 0, 64, 1 }; /* a TLS record header, and 1 of its 64 bytes */
@@ -301,7 +301,7 @@ Test(server, a_tls_record_that_begins_must_end, .timeout = 60)
     cr_expect_eq(client_listener_connections(k->a.clients), 0);
 }
 
-Test(server, a_client_between_its_frames_has_any_time, .timeout = 60)
+Test(server, a_client_may_idle_between_frames_indefinitely, .timeout = 60)
 {
     FIXTURE;
     Ringkeep__Hello hello = RINGKEEP__HELLO__INIT;
@@ -328,7 +328,7 @@ static void allow_few_files(void)
     cr_assert_eq(setrlimit(RLIMIT_NOFILE, &files), 0);
 }
 
-Test(server, one_client_does_not_take_all_places, .timeout = 60)
+Test(server, one_client_cannot_take_all_connection_slots, .timeout = 60)
 {
     struct aside greedy[SHARE];
     Ringkeep__Hello hello = RINGKEEP__HELLO__INIT;
@@ -363,7 +363,7 @@ static void push_all(struct tls_conn *conn, int fd)
 
 /* Otherwise one client's 240 requests on four connections would all precede another client's
  * one. */
-Test(server, a_clients_many_connections_are_one_turn, .timeout = 60)
+Test(server, scheduling_is_fair_per_client_not_per_connection, .timeout = 60)
 {
     enum { CONNECTIONS = 4, EACH = 60 };
     struct aside greedy[CONNECTIONS];
@@ -459,11 +459,11 @@ static unsigned wait_for_waits(struct appliance_fixture *k,
 
 /* Otherwise a client that requests a future index could occupy every waiter slot, and other
  * clients' logins and admin commands would fail as busy. */
-Test(server, one_client_does_not_take_all_places_of_those_who_wait_for_an_index, .timeout = 60)
+Test(server, one_client_cannot_take_all_index_waiter_slots, .timeout = 60)
 {
     enum {
-        MOST = LIMIT_INDEX_WAITERS / LIMIT_CLIENT_SHARE,
-        CONNECTIONS = MOST / LIMIT_REQUESTS_PER_CONNECTION
+        MAX_WAITS = LIMIT_INDEX_WAITERS / LIMIT_CLIENT_SHARE,
+        CONNECTIONS = MAX_WAITS / LIMIT_REQUESTS_PER_CONNECTION
     };
     struct aside greedy[CONNECTIONS + 1], *one_more = &greedy[CONNECTIONS];
     FIXTURE;
@@ -475,11 +475,13 @@ Test(server, one_client_does_not_take_all_places_of_those_who_wait_for_an_index,
     for (unsigned i = 0; i < CONNECTIONS; i++) {
         ask_ahead(k, &greedy[i], LIMIT_REQUESTS_PER_CONNECTION);
     }
-    cr_assert_eq(wait_for_waits(k, &other, MOST), MOST);
+    cr_assert_eq(wait_for_waits(k, &other, MAX_WAITS), MAX_WAITS);
     ask_ahead(k, one_more, 1);
-    cr_expect_eq(wait_for_waits(k, one_more, MOST + 1), MOST, "one too many is answered at once");
+    cr_expect_eq(wait_for_waits(k, one_more, MAX_WAITS + 1), MAX_WAITS,
+                 "one too many is answered at once");
     ask_ahead(k, &other, 1);
-    cr_expect_eq(wait_for_waits(k, &other, MOST + 1), MOST + 1, "another client gets a slot");
+    cr_expect_eq(wait_for_waits(k, &other, MAX_WAITS + 1), MAX_WAITS + 1,
+                 "another client gets a slot");
     take_back(k, one_more);
     const Ringkeep__Reply *reply = fixture_receive(k, &ringkeep__reply__descriptor, 60);
     cr_assert_not_null(reply);
@@ -493,7 +495,7 @@ Test(server, one_client_does_not_take_all_places_of_those_who_wait_for_an_index,
     end_aside(&other);
 }
 
-Test(server, strangers_make_room_for_each_other_and_not_for_clients, .timeout = 60)
+Test(server, unidentified_connections_evict_each_other_but_not_clients, .timeout = 60)
 {
     struct aside strangers[2 * SHARE];
     Ringkeep__Hello hello = RINGKEEP__HELLO__INIT;
@@ -518,7 +520,7 @@ Test(server, strangers_make_room_for_each_other_and_not_for_clients, .timeout = 
     }
 }
 
-Test(server, one_that_never_reads_its_answers_is_let_go, .timeout = 60)
+Test(server, a_client_that_never_reads_its_replies_is_disconnected, .timeout = 60)
 {
     FIXTURE;
     uint8_t out[FRAME_HEAD + 64];
@@ -537,7 +539,7 @@ Test(server, one_that_never_reads_its_answers_is_let_go, .timeout = 60)
     cr_expect_eq(client_listener_connections(k->a.clients), 0);
 }
 
-Test(server, requests_beyond_the_bound_are_reported_busy, .timeout = 60)
+Test(server, requests_over_the_per_connection_limit_get_busy, .timeout = 60)
 {
     FIXTURE;
     Ringkeep__Random random = RINGKEEP__RANDOM__INIT;
@@ -572,7 +574,7 @@ static unsigned count_of(const char *text, const char *part)
 }
 
 /* The serving thread writes the log, so one line per frame would let a client stall it. */
-Test(server, frames_of_unknown_type_have_as_few_lines_as_refusals, .timeout = 60)
+Test(server, logging_of_unknown_frame_types_is_rate_limited, .timeout = 60)
 {
     enum { FRAMES = 100, UNKNOWN = 58 }; /* no frame has this number */
     static char text[1 << 16];
@@ -614,7 +616,7 @@ Test(server, a_request_may_outlive_its_connection, .timeout = 60)
     cr_expect_eq(client_listener_connections(k->a.clients), 0);
 }
 
-Test(server, the_admin_socket_is_for_its_owner_alone, .timeout = 60)
+Test(server, only_its_owner_can_access_the_admin_socket, .timeout = 60)
 {
     FIXTURE;
     struct admin_listener *listener = NULL;

@@ -32,7 +32,7 @@ Test(dispatch, every_client_frame_has_a_row_and_no_other_number_has_one, .timeou
 }
 
 /* Every error that the caller did not cause must come with advice on what to do. */
-Test(advice, every_error_that_is_no_mistake_of_the_caller_has_one, .timeout = 60)
+Test(advice, every_error_not_caused_by_the_caller_has_advice, .timeout = 60)
 {
     for (unsigned n = 1; n < ERR_COUNT; n++) {
         const enum err e = err_from_wire(n);
@@ -42,7 +42,7 @@ Test(advice, every_error_that_is_no_mistake_of_the_caller_has_one, .timeout = 60
     }
 }
 
-Test(dispatch, what_uses_a_private_key_needs_a_ticket, .timeout = 60)
+Test(dispatch, key_operations_require_a_user_role_and_an_authorized_core, .timeout = 60)
 {
     const unsigned types[] = { FRAME_SIGN,         FRAME_DECRYPT, FRAME_GENERATE,
                                FRAME_IMPORT,       FRAME_DESTROY, FRAME_SET_ATTRIBUTES,
@@ -54,9 +54,9 @@ Test(dispatch, what_uses_a_private_key_needs_a_ticket, .timeout = 60)
     }
 }
 
-Test(admin_table, each_command_once_with_help_unless_internal, .timeout = 60)
+Test(admin_table, commands_are_unique_and_have_help_unless_internal, .timeout = 60)
 {
-    static const char *const asked_by_itself[] = {
+    static const char *const internal_commands[] = {
         "challenge",        "member arrival",    "keyring batch", "backup progress",
         "backup read",      "backup put",        "backup open",   "backup drilled",
         "audit read",       "backup try",        "ped load",      "console sign-in",
@@ -69,8 +69,8 @@ Test(admin_table, each_command_once_with_help_unless_internal, .timeout = 60)
     for (size_t i = 0; i < count; i++) {
         cr_expect_eq(admin_listener_find(rows[i].command), &rows[i], "%s", rows[i].command);
         bool internal = false;
-        for (size_t j = 0; j < sizeof asked_by_itself / sizeof asked_by_itself[0]; j++) {
-            internal = internal || strcmp(rows[i].command, asked_by_itself[j]) == 0;
+        for (size_t j = 0; j < sizeof internal_commands / sizeof internal_commands[0]; j++) {
+            internal = internal || strcmp(rows[i].command, internal_commands[j]) == 0;
         }
         cr_expect(rows[i].help[0] != '\0' || internal, "%s", rows[i].command);
     }
@@ -107,7 +107,7 @@ Test(settings, defaults_fill_what_the_file_leaves_out, .timeout = 60)
     cr_expect_eq(s.election_ms, LIMIT_ELECTION_MS);
 }
 
-Test(settings, a_name_may_stand_where_the_listener_has_an_address, .timeout = 60)
+Test(settings, a_host_name_is_accepted_with_an_explicit_bind_address, .timeout = 60)
 {
     struct settings s;
     char error[256] = "";
@@ -118,7 +118,7 @@ Test(settings, a_name_may_stand_where_the_listener_has_an_address, .timeout = 60
                  ERR_OK, "%s", error);
 }
 
-Test(settings, a_member_with_a_name_listens_on_all_interfaces, .timeout = 60)
+Test(settings, a_host_name_other_than_localhost_binds_all_interfaces, .timeout = 60)
 {
     struct settings s;
     char error[256] = "";
@@ -143,7 +143,7 @@ Test(settings, the_certificate_has_each_name_once, .timeout = 60)
     cr_expect_str_eq(names.list, "IP:127.0.0.1,DNS:a.example,DNS:*.b.example,IP:::1");
 }
 
-Test(settings, zero_hours_are_no_backups, .timeout = 60)
+Test(settings, a_backup_interval_of_zero_hours_is_accepted, .timeout = 60)
 {
     struct settings s;
     char error[256] = "";
@@ -152,7 +152,7 @@ Test(settings, zero_hours_are_no_backups, .timeout = 60)
     cr_expect_eq(s.backup_every_h, 0);
 }
 
-Test(settings, bad_files_are_refused_with_a_sentence, .timeout = 60)
+Test(settings, invalid_files_are_refused_with_an_error_message, .timeout = 60)
 {
     static const char *const bad[] = {
         "[member]\nname = m1\n",
@@ -196,7 +196,7 @@ static void name(uint8_t id[ID_SIZE], unsigned n)
     id[1] = (uint8_t)n; /* spreads the ids over the hash buckets */
 }
 
-Test(catalogue, stays_below_its_bound_and_drops_the_least_recently_used, .timeout = 60)
+Test(catalogue, stays_within_its_size_limit_and_evicts_the_least_recently_used, .timeout = 60)
 {
     struct catalogue *c = NULL;
     uint8_t keyring[ID_SIZE], id[ID_SIZE], data[1000] = { 1 };
@@ -220,7 +220,9 @@ Test(catalogue, stays_below_its_bound_and_drops_the_least_recently_used, .timeou
     catalogue_close(c);
 }
 
-Test(catalogue, a_row_is_for_one_generation_and_goes_with_its_keyring, .timeout = 60)
+Test(catalogue,
+     an_entry_matches_one_generation_and_is_dropped_with_its_keyring_or_when_idle,
+     .timeout = 60)
 {
     struct catalogue *c = NULL;
     uint8_t one[ID_SIZE], two[ID_SIZE], id[ID_SIZE];
@@ -257,7 +259,7 @@ static enum err count_close(
     return ERR_BUSY;
 }
 
-Test(sessions, are_bounded_and_close_their_handles, .timeout = 60)
+Test(sessions, sessions_are_limited_per_connection_and_close_their_core_handles, .timeout = 60)
 {
     const struct core core = { count_close, NULL };
     struct catalogue *c = NULL;
@@ -312,7 +314,7 @@ static void set_turn(struct turn *t, unsigned keyring, unsigned role)
     t->t.arg = t;
 }
 
-Test(logins, one_at_a_time_per_role_in_order, .timeout = 60)
+Test(logins, logins_of_one_role_run_one_at_a_time_in_order, .timeout = 60)
 {
     struct logins *l = NULL;
     struct turn a, b, c, other;
@@ -356,7 +358,7 @@ Test(logins, the_queue_is_bounded, .timeout = 60)
     logins_close(l);
 }
 
-Test(poison, three_deaths_pause_one_client_for_a_minute, .timeout = 60)
+Test(poison, three_worker_crashes_pause_the_responsible_client_for_a_minute, .timeout = 60)
 {
     static struct poison p;
     uint8_t bad[32] = { 1 }, good[32] = { 2 };
@@ -370,7 +372,7 @@ Test(poison, three_deaths_pause_one_client_for_a_minute, .timeout = 60)
 }
 
 /* One worker crash fails all of a client's pending calls, and must not lock that client out. */
-Test(poison, one_death_with_many_calls_counts_once, .timeout = 60)
+Test(poison, one_worker_crash_with_many_pending_calls_counts_once, .timeout = 60)
 {
     static struct poison p;
     const uint8_t busy[32] = { 1 };

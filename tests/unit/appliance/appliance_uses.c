@@ -43,7 +43,7 @@ static void sign(struct appliance_fixture *k, uint64_t session, unsigned object)
     cr_assert_eq(fixture_ask(k, FRAME_SIGN, &m)->error, ERR_OK);
 }
 
-Test(uses, are_counted_where_the_keyring_asks_for_it_and_reported_to_its_users)
+Test(uses, key_uses_are_counted_and_reported_only_when_the_policy_is_on)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;
     struct appliance_fixture *k = &fixture;
@@ -89,12 +89,12 @@ Test(uses, keyrings_count_the_same_object_id_separately)
     uses_close(u);
 }
 
-Test(uses, of_too_many_keys_those_used_last_are_known)
+Test(uses, a_full_usage_table_prefers_recently_used_keys)
 {
     struct uses *u = NULL;
     uint8_t keyring[ID_SIZE] = { 1 }, object[ID_SIZE] = { 0 };
     static struct use all[LIMIT_USES];
-    unsigned from = 0, late = 0;
+    unsigned from = 0, recent = 0;
     cr_assert_eq(uses_open(random_system(), &u), ERR_OK);
     for (unsigned i = 0; i < 3 * LIMIT_USES; i++) {
         put_u32(object, i);
@@ -105,9 +105,9 @@ Test(uses, of_too_many_keys_those_used_last_are_known)
     cr_expect_gt(count, LIMIT_USES / 4 * 3);
     cr_expect_eq(from, 0);
     for (unsigned i = 0; i < count; i++) {
-        late += all[i].last_s > LIMIT_USES ? 1 : 0;
+        recent += all[i].last_s > LIMIT_USES ? 1 : 0;
     }
-    cr_expect_gt(late, count / 4 * 3, "%u of %u", late, count);
+    cr_expect_gt(recent, count / 4 * 3, "%u of %u", recent, count);
     keyring[0] = 2;
     cr_expect_eq(uses_copy(u, keyring, all, LIMIT_USES, &from), 0);
     uses_close(u);

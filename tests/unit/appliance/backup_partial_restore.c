@@ -9,7 +9,7 @@
 #include "appliance/backup/backup.h"
 #include "tests/lib/keyring_fixture.h"
 
-struct half_way {
+struct partial_restore {
     struct keyring_fixture f;
     struct settings s;
 };
@@ -24,7 +24,7 @@ static void write_file(const char *directory, const char *name, const char *text
     cr_assert_eq(fclose(file), 0);
 }
 
-static bool is_there(const char *directory, const char *name)
+static bool file_exists(const char *directory, const char *name)
 {
     char path[600];
     (void)snprintf(path, sizeof path, "%s/%s", directory, name);
@@ -33,7 +33,7 @@ static bool is_there(const char *directory, const char *name)
 
 /* Creates a store with a cluster, and Raft log files. Unless `mark` is NULL, also writes a marker
  * file of that name, containing `text`. */
-static void begin(struct half_way *h, const char *mark, const char *text)
+static void begin(struct partial_restore *h, const char *mark, const char *text)
 {
     fixture_cluster(&h->f, 0);
     fixture_commit(&h->f);
@@ -50,10 +50,10 @@ static void begin(struct half_way *h, const char *mark, const char *text)
 }
 
 /* Checks that the store and the Raft log were kept or erased, then removes the fixture. */
-static void end(struct half_way *h, bool kept)
+static void end(struct partial_restore *h, bool kept)
 {
-    cr_expect_eq(is_there(h->s.raft, "open-1"), kept);
-    cr_expect_eq(is_there(h->s.raft, "metadata1"), kept);
+    cr_expect_eq(file_exists(h->s.raft, "open-1"), kept);
+    cr_expect_eq(file_exists(h->s.raft, "metadata1"), kept);
     fixture_reopen(&h->f);
     cr_expect_eq(h->f.index, kept ? 3 : 0);
     fixture_close(&h->f);
@@ -66,62 +66,64 @@ static const char *recovery_epoch_of(char hex[2 * ID_SIZE + 1])
     return hex_from(bytes_of(s.origin.recovery_epoch, ID_SIZE), hex);
 }
 
-Test(partial_restore, without_a_mark_all_stays, .timeout = 60)
+Test(partial_restore, nothing_is_removed_without_a_marker_file, .timeout = 60)
 {
-    struct half_way h = { 0 };
+    struct partial_restore h = { 0 };
     begin(&h, NULL, NULL);
     cr_expect_eq(backups_clear_partial_restore(&h.s), ERR_OK);
     end(&h, true);
 }
 
-Test(partial_restore, rows_of_the_restore_that_the_mark_names_go, .timeout = 60)
+Test(partial_restore, data_of_the_marked_recovery_epoch_is_removed, .timeout = 60)
 {
     char hex[2 * ID_SIZE + 1];
-    struct half_way h = { 0 };
+    struct partial_restore h = { 0 };
     begin(&h, "restore.rows", recovery_epoch_of(hex));
     cr_expect_eq(backups_clear_partial_restore(&h.s), ERR_OK);
-    cr_expect_not(is_there(h.s.store, "restore.rows"));
-    cr_expect_not(is_there(h.s.store, "restore.going"));
+    cr_expect_not(file_exists(h.s.store, "restore.rows"));
+    cr_expect_not(file_exists(h.s.store, "restore.going"));
     end(&h, false);
 }
 
-static void expect_only_the_mark_goes(const char *text)
+static void expect_only_marker_removed(const char *text)
 {
-    struct half_way h = { 0 };
+    struct partial_restore h = { 0 };
     begin(&h, "restore.rows", text);
     cr_expect_eq(backups_clear_partial_restore(&h.s), ERR_OK);
-    cr_expect_not(is_there(h.s.store, "restore.rows"));
+    cr_expect_not(file_exists(h.s.store, "restore.rows"));
     end(&h, true);
 }
 
-Test(partial_restore, data_of_another_history_stay_and_the_mark_goes, .timeout = 60)
+Test(partial_restore,
+     a_marker_of_another_recovery_epoch_is_removed_but_the_data_stays,
+     .timeout = 60)
 {
-    expect_only_the_mark_goes("00112233445566778899aabbccddeeff");
+    expect_only_marker_removed("00112233445566778899aabbccddeeff");
 }
 
-Test(partial_restore, a_mark_that_was_cut_off_says_nothing, .timeout = 60)
+Test(partial_restore, a_truncated_marker_is_removed_but_the_data_stays, .timeout = 60)
 {
-    expect_only_the_mark_goes("0011");
+    expect_only_marker_removed("0011");
 }
 
-Test(partial_restore, whole_rows_wait_for_the_word_of_the_core, .timeout = 60)
+Test(partial_restore, fully_restored_data_and_its_marker_are_kept, .timeout = 60)
 {
     char hex[2 * ID_SIZE + 1];
-    struct half_way h = { 0 };
+    struct partial_restore h = { 0 };
     begin(&h, "restore.whole", recovery_epoch_of(hex));
     cr_expect_eq(backups_clear_partial_restore(&h.s), ERR_OK);
-    cr_expect(is_there(h.s.store, "restore.whole"));
+    cr_expect(file_exists(h.s.store, "restore.whole"));
     end(&h, true);
 }
 
-Test(partial_restore, a_removal_that_was_cut_off_goes_on, .timeout = 60)
+Test(partial_restore, an_interrupted_cleanup_is_resumed, .timeout = 60)
 {
     char path[600];
-    struct half_way h = { 0 };
+    struct partial_restore h = { 0 };
     begin(&h, "restore.going", "");
     (void)snprintf(path, sizeof path, "%s/1/data.mdb", h.s.store);
     cr_assert_eq(unlink(path), 0);
     cr_expect_eq(backups_clear_partial_restore(&h.s), ERR_OK);
-    cr_expect_not(is_there(h.s.store, "restore.going"));
+    cr_expect_not(file_exists(h.s.store, "restore.going"));
     end(&h, false);
 }

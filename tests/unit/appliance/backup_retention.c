@@ -51,7 +51,7 @@ static struct file put(const struct appliance_fixture *k,
     static uint8_t serial;
     struct file f = { .head = { .migration = kind == EXPORT, .time = time, .index = index } };
     const struct backup_end end = { .chunks = 1 };
-    uint8_t data[BACKUP_HEAD + BACKUP_END], text[BACKUP_SIGNED], *said = data + BACKUP_HEAD;
+    uint8_t data[BACKUP_HEAD + BACKUP_END], text[BACKUP_SIGNED], *trailer = data + BACKUP_HEAD;
     char name[BACKUP_NAME];
     f.head.backup_id[0] = ++serial;
     f.head.core_id[0] = core;
@@ -63,9 +63,10 @@ static struct file put(const struct appliance_fixture *k,
     cr_assert_eq(crypt_init(), ERR_OK);
     cr_assert_eq(ed25519_public(key, f.head.id_pub), ERR_OK);
     backup_head_write(&f.head, data);
-    backup_end_write(&end, said);
-    backup_signed_text(f.head.cluster_id, f.head.backup_id, said, text);
-    cr_assert_eq(ed25519_sign(key, bytes_of(text, sizeof text), said + BACKUP_END_FIELDS), ERR_OK);
+    backup_end_write(&end, trailer);
+    backup_signed_text(f.head.cluster_id, f.head.backup_id, trailer, text);
+    cr_assert_eq(ed25519_sign(key, bytes_of(text, sizeof text), trailer + BACKUP_END_FIELDS),
+                 ERR_OK);
     backup_name_of(&f.head, name);
     if (kind == SCHEDULED || kind == CUT_OFF) {
         backup_scheduled_name(&f.head, owner, name);
@@ -153,7 +154,7 @@ Test(retention, status_ignores_other_clusters_and_the_future, .timeout = 60)
     cr_expect(known.last_s == NOW_S - 10 && known.scheduled_s == NOW_S - 20);
 }
 
-Test(retention, two_daemons_leave_each_others_temporary_files, .timeout = 60)
+Test(retention, the_sweep_spares_open_temporary_files_and_exports_of_other_clusters, .timeout = 60)
 {
     FIXTURE;
     char first[BACKUP_PATH], second[BACKUP_PATH];

@@ -24,13 +24,13 @@ static struct answer_command command(const char *words)
 static enum err fill(const char *words,
                      struct bytes text,
                      struct buf *frame,
-                     char wrong[FORM_PROBLEM_SIZE])
+                     char error[FORM_PROBLEM_SIZE])
 {
     BUF_SCOPED body = { 0 };
     const struct answer_command v = command(words);
     cr_assert_eq(buf_append(&body, text, 65536), ERR_OK);
     buf_clear(frame);
-    return form_frame(&v, &body, frame, wrong);
+    return form_frame(&v, &body, frame, error);
 }
 
 /* Parses a frame in the same way as the admin listener. */
@@ -50,7 +50,7 @@ static const Ringkeep__AdminRequest *read_frame(const struct buf *frame,
 
 static const struct {
     const char *command, *body;
-} whole[] = {
+} valid_bodies[] = {
     { "cluster inherit", "{}" },
     { "member remove", "{\"member\": \"m2\", \"for_cause\": true}" },
     { "keyring assign",
@@ -65,19 +65,20 @@ static const struct {
 };
 
 /* REST must turn the JSON that `ringkeep seal` prints back into the same request. */
-Test(rest, a_body_becomes_a_request_and_a_request_a_body, .timeout = 60)
+Test(rest, a_json_body_round_trips_through_an_admin_request, .timeout = 60)
 {
-    for (size_t i = 0; i < sizeof whole / sizeof whole[0]; i++) {
+    for (size_t i = 0; i < sizeof valid_bodies / sizeof valid_bodies[0]; i++) {
         BUF_SCOPED frame = { 0 };
         MESSAGE_SCOPED *arena = NULL;
-        char wrong[FORM_PROBLEM_SIZE];
-        cr_assert_eq(fill(whole[i].command, bytes_of_text(whole[i].body), &frame, wrong), ERR_OK,
-                     "%s", wrong);
+        char error[FORM_PROBLEM_SIZE];
+        cr_assert_eq(
+            fill(valid_bodies[i].command, bytes_of_text(valid_bodies[i].body), &frame, error),
+            ERR_OK, "%s", error);
         const Ringkeep__AdminRequest *m = read_frame(&frame, &arena);
-        cr_expect_str_eq(m->command, whole[i].command);
-        json_t *given = json_loads(whole[i].body, 0, NULL), *back = answer_json_request(m);
+        cr_expect_str_eq(m->command, valid_bodies[i].command);
+        json_t *given = json_loads(valid_bodies[i].body, 0, NULL), *back = answer_json_request(m);
         char *text = json_dumps(back, 0);
-        cr_expect(json_equal(given, back) == 1, "%s: %s", whole[i].body, text);
+        cr_expect(json_equal(given, back) == 1, "%s: %s", valid_bodies[i].body, text);
         free(text);
         json_decref(given);
         json_decref(back);
@@ -89,9 +90,9 @@ Test(rest, a_query_becomes_a_request, .timeout = 60)
     static const char query[] = "keyring=pay=ments\0after=12";
     BUF_SCOPED frame = { 0 };
     MESSAGE_SCOPED *arena = NULL;
-    char wrong[FORM_PROBLEM_SIZE];
-    cr_assert_eq(fill("objects", bytes_of(query, sizeof query), &frame, wrong), ERR_OK, "%s",
-                 wrong);
+    char error[FORM_PROBLEM_SIZE];
+    cr_assert_eq(fill("objects", bytes_of(query, sizeof query), &frame, error), ERR_OK, "%s",
+                 error);
     const Ringkeep__AdminRequest *m = read_frame(&frame, &arena);
     cr_assert_eq(m->n_arguments, 2);
     cr_expect_str_eq(m->arguments[0]->text, "pay=ments");
@@ -99,7 +100,7 @@ Test(rest, a_query_becomes_a_request, .timeout = 60)
     cr_expect_str_eq(m->arguments[1]->text, "12");
 }
 
-Test(rest, a_body_as_editors_save_it_is_taken, .timeout = 60)
+Test(rest, utf8_and_utf16_bodies_with_a_byte_order_mark_are_accepted, .timeout = 60)
 {
     static const char marked[] = "\xef\xbb\xbf{\"member\":\r\n\"m2\"}\r\n";
     static const char wide[] = "\xff\xfe{\0\"\0m\0e\0m\0b\0e\0r\0\"\0:\0\"\0m\0002\0\"\0}\0";
@@ -108,16 +109,16 @@ Test(rest, a_body_as_editors_save_it_is_taken, .timeout = 60)
     for (size_t i = 0; i < 2; i++) {
         BUF_SCOPED frame = { 0 };
         MESSAGE_SCOPED *arena = NULL;
-        char wrong[FORM_PROBLEM_SIZE];
-        cr_assert_eq(fill("member promote", bodies[i], &frame, wrong), ERR_OK, "%zu: %s", i, wrong);
+        char error[FORM_PROBLEM_SIZE];
+        cr_assert_eq(fill("member promote", bodies[i], &frame, error), ERR_OK, "%zu: %s", i, error);
         cr_expect_str_eq(read_frame(&frame, &arena)->arguments[0]->text, "m2");
     }
 }
 
-Test(rest, a_wrong_body_is_reported_what_is_wrong, .timeout = 60)
+Test(rest, an_invalid_body_gets_a_specific_error_message, .timeout = 60)
 {
     static const struct {
-        const char *command, *body, *says;
+        const char *command, *body, *message;
     } rows[] = {
         { "member remove", "{\"member\": ", "the body is not valid JSON: " },
         { "member remove", "[]", "the body must be a JSON object" },
@@ -144,13 +145,13 @@ Test(rest, a_wrong_body_is_reported_what_is_wrong, .timeout = 60)
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         BUF_SCOPED frame = { 0 };
-        char wrong[FORM_PROBLEM_SIZE];
-        cr_expect_neq(fill(rows[i].command, bytes_of_text(rows[i].body), &frame, wrong), ERR_OK);
-        cr_expect_not_null(strstr(wrong, rows[i].says), "%s: %s", rows[i].body, wrong);
+        char error[FORM_PROBLEM_SIZE];
+        cr_expect_neq(fill(rows[i].command, bytes_of_text(rows[i].body), &frame, error), ERR_OK);
+        cr_expect_not_null(strstr(error, rows[i].message), "%s: %s", rows[i].body, error);
     }
 }
 
-Test(rest, each_error_has_a_status_that_says_whose_it_is, .timeout = 60)
+Test(rest, every_error_maps_to_4xx_or_5xx_and_retryable_errors_to_5xx, .timeout = 60)
 {
     for (unsigned n = 1; n < ERR_COUNT; n++) {
         const enum err e = err_from_wire(n);
@@ -162,7 +163,7 @@ Test(rest, each_error_has_a_status_that_says_whose_it_is, .timeout = 60)
     cr_expect_eq(reply_status(ERR_OK), 200);
 }
 
-Test(rest, one_account_has_its_share, .timeout = 60)
+Test(rest, request_rate_and_concurrency_are_limited_per_account, .timeout = 60)
 {
     static struct quotas s;
     struct quota *mine[LIMIT_REST_CALLS_OF_ONE + 1], *other = NULL;

@@ -24,7 +24,7 @@ static bool is_daemon(const void *arg, const char *name, unsigned uid)
     return strcmp(name, "daemon") == 0;
 }
 
-Test(ssh_users, lines_of_ours_are_written_again_and_those_of_others_stay)
+Test(ssh_users, ringkeep_passwd_lines_are_rewritten_and_other_lines_are_kept)
 {
     BUF_SCOPED out = { 0 };
     const struct ssh_users_how how = { .gid = 79999,
@@ -61,7 +61,7 @@ Test(ssh_users, a_user_is_an_account_only_with_the_name_uid_and_gid_of_its_line)
     cr_expect_not(ssh_users_passwd_has(bytes_of(NULL, 0), "alice", 80003, 79999));
 }
 
-Test(ssh_users, nothing_is_taken_of_a_file_that_holds_anything_else)
+Test(ssh_users, a_file_with_any_invalid_line_is_rejected_entirely)
 {
     static const char *const bad[] = {
         "",
@@ -88,7 +88,7 @@ Test(ssh_users, nothing_is_taken_of_a_file_that_holds_anything_else)
     }
 }
 
-Test(ssh_users, ssh_keys_are_known_by_what_ssh_keygen_shows)
+Test(ssh_users, public_keys_are_parsed_and_private_or_weak_keys_are_refused)
 {
     struct account_ssh_key key;
     const char *why = NULL;

@@ -94,7 +94,7 @@ Test(secret, moves_copies_and_may_be_shortened, .timeout = 20)
     cr_expect(bytes_all_zero(secret_bytes(&c)), "the whole block was wiped");
 }
 
-Test(secret, equal_sees_each_byte_and_the_size, .timeout = 20)
+Test(secret, equality_depends_on_every_byte_and_the_size, .timeout = 20)
 {
     uint8_t a[33];
     uint8_t b[33];
@@ -110,7 +110,7 @@ Test(secret, equal_sees_each_byte_and_the_size, .timeout = 20)
     cr_expect(secret_equal(bytes_of(NULL, 0), bytes_of(NULL, 0)));
 }
 
-Test(secret, many_small_ones_live_when_no_page_may_be_locked, .timeout = 20)
+Test(secret, allocation_succeeds_beyond_the_locked_memory_limit, .timeout = 20)
 {
     enum { COUNT = 50000 };
     const struct rlimit none = { 65536, 65536 };
@@ -181,7 +181,7 @@ Test(hex, encoding_and_decoding_round_trip, .timeout = 20)
     cr_expect_eq(hex_to("", out, 0), ERR_OK);
 }
 
-Test(hex, refuses_what_is_not_exactly_that_long_or_no_digit, .timeout = 20)
+Test(hex, decoding_refuses_a_wrong_length_or_an_invalid_digit, .timeout = 20)
 {
     static const char *const bad[] = { "",         "009fabf",  "009fabff0",
                                        "009fabfg", "00 fabff", "0x9fabff" };

@@ -13,7 +13,7 @@ static uint64_t fixed(void *impl)
     return *(const uint64_t *)impl;
 }
 
-Test(clock, the_system_clock_goes_on, .timeout = 20)
+Test(clock, the_system_clock_is_monotonic_and_matches_the_wall_time, .timeout = 20)
 {
     const struct clock *c = clock_system();
     const uint64_t mono = c->mono_ns(c->impl);
@@ -23,7 +23,7 @@ Test(clock, the_system_clock_goes_on, .timeout = 20)
     cr_expect_leq(clock_wall_s(c) - (uint64_t)time(NULL) + 2, 4);
 }
 
-Test(clock, a_clock_is_a_value, .timeout = 20)
+Test(clock, an_injected_clock_supplies_the_time, .timeout = 20)
 {
     uint64_t now = 5000000;
     const struct clock c = { fixed, fixed, fixed, &now };
@@ -32,7 +32,7 @@ Test(clock, a_clock_is_a_value, .timeout = 20)
     cr_expect_eq(clock_wall_s(&c), 5000000);
 }
 
-Test(random, two_generates_differ_and_fill_all, .timeout = 20)
+Test(random, successive_outputs_differ_up_to_the_end_of_the_buffer, .timeout = 20)
 {
     uint8_t a[600] = { 0 };
     uint8_t b[600] = { 0 };

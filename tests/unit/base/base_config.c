@@ -94,7 +94,7 @@ Test(config, reads_every_value_type, .timeout = 20)
     cr_expect_str_eq(error, "");
 }
 
-Test(config, leaves_defaults_where_the_file_is_silent, .timeout = 20)
+Test(config, absent_keys_keep_their_defaults, .timeout = 20)
 {
     struct target t = { .name = "x", .port = 7, .json = true, .peer_count = 1 };
     cr_assert_eq(read_text(&t, ""), ERR_OK);
@@ -113,7 +113,7 @@ Test(config, an_unknown_key_or_section_is_an_error, .timeout = 20)
     expect_error("[]\n", 1, "unknown section ''");
 }
 
-Test(config, a_key_twice_is_an_error, .timeout = 20)
+Test(config, a_duplicate_key_is_an_error, .timeout = 20)
 {
     expect_error("[member]\nport = 1\n[log]\n[member]\nport = 1\n", 5, "'port' appears twice");
 }
@@ -137,7 +137,7 @@ Test(config, a_bad_number_is_an_error, .timeout = 20)
     }
 }
 
-Test(config, other_lines_are_errors, .timeout = 20)
+Test(config, malformed_lines_and_invalid_values_are_errors, .timeout = 20)
 {
     expect_error("[log]\njson = maybe\n", 2, "true or false");
     expect_error("[member]\nname = 12345678\n", 2, "longer than 7");
@@ -160,7 +160,7 @@ Test(config, long_lines_and_zero_bytes_are_errors, .timeout = 20)
     cr_expect_not_null(strstr(error, ":1: control character"), "%s", error);
 }
 
-Test(config, a_missing_file_is_reported_apart, .timeout = 20)
+Test(config, a_missing_file_has_its_own_error_code, .timeout = 20)
 {
     cr_expect_eq(config_read("/nowhere/x.conf", NULL, 0, error, sizeof(error)), ERR_NOTFOUND);
     cr_expect_not_null(strstr(error, "/nowhere/x.conf"));

@@ -16,17 +16,17 @@ TestSuite(base_copied, .timeout = 120);
 
 #define GENERATED 32u
 
-static bool stands;
+static bool pid_frozen;
 
 /* Overrides libc's getpid, for OpenSSL's calls too. */
 __attribute__((visibility("default"))) pid_t getpid(void)
 {
-    return stands ? 4711 : (pid_t)syscall(SYS_getpid);
+    return pid_frozen ? 4711 : (pid_t)syscall(SYS_getpid);
 }
 
 typedef enum err (*generate_cb)(uint8_t out[GENERATED]);
 
-static enum err bare(uint8_t out[GENERATED])
+static enum err raw_openssl_random(uint8_t out[GENERATED])
 {
     return RAND_priv_bytes(out, GENERATED) == 1 ? ERR_OK : ERR_CRYPTO;
 }
@@ -68,7 +68,7 @@ static enum err ed_pair(uint8_t out[GENERATED])
     return e;
 }
 
-static bool go_on(void *arg)
+static bool always_continue(void *arg)
 {
     (void)arg;
     return true;
@@ -77,8 +77,8 @@ static bool go_on(void *arg)
 static enum err rsa_pair(uint8_t out[GENERATED])
 {
     static uint8_t material[FASTKEY_RSA_MATERIAL];
-    const struct fastkey_progress patience = { go_on, NULL };
-    TRY(fastkey_rsa_generate(2048, 65537, &patience, material));
+    const struct fastkey_progress progress = { always_continue, NULL };
+    TRY(fastkey_rsa_generate(2048, 65537, &progress, material));
     memcpy(out, material, GENERATED);
     return ERR_OK;
 }
@@ -112,14 +112,14 @@ static bool copies_generate_the_same(generate_cb generate)
     return memcmp(generated[0], generated[1], GENERATED) == 0;
 }
 
-Test(base_copied, a_restored_machine_generates_other_keys_and_ivs)
+Test(base_copied, cloned_machines_generate_different_keys_and_ivs)
 {
     uint8_t scrap[GENERATED];
     cr_assert_eq(crypt_init(), ERR_OK);
-    stands = true;
-    cr_assert_eq(bare(scrap), ERR_OK);
+    pid_frozen = true;
+    cr_assert_eq(raw_openssl_random(scrap), ERR_OK);
     cr_assert_eq(secret_key(scrap), ERR_OK);
-    cr_assert(copies_generate_the_same(bare),
+    cr_assert(copies_generate_the_same(raw_openssl_random),
               "the state is the same in both, or this shows nothing");
     cr_expect_not(copies_generate_the_same(secret_key));
     cr_expect_not(copies_generate_the_same(gcm_iv));
@@ -127,5 +127,5 @@ Test(base_copied, a_restored_machine_generates_other_keys_and_ivs)
     cr_expect_not(copies_generate_the_same(ec_pair));
     cr_expect_not(copies_generate_the_same(ed_pair));
     cr_expect_not(copies_generate_the_same(rsa_pair));
-    stands = false;
+    pid_frozen = false;
 }

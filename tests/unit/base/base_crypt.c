@@ -9,7 +9,7 @@
 
 #include "base/crypt/crypt.h"
 
-enum { ROOM = 4096 };
+enum { BUFFER_SIZE = 4096 };
 
 static json_t *vectors;
 
@@ -27,19 +27,19 @@ static void drop_vectors(void)
 }
 
 /* Decodes hex text into the caller's buffer. */
-static struct bytes unhex(const char *text, uint8_t room[ROOM])
+static struct bytes unhex(const char *text, uint8_t buffer[BUFFER_SIZE])
 {
     const size_t size = strlen(text) / 2;
-    cr_assert_leq(size, (size_t)ROOM);
-    cr_assert_eq(hex_to(text, room, size), ERR_OK, "%s", text);
-    return bytes_of(room, size);
+    cr_assert_leq(size, (size_t)BUFFER_SIZE);
+    cr_assert_eq(hex_to(text, buffer, size), ERR_OK, "%s", text);
+    return bytes_of(buffer, size);
 }
 
-static struct bytes field(const json_t *object, const char *name, uint8_t room[ROOM])
+static struct bytes field(const json_t *object, const char *name, uint8_t buffer[BUFFER_SIZE])
 {
     const char *text = json_string_value(json_object_get(object, name));
     cr_assert_not_null(text, "no field %s", name);
-    return unhex(text, room);
+    return unhex(text, buffer);
 }
 
 static bool same(const void *out, struct bytes expected)
@@ -51,7 +51,7 @@ TestSuite(vectors, .init = load_vectors, .fini = drop_vectors, .timeout = 20);
 
 Test(vectors, labeled_hkdf_matches_the_vectors, .timeout = 20)
 {
-    static uint8_t key[ROOM], salt[ROOM], ctx[ROOM], want[ROOM];
+    static uint8_t key[BUFFER_SIZE], salt[BUFFER_SIZE], ctx[BUFFER_SIZE], want[BUFFER_SIZE];
     const json_t *cases = json_object_get(vectors, "hk");
     uint8_t out[256];
     cr_assert_gt(json_array_size(cases), 0);
@@ -70,7 +70,8 @@ Test(vectors, labeled_hkdf_matches_the_vectors, .timeout = 20)
 
 static void check_xaes(const json_t *c, size_t number)
 {
-    static uint8_t key[ROOM], nonce[ROOM], aad[ROOM], text[ROOM], want[ROOM], k[ROOM], out[ROOM];
+    static uint8_t key[BUFFER_SIZE], nonce[BUFFER_SIZE], aad[BUFFER_SIZE], text[BUFFER_SIZE],
+        want[BUFFER_SIZE], k[BUFFER_SIZE], out[BUFFER_SIZE];
     uint8_t tag[CRYPT_TAG];
     struct xaes_seal_key derived;
     struct xaes *x = NULL;
@@ -111,7 +112,7 @@ Test(vectors, xaes_matches_the_vectors, .timeout = 20)
 
 Test(vectors, mixing_the_time_into_a_nonce_matches_the_vector, .timeout = 20)
 {
-    static uint8_t nonce[ROOM], want[ROOM];
+    static uint8_t nonce[BUFFER_SIZE], want[BUFFER_SIZE];
     const json_t *c = json_object_get(vectors, "nonce_mix");
     const char *ns = json_string_value(json_object_get(c, "clock_realtime_ns"));
     const struct bytes expected = field(c, "nonce", want);
@@ -120,7 +121,7 @@ Test(vectors, mixing_the_time_into_a_nonce_matches_the_vector, .timeout = 20)
     cr_expect(same(nonce, expected));
 }
 
-Test(xaes, a_wrong_bit_anywhere_is_a_bad_tag_and_leaves_nothing, .timeout = 20)
+Test(xaes, a_flipped_bit_fails_authentication_and_wipes_the_output, .timeout = 20)
 {
     const uint8_t key[CRYPT_KEY] = { 1 };
     uint8_t nonce[CRYPT_NONCE] = { 2 };
@@ -199,7 +200,7 @@ Test(gcm, known_answers, .timeout = 20)
 /* RFC 5869, A.1 and A.3. */
 Test(hkdf, rfc_5869, .timeout = 20)
 {
-    static uint8_t salt[ROOM], info[ROOM];
+    static uint8_t salt[BUFFER_SIZE], info[BUFFER_SIZE];
     uint8_t ikm[22], prk[32], out[42];
     char text[85];
     memset(ikm, 0x0b, sizeof(ikm));
@@ -221,7 +222,7 @@ Test(hkdf, rfc_5869, .timeout = 20)
         "8da4e775a563c18f715f802a063c5a31b8a11f5c5ee1879ec3454e5f3c738d2d9d201395faa4b61a96c8");
 }
 
-Test(hkdf, info_has_a_bound, .timeout = 20)
+Test(hkdf, info_is_limited_to_1024_bytes, .timeout = 20)
 {
     static const uint8_t long_info[1025];
     uint8_t key[32] = { 0 };
@@ -256,7 +257,7 @@ Test(hmac, known_answers, .timeout = 20)
 /* RFC 7748, 6.1. */
 Test(x25519, rfc_7748, .timeout = 20)
 {
-    static uint8_t a[ROOM], b[ROOM];
+    static uint8_t a[BUFFER_SIZE], b[BUFFER_SIZE];
     uint8_t pub_a[32], pub_b[32], out[32];
     char text[65];
     unhex("77076d0a7318a57d3c16c17251b26645df4c2f87ebc0992ab177fba51db92c2a", a);
@@ -308,7 +309,7 @@ static const struct ed_case ed_cases[] = {
 
 Test(ed25519, rfc_8032, .timeout = 20)
 {
-    static uint8_t priv[ROOM], pub[ROOM], message[ROOM], want[ROOM];
+    static uint8_t priv[BUFFER_SIZE], pub[BUFFER_SIZE], message[BUFFER_SIZE], want[BUFFER_SIZE];
     for (size_t i = 0; i < sizeof(ed_cases) / sizeof(ed_cases[0]); i++) {
         uint8_t sig[64], own[32];
         const struct bytes text = unhex(ed_cases[i].message, message);
@@ -363,7 +364,7 @@ Test(random, nonces_differ_and_fill_their_size, .timeout = 20)
     cr_expect_neq(memcmp(a, b, 24), 0);
 }
 
-Test(host, openssl_errors_of_the_host_stay_and_ours_do_not, .timeout = 20)
+Test(host, failures_leave_the_openssl_error_queue_of_the_application_unchanged, .timeout = 20)
 {
     const uint8_t key[CRYPT_KEY] = { 1 };
     const uint8_t nonce[CRYPT_NONCE] = { 1 };

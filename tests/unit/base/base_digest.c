@@ -22,7 +22,7 @@ Test(digest, sha256_known_answers_in_chunks, .timeout = 20)
     expect_hex(out, "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
 }
 
-Test(digest_sum, is_the_hash_of_table_size_key_value, .timeout = 20)
+Test(digest_sum, a_row_hashes_as_table_name_key_length_key_and_value, .timeout = 20)
 {
     uint8_t sum[DIGEST_SIZE] = { 0 };
     uint8_t expected[DIGEST_SIZE];
@@ -51,7 +51,7 @@ Test(digest_sum, order_does_not_matter_and_sub_undoes_add, .timeout = 20)
     cr_expect(bytes_all_zero(bytes_of(up, DIGEST_SIZE)));
 }
 
-Test(digest_sum, goes_below_zero_and_comes_back, .timeout = 20)
+Test(digest_sum, subtracting_from_zero_wraps_and_adding_restores_zero, .timeout = 20)
 {
     uint8_t sum[DIGEST_SIZE] = { 0 };
     digest_sum_sub(sum, "t", bytes_of_text("k"), bytes_of_text("v"));
@@ -60,7 +60,7 @@ Test(digest_sum, goes_below_zero_and_comes_back, .timeout = 20)
     cr_expect(bytes_all_zero(bytes_of(sum, DIGEST_SIZE)));
 }
 
-Test(digest_sum, the_border_between_key_and_value_counts, .timeout = 20)
+Test(digest_sum, the_boundary_between_key_and_value_affects_the_sum, .timeout = 20)
 {
     uint8_t a[DIGEST_SIZE] = { 0 };
     uint8_t b[DIGEST_SIZE] = { 0 };

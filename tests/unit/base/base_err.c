@@ -20,13 +20,13 @@ Test(err, every_number_has_a_name_and_a_text, .timeout = 20)
     }
 }
 
-Test(err, a_number_that_was_never_given_is_a_broken_protocol, .timeout = 20)
+Test(err, an_unassigned_number_decodes_as_a_protocol_error, .timeout = 20)
 {
     cr_expect_eq(err_from_wire(ERR_COUNT - 1), ERR_PROTOCOL);
     cr_expect_str_eq(err_name((enum err)(ERR_COUNT - 1)), "UNKNOWN");
 }
 
-Test(err, a_number_outside_the_table_is_a_broken_protocol, .timeout = 20)
+Test(err, an_out_of_range_number_decodes_as_a_protocol_error, .timeout = 20)
 {
     cr_expect_eq(err_from_wire(ERR_COUNT), ERR_PROTOCOL);
     cr_expect_eq(err_from_wire(0xffffffffu), ERR_PROTOCOL);
@@ -36,23 +36,23 @@ Test(err, a_number_outside_the_table_is_a_broken_protocol, .timeout = 20)
 }
 
 /* The security log relies on err_is_refusal to select the errors that it records. */
-Test(err, every_no_is_a_refusal_and_what_passes_is_none, .timeout = 20)
+Test(err, denials_count_as_refusals_and_other_failures_do_not, .timeout = 20)
 {
-    static const enum err no[] = { ERR_REFUSED,       ERR_WRAPPED_KEY,   ERR_THROTTLED,
-                                   ERR_NOT_WRAPPABLE, ERR_UNEXTRACTABLE, ERR_KEY_SIZE,
-                                   ERR_PROHIBITED,    ERR_KEY_AUTH,      ERR_MECHANISM,
-                                   ERR_ATTRIBUTE,     ERR_LOGIN_REQUIRED };
+    static const enum err refusals[] = { ERR_REFUSED,       ERR_WRAPPED_KEY,   ERR_THROTTLED,
+                                         ERR_NOT_WRAPPABLE, ERR_UNEXTRACTABLE, ERR_KEY_SIZE,
+                                         ERR_PROHIBITED,    ERR_KEY_AUTH,      ERR_MECHANISM,
+                                         ERR_ATTRIBUTE,     ERR_LOGIN_REQUIRED };
     static const enum err other[] = { ERR_OK,     ERR_SIGNATURE_INVALID, ERR_BUSY,
                                       ERR_SEALED, ERR_NO_QUORUM,         ERR_CORRUPT };
-    for (size_t i = 0; i < sizeof no / sizeof no[0]; i++) {
-        cr_expect(err_is_refusal(no[i]), "%s", err_name(no[i]));
+    for (size_t i = 0; i < sizeof refusals / sizeof refusals[0]; i++) {
+        cr_expect(err_is_refusal(refusals[i]), "%s", err_name(refusals[i]));
     }
     for (size_t i = 0; i < sizeof other / sizeof other[0]; i++) {
         cr_expect_not(err_is_refusal(other[i]), "%s", err_name(other[i]));
     }
 }
 
-Test(err, classes_and_numbers_stay, .timeout = 20)
+Test(err, error_numbers_and_classes_are_stable, .timeout = 20)
 {
     cr_expect_eq(ERR_OK, 0);
     cr_expect_eq(ERR_WRONG_STATE, 53);

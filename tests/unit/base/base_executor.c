@@ -11,43 +11,43 @@
 
 enum { JOBS = 200 };
 
-struct scene {
+struct test_state {
     const struct executor *executor;
     pthread_t loop_thread;
     sem_t gate;
-    int worked;      /* on the executor's thread */
-    int completed;   /* on the loop thread */
-    int done;        /* on the loop thread */
-    int wrong_place; /* callbacks on the wrong thread or out of order */
+    int worked;     /* on the executor's thread */
+    int completed;  /* on the loop thread */
+    int done;       /* on the loop thread */
+    int violations; /* callbacks on the wrong thread or out of order */
 };
 
 struct job {
-    struct scene *scene;
+    struct test_state *state;
     int number;
 };
 
 static void on_done(void *arg)
 {
     struct job *j = arg;
-    struct scene *s = j->scene;
-    s->wrong_place += s->done != j->number || !pthread_equal(pthread_self(), s->loop_thread);
+    struct test_state *s = j->state;
+    s->violations += s->done != j->number || !pthread_equal(pthread_self(), s->loop_thread);
     s->done++;
 }
 
 static void on_complete(void *arg)
 {
     struct job *j = arg;
-    struct scene *s = j->scene;
+    struct test_state *s = j->state;
     /* A completion that the job posts must run before the job's on_done callback. */
-    s->wrong_place += s->done != j->number || !pthread_equal(pthread_self(), s->loop_thread);
+    s->violations += s->done != j->number || !pthread_equal(pthread_self(), s->loop_thread);
     s->completed++;
 }
 
 static void work(void *arg)
 {
     struct job *j = arg;
-    struct scene *s = j->scene;
-    s->wrong_place += s->worked != j->number;
+    struct test_state *s = j->state;
+    s->violations += s->worked != j->number;
     s->worked++;
     executor_complete(s->executor, on_complete, j);
 }
@@ -55,7 +55,7 @@ static void work(void *arg)
 static void work_behind_gate(void *arg)
 {
     struct job *j = arg;
-    (void)sem_wait(&j->scene->gate);
+    (void)sem_wait(&j->state->gate);
 }
 
 static void count_work(void *arg)
@@ -65,14 +65,14 @@ static void count_work(void *arg)
 
 Test(executor, inline_runs_at_once, .timeout = 20)
 {
-    struct scene s = { .executor = executor_inline(), .loop_thread = pthread_self() };
+    struct test_state s = { .executor = executor_inline(), .loop_thread = pthread_self() };
     struct job j = { &s, 0 };
     int count = 0;
     cr_expect_eq(executor_post(s.executor, work, on_done, &j), ERR_OK);
     cr_expect_eq(s.worked, 1);
     cr_expect_eq(s.completed, 1);
     cr_expect_eq(s.done, 1);
-    cr_expect_eq(s.wrong_place, 0);
+    cr_expect_eq(s.violations, 0);
     cr_expect_eq(executor_post(s.executor, count_work, NULL, &count), ERR_OK);
     cr_expect_eq(count, 1);
 }
@@ -81,7 +81,7 @@ Test(executor_thread, jobs_run_in_order_and_complete_on_the_loop, .timeout = 20)
 {
     uv_loop_t loop;
     struct executor_thread *x = NULL;
-    struct scene s = { .loop_thread = pthread_self() };
+    struct test_state s = { .loop_thread = pthread_self() };
     struct job jobs[JOBS];
     cr_assert_eq(uv_loop_init(&loop), 0);
     cr_assert_eq(executor_thread_open(&loop, JOBS, &x), ERR_OK);
@@ -96,7 +96,7 @@ Test(executor_thread, jobs_run_in_order_and_complete_on_the_loop, .timeout = 20)
     cr_expect_eq(s.completed, JOBS);
     executor_thread_close(x);
     uv_run(&loop, UV_RUN_DEFAULT);
-    cr_expect_eq(s.wrong_place, 0);
+    cr_expect_eq(s.violations, 0);
     cr_expect_eq(uv_loop_close(&loop), 0);
 }
 
@@ -104,7 +104,7 @@ Test(executor_thread, close_finishes_what_is_queued, .timeout = 20)
 {
     uv_loop_t loop;
     struct executor_thread *x = NULL;
-    struct scene s = { .loop_thread = pthread_self() };
+    struct test_state s = { .loop_thread = pthread_self() };
     struct job jobs[JOBS];
     cr_assert_eq(uv_loop_init(&loop), 0);
     cr_assert_eq(executor_thread_open(&loop, JOBS, &x), ERR_OK);
@@ -116,7 +116,7 @@ Test(executor_thread, close_finishes_what_is_queued, .timeout = 20)
     executor_thread_close(x);
     cr_expect_eq(s.worked, JOBS);
     cr_expect_eq(s.done, JOBS);
-    cr_expect_eq(s.wrong_place, 0);
+    cr_expect_eq(s.violations, 0);
     uv_run(&loop, UV_RUN_DEFAULT);
     cr_expect_eq(uv_loop_close(&loop), 0);
     executor_thread_close(NULL);
@@ -126,7 +126,7 @@ Test(executor_thread, a_full_queue_is_busy, .timeout = 20)
 {
     uv_loop_t loop;
     struct executor_thread *x = NULL;
-    struct scene s = { .loop_thread = pthread_self() };
+    struct test_state s = { .loop_thread = pthread_self() };
     struct job gate = { &s, 0 };
     enum err e = ERR_OK;
     int count = 0;

@@ -16,20 +16,20 @@
 
 TestSuite(file, .timeout = 20);
 
-enum { MUCH = 300000 }; /* more than a pipe holds */
-static char directory[] = "/tmp/ringkeep-file-XXXXXX", path[64], fresh[72];
+enum { LARGE_SIZE = 300000 }; /* more than a pipe holds */
+static char directory[] = "/tmp/ringkeep-file-XXXXXX", path[64], temp_path[72];
 
 static void begin(void)
 {
     cr_assert_not_null(mkdtemp(directory));
     (void)snprintf(path, sizeof path, "%s/name", directory);
-    (void)snprintf(fresh, sizeof fresh, "%s.new", path);
+    (void)snprintf(temp_path, sizeof temp_path, "%s.new", path);
 }
 
 static void end(void)
 {
     (void)unlink(path);
-    (void)unlink(fresh);
+    (void)unlink(temp_path);
     cr_expect_eq(rmdir(directory), 0, "something was left behind");
 }
 
@@ -43,9 +43,9 @@ static void expect_content(const char *text)
     cr_expect_eq(size, strlen(text));
 }
 
-static void *write_much(void *arg)
+static void *write_large(void *arg)
 {
-    static uint8_t data[MUCH];
+    static uint8_t data[LARGE_SIZE];
     const int fd = *(const int *)arg;
     memset(data, 7, sizeof data);
     const enum err e = file_write(fd, bytes_of(data, sizeof data));
@@ -53,26 +53,26 @@ static void *write_much(void *arg)
     return e == ERR_OK ? arg : NULL;
 }
 
-Test(file, what_comes_in_chunks_is_read_and_written_whole)
+Test(file, short_reads_and_writes_are_continued_until_complete)
 {
-    static uint8_t data[MUCH + 1];
+    static uint8_t data[LARGE_SIZE + 1];
     int ends[2];
     size_t size = 0;
     pthread_t writer;
     void *written = NULL;
     cr_assert_eq(pipe(ends), 0);
-    cr_assert_eq(pthread_create(&writer, NULL, write_much, &ends[1]), 0);
+    cr_assert_eq(pthread_create(&writer, NULL, write_large, &ends[1]), 0);
     cr_expect_eq(file_read(ends[0], data, 1000, &size), ERR_OK);
     cr_expect_eq(size, 1000);
     cr_expect_eq(file_read(ends[0], data, sizeof data, &size), ERR_OK);
-    cr_expect_eq(size, MUCH - 1000);
-    cr_expect_eq(data[MUCH - 1001], 7);
+    cr_expect_eq(size, LARGE_SIZE - 1000);
+    cr_expect_eq(data[LARGE_SIZE - 1001], 7);
     (void)pthread_join(writer, &written);
     cr_expect_not_null(written);
     (void)close(ends[0]);
 }
 
-Test(file, an_error_says_why)
+Test(file, an_io_error_preserves_errno)
 {
     uint8_t byte = 0;
     size_t size = 9;
@@ -84,7 +84,7 @@ Test(file, an_error_says_why)
     cr_expect_eq(errno, EBADF);
 }
 
-Test(file, one_is_replaced_whole, .init = begin, .fini = end)
+Test(file, replace_writes_content_and_mode_and_leaves_no_temporary_file, .init = begin, .fini = end)
 {
     struct stat st;
     cr_assert_eq(file_replace(path, bytes_of("first", 5), 0640), ERR_OK);
@@ -93,32 +93,32 @@ Test(file, one_is_replaced_whole, .init = begin, .fini = end)
     cr_expect_eq(st.st_mode & 0777, 0640);
     cr_assert_eq(file_replace(path, bytes_of("2nd", 3), 0600), ERR_OK);
     expect_content("2nd");
-    cr_expect_neq(access(fresh, F_OK), 0);
+    cr_expect_neq(access(temp_path, F_OK), 0);
 }
 
 /* A symlink at the temporary file's name is removed, not followed. */
-Test(file, what_an_earlier_run_left_is_no_hindrance, .init = begin, .fini = end)
+Test(file, a_stale_temporary_file_does_not_block_replacement, .init = begin, .fini = end)
 {
     cr_assert_eq(file_replace(path, bytes_of("first", 5), 0600), ERR_OK);
-    cr_assert_eq(symlink("/dev/full", fresh), 0);
+    cr_assert_eq(symlink("/dev/full", temp_path), 0);
     cr_assert_eq(file_replace(path, bytes_of("2nd", 3), 0600), ERR_OK);
     expect_content("2nd");
 }
 
-Test(file, what_is_there_stays_where_it_cannot_be_replaced, .init = begin, .fini = end)
+Test(file, a_failed_replacement_keeps_the_old_content, .init = begin, .fini = end)
 {
     char longer[PATH_MAX + 1] = "";
     cr_assert_eq(file_replace(path, bytes_of("first", 5), 0600), ERR_OK);
-    cr_assert_eq(mkdir(fresh, 0700), 0);
+    cr_assert_eq(mkdir(temp_path, 0700), 0);
     cr_expect_eq(file_replace(path, bytes_of("2nd", 3), 0600), ERR_IO);
     cr_expect_eq(errno, EEXIST);
     expect_content("first");
-    cr_assert_eq(rmdir(fresh), 0);
+    cr_assert_eq(rmdir(temp_path), 0);
     memset(longer, 'a', PATH_MAX - 2);
     cr_expect_eq(file_replace(longer, bytes_of("x", 1), 0600), ERR_TOO_LARGE);
 }
 
-Test(file, directories_are_synced_by_the_name_of_a_file, .init = begin, .fini = end)
+Test(file, syncing_a_name_requires_only_its_parent_directory, .init = begin, .fini = end)
 {
     cr_expect_eq(file_sync_name(path), ERR_OK);
     cr_expect_eq(file_sync_name("no-folder-here"), ERR_OK);
@@ -168,9 +168,9 @@ Test(file, a_directory_without_read_permission_accepts_files, .init = begin, .fi
     cr_assert_eq(chmod(directory, 0333), 0);
     cr_assert(user != 0 || seteuid(65534) == 0);
     cr_expect_eq(file_save(path, bytes_of_text("x"), 0600, FILE_UNNAMED), ERR_OK);
-    cr_expect(file_make_directory(fresh, 0700, &created) == ERR_OK && created);
-    cr_expect(file_make_directory(fresh, 0700, &created) == ERR_OK && !created);
+    cr_expect(file_make_directory(temp_path, 0700, &created) == ERR_OK && created);
+    cr_expect(file_make_directory(temp_path, 0700, &created) == ERR_OK && !created);
     cr_assert_eq(seteuid(user), 0);
     expect_content("x");
-    cr_expect_eq(rmdir(fresh), 0);
+    cr_expect_eq(rmdir(temp_path), 0);
 }

@@ -104,7 +104,7 @@ Test(log, a_quote_cannot_end_a_value_of_the_security_log, .timeout = 20)
                        "%s", line);
 }
 
-Test(log, json_is_json_whatever_the_text, .timeout = 20)
+Test(log, json_output_is_valid_for_any_message_text, .timeout = 20)
 {
     log_init("core", LOG_LEVEL_DEBUG, true);
     begin();
@@ -118,7 +118,7 @@ Test(log, json_is_json_whatever_the_text, .timeout = 20)
     json_decref(object);
 }
 
-Test(log, json_security_lines_have_their_members, .timeout = 20)
+Test(log, json_security_lines_carry_the_event_fields, .timeout = 20)
 {
     log_init("core", LOG_LEVEL_ERROR, true);
     begin();
@@ -132,20 +132,20 @@ Test(log, json_security_lines_have_their_members, .timeout = 20)
     json_decref(object);
 }
 
-Test(log, an_act_names_client_keyring_and_key, .timeout = 20)
+Test(log, a_security_event_names_client_keyring_and_key, .timeout = 20)
 {
-    const struct log_event act = { .op = 0xabc,
-                                   .class_name = "key",
-                                   .who = "00ff",
-                                   .client = "web \"1\"",
-                                   .keyring = "tls",
-                                   .key = "12ab",
-                                   .unreported = 7,
-                                   .code = "OK",
-                                   .what = "GENERATE" };
+    const struct log_event event = { .op = 0xabc,
+                                     .class_name = "key",
+                                     .who = "00ff",
+                                     .client = "web \"1\"",
+                                     .keyring = "tls",
+                                     .key = "12ab",
+                                     .unreported = 7,
+                                     .code = "OK",
+                                     .what = "GENERATE" };
     log_init("x", LOG_LEVEL_ERROR, false);
     begin();
-    log_event(&act);
+    log_event(&event);
     finish();
     cr_expect_str_eq(
         line + 24,
@@ -154,7 +154,7 @@ Test(log, an_act_names_client_keyring_and_key, .timeout = 20)
         "what=\"GENERATE\"\n");
     log_init("x", LOG_LEVEL_ERROR, true);
     begin();
-    log_event(&act);
+    log_event(&event);
     finish();
     json_t *object = parse();
     cr_expect_str_eq(member(object, "op"), "0000000000000abc");

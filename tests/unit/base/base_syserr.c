@@ -17,7 +17,7 @@ Test(syserr, names_path_and_reason_once, .timeout = 20)
     cr_expect_str_eq(syserr_text(ERR_IO), err_text(ERR_IO));
 }
 
-Test(syserr, explains_no_other_error, .timeout = 20)
+Test(syserr, the_recorded_cause_is_not_attached_to_unrelated_errors, .timeout = 20)
 {
     (void)syserr_code(EACCES, "open f");
     cr_expect_str_eq(syserr_text(ERR_BUSY), err_text(ERR_BUSY));
@@ -25,7 +25,7 @@ Test(syserr, explains_no_other_error, .timeout = 20)
     cr_expect_str_eq(syserr_text(err_from_wire(ERR_IO)), err_text(ERR_IO));
 }
 
-Test(syserr, a_full_disk_survives_a_long_path, .timeout = 20)
+Test(syserr, a_long_path_does_not_truncate_the_disk_full_reason, .timeout = 20)
 {
     char path[2 * SYSERR_TEXT] = "";
     memset(path, 'a', sizeof path - 1);
@@ -33,7 +33,7 @@ Test(syserr, a_full_disk_survives_a_long_path, .timeout = 20)
     cr_expect_not_null(strstr(syserr_text(ERR_IO), "a: No space left on device"));
 }
 
-Test(syserr, only_a_file_of_root_may_be_read_by_its_group, .timeout = 20)
+Test(syserr, a_group_readable_file_is_private_only_if_root_owns_it, .timeout = 20)
 {
     static const struct {
         uid_t owner;

@@ -21,7 +21,7 @@ struct saved {
         bytes, sizeof(bytes) - 1, text                                                             \
     }
 
-Test(text, what_editors_write_is_the_same_text)
+Test(text, encodings_and_line_endings_are_normalized_or_refused)
 {
     static const struct saved files[] = {
         SAVED("", ""),
@@ -79,7 +79,7 @@ Test(text, what_editors_write_is_the_same_text)
     }
 }
 
-Test(text, it_may_not_grow_past_its_limit)
+Test(text, conversion_to_utf8_respects_the_size_limit)
 {
     BUF_SCOPED file = { 0 };
     const char *why = NULL;
@@ -108,7 +108,7 @@ static void expect_member(const char *bytes, size_t size)
     cr_expect_str_eq(read_member(bytes, size), "10.0.0.1:1792", "%s", bytes);
 }
 
-Test(text, a_configuration_saved_by_windows_was_refused)
+Test(text, a_configuration_saved_on_windows_is_accepted)
 {
     static const char plain[] = "[cluster]\r\nmember = 10.0.0.1:1792 # m1\r\n";
     char wide[2 * sizeof(plain)] = "\xff\xfe";

@@ -162,7 +162,7 @@ static void close_pair(struct pair *p)
 }
 
 /* Delivers all pending output of `from` to `to`, in odd-sized chunks. */
-static void carry(struct tls_conn *from, struct tls_conn *to)
+static void deliver(struct tls_conn *from, struct tls_conn *to)
 {
     for (;;) {
         struct bytes some = tls_pending(from);
@@ -178,7 +178,7 @@ static void carry(struct tls_conn *from, struct tls_conn *to)
 
 /* Runs the handshake and returns the first error of either side. Each side reads afterwards, so
  * that the server's refusal reaches the client. */
-static enum err shake(struct pair *p)
+static enum err run_handshake(struct pair *p)
 {
     bool client_done = false, server_done = false, closed = false;
     enum err client = ERR_OK, server = ERR_OK;
@@ -187,10 +187,10 @@ static enum err shake(struct pair *p)
     for (int i = 0; i < 10 && client == ERR_OK && server == ERR_OK; i++) {
         client = client_done ? tls_read(p->client, &byte, 1, &got, &closed)
                              : tls_handshake(p->client, &client_done);
-        carry(p->client, p->server);
+        deliver(p->client, p->server);
         server = server_done ? tls_read(p->server, &byte, 1, &got, &closed)
                              : tls_handshake(p->server, &server_done);
-        carry(p->server, p->client);
+        deliver(p->server, p->client);
     }
     cr_expect(client != ERR_OK || server != ERR_OK || (client_done && server_done));
     return client != ERR_OK ? client : server;
@@ -241,19 +241,19 @@ Test(tls, pinned_peers_see_each_others_key_and_talk, .timeout = 20)
     cr_expect_eq(tls_peer_spki_hash(p.client, hash), ERR_WRONG_STATE);
     cr_expect_eq(tls_write(p.client, bytes_of_text("early")), ERR_WRONG_STATE);
     cr_expect_eq(tls_read(p.client, &byte, 1, &got, &closed), ERR_WRONG_STATE);
-    cr_assert_eq(shake(&p), ERR_OK, "%s", tls_reason(p.client));
+    cr_assert_eq(run_handshake(&p), ERR_OK, "%s", tls_reason(p.client));
     expect_peer(p.client, "b");
     expect_peer(p.server, "a");
     cr_assert_eq(tls_write(p.client, bytes_of_text("hello")), ERR_OK);
     cr_assert_eq(tls_write(p.client, bytes_of(NULL, 0)), ERR_OK);
-    carry(p.client, p.server);
+    deliver(p.client, p.server);
     expect_text(p.server, "hello");
     expect_text(p.server, "");
     cr_assert_eq(tls_write(p.server, bytes_of_text("good day")), ERR_OK);
-    carry(p.server, p.client);
+    deliver(p.server, p.client);
     expect_text(p.client, "good day");
     tls_shutdown(p.client);
-    carry(p.client, p.server);
+    deliver(p.client, p.server);
     cr_assert_eq(tls_read(p.server, &byte, 1, &got, &closed), ERR_OK);
     cr_expect(closed);
     cr_expect_eq(got, 0);
@@ -261,7 +261,7 @@ Test(tls, pinned_peers_see_each_others_key_and_talk, .timeout = 20)
     close_pair(&p);
 }
 
-Test(tls, a_megabyte_goes_through, .timeout = 20)
+Test(tls, a_frame_of_maximum_size_is_transferred, .timeout = 20)
 {
     struct pair p;
     size_t sum = 0, got = 0;
@@ -270,9 +270,9 @@ Test(tls, a_megabyte_goes_through, .timeout = 20)
     cr_assert_not_null(data);
     data[LIMIT_FRAME_PEER - 1] = 0x42;
     open_pinned(&p);
-    cr_assert_eq(shake(&p), ERR_OK);
+    cr_assert_eq(run_handshake(&p), ERR_OK);
     cr_assert_eq(tls_write(p.server, bytes_of(data, LIMIT_FRAME_PEER)), ERR_OK);
-    carry(p.server, p.client);
+    deliver(p.server, p.client);
     memset(data, 0xff, LIMIT_FRAME_PEER);
     do {
         cr_assert_eq(tls_read(p.client, data + sum, LIMIT_FRAME_PEER - sum + 0, &got, &closed),
@@ -290,11 +290,11 @@ Test(tls, a_connection_may_be_trimmed_after_any_number_of_complete_records, .tim
 {
     struct pair p;
     open_pinned(&p);
-    cr_assert_eq(shake(&p), ERR_OK);
+    cr_assert_eq(run_handshake(&p), ERR_OK);
     for (unsigned records = 0; records < 100; records++) {
         for (unsigned i = 0; i < records; i++) {
             cr_assert_eq(tls_write(p.client, bytes_of_text("request")), ERR_OK);
-            carry(p.client, p.server);
+            deliver(p.client, p.server);
             expect_text(p.server, "request");
         }
         tls_trim(p.server);
@@ -307,11 +307,11 @@ Test(tls, a_busy_connection_may_be_trimmed_anywhere_in_a_record, .timeout = 20)
 {
     struct pair p;
     open_pinned(&p);
-    cr_assert_eq(shake(&p), ERR_OK);
+    cr_assert_eq(run_handshake(&p), ERR_OK);
     for (size_t cut = 0; cut < 27; cut++) { /* header 5, text 5, type 1, tag 16 */
         for (unsigned i = 0; i < 100; i++) {
             cr_assert_eq(tls_write(p.client, bytes_of_text("busy")), ERR_OK);
-            carry(p.client, p.server);
+            deliver(p.client, p.server);
             expect_text(p.server, "busy");
         }
         cr_assert_eq(tls_write(p.client, bytes_of_text("split")), ERR_OK);
@@ -320,13 +320,13 @@ Test(tls, a_busy_connection_may_be_trimmed_anywhere_in_a_record, .timeout = 20)
         expect_text(p.server, "");
         tls_trim(p.server);
         tls_trim(p.client);
-        carry(p.client, p.server);
+        deliver(p.client, p.server);
         expect_text(p.server, "split");
     }
     close_pair(&p);
 }
 
-Test(tls, what_is_fed_and_not_read_is_bounded, .timeout = 20)
+Test(tls, unread_input_is_limited, .timeout = 20)
 {
     struct pair p;
     enum err e = ERR_OK;
@@ -349,7 +349,7 @@ Test(tls, a_flipped_byte_breaks_the_connection_for_good, .timeout = 20)
     size_t got = 0;
     bool closed = false;
     open_pinned(&p);
-    cr_assert_eq(shake(&p), ERR_OK);
+    cr_assert_eq(run_handshake(&p), ERR_OK);
     cr_assert_eq(tls_write(p.client, bytes_of_text("hello")), ERR_OK);
     const struct bytes some = tls_pending(p.client);
     cr_assert_leq(some.size, sizeof(copy));
@@ -360,7 +360,7 @@ Test(tls, a_flipped_byte_breaks_the_connection_for_good, .timeout = 20)
     cr_expect_eq(strncmp(tls_reason(p.server), "read: ", 6), 0, "%s", tls_reason(p.server));
     cr_expect_eq(tls_read(p.server, &byte, 1, &got, &closed), ERR_TLS);
     cr_expect_eq(tls_write(p.server, bytes_of_text("x")), ERR_TLS);
-    carry(p.server, p.client);
+    deliver(p.server, p.client);
     cr_expect_eq(tls_read(p.client, &byte, 1, &got, &closed), ERR_TLS, "the alert arrives");
     close_pair(&p);
 }
@@ -371,35 +371,35 @@ Test(tls, pinned_refuses_a_peer_without_certificate, .timeout = 20)
     make_identities();
     open_pair(&p, open_context(false, TLS_TRUST_PINNED, NULL, NULL),
               open_context(true, TLS_TRUST_PINNED, NULL, "b"));
-    cr_expect_eq(shake(&p), ERR_TLS);
+    cr_expect_eq(run_handshake(&p), ERR_TLS);
     cr_expect_not_null(strstr(tls_reason(p.server), "certificate"), "%s", tls_reason(p.server));
     close_pair(&p);
 }
 
-Test(tls, without_trust_a_peer_need_not_show_a_certificate, .timeout = 20)
+Test(tls, trust_none_makes_the_client_certificate_optional, .timeout = 20)
 {
     struct pair p;
     uint8_t hash[X509_SPKI_HASH];
     make_identities();
     open_pair(&p, open_context(false, TLS_TRUST_PINNED, NULL, NULL),
               open_context(true, TLS_TRUST_NONE, NULL, "b"));
-    cr_expect_eq(shake(&p), ERR_OK);
+    cr_expect_eq(run_handshake(&p), ERR_OK);
     expect_peer(p.client, "b");
     cr_expect_eq(tls_peer_spki_hash(p.server, hash), ERR_IDENTITY);
     close_pair(&p);
     open_pair(&p, open_context(false, TLS_TRUST_NONE, NULL, "a"),
               open_context(true, TLS_TRUST_NONE, NULL, "b"));
-    cr_expect_eq(shake(&p), ERR_OK);
+    cr_expect_eq(run_handshake(&p), ERR_OK);
     expect_peer(p.server, "a");
     close_pair(&p);
 }
 
-Test(tls, a_ca_vouches_for_both_sides, .timeout = 20)
+Test(tls, certificates_from_one_ca_authenticate_both_sides, .timeout = 20)
 {
     struct pair p;
     open_pair(&p, open_context(false, TLS_TRUST_CA, "ca", "client"),
               open_context(true, TLS_TRUST_CA, "ca", "server"));
-    cr_assert_eq(shake(&p), ERR_OK, "%s / %s", tls_reason(p.client), tls_reason(p.server));
+    cr_assert_eq(run_handshake(&p), ERR_OK, "%s / %s", tls_reason(p.client), tls_reason(p.server));
     expect_peer(p.client, "server");
     expect_peer(p.server, "client");
     close_pair(&p);
@@ -413,7 +413,7 @@ static void expect_refusal(const char *client_ca,
     struct pair p;
     open_pair(&p, open_context(false, TLS_TRUST_CA, client_ca, client),
               open_context(true, TLS_TRUST_CA, server_ca, server));
-    cr_expect_eq(shake(&p), ERR_TLS, "%s %s %s %s", client_ca, client, server_ca, server);
+    cr_expect_eq(run_handshake(&p), ERR_TLS, "%s %s %s %s", client_ca, client, server_ca, server);
     close_pair(&p);
 }
 
@@ -427,7 +427,7 @@ Test(tls, another_ca_is_refused_by_either_side, .timeout = 20)
     expect_refusal("ca", "client", "ca", "b");
 }
 
-Test(tls, a_certificate_serves_its_purpose_alone, .timeout = 20)
+Test(tls, the_extended_key_usage_must_match_the_tls_role, .timeout = 20)
 {
     issue("a", "ca", NULL, 10);
     expect_refusal("ca", "server", "ca", "server");
@@ -438,7 +438,7 @@ Test(tls, a_certificate_serves_its_purpose_alone, .timeout = 20)
     struct pair p;
     open_pair(&p, open_context(false, TLS_TRUST_CA, "ca", "a"),
               open_context(true, TLS_TRUST_CA, "ca", "a"));
-    cr_expect_eq(shake(&p), ERR_OK);
+    cr_expect_eq(run_handshake(&p), ERR_OK);
     close_pair(&p);
 }
 
@@ -448,7 +448,7 @@ Test(tls, an_expired_certificate_is_refused, .timeout = 20)
     expect_refusal("ca", "a", "ca", "server");
 }
 
-Test(tls, certificates_of_a_clock_that_was_ahead_are_accepted, .timeout = 20)
+Test(tls, not_yet_valid_certificates_are_accepted, .timeout = 20)
 {
     struct pair p;
     starts_in_days = 30;
@@ -457,13 +457,13 @@ Test(tls, certificates_of_a_clock_that_was_ahead_are_accepted, .timeout = 20)
     issue("server", "ca", "serverAuth", 40);
     open_pair(&p, open_context(false, TLS_TRUST_CA, "ca", "client"),
               open_context(true, TLS_TRUST_CA, "ca", "server"));
-    cr_expect_eq(shake(&p), ERR_OK, "%s / %s", tls_reason(p.client), tls_reason(p.server));
+    cr_expect_eq(run_handshake(&p), ERR_OK, "%s / %s", tls_reason(p.client), tls_reason(p.server));
     close_pair(&p);
     expect_refusal("ca", "server", "ca", "server"); /* the other checks still apply */
     expect_refusal("other-ca", "client", "ca", "server");
 }
 
-Test(tls, bad_files_are_a_bad_configuration, .timeout = 20)
+Test(tls, missing_or_mismatched_credentials_are_a_configuration_error, .timeout = 20)
 {
     struct tls_context *out = NULL;
     struct tls_options o = { .server = true, .trust = TLS_TRUST_PINNED };
@@ -505,7 +505,8 @@ Test(tls, ml_kem_is_in_the_key_exchange_where_both_sides_have_it, .timeout = 20)
         const char *expected = library && lacks == 0 ? "X25519MLKEM768" : "X25519";
         open_pair(&p, open_grouped(false, (lacks & 1) != 0), open_grouped(true, (lacks & 2) != 0));
         cr_expect_eq(tls_group(p.client), 0, "there is none yet");
-        cr_assert_eq(shake(&p), ERR_OK, "%s / %s", tls_reason(p.client), tls_reason(p.server));
+        cr_assert_eq(run_handshake(&p), ERR_OK, "%s / %s", tls_reason(p.client),
+                     tls_reason(p.server));
         cr_expect_str_eq(tls_group_name(tls_group(p.client)), expected, "lacks: %u", lacks);
         cr_expect_str_eq(tls_group_name(tls_group(p.server)), expected, "lacks: %u", lacks);
         close_pair(&p);
@@ -543,7 +544,7 @@ static struct tls_session *connect_once(struct tls_context *client,
     cr_assert_eq(tls_conn_open(client, &p.client), ERR_OK);
     cr_assert_eq(tls_conn_open(server, &p.server), ERR_OK);
     tls_conn_resume(p.client, with);
-    cr_assert_eq(shake(&p), ERR_OK, "%s", tls_reason(p.client));
+    cr_assert_eq(run_handshake(&p), ERR_OK, "%s", tls_reason(p.client));
     cr_expect_eq(tls_conn_resumed(p.client), resumed);
     expect_peer(p.client, "server"); /* the peer's key is known after resumption too */
     expect_peer(p.server, "client");
@@ -555,7 +556,7 @@ static struct tls_session *connect_once(struct tls_context *client,
     return next;
 }
 
-Test(tls, a_client_goes_on_with_its_session_and_both_know_who_is_there, .timeout = 20)
+Test(tls, a_resumed_session_still_identifies_both_peers, .timeout = 20)
 {
     struct tls_context *client = open_resuming(false, "client"),
                        *server = open_resuming(true, "server");

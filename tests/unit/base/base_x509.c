@@ -40,7 +40,7 @@ static void write_text(const char *path, const char *text)
 
 TestSuite(x509, .init = make_directory, .fini = remove_directory, .timeout = 20);
 
-Test(x509, an_identity_has_one_key_hash_in_key_and_certificate, .timeout = 20)
+Test(x509, key_and_certificate_of_a_new_identity_have_the_same_spki_hash, .timeout = 20)
 {
     struct stat status;
     uint8_t by_key[X509_SPKI_HASH], by_cert[X509_SPKI_HASH], by_der[X509_SPKI_HASH];
@@ -63,7 +63,7 @@ Test(x509, an_identity_has_one_key_hash_in_key_and_certificate, .timeout = 20)
     cr_expect_eq(left, -1);
 }
 
-Test(x509, an_identity_that_is_there_is_kept, .timeout = 20)
+Test(x509, an_existing_identity_is_kept, .timeout = 20)
 {
     uint8_t first[X509_SPKI_HASH], second[X509_SPKI_HASH];
     BUF_SCOPED spki = { 0 };
@@ -92,7 +92,7 @@ Test(x509, a_certificate_of_another_key_is_a_bad_configuration, .timeout = 20)
     cr_expect_eq(x509_make_identity(other_path, cert_path, "m"), ERR_CONFIG);
 }
 
-Test(x509, certificates_go_to_disk_and_back, .timeout = 20)
+Test(x509, a_certificate_round_trips_through_a_file, .timeout = 20)
 {
     BUF_SCOPED der = { 0 };
     BUF_SCOPED again = { 0 };
@@ -109,7 +109,7 @@ Test(x509, certificates_go_to_disk_and_back, .timeout = 20)
     cr_expect_eq(x509_cert_spki_hash(bytes_of(NULL, 0), hash), ERR_MALFORMED);
 }
 
-Test(x509, bad_files_are_reported_apart, .timeout = 20)
+Test(x509, missing_and_malformed_files_give_different_errors, .timeout = 20)
 {
     BUF_SCOPED out = { 0 };
     uint8_t hash[X509_SPKI_HASH];

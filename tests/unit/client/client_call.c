@@ -84,7 +84,7 @@ static void timed_sign(struct in_time *t)
 
 /* -- normal operation -- */
 
-Test(client_call, a_login_serves_every_member, .timeout = 60)
+Test(client_call, one_login_is_valid_at_every_member, .timeout = 60)
 {
     struct ringkeep_slot slot;
     size_t count = 0;
@@ -135,7 +135,7 @@ Test(client_call, random_bytes_come_in_chunks, .timeout = 60)
     close_all();
 }
 
-Test(client_call, a_small_buffer_is_reported_its_size, .timeout = 60)
+Test(client_call, a_short_output_buffer_returns_the_required_size, .timeout = 60)
 {
     static const uint8_t id[16] = { 1 };
     const struct ringkeep_key key = { .object_id = id };
@@ -159,7 +159,7 @@ Test(client_call, a_small_buffer_is_reported_its_size, .timeout = 60)
 
 /* -- failover and retry ------------------------------------------------------------------ */
 
-Test(client_call, members_that_a_map_named_are_remembered_for_the_next_start, .timeout = 60)
+Test(client_call, learned_members_are_remembered_across_client_restarts, .timeout = 60)
 {
     const char *text = "";
     open_all(3, 1);
@@ -189,7 +189,7 @@ static void stop_one_that_signed(unsigned *alive) /* `alive` has one bit per mem
     cr_assert_fail("no member that is alive has signed");
 }
 
-Test(client_call, a_dead_member_is_passed_at_once, .timeout = 60)
+Test(client_call, a_stopped_member_is_skipped_without_delay, .timeout = 60)
 {
     struct in_time t = { .limit_ms = 1000 };
     do {
@@ -232,9 +232,7 @@ static void sign_past_a_cut_member(struct in_time *t)
     cr_assert_fail("the cut member was never asked");
 }
 
-Test(client_call,
-     a_request_at_a_member_cut_off_its_network_goes_elsewhere_before_the_network_says_so,
-     .timeout = 60)
+Test(client_call, a_request_to_a_partitioned_member_is_hedged_before_tcp_times_out, .timeout = 60)
 {
     struct ringkeep_counters earlier, counters;
     struct in_time t = { .limit_ms = 2000 };
@@ -251,7 +249,7 @@ Test(client_call,
     } while (in_time_again(&t));
 }
 
-Test(client_call, a_restarted_member_costs_the_caller_nothing, .timeout = 60)
+Test(client_call, a_member_restart_causes_no_error_or_delay, .timeout = 60)
 {
     struct in_time t = { .limit_ms = 500 };
     do {
@@ -265,7 +263,7 @@ Test(client_call, a_restarted_member_costs_the_caller_nothing, .timeout = 60)
     } while (in_time_again(&t));
 }
 
-Test(client_call, a_second_connection_goes_on_with_the_tls_session, .timeout = 60)
+Test(client_call, reconnecting_resumes_the_tls_session, .timeout = 60)
 {
     struct ringkeep_counters counters;
     open_all(1, 1);
@@ -282,7 +280,7 @@ Test(client_call, a_second_connection_goes_on_with_the_tls_session, .timeout = 6
     close_all();
 }
 
-Test(client_call, errors_that_pass_are_waited_for, .timeout = 60)
+Test(client_call, transient_errors_are_retried_until_the_deadline, .timeout = 60)
 {
     struct ringkeep_counters counters;
     struct in_time t = { .limit_ms = 2000 };
@@ -291,8 +289,7 @@ Test(client_call, errors_that_pass_are_waited_for, .timeout = 60)
         cr_assert_eq(login(), ERR_OK);
         fake_cluster_script_all(&f, FRAME_SIGN, FAKE_ERROR, ERR_SEALED, 3);
         cr_expect_eq(sign(), ERR_OK);
-        ringkeep_counters(
-            c, &counters); /* on a busy machine, hedging adds requests */
+        ringkeep_counters(c, &counters); /* on a busy machine, hedging adds requests */
         cr_expect_geq(fake_cluster_seen_all(&f, FRAME_SIGN), 4);
         cr_expect_leq(fake_cluster_seen_all(&f, FRAME_SIGN), 7 + counters.hedges);
         fake_cluster_script_all(&f, FRAME_SIGN, FAKE_ERROR, ERR_LAGGING, 0);
@@ -307,7 +304,7 @@ Test(client_call, errors_that_pass_are_waited_for, .timeout = 60)
 
 /* Makes all members reply with `e`, and expects one signature to take `times` requests. Repeats the
  * test if a slow reply caused extra requests. */
-static void expect_asked(unsigned members, enum err e, unsigned times)
+static void expect_request_count(unsigned members, enum err e, unsigned times)
 {
     unsigned seen = times + 1;
     for (unsigned attempts = 0; attempts < 10 && seen > times; attempts++) {
@@ -322,22 +319,22 @@ static void expect_asked(unsigned members, enum err e, unsigned times)
     cr_expect_eq(seen, times, "%s: %u requests", err_name(e), seen);
 }
 
-Test(client_call, refusals_and_dead_workers_are_never_asked_twice, .timeout = 60)
+Test(client_call, refusals_and_worker_crashes_are_not_retried, .timeout = 60)
 {
     static const enum err final[] = { ERR_WORKER_DIED, ERR_QUARANTINED, ERR_KEY_USAGE, ERR_NOTFOUND,
                                       ERR_TOO_OLD };
     for (unsigned i = 0; i < sizeof(final) / sizeof(final[0]); i++) {
-        expect_asked(3, final[i], 1);
+        expect_request_count(3, final[i], 1);
     }
 }
 
-Test(client_call, an_unhealthy_member_is_left_for_the_others_once, .timeout = 60)
+Test(client_call, a_member_specific_error_is_tried_once_at_each_member, .timeout = 60)
 {
-    expect_asked(2, ERR_ALGORITHM, 2);
-    expect_asked(2, ERR_CORRUPT, 2);
+    expect_request_count(2, ERR_ALGORITHM, 2);
+    expect_request_count(2, ERR_CORRUPT, 2);
 }
 
-Test(client_call, a_write_is_retried_as_the_same_write, .timeout = 60)
+Test(client_call, a_retried_write_keeps_its_request_id_and_base_index, .timeout = 60)
 {
     static const enum fake_fault lost[] = { FAKE_DO_CLOSE, FAKE_DO_ERROR };
     open_all(3, 3);
@@ -358,7 +355,7 @@ Test(client_call, a_write_is_retried_as_the_same_write, .timeout = 60)
     close_all();
 }
 
-Test(client_call, a_write_whose_answer_is_lost_for_good_is_unknown, .timeout = 60)
+Test(client_call, a_write_whose_replies_are_all_lost_has_an_unknown_outcome, .timeout = 60)
 {
     open_all(2, 2);
     cr_assert_eq(login(), ERR_OK);
@@ -369,7 +366,7 @@ Test(client_call, a_write_whose_answer_is_lost_for_good_is_unknown, .timeout = 6
     close_all();
 }
 
-Test(client_call, a_silent_member_ends_at_the_deadline, .timeout = 60)
+Test(client_call, a_call_to_a_silent_member_times_out_at_its_deadline, .timeout = 60)
 {
     struct in_time t = { .limit_ms = 1500 };
     do {
@@ -384,7 +381,7 @@ Test(client_call, a_silent_member_ends_at_the_deadline, .timeout = 60)
     } while (in_time_again(&t));
 }
 
-Test(client_call, a_silent_member_is_answered_for_by_another, .timeout = 60)
+Test(client_call, a_request_to_a_silent_member_is_hedged_to_another, .timeout = 60)
 {
     struct ringkeep_counters counters;
     struct in_time t = { .limit_ms = 2000 };
@@ -407,7 +404,7 @@ Test(client_call, a_silent_member_is_answered_for_by_another, .timeout = 60)
 
 /* Hedging must also cover opening the session. Otherwise packet loss at one member stalls
  * signatures for up to two seconds. */
-Test(client_call, a_session_that_was_slow_to_open_held_a_signature_up, .timeout = 60)
+Test(client_call, a_stalled_session_open_does_not_delay_a_signature, .timeout = 60)
 {
     struct in_time t = { .limit_ms = 1000 };
     do {
@@ -458,7 +455,7 @@ Test(client_call, a_session_that_opened_late_is_used, .timeout = 60)
     close_all();
 }
 
-Test(client_call, a_fresh_ticket_and_a_new_map_are_not_waited_for, .timeout = 60)
+Test(client_call, calls_do_not_wait_for_a_ticket_refresh_or_a_new_member_map, .timeout = 60)
 {
     struct in_time t = { .limit_ms = 1000 };
     do {
@@ -478,7 +475,7 @@ Test(client_call, a_fresh_ticket_and_a_new_map_are_not_waited_for, .timeout = 60
 }
 
 /* A HELLO reply carries a member map, which must not trigger further HELLOs endlessly. */
-Test(client_call, members_were_greeted_for_ever, .timeout = 60)
+Test(client_call, hello_requests_are_not_repeated_endlessly, .timeout = 60)
 {
     open_all(3, 3);
     cr_assert_eq(login(), ERR_OK);
@@ -506,7 +503,7 @@ Test(client_call,
     } while (in_time_again(&t));
 }
 
-Test(client_call, what_was_authorized_at_one_core_is_never_asked_of_two, .timeout = 60)
+Test(client_call, a_request_with_a_key_authorization_is_never_hedged, .timeout = 60)
 {
     static const uint8_t id[16] = { 1 }, authorization[16] = { 2 };
     const struct ringkeep_key key = { .object_id = id, .authorization = authorization };
@@ -526,7 +523,7 @@ Test(client_call, what_was_authorized_at_one_core_is_never_asked_of_two, .timeou
     close_all();
 }
 
-Test(client_call, second_attempts_stay_within_their_part_of_the_requests, .timeout = 60)
+Test(client_call, hedges_and_retries_stay_within_their_budgets, .timeout = 60)
 {
     struct client_budget b;
     unsigned hedges = 0, retries = 0;
@@ -544,7 +541,7 @@ Test(client_call, second_attempts_stay_within_their_part_of_the_requests, .timeo
     cr_expect(client_budget_retry(&b, 2000), "a client that does little else goes on, slowly");
 }
 
-Test(client_call, a_slow_member_gets_less, .timeout = 60)
+Test(client_call, a_slow_member_receives_fewer_requests, .timeout = 60)
 {
     uint64_t tried = 0;
     unsigned slow_turns = 0;
@@ -589,7 +586,7 @@ Test(client_call, hostile_answers_are_clean_errors, .timeout = 60)
     close_all();
 }
 
-Test(client_call, an_answer_that_comes_twice_ends_the_connection_and_counts_once, .timeout = 60)
+Test(client_call, a_duplicate_reply_closes_the_connection_without_failing_the_call, .timeout = 60)
 {
     struct ringkeep_counters counters;
     open_all(1, 1);
@@ -603,7 +600,7 @@ Test(client_call, an_answer_that_comes_twice_ends_the_connection_and_counts_once
     close_all();
 }
 
-Test(client_call, hostile_greetings_are_clean_errors, .timeout = 60)
+Test(client_call, hostile_hello_replies_are_clean_errors, .timeout = 60)
 {
     static const enum fake_fault hostile[] = { FAKE_GARBAGE,  FAKE_NOISE,     FAKE_WRONG_ID,
                                                FAKE_TOO_LONG, FAKE_TRUNCATED, FAKE_CLOSE };
@@ -710,7 +707,7 @@ Test(client_call, the_map_is_fetched_when_its_epoch_changes, .timeout = 60)
     close_all();
 }
 
-Test(client_call, another_history_is_taken_once, .timeout = 60)
+Test(client_call, a_call_retries_once_after_the_recovery_epoch_changes, .timeout = 60)
 {
     open_all(1, 1);
     cr_assert_eq(login(), ERR_OK);
@@ -760,7 +757,7 @@ Test(client_call, threads_see_no_error_while_members_die, .timeout = 60)
 
 /* -- fork ------------------------------------------------------------------------------------- */
 
-Test(client_call, a_child_drops_the_client_without_disturbing_the_parent, .timeout = 60)
+Test(client_call, a_forked_child_drops_the_client_without_disturbing_the_parent, .timeout = 60)
 {
     int status = 0;
     open_all(1, 1);

@@ -15,7 +15,7 @@ struct model {
 
 static uint64_t seed;
 
-static unsigned randomness(unsigned below)
+static unsigned random_below(unsigned below)
 {
     seed = seed * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
     return (unsigned)(seed >> 33) % below;
@@ -57,8 +57,8 @@ static void change(struct model *m, struct client_changes *c, unsigned count)
 {
     char text[32];
     for (unsigned i = 0; i < count; i++) {
-        const unsigned handle = 1 + randomness(HANDLES - 1);
-        if (m->version[handle] != 0 && randomness(3) == 0) {
+        const unsigned handle = 1 + random_below(HANDLES - 1);
+        if (m->version[handle] != 0 && random_below(3) == 0) {
             m->version[handle] = 0;
             cr_assert_eq(client_changes_gone(c, handle), ERR_OK);
             continue;
@@ -69,7 +69,7 @@ static void change(struct model *m, struct client_changes *c, unsigned count)
     }
 }
 
-Test(client_catalogue, is_what_its_changes_make_it, .timeout = 60)
+Test(client_catalogue, matches_a_model_after_random_changes, .timeout = 60)
 {
     struct model truth = { 0 }, reported = { 0 };
     struct client_catalogue *now = client_catalogue_make();
@@ -79,7 +79,7 @@ Test(client_catalogue, is_what_its_changes_make_it, .timeout = 60)
         struct client_catalogue *next = client_catalogue_make();
         struct model shown = { 0 };
         const struct ringkeep_news news = { put, take, &reported };
-        change(&truth, &changes, randomness(round % 50 == 0 ? 700 : 5));
+        change(&truth, &changes, random_below(round % 50 == 0 ? 700 : 5));
         cr_assert_eq(client_catalogue_apply(now, &changes, next), ERR_OK);
         client_catalogue_each(next, put, &shown);
         cr_assert_eq(memcmp(&shown, &truth, sizeof truth), 0, "round %u", round);

@@ -34,7 +34,7 @@ static enum err read_text(const char *text, struct client_config *out, char erro
     return e;
 }
 
-Test(client_config, reads_all_and_settles_paths_by_the_directory, .timeout = 60)
+Test(client_config, relative_paths_are_resolved_against_the_configuration_directory, .timeout = 60)
 {
     struct client_config c;
     char error[256];
@@ -63,7 +63,7 @@ static enum err read_cluster(const char *text,
     return e;
 }
 
-Test(client_config, up_to_ten_clusters_stand_in_one_file, .timeout = 60)
+Test(client_config, one_file_configures_up_to_ten_clusters, .timeout = 60)
 {
     struct client_config c;
     char error[256];
@@ -85,10 +85,10 @@ Test(client_config, up_to_ten_clusters_stand_in_one_file, .timeout = 60)
 }
 
 struct bad {
-    const char *text, *says;
+    const char *text, *message;
 };
 
-Test(client_config, every_mistake_is_said_with_its_file, .timeout = 60)
+Test(client_config, every_error_message_names_the_cause_and_the_file, .timeout = 60)
 {
     static const struct bad bad[] = {
         { "[client]\nkeys = a\n" CLUSTER, "keys" },
@@ -104,12 +104,12 @@ Test(client_config, every_mistake_is_said_with_its_file, .timeout = 60)
         struct client_config c;
         char error[256] = "";
         cr_expect_eq(read_text(bad[i].text, &c, error), ERR_CONFIG, "%s", bad[i].text);
-        cr_expect_not_null(strstr(error, bad[i].says), "%s", error);
+        cr_expect_not_null(strstr(error, bad[i].message), "%s", error);
         cr_expect_not_null(strstr(error, path), "%s", error);
     }
 }
 
-Test(client_config, open_says_what_is_missing, .timeout = 60)
+Test(client_config, open_names_the_missing_file, .timeout = 60)
 {
     struct ringkeep_client *c = NULL;
     const char *text = NULL;
@@ -156,7 +156,7 @@ static void expect_same(const struct envelope_pinned *a, const struct envelope_p
     cr_expect_arr_eq(x, y, n);
 }
 
-Test(client_pins, survive_the_file_with_its_rights, .timeout = 60)
+Test(client_pins, pins_round_trip_through_a_file_that_only_its_owner_may_write, .timeout = 60)
 {
     struct envelope_pinned p = some_pins(5, 6), back;
     struct stat info;
@@ -174,7 +174,7 @@ Test(client_pins, survive_the_file_with_its_rights, .timeout = 60)
 }
 
 /* In a shared directory such as /tmp, another user could plant pins and receive our passwords. */
-Test(client_pins, of_another_user_are_not_taken, .timeout = 60)
+Test(client_pins, a_pin_file_owned_by_another_user_is_refused, .timeout = 60)
 {
     const struct envelope_pinned p = some_pins(5, 6);
     struct envelope_pinned back;

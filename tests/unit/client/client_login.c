@@ -59,7 +59,7 @@ Test(client_login, a_wrong_password_is_tried_once, .timeout = 60)
     close_all();
 }
 
-Test(client_login, no_quorum_at_one_member_is_waited_out, .timeout = 60)
+Test(client_login, a_login_is_retried_while_members_lack_quorum, .timeout = 60)
 {
     open_all(2);
     fake_cluster_script(&f, 0, FRAME_LOGIN, FAKE_ERROR, ERR_NO_QUORUM, 2);
@@ -81,7 +81,7 @@ Test(client_login, a_password_can_be_changed, .timeout = 60)
 
 /* Changing the password of an empty keyring replaces its key, which invalidates the ticket. The
  * client must log in again by itself, so that C_SetPIN does not end the login. */
-Test(client_login, who_changes_a_password_stays_logged_in, .timeout = 60)
+Test(client_login, changing_a_password_keeps_the_caller_logged_in, .timeout = 60)
 {
     open_all(1);
     f.key_again = true;
@@ -98,7 +98,7 @@ Test(client_login, who_changes_a_password_stays_logged_in, .timeout = 60)
     close_all();
 }
 
-Test(client_login, a_change_whose_answer_is_lost_is_found_out, .timeout = 60)
+Test(client_login, a_password_change_succeeds_although_its_reply_is_lost, .timeout = 60)
 {
     open_all(2);
     fake_cluster_script(&f, 0, FRAME_PASSWORD, FAKE_DO_CLOSE, ERR_OK, 1);
@@ -108,7 +108,7 @@ Test(client_login, a_change_whose_answer_is_lost_is_found_out, .timeout = 60)
     close_all();
 }
 
-Test(client_login, a_lapsed_activation_sends_the_login_to_another_member, .timeout = 60)
+Test(client_login, an_expired_ped_activation_sends_the_login_to_another_member, .timeout = 60)
 {
     open_all(2);
     for (unsigned i = 0; i < 2; i++) {
@@ -210,7 +210,7 @@ Test(client_login, a_list_of_members_that_nobody_signed_changes_no_pins, .timeou
     close_all();
 }
 
-Test(client_login, one_member_of_three_changes_no_list_alone, .timeout = 60)
+Test(client_login, one_signer_of_three_cannot_change_the_pinned_member_list, .timeout = 60)
 {
     open_all(3);
     const uint64_t before = f.membership_version++;
@@ -222,7 +222,7 @@ Test(client_login, one_member_of_three_changes_no_list_alone, .timeout = 60)
     close_all();
 }
 
-Test(client_login, a_stranger_s_login_key_gets_no_password, .timeout = 60)
+Test(client_login, no_password_is_sent_to_a_login_key_from_an_unknown_signer, .timeout = 60)
 {
     open_all(1);
     fake_cluster_rotate(&f);
@@ -232,7 +232,7 @@ Test(client_login, a_stranger_s_login_key_gets_no_password, .timeout = 60)
     close_all();
 }
 
-Test(client_login, without_pins_there_is_no_login, .timeout = 60)
+Test(client_login, login_fails_if_the_pin_file_is_missing_or_world_writable, .timeout = 60)
 {
     open_all(1);
     (void)unlink(fake_cluster_path(&f, "login.state"));
@@ -245,7 +245,7 @@ Test(client_login, without_pins_there_is_no_login, .timeout = 60)
     close_all();
 }
 
-Test(client_login, a_login_reply_that_is_not_the_core_s_is_dropped, .timeout = 60)
+Test(client_login, a_login_reply_that_the_core_did_not_authenticate_is_rejected, .timeout = 60)
 {
     open_all(1);
     fake_cluster_script(&f, 0, FRAME_LOGIN, FAKE_BARE, ERR_OK, 0);
@@ -257,7 +257,7 @@ Test(client_login, a_login_reply_that_is_not_the_core_s_is_dropped, .timeout = 6
 }
 
 /* Verification also fails harmlessly when a member joins between the challenge and the reply. */
-Test(client_login, an_answer_that_does_not_fit_is_asked_for_once_more, .timeout = 60)
+Test(client_login, a_login_is_retried_after_a_reply_fails_verification, .timeout = 60)
 {
     open_all(1);
     fake_cluster_script(&f, 0, FRAME_LOGIN, FAKE_TAMPER, ERR_OK, 1);
@@ -300,7 +300,7 @@ static bool on_made(void *arg, const struct ringkeep_object *o)
     return true;
 }
 
-Test(client_login, session_objects_come_as_blobs_and_are_no_write, .timeout = 60)
+Test(client_login, a_session_object_is_returned_as_a_blob_without_a_replicated_write, .timeout = 60)
 {
     static const uint8_t list[] = { 0, 0, 0, 0, 8, 0, 0, 0, 4, 0, 0, 0, 0, 0, 0, 0 };
     BUF_SCOPED blob = { 0 };
@@ -346,7 +346,7 @@ static unsigned find(void)
     return count;
 }
 
-Test(client_find, pages_are_read_once_and_again_when_changed, .timeout = 60)
+Test(client_find, the_object_list_is_cached_until_the_keyring_or_the_login_changes, .timeout = 60)
 {
     open_all(1);
     add_objects(40, false);
@@ -364,7 +364,7 @@ Test(client_find, pages_are_read_once_and_again_when_changed, .timeout = 60)
     close_all();
 }
 
-Test(client_find, another_history_empties_the_cache, .timeout = 60)
+Test(client_find, a_new_recovery_epoch_empties_the_object_cache, .timeout = 60)
 {
     open_all(1);
     add_objects(5, false);
@@ -395,7 +395,7 @@ static bool calls_back(void *arg, const struct ringkeep_object *o)
     return true;
 }
 
-Test(client_find, callbacks_may_stop_and_call_back, .timeout = 60)
+Test(client_find, a_callback_may_stop_the_listing_or_reenter_the_library, .timeout = 60)
 {
     unsigned count = 0;
     open_all(1);

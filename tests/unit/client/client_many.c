@@ -36,7 +36,7 @@ static void close_all(void)
 #define THREADS 12u
 
 /* The member's session counts for the single connection. Protected by the fake cluster's lock. */
-static unsigned open_sessions, most_sessions, refused;
+static unsigned open_sessions, peak_sessions, refused;
 
 static void answer_error(const struct frame *request, enum err e, struct buf *out)
 {
@@ -62,7 +62,7 @@ static void count_sessions(const struct frame *request, struct buf *out)
         return;
     }
     open_sessions++;
-    most_sessions = open_sessions > most_sessions ? open_sessions : most_sessions;
+    peak_sessions = open_sessions > peak_sessions ? open_sessions : peak_sessions;
 }
 
 static int use_keyring(unsigned number)
@@ -77,11 +77,11 @@ static int use_keyring(unsigned number)
 static void open_counted(void)
 {
     open_all(1);
-    open_sessions = most_sessions = refused = 0;
+    open_sessions = peak_sessions = refused = 0;
     f.twist = count_sessions;
 }
 
-Test(client_many, the_257th_keyring_of_a_program_failed_for_good, .timeout = 60)
+Test(client_many, an_application_can_use_more_keyrings_than_the_session_limit, .timeout = 60)
 {
     open_counted();
     for (unsigned round = 0; round < 2; round++) {
@@ -90,7 +90,7 @@ Test(client_many, the_257th_keyring_of_a_program_failed_for_good, .timeout = 60)
         }
     }
     cr_expect_eq(refused, 0);
-    cr_expect_gt(most_sessions, LIMIT_SESSIONS_PER_CONNECTION / 2, "those in use stay open");
+    cr_expect_gt(peak_sessions, LIMIT_SESSIONS_PER_CONNECTION / 2, "those in use stay open");
     for (unsigned i = 0; i < 10; i++) {
         cr_assert_eq(use_keyring(KEYRINGS - 1), ERR_OK);
     }
@@ -108,7 +108,7 @@ static void *use_many(void *arg)
     return (void *)failed;
 }
 
-Test(client_many, threads_share_what_sessions_a_member_takes, .timeout = 60)
+Test(client_many, concurrent_threads_stay_within_the_session_limit, .timeout = 60)
 {
     pthread_t thread[THREADS];
     unsigned first[THREADS];
@@ -126,7 +126,7 @@ Test(client_many, threads_share_what_sessions_a_member_takes, .timeout = 60)
     close_all();
 }
 
-Test(client_many, a_session_with_a_request_under_way_is_not_closed_for_another)
+Test(client_many, a_session_with_a_request_in_flight_is_not_evicted)
 {
     struct client_conn conn = { .fd = -1 };
     struct client_slot slot = { .session = 30 };
@@ -147,21 +147,21 @@ Test(client_many, a_session_with_a_request_under_way_is_not_closed_for_another)
 
 static uint8_t asked_id[8][ID_SIZE];
 static uint64_t asked_base[8];
-static unsigned asked, old_from; /* writes after the first `old_from` fail; 0 disables this */
+static unsigned writes_seen, old_from; /* writes after the first `old_from` fail; 0 disables this */
 
 static void note_write(const struct frame *request, struct buf *out)
 {
     MESSAGE_SCOPED *arena = NULL;
     void *q = NULL;
-    if (request->type != FRAME_GENERATE || asked == 8) {
+    if (request->type != FRAME_GENERATE || writes_seen == 8) {
         return;
     }
     cr_assert_eq(message_unpack(&ringkeep__generate__descriptor, request->payload, &arena, &q),
                  ERR_OK);
     const Ringkeep__Write *write = ((const Ringkeep__Generate *)q)->write;
-    memcpy(asked_id[asked], write->request_id.data, ID_SIZE);
-    asked_base[asked++] = write->base_index;
-    if (old_from > 0 && asked > old_from) {
+    memcpy(asked_id[writes_seen], write->request_id.data, ID_SIZE);
+    asked_base[writes_seen++] = write->base_index;
+    if (old_from > 0 && writes_seen > old_from) {
         answer_error(request, ERR_TOO_OLD, out);
     }
 }
@@ -183,18 +183,18 @@ static void open_idle(void)
         ERR_OK);
     f.index += 2 * LIMIT_OUTCOME_WINDOW;
     f.twist = note_write;
-    asked = old_from = 0;
+    writes_seen = old_from = 0;
 }
 
 static void expect_another_write(void)
 {
-    cr_assert_eq(asked, 2);
+    cr_assert_eq(writes_seen, 2);
     cr_expect_neq(memcmp(asked_id[0], asked_id[1], ID_SIZE), 0, "under another id");
     cr_expect_eq(asked_base[1], asked_base[0] + 2 * LIMIT_OUTCOME_WINDOW);
     cr_expect_eq(f.write_count, 1);
 }
 
-Test(client_many, the_first_write_after_a_long_pause_had_an_unknown_outcome, .timeout = 60)
+Test(client_many, a_write_refused_as_too_old_is_resent_under_a_new_id, .timeout = 60)
 {
     open_idle();
     fake_cluster_script(&f, 0, FRAME_GENERATE, FAKE_ERROR, ERR_TOO_OLD, 1);
@@ -208,12 +208,10 @@ static void on_made(void *arg, const struct ringkeep_result *r)
     *(int *)arg = r->error;
 }
 
-Test(client_many,
-     the_first_write_of_a_queue_after_a_long_pause_had_an_unknown_outcome,
-     .timeout = 60)
+Test(client_many, a_queued_write_refused_as_too_old_is_resent_under_a_new_id, .timeout = 60)
 {
     struct ringkeep_queue *q = NULL;
-    const struct ringkeep_keygen_params recipe = {
+    const struct ringkeep_keygen_params params = {
         .mechanism = 0x1080, .template_tlv = list, .template_size = sizeof(list), .token = true
     };
     int error = -1;
@@ -222,7 +220,7 @@ Test(client_many,
     cr_assert_eq(ringkeep_queue_open(c, f.keyring_id, 4, 0, &q), ERR_OK);
     f.index += 2 * LIMIT_OUTCOME_WINDOW;
     fake_cluster_script(&f, 0, FRAME_GENERATE, FAKE_ERROR, ERR_TOO_OLD, 1);
-    cr_assert_eq(ringkeep_queue_generate(q, &recipe, on_made, &error), ERR_OK);
+    cr_assert_eq(ringkeep_queue_generate(q, &params, on_made, &error), ERR_OK);
     while (ringkeep_queue_pending(q) > 0) {
         (void)ringkeep_queue_poll(q, 1000);
     }
@@ -232,13 +230,13 @@ Test(client_many,
     close_all();
 }
 
-Test(client_many, a_write_that_may_have_been_done_is_never_made_another_write, .timeout = 60)
+Test(client_many, a_possibly_applied_write_is_never_resent_under_a_new_id, .timeout = 60)
 {
     open_idle();
     old_from = 1;
     fake_cluster_script(&f, 0, FRAME_GENERATE, FAKE_DO_CLOSE, ERR_OK, 1);
     cr_expect_eq(generate(), ERR_TOO_OLD);
-    cr_expect_eq(asked, 2);
+    cr_expect_eq(writes_seen, 2);
     cr_expect_eq(memcmp(asked_id[0], asked_id[1], ID_SIZE), 0);
     cr_expect_eq(f.write_count, 1);
     close_all();
@@ -251,31 +249,31 @@ Test(client_many, a_write_that_may_have_been_done_is_never_made_another_write, .
 static void lose_majority(const struct frame *request, struct buf *out)
 {
     if (request->type == FRAME_GENERATE) {
-        answer_error(request, asked++ == 0 ? ERR_UNKNOWN_OUTCOME : ERR_NO_QUORUM, out);
+        answer_error(request, writes_seen++ == 0 ? ERR_UNKNOWN_OUTCOME : ERR_NO_QUORUM, out);
     }
 }
 
-static void lose_room(const struct frame *request, struct buf *out)
+static void report_full_disk(const struct frame *request, struct buf *out)
 {
     if (request->type == FRAME_GENERATE) {
-        answer_error(request, asked++ == 0 ? ERR_UNKNOWN_OUTCOME : ERR_FULL, out);
+        answer_error(request, writes_seen++ == 0 ? ERR_UNKNOWN_OUTCOME : ERR_FULL, out);
     }
 }
 
-Test(client_many, a_full_disk_hid_that_a_write_may_have_been_done, .timeout = 60)
+Test(client_many, a_full_disk_error_does_not_hide_an_unknown_outcome, .timeout = 60)
 {
     open_idle();
-    f.twist = lose_room;
+    f.twist = report_full_disk;
     cr_expect_eq(generate(), ERR_UNKNOWN_OUTCOME);
-    cr_expect_eq(asked, 2);
+    cr_expect_eq(writes_seen, 2);
     cr_expect_eq(generate(), ERR_FULL);
     close_all();
 }
 
-Test(client_many, an_unknown_outcome_was_lost_behind_later_errors, .timeout = 60)
+Test(client_many, later_quorum_errors_do_not_hide_an_unknown_outcome, .timeout = 60)
 {
     struct ringkeep_queue *q = NULL;
-    const struct ringkeep_keygen_params recipe = {
+    const struct ringkeep_keygen_params params = {
         .mechanism = 0x1080, .template_tlv = list, .template_size = sizeof(list), .token = true
     };
     int error = -1;
@@ -283,22 +281,22 @@ Test(client_many, an_unknown_outcome_was_lost_behind_later_errors, .timeout = 60
     f.twist = lose_majority;
     ringkeep_set_call_ms(c, 400);
     cr_expect_eq(generate(), ERR_UNKNOWN_OUTCOME);
-    cr_expect_gt(asked, 1);
-    asked = 0;
+    cr_expect_gt(writes_seen, 1);
+    writes_seen = 0;
     cr_assert_eq(ringkeep_queue_open(c, f.keyring_id, 4, 0, &q), ERR_OK);
-    cr_assert_eq(ringkeep_queue_generate(q, &recipe, on_made, &error), ERR_OK);
+    cr_assert_eq(ringkeep_queue_generate(q, &params, on_made, &error), ERR_OK);
     while (ringkeep_queue_pending(q) > 0) {
         (void)ringkeep_queue_poll(q, 1000);
     }
     cr_expect_eq(error, ERR_UNKNOWN_OUTCOME);
-    cr_expect_gt(asked, 1);
+    cr_expect_gt(writes_seen, 1);
     ringkeep_queue_close(q);
     close_all();
 }
 
 /* -- many applications -- */
 
-Test(client_many, programs_that_began_at_once_all_chose_the_first_member, .timeout = 60)
+Test(client_many, new_clients_spread_their_first_request_over_all_members, .timeout = 60)
 {
     unsigned chosen[3] = { 0 };
     open_all(3);

@@ -121,7 +121,7 @@ static bool all_have_signed(void)
     return all;
 }
 
-static uint64_t second_attempts(void)
+static uint64_t hedge_count(void)
 {
     struct ringkeep_counters counters;
     ringkeep_counters(c, &counters);
@@ -146,8 +146,7 @@ Test(client_queue, every_call_gets_its_own_answer, .timeout = 60)
     open_all(3, 64, 0);
     const unsigned rounds = sign_until_all_have();
     cr_expect_eq(good, CALLS * rounds);
-    ringkeep_counters(
-        c, &counters); /* each hedge or failover may open another session */
+    ringkeep_counters(c, &counters); /* each hedge or failover may open another session */
     cr_expect_lt(fake_cluster_seen_all(&f, FRAME_OPEN), 10 + counters.hedges + counters.failovers,
                  "a session is a lane's, not a call's");
     close_all();
@@ -156,8 +155,8 @@ Test(client_queue, every_call_gets_its_own_answer, .timeout = 60)
 /* Signs one round. Returns true if one member received every request except the hedged ones. */
 static bool one_signs_all(void)
 {
-    unsigned before[FAKE_MEMBERS] = { 0 }, sum = 0, most = 0;
-    const uint64_t earlier = second_attempts();
+    unsigned before[FAKE_MEMBERS] = { 0 }, sum = 0, busiest = 0;
+    const uint64_t earlier = hedge_count();
     for (unsigned i = 0; i < f.count; i++) {
         before[i] = fake_cluster_seen(&f, i, FRAME_SIGN);
     }
@@ -167,14 +166,14 @@ static bool one_signs_all(void)
     for (unsigned i = 0; i < f.count; i++) {
         const unsigned seen = fake_cluster_seen(&f, i, FRAME_SIGN) - before[i];
         sum += seen;
-        most = seen > most ? seen : most;
+        busiest = seen > busiest ? seen : busiest;
     }
-    return sum - most <= second_attempts() - earlier;
+    return sum - busiest <= hedge_count() - earlier;
 }
 
 /* Calls move away from a slow member, and one member may get an entire round by chance. The test
  * therefore requires several consecutive single-member rounds out of many. */
-Test(client_queue, one_member_where_one_was_asked_for, .timeout = 60)
+Test(client_queue, a_queue_with_a_spread_of_one_uses_a_single_member, .timeout = 60)
 {
     const unsigned wanted = 4;
     unsigned in_a_row = 0;
@@ -189,7 +188,7 @@ Test(client_queue, one_member_where_one_was_asked_for, .timeout = 60)
     close_all();
 }
 
-Test(client_queue, more_than_its_depth_is_refused, .timeout = 60)
+Test(client_queue, calls_beyond_the_queue_depth_are_refused, .timeout = 60)
 {
     open_all(1, 2, 0);
     cr_expect_eq(submit(0), ERR_OK);
@@ -204,7 +203,7 @@ Test(client_queue, more_than_its_depth_is_refused, .timeout = 60)
     close_all();
 }
 
-Test(client_queue, wrong_arguments_take_no_place, .timeout = 60)
+Test(client_queue, an_invalid_call_occupies_no_queue_slot, .timeout = 60)
 {
     struct ringkeep_queue *none = NULL;
     const struct ringkeep_use keyless = { .operation = RINGKEEP_SIGN,
@@ -221,7 +220,7 @@ Test(client_queue, wrong_arguments_take_no_place, .timeout = 60)
     close_all();
 }
 
-Test(client_queue, refusals_come_back_and_are_not_asked_twice, .timeout = 60)
+Test(client_queue, a_refusal_is_returned_without_a_retry, .timeout = 60)
 {
     open_all(1, 4, 0);
     fake_cluster_script_all(&f, FRAME_SIGN, FAKE_ERROR, ERR_KEY_USAGE, 1);
@@ -232,7 +231,7 @@ Test(client_queue, refusals_come_back_and_are_not_asked_twice, .timeout = 60)
     close_all();
 }
 
-Test(client_queue, a_member_that_breaks_costs_no_call, .timeout = 120)
+Test(client_queue, no_call_fails_when_one_member_breaks_the_protocol, .timeout = 120)
 {
     static const enum fake_fault faults[] = { FAKE_CLOSE,    FAKE_GARBAGE,   FAKE_NOISE,
                                               FAKE_WRONG_ID, FAKE_TOO_LONG,  FAKE_TRUNCATED,
@@ -248,7 +247,7 @@ Test(client_queue, a_member_that_breaks_costs_no_call, .timeout = 120)
     }
 }
 
-Test(client_queue, what_one_member_cannot_answer_another_does, .timeout = 60)
+Test(client_queue, calls_fail_over_from_a_sealed_member, .timeout = 60)
 {
     open_all(2, 16, 0);
     fake_cluster_script(&f, first_choice(), FRAME_SIGN, FAKE_ERROR, ERR_SEALED, 0);
@@ -270,7 +269,7 @@ Test(client_queue, a_session_that_is_gone_is_opened_again, .timeout = 60)
     close_all();
 }
 
-Test(client_queue, a_dead_member_is_left_and_taken_back, .timeout = 60)
+Test(client_queue, a_stopped_member_is_skipped_and_used_again_after_its_restart, .timeout = 60)
 {
     open_all(2, 128, 0); /* deeper than one member's share of calls */
     fake_cluster_stop(&f, 0);
@@ -290,14 +289,14 @@ Test(client_queue, a_dead_member_is_left_and_taken_back, .timeout = 60)
 
 /* -- unresponsive members -- */
 
-Test(client_queue, a_silent_member_s_calls_go_on_at_another, .timeout = 60)
+Test(client_queue, queued_calls_to_a_silent_member_are_hedged, .timeout = 60)
 {
     bool asked = false;
     for (unsigned attempts = 0; attempts < 20 && !asked; attempts++) {
         retried_if(attempts > 0, "the silent member was not asked");
         open_all(3, 30, 0);
         const unsigned silent = first_choice();
-        const uint64_t earlier = second_attempts();
+        const uint64_t earlier = hedge_count();
         fake_cluster_script(&f, silent, FRAME_SIGN, FAKE_SILENT, ERR_OK, 0);
         for (unsigned n = 0; n < 30; n++) {
             cr_assert_eq(submit(n), ERR_OK);
@@ -305,7 +304,7 @@ Test(client_queue, a_silent_member_s_calls_go_on_at_another, .timeout = 60)
         drain();
         cr_expect_eq(good, 30, "error %d", last_error);
         asked = fake_cluster_seen(&f, silent, FRAME_SIGN) > 0;
-        cr_expect(!asked || second_attempts() > earlier, "no second try");
+        cr_expect(!asked || hedge_count() > earlier, "no second try");
         close_all();
     }
     cr_expect(asked, "the silent member was never asked");
@@ -313,7 +312,7 @@ Test(client_queue, a_silent_member_s_calls_go_on_at_another, .timeout = 60)
 
 /* When a queue's only member stops responding, its calls must move to another member without
  * waiting for the periodic member check, which takes up to a second. */
-Test(client_queue, a_silent_member_s_calls_waited_where_no_other_job_was_open, .timeout = 60)
+Test(client_queue, a_single_member_queue_leaves_a_silent_member_promptly, .timeout = 60)
 {
     struct in_time t = { .limit_ms = LIMIT_SILENCE_MS / 2 };
     do {
@@ -335,7 +334,7 @@ Test(client_queue, a_silent_member_s_calls_waited_where_no_other_job_was_open, .
     } while (in_time_again(&t));
 }
 
-Test(client_queue, a_late_answer_is_dropped_and_costs_no_connection, .timeout = 60)
+Test(client_queue, a_late_reply_is_discarded_without_closing_the_connection, .timeout = 60)
 {
     open_all(2, 8, 0);
     const struct fake_member *slow = &f.member[first_choice()];
@@ -355,7 +354,7 @@ Test(client_queue, a_late_answer_is_dropped_and_costs_no_connection, .timeout = 
     close_all();
 }
 
-Test(client_queue, its_descriptor_reports_of_an_answer, .timeout = 60)
+Test(client_queue, a_call_completes_when_the_caller_polls_the_queue_descriptor, .timeout = 60)
 {
     open_all(1, 8, 0);
     struct pollfd fd = { ringkeep_queue_fd(q), POLLIN, 0 };
@@ -386,7 +385,7 @@ static uint64_t connections(void)
     return counters.connections;
 }
 
-Test(client_queue, it_has_the_connections_of_all_calls, .timeout = 60)
+Test(client_queue, a_queue_shares_connection_and_session_with_synchronous_calls, .timeout = 60)
 {
     open_all(1, 8, 0);
     sign_all();
@@ -396,7 +395,7 @@ Test(client_queue, it_has_the_connections_of_all_calls, .timeout = 60)
     close_all();
 }
 
-Test(client_queue, closing_with_calls_under_way_costs_nobody_a_connection, .timeout = 60)
+Test(client_queue, closing_a_queue_with_pending_calls_keeps_the_connection, .timeout = 60)
 {
     open_all(1, 40, 0);
     for (unsigned n = 0; n < 40; n++) {
@@ -411,7 +410,7 @@ Test(client_queue, closing_with_calls_under_way_costs_nobody_a_connection, .time
     close_all();
 }
 
-Test(client_queue, its_descriptor_reports_of_an_answer_that_another_call_read, .timeout = 60)
+Test(client_queue, the_queue_descriptor_signals_a_reply_that_another_call_read, .timeout = 60)
 {
     open_all(1, 8, 0);
     struct pollfd fd = { ringkeep_queue_fd(q), POLLIN, 0 };
@@ -456,7 +455,7 @@ Test(client_queue, threads_and_a_queue_lose_no_call_while_members_die, .timeout 
     close_all();
 }
 
-Test(client_queue, it_signed_after_a_logout, .timeout = 60)
+Test(client_queue, a_queue_cannot_sign_after_logout, .timeout = 60)
 {
     open_all(2, 8, 0);
     sign_all();
@@ -488,8 +487,8 @@ static void on_made(void *arg, const struct ringkeep_result *r)
 static int generate_as(bool token)
 {
     static const uint8_t list[] = { 0, 0, 0, 0, 8, 0, 0, 0, 4, 0, 0, 0, 0, 0, 0, 0 };
-    const struct ringkeep_keygen_params recipe = { 0x1080, list, sizeof(list), NULL, 0, token };
-    return ringkeep_queue_generate(q, &recipe, on_made, NULL);
+    const struct ringkeep_keygen_params params = { 0x1080, list, sizeof(list), NULL, 0, token };
+    return ringkeep_queue_generate(q, &params, on_made, NULL);
 }
 
 static int generate(void)
@@ -497,7 +496,7 @@ static int generate(void)
     return generate_as(true);
 }
 
-Test(client_queue, a_write_that_is_redone_is_the_same_write, .timeout = 60)
+Test(client_queue, a_retried_queued_write_keeps_its_request_id, .timeout = 60)
 {
     static const enum fake_fault lost[] = { FAKE_DO_CLOSE, FAKE_DO_ERROR };
     for (unsigned i = 0; i < 2; i++) {
@@ -518,7 +517,7 @@ Test(client_queue, a_write_that_is_redone_is_the_same_write, .timeout = 60)
 }
 
 /* A write that waits for quorum must not block the queue's other calls. */
-Test(client_queue, a_write_that_must_wait_holds_nobody_up, .timeout = 60)
+Test(client_queue, a_write_waiting_for_quorum_does_not_block_other_calls, .timeout = 60)
 {
     open_all(3, 8, 0);
     made = 0;
@@ -540,7 +539,7 @@ Test(client_queue, a_write_that_must_wait_holds_nobody_up, .timeout = 60)
     close_all();
 }
 
-Test(client_queue, a_write_without_an_answer_is_in_divergence, .timeout = 60)
+Test(client_queue, a_write_without_a_reply_has_an_unknown_outcome, .timeout = 60)
 {
     open_all(1, 8, 0);
     fake_cluster_script_all(&f, FRAME_GENERATE, FAKE_SILENT, ERR_OK, 0);
@@ -553,7 +552,7 @@ Test(client_queue, a_write_without_an_answer_is_in_divergence, .timeout = 60)
 }
 
 /* Generating a session key can take longer than a signature, so LIMIT_REQUEST_MS must not apply. */
-Test(client_queue, a_session_key_was_cut_off_after_five_seconds, .timeout = 60)
+Test(client_queue, slow_session_key_generation_is_not_resent, .timeout = 60)
 {
     open_all(1, 8, 0);
     fake_cluster_script_all(&f, FRAME_GENERATE, FAKE_SILENT, ERR_OK, 0);
@@ -565,7 +564,7 @@ Test(client_queue, a_session_key_was_cut_off_after_five_seconds, .timeout = 60)
     close_all();
 }
 
-Test(client_queue, closing_ends_what_is_under_way_once, .timeout = 60)
+Test(client_queue, closing_a_queue_cancels_each_pending_call_once, .timeout = 60)
 {
     open_all(1, 8, 0);
     for (unsigned n = 0; n < 8; n++) {

@@ -44,7 +44,7 @@ static void connect_and_break(void)
     }
 }
 
-Test(client_second, a_program_was_aborted_when_two_members_broke_off_in_a_second_try, .timeout = 60)
+Test(client_second, a_call_succeeds_although_two_connections_break_during_hedging, .timeout = 60)
 {
     const char *text = "";
     uint8_t out[4];

@@ -24,7 +24,7 @@ static void close_all(void)
 
 /* A core batches concurrent requests, so one busy member is more efficient than three that must
  * each wake up. */
-Test(client_steering, short_calls_keep_together, .timeout = 60)
+Test(client_steering, short_calls_fill_one_member_before_the_next_is_used, .timeout = 60)
 {
     unsigned at[64] = { 0 }, members = 0;
     open_all();

@@ -30,11 +30,11 @@ static void close_all(void)
 
 TestSuite(client_together, .init = open_all, .fini = close_all, .timeout = 60);
 
-Test(client_together, ids_begin_alike_for_a_while_and_all_differ)
+Test(client_together, consecutive_writes_get_unique_ids_with_a_shared_prefix)
 {
     enum { RUNS = 8, COUNT = RUNS * LIMIT_IDS_TOGETHER };
     static struct client_ids ids[COUNT];
-    unsigned beginnings = 0;
+    unsigned prefix_changes = 0;
     for (unsigned i = 0; i < COUNT; i++) {
         Ringkeep__Write write;
         client_ops_begin_write(c, &ids[i], &write);
@@ -47,12 +47,12 @@ Test(client_together, ids_begin_alike_for_a_while_and_all_differ)
             cr_assert_arr_neq(ids[i].request + 2, ids[k].request + 2, ID_SIZE - 2);
             cr_assert_arr_neq(ids[i].object + 2, ids[k].object + 2, ID_SIZE - 2);
         }
-        beginnings += i > 0 && memcmp(ids[i].object, ids[i - 1].object, 2) != 0 ? 1 : 0;
+        prefix_changes += i > 0 && memcmp(ids[i].object, ids[i - 1].object, 2) != 0 ? 1 : 0;
     }
-    cr_expect_geq(beginnings, RUNS / 2);
+    cr_expect_geq(prefix_changes, RUNS / 2);
 }
 
-Test(client_together, a_request_waits_for_a_thread_that_was_woken_but_not_for_ever)
+Test(client_together, sending_waits_only_a_limited_time_for_a_woken_thread)
 {
     struct client_wakeup rung = { 0 };
     struct client_sleeper never_runs = { .wakeup = &rung, .event = -1 };

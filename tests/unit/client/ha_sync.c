@@ -356,7 +356,7 @@ Test(ha_sync, a_checkpoint_is_void_after_a_restore_or_under_another_secret)
     cr_expect_eq(compare(HA_ROUTINE), A | B);
 }
 
-Test(ha_sync, a_loss_at_an_older_cluster_is_found_by_listing)
+Test(ha_sync, a_lost_key_is_found_by_a_full_listing_if_the_cluster_reports_no_deleted_ids)
 {
     create_many();
     keyring(C)->hides_ids = true;

@@ -36,7 +36,7 @@ static bool is_known(void *arg)
            query_abilities(v, &all) == ERR_OK && all == x->all;
 }
 
-Test(cluster_abilities, the_log_knows_what_a_member_can_do_that_is_away)
+Test(cluster_abilities, the_log_retains_the_capabilities_of_a_member_that_is_down)
 {
     struct expected none = { 0, 0 }, all = { 0, PQC_ALL };
     cluster_fixture_open(&k);

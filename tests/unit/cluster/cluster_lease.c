@@ -15,7 +15,7 @@ TestSuite(cluster_lease, .timeout = 120);
 
 /* -- decisions ----------------------------------------------------------------------- */
 
-Test(cluster_lease, it_counts_from_the_note_and_not_from_the_answer)
+Test(cluster_lease, a_lease_runs_from_the_request_and_not_from_the_reply)
 {
     struct use_lease l = { 0 };
     cr_expect_not(use_lease_holds(&l, 10));
@@ -28,7 +28,7 @@ Test(cluster_lease, it_counts_from_the_note_and_not_from_the_answer)
 }
 
 /* A view opened before the lease was granted may lack entries up to the lease's index. */
-Test(cluster_lease, it_covers_no_view_that_is_older_than_it)
+Test(cluster_lease, a_lease_covers_no_view_older_than_its_index)
 {
     struct use_lease l = { 0 };
     use_lease_grant(&l, 1000, 7);
@@ -37,7 +37,7 @@ Test(cluster_lease, it_covers_no_view_that_is_older_than_it)
     cr_expect_not(use_lease_covers(&l, 1000 + D, 7));
 }
 
-Test(cluster_lease, an_answer_to_an_earlier_question_renews_nothing)
+Test(cluster_lease, a_reply_to_an_older_request_does_not_change_the_lease)
 {
     struct use_lease l = { 0 };
     use_lease_grant(&l, 5000, 20);
@@ -50,7 +50,7 @@ Test(cluster_lease, an_answer_to_an_earlier_question_renews_nothing)
 
 /* The lease holder's clock runs at `rate` thousandths of the writer's. Whenever the lease was
  * requested, it must have expired when the writer's wait ends. */
-Test(cluster_lease, no_use_outlives_the_wait_at_rates_within_the_bound)
+Test(cluster_lease, a_lease_expires_within_the_wait_despite_two_percent_clock_drift)
 {
     for (unsigned rate = 980; rate <= 1020; rate++) {
         for (uint64_t asked = 0; asked <= 3000; asked += 7) {
@@ -64,7 +64,7 @@ Test(cluster_lease, no_use_outlives_the_wait_at_rates_within_the_bound)
     }
 }
 
-Test(cluster_lease, who_went_a_moment_ago_is_waited_for)
+Test(cluster_lease, the_lease_of_a_member_that_just_left_is_waited_out)
 {
     struct use_lease l = { 0 };
     use_lease_left(&l, 10000);
@@ -137,19 +137,19 @@ Test(cluster_lease, members_have_leases_and_lose_them_without_a_majority)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_lease, a_command_is_settled_when_all_show_it_or_after_the_wait)
+Test(cluster_lease, a_write_settles_when_all_members_confirm_it_or_their_leases_expire)
 {
     static struct cluster_fixture k;
     three(&k);
     cr_expect_geq(settle(&k, 1, cluster_fixture_must_write(&k, 1, 1)), 0u);
     cluster_fixture_run(&k, (unsigned)use_lease_wait_ms() +
                                 200); /* outlasts the wait that follows a membership change */
-    uint64_t least = UINT64_MAX;
+    uint64_t fastest_ms = UINT64_MAX;
     for (unsigned n = 0; n < 5; n++) {
         const uint64_t took = settle(&k, n % 3, cluster_fixture_must_write(&k, n % 3, 2 + n));
-        least = took < least ? took : least;
+        fastest_ms = took < fastest_ms ? took : fastest_ms;
     }
-    cr_expect_lt(least, D, "the members said so: %llu ms", (unsigned long long)least);
+    cr_expect_lt(fastest_ms, D, "the members said so: %llu ms", (unsigned long long)fastest_ms);
     const unsigned leader = cluster_fixture_leader(&k), frozen = (leader + 1) % 3;
     k.member[frozen].frozen = true;
     const uint64_t took = settle(&k, leader, cluster_fixture_must_write(&k, leader, 20));
@@ -159,7 +159,7 @@ Test(cluster_lease, a_command_is_settled_when_all_show_it_or_after_the_wait)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_lease, a_reader_has_no_lease_and_nobody_waits_for_it)
+Test(cluster_lease, a_non_voting_member_has_no_lease_and_delays_no_write)
 {
     static struct cluster_fixture k;
     three(&k);
@@ -172,19 +172,19 @@ Test(cluster_lease, a_reader_has_no_lease_and_nobody_waits_for_it)
     cr_expect_not(covers(k.member[3].cluster));
     const unsigned leader = cluster_fixture_leader(&k);
     k.member[3].frozen = true;
-    uint64_t least = UINT64_MAX;
+    uint64_t fastest_ms = UINT64_MAX;
     for (unsigned n = 0; n < 5; n++) {
         const uint64_t took = settle(&k, leader, cluster_fixture_must_write(&k, leader, 30 + n));
-        least = took < least ? took : least;
+        fastest_ms = took < fastest_ms ? took : fastest_ms;
     }
-    cr_expect_lt(least, D, "%llu ms", (unsigned long long)least);
+    cr_expect_lt(fastest_ms, D, "%llu ms", (unsigned long long)fastest_ms);
     k.member[3].frozen = false;
     cluster_fixture_close(&k);
 }
 
 /* Writers do not wait for non-voting members, so a member must learn of its demotion before it can
  * obtain another lease. */
-Test(cluster_lease, who_slept_through_becoming_a_reader_gets_no_lease)
+Test(cluster_lease, a_member_demoted_while_frozen_gets_no_lease)
 {
     static struct cluster_fixture k;
     three(&k);
@@ -192,7 +192,7 @@ Test(cluster_lease, who_slept_through_becoming_a_reader_gets_no_lease)
     struct at here = { &k, sleeper, 0 };
     cr_assert(cluster_fixture_until(&k, has_lease, &here, 5000));
     k.member[sleeper].frozen = true;
-    cluster_fixture_must_set_reader(&k, leader, sleeper, true, ERR_OK);
+    cluster_fixture_must_set_non_voting(&k, leader, sleeper, true, ERR_OK);
     cluster_fixture_run(&k, D + 100);
     k.member[sleeper].frozen = false;
     cr_expect_not(cluster_fixture_until(&k, has_lease, &here, 2000));

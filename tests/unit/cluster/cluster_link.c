@@ -106,7 +106,7 @@ static void on_connection(uv_stream_t *listener, int status)
     cr_assert_eq(link_accept(&o, listener, &p->server.link), ERR_OK);
 }
 
-static void turn(struct pair *p)
+static void run_once(struct pair *p)
 {
     (void)uv_run(&p->loop, UV_RUN_NOWAIT);
 }
@@ -117,16 +117,16 @@ static uint64_t deadline(void)
 }
 
 /* Runs one loop iteration. Returns false once `end_ms` has passed. */
-static bool turn_by(struct pair *p, uint64_t end_ms)
+static bool run_once_before(struct pair *p, uint64_t end_ms)
 {
-    turn(p);
+    run_once(p);
     return clock_mono_ms(clock_system()) < end_ms;
 }
 
 static bool until(struct pair *p, const bool *flag)
 {
     const uint64_t end_ms = deadline();
-    while (!*flag && turn_by(p, end_ms)) {
+    while (!*flag && run_once_before(p, end_ms)) {
     }
     return *flag;
 }
@@ -136,7 +136,7 @@ static void await_frames(struct pair *p, struct side *from, struct side *to, uns
 {
     const Ringkeep__PeerPropose mark = RINGKEEP__PEER_PROPOSE__INIT;
     const uint64_t end_ms = deadline();
-    while (to->frames < frames && turn_by(p, end_ms)) {
+    while (to->frames < frames && run_once_before(p, end_ms)) {
     }
     cr_assert_eq(link_send(from->link, FRAME_PEER_PROPOSE, MARK_ID, &mark), ERR_OK);
     cr_assert(until(p, &to->marked));
@@ -200,7 +200,7 @@ static enum err send_size(struct link *l, size_t size)
     return link_send(l, FRAME_PEER_PROPOSE, PLAIN_ID, &m);
 }
 
-Test(cluster_link, frames_of_all_sizes_arrive_whole)
+Test(cluster_link, frames_of_all_sizes_arrive_intact)
 {
     static struct pair p;
     const size_t sizes[] = { 0, 1, 16383, 16384, 65536, 1000000 };
@@ -232,7 +232,7 @@ Test(cluster_link, a_frame_over_the_limit_ends_the_link)
     close_pair(&p);
 }
 
-Test(cluster_link, one_that_does_not_read_fills_a_bounded_queue)
+Test(cluster_link, the_send_queue_is_limited_when_the_peer_does_not_read)
 {
     static struct pair p;
     unsigned sent = 0;
@@ -240,7 +240,7 @@ Test(cluster_link, one_that_does_not_read_fills_a_bounded_queue)
     link_pause(p.server.link);
     while (sent < 10000 && send_size(p.client.link, 65536) == ERR_OK) {
         sent++;
-        turn(&p);
+        run_once(&p);
     }
     cr_expect_lt(sent, 1000u, "it ended");
     cr_expect_leq(link_queued(p.client.link), (size_t)(2u << 20) + 65536u);
@@ -267,7 +267,7 @@ Test(cluster_link, raw_bytes_keep_their_order)
     cr_assert_eq(link_write(p.client.link, bytes_of(data, 100000)), ERR_OK);
     cr_assert_eq(link_write(p.client.link, bytes_of(data + 100000, 100000)), ERR_OK);
     const uint64_t end_ms = deadline();
-    while ((p.server.bytes < sizeof data || p.client.drains == 0) && turn_by(&p, end_ms)) {
+    while ((p.server.bytes < sizeof data || p.client.drains == 0) && run_once_before(&p, end_ms)) {
     }
     cr_expect_eq(p.server.bytes, sizeof data);
     cr_expect_eq(p.server.sum, sum);
@@ -275,7 +275,7 @@ Test(cluster_link, raw_bytes_keep_their_order)
     close_pair(&p);
 }
 
-Test(cluster_link, an_end_lets_the_last_frame_out)
+Test(cluster_link, a_graceful_close_delivers_the_last_frame)
 {
     static struct pair p;
     open_pair(&p, LIMIT_FRAME_PEER, LIMIT_PEER_SEND_QUEUE);
@@ -305,7 +305,7 @@ Test(cluster_link, a_link_closes_at_its_deadline)
     } while (in_time_again(&t));
 }
 
-Test(cluster_link, nobody_at_the_address)
+Test(cluster_link, connecting_to_a_closed_port_fails_asynchronously)
 {
     static struct pair p;
     struct side other = { 0 };

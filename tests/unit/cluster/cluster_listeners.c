@@ -192,7 +192,7 @@ static void hello_of(struct cluster_fixture *k, unsigned i, Ringkeep__PeerHello 
 
 /* -- peer listener -- */
 
-Test(cluster_listeners, a_stranger_at_the_peer_listener_is_closed)
+Test(cluster_listeners, the_peer_listener_disconnects_non_members)
 {
     static struct cluster_fixture k;
     struct visitor v;
@@ -235,7 +235,7 @@ static bool ends(struct cluster_fixture *k, int fd, unsigned ms)
     return false;
 }
 
-Test(cluster_listeners, noise_and_silence_end)
+Test(cluster_listeners, garbage_and_idle_connections_are_closed)
 {
     static struct cluster_fixture k;
     const char noise[] = "GET / HTTP/1.1\r\nHost: ringkeep\r\n\r\n";
@@ -270,7 +270,7 @@ SSL *SSL_new(SSL_CTX *context)
     return real(context);
 }
 
-Test(cluster_listeners, one_that_nothing_can_be_made_for_keeps_no_other_out)
+Test(cluster_listeners, a_listener_keeps_accepting_after_connection_setup_fails)
 {
     static struct cluster_fixture k;
     struct visitor v;
@@ -311,7 +311,7 @@ static void refused_hello(struct cluster_fixture *k,
     leave(&v);
 }
 
-Test(cluster_listeners, a_hello_must_fit_its_key)
+Test(cluster_listeners, a_hello_with_a_wrong_identity_epoch_or_version_is_refused)
 {
     static struct cluster_fixture k;
     static uint8_t other[ID_SIZE] = { 1 };
@@ -339,7 +339,7 @@ Test(cluster_listeners, a_hello_must_fit_its_key)
 }
 
 /* Otherwise a member of a later release could not connect to this one. */
-Test(cluster_listeners, a_hello_that_reports_more_than_we_know_is_taken)
+Test(cluster_listeners, a_hello_with_unknown_fields_is_accepted)
 {
     static struct cluster_fixture k;
     static uint8_t value[] = { 1 };
@@ -411,7 +411,7 @@ Test(cluster_listeners, broken_frames_end_their_connection_only)
 
 /* -- join listener -- */
 
-Test(cluster_listeners, the_join_listener_takes_few_at_a_time)
+Test(cluster_listeners, the_join_listener_limits_concurrent_connections)
 {
     static struct cluster_fixture k;
     static struct visitor v[LIMIT_JOIN_CONNECTIONS + 1];
@@ -433,7 +433,7 @@ Test(cluster_listeners, the_join_listener_takes_few_at_a_time)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_listeners, a_message_out_of_turn_is_refused)
+Test(cluster_listeners, out_of_order_or_invalid_join_messages_are_refused)
 {
     static struct cluster_fixture k;
     struct visitor v;
@@ -483,7 +483,7 @@ static enum err join_at(struct cluster_fixture *k,
     return a.error;
 }
 
-Test(cluster_listeners, a_wrong_clock_is_refused_and_spends_nothing)
+Test(cluster_listeners, a_joiner_with_a_wrong_clock_is_refused_and_keeps_its_invite)
 {
     static struct cluster_fixture k;
     struct cluster_fixture_invite v;
@@ -501,7 +501,7 @@ Test(cluster_listeners, a_wrong_clock_is_refused_and_spends_nothing)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_listeners, an_invite_serves_once)
+Test(cluster_listeners, an_invite_admits_only_one_member)
 {
     static struct cluster_fixture k;
     struct cluster_fixture_invite v, unknown;
@@ -518,7 +518,7 @@ Test(cluster_listeners, an_invite_serves_once)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_listeners, other_addresses_are_tried)
+Test(cluster_listeners, a_joiner_falls_back_to_the_next_address)
 {
     static struct cluster_fixture k;
     struct cluster_fixture_invite v;
@@ -537,7 +537,7 @@ Test(cluster_listeners, other_addresses_are_tried)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_listeners, names_and_states_are_checked_before_the_invite_is_spent)
+Test(cluster_listeners, a_join_is_refused_for_a_taken_name_or_an_existing_member)
 {
     static struct cluster_fixture k;
     struct cluster_fixture_invite v;
@@ -579,7 +579,7 @@ static void on_join(void *arg, enum err e, const char *text)
     on_any(arg, e, 0);
 }
 
-Test(cluster_listeners, a_stop_ends_everything_that_waits)
+Test(cluster_listeners, stopping_a_member_completes_every_pending_call_once)
 {
     static struct cluster_fixture k;
     struct counted barrier = { 0 }, visible = { 0 }, join = { 0 };

@@ -130,7 +130,7 @@ static bool logs_equal(void *arg)
     return true;
 }
 
-Test(cluster_members, a_read_index_at_every_member_covers_what_was_written_and_writes_nothing)
+Test(cluster_members, a_read_index_covers_earlier_writes_and_appends_no_entry)
 {
     enum { READS = 100 };
     static struct cluster_fixture k;
@@ -162,7 +162,7 @@ Test(cluster_members, a_read_index_at_every_member_covers_what_was_written_and_w
     cluster_fixture_close(&k);
 }
 
-Test(cluster_members, a_read_index_without_a_majority_ends_in_time)
+Test(cluster_members, a_read_index_without_quorum_fails_by_its_deadline)
 {
     static struct cluster_fixture k;
     struct cluster_fixture_answer read = { 0 }, last = { 0 };
@@ -182,7 +182,7 @@ Test(cluster_members, a_read_index_without_a_majority_ends_in_time)
     cr_expect_eq(last.error, ERR_CANCELLED, "%s", err_name(last.error));
 }
 
-Test(cluster_members, a_stopped_leader_costs_nothing_acknowledged)
+Test(cluster_members, stopping_the_leader_loses_no_acknowledged_write)
 {
     static struct cluster_fixture k;
     three(&k);
@@ -200,7 +200,7 @@ Test(cluster_members, a_stopped_leader_costs_nothing_acknowledged)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_members, a_frozen_leader_is_left_behind)
+Test(cluster_members, a_frozen_leader_is_replaced_and_catches_up_later)
 {
     static struct cluster_fixture k;
     struct cluster_fixture_answer plain;
@@ -223,7 +223,7 @@ Test(cluster_members, a_frozen_leader_is_left_behind)
 
 /* The old leader may have logged the write, so a refusal by the new one proves nothing. Both
  * followers write, so that one write is forwarded whichever of them is elected. */
-Test(cluster_members, a_write_in_divergence_stays_so_when_the_next_leader_refuses)
+Test(cluster_members, an_unknown_outcome_stays_unknown_when_the_next_leader_refuses)
 {
     static struct cluster_fixture k;
     struct cluster_fixture_answer write[2];
@@ -244,7 +244,7 @@ Test(cluster_members, a_write_in_divergence_stays_so_when_the_next_leader_refuse
     cluster_fixture_close(&k);
 }
 
-Test(cluster_members, without_a_majority_writes_end_in_time_and_say_so)
+Test(cluster_members, writes_without_a_majority_fail_in_time_with_no_quorum)
 {
     static struct cluster_fixture k;
     struct cluster_fixture_answer write, barrier = { 0 };
@@ -276,7 +276,7 @@ static void restart_all(struct cluster_fixture *k)
     cr_assert(cluster_fixture_until(k, has_leader, k, 10000));
 }
 
-Test(cluster_members, all_restart_sealed_and_one_officer_is_enough)
+Test(cluster_members, authorizing_one_member_unseals_all_after_a_full_restart)
 {
     static struct cluster_fixture k;
     three(&k);
@@ -300,7 +300,7 @@ Test(cluster_members, all_restart_sealed_and_one_officer_is_enough)
 
 /* Unsealing a peer requires a quorum, because a removed member could otherwise ask a member that
  * has not learned of the removal (docs/internals/replication.md 13). */
-Test(cluster_members, nobody_inherits_from_a_minority)
+Test(cluster_members, unsealing_from_a_peer_requires_a_quorum)
 {
     static struct cluster_fixture k;
     cluster_fixture_open(&k);
@@ -386,7 +386,7 @@ static bool leads_elsewhere(void *arg)
     return leader < CLUSTER_FIXTURE_MEMBERS && leader != o->i;
 }
 
-Test(cluster_members, a_reader_answers_reads_forwards_writes_and_never_votes)
+Test(cluster_members, a_non_voting_member_serves_reads_forwards_writes_and_never_votes)
 {
     static struct cluster_fixture k;
     struct cluster_fixture_answer read = { 0 };
@@ -439,7 +439,7 @@ Test(cluster_members, a_returning_member_catches_up_under_a_leader_that_joined_s
     cluster_fixture_close(&k);
 }
 
-Test(cluster_members, a_leader_that_becomes_a_reader_leads_and_votes_no_more)
+Test(cluster_members, a_leader_made_non_voting_hands_over_and_stops_voting)
 {
     static struct cluster_fixture k;
     three(&k);
@@ -448,7 +448,7 @@ Test(cluster_members, a_leader_that_becomes_a_reader_leads_and_votes_no_more)
     expect_votes(&k, 0, 3, 1);
     cr_assert(cluster_fixture_until(&k, has_leader, &k, 15000));
     const unsigned old = cluster_fixture_leader(&k);
-    cluster_fixture_must_set_reader(&k, (old + 1) % 3, old, true, ERR_OK);
+    cluster_fixture_must_set_non_voting(&k, (old + 1) % 3, old, true, ERR_OK);
     struct on_member elsewhere = { .k = &k, .i = old };
     cr_expect(cluster_fixture_until(&k, leads_elsewhere, &elsewhere, 15000), "it hands over");
     struct standing non_voting = { &k, (old + 1) % 3, old, REPLICA_STANDBY, true };
@@ -457,12 +457,12 @@ Test(cluster_members, a_leader_that_becomes_a_reader_leads_and_votes_no_more)
     cr_expect(cluster_fixture_until(&k, has_votes, &voters, 15000),
               "the standby votes in its place");
     (void)cluster_fixture_must_write(&k, old, 3);
-    cluster_fixture_must_set_reader(&k, old, old, false, ERR_OK);
+    cluster_fixture_must_set_non_voting(&k, old, old, false, ERR_OK);
     expect_votes(&k, old, 3, 1);
     cluster_fixture_close(&k);
 }
 
-Test(cluster_members, the_only_voter_of_a_pair_becomes_a_reader_and_the_last_one_does_not)
+Test(cluster_members, a_voter_can_be_made_non_voting_only_if_another_member_can_vote)
 {
     static struct cluster_fixture k;
     cluster_fixture_open(&k);
@@ -470,12 +470,12 @@ Test(cluster_members, the_only_voter_of_a_pair_becomes_a_reader_and_the_last_one
     cluster_fixture_must_create(&k, 0);
     cluster_fixture_up(&k, 1);
     cluster_fixture_must_join(&k, 1, 0);
-    cluster_fixture_must_set_reader(&k, 1, 0, true, ERR_OK);
+    cluster_fixture_must_set_non_voting(&k, 1, 0, true, ERR_OK);
     struct standing non_voting = { &k, 1, 0, REPLICA_STANDBY, true };
     cr_expect(cluster_fixture_until(&k, stands, &non_voting, 20000));
     struct standing voter = { &k, 1, 1, REPLICA_VOTER, false };
     cr_expect(stands(&voter));
-    cluster_fixture_must_set_reader(&k, 0, 1, true, ERR_LAST_VOTER);
+    cluster_fixture_must_set_non_voting(&k, 0, 1, true, ERR_LAST_VOTER);
     (void)cluster_fixture_must_write(&k, 0, 1);
     cluster_fixture_close(&k);
 }
@@ -540,7 +540,7 @@ static void ignore_index(void *arg, enum err e, uint64_t index)
 }
 
 /* Raft allows one server per address, so the server of a deleted member must be removed first. */
-Test(cluster_members, a_machine_that_takes_a_lost_one_s_address_becomes_a_member)
+Test(cluster_members, a_new_member_can_reuse_the_address_of_a_lost_one)
 {
     static struct cluster_fixture k;
     cluster_fixture_open(&k);
@@ -567,7 +567,7 @@ static bool another_leads(void *arg)
     return now < CLUSTER_FIXTURE_MEMBERS && k->member[now].skew_s == 0;
 }
 
-Test(cluster_members, a_leader_whose_clock_is_ahead_of_a_majority_stamps_nothing_and_hands_over)
+Test(cluster_members, a_leader_whose_clock_runs_ahead_transfers_leadership)
 {
     struct cluster_fixture k;
     struct cluster_fixture_answer a = { 0 };
@@ -602,7 +602,7 @@ static void set_pair(struct cluster_fixture *k, bool pair)
 }
 
 /* With two voters, every write needs both. */
-Test(cluster_members, a_pair_votes_together_where_it_is_asked_for)
+Test(cluster_members, pair_mode_makes_both_members_vote)
 {
     static struct cluster_fixture k;
     struct on_member voters = { .k = &k, .vote = REPLICA_VOTER };
@@ -630,7 +630,7 @@ Test(cluster_members, a_pair_votes_together_where_it_is_asked_for)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_members, a_pair_is_given_up_again)
+Test(cluster_members, disabling_pair_mode_returns_to_one_voter)
 {
     static struct cluster_fixture k;
     struct on_member voters = { .k = &k, .vote = REPLICA_VOTER, .wanted = 2 };
@@ -665,7 +665,7 @@ static bool mount_small(const char *dir)
 }
 
 /* The store's disk may be nearly full while the Raft log's disk is not. */
-Test(cluster_members, a_store_on_a_small_disk_of_its_own_is_seen)
+Test(cluster_members, low_space_is_detected_on_a_separate_store_disk)
 {
     static struct cluster_fixture k;
     char dir[128];
@@ -717,7 +717,7 @@ static bool all_know(void *arg)
     return known == 3;
 }
 
-Test(cluster_members, one_with_new_addresses_reports_the_others_and_serves)
+Test(cluster_members, a_member_with_new_addresses_announces_them_and_serves)
 {
     static struct cluster_fixture k;
     three(&k);
@@ -735,7 +735,7 @@ Test(cluster_members, one_with_new_addresses_reports_the_others_and_serves)
 }
 
 /* The old address must also be released in the Raft configuration. */
-Test(cluster_members, a_new_one_joins_where_a_moved_one_was)
+Test(cluster_members, a_new_member_can_join_at_the_former_address_of_another)
 {
     static struct cluster_fixture k;
     three(&k);
@@ -754,7 +754,7 @@ Test(cluster_members, a_new_one_joins_where_a_moved_one_was)
 }
 
 /* Quorum requires the member that moves, and the stopped member knows neither new address. */
-Test(cluster_members, members_move_while_another_is_down)
+Test(cluster_members, members_change_address_while_another_is_down)
 {
     static struct cluster_fixture k;
     three(&k);
@@ -772,7 +772,7 @@ Test(cluster_members, members_move_while_another_is_down)
 
 /* Without a quorum, no address change can be logged. Each member is told the others' new addresses,
  * after which the log is updated automatically. */
-Test(cluster_members, all_move_at_once_and_find_each_other)
+Test(cluster_members, members_that_all_moved_reconnect_when_given_the_new_addresses)
 {
     static struct cluster_fixture k;
     three(&k);

@@ -17,7 +17,7 @@ static void three(struct cluster_fixture *k)
 }
 
 /* A long client request, such as a search, must not delay heartbeats. */
-Test(cluster_outside, a_leader_whose_clients_loop_is_busy_for_long_goes_on_leading)
+Test(cluster_outside, a_leader_with_a_stalled_client_loop_stays_leader)
 {
     static struct cluster_fixture k;
     struct replica_status before, after;
@@ -37,7 +37,7 @@ Test(cluster_outside, a_leader_whose_clients_loop_is_busy_for_long_goes_on_leadi
     cluster_fixture_close(&k);
 }
 
-Test(cluster_outside, answers_come_once_and_see_what_they_are_about)
+Test(cluster_outside, cross_thread_calls_complete_once_and_reflect_earlier_writes)
 {
     enum { READS = 100 };
     static struct cluster_fixture k;
@@ -107,7 +107,7 @@ Test(cluster_outside, a_lease_covers_views_that_have_its_index_and_no_others)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_outside, what_is_asked_when_it_stops_is_answered)
+Test(cluster_outside, stopping_a_member_cancels_its_pending_cross_thread_calls)
 {
     enum { ASKED = 50 };
     static struct cluster_fixture k;

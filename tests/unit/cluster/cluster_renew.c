@@ -45,7 +45,7 @@ Test(cluster_renew, a_member_that_was_never_recovered_renews_nothing)
 
 /* The marker is written before the new recovery epoch is stored. After a crash in between, the
  * member still belongs to its old cluster and must keep the shared ticket key. */
-Test(cluster_renew, it_counts_once_the_facts_name_the_new_recovery_epoch)
+Test(cluster_renew, ticket_key_renewal_is_due_only_in_the_marked_recovery_epoch)
 {
     const char *directory = make_directory();
     cr_assert_eq(renew_mark(directory, after), ERR_OK);
@@ -57,7 +57,7 @@ Test(cluster_renew, it_counts_once_the_facts_name_the_new_recovery_epoch)
     drop(directory);
 }
 
-Test(cluster_renew, a_second_recovery_marks_again)
+Test(cluster_renew, a_second_recovery_replaces_the_renewal_marker)
 {
     const char *directory = make_directory();
     cr_assert_eq(renew_mark(directory, before), ERR_OK);
@@ -66,7 +66,7 @@ Test(cluster_renew, a_second_recovery_marks_again)
     drop(directory);
 }
 
-Test(cluster_renew, what_cannot_be_read_counts_as_due)
+Test(cluster_renew, an_unreadable_marker_makes_renewal_due)
 {
     const char *directory = make_directory();
     char path[CLUSTER_PATH];
@@ -83,7 +83,7 @@ Test(cluster_renew, what_cannot_be_read_counts_as_due)
     drop(directory);
 }
 
-Test(cluster_renew, a_recovery_that_cannot_mark_does_not_begin)
+Test(cluster_renew, a_failure_to_write_the_renewal_marker_is_reported)
 {
     cr_expect_eq(renew_mark("/tmp/ringkeep-no-such-folder", after), ERR_IO);
 }

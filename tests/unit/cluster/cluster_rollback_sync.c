@@ -22,7 +22,7 @@ static enum err hold(void *impl, executor_work_cb work, executor_done_cb done, v
     return ERR_OK;
 }
 
-static void let_go(struct held *h)
+static void run_held_job(struct held *h)
 {
     h->work(h->arg);
     h->done(h->arg);
@@ -44,7 +44,7 @@ static void must_find(const char *dir, const char *expected)
               (const char *)found.data);
 }
 
-Test(cluster_rollback_sync, a_job_that_comes_late_takes_no_newer_ones_place)
+Test(cluster_rollback_sync, a_delayed_write_does_not_overwrite_a_newer_record)
 {
     static struct cluster c;
     struct held job = { 0 };
@@ -59,11 +59,11 @@ Test(cluster_rollback_sync, a_job_that_comes_late_takes_no_newer_ones_place)
     cr_assert_not_null(job.work);
     rollback_sync_save(&c, bytes_of_text("second"), true);
     rollback_sync_save(&c, bytes_of_text("third"), true); /* reuses the held job's file slot */
-    let_go(&job);
+    run_held_job(&job);
     must_find(dir, "third");
     rollback_sync_save(&c, bytes_of_text("fourth"), false);
     rollback_sync_tick(&c);
-    let_go(&job);
+    run_held_job(&job);
     must_find(dir, "fourth");
     (void)unlink(c.rollback_sync.path);
     (void)rmdir(dir);

@@ -65,7 +65,7 @@ static struct replica_status status_of(struct cluster_fixture *k, unsigned i)
     return s;
 }
 
-static bool log_was_cut(void *arg)
+static bool log_was_compacted(void *arg)
 {
     const struct at *a = arg;
     return status_of(a->k, a->i).snapshot_index >= a->bytes;
@@ -77,7 +77,7 @@ static bool log_is_short(void *arg)
     return status_of(a->k, a->i).log_entries <= a->number;
 }
 
-static bool log_has_room(void *arg)
+static bool log_has_space(void *arg)
 {
     const struct at *a = arg;
     return a->k->log_bytes == 0 || status_of(a->k, a->i).log_bytes <= a->k->log_bytes;
@@ -90,12 +90,12 @@ static void must_write(struct cluster_fixture *k, unsigned i, unsigned from, uns
     struct at at = { .k = k, .i = i };
     for (unsigned number = from; number <= to; number++) {
         (void)cluster_fixture_must_write(k, i, number);
-        cr_assert(cluster_fixture_until(k, log_has_room, &at, 10000), "full after %u", number);
+        cr_assert(cluster_fixture_until(k, log_has_space, &at, 10000), "full after %u", number);
     }
 }
 
 /* Creates a single member whose log is compacted by a snapshot at index 100 or later. */
-static void one_with_a_cut_log(struct cluster_fixture *k)
+static void one_with_compacted_log(struct cluster_fixture *k)
 {
     k->snapshot_threshold = THRESHOLD;
     k->snapshot_trailing = TRAILING;
@@ -103,14 +103,14 @@ static void one_with_a_cut_log(struct cluster_fixture *k)
     cluster_fixture_must_create(k, 0);
     must_write(k, 0, 1, 150);
     struct at cut = { .k = k, .i = 0, .bytes = 100 };
-    cr_assert(cluster_fixture_until(k, log_was_cut, &cut, 5000));
+    cr_assert(cluster_fixture_until(k, log_was_compacted, &cut, 5000));
 }
 
-Test(cluster_transfer, a_member_joins_behind_a_cut_log)
+Test(cluster_transfer, a_joiner_fetches_the_state_when_the_log_is_compacted)
 {
     static struct cluster_fixture k;
     cluster_fixture_open(&k);
-    one_with_a_cut_log(&k);
+    one_with_compacted_log(&k);
     cluster_fixture_up(&k, 1);
     cluster_fixture_must_join(&k, 1, 0);
     struct at there = { .k = &k, .i = 1, .number = 150 };
@@ -136,12 +136,12 @@ static void leave_one_behind(struct cluster_fixture *k, uint8_t id[ID_SIZE])
     must_write(k, 0, 1, 200);
     for (unsigned i = 0; i < 2; i++) {
         struct at cut = { .k = k, .i = i, .bytes = 100 };
-        cr_assert(cluster_fixture_until(k, log_was_cut, &cut, 20000));
+        cr_assert(cluster_fixture_until(k, log_was_compacted, &cut, 20000));
     }
     cluster_fixture_run(k, 1500); /* heartbeats displace the entries queued for member 2 */
 }
 
-Test(cluster_transfer, a_member_comes_back_behind_a_cut_log_as_itself)
+Test(cluster_transfer, a_returning_member_fetches_the_state_and_keeps_its_identity)
 {
     static struct cluster_fixture k;
     uint8_t id[ID_SIZE], back[ID_SIZE];
@@ -168,12 +168,13 @@ static void must_make_a_majority_again(struct cluster_fixture *k)
     cr_assert(cluster_fixture_until(k, has_client, &there, 40000), "%s", transfer_of(k, 2).text);
     must_write(k, 2, 201, 400);
     struct at cut = { .k = k, .i = 0, .bytes = 300 };
-    cr_expect(cluster_fixture_until(k, log_was_cut, &cut, 20000), "the log is kept for nobody");
+    cr_expect(cluster_fixture_until(k, log_was_compacted, &cut, 20000),
+              "the log is kept for nobody");
     cr_expect(cluster_fixture_until(k, cluster_fixture_digests_equal, k, 20000));
     cr_expect_eq(status_of(k, 2).fetches, 1);
 }
 
-Test(cluster_transfer, one_that_the_majority_needs_gets_the_state)
+Test(cluster_transfer, a_member_needed_for_quorum_fetches_the_state)
 {
     static struct cluster_fixture k;
     uint8_t id[ID_SIZE];
@@ -183,7 +184,7 @@ Test(cluster_transfer, one_that_the_majority_needs_gets_the_state)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_transfer, one_that_the_majority_needs_gets_it_from_a_source_that_began_again)
+Test(cluster_transfer, a_member_needed_for_quorum_fetches_from_a_restarted_source)
 {
     static struct cluster_fixture k;
     uint8_t id[ID_SIZE];
@@ -205,7 +206,7 @@ static void fill_queue(struct cluster *c)
     cr_assert_eq(e, ERR_BUSY);
 }
 
-Test(cluster_transfer, one_that_the_majority_needs_gets_it_from_a_source_whose_queue_is_full)
+Test(cluster_transfer, a_member_needed_for_quorum_fetches_from_a_source_with_a_full_queue)
 {
     static struct cluster_fixture k;
     uint8_t id[ID_SIZE];
@@ -216,7 +217,7 @@ Test(cluster_transfer, one_that_the_majority_needs_gets_it_from_a_source_whose_q
     cluster_fixture_close(&k);
 }
 
-Test(cluster_transfer, a_state_in_divergence_is_not_given_without_a_lease)
+Test(cluster_transfer, a_diverged_state_is_not_transferred_without_a_lease)
 {
     static struct cluster_fixture k;
     struct cluster_fixture_answer granted = { 0 };
@@ -274,12 +275,12 @@ static bool broke_a_transfer(void *fixture)
     return break_connections(transfer_port(fixture, 0)) > 0;
 }
 
-Test(cluster_transfer, goes_on_where_it_was_after_a_broken_connection)
+Test(cluster_transfer, a_transfer_resumes_after_a_broken_connection)
 {
     static struct cluster_fixture k;
     cluster_fixture_open(&k);
     k.transfer_rate = 40000;
-    one_with_a_cut_log(&k);
+    one_with_compacted_log(&k);
     cluster_fixture_up(&k, 1);
     struct cluster_fixture_join_under_way *j = cluster_fixture_join_begin(&k, 1, 0);
     struct at some = { .k = &k, .i = 1, .bytes = 1 };
@@ -298,13 +299,13 @@ Test(cluster_transfer, goes_on_where_it_was_after_a_broken_connection)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_transfer, one_that_is_too_slow_is_given_up_and_writes_go_on)
+Test(cluster_transfer, a_slow_transfer_is_aborted_while_writes_continue)
 {
     static struct cluster_fixture k;
     cluster_fixture_open(&k);
     k.transfer_rate = 3000;
     k.lease_entries = 30;
-    one_with_a_cut_log(&k);
+    one_with_compacted_log(&k);
     cluster_fixture_up(&k, 1);
     (void)cluster_fixture_join_begin(&k, 1, 0);
     struct at at = { .k = &k, .i = 1, .bytes = 1 };
@@ -316,21 +317,21 @@ Test(cluster_transfer, one_that_is_too_slow_is_given_up_and_writes_go_on)
     cr_assert(is_given_up(&at), "%s", transfer_of(&k, 1).text);
     cr_expect(strstr(transfer_of(&k, 1).text, "bytes per second") != NULL);
     must_write(&k, 0, 1000, 1060);
-    struct at most = { .k = &k, .i = 0, .number = 30 + THRESHOLD + TRAILING + 60 };
-    cr_expect(cluster_fixture_until(&k, log_is_short, &most, 5000));
+    struct at max_entries = { .k = &k, .i = 0, .number = 30 + THRESHOLD + TRAILING + 60 };
+    cr_expect(cluster_fixture_until(&k, log_is_short, &max_entries, 5000));
     cluster_fixture_close(&k);
 }
 
 /* With large entries, the log's byte limit is reached first. Every member then compacts its log,
  * which makes the rest of the transfer useless. */
-Test(cluster_transfer, one_that_is_too_slow_for_heavy_writes_is_given_up)
+Test(cluster_transfer, a_slow_transfer_is_aborted_at_the_log_byte_limit)
 {
     static struct cluster_fixture k;
     cluster_fixture_open(&k);
     k.transfer_rate = 3000;
     k.log_bytes = 400000;
     k.weight = 8000;
-    one_with_a_cut_log(&k);
+    one_with_compacted_log(&k);
     cluster_fixture_up(&k, 1);
     (void)cluster_fixture_join_begin(&k, 1, 0);
     struct at at = { .k = &k, .i = 1, .bytes = 1 };
@@ -344,13 +345,13 @@ Test(cluster_transfer, one_that_is_too_slow_for_heavy_writes_is_given_up)
 
 /* A target that stalls after fetching never reports that it has caught up. The source must not
  * block log compaction while waiting for that. */
-Test(cluster_transfer, one_that_goes_away_with_all_it_fetched_holds_no_log)
+Test(cluster_transfer, a_stalled_target_does_not_block_log_compaction)
 {
     static struct cluster_fixture k;
     cluster_fixture_open(&k);
     k.transfer_rate = 40000;
     k.lease_s = 4;
-    one_with_a_cut_log(&k);
+    one_with_compacted_log(&k);
     cluster_fixture_up(&k, 1);
     (void)cluster_fixture_join_begin(&k, 1, 0);
     struct at at = { .k = &k, .i = 1, .bytes = 1 };
@@ -358,7 +359,7 @@ Test(cluster_transfer, one_that_goes_away_with_all_it_fetched_holds_no_log)
     k.member[1].frozen = true; /* its transfer thread still fetches the rest */
     must_write(&k, 0, 151, 350);
     struct at cut = { .k = &k, .i = 0, .bytes = 300 };
-    cr_assert(cluster_fixture_until(&k, log_was_cut, &cut, 60000));
+    cr_assert(cluster_fixture_until(&k, log_was_compacted, &cut, 60000));
     k.member[1].frozen = false;
     must_write(&k, 0, 351, 360);
     struct at there = { .k = &k, .i = 1, .number = 360 };
@@ -366,7 +367,7 @@ Test(cluster_transfer, one_that_goes_away_with_all_it_fetched_holds_no_log)
     cluster_fixture_close(&k);
 }
 
-static uint64_t room(void)
+static uint64_t free_bytes(void)
 {
     struct statvfs st;
     cr_assert_eq(statvfs("/tmp", &st), 0);
@@ -389,12 +390,12 @@ static bool is_low(void *arg)
 }
 
 /* The source copies its store for a transfer, which could fill its own disk. */
-Test(cluster_transfer, a_member_low_on_disk_leaves_it_to_another)
+Test(cluster_transfer, a_source_low_on_disk_leaves_the_transfer_to_another_member)
 {
     static struct cluster_fixture k;
     cluster_fixture_open(&k);
-    k.disk_floor = room() / 3 * 2;
-    one_with_a_cut_log(&k);
+    k.disk_floor = free_bytes() / 3 * 2;
+    one_with_compacted_log(&k);
     k.disk_floor = 1;
     cluster_fixture_up(&k, 1);
     cluster_fixture_must_join(&k, 1, 0);
@@ -420,7 +421,7 @@ Test(cluster_transfer, a_member_low_on_disk_leaves_it_to_another)
 
 /* -- damaged rows ------------------------------------------------------------------------- */
 
-static bool was_walked(void *arg)
+static bool was_scrubbed(void *arg)
 {
     const struct at *a = arg;
     struct scrub now, last;
@@ -448,12 +449,13 @@ static bool is_renewed(void *arg)
 
 /* Corrupts the row of client `number` at member `i`. Waits for client `last` first, so that no
  * pending write repairs the row. */
-static void rot_client(struct cluster_fixture *k, unsigned i, unsigned number, unsigned last)
+static void corrupt_client(struct cluster_fixture *k, unsigned i, unsigned number, unsigned last)
 {
     uint8_t hash[32];
     struct at at = { .k = k, .i = i, .number = last };
     cr_assert(cluster_fixture_until(k, has_client, &at, 20000));
-    cr_assert(cluster_fixture_until(k, was_walked, &at, 20000)); /* the next scrub is minutes away */
+    cr_assert(
+        cluster_fixture_until(k, was_scrubbed, &at, 20000)); /* the next scrub is minutes away */
     cluster_fixture_client_hash(number, hash);
     rot_row(k->member[i].store, STORE_CLIENTS, bytes_of(hash, sizeof hash), 0, 1);
 }
@@ -469,7 +471,7 @@ static void must_come_back_consistent(struct cluster_fixture *k, unsigned i, uns
 }
 
 /* A restart alone would replay the same command, so the member must fetch a new state. */
-Test(cluster_transfer, a_command_that_meets_a_damaged_row_leads_to_a_consistent_state)
+Test(cluster_transfer, a_member_that_reads_a_damaged_row_stops_and_refetches_the_state)
 {
     static struct cluster_fixture k;
     cluster_fixture_open(&k);
@@ -479,7 +481,7 @@ Test(cluster_transfer, a_command_that_meets_a_damaged_row_leads_to_a_consistent_
         const unsigned leader = cluster_fixture_leader(&k);
         struct at bad = { .k = &k, .i = i == 0 ? (leader + 1) % 3 : leader };
         struct cluster_fixture_member *m = &k.member[bad.i];
-        rot_client(&k, bad.i, 2, 3);
+        corrupt_client(&k, bad.i, 2, 3);
         m->may_end = true;
         (void)cluster_fixture_must_write(&k, (bad.i + 1) % 3, 2);
         cr_assert(cluster_fixture_until(&k, has_ended, &bad, 20000));
@@ -493,7 +495,7 @@ Test(cluster_transfer, a_command_that_meets_a_damaged_row_leads_to_a_consistent_
 
 /* If every member fails, as with a software bug, the command is at fault and no state is
  * discarded. */
-Test(cluster_transfer, a_command_that_nobody_can_apply_costs_no_state)
+Test(cluster_transfer, no_state_is_discarded_when_every_member_fails_a_command)
 {
     static struct cluster_fixture k;
     struct cluster_fixture_answer a;
@@ -501,7 +503,7 @@ Test(cluster_transfer, a_command_that_nobody_can_apply_costs_no_state)
     cluster_fixture_must_be_three(&k);
     must_write(&k, 0, 1, 3);
     for (unsigned i = 0; i < 3; i++) {
-        rot_client(&k, i, 2, 3);
+        corrupt_client(&k, i, 2, 3);
     }
     cluster_fixture_write(&k, 0, 2, true, 1000, &a);
     for (unsigned i = 0; i < 3; i++) {
@@ -535,17 +537,17 @@ static void renew_without(enum store_table table, unsigned whose)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_transfer, a_member_whose_own_row_is_damaged_finds_a_consistent_state)
+Test(cluster_transfer, a_member_refetches_the_state_when_its_own_row_is_damaged)
 {
     renew_without(STORE_MEMBERS, 1);
 }
 
-Test(cluster_transfer, a_member_to_whom_another_s_row_is_damaged_finds_a_consistent_state)
+Test(cluster_transfer, a_member_refetches_the_state_when_a_peer_row_is_damaged)
 {
     renew_without(STORE_MEMBERS, 0);
 }
 
-Test(cluster_transfer, a_member_whose_cluster_s_row_is_damaged_finds_a_consistent_state)
+Test(cluster_transfer, a_member_refetches_the_state_when_the_cluster_row_is_damaged)
 {
     renew_without(STORE_CLUSTER, 1);
 }
@@ -620,12 +622,12 @@ static void begin_dribbling(struct cluster_fixture *k, struct dribblers *d)
     dribble(d);
 }
 
-Test(cluster_transfer, strangers_that_dribble_keep_nobody_out)
+Test(cluster_transfer, slow_handshakes_by_non_members_do_not_block_a_transfer)
 {
     static struct cluster_fixture k;
     struct dribblers d;
     cluster_fixture_open(&k);
-    one_with_a_cut_log(&k);
+    one_with_compacted_log(&k);
     cluster_fixture_up(&k, 1);
     begin_dribbling(&k, &d);
     (void)cluster_fixture_join_begin(&k, 1, 0);
@@ -634,12 +636,12 @@ Test(cluster_transfer, strangers_that_dribble_keep_nobody_out)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_transfer, a_handshake_has_one_deadline_however_many_bytes_come)
+Test(cluster_transfer, trickled_bytes_do_not_extend_the_handshake_deadline)
 {
     static struct cluster_fixture k;
     struct dribblers d;
     cluster_fixture_open(&k);
-    one_with_a_cut_log(&k);
+    one_with_compacted_log(&k);
     begin_dribbling(&k, &d);
     cr_expect(cluster_fixture_until(&k, dribblers_are_gone, &d, 3 * LIMIT_HANDSHAKE_MS));
     cluster_fixture_close(&k);
@@ -710,7 +712,7 @@ static bool offer_is_true(struct wire *w)
 
 /* A restarted target sends a new request while the source is still hashing its copy. If the source
  * offered the partial digest, the target would discard the entire transfer. */
-Test(cluster_transfer, a_copy_that_was_not_read_to_its_end_is_not_offered)
+Test(cluster_transfer, an_offer_has_the_right_digest_after_abandoned_requests)
 {
     static struct cluster_fixture k;
     cluster_fixture_open(&k);
@@ -741,7 +743,7 @@ Test(cluster_transfer, a_copy_that_was_not_read_to_its_end_is_not_offered)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_transfer, a_stranger_gets_nothing)
+Test(cluster_transfer, a_non_member_is_disconnected_without_receiving_state)
 {
     static struct cluster_fixture k;
     static const _Atomic bool stop;
@@ -751,7 +753,7 @@ Test(cluster_transfer, a_stranger_gets_nothing)
     uint8_t hash[X509_SPKI_HASH], byte = 0;
     int fd = -1;
     cluster_fixture_open(&k);
-    one_with_a_cut_log(&k);
+    one_with_compacted_log(&k);
     (void)snprintf(key, sizeof key, "%s/stranger.key", k.dir);
     (void)snprintf(cert, sizeof cert, "%s/stranger.crt", k.dir);
     cr_assert_eq(x509_make_identity(key, cert, "stranger"), ERR_OK);

@@ -69,7 +69,7 @@ static void three(struct cluster_fixture *k)
     cluster_fixture_must_be_three(k);
 }
 
-Test(cluster_version, it_rises_with_the_last_member_and_not_before)
+Test(cluster_version, the_cluster_version_rises_only_after_the_last_member_upgrades)
 {
     static struct cluster_fixture k;
     three(&k);
@@ -89,7 +89,7 @@ Test(cluster_version, it_rises_with_the_last_member_and_not_before)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_version, who_is_away_holds_it_back)
+Test(cluster_version, a_stopped_member_holds_back_the_cluster_version)
 {
     static struct cluster_fixture k;
     three(&k);
@@ -106,7 +106,7 @@ Test(cluster_version, who_is_away_holds_it_back)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_version, an_older_joiner_is_refused_in_words)
+Test(cluster_version, an_older_joiner_is_refused_with_upgrade_advice)
 {
     static struct cluster_fixture k;
     struct cluster_fixture_invite v;

@@ -155,7 +155,7 @@ Test(gateway_acl, a_truncated_rule_is_refused)
     }
 }
 
-Test(gateway_acl, a_glob_must_match_the_whole_text)
+Test(gateway_acl, a_glob_must_match_the_entire_text)
 {
     cr_expect(glob_matches("*.example", bytes_of_text("a.example.example")));
     cr_expect(glob_matches("a*b**", bytes_of_text("ab")));

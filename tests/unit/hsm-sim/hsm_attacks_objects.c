@@ -3,7 +3,7 @@
  * core is the only defense. Each refusal is paired with a valid request that succeeds. */
 #include "tests/unit/hsm-sim/hsm_attacks_objects.h"
 
-ATTACK(row_01_wrap_and_decrypt_in_one_key)
+ATTACK(row_01_a_wrapping_key_has_no_other_usage)
 {
     static const uint32_t bad[][3] = {
         { CKA_WRAP, CKA_DECRYPT, 0 }, { CKA_WRAP, CKA_ENCRYPT, 0 },  { CKA_UNWRAP, CKA_ENCRYPT, 0 },
@@ -21,19 +21,19 @@ ATTACK(row_01_wrap_and_decrypt_in_one_key)
     IS(aes(BOOLS(CKA_WRAP, 1, CKA_EXTRACTABLE, 1), &leaves), ERR_TEMPLATE);
 }
 
-ATTACK(row_02_usage_is_chosen_at_creation_for_ever)
+ATTACK(row_02_usage_cannot_be_added_after_creation)
 {
     MADE k = { 0 };
     MADE plain = { 0 };
     MADE out = { 0 };
     kek(&k);
-    open_key(&plain);
+    extractable_key(&plain);
     BUF_SCOPED decrypts = { 0 };
     BUF_SCOPED wraps = { 0 };
     BUF_SCOPED less = { 0 };
-    say(&decrypts, BOOLS(CKA_DECRYPT, 1));
-    say(&wraps, BOOLS(CKA_WRAP, 1));
-    say(&less, BOOLS(CKA_DECRYPT, 0));
+    put_bools(&decrypts, BOOLS(CKA_DECRYPT, 1));
+    put_bools(&wraps, BOOLS(CKA_WRAP, 1));
+    put_bools(&less, BOOLS(CKA_DECRYPT, 0));
     IS(worker_fixture_change(&fixture, &k.blob, &decrypts, &out), ERR_ATTRIBUTE_READ_ONLY);
     IS(worker_fixture_change(&fixture, &plain.blob, &wraps, &out), ERR_ATTRIBUTE_READ_ONLY);
     IS(worker_fixture_change(&fixture, &plain.blob, &less, &out), ERR_OK);
@@ -42,17 +42,17 @@ ATTACK(row_02_usage_is_chosen_at_creation_for_ever)
     IS(worker_fixture_change(&fixture, &out.blob, &decrypts, &back), ERR_ATTRIBUTE_READ_ONLY);
 }
 
-ATTACK(row_03_usage_gained_by_a_copy)
+ATTACK(row_03_a_copy_cannot_gain_usage)
 {
     MADE k = { 0 };
     MADE plain = { 0 };
     kek(&k);
-    open_key(&plain);
+    extractable_key(&plain);
     BUF_SCOPED decrypts = { 0 };
     BUF_SCOPED wraps = { 0 };
     BUF_SCOPED label = { 0 };
-    say(&decrypts, BOOLS(CKA_DECRYPT, 1));
-    say(&wraps, BOOLS(CKA_WRAP, 1));
+    put_bools(&decrypts, BOOLS(CKA_DECRYPT, 1));
+    put_bools(&wraps, BOOLS(CKA_WRAP, 1));
     cr_assert_eq(template_put(&label, CKA_LABEL, bytes_of_text("twin")), ERR_OK);
     MADE out = { 0 };
     IS(worker_fixture_copy(&fixture, &k.blob, &decrypts, BLOB_TOKEN, &out),
@@ -67,7 +67,7 @@ ATTACK(row_03_usage_gained_by_a_copy)
     cr_expect(memcmp(a.object_id, b.object_id, ID_SIZE) != 0);
 }
 
-ATTACK(row_04_key_wrap_undone_with_ecb)
+ATTACK(row_04_a_wrapping_key_cannot_decrypt_with_ecb)
 {
     static const uint8_t block[16];
     MADE k = { 0 };
@@ -75,7 +75,7 @@ ATTACK(row_04_key_wrap_undone_with_ecb)
     BUF_SCOPED wrapped = { 0 };
     BUF_SCOPED more = { 0 };
     kek(&k);
-    open_key(&target);
+    extractable_key(&target);
     IS(worker_fixture_wrap(&fixture, CKM_AES_KEY_WRAP, &k.blob, &target.blob, none, &wrapped),
        ERR_OK);
     cr_expect_eq(wrapped.size, 40);
@@ -84,7 +84,7 @@ ATTACK(row_04_key_wrap_undone_with_ecb)
        ERR_KEY_USAGE);
     uint8_t list[8];
     put_u64(list, CKM_AES_ECB);
-    say(&more, BOOLS(CKA_WRAP, 1));
+    put_bools(&more, BOOLS(CKA_WRAP, 1));
     cr_assert_eq(template_put(&more, CKA_ALLOWED_MECHANISMS, bytes_of(list, 8)), ERR_OK);
     MADE out = { 0 };
     IS(worker_fixture_secret(&fixture, CKM_AES_KEY_GEN, 32, &more, &out), ERR_TEMPLATE);
@@ -96,8 +96,8 @@ ATTACK(row_05_a_key_that_encrypts_does_not_unwrap)
     MADE out = { 0 };
     BUF_SCOPED t = { 0 };
     uint8_t bytes[40] = { 1 };
-    open_key(&plain);
-    ask_for(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_ENCRYPT, 1));
+    extractable_key(&plain);
+    key_template(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_ENCRYPT, 1));
     IS(worker_fixture_unwrap(&fixture, CKM_AES_KEY_WRAP, &plain.blob, bytes_of(bytes, 40), none, &t,
                              &out),
        ERR_KEY_USAGE);
@@ -122,12 +122,12 @@ ATTACK(row_07_imported_keys_do_not_wrap)
     for (unsigned i = 0; i < 2; i++) {
         MADE m = { 0 };
         BUF_SCOPED t = { 0 };
-        ask_for(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(bad[i], 1));
+        key_template(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(bad[i], 1));
         IS(import(bytes_of(known, 32), &t, &m), ERR_TEMPLATE);
     }
     MADE legal = { 0 };
     BUF_SCOPED t = { 0 };
-    ask_for(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_ENCRYPT, 1));
+    key_template(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_ENCRYPT, 1));
     IS(import(bytes_of(known, 32), &t, &legal), ERR_OK);
     cr_expect_not(flag(&legal.a, CKA_NEVER_EXTRACTABLE) || flag(&legal.a, CKA_ALWAYS_SENSITIVE) ||
                   flag(&legal.a, CKA_LOCAL));
@@ -145,8 +145,8 @@ static void wrapping_pair(struct buf blob[2], struct buf a[2])
     BUF_SCOPED public = { 0 };
     BUF_SCOPED private = { 0 };
     cr_assert_eq(template_put_u64(&public, CKA_MODULUS_BITS, 3072), ERR_OK);
-    say(&public, BOOLS(CKA_WRAP, 1));
-    say(&private, BOOLS(CKA_UNWRAP, 1));
+    put_bools(&public, BOOLS(CKA_WRAP, 1));
+    put_bools(&private, BOOLS(CKA_UNWRAP, 1));
     cr_assert_eq(
         worker_fixture_pair(&fixture, CKM_RSA_PKCS_KEY_PAIR_GEN, &public, &private, blob, a),
         ERR_OK);
@@ -161,7 +161,7 @@ ATTACK(row_08_public_keys_wrap_only_while_trusted)
     struct blob_header h;
     oaep(&p);
     BUF_SCOPED open = { 0 };
-    say(&open, BOOLS(CKA_EXTRACTABLE, 1));
+    put_bools(&open, BOOLS(CKA_EXTRACTABLE, 1));
     cr_assert_eq(worker_fixture_secret(&fixture, CKM_AES_KEY_GEN, 16, &open, &target), ERR_OK);
     wrapping_pair(blob, a);
     cr_expect(flag(&a[0], CKA_PRIVATE), "under the SMK alone another could be put in its place");
@@ -177,7 +177,7 @@ ATTACK(row_08_public_keys_wrap_only_while_trusted)
        ERR_OK);
     MADE back = { 0 };
     BUF_SCOPED t = { 0 };
-    ask_for(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_ENCRYPT, 1));
+    key_template(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_ENCRYPT, 1));
     IS(worker_fixture_unwrap(&fixture, CKM_RSA_PKCS_OAEP, &blob[1], buf_bytes(&wrapped),
                              buf_bytes(&p), &t, &back),
        ERR_OK);
@@ -186,17 +186,17 @@ ATTACK(row_08_public_keys_wrap_only_while_trusted)
     worker_fixture_drop(a, 2);
 }
 
-ATTACK(row_08_a_public_key_in_the_clear_does_not_wrap)
+ATTACK(row_08_a_public_wrapping_key_requires_cka_private)
 {
     BUF_SCOPED public = { 0 };
     struct buf blob[2] = { 0 }, a[2] = { 0 };
     cr_assert_eq(template_put_u64(&public, CKA_MODULUS_BITS, 3072), ERR_OK);
-    say(&public, BOOLS(CKA_WRAP, 1, CKA_PRIVATE, 0));
+    put_bools(&public, BOOLS(CKA_WRAP, 1, CKA_PRIVATE, 0));
     IS(worker_fixture_pair(&fixture, CKM_RSA_PKCS_KEY_PAIR_GEN, &public, NULL, blob, a),
        ERR_TEMPLATE);
 }
 
-ATTACK(row_09_weak_rsa_public_keys_and_raw_wrap)
+ATTACK(row_09_weak_rsa_public_keys_and_raw_wrapping_are_refused)
 {
     uint8_t n[384], e = 1;
     MADE k = { 0 };
@@ -205,31 +205,31 @@ ATTACK(row_09_weak_rsa_public_keys_and_raw_wrap)
     BUF_SCOPED wrapped = { 0 };
     memset(n, 0xa5, sizeof n);
     n[383] |= 1;
-    ask_for(&t, CKO_PUBLIC_KEY, CKK_RSA, BOOLS(CKA_WRAP, 1));
+    key_template(&t, CKO_PUBLIC_KEY, CKK_RSA, BOOLS(CKA_WRAP, 1));
     cr_assert_eq(template_put(&t, CKA_MODULUS, bytes_of(n, sizeof n)), ERR_OK);
     cr_assert_eq(template_put(&t, CKA_PUBLIC_EXPONENT, bytes_of(&e, 1)), ERR_OK);
     MADE out = { 0 };
     IS(import(none, &t, &out), ERR_ATTRIBUTE);
     kek(&k);
-    open_key(&target);
+    extractable_key(&target);
     IS(worker_fixture_wrap(&fixture, CKM_RSA_X_509, &k.blob, &target.blob, none, &wrapped),
        ERR_MECHANISM);
 }
 
-ATTACK(row_10_nobody_trusts_a_key_by_a_template)
+ATTACK(row_10_a_template_cannot_set_cka_trusted)
 {
     MADE m = { 0 };
     MADE k = { 0 };
     MADE out = { 0 };
     BUF_SCOPED trusted = { 0 };
-    say(&trusted, BOOLS(CKA_TRUSTED, 1));
+    put_bools(&trusted, BOOLS(CKA_TRUSTED, 1));
     IS(aes(BOOLS(CKA_TRUSTED, 1), &m), ERR_ATTRIBUTE_READ_ONLY);
-    open_key(&k);
+    extractable_key(&k);
     IS(worker_fixture_change(&fixture, &k.blob, &trusted, &out), ERR_ATTRIBUTE_READ_ONLY);
     IS(worker_fixture_copy(&fixture, &k.blob, &trusted, BLOB_TOKEN, &out), ERR_ATTRIBUTE_READ_ONLY);
 }
 
-ATTACK(row_11_wrap_with_trusted)
+ATTACK(row_11_wrap_with_trusted_is_enforced_and_cannot_be_cleared)
 {
     MADE k = { 0 };
     MADE target = { 0 };
@@ -239,7 +239,7 @@ ATTACK(row_11_wrap_with_trusted)
     struct blob_header h;
     kek(&k);
     cr_assert_eq(aes(BOOLS(CKA_EXTRACTABLE, 1, CKA_WRAP_WITH_TRUSTED, 1), &target), ERR_OK);
-    say(&off, BOOLS(CKA_WRAP_WITH_TRUSTED, 0));
+    put_bools(&off, BOOLS(CKA_WRAP_WITH_TRUSTED, 0));
     IS(worker_fixture_wrap(&fixture, CKM_AES_KEY_WRAP_KWP, &k.blob, &target.blob, none, &wrapped),
        ERR_NOT_WRAPPABLE);
     IS(worker_fixture_change(&fixture, &target.blob, &off, &out), ERR_ATTRIBUTE_READ_ONLY);
@@ -251,7 +251,7 @@ ATTACK(row_11_wrap_with_trusted)
        ERR_OK);
 }
 
-ATTACK(row_12_and_13_values_that_stay)
+ATTACK(row_12_and_13_sensitive_or_unextractable_values_cannot_be_read)
 {
     static const uint32_t stays[][2] = { { 1, 0 }, { 1, 1 }, { 0, 0 } };
     BUF_SCOPED value = { 0 };
@@ -273,7 +273,7 @@ ATTACK(row_12_and_13_values_that_stay)
     worker_fixture_drop(a, 2);
 }
 
-ATTACK(row_14_secrecy_only_grows)
+ATTACK(row_14_sensitive_and_extractable_can_only_become_stricter)
 {
     static const uint32_t bad[][2] = { { CKA_SENSITIVE, 0 }, { CKA_EXTRACTABLE, 1 } };
     MADE m = { 0 };
@@ -281,46 +281,46 @@ ATTACK(row_14_secrecy_only_grows)
     cr_assert_eq(aes(BOOLS(CKA_ENCRYPT, 1), &m), ERR_OK);
     for (unsigned i = 0; i < 2; i++) {
         BUF_SCOPED t = { 0 };
-        say(&t, BOOLS(bad[i][0], bad[i][1]));
+        put_bools(&t, BOOLS(bad[i][0], bad[i][1]));
         IS(worker_fixture_change(&fixture, &m.blob, &t, &out), ERR_ATTRIBUTE_READ_ONLY);
         IS(worker_fixture_copy(&fixture, &m.blob, &t, BLOB_SESSION, &out), ERR_ATTRIBUTE_READ_ONLY);
     }
     MADE open = { 0 };
     BUF_SCOPED closed = { 0 };
-    open_key(&open);
-    say(&closed, BOOLS(CKA_EXTRACTABLE, 0));
+    extractable_key(&open);
+    put_bools(&closed, BOOLS(CKA_EXTRACTABLE, 0));
     IS(worker_fixture_change(&fixture, &open.blob, &closed, &out), ERR_OK);
     cr_expect_not(flag(&out.a, CKA_EXTRACTABLE) || flag(&out.a, CKA_NEVER_EXTRACTABLE));
 }
 
-ATTACK(row_15_what_the_core_computes_is_not_given)
+ATTACK(row_15_computed_attributes_are_read_only)
 {
     static const uint32_t computed[] = { CKA_ALWAYS_SENSITIVE, CKA_NEVER_EXTRACTABLE, CKA_LOCAL,
                                          CKA_RINGKEEP_ASSIGNED };
     MADE base = { 0 };
-    open_key(&base);
+    extractable_key(&base);
     for (unsigned i = 0; i < 4; i++) {
         BUF_SCOPED t = { 0 };
-        BUF_SCOPED whole = { 0 };
+        BUF_SCOPED import_template = { 0 };
         uint8_t known[32] = { 4 };
         MADE out = { 0 };
-        say(&t, BOOLS(computed[i], 1));
+        put_bools(&t, BOOLS(computed[i], 1));
         IS(aes(BOOLS(computed[i], 1), &out), ERR_ATTRIBUTE_READ_ONLY);
-        ask_for(&whole, CKO_SECRET_KEY, CKK_AES, BOOLS(computed[i], 1));
-        IS(import(bytes_of(known, 32), &whole, &out), ERR_ATTRIBUTE_READ_ONLY);
+        key_template(&import_template, CKO_SECRET_KEY, CKK_AES, BOOLS(computed[i], 1));
+        IS(import(bytes_of(known, 32), &import_template, &out), ERR_ATTRIBUTE_READ_ONLY);
         if (computed[i] != CKA_ALWAYS_SENSITIVE && computed[i] != CKA_LOCAL) {
             IS(worker_fixture_change(&fixture, &base.blob, &t, &out), ERR_ATTRIBUTE_READ_ONLY);
         }
     }
 }
 
-ATTACK(row_24_templates_in_templates)
+ATTACK(row_24_doubly_nested_oversized_or_truncated_templates_are_refused)
 {
     BUF_SCOPED inner = { 0 };
     BUF_SCOPED middle = { 0 };
     BUF_SCOPED outer = { 0 };
     MADE m = { 0 };
-    say(&inner, BOOLS(CKA_EXTRACTABLE, 0));
+    put_bools(&inner, BOOLS(CKA_EXTRACTABLE, 0));
     cr_assert_eq(template_put(&middle, CKA_WRAP_TEMPLATE, buf_bytes(&inner)), ERR_OK);
     cr_assert_eq(template_put(&outer, CKA_WRAP_TEMPLATE, buf_bytes(&middle)), ERR_OK);
     IS(worker_fixture_secret(&fixture, CKM_AES_KEY_GEN, 32, &outer, &m), ERR_TEMPLATE);
@@ -338,12 +338,12 @@ ATTACK(row_24_templates_in_templates)
     IS(worker_fixture_secret(&fixture, CKM_AES_KEY_GEN, 32, &full, &bad), ERR_TEMPLATE);
 }
 
-ATTACK(row_25_a_template_that_contradicts_itself)
+ATTACK(row_25_a_contradictory_template_is_refused)
 {
     BUF_SCOPED once = { 0 };
     BUF_SCOPED twice = { 0 };
     MADE m = { 0 };
-    say(&once, BOOLS(CKA_SENSITIVE, 1));
+    put_bools(&once, BOOLS(CKA_SENSITIVE, 1));
     cr_assert_eq(buf_append(&twice, buf_bytes(&once), 4096), ERR_OK);
     cr_assert_eq(buf_append(&twice, buf_bytes(&once), 4096), ERR_OK);
     twice.data[twice.size - 1] = 0;
@@ -356,7 +356,7 @@ ATTACK(row_25_a_template_that_contradicts_itself)
     IS(worker_fixture_secret(&fixture, CKM_AES_KEY_GEN, 32, &once, &m), ERR_OK);
 }
 
-ATTACK(row_26_booleans_that_are_none)
+ATTACK(row_26_booleans_other_than_0_and_1_are_refused)
 {
     static const uint8_t bad[] = { 2, 0xff };
     for (unsigned i = 0; i < 2; i++) {
@@ -380,7 +380,7 @@ static enum err may_destroy(const struct buf *blob, uint64_t handle, struct byte
     return worker_fixture_answer(&fixture);
 }
 
-ATTACK(row_30_objects_that_forbid)
+ATTACK(row_30_destroyable_copyable_and_modifiable_are_enforced)
 {
     static const uint32_t forbids[] = { CKA_DESTROYABLE, CKA_COPYABLE, CKA_MODIFIABLE };
     BUF_SCOPED label = { 0 };
@@ -428,15 +428,15 @@ static enum err encrypt_with(const struct buf *blob, struct bytes authorization)
     return worker_fixture_answer(&fixture);
 }
 
-ATTACK(an_assigned_key_wants_its_owners_data)
+ATTACK(an_assigned_key_requires_its_authorization_data)
 {
     MADE pool = { 0 };
     MADE key = { 0 };
     MADE other = { 0 };
     MADE other_key = { 0 };
     uint8_t grant[ID_SIZE];
-    open_key(&pool);
-    open_key(&other);
+    extractable_key(&pool);
+    extractable_key(&other);
     assign(&pool, &key);
     assign(&other, &other_key);
     cr_expect(flag(&key.a, CKA_RINGKEEP_ASSIGNED));
@@ -457,12 +457,12 @@ ATTACK(an_assigned_key_wants_its_owners_data)
     IS(encrypt_with(&key.blob, bytes_of(grant, ID_SIZE)), ERR_KEY_AUTH);
 }
 
-ATTACK(attempts_at_a_key_are_counted_by_the_core_itself)
+ATTACK(the_core_locks_a_key_after_too_many_failed_authorizations)
 {
     MADE pool = { 0 };
     MADE key = { 0 };
     uint8_t grant[ID_SIZE];
-    open_key(&pool);
+    extractable_key(&pool);
     assign(&pool, &key);
     for (unsigned i = 0; i < LIMIT_MAX_FAIL; i++) {
         IS(authorize(&key.blob, "wrong horse..", grant), ERR_PIN_INCORRECT);
@@ -470,10 +470,11 @@ ATTACK(attempts_at_a_key_are_counted_by_the_core_itself)
     IS(authorize(&key.blob, secret_text, grant), ERR_PIN_LOCKED);
     MADE second = { 0 };
     MADE fresh = { 0 };
-    open_key(&second);
+    extractable_key(&second);
     assign(&second, &fresh);
     IS(authorize(&fresh.blob, secret_text, grant), ERR_OK);
-    fixture.request.mechanism = LIMIT_MAX_FAIL; /* this field carries the replicated failure count */
+    fixture.request.mechanism =
+        LIMIT_MAX_FAIL; /* this field carries the replicated failure count */
     IS(worker_fixture_answer(&fixture), ERR_PIN_LOCKED);
 }
 
@@ -482,7 +483,7 @@ ATTACK(lco_deletes_only_with_the_keys_own_secret)
     MADE pool = { 0 };
     MADE key = { 0 };
     uint8_t grant[ID_SIZE];
-    open_key(&pool);
+    extractable_key(&pool);
     IS(may_destroy(&pool.blob, FIXTURE_LIMITED, none), ERR_KEY_AUTH);
     assign(&pool, &key);
     IS(may_destroy(&key.blob, FIXTURE_LIMITED, none), ERR_KEY_AUTH);
@@ -507,7 +508,7 @@ ATTACK(an_assigned_key_is_changed_only_by_its_owner_and_not_copied_or_wrapped)
     BUF_SCOPED wrapped = { 0 };
     uint8_t grant[ID_SIZE];
     cr_assert_eq(template_put(&label, CKA_LABEL, bytes_of_text("mine")), ERR_OK);
-    open_key(&pool);
+    extractable_key(&pool);
     kek(&k);
     assign(&pool, &key);
     IS(worker_fixture_copy(&fixture, &key.blob, &label, BLOB_TOKEN, &out), ERR_PROHIBITED);
@@ -525,13 +526,13 @@ ATTACK(an_assigned_key_is_changed_only_by_its_owner_and_not_copied_or_wrapped)
     IS(encrypt(&out.blob), ERR_OK);
 }
 
-ATTACK(policy_40_lets_pool_keys_wait_for_an_owner)
+ATTACK(policy_40_blocks_keys_until_they_are_assigned)
 {
     MADE pool = { 0 };
     MADE key = { 0 };
     uint8_t grant[ID_SIZE];
     worker_fixture_policy(&fixture, POLICY_REQUIRE_KEY_AUTH, 1);
-    open_key(&pool);
+    extractable_key(&pool);
     IS(encrypt(&pool.blob), ERR_POLICY);
     assign(&pool, &key);
     IS(authorize(&key.blob, secret_text, grant), ERR_OK);
@@ -567,7 +568,7 @@ ATTACK(row_31_always_authenticate_is_one_use)
     uint8_t grant[ID_SIZE];
     cr_assert_eq(template_put(&public, CKA_EC_PARAMS, worker_fixture_curve(SEAL_CURVE_P256)),
                  ERR_OK);
-    say(&private, BOOLS(CKA_ALWAYS_AUTHENTICATE, 1));
+    put_bools(&private, BOOLS(CKA_ALWAYS_AUTHENTICATE, 1));
     cr_assert_eq(worker_fixture_pair(&fixture, CKM_EC_KEY_PAIR_GEN, &public, &private, blob, a),
                  ERR_OK);
     IS(sign_with(&blob[1], none), ERR_KEY_AUTH);

@@ -38,7 +38,7 @@ static void close_fixture(void)
 
 /* Terminates a list of (boolean attribute, value) pairs. */
 #define END 0xffffu
-static inline void say(struct buf *t, const uint32_t *pairs)
+static inline void put_bools(struct buf *t, const uint32_t *pairs)
 {
     for (; pairs[0] != END; pairs += 2) {
         cr_assert_eq(template_put_bool(t, pairs[0], pairs[1] != 0), ERR_OK);
@@ -74,23 +74,23 @@ static inline bool was_logged(enum err e)
 static inline enum err aes(const uint32_t *pairs, struct worker_fixture_made *out)
 {
     BUF_SCOPED t = { 0 };
-    say(&t, pairs);
+    put_bools(&t, pairs);
     return worker_fixture_secret(&fixture, CKM_AES_KEY_GEN, 32, &t, out);
 }
 static inline void kek(struct worker_fixture_made *out)
 {
     cr_assert_eq(aes(BOOLS(CKA_WRAP, 1, CKA_UNWRAP, 1), out), ERR_OK);
 }
-static inline void open_key(struct worker_fixture_made *out)
+static inline void extractable_key(struct worker_fixture_made *out)
 {
     cr_assert_eq(aes(BOOLS(CKA_EXTRACTABLE, 1), out), ERR_OK);
 }
 /* Builds a template of class, key type and boolean attributes, for unwrap, derive and import. */
-static inline void ask_for(struct buf *t, uint64_t class, uint64_t type, const uint32_t *pairs)
+static inline void key_template(struct buf *t, uint64_t class, uint64_t type, const uint32_t *pairs)
 {
     cr_assert_eq(template_put_u64(t, CKA_CLASS, class), ERR_OK);
     cr_assert_eq(template_put_u64(t, CKA_KEY_TYPE, type), ERR_OK);
-    say(t, pairs);
+    put_bools(t, pairs);
 }
 static inline bool flag(const struct buf *a, uint32_t type)
 {

@@ -9,7 +9,7 @@
 static void kek_of(size_t size, struct worker_fixture_made *out)
 {
     BUF_SCOPED t = { 0 };
-    say(&t, BOOLS(CKA_WRAP, 1, CKA_UNWRAP, 1));
+    put_bools(&t, BOOLS(CKA_WRAP, 1, CKA_UNWRAP, 1));
     cr_assert_eq(worker_fixture_secret(&fixture, CKM_AES_KEY_GEN, size, &t, out), ERR_OK);
 }
 
@@ -22,7 +22,7 @@ static void wrapped_by(const struct worker_fixture_made *k,
     IS(worker_fixture_wrap(&fixture, mechanism, &k->blob, target, none, out), ERR_OK);
 }
 
-ATTACK(row_16_unwrap_with_a_weaker_template)
+ATTACK(row_16_unwrapping_with_a_weaker_template_is_refused)
 {
     static const uint32_t bad[][2] = { { CKA_SENSITIVE, 0 }, { CKA_EXTRACTABLE, 1 } };
     MADE k = { 0 };
@@ -30,19 +30,19 @@ ATTACK(row_16_unwrap_with_a_weaker_template)
     BUF_SCOPED wrapped = { 0 };
     BUF_SCOPED value = { 0 };
     kek(&k);
-    open_key(&target);
+    extractable_key(&target);
     wrapped_by(&k, CKM_AES_KEY_WRAP_KWP, &target.blob, &wrapped);
     for (unsigned i = 0; i < 2; i++) {
         BUF_SCOPED t = { 0 };
         MADE out = { 0 };
-        ask_for(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(bad[i][0], bad[i][1]));
+        key_template(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(bad[i][0], bad[i][1]));
         IS(worker_fixture_unwrap(&fixture, CKM_AES_KEY_WRAP_KWP, &k.blob, buf_bytes(&wrapped), none,
                                  &t, &out),
            ERR_TEMPLATE);
     }
     MADE legal = { 0 };
     BUF_SCOPED t = { 0 };
-    ask_for(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_TOKEN, 1));
+    key_template(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_TOKEN, 1));
     IS(worker_fixture_unwrap(&fixture, CKM_AES_KEY_WRAP_KWP, &k.blob, buf_bytes(&wrapped), none, &t,
                              &legal),
        ERR_OK);
@@ -54,7 +54,7 @@ ATTACK(row_16_unwrap_with_a_weaker_template)
        ERR_UNEXTRACTABLE);
 }
 
-ATTACK(row_17_key_type_confusion)
+ATTACK(row_17_unwrapping_as_another_key_type_is_refused)
 {
     MADE k = { 0 };
     MADE target = { 0 };
@@ -64,11 +64,11 @@ ATTACK(row_17_key_type_confusion)
     BUF_SCOPED rsa = { 0 };
     BUF_SCOPED ec = { 0 };
     kek(&k);
-    open_key(&target);
+    extractable_key(&target);
     wrapped_by(&k, CKM_AES_KEY_WRAP_KWP, &target.blob, &wrapped);
-    ask_for(&hmac, CKO_SECRET_KEY, CKK_GENERIC_SECRET, BOOLS(CKA_SIGN, 1));
-    ask_for(&rsa, CKO_PRIVATE_KEY, CKK_RSA, BOOLS(CKA_SIGN, 1));
-    ask_for(&ec, CKO_PRIVATE_KEY, CKK_EC, BOOLS(CKA_SIGN, 1));
+    key_template(&hmac, CKO_SECRET_KEY, CKK_GENERIC_SECRET, BOOLS(CKA_SIGN, 1));
+    key_template(&rsa, CKO_PRIVATE_KEY, CKK_RSA, BOOLS(CKA_SIGN, 1));
+    key_template(&ec, CKO_PRIVATE_KEY, CKK_EC, BOOLS(CKA_SIGN, 1));
     IS(worker_fixture_unwrap(&fixture, CKM_AES_KEY_WRAP_KWP, &k.blob, buf_bytes(&wrapped), none,
                              &hmac, &out),
        ERR_TEMPLATE);
@@ -78,19 +78,19 @@ ATTACK(row_17_key_type_confusion)
     IS(worker_fixture_unwrap(&fixture, CKM_AES_KEY_WRAP_KWP, &k.blob, buf_bytes(&wrapped), none,
                              &ec, &out),
        ERR_WRAPPED_KEY);
-    BUF_SCOPED whole = { 0 };
-    wrapped_by(&k, CKM_RINGKEEP_KEY_WRAP, &target.blob, &whole);
-    IS(worker_fixture_unwrap(&fixture, CKM_RINGKEEP_KEY_WRAP, &k.blob, buf_bytes(&whole), none,
-                             &hmac, &out),
+    BUF_SCOPED native_wrapped = { 0 };
+    wrapped_by(&k, CKM_RINGKEEP_KEY_WRAP, &target.blob, &native_wrapped);
+    IS(worker_fixture_unwrap(&fixture, CKM_RINGKEEP_KEY_WRAP, &k.blob, buf_bytes(&native_wrapped),
+                             none, &hmac, &out),
        ERR_WRAPPED_KEY);
-    IS(worker_fixture_unwrap(&fixture, CKM_AES_KEY_WRAP, &k.blob, buf_bytes(&whole), none, &hmac,
-                             &out),
+    IS(worker_fixture_unwrap(&fixture, CKM_AES_KEY_WRAP, &k.blob, buf_bytes(&native_wrapped), none,
+                             &hmac, &out),
        ERR_TEMPLATE);
 }
 
 /* A wrapping key serves one key type. To wrap HMAC keys, it must name that type in its
  * templates. */
-ATTACK(row_17_a_wrapping_key_of_another_type)
+ATTACK(row_17_a_wrapping_key_wraps_only_its_declared_key_type)
 {
     BUF_SCOPED list = { 0 };
     BUF_SCOPED t = { 0 };
@@ -99,21 +99,21 @@ ATTACK(row_17_a_wrapping_key_of_another_type)
     MADE target = { 0 };
     BUF_SCOPED wrapped = { 0 };
     cr_assert_eq(template_put_u64(&list, CKA_KEY_TYPE, CKK_GENERIC_SECRET), ERR_OK);
-    say(&t, BOOLS(CKA_WRAP, 1, CKA_UNWRAP, 1));
+    put_bools(&t, BOOLS(CKA_WRAP, 1, CKA_UNWRAP, 1));
     cr_assert_eq(template_put(&t, CKA_WRAP_TEMPLATE, buf_bytes(&list)), ERR_OK);
     cr_assert_eq(template_put(&t, CKA_UNWRAP_TEMPLATE, buf_bytes(&list)), ERR_OK);
     cr_assert_eq(worker_fixture_secret(&fixture, CKM_AES_KEY_GEN, 32, &t, &k), ERR_OK);
     BUF_SCOPED open = { 0 };
-    say(&open, BOOLS(CKA_EXTRACTABLE, 1));
+    put_bools(&open, BOOLS(CKA_EXTRACTABLE, 1));
     cr_assert_eq(worker_fixture_secret(&fixture, CKM_GENERIC_SECRET_KEY_GEN, 20, &open, &secret),
                  ERR_OK);
-    open_key(&target);
+    extractable_key(&target);
     IS(worker_fixture_wrap(&fixture, CKM_AES_KEY_WRAP_KWP, &k.blob, &target.blob, none, &wrapped),
        ERR_NOT_WRAPPABLE);
     wrapped_by(&k, CKM_AES_KEY_WRAP_KWP, &secret.blob, &wrapped);
     MADE back = { 0 };
     BUF_SCOPED ask = { 0 };
-    ask_for(&ask, CKO_SECRET_KEY, CKK_GENERIC_SECRET, BOOLS(CKA_SIGN, 1));
+    key_template(&ask, CKO_SECRET_KEY, CKK_GENERIC_SECRET, BOOLS(CKA_SIGN, 1));
     IS(worker_fixture_unwrap(&fixture, CKM_AES_KEY_WRAP_KWP, &k.blob, buf_bytes(&wrapped), none,
                              &ask, &back),
        ERR_OK);
@@ -125,7 +125,7 @@ ATTACK(row_17_a_wrapping_key_of_another_type)
        ERR_NOT_WRAPPABLE);
 }
 
-ATTACK(row_18_usage_gained_by_wrapping)
+ATTACK(row_18_wrapping_and_unwrapping_cannot_add_usage)
 {
     BUF_SCOPED public = { 0 };
     BUF_SCOPED private = { 0 };
@@ -137,14 +137,14 @@ ATTACK(row_18_usage_gained_by_wrapping)
     MADE out = { 0 };
     worker_fixture_policy(&fixture, POLICY_PRIVATE_WRAP, 1);
     cr_assert_eq(template_put_u64(&public, CKA_MODULUS_BITS, 2048), ERR_OK);
-    say(&private, BOOLS(CKA_SIGN, 1, CKA_EXTRACTABLE, 1));
+    put_bools(&private, BOOLS(CKA_SIGN, 1, CKA_EXTRACTABLE, 1));
     cr_assert_eq(
         worker_fixture_pair(&fixture, CKM_RSA_PKCS_KEY_PAIR_GEN, &public, &private, blob, a),
         ERR_OK);
     kek(&k);
     wrapped_by(&k, CKM_AES_KEY_WRAP_KWP, &blob[1], &wrapped);
-    ask_for(&decrypts, CKO_PRIVATE_KEY, CKK_RSA, BOOLS(CKA_DECRYPT, 1));
-    ask_for(&signs, CKO_PRIVATE_KEY, CKK_RSA, BOOLS(CKA_TOKEN, 1));
+    key_template(&decrypts, CKO_PRIVATE_KEY, CKK_RSA, BOOLS(CKA_DECRYPT, 1));
+    key_template(&signs, CKO_PRIVATE_KEY, CKK_RSA, BOOLS(CKA_TOKEN, 1));
     IS(worker_fixture_unwrap(&fixture, CKM_AES_KEY_WRAP_KWP, &k.blob, buf_bytes(&wrapped), none,
                              &decrypts, &out),
        ERR_TEMPLATE);
@@ -160,25 +160,25 @@ ATTACK(row_18_usage_gained_by_wrapping)
     cr_assert_eq(aes(BOOLS(CKA_ENCRYPT, 1, CKA_EXTRACTABLE, 1), &narrow), ERR_OK);
     IS(worker_fixture_wrap(&fixture, CKM_AES_KEY_WRAP, &k.blob, &narrow.blob, none, &refused),
        ERR_NOT_WRAPPABLE);
-    BUF_SCOPED whole = { 0 };
+    BUF_SCOPED native_wrapped = { 0 };
     BUF_SCOPED more = { 0 };
     MADE none_more = { 0 };
-    wrapped_by(&k, CKM_RINGKEEP_KEY_WRAP, &narrow.blob, &whole);
-    ask_for(&more, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_DECRYPT, 1));
-    IS(worker_fixture_unwrap(&fixture, CKM_RINGKEEP_KEY_WRAP, &k.blob, buf_bytes(&whole), none,
-                             &more, &none_more),
+    wrapped_by(&k, CKM_RINGKEEP_KEY_WRAP, &narrow.blob, &native_wrapped);
+    key_template(&more, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_DECRYPT, 1));
+    IS(worker_fixture_unwrap(&fixture, CKM_RINGKEEP_KEY_WRAP, &k.blob, buf_bytes(&native_wrapped),
+                             none, &more, &none_more),
        ERR_TEMPLATE);
     BUF_SCOPED bare = { 0 };
-    ask_for(&bare, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_TOKEN, 1));
-    IS(worker_fixture_unwrap(&fixture, CKM_RINGKEEP_KEY_WRAP, &k.blob, buf_bytes(&whole), none,
-                             &bare, &none_more),
+    key_template(&bare, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_TOKEN, 1));
+    IS(worker_fixture_unwrap(&fixture, CKM_RINGKEEP_KEY_WRAP, &k.blob, buf_bytes(&native_wrapped),
+                             none, &bare, &none_more),
        ERR_OK);
     cr_expect(flag(&none_more.a, CKA_ENCRYPT) && !flag(&none_more.a, CKA_DECRYPT));
     worker_fixture_drop(blob, 2);
     worker_fixture_drop(a, 2);
 }
 
-ATTACK(every_kind_of_private_key_comes_back_as_it_was)
+ATTACK(nist_curve_private_keys_survive_wrap_and_unwrap)
 {
     static const unsigned curves[] = { SEAL_CURVE_P256, SEAL_CURVE_P384, SEAL_CURVE_P521 };
     MADE k = { 0 };
@@ -195,12 +195,12 @@ ATTACK(every_kind_of_private_key_comes_back_as_it_was)
             MADE out = { 0 };
             cr_assert_eq(template_put(&public, CKA_EC_PARAMS, worker_fixture_curve(curves[i])),
                          ERR_OK);
-            say(&private, BOOLS(CKA_EXTRACTABLE, 1));
+            put_bools(&private, BOOLS(CKA_EXTRACTABLE, 1));
             cr_assert_eq(
                 worker_fixture_pair(&fixture, CKM_EC_KEY_PAIR_GEN, &public, &private, blob, a),
                 ERR_OK);
             wrapped_by(&k, m, &blob[1], &wrapped);
-            ask_for(&t, CKO_PRIVATE_KEY, CKK_EC, BOOLS(CKA_TOKEN, 1));
+            key_template(&t, CKO_PRIVATE_KEY, CKK_EC, BOOLS(CKA_TOKEN, 1));
             IS(worker_fixture_unwrap(&fixture, m, &k.blob, buf_bytes(&wrapped), none, &t, &out),
                ERR_OK);
             struct bytes before, after;
@@ -213,7 +213,7 @@ ATTACK(every_kind_of_private_key_comes_back_as_it_was)
     }
 }
 
-ATTACK(row_19_weaker_wrapping_key)
+ATTACK(row_19_a_weaker_aes_key_cannot_wrap_a_stronger_one)
 {
     static const struct {
         size_t kek, target;
@@ -222,7 +222,7 @@ ATTACK(row_19_weaker_wrapping_key)
         { 16, 32, ERR_KEY_SIZE }, { 24, 32, ERR_KEY_SIZE }, { 32, 32, ERR_OK }, { 16, 16, ERR_OK }
     };
     BUF_SCOPED open = { 0 };
-    say(&open, BOOLS(CKA_EXTRACTABLE, 1));
+    put_bools(&open, BOOLS(CKA_EXTRACTABLE, 1));
     for (unsigned i = 0; i < 4; i++) {
         MADE k = { 0 };
         MADE target = { 0 };
@@ -238,7 +238,7 @@ ATTACK(row_19_weaker_wrapping_key)
 
 /* Keys of different types compare by security strength: 112 bits for RSA-2048, and more than 128
  * for RSA-4096. */
-ATTACK(row_19_weaker_by_strength_across_types)
+ATTACK(row_19_wrapping_compares_strength_across_key_types)
 {
     struct buf rsa[2] = { 0 }, a[2] = { 0 };
     MADE key = { 0 };
@@ -251,10 +251,10 @@ ATTACK(row_19_weaker_by_strength_across_types)
     worker_fixture_policy(&fixture, POLICY_PRIVATE_WRAP, 1);
     cr_assert_eq(mechanism_oaep_append(&p, &with), ERR_OK);
     cr_assert_eq(template_put_u64(&public, CKA_MODULUS_BITS, 2048), ERR_OK);
-    say(&public, BOOLS(CKA_WRAP, 1));
+    put_bools(&public, BOOLS(CKA_WRAP, 1));
     cr_assert_eq(worker_fixture_pair(&fixture, CKM_RSA_PKCS_KEY_PAIR_GEN, &public, NULL, rsa, a),
                  ERR_OK);
-    open_key(&key);
+    extractable_key(&key);
     IS(worker_fixture_wrap(&fixture, CKM_RSA_PKCS_OAEP, &rsa[0], &key.blob, buf_bytes(&p),
                            &wrapped),
        ERR_KEY_SIZE);
@@ -262,7 +262,7 @@ ATTACK(row_19_weaker_by_strength_across_types)
     worker_fixture_drop(a, 2);
     buf_clear(&public);
     cr_assert_eq(template_put_u64(&public, CKA_MODULUS_BITS, 4096), ERR_OK);
-    say(&private, BOOLS(CKA_EXTRACTABLE, 1));
+    put_bools(&private, BOOLS(CKA_EXTRACTABLE, 1));
     cr_assert_eq(
         worker_fixture_pair(&fixture, CKM_RSA_PKCS_KEY_PAIR_GEN, &public, &private, rsa, a),
         ERR_OK);
@@ -296,14 +296,14 @@ static enum err derive(const struct buf *base,
     BUF_SCOPED p = { 0 };
     BUF_SCOPED t = { 0 };
     ecdh(&p, peer_a);
-    ask_for(&t, CKO_SECRET_KEY, CKK_GENERIC_SECRET, pairs);
+    key_template(&t, CKO_SECRET_KEY, CKK_GENERIC_SECRET, pairs);
     if (size > 0) {
         cr_assert_eq(template_put_u64(&t, CKA_VALUE_LEN, size), ERR_OK);
     }
     return worker_fixture_derive(&fixture, CKM_ECDH1_DERIVE, base, buf_bytes(&p), &t, kind, out);
 }
 
-ATTACK(row_20_derive_to_read_the_secret)
+ATTACK(row_20_a_derived_secret_is_readable_only_if_policy_allows)
 {
     struct buf one[2] = { 0 }, one_a[2] = { 0 }, two[2] = { 0 }, two_a[2] = { 0 };
     MADE out = { 0 };
@@ -332,7 +332,7 @@ ATTACK(row_20_derive_to_read_the_secret)
     worker_fixture_drop(two_a, 2);
 }
 
-ATTACK(row_21_derived_secrets_that_can_be_searched)
+ATTACK(row_21_derived_secrets_below_16_bytes_are_refused)
 {
     struct buf one[2] = { 0 }, one_a[2] = { 0 };
     MADE out = { 0 };
@@ -355,7 +355,7 @@ ATTACK(row_22_and_23_related_key_derivations_do_not_exist)
     MADE out = { 0 };
     BUF_SCOPED t = { 0 };
     cr_assert_eq(aes(BOOLS(CKA_DERIVE, 1), &base), ERR_OK);
-    ask_for(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_ENCRYPT, 1));
+    key_template(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_ENCRYPT, 1));
     for (unsigned i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         IS(worker_fixture_derive(&fixture, bad[i], &base.blob, bytes_of_text("0123456789abcdef"),
                                  &t, BLOB_SESSION, &out),
@@ -370,8 +370,8 @@ ATTACK(derived_keys_do_not_wrap_and_follow_the_base_keys_template)
     BUF_SCOPED public = { 0 };
     struct buf one[2] = { 0 }, one_a[2] = { 0 };
     MADE out = { 0 };
-    say(&list, BOOLS(CKA_SIGN, 1, CKA_VERIFY, 0));
-    say(&private, BOOLS(CKA_DERIVE, 1));
+    put_bools(&list, BOOLS(CKA_SIGN, 1, CKA_VERIFY, 0));
+    put_bools(&private, BOOLS(CKA_DERIVE, 1));
     cr_assert_eq(template_put(&private, CKA_DERIVE_TEMPLATE, buf_bytes(&list)), ERR_OK);
     cr_assert_eq(template_put(&public, CKA_EC_PARAMS, worker_fixture_curve(SEAL_CURVE_P256)),
                  ERR_OK);
@@ -388,7 +388,7 @@ ATTACK(derived_keys_do_not_wrap_and_follow_the_base_keys_template)
     BUF_SCOPED p = { 0 };
     worker_fixture_ec_pair(&fixture, SEAL_CURVE_P256, two, two_a);
     ecdh(&p, &two_a[0]);
-    ask_for(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_WRAP, 1));
+    key_template(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_WRAP, 1));
     cr_assert_eq(template_put_u64(&t, CKA_VALUE_LEN, 32), ERR_OK);
     IS(worker_fixture_derive(&fixture, CKM_ECDH1_DERIVE, &two[1], buf_bytes(&p), &t, BLOB_SESSION,
                              &wraps),
@@ -397,27 +397,27 @@ ATTACK(derived_keys_do_not_wrap_and_follow_the_base_keys_template)
     worker_fixture_drop(two_a, 2);
 }
 
-ATTACK(row_27_only_key_wrap_wraps)
+ATTACK(row_27_plain_encryption_mechanisms_cannot_wrap)
 {
     static const uint64_t bad[] = { CKM_AES_CBC, CKM_AES_CBC_PAD, CKM_AES_ECB,  CKM_AES_CTR,
                                     CKM_AES_GCM, CKM_RSA_PKCS,    CKM_RSA_X_509 };
     MADE k = { 0 };
     MADE target = { 0 };
     kek(&k);
-    open_key(&target);
+    extractable_key(&target);
     for (unsigned i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         BUF_SCOPED out = { 0 };
         MADE made = { 0 };
         BUF_SCOPED t = { 0 };
         uint8_t bytes[48] = { 0 };
         IS(worker_fixture_wrap(&fixture, bad[i], &k.blob, &target.blob, none, &out), ERR_MECHANISM);
-        ask_for(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_TOKEN, 1));
+        key_template(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_TOKEN, 1));
         IS(worker_fixture_unwrap(&fixture, bad[i], &k.blob, bytes_of(bytes, 48), none, &t, &made),
            ERR_MECHANISM);
     }
 }
 
-ATTACK(row_28_key_conjuring)
+ATTACK(row_28_unwrapping_random_bytes_fails_and_is_throttled)
 {
     MADE k = { 0 };
     MADE target = { 0 };
@@ -427,9 +427,9 @@ ATTACK(row_28_key_conjuring)
     unsigned refused = 0, slowed = 0;
     uint8_t bytes[40];
     kek(&k);
-    open_key(&target);
+    extractable_key(&target);
     wrapped_by(&k, CKM_AES_KEY_WRAP, &target.blob, &wrapped);
-    ask_for(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_TOKEN, 1));
+    key_template(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_TOKEN, 1));
     for (unsigned i = 0; i < 10000; i++) {
         cr_assert_eq(crypt_random(bytes, sizeof bytes), ERR_OK);
         const enum err e =
@@ -462,7 +462,7 @@ static enum err decrypt_padded(const struct buf *key,
 
 /* Runs Vaudenay's padding oracle attack on one block, varying the IV's last bytes until the padding
  * is valid. The worker must throttle the guessing login, and no other. */
-ATTACK(row_36_a_padding_guessed_byte_by_byte)
+ATTACK(row_36_a_padding_oracle_attack_is_throttled)
 {
     MADE key = { 0 };
     uint8_t iv[16] = { 0 }, block[16];
@@ -473,7 +473,8 @@ ATTACK(row_36_a_padding_guessed_byte_by_byte)
     memcpy(block, fixture.reply.section[0].data, sizeof block);
     for (; e != ERR_THROTTLED && known < 16; known++) {
         for (unsigned i = 0; i < known; i++) {
-            iv[15 - i] ^= (uint8_t)(known ^ (known + 1)); /* adjusts known bytes to the next padding length */
+            iv[15 - i] ^=
+                (uint8_t)(known ^ (known + 1)); /* adjusts known bytes to the next padding length */
         }
         do {
             iv[15 - known]++;
@@ -497,7 +498,7 @@ ATTACK(row_36_a_padding_guessed_byte_by_byte)
 }
 
 /* Occasional corrupt ciphertext must not be treated as an attack. */
-ATTACK(row_36_a_failure_in_ten_minutes_slows_nobody)
+ATTACK(row_36_occasional_padding_failures_are_not_throttled)
 {
     MADE key = { 0 };
     static const uint8_t zeros[16];
@@ -510,16 +511,16 @@ ATTACK(row_36_a_failure_in_ten_minutes_slows_nobody)
     }
 }
 
-ATTACK(wrapped_bytes_with_a_bit_flipped_or_cut)
+ATTACK(a_modified_or_truncated_wrapped_key_is_refused)
 {
     MADE k = { 0 };
     MADE target = { 0 };
     BUF_SCOPED t = { 0 };
     BUF_SCOPED wrapped = { 0 };
     kek(&k);
-    open_key(&target);
+    extractable_key(&target);
     wrapped_by(&k, CKM_RINGKEEP_KEY_WRAP, &target.blob, &wrapped);
-    ask_for(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_TOKEN, 1));
+    key_template(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_TOKEN, 1));
     for (size_t bit = 0; bit < 8 * wrapped.size; bit++) {
         MADE out = { 0 };
         wrapped.data[bit / 8] ^= (uint8_t)(1u << bit % 8);
@@ -558,7 +559,7 @@ static enum err use(unsigned command, struct bytes blob)
 
 /* Encrypting unseals only the key section (K), and reading attributes only the attribute section
  * (A). Copying or modifying an object unseals both. */
-ATTACK(row_59_every_bit_and_every_length_of_a_blob)
+ATTACK(row_59_a_modified_or_truncated_blob_is_refused)
 {
     static const struct {
         unsigned command;
@@ -569,7 +570,7 @@ ATTACK(row_59_every_bit_and_every_length_of_a_blob)
                  { CORE_SET_ATTRIBUTES, true, true } };
     MADE m = { 0 };
     struct blob_header h;
-    open_key(&m);
+    extractable_key(&m);
     cr_assert_eq(blob_parse(buf_bytes(&m.blob), &h), ERR_OK);
     const size_t end_a = BLOB_HEADER + h.len_a + BLOB_TAG;
     for (unsigned v = 0; v < sizeof rows / sizeof rows[0]; v++) {
@@ -592,14 +593,14 @@ ATTACK(row_59_every_bit_and_every_length_of_a_blob)
     }
 }
 
-ATTACK(row_60_attributes_of_one_blob_on_the_key_of_another)
+ATTACK(row_60_sections_of_two_blobs_cannot_be_combined)
 {
     MADE one = { 0 };
     MADE two = { 0 };
     struct blob_header h;
     BUF_SCOPED mixed = { 0 };
-    open_key(&one);
-    open_key(&two);
+    extractable_key(&one);
+    extractable_key(&two);
     cr_assert_eq(blob_parse(buf_bytes(&one.blob), &h), ERR_OK);
     const size_t cut = BLOB_HEADER + h.len_a + BLOB_TAG;
     cr_assert_eq(buf_append(&mixed, bytes_of(one.blob.data, cut), LIMIT_BLOB), ERR_OK);
@@ -613,7 +614,7 @@ ATTACK(h05_a_session_key_belongs_to_one_login)
 {
     MADE m = { 0 };
     MADE session = { 0 };
-    open_key(&m);
+    extractable_key(&m);
     IS(worker_fixture_copy(&fixture, &m.blob, NULL, BLOB_SESSION, &session), ERR_OK);
     IS(use(CORE_ENCRYPT, buf_bytes(&session.blob)), ERR_OK);
     fixture.request.handle = FIXTURE_OTHER_LOGIN;
@@ -621,7 +622,7 @@ ATTACK(h05_a_session_key_belongs_to_one_login)
 }
 
 /* Neither a public session nor a security officer may access a private object. */
-ATTACK(row_29_private_objects_without_the_right_login)
+ATTACK(row_29_private_objects_require_a_user_login)
 {
     static const unsigned commands[] = { CORE_ATTRIBUTES, CORE_ENCRYPT, CORE_COPY,
                                          CORE_SET_ATTRIBUTES, CORE_REVEAL };
@@ -643,7 +644,7 @@ ATTACK(row_29_private_objects_without_the_right_login)
 /* Row 61: key operations refuse externally stored (off-board) blobs, so token blobs come only from
  * the store. docs/concepts/security-model.md covers a compromised daemon that replays an old
  * one. */
-ATTACK(row_61_off_board_blobs_are_not_taken)
+ATTACK(row_61_an_off_board_blob_cannot_be_used_directly)
 {
     MADE m = { 0 };
     struct blob_header h;
@@ -656,7 +657,7 @@ ATTACK(row_61_off_board_blobs_are_not_taken)
                                    .usage = SEAL_ENCRYPT,
                                    .material = { material, sizeof material } };
     struct seal_draft draft = { .kind = BLOB_OFFBOARD, .generation = 1, .info = &info };
-    open_key(&m);
+    extractable_key(&m);
     cr_assert_eq(blob_parse(buf_bytes(&m.blob), &h), ERR_OK);
     memcpy(draft.object_id, h.object_id, ID_SIZE);
     cr_assert_eq(template_put_u64(&a, CKA_CLASS, CKO_SECRET_KEY), ERR_OK);

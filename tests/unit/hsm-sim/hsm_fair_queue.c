@@ -21,7 +21,7 @@
 
 enum { RSA = 1, EC = 2 }; /* mechanisms of the fake worker */
 
-static uint8_t room[LIMIT_RING_LARGE];
+static uint8_t buffer[LIMIT_RING_LARGE];
 
 struct bed {
     uv_loop_t loop;
@@ -46,7 +46,7 @@ static struct ring *attach(const int fds[3])
     return r;
 }
 
-static void turn(void)
+static void run_loop(void)
 {
     (void)uv_run(&bed->loop, UV_RUN_NOWAIT);
 }
@@ -66,7 +66,7 @@ static void open_bed(struct bed *b, unsigned workers)
     for (unsigned i = 0; i < workers; i++) {
         ring_worker_start(b->worker[i]);
     }
-    turn();
+    run_loop();
 }
 
 static void close_bed(struct bed *b)
@@ -113,10 +113,10 @@ static bool work(unsigned worker, uint32_t rsa_ns, uint32_t ec_ns)
     uint8_t out[CORE_REPLY_HEAD];
     struct core_request r;
     const struct core_reply answer = { 0 };
-    if (ring_take(bed->worker[worker], room, &size, &token) != ERR_OK) {
+    if (ring_take(bed->worker[worker], buffer, &size, &token) != ERR_OK) {
         return false;
     }
-    cr_assert_eq(core_request_decode(bytes_of(room, size), &r), ERR_OK);
+    cr_assert_eq(core_request_decode(bytes_of(buffer, size), &r), ERR_OK);
     const uint32_t cost = r.mechanism == RSA || r.command == CORE_GENERATE_PAIR ? rsa_ns : ec_ns;
     bed->served_ns[r.handle] += cost;
     bed->served[r.handle]++;
@@ -140,7 +140,7 @@ static void keep_busy(const uint64_t *mechanism, unsigned clients, unsigned deep
         unsigned before[CLIENTS];
         memcpy(before, bed->answered, sizeof before);
         (void)work(0, 5 * MS, MS / 40);
-        turn();
+        run_loop();
         all = 0;
         for (unsigned c = 1; c <= clients; c++) {
             sign(c, mechanism[c], bed->answered[c] - before[c]);
@@ -151,7 +151,7 @@ static void keep_busy(const uint64_t *mechanism, unsigned clients, unsigned deep
 
 /* Scheduling must share time and not calls, because one RSA call can cost as much as 200 P-256
  * calls. */
-Test(hsm_fair_queue, one_clients_slow_calls_took_anothers_share_of_the_core, TIMEOUT)
+Test(hsm_fair_queue, clients_with_slow_and_fast_calls_get_similar_worker_time, TIMEOUT)
 {
     struct bed b;
     const uint64_t mechanism[CLIENTS] = { 0, RSA, EC };
@@ -164,7 +164,7 @@ Test(hsm_fair_queue, one_clients_slow_calls_took_anothers_share_of_the_core, TIM
     close_bed(&b);
 }
 
-Test(hsm_fair_queue, each_of_five_clients_has_a_fifth_whatever_it_asks, TIMEOUT)
+Test(hsm_fair_queue, five_clients_share_worker_time_evenly_whatever_their_mechanisms, TIMEOUT)
 {
     struct bed b;
     const uint64_t mechanism[CLIENTS] = { 0, RSA, EC, RSA, EC, RSA };
@@ -178,24 +178,24 @@ Test(hsm_fair_queue, each_of_five_clients_has_a_fifth_whatever_it_asks, TIMEOUT)
 }
 
 /* Calls in the ring cannot be reordered, so most must wait in the daemon's queue. */
-Test(hsm_fair_queue, a_newcomer_waited_behind_all_that_another_had_sent, TIMEOUT)
+Test(hsm_fair_queue, a_new_client_overtakes_the_backlog_of_another, TIMEOUT)
 {
     struct bed b;
     open_bed(&b, 1);
     sign(1, RSA, 1);
     cr_assert(work(0, 5 * MS, 1)); /* the daemon learns the cost */
-    turn();
+    run_loop();
     sign(1, RSA, 100);
     sign(2, EC, 1);
     while (b.served[2] == 0) {
         cr_assert(work(0, 5 * MS, 1));
-        turn();
+        run_loop();
     }
     cr_expect_leq(b.served[1], 1 + LIMIT_CORE_ALONE_US / 5000, "%u were before it", b.served[1]);
     close_bed(&b);
 }
 
-Test(hsm_fair_queue, an_administrators_call_waited_behind_a_clients_thousand, TIMEOUT)
+Test(hsm_fair_queue, an_administrative_call_overtakes_queued_client_calls, TIMEOUT)
 {
     struct bed b;
     open_bed(&b, 1);
@@ -204,7 +204,7 @@ Test(hsm_fair_queue, an_administrators_call_waited_behind_a_clients_thousand, TI
     cr_assert_eq(call(0, CORE_STATUS, 0, bytes_of(NULL, 0)), ERR_OK);
     while (b.served[0] == 0) {
         cr_assert(work(0, MS, MS));
-        turn();
+        run_loop();
     }
     cr_expect_leq(b.served[1] + b.served[2], 2, "%u were before it", b.served[1] + b.served[2]);
     close_bed(&b);
@@ -214,57 +214,57 @@ Test(hsm_fair_queue, an_administrators_call_waited_behind_a_clients_thousand, TI
 Test(hsm_fair_queue, one_client_alone_fills_the_rings, TIMEOUT)
 {
     struct bed b;
-    unsigned there = 0;
+    unsigned in_ring = 0;
     open_bed(&b, 2);
     sign(1, EC, 1);
     cr_assert(work(0, 1, MS / 40) || work(1, 1, MS / 40));
-    turn();
+    run_loop();
     sign(1, EC, 64);
     while (work(0, 1, MS / 40) || work(1, 1, MS / 40)) {
-        there++;
+        in_ring++;
     }
-    cr_expect_eq(there, 64);
+    cr_expect_eq(in_ring, 64);
     close_bed(&b);
 }
 
 /* Submits 20 calls each for client 1 and client `other`, which may also be 1. Returns how many
  * enter the worker's ring at once. */
-static unsigned count_company(unsigned multibuf, uint32_t cost_ns, unsigned other)
+static unsigned count_in_ring(unsigned multibuf, uint32_t cost_ns, unsigned other)
 {
     struct bed b;
-    unsigned there = 0;
+    unsigned in_ring = 0;
     open_bed(&b, 1);
     ring_report_multibuf(b.worker[0], multibuf);
     sign(1, RSA, 1);
     cr_assert(work(0, cost_ns, 1));
-    turn();
+    run_loop();
     sign(1, RSA, 20);
     sign(other, RSA, 20);
     while (work(0, cost_ns, 1)) {
-        there++;
+        in_ring++;
     }
     while (b.answered[1] + b.answered[2] < 41) {
-        turn();
+        run_loop();
         (void)work(0, cost_ns, 1);
     }
     close_bed(&b);
-    return there;
+    return in_ring;
 }
 
 /* A multi-buffer worker must receive a full batch even of slow calls, since a batch costs little
  * more than one call. */
-Test(hsm_fair_queue, what_is_computed_together_lies_there_together, TIMEOUT)
+Test(hsm_fair_queue, a_multibuffer_worker_receives_a_full_batch, TIMEOUT)
 {
-    cr_expect_leq(count_company(1, 5 * MS, 2), 2);
-    cr_expect_eq(count_company(8, 5 * MS, 2), 8);
+    cr_expect_leq(count_in_ring(1, 5 * MS, 2), 2);
+    cr_expect_eq(count_in_ring(8, 5 * MS, 2), 8);
 }
 
 /* Otherwise the worker would start a partly empty batch before the daemon refills its ring. */
-Test(hsm_fair_queue, a_client_alone_fills_the_next_computation_too, TIMEOUT)
+Test(hsm_fair_queue, a_lone_client_also_queues_the_next_batch_if_calls_are_short, TIMEOUT)
 {
-    cr_expect_eq(count_company(8, MS / 10 * 9, 1), 16);
-    cr_expect_eq(count_company(1, MS / 10 * 9, 1), 12, "10 ms of work");
-    cr_expect_eq(count_company(8, 5 * MS, 1), 8, "whoever comes next would wait too long");
+    cr_expect_eq(count_in_ring(8, MS / 10 * 9, 1), 16);
+    cr_expect_eq(count_in_ring(1, MS / 10 * 9, 1), 12, "10 ms of work");
+    cr_expect_eq(count_in_ring(8, 5 * MS, 1), 8, "whoever comes next would wait too long");
 }
 
 static void rsa_template(struct buf *out, uint64_t bits)
@@ -273,7 +273,7 @@ static void rsa_template(struct buf *out, uint64_t bits)
 }
 
 /* One client's RSA key generation must not occupy every worker while other clients are active. */
-Test(hsm_fair_queue, keys_that_take_long_leave_a_worker_to_others, TIMEOUT)
+Test(hsm_fair_queue, slow_key_generation_leaves_one_worker_free, TIMEOUT)
 {
     struct bed b;
     BUF_SCOPED list = { 0 };
@@ -282,7 +282,7 @@ Test(hsm_fair_queue, keys_that_take_long_leave_a_worker_to_others, TIMEOUT)
     sign(2, EC, 1);
     while (b.answered[2] == 0) {
         (void)(work(0, 1, MS / 40) || work(1, 1, MS / 40));
-        turn();
+        run_loop();
     }
     for (unsigned i = 0; i < 6; i++) {
         cr_assert_eq(call(1, CORE_GENERATE_PAIR, CKM_RSA_PKCS_KEY_PAIR_GEN, buf_bytes(&list)),
@@ -293,7 +293,7 @@ Test(hsm_fair_queue, keys_that_take_long_leave_a_worker_to_others, TIMEOUT)
     while (b.answered[1] < 6) { /* finish the remaining key generations */
         (void)work(0, 80 * MS, 1);
         (void)work(1, 80 * MS, 1);
-        turn();
+        run_loop();
     }
     close_bed(&b);
 }
@@ -338,7 +338,7 @@ static unsigned count_between(void)
     while (b.answered[1] + b.answered[2] < 2) { /* the daemon learns both costs */
         (void)work(0, MS / 2, MS / 40);
         (void)work(1, MS / 2, MS / 40);
-        turn();
+        run_loop();
     }
     sign(2, EC, 1);
     sign(1, RSA, 100);
@@ -346,16 +346,16 @@ static unsigned count_between(void)
         sign(2, EC, 1);
         const unsigned before = b.served[1];
         while (work(1, MS / 2, MS / 40)) {
-            turn();
+            run_loop();
         }
         between += b.served[1] - before;
         if (i % 20 == 0) { /* the first worker keeps serving the slow calls */
             (void)work(0, MS / 2, MS / 40);
         }
-        turn();
+        run_loop();
     }
     while (work(0, MS / 2, MS / 40) || work(1, MS / 2, MS / 40)) {
-        turn();
+        run_loop();
     }
     close_bed(&b);
     return between;
@@ -370,7 +370,7 @@ Test(hsm_fair_queue, rsa_leaves_a_worker_to_short_calls_that_follow_each_other, 
 }
 
 /* One client's queued key generations must not cause ERR_BUSY for the others. */
-Test(hsm_fair_queue, long_keys_are_made_for_each_client_in_turn, TIMEOUT)
+Test(hsm_fair_queue, large_key_generations_alternate_between_clients, TIMEOUT)
 {
     struct bed b;
     BUF_SCOPED list = { 0 };
@@ -385,13 +385,13 @@ Test(hsm_fair_queue, long_keys_are_made_for_each_client_in_turn, TIMEOUT)
     for (unsigned i = 0; i < 3; i++) {
         cr_assert(work(0, 1, 1));
         cr_assert_not(work(0, 1, 1), "one at a time");
-        turn();
+        run_loop();
     }
     cr_expect_eq(b.served[2], 1, "it had its turn among the first three");
     close_bed(&b);
 }
 
-Test(hsm_fair_queue, one_clients_waiting_calls_shut_another_out, TIMEOUT)
+Test(hsm_fair_queue, the_full_queue_of_one_client_does_not_lock_out_another, TIMEOUT)
 {
     struct bed b;
     unsigned of_one = 0, of_two = 0;

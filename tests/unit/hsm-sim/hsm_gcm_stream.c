@@ -37,7 +37,7 @@ static enum err chunk(unsigned command,
                       const struct buf *key,
                       struct bytes parameter,
                       struct bytes data,
-                      struct bytes said,
+                      struct bytes extra,
                       struct buf *state)
 {
     worker_fixture_request(&fixture, command, FIXTURE_USER);
@@ -45,7 +45,7 @@ static enum err chunk(unsigned command,
     fixture.request.section[0] = buf_bytes(key);
     fixture.request.section[1] = parameter;
     fixture.request.section[2] = data;
-    fixture.request.section[3] = said;
+    fixture.request.section[3] = extra;
     fixture.request.section[5] = buf_bytes(state);
     return worker_fixture_answer(&fixture);
 }
@@ -58,7 +58,7 @@ static void keep_state(struct buf *state)
         ERR_OK);
 }
 
-static void say(size_t total, size_t cut, uint8_t out[40])
+static void commit_to_plaintext(size_t total, size_t cut, uint8_t out[40])
 {
     const struct bytes parts[] = { bytes_of(text, cut), bytes_of(text + cut, total - cut) };
     put_u64(out, total);
@@ -76,10 +76,10 @@ static void encrypt_in_two(
     const struct buf *key, struct bytes parameter, size_t total, size_t cut, struct buf *out)
 {
     BUF_SCOPED state = { 0 };
-    uint8_t said[40];
-    say(total, cut, said);
+    uint8_t extra[40];
+    commit_to_plaintext(total, cut, extra);
     cr_assert_eq(
-        chunk(CORE_ENCRYPT, key, parameter, bytes_of(text, cut), bytes_of(said, 40), &state),
+        chunk(CORE_ENCRYPT, key, parameter, bytes_of(text, cut), bytes_of(extra, 40), &state),
         ERR_OK);
     cr_assert_eq(fixture.reply.section[0].size, CONTINUATION_SIZE + cut);
     cr_assert_eq(buf_append(out, bytes_of(fixture.reply.section[0].data + CONTINUATION_SIZE, cut),
@@ -100,13 +100,13 @@ static void decrypt_in_two(const struct buf *key,
                            size_t cut)
 {
     BUF_SCOPED state = { 0 };
-    uint8_t said[8], first[512], tag[2][CRYPT_TAG], plain[512], iv[12] = { 0 };
+    uint8_t extra[8], first[512], tag[2][CRYPT_TAG], plain[512], iv[12] = { 0 };
     struct bytes last = bytes_of(sealed->data + cut, total - cut);
     uint8_t wrong[16];
-    put_u64(said, total);
-    cr_assert_eq(
-        chunk(CORE_DECRYPT, key, parameter, bytes_of(sealed->data, cut), bytes_of(said, 8), &state),
-        ERR_OK);
+    put_u64(extra, total);
+    cr_assert_eq(chunk(CORE_DECRYPT, key, parameter, bytes_of(sealed->data, cut),
+                       bytes_of(extra, 8), &state),
+                 ERR_OK);
     const uint8_t *at = fixture.reply.section[0].data + CONTINUATION_SIZE;
     cr_assert_eq(fixture.reply.section[0].size, CONTINUATION_SIZE + cut + CRYPT_TAG);
     cr_expect_neq(memcmp(at, text, cut), 0, "no plaintext before the tag");
@@ -125,7 +125,7 @@ static void decrypt_in_two(const struct buf *key,
     cr_expect_eq(memcmp(plain, text, cut), 0);
 }
 
-Test(hsm_gcm_stream, gcm_in_chunks_is_gcm)
+Test(hsm_gcm_stream, chunked_gcm_matches_single_part_gcm)
 {
     static const size_t ivs[] = { 12, 1, 16, 60 }, aads[] = { 0, 5, 16, 40 },
                         sizes[] = { 16, 24, 32 };
@@ -151,7 +151,7 @@ Test(hsm_gcm_stream, gcm_in_chunks_is_gcm)
 
 /* -- HMAC ------------------------------------------------------------------------- */
 
-Test(hsm_gcm_stream, hmac_in_parts_is_hmac)
+Test(hsm_gcm_stream, multi_part_hmac_matches_single_part_hmac)
 {
     static const uint64_t all[] = { CKM_SHA_1_HMAC, CKM_SHA224_HMAC, CKM_SHA256_HMAC,
                                     CKM_SHA384_HMAC, CKM_SHA512_HMAC };

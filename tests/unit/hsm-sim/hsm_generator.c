@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests the thread that generates large RSA keys (hsm-sim/core/worker/generator.h): one key at a time,
- * the deadline, validation of imported keys, and wiping. */
+/* Tests the thread that generates large RSA keys (hsm-sim/core/worker/generator.h): one key at a
+ * time, the deadline, validation of imported keys, and wiping. */
 #include <criterion/criterion.h>
 #include <poll.h>
 #include <string.h>
@@ -44,7 +44,7 @@ static void expect_key(unsigned bits)
     cr_expect_eq(fastkey_rsa_check(&info, NULL), ERR_OK);
 }
 
-Test(hsm_generator, a_key_is_begun_once_and_given_when_it_is_done)
+Test(hsm_generator, a_generated_key_goes_only_to_the_request_that_claims_it)
 {
     cr_assert_eq(worker_generator_rsa(generator, 2048, E, key), ERR_BUSY);
     cr_expect(worker_generator_began(generator));
@@ -61,7 +61,7 @@ Test(hsm_generator, a_key_is_begun_once_and_given_when_it_is_done)
     cr_expect(worker_generator_began(generator));
 }
 
-Test(hsm_generator, while_one_is_made_another_is_busy)
+Test(hsm_generator, a_second_generation_does_not_start_while_one_is_running)
 {
     cr_assert_eq(worker_generator_rsa(generator, 8192, E, key), ERR_BUSY);
     cr_assert(worker_generator_began(generator));
@@ -70,7 +70,7 @@ Test(hsm_generator, while_one_is_made_another_is_busy)
     /* Closing the generator aborts the 8192-bit generation, so the test does not wait for it. */
 }
 
-Test(hsm_generator, past_its_deadline_a_key_ends_with_an_error_and_the_next_is_made)
+Test(hsm_generator, a_generation_times_out_and_the_next_one_succeeds)
 {
     worker_generator_deadline(generator, 1);
     cr_assert_eq(worker_generator_rsa(generator, 8192, E, key), ERR_BUSY);

@@ -14,14 +14,14 @@ static uint64_t mono(void *impl)
     return *(const uint64_t *)impl * UINT64_C(1000000);
 }
 
-static void be(struct key_use *u, uint8_t keyring, unsigned login)
+static void set_login(struct key_use *u, uint8_t keyring, unsigned login)
 {
     memset(u->keys->session_info.keyring_id, keyring, ID_SIZE);
     memset(u->keys->session_info.family, keyring, ID_SIZE);
     put_u32(u->keys->session_info.family, login);
 }
 
-Test(hsm_guesses, uses_by_many_other_logins_gave_a_guesser_new_attempts)
+Test(hsm_guesses, failures_in_another_keyring_do_not_reset_the_guess_count)
 {
     static struct worker w;
     static struct session_keys keys;
@@ -29,18 +29,18 @@ Test(hsm_guesses, uses_by_many_other_logins_gave_a_guesser_new_attempts)
     static const struct clock clock = { .mono_ns = mono, .impl = &now_ms };
     struct key_use u = { .worker = &w, .keys = &keys };
     w.clock = &clock;
-    be(&u, 1, 1);
+    set_login(&u, 1, 1);
     for (unsigned i = 1; i < LIMIT_GUESSES; i++) {
         cr_expect_eq(worker_guess_failed(&u, ERR_DATA_INVALID), ERR_DATA_INVALID);
         cr_expect_eq(worker_guess_may(&u), ERR_OK);
     }
     for (unsigned i = 0; i < 4 * WORKER_GUESSERS; i++) {
-        be(&u, 2, i);
+        set_login(&u, 2, i);
         now_ms++;
         cr_expect_eq(worker_guess_may(&u), ERR_OK);
         (void)!worker_guess_failed(&u, ERR_DATA_INVALID);
     }
-    be(&u, 1, 1);
+    set_login(&u, 1, 1);
     (void)!worker_guess_failed(&u, ERR_DATA_INVALID);
     cr_expect_eq(worker_guess_may(&u), ERR_THROTTLED);
 }

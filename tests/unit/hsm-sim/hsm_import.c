@@ -74,7 +74,7 @@ Test(hsm_import, certificates_and_data_keep_their_value)
     cr_expect_eq(create(&bare), ERR_TEMPLATE);
 }
 
-Test(hsm_import, public_keys_are_checked)
+Test(hsm_import, an_ec_public_key_must_be_on_its_curve)
 {
     BUF_SCOPED t = { 0 };
     struct bytes point;
@@ -129,7 +129,7 @@ static struct buf import_template(uint64_t class, uint64_t type, unsigned curve)
     return t;
 }
 
-Test(hsm_import, imported_aes_key_is_that_key)
+Test(hsm_import, an_imported_aes_key_encrypts_like_the_original)
 {
     uint8_t key[32] = { 9 };
     BUF_SCOPED t = import_template(CKO_SECRET_KEY, CKK_AES, 0);
@@ -137,10 +137,10 @@ Test(hsm_import, imported_aes_key_is_that_key)
     cr_assert_eq(e, ERR_OK, "%s", err_name(e));
     blob[0] = worker_fixture_take(&fixture, 0);
     a[0] = worker_fixture_take(&fixture, 1);
-    cr_expect_not(says_bool(&a[0], CKA_LOCAL));
-    cr_expect_not(says_bool(&a[0], CKA_ALWAYS_SENSITIVE));
-    cr_expect_not(says_bool(&a[0], CKA_NEVER_EXTRACTABLE));
-    cr_expect_eq(says_u64(&a[0], CKA_KEY_GEN_MECHANISM), UINT64_MAX);
+    cr_expect_not(must_get_bool(&a[0], CKA_LOCAL));
+    cr_expect_not(must_get_bool(&a[0], CKA_ALWAYS_SENSITIVE));
+    cr_expect_not(must_get_bool(&a[0], CKA_NEVER_EXTRACTABLE));
+    cr_expect_eq(must_get_u64(&a[0], CKA_KEY_GEN_MECHANISM), UINT64_MAX);
     struct key_info info = {
         .class = SEAL_CLASS_SECRET, .type = SEAL_KEY_AES, .bits = 256, .usage = SEAL_ENCRYPT
     };
@@ -182,7 +182,7 @@ static struct bytes material_of(const struct buf *b, uint8_t *plain, size_t size
     return opened.info.material;
 }
 
-Test(hsm_import, imported_ec_key_gets_its_point)
+Test(hsm_import, ec_import_derives_the_public_point_and_validates_the_scalar)
 {
     static uint8_t plain[LIMIT_BLOB];
     static const unsigned curves[] = { SEAL_CURVE_P256, SEAL_CURVE_P384, SEAL_CURVE_P521 };
@@ -309,7 +309,7 @@ static enum err redate(struct bytes ca)
     return worker_fixture_answer(&fixture);
 }
 
-Test(hsm_import, a_ca_is_signed_again_only_where_a_wrong_clock_dated_it)
+Test(hsm_import, redating_a_correctly_dated_or_forged_ca_certificate_is_refused)
 {
     must_create_ca();
     X509 *ca = parse(buf_bytes(&a[0]));
@@ -379,7 +379,7 @@ static enum err renew(uint64_t what, const struct buf *old)
     return worker_fixture_answer(&fixture);
 }
 
-Test(hsm_import, a_clients_certificate_gives_it_the_next_one_and_no_other_does)
+Test(hsm_import, only_a_valid_client_certificate_authorizes_its_renewal)
 {
     EVP_PKEY *key = EVP_EC_gen("P-256");
     uint8_t *der = NULL;

@@ -265,7 +265,7 @@ Test(hsm_key_checks, every_curve_is_made_by_its_own_mechanism_alone)
 
 /* Applications name the RFC 8410 curves in several ways. CKA_EC_PARAMS keeps the form that was
  * given. */
-Test(hsm_key_checks, other_names_of_edwards_curves)
+Test(hsm_key_checks, alternative_names_of_edwards_curves_are_accepted)
 {
     static const struct {
         const char *der;
@@ -286,11 +286,11 @@ Test(hsm_key_checks, other_names_of_edwards_curves)
                    12, ERR_CURVE },
                  { "\x06\x03\x2b\x65\x6e", 5, ERR_CURVE } };
     for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        struct bytes said, params = bytes_of(rows[i].der, rows[i].size);
+        struct bytes stored, params = bytes_of(rows[i].der, rows[i].size);
         cr_expect_eq(pair_of(CKM_EC_EDWARDS_KEY_PAIR_GEN, params), rows[i].want, "row %u", i);
         if (rows[i].want == ERR_OK) {
-            cr_assert_eq(template_get(buf_bytes(&a[0]), CKA_EC_PARAMS, &said), ERR_OK);
-            cr_expect(bytes_equal(said, params));
+            cr_assert_eq(template_get(buf_bytes(&a[0]), CKA_EC_PARAMS, &stored), ERR_OK);
+            cr_expect(bytes_equal(stored, params));
             cr_assert_eq(worker_fixture_operate(&fixture, CORE_SIGN, CKM_EDDSA, &blob[1], none,
                                                 bytes_of_text("x"), none),
                          ERR_OK);
@@ -315,7 +315,7 @@ Test(hsm_key_checks, explicit_curves_are_refused)
 /* -- FIPS ----------------------------------------------------------------------------------------
  */
 
-Test(hsm_key_checks, fips_refuses_what_it_does_not_approve)
+Test(hsm_key_checks, fips_mode_refuses_unapproved_curves_and_mechanisms)
 {
     fixture.keyring_policy.value[POLICY_NON_FIPS] = 0;
     cr_expect_eq(pair_of(CKM_EC_KEY_PAIR_GEN, worker_fixture_curve(SEAL_CURVE_SECP256K1)),
@@ -340,7 +340,7 @@ Test(hsm_key_checks, fips_refuses_what_it_does_not_approve)
 }
 
 /* In FIPS mode or with POLICY_CORE_GCM_IV, GCM encryption refuses an IV from the caller. */
-Test(hsm_key_checks, fips_wants_the_cores_iv)
+Test(hsm_key_checks, fips_mode_requires_a_core_generated_gcm_iv)
 {
     static const uint8_t key[32] = { 1 }, iv[12] = { 2 };
     const struct key_info info = { .class = SEAL_CLASS_SECRET,

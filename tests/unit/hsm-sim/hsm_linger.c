@@ -6,7 +6,7 @@
 #include "hsm-sim/core/worker/linger.h"
 
 #define US UINT64_C(1000)
-#define MOST (LIMIT_RING_LINGER_US * US)
+#define MAX_LINGER_NS (LIMIT_RING_LINGER_US * US)
 
 static struct lingering l;
 static uint64_t now = 1000000 * US;
@@ -21,24 +21,24 @@ static bool stays_after(uint64_t pause, unsigned calls)
     return linger_begin(&l, now);
 }
 
-Test(hsm_linger, for_one_call_after_the_other_and_not_for_long)
+Test(hsm_linger, a_worker_spins_briefly_after_consecutive_single_calls)
 {
     cr_expect_not(stays_after(0, 1), "the first says nothing of the next");
-    cr_assert(stays_after(MOST / 2, 1));
-    cr_expect(linger_on(&l, now + MOST - 1));
-    cr_expect_not(linger_on(&l, now + MOST));
-    cr_expect_not(linger_begin(&l, now + MOST), "woken without a call");
+    cr_assert(stays_after(MAX_LINGER_NS / 2, 1));
+    cr_expect(linger_on(&l, now + MAX_LINGER_NS - 1));
+    cr_expect_not(linger_on(&l, now + MAX_LINGER_NS));
+    cr_expect_not(linger_begin(&l, now + MAX_LINGER_NS), "woken without a call");
 }
 
-Test(hsm_linger, not_for_rare_calls_and_not_for_many_at_once)
+Test(hsm_linger, a_worker_does_not_spin_after_rare_calls_or_large_batches)
 {
     (void)stays_after(0, 1);
-    cr_expect_not(stays_after(MOST, 1));
+    cr_expect_not(stays_after(MAX_LINGER_NS, 1));
     cr_expect_not(stays_after(US, LIMIT_RING_LINGER_CALLS + 1));
     cr_expect(stays_after(US, LIMIT_RING_LINGER_CALLS));
 }
 
-Test(hsm_linger, not_for_a_while_where_others_kept_the_processor)
+Test(hsm_linger, spinning_is_suspended_after_the_worker_loses_the_cpu)
 {
     (void)stays_after(0, 1);
     cr_assert(stays_after(US, 1));

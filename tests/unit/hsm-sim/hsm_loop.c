@@ -179,7 +179,7 @@ Test(hsm_loop, keymgr_commands_do_not_hold_up_others)
     cr_expect_eq(reply.error, ERR_WRONG_STATE);
 }
 
-Test(hsm_loop, question_of_the_worker_waits_while_other_answers_pass)
+Test(hsm_loop, replies_are_relayed_while_the_worker_waits_for_the_key_manager)
 {
     static struct asked relayed, question;
     unsigned slow = submit(CORE_STATUS, 0);
@@ -254,7 +254,7 @@ static void serve_keys(void)
 
 /* While an 8192-bit key is generated, other calls complete and a second large key gets ERR_BUSY.
  * Stopping the worker aborts the generation. */
-Test(hsm_loop, a_long_key_holds_up_nobody)
+Test(hsm_loop, generating_a_large_rsa_key_does_not_block_other_calls)
 {
     static struct asked question;
     (void)submit_pair(8192);
@@ -272,7 +272,7 @@ Test(hsm_loop, a_long_key_holds_up_nobody)
 
 /* The generator thread creates the 4096-bit pair, and the reply arrives in the request's ring
  * slot. */
-Test(hsm_loop, a_long_key_is_answered_in_its_slot, .timeout = 300)
+Test(hsm_loop, a_large_rsa_key_is_returned_in_the_slot_of_its_request, .timeout = 300)
 {
     const unsigned pair = submit_pair(4096);
     cr_expect_eq(complete_within(LONG_KEY_MS, serve_keys), pair);
@@ -280,7 +280,7 @@ Test(hsm_loop, a_long_key_is_answered_in_its_slot, .timeout = 300)
     cr_expect_gt(reply.section[1].size, 2048);
 }
 
-Test(hsm_loop, answers_to_nobody_are_dropped)
+Test(hsm_loop, unmatched_key_manager_replies_are_dropped)
 {
     static struct asked asked;
     uint8_t junk[5] = { 1 };
@@ -337,7 +337,7 @@ static void on_local(void *arg, enum err e, const struct core_reply *r)
     ++*count;
 }
 
-Test(hsm_local, keymgr_and_worker_answer_when_run, .timeout = 60)
+Test(hsm_local, the_in_process_core_answers_calls_only_when_run, .timeout = 60)
 {
     char dir[] = "/tmp/hsm_local_XXXXXX";
     struct core_local *l = NULL;

@@ -160,7 +160,7 @@ static void check_signature(uint64_t mechanism,
     cr_expect_eq(e, ERR_SIGNATURE_LENGTH);
 }
 
-Test(hsm_mechanisms, rsa_signatures_are_evps)
+Test(hsm_mechanisms, rsa_signatures_verify_with_openssl)
 {
     worker_fixture_rsa_pair(&fixture, blob, a);
     EVP_PKEY *key = rsa_key(&a[0]);
@@ -175,7 +175,7 @@ Test(hsm_mechanisms, rsa_signatures_are_evps)
     EVP_PKEY_free(key);
 }
 
-Test(hsm_mechanisms, rsa_raw_takes_a_digest_info)
+Test(hsm_mechanisms, ckm_rsa_pkcs_signs_a_digest_info)
 {
     static const uint8_t prefix[] = { 0x30, 0x31, 0x30, 0x0d, 6, 9, 0x60, 0x86, 0x48, 1,
                                       0x65, 3,    4,    2,    1, 5, 0,    4,    0x20 };
@@ -244,7 +244,7 @@ Test(hsm_mechanisms, pss_parameters_are_checked)
 }
 
 /* Keyring policy 55, which allows signing with SHA-1, is off by default. */
-Test(hsm_mechanisms, sha1_is_verified_and_not_signed)
+Test(hsm_mechanisms, signing_with_sha1_is_refused_by_default)
 {
     worker_fixture_rsa_pair(&fixture, blob, a);
     cr_expect_eq(worker_fixture_operate(&fixture, CORE_SIGN, CKM_SHA1_RSA_PKCS, &blob[1], none,
@@ -260,7 +260,7 @@ Test(hsm_mechanisms, sha1_is_verified_and_not_signed)
         ERR_KEY_TYPE);
 }
 
-Test(hsm_mechanisms, rsa_encryption_both_ways)
+Test(hsm_mechanisms, rsa_encryption_round_trips_and_accepts_openssl_oaep)
 {
     worker_fixture_rsa_pair(&fixture, blob, a);
     EVP_PKEY *key = rsa_key(&a[0]);
@@ -342,7 +342,7 @@ static struct buf to_der(struct bytes raw)
     return out;
 }
 
-Test(hsm_mechanisms, ecdsa_signatures_are_evps)
+Test(hsm_mechanisms, ecdsa_signatures_verify_with_openssl)
 {
     static const unsigned curves[] = { SEAL_CURVE_P256, SEAL_CURVE_P384, SEAL_CURVE_P521 };
     for (unsigned c = 0; c < 3; c++) {
@@ -365,7 +365,7 @@ Test(hsm_mechanisms, ecdsa_signatures_are_evps)
 }
 
 /* A signature is invalid if r or s is zero or exceeds the group order. */
-Test(hsm_mechanisms, ecdsa_absurd_signatures_do_not_match)
+Test(hsm_mechanisms, ecdsa_signatures_out_of_range_are_invalid)
 {
     uint8_t sig[64];
     worker_fixture_ec_pair(&fixture, SEAL_CURVE_P256, blob, a);
@@ -420,7 +420,7 @@ static size_t evp_gcm(const uint8_t *key,
     return in.size + (size_t)tag;
 }
 
-Test(hsm_mechanisms, gcm_is_evps_in_both_directions)
+Test(hsm_mechanisms, gcm_matches_openssl_in_both_directions)
 {
     uint8_t key[32], iv[64], aad[40], data[3000], out[3100];
     memset(key, 1, sizeof key);
@@ -504,7 +504,7 @@ static int evp_cbc(
     return n + more;
 }
 
-Test(hsm_mechanisms, cbc_is_evps_in_both_directions)
+Test(hsm_mechanisms, cbc_matches_openssl_in_both_directions)
 {
     uint8_t key[32] = { 1 }, iv[16] = { 2 }, data[512] = { 3 }, out[600];
     for (size_t size = 0; size <= 64; size++) {
@@ -542,7 +542,7 @@ Test(hsm_mechanisms, cbc_is_evps_in_both_directions)
 
 /* -- the tables ---------------------------------------------------------------------------- */
 
-Test(hsm_mechanisms, what_is_announced_is_done_and_nothing_else)
+Test(hsm_mechanisms, advertised_mechanism_flags_match_the_implemented_operations)
 {
     static const uint32_t flag[MECH_OPS] = { CKF_SIGN,    CKF_VERIFY,      CKF_ENCRYPT,
                                              CKF_DECRYPT, CKF_WRAP,        CKF_UNWRAP,
@@ -634,7 +634,9 @@ Test(hsm_mechanisms, faulty_crt_half_gives_no_wrong_signature)
                  ERR_OK);
     for (unsigned part = 0; part < 6; part++) {
         struct key_info info = opened.info;
-        static const unsigned at[] = { 300, 600, 700, 850, 950, 1100 }; /* offsets in d, p, q, dp, dq, qi */
+        static const unsigned at[] = {
+            300, 600, 700, 850, 950, 1100
+        }; /* offsets in d, p, q, dp, dq, qi */
         memcpy(broken, opened.info.material.data, sizeof broken);
         broken[at[part]] ^= 0x10;
         info.material = bytes_of(broken, sizeof broken);

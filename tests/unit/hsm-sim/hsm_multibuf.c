@@ -52,10 +52,10 @@ static const struct curve {
 
 /* Writes a number below `bound`. Kinds 0, 2, 4 and 6 give 1, 2, a single bit and a run of ones.
  * Kinds 1, 3, 5 and 7 give `bound` minus those values. Other kinds give a random number. */
-static void number(unsigned kind, struct bytes most, uint8_t *out)
+static void number(unsigned kind, struct bytes bound, uint8_t *out)
 {
-    const int n = (int)most.size;
-    BIGNUM *top = BN_bin2bn(most.data, n, NULL), *made = BN_new();
+    const int n = (int)bound.size;
+    BIGNUM *top = BN_bin2bn(bound.data, n, NULL), *made = BN_new();
     cr_assert_eq(BN_priv_rand_range(made, top), 1);
     if (kind < 4) {
         cr_assert_eq(BN_set_word(made, kind / 2 + 1), 1);
@@ -99,7 +99,7 @@ static uint8_t out[MULTIBUF_WIDTH][OUT];
 static enum err error[MULTIBUF_WIDTH];
 
 /* Runs a batch: submits each request, computes, and repeats each request to collect its result. */
-static void ask(const struct multibuf_request *q, unsigned count)
+static void run_batch(const struct multibuf_request *q, unsigned count)
 {
     for (unsigned i = 0; i < count; i++) {
         multibuf_job_begin(multibuf_job_at(multibuf, i));
@@ -128,7 +128,7 @@ static void sign_round(const struct curve *c, unsigned round)
         q[i] = (struct multibuf_request){ MULTIBUF_SIGN, &pair[i].key, bytes_of(digest[i], size),
                                           none, i % 2 == 0 };
     }
-    ask(q, MULTIBUF_WIDTH);
+    run_batch(q, MULTIBUF_WIDTH);
     for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
         cr_assert_eq(error[i], ERR_OK, "curve %u, round %u, lane %u", c->number, round, i);
         cr_assert_eq(fastkey_ec_verify(m.ec, c->number, point_of(c, &pair[i]), q[i].input,
@@ -137,14 +137,14 @@ static void sign_round(const struct curve *c, unsigned round)
     }
 }
 
-Test(hsm_multibuf, ecdsa_signatures_are_right)
+Test(hsm_multibuf, batched_ecdsa_signatures_verify_with_openssl)
 {
     for (unsigned i = 0; i < CURVES_ * ROUNDS; i++) {
         sign_round(&curves[i / ROUNDS], i % ROUNDS);
     }
 }
 
-Test(hsm_multibuf, a_nonce_never_comes_again)
+Test(hsm_multibuf, batched_ecdsa_never_repeats_a_nonce)
 {
     static struct pair pair;
     static uint8_t seen[ROUNDS * MULTIBUF_WIDTH][32];
@@ -156,7 +156,7 @@ Test(hsm_multibuf, a_nonce_never_comes_again)
             q[i] = (struct multibuf_request){ MULTIBUF_SIGN, &pair.key, bytes_of(digest, 32), none,
                                               false };
         }
-        ask(q, MULTIBUF_WIDTH);
+        run_batch(q, MULTIBUF_WIDTH);
         for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) { /* equal nonces would give equal r */
             memcpy(seen[round * MULTIBUF_WIDTH + i], out[i], 32);
         }
@@ -168,7 +168,7 @@ Test(hsm_multibuf, a_nonce_never_comes_again)
     }
 }
 
-Test(hsm_multibuf, only_right_ecdsa_signatures_pass)
+Test(hsm_multibuf, a_batch_accepts_only_valid_ecdsa_signatures)
 {
     static struct pair pair;
     static uint8_t signature[MULTIBUF_WIDTH][2 * FASTKEY_EC_PRIVATE];
@@ -191,7 +191,7 @@ Test(hsm_multibuf, only_right_ecdsa_signatures_pass)
         cr_assert_eq(hex_to(c->order, signature[4], n), ERR_OK);
         cr_assert_eq(hex_to(c->order, signature[5] + n, n), ERR_OK);
         memset(signature[6], 0xff, 2 * n);
-        ask(q, MULTIBUF_WIDTH);
+        run_batch(q, MULTIBUF_WIDTH);
         for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
             cr_assert_eq(error[i], i % 7 == 0 ? ERR_OK : ERR_NOTFOUND, "curve %u, lane %u",
                          c->number, i);
@@ -211,7 +211,7 @@ static void agree_round(const struct curve *c, unsigned round)
         q[i] = (struct multibuf_request){ MULTIBUF_AGREE, &mine[i].key, point_of(c, &other[i]),
                                           none, false };
     }
-    ask(q, MULTIBUF_WIDTH);
+    run_batch(q, MULTIBUF_WIDTH);
     for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
         uint8_t z[FASTKEY_EC_PRIVATE];
         const unsigned kind = (i + round) % 16;
@@ -225,14 +225,14 @@ static void agree_round(const struct curve *c, unsigned round)
     }
 }
 
-Test(hsm_multibuf, agreement_gives_what_openssl_gives)
+Test(hsm_multibuf, batched_ecdh_matches_openssl)
 {
     for (unsigned i = 0; i < CURVES_ * ROUNDS; i++) {
         agree_round(&curves[i / ROUNDS], i % ROUNDS);
     }
 }
 
-Test(hsm_multibuf, new_pairs_belong_together)
+Test(hsm_multibuf, batched_key_pairs_are_consistent_and_distinct)
 {
     for (unsigned c = 0; c < CURVES_; c++) {
         const size_t n = curves[c].size;
@@ -241,7 +241,7 @@ Test(hsm_multibuf, new_pairs_belong_together)
         const struct multibuf_request q[MULTIBUF_WIDTH] = {
             one, one, one, one, one, one, one, one
         };
-        ask(q, MULTIBUF_WIDTH);
+        run_batch(q, MULTIBUF_WIDTH);
         for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
             uint8_t point[FASTKEY_EC_PUBLIC];
             cr_assert_eq(error[i], ERR_OK);
@@ -256,7 +256,7 @@ Test(hsm_multibuf, new_pairs_belong_together)
 
 /* -- RSA --------------------------------------------------------------------------------------- */
 
-static bool goes_on(void *arg)
+static bool always_continue(void *arg)
 {
     (void)arg;
     return true;
@@ -264,24 +264,24 @@ static bool goes_on(void *arg)
 
 /* Batched signatures must equal OpenSSL's and recover to their messages. Decryption uses the same
  * private-key operation, and is also tested with partial batches. */
-Test(hsm_multibuf, rsa_gives_what_openssl_gives)
+Test(hsm_multibuf, batched_rsa_matches_openssl)
 {
     static uint8_t material[FASTKEY_RSA_MATERIAL], message[MULTIBUF_WIDTH][256],
         signature[MULTIBUF_WIDTH][256], alone[256];
-    const struct fastkey_progress patience = { goes_on, NULL };
+    const struct fastkey_progress progress = { always_continue, NULL };
     const struct key_info key = { .class = SEAL_CLASS_PRIVATE,
                                   .type = SEAL_KEY_RSA,
                                   .bits = 2048,
                                   .material = bytes_of(material, 2 * 256 + 8 + 5 * 128) };
     struct multibuf_request q[MULTIBUF_WIDTH];
-    cr_assert_eq(fastkey_rsa_generate(2048, 65537, &patience, material), ERR_OK);
+    cr_assert_eq(fastkey_rsa_generate(2048, 65537, &progress, material), ERR_OK);
     for (unsigned round = 0; round < ROUNDS; round++) {
         for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
             number((i + round) % 16, bytes_of(material, 256), message[i]);
             q[i] = (struct multibuf_request){ MULTIBUF_SIGN, &key, bytes_of(message[i], 256), none,
                                               true };
         }
-        ask(q, MULTIBUF_WIDTH);
+        run_batch(q, MULTIBUF_WIDTH);
         for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
             cr_assert_eq(error[i], ERR_OK);
             cr_assert_eq(fastkey_rsa_private(m.blinding, &key, message[i], alone), ERR_OK);
@@ -291,7 +291,7 @@ Test(hsm_multibuf, rsa_gives_what_openssl_gives)
             q[i] = (struct multibuf_request){ MULTIBUF_RECOVER, &key, none,
                                               bytes_of(signature[i], 256), false };
         }
-        ask(q, MULTIBUF_WIDTH);
+        run_batch(q, MULTIBUF_WIDTH);
         for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
             cr_assert_eq(error[i], ERR_OK);
             cr_assert(bytes_equal(bytes_of(message[i], 256), bytes_of(out[i], 256)));
@@ -299,7 +299,7 @@ Test(hsm_multibuf, rsa_gives_what_openssl_gives)
                                               none, false };
         }
         const unsigned count = 3 + round % (MULTIBUF_WIDTH - 2);
-        ask(q, count);
+        run_batch(q, count);
         for (unsigned i = 0; i < count; i++) {
             cr_assert_eq(error[i], ERR_OK);
             cr_assert(bytes_equal(bytes_of(signature[i], 256), bytes_of(out[i], 256)));
@@ -309,7 +309,7 @@ Test(hsm_multibuf, rsa_gives_what_openssl_gives)
 
 /* -- requests that are not batched -- */
 
-Test(hsm_multibuf, what_is_not_theirs_is_computed_alone)
+Test(hsm_multibuf, unsupported_and_lone_requests_are_not_batched)
 {
     static struct pair pair;
     static uint8_t rsa[2 * 256 + 8 + 5 * 128];
@@ -330,7 +330,7 @@ Test(hsm_multibuf, what_is_not_theirs_is_computed_alone)
         { MULTIBUF_RECOVER, &three, none, bytes_of(rsa, 256), false },
         lone,
     };
-    ask(others, 4);
+    run_batch(others, 4);
     for (unsigned i = 0; i < 4; i++) {
         cr_expect_eq(error[i], ERR_NOTFOUND, "%u", i);
     }

@@ -46,17 +46,17 @@ TestSuite(hsm_multibuf_worker, .init = begin, .fini = end, .timeout = 120);
 
 static struct core_reply reply[MULTIBUF_WIDTH];
 static uint8_t out[MULTIBUF_WIDTH][4096];
-static unsigned noted;
+static unsigned batched;
 
 static void answer_all(const struct core_request *r, unsigned count)
 {
     bool waits[MULTIBUF_WIDTH];
-    noted = 0;
+    batched = 0;
     for (unsigned i = 0; i < count; i++) {
         worker_multibuf_begin(fixture.worker, i, &r[i]);
         worker_answer(fixture.worker, &r[i], out[i], sizeof out[i], &reply[i]);
         waits[i] = worker_multibuf_waits(fixture.worker);
-        noted += waits[i] ? 1 : 0;
+        batched += waits[i] ? 1 : 0;
     }
     worker_multibuf_compute(fixture.worker);
     for (unsigned i = 0; i < count; i++) {
@@ -85,11 +85,11 @@ static bool verifies(uint64_t mechanism,
                      struct bytes signature)
 {
     struct core_request r = request(CORE_VERIFY, mechanism, blob, bytes_of(digest, 32));
-    struct core_reply said;
+    struct core_reply result;
     r.section[1] = parameter;
     r.section[3] = signature;
-    worker_answer(fixture.worker, &r, fixture.out, sizeof fixture.out, &said);
-    return said.error == ERR_OK;
+    worker_answer(fixture.worker, &r, fixture.out, sizeof fixture.out, &result);
+    return result.error == ERR_OK;
 }
 
 /* crypto-mb gives a wrong secret for the peer key p - 17, and accepts the low-order point p - 1. */
@@ -112,7 +112,7 @@ Test(hsm_multibuf_worker, x25519_is_not_batched)
     }
 }
 
-Test(hsm_multibuf_worker, one_bad_request_spoils_no_other)
+Test(hsm_multibuf_worker, an_invalid_request_does_not_affect_the_rest_of_its_batch)
 {
     static uint8_t junk[400] = { 1 };
     struct core_request r[MULTIBUF_WIDTH];
@@ -129,7 +129,7 @@ Test(hsm_multibuf_worker, one_bad_request_spoils_no_other)
         worker_answer(fixture.worker, &r[i], out[i], sizeof out[i], &alone[i]);
     }
     answer_all(r, MULTIBUF_WIDTH);
-    cr_expect_eq(noted, 3);
+    cr_expect_eq(batched, 3);
     for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
         const bool bad = i > 0 && i < 6;
         cr_expect_eq(reply[i].error, alone[i].error, "%u: %s, alone %s", i,
@@ -142,7 +142,7 @@ Test(hsm_multibuf_worker, one_bad_request_spoils_no_other)
 
 /* Each curve and modulus size forms its own batch. A request that is the only one of its kind is
  * computed individually. */
-Test(hsm_multibuf_worker, kinds_may_be_mixed)
+Test(hsm_multibuf_worker, requests_for_different_curves_and_rsa_may_be_mixed)
 {
     struct core_request r[MULTIBUF_WIDTH];
     for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
@@ -150,7 +150,7 @@ Test(hsm_multibuf_worker, kinds_may_be_mixed)
     }
     r[7] = request(CORE_SIGN, CKM_SHA256_RSA_PKCS, &rsa[1], bytes_of(digest, 32));
     answer_all(r, MULTIBUF_WIDTH);
-    cr_expect_eq(noted, MULTIBUF_WIDTH);
+    cr_expect_eq(batched, MULTIBUF_WIDTH);
     for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
         const struct buf *key = i == 7 ? &rsa[0] : i % 2 == 0 ? &ec[0] : &other[0];
         cr_expect_eq(reply[i].error, ERR_OK);
@@ -172,7 +172,7 @@ Test(hsm_multibuf_worker, rsa_signs_and_verifies)
         r[i].section[1] = i % 2 == 0 ? none : buf_bytes(&pss);
     }
     answer_all(r, MULTIBUF_WIDTH);
-    cr_expect_eq(noted, MULTIBUF_WIDTH);
+    cr_expect_eq(batched, MULTIBUF_WIDTH);
     for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
         cr_assert_eq(reply[i].error, ERR_OK);
         cr_assert_eq(buf_append(&signature[i], reply[i].section[0], 256), ERR_OK);
@@ -192,7 +192,7 @@ Test(hsm_multibuf_worker, rsa_signs_and_verifies)
 
 /* Tries each padding with a valid, a corrupt and a short ciphertext, and one larger than the
  * modulus. */
-Test(hsm_multibuf_worker, rsa_decrypts_as_it_does_alone)
+Test(hsm_multibuf_worker, batched_rsa_decryption_matches_individual_decryption)
 {
     static uint8_t cipher[MULTIBUF_WIDTH][256];
     struct core_request r[MULTIBUF_WIDTH];
@@ -212,7 +212,7 @@ Test(hsm_multibuf_worker, rsa_decrypts_as_it_does_alone)
         memset(cipher[i], 0xff, i / 2 == 3 ? 256 : 0);
     }
     answer_all(r, MULTIBUF_WIDTH);
-    cr_expect_eq(noted, 4);
+    cr_expect_eq(batched, 4);
     for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
         worker_answer(fixture.worker, &r[i], fixture.out, sizeof fixture.out, &alone);
         cr_expect_eq(reply[i].error, alone.error, "%u", i);
@@ -224,7 +224,7 @@ Test(hsm_multibuf_worker, rsa_decrypts_as_it_does_alone)
 
 /* Batching needs both policy HSM 43 and policy KEYRING 58. With either off, only one key is in
  * plaintext at a time. */
-Test(hsm_multibuf_worker, a_policy_keeps_keys_apart)
+Test(hsm_multibuf_worker, an_hsm_or_keyring_policy_disables_batching)
 {
     static const struct {
         uint32_t core, keyring;
@@ -238,7 +238,7 @@ Test(hsm_multibuf_worker, a_policy_keeps_keys_apart)
         fixture.hsm_policy.value[POLICY_HSM_LOW_LEVEL_MATH] = rows[row].core;
         worker_fixture_policy(&fixture, POLICY_SHARED_BATCHES, rows[row].keyring);
         answer_all(r, MULTIBUF_WIDTH);
-        cr_expect_eq(noted, rows[row].noted, "row %u", row);
+        cr_expect_eq(batched, rows[row].noted, "row %u", row);
         for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
             cr_expect_eq(reply[i].error, ERR_OK);
             cr_expect(verifies(CKM_ECDSA, &ec[0], none, reply[i].section[0]));
@@ -259,7 +259,7 @@ Test(hsm_multibuf_worker, key_pairs_generated_in_a_batch_can_sign)
         r[i].number = BLOB_TOKEN;
     }
     answer_all(r, MULTIBUF_WIDTH);
-    cr_expect_eq(noted, MULTIBUF_WIDTH);
+    cr_expect_eq(batched, MULTIBUF_WIDTH);
     for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
         BUF_SCOPED blob = { 0 };
         cr_assert_eq(reply[i].error, ERR_OK);
@@ -309,15 +309,15 @@ static void mac_of(struct bytes blob, uint8_t mac[32])
     struct core_request r = { .command = CORE_SIGN,
                               .mechanism = CKM_SHA256_HMAC,
                               .handle = FIXTURE_USER };
-    struct core_reply said;
+    struct core_reply result;
     r.section[0] = blob;
     r.section[2] = bytes_of(digest, 32);
-    worker_answer(fixture.worker, &r, fixture.out, sizeof fixture.out, &said);
-    cr_assert_eq(said.error, ERR_OK, "%s", err_name(said.error));
-    memcpy(mac, said.section[0].data, 32);
+    worker_answer(fixture.worker, &r, fixture.out, sizeof fixture.out, &result);
+    cr_assert_eq(result.error, ERR_OK, "%s", err_name(result.error));
+    memcpy(mac, result.section[0].data, 32);
 }
 
-Test(hsm_multibuf_worker, derived_keys_are_the_same)
+Test(hsm_multibuf_worker, batched_derivation_matches_individual_derivation)
 {
     BUF_SCOPED template = { 0 };
     BUF_SCOPED parameter = { 0 };
@@ -341,7 +341,7 @@ Test(hsm_multibuf_worker, derived_keys_are_the_same)
         r[i].number = BLOB_SESSION;
     }
     answer_all(r, MULTIBUF_WIDTH);
-    cr_expect_eq(noted, MULTIBUF_WIDTH - 1);
+    cr_expect_eq(batched, MULTIBUF_WIDTH - 1);
     for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
         cr_assert_eq(reply[i].error, i == 3 ? ERR_MECHANISM_PARAM : ERR_OK, "%s",
                      err_name(reply[i].error));
@@ -379,7 +379,7 @@ static void expect_turns(struct gather *g, struct ring *worker, const char *cons
     }
 }
 
-Test(hsm_multibuf_worker, the_oldest_is_next_and_its_family_comes_along)
+Test(hsm_multibuf_worker, the_oldest_request_runs_next_with_others_of_its_kind)
 {
     static const char asked[] = "abxaababaaaaaaaaxb";
     static const char *const together[] = { "aaaaaaaa", "bbbb", "x", "aaaa", "x", NULL };

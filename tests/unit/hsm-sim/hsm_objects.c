@@ -57,7 +57,7 @@ static enum err cbc(const struct buf *b, unsigned command)
 
 /* -- defaults ------------------------------------------------------------------------- */
 
-Test(hsm_objects, bare_aes_template_works_and_reports_everything)
+Test(hsm_objects, a_minimal_aes_template_gets_the_default_attributes)
 {
     BUF_SCOPED t = aes_template();
     cr_assert_eq(worker_fixture_generate(&fixture, CKM_AES_KEY_GEN, &t, &blob[0], &a[0]), ERR_OK);
@@ -82,12 +82,12 @@ Test(hsm_objects, bare_aes_template_works_and_reports_everything)
                   { CKA_DESTROYABLE, true },
                   { CKA_WRAP_WITH_TRUSTED, false } };
     for (unsigned i = 0; i < sizeof bools / sizeof bools[0]; i++) {
-        cr_expect_eq(says_bool(&a[0], bools[i].type), bools[i].value, "%x", bools[i].type);
+        cr_expect_eq(must_get_bool(&a[0], bools[i].type), bools[i].value, "%x", bools[i].type);
     }
-    cr_expect_eq(says_u64(&a[0], CKA_CLASS), CKO_SECRET_KEY);
-    cr_expect_eq(says_u64(&a[0], CKA_KEY_TYPE), CKK_AES);
-    cr_expect_eq(says_u64(&a[0], CKA_VALUE_LEN), 32);
-    cr_expect_eq(says_u64(&a[0], CKA_KEY_GEN_MECHANISM), CKM_AES_KEY_GEN);
+    cr_expect_eq(must_get_u64(&a[0], CKA_CLASS), CKO_SECRET_KEY);
+    cr_expect_eq(must_get_u64(&a[0], CKA_KEY_TYPE), CKK_AES);
+    cr_expect_eq(must_get_u64(&a[0], CKA_VALUE_LEN), 32);
+    cr_expect_eq(must_get_u64(&a[0], CKA_KEY_GEN_MECHANISM), CKM_AES_KEY_GEN);
     cr_expect(has(&a[0], CKA_LABEL) && has(&a[0], CKA_ID) && has(&a[0], UNIQUE_ID));
     cr_expect_not(has(&a[0], CKA_VALUE));
     cr_expect_eq(cbc(&blob[0], CORE_ENCRYPT), ERR_OK);
@@ -104,12 +104,12 @@ Test(hsm_objects, bare_aes_template_works_and_reports_everything)
 Test(hsm_objects, minimal_pair_templates_get_the_default_attributes)
 {
     worker_fixture_rsa_pair(&fixture, blob, a);
-    cr_expect(says_bool(&a[1], CKA_SIGN) && says_bool(&a[1], CKA_DECRYPT) &&
-              !says_bool(&a[1], CKA_UNWRAP));
-    cr_expect(says_bool(&a[0], CKA_VERIFY) && says_bool(&a[0], CKA_ENCRYPT) &&
-              !says_bool(&a[0], CKA_WRAP));
-    cr_expect_not(says_bool(&a[0], CKA_PRIVATE));
-    cr_expect_eq(says_u64(&a[0], CKA_MODULUS_BITS), 2048);
+    cr_expect(must_get_bool(&a[1], CKA_SIGN) && must_get_bool(&a[1], CKA_DECRYPT) &&
+              !must_get_bool(&a[1], CKA_UNWRAP));
+    cr_expect(must_get_bool(&a[0], CKA_VERIFY) && must_get_bool(&a[0], CKA_ENCRYPT) &&
+              !must_get_bool(&a[0], CKA_WRAP));
+    cr_expect_not(must_get_bool(&a[0], CKA_PRIVATE));
+    cr_expect_eq(must_get_u64(&a[0], CKA_MODULUS_BITS), 2048);
     for (unsigned i = 0; i < 2; i++) {
         cr_expect(has(&a[i], CKA_MODULUS) && has(&a[i], CKA_PUBLIC_EXPONENT) &&
                   has(&a[i], CKA_MODULUS_BITS));
@@ -117,16 +117,16 @@ Test(hsm_objects, minimal_pair_templates_get_the_default_attributes)
             cr_expect_not(has(&a[i], type));
         }
     }
-    cr_expect_not(says_bool(&a[1], CKA_ALWAYS_AUTHENTICATE));
+    cr_expect_not(must_get_bool(&a[1], CKA_ALWAYS_AUTHENTICATE));
     worker_fixture_drop(blob, 2);
     worker_fixture_drop(a, 2);
     worker_fixture_ec_pair(&fixture, SEAL_CURVE_P521, blob, a);
-    cr_expect(says_bool(&a[1], CKA_SIGN) && says_bool(&a[0], CKA_VERIFY) &&
-              !says_bool(&a[0], CKA_ENCRYPT));
+    cr_expect(must_get_bool(&a[1], CKA_SIGN) && must_get_bool(&a[0], CKA_VERIFY) &&
+              !must_get_bool(&a[0], CKA_ENCRYPT));
     cr_expect(has(&a[1], CKA_EC_POINT) && has(&a[1], CKA_EC_PARAMS) && !has(&a[1], CKA_MODULUS));
 }
 
-Test(hsm_objects, usage_named_in_the_template_is_the_only_one)
+Test(hsm_objects, naming_a_usage_in_the_template_disables_the_default_usages)
 {
     BUF_SCOPED t = aes_template();
     put_bool_(&t, CKA_ENCRYPT, true);
@@ -191,7 +191,7 @@ Test(hsm_objects, key_that_wraps_and_decrypts_is_refused)
     }
 }
 
-Test(hsm_objects, duplicates_and_disorder_are_refused)
+Test(hsm_objects, duplicate_attributes_and_truncated_templates_are_refused)
 {
     BUF_SCOPED t = aes_template();
     BUF_SCOPED twice = { 0 };
@@ -263,7 +263,7 @@ Test(hsm_objects, an_inline_key_only_verifies_and_encrypts)
         ERR_POLICY);
 }
 
-Test(hsm_objects, pair_sizes_and_exponents)
+Test(hsm_objects, pair_generation_validates_size_exponent_and_curve)
 {
     static const struct {
         uint64_t bits;
@@ -348,7 +348,7 @@ static void session_key(uint64_t handle)
 Test(hsm_objects, session_blob_opens_under_its_own_login_alone)
 {
     session_key(FIXTURE_USER);
-    cr_expect_not(says_bool(&a[0], CKA_TOKEN));
+    cr_expect_not(must_get_bool(&a[0], CKA_TOKEN));
     cr_expect_eq(cbc(&blob[0], CORE_ENCRYPT), ERR_OK);
     fixture.request.handle = FIXTURE_OTHER_LOGIN;
     cr_expect_eq(worker_fixture_answer(&fixture), ERR_REFUSED);
@@ -399,7 +399,7 @@ Test(hsm_objects, start_and_end_dates_are_enforced)
 }
 
 /* The worker must also use the key manager's time, because the wall clock can be set back. */
-Test(hsm_objects, a_clock_set_back_let_an_expired_key_sign)
+Test(hsm_objects, setting_the_clock_back_does_not_revive_an_expired_key)
 {
     BUF_SCOPED t = aes_template();
     put_text(&t, CKA_END_DATE, "20270120"); /* ends at Unix time 1800489599 */
@@ -413,7 +413,7 @@ Test(hsm_objects, a_clock_set_back_let_an_expired_key_sign)
     cr_expect_eq(cbc(&blob[0], CORE_ENCRYPT), ERR_KEY_DATE);
 }
 
-Test(hsm_objects, days_are_counted_right)
+Test(hsm_objects, dates_convert_to_unix_time)
 {
     static const struct {
         const char *day;
@@ -491,7 +491,7 @@ Test(hsm_objects, every_flipped_bit_of_a_blob_is_refused)
     cr_expect_eq(sign(&blob[1]), ERR_OK);
 }
 
-Test(hsm_objects, sections_of_two_seals_do_not_fit_together)
+Test(hsm_objects, the_key_section_of_another_blob_is_refused)
 {
     struct buf second[2] = { { 0 } }, second_a[2] = { { 0 } };
     worker_fixture_ec_pair(&fixture, SEAL_CURVE_P256, blob, a);
@@ -551,7 +551,7 @@ Test(hsm_objects, usage_only_narrows)
     cr_expect_eq(change(&blob[1], &widen), ERR_ATTRIBUTE_READ_ONLY);
 }
 
-Test(hsm_objects, what_may_not_change_does_not)
+Test(hsm_objects, read_only_attributes_cannot_be_changed)
 {
     static const struct {
         uint32_t type;
@@ -592,7 +592,7 @@ Test(hsm_objects, what_may_not_change_does_not)
 
 /* session key cache */
 
-Test(hsm_objects, keys_are_asked_for_again_after_a_while)
+Test(hsm_objects, cached_session_keys_are_revalidated_periodically)
 {
     worker_fixture_ec_pair(&fixture, SEAL_CURVE_P256, blob, a);
     unsigned asked = fixture.keys_asked;
@@ -632,7 +632,7 @@ Test(hsm_objects, random_requests_are_limited_to_64_kib)
     }
 }
 
-Test(hsm_objects, keymgr_commands_and_unknown_ones_are_not_the_workers)
+Test(hsm_objects, a_worker_refuses_key_manager_and_unknown_operations)
 {
     for (unsigned command = 0; command < 70; command++) {
         const struct core_command_row *row = core_command_find(command);

@@ -150,7 +150,7 @@ static void round_trip(uint64_t mechanism, struct bytes parameter)
                  ERR_SIGNATURE_INVALID);
 }
 
-Test(hsm_parts, rsa_signatures_go_on_at_another_member)
+Test(hsm_parts, a_multi_part_rsa_signature_continues_at_another_member)
 {
     BUF_SCOPED pss = { 0 };
     fill_text();
@@ -164,7 +164,7 @@ Test(hsm_parts, rsa_signatures_go_on_at_another_member)
     round_trip(CKM_SHA256_RSA_PKCS_PSS, buf_bytes(&pss));
 }
 
-Test(hsm_parts, ecdsa_signatures_go_on_at_another_member)
+Test(hsm_parts, a_multi_part_ecdsa_signature_continues_at_another_member)
 {
     fill_text();
     worker_fixture_ec_pair(&fixture[0], SEAL_CURVE_P256, blob, a);
@@ -212,22 +212,22 @@ static const struct {
 #include "base/crypt/digest.def"
 };
 #define HASHES (sizeof hashes / sizeof hashes[0])
-#define KEEPS 5u /* the first five hashes (SHA-1, SHA-2) support continuations */
+#define RESUMABLE_HASHES 5u /* the first five hashes (SHA-1, SHA-2) support continuations */
 
-static bool is_digest(const struct buf *got, unsigned hash, struct bytes whole)
+static bool is_digest(const struct buf *got, unsigned hash, struct bytes message)
 {
     uint8_t wanted[EVP_MAX_MD_SIZE];
     unsigned size = 0;
     EVP_MD *md = EVP_MD_fetch(NULL, hashes[hash].name, NULL);
-    cr_assert_eq(EVP_Digest(whole.data, whole.size, wanted, &size, md, NULL), 1);
+    cr_assert_eq(EVP_Digest(message.data, message.size, wanted, &size, md, NULL), 1);
     EVP_MD_free(md);
     return bytes_equal(buf_bytes(got), bytes_of(wanted, size));
 }
 
-Test(hsm_parts, digests_of_every_split_are_openssl_s)
+Test(hsm_parts, multi_part_digests_match_openssl_at_every_split)
 {
     fill_text();
-    for (unsigned h = 0; h < KEEPS; h++) {
+    for (unsigned h = 0; h < RESUMABLE_HASHES; h++) {
         BUF_SCOPED out = { 0 };
         for (size_t first = 0; first <= 260; first++) {
             struct parts p = { .size = 0 };
@@ -257,13 +257,13 @@ static struct buf known_key(uint32_t usage, uint32_t flags, uint8_t material[40]
 
 Test(hsm_parts, a_key_s_value_is_digested_where_policy_9_allows)
 {
-    uint8_t material[40], whole[140];
+    uint8_t material[40], message[140];
     BUF_SCOPED key = known_key(SEAL_SIGN, 0, material);
     BUF_SCOPED out = { 0 };
     fill_text();
-    memcpy(whole, text, 50);
-    memcpy(whole + 50, material, 40);
-    memcpy(whole + 90, text + 50, 50);
+    memcpy(message, text, 50);
+    memcpy(message + 50, material, 40);
+    memcpy(message + 90, text + 50, 50);
     for (unsigned h = 0; h < HASHES; h++) {
         struct parts p = { .size = 0 };
         cr_expect_eq(digest(0, hashes[h].mechanism, bytes_of(text, 50), &key, true, &p, &out),
@@ -274,8 +274,8 @@ Test(hsm_parts, a_key_s_value_is_digested_where_policy_9_allows)
         struct parts p = { .size = 0 };
         cr_assert_eq(digest(0, hashes[h].mechanism, bytes_of(text, 50), &key, true, &p, &out),
                      ERR_OK);
-        cr_expect(is_digest(&out, h, bytes_of(whole, 90)), "%s", hashes[h].name);
-        if (h >= KEEPS) {
+        cr_expect(is_digest(&out, h, bytes_of(message, 90)), "%s", hashes[h].name);
+        if (h >= RESUMABLE_HASHES) {
             cr_expect_eq(digest(0, hashes[h].mechanism, bytes_of(text, 50), &key, false, &p, NULL),
                          ERR_MECHANISM);
             continue;
@@ -284,7 +284,7 @@ Test(hsm_parts, a_key_s_value_is_digested_where_policy_9_allows)
                      ERR_OK);
         cr_assert_eq(digest(1, hashes[h].mechanism, bytes_of(text + 50, 50), NULL, true, &p, &out),
                      ERR_OK);
-        cr_expect(is_digest(&out, h, bytes_of(whole, 140)), "%s", hashes[h].name);
+        cr_expect(is_digest(&out, h, bytes_of(message, 140)), "%s", hashes[h].name);
     }
 }
 
@@ -324,7 +324,7 @@ Test(hsm_parts, keys_that_wrap_and_private_keys_are_indigestible)
     cr_expect_eq(digest(0, CKM_SHA256, none, &good, true, &p, &out), ERR_OK);
 }
 
-Test(hsm_parts, a_key_with_a_list_of_mechanisms_is_digested_by_those_alone)
+Test(hsm_parts, digesting_a_key_obeys_its_allowed_mechanisms)
 {
     uint8_t material[40] = { 1 };
     struct key_info info = { .class = SEAL_CLASS_SECRET,
@@ -421,7 +421,7 @@ Test(hsm_parts, a_continuation_fits_no_other_key_mechanism_operation_or_login)
 
 /* A digest's continuation must not be usable for signing. With policy 29 off, the core signs only
  * data that it hashed for that signature. */
-Test(hsm_parts, the_state_of_a_digest_signs_nothing)
+Test(hsm_parts, a_digest_continuation_cannot_be_used_for_signing)
 {
     struct parts p = { .size = 0 };
     BUF_SCOPED signature = { 0 };
@@ -433,7 +433,7 @@ Test(hsm_parts, the_state_of_a_digest_signs_nothing)
     cr_expect_eq(add(0, CONTINUATION_SIGN, CKM_SHA256_RSA_PKCS, NULL, none, &p), ERR_CONTINUATION);
 }
 
-Test(hsm_parts, with_policy_29_off_parts_are_signed_and_hashes_of_others_are_not)
+Test(hsm_parts, policy_29_off_allows_multi_part_but_not_prehashed_signing)
 {
     struct parts p = { .size = 0 };
     BUF_SCOPED signature = { 0 };
@@ -447,7 +447,7 @@ Test(hsm_parts, with_policy_29_off_parts_are_signed_and_hashes_of_others_are_not
 }
 
 /* Reusing a continuation is harmless, because the login could sign both messages anyway. */
-Test(hsm_parts, a_fork_is_two_legal_signatures)
+Test(hsm_parts, a_reused_continuation_gives_two_valid_signatures)
 {
     struct parts p = { .size = 0 };
     BUF_SCOPED one = { 0 };
@@ -468,7 +468,7 @@ Test(hsm_parts, a_fork_is_two_legal_signatures)
 }
 
 /* Only the final part requires and consumes the key's authorization. */
-Test(hsm_parts, an_always_authenticate_key_is_asked_for_at_the_end)
+Test(hsm_parts, always_authenticate_is_enforced_at_the_final_part)
 {
     struct key_info info = { .class = SEAL_CLASS_SECRET };
     struct parts p = { .size = 0 };
@@ -498,7 +498,7 @@ Test(hsm_parts, an_always_authenticate_key_is_asked_for_at_the_end)
 }
 
 /* The first part already gets the errors that the final part would. */
-Test(hsm_parts, what_may_not_be_signed_does_not_begin)
+Test(hsm_parts, a_forbidden_multi_part_signature_fails_at_its_first_part)
 {
     struct parts p = { .size = 0 };
     BUF_SCOPED hmac = { 0 };

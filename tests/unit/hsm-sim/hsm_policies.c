@@ -414,7 +414,7 @@ static void run_row(const struct row *r)
     buf_drop(&wrapped);
 }
 
-Test(hsm_policies, one_value_allows_and_the_other_refuses)
+Test(hsm_policies, each_policy_allows_its_operation_with_one_value_and_refuses_with_the_other)
 {
     for (size_t i = 0; i < ROWS; i++) {
         end();
@@ -424,7 +424,7 @@ Test(hsm_policies, one_value_allows_and_the_other_refuses)
 }
 
 /* Every keyring policy that worker_policy_reads reports must have a row in the table above. */
-Test(hsm_policies, every_rule_of_the_worker_has_its_row)
+Test(hsm_policies, every_policy_enforced_by_the_worker_has_a_test_row)
 {
     size_t count = 0;
     const struct policy_row *rows = policy_rows(&count);
@@ -439,7 +439,7 @@ Test(hsm_policies, every_rule_of_the_worker_has_its_row)
     }
 }
 
-Test(hsm_policies, the_core_s_own_bound_a_keyring_s)
+Test(hsm_policies, hsm_fips_mode_overrides_the_keyring_policy)
 {
     worker_fixture_policy(&fixture, POLICY_RAW_RSA, 1);
     need_rsa();

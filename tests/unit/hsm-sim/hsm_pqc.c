@@ -102,22 +102,22 @@ static void expect_secrets(const struct pqc_row *row, struct buf blob[2])
     worker_fixture_drop(block, 3);
 }
 
-Test(hsm_pqc, every_set_is_made_and_used)
+Test(hsm_pqc, keys_of_the_post_quantum_parameter_sets_are_generated_and_used)
 {
     size_t count = 0;
     const struct pqc_row *rows = pqc_rows(&count);
     NEEDS_OPENSSL_3_5
     for (size_t i = 0; i < count; i++) {
         struct buf blob[2] = { 0 }, a[2] = { 0 };
-        uint64_t said = 0;
+        uint64_t parameter_set = 0;
         struct bytes value;
         if (rows[i].name[strlen(rows[i].name) - 1] == 's' && i % 4 != 2) {
             continue; /* skip most of the slow SLH-DSA sets, which differ only in parameters */
         }
         cr_assert_eq(pair(&rows[i], blob, a), ERR_OK, "%s", rows[i].name);
         cr_expect_lt(blob[1].size, 1024, "%s: %zu bytes", rows[i].name, blob[1].size);
-        cr_assert_eq(template_get_u64(buf_bytes(&a[1]), CKA_PARAMETER_SET, &said), ERR_OK);
-        cr_expect_eq(said, rows[i].number);
+        cr_assert_eq(template_get_u64(buf_bytes(&a[1]), CKA_PARAMETER_SET, &parameter_set), ERR_OK);
+        cr_expect_eq(parameter_set, rows[i].number);
         cr_expect_eq(template_get(buf_bytes(&a[1]), CKA_VALUE, &value), ERR_NOTFOUND);
         cr_assert_eq(template_get(buf_bytes(&a[0]), CKA_VALUE, &value), ERR_OK);
         cr_expect_eq(value.size, rows[i].public_size);
@@ -129,7 +129,7 @@ Test(hsm_pqc, every_set_is_made_and_used)
 
 /* -- import and wrapping -- */
 
-Test(hsm_pqc, a_public_key_comes_alone)
+Test(hsm_pqc, an_ml_dsa_public_key_can_be_imported_by_itself)
 {
     const struct pqc_row *row = pqc_find(CKK_ML_DSA, CKP_ML_DSA_65);
     struct buf blob[2] = { 0 }, a[2] = { 0 };
@@ -176,7 +176,7 @@ static enum err wrapped(uint64_t mechanism,
 
 /* Wraps one key of each type, as PKCS#8 and in Ringkeep's own format, and checks that the unwrapped
  * key matches the original public key. */
-Test(hsm_pqc, keys_leave_wrapped_and_come_back)
+Test(hsm_pqc, post_quantum_keys_survive_wrap_and_unwrap)
 {
     static const struct {
         uint16_t type, set;
@@ -212,7 +212,7 @@ Test(hsm_pqc, keys_leave_wrapped_and_come_back)
 }
 
 /* By default, OpenSSL writes both the seed and the expanded key. */
-Test(hsm_pqc, pkcs8_is_read_in_the_forms_that_have_a_seed)
+Test(hsm_pqc, the_seed_is_read_from_pkcs8_that_also_has_the_expanded_key)
 {
     uint8_t der[160] = { 0x30, 0x81, 0x00, 2, 1,    0, 0x30, 0x0b, 6,  9,
                          0x60, 0x86, 0x48, 1, 0x65, 3, 4,    3,    17, 4 };
@@ -220,28 +220,30 @@ Test(hsm_pqc, pkcs8_is_read_in_the_forms_that_have_a_seed)
     struct wrapping_private found;
     size_t size = 0;
     uint8_t *at = der + 20;
-    const uint8_t both[] = { 0x81, 0x82, 0x30, 0x80, 4, 32 }; /* tags and lengths, overwritten below */
+    const uint8_t both[] = {
+        0x81, 0x82, 0x30, 0x80, 4, 32
+    }; /* tags and lengths, overwritten below */
     memcpy(at, both, sizeof both);
     at[1] = 0x2a + 4;
     der[20] = 0x2e;
     memmove(at + 1, (uint8_t[]){ 0x30, 0x2c, 4, 32 }, 4);
     memset(at + 5, 7, 32);
     memmove(at + 37, (uint8_t[]){ 4, 8, 1, 2, 3, 4, 5, 6, 7, 8 }, 10);
-    const size_t whole = 20 + 1 + 0x2e;
-    memmove(der + 2, der + 3, whole - 3);
-    der[1] = (uint8_t)(whole - 3);
-    cr_assert_eq(
-        wrapping_decode_private(bytes_of(der, whole - 1), material, sizeof material, &size, &found),
-        ERR_OK);
+    const size_t der_size = 20 + 1 + 0x2e;
+    memmove(der + 2, der + 3, der_size - 3);
+    der[1] = (uint8_t)(der_size - 3);
+    cr_assert_eq(wrapping_decode_private(bytes_of(der, der_size - 1), material, sizeof material,
+                                         &size, &found),
+                 ERR_OK);
     cr_expect(found.type == SEAL_KEY_ML_DSA && found.curve == CKP_ML_DSA_44 && size == 32 &&
               material[0] == 7);
-    der[whole - 2 - 9 - 33] = 5; /* not an octet string */
-    cr_expect_eq(
-        wrapping_decode_private(bytes_of(der, whole - 1), material, sizeof material, &size, &found),
-        ERR_WRAPPED_KEY);
+    der[der_size - 2 - 9 - 33] = 5; /* not an octet string */
+    cr_expect_eq(wrapping_decode_private(bytes_of(der, der_size - 1), material, sizeof material,
+                                         &size, &found),
+                 ERR_WRAPPED_KEY);
 }
 
-Test(hsm_pqc, what_does_not_fit_is_refused)
+Test(hsm_pqc, invalid_post_quantum_templates_and_parameters_are_refused)
 {
     struct buf blob = { 0 }, pairs[2] = { 0 }, a[2] = { 0 };
     const uint8_t seed[65] = { 1 };
@@ -273,7 +275,7 @@ Test(hsm_pqc, what_does_not_fit_is_refused)
 }
 
 /* Such a key can exist if it predates the member's join or a downgrade of its OpenSSL. */
-Test(hsm_pqc, a_core_without_them_says_so)
+Test(hsm_pqc, a_core_without_post_quantum_support_returns_a_retryable_error)
 {
     const uint8_t seed[32] = { 1 };
     const struct key_info info = { .class = SEAL_CLASS_PRIVATE,
@@ -296,7 +298,7 @@ Test(hsm_pqc, a_core_without_them_says_so)
 
 /* -- FIPS ------------------------------------------------------------------------------------- */
 
-Test(hsm_pqc, a_digest_is_approved_for_keys_that_are_not_stronger)
+Test(hsm_pqc, fips_approves_a_prehash_only_if_it_is_as_strong_as_the_key)
 {
     static const struct {
         uint64_t mechanism;

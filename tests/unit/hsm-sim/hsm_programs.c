@@ -62,7 +62,7 @@ static enum err create(uint64_t class, size_t size, struct worker_fixture_made *
 
 /* The limit must include the attributes that the core adds. Otherwise one oversized object would
  * make clients reject the entire object list. */
-Test(hsm_programs, what_is_stored_fits_the_lists_that_readers_take)
+Test(hsm_programs, stored_attributes_never_exceed_the_template_limit)
 {
     FIXTURE_MADE_SCOPED made = { 0 };
     FIXTURE_MADE_SCOPED changed = { 0 };
@@ -83,7 +83,7 @@ Test(hsm_programs, what_is_stored_fits_the_lists_that_readers_take)
 }
 
 /* An earlier release stored such objects. They must remain readable, shrinkable and destroyable. */
-Test(hsm_programs, what_an_earlier_release_stored_too_long_can_be_read_and_go)
+Test(hsm_programs, an_oversized_legacy_object_can_be_read_shrunk_and_destroyed)
 {
     static uint8_t value[LIMIT_TEMPLATE - 100], out[LIMIT_BLOB];
     struct seal_draft draft = { .kind = BLOB_PUBLIC, .generation = 1, .object_id = { 5 } };
@@ -114,7 +114,7 @@ Test(hsm_programs, what_an_earlier_release_stored_too_long_can_be_read_and_go)
     cr_expect_eq(worker_fixture_answer(&fixture), ERR_OK);
 }
 
-Test(hsm_programs, private_data_are_as_long_as_public_ones)
+Test(hsm_programs, private_data_objects_may_approach_the_template_limit)
 {
     static const uint8_t value[LIMIT_TEMPLATE];
     FIXTURE_MADE_SCOPED made = { 0 };
@@ -178,7 +178,7 @@ static enum err signs(const struct buf *key)
                                   bytes_of_text("x"), none);
 }
 
-Test(hsm_programs, rsa_keys_come_without_their_primes)
+Test(hsm_programs, rsa_keys_with_missing_components_can_be_imported)
 {
     static const unsigned parts[] = {
         255, 7, 31, 1 << N | 1 << D, 1 << N | 1 << E | 1 << P | 1 << Q, 15, 7 | 1 << Q, 127
@@ -209,7 +209,7 @@ Test(hsm_programs, rsa_parts_that_do_not_belong_together_are_refused)
     EVP_PKEY_free(key);
 }
 
-Test(hsm_programs, rsa_sizes_between_the_thousands)
+Test(hsm_programs, rsa_sizes_that_are_not_multiples_of_1024_are_supported)
 {
     static const unsigned sizes[] = { 2560, 2688, 3000, 3071 };
     for (unsigned i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
@@ -226,7 +226,7 @@ Test(hsm_programs, rsa_sizes_between_the_thousands)
         cr_expect_eq(e, sizes[i] % 8 == 0 ? ERR_OK : ERR_KEY_SIZE, "%u made: %s", sizes[i],
                      err_name(e));
         if (e == ERR_OK) {
-            cr_expect_eq(says_u64(&a[0], CKA_MODULUS_BITS), sizes[i]);
+            cr_expect_eq(must_get_u64(&a[0], CKA_MODULUS_BITS), sizes[i]);
             cr_expect_eq(signs(&blob[1]), ERR_OK);
         }
         worker_fixture_drop(blob, 2);
@@ -236,7 +236,7 @@ Test(hsm_programs, rsa_sizes_between_the_thousands)
 
 /* -- secrets ---------------------------------------------------------------------------- */
 
-Test(hsm_programs, a_check_value_is_taken_and_reported)
+Test(hsm_programs, cka_check_value_is_verified_and_reported)
 {
     static const uint8_t zeros[16], right[] = { 0x66, 0xe9, 0x4b }, wrong[] = { 1, 2, 3 };
     FIXTURE_MADE_SCOPED made = { 0 };
@@ -258,7 +258,7 @@ Test(hsm_programs, a_check_value_is_taken_and_reported)
     cr_expect_eq(reported.size, 0, "a template that wants none");
 }
 
-Test(hsm_programs, keys_of_one_hmac_have_its_type)
+Test(hsm_programs, a_typed_hmac_key_works_only_with_its_own_hash)
 {
     static const struct {
         uint64_t type, mechanism;
@@ -276,8 +276,8 @@ Test(hsm_programs, keys_of_one_hmac_have_its_type)
                      ERR_OK);
         put_u64_(&t, CKA_CLASS, CKO_SECRET_KEY);
         cr_assert_eq(import(&t, bytes_of(value, 32), &made), ERR_OK);
-        cr_expect_eq(says_u64(&made.a, CKA_KEY_TYPE), rows[i].type);
-        cr_expect(says_bool(&made.a, CKA_SIGN) && says_bool(&made.a, CKA_VERIFY));
+        cr_expect_eq(must_get_u64(&made.a, CKA_KEY_TYPE), rows[i].type);
+        cr_expect(must_get_bool(&made.a, CKA_SIGN) && must_get_bool(&made.a, CKA_VERIFY));
         for (unsigned k = 0; k < sizeof rows / sizeof rows[0]; k++) {
             cr_expect_eq(worker_fixture_operate(&fixture, CORE_SIGN, rows[k].mechanism, &made.blob,
                                                 none, bytes_of_text("x"), none),
@@ -288,7 +288,7 @@ Test(hsm_programs, keys_of_one_hmac_have_its_type)
 
 /* -- copies ------------------------------------------------------------------------------- */
 
-Test(hsm_programs, a_copy_forbids_what_its_original_allows)
+Test(hsm_programs, a_copy_may_clear_modifiable_and_destroyable_but_not_set_them)
 {
     static const uint32_t flags[] = { CKA_MODIFIABLE, CKA_DESTROYABLE };
     FIXTURE_MADE_SCOPED key = { 0 };
@@ -301,7 +301,7 @@ Test(hsm_programs, a_copy_forbids_what_its_original_allows)
         put_bool_(&off, flags[i], false);
         put_bool_(&on, flags[i], true);
         cr_assert_eq(worker_fixture_copy(&fixture, &key.blob, &off, BLOB_TOKEN, &copy), ERR_OK);
-        cr_expect_not(says_bool(&copy.a, flags[i]));
+        cr_expect_not(must_get_bool(&copy.a, flags[i]));
         cr_expect_eq(worker_fixture_copy(&fixture, &copy.blob, &on, BLOB_TOKEN, &again),
                      ERR_ATTRIBUTE_READ_ONLY);
         cr_expect_eq(worker_fixture_change(&fixture, &key.blob, &off, &again),

@@ -54,7 +54,7 @@ Test(hsm_reply_sizes, an_ec_pair_fits_the_estimated_reply_size)
     }
 }
 
-Test(hsm_reply_sizes, a_derived_key_fits)
+Test(hsm_reply_sizes, a_derived_key_fits_the_estimated_reply_size)
 {
     BUF_SCOPED t = { 0 };
     BUF_SCOPED parameter = { 0 };

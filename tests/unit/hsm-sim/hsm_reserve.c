@@ -25,7 +25,7 @@ static unsigned reserved(uint64_t pause_us, unsigned workers, unsigned backlogge
     return (held + 50) / 100;
 }
 
-Test(hsm_reserve, an_interactive_client_gets_one_share)
+Test(hsm_reserve, an_interactive_client_reserves_only_its_fair_share)
 {
     cr_expect_eq(reserved(50, 1, 1), 50);
     cr_expect_eq(reserved(50, 1, 9), 10);

@@ -20,7 +20,7 @@
 
 static struct ring *listener, *worker;
 static int fds[3];
-static uint8_t room[LIMIT_RING_LARGE];
+static uint8_t buffer[LIMIT_RING_LARGE];
 static struct buf reply;
 
 static struct ring *attach(bool as_worker)
@@ -67,10 +67,10 @@ Test(hsm_ring, request_and_reply_pass)
     size_t size = 0;
     unsigned slot = 0, token = 0, done = 99;
     cr_assert_eq(ring_submit(listener, filled(500, 3), &slot), ERR_OK);
-    cr_assert_eq(ring_take(worker, room, &size, &token), ERR_OK);
+    cr_assert_eq(ring_take(worker, buffer, &size, &token), ERR_OK);
     cr_expect_eq(size, 500);
-    cr_expect_eq(room[499], 3);
-    cr_expect_eq(ring_take(worker, room, &size, &token), ERR_NOTFOUND);
+    cr_expect_eq(buffer[499], 3);
+    cr_expect_eq(ring_take(worker, buffer, &size, &token), ERR_NOTFOUND);
     cr_assert_eq(ring_reply(worker, token, filled(64, 9)), ERR_OK);
     cr_assert_eq(ring_complete(listener, &done, &reply), ERR_OK);
     cr_expect_eq(done, slot);
@@ -79,7 +79,7 @@ Test(hsm_ring, request_and_reply_pass)
     cr_expect_eq(ring_complete(listener, &done, &reply), ERR_NOTFOUND);
 }
 
-Test(hsm_ring, sizes_choose_the_slot)
+Test(hsm_ring, request_and_reply_sizes_select_a_small_or_large_slot)
 {
     unsigned slot = 0;
     cr_expect_eq(ring_submit(listener, filled(LIMIT_RING_SMALL, 1), &slot), ERR_OK);
@@ -93,7 +93,7 @@ Test(hsm_ring, sizes_choose_the_slot)
     cr_expect_eq(ring_submit(listener, filled(LIMIT_RING_LARGE + 1, 1), &slot), ERR_TOO_LARGE);
 }
 
-Test(hsm_ring, full_is_busy_and_frees_again)
+Test(hsm_ring, a_full_ring_is_busy_until_calls_complete)
 {
     unsigned slot = 0, token = 0;
     size_t size = 0;
@@ -106,7 +106,7 @@ Test(hsm_ring, full_is_busy_and_frees_again)
     }
     cr_expect_eq(ring_submit(listener, filled(5000, 1), &slot), ERR_BUSY);
     for (unsigned i = 0; i < LIMIT_RING_SMALL_SLOTS + LIMIT_RING_LARGE_SLOTS; i++) {
-        cr_assert_eq(ring_take(worker, room, &size, &token), ERR_OK);
+        cr_assert_eq(ring_take(worker, buffer, &size, &token), ERR_OK);
         cr_assert_eq(ring_reply(worker, token, filled(SMALL, 2)), ERR_OK);
         cr_assert_eq(ring_complete(listener, &slot, &reply), ERR_OK);
     }
@@ -120,10 +120,10 @@ Test(hsm_ring, indexes_wrap)
     for (unsigned i = 0; i < 5000; i++) {
         cr_assert_eq(ring_submit(listener, filled(CORE_REQUEST_HEAD + i % 3900, (uint8_t)i), &slot),
                      ERR_OK);
-        cr_assert_eq(ring_take(worker, room, &size, &token), ERR_OK);
+        cr_assert_eq(ring_take(worker, buffer, &size, &token), ERR_OK);
         cr_assert_eq(size, CORE_REQUEST_HEAD + i % 3900);
-        cr_assert_eq(room[size - 1], (uint8_t)i);
-        cr_assert_eq(ring_reply(worker, token, bytes_of(room, size)), ERR_OK);
+        cr_assert_eq(buffer[size - 1], (uint8_t)i);
+        cr_assert_eq(ring_reply(worker, token, bytes_of(buffer, size)), ERR_OK);
         cr_assert_eq(ring_complete(listener, &slot, &reply), ERR_OK);
         cr_assert_eq(reply.data[size - 1], (uint8_t)i);
     }
@@ -134,7 +134,7 @@ Test(hsm_ring, reply_that_does_not_fit_is_reported)
     unsigned slot = 0, token = 0;
     size_t size = 0;
     cr_assert_eq(ring_submit(listener, filled(SMALL, 1), &slot), ERR_OK);
-    cr_assert_eq(ring_take(worker, room, &size, &token), ERR_OK);
+    cr_assert_eq(ring_take(worker, buffer, &size, &token), ERR_OK);
     cr_expect_eq(ring_reply(worker, token, filled(LIMIT_RING_SMALL + 1, 1)), ERR_TOO_LARGE);
     cr_expect_eq(ring_reply(worker, token, filled(64, 1)), ERR_OK);
     cr_expect_eq(ring_reply(worker, token, filled(64, 1)), ERR_NOTFOUND);
@@ -148,11 +148,11 @@ Test(hsm_ring, broken_entry_or_size_ends_the_worker)
     for (unsigned i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         cr_assert_eq(ring_submit(listener, filled(SMALL, 1), &slot), ERR_OK);
         ring_test_break_size(listener, slot, wrong[i]);
-        cr_expect_eq(ring_take(worker, room, &size, &token), ERR_PROTOCOL);
+        cr_expect_eq(ring_take(worker, buffer, &size, &token), ERR_PROTOCOL);
     }
     cr_assert_eq(ring_submit(listener, filled(SMALL, 1), &slot), ERR_OK);
     ring_test_break_entry(listener, 0xffff);
-    cr_expect_eq(ring_take(worker, room, &size, &token), ERR_PROTOCOL);
+    cr_expect_eq(ring_take(worker, buffer, &size, &token), ERR_PROTOCOL);
 }
 
 Test(hsm_ring, same_slot_twice_ends_the_worker)
@@ -160,11 +160,11 @@ Test(hsm_ring, same_slot_twice_ends_the_worker)
     unsigned slot = 0, other = 0, token = 0;
     size_t size = 0;
     cr_assert_eq(ring_submit(listener, filled(SMALL, 1), &slot), ERR_OK);
-    cr_assert_eq(ring_take(worker, room, &size, &token), ERR_OK);
+    cr_assert_eq(ring_take(worker, buffer, &size, &token), ERR_OK);
     cr_assert_eq(ring_submit(listener, filled(SMALL, 1), &other), ERR_OK);
     /* Forge an entry for the first slot. The worker's and the daemon's epochs are both 1. */
     ring_test_break_entry(listener, 1ull << 32 | 1u << 16 | slot);
-    cr_expect_eq(ring_take(worker, room, &size, &token), ERR_PROTOCOL);
+    cr_expect_eq(ring_take(worker, buffer, &size, &token), ERR_PROTOCOL);
 }
 
 Test(hsm_ring, completion_that_nobody_asked_for_is_refused)
@@ -181,37 +181,37 @@ Test(hsm_ring, new_worker_is_noticed_once_and_all_slots_are_free)
     for (unsigned i = 0; i < LIMIT_RING_SMALL_SLOTS; i++) {
         cr_assert_eq(ring_submit(listener, filled(SMALL, 1), &slot), ERR_OK);
     }
-    cr_assert_eq(ring_take(worker, room, &size, &token), ERR_OK);
+    cr_assert_eq(ring_take(worker, buffer, &size, &token), ERR_OK);
     struct ring *second = attach(true);
     ring_worker_start(second);
     cr_expect(ring_worker_changed(listener));
     cr_expect_not(ring_worker_changed(listener));
-    cr_expect_eq(ring_take(second, room, &size, &token), ERR_NOTFOUND);
+    cr_expect_eq(ring_take(second, buffer, &size, &token), ERR_NOTFOUND);
     cr_expect_eq(ring_submit(listener, filled(SMALL, 7), &slot), ERR_OK);
-    cr_assert_eq(ring_take(second, room, &size, &token), ERR_OK);
-    cr_expect_eq(room[0], 7);
+    cr_assert_eq(ring_take(second, buffer, &size, &token), ERR_OK);
+    cr_expect_eq(buffer[0], 7);
     ring_detach(second);
 }
 
 /* The daemon submits a request before it notices that the worker was replaced. */
-Test(hsm_ring, request_meant_for_the_dead_worker_is_not_done)
+Test(hsm_ring, a_new_worker_skips_requests_meant_for_its_predecessor)
 {
     unsigned slot = 0, token = 0;
     size_t size = 0;
     struct ring *second = attach(true);
     ring_worker_start(second);
     cr_assert_eq(ring_submit(listener, filled(SMALL, 1), &slot), ERR_OK);
-    cr_expect_eq(ring_take(second, room, &size, &token), ERR_NOTFOUND);
+    cr_expect_eq(ring_take(second, buffer, &size, &token), ERR_NOTFOUND);
     cr_expect(ring_worker_changed(listener));
     ring_detach(second);
 }
 
-Test(hsm_ring, late_reply_of_the_dead_worker_meets_nobody)
+Test(hsm_ring, a_late_reply_from_a_replaced_worker_is_ignored)
 {
     unsigned slot = 0, token = 0;
     size_t size = 0;
     cr_assert_eq(ring_submit(listener, filled(SMALL, 1), &slot), ERR_OK);
-    cr_assert_eq(ring_take(worker, room, &size, &token), ERR_OK);
+    cr_assert_eq(ring_take(worker, buffer, &size, &token), ERR_OK);
     struct ring *second = attach(true);
     ring_worker_start(second);
     cr_expect(ring_worker_changed(listener));
@@ -225,12 +225,12 @@ Test(hsm_ring, new_daemon_does_not_get_the_old_ones_replies)
     unsigned slot = 0, token = 0;
     size_t size = 0;
     cr_assert_eq(ring_submit(listener, filled(SMALL, 1), &slot), ERR_OK);
-    cr_assert_eq(ring_take(worker, room, &size, &token), ERR_OK);
+    cr_assert_eq(ring_take(worker, buffer, &size, &token), ERR_OK);
     ring_detach(listener);
     listener = attach(false);
     cr_expect_eq(ring_reply(worker, token, filled(64, 1)), ERR_NOTFOUND);
     cr_assert_eq(ring_submit(listener, filled(SMALL, 2), &slot), ERR_OK);
-    cr_assert_eq(ring_take(worker, room, &size, &token), ERR_OK);
+    cr_assert_eq(ring_take(worker, buffer, &size, &token), ERR_OK);
     cr_expect_eq(ring_reply(worker, token, filled(64, 4)), ERR_OK);
     cr_assert_eq(ring_complete(listener, &slot, &reply), ERR_OK);
     cr_expect_eq(reply.data[0], 4);
@@ -257,14 +257,14 @@ static bool readable(int fd)
     return poll(&p, 1, 0) == 1;
 }
 
-Test(hsm_ring, sleeper_is_woken_and_nobody_else)
+Test(hsm_ring, only_a_sleeping_side_is_woken)
 {
     unsigned slot = 0, token = 0;
     size_t size = 0;
     cr_assert_eq(ring_submit(listener, filled(SMALL, 1), &slot), ERR_OK);
     cr_expect_not(readable(ring_wake_fd(worker)), "an awake worker is not woken");
     cr_expect_not(ring_sleep_begin(worker), "work is there");
-    cr_assert_eq(ring_take(worker, room, &size, &token), ERR_OK);
+    cr_assert_eq(ring_take(worker, buffer, &size, &token), ERR_OK);
     cr_expect(ring_sleep_begin(worker));
     cr_assert_eq(ring_submit(listener, filled(SMALL, 1), &slot), ERR_OK);
     cr_expect(readable(ring_wake_fd(worker)));
@@ -285,7 +285,7 @@ Test(hsm_ring, a_poll_ends_by_itself_and_loses_no_wake_up)
         ring_clear_event(listener);
         cr_assert_eq(ring_submit(listener, filled(SMALL, 1), &slot), ERR_OK);
         cr_expect_not(ring_poll(listener, clock_system()));
-        cr_assert_eq(ring_take(worker, room, &size, &token), ERR_OK);
+        cr_assert_eq(ring_take(worker, buffer, &size, &token), ERR_OK);
         cr_expect(ring_poll(listener, clock_system()));
         cr_assert(late == 0 || ring_complete(listener, &slot, &reply) == ERR_NOTFOUND);
         cr_assert_eq(ring_reply(worker, token, filled(64, 1)), ERR_OK);
@@ -294,7 +294,7 @@ Test(hsm_ring, a_poll_ends_by_itself_and_loses_no_wake_up)
     }
 }
 
-Test(hsm_ring, a_batch_is_complete_at_the_kick)
+Test(hsm_ring, a_deferred_batch_becomes_ready_at_ring_kick)
 {
     unsigned slot = 0;
     ring_defer(listener);
@@ -305,13 +305,13 @@ Test(hsm_ring, a_batch_is_complete_at_the_kick)
     cr_expect(ring_has_batch(worker));
 }
 
-Test(hsm_ring, deferred_replies_lie_there_and_share_a_wake_up)
+Test(hsm_ring, deferred_replies_share_one_wakeup)
 {
     unsigned slot = 0, token[3] = { 0 }, done = 0;
     size_t size = 0;
     for (unsigned i = 0; i < 3; i++) {
         cr_assert_eq(ring_submit(listener, filled(SMALL, 1), &slot), ERR_OK);
-        cr_assert_eq(ring_take(worker, room, &size, &token[i]), ERR_OK);
+        cr_assert_eq(ring_take(worker, buffer, &size, &token[i]), ERR_OK);
     }
     ring_clear_event(listener);
     cr_expect_eq(ring_complete(listener, &done, &reply), ERR_NOTFOUND);
@@ -332,7 +332,7 @@ Test(hsm_ring, deferred_replies_lie_there_and_share_a_wake_up)
     cr_expect(readable(ring_event_fd(listener)), "after a kick replies wake again");
 }
 
-Test(hsm_ring, deferred_requests_share_a_wake_up_and_it_is_not_lost_before)
+Test(hsm_ring, deferred_requests_share_one_wakeup_that_is_not_counted_as_lost)
 {
     unsigned slot = 0;
     cr_assert(ring_sleep_begin(worker));
@@ -346,7 +346,7 @@ Test(hsm_ring, deferred_requests_share_a_wake_up_and_it_is_not_lost_before)
     ring_sleep_end(worker, false);
 
     size_t size = 0;
-    while (ring_take(worker, room, &size, &slot) == ERR_OK) {
+    while (ring_take(worker, buffer, &size, &slot) == ERR_OK) {
     }
     cr_assert(ring_sleep_begin(worker));
     ring_defer(listener);
@@ -416,15 +416,15 @@ static void client_close(struct client *c)
     }
 }
 
-static unsigned work(struct ring *r, unsigned most)
+static unsigned work(struct ring *r, unsigned max_calls)
 {
     unsigned done = 0, token = 0;
     size_t size = 0;
-    while (done < most && ring_take(r, room, &size, &token) == ERR_OK) {
+    while (done < max_calls && ring_take(r, buffer, &size, &token) == ERR_OK) {
         uint8_t out[CORE_REPLY_HEAD];
         struct core_request request;
         struct core_reply answer = { 0 };
-        cr_assert_eq(core_request_decode(bytes_of(room, size), &request), ERR_OK);
+        cr_assert_eq(core_request_decode(bytes_of(buffer, size), &request), ERR_OK);
         answer.number = request.number + 1;
         core_reply_encode(&answer, out);
         cr_assert_eq(ring_reply(r, token, bytes_of(out, sizeof out)), ERR_OK);
@@ -433,7 +433,7 @@ static unsigned work(struct ring *r, unsigned most)
     return done;
 }
 
-static void turn(struct client *c)
+static void run_loop(struct client *c)
 {
     (void)uv_run(&c->loop, UV_RUN_NOWAIT);
 }
@@ -452,10 +452,10 @@ Test(hsm_client, call_waits_for_the_first_worker_and_is_answered, TIMEOUT)
     }
     cr_assert_eq(ring_attach(mine, true, &c.worker), ERR_OK);
     ring_worker_start(c.worker);
-    turn(&c);
+    run_loop(&c);
     cr_expect_eq(work(c.worker, 9), 1);
     cr_expect_eq(seen.count, 0);
-    turn(&c);
+    run_loop(&c);
     cr_expect_eq(seen.count, 1);
     cr_expect_eq(seen.last, ERR_OK);
     cr_expect_eq(seen.number, 42);
@@ -469,13 +469,13 @@ Test(hsm_client, more_calls_than_slots_are_all_answered, TIMEOUT)
     struct seen seen = { 0 };
     struct core_request r = { .command = CORE_VERIFY };
     client_open(&c, true);
-    turn(&c);
+    run_loop(&c);
     for (unsigned i = 0; i < 3000; i++) {
         cr_assert_eq(core_call(core_rings_core(c.rings), &r, 50000, on_reply, &seen), ERR_OK);
     }
     while (seen.count < 3000) {
         cr_assert_gt(work(c.worker, 100), 0);
-        turn(&c);
+        run_loop(&c);
     }
     cr_expect_eq(core_rings_stats(c.rings).in_flight, 0);
     client_close(&c);
@@ -506,14 +506,14 @@ Test(hsm_client, time_out_is_reported_once_and_the_slot_comes_back, TIMEOUT)
     struct seen seen = { 0 };
     struct core_request r = { .command = CORE_VERIFY };
     client_open(&c, true);
-    turn(&c);
+    run_loop(&c);
     cr_assert_eq(core_call(core_rings_core(c.rings), &r, 10, on_reply, &seen), ERR_OK);
     while (seen.count == 0) {
         (void)uv_run(&c.loop, UV_RUN_ONCE);
     }
     cr_expect_eq(seen.last, ERR_TIMEOUT);
     cr_expect_eq(work(c.worker, 9), 1);
-    turn(&c);
+    run_loop(&c);
     cr_expect_eq(seen.count, 1);
     cr_expect_eq(core_rings_stats(c.rings).in_flight, 0);
     client_close(&c);
@@ -524,7 +524,7 @@ static void on_restart(void *arg)
     ++*(unsigned *)arg;
 }
 
-Test(hsm_client, death_blames_the_oldest_request_alone, TIMEOUT)
+Test(hsm_client, a_worker_crash_is_blamed_only_on_the_oldest_worker_request, TIMEOUT)
 {
     struct client c;
     struct seen poison = { 0 }, later = { 0 }, relayed = { 0 };
@@ -536,16 +536,16 @@ Test(hsm_client, death_blames_the_oldest_request_alone, TIMEOUT)
     bad.section[2] = bytes_of(bytes, sizeof bytes);
     client_open(&c, true);
     core_rings_on_restart(c.rings, on_restart, &restarts);
-    turn(&c);
+    run_loop(&c);
     cr_assert_eq(core_call(core_rings_core(c.rings), &status, 5000, on_reply, &relayed), ERR_OK);
     cr_assert_eq(core_call(core_rings_core(c.rings), &bad, 5000, on_reply, &poison), ERR_OK);
     cr_assert_eq(core_call(core_rings_core(c.rings), &good, 5000, on_reply, &later), ERR_OK);
     ring_worker_start(c.worker); /* simulates a replacement worker */
-    turn(&c);
+    run_loop(&c);
     cr_expect_eq(poison.last, ERR_WORKER_DIED);
     cr_expect_eq(later.count + relayed.count, 0, "the others go to the next worker");
     cr_expect_eq(work(c.worker, 9), 2);
-    turn(&c);
+    run_loop(&c);
     cr_expect_eq(later.last, ERR_OK);
     cr_expect_eq(relayed.last, ERR_OK);
     cr_expect_eq(restarts, 1);
@@ -557,7 +557,7 @@ Test(hsm_client, death_blames_the_oldest_request_alone, TIMEOUT)
                  ERR_QUARANTINED);
     cr_expect_eq(core_call(core_rings_core(c.rings), &good, 5000, on_reply, &later), ERR_OK);
     cr_expect_eq(work(c.worker, 9), 1);
-    turn(&c);
+    run_loop(&c);
     cr_expect_eq(later.last, ERR_OK);
     cr_expect_eq(poison.count, 1);
     client_close(&c);
@@ -565,24 +565,24 @@ Test(hsm_client, death_blames_the_oldest_request_alone, TIMEOUT)
 
 /* If CORE_STATUS were quarantined after a crash, the daemon would consider its core unavailable for
  * a minute. */
-Test(hsm_client, the_question_for_the_cores_state_was_quarantined, TIMEOUT)
+Test(hsm_client, a_status_request_is_never_quarantined, TIMEOUT)
 {
     struct client c;
     struct seen seen = { 0 };
     struct core_request status = { .command = CORE_STATUS };
     client_open(&c, true);
-    turn(&c);
+    run_loop(&c);
     cr_assert_eq(core_call(core_rings_core(c.rings), &status, 5000, on_reply, &seen), ERR_OK);
     ring_worker_start(c.worker); /* simulates a replacement worker */
-    turn(&c);
+    run_loop(&c);
     cr_expect_eq(seen.count, 0, "it is asked once more");
     ring_worker_start(c.worker);
-    turn(&c);
+    run_loop(&c);
     cr_expect_eq(seen.last, ERR_WORKER_DIED);
     cr_expect_eq(core_rings_stats(c.rings).quarantined, 0);
     cr_expect_eq(core_call(core_rings_core(c.rings), &status, 5000, on_reply, &seen), ERR_OK);
     cr_expect_eq(work(c.worker, 9), 1);
-    turn(&c);
+    run_loop(&c);
     cr_expect_eq(seen.last, ERR_OK);
     client_close(&c);
 }
@@ -593,24 +593,24 @@ Test(hsm_client, worker_that_breaks_the_protocol_is_not_asked_again, TIMEOUT)
     struct seen seen = { 0 };
     struct core_request r = { .command = CORE_VERIFY };
     client_open(&c, true);
-    turn(&c);
+    run_loop(&c);
     cr_assert_eq(core_call(core_rings_core(c.rings), &r, 50, on_reply, &seen), ERR_OK);
     ring_test_forge_completion(c.worker, 200);
     (void)uv_run(&c.loop, UV_RUN_ONCE);
     cr_expect_eq(seen.last, ERR_WORKER_DIED);
     cr_assert_eq(core_call(core_rings_core(c.rings), &r, 5000, on_reply, &seen), ERR_OK);
-    turn(&c);
+    run_loop(&c);
     cr_expect_eq(seen.count, 1);
     ring_worker_start(c.worker);
-    turn(&c);
+    run_loop(&c);
     cr_expect_eq(work(c.worker, 9), 1);
-    turn(&c);
+    run_loop(&c);
     cr_expect_eq(seen.count, 2);
     cr_expect_eq(seen.last, ERR_OK);
     client_close(&c);
 }
 
-Test(hsm_client, what_no_daemon_may_ask_is_refused, TIMEOUT)
+Test(hsm_client, internal_unknown_and_oversized_calls_are_refused, TIMEOUT)
 {
     struct client c;
     struct seen seen = { 0 };
@@ -626,7 +626,7 @@ Test(hsm_client, what_no_daemon_may_ask_is_refused, TIMEOUT)
     cr_expect_eq(seen.count, 0);
 }
 
-Test(hsm_ring, a_ring_that_cannot_be_mapped_says_why, TIMEOUT)
+Test(hsm_ring, a_failed_ring_attach_reports_its_cause, TIMEOUT)
 {
     struct ring *r = NULL;
     const int closed[3] = { -1, -1, -1 };

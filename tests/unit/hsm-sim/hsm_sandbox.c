@@ -32,7 +32,7 @@ static int seal_first(void)
     return pthread_join(thread, &result) == 0 && result == &one ? 0 : 2;
 }
 
-Test(hsm_sandbox, a_thread_may_begin_after_it_is_closed)
+Test(hsm_sandbox, an_existing_thread_may_first_run_after_the_sandbox_is_sealed)
 {
     for (unsigned i = 0; i < 20; i++) {
         int status = -1;

@@ -41,7 +41,7 @@ Test(hsm_selftest, costs_less_than_a_tenth_of_a_second)
     cr_expect_lt(us, 100000, "%ld us", us);
 }
 
-Test(hsm_selftest, a_worker_that_fails_it_serves_nothing)
+Test(hsm_selftest, a_worker_that_failed_the_self_test_refuses_requests)
 {
     static struct worker_fixture fixture;
     worker_fixture_open(&fixture);

@@ -16,7 +16,7 @@
 
 static struct worker_fixture fixture;
 static const struct bytes none;
-static uint8_t text[4096], whole[4200], states[LIMIT_STREAM_SEGMENTS][STATE];
+static uint8_t text[4096], single_part[4200], states[LIMIT_STREAM_SEGMENTS][STATE];
 static struct buf key, parameter;
 static uint64_t mechanism;
 
@@ -58,7 +58,10 @@ static void end(void)
 }
 TestSuite(hsm_streams, .init = begin, .fini = end, .timeout = 120);
 
-static enum err ask(unsigned command, struct bytes data, struct bytes said, const uint8_t *state)
+static enum err ask(unsigned command,
+                    struct bytes data,
+                    struct bytes stream_info,
+                    const uint8_t *state)
 {
     worker_fixture_request(&fixture, command, FIXTURE_USER);
     struct bytes *section = fixture.request.section;
@@ -66,7 +69,7 @@ static enum err ask(unsigned command, struct bytes data, struct bytes said, cons
     section[CORE_IN(ENCRYPT, blob)] = buf_bytes(&key);
     section[CORE_IN(ENCRYPT, parameter)] = state == NULL ? buf_bytes(&parameter) : none;
     section[CORE_IN(ENCRYPT, data)] = data;
-    section[CORE_IN(ENCRYPT, stream)] = said;
+    section[CORE_IN(ENCRYPT, stream)] = stream_info;
     section[CORE_IN(ENCRYPT, continuation)] = bytes_of(state, state == NULL ? 0 : STATE);
     return worker_fixture_answer(&fixture);
 }
@@ -74,7 +77,7 @@ static enum err ask(unsigned command, struct bytes data, struct bytes said, cons
 static void at_once(unsigned command, size_t size)
 {
     OK(ask(command, bytes_of(text, size), none, NULL));
-    memcpy(whole, RESULT.data, RESULT.size);
+    memcpy(single_part, RESULT.data, RESULT.size);
 }
 
 static void extend(uint8_t digest[DIGEST_SIZE], const uint8_t *data, size_t size)
@@ -95,7 +98,7 @@ static enum err cmac_part(size_t at, size_t size, bool first)
     return ERR_OK;
 }
 
-Test(hsm_streams, cmac_in_parts_is_cmac)
+Test(hsm_streams, multi_part_cmac_matches_single_part_cmac)
 {
     static const size_t sizes[] = { 0, 1, 15, 16, 17, 31, 32, 47, 48, 1100 };
     for (size_t i = 0; i < 500; i++) {
@@ -105,12 +108,12 @@ Test(hsm_streams, cmac_in_parts_is_cmac)
         OK(cmac_part(0, a, true));
         OK(cmac_part(a, b, false));
         OK(ask(CORE_SIGN, bytes_of(text + a + b, c), none, states[0]));
-        cr_assert(bytes_equal(RESULT, bytes_of(whole, 16)), "%zu, %zu, %zu", a, b, c);
+        cr_assert(bytes_equal(RESULT, bytes_of(single_part, 16)), "%zu, %zu, %zu", a, b, c);
     }
-    cr_expect_eq(ask(CORE_VERIFY, none, bytes_of(whole, 16), states[0]), ERR_CONTINUATION);
+    cr_expect_eq(ask(CORE_VERIFY, none, bytes_of(single_part, 16), states[0]), ERR_CONTINUATION);
 }
 
-Test(hsm_streams, a_state_belongs_to_the_value_of_its_key)
+Test(hsm_streams, a_continuation_is_bound_to_the_key_value)
 {
     const uint8_t total[8] = { 64 };
     use_key(CKM_AES_CMAC, 32, 0);
@@ -130,29 +133,29 @@ Test(hsm_streams, a_state_belongs_to_the_value_of_its_key)
     }
 }
 
-Test(hsm_streams, ccm_in_chunks_is_ccm)
+Test(hsm_streams, chunked_ccm_matches_single_part_ccm)
 {
     static const size_t aads[] = { 0, 1, 14, 15, 30, 1300 };
     for (unsigned i = 0; i < 7 * 6 * 5; i++) {
         const unsigned tag = 8 + i % 5 * 2, cut = 16 + i % 4 * 400, rest = 1 + i;
-        uint8_t said[40] = { 0 };
+        uint8_t stream_info[40] = { 0 };
         use_key(CKM_AES_CCM, 16 + i / 70 * 8, 0);
         use_iv(7 + i % 7, aads[i % 6], tag);
         at_once(CORE_ENCRYPT, cut + rest);
-        put_u64(said, cut + rest);
-        extend(said + 8, text, cut);
-        extend(said + 8, text + cut, rest);
-        OK(ask(CORE_ENCRYPT, bytes_of(text, cut), bytes_of(said, 40), NULL));
-        cr_assert_arr_eq(RESULT.data + STATE, whole, cut);
+        put_u64(stream_info, cut + rest);
+        extend(stream_info + 8, text, cut);
+        extend(stream_info + 8, text + cut, rest);
+        OK(ask(CORE_ENCRYPT, bytes_of(text, cut), bytes_of(stream_info, 40), NULL));
+        cr_assert_arr_eq(RESULT.data + STATE, single_part, cut);
         memcpy(states, RESULT.data, STATE);
         OK(ask(CORE_ENCRYPT, bytes_of(text + cut, rest), none, states[0]));
-        cr_assert(bytes_equal(RESULT, bytes_of(whole + cut, rest + tag)), "row %u", i);
-        OK(ask(CORE_DECRYPT, bytes_of(whole, cut), bytes_of(said, 8), NULL));
+        cr_assert(bytes_equal(RESULT, bytes_of(single_part + cut, rest + tag)), "row %u", i);
+        OK(ask(CORE_DECRYPT, bytes_of(single_part, cut), bytes_of(stream_info, 8), NULL));
         cr_assert_arr_neq(RESULT.data + STATE, text, cut);
         memcpy(states, RESULT.data, STATE);
-        const struct bytes last = bytes_of(whole + cut, rest);
+        const struct bytes last = bytes_of(single_part + cut, rest);
         cr_assert_eq(ask(CORE_DECRYPT, last, bytes_of(text, tag), states[0]), ERR_DATA_INVALID);
-        OK(ask(CORE_DECRYPT, last, bytes_of(whole + cut + rest, tag), states[0]));
+        OK(ask(CORE_DECRYPT, last, bytes_of(single_part + cut + rest, tag), states[0]));
     }
     const uint8_t too_long[8] = { 0, 0, 1 };
     use_iv(13, 0, 16);
@@ -160,7 +163,7 @@ Test(hsm_streams, ccm_in_chunks_is_ccm)
                  ERR_DATA_LENGTH);
 }
 
-Test(hsm_streams, xts_from_an_offset_is_xts)
+Test(hsm_streams, xts_from_an_offset_matches_single_part_xts)
 {
     static const uint64_t wrong[] = { 1, LIMIT_DATA_XTS, UINT64_MAX - 15 };
     uint8_t offset[8];
@@ -171,7 +174,7 @@ Test(hsm_streams, xts_from_an_offset_is_xts)
         at_once(command, 16 * i + 16 + i);
         put_u64(offset, 16 * i);
         OK(ask(command, bytes_of(text + 16 * i, 16 + i), bytes_of(offset, 8), NULL));
-        cr_assert(bytes_equal(RESULT, bytes_of(whole + 16 * i, 16 + i)), "row %zu", i);
+        cr_assert(bytes_equal(RESULT, bytes_of(single_part + 16 * i, 16 + i)), "row %zu", i);
     }
     for (size_t i = 0; i < 3; i++) {
         put_u64(offset, wrong[i]);
@@ -185,10 +188,10 @@ Test(hsm_streams, xts_from_an_offset_is_xts)
 
 static enum err split(unsigned command, uint64_t total, uint64_t each, struct bytes digest)
 {
-    uint8_t said[16];
-    put_u64(said, total);
-    put_u64(said + 8, each);
-    TRY(ask(command, digest, bytes_of(said, 16), NULL));
+    uint8_t stream_info[16];
+    put_u64(stream_info, total);
+    put_u64(stream_info + 8, each);
+    TRY(ask(command, digest, bytes_of(stream_info, 16), NULL));
     memcpy(states, RESULT.data, RESULT.size);
     return ERR_OK;
 }
@@ -204,7 +207,7 @@ static enum err join(unsigned command, size_t count, struct bytes tag)
     return ask(command, bytes_of(states[1], (count - 1) * STATE), tag, states[0]);
 }
 
-Test(hsm_streams, gcm_in_segments_is_gcm)
+Test(hsm_streams, segmented_gcm_matches_single_part_gcm)
 {
     for (size_t i = 0; i < 60; i++) {
         const size_t each = 16 + i % 11 * 48, count = 2 + i % 7, last = 1 + i * 5 % each;
@@ -215,25 +218,26 @@ Test(hsm_streams, gcm_in_segments_is_gcm)
         OK(split(CORE_ENCRYPT, total, each, none));
         for (size_t k = count, size = last; k-- > 0; size = each) {
             feed(CORE_ENCRYPT, k, text + k * each, size);
-            cr_assert_arr_eq(RESULT.data + STATE, whole + k * each, size);
+            cr_assert_arr_eq(RESULT.data + STATE, single_part + k * each, size);
         }
         OK(join(CORE_ENCRYPT, count, none));
-        cr_assert(bytes_equal(RESULT, bytes_of(whole + total, 16)), "row %zu", i);
+        cr_assert(bytes_equal(RESULT, bytes_of(single_part + total, 16)), "row %zu", i);
         OK(split(CORE_DECRYPT, total, each, none));
         for (size_t k = count, size = last; k-- > 0; size = each) {
-            feed(CORE_DECRYPT, k, whole + k * each, size);
+            feed(CORE_DECRYPT, k, single_part + k * each, size);
         }
         cr_assert_arr_neq(RESULT.data + STATE, text, each);
         cr_assert_eq(join(CORE_DECRYPT, count, none), ERR_DATA_LENGTH);
         cr_assert_eq(join(CORE_DECRYPT, count, bytes_of(text, 16)), ERR_DATA_INVALID);
-        OK(join(CORE_DECRYPT, count, bytes_of(whole + total, 16)));
+        OK(join(CORE_DECRYPT, count, bytes_of(single_part + total, 16)));
     }
 }
 
-Test(hsm_streams, a_join_takes_all_finished_segments_of_one_message)
+Test(hsm_streams, joining_gcm_segments_requires_all_finished_segments_of_one_message)
 {
     static const uint64_t sizes[] = { 0, 16, 100, 208, UINT64_C(1) << 63 };
-    uint8_t wrong[4][STATE]; /* states of: another message, an unfinished segment, segments 0 and 2 */
+    uint8_t wrong[4]
+                 [STATE]; /* states of: another message, an unfinished segment, segments 0 and 2 */
     use_key(CKM_AES_GCM, 32, 0);
     use_iv(12, 0, 16);
     for (size_t i = 0; i < 5; i++) {

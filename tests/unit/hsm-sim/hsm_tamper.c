@@ -47,7 +47,7 @@ static void recover_from(unsigned in_transport)
         bytes_equal(keymgr_section_get(&s, KEYMGR_SECTION_TAMPER), bytes_of(event, sizeof event)));
 }
 
-Test(hsm_tamper, recovery_gives_the_known_answer_after_any_interruption)
+Test(hsm_tamper, transport_recovery_gives_the_known_answer_after_any_interruption)
 {
     cr_assert_eq(crypt_init(), ERR_OK);
     for (unsigned in_transport = 1; in_transport <= 3; in_transport++) {
@@ -55,7 +55,7 @@ Test(hsm_tamper, recovery_gives_the_known_answer_after_any_interruption)
     }
 }
 
-Test(hsm_tamper, a_reason_is_one_line_of_whole_characters)
+Test(hsm_tamper, a_tamper_reason_is_one_line_without_split_utf8_characters)
 {
     struct control m = { .op = CONTROL_TAMPER }, back;
     uint8_t frame[CONTROL_MAX];

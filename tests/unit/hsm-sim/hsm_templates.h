@@ -19,13 +19,13 @@ static inline void put_text(struct buf *t, uint32_t type, const char *v)
 {
     cr_assert_eq(template_put(t, type, bytes_of_text(v)), ERR_OK);
 }
-static inline bool says_bool(const struct buf *list, uint32_t type)
+static inline bool must_get_bool(const struct buf *list, uint32_t type)
 {
     bool v = false;
     cr_assert_eq(template_get_bool(buf_bytes(list), type, &v), ERR_OK, "attribute %x", type);
     return v;
 }
-static inline uint64_t says_u64(const struct buf *list, uint32_t type)
+static inline uint64_t must_get_u64(const struct buf *list, uint32_t type)
 {
     uint64_t v = 0;
     cr_assert_eq(template_get_u64(buf_bytes(list), type, &v), ERR_OK, "attribute %x", type);

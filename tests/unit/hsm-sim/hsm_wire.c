@@ -48,7 +48,7 @@ Test(hsm_wire, a_request_round_trips, TIMEOUT)
     cr_expect(bytes_equal(r.section[2], bytes_of_text("data")));
 }
 
-Test(hsm_wire, every_other_length_is_the_daemons_fault, TIMEOUT)
+Test(hsm_wire, a_request_of_the_wrong_length_is_a_protocol_error, TIMEOUT)
 {
     struct core_request r;
     size_t size = sample();
@@ -59,7 +59,7 @@ Test(hsm_wire, every_other_length_is_the_daemons_fault, TIMEOUT)
 }
 
 /* Sets each section size in the header to values that contradict the frame's length. */
-Test(hsm_wire, every_size_word_is_checked, TIMEOUT)
+Test(hsm_wire, every_section_size_is_validated, TIMEOUT)
 {
     static const uint32_t wrong[] = { 1, 5, 0x7fffffff, 0x80000000, 0xffffffff, 0xfffffff0 };
     struct core_request r;
@@ -72,7 +72,7 @@ Test(hsm_wire, every_size_word_is_checked, TIMEOUT)
     }
 }
 
-Test(hsm_wire, unused_bytes_are_zero, TIMEOUT)
+Test(hsm_wire, nonzero_reserved_bytes_are_refused, TIMEOUT)
 {
     static const unsigned zero[] = { 2, 3, 56, 63 };
     struct core_request r;
@@ -84,7 +84,7 @@ Test(hsm_wire, unused_bytes_are_zero, TIMEOUT)
     }
 }
 
-Test(hsm_wire, unknown_command_is_the_daemons_fault, TIMEOUT)
+Test(hsm_wire, an_unknown_operation_is_a_protocol_error, TIMEOUT)
 {
     struct core_request r;
     for (unsigned command = 0; command <= UINT16_MAX; command++) {
@@ -120,7 +120,7 @@ Test(hsm_wire, too_large_a_section_is_an_error_reply, TIMEOUT)
     }
 }
 
-Test(hsm_wire, reply_comes_back_and_bad_ones_do_not, TIMEOUT)
+Test(hsm_wire, a_reply_round_trips_and_malformed_replies_are_refused, TIMEOUT)
 {
     struct core_reply r;
     size_t size = sample_reply();
@@ -138,7 +138,7 @@ Test(hsm_wire, reply_comes_back_and_bad_ones_do_not, TIMEOUT)
     }
 }
 
-Test(hsm_wire, head_alone_is_the_head_of_the_whole, TIMEOUT)
+Test(hsm_wire, encoding_only_the_header_matches_the_full_encoding, TIMEOUT)
 {
     uint8_t head[CORE_REPLY_HEAD];
     struct core_reply r = { .error = ERR_OK, .number = 3 };
@@ -149,7 +149,7 @@ Test(hsm_wire, head_alone_is_the_head_of_the_whole, TIMEOUT)
 }
 
 /* Only internal operations may return keys, so that no plaintext key leaves the core. */
-Test(hsm_wire, table_is_whole, TIMEOUT)
+Test(hsm_wire, operation_numbers_are_unique_and_only_internal_operations_return_keys, TIMEOUT)
 {
     size_t count = 0;
     const struct core_command_row *rows = core_command_rows(&count);

@@ -6,7 +6,7 @@
 #include "hsm-sim/core/object/wrapping.h"
 
 /* Extra zero bytes after the padding must be refused, so that each key has only one encoding. */
-Test(hsm_wrapping, a_whole_key_has_one_encoding, .timeout = 10)
+Test(hsm_wrapping, trailing_bytes_after_a_wrapped_key_encoding_are_refused, .timeout = 10)
 {
     static const uint8_t value[32] = { 1 };
     const struct key_info key = { .class = SEAL_CLASS_SECRET,

@@ -69,10 +69,10 @@ static enum err work(unsigned command,
     return worker_fixture_answer(&k);
 }
 
-Test(module_rules, a_bound_key_has_no_other_use)
+Test(module_rules, a_module_bound_key_is_usable_only_by_its_module)
 {
     BUF_SCOPED list = { 0 }, unbind = { 0 };
-    uint8_t room[512];
+    uint8_t buffer[512];
     const struct key_info info = { .class = SEAL_CLASS_SECRET,
                                    .type = SEAL_KEY_GENERIC,
                                    .bits = 256,
@@ -80,7 +80,7 @@ Test(module_rules, a_bound_key_has_no_other_use)
                                    .flags =
                                        SEAL_MODULE | SEAL_EXTRACTABLE | SEAL_COPYABLE | SEAL_LOCAL,
                                    .material = { value, sizeof value } };
-    const struct bytes key = seal(value, &info, room), id = worker_fixture_id(&k);
+    const struct bytes key = seal(value, &info, buffer), id = worker_fixture_id(&k);
     IS(work(CORE_SIGN, CKM_SHA256_HMAC, 0, key, none, id), ERR_KEY_BOUND);
     k.request.module = bytes_of_text("other");
     IS(worker_fixture_answer(&k), ERR_KEY_BOUND);
@@ -110,10 +110,10 @@ static enum err open_state(struct bytes blob)
     return e;
 }
 
-Test(module_rules, state_is_not_forged_read_destroyed_or_occupied)
+Test(module_rules, clients_cannot_forge_read_destroy_or_preempt_module_state)
 {
     BUF_SCOPED data = { 0 };
-    uint8_t id[ID_SIZE] = { 0 }, other[ID_SIZE], room[512];
+    uint8_t id[ID_SIZE] = { 0 }, other[ID_SIZE], buffer[512];
     struct key_info info = { .class = SEAL_CLASS_DATA, .type = SEAL_KEY_NONE, .material = name };
     const struct bytes reserved = bytes_of(id, ID_SIZE);
     module_state_id(name, none, id);
@@ -121,11 +121,11 @@ Test(module_rules, state_is_not_forged_read_destroyed_or_occupied)
     IS(template_put_u64(&data, CKA_CLASS, CKO_DATA), ERR_OK);
     IS(work(CORE_CREATE_PUBLIC, 0, 0, buf_bytes(&data), worker_fixture_id(&k), none), ERR_OK);
     IS(work(CORE_CREATE_PUBLIC, 0, 0, buf_bytes(&data), reserved, none), ERR_ATTRIBUTE);
-    IS(work(CORE_COPY, 0, BLOB_TOKEN, seal(value, &info, room), none, reserved), ERR_PROHIBITED);
-    IS(open_state(seal(id, &info, room)), ERR_REFUSED); /* forged, as a 0.3.0 client could */
+    IS(work(CORE_COPY, 0, BLOB_TOKEN, seal(value, &info, buffer), none, reserved), ERR_PROHIBITED);
+    IS(open_state(seal(id, &info, buffer)), ERR_REFUSED); /* forged, as a 0.3.0 client could */
     info.flags = SEAL_MODULE;
-    IS(open_state(seal(other, &info, room)), ERR_REFUSED);
-    const struct bytes state = seal(id, &info, room);
+    IS(open_state(seal(other, &info, buffer)), ERR_REFUSED);
+    const struct bytes state = seal(id, &info, buffer);
     IS(open_state(state), ERR_OK);
     IS(work(CORE_REVEAL, 0, CKA_VALUE, state, none, none), ERR_PROHIBITED);
     IS(work(CORE_DESTROY_CHECK, 0, 0, state, none, none), ERR_PROHIBITED);
@@ -145,7 +145,7 @@ static bool attempt(unsigned which)
     }
 }
 
-Test(module_rules, the_sandbox_kills_at_any_other_system_call)
+Test(module_rules, the_module_sandbox_kills_on_a_forbidden_system_call)
 {
     for (unsigned which = 0; which < 5; which++) {
         int status = 0;

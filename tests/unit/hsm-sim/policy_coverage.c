@@ -126,7 +126,7 @@ static const char *test_of(const struct policy_row *row)
     return NULL;
 }
 
-Test(policy_coverage, no_policy_that_acts_is_without_a_test)
+Test(policy_coverage, every_enforced_policy_has_a_test)
 {
     size_t count = 0;
     const struct policy_row *rows = policy_rows(&count);

@@ -214,7 +214,7 @@ Test(http_jwt, the_audience_is_a_string_or_one_of_a_list)
     cr_expect_not(jwt_has_audience(none, ""));
 }
 
-Test(http_jwt, a_key_counts_only_as_a_signing_key_of_the_configured_set)
+Test(http_jwt, only_signing_keys_of_the_configured_set_are_trusted)
 {
     uint8_t point[32];
     size_t size = sizeof point;

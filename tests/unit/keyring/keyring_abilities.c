@@ -10,9 +10,9 @@
 
 #define F FIXTURE_SCOPED f
 #define DO(what, ...) sample_##what(&f.command, &f.sample, ##__VA_ARGS__)
-#define SAY(e) cr_expect_eq(fixture_apply(&f), (e), "%s", err_name(f.last.error))
+#define EXPECT_APPLY(e) cr_expect_eq(fixture_apply(&f), (e), "%s", err_name(f.last.error))
 
-static enum err say_able(struct keyring_fixture *f, unsigned member, uint32_t abilities)
+static enum err report_abilities(struct keyring_fixture *f, unsigned member, uint32_t abilities)
 {
     Ringkeep__MemberAbilities m = RINGKEEP__MEMBER_ABILITIES__INIT;
     uint8_t id[ID_SIZE];
@@ -52,38 +52,38 @@ static enum err create(struct keyring_fixture *f, unsigned object)
     return fixture_apply(f);
 }
 
-Test(abilities, a_key_comes_once_every_member_can_use_it, .timeout = 60)
+Test(abilities, a_post_quantum_key_is_created_only_if_every_member_supports_it, .timeout = 60)
 {
     F;
     fixture_keyring(&f, 0);
     cr_expect_eq(common(&f), 0);
     cr_expect_eq(create(&f, 50), ERR_ABILITY);
     DO(objects_create, 1, 50, 1);
-    SAY(ERR_OK); /* a key that needs no ability is unaffected */
-    cr_expect_eq(say_able(&f, 1, PQC_ALL), ERR_OK);
-    cr_expect_eq(say_able(&f, 2, PQC_ALL), ERR_OK);
+    EXPECT_APPLY(ERR_OK); /* a key that needs no ability is unaffected */
+    cr_expect_eq(report_abilities(&f, 1, PQC_ALL), ERR_OK);
+    cr_expect_eq(report_abilities(&f, 2, PQC_ALL), ERR_OK);
     cr_expect_eq(create(&f, 51), ERR_ABILITY, "member 3 has never said it");
-    cr_expect_eq(say_able(&f, 3, PQC_ML_KEM), ERR_OK);
+    cr_expect_eq(report_abilities(&f, 3, PQC_ML_KEM), ERR_OK);
     cr_expect_eq(create(&f, 51), ERR_ABILITY);
     cr_expect_eq(common(&f), PQC_ML_KEM);
-    cr_expect_eq(say_able(&f, 3, PQC_ML_DSA | PQC_ML_KEM), ERR_OK);
+    cr_expect_eq(report_abilities(&f, 3, PQC_ML_DSA | PQC_ML_KEM), ERR_OK);
     cr_expect_eq(create(&f, 51), ERR_OK);
-    cr_expect_eq(say_able(&f, 2, 0), ERR_OK);
+    cr_expect_eq(report_abilities(&f, 2, 0), ERR_OK);
     cr_expect_eq(create(&f, 52), ERR_ABILITY, "its OpenSSL is an older one again");
-    cr_expect_eq(say_able(&f, 9, PQC_ALL), ERR_NOTFOUND);
+    cr_expect_eq(report_abilities(&f, 9, PQC_ALL), ERR_NOTFOUND);
 }
 
-Test(abilities, they_stay_with_the_member, .timeout = 60)
+Test(abilities, abilities_survive_a_member_update_and_a_restart, .timeout = 60)
 {
     F;
     fixture_keyring(&f, 0);
     for (unsigned i = 1; i <= 3; i++) {
-        cr_assert_eq(say_able(&f, i, PQC_ALL), ERR_OK);
+        cr_assert_eq(report_abilities(&f, i, PQC_ALL), ERR_OK);
     }
     DO(member_put, 2);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(common(&f), PQC_ALL);
-    cr_assert_eq(say_able(&f, 3, 0), ERR_OK);
+    cr_assert_eq(report_abilities(&f, 3, 0), ERR_OK);
     cr_expect_eq(common(&f), 0);
     fixture_commit(&f);
     fixture_reopen(&f);

@@ -12,10 +12,10 @@
 #include "tests/lib/keyring_fixture.h"
 
 #define F FIXTURE_SCOPED f
-#define SAY(e)                                                                                     \
+#define EXPECT_APPLY(e)                                                                            \
     cr_expect_eq(fixture_apply(&f), (e), "outcome %s, not %s", err_name(f.last.error), #e)
 #define DO(op, ...) sample_##op(&f.command, &f.sample, ##__VA_ARGS__)
-#define WHOLE()                                                                                    \
+#define EXPECT_CONSISTENT()                                                                        \
     do {                                                                                           \
         char text[200];                                                                            \
         cr_expect_eq(fixture_check(&f, text, sizeof(text)), ERR_OK, "%s", text);                   \
@@ -30,18 +30,18 @@ static bool member_known(struct keyring_fixture *f, unsigned member)
     return query_member(v, id, &row) == ERR_OK;
 }
 
-Test(apply, cluster_begins_once, .timeout = 60)
+Test(apply, a_cluster_is_initialized_only_once, .timeout = 60)
 {
     F;
     fixture_open(&f, 0);
     DO(init, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.index, 1);
     DO(init, 1);
-    SAY(ERR_EXISTS);
+    EXPECT_APPLY(ERR_EXISTS);
     cr_expect_eq(f.last.index, 2);
     cr_expect(member_known(&f, 1));
-    WHOLE();
+    EXPECT_CONSISTENT();
 }
 
 static void other_owner(void *op)
@@ -71,7 +71,7 @@ static void no_raft_id(void *op)
     ((Ringkeep__ClusterInit *)op)->member->raft_id = 0;
 }
 
-Test(apply, cluster_does_not_begin_from_parts_that_do_not_fit, .timeout = 60)
+Test(apply, cluster_init_refuses_malformed_or_inconsistent_fields, .timeout = 60)
 {
     static const struct {
         void (*edit)(void *op);
@@ -89,27 +89,27 @@ Test(apply, cluster_does_not_begin_from_parts_that_do_not_fit, .timeout = 60)
         cr_expect_eq(fixture_apply(&f), rows[i].error, "row %zu: %s", i, err_name(f.last.error));
     }
     DO(init, 1);
-    SAY(ERR_OK);
-    WHOLE();
+    EXPECT_APPLY(ERR_OK);
+    EXPECT_CONSISTENT();
 }
 
-Test(apply, nothing_but_the_beginning_goes_without_the_recovery_epoch, .timeout = 60)
+Test(apply, commands_other_than_init_need_the_current_recovery_epoch, .timeout = 60)
 {
     F;
     fixture_open(&f, 0);
     DO(keyring_put, 1, "one", 1, 1);
-    SAY(ERR_INCARNATION);
+    EXPECT_APPLY(ERR_INCARNATION);
     DO(init, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     f.sample.origin.recovery_epoch[5] ^= 1;
     DO(keyring_put, 1, "one", 1, 1);
-    SAY(ERR_INCARNATION);
+    EXPECT_APPLY(ERR_INCARNATION);
     memset(f.sample.origin.recovery_epoch, 0, ID_SIZE);
     DO(keyring_put, 1, "one", 1, 1);
-    SAY(ERR_INCARNATION);
+    EXPECT_APPLY(ERR_INCARNATION);
     sample_begin(&f.sample);
     DO(keyring_put, 1, "one", 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
 }
 
 Test(apply, unknown_version_command_or_field_is_a_local_failure, .timeout = 60)
@@ -133,22 +133,22 @@ Test(apply, unknown_version_command_or_field_is_a_local_failure, .timeout = 60)
     cr_expect_str_eq(apply_command_name(buf_bytes(&f.command)), "keyring_delete");
 }
 
-Test(apply, stamps_never_go_back, .timeout = 60)
+Test(apply, an_older_command_does_not_lower_the_replicated_timestamp, .timeout = 60)
 {
     F;
     fixture_cluster(&f, 0);
     f.sample.stamp_s += 100;
     DO(signed_heartbeat_put, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     const uint64_t high = store_txn_stamp(f.txn);
     cr_expect_eq(high, f.sample.stamp_s);
     f.sample.stamp_s -= 50;
     DO(signed_heartbeat_put, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(store_txn_stamp(f.txn), high);
 }
 
-Test(apply, builders_refuse_a_command_under_another_field, .timeout = 60)
+Test(apply, command_build_refuses_a_message_under_the_wrong_field_number, .timeout = 60)
 {
     Ringkeep__KeyringDelete op = RINGKEEP__KEYRING_DELETE__INIT;
     BUF_SCOPED out = { 0 };
@@ -185,7 +185,7 @@ static void other_key(void *op)
     ((Ringkeep__MemberPut *)op)->member->spki_hash.data[9] ^= 1;
 }
 
-Test(apply, member_rows_say_what_the_membership_says, .timeout = 60)
+Test(apply, a_member_row_must_be_valid_unique_and_in_the_membership_list, .timeout = 60)
 {
     static const struct {
         void (*edit)(void *op);
@@ -203,10 +203,10 @@ Test(apply, member_rows_say_what_the_membership_says, .timeout = 60)
         cr_expect_eq(fixture_apply(&f), rows[i].error, "row %zu: %s", i, err_name(f.last.error));
     }
     DO(member_put, 4); /* not in the membership list */
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     DO(member_put, 2);
-    SAY(ERR_OK);
-    WHOLE();
+    EXPECT_APPLY(ERR_OK);
+    EXPECT_CONSISTENT();
 }
 
 static bool is_non_voting(struct keyring_fixture *f, unsigned member)
@@ -219,48 +219,48 @@ static bool is_non_voting(struct keyring_fixture *f, unsigned member)
     return row->non_voting != 0;
 }
 
-Test(apply, a_member_is_made_a_reader_and_back_and_the_last_voter_is_not, .timeout = 60)
+Test(apply, any_member_but_the_last_voter_can_become_non_voting, .timeout = 60)
 {
     F;
     fixture_cluster(&f, 0);
     DO(member_non_voting, 9, true);
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
     DO(member_non_voting, 2, true);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect(is_non_voting(&f, 2) && !is_non_voting(&f, 1));
     DO(member_put, 2); /* must not change the voting status */
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect(is_non_voting(&f, 2));
     DO(member_non_voting, 3, true);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(member_non_voting, 1, true);
-    SAY(ERR_LAST_VOTER);
+    EXPECT_APPLY(ERR_LAST_VOTER);
     DO(member_non_voting, 2, true);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(member_non_voting, 2, false);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect(!is_non_voting(&f, 2));
     DO(member_non_voting, 1, true);
-    SAY(ERR_OK);
-    WHOLE();
+    EXPECT_APPLY(ERR_OK);
+    EXPECT_CONSISTENT();
 }
 
-Test(apply, a_recovery_renames_the_history_and_what_was_asked_before_is_refused, .timeout = 60)
+Test(apply, a_recovery_starts_a_new_epoch_and_refuses_commands_of_the_old_one, .timeout = 60)
 {
     F;
     fixture_cluster(&f, 0);
     DO(cluster_recover, 9, 50);
-    SAY(ERR_INCARNATION);
+    EXPECT_APPLY(ERR_INCARNATION);
     DO(cluster_recover, 0, 50);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(cluster_recover, 0, 50); /* repeated, as after a crash */
-    SAY(ERR_EXISTS);
+    EXPECT_APPLY(ERR_EXISTS);
     DO(member_put, 2); /* still carries the old recovery epoch */
-    SAY(ERR_INCARNATION);
+    EXPECT_APPLY(ERR_INCARNATION);
     sample_id(f.sample.origin.recovery_epoch, 'I', 50);
     DO(member_put, 2);
-    SAY(ERR_OK);
-    WHOLE();
+    EXPECT_APPLY(ERR_OK);
+    EXPECT_CONSISTENT();
 }
 
 Test(apply, member_put_keeps_signed_heartbeat_and_login_key, .timeout = 60)
@@ -270,11 +270,11 @@ Test(apply, member_put_keeps_signed_heartbeat_and_login_key, .timeout = 60)
     ROW_SCOPED Ringkeep__MemberRow *row = NULL;
     fixture_cluster(&f, 0);
     DO(signed_heartbeat_put, 2);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(login_key_put, 2);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(member_put, 2);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     STORE_VIEW_SCOPED *v = fixture_view(&f);
     sample_id(id, 'M', 2);
     cr_assert_eq(query_member(v, id, &row), ERR_OK);
@@ -290,45 +290,45 @@ static void foreign_login_key(void *op)
     ((Ringkeep__LoginKeyPut *)op)->login_key.data[48] ^= 1;
 }
 
-Test(apply, beacons_and_login_keys_are_of_members_only, .timeout = 60)
+Test(apply, heartbeats_and_login_keys_must_belong_to_a_member, .timeout = 60)
 {
     F;
     fixture_cluster(&f, 0);
     DO(signed_heartbeat_put, 4);
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
     DO(login_key_put, 4);
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
     f.sample.edit = foreign_signed_heartbeat;
     DO(signed_heartbeat_put, 1);
-    SAY(ERR_MALFORMED);
+    EXPECT_APPLY(ERR_MALFORMED);
     f.sample.edit = foreign_login_key;
     DO(login_key_put, 1);
-    SAY(ERR_MALFORMED);
+    EXPECT_APPLY(ERR_MALFORMED);
     DO(login_key_put, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
 }
 
-Test(apply, membership_goes_up_by_one_and_takes_removed_members_away, .timeout = 60)
+Test(apply, a_membership_list_needs_the_next_version_and_drops_removed_members, .timeout = 60)
 {
     F;
     fixture_cluster(&f, 0);
     DO(membership_put, 1, 7, 0, 0);
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     DO(membership_put, 3, 7, 0, 0);
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     DO(membership_put, 2, 15, 0, 4); /* member 4 joins */
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, 2);
     cr_expect(member_known(&f, 4));
     DO(membership_put, 3, 15, 0, 5); /* the joiner, member 5, is not in the list */
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     DO(membership_put, 3, 13, 2, 0); /* removes member 2 */
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect(!member_known(&f, 2));
     cr_expect(member_known(&f, 1) && member_known(&f, 3) && member_known(&f, 4));
     DO(member_put, 2);
-    SAY(ERR_REFUSED);
-    WHOLE();
+    EXPECT_APPLY(ERR_REFUSED);
+    EXPECT_CONSISTENT();
 }
 
 static void another_cluster(void *op)
@@ -340,7 +340,7 @@ static void another_tls_key(void *op)
     ((Ringkeep__MembershipPut *)op)->membership.data[56 + 80] ^= 1; /* the TLS key hash in row 0 */
 }
 
-Test(apply, membership_of_another_cluster_is_refused_and_a_new_tls_key_is_followed, .timeout = 60)
+Test(apply, a_foreign_membership_list_is_refused_and_a_new_tls_key_is_applied, .timeout = 60)
 {
     F;
     uint8_t id[ID_SIZE], expected[32];
@@ -348,33 +348,33 @@ Test(apply, membership_of_another_cluster_is_refused_and_a_new_tls_key_is_follow
     fixture_cluster(&f, 0);
     f.sample.edit = another_cluster;
     DO(membership_put, 2, 7, 0, 0);
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     f.sample.edit = another_tls_key;
     DO(membership_put, 2, 7, 0, 0);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     STORE_VIEW_SCOPED *v = fixture_view(&f);
     sample_id(id, 'M', 1);
     sample_member_spki(expected, 1);
     expected[0] ^= 1;
     cr_assert_eq(query_member(v, id, &row), ERR_OK);
     cr_expect_eq(memcmp(row->spki_hash.data, expected, 32), 0);
-    WHOLE();
+    EXPECT_CONSISTENT();
 }
 
-Test(apply, cluster_record_goes_up_by_one, .timeout = 60)
+Test(apply, a_cluster_record_needs_the_next_version_and_no_older_epoch, .timeout = 60)
 {
     F;
     fixture_cluster(&f, 0);
     DO(cluster_record_put, 3, 0);
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     DO(cluster_record_put, 2, 5);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(cluster_record_put, 3, 4); /* the epoch went back */
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     DO(cluster_record_put, 3, 5);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, 3);
-    WHOLE();
+    EXPECT_CONSISTENT();
 }
 
 /* -- invites ---------------------------------------------------------------------------- */
@@ -390,44 +390,44 @@ Test(apply, invite_is_spent_once_and_not_after_its_expiry, .timeout = 60)
     fixture_cluster(&f, 0);
     const uint64_t now = f.sample.stamp_s;
     DO(invite_put, 1, now + 100);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(invite_put, 1, now + 100);
-    SAY(ERR_EXISTS);
+    EXPECT_APPLY(ERR_EXISTS);
     DO(invite_put, 2, now + 10);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(invite_put, 3, now); /* expired already */
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     DO(invite_put, 3, now + LIMIT_INVITE_S + 301); /* exceeds the maximum lifetime */
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     f.sample.edit = other_invite;
     DO(invite_put, 3, now + 100);
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     DO(invite_spend, 3);
-    SAY(ERR_TOKEN);
+    EXPECT_APPLY(ERR_TOKEN);
     DO(invite_spend, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(invite_spend, 1);
-    SAY(ERR_TOKEN);
+    EXPECT_APPLY(ERR_TOKEN);
     f.sample.stamp_s = now + 10;
     DO(invite_spend, 2);
-    SAY(ERR_TOKEN);
+    EXPECT_APPLY(ERR_TOKEN);
 }
 
-Test(apply, invites_are_bounded_and_expired_ones_make_room, .timeout = 60)
+Test(apply, the_number_of_invites_is_limited_and_expired_ones_are_evicted, .timeout = 60)
 {
     F;
     fixture_cluster(&f, 0);
     const uint64_t now = f.sample.stamp_s;
     for (unsigned i = 0; i < LIMIT_INVITES; i++) {
         DO(invite_put, i, i == 7 ? now + 5 : now + 500);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
     }
     DO(invite_put, 900, now + 500);
-    SAY(ERR_FULL);
+    EXPECT_APPLY(ERR_FULL);
     f.sample.stamp_s = now + 5;
     DO(invite_put, 900, now + 500);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(store_count(store_txn_view(f.txn), STORE_INVITES), LIMIT_INVITES);
     DO(invite_put, 901, now + 500);
-    SAY(ERR_FULL);
+    EXPECT_APPLY(ERR_FULL);
 }

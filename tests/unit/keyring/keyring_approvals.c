@@ -11,7 +11,7 @@
         cr_assert_eq(fixture_apply(&f), e, "%s", err_name(f.last.error));                          \
     } while (0)
 
-Test(keyring_approvals, votes_and_limits, .timeout = 60)
+Test(keyring_approvals, votes_limits_and_expiry_of_requests_are_enforced, .timeout = 60)
 {
     FIXTURE_SCOPED f;
     fixture_keyring(&f, 0);

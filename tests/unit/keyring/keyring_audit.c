@@ -13,7 +13,7 @@
 
 #define F FIXTURE_SCOPED f
 #define HEAD(text, from, to) sample_audit_head(&f.command, &f.sample, 1, text, from, to)
-#define SAY(e) cr_expect_eq(fixture_apply(&f), (e), "%s", err_name(f.last.error))
+#define EXPECT_APPLY(e) cr_expect_eq(fixture_apply(&f), (e), "%s", err_name(f.last.error))
 
 static uint64_t count_of(struct keyring_fixture *f, bool ended)
 {
@@ -28,38 +28,38 @@ static uint64_t count_of(struct keyring_fixture *f, bool ended)
     return seal.count;
 }
 
-Test(heads, go_on_from_each_other_or_are_refused, .timeout = 60)
+Test(heads, an_audit_head_must_extend_the_previous_one_or_start_a_new_log, .timeout = 60)
 {
     F;
     fixture_keyring(&f, 0);
     HEAD("log", 0, 5);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     HEAD("log", 5, 9);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(count_of(&f, false), 9);
     HEAD("log", 5, 9);
-    SAY(ERR_REFUSED); /* a repeat, which extends an outdated head */
+    EXPECT_APPLY(ERR_REFUSED); /* a repeat, which extends an outdated head */
     HEAD("log", 9, 9);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     HEAD("log", 0, 7);
-    SAY(ERR_REFUSED); /* a shorter log, as after a disk rollback */
+    EXPECT_APPLY(ERR_REFUSED); /* a shorter log, as after a disk rollback */
     HEAD("lie", 9, 12);
-    SAY(ERR_REFUSED); /* the same log id with different earlier records */
+    EXPECT_APPLY(ERR_REFUSED); /* the same log id with different earlier records */
     cr_expect_eq(count_of(&f, false), 9);
     HEAD("anew", 0, 2);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(count_of(&f, false), 2);
     cr_expect_eq(count_of(&f, true), 9, "the head of the log before stays");
 }
 
-Test(heads, are_of_members_and_whole, .timeout = 60)
+Test(heads, a_first_audit_head_must_come_from_a_member_and_start_at_zero, .timeout = 60)
 {
     F;
     fixture_keyring(&f, 0);
     sample_audit_head(&f.command, &f.sample, 9, "log", 0, 5);
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
     HEAD("log", 1, 5);
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
 }
 
 /* Returns how many heads the cluster's row keeps, and the one at this index. */
@@ -81,7 +81,7 @@ static void raise_to_5(struct keyring_fixture *f)
     cr_assert_eq(fixture_apply(f), ERR_OK);
 }
 
-Test(heads, of_a_removed_member_are_kept_from_version_5, .timeout = 60)
+Test(heads, the_audit_head_of_a_removed_member_is_kept_from_version_5, .timeout = 60)
 {
     for (unsigned raised = 0; raised < 2; raised++) {
         F;
@@ -92,16 +92,16 @@ Test(heads, of_a_removed_member_are_kept_from_version_5, .timeout = 60)
             raise_to_5(&f);
         }
         sample_audit_head(&f.command, &f.sample, 3, "log", 0, 5);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
         sample_membership_put(&f.command, &f.sample, 2, 3, 4, 0);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
         cr_assert_eq(kept(&f, 0, &head), raised);
         sample_id(id, 'M', 3);
         cr_expect(raised == 0 || (get_u64(head.count) == 5 && memcmp(head.core, id, ID_SIZE) == 0));
     }
 }
 
-Test(heads, of_earlier_logs_are_kept_and_push_out_only_their_own, .timeout = 60)
+Test(heads, kept_audit_heads_evict_only_older_heads_of_the_same_member, .timeout = 60)
 {
     F;
     struct audit_kept head;
@@ -109,13 +109,13 @@ Test(heads, of_earlier_logs_are_kept_and_push_out_only_their_own, .timeout = 60)
     fixture_keyring(&f, 0);
     raise_to_5(&f);
     sample_audit_head(&f.command, &f.sample, 3, "log", 0, 50);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     sample_membership_put(&f.command, &f.sample, 2, 3, 4, 0);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     for (unsigned i = 1; i <= LIMIT_AUDIT_KEPT_CORE + 4; i++) {
         (void)snprintf(name, sizeof name, "%c", 'A' + i);
         HEAD(name, 0, i);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
     }
     cr_expect_eq(kept(&f, 0, &head), 1 + LIMIT_AUDIT_KEPT_CORE);
     cr_expect_eq(get_u64(head.count), 50);

@@ -29,7 +29,7 @@ static enum err note(void *arg, const struct change *c)
     return ERR_OK;
 }
 
-static enum err look(struct keyring_fixture *f, uint64_t after, struct seen *out)
+static enum err read_changes(struct keyring_fixture *f, uint64_t after, struct seen *out)
 {
     uint8_t id[ID_SIZE];
     struct store_view *v = fixture_view(f);
@@ -40,7 +40,7 @@ static enum err look(struct keyring_fixture *f, uint64_t after, struct seen *out
     return e;
 }
 
-Test(changes, each_command_leaves_one, .timeout = 60)
+Test(changes, every_object_creation_update_and_destruction_is_recorded, .timeout = 60)
 {
     F;
     struct seen s;
@@ -49,20 +49,20 @@ Test(changes, each_command_leaves_one, .timeout = 60)
     DO(objects_create, 1, 1, 2);
     DO(object_update, 1, 1, 2);
     DO(object_destroy, 1, 2);
-    cr_assert_eq(look(&f, before, &s), ERR_OK);
+    cr_assert_eq(read_changes(&f, before, &s), ERR_OK);
     cr_assert_eq(s.count, 4);
     cr_expect_eq(s.generation[0], 1);
     cr_expect_eq(s.generation[2], 2);
     cr_expect_eq(s.handle[2], s.handle[0]);
     cr_expect_eq(s.generation[3], 0);
     cr_expect_eq(s.handle[3], s.handle[1]);
-    cr_assert_eq(look(&f, before + 1, &s), ERR_OK);
+    cr_assert_eq(read_changes(&f, before + 1, &s), ERR_OK);
     cr_expect_eq(s.count, 2);
-    cr_assert_eq(look(&f, f.index, &s), ERR_OK);
+    cr_assert_eq(read_changes(&f, f.index, &s), ERR_OK);
     cr_expect_eq(s.count, 0);
 }
 
-Test(changes, the_oldest_are_forgotten_and_that_is_said, .timeout = 60)
+Test(changes, reading_changes_that_were_evicted_returns_too_old, .timeout = 60)
 {
     F;
     struct seen s;
@@ -74,13 +74,13 @@ Test(changes, the_oldest_are_forgotten_and_that_is_said, .timeout = 60)
     for (unsigned i = 1; i <= 30; i++) {
         DO(objects_create, 1, i, 1);
     }
-    cr_expect_eq(look(&f, before, &s), ERR_TOO_OLD);
-    cr_expect_eq(look(&f, f.index - 11, &s), ERR_TOO_OLD);
-    cr_expect_eq(look(&f, f.index - 10, &s), ERR_OK);
+    cr_expect_eq(read_changes(&f, before, &s), ERR_TOO_OLD);
+    cr_expect_eq(read_changes(&f, f.index - 11, &s), ERR_TOO_OLD);
+    cr_expect_eq(read_changes(&f, f.index - 10, &s), ERR_OK);
     cr_expect_eq(s.count, 10);
 }
 
-Test(changes, a_reset_and_a_deletion_leave_nothing_to_read, .timeout = 60)
+Test(changes, resetting_or_deleting_a_keyring_discards_its_changes, .timeout = 60)
 {
     F;
     struct seen s;
@@ -88,8 +88,8 @@ Test(changes, a_reset_and_a_deletion_leave_nothing_to_read, .timeout = 60)
     DO(objects_create, 1, 1, 2);
     const uint64_t before = f.index;
     DO(keyring_reset, 1, "anew", 3, 2);
-    cr_expect_eq(look(&f, before, &s), ERR_TOO_OLD);
-    cr_expect_eq(look(&f, f.index, &s), ERR_OK);
+    cr_expect_eq(read_changes(&f, before, &s), ERR_TOO_OLD);
+    cr_expect_eq(read_changes(&f, f.index, &s), ERR_OK);
     DO(keyring_delete, 1);
     DO(client_put, 20, "a"); /* any command purges some rows */
     DO(client_put, 21, "b");
@@ -100,7 +100,7 @@ Test(changes, a_reset_and_a_deletion_leave_nothing_to_read, .timeout = 60)
 }
 
 /* Purging the deleted keyring's changes takes several commands, and must spare newer changes. */
-Test(changes, a_keyring_that_was_destroyed_and_is_back_hides_nothing_new, .timeout = 60)
+Test(changes, new_changes_of_a_restored_keyring_survive_the_purge, .timeout = 60)
 {
     F;
     struct seen s;
@@ -117,9 +117,9 @@ Test(changes, a_keyring_that_was_destroyed_and_is_back_hides_nothing_new, .timeo
     for (unsigned i = 0; i < 6; i++) {
         DO(objects_create, 1, 9 + i, 1);
     }
-    cr_expect_eq(look(&f, before, &s), ERR_OK);
+    cr_expect_eq(read_changes(&f, before, &s), ERR_OK);
     cr_expect_eq(s.count, 8);
-    cr_expect_eq(look(&f, before - 2, &s), ERR_TOO_OLD);
+    cr_expect_eq(read_changes(&f, before - 2, &s), ERR_TOO_OLD);
 }
 
 static void write_as_an_older_release(const struct keyring_fixture *f)
@@ -148,7 +148,7 @@ static void write_as_an_older_release(const struct keyring_fixture *f)
 
 /* During an upgrade, a member may return for a while to an older release that does not maintain
  * this table. The table is then incomplete. */
-Test(changes, what_an_older_release_wrote_is_not_passed_over, .timeout = 60)
+Test(changes, a_write_by_an_older_release_invalidates_the_recorded_changes, .timeout = 60)
 {
     F;
     struct seen s;
@@ -157,11 +157,11 @@ Test(changes, what_an_older_release_wrote_is_not_passed_over, .timeout = 60)
     DO(objects_create, 1, 1, 1);
     fixture_commit(&f);
     fixture_reopen(&f);
-    cr_expect_eq(look(&f, before, &s), ERR_OK, "a restart forgets nothing");
+    cr_expect_eq(read_changes(&f, before, &s), ERR_OK, "a restart forgets nothing");
     cr_expect_eq(s.count, 1);
     store_close(f.store);
     f.store = NULL;
     write_as_an_older_release(&f);
     cr_assert_eq(store_open_test(f.dir, &f.options, &f.store), ERR_OK);
-    cr_expect_eq(look(&f, before, &s), ERR_TOO_OLD);
+    cr_expect_eq(read_changes(&f, before, &s), ERR_TOO_OLD);
 }

@@ -12,7 +12,7 @@
 #include "tests/lib/keyring_fixture.h"
 
 #define F FIXTURE_SCOPED f
-#define SAY(e)                                                                                     \
+#define EXPECT_APPLY(e)                                                                            \
     cr_expect_eq(fixture_apply(&f), (e), "outcome %s, not %s", err_name(f.last.error), #e)
 #define DO(op, ...) sample_##op(&f.command, &f.sample, ##__VA_ARGS__)
 #define KRCO 6u
@@ -40,32 +40,32 @@ static void open_with_delay(struct keyring_fixture *f)
     cr_assert_eq(fixture_apply(f), ERR_OK);
 }
 
-Test(clock, a_jump_forward_has_a_way_back, .timeout = 60)
+Test(clock, the_replicated_timestamp_can_be_reset_after_a_forward_jump, .timeout = 60)
 {
     F;
     fixture_keyring(&f, 0);
     const uint64_t now = f.sample.stamp_s;
     DO(cluster_clock, now);
-    SAY(ERR_REFUSED); /* the replicated timestamp is not ahead */
+    EXPECT_APPLY(ERR_REFUSED); /* the replicated timestamp is not ahead */
     f.sample.stamp_s = now + JUMP;
     DO(keyring_put, 2, "two", 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     f.sample.stamp_s = now + 5;
     DO(invite_put, 1, now + 3600);
-    SAY(ERR_REFUSED); /* already expired by the replicated timestamp */
+    EXPECT_APPLY(ERR_REFUSED); /* already expired by the replicated timestamp */
     cr_expect_eq(stamp(&f), now + JUMP);
     DO(cluster_clock, now + 5);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, JUMP - 5);
     cr_expect_eq(stamp(&f), now + 5);
     DO(invite_put, 1, now + 3600);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     fixture_commit(&f);
     fixture_reopen(&f);
     cr_expect_eq(stamp(&f), now + 5, "it is written down");
 }
 
-Test(clock, a_delayed_role_waits_its_time_and_not_the_jump, .timeout = 60)
+Test(clock, a_login_delay_restarts_from_the_clock_reset, .timeout = 60)
 {
     F;
     open_with_delay(&f);
@@ -73,70 +73,70 @@ Test(clock, a_delayed_role_waits_its_time_and_not_the_jump, .timeout = 60)
     f.sample.stamp_s = now + JUMP;
     for (unsigned i = 1; i <= 4; i++) {
         DO(login_reserve, 1, KRCO, i, 1);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
         DO(login_resolve, 1, KRCO, i, false);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
         f.sample.stamp_s += role_delay_s(i - 1);
     }
     f.sample.stamp_s = now;
     DO(cluster_clock, now);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     f.sample.stamp_s = now + role_delay_s(3) - 1;
     DO(login_reserve, 1, KRCO, 9, 1);
-    SAY(ERR_PIN_WAIT);
+    EXPECT_APPLY(ERR_PIN_WAIT);
     f.sample.stamp_s++;
     DO(login_reserve, 1, KRCO, 9, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
 }
 
-Test(clock, attempts_of_the_future_expire, .timeout = 60)
+Test(clock, attempts_reserved_in_the_future_expire_after_a_clock_reset, .timeout = 60)
 {
     F;
     fixture_keyring(&f, 0);
     const uint64_t now = f.sample.stamp_s;
     DO(objects_create, 1, 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     f.sample.stamp_s = now + JUMP;
     DO(login_reserve, 1, KRCO, 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(key_reserve, 1, 1, 2, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     f.sample.stamp_s = now;
     DO(cluster_clock, now);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(key_reserve, 1, 1, 3, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, 1, "the lost one was a failure");
     DO(login_reserve, 1, KRCO, 4, 1);
-    SAY(ERR_BUSY);
+    EXPECT_APPLY(ERR_BUSY);
     f.sample.stamp_s = now + LIMIT_RESERVATION_S + 1;
     DO(login_reserve, 1, KRCO, 4, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
 }
 
-Test(clock, leases_and_invites_of_the_future_end, .timeout = 60)
+Test(clock, leases_and_invites_from_the_future_expire_after_a_clock_reset, .timeout = 60)
 {
     F;
     fixture_keyring(&f, 0);
     const uint64_t now = f.sample.stamp_s;
     f.sample.stamp_s = now + JUMP;
     DO(invite_put, 1, now + JUMP + 3600);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(transfer_lease, 2, LIMIT_LEASE_S, 1000);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     f.sample.stamp_s = now;
     DO(cluster_clock, now);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     STORE_VIEW_SCOPED *v = fixture_view(&f);
     cr_expect_eq(store_count(v, STORE_LEASES), 1);
     f.sample.stamp_s = now + LIMIT_LEASE_S;
     DO(transfer_lease, 3, LIMIT_LEASE_S, 1000);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     STORE_VIEW_SCOPED *after = fixture_view(&f);
     cr_expect_eq(store_count(after, STORE_LEASES), 1, "that of the future is over");
     f.sample.stamp_s = now + LIMIT_INVITE_S;
     DO(invite_spend, 1);
-    SAY(ERR_TOKEN);
+    EXPECT_APPLY(ERR_TOKEN);
 }
 
 static void apply_op(struct keyring_fixture *f, unsigned field, const void *op)
@@ -167,14 +167,14 @@ static size_t add_token(struct keyring_fixture *f, char *account, unsigned numbe
     return row->n_keys;
 }
 
-Test(clock, a_token_that_seems_expired_is_removed_only_to_make_room, .timeout = 60)
+Test(clock, an_expired_account_token_is_removed_only_if_the_account_is_full, .timeout = 60)
 {
     F;
     static char name[] = "ci", role[] = "operator";
     Ringkeep__AccountPut account = RINGKEEP__ACCOUNT_PUT__INIT;
     fixture_cluster(&f, 0);
     DO(cluster_raise, 5, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     account.name = name;
     account.role = role;
     account.create = 1;

@@ -77,7 +77,7 @@ static void expect_local(struct store *s, const char *value)
     cr_expect(bytes_equal(found, bytes_of_text(value)));
 }
 
-Test(keyring_copy, has_the_index_and_digest_of_the_state)
+Test(keyring_copy, a_store_copy_has_the_index_and_digest_of_its_source)
 {
     F source;
     struct store_copy copy;
@@ -112,7 +112,7 @@ int mdb_env_copyfd2(MDB_env *env, mdb_filehandle_t fd, unsigned flags)
     return real(env, fd, flags);
 }
 
-Test(keyring_copy, is_made_where_lmdb_cannot_compact)
+Test(keyring_copy, a_store_is_copied_without_compaction_if_compaction_fails)
 {
     F source;
     F target;
@@ -125,7 +125,7 @@ Test(keyring_copy, is_made_where_lmdb_cannot_compact)
     cr_expect_eq(objects(target.store), 50u);
 }
 
-Test(keyring_copy, leaves_nothing_behind_where_it_cannot_be_made_at_all)
+Test(keyring_copy, a_failed_store_copy_leaves_no_file_behind)
 {
     F source;
     struct store_copy copy;
@@ -142,7 +142,7 @@ Test(keyring_copy, leaves_nothing_behind_where_it_cannot_be_made_at_all)
     cr_expect_neq(stat(path, &st), 0);
 }
 
-Test(keyring_copy, is_adopted_with_the_target_s_own_facts)
+Test(keyring_copy, adopting_a_copy_keeps_the_local_data_of_the_target)
 {
     F source;
     F target;
@@ -163,7 +163,7 @@ Test(keyring_copy, is_adopted_with_the_target_s_own_facts)
 }
 
 /* An adopted copy contains entries that the target's own Raft log never held. */
-Test(keyring_copy, counts_as_logged_only_what_came_after_it)
+Test(keyring_copy, only_entries_applied_after_adoption_count_as_logged)
 {
     F source;
     F target;
@@ -182,7 +182,7 @@ Test(keyring_copy, counts_as_logged_only_what_came_after_it)
     cr_expect_eq(store_view_logged(after), source.index + 1);
 }
 
-Test(keyring_copy, open_readers_keep_the_old_state)
+Test(keyring_copy, open_views_keep_the_old_state_when_a_copy_is_adopted)
 {
     F source;
     F target;
@@ -195,7 +195,7 @@ Test(keyring_copy, open_readers_keep_the_old_state)
     cr_expect_eq(objects(target.store), 30);
 }
 
-Test(keyring_copy, one_that_is_not_ahead_is_refused)
+Test(keyring_copy, a_copy_that_is_not_newer_than_the_store_is_refused)
 {
     F source;
     F target;
@@ -221,7 +221,7 @@ static off_t find_blob(int fd, uint64_t size)
     return at;
 }
 
-Test(keyring_copy, a_flipped_byte_is_found)
+Test(keyring_copy, a_corrupted_byte_in_a_staged_copy_is_detected)
 {
     F source;
     F target;
@@ -249,7 +249,7 @@ Test(keyring_copy, a_flipped_byte_is_found)
 
 /* A child process exits at each step in turn. The store must then hold the old or the new state,
  * with the member's local data and no leftover files. */
-Test(keyring_copy, a_crash_at_any_step_leaves_one_whole_store)
+Test(keyring_copy, a_crash_at_any_adoption_step_leaves_one_consistent_store)
 {
     for (unsigned step = 1; step <= STORE_ADOPT_STEPS; step++) {
         F source;

@@ -157,7 +157,7 @@ static void expect_golden(const ProtobufCMessageDescriptor *type)
     cr_expect_str_eq(hex, expected_of(type), "%s: %s", type->name, hex);
 }
 
-Test(golden, every_command_of_the_log, .timeout = 60)
+Test(golden, every_version_1_command_has_its_golden_encoding, .timeout = 60)
 {
     const ProtobufCMessageDescriptor *c = &ringkeep__command__descriptor;
     unsigned commands = 0, last = 15;
@@ -173,7 +173,7 @@ Test(golden, every_command_of_the_log, .timeout = 60)
     cr_expect_eq(commands, 34);
 }
 
-Test(golden, every_row_of_the_store, .timeout = 60)
+Test(golden, every_version_1_store_row_has_its_golden_encoding, .timeout = 60)
 {
     static const ProtobufCMessageDescriptor *const rows[] = {
         &ringkeep__member_row__descriptor,     &ringkeep__keyring_row__descriptor,
@@ -188,7 +188,7 @@ Test(golden, every_row_of_the_store, .timeout = 60)
     }
 }
 
-Test(golden, the_command_around_a_command, .timeout = 60)
+Test(golden, the_command_envelope_has_its_golden_encoding, .timeout = 60)
 {
     Ringkeep__KeyringDelete op = RINGKEEP__KEYRING_DELETE__INIT;
     struct command_origin origin = { .present = true, .base_index = 7 };

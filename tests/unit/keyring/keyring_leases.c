@@ -10,7 +10,7 @@
 #include "tests/lib/keyring_fixture.h"
 
 #define F FIXTURE_SCOPED f
-#define SAY(e)                                                                                     \
+#define EXPECT_APPLY(e)                                                                            \
     cr_expect_eq(fixture_apply(&f), (e), "outcome %s, not %s", err_name(f.last.error), #e)
 #define DO(op, ...) sample_##op(&f.command, &f.sample, ##__VA_ARGS__)
 
@@ -24,14 +24,14 @@ static bool is_leased(struct keyring_fixture *f, uint64_t now_s, uint64_t next_i
     return leased;
 }
 
-Test(leases, hold_until_they_expire_or_the_log_has_grown, .timeout = 60)
+Test(leases, a_transfer_lease_ends_at_its_time_limit_or_entry_limit, .timeout = 60)
 {
     F;
     fixture_cluster(&f, 0);
     const uint64_t now = f.sample.stamp_s;
     cr_expect(!is_leased(&f, now, f.index + 1));
     DO(transfer_lease, 2, LIMIT_LEASE_S, ENTRIES);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     const uint64_t until = f.index + ENTRIES;
     cr_expect_eq(f.last.number, until);
     cr_expect(is_leased(&f, now, f.index + 1));
@@ -40,87 +40,87 @@ Test(leases, hold_until_they_expire_or_the_log_has_grown, .timeout = 60)
     cr_expect(!is_leased(&f, now, until + 1));
 }
 
-Test(leases, end_when_the_transfer_says_so, .timeout = 60)
+Test(leases, a_transfer_lease_can_be_released_early, .timeout = 60)
 {
     F;
     fixture_cluster(&f, 0);
     DO(transfer_lease, 2, LIMIT_LEASE_S, ENTRIES);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(transfer_lease, 2, 0, 0);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect(!is_leased(&f, f.sample.stamp_s, f.index + 1));
     DO(transfer_lease, 2, 0, 0);
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
 }
 
-Test(leases, renewed_in_time_but_not_in_entries, .timeout = 60)
+Test(leases, renewing_a_lease_extends_its_time_but_not_its_entry_limit, .timeout = 60)
 {
     F;
     fixture_cluster(&f, 0);
     DO(transfer_lease, 2, LIMIT_LEASE_S, ENTRIES);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     const uint64_t until = f.last.number;
     f.sample.stamp_s += LIMIT_LEASE_S - 1;
     DO(transfer_lease, 2, LIMIT_LEASE_S, ENTRIES);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, until);
     cr_expect(is_leased(&f, f.sample.stamp_s + LIMIT_LEASE_S - 1, until));
     cr_expect(!is_leased(&f, f.sample.stamp_s, until + 1));
 }
 
-Test(leases, a_used_up_one_is_given_again_only_after_its_expiry, .timeout = 60)
+Test(leases, an_exhausted_lease_is_granted_again_only_after_it_expires, .timeout = 60)
 {
     F;
     fixture_cluster(&f, 0);
     DO(transfer_lease, 2, LIMIT_LEASE_S, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(transfer_lease, 2, LIMIT_LEASE_S, 1);
-    SAY(ERR_OK); /* this renewal is the last entry that the lease covers */
+    EXPECT_APPLY(ERR_OK); /* this renewal is the last entry that the lease covers */
     DO(transfer_lease, 2, LIMIT_LEASE_S, 1);
-    SAY(ERR_FULL);
+    EXPECT_APPLY(ERR_FULL);
     f.sample.stamp_s += LIMIT_LEASE_S;
     DO(transfer_lease, 2, LIMIT_LEASE_S, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, f.index + 1);
 }
 
-Test(leases, only_for_members_and_within_bounds, .timeout = 60)
+Test(leases, a_lease_is_granted_only_to_a_member_and_within_the_limits, .timeout = 60)
 {
     F;
     fixture_cluster(&f, 0);
     DO(transfer_lease, 9, LIMIT_LEASE_S, ENTRIES);
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
     DO(transfer_lease, 2, LIMIT_LEASE_S + 1, ENTRIES);
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     DO(transfer_lease, 2, LIMIT_LEASE_S, LIMIT_LEASE_ENTRIES + 1);
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     DO(transfer_lease, 2, LIMIT_LEASE_S, 0);
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     DO(transfer_lease, 2, LIMIT_LEASE_S, LIMIT_LEASE_ENTRIES);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
 }
 
-Test(leases, few_at_a_time, .timeout = 60)
+Test(leases, the_number_of_concurrent_transfer_leases_is_limited, .timeout = 60)
 {
     F;
     fixture_open(&f, 0);
     DO(init, 0x3f);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     for (unsigned m = 2; m <= 6; m++) {
         DO(member_put, m);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
     }
     for (unsigned m = 1; m <= LIMIT_TRANSFER_LEASES; m++) {
         DO(transfer_lease, m, LIMIT_LEASE_S, ENTRIES);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
     }
     DO(transfer_lease, 6, LIMIT_LEASE_S, ENTRIES);
-    SAY(ERR_FULL);
+    EXPECT_APPLY(ERR_FULL);
     DO(transfer_lease, 1, LIMIT_LEASE_S, ENTRIES); /* a renewal needs no free slot */
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     f.sample.stamp_s += LIMIT_LEASE_S;
     DO(transfer_lease, 6, LIMIT_LEASE_S, ENTRIES);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     STORE_VIEW_SCOPED *v = fixture_view(&f);
     cr_expect_eq(store_count(v, STORE_LEASES), 1); /* the expired leases were removed */
 }

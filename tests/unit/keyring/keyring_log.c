@@ -659,7 +659,7 @@ static bool replay(uint32_t version)
     return true;
 }
 
-Test(log, each_version_makes_the_state_that_was_recorded, .timeout = 60)
+Test(log, replaying_the_log_of_each_version_gives_the_recorded_state, .timeout = 60)
 {
     const ProtobufCMessageDescriptor *c = &ringkeep__command__descriptor;
     if (getenv("RINGKEEP_LOG") != NULL) {

@@ -11,7 +11,7 @@
 #include "tests/lib/keyring_fixture.h"
 
 #define F FIXTURE_SCOPED f
-#define SAY(e)                                                                                     \
+#define EXPECT_APPLY(e)                                                                            \
     cr_expect_eq(fixture_apply(&f), (e), "outcome %s, not %s", err_name(f.last.error), #e)
 #define DO(op, ...) sample_##op(&f.command, &f.sample, ##__VA_ARGS__)
 #define KRCO 6u
@@ -54,21 +54,21 @@ static void counters(struct keyring_fixture *f, unsigned *failed, size_t *pendin
         cr_expect_eq(pending, (want_pending), "pending is %zu", pending);                          \
     } while (0)
 
-Test(logins, success_clears_and_the_row_goes, .timeout = 60)
+Test(logins, a_successful_login_clears_the_count_and_deletes_its_row, .timeout = 60)
 {
     F;
     open_with_limit(&f);
     DO(login_reserve, 1, KRCO, 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     COUNTS(0, 1);
     DO(login_resolve, 1, KRCO, 1, false);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, 1);
     COUNTS(1, 0);
     DO(login_reserve, 1, KRCO, 2, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(login_resolve, 1, KRCO, 2, true);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     COUNTS(0, 0);
     STORE_VIEW_SCOPED *v = fixture_view(&f);
     cr_expect_eq(store_count(v, STORE_LOGINS), 0);
@@ -81,131 +81,131 @@ static void refused_before(void *op)
     resolve->not_compared = 1;
 }
 
-Test(logins, a_refusal_before_the_comparison_counts_and_clears_nothing, .timeout = 60)
+Test(logins, a_login_refused_before_comparison_leaves_the_count_unchanged, .timeout = 60)
 {
     F;
     open_with_limit(&f);
     DO(login_reserve, 1, KRCO, 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(login_resolve, 1, KRCO, 1, false);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     for (unsigned i = 2; i <= 4 * LIMIT_HERE; i++) {
         DO(login_reserve, 1, KRCO, i, 1);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
         f.sample.edit = refused_before;
         DO(login_resolve, 1, KRCO, i, false);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
         COUNTS(1, 0);
     }
     DO(login_reserve, 1, KRCO, 99, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     f.sample.edit = refused_before;
     DO(login_resolve, 1, KRCO, 99, true);
-    SAY(ERR_MALFORMED);
+    EXPECT_APPLY(ERR_MALFORMED);
     COUNTS(1, 1);
 }
 
-Test(logins, failures_lock_and_only_at_the_limit, .timeout = 60)
+Test(logins, a_role_locks_when_its_failures_reach_the_limit, .timeout = 60)
 {
     F;
     open_with_limit(&f);
     for (unsigned i = 1; i <= LIMIT_HERE; i++) {
         DO(login_reserve, 1, KRCO, i, 1);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
         DO(login_resolve, 1, KRCO, i, false);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
     }
     DO(login_reserve, 1, KRCO, 9, 2);
-    SAY(ERR_PIN_LOCKED);
+    EXPECT_APPLY(ERR_PIN_LOCKED);
     DO(login_reserve, 1, KRCO + 1, 9, 2); /* another role is not locked */
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(keyring_activate, 1, 4, 2); /* a new record leaves the counter alone */
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(login_reserve, 1, KRCO, 10, 2);
-    SAY(ERR_PIN_LOCKED);
+    EXPECT_APPLY(ERR_PIN_LOCKED);
 }
 
-Test(logins, open_attempts_make_others_wait_and_never_lock, .timeout = 60)
+Test(logins, pending_attempts_make_other_logins_wait_but_do_not_lock, .timeout = 60)
 {
     F;
     open_with_limit(&f);
     DO(login_reserve, 1, KRCO, 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(login_resolve, 1, KRCO, 1, false);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(login_reserve, 1, KRCO, 2, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(login_reserve, 1, KRCO, 2, 2);
-    SAY(ERR_EXISTS);
+    EXPECT_APPLY(ERR_EXISTS);
     DO(login_reserve, 1, KRCO, 3, 1); /* one pending attempt per member */
-    SAY(ERR_BUSY);
+    EXPECT_APPLY(ERR_BUSY);
     DO(login_reserve, 1, KRCO, 3, 2);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(login_reserve, 1, KRCO, 4, 3); /* one failed and two pending attempts reach the limit */
-    SAY(ERR_BUSY);
+    EXPECT_APPLY(ERR_BUSY);
     COUNTS(1, 2);
     DO(login_resolve, 1, KRCO, 3, true);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     COUNTS(0, 1); /* member 1's attempt is still pending */
     DO(login_reserve, 1, KRCO, 4, 3);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
 }
 
-Test(logins, an_expired_attempt_counts_and_clears_nothing, .timeout = 60)
+Test(logins, an_expired_attempt_counts_as_a_failure_and_cannot_succeed, .timeout = 60)
 {
     F;
     open_with_limit(&f);
     DO(login_reserve, 1, KRCO, 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     f.sample.stamp_s += LIMIT_RESERVATION_S;
     DO(login_expire, 1, KRCO);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     COUNTS(0, 1); /* the attempt is not yet older than 60 s */
     f.sample.stamp_s += 1;
     DO(login_resolve, 1, KRCO, 1, true); /* expired, although not yet recorded as such */
-    SAY(ERR_TIMEOUT);
+    EXPECT_APPLY(ERR_TIMEOUT);
     DO(login_expire, 1, KRCO);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, 1);
     COUNTS(1, 0);
     DO(login_resolve, 1, KRCO, 1, true);
-    SAY(ERR_TIMEOUT);
+    EXPECT_APPLY(ERR_TIMEOUT);
     COUNTS(1, 0);
     DO(login_resolve, 1, KRCO, 1, false); /* a late failure is counted a second time */
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     COUNTS(2, 0);
 }
 
-Test(logins, a_stamp_that_goes_back_revives_no_attempt, .timeout = 60)
+Test(logins, an_earlier_timestamp_does_not_revive_an_expired_attempt, .timeout = 60)
 {
     F;
     open_with_limit(&f);
     DO(login_reserve, 1, KRCO, 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     f.sample.stamp_s += LIMIT_RESERVATION_S + 1;
     DO(signed_heartbeat_put, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     f.sample.stamp_s -= LIMIT_RESERVATION_S; /* as from a new leader whose clock is behind */
     DO(login_resolve, 1, KRCO, 1, true);
-    SAY(ERR_TIMEOUT);
+    EXPECT_APPLY(ERR_TIMEOUT);
 }
 
-Test(logins, the_next_reservation_counts_expired_ones, .timeout = 60)
+Test(logins, a_new_reservation_counts_expired_attempts_as_failures, .timeout = 60)
 {
     F;
     open_with_limit(&f);
     for (unsigned m = 1; m <= LIMIT_HERE; m++) {
         DO(login_reserve, 1, KRCO, m, m);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
     }
     f.sample.stamp_s += LIMIT_RESERVATION_S + 1;
     DO(login_reserve, 1, KRCO, 9, 1);
-    SAY(ERR_PIN_LOCKED);
+    EXPECT_APPLY(ERR_PIN_LOCKED);
     DO(login_expire, 1, KRCO);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, 3);
     DO(login_expire, 1, KRCO);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     COUNTS(3, 0);
 }
 
@@ -218,28 +218,28 @@ static void short_attempt(void *op)
     ((Ringkeep__LoginReserve *)op)->attempt_id.len = 8;
 }
 
-Test(logins, are_for_keyring_roles_of_known_keyrings_by_members, .timeout = 60)
+Test(logins, a_reservation_needs_a_valid_role_keyring_and_member, .timeout = 60)
 {
     F;
     open_with_limit(&f);
     f.sample.edit = role_four;
     DO(login_reserve, 1, KRCO, 1, 1);
-    SAY(ERR_MALFORMED);
+    EXPECT_APPLY(ERR_MALFORMED);
     f.sample.edit = short_attempt;
     DO(login_reserve, 1, KRCO, 1, 1);
-    SAY(ERR_MALFORMED);
+    EXPECT_APPLY(ERR_MALFORMED);
     DO(login_reserve, 1, 9, 1, 1);
-    SAY(ERR_MALFORMED);
+    EXPECT_APPLY(ERR_MALFORMED);
     DO(login_reserve, 7, KRCO, 1, 1);
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
     DO(login_reserve, 1, KRCO, 1, 9);
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     DO(login_resolve, 7, KRCO, 1, true);
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
     DO(login_expire, 7, KRCO);
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
     DO(login_expire, 1, KRCO);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
 }
 
 /* -- delays, shared counters and counter resets -- */
@@ -259,53 +259,53 @@ static void open_with_delay(struct keyring_fixture *f)
     cr_assert_eq(fixture_apply(f), ERR_OK);
 }
 
-Test(logins, where_a_full_counter_delays_each_wrong_try_waits_longer_by_the_stamps, .timeout = 60)
+Test(logins, with_delay_lockout_each_extra_failure_lengthens_the_wait, .timeout = 60)
 {
     F;
     unsigned attempt = 1;
     open_with_delay(&f);
     for (; attempt <= LIMIT_HERE; attempt++) {
         DO(login_reserve, 1, KRCO, attempt, 1);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
         DO(login_resolve, 1, KRCO, attempt, false);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
     }
     for (unsigned over = 0; over < 12; over++, attempt++) {
         DO(login_reserve, 1, KRCO, attempt, 2);
-        SAY(ERR_PIN_WAIT);
+        EXPECT_APPLY(ERR_PIN_WAIT);
         f.sample.stamp_s += role_delay_s(over) - 1;
         DO(login_reserve, 1, KRCO, attempt, 2);
-        SAY(ERR_PIN_WAIT);
+        EXPECT_APPLY(ERR_PIN_WAIT);
         f.sample.stamp_s += 1;
         DO(login_reserve, 1, KRCO, attempt, 2);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
         DO(login_reserve, 1, KRCO, 1000 + attempt, 3); /* only one attempt may be pending now */
-        SAY(ERR_BUSY);
+        EXPECT_APPLY(ERR_BUSY);
         DO(login_resolve, 1, KRCO, attempt, false);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
     }
     COUNTS(LIMIT_HERE + 12, 0);
     f.sample.stamp_s += LIMIT_DELAY_LAST_S;
     DO(login_reserve, 1, KRCO, attempt, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(login_resolve, 1, KRCO, attempt, true);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     COUNTS(0, 0);
     DO(login_reserve, 1, KRCO, attempt + 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
 }
 
-Test(logins, a_try_that_was_never_resolved_pauses_from_its_own_time, .timeout = 60)
+Test(logins, the_delay_for_an_unresolved_attempt_starts_at_its_reservation, .timeout = 60)
 {
     F;
     open_with_delay(&f);
     for (unsigned i = 1; i <= LIMIT_HERE; i++) {
         DO(login_reserve, 1, KRCO, i, i);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
     }
     f.sample.stamp_s += LIMIT_RESERVATION_S + 1; /* longer than the resulting delay */
     DO(login_reserve, 1, KRCO, 9, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     COUNTS(LIMIT_HERE, 1);
 }
 
@@ -315,29 +315,29 @@ static void pair(void *op)
     ((Ringkeep__KeyringPut *)op)->one_counter = 1;
 }
 
-Test(logins, one_password_was_counted_per_role_twice_the_limit_of_guesses, .timeout = 60)
+Test(logins, a_krso_and_krco_with_one_password_share_one_failure_count, .timeout = 60)
 {
     F;
     fixture_cluster(&f, 0);
     f.sample.edit = pair;
     DO(keyring_put, 1, "one", 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     f.sample.edit = limit_three;
     DO(keyring_activate, 1, 2, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     for (unsigned i = 1; i <= LIMIT_HERE; i++) {
         DO(login_reserve, 1, i % 2 == 0 ? ROLE_KRCO : ROLE_KRSO, i, 1);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
         DO(login_resolve, 1, i % 2 == 0 ? ROLE_KRCO : ROLE_KRSO, i, false);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
     }
     COUNTS(LIMIT_HERE, 0);
     DO(login_reserve, 1, ROLE_KRSO, 9, 1);
-    SAY(ERR_PIN_LOCKED);
+    EXPECT_APPLY(ERR_PIN_LOCKED);
     DO(login_reserve, 1, ROLE_KRCO, 9, 1);
-    SAY(ERR_PIN_LOCKED);
+    EXPECT_APPLY(ERR_PIN_LOCKED);
     DO(login_reserve, 1, ROLE_CU, 9, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
 }
 
 static uint32_t cleared[1] = { ROLE_KRCO };
@@ -350,26 +350,26 @@ static void clear_krco(void *op)
     put->clear_roles[0] = cleared[0];
 }
 
-Test(logins, a_role_set_again_has_a_new_counter_and_its_old_attempts_clear_nothing, .timeout = 60)
+Test(logins, resetting_a_role_clears_its_count_and_cancels_pending_attempts, .timeout = 60)
 {
     F;
     open_with_limit(&f);
     for (unsigned i = 1; i <= LIMIT_HERE; i++) {
         DO(login_reserve, 1, KRCO, i, i);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
     }
     cleared[0] = 4;
     f.sample.edit = clear_krco;
     DO(keyring_activate, 1, 4, 1);
-    SAY(ERR_MALFORMED);
+    EXPECT_APPLY(ERR_MALFORMED);
     cleared[0] = KRCO;
     f.sample.edit = clear_krco;
     DO(keyring_activate, 1, 4, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     COUNTS(0, 0);
     DO(login_resolve, 1, KRCO, 1, true);
-    SAY(ERR_TIMEOUT);
+    EXPECT_APPLY(ERR_TIMEOUT);
     DO(login_resolve, 1, KRCO, 2, false);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     COUNTS(1, 0);
 }

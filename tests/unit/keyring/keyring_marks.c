@@ -38,7 +38,7 @@ static void run(struct keyring_fixture *f, unsigned count, unsigned step)
     fixture_commit(f);
 }
 
-Test(keyring_marks, the_digest_at_a_multiple_is_that_of_the_last_command_at_or_before_it)
+Test(keyring_marks, a_checkpoint_has_the_digest_of_the_last_command_up_to_its_index)
 {
     F f = { 0 };
     struct store_mark mark[LIMIT_MARKS];
@@ -61,7 +61,7 @@ Test(keyring_marks, the_digest_at_a_multiple_is_that_of_the_last_command_at_or_b
     cr_expect_arr_eq(mark[1].digest, digest, DIGEST_SIZE);
 }
 
-Test(keyring_marks, the_oldest_goes_first)
+Test(keyring_marks, only_the_newest_digest_checkpoints_are_kept)
 {
     F f = { 0 };
     struct store_mark mark[LIMIT_MARKS];
@@ -74,7 +74,7 @@ Test(keyring_marks, the_oldest_goes_first)
     cr_expect_eq(mark[LIMIT_MARKS - 1].index, (f.index - 1) / 10 * 10);
 }
 
-Test(keyring_marks, members_that_commit_at_other_places_have_equal_marks)
+Test(keyring_marks, digest_checkpoints_do_not_depend_on_commit_boundaries)
 {
     F a = { 0 };
     F b = { 0 };
@@ -105,7 +105,7 @@ static struct store_staged *stage(struct keyring_fixture *from, struct keyring_f
     return g;
 }
 
-Test(keyring_marks, a_damaged_state_gives_way_to_one_at_the_same_index_and_the_mark_goes_with_it)
+Test(keyring_marks, a_copy_at_the_same_index_replaces_and_repairs_a_damaged_store)
 {
     F consistent = { 0 };
     F damaged = { 0 };

@@ -11,10 +11,10 @@
 #include "tests/lib/keyring_fixture.h"
 
 #define F FIXTURE_SCOPED f
-#define SAY(e)                                                                                     \
+#define EXPECT_APPLY(e)                                                                            \
     cr_expect_eq(fixture_apply(&f), (e), "outcome %s, not %s", err_name(f.last.error), #e)
 #define DO(op, ...) sample_##op(&f.command, &f.sample, ##__VA_ARGS__)
-#define WHOLE()                                                                                    \
+#define EXPECT_CONSISTENT()                                                                        \
     do {                                                                                           \
         char text[200];                                                                            \
         cr_expect_eq(fixture_check(&f, text, sizeof(text)), ERR_OK, "%s", text);                   \
@@ -69,36 +69,36 @@ Test(keyrings, creation_checks_the_record_and_the_label, .timeout = 60)
         cr_expect_eq(fixture_apply(&f), rows[i].error, "row %zu: %s", i, err_name(f.last.error));
     }
     DO(keyring_put, 1, NULL, 1, 1);
-    SAY(ERR_MALFORMED);
+    EXPECT_APPLY(ERR_MALFORMED);
     DO(keyring_put, 1, "one", 2, 1);
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
     DO(keyring_put, 1, "one", 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(keyring_put, 2, "one", 1, 1);
-    SAY(ERR_EXISTS);
+    EXPECT_APPLY(ERR_EXISTS);
     DO(keyring_put, 1, "two", 1, 1); /* the keyring already has record version 1 */
-    SAY(ERR_REFUSED);
-    WHOLE();
+    EXPECT_APPLY(ERR_REFUSED);
+    EXPECT_CONSISTENT();
 }
 
-Test(keyrings, records_go_up_by_one_and_epochs_never_down, .timeout = 60)
+Test(keyrings, a_keyring_record_needs_the_next_version_and_no_older_epoch, .timeout = 60)
 {
     F;
     uint8_t id[ID_SIZE];
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     fixture_cluster(&f, 0);
     DO(keyring_put, 1, "one", 1, 5);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(keyring_put, 1, NULL, 3, 5);
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     DO(keyring_put, 1, NULL, 2, 4);
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     DO(keyring_put, 1, "renamed", 2, 5);
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     DO(keyring_put, 1, "one", 2, 5);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(keyring_activate, 1, 3, 9);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, 3);
     STORE_VIEW_SCOPED *v = fixture_view(&f);
     cr_assert_eq(query_keyring_by_label(v, "one", id), ERR_OK);
@@ -108,7 +108,7 @@ Test(keyrings, records_go_up_by_one_and_epochs_never_down, .timeout = 60)
     cr_expect_eq(row->order, 1);
     cr_expect_eq(query_keyring_by_label(v, "", id), ERR_NOTFOUND);
     cr_expect_eq(query_keyring_by_label(v, "one ", id), ERR_NOTFOUND);
-    WHOLE();
+    EXPECT_CONSISTENT();
 }
 
 static enum err each_count(void *arg, struct bytes key, const Ringkeep__ObjectRow *object)
@@ -119,7 +119,7 @@ static enum err each_count(void *arg, struct bytes key, const Ringkeep__ObjectRo
     return ERR_OK;
 }
 
-Test(keyrings, deletion_is_at_once_for_readers_and_bounded_for_the_rows, .timeout = 60)
+Test(keyrings, a_deleted_keyring_disappears_at_once_and_is_purged_in_batches, .timeout = 60)
 {
     F;
     uint8_t id[ID_SIZE], spki[32], object[ID_SIZE];
@@ -130,12 +130,12 @@ Test(keyrings, deletion_is_at_once_for_readers_and_bounded_for_the_rows, .timeou
     fixture_keyring(&f, 0);
     for (unsigned i = 0; i < 50; i++) {
         DO(objects_create, 1, 1 + 2 * i, 2);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
     }
     DO(login_reserve, 1, 6, 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(keyring_delete, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, 100);
     STORE_VIEW_SCOPED *v = fixture_view(&f);
     sample_id(id, 'K', 1);
@@ -148,54 +148,54 @@ Test(keyrings, deletion_is_at_once_for_readers_and_bounded_for_the_rows, .timeou
     cr_expect_eq(query_each_object(v, bytes_of(id, ID_SIZE), each_count, &seen), ERR_OK);
     cr_expect_eq(seen, 0);
     cr_expect_eq(store_count(v, STORE_OBJECTS), 100 - 32);
-    WHOLE();
+    EXPECT_CONSISTENT();
     DO(keyring_put, 1, "one", 1, 1); /* the id is taken until its rows are purged */
-    SAY(ERR_EXISTS);
+    EXPECT_APPLY(ERR_EXISTS);
     DO(keyring_put, 2, "one", 1, 1); /* the label is free at once */
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     for (unsigned i = 0; i < 6; i++) {
         DO(signed_heartbeat_put, 1);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
     }
     const struct store_view *now = store_txn_view(f.txn);
     cr_expect_eq(store_count(now, STORE_OBJECTS), 0);
     cr_expect_eq(store_count(now, STORE_HANDLES), 0);
     cr_expect_eq(store_count(now, STORE_PURGING), 0);
     DO(keyring_delete, 1);
-    SAY(ERR_NOTFOUND);
-    WHOLE();
+    EXPECT_APPLY(ERR_NOTFOUND);
+    EXPECT_CONSISTENT();
 }
 
 /* -- clients and slots ------------------------------------------------------------------ */
 
-Test(clients, names_are_unique_and_a_revoked_key_never_comes_back, .timeout = 60)
+Test(clients, client_names_are_unique_and_a_revoked_key_cannot_return, .timeout = 60)
 {
     F;
     uint8_t spki[32], expected[32];
     fixture_keyring(&f, 0);
     DO(client_put, 2, "web");
-    SAY(ERR_EXISTS);
+    EXPECT_APPLY(ERR_EXISTS);
     DO(client_put, 2, "");
-    SAY(ERR_MALFORMED);
+    EXPECT_APPLY(ERR_MALFORMED);
     DO(client_put, 1, "web"); /* a new certificate of the same key */
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(client_put, 1, "web-1"); /* a new name */
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(client_put, 2, "web");
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(client_revoke, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(client_revoke, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(client_revoke, 9);
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
     DO(client_put, 1, "web-1");
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     DO(assign, 1, 1);
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     DO(client_put, 3, "web-1"); /* the name is free */
-    SAY(ERR_OK);
-    WHOLE();
+    EXPECT_APPLY(ERR_OK);
+    EXPECT_CONSISTENT();
     STORE_VIEW_SCOPED *v = fixture_view(&f);
     sample_spki(expected, 3);
     cr_assert_eq(query_client_by_name(v, "web-1", spki), ERR_OK);
@@ -211,41 +211,41 @@ Test(clients, slot_numbers_are_stable_and_never_used_again, .timeout = 60)
         char label[8];
         snprintf(label, sizeof(label), "k%u", k);
         DO(keyring_put, k, label, 1, 1);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
     }
     DO(assign, 1, 1);
-    SAY(ERR_EXISTS);
+    EXPECT_APPLY(ERR_EXISTS);
     cr_expect_eq(f.last.number, 0);
     DO(assign, 2, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, 1);
     DO(unassign, 2, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(unassign, 2, 1);
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
     DO(assign, 3, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, 2); /* slot 1 is not reused */
     DO(assign, 2, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, 3);
     DO(keyring_delete, 2);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(assign, 4, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, 4);
     DO(client_put, 1, "again"); /* a rename keeps the slot counter */
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(unassign, 4, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(assign, 4, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, 5);
     DO(assign, 9, 1);
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
     DO(assign, 1, 9);
-    SAY(ERR_NOTFOUND);
-    WHOLE();
+    EXPECT_APPLY(ERR_NOTFOUND);
+    EXPECT_CONSISTENT();
 }
 
 /* -- objects -------------------------------------------------------------------------------- */
@@ -305,17 +305,17 @@ Test(objects, creation_checks_every_blob_before_the_first_put, .timeout = 60)
         cr_expect_eq(store_count(store_txn_view(f.txn), STORE_OBJECTS), 0);
     }
     DO(objects_create, 9, 1, 1);
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
     DO(keyring_put, 2, "two", 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(objects_create, 2, 1, 1); /* keyring 2 is not active yet */
-    SAY(ERR_WRONG_STATE);
+    EXPECT_APPLY(ERR_WRONG_STATE);
     DO(objects_create, 1, 1, 2);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(objects_create, 1, 2, 2); /* the first of the two objects already exists */
-    SAY(ERR_EXISTS);
+    EXPECT_APPLY(ERR_EXISTS);
     cr_expect_eq(store_count(store_txn_view(f.txn), STORE_OBJECTS), 2);
-    WHOLE();
+    EXPECT_CONSISTENT();
 }
 
 /* Fakes the keyring's object count, because creating a million objects would take minutes. */
@@ -329,23 +329,23 @@ static void claim_objects(struct keyring_fixture *f, uint64_t count)
     cr_assert_eq(rows_put(f->txn, STORE_KEYRINGS, bytes_of(id, sizeof id), row), ERR_OK);
 }
 
-Test(objects, a_keyring_that_is_full_takes_no_more, .timeout = 60)
+Test(objects, a_full_keyring_refuses_new_objects, .timeout = 60)
 {
     F;
     fixture_keyring(&f, 0);
     DO(objects_create, 1, 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     claim_objects(&f, LIMIT_OBJECTS_PER_KEYRING - 1);
     DO(objects_create, 1, 2, 2); /* two objects, but only one fits */
-    SAY(ERR_FULL);
+    EXPECT_APPLY(ERR_FULL);
     DO(objects_create, 1, 2, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(objects_create, 1, 3, 1);
-    SAY(ERR_FULL);
+    EXPECT_APPLY(ERR_FULL);
     DO(object_destroy, 1, 2);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(objects_create, 1, 3, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(store_count(store_txn_view(f.txn), STORE_OBJECTS), 2);
 }
 
@@ -373,23 +373,23 @@ Test(objects, handles_are_stable_and_never_used_again, .timeout = 60)
     uint8_t keyring[ID_SIZE], expected[ID_SIZE];
     fixture_keyring(&f, 0);
     DO(objects_create, 1, 1, 2);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, 1);
     cr_expect_eq(f.last.object_count, 2);
     sample_id(expected, 'O', 2);
     cr_expect_eq(memcmp(f.last.object_ids[1], expected, ID_SIZE), 0);
     DO(object_destroy, 1, 2);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, 2);
     DO(objects_create, 1, 3, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, 3); /* handle 2 is not reused */
     DO(object_update, 1, 1, 2);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(objects_create, 1, 4, 2);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(objects_create, 1, 6, 2);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     sample_id(keyring, 'K', 1);
     STORE_VIEW_SCOPED *v = fixture_view(&f);
     struct found found = { 0 };
@@ -405,7 +405,7 @@ Test(objects, handles_are_stable_and_never_used_again, .timeout = 60)
     cr_expect_eq(found.count, 0);
     sample_id(keyring, 'K', 2);
     cr_expect_eq(query_objects_by_handle(v, keyring, 0, 8, on_found, &found), ERR_NOTFOUND);
-    WHOLE();
+    EXPECT_CONSISTENT();
 }
 
 static void kind_public(void *op)
@@ -422,7 +422,7 @@ static void generation_of_the_command_only(void *op)
     ((Ringkeep__ObjectUpdate *)op)->blob.data[88] = 3;
 }
 
-Test(objects, update_goes_up_by_one_generation_of_the_same_kind, .timeout = 60)
+Test(objects, an_object_update_needs_the_next_generation_and_the_same_kind, .timeout = 60)
 {
     F;
     uint8_t keyring[ID_SIZE], object[ID_SIZE];
@@ -430,25 +430,25 @@ Test(objects, update_goes_up_by_one_generation_of_the_same_kind, .timeout = 60)
     ROW_SCOPED Ringkeep__KeyringRow *k = NULL;
     fixture_keyring(&f, 0);
     DO(objects_create, 1, 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(object_update, 1, 1, 1);
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     DO(object_update, 1, 1, 3);
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     f.sample.edit = kind_public;
     DO(object_update, 1, 1, 2);
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     f.sample.edit = generation_of_the_command_only;
     DO(object_update, 1, 1, 2);
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     DO(object_update, 1, 2, 2);
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
     DO(object_update, 1, 1, 2);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, 2);
     const uint64_t changed = f.last.index;
     DO(object_update, 1, 1, 2); /* repeats the same generation */
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     STORE_VIEW_SCOPED *v = fixture_view(&f);
     sample_id(keyring, 'K', 1);
     sample_id(object, 'O', 1);
@@ -457,29 +457,29 @@ Test(objects, update_goes_up_by_one_generation_of_the_same_kind, .timeout = 60)
     cr_expect_eq(get_u64(row->blob.data + 88), 2);
     cr_assert_eq(query_keyring(v, keyring, &k), ERR_OK);
     cr_expect_eq(k->changed_index, changed);
-    WHOLE();
+    EXPECT_CONSISTENT();
 }
 
-Test(objects, destroyed_is_absent_and_so_is_what_never_was, .timeout = 60)
+Test(objects, a_destroyed_or_unknown_object_is_not_found, .timeout = 60)
 {
     F;
     fixture_keyring(&f, 0);
     DO(object_destroy, 1, 1);
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
     DO(object_destroy, 8, 1);
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
     DO(objects_create, 1, 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(object_destroy, 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(object_destroy, 1, 1);
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
     DO(object_update, 1, 1, 2);
-    SAY(ERR_NOTFOUND);
-    WHOLE();
+    EXPECT_APPLY(ERR_NOTFOUND);
+    EXPECT_CONSISTENT();
 }
 
-Test(keyrings, a_reset_takes_objects_counters_and_label_and_keeps_id_and_clients, .timeout = 60)
+Test(keyrings, a_reset_erases_objects_and_login_counts_but_keeps_assignments, .timeout = 60)
 {
     F;
     uint8_t id[ID_SIZE], spki[32], found[ID_SIZE];
@@ -488,23 +488,23 @@ Test(keyrings, a_reset_takes_objects_counters_and_label_and_keeps_id_and_clients
     fixture_keyring(&f, 0);
     for (unsigned i = 0; i < 20; i++) {
         DO(objects_create, 1, 1 + 2 * i, 2);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
     }
     DO(login_reserve, 1, 6, 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(keyring_put, 2, "two", 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(keyring_reset, 1, "two", 3, 2); /* the label of another keyring */
-    SAY(ERR_EXISTS);
+    EXPECT_APPLY(ERR_EXISTS);
     DO(keyring_reset, 1, "fresh", 4, 2);
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     DO(keyring_reset, 7, "fresh", 3, 2);
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
     DO(keyring_reset, 1, "", 3, 2);
-    SAY(ERR_MALFORMED);
-    WHOLE();
+    EXPECT_APPLY(ERR_MALFORMED);
+    EXPECT_CONSISTENT();
     DO(keyring_reset, 1, "fresh", 3, 2);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, 40);
     STORE_VIEW_SCOPED *v = fixture_view(&f);
     sample_id(id, 'K', 1);
@@ -518,7 +518,7 @@ Test(keyrings, a_reset_takes_objects_counters_and_label_and_keeps_id_and_clients
     cr_expect_eq(store_count(v, STORE_HANDLES), 0);
     cr_expect_eq(query_login(v, id, 6, &counter), ERR_NOTFOUND);
     cr_expect_eq(query_assigned(v, spki, id), ERR_OK);
-    WHOLE();
+    EXPECT_CONSISTENT();
 }
 
 /* -- the keyring's key ------------------------------------------------------------------------ */
@@ -543,26 +543,26 @@ static void keyring_with_key(struct keyring_fixture *f)
 
 /* A lagging member may still seal objects under the keyring key that a destructive policy change
  * replaced. No core could ever open them. */
-Test(keyring_key, a_late_member_sealed_a_key_that_nobody_could_open, .timeout = 60)
+Test(keyring_key, an_object_sealed_under_a_replaced_keyring_key_is_refused, .timeout = 60)
 {
     F;
     keyring_with_key(&f);
     f.sample.key = 2;
     DO(keyring_reset, 1, "one", 4, 2);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(keyring_activate, 1, 5, 2);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     f.sample.key = 1;
     DO(objects_create, 1, 1, 1);
-    SAY(ERR_TICKET_EXPIRED);
+    EXPECT_APPLY(ERR_TICKET_EXPIRED);
     cr_expect_eq(f.last.object_count, 0);
     f.sample.key = 2;
     DO(objects_create, 1, 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     f.sample.key = 1;
     DO(object_update, 1, 1, 2);
-    SAY(ERR_TICKET_EXPIRED);
-    WHOLE();
+    EXPECT_APPLY(ERR_TICKET_EXPIRED);
+    EXPECT_CONSISTENT();
 }
 
 /* A core replaces the keyring key because it saw no objects, but an object is committed first. */
@@ -571,55 +571,55 @@ Test(keyring_key, a_keyring_with_objects_keeps_its_key, .timeout = 60)
     F;
     keyring_with_key(&f);
     DO(objects_create, 1, 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     f.sample.key = 2;
     DO(keyring_put, 1, "one", 4, 2);
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     f.sample.key = 1;
     DO(keyring_put, 1, "one", 4, 2); /* the password change, retried with the old key */
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(object_destroy, 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     f.sample.key = 2;
     DO(keyring_put, 1, "one", 5, 3);
-    SAY(ERR_OK);
-    WHOLE();
+    EXPECT_APPLY(ERR_OK);
+    EXPECT_CONSISTENT();
 }
 
-Test(keyring_key, a_first_key_comes_whatever_lies_there_and_its_id_has_sixteen_bytes, .timeout = 60)
+Test(keyring_key, objects_need_a_first_keyring_key_with_a_16_byte_id, .timeout = 60)
 {
     F;
     fixture_keyring(&f, 0);
     f.sample.key = 1;
     f.sample.edit = half_an_id;
     DO(keyring_put, 1, "one", 3, 1);
-    SAY(ERR_MALFORMED);
+    EXPECT_APPLY(ERR_MALFORMED);
     f.sample.edit = no_key_yet;
     DO(keyring_put, 1, "one", 3, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(objects_create, 1, 1, 1);
-    SAY(ERR_TICKET_EXPIRED);
+    EXPECT_APPLY(ERR_TICKET_EXPIRED);
     DO(keyring_put, 1, "one", 4, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(objects_create, 1, 1, 1);
-    SAY(ERR_OK);
-    WHOLE();
+    EXPECT_APPLY(ERR_OK);
+    EXPECT_CONSISTENT();
 }
 
 /* Rows written by older releases have no key id, so there is nothing to check against. */
-Test(keyring_key, a_row_that_never_said_its_key_takes_what_comes, .timeout = 60)
+Test(keyring_key, a_keyring_row_without_a_key_id_accepts_any_key, .timeout = 60)
 {
     F;
     fixture_keyring(&f, 0);
     f.sample.key = 7;
     DO(objects_create, 1, 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(keyring_put, 1, "one", 3, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     f.sample.key = 0;
     DO(keyring_activate, 1, 4, 1); /* names no key, so the row keeps key 7 */
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(objects_create, 1, 2, 1);
-    SAY(ERR_TICKET_EXPIRED);
-    WHOLE();
+    EXPECT_APPLY(ERR_TICKET_EXPIRED);
+    EXPECT_CONSISTENT();
 }

@@ -9,7 +9,7 @@
 #include "tests/lib/keyring_fixture.h"
 
 #define F FIXTURE_SCOPED f
-#define SAY(e)                                                                                     \
+#define EXPECT_APPLY(e)                                                                            \
     cr_expect_eq(fixture_apply(&f), (e), "outcome %s, not %s", err_name(f.last.error), #e)
 #define DO(op, ...) sample_##op(&f.command, &f.sample, ##__VA_ARGS__)
 #define WINDOW 64u
@@ -28,18 +28,18 @@ static void pass_time(struct keyring_fixture *f, unsigned commands)
     }
 }
 
-Test(once, a_repeat_gets_the_first_outcome_with_its_index_and_object, .timeout = 60)
+Test(once, a_repeated_request_gets_the_original_outcome_index_and_objects, .timeout = 60)
 {
     F;
     fixture_keyring(&f, WINDOW);
     sample_request(&f.sample, 1, 1, f.index);
     DO(objects_create, 1, 1, 2);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     const struct outcome first = f.last;
     pass_time(&f, 5);
     sample_request(&f.sample, 1, 1, first.index - 1);
     DO(objects_create, 1, 7, 1); /* the retry generated a different key */
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.index, first.index);
     cr_expect_eq(f.last.number, first.number);
     cr_expect_eq(f.last.object_count, 2);
@@ -47,20 +47,20 @@ Test(once, a_repeat_gets_the_first_outcome_with_its_index_and_object, .timeout =
     cr_expect_eq(objects(&f), 2);
 }
 
-Test(once, a_refusal_is_remembered_too, .timeout = 60)
+Test(once, a_repeated_request_gets_the_original_refusal, .timeout = 60)
 {
     F;
     fixture_keyring(&f, WINDOW);
     sample_request(&f.sample, 1, 1, f.index);
     DO(object_destroy, 1, 1);
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
     const uint64_t index = f.last.index;
     sample_no_request(&f.sample);
     DO(objects_create, 1, 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     sample_request(&f.sample, 1, 1, index - 1);
     DO(object_destroy, 1, 1); /* the late duplicate must not destroy the new object */
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
     cr_expect_eq(f.last.index, index);
     cr_expect_eq(objects(&f), 1);
 }
@@ -71,30 +71,30 @@ Test(once, another_client_or_request_under_the_same_id_is_refused, .timeout = 60
     fixture_keyring(&f, WINDOW);
     sample_request(&f.sample, 1, 1, f.index);
     DO(objects_create, 1, 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     const struct outcome first = f.last;
     sample_request(&f.sample, 1, 2, f.index);
     DO(objects_create, 1, 2, 1);
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     sample_request(&f.sample, 1, 1, f.index);
     f.sample.origin.request_hash[9] ^= 1;
     DO(objects_create, 1, 2, 1);
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     sample_request(&f.sample, 1, 1, first.index - 1);
     DO(objects_create, 1, 1, 1); /* the original request keeps its outcome */
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.index, first.index);
     cr_expect_eq(objects(&f), 1);
 }
 
-Test(once, what_is_forgotten_is_too_old_for_ever, .timeout = 60)
+Test(once, a_request_whose_outcome_was_evicted_is_refused_as_too_old, .timeout = 60)
 {
     F;
     fixture_keyring(&f, WINDOW);
     const uint64_t base = f.index;
     sample_request(&f.sample, 1, 1, base);
     DO(objects_create, 1, 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     const uint64_t first = f.last.index;
     /* A repeat never runs again: it gets the stored outcome, or is refused as too old. */
     for (unsigned age = 1; age < WINDOW + 20; age++) {
@@ -109,42 +109,42 @@ Test(once, what_is_forgotten_is_too_old_for_ever, .timeout = 60)
     cr_expect_eq(f.last.error, ERR_TOO_OLD);
 }
 
-Test(once, a_base_at_the_edge_of_the_window_still_goes, .timeout = 60)
+Test(once, a_base_index_at_the_edge_of_the_window_is_accepted, .timeout = 60)
 {
     F;
     fixture_keyring(&f, WINDOW);
     pass_time(&f, WINDOW);
     sample_request(&f.sample, 1, 1, f.index + 1 - WINDOW);
     DO(objects_create, 1, 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     sample_request(&f.sample, 2, 1, f.index - WINDOW);
     DO(objects_create, 1, 2, 1);
-    SAY(ERR_TOO_OLD);
+    EXPECT_APPLY(ERR_TOO_OLD);
 }
 
-Test(once, a_base_from_the_future_is_refused_and_stays_refused, .timeout = 60)
+Test(once, a_request_with_a_future_base_index_is_refused_and_stays_refused, .timeout = 60)
 {
     F;
     fixture_keyring(&f, WINDOW);
     const uint64_t future = f.index + 5;
     sample_request(&f.sample, 1, 1, future);
     DO(objects_create, 1, 1, 1);
-    SAY(ERR_TOO_OLD);
+    EXPECT_APPLY(ERR_TOO_OLD);
     pass_time(&f, 10);
     sample_request(&f.sample, 1, 1, future);
     DO(objects_create, 1, 1, 1);
-    SAY(ERR_TOO_OLD);
+    EXPECT_APPLY(ERR_TOO_OLD);
     cr_expect_eq(objects(&f), 0);
 }
 
-Test(once, another_recovery_epoch_is_refused, .timeout = 60)
+Test(once, a_request_from_another_recovery_epoch_is_refused, .timeout = 60)
 {
     F;
     fixture_keyring(&f, WINDOW);
     sample_request(&f.sample, 1, 1, f.index);
     f.sample.origin.recovery_epoch[0] ^= 1;
     DO(objects_create, 1, 1, 1);
-    SAY(ERR_INCARNATION);
+    EXPECT_APPLY(ERR_INCARNATION);
     cr_expect_eq(objects(&f), 0);
 }
 
@@ -178,7 +178,7 @@ static void short_request(Ringkeep__Command *c)
     c->request_id.len = 4;
 }
 
-Test(once, half_an_origin_is_malformed, .timeout = 60)
+Test(once, a_request_with_incomplete_origin_fields_is_malformed, .timeout = 60)
 {
     static void (*const edits[])(Ringkeep__Command * c) = { no_client, no_hash, no_base,
                                                             short_request };
@@ -188,13 +188,13 @@ Test(once, half_an_origin_is_malformed, .timeout = 60)
         sample_request(&f.sample, 1, 1, f.index);
         DO(objects_create, 1, 1, 1);
         edit_command(&f, edits[i]);
-        SAY(ERR_MALFORMED);
+        EXPECT_APPLY(ERR_MALFORMED);
         cr_expect_eq(objects(&f), 0);
     }
     cr_expect_eq(store_count(store_txn_view(f.txn), STORE_OUTCOMES), 0);
 }
 
-Test(once, the_table_is_bounded_by_the_window, .timeout = 60)
+Test(once, the_number_of_stored_outcomes_is_bounded_by_the_window, .timeout = 60)
 {
     F;
     char text[200];
@@ -202,7 +202,7 @@ Test(once, the_table_is_bounded_by_the_window, .timeout = 60)
     for (unsigned i = 0; i < 4 * WINDOW; i++) {
         sample_request(&f.sample, 100 + i, 1, f.index);
         DO(object_destroy, 1, 1);
-        SAY(ERR_NOTFOUND);
+        EXPECT_APPLY(ERR_NOTFOUND);
         cr_expect_leq(store_count(store_txn_view(f.txn), STORE_OUTCOMES), WINDOW + 1);
     }
     cr_expect_eq(fixture_check(&f, text, sizeof(text)), ERR_OK, "%s", text);
@@ -213,7 +213,7 @@ Test(once, the_table_is_bounded_by_the_window, .timeout = 60)
     const uint64_t before = store_count(store_txn_view(f.txn), STORE_OUTCOMES);
     sample_request(&f.sample, 1, 1, f.index);
     DO(object_destroy, 1, 1);
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
     cr_expect_eq(store_count(store_txn_view(f.txn), STORE_OUTCOMES), before + 1 - 2);
     pass_time(&f, WINDOW / 2 + 1);
     cr_expect_eq(store_count(store_txn_view(f.txn), STORE_OUTCOMES), 1);

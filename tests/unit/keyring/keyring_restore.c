@@ -15,11 +15,11 @@
 TestSuite(keyring_restore, .timeout = 60);
 
 #define F FIXTURE_SCOPED f
-#define SAY(e)                                                                                     \
+#define EXPECT_APPLY(e)                                                                            \
     cr_expect_eq(fixture_apply(&f), (e), "outcome %s, not %s", err_name(f.last.error), #e)
 #define DO(op, ...) sample_##op(&f.command, &f.sample, ##__VA_ARGS__)
 
-static void whole(struct keyring_fixture *f)
+static void expect_consistent(struct keyring_fixture *f)
 {
     char text[200];
     cr_expect_eq(fixture_check(f, text, sizeof text), ERR_OK, "%s", text);
@@ -125,7 +125,7 @@ static void fill(struct keyring_fixture *from)
     cr_assert_eq(fixture_apply(f), ERR_OK);
 }
 
-Test(keyring_restore, a_cluster_has_the_same_rows_again)
+Test(keyring_restore, a_restored_cluster_exports_the_same_rows_as_the_original)
 {
     FIXTURE_SCOPED old;
     F;
@@ -137,14 +137,14 @@ Test(keyring_restore, a_cluster_has_the_same_rows_again)
     fixture_open(&f, 0);
     f.sample.edit = from_backup;
     DO(init, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     put_rows(&f, before.list + 1, 2, false); /* skips the cluster row, which comes first */
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     put_rows(&f, before.list + 3, before.count - 3, true);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     put_rows(&f, before.list + 1, 1, true);
-    SAY(ERR_WRONG_STATE);
-    whole(&f);
+    EXPECT_APPLY(ERR_WRONG_STATE);
+    expect_consistent(&f);
     keep_all(&f, &after);
     cr_assert_eq(after.count, before.count);
     for (size_t i = 1; i < before.count; i++) {
@@ -157,7 +157,7 @@ Test(keyring_restore, a_cluster_has_the_same_rows_again)
     drop(&after);
 }
 
-Test(keyring_restore, a_row_that_is_none_changes_nothing)
+Test(keyring_restore, a_malformed_backup_row_is_refused_and_changes_nothing)
 {
     F;
     static uint8_t key[64], value[] = { 0xff };
@@ -182,7 +182,7 @@ Test(keyring_restore, a_row_that_is_none_changes_nothing)
     fixture_open(&f, 0);
     f.sample.edit = from_backup;
     DO(init, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     fixture_digest(&f, before);
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         row.table = rows[i].table;
@@ -217,61 +217,61 @@ static bool is_there(struct keyring_fixture *f, unsigned keyring)
     return e == ERR_OK;
 }
 
-Test(keyring_restore, a_keyring_is_there_with_all_its_objects_or_not_at_all)
+Test(keyring_restore, a_restored_keyring_appears_with_all_its_objects_or_not_at_all)
 {
     F;
     fixture_keyring(&f, 0);
     DO(keyring_stage, 1, 1, 1);
-    SAY(ERR_EXISTS);
+    EXPECT_APPLY(ERR_EXISTS);
     DO(keyring_stage, 9, 1, 2);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(keyring_stage, 9, 2, 2); /* stages object 2 again, as after a resend */
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, 3u);
-    whole(&f);
+    expect_consistent(&f);
     cr_expect_not(is_there(&f, 9));
     DO(keyring_put, 9, "nine", 1, 1);
-    SAY(ERR_EXISTS);
+    EXPECT_APPLY(ERR_EXISTS);
     DO(keyring_restore, 9, "nine", 4);
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
     DO(keyring_restore, 9, "one", 3);
-    SAY(ERR_EXISTS);
+    EXPECT_APPLY(ERR_EXISTS);
     cr_expect_not(is_there(&f, 9));
     DO(keyring_restore, 9, "nine", 3);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     cr_expect(is_there(&f, 9));
-    whole(&f);
+    expect_consistent(&f);
     DO(object_destroy, 9, 2);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(keyring_restore, 9, "again", 0);
-    SAY(ERR_EXISTS);
+    EXPECT_APPLY(ERR_EXISTS);
 }
 
-Test(keyring_restore, objects_without_their_keyring_go_after_an_hour)
+Test(keyring_restore, staged_objects_of_an_abandoned_restore_are_purged_after_an_hour)
 {
     F;
     fixture_keyring(&f, 0);
     DO(keyring_stage, 9, 1, 3);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(assign, 1, 1);
     (void)fixture_apply(&f);
     cr_expect_eq(objects(&f), 3u);
     f.sample.stamp_s += LIMIT_STAGE_S;
     DO(keyring_restore, 9, "nine", 3);
-    SAY(ERR_BUSY);
+    EXPECT_APPLY(ERR_BUSY);
     for (unsigned i = 0; i < 4; i++) {
         DO(assign, 1, 1);
         (void)fixture_apply(&f);
     }
     cr_expect_eq(objects(&f), 0u);
-    whole(&f);
+    expect_consistent(&f);
     DO(keyring_stage, 9, 1, 3);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
 }
 
 /* tombstones */
 
-static uint64_t marks(struct keyring_fixture *f)
+static uint64_t tombstone_count(struct keyring_fixture *f)
 {
     struct store_view *view = fixture_view(f);
     const uint64_t count = store_count(view, STORE_DESTROYED);
@@ -279,18 +279,18 @@ static uint64_t marks(struct keyring_fixture *f)
     return count;
 }
 
-Test(keyring_restore, what_is_destroyed_is_remembered_once_there_may_be_backups)
+Test(keyring_restore, destroyed_objects_get_tombstones_once_a_recovery_key_exists)
 {
     F;
     fixture_keyring(&f, 0);
     DO(objects_create, 1, 10, 2);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(object_destroy, 1, 10);
-    SAY(ERR_OK);
-    cr_expect_eq(marks(&f), 0u);
+    EXPECT_APPLY(ERR_OK);
+    cr_expect_eq(tombstone_count(&f), 0u);
     fill(&f);
-    cr_expect_eq(marks(&f), 1u);
-    whole(&f);
+    cr_expect_eq(tombstone_count(&f), 1u);
+    expect_consistent(&f);
 }
 
 /* -- into a live keyring ----------------------------------------------------------------------- */
@@ -316,19 +316,19 @@ Test(keyring_restore, a_destroyed_object_returns_once_and_loses_its_tombstone)
     uint8_t keyring[ID_SIZE], object[ID_SIZE];
     begin_with_recovery_key(&f);
     DO(objects_create, 1, 10, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     const uint64_t handle = f.last.number;
     DO(object_restore, 1, 10, 0);
-    SAY(ERR_EXISTS);
+    EXPECT_APPLY(ERR_EXISTS);
     DO(object_destroy, 1, 10);
-    SAY(ERR_OK);
-    cr_expect_eq(marks(&f), 1u);
+    EXPECT_APPLY(ERR_OK);
+    cr_expect_eq(tombstone_count(&f), 1u);
     DO(object_restore, 9, 10, 0);
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
     DO(object_restore, 1, 10, f.sample.stamp_s);
-    SAY(ERR_OK);
-    cr_expect_eq(marks(&f), 0u);
-    whole(&f);
+    EXPECT_APPLY(ERR_OK);
+    cr_expect_eq(tombstone_count(&f), 0u);
+    expect_consistent(&f);
     STORE_VIEW_SCOPED *view = fixture_view(&f);
     ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
     sample_id(keyring, 'K', 1);
@@ -346,19 +346,19 @@ static unsigned tombstones_in_log_order(bool raised)
     begin_with_recovery_key(&f);
     if (raised) {
         DO(cluster_raise, 5, 2);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
     }
     const uint64_t now = f.sample.stamp_s;
     for (unsigned object = 29; object >= 10; object--) {
         f.sample.stamp_s = object > 20 ? now + UINT64_C(30) * 86400 : now;
         if (object == 20) {
             DO(cluster_clock, now);
-            SAY(ERR_OK);
+            EXPECT_APPLY(ERR_OK);
         }
         DO(objects_create, 1, object, 1);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
         DO(object_destroy, 1, object);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
     }
     STORE_VIEW_SCOPED *view = fixture_view(&f);
     STORE_CURSOR_SCOPED *cursor = NULL;
@@ -387,21 +387,21 @@ static uint64_t assignments_after_restore(bool revoke)
     begin_with_recovery_key(&f);
     cr_assert_eq(rows_in(&f, STORE_ASSIGNMENTS), 1);
     DO(keyring_retire, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     if (revoke) {
         DO(client_revoke, 1);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
     }
     DO(keyring_reassign, 1, "back");
-    SAY(ERR_OK);
-    whole(&f);
+    EXPECT_APPLY(ERR_OK);
+    expect_consistent(&f);
     const uint64_t count = f.last.number;
     cr_expect_eq(rows_in(&f, STORE_ASSIGNMENTS), count);
     if (!revoke) { /* scripts assign again after a restore, so one repeat succeeds */
         DO(assign, 1, 1);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
         DO(assign, 1, 1);
-        SAY(ERR_EXISTS);
+        EXPECT_APPLY(ERR_EXISTS);
     }
     return count;
 }
@@ -412,23 +412,23 @@ Test(keyring_restore, assignments_return_except_to_revoked_clients)
     cr_expect_eq(assignments_after_restore(true), 0);
 }
 
-Test(keyring_restore, a_rename_moves_the_label)
+Test(keyring_restore, renaming_a_keyring_needs_a_free_label_and_frees_the_old_one)
 {
     F;
     fixture_keyring(&f, 0);
     DO(keyring_put, 2, "two", 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(keyring_rename, 1, "two");
-    SAY(ERR_EXISTS);
+    EXPECT_APPLY(ERR_EXISTS);
     DO(keyring_rename, 1, "a\nb");
-    SAY(ERR_MALFORMED);
+    EXPECT_APPLY(ERR_MALFORMED);
     DO(keyring_rename, 9, "nine");
-    SAY(ERR_NOTFOUND);
+    EXPECT_APPLY(ERR_NOTFOUND);
     DO(keyring_rename, 1, "one");
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(keyring_rename, 1, "first");
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(keyring_rename, 2, "one");
-    SAY(ERR_OK);
-    whole(&f);
+    EXPECT_APPLY(ERR_OK);
+    expect_consistent(&f);
 }

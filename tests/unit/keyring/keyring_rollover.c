@@ -7,17 +7,18 @@
 #include "tests/lib/command_samples_rollover.h"
 #include "tests/lib/keyring_fixture.h"
 
-#define SAY(e) cr_assert_eq(fixture_apply(&f), (e), "%s, not %s", err_name(f.last.error), #e)
+#define ASSERT_APPLY(e)                                                                            \
+    cr_assert_eq(fixture_apply(&f), (e), "%s, not %s", err_name(f.last.error), #e)
 #define DO(smk, e, op, ...)                                                                        \
     do {                                                                                           \
         sample_##op(&f.command, &f.sample, __VA_ARGS__);                                           \
         sample_under(f.command.data, f.command.size, (smk));                                       \
-        SAY(e);                                                                                    \
+        ASSERT_APPLY(e);                                                                           \
     } while (0)
 #define STEP(name, e)                                                                              \
     do {                                                                                           \
         build(STEP_##name, &f.command);                                                            \
-        SAY(e);                                                                                    \
+        ASSERT_APPLY(e);                                                                           \
     } while (0)
 
 static struct keyring_fixture f;
@@ -94,7 +95,7 @@ Test(rollover, nothing_under_the_old_smk_commits_after_the_end_and_a_retry_succe
     cr_expect_eq(left(), 3);
 }
 
-Test(rollover, a_soft_deleted_keyring_holds_up_the_end_and_keeps_its_share)
+Test(rollover, a_rollover_cannot_end_until_soft_deleted_keyrings_are_resealed)
 {
     DO(1, ERR_OK, keyring_soft_delete, 1);
     switch_smk();
@@ -107,7 +108,7 @@ Test(rollover, a_soft_deleted_keyring_holds_up_the_end_and_keeps_its_share)
     STEP(END, ERR_OK);
 }
 
-Test(rollover, a_late_batch_undoes_no_change)
+Test(rollover, a_stale_reseal_batch_does_not_overwrite_changed_objects)
 {
     BUF_SCOPED late = { 0 };
     switch_smk();
@@ -117,11 +118,11 @@ Test(rollover, a_late_batch_undoes_no_change)
     DO(1, ERR_OK, objects_create, 1, 2, 1); /* the same id and generation */
     buf_clear(&f.command);
     cr_assert_eq(buf_append(&f.command, buf_bytes(&late), LIMIT_COMMAND), ERR_OK);
-    SAY(ERR_OK);
+    ASSERT_APPLY(ERR_OK);
     cr_expect_eq(f.last.number, 0);
 }
 
-Test(rollover, a_census_in_several_commands_follows_changes_on_both_sides_of_its_cursor)
+Test(rollover, the_object_census_tracks_changes_on_both_sides_of_its_cursor)
 {
     const unsigned last = LIMIT_ROLLOVER_CENSUS + 4;
     for (unsigned object = 3; object < last; object += 2) {

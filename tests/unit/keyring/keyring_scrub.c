@@ -37,7 +37,7 @@ static unsigned walk(struct keyring_fixture *f, struct scrub *g)
     return chunks;
 }
 
-Test(keyring_scrub, a_consistent_store_is_read_whole_and_consistent)
+Test(keyring_scrub, a_full_scrub_of_a_consistent_store_finds_no_damage)
 {
     F f = { 0 };
     struct scrub g;
@@ -50,7 +50,7 @@ Test(keyring_scrub, a_consistent_store_is_read_whole_and_consistent)
     cr_expect_gt(g.rows, 2 * OBJECTS);
 }
 
-Test(keyring_scrub, what_is_written_during_a_walk_is_no_damage)
+Test(keyring_scrub, writes_during_a_scrub_are_not_reported_as_damage)
 {
     F f = { 0 };
     struct scrub g;
@@ -112,7 +112,7 @@ Test(keyring_scrub, a_flipped_byte_in_a_sealed_part_is_seen_by_the_digest)
     cr_expect_eq(g.damaged, 0, "nothing but a key tells which one");
 }
 
-Test(keyring_scrub, a_flipped_byte_in_a_head_is_named)
+Test(keyring_scrub, a_flipped_byte_in_a_blob_header_identifies_the_damaged_row)
 {
     F f = { 0 };
     struct scrub g;
@@ -126,7 +126,7 @@ Test(keyring_scrub, a_flipped_byte_in_a_head_is_named)
     cr_expect_eq(strncmp(text, "objects ", 8), 0, "%s", text);
 }
 
-Test(keyring_scrub, a_damaged_row_is_still_seen_after_it_was_written_over_behind_the_walk)
+Test(keyring_scrub, damage_is_still_detected_if_rows_are_deleted_during_the_scrub)
 {
     F f = { 0 };
     struct scrub g;
@@ -143,7 +143,7 @@ Test(keyring_scrub, a_damaged_row_is_still_seen_after_it_was_written_over_behind
 }
 
 /* The flip produces an unknown protobuf field. ERR_VERSION would wrongly suggest an upgrade. */
-Test(keyring_scrub, a_flipped_tag_is_damage_and_no_newer_release)
+Test(keyring_scrub, a_flipped_protobuf_tag_is_corruption_and_not_a_version_error)
 {
     F f = { 0 };
     uint8_t id[32];

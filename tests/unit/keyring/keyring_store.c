@@ -17,7 +17,7 @@
 #include "tests/lib/keyring_fixture.h"
 
 #define F FIXTURE_SCOPED f
-#define SAY(e)                                                                                     \
+#define EXPECT_APPLY(e)                                                                            \
     cr_expect_eq(fixture_apply(&f), (e), "outcome %s, not %s", err_name(f.last.error), #e)
 #define DO(op, ...) sample_##op(&f.command, &f.sample, ##__VA_ARGS__)
 
@@ -53,7 +53,7 @@ static void expect_digests_equal(struct keyring_fixture *a, struct keyring_fixtu
     cr_expect_eq(memcmp(x, y, DIGEST_SIZE), 0);
 }
 
-static void expect_whole(struct keyring_fixture *f)
+static void expect_consistent(struct keyring_fixture *f)
 {
     char text[200];
     cr_expect_eq(fixture_check(f, text, sizeof(text)), ERR_OK, "%s", text);
@@ -78,7 +78,7 @@ static enum err try_open(struct keyring_fixture *f)
     return store_open_test(f->dir, &f->options, &f->store);
 }
 
-Test(store, current_names_a_directory_and_only_a_whole_one, .timeout = 60)
+Test(store, the_current_file_must_name_an_existing_store_directory, .timeout = 60)
 {
     static const char *const bad[] = {
         "", "1", "0\n", "-1\n", "one\n", "1\n1\n", "99999999999999\n", "1 \n"
@@ -106,7 +106,7 @@ Test(store, current_names_a_directory_and_only_a_whole_one, .timeout = 60)
     cr_expect_eq(f.index, 3);
 }
 
-Test(store, a_half_made_directory_is_taken_up, .timeout = 60)
+Test(store, an_interrupted_store_creation_is_completed_on_open, .timeout = 60)
 {
     char path[128];
     F;
@@ -117,7 +117,7 @@ Test(store, a_half_made_directory_is_taken_up, .timeout = 60)
     cr_expect_eq(access(path, R_OK), 0);
 }
 
-Test(store, opens_with_the_full_map_in_little_space, .timeout = 60)
+Test(store, an_empty_store_stays_small_with_the_full_map_size, .timeout = 60)
 {
     char path[128];
     struct stat st;
@@ -143,7 +143,7 @@ static void plant_format(struct store *s, uint32_t format)
     cr_assert_eq(mdb_txn_commit(txn), 0);
 }
 
-Test(store, another_format_is_not_opened, .timeout = 60)
+Test(store, a_store_of_a_newer_format_is_refused, .timeout = 60)
 {
     F;
     fixture_open(&f, 0);
@@ -151,7 +151,7 @@ Test(store, another_format_is_not_opened, .timeout = 60)
     cr_expect_eq(try_open(&f), ERR_VERSION);
 }
 
-Test(store, garbage_is_not_opened, .timeout = 60)
+Test(store, a_data_file_that_is_not_lmdb_is_refused, .timeout = 60)
 {
     F;
     fixture_open(&f, 0);
@@ -186,11 +186,11 @@ Test(store, readers_keep_their_snapshot_while_the_writer_goes_on, .timeout = 60)
     cr_expect_eq(index, f.index);
     for (unsigned i = 0; i < 20; i++) {
         DO(objects_create, 1, 1 + i, 1);
-        SAY(ERR_OK);
+        EXPECT_APPLY(ERR_OK);
         fixture_commit(&f);
     }
     DO(objects_create, 1, 50, 1);
-    SAY(ERR_OK); /* not committed, so no view sees it */
+    EXPECT_APPLY(ERR_OK); /* not committed, so no view sees it */
     cr_expect_eq(store_view_index(old), index);
     cr_expect_eq(store_count(old, STORE_OBJECTS), 0);
     cr_assert_eq(pthread_create(&thread, NULL, count_in_thread, &f), 0);
@@ -252,7 +252,7 @@ static unsigned walk(const struct store_view *v, const char *prefix, const char 
     return count;
 }
 
-Test(store, cursors_keep_to_their_prefix_and_start, .timeout = 60)
+Test(store, a_cursor_honors_its_prefix_and_start_key, .timeout = 60)
 {
     static const char *const keys[] = { "a1", "a3", "a5", "b1", "b3" };
     char seen[32];
@@ -326,11 +326,11 @@ Test(replay, every_prefix_of_the_log_is_consistent, .timeout = 60)
     fixture_open(&f, 0);
     for (unsigned i = 0; i < SAMPLE_LOG; i++) {
         apply_log(&f, i, i + 1, NULL);
-        expect_whole(&f);
+        expect_consistent(&f);
     }
 }
 
-Test(replay, the_same_log_twice_is_skipped, .timeout = 60)
+Test(replay, entries_that_are_already_applied_are_skipped, .timeout = 60)
 {
     F;
     uint8_t before[DIGEST_SIZE], after[DIGEST_SIZE];
@@ -360,7 +360,7 @@ static void expect_same_outcomes(const struct outcome *a, const struct outcome *
     }
 }
 
-Test(replay, after_a_crash_at_any_entry_ends_equal, .timeout = 60)
+Test(replay, replay_after_a_crash_at_any_entry_gives_the_same_state, .timeout = 60)
 {
     F;
     struct outcome first[SAMPLE_LOG], again[SAMPLE_LOG];
@@ -397,7 +397,7 @@ Test(replay, digests_differ_after_one_changed_byte, .timeout = 60)
     fixture_keyring(&other, 0);
     expect_digests_equal(&f, &other);
     DO(objects_create, 1, 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     other.sample.edit = flip_blob;
     sample_objects_create(&other.command, &other.sample, 1, 1, 1);
     cr_assert_eq(fixture_apply(&other), ERR_OK);
@@ -405,7 +405,7 @@ Test(replay, digests_differ_after_one_changed_byte, .timeout = 60)
     fixture_digest(&other, y);
     cr_expect_neq(memcmp(x, y, DIGEST_SIZE), 0);
     DO(object_destroy, 1, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     sample_object_destroy(&other.command, &other.sample, 1, 1);
     cr_assert_eq(fixture_apply(&other), ERR_OK);
     expect_digests_equal(&f, &other);
@@ -413,7 +413,7 @@ Test(replay, digests_differ_after_one_changed_byte, .timeout = 60)
 
 /* -- local failures ---------------------------------------------------------------------- */
 
-Test(replay, a_failed_put_is_no_outcome_and_cannot_be_committed, .timeout = 60)
+Test(replay, a_failed_store_write_is_a_local_failure_and_prevents_the_commit, .timeout = 60)
 {
     F;
     fixture_open(&f, 0);
@@ -440,7 +440,7 @@ Test(replay, a_failed_put_is_no_outcome_and_cannot_be_committed, .timeout = 60)
     }
     cr_expect_gt(failures, SAMPLE_LOG);
     expect_digests_equal(&f, &other);
-    expect_whole(&other);
+    expect_consistent(&other);
 }
 
 Test(replay, a_full_map_is_a_local_failure, .timeout = 60)
@@ -459,7 +459,7 @@ Test(replay, a_full_map_is_a_local_failure, .timeout = 60)
     cr_expect_eq(e, ERR_IO);
     cr_expect_eq(store_commit(&f.txn), ERR_IO);
     fixture_reopen(&f);
-    expect_whole(&f);
+    expect_consistent(&f);
 }
 
 /* -- the full consistency check -- */
@@ -589,11 +589,11 @@ static void rot(struct store_txn *t, const struct ids *ids)
     cr_assert_eq(mdb_put(t->view.txn, t->view.env->tables[STORE_OBJECTS], &k, &v, 0), 0);
 }
 
-Test(check, finds_what_is_planted, .timeout = 60)
+Test(check, the_store_check_reports_each_injected_inconsistency, .timeout = 60)
 {
     static const struct {
         void (*plant)(struct store_txn *t, const struct ids *ids);
-        const char *said;
+        const char *message;
     } rows[] = {
         { lose_label, "labels" },
         { move_label, "labels" },
@@ -618,9 +618,9 @@ Test(check, finds_what_is_planted, .timeout = 60)
     ids_init(&ids);
     fixture_keyring(&f, 0);
     DO(objects_create, 1, 1, 2);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     fixture_commit(&f);
-    expect_whole(&f);
+    expect_consistent(&f);
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         FIXTURE_SCOPED other;
         fixture_keyring(&other, 0);
@@ -628,6 +628,6 @@ Test(check, finds_what_is_planted, .timeout = 60)
         cr_assert_eq(fixture_apply(&other), ERR_OK);
         rows[i].plant(other.txn, &ids);
         cr_expect_eq(fixture_check(&other, text, sizeof(text)), ERR_CORRUPT, "row %zu", i);
-        cr_expect_not_null(strstr(text, rows[i].said), "row %zu says: %s", i, text);
+        cr_expect_not_null(strstr(text, rows[i].message), "row %zu says: %s", i, text);
     }
 }

@@ -41,7 +41,7 @@ static struct store_txn *with_bad_row(struct keyring_fixture *f, enum store_tabl
     return t;
 }
 
-Test(keyring_tables, every_kind_is_scrubbed_and_digested)
+Test(keyring_tables, every_table_is_scrubbed_and_digested_as_declared)
 {
     FIXTURE_SCOPED f = { 0 };
     uint8_t empty[DIGEST_SIZE], digest[DIGEST_SIZE];

@@ -162,7 +162,7 @@ Test(keyring_tags, searches_agree_with_a_scan_after_any_commands)
     expect_check(ERR_OK);
 }
 
-Test(keyring_tags, the_rarest_value_decides_the_cost)
+Test(keyring_tags, the_cost_of_a_search_depends_on_its_rarest_value)
 {
     bool found[OBJECTS + 1] = { false };
     for (unsigned n = 1; n <= OBJECTS; n++) {
@@ -176,7 +176,7 @@ Test(keyring_tags, the_rarest_value_decides_the_cost)
     cr_expect(found[200]);
 }
 
-Test(keyring_tags, the_resealer_loses_against_a_change)
+Test(keyring_tags, a_reseal_of_an_object_that_has_changed_adds_no_tags)
 {
     write_object(1, false);
     write_object(1, false);
@@ -218,7 +218,7 @@ static void shorten_tags(void *op)
     ((Ringkeep__ObjectsCreate *)op)->objects[0]->tags.len--;
 }
 
-Test(keyring_tags, tags_of_another_size_are_refused)
+Test(keyring_tags, search_tags_of_the_wrong_size_are_refused)
 {
     send_tags(1, true);
     f.sample.edit = shorten_tags;
@@ -226,7 +226,7 @@ Test(keyring_tags, tags_of_another_size_are_refused)
     cr_expect_eq(fixture_apply(&f), ERR_MALFORMED);
 }
 
-Test(keyring_tags, a_reset_takes_the_index_along)
+Test(keyring_tags, a_keyring_reset_erases_its_search_index)
 {
     write_object(1, true);
     APPLY(keyring_reset, 1, "again", 3, 2);

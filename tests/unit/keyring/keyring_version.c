@@ -10,7 +10,7 @@
 
 #define F FIXTURE_SCOPED f
 #define DO(what, ...) sample_##what(&f.command, &f.sample, ##__VA_ARGS__)
-#define SAY(e) cr_expect_eq(fixture_apply(&f), (e), "%s", err_name(f.last.error))
+#define EXPECT_APPLY(e) cr_expect_eq(fixture_apply(&f), (e), "%s", err_name(f.last.error))
 
 static void know(struct keyring_fixture *f, uint32_t version)
 {
@@ -34,7 +34,7 @@ static uint32_t stamped(struct buf *command)
     return version;
 }
 
-Test(version, a_command_is_of_the_lowest_version_that_has_all_it_holds, .timeout = 60)
+Test(version, a_command_gets_the_lowest_version_that_has_all_its_fields, .timeout = 60)
 {
     F;
     fixture_cluster(&f, 0);
@@ -47,7 +47,7 @@ Test(version, a_command_is_of_the_lowest_version_that_has_all_it_holds, .timeout
 }
 
 /* The appended field 250 is unknown to this build. */
-Test(version, an_older_leader_says_that_the_cluster_is_not_updated, .timeout = 60)
+Test(version, an_older_leader_refuses_a_newer_command_with_a_release_error, .timeout = 60)
 {
     F;
     uint32_t version = 0;
@@ -62,7 +62,7 @@ Test(version, an_older_leader_says_that_the_cluster_is_not_updated, .timeout = 6
     cr_expect_eq(fixture_try(&f, f.index + 1), ERR_VERSION, "in the log it ends the member");
 }
 
-Test(version, a_member_stops_at_a_command_that_only_newer_ones_know, .timeout = 60)
+Test(version, a_member_stops_at_a_log_command_of_a_newer_version, .timeout = 60)
 {
     F;
     fixture_cluster(&f, 0);
@@ -70,10 +70,10 @@ Test(version, a_member_stops_at_a_command_that_only_newer_ones_know, .timeout = 
     cr_expect_eq(fixture_try(&f, f.index + 1), ERR_VERSION);
     cr_expect_eq(store_txn_index(f.txn), f.index, "nothing was refused as an outcome");
     know(&f, SAMPLE_NEXT);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
 }
 
-Test(version, it_rises_and_never_falls, .timeout = 60)
+Test(version, the_cluster_version_can_only_increase, .timeout = 60)
 {
     F;
     fixture_cluster(&f, 0);
@@ -82,23 +82,23 @@ Test(version, it_rises_and_never_falls, .timeout = 60)
     cr_expect_eq(fixture_try(&f, f.index + 1), ERR_VERSION, "above what this member knows");
     know(&f, SAMPLE_NEXT);
     DO(cluster_raise, 1, 1);
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     DO(cluster_raise, 3, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(cluster_raise, 2, 1);
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     cr_expect_eq(cluster_version(&f), 3);
 }
 
-Test(version, it_does_not_rise_over_a_member_that_joined_meanwhile, .timeout = 60)
+Test(version, a_version_raise_is_refused_if_a_member_joined_meanwhile, .timeout = 60)
 {
     F;
     fixture_cluster(&f, 0);
     know(&f, SAMPLE_NEXT);
     DO(membership_put, 2, 15, 0, 4);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(cluster_raise, 2, 1); /* proposed for the previous membership list */
-    SAY(ERR_REFUSED);
+    EXPECT_APPLY(ERR_REFUSED);
     cr_expect_eq(cluster_version(&f), 1);
 }
 
@@ -115,14 +115,14 @@ Test(version, an_older_joiner_is_refused_after_the_raise, .timeout = 60)
     fixture_cluster(&f, 0);
     know(&f, SAMPLE_NEXT);
     DO(cluster_raise, 2, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(membership_put, 2, 15, 0, 4);
-    SAY(ERR_RELEASE);
+    EXPECT_APPLY(ERR_RELEASE);
     f.sample.edit = know_two;
     DO(membership_put, 2, 15, 0, 4);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     DO(membership_put, 3, 7, 8, 0); /* a removal needs no version check */
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
 }
 
 Test(version, an_older_release_does_not_open_the_store, .timeout = 60)
@@ -132,7 +132,7 @@ Test(version, an_older_release_does_not_open_the_store, .timeout = 60)
     fixture_cluster(&f, 0);
     know(&f, SAMPLE_NEXT);
     DO(cluster_raise, 2, 1);
-    SAY(ERR_OK);
+    EXPECT_APPLY(ERR_OK);
     fixture_commit(&f);
     store_close(f.store);
     f.store = NULL;

@@ -13,7 +13,7 @@
 static struct worker_fixture fixture;
 static struct keyring_fixture store;
 static struct buf blob[2], a[2];
-static const uint8_t place[2 * ID_SIZE] = { 2, [ID_SIZE] = 7 }; /* keyring || object */
+static const uint8_t row_key[2 * ID_SIZE] = { 2, [ID_SIZE] = 7 }; /* keyring || object */
 static const struct bytes none;
 
 static void begin(void)
@@ -44,7 +44,7 @@ static void put(struct bytes changed)
     cr_assert_eq(message_pack(&packed, &row, LIMIT_COMMAND), ERR_OK);
     cr_assert_eq(store_begin(store.store, &t), ERR_OK);
     cr_assert_eq(
-        store_txn_put(t, STORE_OBJECTS, bytes_of(place, sizeof(place)), buf_bytes(&packed)),
+        store_txn_put(t, STORE_OBJECTS, bytes_of(row_key, sizeof(row_key)), buf_bytes(&packed)),
         ERR_OK);
     cr_assert_eq(store_commit(&t), ERR_OK);
 }
@@ -53,7 +53,8 @@ static enum err use(unsigned command)
 {
     struct bytes value = { 0 };
     struct store_view *view = fixture_view(&store);
-    cr_assert_eq(store_get(view, STORE_OBJECTS, bytes_of(place, sizeof(place)), &value), ERR_OK);
+    cr_assert_eq(store_get(view, STORE_OBJECTS, bytes_of(row_key, sizeof(row_key)), &value),
+                 ERR_OK);
     Ringkeep__ObjectRow *row = ringkeep__object_row__unpack(NULL, value.size, value.data);
     cr_assert_not_null(row);
     const struct buf stored = { row->blob.data, row->blob.len, row->blob.len };
@@ -76,7 +77,7 @@ Test(store_blobs, an_untouched_blob_works)
 
 /* Only CORE_ATTRIBUTES opens the attribute section, so only it detects a flip there. Signing
  * detects a flip anywhere else. */
-Test(store_blobs, every_flipped_bit_is_refused)
+Test(store_blobs, a_stored_blob_with_any_flipped_bit_is_refused)
 {
     const size_t a_begin = 128;
     const size_t a_end = a_begin + a[1].size + 16;
@@ -89,7 +90,7 @@ Test(store_blobs, every_flipped_bit_is_refused)
     }
 }
 
-Test(store_blobs, every_truncation_is_refused)
+Test(store_blobs, a_stored_blob_truncated_at_any_length_is_refused)
 {
     for (size_t size = 0; size < blob[1].size; size++) {
         put(bytes_of(blob[1].data, size));
@@ -98,7 +99,7 @@ Test(store_blobs, every_truncation_is_refused)
     }
 }
 
-Test(store_blobs, sections_of_two_seals_are_refused)
+Test(store_blobs, a_blob_spliced_from_the_sections_of_two_blobs_is_refused)
 {
     struct buf other[2] = { { 0 } }, other_a[2] = { { 0 } };
     worker_fixture_ec_pair(&fixture, SEAL_CURVE_P256, other, other_a);

@@ -10,7 +10,7 @@
     "rk1-aaaqeayeaudaocajbifqydiob4ibceqtcqkrmfyydenbwha5dypsaijcemsckjrhfausukzmfuxc"             \
     "6mbrgiztinjwg44dsor3hq6t4p2aifbegrcfizduqskkjnge2tspaehdcmrxfyyc4mboge5dcnzzgu"
 
-Test(invite_policies, a_token_of_the_earlier_format_is_read_and_has_none)
+Test(invite_policies, an_invite_token_of_the_older_format_decodes_without_policies)
 {
     struct envelope_token t;
     struct policy_set set;
@@ -22,7 +22,7 @@ Test(invite_policies, a_token_of_the_earlier_format_is_read_and_has_none)
     cr_expect_str_eq(text, OLD_TOKEN);
 }
 
-Test(invite_policies, they_survive_the_token_and_a_cut_token_is_refused)
+Test(invite_policies, policies_round_trip_in_a_token_and_truncated_tokens_are_refused)
 {
     struct envelope_token t = { .count = 1, .address = { "127.0.0.1:1795" } }, back;
     struct policy_set core, got;

@@ -47,7 +47,7 @@ static void fill(struct audit_tree *t, unsigned from, unsigned to)
     }
 }
 
-Test(proto_audit, the_root_is_that_of_the_rfc)
+Test(proto_audit, the_merkle_root_matches_rfc9162)
 {
     struct audit_tree t;
     uint8_t root[AUDIT_HASH], known[AUDIT_HASH];
@@ -64,30 +64,31 @@ Test(proto_audit, the_root_is_that_of_the_rfc)
     }
 }
 
-Test(proto_audit, a_tree_goes_on_by_what_was_added_and_by_nothing_else)
+Test(proto_audit, extending_a_tree_by_subtree_hashes_gives_the_root_of_all_leaves)
 {
     for (unsigned m = 0; m < LEAVES; m += 3) {
         for (unsigned n = m; n < LEAVES; n += 5) {
-            struct audit_tree older, added, whole;
+            struct audit_tree older, added, complete;
             uint8_t a[AUDIT_HASH], b[AUDIT_HASH];
             fill(&older, 0, m);
             fill(&added, m, n);
-            fill(&whole, 0, n);
+            fill(&complete, 0, n);
             const struct bytes nodes = bytes_of(added.node, (size_t)added.used * AUDIT_HASH);
             cr_assert_eq(audit_tree_extend(&older, n, nodes), ERR_OK, "%u to %u", m, n);
             audit_tree_root(&older, a);
-            audit_tree_root(&whole, b);
+            audit_tree_root(&complete, b);
             cr_expect_arr_eq(a, b, sizeof a, "%u to %u", m, n);
         }
     }
 }
 
 /* Computes SUBPROOF(m, D[a:b], complete), as RFC 9162 defines it. */
-static void subproof(unsigned m, unsigned a, unsigned b, bool whole, struct audit_consistency *out)
+static void subproof(
+    unsigned m, unsigned a, unsigned b, bool complete, struct audit_consistency *out)
 {
     unsigned k = 1;
     if (m == b - a) {
-        if (!whole) {
+        if (!complete) {
             tree_hash(a, b, out->hash[out->count++]);
         }
         return;
@@ -96,7 +97,7 @@ static void subproof(unsigned m, unsigned a, unsigned b, bool whole, struct audi
         k *= 2;
     }
     if (m <= k) {
-        subproof(m, a, a + k, whole, out);
+        subproof(m, a, a + k, complete, out);
         tree_hash(a + k, b, out->hash[out->count++]);
     } else {
         subproof(m - k, a + k, b, false, out);
@@ -119,7 +120,7 @@ static void expect_only_this_proof(struct audit_consistency p, uint8_t root[AUDI
     cr_assert_not(audit_consistency_holds(&p, root));
 }
 
-Test(proto_audit, consistency_proofs_are_those_of_the_rfc)
+Test(proto_audit, consistency_proofs_match_rfc9162_and_altered_ones_fail)
 {
     for (unsigned m = 1; m < 35; m++) {
         struct audit_tree older;
@@ -142,7 +143,7 @@ Test(proto_audit, consistency_proofs_are_those_of_the_rfc)
     }
 }
 
-Test(proto_audit, dates_are_read_or_refused)
+Test(proto_audit, valid_dates_are_normalized_to_utc_and_invalid_ones_are_refused)
 {
     static const char *const good[][2] = {
         { "2026", "2026-01-01T00:00:00Z" },
@@ -181,7 +182,7 @@ Test(proto_audit, dates_are_read_or_refused)
     }
 }
 
-Test(proto_audit, peaks_are_as_many_as_the_count_has_bits)
+Test(proto_audit, a_tree_has_one_peak_per_set_bit_of_its_leaf_count)
 {
     struct audit_tree t, back;
     fill(&t, 0, 13);
@@ -194,7 +195,7 @@ Test(proto_audit, peaks_are_as_many_as_the_count_has_bits)
     cr_expect_eq(audit_tree_of_peaks(AUDIT_COUNT, peaks, &back), ERR_MALFORMED);
 }
 
-Test(proto_audit, words_of_classes_come_and_go)
+Test(proto_audit, audit_class_names_are_parsed_and_printed)
 {
     unsigned choice = 0;
     char bad[LIMIT_NAME], text[AUDIT_CHOICE_TEXT];

@@ -161,7 +161,7 @@ Test(audit_order, any_missing_line_is_found_in_any_order, .init = write_logs)
     }
 }
 
-Test(audit_order, a_missing_file_is_found_and_an_archived_start_is_not_damage, .init = write_logs)
+Test(audit_order, a_missing_file_is_damage_unless_it_is_the_first, .init = write_logs)
 {
     struct input gap = { .count = 0 }, tail = { .count = 0 };
     add(&gap, 0, 2 * PER_FILE, LINES);
@@ -173,12 +173,12 @@ Test(audit_order, a_missing_file_is_found_and_an_archived_start_is_not_damage, .
     cr_expect_eq(tail.records, 6);
 }
 
-Test(audit_order, edits_swaps_and_insertions_are_named, .init = write_logs)
+Test(audit_order, edited_swapped_and_inserted_records_are_identified, .init = write_logs)
 {
     static const char edited[] = "{\"n\":4,\"what\":\"y\"}";
-    static const char *const said[] = { "record 4 was edited", "record 5 was moved",
-                                        "record 4 appears twice", "record 4 has no seal",
-                                        "record 4 has no seal" };
+    static const char *const messages[] = { "record 4 was edited", "record 5 was moved",
+                                            "record 4 appears twice", "record 4 has no seal",
+                                            "record 4 has no seal" };
     for (unsigned k = 0; k < 5; k++) {
         struct input in = { .count = 0 };
         add(&in, 0, 0, LINES);
@@ -196,11 +196,12 @@ Test(audit_order, edits_swaps_and_insertions_are_named, .init = write_logs)
             in.line[LINES + 7] = edited;
         }
         cr_expect_eq(verify(&in), ERR_CORRUPT, "case %u", k);
-        cr_expect_not_null(strstr(in.result.problem, said[k]), "case %u: %s", k, in.result.problem);
+        cr_expect_not_null(strstr(in.result.problem, messages[k]), "case %u: %s", k,
+                           in.result.problem);
     }
 }
 
-Test(audit_order, two_seals_of_one_number_are_a_fork, .init = write_logs)
+Test(audit_order, different_seals_with_the_same_number_are_reported, .init = write_logs)
 {
     struct input in = { .count = 0 };
     struct audit_seal s;

@@ -67,7 +67,7 @@ Test(proto_envelope, known_pin_envelopes_open_and_seal_to_the_same_bytes)
     }
 }
 
-Test(proto_envelope, the_hsm_so_seals_to_ak_before_there_is_a_cluster)
+Test(proto_envelope, the_hsm_so_seals_to_the_core_key_before_a_cluster_exists)
 {
     json_t *c = vector_section("pin_envelope_hsm_so");
     const uint8_t *context = vector_fixed(c, "ctx", ENVELOPE_PIN_CONTEXT);
@@ -81,7 +81,7 @@ Test(proto_envelope, the_hsm_so_seals_to_ak_before_there_is_a_cluster)
     expect_pin_seal(c, vector_key("AK_priv"), &p);
 }
 
-Test(proto_envelope, every_negative_pin_case_gets_its_verdict)
+Test(proto_envelope, every_invalid_pin_envelope_vector_gives_its_expected_error)
 {
     json_t *c = NULL;
     size_t i = 0;
@@ -116,7 +116,7 @@ Test(proto_envelope, every_flipped_bit_of_a_pin_envelope_is_refused)
     }
 }
 
-Test(proto_envelope, pins_fit_their_command)
+Test(proto_envelope, each_envelope_command_requires_its_own_set_of_passwords)
 {
     struct envelope_pin p, q;
     uint8_t pub[32], context[ENVELOPE_PIN_CONTEXT] = { 0 }, out[ENVELOPE_PIN];
@@ -154,7 +154,7 @@ static enum err open_import(struct bytes envelope,
     return envelope_import_open(envelope, k, context, out, size);
 }
 
-Test(proto_envelope, a_key_is_imported_in_two_halves)
+Test(proto_envelope, import_envelopes_match_the_known_answers)
 {
     json_t *v = vector_section("import_envelope"), *c = NULL;
     const struct bytes known = vector_hex(v, "envelope"), material = vector_hex(v, "material");
@@ -182,7 +182,7 @@ Test(proto_envelope, a_key_is_imported_in_two_halves)
                  ERR_MALFORMED);
 }
 
-Test(proto_envelope, imports_have_at_most_16_kib)
+Test(proto_envelope, imported_key_material_is_limited_to_16_kib)
 {
     static uint8_t material[LIMIT_IMPORT_MATERIAL + 1], sealed[ENVELOPE_IMPORT_MAX + 1],
         opened[ENVELOPE_IMPORT_MAX];
@@ -205,7 +205,7 @@ Test(proto_envelope, imports_have_at_most_16_kib)
     cr_expect_eq(size, 0);
 }
 
-Test(proto_envelope, a_value_is_revealed_to_ts_and_request_id)
+Test(proto_envelope, a_revealed_value_is_bound_to_the_session_secret_and_request_id)
 {
     json_t *v = vector_section("reveal");
     const uint8_t *ts = vector_fixed(v, "ts", 32), *id = vector_fixed(v, "request_id", ID_SIZE);
@@ -234,7 +234,7 @@ static struct envelope_pinned pinned_of(json_t *p)
     return out;
 }
 
-Test(proto_envelope, the_known_statement_and_list)
+Test(proto_envelope, the_signed_login_key_and_identity_list_match_the_known_answers)
 {
     json_t *v = vector_section("login_key");
     const uint8_t *cluster = vector_key("cluster_id"), *id = vector_fixed(v, "ID_priv", 32);
@@ -268,7 +268,7 @@ Test(proto_envelope, the_known_statement_and_list)
     cr_expect_eq(chosen.lk_version, p.lk_version);
 }
 
-Test(proto_envelope, a_changed_list_counts_by_the_word_of_a_pinned_member)
+Test(proto_envelope, a_changed_identity_list_needs_the_signature_of_a_pinned_member)
 {
     json_t *v = vector_section("login_key");
     const uint8_t *cluster = vector_key("cluster_id");
@@ -291,7 +291,7 @@ Test(proto_envelope, a_changed_list_counts_by_the_word_of_a_pinned_member)
                  ERR_REFUSED);
 }
 
-Test(proto_envelope, which_login_key_a_client_takes)
+Test(proto_envelope, a_client_accepts_or_refuses_each_login_key_vector_as_expected)
 {
     json_t *c = NULL;
     size_t n = 0;
@@ -320,7 +320,7 @@ struct three {
 
 static void make_three(struct three *t)
 {
-    uint8_t *encoded = vector_room(ENVELOPE_IDENTITIES_MAX);
+    uint8_t *encoded = vector_arena_alloc(ENVELOPE_IDENTITIES_MAX);
     memset(t, 0, sizeof(*t));
     t->pinned.lk_version = 1000;
     t->pinned.identities.membership_version = 5;
@@ -336,7 +336,7 @@ static void make_three(struct three *t)
 static struct bytes statement(
     const struct three *t, unsigned signer, uint64_t version, uint64_t time, uint8_t first)
 {
-    uint8_t *out = vector_room(ENVELOPE_LOGIN_KEY);
+    uint8_t *out = vector_arena_alloc(ENVELOPE_LOGIN_KEY);
     const uint8_t pub[32] = { first };
     const uint8_t *member = t->pinned.identities.row[signer].member_id;
     cr_assert_eq(envelope_login_key_sign(pub, version, time, member, vector_key("cluster_id"),
@@ -345,7 +345,7 @@ static struct bytes statement(
     return bytes_of(out, ENVELOPE_LOGIN_KEY);
 }
 
-Test(proto_envelope, three_members_or_more_need_two_signers)
+Test(proto_envelope, a_new_login_key_needs_two_signers_if_three_members_are_pinned)
 {
     struct three t;
     struct envelope_chosen chosen;
@@ -398,7 +398,7 @@ Test(proto_envelope, a_login_key_version_in_the_future_is_accepted_and_never_rol
     }
 }
 
-Test(proto_envelope, what_a_client_pins_after_a_login)
+Test(proto_envelope, a_client_pins_the_login_key_only_after_a_valid_login_reply)
 {
     json_t *v = vector_section("login_reply"), *c = NULL;
     json_t *lk = vector_section("login_key");
@@ -442,7 +442,7 @@ static struct envelope_token some_token(unsigned count)
     return t;
 }
 
-Test(proto_envelope, an_invite_token_comes_back_as_it_was)
+Test(proto_envelope, an_invite_token_survives_an_encoding_round_trip)
 {
     char text[ENVELOPE_TOKEN_TEXT];
     for (unsigned count = 1; count <= ENVELOPE_TOKEN_ADDRESSES; count++) {
@@ -508,7 +508,7 @@ Test(proto_envelope, token_addresses_are_host_and_port)
     cr_expect(bytes_all_zero(bytes_of(&t, sizeof(t))));
 }
 
-Test(proto_envelope, words_go_both_ways)
+Test(proto_envelope, the_word_encoding_round_trips_and_rejects_malformed_text)
 {
     json_t *c = NULL;
     size_t i = 0;

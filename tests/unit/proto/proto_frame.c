@@ -34,7 +34,7 @@ Test(frame, round_trip_keeps_type_request_and_payload, .timeout = 10)
     message_drop(&arena);
 }
 
-Test(frame, any_cut_is_incomplete_and_never_read, .timeout = 10)
+Test(frame, a_truncated_frame_consumes_no_input, .timeout = 10)
 {
     BUF_SCOPED out = { 0 };
     append_hello(&out);
@@ -78,7 +78,7 @@ Test(frame, unknown_fields_and_flags_are_malformed, .timeout = 10)
 }
 
 /* Fields that a newer release adds to a message must not break this release's connection. */
-Test(frame, what_a_newer_release_reports_besides_is_left_out, .timeout = 10)
+Test(frame, lenient_unpacking_ignores_the_fields_of_a_newer_release, .timeout = 10)
 {
     const uint8_t more[] = {
         0x08, 1, 0x10, 7, 0xd0, 0x0f, 1, 0xda, 0x0f, 2, 'o', 'k'
@@ -98,7 +98,7 @@ Test(frame, what_a_newer_release_reports_besides_is_left_out, .timeout = 10)
         ERR_MALFORMED, "what is required is missing");
 }
 
-Test(frame, a_dropped_message_leaves_nothing_in_the_pool, .timeout = 10)
+Test(frame, a_dropped_message_is_wiped_before_its_memory_is_reused, .timeout = 10)
 {
     uint8_t data[3000];
     memset(data, 0xa5, sizeof(data));
@@ -113,7 +113,8 @@ Test(frame, a_dropped_message_leaves_nothing_in_the_pool, .timeout = 10)
         cr_assert_eq(message_unpack(reply.base.descriptor, buf_bytes(&packed), &arena, &message),
                      ERR_OK);
         message_drop(&arena);
-        for (size_t block = 1024; block <= 16384; block *= 2) { /* one of these sizes reuses the arena */
+        for (size_t block = 1024; block <= 16384;
+             block *= 2) { /* one of these sizes reuses the arena */
             SECRET_SCOPED reused = { 0 };
             cr_assert_eq(secret_alloc(&reused, block - 16), ERR_OK);
             cr_assert(bytes_all_zero(bytes_of(reused.data, reused.size)));
@@ -154,7 +155,7 @@ Test(template, put_keeps_order_and_replaces, .timeout = 10)
     cr_expect_eq(template_check(buf_bytes(&list)), ERR_OK);
 }
 
-Test(template, disorder_duplicates_and_cuts_are_malformed, .timeout = 10)
+Test(template, unsorted_duplicate_and_truncated_attributes_are_malformed, .timeout = 10)
 {
     uint8_t two[20] = { 0 };
     put_u32(two, 5);

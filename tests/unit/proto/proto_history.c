@@ -56,7 +56,7 @@ static bool signs_alone(char member)
     return !envelope_needs_two_signers(&pins);
 }
 
-Test(proto_history, all_members_are_replaced_in_turn)
+Test(proto_history, a_client_follows_a_history_in_which_every_member_is_replaced)
 {
     sign(2, "bcd", "bcd");
     sign(3, "cd", "c");
@@ -69,7 +69,7 @@ Test(proto_history, all_members_are_replaced_in_turn)
     cr_expect_eq(follow("abc", true), 4);
 }
 
-Test(proto_history, one_member_of_three_changes_nothing)
+Test(proto_history, one_signer_of_three_pinned_members_cannot_advance_the_history)
 {
     const size_t signer = ID_SIZE + ENVELOPE_IDENTITIES_SIGNATURE;
     sign(2, "axy", "xay");
@@ -78,7 +78,7 @@ Test(proto_history, one_member_of_three_changes_nothing)
     cr_expect_eq(follow("abc", false), 1, "not by signing twice either");
 }
 
-Test(proto_history, a_short_list_of_the_past_gives_no_power_over_a_new_key)
+Test(proto_history, a_short_intermediate_list_lets_no_single_member_sign_a_new_key)
 {
     sign(2, "ab", "ab");
     sign(3, "bxy", "bxy");
@@ -90,7 +90,7 @@ Test(proto_history, a_short_list_of_the_past_gives_no_power_over_a_new_key)
     cr_expect_eq(follow("abc", false), 3);
 }
 
-Test(proto_history, the_oldest_lists_are_dropped)
+Test(proto_history, a_full_history_drops_its_oldest_membership_lists)
 {
     for (uint64_t version = 2; version <= 50; version++) {
         sign(version, "abc", "abca");

@@ -12,7 +12,7 @@ TestSuite(proto_password, .timeout = 60);
         (const uint8_t *)(text), sizeof(text) - 1                                                  \
     }
 
-Test(proto_password, invisible_bytes_of_a_file_became_part_of_the_password)
+Test(proto_password, normalization_strips_line_endings_and_boms_and_decodes_utf16)
 {
     static const struct {
         struct bytes given;
@@ -40,7 +40,7 @@ Test(proto_password, invisible_bytes_of_a_file_became_part_of_the_password)
     }
 }
 
-Test(proto_password, a_text_that_no_password_holds_is_none)
+Test(proto_password, normalizing_an_overlong_password_yields_nothing)
 {
     uint8_t given[2 * LIMIT_PASSWORD + 4], out[LIMIT_PASSWORD];
     memset(given, 'x', sizeof given);
@@ -51,7 +51,7 @@ Test(proto_password, a_text_that_no_password_holds_is_none)
     cr_expect_eq(password_text(bytes_of(given, 2 + 2 * 86), out), 0);
 }
 
-Test(proto_password, a_new_one_has_nothing_that_nobody_sees)
+Test(proto_password, a_new_password_must_not_contain_invisible_characters)
 {
     static const struct bytes bad[] = {
         GIVEN("sec\ret"),
@@ -83,7 +83,7 @@ static void expect_forms(struct bytes given, unsigned count, const struct bytes 
     }
 }
 
-Test(proto_password, forms_are_the_text_the_bytes_and_what_a_file_once_gave)
+Test(proto_password, candidate_forms_are_the_normalized_raw_and_legacy_passwords)
 {
     static const struct bytes plain[] = { GIVEN("secret") };
     static const struct bytes line[] = { GIVEN("secret"), GIVEN("secret\n") };

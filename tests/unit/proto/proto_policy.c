@@ -8,7 +8,7 @@
 
 #define TIMEOUT .timeout = 60
 
-Test(proto_policy, every_row_is_one_of_a_number_and_within_its_bounds, TIMEOUT)
+Test(proto_policy, every_policy_has_a_unique_number_and_a_default_within_its_range, TIMEOUT)
 {
     size_t count = 0;
     const struct policy_row *rows = policy_rows(&count);
@@ -22,7 +22,7 @@ Test(proto_policy, every_row_is_one_of_a_number_and_within_its_bounds, TIMEOUT)
     }
 }
 
-Test(proto_policy, a_value_is_set_only_where_the_row_allows_it, TIMEOUT)
+Test(proto_policy, unknown_unsupported_and_out_of_range_policies_are_refused, TIMEOUT)
 {
     struct policy_set hsm;
     policy_set_initial(POLICY_OF_HSM, &hsm);
@@ -48,7 +48,7 @@ Test(proto_policy, an_hsm_policy_limits_the_matching_keyring_policy, TIMEOUT)
     cr_expect_eq(policy_check(POLICY_OF_KEYRING, POLICY_NON_FIPS, 0, &hsm), ERR_OK);
 }
 
-Test(proto_policy, destruction_follows_the_direction_of_the_row, TIMEOUT)
+Test(proto_policy, whether_a_policy_change_is_destructive_depends_on_its_direction, TIMEOUT)
 {
     const struct policy_row *up = policy_find(POLICY_OF_HSM, POLICY_HSM_SO_RESET);
     const struct policy_row *both = policy_find(POLICY_OF_HSM, POLICY_HSM_NON_FIPS);
@@ -58,7 +58,7 @@ Test(proto_policy, destruction_follows_the_direction_of_the_row, TIMEOUT)
     cr_expect(policy_destroys(both, 1, 0));
 }
 
-Test(proto_policy, roles_have_names_both_ways, TIMEOUT)
+Test(proto_policy, role_names_and_numbers_round_trip, TIMEOUT)
 {
     for (unsigned role = ROLE_PUBLIC; role < ROLE_COUNT; role++) {
         cr_assert_not_null(role_name(role));

@@ -30,7 +30,7 @@ static struct stc_handshake side(int seed)
     return h;
 }
 
-Test(proto_stc, the_handshake_is_as_known_and_every_byte_counts)
+Test(proto_stc, the_handshake_matches_the_known_answers_and_rejects_modified_bytes)
 {
     struct stc_handshake client = side(1), core = side(2);
     const struct stc_handshake identity = side(4);
@@ -69,7 +69,7 @@ Test(proto_stc, the_handshake_is_as_known_and_every_byte_counts)
     expect_known(bytes_of(&keys[1], sizeof keys[1]), known_keys);
 }
 
-Test(proto_stc, messages_are_as_known_and_every_byte_counts)
+Test(proto_stc, messages_match_the_known_answers_and_modified_requests_are_rejected)
 {
     static const uint8_t object[STC_OBJECT_SIZE] = "0123456789abcdef";
     const struct stc_request request = {
@@ -107,7 +107,7 @@ Test(proto_stc, messages_are_as_known_and_every_byte_counts)
     aead_close(a);
 }
 
-Test(proto_stc, a_slow_request_stays_valid_but_none_is_taken_twice)
+Test(proto_stc, the_replay_window_accepts_a_slow_request_but_no_duplicate)
 {
     struct stc_window w = { 0 };
     cr_expect(stc_window_take(&w, 1, 1000000));
@@ -117,7 +117,7 @@ Test(proto_stc, a_slow_request_stays_valid_but_none_is_taken_twice)
     cr_expect_not(stc_window_take(&w, STC_SLOTS, 1));
 }
 
-Test(proto_stc, every_request_of_a_session_has_a_plan)
+Test(proto_stc, every_session_request_has_a_row_in_the_stc_request_table)
 {
     for (unsigned type = 1; type < FRAME_ADMIN; type++) {
         const struct op_row *row = dispatch_find(type);
@@ -129,7 +129,7 @@ Test(proto_stc, every_request_of_a_session_has_a_plan)
     }
 }
 
-Test(proto_stc, outside_a_channel_nothing_returns_data)
+Test(proto_stc, an_stc_session_gets_no_data_outside_its_channel)
 {
     static const uint8_t client[32] = { 1 };
     const struct stc_session secure = { true, 0, ROLE_KRCO, client },
@@ -149,7 +149,7 @@ Test(proto_stc, outside_a_channel_nothing_returns_data)
                  ERR_POLICY);
 }
 
-Test(proto_stc, identities_are_bounded)
+Test(proto_stc, the_number_of_stc_client_identities_is_limited)
 {
     static struct record r;
     uint8_t client[32] = { 0 };
@@ -160,7 +160,7 @@ Test(proto_stc, identities_are_bounded)
     }
 }
 
-Test(proto_stc, generations_and_handles_survive_growth)
+Test(proto_stc, known_object_generations_and_handles_survive_table_growth)
 {
     struct stc_known k = { 0 };
     uint8_t id[ID_SIZE] = { 0 };

@@ -65,7 +65,7 @@ static bool merges_correctly(const struct key_state *a,
            k.flags == settings->flags && k.min_decryption <= settings->min_decryption;
 }
 
-Test(stored, a_merge_is_valid_and_repeatable_and_loses_no_version)
+Test(stored, a_key_state_merge_is_valid_idempotent_and_loses_no_version)
 {
     struct key_state a, b;
     unsigned merges = 0;
@@ -95,7 +95,7 @@ Test(stored, different_instances_and_distant_versions_do_not_merge)
     cr_expect_eq(key_state_merge(&a, &b, STORED_RESTORE, &out), ERR_CONFLICT);
 }
 
-Test(stored, a_label_does_not_make_a_record)
+Test(stored, a_named_record_needs_the_derived_id_and_must_be_a_private_data_object)
 {
     BUF_SCOPED a = { 0 };
     uint8_t id[ID_SIZE], other[ID_SIZE] = { 1 };

@@ -42,7 +42,7 @@ static void take_all(struct frames *f, unsigned *next)
     cr_expect_eq(e, ERR_NOTFOUND);
 }
 
-Test(stream, delegation_chunks_of_any_size_give_the_same_frames, .timeout = 20)
+Test(stream, input_chunks_of_any_size_give_the_same_frames, .timeout = 20)
 {
     BUF_SCOPED all = { 0 };
     append_frames(&all);
@@ -61,7 +61,7 @@ Test(stream, delegation_chunks_of_any_size_give_the_same_frames, .timeout = 20)
     }
 }
 
-Test(stream, reading_exactly_what_is_missing_takes_no_byte_of_what_follows, .timeout = 10)
+Test(stream, frames_missing_never_asks_for_bytes_of_the_next_frame, .timeout = 10)
 {
     BUF_SCOPED all = { 0 };
     append_frames(&all);
@@ -71,11 +71,11 @@ Test(stream, reading_exactly_what_is_missing_takes_no_byte_of_what_follows, .tim
     for (unsigned n = 1; n <= FRAMES; n++) {
         const size_t begin = at;
         while (frames_next(&f, &frame) == ERR_NOTFOUND) {
-            uint8_t *room = NULL;
+            uint8_t *buffer = NULL;
             const size_t size = frames_missing(&f);
             cr_assert(size > 0 && size <= all.size - at);
-            cr_assert_eq(frames_reserve(&f, size, &room), ERR_OK);
-            memcpy(room, all.data + at, size);
+            cr_assert_eq(frames_reserve(&f, size, &buffer), ERR_OK);
+            memcpy(buffer, all.data + at, size);
             frames_commit(&f, size);
             at += size;
         }
@@ -85,7 +85,7 @@ Test(stream, reading_exactly_what_is_missing_takes_no_byte_of_what_follows, .tim
     frames_drop(&f);
 }
 
-Test(stream, a_frame_that_was_not_taken_comes_again, .timeout = 10)
+Test(stream, a_frame_that_is_put_back_is_delivered_again, .timeout = 10)
 {
     BUF_SCOPED all = { 0 };
     append_frames(&all);
@@ -103,15 +103,15 @@ Test(stream, a_frame_that_was_not_taken_comes_again, .timeout = 10)
     frames_drop(&f);
 }
 
-Test(stream, what_was_given_out_is_wiped, .timeout = 10)
+Test(stream, consumed_frames_are_wiped_from_the_buffer, .timeout = 10)
 {
     BUF_SCOPED all = { 0 };
     append_frames(&all);
     struct frames f = { .limit = LIMIT, .idle = SIZE_MAX };
     unsigned next = 1;
-    uint8_t *room = NULL;
-    cr_assert_eq(frames_reserve(&f, all.size, &room), ERR_OK);
-    memcpy(room, all.data, all.size);
+    uint8_t *buffer = NULL;
+    cr_assert_eq(frames_reserve(&f, all.size, &buffer), ERR_OK);
+    memcpy(buffer, all.data, all.size);
     frames_commit(&f, all.size - 1);
     take_all(&f, &next);
     cr_assert_eq(next, FRAMES);
@@ -121,7 +121,7 @@ Test(stream, what_was_given_out_is_wiped, .timeout = 10)
     frames_drop(&f);
 }
 
-Test(stream, raw_bytes_after_a_frame_are_the_rest, .timeout = 10)
+Test(stream, raw_bytes_after_a_frame_remain_available, .timeout = 10)
 {
     BUF_SCOPED all = { 0 };
     struct frames f = { .limit = LIMIT };
@@ -136,7 +136,7 @@ Test(stream, raw_bytes_after_a_frame_are_the_rest, .timeout = 10)
     cr_expect_eq(f.kept.capacity, 0, "nothing waits, and no memory is kept");
 }
 
-Test(stream, bad_and_endless_input_is_refused, .timeout = 10)
+Test(stream, an_oversized_frame_and_unbounded_buffering_are_refused, .timeout = 10)
 {
     uint8_t head[FRAME_HEAD] = { 0 };
     struct frame frame = { 0 };
@@ -147,10 +147,10 @@ Test(stream, bad_and_endless_input_is_refused, .timeout = 10)
     cr_expect_eq(frames_missing(&f), 0);
     frames_drop(&f);
 
-    uint8_t *room = NULL;
-    cr_assert_eq(frames_reserve(&f, LIMIT, &room), ERR_OK);
+    uint8_t *buffer = NULL;
+    cr_assert_eq(frames_reserve(&f, LIMIT, &buffer), ERR_OK);
     frames_commit(&f, LIMIT);
-    cr_expect_eq(frames_reserve(&f, FRAMES_AHEAD, &room), ERR_OK);
-    cr_expect_eq(frames_reserve(&f, FRAMES_AHEAD + 1, &room), ERR_TOO_LARGE);
+    cr_expect_eq(frames_reserve(&f, FRAMES_AHEAD, &buffer), ERR_OK);
+    cr_expect_eq(frames_reserve(&f, FRAMES_AHEAD + 1, &buffer), ERR_TOO_LARGE);
     frames_drop(&f);
 }

@@ -44,7 +44,7 @@ static void must_check(const char *path, struct log_check *c)
     cr_assert_eq(log_check(path, c), ERR_OK);
 }
 
-Test(log_check, a_log_that_libraft_wrote_is_whole)
+Test(log_check, a_log_that_libraft_wrote_passes_the_check)
 {
     struct raft_net n;
     struct log_check c;
@@ -93,7 +93,7 @@ static bool is_evaluated(const char *name, long at)
 }
 
 /* Flips up to 60 evenly spaced bytes of each file, one at a time. */
-Test(log_check, a_flipped_byte_is_found_wherever_it_lies)
+Test(log_check, a_flipped_byte_in_any_segment_or_snapshot_is_detected)
 {
     struct raft_net n;
     struct log_check c;
@@ -125,7 +125,7 @@ Test(log_check, a_flipped_byte_is_found_wherever_it_lies)
     raft_net_close(&n);
 }
 
-Test(log_check, a_directory_without_a_log_has_no_problems_and_none_is_an_error)
+Test(log_check, an_empty_log_directory_passes_and_a_missing_one_is_an_error)
 {
     struct log_check c;
     char dir[] = "/tmp/ringkeep-check-XXXXXX";

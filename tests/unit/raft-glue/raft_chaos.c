@@ -77,7 +77,7 @@ static void forget_flights(struct client *c, unsigned owner)
     }
 }
 
-static void harm(struct client *c)
+static void inject_fault(struct client *c)
 {
     struct raft_net *n = c->net;
     const unsigned i = (unsigned)generate(c, MEMBERS);
@@ -137,7 +137,7 @@ static void run(uint64_t seed)
             propose_some(&c);
             raft_net_run(&n, 5);
         }
-        harm(&c);
+        inject_fault(&c);
         if (generate(&c, 3) == 0) {
             raft_net_run(&n, (unsigned)generate(&c, 500));
             heal(&c);
@@ -160,7 +160,7 @@ Test(raft_chaos, acknowledged_commands_survive_seed_2)
     run(2);
 }
 
-Test(raft_chaos, acknowledged_commands_survive_a_seed_of_the_environment)
+Test(raft_chaos, acknowledged_commands_survive_with_the_seed_from_the_environment)
 {
     const char *seed = getenv("RAFT_CHAOS_SEED");
     run(seed == NULL ? 3 : strtoul(seed, NULL, 10));

@@ -14,7 +14,7 @@
 
 TestSuite(raft_log_files, .timeout = 60);
 
-Test(raft_log_files, checksums_are_libraft_s_at_every_size_and_place)
+Test(raft_log_files, the_crc32_replacement_matches_libraft_at_every_size_and_alignment)
 {
     static uint8_t text[4096];
     uint32_t state = 1;
@@ -31,7 +31,7 @@ Test(raft_log_files, checksums_are_libraft_s_at_every_size_and_place)
 }
 
 /* The second size is not block-aligned, so it cannot be written with O_DIRECT. */
-Test(raft_log_files, a_file_is_filled_and_its_descriptor_stays_as_it_was)
+Test(raft_log_files, preallocation_zero_fills_the_file_and_keeps_the_descriptor_flags)
 {
     static const off_t sizes[] = { (off_t)3 * 1024 * 1024 + 4096, 70001 };
     for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
@@ -50,7 +50,7 @@ Test(raft_log_files, a_file_is_filled_and_its_descriptor_stays_as_it_was)
     cr_expect_eq(__wrap_UvOsFallocate(-1, 0, 4096), -EBADF);
 }
 
-Test(raft_log_files, every_context_ends_though_more_come_than_there_are_threads_for)
+Test(raft_log_files, all_aio_contexts_are_destroyed_even_if_they_outnumber_the_threads)
 {
     aio_context_t context[2 * LIMIT_LOG_FILES_ENDING] = { 0 };
     const size_t count = sizeof context / sizeof context[0];

@@ -20,7 +20,7 @@ static bool all_visible(struct raft_net *n, void *arg)
     return true;
 }
 
-Test(raft_membership, a_barrier_on_an_idle_cluster_moves_visible_everywhere_within_a_second)
+Test(raft_membership, a_barrier_on_an_idle_cluster_is_visible_everywhere_within_a_second)
 {
     struct raft_net n;
     raft_net_open(&n, 3, false);
@@ -37,7 +37,7 @@ Test(raft_membership, a_barrier_on_an_idle_cluster_moves_visible_everywhere_with
     raft_net_close(&n);
 }
 
-Test(raft_membership, visible_reaches_the_end_right_after_an_election)
+Test(raft_membership, the_last_log_entry_becomes_visible_right_after_an_election)
 {
     struct raft_net n;
     raft_net_open(&n, 3, false);
@@ -48,7 +48,7 @@ Test(raft_membership, visible_reaches_the_end_right_after_an_election)
     raft_net_close(&n);
 }
 
-Test(raft_membership, readers_of_one_turn_share_a_barrier)
+Test(raft_membership, barrier_requests_in_one_loop_iteration_share_a_log_entry)
 {
     enum { COUNT = 100 };
     struct raft_net n;
@@ -88,7 +88,7 @@ Test(raft_membership, an_idle_cluster_appends_nothing_and_runs_nothing)
     raft_net_close(&n);
 }
 
-Test(raft_membership, a_cut_off_leader_gives_no_barrier)
+Test(raft_membership, a_barrier_fails_on_an_isolated_leader)
 {
     struct raft_net n;
     struct raft_net_answer a = { 0 };
@@ -125,7 +125,7 @@ Test(raft_membership, waiting_ends_when_the_index_is_committed_in_the_store)
     raft_net_close(&n);
 }
 
-Test(raft_membership, waiting_has_a_time_limit_and_a_bound)
+Test(raft_membership, index_waiters_time_out_and_are_limited_in_number)
 {
     struct raft_net n;
     struct raft_net_answer a = { 0 };
@@ -195,7 +195,7 @@ Test(raft_membership, a_fourth_member_is_added_as_standby_made_voter_and_removed
     raft_net_close(&n);
 }
 
-Test(raft_membership, changes_go_one_at_a_time_and_repeats_are_harmless)
+Test(raft_membership, membership_changes_run_one_at_a_time_and_are_idempotent)
 {
     struct raft_net n;
     struct raft_net_answer a = { 0 }, b = { 0 };
@@ -218,7 +218,7 @@ Test(raft_membership, changes_go_one_at_a_time_and_repeats_are_harmless)
     raft_net_close(&n);
 }
 
-Test(raft_membership, the_last_voter_stays)
+Test(raft_membership, the_last_voter_cannot_be_removed_or_demoted)
 {
     struct raft_net n;
     struct raft_net_answer a = { 0 };
@@ -231,7 +231,7 @@ Test(raft_membership, the_last_voter_stays)
 
 /* A sole voter becomes leader and applies its log during startup, so its newest configuration must
  * not remain marked as uncommitted. */
-Test(raft_membership, b12_an_only_voter_that_starts_again_takes_new_members)
+Test(raft_membership, b12_a_restarted_sole_voter_can_add_members)
 {
     struct raft_net n;
     struct raft_net_answer a = { 0 };
@@ -261,7 +261,7 @@ Test(raft_membership, a_leader_can_remove_itself)
     raft_net_close(&n);
 }
 
-Test(raft_membership, a_change_at_a_cut_off_leader_has_an_unknown_outcome)
+Test(raft_membership, a_membership_change_at_an_isolated_leader_has_an_unknown_outcome)
 {
     struct raft_net n;
     struct raft_net_answer a = { 0 };
@@ -304,7 +304,7 @@ Test(raft_membership, b12_a_change_that_was_never_committed_is_rolled_back_after
     raft_net_close(&n);
 }
 
-Test(raft_membership, bootstrap_only_once)
+Test(raft_membership, a_replica_cannot_be_bootstrapped_twice)
 {
     struct raft_net n;
     raft_net_open(&n, 1, false);
@@ -331,7 +331,7 @@ static bool has_heard_since(struct raft_net *n, void *arg)
 
 /* The election timeout is long because all members share one thread. A short one would cause
  * needless elections on a slow machine. */
-Test(raft_membership, a_follower_whose_applier_is_behind_keeps_its_leader_and_its_bound)
+Test(raft_membership, a_follower_with_a_slow_applier_stops_appending_but_keeps_its_leader)
 {
     enum { COUNT = 700 }; /* at 64 KB each, more than LIMIT_APPLY_QUEUE */
     struct raft_net n;
@@ -364,7 +364,7 @@ static bool leads_no_more(struct raft_net *n, void *arg)
     return raft_net_status(n, *(unsigned *)arg).role != REPLICA_LEADER;
 }
 
-Test(raft_membership, leadership_goes_to_the_one_that_was_asked_and_proposals_come_through_first)
+Test(raft_membership, a_leadership_transfer_finishes_proposals_and_elects_its_target)
 {
     enum { COUNT = 20 };
     struct raft_net n;
@@ -394,7 +394,7 @@ Test(raft_membership, leadership_goes_to_the_one_that_was_asked_and_proposals_co
     raft_net_close(&n);
 }
 
-Test(raft_membership, a_hand_over_to_one_that_is_cut_off_ends_in_time_and_the_leader_leads_on)
+Test(raft_membership, a_transfer_to_an_isolated_member_times_out_and_the_leader_stays)
 {
     struct raft_net n;
     struct raft_net_answer a, handed = { 0 };
@@ -415,7 +415,7 @@ Test(raft_membership, a_hand_over_to_one_that_is_cut_off_ends_in_time_and_the_le
     raft_net_close(&n);
 }
 
-Test(raft_membership, a_follower_without_room_takes_no_entries_and_catches_up_once_it_has_some)
+Test(raft_membership, a_follower_without_disk_space_refuses_entries_and_catches_up_later)
 {
     struct raft_net n;
     struct raft_net_answer a;
@@ -436,7 +436,7 @@ Test(raft_membership, a_follower_without_room_takes_no_entries_and_catches_up_on
     raft_net_close(&n);
 }
 
-Test(raft_membership, a_leader_without_room_takes_no_proposal)
+Test(raft_membership, a_leader_without_disk_space_refuses_proposals)
 {
     struct raft_net n;
     struct raft_net_answer a = { 0 };

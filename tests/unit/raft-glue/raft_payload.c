@@ -17,7 +17,7 @@
 
 TestSuite(raft_payload, .timeout = 60);
 
-Test(raft_payload, has_the_layout_of_the_header)
+Test(raft_payload, a_payload_has_the_documented_byte_layout)
 {
     uint8_t out[40];
     static const uint8_t expected[24] = { 0x2a, 0, 0, 0, 0, 0, 0,   0,   3,  0,
@@ -30,7 +30,7 @@ Test(raft_payload, has_the_layout_of_the_header)
     cr_assert_eq(out[24], 0xee);
 }
 
-Test(raft_payload, reads_back_every_size)
+Test(raft_payload, payloads_round_trip_and_a_wrong_index_or_length_is_refused)
 {
     uint8_t data[64], out[96];
     memset(data, 0x77, sizeof(data));
@@ -48,7 +48,7 @@ Test(raft_payload, reads_back_every_size)
     }
 }
 
-Test(raft_payload, refuses_a_claimed_size_that_does_not_fit)
+Test(raft_payload, a_payload_with_an_oversized_length_or_nonzero_padding_is_refused)
 {
     uint8_t out[32] = { 1 };
     struct bytes c;
@@ -60,7 +60,7 @@ Test(raft_payload, refuses_a_claimed_size_that_does_not_fit)
     cr_assert_eq(payload_read(bytes_of(out, 32), 1, &c), ERR_CORRUPT);
 }
 
-Test(raft_payload, an_entry_with_another_index_ends_the_member, .exit_code = 70)
+Test(raft_payload, an_entry_applied_at_the_wrong_index_is_fatal, .exit_code = 70)
 {
     struct raft_net n;
     uint8_t payload[32];
@@ -164,7 +164,7 @@ static enum err start_on(const char *raft_dir, const char *store_dir, char *text
     return e;
 }
 
-Test(raft_payload, a_log_with_another_index_does_not_start)
+Test(raft_payload, a_replica_does_not_start_if_a_log_entry_has_the_wrong_index)
 {
     char dir[] = "/tmp/ringkeep-log-XXXXXX", raft_dir[64], store_dir[64], text[256];
     cr_assert_not_null(mkdtemp(dir));

@@ -12,7 +12,7 @@ static void ask(struct raft_net *n, unsigned i, struct raft_net_answer *a)
     cr_assert_eq(replica_read_index(n->nodes[i].replica, raft_net_index, a), ERR_OK);
 }
 
-Test(raft_reads, an_index_covers_what_was_acknowledged_and_writes_nothing)
+Test(raft_reads, a_read_index_covers_acknowledged_writes_and_appends_nothing)
 {
     struct raft_net n;
     struct raft_net_answer write, read;
@@ -30,7 +30,7 @@ Test(raft_reads, an_index_covers_what_was_acknowledged_and_writes_nothing)
     raft_net_close(&n);
 }
 
-Test(raft_reads, a_member_alone_confirms_itself)
+Test(raft_reads, a_single_member_returns_a_read_index_without_asking_peers)
 {
     struct raft_net n;
     struct raft_net_answer write, read;
@@ -44,7 +44,7 @@ Test(raft_reads, a_member_alone_confirms_itself)
     raft_net_close(&n);
 }
 
-Test(raft_reads, all_of_a_turn_share_a_round_and_later_ones_wait_for_the_next)
+Test(raft_reads, concurrent_reads_share_a_confirmation_round_and_later_reads_wait)
 {
     enum { COUNT = 50 };
     static struct raft_net_answer first[COUNT], late;
@@ -73,7 +73,7 @@ Test(raft_reads, all_of_a_turn_share_a_round_and_later_ones_wait_for_the_next)
 }
 
 /* The old leader and one follower are partitioned from the other three, but keep running. */
-Test(raft_reads, a_leader_that_lost_its_majority_confirms_nothing)
+Test(raft_reads, a_leader_that_lost_its_majority_returns_no_read_index)
 {
     struct raft_net n;
     struct raft_net_answer read, write;
@@ -106,7 +106,7 @@ static bool follows(struct raft_net *n, void *arg)
 }
 
 /* The confirmations are held back until another leader has committed a write. */
-Test(raft_reads, answers_of_an_earlier_leadership_confirm_nothing)
+Test(raft_reads, delayed_confirmations_from_an_earlier_term_give_no_read_index)
 {
     struct raft_net n;
     struct raft_net_answer read, write;
@@ -127,7 +127,7 @@ Test(raft_reads, answers_of_an_earlier_leadership_confirm_nothing)
     raft_net_close(&n);
 }
 
-Test(raft_reads, a_silent_majority_ends_the_round_and_the_next_one_works)
+Test(raft_reads, an_unconfirmed_read_fails_with_no_quorum_and_the_next_one_succeeds)
 {
     struct raft_net n;
     struct raft_net_answer read;
@@ -144,7 +144,7 @@ Test(raft_reads, a_silent_majority_ends_the_round_and_the_next_one_works)
     raft_net_close(&n);
 }
 
-Test(raft_reads, one_voter_of_three_may_be_away_and_followers_are_refused)
+Test(raft_reads, only_the_leader_returns_a_read_index_and_one_voter_of_three_may_be_down)
 {
     struct raft_net n;
     struct raft_net_answer read = { 0 };
@@ -160,7 +160,7 @@ Test(raft_reads, one_voter_of_three_may_be_away_and_followers_are_refused)
 
 /* The read has to wait for the change. If it kept rescheduling itself, the leader would hang,
  * because libuv before 1.45 runs such a callback again before it polls for I/O. */
-Test(raft_reads, a_change_that_begins_after_the_question_does_not_hang_the_loop)
+Test(raft_reads, a_membership_change_right_after_a_read_request_does_not_hang_the_loop)
 {
     struct raft_net n;
     struct raft_net_answer change = { 0 }, read;
@@ -177,7 +177,7 @@ Test(raft_reads, a_change_that_begins_after_the_question_does_not_hang_the_loop)
     raft_net_close(&n);
 }
 
-Test(raft_reads, while_membership_changes_it_is_a_barrier)
+Test(raft_reads, a_read_during_a_membership_change_uses_a_barrier)
 {
     struct raft_net n;
     struct raft_net_answer change = { 0 }, read;

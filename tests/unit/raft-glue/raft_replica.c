@@ -24,7 +24,7 @@ static void expect_all_have(struct raft_net *n, uint32_t first, uint32_t count)
     }
 }
 
-Test(raft_replica, one_member_gives_an_outcome_with_index_and_handle)
+Test(raft_replica, a_proposal_on_a_single_member_returns_its_index_and_handle)
 {
     struct raft_net n;
     struct raft_net_answer a;
@@ -40,7 +40,7 @@ Test(raft_replica, one_member_gives_an_outcome_with_index_and_handle)
     raft_net_close(&n);
 }
 
-Test(raft_replica, entries_gather_behind_an_append_unless_that_takes_long)
+Test(raft_replica, proposals_are_batched_behind_a_pending_append_for_a_limited_time)
 {
     struct proposals p = { .waiting = 1, .appended_ms = 1000 };
     cr_expect(proposals_ready(&p, 1000), "none is on its way");
@@ -70,7 +70,7 @@ Test(raft_replica, the_end_of_a_burst_reaches_every_store)
     raft_net_close(&n);
 }
 
-Test(raft_replica, a_refusal_is_an_outcome_not_an_error)
+Test(raft_replica, a_refused_command_is_an_outcome_and_not_a_proposal_error)
 {
     struct raft_net n;
     struct raft_net_answer a;
@@ -85,7 +85,7 @@ Test(raft_replica, a_refusal_is_an_outcome_not_an_error)
     raft_net_close(&n);
 }
 
-Test(raft_replica, three_members_apply_the_same)
+Test(raft_replica, three_members_apply_the_same_commands_in_proposal_order)
 {
     enum { COUNT = 200 };
     static struct raft_net_answer a[COUNT];
@@ -107,7 +107,7 @@ Test(raft_replica, three_members_apply_the_same)
     raft_net_close(&n);
 }
 
-Test(raft_replica, the_applier_may_be_a_thread)
+Test(raft_replica, replication_works_with_the_applier_on_its_own_thread)
 {
     enum { COUNT = 300 };
     static struct raft_net_answer a[COUNT];
@@ -144,7 +144,7 @@ Test(raft_replica, a_follower_refuses_proposals_and_barriers)
     raft_net_close(&n);
 }
 
-Test(raft_replica, a_kill_of_all_loses_nothing_and_applies_nothing_twice)
+Test(raft_replica, killing_all_members_loses_nothing_and_applies_nothing_twice)
 {
     enum { COUNT = 60, ROUNDS = 4 };
     struct raft_net n;
@@ -167,7 +167,7 @@ Test(raft_replica, a_kill_of_all_loses_nothing_and_applies_nothing_twice)
     raft_net_close(&n);
 }
 
-Test(raft_replica, odd_sizes_survive_a_restart)
+Test(raft_replica, log_entries_of_unaligned_sizes_survive_a_restart)
 {
     struct raft_net n;
     struct raft_net_answer a;
@@ -260,7 +260,7 @@ Test(raft_replica, a_cut_off_leader_leaves_its_proposals_with_an_unknown_outcome
     raft_net_close(&n);
 }
 
-Test(raft_replica, a_repeat_through_another_leader_makes_one_object)
+Test(raft_replica, a_request_repeated_at_a_new_leader_creates_only_one_object)
 {
     struct raft_net n;
     struct raft_net_answer first, again;
@@ -278,7 +278,7 @@ Test(raft_replica, a_repeat_through_another_leader_makes_one_object)
     raft_net_close(&n);
 }
 
-Test(raft_replica, stamps_never_go_back_when_the_clock_does)
+Test(raft_replica, the_replicated_timestamp_does_not_follow_the_clock_backward)
 {
     struct raft_net n;
     struct raft_net_answer a;
@@ -295,7 +295,7 @@ Test(raft_replica, stamps_never_go_back_when_the_clock_does)
     raft_net_close(&n);
 }
 
-Test(raft_replica, proposals_are_bounded)
+Test(raft_replica, the_number_of_pending_proposals_is_limited)
 {
     struct raft_net n;
     struct raft_net_answer *a = calloc(LIMIT_PROPOSALS + 1, sizeof(*a));
@@ -339,7 +339,7 @@ static void beat_every(struct raft_net *n, unsigned heartbeat_ms, unsigned elect
 /* Otherwise a client that asks a follower for a new key would wait for the next heartbeat, which
  * here is a minute away. A busy machine may lose the message, so the test retries with a new
  * commit. */
-Test(raft_replica, followers_hear_of_a_commit_without_a_heartbeat_s_wait)
+Test(raft_replica, followers_learn_of_a_commit_without_waiting_for_a_heartbeat)
 {
     struct raft_net n;
     struct raft_net_answer a;
@@ -372,7 +372,7 @@ static bool another_knows(struct raft_net *n, void *arg)
 
 /* This must hold even while other writes are in flight. Otherwise a client that gets its reply and
  * then loses the leader would wait at the followers until an election. */
-Test(raft_replica, who_was_answered_need_not_wait_for_the_next_leader)
+Test(raft_replica, the_leader_sends_the_commit_index_before_it_answers_the_client)
 {
     enum { ROUNDS = 40 };
     static struct raft_net_answer a[ROUNDS + 1];
@@ -423,7 +423,7 @@ static bool has_stored(struct raft_net *n, void *arg)
 
 /* Exiting would not help, because it would hit the same row after each restart. The replica stops
  * applying and reports the index instead. */
-Test(raft_replica, a_follower_that_meets_a_damaged_row_keeps_its_log_and_its_vote)
+Test(raft_replica, a_follower_with_a_damaged_row_stops_applying_but_keeps_replicating)
 {
     struct raft_net n;
     struct raft_net_answer a;
@@ -449,7 +449,7 @@ Test(raft_replica, a_follower_that_meets_a_damaged_row_keeps_its_log_and_its_vot
 }
 
 /* The next leader answers the repeated requests. */
-Test(raft_replica, a_leader_that_meets_a_damaged_row_answers_nobody_and_hands_over)
+Test(raft_replica, a_leader_with_a_damaged_row_returns_unknown_outcomes_and_can_hand_over)
 {
     struct raft_net n;
     struct raft_net_answer a[3], over = { 0 };

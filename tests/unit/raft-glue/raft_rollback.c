@@ -17,7 +17,7 @@ static struct rollback_claim later(uint64_t run)
     return c;
 }
 
-Test(raft_rollback, less_of_anything_is_a_way_back)
+Test(raft_rollback, a_lost_entry_term_or_vote_is_detected_as_a_rollback)
 {
     struct rollback_claim c = later(2);
     cr_expect(!rollback_lost_state(&had, &c), "all of it is there");
@@ -39,7 +39,7 @@ Test(raft_rollback, less_of_anything_is_a_way_back)
 }
 
 /* The member crashed after truncating a stale tail, but before writing its replacement. */
-Test(raft_rollback, a_cut_by_a_newer_leader_is_no_way_back)
+Test(raft_rollback, a_truncation_by_a_newer_leader_is_not_a_rollback)
 {
     struct rollback_claim c = later(2);
     c.stored = (struct rollback_point){ 5, 100 };
@@ -53,14 +53,16 @@ Test(raft_rollback, a_cut_by_a_newer_leader_is_no_way_back)
     cr_expect(rollback_lost_state(&had, &c), "a cut of that very term came before it");
 }
 
-Test(raft_rollback, quarantine_ends_with_the_entries_and_a_later_term)
+Test(raft_rollback, quarantine_ends_once_the_member_has_its_entries_and_a_later_term)
 {
     static struct rollback p;
     struct rollback_row *row = rollback_row(&p, 9);
     struct rollback_claim c = later(1);
     cr_assert_eq(rollback_process_claim(&p, row, &c, 7), ROLLBACK_NOTHING);
     cr_expect(rollback_may_vote(row, 8));
-    c = (struct rollback_claim){ 2, 4, 0, { 4, 60 }, { 0, 0 } }; /* restarted from an old disk image */
+    c = (struct rollback_claim){
+        2, 4, 0, { 4, 60 }, { 0, 0 }
+    }; /* restarted from an old disk image */
     cr_assert_eq(rollback_process_claim(&p, row, &c, 8), ROLLBACK_DETECTED);
     cr_expect(p.dirty);
     cr_expect(!rollback_may_vote(row, 9), "the entries are missing");
@@ -76,7 +78,7 @@ Test(raft_rollback, quarantine_ends_with_the_entries_and_a_later_term)
     cr_expect(rollback_may_vote(rollback_find(&p, 10), 1), "who is not known is trusted");
 }
 
-Test(raft_rollback, claims_of_one_process_may_overtake_each_other)
+Test(raft_rollback, reordered_state_reports_of_one_process_are_not_a_rollback)
 {
     static struct rollback p;
     struct rollback_row *row = rollback_row(&p, 9);
@@ -94,7 +96,7 @@ Test(raft_rollback, claims_of_one_process_may_overtake_each_other)
     cr_assert_eq(rollback_process_claim(&p, row, &second, 7), ROLLBACK_NOTHING);
 }
 
-Test(raft_rollback, who_goes_back_twice_waits_for_the_higher_point)
+Test(raft_rollback, a_member_rolled_back_twice_must_still_reach_its_highest_known_entry)
 {
     static struct rollback p;
     struct rollback_row *row = rollback_row(&p, 9);
@@ -109,7 +111,7 @@ Test(raft_rollback, who_goes_back_twice_waits_for_the_higher_point)
     cr_expect_eq(row->return_term, 11);
 }
 
-Test(raft_rollback, a_member_believes_what_others_know_of_it)
+Test(raft_rollback, a_member_quarantines_itself_when_a_peer_reports_its_lost_state)
 {
     static struct rollback p;
     struct rollback_row *self = rollback_row(&p, 1);
@@ -130,7 +132,7 @@ Test(raft_rollback, a_member_believes_what_others_know_of_it)
     cr_expect(!rollback_end_quarantine(&p, self));
 }
 
-Test(raft_rollback, what_is_kept_is_found_again)
+Test(raft_rollback, the_rollback_table_round_trips_and_a_malformed_one_is_refused)
 {
     static struct rollback p, q;
     static uint8_t out[ROLLBACK_ENCODED];

@@ -103,15 +103,15 @@ static void create_and_cut(struct raft_net *n, uint32_t from, uint32_t to)
 /* Returns the largest number of log entries that any running member keeps. */
 static uint64_t longest_log(struct raft_net *n)
 {
-    uint64_t most = 0;
+    uint64_t max = 0;
     for (unsigned i = 0; i < n->count; i++) {
         const uint64_t entries = n->nodes[i].up ? raft_net_status(n, i).log_entries : 0;
-        most = entries > most ? entries : most;
+        max = entries > max ? entries : max;
     }
-    return most;
+    return max;
 }
 
-Test(raft_snapshots, bound_the_log_of_every_member_while_writes_go_on)
+Test(raft_snapshots, snapshots_bound_the_log_of_every_member_during_writes)
 {
     struct raft_net n;
     raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
@@ -124,7 +124,7 @@ Test(raft_snapshots, bound_the_log_of_every_member_while_writes_go_on)
     raft_net_close(&n);
 }
 
-Test(raft_snapshots, restart_from_one_applies_nothing_twice)
+Test(raft_snapshots, a_restart_from_a_snapshot_applies_nothing_twice)
 {
     struct raft_net n;
     raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
@@ -143,7 +143,7 @@ Test(raft_snapshots, restart_from_one_applies_nothing_twice)
 
 /* The scenario of docs/internals/replication.md 5: a snapshot ahead of the store would leave a
  * hole after a crash. */
-Test(raft_snapshots, c5_none_is_taken_before_the_store_has_everything_on_disk)
+Test(raft_snapshots, c5_no_snapshot_is_taken_ahead_of_the_durable_store)
 {
     struct raft_net n;
     raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
@@ -174,7 +174,7 @@ static uint64_t make_due(struct raft_net *n)
     return last_of(n);
 }
 
-Test(raft_snapshots, one_ends_at_the_last_commit_while_the_log_goes_on)
+Test(raft_snapshots, a_snapshot_ends_at_the_last_store_commit_while_the_log_grows)
 {
     struct raft_net n;
     struct raft_net_answer a;
@@ -192,7 +192,7 @@ Test(raft_snapshots, one_ends_at_the_last_commit_while_the_log_goes_on)
     raft_net_close(&n);
 }
 
-Test(raft_snapshots, none_ends_before_the_configuration_that_it_carries)
+Test(raft_snapshots, no_snapshot_ends_before_the_configuration_that_it_carries)
 {
     struct raft_net n;
     struct raft_net_answer added = { 0 }, a = { 0 };
@@ -214,7 +214,7 @@ Test(raft_snapshots, none_ends_before_the_configuration_that_it_carries)
     raft_net_close(&n);
 }
 
-Test(raft_snapshots, a_leader_takes_one_although_its_applier_was_late)
+Test(raft_snapshots, a_leader_takes_a_snapshot_although_its_applier_trails_the_log)
 {
     struct raft_net n;
     raft_net_open_small(&n, 1, THRESHOLD, TRAILING);
@@ -224,7 +224,7 @@ Test(raft_snapshots, a_leader_takes_one_although_its_applier_was_late)
     raft_net_close(&n);
 }
 
-Test(raft_snapshots, b9_a_member_that_was_away_fetches_then_accepts)
+Test(raft_snapshots, b9_a_lagging_member_fetches_the_state_before_it_accepts_a_snapshot)
 {
     struct raft_net n;
     raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
@@ -236,7 +236,7 @@ Test(raft_snapshots, b9_a_member_that_was_away_fetches_then_accepts)
     n.nodes[away].hold_fetch = true;
     const uint64_t before = raft_net_status(&n, away).log_entries;
     raft_net_run(&n, 3000); /* the snapshot is offered repeatedly, but not installed */
-    cr_expect(n.nodes[away].wants);
+    cr_expect(n.nodes[away].fetch_pending);
     cr_expect_eq(raft_net_status(&n, away).log_entries, before);
     cr_expect_eq(raft_net_status(&n, away).fetches, 1);
     n.nodes[away].hold_fetch = false;
@@ -248,7 +248,7 @@ Test(raft_snapshots, b9_a_member_that_was_away_fetches_then_accepts)
 }
 
 /* A fetched store is ahead of the member's own log, which must not look like lost entries. */
-Test(raft_snapshots, a_crash_between_fetching_and_accepting_is_no_lost_log)
+Test(raft_snapshots, a_member_restarts_after_a_crash_between_fetch_and_snapshot_install)
 {
     struct raft_net n;
     raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
@@ -258,7 +258,7 @@ Test(raft_snapshots, a_crash_between_fetching_and_accepting_is_no_lost_log)
     raft_net_start(&n, away, false);
     n.nodes[away].hold_fetch = true;
     raft_net_run(&n, 2500);
-    cr_assert(n.nodes[away].wants);
+    cr_assert(n.nodes[away].fetch_pending);
     n.nodes[away].hold_fetch = false;
     n.nodes[away].hold = true;
     cr_assert(raft_net_fetch(&n, away));
@@ -290,7 +290,7 @@ Test(raft_snapshots, a_new_member_gets_the_state_and_not_the_log)
     raft_net_close(&n);
 }
 
-Test(raft_snapshots, a_source_that_cannot_be_reached_is_tried_again)
+Test(raft_snapshots, a_failed_state_fetch_is_retried)
 {
     struct raft_net n;
     raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
@@ -301,7 +301,7 @@ Test(raft_snapshots, a_source_that_cannot_be_reached_is_tried_again)
     raft_net_start(&n, away, false);
     n.nodes[away].hold_fetch = true;
     raft_net_run(&n, 2500);
-    cr_assert(n.nodes[away].wants);
+    cr_assert(n.nodes[away].fetch_pending);
     raft_net_isolate(&n, away, true);
     cr_expect(!raft_net_fetch(&n, away));
     raft_net_isolate(&n, away, false);
@@ -319,7 +319,7 @@ static bool has_committed(struct raft_net *n, void *arg)
 
 /* The applier commits its open transaction before it examines the outdated copy. That commit must
  * become visible at once, because no further entry may arrive for a long time. */
-Test(raft_snapshots, a_copy_that_is_refused_hides_nothing)
+Test(raft_snapshots, refusing_an_outdated_copy_still_makes_applied_entries_visible)
 {
     struct raft_net n;
     raft_net_open(&n, 3, false);
@@ -329,7 +329,7 @@ Test(raft_snapshots, a_copy_that_is_refused_hides_nothing)
     create_some(&n, 1, 1);
     cr_assert(raft_net_until(&n, 5000, has_committed, &behind));
     node->source = node->raft_id; /* fetches its own state, which is older than its log */
-    node->wants = true;
+    node->fetch_pending = true;
     cr_assert(raft_net_fetch(&n, behind));
     node->hold = false;
     raft_net_settle(&n);
@@ -358,7 +358,7 @@ Test(raft_snapshots, a_lease_keeps_the_log_on_every_member_until_it_expires)
     raft_net_close(&n);
 }
 
-Test(raft_snapshots, a_lease_ends_at_its_bound_and_writes_go_on)
+Test(raft_snapshots, a_lease_stops_holding_the_log_at_its_entry_limit)
 {
     struct raft_net n;
     raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
@@ -372,12 +372,12 @@ Test(raft_snapshots, a_lease_ends_at_its_bound_and_writes_go_on)
 
 static uint64_t largest_log(struct raft_net *n)
 {
-    uint64_t most = 0;
+    uint64_t max = 0;
     for (unsigned i = 0; i < n->count; i++) {
         const uint64_t bytes = n->nodes[i].up ? raft_net_status(n, i).log_bytes : 0;
-        most = bytes > most ? bytes : most;
+        max = bytes > max ? bytes : max;
     }
-    return most;
+    return max;
 }
 
 /* Tests poll this, because a member on a busy machine compacts its log a little late. */
@@ -389,7 +389,7 @@ static bool all_within_bytes(struct raft_net *n, void *arg)
 
 /* The entry threshold is never reached here, so only the byte limit can trigger a snapshot
  * (docs/internals/replication.md 21). */
-Test(raft_snapshots, the_log_is_bounded_in_bytes_where_few_entries_are_large)
+Test(raft_snapshots, the_log_is_bounded_in_bytes_when_entries_are_few_but_large)
 {
     struct raft_net n;
     raft_net_prepare(&n, 3, false);
@@ -404,7 +404,7 @@ Test(raft_snapshots, the_log_is_bounded_in_bytes_where_few_entries_are_large)
     raft_net_close(&n);
 }
 
-Test(raft_snapshots, a_lease_does_not_hold_the_log_beyond_three_quarters_of_its_bytes)
+Test(raft_snapshots, a_lease_stops_holding_the_log_at_three_quarters_of_the_byte_limit)
 {
     struct raft_net n;
     raft_net_prepare(&n, 3, false);
@@ -429,7 +429,7 @@ static bool is_answered(struct raft_net *n, void *arg)
     return a->calls > 0;
 }
 
-Test(raft_snapshots, proposers_are_pushed_back_while_the_log_cannot_be_cut)
+Test(raft_snapshots, proposals_are_refused_while_a_full_log_cannot_be_compacted)
 {
     enum { MANY = 700 };
     struct raft_net n;
@@ -471,7 +471,7 @@ Test(raft_snapshots, with_a_lease_one_fetch_is_enough_under_writes)
     raft_net_start(&n, away, false);
     n.nodes[away].hold_fetch = true;
     raft_net_run(&n, 2500);
-    cr_assert(n.nodes[away].wants);
+    cr_assert(n.nodes[away].fetch_pending);
     lease(&n, LIMIT_LEASE_S, 5000);
     n.nodes[away].hold = true;
     cr_assert(raft_net_fetch(&n, away));
@@ -495,7 +495,7 @@ static void wait_visible(struct raft_net *n, uint64_t index)
 
 /* The LMDB map is never resized, and a full map would stop every member at the same entry. So the
  * leader refuses commands that grow the store once it is three quarters full. */
-Test(raft_snapshots, a_nearly_full_store_takes_no_new_objects_and_everything_else)
+Test(raft_snapshots, a_nearly_full_store_refuses_new_objects_but_accepts_other_commands)
 {
     struct raft_net n;
     BUF_SCOPED object = { 0 };
@@ -523,7 +523,7 @@ Test(raft_snapshots, a_nearly_full_store_takes_no_new_objects_and_everything_els
 
 /* -- manifest encoding -- */
 
-Test(raft_snapshots, a_manifest_reads_back_and_nothing_else_does)
+Test(raft_snapshots, a_snapshot_manifest_round_trips_and_malformed_ones_are_refused)
 {
     struct replica_manifest m = { .index = 77, .state_index = 70 }, back;
     uint8_t bytes[MANIFEST_SIZE];

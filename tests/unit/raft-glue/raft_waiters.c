@@ -21,7 +21,7 @@ static void on_reported(void *arg, enum err e, uint64_t index)
 }
 
 /* A read index request waits with index 0. A tick before its deadline must not expire it. */
-Test(raft_waiters, a_reader_that_waits_for_no_index_is_not_late_before_its_time)
+Test(raft_waiters, a_waiter_without_an_index_times_out_only_at_its_deadline)
 {
     struct waiters w;
     struct reported early = { 0 }, late = { 0 };
@@ -37,7 +37,7 @@ Test(raft_waiters, a_reader_that_waits_for_no_index_is_not_late_before_its_time)
     cr_expect(late.calls == 1 && late.error == ERR_OK && late.index == 7);
 }
 
-Test(raft_waiters, a_reader_of_an_index_wakes_when_it_is_reached_and_not_by_the_clock)
+Test(raft_waiters, a_waiter_wakes_when_its_index_is_reached)
 {
     struct waiters w;
     struct reported low = { 0 }, high = { 0 };

@@ -28,7 +28,7 @@ Test(raft_workarounds, b1_no_ack_counts_before_a_new_leader_has_stored_its_barri
     cr_assert(s.workarounds.leader_ready);
 }
 
-Test(raft_workarounds, b1_the_gate_is_shut_again_after_a_loss_of_leadership)
+Test(raft_workarounds, b1_a_reelected_leader_waits_for_a_new_barrier)
 {
     start(5);
     become_leader();
@@ -43,7 +43,7 @@ Test(raft_workarounds, b1_the_gate_is_shut_again_after_a_loss_of_leadership)
     cr_assert_not(s.workarounds.leader_ready);
 }
 
-Test(raft_workarounds, b2_a_heartbeat_is_not_answered_with_a_stale_tail)
+Test(raft_workarounds, b2_a_heartbeat_reply_does_not_acknowledge_a_stale_tail)
 {
     start(8); /* 6..8 may be a tail that the new leader does not have */
     receive_entries(OTHER, 2, 5, 1, 0, 0, 0);
@@ -52,7 +52,7 @@ Test(raft_workarounds, b2_a_heartbeat_is_not_answered_with_a_stale_tail)
     cr_assert_eq(m->append_entries_result.last_log_index, 5);
 }
 
-Test(raft_workarounds, b2_a_write_speaks_for_itself_only)
+Test(raft_workarounds, b2_each_completed_write_acknowledges_only_its_own_entries)
 {
     start(5);
     receive_entries(OTHER, 2, 5, 1, 2, 2, 0);
@@ -69,7 +69,7 @@ Test(raft_workarounds, b2_a_write_speaks_for_itself_only)
     cr_assert_eq(seen, 2);
 }
 
-Test(raft_workarounds, b2_a_rejection_keeps_its_hint)
+Test(raft_workarounds, b2_a_rejection_still_reports_the_last_log_index)
 {
     start(5);
     receive_entries(OTHER, 2, 9, 1, 0, 0, 0);
@@ -102,7 +102,7 @@ static void request_vote(raft_id from, raft_id candidate, raft_term term)
     receive(&m, from);
 }
 
-Test(raft_workarounds, b4_one_vote_a_term)
+Test(raft_workarounds, b4_a_member_votes_for_only_one_candidate_per_term)
 {
     start(5);
     request_vote(OTHER, OTHER, 7);
@@ -117,7 +117,7 @@ Test(raft_workarounds, b4_one_vote_a_term)
     cr_assert_eq(s.raft.voted_for, THIRD);
 }
 
-Test(raft_workarounds, a_candidate_is_who_its_connection_says)
+Test(raft_workarounds, a_candidate_is_ignored_if_its_id_does_not_match_its_connection)
 {
     start(5);
     request_vote(OTHER, THIRD, 7);
@@ -166,7 +166,7 @@ Test(raft_workarounds, b5_a_log_that_ends_below_the_store_is_refused)
     cr_assert_eq(raft_start(&s.raft), 0);
 }
 
-Test(raft_workarounds, b19_no_heap_bytes_leave_in_barriers_and_configurations)
+Test(raft_workarounds, b19_barriers_and_configurations_leak_no_uninitialized_memory)
 {
     static struct raft_change change;
     raft_junk_use();
@@ -208,7 +208,7 @@ Test(raft_workarounds, b7_a_truncation_that_failed_is_fatal_with_the_next_write)
 }
 
 /* The followers answer every heartbeat, so the leader steps down only if it stops sending. */
-Test(raft_workarounds, a_leader_whose_disk_is_late_falls_silent_and_steps_down)
+Test(raft_workarounds, a_leader_whose_disk_is_slow_stops_sending_and_steps_down)
 {
     start(5);
     become_leader(); /* the write of its barrier stays pending */
@@ -229,7 +229,7 @@ Test(raft_workarounds, a_leader_whose_disk_is_late_falls_silent_and_steps_down)
     cr_expect_eq(s.raft.state, RAFT_CANDIDATE);
 }
 
-Test(raft_workarounds, a_late_disk_is_not_waited_for_by_the_loop)
+Test(raft_workarounds, a_late_disk_does_not_block_the_loop_on_term_or_vote_writes)
 {
     start(5);
     receive_entries(OTHER, 2, 5, 1, 1, 2, 0);
@@ -255,7 +255,7 @@ Test(raft_workarounds, a_stalled_disk_is_fatal_after_its_limit)
 }
 
 /* After SIGSTOP or a container pause, the first tick arrives before the write completions. */
-Test(raft_workarounds, a_process_that_was_frozen_does_not_blame_its_disk)
+Test(raft_workarounds, a_process_pause_is_not_mistaken_for_a_disk_stall)
 {
     start(5);
     s.admit = true;
@@ -269,7 +269,7 @@ Test(raft_workarounds, a_process_that_was_frozen_does_not_blame_its_disk)
     complete_put(0);
 }
 
-Test(raft_workarounds, a_snapshot_that_is_never_written_is_fatal_after_the_same_limit)
+Test(raft_workarounds, a_snapshot_that_is_never_written_is_fatal_after_the_stall_limit)
 {
     start(5);
     s.admit = true;
@@ -279,7 +279,7 @@ Test(raft_workarounds, a_snapshot_that_is_never_written_is_fatal_after_the_same_
     EXPECT_FATAL(tick(1), "disk is not responding");
 }
 
-Test(raft_workarounds, an_engine_that_gave_up_is_fatal)
+Test(raft_workarounds, an_engine_that_becomes_unavailable_is_fatal)
 {
     start(5);
     s.raft.state = RAFT_UNAVAILABLE;
@@ -316,7 +316,7 @@ Test(raft_workarounds, b8_no_timeout_now_while_a_write_is_in_flight)
 /* -- B15: messages and queues
  * ---------------------------------------------------------------------------------- */
 
-Test(raft_workarounds, b15_a_probed_server_gets_one_bounded_part)
+Test(raft_workarounds, b15_a_probed_follower_gets_one_message_of_limited_size)
 {
     start(2000);
     become_leader();
@@ -357,7 +357,7 @@ static void make_pipeline(raft_index last)
     receive(&m, OTHER);
 }
 
-Test(raft_workarounds, b15_a_long_tail_is_split_with_its_own_commit_in_each_part)
+Test(raft_workarounds, b15_a_long_tail_is_split_and_each_part_caps_its_commit_index)
 {
     start(2000);
     become_leader();
@@ -384,7 +384,7 @@ Test(raft_workarounds, b15_a_long_tail_is_split_with_its_own_commit_in_each_part
     }
 }
 
-Test(raft_workarounds, b15_a_message_is_bounded_in_bytes_too)
+Test(raft_workarounds, b15_append_entries_messages_are_limited_in_bytes)
 {
     start_with(60, 200000);
     become_leader();
@@ -401,7 +401,7 @@ Test(raft_workarounds, b15_a_message_is_bounded_in_bytes_too)
     cr_assert_gt(s.sent_count - from, 8);
 }
 
-Test(raft_workarounds, b15_a_server_that_takes_nothing_has_a_bound)
+Test(raft_workarounds, b15_nothing_more_is_queued_for_a_follower_whose_sends_stall)
 {
     start_with(200, 200000); /* 40 MB */
     become_leader();
@@ -429,14 +429,14 @@ static size_t bytes_sent(raft_id to, unsigned from)
 }
 
 /* The queue limit must be checked for each part, because one tail can be the entire log. */
-Test(raft_workarounds, b15_one_long_tail_keeps_to_the_bound_and_goes_on_later)
+Test(raft_workarounds, b15_a_long_tail_obeys_the_send_queue_limit_and_resumes_later)
 {
-    enum { MOST = LIMIT_PEER_SEND_QUEUE + LIMIT_PROPOSAL_BATCH_SIZE };
+    enum { MAX_QUEUED = LIMIT_PEER_SEND_QUEUE + LIMIT_PROPOSAL_BATCH_SIZE };
     start_with(200, 200000); /* 40 MB */
     become_leader();
     make_pipeline(200);
     unsigned from = pipeline(6);
-    cr_expect_leq(bytes_sent(OTHER, from), MOST);
+    cr_expect_leq(bytes_sent(OTHER, from), MAX_QUEUED);
     raft_index last = 0;
     for (unsigned rounds = 0; last < 201 && rounds < 20; rounds++) {
         const struct raft_append_entries *a = &last_sent(RAFT_IO_APPEND_ENTRIES)->append_entries;
@@ -444,14 +444,14 @@ Test(raft_workarounds, b15_one_long_tail_keeps_to_the_bound_and_goes_on_later)
         complete_sends(0);
         from = s.sent_count;
         receive_ack(OTHER, last);
-        cr_expect_leq(bytes_sent(OTHER, from), MOST);
+        cr_expect_leq(bytes_sent(OTHER, from), MAX_QUEUED);
     }
     cr_expect_eq(last, 201);
 }
 
 /* C21, C25, B18: receiving entries */
 
-Test(raft_workarounds, c21_a_follower_behind_keeps_contact_and_takes_no_entries)
+Test(raft_workarounds, c21_an_overloaded_follower_answers_but_appends_no_entries)
 {
     start(5);
     s.overloaded = true;
@@ -509,7 +509,7 @@ Test(raft_workarounds, b18_an_entry_still_held_by_a_write_is_not_appended_again)
 
 /* -- snapshots ------------------------------------------------------------------------------ */
 
-Test(raft_workarounds, b9_a_snapshot_is_shown_only_once_the_store_is_there)
+Test(raft_workarounds, b9_a_snapshot_is_installed_only_once_the_store_has_reached_it)
 {
     start(5);
     receive_snapshot(50, 2);
@@ -530,7 +530,7 @@ Test(raft_workarounds, b9_a_snapshot_is_shown_only_once_the_store_is_there)
     cr_expect_eq(raft_last_applied(&s.raft), 53);
 }
 
-Test(raft_workarounds, b9_an_old_leader_s_snapshot_is_not_fetched)
+Test(raft_workarounds, b9_a_snapshot_from_a_deposed_leader_is_not_fetched)
 {
     start(5);
     receive_entries(OTHER, 3, 5, 1, 0, 0, 5);
@@ -563,7 +563,7 @@ Test(raft_workarounds, b9_a_snapshot_that_cannot_be_read_is_fatal)
     EXPECT_FATAL(s.get_cb(s.get, NULL, RAFT_IOERR), "could not be read");
 }
 
-Test(raft_workarounds, b9_an_answer_to_a_snapshot_speaks_for_no_tail)
+Test(raft_workarounds, b9_a_snapshot_reply_does_not_acknowledge_later_entries)
 {
     start(9);
     s.admit = true;
@@ -572,7 +572,7 @@ Test(raft_workarounds, b9_an_answer_to_a_snapshot_speaks_for_no_tail)
     cr_expect_eq(last_sent(RAFT_IO_APPEND_ENTRIES_RESULT)->append_entries_result.last_log_index, 6);
 }
 
-Test(raft_workarounds, b10_no_candidate_and_no_vote_in_the_middle_of_an_install)
+Test(raft_workarounds, b10_a_member_neither_campaigns_nor_votes_during_a_snapshot_install)
 {
     struct raft_message m = { .type = RAFT_IO_REQUEST_VOTE };
     start(5);
@@ -595,7 +595,7 @@ Test(raft_workarounds, b10_no_candidate_and_no_vote_in_the_middle_of_an_install)
 
 /* After a crash during a snapshot install, libraft renumbers the old tail to follow the snapshot
  * (#373). */
-Test(raft_workarounds, b6_an_old_tail_behind_a_snapshot_is_found_at_load)
+Test(raft_workarounds, b6_a_renumbered_tail_after_a_snapshot_is_found_at_load)
 {
     set_cut_log(20, 21, 23);
     for (unsigned i = 0; i < 3; i++) {
@@ -615,7 +615,7 @@ Test(raft_workarounds, c5_a_store_behind_the_snapshot_does_not_start)
     cr_expect(strstr(s.workarounds.text, "does not fit") != NULL);
 }
 
-Test(raft_workarounds, b14_a_log_is_not_truncated_beside_a_snapshot)
+Test(raft_workarounds, b14_log_truncation_and_snapshot_writes_never_overlap)
 {
     start(9);
     raft_set_snapshot_threshold(&s.raft, 3);
@@ -641,7 +641,7 @@ Test(raft_workarounds, b14_a_log_is_not_truncated_beside_a_snapshot)
     cr_expect_not_null(s.put);
 }
 
-Test(raft_workarounds, b17_entries_below_a_cut_log_are_taken_out)
+Test(raft_workarounds, b17_received_entries_below_the_start_of_the_log_are_dropped)
 {
     start_cut(20, 15, 22);
     cr_assert_eq(raft_last_index(&s.raft), 22);
@@ -656,7 +656,7 @@ Test(raft_workarounds, b17_entries_below_a_cut_log_are_taken_out)
     cr_expect_eq(raft_last_applied(&s.raft), 24);
 }
 
-Test(raft_workarounds, c5_a_follower_that_owes_a_snapshot_takes_no_more)
+Test(raft_workarounds, c5_a_follower_with_an_overdue_snapshot_accepts_no_entries)
 {
     start(5);
     raft_set_snapshot_threshold(&s.raft, 3);
@@ -682,7 +682,7 @@ Test(raft_workarounds, c5_a_follower_that_owes_a_snapshot_takes_no_more)
     cr_expect_eq(raft_last_applied(&s.raft), 9);
 }
 
-Test(raft_workarounds, c5_an_answer_that_did_not_come_leaves_the_indexes)
+Test(raft_workarounds, c5_a_rejected_append_takes_no_snapshot_and_keeps_the_indexes)
 {
     start(5);
     receive_entries(OTHER, 2, 5, 1, 0, 0, 5);
@@ -697,8 +697,7 @@ Test(raft_workarounds, c5_an_answer_that_did_not_come_leaves_the_indexes)
 
 /* Otherwise they deadlock: the leader cannot commit without the follower, which accepts no entries
  * until it has taken its snapshot. */
-Test(raft_workarounds,
-     c5_a_follower_that_owes_a_snapshot_does_not_wait_for_a_leader_that_knows_less)
+Test(raft_workarounds, c5_an_overdue_snapshot_is_taken_despite_a_lower_leader_commit_index)
 {
     start(5);
     raft_set_snapshot_threshold(&s.raft, 3);
@@ -730,7 +729,7 @@ Test(raft_workarounds, b20_a_server_that_does_not_know_of_its_promotion_votes)
 
 /* Attack 65: a follower that has a leader neither votes nor changes its term, whatever term and log
  * a candidate claims. */
-Test(raft_workarounds, a_flood_of_vote_requests_moves_nobody_who_has_a_leader)
+Test(raft_workarounds, a_flood_of_vote_requests_does_not_disturb_a_follower_with_a_leader)
 {
     start(5);
     receive_entries(OTHER, 6, 5, 1, 0, 0, 5);
@@ -745,7 +744,7 @@ Test(raft_workarounds, a_flood_of_vote_requests_moves_nobody_who_has_a_leader)
 
 /* An edited disk or a malicious member could otherwise raise the cluster to the maximum term, after
  * which no election is possible. */
-Test(raft_workarounds, b23_no_message_leads_to_the_last_term)
+Test(raft_workarounds, b23_messages_with_an_implausibly_high_term_are_refused)
 {
     static const raft_term last = UINT64_MAX;
     start(5);
@@ -771,7 +770,7 @@ Test(raft_workarounds, b23_an_edited_term_is_found_at_load)
 
 /* A non-voter has no election timer, so it would otherwise keep its old leader and refuse
  * candidates forever. */
-Test(raft_workarounds, b20_a_server_without_a_vote_forgets_its_leader)
+Test(raft_workarounds, b20_a_non_voter_forgets_a_silent_leader)
 {
     start(5);
     s.raft.configuration.servers[0].role = RAFT_STANDBY;
@@ -784,7 +783,7 @@ Test(raft_workarounds, b20_a_server_without_a_vote_forgets_its_leader)
 }
 
 /* Otherwise a member with the longer log and one with the newer term refuse each other forever. */
-Test(raft_workarounds, b21_a_candidate_of_an_older_term_learns_of_the_newer)
+Test(raft_workarounds, b21_a_refused_pre_vote_reports_the_newer_term_to_the_candidate)
 {
     start(5);
     receive_entries(OTHER, 9, 5, 1, 0, 0, 5);

@@ -26,7 +26,7 @@ static void receive_change(void)
 }
 
 /* To undo a change, libraft decodes the previous configuration's entry, which is compacted here. */
-Test(raft_workarounds_change, b12_a_change_is_undone_though_the_one_before_was_cut)
+Test(raft_workarounds_change, b12_a_change_is_undone_although_its_predecessor_was_compacted)
 {
     start_cut(20, 15, 20);
     receive_entries(OTHER, 2, 20, 1, 0, 0, 20);
@@ -58,7 +58,7 @@ Test(raft_workarounds_change, b12_a_change_that_a_snapshot_covers_is_committed)
 
 /* B22: a sole voter */
 
-Test(raft_workarounds_change, b22_an_only_voter_begins_a_term_of_its_own)
+Test(raft_workarounds_change, b22_a_restarted_sole_voter_starts_a_new_term)
 {
     struct raft_configuration c;
     set_log(5, 8);

@@ -7,7 +7,7 @@ TestSuite(raft_workarounds_leader, .timeout = 60);
 
 /* Otherwise an election would wait for the slower of two timers, although both voters have seen the
  * leader's connections close. */
-Test(raft_workarounds_leader, a_lost_leader_is_no_reason_to_refuse_a_candidate)
+Test(raft_workarounds_leader, a_follower_grants_pre_votes_once_its_leader_disconnects)
 {
     start(5);
     receive_entries(OTHER, 6, 5, 1, 0, 0, 5);
@@ -19,7 +19,7 @@ Test(raft_workarounds_leader, a_lost_leader_is_no_reason_to_refuse_a_candidate)
     cr_expect(last_sent(RAFT_IO_REQUEST_VOTE_RESULT)->request_vote_result.vote_granted);
 }
 
-Test(raft_workarounds_leader, the_first_voter_left_campaigns_within_two_heartbeats)
+Test(raft_workarounds_leader, the_first_voter_campaigns_one_heartbeat_after_leader_loss)
 {
     start(5);
     receive_entries(OTHER, 6, 5, 1, 0, 0, 5);
@@ -30,7 +30,7 @@ Test(raft_workarounds_leader, the_first_voter_left_campaigns_within_two_heartbea
     cr_expect_eq(s.raft.state, RAFT_CANDIDATE);
 }
 
-Test(raft_workarounds_leader, a_leader_that_is_heard_again_is_the_leader)
+Test(raft_workarounds_leader, a_message_from_the_lost_leader_cancels_the_early_election)
 {
     start(5);
     receive_entries(OTHER, 6, 5, 1, 0, 0, 5);
@@ -43,7 +43,7 @@ Test(raft_workarounds_leader, a_leader_that_is_heard_again_is_the_leader)
 }
 
 /* libraft would send the reply to server 0 with a NULL address, which raft_uv tries to copy. */
-Test(raft_workarounds_leader, a_write_that_ends_without_a_leader_is_answered_to_nobody)
+Test(raft_workarounds_leader, a_write_that_completes_without_a_leader_sends_no_reply)
 {
     start(5);
     receive_entries(OTHER, 6, 5, 1, 2, 6, 5);
@@ -55,7 +55,7 @@ Test(raft_workarounds_leader, a_write_that_ends_without_a_leader_is_answered_to_
 }
 
 /* The followers' earlier acknowledgements do not count (B1), and waiting for heartbeats is slow. */
-Test(raft_workarounds_leader, a_new_leader_asks_again_once_its_barrier_is_stored)
+Test(raft_workarounds_leader, a_new_leader_probes_again_once_its_barrier_is_stored)
 {
     start(5);
     become_leader();

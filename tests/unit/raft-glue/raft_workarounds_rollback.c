@@ -26,9 +26,9 @@ static struct rollback_claim had(raft_term term, raft_id vote, raft_term last_te
     return (struct rollback_claim){ 5, term, vote, { last_term, last }, { 0, 0 } };
 }
 
-static void report(const struct rollback_claim *most)
+static void report(const struct rollback_claim *highest)
 {
-    (void)workarounds_reported(&s.workarounds, most, OTHER);
+    (void)workarounds_reported(&s.workarounds, highest, OTHER);
 }
 
 /* Delivers a vote request from a candidate whose log ends at index 100 of term 1. */
@@ -43,7 +43,7 @@ static void request_vote(raft_id from, raft_term term)
     receive(&m, from);
 }
 
-static void send_back(raft_id id)
+static void mark_rolled_back(raft_id id)
 {
     struct rollback_row *row = rollback_row(&s.workarounds.rollback, id);
     const struct rollback_claim before = had(4, 0, 1, 9), after = { 6, 4, 0, { 1, 2 }, { 0, 0 } };
@@ -52,7 +52,7 @@ static void send_back(raft_id id)
                  ROLLBACK_DETECTED);
 }
 
-Test(raft_workarounds_rollback, a_claim_is_what_is_on_disk)
+Test(raft_workarounds_rollback, a_member_reports_only_entries_that_are_on_disk)
 {
     struct rollback_claim c;
     start_kept(5);
@@ -76,11 +76,11 @@ Test(raft_workarounds_rollback, a_claim_is_what_is_on_disk)
     cr_expect_eq(c.stored.index, 50);
 }
 
-Test(raft_workarounds_rollback, c12_who_went_back_gives_no_vote_before_it_has_it_all)
+Test(raft_workarounds_rollback, c12_a_rolled_back_member_votes_only_after_catching_up)
 {
-    const struct rollback_claim most = had(1, 0, 1, 8);
+    const struct rollback_claim highest = had(1, 0, 1, 8);
     start_kept(5);
-    report(&most);
+    report(&highest);
     cr_expect_eq(kept, 1, "written before anything else");
     request_vote(OTHER, 7);
     cr_expect_eq(s.votes, 0);
@@ -105,9 +105,9 @@ Test(raft_workarounds_rollback, c12_who_went_back_gives_no_vote_before_it_has_it
 
 Test(raft_workarounds_rollback, c12_a_forgotten_vote_is_not_given_again_in_its_term)
 {
-    const struct rollback_claim most = had(6, THIRD, 1, 5);
+    const struct rollback_claim highest = had(6, THIRD, 1, 5);
     start_kept(5);
-    report(&most);
+    report(&highest);
     cr_expect_eq(s.raft.current_term, 6, "raised to the term it was in");
     cr_expect_eq(s.term, 6, "on disk");
     request_vote(OTHER, 6);
@@ -117,12 +117,12 @@ Test(raft_workarounds_rollback, c12_a_forgotten_vote_is_not_given_again_in_its_t
 }
 
 /* Its forgotten vote in term 6 was a promise not to help older leaders commit. */
-Test(raft_workarounds_rollback, c12_entries_of_an_older_leader_are_not_taken_any_more)
+Test(raft_workarounds_rollback, c12_a_rolled_back_member_refuses_entries_of_older_terms)
 {
-    const struct rollback_claim most = had(6, THIRD, 1, 5);
+    const struct rollback_claim highest = had(6, THIRD, 1, 5);
     start_kept(5);
     receive_entries(OTHER, 5, 5, 1, 0, 0, 0);
-    report(&most);
+    report(&highest);
     receive_entries(OTHER, 5, 5, 1, 2, 5, 0);
     cr_expect_eq(s.append_count, 0);
     cr_expect_eq(raft_last_index(&s.raft), 5);
@@ -131,28 +131,28 @@ Test(raft_workarounds_rollback, c12_entries_of_an_older_leader_are_not_taken_any
     cr_expect_neq(m->append_entries_result.rejected, 0);
 }
 
-Test(raft_workarounds_rollback, c12_a_candidate_and_a_leader_go_to_the_forgotten_term)
+Test(raft_workarounds_rollback, c12_a_candidate_or_leader_steps_down_to_its_forgotten_term)
 {
-    struct rollback_claim most = had(9, THIRD, 1, 5);
+    struct rollback_claim highest = had(9, THIRD, 1, 5);
     start_kept(5);
     tick(250);
     cr_assert_eq(s.raft.state, RAFT_CANDIDATE);
-    report(&most);
+    report(&highest);
     cr_expect_eq(s.raft.state, RAFT_FOLLOWER);
     cr_expect_eq(s.raft.current_term, 9);
     become_leader();
-    most.term = 20;
-    report(&most);
+    highest.term = 20;
+    report(&highest);
     cr_expect_eq(s.raft.state, RAFT_FOLLOWER);
     cr_expect_eq(s.raft.current_term, 20);
     cr_expect_eq(s.votes, 1, "only the one for itself");
 }
 
-Test(raft_workarounds_rollback, c12_who_went_back_does_not_campaign)
+Test(raft_workarounds_rollback, c12_a_rolled_back_member_campaigns_only_after_catching_up)
 {
-    const struct rollback_claim most = had(1, 0, 1, 8);
+    const struct rollback_claim highest = had(1, 0, 1, 8);
     start_kept(5);
-    report(&most);
+    report(&highest);
     tick(5000);
     cr_expect_eq(s.raft.state, RAFT_FOLLOWER);
     struct raft_message m = { .type = RAFT_IO_TIMEOUT_NOW };
@@ -165,23 +165,23 @@ Test(raft_workarounds_rollback, c12_who_went_back_does_not_campaign)
     cr_expect_eq(s.raft.state, RAFT_CANDIDATE);
 }
 
-Test(raft_workarounds_rollback, c12_a_candidate_that_is_found_out_counts_no_votes)
+Test(raft_workarounds_rollback, c12_a_candidate_that_learns_of_its_rollback_ignores_votes)
 {
-    const struct rollback_claim most = had(1, 0, 1, 8);
+    const struct rollback_claim highest = had(1, 0, 1, 8);
     start_kept(5);
     tick(250);
     cr_assert_eq(s.raft.state, RAFT_CANDIDATE);
-    report(&most);
+    report(&highest);
     receive_vote(OTHER, true);
     receive_vote(OTHER, false);
     cr_expect_neq(s.raft.state, RAFT_LEADER);
     cr_expect_eq(s.votes, 0);
 }
 
-Test(raft_workarounds_rollback, c12_the_vote_of_who_went_back_is_not_asked_and_not_counted)
+Test(raft_workarounds_rollback, c12_a_rolled_back_peer_is_neither_asked_to_vote_nor_counted)
 {
     start_kept(9);
-    send_back(OTHER);
+    mark_rolled_back(OTHER);
     tick(250);
     cr_assert_eq(s.raft.state, RAFT_CANDIDATE);
     for (unsigned i = 0; i < s.sent_count; i++) {
@@ -197,10 +197,10 @@ Test(raft_workarounds_rollback, c12_the_vote_of_who_went_back_is_not_asked_and_n
     cr_expect_eq(s.raft.state, RAFT_LEADER);
 }
 
-Test(raft_workarounds_rollback, c12_who_went_back_is_not_voted_for)
+Test(raft_workarounds_rollback, c12_a_rolled_back_candidate_gets_no_vote)
 {
     start_kept(5);
-    send_back(OTHER);
+    mark_rolled_back(OTHER);
     request_vote(OTHER, 7);
     cr_expect_eq(s.votes, 0);
     request_vote(THIRD, 7);
@@ -208,7 +208,7 @@ Test(raft_workarounds_rollback, c12_who_went_back_is_not_voted_for)
 }
 
 /* Otherwise entries that a follower acknowledged and then lost would count toward a majority. */
-Test(raft_workarounds_rollback, c12_a_leader_does_not_count_on_what_is_gone)
+Test(raft_workarounds_rollback, c12_a_leader_forgets_acks_for_entries_that_a_follower_lost)
 {
     start_kept(5);
     become_leader();
@@ -250,7 +250,7 @@ Test(raft_workarounds_rollback, acknowledgements_and_votes_are_remembered)
     cr_expect_null(rollback_find(&s.workarounds.rollback, THIRD));
 }
 
-Test(raft_workarounds_rollback, c12_what_this_member_itself_kept_finds_it_out)
+Test(raft_workarounds_rollback, c12_a_member_detects_its_own_rollback_from_its_saved_table)
 {
     struct rollback_row *self = rollback_row(&s.workarounds.rollback, ME);
     self->highest = had(1, 0, 1, 9); /* it once had 9 entries, but starts with 5 */
@@ -261,7 +261,7 @@ Test(raft_workarounds_rollback, c12_what_this_member_itself_kept_finds_it_out)
     cr_expect_eq(s.votes, 0);
 }
 
-Test(raft_workarounds_rollback, c12_a_cut_is_kept_before_it_is_made)
+Test(raft_workarounds_rollback, c12_a_truncation_is_recorded_and_is_not_taken_for_a_rollback)
 {
     struct rollback_claim c;
     start_kept(9);
@@ -271,14 +271,14 @@ Test(raft_workarounds_rollback, c12_a_cut_is_kept_before_it_is_made)
     cr_expect_eq(c.truncation.term, 2);
     cr_expect_eq(c.truncation.index, 6);
     cr_expect_eq(c.stored.index, 5);
-    const struct rollback_claim most = had(2, 0, 1, 9);
-    report(&most);
+    const struct rollback_claim highest = had(2, 0, 1, 9);
+    report(&highest);
     cr_expect(!rollback_find(&s.workarounds.rollback, ME)->quarantined, "nothing is lost");
 }
 
 /* A sole voter leads its first term without voting, so assuming a vote would make its restart look
  * like a rollback. */
-Test(raft_workarounds_rollback, a_leader_is_not_known_to_have_voted_for_itself)
+Test(raft_workarounds_rollback, a_leader_is_not_assumed_to_have_voted_for_itself)
 {
     start_kept(5);
     receive_entries(OTHER, 2, 5, 1, 0, 0, 5);

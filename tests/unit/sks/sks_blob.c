@@ -80,7 +80,7 @@ static enum err open_as(struct bytes blob,
 static struct bytes join_blob(json_t *c)
 {
     static const char *const parts[] = { "header", "a_cipher", "a_tag", "k_cipher", "k_tag" };
-    uint8_t *at = vector_room(LIMIT_BLOB);
+    uint8_t *at = vector_arena_alloc(LIMIT_BLOB);
     size_t size = 0;
     for (unsigned i = 0; i < 5; i++) {
         const struct bytes part = vector_hex(c, parts[i]);
@@ -152,7 +152,7 @@ Test(sks_blob, known_answers_open_and_seal_to_the_same_bytes)
     }
 }
 
-Test(sks_blob, an_operation_opens_k_and_only_where_there_is_a_template_a)
+Test(sks_blob, opening_the_key_section_also_opens_the_attributes_only_for_a_template)
 {
     struct seal_source s;
     struct seal_opened o = { 0 };
@@ -169,7 +169,7 @@ Test(sks_blob, an_operation_opens_k_and_only_where_there_is_a_template_a)
     cr_expect(bytes_all_zero(bytes_of(plain, sizeof(plain))));
 }
 
-Test(sks_blob, material_of_the_known_keys_and_their_authorization)
+Test(sks_blob, key_material_and_authorization_verifiers_match_the_known_answers)
 {
     json_t *m = vector_section("blob_material");
     struct seal_source s;
@@ -260,7 +260,7 @@ Test(sks_blob, every_negative_blob_vector_gives_its_expected_result)
         const struct bytes given = vector_hex(c, "blob");
         const size_t zeros = vector_number_or(c, "append_zeros", 0);
         struct seal_opened o = { 0 };
-        uint8_t *all = vector_room(given.size + zeros);
+        uint8_t *all = vector_arena_alloc(given.size + zeros);
         memset(all, 0, given.size + zeros);
         memcpy(all, given.data, given.size);
         const struct bytes blob = bytes_of(all, given.size + zeros);
@@ -273,7 +273,7 @@ Test(sks_blob, every_negative_blob_vector_gives_its_expected_result)
     }
 }
 
-Test(sks_blob, a_share_is_needed_as_the_vectors_say)
+Test(sks_blob, the_need_for_a_retired_smk_share_matches_the_known_answers)
 {
     json_t *c = NULL;
     size_t i = 0;
@@ -291,7 +291,7 @@ Test(sks_blob, every_flipped_bit_and_every_truncation_is_refused)
     struct seal_source s;
     struct seal_opened o = { 0 };
     const struct bytes blob = find_blob("p256 token", &s);
-    uint8_t *copy = vector_room(blob.size);
+    uint8_t *copy = vector_arena_alloc(blob.size);
     memcpy(copy, blob.data, blob.size);
     for (size_t bit = 0; bit < blob.size * 8; bit++) {
         copy[bit / 8] ^= (uint8_t)(1u << bit % 8);
@@ -307,7 +307,7 @@ Test(sks_blob, every_flipped_bit_and_every_truncation_is_refused)
 }
 
 /* Sealing one object twice gives blobs of equal lengths but with different nonces. */
-Test(sks_blob, sections_of_two_seals_never_fit_together)
+Test(sks_blob, a_blob_that_mixes_sections_of_two_sealings_is_refused)
 {
     struct seal_source s;
     struct seal_opened o = { 0 };
@@ -333,13 +333,13 @@ Test(sks_blob, sections_of_two_seals_never_fit_together)
     }
 }
 
-Test(sks_blob, moved_to_another_keyring_it_does_not_open)
+Test(sks_blob, a_blob_moved_to_another_keyring_does_not_open)
 {
     struct seal_source s;
     struct seal_opened o = { 0 };
     struct seal_ring r;
     const struct bytes blob = find_blob("p256 token", &s);
-    uint8_t *copy = vector_room(blob.size);
+    uint8_t *copy = vector_arena_alloc(blob.size);
     memcpy(copy, blob.data, blob.size);
     seal_ring_init(&r, vector_key("keyring2_id"), vector_key("kk_id"));
     add(&r, SEAL_BLOB_KEY, "smk_id", "BK", 0); /* even with the same key */
@@ -350,7 +350,7 @@ Test(sks_blob, moved_to_another_keyring_it_does_not_open)
     seal_ring_drop(&r);
 }
 
-Test(sks_blob, what_breaks_a_rule_is_not_sealed)
+Test(sks_blob, sealing_refuses_inconsistent_or_invalid_objects)
 {
     struct seal_source s;
     struct seal_opened o = { 0 };

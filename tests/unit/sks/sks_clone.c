@@ -184,12 +184,12 @@ Test(sks_clone, a_join_gives_the_known_messages)
     cr_expect(vector_same(vector_hex(k.c, "M3"), m3_made, sizeof(m3_made)));
 }
 
-Test(sks_clone, an_inheritance_gives_the_known_messages)
+Test(sks_clone, a_peer_unseal_gives_the_known_messages)
 {
     expect_known_run("inherit");
 }
 
-Test(sks_clone, a_push_gives_the_known_messages)
+Test(sks_clone, an_smk_push_gives_the_known_messages)
 {
     expect_known_run("push");
 }
@@ -224,7 +224,7 @@ static struct membership membership_of_case(json_t *active)
     return r;
 }
 
-Test(sks_clone, a_joiner_answers_only_a_right_m1)
+Test(sks_clone, a_joiner_accepts_only_a_valid_first_message)
 {
     json_t *c = NULL;
     size_t i = 0;
@@ -286,7 +286,7 @@ Test(sks_clone, every_negative_handshake_vector_gives_its_expected_result)
     }
 }
 
-Test(sks_clone, each_message_with_a_byte_changed_ends_the_run)
+Test(sks_clone, a_modified_byte_in_any_message_aborts_and_wipes_the_handshake)
 {
     struct known k;
     uint8_t m1[CLONE_M1], m2[CLONE_M2], m4[CLONE_M4] = { 0 };
@@ -341,7 +341,7 @@ static enum err rules_with(const struct known *k,
     return e;
 }
 
-Test(sks_clone, a_donor_gives_only_to_whom_the_membership_lets)
+Test(sks_clone, a_donor_serves_only_peers_that_the_membership_list_allows)
 {
     struct known k;
     load("inherit", &k);
@@ -367,7 +367,7 @@ Test(sks_clone, a_donor_gives_only_to_whom_the_membership_lets)
     cr_expect_eq(rules_with(&k, &r, 0, now), ERR_REFUSED);
 }
 
-Test(sks_clone, a_joiner_takes_no_lower_login_key_on_peer_unseal_or_push)
+Test(sks_clone, a_push_with_an_older_or_conflicting_login_key_is_refused)
 {
     struct known k;
     struct clone_donor d = { 0 };
@@ -384,7 +384,7 @@ Test(sks_clone, a_joiner_takes_no_lower_login_key_on_peer_unseal_or_push)
     cr_expect_eq(clone_joiner_take_m3(&j, bytes_of(m3_made, CLONE_M3), &own, &taken), ERR_REFUSED);
 }
 
-Test(sks_clone, a_run_knows_its_order)
+Test(sks_clone, handshake_steps_out_of_order_fail_with_wrong_state)
 {
     struct known k;
     struct clone_donor d = { 0 };
@@ -412,7 +412,7 @@ Test(sks_clone, a_run_knows_its_order)
     cr_expect_eq(clone_donor_check_m2(&d, bytes_of(m2, sizeof(m2)), k.dk, NULL), ERR_WRONG_STATE);
 }
 
-Test(sks_clone, a_key_set_that_does_not_fit_is_not_sent)
+Test(sks_clone, an_oversized_key_set_is_not_sent)
 {
     struct known k;
     struct clone_donor d = { 0 };
@@ -429,7 +429,7 @@ Test(sks_clone, a_key_set_that_does_not_fit_is_not_sent)
     cr_expect(wiped(&d.run));
 }
 
-Test(sks_clone, the_clear_request_has_145_bytes)
+Test(sks_clone, a_clone_request_round_trips_and_malformed_ones_are_refused)
 {
     struct known k;
     struct clone_request back;

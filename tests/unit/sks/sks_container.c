@@ -52,7 +52,7 @@ static enum err open_with(struct bytes sealed, const char *which)
     return ERR_OK;
 }
 
-Test(container, any_two_of_three_passwords_open_and_nothing_less)
+Test(container, a_two_of_three_container_needs_two_distinct_correct_passwords)
 {
     static const char *const good[] = { "12", "31", "23", "123" };
     static const char *const bad[] = { "", "1", "22", "10" };

@@ -44,7 +44,7 @@ static enum err open_it(struct bytes b)
 }
 
 /* The answers were computed with python3-cryptography from docs/internals/formats.md 9. */
-Test(sks_continuation, the_known_one_is_made_to_the_byte)
+Test(sks_continuation, the_continuation_key_and_sealed_state_match_the_known_answers)
 {
 #include "tests/vectors/continuation.inc"
     struct ticket t = { .role = 6, .epoch = 0x0102030405060708, .issued = 1, .expires = 2 };
@@ -63,7 +63,7 @@ Test(sks_continuation, the_known_one_is_made_to_the_byte)
     cr_expect(memcmp(ck, wanted, CRYPT_KEY) == 0, "the key of a login");
     cr_assert_eq(xaes_open(ck, &x), ERR_OK);
     cr_assert_eq(continuation_seal_with(x, &of, state, nonce, out), ERR_OK);
-    cr_assert_eq(hex_to(whole, wanted, CONTINUATION_SIZE), ERR_OK);
+    cr_assert_eq(hex_to(known_sealed, wanted, CONTINUATION_SIZE), ERR_OK);
     cr_expect(memcmp(out, wanted, sizeof out) == 0, "the sealed state");
     xaes_close(x);
     memset(&t.kk, 0, sizeof t.kk);
@@ -87,7 +87,7 @@ Test(sks_continuation, every_flipped_bit_and_every_other_length_is_refused)
     cr_assert_eq(open_it(bytes_of(sealed, sizeof sealed)), ERR_OK);
 }
 
-Test(sks_continuation, what_it_is_bound_to_has_a_verdict_each)
+Test(sks_continuation, a_continuation_is_bound_to_its_keyring_smk_key_mechanism_and_operation)
 {
     const struct continuation good = of;
     of.keyring_id[0] ^= 1;
@@ -109,7 +109,7 @@ Test(sks_continuation, what_it_is_bound_to_has_a_verdict_each)
     cr_expect_eq(open_it(bytes_of(sealed, sizeof sealed)), ERR_BAD_TAG);
 }
 
-Test(sks_continuation, a_key_is_named_exactly_where_there_is_one)
+Test(sks_continuation, a_signing_continuation_must_name_a_key_and_a_digest_must_not)
 {
     of.operation = CONTINUATION_DIGEST;
     cr_assert_eq(continuation_seal(key, &of, state, sealed), ERR_OK);
@@ -122,7 +122,7 @@ Test(sks_continuation, a_key_is_named_exactly_where_there_is_one)
     cr_expect_eq(open_it(bytes_of(sealed, sizeof sealed)), ERR_MALFORMED);
 }
 
-Test(sks_continuation, another_login_epoch_role_or_client_has_another_key)
+Test(sks_continuation, the_continuation_key_differs_for_each_login_epoch_role_and_client)
 {
     struct ticket t = { .role = 6, .epoch = 1 };
     uint8_t ks[CRYPT_KEY] = { 1 }, first[CRYPT_KEY], other[CRYPT_KEY];

@@ -76,7 +76,7 @@ Test(sks_coverage, no_section_of_the_known_answers_is_left_out)
 }
 
 /* A test counts as reading a section if its source contains the section's name in quotes. */
-Test(sks_coverage, the_named_tests_read_the_section)
+Test(sks_coverage, each_listed_test_reads_its_section_of_the_known_answers)
 {
     static char text[262144];
     char path[128], quoted[64];

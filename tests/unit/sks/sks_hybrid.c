@@ -79,7 +79,7 @@ Test(hybrid, stc_and_cloning_match_the_known_answers)
     }
 }
 
-Test(hybrid, the_smk_handshake_matches_the_known_answer_and_cannot_be_stripped)
+Test(hybrid, the_smk_handshake_matches_the_known_answer_and_cannot_be_downgraded)
 {
     struct clone_donor d = {
         .run = { .step = CLONE_BEGUN, .params = { .purpose = CLONE_PEER_UNSEAL, .hybrid = true } }
@@ -94,7 +94,7 @@ Test(hybrid, the_smk_handshake_matches_the_known_answer_and_cannot_be_stripped)
     (void)gives(clone_donor_check_m2(&d, known("m2"), zeros, NULL), ERR_OK);
 }
 
-Test(hybrid, one_key_alone_opens_nothing)
+Test(hybrid, neither_the_x25519_key_nor_the_ml_kem_key_decrypts_alone)
 {
     const struct hybrid_private halves[] = { { own.x25519, zeros }, { zeros, own.seed } };
     struct envelope_pin pin;
@@ -109,7 +109,7 @@ Test(hybrid, one_key_alone_opens_nothing)
     cr_assert_eq(envelope_pin_open(stripped, own.x25519, zeros, &pin), ERR_BAD_TAG);
 }
 
-Test(hybrid, an_altered_offer_is_refused)
+Test(hybrid, an_altered_or_replayed_suite_offer_is_refused)
 {
     struct suite_offer with_signature, with_tag, o;
     uint8_t id[32], lk[32];

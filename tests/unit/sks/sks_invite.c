@@ -20,7 +20,7 @@ static enum err open_at(struct bytes sealed, uint64_t now, struct invite *i)
     return invite_open(sealed, vector_key("cluster_id"), &opener, now, i);
 }
 
-Test(sks_invite, the_known_invite_opens_in_its_time_and_seals_to_the_same_bytes)
+Test(sks_invite, the_known_invite_opens_while_valid_and_seals_to_the_same_bytes)
 {
     json_t *v = vector_section("invite"), *c = NULL;
     const struct bytes sealed = vector_hex(v, "sealed");
@@ -62,7 +62,7 @@ Test(sks_invite, every_flipped_bit_and_every_truncation_is_refused)
     }
 }
 
-Test(sks_invite, is_spent_once_and_only_by_a_committed_command)
+Test(sks_invite, an_invite_is_spent_once_and_only_by_a_committed_command)
 {
     json_t *c = NULL;
     size_t i = 0;

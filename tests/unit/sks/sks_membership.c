@@ -20,7 +20,7 @@ static enum err open_ours(struct bytes sealed, struct membership *r)
     return membership_open(sealed, vector_key("cluster_id"), &opener, r);
 }
 
-Test(sks_membership, known_rosters_open_and_seal_to_the_same_bytes)
+Test(sks_membership, known_membership_lists_open_and_seal_to_the_same_bytes)
 {
     json_t *c = vector_section("roster");
     const struct bytes one = vector_hex(c, "one_member"), two = vector_hex(c, "two_members");
@@ -77,7 +77,7 @@ Test(sks_membership, every_flipped_bit_and_every_truncation_is_refused)
     }
 }
 
-Test(sks_membership, rows_stay_in_order_up_to_32)
+Test(sks_membership, a_membership_list_holds_up_to_32_sorted_rows)
 {
     struct membership r = { .version = 1 }, back;
     struct envelope_identities ids;
@@ -116,7 +116,7 @@ static void put_row(struct membership *r, uint8_t id, enum blob_membership_state
     cr_assert_eq(membership_put(r, &row), ERR_OK);
 }
 
-Test(sks_membership, rows_of_removed_members_make_room_and_leave_their_marks)
+Test(sks_membership, a_full_list_compacts_removed_members_into_a_tombstone_row)
 {
     /* SHA-256("ringkeep/1/removed" || id)[0:8] of the ids 01.. and 02.. */
     static const uint8_t marks[16] = { 0xec, 0xc4, 0x4d, 0x2a, 0xe3, 0x39, 0x02, 0xa9,
@@ -140,7 +140,7 @@ Test(sks_membership, rows_of_removed_members_make_room_and_leave_their_marks)
     cr_expect_not(membership_knows(&r, memset(id, 99, sizeof id)));
 }
 
-Test(sks_membership, only_active_members_fill_a_membership)
+Test(sks_membership, removed_members_never_prevent_adding_a_member)
 {
     struct membership r = { .version = 1 };
     for (unsigned i = 1; i < LIMIT_MEMBERSHIP_ROWS; i++) {
@@ -155,7 +155,7 @@ Test(sks_membership, only_active_members_fill_a_membership)
     }
 }
 
-Test(sks_membership, a_signed_heartbeat_is_signed_and_fresh)
+Test(sks_membership, a_heartbeat_is_checked_for_its_signature_and_age)
 {
     json_t *c = vector_section("beacon"), *r = vector_section("roster");
     const struct bytes known = vector_hex(c, "beacon");

@@ -97,7 +97,7 @@ Test(sks_record, every_negative_record_vector_gives_its_expected_result)
     }
 }
 
-Test(sks_record, a_row_without_a_wrap_logs_in_and_gives_no_key)
+Test(sks_record, a_role_without_a_wrapped_keyring_key_logs_in_but_gets_no_key)
 {
     const struct bytes in = vector_hex(vector_section("keyring_record"), "row_no_wrap_logN4");
     const uint8_t *kr = vector_key("keyring_id"), *kk_id = vector_key("kk_id");
@@ -118,7 +118,7 @@ Test(sks_record, a_row_without_a_wrap_logs_in_and_gives_no_key)
     cr_expect_eq(record_row_unwrap(&row, kr, kk_id, dk, kk), ERR_WRONG_STATE);
 }
 
-Test(sks_record, passwords_are_compared_with_role_and_keyring)
+Test(sks_record, a_password_verifier_is_bound_to_its_role_and_keyring)
 {
     json_t *c = NULL, *known = NULL;
     size_t i = 0;
@@ -173,7 +173,7 @@ Test(sks_record, passwords_have_1_to_255_bytes)
     cr_expect_eq(record_derive(&row, kr, bytes_of(long_one, 255), dk), ERR_BAD_CONTENT);
 }
 
-Test(sks_record, a_password_with_a_zero_byte_behind_it_was_the_same_password)
+Test(sks_record, a_password_that_ends_in_a_zero_byte_is_refused)
 {
     uint8_t dk[RECORD_DK];
     const struct record_row row = { .role = RECORD_CU, .log_n = 4, .max_fail = 1 };
@@ -185,7 +185,7 @@ Test(sks_record, a_password_with_a_zero_byte_behind_it_was_the_same_password)
     cheap_scrypt_allow(false);
 }
 
-Test(sks_record, apply_takes_the_next_version_and_no_lower_epoch)
+Test(sks_record, a_record_update_needs_the_next_version_and_no_lower_epoch)
 {
     json_t *c = NULL;
     size_t i = 0;
@@ -214,7 +214,7 @@ Test(sks_record, a_first_password_must_change_before_anything_else)
     }
 }
 
-Test(sks_record, the_cluster_record_wraps_cuk)
+Test(sks_record, the_po_and_co_passwords_unwrap_the_key_in_the_cluster_record)
 {
     json_t *c = vector_section("cluster_record"), *passwords = json_object_get(c, "passwords_text");
     const struct bytes sealed = vector_hex(c, "record");
@@ -252,7 +252,7 @@ Test(sks_record, the_cluster_record_wraps_cuk)
     cr_expect_eq(record_seal(&r, &cluster_records, out, &size), ERR_BAD_CONTENT);
 }
 
-Test(sks_record, editing_keeps_the_order_and_the_bounds)
+Test(sks_record, record_lists_stay_sorted_and_within_their_limits_when_edited)
 {
     struct record r = { .kind = BLOB_RECORD, .version = 1, .state = RECORD_CREATED };
     struct record_row row = { .flags = RECORD_NO_WRAP, .log_n = 15, .max_fail = 1 };

@@ -18,7 +18,7 @@ static void begin(void)
     cr_assert_eq(crypt_init(), ERR_OK);
 }
 
-Test(sks_recovery, any_shares_that_suffice_give_the_secret, .init = begin)
+Test(sks_recovery, any_m_of_n_shares_give_the_secret_and_fewer_do_not, .init = begin)
 {
     uint8_t secret[32], back[32];
     struct shamir_share all[LIMIT_SHARES], some[LIMIT_SHARES];
@@ -64,7 +64,7 @@ Test(sks_recovery, shares_have_known_values, .init = begin)
     }
 }
 
-Test(sks_recovery, the_key_hangs_on_cluster_and_smk, .init = begin)
+Test(sks_recovery, the_recovery_key_depends_on_the_smk_id, .init = begin)
 {
     static const uint8_t secret[32] = "a secret that shares make whole";
     struct recovery_key a, b;
@@ -83,7 +83,7 @@ static struct backup_share a_share(void)
     return s;
 }
 
-Test(sks_recovery, words_are_read_as_ssh_users_give_them, .init = begin)
+Test(sks_recovery, share_text_may_have_comments_capitals_and_line_breaks, .init = begin)
 {
     const struct backup_share s = a_share();
     struct backup_share back;
@@ -103,7 +103,7 @@ Test(sks_recovery, words_are_read_as_ssh_users_give_them, .init = begin)
 }
 
 /* Replaces each letter with another that is valid there, so only the checksum can detect it. */
-Test(sks_recovery, each_wrong_message_is_found, .init = begin)
+Test(sks_recovery, any_mistyped_letter_in_a_share_is_detected, .init = begin)
 {
     const struct backup_share s = a_share();
     struct backup_share back;
@@ -122,7 +122,7 @@ Test(sks_recovery, each_wrong_message_is_found, .init = begin)
     cr_expect_eq(backup_share_read("", &back), ERR_MALFORMED);
 }
 
-Test(sks_recovery, a_pin_covers_a_share, .init = begin)
+Test(sks_recovery, a_pin_protected_share_is_recovered_only_with_the_right_pin, .init = begin)
 {
     const struct backup_share plain = a_share();
     struct backup_share s = plain;
@@ -145,7 +145,7 @@ static void put_member(struct membership *r, uint8_t id, unsigned state)
     cr_assert_eq(membership_put(r, &row), ERR_OK);
 }
 
-Test(sks_recovery, the_membership_has_one_recovery_key_that_no_member_pushes_out, .init = begin)
+Test(sks_recovery, the_membership_list_keeps_one_recovery_key_and_never_evicts_it, .init = begin)
 {
     struct membership r = { .version = 7 };
     struct envelope_identities i;
@@ -171,7 +171,7 @@ Test(sks_recovery, the_membership_has_one_recovery_key_that_no_member_pushes_out
 /* -- clients after a restore
  * ------------------------------------------------------------------------ */
 
-Test(sks_recovery, clients_take_new_members_from_the_recovery_key_alone, .init = begin)
+Test(sks_recovery, a_successor_list_must_be_newer_and_signed_by_the_recovery_key, .init = begin)
 {
     static const uint8_t secret[32] = "a secret that shares make whole";
     struct recovery_key key;

@@ -57,7 +57,7 @@ Test(sks_smk, every_derivation_gives_the_known_key)
     expect_key("STK", key, sizeof(key));
 }
 
-Test(sks_smk, domain_key_is_scrypt_of_the_text)
+Test(sks_smk, the_domain_key_matches_the_known_answer)
 {
     uint8_t key[CRYPT_KEY];
     const struct bytes text = vector_text(vector_section("keys"), "domain_secret_text");
@@ -65,7 +65,7 @@ Test(sks_smk, domain_key_is_scrypt_of_the_text)
     expect_key("DK", key, sizeof(key));
 }
 
-Test(sks_smk, public_keys_of_the_key_pairs)
+Test(sks_smk, x25519_public_keys_match_the_known_answers)
 {
     uint8_t pub[32];
     cr_assert_eq(x25519_public(vector_key("LK_priv"), pub), ERR_OK);
@@ -76,7 +76,7 @@ Test(sks_smk, public_keys_of_the_key_pairs)
     expect_key("AK_pub", pub, sizeof(pub));
 }
 
-Test(sks_smk, the_set_encodes_and_opens_as_known)
+Test(sks_smk, the_smk_set_matches_the_known_answers_and_rejects_tampering)
 {
     json_t *keys = vector_section("keys");
     const uint8_t *cuk = vector_key("CUK"), *cluster = vector_key("cluster_id");
@@ -108,7 +108,7 @@ Test(sks_smk, the_set_encodes_and_opens_as_known)
     }
 }
 
-Test(sks_smk, which_set_a_core_takes)
+Test(sks_smk, a_core_accepts_or_refuses_each_smk_set_vector_as_expected)
 {
     json_t *c = NULL;
     size_t i = 0;
@@ -132,7 +132,7 @@ Test(sks_smk, which_set_a_core_takes)
     }
 }
 
-Test(sks_smk, openers_know_primary_and_rollover)
+Test(sks_smk, derived_keys_are_found_for_both_the_primary_and_the_rollover_smk)
 {
     struct smk_set s = { 0 };
     struct smk_opener o;
@@ -148,7 +148,7 @@ Test(sks_smk, openers_know_primary_and_rollover)
     cr_expect(bytes_all_zero(bytes_of(&o, sizeof(o))));
 }
 
-Test(sks_smk, a_state_slot_opens_only_whole_and_at_home)
+Test(sks_smk, a_state_slot_opens_only_unmodified_and_in_its_own_core)
 {
     json_t *c = vector_section("state_slot");
     const struct bytes want = vector_hex(c, "slot"), body = vector_hex(c, "body");

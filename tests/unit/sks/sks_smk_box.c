@@ -31,10 +31,10 @@ static void sign(uint8_t file[SMK_BACKUP])
     cr_assert_eq(smk_backup_sign(id, file), ERR_OK);
 }
 
-Test(sks_smk_box, a_file_of_another_implementation_opens)
+Test(sks_smk_box, an_smk_backup_from_an_independent_implementation_opens)
 {
     uint8_t file[SMK_BACKUP], again[SMK_BACKUP], dk[32], cuk[32], two[32], five[32], id[ID_SIZE];
-    struct smk_backup said;
+    struct smk_backup header;
     struct smk_box box;
     struct smk_box_keys keys;
     load(file);
@@ -42,10 +42,10 @@ Test(sks_smk_box, a_file_of_another_implementation_opens)
     memset(cuk, 4, sizeof cuk);
     memset(two, 2, sizeof two);
     memset(five, 5, sizeof five);
-    cr_assert_eq(smk_backup_read(bytes_of(file, sizeof file), &said), ERR_OK);
-    cr_expect_str_eq(said.cluster, "cluster");
-    cr_expect_str_eq(said.label, "safe");
-    cr_expect_eq(said.time, 1700000000u);
+    cr_assert_eq(smk_backup_read(bytes_of(file, sizeof file), &header), ERR_OK);
+    cr_expect_str_eq(header.cluster, "cluster");
+    cr_expect_str_eq(header.label, "safe");
+    cr_expect_eq(header.time, 1700000000u);
     cr_assert_eq(smk_box_open(file + SMK_BACKUP_HEAD, dk, file, &box), ERR_OK);
     cr_expect_eq(box.co.changed_at, 9u);
     cr_assert_eq(smk_box_unlock(&box, cuk, file, &keys), ERR_OK);
@@ -53,9 +53,9 @@ Test(sks_smk_box, a_file_of_another_implementation_opens)
     cr_expect_arr_eq(keys.successor, five, 32);
     cr_expect_eq(keys.set.lk_version, 7u);
     cr_assert_eq(smk_id(keys.set.primary, id), ERR_OK);
-    cr_expect_arr_eq(id, said.smk_id, ID_SIZE);
+    cr_expect_arr_eq(id, header.smk_id, ID_SIZE);
     /* Sealing the same contents must reproduce the file exactly. */
-    smk_backup_head_write(&said, again);
+    smk_backup_head_write(&header, again);
     cr_assert_eq(smk_box_lock(&keys, cuk, again, box.inner), ERR_OK);
     cr_assert_eq(smk_box_seal(&box, dk, again, again + SMK_BACKUP_HEAD), ERR_OK);
     sign(again);
@@ -64,13 +64,13 @@ Test(sks_smk_box, a_file_of_another_implementation_opens)
     cr_expect_eq(smk_box_unlock(&box, dk, file, &keys), ERR_BAD_TAG);
 }
 
-Test(sks_smk_box, what_is_no_such_file)
+Test(sks_smk_box, an_smk_backup_with_a_wrong_size_or_invalid_header_is_refused)
 {
     uint8_t file[SMK_BACKUP + 1] = { 0 };
-    struct smk_backup said;
+    struct smk_backup header;
     load(file);
     for (size_t size = 0; size <= sizeof file; size++) {
-        const enum err e = smk_backup_read(bytes_of(file, size), &said);
+        const enum err e = smk_backup_read(bytes_of(file, size), &header);
         cr_expect_eq(e, size == SMK_BACKUP ? ERR_OK : ERR_MALFORMED, "%zu bytes", size);
     }
     const struct {
@@ -91,7 +91,7 @@ Test(sks_smk_box, what_is_no_such_file)
         load(file);
         file[rows[i].at] = rows[i].value;
         sign(file);
-        cr_expect_eq(smk_backup_read(bytes_of(file, SMK_BACKUP), &said), rows[i].error, "row %zu",
+        cr_expect_eq(smk_backup_read(bytes_of(file, SMK_BACKUP), &header), rows[i].error, "row %zu",
                      i);
     }
 }

@@ -34,7 +34,8 @@ static enum err evaluate(json_t *c, struct bytes sealed, struct ticket *t)
 {
     const struct ticket_rules r = rules_of(c);
     TRY(open_ours(sealed, t));
-    return ticket_reason(t, &r) == ERR_OK ? ERR_OK : ERR_REFUSED; /* the vectors expect only REFUSED */
+    return ticket_reason(t, &r) == ERR_OK ? ERR_OK
+                                          : ERR_REFUSED; /* the vectors expect only REFUSED */
 }
 
 Test(sks_ticket, the_known_ticket_opens_and_seals_to_the_same_bytes)
@@ -87,7 +88,7 @@ Test(sks_ticket, every_flipped_bit_and_every_truncation_is_refused)
                  ERR_WRONG_KEY);
 }
 
-Test(sks_ticket, reasons_report_late_from_expired)
+Test(sks_ticket, a_lagging_member_an_expired_ticket_and_clock_skew_have_distinct_errors)
 {
     json_t *c = vector_section("ticket");
     struct ticket_rules r = rules_of(c);
@@ -106,7 +107,7 @@ Test(sks_ticket, reasons_report_late_from_expired)
     cr_expect_eq(ticket_reason(&t, &r), ERR_REFUSED);
 }
 
-Test(sks_ticket, refresh_never_passes_the_last_hour)
+Test(sks_ticket, a_refresh_never_extends_a_ticket_past_its_hard_expiry)
 {
     struct ticket t = { 0 };
     cr_assert_eq(open_ours(vector_hex(vector_section("ticket"), "ticket"), &t), ERR_OK);

@@ -36,7 +36,7 @@ static inline json_t *vector_section(const char *name)
     return s;
 }
 
-static inline uint8_t *vector_room(size_t size)
+static inline uint8_t *vector_arena_alloc(size_t size)
 {
     static uint8_t arena[VECTOR_ARENA];
     static size_t used;
@@ -56,7 +56,7 @@ static inline struct bytes vector_text(json_t *object, const char *key)
 static inline struct bytes vector_unhex(const char *text)
 {
     const size_t size = strlen(text) / 2;
-    uint8_t *at = vector_room(size + 1);
+    uint8_t *at = vector_arena_alloc(size + 1);
     cr_assert_eq(hex_to(text, at, size), ERR_OK);
     return bytes_of(at, size);
 }

@@ -34,7 +34,7 @@ static struct {
 
 /* Rewrites the fake member's replies to carry each object's attributes and the current protocol
  * version. */
-static void refine(const struct frame *request, struct buf *out)
+static void rewrite_reply(const struct frame *request, struct buf *out)
 {
     MESSAGE_SCOPED *arena = NULL;
     struct frame answer = { 0 };
@@ -50,11 +50,11 @@ static void refine(const struct frame *request, struct buf *out)
         const struct buf *own = &objects[reply->objects[i]->handle - 1].attributes;
         reply->objects[i]->attributes = client_pb_of(own->data, own->size);
     }
-    BUF_SCOPED whole = { 0 };
-    cr_assert_eq(message_append(&whole, answer.type, answer.request, reply, LIMIT_FRAME_CLIENT),
+    BUF_SCOPED rewritten = { 0 };
+    cr_assert_eq(message_append(&rewritten, answer.type, answer.request, reply, LIMIT_FRAME_CLIENT),
                  ERR_OK);
     buf_clear(out);
-    cr_assert_eq(buf_append(out, buf_bytes(&whole), LIMIT_FRAME_CLIENT), ERR_OK);
+    cr_assert_eq(buf_append(out, buf_bytes(&rewritten), LIMIT_FRAME_CLIENT), ERR_OK);
 }
 
 static void open_cluster(void)
@@ -72,7 +72,7 @@ static void open_cluster(void)
                                             .is_private = true };
     }
     f.object_count = OBJECTS;
-    f.twist = refine;
+    f.twist = rewrite_reply;
 }
 
 static void close_cluster(void)
@@ -97,28 +97,28 @@ static int run_key(const char *words)
 }
 
 Test(shell_key,
-     destroy_took_all_keys_of_an_id,
+     destroy_refuses_a_cka_id_shared_by_unrelated_keys,
      .init = open_cluster,
      .fini = close_cluster,
      .timeout = 60)
 {
-    cr_expect_eq(run_key("destroy signing 02"), 2, "%s", err_text_said);
-    cr_expect_not_null(
-        strstr(err_text_said, "private key a3000000000000000000000000000000 'db', private key a4"),
-        "%s", err_text_said);
-    cr_expect_eq(run_key("destroy signing 03"), 2, "%s", err_text_said);
-    cr_expect_not_null(strstr(err_text_said, "matches several keys, so nothing was destroyed"),
-                       "%s", err_text_said);
+    cr_expect_eq(run_key("destroy signing 02"), 2, "%s", captured_stderr);
+    cr_expect_not_null(strstr(captured_stderr,
+                              "private key a3000000000000000000000000000000 'db', private key a4"),
+                       "%s", captured_stderr);
+    cr_expect_eq(run_key("destroy signing 03"), 2, "%s", captured_stderr);
+    cr_expect_not_null(strstr(captured_stderr, "matches several keys, so nothing was destroyed"),
+                       "%s", captured_stderr);
     cr_expect_eq(f.object_count, OBJECTS, "a secret key and a private one are no pair");
-    cr_assert_eq(run_key("destroy signing 01"), 0, "%s", err_text_said);
+    cr_assert_eq(run_key("destroy signing 01"), 0, "%s", captured_stderr);
     cr_expect_str_eq(out_text, "ok\n");
     cr_expect_not_null(
-        strstr(err_text_said, "destroyed private key a0000000000000000000000000000000 'web'"), "%s",
-        err_text_said);
+        strstr(captured_stderr, "destroyed private key a0000000000000000000000000000000 'web'"),
+        "%s", captured_stderr);
     cr_expect_eq(f.object_count, OBJECTS - 3, "a pair and its certificate");
     cr_expect_eq(run_key("destroy signing a3000000000000000000000000000000"), 0, "%s",
-                 err_text_said);
-    cr_expect_eq(run_key("destroy signing 04 --json"), 0, "%s", err_text_said);
+                 captured_stderr);
+    cr_expect_eq(run_key("destroy signing 04 --json"), 0, "%s", captured_stderr);
     cr_expect_not_null(strstr(out_text, "{\"ok\": true, \"rows\": [{\"object\": \"a7"), "%s",
                        out_text);
     cr_expect_eq(f.object_count, OBJECTS - 5);
@@ -127,30 +127,32 @@ Test(shell_key,
 /* An object that no core can unseal is not listed. The operator takes its id from the member's
  * log. */
 Test(shell_key,
-     what_no_core_can_open_could_not_be_destroyed,
+     an_unlisted_object_can_be_destroyed_by_its_full_id,
      .init = open_cluster,
      .fini = close_cluster,
      .timeout = 60)
 {
     cr_expect_eq(run_key("destroy signing f0000000000000000000000000000000"), 0, "%s",
-                 err_text_said);
-    cr_expect_not_null(strstr(err_text_said, "destroyed object f0000000000000000000000000000000\n"),
-                       "%s", err_text_said);
+                 captured_stderr);
+    cr_expect_not_null(
+        strstr(captured_stderr, "destroyed object f0000000000000000000000000000000\n"), "%s",
+        captured_stderr);
     cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_DESTROY), 1,
                  "the member knows whether it is there");
-    cr_expect_eq(run_key("destroy signing f0"), 5, "%s", err_text_said);
+    cr_expect_eq(run_key("destroy signing f0"), 5, "%s", captured_stderr);
     cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_DESTROY), 1);
     fake_cluster_script(&f, 0, FRAME_DESTROY, FAKE_ERROR, ERR_NOTFOUND, 0);
     cr_expect_eq(run_key("destroy signing f1000000000000000000000000000000"), 5, "%s",
-                 err_text_said);
-    cr_expect_not_null(strstr(err_text_said, "no object 'f1000000000000000000000000000000' in this "
-                                             "keyring; see 'ringkeep key list'"),
-                       "%s", err_text_said);
+                 captured_stderr);
+    cr_expect_not_null(strstr(captured_stderr,
+                              "no object 'f1000000000000000000000000000000' in this "
+                              "keyring; see 'ringkeep key list'"),
+                       "%s", captured_stderr);
 }
 
 /* An object id takes precedence over another object's CKA_ID with the same bytes. */
 Test(shell_key,
-     an_object_id_is_of_one_object,
+     destroy_by_object_id_removes_only_that_object,
      .init = open_cluster,
      .fini = close_cluster,
      .timeout = 60)
@@ -159,7 +161,7 @@ Test(shell_key,
         template_put(&objects[0].attributes, CKA_ID, bytes_of(f.object[3].object_id, ID_SIZE)),
         ERR_OK);
     cr_expect_eq(run_key("destroy signing a3000000000000000000000000000000"), 0, "%s",
-                 err_text_said);
+                 captured_stderr);
     cr_expect_eq(f.object_count, OBJECTS - 1);
     cr_expect_eq(f.object[0].handle, 1);
 }
@@ -185,7 +187,7 @@ static enum err answer_kem(unsigned type, Ringkeep__Reply *reply)
 }
 
 Test(shell_key,
-     encapsulate_kept_a_secret_whose_other_half_was_lost,
+     encapsulate_stores_the_secret_only_after_writing_the_ciphertext,
      .init = open_cluster,
      .fini = close_cluster,
      .timeout = 60)
@@ -193,19 +195,19 @@ Test(shell_key,
     char line[128];
     f.other = answer_kem;
     cr_expect_eq(run_key("encapsulate signing web --out /nonexistent/sent"), 70, "%s",
-                 err_text_said);
+                 captured_stderr);
     cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_ENCAPSULATE), 1);
     cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_COPY), 0, "nothing is stored");
     cr_expect_str_eq(out_text, "");
     (void)snprintf(line, sizeof(line), "encapsulate signing web --out %s", in_directory("sent"));
-    cr_expect_eq(run_key(line), 0, "%s", err_text_said);
+    cr_expect_eq(run_key(line), 0, "%s", captured_stderr);
     cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_COPY), 1);
     cr_expect_not_null(strstr(out_text, "secret key"), "%s", out_text);
     expect_content("sent", "other half");
     fake_cluster_script(&f, 0, FRAME_COPY, FAKE_ERROR, ERR_FULL, 0);
     cr_expect_neq(run_key(line), 0);
-    cr_expect_not_null(strstr(err_text_said, "the file that was written is of no use"), "%s",
-                       err_text_said);
+    cr_expect_not_null(strstr(captured_stderr, "the file that was written is of no use"), "%s",
+                       captured_stderr);
 }
 
 /* expiring certificates */
@@ -254,7 +256,7 @@ static bool is_old(struct fake_cluster *c)
 }
 
 Test(shell_client,
-     renew_forgot_all_clusters_but_the_first,
+     renew_covers_every_cluster_even_if_one_fails,
      .init = open_cluster,
      .fini = close_cluster,
      .timeout = 60)
@@ -271,12 +273,12 @@ Test(shell_client,
     f.other = answer_first;
     g.other = answer_second;
     fake_cluster_script(&f, 0, FRAME_RENEW, FAKE_ERROR, ERR_REFUSED, 1);
-    cr_expect_eq(run_at("client renew"), 1, "%s", err_text_said);
-    cr_expect_not_null(strstr(err_text_said, fake_cluster_path(&f, "client.crt")), "%s",
-                       err_text_said);
+    cr_expect_eq(run_at("client renew"), 1, "%s", captured_stderr);
+    cr_expect_not_null(strstr(captured_stderr, fake_cluster_path(&f, "client.crt")), "%s",
+                       captured_stderr);
     cr_expect_not_null(strstr(out_text, fake_cluster_path(&g, "client.crt")), "%s", out_text);
     cr_expect(is_old(&f) && !is_old(&g), "one failure stops no other");
-    cr_expect_eq(run_at("client renew --json"), 0, "%s", err_text_said);
+    cr_expect_eq(run_at("client renew --json"), 0, "%s", captured_stderr);
     cr_expect_str_eq(out_text, "{\"ok\": true}\n");
     cr_expect(!is_old(&f));
     fake_cluster_close(&g);
@@ -284,7 +286,7 @@ Test(shell_client,
 
 /* The fake cluster's certificates expire within days, so the doctor warns about both. */
 Test(shell_client,
-     the_doctor_had_a_ca_renewed,
+     doctor_advises_renewing_the_client_certificate_but_not_the_ca,
      .init = open_cluster,
      .fini = close_cluster,
      .timeout = 60)

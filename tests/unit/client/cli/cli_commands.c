@@ -16,7 +16,7 @@
 
 /* -- tables ----------------------------------------------------------------------------- */
 
-Test(shell_exit, every_error_has_a_code, .timeout = 60)
+Test(shell_exit, every_error_maps_to_a_known_exit_code, .timeout = 60)
 {
     static const int allowed[] = { 1, 2, 3, 4, 5, 6, 7, 70 };
     cr_expect_eq(cli_exit_code(ERR_OK), 0);
@@ -42,7 +42,7 @@ Test(shell_exit, every_error_has_a_code, .timeout = 60)
     cr_expect_eq(cli_exit_code((enum err)9999), 70);
 }
 
-Test(shell_table, every_row_can_be_read, .timeout = 60)
+Test(shell_table, every_command_definition_parses_and_is_found_by_name, .timeout = 60)
 {
     size_t rows = 0;
     for (; command_at(rows) != NULL; rows++) {
@@ -71,7 +71,7 @@ Test(shell_table, every_row_can_be_read, .timeout = 60)
 }
 
 /* A local command that wraps a daemon command must require the same passwords. */
-Test(shell_table, local_rows_agree_with_admin_rows, .timeout = 60)
+Test(shell_table, local_and_admin_commands_of_one_name_require_the_same_logins, .timeout = 60)
 {
     for (size_t n = 0; command_at(n) != NULL; n++) {
         const struct cli_command *v = command_at(n), *admin = command_admin(v->name);
@@ -81,7 +81,7 @@ Test(shell_table, local_rows_agree_with_admin_rows, .timeout = 60)
     }
 }
 
-Test(shell_table, broken_rows_are_reported, .timeout = 60)
+Test(shell_table, malformed_command_definitions_are_rejected, .timeout = 60)
 {
     static const char *const broken[] = { "so",
                                           "so:1",
@@ -108,7 +108,7 @@ Test(shell_table, broken_rows_are_reported, .timeout = 60)
 
 /* -- command line -- */
 
-Test(cli_line, mistakes_are_usage_errors_with_words, .timeout = 60)
+Test(cli_line, invalid_command_lines_exit_with_a_usage_message, .timeout = 60)
 {
     static const char *const wrong[] = {
         "ringkeep",
@@ -125,7 +125,7 @@ Test(cli_line, mistakes_are_usage_errors_with_words, .timeout = 60)
     };
     for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
         cr_expect_eq(run(wrong[i]), 2, "%s", wrong[i]);
-        cr_expect_eq(strncmp(err_text_said, "ringkeep: ", 10), 0, "%s", err_text_said);
+        cr_expect_eq(strncmp(captured_stderr, "ringkeep: ", 10), 0, "%s", captured_stderr);
         cr_expect_eq(out_text[0], '\0');
     }
 }
@@ -144,12 +144,12 @@ Test(cli_line, help_and_version_need_no_daemon, .timeout = 60)
     cr_expect_not_null(strstr(out_text, "--so-pin-file"));
 }
 
-Test(cli_line, no_daemon_is_unreachable, .timeout = 60)
+Test(cli_line, a_missing_daemon_is_reported_as_unreachable, .timeout = 60)
 {
     cr_expect_eq(run("ringkeep --socket /nonexistent/admin.sock status --json"), 3);
     cr_expect_not_null(strstr(out_text, "\"ok\": false"));
     cr_expect_not_null(strstr(out_text, "\"error\": \"UNREACHABLE\""));
-    cr_expect_not_null(strstr(err_text_said, "check that ringkeepd is running"));
+    cr_expect_not_null(strstr(captured_stderr, "check that ringkeepd is running"));
 }
 
 /* -- passwords ------------------------------------------------------------------------------ */
@@ -165,7 +165,7 @@ static enum err read_password(const char *name, struct cli_password *p)
 #define DOMAIN "babab-dadad-fafaf-gagag-hihih-jojoj-kukuk-lalal"
 
 Test(cli_password,
-     a_generated_domain_secret_is_taken_as_ssh_users_copy_it,
+     a_generated_domain_secret_is_accepted_in_any_case_and_spacing,
      .init = make_directory,
      .fini = remove_directory,
      .timeout = 60)
@@ -195,7 +195,7 @@ Test(cli_password,
 }
 
 Test(cli_password,
-     files_are_for_their_owner_alone,
+     a_password_file_must_be_private_and_of_valid_length,
      .init = make_directory,
      .fini = remove_directory,
      .timeout = 60)
@@ -261,7 +261,7 @@ static struct known_core core_of(uint8_t fill)
 }
 
 Test(shell_cores,
-     a_changed_core_is_refused_until_init,
+     a_changed_core_is_refused_until_its_pin_is_replaced,
      .init = make_directory,
      .fini = remove_directory,
      .timeout = 60)
@@ -317,7 +317,7 @@ static void save_as(const char *name, const char *mark, size_t bytes)
 }
 
 Test(shell_cores,
-     a_file_that_an_editor_saved_pinned_no_core,
+     pins_still_apply_in_a_file_saved_with_crlf_bom_or_utf16,
      .init = make_directory,
      .fini = remove_directory,
      .timeout = 60)
@@ -343,7 +343,7 @@ Test(shell_cores,
 /* local commands */
 
 Test(shell_client,
-     init_makes_a_key_once,
+     repeated_client_init_keeps_the_first_key,
      .init = make_directory,
      .fini = remove_directory,
      .timeout = 60)
@@ -364,7 +364,7 @@ Test(shell_client,
 #define ID_OF_1 "01010101010101010101010101010101"
 
 Test(shell_client,
-     a_registration_again_lost_what_ssh_users_had_written,
+     registering_again_keeps_or_backs_up_the_existing_configuration,
      .init = make_directory,
      .fini = remove_directory,
      .timeout = 60)
@@ -394,16 +394,16 @@ Test(shell_client,
     expect_content("ringkeep.conf.1", other);
     expect_content("ringkeep.conf.2", broken);
     rewind(s.err);
-    err_text_said[fread(err_text_said, 1, sizeof(err_text_said) - 1, s.err)] = '\0';
-    cr_expect_not_null(strstr(err_text_said, "already refers to this cluster and is unchanged"));
-    cr_expect_not_null(strstr(err_text_said, "ringkeep.conf.1: it belongs to another cluster"));
-    cr_expect_not_null(strstr(err_text_said, "the old configuration is kept as"));
+    captured_stderr[fread(captured_stderr, 1, sizeof(captured_stderr) - 1, s.err)] = '\0';
+    cr_expect_not_null(strstr(captured_stderr, "already refers to this cluster and is unchanged"));
+    cr_expect_not_null(strstr(captured_stderr, "ringkeep.conf.1: it belongs to another cluster"));
+    cr_expect_not_null(strstr(captured_stderr, "the old configuration is kept as"));
     end_shell(&s);
 }
 
 /* A restored cluster keeps its id, but may run at different addresses. */
 Test(shell_client,
-     a_client_registered_again_kept_only_dead_addresses,
+     registering_again_records_the_current_member_addresses,
      .init = make_directory,
      .fini = remove_directory,
      .timeout = 60)
@@ -435,7 +435,7 @@ Test(shell_client,
 /* `setup` accepts only numeric addresses and names of up to 32 bytes, but an existing configuration
  * may have a host name or a longer name. */
 Test(cli_setup,
-     a_valid_configuration_was_refused,
+     setup_accepts_an_existing_configuration_unless_it_conflicts,
      .init = make_directory,
      .fini = remove_directory,
      .timeout = 60)
@@ -503,9 +503,9 @@ Test(shell_key, a_list_that_fails_halfway_is_still_one_json_document, .timeout =
     }
     output_failure(&s, ERR_TIMEOUT);
     cr_assert_eq(fclose(s.out), 0);
-    json_t *whole = json_loads(text, 0, NULL);
-    cr_expect(json_is_false(json_object_get(whole, "ok")), "%s", text);
-    cr_expect_eq(json_array_size(json_object_get(whole, "rows")), 2);
-    json_decref(whole);
+    json_t *document = json_loads(text, 0, NULL);
+    cr_expect(json_is_false(json_object_get(document, "ok")), "%s", text);
+    cr_expect_eq(json_array_size(json_object_get(document, "rows")), 2);
+    json_decref(document);
     json_decref(rows);
 }

@@ -43,7 +43,7 @@ static enum err read_key(const char *text, size_t size, struct keyfile *f)
     return e;
 }
 
-Test(cli_files, an_openssh_key_is_its_seed_and_public_key)
+Test(cli_files, an_openssh_ed25519_key_parses_to_its_seed_and_public_key)
 {
     KEYFILE_SCOPED f = { .count = 0 };
     BUF_SCOPED pem = { 0 };
@@ -72,7 +72,7 @@ Test(cli_files, a_damaged_key_is_a_clean_error)
     cr_expect_lt(good, sizeof(ssh_key) / 2, "its two halves must fit");
 }
 
-Test(cli_files, an_ecdsa_signature_was_no_sequence_of_r_and_s)
+Test(cli_files, ecdsa_signatures_convert_between_raw_and_der)
 {
     static const uint8_t der[] = { 0x30, 0x08, 0x02, 0x02, 0x00, 0x80, 0x02, 0x02, 0x01, 0x02 };
     uint8_t raw[8] = { 0, 0, 0, 0x80, 0, 0, 1, 2 }, out[ECDSA_DER_MAX], back[8];
@@ -88,7 +88,7 @@ Test(cli_files, an_ecdsa_signature_was_no_sequence_of_r_and_s)
 
 /* -- import commands -- */
 
-static char said[1024];
+static char stderr_text[1024];
 
 static int run(const char *command, const char *content, const char *option, const char *value)
 {
@@ -110,14 +110,14 @@ static int run(const char *command, const char *content, const char *option, con
                      NULL };
     const int code = cli_main(option == NULL ? 5 : 7, argv, out, err);
     rewind(err);
-    said[fread(said, 1, sizeof(said) - 1, err)] = '\0';
+    stderr_text[fread(stderr_text, 1, sizeof(stderr_text) - 1, err)] = '\0';
     (void)fclose(out);
     (void)fclose(err);
     (void)unlink(path);
     return code;
 }
 
-Test(cli_files, a_wrong_file_is_reported_why)
+Test(cli_files, importing_an_unsuitable_file_reports_the_reason)
 {
     static const struct {
         const char *command, *content, *option, *value, *words;
@@ -136,8 +136,8 @@ Test(cli_files, a_wrong_file_is_reported_why)
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         cr_expect_eq(run(rows[i].command, rows[i].content, rows[i].option, rows[i].value),
-                     rows[i].code, "row %zu: %s", i, said);
-        cr_expect_not_null(strstr(said, rows[i].words), "row %zu: %s", i, said);
+                     rows[i].code, "row %zu: %s", i, stderr_text);
+        cr_expect_not_null(strstr(stderr_text, rows[i].words), "row %zu: %s", i, stderr_text);
     }
 }
 
@@ -175,16 +175,16 @@ static enum err put(struct cli *s, const char *name, const char *content)
     return cli_file_write(s, in_directory(name), bytes_of_text(content), 0644, true);
 }
 
-Test(cli_files, a_pipe_and_a_link_stay_what_they_are)
+Test(cli_files, writing_to_a_fifo_or_symlink_does_not_replace_it)
 {
     struct cli s = { .out = tmpfile(), .err = tmpfile() };
     char got[16] = "";
     cr_assert_not_null(mkdtemp(directory));
     cr_assert_eq(mkfifo(in_directory("pipe"), 0600), 0);
-    const int non_voting = open(in_directory("pipe"), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    const int read_fd = open(in_directory("pipe"), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     cr_expect_eq(put(&s, "pipe", "signature"), ERR_OK);
     cr_expect(is_kind("pipe", S_IFIFO));
-    cr_expect_eq(read(non_voting, got, sizeof got - 1), 9);
+    cr_expect_eq(read(read_fd, got, sizeof got - 1), 9);
     cr_expect_str_eq(got, "signature");
     cr_assert(symlink("file", in_directory("link")) == 0 &&
               symlink("link", in_directory("second")) == 0);
@@ -193,14 +193,14 @@ Test(cli_files, a_pipe_and_a_link_stay_what_they_are)
     cr_expect_eq(put(&s, "link", "new"), ERR_OK);
     expect_content("file", "new");
     cr_expect(is_kind("link", S_IFLNK) && is_kind("second", S_IFLNK) && is_kind("file", S_IFREG));
-    (void)close(non_voting);
+    (void)close(read_fd);
     (void)(unlink(in_directory("pipe")) + unlink(in_directory("link")) +
            unlink(in_directory("second")) + unlink(in_directory("file")));
     cr_expect_eq(rmdir(directory), 0, "nothing else is left there");
 }
 
 /* This is the case of `--out /dev/stdout >>FILE`. */
-Test(cli_files, a_link_to_standard_output_adds_to_it)
+Test(cli_files, writing_through_a_symlink_to_standard_output_appends)
 {
     cr_assert_not_null(mkdtemp(directory));
     struct cli s = { .out = fopen(in_directory("all"), "ae"), .err = tmpfile() };
@@ -215,8 +215,9 @@ Test(cli_files, a_link_to_standard_output_adds_to_it)
     cr_expect_eq(rmdir(directory), 0);
 }
 
-/* -- `--out /dev/stderr` and `--out /dev/fd/N` must write to the descriptor, not replace its file. -- */
-Test(cli_files, a_descriptor_by_name_adds_to_its_file)
+/* -- `--out /dev/stderr` and `--out /dev/fd/N` must write to the descriptor, not replace its file.
+ * -- */
+Test(cli_files, writing_to_a_dev_fd_path_appends_to_the_open_file)
 {
     struct cli s = { .out = tmpfile(), .err = tmpfile() };
     char name[32];

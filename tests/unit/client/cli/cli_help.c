@@ -15,7 +15,7 @@ static bool shows(const char *words)
 static unsigned run_screen(const char *line)
 {
     unsigned lines = 0;
-    cr_assert_eq(run(line), 0, "%s: %s", line, err_said);
+    cr_assert_eq(run(line), 0, "%s: %s", line, captured_err);
     for (const char *at = out_text; *at != '\0'; at += strcspn(at, "\n") + 1) {
         cr_expect_leq(strcspn(at, "\n"), OUTPUT_WIDTH, "%s: %s", line, at);
         lines++;
@@ -96,7 +96,7 @@ static void expect_arguments(const char *command, const char *arguments)
     }
 }
 
-Test(help, the_table_names_only_what_exists)
+Test(help, help_def_matches_the_real_options_arguments_and_exit_codes)
 {
 #define MEANS(commands, option, help) expect_option(commands, option);
 #define ARGUMENTS(command, arguments) expect_arguments(command, arguments);
@@ -134,7 +134,7 @@ Test(help, the_reference_is_current_and_short)
 static void answer_rights(const Ringkeep__AdminRequest *request, struct reply *r)
 {
     cr_expect_str_eq(request->command, "whoami");
-    say(r, "account", "alice", 0);
+    add_field(r, "account", "alice", 0);
     ringkeep__admin_row__init(&r->row[0]);
     put(&r->cell[0][0], "may", "member list", 0);
     r->cells[0][0] = &r->cell[0][0];
@@ -149,7 +149,7 @@ static int run_confined(const char *line)
     s.options.socket = member.path;
     cr_assert_eq(cli_shell(&s), ERR_OK);
     read_back(s.out, out_text, sizeof out_text);
-    read_back(s.err, err_said, sizeof err_said);
+    read_back(s.err, captured_err, sizeof captured_err);
     return s.code;
 }
 
@@ -158,12 +158,12 @@ Test(help, the_shell_lists_and_suggests_only_what_the_account_may_use)
     open_member(answer_rights);
     cr_expect_eq(run_confined("help"), 0);
     cr_expect(shows("  member    list\n") && !shows("keyring"), "%s", out_text);
-    cr_expect_eq(run_confined("mem --help"), 0, "%s", err_said);
+    cr_expect_eq(run_confined("mem --help"), 0, "%s", captured_err);
     cr_expect(shows("Usage: ringkeep member COMMAND"), "%s", out_text);
-    cr_expect_eq(run_confined("help options"), 0, "%s", err_said);
+    cr_expect_eq(run_confined("help options"), 0, "%s", captured_err);
     cr_expect_eq(run_confined("member lsit"), 2);
-    cr_expect_not_null(strstr(err_said, "; did you mean 'member list'?"), "%s", err_said);
+    cr_expect_not_null(strstr(captured_err, "; did you mean 'member list'?"), "%s", captured_err);
     cr_expect_eq(run_confined("keyring lsit"), 2);
-    cr_expect_null(strstr(err_said, "did you mean"), "%s", err_said);
+    cr_expect_null(strstr(captured_err, "did you mean"), "%s", captured_err);
     close_member();
 }

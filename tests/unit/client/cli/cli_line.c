@@ -35,7 +35,7 @@ static bool read_only(const void *arg, const char *command)
     return false;
 }
 
-Test(cli_line, words_stand_between_blanks_and_quotes_hold_them_together)
+Test(cli_line, arguments_are_split_at_blanks_except_inside_quotes)
 {
     cr_assert_eq(split("  keyring\tcreate 'my own' \"a \\\" b\" c\\ d 'it''s' '$(id) `id` *' "),
                  ERR_OK);
@@ -53,7 +53,7 @@ Test(cli_line, words_stand_between_blanks_and_quotes_hold_them_together)
     cr_expect_eq(w.count, 0);
 }
 
-Test(cli_line, what_is_no_line_is_refused)
+Test(cli_line, unclosed_quotes_control_characters_and_oversized_lines_are_refused)
 {
     static char line[2 * LIMIT_SHELL_LINE];
     cr_expect_eq(split("a 'b"), ERR_USAGE);
@@ -66,7 +66,7 @@ Test(cli_line, what_is_no_line_is_refused)
     cr_expect_eq(split(line), ERR_USAGE);
 }
 
-Test(cli_line, short_names_stand_for_the_one_command_that_begins_so)
+Test(cli_line, a_unique_prefix_expands_to_a_permitted_command)
 {
     char text[256] = "";
     cr_assert_eq(split("MEM li x"), ERR_OK);
@@ -96,7 +96,7 @@ static size_t complete(const char *line, bool new_word, char found[LINE_WORDS][L
     return line_complete(&w, new_word, read_only, NULL, found, LINE_WORDS);
 }
 
-Test(cli_line, the_tab_key_offers_what_can_follow)
+Test(cli_line, completion_offers_only_permitted_commands)
 {
     char found[LINE_WORDS][LIMIT_NAME];
     cr_expect_eq(complete("", true, found), 3);

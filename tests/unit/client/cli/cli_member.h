@@ -35,7 +35,7 @@ static struct {
     char directory[40], path[64];
     int listener;
     answer_cb answer;
-    enum { ANSWERS_WHOLE, ANSWERS_NOTHING, ANSWERS_NOISE } answers;
+    enum { ANSWERS_NORMALLY, ANSWERS_NOTHING, ANSWERS_NOISE } answers;
     unsigned asked;
     pthread_t thread;
 } member;
@@ -54,7 +54,7 @@ static void put(Ringkeep__AdminField *f, const char *name, const char *value, ui
     f->number = number;
 }
 
-static void say(struct reply *r, const char *name, const char *value, uint64_t number)
+static void add_field(struct reply *r, const char *name, const char *value, uint64_t number)
 {
     Ringkeep__AdminField *f = &r->field[r->m.n_fields];
     put(f, name, value, number);
@@ -87,7 +87,7 @@ static bool serve(int fd)
     r.m.rows = r.rows;
     member.asked++;
     member.answer(message, &r);
-    if (member.answers != ANSWERS_WHOLE) {
+    if (member.answers != ANSWERS_NORMALLY) {
         (void)!write(fd, "no frame at all, but some text",
                      member.answers == ANSWERS_NOISE ? 30 : 0);
         return false;
@@ -136,7 +136,7 @@ static void close_member(void)
 
 /* -- running the CLI -- */
 
-static char out_text[1 << 20], err_said[8192];
+static char out_text[1 << 20], captured_err[8192];
 
 static void read_back(FILE *f, char *to, size_t size)
 {
@@ -156,7 +156,7 @@ static int run(const char *line)
     }
     const int code = cli_main(argc, argv, out, err);
     read_back(out, out_text, sizeof out_text);
-    read_back(err, err_said, sizeof err_said);
+    read_back(err, captured_err, sizeof captured_err);
     return code;
 }
 

@@ -10,7 +10,7 @@
 
 TestSuite(options, .timeout = 120);
 
-static char said[2048];
+static char stderr_text[2048];
 
 /* Parses the command's example with `more` appended. */
 static enum err parse(const struct cli_command *v, const char *more)
@@ -22,8 +22,8 @@ static enum err parse(const struct cli_command *v, const char *more)
     (void)snprintf(line, sizeof line, "%s %s", v->example, more);
     cr_assert_eq(line_split(line, &words, &why), ERR_OK, "%s: %s", line, why);
     memcpy(argv + 1, words.word, words.count * sizeof argv[0]);
-    said[0] = '\0';
-    struct cli s = { .err = fmemopen(said, sizeof said, "w") };
+    stderr_text[0] = '\0';
+    struct cli s = { .err = fmemopen(stderr_text, sizeof stderr_text, "w") };
     cr_assert_not_null(s.err);
     const enum err e = options_parse(&s, (int)words.count + 1, argv);
     (void)fclose(s.err);
@@ -50,8 +50,8 @@ Test(options, each_example_parses_without_a_warning)
 {
     size_t n = 0;
     for (const struct cli_command *v; (v = next(&n)) != NULL;) {
-        cr_expect_eq(parse(v, ""), ERR_OK, "%s: %s", v->example, said);
-        cr_expect_str_empty(said, "%s", v->example);
+        cr_expect_eq(parse(v, ""), ERR_OK, "%s: %s", v->example, stderr_text);
+        cr_expect_str_empty(stderr_text, "%s", v->example);
     }
 }
 
@@ -71,7 +71,7 @@ Test(options, commands_declare_only_options_that_exist)
     }
 }
 
-Test(options, a_foreign_option_is_refused_by_a_change_and_named_by_a_read)
+Test(options, an_inapplicable_option_fails_a_write_command_and_warns_on_a_read_command)
 {
     size_t n = 0;
     for (const struct cli_command *v; (v = next(&n)) != NULL;) {
@@ -84,7 +84,8 @@ Test(options, a_foreign_option_is_refused_by_a_change_and_named_by_a_read)
             (void)snprintf(more, sizeof more, "--%s%s", o->name, o->valued ? " 1" : "");
             cr_assert_eq(parse(v, more), v->effect == ANSWER_READS ? ERR_OK : ERR_USAGE, "%s %s",
                          v->name, more);
-            cr_assert_not_null(strstr(said, o->name), "%s %s: %s", v->name, more, said);
+            cr_assert_not_null(strstr(stderr_text, o->name), "%s %s: %s", v->name, more,
+                               stderr_text);
         }
     }
 }
@@ -95,8 +96,8 @@ Test(options, credentials_connections_and_formats_are_accepted_everywhere)
     for (const struct cli_command *v; (v = next(&n)) != NULL;) {
         cr_expect_eq(parse(v, "--socket s --config c --pins p --json --verbose --role krco "
                               "--so-pin-file f --auditor-pin-fd 3"),
-                     ERR_OK, "%s: %s", v->name, said);
-        cr_expect_str_empty(said, "%s", v->name);
+                     ERR_OK, "%s: %s", v->name, stderr_text);
+        cr_expect_str_empty(stderr_text, "%s", v->name);
     }
 }
 

@@ -10,7 +10,7 @@
 
 TestSuite(cli_policies, .timeout = 60);
 
-static char said[4096];
+static char stderr_text[4096];
 
 /* Parses the NULL-terminated --policy arguments `given`, with `values` as the --value argument. */
 static enum err parse(enum policy_scope scope,
@@ -26,12 +26,12 @@ static enum err parse(enum policy_scope scope,
     }
     const enum err e = policy_text_options(&s, scope, out);
     rewind(err);
-    said[fread(said, 1, sizeof(said) - 1, err)] = '\0';
+    stderr_text[fread(stderr_text, 1, sizeof(stderr_text) - 1, err)] = '\0';
     (void)fclose(err);
     return e;
 }
 
-Test(cli_policies, three_ways_to_say_the_same)
+Test(cli_policies, all_forms_of_the_policy_option_give_the_same_changes)
 {
     static const char *const ways[][4] = { { "33=0", "37=1", "40=1", NULL },
                                            { "33=0,37=1,40=1", NULL },
@@ -41,7 +41,7 @@ Test(cli_policies, three_ways_to_say_the_same)
     for (unsigned i = 0; i < 4; i++) {
         struct policy_changes c;
         cr_assert_eq(parse(POLICY_OF_KEYRING, ways[i], values[i], &c), ERR_OK, "way %u: %s", i,
-                     said);
+                     stderr_text);
         cr_assert_eq(c.count, 3);
         cr_expect(c.row[0].number == 33 && c.row[0].value == 0);
         cr_expect(c.row[1].number == 37 && c.row[1].value == 1);
@@ -49,7 +49,7 @@ Test(cli_policies, three_ways_to_say_the_same)
     }
 }
 
-Test(cli_policies, a_name_is_as_good_as_its_number)
+Test(cli_policies, a_policy_can_be_given_by_name_within_its_scope)
 {
     static const char *const names[] = { "raw_rsa=1", NULL }, *const so[] = { "so_reset=1", NULL };
     struct policy_changes c;
@@ -60,7 +60,7 @@ Test(cli_policies, a_name_is_as_good_as_its_number)
     cr_expect_eq(parse(POLICY_OF_KEYRING, so, NULL, &c), ERR_USAGE, "a name of the other scope");
 }
 
-Test(cli_policies, what_cannot_be_read_is_said)
+Test(cli_policies, invalid_policy_options_get_specific_messages)
 {
     static const struct {
         const char *given[3], *values, *words;
@@ -79,7 +79,7 @@ Test(cli_policies, what_cannot_be_read_is_said)
         struct policy_changes c;
         cr_expect_eq(parse(POLICY_OF_KEYRING, bad[i].given, bad[i].values, &c), ERR_USAGE,
                      "row %zu", i);
-        cr_expect_not_null(strstr(said, bad[i].words), "row %zu: %s", i, said);
+        cr_expect_not_null(strstr(stderr_text, bad[i].words), "row %zu: %s", i, stderr_text);
     }
 }
 
@@ -95,7 +95,7 @@ static enum err read_template(const char *text, enum policy_scope scope, struct 
     const enum err e = policy_text_template(&s, path, scope, out);
     (void)unlink(path);
     rewind(err);
-    said[fread(said, 1, sizeof(said) - 1, err)] = '\0';
+    stderr_text[fread(stderr_text, 1, sizeof(stderr_text) - 1, err)] = '\0';
     (void)fclose(err);
     return e;
 }
@@ -110,7 +110,7 @@ static bool has(const struct policy_changes *c, unsigned number, uint32_t value)
     return false;
 }
 
-Test(cli_policies, an_export_reads_back_as_it_was)
+Test(cli_policies, exported_policies_read_back_as_a_template)
 {
     struct policy_set hsm, keyring;
     struct policy_changes c;
@@ -122,15 +122,16 @@ Test(cli_policies, an_export_reads_back_as_it_was)
     cr_assert_eq(policy_text_export(&hsm, &keyring, &text), ERR_OK);
     cr_assert_eq(buf_append(&text, bytes_of("", 1), 65536), ERR_OK);
     cr_expect_not_null(strstr((char *)text.data, "\n33 = 7  # keyrings\n"));
-    cr_assert_eq(read_template((char *)text.data, POLICY_OF_HSM, &c), ERR_OK, "%s", said);
+    cr_assert_eq(read_template((char *)text.data, POLICY_OF_HSM, &c), ERR_OK, "%s", stderr_text);
     cr_expect(has(&c, POLICY_HSM_KEYRINGS, 7));
     cr_expect(has(&c, POLICY_HSM_NON_FIPS, 1), "initial values too");
-    cr_assert_eq(read_template((char *)text.data, POLICY_OF_KEYRING, &c), ERR_OK, "%s", said);
+    cr_assert_eq(read_template((char *)text.data, POLICY_OF_KEYRING, &c), ERR_OK, "%s",
+                 stderr_text);
     cr_expect(has(&c, POLICY_RAW_RSA, 1));
     cr_expect_not(has(&c, POLICY_NO_BLINDING, 0), "what cannot be set is left out");
 }
 
-Test(cli_policies, a_template_that_does_not_fit_says_every_line)
+Test(cli_policies, every_invalid_template_line_is_reported)
 {
     struct policy_changes c;
     const char *text = "# all wrong but one\n"
@@ -152,19 +153,20 @@ Test(cli_policies, a_template_that_does_not_fit_says_every_line)
                                          "6 lines are invalid" };
     cr_expect_eq(read_template(text, POLICY_OF_HSM, &c), ERR_POLICY);
     for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
-        cr_expect_not_null(strstr(said, lines[i]), "%s is missing in: %s", lines[i], said);
+        cr_expect_not_null(strstr(stderr_text, lines[i]), "%s is missing in: %s", lines[i],
+                           stderr_text);
     }
     cr_expect_eq(read_template("33 = 1\n", POLICY_OF_HSM, &c), ERR_POLICY, "before any section");
     cr_expect_eq(read_template("[hsm]\n33 = 1\n33 = 2\n", POLICY_OF_HSM, &c), ERR_POLICY, "twice");
     cr_expect_eq(read_template("[hsm]\n33 = 1\n", POLICY_OF_HSM, &c), ERR_OK);
 }
 
-Test(cli_policies, a_template_saved_by_windows_was_refused)
+Test(cli_policies, a_template_saved_on_windows_is_accepted)
 {
     struct policy_changes c;
     cr_assert_eq(read_template("\xef\xbb\xbf[Keyring]\r\nRaw_RSA = \"1\"\r\n33\xc2\xa0= 0",
                                POLICY_OF_KEYRING, &c),
-                 ERR_OK, "%s", said);
+                 ERR_OK, "%s", stderr_text);
     cr_expect_eq(c.count, 2);
     cr_expect(has(&c, POLICY_RAW_RSA, 1));
 }

@@ -11,17 +11,17 @@ TestSuite(renamed, .timeout = 60);
 static void echo_command(const Ringkeep__AdminRequest *request, struct reply *r)
 {
     (void)snprintf(r->text[0], sizeof r->text[0], "%s", request->command);
-    say(r, "state", r->text[0], 0);
+    add_field(r, "state", r->text[0], 0);
 }
 
 Test(renamed, a_member_receives_the_former_name)
 {
     open_member(echo_command);
-    cr_expect_eq(run("cluster unseal-from-peer"), 0, "%s", err_said);
+    cr_expect_eq(run("cluster unseal-from-peer"), 0, "%s", captured_err);
     cr_expect_not_null(strstr(out_text, "cluster inherit"), "%s", out_text);
-    cr_expect_eq(run("cluster inherit --json"), 0, "%s", err_said);
+    cr_expect_eq(run("cluster inherit --json"), 0, "%s", captured_err);
     cr_expect_not_null(strstr(out_text, "\"state\": \"cluster inherit\""), "%s", out_text);
-    cr_expect_eq(run("seal cluster unseal-from-peer"), 0, "%s", err_said);
+    cr_expect_eq(run("seal cluster unseal-from-peer"), 0, "%s", captured_err);
     cr_expect_eq(member.asked, 2, "seal sends nothing");
     close_member();
 }

@@ -72,11 +72,11 @@ static void reply_with_list(const Ringkeep__AdminRequest *request, struct reply 
         cell(r, keyrings ? "keyring" : "client", r->text[r->m.n_rows - 1], 0);
     }
     if (from + r->m.n_rows < ROWS) {
-        say(r, "more", NULL, 1);
+        add_field(r, "more", NULL, 1);
     }
 }
 
-Test(replies, lists_of_more_than_512_rows_come_whole)
+Test(replies, a_list_of_several_pages_is_printed_completely)
 {
     static const char *const commands[] = { "keyring list", "client list" };
     char line[64], last[40];
@@ -116,26 +116,26 @@ static bool one_is_dead;
 static void answer_status(const Ringkeep__AdminRequest *request, struct reply *r)
 {
     (void)request;
-    say(r, "state", "authorized", 0);
-    say(r, "client_door", "open", 0);
-    say(r, "expires", NULL, 1797873026);
-    say(r, "next", "run: ringkeep cluster clock", 0);
-    say(r, "next", "the MTK lies beside the core's state", 0);
+    add_field(r, "state", "authorized", 0);
+    add_field(r, "client_door", "open", 0);
+    add_field(r, "expires", NULL, 1797873026);
+    add_field(r, "next", "run: ringkeep cluster clock", 0);
+    add_field(r, "next", "the MTK lies beside the core's state", 0);
     put_member(r, "m1", true);
     put_member(r, "m2", !one_is_dead);
     put_member(r, "m3", true);
 }
 
-Test(replies, status_check_reports_scripts_of_problem)
+Test(replies, status_check_exits_with_a_problem_code_if_a_member_is_down)
 {
     open_member(answer_status);
     one_is_dead = false;
-    cr_expect_eq(run("status --check"), 0, "%s", err_said);
+    cr_expect_eq(run("status --check"), 0, "%s", captured_err);
     one_is_dead = true;
     cr_expect_eq(run("status"), 0, "as ever");
     cr_expect_eq(run("status --check --json"), CLI_PROBLEM);
-    cr_expect_not_null(strstr(err_said, "m2"));
-    cr_expect_null(strstr(err_said, "m3"));
+    cr_expect_not_null(strstr(captured_err, "m2"));
+    cr_expect_null(strstr(captured_err, "m3"));
     cr_expect_eq(count_of("\"ok\""), 1, "one object");
     close_member();
 }
@@ -172,7 +172,7 @@ Test(replies, a_dead_member_shifts_no_column)
     close_member();
 }
 
-Test(replies, ssh_users_read_dates_and_steps_that_reach_the_same_member)
+Test(replies, verbose_status_formats_dates_and_adds_the_socket_to_suggested_commands)
 {
     char step[160];
     open_member(answer_status);
@@ -188,20 +188,20 @@ Test(replies, ssh_users_read_dates_and_steps_that_reach_the_same_member)
 static void answer_backup(const Ringkeep__AdminRequest *request, struct reply *r)
 {
     r->m.error = strcmp(request->command, "backup delete") == 0 ? ERR_ROLE : ERR_OK;
-    say(r, "state", "done", 0);
-    say(r, "backup", "one.rkbackup", 0);
+    add_field(r, "state", "done", 0);
+    add_field(r, "backup", "one.rkbackup", 0);
 }
 
-Test(replies, a_backup_is_made_by_who_may_not_delete_it)
+Test(replies, backup_create_succeeds_without_permission_to_delete_the_remote_copy)
 {
     char line[80];
     open_member(answer_backup);
     (void)snprintf(line, sizeof line, "backup create --out %s/mine", member.directory);
-    cr_expect_eq(run(line), 0, "%s", err_said);
+    cr_expect_eq(run(line), 0, "%s", captured_err);
     cr_expect_not_null(strstr(out_text, "/mine"), "%s", out_text);
     cr_expect_not_null(
-        strstr(err_said, "one.rkbackup also remains in the member's backup directory"), "%s",
-        err_said);
+        strstr(captured_err, "one.rkbackup also remains in the member's backup directory"), "%s",
+        captured_err);
     (void)snprintf(line, sizeof line, "%s/mine", member.directory);
     cr_expect_eq(unlink(line), 0);
     close_member();
@@ -211,18 +211,19 @@ static void hang_up_at_last(const Ringkeep__AdminRequest *request, struct reply 
 {
     answer_backup(request, r);
     member.answers =
-        strcmp(request->command, "backup delete") == 0 ? ANSWERS_NOTHING : ANSWERS_WHOLE;
+        strcmp(request->command, "backup delete") == 0 ? ANSWERS_NOTHING : ANSWERS_NORMALLY;
 }
 
-Test(replies, a_lost_last_answer_of_a_backup_says_what_to_do)
+Test(replies, backup_create_gives_advice_if_the_cleanup_reply_is_lost)
 {
     char line[80];
     open_member(hang_up_at_last);
     (void)snprintf(line, sizeof line, "backup create --out %s/mine", member.directory);
-    cr_expect_eq(run(line), 3, "%s", err_said);
-    cr_expect_not_null(strstr(err_said, "the file is written, but the member did not respond"),
-                       "%s", err_said);
-    cr_expect_not_null(strstr(err_said, "ringkeep backup delete one.rkbackup"), "%s", err_said);
+    cr_expect_eq(run(line), 3, "%s", captured_err);
+    cr_expect_not_null(strstr(captured_err, "the file is written, but the member did not respond"),
+                       "%s", captured_err);
+    cr_expect_not_null(strstr(captured_err, "ringkeep backup delete one.rkbackup"), "%s",
+                       captured_err);
     (void)snprintf(line, sizeof line, "%s/mine", member.directory);
     cr_expect_eq(unlink(line), 0);
     close_member();
@@ -230,7 +231,7 @@ Test(replies, a_lost_last_answer_of_a_backup_says_what_to_do)
 
 /* -- errors ------------------------------------------------------------------------------ */
 
-static void says_ok(const Ringkeep__AdminRequest *request, struct reply *r)
+static void replies_ok(const Ringkeep__AdminRequest *request, struct reply *r)
 {
     (void)request;
     (void)r;
@@ -250,17 +251,17 @@ static void hangs_up(const Ringkeep__AdminRequest *request, struct reply *r)
     member.answers = ANSWERS_NOTHING;
 }
 
-static void babbles(const Ringkeep__AdminRequest *request, struct reply *r)
+static void sends_garbage(const Ringkeep__AdminRequest *request, struct reply *r)
 {
     (void)request;
     (void)r;
     member.answers = ANSWERS_NOISE;
 }
 
-static void say_data(struct reply *r, const char *name, int fill, size_t size)
+static void add_data_field(struct reply *r, const char *name, int fill, size_t size)
 {
     static uint8_t data[256][128];
-    say(r, name, "", 0);
+    add_field(r, name, "", 0);
     Ringkeep__AdminField *f = &r->field[r->m.n_fields - 1];
     memset(data[fill], fill, size);
     f->text = NULL;
@@ -269,35 +270,35 @@ static void say_data(struct reply *r, const char *name, int fill, size_t size)
     f->data.len = size;
 }
 
-static void say_core(const Ringkeep__AdminRequest *request, struct reply *r, int key)
+static void add_core_fields(const Ringkeep__AdminRequest *request, struct reply *r, int key)
 {
     if (strcmp(request->command, "challenge") == 0) {
-        say_data(r, "challenge", 1, 16);
-        say_data(r, "core", 2, 16);
-        say_data(r, "id", 3, 32);
-        say_data(r, "ak", key, 32);
+        add_data_field(r, "challenge", 1, 16);
+        add_data_field(r, "core", 2, 16);
+        add_data_field(r, "id", 3, 32);
+        add_data_field(r, "ak", key, 32);
     }
 }
 
 static void has_core(const Ringkeep__AdminRequest *request, struct reply *r)
 {
-    say_core(request, r, 9);
+    add_core_fields(request, r, 9);
 }
 
 static void has_a_weak_core(const Ringkeep__AdminRequest *request, struct reply *r)
 {
-    say_core(request, r, 0);
+    add_core_fields(request, r, 0);
 }
 
 static void changes_its_core(const Ringkeep__AdminRequest *request, struct reply *r)
 {
-    say_core(request, r, 9 + (int)member.asked);
+    add_core_fields(request, r, 9 + (int)member.asked);
 }
 
 static void has_another_login_key(const Ringkeep__AdminRequest *request, struct reply *r)
 {
-    say_core(request, r, 9);
-    say_data(r, "login_key", 7, 128);
+    add_core_fields(request, r, 9);
+    add_data_field(r, "login_key", 7, 128);
 }
 
 static void answer_problem(const Ringkeep__AdminRequest *request, struct reply *r)
@@ -398,7 +399,7 @@ static int run_error(const char *line)
     }
     const int code = cli_main(argc, argv, out, err);
     read_back(out, out_text, sizeof out_text);
-    read_back(err, err_said, sizeof err_said);
+    read_back(err, captured_err, sizeof captured_err);
     return code;
 }
 
@@ -413,15 +414,16 @@ static void forget_last_row(void)
         (void)unlink(path);
     }
     member.asked = 0;
-    member.answers = ANSWERS_WHOLE;
+    member.answers = ANSWERS_NORMALLY;
 }
 
 static void expect_error(const char *line, int code, const char *words)
 {
     forget_last_row();
     const int got = run_error(line);
-    cr_expect_eq(got, code, "%.80s: exit %d: %.300s", line, got, err_said);
-    cr_expect_not_null(strstr(err_said, words), "%.80s: not '%s': %.300s", line, words, err_said);
+    cr_expect_eq(got, code, "%.80s: exit %d: %.300s", line, got, captured_err);
+    cr_expect_not_null(strstr(captured_err, words), "%.80s: not '%s': %.300s", line, words,
+                       captured_err);
 }
 
 static void begin_errors(void)
@@ -440,28 +442,28 @@ static void end_errors(void)
     cr_expect_eq(system(line), 0);
 }
 
-#define SAYS(source, words, code, line)
+#define OFFLINE(source, words, code, line)
 #define HEARS(source, words, code, line, member)
 #define TYPES(source, words, code, line, typed)
 #define TESTED(source, words, file)
 #define NEVER(source, words, why)
 
-Test(replies, each_mistake_on_the_line_is_named)
+Test(replies, command_line_errors_have_their_message_and_exit_code)
 {
     begin_errors();
     (void)snprintf(member.path, sizeof member.path, "/nonexistent/admin.sock");
-#undef SAYS
-#define SAYS(source, words, code, line) expect_error(line, code, words);
+#undef OFFLINE
+#define OFFLINE(source, words, code, line) expect_error(line, code, words);
 #include "tests/unit/client/cli/cli_errors.def"
-#undef SAYS
-#define SAYS(source, words, code, line)
+#undef OFFLINE
+#define OFFLINE(source, words, code, line)
     end_errors();
 }
 
-Test(replies, each_problem_with_a_member_is_named)
+Test(replies, errors_involving_a_member_have_their_message_and_exit_code)
 {
     begin_errors();
-    open_member(says_ok);
+    open_member(replies_ok);
 #undef HEARS
 #define HEARS(source, words, code, line, how)                                                      \
     member.answer = how;                                                                           \
@@ -473,7 +475,7 @@ Test(replies, each_problem_with_a_member_is_named)
     end_errors();
 }
 
-Test(replies, what_its_surroundings_lack_is_named)
+Test(replies, a_missing_user_directory_and_a_full_stdout_are_reported)
 {
     char *argv[] = { text("ringkeep"), text("help"), NULL };
     FILE *full = fopen("/dev/full", "we"), *err = tmpfile();
@@ -483,8 +485,8 @@ Test(replies, what_its_surroundings_lack_is_named)
     expect_error("cluster authorize --co-pin-file @/pin", 2, "no home directory: give --pins FILE");
     cr_assert(full != NULL && err != NULL);
     cr_expect_eq(cli_main(2, argv, full, err), 1);
-    read_back(err, err_said, sizeof err_said);
-    cr_expect_not_null(strstr(err_said, "cannot write to standard output"), "%s", err_said);
+    read_back(err, captured_err, sizeof captured_err);
+    cr_expect_not_null(strstr(captured_err, "cannot write to standard output"), "%s", captured_err);
     (void)fclose(full);
     close_member();
     end_errors();
@@ -492,7 +494,7 @@ Test(replies, what_its_surroundings_lack_is_named)
 
 /* -- the ringkeep-authorize service -- */
 
-#define OF_SERVICE "/var/lib/ringkeep-authorize/cores"
+#define SERVICE_PINS "/var/lib/ringkeep-authorize/cores"
 
 /* Creates the service's directories in a private mount namespace, leaving the host's untouched. */
 static bool make_machine(void)
@@ -505,7 +507,7 @@ static bool make_machine(void)
            mkdir("/var/lib/ringkeep-authorize", 0700) == 0;
 }
 
-Test(replies, init_by_root_reports_the_service_which_core_is_there)
+Test(replies, init_as_root_updates_the_pin_of_the_authorize_service)
 {
     char pin[128], text_now[1024] = "";
     char *argv[] = { text("ringkeep"), text("init"), text("m"), text("--so-pin-file"), pin, NULL };
@@ -516,12 +518,12 @@ Test(replies, init_by_root_reports_the_service_which_core_is_there)
     open_member(has_core);
     (void)snprintf(pin, sizeof pin, "%s/pin", errors_directory);
     cr_assert_eq(symlink(member.path, "/var/lib/ringkeep/ctl/admin.sock"), 0);
-    FILE *f = fopen(OF_SERVICE, "we"), *out = tmpfile(), *err = tmpfile();
+    FILE *f = fopen(SERVICE_PINS, "we"), *out = tmpfile(), *err = tmpfile();
     cr_assert(f != NULL && out != NULL && err != NULL);
     (void)fprintf(f, "%032d %064d %064d %s\n", 7, 7, 7, member.path);
     cr_assert_eq(fclose(f), 0);
     cr_expect_eq(cli_main(5, argv, out, err), 0);
-    f = fopen(OF_SERVICE, "re");
+    f = fopen(SERVICE_PINS, "re");
     cr_assert_not_null(f);
     cr_expect_not_null(fgets(text_now, sizeof text_now, f));
     cr_expect_eq(strncmp(text_now, "0202020202", 10), 0, "%s", text_now);
@@ -570,7 +572,7 @@ static void expect_typed(const char *line, int code, const char *words, const ch
     (void)close(x.fd);
 }
 
-Test(replies, each_mistake_in_typing_is_named)
+Test(replies, invalid_answers_to_prompts_have_their_message_and_exit_code)
 {
     begin_errors();
     open_member(has_core);
@@ -591,15 +593,15 @@ static void answer_refusal(const Ringkeep__AdminRequest *request, struct reply *
     r->m.error = refusal;
 }
 
-Test(replies, each_error_of_a_member_has_its_words_and_exit_code)
+Test(replies, every_error_from_a_member_has_its_text_and_exit_code)
 {
     open_member(answer_refusal);
     for (unsigned e = 1; e < ERR_COUNT; e++) {
         refusal = (enum err)e;
         if (err_from_wire(e) == refusal) {
             cr_expect_eq(run("member list"), cli_exit_code(refusal), "%s", err_name(refusal));
-            cr_expect_not_null(strstr(err_said, err_text(refusal)), "%s: %s", err_name(refusal),
-                               err_said);
+            cr_expect_not_null(strstr(captured_err, err_text(refusal)), "%s: %s", err_name(refusal),
+                               captured_err);
         }
     }
     close_member();
@@ -612,7 +614,7 @@ static struct {
     char asked[256];
 } listener;
 
-static void knows_a_helpdesk(const Ringkeep__AdminRequest *request, struct reply *r)
+static void answer_as_helpdesk(const Ringkeep__AdminRequest *request, struct reply *r)
 {
     const bool who = strcmp(request->command, "whoami") == 0;
     const size_t used = strlen(listener.asked);
@@ -659,53 +661,53 @@ static void expect_remote(const char *line, int code, const char *words, const c
     listener.asked[0] = '\0';
     const int got = cli_main(argc, argv, out, err);
     read_back(out, out_text, sizeof out_text);
-    read_back(err, err_said, sizeof err_said);
+    read_back(err, captured_err, sizeof captured_err);
     (void)shutdown(ends[0], SHUT_RDWR);
     (void)pthread_join(thread, NULL);
     (void)close(ends[0]);
     (void)close(ends[1]);
-    cr_expect_eq(got, code, "%s: exit %d: %s", line, got, err_said);
-    cr_expect_str_eq(err_said, words, "%s: %s", line, err_said);
+    cr_expect_eq(got, code, "%s: exit %d: %s", line, got, captured_err);
+    cr_expect_str_eq(captured_err, words, "%s: %s", line, captured_err);
     cr_expect_str_eq(listener.asked, asked, "%s asked: %s", line, listener.asked);
 }
 
 #define NO_TERMINAL                                                                                \
     "ringkeep: cannot prompt for a password without a terminal; use --po-pin-file FILE\n"
-#define NOT_HIS "your role is helpdesk"
+#define ROLE_REFUSAL "your role is helpdesk"
 
-Test(replies, who_may_not_hears_it_before_a_password_is_asked_for)
+Test(replies, a_forbidden_command_is_refused_before_the_password_prompt)
 {
-    member.answer = knows_a_helpdesk;
+    member.answer = answer_as_helpdesk;
     (void)setsid(); /* detach from the terminal, so that prompts fail */
-    expect_remote("account delete x", 1, "ringkeep: account delete: " NOT_HIS "\n",
+    expect_remote("account delete x", 1, "ringkeep: account delete: " ROLE_REFUSAL "\n",
                   "whoami, account delete");
-    expect_remote("account delete x --json", 1, "ringkeep: account delete: " NOT_HIS "\n",
+    expect_remote("account delete x --json", 1, "ringkeep: account delete: " ROLE_REFUSAL "\n",
                   "whoami, account delete");
     cr_expect_not_null(strstr(out_text, "\"error\": \"ROLE\""), "%s", out_text);
-    cr_expect_not_null(strstr(out_text, "account delete: " NOT_HIS "\""), "%s", out_text);
-    expect_remote("client register x", 1, "ringkeep: client register: " NOT_HIS "\n",
+    cr_expect_not_null(strstr(out_text, "account delete: " ROLE_REFUSAL "\""), "%s", out_text);
+    expect_remote("client register x", 1, "ringkeep: client register: " ROLE_REFUSAL "\n",
                   "whoami, client register");
     expect_remote("client revoke x", 2, NO_TERMINAL, "whoami");
-    expect_remote("member address x y", 1, "ringkeep: member address: " NOT_HIS "\n",
+    expect_remote("member address x y", 1, "ringkeep: member address: " ROLE_REFUSAL "\n",
                   "member address");
 }
 
-Test(replies, a_shell_at_a_desk_asks_once_a_line_what_the_account_may)
+Test(replies, a_remote_shell_sends_whoami_at_startup_and_once_per_line)
 {
     FILE *typed = tmpfile();
-    member.answer = knows_a_helpdesk;
+    member.answer = answer_as_helpdesk;
     (void)setsid();
     cr_assert(typed != NULL && fputs("account delete x\n", typed) >= 0 && fflush(typed) == 0);
     rewind(typed);
     cr_assert_eq(dup2(fileno(typed), STDIN_FILENO), STDIN_FILENO);
-    expect_remote("shell", 1, "ringkeep: account delete: " NOT_HIS "\n",
+    expect_remote("shell", 1, "ringkeep: account delete: " ROLE_REFUSAL "\n",
                   "whoami, whoami, account delete");
     (void)fclose(typed);
 }
 
-Test(replies, the_members_own_check_is_the_true_one)
+Test(replies, an_incomplete_or_unsupported_whoami_does_not_block_a_command)
 {
-    member.answer = knows_a_helpdesk;
+    member.answer = answer_as_helpdesk;
     (void)setsid();
     listener.forgets = true;
     expect_remote("account delete x", 2, NO_TERMINAL, "whoami, account delete");
@@ -713,10 +715,10 @@ Test(replies, the_members_own_check_is_the_true_one)
     expect_remote("account delete x", 2, NO_TERMINAL, "whoami");
 }
 
-Test(replies, nobody_is_asked_what_he_may_for_nothing)
+Test(replies, no_whoami_is_sent_on_the_local_socket)
 {
     begin_errors();
-    open_member(knows_a_helpdesk);
+    open_member(answer_as_helpdesk);
     expect_error("account delete x", 2, "without a terminal"); /* no whoami on the local socket */
     cr_expect_str_eq(listener.asked, "");
     expect_error("account delete x --po-pin-file @/pin", 70, "lacks 'challenge'");
@@ -727,7 +729,7 @@ Test(replies, nobody_is_asked_what_he_may_for_nothing)
 
 /* -- fingerprints -- */
 
-Test(replies, a_core_is_named_in_words_and_in_hex)
+Test(replies, a_core_fingerprint_has_words_and_hex_digits)
 {
     uint8_t id[32];
     char name[FINGERPRINT_TEXT];

@@ -9,7 +9,7 @@
 #include "proto/openapi.h"
 
 /* REST must offer exactly the commands that the CLI sends to a member. */
-Test(rest, the_document_has_a_path_for_each_command, .timeout = 60)
+Test(rest, the_openapi_document_has_one_path_per_admin_command, .timeout = 60)
 {
     json_t *document = openapi_document(), *paths = json_object_get(document, "paths");
     size_t count = 0;
@@ -31,7 +31,7 @@ Test(rest, the_document_has_a_path_for_each_command, .timeout = 60)
     json_decref(document);
 }
 
-Test(rest, the_page_of_commands_is_made_of_the_tables, .timeout = 60)
+Test(rest, the_route_reference_matches_the_command_tables, .timeout = 60)
 {
     static char made[262144], kept[262144];
     static char command[] = "ringkeep", manual[] = "manual", rest[] = "rest";

@@ -36,7 +36,7 @@ static inline void remove_directory(void)
     cr_expect_eq(system(command), 0);
 }
 
-static char out_text[16384], err_text_said[4096];
+static char out_text[16384], captured_stderr[4096];
 
 /* Splits `line` at spaces, runs the CLI with it, captures the output and returns the exit code. */
 static inline int run(const char *line)
@@ -52,7 +52,7 @@ static inline int run(const char *line)
     rewind(out);
     rewind(err);
     out_text[fread(out_text, 1, sizeof(out_text) - 1, out)] = '\0';
-    err_text_said[fread(err_text_said, 1, sizeof(err_text_said) - 1, err)] = '\0';
+    captured_stderr[fread(captured_stderr, 1, sizeof(captured_stderr) - 1, err)] = '\0';
     (void)fclose(out);
     (void)fclose(err);
     return code;

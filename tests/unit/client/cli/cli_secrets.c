@@ -13,13 +13,13 @@ TestSuite(secrets, .timeout = 60);
 
 static char directory[40];
 static enum {
-    MAKES,
-    LOSES,
-    OVERTAKEN,
+    SUCCEEDS,
+    DELETES_SHARE_FILE,
+    FILLS_SHARE_FILE,
     REFUSES,
     HANGS_UP,
-    DOUBTS
-} does; /* how the fake member handles the command */
+    OUTCOME_UNKNOWN
+} behavior; /* how the fake member handles the command */
 static unsigned made;
 
 static const char *in_directory(const char *name)
@@ -29,7 +29,7 @@ static const char *in_directory(const char *name)
     return path;
 }
 
-static bool is_there(const char *name)
+static bool file_exists(const char *name)
 {
     return access(in_directory(name), F_OK) == 0;
 }
@@ -63,9 +63,9 @@ static void write_pin(const char *name, mode_t mode)
 static const uint8_t ak_private[32] = { 8, 1 }, challenge[ID_SIZE] = { 1 },
                      request_id[ID_SIZE] = { 2 };
 
-static void say_bytes(struct reply *r, const char *name, const uint8_t *data, size_t size)
+static void add_bytes_field(struct reply *r, const char *name, const uint8_t *data, size_t size)
 {
-    say(r, name, "", 0);
+    add_field(r, name, "", 0);
     Ringkeep__AdminField *f = &r->field[r->m.n_fields - 1];
     f->text = NULL;
     f->has_data = 1;
@@ -73,19 +73,19 @@ static void say_bytes(struct reply *r, const char *name, const uint8_t *data, si
     f->data.len = size;
 }
 
-static void say_challenge(struct reply *r)
+static void add_challenge(struct reply *r)
 {
     static uint8_t ak[32];
     static const uint8_t id[32] = { 3 };
     cr_assert_eq(x25519_public(ak_private, ak), ERR_OK);
-    say_bytes(r, "challenge", challenge, ID_SIZE);
-    say_bytes(r, "core", id, ID_SIZE);
-    say_bytes(r, "id", id, 32);
-    say_bytes(r, "ak", ak, 32);
+    add_bytes_field(r, "challenge", challenge, ID_SIZE);
+    add_bytes_field(r, "core", id, ID_SIZE);
+    add_bytes_field(r, "id", id, 32);
+    add_bytes_field(r, "ak", ak, 32);
 }
 
 /* Adds three shares to the reply, sealed to the sender of the PO password. */
-static void say_shares(const Ringkeep__AdminRequest *request, struct reply *r)
+static void add_shares(const Ringkeep__AdminRequest *request, struct reply *r)
 {
     static uint8_t sealed[3 * BACKUP_SHARE_SENT + ENVELOPE_REVEAL_OVERHEAD];
     uint8_t shares[3 * BACKUP_SHARE_SENT] = { 0 }, packed[ENVELOPE_PIN_CONTEXT];
@@ -101,28 +101,28 @@ static void say_shares(const Ringkeep__AdminRequest *request, struct reply *r)
     }
     cr_assert_eq(envelope_reveal_seal(pin.ts, request_id, bytes_of(shares, sizeof shares), sealed),
                  ERR_OK);
-    say_bytes(r, "shares", sealed, sizeof sealed);
-    say_bytes(r, "request", request_id, ID_SIZE);
+    add_bytes_field(r, "shares", sealed, sizeof sealed);
+    add_bytes_field(r, "request", request_id, ID_SIZE);
 }
 
 static void answer(const Ringkeep__AdminRequest *request, struct reply *r)
 {
     if (strcmp(request->command, "challenge") == 0) {
-        say_challenge(r);
+        add_challenge(r);
         return;
     }
     made++;
-    member.answers = does == HANGS_UP ? ANSWERS_NOTHING : ANSWERS_WHOLE;
-    if (does == LOSES) {
+    member.answers = behavior == HANGS_UP ? ANSWERS_NOTHING : ANSWERS_NORMALLY;
+    if (behavior == DELETES_SHARE_FILE) {
         (void)unlink(in_directory("shares/share-2.txt"));
     }
-    if (does == OVERTAKEN) {
+    if (behavior == FILLS_SHARE_FILE) {
         write_data("shares/share-1.txt", "a share", 7, 0600);
     }
-    if (does == OVERTAKEN || does == REFUSES || does == DOUBTS) {
-        r->m.error = does == DOUBTS ? ERR_UNKNOWN_OUTCOME : ERR_PIN_INCORRECT;
+    if (behavior == FILLS_SHARE_FILE || behavior == REFUSES || behavior == OUTCOME_UNKNOWN) {
+        r->m.error = behavior == OUTCOME_UNKNOWN ? ERR_UNKNOWN_OUTCOME : ERR_PIN_INCORRECT;
     } else if (strcmp(request->command, "backup key") == 0) {
-        say_shares(request, r);
+        add_shares(request, r);
     }
 }
 
@@ -146,14 +146,14 @@ static void end(void)
 /* Runs a command line in which @ stands for the test directory. */
 static int ask(const char *line)
 {
-    char whole[400];
+    char expanded[400];
     size_t used = 0;
-    for (; *line != '\0' && used + sizeof directory < sizeof whole; line++) {
-        used += (size_t)snprintf(whole + used, sizeof whole - used, "%.*s", *line == '@' ? 40 : 1,
-                                 *line == '@' ? directory : line);
+    for (; *line != '\0' && used + sizeof directory < sizeof expanded; line++) {
+        used += (size_t)snprintf(expanded + used, sizeof expanded - used, "%.*s",
+                                 *line == '@' ? 40 : 1, *line == '@' ? directory : line);
     }
-    member.answers = ANSWERS_WHOLE;
-    return run(whole);
+    member.answers = ANSWERS_NORMALLY;
+    return run(expanded);
 }
 
 /* -- the shares of a recovery key
@@ -161,7 +161,7 @@ static int ask(const char *line)
 
 #define KEY "backup key 2 alice,bob,carol --pins @/cores --po-pin-file @/pin "
 
-Test(secrets, no_recovery_key_is_made_whose_shares_have_no_place)
+Test(secrets, no_recovery_key_is_requested_if_its_shares_cannot_be_saved)
 {
     static const struct {
         const char *line, *words;
@@ -175,50 +175,50 @@ Test(secrets, no_recovery_key_is_made_whose_shares_have_no_place)
     };
     char first[1024];
     begin();
-    cr_assert_eq(ask(KEY "--out @/shares --share-pin-file @/pin"), 0, "%s", err_said);
+    cr_assert_eq(ask(KEY "--out @/shares --share-pin-file @/pin"), 0, "%s", captured_err);
     cr_expect_not_null(
         strstr(content("shares/share-1.txt"), "held by alice; 2 open a backup; under a PIN"));
     cr_expect_not_null(strstr(content("shares/share-3.txt"), "held by carol; 2 open a backup."));
     (void)snprintf(first, sizeof first, "%s", content("shares/share-1.txt"));
     (void)unlink(in_directory("shares/share-3.txt"));
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        cr_expect_eq(ask(rows[i].line), rows[i].code, "row %zu: %s", i, err_said);
-        cr_expect_not_null(strstr(err_said, rows[i].words), "row %zu: %s", i, err_said);
+        cr_expect_eq(ask(rows[i].line), rows[i].code, "row %zu: %s", i, captured_err);
+        cr_expect_not_null(strstr(captured_err, rows[i].words), "row %zu: %s", i, captured_err);
     }
     cr_expect_eq(made, 1, "the member was asked for %u keys", made);
     cr_expect_str_eq(content("shares/share-1.txt"), first);
     end();
 }
 
-Test(secrets, a_share_that_no_file_takes_is_shown)
+Test(secrets, a_share_that_cannot_be_saved_is_printed)
 {
     struct backup_share share;
     begin();
-    does = LOSES;
+    behavior = DELETES_SHARE_FILE;
     cr_expect_eq(ask(KEY "--out @/shares"), 70);
-    cr_expect_not_null(strstr(err_said, "share 2 is shown instead"), "%s", err_said);
+    cr_expect_not_null(strstr(captured_err, "share 2 is shown instead"), "%s", captured_err);
     cr_expect_not_null(strstr(out_text, "share 2 of 3, held by bob"), "%s", out_text);
     cr_expect_eq(backup_share_read(out_text, &share), ERR_OK, "it alone: %s", out_text);
     cr_expect_eq(backup_share_read(content("shares/share-3.txt"), &share), ERR_OK);
     end();
 }
 
-Test(secrets, a_key_that_is_not_made_leaves_no_files)
+Test(secrets, a_failed_backup_key_command_leaves_no_share_files)
 {
     begin();
-    does = REFUSES;
+    behavior = REFUSES;
     cr_expect_eq(ask(KEY "--out @/shares"), 4);
-    cr_expect_null(strstr(err_said, "nobody has its shares"), "%s", err_said);
-    cr_expect(!is_there("shares/share-1.txt") && !is_there("shares/share-3.txt"));
-    does = HANGS_UP;
+    cr_expect_null(strstr(captured_err, "nobody has its shares"), "%s", captured_err);
+    cr_expect(!file_exists("shares/share-1.txt") && !file_exists("shares/share-3.txt"));
+    behavior = HANGS_UP;
     cr_expect_eq(ask(KEY "--out @/shares"), 3);
-    cr_expect_not_null(strstr(err_said, "nobody has its shares"), "%s", err_said);
-    cr_expect(!is_there("shares/share-1.txt") && !is_there("shares/share-3.txt"));
+    cr_expect_not_null(strstr(captured_err, "nobody has its shares"), "%s", captured_err);
+    cr_expect(!file_exists("shares/share-1.txt") && !file_exists("shares/share-3.txt"));
     end();
 }
 
 /* Ctrl-C at the password prompt leaves zero-filled placeholders for the shares. */
-Test(secrets, a_key_command_that_was_ended_could_not_be_given_again)
+Test(secrets, backup_key_reuses_the_placeholders_of_an_interrupted_run)
 {
     static const uint8_t blank[512];
     begin();
@@ -228,20 +228,20 @@ Test(secrets, a_key_command_that_was_ended_could_not_be_given_again)
     cr_expect_eq(ask(KEY "--out @/shares"), 6, "not one of this command's");
     write_data("shares/share-1.txt", blank, sizeof blank, 0600);
     write_data("shares/share-2.txt", blank, sizeof blank, 0600);
-    cr_expect_eq(ask(KEY "--out @/shares"), 0, "%s", err_said);
+    cr_expect_eq(ask(KEY "--out @/shares"), 0, "%s", captured_err);
     cr_expect_not_null(strstr(content("shares/share-1.txt"), "held by alice"));
     cr_expect_not_null(strstr(content("shares/share-2.txt"), "held by bob"));
     cr_expect_eq(made, 1);
     end();
 }
 
-Test(secrets, a_refused_command_takes_no_share_of_another_one)
+Test(secrets, a_refused_command_keeps_a_share_written_by_a_concurrent_run)
 {
     begin();
-    does = OVERTAKEN;
+    behavior = FILLS_SHARE_FILE;
     cr_expect_eq(ask(KEY "--out @/shares"), 4);
     cr_expect_str_eq(content("shares/share-1.txt"), "a share");
-    cr_expect_not(is_there("shares/share-2.txt"));
+    cr_expect_not(file_exists("shares/share-2.txt"));
     end();
 }
 
@@ -251,41 +251,43 @@ Test(secrets, a_refused_command_takes_no_share_of_another_one)
 #define CREATE                                                                                     \
     "cluster create c --pins @/cores --so-pin-file @/pin --po-pin-file @/pin --co-pin-file @/pin"
 
-Test(secrets, the_domain_secret_outlives_an_answer_that_is_lost)
+Test(secrets, the_domain_secret_is_kept_if_the_outcome_is_unknown)
 {
     begin();
-    for (does = HANGS_UP; does <= DOUBTS; does++) {
-        cr_expect_eq(ask(CREATE " --domain-out @/domain"), 3, "%s", err_said);
-        cr_expect_not_null(strstr(err_said, "the cluster may have been created"), "%s", err_said);
+    for (behavior = HANGS_UP; behavior <= OUTCOME_UNKNOWN; behavior++) {
+        cr_expect_eq(ask(CREATE " --domain-out @/domain"), 3, "%s", captured_err);
+        cr_expect_not_null(strstr(captured_err, "the cluster may have been created"), "%s",
+                           captured_err);
         cr_expect_gt(strlen(content("domain")), 40);
         (void)unlink(in_directory("domain"));
         cr_expect_eq(ask(CREATE), 3);
-        cr_expect_not_null(strstr(err_said, "Domain secret (shown only once"), "%s", err_said);
+        cr_expect_not_null(strstr(captured_err, "Domain secret (shown only once"), "%s",
+                           captured_err);
     }
     end();
 }
 
-Test(secrets, a_request_that_is_sealed_for_rest_needs_its_domain_secret)
+Test(secrets, sealing_cluster_create_for_rest_outputs_the_domain_secret)
 {
     begin();
-    cr_expect_eq(ask("seal " CREATE " --domain-out @/domain"), 0, "%s", err_said);
+    cr_expect_eq(ask("seal " CREATE " --domain-out @/domain"), 0, "%s", captured_err);
     cr_expect_gt(strlen(content("domain")), 40);
     cr_expect_eq(ask("seal " CREATE), 0);
-    cr_expect_not_null(strstr(err_said, "Domain secret (shown only once"), "%s", err_said);
+    cr_expect_not_null(strstr(captured_err, "Domain secret (shown only once"), "%s", captured_err);
     cr_expect_eq(made, 0);
     end();
 }
 
-Test(secrets, without_a_cluster_there_is_no_domain_secret)
+Test(secrets, the_domain_secret_is_discarded_if_no_cluster_was_created)
 {
     begin();
-    does = REFUSES;
+    behavior = REFUSES;
     cr_expect_eq(ask(CREATE " --domain-out @/domain"), 4);
-    cr_expect(!is_there("domain"), "refused");
+    cr_expect(!file_exists("domain"), "refused");
     cr_expect_eq(ask(CREATE " --domain-out @/domain --socket @/nobody"), 3);
-    cr_expect(!is_there("domain"), "never asked");
-    cr_expect_null(strstr(err_said, "may have been created"), "%s", err_said);
+    cr_expect(!file_exists("domain"), "never asked");
+    cr_expect_null(strstr(captured_err, "may have been created"), "%s", captured_err);
     cr_expect_eq(ask(CREATE), 4);
-    cr_expect_null(strstr(err_said, "Domain secret"), "%s", err_said);
+    cr_expect_null(strstr(captured_err, "Domain secret"), "%s", captured_err);
     end();
 }

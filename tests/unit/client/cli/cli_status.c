@@ -37,18 +37,19 @@ static void put_member(struct reply *r, size_t at, char kind)
 static void answer_status(const Ringkeep__AdminRequest *request, struct reply *r)
 {
     (void)request;
-    say(r, "name", "m1", 0);
+    add_field(r, "name", "m1", 0);
     if (own_field != NULL) {
-        say(r, own_field, own_value, 0);
+        add_field(r, own_field, own_value, 0);
     }
-    say(r, "state", members[0] == 's' ? "sealed" : "authorized", 0);
-    say(r, "label", "demo", 0);
-    say(r, "last_backup", "2026-12-21 17:10 UTC (in this member's folder)", 0);
-    say(r, "last_drill", "2026-12-22 09:00 UTC: well, 2 of 4 objects opened", 0);
-    say(r, "recovery_key", "there is one", 0);
-    say(r, "smk_backup", "none by itself: whole backups have it", 0);
-    say(r, "next", "run: ringkeep cluster authorize (a remark of an earlier release)", 0);
-    say(r, "next",
+    add_field(r, "state", members[0] == 's' ? "sealed" : "authorized", 0);
+    add_field(r, "label", "demo", 0);
+    add_field(r, "last_backup", "2026-12-21 17:10 UTC (in this member's folder)", 0);
+    add_field(r, "last_drill", "2026-12-22 09:00 UTC: well, 2 of 4 objects opened", 0);
+    add_field(r, "recovery_key", "there is one", 0);
+    add_field(r, "smk_backup", "none by itself: whole backups have it", 0);
+    add_field(r, "next", "run: ringkeep cluster authorize (a remark of an earlier release)", 0);
+    add_field(
+        r, "next",
         "a step that is so long that it does not fit into one line of eighty columns and must be "
         "wrapped",
         0);
@@ -87,7 +88,7 @@ Test(status, the_verdict_counts_members_and_agrees_with_check)
         cr_expect_eq(run("status"), 0);
         cr_expect_eq(strstr(out_text, rows[i].verdict), out_text, "%s: %s", members, out_text);
         cr_expect_eq(run("status --check"), healthy ? 0 : CLI_PROBLEM, "%s", rows[i].verdict);
-        cr_expect_eq(err_said[0] == '\0', healthy, "%s", err_said);
+        cr_expect_eq(captured_err[0] == '\0', healthy, "%s", captured_err);
     }
     close_member();
 }

@@ -31,7 +31,7 @@ Test(p11_attr, a_template_becomes_an_ordered_list, .timeout = 10)
     cr_expect_eq(number, CKO_SECRET_KEY);
 }
 
-Test(p11_attr, a_key_is_private_whatever_the_template_says, .timeout = 10)
+Test(p11_attr, cka_private_false_is_overridden_for_keys, .timeout = 10)
 {
     BUF_SCOPED out = { 0 };
     BUF_SCOPED bare = { 0 };
@@ -46,7 +46,7 @@ Test(p11_attr, a_key_is_private_whatever_the_template_says, .timeout = 10)
                  "nothing is added");
 }
 
-Test(p11_attr, wrong_values_are_refused_by_name, .timeout = 10)
+Test(p11_attr, invalid_attributes_give_the_matching_ckr_code, .timeout = 10)
 {
     CK_BBOOL two = 2;
     CK_BYTE eight[8] = { 0 };
@@ -74,23 +74,23 @@ Test(p11_attr, wrong_values_are_refused_by_name, .timeout = 10)
     cr_expect_eq(convert(twice, LIMIT_ATTRIBUTES + 1), CKR_TEMPLATE_INCONSISTENT);
 }
 
-Test(p11_attr, values_are_filled_as_the_standard_says, .timeout = 10)
+Test(p11_attr, reading_a_value_follows_the_pkcs11_length_convention, .timeout = 10)
 {
     BUF_SCOPED list = { 0 };
-    CK_BYTE room[8];
+    CK_BYTE buffer[8];
     CK_ATTRIBUTE a = { CKA_LABEL, NULL, 0 };
     cr_assert_eq(template_put(&list, CKA_LABEL, bytes_of_text("label")), ERR_OK);
     cr_assert_eq(template_put_u64(&list, CKA_CLASS, 3), ERR_OK);
     cr_expect_eq(p11_attr_fill(buf_bytes(&list), false, &a), CKR_OK);
     cr_expect_eq(a.ulValueLen, 5);
-    a.pValue = room;
+    a.pValue = buffer;
     a.ulValueLen = 4;
     cr_expect_eq(p11_attr_fill(buf_bytes(&list), false, &a), CKR_BUFFER_TOO_SMALL);
     cr_expect_eq(a.ulValueLen, CK_UNAVAILABLE_INFORMATION);
     a.ulValueLen = 8;
     cr_expect_eq(p11_attr_fill(buf_bytes(&list), false, &a), CKR_OK);
     cr_expect_eq(a.ulValueLen, 5);
-    a = (CK_ATTRIBUTE){ CKA_VALUE, room, 8 };
+    a = (CK_ATTRIBUTE){ CKA_VALUE, buffer, 8 };
     cr_expect_eq(p11_attr_fill(buf_bytes(&list), true, &a), CKR_ATTRIBUTE_SENSITIVE);
     cr_expect_eq(p11_attr_fill(buf_bytes(&list), false, &a), CKR_ATTRIBUTE_TYPE_INVALID);
     cr_expect_eq(a.ulValueLen, CK_UNAVAILABLE_INFORMATION);
@@ -98,7 +98,7 @@ Test(p11_attr, values_are_filled_as_the_standard_says, .timeout = 10)
 
 /* A nested template is read in three calls: its length, then the types and sizes, then the
  * values. */
-Test(p11_attr, a_template_of_a_key_is_read_back, .timeout = 10)
+Test(p11_attr, a_nested_unwrap_template_is_read_back, .timeout = 10)
 {
     BUF_SCOPED list = { 0 };
     CK_BYTE word[] = "inner", label[5], odd[2 * sizeof(CK_ATTRIBUTE) + 1];
@@ -133,7 +133,7 @@ Test(p11_attr, a_template_of_a_key_is_read_back, .timeout = 10)
     cr_expect_eq(p11_attr_fill(buf_bytes(&list), true, &a), CKR_BUFFER_TOO_SMALL);
 }
 
-Test(p11_attr, an_attribute_that_nobody_can_have_matches_nothing, .timeout = 10)
+Test(p11_attr, an_invalid_search_value_matches_nothing, .timeout = 10)
 {
     BUF_SCOPED list = { 0 };
     CK_BBOOL two = 2;
@@ -144,7 +144,7 @@ Test(p11_attr, an_attribute_that_nobody_can_have_matches_nothing, .timeout = 10)
     cr_expect_not(p11_attr_match(buf_bytes(&list), &odd));
 }
 
-Test(p11_param, a_short_structure_is_refused_unread, .timeout = 10)
+Test(p11_param, a_short_or_null_mechanism_parameter_is_refused, .timeout = 10)
 {
     static const CK_MECHANISM_TYPE types[] = { CKM_AES_GCM, CKM_AES_CBC, CKM_RSA_PKCS_PSS,
                                                CKM_RSA_PKCS_OAEP };
@@ -158,7 +158,7 @@ Test(p11_param, a_short_structure_is_refused_unread, .timeout = 10)
     }
 }
 
-Test(p11_material, numbers_are_padded_to_the_key_and_never_cut, .timeout = 10)
+Test(p11_material, rsa_components_are_padded_to_the_key_size_and_never_truncated, .timeout = 10)
 {
     CK_ULONG rsa = CKK_RSA;
     CK_BYTE modulus[257] = { 0, 0x80 }; /* with a leading zero, as in DER */

@@ -72,7 +72,7 @@ static bool child_finds_a_lock_held(void)
     return status != 0;
 }
 
-Test(p11_fork, no_child_finds_a_lock_of_openssl_held)
+Test(p11_fork, a_forked_child_never_inherits_a_held_openssl_lock)
 {
     pthread_t thread;
     unsigned forks = 0, held = 0;

@@ -24,13 +24,13 @@ static struct p11_fake p;
 /* -- the application's providers -- */
 
 /* Counts provider queries per thread, because the fake members also use OpenSSL. */
-static _Thread_local unsigned asked;
+static _Thread_local unsigned queries;
 static CK_RV began = CKR_GENERAL_ERROR;
 
 static const OSSL_ALGORITHM *query(void *context, int operation, int *no_cache)
 {
     (void)context, (void)operation;
-    asked++;
+    queries++;
     *no_cache = 1; /* so that every fetch is counted */
     return NULL;
 }
@@ -49,7 +49,7 @@ static int spy_init(const OSSL_CORE_HANDLE *handle,
     return 1;
 }
 
-static void use_all_of_it(void)
+static void exercise_module(void)
 {
     CK_BYTE data[32] = { 1 }, out[64];
     CK_ULONG size = sizeof(out);
@@ -68,34 +68,34 @@ static void use_all_of_it(void)
 }
 
 /* A query of OpenSSL's pkcs11 provider would call back into the module while it initializes. */
-Test(p11_guest, the_module_asked_a_provider_of_the_program)
+Test(p11_guest, the_module_never_queries_the_providers_of_the_application)
 {
     p11_fake_open(&p, bytes_of(NULL, 0), 1);
     cr_assert_eq(p.f->C_Finalize(NULL), CKR_OK);
     cr_assert_eq(OSSL_PROVIDER_add_builtin(NULL, "spy", spy_init), 1);
     OSSL_PROVIDER *spy = OSSL_PROVIDER_load(NULL, "spy");
     cr_assert_not_null(spy);
-    asked = 0;
-    use_all_of_it();
-    cr_expect_eq(asked, 0, "%u times", asked);
+    queries = 0;
+    exercise_module();
+    cr_expect_eq(queries, 0, "%u times", queries);
     const pid_t child = fork();
     if (child == 0) {
-        asked = 0;
-        use_all_of_it();
-        _exit(asked == 0 ? 0 : 1);
+        queries = 0;
+        exercise_module();
+        _exit(queries == 0 ? 0 : 1);
     }
     int status = -1;
     cr_assert_eq(waitpid(child, &status, 0), child);
     cr_expect_eq(status, 0, "a child did");
     p11_fake_close(&p);
     EVP_MD_free(EVP_MD_fetch(NULL, "SHA2-256", "provider=spy"));
-    cr_expect_gt(asked, 0, "the program itself does ask it");
+    cr_expect_gt(queries, 0, "the program itself does ask it");
     cr_expect_eq(OSSL_PROVIDER_unload(spy), 1);
 }
 
 /* -- the application's error queue -- */
 
-Test(p11_guest, the_programs_errors_were_emptied_by_the_module)
+Test(p11_guest, the_module_preserves_the_openssl_error_queue)
 {
     p11_fake_open(&p, bytes_of(NULL, 0), 1);
     cr_assert_eq(p.f->C_Finalize(NULL), CKR_OK);
@@ -103,7 +103,7 @@ Test(p11_guest, the_programs_errors_were_emptied_by_the_module)
     ERR_raise_data(ERR_LIB_RSA, RSA_R_DATA_TOO_SMALL, "the first");
     cr_assert_eq(ERR_set_mark(), 1);
     ERR_raise_data(ERR_LIB_RSA, RSA_R_DATA_TOO_LARGE, "the %s", "second");
-    use_all_of_it();
+    exercise_module();
     const char *text = NULL;
     int flags = 0;
     cr_expect_eq(ERR_GET_REASON(ERR_peek_last_error_data(&text, &flags)), RSA_R_DATA_TOO_LARGE);
@@ -146,7 +146,7 @@ static void make_identity(void)
     cr_assert_eq(status, 0);
 }
 
-Test(p11_guest, a_configuration_that_loads_the_module_while_it_begins_never_ended)
+Test(p11_guest, reentrant_initialization_from_the_openssl_configuration_does_not_hang)
 {
     char directory[] = "/tmp/p11_guest.XXXXXX";
     CK_FUNCTION_LIST_PTR f = NULL;

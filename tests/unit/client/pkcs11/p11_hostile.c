@@ -16,13 +16,13 @@ TestSuite(p11_hostile, .timeout = 60);
 static struct p11_fake p;
 
 /* Signs `data_size` bytes. The fake member's signature is one byte longer than the data. */
-static CK_RV sign(CK_ULONG data_size, CK_BYTE out[128], CK_ULONG room)
+static CK_RV sign(CK_ULONG data_size, CK_BYTE out[128], CK_ULONG capacity)
 {
     CK_BYTE data[128] = { 0 };
     CK_MECHANISM m = { CKM_ECDSA, NULL, 0 };
     memset(out, GUARD, 128);
     const CK_RV rv = p.f->C_SignInit(p.session, &m, 1);
-    return rv != CKR_OK ? rv : p.f->C_Sign(p.session, data, data_size, out, &room);
+    return rv != CKR_OK ? rv : p.f->C_Sign(p.session, data, data_size, out, &capacity);
 }
 
 static bool untouched(const CK_BYTE *out, size_t from)
@@ -35,7 +35,7 @@ static bool untouched(const CK_BYTE *out, size_t from)
     return true;
 }
 
-Test(p11_hostile, a_signature_of_another_length_is_none)
+Test(p11_hostile, a_signature_of_the_wrong_length_is_a_device_error)
 {
     CK_BYTE out[128];
     p11_fake_open(&p, bytes_of(NULL, 0), 3);
@@ -50,7 +50,7 @@ Test(p11_hostile, a_signature_of_another_length_is_none)
     p11_fake_close(&p);
 }
 
-Test(p11_hostile, answers_that_are_none)
+Test(p11_hostile, a_malformed_reply_is_a_device_error_and_leaves_the_buffer_untouched)
 {
     static const enum fake_fault faults[] = { FAKE_GARBAGE,    FAKE_NOISE,    FAKE_WRONG_ID,
                                               FAKE_WRONG_TYPE, FAKE_TOO_LONG, FAKE_TRUNCATED,
@@ -68,13 +68,13 @@ Test(p11_hostile, answers_that_are_none)
     p11_fake_close(&p);
 }
 
-Test(p11_hostile, attributes_that_are_no_list)
+Test(p11_hostile, an_object_with_a_malformed_attribute_list_is_unusable)
 {
-    static const uint8_t lies[] = { 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff, 3, 1, 2, 3, 4 };
+    static const uint8_t malformed[] = { 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff, 3, 1, 2, 3, 4 };
     CK_BYTE out[16];
     CK_OBJECT_HANDLE found[2];
     CK_ULONG n = 0;
-    p11_fake_open(&p, bytes_of(lies, sizeof(lies)), 3);
+    p11_fake_open(&p, bytes_of(malformed, sizeof(malformed)), 3);
     CK_ATTRIBUTE a = { CKA_CLASS, out, sizeof(out) };
     cr_expect_eq(p.f->C_FindObjectsInit(p.session, NULL, 0), CKR_OK);
     cr_expect_eq(p.f->C_FindObjects(p.session, found, 2, &n), CKR_OK);
@@ -87,7 +87,7 @@ Test(p11_hostile, attributes_that_are_no_list)
     p11_fake_close(&p);
 }
 
-static unsigned asked(void)
+static unsigned request_count(void)
 {
     unsigned sum = 0;
     for (unsigned type = 0; type < FAKE_TYPES; type++) {
@@ -110,7 +110,7 @@ Test(p11_hostile, local_calls_send_no_request)
     cr_assert_eq(p.f->C_GetSlotList(CK_TRUE, &p.slot, &count), CKR_OK);
     cr_assert_eq(p.f->C_GetMechanismInfo(p.slot, CKM_ECDSA, &mechanism),
                  CKR_OK); /* caches the mechanisms that policies allow */
-    const unsigned before = asked();
+    const unsigned before = request_count();
     for (unsigned i = 0; i < 10000; i++) {
         CK_SESSION_HANDLE s = 0;
         cr_assert_eq(p.f->C_OpenSession(p.slot, CKF_SERIAL_SESSION, NULL, NULL, &s), CKR_OK);
@@ -131,6 +131,6 @@ Test(p11_hostile, local_calls_send_no_request)
     count = 63;
     cr_expect_eq(p.f->C_Sign(p.session, data, 32, out, &count), CKR_BUFFER_TOO_SMALL);
     cr_expect_eq(count, 64);
-    cr_expect_eq(asked(), before, "%u requests", asked() - before);
+    cr_expect_eq(request_count(), before, "%u requests", request_count() - before);
     p11_fake_close(&p);
 }

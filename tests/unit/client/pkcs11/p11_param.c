@@ -21,18 +21,18 @@ static CK_RV encode(CK_MECHANISM_TYPE type, void *parameter, CK_ULONG size)
 }
 
 /* Checks that the exact size is accepted, and that one byte less, one more, or NULL is refused. */
-static void lengths(CK_MECHANISM_TYPE type, void *parameter, CK_ULONG size)
+static void expect_exact_size(CK_MECHANISM_TYPE type, void *parameter, CK_ULONG size)
 {
-    uint8_t room[256] = { 0 };
-    memcpy(room, parameter, size);
-    cr_expect_eq(encode(type, room, size - 1), CKR_MECHANISM_PARAM_INVALID, "%lx short", type);
-    cr_expect_eq(encode(type, room, size + 1), CKR_MECHANISM_PARAM_INVALID, "%lx long", type);
+    uint8_t buffer[256] = { 0 };
+    memcpy(buffer, parameter, size);
+    cr_expect_eq(encode(type, buffer, size - 1), CKR_MECHANISM_PARAM_INVALID, "%lx short", type);
+    cr_expect_eq(encode(type, buffer, size + 1), CKR_MECHANISM_PARAM_INVALID, "%lx long", type);
     cr_expect_eq(encode(type, NULL, size), CKR_MECHANISM_PARAM_INVALID, "%lx NULL", type);
-    cr_expect_eq(encode(type, room, size), CKR_OK, "%lx", type);
+    cr_expect_eq(encode(type, buffer, size), CKR_OK, "%lx", type);
 }
 
 /* OpenSSL's pkcs11 provider sends such parameters for `pkeyutl -decrypt` without rsa_oaep_md. */
-Test(p11_param, oaep_without_a_digest_was_refused)
+Test(p11_param, oaep_without_a_digest_defaults_to_sha1)
 {
     CK_RSA_PKCS_OAEP_PARAMS p = { .source = CKZ_DATA_SPECIFIED };
     struct mechanism_oaep wire;
@@ -45,7 +45,7 @@ Test(p11_param, oaep_without_a_digest_was_refused)
     cr_expect(wire.hash == CKM_SHA256 && wire.mgf == 0, "half of it is a mistake, and stays one");
 }
 
-Test(p11_param, gcm_in_both_lengths_of_its_structure)
+Test(p11_param, both_layouts_of_the_gcm_parameters_are_accepted)
 {
     CK_BYTE iv[12] = { 1 }, aad[5] = { 2 };
     CK_GCM_PARAMS p = { iv, 12, 96, aad, 5, 128 };
@@ -86,17 +86,17 @@ Test(p11_param, ccm_ctr_xts_and_mac_parameters_are_validated_and_encoded)
     struct mechanism_gcm aead;
     struct mechanism_ctr wire;
     struct mechanism_size mac = { 0 };
-    lengths(CKM_AES_CCM, &ccm, sizeof ccm);
+    expect_exact_size(CKM_AES_CCM, &ccm, sizeof ccm);
     cr_assert_eq(mechanism_gcm_parse(buf_bytes(&out), &aead), ERR_OK);
     cr_expect(aead.gcm_tag_bits == 96 && aead.iv.size == 13 && aead.aad.size == 3);
     cr_expect_eq(p11_size_of_result(P11_ENCRYPT, CKM_AES_CCM, buf_bytes(&out), 100), 112);
-    lengths(CKM_AES_CTR, &ctr, sizeof ctr);
+    expect_exact_size(CKM_AES_CTR, &ctr, sizeof ctr);
     cr_assert_eq(mechanism_ctr_parse(buf_bytes(&out), &wire), ERR_OK);
     cr_expect(wire.bits == 32 && wire.block[0] == 4);
     ctr.ulCounterBits = 129;
     cr_expect_eq(encode(CKM_AES_CTR, &ctr, sizeof ctr), CKR_MECHANISM_PARAM_INVALID);
-    lengths(CKM_AES_XTS, iv, sizeof iv);
-    lengths(CKM_SHA3_384_HMAC_GENERAL, &size, sizeof size);
+    expect_exact_size(CKM_AES_XTS, iv, sizeof iv);
+    expect_exact_size(CKM_SHA3_384_HMAC_GENERAL, &size, sizeof size);
     cr_assert_eq(mechanism_size_parse(buf_bytes(&out), &mac), ERR_OK);
     cr_expect_eq(mac.size, 10);
     cr_expect_eq(p11_size_of_result(P11_SIGN, CKM_SHA3_384_HMAC_GENERAL, buf_bytes(&out), 5), 10);
@@ -136,7 +136,7 @@ Test(p11_param, ecdh_and_hkdf_parameters_are_validated_and_encoded)
                                 0,       info,    8 };
     struct mechanism_ecdh wire;
     struct mechanism_hkdf hkdf;
-    lengths(CKM_ECDH1_DERIVE, &p, sizeof p);
+    expect_exact_size(CKM_ECDH1_DERIVE, &p, sizeof p);
     cr_assert_eq(mechanism_ecdh_parse(buf_bytes(&out), &wire), ERR_OK);
     cr_expect(wire.kdf == CKD_SHA256_KDF && wire.shared.size == 7 &&
               bytes_equal(wire.point, bytes_of(point, 65)));
@@ -145,7 +145,7 @@ Test(p11_param, ecdh_and_hkdf_parameters_are_validated_and_encoded)
     p.pPublicData = point;
     p.ulPublicDataLen = 1UL << 40;
     cr_expect_eq(encode(CKM_ECDH1_DERIVE, &p, sizeof p), CKR_MECHANISM_PARAM_INVALID);
-    lengths(CKM_HKDF_DERIVE, &h, sizeof h);
+    expect_exact_size(CKM_HKDF_DERIVE, &h, sizeof h);
     cr_assert_eq(mechanism_hkdf_parse(buf_bytes(&out), &hkdf), ERR_OK);
     cr_expect(hkdf.extract && hkdf.expand && hkdf.hash == CKM_SHA384 && hkdf.salt.size == 9 &&
               hkdf.info.size == 8);
@@ -173,7 +173,7 @@ Test(p11_param, sp800_108_parameters_are_validated_and_encoded)
     struct mechanism_kbkdf wire;
     struct mechanism_chunk chunk;
     size_t at = 0;
-    lengths(CKM_SP800_108_COUNTER_KDF, &p, sizeof p);
+    expect_exact_size(CKM_SP800_108_COUNTER_KDF, &p, sizeof p);
     cr_assert_eq(mechanism_kbkdf_parse(buf_bytes(&out), &wire), ERR_OK);
     cr_expect(wire.prf == CKM_SHA256_HMAC && wire.iv.size == 0);
     for (unsigned i = 0; i < 3; i++) {
@@ -196,13 +196,13 @@ Test(p11_param, sp800_108_parameters_are_validated_and_encoded)
     struct ck_sp800_108_feedback_kdf_params f = { CKM_SHA256_HMAC, 3, data, 5, label, 0, NULL };
     data[0] = (struct ck_prf_data_param){ CK_SP800_108_ITERATION_VARIABLE, NULL, 0 };
     data[2] = (struct ck_prf_data_param){ CK_SP800_108_COUNTER, &counter, sizeof counter };
-    lengths(CKM_SP800_108_FEEDBACK_KDF, &f, sizeof f);
+    expect_exact_size(CKM_SP800_108_FEEDBACK_KDF, &f, sizeof f);
     cr_assert_eq(mechanism_kbkdf_parse(buf_bytes(&out), &wire), ERR_OK);
     cr_expect_eq(wire.iv.size, 5);
     buf_drop(&out);
 }
 
-Test(p11_param, what_went_wrong_has_the_standards_name)
+Test(p11_param, errors_map_to_standard_ckr_codes)
 {
     cr_expect_eq(rv_from_err((int)ERR_FAULT), CKR_FUNCTION_FAILED);
     cr_expect_eq(rv_from_err((int)ERR_CURVE), CKR_CURVE_NOT_SUPPORTED);

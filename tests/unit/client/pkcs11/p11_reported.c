@@ -10,10 +10,10 @@
 
 TestSuite(p11_report_refusal, .timeout = 60);
 
-static char said[65536];
+static char stderr_text[65536];
 static int before = -1;
 
-static void listen_begin(void)
+static void capture_begin(void)
 {
     const int file = open("/tmp", O_TMPFILE | O_RDWR, 0600);
     before = dup(STDERR_FILENO);
@@ -21,17 +21,17 @@ static void listen_begin(void)
     (void)close(file);
 }
 
-static void listen_end(void)
+static void capture_end(void)
 {
-    const ssize_t n = pread(STDERR_FILENO, said, sizeof(said) - 1, 0);
-    said[n > 0 ? n : 0] = '\0';
+    const ssize_t n = pread(STDERR_FILENO, stderr_text, sizeof(stderr_text) - 1, 0);
+    stderr_text[n > 0 ? n : 0] = '\0';
     (void)dup2(before, STDERR_FILENO);
     (void)close(before);
 }
 
 static bool has(const char *text)
 {
-    return strstr(said, text) != NULL;
+    return strstr(stderr_text, text) != NULL;
 }
 
 /* -- configurations --------------------------------------------------------------------- */
@@ -49,17 +49,17 @@ static void try(const char *path, const char *wanted)
     CK_FUNCTION_LIST_PTR f = NULL;
     cr_assert_eq(C_GetFunctionList(&f), CKR_OK);
     cr_assert_eq(setenv("RINGKEEP_CONF", path, 1), 0);
-    listen_begin();
+    capture_begin();
     for (unsigned i = 0; i < 3; i++) {
         cr_expect_neq(f->C_Initialize(NULL), CKR_OK);
     }
-    listen_end();
-    cr_expect(has(path) && has(wanted), "of %s it says '%s'", path, said);
-    const char *end = strchr(said, '\n');
-    cr_expect(end != NULL && end[1] == '\0', "once: '%s'", said);
+    capture_end();
+    cr_expect(has(path) && has(wanted), "of %s it says '%s'", path, stderr_text);
+    const char *end = strchr(stderr_text, '\n');
+    cr_expect(end != NULL && end[1] == '\0', "once: '%s'", stderr_text);
 }
 
-Test(p11_report_refusal, a_configuration_that_cannot_be_used_was_never_named)
+Test(p11_report_refusal, an_unusable_configuration_is_reported_once_with_its_path)
 {
     char directory[] = "/tmp/p11_reported.XXXXXX";
     cr_assert(mkdtemp(directory) != NULL && chdir(directory) == 0);
@@ -93,24 +93,25 @@ static CK_RV refused(struct p11_fake *p)
     return p->f->C_CreateObject(p->session, list, sizeof(list) / sizeof(list[0]), &made);
 }
 
-Test(p11_report_refusal, a_refused_template_gave_no_reason)
+Test(p11_report_refusal, debug_mode_explains_a_refused_template_without_showing_secrets)
 {
     struct p11_fake p;
     p11_fake_open(&p, bytes_of(NULL, 0), 1);
     cr_assert_eq(unsetenv("RINGKEEP_DEBUG"), 0);
-    listen_begin();
+    capture_begin();
     cr_expect_neq(refused(&p), CKR_OK);
-    listen_end();
-    cr_expect_str_eq(said, "", "without being asked it says nothing");
+    capture_end();
+    cr_expect_str_eq(stderr_text, "", "without being asked it says nothing");
     cr_assert_eq(setenv("RINGKEEP_DEBUG", "1", 1), 0);
-    listen_begin();
+    capture_begin();
     cr_expect_neq(refused(&p), CKR_OK);
-    listen_end();
-    cr_expect(has("C_CreateObject: CKR_ATTRIBUTE_TYPE_INVALID"), "%s", said);
-    cr_expect(has("CKA_MODULUS_BITS = 31: objects of this class do not have it"), "%s", said);
-    cr_expect(has("CKA_ENCRYPT = 3 bytes: it must be one byte, 0 or 1"), "%s", said);
-    cr_expect(has("CKA_LABEL = 'a\\x0a\\x1b[2Jb'"), "text stays text: %s", said);
-    cr_expect(has("CKA_VALUE = 16 bytes") && !has("SECRET-"), "no secret: %s", said);
+    capture_end();
+    cr_expect(has("C_CreateObject: CKR_ATTRIBUTE_TYPE_INVALID"), "%s", stderr_text);
+    cr_expect(has("CKA_MODULUS_BITS = 31: objects of this class do not have it"), "%s",
+              stderr_text);
+    cr_expect(has("CKA_ENCRYPT = 3 bytes: it must be one byte, 0 or 1"), "%s", stderr_text);
+    cr_expect(has("CKA_LABEL = 'a\\x0a\\x1b[2Jb'"), "text stays text: %s", stderr_text);
+    cr_expect(has("CKA_VALUE = 16 bytes") && !has("SECRET-"), "no secret: %s", stderr_text);
     cr_assert_eq(unsetenv("RINGKEEP_DEBUG"), 0);
     p11_fake_close(&p);
 }

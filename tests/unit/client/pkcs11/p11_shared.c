@@ -51,7 +51,7 @@ static void *search(void *arg)
     return NULL;
 }
 
-Test(p11_shared, searches_at_once_lost_each_others_objects)
+Test(p11_shared, concurrent_searches_each_find_all_objects)
 {
     pthread_t thread[4];
     atomic_uint lost = 0;
@@ -85,7 +85,7 @@ static bool is_there(CK_OBJECT_HANDLE object)
 }
 
 /* A search may still be merging an older object list when the object is destroyed. */
-Test(p11_shared, a_search_brought_destroyed_objects_back)
+Test(p11_shared, a_concurrent_search_does_not_revive_destroyed_objects)
 {
     pthread_t thread[2];
     atomic_bool going = true;
@@ -201,7 +201,7 @@ static CK_RV sign(CK_OBJECT_HANDLE *made)
 
 /* Any call that finds the login lost must reset the module's login state. Otherwise calls keep
  * returning CKR_USER_NOT_LOGGED_IN while C_Login returns CKR_USER_ALREADY_LOGGED_IN. */
-Test(p11_shared, a_lost_login_left_the_program_stuck)
+Test(p11_shared, the_application_can_log_in_again_after_a_lost_login)
 {
     static const struct {
         const char *name;
@@ -249,7 +249,7 @@ static void *log_in(void *arg)
 }
 
 /* A second login would invalidate the session keys of the first. */
-Test(p11_shared, two_threads_logged_in_at_once)
+Test(p11_shared, only_one_of_two_concurrent_logins_reaches_the_cluster)
 {
     pthread_t thread[2];
     struct attempt a[2];
@@ -287,7 +287,7 @@ static enum err report_roles(unsigned type, Ringkeep__Reply *reply)
 }
 
 /* Applications query every token at startup, and must not wait for a full timeout each time. */
-Test(p11_shared, a_dead_cluster_stalled_every_start)
+Test(p11_shared, token_info_is_served_from_cache_while_the_cluster_is_unreachable)
 {
     CK_TOKEN_INFO before, info;
     CK_ULONG count = 0;
@@ -310,7 +310,7 @@ Test(p11_shared, a_dead_cluster_stalled_every_start)
 
 /* -- fork -- */
 
-static bool child_begins(void)
+static bool child_initializes(void)
 {
     int status = -1;
     const pid_t child = fork();
@@ -333,7 +333,7 @@ static void *take_secrets(void *arg)
     return NULL;
 }
 
-Test(p11_shared, a_child_waited_for_a_thread_that_only_its_parent_had)
+Test(p11_shared, a_child_forked_during_secret_allocation_can_initialize)
 {
     pthread_t thread[2];
     atomic_bool going = true;
@@ -343,7 +343,7 @@ Test(p11_shared, a_child_waited_for_a_thread_that_only_its_parent_had)
         cr_assert_eq(pthread_create(&thread[i], NULL, take_secrets, &going), 0);
     }
     for (unsigned i = 0; i < 100 && good; i++) {
-        good = child_begins();
+        good = child_initializes();
         cr_expect(good, "child %u", i);
     }
     going = false;
@@ -354,16 +354,15 @@ Test(p11_shared, a_child_waited_for_a_thread_that_only_its_parent_had)
 }
 #endif
 
-Test(p11_shared, a_child_freed_what_a_thread_of_its_parent_was_changing)
+Test(p11_shared, a_forked_child_does_not_free_buffers_of_a_busy_session)
 {
-    static uint8_t
-        freed[64]; /* must not be freed, like a buffer in the middle of realloc */
+    static uint8_t freed[64]; /* must not be freed, like a buffer in the middle of realloc */
     CK_RV rv = CKR_OK;
     p11_fake_open(&p, bytes_of(NULL, 0), 1);
     struct p11_session *s = p11_enter(p.session, &rv);
     cr_assert_not_null(s);
     s->work[P11_SIGN].data = (struct buf){ freed, 0, sizeof(freed) };
-    cr_expect(child_begins());
+    cr_expect(child_initializes());
     s->work[P11_SIGN].data = (struct buf){ 0 };
     p11_leave(s);
     p11_fake_close(&p);
@@ -372,7 +371,7 @@ Test(p11_shared, a_child_freed_what_a_thread_of_its_parent_was_changing)
 /* -- C_Finalize during other calls -- */
 
 /* Simulates a call that saw the module initialized, but got the lock only after C_Finalize. */
-Test(p11_shared, a_call_went_on_after_the_end)
+Test(p11_shared, a_call_that_loses_the_race_with_finalize_fails_as_not_initialized)
 {
     CK_SLOT_ID slot = 0;
     p11_fake_open(&p, bytes_of(NULL, 0), 1);
@@ -408,7 +407,7 @@ static unsigned sessions_open(void)
 }
 
 /* Neither C_Finalize nor C_Initialize may free state that a running call still uses. */
-Test(p11_shared, closing_all_sessions_outlived_the_end)
+Test(p11_shared, finalize_aborts_close_all_sessions_and_waits_for_running_calls)
 {
     pthread_t closes, ends;
     CK_RV closed = CKR_OK, ended = CKR_OK, rv = CKR_OK;
@@ -439,7 +438,7 @@ static void *init_token(void *ignored)
     return ignored;
 }
 
-Test(p11_shared, the_end_did_not_wait_for_a_token_that_was_initialised)
+Test(p11_shared, finalize_waits_for_a_running_init_token)
 {
     pthread_t thread;
     p11_fake_open(&p, bytes_of(NULL, 0), 1);

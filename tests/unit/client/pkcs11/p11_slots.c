@@ -46,14 +46,14 @@ static void list_slots(const struct frame *request, struct buf *out)
                  ERR_OK);
 }
 
-static CK_ULONG look(CK_BBOOL present)
+static CK_ULONG count_slots(CK_BBOOL present)
 {
     CK_ULONG count = 0;
     cr_assert_eq(p.f->C_GetSlotList(present, NULL, &count), CKR_OK);
     return count;
 }
 
-Test(p11_slots, sessions_stayed_when_their_token_was_taken_away)
+Test(p11_slots, removing_a_token_closes_its_sessions)
 {
     CK_SESSION_INFO session;
     CK_SLOT_INFO slot;
@@ -63,8 +63,8 @@ Test(p11_slots, sessions_stayed_when_their_token_was_taken_away)
     p11_fake_open(&p, bytes_of(NULL, 0), 1);
     listed = 0;
     p.cluster.twist = list_slots;
-    cr_expect_eq(look(CK_TRUE), 0, "no token");
-    cr_expect_eq(look(CK_FALSE), 1, "the slot stays");
+    cr_expect_eq(count_slots(CK_TRUE), 0, "no token");
+    cr_expect_eq(count_slots(CK_FALSE), 1, "the slot stays");
     cr_expect_eq(p.f->C_GetSessionInfo(p.session, &session), CKR_SESSION_HANDLE_INVALID);
     cr_expect_eq(p.f->C_GetTokenInfo(p.slot, &token), CKR_TOKEN_NOT_PRESENT);
     cr_expect_eq(p.f->C_OpenSession(p.slot, CKF_SERIAL_SESSION, NULL, NULL, &s),
@@ -73,21 +73,21 @@ Test(p11_slots, sessions_stayed_when_their_token_was_taken_away)
     cr_expect(p.f->C_WaitForSlotEvent(CKF_DONT_BLOCK, &changed, NULL) == CKR_OK &&
               changed == p.slot);
     listed = 1;
-    cr_expect_eq(look(CK_TRUE), 1, "it is back");
+    cr_expect_eq(count_slots(CK_TRUE), 1, "it is back");
     cr_expect_eq(p.f->C_OpenSession(p.slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &s),
                  CKR_OK);
     cr_expect_eq(p11_fake_login(&p, s), CKR_OK, "and takes a login");
     p11_fake_close(&p);
 }
 
-Test(p11_slots, a_program_got_no_further_than_its_256th_keyring)
+Test(p11_slots, an_application_can_search_more_than_256_tokens)
 {
     CK_SLOT_ID slots[MANY];
     CK_ULONG count = MANY;
     p11_fake_open(&p, bytes_of(NULL, 0), 1);
     listed = MANY;
     p.cluster.twist = list_slots;
-    cr_assert_eq(look(CK_TRUE), MANY);
+    cr_assert_eq(count_slots(CK_TRUE), MANY);
     cr_assert_eq(p.f->C_GetSlotList(CK_TRUE, slots, &count), CKR_OK);
     for (unsigned i = 0; i < MANY; i++) {
         CK_SESSION_HANDLE s = 0;
@@ -140,7 +140,7 @@ static void *generate(void *arg)
     return (void *)failed;
 }
 
-Test(p11_slots, a_program_that_locks_with_its_own_mutexes_was_refused)
+Test(p11_slots, application_supplied_mutexes_are_used_and_destroyed)
 {
     CK_C_INITIALIZE_ARGS own = {
         .CreateMutex = make, .DestroyMutex = destroy, .LockMutex = take, .UnlockMutex = give
@@ -175,7 +175,7 @@ static void *wait_for_slot(void *arg)
 }
 
 /* Calls from other threads wake the waiting thread, which must not poll the cluster each time. */
-Test(p11_slots, a_thread_that_waited_for_slots_asked_the_cluster_without_pause)
+Test(p11_slots, waiting_for_a_slot_event_polls_at_a_limited_rate)
 {
     pthread_t thread;
     CK_RV rv = CKR_OK;

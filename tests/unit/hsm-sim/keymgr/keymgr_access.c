@@ -114,10 +114,10 @@ static bool log_names(struct world *w, const char *name)
     const ssize_t n = pread(w->log, text, sizeof text - 1, 0);
     cr_assert_geq(n, 0);
     text[n] = '\0';
-    const bool said = strstr(text, "security") != NULL && strstr(text, name) != NULL;
+    const bool logged = strstr(text, "security") != NULL && strstr(text, name) != NULL;
     cr_assert_eq(ftruncate(w->log, 0), 0);
     cr_assert_eq(lseek(w->log, 0, SEEK_SET), 0);
-    return said;
+    return logged;
 }
 
 static enum err ask(struct world *w, const struct core_command_row *row, uint64_t handle)
@@ -135,13 +135,13 @@ static enum err ask(struct world *w, const struct core_command_row *row, uint64_
     return r.error;
 }
 
-static bool names(const struct core_command_row *row, unsigned role)
+static bool row_allows(const struct core_command_row *row, unsigned role)
 {
     return row->roles == ROLES_ANYONE ||
            (role != NOBODY && (row->roles & UINT32_C(1) << role) != 0);
 }
 
-Test(keymgr_access, every_cell_of_the_table_is_as_its_row_says)
+Test(keymgr_access, every_operation_admits_exactly_the_roles_in_core_def)
 {
     struct world w;
     size_t count = 0;
@@ -157,7 +157,7 @@ Test(keymgr_access, every_cell_of_the_table_is_as_its_row_says)
             (void)log_names(&w, "");
             const uint64_t before = sum_state(&w.c);
             const enum err e = ask(&w, row, w.handle[role]);
-            if (names(row, role)) {
+            if (row_allows(row, role)) {
                 cr_expect(e != ERR_ROLE && (row->roles == ROLES_ANYONE || e != ERR_LOGIN_REQUIRED),
                           "%s by %s: %s", row->name, role_name(role), err_name(e));
                 allowed++;
@@ -243,7 +243,13 @@ static const struct good {
     { CORE_DECRYPT, CKM_AES_CBC, 0, { AT(secret), TEXT, TEXT }, 0, 0, 0 },
     { CORE_SET_ATTRIBUTES, 0, 0, { AT(secret), AT(label) }, 0, 0, 0 },
     { CORE_COPY, 0, BLOB_TOKEN, { AT(secret), AT(label), TEXT }, 0, 0, 0 },
-    { CORE_DESTROY_CHECK, 0, 0, { AT(secret) }, UINT32_C(1) << ROLE_KRCO, 0, 0 }, /* an LCO needs key authorization */
+    { CORE_DESTROY_CHECK,
+      0,
+      0,
+      { AT(secret) },
+      UINT32_C(1) << ROLE_KRCO,
+      0,
+      0 }, /* an LCO needs key authorization */
     { CORE_PART, CKM_ECDSA_SHA256, CONTINUATION_VERIFY, { AT(pair[0]), TEXT }, 0, 0, 0 },
     { CORE_DIGEST, CKM_SHA256, WORKER_DIGEST_END, { TEXT }, 0, 0, 0 },
     { CORE_WRAP, CKM_AES_KEY_WRAP_KWP, 0, { AT(kek), AT(leaver) }, 0, AT(wrapped), 0 },
@@ -343,7 +349,7 @@ static void make_goods(struct world *w, struct goods *g)
 
 /* The test above shows only that empty requests pass the role check. This one checks that valid
  * requests succeed for exactly the permitted roles. */
-Test(keymgr_access, a_good_request_is_served_to_whom_its_row_names)
+Test(keymgr_access, a_valid_request_succeeds_only_for_permitted_roles)
 {
     struct world w;
     struct goods g;
@@ -357,7 +363,7 @@ Test(keymgr_access, a_good_request_is_served_to_whom_its_row_names)
             const bool sees = good->only == 0 || (good->only & UINT32_C(1) << role) != 0;
             fill_good(good, &g, w.handle[role], &q);
             const enum err e = ask_ok(&w, &q, NULL, NULL);
-            cr_expect_eq(e == ERR_OK, names(row, role) && sees, "%s by %s: %s", row->name,
+            cr_expect_eq(e == ERR_OK, row_allows(row, role) && sees, "%s by %s: %s", row->name,
                          role_name(role), err_name(e));
         }
     }
@@ -366,7 +372,7 @@ Test(keymgr_access, a_good_request_is_served_to_whom_its_row_names)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_access, the_krso_uses_and_sees_no_private_key_and_the_cu_makes_none)
+Test(keymgr_access, key_operations_are_limited_to_user_and_generator_roles)
 {
     static const unsigned makes[] = { CORE_GENERATE_KEY, CORE_GENERATE_PAIR, CORE_IMPORT, CORE_WRAP,
                                       CORE_UNWRAP };
@@ -506,7 +512,7 @@ static char *read_doc(void)
 }
 
 /* With RINGKEEP_ROLES=1, prints the text that belongs after the heading "## The tables". */
-Test(keymgr_access, the_page_of_roles_says_what_the_rows_say)
+Test(keymgr_access, the_permissions_page_matches_the_tables)
 {
     char *tables = make_tables();
     char *doc = read_doc();

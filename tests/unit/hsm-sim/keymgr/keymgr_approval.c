@@ -183,7 +183,7 @@ Test(keymgr_approval, quorum_counts_distinct_approvers)
     IS(invite(600), ERR_OK);
 }
 
-Test(keymgr_approval, bound_to_arguments_and_core)
+Test(keymgr_approval, an_approval_is_bound_to_its_arguments_and_core)
 {
     const struct votes v = collect("ab", APPROVAL_APPROVE);
     IS(present(v), ERR_OK);
@@ -198,7 +198,7 @@ Test(keymgr_approval, bound_to_arguments_and_core)
     IS(present(v), ERR_APPROVAL_INVALID);
 }
 
-Test(keymgr_approval, bound_to_its_lifetime)
+Test(keymgr_approval, an_approval_is_bound_to_its_lifetime)
 {
     struct votes v = collect("ab", APPROVAL_APPROVE);
     one.wall_s += LIFE_S - 1;
@@ -210,7 +210,7 @@ Test(keymgr_approval, bound_to_its_lifetime)
     IS(present(v), ERR_APPROVAL_INVALID);
 }
 
-Test(keymgr_approval, once_even_after_a_restart)
+Test(keymgr_approval, an_approval_cannot_be_reused_after_a_restart)
 {
     const struct votes v = collect("bc", APPROVAL_APPROVE);
     IS(present(v), ERR_OK);
@@ -224,7 +224,7 @@ Test(keymgr_approval, once_even_after_a_restart)
     IS(present(v), ERR_APPROVAL_USED);
 }
 
-Test(keymgr_approval, once_even_when_the_list_overflows)
+Test(keymgr_approval, an_approval_cannot_be_reused_after_the_spent_list_overflows)
 {
     static struct keymgr_state state;
     uint8_t stamp[APPROVAL_STAMP] = { 0 };
@@ -301,7 +301,7 @@ static enum err work(unsigned command,
     return result.error;
 }
 
-Test(keymgr_approval, key_is_used_once_and_never_leaves)
+Test(keymgr_approval, a_guarded_key_signs_once_per_approval_and_cannot_be_exported)
 {
     static struct keymgr_fixture_keyring kr;
     struct approval_target target = { .operation = APPROVAL_KEY, .object_id = { 9 } };
@@ -378,7 +378,7 @@ static enum err grant(enum approval_step step, size_t count)
     return ask(CORE_APPROVAL_GRANT, user, 0, s, 1);
 }
 
-Test(keymgr_approval, a_name_covers_versions_and_a_grant_only_its_list)
+Test(keymgr_approval, a_rule_by_name_covers_all_key_versions_and_a_grant_only_listed_keys)
 {
     static struct keymgr_fixture_keyring kr;
     struct approval_target target = { .operation = APPROVAL_KEY, .object_id = { 1 } };
@@ -425,7 +425,7 @@ Test(keymgr_approval, a_name_covers_versions_and_a_grant_only_its_list)
     worker_close(worker);
 }
 
-Test(keymgr_approval, bound_to_the_destination_of_an_export)
+Test(keymgr_approval, an_export_approval_is_bound_to_its_destination)
 {
     static struct keymgr_fixture_keyring kr;
     static struct fixture_reply to;

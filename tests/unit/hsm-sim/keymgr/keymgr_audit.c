@@ -61,7 +61,7 @@ static void read_log(struct fixture *c, struct text *t)
     split(t);
 }
 
-static bool know(void *arg, const uint8_t core[ID_SIZE], uint8_t out[32])
+static bool lookup_core_key(void *arg, const uint8_t core[ID_SIZE], uint8_t out[32])
 {
     const struct fixture *c = arg;
     memcpy(out, c->status.id_pub, 32);
@@ -70,7 +70,7 @@ static bool know(void *arg, const uint8_t core[ID_SIZE], uint8_t out[32])
 
 static enum err check(struct fixture *c, const struct text *t, struct audit_check *out)
 {
-    audit_check_begin(out, know, c);
+    audit_check_begin(out, lookup_core_key, c);
     for (unsigned i = 0; i < t->count; i++) {
         TRY(audit_check_line(out, bytes_of_text(t->line[i])));
     }
@@ -112,7 +112,7 @@ static void make_world(struct fixture *c)
     wait_a_second(c);
 }
 
-Test(keymgr_audit, each_act_is_there_and_all_of_it_is_right)
+Test(keymgr_audit, operations_are_logged_in_order_and_the_log_verifies)
 {
     struct fixture c;
     struct audit_check found;
@@ -130,7 +130,7 @@ Test(keymgr_audit, each_act_is_there_and_all_of_it_is_right)
     fixture_drop(&c);
 }
 
-Test(keymgr_audit, a_wrong_password_is_on_disk_before_its_answer)
+Test(keymgr_audit, a_failed_login_is_logged_before_its_reply)
 {
     struct fixture c;
     uint64_t handle = 0;
@@ -151,7 +151,7 @@ static uint64_t number_of(const struct text *t, unsigned line)
     return audit_record_number(bytes_of_text(t->line[line]));
 }
 
-Test(keymgr_audit, an_edited_record_is_found)
+Test(keymgr_audit, an_edited_record_is_detected)
 {
     struct fixture c;
     struct audit_check found;
@@ -170,7 +170,7 @@ Test(keymgr_audit, an_edited_record_is_found)
     fixture_drop(&c);
 }
 
-Test(keymgr_audit, a_record_that_was_cut_out_is_found)
+Test(keymgr_audit, a_deleted_record_is_detected)
 {
     struct fixture c;
     struct audit_check found;
@@ -195,7 +195,7 @@ Test(keymgr_audit, a_record_that_was_cut_out_is_found)
     fixture_drop(&c);
 }
 
-Test(keymgr_audit, records_in_another_order_are_found)
+Test(keymgr_audit, reordered_records_are_detected)
 {
     struct fixture c;
     struct audit_check found;
@@ -221,7 +221,7 @@ static void copy_file(int from, int to)
 
 /* Joins an auditor's earlier copy of the log with what the core writes after its file is rolled
  * back. */
-Test(keymgr_audit, a_log_that_forked_is_found_where_it_did)
+Test(keymgr_audit, a_forked_log_is_detected_at_the_fork)
 {
     struct fixture c;
     struct audit_check found;
@@ -250,7 +250,7 @@ Test(keymgr_audit, a_log_that_forked_is_found_where_it_did)
     fixture_drop(&c);
 }
 
-Test(keymgr_audit, another_core_cannot_have_written_it)
+Test(keymgr_audit, the_log_does_not_verify_under_another_core_identity)
 {
     struct fixture c;
     struct audit_check found;
@@ -282,7 +282,7 @@ static bool prove(const struct text *t, uint64_t n, char *path, size_t size)
     return p.found;
 }
 
-Test(keymgr_audit, a_record_can_be_proved_alone)
+Test(keymgr_audit, each_record_has_a_valid_inclusion_proof)
 {
     struct fixture c;
     struct audit_check found;
@@ -345,7 +345,7 @@ static bool crash_at(struct fixture *c, int n)
     return WIFEXITED(status) && WEXITSTATUS(status) == 9;
 }
 
-Test(keymgr_audit, a_crash_at_any_step_leaves_a_whole_log)
+Test(keymgr_audit, the_log_verifies_after_a_crash_at_any_write)
 {
     struct fixture c;
     struct audit_check found;
@@ -398,7 +398,7 @@ Test(keymgr_audit, a_crash_after_a_release_leaves_no_gap)
  * ----------------------------------------------------------------------------------------------------------
  */
 
-Test(keymgr_audit, a_second_later_no_key_is_left_that_signed_anything)
+Test(keymgr_audit, used_signing_keys_are_erased_from_both_slots_after_a_tick)
 {
     struct fixture c;
     struct audit_slot slot[2];
@@ -433,7 +433,7 @@ static void fill(struct fixture *c)
 }
 
 /* Tests policy HSM 59, which decides whether a full log blocks operations or drops records. */
-Test(keymgr_audit, a_full_log_stops_what_the_policy_says_and_goes_on_once_it_is_released)
+Test(keymgr_audit, a_full_log_blocks_or_drops_by_policy_until_it_is_released)
 {
     struct fixture c;
     struct fixture_reply r;
@@ -474,7 +474,7 @@ static void status_of(struct fixture *c, struct audit_status *out)
 }
 
 /* Tests policy HSM 60, the size of the log. */
-Test(keymgr_audit, its_size_is_that_of_the_policy_once_nothing_waits_in_it)
+Test(keymgr_audit, the_log_is_resized_only_after_its_records_are_released)
 {
     struct fixture c;
     struct fixture_reply r;
@@ -498,7 +498,7 @@ Test(keymgr_audit, its_size_is_that_of_the_policy_once_nothing_waits_in_it)
     fixture_drop(&c);
 }
 
-Test(keymgr_audit, what_the_auditor_holds_goes_by_him_alone)
+Test(keymgr_audit, only_the_auditor_can_hold_the_log_and_release_it)
 {
     struct fixture c;
     struct fixture_envelope e;
@@ -539,7 +539,7 @@ static enum err ask_head(struct fixture *c,
     return r->error;
 }
 
-Test(keymgr_audit, heads_follow_each_other_and_a_log_that_was_put_back_ends)
+Test(keymgr_audit, log_heads_are_consistent_and_a_rollback_starts_a_new_log)
 {
     struct fixture c;
     struct fixture_reply r;
@@ -575,7 +575,7 @@ Test(keymgr_audit, heads_follow_each_other_and_a_log_that_was_put_back_ends)
     fixture_drop(&c);
 }
 
-Test(keymgr_audit, a_zeroized_core_has_its_end_and_its_beginning_in_the_log)
+Test(keymgr_audit, zeroization_is_recorded_in_both_the_old_and_the_new_log)
 {
     struct fixture c;
     struct fixture_reply r;

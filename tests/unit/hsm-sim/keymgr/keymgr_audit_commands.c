@@ -161,7 +161,7 @@ static void make_pair(struct fixture *a, struct fixture *b)
     make_auditor(a, AUDITOR);
 }
 
-Test(keymgr_audit_commands, a_setting_cannot_be_forged_or_replayed)
+Test(keymgr_audit_commands, an_audit_class_setting_cannot_be_forged_or_replayed)
 {
     struct fixture a, b;
     uint8_t few[AUDIT_SETTING], more[AUDIT_SETTING];
@@ -186,7 +186,7 @@ Test(keymgr_audit_commands, a_setting_cannot_be_forged_or_replayed)
     fixture_drop(&b);
 }
 
-Test(keymgr_audit_commands, another_auditor_only_adds_classes)
+Test(keymgr_audit_commands, a_setting_from_an_auditor_with_another_password_only_adds_classes)
 {
     struct fixture a, b;
     uint8_t setting[AUDIT_SETTING];
@@ -207,7 +207,7 @@ Test(keymgr_audit_commands, another_auditor_only_adds_classes)
 
 /* The audit slot keeps its old format until the cluster version rises, so that cores of the
  * previous release can read it. The selected classes must survive in that format. */
-Test(keymgr_audit_commands, the_old_slot_form_and_its_classes_stay)
+Test(keymgr_audit_commands, the_old_audit_slot_format_is_kept_and_preserves_the_classes)
 {
     struct fixture a, b;
     uint8_t setting[AUDIT_SETTING], sealed[AUDIT_SLOT];

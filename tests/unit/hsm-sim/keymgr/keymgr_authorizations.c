@@ -73,7 +73,7 @@ static enum err use(
     return r.error;
 }
 
-Test(keymgr_authorizations, the_password_once_more_is_one_use_of_one_key)
+Test(keymgr_authorizations, a_context_specific_login_authorizes_one_use_of_one_key)
 {
     struct world w;
     uint8_t grant[16] = { 0 };
@@ -88,7 +88,7 @@ Test(keymgr_authorizations, the_password_once_more_is_one_use_of_one_key)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_authorizations, context_is_of_the_handles_own_role_and_keyring)
+Test(keymgr_authorizations, a_context_specific_login_must_match_the_session_role_and_keyring)
 {
     struct world w;
     struct keymgr_fixture_keyring second;
@@ -106,7 +106,7 @@ Test(keymgr_authorizations, context_is_of_the_handles_own_role_and_keyring)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_authorizations, another_login_of_the_same_role_has_its_own)
+Test(keymgr_authorizations, an_authorization_is_not_valid_for_another_login_of_the_same_role)
 {
     struct world w;
     uint64_t again = 0;
@@ -119,7 +119,7 @@ Test(keymgr_authorizations, another_login_of_the_same_role_has_its_own)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_authorizations, a_core_that_began_again_remembers_none)
+Test(keymgr_authorizations, a_core_restart_discards_authorizations)
 {
     struct world w;
     uint64_t handle = 0;
@@ -176,7 +176,7 @@ Test(keymgr_authorizations, the_trusted_keys_are_listed_to_every_session)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_authorizations, row_10_only_the_krso_trusts_a_key)
+Test(keymgr_authorizations, row_10_only_the_krso_can_mark_a_key_as_trusted)
 {
     struct world w;
     struct keymgr_fixture_keyring before;
@@ -196,7 +196,7 @@ Test(keymgr_authorizations, row_10_only_the_krso_trusts_a_key)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_authorizations, who_trusts_a_key_with_a_record_that_ends_his_login_is_logged_out)
+Test(keymgr_authorizations, trusting_a_key_fails_if_the_supplied_record_ends_the_login)
 {
     struct world w;
     open_world(&w);
@@ -230,7 +230,7 @@ static enum err login_with(struct world *w, const uint8_t challenge[16])
     return r.error;
 }
 
-Test(keymgr_authorizations, a_client_that_asked_for_many_challenges_made_others_logins_fail)
+Test(keymgr_authorizations, a_challenge_flood_from_one_client_does_not_break_other_logins)
 {
     enum { PROGRAMS = 89 };
     struct world w;
@@ -269,7 +269,7 @@ static void number_key(unsigned n, uint8_t out[16])
     put_u32(out, n);
 }
 
-Test(keymgr_authorizations, those_of_one_keyring_were_pushed_out_by_another)
+Test(keymgr_authorizations, one_keyring_cannot_evict_the_authorizations_of_another)
 {
     struct keymgr_grants *g = NULL;
     uint8_t first[16], other[16], object[16];
@@ -297,7 +297,7 @@ static unsigned guesses_left(struct keymgr_grants *g,
     return left;
 }
 
-Test(keymgr_authorizations, attempts_at_4096_other_keys_gave_new_ones_at_the_first)
+Test(keymgr_authorizations, overflowing_the_attempt_table_does_not_reset_a_failure_count)
 {
     struct keymgr_grants *g = NULL;
     uint8_t object[16];
@@ -318,7 +318,7 @@ Test(keymgr_authorizations, attempts_at_4096_other_keys_gave_new_ones_at_the_fir
     keymgr_grants_close(g);
 }
 
-Test(keymgr_authorizations, a_right_one_takes_back_its_own_try_of_those_counted_together)
+Test(keymgr_authorizations, a_success_refunds_only_its_own_attempt_from_the_shared_count)
 {
     struct keymgr_grants *g = NULL;
     uint8_t object[16];

@@ -109,7 +109,7 @@ Test(keymgr_ca, only_the_new_ca_issues_and_only_for_clients_of_its_predecessors)
     cr_expect_eq(renew(foreign.section[0], &other), ERR_REFUSED);
 }
 
-Test(keymgr_ca, both_ticket_keys_work_until_the_end)
+Test(keymgr_ca, old_and_new_tickets_both_work_until_the_ca_rotation_ends)
 {
     uint8_t before[BLOB_TICKET_SIZE], during[BLOB_TICKET_SIZE];
     uint64_t handle = 0, other = 0;
@@ -129,7 +129,7 @@ Test(keymgr_ca, both_ticket_keys_work_until_the_end)
     cr_expect_eq(keymgr_fixture_open(&a, &kr, during, fixture_spki, &other), ERR_OK);
 }
 
-Test(keymgr_ca, for_cause_there_is_no_link_and_no_login_survives)
+Test(keymgr_ca, a_rotation_for_cause_issues_no_link_certificate_and_ends_all_logins)
 {
     uint8_t ticket[BLOB_TICKET_SIZE];
     uint64_t handle = 0;

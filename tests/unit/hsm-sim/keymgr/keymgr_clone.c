@@ -71,7 +71,7 @@ Test(keymgr_clone, a_joined_core_can_be_a_donor)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, a_restarted_member_inherits_inside_the_window)
+Test(keymgr_clone, a_restarted_member_unseals_from_a_peer_only_within_the_window)
 {
     struct fixture d, j;
     uint8_t signed_heartbeat[128];
@@ -94,7 +94,7 @@ Test(keymgr_clone, a_restarted_member_inherits_inside_the_window)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, a_signed_heartbeat_of_another_member_does_not_serve)
+Test(keymgr_clone, peer_unseal_refuses_the_signed_heartbeat_of_another_member)
 {
     struct fixture d, j;
     uint8_t signed_heartbeat[128];
@@ -106,7 +106,7 @@ Test(keymgr_clone, a_signed_heartbeat_of_another_member_does_not_serve)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, a_signed_heartbeat_that_was_changed_does_not_serve)
+Test(keymgr_clone, peer_unseal_refuses_a_modified_signed_heartbeat)
 {
     struct fixture d, j;
     uint8_t signed_heartbeat[128];
@@ -124,7 +124,7 @@ Test(keymgr_clone, a_signed_heartbeat_that_was_changed_does_not_serve)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, a_stranger_does_not_peer_unseal)
+Test(keymgr_clone, peer_unseal_refuses_a_core_of_another_cluster)
 {
     struct fixture d, j, other;
     uint8_t signed_heartbeat[128];
@@ -243,7 +243,7 @@ Test(keymgr_clone, a_new_donor_needs_the_signature_of_a_known_member)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, a_joiner_that_has_seen_more_takes_nothing_older)
+Test(keymgr_clone, peer_unseal_refuses_a_donor_with_an_older_membership_list)
 {
     struct fixture d, j;
     struct fixture ahead = { 0 };
@@ -271,7 +271,7 @@ Test(keymgr_clone, a_joiner_that_has_seen_more_takes_nothing_older)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, rosters_are_taken_whole_or_not)
+Test(keymgr_clone, a_membership_list_with_any_modified_byte_is_refused)
 {
     struct fixture d;
     fixture_must_found(&d);
@@ -285,7 +285,7 @@ Test(keymgr_clone, rosters_are_taken_whole_or_not)
 
 /* -- invites ----------------------------------------------------------------- */
 
-Test(keymgr_clone, an_invite_serves_once_also_after_a_restart)
+Test(keymgr_clone, a_used_invite_is_refused_even_after_the_donor_restarts)
 {
     struct fixture d, j, other;
     struct fixture_invite v;
@@ -332,7 +332,7 @@ Test(keymgr_clone, spent_expired_and_changed_invites_are_refused)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, another_invites_row_does_not_serve)
+Test(keymgr_clone, the_donor_refuses_a_join_checked_against_a_different_invite)
 {
     struct fixture d, j;
     struct fixture_invite v, other;
@@ -371,7 +371,7 @@ Test(keymgr_clone, five_wrong_guesses_void_an_invite)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, the_domain_secret_alone_does_not_join)
+Test(keymgr_clone, a_join_with_the_domain_secret_but_a_wrong_invite_secret_is_refused)
 {
     struct fixture d, j;
     struct fixture_invite v;
@@ -387,7 +387,7 @@ Test(keymgr_clone, the_domain_secret_alone_does_not_join)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, another_domain_does_not_join)
+Test(keymgr_clone, a_join_with_a_different_domain_id_is_refused)
 {
     struct fixture d, j;
     struct fixture_invite v;
@@ -430,7 +430,7 @@ Test(keymgr_clone, a_member_does_not_join_again)
 
 /* -- messages ---------------------------------------------------------------- */
 
-Test(keymgr_clone, every_flip_of_m1_is_refused)
+Test(keymgr_clone, every_sampled_bit_flip_in_message_m1_is_refused)
 {
     struct fixture d, j;
     struct fixture_invite v;
@@ -449,7 +449,7 @@ Test(keymgr_clone, every_flip_of_m1_is_refused)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, every_flip_of_m2_is_refused)
+Test(keymgr_clone, every_bit_flip_in_message_m2_is_refused)
 {
     struct fixture d, j;
     uint8_t signed_heartbeat[128];
@@ -473,7 +473,7 @@ Test(keymgr_clone, every_flip_of_m2_is_refused)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, sampled_flips_of_m3_are_refused_and_change_nothing)
+Test(keymgr_clone, sampled_bit_flips_in_message_m3_are_refused_and_change_nothing)
 {
     struct fixture d, j;
     uint8_t signed_heartbeat[128];
@@ -500,7 +500,7 @@ Test(keymgr_clone, sampled_flips_of_m3_are_refused_and_change_nothing)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, every_flip_of_m4_is_refused)
+Test(keymgr_clone, every_bit_flip_in_message_m4_is_refused)
 {
     struct fixture d, j;
     uint8_t signed_heartbeat[128];
@@ -523,7 +523,7 @@ Test(keymgr_clone, every_flip_of_m4_is_refused)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, messages_of_another_run_do_not_fit)
+Test(keymgr_clone, messages_replayed_from_another_cloning_run_are_refused)
 {
     struct fixture d, j;
     uint8_t signed_heartbeat[128];
@@ -596,7 +596,7 @@ Test(keymgr_clone, steps_out_of_order_are_refused)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, a_run_ends_after_thirty_seconds)
+Test(keymgr_clone, a_cloning_run_expires_after_thirty_seconds)
 {
     struct fixture d, j;
     uint8_t signed_heartbeat[128];
@@ -619,7 +619,7 @@ Test(keymgr_clone, a_run_ends_after_thirty_seconds)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, runs_are_bounded_and_one_per_peer)
+Test(keymgr_clone, cloning_runs_are_limited_in_total_and_to_one_per_peer)
 {
     struct fixture d, j;
     struct fixture_invite v;
@@ -645,7 +645,7 @@ Test(keymgr_clone, runs_are_bounded_and_one_per_peer)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, a_joiner_does_not_take_a_cluster_over_its_own)
+Test(keymgr_clone, a_core_that_has_a_cluster_cannot_join_another)
 {
     struct fixture d, j;
     struct fixture_invite v;
@@ -658,7 +658,7 @@ Test(keymgr_clone, a_joiner_does_not_take_a_cluster_over_its_own)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, a_join_begun_before_a_cluster_was_made_does_not_replace_it)
+Test(keymgr_clone, a_pending_join_cannot_replace_a_cluster_created_meanwhile)
 {
     struct fixture d, j;
     struct fixture_invite v;
@@ -697,7 +697,7 @@ static enum err remove_member(struct fixture *c,
     return r.error;
 }
 
-Test(keymgr_clone, a_removed_core_erases_its_keys_once_it_sees_the_membership_and_inherits_no_more)
+Test(keymgr_clone, a_removed_core_erases_its_keys_and_cannot_unseal_from_a_peer)
 {
     struct fixture d, j;
     struct fixture_reply r;
@@ -731,7 +731,7 @@ Test(keymgr_clone, a_removed_core_erases_its_keys_once_it_sees_the_membership_an
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, a_removed_core_comes_back_under_a_new_id_only)
+Test(keymgr_clone, a_removed_core_can_rejoin_only_with_a_new_id)
 {
     struct fixture d, j;
     struct fixture_invite v;

@@ -15,12 +15,12 @@ static uint8_t alice[LIMIT_ACCOUNT] = "alice";
 /* Has the login `handle` issue a delegation token for alice. Fills `out` only on success. */
 static struct fixture_reply delegate(struct fixture *c,
                                      uint64_t handle,
-                                     uint64_t life,
+                                     uint64_t lifetime_s,
                                      uint8_t out[DELEGATION_SIZE])
 {
     struct fixture_reply r;
     const struct bytes account = bytes_of(alice, sizeof alice);
-    fixture_ask(c, CORE_DELEGATE, handle, life, &account, 1, &r);
+    fixture_ask(c, CORE_DELEGATE, handle, lifetime_s, &account, 1, &r);
     if (r.error == ERR_OK) {
         cr_assert_eq(r.section[0].size, DELEGATION_SIZE);
         memcpy(out, r.section[0].data, DELEGATION_SIZE);
@@ -56,15 +56,14 @@ static void open_delegation(struct fixture *c,
     cr_assert_eq(use(c, role, delegation, "alice", handle), ERR_OK);
 }
 
-Test(keymgr_delegate, it_opens_what_the_password_does_for_its_account_and_role_alone)
+Test(keymgr_delegate, a_delegation_token_works_only_for_its_account_and_role)
 {
     struct fixture c;
     uint8_t delegation[DELEGATION_SIZE];
     uint64_t handle = 0;
     open_delegation(&c, ROLE_PO, FIXTURE_PO, delegation, &handle);
     struct fixture_reply r;
-    fixture_ask(&c, CORE_SYS_KEY, handle, KEYMGR_SYS_CLIENT, NULL, 0,
-                &r); /* CA key access */
+    fixture_ask(&c, CORE_SYS_KEY, handle, KEYMGR_SYS_CLIENT, NULL, 0, &r); /* CA key access */
     cr_expect(r.error == ERR_OK || r.error == ERR_PROTOCOL || r.error == ERR_UNSUPPORTED);
     cr_expect_eq(use(&c, ROLE_PO, delegation, "bob", &handle), ERR_IDENTITY);
     cr_expect_eq(use(&c, ROLE_CO, delegation, "alice", &handle), ERR_ROLE);
@@ -72,7 +71,7 @@ Test(keymgr_delegate, it_opens_what_the_password_does_for_its_account_and_role_a
     cr_expect_neq(use(&c, ROLE_PO, delegation, "alice", &handle), ERR_OK);
 }
 
-Test(keymgr_delegate, it_does_nothing_that_would_outlast_it)
+Test(keymgr_delegate, a_delegation_token_cannot_create_credentials_that_outlast_it)
 {
     struct fixture c;
     uint8_t delegation[DELEGATION_SIZE], again[DELEGATION_SIZE];
@@ -90,7 +89,7 @@ Test(keymgr_delegate, it_does_nothing_that_would_outlast_it)
     cr_expect_eq(r.error, ERR_ROLE);
 }
 
-Test(keymgr_delegate, it_ends_with_its_time)
+Test(keymgr_delegate, a_delegation_token_expires_and_has_a_maximum_lifetime)
 {
     struct fixture c;
     uint8_t delegation[DELEGATION_SIZE];
@@ -105,7 +104,7 @@ Test(keymgr_delegate, it_ends_with_its_time)
     cr_expect_eq(delegate(&c, own, (uint64_t)LIMIT_DELEGATE_S + 1, delegation).error, ERR_REFUSED);
 }
 
-Test(keymgr_delegate, another_password_of_the_officer_ends_it)
+Test(keymgr_delegate, changing_the_po_password_invalidates_its_delegation_tokens)
 {
     struct fixture c;
     uint8_t delegation[DELEGATION_SIZE], name[LIMIT_ACCOUNT] = "alice";
@@ -119,7 +118,7 @@ Test(keymgr_delegate, another_password_of_the_officer_ends_it)
     cr_expect_eq(r.error, ERR_TICKET_EXPIRED);
 }
 
-Test(keymgr_delegate, the_text_of_one_is_no_password_and_comes_back_to_its_bytes)
+Test(keymgr_delegate, delegation_token_text_round_trips_and_other_text_is_rejected)
 {
     uint8_t delegation[DELEGATION_SIZE], back[DELEGATION_SIZE];
     char text[DELEGATION_TEXT];

@@ -122,7 +122,7 @@ static enum err restore(struct world *w, uint64_t handle, uint64_t target)
     return work(w, &q);
 }
 
-Test(keymgr_key_restore, needs_the_krco_at_the_admin_socket)
+Test(keymgr_key_restore, restoring_a_key_requires_the_krco_at_the_admin_socket)
 {
     static struct world w;
     struct blob_header before, after;
@@ -146,7 +146,7 @@ Test(keymgr_key_restore, needs_the_krco_at_the_admin_socket)
     close_world(&w);
 }
 
-Test(keymgr_key_restore, a_key_goes_only_to_the_copy_of_the_same_login)
+Test(keymgr_key_restore, a_key_is_restored_only_into_the_keyring_copy_made_by_the_same_login)
 {
     static struct world w;
     uint64_t handle = 0;
@@ -167,7 +167,7 @@ Test(keymgr_key_restore, a_key_goes_only_to_the_copy_of_the_same_login)
     close_world(&w);
 }
 
-Test(keymgr_key_restore, a_copy_keeps_the_policies_and_locks_a_separate_krso)
+Test(keymgr_key_restore, a_keyring_copy_keeps_the_policies_and_locks_a_separate_krso)
 {
     static struct world w;
     struct keymgr_keys keys;

@@ -60,7 +60,7 @@ static bool change_keeps(struct world *w, const char *old, const char *fresh, un
     return same_key(&before, &after);
 }
 
-Test(keymgr_keyring_key, an_empty_keyring_gets_another_key_at_each_change_a_full_one_keeps_it)
+Test(keymgr_keyring_key, a_password_change_replaces_the_keyring_key_only_if_the_keyring_is_empty)
 {
     struct world w;
     open_world(&w);
@@ -71,7 +71,7 @@ Test(keymgr_keyring_key, an_empty_keyring_gets_another_key_at_each_change_a_full
     fixture_drop(&w.c);
 }
 
-Test(keymgr_keyring_key, another_key_ends_the_logins_of_before)
+Test(keymgr_keyring_key, replacing_the_keyring_key_ends_earlier_logins)
 {
     struct world w;
     struct keymgr_keys keys;
@@ -91,7 +91,7 @@ Test(keymgr_keyring_key, another_key_ends_the_logins_of_before)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_keyring_key, who_keeps_a_password_keeps_the_key_with_it)
+Test(keymgr_keyring_key, the_keyring_key_is_kept_while_another_role_has_a_password_for_it)
 {
     struct world w;
     uint64_t krco = 0;
@@ -107,7 +107,7 @@ Test(keymgr_keyring_key, who_keeps_a_password_keeps_the_key_with_it)
 }
 
 /* With masking allowed, clients may hold keys of a keyring that looks empty. */
-Test(keymgr_keyring_key, keys_that_lie_with_clients_hold_the_key)
+Test(keymgr_keyring_key, the_keyring_key_is_kept_if_a_policy_allows_masking)
 {
     static const enum policy policies[] = { POLICY_PRIVATE_MASKING, POLICY_SECRET_MASKING };
     for (size_t i = 0; i < 2; i++) {
@@ -120,7 +120,7 @@ Test(keymgr_keyring_key, keys_that_lie_with_clients_hold_the_key)
 }
 
 /* With HSM policy 21 off, the first password is usable, so whoever set it had the keyring key. */
-Test(keymgr_keyring_key, a_first_password_that_stood_opens_nothing_after_the_owner_s_change)
+Test(keymgr_keyring_key, changing_a_usable_first_password_replaces_the_keyring_key)
 {
     struct world w;
     open_core(&w);
@@ -133,7 +133,7 @@ Test(keymgr_keyring_key, a_first_password_that_stood_opens_nothing_after_the_own
 /* -- C_InitToken ------------------------------------------------------------------------ */
 
 /* The key must be replaced even in a keyring whose KRSO can reset the KRCO. */
-Test(keymgr_keyring_key, a_token_begun_again_had_the_key_of_before)
+Test(keymgr_keyring_key, reinitializing_a_token_replaces_the_keyring_key)
 {
     struct world w;
     struct core_role krco;

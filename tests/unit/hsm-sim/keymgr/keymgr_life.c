@@ -19,7 +19,7 @@ static size_t size_of(int fd)
     return (size_t)st.st_size;
 }
 
-Test(keymgr_life, first_start_makes_an_identity_that_stays)
+Test(keymgr_life, the_core_identity_survives_restart_and_initialization)
 {
     struct fixture c;
     uint8_t id[32];
@@ -52,7 +52,7 @@ Test(keymgr_life, init_twice_is_refused)
     fixture_drop(&c);
 }
 
-Test(keymgr_life, commands_above_the_state_are_refused_with_a_reason)
+Test(keymgr_life, an_operation_in_the_wrong_core_state_fails_with_a_specific_error)
 {
     struct fixture c;
     struct fixture_reply r;
@@ -92,7 +92,7 @@ static void count_error(void *arg, const struct core_reply *reply)
     *(enum err *)arg = reply->error;
 }
 
-Test(keymgr_life, internal_commands_are_no_business_of_a_daemon)
+Test(keymgr_life, the_daemon_cannot_call_internal_operations)
 {
     struct fixture c;
     enum err e = ERR_OK;
@@ -105,7 +105,7 @@ Test(keymgr_life, internal_commands_are_no_business_of_a_daemon)
     fixture_drop(&c);
 }
 
-Test(keymgr_life, a_restarted_core_is_sealed_until_its_officer_comes)
+Test(keymgr_life, a_restarted_core_is_sealed_until_the_co_logs_in)
 {
     struct fixture c;
     uint64_t handle = 0;
@@ -126,7 +126,7 @@ Test(keymgr_life, a_restarted_core_is_sealed_until_its_officer_comes)
     fixture_drop(&c);
 }
 
-Test(keymgr_life, the_officers_own_failures_delay_here_and_survive_a_restart)
+Test(keymgr_life, failed_co_logins_survive_restarts_and_cause_a_delay)
 {
     struct fixture c;
     uint64_t handle = 0;
@@ -143,7 +143,7 @@ Test(keymgr_life, the_officers_own_failures_delay_here_and_survive_a_restart)
     fixture_drop(&c);
 }
 
-Test(keymgr_life, a_success_clears_the_count)
+Test(keymgr_life, a_successful_login_resets_the_failure_count)
 {
     struct fixture c;
     uint64_t handle = 0;
@@ -156,7 +156,7 @@ Test(keymgr_life, a_success_clears_the_count)
     fixture_drop(&c);
 }
 
-Test(keymgr_life, three_wrong_passwords_of_the_hsm_so_end_the_core)
+Test(keymgr_life, three_wrong_hsm_so_passwords_zeroize_the_core)
 {
     struct fixture c;
     uint64_t handle = 0;
@@ -178,7 +178,7 @@ Test(keymgr_life, three_wrong_passwords_of_the_hsm_so_end_the_core)
     fixture_drop(&c);
 }
 
-Test(keymgr_life, an_envelope_that_does_not_fit_is_not_counted)
+Test(keymgr_life, an_envelope_bound_to_the_wrong_id_is_not_counted_as_a_failed_login)
 {
     struct fixture c;
     struct fixture_envelope e;
@@ -198,7 +198,7 @@ Test(keymgr_life, an_envelope_that_does_not_fit_is_not_counted)
     fixture_drop(&c);
 }
 
-Test(keymgr_life, a_challenge_serves_once_and_for_a_minute)
+Test(keymgr_life, a_challenge_is_single_use_and_expires_after_a_minute)
 {
     struct fixture c;
     struct fixture_envelope e;
@@ -220,7 +220,7 @@ Test(keymgr_life, a_challenge_serves_once_and_for_a_minute)
     fixture_drop(&c);
 }
 
-Test(keymgr_life, a_client_that_hoards_challenges_keeps_nobody_out)
+Test(keymgr_life, a_full_challenge_table_evicts_the_oldest_challenge)
 {
     struct fixture c;
     struct fixture_envelope first, last;
@@ -263,7 +263,7 @@ Test(keymgr_life, a_daemon_cannot_keep_an_officers_login_alive_by_using_it)
     fixture_drop(&c);
 }
 
-Test(keymgr_life, roles_do_not_stand_in_for_each_other)
+Test(keymgr_life, the_co_cannot_create_an_invite)
 {
     struct fixture c;
     struct fixture_reply r;
@@ -275,7 +275,7 @@ Test(keymgr_life, roles_do_not_stand_in_for_each_other)
     fixture_drop(&c);
 }
 
-Test(keymgr_life, the_ca_key_serves_no_client_certificate_without_the_po)
+Test(keymgr_life, signing_a_client_certificate_requires_a_po_login)
 {
     struct fixture c;
     struct fixture_reply r;
@@ -300,7 +300,7 @@ Test(keymgr_life, the_ca_key_serves_no_client_certificate_without_the_po)
     fixture_drop(&c);
 }
 
-Test(keymgr_life, a_set_by_another_login_is_refused)
+Test(keymgr_life, a_new_password_not_bound_to_the_current_login_is_refused)
 {
     struct fixture c;
     struct fixture_envelope e;
@@ -360,14 +360,14 @@ static void flip(int fd, size_t at, unsigned bit)
     cr_assert_eq(pwrite(fd, &byte, 1, (off_t)at), 1);
 }
 
-Test(keymgr_life, a_flip_in_both_slots_is_refused)
+Test(keymgr_life, a_bit_flip_in_both_state_slots_is_reported_as_corruption)
 {
     struct fixture c;
     struct image image;
     fixture_must_found(&c);
     save(&c, &image);
-    const size_t least = image.size[0] < image.size[1] ? image.size[0] : image.size[1];
-    for (size_t at = 0; at < least; at += at < 96 ? 1 : 37) {
+    const size_t min_size = image.size[0] < image.size[1] ? image.size[0] : image.size[1];
+    for (size_t at = 0; at < min_size; at += at < 96 ? 1 : 37) {
         flip(c.fd[0], at, (unsigned)(at % 8));
         flip(c.fd[1], at, (unsigned)((at + 3) % 8));
         cr_expect_eq(fixture_restart(&c), ERR_CORRUPT, "byte %zu", at);
@@ -379,7 +379,7 @@ Test(keymgr_life, a_flip_in_both_slots_is_refused)
     fixture_drop(&c);
 }
 
-Test(keymgr_life, one_torn_slot_leaves_the_other)
+Test(keymgr_life, the_core_starts_if_only_one_state_slot_is_torn)
 {
     struct fixture c;
     struct image image;
@@ -394,7 +394,7 @@ Test(keymgr_life, one_torn_slot_leaves_the_other)
     fixture_drop(&c);
 }
 
-Test(keymgr_life, cut_slots_are_refused)
+Test(keymgr_life, truncated_state_slots_are_refused)
 {
     struct fixture c;
     struct image image;
@@ -414,7 +414,7 @@ Test(keymgr_life, cut_slots_are_refused)
     fixture_drop(&c);
 }
 
-Test(keymgr_life, slots_that_change_places_are_refused)
+Test(keymgr_life, swapped_state_slots_are_refused)
 {
     struct fixture c;
     fixture_must_found(&c);
@@ -425,7 +425,7 @@ Test(keymgr_life, slots_that_change_places_are_refused)
     fixture_drop(&c);
 }
 
-Test(keymgr_life, without_its_mtk_the_state_opens_nothing)
+Test(keymgr_life, the_core_state_does_not_open_with_a_wrong_mtk)
 {
     struct fixture c;
     fixture_must_found(&c);
@@ -436,7 +436,7 @@ Test(keymgr_life, without_its_mtk_the_state_opens_nothing)
     fixture_drop(&c);
 }
 
-Test(keymgr_life, a_state_that_cannot_be_written_ends_the_keymgr)
+Test(keymgr_life, a_failed_state_write_disables_the_key_manager)
 {
     struct fixture c;
     uint64_t handle = 0;

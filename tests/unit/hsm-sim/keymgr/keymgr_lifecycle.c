@@ -144,7 +144,7 @@ static void expect(struct fixture *c, struct bytes record, enum annex_event even
     }
 }
 
-Test(keymgr_lifecycle, a_copy_follows_the_table)
+Test(keymgr_lifecycle, a_keyring_copy_treats_each_section_as_annex_def_specifies)
 {
     static const uint8_t admin_socket[32], count[8];
     const struct fixture_pin pin = {
@@ -162,7 +162,7 @@ Test(keymgr_lifecycle, a_copy_follows_the_table)
     expect(&core, reply.section[CORE_OUT(KEYRING_COPY, record)], ANNEX_ON_COPY);
 }
 
-Test(keymgr_lifecycle, an_export_follows_the_table)
+Test(keymgr_lifecycle, an_export_treats_each_section_as_annex_def_specifies)
 {
     static struct fixture other;
     static struct fixture_reply front;
@@ -188,14 +188,14 @@ Test(keymgr_lifecycle, an_export_follows_the_table)
     fixture_drop(&other);
 }
 
-Test(keymgr_lifecycle, a_restore_follows_the_table)
+Test(keymgr_lifecycle, a_restore_treats_each_section_as_annex_def_specifies)
 {
     fill();
     ASK(&core, &reply, KEYRING_RESTORE, .handle = officer(&core, ROLE_CO), .section = { sealed() });
     expect(&core, reply.section[0], ANNEX_ON_RESTORE);
 }
 
-Test(keymgr_lifecycle, reinitialization_follows_the_table)
+Test(keymgr_lifecycle, reinitialization_treats_each_section_as_annex_def_specifies)
 {
     fill();
     cr_assert_eq(fixture_init_token(&core, &keyring, session(ROLE_KRSO), PIN), ERR_OK);
@@ -203,7 +203,7 @@ Test(keymgr_lifecycle, reinitialization_follows_the_table)
 }
 
 /* Does not call fill(), because a valid masking key would prevent replacing the keyring key. */
-Test(keymgr_lifecycle, key_replacement_follows_the_table)
+Test(keymgr_lifecycle, key_replacement_treats_each_section_as_annex_def_specifies)
 {
     add_samples(sealed());
     cr_assert_eq(fixture_password(&core, &keyring, ROLE_KRCO, PIN, FIRST, KEYMGR_EMPTY), ERR_OK);

@@ -35,7 +35,7 @@ static void restart(struct world *w)
     cr_assert_eq(fixture_login_core(&w->c, 4, FIXTURE_CO, &handle), ERR_OK);
 }
 
-Test(keymgr_login, a_first_password_opens_nothing_but_its_change)
+Test(keymgr_login, the_first_password_must_be_changed_before_login)
 {
     struct world w;
     fixture_must_found(&w.c);
@@ -50,7 +50,7 @@ Test(keymgr_login, a_first_password_opens_nothing_but_its_change)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, single_identity_changes_both_rows)
+Test(keymgr_login, in_single_identity_mode_a_password_change_applies_to_krso_and_krco)
 {
     struct world w;
     open_world(&w, KEYMGR_IDENTITY_SINGLE);
@@ -76,7 +76,7 @@ Test(keymgr_login, the_krso_gets_no_blob_key)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, the_key_stays_over_a_later_change)
+Test(keymgr_login, a_later_password_change_keeps_the_keyring_key)
 {
     struct world w;
     struct keymgr_keys before, after;
@@ -93,7 +93,7 @@ Test(keymgr_login, the_key_stays_over_a_later_change)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, the_first_record_and_password_open_no_key_later)
+Test(keymgr_login, replaying_the_first_record_with_the_first_password_is_refused)
 {
     struct world w;
     struct keymgr_fixture_keyring first;
@@ -108,7 +108,7 @@ Test(keymgr_login, the_first_record_and_password_open_no_key_later)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, wrong_passwords_count_on_disk_and_lock)
+Test(keymgr_login, failed_logins_survive_restarts_and_lock_the_role)
 {
     struct world w;
     open_world(&w, KEYMGR_IDENTITY_SINGLE);
@@ -124,7 +124,7 @@ Test(keymgr_login, wrong_passwords_count_on_disk_and_lock)
 }
 
 /* Otherwise anyone who can change the record, such as by setting a policy, gains new guesses. */
-Test(keymgr_login, any_new_version_of_the_record_gave_ten_new_guesses)
+Test(keymgr_login, a_new_record_version_does_not_reset_the_failure_count)
 {
     struct world w;
     unsigned guesses = 0;
@@ -143,7 +143,7 @@ Test(keymgr_login, any_new_version_of_the_record_gave_ten_new_guesses)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, a_new_password_gives_new_attempts)
+Test(keymgr_login, a_password_changed_on_another_member_resets_the_failure_count)
 {
     struct world w;
     struct fixture other;
@@ -183,7 +183,7 @@ static void note_error(void *arg, const struct core_reply *reply)
     *(enum err *)arg = reply->error;
 }
 
-Test(keymgr_login, the_count_is_on_disk_before_the_comparison)
+Test(keymgr_login, an_attempt_is_stored_before_the_password_is_compared)
 {
     struct fixture c;
     struct held held = { 0 };
@@ -243,7 +243,7 @@ static enum err enqueue(void *impl, executor_work_cb work, executor_done_cb done
     return ERR_OK;
 }
 
-static void let_go(const struct held *h)
+static void run_job(const struct held *h)
 {
     h->work(h->arg);
     h->done(h->arg);
@@ -265,7 +265,7 @@ static void ask_so(struct fixture *c, const char *pin, enum err *answer)
     keymgr_answer(c->keymgr, &q, false, note_error, answer);
 }
 
-Test(keymgr_login, a_full_count_with_comparisons_under_way_waits)
+Test(keymgr_login, a_login_gets_busy_while_pending_comparisons_use_all_attempts)
 {
     struct fixture c;
     struct queue queue = { 0 };
@@ -287,11 +287,11 @@ Test(keymgr_login, a_full_count_with_comparisons_under_way_waits)
     ask_so(&c, "wrong-password", &answer[2]);
     ask_so(&c, FIXTURE_SO, &answer[3]);
     cr_expect_eq(answer[3], ERR_BUSY, "three are under way");
-    let_go(&queue.job[0]);
+    run_job(&queue.job[0]);
     cr_expect_eq(answer[0], ERR_PIN_INCORRECT);
-    let_go(&queue.job[1]);
+    run_job(&queue.job[1]);
     cr_expect_eq(answer[1], ERR_OK, "leaves the count of the one under way");
-    let_go(&queue.job[2]);
+    run_job(&queue.job[2]);
     cr_expect_eq(answer[2], ERR_PIN_INCORRECT);
     fixture_status(&c);
     cr_expect_eq(c.status.state, (unsigned)CORE_INITIALISED);
@@ -301,7 +301,7 @@ Test(keymgr_login, a_full_count_with_comparisons_under_way_waits)
     fixture_drop(&c);
 }
 
-Test(keymgr_login, a_comparison_under_way_when_the_core_leaves_its_cluster_does_not_count)
+Test(keymgr_login, a_login_pending_during_member_removal_is_not_counted_as_a_failure)
 {
     struct fixture d, c;
     struct queue queue = { 0 };
@@ -326,7 +326,7 @@ Test(keymgr_login, a_comparison_under_way_when_the_core_leaves_its_cluster_does_
     fixture_ask(&c, CORE_MEMBERSHIP_SEEN, 0, 0, &membership, 1, &seen);
     fixture_status(&c);
     cr_assert_eq(c.status.state, (unsigned)CORE_INITIALISED);
-    let_go(&queue.job[0]);
+    run_job(&queue.job[0]);
     cr_expect_eq(answer, ERR_UNINITIALISED);
     c.scrypt = usual;
     for (unsigned i = 0; i + 1 < LIMIT_MAX_FAIL_SO; i++) {
@@ -339,14 +339,14 @@ Test(keymgr_login, a_comparison_under_way_when_the_core_leaves_its_cluster_does_
 
 /* -- envelopes --------------------------------------------------------------- */
 
-struct twist {
+struct mismatch {
     const char *name;
     bool challenge, keyring, role, client, command, flip;
 };
 
-Test(keymgr_login, a_twisted_envelope_is_refused_without_counting)
+Test(keymgr_login, a_mismatched_envelope_is_refused_without_counting_an_attempt)
 {
-    static const struct twist twists[] = {
+    static const struct mismatch mismatches[] = {
         { .name = "challenge", .challenge = true }, { .name = "keyring", .keyring = true },
         { .name = "role", .role = true },           { .name = "client", .client = true },
         { .name = "verb", .command = true },        { .name = "flipped", .flip = true },
@@ -354,8 +354,8 @@ Test(keymgr_login, a_twisted_envelope_is_refused_without_counting)
     struct world w;
     open_world(&w, KEYMGR_IDENTITY_SINGLE);
     for (unsigned round = 0; round < 3; round++) {
-        for (unsigned i = 0; i < sizeof twists / sizeof twists[0]; i++) {
-            const struct twist *t = &twists[i];
+        for (unsigned i = 0; i < sizeof mismatches / sizeof mismatches[0]; i++) {
+            const struct mismatch *t = &mismatches[i];
             struct fixture_envelope e;
             struct fixture_reply r;
             uint8_t start[8];
@@ -387,7 +387,7 @@ Test(keymgr_login, a_twisted_envelope_is_refused_without_counting)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, an_old_reservation_is_not_compared)
+Test(keymgr_login, a_login_with_an_expired_attempt_reservation_times_out)
 {
     struct world w;
     struct fixture_reply r;
@@ -414,7 +414,7 @@ Test(keymgr_login, an_old_reservation_is_not_compared)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, the_login_reply_pins_what_the_challenge_showed)
+Test(keymgr_login, a_challenge_carries_the_signed_login_key_and_the_core_identities)
 {
     struct world w;
     struct fixture_reply r;
@@ -459,7 +459,7 @@ Test(keymgr_login, a_ticket_opens_for_its_client_until_it_expires)
 }
 
 /* The policy lets an application stay idle for longer than the default of 12 hours. */
-Test(keymgr_login, policy_56_says_how_long_a_ticket_lives)
+Test(keymgr_login, policy_56_sets_the_ticket_lifetime)
 {
     struct world w;
     struct fixture_reply r;
@@ -483,7 +483,7 @@ Test(keymgr_login, policy_56_says_how_long_a_ticket_lives)
 }
 
 /* The core also advances its time by the boot clock, so a stopped wall clock extends nothing. */
-Test(keymgr_login, a_clock_that_was_held_back_kept_a_ticket_alive)
+Test(keymgr_login, a_ticket_expires_although_the_wall_clock_is_held_back)
 {
     struct world w;
     struct keymgr_keys keys;
@@ -501,7 +501,7 @@ Test(keymgr_login, a_clock_that_was_held_back_kept_a_ticket_alive)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, a_clock_that_is_set_back_a_little_every_hour_stays_good)
+Test(keymgr_login, small_hourly_clock_corrections_do_not_block_logins)
 {
     struct world w;
     uint8_t signed_heartbeat[128];
@@ -525,7 +525,7 @@ static enum err accept_clock(struct fixture *c)
 }
 
 /* After the clock jumps ahead and back, logins fail until the HSM SO accepts the current time. */
-Test(keymgr_login, one_jump_of_the_clock_spoiled_a_core_for_good)
+Test(keymgr_login, accepting_the_clock_restores_logins_after_a_clock_jump)
 {
     const uint64_t year = 365 * UINT64_C(86400);
     struct world w;
@@ -549,7 +549,7 @@ Test(keymgr_login, one_jump_of_the_clock_spoiled_a_core_for_good)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, after_a_jump_old_tickets_expire_and_new_ones_open)
+Test(keymgr_login, accepting_an_earlier_clock_expires_tickets_from_the_future)
 {
     const uint64_t month = 30 * UINT64_C(86400);
     struct world w;
@@ -568,7 +568,7 @@ Test(keymgr_login, after_a_jump_old_tickets_expire_and_new_ones_open)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, a_factory_reset_forgets_the_future)
+Test(keymgr_login, a_factory_reset_clears_the_latest_time_seen)
 {
     struct world w;
     struct fixture_reply r;
@@ -577,8 +577,8 @@ Test(keymgr_login, a_factory_reset_forgets_the_future)
     w.c.wall_s += 86400;
     cr_assert_eq(fixture_login_core(&w.c, 1, FIXTURE_SO, &so), ERR_OK);
     w.c.wall_s -= 86400;
-    const struct bytes word = bytes_of_text(KEYMGR_FACTORY_CONFIRM);
-    fixture_ask(&w.c, CORE_ZEROIZE, so, KEYMGR_FACTORY_RESET, &word, 1, &r);
+    const struct bytes confirmation = bytes_of_text(KEYMGR_FACTORY_CONFIRM);
+    fixture_ask(&w.c, CORE_ZEROIZE, so, KEYMGR_FACTORY_RESET, &confirmation, 1, &r);
     cr_assert_eq(r.error, ERR_OK);
     fixture_status(&w.c);
     fixture_must_initialise(&w.c);
@@ -609,7 +609,7 @@ Test(keymgr_login, a_ticket_renews_without_a_password)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, a_raised_epoch_ends_tickets_and_handles)
+Test(keymgr_login, raising_the_session_epoch_invalidates_tickets_and_handles)
 {
     struct world w;
     struct keymgr_fixture_keyring old;
@@ -639,7 +639,7 @@ Test(keymgr_login, a_raised_epoch_ends_tickets_and_handles)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, a_change_without_end_of_sessions_leaves_tickets)
+Test(keymgr_login, tickets_survive_a_password_change_that_does_not_end_sessions)
 {
     struct world w;
     uint64_t handle = 0;
@@ -649,7 +649,7 @@ Test(keymgr_login, a_change_without_end_of_sessions_leaves_tickets)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, a_late_member_says_late)
+Test(keymgr_login, a_member_with_an_older_record_answers_a_new_ticket_with_ticket_late)
 {
     struct fixture other;
     struct world w;
@@ -672,7 +672,7 @@ Test(keymgr_login, a_late_member_says_late)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, every_flip_of_a_ticket_is_refused)
+Test(keymgr_login, a_ticket_with_any_modified_byte_is_refused)
 {
     struct world w;
     uint64_t handle = 0;
@@ -686,7 +686,7 @@ Test(keymgr_login, every_flip_of_a_ticket_is_refused)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, a_public_session_has_the_public_key_alone)
+Test(keymgr_login, a_public_session_gets_only_the_key_that_seals_public_objects)
 {
     struct world w;
     struct fixture_reply r;
@@ -709,7 +709,7 @@ Test(keymgr_login, a_public_session_has_the_public_key_alone)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, an_import_key_is_the_envelopes_and_serves_once)
+Test(keymgr_login, the_key_for_an_import_envelope_is_released_only_once)
 {
     struct world w;
     struct fixture_reply r;
@@ -745,7 +745,7 @@ Test(keymgr_login, an_import_key_is_the_envelopes_and_serves_once)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, the_smk_without_the_password_opens_nothing)
+Test(keymgr_login, a_keyring_blob_key_is_unavailable_without_a_login_to_that_keyring)
 {
     struct world w;
     struct fixture_reply r;
@@ -763,7 +763,7 @@ Test(keymgr_login, the_smk_without_the_password_opens_nothing)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, records_are_taken_whole_or_not)
+Test(keymgr_login, a_keyring_record_with_any_modified_byte_is_refused)
 {
     struct world w;
     struct fixture_reply r;

@@ -31,14 +31,15 @@ static char secret[DOMAIN_SECRET_TEXT + 1];
 /* Runs a request in the worker or key manager. The reply's data stays valid for the whole test. */
 static enum err work(const struct core_request *q)
 {
-    static uint8_t room[128][8192];
+    static uint8_t buffers[128][8192];
     static unsigned used;
     cr_assert_lt(used, 128);
     c.boot_ms += LIMIT_KEY_CHECK_MS;
     if (core_command_find(q->command)->runs == CORE_RUNS_WORKER) {
-        worker_answer(worker, q, room[used++], sizeof room[0], &reply);
+        worker_answer(worker, q, buffers[used++], sizeof buffers[0], &reply);
     } else {
-        cr_assert_eq(fixture_link(&c, q, false, room[used++], sizeof room[0], &reply), ERR_OK);
+        cr_assert_eq(fixture_link(&c, q, false, buffers[used++], sizeof buffers[0], &reply),
+                     ERR_OK);
     }
     return reply.error;
 }
@@ -116,7 +117,7 @@ static void denied_by_core(enum policy policy, unsigned command, struct bytes in
     keymgr_test_policy(c.keymgr, policy, 1);
 }
 
-Test(masking, each_policy_stops_its_class_and_direction)
+Test(masking, each_masking_policy_blocks_its_key_class_and_direction)
 {
     static const enum policy out[] = { POLICY_PRIVATE_MASKING, POLICY_SECRET_MASKING };
     static const enum policy in[] = { POLICY_PRIVATE_UNMASKING, POLICY_SECRET_UNMASKING };
@@ -180,7 +181,7 @@ static struct bytes key_auth(struct bytes blob, enum envelope_key purpose, const
     return reply.section[0];
 }
 
-Test(masking, another_key_with_the_same_id_authorizes_nothing)
+Test(masking, an_authorization_for_another_key_with_the_same_id_is_refused)
 {
     static const char *const data[] = { "of the owner", "of someone else" };
     BUF_SCOPED aes = { 0 };
@@ -231,7 +232,7 @@ static enum err add(
     return ERR_OK;
 }
 
-Test(masking, a_domain_needs_its_krso_and_a_generated_secret_from_the_officers)
+Test(masking, adding_a_domain_needs_the_krso_and_a_generated_secret_sealed_by_the_co)
 {
     cr_expect_eq(add(&a, "one", &a, ROLE_KRCO, fixture_ts), ERR_REFUSED);
     cr_expect_eq(add(&a, "one", &b, ROLE_KRSO, fixture_ts), ERR_REFUSED);
@@ -250,7 +251,7 @@ static struct bytes transfer(void)
     return must(&a, CORE_DOMAIN_SEND, buf_bytes(&keys[0]), offer());
 }
 
-Test(masking, a_transfer_works_once_in_its_keyring_under_both_policies)
+Test(masking, a_key_transfer_works_once_and_obeys_the_policies_of_both_keyrings)
 {
     set(&a, POLICY_EXTENDED_DOMAINS, 1);
     cr_assert_eq(add(&a, "one", &a, ROLE_KRSO, fixture_ts), ERR_OK);

@@ -64,48 +64,49 @@ static enum err peer_unseal(struct fixture *d, struct fixture *j)
 
 /* -- conflicting contents for one version -- */
 
-Test(keymgr_members, a_removed_member_does_not_come_back_by_another_membership_of_that_version)
+Test(keymgr_members, a_conflicting_membership_list_cannot_readmit_a_removed_member)
 {
     struct fixture d, thief, third;
-    struct fixture never = { 0 };
+    struct fixture uncommitted = { 0 };
     uint64_t co = 0;
     fixture_must_found(&d);
     must_join(&d, &thief);
     must_join(&d, &third);
     /* The core seals two successors of the same version, but only the second is committed. */
-    cr_assert_eq(removal(&d, third.status.core_id, &never), ERR_OK);
+    cr_assert_eq(removal(&d, third.status.core_id, &uncommitted), ERR_OK);
     must_remove(&d, thief.status.core_id);
-    cr_expect_eq(fixture_membership_seen(&d, &never), ERR_REFUSED, "the thief is active in it");
-    memcpy(d.membership, never.membership, never.membership_size);
-    d.membership_size = never.membership_size;
+    cr_expect_eq(fixture_membership_seen(&d, &uncommitted), ERR_REFUSED,
+                 "the thief is active in it");
+    memcpy(d.membership, uncommitted.membership, uncommitted.membership_size);
+    d.membership_size = uncommitted.membership_size;
     cr_expect_eq(peer_unseal(&d, &thief), ERR_REFUSED);
     cr_assert_eq(fixture_restart(&d), ERR_OK);
     cr_assert_eq(fixture_login_core(&d, 4, FIXTURE_CO, &co), ERR_OK);
-    cr_expect_eq(fixture_membership_seen(&d, &never), ERR_REFUSED, "nor after a restart");
+    cr_expect_eq(fixture_membership_seen(&d, &uncommitted), ERR_REFUSED, "nor after a restart");
     fixture_drop(&third);
     fixture_drop(&thief);
     fixture_drop(&d);
 }
 
-Test(keymgr_members, a_member_inherits_no_other_membership_of_the_version_it_saw)
+Test(keymgr_members, peer_unseal_refuses_a_conflicting_membership_list_of_the_same_version)
 {
     struct fixture d, j, third;
-    struct fixture never = { 0 };
+    struct fixture uncommitted = { 0 };
     fixture_must_found(&d);
     must_join(&d, &j);
     must_join(&d, &third);
     cr_assert_eq(fixture_membership_seen(&j, &d), ERR_OK);
     struct fixture at_j = j;
-    cr_assert_eq(removal(&d, third.status.core_id, &never), ERR_OK);
+    cr_assert_eq(removal(&d, third.status.core_id, &uncommitted), ERR_OK);
     cr_assert_eq(removal(&j, third.status.core_id, &at_j), ERR_OK);
     cr_expect_eq(fixture_membership_seen(&j, &at_j), ERR_OK);
-    cr_expect_eq(fixture_membership_seen(&j, &never), ERR_OK,
+    cr_expect_eq(fixture_membership_seen(&j, &uncommitted), ERR_OK,
                  "the same members, sealed by another core");
     /* Give the donor a different list with the same version. */
     struct smk_opener opener;
     struct membership other = { 0 };
     keymgr_test_opener(d.keymgr, SMK_MEMBERSHIP, &opener);
-    cr_assert_eq(membership_open(bytes_of(never.membership, never.membership_size),
+    cr_assert_eq(membership_open(bytes_of(uncommitted.membership, uncommitted.membership_size),
                                  d.status.cluster_id, &opener, &other),
                  ERR_OK);
     other.peer_unseal_window_s++;
@@ -127,26 +128,27 @@ static enum err show(struct fixture *c, const struct keymgr_fixture_keyring *kr)
     return r.error;
 }
 
-Test(keymgr_members, a_withdrawn_password_does_not_come_back_by_another_record_of_that_version)
+Test(keymgr_members, a_conflicting_keyring_record_of_the_same_version_is_refused)
 {
     struct fixture c;
-    struct keymgr_fixture_keyring kr, never;
+    struct keymgr_fixture_keyring kr, uncommitted;
     uint8_t ticket[264];
     uint64_t co = 0, handle = 0;
     fixture_must_found(&c);
     fixture_must_keyring(&c, KEYMGR_IDENTITY_SINGLE, FIRST, &kr);
     cr_assert_eq(fixture_password(&c, &kr, 6, FIRST, OLD, 0), ERR_OK);
-    never = kr;
-    cr_assert_eq(fixture_password(&c, &never, 6, OLD, OTHER, 0), ERR_OK);
+    uncommitted = kr;
+    cr_assert_eq(fixture_password(&c, &uncommitted, 6, OLD, OTHER, 0), ERR_OK);
     cr_assert_eq(fixture_password(&c, &kr, 6, OLD, NEXT, 0), ERR_OK);
     cr_assert_eq(fixture_login(&c, &kr, 6, NEXT, ticket), ERR_OK);
     for (unsigned i = 0; i < 2; i++) {
         uint8_t refused[264];
         const unsigned before = c.scrypts;
-        cr_expect_eq(fixture_login(&c, &never, 6, OTHER, refused), ERR_REFUSED);
+        cr_expect_eq(fixture_login(&c, &uncommitted, 6, OTHER, refused), ERR_REFUSED);
         cr_expect_eq(c.scrypts, before, "before anything is compared");
-        cr_expect_eq(keymgr_fixture_open(&c, &never, ticket, fixture_spki, &handle), ERR_REFUSED);
-        cr_expect_eq(show(&c, &never), ERR_REFUSED);
+        cr_expect_eq(keymgr_fixture_open(&c, &uncommitted, ticket, fixture_spki, &handle),
+                     ERR_REFUSED);
+        cr_expect_eq(show(&c, &uncommitted), ERR_REFUSED);
         cr_expect_eq(keymgr_fixture_open(&c, &kr, ticket, fixture_spki, &handle), ERR_OK);
         cr_assert_eq(fixture_restart(&c), ERR_OK);
         cr_assert_eq(fixture_login_core(&c, 4, FIXTURE_CO, &co), ERR_OK);
@@ -154,7 +156,7 @@ Test(keymgr_members, a_withdrawn_password_does_not_come_back_by_another_record_o
     fixture_drop(&c);
 }
 
-Test(keymgr_members, another_cluster_record_of_the_version_seen_is_refused)
+Test(keymgr_members, a_conflicting_cluster_record_of_the_same_version_is_refused)
 {
     struct fixture c;
     struct fixture_reply reply;
@@ -189,7 +191,7 @@ static struct keymgr_state *load_state(struct fixture *c, struct keymgr_slots *s
     return s;
 }
 
-Test(keymgr_members, a_core_can_go_back_to_release_1_until_every_member_has_the_next)
+Test(keymgr_members, the_state_keeps_format_1_until_the_cluster_version_rises)
 {
     struct fixture c;
     struct fixture_reply r;
@@ -219,24 +221,24 @@ Test(keymgr_members, a_core_can_go_back_to_release_1_until_every_member_has_the_
 /* -- removal for cause -- */
 
 /* Runs a peer unseal without restarting `j`. This is how an authorized core fetches newer keys. */
-static enum err peer_unseal_awake(struct fixture *d, struct fixture *j)
+static enum err peer_unseal_running(struct fixture *d, struct fixture *j)
 {
     uint8_t signed_heartbeat[128];
     fixture_signed_heartbeat(j, signed_heartbeat);
     return fixture_peer_unseal(d, j, bytes_of(signed_heartbeat, 128));
 }
 
-Test(keymgr_members, a_second_one_removed_for_cause_does_not_hide_the_first)
+Test(keymgr_members, an_uncommitted_second_removal_does_not_cancel_the_login_key_renewal)
 {
     struct fixture d, first, second;
-    struct fixture never = { 0 };
+    struct fixture uncommitted = { 0 };
     fixture_must_found(&d);
     must_join(&d, &first);
     must_join(&d, &second);
     const uint64_t version = d.status.lk_version;
     cr_assert_eq(removal_with(&d, first.status.core_id, KEYMGR_RENEW, &d), ERR_OK);
     /* The first removal is committed below. The second is sealed before that, and never is. */
-    cr_assert_eq(removal_with(&d, second.status.core_id, KEYMGR_RENEW, &never), ERR_OK);
+    cr_assert_eq(removal_with(&d, second.status.core_id, KEYMGR_RENEW, &uncommitted), ERR_OK);
     cr_assert_eq(fixture_membership_seen(&d, &d), ERR_OK);
     fixture_status(&d);
     cr_expect_gt(d.status.lk_version, version);
@@ -266,7 +268,7 @@ Test(keymgr_members, login_key_versions_follow_the_membership_list_and_not_the_c
     fixture_drop(&d);
 }
 
-Test(keymgr_members, who_is_removed_for_cause_reads_no_password_of_later)
+Test(keymgr_members, removal_for_cause_renews_the_login_key_for_remaining_members_only)
 {
     struct fixture d, j, thief;
     struct keymgr_fixture_keyring kr;
@@ -291,14 +293,15 @@ Test(keymgr_members, who_is_removed_for_cause_reads_no_password_of_later)
     cr_expect_gt(d.status.lk_version, version, "also where the core was stopped in between");
     cr_expect_eq(keymgr_fixture_open(&d, &kr, before, fixture_spki, &handle), ERR_TICKET_EXPIRED);
     cr_assert_eq(fixture_membership_seen(&j, &d), ERR_OK);
-    cr_assert_eq(peer_unseal_awake(&d, &j), ERR_OK);
+    cr_assert_eq(peer_unseal_running(&d, &j), ERR_OK);
     fixture_status(&j);
     cr_expect_eq(j.status.lk_version, d.status.lk_version);
     cr_assert_eq(fixture_login(&j, &kr, 6, OLD, after), ERR_OK);
     cr_expect_eq(keymgr_fixture_open(&d, &kr, after, fixture_spki, &handle), ERR_OK,
                  "one key in all cores again");
-    cr_expect_eq(peer_unseal_awake(&d, &thief), ERR_REFUSED);
-    cr_expect_eq(peer_unseal_awake(&thief, &j), ERR_REFUSED, "nor does anybody take its old ones");
+    cr_expect_eq(peer_unseal_running(&d, &thief), ERR_REFUSED);
+    cr_expect_eq(peer_unseal_running(&thief, &j), ERR_REFUSED,
+                 "nor does anybody take its old ones");
     fixture_drop(&thief);
     fixture_drop(&j);
     fixture_drop(&d);
@@ -306,7 +309,7 @@ Test(keymgr_members, who_is_removed_for_cause_reads_no_password_of_later)
 
 /* -- many member replacements -- */
 
-#define LIVES 100u
+#define REPLACEMENTS 100u
 
 static enum err ask_to_join(struct fixture *d, struct fixture *j)
 {
@@ -317,20 +320,20 @@ static enum err ask_to_join(struct fixture *d, struct fixture *j)
     return e != ERR_OK ? e : fixture_m1(d, CLONE_JOIN, &v, none, &r);
 }
 
-Test(keymgr_members, the_hundredth_member_joins_and_none_of_those_before_comes_back)
+Test(keymgr_members, after_100_member_replacements_no_removed_member_can_rejoin)
 {
-    static struct fixture gone[LIVES];
+    static struct fixture gone[REPLACEMENTS];
     struct fixture d, away;
     fixture_must_found(&d);
     keymgr_test_policy(d.keymgr, POLICY_HSM_AUDIT_FULL, 0); /* the audit log is not drained */
     must_join(&d, &away);
     must_remove(&d, away.status.core_id); /* `away` is not told of its removal */
-    for (unsigned i = 0; i < LIVES; i++) {
+    for (unsigned i = 0; i < REPLACEMENTS; i++) {
         must_join(&d, &gone[i]);
         must_remove(&d, gone[i].status.core_id);
         cr_assert_eq(fixture_membership_seen(&gone[i], &d), ERR_OK);
     }
-    for (unsigned i = 0; i < LIVES; i++) {
+    for (unsigned i = 0; i < REPLACEMENTS; i++) {
         cr_expect_eq(ask_to_join(&d, &gone[i]), ERR_REFUSED, "member %u", i);
         fixture_drop(&gone[i]);
     }
@@ -339,7 +342,7 @@ Test(keymgr_members, the_hundredth_member_joins_and_none_of_those_before_comes_b
     fixture_drop(&d);
 }
 
-Test(keymgr_members, who_was_away_while_its_row_went_erases_its_keys_too)
+Test(keymgr_members, a_removed_member_erases_its_keys_even_after_its_row_was_dropped)
 {
     struct fixture d, away, j;
     fixture_must_found(&d);

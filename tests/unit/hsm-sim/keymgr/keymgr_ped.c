@@ -245,7 +245,7 @@ Test(ped, request_answer_and_key_file_match_the_known_answers)
     cr_assert(bytes_equal(buf_bytes(&file), ped_key_bytes(&key)));
 }
 
-Test(ped, shares_of_a_saboteur_are_named_and_block_nobody)
+Test(ped, a_wrong_share_marks_its_holder_and_does_not_block_the_quorum)
 {
     enroll(ROLE_PO, FIXTURE_PO);
     open_invite();
@@ -264,7 +264,7 @@ Test(ped, shares_of_a_saboteur_are_named_and_block_nobody)
     IS(login(ROLE_PO, "member invite"), OK);
 }
 
-Test(ped, replay_into_a_later_or_altered_request_fails)
+Test(ped, a_share_cannot_be_replayed_into_a_later_or_altered_request)
 {
     enroll(ROLE_PO, FIXTURE_PO);
     open_invite();
@@ -279,7 +279,7 @@ Test(ped, replay_into_a_later_or_altered_request_fails)
     IS(ped_share_open(&request.quorum, 0, filled(1), share), BAD_TAG);
 }
 
-Test(ped, removed_holder_and_old_shares_fail)
+Test(ped, reenrollment_invalidates_removed_holders_and_old_shares)
 {
     uint8_t old[CRYPT_KEY];
     enroll(ROLE_PO, FIXTURE_PO);
@@ -295,7 +295,7 @@ Test(ped, removed_holder_and_old_shares_fail)
     IS(send_share(0), PED_SHARE);
 }
 
-Test(ped, scope_is_the_shown_command_once_for_its_requester)
+Test(ped, scope_is_one_use_of_the_displayed_command_by_its_requester)
 {
     enroll(ROLE_PO, FIXTURE_PO);
     open_invite();
@@ -312,7 +312,7 @@ Test(ped, scope_is_the_shown_command_once_for_its_requester)
     IS(login(ROLE_PO, "member invite"), PED_PENDING);
 }
 
-Test(ped, scope_covers_the_policy_values)
+Test(ped, scope_of_a_policy_change_covers_only_the_displayed_values)
 {
     uint8_t encoded[LIMIT_POLICY_CHANGES], other[LIMIT_POLICY_CHANGES];
     struct policy_changes changes = { .count = 1, .row = { { .number = POLICY_HSM_REMOTE_PED } } };
@@ -342,7 +342,7 @@ Test(ped, every_operation_of_an_officer_has_a_scope)
     }
 }
 
-Test(ped, enrollment_takes_the_requesters_holders_and_obeys_policies)
+Test(ped, enrollment_is_bound_to_the_requested_holders_and_obeys_policies)
 {
     new_credential(&plan, credential);
     IS(fixture_own_password(&c, ROLE_PO, FIXTURE_PO, credential, 0), REFUSED);
@@ -359,7 +359,7 @@ Test(ped, enrollment_takes_the_requesters_holders_and_obeys_policies)
     IS(change(PED_ENROLL, ROLE_PO, FIXTURE_PO, credential), POLICY);
 }
 
-Test(ped, bypass_by_a_challenge_secret_fails)
+Test(ped, a_challenge_secret_cannot_bypass_the_quorum)
 {
     uint64_t handle = 0;
     activate();
@@ -370,7 +370,7 @@ Test(ped, bypass_by_a_challenge_secret_fails)
     IS(fixture_login(&c, &kr, ROLE_KRSO, CHALLENGE, ticket), PED_INACTIVE);
 }
 
-Test(ped, bypass_by_a_reset_with_one_password_fails)
+Test(ped, a_password_reset_cannot_bypass_the_quorum)
 {
     uint64_t handle = 0;
     keymgr_test_policy(c.keymgr, POLICY_HSM_SO_RESET, 1);
@@ -391,7 +391,7 @@ Test(ped, bypass_by_a_reset_with_one_password_fails)
     IS(ask(CORE_ROLE_RESET, handle, 0, bytes_of(NULL, 0)), PED_REQUIRED);
 }
 
-Test(ped, activation_ends_with_its_tickets_and_cannot_be_rolled_back)
+Test(ped, deactivation_ends_tickets_and_cannot_be_rolled_back)
 {
     static struct keymgr_fixture_keyring before;
     uint64_t handle = 0;

@@ -55,13 +55,13 @@ static void open_world(struct world *w)
 static void ask_core(struct fixture *c,
                      const char *changes,
                      unsigned flags,
-                     struct bytes word,
+                     struct bytes code,
                      struct fixture_reply *r)
 {
     uint8_t encoded[LIMIT_POLICY_CHANGES];
     uint64_t so = 0;
     cr_assert_eq(fixture_login_core(c, 1, FIXTURE_SO, &so), ERR_OK);
-    const struct bytes s[] = { changes_of(changes, encoded), word };
+    const struct bytes s[] = { changes_of(changes, encoded), code };
     fixture_ask(c, CORE_POLICY_CORE, so, flags, s, 2, r);
 }
 
@@ -76,12 +76,12 @@ static void ask_keyring(struct world *w,
                         uint64_t handle,
                         const char *changes,
                         unsigned flags,
-                        struct bytes word,
+                        struct bytes code,
                         struct fixture_reply *r)
 {
     uint8_t encoded[LIMIT_POLICY_CHANGES];
     const struct bytes s[] = { bytes_of(w->kr.record, w->kr.size), changes_of(changes, encoded),
-                               word };
+                               code };
     fixture_ask(&w->c, CORE_POLICY_KEYRING, handle, flags, s, 3, r);
 }
 
@@ -136,7 +136,7 @@ static uint64_t version_of(const struct world *w)
 
 /* -- HSM policies -- */
 
-Test(keymgr_policies, the_hsm_so_sets_several_at_once_and_nobody_else)
+Test(keymgr_policies, only_the_hsm_so_sets_hsm_policies_and_can_set_several_at_once)
 {
     struct world w = { 0 };
     struct fixture_reply r;
@@ -158,7 +158,7 @@ Test(keymgr_policies, the_hsm_so_sets_several_at_once_and_nobody_else)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_policies, one_that_cannot_be_set_refuses_all_and_says_which)
+Test(keymgr_policies, one_invalid_change_rejects_the_batch_and_a_dry_run_identifies_it)
 {
     struct world w = { 0 };
     struct policy_verdicts v;
@@ -178,24 +178,24 @@ Test(keymgr_policies, one_that_cannot_be_set_refuses_all_and_says_which)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_policies, a_destructive_change_of_a_member_wants_the_word_and_zeroizes)
+Test(keymgr_policies, a_destructive_hsm_policy_change_needs_confirmation_and_zeroizes)
 {
     struct world w;
     struct fixture_reply dry, r;
-    uint8_t word[8];
+    uint8_t code[8];
     open_world(&w);
     cr_expect_eq(set_core(&w.c, "15=1"), ERR_CONFIRM);
     ask_core(&w.c, "15=1", CORE_DRY_RUN, bytes_of(NULL, 0), &dry);
     cr_assert_eq(dry.error, ERR_OK);
     cr_expect_eq(dry.number, CORE_DESTROYS);
-    cr_assert_eq(dry.section[1].size, sizeof word);
-    memcpy(word, dry.section[1].data, sizeof word);
+    cr_assert_eq(dry.section[1].size, sizeof code);
+    memcpy(code, dry.section[1].data, sizeof code);
     cr_expect_eq(values_of(&w, 0).value[15], 0, "a dry run changes nothing");
-    ask_core(&w.c, "12=0", 0, bytes_of(word, sizeof word), &r);
+    ask_core(&w.c, "12=0", 0, bytes_of(code, sizeof code), &r);
     cr_expect_eq(r.error, ERR_CONFIRM, "the code of another change");
     fixture_status(&w.c);
     cr_expect_eq(w.c.status.state, (unsigned)CORE_AUTHORIZED);
-    ask_core(&w.c, "15=1", 0, bytes_of(word, sizeof word), &r);
+    ask_core(&w.c, "15=1", 0, bytes_of(code, sizeof code), &r);
     cr_expect_eq(r.error, ERR_OK);
     fixture_status(&w.c);
     cr_expect_eq(w.c.status.state, (unsigned)CORE_UNINITIALISED);
@@ -205,7 +205,7 @@ Test(keymgr_policies, a_destructive_change_of_a_member_wants_the_word_and_zeroiz
     fixture_drop(&w.c);
 }
 
-Test(keymgr_policies, a_core_without_keys_has_nothing_to_destroy)
+Test(keymgr_policies, a_destructive_change_needs_no_confirmation_before_the_core_has_keys)
 {
     struct world w = { 0 };
     fixture_init(&w.c);
@@ -217,7 +217,7 @@ Test(keymgr_policies, a_core_without_keys_has_nothing_to_destroy)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_policies, a_template_counts_from_the_initialisation_on)
+Test(keymgr_policies, a_policy_template_is_applied_at_core_initialization)
 {
     struct world w = { 0 };
     uint8_t encoded[LIMIT_POLICY_CHANGES];
@@ -257,7 +257,7 @@ Test(keymgr_policies, the_defaults_have_the_digest_of_release_0_3_0)
 }
 
 /* policy HSM 33 */
-Test(keymgr_policies, no_keyring_is_made_past_the_number_of_policy_33)
+Test(keymgr_policies, hsm_policy_33_limits_the_number_of_keyrings)
 {
     struct fixture c;
     struct keymgr_fixture_keyring kr;
@@ -280,7 +280,7 @@ static enum err join(struct fixture *d, struct fixture *j)
 }
 
 /* policy HSM 7, policy HSM 16 */
-Test(keymgr_policies, neither_donor_nor_joiner_clones_against_policy_7_or_16)
+Test(keymgr_policies, a_join_needs_hsm_policies_7_and_16_on_both_donor_and_joiner)
 {
     static const char *const off[] = { "7=0", "16=0" };
     static const char *const on[] = { "7=1", "16=1" };
@@ -321,7 +321,7 @@ Test(keymgr_policies, a_member_that_may_not_clone_does_not_peer_unseal)
 
 /* -- keyring policies -- */
 
-Test(keymgr_policies, the_krso_sets_and_open_handles_follow_the_next_record)
+Test(keymgr_policies, a_keyring_policy_change_reaches_open_sessions_once_committed)
 {
     struct world w;
     open_world(&w);
@@ -340,7 +340,7 @@ Test(keymgr_policies, the_krso_sets_and_open_handles_follow_the_next_record)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_policies, another_role_or_keyring_sets_nothing)
+Test(keymgr_policies, setting_a_keyring_policy_needs_its_krso_and_its_current_record)
 {
     struct world w;
     struct fixture_reply r;
@@ -362,12 +362,12 @@ Test(keymgr_policies, another_role_or_keyring_sets_nothing)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_policies, a_destructive_change_leaves_no_key_that_opens_what_was)
+Test(keymgr_policies, a_destructive_change_replaces_the_keyring_key_and_ends_sessions)
 {
     struct world w;
     struct fixture_reply dry, r;
     struct keymgr_keys before, after;
-    uint8_t word[8], ticket[264];
+    uint8_t code[8], ticket[264];
     uint64_t handle = 0;
     open_world(&w);
     cr_assert_eq(fixture_login(&w.c, &w.kr, 6, OWN, ticket), ERR_OK);
@@ -377,11 +377,11 @@ Test(keymgr_policies, a_destructive_change_leaves_no_key_that_opens_what_was)
     cr_assert_eq(dry.error, ERR_OK);
     cr_expect_eq(dry.number, CORE_DESTROYS);
     cr_expect_eq(dry.section[2].size, 0, "a dry run makes no record");
-    cr_assert_eq(dry.section[1].size, sizeof word);
-    memcpy(word, dry.section[1].data, sizeof word);
-    ask_keyring(&w, w.krso, "18=1 1=1", 0, bytes_of(word, sizeof word), &r);
+    cr_assert_eq(dry.section[1].size, sizeof code);
+    memcpy(code, dry.section[1].data, sizeof code);
+    ask_keyring(&w, w.krso, "18=1 1=1", 0, bytes_of(code, sizeof code), &r);
     cr_expect_eq(r.error, ERR_CONFIRM, "the code of another change");
-    ask_keyring(&w, w.krso, "18=1", 0, bytes_of(word, sizeof word), &r);
+    ask_keyring(&w, w.krso, "18=1", 0, bytes_of(code, sizeof code), &r);
     cr_assert_eq(r.error, ERR_OK);
     cr_expect_eq(r.number, CORE_DESTROYS | CORE_DELAYS | LIMIT_MAX_FAIL << 8 |
                                LIMIT_MAX_STALE_H << 24 | (uint64_t)(LIMIT_GRACE_DAYS + 1) << 32);
@@ -417,18 +417,18 @@ static void open_dual(struct world *w, bool reset)
 static void destroy(struct world *w)
 {
     struct fixture_reply dry, r;
-    uint8_t word[8];
+    uint8_t code[8];
     ask_keyring(w, w->krso, "18=1", CORE_DRY_RUN, bytes_of(NULL, 0), &dry);
     cr_assert_eq(dry.error, ERR_OK);
-    cr_assert_eq(dry.section[1].size, sizeof word);
-    memcpy(word, dry.section[1].data, sizeof word);
-    ask_keyring(w, w->krso, "18=1", 0, bytes_of(word, sizeof word), &r);
+    cr_assert_eq(dry.section[1].size, sizeof code);
+    memcpy(code, dry.section[1].data, sizeof code);
+    ask_keyring(w, w->krso, "18=1", 0, bytes_of(code, sizeof code), &r);
     cr_assert_eq(r.error, ERR_OK);
     take_record(w, &r);
     show_record(w);
 }
 
-Test(keymgr_policies, in_dual_identity_the_krco_generates_the_new_key)
+Test(keymgr_policies, after_a_destructive_change_a_separate_krco_generates_the_new_key)
 {
     struct world w;
     struct keymgr_keys before, after;
@@ -446,7 +446,7 @@ Test(keymgr_policies, in_dual_identity_the_krco_generates_the_new_key)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_policies, where_the_krso_may_reset_it_generates_the_new_key_and_still_may)
+Test(keymgr_policies, after_a_destructive_change_a_krso_with_reset_rights_keeps_them)
 {
     struct world w;
     struct keymgr_keys before, after;
@@ -470,7 +470,7 @@ Test(keymgr_policies, where_the_krso_may_reset_it_generates_the_new_key_and_stil
     fixture_drop(&w.c);
 }
 
-Test(keymgr_policies, the_strict_direction_destroys_nothing)
+Test(keymgr_policies, tightening_keyring_policies_is_not_destructive)
 {
     struct world w;
     open_world(&w);
@@ -502,7 +502,7 @@ Test(keymgr_policies, a_stricter_hsm_policy_overrides_the_keyring_policy)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_policies, a_keyring_begins_no_looser_than_the_core_that_makes_it)
+Test(keymgr_policies, a_new_keyring_cannot_be_less_strict_than_the_hsm_policies)
 {
     struct world w = { 0 };
     uint8_t encoded[LIMIT_POLICY_CHANGES];
@@ -519,7 +519,7 @@ Test(keymgr_policies, a_keyring_begins_no_looser_than_the_core_that_makes_it)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_policies, a_keyring_begins_with_its_template)
+Test(keymgr_policies, a_policy_template_is_applied_at_keyring_creation)
 {
     struct world w = { 0 };
     uint8_t encoded[LIMIT_POLICY_CHANGES];
@@ -538,7 +538,7 @@ Test(keymgr_policies, a_keyring_begins_with_its_template)
 }
 
 /* A record that lacks the policy has it off, so keyrings of older releases still lock out. */
-Test(keymgr_policies, a_keyring_may_begin_with_a_lock_and_one_that_says_nothing_has_it)
+Test(keymgr_policies, delay_lockout_is_off_if_the_template_disables_it_or_a_record_omits_it)
 {
     struct world w;
     uint8_t encoded[LIMIT_POLICY_CHANGES];
@@ -553,7 +553,7 @@ Test(keymgr_policies, a_keyring_may_begin_with_a_lock_and_one_that_says_nothing_
     fixture_drop(&w.c);
 }
 
-Test(keymgr_policies, the_lengths_of_passwords_belong_together)
+Test(keymgr_policies, the_minimum_password_length_cannot_exceed_the_maximum)
 {
     struct world w;
     open_world(&w);
@@ -595,7 +595,7 @@ Test(keymgr_policies, without_policy_22_a_ticket_does_not_renew)
 }
 
 /* policy KEYRING 23 */
-Test(keymgr_policies, without_policy_23_no_ticket_of_before_the_start_opens)
+Test(keymgr_policies, without_policy_23_a_core_restart_invalidates_tickets)
 {
     struct world w;
     uint8_t ticket[264];
@@ -617,7 +617,7 @@ Test(keymgr_policies, without_policy_23_no_ticket_of_before_the_start_opens)
 }
 
 /* policy KEYRING 21, policy KEYRING 41, policy HSM 57: values outside the range are refused. */
-Test(keymgr_policies, what_this_system_always_does_is_not_set_otherwise)
+Test(keymgr_policies, policies_for_fixed_behavior_refuse_other_values)
 {
     struct world w;
     open_world(&w);

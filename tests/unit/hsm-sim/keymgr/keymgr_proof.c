@@ -29,14 +29,14 @@ static void open_with(struct world *w, const char *own)
     cr_assert_eq(fixture_password(&w->c, &w->kr, KRCO, FIRST, own, 0), ERR_OK);
 }
 
-static unsigned left(struct world *w)
+static unsigned attempts_left(struct world *w)
 {
     struct core_role role;
     cr_assert_eq(fixture_role(&w->c, &w->kr, KRCO, &role), ERR_OK);
     return (unsigned)(role.max_failures - role.failures);
 }
 
-Test(keymgr_proof, two_hundred_equal_logins_were_two_hundred_scrypts)
+Test(keymgr_proof, two_hundred_identical_logins_run_scrypt_once)
 {
     struct world w;
     struct keymgr_keys first, last;
@@ -55,7 +55,7 @@ Test(keymgr_proof, two_hundred_equal_logins_were_two_hundred_scrypts)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_proof, a_guess_beside_a_proof_is_compared_and_counted)
+Test(keymgr_proof, wrong_passwords_are_compared_and_counted_despite_a_cached_login)
 {
     struct world w;
     open_with(&w, OWN);
@@ -64,15 +64,15 @@ Test(keymgr_proof, a_guess_beside_a_proof_is_compared_and_counted)
     for (unsigned i = 1; i <= 3; i++) {
         cr_expect_eq(fixture_login(&w.c, &w.kr, KRCO, "password-of-ownes", w.ticket),
                      ERR_PIN_INCORRECT);
-        cr_expect_eq(left(&w), LIMIT_MAX_FAIL - i);
+        cr_expect_eq(attempts_left(&w), LIMIT_MAX_FAIL - i);
         cr_expect_eq(w.c.scrypts - before, i);
     }
     cr_expect_eq(fixture_login(&w.c, &w.kr, KRCO, OWN, w.ticket), ERR_OK);
-    cr_expect_eq(left(&w), LIMIT_MAX_FAIL);
+    cr_expect_eq(attempts_left(&w), LIMIT_MAX_FAIL);
     fixture_drop(&w.c);
 }
 
-Test(keymgr_proof, a_full_counter_hears_no_proof)
+Test(keymgr_proof, a_cached_login_does_not_bypass_the_lockout)
 {
     struct world w;
     open_with(&w, OWN);
@@ -86,7 +86,7 @@ Test(keymgr_proof, a_full_counter_hears_no_proof)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_proof, ends_after_seconds_and_with_the_record_it_was_for)
+Test(keymgr_proof, a_cached_login_expires_and_is_tied_to_the_record_version)
 {
     struct world w;
     open_with(&w, OWN);
@@ -109,7 +109,7 @@ Test(keymgr_proof, ends_after_seconds_and_with_the_record_it_was_for)
 
 /* -- invisible bytes in passwords -- */
 
-Test(keymgr_proof, a_line_end_behind_a_password_was_a_wrong_password)
+Test(keymgr_proof, a_line_ending_or_byte_order_mark_around_a_password_is_ignored)
 {
     static const char *const given[] = { OWN "\n", OWN "\r\n", "\xef\xbb\xbf" OWN "\r\n", OWN };
     struct world w;
@@ -117,11 +117,11 @@ Test(keymgr_proof, a_line_end_behind_a_password_was_a_wrong_password)
     for (unsigned i = 0; i < sizeof given / sizeof given[0]; i++) {
         w.c.boot_ms += LIMIT_PROOF_MS;
         cr_expect_eq(fixture_login(&w.c, &w.kr, KRCO, given[i], w.ticket), ERR_OK, "%u", i);
-        cr_expect_eq(left(&w), LIMIT_MAX_FAIL);
+        cr_expect_eq(attempts_left(&w), LIMIT_MAX_FAIL);
     }
     cr_expect_eq(fixture_login(&w.c, &w.kr, KRCO, "wrong-password\r\n", w.ticket),
                  ERR_PIN_INCORRECT);
-    cr_expect_eq(left(&w), LIMIT_MAX_FAIL - 1, "three forms, one try");
+    cr_expect_eq(attempts_left(&w), LIMIT_MAX_FAIL - 1, "three forms, one try");
     fixture_drop(&w.c);
 }
 
@@ -142,7 +142,7 @@ static void store_as_given(struct world *w, const char *own)
     cr_assert_eq(record_seal(&r, &opener, w->kr.record, &w->kr.size), ERR_OK);
 }
 
-Test(keymgr_proof, old_passwords_with_such_bytes_open_and_cost_no_try)
+Test(keymgr_proof, passwords_stored_with_invisible_bytes_still_work_and_cost_no_attempt)
 {
     static const struct {
         const char *stored, *given;
@@ -160,7 +160,7 @@ Test(keymgr_proof, old_passwords_with_such_bytes_open_and_cost_no_try)
         cr_expect_eq(fixture_login(&w.c, &w.kr, KRCO, rows[i].given, w.ticket), ERR_OK, "%u", i);
         cr_expect_eq(fixture_login(&w.c, &w.kr, KRCO, rows[i].given, w.ticket), ERR_OK, "%u proven",
                      i);
-        cr_expect_eq(left(&w), LIMIT_MAX_FAIL);
+        cr_expect_eq(attempts_left(&w), LIMIT_MAX_FAIL);
         cr_expect_eq(fixture_password(&w.c, &w.kr, KRCO, rows[i].given, "new-password\r\n", 0),
                      ERR_OK);
         cr_expect_eq(fixture_login(&w.c, &w.kr, KRCO, "new-password", w.ticket), ERR_OK);
@@ -168,7 +168,7 @@ Test(keymgr_proof, old_passwords_with_such_bytes_open_and_cost_no_try)
     }
 }
 
-Test(keymgr_proof, a_new_password_has_nothing_unseen_and_is_not_the_old_one_with_a_line_end)
+Test(keymgr_proof, a_new_password_is_normalized_and_validated_before_any_comparison)
 {
     struct world w;
     open_with(&w, OWN);
@@ -178,6 +178,6 @@ Test(keymgr_proof, a_new_password_has_nothing_unseen_and_is_not_the_old_one_with
     cr_expect_eq(fixture_password(&w.c, &w.kr, KRCO, "wrong-password", "seven77\r\n", 0),
                  ERR_PIN_LENGTH);
     cr_expect_eq(w.c.scrypts, before, "the new one is judged before the old one is compared");
-    cr_expect_eq(left(&w), LIMIT_MAX_FAIL);
+    cr_expect_eq(attempts_left(&w), LIMIT_MAX_FAIL);
     fixture_drop(&w.c);
 }

@@ -69,7 +69,7 @@ static enum err ask(struct world *w, unsigned purpose, const char *key, unsigned
     return r.error;
 }
 
-Test(keymgr_purpose, a_login_s_password_authorizes_no_key_and_begins_no_token_again)
+Test(keymgr_purpose, a_password_sealed_for_one_purpose_is_refused_for_the_others)
 {
     static const struct {
         unsigned purpose, command;
@@ -95,7 +95,7 @@ Test(keymgr_purpose, a_login_s_password_authorizes_no_key_and_begins_no_token_ag
     fixture_drop(&w.c);
 }
 
-Test(keymgr_purpose, a_policy_ends_what_release_1_leaves_open)
+Test(keymgr_purpose, policy_57_restricts_passwords_that_name_no_purpose)
 {
     static const struct {
         uint32_t value;

@@ -45,11 +45,11 @@ static void open_world(struct world *w)
 }
 
 /* The login handle and envelope contents for each operation that takes a password. */
-static const struct asked {
+static const struct password_op {
     unsigned command, handle_of, act, role;
     const char *pin, *new_pin;
     bool by_lk;
-} asked[] = {
+} password_ops[] = {
     { CORE_LOGIN_CORE, 0, ENVELOPE_LOGIN, ROLE_CO, FIXTURE_CO, NULL, false },
     { CORE_ROLE_PASSWORD, 0, ENVELOPE_CHANGE, ROLE_CO, FIXTURE_CO, NEXT, false },
     { CORE_ROLE_RESET, ROLE_PO, ENVELOPE_SET, ROLE_CO, NULL, NEXT, false },
@@ -60,11 +60,11 @@ static const struct asked {
     { CORE_KEYRING_INIT_TOKEN, ROLE_KRSO, ENVELOPE_LOGIN, ROLE_KRSO, PIN, NULL, true },
 };
 
-static const struct asked *asked_of(unsigned command)
+static const struct password_op *password_op_of(unsigned command)
 {
-    for (size_t i = 0; i < sizeof asked / sizeof asked[0]; i++) {
-        if (asked[i].command == command) {
-            return &asked[i];
+    for (size_t i = 0; i < sizeof password_ops / sizeof password_ops[0]; i++) {
+        if (password_ops[i].command == command) {
+            return &password_ops[i];
         }
     }
     return NULL;
@@ -87,7 +87,7 @@ static enum err ask(struct world *w, const struct core_command_row *row, struct 
     struct bytes s[CORE_SECTIONS] = { { NULL, 0 } };
     struct fixture_reply r;
     uint8_t start[8];
-    const struct asked *a = asked_of(row->command);
+    const struct password_op *a = password_op_of(row->command);
     if (a != NULL) {
         const struct fixture_pin pin = { .by_lk = a->by_lk,
                                          .command = a->act,
@@ -148,16 +148,16 @@ static void try_row(struct world *w,
                     struct bytes good,
                     struct bytes alien)
 {
-    static const size_t places[] = { 1, 9, 50, BLOB_RECORD_HEADER + 3 };
+    static const size_t offsets[] = { 1, 9, 50, BLOB_RECORD_HEADER + 3 };
     uint8_t flipped[LIMIT_RECORD];
-    for (size_t i = 0; i <= sizeof places / sizeof places[0]; i++) {
-        const size_t at = i < sizeof places / sizeof places[0] ? places[i] : good.size - 1;
+    for (size_t i = 0; i <= sizeof offsets / sizeof offsets[0]; i++) {
+        const size_t at = i < sizeof offsets / sizeof offsets[0] ? offsets[i] : good.size - 1;
         memcpy(flipped, good.data, good.size);
         flipped[at] ^= 1;
         refuse(w, row, bytes_of(flipped, good.size), "was changed");
     }
     refuse(w, row, alien, "is of another SMK");
-    if (asked_of(row->command) != NULL) {
+    if (password_op_of(row->command) != NULL) {
         const unsigned before = w->c.scrypts;
         w->c.boot_ms += LIMIT_PROOF_MS; /* expires any cached login */
         const enum err e = ask(w, row, good);

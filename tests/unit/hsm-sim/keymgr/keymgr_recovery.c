@@ -120,14 +120,14 @@ static void fresh_core(struct fixture *c)
     fixture_must_initialise(c);
 }
 
-static enum err refused(struct fixture *c, const struct saved *b)
+static enum err try_open(struct fixture *c, const struct saved *b)
 {
     struct fixture_reply r;
     ask_open(c, b, 0, 0, &r);
     return r.error;
 }
 
-Test(keymgr_recovery, any_two_shares_and_a_backup_make_another_core_the_cluster)
+Test(keymgr_recovery, two_of_three_shares_and_a_backup_restore_the_cluster_on_a_new_core)
 {
     struct fixture old, c;
     struct saved b;
@@ -158,7 +158,7 @@ Test(keymgr_recovery, any_two_shares_and_a_backup_make_another_core_the_cluster)
     uint8_t ticket[264];
     cr_expect_eq(fixture_login(&c, &demo, 6, "a-password", ticket), ERR_PIN_MUST_CHANGE,
                  "its keyrings know their passwords");
-    cr_expect_eq(refused(&c, &b), ERR_WRONG_STATE, "a core that is in a cluster keeps it");
+    cr_expect_eq(try_open(&c, &b), ERR_WRONG_STATE, "a core that is in a cluster keeps it");
     fixture_drop(&c);
     fixture_drop(&old);
 }
@@ -176,14 +176,14 @@ Test(keymgr_recovery, a_wrong_share_is_named_and_nothing_changes)
     cr_expect_eq(r.number, 2u, "bob's");
     b.share[1][7] ^= 1;
     memcpy(b.share[1], b.share[0], BACKUP_SHARE_SENT);
-    cr_expect_neq(refused(&c, &b), ERR_OK, "one share twice");
+    cr_expect_neq(try_open(&c, &b), ERR_OK, "one share twice");
     fixture_status(&c);
     cr_expect_eq(c.status.state, CORE_INITIALISED);
     fixture_drop(&c);
     fixture_drop(&old);
 }
 
-Test(keymgr_recovery, no_byte_of_the_front_may_change)
+Test(keymgr_recovery, a_backup_with_a_modified_header_or_trailer_is_refused)
 {
     struct fixture old, c;
     struct saved b;
@@ -191,19 +191,19 @@ Test(keymgr_recovery, no_byte_of_the_front_may_change)
     fresh_core(&c);
     for (size_t i = 0; i < b.front_size; i += 37) {
         b.front[i] ^= 1;
-        cr_expect_neq(refused(&c, &b), ERR_OK, "byte %zu", i);
+        cr_expect_neq(try_open(&c, &b), ERR_OK, "byte %zu", i);
         b.front[i] ^= 1;
     }
     b.end[20] ^= 1;
-    cr_expect_neq(refused(&c, &b), ERR_OK, "another end");
+    cr_expect_neq(try_open(&c, &b), ERR_OK, "another end");
     b.end[20] ^= 1;
-    cr_expect_eq(refused(&c, &b), ERR_OK);
+    cr_expect_eq(try_open(&c, &b), ERR_OK);
     fixture_drop(&c);
     fixture_drop(&old);
 }
 
 /* A compromised daemon must not be able to choose the key that backups are sealed to. */
-Test(keymgr_recovery, only_the_recovery_key_of_the_newest_membership_counts)
+Test(keymgr_recovery, backups_are_sealed_only_to_the_current_recovery_key)
 {
     struct fixture c;
     struct saved first = { .share_manifest_size = 0 }, second;

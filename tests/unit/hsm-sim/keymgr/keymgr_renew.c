@@ -41,7 +41,7 @@ static void expect_renewed(struct world *w)
     cr_expect_eq(fixture_keys(&w->c, handle, &keys), ERR_OK);
 }
 
-Test(keymgr_renew, a_sealed_core_begins_under_a_new_key)
+Test(keymgr_renew, renewal_on_a_sealed_core_replaces_only_the_ticket_key)
 {
     struct world w;
     struct keymgr_keys before, after;
@@ -62,7 +62,7 @@ Test(keymgr_renew, a_sealed_core_begins_under_a_new_key)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_renew, without_the_flag_tickets_live_over_a_restart)
+Test(keymgr_renew, without_renewal_tickets_survive_a_restart)
 {
     struct world w;
     uint64_t handle = 0;
@@ -74,7 +74,7 @@ Test(keymgr_renew, without_the_flag_tickets_live_over_a_restart)
 }
 
 /* This happens when the daemon is recovered while its core keeps running. */
-Test(keymgr_renew, a_core_that_was_authorized_ends_its_handles)
+Test(keymgr_renew, renewal_on_an_authorized_core_ends_all_sessions)
 {
     struct world w;
     struct keymgr_keys keys;
@@ -92,7 +92,7 @@ Test(keymgr_renew, a_core_that_was_authorized_ends_its_handles)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_renew, it_is_on_disk_when_it_answers_and_may_be_repeated)
+Test(keymgr_renew, a_renewed_ticket_key_survives_a_restart_and_can_be_renewed_again)
 {
     struct world w;
     uint64_t handle = 0;
@@ -107,7 +107,7 @@ Test(keymgr_renew, it_is_on_disk_when_it_answers_and_may_be_repeated)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_renew, only_the_officers_right_password_renews)
+Test(keymgr_renew, only_the_co_with_the_correct_password_renews_the_ticket_key)
 {
     struct world w;
     uint64_t handle = 0;
@@ -119,7 +119,7 @@ Test(keymgr_renew, only_the_officers_right_password_renews)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_renew, who_joins_gets_the_new_key)
+Test(keymgr_renew, a_joining_member_receives_the_renewed_ticket_key)
 {
     struct world w;
     struct fixture j;
@@ -139,7 +139,7 @@ Test(keymgr_renew, who_joins_gets_the_new_key)
 }
 
 /* A cloning run that began before the renewal could hand out the revoked ticket key. */
-Test(keymgr_renew, a_clone_under_way_does_not_go_on)
+Test(keymgr_renew, renewing_the_ticket_key_aborts_a_join_in_progress)
 {
     struct world w;
     struct fixture j;

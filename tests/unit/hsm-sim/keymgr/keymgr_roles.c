@@ -92,7 +92,7 @@ Test(keymgr_roles, in_dual_identity_the_krso_is_made_first_and_makes_the_krco)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_roles, a_krso_without_a_wrap_resets_nobody_also_after_policy_15_is_turned_on)
+Test(keymgr_roles, a_krso_created_without_policy_15_can_never_reset_the_krco)
 {
     struct world w;
     struct core_role r;
@@ -112,7 +112,7 @@ Test(keymgr_roles, a_krso_without_a_wrap_resets_nobody_also_after_policy_15_is_t
     fixture_drop(&w.c);
 }
 
-Test(keymgr_roles, a_krso_with_a_wrap_resets_a_locked_krco_whose_keys_stay)
+Test(keymgr_roles, with_policy_15_the_krso_resets_a_locked_krco_and_the_keys_survive)
 {
     struct world w;
     struct core_role r;
@@ -139,7 +139,7 @@ Test(keymgr_roles, a_krso_with_a_wrap_resets_a_locked_krco_whose_keys_stay)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_roles, in_single_identity_nobody_sets_the_krco_but_by_a_change)
+Test(keymgr_roles, in_single_identity_mode_the_password_can_be_changed_but_not_reset)
 {
     struct world w;
     uint64_t so = 0;
@@ -151,7 +151,7 @@ Test(keymgr_roles, in_single_identity_nobody_sets_the_krco_but_by_a_change)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_roles, without_a_forced_change_first_passwords_stand)
+Test(keymgr_roles, first_passwords_are_usable_if_policy_21_does_not_force_a_change)
 {
     struct world w;
     open_core(&w);
@@ -171,7 +171,7 @@ Test(keymgr_roles, without_a_forced_change_first_passwords_stand)
 
 /* -- LCO and CU ------------------------------------------------------------------ */
 
-Test(keymgr_roles, lco_and_cu_come_from_the_krco_alone_and_open_the_same_key)
+Test(keymgr_roles, only_the_krco_creates_the_lco_and_cu_and_they_share_its_blob_key)
 {
     struct world w;
     struct keymgr_keys co, cu;
@@ -199,7 +199,7 @@ Test(keymgr_roles, lco_and_cu_come_from_the_krco_alone_and_open_the_same_key)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_roles, a_role_locks_alone_and_its_reset_unlocks_it)
+Test(keymgr_roles, a_lockout_affects_only_one_role_and_a_password_reset_lifts_it)
 {
     struct world w;
     open_both(&w, false);
@@ -218,7 +218,7 @@ Test(keymgr_roles, a_role_locks_alone_and_its_reset_unlocks_it)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_roles, tickets_of_a_removed_role_stay_dead_when_it_is_made_again)
+Test(keymgr_roles, tickets_of_a_removed_role_stay_invalid_when_it_is_recreated)
 {
     struct world w;
     struct fixture_reply r;
@@ -248,7 +248,7 @@ Test(keymgr_roles, tickets_of_a_removed_role_stay_dead_when_it_is_made_again)
 
 /* -- envelopes and password rules ---------------------------------------------------- */
 
-Test(keymgr_roles, a_set_stands_only_by_its_own_login_keyring_role_and_record)
+Test(keymgr_roles, a_new_password_is_bound_to_its_login_keyring_role_client_and_record)
 {
     static const uint8_t strange[32] = "another login's secret of 32 byt";
     struct world w;
@@ -276,7 +276,7 @@ Test(keymgr_roles, a_set_stands_only_by_its_own_login_keyring_role_and_record)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_roles, password_lengths_follow_the_keyrings_policies_and_cost_no_try)
+Test(keymgr_roles, a_password_outside_the_length_policy_is_refused_and_costs_no_attempt)
 {
     struct world w;
     struct core_role r;
@@ -295,7 +295,7 @@ Test(keymgr_roles, password_lengths_follow_the_keyrings_policies_and_cost_no_try
 
 /* -- failed login counters -- */
 
-Test(keymgr_roles, policy_20_lowers_the_attempts_and_the_last_wrong_answer_says_so)
+Test(keymgr_roles, policy_20_lowers_the_attempt_limit_shared_by_krso_and_krco)
 {
     struct world w;
     struct core_role r;
@@ -313,7 +313,7 @@ Test(keymgr_roles, policy_20_lowers_the_attempts_and_the_last_wrong_answer_says_
     fixture_drop(&w.c);
 }
 
-Test(keymgr_roles, ten_wrong_passwords_locked_a_new_keyring_for_good)
+Test(keymgr_roles, by_default_ten_wrong_passwords_delay_logins_but_do_not_lock)
 {
     struct world w;
     open_single(&w);
@@ -326,7 +326,7 @@ Test(keymgr_roles, ten_wrong_passwords_locked_a_new_keyring_for_good)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_roles, where_the_policy_delays_each_further_wrong_try_waits_longer)
+Test(keymgr_roles, with_delay_lockout_each_further_failure_lengthens_the_delay)
 {
     struct world w;
     struct core_role r;
@@ -359,7 +359,7 @@ Test(keymgr_roles, where_the_policy_delays_each_further_wrong_try_waits_longer)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_roles, policy_15_delays_from_the_first_wrong_try_on)
+Test(keymgr_roles, keyring_policy_15_delays_logins_from_the_first_failure)
 {
     struct world w;
     open_single(&w);
@@ -371,7 +371,7 @@ Test(keymgr_roles, policy_15_delays_from_the_first_wrong_try_on)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_roles, a_clock_put_back_does_not_shorten_a_pause_nor_lengthen_it)
+Test(keymgr_roles, setting_the_clock_back_neither_ends_nor_extends_a_login_delay)
 {
     struct world w;
     struct core_role r;
@@ -401,7 +401,7 @@ static enum err auditor_init(struct fixture *c, const char *pin)
     return r.error;
 }
 
-Test(keymgr_roles, the_auditor_is_made_once_without_the_so_and_pauses_for_ten_minutes)
+Test(keymgr_roles, the_auditor_is_created_once_without_the_so_and_locks_for_ten_minutes)
 {
     struct fixture c;
     struct fixture_reply r;
@@ -465,14 +465,14 @@ Test(keymgr_roles, the_hsm_so_changes_its_password_and_a_wrong_old_one_counts)
     fixture_drop(&c);
 }
 
-Test(keymgr_roles, zeroize_wants_the_so_and_its_word_and_keeps_the_policies)
+Test(keymgr_roles, zeroize_needs_confirmation_and_keeps_policies_unlike_a_factory_reset)
 {
     struct fixture c;
     struct fixture_reply r;
     uint8_t id[16];
     uint64_t handle = 0;
     for (unsigned round = 0; round < 2; round++) {
-        const char *word = round == 0 ? KEYMGR_ZEROIZE_CONFIRM : KEYMGR_FACTORY_CONFIRM;
+        const char *confirmation = round == 0 ? KEYMGR_ZEROIZE_CONFIRM : KEYMGR_FACTORY_CONFIRM;
         fixture_must_found(&c);
         keymgr_test_policy(c.keymgr, POLICY_HSM_LUNA_LOCKOUT, 1);
         memcpy(id, c.status.core_id, 16);
@@ -480,7 +480,7 @@ Test(keymgr_roles, zeroize_wants_the_so_and_its_word_and_keeps_the_policies)
         const struct bytes bad[] = { bytes_of_text(round == 0 ? KEYMGR_FACTORY_CONFIRM : "") };
         fixture_ask(&c, CORE_ZEROIZE, handle, round, bad, 1, &r);
         cr_expect_eq(r.error, ERR_CONFIRM);
-        const struct bytes good[] = { bytes_of_text(word) };
+        const struct bytes good[] = { bytes_of_text(confirmation) };
         fixture_ask(&c, CORE_ZEROIZE, handle, round, good, 1, &r);
         cr_expect_eq(r.error, ERR_OK);
         cr_assert_eq(fixture_restart(&c), ERR_OK);
@@ -497,7 +497,7 @@ Test(keymgr_roles, zeroize_wants_the_so_and_its_word_and_keeps_the_policies)
     }
 }
 
-Test(keymgr_roles, ten_wrong_passwords_of_the_po_delay_or_as_the_model_zeroize_the_partition)
+Test(keymgr_roles, ten_wrong_po_passwords_delay_or_with_luna_lockout_zeroize_the_partition)
 {
     struct fixture c;
     uint64_t handle = 0;
@@ -520,7 +520,7 @@ Test(keymgr_roles, ten_wrong_passwords_of_the_po_delay_or_as_the_model_zeroize_t
     fixture_drop(&c);
 }
 
-Test(keymgr_roles, a_change_of_the_co_password_takes_on_every_member_that_hears_of_it)
+Test(keymgr_roles, a_co_password_change_applies_once_a_member_sees_the_new_record)
 {
     struct fixture a, b;
     uint64_t handle = 0;
@@ -568,7 +568,7 @@ static enum err reset_co(struct fixture *c, uint64_t handle, const char *pin)
     return r.error;
 }
 
-Test(keymgr_roles, the_po_resets_a_locked_co_only_where_policy_15_was_on_at_the_beginning)
+Test(keymgr_roles, the_po_resets_a_locked_co_only_if_policy_15_was_on_at_cluster_creation)
 {
     for (unsigned on = 0; on < 2; on++) {
         struct fixture c;
@@ -601,7 +601,7 @@ Test(keymgr_roles, the_po_resets_a_locked_co_only_where_policy_15_was_on_at_the_
     }
 }
 
-Test(keymgr_roles, a_po_whose_login_another_member_has_ended_resets_nobody)
+Test(keymgr_roles, a_po_login_that_another_member_ended_cannot_reset_the_co)
 {
     struct fixture a, b;
     uint64_t po = 0;
@@ -625,7 +625,7 @@ Test(keymgr_roles, a_po_whose_login_another_member_has_ended_resets_nobody)
 
 /* -- C_InitToken ------------------------------------------------------------------------------ */
 
-Test(keymgr_roles, a_token_begins_again_only_where_policy_51_lets_the_krso)
+Test(keymgr_roles, only_the_krso_reinitializes_a_token_and_only_with_policy_51)
 {
     for (unsigned reset = 0; reset < 2; reset++) {
         struct world w;

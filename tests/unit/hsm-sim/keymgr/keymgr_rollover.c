@@ -133,7 +133,7 @@ Test(keymgr_rollover, smk_rollover_matches_the_known_answers)
     cr_expect_str_eq(hex_from(bytes_of(out, ROLLOVER_CONFIRMATION), hex), KNOWN_CONFIRMATION);
 }
 
-Test(keymgr_rollover, no_switch_without_confirmations_and_no_way_back)
+Test(keymgr_rollover, the_smk_switch_needs_every_confirmation_and_cannot_be_undone)
 {
     uint8_t of_a[128], of_b[128];
     found();
@@ -163,7 +163,7 @@ Test(keymgr_rollover, no_switch_without_confirmations_and_no_way_back)
     cr_expect_eq(fixture_peer_unseal(&b, &a, bytes_of(of_a, 128)), ERR_REFUSED);
 }
 
-Test(keymgr_rollover, the_end_overwrites_both_state_slots)
+Test(keymgr_rollover, finishing_a_rollover_overwrites_both_state_slots)
 {
     static uint8_t slot[2][65536];
     uint64_t handle = 0;
@@ -182,7 +182,7 @@ Test(keymgr_rollover, the_end_overwrites_both_state_slots)
     }
 }
 
-Test(keymgr_rollover, resealing_revives_no_record_and_session_keys_last_twelve_hours)
+Test(keymgr_rollover, resealing_refuses_stale_records_and_session_keys_last_twelve_hours)
 {
     static struct keymgr_fixture_keyring kr, old, sibling;
     BUF_SCOPED size = { 0 };
@@ -220,7 +220,7 @@ Test(keymgr_rollover, resealing_revives_no_record_and_session_keys_last_twelve_h
     cr_expect(reseal(&kr) == ERR_OK && r.section[1].size == ID_SIZE);
 }
 
-Test(keymgr_rollover, a_daemon_starts_one_only_when_the_officers_schedule_is_due)
+Test(keymgr_rollover, the_daemon_can_start_a_rollover_only_when_the_schedule_is_due)
 {
     struct core_request q = { .command = CORE_ROLLOVER_START, .mechanism = ROLLOVER_SCHEDULED };
     found();

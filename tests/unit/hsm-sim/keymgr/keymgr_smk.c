@@ -33,7 +33,7 @@ static enum err backup(struct fixture *c, const char *label, uint8_t file[SMK_BA
 }
 
 /* The backup file and the secrets that an operator supplies to restore an SMK. */
-struct brought {
+struct restore_input {
     const uint8_t *file;
     size_t size;
     const char *domain, *co;
@@ -41,7 +41,7 @@ struct brought {
 
 static void ask_open(struct fixture *c,
                      const struct fixture *old,
-                     const struct brought *b,
+                     const struct restore_input *b,
                      struct fixture_reply *r)
 {
     struct fixture_envelope domain, co;
@@ -68,7 +68,7 @@ static void ask_open(struct fixture *c,
 static enum err open_it(struct fixture *c, const struct fixture *old, const uint8_t *file)
 {
     struct fixture_reply r;
-    const struct brought b = { file, SMK_BACKUP, FIXTURE_DOMAIN, FIXTURE_CO };
+    const struct restore_input b = { file, SMK_BACKUP, FIXTURE_DOMAIN, FIXTURE_CO };
     ask_open(c, old, &b, &r);
     return r.error;
 }
@@ -79,22 +79,22 @@ static void fresh_core(struct fixture *c)
     fixture_must_initialise(c);
 }
 
-Test(keymgr_smk, another_core_goes_on_with_the_data)
+Test(keymgr_smk, a_new_core_restores_the_smk_and_takes_over_the_cluster_data)
 {
     struct fixture old, c;
     struct keymgr_fixture_keyring demo;
     struct fixture_reply r;
     uint8_t file[SMK_BACKUP], ticket[264];
     uint64_t handle = 0;
-    struct smk_backup said;
+    struct smk_backup header;
     fixture_must_found(&old);
     fixture_must_keyring(&old, KEYMGR_IDENTITY_SINGLE, "a-password", &demo);
     cr_assert_eq(backup(&old, "safe", file), ERR_OK);
-    cr_assert_eq(smk_backup_read(bytes_of(file, sizeof file), &said), ERR_OK);
-    cr_expect_str_eq(said.label, "safe");
-    cr_expect_str_eq(said.cluster, "cluster");
+    cr_assert_eq(smk_backup_read(bytes_of(file, sizeof file), &header), ERR_OK);
+    cr_expect_str_eq(header.label, "safe");
+    cr_expect_str_eq(header.cluster, "cluster");
     fresh_core(&c);
-    const struct brought b = { file, sizeof file, FIXTURE_DOMAIN, FIXTURE_CO };
+    const struct restore_input b = { file, sizeof file, FIXTURE_DOMAIN, FIXTURE_CO };
     ask_open(&c, &old, &b, &r);
     cr_assert_eq(r.error, ERR_OK, "%s", err_name(r.error));
     fixture_status(&c);
@@ -119,7 +119,7 @@ Test(keymgr_smk, another_core_goes_on_with_the_data)
 }
 
 /* Simulates a power loss after the new membership list was stored but before the core restored. */
-Test(keymgr_smk, a_restore_that_was_cut_off_goes_on)
+Test(keymgr_smk, an_interrupted_smk_restore_can_be_repeated)
 {
     struct fixture old, c, other;
     struct fixture_reply r;
@@ -128,7 +128,7 @@ Test(keymgr_smk, a_restore_that_was_cut_off_goes_on)
     cr_assert_eq(backup(&old, "safe", file), ERR_OK);
     fresh_core(&c);
     fresh_core(&other);
-    const struct brought b = { file, sizeof file, FIXTURE_DOMAIN, FIXTURE_CO };
+    const struct restore_input b = { file, sizeof file, FIXTURE_DOMAIN, FIXTURE_CO };
     ask_open(&c, &old, &b, &r);
     cr_assert_eq(r.error, ERR_OK);
     const uint64_t first = r.number;
@@ -149,31 +149,31 @@ Test(keymgr_smk, a_restore_that_was_cut_off_goes_on)
 
 /* A client that pinned the old members accepts the new one, because the backup's key signs the
  * successor list. */
-Test(keymgr_smk, clients_are_reported_who_comes_after)
+Test(keymgr_smk, clients_learn_the_restored_core_from_a_signed_successor_list)
 {
     struct fixture old, c;
     struct fixture_reply r;
     uint8_t file[SMK_BACKUP];
     struct envelope_pinned pinned = { .lk_version = 0 };
-    struct smk_backup said;
+    struct smk_backup header;
     fixture_must_found(&old);
     cr_assert_eq(backup(&old, "safe", file), ERR_OK);
-    cr_assert_eq(smk_backup_read(bytes_of(file, sizeof file), &said), ERR_OK);
+    cr_assert_eq(smk_backup_read(bytes_of(file, sizeof file), &header), ERR_OK);
     fixture_ask(&old, CORE_CHALLENGE, 0, 0, NULL, 0, &r);
     cr_assert_eq(envelope_identities_decode(r.section[2], &pinned.identities), ERR_OK);
     cr_expect_eq(pinned.identities.count, 2u);
     fresh_core(&c);
-    const struct brought b = { file, sizeof file, FIXTURE_DOMAIN, FIXTURE_CO };
+    const struct restore_input b = { file, sizeof file, FIXTURE_DOMAIN, FIXTURE_CO };
     ask_open(&c, &old, &b, &r);
     cr_assert_eq(r.error, ERR_OK);
-    cr_expect_eq(envelope_successors_take(&pinned, said.cluster_id, r.section[1]), ERR_OK);
+    cr_expect_eq(envelope_successors_take(&pinned, header.cluster_id, r.section[1]), ERR_OK);
     cr_expect_neq(envelope_identities_find(&pinned.identities, c.status.core_id), NULL);
     cr_expect_eq(envelope_identities_find(&pinned.identities, old.status.core_id), NULL);
     fixture_drop(&c);
     fixture_drop(&old);
 }
 
-Test(keymgr_smk, each_secret_is_needed_and_named)
+Test(keymgr_smk, a_wrong_domain_secret_password_or_file_size_each_has_its_own_error)
 {
     struct fixture old, c;
     struct fixture_reply r;
@@ -182,7 +182,7 @@ Test(keymgr_smk, each_secret_is_needed_and_named)
     cr_assert_eq(backup(&old, "safe", file), ERR_OK);
     fresh_core(&c);
     const struct {
-        struct brought brought;
+        struct restore_input brought;
         enum err error;
     } rows[] = {
         { { file, SMK_BACKUP, "another-domain-secret", FIXTURE_CO }, ERR_KEY_AUTH },
@@ -203,7 +203,7 @@ Test(keymgr_smk, each_secret_is_needed_and_named)
     fixture_drop(&old);
 }
 
-Test(keymgr_smk, no_byte_may_change)
+Test(keymgr_smk, a_modified_smk_backup_is_refused)
 {
     struct fixture old, c;
     uint8_t file[SMK_BACKUP];
@@ -219,7 +219,7 @@ Test(keymgr_smk, no_byte_may_change)
     fixture_drop(&old);
 }
 
-Test(keymgr_smk, only_the_data_of_its_own_cluster)
+Test(keymgr_smk, an_smk_backup_is_refused_with_the_data_of_another_cluster)
 {
     struct fixture old, other, c;
     uint8_t file[SMK_BACKUP], theirs[SMK_BACKUP];
@@ -240,7 +240,7 @@ Test(keymgr_smk, only_the_data_of_its_own_cluster)
 }
 
 /* The backup predates the removal, but the supplied membership list records it. */
-Test(keymgr_smk, a_removed_core_stays_out)
+Test(keymgr_smk, a_removed_core_cannot_return_by_restoring_an_smk_backup)
 {
     struct fixture m1, m2;
     struct fixture_reply r;
@@ -264,7 +264,7 @@ Test(keymgr_smk, a_removed_core_stays_out)
     fixture_drop(&m1);
 }
 
-Test(keymgr_smk, a_backup_beside_a_recovery_key)
+Test(keymgr_smk, a_new_smk_backup_replaces_the_previous_one_but_not_the_recovery_key)
 {
     static const uint8_t holders[2][LIMIT_LABEL] = { "alice", "bob" };
     struct fixture c;

@@ -92,7 +92,7 @@ static void round_trip(unsigned floors, unsigned invites)
     free(back);
 }
 
-Test(keymgr_state, comes_back_as_it_was)
+Test(keymgr_state, the_core_state_survives_an_encoding_round_trip)
 {
     round_trip(0, 0);
     round_trip(3, 2);
@@ -100,7 +100,7 @@ Test(keymgr_state, comes_back_as_it_was)
 }
 
 /* `released` is the SHA-256 of the encoding that release 1 writes for this state. */
-Test(keymgr_state, a_state_of_release_1_opens_and_stays_readable_to_it)
+Test(keymgr_state, a_release_1_state_decodes_and_reencodes_unchanged)
 {
     static const char released[] =
         "2b6eeaa6758e0986a840004de465c4b3d110182964071a22cb91888176f98f87";
@@ -125,7 +125,7 @@ Test(keymgr_state, a_state_of_release_1_opens_and_stays_readable_to_it)
     free(back);
 }
 
-Test(keymgr_state, sections_change_the_form_only_while_they_exist)
+Test(keymgr_state, optional_sections_change_the_state_format_only_while_they_exist)
 {
     static const uint8_t tail[] = { 1, 0, 0, 0, 1, 3, 0, 0, 0, 'l', 'i', 'd' };
     struct keymgr_state *s = make_state(1, 1);
@@ -153,7 +153,7 @@ Test(keymgr_state, sections_change_the_form_only_while_they_exist)
     free(s);
 }
 
-Test(keymgr_state, no_shorter_or_longer_body_is_read)
+Test(keymgr_state, a_truncated_or_extended_state_is_refused)
 {
     struct keymgr_state *s = make_state(2, 2);
     struct keymgr_state *back = calloc(1, sizeof *back);
@@ -176,7 +176,7 @@ Test(keymgr_state, no_shorter_or_longer_body_is_read)
     free(back);
 }
 
-Test(keymgr_state, a_wild_body_is_read_within_its_bounds)
+Test(keymgr_state, decoding_a_corrupted_state_stays_within_bounds)
 {
     struct keymgr_state *s = make_state(2, 2);
     struct keymgr_state *back = calloc(1, sizeof *back);
@@ -196,7 +196,7 @@ Test(keymgr_state, a_wild_body_is_read_within_its_bounds)
     free(back);
 }
 
-Test(keymgr_state, the_oldest_idle_floor_makes_room)
+Test(keymgr_state, a_full_floor_table_evicts_the_oldest_idle_keyring_without_failures)
 {
     struct keymgr_state *s = make_state(LIMIT_KEYRING_FLOORS, 0);
     uint8_t id[ID_SIZE] = { 1 };

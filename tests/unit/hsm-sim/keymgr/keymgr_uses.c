@@ -138,7 +138,7 @@ static void close_world(void)
 
 #define BOTH ((unsigned)AUDIT_SUCCESS | AUDIT_FAILURE)
 
-Test(keymgr_uses, every_use_is_counted)
+Test(keymgr_uses, key_uses_are_logged_once_per_second_with_their_count)
 {
     open_world(AUDIT_USAGE | BOTH);
     sign(0, 0, 5);
@@ -154,7 +154,7 @@ Test(keymgr_uses, every_use_is_counted)
     close_world();
 }
 
-Test(keymgr_uses, a_first_use_is_reported_once_by_all_workers)
+Test(keymgr_uses, the_first_use_of_a_key_is_logged_once_across_all_workers)
 {
     open_world(AUDIT_FIRST | BOTH);
     sign(0, 0, 5);
@@ -167,7 +167,7 @@ Test(keymgr_uses, a_first_use_is_reported_once_by_all_workers)
     close_world();
 }
 
-Test(keymgr_uses, a_key_that_is_made_is_reported_before_its_answer)
+Test(keymgr_uses, a_worker_reports_a_key_generation_before_it_replies)
 {
     open_world(AUDIT_KEYMANAGE | BOTH);
     w.c.boot_ms += 2 * LIMIT_AUDIT_MS;
@@ -177,7 +177,7 @@ Test(keymgr_uses, a_key_that_is_made_is_reported_before_its_answer)
     close_world();
 }
 
-Test(keymgr_uses, nothing_is_reported_that_nobody_chose)
+Test(keymgr_uses, events_of_unselected_audit_classes_are_not_logged)
 {
     open_world(AUDIT_ACCESS | BOTH);
     sign(0, 0, 3);
@@ -187,7 +187,7 @@ Test(keymgr_uses, nothing_is_reported_that_nobody_chose)
     close_world();
 }
 
-Test(keymgr_uses, a_worker_that_ended_with_uses_in_hand_leaves_a_gap_that_shows)
+Test(keymgr_uses, a_worker_that_exits_with_unreported_uses_causes_a_gap_record)
 {
     open_world(AUDIT_USAGE | BOTH);
     sign(0, 0, 1);
@@ -202,7 +202,7 @@ Test(keymgr_uses, a_worker_that_ended_with_uses_in_hand_leaves_a_gap_that_shows)
     close_world();
 }
 
-Test(keymgr_uses, a_flood_of_refusals_is_few_records)
+Test(keymgr_uses, a_flood_of_refusals_is_merged_into_few_records)
 {
     struct audit_uses u = { 0 };
     struct audit_use use = { .command = CORE_SIGN, .result = ERR_REFUSED, .times = 1 };

@@ -52,15 +52,15 @@ static enum err load(const struct module_file *sent,
     return edit(CORE_MODULE_LOAD, in, 6);
 }
 
-static struct module_file decode(const char *text, struct buf *room)
+static struct module_file decode(const char *text, struct buf *storage)
 {
     struct module_file file;
-    cr_assert_eq(base64_to(text, strlen(text), room, LIMIT_MODULE_FILE), ERR_OK);
-    cr_assert_null(module_file_verify(buf_bytes(room), &file));
+    cr_assert_eq(base64_to(text, strlen(text), storage, LIMIT_MODULE_FILE), ERR_OK);
+    cr_assert_null(module_file_verify(buf_bytes(storage), &file));
     return file;
 }
 
-Test(module_registry, only_what_both_officers_named_is_loaded_and_never_an_older_version)
+Test(module_registry, loading_a_module_needs_po_and_krso_consent_and_refuses_downgrades)
 {
     BUF_SCOPED a = { 0 }, b = { 0 };
     fixture_must_found(&c);

@@ -106,7 +106,7 @@ Test(kat_aes, cbc)
 
 /* NIST's plaintexts are complete blocks, so padding only appends one block. hsm_mechanisms checks
  * that block's ciphertext against libcrypto. */
-Test(kat_aes, cbc_pad_begins_as_cbc)
+Test(kat_aes, cbc_pad_matches_cbc_up_to_the_padding_block)
 {
     static const char *const ends[] = { "CIPHERTEXT", NULL };
     unsigned count = 0;
@@ -211,7 +211,8 @@ Test(kat_aes, xts)
                 if (vectors_text(&v, "PT") == NULL || vectors_text(&v, "CT") == NULL) {
                     continue;
                 }
-                if (vectors_size(&v, "DataUnitLen") % 8 == 0) { /* skips lengths with a partial byte */
+                if (vectors_size(&v, "DataUnitLen") % 8 ==
+                    0) { /* skips lengths with a partial byte */
                     BUF_SCOPED key = blob_of(vectors_hex(&v, "Key"), SEAL_KEY_AES_XTS);
                     both(CKM_AES_XTS, &key, vectors_hex(&v, "i"), vectors_hex(&v, "PT"),
                          vectors_hex(&v, "CT"));
@@ -281,7 +282,7 @@ Test(kat_aes, gcm)
 
 /* The core generates a fresh IV and appends it after the tag. Decryption accepts the IV there or in
  * the mechanism parameter. */
-Test(kat_aes, gcm_iv_made_by_the_core)
+Test(kat_aes, gcm_without_an_iv_gets_a_fresh_one_from_the_core)
 {
     static const uint8_t key_bytes[32] = { 1 };
     BUF_SCOPED key = blob_of(bytes_of(key_bytes, 32), SEAL_KEY_AES);
@@ -452,17 +453,19 @@ static enum err wrap(struct mech *m,
                      struct bytes in,
                      struct bytes *out)
 {
-    static uint8_t room[8192];
+    static uint8_t buffer[8192];
     const struct key_info info = { .class = SEAL_CLASS_SECRET,
                                    .type = SEAL_KEY_AES,
                                    .bits = (uint16_t)(8 * key.size),
                                    .material = key };
-    struct mech_call c = {
-        .row = mech_find(mechanism), .key = &info, .data = in, .out = room, .capacity = sizeof room
-    };
-    memset(room, 0xee, sizeof room);
+    struct mech_call c = { .row = mech_find(mechanism),
+                           .key = &info,
+                           .data = in,
+                           .out = buffer,
+                           .capacity = sizeof buffer };
+    memset(buffer, 0xee, sizeof buffer);
     enum err e = mech_run(m, op, &c);
-    *out = bytes_of(room, c.size);
+    *out = bytes_of(buffer, c.size);
     return e;
 }
 
@@ -508,7 +511,7 @@ Test(kat_aes, key_wrap)
 }
 
 /* Attack 4: decrypting with a key wrap mechanism would reveal wrapped keys. */
-Test(kat_aes, key_wrap_is_no_cipher)
+Test(kat_aes, key_wrap_mechanisms_cannot_encrypt_or_decrypt_data)
 {
     static const uint8_t key_bytes[16] = { 1 };
     BUF_SCOPED key = blob_of(bytes_of(key_bytes, 16), SEAL_KEY_AES);

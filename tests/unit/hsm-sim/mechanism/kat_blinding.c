@@ -58,7 +58,7 @@ static void input(unsigned i, uint8_t out[K])
     }
 }
 
-Test(kat_blinding, results_are_those_of_plain_rsa)
+Test(kat_blinding, blinded_results_match_plain_rsa)
 {
     uint8_t number[K], signature[K], plain[K];
     for (unsigned i = 0; i < USES; i++) {
@@ -70,14 +70,14 @@ Test(kat_blinding, results_are_those_of_plain_rsa)
     }
 }
 
-Test(kat_blinding, the_modulus_is_refused_and_not_reduced)
+Test(kat_blinding, an_input_equal_to_the_modulus_is_refused_and_not_reduced)
 {
     uint8_t out[K];
     cr_expect_eq(fastkey_rsa_private(b, &key, selftest_rsa, out), ERR_DATA_INVALID);
     cr_expect_eq(fastkey_rsa_decrypt(b, &key, selftest_rsa, out), ERR_DATA_INVALID);
 }
 
-Test(kat_blinding, no_factor_repeats)
+Test(kat_blinding, no_blinding_factor_is_used_twice)
 {
     static uint8_t seen[USES][K], inverse[K];
     input(1, seen[0]);

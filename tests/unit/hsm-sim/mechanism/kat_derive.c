@@ -84,7 +84,7 @@ static void hmac_is(const struct hash *h, struct bytes key, struct bytes text, s
                  ERR_SIGNATURE_INVALID);
 }
 
-Test(kat_derive, hmac_of_the_rfcs)
+Test(kat_derive, hmac_matches_the_rfc_vectors)
 {
     static const char *const ends[] = { "MD", NULL };
     static const char *const files[] = { "HMAC/rfc-2202-sha1.txt", "HMAC/rfc-4231-sha224.txt",
@@ -110,7 +110,7 @@ static struct bytes hmac_by(const char *md, struct bytes key, struct bytes text,
     return bytes_of(out, size);
 }
 
-Test(kat_derive, hmac_is_libcryptos)
+Test(kat_derive, hmac_matches_libcrypto)
 {
     uint8_t key[200], text[300], mac[64];
     for (unsigned i = 0; i < sizeof text; i++) {
@@ -125,7 +125,7 @@ Test(kat_derive, hmac_is_libcryptos)
     }
 }
 
-Test(kat_derive, hmac_general_bounds_its_size)
+Test(kat_derive, hmac_general_refuses_mac_lengths_out_of_range)
 {
     const struct key_info info = secret_of(bytes_of("0123456789abcdef", 16), SEAL_KEY_GENERIC);
     BUF_SCOPED blob = worker_fixture_seal(&fixture, &info);
@@ -152,7 +152,7 @@ Test(kat_derive, hmac_general_bounds_its_size)
 
 /* -- derivations ----------------------------------------------------------------------------- */
 
-static uint8_t room[1024];
+static uint8_t buffer[1024];
 
 static enum err derive(uint64_t mechanism,
                        const struct key_info *key,
@@ -164,11 +164,11 @@ static enum err derive(uint64_t mechanism,
                            .key = key,
                            .parameter = p,
                            .wanted = wanted,
-                           .out = room,
-                           .capacity = sizeof room };
-    memset(room, 0xee, sizeof room);
+                           .out = buffer,
+                           .capacity = sizeof buffer };
+    memset(buffer, 0xee, sizeof buffer);
     enum err e = mech_run(&m, MECH_DERIVE, &c);
-    *out = bytes_of(room, c.size);
+    *out = bytes_of(buffer, c.size);
     return e;
 }
 
@@ -206,14 +206,14 @@ static unsigned hkdf_file(const char *path, uint64_t hash)
     return count;
 }
 
-Test(kat_derive, hkdf_of_rfc5869)
+Test(kat_derive, hkdf_matches_rfc5869)
 {
     cr_assert_eq(hkdf_file("KDF/rfc-5869-HKDF-SHA256.txt", CKM_SHA256), 3);
     cr_assert_geq(hkdf_file("KDF/rfc-5869-HKDF-SHA1.txt", CKM_SHA_1), 3);
 }
 
 /* Computes the reference as in RFC 5869, 2.3: T(i) = HMAC(PRK, T(i-1) | info | i). */
-Test(kat_derive, hkdf_is_its_definition)
+Test(kat_derive, hkdf_matches_a_reference_implementation)
 {
     uint8_t prk[64], expected[256], in[64 + 5 + 1], mac[64];
     const struct key_info ikm =
@@ -272,7 +272,7 @@ static uint64_t prf_of(const char *name)
     return 0;
 }
 
-Test(kat_derive, counter_kdf_of_nist)
+Test(kat_derive, counter_kdf_matches_the_nist_vectors)
 {
     static const char *const ends[] = { "KO", NULL };
     unsigned count = 0, seen = 0;
@@ -304,7 +304,7 @@ Test(kat_derive, counter_kdf_of_nist)
 }
 
 /* Computes the reference as in SP 800-108, 4.2: K(i) = HMAC(K, K(i-1) | i | fixed | L). */
-Test(kat_derive, feedback_kdf_is_its_definition)
+Test(kat_derive, feedback_kdf_matches_a_reference_implementation)
 {
     const struct key_info key =
         secret_of(bytes_of("a key of some thirty bytes......", 32), SEAL_KEY_GENERIC);
@@ -346,7 +346,7 @@ Test(kat_derive, feedback_kdf_is_its_definition)
 }
 
 /* Attack 21: a short derived secret could be found by exhaustive search. */
-Test(kat_derive, what_no_derivation_gives)
+Test(kat_derive, derivation_refuses_invalid_output_sizes_and_parameters)
 {
     const struct key_info key =
         secret_of(bytes_of("a key of some thirty bytes......", 32), SEAL_KEY_GENERIC);
@@ -408,7 +408,7 @@ static struct buf ecdh(uint64_t kdf, struct bytes shared, struct bytes point)
     return b;
 }
 
-Test(kat_derive, x963_of_nist)
+Test(kat_derive, x963_kdf_matches_the_nist_vectors)
 {
     static const char *const ends[] = { "key_data", NULL };
     unsigned count = 0;
@@ -421,15 +421,15 @@ Test(kat_derive, x963_of_nist)
         }
         const struct mechanism_ecdh p = { (uint32_t)hashes[i].kdf, vectors_hex(&v, "SharedInfo"),
                                           none };
-        struct mech_call c = { .wanted = wanted.size, .out = room, .capacity = sizeof room };
+        struct mech_call c = { .wanted = wanted.size, .out = buffer, .capacity = sizeof buffer };
         cr_assert_eq(mech_x963(&m, &c, vectors_hex(&v, "Z"), &p), ERR_OK);
-        cr_assert(bytes_equal(bytes_of(room, c.size), wanted), "%s, line %u", v.section, v.line);
+        cr_assert(bytes_equal(bytes_of(buffer, c.size), wanted), "%s, line %u", v.section, v.line);
     }
     vectors_close(&v);
     cr_expect_eq(count, 100);
 }
 
-Test(kat_derive, x963_is_its_definition)
+Test(kat_derive, x963_kdf_matches_a_reference_implementation)
 {
     uint8_t material[2][FASTKEY_EC_MATERIAL], z[66], expected[256], in[66 + 4 + 6];
     struct bytes out;

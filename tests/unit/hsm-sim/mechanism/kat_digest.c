@@ -42,7 +42,7 @@ static const struct hash {
 };
 #define HASHES (sizeof hashes / sizeof hashes[0])
 
-static void module_says(const struct hash *h, struct bytes text, struct bytes wanted)
+static void check_module_digest(const struct hash *h, struct bytes text, struct bytes wanted)
 {
     uint8_t out[64];
     enum digest_kind kind = DIGEST_KINDS;
@@ -67,11 +67,11 @@ static struct buf ask(const struct hash *h, unsigned number, struct bytes text, 
     return worker_fixture_take(&fixture, 0);
 }
 
-static void worker_says(const struct hash *h, struct bytes text, struct bytes wanted)
+static void check_worker_digest(const struct hash *h, struct bytes text, struct bytes wanted)
 {
     const size_t half = text.size / 2;
-    BUF_SCOPED whole = ask(h, WORKER_DIGEST_END, text, bytes_of(NULL, 0));
-    cr_assert(bytes_equal(buf_bytes(&whole), wanted), "%s, %zu bytes", h->file, text.size);
+    BUF_SCOPED one_shot = ask(h, WORKER_DIGEST_END, text, bytes_of(NULL, 0));
+    cr_assert(bytes_equal(buf_bytes(&one_shot), wanted), "%s, %zu bytes", h->file, text.size);
     if (h->parts && half > 0) {
         BUF_SCOPED state = ask(h, WORKER_DIGEST_ON, bytes_of(text.data, half), bytes_of(NULL, 0));
         BUF_SCOPED rest = ask(h, WORKER_DIGEST_END, bytes_of(text.data + half, text.size - half),
@@ -92,16 +92,16 @@ static unsigned compare(const struct hash *h, const char *which)
         const struct bytes text =
             bytes_of(vectors_hex(&v, "Msg").data, vectors_size(&v, "Len") / 8);
         const struct bytes wanted = vectors_hex(&v, "MD");
-        module_says(h, text, wanted);
+        check_module_digest(h, text, wanted);
         if (h->worker) {
-            worker_says(h, text, wanted);
+            check_worker_digest(h, text, wanted);
         }
     }
     vectors_close(&v);
     return count;
 }
 
-Test(kat_digest, messages_of_nist)
+Test(kat_digest, every_digest_matches_the_nist_vectors)
 {
     for (size_t i = 0; i < HASHES; i++) {
         cr_expect_gt(compare(&hashes[i], "ShortMsg"), 60, "%s", hashes[i].file);

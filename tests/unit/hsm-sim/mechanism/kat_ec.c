@@ -67,19 +67,19 @@ static unsigned curve_named(const char *name)
     return 0;
 }
 
-static struct bytes joined(struct bytes a, struct bytes b, const char *head, uint8_t *room)
+static struct bytes joined(struct bytes a, struct bytes b, const char *head, uint8_t *buffer)
 {
     size_t n = strlen(head);
-    memcpy(room, head, n);
-    memcpy(room + n, a.data, a.size);
-    memcpy(room + n + a.size, b.data, b.size);
-    return bytes_of(room, n + a.size + b.size);
+    memcpy(buffer, head, n);
+    memcpy(buffer + n, a.data, a.size);
+    memcpy(buffer + n + a.size, b.data, b.size);
+    return bytes_of(buffer, n + a.size + b.size);
 }
 
 /* Builds the uncompressed point 04 | X | Y from the named fields of the current vector. */
-static struct bytes point_of(const char *x, const char *y, size_t n, uint8_t room[133])
+static struct bytes point_of(const char *x, const char *y, size_t n, uint8_t buffer[133])
 {
-    return joined(vectors_number(&v, x, n), vectors_number(&v, y, n), "\x04", room);
+    return joined(vectors_number(&v, x, n), vectors_number(&v, y, n), "\x04", buffer);
 }
 
 static struct buf public_blob(unsigned type, unsigned curve, struct bytes point)
@@ -143,14 +143,14 @@ static unsigned ecdsa_file(const char *path, bool verdicts)
     return count;
 }
 
-Test(kat_ec, ecdsa_verdicts_of_nist)
+Test(kat_ec, ecdsa_verification_matches_the_nist_vectors)
 {
     cr_assert_geq(ecdsa_file("asymmetric/ECDSA/FIPS_186-3/SigVer.rsp", true), 200);
     cr_assert_geq(ecdsa_file("asymmetric/ECDSA/FIPS_186-3/SigGen.rsp", false), 150);
     cr_assert_geq(ecdsa_file("asymmetric/ECDSA/SECP256K1/SigGen.txt", false), 20);
 }
 
-static EVP_PKEY *libcryptos(unsigned curve, struct bytes point)
+static EVP_PKEY *libcrypto_key(unsigned curve, struct bytes point)
 {
     OSSL_PARAM_BLD *build = OSSL_PARAM_BLD_new();
     EVP_PKEY *key = NULL;
@@ -187,7 +187,7 @@ static bool libcrypto_verifies(EVP_PKEY *key, const char *md, struct bytes text,
 
 /* Covers every curve, every hash that may sign, and the raw mechanism. Attack 42: consecutive
  * signatures of one message must not share r. */
-Test(kat_ec, ecdsa_signatures_are_libcryptos)
+Test(kat_ec, libcrypto_verifies_our_ecdsa_signatures)
 {
     struct bytes text = bytes_of_text("what is to be signed");
     for (unsigned c = 0; c < CURVES_; c++) {
@@ -196,7 +196,7 @@ Test(kat_ec, ecdsa_signatures_are_libcryptos)
         cr_assert_eq(fastkey_ec_generate(m.ec, curves[c].number, material), ERR_OK);
         struct bytes point = bytes_of(material + n, 2 * n + 1);
         BUF_SCOPED key = private_blob(SEAL_KEY_EC, curves[c].number, bytes_of(material, 3 * n + 1));
-        EVP_PKEY *other = libcryptos(curves[c].number, point);
+        EVP_PKEY *other = libcrypto_key(curves[c].number, point);
         for (unsigned h = 1; h < HASHES; h++) {
             for (unsigned raw = 0; raw < 2; raw++) {
                 size_t size = 0;
@@ -222,7 +222,7 @@ Test(kat_ec, ecdsa_signatures_are_libcryptos)
 }
 
 /* With policy 54 on, the core verifies each signature before returning it. */
-Test(kat_ec, ecdsa_checked_before_release)
+Test(kat_ec, ecdsa_signing_works_with_verify_after_sign)
 {
     fixture.keyring_policy.value[POLICY_CHECK_ECDSA] = 1;
     struct buf blob[2] = { { 0 } }, a[2] = { { 0 } };
@@ -239,7 +239,7 @@ Test(kat_ec, ecdsa_checked_before_release)
 }
 
 /* Simulates a fault with a public point that does not match the private scalar. */
-Test(kat_ec, ecdsa_of_a_broken_key_stays_inside)
+Test(kat_ec, an_ecdsa_signature_that_fails_its_check_is_withheld)
 {
     uint8_t material[FASTKEY_EC_MATERIAL], other[FASTKEY_EC_MATERIAL];
     fixture.keyring_policy.value[POLICY_CHECK_ECDSA] = 1;
@@ -262,7 +262,7 @@ Test(kat_ec, ecdsa_of_a_broken_key_stays_inside)
 
 /* -- points and pairs (attacks 37, 38) --------------------------------------------------------- */
 
-Test(kat_ec, public_keys_are_validated_as_nist_says)
+Test(kat_ec, public_key_validation_matches_the_nist_vectors)
 {
     static const char *const ends[] = { "Result", NULL };
     unsigned count = 0, bad = 0;
@@ -291,7 +291,7 @@ Test(kat_ec, public_keys_are_validated_as_nist_says)
     cr_assert(count >= 30 && bad >= 15, "%u %u", count, bad);
 }
 
-Test(kat_ec, public_keys_of_private_ones)
+Test(kat_ec, public_keys_computed_from_private_keys_match_the_nist_vectors)
 {
     static const char *const ends[] = { "Qy", NULL };
     unsigned count = 0;
@@ -313,7 +313,7 @@ Test(kat_ec, public_keys_of_private_ones)
     cr_assert_eq(count, 30, "%u", count);
 }
 
-static uint8_t room[1024];
+static uint8_t buffer[1024];
 
 static enum err derive_by(uint64_t mechanism,
                           const struct key_info *key,
@@ -326,11 +326,11 @@ static enum err derive_by(uint64_t mechanism,
     struct mech_call c = { .row = mech_find(mechanism),
                            .key = key,
                            .parameter = buf_bytes(&p),
-                           .out = room,
-                           .capacity = sizeof room };
-    memset(room, 0xee, sizeof room);
+                           .out = buffer,
+                           .capacity = sizeof buffer };
+    memset(buffer, 0xee, sizeof buffer);
     enum err e = mech_run(&m, MECH_DERIVE, &c);
-    *out = bytes_of(room, c.size);
+    *out = bytes_of(buffer, c.size);
     return e;
 }
 
@@ -408,7 +408,7 @@ static unsigned kas_file(const char *path)
     return count;
 }
 
-Test(kat_ec, ecdh_of_nist)
+Test(kat_ec, ecdh_matches_the_nist_vectors)
 {
     cr_assert_geq(kas_file("asymmetric/ECDH/KASValidityTest_ECCStaticUnified_NOKC_ZZOnly_init.fax"),
                   90);
@@ -416,7 +416,7 @@ Test(kat_ec, ecdh_of_nist)
                   90);
 }
 
-Test(kat_ec, ecdh_of_rfc7027)
+Test(kat_ec, ecdh_matches_rfc7027)
 {
     static const char *const ends[] = { "y_Z", NULL };
     unsigned count = 0;
@@ -443,7 +443,7 @@ Test(kat_ec, ecdh_of_rfc7027)
 }
 
 /* Covers every curve, with raw and DER-wrapped points. Invalid points are attack 37. */
-Test(kat_ec, ecdh_both_sides_and_bad_points)
+Test(kat_ec, ecdh_agrees_on_both_sides_and_refuses_invalid_points)
 {
     for (unsigned c = 0; c < CURVES_; c++) {
         size_t n = seal_curve_private_size(curves[c].number), m1 = 2 * n + 1;
@@ -517,7 +517,7 @@ static void ed_is(
                  ERR_SIGNATURE_LENGTH);
 }
 
-Test(kat_ec, ed25519_of_its_authors)
+Test(kat_ec, ed25519_matches_the_reference_vectors)
 {
     /* Each line is "seed | public : public : message : signature | message :" in hex. */
     FILE *f = fopen(
@@ -550,7 +550,7 @@ Test(kat_ec, ed25519_of_its_authors)
     cr_assert_eq(count, 1024);
 }
 
-Test(kat_ec, ed448_of_rfc8032)
+Test(kat_ec, ed448_matches_rfc8032)
 {
     static const char *const ends[] = { "SIGNATURE", NULL };
     unsigned count = 0;
@@ -591,14 +591,14 @@ static unsigned x_file(const char *path, unsigned curve)
     return count;
 }
 
-Test(kat_ec, x25519_and_x448_of_rfc7748)
+Test(kat_ec, x25519_and_x448_match_rfc7748)
 {
     cr_assert_geq(x_file("asymmetric/X25519/rfc7748.txt", SEAL_CURVE_X25519), 3);
     cr_assert_geq(x_file("asymmetric/X448/rfc7748.txt", SEAL_CURVE_X448), 3);
 }
 
 /* Points of small order give an all-zero shared secret (RFC 7748, section 6). */
-Test(kat_ec, x_points_of_small_order_are_refused)
+Test(kat_ec, x25519_and_x448_refuse_points_of_small_order)
 {
     static const unsigned both[] = { SEAL_CURVE_X25519, SEAL_CURVE_X448 };
     for (unsigned i = 0; i < 2; i++) {

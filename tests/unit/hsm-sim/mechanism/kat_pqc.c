@@ -38,7 +38,7 @@ static struct buf imported(unsigned type, struct bytes material)
     return blob;
 }
 
-Test(kat_pqc, ml_dsa_of_its_authors)
+Test(kat_pqc, ml_dsa_matches_the_reference_vectors)
 {
     static const char *const ends[] = { "signature", "secret", NULL };
     unsigned count = 0;
@@ -58,7 +58,7 @@ Test(kat_pqc, ml_dsa_of_its_authors)
     vectors_close(&v);
 }
 
-Test(kat_pqc, ml_kem_of_its_authors)
+Test(kat_pqc, ml_kem_matches_the_reference_vectors)
 {
     static const char *const ends[] = { "secret", NULL };
     unsigned count = 0;
@@ -79,7 +79,7 @@ Test(kat_pqc, ml_kem_of_its_authors)
 }
 
 /* An SLH-DSA private key contains its public key, and is refused if the two do not match. */
-Test(kat_pqc, slh_dsa_keys_of_nist)
+Test(kat_pqc, slh_dsa_keys_match_the_nist_vectors)
 {
     static const char *const ends[] = { "whole", NULL };
     unsigned count = 0;
@@ -187,8 +187,8 @@ static void expect_hashed(const struct pqc_row *row, unsigned of)
     for (unsigned i = 0; i < sizeof hashes / sizeof hashes[0]; i++) {
         BUF_SCOPED text = prehashed(hashes[i].name, hashes[i].arc, hashes[i].size);
         BUF_SCOPED q = { 0 };
-        const struct mechanism_hash_signing said = { .context = bytes_of_text(CONTEXT),
-                                                     .hash = hashes[i].digest };
+        const struct mechanism_hash_signing parameter = { .context = bytes_of_text(CONTEXT),
+                                                          .hash = hashes[i].digest };
         cr_assert_eq(worker_fixture_operate(&fixture, CORE_SIGN, hashes[i].mechanism[of], &blob[1],
                                             buf_bytes(&p), bytes_of_text(TEXT), none),
                      ERR_OK, "%s", hashes[i].name);
@@ -197,7 +197,7 @@ static void expect_hashed(const struct pqc_row *row, unsigned of)
         BUF_SCOPED signature = worker_fixture_take(&fixture, 0);
         const struct bytes digest =
             bytes_of(text.data + text.size - hashes[i].size, hashes[i].size);
-        cr_assert_eq(mechanism_hash_signing_append(&q, &said), ERR_OK);
+        cr_assert_eq(mechanism_hash_signing_append(&q, &parameter), ERR_OK);
         cr_expect_eq(worker_fixture_operate(&fixture, CORE_VERIFY,
                                             of == 0 ? CKM_HASH_ML_DSA : CKM_HASH_SLH_DSA, &blob[0],
                                             buf_bytes(&q), digest, buf_bytes(&signature)),
@@ -208,14 +208,14 @@ static void expect_hashed(const struct pqc_row *row, unsigned of)
     worker_fixture_drop(a, 2);
 }
 
-Test(kat_pqc, hashed_forms_are_their_definition)
+Test(kat_pqc, prehashed_signatures_follow_fips_204_and_205)
 {
     NEEDS_OPENSSL_3_5
     expect_hashed(pqc_find(CKK_ML_DSA, CKP_ML_DSA_87), 0);
     expect_hashed(pqc_find(CKK_SLH_DSA, CKP_SLH_DSA_SHA2_128F), 1);
 }
 
-Test(kat_pqc, slh_dsa_signatures_are_libcryptos)
+Test(kat_pqc, libcrypto_verifies_our_slh_dsa_signatures)
 {
     static const unsigned sets[] = { CKP_SLH_DSA_SHA2_128F, CKP_SLH_DSA_SHAKE_192F,
                                      CKP_SLH_DSA_SHA2_256F };

@@ -79,12 +79,12 @@ static unsigned bits_of(struct bytes n)
 
 static struct buf public_key(const char *n_name, const char *e_name)
 {
-    static uint8_t room[FASTKEY_RSA_BYTES + 8];
+    static uint8_t buffer[FASTKEY_RSA_BYTES + 8];
     unsigned bits = bits_of(vectors_hex(&v, n_name));
     size_t k = (bits + 7) / 8;
-    memcpy(room, vectors_number(&v, n_name, k).data, k);
-    memcpy(room + k, vectors_number(&v, e_name, 8).data, 8);
-    const struct key_info info = rsa_info(SEAL_CLASS_PUBLIC, bits, bytes_of(room, k + 8));
+    memcpy(buffer, vectors_number(&v, n_name, k).data, k);
+    memcpy(buffer + k, vectors_number(&v, e_name, 8).data, 8);
+    const struct key_info info = rsa_info(SEAL_CLASS_PUBLIC, bits, bytes_of(buffer, k + 8));
     return worker_fixture_seal(&fixture, &info);
 }
 
@@ -92,8 +92,8 @@ static struct buf public_key(const char *n_name, const char *e_name)
 static struct buf private_key(
     const char *n_name, const char *e_name, const char *d, const char *p, const char *q)
 {
-    static uint8_t room[FASTKEY_RSA_MATERIAL];
-    uint8_t *at = room;
+    static uint8_t buffer[FASTKEY_RSA_MATERIAL];
+    uint8_t *at = buffer;
     unsigned bits = bits_of(vectors_hex(&v, n_name));
     size_t k = (bits + 7) / 8, h = (bits + 15) / 16;
     const struct {
@@ -124,7 +124,7 @@ static struct buf private_key(
     BN_free(t);
     BN_CTX_free(ctx);
     const struct key_info info =
-        rsa_info(SEAL_CLASS_PRIVATE, bits, bytes_of(room, (size_t)(at - room)));
+        rsa_info(SEAL_CLASS_PRIVATE, bits, bytes_of(buffer, (size_t)(at - buffer)));
     return worker_fixture_seal(&fixture, &info);
 }
 
@@ -173,18 +173,18 @@ static unsigned verdict_file(const char *path, bool is_pss)
     return count;
 }
 
-Test(kat_rsa, pkcs_verdicts_of_nist)
+Test(kat_rsa, pkcs1_signatures_match_the_nist_vectors)
 {
     cr_assert_eq(verdict_file("asymmetric/RSA/FIPS_186-2/SigVer15_186-3.rsp", false), 450);
 }
 
-Test(kat_rsa, pss_verdicts_of_nist)
+Test(kat_rsa, pss_verification_matches_the_nist_vectors)
 {
     cr_assert_eq(verdict_file("asymmetric/RSA/FIPS_186-2/SigVerPSS_186-3.rsp", true), 450);
 }
 
 /* Attack 47: these signatures have padding errors that a lenient parser would accept. */
-Test(kat_rsa, pkcs_padding_that_is_not_right)
+Test(kat_rsa, pkcs1_signatures_with_invalid_padding_are_refused)
 {
     static const char *const ends[] = { "Result", NULL };
     unsigned count = 0, wrong = 0;
@@ -214,7 +214,7 @@ static void pair(unsigned bits)
                  ERR_OK);
 }
 
-static EVP_PKEY *libcryptos(void)
+static EVP_PKEY *libcrypto_key(void)
 {
     OSSL_PARAM_BLD *build = OSSL_PARAM_BLD_new();
     struct bytes n, e;
@@ -252,12 +252,12 @@ static bool libcrypto_verifies(
 }
 
 /* Covers three key sizes and every hash but SHA-1, with PKCS#1 v1.5, PSS, and PSS on a digest. */
-Test(kat_rsa, signatures_are_libcryptos)
+Test(kat_rsa, libcrypto_verifies_our_rsa_signatures)
 {
     struct bytes text = bytes_of_text("what is to be signed");
     for (unsigned s = 0; s < 3; s++) {
         pair(sizes[s]);
-        EVP_PKEY *key = libcryptos();
+        EVP_PKEY *key = libcrypto_key();
         for (unsigned i = 1; i < HASHES; i++) {
             BUF_SCOPED p = pss(hashes[i].mechanism, hashes[i].mgf, hashes[i].size);
             uint8_t digest[64];
@@ -353,10 +353,10 @@ static EVP_PKEY_CTX *encryptor(EVP_PKEY *key, int padding)
     return ctx;
 }
 
-Test(kat_rsa, pkcs_and_raw_are_libcryptos)
+Test(kat_rsa, pkcs1_and_raw_encryption_interoperate_with_libcrypto)
 {
     pair(2048);
-    EVP_PKEY *key = libcryptos();
+    EVP_PKEY *key = libcrypto_key();
     uint8_t text[256] = { 0 }, out[256];
     memset(text + 1, 0x5a, 255);
     const struct {
@@ -396,12 +396,12 @@ Test(kat_rsa, pkcs_and_raw_are_libcryptos)
 }
 
 /* Also checks that an empty input and an input greater than the modulus are refused. */
-Test(kat_rsa, raw_signatures_and_their_policy)
+Test(kat_rsa, raw_rsa_signing_round_trips_and_requires_policy_18)
 {
     pair(2048);
-    uint8_t rollback[256];
+    uint8_t too_large[256];
     struct bytes in = bytes_of_text("a number");
-    memset(rollback, 0xff, sizeof rollback);
+    memset(too_large, 0xff, sizeof too_large);
     cr_assert_eq(
         worker_fixture_operate(&fixture, CORE_SIGN, CKM_RSA_X_509, &blob[1], none, in, none),
         ERR_OK);
@@ -417,7 +417,7 @@ Test(kat_rsa, raw_signatures_and_their_policy)
                  ERR_OK);
     cr_expect(bytes_equal(bytes_of(fixture.reply.section[0].data + 248, 8), in));
     cr_expect_eq(worker_fixture_operate(&fixture, CORE_SIGN, CKM_RSA_X_509, &blob[1], none,
-                                        bytes_of(rollback, 256), none),
+                                        bytes_of(too_large, 256), none),
                  ERR_DATA_INVALID);
     cr_expect_eq(
         worker_fixture_operate(&fixture, CORE_SIGN, CKM_RSA_X_509, &blob[1], none, none, none),
@@ -452,7 +452,7 @@ Test(kat_rsa, pkcs_decryption_vectors)
 }
 
 /* Attack 33: a badly padded ciphertext yields a deterministic synthetic message, not an error. */
-Test(kat_rsa, implicit_rejection_is_the_drafts)
+Test(kat_rsa, implicit_rejection_matches_the_draft_vectors)
 {
     static const char *const ends[] = { "M", NULL };
     unsigned count = 0;
@@ -472,7 +472,7 @@ Test(kat_rsa, implicit_rejection_is_the_drafts)
 }
 
 /* Only a wrong length or a value above the modulus may cause an error. */
-Test(kat_rsa, mauled_ciphertexts_have_one_answer)
+Test(kat_rsa, modified_pkcs1_ciphertexts_reveal_no_padding_error)
 {
     static const char *const ends[] = { "M", NULL };
     uint8_t c[256];

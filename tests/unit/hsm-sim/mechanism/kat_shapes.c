@@ -52,7 +52,7 @@ static enum err agree(struct mech *m, const uint8_t *material, const uint8_t *po
     return mech_run(m, MECH_DERIVE, &c);
 }
 
-Test(kat_shapes, ecdh_with_a_point_of_another_curve)
+Test(kat_shapes, ecdh_refuses_points_of_other_curves_and_in_other_encodings)
 {
     static const unsigned others[] = { SEAL_CURVE_SECP256K1, SEAL_CURVE_BRAINPOOL256,
                                        SEAL_CURVE_P384 };
@@ -85,7 +85,7 @@ static enum err verify(uint64_t mechanism, struct bytes parameter, struct bytes 
                                   signature);
 }
 
-static void expect_none(const uint8_t *signature, size_t size, const char *what)
+static void expect_refused(const uint8_t *signature, size_t size, const char *what)
 {
     const enum err e = verify(CKM_ECDSA_SHA256, none, bytes_of(signature, size));
     cr_expect(e == ERR_SIGNATURE_INVALID || e == ERR_SIGNATURE_LENGTH, "%s: %s", what, err_name(e));
@@ -93,7 +93,7 @@ static void expect_none(const uint8_t *signature, size_t size, const char *what)
 
 /* A PKCS#11 signature is r and s, each exactly as long as the group order. DER, BER and padded
  * encodings must be refused. */
-Test(kat_shapes, ecdsa_signatures_of_other_forms)
+Test(kat_shapes, ecdsa_verification_refuses_other_encodings_and_out_of_range_values)
 {
     static const char order[] = "ffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551";
     uint8_t good[64], other[80] = { 0 };
@@ -108,22 +108,22 @@ Test(kat_shapes, ecdsa_signatures_of_other_forms)
     memcpy(other + 4, good, 32);
     memcpy(other + 36, (uint8_t[]){ 2, 0x20 }, 2);
     memcpy(other + 38, good + 32, 32);
-    expect_none(other, 70, "DER");
+    expect_refused(other, 70, "DER");
     memcpy(other, (uint8_t[]){ 0x30, 0x80 }, 2);
-    expect_none(other, 72, "BER without a length");
+    expect_refused(other, 72, "BER without a length");
     memset(other, 0, sizeof other);
     memcpy(other + 1, good, 32);
     memcpy(other + 34, good + 32, 32);
-    expect_none(other, 66, "a zero before each number");
+    expect_refused(other, 66, "a zero before each number");
     memcpy(other, good, 64);
     other[64] = 0;
-    expect_none(other, 65, "a byte behind");
-    expect_none(other, 0, "nothing");
+    expect_refused(other, 65, "a byte behind");
+    expect_refused(other, 0, "nothing");
     memset(other, 0, 32);
-    expect_none(other, 64, "r = 0");
+    expect_refused(other, 64, "r = 0");
     cr_assert_eq(BN_hex2bn(&n, order), 64);
     cr_assert_eq(BN_bn2binpad(n, other, 32), 32);
-    expect_none(other, 64, "r = n");
+    expect_refused(other, 64, "r = n");
     memcpy(other, good, 32);
     memcpy(other + 32, good, 32);
     r = BN_bin2bn(good + 32, 32, NULL);
@@ -145,7 +145,7 @@ static struct buf pss(uint64_t salt)
 }
 
 /* Verification must use the caller's salt length, and not infer it from the signature. */
-Test(kat_shapes, pss_salts_of_odd_sizes)
+Test(kat_shapes, pss_verification_requires_the_exact_salt_length)
 {
     static const uint64_t sizes[] = { 0, 1, 20, 31, 32, 33, 64, 222 };
     worker_fixture_rsa_pair(&fixture, blob, a);

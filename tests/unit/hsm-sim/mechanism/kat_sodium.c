@@ -21,7 +21,7 @@ static void end(void)
 }
 TestSuite(kat_sodium, .init = begin, .fini = end, .timeout = 60);
 
-Test(kat_sodium, signatures_are_those_of_openssl)
+Test(kat_sodium, libsodium_and_openssl_make_the_same_signatures)
 {
     uint8_t pair[64], data[256], got[64], wanted[64];
     for (unsigned i = 0; i < sizeof data; i++) {

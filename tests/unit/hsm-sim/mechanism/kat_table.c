@@ -35,7 +35,7 @@ static char *text_of(const char *path)
     return text;
 }
 
-Test(kat_table, every_mechanism_has_a_source)
+Test(kat_table, every_mechanism_has_a_known_answer_test)
 {
     size_t count = 0;
     const struct mechanism_row *rows = mechanism_rows(&count);
@@ -48,7 +48,7 @@ Test(kat_table, every_mechanism_has_a_source)
     }
 }
 
-Test(kat_table, every_digest_has_a_source)
+Test(kat_table, every_digest_has_a_known_answer_test)
 {
     unsigned rows = 0;
     for (size_t k = 0; k < COUNT; k++) {
@@ -58,7 +58,7 @@ Test(kat_table, every_digest_has_a_source)
     cr_expect_eq(rows, DIGEST_KINDS);
 }
 
-Test(kat_table, every_named_test_is_there)
+Test(kat_table, every_test_listed_in_known_answers_def_exists)
 {
     for (size_t k = 0; k < COUNT; k++) {
         char path[128], line[128];
@@ -74,7 +74,7 @@ Test(kat_table, every_named_test_is_there)
     }
 }
 
-Test(kat_table, a_number_finds_its_row)
+Test(kat_table, lookup_by_mechanism_number_finds_the_right_row)
 {
     size_t count = 0;
     const struct mechanism_row *rows = mechanism_rows(&count);
@@ -88,7 +88,7 @@ Test(kat_table, a_number_finds_its_row)
 }
 
 /* A wrapping key's sealed mechanism list is built in table order (hsm-sim/core/object/bounds.c). */
-Test(kat_table, rows_that_wrap_ascend)
+Test(kat_table, wrapping_mechanisms_are_listed_in_ascending_order)
 {
     size_t count = 0;
     const struct mechanism_row *rows = mechanism_rows(&count);
@@ -105,7 +105,7 @@ Test(kat_table, rows_that_wrap_ascend)
 
 /* -- FIPS ------------------------------------------------------------------------------------- */
 
-Test(kat_table, what_is_approved_is_offered)
+Test(kat_table, fips_approved_operations_are_a_subset_of_the_supported_ones)
 {
     size_t count = 0;
     const struct mechanism_row *rows = mechanism_rows(&count);
@@ -114,7 +114,7 @@ Test(kat_table, what_is_approved_is_offered)
     }
 }
 
-Test(kat_table, approval_looks_at_use_curve_and_size)
+Test(kat_table, fips_approval_depends_on_operation_curve_and_key_size)
 {
     static const struct {
         uint64_t mechanism;
@@ -201,7 +201,7 @@ static bool has_row(const char *text, const char *name, const char *columns)
     return false;
 }
 
-Test(kat_table, the_document_says_what_the_table_says)
+Test(kat_table, the_mechanisms_page_matches_the_mechanism_table)
 {
     size_t count = 0;
     const struct mechanism_row *rows = mechanism_rows(&count);

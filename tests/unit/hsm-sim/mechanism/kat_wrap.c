@@ -25,7 +25,7 @@ static size_t unwrap(const uint8_t key[32], const struct buf *wrapped, uint8_t *
 
 TestSuite(kat_wrap, .timeout = 60);
 
-Test(kat_wrap, the_whole_form_is_key_wrap_over_k)
+Test(kat_wrap, ringkeep_key_wrap_is_aes_key_wrap_of_the_key_and_its_info)
 {
     static const uint8_t key[32] = { 9, 8, 7 };
     const struct key_info info = { .class = SEAL_CLASS_SECRET,
