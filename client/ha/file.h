@@ -27,7 +27,6 @@ struct ha_file {
     struct ha_definition group[LIMIT_HA_GROUPS];
 };
 void ha_file_drop(struct ha_file *f);
-#define HA_FILE_SCOPED __attribute__((cleanup(ha_file_drop))) struct ha_file
 
 bool ha_label_is_valid(const char *label);
 /* These fill a zeroed *out, and explain errors in ringkeep_last_text. Parsing alters the text. A

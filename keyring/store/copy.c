@@ -297,11 +297,6 @@ static enum err write_locals(struct store_staged *g, const struct store_view *ow
     return store_err(mdb_env_sync(g->env->env, 1));
 }
 
-void store_test_crash(struct store *s, unsigned step)
-{
-    s->crash_at = step;
-}
-
 static void crash_point(const struct store *s, unsigned step)
 {
     if (s->crash_at == step) {

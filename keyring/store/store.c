@@ -370,11 +370,6 @@ uint64_t store_damaged_s(struct store *s)
     return store_directory_marked_s(s->dir);
 }
 
-void store_test_fail(struct store *s, unsigned n)
-{
-    s->fail_in = n;
-}
-
 /* -- the state row --------------------------------------------------------------- */
 
 /* Reads index, stamp and digest of the state that v->txn sees. */

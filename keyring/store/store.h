@@ -43,8 +43,6 @@ struct store_test {
 enum err store_open_test(const char *dir,
                          const struct store_test *test,
                          struct store **out) MUST_USE;
-/* For tests: makes the n-th put or delete from now fail like a full map. 0 disables this. */
-void store_test_fail(struct store *s, unsigned n);
 
 /* Returns the highest command version that may be applied to this store. Any thread. */
 uint32_t store_max_version(const struct store *s);
@@ -90,9 +88,6 @@ void store_stage_drop(struct store_staged *g);            /* accepts NULL */
  * ERR_REFUSED: the staged state is not ahead of the current one or, if that is damaged, is behind
  * it. A crash leaves one of the two states complete. */
 enum err store_adopt(struct store *s, struct store_staged **g) MUST_USE;
-/* For tests: the process exits at this step (1..STORE_ADOPT_STEPS) of store_adopt. */
-#define STORE_ADOPT_STEPS 5u
-void store_test_crash(struct store *s, unsigned step);
 
 /* -- writer: one thread -------------------------------------------------------- */
 enum err store_begin(struct store *s, struct store_txn **out) MUST_USE;

@@ -4,6 +4,8 @@
 #include "client/base/limits.h"
 #include "tests/fuzz/fuzz.h"
 
+#define HA_FILE_SCOPED __attribute__((cleanup(ha_file_drop))) struct ha_file
+
 static void fuzz_checkpoint(struct bytes value)
 {
     HA_BASELINE_SCOPED b = { 0 };

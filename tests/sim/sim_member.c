@@ -4,6 +4,7 @@
  *
  * libuv's timer functions are overridden by name, so production code that starts a timer on its
  * replica's loop gets one in virtual time. */
+#include "keyring/store/internal.h"
 #include "tests/sim/sim.h"
 
 #include <assert.h>
@@ -227,7 +228,7 @@ static void on_job(struct sim_member *m, void *arg)
     m->job_first = (m->job_first + 1) % SIM_JOBS;
     m->job_count--;
     if (m->store != NULL && sim_strikes(FAULT_STORE_FAIL, 4)) {
-        store_test_fail(m->store, (unsigned)sim_random_between(1, 12));
+        m->store->fail_in = (unsigned)sim_random_between(1, 12);
     }
     j.work(j.arg);
     if (j.done != NULL) {

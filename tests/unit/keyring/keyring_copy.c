@@ -14,7 +14,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "keyring/store/internal.h"
 #include "tests/lib/keyring_fixture.h"
+
+#define STORE_ADOPT_STEPS 5u /* the crash points of store_adopt */
 
 TestSuite(keyring_copy, .timeout = 60);
 
@@ -259,7 +262,7 @@ Test(keyring_copy, a_crash_at_any_adoption_step_leaves_one_consistent_store)
         fill(&target, 2);
         local(&target, "target");
         struct store_staged *g = stage(&source, &target);
-        store_test_crash(target.store, step);
+        target.store->crash_at = step;
         const pid_t pid = fork();
         if (pid == 0) {
             const enum err e = store_adopt(target.store, &g);

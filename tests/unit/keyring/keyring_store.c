@@ -425,7 +425,7 @@ Test(replay, a_failed_store_write_is_a_local_failure_and_prevents_the_commit, .t
         enum err e = ERR_IO;
         for (unsigned n = 1; e != ERR_OK; n++) {
             sample_log(&other.command, i);
-            store_test_fail(other.store, n);
+            other.store->fail_in = n;
             e = fixture_try(&other, i + 1);
             if (e != ERR_OK) {
                 cr_assert_eq(e, ERR_IO);
@@ -435,7 +435,7 @@ Test(replay, a_failed_store_write_is_a_local_failure_and_prevents_the_commit, .t
                 failures++;
             }
         }
-        store_test_fail(other.store, 0);
+        other.store->fail_in = 0;
         fixture_commit(&other);
     }
     cr_expect_gt(failures, SAMPLE_LOG);
