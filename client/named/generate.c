@@ -50,12 +50,6 @@ static const struct type *type_named(const char *name)
     return NULL;
 }
 
-static uint64_t number_of(struct bytes list, uint32_t attribute)
-{
-    uint64_t value = 0;
-    return template_get_u64(list, attribute, &value) == ERR_OK ? value : 0;
-}
-
 static bool is_set(struct bytes list, uint32_t attribute)
 {
     bool value = false;
@@ -65,7 +59,7 @@ static bool is_set(struct bytes list, uint32_t attribute)
 /* Returns the key type, treating hash-specific HMAC key types as CKK_GENERIC_SECRET. */
 static uint64_t family_of(struct bytes list)
 {
-    const uint64_t type = number_of(list, CKA_KEY_TYPE);
+    const uint64_t type = template_u64_or_zero(list, CKA_KEY_TYPE);
     return hash_find(HASH_BY_KEY, type) == HASH_NONE ? type : CKK_GENERIC_SECRET;
 }
 
@@ -103,7 +97,7 @@ void named_describe(struct named_key *k, struct bytes attributes)
     const uint64_t family = family_of(attributes);
     const struct mechanism_row *generator = mechanism_generator(family);
     const uint64_t size = curve != NULL       ? curve->number
-                          : generator != NULL ? number_of(attributes, generator->needed)
+                          : generator != NULL ? template_u64_or_zero(attributes, generator->needed)
                                               : 0;
     const bool generic = family == CKK_GENERIC_SECRET, signs = is_set(attributes, CKA_SIGN);
     const char *name = "other";
@@ -113,8 +107,8 @@ void named_describe(struct named_key *k, struct bytes attributes)
         }
     }
     (void)snprintf(k->shown.type, sizeof k->shown.type, "%s", name);
-    k->pair = number_of(attributes, CKA_CLASS) == CKO_PRIVATE_KEY;
-    k->key_size = (uint32_t)number_of(attributes, CKA_VALUE_LEN);
+    k->pair = template_u64_or_zero(attributes, CKA_CLASS) == CKO_PRIVATE_KEY;
+    k->key_size = (uint32_t)template_u64_or_zero(attributes, CKA_VALUE_LEN);
     k->lacks_hmac = !(generic && signs);
     k->shown.key_type = family;
     k->shown.imported = !is_set(attributes, CKA_LOCAL);

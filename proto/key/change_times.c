@@ -14,8 +14,7 @@ static struct bytes list_of(struct bytes attributes)
 
 uint64_t change_times_get(struct bytes attributes, uint32_t type)
 {
-    uint64_t time_us = 0;
-    return template_get_u64(list_of(attributes), type, &time_us) == ERR_OK ? time_us : 0;
+    return template_u64_or_zero(list_of(attributes), type);
 }
 
 enum err change_times_put(struct buf *attributes, uint32_t type, uint64_t now_us)

@@ -80,6 +80,19 @@ enum err template_get_bool(struct bytes list, uint32_t type, bool *out)
     return ERR_OK;
 }
 
+uint64_t template_u64_or_zero(struct bytes list, uint32_t type)
+{
+    uint64_t value = 0;
+    return template_get_u64(list, type, &value) == ERR_OK ? value : 0;
+}
+
+bool template_equal_in(struct bytes a, struct bytes b, uint32_t type)
+{
+    struct bytes x = { NULL, 0 }, y = { NULL, 0 };
+    return template_get(a, type, &x) == ERR_OK && template_get(b, type, &y) == ERR_OK &&
+           bytes_equal(x, y);
+}
+
 /* Finds the offset of this type's entry, or where to insert it. *size receives the existing entry's
  * size, or 0 if there is none. */
 static enum err find_offset(struct bytes list, uint32_t type, size_t *offset, size_t *size)

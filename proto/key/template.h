@@ -20,6 +20,9 @@ enum err template_check(struct bytes list) MUST_USE;
 enum err template_get(struct bytes list, uint32_t type, struct bytes *out) MUST_USE;
 enum err template_get_u64(struct bytes list, uint32_t type, uint64_t *out) MUST_USE;
 enum err template_get_bool(struct bytes list, uint32_t type, bool *out) MUST_USE;
+uint64_t template_u64_or_zero(struct bytes list, uint32_t type);
+/* Whether both lists have the attribute, with the same value. */
+bool template_equal_in(struct bytes a, struct bytes b, uint32_t type);
 /* Insert or replace an attribute, keeping the list sorted by type. */
 enum err template_put(struct buf *list, uint32_t type, struct bytes value) MUST_USE;
 enum err template_put_u64(struct buf *list, uint32_t type, uint64_t value) MUST_USE;

@@ -320,13 +320,6 @@ static enum err plan_secret(struct import *im)
 
 /* -- the keyring -------------------------------------------------------------------------- */
 
-static bool attribute_equal(struct bytes a, struct bytes b, uint32_t type)
-{
-    struct bytes x = { NULL, 0 }, y = { NULL, 0 };
-    return template_get(a, type, &x) == ERR_OK && template_get(b, type, &y) == ERR_OK &&
-           bytes_equal(x, y);
-}
-
 /* A stored object matches a planned one by class and CKA_ID, and a certificate also by value. */
 static bool on_present(void *arg, const struct ringkeep_object *o)
 {
@@ -334,10 +327,11 @@ static bool on_present(void *arg, const struct ringkeep_object *o)
     const struct bytes list = bytes_of(o->attributes, o->attributes_size);
     for (size_t i = 0; i < im->count; i++) {
         struct planned *p = &im->object[i];
-        const bool fits = attribute_equal(list, buf_bytes(&p->list), CKA_CLASS) &&
-                          attribute_equal(list, buf_bytes(&p->list), CKA_ID);
-        p->exists = p->exists || (fits && (p->class != CKO_CERTIFICATE ||
-                                           attribute_equal(list, buf_bytes(&p->list), CKA_VALUE)));
+        const bool fits = template_equal_in(list, buf_bytes(&p->list), CKA_CLASS) &&
+                          template_equal_in(list, buf_bytes(&p->list), CKA_ID);
+        p->exists =
+            p->exists || (fits && (p->class != CKO_CERTIFICATE ||
+                                   template_equal_in(list, buf_bytes(&p->list), CKA_VALUE)));
     }
     return true;
 }

@@ -65,13 +65,6 @@ struct certificates {
     enum err error;
 };
 
-static bool agree_on(struct bytes a, struct bytes b, uint32_t type)
-{
-    struct bytes x = { NULL, 0 }, y = { NULL, 0 };
-    return template_get(a, type, &x) == ERR_OK && template_get(b, type, &y) == ERR_OK &&
-           bytes_equal(x, y);
-}
-
 static enum rank rank_of(struct bytes key, struct bytes certificate)
 {
     if (client_key_id(key).size == 0) {
@@ -80,7 +73,7 @@ static enum rank rank_of(struct bytes key, struct bytes certificate)
     if (class_of(key) == CKO_PUBLIC_KEY) {
         return RANK_PUBLIC;
     }
-    return agree_on(key, certificate, CKA_LABEL) ? RANK_SAME_LABEL : RANK_PRIVATE;
+    return template_equal_in(key, certificate, CKA_LABEL) ? RANK_SAME_LABEL : RANK_PRIVATE;
 }
 
 static bool offer_key(void *arg, const struct ringkeep_object *o)

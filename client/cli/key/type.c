@@ -89,12 +89,6 @@ unsigned long key_type_bits(const char *text, const char *family)
     return bits % 8 != 0 ? 0 : bits;
 }
 
-static uint64_t number_of(struct bytes attributes, uint32_t attribute)
-{
-    uint64_t value = 0;
-    return template_get_u64(attributes, attribute, &value) == ERR_OK ? value : 0;
-}
-
 struct key_type key_type_of(struct bytes attributes)
 {
     struct key_type t = { "-", 0 };
@@ -103,7 +97,7 @@ struct key_type key_type_of(struct bytes attributes)
     if (template_get_u64(attributes, CKA_KEY_TYPE, &type) != ERR_OK) {
         return t;
     }
-    const struct pqc_row *set = pqc_find(type, number_of(attributes, CKA_PARAMETER_SET));
+    const struct pqc_row *set = pqc_find(type, template_u64_or_zero(attributes, CKA_PARAMETER_SET));
     const struct curve_row *curve =
         template_get(attributes, CKA_EC_PARAMS, &params) == ERR_OK ? curve_of_params(params) : NULL;
     const char *name = curve != NULL                ? curve->name
@@ -119,7 +113,7 @@ struct key_type key_type_of(struct bytes attributes)
         (void)snprintf(t.name, sizeof(t.name), "CKK 0x%llx", (unsigned long long)type);
     }
     t.bits = curve != NULL     ? curve->bits
-             : type == CKK_RSA ? number_of(attributes, CKA_MODULUS_BITS)
-                               : 8 * number_of(attributes, CKA_VALUE_LEN);
+             : type == CKK_RSA ? template_u64_or_zero(attributes, CKA_MODULUS_BITS)
+                               : 8 * template_u64_or_zero(attributes, CKA_VALUE_LEN);
     return t;
 }
