@@ -9,7 +9,7 @@
 #include "base/crypt/digest.h"
 #include "client.pb-c.h"
 #include "base/crypt/digest_chain.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/chains.h"
 #include "client/stream.h"
 #include "proto/key/mechanism.h"
@@ -112,9 +112,9 @@ static enum err build(const struct stream *x,
     *r = (struct client_request){ .keyring_id = x->keyring_id };
     TRY(client_ops_operate(&use, &s->key, &s->message, r));
     s->message.has_signature = extra.size > 0;
-    s->message.signature = client_pb_of(extra.data, extra.size);
+    s->message.signature = wire_array(extra.data, extra.size);
     s->message.has_continuation = state != NULL;
-    s->message.continuation = client_pb_of(state, state == NULL ? 0 : LIMIT_CONTINUATION);
+    s->message.continuation = wire_array(state, state == NULL ? 0 : LIMIT_CONTINUATION);
     return ERR_OK;
 }
 
@@ -150,7 +150,7 @@ static enum err next_chunk(void *arg,
     struct stream *x = arg;
     struct segment *s = &x->segment[i];
     uint8_t *state = x->state + (size_t)i * LIMIT_CONTINUATION;
-    TRY(reply == NULL ? ERR_OK : take_chunk(x, s, state, client_pb_bytes(reply->data)));
+    TRY(reply == NULL ? ERR_OK : take_chunk(x, s, state, wire_bytes(reply->data)));
     if (s->done == s->end) {
         return ERR_OK;
     }

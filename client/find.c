@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/route.h"
 #include "client/link/session.h"
@@ -106,7 +106,7 @@ static bool is_invalidated(const struct finding *f, const struct client_request 
     const struct client_catalogue *known = f->fresh->count > 0 ? f->fresh : f->cached;
     return r->serial != f->fresh->serial ||
            (known != NULL && reply->has_recovery_epoch &&
-            !bytes_equal(client_pb_bytes(reply->recovery_epoch),
+            !bytes_equal(wire_bytes(reply->recovery_epoch),
                          bytes_of(known->recovery_epoch, ID_SIZE)));
 }
 

@@ -8,7 +8,7 @@
 
 #include "base/random.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/link/approval.h"
 #include "client/link/internal.h"
@@ -49,8 +49,7 @@ enum err client_guards_read(struct ringkeep_client *c,
         return (enum err)VIRTUAL_CALL(c, keyring_id, VIRTUAL_GUARDS, .out = out);
     }
     enum err e = client_call_run(client_route(c, keyring_id), &r);
-    e = e == ERR_OK ? buf_append(&out->rules, client_pb_bytes(r.reply->data), LIMIT_ANNEX_SECTION)
-                    : e;
+    e = e == ERR_OK ? buf_append(&out->rules, wire_bytes(r.reply->data), LIMIT_ANNEX_SECTION) : e;
     message_drop(&r.arena);
     return e == ERR_UNSUPPORTED ? ERR_OK : e;
 }
@@ -189,9 +188,9 @@ static enum err send_ids(struct client_call *call, void *arg)
         struct client_request r = { CLIENT_REQUEST(p->grant->keyring_id, APPROVAL_GRANT, m) };
         const size_t left = p->ids.size - at;
         head.step = at == 0 ? APPROVAL_STEP_LIST : APPROVAL_STEP_APPEND;
-        m.head = client_pb_of(&head, sizeof head);
-        m.data = client_pb_of(p->ids.data + at,
-                              left < LIMIT_APPROVAL_CHUNK ? left : LIMIT_APPROVAL_CHUNK);
+        m.head = wire_array(&head, sizeof head);
+        m.data =
+            wire_array(p->ids.data + at, left < LIMIT_APPROVAL_CHUNK ? left : LIMIT_APPROVAL_CHUNK);
         const enum err e = client_call_ask(call, &r);
         message_drop(&r.arena);
         TRY(e);
@@ -213,8 +212,8 @@ static enum err ask_rule(struct plan *p, const struct entry **next, const struct
         TRY(repeated ? ERR_OK : buf_append(&ids, bytes_of((*next)->id, ID_SIZE), p->entries->size));
     }
     p->ids = buf_bytes(&ids);
-    m.head = client_pb_of(&p->head, sizeof p->head);
-    m.data = client_pb_of(p->intent->argument.data, p->intent->argument.size);
+    m.head = wire_array(&p->head, sizeof p->head);
+    m.data = wire_array(p->intent->argument.data, p->intent->argument.size);
     const enum err e = client_call_run_discard(p->client, &r);
     if (e == ERR_OK || e == ERR_APPROVAL) {
         p->grant->client = p->client;
@@ -299,7 +298,7 @@ static void end_one(struct client_grant *g)
     const bool own = client_text_states_cause(ERR_USAGE);
     (void)snprintf(text, sizeof text, "%s", client_text_get());
     put_u64(head.number, g->number);
-    m.head = client_pb_of(&head, sizeof head);
+    m.head = wire_array(&head, sizeof head);
     (void)!client_call_run_discard(g->client, &r); /* if this fails, the grant expires */
     client_approval_unpin(g->keyring_id);
     g->client = NULL;

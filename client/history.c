@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/link/session.h"
 #include "client/route.h"
 

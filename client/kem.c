@@ -3,7 +3,7 @@
  * key. */
 
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/ops.h"
 #include "client/route.h"
@@ -60,9 +60,9 @@ static enum err encapsulate(struct ringkeep_client *c,
     m.key = &key;
     m.mechanism = with->mechanism;
     m.has_parameter = with->parameter_size > 0;
-    m.parameter = client_pb_of(with->parameter, with->parameter_size);
-    m.template_ = client_pb_of(list.data, list.size);
-    m.object_id = client_pb_of(ids.object, ID_SIZE);
+    m.parameter = wire_array(with->parameter, with->parameter_size);
+    m.template_ = wire_array(list.data, list.size);
+    m.object_id = wire_array(ids.object, ID_SIZE);
     enum err e = client_call_run(c, &r);
     e = e == ERR_OK ? client_ops_copy_data(r.reply, out, out_size) : e;
     e = e == ERR_OK && *out_size == 0 ? ERR_PROTOCOL : e;
@@ -144,13 +144,13 @@ int ringkeep_decapsulate(struct ringkeep_client *c,
     m.key = &key;
     m.mechanism = with->mechanism;
     m.has_parameter = with->parameter_size > 0;
-    m.parameter = client_pb_of(with->parameter, with->parameter_size);
-    m.encapsulated = client_pb_of(with->wrapped, with->wrapped_size);
-    m.template_ = client_pb_of(with->template_tlv, with->template_size);
-    m.object_id = client_pb_of(ids.object, ID_SIZE);
+    m.parameter = wire_array(with->parameter, with->parameter_size);
+    m.encapsulated = wire_array(with->wrapped, with->wrapped_size);
+    m.template_ = wire_array(with->template_tlv, with->template_size);
+    m.object_id = wire_array(ids.object, ID_SIZE);
     m.token = with->token;
     m.write = r.write;
     m.has_authorization = with->by.authorization != NULL;
-    m.authorization = client_pb_of(with->by.authorization, m.has_authorization ? ID_SIZE : 0);
+    m.authorization = wire_array(with->by.authorization, m.has_authorization ? ID_SIZE : 0);
     return (int)client_ops_make(c, &r, 1, ids.object, cb, arg);
 }

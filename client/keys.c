@@ -5,7 +5,7 @@
 
 #include "base/random.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/ops.h"
 #include "client/route.h"
 #include "client/base/limits.h"
@@ -17,7 +17,7 @@
 static ProtobufCBinaryData authorization_of(const struct ringkeep_key *key, protobuf_c_boolean *has)
 {
     *has = key->authorization != NULL;
-    return client_pb_of(key->authorization, *has ? ID_SIZE : 0);
+    return wire_array(key->authorization, *has ? ID_SIZE : 0);
 }
 
 int ringkeep_wrap_with(struct ringkeep_client *c,
@@ -39,7 +39,7 @@ int ringkeep_wrap_with(struct ringkeep_client *c,
     m.key = &wrapped;
     m.mechanism = with->mechanism;
     m.has_parameter = with->parameter_size > 0;
-    m.parameter = client_pb_of(with->parameter, with->parameter_size);
+    m.parameter = wire_array(with->parameter, with->parameter_size);
     m.authorization = authorization_of(&with->by, &m.has_authorization);
     return (int)client_ops_fetch(c, &r, out, out_size);
 }
@@ -99,13 +99,13 @@ int ringkeep_unwrap_with(struct ringkeep_client *c,
     m.key = &k.key;
     m.mechanism = with->mechanism;
     m.has_parameter = with->parameter_size > 0;
-    m.parameter = client_pb_of(with->parameter, with->parameter_size);
-    m.wrapped = client_pb_of(with->wrapped, with->wrapped_size);
+    m.parameter = wire_array(with->parameter, with->parameter_size);
+    m.wrapped = wire_array(with->wrapped, with->wrapped_size);
     if (slow_unwrap(bytes_of(with->template_tlv, with->template_size), with->wrapped_size)) {
         r.min_timeout_ms = LIMIT_KEYGEN_TOTAL_MS;
     }
-    m.template_ = client_pb_of(with->template_tlv, with->template_size);
-    m.object_id = client_pb_of(k.ids.object, ID_SIZE);
+    m.template_ = wire_array(with->template_tlv, with->template_size);
+    m.object_id = wire_array(k.ids.object, ID_SIZE);
     m.token = with->token;
     m.write = r.write;
     m.authorization = authorization_of(&with->by, &m.has_authorization);
@@ -148,9 +148,9 @@ enum err client_ops_derive(const struct ringkeep_derivation *with,
     m->key = key;
     m->mechanism = with->mechanism;
     m->has_parameter = with->parameter_size > 0;
-    m->parameter = client_pb_of(with->parameter, with->parameter_size);
-    m->template_ = client_pb_of(with->template_tlv, with->template_size);
-    m->object_id = client_pb_of(ids->object, ID_SIZE);
+    m->parameter = wire_array(with->parameter, with->parameter_size);
+    m->template_ = wire_array(with->template_tlv, with->template_size);
+    m->object_id = wire_array(ids->object, ID_SIZE);
     m->token = with->token;
     m->write = with->token ? write : NULL;
     m->authorization = authorization_of(&with->base, &m->has_authorization);
@@ -218,8 +218,8 @@ int ringkeep_copy(struct ringkeep_client *c,
                                 .write = token ? &k.write : NULL };
     TRY(begin_creation(c, object, template_size, &k));
     m.key = &k.key;
-    m.template_ = client_pb_of(template_tlv, template_size);
-    m.object_id = client_pb_of(k.ids.object, ID_SIZE);
+    m.template_ = wire_array(template_tlv, template_size);
+    m.object_id = wire_array(k.ids.object, ID_SIZE);
     m.token = token;
     m.write = r.write;
     return (int)client_ops_make(c, &r, 1, k.ids.object, cb, arg);
@@ -254,7 +254,7 @@ static enum err open_value(struct ringkeep_client *c,
     if (!r->reply->has_data || r->reply->data.len < ENVELOPE_REVEAL_OVERHEAD) {
         return ERR_PROTOCOL;
     }
-    const struct bytes sealed = client_pb_bytes(r->reply->data);
+    const struct bytes sealed = wire_bytes(r->reply->data);
     const size_t size = sealed.size - ENVELOPE_REVEAL_OVERHEAD;
     const bool fits = out != NULL && size <= *out_size;
     *out_size = size;
@@ -284,7 +284,7 @@ int ringkeep_reveal(struct ringkeep_client *c,
     random_fill(random_system(), request_id, ID_SIZE);
     m.key = &ref;
     m.type = 0x11; /* CKA_VALUE */
-    m.request_id = client_pb_of(request_id, ID_SIZE);
+    m.request_id = wire_array(request_id, ID_SIZE);
     m.authorization = authorization_of(key, &m.has_authorization);
     enum err e = client_call_run(c, &r);
     e = e == ERR_OK ? open_value(c, &r, request_id, out, out_size) : e;
@@ -302,7 +302,7 @@ int ringkeep_trust(struct ringkeep_client *c,
     c = client_route(c, keyring_id);
     Ringkeep__Trust m = RINGKEEP__TRUST__INIT;
     struct client_request r = { CLIENT_REQUEST_AT(keyring_id, TRUST, m) };
-    m.object_id = client_pb_of(object_id, ID_SIZE);
+    m.object_id = wire_array(object_id, ID_SIZE);
     m.trusted = trusted;
     return (int)client_call_run_discard(c, &r);
 }
@@ -322,8 +322,8 @@ static enum err prepare_sealing(struct client_call *call, void *arg)
     struct sealing *s = arg;
     TRY(client_ops_envelope(call, s->keyring_id, bytes_of(s->list, sizeof(s->list)), s->data,
                             s->challenge, &s->envelope));
-    *s->to_challenge = client_pb_of(s->challenge, ID_SIZE);
-    *s->to_envelope = client_pb_of(s->envelope.data, s->envelope.size);
+    *s->to_challenge = wire_array(s->challenge, ID_SIZE);
+    *s->to_envelope = wire_array(s->envelope.data, s->envelope.size);
     return ERR_OK;
 }
 
@@ -350,7 +350,7 @@ int ringkeep_key_assign(struct ringkeep_client *c,
     envelope_key_purpose(ENVELOPE_KEY_ASSIGN, key->object_id, s.list);
     s.to_challenge = &m.challenge;
     s.to_envelope = &m.envelope;
-    m.object_id = client_pb_of(key->object_id, ID_SIZE);
+    m.object_id = wire_array(key->object_id, ID_SIZE);
     m.authorization = authorization_of(key, &m.has_authorization);
     m.write = &write;
     const enum err e = client_call_run_discard(c, &r);
@@ -378,7 +378,7 @@ int ringkeep_key_authorize(struct ringkeep_client *c,
     envelope_key_purpose(ENVELOPE_KEY_USE, object_id, s.list);
     s.to_challenge = &m.challenge;
     s.to_envelope = &m.envelope;
-    m.object_id = client_pb_of(object_id, ID_SIZE);
+    m.object_id = wire_array(object_id, ID_SIZE);
     enum err e = client_call_run(c, &r);
     if (e == ERR_OK && (!r.reply->has_data || r.reply->data.len != ID_SIZE)) {
         e = ERR_PROTOCOL;
@@ -400,7 +400,7 @@ int ringkeep_key_release(struct ringkeep_client *c,
     Ringkeep__KeyRelease m = RINGKEEP__KEY_RELEASE__INIT;
     struct client_request r = { CLIENT_REQUEST(keyring_id, KEY_RELEASE, m),
                                 .request_ms = LIMIT_REQUEST_MS };
-    m.authorization = client_pb_of(authorization, ID_SIZE);
+    m.authorization = wire_array(authorization, ID_SIZE);
     return (int)client_call_run_discard(c, &r);
 }
 
@@ -417,6 +417,6 @@ int ringkeep_audit_note(struct ringkeep_client *c,
     if (size == 0 || size > LIMIT_AUDIT_TEXT) {
         return ERR_DATA_LENGTH;
     }
-    m.text = client_pb_of(text, size);
+    m.text = wire_array(text, size);
     return (int)client_call_run_discard(c, &r);
 }

@@ -10,7 +10,7 @@
 #include "base/random.h"
 #include "base/syserr.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/link/lineage.h"
 #include "client/link/pins.h"
@@ -94,9 +94,9 @@ static enum err ask_challenge(struct client_call *call,
 {
     Ringkeep__Challenge m = RINGKEEP__CHALLENGE__INIT;
     Ringkeep__Reply *reply = NULL;
-    m.keyring_id = client_pb_of(keyring_id, ID_SIZE);
+    m.keyring_id = wire_array(keyring_id, ID_SIZE);
     m.has_probe = probe != NULL;
-    m.probe = client_pb_of(probe, probe != NULL ? 32 : 0);
+    m.probe = wire_array(probe, probe != NULL ? 32 : 0);
     TRY(client_call_exchange(call, FRAME_CHALLENGE, &m, arena, &reply));
     if (!reply->has_challenge || reply->challenge.len != ID_SIZE || !reply->has_login_key ||
         reply->login_key.len != ENVELOPE_LOGIN_KEY || !reply->has_identities) {
@@ -150,9 +150,9 @@ static bool has_signed_list(const struct client_call *call,
                             struct envelope_login_key *signer)
 {
     return reply->has_data &&
-           envelope_login_key_parse(client_pb_bytes(reply->login_key), signer) == ERR_OK &&
+           envelope_login_key_parse(wire_bytes(reply->login_key), signer) == ERR_OK &&
            envelope_identities_signed(pins, call->client->config.cluster_id, i, signer->member_id,
-                                      client_pb_bytes(reply->data)) == ERR_OK;
+                                      wire_bytes(reply->data)) == ERR_OK;
 }
 
 static bool is_pinned_list(const struct envelope_pinned *pins, struct bytes i)
@@ -168,7 +168,7 @@ static bool list_is_trusted(struct client_call *call,
                             const struct Ringkeep__Reply *reply)
 {
     struct envelope_login_key first, second;
-    const struct bytes i = client_pb_bytes(reply->identities);
+    const struct bytes i = wire_bytes(reply->identities);
     uint64_t tried = 0;
     if (is_pinned_list(pins, i)) {
         return true;
@@ -202,8 +202,7 @@ static enum err choose_key(struct client_call *call,
     uint8_t second[ENVELOPE_LOGIN_KEY];
     struct bytes more = { NULL, 0 };
     uint64_t tried = 0;
-    const struct bytes l = client_pb_bytes(reply->login_key),
-                       i = client_pb_bytes(reply->identities);
+    const struct bytes l = wire_bytes(reply->login_key), i = wire_bytes(reply->identities);
     const uint8_t *cluster = call->client->config.cluster_id;
     const uint64_t now = clock_wall_s(clock_system());
     enum err e = envelope_accept_two(pins, cluster, l, more, i, login, now, out);
@@ -238,13 +237,13 @@ static enum err follow_to_key(struct client_call *call,
     Ringkeep__Reply *hello = NULL;
     struct envelope_login_key l;
     struct bytes published = { NULL, 0 };
-    TRY(envelope_login_key_parse(client_pb_bytes(reply->login_key), &l));
+    TRY(envelope_login_key_parse(wire_bytes(reply->login_key), &l));
     struct history_walk w = { .anchor = *pins, .new_key = l.lk_version != pins->lk_version };
-    const bool same = !w.new_key && is_pinned_list(pins, client_pb_bytes(reply->identities));
+    const bool same = !w.new_key && is_pinned_list(pins, wire_bytes(reply->identities));
     const enum err fetched = same ? ERR_NOTFOUND : client_lineage_fetch(call, &arena, &hello);
     if (fetched != ERR_NOTFOUND) {
         TRY(fetched);
-        published = client_pb_bytes(hello->trust->login_keys);
+        published = wire_bytes(hello->trust->login_keys);
         client_lineage_follow(call->client, hello, &w);
         history_pins_for(&w, l.member_id, pins);
         if (client_pins_older(&w.anchor, pins) &&
@@ -271,7 +270,7 @@ static void take_successors(struct ringkeep_client *c,
                             struct envelope_pinned *pins)
 {
     if (!reply->has_successors ||
-        envelope_successors_take(pins, c->config.cluster_id, client_pb_bytes(reply->successors)) !=
+        envelope_successors_take(pins, c->config.cluster_id, wire_bytes(reply->successors)) !=
             ERR_OK) {
         return;
     }
@@ -329,15 +328,14 @@ enum err client_login_challenge(struct client_call *call,
         client_text_set("the cluster has a new login key: log in first");
         return ERR_LOGIN_REQUIRED;
     }
-    TRY(choose_suite(pins.suite, probe_private.data, client_pb_bytes(reply->suite_offer), out));
+    TRY(choose_suite(pins.suite, probe_private.data, wire_bytes(reply->suite_offer), out));
     out->list_trusted = login && list_is_trusted(call, keyring_id, &pins, reply);
     /* With STC, never send an unnamed purpose: a daemon could relay it as a login without STC. */
     out->has_purposes = call->client->config.stc ||
                         (reply->has_data && reply->data.len == ENVELOPE_IDENTITIES_SIGNATURE);
     memcpy(out->challenge, reply->challenge.data, ID_SIZE);
     buf_clear(&out->identities);
-    return buf_append(&out->identities, client_pb_bytes(reply->identities),
-                      ENVELOPE_IDENTITIES_MAX);
+    return buf_append(&out->identities, wire_bytes(reply->identities), ENVELOPE_IDENTITIES_MAX);
 }
 
 /* -- login and change ----------------------------------------------------------------- */
@@ -467,7 +465,7 @@ static enum err take_reply(struct client_call *call,
         return ERR_PROTOCOL;
     }
     const enum err e =
-        envelope_login_reply_open(client_pb_bytes(reply->login_reply), s->pin.ts, s->request_id,
+        envelope_login_reply_open(wire_bytes(reply->login_reply), s->pin.ts, s->request_id,
                                   &ch->key, buf_bytes(&ch->identities), &pins);
     if (e != ERR_OK) {
         client_text_set(
@@ -475,8 +473,7 @@ static enum err take_reply(struct client_call *call,
         return ERR_IDENTITY;
     }
     set_pins(call->client, ch, &pins);
-    return a->change ? ERR_OK
-                     : keep_ticket(call->client, a, client_pb_bytes(reply->ticket), s->pin.ts);
+    return a->change ? ERR_OK : keep_ticket(call->client, a, wire_bytes(reply->ticket), s->pin.ts);
 }
 
 static enum err exchange_password(struct client_call *call, struct attempt *a)
@@ -488,11 +485,11 @@ static enum err exchange_password(struct client_call *call, struct attempt *a)
     Ringkeep__Login m = RINGKEEP__LOGIN__INIT;
     TRY(client_login_challenge(call, a->keyring_id, true, &ch));
     TRY(seal_password(call, a, &ch, &s));
-    m.keyring_id = client_pb_of(a->keyring_id, ID_SIZE);
+    m.keyring_id = wire_array(a->keyring_id, ID_SIZE);
     m.role = a->role;
-    m.challenge = client_pb_of(ch.challenge, ID_SIZE);
-    m.envelope = client_pb_of(s.envelope, envelope_pin_size(ch.hybrid));
-    m.request_id = client_pb_of(s.request_id, ID_SIZE);
+    m.challenge = wire_array(ch.challenge, ID_SIZE);
+    m.envelope = wire_array(s.envelope, envelope_pin_size(ch.hybrid));
+    m.request_id = wire_array(s.request_id, ID_SIZE);
     m.min_index = client_call_index(call->client);
     m.has_min_index = m.min_index != 0;
     m.has_end_sessions = a->change && a->end_sessions;
@@ -576,9 +573,9 @@ static enum err prepare_context(struct client_call *call, void *arg)
     struct context *x = arg;
     TRY(client_login_challenge(call, x->attempt.keyring_id, true, &x->challenge));
     TRY(seal_password(call, &x->attempt, &x->challenge, &x->sealed));
-    x->message->challenge = client_pb_of(x->challenge.challenge, ID_SIZE);
-    x->message->envelope = client_pb_of(x->sealed.envelope, envelope_pin_size(x->challenge.hybrid));
-    x->message->request_id = client_pb_of(x->sealed.request_id, ID_SIZE);
+    x->message->challenge = wire_array(x->challenge.challenge, ID_SIZE);
+    x->message->envelope = wire_array(x->sealed.envelope, envelope_pin_size(x->challenge.hybrid));
+    x->message->request_id = wire_array(x->sealed.request_id, ID_SIZE);
     return ERR_OK;
 }
 
@@ -592,7 +589,7 @@ static enum err take_context(struct ringkeep_client *c,
     if (!reply->has_login_reply || !reply->has_data || reply->data.len != ID_SIZE) {
         return ERR_PROTOCOL;
     }
-    TRY(envelope_login_reply_open(client_pb_bytes(reply->login_reply), x->sealed.pin.ts,
+    TRY(envelope_login_reply_open(wire_bytes(reply->login_reply), x->sealed.pin.ts,
                                   x->sealed.request_id, &x->challenge.key,
                                   buf_bytes(&x->challenge.identities), &pins) == ERR_OK
             ? ERR_OK
@@ -623,11 +620,11 @@ int ringkeep_context_login(struct ringkeep_client *c,
     x.attempt.role = ringkeep_login_role(c, keyring_id);
     x.attempt.password = bytes_of(password, size);
     x.attempt.object_id = object_id;
-    m.keyring_id = client_pb_of(keyring_id, ID_SIZE);
+    m.keyring_id = wire_array(keyring_id, ID_SIZE);
     m.role = x.attempt.role;
     m.has_session = 1;
     m.has_object_id = 1;
-    m.object_id = client_pb_of(object_id, ID_SIZE);
+    m.object_id = wire_array(object_id, ID_SIZE);
     enum err e = x.attempt.role == 0 ? ERR_LOGIN_REQUIRED : client_call_run(c, &r);
     e = e == ERR_OK ? take_context(c, &x, r.reply, authorization) : e;
     message_drop(&r.arena);

@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/route.h"
 #include "proto/module.h"
@@ -32,12 +32,12 @@ enum err client_module_request(const struct ringkeep_module_request *with,
         return ERR_DATA_LENGTH;
     }
     ringkeep__module_call__init(m);
-    m->name = client_pb_of(name.data, name.size);
-    m->input = client_pb_of(with->input, with->input_size);
-    m->key_ids = client_pb_of(with->key_ids, with->key_count * ID_SIZE);
+    m->name = wire_array(name.data, name.size);
+    m->input = wire_array(with->input, with->input_size);
+    m->key_ids = wire_array(with->key_ids, with->key_count * ID_SIZE);
     m->output_max = with->output_max > 0 ? (uint32_t)with->output_max : LIMIT_MODULE_SMALL;
     m->has_authorization = with->authorization != NULL;
-    m->authorization = client_pb_of(with->authorization, m->has_authorization ? ID_SIZE : 0);
+    m->authorization = wire_array(with->authorization, m->has_authorization ? ID_SIZE : 0);
     *r = (struct client_request){ CLIENT_REQUEST_AT(r->keyring_id, MODULE_CALL, *m),
                                   .request_ms = LIMIT_REQUEST_MS + LIMIT_MODULE_MS };
     return ERR_OK;
@@ -46,7 +46,7 @@ enum err client_module_request(const struct ringkeep_module_request *with,
 enum err client_module_verdict(const struct Ringkeep__Reply *reply)
 {
     char text[LIMIT_ERROR_TEXT];
-    const struct bytes reason = client_pb_bytes(reply->module_reason);
+    const struct bytes reason = wire_bytes(reply->module_reason);
     if (!reply->has_module_reason || reason.size == 0) {
         return ERR_OK;
     }

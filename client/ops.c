@@ -5,7 +5,7 @@
 
 #include "base/random.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/base/limits.h"
 #include "client/login.h"
@@ -40,7 +40,7 @@ void client_ops_begin_write(struct ringkeep_client *c,
     static const Ringkeep__Write empty = RINGKEEP__WRITE__INIT;
     random_fill(random_system(), ids, sizeof(*ids));
     *out = empty;
-    out->request_id = client_pb_of(ids->request, ID_SIZE);
+    out->request_id = wire_array(ids->request, ID_SIZE);
     client_lock(c);
     share_id_prefix(c, ids);
     out->base_index = c->index;
@@ -89,8 +89,8 @@ enum err client_ops_deliver_objects(const struct Ringkeep__Reply *r,
     for (size_t n = 0; n < wanted && going; n++) {
         const size_t i = swapped ? wanted - 1 - n : n;
         const struct bytes none = { NULL, 0 };
-        going = deliver_object(r->objects[i], r->n_blobs == 0 ? none : client_pb_bytes(r->blobs[i]),
-                               cb, arg);
+        going = deliver_object(r->objects[i], r->n_blobs == 0 ? none : wire_bytes(r->blobs[i]), cb,
+                               arg);
     }
     return ERR_OK;
 }
@@ -120,12 +120,12 @@ enum err client_ops_generate(const struct ringkeep_keygen_params *params,
     ringkeep__generate__init(m);
     m->mechanism = params->mechanism;
     m->has_template_ = params->template_tlv != NULL;
-    m->template_ = client_pb_of(params->template_tlv, params->template_size);
+    m->template_ = wire_array(params->template_tlv, params->template_size);
     m->has_public_template = params->public_template_tlv != NULL;
-    m->public_template = client_pb_of(params->public_template_tlv, params->public_template_size);
-    m->object_id = client_pb_of(ids->object, ID_SIZE);
+    m->public_template = wire_array(params->public_template_tlv, params->public_template_size);
+    m->object_id = wire_array(ids->object, ID_SIZE);
     m->has_public_object_id = m->has_public_template;
-    m->public_object_id = client_pb_of(ids->public_object, ID_SIZE);
+    m->public_object_id = wire_array(ids->public_object, ID_SIZE);
     m->token = params->token;
     m->write = params->token ? write : NULL;
     const bool is_long = mechanism_is_long(
@@ -215,8 +215,8 @@ static enum err prepare_import(struct client_call *call, void *arg)
     struct importing *im = arg;
     TRY(client_ops_envelope(call, im->keyring_id, im->template_list, im->material, im->challenge,
                             &im->envelope));
-    im->message->challenge = client_pb_of(im->challenge, ID_SIZE);
-    im->message->envelope = client_pb_of(im->envelope.data, im->envelope.size);
+    im->message->challenge = wire_array(im->challenge, ID_SIZE);
+    im->message->envelope = wire_array(im->envelope.data, im->envelope.size);
     return ERR_OK;
 }
 
@@ -243,8 +243,8 @@ int ringkeep_import_with(struct ringkeep_client *c,
         return ERR_TOO_LARGE;
     }
     client_ops_begin_write(c, &ids, &write);
-    m.template_ = client_pb_of(with->template_tlv, with->template_size);
-    m.object_id = client_pb_of(ids.object, ID_SIZE);
+    m.template_ = wire_array(with->template_tlv, with->template_size);
+    m.object_id = wire_array(ids.object, ID_SIZE);
     m.token = with->token;
     m.write = r.write;
     r.min_timeout_ms = slow_import(im.template_list, im.material.size) ? LIMIT_KEYGEN_TOTAL_MS : 0;
@@ -289,8 +289,8 @@ int ringkeep_create_public(struct ringkeep_client *c,
         return ERR_TOO_LARGE;
     }
     client_ops_begin_write(c, &ids, &write);
-    m.template_ = client_pb_of(template_tlv, template_size);
-    m.object_id = client_pb_of(ids.object, ID_SIZE);
+    m.template_ = wire_array(template_tlv, template_size);
+    m.object_id = wire_array(ids.object, ID_SIZE);
     m.write = &write;
     return (int)client_ops_make(c, &r, 1, ids.object, cb, arg);
 }
@@ -330,12 +330,12 @@ int ringkeep_change(struct ringkeep_client *c,
     }
     client_ops_begin_write(c, &ids, &write);
     m.has_object_id = stored;
-    m.object_id = client_pb_of(key->object_id, stored ? ID_SIZE : 0);
+    m.object_id = wire_array(key->object_id, stored ? ID_SIZE : 0);
     m.has_blob = !stored;
-    m.blob = client_pb_of(key->blob, key->blob_size);
+    m.blob = wire_array(key->blob, key->blob_size);
     m.has_authorization = key->authorization != NULL;
-    m.authorization = client_pb_of(key->authorization, m.has_authorization ? ID_SIZE : 0);
-    m.template_ = client_pb_of(template_tlv, template_size);
+    m.authorization = wire_array(key->authorization, m.has_authorization ? ID_SIZE : 0);
+    m.template_ = wire_array(template_tlv, template_size);
     m.write = r.write;
     enum err e = client_call_run(c, &r);
     if (e == ERR_OK && r.reply->n_objects > 0) {
@@ -365,9 +365,9 @@ int ringkeep_destroy_key(struct ringkeep_client *c,
     struct client_ids ids;
     struct client_request r = { CLIENT_REQUEST(keyring_id, DESTROY, m), .write = &write };
     client_ops_begin_write(c, &ids, &write);
-    m.object_id = client_pb_of(key->object_id, ID_SIZE);
+    m.object_id = wire_array(key->object_id, ID_SIZE);
     m.has_authorization = key->authorization != NULL;
-    m.authorization = client_pb_of(key->authorization, m.has_authorization ? ID_SIZE : 0);
+    m.authorization = wire_array(key->authorization, m.has_authorization ? ID_SIZE : 0);
     m.write = &write;
     return (int)(root->groups != NULL ? root->groups->destroy(root, &r, key->object_id)
                                       : client_call_run_discard(c, &r));
@@ -421,9 +421,9 @@ enum err client_ops_ref(const struct ringkeep_key *key, struct Ringkeep__KeyRef 
         return ERR_TOO_LARGE;
     }
     out->has_blob = key->blob != NULL;
-    out->blob = client_pb_of(key->blob, out->has_blob ? key->blob_size : 0);
+    out->blob = wire_array(key->blob, out->has_blob ? key->blob_size : 0);
     out->has_object_id = !out->has_blob;
-    out->object_id = client_pb_of(key->object_id, out->has_blob ? 0 : ID_SIZE);
+    out->object_id = wire_array(key->object_id, out->has_blob ? 0 : ID_SIZE);
     return ERR_OK;
 }
 
@@ -450,13 +450,13 @@ enum err client_ops_operate(const struct ringkeep_use *use,
     TRY(client_ops_ref(&use->key, key));
     m->key = key;
     m->has_authorization = use->key.authorization != NULL;
-    m->authorization = client_pb_of(use->key.authorization, m->has_authorization ? ID_SIZE : 0);
+    m->authorization = wire_array(use->key.authorization, m->has_authorization ? ID_SIZE : 0);
     m->mechanism = use->mechanism;
     m->has_parameter = use->parameter_size > 0;
-    m->parameter = client_pb_of(use->parameter, use->parameter_size);
-    m->data = client_pb_of(use->data, use->data_size);
+    m->parameter = wire_array(use->parameter, use->parameter_size);
+    m->data = wire_array(use->data, use->data_size);
     m->has_signature = use->operation == RINGKEEP_VERIFY;
-    m->signature = client_pb_of(use->signature, m->has_signature ? use->signature_size : 0);
+    m->signature = wire_array(use->signature, m->has_signature ? use->signature_size : 0);
     r->message = m;
     r->session = &m->session;
     r->has_min_index = &m->has_min_index;

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/ops.h"
 #include "client/route.h"
 #include "client/stream.h"
@@ -52,7 +52,7 @@ static enum err send_part(struct ringkeep_client *c,
     struct client_request r = { CLIENT_REQUEST_AT(keyring_id, PART, *m),
                                 .request_ms = LIMIT_REQUEST_MS };
     m->has_continuation = state->size > 0;
-    m->continuation = client_pb_of(state->state, state->size);
+    m->continuation = wire_array(state->state, state->size);
     r.repeatable = true;
     return client_stream_explain(m->mechanism, take_state(c, &r, state));
 }
@@ -86,7 +86,7 @@ int ringkeep_part(struct ringkeep_client *c,
     do {
         const struct bytes chunk = take_chunk(&rest);
         m.key = so_far.size == 0 || keyed ? &ref : NULL; /* otherwise the state names the key */
-        m.data = client_pb_of(chunk.data, chunk.size);
+        m.data = wire_array(chunk.data, chunk.size);
         TRY(send_part(c, keyring_id, &m, &so_far));
     } while (rest.size > 0);
     *state = so_far;
@@ -109,7 +109,7 @@ int ringkeep_finish(struct ringkeep_client *c,
     size_t nothing = 0;
     TRY(client_ops_operate(use, &ref, &m, &r));
     m.has_continuation = state->size > 0;
-    m.continuation = client_pb_of(state->state, state->size);
+    m.continuation = wire_array(state->state, state->size);
     const enum err e = client_ops_fetch(c, &r, out, out_size == NULL ? &nothing : out_size);
     return (int)(m.has_continuation ? client_stream_explain(use->mechanism, e) : e);
 }
@@ -126,7 +126,7 @@ static enum err send_digest(struct ringkeep_client *c,
     struct client_request r = { CLIENT_REQUEST_AT(keyring_id, DIGEST, *m),
                                 .request_ms = LIMIT_REQUEST_MS };
     m->has_continuation = state->size > 0;
-    m->continuation = client_pb_of(state->state, state->size);
+    m->continuation = wire_array(state->state, state->size);
     r.repeatable = !m->has_authorization;
     return m->end ? client_ops_fetch(c, &r, out, out_size) : take_state(c, &r, state);
 }
@@ -156,13 +156,13 @@ int ringkeep_digest(struct ringkeep_client *c,
         Ringkeep__Digest m = RINGKEEP__DIGEST__INIT;
         const struct bytes chunk = take_chunk(&rest);
         m.mechanism = mechanism;
-        m.data = client_pb_of(chunk.data, chunk.size);
+        m.data = wire_array(chunk.data, chunk.size);
         m.end = out != NULL && rest.size == 0;
         if (key != NULL && rest.size == 0) {
             TRY(client_ops_ref(key, &ref));
             m.key = &ref;
             m.has_authorization = key->authorization != NULL;
-            m.authorization = client_pb_of(key->authorization, m.has_authorization ? ID_SIZE : 0);
+            m.authorization = wire_array(key->authorization, m.has_authorization ? ID_SIZE : 0);
         }
         TRY(send_digest(c, keyring_id, &m, &so_far, out, out_size));
     } while (rest.size > 0);

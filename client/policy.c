@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/ops.h"
 #include "client/route.h"
@@ -47,7 +47,7 @@ int ringkeep_policies_within(struct ringkeep_client *c,
                                 .request_ms = LIMIT_REQUEST_MS, .timeout_ms = timeout_ms };
     enum err e = client_call_run(c, &r);
     if (e == ERR_OK) {
-        e = take_values(client_pb_bytes(r.reply->policies), out);
+        e = take_values(wire_bytes(r.reply->policies), out);
     }
     if (e == ERR_OK && abilities != NULL) {
         *abilities = r.reply->has_abilities ? r.reply->abilities : 0;
@@ -61,7 +61,7 @@ static enum err take_evaluation(const struct Ringkeep__Reply *reply,
 {
     struct policy_verdicts v;
     memset(out, 0, sizeof *out);
-    if (policy_change_decode_verdicts(client_pb_bytes(reply->verdicts), &v) != ERR_OK ||
+    if (policy_change_decode_verdicts(wire_bytes(reply->verdicts), &v) != ERR_OK ||
         (reply->has_word && reply->word.len != POLICY_CONFIRM_CODE)) {
         client_text_set("a member returned a malformed policy evaluation");
         return ERR_PROTOCOL;
@@ -103,10 +103,10 @@ int ringkeep_set_policies(struct ringkeep_client *c,
         TRY(policy_change_add(&list, changes[i].number, changes[i].value));
     }
     client_ops_begin_write(c, &ids, &write);
-    m.changes = client_pb_of(encoded, policy_change_encode(&list, encoded));
+    m.changes = wire_array(encoded, policy_change_encode(&list, encoded));
     m.has_word = confirmation_code != NULL;
     m.word =
-        client_pb_of(confirmation_code, confirmation_code == NULL ? 0 : strlen(confirmation_code));
+        wire_array(confirmation_code, confirmation_code == NULL ? 0 : strlen(confirmation_code));
     m.dry_run = dry_run;
     m.write = r.write;
     enum err e = client_call_run(c, &r);

@@ -5,7 +5,7 @@
 
 #include "base/clock.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/login.h"
 #include "client/ops.h"
 #include "client/route.h"
@@ -83,8 +83,8 @@ static enum err prepare_set(struct client_call *call, void *arg)
     TRY(client_login_challenge(call, s->keyring_id, false, &ch));
     TRY(seal_set(call, s, &ch));
     memcpy(s->challenge, ch.challenge, ID_SIZE);
-    *s->to_challenge = client_pb_of(s->challenge, ID_SIZE);
-    *s->to_envelope = client_pb_of(s->envelope, envelope_pin_size(ch.hybrid));
+    *s->to_challenge = wire_array(s->challenge, ID_SIZE);
+    *s->to_envelope = wire_array(s->envelope, envelope_pin_size(ch.hybrid));
     return ERR_OK;
 }
 

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/limits.h"
 #include "client/link/call.h"
 #include "client/link/internal.h"
@@ -70,8 +70,8 @@ static enum err attempt_slots(struct client_call *call, void *arg)
         m.min_index = client_call_index(call->client);
         m.has_min_index = m.min_index != 0;
         m.has_after = t->count > 0;
-        m.after = client_pb_of(t->count > 0 ? t->slot[t->count - 1].keyring_id : NULL,
-                               t->count > 0 ? ID_SIZE : 0);
+        m.after = wire_array(t->count > 0 ? t->slot[t->count - 1].keyring_id : NULL,
+                             t->count > 0 ? ID_SIZE : 0);
         TRY(client_call_exchange(call, FRAME_SLOTS, &m, &arena, &reply));
         TRY(take_page(call, reply, t));
     }

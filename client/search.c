@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/base/limits.h"
 #include "client/link/internal.h"
@@ -40,13 +40,13 @@ static void fill_request(const struct pager *p, bool supports_filters, Ringkeep_
         m->has_uncached = m->uncached = supports_filters;
     } else if (f->object_id != NULL) {
         m->has_object_id = 1;
-        m->object_id = client_pb_of(f->object_id, ID_SIZE);
+        m->object_id = wire_array(f->object_id, ID_SIZE);
     } else if (f->handle != 0) {
         m->has_handle = 1;
         m->handle = f->handle;
     } else {
         m->has_template_ = 1;
-        m->template_ = client_pb_of(f->attributes, f->attributes_size);
+        m->template_ = wire_array(f->attributes, f->attributes_size);
     }
 }
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/ops.h"
 #include "client/route.h"
 
@@ -35,8 +35,8 @@ enum err client_stc_set(struct ringkeep_client *c,
     client_ops_begin_write(c, &ids, &write);
     m.write = &write;
     m.change = name != NULL ? STC_REGISTER : STC_REVOKE;
-    m.client = client_pb_of(fingerprint, STC_FINGERPRINT);
-    m.name = client_pb_of(name, name != NULL ? strlen(name) : 0);
+    m.client = wire_array(fingerprint, STC_FINGERPRINT);
+    m.name = wire_array(name, name != NULL ? strlen(name) : 0);
     return client_call_run_discard(c, &r);
 }
 

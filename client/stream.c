@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/link/internal.h"
 #include "client/route.h"
@@ -86,11 +86,11 @@ static enum err send_chunk(struct ringkeep_client *c,
     TRY(client_ops_operate(&chunk, &ref, &m, &r));
     if (use->mechanism == CKM_AES_CTR) {
         TRY(counter_at(use, at, &counter));
-        m.parameter = client_pb_of(counter.data, counter.size);
+        m.parameter = wire_array(counter.data, counter.size);
     } else {
         put_u64(offset, at);
         m.has_signature = true;
-        m.signature = client_pb_of(offset, sizeof offset);
+        m.signature = wire_array(offset, sizeof offset);
     }
     const enum err e = client_ops_fetch(c, &r, out + at, &got);
     return got == size ? e : ERR_PROTOCOL;

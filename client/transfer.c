@@ -8,7 +8,7 @@
 
 #include "base/crypt/digest.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/route.h"
 
@@ -53,7 +53,7 @@ enum err client_transfer_begin(struct client_transfer *t,
     ringkeep__transfer__init(&t->wire->message);
     t->wire->message.step = step;
     t->wire->message.has_data = data.size > 0;
-    t->wire->message.data = client_pb_of(data.data, data.size);
+    t->wire->message.data = wire_array(data.data, data.size);
     t->request = (struct client_request){ CLIENT_REQUEST_AT(keyring_id, BLOB, t->wire->message),
                                           .request_ms = LIMIT_REQUEST_MS };
     t->request.type = row->frame;
@@ -94,14 +94,14 @@ enum err client_transfer_objects(struct client_transfer *t,
     }
     t->wire->message.n_objects = t->objects = n;
     t->wire->message.objects = t->wire->refs;
-    t->wire->message.wanted = client_pb_of(t->wire->wanted, n * CONTAINER_WANTED);
+    t->wire->message.wanted = wire_array(t->wire->wanted, n * CONTAINER_WANTED);
     return ERR_OK;
 }
 
 void client_transfer_choose(struct client_transfer *t, struct bytes choices)
 {
     t->wire->message.has_choices = choices.size > 0;
-    t->wire->message.choices = client_pb_of(choices.data, choices.size);
+    t->wire->message.choices = wire_array(choices.data, choices.size);
     for (struct bytes one; container_list_next(&choices, &one);) {
         t->chosen++;
     }
@@ -129,8 +129,8 @@ static enum err prepare(struct client_call *call, void *arg)
     TRY(client_ops_envelope(call, t->request.keyring_id, t->purpose, t->passwords,
                             t->wire->challenge, &t->wire->envelope));
     t->wire->message.has_challenge = t->wire->message.has_envelope = 1;
-    t->wire->message.challenge = client_pb_of(t->wire->challenge, ID_SIZE);
-    t->wire->message.envelope = client_pb_of(t->wire->envelope.data, t->wire->envelope.size);
+    t->wire->message.challenge = wire_array(t->wire->challenge, ID_SIZE);
+    t->wire->message.envelope = wire_array(t->wire->envelope.data, t->wire->envelope.size);
     return ERR_OK;
 }
 
@@ -143,7 +143,7 @@ enum err client_transfer_run(struct client_transfer *t)
 
 struct bytes client_transfer_result(const struct client_transfer *t)
 {
-    return client_pb_bytes(t->request.reply->data);
+    return wire_bytes(t->request.reply->data);
 }
 
 struct delivery {
@@ -240,7 +240,7 @@ enum err client_transfer_deliver(const struct client_transfer *t,
         struct delivery d = { cb, arg, &o, ERR_NOTFOUND };
         if (reply->n_objects != count || reply->n_blobs != count ||
             !container_list_next(&list, &a) ||
-            !read_object(a, client_pb_bytes(reply->blobs[i]), reply->objects[i]->handle, &o)) {
+            !read_object(a, wire_bytes(reply->blobs[i]), reply->objects[i]->handle, &o)) {
             client_text_set("a member returned a malformed list of new objects; repeat the call");
             return ERR_PROTOCOL;
         }

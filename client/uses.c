@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/link/call.h"
 #include "client/link/internal.h"
 #include "client/route.h"

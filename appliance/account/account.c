@@ -19,7 +19,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define NAME_RULE                                                                                  \
     "1 to 32 characters: a lower-case letter, then lower-case letters, digits, - and _"

@@ -10,7 +10,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define CLIENTS 1000u     /* maximum per request */
 #define MAX_IN_FLIGHT 64u /* concurrent proposals */

@@ -12,7 +12,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define NEEDS 5u

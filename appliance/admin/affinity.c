@@ -13,7 +13,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 /* Resolves the `group` argument to its id. On error, fails the request and returns false. */
 static bool find_group(struct admin_request *r, uint64_t *out)

@@ -20,7 +20,7 @@
 #include <peer.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define POLL_MS 15u
 

@@ -12,7 +12,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define CHUNK 256u
 #define DAY_S INT64_C(86400)

@@ -15,7 +15,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define FINGERPRINT 12u
 #define FINGERPRINT_KEY 8u

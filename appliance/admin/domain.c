@@ -11,7 +11,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 /* Allocates r->state as a struct admin_keyring_login, and resolves the keyring into it. Returns
  * false if the request has failed. */

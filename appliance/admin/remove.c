@@ -16,7 +16,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 /* The first cluster version in which running cores can fetch renewed keys from each other. */
 #define RENEWS_FROM 2u

@@ -11,7 +11,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define POLL_MS 100u
 #define CONFIRM_MS 3000u /* members report their applied index once a second */

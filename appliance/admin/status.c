@@ -24,7 +24,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 static const char *state_text(const struct admin_request *r)
 {

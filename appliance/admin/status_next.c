@@ -24,7 +24,7 @@
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 /* -- the cluster --------------------------------------------------------------------------- */
 

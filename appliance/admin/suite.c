@@ -14,7 +14,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 /* Time for the other members to pass the new cluster record to their cores. */
 #define SPREAD_MS (2u * LIMIT_KEY_CHECK_MS)

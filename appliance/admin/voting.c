@@ -10,7 +10,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 struct voting {
     struct cluster_member member;

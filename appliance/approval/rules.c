@@ -19,7 +19,7 @@
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define FINGERPRINT_DIGITS 43u
 /* Time for a changed rule to reach the other members' cores and their workers' caches. */

@@ -20,7 +20,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 static bool require_backups(struct admin_request *r)
 {

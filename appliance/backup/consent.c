@@ -10,7 +10,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 static enum err read_live(const struct restore *x, Ringkeep__KeyringRow **out)
 {

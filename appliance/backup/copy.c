@@ -11,7 +11,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 bool restore_copy_is_code(const uint8_t id[ID_SIZE], struct bytes blob)
 {

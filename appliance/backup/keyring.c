@@ -13,7 +13,7 @@
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 #include "proto/rollover.h"
 
 /* -- choosing the keyring -- */

@@ -17,7 +17,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 #include "keyring/store/rollover.h"
 
 struct make {

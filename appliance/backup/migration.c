@@ -13,7 +13,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define OBJECT_SIZE 2048u /* estimated bytes per exported object */
 

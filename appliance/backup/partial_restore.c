@@ -28,7 +28,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 #include "raft-glue/log_names.h"
 
 #define RESTART_DELAY_MS 1000u /* lets the caller read the error first */

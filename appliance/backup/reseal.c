@@ -13,7 +13,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 static void advance(struct restore *x, enum err e);
 

@@ -17,7 +17,7 @@
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define ROWS 2048u
 #define BYTES (LIMIT_RESTORE_ROWS - LIMIT_BLOB) /* a batch this large takes no more rows */

@@ -17,7 +17,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 /* -- smk backup ------------------------------------------------------------------------------ */
 

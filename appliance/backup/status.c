@@ -12,7 +12,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define DATE_TEXT 96u
 #define DRILL_TEXT 64u

@@ -14,7 +14,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 static bool is_query(const struct admin_request *r)
 {

@@ -9,7 +9,7 @@
 
 #include <admin.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define STEP 16u
 

@@ -8,7 +8,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 static void finish(void *arg, enum err e, const struct outcome *outcome)
 {

@@ -7,7 +7,7 @@
 
 #include <admin.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define SHOWN 256u /* longer arguments are shown to holders as a digest */
 

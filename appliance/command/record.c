@@ -18,7 +18,7 @@
 #include <admin.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define OUTCOME_SPACE 48u /* bytes of the note reserved for the outcome */

@@ -6,7 +6,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 static void finish(struct admin_request *r)
 {

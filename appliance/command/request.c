@@ -31,7 +31,7 @@
 #include <admin.pb-c.h>
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 /* -- completion -- */
 

@@ -13,7 +13,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 static json_t *hex_of(struct bytes b)
 {

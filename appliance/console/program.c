@@ -16,7 +16,7 @@
 #include "proto/client_files.h"
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define ARGUMENTS 160u
 #define CHUNK 65536u

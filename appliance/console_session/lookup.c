@@ -7,7 +7,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 void console_url(const struct settings *s, char out[CONSOLE_PATH])
 {

@@ -15,7 +15,7 @@
 #include <admin.pb-c.h>
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define KEYRINGS 64u                             /* maximum per request */
 #define MAX_IN_FLIGHT (2 * LIMIT_SCRYPT_THREADS) /* keeps threads busy while results commit */

@@ -16,7 +16,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define DELETE_CONFIRM "delete"
 #define DESTROY_CONFIRM "destroy"

@@ -16,7 +16,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 struct module_op {
     struct admin_keyring_login login;

@@ -20,7 +20,7 @@
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 /* -- the store -------------------------------------------------------------------------- */
 

@@ -12,7 +12,7 @@
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 struct authorize_op {
     uint8_t object_id[ID_SIZE], attempt_id[ID_SIZE];

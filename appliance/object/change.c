@@ -17,7 +17,7 @@
 #include <client.pb-c.h>
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 /* -- set attributes --------------------------------------------------------------------- */
 

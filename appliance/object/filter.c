@@ -11,7 +11,7 @@
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 static bool is_searchable(struct bytes list)
 {

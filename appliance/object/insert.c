@@ -10,7 +10,7 @@
 #include <client.pb-c.h>
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define MAX_OBJECTS LIMIT_CONTAINER_OBJECTS
 

@@ -16,7 +16,7 @@
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define BACKOFF_MS 8u /* the maximum retry delay grows by this much per attempt */
 

@@ -7,7 +7,7 @@
 
 #include <client.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 void op_part(struct request *r)
 {

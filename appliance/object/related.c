@@ -11,7 +11,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 /* Acts on a step's result: ERR_OK if a core call is pending, ERR_NOTFOUND if all are done. */
 static void proceed(struct request *r, enum err e)

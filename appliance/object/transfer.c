@@ -13,7 +13,7 @@
 #include <client.pb-c.h>
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 /* ERR_REFUSED means that the core already has a newer record, so the request can proceed. */
 static void on_record_seen(struct request *r, enum err e, const struct core_reply *core)

@@ -6,7 +6,7 @@
 
 #include <client.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define ROWS 1024u
 

@@ -13,7 +13,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 struct partition {
     struct admin_creation keyring; /* must be first, for admin_keyring_make */

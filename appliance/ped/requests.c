@@ -8,7 +8,7 @@
 
 #include <admin.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 static void put_summary(struct admin_request *r, const uint8_t *encoded)
 {

@@ -9,7 +9,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define PREVIOUS "server-previous.crt"
 #define MARGIN_S 3600u

@@ -17,7 +17,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define TLS_PATH (SETTINGS_PATH + 64)
 

@@ -11,7 +11,7 @@
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define CHUNK 100u /* clients per second, so LIMIT_CLIENTS take about two minutes */
 

@@ -31,7 +31,7 @@
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define ROUND_MS 1000u
 #define CERTIFICATE_ROUNDS 60u /* rounds between checks of the server certificate */

@@ -18,7 +18,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define RECHECK_MS 200u
 #define RETRY_MS 1000u        /* delay before checking the same keyring again */

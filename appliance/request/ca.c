@@ -10,7 +10,7 @@
 #include <client.pb-c.h>
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define MINOR_OF_CA 4u
 #define MINOR_OF_TRUST 5u

@@ -10,7 +10,7 @@
 #include <client.pb-c.h>
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 /* NULL unless the request is a write that may have a condition. */
 static const Ringkeep__Write *write_of(const struct request *r)

@@ -18,7 +18,7 @@
 #include <client.pb-c.h>
 #include <peer.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 static const ProtobufCMessageDescriptor *const descriptors[] = {
 #define FRAME(number, name, message) [number] = &ringkeep__##message##__descriptor,

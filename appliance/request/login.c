@@ -26,10 +26,11 @@
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
-#define COMPARE_MS (1000u * LIMIT_LOGIN_AGE_S + 10000u) /* the core's limit, plus time for scrypt  \
-                                                         */
+#define COMPARE_MS                                                                                 \
+    (1000u * LIMIT_LOGIN_AGE_S + 10000u) /* the core's limit, plus time for scrypt                 \
+                                          */
 
 struct login_op {
     struct logins_turn turn;

@@ -20,7 +20,7 @@
 
 #include <client.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define MINOR_WITH_APPROVALS 4u
 

@@ -15,7 +15,7 @@
 #include <client.pb-c.h>
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define MINOR_OF_FAILOVER 5u /* from this version on, clients fail over on ERR_PED_INACTIVE */
 #define FRESH_MS 1000u       /* how long a first hello waits for its barrier */

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 #include "base/text.h"
 #include "proto/frame.h"
 #include "proto/delegation.h"

@@ -12,7 +12,7 @@
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define SCAN 2048u          /* objects that one batch examines */
 #define MARK_OBJECTS 16384u /* objects between checks that all members keep up */

@@ -9,7 +9,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define ASK_MS 250u /* polling interval while the core's state is expected to change */
 #define ASK_IDLE_MS 2000u

@@ -5,7 +5,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 bool rollover_keyring_waits(const Ringkeep__ClusterRow *c, const Ringkeep__KeyringRow *k)
 {

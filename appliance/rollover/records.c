@@ -9,7 +9,7 @@
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 void rollover_records_consider(struct rollover *s, const Ringkeep__KeyringRow *k)
 {

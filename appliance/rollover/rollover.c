@@ -9,7 +9,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define IDLE_MS 1000u
 #define ACTIVE_MS 100u

@@ -9,7 +9,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 struct wanted {
     enum account_proof kind; /* 0 to search by account number */

@@ -7,7 +7,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 static void find_member(const struct appliance *a, struct bytes id, struct tally *out)
 {

@@ -8,7 +8,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 static unsigned min(unsigned a, unsigned b)
 {

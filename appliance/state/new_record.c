@@ -6,7 +6,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 void new_record_drop(struct new_record *n)
 {

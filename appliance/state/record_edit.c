@@ -9,7 +9,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define RECORD_SECTION 0u /* the record's position in both the request and the reply */
 

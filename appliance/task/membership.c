@@ -7,7 +7,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 bool task_update_membership(const struct task *t,
                             const struct core_reply *challenge,

@@ -5,7 +5,7 @@
 
 #include "admin.pb-c.h"
 #include "base/crypt/crypt.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/cli/internal.h"
 #include "client/cli/ped/ped.h"
 
@@ -68,7 +68,7 @@ static enum err seal_one(struct cli *s, const struct cli_ask *ask, struct sealed
     x->message[i].purpose = x->login[i].purpose;
     x->pointer[i] = &x->message[i];
     if (x->delegation[i]) {
-        x->message[i].envelope = client_pb_of(x->envelope[i], DELEGATION_SIZE);
+        x->message[i].envelope = wire_array(x->envelope[i], DELEGATION_SIZE);
         return ERR_OK;
     }
     TRY(challenge_get(s, &c));
@@ -78,8 +78,8 @@ static enum err seal_one(struct cli *s, const struct cli_ask *ask, struct sealed
     TRY(challenge_seal(s, &c, &x->login[i], &x->password[i], &x->fresh, x->ts, ask->keyring_id,
                        x->envelope[i]));
     memcpy(x->challenge[i], c.challenge, ID_SIZE);
-    x->message[i].challenge = client_pb_of(x->challenge[i], ID_SIZE);
-    x->message[i].envelope = client_pb_of(x->envelope[i], c.envelope_size);
+    x->message[i].challenge = wire_array(x->challenge[i], ID_SIZE);
+    x->message[i].envelope = wire_array(x->envelope[i], c.envelope_size);
     return ERR_OK;
 }
 
@@ -134,7 +134,7 @@ static enum err fill_arguments(struct cli *s, const struct cli_ask *ask, struct 
         l->message[l->count].name = borrow(ask->extra[i].name);
         l->message[l->count].text = borrow(ask->extra[i].text);
         l->message[l->count].has_data = ask->extra[i].text == NULL;
-        l->message[l->count].data = client_pb_of(ask->extra[i].data.data, ask->extra[i].data.size);
+        l->message[l->count].data = wire_array(ask->extra[i].data.data, ask->extra[i].data.size);
         l->count++;
     }
     for (size_t i = 0; i < l->count; i++) {

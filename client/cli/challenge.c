@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "admin.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/cli/internal.h"
 #include "proto/envelope_purpose.h"
 #include "proto/role.h"
@@ -26,7 +26,7 @@ static enum err copy_field(const struct cli_reply *r,
 {
     const Ringkeep__AdminField *f = admin_socket_field(r, name);
     buf_clear(out);
-    return f == NULL || !f->has_data ? ERR_OK : buf_append(out, client_pb_bytes(f->data), limit);
+    return f == NULL || !f->has_data ? ERR_OK : buf_append(out, wire_bytes(f->data), limit);
 }
 
 enum err challenge_get(struct cli *s, struct cli_challenge *out)

@@ -13,7 +13,7 @@
 
 #include "admin.pb-c.h"
 #include "base/utc.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/cli/internal.h"
 #include "client/cli/format.h"
 #include "proto/answer_json.h"
@@ -130,7 +130,7 @@ static void cell_of(const Ringkeep__AdminField *f, char out[CELL])
     } else if (f->has_number) {
         (void)snprintf(out, CELL, "%llu", (unsigned long long)f->number);
     } else if (f->has_data && f->data.len <= HEX_SHOWN) {
-        (void)snprintf(out, CELL, "%s", hex_from(client_pb_bytes(f->data), hex));
+        (void)snprintf(out, CELL, "%s", hex_from(wire_bytes(f->data), hex));
     } else if (f->has_data) {
         (void)snprintf(out, CELL, "(%zu bytes)", f->data.len);
     } else {

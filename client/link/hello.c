@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/link/call.h"
 #include "client/link/mux.h"
 #include "client/link/pool.h"
@@ -60,8 +60,8 @@ static void learn(struct ringkeep_client *c, struct client_conn *conn, const Rin
 
 static bool is_other_cluster(const struct ringkeep_client *c, const Ringkeep__Reply *reply)
 {
-    return reply->has_cluster_id && !bytes_equal(client_pb_bytes(reply->cluster_id),
-                                                 bytes_of(c->config.cluster_id, ID_SIZE));
+    return reply->has_cluster_id &&
+           !bytes_equal(wire_bytes(reply->cluster_id), bytes_of(c->config.cluster_id, ID_SIZE));
 }
 
 static enum err take(struct ringkeep_client *c,
@@ -99,7 +99,7 @@ static enum err follow_epoch(struct ringkeep_client *c,
                              struct client_conn *conn,
                              const Ringkeep__Reply *reply)
 {
-    const struct bytes epoch = client_pb_bytes(reply->recovery_epoch);
+    const struct bytes epoch = wire_bytes(reply->recovery_epoch);
     if (!c->have_recovery_epoch || epoch.size != ID_SIZE || is_other_cluster(c, reply) ||
         bytes_equal(epoch, bytes_of(c->recovery_epoch, ID_SIZE))) {
         return ERR_OK;

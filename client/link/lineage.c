@@ -3,7 +3,7 @@
 #include "client/link/lineage.h"
 
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/link/hello.h"
 #include "client/link/pins.h"
 
@@ -26,15 +26,15 @@ void client_lineage_follow(const struct ringkeep_client *c,
                            struct history_walk *w)
 {
     w->cluster_id = c->config.cluster_id;
-    w->history = client_pb_bytes(hello->trust->history);
-    w->successors = client_pb_bytes(hello->trust->successors);
+    w->history = wire_bytes(hello->trust->history);
+    w->successors = wire_bytes(hello->trust->successors);
     history_follow(w);
 }
 
 static bool serves(const Ringkeep__Map *map, const uint8_t id[ID_SIZE])
 {
     for (size_t i = 0; map != NULL && i < map->n_members; i++) {
-        if (bytes_equal(client_pb_bytes(map->members[i]->member_id), bytes_of(id, ID_SIZE))) {
+        if (bytes_equal(wire_bytes(map->members[i]->member_id), bytes_of(id, ID_SIZE))) {
             return map->members[i]->authorized;
         }
     }
@@ -45,7 +45,7 @@ static bool has_signers(const struct history_walk *w, const Ringkeep__Reply *hel
 {
     struct envelope_identities current;
     unsigned signers = 0;
-    if (envelope_identities_decode(client_pb_bytes(hello->trust->identities), &current) != ERR_OK) {
+    if (envelope_identities_decode(wire_bytes(hello->trust->identities), &current) != ERR_OK) {
         return false;
     }
     for (unsigned n = 0; n < current.count; n++) {
@@ -75,8 +75,8 @@ bool client_lineage_holds(const struct ringkeep_client *c,
     }
     const bool overlap = hello->ca != NULL && hello->ca->link.len > 0;
     if (!overlap &&
-        envelope_accept(&w.anchor, c->config.cluster_id, client_pb_bytes(hello->trust->login_key),
-                        client_pb_bytes(hello->trust->identities), false, 0, &key) == ERR_OK) {
+        envelope_accept(&w.anchor, c->config.cluster_id, wire_bytes(hello->trust->login_key),
+                        wire_bytes(hello->trust->identities), false, 0, &key) == ERR_OK) {
         return true;
     }
     client_lineage_follow(c, hello, &w);

@@ -9,7 +9,7 @@
 
 #include "base/random.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/limits.h"
 #include "client/link/memory.h"
 
@@ -43,7 +43,7 @@ static struct client_member *find_address(struct ringkeep_client *c, const char 
  * the member until the advertised address changes, and then remains as a fallback. */
 static struct client_member *find_seed(struct ringkeep_client *c, const Ringkeep__MapMember *row)
 {
-    const struct bytes id = client_pb_bytes(row->member_id);
+    const struct bytes id = wire_bytes(row->member_id);
     for (unsigned i = 0; i < c->member_end && !bytes_all_zero(id); i++) {
         struct client_member *m = &c->members[i];
         if (m->seed && bytes_equal(bytes_of(m->member_id, ID_SIZE), id) &&

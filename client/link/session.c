@@ -8,7 +8,7 @@
 #include "base/clock.h"
 #include "base/random.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/link/hedge.h"
 #include "client/stc/channel.h"
 
@@ -58,7 +58,7 @@ static enum err take_ticket(struct ringkeep_client *c,
     struct client_login *login = login_of(c, about);
     (void)conn;
     if (login == NULL || reply->error != ERR_OK || !reply->has_ticket ||
-        buf_append(&ticket, client_pb_bytes(reply->ticket), CLIENT_TICKET) != ERR_OK) {
+        buf_append(&ticket, wire_bytes(reply->ticket), CLIENT_TICKET) != ERR_OK) {
         return ERR_OK; /* harmless while the old ticket is valid */
     }
     const struct buf old = login->ticket;
@@ -141,10 +141,10 @@ static enum err open_session(struct client_call *call,
                              const struct client_login *login)
 {
     Ringkeep__Open m = RINGKEEP__OPEN__INIT;
-    m.keyring_id = client_pb_of(t->session.keyring_id, ID_SIZE);
+    m.keyring_id = wire_array(t->session.keyring_id, ID_SIZE);
     m.has_ticket = login != NULL;
-    m.ticket = login == NULL ? client_pb_of(NULL, 0)
-                             : client_pb_of(login->ticket.data, login->ticket.size);
+    m.ticket =
+        login == NULL ? wire_array(NULL, 0) : wire_array(login->ticket.data, login->ticket.size);
     m.min_index = call->client->index;
     m.has_min_index = m.min_index != 0;
     if (login != NULL && call->client->config.stc) {

@@ -14,7 +14,7 @@
 #include "base/file.h"
 #include "base/syserr.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/link/hello.h"
 #include "client/link/lineage.h"
@@ -107,14 +107,14 @@ static enum err store_ca(const struct client_config *f, const Ringkeep__CaNews *
     BUF_SCOPED first = { 0 };
     bool changed = false;
     TRY(x509_cert_read(f->ca, &first));
-    const struct bytes both[] = { client_pb_bytes(news->ca), buf_bytes(&first) };
+    const struct bytes both[] = { wire_bytes(news->ca), buf_bytes(&first) };
     if (bytes_equal(both[0], both[1])) {
         if (news->link.len == 0 && x509_chain_write(f->ca, both, 1, &changed) != ERR_OK) {
             client_debug("%s: cannot remove the previous CA", f->ca);
         }
         return ERR_OK;
     }
-    return x509_cert_links(client_pb_bytes(news->link), both[1], both[0])
+    return x509_cert_links(wire_bytes(news->link), both[1], both[0])
                ? x509_chain_write(f->ca, both, 2, &changed)
                : ERR_IDENTITY;
 }
@@ -122,7 +122,7 @@ static enum err store_ca(const struct client_config *f, const Ringkeep__CaNews *
 /* Saves the new CA and client certificate. A lock on the key file excludes other processes. */
 static enum err store(const struct client_config *f, const Ringkeep__CaNews *news, struct buf *own)
 {
-    const struct bytes ca = client_pb_bytes(news->ca), fresh = client_pb_bytes(news->certificate);
+    const struct bytes ca = wire_bytes(news->ca), fresh = wire_bytes(news->certificate);
     FD_SCOPED lock = open(f->key, O_RDONLY | O_CLOEXEC);
     if (lock < 0 || flock(lock, LOCK_EX | LOCK_NB) != 0) {
         return syserr("lock %s", f->key);
@@ -160,7 +160,7 @@ static enum err report(struct ringkeep_client *c,
     const bool ready = hello->trust != NULL ? client_lineage_holds(c, hello, !installed)
                                             : installed || conn->minor < CLIENT_MINOR_OF_TRUST;
     m.has_installed = 1;
-    m.installed = client_pb_of(certificate.data, ready ? certificate.size : 0);
+    m.installed = wire_array(certificate.data, ready ? certificate.size : 0);
     return ready != installed ? client_mux_send_detached(c, conn, FRAME_RENEW, &m, NULL) : ERR_OK;
 }
 

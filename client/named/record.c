@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/link/internal.h"
 #include "client/ops.h"
@@ -151,7 +151,7 @@ static void begin_on(const struct record_store *s,
     g->client = client_route(s->client, s->keyring_id);
     client_ops_begin_write(g->client, &g->ids, &g->write);
     ringkeep__write_condition__init(&g->condition);
-    g->condition.object_id = client_pb_of(g->record_id, ID_SIZE);
+    g->condition.object_id = wire_array(g->record_id, ID_SIZE);
     g->condition.handle = handle;
     g->write.condition = &g->condition;
     memcpy(g->record_id, id, ID_SIZE);
@@ -223,7 +223,7 @@ enum err record_destroy(const struct record_store *s,
         return write_virtual(s, *guard,
                              (struct virtual_call){ .op = VIRTUAL_RECORD_DESTROY, .key = &key });
     }
-    m.object_id = client_pb_of(id, ID_SIZE);
+    m.object_id = wire_array(id, ID_SIZE);
     m.write = &g.write;
     return s->client->groups != NULL ? s->client->groups->destroy(s->client, &r, id)
                                      : client_call_run_discard(g.client, &r);
@@ -269,8 +269,8 @@ static enum err seal_value(struct client_call *call, void *arg)
     TRY(check_member(call, NULL));
     TRY(client_ops_envelope(call, p->keyring_id, buf_bytes(&p->list), buf_bytes(&p->value),
                             p->challenge, &p->envelope));
-    p->message.challenge = client_pb_of(p->challenge, ID_SIZE);
-    p->message.envelope = client_pb_of(p->envelope.data, p->envelope.size);
+    p->message.challenge = wire_array(p->challenge, ID_SIZE);
+    p->message.envelope = wire_array(p->envelope.data, p->envelope.size);
     return ERR_OK;
 }
 
@@ -300,7 +300,7 @@ int ringkeep_record_put(struct ringkeep_client *c,
     TRY(template_put_bool(&p.list, CKA_MODIFIABLE, false));
     TRY(buf_append(&p.value, bytes_of(g.record_id, ID_SIZE), STORED_MAX));
     TRY(buf_append(&p.value, bytes_of(value, size), STORED_MAX));
-    p.message.template_ = client_pb_of(p.list.data, p.list.size);
+    p.message.template_ = wire_array(p.list.data, p.list.size);
     p.message.object_id = g.condition.object_id;
     p.message.token = true;
     p.message.write = &g.write;

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/link/hedge.h"
 #include "proto/key/container.h"
@@ -79,7 +79,7 @@ enum err client_stc_hello(struct ringkeep_client *c,
     TRY(aead_open(&ch->replies));
     TRY(stc_hello_make(&ch->handshake, buf_bytes(&login->ticket), buf_bytes(&c->spki), key,
                        &ch->sealed));
-    *hello = client_pb_of(ch->sealed.data, ch->sealed.size);
+    *hello = wire_array(ch->sealed.data, ch->sealed.size);
     return ERR_OK;
 }
 
@@ -89,7 +89,7 @@ enum err client_stc_accept(struct ringkeep_client *c, struct client_try *t)
     struct client_channel *ch = t->channel;
     TRY(secret_alloc(&memory, sizeof(struct stc_keys)));
     struct stc_keys *keys = (void *)memory.data;
-    const enum err e = stc_accept_check(&ch->handshake, client_pb_bytes(t->slot.reply->stc), keys);
+    const enum err e = stc_accept_check(&ch->handshake, wire_bytes(t->slot.reply->stc), keys);
     bytes_wipe(&ch->handshake, sizeof ch->handshake);
     TRY(e == ERR_OK ? aead_key(ch->requests, keys->request) : reject_reply(c, t));
     return aead_key(ch->replies, keys->reply);
@@ -106,7 +106,7 @@ static struct stc_known *known_of(struct ringkeep_client *c, const struct client
 
 static void set_field(void *message, size_t field, size_t has, struct bytes value)
 {
-    const ProtobufCBinaryData data = client_pb_of(value.data, value.size);
+    const ProtobufCBinaryData data = wire_array(value.data, value.size);
     const protobuf_c_boolean present = value.size > 0 || field == offsetof(Ringkeep__Reply, data);
     memcpy((uint8_t *)message + field, &data, sizeof data);
     memcpy((uint8_t *)message + has, &present, sizeof present);
@@ -174,13 +174,13 @@ static enum err take_fields(const struct stc_expected *x,
             const bool continues = i > 0 && x->field[i - 1] == x->field[i];
             set_field(reply, x->field[i], x->has[i],
                       continues ? bytes_of(now.data, now.len + out->value[i].size) : out->value[i]);
-        } else if (!stc_is_hash_of(out, i, client_pb_bytes(now))) {
+        } else if (!stc_is_hash_of(out, i, wire_bytes(now))) {
             return ERR_BAD_TAG;
         }
     }
     /* Verify the blobs. The core returns those of a key pair in reverse order. */
     for (unsigned i = 0; i < reply->n_blobs && !x->unpacks; i++) {
-        if (i >= x->ids || !stc_is_hash_of(out, x->ids - 1 - i, client_pb_bytes(reply->blobs[i]))) {
+        if (i >= x->ids || !stc_is_hash_of(out, x->ids - 1 - i, wire_bytes(reply->blobs[i]))) {
             return ERR_BAD_TAG;
         }
     }
@@ -216,14 +216,14 @@ static enum err take_object(const struct client_try *t,
     if (t->expected.lists && (info->trusted || o.attributes.size > LIMIT_TEMPLATE)) {
         return edit_listed(info, o.attributes);
     }
-    info->attributes = client_pb_of(o.attributes.data, o.attributes.size);
+    info->attributes = wire_array(o.attributes.data, o.attributes.size);
     return ERR_OK;
 }
 
 /* Records inserted objects from the core's receipts. client/transfer.c verifies their blobs. */
 static enum err take_unpacked(const Ringkeep__Reply *reply, struct stc_known *known)
 {
-    struct bytes list = client_pb_bytes(reply->data), item;
+    struct bytes list = wire_bytes(reply->data), item;
     for (size_t i = 0; i < reply->n_objects; i++) {
         const uint64_t handle = reply->objects[i]->handle;
         if (!container_list_next(&list, &item) || item.size < CONTAINER_RECEIPT) {
@@ -307,7 +307,7 @@ static enum err take_public(struct client_call *call, const struct client_try *t
         const Ringkeep__ObjectInfo *info = t->slot.reply->objects[i];
         uint64_t class = 0;
         if (info->is_private ||
-            template_get_u64(client_pb_bytes(info->attributes), CKA_CLASS, &class) != ERR_OK ||
+            template_get_u64(wire_bytes(info->attributes), CKA_CLASS, &class) != ERR_OK ||
             class == CKO_PRIVATE_KEY || class == CKO_SECRET_KEY) {
             return reject_reply(call->client, t);
         }

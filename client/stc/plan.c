@@ -8,7 +8,7 @@
 
 #include "base/crypt/digest.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/stc/known.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/search.h"
@@ -19,7 +19,7 @@ _Static_assert(STC_OUTLINE >= DIGEST_SIZE && STC_OUTLINE >= 9 * SEARCH_ATTRIBUTE
 void stc_hide(struct stc_plan *p, size_t section, ProtobufCBinaryData *field)
 {
     p->request.in.value[section] = bytes_of(field->data, field->data != NULL ? field->len : 0);
-    *field = client_pb_of(p->scratch[section], 0);
+    *field = wire_array(p->scratch[section], 0);
 }
 
 static void outline_add(ProtobufCBinaryData *outline, uint32_t type, struct bytes value)
@@ -66,7 +66,7 @@ void stc_mechanism(struct stc_plan *p, uint64_t *field)
 void stc_bind(struct stc_plan *p, size_t section, ProtobufCBinaryData field)
 {
     struct bytes *value = &p->request.in.value[section];
-    *value = client_pb_bytes(field);
+    *value = wire_bytes(field);
     if (value->size > DIGEST_SIZE) {
         digest_sha256(value, 1, p->scratch[section]);
         *value = bytes_of(p->scratch[section], DIGEST_SIZE);

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/stc/known.h"
 #include "client/stc/plan.h"
 #include "proto/blob_offsets.h"
@@ -48,7 +48,7 @@ static void plan_module_call(struct stc_plan *p, void *message)
     p->request.number = m->output_max;
     for (size_t i = 0; i < m->key_ids.len / ID_SIZE; i++) {
         stc_stored(p, CORE_IN(MODULE_CALL, key) + i,
-                   client_pb_of(m->key_ids.data + i * ID_SIZE, ID_SIZE));
+                   wire_array(m->key_ids.data + i * ID_SIZE, ID_SIZE));
     }
     stc_bind(p, CORE_IN(MODULE_CALL, authorization), m->authorization);
     stc_bind(p, CORE_IN(MODULE_CALL, name), m->name);
@@ -140,7 +140,7 @@ static void plan_set_attributes(struct stc_plan *p, void *message)
     stc_bind(p, CORE_IN(SET_ATTRIBUTES, authorization), m->authorization);
     if (m->blob.len >= BLOB_AT_OBJECT_ID + ID_SIZE) {
         stc_bind(p, CORE_IN(SET_ATTRIBUTES, blob), m->blob);
-        stc_object(p, client_pb_of(m->blob.data + BLOB_AT_OBJECT_ID, ID_SIZE));
+        stc_object(p, wire_array(m->blob.data + BLOB_AT_OBJECT_ID, ID_SIZE));
     } else {
         stc_stored(p, CORE_IN(SET_ATTRIBUTES, blob), m->object_id);
         stc_object(p, m->object_id);

@@ -9,14 +9,9 @@
 #include "cluster/limits.h"
 #include "cluster/link/internal.h"
 #include "peer.pb-c.h"
+#include "proto/wire.h"
 
 #define SKEW_WARN_S LIMIT_JOIN_SKEW_S
-
-static ProtobufCBinaryData binary(const uint8_t *data, size_t size)
-{
-    ProtobufCBinaryData b = { size, (uint8_t *)(uintptr_t)data };
-    return b;
-}
 
 void greet_fill(struct cluster *c, bool raft_stream, void *hello)
 {
@@ -25,11 +20,11 @@ void greet_fill(struct cluster *c, bool raft_stream, void *hello)
     cluster_raft_status(c, &s);
     h->major = PROTOCOL_MAJOR;
     h->minor = store_max_version(c->o.store);
-    h->cluster_id = binary(c->self.cluster_id, ID_SIZE);
-    h->recovery_epoch = binary(c->self.recovery_epoch, ID_SIZE);
-    h->member_id = binary(c->self.member_id, ID_SIZE);
+    h->cluster_id = wire_array(c->self.cluster_id, ID_SIZE);
+    h->recovery_epoch = wire_array(c->self.recovery_epoch, ID_SIZE);
+    h->member_id = wire_array(c->self.member_id, ID_SIZE);
     h->raft_id = c->self.raft_id;
-    h->data_uuid = binary(c->self.data_uuid, ID_SIZE);
+    h->data_uuid = wire_array(c->self.data_uuid, ID_SIZE);
     h->term = s.term;
     h->last_term = s.last_term;
     h->last_index = s.last_index;

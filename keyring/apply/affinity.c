@@ -105,7 +105,7 @@ enum err apply_affinity_delete(struct apply *a, const struct Ringkeep__Command *
 static size_t find_member(const Ringkeep__AffinityRow *row, struct bytes member_id)
 {
     size_t i = 0;
-    while (i < row->n_members && !bytes_equal(apply_bytes(row->members[i]->member_id), member_id)) {
+    while (i < row->n_members && !bytes_equal(wire_bytes(row->members[i]->member_id), member_id)) {
         i++;
     }
     return i;
@@ -118,7 +118,7 @@ static enum err put_with_member(struct apply *a,
 {
     Ringkeep__AffinityMember *members[LIMIT_MEMBERS], entry = RINGKEEP__AFFINITY_MEMBER__INIT;
     Ringkeep__AffinityRow row = *old;
-    const size_t at = find_member(old, apply_bytes(add->member_id));
+    const size_t at = find_member(old, wire_bytes(add->member_id));
     assert(at < LIMIT_MEMBERS && old->n_members <= LIMIT_MEMBERS);
     entry.member_id = add->member_id;
     entry.standby = add->standby;
@@ -139,8 +139,8 @@ enum err apply_affinity_add(struct apply *a, const struct Ringkeep__Command *c)
         return ERR_MALFORMED;
     }
     TRY(get_group(a, add->affinity, &old));
-    TRY(rows_exist(a->v, STORE_MEMBERS, apply_bytes(add->member_id)));
-    const size_t at = find_member(old, apply_bytes(add->member_id));
+    TRY(rows_exist(a->v, STORE_MEMBERS, wire_bytes(add->member_id)));
+    const size_t at = find_member(old, wire_bytes(add->member_id));
     if (at == old->n_members && at >= LIMIT_MEMBERS) {
         return ERR_FULL;
     }
@@ -172,7 +172,7 @@ enum err apply_affinity_remove(struct apply *a, const struct Ringkeep__Command *
     const Ringkeep__AffinityRemove *remove = c->affinity_remove;
     ROW_SCOPED Ringkeep__AffinityRow *old = NULL;
     TRY(get_group(a, remove->affinity, &old));
-    const size_t at = find_member(old, apply_bytes(remove->member_id));
+    const size_t at = find_member(old, wire_bytes(remove->member_id));
     if (at == old->n_members) {
         return ERR_NOTFOUND;
     }
@@ -212,7 +212,7 @@ enum err apply_client_affinity(struct apply *a, const struct Ringkeep__Command *
     if (!apply_sized(prefers->spki_hash, APPLY_SPKI)) {
         return ERR_MALFORMED;
     }
-    TRY(rows_get_client(a->v, apply_bytes(prefers->spki_hash), &old));
+    TRY(rows_get_client(a->v, wire_bytes(prefers->spki_hash), &old));
     if (old->revoked) {
         return ERR_REFUSED;
     }
@@ -220,6 +220,6 @@ enum err apply_client_affinity(struct apply *a, const struct Ringkeep__Command *
     Ringkeep__ClientRow row = *old;
     row.has_affinity = prefers->affinity != 0;
     row.affinity = prefers->affinity;
-    TRY(rows_put(a->t, STORE_CLIENTS, apply_bytes(prefers->spki_hash), &row));
+    TRY(rows_put(a->t, STORE_CLIENTS, wire_bytes(prefers->spki_hash), &row));
     return note_change(a, false);
 }

@@ -81,7 +81,7 @@ static enum err copy_object_ids(const Ringkeep__OutcomeRow *row, struct outcome 
 static enum err find_remembered(struct apply *a, const Ringkeep__Command *c)
 {
     ROW_SCOPED Ringkeep__OutcomeRow *row = NULL;
-    TRY(rows_get_outcome(a->v, apply_bytes(c->request_id), &row));
+    TRY(rows_get_outcome(a->v, wire_bytes(c->request_id), &row));
     if (!apply_same(row->client, c->client) || !apply_same(row->request_hash, c->request_hash)) {
         a->out->error = ERR_REFUSED;
         a->out->index = a->index;
@@ -98,10 +98,10 @@ static enum err remember(struct apply *a, const Ringkeep__Command *c)
 {
     Ringkeep__OutcomeRow row = RINGKEEP__OUTCOME_ROW__INIT;
     ProtobufCBinaryData ids[LIMIT_OBJECTS_PER_COMMAND];
-    const struct bytes id = apply_bytes(c->request_id);
+    const struct bytes id = wire_bytes(c->request_id);
     const struct rows_key order = rows_key_order(a->index, id);
     for (unsigned i = 0; i < a->out->object_count; i++) {
-        ids[i] = apply_binary(bytes_of(a->out->object_ids[i], ID_SIZE));
+        ids[i] = wire_data(bytes_of(a->out->object_ids[i], ID_SIZE));
     }
     row.client = c->client;
     row.request_hash = c->request_hash;

@@ -35,7 +35,7 @@ static enum err scan_requests(struct apply *a,
         TRY(rows_unpack(STORE_APPROVALS, value, &row));
         const bool ended = has_ended(a, row, crowded || census != NULL);
         TRY(census == NULL && ended ? store_txn_delete(a->t, STORE_APPROVALS, key) : ERR_OK);
-        if (census != NULL && !ended && !bytes_equal(key, apply_bytes(open->subject))) {
+        if (census != NULL && !ended && !bytes_equal(key, wire_bytes(open->subject))) {
             census->clients += row->client.len > 0 ? 1 : 0;
             census->own += apply_same(row->client, open->row->client) ? 1 : 0;
         }
@@ -46,7 +46,7 @@ static enum err scan_requests(struct apply *a,
 static bool is_new_row(const Ringkeep__ApprovalRow *row)
 {
     struct approval_rule rule;
-    struct bytes encoded = apply_bytes(row->rule);
+    struct bytes encoded = wire_bytes(row->rule);
     return row->text.len > 0 && row->text.len <= LIMIT_APPROVAL_TEXT &&
            apply_sized(row->stamp, APPROVAL_STAMP) && apply_sized(row->member_id, ID_SIZE) &&
            (row->client.len == 0 || row->client.len == APPLY_SPKI) && row->n_votes == 0 &&
@@ -62,7 +62,7 @@ enum err apply_approval_open(struct apply *a, const struct Ringkeep__Command *c)
     if (!apply_sized(open->subject, DIGEST_SIZE) || !is_new_row(open->row)) {
         return ERR_MALFORMED;
     }
-    const enum err e = rows_get_approval(a->v, apply_bytes(open->subject), &old);
+    const enum err e = rows_get_approval(a->v, wire_bytes(open->subject), &old);
     TRY(e == ERR_NOTFOUND ? ERR_OK : e);
     if (e == ERR_OK && !apply_same(old->stamp, open->replaces)) {
         return ERR_EXISTS;
@@ -74,7 +74,7 @@ enum err apply_approval_open(struct apply *a, const struct Ringkeep__Command *c)
         return ERR_FULL;
     }
     TRY(scan_requests(a, open, NULL));
-    return rows_put(a->t, STORE_APPROVALS, apply_bytes(open->subject), open->row);
+    return rows_put(a->t, STORE_APPROVALS, wire_bytes(open->subject), open->row);
 }
 
 /* -- an existing request -- */
@@ -87,7 +87,7 @@ static enum err find(const struct apply *a,
     if (!apply_sized(subject, DIGEST_SIZE)) {
         return ERR_MALFORMED;
     }
-    TRY(rows_get_approval(a->v, apply_bytes(subject), out));
+    TRY(rows_get_approval(a->v, wire_bytes(subject), out));
     return apply_same((*out)->stamp, stamp) ? ERR_OK : ERR_NOTFOUND;
 }
 
@@ -119,7 +119,7 @@ enum err apply_approval_vote(struct apply *a, const struct Ringkeep__Command *c)
         }
     }
     votes[row.n_votes++] = m->vote;
-    return rows_put(a->t, STORE_APPROVALS, apply_bytes(m->subject), &row);
+    return rows_put(a->t, STORE_APPROVALS, wire_bytes(m->subject), &row);
 }
 
 enum err apply_approval_close(struct apply *a, const struct Ringkeep__Command *c)
@@ -128,10 +128,10 @@ enum err apply_approval_close(struct apply *a, const struct Ringkeep__Command *c
     ROW_SCOPED Ringkeep__ApprovalRow *old = NULL;
     TRY(find(a, m->subject, m->stamp, &old));
     if (!m->used) {
-        return store_txn_delete(a->t, STORE_APPROVALS, apply_bytes(m->subject));
+        return store_txn_delete(a->t, STORE_APPROVALS, wire_bytes(m->subject));
     }
     Ringkeep__ApprovalRow row = *old;
     row.has_used_s = 1;
     row.used_s = a->stamp;
-    return rows_put(a->t, STORE_APPROVALS, apply_bytes(m->subject), &row);
+    return rows_put(a->t, STORE_APPROVALS, wire_bytes(m->subject), &row);
 }

@@ -44,8 +44,8 @@ static enum err load(struct apply *a,
     if (!apply_sized(keyring_id, ID_SIZE) || !apply_sized(object_id, ID_SIZE)) {
         return ERR_MALFORMED;
     }
-    TRY(rows_exist(a->v, STORE_KEYRINGS, apply_bytes(keyring_id)));
-    t->key = rows_key_pair(apply_bytes(keyring_id), apply_bytes(object_id));
+    TRY(rows_exist(a->v, STORE_KEYRINGS, wire_bytes(keyring_id)));
+    t->key = rows_key_pair(wire_bytes(keyring_id), wire_bytes(object_id));
     TRY(rows_get_object(a->v, rows_key_bytes(&t->key), &t->row));
     t->failed = t->row->has_failed ? t->row->failed : 0;
     t->pending = t->row->pending;
@@ -79,7 +79,7 @@ enum err apply_key_reserve(struct apply *a, const struct Ringkeep__Command *c)
     if (!apply_sized(reserve->attempt_id, ID_SIZE) || !apply_sized(reserve->member_id, ID_SIZE)) {
         return ERR_MALFORMED;
     }
-    const enum err member = rows_exist(a->v, STORE_MEMBERS, apply_bytes(reserve->member_id));
+    const enum err member = rows_exist(a->v, STORE_MEMBERS, wire_bytes(reserve->member_id));
     if (member != ERR_OK) {
         return member == ERR_NOTFOUND ? ERR_REFUSED : member;
     }

@@ -21,7 +21,7 @@ static void describe(const struct apply *a,
                      const struct audit_seal *seal,
                      struct audit_kept *out)
 {
-    const struct bytes membership = apply_bytes(a->cluster->membership);
+    const struct bytes membership = wire_bytes(a->cluster->membership);
     struct blob_membership_header header;
     const unsigned rows = blob_membership_parse(membership, &header) == ERR_OK ? header.count : 0;
     memset(out, 0, sizeof *out);
@@ -64,7 +64,7 @@ static enum err archive_head(struct apply *a,
     struct audit_kept all[LIMIT_AUDIT_KEPT];
     struct audit_seal seal;
     if (a->cluster->cluster_version < ARCHIVE_SINCE || line.len == 0 ||
-        audit_seal_read(apply_bytes(line), &seal) != ERR_OK) {
+        audit_seal_read(wire_bytes(line), &seal) != ERR_OK) {
         return ERR_OK;
     }
     /* This command may have changed the row since a->cluster was read. */
@@ -82,7 +82,7 @@ static enum err archive_head(struct apply *a,
     describe(a, m, &seal, &all[count++]);
     Ringkeep__ClusterRow row = *current;
     row.has_audit_kept = 1;
-    row.audit_kept = apply_binary(bytes_of(all, count * sizeof all[0]));
+    row.audit_kept = wire_data(bytes_of(all, count * sizeof all[0]));
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }
 
@@ -107,17 +107,17 @@ static enum err tree_before(const Ringkeep__MemberRow *m,
 {
     struct audit_seal old;
     audit_tree_begin(out, 0);
-    if (!m->has_audit_seal || audit_seal_read(apply_bytes(m->audit_seal), &old) != ERR_OK ||
+    if (!m->has_audit_seal || audit_seal_read(wire_bytes(m->audit_seal), &old) != ERR_OK ||
         !is_of_same_log(&old, next)) {
         return ERR_OK;
     }
-    return audit_tree_of_peaks(old.count, apply_bytes(m->audit_peaks), out);
+    return audit_tree_of_peaks(old.count, wire_bytes(m->audit_peaks), out);
 }
 
 static bool starts_new_log(const Ringkeep__MemberRow *m, const struct audit_seal *next)
 {
     struct audit_seal old;
-    return m->has_audit_seal && audit_seal_read(apply_bytes(m->audit_seal), &old) == ERR_OK &&
+    return m->has_audit_seal && audit_seal_read(wire_bytes(m->audit_seal), &old) == ERR_OK &&
            !is_of_same_log(&old, next);
 }
 
@@ -129,13 +129,13 @@ enum err apply_audit_head(struct apply *a, const struct Ringkeep__Command *c)
     struct audit_tree tree;
     uint8_t root[AUDIT_HASH];
     if (!apply_sized(put->member_id, ID_SIZE) ||
-        audit_seal_read(apply_bytes(put->seal), &seal) != ERR_OK ||
+        audit_seal_read(wire_bytes(put->seal), &seal) != ERR_OK ||
         !apply_is_id(put->member_id, seal.core)) {
         return ERR_MALFORMED;
     }
-    TRY(rows_get_member(a->v, apply_bytes(put->member_id), &m));
+    TRY(rows_get_member(a->v, wire_bytes(put->member_id), &m));
     if (tree_before(m, &seal, &tree) != ERR_OK ||
-        audit_tree_extend(&tree, seal.count, apply_bytes(put->nodes)) != ERR_OK) {
+        audit_tree_extend(&tree, seal.count, wire_bytes(put->nodes)) != ERR_OK) {
         return ERR_REFUSED;
     }
     audit_tree_root(&tree, root);
@@ -151,6 +151,6 @@ enum err apply_audit_head(struct apply *a, const struct Ringkeep__Command *c)
     row.has_audit_seal = 1;
     row.audit_seal = put->seal;
     row.has_audit_peaks = 1;
-    row.audit_peaks = apply_binary(bytes_of(tree.node, (size_t)tree.used * AUDIT_HASH));
-    return rows_put(a->t, STORE_MEMBERS, apply_bytes(put->member_id), &row);
+    row.audit_peaks = wire_data(bytes_of(tree.node, (size_t)tree.used * AUDIT_HASH));
+    return rows_put(a->t, STORE_MEMBERS, wire_bytes(put->member_id), &row);
 }

@@ -8,11 +8,11 @@
 enum err apply_audit_classes(struct apply *a, const struct Ringkeep__Command *c)
 {
     Ringkeep__ClusterRow row = *a->cluster;
-    const uint64_t generation = audit_setting_generation(apply_bytes(c->audit_classes->setting));
+    const uint64_t generation = audit_setting_generation(wire_bytes(c->audit_classes->setting));
     if (generation == 0) {
         return ERR_MALFORMED;
     }
-    if (generation <= audit_setting_generation(apply_bytes(row.audit_classes))) {
+    if (generation <= audit_setting_generation(wire_bytes(row.audit_classes))) {
         return ERR_REFUSED;
     }
     row.has_audit_classes = 1;

@@ -33,7 +33,7 @@ enum err apply_ca_change(const struct apply *a,
         return old->phase != CA_IDLE && m->row->generation == old->generation ? ERR_OK
                                                                               : ERR_REFUSED;
     }
-    TRY(blob_parse(apply_bytes(m->blob), &h));
+    TRY(blob_parse(wire_bytes(m->blob), &h));
     if (h.kind != BLOB_SYSTEM || m->blob.len > LIMIT_SYSTEM_BLOB ||
         !is_certificate(m->certificate)) {
         return ERR_MALFORMED;

@@ -23,7 +23,7 @@ static enum err write_client(struct apply *a,
                              const Ringkeep__ClientRow *old)
 {
     Ringkeep__ClientRow row = RINGKEEP__CLIENT_ROW__INIT;
-    const struct bytes spki = apply_bytes(put->spki_hash);
+    const struct bytes spki = wire_bytes(put->spki_hash);
     if (old != NULL) {
         row = *old;
         TRY(store_txn_delete(a->t, STORE_NAMES, bytes_of_text(old->name)));
@@ -50,7 +50,7 @@ enum err apply_client_put(struct apply *a, const struct Ringkeep__Command *c)
         put->cert.len == 0 || put->cert.len > APPLY_CERT_MAX) {
         return ERR_MALFORMED;
     }
-    const enum err e = rows_get_client(a->v, apply_bytes(put->spki_hash), &old);
+    const enum err e = rows_get_client(a->v, wire_bytes(put->spki_hash), &old);
     if (e != ERR_OK && e != ERR_NOTFOUND) {
         return e;
     }
@@ -58,7 +58,7 @@ enum err apply_client_put(struct apply *a, const struct Ringkeep__Command *c)
         return ERR_REFUSED; /* a revoked key can never be registered again */
     }
     TRY(apply_affinity_known(a, put->has_affinity ? put->affinity : 0));
-    TRY(check_name(a, put->name, apply_bytes(put->spki_hash)));
+    TRY(check_name(a, put->name, wire_bytes(put->spki_hash)));
     if (old == NULL && store_count(a->v, STORE_CLIENTS) >= LIMIT_CLIENTS) {
         return ERR_FULL;
     }
@@ -79,7 +79,7 @@ static enum err unassign_all(struct apply *a, struct bytes spki)
 
 enum err apply_client_revoke(struct apply *a, const struct Ringkeep__Command *c)
 {
-    const struct bytes spki = apply_bytes(c->client_revoke->spki_hash);
+    const struct bytes spki = wire_bytes(c->client_revoke->spki_hash);
     ROW_SCOPED Ringkeep__ClientRow *old = NULL;
     if (spki.size != APPLY_SPKI) {
         return ERR_MALFORMED;
@@ -116,11 +116,11 @@ static enum err check_assign(struct apply *a,
                              Ringkeep__ClientRow **client)
 {
     unsigned count = 0;
-    const struct bytes spki = apply_bytes(assign->spki_hash);
+    const struct bytes spki = wire_bytes(assign->spki_hash);
     if (!apply_sized(assign->keyring_id, ID_SIZE) || spki.size != APPLY_SPKI) {
         return ERR_MALFORMED;
     }
-    TRY(rows_exist(a->v, STORE_KEYRINGS, apply_bytes(assign->keyring_id)));
+    TRY(rows_exist(a->v, STORE_KEYRINGS, wire_bytes(assign->keyring_id)));
     TRY(rows_get_client(a->v, spki, client));
     if ((*client)->revoked) {
         return ERR_REFUSED;
@@ -134,7 +134,7 @@ static enum err check_assign(struct apply *a,
 static enum err confirm_restored(struct apply *a, const Ringkeep__Assign *assign)
 {
     const struct rows_key key =
-        rows_key_pair(apply_bytes(assign->keyring_id), apply_bytes(assign->spki_hash));
+        rows_key_pair(wire_bytes(assign->keyring_id), wire_bytes(assign->spki_hash));
     const enum err e = store_txn_delete(a->t, STORE_FORMER_ASSIGNMENTS, rows_key_bytes(&key));
     return e == ERR_NOTFOUND ? ERR_EXISTS : e;
 }
@@ -147,7 +147,7 @@ enum err apply_assign(struct apply *a, const struct Ringkeep__Command *c)
     Ringkeep__AssignmentRow row = RINGKEEP__ASSIGNMENT_ROW__INIT;
     TRY(check_assign(a, assign, &client));
     const struct rows_key key =
-        rows_key_pair(apply_bytes(assign->spki_hash), apply_bytes(assign->keyring_id));
+        rows_key_pair(wire_bytes(assign->spki_hash), wire_bytes(assign->keyring_id));
     const enum err e = rows_get_assignment(a->v, rows_key_bytes(&key), &present);
     if (e != ERR_NOTFOUND) {
         a->out->number = e == ERR_OK ? present->slot : 0;
@@ -159,7 +159,7 @@ enum err apply_assign(struct apply *a, const struct Ringkeep__Command *c)
     next.next_slot = row.slot + 1;
     a->out->number = row.slot;
     TRY(rows_put(a->t, STORE_ASSIGNMENTS, rows_key_bytes(&key), &row));
-    return rows_put(a->t, STORE_CLIENTS, apply_bytes(assign->spki_hash), &next);
+    return rows_put(a->t, STORE_CLIENTS, wire_bytes(assign->spki_hash), &next);
 }
 
 enum err apply_unassign(struct apply *a, const struct Ringkeep__Command *c)
@@ -170,7 +170,7 @@ enum err apply_unassign(struct apply *a, const struct Ringkeep__Command *c)
         return ERR_MALFORMED;
     }
     const struct rows_key key =
-        rows_key_pair(apply_bytes(unassign->spki_hash), apply_bytes(unassign->keyring_id));
+        rows_key_pair(wire_bytes(unassign->spki_hash), wire_bytes(unassign->keyring_id));
     return store_txn_delete(a->t, STORE_ASSIGNMENTS, rows_key_bytes(&key));
 }
 
@@ -205,8 +205,8 @@ static enum err reassign(struct apply *a, struct bytes spki, struct bytes keyrin
     Ringkeep__Assign assign = RINGKEEP__ASSIGN__INIT;
     Ringkeep__AssignmentRow row = RINGKEEP__ASSIGNMENT_ROW__INIT;
     const struct rows_key key = rows_key_pair(spki, keyring_id);
-    assign.keyring_id = apply_binary(keyring_id);
-    assign.spki_hash = apply_binary(spki);
+    assign.keyring_id = wire_data(keyring_id);
+    assign.spki_hash = wire_data(spki);
     const enum err e = check_assign(a, &assign, &client);
     if (e != ERR_OK || slot >= client->next_slot) {
         return apply_is_local(e) ? e : ERR_OK; /* skip a revoked or full client */

@@ -18,14 +18,14 @@ static enum err check_record(ProtobufCBinaryData record,
                              uint64_t version,
                              struct blob_record_header *out)
 {
-    TRY(blob_record_parse(apply_bytes(record), BLOB_CLUSTER_RECORD, out));
+    TRY(blob_record_parse(wire_bytes(record), BLOB_CLUSTER_RECORD, out));
     return apply_is_id(cluster_id, out->owner_id) && out->version == version ? ERR_OK : ERR_REFUSED;
 }
 
 static enum err check_ca(const Ringkeep__ClusterInit *init)
 {
     struct blob_header h;
-    TRY(blob_parse(apply_bytes(init->ca_blob), &h));
+    TRY(blob_parse(wire_bytes(init->ca_blob), &h));
     if (h.kind != BLOB_SYSTEM || !apply_is_id(init->cluster_id, h.keyring_id)) {
         return ERR_REFUSED;
     }
@@ -40,14 +40,14 @@ static enum err check_init(struct apply *a, const Ringkeep__ClusterInit *init, u
         !apply_sized(init->domain_id, ID_SIZE) || !apply_text(init->label, LIMIT_LABEL)) {
         return ERR_MALFORMED;
     }
-    TRY(blob_membership_parse(apply_bytes(init->membership), &membership));
+    TRY(blob_membership_parse(wire_bytes(init->membership), &membership));
     if (!apply_is_id(init->cluster_id, membership.cluster_id)) {
         return ERR_REFUSED;
     }
-    TRY(blob_record_parse(apply_bytes(init->cluster_record), BLOB_CLUSTER_RECORD, &record));
+    TRY(blob_record_parse(wire_bytes(init->cluster_record), BLOB_CLUSTER_RECORD, &record));
     TRY(check_record(init->cluster_record, init->cluster_id, record.version, &record));
     TRY(check_ca(init));
-    TRY(apply_members_check(a, init->member, apply_bytes(init->membership)));
+    TRY(apply_members_check(a, init->member, wire_bytes(init->membership)));
     versions[0] = membership.version;
     versions[1] = record.version;
     return ERR_OK;
@@ -103,7 +103,7 @@ enum err apply_cluster_record_put(struct apply *a, const struct Ringkeep__Comman
 {
     const Ringkeep__ClusterRecordPut *put = c->cluster_record_put;
     struct blob_record_header old, fresh;
-    if (blob_record_parse(apply_bytes(a->cluster->cluster_record), BLOB_CLUSTER_RECORD, &old) !=
+    if (blob_record_parse(wire_bytes(a->cluster->cluster_record), BLOB_CLUSTER_RECORD, &old) !=
         ERR_OK) {
         return ERR_CORRUPT;
     }

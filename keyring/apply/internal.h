@@ -12,6 +12,7 @@
 #include "base/limits.h"
 #include "keyring/apply/apply.h"
 #include "keyring/store/rows.h"
+#include "proto/wire.h"
 
 struct Ringkeep__Command; /* only .c files include command.pb-c.h */
 struct Ringkeep__ClusterRow;
@@ -129,26 +130,17 @@ static inline bool apply_is_local(enum err e)
 #define APPLY_SPKI 32u
 #define APPLY_CERT_MAX 8192u
 
-static inline struct bytes apply_bytes(ProtobufCBinaryData b)
-{
-    return bytes_of(b.data, b.len);
-}
-static inline ProtobufCBinaryData apply_binary(struct bytes b)
-{
-    ProtobufCBinaryData out = { b.size, (uint8_t *)(uintptr_t)b.data };
-    return out;
-}
 static inline bool apply_sized(ProtobufCBinaryData b, size_t size)
 {
     return b.len == size;
 }
 static inline bool apply_same(ProtobufCBinaryData a, ProtobufCBinaryData b)
 {
-    return bytes_equal(apply_bytes(a), apply_bytes(b));
+    return bytes_equal(wire_bytes(a), wire_bytes(b));
 }
 static inline bool apply_is_id(ProtobufCBinaryData b, const uint8_t id[ID_SIZE])
 {
-    return bytes_equal(apply_bytes(b), bytes_of(id, ID_SIZE));
+    return bytes_equal(wire_bytes(b), bytes_of(id, ID_SIZE));
 }
 /* Whether the text has 1 to `max` bytes and no control characters. */
 bool apply_text(const char *text, size_t max);

@@ -46,7 +46,7 @@ static enum err check_put(struct apply *a, const Ringkeep__InvitePut *put)
     if (!apply_sized(put->invite_id, ID_SIZE)) {
         return ERR_MALFORMED;
     }
-    TRY(blob_invite_parse(apply_bytes(put->sealed), &h));
+    TRY(blob_invite_parse(wire_bytes(put->sealed), &h));
     if (!apply_is_id(put->invite_id, h.invite_id) ||
         !apply_is_id(a->cluster->cluster_id, h.cluster_id)) {
         return ERR_REFUSED;
@@ -54,7 +54,7 @@ static enum err check_put(struct apply *a, const Ringkeep__InvitePut *put)
     if (expired(a, put->expiry) || put->expiry - a->stamp > LIMIT_INVITE_S + EXPIRY_SLACK_S) {
         return ERR_REFUSED;
     }
-    const enum err e = rows_exist(a->v, STORE_INVITES, apply_bytes(put->invite_id));
+    const enum err e = rows_exist(a->v, STORE_INVITES, wire_bytes(put->invite_id));
     return e == ERR_OK ? ERR_EXISTS : e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
@@ -72,7 +72,7 @@ enum err apply_invite_put(struct apply *a, const struct Ringkeep__Command *c)
     row.sealed = put->sealed;
     row.expiry = put->expiry;
     row.spent = 0;
-    return rows_put(a->t, STORE_INVITES, apply_bytes(put->invite_id), &row);
+    return rows_put(a->t, STORE_INVITES, wire_bytes(put->invite_id), &row);
 }
 
 enum err apply_invite_spend(struct apply *a, const struct Ringkeep__Command *c)
@@ -82,7 +82,7 @@ enum err apply_invite_spend(struct apply *a, const struct Ringkeep__Command *c)
     if (!apply_sized(spend->invite_id, ID_SIZE)) {
         return ERR_MALFORMED;
     }
-    const enum err e = rows_get_invite(a->v, apply_bytes(spend->invite_id), &old);
+    const enum err e = rows_get_invite(a->v, wire_bytes(spend->invite_id), &old);
     if (e != ERR_OK) {
         return e == ERR_NOTFOUND ? ERR_TOKEN : e;
     }
@@ -91,5 +91,5 @@ enum err apply_invite_spend(struct apply *a, const struct Ringkeep__Command *c)
     }
     Ringkeep__InviteRow row = *old;
     row.spent = 1;
-    return rows_put(a->t, STORE_INVITES, apply_bytes(spend->invite_id), &row);
+    return rows_put(a->t, STORE_INVITES, wire_bytes(spend->invite_id), &row);
 }

@@ -73,7 +73,7 @@ static enum err check_record(const struct apply *a, const Ringkeep__KeyringPut *
             return ERR_MALFORMED;
         }
     }
-    TRY(blob_record_parse(apply_bytes(put->record), BLOB_RECORD, &h));
+    TRY(blob_record_parse(wire_bytes(put->record), BLOB_RECORD, &h));
     if (h.has_annex && a->cluster->cluster_version < COMMAND_WITH_ANNEX) {
         return ERR_UNSUPPORTED; /* the result must match that of older releases */
     }
@@ -106,8 +106,8 @@ static enum err check_create(struct apply *a, const Ringkeep__KeyringPut *put)
     if (!apply_text(put->label, LIMIT_LABEL)) {
         return ERR_MALFORMED;
     }
-    TRY(check_absent(a, STORE_PURGING, apply_bytes(put->keyring_id)));
-    TRY(check_absent(a, STORE_SOFT_DELETED, apply_bytes(put->keyring_id)));
+    TRY(check_absent(a, STORE_PURGING, wire_bytes(put->keyring_id)));
+    TRY(check_absent(a, STORE_SOFT_DELETED, wire_bytes(put->keyring_id)));
     return apply_keyrings_admit(a, put->label);
 }
 
@@ -141,8 +141,8 @@ static enum err create(struct apply *a, const Ringkeep__KeyringPut *put)
     row.kk_id = put->kk_id;
     row.order = cluster.next_order++;
     a->out->number = put->version;
-    TRY(rows_put(a->t, STORE_KEYRINGS, apply_bytes(put->keyring_id), &row));
-    TRY(store_txn_put(a->t, STORE_LABELS, bytes_of_text(put->label), apply_bytes(put->keyring_id)));
+    TRY(rows_put(a->t, STORE_KEYRINGS, wire_bytes(put->keyring_id), &row));
+    TRY(store_txn_put(a->t, STORE_LABELS, bytes_of_text(put->label), wire_bytes(put->keyring_id)));
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &cluster);
 }
 
@@ -171,7 +171,7 @@ enum err apply_keyrings_clear_logins(struct apply *a, struct bytes keyring_id)
  * could then never be opened. The sender had seen an empty keyring, and must retry. */
 static bool orphans_objects(const Ringkeep__KeyringPut *put, const Ringkeep__KeyringRow *old)
 {
-    const bool known = old->has_kk_id && !bytes_all_zero(apply_bytes(old->kk_id));
+    const bool known = old->has_kk_id && !bytes_all_zero(wire_bytes(old->kk_id));
     return known && put->has_kk_id && !apply_same(put->kk_id, old->kk_id) &&
            old->object_count > 0 && !mutant(key_left);
 }
@@ -210,9 +210,9 @@ static enum err change(struct apply *a,
     }
     a->out->number = put->version;
     for (size_t i = 0; i < put->n_clear_roles; i++) {
-        TRY(clear_counter(a, apply_bytes(put->keyring_id), put->clear_roles[i]));
+        TRY(clear_counter(a, wire_bytes(put->keyring_id), put->clear_roles[i]));
     }
-    return rows_put(a->t, STORE_KEYRINGS, apply_bytes(put->keyring_id), &row);
+    return rows_put(a->t, STORE_KEYRINGS, wire_bytes(put->keyring_id), &row);
 }
 
 enum err apply_keyring_put(struct apply *a, const struct Ringkeep__Command *c)
@@ -220,8 +220,8 @@ enum err apply_keyring_put(struct apply *a, const struct Ringkeep__Command *c)
     const Ringkeep__KeyringPut *put = c->keyring_put;
     ROW_SCOPED Ringkeep__KeyringRow *old = NULL;
     TRY(check_record(a, put));
-    TRY(apply_rollover_sealed(a, blob_smk_id(apply_bytes(put->record))));
-    const enum err e = rows_get_keyring(a->v, apply_bytes(put->keyring_id), &old);
+    TRY(apply_rollover_sealed(a, blob_smk_id(wire_bytes(put->record))));
+    const enum err e = rows_get_keyring(a->v, wire_bytes(put->keyring_id), &old);
     if (e == ERR_NOTFOUND) {
         return create(a, put);
     }
@@ -241,7 +241,7 @@ static enum err move_label(struct apply *a, struct bytes id, const char *from, c
 
 enum err apply_keyring_rename(struct apply *a, const struct Ringkeep__Command *c)
 {
-    const struct bytes id = apply_bytes(c->keyring_rename->keyring_id);
+    const struct bytes id = wire_bytes(c->keyring_rename->keyring_id);
     ROW_SCOPED Ringkeep__KeyringRow *old = NULL;
     char *label = c->keyring_rename->label;
     if (id.size != ID_SIZE || !apply_text(label, LIMIT_LABEL)) {
@@ -283,7 +283,7 @@ enum err apply_keyrings_purge(struct apply *a, struct bytes keyring_id, bool kee
 
 enum err apply_keyring_delete(struct apply *a, const struct Ringkeep__Command *c)
 {
-    const struct bytes id = apply_bytes(c->keyring_delete->keyring_id);
+    const struct bytes id = wire_bytes(c->keyring_delete->keyring_id);
     ROW_SCOPED Ringkeep__KeyringRow *old = NULL;
     if (id.size != ID_SIZE) {
         return ERR_MALFORMED;
@@ -338,7 +338,7 @@ static enum err check_reset(const struct apply *a,
         !is_key_id(reset->has_kk_id, reset->kk_id)) {
         return ERR_MALFORMED;
     }
-    TRY(blob_record_parse(apply_bytes(reset->record), BLOB_RECORD, &h));
+    TRY(blob_record_parse(wire_bytes(reset->record), BLOB_RECORD, &h));
     if (!apply_is_id(reset->keyring_id, h.owner_id) || h.version != reset->version ||
         h.epoch != reset->epoch ||
         !blob_record_accepts(old->version, old->epoch, reset->version, reset->epoch)) {
@@ -359,14 +359,14 @@ static enum err delete_objects(struct apply *a, struct bytes keyring_id)
 enum err apply_keyring_reset(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__KeyringReset *reset = c->keyring_reset;
-    const struct bytes id = apply_bytes(reset->keyring_id);
+    const struct bytes id = wire_bytes(reset->keyring_id);
     ROW_SCOPED Ringkeep__KeyringRow *old = NULL;
     if (id.size != ID_SIZE) {
         return ERR_MALFORMED;
     }
     TRY(rows_get_keyring(a->v, id, &old));
     TRY(check_reset(a, reset, old));
-    TRY(apply_rollover_sealed(a, blob_smk_id(apply_bytes(reset->record))));
+    TRY(apply_rollover_sealed(a, blob_smk_id(wire_bytes(reset->record))));
     Ringkeep__KeyringRow row = *old;
     row.label = reset->label;
     row.record = reset->record;

@@ -78,7 +78,7 @@ static enum err renew(struct apply *a,
 enum err apply_transfer_lease(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__TransferLease *lease = c->transfer_lease;
-    const struct bytes member = apply_bytes(lease->member_id);
+    const struct bytes member = wire_bytes(lease->member_id);
     Ringkeep__LeaseRow row = RINGKEEP__LEASE_ROW__INIT;
     unsigned live = 0;
     if (!apply_sized(lease->member_id, ID_SIZE)) {

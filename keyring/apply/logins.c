@@ -58,7 +58,7 @@ static enum err load(struct apply *a,
 {
     l->max_fail = keyring->max_fail;
     l->delays = keyring->delay;
-    l->key = rows_key_login(apply_bytes(keyring->keyring_id), counter_of(keyring, role));
+    l->key = rows_key_login(wire_bytes(keyring->keyring_id), counter_of(keyring, role));
     const enum err e = rows_get_login(a->v, rows_key_bytes(&l->key), &l->stored);
     if (e != ERR_OK) {
         return e == ERR_NOTFOUND ? ERR_OK : e;
@@ -105,7 +105,7 @@ static enum err check_role(struct apply *a,
     if (!apply_sized(keyring_id, ID_SIZE) || role < ROLE_FIRST || role > ROLE_LAST) {
         return ERR_MALFORMED;
     }
-    return rows_get_keyring(a->v, apply_bytes(keyring_id), out);
+    return rows_get_keyring(a->v, wire_bytes(keyring_id), out);
 }
 
 /* Returns the attempt's position in l->pending, or l->count if it is absent. */
@@ -172,7 +172,7 @@ enum err apply_login_reserve(struct apply *a, const struct Ringkeep__Command *c)
         return ERR_MALFORMED;
     }
     TRY(check_role(a, reserve->keyring_id, reserve->role, &keyring));
-    const enum err member = rows_exist(a->v, STORE_MEMBERS, apply_bytes(reserve->member_id));
+    const enum err member = rows_exist(a->v, STORE_MEMBERS, wire_bytes(reserve->member_id));
     if (member != ERR_OK) {
         return member == ERR_NOTFOUND ? ERR_REFUSED : member;
     }

@@ -40,7 +40,7 @@ static bool names_member(ProtobufCBinaryData sealed,
                          ProtobufCBinaryData member_id)
 {
     return apply_sized(sealed, size) &&
-           bytes_equal(bytes_of(sealed.data + offset, ID_SIZE), apply_bytes(member_id));
+           bytes_equal(bytes_of(sealed.data + offset, ID_SIZE), wire_bytes(member_id));
 }
 
 static enum err check_fields(const Ringkeep__MemberRow *m)
@@ -81,8 +81,8 @@ static enum err check_listed(const Ringkeep__MemberRow *m, struct bytes membersh
 {
     struct blob_membership_row row;
     TRY(check_fields(m));
-    return find_active(membership, apply_bytes(m->member_id), &row) &&
-                   bytes_equal(apply_bytes(m->spki_hash), bytes_of(row.spki_hash, APPLY_SPKI))
+    return find_active(membership, wire_bytes(m->member_id), &row) &&
+                   bytes_equal(wire_bytes(m->spki_hash), bytes_of(row.spki_hash, APPLY_SPKI))
                ? ERR_OK
                : ERR_REFUSED;
 }
@@ -134,19 +134,19 @@ enum err apply_members_write(struct apply *a, const struct Ringkeep__MemberRow *
 {
     ROW_SCOPED Ringkeep__MemberRow *old = NULL;
     Ringkeep__MemberRow row = *m;
-    const enum err e = rows_get_member(a->v, apply_bytes(m->member_id), &old);
+    const enum err e = rows_get_member(a->v, wire_bytes(m->member_id), &old);
     if (e == ERR_OK) {
         keep_optional(&row, old);
     } else if (e != ERR_NOTFOUND) {
         return e;
     }
-    return rows_put(a->t, STORE_MEMBERS, apply_bytes(m->member_id), &row);
+    return rows_put(a->t, STORE_MEMBERS, wire_bytes(m->member_id), &row);
 }
 
 enum err apply_member_put(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__MemberRow *m = c->member_put->member;
-    TRY(apply_members_check(a, m, apply_bytes(a->cluster->membership)));
+    TRY(apply_members_check(a, m, wire_bytes(a->cluster->membership)));
     return apply_members_write(a, m);
 }
 
@@ -155,7 +155,7 @@ enum err apply_member_put(struct apply *a, const struct Ringkeep__Command *c)
 static enum err check_membership(struct apply *a, const Ringkeep__MembershipPut *put)
 {
     struct blob_membership_header h;
-    TRY(blob_membership_parse(apply_bytes(put->membership), &h));
+    TRY(blob_membership_parse(wire_bytes(put->membership), &h));
     if (!apply_is_id(a->cluster->cluster_id, h.cluster_id) || h.version != put->version ||
         h.version != a->cluster->membership_version + 1) {
         return ERR_REFUSED;
@@ -166,25 +166,25 @@ static enum err check_membership(struct apply *a, const Ringkeep__MembershipPut 
         return ERR_RELEASE;
     }
     return put->member == NULL ? ERR_OK
-                               : apply_members_check(a, put->member, apply_bytes(put->membership));
+                               : apply_members_check(a, put->member, wire_bytes(put->membership));
 }
 
 /* Deletes a member's row if the new list drops the member, or else updates its TLS key hash. */
 static enum err sync_member(struct apply *a, const Ringkeep__MemberRow *m, struct bytes membership)
 {
     struct blob_membership_row row;
-    if (!find_active(membership, apply_bytes(m->member_id), &row)) {
-        TRY(apply_affinity_forget(a, apply_bytes(m->member_id)));
+    if (!find_active(membership, wire_bytes(m->member_id), &row)) {
+        TRY(apply_affinity_forget(a, wire_bytes(m->member_id)));
         TRY(apply_audit_keep_removed(a, m));
-        return store_txn_delete(a->t, STORE_MEMBERS, apply_bytes(m->member_id));
+        return store_txn_delete(a->t, STORE_MEMBERS, wire_bytes(m->member_id));
     }
     const struct bytes spki = bytes_of(row.spki_hash, APPLY_SPKI);
-    if (bytes_equal(apply_bytes(m->spki_hash), spki)) {
+    if (bytes_equal(wire_bytes(m->spki_hash), spki)) {
         return ERR_OK;
     }
     Ringkeep__MemberRow fresh = *m;
-    fresh.spki_hash = apply_binary(spki);
-    return rows_put(a->t, STORE_MEMBERS, apply_bytes(m->member_id), &fresh);
+    fresh.spki_hash = wire_data(spki);
+    return rows_put(a->t, STORE_MEMBERS, wire_bytes(m->member_id), &fresh);
 }
 
 static enum err sync_members(struct apply *a, struct bytes membership)
@@ -217,7 +217,7 @@ enum err apply_membership_put(struct apply *a, const struct Ringkeep__Command *c
     }
     a->out->number = put->version;
     TRY(rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row));
-    TRY(sync_members(a, apply_bytes(put->membership)));
+    TRY(sync_members(a, wire_bytes(put->membership)));
     return put->member == NULL ? ERR_OK : apply_members_write(a, put->member);
 }
 
@@ -238,7 +238,7 @@ static bool has_one_active_member(struct bytes membership, unsigned count)
 enum err apply_smk_restored(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__SmkRestored *put = c->smk_restored;
-    const struct bytes membership = apply_bytes(put->membership);
+    const struct bytes membership = wire_bytes(put->membership);
     struct blob_membership_header h;
     TRY(blob_membership_parse(membership, &h));
     if (!apply_is_id(a->cluster->cluster_id, h.cluster_id) || h.version != put->version ||
@@ -287,14 +287,14 @@ enum err apply_member_non_voting(struct apply *a, const struct Ringkeep__Command
     if (!apply_sized(put->member_id, ID_SIZE)) {
         return ERR_MALFORMED;
     }
-    TRY(rows_get_member(a->v, apply_bytes(put->member_id), &m));
+    TRY(rows_get_member(a->v, wire_bytes(put->member_id), &m));
     if (put->non_voting) {
         TRY(check_other_voter(a, put->member_id));
     }
     Ringkeep__MemberRow row = *m;
     row.has_non_voting = put->non_voting;
     row.non_voting = put->non_voting;
-    return rows_put(a->t, STORE_MEMBERS, apply_bytes(put->member_id), &row);
+    return rows_put(a->t, STORE_MEMBERS, wire_bytes(put->member_id), &row);
 }
 
 /* -- what members report about themselves -------------------------------------------------- */
@@ -307,11 +307,11 @@ enum err apply_signed_heartbeat_put(struct apply *a, const struct Ringkeep__Comm
         !names_member(put->signed_heartbeat, SIGNED_HEARTBEAT_SIZE, 0, put->member_id)) {
         return ERR_MALFORMED;
     }
-    TRY(rows_get_member(a->v, apply_bytes(put->member_id), &m));
+    TRY(rows_get_member(a->v, wire_bytes(put->member_id), &m));
     Ringkeep__MemberRow row = *m;
     row.has_signed_heartbeat = 1;
     row.signed_heartbeat = put->signed_heartbeat;
-    return rows_put(a->t, STORE_MEMBERS, apply_bytes(put->member_id), &row);
+    return rows_put(a->t, STORE_MEMBERS, wire_bytes(put->member_id), &row);
 }
 
 enum err apply_member_abilities(struct apply *a, const struct Ringkeep__Command *c)
@@ -321,11 +321,11 @@ enum err apply_member_abilities(struct apply *a, const struct Ringkeep__Command 
     if (!apply_sized(put->member_id, ID_SIZE)) {
         return ERR_MALFORMED;
     }
-    TRY(rows_get_member(a->v, apply_bytes(put->member_id), &m));
+    TRY(rows_get_member(a->v, wire_bytes(put->member_id), &m));
     Ringkeep__MemberRow row = *m;
     row.has_abilities = put->abilities != 0;
     row.abilities = put->abilities;
-    return rows_put(a->t, STORE_MEMBERS, apply_bytes(put->member_id), &row);
+    return rows_put(a->t, STORE_MEMBERS, wire_bytes(put->member_id), &row);
 }
 
 enum err apply_member_tamper(struct apply *a, const struct Ringkeep__Command *c)
@@ -335,27 +335,27 @@ enum err apply_member_tamper(struct apply *a, const struct Ringkeep__Command *c)
     if (!apply_sized(put->member_id, ID_SIZE)) {
         return ERR_MALFORMED;
     }
-    TRY(rows_get_member(a->v, apply_bytes(put->member_id), &m));
+    TRY(rows_get_member(a->v, wire_bytes(put->member_id), &m));
     if (m->tamper_s != put->was_s) {
         return ERR_REFUSED;
     }
     Ringkeep__MemberRow row = *m;
     row.has_tamper_s = put->tamper_s != 0;
     row.tamper_s = put->tamper_s;
-    return rows_put(a->t, STORE_MEMBERS, apply_bytes(put->member_id), &row);
+    return rows_put(a->t, STORE_MEMBERS, wire_bytes(put->member_id), &row);
 }
 
 static enum err add_to_history(struct apply *a, const Ringkeep__LoginKeyPut *put)
 {
     BUF_SCOPED history = { 0 };
     Ringkeep__ClusterRow row = *a->cluster;
-    TRY(history_add(apply_bytes(row.history), apply_bytes(put->identities), put->member_id.data,
-                    apply_bytes(put->signature), &history));
+    TRY(history_add(wire_bytes(row.history), wire_bytes(put->identities), put->member_id.data,
+                    wire_bytes(put->signature), &history));
     if (get_u64(put->identities.data) > row.membership_version) {
         return ERR_REFUSED;
     }
     row.has_history = 1;
-    row.history = apply_binary(buf_bytes(&history));
+    row.history = wire_data(buf_bytes(&history));
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }
 
@@ -367,10 +367,10 @@ enum err apply_login_key_put(struct apply *a, const struct Ringkeep__Command *c)
         !names_member(put->login_key, LOGIN_KEY_SIZE, LOGIN_KEY_MEMBER_OFFSET, put->member_id)) {
         return ERR_MALFORMED;
     }
-    TRY(rows_get_member(a->v, apply_bytes(put->member_id), &m));
+    TRY(rows_get_member(a->v, wire_bytes(put->member_id), &m));
     TRY(put->has_identities ? add_to_history(a, put) : ERR_OK);
     Ringkeep__MemberRow row = *m;
     row.has_login_key = 1;
     row.login_key = put->login_key;
-    return rows_put(a->t, STORE_MEMBERS, apply_bytes(put->member_id), &row);
+    return rows_put(a->t, STORE_MEMBERS, wire_bytes(put->member_id), &row);
 }

@@ -23,7 +23,7 @@ static enum err get_active_keyring(struct apply *a,
     if (!apply_sized(keyring_id, ID_SIZE)) {
         return ERR_MALFORMED;
     }
-    TRY(rows_get_keyring(a->v, apply_bytes(keyring_id), out));
+    TRY(rows_get_keyring(a->v, wire_bytes(keyring_id), out));
     return (*out)->active ? ERR_OK : ERR_WRONG_STATE;
 }
 
@@ -36,7 +36,7 @@ static enum err check_blob(ProtobufCBinaryData blob,
     if (!apply_sized(object_id, ID_SIZE)) {
         return ERR_MALFORMED;
     }
-    TRY(blob_parse(apply_bytes(blob), out));
+    TRY(blob_parse(wire_bytes(blob), out));
     const bool stored_kind = out->kind == BLOB_TOKEN || out->kind == BLOB_PUBLIC;
     const bool ours =
         apply_is_id(keyring_id, out->keyring_id) && apply_is_id(object_id, out->object_id);
@@ -62,7 +62,7 @@ static enum err check_tags(bool present, ProtobufCBinaryData tags)
 
 static struct rows_key object_key(ProtobufCBinaryData keyring_id, ProtobufCBinaryData object_id)
 {
-    return rows_key_pair(apply_bytes(keyring_id), apply_bytes(object_id));
+    return rows_key_pair(wire_bytes(keyring_id), wire_bytes(object_id));
 }
 
 static enum err write_keyring(struct apply *a,
@@ -74,7 +74,7 @@ static enum err write_keyring(struct apply *a,
     row.object_count = count;
     row.next_handle = old->next_handle + handles;
     row.changed_index = a->index;
-    return rows_put(a->t, STORE_KEYRINGS, apply_bytes(old->keyring_id), &row);
+    return rows_put(a->t, STORE_KEYRINGS, wire_bytes(old->keyring_id), &row);
 }
 
 static enum err check_condition(struct apply *a,
@@ -155,7 +155,7 @@ static enum err note_change(struct apply *a,
         .index = a->index, .handle = handle, .generation = generation, .is_private = is_private
     };
     memcpy(c.object_id, object_id.data, ID_SIZE);
-    return changes_note(a->t, apply_bytes(keyring_id), &c);
+    return changes_note(a->t, wire_bytes(keyring_id), &c);
 }
 
 static enum err write_object(struct apply *a,
@@ -165,17 +165,17 @@ static enum err write_object(struct apply *a,
 {
     Ringkeep__ObjectRow row = RINGKEEP__OBJECT_ROW__INIT;
     const struct rows_key key = object_key(keyring_id, object->object_id);
-    const struct rows_key handle_key = rows_key_number(apply_bytes(keyring_id), handle);
+    const struct rows_key handle_key = rows_key_number(wire_bytes(keyring_id), handle);
     struct blob_header h;
-    TRY(blob_parse(apply_bytes(object->blob), &h));
+    TRY(blob_parse(wire_bytes(object->blob), &h));
     row.blob = object->blob;
     row.handle = handle;
     TRY(rows_put(a->t, STORE_OBJECTS, rows_key_bytes(&key), &row));
     TRY(store_txn_put(a->t, STORE_HANDLES, rows_key_bytes(&handle_key),
-                      apply_bytes(object->object_id)));
+                      wire_bytes(object->object_id)));
     TRY(apply_tombstone_cancel(a, &key, h.generation));
     if (object->has_tags) {
-        TRY(tags_put(a->t, keyring_id.data, handle, apply_bytes(object->tags)));
+        TRY(tags_put(a->t, keyring_id.data, handle, wire_bytes(object->tags)));
         TRY(tags_advance(a->t, keyring_id.data, LIMIT_OBJECTS_PER_COMMAND));
     }
     return note_change(a, keyring_id, object->object_id, handle, h.generation,
@@ -197,12 +197,11 @@ static enum err replace_object(struct apply *a,
     TRY(rows_get_object(a->v, rows_key_bytes(&key), &old));
     TRY(apply_partition_charge(keyring, object->blob.len, old->blob.len));
     const bool was_private =
-        blob_parse(apply_bytes(old->blob), &h) != ERR_OK || h.kind != BLOB_PUBLIC;
-    const struct rows_key handle_key =
-        rows_key_number(apply_bytes(create->keyring_id), old->handle);
+        blob_parse(wire_bytes(old->blob), &h) != ERR_OK || h.kind != BLOB_PUBLIC;
+    const struct rows_key handle_key = rows_key_number(wire_bytes(create->keyring_id), old->handle);
     a->out->number = keyring->next_handle;
     a->out->object_count = 1;
-    apply_rollover_forget(a, keyring, apply_bytes(old->blob));
+    apply_rollover_forget(a, keyring, wire_bytes(old->blob));
     memcpy(a->out->object_ids[0], object->object_id.data, ID_SIZE);
     TRY(store_txn_delete(a->t, STORE_HANDLES, rows_key_bytes(&handle_key)));
     TRY(tags_remove(a->t, create->keyring_id.data, old->handle));
@@ -332,7 +331,7 @@ static enum err load_object(struct apply *a,
                             struct blob_header *h)
 {
     TRY(rows_get_object(a->v, rows_key_bytes(key), out));
-    return blob_parse(apply_bytes((*out)->blob), h) == ERR_OK ? ERR_OK : ERR_CORRUPT;
+    return blob_parse(wire_bytes((*out)->blob), h) == ERR_OK ? ERR_OK : ERR_CORRUPT;
 }
 
 enum err apply_object_update(struct apply *a, const struct Ringkeep__Command *c)
@@ -355,11 +354,11 @@ enum err apply_object_update(struct apply *a, const struct Ringkeep__Command *c)
     TRY(apply_partition_charge(keyring, update->blob.len, old->blob.len));
     Ringkeep__ObjectRow row = *old;
     row.blob = update->blob;
-    apply_rollover_forget(a, keyring, apply_bytes(old->blob));
+    apply_rollover_forget(a, keyring, wire_bytes(old->blob));
     a->out->number = fresh.generation;
     TRY(rows_put(a->t, STORE_OBJECTS, rows_key_bytes(&key), &row));
     TRY(update->has_tags
-            ? tags_put(a->t, update->keyring_id.data, old->handle, apply_bytes(update->tags))
+            ? tags_put(a->t, update->keyring_id.data, old->handle, wire_bytes(update->tags))
             : tags_invalidate(a->t, update->keyring_id.data, old->handle));
     TRY(note_change(a, update->keyring_id, update->object_id, old->handle, fresh.generation,
                     fresh.kind != BLOB_PUBLIC));
@@ -375,7 +374,7 @@ enum err apply_object_destroy(struct apply *a, const struct Ringkeep__Command *c
         destroy->destroys >= DESTROYS_KINDS) {
         return ERR_MALFORMED;
     }
-    TRY(rows_get_keyring(a->v, apply_bytes(destroy->keyring_id), &keyring));
+    TRY(rows_get_keyring(a->v, wire_bytes(destroy->keyring_id), &keyring));
     TRY(check_condition(a, destroy->keyring_id, destroy->condition));
     const struct rows_key key = object_key(destroy->keyring_id, destroy->object_id);
     TRY(rows_get_object(a->v, rows_key_bytes(&key), &old));
@@ -383,14 +382,14 @@ enum err apply_object_destroy(struct apply *a, const struct Ringkeep__Command *c
         return ERR_CORRUPT;
     }
     const struct rows_key handle_key =
-        rows_key_number(apply_bytes(destroy->keyring_id), old->handle);
+        rows_key_number(wire_bytes(destroy->keyring_id), old->handle);
     struct blob_header h;
-    if (blob_parse(apply_bytes(old->blob), &h) != ERR_OK) {
+    if (blob_parse(wire_bytes(old->blob), &h) != ERR_OK) {
         h.kind = BLOB_TOKEN; /* a corrupt object must still be destroyable */
     }
     TRY(apply_partition_charge(keyring, 0, old->blob.len));
     a->out->number = old->handle;
-    apply_rollover_forget(a, keyring, apply_bytes(old->blob));
+    apply_rollover_forget(a, keyring, wire_bytes(old->blob));
     TRY(store_txn_delete(a->t, STORE_OBJECTS, rows_key_bytes(&key)));
     TRY(store_txn_delete(a->t, STORE_HANDLES, rows_key_bytes(&handle_key)));
     TRY(tags_remove(a->t, destroy->keyring_id.data, old->handle));
@@ -445,7 +444,7 @@ static enum err reseal_object(struct apply *a,
     }
     a->out->number++;
     return tags_put(a->t, keyring_id.data, row->handle,
-                    object->has_tags ? apply_bytes(object->tags) : bytes_of(NULL, 0));
+                    object->has_tags ? wire_bytes(object->tags) : bytes_of(NULL, 0));
 }
 
 /* No attribute changes, so the keyring's changed_index stays and clients' caches remain valid. */
@@ -453,7 +452,7 @@ enum err apply_objects_reseal(struct apply *a, const struct Ringkeep__Command *c
 {
     const Ringkeep__ObjectsReseal *reseal = c->objects_reseal;
     TRY(check_reseal(reseal));
-    TRY(rows_exist(a->v, STORE_KEYRINGS, apply_bytes(reseal->keyring_id)));
+    TRY(rows_exist(a->v, STORE_KEYRINGS, wire_bytes(reseal->keyring_id)));
     for (size_t i = 0; i < reseal->n_objects; i++) {
         TRY(reseal_object(a, reseal->keyring_id, reseal->objects[i]));
     }

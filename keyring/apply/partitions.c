@@ -100,7 +100,7 @@ enum err apply_partition_set(struct apply *a, const struct Ringkeep__Command *c)
     if (!apply_sized(m->keyring_id, ID_SIZE)) {
         return ERR_MALFORMED;
     }
-    TRY(rows_get_keyring(a->v, apply_bytes(m->keyring_id), &row));
+    TRY(rows_get_keyring(a->v, wire_bytes(m->keyring_id), &row));
     if (!row->has_quota) {
         return ERR_NOT_PARTITION;
     }
@@ -109,5 +109,5 @@ enum err apply_partition_set(struct apply *a, const struct Ringkeep__Command *c)
     } else {
         row->has_quota = row->has_used = row->has_rate = 0;
     }
-    return rows_put(a->t, STORE_KEYRINGS, apply_bytes(m->keyring_id), row);
+    return rows_put(a->t, STORE_KEYRINGS, wire_bytes(m->keyring_id), row);
 }

@@ -34,7 +34,7 @@ static enum err restore_object(struct apply *a, struct bytes key, struct bytes v
     const struct bytes keyring = bytes_of(key.data, ID_SIZE);
     const struct bytes object = bytes_of(key.data + ID_SIZE, ID_SIZE);
     TRY(rows_unpack(STORE_OBJECTS, value, &row));
-    TRY(blob_parse(apply_bytes(row->blob), &h));
+    TRY(blob_parse(wire_bytes(row->blob), &h));
     if (!bytes_equal(bytes_of(h.keyring_id, ID_SIZE), keyring) ||
         !bytes_equal(bytes_of(h.object_id, ID_SIZE), object)) {
         return ERR_REFUSED;
@@ -50,7 +50,7 @@ static enum err restore_object(struct apply *a, struct bytes key, struct bytes v
 /* Writes a restored keyring's row and label, and invalidates its change history. */
 static enum err write_keyring(struct apply *a, const Ringkeep__KeyringRow *old)
 {
-    const struct bytes id = apply_bytes(old->keyring_id);
+    const struct bytes id = wire_bytes(old->keyring_id);
     Ringkeep__KeyringRow row = *old;
     row.changed_index = a->index;
     row.census = NULL;
@@ -62,7 +62,7 @@ static enum err write_keyring(struct apply *a, const Ringkeep__KeyringRow *old)
 static enum err check_keyring(const Ringkeep__KeyringRow *row)
 {
     struct blob_record_header h;
-    TRY(blob_record_parse(apply_bytes(row->record), BLOB_RECORD, &h));
+    TRY(blob_record_parse(wire_bytes(row->record), BLOB_RECORD, &h));
     const bool valid = apply_sized(row->keyring_id, ID_SIZE) &&
                        apply_is_id(row->keyring_id, h.owner_id) && h.version == row->version &&
                        h.epoch == row->epoch && apply_text(row->label, LIMIT_LABEL);
@@ -77,7 +77,7 @@ static enum err restore_keyring_row(struct apply *a,
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     TRY(rows_unpack(STORE_KEYRINGS, value, &row));
     TRY(check_keyring(row));
-    if (!bytes_equal(apply_bytes(row->keyring_id), key)) {
+    if (!bytes_equal(wire_bytes(row->keyring_id), key)) {
         return ERR_REFUSED;
     }
     return write ? write_keyring(a, row) : ERR_OK;
@@ -91,7 +91,7 @@ static enum err restore_soft_deleted(struct apply *a,
     ROW_SCOPED Ringkeep__SoftDeletedRow *row = NULL;
     TRY(rows_unpack(STORE_SOFT_DELETED, value, &row));
     TRY(check_keyring(row->keyring));
-    if (!bytes_equal(apply_bytes(row->keyring->keyring_id), key) || row->keyring->census != NULL) {
+    if (!bytes_equal(wire_bytes(row->keyring->keyring_id), key) || row->keyring->census != NULL) {
         return ERR_REFUSED;
     }
     row->keyring->changed_index = a->index;
@@ -129,7 +129,7 @@ static const restorer restorers[STORE_TABLES] = {
 /* Validates or writes a row. A row that cannot be unpacked is bad input, not a local failure. */
 static enum err restore_row(struct apply *a, const Ringkeep__RestoredRow *r, bool write)
 {
-    const struct bytes key = apply_bytes(r->key), value = apply_bytes(r->value);
+    const struct bytes key = wire_bytes(r->key), value = wire_bytes(r->value);
     const struct export_kind *kind = export_kind_of(r->table);
     if (kind == NULL || kind->table == STORE_CLUSTER || key.size < kind->key_min ||
         key.size > kind->key_max) {
@@ -207,9 +207,9 @@ static enum err check_staged(struct apply *a, const Ringkeep__KeyringStage *stag
 {
     *added = 0;
     for (size_t i = 0; i < stage->n_rows; i++) {
-        const struct bytes key = apply_bytes(stage->rows[i]->key);
+        const struct bytes key = wire_bytes(stage->rows[i]->key);
         if (stage->rows[i]->table != EXPORT_OBJECT || key.size != 2 * (size_t)ID_SIZE ||
-            !bytes_equal(bytes_of(key.data, ID_SIZE), apply_bytes(stage->keyring_id))) {
+            !bytes_equal(bytes_of(key.data, ID_SIZE), wire_bytes(stage->keyring_id))) {
             return ERR_REFUSED;
         }
         const enum err e = rows_exist(a->v, STORE_OBJECTS, key);
@@ -224,7 +224,7 @@ static enum err check_staged(struct apply *a, const Ringkeep__KeyringStage *stag
 enum err apply_keyring_stage(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__KeyringStage *stage = c->keyring_stage;
-    const struct bytes id = apply_bytes(stage->keyring_id);
+    const struct bytes id = wire_bytes(stage->keyring_id);
     uint64_t staged = 0, added = 0;
     uint8_t value[STAGING_SIZE];
     if (id.size != ID_SIZE) {
@@ -246,10 +246,10 @@ enum err apply_keyring_stage(struct apply *a, const struct Ringkeep__Command *c)
 enum err apply_keyring_restore(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__KeyringRow *given = c->keyring_restore->keyring;
-    const struct bytes id = apply_bytes(given->keyring_id);
+    const struct bytes id = wire_bytes(given->keyring_id);
     uint64_t staged = 0;
     TRY(check_keyring(given));
-    TRY(apply_rollover_opens(a, blob_smk_id(apply_bytes(given->record))));
+    TRY(apply_rollover_opens(a, blob_smk_id(wire_bytes(given->record))));
     TRY(count_staged(a, id, &staged));
     const enum err taken = rows_exist(a->v, STORE_LABELS, bytes_of_text(given->label));
     if (taken != ERR_NOTFOUND) {

@@ -48,13 +48,13 @@ enum err apply_smk_begin(struct apply *a, const struct Ringkeep__Command *c)
         m->without.len / ID_SIZE >= LIMIT_MEMBERS) {
         return ERR_MALFORMED;
     }
-    TRY(blob_record_parse(apply_bytes(m->cluster_record), BLOB_CLUSTER_RECORD, &h));
+    TRY(blob_record_parse(wire_bytes(m->cluster_record), BLOB_CLUSTER_RECORD, &h));
     if (r.phase != ROLLOVER_IDLE) {
         return ERR_ROLLOVER;
     }
     if (m->generation <= r.generation || h.version != a->cluster->cluster_record_version + 1 ||
         !apply_is_id(a->cluster->cluster_id, h.owner_id) ||
-        rollover_is_current(a->cluster, apply_bytes(m->cluster_record))) {
+        rollover_is_current(a->cluster, wire_bytes(m->cluster_record))) {
         return ERR_REFUSED;
     }
     r.generation = m->generation;
@@ -89,7 +89,7 @@ enum err apply_smk_confirm(struct apply *a, const struct Ringkeep__Command *c)
             memcpy(all[count++], other, sizeof all[0]);
         }
     }
-    r.confirmations = apply_binary(bytes_of(all, count * sizeof all[0]));
+    r.confirmations = wire_data(bytes_of(all, count * sizeof all[0]));
     return put(a, a->cluster, &r);
 }
 
@@ -102,9 +102,9 @@ static enum err check_switch(const Ringkeep__ClusterRow *old,
     const size_t rows_at = BLOB_PREFIX + ID_SIZE;
     struct blob_membership_header list;
     struct blob_header ca, old_ca;
-    TRY(blob_membership_parse(apply_bytes(m->membership), &list));
-    TRY(blob_parse(apply_bytes(m->ca_blob), &ca));
-    TRY(blob_parse(apply_bytes(old->ca_blob), &old_ca));
+    TRY(blob_membership_parse(wire_bytes(m->membership), &list));
+    TRY(blob_parse(wire_bytes(m->ca_blob), &ca));
+    TRY(blob_parse(wire_bytes(old->ca_blob), &old_ca));
     const size_t clear =
         BLOB_MEMBERSHIP_HEADER + (size_t)list.count * BLOB_MEMBERSHIP_ROW - rows_at;
     const bool same_list = m->membership.len == old->membership.len &&
@@ -113,8 +113,8 @@ static enum err check_switch(const Ringkeep__ClusterRow *old,
     const bool same_ca = ca.kind == BLOB_SYSTEM && ca.generation == old_ca.generation + 1 &&
                          blob_id_order(ca.object_id, old_ca.object_id) == 0;
     const bool same_classes = m->audit_classes.len == old->audit_classes.len &&
-                              audit_setting_generation(apply_bytes(m->audit_classes)) ==
-                                  audit_setting_generation(apply_bytes(old->audit_classes));
+                              audit_setting_generation(wire_bytes(m->audit_classes)) ==
+                                  audit_setting_generation(wire_bytes(old->audit_classes));
     const bool resealed =
         blob_id_order(list.smk_id, next) == 0 && blob_id_order(ca.smk_id, next) == 0;
     return same_list && same_ca && same_classes && resealed ? ERR_OK : ERR_REFUSED;
@@ -140,7 +140,7 @@ enum err apply_smk_switch(struct apply *a, const struct Ringkeep__Command *c)
     if (r.begin == NULL) {
         return ERR_NO_ROLLOVER;
     }
-    TRY(check_switch(a->cluster, m, blob_smk_id(apply_bytes(r.begin->cluster_record))));
+    TRY(check_switch(a->cluster, m, blob_smk_id(wire_bytes(r.begin->cluster_record))));
     TRY(rollover_may_switch(a->v, &r));
     row.membership = m->membership;
     row.ca_blob = m->ca_blob;
@@ -148,7 +148,7 @@ enum err apply_smk_switch(struct apply *a, const struct Ringkeep__Command *c)
     row.cluster_record = r.begin->cluster_record;
     row.cluster_record_version++;
     r.has_previous = 1;
-    r.previous = apply_binary(bytes_of(rollover_smk(a->cluster), ID_SIZE));
+    r.previous = wire_data(bytes_of(rollover_smk(a->cluster), ID_SIZE));
     r.recovery_smk_id =
         row.has_recovery && r.recovery_smk_id.len == 0 ? r.previous : r.recovery_smk_id;
     r.phase = ROLLOVER_RESEAL;
@@ -165,7 +165,7 @@ static enum err check_resealed(void *arg, struct bytes key, const Ringkeep__Keyr
 {
     const struct apply *a = arg;
     (void)key;
-    return rollover_is_current(a->cluster, apply_bytes(k->record)) ? ERR_OK : ERR_SMK_NEEDED;
+    return rollover_is_current(a->cluster, wire_bytes(k->record)) ? ERR_OK : ERR_SMK_NEEDED;
 }
 
 enum err apply_smk_end(struct apply *a, const struct Ringkeep__Command *c)

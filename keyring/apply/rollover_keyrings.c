@@ -17,11 +17,11 @@ static enum err put_keyring(struct apply *a,
                             Ringkeep__KeyringRow *row)
 {
     if (k->deleted == NULL) {
-        return rows_put(a->t, STORE_KEYRINGS, apply_bytes(row->keyring_id), row);
+        return rows_put(a->t, STORE_KEYRINGS, wire_bytes(row->keyring_id), row);
     }
     Ringkeep__SoftDeletedRow deleted = *k->deleted;
     deleted.keyring = row;
-    return rows_put(a->t, STORE_SOFT_DELETED, apply_bytes(row->keyring_id), &deleted);
+    return rows_put(a->t, STORE_SOFT_DELETED, wire_bytes(row->keyring_id), &deleted);
 }
 
 /* Returns the index of an SMK's counter, or n_counts if it has none. The last possible counter is
@@ -43,7 +43,7 @@ enum err apply_rollover_object(const struct apply *a,
                                const uint8_t smk_id[ID_SIZE])
 {
     const bool untouched = rollover_census(a->cluster, k) == NULL &&
-                           blob_id_order(blob_smk_id(apply_bytes(k->record)), smk_id) == 0;
+                           blob_id_order(blob_smk_id(wire_bytes(k->record)), smk_id) == 0;
     return untouched ? ERR_OK : apply_rollover_sealed(a, smk_id);
 }
 
@@ -107,9 +107,9 @@ static void resume(struct counting *n, const Ringkeep__KeyringCensus *old)
             n->counts[i] = old->counts[i];
         }
     }
-    n->census.smk_id = apply_binary(bytes_of(rollover_smk(n->cluster), ID_SIZE));
-    n->census.cursor = apply_binary(bytes_of(n->cursor, ID_SIZE));
-    n->census.smk_ids = apply_binary(bytes_of(n->ids, sizeof n->ids));
+    n->census.smk_id = wire_data(bytes_of(rollover_smk(n->cluster), ID_SIZE));
+    n->census.cursor = wire_data(bytes_of(n->cursor, ID_SIZE));
+    n->census.smk_ids = wire_data(bytes_of(n->ids, sizeof n->ids));
     n->census.counts = n->counts;
 }
 
@@ -135,7 +135,7 @@ static enum err count_keyring(struct apply *a, struct bytes id, struct counting 
 /* Continues the listed keyrings' censuses. The outcome's number counts the finished keyrings. */
 enum err apply_smk_census(struct apply *a, const struct Ringkeep__Command *c)
 {
-    const struct bytes ids = apply_bytes(c->smk_census->keyring_ids);
+    const struct bytes ids = wire_bytes(c->smk_census->keyring_ids);
     struct counting n = { .cluster = a->cluster, .budget = LIMIT_ROLLOVER_CENSUS };
     if (ids.size % ID_SIZE != 0 || ids.size / ID_SIZE > LIMIT_ROLLOVER_KEYRINGS) {
         return ERR_MALFORMED;
@@ -172,7 +172,7 @@ enum err apply_smk_record(struct apply *a, const struct Ringkeep__Command *c)
     ROLLOVER_KEYRING_SCOPED k = { 0 };
     struct blob_record_header h;
     uint8_t needed[LIMIT_ROLLOVER_SMKS][ID_SIZE];
-    TRY(blob_record_parse(apply_bytes(m->record), BLOB_RECORD, &h));
+    TRY(blob_record_parse(wire_bytes(m->record), BLOB_RECORD, &h));
     TRY(apply_rollover_sealed(a, h.smk_id));
     TRY(rollover_keyring_get(a->v, bytes_of(h.owner_id, ID_SIZE), &k));
     Ringkeep__KeyringCensus *census = rollover_census(a->cluster, k.row);
@@ -193,7 +193,7 @@ enum err apply_smk_record(struct apply *a, const struct Ringkeep__Command *c)
 
 static enum err check_objects(const struct apply *a, const Ringkeep__SmkObjects *m)
 {
-    struct bytes rest = apply_bytes(m->objects), blob;
+    struct bytes rest = wire_bytes(m->objects), blob;
     struct blob_header h;
     for (unsigned count = 0; rest.size > 0; count++) {
         TRY(blob_take(&rest, SEARCH_TAGS, &blob));
@@ -216,19 +216,19 @@ static enum err replace_object(struct apply *a,
     struct blob_header h, stored;
     TRY(blob_parse(blob, &h));
     const struct rows_key key =
-        rows_key_pair(apply_bytes(k->keyring_id), bytes_of(h.object_id, ID_SIZE));
+        rows_key_pair(wire_bytes(k->keyring_id), bytes_of(h.object_id, ID_SIZE));
     const enum err e = rows_get_object(a->v, rows_key_bytes(&key), &old);
     if (e != ERR_OK) {
         return e == ERR_NOTFOUND ? ERR_OK : e;
     }
-    if (old->handle >= next_handle || blob_parse(apply_bytes(old->blob), &stored) != ERR_OK ||
+    if (old->handle >= next_handle || blob_parse(wire_bytes(old->blob), &stored) != ERR_OK ||
         stored.generation != h.generation || stored.kind != h.kind ||
         blob_id_order(stored.kk_id, h.kk_id) != 0 || blob_id_order(stored.smk_id, h.smk_id) == 0) {
         return ERR_OK;
     }
     Ringkeep__ObjectRow row = *old;
-    row.blob = apply_binary(blob);
-    apply_rollover_forget(a, k, apply_bytes(old->blob));
+    row.blob = wire_data(blob);
+    apply_rollover_forget(a, k, wire_bytes(old->blob));
     a->out->number++;
     TRY(rows_put(a->t, STORE_OBJECTS, rows_key_bytes(&key), &row));
     return tags_put(a->t, h.keyring_id, row.handle, bytes_of(blob.data + blob.size, SEARCH_TAGS));
@@ -238,9 +238,9 @@ enum err apply_smk_objects(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__SmkObjects *m = c->smk_objects;
     ROLLOVER_KEYRING_SCOPED k = { 0 };
-    struct bytes rest = apply_bytes(m->objects), blob;
+    struct bytes rest = wire_bytes(m->objects), blob;
     TRY(check_objects(a, m));
-    TRY(rollover_keyring_get(a->v, apply_bytes(m->keyring_id), &k));
+    TRY(rollover_keyring_get(a->v, wire_bytes(m->keyring_id), &k));
     while (blob_take(&rest, SEARCH_TAGS, &blob) == ERR_OK) {
         TRY(replace_object(a, k.row, m->next_handle, blob));
     }

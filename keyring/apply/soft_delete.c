@@ -36,7 +36,7 @@ static enum err read_failures(const struct apply *a,
 
 enum err apply_keyring_soft_delete(struct apply *a, const struct Ringkeep__Command *c)
 {
-    const struct bytes id = apply_bytes(c->keyring_soft_delete->keyring_id);
+    const struct bytes id = wire_bytes(c->keyring_soft_delete->keyring_id);
     ROW_SCOPED Ringkeep__KeyringRow *old = NULL;
     Ringkeep__SoftDeletedRow row = RINGKEEP__SOFT_DELETED_ROW__INIT;
     uint32_t failed[COUNTERS];
@@ -86,7 +86,7 @@ static enum err put_failures(struct apply *a,
 enum err apply_keyring_return(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__KeyringReturn *recover = c->keyring_return;
-    const struct bytes id = apply_bytes(recover->keyring_id);
+    const struct bytes id = wire_bytes(recover->keyring_id);
     ROW_SCOPED Ringkeep__SoftDeletedRow *soft_deleted = NULL;
     if (id.size != ID_SIZE) {
         return ERR_MALFORMED;
@@ -105,7 +105,7 @@ enum err apply_keyring_return(struct apply *a, const struct Ringkeep__Command *c
 enum err apply_keyring_end(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__KeyringEnd *end = c->keyring_end;
-    const struct bytes id = apply_bytes(end->keyring_id);
+    const struct bytes id = wire_bytes(end->keyring_id);
     ROW_SCOPED Ringkeep__SoftDeletedRow *soft_deleted = NULL;
     if (id.size != ID_SIZE) {
         return ERR_MALFORMED;

@@ -162,7 +162,7 @@ static enum err index_one(struct apply *a, struct bytes key, struct bytes value)
     const struct rows_key object = rows_key_pair(tombstones_object(key), bytes_of(NULL, 0));
     const enum err e = rows_get_object(a->v, rows_key_bytes(&object), &row);
     TRY(e == ERR_NOTFOUND ? ERR_OK : e);
-    const bool returned = e == ERR_OK && blob_parse(apply_bytes(row->blob), &h) == ERR_OK &&
+    const bool returned = e == ERR_OK && blob_parse(wire_bytes(row->blob), &h) == ERR_OK &&
                           is_return(value, h.generation);
     return put_index(a, rows_key_bytes(&object), rows_get_be64(key.data), returned);
 }
@@ -220,7 +220,7 @@ enum err apply_tombstone_revoke(struct apply *a,
     TRY(next_position(a, STORE_REVOKED, &position));
     TRY(store_count(a->v, STORE_REVOKED) >= a->v->store->tombstones ? summarize_oldest(a) : ERR_OK);
     put_u64(value, row->handle);
-    put_u32(value + 8, blob_parse(apply_bytes(row->blob), &h) == ERR_OK ? h.len_a : 0);
+    put_u32(value + 8, blob_parse(wire_bytes(row->blob), &h) == ERR_OK ? h.len_a : 0);
     const struct rows_key key = rows_key_order(position, rows_key_bytes(object));
     return store_txn_put(a->t, STORE_REVOKED, rows_key_bytes(&key), bytes_of(value, sizeof value));
 }

@@ -4,30 +4,25 @@
 
 #include "command.pb-c.h"
 #include "proto/frame.h"
+#include "proto/wire.h"
 
 #define FIELDS_PER_VERSION 100u
-
-static ProtobufCBinaryData binary(const uint8_t *data, size_t size)
-{
-    ProtobufCBinaryData b = { size, (uint8_t *)(uintptr_t)data };
-    return b;
-}
 
 static void set_origin(Ringkeep__Command *c, const struct command_origin *origin)
 {
     if (!bytes_all_zero(bytes_of(origin->recovery_epoch, ID_SIZE))) {
         c->has_recovery_epoch = 1;
-        c->recovery_epoch = binary(origin->recovery_epoch, ID_SIZE);
+        c->recovery_epoch = wire_array(origin->recovery_epoch, ID_SIZE);
     }
     if (!origin->present) {
         return;
     }
     c->has_request_id = 1;
-    c->request_id = binary(origin->request_id, ID_SIZE);
+    c->request_id = wire_array(origin->request_id, ID_SIZE);
     c->has_client = 1;
-    c->client = binary(origin->client, sizeof(origin->client));
+    c->client = wire_array(origin->client, sizeof(origin->client));
     c->has_request_hash = 1;
-    c->request_hash = binary(origin->request_hash, sizeof(origin->request_hash));
+    c->request_hash = wire_array(origin->request_hash, sizeof(origin->request_hash));
     c->has_base_index = 1;
     c->base_index = origin->base_index;
 }

@@ -7,7 +7,7 @@
 #include "base/crypt/crypt.h"
 #include "base/random.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/login.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -133,11 +133,11 @@ static enum err attempt(struct client_call *call, void *arg)
     TRY(client_login_challenge(call, g->keyring, true, &ch));
     seal(call->client, g, &ch, envelope);
     random_fill(random_system(), request_id, ID_SIZE);
-    m.keyring_id = client_pb_of(g->keyring, ID_SIZE);
+    m.keyring_id = wire_array(g->keyring, ID_SIZE);
     m.role = g->role;
-    m.challenge = client_pb_of(ch.challenge, ID_SIZE);
-    m.envelope = client_pb_of(envelope, sizeof envelope);
-    m.request_id = client_pb_of(request_id, ID_SIZE);
+    m.challenge = wire_array(ch.challenge, ID_SIZE);
+    m.envelope = wire_array(envelope, sizeof envelope);
+    m.request_id = wire_array(request_id, ID_SIZE);
     return client_call_exchange(call, FRAME_LOGIN, &m, &arena, &reply);
 }
 

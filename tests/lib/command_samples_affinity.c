@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 #include "command.pb-c.h"
 
 void sample_affinity_put(struct buf *out, struct sample *s, const char *name)

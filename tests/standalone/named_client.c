@@ -15,7 +15,7 @@
 
 #include "client.pb-c.h"
 #include "client/base/limits.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/named/key.h"
 #include "client/ops.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -358,8 +358,8 @@ static bool store_under(const uint8_t id[ID_SIZE])
     struct ringkeep_object o;
     OK(template_put_u64(&list, CKA_CLASS, CKO_DATA));
     client_ops_begin_write(c, &ids, &write);
-    m.template_ = client_pb_of(list.data, list.size);
-    m.object_id = client_pb_of(id, ID_SIZE);
+    m.template_ = wire_array(list.data, list.size);
+    m.object_id = wire_array(id, ID_SIZE);
     m.write = &write;
     OK(client_call_run_discard(c, &r));
     return record_find(&(struct record_store){ c, ring }, id, 0, &list, &o) == ERR_OK;

@@ -12,7 +12,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/link/call.h"
 #include "client/link/internal.h"
 #include "proto/key/mechanism.h"
@@ -95,10 +95,10 @@ static enum err call(struct client_request *r, struct buf *blob, struct buf *dat
     r->repeatable = true;
     enum err e = client_call_run(fixture.client, r);
     if (e == ERR_OK) {
-        e = buf_append(blob, client_pb_bytes(r->reply->blobs[0]), LIMIT_BLOB);
+        e = buf_append(blob, wire_bytes(r->reply->blobs[0]), LIMIT_BLOB);
     }
     if (e == ERR_OK && r->reply->has_data) {
-        e = buf_append(data, client_pb_bytes(r->reply->data), LIMIT_ENCAPSULATED);
+        e = buf_append(data, wire_bytes(r->reply->data), LIMIT_ENCAPSULATED);
     }
     message_drop(&r->arena);
     return e;
@@ -122,16 +122,16 @@ static int agree(void)
     Ringkeep__Decapsulate d = RINGKEEP__DECAPSULATE__INIT;
     TRY(template_put_u64(&list, CKA_KEY_TYPE, CKK_AES));
     key.has_object_id = true;
-    key.object_id = client_pb_of(public_id, 16);
+    key.object_id = wire_array(public_id, 16);
     e.key = d.key = &key;
     e.mechanism = d.mechanism = CKM_ML_KEM;
-    e.template_ = d.template_ = client_pb_of(list.data, list.size);
-    e.object_id = client_pb_of(id[0], 16);
-    d.object_id = client_pb_of(id[1], 16);
+    e.template_ = d.template_ = wire_array(list.data, list.size);
+    e.object_id = wire_array(id[0], 16);
+    d.object_id = wire_array(id[1], 16);
     struct client_request encapsulate = REQUEST(FRAME_ENCAPSULATE, &e);
     TRY(call(&encapsulate, &ours, &sent));
-    key.object_id = client_pb_of(private_id, 16);
-    d.encapsulated = client_pb_of(sent.data, sent.size);
+    key.object_id = wire_array(private_id, 16);
+    d.encapsulated = wire_array(sent.data, sent.size);
     struct client_request decapsulate = REQUEST(FRAME_DECAPSULATE, &d);
     TRY(call(&decapsulate, &theirs, NULL));
     TRY(encrypt(buf_bytes(&ours), block[0]));

@@ -19,7 +19,7 @@
 #include "base/crypt/digest.h"
 #include "base/random.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/link/state.h"
 #include "client/ringkeep.h"
 #include "keyring/limits.h"
@@ -84,9 +84,9 @@ static enum err show_ticket(struct ringkeep_client *c, struct line *line)
     Ringkeep__Reply *reply = NULL;
     Ringkeep__Open open = RINGKEEP__OPEN__INIT;
     const struct client_keyring *k = client_keyring_find(c, keyring_id, false);
-    open.keyring_id = client_pb_of(keyring_id, ID_SIZE);
+    open.keyring_id = wire_array(keyring_id, ID_SIZE);
     open.has_ticket = true;
-    open.ticket = client_pb_of(k->login.ticket.data, k->login.ticket.size);
+    open.ticket = wire_array(k->login.ticket.data, k->login.ticket.size);
     TRY(client_conn_exchange(line->conn, FRAME_OPEN, &open, client_now_ms() + LIMIT_REQUEST_MS,
                              &arena, &reply));
     line->session = reply->session;
@@ -124,16 +124,16 @@ static void fill(struct request *r, const struct creation *x, const struct line 
     static const Ringkeep__Generate generate = RINGKEEP__GENERATE__INIT;
     Ringkeep__Generate *m = &r->message;
     r->write = write;
-    r->write.request_id = client_pb_of(x->request_id, ID_SIZE);
+    r->write.request_id = wire_array(x->request_id, ID_SIZE);
     r->write.base_index = x->base_index;
     *m = generate;
     m->session = line->session;
     m->mechanism = CKM_EC_KEY_PAIR_GEN;
     m->has_template_ = m->has_public_template = m->has_public_object_id = true;
-    m->template_ = client_pb_of(private_list.data, private_list.size);
-    m->public_template = client_pb_of(public_list.data, public_list.size);
-    m->object_id = client_pb_of(x->object_id[0], ID_SIZE);
-    m->public_object_id = client_pb_of(x->object_id[1], ID_SIZE);
+    m->template_ = wire_array(private_list.data, private_list.size);
+    m->public_template = wire_array(public_list.data, public_list.size);
+    m->object_id = wire_array(x->object_id[0], ID_SIZE);
+    m->public_object_id = wire_array(x->object_id[1], ID_SIZE);
     m->token = true;
     m->write = &r->write;
 }
@@ -177,7 +177,7 @@ static enum err digest_made(const Ringkeep__Reply *reply,
     }
     for (unsigned i = 0; i < 2; i++) {
         const Ringkeep__ObjectInfo *o = reply->objects[i];
-        const struct bytes id = client_pb_bytes(o->object_id);
+        const struct bytes id = wire_bytes(o->object_id);
         put_u64(handles[i], o->handle);
         if (!bytes_equal(id, bytes_of(x->object_id[i], ID_SIZE)) || o->handle == 0 ||
             o->attributes.len < 65) {
@@ -185,7 +185,7 @@ static enum err digest_made(const Ringkeep__Reply *reply,
         }
         chunks[3 * i] = id;
         chunks[3 * i + 1] = bytes_of(handles[i], 8);
-        chunks[3 * i + 2] = client_pb_bytes(o->attributes);
+        chunks[3 * i + 2] = wire_bytes(o->attributes);
     }
     digest_sha256(chunks, 6, out);
     return ERR_OK;

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 
 #include <admin.pb-c.h>
 
@@ -40,7 +40,7 @@ enum err backup_fetch(struct cli *s, int fd, const char *name, int file)
         if (f == NULL || f->data.len == 0) {
             return ERR_OK;
         }
-        TRY(check_written(s, file_write(file, client_pb_bytes(f->data))));
+        TRY(check_written(s, file_write(file, wire_bytes(f->data))));
         offset += f->data.len;
         (void)progress_show(&progress, offset);
     }

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/crypt/crypt.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 
 #include <admin.pb-c.h>
 
@@ -54,7 +54,7 @@ void cli_request_data(struct cli_request *l, const char *name, struct bytes data
 {
     Ringkeep__AdminArgument *a = add(l, name);
     a->has_data = 1;
-    a->data = client_pb_of(data.data, data.size);
+    a->data = wire_array(data.data, data.size);
 }
 
 enum err cli_request_seal(struct cli *s,
@@ -72,7 +72,7 @@ enum err cli_request_seal(struct cli *s,
     if (challenge_delegation(&login, p, l->sealed[i], l->ts)) {
         ringkeep__admin_envelope__init(e);
         e->purpose = borrow(purpose);
-        e->envelope = client_pb_of(l->sealed[i], DELEGATION_SIZE);
+        e->envelope = wire_array(l->sealed[i], DELEGATION_SIZE);
         l->envelopes[l->m.n_envelopes++] = e;
         return ERR_OK;
     }
@@ -84,8 +84,8 @@ enum err cli_request_seal(struct cli *s,
     memcpy(l->challenge[i], c.challenge, ID_SIZE);
     ringkeep__admin_envelope__init(e);
     e->purpose = borrow(purpose);
-    e->challenge = client_pb_of(l->challenge[i], ID_SIZE);
-    e->envelope = client_pb_of(l->sealed[i], c.envelope_size);
+    e->challenge = wire_array(l->challenge[i], ID_SIZE);
+    e->envelope = wire_array(l->sealed[i], c.envelope_size);
     l->envelopes[l->m.n_envelopes++] = e;
     return ERR_OK;
 }

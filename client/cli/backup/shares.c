@@ -10,7 +10,7 @@
 
 #include "base/file.h"
 #include "base/parse.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 
 #include <admin.pb-c.h>
 
@@ -138,7 +138,7 @@ static enum err open_shares(struct cli *s,
                             : f->data.len - ENVELOPE_REVEAL_OVERHEAD;
     g->count = size / BACKUP_SHARE_SENT;
     if (size == 0 || size > sizeof(g->sent) ||
-        envelope_reveal_open(client_pb_bytes(f->data), ts, g->request, g->sent) != ERR_OK) {
+        envelope_reveal_open(wire_bytes(f->data), ts, g->request, g->sent) != ERR_OK) {
         return cli_error(s, ERR_IDENTITY,
                          "the shares did not come from the expected core: create another key");
     }

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/crypt/crypt.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/cli/backup/smk.h"
 #include "client/cli/format.h"
 #include "client/base/limits.h"
@@ -30,7 +30,7 @@ enum err cli_smk_backup(struct cli *s)
     }
     TRY(admin_command_ask(s, &ask, &r));
     const Ringkeep__AdminField *f = admin_socket_field(&r, "file");
-    TRY(smk_location_put(s, &location, f == NULL ? bytes_of(NULL, 0) : client_pb_bytes(f->data)));
+    TRY(smk_location_put(s, &location, f == NULL ? bytes_of(NULL, 0) : wire_bytes(f->data)));
     (void)fprintf(s->err, "ringkeep: restoring it requires the domain secret and the current CO "
                           "password: keep both, separately from the backup\n");
     if (s->options.json) {

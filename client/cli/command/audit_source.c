@@ -12,7 +12,7 @@
 
 #include "admin.pb-c.h"
 #include "base/file.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/cli/internal.h"
 #include "client/cli/command/audit_heads.h"
 #include "client/base/limits.h"
@@ -257,7 +257,7 @@ static enum err copy_member(struct audit_source *from, const struct relay *to)
             return cli_error(from->s, ERR_PROTOCOL,
                              "the member's response lacks a chunk of the audit log");
         }
-        TRY(to->cb(to->arg, text->data.len > 0 ? client_pb_bytes(text->data) : END_OF_FILE));
+        TRY(to->cb(to->arg, text->data.len > 0 ? wire_bytes(text->data) : END_OF_FILE));
         (void)snprintf(file, sizeof file, "%s", next->text);
         (void)snprintf(offset, sizeof offset, "%llu", (unsigned long long)at->number);
     } while (file[0] != '\0');

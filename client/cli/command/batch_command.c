@@ -13,7 +13,7 @@
 #include "base/file.h"
 #include "base/parse.h"
 #include "base/random.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/cli/internal.h"
 #include "client/cli/command/policy_text.h"
 #include "client/cli/command/policy_warning.h"
@@ -153,8 +153,8 @@ static enum err seal(struct batch *b,
     memcpy(b->sealed[i].challenge, c.challenge, ID_SIZE);
     b->envelope[i] = empty;
     b->envelope[i].purpose = (char *)(uintptr_t)login->purpose;
-    b->envelope[i].challenge = client_pb_of(b->sealed[i].challenge, ID_SIZE);
-    b->envelope[i].envelope = client_pb_of(b->sealed[i].envelope, c.envelope_size);
+    b->envelope[i].challenge = wire_array(b->sealed[i].challenge, ID_SIZE);
+    b->envelope[i].envelope = wire_array(b->sealed[i].envelope, c.envelope_size);
     b->envelope_at[i] = &b->envelope[i];
     b->envelopes++;
     return ERR_OK;
@@ -171,7 +171,7 @@ static enum err seal_co(struct batch *b, const uint8_t token[DELEGATION_SIZE], b
     memcpy(b->sealed[i].envelope, token, DELEGATION_SIZE);
     b->envelope[i] = empty;
     b->envelope[i].purpose = b->co.purpose;
-    b->envelope[i].envelope = client_pb_of(b->sealed[i].envelope, DELEGATION_SIZE);
+    b->envelope[i].envelope = wire_array(b->sealed[i].envelope, DELEGATION_SIZE);
     b->envelope_at[i] = &b->envelope[i];
     b->envelopes++;
     return ERR_OK;
@@ -186,7 +186,7 @@ static void add_argument(
     a->name = (char *)(uintptr_t)name; /* protobuf-c only reads it */
     a->text = (char *)(uintptr_t)text;
     a->has_data = data.size > 0;
-    a->data = client_pb_of(data.data, data.size);
+    a->data = wire_array(data.data, data.size);
     b->argument_at[(*count)++] = a;
 }
 

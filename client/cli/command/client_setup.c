@@ -13,7 +13,7 @@
 #include "base/crypt/crypt.h"
 #include "base/crypt/x509.h"
 #include "base/syserr.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/config.h"
 #include "client/link/memory.h"
 #include "client/link/pins.h"
@@ -130,7 +130,7 @@ static enum err write_certificate(struct cli *s,
     if (f == NULL || !f->has_data || f->data.len == 0) {
         return admin_socket_lacks(s, field);
     }
-    const enum err e = x509_cert_write(path, client_pb_bytes(f->data));
+    const enum err e = x509_cert_write(path, wire_bytes(f->data));
     return e == ERR_OK ? e : cli_error(s, e, "%s: %s", path, syserr_text(e));
 }
 

@@ -10,7 +10,7 @@
 #include "base/file.h"
 #include "base/syserr.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/cli/internal.h"
 #include "client/link/lineage.h"
@@ -59,9 +59,9 @@ static enum err install_ca(const struct client_config *f, const Ringkeep__CaNews
 {
     BUF_SCOPED own = { 0 };
     TRY(x509_cert_read(f->certificate, &own));
-    const struct bytes ca = client_pb_bytes(news->ca);
+    const struct bytes ca = wire_bytes(news->ca);
     const struct bytes fresh =
-        news->certificate.len > 0 ? client_pb_bytes(news->certificate) : buf_bytes(&own);
+        news->certificate.len > 0 ? wire_bytes(news->certificate) : buf_bytes(&own);
     if (!x509_cert_signed_by(fresh, ca) || !x509_cert_same_key(fresh, buf_bytes(&own))) {
         return ERR_REFUSED;
     }
@@ -81,8 +81,7 @@ static enum err install_pins(const struct client_config *f, const Ringkeep__Line
                         f->state);
         return e == ERR_IO ? e : ERR_CONFIG;
     }
-    TRY(client_pins_first(client_pb_bytes(trust->login_key), client_pb_bytes(trust->identities),
-                          &pins));
+    TRY(client_pins_first(wire_bytes(trust->login_key), wire_bytes(trust->identities), &pins));
     pins.suite = old.suite;
     return file_save(f->state, bytes_of(content, client_pins_encode(&pins, content)), 0600, 0);
 }
@@ -106,11 +105,11 @@ static enum err install(const struct client_config *f, const char *address, stru
     if (reply->ca == NULL && t == NULL) {
         return ERR_REFUSED;
     }
-    const struct bytes ca = client_pb_bytes(reply->ca != NULL ? reply->ca->ca : t->ca);
+    const struct bytes ca = wire_bytes(reply->ca != NULL ? reply->ca->ca : t->ca);
     o->wrote_ca = reply->ca != NULL;
     o->wrote_pins = t != NULL &&
-                    history_fingerprint(ca, client_pb_bytes(t->login_key),
-                                        client_pb_bytes(t->identities), hash) == ERR_OK &&
+                    history_fingerprint(ca, wire_bytes(t->login_key), wire_bytes(t->identities),
+                                        hash) == ERR_OK &&
                     memcmp(hash, o->fingerprint, sizeof hash) == 0;
     digest_sha256(&ca, 1, hash);
     if (!o->wrote_pins && (!o->wrote_ca || memcmp(hash, o->fingerprint, sizeof hash) != 0)) {
@@ -135,7 +134,7 @@ static enum err confirm(struct client_call *call, void *arg)
     }
     TRY(x509_cert_read(call->client->config.certificate, &own));
     m.has_installed = 1;
-    m.installed = client_pb_of(own.data, own.size);
+    m.installed = wire_array(own.data, own.size);
     return client_call_exchange(call, FRAME_RENEW, &m, &arena, &reply);
 }
 

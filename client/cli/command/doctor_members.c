@@ -8,7 +8,7 @@
 
 #include "base/clock.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/link/conn.h"
 
@@ -109,7 +109,7 @@ static const Ringkeep__MapMember *own_row(const Ringkeep__Reply *reply)
     for (size_t i = 0; reply->map != NULL && i < reply->map->n_members; i++) {
         const Ringkeep__MapMember *m = reply->map->members[i];
         if (reply->has_member_id &&
-            bytes_equal(client_pb_bytes(m->member_id), client_pb_bytes(reply->member_id))) {
+            bytes_equal(wire_bytes(m->member_id), wire_bytes(reply->member_id))) {
             return m;
         }
     }
@@ -132,7 +132,7 @@ static void take_hello(struct visit *v,
     const Ringkeep__MapMember *own = own_row(reply);
     const bool sealed = own != NULL && !own->authorized;
     if (reply->has_cluster_id &&
-        !bytes_equal(client_pb_bytes(reply->cluster_id), bytes_of(d->config.cluster_id, ID_SIZE))) {
+        !bytes_equal(wire_bytes(reply->cluster_id), bytes_of(d->config.cluster_id, ID_SIZE))) {
         doctor_add_finding(d, DOCTOR_FAIL, ERR_IDENTITY, address,
                            "correct [cluster] id and member in the configuration",
                            "is a member of another cluster");

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "proto/backup/migration.h"
 
 #include <admin.pb-c.h>
@@ -96,10 +96,10 @@ enum err cli_keyring_request(struct cli *s)
     TRY(cli_request_begin(s, &l, "keyring request"));
     TRY(admin_socket_ask(s, &l.m, &r));
     const Ringkeep__AdminField *f = admin_socket_field(&r, "request");
-    if (f == NULL || migration_request_read(client_pb_bytes(f->data), &q) != ERR_OK) {
+    if (f == NULL || migration_request_read(wire_bytes(f->data), &q) != ERR_OK) {
         return cli_error(s, ERR_PROTOCOL, "the member returned a malformed request");
     }
-    TRY(cli_file_write(s, s->options.out, client_pb_bytes(f->data), 0644, false));
+    TRY(cli_file_write(s, s->options.out, wire_bytes(f->data), 0644, false));
     format_fingerprint(q.id_pub, core);
     cli_fields_begin(&a);
     cli_fields_text(&a, "request", s->options.out);

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "admin.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/ringkeep.h"
 #include "client/cli/command/policy_text.h"
 #include "client/cli/command/policy_warning.h"
@@ -273,7 +273,7 @@ static enum err take_evaluation(struct cli *s, const struct cli_reply *r, struct
     const struct Ringkeep__AdminField *others = admin_socket_field(r, "others_with_smk");
     const struct Ringkeep__AdminField *done = admin_socket_field(r, "done");
     if (verdicts == NULL || code == NULL || code->data.len > POLICY_CONFIRM_CODE ||
-        policy_change_decode_verdicts(client_pb_bytes(verdicts->data), &out->verdicts) != ERR_OK) {
+        policy_change_decode_verdicts(wire_bytes(verdicts->data), &out->verdicts) != ERR_OK) {
         return cli_error(s, ERR_PROTOCOL, "the member's policy evaluation is malformed");
     }
     if (code->data.len > 0) {

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "admin.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/cli/ped/ped.h"
 
 enum err ped_query(struct cli *s, const struct cli_ask *ask, struct cli_reply *r)
@@ -16,7 +16,7 @@ enum err ped_query(struct cli *s, const struct cli_ask *ask, struct cli_reply *r
 struct bytes ped_reply_data(const struct cli_reply *r, const char *name)
 {
     const Ringkeep__AdminField *f = admin_socket_field(r, name);
-    return f != NULL && f->has_data ? client_pb_bytes(f->data) : bytes_of(NULL, 0);
+    return f != NULL && f->has_data ? wire_bytes(f->data) : bytes_of(NULL, 0);
 }
 
 enum err ped_output(struct cli *s, struct cli_reply *r)

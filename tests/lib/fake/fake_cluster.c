@@ -23,7 +23,7 @@
 #include "base/crypt/tls.h"
 #include "admin.pb-c.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "peer.pb-c.h"
 #include "client/link/pins.h"
 #include "tests/lib/classical_envelope.h"
@@ -69,7 +69,7 @@ struct answer {
 static void set(protobuf_c_boolean *has, ProtobufCBinaryData *field, const void *data, size_t size)
 {
     *has = 1;
-    *field = client_pb_of(data, size);
+    *field = wire_array(data, size);
 }
 
 static void on_hello(struct fake_member *m, struct answer *a)
@@ -80,7 +80,7 @@ static void on_hello(struct fake_member *m, struct answer *a)
     (void)snprintf(a->name, sizeof(a->name), "m");
     for (unsigned n = 0; n < c->in_map; n++) {
         ringkeep__map_member__init(&a->map_member[n]);
-        a->map_member[n].member_id = client_pb_of(c->member[n].member_id, ID_SIZE);
+        a->map_member[n].member_id = wire_array(c->member[n].member_id, ID_SIZE);
         a->map_member[n].name = a->name;
         a->map_member[n].address = c->member[n].address;
         a->map_member[n].authorized = 1;
@@ -119,7 +119,7 @@ static enum err on_login(struct fake_member *m,
     memcpy(context.client_spki, c->client_spki, 32);
     context.role = (uint8_t)q->role;
     envelope_pin_context(&context, packed);
-    TRY(envelope_pin_open(client_pb_bytes(q->envelope), c->lk_private, packed, &pin));
+    TRY(envelope_pin_open(wire_bytes(q->envelope), c->lk_private, packed, &pin));
     if (pin.command != (change ? (unsigned)ENVELOPE_CHANGE : fake_cluster_login_command(c))) {
         return ERR_REFUSED;
     }
@@ -147,7 +147,7 @@ static enum err on_login(struct fake_member *m,
 static enum err on_open(struct fake_cluster *c, const Ringkeep__Open *q, struct answer *a)
 {
     const struct bytes ticket = bytes_of(c->ticket, sizeof(c->ticket));
-    if (q->has_ticket && (!c->ticket_good || !bytes_equal(client_pb_bytes(q->ticket), ticket))) {
+    if (q->has_ticket && (!c->ticket_good || !bytes_equal(wire_bytes(q->ticket), ticket))) {
         return ERR_TICKET_EXPIRED;
     }
     a->reply.has_session = 1;
@@ -159,13 +159,13 @@ static void put_object(const struct fake_cluster *c, struct answer *a, const str
 {
     Ringkeep__ObjectInfo *info = &a->object[a->reply.n_objects];
     ringkeep__object_info__init(info);
-    info->object_id = client_pb_of(o->object_id, ID_SIZE);
+    info->object_id = wire_array(o->object_id, ID_SIZE);
     info->handle = o->handle;
     info->generation = 1;
     info->is_private = o->is_private;
     info->attributes = c->attributes.size > 0
-                           ? client_pb_of(c->attributes.data, c->attributes.size)
-                           : client_pb_of("\0\0\0\0\x08\0\0\0\x03\0\0\0\0\0\0\0", 16);
+                           ? wire_array(c->attributes.data, c->attributes.size)
+                           : wire_array("\0\0\0\0\x08\0\0\0\x03\0\0\0\0\0\0\0", 16);
     a->object_pointer[a->reply.n_objects++] = info;
     a->reply.objects = a->object_pointer;
 }
@@ -238,7 +238,7 @@ static enum err on_generate(struct fake_cluster *c, const Ringkeep__Generate *q,
         memcpy(o.object_id, note_write(c, q->write, q->object_id.data), ID_SIZE);
         o.handle = 1;
     } else {
-        a->blob[0] = client_pb_of("session blob", 12);
+        a->blob[0] = wire_array("session blob", 12);
         a->reply.blobs = a->blob;
         a->reply.n_blobs = 1;
     }
@@ -257,9 +257,9 @@ static enum err on_import(struct fake_cluster *c, const Ringkeep__Import *q, str
     memcpy(context.challenge, q->challenge.data, ID_SIZE);
     memcpy(context.kr_id, c->keyring_id, ID_SIZE);
     memcpy(context.client_spki, c->client_spki, 32);
-    envelope_import_context(&context, client_pb_bytes(q->template_), packed);
+    envelope_import_context(&context, wire_bytes(q->template_), packed);
     TRY(envelope_import_key(q->envelope.data, c->lk_private, packed, k));
-    TRY(envelope_import_open(client_pb_bytes(q->envelope), k, packed, a->data, &size));
+    TRY(envelope_import_open(wire_bytes(q->envelope), k, packed, a->data, &size));
     if (!bytes_equal(bytes_of(a->data, size), bytes_of_text("key material"))) {
         return ERR_DATA_INVALID;
     }
@@ -275,7 +275,7 @@ static void on_slots(struct fake_cluster *c, struct answer *a)
     ringkeep__slot_row__init(&a->slot);
     (void)snprintf(a->label, sizeof(a->label), "signing");
     a->slot.slot = 7;
-    a->slot.keyring_id = client_pb_of(c->keyring_id, ID_SIZE);
+    a->slot.keyring_id = wire_array(c->keyring_id, ID_SIZE);
     a->slot.label = a->label;
     a->slot.active = 1;
     a->slot_pointer[0] = &a->slot;
@@ -289,7 +289,7 @@ static enum err on_operate(const Ringkeep__Operate *q, unsigned type, struct ans
         return ERR_LOGIN_REQUIRED;
     }
     if (type == FRAME_VERIFY) {
-        const struct bytes s = client_pb_bytes(q->signature);
+        const struct bytes s = wire_bytes(q->signature);
         return s.size == q->data.len + 1 && s.data[0] == 'S' ? ERR_OK : ERR_SIGNATURE_INVALID;
     }
     a->data[0] = 'S';

@@ -4,18 +4,18 @@
 #include <assert.h>
 
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "tests/lib/fake/fake_cluster.h"
 
 void fake_member_sign(struct fake_member *m, struct Ringkeep__Reply *reply, uint8_t *buffer)
 {
     const struct fake_cluster *c = m->cluster;
     if (!c->release_1) {
-        const enum err e = envelope_identities_sign(client_pb_bytes(reply->identities),
-                                                    c->cluster_id, m->id_private, buffer);
+        const enum err e = envelope_identities_sign(wire_bytes(reply->identities), c->cluster_id,
+                                                    m->id_private, buffer);
         assert(e == ERR_OK);
         reply->has_data = 1;
-        reply->data = client_pb_of(buffer, ENVELOPE_IDENTITIES_SIGNATURE);
+        reply->data = wire_array(buffer, ENVELOPE_IDENTITIES_SIGNATURE);
     }
 }
 

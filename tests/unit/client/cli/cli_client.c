@@ -5,7 +5,7 @@
 
 #include "base/crypt/x509.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/cli/key/template.h"
 #include "client/cli/command/client_setup.h"
 #include "client/cli/command/setup.h"
@@ -48,7 +48,7 @@ static void rewrite_reply(const struct frame *request, struct buf *out)
     reply->minor = PROTOCOL_MINOR;
     for (size_t i = 0; request->type == FRAME_FIND && i < reply->n_objects; i++) {
         const struct buf *own = &objects[reply->objects[i]->handle - 1].attributes;
-        reply->objects[i]->attributes = client_pb_of(own->data, own->size);
+        reply->objects[i]->attributes = wire_array(own->data, own->size);
     }
     BUF_SCOPED rewritten = { 0 };
     cr_assert_eq(message_append(&rewritten, answer.type, answer.request, reply, LIMIT_FRAME_CLIENT),
@@ -172,16 +172,16 @@ static enum err answer_kem(unsigned type, Ringkeep__Reply *reply)
     static Ringkeep__ObjectInfo made, *pointer = &made;
     static ProtobufCBinaryData blob;
     ringkeep__object_info__init(&made);
-    made.object_id = client_pb_of("0123456789abcdef", ID_SIZE);
-    made.attributes = client_pb_of(objects[5].attributes.data, objects[5].attributes.size);
+    made.object_id = wire_array("0123456789abcdef", ID_SIZE);
+    made.attributes = wire_array(objects[5].attributes.data, objects[5].attributes.size);
     reply->n_objects = 1;
     reply->objects = &pointer;
     if (type == FRAME_ENCAPSULATE) {
-        blob = client_pb_of("session blob", 12);
+        blob = wire_array("session blob", 12);
         reply->n_blobs = 1;
         reply->blobs = &blob;
         reply->has_data = 1;
-        reply->data = client_pb_of("other half", 10);
+        reply->data = wire_array("other half", 10);
     }
     return type == FRAME_ENCAPSULATE || type == FRAME_COPY ? ERR_OK : ERR_UNSUPPORTED;
 }
@@ -218,7 +218,7 @@ static struct buf renewed[2]; /* each cluster renews by returning the current ce
 static enum err answer_renewal(unsigned type, Ringkeep__Reply *reply, const struct buf *der)
 {
     reply->has_data = 1;
-    reply->data = client_pb_of(der->data, der->size);
+    reply->data = wire_array(der->data, der->size);
     return type == FRAME_RENEW ? ERR_OK : ERR_UNSUPPORTED;
 }
 

@@ -6,7 +6,7 @@
 
 #include "base/crypt/x509.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/cli/key/template.h"
 #include "client/cli/command/client_setup.h"
 #include "client/cli/command/setup.h"

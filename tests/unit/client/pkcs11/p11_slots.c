@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/limits.h"
 #include "proto/frame.h"
 #include "tests/lib/fake/p11_fake.h"
@@ -33,7 +33,7 @@ static void list_slots(const struct frame *request, struct buf *out)
         id[i][0] = (uint8_t)(id[i][0] + i);
         id[i][1] = (uint8_t)(id[i][1] + i / 256);
         row[i].slot = 7 + i;
-        row[i].keyring_id = client_pb_of(id[i], ID_SIZE);
+        row[i].keyring_id = wire_array(id[i], ID_SIZE);
         row[i].label = (char *)(uintptr_t) "many";
         row[i].active = 1;
         pointer[i] = &row[i];

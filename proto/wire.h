@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Converts between protobuf-c's bytes fields and struct bytes. */
-#ifndef RINGKEEP_APPLIANCE_TASK_WIRE_H
-#define RINGKEEP_APPLIANCE_TASK_WIRE_H
+#ifndef RINGKEEP_PROTO_WIRE_H
+#define RINGKEEP_PROTO_WIRE_H
 
 #include <protobuf-c/protobuf-c.h>
 #include <string.h>
@@ -18,7 +18,7 @@ static inline ProtobufCBinaryData wire_data(struct bytes b)
     ProtobufCBinaryData d = { b.size, (uint8_t *)(uintptr_t)b.data };
     return d;
 }
-static inline ProtobufCBinaryData wire_array(const uint8_t *data, size_t size)
+static inline ProtobufCBinaryData wire_array(const void *data, size_t size)
 {
     return wire_data(bytes_of(data, size));
 }
