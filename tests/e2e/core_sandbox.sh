@@ -118,7 +118,8 @@ if [ "$(id -u)" -eq 0 ]; then
 else
     echo "skip uids: not root"
 fi
-check the_key_manager_has_no_network_descriptor never grep -q inet <(ls -l "/proc/$keymgr/fd" 2>/dev/null)
+network_sockets() { awk 'FNR > 1 { print "socket:[" $10 "]" }' /proc/net/{tcp,udp}*; }
+check the_key_manager_has_no_network_descriptor never grep -qFf <(network_sockets) <(ls -l "/proc/$keymgr/fd" 2>/dev/null)
 check the_status_warns_of_an_mtk_beside_the_state log_has ringkeepd.log 'mtk_in_state=1'
 
 # -- a self-test that fails --------------------------------------------------------

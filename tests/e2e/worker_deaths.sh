@@ -14,10 +14,10 @@ more_clients() {
     for i in 2 3 4 5; do
         admin m1 client register "busy-$i" --out "$DIR/busy-$i" --po-pin-file "$(pin po)" &&
             admin m1 keyring assign demo "busy-$i" --po-pin-file "$(pin po)" || return 1
-        confs+=("$DIR/busy-$i/ringkeep.conf")
     done
 }
 t "there are five clients" more_clients
+confs+=("$DIR"/busy-{2..5}/ringkeep.conf)
 
 makers=()
 make_keys() { # all clients generate keys without pausing, which keeps the workers busy

@@ -55,8 +55,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     }
     const void *type = messages[which].descriptor;
-    if (message_unpack(type, fuzz_rest(&in), &arena, &message) == ERR_OK ||
-        message_unpack_lenient(type, fuzz_rest(&in), &arena, &message) == ERR_OK) {
+    const struct bytes input = fuzz_rest(&in);
+    if (message_unpack(type, input, &arena, &message) == ERR_OK ||
+        message_unpack_lenient(type, input, &arena, &message) == ERR_OK) {
         (void)message_top_field(message);
         fuzz_must(message_pack(&packed, message, LIMIT_FRAME_PEER) == ERR_OK,
                   "what unpacks packs again");

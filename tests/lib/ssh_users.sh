@@ -30,8 +30,8 @@ ssh_users_machine() {
         mount --bind "$DIR/own/nsswitch.conf" /etc/nsswitch.conf && mount --bind "$DIR/own/group" /etc/group &&
         mount --bind "$DIR/own/users" /var/lib/extrausers && mount -t tmpfs -o mode=755 tmpfs /run &&
         install -D -m 755 "$BUILD/ringkeep" /run/libexec/ringkeep/ringkeep-shell && # sshd runs nothing below /tmp
-        mkdir -p /run/sshd /run/ringkeep /run/ringkeep-people/keys && ln -s "$DIR/m1/ctl/people.sock" /run/ringkeep/people.sock
-    chmod 755 "$DIR/own/users"
+        mkdir -p /run/sshd /run/ringkeep /run/ringkeep-people/keys && ln -s "$DIR/m1/ctl/people.sock" /run/ringkeep/people.sock &&
+        chmod 755 "$DIR/own/users"
 }
 ssh_users_noted() { grep -q "^account $1 " "$DIR/m1/ctl/people"; } # the daemon's user list has this account
 ssh_users_keyed() { grep -A 1 "^account $1 " "$DIR/m1/ctl/people" | grep -q '^key '; }
