@@ -239,12 +239,11 @@ static void handles(void)
          "a failed C_SignInit starts no operation");
 }
 
-static void two_at_a_time(void)
+static void digest_with_cipher(void)
 {
     CK_BYTE sealed[64], digest[32], alone[32], back[64];
     CK_ULONG out_size = 64, final_size = 64, size = 32;
-    CK_MECHANISM ecb = { CKM_AES_ECB, NULL, 0 }, sha = { CKM_SHA256, NULL, 0 },
-                 hmac = { CKM_SHA256_HMAC, NULL, 0 };
+    CK_MECHANISM ecb = { CKM_AES_ECB, NULL, 0 }, sha = { CKM_SHA256, NULL, 0 };
     (void)f->C_EncryptInit(session, &ecb, keys.aes);
     want(CKR_OPERATION_NOT_INITIALIZED,
          f->C_DigestEncryptUpdate(session, text, 64, sealed, &out_size),
@@ -283,9 +282,15 @@ static void two_at_a_time(void)
     want(CKR_OK, f->C_DigestFinal(session, digest, &size), "dual operation: the digest finishes");
     check(memcmp(back, text, 64) == 0 && memcmp(digest, alone, 32) == 0,
           "dual operation: plaintext and digest are correct");
+}
+
+static void sign_with_cipher(void)
+{
+    CK_BYTE sealed[64], digest[32], alone[32], back[64];
+    CK_ULONG out_size = 64, final_size = 64, size = 32;
+    CK_MECHANISM ecb = { CKM_AES_ECB, NULL, 0 }, hmac = { CKM_SHA256_HMAC, NULL, 0 };
     (void)f->C_EncryptInit(session, &ecb, keys.aes);
     (void)f->C_SignInit(session, &hmac, keys.hmac);
-    out_size = 64;
     want(CKR_OK, f->C_SignEncryptUpdate(session, text, 64, sealed, &out_size),
          "C_SignEncryptUpdate");
     final_size = 64 - out_size;
@@ -377,5 +382,6 @@ void conf_operations(void)
     conf_reopen_session();
     handles();
     conf_reopen_session();
-    two_at_a_time();
+    digest_with_cipher();
+    sign_with_cipher();
 }

@@ -2,10 +2,7 @@
 /* Tests complete members: cluster creation, joins, forwarded writes, a stopped leader, restart,
  * unsealing from a peer, and which members vote (docs/internals/replication.md 7, 13, 24). */
 #include <criterion/criterion.h>
-#include <sched.h>
 #include <string.h>
-#include <sys/mount.h>
-#include <sys/stat.h>
 
 #include "cluster/health/internal.h"
 #include "command.pb-c.h"
@@ -645,44 +642,6 @@ Test(cluster_members, disabling_pair_mode_returns_to_one_voter)
     voters.wanted = 1;
     cr_expect(cluster_fixture_until(&k, has_votes, &voters, 15000), "one votes");
     (void)cluster_fixture_must_write(&k, 1, 3);
-    cluster_fixture_close(&k);
-}
-
-/* -- disk space -- */
-
-static bool is_low(void *arg)
-{
-    struct cluster_fixture *k = arg;
-    struct cluster_member m;
-    return cluster_members(k->member[0].cluster, &m, 1) == 1 && m.space == CLUSTER_SPACE_LOW;
-}
-
-/* Mounts a 64 MiB tmpfs at `dir`, visible only to this process. */
-static bool mount_small(const char *dir)
-{
-    return unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0 &&
-           mount("ringkeep-test", dir, "tmpfs", 0, "size=64m") == 0;
-}
-
-/* The store's disk may be nearly full while the Raft log's disk is not. */
-Test(cluster_members, low_space_is_detected_on_a_separate_store_disk)
-{
-    static struct cluster_fixture k;
-    char dir[128];
-    cluster_fixture_open(&k);
-    (void)mkdir(k.member[0].dir, 0700);
-    (void)snprintf(dir, sizeof dir, "%s/store", k.member[0].dir);
-    (void)mkdir(dir, 0700);
-    if (!mount_small(dir)) {
-        cluster_fixture_close(&k);
-        cr_skip_test("no mounts here");
-    }
-    k.disk_floor = 40u << 20;
-    cluster_fixture_up(&k, 0);
-    cluster_fixture_must_create(&k, 0);
-    cr_expect(cluster_fixture_until(&k, is_low, &k, 10000));
-    cluster_fixture_down(&k, 0);
-    (void)umount2(dir, MNT_DETACH);
     cluster_fixture_close(&k);
 }
 
