@@ -107,7 +107,7 @@ static const char *explain(char *output)
     return output;
 }
 
-/* Runs a tool with a timeout. in and out may be -1. `doing` names the action in the error message. */
+/* Runs a tool with a timeout. in and out may be -1. `doing` names the action in errors. */
 static enum err run(
     const struct tpm_index *t, const char *doing, const char *const *argv, int in, int out)
 {

@@ -33,8 +33,8 @@ enum restore_part {
 
 #define RESTORE_REVOKED_TEXT                                                                       \
     "revoked tokens, secret ids, roles and policies that were left out: %llu"
-#define RESTORE_SPACE_FACTOR 3u /* disk space for store and log, as a multiple of the file's size  \
-                                 */
+/* Disk space for store and log, as a multiple of the file's size. */
+#define RESTORE_SPACE_FACTOR 3u
 
 /* The KRCO's login: consent.c. */
 struct restore_consent {

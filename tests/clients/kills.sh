@@ -9,7 +9,7 @@ kills_end() {
     for pid in "${kills_pids[@]}"; do kill "$pid" 2>/dev/null; done
     for pid in "${kills_pids[@]}"; do wait "$pid" 2>/dev/null; done
 }
-# kills_program NAME PORT: starts tests/clients/kills/NAME.sh in the background, with its own keyring.
+# kills_program NAME PORT: starts NAME.sh of tests/clients/kills in the background, with its own keyring.
 kills_program() {
     (
         WORK=$DIR/ringkeep/kills-$1/work PORT=$2

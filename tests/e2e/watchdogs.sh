@@ -61,7 +61,7 @@ if unshare -m true 2>/dev/null && t "m3 gets a small disk" use_small_disk; then
             sed -i "/^member/{/$(sed -n 's/^client = //p' "$DIR/$full/ringkeepd.conf")/!d}" "$DIR/near/ringkeep.conf"
     }
     t "a client that prefers m3 is registered" group
-    filler() { head -c "$(($(df --output=avail -B1 "$disk" | tail -n 1) - 6291456))" /dev/zero >"$disk/filler"; }
+    filler() { mountpoint -q "$disk" && head -c "$(($(df --output=avail -B1 "$disk" | tail -n 1) - 6291456))" /dev/zero >"$disk/filler"; }
     t "m3's disk is filled" filler
     t "m1 reports m3's disk as full" wait_ok 10 "full" disk_says full
     t "the member with the full disk is not the leader" wait_ok 15 "another leader" moved "$full"

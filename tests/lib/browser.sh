@@ -7,7 +7,7 @@ if ! command -v chromium >/dev/null; then
 fi
 export CONSOLE=1
 
-# in_browser NAME [ARGUMENT...]: runs tests/console/NAME.py, which can call this shell's functions.
+# in_browser NAME [ARGUMENT...]: runs NAME.py of tests/console, which can call this shell's functions.
 in_browser() (
     export here BIN
     # shellcheck disable=SC2046

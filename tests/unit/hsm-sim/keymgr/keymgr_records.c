@@ -123,7 +123,8 @@ static bool takes_record(const struct core_command_row *row)
     for (unsigned i = 0; i < CORE_SECTIONS; i++) {
         takes = takes || row->limit[i] == LIMIT_RECORD;
     }
-    return takes && row->runs != CORE_RUNS_WORKER;
+    /* PEER_UNSEAL_BEGIN takes a membership history, which has the same size limit. */
+    return takes && row->runs != CORE_RUNS_WORKER && row->command != CORE_PEER_UNSEAL_BEGIN;
 }
 
 static bool of_cluster(unsigned command)
