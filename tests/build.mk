@@ -37,9 +37,8 @@ unit_object = $(patsubst %.c,$(BUILD)/%.o,$(filter %/$(1).c,$(UNIT_SOURCES)))
 .SECONDEXPANSION:
 STANDALONE := $(patsubst tests/standalone/%.c,$(BUILD)/tests/standalone/%,$(wildcard tests/standalone/*.c))
 LIBS_TEST := $(LIBRAFT) -llmdb -lprotobuf-c -lssl -lcrypto -luv $(LLHTTP) -lnghttp2 -lseccomp -ljansson -lbsd -ledit -lfido2 -lpthread -ldl -lm
-# There are about 180 test programs. mold, if installed, links each in an eighth of the time.
-# Debian 12's mold can write a RELRO segment that the loader rejects, so these programs have none.
-LIBS_TEST += $(if $(shell command -v mold),-fuse-ld=mold -Xlinker -z -Xlinker norelro)
+# lld links the many test programs much faster than GNU ld. Debian 12's mold can hang, so it is not used.
+LIBS_TEST += $(if $(shell command -v ld.lld),-fuse-ld=lld)
 # The code under test is optimized. The tests are not, which halves their compile time.
 ifeq ($(MODE),dev)
 $(addprefix $(BUILD)/tests/,unit/%.o attacks/%.o conformance/%.o): CFLAGS_EXTRA := -O0 -U_FORTIFY_SOURCE
