@@ -143,6 +143,11 @@ enum ha_kind ha_kind_of(const struct ha_group *g,
 enum err ha_tombstone_put(const struct ha_group *g,
                           const struct ha_member *at,
                           const uint8_t *object_id) MUST_USE;
+/* Copies a tombstone with its fingerprint, without which it would match any key. */
+enum err ha_tombstone_copy(const struct ha_group *g,
+                           const struct ha_member *from,
+                           const struct ha_member *to,
+                           const uint8_t *object_id) MUST_USE;
 enum err ha_tombstone_delete(const struct ha_group *g,
                              const struct ha_member *at,
                              const uint8_t *object_id) MUST_USE;

@@ -84,6 +84,20 @@ enum err ha_tombstone_put(const struct ha_group *g,
     return e == ERR_CONFLICT ? ERR_OK : e;
 }
 
+enum err ha_tombstone_copy(const struct ha_group *g,
+                           const struct ha_member *from,
+                           const struct ha_member *to,
+                           const uint8_t *object_id)
+{
+    BUF_SCOPED fingerprint = { 0 };
+    char name[2 * HEX_ID + 1];
+    struct ringkeep_record r = { HA_TOMBSTONES, tombstone_name(g, object_id, name), 0 };
+    TRY(ha_record_read(from, &r, 0, &fingerprint));
+    const struct bytes value = fingerprint.size > 0 ? buf_bytes(&fingerprint) : bytes_of("", 0);
+    const enum err e = r.revision != 0 ? create_tombstone(g, to, object_id, value) : ERR_OK;
+    return e == ERR_CONFLICT ? ERR_OK : e;
+}
+
 enum err ha_tombstone_delete(const struct ha_group *g,
                              const struct ha_member *at,
                              const uint8_t *object_id)

@@ -7,6 +7,7 @@
 #include "client/ringkeep_blobs.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
+#include "proto/stored/key_state.h"
 
 /* Returns the bit of the member to copy from: the first up-to-date holder, or else the first. */
 static unsigned source_of(const struct ha_sync *s, const struct ha_difference *r)
@@ -17,6 +18,27 @@ static unsigned source_of(const struct ha_sync *s, const struct ha_difference *r
 }
 
 /* -- copies that a member has -- */
+
+/* A key's record stays while any member keeps a version, which the record may protect. */
+static enum err check_no_version_left(struct ha_sync *s,
+                                      const struct ha_member *m,
+                                      struct ringkeep_record record)
+{
+    BUF_SCOPED value = { 0 };
+    struct key_state k;
+    TRY(ha_record_read(m, &record, 0, &value));
+    TRY(record.revision != 0 ? key_state_decode(buf_bytes(&value), &k) : ERR_NOTFOUND);
+    for (uint32_t version = k.latest; version > 0 && version >= k.min_available; version--) {
+        struct ha_difference part = { .kind = STORED_KEY };
+        (void)key_part_id(&k, version, KEY_PART_KEY, part.id);
+        TRY(ha_verdict_look_up(s->group, s->present, &part));
+        if (part.at[HA_OBJECT] != 0) {
+            client_text_set("a member still has version %u of this key", version);
+            return ERR_REFUSED;
+        }
+    }
+    return ERR_OK;
+}
 
 /* Replaces or deletes m's outdated record. It compares again first, since a name can be reused. */
 static enum err update_record(struct ha_sync *s, const struct ha_member *m, struct ha_difference r)
@@ -37,6 +59,7 @@ static enum err update_record(struct ha_sync *s, const struct ha_member *m, stru
     TRY(ha_verdict(s->group, s->present, &r));
     TRY((r.avoid & m->bit) != 0 && r.flags == expected ? ERR_OK : ERR_CONFLICT);
     if (expected == HA_DESTROYED) {
+        TRY(r.kind == STORED_KEY_STATE ? check_no_version_left(s, m, own) : ERR_OK);
         return (enum err)ringkeep_record_delete(m->client, m->id, &own);
     }
     TRY(ha_record_read(&s->group->member[__builtin_ctz(source_of(s, &r))], &other, 0, &value));
@@ -56,6 +79,10 @@ static enum err destroy_copy(struct ha_sync *s,
         return update_record(s, m, *r);
     }
     TRY(ha_fetch(m, r->id, &attributes));
+    if ((s->present & r->at[HA_TOMBSTONE]) == 0) { /* its fingerprint cannot be checked */
+        client_text_set("the member that destroyed it is unavailable; synchronize when it returns");
+        return ERR_REFUSED;
+    }
     HA_EACH_OF (s->group, s->present & r->at[HA_TOMBSTONE], other) {
         TRY(ha_tombstone_check(s->group, other, r->id, buf_bytes(&attributes)));
     }
@@ -63,20 +90,31 @@ static enum err destroy_copy(struct ha_sync *s,
     return (enum err)ringkeep_destroy(m->client, m->id, r->id);
 }
 
-static enum err apply_tombstone(struct ha_sync *s,
-                                struct ha_member *m,
-                                const struct ha_difference *r)
+static enum err apply_tombstone(struct ha_sync *s, const struct ha_difference *r)
 {
-    const enum err e = (r->avoid & m->bit) != 0 ? destroy_copy(s, m, r) : ERR_NOTFOUND;
-    s->report->destroyed += e == ERR_OK && r->kind != STORED_KEY_STATE ? 1 : 0;
-    if (e != ERR_OK && e != ERR_NOTFOUND) {
-        s->unsafe |= m->bit;
-        return ha_refuse_object(s, m, m, r->id, e);
+    const unsigned sources = s->present & r->at[HA_TOMBSTONE];
+    unsigned refused = 0;
+    HA_EACH_OF (s->group, s->present & r->avoid, m) {
+        const enum err e = destroy_copy(s, m, r);
+        s->report->destroyed += e == ERR_OK && r->kind != STORED_KEY_STATE ? 1 : 0;
+        if (e != ERR_OK && e != ERR_NOTFOUND) {
+            refused |= m->bit;
+            s->unsafe |= m->bit;
+            TRY(ha_refuse_object(s, m, m, r->id, e));
+        }
     }
-    const enum err put = (r->at[HA_TOMBSTONE] & m->bit) != 0 || r->kind == STORED_KEY_STATE
-                             ? ERR_OK
-                             : ha_tombstone_put(s->group, m, r->id);
-    return put == ERR_FULL ? ERR_OK : put; /* another member has the tombstone */
+    if (sources == 0 || r->kind == STORED_KEY_STATE) {
+        return ERR_OK;
+    }
+    /* After a refusal, a tombstone at a member that never had the key could overrule its
+     * protection. */
+    const unsigned targets = refused != 0 ? r->avoid & ~refused : s->present;
+    HA_EACH_OF (s->group, s->present & targets & ~sources, m) {
+        const enum err e =
+            ha_tombstone_copy(s->group, &s->group->member[__builtin_ctz(sources)], m, r->id);
+        TRY(e == ERR_FULL ? ERR_OK : e); /* another member has the tombstone */
+    }
+    return ERR_OK;
 }
 
 static enum err reconcile(struct ha_sync *s,
@@ -133,14 +171,22 @@ static enum err update_copy(struct ha_sync *s,
     return ERR_REFUSED;
 }
 
-static enum err destroy_copies(struct ha_sync *s, struct ha_member *m)
+static enum err apply_tombstones(struct ha_sync *s, bool key_records)
 {
     for (size_t i = 0; i < ha_row_count(&s->found); i++) {
         const struct ha_difference *r = &ha_rows(&s->found)[i];
-        TRY((r->flags & (HA_DESTROYED | HA_HANDLED)) == HA_DESTROYED ? apply_tombstone(s, m, r)
-                                                                     : ERR_OK);
+        const bool pending = (r->flags & (HA_DESTROYED | HA_HANDLED)) == HA_DESTROYED;
+        TRY(pending && (r->kind == STORED_KEY_STATE) == key_records ? apply_tombstone(s, r)
+                                                                    : ERR_OK);
     }
     return ERR_OK;
+}
+
+/* The records of named keys come last, because they hold the deletion protection. */
+static enum err destroy_copies(struct ha_sync *s)
+{
+    TRY(apply_tombstones(s, false));
+    return apply_tombstones(s, true);
 }
 
 static enum err update_copies(struct ha_sync *s, struct ha_member *m)
@@ -253,7 +299,7 @@ static enum err second_pass(struct ha_sync *s)
             r->flags |= HA_HANDLED;
         }
     }
-    TRY(each_present(s, destroy_copies));
+    TRY(destroy_copies(s));
     TRY(ha_sync_keys(s));
     return ha_row_count(&s->found) > 0
                ? ha_compare(s->group, s->present, HA_LINEARIZABLE, &s->found)
@@ -269,7 +315,7 @@ static enum err run(struct ha_sync *s)
     TRY(s->report->prune ? each_present(s, list_prunable) : ERR_OK);
     TRY(ha_compare(s->group, s->present, HA_LINEARIZABLE, &s->found));
     if (ha_row_count(&s->found) > 0) {
-        TRY(each_present(s, destroy_copies));
+        TRY(destroy_copies(s));
         TRY(ha_sync_keys(s));
         TRY(each_present(s, update_copies));
         TRY(each_present(s, fill_member));

@@ -54,6 +54,15 @@ t "synchronization keeps the other copy of a protected version" refused_text 8 '
 t "the destroyed version is cloned back" clone one two new
 t "the members agree after the clone" repairs
 
+t "the group creates a key with one version" as_user key create both single --type ec:P-256
+t "one member changes that key's settings" as_user key config one single --min-encryption 1
+t "PKCS#11 destroys the only version at the other member" p11 ringkeep two --delete-object --type privkey --label single
+for run in first second; do
+    t "the $run synchronization keeps the last copy of a protected key" refused_text 8 'protected from deletion' as_user hagroup synchronize both
+done
+t "the last copy is cloned back" clone one two single
+t "the members agree after the last copy is cloned" repairs
+
 change_password() { client keyring passwd "$1" --pin-file "$2" --new-pin-file "$3"; }
 signs_often() { for _ in {1..12}; do signs "$@" || return; done; }
 t "only the second member gets a new password" change_password two "$HA_PIN" "$(pin po)"

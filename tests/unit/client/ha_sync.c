@@ -419,10 +419,11 @@ Test(ha_sync, the_last_change_of_each_attribute_wins)
     }
 }
 
-Test(ha_sync, a_tombstone_spares_a_different_key_with_the_same_id)
+/* C has another key under the id of the one that A destroys. */
+static void destroy_one_of_two_keys(unsigned members)
 {
-    create(ALL, 1);
-    HA_EACH (&group, m) {
+    create(members, 1);
+    HA_EACH_OF (&group, members, m) {
         cr_assert_eq(template_put_u64(&copy_at(m->bit, 1)->attributes, CKA_CLASS, CKO_SECRET_KEY),
                      ERR_OK);
     }
@@ -432,6 +433,24 @@ Test(ha_sync, a_tombstone_spares_a_different_key_with_the_same_id)
     destroy(A, 1);
     synchronize();
     cr_expect(holders(1) == C && report.refused == 1);
+}
+
+Test(ha_sync, a_tombstone_and_its_copies_spare_a_different_key_with_the_same_id)
+{
+    destroy_one_of_two_keys(ALL);
+    cr_expect_eq(tombstones(B), 1);
+    keyring(A)->outage = ERR_UNREACHABLE;
+    synchronize();
+    cr_expect_eq(holders(1), C);
+}
+
+Test(ha_sync, the_tombstone_of_an_absent_member_destroys_no_key)
+{
+    destroy_one_of_two_keys(A | C);
+    cr_expect_eq(tombstones(B), 0);
+    keyring(A)->outage = ERR_UNREACHABLE;
+    synchronize();
+    cr_expect_eq(holders(1), C);
 }
 
 static struct ringkeep_record entry = { "application", "entry", 0 };
