@@ -113,7 +113,7 @@ enum stored_kind stored_kind_of(const uint8_t id[ID_SIZE],
                                 struct bytes attributes,
                                 struct stored_name *name)
 {
-    struct stored_name unused;
+    struct stored_name unused = { 0 };
     struct bytes label = value_of(attributes, CKA_LABEL);
     const bool is_private = !bytes_all_zero(value_of(attributes, CKA_PRIVATE));
     uint64_t class = UINT64_MAX;

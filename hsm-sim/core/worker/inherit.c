@@ -99,7 +99,7 @@ static enum err inherit_rule(const struct inheritance *x, struct buf *attributes
     approval_aliases_of(buf_bytes(&x->source), &source);
     TRY(worker_approval_rules(x->w, x->r->handle, &rules));
     for (struct bytes list = buf_bytes(&rules); list.size > 0;) {
-        struct approval_rule rule;
+        struct approval_rule rule = { 0 };
         const uint8_t *id = rule.target.object_id;
         TRY(approval_rule_next(&list, &rule));
         if (approval_id_is_set(id) && rule.key_name[0] == '\0' &&
