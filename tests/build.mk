@@ -39,6 +39,8 @@ STANDALONE := $(patsubst tests/standalone/%.c,$(BUILD)/tests/standalone/%,$(wild
 LIBS_TEST := $(LIBRAFT) -llmdb -lprotobuf-c -lssl -lcrypto -luv $(LLHTTP) -lnghttp2 -lseccomp -ljansson -lbsd -ledit -lfido2 -lpthread -ldl -lm
 # lld links the many test programs much faster than GNU ld. Debian 12's mold can hang, so it is not used.
 LIBS_TEST += $(if $(shell command -v ld.lld),-fuse-ld=lld)
+# lld 14 does not extract an archive member that only __real_ symbols refer to.
+$(BUILD)/tests/unit/raft_log_files: private LIBS_TEST += -fuse-ld=bfd
 # The code under test is optimized. The tests are not, which halves their compile time.
 ifeq ($(MODE),dev)
 $(addprefix $(BUILD)/tests/,unit/%.o attacks/%.o conformance/%.o): CFLAGS_EXTRA := -O0 -U_FORTIFY_SOURCE
