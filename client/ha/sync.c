@@ -97,11 +97,12 @@ static enum err apply_tombstone(struct ha_sync *s, const struct ha_difference *r
     HA_EACH_OF (s->group, s->present & r->avoid, m) {
         const enum err e = destroy_copy(s, m, r);
         s->report->destroyed += e == ERR_OK && r->kind != STORED_KEY_STATE ? 1 : 0;
-        if (e != ERR_OK && e != ERR_NOTFOUND) {
-            refused |= m->bit;
-            s->unsafe |= m->bit;
-            TRY(ha_refuse_object(s, m, m, r->id, e));
+        if (e == ERR_OK || e == ERR_NOTFOUND) {
+            continue;
         }
+        refused |= m->bit;
+        s->unsafe |= m->bit;
+        TRY(ha_refuse_object(s, m, m, r->id, e));
     }
     if (sources == 0 || r->kind == STORED_KEY_STATE) {
         return ERR_OK;
