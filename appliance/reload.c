@@ -14,7 +14,7 @@ struct changes {
     bool monitoring;
 };
 
-static void note(void *arg, const char *section, const char *key)
+static void on_changed_setting(void *arg, const char *section, const char *key)
 {
     struct changes *c = arg;
     if (strcmp(section, "monitoring") == 0 || strcmp(section, "rest") == 0 ||
@@ -25,10 +25,12 @@ static void note(void *arg, const char *section, const char *key)
     }
 }
 
-static void take_watch(struct appliance *a, struct settings *now, const struct settings *next)
+static void apply_web_settings(struct appliance *a,
+                               struct settings *now,
+                               const struct settings *next)
 {
     char text[512] = "";
-    web_close(a->web); /* its thread reads the settings */
+    web_close(a->web); /* stop its thread first, because it reads the settings */
     a->web = NULL;
     memcpy(now->monitoring_listen, next->monitoring_listen, sizeof now->monitoring_listen);
     memcpy(now->monitoring_token, next->monitoring_token, sizeof now->monitoring_token);
@@ -40,7 +42,7 @@ static void take_watch(struct appliance *a, struct settings *now, const struct s
     memcpy(now->rest_key, next->rest_key, sizeof now->rest_key);
     now->console = next->console;
     if (a->periodic != NULL && cluster_is_member(a->cluster)) {
-        certificate_renew(periodic_certificate(a->periodic), NULL, NULL); /* for new names */
+        certificate_renew(periodic_certificate(a->periodic), NULL, NULL); /* names may be new */
     }
     const enum err e = web_open(a, &a->web, text, sizeof text);
     if (e != ERR_OK) {
@@ -61,12 +63,12 @@ void reload_settings(struct appliance *a, struct settings *now, const char *path
         log_error("configuration: %s; keeping the previous settings", text);
         return;
     }
-    settings_compare(now, &next, note, &c);
+    settings_compare(now, &next, on_changed_setting, &c);
     memcpy(now->level, next.level, sizeof now->level);
     (void)log_level_find(now->level, &level);
     log_set_level(level);
     if (c.monitoring) {
-        take_watch(a, now, &next);
+        apply_web_settings(a, now, &next);
     } else {
         web_renew(a->web);
     }

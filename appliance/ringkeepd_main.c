@@ -8,7 +8,6 @@
  *
  * Exit codes: 0 orderly stop (SIGTERM, SIGINT); 2 configuration or usage error; 75 restart needed;
  * 78 do not restart (the last message says what to do). */
-#include <errno.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -19,14 +18,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "appliance/admin/listener.h"
+#include "appliance/admin_listener/listener.h"
 #include "appliance/backup/backup.h"
 #include "appliance/heartbeat.h"
 #include "appliance/limits.h"
 #include "appliance/task/appliance.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/check.h"
-#include "appliance/request/client_listener.h"
+#include "appliance/client_listener/listener.h"
 #include "appliance/task/core_port.h"
 #include "appliance/periodic/audit_query.h"
 #include "appliance/periodic/periodic.h"
@@ -41,6 +40,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/crypt/x509.h"
+#include "base/parse.h"
 #include "base/syserr.h"
 
 #define EXIT_CONFIG 2
@@ -65,9 +65,9 @@ struct daemon {
     bool stopping;
 };
 
-/* -- ends ----------------------------------------------------------------------------- */
+/* -- failures and shutdown -- */
 
-/* A local failure is never an outcome: the process ends, the launcher decides. */
+/* Exits so that the launcher restarts us. A local failure must never become a command's outcome. */
 static void fatal(void *arg, const char *reason)
 {
     (void)arg;
@@ -75,7 +75,7 @@ static void fatal(void *arg, const char *reason)
     _exit(EXIT_RESTART);
 }
 
-/* Nothing that goes away by itself: the launcher leaves it down. */
+/* Exits after a failure that a restart would not fix; the launcher leaves the member down. */
 static void stay_down(void *arg, const char *reason)
 {
     (void)arg;
@@ -83,7 +83,8 @@ static void stay_down(void *arg, const char *reason)
     _exit(EXIT_STAY_DOWN);
 }
 
-/* A failed system call explains itself, but its path may be relative. */
+/* Logs an error and returns `code`. A system error may name a relative path, so the user and
+ * working directory are added. */
 static int fail(int code, const char *what, enum err e, const char *text)
 {
     char here[PATH_MAX];
@@ -99,7 +100,7 @@ static int fail(int code, const char *what, enum err e, const char *text)
     return code;
 }
 
-/* Damage, a newer format or a wrong configuration does not go away by itself. */
+/* Maps an error to an exit code. A restart cannot fix damage, a newer format or bad settings. */
 static int code_of(enum err e)
 {
     if (e == ERR_CONFIG) {
@@ -117,7 +118,7 @@ static void stop(struct daemon *d)
     backups_close(d->a.backups);
     d->a.backups = NULL;
     periodic_close(d->a.periodic);
-    d->a.clients = NULL; /* what is applied from now on is told nobody */
+    d->a.clients = NULL; /* commands applied from now on notify no client */
     d->a.periodic = NULL;
     cluster_stop(d->a.cluster);
     uv_stop(d->a.loop);
@@ -131,7 +132,7 @@ static void on_leave(uv_timer_t *timer)
     }
 }
 
-/* A leader hands over first and serves meanwhile; an election does it otherwise. */
+/* Begins an orderly stop. A leader keeps serving while it hands over, up to LIMIT_HAND_OVER_MS. */
 static void on_stop(uv_signal_t *handle, int number)
 {
     struct daemon *d = handle->data;
@@ -152,7 +153,7 @@ static int check_writers(const char *path)
     return check_is_world_writable(path) ? fail(EXIT_CONFIG, path, ERR_CONFIG, CHECK_WRITABLE) : 0;
 }
 
-/* The working directory is the configuration file's. */
+/* Reloads the configuration file by its base name, since the daemon runs in its directory. */
 static void on_hangup(uv_signal_t *handle, int number)
 {
     struct daemon *d = handle->data;
@@ -173,16 +174,15 @@ static void on_hangup(uv_signal_t *handle, int number)
 
 static bool parse_number(const char *text, unsigned *out)
 {
-    char *end = NULL;
-    const unsigned long n = strtoul(text, &end, 10);
-    if (*text < '0' || *text > '9' || *end != '\0' || n < 1 || n > LIMIT_WORKERS) {
+    const unsigned long n = decimal_or(text, LIMIT_WORKERS, 0);
+    if (n == 0) {
         return false;
     }
     *out = (unsigned)n;
     return true;
 }
 
-/* ringkeepd --config FILE --recover [WORD] */
+/* Recognizes `ringkeepd --config FILE --recover [CODE]`. */
 static bool asks_for_recovery(int argc, char **argv, struct daemon *d)
 {
     const bool asks = (argc == 4 || argc == 5) && strcmp(argv[1], "--config") == 0 &&
@@ -208,8 +208,8 @@ static int parse_arguments(int argc, char **argv, struct daemon *d)
     return 0;
 }
 
-/* Shells and init systems give 1,024 descriptors and allow more. */
-static void raise_files(void)
+/* Raises the descriptor limit to the hard limit; the usual soft limit is only 1,024. */
+static void raise_file_limit(void)
 {
     struct rlimit files;
     if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur < files.rlim_max) {
@@ -223,10 +223,10 @@ static void harden(void)
     const struct rlimit none = { 0, 0 };
     (void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
     (void)setrlimit(RLIMIT_CORE, &none);
-    raise_files();
+    raise_file_limit();
     (void)signal(SIGPIPE, SIG_IGN);
     (void)umask(0077);
-    (void)setenv("UV_THREADPOOL_SIZE", "16", 1); /* raft's disk writes share it */
+    (void)setenv("UV_THREADPOOL_SIZE", "16", 1); /* Raft's disk writes share this pool */
 }
 
 static int check_key(const char *path)
@@ -243,7 +243,7 @@ static int check_key(const char *path)
                                       "other users can read this key: run chmod 600");
 }
 
-/* Paths in the file are relative to its directory. */
+/* Reads the configuration file and enters its directory, to which its paths are relative. */
 static int read_settings(struct daemon *d)
 {
     char error[512] = "", directory[SETTINGS_PATH];
@@ -323,7 +323,7 @@ static int make_identity(const struct daemon *d)
     return e == ERR_OK ? 0 : fail(EXIT_RESTART, "tls/member.key", e, NULL);
 }
 
-/* The core's rings: descriptors 3, 4, .. as the launcher laid them. */
+/* Opens the core's ring buffers, which the launcher passes as descriptors from 3 on. */
 static enum err open_core(struct daemon *d)
 {
     int fds[LIMIT_WORKERS * FDS_PER_WORKER];
@@ -411,7 +411,7 @@ static enum err open_parts(struct daemon *d)
     TRY(logins_open(&a->logins));
     TRY(uses_open(a->random, &a->uses));
     TRY(open_cluster(d));
-    core_port_hold(a->port, cluster_renews(a->cluster));
+    core_port_hold(a->port, cluster_needs_renewal(a->cluster));
     TRY(client_listener_open(a, &a->clients));
     TRY(backups_open(a, &a->backups));
     TRY(admin_listener_open(a, d->settings.socket, &a->admins));
@@ -431,10 +431,10 @@ static int start_cluster(struct daemon *d)
     if (began != ERR_OK) {
         return fail(EXIT_RESTART, "timers", began, NULL);
     }
-    const enum err watched = web_open(&d->a, &d->a.web, text, sizeof text);
-    return watched == ERR_OK
-               ? 0
-               : fail(watched == ERR_CONFIG ? EXIT_CONFIG : EXIT_RESTART, "watch", watched, text);
+    const enum err web_error = web_open(&d->a, &d->a.web, text, sizeof text);
+    return web_error == ERR_OK ? 0
+                               : fail(web_error == ERR_CONFIG ? EXIT_CONFIG : EXIT_RESTART, "watch",
+                                      web_error, text);
 }
 
 static int watch_signals(struct daemon *d)
@@ -469,7 +469,7 @@ static int start(struct daemon *d, uv_loop_t *loop)
     d->a.clock = clock_system();
     d->a.random = random_system();
     d->a.settings = &d->settings;
-    d->a.find_at = cluster_find_at;
+    d->a.find_at = cluster_override_address;
     d->a.fetch_keys = cluster_fetch_keys;
     d->a.restart = fatal;
     if (uv_loop_init(loop) != 0 || uv_loop_init(&d->consensus) != 0) {
@@ -520,8 +520,8 @@ int main(int argc, char **argv)
     }
     log_info("ringkeepd %s started as member %s", RINGKEEP_VERSION, d.settings.name);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
-    /* What is left belongs to the process: the store's last commit is done, and the
-     * replicated log is crash-safe (replica.h). */
+    /* Nothing else needs closing: the store's last commit is done, and the Raft log is crash-safe
+     * (replica.h). */
     executor_thread_close(d.applier);
     log_info("stopped");
     return 0;

@@ -23,9 +23,9 @@ static bool is_printable(uint8_t c)
     return c >= ' ' && c != 0x7f;
 }
 
-void control_set_text(struct control *m, const char *text, size_t most)
+void control_set_text(struct control *m, const char *text, size_t max_size)
 {
-    size_t size = strnlen(text, most < LIMIT_CONTROL_TEXT ? most : LIMIT_CONTROL_TEXT);
+    size_t size = strnlen(text, max_size < LIMIT_CONTROL_TEXT ? max_size : LIMIT_CONTROL_TEXT);
     while (size > 0 && ((uint8_t)text[size] & 0xc0u) == 0x80u) {
         size--;
     }
@@ -92,7 +92,7 @@ enum err control_receive(int fd, unsigned wait_ms, struct control *out)
     return e;
 }
 
-/* The daemon reads these files, whatever root's umask is. */
+/* The daemon must be able to read these files, regardless of root's umask. */
 enum err control_save(const char *path, const struct control *m)
 {
     uint8_t frame[CONTROL_MAX];

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The threaded and the inline executor. In the threaded one, jobs reach a single thread through a
+/* The threaded executor. Jobs reach a single thread through a
  * bounded queue, and completions return to the loop thread through a mailbox.
  *
  * post may be called on the loop thread or inside a job, and complete only inside a job. A job's
@@ -16,7 +16,7 @@
 #include "base/mailbox.h"
 
 struct item {
-    struct message message; /* first: the item's completion */
+    struct message message; /* carries the completion; must be the first field */
     struct item *next;
     executor_work_cb work;
     executor_done_cb done;
@@ -65,8 +65,8 @@ static struct item *pop(struct list *l)
     return i;
 }
 
-/* On the loop thread. */
-static void open_item(struct message *l)
+/* Frees a finished job and runs its completion, on the loop thread. */
+static void run_completion(struct message *l)
 {
     struct item *i = (struct item *)(void *)l;
     executor_done_cb done = i->done;
@@ -79,7 +79,8 @@ static struct item *new_item(executor_work_cb work, executor_done_cb done, void 
 {
     struct item *i = malloc(sizeof(*i));
     if (i != NULL) {
-        *i = (struct item){ .message.open = open_item, .work = work, .done = done, .arg = arg };
+        *i =
+            (struct item){ .message.open = run_completion, .work = work, .done = done, .arg = arg };
     }
     return i;
 }
@@ -208,30 +209,4 @@ void executor_thread_close(struct executor_thread *x)
     pthread_join(x->thread, NULL);
     mailbox_empty(&x->finished);
     mailbox_close(&x->finished, on_closed, x);
-}
-
-/* -- the inline executor: a job runs immediately, in the caller ------------------------ */
-
-static enum err post_inline(void *impl, executor_work_cb work, executor_done_cb done, void *arg)
-{
-    (void)impl;
-    assert(work != NULL);
-    work(arg);
-    if (done != NULL) {
-        done(arg);
-    }
-    return ERR_OK;
-}
-
-static void complete_inline(void *impl, executor_done_cb done, void *arg)
-{
-    (void)impl;
-    assert(done != NULL);
-    done(arg);
-}
-
-const struct executor *executor_inline(void)
-{
-    static const struct executor executor = { post_inline, complete_inline, NULL };
-    return &executor;
 }

@@ -15,6 +15,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/utc.h"
+
 #define MESSAGE_SIZE 1024u
 #define LINE_SIZE 4096u /* PIPE_BUF: a write of this size to a pipe is not torn */
 #define CUT "..."
@@ -67,18 +69,15 @@ static void put_escaped(struct line *l, const char *text, bool quoted)
 static void put_time(struct line *l)
 {
     struct timespec now = { 0 };
-    struct tm tm = { 0 };
     char date[32] = "";
     char text[48];
     (void)clock_gettime(CLOCK_REALTIME, &now);
-    if (gmtime_r(&now.tv_sec, &tm) != NULL) {
-        (void)strftime(date, sizeof(date), "%Y-%m-%dT%H:%M:%S", &tm);
-    }
+    (void)utc_format((uint64_t)now.tv_sec, "%Y-%m-%dT%H:%M:%S", date, sizeof(date));
     snprintf(text, sizeof(text), "%s.%03ldZ", date, now.tv_nsec / 1000000);
     put_raw(l, text);
 }
 
-/* The journal takes a line's priority, as syslog numbers them, from its beginning. */
+/* Starts the line with its syslog priority, such as <3>, if it goes to systemd's journal. */
 static void put_priority(struct line *l, const char *level)
 {
     static const char *const names[] = { "error", "warn", "security", "info", "debug" };
@@ -88,7 +87,7 @@ static void put_priority(struct line *l, const char *level)
     }
 }
 
-/* `time level component`, or the JSON members of it. */
+/* Writes the time, level and component, as text or as JSON members. */
 static void put_head(struct line *l, const char *level)
 {
     put_priority(l, level);
@@ -110,8 +109,7 @@ static void put_member(struct line *l, const char *name, const char *value)
     put_raw(l, "\"");
 }
 
-/* Terminates and writes the line, and preserves errno. Truncation happens inside a value, so a
- * quote closes it. */
+/* Terminates and writes the line. Truncation happens inside a value, so a quote closes it. */
 static void emit(struct line *l, bool in_value)
 {
     if (l->full) {
@@ -242,7 +240,7 @@ void log_event(const struct log_event *event)
     put_optional(&l, "key", event->key);
     put_optional(&l, "unsaid", event->unreported == 0 ? NULL : unreported);
     put_member(&l, "code", event->code);
-    put_member(&l, "what", event->what); /* last: the one that may be long and cut */
+    put_member(&l, "what", event->what); /* last, because it may be truncated */
     emit(&l, true);
     errno = saved;
 }

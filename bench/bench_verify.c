@@ -18,7 +18,7 @@ static void free_key(EVP_PKEY **k)
 {
     EVP_PKEY_free(*k);
 }
-#define KEY_SCOPED __attribute__((cleanup(free_key))) EVP_PKEY
+#define PKEY_SCOPED __attribute__((cleanup(free_key))) EVP_PKEY
 static void free_context(EVP_PKEY_CTX **c)
 {
     EVP_PKEY_CTX_free(*c);
@@ -44,7 +44,7 @@ bool bench_public_read(const uint8_t *attributes, size_t size, struct bench_publ
         template_get(list, CKA_PUBLIC_EXPONENT, &b) == ERR_OK) {
         out->rsa = true;
     } else if (template_get(list, CKA_EC_POINT, &a) == ERR_OK && a.size > 2) {
-        a = bytes_of(a.data + 2, a.size - 2); /* the OCTET STRING's head */
+        a = bytes_of(a.data + 2, a.size - 2); /* skip the OCTET STRING header */
     } else if (template_get(list, CKA_VALUE, &a) != ERR_OK) {
         return false;
     }
@@ -110,7 +110,7 @@ bool bench_verify_ec(const struct bench_public *p,
                      size_t size)
 {
     uint8_t der[120], *end = der;
-    KEY_SCOPED *key = make_ec(p);
+    PKEY_SCOPED *key = make_ec(p);
     CONTEXT_SCOPED *ctx = key == NULL ? NULL : EVP_PKEY_CTX_new_from_pkey(NULL, key, NULL);
     ECDSA_SIG *sig = ECDSA_SIG_new();
     if (ctx == NULL || sig == NULL || size != p->size - 1 ||
@@ -131,7 +131,7 @@ bool bench_verify_rsa(const struct bench_public *p,
                       const uint8_t *signature,
                       size_t size)
 {
-    KEY_SCOPED *key = make_rsa(p);
+    PKEY_SCOPED *key = make_rsa(p);
     DIGEST_SCOPED *ctx = EVP_MD_CTX_new();
     return key != NULL && ctx != NULL &&
            EVP_DigestVerifyInit_ex(ctx, NULL, "SHA256", NULL, NULL, key, NULL) == 1 &&
@@ -144,7 +144,7 @@ bool bench_verify_pure(const char *type,
                        const uint8_t *signature,
                        size_t size)
 {
-    KEY_SCOPED *key = EVP_PKEY_new_raw_public_key_ex(NULL, type, NULL, p->bytes, p->size);
+    PKEY_SCOPED *key = EVP_PKEY_new_raw_public_key_ex(NULL, type, NULL, p->bytes, p->size);
     DIGEST_SCOPED *ctx = EVP_MD_CTX_new();
     return key != NULL && ctx != NULL &&
            EVP_DigestVerifyInit_ex(ctx, NULL, NULL, NULL, NULL, key, NULL) == 1 &&
@@ -156,7 +156,7 @@ bool bench_encrypt_oaep(const struct bench_public *p,
                         uint8_t *out,
                         size_t *size)
 {
-    KEY_SCOPED *key = make_rsa(p);
+    PKEY_SCOPED *key = make_rsa(p);
     CONTEXT_SCOPED *ctx = key == NULL ? NULL : EVP_PKEY_CTX_new_from_pkey(NULL, key, NULL);
     return ctx != NULL && EVP_PKEY_encrypt_init(ctx) == 1 &&
            EVP_PKEY_CTX_set_rsa_padding(ctx, RSA_PKCS1_OAEP_PADDING) == 1 &&
@@ -164,14 +164,14 @@ bool bench_encrypt_oaep(const struct bench_public *p,
            EVP_PKEY_encrypt(ctx, out, size, data, 32) == 1;
 }
 
-static EVP_PKEY *own; /* of one run */
+static EVP_PKEY *ecdh_key; /* our side of the ECDH workload */
 
 bool bench_ecdh_point(uint8_t point[65])
 {
     size_t size = 0;
-    own = EVP_EC_gen("P-256");
-    return own != NULL &&
-           EVP_PKEY_get_octet_string_param(own, OSSL_PKEY_PARAM_PUB_KEY, point, POINT_P256,
+    ecdh_key = EVP_EC_gen("P-256");
+    return ecdh_key != NULL &&
+           EVP_PKEY_get_octet_string_param(ecdh_key, OSSL_PKEY_PARAM_PUB_KEY, point, POINT_P256,
                                            &size) == 1 &&
            size == POINT_P256;
 }
@@ -179,8 +179,8 @@ bool bench_ecdh_point(uint8_t point[65])
 static bool agree(const struct bench_public *p, uint8_t secret[32])
 {
     size_t size = 32;
-    KEY_SCOPED *key = make_ec(p);
-    CONTEXT_SCOPED *ctx = EVP_PKEY_CTX_new_from_pkey(NULL, own, NULL);
+    PKEY_SCOPED *key = make_ec(p);
+    CONTEXT_SCOPED *ctx = EVP_PKEY_CTX_new_from_pkey(NULL, ecdh_key, NULL);
     return key != NULL && ctx != NULL && EVP_PKEY_derive_init(ctx) == 1 &&
            EVP_PKEY_derive_set_peer(ctx, key) == 1 && EVP_PKEY_derive(ctx, secret, &size) == 1 &&
            size == 32;

@@ -8,13 +8,14 @@
 #include "base/crypt/crypt.h"
 #include "base/crypt/digest.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "base/crypt/digest_chain.h"
+#include "proto/wire.h"
 #include "client/chains.h"
 #include "client/stream.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 
-#define TOTAL 8u
+#define LENGTH_FIELD 8u
 #define CORE_IV 12u
 #define SEGMENTS LIMIT_STREAM_SEGMENTS
 
@@ -29,14 +30,14 @@ struct stream {
     const uint8_t *keyring_id;
     const struct ringkeep_use *use;
     bool encrypts, core_iv;
-    struct bytes parameter, data, tag; /* tag: of a decryption */
-    size_t behind;                     /* what an encryption appends */
+    struct bytes parameter, data, tag; /* `tag` is set only for decryption */
+    size_t trailer_size;               /* bytes of tag and IV after the ciphertext */
     uint8_t *out;
-    unsigned count; /* 1: no split or join; the first and last chunks do their work */
+    unsigned count; /* number of segments; a single one needs no split and join requests */
     struct segment segment[SEGMENTS];
     uint8_t state[SEGMENTS * LIMIT_CONTINUATION];
-    uint8_t said[TOTAL + DIGEST_SIZE];
-    uint8_t chunk_key[CRYPT_KEY], *chunk_tags; /* of a decryption */
+    uint8_t header[LENGTH_FIELD + DIGEST_SIZE];
+    uint8_t chunk_key[CRYPT_KEY], *chunk_tags; /* unseal the chunks of a decryption */
 };
 
 static const struct bytes none;
@@ -55,8 +56,8 @@ static size_t chunk_count(const struct stream *x)
 
 static struct bytes chunk_at(const struct stream *x, size_t at)
 {
-    const size_t left = x->data.size - at, most = chunk_size(x);
-    return bytes_of(x->data.data + at, left < most ? left : most);
+    const size_t left = x->data.size - at, max_size = chunk_size(x);
+    return bytes_of(x->data.data + at, left < max_size ? left : max_size);
 }
 
 static uint8_t *chunk_tag_at(const struct stream *x, size_t at)
@@ -64,9 +65,10 @@ static uint8_t *chunk_tag_at(const struct stream *x, size_t at)
     return x->chunk_tags + at / chunk_size(x) * CRYPT_TAG;
 }
 
-static void divide(struct stream *x, unsigned most)
+static void divide(struct stream *x, unsigned max_segments)
 {
-    const size_t each = (chunk_count(x) + most - 1) / most * chunk_size(x), size = x->data.size;
+    const size_t each = (chunk_count(x) + max_segments - 1) / max_segments * chunk_size(x),
+                 size = x->data.size;
     x->count = 0;
     for (size_t at = 0; at < size; at += each) {
         x->segment[x->count++] =
@@ -74,38 +76,32 @@ static void divide(struct stream *x, unsigned most)
     }
 }
 
-static void extend_digest(uint8_t digest[DIGEST_SIZE], struct bytes more)
-{
-    const struct bytes both[] = { bytes_of(digest, DIGEST_SIZE), more };
-    uint8_t next[DIGEST_SIZE];
-    digest_sha256(both, 2, next);
-    memcpy(digest, next, sizeof next);
-}
-
-/* What the core compares before it gives the tag. */
+/* Computes the chained digest of the plaintext chunks. The core checks the chunks against this
+ * commitment before it releases the tag. */
 static void digest_chunks(const struct stream *x, uint8_t out[DIGEST_SIZE])
 {
     for (unsigned i = 0; i < x->count; i++) {
         uint8_t digest[DIGEST_SIZE] = { 0 };
         for (size_t at = x->segment[i].done; at < x->segment[i].end; at += chunk_size(x)) {
-            extend_digest(digest, chunk_at(x, at));
+            digest_extend(digest, chunk_at(x, at));
         }
         if (i == 0) {
             memcpy(out, digest, sizeof digest);
         } else {
-            extend_digest(out, bytes_of(digest, sizeof digest));
+            digest_extend(out, bytes_of(digest, sizeof digest));
         }
     }
 }
 
 /* -- requests ----------------------------------------------------------------------- */
 
-/* The first request has the parameter, and the others a state. */
+/* Builds one request. The first request (`state` is NULL) carries the mechanism parameter, and
+ * later ones the continuation state. `extra` is sent in the signature field. */
 static enum err build(const struct stream *x,
                       struct segment *s,
                       const uint8_t *state,
                       struct bytes data,
-                      struct bytes said,
+                      struct bytes extra,
                       struct client_request *r)
 {
     struct ringkeep_use use = *x->use;
@@ -115,10 +111,10 @@ static enum err build(const struct stream *x,
     use.parameter_size = state == NULL ? x->parameter.size : 0;
     *r = (struct client_request){ .keyring_id = x->keyring_id };
     TRY(client_ops_operate(&use, &s->key, &s->message, r));
-    s->message.has_signature = said.size > 0;
-    s->message.signature = client_pb_of(said.data, said.size);
+    s->message.has_signature = extra.size > 0;
+    s->message.signature = wire_array(extra.data, extra.size);
     s->message.has_continuation = state != NULL;
-    s->message.continuation = client_pb_of(state, state == NULL ? 0 : LIMIT_CONTINUATION);
+    s->message.continuation = wire_array(state, state == NULL ? 0 : LIMIT_CONTINUATION);
     return ERR_OK;
 }
 
@@ -127,13 +123,14 @@ static bool ends_message(const struct stream *x, const struct segment *s)
     return x->count == 1 && s->end - s->done <= chunk_size(x);
 }
 
-/* The chunk follows the next state or, at the end of a decryption, the key of the chunks. */
+/* Stores the output chunk of a reply. The chunk is preceded by the next continuation state or, at
+ * the end of a decryption, by the key that unseals the chunks. */
 static enum err take_chunk(struct stream *x, struct segment *s, uint8_t *state, struct bytes answer)
 {
     const bool last = ends_message(x, s);
     const size_t size = chunk_at(x, s->done).size;
     const size_t head = !last ? LIMIT_CONTINUATION : x->encrypts ? 0 : CRYPT_KEY;
-    const size_t tail = !x->encrypts ? CRYPT_TAG : last ? x->behind : 0;
+    const size_t tail = !x->encrypts ? CRYPT_TAG : last ? x->trailer_size : 0;
     if (answer.size != head + size + tail) {
         return ERR_PROTOCOL;
     }
@@ -153,13 +150,13 @@ static enum err next_chunk(void *arg,
     struct stream *x = arg;
     struct segment *s = &x->segment[i];
     uint8_t *state = x->state + (size_t)i * LIMIT_CONTINUATION;
-    TRY(reply == NULL ? ERR_OK : take_chunk(x, s, state, client_pb_bytes(reply->data)));
+    TRY(reply == NULL ? ERR_OK : take_chunk(x, s, state, wire_bytes(reply->data)));
     if (s->done == s->end) {
         return ERR_OK;
     }
     if (x->count == 1 && s->done == 0) {
         return build(x, s, NULL, chunk_at(x, 0),
-                     bytes_of(x->said, x->encrypts ? sizeof x->said : TOTAL), r);
+                     bytes_of(x->header, x->encrypts ? sizeof x->header : LENGTH_FIELD), r);
     }
     return build(x, s, state, chunk_at(x, s->done), ends_message(x, s) ? x->tag : none, r);
 }
@@ -184,36 +181,38 @@ static enum err send_segments(struct stream *x)
         digest_chunks(x, digest);
     }
     const size_t states = (size_t)x->count * LIMIT_CONTINUATION;
-    put_u64(x->said + TOTAL, x->segment[0].end);
+    put_u64(x->header + LENGTH_FIELD, x->segment[0].end);
     TRY(build(x, x->segment, NULL, bytes_of(digest, commits ? sizeof digest : 0),
-              bytes_of(x->said, TOTAL + sizeof(uint64_t)), &r));
+              bytes_of(x->header, LENGTH_FIELD + sizeof(uint64_t)), &r));
     TRY(fetch_exactly(x, &r, x->state, states));
     TRY(client_chains_run(x->client, x->count, next_chunk, x));
     TRY(build(x, x->segment, x->state,
               bytes_of(x->state + LIMIT_CONTINUATION, states - LIMIT_CONTINUATION), x->tag, &r));
-    return x->encrypts ? fetch_exactly(x, &r, x->out + x->data.size, x->behind)
+    return x->encrypts ? fetch_exactly(x, &r, x->out + x->data.size, x->trailer_size)
                        : fetch_exactly(x, &r, x->chunk_key, sizeof x->chunk_key);
 }
 
 static enum err send_all(struct stream *x)
 {
-    put_u64(x->said, x->data.size);
+    put_u64(x->header, x->data.size);
     if (x->use->mechanism == CKM_AES_GCM && chunk_count(x) >= SEGMENTS) {
         const enum err e = send_segments(x);
-        if (e != ERR_USAGE && e != ERR_CONTINUATION) { /* how older members refuse segments */
+        if (e != ERR_USAGE &&
+            e != ERR_CONTINUATION) { /* older members refuse segments with these */
             return e;
         }
     }
     divide(x, 1);
     if (x->encrypts) {
-        digest_chunks(x, x->said + TOTAL);
+        digest_chunks(x, x->header + LENGTH_FIELD);
     }
     return client_chains_run(x->client, 1, next_chunk, x);
 }
 
 /* -- decrypt ------------------------------------------------------------------------ */
 
-/* In place, with the key that the right tag released. */
+/* Unseals the plaintext chunks in place, with the key that the core released after verifying the
+ * tag. */
 static enum err open_chunks(const struct stream *x)
 {
     for (size_t at = 0; at < x->data.size; at += chunk_size(x)) {
@@ -227,8 +226,8 @@ static enum err open_chunks(const struct stream *x)
     return ERR_OK;
 }
 
-/* What one request encrypted, one request must decrypt, because an approval or an authorization
- * for one use covers no more. */
+/* Decrypts in a single request. Data that took one request to encrypt must take one to decrypt,
+ * because an approval or a single-use authorization covers only one. */
 static enum err decrypt_at_once(struct stream *x)
 {
     struct client_request r = { .keyring_id = x->keyring_id };
@@ -255,10 +254,11 @@ static enum err decrypt(struct stream *x)
     return e;
 }
 
-/* Tag, and the IV where a core made it, stand behind the ciphertext. */
+/* Splits the tag, and the IV if a core generated it, off the end of the ciphertext, and encodes the
+ * parameter again with that IV. */
 static enum err take_tag(struct stream *x, struct mechanism_gcm p, struct buf *parameter)
 {
-    x->data.size -= x->behind;
+    x->data.size -= x->trailer_size;
     x->tag = bytes_of(x->data.data + x->data.size, p.gcm_tag_bits / 8u);
     p.iv = x->core_iv ? bytes_of(x->tag.data + x->tag.size, CORE_IV) : p.iv;
     TRY(mechanism_gcm_append(parameter, &p));
@@ -287,12 +287,12 @@ enum err client_aead_stream(struct ringkeep_client *c,
         return ERR_MECHANISM_PARAM;
     }
     x.core_iv = use->mechanism == CKM_AES_GCM && p.iv.size == 0;
-    x.behind = p.gcm_tag_bits / 8u + (x.core_iv ? CORE_IV : 0);
+    x.trailer_size = p.gcm_tag_bits / 8u + (x.core_iv ? CORE_IV : 0);
     TRY(x.encrypts ? ERR_OK : take_tag(&x, p, &parameter));
     if (x.data.size > LIMIT_DATA_STREAM) {
         return ERR_DATA_LENGTH;
     }
-    *size = x.data.size + (x.encrypts ? x.behind : 0);
+    *size = x.data.size + (x.encrypts ? x.trailer_size : 0);
     if (out == NULL || capacity < *size) {
         return ERR_TOO_LARGE;
     }

@@ -35,8 +35,11 @@ int ringkeep_blob_info(const void *blob, size_t size, struct ringkeep_blob_info 
 
 /* -- the masking key -- */
 
-/* ERR_REFUSED: another change of the keyring's record came first. */
-static enum err edit(struct ringkeep_client *c, const uint8_t *keyring_id, enum container_step step)
+/* Runs a step that changes the masking key. Retries after ERR_REFUSED, which means that a
+ * concurrent change of the keyring's record won. */
+static enum err change_masking_key(struct ringkeep_client *c,
+                                   const uint8_t *keyring_id,
+                                   enum container_step step)
 {
     CLIENT_TRANSFER_SCOPED t = { 0 };
     enum err e = ERR_REFUSED;
@@ -50,9 +53,9 @@ static enum err edit(struct ringkeep_client *c, const uint8_t *keyring_id, enum 
 
 int ringkeep_masking_rollover(struct ringkeep_client *c, const uint8_t keyring_id[16], bool start)
 {
-    TRY(start ? edit(c, keyring_id, CONTAINER_KEY_CREATE) : ERR_OK);
-    const enum err e =
-        edit(c, keyring_id, start ? CONTAINER_ROLLOVER_START : CONTAINER_ROLLOVER_END);
+    TRY(start ? change_masking_key(c, keyring_id, CONTAINER_KEY_CREATE) : ERR_OK);
+    const enum err e = change_masking_key(
+        c, keyring_id, start ? CONTAINER_ROLLOVER_START : CONTAINER_ROLLOVER_END);
     if (e == ERR_MASKING_STATE) {
         client_text_set("%s", start ? "a rollover is already in progress: insert and extract every "
                                       "blob again, then end it"
@@ -63,7 +66,7 @@ int ringkeep_masking_rollover(struct ringkeep_client *c, const uint8_t keyring_i
 
 int ringkeep_masking_create(struct ringkeep_client *c, const uint8_t keyring_id[16])
 {
-    return (int)edit(c, keyring_id, CONTAINER_KEY_CREATE);
+    return (int)change_masking_key(c, keyring_id, CONTAINER_KEY_CREATE);
 }
 
 int ringkeep_masking_status(struct ringkeep_client *c,
@@ -106,10 +109,10 @@ static enum err take_passwords(const struct ringkeep_password *given,
     return ERR_OK;
 }
 
-static enum err run_with(struct client_transfer *t,
-                         const struct container_passwords *p,
-                         unsigned purpose,
-                         const uint8_t id[ID_SIZE])
+static enum err run_with_passwords(struct client_transfer *t,
+                                   const struct container_passwords *p,
+                                   unsigned purpose,
+                                   const uint8_t id[ID_SIZE])
 {
     SECRET_SCOPED encoded = { 0 };
     uint8_t list[ENVELOPE_KEY_PURPOSE];
@@ -149,13 +152,13 @@ static enum err extract(struct ringkeep_client *c,
                         LIMIT_CONTAINER_OBJECTS, with->count == 0 ? "at least one" : "fewer");
         return with->count == 0 ? ERR_USAGE : ERR_BLOB_SIZE;
     }
-    TRY(run_with(&t, &p, CONTAINER_PASSWORDS_SET, no_id));
+    TRY(run_with_passwords(&t, &p, CONTAINER_PASSWORDS_SET, no_id));
     if (container_parse(client_transfer_result(&t), &h) != ERR_OK || h.count != with->count ||
         h.needed != p.needed || h.shares != p.count) {
         client_text_set("a member returned a blob that does not match the request");
         return ERR_PROTOCOL;
     }
-    return client_ops_give(t.request.reply, out, out_size);
+    return client_ops_copy_data(t.request.reply, out, out_size);
 }
 
 int ringkeep_extract(struct ringkeep_client *c,
@@ -168,15 +171,14 @@ int ringkeep_extract(struct ringkeep_client *c,
     if (e != ERR_MASKING_STATE) {
         return (int)e;
     }
-    TRY(edit(c, keyring_id, CONTAINER_KEY_CREATE));
+    TRY(change_masking_key(c, keyring_id, CONTAINER_KEY_CREATE));
     return (int)extract(c, keyring_id, with, out, out_size);
 }
 
-int ringkeep_insert(struct ringkeep_client *c,
-                    const uint8_t keyring_id[16],
-                    const struct ringkeep_insertion *with,
-                    ringkeep_object_cb cb,
-                    void *arg)
+enum err client_insert(struct ringkeep_client *c,
+                       const uint8_t keyring_id[ID_SIZE],
+                       const struct ringkeep_insertion *with,
+                       const struct client_unpacking *how)
 {
     CLIENT_TRANSFER_SCOPED t = { 0 };
     const struct bytes blob = bytes_of(with->blob, with->blob_size);
@@ -185,21 +187,34 @@ int ringkeep_insert(struct ringkeep_client *c,
     struct container_header h;
     TRY(parse(blob, &h));
     TRY(take_passwords(with->passwords, with->password_count, &p));
-    /* Passwords for a blob without any: the caller would think that they had been checked. */
+    /* Also refuse passwords for an unprotected blob, or the caller would believe that they had been
+     * checked. */
     if (p.count < h.needed || (p.count > 0 && h.needed == 0)) {
         client_text_set("the blob needs %u of its %u passwords, not %u; supply that many",
                         (unsigned)h.needed, (unsigned)h.shares, p.count);
         return ERR_BLOB_PASSWORDS;
     }
-    TRY(client_transfer_begin(&t, c, keyring_id, key_only ? CONTAINER_UNLOCK : CONTAINER_INSERT,
-                              blob));
-    if ((with->flags & (RINGKEEP_SESSION_KEY | RINGKEEP_READ_ONLY)) == 0) {
+    const enum container_step step = how->preview ? CONTAINER_INSERT_PREVIEW : CONTAINER_INSERT;
+    TRY(client_transfer_begin(&t, c, keyring_id, key_only ? CONTAINER_UNLOCK : step, blob));
+    client_transfer_choose(&t, how->choices);
+    if (!how->preview && (with->flags & (RINGKEEP_SESSION_KEY | RINGKEEP_READ_ONLY)) == 0) {
         client_transfer_writes(&t);
     }
-    const enum err e = run_with(&t, &p, CONTAINER_PASSWORDS_OPEN, h.nonce);
+    const enum err e = run_with_passwords(&t, &p, CONTAINER_PASSWORDS_OPEN, h.nonce);
     if (e == ERR_THROTTLED) {
         client_text_set("too many wrong blob passwords in this login: try again in ten seconds");
     }
     TRY(e);
-    return (int)client_transfer_show(&t, key_only ? 1 : h.count, &cb, arg);
+    ringkeep_object_cb cb = how->cb;
+    return client_transfer_deliver(&t, key_only ? 1 : h.count, &cb, how->arg);
+}
+
+int ringkeep_insert(struct ringkeep_client *c,
+                    const uint8_t keyring_id[16],
+                    const struct ringkeep_insertion *with,
+                    ringkeep_object_cb cb,
+                    void *arg)
+{
+    return (int)client_insert(c, keyring_id, with,
+                              &(struct client_unpacking){ .cb = cb, .arg = arg });
 }

@@ -33,7 +33,7 @@ static enum err begin_next(struct run *r, unsigned i)
     x->ended = e != ERR_OK || next.message == NULL;
     x->in_flight = !x->ended;
     if (x->in_flight) {
-        client_check_clock(r->client);
+        client_update_clock(r->client);
         client_call_probe_members(r->client);
         x->call.waiter.sleeper = &r->sleeper;
         client_call_begin(&x->call, r->client, &x->request);
@@ -43,20 +43,15 @@ static enum err begin_next(struct run *r, unsigned i)
 
 static enum err step(struct chain *x)
 {
-    client_waiter_check(&x->call.waiter);
-    x->call.wake_ms = x->call.deadline_ms;
-    const enum err e = client_call_step(&x->call);
+    const enum err e = client_call_poll(&x->call);
     x->in_flight = e == CLIENT_WAITS;
-    if (!x->in_flight) {
-        client_waiter_check(&x->call.waiter); /* the end of a connection may have notified it */
-    }
     return e;
 }
 
-/* Advances each chain until it waits or ends. *wake_ms falls to the earliest timer. */
+/* Advances each chain until it waits or ends, and lowers *wake_ms to the earliest timer. */
 static enum err advance(struct run *r, uint64_t *wake_ms)
 {
-    r->sleeper.short_of = false;
+    r->sleeper.starved = false;
     for (unsigned i = 0; i < r->count; i++) {
         struct chain *x = &r->chains[i];
         enum err e = ERR_OK;
@@ -77,7 +72,8 @@ static enum err drive(struct run *r)
         if (wake_ms == UINT64_MAX) {
             return ERR_OK;
         }
-        /* A connection may have become free, unannounced, while a callback ran. */
+        /* Limit the wait, because no wakeup arrives for a connection that became free while a
+         * callback ran. */
         const uint64_t soon_ms = r->client->now_ms + LIMIT_HEDGE_MS;
         client_mux_wait(r->client, &r->sleeper, wake_ms < soon_ms ? wake_ms : soon_ms);
     }

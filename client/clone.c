@@ -11,13 +11,16 @@
 
 struct round {
     struct ringkeep_keyring from, to;
-    const struct ringkeep_key *objects; /* NULL: the masking key */
+    const struct ringkeep_key *objects; /* NULL when cloning the masking key */
     size_t count;
+    const struct key_rename *renames; /* NULL, or one for each object */
+    struct buf choices;
     struct client_transfer source, target;
     size_t sent;
-    /* Seen before the first round. No round waits until the previous one's write is visible. */
+    /* The log indexes seen before the first round. All rounds use them, so that no round waits for
+     * the previous round's write to become visible. */
     uint64_t source_index, target_index;
-    enum err source_error; /* says nothing about the target's member */
+    enum err source_error; /* kept apart, so that it causes no failover at the target */
     char source_text[LIMIT_ERROR_TEXT];
 };
 
@@ -25,16 +28,17 @@ static void round_drop(struct round *x)
 {
     client_transfer_drop(&x->source);
     client_transfer_drop(&x->target);
+    buf_drop(&x->choices);
 }
 #define ROUND_SCOPED __attribute__((cleanup(round_drop))) struct round
 
-/* The whole message of the latest failure. */
+/* Formats the complete message of this thread's latest failure. */
 static void describe(enum err e, char out[LIMIT_ERROR_TEXT])
 {
     const char *text = client_text_get();
-    const bool whole = client_text_states_cause(e);
-    (void)snprintf(out, LIMIT_ERROR_TEXT, "%.180s%s%.200s", whole ? "" : err_text(e),
-                   whole || text[0] == '\0' ? "" : "; ", text);
+    const bool has_cause = client_text_states_cause(e);
+    (void)snprintf(out, LIMIT_ERROR_TEXT, "%.180s%s%.200s", has_cause ? "" : err_text(e),
+                   has_cause || text[0] == '\0' ? "" : "; ", text);
 }
 
 static enum err ask_source(struct round *x)
@@ -59,7 +63,7 @@ static enum err ask_source(struct round *x)
 static enum err attempt(struct client_call *call, void *arg)
 {
     struct round *x = arg;
-    TRY(client_transfer_check_member(call));
+    TRY(client_transfer_check_member(call, x->renames != NULL));
     TRY(client_transfer_begin(&x->target, x->to.client, x->to.id, CONTAINER_OFFER,
                               bytes_of(NULL, 0)));
     client_transfer_since(&x->target, x->target_index);
@@ -74,6 +78,11 @@ static enum err attempt(struct client_call *call, void *arg)
                               client_transfer_result(&x->source)));
     client_transfer_since(&x->target, x->target_index);
     client_transfer_writes(&x->target);
+    buf_clear(&x->choices);
+    for (size_t i = 0; x->renames != NULL && i < x->sent; i++) {
+        TRY(key_choices_add(&x->choices, x->objects[i].object_id, &x->renames[i]));
+    }
+    client_transfer_choose(&x->target, buf_bytes(&x->choices));
     return client_call_ask(call, &x->target.request);
 }
 
@@ -89,7 +98,7 @@ static bool read_policies(const struct ringkeep_keyring *k, uint64_t *bits)
     return true;
 }
 
-static void name_looser(const struct round *x)
+static void explain_looser_policy(const struct round *x)
 {
     uint64_t from = 0, to = 0;
     char name[LIMIT_NAME];
@@ -128,7 +137,7 @@ static enum err run(struct round *x)
         client_text_set("source keyring: %s", x->source_text);
     }
     if (e == ERR_CLONE_LOOSER) {
-        name_looser(x);
+        explain_looser_policy(x);
     }
     return e;
 }
@@ -146,7 +155,23 @@ int ringkeep_clone(const struct ringkeep_keyring *from,
     }
     for (; x.count > 0; x.objects += x.sent, x.count -= x.sent) {
         TRY(run(&x));
-        TRY(client_transfer_show(&x.target, x.sent, &cb, arg));
+        TRY(client_transfer_deliver(&x.target, x.sent, &cb, arg));
+    }
+    return ERR_OK;
+}
+
+enum err client_clone_renamed(const struct ringkeep_keyring *from,
+                              const struct ringkeep_keyring *to,
+                              const struct ringkeep_key *objects,
+                              const struct key_rename *renames,
+                              size_t count)
+{
+    ROUND_SCOPED x = { .from = *from, .to = *to, .objects = objects, .renames = renames };
+    ringkeep_object_cb none = NULL;
+    for (; count > 0; x.objects += x.sent, x.renames += x.sent, count -= x.sent) {
+        x.count = count < CONTAINER_RENAMES ? count : CONTAINER_RENAMES;
+        TRY(run(&x));
+        TRY(client_transfer_deliver(&x.target, x.sent, &none, NULL));
     }
     return ERR_OK;
 }

@@ -6,25 +6,25 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/route.h"
 #include "client/link/session.h"
 #include "client/link/internal.h"
 
-#define MINOR_OF_CHANGES 1u /* from this version on a member takes Find.changes_after */
+#define MINOR_OF_CHANGES 1u /* first protocol version with Find.changes_after */
 
 /* -- find --------------------------------------------------------------------------- */
 
 struct finding {
     const uint8_t *keyring_id;
     bool linearizable;
-    uint64_t page_ms;              /* for each page */
-    struct client_catalogue *have; /* a reference, or NULL */
+    uint64_t page_ms;                /* timeout of each page */
+    struct client_catalogue *cached; /* a reference to the cached list, or NULL */
     struct client_catalogue *fresh;
-    struct client_changes changes; /* of `have`, in place of all pages */
-    bool by_change, unchanged;
-    uint64_t until; /* the changes are there up to this index */
+    struct client_changes changes; /* the changes to `cached` received so far */
+    bool incremental, unchanged;
+    uint64_t until; /* log index up to which `changes` is complete */
 };
 
 static enum err take_objects(const Ringkeep__Reply *reply, struct finding *f)
@@ -32,60 +32,59 @@ static enum err take_objects(const Ringkeep__Reply *reply, struct finding *f)
     for (size_t i = 0; i < reply->n_objects; i++) {
         struct ringkeep_object o;
         TRY(client_catalogue_object(reply->objects[i], &o));
-        TRY(f->by_change ? client_changes_put(&f->changes, &o)
-                         : client_catalogue_add(f->fresh, &o));
+        TRY(f->incremental ? client_changes_put(&f->changes, &o)
+                           : client_catalogue_add(f->fresh, &o));
     }
     return ERR_OK;
 }
 
-/* A page of changes says how far it goes; one without that is a page of all objects. */
+/* Adds one page to the search. A reply without changes_until lists objects instead of changes, so
+ * the search then switches to a full listing. */
 static enum err take_page(const Ringkeep__Reply *reply, struct finding *f, bool *more)
 {
     *more = reply->has_more && reply->more;
-    if (f->by_change && !reply->has_changes_until) {
+    if (f->incremental && !reply->has_changes_until) {
         client_changes_drop(&f->changes);
-        f->by_change = false;
+        f->incremental = false;
     }
-    if (!f->by_change && f->fresh->count == 0) {
+    if (!f->incremental && f->fresh->count == 0) {
         f->fresh->index = reply->has_index ? reply->index : 0;
         f->fresh->record = reply->has_record_version ? reply->record_version : 0;
     }
     TRY(take_objects(reply, f));
-    if (!f->by_change) {
+    if (!f->incremental) {
         return *more && reply->n_objects == 0 ? ERR_PROTOCOL : ERR_OK;
     }
     for (size_t i = 0; i < reply->n_gone; i++) {
         TRY(client_changes_gone(&f->changes, reply->gone[i]));
     }
-    const bool stands = *more && reply->changes_until <= f->until;
+    const bool stalled = *more && reply->changes_until <= f->until;
     f->until = reply->changes_until;
-    return stands ? ERR_PROTOCOL : ERR_OK;
+    return stalled ? ERR_PROTOCOL : ERR_OK;
 }
 
-/* Where the search stands decides what is asked. What we have belongs to the login that it was
- * seen with. */
-static void aim(const struct finding *f, Ringkeep__Find *m)
+/* Fills in the request for the next page, from the cached list and the pages received so far. */
+static void fill_request(const struct finding *f, Ringkeep__Find *m)
 {
     const bool begins = f->fresh->count == 0 && f->changes.count == 0;
-    m->has_known_index = begins && f->have != NULL;
-    m->known_index = m->has_known_index ? f->have->index : 0;
+    m->has_known_index = begins && f->cached != NULL;
+    m->known_index = m->has_known_index ? f->cached->index : 0;
     m->has_known_record =
-        f->have != NULL && (m->has_known_index || f->by_change) && f->have->record != 0;
-    m->known_record = m->has_known_record ? f->have->record : 0;
-    m->has_changes_after = f->by_change;
-    m->changes_after = f->by_change ? f->until : 0;
+        f->cached != NULL && (m->has_known_index || f->incremental) && f->cached->record != 0;
+    m->known_record = m->has_known_record ? f->cached->record : 0;
+    m->has_changes_after = f->incremental;
+    m->changes_after = f->incremental ? f->until : 0;
     m->has_after_handle = f->fresh->count > 0;
     m->after_handle = f->fresh->last;
-    m->has_linearizable =
-        begins && f->linearizable; /* the first page's index is the later ones' least */
+    m->has_linearizable = begins && f->linearizable; /* later pages are at least as new */
     m->linearizable = m->has_linearizable;
 }
 
-static void restart(struct finding *f, bool by_change)
+static void restart(struct finding *f, bool incremental)
 {
     client_changes_drop(&f->changes);
-    f->by_change = by_change && f->have != NULL && f->have->record != 0;
-    f->until = f->by_change ? f->have->index : 0;
+    f->incremental = incremental && f->cached != NULL && f->cached->record != 0;
+    f->until = f->incremental ? f->cached->index : 0;
 }
 
 static enum err make_fresh(struct finding *f, uint64_t serial)
@@ -99,14 +98,15 @@ static enum err make_fresh(struct finding *f, uint64_t serial)
     return ERR_OK;
 }
 
-/* The login, or the cluster's history, is not the one that our objects were seen with. */
-static bool is_other(const struct finding *f, const struct client_request *r)
+/* Returns true if the login or the recovery epoch has changed, which invalidates the objects read
+ * so far. */
+static bool is_invalidated(const struct finding *f, const struct client_request *r)
 {
     const Ringkeep__Reply *reply = r->reply;
-    const struct client_catalogue *known = f->fresh->count > 0 ? f->fresh : f->have;
+    const struct client_catalogue *known = f->fresh->count > 0 ? f->fresh : f->cached;
     return r->serial != f->fresh->serial ||
            (known != NULL && reply->has_recovery_epoch &&
-            !bytes_equal(client_pb_bytes(reply->recovery_epoch),
+            !bytes_equal(wire_bytes(reply->recovery_epoch),
                          bytes_of(known->recovery_epoch, ID_SIZE)));
 }
 
@@ -116,11 +116,11 @@ static enum err read_page(struct client_call *call,
                           struct finding *f,
                           bool *more)
 {
-    aim(f, m);
+    fill_request(f, m);
     TRY(client_call_ask(call, r));
-    if (is_other(f, r)) {
-        client_catalogue_drop(f->have);
-        f->have = NULL;
+    if (is_invalidated(f, r)) {
+        client_catalogue_drop(f->cached);
+        f->cached = NULL;
         restart(f, false);
         *more = true;
         return make_fresh(f, r->serial);
@@ -154,28 +154,29 @@ static enum err read_pages(struct client_call *call,
         TRY(read_page(call, r, m, f, &more));
         call->deadline_ms = client_now_ms() + f->page_ms;
     }
-    if (f->unchanged || !f->by_change) {
+    if (f->unchanged || !f->incremental) {
         return ERR_OK;
     }
     f->fresh->index = f->until;
-    f->fresh->record = f->have->record;
-    return client_catalogue_apply(f->have, &f->changes, f->fresh);
+    f->fresh->record = f->cached->record;
+    return client_catalogue_apply(f->cached, &f->changes, f->fresh);
 }
 
-/* Again at another member: it goes on, unless that one knows no changes. */
+/* Runs the search at one member. After a failover the search resumes, unless the login has changed
+ * or the new member is too old to send changes. */
 static enum err attempt_find(struct client_call *call, void *arg)
 {
     struct finding *f = arg;
     Ringkeep__Find m = RINGKEEP__FIND__INIT;
     struct client_request r = { CLIENT_REQUEST_AT(f->keyring_id, FIND, m) };
     const uint64_t serial = client_session_serial(call->client, f->keyring_id);
-    const bool knows = call->first.conn->minor >= MINOR_OF_CHANGES;
-    if (f->have != NULL && f->have->serial != serial) {
-        client_catalogue_drop(f->have);
-        f->have = NULL;
+    const bool sends_changes = call->first.conn->minor >= MINOR_OF_CHANGES;
+    if (f->cached != NULL && f->cached->serial != serial) {
+        client_catalogue_drop(f->cached);
+        f->cached = NULL;
     }
-    if (f->fresh == NULL || f->fresh->serial != serial || (f->by_change && !knows)) {
-        restart(f, knows);
+    if (f->fresh == NULL || f->fresh->serial != serial || (f->incremental && !sends_changes)) {
+        restart(f, sends_changes);
         TRY(make_fresh(f, serial));
     }
     const enum err e = read_pages(call, &r, &m, f);
@@ -183,18 +184,17 @@ static enum err attempt_find(struct client_call *call, void *arg)
     return e;
 }
 
-static struct client_catalogue *reference(struct ringkeep_client *c,
-                                          const uint8_t keyring_id[ID_SIZE])
+static struct client_catalogue *share_cached(struct ringkeep_client *c,
+                                             const uint8_t keyring_id[ID_SIZE])
 {
     client_lock(c);
     const struct client_keyring *k = client_keyring_find(c, keyring_id, false);
-    struct client_catalogue *have = k == NULL ? NULL : client_catalogue_share(k->catalogue);
+    struct client_catalogue *cached = k == NULL ? NULL : client_catalogue_share(k->catalogue);
     client_unlock(c);
-    return have;
+    return cached;
 }
 
-/* Puts the new catalogue in the keyring's place; one without index or of a login
- * that is gone is used once and not kept. */
+/* Caches the new list for the keyring, unless it has no log index or its login has ended. */
 static void keep_catalogue(struct ringkeep_client *c,
                            const uint8_t keyring_id[ID_SIZE],
                            struct client_catalogue *fresh)
@@ -208,7 +208,7 @@ static void keep_catalogue(struct ringkeep_client *c,
     client_unlock(c);
 }
 
-/* *out: a reference. */
+/* Brings the keyring's object list up to date. The caller must drop the reference in *out. */
 static enum err find(struct ringkeep_client *c,
                      const uint8_t *keyring_id,
                      bool linearizable,
@@ -221,14 +221,14 @@ static enum err find(struct ringkeep_client *c,
     client_lock(c);
     f.page_ms = c->call_ms;
     client_unlock(c);
-    f.have = reference(c, keyring_id);
+    f.cached = share_cached(c, keyring_id);
     const enum err e = client_call_run(c, &r);
     if (e == ERR_OK && !f.unchanged) {
         keep_catalogue(c, keyring_id, f.fresh);
     }
-    *out = e == ERR_OK ? client_catalogue_share(f.unchanged ? f.have : f.fresh) : NULL;
+    *out = e == ERR_OK ? client_catalogue_share(f.unchanged ? f.cached : f.fresh) : NULL;
     client_changes_drop(&f.changes);
-    client_catalogue_drop(f.have);
+    client_catalogue_drop(f.cached);
     client_catalogue_drop(f.fresh);
     return e;
 }
@@ -243,11 +243,11 @@ int client_find_all(struct ringkeep_client *c,
     return (int)find(client_route(c, keyring_id), keyring_id, linearizable, out);
 }
 
-static enum err show(struct ringkeep_client *c,
-                     const uint8_t *keyring_id,
-                     bool linearizable,
-                     ringkeep_object_cb cb,
-                     void *arg)
+static enum err visit_all(struct ringkeep_client *c,
+                          const uint8_t *keyring_id,
+                          bool linearizable,
+                          ringkeep_object_cb cb,
+                          void *arg)
 {
     struct client_catalogue *k = NULL;
     TRY((enum err)client_find_all(c, keyring_id, linearizable, &k));
@@ -261,7 +261,7 @@ int ringkeep_find(struct ringkeep_client *c,
                   ringkeep_object_cb cb,
                   void *arg)
 {
-    return (int)show(c, keyring_id, false, cb, arg);
+    return (int)visit_all(c, keyring_id, false, cb, arg);
 }
 
 int ringkeep_find_linearizable(struct ringkeep_client *c,
@@ -269,7 +269,7 @@ int ringkeep_find_linearizable(struct ringkeep_client *c,
                                ringkeep_object_cb cb,
                                void *arg)
 {
-    return (int)show(c, keyring_id, true, cb, arg);
+    return (int)visit_all(c, keyring_id, true, cb, arg);
 }
 
 int ringkeep_check(struct ringkeep_client *c,

@@ -10,7 +10,6 @@
 #include "client/batch.h"
 
 #include <pthread.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/crypt/gate.h"
@@ -53,7 +52,8 @@ void client_close_descriptor(int *fd)
     *fd = -1;
 }
 
-/* Only close(): shutdown() and epoll_ctl() would affect the parent, too. */
+/* Closes the child's copies of the descriptors. It must not use shutdown() or epoll_ctl(), which
+ * would also affect the parent. */
 static void close_inherited(struct ringkeep_client *c)
 {
     for (struct client_conn *conn = c->mux.all; conn != NULL; conn = conn->next_all) {
@@ -76,7 +76,7 @@ static void on_fork_end_in_child(void)
 
 static void watch_forks(void)
 {
-    crypt_gate_watch();
+    crypt_gate_enable();
     (void)pthread_atfork(on_fork_begin, on_fork_end_in_parent, on_fork_end_in_child);
 }
 
@@ -105,7 +105,8 @@ void client_fork_unwatch(struct ringkeep_client *c)
     (void)pthread_mutex_unlock(&open_mutex);
 }
 
-/* Nobody was inside a connection: that needs the lock. */
+/* Frees one cluster's client in the child. Its connections are consistent, because the fork handler
+ * held the client's lock. */
 static void forget(struct ringkeep_client *c)
 {
     client_fork_unwatch(c);

@@ -1,20 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Key encapsulation: creates a shared secret with a public key, and recovers it with the private
  * key. */
-#include <string.h>
 
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
-#include "client/link/internal.h"
 #include "client/ops.h"
 #include "client/route.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
-#define MINOR_OF_KEM 2u /* PROTOCOL_MINOR of members that know these requests */
+#define MINOR_OF_KEM 2u /* first protocol version with encapsulation */
 
-/* An older member would end the connection. */
+/* Checks the member's protocol version, because an older member would close the connection on these
+ * requests. */
 static enum err check_member(struct client_call *call, void *arg)
 {
     (void)arg;
@@ -28,15 +27,15 @@ static enum err check_member(struct client_call *call, void *arg)
 
 /* -- encapsulate ------------------------------------------------------------------------------ */
 
-/* The session's secret, before it is stored. */
-struct made {
+/* The shared secret as a sealed session object, before it is stored. */
+struct session_secret {
     struct buf blob;
     enum err error;
 };
 
-static bool on_made(void *arg, const struct ringkeep_object *o)
+static bool on_secret(void *arg, const struct ringkeep_object *o)
 {
-    struct made *m = arg;
+    struct session_secret *m = arg;
     m->error = buf_append(&m->blob, bytes_of(o->blob, o->blob_size), LIMIT_BLOB);
     return m->error == ERR_OK;
 }
@@ -61,18 +60,19 @@ static enum err encapsulate(struct ringkeep_client *c,
     m.key = &key;
     m.mechanism = with->mechanism;
     m.has_parameter = with->parameter_size > 0;
-    m.parameter = client_pb_of(with->parameter, with->parameter_size);
-    m.template_ = client_pb_of(list.data, list.size);
-    m.object_id = client_pb_of(ids.object, ID_SIZE);
+    m.parameter = wire_array(with->parameter, with->parameter_size);
+    m.template_ = wire_array(list.data, list.size);
+    m.object_id = wire_array(ids.object, ID_SIZE);
     enum err e = client_call_run(c, &r);
-    e = e == ERR_OK ? client_ops_give(r.reply, out, out_size) : e;
+    e = e == ERR_OK ? client_ops_copy_data(r.reply, out, out_size) : e;
     e = e == ERR_OK && *out_size == 0 ? ERR_PROTOCOL : e;
-    e = e == ERR_OK ? client_ops_show_made(r.reply, 1, ids.object, cb, arg) : e;
+    e = e == ERR_OK ? client_ops_deliver_objects(r.reply, 1, ids.object, cb, arg) : e;
     message_drop(&r.arena);
     return e;
 }
 
-/* Members make it for the session alone: asked twice they would send two secrets. */
+/* Creates the secret as a session object, and then copies it into the keyring. Members never store
+ * it directly, because a retried request would produce a different secret and ciphertext. */
 static enum err encapsulate_stored(struct ringkeep_client *c,
                                    const uint8_t *keyring_id,
                                    const struct ringkeep_derivation *with,
@@ -83,8 +83,8 @@ static enum err encapsulate_stored(struct ringkeep_client *c,
                                    void *arg)
 {
     BUF_SCOPED changes = { 0 };
-    struct made m = { .error = ERR_OK };
-    enum err e = encapsulate(c, keyring_id, with, list, out, out_size, on_made, &m);
+    struct session_secret m = { .error = ERR_OK };
+    enum err e = encapsulate(c, keyring_id, with, list, out, out_size, on_secret, &m);
     e = e == ERR_OK ? m.error : e;
     e = e == ERR_OK ? template_put_bool(&changes, CKA_TOKEN, true) : e;
     if (e == ERR_OK) {
@@ -144,13 +144,13 @@ int ringkeep_decapsulate(struct ringkeep_client *c,
     m.key = &key;
     m.mechanism = with->mechanism;
     m.has_parameter = with->parameter_size > 0;
-    m.parameter = client_pb_of(with->parameter, with->parameter_size);
-    m.encapsulated = client_pb_of(with->wrapped, with->wrapped_size);
-    m.template_ = client_pb_of(with->template_tlv, with->template_size);
-    m.object_id = client_pb_of(ids.object, ID_SIZE);
+    m.parameter = wire_array(with->parameter, with->parameter_size);
+    m.encapsulated = wire_array(with->wrapped, with->wrapped_size);
+    m.template_ = wire_array(with->template_tlv, with->template_size);
+    m.object_id = wire_array(ids.object, ID_SIZE);
     m.token = with->token;
     m.write = r.write;
     m.has_authorization = with->by.authorization != NULL;
-    m.authorization = client_pb_of(with->by.authorization, m.has_authorization ? ID_SIZE : 0);
+    m.authorization = wire_array(with->by.authorization, m.has_authorization ? ID_SIZE : 0);
     return (int)client_ops_make(c, &r, 1, ids.object, cb, arg);
 }

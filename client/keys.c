@@ -5,12 +5,10 @@
 
 #include "base/random.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
-#include "client/base/text.h"
+#include "proto/wire.h"
 #include "client/ops.h"
 #include "client/route.h"
 #include "client/base/limits.h"
-#include "client/link/internal.h"
 #include "proto/envelope.h"
 #include "proto/slow.h"
 
@@ -19,7 +17,7 @@
 static ProtobufCBinaryData authorization_of(const struct ringkeep_key *key, protobuf_c_boolean *has)
 {
     *has = key->authorization != NULL;
-    return client_pb_of(key->authorization, *has ? ID_SIZE : 0);
+    return wire_array(key->authorization, *has ? ID_SIZE : 0);
 }
 
 int ringkeep_wrap_with(struct ringkeep_client *c,
@@ -41,7 +39,7 @@ int ringkeep_wrap_with(struct ringkeep_client *c,
     m.key = &wrapped;
     m.mechanism = with->mechanism;
     m.has_parameter = with->parameter_size > 0;
-    m.parameter = client_pb_of(with->parameter, with->parameter_size);
+    m.parameter = wire_array(with->parameter, with->parameter_size);
     m.authorization = authorization_of(&with->by, &m.has_authorization);
     return (int)client_ops_fetch(c, &r, out, out_size);
 }
@@ -61,18 +59,18 @@ int ringkeep_wrap(struct ringkeep_client *c,
     return ringkeep_wrap_with(c, keyring_id, &with, out, out_size);
 }
 
-/* -- what makes one object ----------------------------------------------------------- */
+/* -- unwrap, derive and copy -- */
 
-struct making {
+struct creation {
     struct client_ids ids;
     Ringkeep__Write write;
     Ringkeep__KeyRef key;
 };
 
-static enum err begin_making(struct ringkeep_client *c,
-                             const struct ringkeep_key *key,
-                             size_t template_size,
-                             struct making *out)
+static enum err begin_creation(struct ringkeep_client *c,
+                               const struct ringkeep_key *key,
+                               size_t template_size,
+                               struct creation *out)
 {
     if (template_size > LIMIT_TEMPLATE) {
         return ERR_TOO_LARGE;
@@ -91,23 +89,23 @@ int ringkeep_unwrap_with(struct ringkeep_client *c,
                       .token = with->token, .cb = cb, .arg = arg);
     c = client_route(c, keyring_id);
     Ringkeep__Unwrap m = RINGKEEP__UNWRAP__INIT;
-    struct making k = { 0 };
+    struct creation k = { 0 };
     struct client_request r = { CLIENT_REQUEST_AT(keyring_id, UNWRAP, m),
                                 .write = with->token ? &k.write : NULL };
-    TRY(begin_making(c, &with->by, with->template_size, &k));
+    TRY(begin_creation(c, &with->by, with->template_size, &k));
     if (with->wrapped_size > LIMIT_WRAPPED) {
         return ERR_WRAPPED_KEY;
     }
     m.key = &k.key;
     m.mechanism = with->mechanism;
     m.has_parameter = with->parameter_size > 0;
-    m.parameter = client_pb_of(with->parameter, with->parameter_size);
-    m.wrapped = client_pb_of(with->wrapped, with->wrapped_size);
+    m.parameter = wire_array(with->parameter, with->parameter_size);
+    m.wrapped = wire_array(with->wrapped, with->wrapped_size);
     if (slow_unwrap(bytes_of(with->template_tlv, with->template_size), with->wrapped_size)) {
-        r.whole_ms = LIMIT_KEYGEN_TOTAL_MS;
+        r.min_timeout_ms = LIMIT_KEYGEN_TOTAL_MS;
     }
-    m.template_ = client_pb_of(with->template_tlv, with->template_size);
-    m.object_id = client_pb_of(k.ids.object, ID_SIZE);
+    m.template_ = wire_array(with->template_tlv, with->template_size);
+    m.object_id = wire_array(k.ids.object, ID_SIZE);
     m.token = with->token;
     m.write = r.write;
     m.authorization = authorization_of(&with->by, &m.has_authorization);
@@ -150,9 +148,9 @@ enum err client_ops_derive(const struct ringkeep_derivation *with,
     m->key = key;
     m->mechanism = with->mechanism;
     m->has_parameter = with->parameter_size > 0;
-    m->parameter = client_pb_of(with->parameter, with->parameter_size);
-    m->template_ = client_pb_of(with->template_tlv, with->template_size);
-    m->object_id = client_pb_of(ids->object, ID_SIZE);
+    m->parameter = wire_array(with->parameter, with->parameter_size);
+    m->template_ = wire_array(with->template_tlv, with->template_size);
+    m->object_id = wire_array(ids->object, ID_SIZE);
     m->token = with->token;
     m->write = with->token ? write : NULL;
     m->authorization = authorization_of(&with->base, &m->has_authorization);
@@ -175,7 +173,7 @@ int ringkeep_derive_with(struct ringkeep_client *c,
                       .token = with->token, .cb = cb, .arg = arg);
     c = client_route(c, keyring_id);
     Ringkeep__Derive m;
-    struct making k = { 0 };
+    struct creation k = { 0 };
     struct client_request r = { .keyring_id = keyring_id };
     client_ops_begin_write(c, &k.ids, &k.write);
     TRY(client_ops_derive(with, &k.ids, &k.key, &k.write, &m, &r));
@@ -215,13 +213,13 @@ int ringkeep_copy(struct ringkeep_client *c,
                       .data = bytes_of(template_tlv, template_size), .cb = cb, .arg = arg);
     c = client_route(c, keyring_id);
     Ringkeep__Copy m = RINGKEEP__COPY__INIT;
-    struct making k = { 0 };
+    struct creation k = { 0 };
     struct client_request r = { CLIENT_REQUEST_AT(keyring_id, COPY, m),
                                 .write = token ? &k.write : NULL };
-    TRY(begin_making(c, object, template_size, &k));
+    TRY(begin_creation(c, object, template_size, &k));
     m.key = &k.key;
-    m.template_ = client_pb_of(template_tlv, template_size);
-    m.object_id = client_pb_of(k.ids.object, ID_SIZE);
+    m.template_ = wire_array(template_tlv, template_size);
+    m.object_id = wire_array(k.ids.object, ID_SIZE);
     m.token = token;
     m.write = r.write;
     return (int)client_ops_make(c, &r, 1, k.ids.object, cb, arg);
@@ -229,11 +227,11 @@ int ringkeep_copy(struct ringkeep_client *c,
 
 /* -- reveal ------------------------------------------------------------------------------ */
 
-/* The ticket's secret, if that login is still held. */
-static enum err copy_ts(struct ringkeep_client *c,
-                        const uint8_t keyring_id[ID_SIZE],
-                        uint64_t serial,
-                        uint8_t ts[ENVELOPE_TS])
+/* Copies the ticket's secret. Fails if the login with this serial number has ended. */
+static enum err copy_ticket_secret(struct ringkeep_client *c,
+                                   const uint8_t keyring_id[ID_SIZE],
+                                   uint64_t serial,
+                                   uint8_t ts[ENVELOPE_TS])
 {
     enum err e = ERR_LOGIN_REQUIRED;
     client_lock(c);
@@ -256,14 +254,14 @@ static enum err open_value(struct ringkeep_client *c,
     if (!r->reply->has_data || r->reply->data.len < ENVELOPE_REVEAL_OVERHEAD) {
         return ERR_PROTOCOL;
     }
-    const struct bytes sealed = client_pb_bytes(r->reply->data);
+    const struct bytes sealed = wire_bytes(r->reply->data);
     const size_t size = sealed.size - ENVELOPE_REVEAL_OVERHEAD;
     const bool fits = out != NULL && size <= *out_size;
     *out_size = size;
     if (!fits) {
         return ERR_TOO_LARGE;
     }
-    TRY(copy_ts(c, r->keyring_id, r->serial, ts));
+    TRY(copy_ticket_secret(c, r->keyring_id, r->serial, ts));
     const enum err e = envelope_reveal_open(sealed, ts, request_id, out);
     bytes_wipe(ts, sizeof(ts));
     return e == ERR_OK ? ERR_OK : ERR_IDENTITY;
@@ -286,7 +284,7 @@ int ringkeep_reveal(struct ringkeep_client *c,
     random_fill(random_system(), request_id, ID_SIZE);
     m.key = &ref;
     m.type = 0x11; /* CKA_VALUE */
-    m.request_id = client_pb_of(request_id, ID_SIZE);
+    m.request_id = wire_array(request_id, ID_SIZE);
     m.authorization = authorization_of(key, &m.has_authorization);
     enum err e = client_call_run(c, &r);
     e = e == ERR_OK ? open_value(c, &r, request_id, out, out_size) : e;
@@ -304,19 +302,19 @@ int ringkeep_trust(struct ringkeep_client *c,
     c = client_route(c, keyring_id);
     Ringkeep__Trust m = RINGKEEP__TRUST__INIT;
     struct client_request r = { CLIENT_REQUEST_AT(keyring_id, TRUST, m) };
-    m.object_id = client_pb_of(object_id, ID_SIZE);
+    m.object_id = wire_array(object_id, ID_SIZE);
     m.trusted = trusted;
-    return (int)client_call_report(c, &r);
+    return (int)client_call_run_discard(c, &r);
 }
 
-/* -- a key's own authorization data -------------------------------------------------------- */
+/* -- per-key authorization data -- */
 
 struct sealing {
     const uint8_t *keyring_id;
     uint8_t list[ENVELOPE_KEY_PURPOSE], challenge[ID_SIZE];
     struct bytes data;
     struct buf envelope;
-    ProtobufCBinaryData *to_challenge, *to_envelope; /* of the message */
+    ProtobufCBinaryData *to_challenge, *to_envelope; /* the message fields to fill in */
 };
 
 static enum err prepare_sealing(struct client_call *call, void *arg)
@@ -324,8 +322,8 @@ static enum err prepare_sealing(struct client_call *call, void *arg)
     struct sealing *s = arg;
     TRY(client_ops_envelope(call, s->keyring_id, bytes_of(s->list, sizeof(s->list)), s->data,
                             s->challenge, &s->envelope));
-    *s->to_challenge = client_pb_of(s->challenge, ID_SIZE);
-    *s->to_envelope = client_pb_of(s->envelope.data, s->envelope.size);
+    *s->to_challenge = wire_array(s->challenge, ID_SIZE);
+    *s->to_envelope = wire_array(s->envelope.data, s->envelope.size);
     return ERR_OK;
 }
 
@@ -352,10 +350,10 @@ int ringkeep_key_assign(struct ringkeep_client *c,
     envelope_key_purpose(ENVELOPE_KEY_ASSIGN, key->object_id, s.list);
     s.to_challenge = &m.challenge;
     s.to_envelope = &m.envelope;
-    m.object_id = client_pb_of(key->object_id, ID_SIZE);
+    m.object_id = wire_array(key->object_id, ID_SIZE);
     m.authorization = authorization_of(key, &m.has_authorization);
     m.write = &write;
-    const enum err e = client_call_report(c, &r);
+    const enum err e = client_call_run_discard(c, &r);
     buf_drop(&s.envelope);
     return (int)e;
 }
@@ -380,7 +378,7 @@ int ringkeep_key_authorize(struct ringkeep_client *c,
     envelope_key_purpose(ENVELOPE_KEY_USE, object_id, s.list);
     s.to_challenge = &m.challenge;
     s.to_envelope = &m.envelope;
-    m.object_id = client_pb_of(object_id, ID_SIZE);
+    m.object_id = wire_array(object_id, ID_SIZE);
     enum err e = client_call_run(c, &r);
     if (e == ERR_OK && (!r.reply->has_data || r.reply->data.len != ID_SIZE)) {
         e = ERR_PROTOCOL;
@@ -402,8 +400,8 @@ int ringkeep_key_release(struct ringkeep_client *c,
     Ringkeep__KeyRelease m = RINGKEEP__KEY_RELEASE__INIT;
     struct client_request r = { CLIENT_REQUEST(keyring_id, KEY_RELEASE, m),
                                 .request_ms = LIMIT_REQUEST_MS };
-    m.authorization = client_pb_of(authorization, ID_SIZE);
-    return (int)client_call_report(c, &r);
+    m.authorization = wire_array(authorization, ID_SIZE);
+    return (int)client_call_run_discard(c, &r);
 }
 
 int ringkeep_audit_note(struct ringkeep_client *c,
@@ -419,6 +417,6 @@ int ringkeep_audit_note(struct ringkeep_client *c,
     if (size == 0 || size > LIMIT_AUDIT_TEXT) {
         return ERR_DATA_LENGTH;
     }
-    m.text = client_pb_of(text, size);
-    return (int)client_call_report(c, &r);
+    m.text = wire_array(text, size);
+    return (int)client_call_run_discard(c, &r);
 }

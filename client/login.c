@@ -10,12 +10,12 @@
 #include "base/random.h"
 #include "base/syserr.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
+#include "client/link/lineage.h"
 #include "client/link/pins.h"
 #include "client/link/pool.h"
 #include "client/route.h"
-#include "client/link/session.h"
 #include "client/link/internal.h"
 #include "proto/envelope_purpose.h"
 #include "proto/password.h"
@@ -25,16 +25,17 @@
 
 /* -- pins ------------------------------------------------------------------------- */
 
-/* The newest of the file (another process may have logged in) and memory. */
+/* Returns the pinned keys from memory or from the state file, whichever are newer. Another process
+ * may have updated the file. */
 static enum err get_pins(struct ringkeep_client *c, struct envelope_pinned *out)
 {
-    struct envelope_pinned there;
-    const enum err e = client_pins_load(c->config.state, &there);
+    struct envelope_pinned saved;
+    const enum err e = client_pins_load(c->config.state, &saved);
     client_lock(c);
-    client_pins_raise(&c->pins, there.suite);
-    client_pins_raise(&there, c->pins.suite);
-    if (e == ERR_OK && (!c->have_pins || client_pins_older(&c->pins, &there))) {
-        c->pins = there;
+    client_pins_raise(&c->pins, saved.suite);
+    client_pins_raise(&saved, c->pins.suite);
+    if (e == ERR_OK && (!c->have_pins || client_pins_older(&c->pins, &saved))) {
+        c->pins = saved;
         c->have_pins = true;
     }
     const bool have = c->have_pins;
@@ -51,7 +52,8 @@ static enum err get_pins(struct ringkeep_client *c, struct envelope_pinned *out)
     return ERR_OK;
 }
 
-/* A list that does not count leaves the pinned one. */
+/* Pins and saves the keys of a verified login, unless they are older than the current pins. An
+ * untrusted member list does not replace the pinned list. */
 static void set_pins(struct ringkeep_client *c,
                      const struct client_challenge *ch,
                      struct envelope_pinned *p)
@@ -60,19 +62,19 @@ static void set_pins(struct ringkeep_client *c,
     client_lock(c);
     p->suite = c->pins.suite;
     client_pins_raise(p, ch->offer.level);
-    if (!ch->list_counts) {
+    if (!ch->list_trusted) {
         p->identities = c->pins.identities;
     }
     const size_t old_size = client_pins_encode(&c->pins, before);
     const size_t new_size = client_pins_encode(p, after);
     const bool same = old_size == new_size && memcmp(before, after, new_size) == 0;
-    const bool news = !same && !client_pins_older(p, &c->pins);
-    if (news) {
+    const bool changed = !same && !client_pins_older(p, &c->pins);
+    if (changed) {
         c->pins = *p;
     }
     c->pins.suite = p->suite;
     client_unlock(c);
-    if (news && client_pins_save(c->config.state, p) != ERR_OK) {
+    if (changed && client_pins_save(c->config.state, p) != ERR_OK) {
         client_debug("%s: cannot be written: %s", c->config.state, syserr_text(ERR_IO));
     }
 }
@@ -92,9 +94,9 @@ static enum err ask_challenge(struct client_call *call,
 {
     Ringkeep__Challenge m = RINGKEEP__CHALLENGE__INIT;
     Ringkeep__Reply *reply = NULL;
-    m.keyring_id = client_pb_of(keyring_id, ID_SIZE);
+    m.keyring_id = wire_array(keyring_id, ID_SIZE);
     m.has_probe = probe != NULL;
-    m.probe = client_pb_of(probe, probe != NULL ? 32 : 0);
+    m.probe = wire_array(probe, probe != NULL ? 32 : 0);
     TRY(client_call_exchange(call, FRAME_CHALLENGE, &m, arena, &reply));
     if (!reply->has_challenge || reply->challenge.len != ID_SIZE || !reply->has_login_key ||
         reply->login_key.len != ENVELOPE_LOGIN_KEY || !reply->has_identities) {
@@ -106,7 +108,8 @@ static enum err ask_challenge(struct client_call *call,
     return ERR_OK;
 }
 
-/* What another member shows with a challenge of its own. */
+/* Requests a challenge from a member that is not yet in *tried, to obtain the signatures in its
+ * reply. */
 static enum err ask_other(struct client_call *call,
                           const uint8_t keyring_id[ID_SIZE],
                           uint64_t *tried,
@@ -121,7 +124,7 @@ static enum err ask_other(struct client_call *call,
     return e;
 }
 
-/* A second statement of the same login key, from another member. */
+/* Fetches another member's signed statement of the login key. */
 static enum err ask_second(struct client_call *call,
                            const uint8_t keyring_id[ID_SIZE],
                            uint64_t *tried,
@@ -136,84 +139,138 @@ static enum err ask_second(struct client_call *call,
 
 /* -- the list of members ------------------------------------------------------------- */
 
-#define OTHERS_ASKED 2u /* for their signature of a list: without it a login goes on */
+#define OTHERS_ASKED 2u /* members to ask for a second signature of the list */
 
-/* The member that signed L signed this I, too, and is pinned. */
-static bool signs(const struct client_call *call,
-                  const struct envelope_pinned *pins,
-                  const struct Ringkeep__Reply *reply,
-                  struct bytes i,
-                  struct envelope_login_key *signer)
+/* Returns true if the member that signed the reply's login key is pinned and has also signed the
+ * member list `i`. */
+static bool has_signed_list(const struct client_call *call,
+                            const struct envelope_pinned *pins,
+                            const struct Ringkeep__Reply *reply,
+                            struct bytes i,
+                            struct envelope_login_key *signer)
 {
     return reply->has_data &&
-           envelope_login_key_parse(client_pb_bytes(reply->login_key), signer) == ERR_OK &&
+           envelope_login_key_parse(wire_bytes(reply->login_key), signer) == ERR_OK &&
            envelope_identities_signed(pins, call->client->config.cluster_id, i, signer->member_id,
-                                      client_pb_bytes(reply->data)) == ERR_OK;
+                                      wire_bytes(reply->data)) == ERR_OK;
+}
+
+static bool is_pinned_list(const struct envelope_pinned *pins, struct bytes i)
+{
+    uint8_t known[ENVELOPE_IDENTITIES_MAX];
+    return bytes_equal(bytes_of(known, envelope_identities_encode(&pins->identities, known)), i);
 }
 
 /* Like a login key, a changed list is accepted only if previously known members signed it. */
-static bool list_counts(struct client_call *call,
-                        const uint8_t keyring_id[ID_SIZE],
-                        const struct envelope_pinned *pins,
-                        const struct Ringkeep__Reply *reply)
+static bool list_is_trusted(struct client_call *call,
+                            const uint8_t keyring_id[ID_SIZE],
+                            const struct envelope_pinned *pins,
+                            const struct Ringkeep__Reply *reply)
 {
     struct envelope_login_key first, second;
-    const struct bytes i = client_pb_bytes(reply->identities);
-    uint8_t known[ENVELOPE_IDENTITIES_MAX];
+    const struct bytes i = wire_bytes(reply->identities);
     uint64_t tried = 0;
-    if (bytes_equal(bytes_of(known, envelope_identities_encode(&pins->identities, known)), i)) {
+    if (is_pinned_list(pins, i)) {
         return true;
     }
-    bool counts = signs(call, pins, reply, i, &first) && !envelope_wants_two(pins);
-    for (unsigned n = 0; n < OTHERS_ASKED && !counts && signs(call, pins, reply, i, &first); n++) {
+    bool trusted =
+        has_signed_list(call, pins, reply, i, &first) && !envelope_needs_two_signers(pins);
+    for (unsigned n = 0;
+         n < OTHERS_ASKED && !trusted && has_signed_list(call, pins, reply, i, &first); n++) {
         MESSAGE_SCOPED *arena = NULL;
         Ringkeep__Reply *other = NULL;
         const enum err e = ask_other(call, keyring_id, &tried, &arena, &other);
         if (e == ERR_NOTFOUND) {
             return false;
         }
-        counts = e == ERR_OK && signs(call, pins, other, i, &second) &&
-                 memcmp(first.member_id, second.member_id, ID_SIZE) != 0;
+        trusted = e == ERR_OK && has_signed_list(call, pins, other, i, &second) &&
+                  memcmp(first.member_id, second.member_id, ID_SIZE) != 0;
     }
-    return counts;
+    return trusted;
 }
 
+/* Verifies the reply's login key against the pins. If it needs a second signer, the statements in
+ * `published` are tried before other members are asked. */
 static enum err choose_key(struct client_call *call,
                            const uint8_t keyring_id[ID_SIZE],
                            const struct envelope_pinned *pins,
                            bool login,
                            const struct Ringkeep__Reply *reply,
+                           struct bytes published,
                            struct envelope_chosen *out)
 {
     uint8_t second[ENVELOPE_LOGIN_KEY];
     struct bytes more = { NULL, 0 };
     uint64_t tried = 0;
-    const struct bytes l = client_pb_bytes(reply->login_key),
-                       i = client_pb_bytes(reply->identities);
+    const struct bytes l = wire_bytes(reply->login_key), i = wire_bytes(reply->identities);
     const uint8_t *cluster = call->client->config.cluster_id;
     const uint64_t now = clock_wall_s(clock_system());
     enum err e = envelope_accept_two(pins, cluster, l, more, i, login, now, out);
+    for (size_t at = 0; e == ERR_WRONG_STATE && at + sizeof second <= published.size;
+         at += sizeof second) {
+        more = bytes_of(published.data + at, sizeof second);
+        e = envelope_accept_two(pins, cluster, l, more, i, login, now, out) == ERR_OK ? ERR_OK : e;
+    }
     while (e == ERR_WRONG_STATE && client_now_ms() < call->deadline_ms) {
         const enum err asked = ask_second(call, keyring_id, &tried, second);
         if (asked == ERR_NOTFOUND) {
-            return ERR_REFUSED; /* no second signer to be had */
+            return ERR_REFUSED; /* no member is left to ask */
         }
         if (asked == ERR_OK) {
             more = bytes_of(second, sizeof(second));
             e = envelope_accept_two(pins, cluster, l, more, i, login, now, out);
         }
-        e = e == ERR_REFUSED || e == ERR_BAD_TAG ? ERR_WRONG_STATE : e; /* of that one: the next */
+        e = e == ERR_REFUSED || e == ERR_BAD_TAG ? ERR_WRONG_STATE : e; /* try the next member */
     }
     return e == ERR_WRONG_STATE ? ERR_REFUSED : e;
 }
 
-/* All members may be others since a restore. Nothing is lost where they are not. */
+/* Runs choose_key for a login, and advances *pins along the membership history if the cluster has
+ * changed. Returns ERR_IDENTITY if the key is not trusted. */
+static enum err follow_to_key(struct client_call *call,
+                              const uint8_t keyring_id[ID_SIZE],
+                              struct envelope_pinned *pins,
+                              const struct Ringkeep__Reply *reply,
+                              struct envelope_chosen *out)
+{
+    MESSAGE_SCOPED *arena = NULL;
+    Ringkeep__Reply *hello = NULL;
+    struct envelope_login_key l;
+    struct bytes published = { NULL, 0 };
+    TRY(envelope_login_key_parse(wire_bytes(reply->login_key), &l));
+    struct history_walk w = { .anchor = *pins, .new_key = l.lk_version != pins->lk_version };
+    const bool same = !w.new_key && is_pinned_list(pins, wire_bytes(reply->identities));
+    const enum err fetched = same ? ERR_NOTFOUND : client_lineage_fetch(call, &arena, &hello);
+    if (fetched != ERR_NOTFOUND) {
+        TRY(fetched);
+        published = wire_bytes(hello->trust->login_keys);
+        client_lineage_follow(call->client, hello, &w);
+        history_pins_for(&w, l.member_id, pins);
+        if (client_pins_older(&w.anchor, pins) &&
+            choose_key(call, keyring_id, pins, true, reply, published, out) == ERR_OK) {
+            return ERR_OK;
+        }
+        *pins = w.anchor; /* a shorter list may require fewer signers */
+    }
+    if (choose_key(call, keyring_id, pins, true, reply, published, out) != ERR_OK) {
+        /* Members switch keys moments apart, so a second signer may be there in the next round. */
+        call->retryable = call->retryable ||
+                          (fetched == ERR_OK && client_lineage_holds(call->client, hello, true));
+        client_text_set("too few members that this client knows have signed the cluster's new "
+                        "login key: " CLIENT_TRUST_ADVICE ", or register this client again");
+        return ERR_IDENTITY;
+    }
+    return ERR_OK;
+}
+
+/* Pins the members that replaced the known ones in a restore, if the reply has a valid statement of
+ * that succession. Otherwise the pins stay unchanged. */
 static void take_successors(struct ringkeep_client *c,
                             const struct Ringkeep__Reply *reply,
                             struct envelope_pinned *pins)
 {
     if (!reply->has_successors ||
-        envelope_successors_take(pins, c->config.cluster_id, client_pb_bytes(reply->successors)) !=
+        envelope_successors_take(pins, c->config.cluster_id, wire_bytes(reply->successors)) !=
             ERR_OK) {
         return;
     }
@@ -222,7 +279,8 @@ static void take_successors(struct ringkeep_client *c,
     client_unlock(c);
 }
 
-/* probe_private is NULL if this OpenSSL lacks ML-KEM. */
+/* Chooses the classical or the hybrid envelope suite, and refuses a downgrade from the pinned
+ * level. probe_private is NULL if this OpenSSL lacks ML-KEM. */
 static enum err choose_suite(unsigned pinned,
                              const uint8_t *probe_private,
                              struct bytes offer,
@@ -261,27 +319,23 @@ enum err client_login_challenge(struct client_call *call,
     TRY(ask_challenge(call, keyring_id, probe_private.data != NULL ? probe : NULL, &arena, &reply));
     take_successors(call->client, reply, &pins);
     client_lock(call->client);
-    const bool rotated = call->client->trust.rotated; /* logins then outlast their login key */
+    const bool rotated = call->client->trust.rotated; /* if so, logins outlast their login key */
     client_unlock(call->client);
-    const enum err e = choose_key(call, keyring_id, &pins, login || rotated, reply, &out->key);
-    if (e == ERR_REFUSED && !login) {
+    if (login || rotated) {
+        TRY(follow_to_key(call, keyring_id, &pins, reply, &out->key));
+    } else if (choose_key(call, keyring_id, &pins, false, reply, bytes_of(NULL, 0), &out->key) !=
+               ERR_OK) {
         client_text_set("the cluster has a new login key: log in first");
         return ERR_LOGIN_REQUIRED;
     }
-    if (e != ERR_OK) {
-        client_text_set("this client does not trust the member's login key; if the cluster was "
-                        "recovered, register this client again");
-        return ERR_IDENTITY;
-    }
-    TRY(choose_suite(pins.suite, probe_private.data, client_pb_bytes(reply->suite_offer), out));
-    out->list_counts = login && list_counts(call, keyring_id, &pins, reply);
+    TRY(choose_suite(pins.suite, probe_private.data, wire_bytes(reply->suite_offer), out));
+    out->list_trusted = login && list_is_trusted(call, keyring_id, &pins, reply);
     /* With STC, never send an unnamed purpose: a daemon could relay it as a login without STC. */
     out->has_purposes = call->client->config.stc ||
                         (reply->has_data && reply->data.len == ENVELOPE_IDENTITIES_SIGNATURE);
     memcpy(out->challenge, reply->challenge.data, ID_SIZE);
     buf_clear(&out->identities);
-    return buf_append(&out->identities, client_pb_bytes(reply->identities),
-                      ENVELOPE_IDENTITIES_MAX);
+    return buf_append(&out->identities, wire_bytes(reply->identities), ENVELOPE_IDENTITIES_MAX);
 }
 
 /* -- login and change ----------------------------------------------------------------- */
@@ -290,15 +344,15 @@ struct attempt {
     const uint8_t *keyring_id;
     unsigned role;
     struct bytes password, new_password;
-    const uint8_t *object_id; /* the key whose use the password is for; NULL: a login */
+    const uint8_t *object_id; /* the key to authorize, or NULL for a login */
     bool change;
     bool end_sessions;
-    bool hybrid;     /* what a probe found */
-    bool divergence; /* an attempt to change ended without an answer */
-    bool logged_out; /* the change ended the logins of before */
+    bool hybrid;          /* result of client_login_probe */
+    bool outcome_unknown; /* an earlier attempt may have changed the password */
+    bool logged_out;      /* the change ended the existing logins */
 };
 
-/* What one exchange needs besides: kept together to be wiped together. */
+/* The secrets and buffers of one password exchange, grouped so that they are wiped together. */
 struct sealed {
     struct envelope_pin pin;
     uint8_t envelope[LIMIT_PIN_ENVELOPE];
@@ -311,7 +365,8 @@ static void sealed_wipe(struct sealed *s)
 }
 #define SEALED_SCOPED __attribute__((cleanup(sealed_wipe))) struct sealed
 
-/* A core of release 1 knows logins alone. */
+/* Fills in the envelope's plaintext with the password and its purpose. Cores of release 1 do not
+ * distinguish logins from key authorizations, and get ENVELOPE_LOGIN for both. */
 static enum err fill_pin(const struct attempt *a,
                          const struct client_challenge *ch,
                          struct envelope_pin *out)
@@ -367,6 +422,7 @@ static enum err keep_ticket(struct ringkeep_client *c,
         k->login.got_ms = clock_boot_ms(clock_system());
         k->login.refresh_at_ms = k->login.got_ms + CLIENT_REFRESH_MS;
         k->login.role = a->role;
+        c->epoch_has_login = true;
         k->login.ticket = copy;
         memcpy(k->login.ts, ts, ENVELOPE_TS);
     }
@@ -395,7 +451,8 @@ enum err client_login_adopt(struct ringkeep_client *c,
                        bytes_of(login.data + ENVELOPE_TS, login.size - ENVELOPE_TS), login.data);
 }
 
-/* The answer of a core that knows ts, or nothing is pinned and no ticket kept. */
+/* Verifies that the reply comes from a core that opened the envelope and so knows its secret ts.
+ * Only then are the keys pinned and the ticket kept. */
 static enum err take_reply(struct client_call *call,
                            const struct attempt *a,
                            const struct client_challenge *ch,
@@ -408,7 +465,7 @@ static enum err take_reply(struct client_call *call,
         return ERR_PROTOCOL;
     }
     const enum err e =
-        envelope_login_reply_open(client_pb_bytes(reply->login_reply), s->pin.ts, s->request_id,
+        envelope_login_reply_open(wire_bytes(reply->login_reply), s->pin.ts, s->request_id,
                                   &ch->key, buf_bytes(&ch->identities), &pins);
     if (e != ERR_OK) {
         client_text_set(
@@ -416,8 +473,7 @@ static enum err take_reply(struct client_call *call,
         return ERR_IDENTITY;
     }
     set_pins(call->client, ch, &pins);
-    return a->change ? ERR_OK
-                     : keep_ticket(call->client, a, client_pb_bytes(reply->ticket), s->pin.ts);
+    return a->change ? ERR_OK : keep_ticket(call->client, a, wire_bytes(reply->ticket), s->pin.ts);
 }
 
 static enum err exchange_password(struct client_call *call, struct attempt *a)
@@ -429,11 +485,11 @@ static enum err exchange_password(struct client_call *call, struct attempt *a)
     Ringkeep__Login m = RINGKEEP__LOGIN__INIT;
     TRY(client_login_challenge(call, a->keyring_id, true, &ch));
     TRY(seal_password(call, a, &ch, &s));
-    m.keyring_id = client_pb_of(a->keyring_id, ID_SIZE);
+    m.keyring_id = wire_array(a->keyring_id, ID_SIZE);
     m.role = a->role;
-    m.challenge = client_pb_of(ch.challenge, ID_SIZE);
-    m.envelope = client_pb_of(s.envelope, envelope_pin_size(ch.hybrid));
-    m.request_id = client_pb_of(s.request_id, ID_SIZE);
+    m.challenge = wire_array(ch.challenge, ID_SIZE);
+    m.envelope = wire_array(s.envelope, envelope_pin_size(ch.hybrid));
+    m.request_id = wire_array(s.request_id, ID_SIZE);
     m.min_index = client_call_index(call->client);
     m.has_min_index = m.min_index != 0;
     m.has_end_sessions = a->change && a->end_sessions;
@@ -443,7 +499,8 @@ static enum err exchange_password(struct client_call *call, struct attempt *a)
     return take_reply(call, a, &ch, &s, reply);
 }
 
-/* The list of members may change between challenge and answer, which then do not fit: once more. */
+/* Logs in at one member. Retries once after ERR_IDENTITY, because the member list may have changed
+ * between challenge and reply. */
 static enum err attempt_login(struct client_call *call, void *arg)
 {
     const enum err e = exchange_password(call, arg);
@@ -473,17 +530,17 @@ enum err client_login_probe(struct ringkeep_client *c,
     return ERR_OK;
 }
 
-/* A change whose answer was lost may have happened: then the old password is
- * wrong, and the new one tells. */
+/* Changes the password at one member. An earlier attempt whose reply was lost may have succeeded,
+ * so a refusal of the old password is then followed by a login with the new one. */
 static enum err attempt_change(struct client_call *call, void *arg)
 {
     struct attempt *a = arg;
     enum err e = exchange_password(call, a);
-    if (e == ERR_IDENTITY) { /* as at a login */
-        a->divergence = true;
+    if (e == ERR_IDENTITY) { /* see attempt_login */
+        a->outcome_unknown = true;
         e = exchange_password(call, a);
     }
-    if (e == ERR_PIN_INCORRECT && a->divergence) {
+    if (e == ERR_PIN_INCORRECT && a->outcome_unknown) {
         struct attempt check = *a;
         check.change = false;
         check.password = a->new_password;
@@ -491,12 +548,12 @@ static enum err attempt_change(struct client_call *call, void *arg)
         return exchange_password(call, &check);
     }
     const bool lost = call->lost;
-    a->divergence =
-        a->divergence || lost || e == ERR_UNKNOWN_OUTCOME || e == ERR_TIMEOUT || e == ERR_IDENTITY;
+    a->outcome_unknown = a->outcome_unknown || lost || e == ERR_UNKNOWN_OUTCOME ||
+                         e == ERR_TIMEOUT || e == ERR_IDENTITY;
     return e;
 }
 
-/* -- the password once more, for one use of one key ------------------------------------- */
+/* -- context-specific login, for one use of one key -- */
 
 struct context {
     struct attempt attempt;
@@ -516,13 +573,13 @@ static enum err prepare_context(struct client_call *call, void *arg)
     struct context *x = arg;
     TRY(client_login_challenge(call, x->attempt.keyring_id, true, &x->challenge));
     TRY(seal_password(call, &x->attempt, &x->challenge, &x->sealed));
-    x->message->challenge = client_pb_of(x->challenge.challenge, ID_SIZE);
-    x->message->envelope = client_pb_of(x->sealed.envelope, envelope_pin_size(x->challenge.hybrid));
-    x->message->request_id = client_pb_of(x->sealed.request_id, ID_SIZE);
+    x->message->challenge = wire_array(x->challenge.challenge, ID_SIZE);
+    x->message->envelope = wire_array(x->sealed.envelope, envelope_pin_size(x->challenge.hybrid));
+    x->message->request_id = wire_array(x->sealed.request_id, ID_SIZE);
     return ERR_OK;
 }
 
-/* As at a login: the answer is of a core that knows ts. */
+/* Verifies the reply as take_reply does, and returns the authorization in it. */
 static enum err take_context(struct ringkeep_client *c,
                              const struct context *x,
                              const struct Ringkeep__Reply *reply,
@@ -532,7 +589,7 @@ static enum err take_context(struct ringkeep_client *c,
     if (!reply->has_login_reply || !reply->has_data || reply->data.len != ID_SIZE) {
         return ERR_PROTOCOL;
     }
-    TRY(envelope_login_reply_open(client_pb_bytes(reply->login_reply), x->sealed.pin.ts,
+    TRY(envelope_login_reply_open(wire_bytes(reply->login_reply), x->sealed.pin.ts,
                                   x->sealed.request_id, &x->challenge.key,
                                   buf_bytes(&x->challenge.identities), &pins) == ERR_OK
             ? ERR_OK
@@ -563,11 +620,11 @@ int ringkeep_context_login(struct ringkeep_client *c,
     x.attempt.role = ringkeep_login_role(c, keyring_id);
     x.attempt.password = bytes_of(password, size);
     x.attempt.object_id = object_id;
-    m.keyring_id = client_pb_of(keyring_id, ID_SIZE);
+    m.keyring_id = wire_array(keyring_id, ID_SIZE);
     m.role = x.attempt.role;
     m.has_session = 1;
     m.has_object_id = 1;
-    m.object_id = client_pb_of(object_id, ID_SIZE);
+    m.object_id = wire_array(object_id, ID_SIZE);
     enum err e = x.attempt.role == 0 ? ERR_LOGIN_REQUIRED : client_call_run(c, &r);
     e = e == ERR_OK ? take_context(c, &x, r.reply, authorization) : e;
     message_drop(&r.arena);
@@ -613,9 +670,9 @@ int ringkeep_login(struct ringkeep_client *c,
     return size_ok(size) ? (int)client_call_run(c, &r) : ERR_PIN_LENGTH;
 }
 
-/* An empty keyring gets another key with its new password, and tickets of before hold the old
- * one. Who changed it and did not ask to be logged out stays logged in; where this fails, the
- * next request says so. */
+/* Logs in again if a password change ended the caller's login unasked. That happens when an empty
+ * keyring gets a new key with its new password, which invalidates its tickets. If this login fails,
+ * the next request reports it. */
 static void stay_logged_in(struct ringkeep_client *c, const struct attempt *a)
 {
     if (a->logged_out && !a->end_sessions && ringkeep_login_role(c, a->keyring_id) == a->role) {
@@ -665,7 +722,8 @@ int ringkeep_logout(struct ringkeep_client *c, const uint8_t keyring_id[16])
         client_login_forget(&k->login);
         client_catalogue_drop(k->catalogue);
         k->catalogue = NULL;
-        client_mux_retire(c, CLIENT_NO_MEMBER, keyring_id); /* their sessions end with them */
+        client_mux_retire(c, CLIENT_NO_MEMBER,
+                          keyring_id); /* closing the connections ends the sessions */
     }
     client_unlock(c);
     return was ? ERR_OK : ERR_LOGIN_REQUIRED;
@@ -691,9 +749,9 @@ bool ringkeep_logged_in(struct ringkeep_client *c, const uint8_t keyring_id[16])
     client_lock(c);
     struct client_keyring *k = client_keyring_find(c, keyring_id, false);
     bool in = k != NULL && k->login.serial != 0;
-    const uint64_t most_ms =
-        (uint64_t)3600000 * policy_find(POLICY_OF_KEYRING, POLICY_TICKET_HOURS)->most;
-    if (in && clock_boot_ms(clock_system()) - k->login.got_ms >= most_ms) {
+    const uint64_t max_age_ms =
+        (uint64_t)3600000 * policy_find(POLICY_OF_KEYRING, POLICY_TICKET_HOURS)->max;
+    if (in && clock_boot_ms(clock_system()) - k->login.got_ms >= max_age_ms) {
         client_login_forget(&k->login);
         in = false;
     }

@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Making, changing and using keys. Ids and the base index of a write are chosen
- * once, before its first attempt: a retry anywhere is the same write. */
-#include <assert.h>
+/* Creates, changes and uses keys. A write's ids and base index are chosen before its first attempt,
+ * so that every member recognizes a retry. */
 #include <string.h>
 
 #include "base/random.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/base/limits.h"
 #include "client/login.h"
@@ -24,7 +23,7 @@
 /* Members store rows in id order and write whole pages. A client's consecutive writes therefore
  * share an id prefix, so that they land on few pages. 112 bits remain random. The caller holds the
  * lock. */
-static void keep_together(struct ringkeep_client *c, struct client_ids *ids)
+static void share_id_prefix(struct ringkeep_client *c, struct client_ids *ids)
 {
     if (c->writes++ % LIMIT_IDS_TOGETHER == 0) {
         memcpy(c->id_start, ids->object, sizeof(c->id_start));
@@ -41,17 +40,17 @@ void client_ops_begin_write(struct ringkeep_client *c,
     static const Ringkeep__Write empty = RINGKEEP__WRITE__INIT;
     random_fill(random_system(), ids, sizeof(*ids));
     *out = empty;
-    out->request_id = client_pb_of(ids->request, ID_SIZE);
+    out->request_id = wire_array(ids->request, ID_SIZE);
     client_lock(c);
-    keep_together(c, ids);
+    share_id_prefix(c, ids);
     out->base_index = c->index;
     client_unlock(c);
 }
 
-static bool show_object(const Ringkeep__ObjectInfo *o,
-                        struct bytes blob,
-                        ringkeep_object_cb cb,
-                        void *arg)
+static bool deliver_object(const Ringkeep__ObjectInfo *o,
+                           struct bytes blob,
+                           ringkeep_object_cb cb,
+                           void *arg)
 {
     struct ringkeep_object out = { 0 };
     memcpy(out.object_id, o->object_id.data, ID_SIZE);
@@ -73,26 +72,25 @@ static bool objects_ok(const struct Ringkeep__Reply *r, size_t wanted)
     return ok;
 }
 
-/* Shows what was made: the object asked for first, the public one of a pair last. */
-enum err client_ops_show_made(const struct Ringkeep__Reply *r,
-                              size_t wanted,
-                              const uint8_t first_id[ID_SIZE],
-                              ringkeep_object_cb cb,
-                              void *arg)
+enum err client_ops_deliver_objects(const struct Ringkeep__Reply *r,
+                                    size_t wanted,
+                                    const uint8_t first_id[ID_SIZE],
+                                    ringkeep_object_cb cb,
+                                    void *arg)
 {
     if (!objects_ok(r, wanted)) {
         client_text_set(
             "a member returned a malformed reply about the new object; check whether it exists");
         return ERR_PROTOCOL;
     }
-    const bool turned =
+    const bool swapped =
         wanted == 2 && memcmp(r->objects[1]->object_id.data, first_id, ID_SIZE) == 0;
     bool going = cb != NULL;
     for (size_t n = 0; n < wanted && going; n++) {
-        const size_t i = turned ? wanted - 1 - n : n;
+        const size_t i = swapped ? wanted - 1 - n : n;
         const struct bytes none = { NULL, 0 };
-        going = show_object(r->objects[i], r->n_blobs == 0 ? none : client_pb_bytes(r->blobs[i]),
-                            cb, arg);
+        going = deliver_object(r->objects[i], r->n_blobs == 0 ? none : wire_bytes(r->blobs[i]), cb,
+                               arg);
     }
     return ERR_OK;
 }
@@ -105,35 +103,35 @@ enum err client_ops_make(struct ringkeep_client *c,
                          void *arg)
 {
     enum err e = client_call_run(c, r);
-    e = e == ERR_OK ? client_ops_show_made(r->reply, wanted, first_id, cb, arg) : e;
+    e = e == ERR_OK ? client_ops_deliver_objects(r->reply, wanted, first_id, cb, arg) : e;
     message_drop(&r->arena);
     return e;
 }
 
-enum err client_ops_generate(const struct ringkeep_keygen_params *recipe,
+enum err client_ops_generate(const struct ringkeep_keygen_params *params,
                              const struct client_ids *ids,
                              struct Ringkeep__Write *write,
                              struct Ringkeep__Generate *m,
                              struct client_request *r)
 {
-    if (recipe->template_size > LIMIT_TEMPLATE || recipe->public_template_size > LIMIT_TEMPLATE) {
+    if (params->template_size > LIMIT_TEMPLATE || params->public_template_size > LIMIT_TEMPLATE) {
         return ERR_TOO_LARGE;
     }
     ringkeep__generate__init(m);
-    m->mechanism = recipe->mechanism;
-    m->has_template_ = recipe->template_tlv != NULL;
-    m->template_ = client_pb_of(recipe->template_tlv, recipe->template_size);
-    m->has_public_template = recipe->public_template_tlv != NULL;
-    m->public_template = client_pb_of(recipe->public_template_tlv, recipe->public_template_size);
-    m->object_id = client_pb_of(ids->object, ID_SIZE);
+    m->mechanism = params->mechanism;
+    m->has_template_ = params->template_tlv != NULL;
+    m->template_ = wire_array(params->template_tlv, params->template_size);
+    m->has_public_template = params->public_template_tlv != NULL;
+    m->public_template = wire_array(params->public_template_tlv, params->public_template_size);
+    m->object_id = wire_array(ids->object, ID_SIZE);
     m->has_public_object_id = m->has_public_template;
-    m->public_object_id = client_pb_of(ids->public_object, ID_SIZE);
-    m->token = recipe->token;
-    m->write = recipe->token ? write : NULL;
+    m->public_object_id = wire_array(ids->public_object, ID_SIZE);
+    m->token = params->token;
+    m->write = params->token ? write : NULL;
     const bool is_long = mechanism_is_long(
-        recipe->mechanism, bytes_of(recipe->public_template_tlv, recipe->public_template_size));
-    r->whole_ms = is_long ? LIMIT_KEYGEN_TOTAL_MS : 0;
-    r->write = recipe->token ? write : NULL;
+        params->mechanism, bytes_of(params->public_template_tlv, params->public_template_size));
+    r->min_timeout_ms = is_long ? LIMIT_KEYGEN_TOTAL_MS : 0;
+    r->write = params->token ? write : NULL;
     r->type = FRAME_GENERATE;
     r->message = m;
     r->session = &m->session;
@@ -217,8 +215,8 @@ static enum err prepare_import(struct client_call *call, void *arg)
     struct importing *im = arg;
     TRY(client_ops_envelope(call, im->keyring_id, im->template_list, im->material, im->challenge,
                             &im->envelope));
-    im->message->challenge = client_pb_of(im->challenge, ID_SIZE);
-    im->message->envelope = client_pb_of(im->envelope.data, im->envelope.size);
+    im->message->challenge = wire_array(im->challenge, ID_SIZE);
+    im->message->envelope = wire_array(im->envelope.data, im->envelope.size);
     return ERR_OK;
 }
 
@@ -245,11 +243,11 @@ int ringkeep_import_with(struct ringkeep_client *c,
         return ERR_TOO_LARGE;
     }
     client_ops_begin_write(c, &ids, &write);
-    m.template_ = client_pb_of(with->template_tlv, with->template_size);
-    m.object_id = client_pb_of(ids.object, ID_SIZE);
+    m.template_ = wire_array(with->template_tlv, with->template_size);
+    m.object_id = wire_array(ids.object, ID_SIZE);
     m.token = with->token;
     m.write = r.write;
-    r.whole_ms = slow_import(im.template_list, im.material.size) ? LIMIT_KEYGEN_TOTAL_MS : 0;
+    r.min_timeout_ms = slow_import(im.template_list, im.material.size) ? LIMIT_KEYGEN_TOTAL_MS : 0;
     const enum err e = client_ops_make(c, &r, 1, ids.object, cb, arg);
     buf_drop(&im.envelope);
     return (int)e;
@@ -291,8 +289,8 @@ int ringkeep_create_public(struct ringkeep_client *c,
         return ERR_TOO_LARGE;
     }
     client_ops_begin_write(c, &ids, &write);
-    m.template_ = client_pb_of(template_tlv, template_size);
-    m.object_id = client_pb_of(ids.object, ID_SIZE);
+    m.template_ = wire_array(template_tlv, template_size);
+    m.object_id = wire_array(ids.object, ID_SIZE);
     m.write = &write;
     return (int)client_ops_make(c, &r, 1, ids.object, cb, arg);
 }
@@ -332,16 +330,16 @@ int ringkeep_change(struct ringkeep_client *c,
     }
     client_ops_begin_write(c, &ids, &write);
     m.has_object_id = stored;
-    m.object_id = client_pb_of(key->object_id, stored ? ID_SIZE : 0);
+    m.object_id = wire_array(key->object_id, stored ? ID_SIZE : 0);
     m.has_blob = !stored;
-    m.blob = client_pb_of(key->blob, key->blob_size);
+    m.blob = wire_array(key->blob, key->blob_size);
     m.has_authorization = key->authorization != NULL;
-    m.authorization = client_pb_of(key->authorization, m.has_authorization ? ID_SIZE : 0);
-    m.template_ = client_pb_of(template_tlv, template_size);
+    m.authorization = wire_array(key->authorization, m.has_authorization ? ID_SIZE : 0);
+    m.template_ = wire_array(template_tlv, template_size);
     m.write = r.write;
     enum err e = client_call_run(c, &r);
     if (e == ERR_OK && r.reply->n_objects > 0) {
-        e = client_ops_show_made(r.reply, 1, key->object_id, cb, arg);
+        e = client_ops_deliver_objects(r.reply, 1, key->object_id, cb, arg);
     }
     message_drop(&r.arena);
     return (int)e;
@@ -367,12 +365,12 @@ int ringkeep_destroy_key(struct ringkeep_client *c,
     struct client_ids ids;
     struct client_request r = { CLIENT_REQUEST(keyring_id, DESTROY, m), .write = &write };
     client_ops_begin_write(c, &ids, &write);
-    m.object_id = client_pb_of(key->object_id, ID_SIZE);
+    m.object_id = wire_array(key->object_id, ID_SIZE);
     m.has_authorization = key->authorization != NULL;
-    m.authorization = client_pb_of(key->authorization, m.has_authorization ? ID_SIZE : 0);
+    m.authorization = wire_array(key->authorization, m.has_authorization ? ID_SIZE : 0);
     m.write = &write;
-    TRY(client_call_report(c, &r));
-    return (int)client_note_destroyed(root, keyring_id, key->object_id);
+    return (int)(root->groups != NULL ? root->groups->destroy(root, &r, key->object_id)
+                                      : client_call_run_discard(c, &r));
 }
 
 /* -- use ---------------------------------------------------------------------------------- */
@@ -388,7 +386,7 @@ static unsigned operation_frame(enum ringkeep_operation operation)
     }
 }
 
-enum err client_ops_give(const struct Ringkeep__Reply *reply, void *out, size_t *out_size)
+enum err client_ops_copy_data(const struct Ringkeep__Reply *reply, void *out, size_t *out_size)
 {
     const size_t size = reply->has_data ? reply->data.len : 0;
     const bool fits = size <= *out_size && (out != NULL || size == 0);
@@ -408,7 +406,7 @@ enum err client_ops_fetch(struct ringkeep_client *c,
                           size_t *out_size)
 {
     enum err e = client_call_run(c, r);
-    e = e == ERR_OK ? client_ops_give(r->reply, out, out_size) : e;
+    e = e == ERR_OK ? client_ops_copy_data(r->reply, out, out_size) : e;
     message_drop(&r->arena);
     return e;
 }
@@ -423,14 +421,14 @@ enum err client_ops_ref(const struct ringkeep_key *key, struct Ringkeep__KeyRef 
         return ERR_TOO_LARGE;
     }
     out->has_blob = key->blob != NULL;
-    out->blob = client_pb_of(key->blob, out->has_blob ? key->blob_size : 0);
+    out->blob = wire_array(key->blob, out->has_blob ? key->blob_size : 0);
     out->has_object_id = !out->has_blob;
-    out->object_id = client_pb_of(key->object_id, out->has_blob ? 0 : ID_SIZE);
+    out->object_id = wire_array(key->object_id, out->has_blob ? 0 : ID_SIZE);
     return ERR_OK;
 }
 
-/* May another member be asked beside a slow one? An authorization is of one core, and may be for
- * one use; signatures of SLH-DSA take long anywhere. */
+/* Returns true if a slow request may also be sent to a second member. An authorization is valid at
+ * only one core, perhaps for one use, and SLH-DSA is slow on every member. */
 static bool is_repeatable(uint64_t mechanism, bool authorized)
 {
     return !authorized && (mechanism_needs(mechanism) & PQC_SLH_DSA) == 0;
@@ -445,20 +443,20 @@ enum err client_ops_operate(const struct ringkeep_use *use,
     if (r->type == 0) {
         return ERR_USAGE;
     }
-    if (use->data_size > mechanism_data_most(use->mechanism, r->type == FRAME_DECRYPT)) {
+    if (use->data_size > mechanism_max_input(use->mechanism, r->type == FRAME_DECRYPT)) {
         return ERR_DATA_LENGTH;
     }
     ringkeep__operate__init(m);
     TRY(client_ops_ref(&use->key, key));
     m->key = key;
     m->has_authorization = use->key.authorization != NULL;
-    m->authorization = client_pb_of(use->key.authorization, m->has_authorization ? ID_SIZE : 0);
+    m->authorization = wire_array(use->key.authorization, m->has_authorization ? ID_SIZE : 0);
     m->mechanism = use->mechanism;
     m->has_parameter = use->parameter_size > 0;
-    m->parameter = client_pb_of(use->parameter, use->parameter_size);
-    m->data = client_pb_of(use->data, use->data_size);
+    m->parameter = wire_array(use->parameter, use->parameter_size);
+    m->data = wire_array(use->data, use->data_size);
     m->has_signature = use->operation == RINGKEEP_VERIFY;
-    m->signature = client_pb_of(use->signature, m->has_signature ? use->signature_size : 0);
+    m->signature = wire_array(use->signature, m->has_signature ? use->signature_size : 0);
     r->message = m;
     r->session = &m->session;
     r->has_min_index = &m->has_min_index;
@@ -511,7 +509,7 @@ int ringkeep_operate(struct ringkeep_client *c,
 }
 
 struct randomness {
-    const uint8_t *keyring_id; /* through whose channel; NULL: without STC */
+    const uint8_t *keyring_id; /* the keyring whose STC channel is used, or NULL */
     uint8_t *out;
     size_t size;
 };
@@ -534,7 +532,8 @@ static enum err attempt_random(struct client_call *call, void *arg)
     return e;
 }
 
-/* Keyrings stay allocated until the client is closed. */
+/* Returns the id of any keyring with a login, or NULL. The pointer stays valid until the client is
+ * closed. */
 static const uint8_t *any_login(struct ringkeep_client *c)
 {
     client_lock(c);
@@ -546,7 +545,8 @@ static const uint8_t *any_login(struct ringkeep_client *c)
     return k != NULL ? k->id : NULL;
 }
 
-/* The group that the application uses, or NULL if it uses a real slot. */
+/* Chooses the HA group that serves random bytes, preferring one with a login. Returns NULL if only
+ * a real keyring has a login. */
 static const uint8_t *random_group(struct ringkeep_client *c)
 {
     for (size_t i = 0; i < c->groups->count; i++) {
@@ -566,7 +566,7 @@ int ringkeep_random(struct ringkeep_client *c, void *out, size_t size)
     uint8_t *at = out;
     const uint8_t *keyring_id = c->config.stc ? any_login(c) : NULL;
     if (c->config.stc && keyring_id == NULL) {
-        return crypt_random(out, size); /* a daemon could read or choose the core's */
+        return crypt_random(out, size); /* without a channel, a daemon could read or forge them */
     }
     while (size > 0) {
         struct randomness x = { keyring_id, at, size < RANDOM_CHUNK ? size : RANDOM_CHUNK };

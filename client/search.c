@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/base/limits.h"
 #include "client/link/internal.h"
@@ -14,43 +14,44 @@
 #include "proto/key/search.h"
 #include "proto/key/template.h"
 
-#define MINOR_OF_FILTERS 3u /* from this version on a member takes Find's filters */
+#define MINOR_OF_FILTERS 3u /* first protocol version with filters in Find */
 
 /* -- pages ----------------------------------------------------------------------------------- */
 
 struct pager {
     const uint8_t *keyring_id;
-    const struct ringkeep_filter *filter; /* NULL: all objects */
+    const struct ringkeep_filter *filter; /* NULL selects all objects */
     bool linearizable;
-    struct client_catalogue *into; /* gets the next page */
-    uint64_t last;                 /* handle; 0: no page yet */
+    struct client_catalogue *into; /* receives the objects of the next page */
+    uint64_t last;                 /* the last handle received, or 0 */
     bool more;
     uint64_t serial; /* the login and recovery epoch of the first page */
     uint8_t recovery_epoch[ID_SIZE];
-    enum err verdict; /* ends the search; another member is not asked because of it */
+    enum err verdict; /* an error that ends the search without a failover */
 };
 
-static void fill_request(const struct pager *p, bool new_member, Ringkeep__Find *m)
+static void fill_request(const struct pager *p, bool supports_filters, Ringkeep__Find *m)
 {
     const struct ringkeep_filter *f = p->filter;
     m->has_after_handle = p->last != 0;
     m->after_handle = p->last;
     m->has_linearizable = m->linearizable = p->last == 0 && p->linearizable;
     if (f == NULL) {
-        m->has_uncached = m->uncached = new_member;
+        m->has_uncached = m->uncached = supports_filters;
     } else if (f->object_id != NULL) {
         m->has_object_id = 1;
-        m->object_id = client_pb_of(f->object_id, ID_SIZE);
+        m->object_id = wire_array(f->object_id, ID_SIZE);
     } else if (f->handle != 0) {
         m->has_handle = 1;
         m->handle = f->handle;
     } else {
         m->has_template_ = 1;
-        m->template_ = client_pb_of(f->attributes, f->attributes_size);
+        m->template_ = wire_array(f->attributes, f->attributes_size);
     }
 }
 
-/* Pages belong together only under one login and one history of the cluster. */
+/* Checks that the member applied the filter, and that the page has the same login and recovery
+ * epoch as the first page. */
 static enum err evaluate_page(struct pager *p, const struct client_request *r)
 {
     const Ringkeep__Reply *reply = r->reply;
@@ -72,7 +73,8 @@ static enum err evaluate_page(struct pager *p, const struct client_request *r)
                                                                      : ERR_OK;
 }
 
-/* Checked as a whole before any of it is taken, since another member may have to send it again. */
+/* Validates the entire page before any object is stored, because another member may have to send
+ * the page again. */
 static bool is_valid_page(const struct pager *p, const Ringkeep__Reply *reply)
 {
     struct ringkeep_object o = { .handle = p->last };
@@ -102,16 +104,16 @@ static enum err attempt_page(struct client_call *call, void *arg)
     struct pager *p = arg;
     Ringkeep__Find m = RINGKEEP__FIND__INIT;
     struct client_request r = { CLIENT_REQUEST_AT(p->keyring_id, FIND, m) };
-    const bool new_member = call->first.conn->minor >= MINOR_OF_FILTERS;
+    const bool supports_filters = call->first.conn->minor >= MINOR_OF_FILTERS;
     /* Before a login there is no channel, and the template would show a label to the daemon. */
     const bool exposed = call->client->config.stc && p->filter != NULL &&
                          p->filter->attributes_size > 0 &&
                          client_session_serial(call->client, p->keyring_id) == 0;
-    if ((p->filter != NULL && !new_member) || exposed) {
+    if ((p->filter != NULL && !supports_filters) || exposed) {
         p->verdict = ERR_UNSUPPORTED;
         return ERR_OK;
     }
-    fill_request(p, new_member, &m);
+    fill_request(p, supports_filters, &m);
     enum err e = client_call_ask(call, &r);
     if (e == ERR_OK && !is_valid_page(p, r.reply)) {
         client_text_set("a member returned a malformed object list");
@@ -142,10 +144,11 @@ struct visitor {
     ringkeep_object_cb cb;
     void *arg;
     bool stopped;
-    struct ringkeep_filter wanted; /* all zero: every object */
+    struct ringkeep_filter wanted; /* an all-zero filter matches every object */
 };
 
-/* An absent attribute equals an empty one. */
+/* Returns true if `attributes` has every value of `wanted`. An absent attribute equals an empty
+ * one. */
 static bool has_all(struct bytes attributes, struct bytes wanted)
 {
     struct template_entry entry;
@@ -197,29 +200,31 @@ int ringkeep_list(struct ringkeep_client *c,
 
 /* -- look-ups -------------------------------------------------------------------------------- */
 
-/* ERR_UNSUPPORTED also if more than `most` objects pass. */
-static enum err read_matches(struct ringkeep_client *c, struct pager *p, size_t most)
+/* Reads all pages of a look-up. Returns ERR_UNSUPPORTED if the caller should use the cached list
+ * instead, for example when pages remain after max_count objects. */
+static enum err read_matches(struct ringkeep_client *c, struct pager *p, size_t max_count)
 {
     do {
         const enum err e = read_page(c, p);
         if (e != ERR_OK) {
-            /* The cached list knows how to start over under another login or history. */
+            /* Fall back to the cached list, which can restart after a change of login or recovery
+             * epoch. */
             const bool moved = p->verdict == ERR_LOGIN_REQUIRED || p->verdict == ERR_INCARNATION;
             return moved ? ERR_UNSUPPORTED : e;
         }
-    } while (p->more && p->into->count < most);
+    } while (p->more && p->into->count < max_count);
     return p->more ? ERR_UNSUPPORTED : ERR_OK;
 }
 
-int ringkeep_check_up(struct ringkeep_client *c,
-                      const uint8_t keyring_id[16],
-                      const struct ringkeep_filter *filter,
-                      struct client_catalogue **out)
+int ringkeep_look_up(struct ringkeep_client *c,
+                     const uint8_t keyring_id[16],
+                     const struct ringkeep_filter *filter,
+                     struct client_catalogue **out)
 {
     RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_CHECK, .with = filter, .out = (void *)out);
     BUF_SCOPED indexed = { 0 };
     struct ringkeep_filter sent = *filter;
-    size_t most = LIMIT_OBJECTS_PER_KEYRING;
+    size_t max_count = LIMIT_OBJECTS_PER_KEYRING;
     if (filter->object_id == NULL && filter->handle == 0) {
         enum err e = search_template(bytes_of(sent.attributes, sent.attributes_size), &indexed);
         e = e == ERR_OK && indexed.size == 0 ? ERR_UNSUPPORTED : e;
@@ -228,14 +233,14 @@ int ringkeep_check_up(struct ringkeep_client *c,
         }
         sent.attributes = indexed.data;
         sent.attributes_size = indexed.size;
-        /* A large class is cheaper from the cached list when it is searched for again. */
-        most = search_names_a_key(buf_bytes(&indexed)) ? most : LIMIT_SEARCH_LOCAL;
+        /* Limit broad searches, because repeating them is cheaper with the cached list. */
+        max_count = search_names_a_key(buf_bytes(&indexed)) ? max_count : LIMIT_SEARCH_LOCAL;
     }
     struct pager p = { .keyring_id = keyring_id,
                        .filter = &sent,
                        .linearizable = sent.linearizable,
                        .into = client_catalogue_make() };
-    const enum err e = read_matches(c, &p, most);
+    const enum err e = read_matches(c, &p, max_count);
     *out = e == ERR_OK ? client_catalogue_share(p.into) : NULL;
     client_catalogue_drop(p.into);
     return (int)e;
@@ -244,7 +249,7 @@ int ringkeep_check_up(struct ringkeep_client *c,
 static int visit_matches(struct ringkeep_client *c, const uint8_t *keyring_id, struct visitor *v)
 {
     struct client_catalogue *found = NULL;
-    int error = ringkeep_check_up(c, keyring_id, &v->wanted, &found);
+    int error = ringkeep_look_up(c, keyring_id, &v->wanted, &found);
     if (error == (int)ERR_UNSUPPORTED && v->wanted.linearizable) {
         return ringkeep_find_linearizable(c, keyring_id, visit, v);
     }

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/link/internal.h"
 #include "client/route.h"
@@ -32,7 +32,7 @@ bool client_stream_takes(const struct ringkeep_use *use)
                use->data_size - LIMIT_DATA >= p.gcm_tag_bits / 8u;
     }
     return use->data_size > LIMIT_DATA &&
-           (is_cipher(use) ? mechanism_stream_most(use->mechanism, false) > LIMIT_DATA
+           (is_cipher(use) ? mechanism_max_stream(use->mechanism, false) > LIMIT_DATA
                            : mechanism_continues(use->mechanism));
 }
 
@@ -51,7 +51,8 @@ enum err client_stream_explain(uint64_t mechanism, enum err e)
 
 /* -- CTR, XTS ----------------------------------------------------------------------- */
 
-/* Builds the parameter for the chunk at this offset. The counter must last for the message. */
+/* Builds the AES-CTR parameter for the chunk at offset `at`. Fails if the counter would wrap
+ * anywhere in the message. */
 static enum err counter_at(const struct ringkeep_use *use, size_t at, struct buf *out)
 {
     struct mechanism_ctr p;
@@ -85,11 +86,11 @@ static enum err send_chunk(struct ringkeep_client *c,
     TRY(client_ops_operate(&chunk, &ref, &m, &r));
     if (use->mechanism == CKM_AES_CTR) {
         TRY(counter_at(use, at, &counter));
-        m.parameter = client_pb_of(counter.data, counter.size);
+        m.parameter = wire_array(counter.data, counter.size);
     } else {
         put_u64(offset, at);
         m.has_signature = true;
-        m.signature = client_pb_of(offset, sizeof offset);
+        m.signature = wire_array(offset, sizeof offset);
     }
     const enum err e = client_ops_fetch(c, &r, out + at, &got);
     return got == size ? e : ERR_PROTOCOL;
@@ -107,7 +108,8 @@ static enum err stateless(struct ringkeep_client *c,
         return ERR_TOO_LARGE;
     }
     for (size_t at = 0; at < use->data_size;) {
-        /* XTS needs the last complete block together with a partial one. */
+        /* For ciphertext stealing, XTS needs the last complete block in the same chunk as a partial
+         * one. */
         const size_t left = use->data_size - at;
         const size_t chunk = left <= LIMIT_DATA          ? left
                              : left < LIMIT_DATA + BLOCK ? LIMIT_DATA - BLOCK
@@ -169,12 +171,11 @@ int client_stream(struct ringkeep_client *c,
     size_t nothing = 0;
     size = size == NULL ? &nothing : size;
     if (is_cipher(use) &&
-        use->data_size >
-            mechanism_stream_most(use->mechanism, use->operation == RINGKEEP_DECRYPT)) {
+        use->data_size > mechanism_max_stream(use->mechanism, use->operation == RINGKEEP_DECRYPT)) {
         return ERR_DATA_LENGTH;
     }
-    /* The operation may start again, in another cluster or without segments, and must then still
-     * find its input. */
+    /* Copy an input that the output would overwrite, because the operation may restart in another
+     * cluster or without segments. */
     if (is_cipher(use) && overlaps(use, out, *size)) {
         TRY(buf_append(&copy, bytes_of(use->data, use->data_size), SIZE_MAX));
         with.data = copy.data;

@@ -8,18 +8,19 @@
 
 #include "base/crypt/digest.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/route.h"
 
 #define MINOR_OF_TRANSFERS 4u
+#define MINOR_OF_CHOICES 5u /* first protocol version with choices and previews */
 
 struct transfer_wire {
     Ringkeep__Transfer message;
     Ringkeep__Write write;
     struct client_ids ids;
     Ringkeep__KeyRef ref[LIMIT_CONTAINER_OBJECTS], *refs[LIMIT_CONTAINER_OBJECTS];
-    uint8_t wanted[LIMIT_CONTAINER_OBJECTS][CONTAINER_WANTED]; /* filled in by the STC plan */
+    uint8_t wanted[LIMIT_CONTAINER_OBJECTS][CONTAINER_WANTED]; /* filled in only for STC */
     uint8_t challenge[ID_SIZE];
     struct buf envelope;
 };
@@ -52,11 +53,12 @@ enum err client_transfer_begin(struct client_transfer *t,
     ringkeep__transfer__init(&t->wire->message);
     t->wire->message.step = step;
     t->wire->message.has_data = data.size > 0;
-    t->wire->message.data = client_pb_of(data.data, data.size);
+    t->wire->message.data = wire_array(data.data, data.size);
     t->request = (struct client_request){ CLIENT_REQUEST_AT(keyring_id, BLOB, t->wire->message),
                                           .request_ms = LIMIT_REQUEST_MS };
     t->request.type = row->frame;
     t->passwords = bytes_of(NULL, 0);
+    t->chosen = 0;
     return ERR_OK;
 }
 
@@ -92,32 +94,43 @@ enum err client_transfer_objects(struct client_transfer *t,
     }
     t->wire->message.n_objects = t->objects = n;
     t->wire->message.objects = t->wire->refs;
-    t->wire->message.wanted = client_pb_of(t->wire->wanted, n * CONTAINER_WANTED);
+    t->wire->message.wanted = wire_array(t->wire->wanted, n * CONTAINER_WANTED);
     return ERR_OK;
 }
 
-enum err client_transfer_check_member(const struct client_call *call)
+void client_transfer_choose(struct client_transfer *t, struct bytes choices)
 {
-    if (call->first.conn->minor >= MINOR_OF_TRANSFERS) {
+    t->wire->message.has_choices = choices.size > 0;
+    t->wire->message.choices = wire_array(choices.data, choices.size);
+    for (struct bytes one; container_list_next(&choices, &one);) {
+        t->chosen++;
+    }
+}
+
+enum err client_transfer_check_member(const struct client_call *call, bool chooses)
+{
+    if (call->first.conn->minor >= (chooses ? MINOR_OF_CHOICES : MINOR_OF_TRANSFERS)) {
         return ERR_OK;
     }
-    client_text_set("the member at %s runs an older release without blobs and cloning: upgrade it",
-                    call->first.conn->address);
+    client_text_set("the member at %s runs an older release without %s: upgrade it",
+                    call->first.conn->address,
+                    chooses ? "the merging of keys" : "blobs and cloning");
     return ERR_RELEASE;
 }
 
 static enum err prepare(struct client_call *call, void *arg)
 {
     struct client_transfer *t = arg;
-    TRY(client_transfer_check_member(call));
+    TRY(client_transfer_check_member(call,
+                                     t->chosen > 0 || container_is_preview(t->wire->message.step)));
     if (t->passwords.size == 0) {
         return ERR_OK;
     }
     TRY(client_ops_envelope(call, t->request.keyring_id, t->purpose, t->passwords,
                             t->wire->challenge, &t->wire->envelope));
     t->wire->message.has_challenge = t->wire->message.has_envelope = 1;
-    t->wire->message.challenge = client_pb_of(t->wire->challenge, ID_SIZE);
-    t->wire->message.envelope = client_pb_of(t->wire->envelope.data, t->wire->envelope.size);
+    t->wire->message.challenge = wire_array(t->wire->challenge, ID_SIZE);
+    t->wire->message.envelope = wire_array(t->wire->envelope.data, t->wire->envelope.size);
     return ERR_OK;
 }
 
@@ -130,26 +143,67 @@ enum err client_transfer_run(struct client_transfer *t)
 
 struct bytes client_transfer_result(const struct client_transfer *t)
 {
-    return client_pb_bytes(t->request.reply->data);
+    return wire_bytes(t->request.reply->data);
 }
 
 struct delivery {
     ringkeep_object_cb *cb;
     void *arg;
-    size_t count;
+    const struct ringkeep_object *sent;
+    enum err error;
 };
 
-static bool deliver(void *arg, const struct ringkeep_object *object)
+static void deliver(const struct delivery *d, const struct ringkeep_object *object)
+{
+    if (*d->cb != NULL && !(*d->cb)(d->arg, object)) {
+        *d->cb = NULL;
+    }
+}
+
+/* Returns true for a version of a named key. Only such an id can stand for two different keys, in
+ * keyrings that rotate separately. */
+static bool is_version(const struct ringkeep_object *o)
+{
+    struct stored_name n;
+    const enum stored_kind kind =
+        stored_kind_of(o->object_id, bytes_of(o->attributes, o->attributes_size), &n);
+    return (kind == STORED_KEY || kind == STORED_PUBLIC_KEY) &&
+           key_label_parse(n.name).version != 0;
+}
+
+static bool on_stored(void *arg, const struct ringkeep_object *object)
 {
     struct delivery *d = arg;
-    d->count++;
-    if (!(*d->cb)(d->arg, object)) {
-        *d->cb = NULL;
+    uint8_t sent[STORED_FINGERPRINT], stored[STORED_FINGERPRINT];
+    stored_fingerprint(bytes_of(d->sent->attributes, d->sent->attributes_size), sent);
+    stored_fingerprint(bytes_of(object->attributes, object->attributes_size), stored);
+    d->error =
+        is_version(d->sent) && memcmp(sent, stored, sizeof sent) != 0 ? ERR_CONFLICT : ERR_OK;
+    if (d->error == ERR_OK) {
+        deliver(d, object);
     }
     return false;
 }
 
-/* `item` is the core's receipt and the attributes. The daemon supplied the blob and the handle. */
+/* Looks up and delivers the stored object instead of the one sent, because the keyring may already
+ * have had an object with this id. */
+static enum err deliver_stored(const struct client_transfer *t, struct delivery *d)
+{
+    char hex[2 * ID_SIZE + 1];
+    TRY((enum err)ringkeep_find_object(t->client, t->request.keyring_id, d->sent->object_id,
+                                       on_stored, d));
+    if (d->error == ERR_NOTFOUND) {
+        client_text_set("an object was destroyed just after it was stored; repeat the call");
+    } else if (d->error == ERR_CONFLICT) {
+        client_text_set("conflict: the target has a different key under the id %s; copy the key by "
+                        "its name with the ringkeep command, which keeps both",
+                        hex_from(bytes_of(d->sent->object_id, ID_SIZE), hex));
+    }
+    return d->error;
+}
+
+/* Parses one result. `item` holds the core's receipt and the attributes. The blob comes from the
+ * daemon, so it must match the hash in the receipt. */
 static bool read_object(struct bytes item,
                         struct bytes blob,
                         uint64_t handle,
@@ -173,32 +227,28 @@ static bool read_object(struct bytes item,
     return true;
 }
 
-enum err client_transfer_show(const struct client_transfer *t,
-                              size_t count,
-                              ringkeep_object_cb *cb,
-                              void *arg)
+enum err client_transfer_deliver(const struct client_transfer *t,
+                                 size_t count,
+                                 ringkeep_object_cb *cb,
+                                 void *arg)
 {
     const Ringkeep__Reply *reply = t->request.reply;
     struct bytes list = client_transfer_result(t), a;
-    struct delivery d = { cb, arg, 0 };
-    for (size_t i = 0; i < count && *cb != NULL; i++) {
+    count = t->chosen > 0 ? t->chosen : count;
+    for (size_t i = 0; i < count; i++) {
         struct ringkeep_object o;
+        struct delivery d = { cb, arg, &o, ERR_NOTFOUND };
         if (reply->n_objects != count || reply->n_blobs != count ||
             !container_list_next(&list, &a) ||
-            !read_object(a, client_pb_bytes(reply->blobs[i]), reply->objects[i]->handle, &o)) {
+            !read_object(a, wire_bytes(reply->blobs[i]), reply->objects[i]->handle, &o)) {
             client_text_set("a member returned a malformed list of new objects; repeat the call");
             return ERR_PROTOCOL;
         }
-        if (o.handle != 0 || o.blob != NULL) {
-            (void)deliver(&d, &o);
+        if (o.handle != 0 || o.blob != NULL || container_is_preview(t->wire->message.step)) {
+            deliver(&d, &o);
             continue;
         }
-        TRY((enum err)ringkeep_find_object(t->client, t->request.keyring_id, o.object_id, deliver,
-                                           &d));
-        if (d.count <= i) {
-            client_text_set("an object was destroyed just after it was stored; repeat the call");
-            return ERR_NOTFOUND;
-        }
+        TRY(*cb != NULL || is_version(&o) ? deliver_stored(t, &d) : ERR_OK);
     }
     return ERR_OK;
 }

@@ -16,14 +16,14 @@
 #include "peer.pb-c.h"
 
 #define BACKLOG 64
-#define STRANGERS (LIMIT_PEER_CONNECTIONS / 4u)
+#define MAX_UNAUTHENTICATED (LIMIT_PEER_CONNECTIONS / 4u)
 
 static const char *listener_class(const struct listener *d)
 {
     return d->join ? "join" : "peer";
 }
 
-/* -- guests ------------------------------------------------------------------------- */
+/* -- incoming connections -- */
 
 static void unlist(struct guest *g)
 {
@@ -48,7 +48,7 @@ static void note_presence(struct guest *g, int change)
     }
     p->incoming = change > 0 ? p->incoming + 1 : p->incoming > 0 ? p->incoming - 1 : 0;
     if (p->incoming == 0) {
-        p->heard = false; /* its next status makes it live again */
+        p->heard = false; /* the peer counts as down until its next status */
         status_check_map(g->c);
     }
 }
@@ -67,7 +67,7 @@ static void on_closed(void *arg, struct link *l, enum err e, const char *why)
     guest_release(g);
 }
 
-/* -- what a member says ---------------------------------------------------------------- */
+/* -- incoming frames -- */
 
 static void on_status(struct guest *g, const struct frame *f)
 {
@@ -123,7 +123,7 @@ static void dispatch(struct guest *g, const struct frame *f)
 
 static const struct link_handlers handlers;
 
-/* The connection lives on as a stream; the guest ends. */
+/* Hands the connection over to a Raft stream, and releases the listener's state for it. */
 static void become_stream(struct guest *g)
 {
     struct cluster *c = g->c;
@@ -176,8 +176,8 @@ static void on_ready(void *arg, struct link *l)
         return;
     }
     cluster_refresh(c);
-    const bool shown = link_peer_hash(l, hash) == ERR_OK;
-    const struct directory_row *row = shown ? directory_by_hash(&c->directory, hash) : NULL;
+    const bool has_key = link_peer_hash(l, hash) == ERR_OK;
+    const struct directory_row *row = has_key ? directory_by_hash(&c->directory, hash) : NULL;
     if (row == NULL || row->raft_id == c->self.raft_id) {
         link_end(l, ERR_IDENTITY, "the key belongs to no member");
         return;
@@ -195,22 +195,22 @@ static const struct link_handlers handlers = { .on_ready = on_ready,
 
 /* Unauthenticated connections must not lock members out. Only a few are allowed at a time, and the
  * oldest is evicted; a member authenticates within milliseconds. */
-static void make_space(struct listener *d)
+static void evict_unauthenticated(struct listener *d)
 {
     struct guest *oldest = NULL;
-    unsigned strangers = 0;
+    unsigned unauthenticated = 0;
     for (struct guest *g = LIST_FIRST(&d->guests); g != NULL; g = LIST_NEXT(g, listed)) {
         if (!g->known && link_is_open(g->link)) {
-            strangers++;
+            unauthenticated++;
             oldest = g;
         }
     }
-    if (!d->join && strangers > STRANGERS) {
+    if (!d->join && unauthenticated > MAX_UNAUTHENTICATED) {
         link_close(oldest->link, ERR_FULL, "too many unauthenticated connections");
     }
 }
 
-static struct guest *take(struct listener *d)
+static struct guest *accept_connection(struct listener *d)
 {
     struct cluster *c = d->c;
     struct link_options o;
@@ -237,7 +237,7 @@ static void on_connection(uv_stream_t *listener, int status)
     if (status != 0 || c->stopped) {
         return;
     }
-    struct guest *g = take(d);
+    struct guest *g = accept_connection(d);
     if (g == NULL) {
         turn_away(d->away);
         return;
@@ -245,7 +245,7 @@ static void on_connection(uv_stream_t *listener, int status)
     cluster_hold(c);
     LIST_INSERT_HEAD(&d->guests, g, listed);
     d->count++;
-    make_space(d);
+    evict_unauthenticated(d);
     if (d->count + (d->join ? 0 : c->streams.count) > limit) {
         link_close(g->link, ERR_FULL, "too many connections");
     }

@@ -20,12 +20,12 @@
 #include "cluster/limits.h"
 
 /* If the callers' loop stalls for this long, the member counts as not serving. */
-#define OUTSIDE_AWAY_MS ((uint64_t)2 * LIMIT_CORE_AWAY_MS)
+#define OUTSIDE_STALL_MS ((uint64_t)2 * LIMIT_CORE_AWAY_MS)
 
 /* -- the calling thread and published snapshots: known.c -- */
 
 /* True if the cluster's thread is running and the caller is on another thread. */
-bool outside_asks(const struct cluster *c);
+bool outside_is_caller(const struct cluster *c);
 /* Marks the current thread as the cluster's. NULL clears the mark. */
 void outside_enter(const struct cluster *c);
 
@@ -56,18 +56,18 @@ struct known {
     struct known_rest rest;
     _Atomic uint64_t now_number, rest_number;
 
-    /* The cluster's thread. */
+    /* Used only on the cluster's thread. */
     struct known_now next_now;
     struct known_rest next_rest;
     uint64_t rest_ms;
 
-    /* The callers' thread. */
+    /* Used only on the callers' thread. */
     struct known_now seen_now;
     struct known_rest seen_rest;
     uint64_t seen_now_number, seen_rest_number;
 };
-/* Call at the end of a loop iteration. whole: also publish known_rest, whatever its age. */
-void known_publish(struct cluster *c, bool whole);
+/* Call at the end of a loop iteration. With `full`, also publishes known_rest, whatever its age. */
+void known_publish(struct cluster *c, bool full);
 /* Return the published snapshot to outside callers, and current values to others. Valid until the
  * next call. */
 const struct known_now *known_now(const struct cluster *c);
@@ -76,44 +76,44 @@ const struct known_rest *known_rest(const struct cluster *c);
 /* -- the two threads: outside.c -------------------------------------------------------------- */
 
 /* A notification. Repeats are coalesced until it is delivered. */
-struct news {
+struct notification {
     struct message message;
     struct cluster *c;
-    atomic_bool under_way;
+    atomic_bool pending;
     void (*report)(struct cluster *c);
 };
 
 struct outside {
     pthread_t thread;
-    bool running; /* changed only by the callers' thread, while it is alone */
+    bool running; /* changed only while the cluster's thread is not running */
     struct mailbox in, out;
     struct known known;
 
-    /* The cluster's thread. */
-    uv_prepare_t turn;
-    struct message *said, **said_end; /* queued in this iteration, sent together */
-    bool whole;                       /* one of them may depend on known_rest */
+    /* Owned by the cluster's thread. */
+    uv_prepare_t prepare;
+    struct message *outbox, **outbox_end; /* sent together at the end of this iteration */
+    bool publish_full;                    /* a queued message may depend on known_rest */
     _Atomic uint64_t applied;
-    struct news on_change, on_authorized, on_applied;
+    struct notification on_change, on_authorized, on_applied;
 
-    /* The callers' thread. */
-    struct cluster_options theirs; /* as they were given */
+    /* Owned by the callers' thread. */
+    struct cluster_options caller_options; /* the options as passed to cluster_open */
     uv_check_t check;
-    uv_timer_t pulse;
+    uv_timer_t wakeup;
     unsigned calls;
-    struct news renew;
+    struct notification renew;
 
     /* The state of the callers' core, as of their last loop iteration. */
     struct cluster_core core;
     atomic_bool authorized, healthy;
-    _Atomic uint64_t policies, turned_ms;
-    _Atomic uint32_t audit_classes, restarting;
+    _Atomic uint64_t policies, sampled_ms;
+    _Atomic uint32_t audit_classes, audit_blocks, restarting, service;
     _Atomic uint32_t abilities;
 };
 
 /* The last step of cluster_open if the callers are on another loop. */
 enum err outside_open(struct cluster *c) MUST_USE;
-/* From now on the cluster's loop runs on its own thread. */
+/* Starts the thread that runs the cluster's loop. */
 enum err outside_start(struct cluster *c) MUST_USE;
 /* From the callers' thread: runs `work` on the cluster's thread and waits for it. `work` should
  * start long operations, not perform them. */

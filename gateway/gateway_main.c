@@ -10,8 +10,10 @@
 #include "base/clock.h"
 #include "base/crypt/crypt.h"
 #include "base/log.h"
+#include "base/parse.h"
 #include "gateway/auth/auth.h"
 #include "gateway/kmip/kmip.h"
+#include "gateway/kmip/unreadable.h"
 #include "gateway/kms/kms.h"
 #include "gateway/limits.h"
 #include "gateway/services.h"
@@ -38,12 +40,15 @@ struct process {
 static const char usage[] =
     "usage: ringkeep-gateway [--config FILE]\n"
     "       ringkeep-gateway [--config FILE] check\n"
-    "       ringkeep-gateway [--config FILE] root-token [--ttl DURATION]\n\n"
+    "       ringkeep-gateway [--config FILE] root-token [--ttl DURATION]\n"
+    "       ringkeep-gateway [--config FILE] revoke-tokens\n\n"
     "Serves Ringkeep's keyrings over the network. FILE defaults to "
     "/etc/ringkeep-gateway/gateway.conf.\n"
-    "  check       Check the configuration and log in to every mount\n"
-    "  root-token  Print a new transit token that may do everything. It expires after\n"
-    "              DURATION (default 1h), or never if that is 0\n";
+    "  check          Check the configuration, log in to every mount, and list the registered\n"
+    "                 KMIP keys that Get cannot return\n"
+    "  root-token     Print a new transit token that may do everything. It expires after\n"
+    "                 DURATION (default 1h), or never if that is 0\n"
+    "  revoke-tokens  Revoke every token and secret id, for example after a restore\n";
 
 static void on_stopping(uv_timer_t *timer)
 {
@@ -95,7 +100,7 @@ static enum err serve(struct process *p)
     TRY(gateway_pool_open(g->loop, &g->logins));
     (void)uv_timer_init(g->loop, &p->stopping);
     p->stopping.data = p;
-    /* libuv runs the first prepare handle last, so this follows those that send replies. */
+    /* libuv runs prepare handles in reverse order, so the flush follows those that send replies. */
     (void)uv_prepare_init(g->loop, &p->flush);
     p->flush.data = g->log;
     (void)uv_prepare_start(&p->flush, on_flush);
@@ -117,7 +122,8 @@ static enum err check(struct gateway *g)
     for (size_t i = 0; i < g->mount_count; i++) {
         TRY(gateway_mount_check(&g->mounts[i]));
     }
-    return ERR_OK;
+    const struct gateway_mount *m = gateway_mount_find(g, g->config->kmip.mount);
+    return m == NULL ? ERR_OK : kmip_unreadable_warn(m->client, m->keyring_id);
 }
 
 static enum err print_root_token(struct gateway *g, uint64_t ttl_s)
@@ -134,7 +140,23 @@ static enum err print_root_token(struct gateway *g, uint64_t ttl_s)
     return puts(token.text) >= 0 && fflush(stdout) == 0 ? ERR_OK : ERR_IO;
 }
 
-/* JSON values may hold tokens and plaintext. */
+static enum err revoke_tokens(struct gateway *g)
+{
+    struct gateway_mount *m = gateway_mount_find(g, g->config->transit.auth_mount);
+    size_t count = 0;
+    TRY(gateway_mount_check(m));
+    const enum err e = auth_revoke_all(m, &count);
+    if (e != ERR_OK) {
+        log_error("revoked %zu tokens and secret ids, but others remain: %s %s; stop the gateways "
+                  "and repeat the command",
+                  count, err_text(e), ringkeep_last_text());
+        return e;
+    }
+    log_info("revoked %zu tokens and secret ids; roles and policies are unchanged", count);
+    return ERR_OK;
+}
+
+/* jansson's free function wipes memory, because JSON values may hold tokens and plaintext. */
 static void wipe_and_free(void *memory)
 {
     bytes_wipe(memory, malloc_usable_size(memory));
@@ -186,14 +208,18 @@ int main(int count, char **arguments)
     }
     const char *command = optind + 1 == count ? arguments[optind] : "";
     const bool issues = strcmp(command, "root-token") == 0, checks = strcmp(command, "check") == 0;
-    if ((optind < count && !issues && !checks) ||
+    const bool revokes = strcmp(command, "revoke-tokens") == 0;
+    if ((optind < count && !issues && !checks && !revokes) ||
         (ttl != NULL && (!issues || !duration_parse(ttl, &ttl_s)))) {
         (void)fputs(usage, stderr);
         return EXIT_USAGE;
     }
     enum err e = set_up(&p, path);
     if (e == ERR_OK) {
-        e = issues ? print_root_token(&p.gateway, ttl_s) : checks ? check(&p.gateway) : serve(&p);
+        e = issues    ? print_root_token(&p.gateway, ttl_s)
+            : revokes ? revoke_tokens(&p.gateway)
+            : checks  ? check(&p.gateway)
+                      : serve(&p);
     }
     if (e == ERR_NOMEM) {
         log_error("cannot start: out of memory or threads");

@@ -14,7 +14,7 @@
 #include "http/stream_state.h"
 
 #define SWEEP_MS 250u
-#define ACCEPTS 8u /* per turn of the loop */
+#define ACCEPTS 8u /* maximum accepts per loop iteration */
 
 union address {
     struct sockaddr any;
@@ -57,7 +57,8 @@ const char *net_address_text(const uint8_t address[NET_ADDRESS], char out[NET_AD
     return out;
 }
 
-/* For IPv6 only the network counts, since one host can use all of it. */
+/* Records the peer's address and hashes it to an accounting bucket. Only the /64 prefix of an IPv6
+ * address is hashed, since one host can use all addresses in it. */
 static void identify(struct net_stream *s)
 {
     static const uint8_t mapped[12] = { [10] = 0xff, [11] = 0xff };
@@ -77,12 +78,13 @@ static void identify(struct net_stream *s)
 static bool evict(struct net_listener *l)
 {
     struct net_stream *found = NULL;
-    unsigned most = 0;
+    unsigned max_count = 0;
     for (struct net_stream *s = LIST_FIRST(&l->streams); s != NULL; s = LIST_NEXT(s, link)) {
-        const unsigned has = l->of_share[s->share];
-        if (!s->paused && (found == NULL || has > most || (has == most && s->turn < found->turn))) {
+        const unsigned count = l->of_share[s->share];
+        if (!s->paused &&
+            (found == NULL || count > max_count || (count == max_count && s->turn < found->turn))) {
             found = s;
-            most = has;
+            max_count = count;
         }
     }
     if (found != NULL) {
@@ -137,7 +139,7 @@ static void on_connection(uv_poll_t *poll, int status, int events)
             /* Only the first attempt is known to have a connection waiting. */
             const bool stuck = i == 0 && errno != EAGAIN && errno != ECONNABORTED;
             if (stuck && !(errno == EMFILE && evict(l))) {
-                (void)uv_poll_stop(poll); /* until the next sweep, or it would spin */
+                (void)uv_poll_stop(poll); /* avoid spinning; on_sweep restarts it */
             }
             return;
         }
@@ -147,15 +149,15 @@ static void on_connection(uv_poll_t *poll, int status, int events)
 
 static void expire(struct net_stream *s, uint64_t now_ms)
 {
-    if (!s->finishing && net_unsent(s) == 0 && s->listener->o.late != NULL) {
-        s->listener->o.late(s);
+    if (!s->finishing && net_unsent(s) == 0 && s->listener->o.timed_out != NULL) {
+        s->listener->o.timed_out(s);
     }
     if (s->deadline_ms <= now_ms) {
         net_close(s);
     }
 }
 
-/* A closed stream keeps its link until the loop frees it, so iterations may close streams. */
+/* Enforces deadlines. Closing while iterating is safe, since streams are freed only later. */
 static void on_sweep(uv_timer_t *timer)
 {
     struct net_listener *l = timer->data;

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/codec.h"
 #include "base/crypt/base64.h"
 #include "base/crypt/digest.h"
 
@@ -40,7 +41,7 @@ bool account_name_valid(const char *name)
 
 /* -- SSH keys -------------------------------------------------------------------------- */
 
-#define RSA_LEAST 256u /* bytes of the modulus */
+#define RSA_MIN_BYTES 256u /* a 2048-bit modulus */
 
 static const char *const types[] = {
     "ssh-ed25519",
@@ -62,41 +63,27 @@ static bool is_type(const char *word, size_t size)
     return false;
 }
 
-/* The next string of the blob (RFC 4251, section 5): u32 big-endian, bytes. */
-static bool take_string(struct bytes *blob, struct bytes *out)
-{
-    if (blob->size < 4) {
-        return false;
-    }
-    const uint8_t *p = blob->data;
-    const size_t size = (size_t)p[0] << 24 | (size_t)p[1] << 16 | (size_t)p[2] << 8 | p[3];
-    if (size > blob->size - 4) {
-        return false;
-    }
-    *out = bytes_of(p + 4, size);
-    *blob = bytes_of(p + 4 + size, blob->size - 4 - size);
-    return true;
-}
-
-/* Checks that the blob names its own type and consists entirely of at least two strings. */
+/* Whether the blob is its type name followed by nonempty strings. Also rejects short RSA keys. */
 static bool is_blob(struct bytes blob, struct bytes type)
 {
-    struct bytes part = { 0 };
+    struct byte_reader r = reader_of(blob);
+    struct bytes part = read_be_string(&r);
     size_t parts = 0;
-    if (!take_string(&blob, &part) || !bytes_equal(part, type)) {
+    if (r.bad || !bytes_equal(part, type)) {
         return false;
     }
-    while (blob.size > 0) {
-        if (!take_string(&blob, &part) || part.size == 0) {
+    while (r.left > 0) {
+        part = read_be_string(&r);
+        if (part.size == 0) {
             return false;
         }
         parts++;
     }
     const bool rsa = bytes_equal(type, bytes_of_text("ssh-rsa"));
-    return parts > 0 && (!rsa || (parts == 2 && part.size >= RSA_LEAST));
+    return parts > 0 && (!rsa || (parts == 2 && part.size >= RSA_MIN_BYTES));
 }
 
-static enum err no_key(const char *why, const char **out)
+static enum err reject_key(const char *why, const char **out)
 {
     *out = why;
     return ERR_DATA_INVALID;
@@ -112,24 +99,25 @@ enum err account_ssh_key_parse(const char *line, struct account_ssh_key *out, co
     const char *note = key + size + strspn(key + size, " \t");
     memset(out, 0, sizeof *out);
     if (strstr(line, "PRIVATE KEY") != NULL) {
-        return no_key("is a private key: give the public key, from the .pub file", why);
+        return reject_key("is a private key: give the public key, from the .pub file", why);
     }
     if (!is_type(line, type)) {
-        return no_key(strstr(line, "ssh-") != NULL || strstr(line, "ecdsa-") != NULL
-                          ? "has leading options or an unsupported type: give a line such as "
-                            "'ssh-ed25519 AAAA..'"
-                          : "is not an SSH key: give a line such as 'ssh-ed25519 AAAA..'",
-                      why);
+        return reject_key(strstr(line, "ssh-") != NULL || strstr(line, "ecdsa-") != NULL
+                              ? "has leading options or an unsupported type: give a line such as "
+                                "'ssh-ed25519 AAAA..'"
+                              : "is not an SSH key: give a line such as 'ssh-ed25519 AAAA..'",
+                          why);
     }
     if (type + 1 + size > LIMIT_ACCOUNT_KEY ||
         base64_to(key, size, &blob, LIMIT_ACCOUNT_KEY) != ERR_OK ||
         !is_blob(buf_bytes(&blob), bytes_of(line, type))) {
-        return no_key("is incomplete, or an RSA key of less than 2048 bits: copy the entire line "
-                      "of the .pub file",
-                      why);
+        return reject_key(
+            "is incomplete, or an RSA key of less than 2048 bits: copy the entire line "
+            "of the .pub file",
+            why);
     }
-    const struct bytes whole = buf_bytes(&blob);
-    digest_sha256(&whole, 1, out->id);
+    const struct bytes encoded = buf_bytes(&blob);
+    digest_sha256(&encoded, 1, out->id);
     (void)snprintf(out->text, sizeof out->text, "%.*s %.*s", (int)type, line, (int)size, key);
     (void)snprintf(out->note, sizeof out->note, "%.*s", (int)strcspn(note, "\r\n"), note);
     return ERR_OK;

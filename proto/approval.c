@@ -4,9 +4,12 @@
 
 #include <string.h>
 
+#include "base/codec.h"
+
 #define RULE_HEAD 64u
 #define APPROVER_HEAD (DIGEST_SIZE + 1u)
-_Static_assert(RULE_HEAD + LIMIT_APPROVERS * (APPROVER_HEAD + LIMIT_APPROVER_NAME) ==
+_Static_assert(RULE_HEAD + LIMIT_APPROVERS * (APPROVER_HEAD + LIMIT_APPROVER_NAME) +
+                       LIMIT_APPROVAL_KEY_NAME ==
                    LIMIT_APPROVAL_RULE,
                "the longest rule");
 
@@ -45,15 +48,10 @@ char *approval_id(struct bytes text, char out[APPROVAL_ID_TEXT])
     return hex_from(bytes_of(hash, ID_SIZE), out);
 }
 
-static bool same_id(const uint8_t a[ID_SIZE], const uint8_t b[ID_SIZE])
-{
-    return bytes_equal(bytes_of(a, ID_SIZE), bytes_of(b, ID_SIZE));
-}
-
 bool approval_same_target(const struct approval_target *a, const struct approval_target *b)
 {
-    return a->operation == b->operation && same_id(a->keyring_id, b->keyring_id) &&
-           same_id(a->object_id, b->object_id);
+    return a->operation == b->operation && id_equal(a->keyring_id, b->keyring_id) &&
+           id_equal(a->object_id, b->object_id);
 }
 
 bool approver_name_valid(const char *name)
@@ -66,8 +64,7 @@ bool approver_name_valid(const char *name)
 unsigned approval_rule_approver(const struct approval_rule *r, const uint8_t key[DIGEST_SIZE])
 {
     unsigned i = 0;
-    while (i < r->count &&
-           !bytes_equal(bytes_of(r->approver[i].key, DIGEST_SIZE), bytes_of(key, DIGEST_SIZE))) {
+    while (i < r->count && !memory_equal(r->approver[i].key, key, DIGEST_SIZE)) {
         i++;
     }
     return i;
@@ -79,7 +76,7 @@ size_t approval_rule_encode(const struct approval_rule *r, uint8_t out[LIMIT_APP
     out[0] = r->target.operation;
     out[1] = r->need;
     out[2] = r->count;
-    out[3] = 0;
+    out[3] = (uint8_t)strlen(r->key_name);
     put_u32(out + 4, r->life_s);
     put_u64(out + 8, r->version);
     memcpy(out + 16, r->target.keyring_id, ID_SIZE);
@@ -92,7 +89,8 @@ size_t approval_rule_encode(const struct approval_rule *r, uint8_t out[LIMIT_APP
         memcpy(out + at + APPROVER_HEAD, name.data, name.size);
         at += APPROVER_HEAD + name.size;
     }
-    return at;
+    memcpy(out + at, r->key_name, out[3]);
+    return at + out[3];
 }
 
 static bool target_valid(const struct approval_target *t)
@@ -102,86 +100,100 @@ static bool target_valid(const struct approval_target *t)
         return false;
     }
     if (row->scope == APPROVAL_OF_KEY) {
-        return approval_names(t->keyring_id);
+        return approval_id_is_set(t->keyring_id);
     }
-    return !approval_names(t->object_id) &&
-           (row->scope == APPROVAL_OF_KEYRING || !approval_names(t->keyring_id));
+    return !approval_id_is_set(t->object_id) &&
+           (row->scope == APPROVAL_OF_KEYRING || !approval_id_is_set(t->keyring_id));
 }
 
 /* Appends one approver, whose key and name must be new to the rule. */
-static enum err decode_approver(struct bytes *in, struct approval_rule *r)
+static enum err decode_approver(struct byte_reader *in, struct approval_rule *r)
 {
     struct approver *a = &r->approver[r->count];
-    if (in->size < APPROVER_HEAD) {
+    read_bytes(in, a->key, DIGEST_SIZE);
+    const size_t size = read_u8(in);
+    if (size > LIMIT_APPROVER_NAME) {
         return ERR_MALFORMED;
     }
-    const size_t size = in->data[DIGEST_SIZE];
-    if (size > LIMIT_APPROVER_NAME || size > in->size - APPROVER_HEAD) {
-        return ERR_MALFORMED;
-    }
-    memcpy(a->key, in->data, DIGEST_SIZE);
-    memcpy(a->name, in->data + APPROVER_HEAD, size);
-    bool valid = strlen(a->name) == size && approver_name_valid(a->name) &&
+    read_bytes(in, a->name, size);
+    bool valid = !in->bad && strlen(a->name) == size && approver_name_valid(a->name) &&
                  approval_rule_approver(r, a->key) == r->count;
     for (unsigned i = 0; i < r->count; i++) {
         valid = valid && strcmp(r->approver[i].name, a->name) != 0;
     }
-    *in = bytes_of(in->data + APPROVER_HEAD + size, in->size - APPROVER_HEAD - size);
     r->count++;
     return valid ? ERR_OK : ERR_MALFORMED;
 }
 
 enum err approval_rule_next(struct bytes *list, struct approval_rule *out)
 {
-    const uint8_t *at = list->data;
+    struct byte_reader in = reader_of(*list);
     memset(out, 0, sizeof *out);
-    if (list->size < RULE_HEAD) {
-        return ERR_MALFORMED;
-    }
-    const unsigned count = at[2];
-    out->target.operation = at[0];
-    out->need = at[1];
-    out->life_s = get_u32(at + 4);
-    out->version = get_u64(at + 8);
-    memcpy(out->target.keyring_id, at + 16, ID_SIZE);
-    memcpy(out->target.object_id, at + 32, ID_SIZE);
-    memcpy(out->recovery, at + 48, ID_SIZE);
-    if (at[3] != 0 || count > LIMIT_APPROVERS || out->need > count ||
-        out->life_s > LIMIT_APPROVAL_S ||
-        (count > 0 && (out->need == 0 || out->life_s < LIMIT_APPROVAL_LEAST_S)) ||
+    out->target.operation = read_u8(&in);
+    out->need = read_u8(&in);
+    const unsigned count = read_u8(&in);
+    const size_t name_size = read_u8(&in);
+    out->life_s = read_u32(&in);
+    out->version = read_u64(&in);
+    read_bytes(&in, out->target.keyring_id, ID_SIZE);
+    read_bytes(&in, out->target.object_id, ID_SIZE);
+    read_bytes(&in, out->recovery, ID_SIZE);
+    if (in.bad || count > LIMIT_APPROVERS || out->need > count || out->life_s > LIMIT_APPROVAL_S ||
+        (count > 0 && (out->need == 0 || out->life_s < LIMIT_APPROVAL_MIN_S)) ||
         !target_valid(&out->target)) {
         return ERR_MALFORMED;
     }
-    *list = bytes_of(at + RULE_HEAD, list->size - RULE_HEAD);
     while (out->count < count) {
-        TRY(decode_approver(list, out));
+        TRY(decode_approver(&in, out));
     }
+    read_bytes(&in, out->key_name, name_size);
+    if (in.bad || strlen(out->key_name) != name_size ||
+        (name_size > 0 && !approval_id_is_set(out->target.object_id))) {
+        return ERR_MALFORMED;
+    }
+    *list = bytes_of(in.at, in.left);
     return ERR_OK;
 }
 
-/* 0 if the rule does not cover the target; higher for a more specific rule. */
-static unsigned rank(const struct approval_target *rule, const struct approval_target *t)
+/* -- matching -- */
+
+enum match { MATCH_NONE, MATCH_CLUSTER, MATCH_KEYRING, MATCH_OBJECT, MATCH_NAME, MATCH_VERSION };
+
+static enum match match(const struct approval_rule *rule, const struct approval_target *t)
 {
-    const bool keyring = approval_names(rule->keyring_id), object = approval_names(rule->object_id);
-    if (rule->operation != t->operation || (keyring && !same_id(rule->keyring_id, t->keyring_id)) ||
-        (object && !same_id(rule->object_id, t->object_id))) {
-        return 0;
+    const uint8_t *id = rule->target.object_id;
+    const bool keyring = approval_id_is_set(rule->target.keyring_id),
+               named = rule->key_name[0] != '\0';
+    if (rule->target.operation != t->operation ||
+        (keyring && !id_equal(rule->target.keyring_id, t->keyring_id))) {
+        return MATCH_NONE;
     }
-    return 1u + (keyring ? 1u : 0u) + (object ? 1u : 0u);
+    if (!approval_id_is_set(id)) {
+        return keyring ? MATCH_KEYRING : MATCH_CLUSTER;
+    }
+    if (named && id_equal(id, t->aliases.name)) {
+        return MATCH_NAME;
+    }
+    if (named && id_equal(id, t->aliases.version)) {
+        return MATCH_VERSION;
+    }
+    return id_equal(id, t->object_id) || id_equal(id, t->aliases.inherited) ? MATCH_OBJECT
+                                                                            : MATCH_NONE;
 }
 
 enum err approval_rule_find(struct bytes list,
                             const struct approval_target *target,
                             struct approval_rule *out)
 {
-    unsigned best = 0;
+    enum match best = MATCH_NONE;
     while (list.size > 0) {
         struct approval_rule rule;
         TRY(approval_rule_next(&list, &rule));
-        if (rank(&rule.target, target) > best) {
-            best = rank(&rule.target, target);
+        const enum match m = match(&rule, target);
+        if (m > best && best != MATCH_OBJECT) {
+            best = m;
             *out = rule;
         }
     }
-    return best > 0 ? ERR_OK : ERR_NOTFOUND;
+    return best != MATCH_NONE ? ERR_OK : ERR_NOTFOUND;
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
+#include "base/wipe.h"
 #include "proto/envelope_purpose.h"
 
 #define L_LABEL "ringkeep/1/login-key"
@@ -23,18 +24,7 @@
 
 _Static_assert(CRYPT_NONCE + REPLY_PLAIN + CRYPT_TAG == ENVELOPE_LOGIN_REPLY, "login reply");
 
-static void wipe_key(uint8_t (*key)[32])
-{
-    bytes_wipe(*key, sizeof(*key));
-}
-#define KEY_SCOPED(name) __attribute__((cleanup(wipe_key))) uint8_t name[32]
-
-static bool same_pub(const uint8_t a[32], const uint8_t b[32])
-{
-    return bytes_equal(bytes_of(a, 32), bytes_of(b, 32));
-}
-
-/* Order of two ids, byte by byte. */
+/* Compares two ids byte by byte, like memcmp. */
 static int id_order(const uint8_t a[ID_SIZE], const uint8_t b[ID_SIZE])
 {
     for (size_t i = 0; i < ID_SIZE; i++) {
@@ -45,7 +35,7 @@ static int id_order(const uint8_t a[ID_SIZE], const uint8_t b[ID_SIZE])
     return 0;
 }
 
-/* ---- L ---- */
+/* -- Login key statement (L) -- */
 
 static void signed_text(const uint8_t *body,
                         const uint8_t cluster_id[ID_SIZE],
@@ -64,13 +54,14 @@ enum err envelope_login_key_sign(const uint8_t lk_pub[32],
                                  const uint8_t id_private[32],
                                  uint8_t out[ENVELOPE_LOGIN_KEY])
 {
-    uint8_t said[L_SIGNED];
+    uint8_t signed_bytes[L_SIGNED];
     memcpy(out, lk_pub, 32);
     put_u64(out + 32, lk_version);
     put_u64(out + 40, time);
     memcpy(out + AT_MEMBER, member_id, ID_SIZE);
-    signed_text(out, cluster_id, said);
-    return ed25519_sign(id_private, bytes_of(said, sizeof(said)), out + AT_SIGNATURE);
+    signed_text(out, cluster_id, signed_bytes);
+    return ed25519_sign(id_private, bytes_of(signed_bytes, sizeof(signed_bytes)),
+                        out + AT_SIGNATURE);
 }
 
 enum err envelope_login_key_parse(struct bytes l, struct envelope_login_key *out)
@@ -90,15 +81,16 @@ enum err envelope_login_key_verify(struct bytes l,
                                    const uint8_t cluster_id[ID_SIZE],
                                    const uint8_t id_pub[32])
 {
-    uint8_t said[L_SIGNED];
+    uint8_t signed_bytes[L_SIGNED];
     if (l.size != ENVELOPE_LOGIN_KEY) {
         return ERR_MALFORMED;
     }
-    signed_text(l.data, cluster_id, said);
-    return ed25519_verify(id_pub, bytes_of(said, sizeof(said)), l.data + AT_SIGNATURE);
+    signed_text(l.data, cluster_id, signed_bytes);
+    return ed25519_verify(id_pub, bytes_of(signed_bytes, sizeof(signed_bytes)),
+                          l.data + AT_SIGNATURE);
 }
 
-/* ---- I ---- */
+/* -- Identity list (I) -- */
 
 size_t envelope_identities_encode(const struct envelope_identities *i,
                                   uint8_t out[ENVELOPE_IDENTITIES_MAX])
@@ -142,7 +134,7 @@ const struct envelope_identity *envelope_identities_find(const struct envelope_i
                                                          const uint8_t member_id[ID_SIZE])
 {
     for (unsigned n = 0; n < i->count; n++) {
-        if (id_order(i->row[n].member_id, member_id) == 0) {
+        if (id_equal(i->row[n].member_id, member_id)) {
             return &i->row[n];
         }
     }
@@ -154,13 +146,13 @@ static bool same_identities(const struct envelope_identities *a,
 {
     bool same = a->membership_version == b->membership_version && a->count == b->count;
     for (unsigned n = 0; same && n < a->count; n++) {
-        same = id_order(a->row[n].member_id, b->row[n].member_id) == 0 &&
-               same_pub(a->row[n].id_pub, b->row[n].id_pub);
+        same = id_equal(a->row[n].member_id, b->row[n].member_id) &&
+               memory_equal(a->row[n].id_pub, b->row[n].id_pub, 32);
     }
     return same;
 }
 
-/* label || cluster_id || I */
+/* Builds the bytes that an identity list's signature covers: label || cluster_id || list. */
 static struct bytes list_text(struct bytes i,
                               const uint8_t cluster_id[ID_SIZE],
                               uint8_t out[sizeof(I_LABEL) + ID_SIZE + ENVELOPE_IDENTITIES_MAX])
@@ -177,11 +169,11 @@ enum err envelope_identities_sign(struct bytes i,
                                   const uint8_t id_private[32],
                                   uint8_t out[ENVELOPE_IDENTITIES_SIGNATURE])
 {
-    uint8_t said[sizeof(I_LABEL) + ID_SIZE + ENVELOPE_IDENTITIES_MAX];
+    uint8_t signed_bytes[sizeof(I_LABEL) + ID_SIZE + ENVELOPE_IDENTITIES_MAX];
     if (i.size > ENVELOPE_IDENTITIES_MAX) {
         return ERR_MALFORMED;
     }
-    return ed25519_sign(id_private, list_text(i, cluster_id, said), out);
+    return ed25519_sign(id_private, list_text(i, cluster_id, signed_bytes), out);
 }
 
 enum err envelope_identities_signed(const struct envelope_pinned *pinned,
@@ -190,29 +182,29 @@ enum err envelope_identities_signed(const struct envelope_pinned *pinned,
                                     const uint8_t member_id[ID_SIZE],
                                     struct bytes signature)
 {
-    uint8_t said[sizeof(I_LABEL) + ID_SIZE + ENVELOPE_IDENTITIES_MAX];
+    uint8_t signed_bytes[sizeof(I_LABEL) + ID_SIZE + ENVELOPE_IDENTITIES_MAX];
     const struct envelope_identity *known =
         envelope_identities_find(&pinned->identities, member_id);
     if (known == NULL || signature.size != ENVELOPE_IDENTITIES_SIGNATURE ||
         i.size > ENVELOPE_IDENTITIES_MAX) {
         return ERR_REFUSED;
     }
-    return ed25519_verify(known->id_pub, list_text(i, cluster_id, said), signature.data);
+    return ed25519_verify(known->id_pub, list_text(i, cluster_id, signed_bytes), signature.data);
 }
 
 bool envelope_is_recovery(const uint8_t id[ID_SIZE])
 {
-    static const uint8_t named[8] = { 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe };
-    return bytes_equal(bytes_of(id, sizeof(named)), bytes_of(named, sizeof(named)));
+    static const uint8_t prefix[8] = { 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe, 0xfe };
+    return memory_equal(id, prefix, sizeof(prefix));
 }
 
-bool envelope_wants_two(const struct envelope_pinned *pinned)
+bool envelope_needs_two_signers(const struct envelope_pinned *pinned)
 {
     unsigned members = 0;
     for (unsigned n = 0; n < pinned->identities.count; n++) {
         members += envelope_is_recovery(pinned->identities.row[n].member_id) ? 0 : 1;
     }
-    return members >= TWO_SIGNERS_FROM;
+    return pinned->two_signers || members >= TWO_SIGNERS_FROM;
 }
 
 enum err envelope_successors_take(struct envelope_pinned *pinned,
@@ -241,9 +233,9 @@ enum err envelope_successors_take(struct envelope_pinned *pinned,
     return ERR_OK;
 }
 
-/* ---- The client's rules ---- */
+/* -- The client's rules for accepting a login key -- */
 
-/* I must never have a lower membership version, and must be unchanged at the pinned version. */
+/* Refuses an identity list that is older than the pinned one, or differs at the same version. */
 static enum err check_identities(const struct envelope_identities *pinned,
                                  const struct envelope_identities *i)
 {
@@ -258,18 +250,18 @@ static enum err check_identities(const struct envelope_identities *pinned,
 
 static bool is_pinned_key(const struct envelope_pinned *pinned, const struct envelope_login_key *l)
 {
-    return l->lk_version == pinned->lk_version && same_pub(l->lk_pub, pinned->lk_pub);
+    return l->lk_version == pinned->lk_version && memory_equal(l->lk_pub, pinned->lk_pub, 32);
 }
 
-/* now - 48 h <= time <= now + 300 s */
-static bool times_fit(const struct envelope_login_key *l, uint64_t now)
+/* Whether the statement is at most 48 hours old and at most 300 seconds in the future. */
+static bool is_fresh(const struct envelope_login_key *l, uint64_t now)
 {
     const bool ahead = l->time > now && l->time - now > ENVELOPE_LOGIN_KEY_AHEAD_S;
     const bool old = l->time < now && now - l->time > ENVELOPE_LOGIN_KEY_AGE_S;
     return !ahead && !old;
 }
 
-/* A new login key: its signer is pinned, and I names it with the same ID. */
+/* Checks that a login key is newer and fresh, and that both lists hold the same signer's key. */
 static enum err check_new_key(const struct envelope_pinned *pinned,
                               const struct envelope_identities *i,
                               const struct envelope_login_key *l,
@@ -279,10 +271,10 @@ static enum err check_new_key(const struct envelope_pinned *pinned,
     const struct envelope_identity *known =
         envelope_identities_find(&pinned->identities, l->member_id);
     const struct envelope_identity *named = envelope_identities_find(i, l->member_id);
-    if (l->lk_version <= pinned->lk_version || !times_fit(l, now)) {
+    if (l->lk_version <= pinned->lk_version || !is_fresh(l, now)) {
         return ERR_REFUSED;
     }
-    if (known == NULL || named == NULL || !same_pub(known->id_pub, named->id_pub)) {
+    if (known == NULL || named == NULL || !memory_equal(known->id_pub, named->id_pub, 32)) {
         return ERR_REFUSED;
     }
     *signer = known;
@@ -315,7 +307,7 @@ enum err envelope_accept(const struct envelope_pinned *pinned,
     return ERR_OK;
 }
 
-/* A second statement of the same key, by another pinned signer. */
+/* Checks that a different pinned member has signed a statement for the same login key. */
 static enum err check_second(const struct envelope_pinned *pinned,
                              const uint8_t cluster_id[ID_SIZE],
                              const struct envelope_login_key *first,
@@ -330,8 +322,9 @@ static enum err check_second(const struct envelope_pinned *pinned,
     }
     TRY(envelope_accept(pinned, cluster_id, second, i, true, now, &chosen));
     TRY(envelope_login_key_parse(second, &l));
-    const bool same = l.lk_version == first->lk_version && same_pub(l.lk_pub, first->lk_pub);
-    const bool other_signer = id_order(l.member_id, first->member_id) != 0;
+    const bool same =
+        l.lk_version == first->lk_version && memory_equal(l.lk_pub, first->lk_pub, 32);
+    const bool other_signer = !id_equal(l.member_id, first->member_id);
     return same && other_signer ? ERR_OK : ERR_REFUSED;
 }
 
@@ -349,7 +342,7 @@ enum err envelope_accept_two(const struct envelope_pinned *pinned,
     TRY(envelope_accept(pinned, cluster_id, first, i, login, now, &chosen));
     TRY(envelope_login_key_parse(first, &l));
     const bool new_key = !is_pinned_key(pinned, &l);
-    if (new_key && envelope_wants_two(pinned)) {
+    if (new_key && envelope_needs_two_signers(pinned)) {
         TRY(check_second(pinned, cluster_id, &l, second, i, now));
     }
     *out = chosen;
@@ -411,7 +404,7 @@ enum err envelope_login_reply_open(struct bytes reply,
                                    struct envelope_pinned *out)
 {
     KEY_SCOPED(k);
-    struct envelope_pinned pin;
+    struct envelope_pinned pin = { 0 };
     uint8_t aad[REPLY_AAD];
     uint8_t plain[REPLY_PLAIN];
     uint8_t hash[32];
@@ -426,11 +419,11 @@ enum err envelope_login_reply_open(struct bytes reply,
     memcpy(pin.lk_pub, plain, 32);
     pin.lk_version = get_u64(plain + 32);
     digest_sha256(&i, 1, hash);
-    if (pin.lk_version != used->lk_version || !same_pub(pin.lk_pub, used->lk_pub)) {
+    if (pin.lk_version != used->lk_version || !memory_equal(pin.lk_pub, used->lk_pub, 32)) {
         return ERR_REFUSED;
     }
     if (get_u64(plain + ENVELOPE_LOGIN_KEY) != pin.identities.membership_version ||
-        !same_pub(plain + ENVELOPE_LOGIN_KEY + 8, hash)) {
+        !memory_equal(plain + ENVELOPE_LOGIN_KEY + 8, hash, 32)) {
         return ERR_REFUSED;
     }
     *out = pin;

@@ -71,22 +71,6 @@ static void write_head(uint8_t *at, unsigned type, uint64_t request, size_t payl
     put_u64(at + 8, request);
 }
 
-enum err frame_append(
-    struct buf *out, unsigned type, uint64_t request, struct bytes payload, size_t limit)
-{
-    if (payload.size + FRAME_HEAD > limit) {
-        return ERR_TOO_LARGE;
-    }
-    uint8_t *at = NULL;
-    TRY(buf_reserve(out, FRAME_HEAD + payload.size, SIZE_MAX, &at));
-    write_head(at, type, request, payload.size);
-    if (payload.size > 0) {
-        memcpy(at + FRAME_HEAD, payload.data, payload.size);
-    }
-    out->size += FRAME_HEAD + payload.size;
-    return ERR_OK;
-}
-
 /* -- packing ---------------------------------------------------------------- */
 
 enum err message_append(
@@ -121,18 +105,18 @@ enum err message_pack(struct buf *out, const void *message, size_t limit)
 
 /* -- unpacking -------------------------------------------------------------- */
 
-/* The arena holds a message's structs and a copy of its bytes. Most messages are a few byte fields.
- * One with many tiny submessages needs a small multiple of its payload, which later attempts
- * provide. */
+/* Arena sizes to try, as multiples of the payload size. The arena holds a message's structs and a
+ * copy of its bytes, so the first usually suffices. A message with many tiny submessages needs a
+ * larger one. */
 static const size_t arena_factors[] = { 1, 3, 24 };
 #define ARENA_SPARE 1536u
 #define ARENA_ALIGN 16u
 
-/* Stored at the start of its own memory. */
+/* A bump allocator. This header is stored at the start of the memory that it manages. */
 struct message_arena {
     struct secret memory;
     size_t used;
-    bool full; /* something did not fit */
+    bool full; /* an allocation has failed for lack of space */
 };
 
 static void *arena_alloc(void *data, size_t size)
@@ -150,10 +134,10 @@ static void *arena_alloc(void *data, size_t size)
 static void arena_free(void *data, void *pointer)
 {
     (void)data;
-    (void)pointer; /* all at once, in message_drop */
+    (void)pointer; /* message_drop frees the entire arena */
 }
 
-/* How many values a field holds; 0: it is not set. */
+/* Returns the number of values that a field holds, which is 0 if it is not set. */
 static size_t count_values(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
 {
     const uint8_t *at = (const uint8_t *)message + field->offset;
@@ -180,7 +164,7 @@ static size_t count_values(const ProtobufCMessage *message, const ProtobufCField
     return set != 0 ? 1 : 0;
 }
 
-/* The message at place i of a field that holds messages. */
+/* Returns submessage i of a field of message type. */
 static const ProtobufCMessage *sub_at(const ProtobufCMessage *message,
                                       const ProtobufCFieldDescriptor *field,
                                       size_t i)
@@ -188,7 +172,7 @@ static const ProtobufCMessage *sub_at(const ProtobufCMessage *message,
     const ProtobufCMessage *sub = NULL;
     const uint8_t *at = (const uint8_t *)message + field->offset;
     if (field->label == PROTOBUF_C_LABEL_REPEATED) {
-        const uint8_t *list = NULL; /* of pointers */
+        const uint8_t *list = NULL; /* an array of pointers to messages */
         memcpy(&list, at, sizeof(list));
         at = list + i * sizeof(sub);
     }
@@ -228,19 +212,19 @@ unsigned message_top_field(const void *message)
 
 static enum err unpack_into(const void *descriptor,
                             struct bytes payload,
-                            bool hears,
-                            size_t room,
+                            bool allow_unknown,
+                            size_t capacity,
                             struct message_arena **arena,
                             void **out)
 {
     struct secret memory = { 0 };
-    TRY(secret_alloc(&memory, room));
+    TRY(secret_alloc(&memory, capacity));
     struct message_arena *a = (void *)memory.data;
     *a = (struct message_arena){ .memory = memory, .used = sizeof(*a) };
     ProtobufCAllocator allocator = { arena_alloc, arena_free, a };
     ProtobufCMessage *message =
         protobuf_c_message_unpack(descriptor, &allocator, payload.size, payload.data);
-    if (message != NULL && (hears || !has_unknown(message))) {
+    if (message != NULL && (allow_unknown || !has_unknown(message))) {
         *arena = a;
         *out = message;
         return ERR_OK;
@@ -252,15 +236,15 @@ static enum err unpack_into(const void *descriptor,
 
 static enum err unpack(const void *descriptor,
                        struct bytes payload,
-                       bool hears,
+                       bool allow_unknown,
                        struct message_arena **arena,
                        void **out)
 {
     enum err e = ERR_NOMEM;
     for (size_t i = 0; e == ERR_NOMEM && i < sizeof(arena_factors) / sizeof(arena_factors[0]);
          i++) {
-        const size_t room = payload.size * arena_factors[i] + ARENA_SPARE;
-        e = unpack_into(descriptor, payload, hears, room, arena, out);
+        const size_t capacity = payload.size * arena_factors[i] + ARENA_SPARE;
+        e = unpack_into(descriptor, payload, allow_unknown, capacity, arena, out);
     }
     /* A message that does not fit the largest arena cannot be valid. */
     return e == ERR_NOMEM ? ERR_MALFORMED : e;
@@ -274,10 +258,10 @@ enum err message_unpack(const void *descriptor,
     return unpack(descriptor, payload, false, arena, out);
 }
 
-enum err message_hear(const void *descriptor,
-                      struct bytes payload,
-                      struct message_arena **arena,
-                      void **out)
+enum err message_unpack_lenient(const void *descriptor,
+                                struct bytes payload,
+                                struct message_arena **arena,
+                                void **out)
 {
     return unpack(descriptor, payload, true, arena, out);
 }

@@ -7,13 +7,14 @@
 
 #include "base/bytes.h"
 
-#define FRAME_HEAD 16u /* with the length */
+#define FRAME_HEAD 16u /* header size, including the length field */
 #define FRAME_REPLY 0x8000u
 #define PROTOCOL_MAJOR 1u
 /* The minor version in a hello says what the sender accepts.
- *   From a member:  1 Find.changes_after; 2 Encapsulate, Decapsulate; 3 the filters of Find
+ *   From a member:  1 Find.changes_after; 2 Encapsulate, Decapsulate; 3 the filters of Find;
+ *                   5 Guards, ApprovalGrant, Transfer.choices and previews
  *   From a client:  2 ERR_ALGORITHM, ERR_ABILITY */
-#define PROTOCOL_MINOR 4u
+#define PROTOCOL_MINOR 5u
 
 enum frame_type {
 #define FRAME(number, name, message) FRAME_##name = (number),
@@ -31,10 +32,7 @@ struct frame {
  * exceeds `limit`; ERR_MALFORMED if it is shorter than a header or has flags set. Close the
  * connection on either error. */
 enum err frame_parse(struct bytes input, size_t limit, struct frame *out, size_t *used) MUST_USE;
-/* Appends a frame with this payload. */
-enum err frame_append(
-    struct buf *out, unsigned type, uint64_t request, struct bytes payload, size_t limit) MUST_USE;
-const char *frame_name(unsigned type); /* for logs; "unknown" */
+const char *frame_name(unsigned type); /* for logs; "unknown" if there is no such type */
 
 /* Wrappers around protobuf-c. message_append appends a framed message. Unpacking uses an arena that
  * message_drop wipes and frees, so client data never lingers on the heap. `descriptor` is, for
@@ -53,14 +51,14 @@ enum err message_unpack(const void *descriptor,
                         void **out) MUST_USE;
 /* Unpacks an informational message: a hello, reply or status. Unknown fields are ignored, so that a
  * newer release can add some. */
-enum err message_hear(const void *descriptor,
-                      struct bytes payload,
-                      struct message_arena **arena,
-                      void **out) MUST_USE;
-void message_drop(struct message_arena **arena); /* wipes; NULL is fine */
+enum err message_unpack_lenient(const void *descriptor,
+                                struct bytes payload,
+                                struct message_arena **arena,
+                                void **out) MUST_USE;
+void message_drop(struct message_arena **arena); /* wipes and frees; *arena may be NULL */
 /* Returns the highest field number that is set in the message or in a nested one. */
 unsigned message_top_field(const void *message);
 #define MESSAGE_SCOPED                                                                             \
-    __attribute__((cleanup(message_drop))) struct message_arena /* *name = NULL */
+    __attribute__((cleanup(message_drop))) struct message_arena /* initialize to NULL */
 
 #endif

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "admin.pb-c.h"
+#include "proto/service.h"
 
 #define COUNT(table) (sizeof(table) / sizeof((table)[0]))
 
@@ -24,7 +25,7 @@ static const struct {
     { "backup_schedule", "on", "the backup schedule does not work", false, true },
 };
 
-/* The field `state` of the member that replied, unless it is "authorized". */
+/* The problem for each `state` of the member that replied, other than "authorized". */
 static const struct {
     const char *state, *problem;
     bool not_set_up;
@@ -39,8 +40,8 @@ static const struct {
     { "sealed", "this member is sealed", false },
 };
 
-/* Fields of a member's row, likewise. `value`, if not NULL, is the start of one bad value. Only the
- * first match counts, because nothing else is known of a member that does not answer. */
+/* Problems in a member's row. A field matches if it is not `ok` and starts with `value`, if given.
+ * Only the first match counts, since an unreachable member's other fields are unknown. */
 static const struct {
     const char *field, *ok, *value, *problem;
 } each[] = {
@@ -54,6 +55,8 @@ static const struct {
     { "copy", "sound", "in doubt", "may have diverged: no majority agrees on the data" },
     { "copy", "sound", NULL, "has diverged from the majority" },
     { "votes", "yes", "no: quarantine", "is in quarantine after a disk rollback" },
+    { "audit_blocks", "nothing", "changes", "refuses changes: its audit log is full" },
+    { "audit_blocks", "nothing", NULL, "refuses key use and changes: its audit log is full" },
 };
 
 static const char *text_of(Ringkeep__AdminField *const *fields, size_t count, const char *name)
@@ -93,7 +96,7 @@ static bool is_bad(const char *value, const char *ok)
 
 /* -- problems ------------------------------------------------------------------------------ */
 
-/* NULL if the member is unsealed. */
+/* Describes the problem with the replying member's state, or returns NULL if it is unsealed. */
 static const char *state_problem(const Ringkeep__AdminReply *reply, bool *not_set_up)
 {
     const char *state = status_text(reply, "state");
@@ -107,7 +110,17 @@ static const char *state_problem(const Ringkeep__AdminReply *reply, bool *not_se
     return is_bad(state, "authorized") ? "this member does not serve" : NULL;
 }
 
-static const char *row_problem(const Ringkeep__AdminRow *row)
+/* Whether the fields about the member that replied show that it serves nobody. */
+static bool is_stopped(const Ringkeep__AdminReply *reply)
+{
+    bool stopped = is_bad(status_text(reply, "state"), "authorized");
+    for (size_t i = 0; i < COUNT(own); i++) {
+        stopped |= own[i].stops_service && is_bad(status_text(reply, own[i].field), own[i].ok);
+    }
+    return stopped;
+}
+
+static const char *row_problem(const Ringkeep__AdminReply *reply, const Ringkeep__AdminRow *row)
 {
     for (size_t i = 0; i < COUNT(each); i++) {
         if (is_bad(status_row_text(row, each[i].field), each[i].ok) &&
@@ -115,7 +128,9 @@ static const char *row_problem(const Ringkeep__AdminRow *row)
             return each[i].problem;
         }
     }
-    return NULL;
+    const char *service = status_row_text(row, "service");
+    const bool reported = status_is_self(reply, row) && is_stopped(reply);
+    return is_bad(service, "ok") && !reported ? service : NULL;
 }
 
 static unsigned report(
@@ -144,7 +159,7 @@ unsigned status_problems(void *arg, const Ringkeep__AdminReply *reply, status_pr
     }
     for (size_t i = 0; i < reply->n_rows; i++) {
         const Ringkeep__AdminRow *row = reply->rows[i];
-        const char *problem = row_problem(row);
+        const char *problem = row_problem(reply, row);
         char line[STATUS_LINE];
         const bool reported = state != NULL && status_is_self(reply, row) &&
                               !status_row_is(row, "state", "authorized");
@@ -166,22 +181,22 @@ unsigned status_problems(void *arg, const Ringkeep__AdminReply *reply, status_pr
 
 /* -- the verdict --------------------------------------------------------------------------- */
 
+static bool is_unsealed(const Ringkeep__AdminRow *row)
+{
+    return status_row_is(row, "alive", "yes") && status_row_is(row, "state", "authorized");
+}
+
 bool status_serves(const Ringkeep__AdminReply *reply, const Ringkeep__AdminRow *row)
 {
-    bool serves = status_row_is(row, "alive", "yes") && status_row_is(row, "state", "authorized");
-    if (status_is_self(reply, row)) {
-        serves = serves && !is_bad(status_text(reply, "state"), "authorized");
-        for (size_t i = 0; i < COUNT(own); i++) {
-            serves = serves &&
-                     !(own[i].stops_service && is_bad(status_text(reply, own[i].field), own[i].ok));
-        }
-    }
-    return serves;
+    return is_unsealed(row) && !status_row_is(row, "audit_blocks", "key use") &&
+           !status_row_is(row, "service", SERVICE_STOPPED) &&
+           !(status_is_self(reply, row) && is_stopped(reply));
 }
 
 struct quorum {
     unsigned serving, voters;
-    unsigned working; /* voters that can acknowledge a write */
+    unsigned working;               /* voters that can acknowledge a write */
+    unsigned audit_full, accepting; /* unsealed members that refuse or accept changes */
     bool diverged;
 };
 
@@ -196,13 +211,18 @@ static struct quorum count_members(const Ringkeep__AdminReply *reply)
                            !status_row_is(row, "disk", "full");
         q.serving += status_serves(reply, row) ? 1 : 0;
         q.voters += voter ? 1 : 0;
+        if (is_unsealed(row)) {
+            const bool full = is_bad(status_row_text(row, "audit_blocks"), "nothing");
+            q.audit_full += full ? 1 : 0;
+            q.accepting += full ? 0 : 1;
+        }
         q.working += voter && works ? 1 : 0;
         q.diverged = q.diverged || status_row_is(row, "copy", "in doubt");
     }
     return q;
 }
 
-/* What the number of working voters means for writes. Returns whether writes are possible. */
+/* Describes the cluster's ability to write, and returns whether writes are possible. */
 static bool describe_writes(const struct quorum *q, bool healthy, char *out, size_t size)
 {
     const unsigned needed = q->voters / 2 + 1;
@@ -210,6 +230,10 @@ static bool describe_writes(const struct quorum *q, bool healthy, char *out, siz
         (void)snprintf(out, size, "%s",
                        q->diverged ? "data diverged, writes wait"
                                    : "no quorum, writes and logins wait");
+        return false;
+    }
+    if (q->audit_full > 0 && q->accepting == 0) {
+        (void)snprintf(out, size, "the audit log is full, changes are refused");
         return false;
     }
     const unsigned spare = q->working - needed;
@@ -228,7 +252,7 @@ const char *status_verdict(const Ringkeep__AdminReply *reply, char out[STATUS_LI
     const char *state = state_problem(reply, &not_set_up), *label = status_text(reply, "label");
     const char *name = label[0] != '\0' ? label : status_text(reply, "name");
     const bool healthy = status_problems(NULL, reply, NULL) == 0;
-    /* A removed member's table is out of date. */
+    /* Report only this member if it has no member list, or was removed and has a stale one. */
     if (state != NULL &&
         (reply->n_rows == 0 || strcmp(status_text(reply, "state"), "removed") == 0)) {
         const char *level = not_set_up ? "NOT SET UP" : "UNAVAILABLE";

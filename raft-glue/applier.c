@@ -26,13 +26,13 @@ struct item {
 
 struct job {
     struct applier *applier;
-    struct item *items; /* NULL once the loop has them back */
+    struct item *items; /* NULL once the loop has reported their outcomes */
     size_t bytes;
-    uint64_t marker; /* everything up to here is in the store once this is done */
+    uint64_t marker; /* the applied index after this job */
     bool commit;
     bool backlog;   /* more commands wait, so fewer commits help to catch up */
     unsigned dirty; /* commands in the open transaction afterwards */
-    uint64_t stuck; /* not applied: the command that hit a damaged row, now or earlier */
+    uint64_t stuck; /* index of a command that hit a damaged row, now or earlier; else 0 */
 };
 
 struct applier {
@@ -41,20 +41,20 @@ struct applier {
     /* Loop thread. */
     uv_timer_t timer;
     struct item *first, **end;
-    unsigned count; /* in the list */
-    size_t bytes;   /* in the list and in a job */
+    unsigned count; /* queued items */
+    size_t bytes;   /* size of the queued items and of those in a job */
     uint64_t added, marker, posted, applied, visible;
     uint64_t wanted;
     uint64_t awaited; /* the last command whose outcome a proposer needs */
-    unsigned dirty;   /* as of the last job */
-    bool due;         /* the group commit's time is up */
-    bool longer;      /* the deadline was extended because of heavy load */
+    unsigned dirty;   /* uncommitted commands after the last job */
+    bool due;         /* the group commit timer has expired */
+    bool extended;    /* the deadline was extended because of heavy load */
     bool flush;       /* the next job commits */
     bool running, kicking, stopped;
     bool held;            /* until an adoption, or permanently if a row is damaged */
-    struct job job, last; /* the running one; the one of applier_stop */
+    struct job job, last; /* the running job, and the final one of applier_stop */
     struct adoption {
-        struct store_staged *staged; /* waits for its turn; NULL: none */
+        struct store_staged *staged; /* the state that awaits adoption, or NULL */
         uint64_t index;
         enum err error;
         void (*cb)(void *arg, enum err e);
@@ -63,7 +63,7 @@ struct applier {
 
     struct visit {
         struct applier *applier;
-        applier_visit_cb work; /* NULL: none in progress */
+        applier_visit_cb work; /* NULL if no visit is in progress */
         void (*done)(void *arg);
         void *arg;
     } visit;
@@ -72,7 +72,7 @@ struct applier {
     struct store_txn *txn;
     unsigned txn_count;
     size_t txn_size;
-    uint64_t stuck; /* the command that met a damaged row; 0: none */
+    uint64_t stuck; /* index of the command that hit a damaged row, or 0 */
 };
 
 /* -- executor's thread ------------------------------------------------------------ */
@@ -86,21 +86,21 @@ static _Noreturn void die(struct applier *a, const char *what, uint64_t index, e
     abort();
 }
 
-static void drop_open(struct applier *a)
+static void abort_txn(struct applier *a)
 {
     store_abort(&a->txn);
     a->txn_count = 0;
     a->txn_size = 0;
 }
 
-/* A restart would fail the same way. The owner must find out whether this state is at fault and can
- * be replaced, which depends on whether the other members applied the command. */
-static void get_stuck(struct applier *a, const struct item *i)
+/* Stops applying after a command hits a damaged row. It does not exit, since a restart would fail
+ * again. The owner replaces this state if the other members could apply the command. */
+static void stop_on_damage(struct applier *a, const struct item *i)
 {
     log_error("applier: %s at index %llu read a damaged row: this member applies no more entries "
               "until it restarts or fetches another member's state",
               apply_command_name(bytes_of(i->command, i->size)), (unsigned long long)i->index);
-    drop_open(a); /* half of the command may be in it */
+    abort_txn(a); /* the transaction may hold part of the command */
     a->stuck = i->index;
 }
 
@@ -114,7 +114,7 @@ static void apply_item(struct applier *a, struct item *i)
     const struct bytes command = bytes_of(i->command, i->size);
     e = apply_command(a->txn, i->index, command, &i->outcome, &skipped);
     if (e == ERR_CORRUPT) {
-        get_stuck(a, i);
+        stop_on_damage(a, i);
         return;
     }
     if (e != ERR_OK) {
@@ -184,15 +184,15 @@ static void run_visit(void *arg)
 
 static void run_abandon(void *arg)
 {
-    drop_open(arg);
+    abort_txn(arg);
 }
 
 /* -- loop thread -------------------------------------------------------------------- */
 
-/* An adopted state may be ahead of the log that goes on being applied. */
-static void raise_to(uint64_t *index, uint64_t at_least)
+/* Never lowers the index, since an adopted state may be ahead of the entries being applied. */
+static void raise_to(uint64_t *index, uint64_t min)
 {
-    *index = *index < at_least ? at_least : *index;
+    *index = *index < min ? min : *index;
 }
 
 static void become_visible(struct applier *a, uint64_t index)
@@ -214,7 +214,7 @@ static void drop_items(struct item *i)
 
 /* The commands since the last commit are gone from both the store and the queue, so continuing
  * would leave a gap. */
-static void hold_for_good(struct applier *a, struct job *j)
+static void hold_permanently(struct applier *a, struct job *j)
 {
     const bool first = !a->held;
     drop_items(j->items);
@@ -252,8 +252,8 @@ static void on_applied(void *arg)
 static void on_time(uv_timer_t *timer)
 {
     struct applier *a = timer->data;
-    if (a->dirty >= LIMIT_GROUP_COMMIT_MANY && !a->longer) {
-        a->longer = true;
+    if (a->dirty >= LIMIT_GROUP_COMMIT_MANY && !a->extended) {
+        a->extended = true;
         (void)uv_timer_start(timer, on_time,
                              a->awaited == a->added ? LIMIT_GROUP_COMMIT_LEADER_MS
                                                     : LIMIT_GROUP_COMMIT_FOLLOWER_MS,
@@ -275,13 +275,13 @@ static void on_done(void *arg)
         a->running = false;
     }
     if (j->stuck != 0) {
-        hold_for_good(a, j);
+        hold_permanently(a, j);
         return;
     }
     raise_to(&a->applied, j->marker);
     a->dirty = j->dirty;
     if (a->dirty == 0) {
-        a->due = a->longer = a->flush = false;
+        a->due = a->extended = a->flush = false;
         (void)uv_timer_stop(&a->timer);
     } else if (!uv_is_active((uv_handle_t *)&a->timer)) {
         (void)uv_timer_start(&a->timer, on_time, LIMIT_GROUP_COMMIT_MS, 0);
@@ -299,7 +299,7 @@ static void on_adopted(void *arg)
     a->running = false;
     a->adoption = (struct adoption){ 0 };
     a->dirty = 0;
-    a->due = a->longer = a->flush = false;
+    a->due = a->extended = a->flush = false;
     (void)uv_timer_stop(&a->timer);
     if (done.error == ERR_OK) {
         a->held = false;
@@ -308,7 +308,7 @@ static void on_adopted(void *arg)
         raise_to(&a->posted, done.index);
         raise_to(&a->applied, done.index);
     }
-    become_visible(a, a->posted); /* what was open is committed, also where the state was refused */
+    become_visible(a, a->posted); /* run_adoption committed, even if it refused the state */
     done.cb(done.arg, done.error);
     applier_kick(a);
 }
@@ -340,8 +340,8 @@ static void fill(struct applier *a, struct job *j, size_t limit)
     j->commit = a->due || a->flush || (a->wanted != 0 && a->wanted <= j->marker);
 }
 
-/* The executor's queue is full: what was taken goes back to the front. */
-static void put_back(struct applier *a, struct job *j)
+/* Returns a job's items to the front of the queue, after the executor refused the job. */
+static void requeue(struct applier *a, struct job *j)
 {
     if (j->items == NULL) {
         return;
@@ -365,10 +365,10 @@ static bool is_due(const struct applier *a)
     const bool reader = a->wanted != 0 && a->wanted <= a->marker && a->dirty > 0;
     const bool late = (a->due || a->flush) && a->dirty > 0;
     /* Under load, commands that nobody waits for share a job. The commit timer is running. */
-    const bool gathers = a->dirty >= LIMIT_GROUP_COMMIT_MANY && a->awaited <= a->posted &&
-                         a->bytes < LIMIT_APPLY_JOB / 2;
+    const bool batching = a->dirty >= LIMIT_GROUP_COMMIT_MANY && a->awaited <= a->posted &&
+                          a->bytes < LIMIT_APPLY_JOB / 2;
     const bool work = a->count > 0 || a->marker > a->posted;
-    return !a->held && ((work && !gathers) || late || reader);
+    return !a->held && ((work && !batching) || late || reader);
 }
 
 /* Returns false if the executor's queue is full; the caller retries later. */
@@ -386,7 +386,7 @@ static bool begin_adoption(struct applier *a)
 void applier_kick(struct applier *a)
 {
     if (a->kicking) {
-        return; /* an executor that runs jobs in the caller */
+        return; /* reentered from an executor that runs jobs inline */
     }
     a->kicking = true;
     while (!a->running && !a->stopped && a->adoption.staged != NULL && begin_adoption(a)) {
@@ -397,7 +397,7 @@ void applier_kick(struct applier *a)
         a->running = true;
         if (executor_post(a->options.executor, run, on_done, &a->job) != ERR_OK) {
             a->running = false;
-            put_back(a, &a->job);
+            requeue(a, &a->job);
             (void)uv_timer_start(&a->timer, on_time, LIMIT_GROUP_COMMIT_MS, 0);
             break;
         }
@@ -431,7 +431,7 @@ enum err applier_open(const struct applier_options *options, struct applier **ou
 enum err applier_add(struct applier *a, uint64_t index, struct bytes command, bool mine)
 {
     if (a->stopped || index <= a->added) {
-        return ERR_OK; /* once more: after a restart, a copy, or for a snapshot */
+        return ERR_OK; /* entries repeat after a restart or a transfer, or for a snapshot */
     }
     struct item *i = malloc(sizeof(*i) + command.size);
     if (i == NULL) {
@@ -527,7 +527,7 @@ enum err applier_visit(struct applier *a, applier_visit_cb work, void (*done)(vo
     a->visit = (struct visit){ a, work, done, arg };
     const enum err e = executor_post(a->options.executor, run_visit, on_visited, &a->visit);
     if (e != ERR_OK) {
-        a->visit.work = NULL; /* else it is the executor's until on_visited */
+        a->visit.work = NULL; /* on success, the executor owns it until on_visited */
     }
     return e;
 }

@@ -18,7 +18,7 @@ struct change {
     int status;
     enum change_kind kind;
     raft_id id;
-    int role; /* the final role */
+    int role; /* the Raft role that the server should end up with */
     char address[LIMIT_ADDRESS];
     replica_index_cb cb;
     void *arg;
@@ -30,6 +30,6 @@ enum err change_begin(struct change *c, struct raft *raft) MUST_USE;
 /* Processes libraft's result, if there is one. Returns true if it called c->cb. */
 bool change_step(struct change *c, struct raft *raft);
 /* Whether no change of any kind is in progress. */
-bool change_is_free(const struct change *c, const struct raft *raft);
+bool change_is_idle(const struct change *c, const struct raft *raft);
 
 #endif

@@ -33,25 +33,25 @@ struct replica {
     struct workarounds workarounds; /* holds the raft_io */
     struct raft_fsm fsm;
     struct raft raft;
-    struct applier *applier; /* from replica_start on */
+    struct applier *applier; /* NULL until replica_start */
     struct proposals proposals;
     struct barriers barriers;
     struct reads reads;
-    struct waiters readers; /* of replica_wait_visible */
+    struct waiters readers; /* pending calls of replica_wait_visible */
     struct change change;
     struct handover handover;
     struct snapshots snapshots;
-    uv_timer_t turn;          /* zero delay: submits what this loop iteration queued */
-    uv_timer_t alarm;         /* the readers' next deadline */
+    uv_timer_t submit_timer;  /* zero delay: submits what this loop iteration queued */
+    uv_timer_t reader_timer;  /* the readers' next deadline */
     uint32_t version;         /* lower bound of the cluster version; never decreases */
     uint64_t reported_commit; /* the last commit index for which heartbeats were sent */
     uint64_t rollback_ms;     /* earliest next save of the rollback detection state */
     uint64_t role_term;
     enum replica_role role;
     bool ready;
-    bool full;            /* takes no entries: replica_take_entries */
-    enum err refusal;     /* of proposals: replica_refuse */
-    uint64_t stuck_index; /* replica_status */
+    bool full;            /* refuses entries (replica_take_entries) */
+    enum err refusal;     /* error for all proposals (replica_refuse) */
+    uint64_t stuck_index; /* command that hit a damaged row, or 0 */
     bool started, stopped;
 };
 
@@ -59,9 +59,9 @@ _Noreturn void replica_die(struct replica *r, const char *reason);
 /* Load, save and update the rollback detection state (replica_rollback.c). Called from
  * replica_open, from the libraft workarounds, and after each event, respectively. */
 void replica_load_rollback(struct replica *r);
-void replica_keep_rollback(void *replica);
+void replica_save_rollback(void *replica);
 void replica_step_rollback(struct replica *r);
-/* The raft_fsm of a replica; the applier must be open before the first apply. */
+/* Initializes the replica's raft_fsm. The applier must be open before the first apply. */
 void fsm_init(struct replica *r);
 
 #endif

@@ -14,7 +14,7 @@
 #include "raft-glue/limits.h"
 
 #define ZEROS 65536u
-#define CHUNKS 16u /* per write: log entries queue behind each one */
+#define CHUNKS 16u /* buffers per write; few, because log writes queue behind it */
 
 /* -- preallocation --------------------------------------------------------------------- */
 
@@ -37,7 +37,7 @@ static int fill(int fd, off_t at, off_t end)
     return 0;
 }
 
-/* Uses direct I/O, as the entries will. -EINVAL: not supported on this disk or for this size. */
+/* Zero-fills with direct I/O, as entries are written. Returns -EINVAL if that is unsupported. */
 static int fill_directly(int fd, off_t at, off_t end)
 {
     const int flags = fcntl(fd, F_GETFL);
@@ -92,12 +92,12 @@ unsigned __wrap_byteCrc32(const void *data, size_t size, unsigned sum)
 
 /* -- closing a file -------------------------------------------------------------------- */
 
-static atomic_uint ending;
+static atomic_uint destroy_threads;
 
-static void *end_context(void *context)
+static void *destroy_context(void *context)
 {
     (void)__real_UvOsIoDestroy((aio_context_t)(uintptr_t)context);
-    atomic_fetch_sub(&ending, 1);
+    atomic_fetch_sub(&destroy_threads, 1);
     return NULL;
 }
 
@@ -106,11 +106,11 @@ static void *end_context(void *context)
 int __wrap_UvOsIoDestroy(aio_context_t context)
 {
     pthread_t thread;
-    if (atomic_fetch_add(&ending, 1) < LIMIT_LOG_FILES_ENDING &&
-        thread_start(&thread, end_context, (void *)(uintptr_t)context) == 0) {
+    if (atomic_fetch_add(&destroy_threads, 1) < LIMIT_LOG_FILES_ENDING &&
+        thread_start(&thread, destroy_context, (void *)(uintptr_t)context) == 0) {
         (void)pthread_detach(thread);
         return 0;
     }
-    atomic_fetch_sub(&ending, 1);
+    atomic_fetch_sub(&destroy_threads, 1);
     return __real_UvOsIoDestroy(context);
 }

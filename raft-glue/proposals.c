@@ -9,6 +9,7 @@
 #include "base/mutant.h"
 #include "raft-glue/limits.h"
 #include "raft-glue/workarounds/payload.h"
+#include "raft-glue/workarounds/libraft.h"
 
 struct batch {
     struct raft_apply req;
@@ -58,8 +59,8 @@ enum err proposals_add(struct proposals *p, struct bytes command, replica_outcom
  * arrive while one is in flight are therefore batched behind it, unless it takes too long. */
 bool proposals_ready(const struct proposals *p, uint64_t now_ms)
 {
-    const bool gathers = p->batches > 0 && now_ms < p->appended_ms + LIMIT_RAFT_GATHER_MS;
-    return p->waiting > 0 && p->batches < LIMIT_RAFT_BATCHES && !gathers;
+    const bool batching = p->batches > 0 && now_ms < p->appended_ms + LIMIT_RAFT_GATHER_MS;
+    return p->waiting > 0 && p->batches < LIMIT_RAFT_BATCHES && !batching;
 }
 
 static void on_batch(struct raft_apply *req, int status, void *result)
@@ -71,7 +72,7 @@ static void on_batch(struct raft_apply *req, int status, void *result)
     free(b);
 }
 
-/* How many of those that wait make one batch. */
+/* Returns how many of the waiting proposals fit into the next batch. */
 static unsigned batch_count(struct proposals *p)
 {
     size_t bytes = 0;
@@ -106,7 +107,7 @@ static int submit_batch(struct proposals *p, struct raft *raft)
     const unsigned n = batch_count(p);
     struct batch *b = calloc(1, sizeof(*b));
     if (b == NULL) {
-        return RAFT_NOTLEADER; /* nothing was appended: they fail as not proposed */
+        return RAFT_NOTLEADER; /* makes the caller fail the batch as never proposed */
     }
     for (unsigned i = 0; i < n; i++) {
         struct proposal *q = at(p, p->handed + p->logged + i);
@@ -116,7 +117,7 @@ static int submit_batch(struct proposals *p, struct raft *raft)
     }
     b->req.data = b;
     b->proposals = p;
-    const uint64_t term = raft->current_term;
+    const uint64_t term = libraft_term(raft);
     const int rc = raft_apply(raft, &b->req, bufs, n, on_batch);
     if (rc != 0) {
         free(b);
@@ -126,7 +127,7 @@ static int submit_batch(struct proposals *p, struct raft *raft)
     return 0;
 }
 
-/* From the end, so that one callback sees a ring without the failed ones behind. */
+/* Fails the newest proposal. It is removed first, so that its callback sees a consistent ring. */
 static void fail_last(struct proposals *p)
 {
     const bool waited = p->waiting > 0;
@@ -165,7 +166,7 @@ enum err proposals_submit(struct proposals *p, struct raft *raft, uint64_t now_m
     return ERR_OK;
 }
 
-bool proposals_hand(struct proposals *p, uint64_t index, uint64_t term)
+bool proposals_committed(struct proposals *p, uint64_t index, uint64_t term)
 {
     if (p->logged == 0) {
         return false;
@@ -196,7 +197,7 @@ void proposals_fail(struct proposals *p)
     }
 }
 
-void proposals_lose(struct proposals *p)
+void proposals_fail_all(struct proposals *p)
 {
     for (unsigned left = count(p); left > 0; left--) {
         fail_last(p);

@@ -1,15 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One member's Raft instance: implements the public interface and wires its parts together. Loop
- * thread.
+/* One member's Raft instance: implements replica.h and wires its parts together. Loop thread.
  *
  * libraft's callbacks only record what happened. `step` runs after each event, outside libraft, and
- * delivers the notifications. `turn` runs once at the end of a loop iteration that queued requests,
- * and issues one raft_apply for all proposals and one barrier for all readers. Neither runs while
- * the replica is idle. */
+ * delivers the notifications. on_submit runs once at the end of a loop iteration that queued
+ * requests, and issues one raft_apply for all proposals and one barrier for all readers. Neither
+ * runs while the replica is idle. */
 #include "raft-glue/replica.h"
 
 #include <assert.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,26 +29,26 @@ _Noreturn void replica_die(struct replica *r, const char *reason)
     abort();
 }
 
-/* -- turn ----------------------------------------------------------------------------- */
+/* -- submitting queued requests -- */
 
-static void on_turn(uv_timer_t *timer);
+static void on_submit(uv_timer_t *timer);
 
-static void ask_turn(struct replica *r)
+static void schedule_submit(struct replica *r)
 {
-    if (!uv_is_active((uv_handle_t *)&r->turn)) {
-        (void)uv_timer_start(&r->turn, on_turn, 0, 0);
+    if (!uv_is_active((uv_handle_t *)&r->submit_timer)) {
+        (void)uv_timer_start(&r->submit_timer, on_submit, 0, 0);
     }
 }
 
 static void step(void *arg);
 static enum err check_leader(const struct replica *r);
 
-/* The next round of read indexes. */
+/* Starts the next read index round if readers are waiting, by asking each voter for its term. */
 static void ask_voters(struct replica *r)
 {
     const uint64_t deadline = clock_mono_ms(r->options.clock) + r->options.election_ms;
-    if (r->reads.asking.count == 0 || check_leader(r) != ERR_OK ||
-        !change_is_free(&r->change, &r->raft) || !reads_begin(&r->reads, &r->raft, deadline)) {
+    if (r->reads.queued.count == 0 || check_leader(r) != ERR_OK ||
+        !change_is_idle(&r->change, &r->raft) || !reads_begin(&r->reads, &r->raft, deadline)) {
         return;
     }
     for (unsigned i = 0; i < r->reads.voters; i++) {
@@ -63,21 +61,21 @@ static void ask_voters(struct replica *r)
 static void step_reads(struct replica *r)
 {
     struct reads *reads = &r->reads;
-    if (reads->asking.count + reads->flying.count == 0) {
+    if (reads->queued.count + reads->in_flight.count == 0) {
         return;
     }
     const bool leads = check_leader(r) == ERR_OK;
-    const bool settled = leads && change_is_free(&r->change, &r->raft);
+    const bool settled = leads && change_is_idle(&r->change, &r->raft);
     reads_step(reads, &r->raft, leads, settled, clock_mono_ms(r->options.clock));
-    /* Request a turn only if it can start a round. libuv before 1.45 reruns a 0 ms timer that
+    /* Schedule on_submit only if it can start a round. libuv before 1.45 reruns a 0 ms timer that
      * restarts itself without ever polling for I/O. The end of a membership change is an event,
      * which leads back here. */
-    if (reads->asking.count > 0 && reads->flying.count == 0 && settled) {
-        ask_turn(r);
+    if (reads->queued.count > 0 && reads->in_flight.count == 0 && settled) {
+        schedule_submit(r);
     }
 }
 
-static void on_turn(uv_timer_t *timer)
+static void on_submit(uv_timer_t *timer)
 {
     struct replica *r = timer->data;
     if (r->stopped) {
@@ -92,11 +90,11 @@ static void on_turn(uv_timer_t *timer)
     step(r);
 }
 
-/* -- step ------------------------------------------------------------------------------ */
+/* -- processing after each event -- */
 
 static enum replica_role role_of(const struct raft *raft)
 {
-    switch (raft->state) {
+    switch (libraft_state(raft)) {
         case RAFT_LEADER: return REPLICA_LEADER;
         case RAFT_CANDIDATE: return REPLICA_CANDIDATE;
         case RAFT_FOLLOWER: return REPLICA_FOLLOWER;
@@ -109,15 +107,15 @@ static void follow_role(struct replica *r)
     const enum replica_role role = role_of(&r->raft);
     const bool ready = role == REPLICA_LEADER && r->workarounds.leader_ready;
     const bool lost = r->role == REPLICA_LEADER &&
-                      (role != REPLICA_LEADER || r->role_term != r->raft.current_term);
-    const bool news = role != r->role || (ready && !r->ready);
+                      (role != REPLICA_LEADER || r->role_term != libraft_term(&r->raft));
+    const bool changed = role != r->role || (ready && !r->ready);
     r->role = role;
-    r->role_term = r->raft.current_term;
+    r->role_term = libraft_term(&r->raft);
     r->ready = ready;
     if (lost && !mutant(answer_by_index)) {
         proposals_fail(&r->proposals);
     }
-    if (news && r->options.on_role != NULL) {
+    if (changed && r->options.on_role != NULL) {
         r->options.on_role(r->options.event_arg, role);
     }
 }
@@ -127,8 +125,8 @@ static bool is_idle(const struct replica *r)
 {
     const struct proposals *p = &r->proposals;
     return r->workarounds.leader_ready && p->handed + p->logged + p->waiting == 0 &&
-           r->barriers.in_flight + r->barriers.asking.count == 0 &&
-           change_is_free(&r->change, &r->raft) && r->workarounds.appends == NULL;
+           r->barriers.in_flight + r->barriers.queued.count == 0 &&
+           change_is_idle(&r->change, &r->raft) && r->workarounds.appends == NULL;
 }
 
 /* Sends the commit index to the followers at once, before the applier can answer any client.
@@ -136,14 +134,14 @@ static bool is_idle(const struct replica *r)
  * client that had seen the new index would wait at the others until they elected a leader. */
 static void report_commit(struct replica *r)
 {
-    if (r->raft.state == RAFT_LEADER && r->workarounds.leader_ready &&
-        r->raft.commit_index > r->reported_commit) {
-        r->reported_commit = r->raft.commit_index;
-        workarounds_beat(&r->workarounds);
+    if (libraft_state(&r->raft) == RAFT_LEADER && r->workarounds.leader_ready &&
+        libraft_commit_index(&r->raft) > r->reported_commit) {
+        r->reported_commit = libraft_commit_index(&r->raft);
+        workarounds_send_heartbeats(&r->workarounds);
     }
 }
 
-/* After each event of libraft and its disk, and after each turn. */
+/* Advances every part of the replica, after each libraft or disk event, and after on_submit. */
 static void step(void *arg)
 {
     struct replica *r = arg;
@@ -165,7 +163,7 @@ static void step(void *arg)
     replica_step_rollback(r);
     applier_kick(r->applier);
     if (proposals_ready(&r->proposals, clock_mono_ms(r->options.clock)) && !r->snapshots.held) {
-        ask_turn(r);
+        schedule_submit(r);
     }
 }
 
@@ -176,29 +174,29 @@ static bool is_overloaded(void *arg)
            (r->applier != NULL && applier_bytes(r->applier) > LIMIT_APPLY_QUEUE);
 }
 
-static void on_workaround(void *arg, const char *reason)
+static void on_fatal(void *arg, const char *reason)
 {
     replica_die(arg, reason);
 }
 
 /* -- readers ------------------------------------------------------------------------------ */
 
-static void on_alarm(uv_timer_t *timer);
+static void on_reader_timer(uv_timer_t *timer);
 
-/* The timer goes to the next deadline, the applier gets the lowest index. */
+/* Sets the timer to the readers' next deadline, and tells the applier their lowest index. */
 static void arm_readers(struct replica *r)
 {
     const uint64_t next = waiters_next_deadline(&r->readers);
     const uint64_t now = clock_mono_ms(r->options.clock);
     applier_want(r->applier, waiters_lowest(&r->readers));
     if (next == UINT64_MAX) {
-        (void)uv_timer_stop(&r->alarm);
+        (void)uv_timer_stop(&r->reader_timer);
         return;
     }
-    (void)uv_timer_start(&r->alarm, on_alarm, next > now ? next - now : 1, 0);
+    (void)uv_timer_start(&r->reader_timer, on_reader_timer, next > now ? next - now : 1, 0);
 }
 
-static void on_alarm(uv_timer_t *timer)
+static void on_reader_timer(uv_timer_t *timer)
 {
     struct replica *r = timer->data;
     waiters_expire(&r->readers, clock_mono_ms(r->options.clock));
@@ -223,7 +221,7 @@ static void on_outcome(void *arg, uint64_t index, const struct outcome *outcome)
     proposals_outcome(&r->proposals, index, outcome);
 }
 
-/* The next leader reports the outcomes, including those of commands that were applied here. */
+/* Fails all pending proposals. Clients learn the outcomes when they retry at the next leader. */
 static void on_damage(void *arg, uint64_t index)
 {
     struct replica *r = arg;
@@ -231,13 +229,13 @@ static void on_damage(void *arg, uint64_t index)
         return;
     }
     r->stuck_index = index; /* set first: a callback may propose again */
-    proposals_lose(&r->proposals);
+    proposals_fail_all(&r->proposals);
 }
 
 /* -- hooks for libraft ----------------------------------------------------------------- */
 
 /* raft_uv uses rand() without a seed, so all members would choose the same election timeouts. */
-static int generate(struct raft_io *io, int low, int high)
+static int io_random(struct raft_io *io, int low, int high)
 {
     const struct workarounds *f = (const struct workarounds *)(const void *)io;
     const struct replica *r = f->arg;
@@ -247,33 +245,33 @@ static int generate(struct raft_io *io, int low, int high)
     return low + (int)(random_u64(random) % span);
 }
 
-static raft_time report_time(struct raft_io *io)
+static raft_time io_time(struct raft_io *io)
 {
     const struct workarounds *f = (const struct workarounds *)(const void *)io;
     return clock_mono_ms(f->clock);
 }
 
-static bool is_cut(void *arg, uint64_t index)
+static bool is_truncated(void *arg, uint64_t index)
 {
     const struct replica *r = arg;
-    return log_is_cut(r->raft_dir, index);
+    return log_is_truncated(r->raft_dir, index);
 }
 
 static void set_workarounds(struct replica *r)
 {
     struct workarounds *f = &r->workarounds;
-    f->io.random = generate;
-    f->io.time = report_time;
+    f->io.random = io_random;
+    f->io.time = io_time;
     f->raft = &r->raft;
     f->clock = r->options.clock;
     f->step = step;
     f->overloaded = is_overloaded;
     f->due = snapshots_due;
     f->admits = snapshots_admit;
-    f->fits = snapshots_fit;
-    f->is_cut = r->options.io == NULL ? is_cut : NULL;
-    f->keep_rollback = replica_keep_rollback;
-    f->fatal = on_workaround;
+    f->matches_store = snapshots_match_store;
+    f->is_truncated = r->options.io == NULL ? is_truncated : NULL;
+    f->keep_rollback = replica_save_rollback;
+    f->fatal = on_fatal;
     f->arg = r;
     workarounds_wrap(f);
 }
@@ -337,10 +335,10 @@ enum err replica_open(const struct replica_options *options, struct replica **ou
         free(r);
         return e;
     }
-    (void)uv_timer_init(options->loop, &r->turn);
-    (void)uv_timer_init(options->loop, &r->alarm);
-    r->turn.data = r;
-    r->alarm.data = r;
+    (void)uv_timer_init(options->loop, &r->submit_timer);
+    (void)uv_timer_init(options->loop, &r->reader_timer);
+    r->submit_timer.data = r;
+    r->reader_timer.data = r;
     *out = r;
     return ERR_OK;
 }
@@ -391,7 +389,7 @@ static enum err open_applier(struct replica *r)
                                        .on_outcome = on_outcome,
                                        .on_visible = on_visible,
                                        .on_damage = on_damage,
-                                       .fatal = on_workaround,
+                                       .fatal = on_fatal,
                                        .outdated = on_outdated,
                                        .arg = r };
     return applier_open(&o, &r->applier);
@@ -406,9 +404,9 @@ enum err replica_start(struct replica *r, char *text, size_t text_size)
     }
     const int rc = raft_start(&r->raft);
     if (rc != 0) {
-        const bool switchable = r->workarounds.text[0] != '\0';
+        const bool has_reason = r->workarounds.text[0] != '\0';
         (void)snprintf(text, text_size, "%s",
-                       switchable ? r->workarounds.text : raft_errmsg(&r->raft));
+                       has_reason ? r->workarounds.text : raft_errmsg(&r->raft));
         return rc == RAFT_CORRUPT ? ERR_CORRUPT : ERR_IO;
     }
     r->started = true;
@@ -424,8 +422,8 @@ void replica_stop(struct replica *r)
     }
     applier_mark(r->applier, raft_last_applied(&r->raft));
     r->stopped = true;
-    (void)uv_timer_stop(&r->turn);
-    (void)uv_timer_stop(&r->alarm);
+    (void)uv_timer_stop(&r->submit_timer);
+    (void)uv_timer_stop(&r->reader_timer);
     proposals_fail(&r->proposals);
     applier_stop(r->applier);
 }
@@ -435,14 +433,15 @@ static enum err check_leader(const struct replica *r)
     if (r->stopped) {
         return ERR_CANCELLED;
     }
-    const bool leads = r->started && r->raft.state == RAFT_LEADER && r->raft.transfer == NULL;
+    const bool leads =
+        r->started && libraft_state(&r->raft) == RAFT_LEADER && !libraft_is_transferring(&r->raft);
     return leads && r->workarounds.leader_ready && !r->handover.busy && r->stuck_index == 0
                ? ERR_OK
                : ERR_NOT_LEADER;
 }
 
-/* The store's map is never resized: a leader takes nothing that makes it grow once three
- * quarters of it are in use (docs/internals/replication.md 10). */
+/* Refuses commands that grow the store once three quarters of its map are in use, because the map
+ * is never resized (docs/internals/replication.md 10). */
 static enum err check_quota(const struct replica *r, struct bytes command)
 {
     size_t quota = 0;
@@ -460,12 +459,12 @@ static enum err check_version(struct replica *r, uint32_t needed, struct bytes c
     }
     TRY(store_view_open(r->options.store, &view));
     TRY(query_version(view, &r->version));
-    return needed <= r->version || command_begins(command) ? ERR_OK : ERR_RELEASE;
+    return needed <= r->version || command_creates_cluster(command) ? ERR_OK : ERR_RELEASE;
 }
 
 static uint64_t log_entries(const struct replica *r)
 {
-    return raft_last_index((struct raft *)(uintptr_t)&r->raft) - r->raft.log.offset;
+    return raft_last_index((struct raft *)(uintptr_t)&r->raft) - libraft_log_offset(&r->raft);
 }
 
 enum err replica_propose(struct replica *r, struct bytes command, replica_outcome_cb cb, void *arg)
@@ -489,7 +488,7 @@ enum err replica_propose(struct replica *r, struct bytes command, replica_outcom
     TRY(command_stamp(&stamped, now, &version));
     TRY(check_version(r, version, buf_bytes(&stamped)));
     TRY(proposals_add(&r->proposals, buf_bytes(&stamped), cb, arg));
-    ask_turn(r);
+    schedule_submit(r);
     return ERR_OK;
 }
 
@@ -497,18 +496,18 @@ enum err replica_barrier(struct replica *r, replica_index_cb cb, void *arg)
 {
     TRY(check_leader(r));
     TRY(barriers_ask(&r->barriers, cb, arg));
-    ask_turn(r);
+    schedule_submit(r);
     return ERR_OK;
 }
 
 enum err replica_read_index(struct replica *r, replica_index_cb cb, void *arg)
 {
     TRY(check_leader(r));
-    if (r->options.ask_term == NULL || !change_is_free(&r->change, &r->raft)) {
+    if (r->options.ask_term == NULL || !change_is_idle(&r->change, &r->raft)) {
         return replica_barrier(r, cb, arg);
     }
     TRY(reads_ask(&r->reads, cb, arg));
-    ask_turn(r);
+    schedule_submit(r);
     return ERR_OK;
 }
 
@@ -541,7 +540,7 @@ enum err replica_wait_visible(
     const uint64_t deadline = clock_mono_ms(r->options.clock) + timeout_ms;
     TRY(waiters_add(&r->readers, index, deadline, cb, arg));
     arm_readers(r);
-    ask_turn(r); /* the applier is kicked there, not in here */
+    schedule_submit(r); /* defers applier_kick, which may run callbacks */
     return ERR_OK;
 }
 
@@ -569,7 +568,7 @@ static enum err begin_change(
     struct replica *r, enum change_kind kind, uint64_t id, int role, replica_index_cb cb, void *arg)
 {
     TRY(check_leader(r));
-    if (!change_is_free(&r->change, &r->raft)) {
+    if (!change_is_idle(&r->change, &r->raft)) {
         return ERR_BUSY;
     }
     r->change.kind = kind;
@@ -578,7 +577,7 @@ static enum err begin_change(
     r->change.cb = cb;
     r->change.arg = arg;
     TRY(change_begin(&r->change, &r->raft));
-    ask_turn(r);
+    schedule_submit(r);
     return ERR_OK;
 }
 
@@ -631,7 +630,7 @@ enum err replica_hand_over(struct replica *r,
                            replica_index_cb cb,
                            void *arg)
 {
-    if (!r->started || r->stopped || r->raft.state != RAFT_LEADER) {
+    if (!r->started || r->stopped || libraft_state(&r->raft) != RAFT_LEADER) {
         return ERR_NOT_LEADER;
     }
     if (r->handover.busy) {
@@ -641,16 +640,15 @@ enum err replica_hand_over(struct replica *r,
     r->handover.cb = cb;
     r->handover.arg = arg;
     TRY(handover_begin(&r->handover, &r->raft, ids, count, deadline_ms));
-    ask_turn(r);
+    schedule_submit(r);
     return ERR_OK;
 }
 
-/* -- status ---------------------------------------------------------------------------------------
- */
+/* status */
 
 static uint64_t contact_age(const struct replica *r)
 {
-    if (r->raft.state == RAFT_LEADER) {
+    if (libraft_state(&r->raft) == RAFT_LEADER) {
         return 0;
     }
     const uint64_t now = clock_mono_ms(r->options.clock);
@@ -664,29 +662,28 @@ void replica_status(const struct replica *r, struct replica_status *out)
     if (!r->started) {
         return;
     }
-    struct raft *raft = (struct raft *)(uintptr_t)&r->raft; /* getters that take no const */
+    struct raft *raft = (struct raft *)(uintptr_t)&r->raft; /* libraft's getters lack const */
     raft_id leader = 0;
     const char *address = NULL;
     raft_leader(raft, &leader, &address);
     out->role = role_of(raft);
     out->leader_ready = out->role == REPLICA_LEADER && r->workarounds.leader_ready;
-    out->term = raft->current_term;
+    out->term = libraft_term(raft);
     out->last_index = raft_last_index(raft);
-    out->commit_index = raft->commit_index;
+    out->commit_index = libraft_commit_index(raft);
     out->applied_index = applier_applied(r->applier);
     out->visible_index = applier_visible(r->applier);
     out->leader_id = leader;
     out->contact_ms = contact_age(r);
     out->proposals = r->proposals.handed + r->proposals.logged + r->proposals.waiting;
-    out->servers = raft->configuration.n;
+    out->servers = libraft_server_count(raft);
     const struct raft_entry *last = workarounds_entry(raft, out->last_index);
-    out->last_term = last != NULL ? last->term : raft->log.snapshot.last_term;
-    out->snapshot_index = raft->log.snapshot.last_index;
+    out->last_term = last != NULL ? last->term : libraft_snapshot_term(raft);
+    out->snapshot_index = libraft_snapshot_index(raft);
     out->log_entries = log_entries(r);
     out->log_bytes = r->snapshots.size.bytes;
     out->fetches = r->snapshots.fetches;
     out->fetching = r->snapshots.fetching;
-    out->handing_over = r->handover.busy;
     out->held = applier_is_held(r->applier);
     out->stuck_index = r->stuck_index;
 }
@@ -695,12 +692,12 @@ unsigned replica_servers(const struct replica *r, struct replica_server *out, un
 {
     const struct raft *raft = &r->raft;
     unsigned n = 0;
-    for (; n < raft->configuration.n && n < capacity; n++) {
-        const struct raft_server *s = &raft->configuration.servers[n];
+    for (; n < libraft_server_count(raft) && n < capacity; n++) {
+        const struct raft_server *s = &libraft_servers(raft)[n];
         out[n] = (struct replica_server){ .raft_id = s->id, .vote = vote_of(s->role) };
         (void)snprintf(out[n].address, sizeof(out[n].address), "%s", s->address);
-        if (raft->state == RAFT_LEADER) {
-            out[n].match_index = raft->leader_state.progress[n].match_index;
+        if (libraft_state(raft) == RAFT_LEADER) {
+            out[n].match_index = libraft_match_index(raft, s->id);
         }
     }
     return n;

@@ -35,7 +35,7 @@ void snapshots_init(struct replica *r)
     raft_set_install_snapshot_timeout(&r->raft, LIMIT_INSTALL_SNAPSHOT_MS);
 }
 
-/* -- how much the log holds ---------------------------------------------------------------- */
+/* -- measuring the log -- */
 
 static size_t size_of(const struct raft *raft, raft_index index)
 {
@@ -43,7 +43,8 @@ static size_t size_of(const struct raft *raft, raft_index index)
     return e != NULL ? e->buf.len : 0;
 }
 
-/* An SMK rollover sends every object through the log, which must not fill the memory. */
+/* Returns an entry's size, inflated for an SMK rollover's batches so that they are compacted
+ * sooner. A rollover sends every object through the log, which is held in memory. */
 static size_t weight_of(const struct raft *raft, raft_index index)
 {
     enum { SMALL = 4096, BATCH_WEIGHT = 8 };
@@ -58,7 +59,7 @@ static size_t weight_of(const struct raft *raft, raft_index index)
 void snapshots_measure(struct replica *r)
 {
     struct log_size *l = &r->snapshots.size;
-    const raft_index last = raft_last_index(&r->raft), offset = r->raft.log.offset;
+    const raft_index last = raft_last_index(&r->raft), offset = libraft_log_offset(&r->raft);
     const uint64_t truncations = r->workarounds.truncations;
     if (l->offset != offset || l->truncations != truncations || last < l->last) {
         *l = (struct log_size){ .offset = offset, .last = offset, .truncations = truncations };
@@ -69,12 +70,12 @@ void snapshots_measure(struct replica *r)
     }
 }
 
-/* How many of the newest entries up to `index` hold at most `bytes`; at least 1. */
+/* Returns how many of the newest entries up to `index` fit into `bytes` by weight, at least 1. */
 static unsigned count_fitting(const struct raft *raft, raft_index index, size_t bytes)
 {
     size_t sum = weight_of(raft, index);
     unsigned n = 1;
-    while (index - n > raft->log.offset && sum + weight_of(raft, index - n) <= bytes) {
+    while (index - n > libraft_log_offset(raft) && sum + weight_of(raft, index - n) <= bytes) {
         sum += weight_of(raft, index - n);
         n++;
     }
@@ -87,8 +88,8 @@ static bool is_heavy(const struct replica *r)
     return r->snapshots.size.weight > r->snapshots.log_bytes / 2;
 }
 
-/* Whether the log is too large for any transfer lease to hold it. The join then fails, and writes
- * continue. */
+/* Whether the log is so large that it is compacted despite transfer leases. The transfer then
+ * fails, and writes continue. */
 static bool is_too_heavy(const struct replica *r)
 {
     return r->snapshots.size.bytes > r->snapshots.log_bytes / 4 * 3;
@@ -108,10 +109,10 @@ static void set_trailing(struct replica *r, raft_index index)
     raft_set_snapshot_trailing(&r->raft, fitting < s->trailing ? fitting : s->trailing);
 }
 
-/* -- taking one ---------------------------------------------------------------------- */
+/* -- taking a snapshot -- */
 
-/* ERR_NOTFOUND: there is no cluster yet. */
-static enum err read_history(const struct store_view *v, struct replica_manifest *m)
+/* Copies the cluster id and recovery epoch to *m. Returns ERR_NOTFOUND before a cluster exists. */
+static enum err read_cluster_ids(const struct store_view *v, struct replica_manifest *m)
 {
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     TRY(query_cluster(v, &row));
@@ -123,7 +124,7 @@ static enum err read_history(const struct store_view *v, struct replica_manifest
     return ERR_OK;
 }
 
-/* The wall clock, or the stamp where that is ahead. */
+/* Whether a transfer lease forbids compaction, by the later of wall clock and store timestamp. */
 static bool is_leased(const struct replica *r, const struct store_view *v)
 {
     bool leased = false;
@@ -139,7 +140,7 @@ static bool is_leased(const struct replica *r, const struct store_view *v)
 /* Whether a snapshot at `index` is far enough from the last one. */
 static bool is_worthwhile(const struct replica *r, raft_index index)
 {
-    return index >= r->raft.log.snapshot.last_index + (is_heavy(r) ? 1 : r->snapshots.threshold);
+    return index >= libraft_snapshot_index(&r->raft) + (is_heavy(r) ? 1 : r->snapshots.threshold);
 }
 
 /* Moves the snapshot back to the store's last commit, if the applier is not finished. libraft
@@ -147,19 +148,19 @@ static bool is_worthwhile(const struct replica *r, raft_index index)
 static bool may_take(const struct replica *r, struct replica_manifest *m)
 {
     STORE_VIEW_SCOPED *v = NULL;
-    if (applier_is_held(r->applier) || r->raft.configuration_uncommitted_index != 0 ||
+    if (applier_is_held(r->applier) || libraft_uncommitted_change(&r->raft) != 0 ||
         r->workarounds.truncating || store_view_open(r->options.store, &v) != ERR_OK) {
         return false;
     }
     if (!applier_is_durable(r->applier)) {
         const uint64_t stored = store_view_index(v);
-        if (stored > m->index || stored < r->raft.configuration_index ||
+        if (stored > m->index || stored < libraft_configuration_index(&r->raft) ||
             !is_worthwhile(r, stored)) {
             return false;
         }
         m->index = stored;
     }
-    return !is_leased(r, v) && read_history(v, m) == ERR_OK;
+    return !is_leased(r, v) && read_cluster_ids(v, m) == ERR_OK;
 }
 
 int snapshots_take(struct replica *r, struct raft_buffer **bufs, unsigned *count)
@@ -169,7 +170,7 @@ int snapshots_take(struct replica *r, struct raft_buffer **bufs, unsigned *count
         return RAFT_BUSY;
     }
     workarounds_move_snapshot(&r->workarounds, m.index);
-    set_trailing(r, m.index); /* libraft reads it next */
+    set_trailing(r, m.index); /* libraft reads this setting after the callback */
     const uint64_t added = applier_added(r->applier);
     m.state_index = added < m.index ? added : m.index;
     struct raft_buffer *buf = raft_malloc(sizeof(*buf));
@@ -186,15 +187,15 @@ int snapshots_take(struct replica *r, struct raft_buffer **bufs, unsigned *count
     return 0;
 }
 
-/* -- when --------------------------------------------------------------------------------- */
+/* -- deciding when a snapshot is due -- */
 
 /* Leases are checked only periodically, since one can postpone a due snapshot for a long time. */
 static bool is_due(struct replica *r)
 {
     const struct raft *raft = &r->raft;
     struct snapshots *s = &r->snapshots;
-    if (!is_worthwhile(r, raft->last_applied) || raft->snapshot.pending.term != 0 ||
-        raft->snapshot.put.data != NULL || raft->configuration_uncommitted_index != 0 ||
+    if (!is_worthwhile(r, libraft_last_applied(raft)) || libraft_is_taking_snapshot(raft) ||
+        libraft_is_writing_snapshot(raft) || libraft_uncommitted_change(raft) != 0 ||
         r->workarounds.truncating || now_ms(r) < s->retry_ms ||
         (now_ms(r) < s->lease_check_ms && !is_too_heavy(r))) {
         return false;
@@ -222,21 +223,21 @@ enum workarounds_due snapshots_due(void *arg)
     if (now_ms(r) < s->overdue_ms && !is_too_heavy(r)) {
         return WORKAROUNDS_NOT_DUE;
     }
-    return applier_is_durable(r->applier) ? WORKAROUNDS_READY : WORKAROUNDS_GATHER;
+    return applier_is_durable(r->applier) ? WORKAROUNDS_READY : WORKAROUNDS_DRAINING;
 }
 
-static void on_asked(struct raft_barrier *req, int status)
+static void on_barrier(struct raft_barrier *req, int status)
 {
     struct replica *r = req->data;
     struct snapshots *s = &r->snapshots;
     (void)status;
     free(req);
-    s->asked = 0;
-    s->answered = true; /* libraft decides right after this */
+    s->barrier_term = 0;
+    s->barrier_done = true; /* libraft considers a snapshot right after this callback */
 }
 
 /* Appends the barrier after which libraft requests a snapshot. Everything before it is durable. */
-static void ask(struct replica *r)
+static void append_barrier(struct replica *r)
 {
     struct snapshots *s = &r->snapshots;
     struct raft_barrier *req = calloc(1, sizeof(*req));
@@ -244,10 +245,10 @@ static void ask(struct replica *r)
         return;
     }
     req->data = r;
-    s->asked = r->raft.current_term;
-    if (raft_barrier(&r->raft, req, on_asked) != 0) {
+    s->barrier_term = libraft_term(&r->raft);
+    if (raft_barrier(&r->raft, req, on_barrier) != 0) {
         free(req);
-        s->asked = 0;
+        s->barrier_term = 0;
         s->retry_ms = now_ms(r) + RETRY_MS;
     }
 }
@@ -257,35 +258,35 @@ void snapshots_step(struct replica *r)
     struct snapshots *s = &r->snapshots;
     snapshots_measure(r);
     raft_set_snapshot_threshold(&r->raft, is_heavy(r) ? 1 : s->threshold);
-    if (s->answered && r->raft.snapshot.pending.term == 0) {
+    if (s->barrier_done && !libraft_is_taking_snapshot(&r->raft)) {
         s->retry_ms = now_ms(r) + RETRY_MS; /* no snapshot was taken; let writes continue */
     }
-    s->answered = false;
+    s->barrier_done = false;
     const enum workarounds_due due = snapshots_due(r);
-    const bool leads = r->raft.state == RAFT_LEADER && r->workarounds.leader_ready;
+    const bool leads = libraft_state(&r->raft) == RAFT_LEADER && r->workarounds.leader_ready;
     s->held = leads && due != WORKAROUNDS_NOT_DUE;
-    if (due == WORKAROUNDS_GATHER) {
+    if (due == WORKAROUNDS_DRAINING) {
         applier_flush(r->applier);
     }
-    if (due != WORKAROUNDS_READY || !leads || r->proposals.logged > 0 || s->asked != 0) {
+    if (due != WORKAROUNDS_READY || !leads || r->proposals.logged > 0 || s->barrier_term != 0) {
         return;
     }
-    ask(r);
+    append_barrier(r);
 }
 
 /* -- another member's snapshot --------------------------------------------------------- */
 
-/* The recovery epoch may be older, since a recovered member offers a snapshot from before the
- * recovery. A member that is itself in another epoch never gets here, because its links are
- * refused. */
-static bool same_history(const struct replica *r, const struct replica_manifest *m)
+/* Whether the snapshot belongs to this cluster. The recovery epoch is not compared, since a
+ * recovered member offers a snapshot from before the recovery. A member that is itself in another
+ * epoch never gets here, because its links are refused. */
+static bool is_same_cluster(const struct replica *r, const struct replica_manifest *m)
 {
     struct replica_manifest own;
     STORE_VIEW_SCOPED *v = NULL;
     if (store_view_open(r->options.store, &v) != ERR_OK) {
         return false;
     }
-    const enum err e = read_history(v, &own);
+    const enum err e = read_cluster_ids(v, &own);
     return e == ERR_NOTFOUND ||
            (e == ERR_OK && memcmp(own.cluster_id, m->cluster_id, ID_SIZE) == 0);
 }
@@ -316,7 +317,7 @@ bool snapshots_admit(void *arg, const struct raft_install_snapshot *install, raf
         return false; /* offered again once this member's state is repaired */
     }
     if (manifest_read(bytes_of(install->data.base, install->data.len), &m) != ERR_OK ||
-        m.index != install->last_index || !same_history(r, &m)) {
+        m.index != install->last_index || !is_same_cluster(r, &m)) {
         log_error(
             "raft: dropped a snapshot that is not a manifest of this cluster and recovery epoch");
         return false;
@@ -326,14 +327,14 @@ bool snapshots_admit(void *arg, const struct raft_install_snapshot *install, raf
         return true;
     }
     if (applier_applied(r->applier) >= m.state_index) {
-        applier_flush(r->applier); /* offered again when that is committed */
+        applier_flush(r->applier); /* the leader's next offer will be accepted */
     } else {
         fetch(r, &m, from);
     }
     return false;
 }
 
-bool snapshots_fit(void *arg, const struct raft_buffer *buf, char *text, size_t text_size)
+bool snapshots_match_store(void *arg, const struct raft_buffer *buf, char *text, size_t text_size)
 {
     const struct replica *r = arg;
     struct replica_manifest m;
@@ -352,8 +353,7 @@ bool snapshots_fit(void *arg, const struct raft_buffer *buf, char *text, size_t 
     return true;
 }
 
-/* -- what was fetched -----------------------------------------------------------------------------
- */
+/* installing a fetched state */
 
 static void end_fetch(struct replica *r, bool failed)
 {
@@ -379,7 +379,8 @@ static void on_adopted(void *arg, enum err e)
 
 void replica_fetched(struct replica *r, enum err e, struct store_staged *staged)
 {
-    if (e != ERR_OK || r->stopped || r->stuck_index != 0 || r->raft.state == RAFT_LEADER) {
+    if (e != ERR_OK || r->stopped || r->stuck_index != 0 ||
+        libraft_state(&r->raft) == RAFT_LEADER) {
         store_stage_drop(staged);
         end_fetch(r, e != ERR_OK);
         return;
@@ -388,12 +389,11 @@ void replica_fetched(struct replica *r, enum err e, struct store_staged *staged)
     applier_kick(r->applier);
 }
 
-/* -- a damaged state ------------------------------------------------------------------------------
- */
+/* replacing a damaged state */
 
-enum err replica_renew(struct replica *r,
-                       uint64_t source_raft_id,
-                       const uint8_t cluster_id[ID_SIZE])
+enum err replica_repair(struct replica *r,
+                        uint64_t source_raft_id,
+                        const uint8_t cluster_id[ID_SIZE])
 {
     struct replica_manifest m = { 0 };
     STORE_VIEW_SCOPED *v = NULL;

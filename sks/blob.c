@@ -5,21 +5,10 @@
 
 #include <string.h>
 
-#define WHOLE(array) bytes_of((array), sizeof(array))
-#define MEMBERSHIP_TAIL (24u + BLOB_TAG) /* nonce, tag */
+#include "proto/blob_offsets.h"
 
-/* Offsets of the object blob's header (docs/internals/formats.md 2). */
-enum {
-    AT_SMK_ID = 8,
-    AT_KEYRING_ID = 24,
-    AT_KK_ID = 40,
-    AT_OBJECT_ID = 56,
-    AT_BIND = 72,
-    AT_GENERATION = 88,
-    AT_LEN_A = 96,
-    AT_LEN_K = 100,
-    AT_NONCE = 104
-};
+#define ARRAY_BYTES(array) bytes_of((array), sizeof(array))
+#define MEMBERSHIP_TAIL (24u + BLOB_TAG) /* nonce, tag */
 
 static bool zero(const uint8_t *at, size_t size)
 {
@@ -46,7 +35,7 @@ void blob_prefix_write(unsigned kind, uint8_t out[BLOB_PREFIX])
     out[4] = (uint8_t)kind;
 }
 
-/* The checks that precede the check of the kind. */
+/* Checks the size, magic, format and suite, but not the kind. */
 static enum err check_magic(struct bytes input, size_t min, size_t max)
 {
     if (input.size < min || input.size > max || input.size < BLOB_PREFIX) {
@@ -83,10 +72,10 @@ enum err blob_header_check(const struct blob_header *h)
     if (!k_fits || total > LIMIT_BLOB || h->generation == 0) {
         return ERR_MALFORMED;
     }
-    if (bytes_all_zero(WHOLE(h->kk_id)) == keyed) {
+    if (bytes_all_zero(ARRAY_BYTES(h->kk_id)) == keyed) {
         return ERR_MALFORMED;
     }
-    if (bytes_all_zero(WHOLE(h->bind)) == (h->kind == BLOB_SESSION)) {
+    if (bytes_all_zero(ARRAY_BYTES(h->bind)) == (h->kind == BLOB_SESSION)) {
         return ERR_MALFORMED;
     }
     return ERR_OK;
@@ -104,15 +93,15 @@ enum err blob_parse(struct bytes blob, struct blob_header *out)
         return ERR_MALFORMED;
     }
     h.kind = at[4];
-    memcpy(h.smk_id, at + AT_SMK_ID, ID_SIZE);
-    memcpy(h.keyring_id, at + AT_KEYRING_ID, ID_SIZE);
-    memcpy(h.kk_id, at + AT_KK_ID, ID_SIZE);
-    memcpy(h.object_id, at + AT_OBJECT_ID, ID_SIZE);
-    memcpy(h.bind, at + AT_BIND, ID_SIZE);
-    h.generation = get_u64(at + AT_GENERATION);
-    h.len_a = get_u32(at + AT_LEN_A);
-    h.len_k = get_u32(at + AT_LEN_K);
-    memcpy(h.nonce, at + AT_NONCE, BLOB_NONCE);
+    memcpy(h.smk_id, at + BLOB_AT_SMK_ID, ID_SIZE);
+    memcpy(h.keyring_id, at + BLOB_AT_KEYRING_ID, ID_SIZE);
+    memcpy(h.kk_id, at + BLOB_AT_KK_ID, ID_SIZE);
+    memcpy(h.object_id, at + BLOB_AT_OBJECT_ID, ID_SIZE);
+    memcpy(h.bind, at + BLOB_AT_BIND, ID_SIZE);
+    h.generation = get_u64(at + BLOB_AT_GENERATION);
+    h.len_a = get_u32(at + BLOB_AT_LEN_A);
+    h.len_k = get_u32(at + BLOB_AT_LEN_K);
+    memcpy(h.nonce, at + BLOB_AT_NONCE, BLOB_NONCE);
     if ((uint64_t)BLOB_OVERHEAD + h.len_a + h.len_k != blob.size) {
         return ERR_MALFORMED;
     }
@@ -125,20 +114,20 @@ void blob_header_write(const struct blob_header *h, uint8_t out[BLOB_HEADER])
 {
     memset(out, 0, BLOB_HEADER);
     blob_prefix_write(h->kind, out);
-    memcpy(out + AT_SMK_ID, h->smk_id, ID_SIZE);
-    memcpy(out + AT_KEYRING_ID, h->keyring_id, ID_SIZE);
-    memcpy(out + AT_KK_ID, h->kk_id, ID_SIZE);
-    memcpy(out + AT_OBJECT_ID, h->object_id, ID_SIZE);
-    memcpy(out + AT_BIND, h->bind, ID_SIZE);
-    put_u64(out + AT_GENERATION, h->generation);
-    put_u32(out + AT_LEN_A, h->len_a);
-    put_u32(out + AT_LEN_K, h->len_k);
-    memcpy(out + AT_NONCE, h->nonce, BLOB_NONCE);
+    memcpy(out + BLOB_AT_SMK_ID, h->smk_id, ID_SIZE);
+    memcpy(out + BLOB_AT_KEYRING_ID, h->keyring_id, ID_SIZE);
+    memcpy(out + BLOB_AT_KK_ID, h->kk_id, ID_SIZE);
+    memcpy(out + BLOB_AT_OBJECT_ID, h->object_id, ID_SIZE);
+    memcpy(out + BLOB_AT_BIND, h->bind, ID_SIZE);
+    put_u64(out + BLOB_AT_GENERATION, h->generation);
+    put_u32(out + BLOB_AT_LEN_A, h->len_a);
+    put_u32(out + BLOB_AT_LEN_K, h->len_k);
+    memcpy(out + BLOB_AT_NONCE, h->nonce, BLOB_NONCE);
 }
 
 /* ---- Records ---- */
 
-/* Both formats have the same header. */
+/* Accepts records with and without an annex, whose headers differ only in the format byte. */
 static enum err check_record_prefix(struct bytes record, unsigned kind, bool *has_annex)
 {
     uint8_t prefix[BLOB_PREFIX];
@@ -293,8 +282,8 @@ enum err blob_take(struct bytes *rest, size_t extra, struct bytes *out)
     if (rest->size < BLOB_OVERHEAD) {
         return ERR_MALFORMED;
     }
-    const uint64_t size =
-        (uint64_t)BLOB_OVERHEAD + get_u32(rest->data + 96) + get_u32(rest->data + 100);
+    const uint64_t size = (uint64_t)BLOB_OVERHEAD + get_u32(rest->data + BLOB_AT_LEN_A) +
+                          get_u32(rest->data + BLOB_AT_LEN_K);
     if (size > LIMIT_BLOB || size + extra > rest->size) {
         return ERR_MALFORMED;
     }

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
-#include "sks/wipe.h"
+#include "base/wipe.h"
 
 #define SIGNATURE 64u
 #define MAC 32u
@@ -17,7 +17,7 @@
 /* Offsets in M1, M2, M3. */
 enum { M1_E = 250, M1_N = 282, M1_SIG = 314 };
 enum { M2_E = 0, M2_N = 32, M2_SIG = 64, M2_MAC = 128 };
-enum { M3_SIG = 0, M3_MAC = 64, M3_SEALED = 96, M3_AROUND = 96 + CRYPT_TAG };
+enum { M3_SIG = 0, M3_MAC = 64, M3_SEALED = 96, M3_OVERHEAD = 96 + CRYPT_TAG };
 
 enum err clone_randomness_generate(struct clone_randomness *out)
 {
@@ -36,7 +36,7 @@ static void run_wipe(struct clone_run *r)
 }
 
 /* A failed step ends the run. */
-static enum err ended(struct clone_run *r, enum err e)
+static enum err wipe_on_error(struct clone_run *r, enum err e)
 {
     if (e != ERR_OK) {
         run_wipe(r);
@@ -50,11 +50,11 @@ static void hash2(struct bytes a, struct bytes b, uint8_t out[32])
     digest_sha256(chunks, 2, out);
 }
 
-/* ---- Signatures and MACs over label, transcript and the like ---- */
+/* -- Signatures and MACs -- */
 
 #define LABEL_MAX 32u
 
-/* Ed25519 over label || text; text is a transcript hash or P||e||n. */
+/* Concatenates label and text in `out`, as the input of a signature or a key derivation. */
 static struct bytes labelled(const char *label,
                              struct bytes text,
                              uint8_t out[LABEL_MAX + CLONE_M1])
@@ -71,8 +71,8 @@ static enum err sign(const uint8_t id_private[32],
                      struct bytes text,
                      uint8_t sig[64])
 {
-    uint8_t said[LABEL_MAX + CLONE_M1];
-    return ed25519_sign(id_private, labelled(label, text, said), sig);
+    uint8_t message[LABEL_MAX + CLONE_M1];
+    return ed25519_sign(id_private, labelled(label, text, message), sig);
 }
 
 static enum err verify(const uint8_t id_pub[32],
@@ -80,8 +80,8 @@ static enum err verify(const uint8_t id_pub[32],
                        struct bytes text,
                        const uint8_t *sig)
 {
-    uint8_t said[LABEL_MAX + CLONE_M1];
-    return ed25519_verify(id_pub, labelled(label, text, said), sig);
+    uint8_t message[LABEL_MAX + CLONE_M1];
+    return ed25519_verify(id_pub, labelled(label, text, message), sig);
 }
 
 /* HMAC(key, th || sig) */
@@ -90,10 +90,10 @@ static enum err mac(const uint8_t key[32],
                     const uint8_t *sig,
                     uint8_t out[MAC])
 {
-    uint8_t said[32 + SIGNATURE];
-    memcpy(said, th, 32);
-    memcpy(said + 32, sig, SIGNATURE);
-    return crypt_hmac_sha256(bytes_of(key, 32), bytes_of(said, sizeof(said)), out);
+    uint8_t message[32 + SIGNATURE];
+    memcpy(message, th, 32);
+    memcpy(message + 32, sig, SIGNATURE);
+    return crypt_hmac_sha256(bytes_of(key, 32), bytes_of(message, sizeof(message)), out);
 }
 
 static enum err check_mac(const uint8_t key[32],
@@ -108,9 +108,9 @@ static enum err check_mac(const uint8_t key[32],
 
 static enum err ack(const struct clone_run *r, uint8_t out[CLONE_M4])
 {
-    uint8_t said[3 + 32] = { 'a', 'c', 'k' };
-    memcpy(said + 3, r->th4, 32);
-    return crypt_hmac_sha256(bytes_of(r->kj, 32), bytes_of(said, sizeof(said)), out);
+    uint8_t message[3 + 32] = { 'a', 'c', 'k' };
+    memcpy(message + 3, r->th4, 32);
+    return crypt_hmac_sha256(bytes_of(r->kj, 32), bytes_of(message, sizeof(message)), out);
 }
 
 /* ---- Keys ---- */
@@ -149,7 +149,7 @@ static bool m1_fits(struct bytes m1)
     return m1.size == CLONE_M1 || m1.size == CLONE_M1 + LIMIT_KEM_PUBLIC;
 }
 
-/* th2 and the three keys. e_other, and M2's clear half for th2. */
+/* Derives the transcript hash th2, both sides' MAC keys, and the key that encrypts M3. */
 static enum err derive_keys(struct clone_run *r,
                             const uint8_t e_other[32],
                             const uint8_t m2_clear[64],
@@ -186,7 +186,7 @@ static enum err take_randomness(struct clone_run *r, const struct clone_randomne
     return x25519_public(r->ephemeral, r->ephemeral_pub);
 }
 
-static enum err words(const struct clone_run *r, char out[CLONE_FINGERPRINT])
+static enum err fingerprint(const struct clone_run *r, char out[CLONE_FINGERPRINT])
 {
     uint8_t hash[32];
     const struct bytes th3 = bytes_of(r->th3, 32);
@@ -205,8 +205,8 @@ static bool invite_fits(const struct clone_params *p)
 
 static bool is_reflection(const struct clone_params *p)
 {
-    return blob_id_order(p->donor_id, p->joiner_id) == 0 ||
-           bytes_equal(bytes_of(p->donor_id_pub, 32), bytes_of(p->joiner_id_pub, 32));
+    return id_equal(p->donor_id, p->joiner_id) ||
+           memory_equal(p->donor_id_pub, p->joiner_id_pub, 32);
 }
 
 /* ---- Donor ---- */
@@ -241,7 +241,7 @@ enum err clone_donor_begin(struct clone_donor *d,
                            uint8_t m1[CLONE_M1])
 {
     run_wipe(&d->run);
-    TRY(ended(&d->run, donor_m1(&d->run, params, id_private, randomness)));
+    TRY(wipe_on_error(&d->run, donor_m1(&d->run, params, id_private, randomness)));
     memcpy(m1, d->run.m1, CLONE_M1);
     d->run.step = CLONE_BEGUN;
     return ERR_OK;
@@ -274,7 +274,7 @@ enum err clone_donor_check_m2(struct clone_donor *d,
                               const uint8_t dk[CRYPT_KEY],
                               const uint8_t *invite_secret)
 {
-    return ended(&d->run, donor_m2(&d->run, m2, dk, invite_secret));
+    return wipe_on_error(&d->run, donor_m2(&d->run, m2, dk, invite_secret));
 }
 
 /* Whether the membership list contains neither the joiner's id nor its key, and has space for
@@ -282,7 +282,7 @@ enum err clone_donor_check_m2(struct clone_donor *d,
 static bool is_new(const struct membership *membership, const struct clone_params *p)
 {
     for (unsigned i = 0; i < membership->count; i++) {
-        if (bytes_equal(bytes_of(membership->row[i].id_pub, 32), bytes_of(p->joiner_id_pub, 32))) {
+        if (memory_equal(membership->row[i].id_pub, p->joiner_id_pub, 32)) {
             return false;
         }
     }
@@ -294,7 +294,7 @@ static bool is_active(const struct membership *membership,
                       const uint8_t *id_pub)
 {
     const struct blob_membership_row *row = membership_find_active(membership, member_id);
-    return row != NULL && bytes_equal(bytes_of(row->id_pub, 32), bytes_of(id_pub, 32));
+    return row != NULL && memory_equal(row->id_pub, id_pub, 32);
 }
 
 static enum err donor_rules(struct clone_run *r,
@@ -306,7 +306,7 @@ static enum err donor_rules(struct clone_run *r,
     if (r->step != CLONE_PROVEN) {
         return ERR_WRONG_STATE;
     }
-    if (blob_id_order(membership->cluster_id, p->cluster_id) != 0 ||
+    if (!id_equal(membership->cluster_id, p->cluster_id) ||
         membership->version != p->membership_version) {
         return ERR_REFUSED;
     }
@@ -328,12 +328,12 @@ enum err clone_donor_check_rules(struct clone_donor *d,
                                  uint64_t last_signed_heartbeat,
                                  uint64_t now)
 {
-    return ended(&d->run, donor_rules(&d->run, membership, last_signed_heartbeat, now));
+    return wipe_on_error(&d->run, donor_rules(&d->run, membership, last_signed_heartbeat, now));
 }
 
 enum err clone_donor_fingerprint(const struct clone_donor *d, char out[CLONE_FINGERPRINT])
 {
-    return words(&d->run, out);
+    return fingerprint(&d->run, out);
 }
 
 size_t clone_m3_size(const struct clone_key_set *key_set)
@@ -345,11 +345,11 @@ size_t clone_m3_size(const struct clone_key_set *key_set)
     return has_annex ? CLONE_M3_LONG : CLONE_M3;
 }
 
-/* CUK || SMK set || u32 len membership list || u32 len cluster record || both || zero */
+/* Encodes CUK || SMK set || u32 list size || u32 record size || list || record || zero padding. */
 static enum err encode_key_set(const struct clone_key_set *g, uint8_t *plain, size_t size)
 {
-    const size_t room = size - KEY_SET_HEAD;
-    if (g->membership.size > room || g->cluster_record.size > room - g->membership.size) {
+    const size_t capacity = size - KEY_SET_HEAD;
+    if (g->membership.size > capacity || g->cluster_record.size > capacity - g->membership.size) {
         return ERR_TOO_LARGE;
     }
     memset(plain, 0, size);
@@ -379,7 +379,7 @@ static enum err donor_m3(struct clone_run *r,
         return ERR_WRONG_STATE;
     }
     const size_t size = clone_m3_size(key_set);
-    TRY(secret_alloc(&plain, size - M3_AROUND));
+    TRY(secret_alloc(&plain, size - M3_OVERHEAD));
     TRY(encode_key_set(key_set, plain.data, plain.size));
     const struct bytes th3 = bytes_of(r->th3, 32);
     TRY(sign(id_private, "ringkeep/1/clone D", th3, m3 + M3_SIG));
@@ -395,7 +395,7 @@ enum err clone_donor_make_m3(struct clone_donor *d,
                              const struct clone_key_set *key_set,
                              uint8_t *m3)
 {
-    return ended(&d->run, donor_m3(&d->run, id_private, key_set, m3));
+    return wipe_on_error(&d->run, donor_m3(&d->run, id_private, key_set, m3));
 }
 
 static enum err donor_m4(const struct clone_run *r, struct bytes m4)
@@ -429,13 +429,11 @@ static bool is_own(const struct clone_params *p, const struct clone_own *own)
 {
     const struct clone_request *q = &own->request;
     return p->purpose == own->purpose && p->suite == q->suite &&
-           blob_id_order(p->cluster_id, q->cluster_id) == 0 &&
-           blob_id_order(p->joiner_id, q->joiner_id) == 0 &&
-           blob_id_order(p->invite_id, q->invite_id) == 0 &&
-           blob_id_order(p->domain_id, own->domain_id) == 0 &&
-           bytes_equal(bytes_of(p->joiner_id_pub, 32), bytes_of(q->id_pub, 32)) &&
-           bytes_equal(bytes_of(p->joiner_ak_pub, 32), bytes_of(q->ak_pub, 32)) &&
-           bytes_equal(bytes_of(p->joiner_spki, 32), bytes_of(q->spki_hash, 32));
+           id_equal(p->cluster_id, q->cluster_id) && id_equal(p->joiner_id, q->joiner_id) &&
+           id_equal(p->invite_id, q->invite_id) && id_equal(p->domain_id, own->domain_id) &&
+           memory_equal(p->joiner_id_pub, q->id_pub, 32) &&
+           memory_equal(p->joiner_ak_pub, q->ak_pub, 32) &&
+           memory_equal(p->joiner_spki, q->spki_hash, 32);
 }
 
 enum err clone_joiner_check_m1(struct bytes m1,
@@ -496,8 +494,8 @@ enum err clone_joiner_begin(struct clone_joiner *j,
 {
     uint8_t made[CLONE_M2];
     run_wipe(&j->run);
-    TRY(ended(&j->run, take_randomness(&j->run, randomness)));
-    TRY(ended(&j->run, joiner_m2(&j->run, m1, own, membership, proof, made)));
+    TRY(wipe_on_error(&j->run, take_randomness(&j->run, randomness)));
+    TRY(wipe_on_error(&j->run, joiner_m2(&j->run, m1, own, membership, proof, made)));
     memcpy(m2, made, CLONE_M2);
     j->run.step = CLONE_PROVEN;
     return ERR_OK;
@@ -505,7 +503,7 @@ enum err clone_joiner_begin(struct clone_joiner *j,
 
 enum err clone_joiner_fingerprint(const struct clone_joiner *j, char out[CLONE_FINGERPRINT])
 {
-    return words(&j->run, out);
+    return fingerprint(&j->run, out);
 }
 
 void clone_taken_wipe(struct clone_taken *t)
@@ -557,7 +555,7 @@ static enum err joiner_m3(struct clone_run *r,
     }
     TRY(verify(r->params.donor_id_pub, "ringkeep/1/clone D", th3, m3.data + M3_SIG));
     TRY(check_mac(r->kd, r->th3, m3.data + M3_SIG, m3.data + M3_MAC));
-    TRY(secret_alloc(&plain, m3.size - M3_AROUND));
+    TRY(secret_alloc(&plain, m3.size - M3_OVERHEAD));
     TRY(gcm_unseal(r->ks, iv, th3, bytes_of(m3.data + M3_SEALED, plain.size),
                    m3.data + m3.size - CRYPT_TAG, plain.data));
     TRY(decode_key_set(plain.data, plain.size, out));
@@ -574,7 +572,7 @@ enum err clone_joiner_take_m3(struct clone_joiner *j,
                               const struct smk_set *own,
                               struct clone_taken *out)
 {
-    const enum err e = ended(&j->run, joiner_m3(&j->run, m3, own, out));
+    const enum err e = wipe_on_error(&j->run, joiner_m3(&j->run, m3, own, out));
     if (e != ERR_OK) {
         clone_taken_wipe(out);
     }

@@ -4,8 +4,8 @@
 
 #include <string.h>
 
+#include "base/wipe.h"
 #include "sks/blob.h"
-#include "sks/wipe.h"
 
 enum { AT_CHALLENGE = 8, AT_KEYRING_ID = 24, AT_LK = 40, AT_POLICIES = 72 };
 _Static_assert(sizeof(struct domain) == DOMAIN_PUBLIC + CRYPT_KEY, "the struct is the encoding");
@@ -221,7 +221,7 @@ enum err domain_receive(const struct domains *d,
 {
     read_head(t->head, offer);
     for (unsigned i = 0; i < d->count; i++) {
-        if (blob_id_order(d->domain[i].id, t->domain_id) == 0) {
+        if (id_equal(d->domain[i].id, t->domain_id)) {
             return container_is_archive(bytes_of(t->head, sizeof t->head))
                        ? archive_key(&d->domain[i], t)
                        : agree(&d->domain[i], own, t);

@@ -5,8 +5,8 @@
 
 #include <string.h>
 
-#include "sks/key_box.h"
-#include "sks/wipe.h"
+#include "base/crypt/key_box.h"
+#include "base/wipe.h"
 
 #define FIXED ((size_t)4 * CRYPT_KEY)
 _Static_assert(HYBRID_SHARE + CRYPT_TAG + FIXED + LIMIT_RECORD <= LIMIT_BACKUP_BOX, "it fits");
@@ -33,7 +33,8 @@ enum err migration_box_seal(const struct migration_box *b,
     memcpy(plain.data + 64, b->ks, CRYPT_KEY);
     memcpy(plain.data + 96, b->pub, CRYPT_KEY);
     memcpy(plain.data + FIXED, b->record, b->record_size);
-    return key_box_seal("house", to, clear, secret_bytes(&plain), out);
+    const struct hybrid_use use = { .label = "house" };
+    return key_box_seal(&use, to, NULL, clear, secret_bytes(&plain), out);
 }
 
 enum err migration_box_open(struct bytes sealed,
@@ -42,13 +43,14 @@ enum err migration_box_open(struct bytes sealed,
                             struct migration_box *out)
 {
     SECRET_SCOPED plain = { 0 };
-    const size_t around = key_box_around(own.seed != NULL);
-    if (sealed.size <= around + FIXED || sealed.size > around + FIXED + LIMIT_RECORD) {
+    const size_t overhead = key_box_around(own.seed != NULL);
+    if (sealed.size <= overhead + FIXED || sealed.size > overhead + FIXED + LIMIT_RECORD) {
         return ERR_MALFORMED;
     }
-    const size_t size = sealed.size - around;
+    const size_t size = sealed.size - overhead;
     TRY(secret_alloc(&plain, size));
-    TRY(key_box_open("house", own, clear, sealed, plain.data));
+    const struct hybrid_use use = { .label = "house" };
+    TRY(key_box_open(&use, own, clear, sealed, plain.data));
     memcpy(out->rows_key, plain.data, CRYPT_KEY);
     memcpy(out->record_key, plain.data + 32, CRYPT_KEY);
     memcpy(out->ks, plain.data + 64, CRYPT_KEY);

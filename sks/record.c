@@ -6,6 +6,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/codec.h"
+
 #define BODY_FIXED 20u
 #define BODY_MAX (LIMIT_RECORD - BLOB_RECORD_HEADER - BLOB_TAG)
 
@@ -20,39 +22,21 @@ void record_wipe(struct record *r)
     bytes_wipe(r, sizeof(*r));
 }
 
-/* What is left of a body that is being read. */
-struct reader {
-    const uint8_t *at;
-    size_t left;
-};
-
-static const uint8_t *take(struct reader *in, size_t size)
-{
-    const uint8_t *at = in->at;
-    if (in->left < size) {
-        return NULL;
-    }
-    in->at += size;
-    in->left -= size;
-    return at;
-}
-
 /* ---- Decoding, in the order of the body ---- */
 
-static enum err decode_policies(struct reader *in, struct record *r)
+static enum err decode_policies(struct byte_reader *in, struct record *r)
 {
-    const uint8_t *count = take(in, 1);
-    if (count == NULL || *count > RECORD_POLICIES) {
+    const uint8_t count = read_u8(in);
+    if (in->bad || count > RECORD_POLICIES) {
         return ERR_BAD_CONTENT;
     }
-    r->policy_count = *count;
+    r->policy_count = count;
     for (unsigned i = 0; i < r->policy_count; i++) {
-        const uint8_t *at = take(in, 5);
-        if (at == NULL || (i > 0 && at[0] <= r->policy[i - 1].number)) {
+        r->policy[i].number = read_u8(in);
+        r->policy[i].value = read_u32(in);
+        if (in->bad || (i > 0 && r->policy[i].number <= r->policy[i - 1].number)) {
             return ERR_BAD_CONTENT;
         }
-        r->policy[i].number = at[0];
-        r->policy[i].value = get_u32(at + 1);
     }
     return ERR_OK;
 }
@@ -60,56 +44,51 @@ static enum err decode_policies(struct reader *in, struct record *r)
 static bool share_allowed(const struct record *r, unsigned i)
 {
     const struct record_share *s = &r->share[i];
-    if (blob_id_order(s->smk_id, r->smk_id) == 0) {
+    if (id_equal(s->smk_id, r->smk_id)) {
         return false;
     }
     for (unsigned j = 0; j < i; j++) {
-        if (blob_id_order(s->smk_id, r->share[j].smk_id) == 0) {
+        if (id_equal(s->smk_id, r->share[j].smk_id)) {
             return false;
         }
     }
     return i == 0 || s->retired <= r->share[i - 1].retired;
 }
 
-static enum err decode_shares(struct reader *in, struct record *r)
+static enum err decode_shares(struct byte_reader *in, struct record *r)
 {
     for (unsigned i = 0; i < r->share_count; i++) {
         struct record_share *s = &r->share[i];
-        const uint8_t *at = take(in, RECORD_SHARE);
-        if (at == NULL) {
-            return ERR_BAD_CONTENT;
-        }
-        memcpy(s->smk_id, at, ID_SIZE);
-        memcpy(s->ks, at + 16, CRYPT_KEY);
-        memcpy(s->pub, at + 48, CRYPT_KEY);
-        s->retired = get_u64(at + 80);
-        if (!share_allowed(r, i)) {
+        read_bytes(in, s->smk_id, ID_SIZE);
+        read_bytes(in, s->ks, CRYPT_KEY);
+        read_bytes(in, s->pub, CRYPT_KEY);
+        s->retired = read_u64(in);
+        if (in->bad || !share_allowed(r, i)) {
             return ERR_BAD_CONTENT;
         }
     }
     return ERR_OK;
 }
 
-static enum err decode_trusted(struct reader *in, struct record *r)
+static enum err decode_trusted(struct byte_reader *in, struct record *r)
 {
-    const uint8_t *count = take(in, 1);
-    const unsigned most = r->kind == BLOB_CLUSTER_RECORD ? 0 : RECORD_TRUSTED;
-    if (count == NULL || *count > most) {
+    const uint8_t count = read_u8(in);
+    const unsigned max_count = r->kind == BLOB_CLUSTER_RECORD ? 0 : RECORD_TRUSTED;
+    if (in->bad || count > max_count) {
         return ERR_BAD_CONTENT;
     }
-    r->trusted_count = *count;
+    r->trusted_count = count;
     for (unsigned i = 0; i < r->trusted_count; i++) {
-        const uint8_t *at = take(in, ID_SIZE);
-        if (at == NULL || (i > 0 && blob_id_order(at, r->trusted[i - 1]) <= 0)) {
+        read_bytes(in, r->trusted[i], ID_SIZE);
+        if (in->bad || (i > 0 && blob_id_order(r->trusted[i], r->trusted[i - 1]) <= 0)) {
             return ERR_BAD_CONTENT;
         }
-        memcpy(r->trusted[i], at, ID_SIZE);
     }
     return ERR_OK;
 }
 
-/* Rows: of this record's roles, ascending; no wrap before the first KK. */
-static enum err decode_rows(struct reader *in, struct record *r)
+/* Roles must ascend and suit the record's kind. No row may wrap a key before the record has one. */
+static enum err decode_rows(struct byte_reader *in, struct record *r)
 {
     const bool cluster = r->kind == BLOB_CLUSTER_RECORD;
     const unsigned first = cluster ? RECORD_PO : RECORD_KRSO;
@@ -117,8 +96,8 @@ static enum err decode_rows(struct reader *in, struct record *r)
     const bool no_kk = bytes_all_zero(bytes_of(r->kk_id, ID_SIZE));
     for (unsigned i = 0; i < r->row_count; i++) {
         struct record_row *row = &r->row[i];
-        const uint8_t *at = take(in, RECORD_ROW);
-        if (at == NULL) {
+        const uint8_t *at = read_span(in, RECORD_ROW).data;
+        if (in->bad) {
             return ERR_BAD_CONTENT;
         }
         TRY(record_row_decode(at, row));
@@ -132,20 +111,16 @@ static enum err decode_rows(struct reader *in, struct record *r)
     return ERR_OK;
 }
 
-/* r has kind and the header's fields. */
+/* Decodes the body into r, whose kind and smk_id are already set. */
 static enum err decode_body(struct bytes body, bool has_annex, struct record *r)
 {
-    struct reader in = { body.data, body.size };
-    const uint8_t *at = take(&in, BODY_FIXED);
-    if (at == NULL) {
-        return ERR_BAD_CONTENT;
-    }
-    r->state = at[0];
-    r->identity_mode = at[1];
-    r->row_count = at[2];
-    r->share_count = at[3];
-    memcpy(r->kk_id, at + 4, ID_SIZE);
-    if (r->state < RECORD_CREATED || r->state > RECORD_SUSPENDED) {
+    struct byte_reader in = reader_of(body);
+    r->state = read_u8(&in);
+    r->identity_mode = read_u8(&in);
+    r->row_count = read_u8(&in);
+    r->share_count = read_u8(&in);
+    read_bytes(&in, r->kk_id, ID_SIZE);
+    if (in.bad || r->state < RECORD_CREATED || r->state > RECORD_SUSPENDED) {
         return ERR_BAD_CONTENT;
     }
     if (r->row_count > RECORD_ROLES || r->share_count > SMK_SHARES) {
@@ -166,39 +141,36 @@ static enum err decode_body(struct bytes body, bool has_annex, struct record *r)
 
 static size_t encode_body(const struct record *r, uint8_t out[BODY_MAX])
 {
-    uint8_t *at = out;
-    at[0] = r->state;
-    at[1] = r->identity_mode;
-    at[2] = r->row_count;
-    at[3] = r->share_count;
-    memcpy(at + 4, r->kk_id, ID_SIZE);
-    at += BODY_FIXED;
-    *at++ = r->policy_count;
-    for (unsigned i = 0; i < r->policy_count; i++, at += 5) {
-        at[0] = r->policy[i].number;
-        put_u32(at + 1, r->policy[i].value);
+    struct byte_writer w = writer_of(out, BODY_MAX);
+    write_u8(&w, r->state);
+    write_u8(&w, r->identity_mode);
+    write_u8(&w, r->row_count);
+    write_u8(&w, r->share_count);
+    write_bytes(&w, r->kk_id, ID_SIZE);
+    write_u8(&w, r->policy_count);
+    for (unsigned i = 0; i < r->policy_count; i++) {
+        write_u8(&w, r->policy[i].number);
+        write_u32(&w, r->policy[i].value);
     }
-    for (unsigned i = 0; i < r->share_count; i++, at += RECORD_SHARE) {
-        memcpy(at, r->share[i].smk_id, ID_SIZE);
-        memcpy(at + 16, r->share[i].ks, CRYPT_KEY);
-        memcpy(at + 48, r->share[i].pub, CRYPT_KEY);
-        put_u64(at + 80, r->share[i].retired);
+    for (unsigned i = 0; i < r->share_count; i++) {
+        write_bytes(&w, r->share[i].smk_id, ID_SIZE);
+        write_bytes(&w, r->share[i].ks, CRYPT_KEY);
+        write_bytes(&w, r->share[i].pub, CRYPT_KEY);
+        write_u64(&w, r->share[i].retired);
     }
-    *at++ = r->trusted_count;
-    for (unsigned i = 0; i < r->trusted_count; i++, at += ID_SIZE) {
-        memcpy(at, r->trusted[i], ID_SIZE);
+    write_u8(&w, r->trusted_count);
+    write_bytes(&w, r->trusted, (size_t)r->trusted_count * ID_SIZE);
+    for (unsigned i = 0; i < r->row_count; i++) {
+        record_row_encode(&r->row[i], write_reserve(&w, RECORD_ROW));
     }
-    for (unsigned i = 0; i < r->row_count; i++, at += RECORD_ROW) {
-        record_row_encode(&r->row[i], at);
-    }
-    memcpy(at, r->annex.data, r->annex.size);
-    return (size_t)(at - out) + r->annex.size;
+    write_bytes(&w, r->annex.data, r->annex.size);
+    return BODY_MAX - w.left;
 }
 
-/* Checks that the decoder accepts what was encoded, and that the sizes agree. */
+/* Validates a record before sealing, by decoding its encoded body again. */
 static enum err check_own(const struct record *r, struct bytes body)
 {
-    __attribute__((cleanup(record_wipe))) struct record back = { .kind = r->kind };
+    RECORD_SCOPED back = { .kind = r->kind };
     memcpy(back.smk_id, r->smk_id, ID_SIZE);
     return r->version == 0 ? ERR_BAD_CONTENT : decode_body(body, r->annex.size > 0, &back);
 }
@@ -262,7 +234,7 @@ static enum err open_body(const uint8_t *copy,
                           const uint8_t *key,
                           struct record *out)
 {
-    __attribute__((cleanup(record_wipe))) struct record r = { .kind = h->kind };
+    RECORD_SCOPED r = { .kind = h->kind };
     uint8_t body[BODY_MAX];
     const uint8_t *sealed = copy + BLOB_RECORD_HEADER;
     memcpy(r.smk_id, h->smk_id, ID_SIZE);
@@ -294,7 +266,7 @@ enum err record_open(struct bytes sealed,
     }
     memcpy(copy, sealed.data, sealed.size);
     TRY(blob_record_parse(bytes_of(copy, sealed.size), kind, &h));
-    if (blob_id_order(h.owner_id, owner_id) != 0) {
+    if (!id_equal(h.owner_id, owner_id)) {
         return ERR_WRONG_KEY;
     }
     TRY(smk_opener_find(opener, h.smk_id, &key));
@@ -330,10 +302,10 @@ const struct record_row *record_row_of(const struct record *r, unsigned role)
 
 enum err record_row_put(struct record *r, const struct record_row *row)
 {
-    struct record_row *there = record_row_find(r, row->role);
+    struct record_row *existing = record_row_find(r, row->role);
     unsigned at = 0;
-    if (there != NULL) {
-        *there = *row;
+    if (existing != NULL) {
+        *existing = *row;
         return ERR_OK;
     }
     if (r->row_count >= RECORD_ROLES) {
@@ -391,7 +363,7 @@ enum err record_policy_put(struct record *r, unsigned number, uint32_t value)
 }
 
 /* Index of the first trusted id that is not below the given one. */
-static unsigned trusted_place(const struct record *r, const uint8_t object_id[ID_SIZE])
+static unsigned trusted_index(const struct record *r, const uint8_t object_id[ID_SIZE])
 {
     unsigned at = 0;
     while (at < r->trusted_count && blob_id_order(r->trusted[at], object_id) < 0) {
@@ -402,13 +374,13 @@ static unsigned trusted_place(const struct record *r, const uint8_t object_id[ID
 
 bool record_trusted_has(const struct record *r, const uint8_t object_id[ID_SIZE])
 {
-    const unsigned at = trusted_place(r, object_id);
-    return at < r->trusted_count && blob_id_order(r->trusted[at], object_id) == 0;
+    const unsigned at = trusted_index(r, object_id);
+    return at < r->trusted_count && id_equal(r->trusted[at], object_id);
 }
 
 enum err record_trusted_put(struct record *r, const uint8_t object_id[ID_SIZE])
 {
-    const unsigned at = trusted_place(r, object_id);
+    const unsigned at = trusted_index(r, object_id);
     if (record_trusted_has(r, object_id)) {
         return ERR_OK;
     }
@@ -423,7 +395,7 @@ enum err record_trusted_put(struct record *r, const uint8_t object_id[ID_SIZE])
 
 void record_trusted_remove(struct record *r, const uint8_t object_id[ID_SIZE])
 {
-    const unsigned at = trusted_place(r, object_id);
+    const unsigned at = trusted_index(r, object_id);
     if (!record_trusted_has(r, object_id)) {
         return;
     }
@@ -435,7 +407,7 @@ void record_share_put(struct record *r, const struct record_share *share)
 {
     struct record_share s = *share;
     if (r->share_count > 0 && r->share[0].retired > s.retired) {
-        s.retired = r->share[0].retired; /* a clock that went back keeps the order */
+        s.retired = r->share[0].retired; /* keeps the order if the clock went back */
     }
     if (r->share_count == SMK_SHARES) {
         r->share_count--;

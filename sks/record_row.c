@@ -4,9 +4,9 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/wipe.h"
 #include "sks/record.h"
 #include "sks/scrypt_cost.h"
-#include "sks/wipe.h"
 
 #define ROW_FLAGS (RECORD_MUST_CHANGE | RECORD_LOCKED | RECORD_NO_WRAP)
 #define SCRYPT_R 8u
@@ -90,7 +90,7 @@ enum err record_derive(const struct record_row *row,
     return crypt_scrypt(password, bytes_of(salt, sizeof(salt)), row->log_n, dk, RECORD_DK);
 }
 
-/* owner_id || role, and with kk_id the AAD of the wrap. */
+/* Writes owner_id || role || kk_id, the wrap's AAD. The password check omits kk_id. */
 static void wrap_context(const uint8_t owner_id[ID_SIZE],
                          unsigned role,
                          const uint8_t *kk_id,
@@ -152,7 +152,7 @@ enum err record_row_unwrap(const struct record_row *row,
     TRY(gcm_unseal(wk, iv, bytes_of(context, sizeof(context)), bytes_of(row->wrap, CRYPT_KEY),
                    row->wrap + CRYPT_KEY, key));
     TRY(smk_kk_id(key, owner_id, id));
-    if (blob_id_order(id, kk_id) != 0) {
+    if (!id_equal(id, kk_id)) {
         return ERR_BAD_CONTENT;
     }
     memcpy(kk, key, CRYPT_KEY);
@@ -170,7 +170,7 @@ static enum err make_wrap(struct record_row *row,
     uint8_t context[WRAP_AAD];
     uint8_t id[ID_SIZE];
     TRY(smk_kk_id(kk, owner_id, id));
-    if (blob_id_order(id, kk_id) != 0) {
+    if (!id_equal(id, kk_id)) {
         return ERR_BAD_CONTENT;
     }
     wrap_context(owner_id, row->role, kk_id, context);
@@ -226,6 +226,6 @@ enum err record_row_set(struct record_row *row,
 
 enum err record_row_command_check(const struct record_row *row, unsigned command)
 {
-    const bool lifts = command == COMMAND_CHANGE || command == COMMAND_SET;
-    return (row->flags & RECORD_MUST_CHANGE) == 0 || lifts ? ERR_OK : ERR_REFUSED;
+    const bool sets_password = command == COMMAND_CHANGE || command == COMMAND_SET;
+    return (row->flags & RECORD_MUST_CHANGE) == 0 || sets_password ? ERR_OK : ERR_REFUSED;
 }

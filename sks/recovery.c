@@ -5,10 +5,10 @@
 
 #include <string.h>
 
-#include "sks/key_box.h"
-#include "sks/wipe.h"
+#include "base/crypt/key_box.h"
+#include "base/wipe.h"
 
-/* CUK, DK, domain id, chunk key, SMK set, sizes of membership list and record */
+/* The box's fixed part: CUK, DK, domain id, chunk key, SMK set, and the list and record sizes. */
 #define FIXED (3u * CRYPT_KEY + ID_SIZE + SMK_SET_SIZE + 8u)
 #define AT_SIZES (FIXED - 8u)
 _Static_assert(HYBRID_SHARE + CRYPT_TAG + FIXED + LIMIT_MEMBERSHIP + LIMIT_RECORD <=
@@ -27,14 +27,14 @@ void recovery_box_wipe(struct recovery_box *b)
 
 enum err recovery_key_make(const uint8_t secret[SHAMIR_SECRET],
                            const uint8_t cluster_id[ID_SIZE],
-                           const uint8_t smk_id_of_it[ID_SIZE],
+                           const uint8_t key_smk_id[ID_SIZE],
                            struct recovery_key *out)
 {
     const struct bytes key = bytes_of(secret, SHAMIR_SECRET), none = bytes_of(NULL, 0);
-    uint8_t whose[2 * ID_SIZE];
-    memcpy(whose, cluster_id, ID_SIZE);
-    memcpy(whose + ID_SIZE, smk_id_of_it, ID_SIZE);
-    const struct bytes context = bytes_of(whose, sizeof(whose));
+    uint8_t ids[2 * ID_SIZE];
+    memcpy(ids, cluster_id, ID_SIZE);
+    memcpy(ids + ID_SIZE, key_smk_id, ID_SIZE);
+    const struct bytes context = bytes_of(ids, sizeof(ids));
     TRY(crypt_hk(key, none, "recovery", context, out->ak_private, 32));
     TRY(crypt_hk(key, none, "heir", context, out->id_private, 32));
     TRY(crypt_hk(key, none, "recovery-kem", context, out->kem_seed, HYBRID_SEED));
@@ -47,10 +47,10 @@ void recovery_commit(const uint8_t ak_pub[32],
                      const struct shamir_share *share,
                      uint8_t out[BACKUP_COMMIT])
 {
-    const struct bytes said[] = { bytes_of_text("ringkeep/1/share"), bytes_of(ak_pub, 32),
-                                  bytes_of(&share->x, 1), bytes_of(share->y, sizeof(share->y)) };
+    const struct bytes parts[] = { bytes_of_text("ringkeep/1/share"), bytes_of(ak_pub, 32),
+                                   bytes_of(&share->x, 1), bytes_of(share->y, sizeof(share->y)) };
     uint8_t hash[DIGEST_SIZE];
-    digest_sha256(said, 4, hash);
+    digest_sha256(parts, 4, hash);
     memcpy(out, hash, BACKUP_COMMIT);
 }
 
@@ -93,7 +93,7 @@ enum err membership_put_recovery(struct membership *r,
     TRY(membership_make_space(r));
     r->version++;
     memset(row.member_id, 0xfe, 8);
-    for (unsigned i = 0; i < 8; i++) { /* big-endian, as ids are ordered */
+    for (unsigned i = 0; i < 8; i++) { /* big-endian, so that ids sort by version */
         row.member_id[8 + i] = (uint8_t)(r->version >> (56 - 8 * i));
     }
     memcpy(row.id_pub, key->id_pub, 32);
@@ -102,8 +102,7 @@ enum err membership_put_recovery(struct membership *r,
     return membership_put(r, &row);
 }
 
-/* -- the box -------------------------------------------------------------------------------------
- */
+/* the box */
 
 size_t recovery_box_size(const struct recovery_box *b, bool hybrid)
 {
@@ -112,7 +111,7 @@ size_t recovery_box_size(const struct recovery_box *b, bool hybrid)
 
 static void encode(const struct recovery_box *b, uint8_t *out)
 {
-    struct smk_set set = b->set;
+    SMK_SET_SCOPED set = b->set;
     bytes_wipe(set.tk, sizeof(set.tk));
     bytes_wipe(set.lk_private, sizeof(set.lk_private));
     memcpy(out, b->cuk, CRYPT_KEY);
@@ -124,7 +123,6 @@ static void encode(const struct recovery_box *b, uint8_t *out)
     put_u32(out + AT_SIZES + 4, (uint32_t)b->record_size);
     memcpy(out + FIXED, b->membership, b->membership_size);
     memcpy(out + FIXED + b->membership_size, b->record, b->record_size);
-    smk_set_wipe(&set);
 }
 
 static enum err decode(struct bytes plain, struct recovery_box *out)
@@ -154,7 +152,8 @@ enum err recovery_box_seal(const struct recovery_box *b,
     SECRET_SCOPED plain = { 0 };
     TRY(secret_alloc(&plain, FIXED + b->membership_size + b->record_size));
     encode(b, plain.data);
-    return key_box_seal("backup", to, clear, secret_bytes(&plain), out);
+    const struct hybrid_use use = { .label = "backup" };
+    return key_box_seal(&use, to, NULL, clear, secret_bytes(&plain), out);
 }
 
 enum err recovery_box_open(struct bytes sealed,
@@ -163,12 +162,13 @@ enum err recovery_box_open(struct bytes sealed,
                            struct recovery_box *out)
 {
     SECRET_SCOPED plain = { 0 };
-    const size_t around = key_box_around(own.seed != NULL);
-    if (sealed.size < around + FIXED || sealed.size > LIMIT_BACKUP_BOX) {
+    const size_t overhead = key_box_around(own.seed != NULL);
+    if (sealed.size < overhead + FIXED || sealed.size > LIMIT_BACKUP_BOX) {
         return ERR_MALFORMED;
     }
-    const size_t size = sealed.size - around;
+    const size_t size = sealed.size - overhead;
     TRY(secret_alloc(&plain, size));
-    TRY(key_box_open("backup", own, clear, sealed, plain.data));
+    const struct hybrid_use use = { .label = "backup" };
+    TRY(key_box_open(&use, own, clear, sealed, plain.data));
     return decode(secret_bytes(&plain), out);
 }

@@ -3,35 +3,30 @@
  * and `delete-role`. An account gives access to every member, so each change is a replicated
  * command that requires the PO's password. Loop thread. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
-#include "appliance/account/access.h"
+#include "appliance/command/access.h"
 #include "appliance/account/custom_role.h"
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/preview.h"
-#include "appliance/admin/request.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/preview.h"
+#include "appliance/command/request.h"
 #include "base/crypt/crypt.h"
 #include "base/crypt/digest.h"
+#include "base/parse.h"
 #include "base/random.h"
+#include "base/utc.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define NAME_RULE                                                                                  \
     "1 to 32 characters: a lower-case letter, then lower-case letters, digits, - and _"
 #define PO(next) admin_act(r, "po", ROLE_PO, (next))
 
-static void on_put(struct admin_request *r, const struct outcome *outcome)
-{
-    admin_visible(r, outcome->index, admin_done);
-}
-
-/* Access that a delegation token granted would outlast the token. Taking access away is allowed.
- * False: the request has ended. */
+/* Fails the request and returns false if it uses a delegation token, because the granted access
+ * would outlast the token. Commands that remove access need no such check. */
 static bool may_grant(struct admin_request *r)
 {
     if (r->delegation) {
@@ -41,7 +36,8 @@ static bool may_grant(struct admin_request *r)
     return true;
 }
 
-/* A name that may stand in the state. False: the request has ended. */
+/* Validates the account or role name in an argument. If invalid, fails the request and returns
+ * false. */
 static bool is_name(struct admin_request *r, const char *argument)
 {
     const char *name = admin_argument(r, argument);
@@ -54,7 +50,7 @@ static bool is_name(struct admin_request *r, const char *argument)
     return false;
 }
 
-/* The account's row, behind the quorum. False: the request has ended. */
+/* Loads the row of the `account` argument. On error, fails the request and returns false. */
 static bool find_account(struct admin_request *r, Ringkeep__AccountRow **out)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -70,16 +66,16 @@ static bool find_account(struct admin_request *r, Ringkeep__AccountRow **out)
 
 /* -- accounts --------------------------------------------------------------------------- */
 
-static bool role_is_there(struct admin_request *r)
+static bool role_exists(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    ROW_SCOPED Ringkeep__AccountRoleRow *made = NULL;
+    ROW_SCOPED Ringkeep__AccountRoleRow *custom = NULL;
     const char *role = admin_argument(r, "role");
     if (!is_name(r, "role") || !admin_view(r, &view, NULL)) {
         return false;
     }
     if (account_role_find(role) != ACCOUNT_ROLES ||
-        query_account_role(view, role, &made) == ERR_OK) {
+        query_account_role(view, role, &custom) == ERR_OK) {
         return true;
     }
     admin_fail(r, ERR_NOTFOUND, "no such role: see ringkeep account roles");
@@ -90,7 +86,7 @@ static void put_account(struct admin_request *r, bool create)
 {
     Ringkeep__AccountPut m = RINGKEEP__ACCOUNT_PUT__INIT;
     uint8_t instance[ACCOUNT_INSTANCE];
-    if (may_grant(r) && role_is_there(r)) {
+    if (may_grant(r) && role_exists(r)) {
         if (create && cluster_version(r->a->cluster) >= ACCOUNT_INSTANCE_SINCE) {
             random_fill(random_system(), instance, sizeof instance);
             m.has_instance = 1;
@@ -99,7 +95,8 @@ static void put_account(struct admin_request *r, bool create)
         m.name = wire_text(admin_argument(r, "account"));
         m.role = wire_text(admin_argument(r, "role"));
         m.create = create;
-        admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_PUT, &m, "saving the account", on_put);
+        admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_PUT, &m, "saving the account",
+                      admin_done_when_visible);
     }
 }
 
@@ -137,7 +134,8 @@ static void delete_account(struct admin_request *r)
 {
     Ringkeep__AccountDelete m = RINGKEEP__ACCOUNT_DELETE__INIT;
     m.name = wire_text(admin_argument(r, "account"));
-    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_DELETE, &m, "saving the account", on_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_DELETE, &m, "saving the account",
+                  admin_done_when_visible);
 }
 
 void admin_account_delete(struct admin_request *r)
@@ -156,18 +154,18 @@ void admin_account_delete_preview(struct admin_request *r)
     }
 }
 
-/* -- what proves them ----------------------------------------------------------------------- */
+/* -- credentials -- */
 
-struct proof {
+struct new_credential {
     struct account_ssh_key ssh;
     enum account_proof kind;
     uint8_t id[ACCOUNT_KEY_ID];
-    uint64_t end_s; /* 0: for ever */
+    uint64_t end_s; /* expiry time; 0 if it never expires */
 };
 
-static void put_proof(struct admin_request *r)
+static void put_credential(struct admin_request *r)
 {
-    struct proof *p = r->state;
+    struct new_credential *p = r->state;
     char id[ACCOUNT_KEY_TEXT];
     Ringkeep__AccountKeyPut m = RINGKEEP__ACCOUNT_KEY_PUT__INIT;
     Ringkeep__AccountKey key = RINGKEEP__ACCOUNT_KEY__INIT;
@@ -184,12 +182,13 @@ static void put_proof(struct admin_request *r)
     m.name = wire_text(admin_argument(r, "account"));
     m.key = &key;
     admin_text(r, "id", account_key_text(p->kind, p->id, id));
-    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_KEY_PUT, &m, "saving the key", on_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_KEY_PUT, &m, "saving the key",
+                  admin_done_when_visible);
 }
 
-static void add_identity(struct admin_request *r, struct proof *p, const char *key)
+static void add_identity(struct admin_request *r, struct new_credential *p, const char *key)
 {
-    const struct bytes whole = bytes_of_text(key);
+    const struct bytes hash_input = bytes_of_text(key);
     const char *subject = strchr(key, '#');
     if (subject == NULL || subject[1] == '\0' || strstr(key, "://") == NULL) {
         admin_fail(r, ERR_USAGE,
@@ -199,9 +198,9 @@ static void add_identity(struct admin_request *r, struct proof *p, const char *k
         admin_fail(r, ERR_RELEASE, NULL);
     } else {
         p->kind = ACCOUNT_OIDC;
-        digest_sha256(&whole, 1, p->id);
+        digest_sha256(&hash_input, 1, p->id);
         (void)snprintf(p->ssh.note, sizeof p->ssh.note, "%.*s", (int)LIMIT_NAME, subject + 1);
-        PO(put_proof);
+        PO(put_credential);
     }
 }
 
@@ -209,7 +208,7 @@ void admin_account_add_key(struct admin_request *r)
 {
     char text[256];
     const char *why = NULL, *key = admin_argument(r, "key");
-    struct proof *p = admin_state(r, sizeof *p, NULL);
+    struct new_credential *p = admin_state(r, sizeof *p, NULL);
     if (p == NULL || !is_name(r, "account")) {
         return;
     }
@@ -228,23 +227,24 @@ void admin_account_add_key(struct admin_request *r)
         p->kind = ACCOUNT_SSH;
         memcpy(p->id, p->ssh.id, sizeof p->id);
     }
-    PO(put_proof);
+    PO(put_credential);
 }
 
-#define DAYS 90u
-#define DAYS_MOST 3650u
+#define DEFAULT_DAYS 90u
+#define MAX_DAYS 3650u
 #define DAY_S UINT64_C(86400)
 #define TOKEN_BYTES 32u
 
-/* The text that is shown once; the state has its hash. */
-static enum err make_token(struct admin_request *r, struct proof *p)
+/* Generates a token and adds it to the reply, the only time it is shown. Only its hash is
+ * stored. */
+static enum err make_token(struct admin_request *r, struct new_credential *p)
 {
     uint8_t secret[TOKEN_BYTES];
     char text[sizeof "rkt_" + (size_t)2 * TOKEN_BYTES] = "rkt_";
     TRY(crypt_random(secret, sizeof secret));
     (void)hex_from(bytes_of(secret, sizeof secret), text + strlen(text));
-    const struct bytes whole = bytes_of_text(text);
-    digest_sha256(&whole, 1, p->id);
+    const struct bytes hash_input = bytes_of_text(text);
+    digest_sha256(&hash_input, 1, p->id);
     admin_text(r, "token", text);
     bytes_wipe(text, sizeof text);
     bytes_wipe(secret, sizeof secret);
@@ -253,33 +253,27 @@ static enum err make_token(struct admin_request *r, struct proof *p)
 
 static void put_token(struct admin_request *r)
 {
-    struct proof *p = r->state;
+    struct new_credential *p = r->state;
     char text[32] = "";
-    const time_t end = (time_t)p->end_s;
-    struct tm tm;
     const enum err e = make_token(r, p);
     if (e != ERR_OK) {
         admin_fail(r, e, NULL);
         return;
     }
-    if (gmtime_r(&end, &tm) != NULL) {
-        (void)strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &tm);
-    }
+    (void)utc_format(p->end_s, UTC_RFC3339, text, sizeof text);
     admin_text(r, "ends", text);
-    put_proof(r);
+    put_credential(r);
 }
 
 void admin_account_add_token(struct admin_request *r)
 {
     const char *text = admin_argument(r, "days");
-    char *end = NULL;
-    const unsigned long days = text == NULL ? DAYS : strtoul(text, &end, 10);
-    struct proof *p = admin_state(r, sizeof *p, NULL);
+    const unsigned long days = text == NULL ? DEFAULT_DAYS : decimal_or(text, MAX_DAYS, 0);
+    struct new_credential *p = admin_state(r, sizeof *p, NULL);
     if (p == NULL || !is_name(r, "account")) {
         return;
     }
-    if (days == 0 || days > DAYS_MOST ||
-        (text != NULL && (*text < '0' || *text > '9' || *end != '\0'))) {
+    if (days == 0) {
         admin_fail(r, ERR_USAGE, "days must be a number from 1 to 3650");
         return;
     }
@@ -288,16 +282,16 @@ void admin_account_add_token(struct admin_request *r)
     PO(put_token);
 }
 
-/* The one key whose id begins so; NULL: none, or several. */
-static const Ringkeep__AccountKey *find_key(const Ringkeep__AccountRow *row, const char *begin)
+/* Returns the key whose id starts with `prefix`, or NULL if none or several do. */
+static const Ringkeep__AccountKey *find_key(const Ringkeep__AccountRow *row, const char *prefix)
 {
     const Ringkeep__AccountKey *found = NULL;
     char text[ACCOUNT_KEY_TEXT];
     for (size_t i = 0; i < row->n_keys; i++) {
         const Ringkeep__AccountKey *key = row->keys[i];
         if (key->id.len == ACCOUNT_KEY_ID &&
-            strncmp(account_key_text((enum account_proof)key->kind, key->id.data, text), begin,
-                    strlen(begin)) == 0) {
+            strncmp(account_key_text((enum account_proof)key->kind, key->id.data, text), prefix,
+                    strlen(prefix)) == 0) {
             if (found != NULL) {
                 return NULL;
             }
@@ -329,7 +323,8 @@ static void remove_key(struct admin_request *r)
     }
     m.name = wire_text(admin_argument(r, "account"));
     m.id = key->id;
-    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_KEY_DELETE, &m, "saving the key", on_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_KEY_DELETE, &m, "saving the key",
+                  admin_done_when_visible);
 }
 
 void admin_account_remove_key(struct admin_request *r)
@@ -363,7 +358,8 @@ static void define_role(struct admin_request *r)
     m.n_commands = d->count;
     m.commands = d->commands;
     admin_text(r, "may", custom_role_text(d, text));
-    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_ROLE_PUT, &m, "saving the role", on_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_ROLE_PUT, &m, "saving the role",
+                  admin_done_when_visible);
 }
 
 void admin_account_define_role(struct admin_request *r)
@@ -401,7 +397,8 @@ static void delete_role(struct admin_request *r)
 {
     Ringkeep__AccountRoleDelete m = RINGKEEP__ACCOUNT_ROLE_DELETE__INIT;
     m.name = wire_text(admin_argument(r, "role"));
-    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_ROLE_DELETE, &m, "saving the role", on_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_ACCOUNT_ROLE_DELETE, &m, "saving the role",
+                  admin_done_when_visible);
 }
 
 void admin_account_delete_role(struct admin_request *r)

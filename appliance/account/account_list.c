@@ -1,18 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Handles `whoami`, `account list`, `account keys` and `account roles`. Loop thread. */
 #include <stdio.h>
-#include <string.h>
-#include <time.h>
 
-#include "appliance/account/access.h"
+#include "appliance/command/access.h"
 #include "appliance/account/custom_role.h"
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
 #include "appliance/state/accounts.h"
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
+#include "base/utc.h"
 
 /* -- whoami --------------------------------------------------------------------------------- */
 
@@ -40,7 +39,7 @@ void admin_whoami(struct admin_request *r)
         return;
     }
     if (!all && query_account(view, r->who->account, &account) != ERR_OK) {
-        admin_fail(r, ERR_IDENTITY, NULL); /* gone since it was looked up */
+        admin_fail(r, ERR_IDENTITY, NULL); /* deleted since the access check */
         return;
     }
     admin_text(r, "account", r->who->account);
@@ -104,10 +103,8 @@ static void put_key(struct admin_request *r, const Ringkeep__AccountKey *key)
                                          [ACCOUNT_TOKEN] = "token",
                                          [ACCOUNT_OIDC] = "oidc" };
     char id[ACCOUNT_KEY_TEXT], end[32] = "";
-    const time_t when = (time_t)key->end_s;
-    struct tm tm;
-    if (key->has_end_s && gmtime_r(&when, &tm) != NULL) {
-        (void)strftime(end, sizeof end, "%Y-%m-%dT%H:%M:%SZ", &tm);
+    if (key->has_end_s) {
+        (void)utc_format(key->end_s, UTC_RFC3339, end, sizeof end);
     }
     admin_row_begin(r);
     admin_text(r, "kind",
@@ -144,7 +141,7 @@ void admin_account_keys(struct admin_request *r)
 
 /* -- roles -------------------------------------------------------------------------------- */
 
-/* "status, keyring list, .." */
+/* Adds a reply row with the role's name and its permitted commands. */
 static void put_role(struct admin_request *r, const struct store_view *view, const char *role)
 {
     char text[CUSTOM_ROLE_TEXT];

@@ -4,21 +4,21 @@
  * again. Loop thread. */
 #include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
-#define CLIENTS 1000u /* of one request */
-#define UNDER_WAY 64u /* proposals */
-#define NAMED 100u    /* of those that it did not come to */
+#define CLIENTS 1000u     /* maximum per request */
+#define MAX_IN_FLIGHT 64u /* concurrent proposals */
+#define MAX_LISTED 100u   /* failed clients listed in the reply */
 
 struct item {
     struct admin_request *r;
-    char name[2 * X509_SPKI_HASH + 1]; /* or a key's hash */
+    char name[2 * X509_SPKI_HASH + 1]; /* the client's name, or its key hash in hex */
     uint8_t spki_hash[X509_SPKI_HASH];
     enum err error;
 };
@@ -26,10 +26,10 @@ struct many {
     uint8_t keyring_id[ID_SIZE];
     struct item item[CLIENTS];
     unsigned count, next, running;
-    uint64_t index; /* of the last */
+    uint64_t index; /* highest log index of the assignments */
 };
 
-/* -- one ------------------------------------------------------------------------------------ */
+/* -- one client -- */
 
 static void one_done(struct admin_request *r)
 {
@@ -50,7 +50,7 @@ static void fill(const struct many *m, const struct item *i, Ringkeep__Assign *o
     out->spki_hash = wire_array(i->spki_hash, X509_SPKI_HASH);
 }
 
-/* Names are looked up behind the quorum, so that a new client or keyring is seen. */
+/* Runs after a barrier, so that the lookups see a client or keyring that was just created. */
 static void assign_one(struct admin_request *r)
 {
     struct many *m = r->state;
@@ -63,17 +63,17 @@ static void assign_one(struct admin_request *r)
     }
 }
 
-/* -- many ------------------------------------------------------------------------------------- */
+/* -- many clients -- */
 
-static void say(struct admin_request *r)
+static void reply_summary(struct admin_request *r)
 {
     const struct many *m = r->state;
-    unsigned done = 0, there = 0, named = 0;
+    unsigned done = 0, existing = 0, named = 0;
     for (unsigned i = 0; i < m->count; i++) {
         const enum err e = m->item[i].error;
         done += e == ERR_OK ? 1 : 0;
-        there += e == ERR_EXISTS ? 1 : 0;
-        if (e != ERR_OK && e != ERR_EXISTS && named++ < NAMED) {
+        existing += e == ERR_EXISTS ? 1 : 0;
+        if (e != ERR_OK && e != ERR_EXISTS && named++ < MAX_LISTED) {
             admin_row_begin(r);
             admin_text(r, "client", m->item[i].name);
             admin_text(r, "trouble", e == ERR_NOTFOUND ? "no such client" : err_text(e));
@@ -82,12 +82,12 @@ static void say(struct admin_request *r)
     admin_row_end(r);
     admin_hex(r, "keyring", bytes_of(m->keyring_id, ID_SIZE));
     admin_number(r, "assigned", done);
-    admin_number(r, "there_already", there);
-    admin_number(r, "not_assigned", m->count - done - there);
+    admin_number(r, "there_already", existing);
+    admin_number(r, "not_assigned", m->count - done - existing);
     admin_done(r);
 }
 
-static void go_on(struct admin_request *r);
+static void propose_next(struct admin_request *r);
 
 static void on_many(void *arg, enum err e, const struct outcome *outcome)
 {
@@ -98,13 +98,13 @@ static void on_many(void *arg, enum err e, const struct outcome *outcome)
         m->index = outcome->index;
     }
     m->running--;
-    go_on(i->r);
+    propose_next(i->r);
 }
 
-static void go_on(struct admin_request *r)
+static void propose_next(struct admin_request *r)
 {
     struct many *m = r->state;
-    while (m->next < m->count && m->running < UNDER_WAY) {
+    while (m->next < m->count && m->running < MAX_IN_FLIGHT) {
         struct item *i = &m->item[m->next++];
         Ringkeep__Assign message = RINGKEEP__ASSIGN__INIT;
         if (i->error == ERR_OK) {
@@ -115,7 +115,7 @@ static void go_on(struct admin_request *r)
         }
     }
     if (m->running == 0) {
-        admin_visible(r, m->index, say);
+        admin_visible(r, m->index, reply_summary);
     }
 }
 
@@ -139,11 +139,11 @@ static void assign_many(struct admin_request *r)
     for (unsigned i = 0; i < m->count; i++) {
         find(view, &m->item[i]);
     }
-    go_on(r);
+    propose_next(r);
 }
 
-/* A name a line; the same twice is one. */
-static bool take_names(struct admin_request *r, struct many *m, const char *at)
+/* Parses one client name per line. Returns false for no names, too many, or an overlong one. */
+static bool parse_names(struct admin_request *r, struct many *m, const char *at)
 {
     while (*at != '\0') {
         const size_t size = strcspn(at, "\n");
@@ -172,7 +172,7 @@ void admin_keyring_assign(struct admin_request *r)
         admin_act(r, "po", ROLE_PO, assign_one);
     } else if (admin_argument(r, "client") != NULL) {
         admin_fail(r, ERR_USAGE, "give either 'client' or 'clients', not both");
-    } else if (!take_names(r, m, clients)) {
+    } else if (!parse_names(r, m, clients)) {
         admin_fail(r, ERR_USAGE,
                    "clients must list one client name per line, at most 1000 per request");
     } else {

@@ -6,13 +6,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "appliance/account/access.h"
+#include "appliance/command/access.h"
 #include "keyring/store/query.h"
 #include "proto/answer.h"
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define NEEDS 5u
@@ -32,11 +32,11 @@ static const struct composite {
     { "backup verify", { "backup put", "backup open", "backup progress" } },
     { "backup restore", { "backup put", "backup open", "backup progress" } },
     { "backup drill", { "backup drilled" } },
-    { "console login", { "console login" } }, /* here so that a role shows it */
+    { "console login", { "console login" } }, /* listed so that the role's description shows it */
     { "policy export", { "policy list" } },
 };
 
-/* These use keys or move them between clusters, so a group's word does not include them. */
+/* Groups omit these commands, because they use keys or move them between clusters. */
 static const char *const named_only[] = { "keyring export", "keyring import", "console login",
                                           "console passwd", "console keys" };
 
@@ -71,30 +71,30 @@ static void add(struct custom_role *role, const char *command)
     }
 }
 
-static bool selects(const char *word, size_t size, const char *command)
+static bool selects(const char *selector, size_t size, const char *command)
 {
-    if (strncmp(command, word, size) != 0) {
+    if (strncmp(command, selector, size) != 0) {
         return false;
     }
     return command[size] == '\0' ||
            (command[size] == ' ' && !listed(named_only, COUNT(named_only), command));
 }
 
-bool custom_role_add(struct custom_role *role, const char *word, size_t size)
+bool custom_role_add(struct custom_role *role, const char *selector, size_t size)
 {
     size_t count = 0;
     const struct admin_row *rows = admin_listener_rows(&count);
     bool found = false;
     for (size_t i = 0; i < count; i++) {
-        if (selects(word, size, rows[i].command) ||
-            selects(word, size, answer_public_name(rows[i].command))) {
+        if (selects(selector, size, rows[i].command) ||
+            selects(selector, size, answer_public_name(rows[i].command))) {
             add(role, rows[i].command);
             found = true;
         }
     }
     for (size_t i = 0; i < COUNT(composites); i++) {
         const struct composite *c = &composites[i];
-        for (size_t j = 0; selects(word, size, c->command) && c->needs[j] != NULL; j++) {
+        for (size_t j = 0; selects(selector, size, c->command) && c->needs[j] != NULL; j++) {
             add(role, c->needs[j]);
             found = true;
         }
@@ -161,7 +161,7 @@ const char *custom_role_stored_text(const struct store_view *view,
 
 #define GROUP 12u
 
-/* What release 4db5461 stored for the group words that mean something else now. */
+/* The commands that release 4db5461 stored for groups that now expand differently. */
 static const struct {
     const char *finding, *commands[GROUP];
 } old_groups[] = {

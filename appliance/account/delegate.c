@@ -2,38 +2,30 @@
 /* Handles `po delegate` and `co delegate`, which issue a delegation token: an officer's authority,
  * for a limited time and for one account. Only the recipient holds the token; the cluster keeps no
  * copy. Loop thread. */
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <time.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/request.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/request.h"
 #include "appliance/state/accounts.h"
-#include "proto/account.h"
+#include "base/utc.h"
 #include "proto/delegation.h"
 
-#define USUAL_S 28800u /* 8 h */
+#define DEFAULT_LIFETIME_S 28800u /* 8 h */
 
-/* "8h", "30m", "2d"; NULL: the usual. 0: none of these, or too long. */
+/* Parses a lifetime such as "8h"; NULL gives the default. Returns 0 if invalid or too long. */
 static uint64_t seconds_of(const char *text)
 {
-    return text == NULL ? USUAL_S : admin_find_duration_s(text, LIMIT_DELEGATE_S);
+    return text == NULL ? DEFAULT_LIFETIME_S : admin_find_duration_s(text, LIMIT_DELEGATE_S);
 }
 
 static void on_delegation(struct admin_request *r, const struct core_reply *core)
 {
     char text[DELEGATION_TEXT], end[32] = "";
-    const time_t when = (time_t)core->number;
-    struct tm tm;
     if (core->section[CORE_OUT(DELEGATE, token)].size != DELEGATION_SIZE) {
         admin_fail(r, ERR_PROTOCOL, NULL);
         return;
     }
-    if (gmtime_r(&when, &tm) != NULL) {
-        (void)strftime(end, sizeof end, "%Y-%m-%dT%H:%M:%SZ", &tm);
-    }
+    (void)utc_format(core->number, UTC_RFC3339, end, sizeof end);
     admin_text(r, "power", delegation_text(core->section[CORE_OUT(DELEGATE, token)].data, text));
     admin_text(r, "ends", end);
     bytes_wipe(text, sizeof text);

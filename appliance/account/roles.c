@@ -3,22 +3,20 @@
  * partition and of keyrings. The HSM SO can log in only at the admin listener, because three wrong
  * passwords for that role destroy the core's keys. Loop thread. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
 #include "appliance/backup/backup.h"
-#include "appliance/task/core_port.h"
 #include "appliance/state/attempts.h"
 #include "keyring/store/query.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
-/* -- state ---------------------------------------------------------------------------- */
+/* -- status of the core's roles -- */
 
 static const char *role_state(const struct core_role *r)
 {
@@ -63,8 +61,9 @@ static void on_hsm_roles(struct admin_request *r, const struct core_reply *core)
         admin_text(r, "role", role_name(role.role));
         admin_text(r, "state", role_state(&role));
         admin_number(r, "tries_left",
-                     exists && role.failures < role.most ? (uint64_t)(role.most - role.failures)
-                                                         : 0);
+                     exists && role.failures < role.max_failures
+                         ? (uint64_t)(role.max_failures - role.failures)
+                         : 0);
         admin_number(r, "wait_s", role.wait_s);
         admin_text(r, "note", exists ? role_warning(&role) : "");
         admin_row_end(r);
@@ -78,9 +77,9 @@ void admin_hsm_roles(struct admin_request *r)
     admin_core(r, &q, "querying the core", on_hsm_roles);
 }
 
-/* -- a keyring's ------------------------------------------------------------------------ */
+/* -- status of a keyring's roles -- */
 
-static void show_fact(struct admin_request *r, const struct roles_fact *fact)
+static void put_role_status(struct admin_request *r, const struct roles_status *fact)
 {
     const char *state = fact->locked        ? "locked"
                         : fact->wait_s > 0  ? "waits"
@@ -99,17 +98,19 @@ static void show_fact(struct admin_request *r, const struct roles_fact *fact)
     admin_row_end(r);
 }
 
-static enum err show_facts(struct admin_request *r, const uint8_t id[ID_SIZE], struct bytes rows)
+static enum err put_keyring_roles(struct admin_request *r,
+                                  const uint8_t id[ID_SIZE],
+                                  struct bytes rows)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    struct roles_fact fact[ROLE_COUNT];
+    struct roles_status fact[ROLE_COUNT];
     size_t count = 0;
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     TRY(store_view_open(r->a->store, &view));
     TRY(query_keyring(view, id, &row));
     TRY(roles_info(view, row, rows, clock_wall_s(r->a->clock), fact, &count));
     for (size_t i = 0; i < count; i++) {
-        show_fact(r, &fact[i]);
+        put_role_status(r, &fact[i]);
     }
     return ERR_OK;
 }
@@ -121,7 +122,7 @@ static void on_keyring_roles(struct admin_request *r, const struct core_reply *c
     admin_hex(r, "keyring", bytes_of(id, ID_SIZE));
     admin_text(r, "identity", mode == KEYMGR_IDENTITY_SINGLE ? "single" : "dual");
     admin_text(r, "full_counter", (core->number & KEYMGR_ROLES_DELAY) != 0 ? "delays" : "locks");
-    const enum err e = show_facts(r, id, core->section[CORE_OUT(KEYRING_ROLES, roles)]);
+    const enum err e = put_keyring_roles(r, id, core->section[CORE_OUT(KEYRING_ROLES, roles)]);
     if (e != ERR_OK) {
         admin_fail(r, e, NULL);
         return;
@@ -160,12 +161,6 @@ void admin_keyring_roles(struct admin_request *r)
 
 /* -- passwords of the core and the cluster ------------------------------------------------ */
 
-static void on_done(struct admin_request *r, const struct core_reply *core)
-{
-    (void)core;
-    admin_done(r);
-}
-
 static void changed(struct admin_request *r)
 {
     admin_text(r, "password", "changed");
@@ -178,8 +173,8 @@ static void on_changed(struct admin_request *r, const struct core_reply *core)
     changed(r);
 }
 
-/* Committed: this core takes it home at once, those of the others as they hear of it. */
-static void report_core(struct admin_request *r)
+/* Loads the committed cluster record into this core now. Other cores load it as it reaches them. */
+static void load_record_into_core(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
@@ -193,7 +188,7 @@ static void report_core(struct admin_request *r)
 
 static void on_committed(struct admin_request *r, const struct outcome *outcome)
 {
-    admin_visible(r, outcome->index, report_core);
+    admin_visible(r, outcome->index, load_record_into_core);
 }
 
 static void on_record(struct admin_request *r, const struct core_reply *core)
@@ -221,7 +216,8 @@ static bool take_envelope(struct admin_request *r, const char *purpose, struct c
     return false;
 }
 
-/* The core's own roles are changed in the core; PO and CO by a command. */
+/* The HSM SO and Auditor passwords change in this core only. The PO and CO passwords are in the
+ * cluster record, so they also need a replicated command. */
 static void change_password(struct admin_request *r, const char *purpose, unsigned role)
 {
     struct core_request q = { .command = CORE_ROLE_PASSWORD, .number = role };
@@ -292,7 +288,7 @@ void admin_auditor_init(struct admin_request *r)
 {
     struct core_request q = { .command = CORE_AUDITOR_INIT };
     if (take_envelope(r, "auditor", &q)) {
-        admin_core(r, &q, "creating the Auditor", on_done);
+        admin_core(r, &q, "creating the Auditor", admin_done_after_core);
     }
 }
 
@@ -332,16 +328,16 @@ static void zeroized(struct admin_request *r)
 static void on_zeroized(struct admin_request *r, const struct core_reply *core)
 {
     (void)core;
-    r->handle = 0; /* gone with the rest */
+    r->handle = 0; /* zeroization has already closed the login */
     admin_refresh(r, zeroized);
 }
 
 static void zeroize(struct admin_request *r, unsigned how)
 {
-    const char *word = admin_argument(r, "word");
+    const char *confirmation = admin_argument(r, "word");
     struct core_request q = { .command = CORE_ZEROIZE, .handle = r->handle, .number = how };
     q.section[CORE_IN(ZEROIZE, confirmation)] =
-        word == NULL ? bytes_of(NULL, 0) : bytes_of_text(word);
+        confirmation == NULL ? bytes_of(NULL, 0) : bytes_of_text(confirmation);
     admin_core(r, &q, how == KEYMGR_FACTORY_RESET ? "the factory reset" : "zeroize", on_zeroized);
 }
 
@@ -356,14 +352,14 @@ static void factory_logged_in(struct admin_request *r)
 }
 
 static void begin_zeroize(struct admin_request *r,
-                          const char *word,
+                          const char *confirmation,
                           const char *advice,
                           admin_cb next)
 {
     const char *given = admin_argument(r, "word");
     char fate[256], text[512];
-    if (given == NULL || strcmp(given, word) != 0) {
-        backups_smk_fate(r->a, fate, sizeof fate);
+    if (given == NULL || strcmp(given, confirmation) != 0) {
+        backups_smk_loss_warning(r->a, fate, sizeof fate);
         (void)snprintf(text, sizeof text, "%s%s", fate, advice);
         admin_fail(r, ERR_CONFIRM, text);
         return;

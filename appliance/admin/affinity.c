@@ -5,22 +5,17 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/preview.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/preview.h"
 #include "keyring/store/query.h"
 #include "keyring/store/rows.h"
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
-static void on_put(struct admin_request *r, const struct outcome *outcome)
-{
-    admin_visible(r, outcome->index, admin_done);
-}
-
-/* The argument `group`, in what is seen behind the quorum. False: the request has ended. */
+/* Resolves the `group` argument to its id. On error, fails the request and returns false. */
 static bool find_group(struct admin_request *r, uint64_t *out)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -52,7 +47,7 @@ static void create(struct admin_request *r)
     if (is_name(r, admin_argument(r, "group"))) {
         m.name = wire_text(admin_argument(r, "group"));
         admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_PUT, &m, "saving the affinity group",
-                      on_put);
+                      admin_done_when_visible);
     }
 }
 
@@ -62,7 +57,7 @@ static void rename_group(struct admin_request *r)
     if (is_name(r, admin_argument(r, "name")) && find_group(r, &m.affinity)) {
         m.name = wire_text(admin_argument(r, "name"));
         admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_RENAME, &m, "saving the affinity group",
-                      on_put);
+                      admin_done_when_visible);
     }
 }
 
@@ -71,7 +66,7 @@ static void delete_group(struct admin_request *r)
     Ringkeep__AffinityDelete m = RINGKEEP__AFFINITY_DELETE__INIT;
     if (find_group(r, &m.affinity)) {
         admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_DELETE, &m, "saving the affinity group",
-                      on_put);
+                      admin_done_when_visible);
     }
 }
 
@@ -88,7 +83,7 @@ static void add(struct admin_request *r)
         m.member_id = wire_array(member.member_id, ID_SIZE);
         m.standby = standby != NULL;
         admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_ADD, &m, "saving the affinity group",
-                      on_put);
+                      admin_done_when_visible);
     }
 }
 
@@ -99,11 +94,11 @@ static void remove_member(struct admin_request *r)
     if (find_group(r, &m.affinity) && admin_find_member(r, &member)) {
         m.member_id = wire_array(member.member_id, ID_SIZE);
         admin_propose(r, RINGKEEP__COMMAND__OP_AFFINITY_REMOVE, &m, "saving the affinity group",
-                      on_put);
+                      admin_done_when_visible);
     }
 }
 
-static void prefer(struct admin_request *r)
+static void set_client_affinity(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
     Ringkeep__ClientAffinity m = RINGKEEP__CLIENT_AFFINITY__INIT;
@@ -115,11 +110,11 @@ static void prefer(struct admin_request *r)
         admin_find_affinity(r, view, admin_argument(r, "group"), &m.affinity)) {
         m.spki_hash = wire_array(spki_hash, sizeof spki_hash);
         admin_propose(r, RINGKEEP__COMMAND__OP_CLIENT_AFFINITY, &m, "saving the client's affinity",
-                      on_put);
+                      admin_done_when_visible);
     }
 }
 
-/* -- behind the password and the quorum ------------------------------------------------- */
+/* -- handlers, which require the PO's password and a quorum -- */
 
 #define COMMAND(name, act)                                                                         \
     void admin_##name(struct admin_request *r)                                                     \
@@ -132,7 +127,7 @@ COMMAND(affinity_rename, rename_group)
 COMMAND(affinity_delete, delete_group)
 COMMAND(affinity_add, add)
 COMMAND(affinity_remove, remove_member)
-COMMAND(client_affinity, prefer)
+COMMAND(client_affinity, set_client_affinity)
 
 /* -- dry runs ------------------------------------------------------------------------------ */
 
@@ -168,13 +163,13 @@ void admin_affinity_remove_preview(struct admin_request *r)
 
 /* -- list --------------------------------------------------------------------------------- */
 
-#define CHUNK 512u /* clients looked at in one turn of the loop */
+#define CHUNK 512u /* clients counted per loop iteration */
 
-/* Clients are counted for all groups in one walk. */
+/* The client count of each group, gathered in one pass over all clients. */
 struct counting {
     uint64_t affinity[LIMIT_AFFINITY_GROUPS], clients[LIMIT_AFFINITY_GROUPS];
     unsigned groups;
-    uint8_t next[32]; /* SPKI hash that the walk goes on with */
+    uint8_t next[32]; /* SPKI hash at which the scan resumes */
 };
 
 struct listing {
@@ -202,7 +197,7 @@ static uint64_t *count_of(struct counting *c, uint64_t affinity)
     return NULL;
 }
 
-/* ERR_NOTFOUND: the walk is at its end. */
+/* Counts the next CHUNK clients. Returns ERR_NOTFOUND at the end of the table. */
 static enum err count_chunk(struct counting *c, const struct store_view *view)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
@@ -225,7 +220,7 @@ static enum err count_chunk(struct counting *c, const struct store_view *view)
     return ERR_OK;
 }
 
-/* "m1 m2 m3(standby)" */
+/* Adds the group's members to the reply, as in "m1 m2 m3(standby)". */
 static void put_members(struct listing *l, const Ringkeep__AffinityRow *group)
 {
     char text[LIMIT_MEMBERS * (LIMIT_NAME + 12)] = "";

@@ -2,16 +2,14 @@
 /* Administrative commands that report the audit log's status, rotate it and add notes to it
  * (docs/operations/audit.md). Loop thread. */
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "appliance/admin/audit.h"
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/request.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/request.h"
 #include "appliance/periodic/export.h"
 #include "proto/audit/audit.h"
 
-/* -- how it stands -------------------------------------------------------------------------- */
+/* -- status -- */
 
 static void put_core(struct admin_request *r, const struct audit_export_status *f)
 {
@@ -83,7 +81,7 @@ void admin_audit_put_next(struct admin_request *r)
     admin_audit_put_classes(r);
 }
 
-/* -- another file ------------------------------------------------------------------------- */
+/* -- rotation -- */
 
 static void on_released(struct admin_request *r, const struct core_reply *core)
 {
@@ -92,7 +90,7 @@ static void on_released(struct admin_request *r, const struct core_reply *core)
     admin_done(r);
 }
 
-/* Where the Auditor holds the log, this lets go of what the files have. */
+/* Starts a new export file, and lets the core discard exported records that the Auditor holds. */
 static void rotate(struct admin_request *r)
 {
     if (r->a->audit == NULL || !audit_export_status(r->a->audit)->known) {
@@ -114,12 +112,6 @@ void admin_audit_rotate(struct admin_request *r)
 
 /* -- notes -------------------------------------------------------------------------------- */
 
-static void on_noted(struct admin_request *r, const struct core_reply *core)
-{
-    (void)core;
-    admin_done(r);
-}
-
 void admin_audit_note(struct admin_request *r)
 {
     const char *text = admin_argument(r, "text");
@@ -129,5 +121,5 @@ void admin_audit_note(struct admin_request *r)
         return;
     }
     const struct core_request q = { .command = CORE_AUDIT_NOTE, .section = { note } };
-    admin_core(r, &q, "recording the note", on_noted);
+    admin_core(r, &q, "recording the note", admin_done_after_core);
 }

@@ -8,9 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
 #include "appliance/periodic/audit_query.h"
+#include "base/parse.h"
 #include "base/syserr.h"
 #include "proto/audit/audit.h"
 #include "sks/blob.h"
@@ -19,7 +20,7 @@
 #include <peer.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define POLL_MS 15u
 
@@ -62,7 +63,7 @@ static void on_polled(void *arg, enum err e, struct bytes packed)
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
     if (e == ERR_OK) {
-        e = message_hear(&ringkeep__audit_answer__descriptor, packed, &arena, &message);
+        e = message_unpack_lenient(&ringkeep__audit_answer__descriptor, packed, &arena, &message);
     }
     const Ringkeep__AuditAnswer *answer = message;
     if (e == ERR_OK && answer->pending) {
@@ -121,7 +122,7 @@ void admin_audit_refresh(struct admin_request *r, const struct cluster_member *m
 
 /* -- files in chunks -------------------------------------------------------------------------- */
 
-static const char *why_unread(enum err e)
+static const char *read_error_text(enum err e)
 {
     if (e == ERR_NOTFOUND) {
         return "this member has no such audit log file";
@@ -141,11 +142,11 @@ static void on_chunk(void *arg, enum err e, struct bytes packed)
     void *message = NULL;
     char text[LIMIT_NAME + SYSERR_TEXT + 4];
     if (e == ERR_OK) {
-        e = message_hear(&ringkeep__audit_answer__descriptor, packed, &arena, &message);
+        e = message_unpack_lenient(&ringkeep__audit_answer__descriptor, packed, &arena, &message);
     }
     if (e != ERR_OK) {
         (void)snprintf(text, sizeof text, "%s: %s", m->name,
-                       e == ERR_IO && m->self ? syserr_text(e) : why_unread(e));
+                       e == ERR_IO && m->self ? syserr_text(e) : read_error_text(e));
         admin_fail(r, e, text);
         return;
     }
@@ -161,13 +162,13 @@ static void read_chunk(struct admin_request *r)
 {
     Ringkeep__AuditQuery q = RINGKEEP__AUDIT_QUERY__INIT;
     const char *offset = admin_argument(r, "offset");
-    q.file = (char *)(uintptr_t)admin_argument(r, "file"); /* packing does not write */
+    q.file = (char *)(uintptr_t)admin_argument(r, "file"); /* packing only reads it */
     q.has_offset = 1;
-    q.offset = offset == NULL ? 0 : strtoull(offset, NULL, 10);
+    q.offset = offset == NULL ? 0 : decimal_prefix(offset, NULL);
     audit_query_send(r->a, address_of(r->state), &q, on_chunk, r);
 }
 
-/* <file> and <offset> as the previous answer gave them. */
+/* Returns one chunk of a log. To continue, pass the `file` and `offset` of the previous reply. */
 void admin_audit_read(struct admin_request *r)
 {
     struct cluster_member *m = admin_state(r, sizeof *m, NULL);
@@ -267,7 +268,7 @@ static bool has_core(const struct audit_kept *kept, size_t count, const uint8_t 
     return false;
 }
 
-/* Also of members that were removed: somebody may have their logs. */
+/* Lists the audit heads, including those of removed members, whose logs may still be verified. */
 static void show_heads(struct admin_request *r)
 {
     static const uint8_t no_member[8] = { 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff };
@@ -302,7 +303,7 @@ static void show_heads(struct admin_request *r)
     admin_done(r);
 }
 
-static void look(struct admin_request *r)
+static void show_current_heads(struct admin_request *r)
 {
     admin_read_barrier(r, show_heads);
 }
@@ -321,5 +322,5 @@ void admin_audit_heads(struct admin_request *r)
     for (unsigned i = 0; i < o->count; i++) {
         memcpy(o->member_id[i], members[i].member_id, ID_SIZE);
     }
-    refresh(r, members, o->count, o, look);
+    refresh(r, members, o->count, o, show_current_heads);
 }

@@ -55,12 +55,13 @@ static void put_phase(struct admin_request *r, const struct waiting *w)
     const unsigned phase = ca_of(w->cluster)->phase;
     char text[NAMES + 256];
     if (w->count > 0) {
-        (void)snprintf(
-            text, sizeof text, "clients without the new CA (%u): %s. %s", w->count, w->names,
-            phase == CA_OVERLAP ? "Each learns it at its next request; if not, run there: ringkeep "
-                                  "client renew"
-                                : "Take the fingerprint from ringkeep ca rotate status, and run on "
-                                  "each: ringkeep client trust FINGERPRINT");
+        (void)snprintf(text, sizeof text, "clients without the new CA (%u): %s. %s", w->count,
+                       w->names,
+                       phase == CA_OVERLAP
+                           ? "Each learns it at its next request; if not, run there: ringkeep "
+                             "client renew, or after a recovery: ringkeep client trust FINGERPRINT"
+                           : "Take trust_fingerprint from ringkeep ca rotate status, and run on "
+                             "each: ringkeep client trust FINGERPRINT");
         admin_text(r, "next", text);
     } else if (phase == CA_OVERLAP) {
         admin_text(r, "next",
@@ -68,6 +69,9 @@ static void put_phase(struct admin_request *r, const struct waiting *w)
                    "12 hours after the start run: ringkeep ca rotate end");
     }
     if (phase == CA_FOR_CAUSE) {
+        admin_text(r, "next",
+                   "a rotation for cause ends all logins and activations: activate each quorum "
+                   "role again with 'ringkeep role activate'");
         admin_text(r, "next",
                    "replace the passwords, domain secrets and masking keys that ringkeep ca rotate "
                    "status lists, then run: ringkeep ca rotate end");

@@ -1,51 +1,47 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Handles `client list`, `client keyrings` and `keyring clients`. There can be LIMIT_CLIENTS
  * clients, so each loop iteration reads only one chunk of them. Loop thread. */
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
 #include "base/crypt/x509.h"
+#include "base/parse.h"
+#include "base/utc.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define CHUNK 256u
 #define DAY_S INT64_C(86400)
 
-/* Which clients are shown. */
+/* The cursor and filters of a client listing. */
 struct walk {
-    uint8_t next[X509_SPKI_HASH]; /* where it goes on */
+    uint8_t next[X509_SPKI_HASH]; /* SPKI hash at which the scan resumes */
     bool of_keyring;
     uint8_t keyring_id[ID_SIZE];
-    int64_t within_s; /* their certificates end; 0: all */
+    int64_t within_s; /* only certificates that expire within this time; 0 for all */
 };
 
 /* -- one client ---------------------------------------------------------------------------- */
 
-/* The name of the group that it prefers; one that was deleted is none. */
+/* Adds the name of the client's affinity group, which is empty if the group was deleted. */
 static void put_affinity(struct admin_request *r,
                          const struct store_view *view,
                          const Ringkeep__ClientRow *row)
 {
     ROW_SCOPED Ringkeep__AffinityRow *group = NULL;
-    const bool there = row->has_affinity && query_affinity(view, row->affinity, &group) == ERR_OK;
-    admin_text(r, "affinity", there ? group->name : "");
+    const bool exists = row->has_affinity && query_affinity(view, row->affinity, &group) == ERR_OK;
+    admin_text(r, "affinity", exists ? group->name : "");
 }
 
-static void put_end(struct admin_request *r, int64_t left_s)
+static void put_expiry(struct admin_request *r, int64_t left_s)
 {
     char text[16] = "";
-    const time_t end = (time_t)((int64_t)clock_wall_s(r->a->clock) + left_s);
-    struct tm tm;
-    if (gmtime_r(&end, &tm) != NULL) {
-        (void)strftime(text, sizeof text, "%Y-%m-%d", &tm);
-    }
+    (void)utc_format((uint64_t)((int64_t)clock_wall_s(r->a->clock) + left_s), "%Y-%m-%d", text,
+                     sizeof text);
     admin_text(r, "certificate_ends", text);
 }
 
@@ -65,7 +61,8 @@ static bool is_shown(struct admin_request *r,
     return w->within_s == 0 || (!row->revoked && *left_s < w->within_s);
 }
 
-/* ERR_NOTFOUND: the reply is full. */
+/* Adds a row for the client if it matches the filters. Returns ERR_NOTFOUND if the reply is
+ * full. */
 static enum err take_client(struct admin_request *r,
                             const struct store_view *view,
                             struct bytes key,
@@ -81,14 +78,14 @@ static enum err take_client(struct admin_request *r,
     admin_hex(r, "client", key);
     admin_text(r, "state", row->revoked ? "revoked" : "registered");
     put_affinity(r, view, row);
-    put_end(r, left_s);
+    put_expiry(r, left_s);
     admin_row_end(r);
     return ERR_OK;
 }
 
-/* -- all of them ------------------------------------------------------------------------------ */
+/* -- all clients -- */
 
-/* ERR_NOTFOUND: that was the last, or the reply is full. */
+/* Lists the next CHUNK clients. Returns ERR_NOTFOUND at the end, or if the reply is full. */
 static enum err take_chunk(struct admin_request *r, const struct store_view *view)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
@@ -109,7 +106,7 @@ static enum err take_chunk(struct admin_request *r, const struct store_view *vie
     return ERR_OK;
 }
 
-static void go_on(struct admin_request *r)
+static void continue_walk(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
     if (!admin_view(r, &view, NULL)) {
@@ -117,7 +114,7 @@ static void go_on(struct admin_request *r)
     }
     const enum err e = take_chunk(r, view);
     if (e == ERR_OK) {
-        admin_later(r, 0, go_on);
+        admin_later(r, 0, continue_walk);
     } else if (e == ERR_NOTFOUND) {
         admin_done(r);
     } else {
@@ -125,7 +122,7 @@ static void go_on(struct admin_request *r)
     }
 }
 
-/* The page before ended with this row. */
+/* Starts the scan at the `after` argument, the last row of the previous page. */
 static void begin_walk(struct admin_request *r)
 {
     struct walk *w = r->state;
@@ -134,19 +131,18 @@ static void begin_walk(struct admin_request *r)
         hex_to(after, w->next, sizeof w->next) != ERR_OK) {
         memset(w->next, 0, sizeof w->next);
     }
-    go_on(r);
+    continue_walk(r);
 }
 
 void admin_client_list(struct admin_request *r)
 {
     const char *text = admin_argument(r, "ending");
-    char *end = NULL;
-    const unsigned long days = text == NULL ? 0 : strtoul(text, &end, 10);
+    const unsigned long days = text == NULL ? 0 : decimal_or(text, 36500, 0);
     struct walk *w = admin_state(r, sizeof *w, NULL);
     if (w == NULL) {
         return;
     }
-    if (text != NULL && (*text < '0' || *text > '9' || *end != '\0' || days == 0 || days > 36500)) {
+    if (text != NULL && days == 0) {
         admin_fail(r, ERR_USAGE, "ending must be a number of days, such as 30");
         return;
     }
@@ -191,7 +187,7 @@ static enum err take_assignment(void *arg, struct bytes key, const Ringkeep__Ass
     }
     const enum err e = query_keyring(l->view, id.data, &keyring);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e; /* deleted; its assignments stay for a while */
+        return e == ERR_NOTFOUND ? ERR_OK : e; /* a deleted keyring keeps its assignments */
     }
     admin_row_begin(l->r);
     admin_text(l->r, "label", keyring->label);

@@ -3,17 +3,16 @@
  * (keyring/apply/clock.c). Cluster time otherwise only increases, so a clock that was once set to
  * the future would hold back invites, delayed roles and everything else that depends on it. Cores
  * keep their own time (`hsm clock`). Loop thread. */
-#include <stdio.h>
 
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/request.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/request.h"
 #include "base/log.h"
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
-static void say(struct admin_request *r)
+static void reply_result(struct admin_request *r)
 {
     const uint64_t *back_s = r->state;
     log_security("cluster", "clock", "the cluster's time was set back", "OK");
@@ -28,7 +27,7 @@ static void say(struct admin_request *r)
 static void on_set(struct admin_request *r, const struct outcome *outcome)
 {
     *(uint64_t *)r->state = outcome->number;
-    admin_visible(r, outcome->index, say);
+    admin_visible(r, outcome->index, reply_result);
 }
 
 static void set_back(struct admin_request *r)
@@ -49,7 +48,7 @@ static void set_back(struct admin_request *r)
     }
 }
 
-/* By the PO or, where that password was given, the CO. */
+/* Logs in as the CO if the request carries that password, and otherwise as the PO. */
 void admin_cluster_clock(struct admin_request *r)
 {
     struct bytes challenge, envelope;

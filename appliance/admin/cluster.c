@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Handles the commands that bring a member into service: `challenge`, `init`, `cluster create`,
  * `cluster authorize` and `cluster unseal-from-peer`. Loop thread. */
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
 #include "appliance/admin/preflight.h"
-#include "appliance/request/client_listener.h"
+#include "appliance/client_listener/listener.h"
 #include "appliance/task/core_port.h"
 #include "appliance/periodic/periodic.h"
 #include "base/crypt/digest.h"
@@ -17,12 +15,13 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define FINGERPRINT 12u
 #define FINGERPRINT_KEY 8u
 
-/* The fingerprint that users compare: six words from SHA-256(ID), and the first bytes of ID. */
+/* Adds the core's fingerprint: six words from its identity key's hash, and the key's first
+ * bytes. */
 void admin_put_fingerprint(struct admin_request *r)
 {
     uint8_t hash[DIGEST_SIZE];
@@ -35,7 +34,7 @@ void admin_put_fingerprint(struct admin_request *r)
     admin_hex(r, "fingerprint_hex", bytes_of(s->id_pub, FINGERPRINT_KEY));
 }
 
-/* Text of 1..max bytes without control characters. */
+/* Reads the `label` argument. Returns whether it has 1 to `max` bytes and no control characters. */
 static bool label_of(const struct admin_request *r, size_t max, const char **out)
 {
     const char *label = admin_argument(r, "label");
@@ -88,7 +87,8 @@ void admin_challenge(struct admin_request *r)
 
 /* -- init --------------------------------------------------------------------------------- */
 
-/* The last moment at which policy 15 can be turned on without a loss. */
+/* Reports HSM policy 15 (so_reset), since this is the last chance to enable it without data
+ * loss. */
 static void on_first_policies(struct admin_request *r, const struct core_reply *core)
 {
     admin_text(r, "resets",
@@ -139,8 +139,8 @@ void admin_init(struct admin_request *r)
 
 /* -- cluster create ---------------------------------------------------------------------------- */
 
-/* An earlier one was cut off, or not waited for. */
-static const char *half_made(void)
+/* The error message for a core left behind by an interrupted `cluster create`. */
+static const char *interrupted_create_text(void)
 {
     return "the core belongs to a cluster, but the Raft log has none: move raft/, store/ and core/ "
            "away, restart the member, and run ringkeep init again";
@@ -187,7 +187,7 @@ static void created(struct admin_request *r)
     admin_core(r, &q, "reading the HSM policies", on_policies);
 }
 
-/* The cluster stands; a certificate that failed is tried again by periodic.c. */
+/* Ignores errors: the cluster already exists, and periodic.c retries the certificate. */
 static void on_certificate(void *arg, enum err e)
 {
     (void)e;
@@ -207,7 +207,7 @@ static void on_created(void *arg, enum err e, const char *text)
 {
     struct admin_request *r = arg;
     if (e != ERR_OK) {
-        admin_fail(r, e, text != NULL && text[0] != '\0' ? text : half_made());
+        admin_fail(r, e, text != NULL && text[0] != '\0' ? text : interrupted_create_text());
         return;
     }
     r->next = make_certificate;
@@ -288,7 +288,7 @@ static void create_checked(struct admin_request *r)
         return;
     }
     if (s->state >= CORE_MEMBER) {
-        admin_fail(r, ERR_WRONG_STATE, half_made());
+        admin_fail(r, ERR_WRONG_STATE, interrupted_create_text());
         return;
     }
     if (!admin_preflight(r, r->a->settings->disk_floor)) {
@@ -315,10 +315,10 @@ void admin_cluster_create(struct admin_request *r)
 static void authorized(struct admin_request *r)
 {
     const struct cluster_core *core = core_port_cluster(r->a->port);
-    const bool is = core->authorized(core->impl);
-    admin_text(r, "state", is ? "authorized" : "sealed");
+    const bool is_authorized = core->authorized(core->impl);
+    admin_text(r, "state", is_authorized ? "authorized" : "sealed");
     admin_put_fingerprint(r);
-    if (is && r->a->periodic != NULL) {
+    if (is_authorized && r->a->periodic != NULL) {
         periodic_run(r->a->periodic);
     }
     admin_done(r);
@@ -336,14 +336,14 @@ void admin_authorize(struct admin_request *r)
 
 /* -- cluster unseal-from-peer ------------------------------------------------------------- */
 
-/* Grants nothing by itself: the donors' cores decide, from the membership list, the signed
- * heartbeat and the time window. */
+/* Asks the other members for the SMK. This needs no login, because the donors' cores decide from
+ * the membership list, the signed heartbeat and the time window. */
 void admin_peer_unseal(struct admin_request *r)
 {
     const struct cluster_core *core = core_port_cluster(r->a->port);
-    const bool is = core->authorized(core->impl);
-    admin_text(r, "state", is ? "authorized" : "sealed");
-    if (!is) {
+    const bool is_authorized = core->authorized(core->impl);
+    admin_text(r, "state", is_authorized ? "authorized" : "sealed");
+    if (!is_authorized) {
         cluster_peer_unseal(r->a->cluster);
         admin_text(
             r, "next",

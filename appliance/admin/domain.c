@@ -2,19 +2,19 @@
 /* Handles `domain add`, `domain list` and `domain remove`. Loop thread. */
 #include "sks/domain.h"
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/keyring.h"
-#include "appliance/admin/keyring_login.h"
-#include "appliance/admin/preview.h"
-#include "appliance/admin/record_edit.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
+#include "appliance/keyring/keyring.h"
+#include "appliance/command/keyring_login.h"
+#include "appliance/command/preview.h"
+#include "appliance/command/record_edit.h"
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
-/* The state is a struct admin_keyring_login, which has the keyring's id. False: the request has
- * ended. */
+/* Allocates r->state as a struct admin_keyring_login, and resolves the keyring into it. Returns
+ * false if the request has failed. */
 static bool begin(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -139,6 +139,9 @@ void admin_domain_add(struct admin_request *r)
 static void on_removed(struct admin_request *r, const struct core_reply *core)
 {
     (void)core;
+    admin_text(r, "next",
+               "archives made under this domain can be restored only into a keyring that has it: "
+               "keep its secret, or create a new archive under another domain");
     admin_done(r);
 }
 
@@ -162,7 +165,10 @@ static void on_preview(struct admin_request *r, const struct core_reply *core)
     char label[LIMIT_LABEL + 1];
     for (size_t i = 0; listed(core, i, label) != NULL; i++) {
         if (bytes_equal(bytes_of_text(label), label_of(r))) {
-            admin_preview(r, "remove domain %s from the keyring; its keys stay", label);
+            admin_preview(r,
+                          "remove domain %s from the keyring; its keys stay, but archives made "
+                          "under this domain could no longer be restored into it",
+                          label);
             return;
         }
     }

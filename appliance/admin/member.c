@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Handles `member invite`, `member join`, `member list` and `member address`. Loop thread. */
-#include <stdlib.h>
 #include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
 #include "appliance/admin/preflight.h"
 #include "appliance/task/core_port.h"
 #include "appliance/periodic/periodic.h"
-#include "base/log.h"
 #include "base/crypt/x509.h"
 #include "keyring/store/query.h"
 #include "proto/envelope.h"
@@ -16,7 +14,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define TOKEN_IDS 80u
 
@@ -56,7 +54,7 @@ struct addresses {
     bool all;
 };
 
-static bool answers(const struct addresses *x, struct bytes id)
+static bool is_reachable(const struct addresses *x, struct bytes id)
 {
     bool found = x->all;
     for (unsigned i = 0; i < x->count && !found; i++) {
@@ -71,7 +69,7 @@ static enum err take_address(void *arg, struct bytes key, const Ringkeep__Member
 {
     struct addresses *x = arg;
     const bool fits = strlen(row->join_address) < LIMIT_ADDRESS;
-    if (fits && x->token->count < ENVELOPE_TOKEN_ADDRESSES && answers(x, key)) {
+    if (fits && x->token->count < ENVELOPE_TOKEN_ADDRESSES && is_reachable(x, key)) {
         memcpy(x->token->address[x->token->count++], row->join_address,
                strlen(row->join_address) + 1);
     }
@@ -102,7 +100,7 @@ static enum err fill_token(const struct admin_request *r,
     struct addresses x = { &i->token, members,
                            cluster_members(r->a->cluster, members, LIMIT_MEMBERS), false };
     TRY(query_each_member(view, bytes_of(NULL, 0), take_address, &x));
-    if (i->token.count == 0) { /* a cluster that was made just now does not know yet who is alive */
+    if (i->token.count == 0) { /* a new cluster does not know yet which members are alive */
         x.all = true;
         TRY(query_each_member(view, bytes_of(NULL, 0), take_address, &x));
     }
@@ -144,15 +142,15 @@ static void on_invite_policies(struct admin_request *r, const struct core_reply 
     create_invite(r);
 }
 
-/* While a member runs an older release, the joining one may too. The members are asked as well as
- * the cluster version because a new cluster invites before its version has risen. */
+/* Whether an invite may carry policies: if any member runs an older release, the joiner may too.
+ * The members' own versions count, because a new cluster invites before its version has risen. */
 static bool all_read_policies(const struct admin_request *r)
 {
     struct cluster_member members[LIMIT_MEMBERS];
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
     bool all = true;
     for (unsigned i = 0; i < count; i++) {
-        all = all && (members[i].self || members[i].knows >= INVITE_POLICIES_SINCE);
+        all = all && (members[i].self || members[i].max_version >= INVITE_POLICIES_SINCE);
     }
     return all || cluster_version(r->a->cluster) >= INVITE_POLICIES_SINCE;
 }
@@ -188,7 +186,7 @@ static void drop_join(void *state)
     envelope_token_wipe(&j->token);
 }
 
-/* A member, with its state or with what has come of it so far. */
+/* Adds the new member's ids and state, and the progress of an unfinished state transfer. */
 static void put_joined(struct admin_request *r)
 {
     const struct cluster *c = r->a->cluster;
@@ -227,7 +225,7 @@ static void on_joined(void *arg, enum err e, const char *text)
 {
     struct admin_request *r = arg;
     const bool lags =
-        e == ERR_LAGGING && cluster_is_member(r->a->cluster); /* see `member arrival` */
+        e == ERR_LAGGING && cluster_is_member(r->a->cluster); /* the transfer continues */
     if (e != ERR_OK && !lags) {
         admin_fail(r, e, text != NULL && text[0] != '\0' ? text : NULL);
         return;
@@ -245,7 +243,7 @@ static void on_request(struct admin_request *r, const struct core_reply *core)
                                              .addresses = j->token.address,
                                              .count = j->token.count,
                                              .non_voting = j->non_voting,
-                                             .patience_ms = LIMIT_READ_BARRIER_MS };
+                                             .timeout_ms = LIMIT_READ_BARRIER_MS };
     const enum err e = cluster_join(r->a->cluster, &joining, on_joined, r);
     if (e != ERR_OK) {
         admin_fail(r, e, NULL);
@@ -276,7 +274,7 @@ static void join_logged_in(struct admin_request *r)
     bytes_wipe(ids, sizeof ids);
 }
 
-/* Until it joins, the core holds nothing that a change of policy could destroy. */
+/* Compares HSM policies with the invite's before the join, while changing them destroys nothing. */
 static void on_join_policies(struct admin_request *r, const struct core_reply *core)
 {
     const struct join_state *j = r->state;
@@ -378,7 +376,7 @@ void admin_member_list(struct admin_request *r)
 
 /* -- address --------------------------------------------------------------------------------- */
 
-/* Gives nobody any power: members know each other by their keys. */
+/* Needs no password, because members authenticate each other by key, not by address. */
 void admin_member_address(struct admin_request *r)
 {
     struct cluster_member m;

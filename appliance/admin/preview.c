@@ -1,27 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The answer of a dry run, and the previews that need nothing from their command's own file. */
-#include "appliance/admin/preview.h"
+/* The previews that need nothing from their command's own file. */
+#include "appliance/command/preview.h"
 
-#include <stdarg.h>
-#include <stdio.h>
-#include <string.h>
-
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
 #include "appliance/backup/backup.h"
 
 #include <command.pb-c.h>
-
-void admin_preview(struct admin_request *r, const char *format, ...)
-{
-    char text[LIMIT_PREVIEW];
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(text, sizeof text, format, arguments);
-    va_end(arguments);
-    admin_text(r, "would", text);
-    admin_done(r);
-}
 
 /* -- clients ---------------------------------------------------------------------------------- */
 
@@ -73,7 +58,7 @@ void admin_keyring_unassign_preview(struct admin_request *r)
 static void preview_erasure(struct admin_request *r, const char *what)
 {
     char fate[256];
-    backups_smk_fate(r->a, fate, sizeof fate);
+    backups_smk_loss_warning(r->a, fate, sizeof fate);
     admin_preview(r, "erase %s of this core%s%s", what, fate[0] == '\0' ? "" : ". ", fate);
 }
 

@@ -6,25 +6,30 @@
 #include <string.h>
 
 #include "appliance/admin/audit_read.h"
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/preview.h"
-#include "appliance/admin/request.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/preview.h"
+#include "appliance/command/request.h"
 #include "base/log.h"
 #include "keyring/store/query.h"
+#include "proto/history.h"
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
-/* Cluster version from which every core takes new keys from another while it works. */
+/* The first cluster version in which running cores can fetch renewed keys from each other. */
 #define RENEWS_FROM 2u
+#define SETTLE_TIMEOUT_MS 20000u
+#define SIGNATURE_TIMEOUT_MS 4000u
+#define SETTLE_POLL_MS 100u
 
 struct removal {
     struct cluster_member member;
     bool orderly;
-    bool for_cause; /* in wrong hands: not asked, refused at once */
+    bool for_cause; /* compromised, so it is removed without being contacted */
     bool renews;    /* the cores generate new ticket and login keys */
+    unsigned waited_ms;
     uint64_t version;
     struct buf membership;
 };
@@ -34,7 +39,7 @@ static void drop_removal(void *state)
     buf_drop(&((struct removal *)state)->membership);
 }
 
-/* -- after the core -------------------------------------------------------------------- */
+/* -- committing the removal -- */
 
 static const char *done_text(const struct removal *m)
 {
@@ -44,7 +49,7 @@ static const char *done_text(const struct removal *m)
     return m->for_cause ? "removed from the cluster for cause" : "deleted from the cluster";
 }
 
-/* What is left to do: nothing takes back from a core what it was given. */
+/* Returns the follow-up advice. A core that was not erased keeps its secrets permanently. */
 static const char *next_text(const struct removal *m)
 {
     if (m->orderly) {
@@ -63,12 +68,14 @@ static const char *next_text(const struct removal *m)
     return m->renews
                ? "every listener now rejects it, and the cores generate new ticket and login keys "
                  "within seconds: its copies of those keys become useless, and all existing logins "
-                 "end. Its copy of the SMK still decrypts everything stored so far, including the "
+                 "and activations end. Its copy of the SMK still decrypts everything stored so "
+                 "far, including the "
                  "keys of keyrings that were used there. Stop the machine, run ringkeep smk "
                  "rollover start --for-cause and "
                  "ringkeep ca rotate start --for-cause, change the passwords of "
                  "the PO, the CO and the keyrings used there, and replace the keys that must stay "
-                 "secret. Register a client again if it does not trust the new login key"
+                 "secret. Run ringkeep client trust on a client that does not trust the new login "
+                 "key"
                : "every listener now rejects it, and it cannot obtain the SMK again. Its copy of "
                  "the SMK and its tickets still decrypt everything stored so far, including the "
                  "keys of keyrings that were used there. Not every member runs this release, so "
@@ -78,7 +85,7 @@ static const char *next_text(const struct removal *m)
                  "keep later backups and member disks away from whoever holds that copy";
 }
 
-static void say_removed(struct admin_request *r)
+static void reply_removed(struct admin_request *r)
 {
     const struct removal *m = r->state;
     char hex[2 * ID_SIZE + 1];
@@ -93,7 +100,7 @@ static void say_removed(struct admin_request *r)
 
 static void on_committed(struct admin_request *r, const struct outcome *outcome)
 {
-    admin_visible(r, outcome->index, say_removed);
+    admin_visible(r, outcome->index, reply_removed);
 }
 
 static void commit(struct admin_request *r)
@@ -109,16 +116,16 @@ static void commit(struct admin_request *r)
 static void on_retired(void *arg, enum err e, const char *text)
 {
     struct admin_request *r = arg;
-    char say[256];
+    char message[256];
     if (e == ERR_OK) {
         commit(r);
         return;
     }
-    (void)snprintf(say, sizeof say,
+    (void)snprintf(message, sizeof message,
                    "the member did not leave the cluster (%s): try again, or stop it and run "
                    "ringkeep member delete",
                    text != NULL ? text : "no response");
-    admin_fail(r, e, say);
+    admin_fail(r, e, message);
 }
 
 static void on_membership(struct admin_request *r, const struct core_reply *core)
@@ -139,7 +146,7 @@ static void on_membership(struct admin_request *r, const struct core_reply *core
     }
 }
 
-/* -- before it ----------------------------------------------------------------------------- */
+/* -- checks and preparation -- */
 
 static void make_membership(struct admin_request *r)
 {
@@ -161,7 +168,7 @@ static void make_membership(struct admin_request *r)
     admin_core(r, &q, "removing the member from the membership list", on_membership);
 }
 
-/* The cluster keeps the last head of the member's audit log, so it should cover all records. */
+/* Has a leaving member publish its audit head first, since the cluster keeps that head as final. */
 static void publish_head(struct admin_request *r)
 {
     const struct removal *m = r->state;
@@ -172,7 +179,25 @@ static void publish_head(struct admin_request *r)
     }
 }
 
-static const char *objection(const struct admin_request *r, const struct removal *m, enum err *e)
+/* Whether the removal would leave only half of the voters alive. A standby does not help, because
+ * promoting it takes a majority. */
+static bool costs_majority(const struct admin_request *r, const struct cluster_member *leaving)
+{
+    struct cluster_member members[LIMIT_MEMBERS];
+    unsigned up = 0, down = 0;
+    const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
+    for (unsigned i = 0; i < count; i++) {
+        if (members[i].vote == REPLICA_VOTER && members[i].raft_id != leaving->raft_id) {
+            up += members[i].alive ? 1 : 0;
+            down += members[i].alive ? 0 : 1;
+        }
+    }
+    return leaving->vote == REPLICA_VOTER && down > 0 && down == up;
+}
+
+static const char *refusal_reason(const struct admin_request *r,
+                                  const struct removal *m,
+                                  enum err *e)
 {
     *e = ERR_WRONG_STATE;
     if (m->member.self) {
@@ -186,18 +211,51 @@ static const char *objection(const struct admin_request *r, const struct removal
     if (!m->orderly && !m->for_cause && m->member.alive) {
         return "the member is still running: use ringkeep member remove, or stop it first";
     }
+    if (m->orderly && costs_majority(r, &m->member)) {
+        return "the remaining voters would have no majority: first start those that are down, or "
+               "run ringkeep member delete for those that are lost";
+    }
     if (admin_find_last_voter(r, &m->member)) {
         *e = ERR_LAST_VOTER;
         return "all other members are non-voting: promote one first";
     }
-    *e = ERR_BUSY;
-    return cluster_members_settled(r->a->cluster)
-               ? NULL
-               : "another member is joining or leaving: try again when ringkeep member list shows "
-                 "none joining";
+    return NULL;
 }
 
-/* NULL: the request has ended. */
+/* Whether to wait for the leaving member to sign the current membership list. Offline cores and
+ * clients may need that signature to trust its successors. */
+static bool awaits_signature(const struct admin_request *r, const struct removal *m)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    return m->orderly && m->member.authorized && m->waited_ms < SIGNATURE_TIMEOUT_MS &&
+           cluster_version(r->a->cluster) >= COMMAND_WITH_HISTORY &&
+           store_view_open(r->a->store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK &&
+           history_lacks(wire_bytes(row->history), row->membership_version, m->member.member_id);
+}
+
+/* Waits for an earlier join, removal or recovery to finish, since the leader changes the Raft
+ * configuration one step at a time. */
+static void await_settled(struct admin_request *r)
+{
+    struct removal *m = r->state;
+    enum err e = ERR_OK;
+    const char *why = refusal_reason(r, m, &e);
+    if (why != NULL) {
+        admin_fail(r, e, why);
+    } else if (cluster_members_settled(r->a->cluster) && !awaits_signature(r, m)) {
+        publish_head(r);
+    } else if (m->waited_ms < SETTLE_TIMEOUT_MS) {
+        m->waited_ms += SETTLE_POLL_MS;
+        admin_later(r, SETTLE_POLL_MS, await_settled);
+    } else {
+        admin_fail(r, ERR_BUSY,
+                   "another member is joining or leaving: try again when ringkeep member list "
+                   "shows none joining");
+    }
+}
+
+/* Resolves the member and checks that it may be removed. Returns NULL if the request has failed. */
 static const struct removal *find_removal(struct admin_request *r, bool orderly)
 {
     struct removal *m = admin_state(r, sizeof *m, drop_removal);
@@ -210,7 +268,7 @@ static const struct removal *find_removal(struct admin_request *r, bool orderly)
     if (!admin_find_member(r, &m->member)) {
         return NULL;
     }
-    const char *why = objection(r, m, &e);
+    const char *why = refusal_reason(r, m, &e);
     if (why != NULL) {
         admin_fail(r, e, why);
         return NULL;
@@ -221,7 +279,7 @@ static const struct removal *find_removal(struct admin_request *r, bool orderly)
 static void begin(struct admin_request *r, bool orderly)
 {
     if (find_removal(r, orderly) != NULL) {
-        admin_act(r, "po", ROLE_PO, publish_head);
+        admin_act(r, "po", ROLE_PO, await_settled);
     }
 }
 
@@ -230,9 +288,10 @@ static void preview(struct admin_request *r, bool orderly)
     const struct removal *m = find_removal(r, orderly);
     if (m != NULL) {
         admin_preview(r, "remove member %s from the cluster; %s", m->member.name,
-                      m->orderly     ? "its core would erase its keys"
-                      : m->for_cause ? "its core would keep the SMK, and every login would end"
-                                     : "its core would keep the SMK");
+                      m->orderly ? "its core would erase its keys"
+                      : m->for_cause
+                          ? "its core would keep the SMK, and every login and activation would end"
+                          : "its core would keep the SMK");
     }
 }
 

@@ -3,32 +3,32 @@
  * The reply lists those members, and says how long the others may keep serving the client
  * (docs/internals/replication.md 14). Loop thread. */
 #include <stdio.h>
-#include <time.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
+#include "base/utc.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define POLL_MS 100u
-#define CONFIRM_MS 3000u /* members say each second what they have */
+#define CONFIRM_MS 3000u /* members report their applied index once a second */
 
 struct revocation {
     uint8_t spki_hash[X509_SPKI_HASH];
-    const struct store_view *view; /* while its keyrings are read */
-    bool again;                    /* it was revoked before */
-    uint32_t max_stale_h;          /* of its keyrings: the longest */
+    const struct store_view *view; /* valid only inside read_client */
+    bool again;                    /* the client was already revoked */
+    uint32_t max_stale_h;          /* the highest staleness limit of its keyrings */
     uint64_t index, begun_ms;
-    uint64_t done_s; /* when it was acknowledged */
+    uint64_t done_s; /* wall time at which the revocation was acknowledged */
 };
 
-/* -- how long a member that is cut off would serve it ---------------------------------- */
+/* -- how long a partitioned member could keep serving the client -- */
 
-/* A disconnected member may have missed a deletion too, so a soft-deleted keyring still counts. 0:
- * the keyring is destroyed. */
+/* Reads a keyring's staleness limit in hours, or 0 if it is destroyed. A soft-deleted keyring
+ * counts, because a partitioned member may have missed the deletion too. */
 static enum err hours_of(const struct store_view *view, struct bytes keyring_id, uint32_t *out)
 {
     struct query_uses uses;
@@ -72,12 +72,11 @@ static enum err read_client(struct revocation *v, const struct store_view *view)
 static void put_end(struct admin_request *r, const struct revocation *v)
 {
     char text[64] = "when the first revocation said";
-    const time_t end = (time_t)(v->done_s + (uint64_t)v->max_stale_h * 3600u);
-    struct tm tm;
     if (!v->again && v->max_stale_h == LIMIT_STALE_FOR_EVER) {
         (void)snprintf(text, sizeof text, "never by itself (max_stale 255)");
-    } else if (!v->again && gmtime_r(&end, &tm) != NULL) {
-        (void)strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ at the latest", &tm);
+    } else if (!v->again) {
+        (void)utc_format(v->done_s + (uint64_t)v->max_stale_h * 3600u,
+                         "%Y-%m-%dT%H:%M:%SZ at the latest", text, sizeof text);
     }
     admin_text(r, "stops", text);
 }
@@ -110,7 +109,7 @@ static void answer(struct admin_request *r, const struct cluster_member *members
     admin_done(r);
 }
 
-static void look(struct admin_request *r)
+static void await_confirmations(struct admin_request *r)
 {
     const struct revocation *v = r->state;
     struct cluster_member members[LIMIT_MEMBERS];
@@ -123,10 +122,10 @@ static void look(struct admin_request *r)
         answer(r, members, count);
         return;
     }
-    admin_later(r, POLL_MS, look);
+    admin_later(r, POLL_MS, await_confirmations);
 }
 
-/* -- the act ------------------------------------------------------------------------------ */
+/* -- the revocation -- */
 
 static void on_revoked(struct admin_request *r, const struct outcome *outcome)
 {
@@ -134,7 +133,7 @@ static void on_revoked(struct admin_request *r, const struct outcome *outcome)
     v->index = outcome->index;
     v->begun_ms = clock_mono_ms(r->a->clock);
     v->done_s = clock_wall_s(r->a->clock);
-    admin_visible(r, outcome->index, look);
+    admin_visible(r, outcome->index, await_confirmations);
 }
 
 static void propose(struct admin_request *r)

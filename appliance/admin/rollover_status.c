@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The phase and progress of an SMK rollover, whom it waits for, and what to do next. */
+/* Reports an SMK rollover's phase and progress, the members it waits for, and the next steps. */
 #include "appliance/admin/rollover_status.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "appliance/admin/ca_status.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/handlers.h"
 #include "appliance/backup/backup.h"
 #include "appliance/rollover/rollover.h"
 #include "appliance/task/core_port.h"
@@ -14,7 +14,7 @@
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define DAY_S 86400u
 #define NAMES (LIMIT_ROLLOVER_NAMES * (LIMIT_NAME + 2u) + 8u)
@@ -142,7 +142,14 @@ static void put_next(const struct report *x)
         memcmp(core_port_status(a->port)->smk_id, rollover_smk(x->cluster), ID_SIZE) != 0) {
         admin_text(x->r, "next",
                    "this member's core does not use the current SMK yet, so it serves no clients: "
-                   "keep an unsealed member reachable until it has fetched the key");
+                   "keep an unsealed member reachable until it has fetched the key. If that takes "
+                   "over a minute, remove this member and join it again; if no member has the key, "
+                   "restore a backup (docs/operations/disaster-recovery.md)");
+    }
+    if (s->phase != ROLLOVER_IDLE && (s->flags & ROLLOVER_FOR_CAUSE) != 0) {
+        admin_text(x->r, "next",
+                   "a rollover for cause ends all logins and activations: activate each quorum "
+                   "role again with 'ringkeep role activate'");
     }
     put_next_members(x);
     if (s->phase == ROLLOVER_RESEAL && x->progress.records_left == 0) {
@@ -227,7 +234,7 @@ static enum err put(struct admin_request *r, bool lists)
 
 void admin_rollover_put(struct admin_request *r)
 {
-    (void)!put(r, false); /* the rest of the status says what is wrong with the store */
+    (void)!put(r, false); /* other parts of `status` report store errors */
 }
 
 void admin_rollover_report(struct admin_request *r)

@@ -7,12 +7,12 @@
 #include <unistd.h>
 
 #include "appliance/admin/audit.h"
-#include "appliance/admin/deletion.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/keyring/deletion.h"
+#include "appliance/command/handlers.h"
 #include "appliance/admin/reachability.h"
 #include "appliance/admin/suite.h"
 #include "appliance/backup/backup.h"
-#include "appliance/request/client_listener.h"
+#include "appliance/client_listener/listener.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/state/logins.h"
 #include "appliance/state/sessions.h"
@@ -24,7 +24,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 static const char *state_text(const struct admin_request *r)
 {
@@ -39,7 +39,7 @@ static const char *state_text(const struct admin_request *r)
         return "initialised";
     }
     if (cluster_is_damaged(r->a->cluster)) {
-        return "damaged"; /* its copy of the state */
+        return "damaged"; /* this member's store is being replaced */
     }
     if (r->a->restoring) {
         return "restoring";
@@ -64,8 +64,8 @@ static void put_core(struct admin_request *r)
     admin_text(r, "isolated", s->isolated != 0 ? "yes" : "core not isolated");
     admin_put_suite(r);
     admin_text(r, "memory", s->locked != 0 ? "locked" : "not locked");
-    const char *apart = access(TPM_FILE, F_OK) == 0 ? "in the TPM" : "elsewhere";
-    admin_text(r, "mtk", s->mtk_in_state != 0 ? "in the core's own directory" : apart);
+    const char *mtk_location = access(TPM_FILE, F_OK) == 0 ? "in the TPM" : "elsewhere";
+    admin_text(r, "mtk", s->mtk_in_state != 0 ? "in the core's own directory" : mtk_location);
     admin_hex(r, "core", bytes_of(s->core_id, ID_SIZE));
     if (s->state != CORE_UNINITIALISED) {
         admin_put_fingerprint(r);
@@ -113,7 +113,8 @@ static void put_transfer(struct admin_request *r)
     }
 }
 
-/* The lease for keyrings with strict=lease. It is held only while their keys are in use. */
+/* Reports the lease for keyrings with strict=lease, which is held only while their keys are in
+ * use. */
 static void put_lease(struct admin_request *r)
 {
     struct cluster_lease_state lease;
@@ -139,17 +140,16 @@ static void put_log(struct admin_request *r)
     put_transfer(r);
 }
 
-/* The result of scrubbing, which finds bytes that changed on disk. The stored digest cannot
- * reveal those. */
+/* Reports the last scrub. Scrubbing finds on-disk corruption, which the stored digest misses. */
 static void put_scrub(struct admin_request *r)
 {
     struct scrub now, last;
     char text[2 * STORE_KEY_MAX + 32];
     cluster_scrub_status(r->a->cluster, &now, &last);
     const bool damaged = last.differs || last.damaged > 0 || last.error != ERR_OK;
-    admin_number(r, "scrubbed", last.walks);
+    admin_number(r, "scrubbed", last.passes);
     admin_number(r, "scrubbed_rows", last.rows);
-    admin_text(r, "scrub", damaged ? "DAMAGED" : last.walks > 0 ? "sound" : "not yet through");
+    admin_text(r, "scrub", damaged ? "DAMAGED" : last.passes > 0 ? "sound" : "not yet through");
     for (unsigned i = 0; i < last.damaged && i < LIMIT_SCRUB_ROWS; i++) {
         scrub_row_text(&last.row[i], text, sizeof text);
         admin_text(r, "damaged_row", text);

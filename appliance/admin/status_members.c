@@ -5,9 +5,11 @@
 #include <string.h>
 
 #include "appliance/admin/status.h"
+#include "appliance/periodic/service.h"
 #include "appliance/task/core_port.h"
 #include "base/crypt/tls.h"
 #include "base/launcher_report.h"
+#include "proto/audit/audit.h"
 #include "proto/key/pqc.h"
 
 #define DIGEST_SHOWN 8u
@@ -32,7 +34,7 @@ static const char *member_state_text(const struct cluster_member *m, bool author
     if (m->damaged) {
         return "damaged";
     }
-    return authorized ? "authorized" : "sealed";
+    return authorized || m->service == SERVICE_SMK ? "authorized" : "sealed";
 }
 
 void status_put_contact(struct admin_request *r, uint64_t ms)
@@ -53,7 +55,8 @@ static void put_stale(struct admin_request *r, uint64_t stale_s)
     }
 }
 
-/* Each core enforces its own HSM policies (docs/reference/policies.md). */
+/* Compares a member's HSM policies with ours; each core has its own
+ * (docs/reference/policies.md). */
 static const char *policies_text(const struct admin_request *r, const struct cluster_member *m)
 {
     const uint64_t own = core_port_status(r->a->port)->policies;
@@ -75,7 +78,7 @@ static const char *votes_text(const struct cluster_member *m, char *out, size_t 
                        (unsigned long long)m->rollback_until);
         return out;
     }
-    return m->rollback == REPLICA_ROLLBACK_LEVEL ? "from the next term on" : "yes";
+    return m->rollback == REPLICA_ROLLBACK_CAUGHT_UP ? "from the next term on" : "yes";
 }
 
 /* The member's copy of the replicated state, which is replaced if it differs from a majority's
@@ -88,7 +91,7 @@ static const char *copy_text(const struct admin_request *r, const struct cluster
     if (m->differs) {
         return "DIFFERS from the majority's";
     }
-    return cluster_in_divergence(r->a->cluster) ? "in doubt" : "sound";
+    return cluster_is_diverged(r->a->cluster) ? "in doubt" : "sound";
 }
 
 static void add_name(char names[STATUS_NAMES], const char *name, const char *more)
@@ -153,13 +156,18 @@ static void put_member(struct admin_request *r,
     admin_text(r, "disk", disks[m->space]);
     admin_text(r, "votes", votes_text(m, votes, sizeof votes));
     admin_text(r, "copy", copy_text(r, m));
-    if (m->knows != 0) {
-        admin_number(r, "knows_version", m->knows);
+    if (m->max_version != 0) {
+        admin_number(r, "knows_version", m->max_version);
     }
     admin_text(r, "address", m->client_address);
     admin_text(r, "post_quantum", algorithms_text(m, algorithms, sizeof algorithms));
     admin_text(r, "links", links_text(m, all, count, links));
     admin_text(r, "restarting", launcher_restarting_text(m->restarting, restarting));
+    admin_text(r, "audit_blocks",
+               m->audit_blocks == AUDIT_BLOCKS_NOTHING   ? "nothing"
+               : m->audit_blocks == AUDIT_BLOCKS_CHANGES ? "changes"
+                                                         : "key use and changes");
+    admin_text(r, "service", m->self || m->alive ? service_fault_text(m->service) : "unknown");
     admin_row_end(r);
 }
 
@@ -168,12 +176,12 @@ static void note_versions(struct status_tally *t,
                           unsigned count)
 {
     for (unsigned i = 0; i < count; i++) {
-        t->newest = members[i].knows > t->newest ? members[i].knows : t->newest;
+        t->newest = members[i].max_version > t->newest ? members[i].max_version : t->newest;
     }
     for (unsigned i = 0; i < count; i++) {
         const struct cluster_member *m = &members[i];
-        if (m->knows < t->newest) {
-            add_name(t->old, m->name, m->knows == 0 ? " (does not answer)" : "");
+        if (m->max_version < t->newest) {
+            add_name(t->old, m->name, m->max_version == 0 ? " (does not answer)" : "");
         }
     }
 }
@@ -190,8 +198,13 @@ static void note_problem(struct status_tally *t, const struct cluster_member *m)
     if (m->space != CLUSTER_SPACE_ENOUGH) {
         add_name(m->space == CLUSTER_SPACE_SHORT ? t->full : t->low, m->name, "");
     }
-    if (!m->self && !m->authorized && !m->damaged) {
+    if (!m->self && m->service != SERVICE_OK) {
+        add_name(t->faulty, m->name, "");
+    } else if (!m->self && !m->authorized && !m->damaged) {
         add_name(t->sealed, m->name, "");
+    }
+    if (!m->self && m->audit_blocks != AUDIT_BLOCKS_NOTHING) {
+        add_name(t->audit_full, m->name, "");
     }
     if (m->differs) {
         add_name(t->differing, m->name, "");
@@ -204,7 +217,7 @@ void status_put_members(struct admin_request *r, struct status_tally *t)
     struct replica_status raft = { 0 };
     const struct cluster_core *core = core_port_cluster(r->a->port);
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
-    *t = (struct status_tally){ 0 };
+    *t = (struct status_tally){ .service = service_check(r->a) };
     note_versions(t, members, count);
     cluster_replica_status(r->a->cluster, &raft);
     for (unsigned i = 0; i < count; i++) {
@@ -220,6 +233,7 @@ void status_put_members(struct admin_request *r, struct status_tally *t)
         t->alive += alive ? 1 : 0;
         t->behind += alive && m->rollback == REPLICA_ROLLBACK_BEHIND ? 1 : 0;
         if (m->self) {
+            m->service = t->service;
             m->applied_index = raft.visible_index;
             m->last_index = raft.last_index;
             admin_text(r, "role", role_text(m));

@@ -11,18 +11,20 @@
 #include "appliance/admin/status.h"
 #include "appliance/backup/backup.h"
 #include "appliance/periodic/periodic.h"
-#include "appliance/request/client_listener.h"
+#include "appliance/periodic/service.h"
+#include "appliance/client_listener/listener.h"
 #include "appliance/state/attempts.h"
 #include "appliance/state/tamper.h"
 #include "appliance/task/core_port.h"
 #include "base/launcher_report.h"
 #include "base/tpm.h"
 #include "keyring/store/query.h"
+#include "proto/role.h"
 
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 /* -- the cluster --------------------------------------------------------------------------- */
 
@@ -53,7 +55,7 @@ static void put_next_pair(struct admin_request *r, const struct status_tally *t)
                    "add a third member: with two voters, every write is stored on both disks, but "
                    "writes stop when either is down");
     }
-    if (t->voters == 1 && t->standbys == 1) {
+    if (t->voters == 1 && t->standbys == 1 && t->away[0] == '\0') {
         (void)snprintf(text, sizeof text,
                        "add a third member: only %s votes, so a write may be stored on its disk "
                        "alone, and writes stop when it is down; to let both members vote instead, "
@@ -64,19 +66,19 @@ static void put_next_pair(struct admin_request *r, const struct status_tally *t)
 }
 
 /* Counts the keyrings with a locked or delayed role, and describes the first. */
-struct hindered {
+struct blocked_logins {
     const struct admin_request *r;
     const struct store_view *view;
     uint8_t seen[ID_SIZE];
     unsigned count;
-    char first[ROLES_HINDRANCE + LIMIT_LABEL + 64];
+    char first[ROLES_LOCKOUT_TEXT + LIMIT_LABEL + 64];
 };
 
 /* Called for each login counter; only roles with failed attempts have one. */
-static enum err note_hindered(void *arg, struct bytes key, const Ringkeep__LoginRow *counters)
+static enum err note_blocked(void *arg, struct bytes key, const Ringkeep__LoginRow *counters)
 {
-    struct hindered *h = arg;
-    char text[ROLES_HINDRANCE];
+    struct blocked_logins *h = arg;
+    char text[ROLES_LOCKOUT_TEXT];
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     (void)counters;
     if (key.size < ID_SIZE || memcmp(key.data, h->seen, ID_SIZE) == 0 ||
@@ -84,7 +86,8 @@ static enum err note_hindered(void *arg, struct bytes key, const Ringkeep__Login
         return ERR_OK;
     }
     memcpy(h->seen, key.data, ID_SIZE);
-    if (roles_hindrance(h->view, row, clock_wall_s(h->r->a->clock), text) && h->count++ == 0) {
+    if (roles_describe_lockouts(h->view, row, clock_wall_s(h->r->a->clock), text) &&
+        h->count++ == 0) {
         (void)snprintf(h->first, sizeof h->first, "keyring %s: %s", row->label, text);
     }
     return ERR_OK;
@@ -93,12 +96,12 @@ static enum err note_hindered(void *arg, struct bytes key, const Ringkeep__Login
 static void put_next_logins(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    struct hindered h = { .r = r };
+    struct blocked_logins h = { .r = r };
     if (store_view_open(r->a->store, &view) != ERR_OK) {
         return;
     }
     h.view = view;
-    if (query_each_login(view, bytes_of(NULL, 0), note_hindered, &h) == ERR_OK) {
+    if (query_each_login(view, bytes_of(NULL, 0), note_blocked, &h) == ERR_OK) {
         admin_number(r, "keyrings_without_login", h.count);
     }
     if (h.count > 0) {
@@ -113,13 +116,22 @@ static void put_next_logins(struct admin_request *r)
 
 static void put_next_members(struct admin_request *r, const struct status_tally *t)
 {
+    const bool has_quorum = (t->alive - t->behind) * 2 > t->voters;
     const struct {
         const char *names, *before, *after;
     } rows[] = {
         { t->away, "start the members that do not answer: ",
-          "; if they are running, check the network; if one is permanently lost, run: ringkeep "
-          "member delete NAME" },
+          has_quorum ? "; if they are running, check the network; if one is permanently lost, run: "
+                       "ringkeep "
+                       "member delete NAME"
+                     : "; if they are running, check the network; if other members have replaced "
+                       "them, this one must join again; if they are permanently lost, stop the "
+                       "remaining members, and use 'ringkeep cluster recover' on the newest "
+                       "(docs/operations/disaster-recovery.md)" },
+        { t->faulty, "restore full service on ", ": run 'ringkeep status' there for the remedy" },
         { t->restarting, "a process keeps restarting on ", ": read the logs there" },
+        { t->audit_full, "the audit log is full on ",
+          ": run 'ringkeep status' there for the remedy" },
         { t->sealed, "unseal ",
           " with 'ringkeep cluster authorize' there, unless a peer does so "
           "within a few seconds" },
@@ -130,7 +142,7 @@ static void put_next_members(struct admin_request *r, const struct status_tally 
           "with 'ringkeep check'" },
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        char text[STATUS_NAMES + 256];
+        char text[STATUS_NAMES + 384];
         if (rows[i].names[0] != '\0') {
             (void)snprintf(text, sizeof text, "%s%s%s", rows[i].before, rows[i].names,
                            rows[i].after);
@@ -168,8 +180,8 @@ static void put_next_expiry(struct admin_request *r)
                    "certificates of %u clients expire within %u days, first that of %s in %lld "
                    "days: use 'ringkeep client renew' on each client; to list them, run: ringkeep "
                    "client list --ending %u",
-                   f->clients, LIMIT_ENDING_DAYS, f->first, (long long)(f->first_s / 86400),
-                   LIMIT_ENDING_DAYS);
+                   f->clients, LIMIT_EXPIRING_DAYS, f->first, (long long)(f->first_s / 86400),
+                   LIMIT_EXPIRING_DAYS);
     admin_text(r, "next", text);
 }
 
@@ -189,7 +201,8 @@ static void put_next_version(struct admin_request *r, const struct status_tally 
 
 /* -- this member --------------------------------------------------------------------------- */
 
-/* The only useful step while the core is not working or the member has no cluster, else NULL. */
+/* Returns the only useful step if the core is not working or there is no cluster, otherwise
+ * NULL. */
 static const char *step_before_cluster(const struct appliance *a)
 {
     const enum core_state state = appliance_state(a);
@@ -214,14 +227,14 @@ static const char *step_before_cluster(const struct appliance *a)
            "member invite' there) or, to create one, run: ringkeep cluster create LABEL";
 }
 
-/* Adds the step for a member whose core lacks the cluster's keys. False: it has them. */
+/* Adds the next step and returns true if this member's core lacks the cluster's keys. */
 static bool put_next_without_keys(struct admin_request *r)
 {
     const bool empty = appliance_state(r->a) < CORE_MEMBER;
     if (r->a->restoring) {
         admin_text(r, "next",
                    "wait for the restore to finish; if it fails, this member restarts empty");
-    } else if (empty && backups_cut_off(r->a)) {
+    } else if (empty && backups_restore_interrupted(r->a)) {
         return true; /* backups_put_status has added the step */
     } else if (backups_smk_is_lost(r->a)) {
         admin_text(r, "next",
@@ -242,7 +255,7 @@ static bool put_next_without_keys(struct admin_request *r)
 
 static void put_next_data(struct admin_request *r)
 {
-    if (cluster_in_divergence(r->a->cluster)) {
+    if (cluster_is_diverged(r->a->cluster)) {
         admin_text(r, "next",
                    "the members' data has diverged and no majority agrees, so writes wait: start "
                    "the members that are down, or examine each member with 'ringkeep check'");
@@ -251,6 +264,35 @@ static void put_next_data(struct admin_request *r)
         admin_text(r, "next",
                    "this member's data is damaged: it is fetching a copy from another member and "
                    "serves no clients until then");
+    }
+}
+
+/* Adds advice for a service fault. Faults not handled here are reported elsewhere or are
+ * transient. */
+static void put_next_service(struct admin_request *r, uint32_t fault)
+{
+    char text[2 * LIMIT_LABEL + 256];
+    unsigned role = 0;
+    if (fault == SERVICE_ACTIVATION) {
+        const char *label = service_lapsed(r->a, &role);
+        (void)snprintf(text, sizeof text,
+                       "an activation in keyring %s has ended on this member: use 'ringkeep role "
+                       "deactivate' or, with the key holders, run: ringkeep role activate %s %s",
+                       label, label,
+                       role == ROLE_KRCO ? "krco"
+                       : role == ROLE_CU ? "cu"
+                                         : "lco");
+        admin_text(r, "next", text);
+    } else if (fault == SERVICE_RECORD) {
+        (void)snprintf(text, sizeof text,
+                       "the core refuses the record of keyring %s: read the log of ringkeep-hsm; "
+                       "if this lasts, replace this member or restore the keyring",
+                       service_lapsed(r->a, &role));
+        admin_text(r, "next", text);
+    } else if (fault == SERVICE_LOGIN_KEYS || fault == SERVICE_BEHIND || fault == SERVICE_LEADER) {
+        admin_text(r, "next",
+                   "this member is catching up with the others: keep a majority unsealed and "
+                   "reachable; if this lasts, check the network and read this member's log");
     }
 }
 
@@ -299,6 +341,7 @@ void status_put_next(struct admin_request *r, const struct status_tally *t)
     }
     put_next_quorum(r, t);
     put_next_members(r, t);
+    put_next_service(r, t->service);
     admin_access_put_next(r);
     put_next_clock(r);
     put_next_logins(r);

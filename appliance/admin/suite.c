@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/record_edit.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/record_edit.h"
 #include "appliance/task/core_port.h"
 #include "keyring/store/rollover.h"
 #include "proto/key/pqc.h"
@@ -14,9 +14,9 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
-/* Until the other members have shown the record to their cores. */
+/* Time for the other members to pass the new cluster record to their cores. */
 #define SPREAD_MS (2u * LIMIT_KEY_CHECK_MS)
 
 void admin_put_suite(struct admin_request *r)
@@ -58,7 +58,7 @@ static void on_raised(struct admin_request *r, const struct core_reply *core)
     admin_later(r, SPREAD_MS, refresh);
 }
 
-/* False: the request has ended. */
+/* Checks that every member supports ML-KEM. If not, fails the request and returns false. */
 static bool check_members(struct admin_request *r)
 {
     struct cluster_member members[LIMIT_MEMBERS];

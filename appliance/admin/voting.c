@@ -4,20 +4,20 @@
  * configuration (cluster/health/membership.c). Loop thread. */
 #include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
 #include "base/log.h"
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 struct voting {
     struct cluster_member member;
     bool non_voting;
 };
 
-static void say(struct admin_request *r)
+static void reply_voting(struct admin_request *r)
 {
     const struct voting *v = r->state;
     char hex[2 * ID_SIZE + 1];
@@ -34,7 +34,7 @@ static void say(struct admin_request *r)
 
 static void on_put(struct admin_request *r, const struct outcome *outcome)
 {
-    admin_visible(r, outcome->index, say);
+    admin_visible(r, outcome->index, reply_voting);
 }
 
 static void put(struct admin_request *r)
@@ -71,9 +71,9 @@ void admin_member_demote(struct admin_request *r)
     begin(r, true);
 }
 
-/* -- a pair ------------------------------------------------------------------------------- */
+/* -- cluster pair -- */
 
-static void say_pair(struct admin_request *r)
+static void reply_pair(struct admin_request *r)
 {
     const bool *pair = r->state;
     log_security("cluster", "pair", *pair ? "both of two members vote" : "one of two members votes",
@@ -88,7 +88,7 @@ static void say_pair(struct admin_request *r)
 
 static void on_pair_put(struct admin_request *r, const struct outcome *outcome)
 {
-    admin_visible(r, outcome->index, say_pair);
+    admin_visible(r, outcome->index, reply_pair);
 }
 
 static void put_pair(struct admin_request *r)

@@ -5,20 +5,20 @@
 #include <string.h>
 #include <strings.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
-#include "appliance/approval/tally.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
+#include "appliance/state/approval_tally.h"
 #include "base/crypt/sshsig.h"
 #include "base/log.h"
 #include "proto/account.h"
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 /* -- showing -- */
 
-/* The value of the request's line with this start, or "". */
+/* Returns the rest of the line that follows `start` in the request's text, or "". */
 static const char *line_of(const Ringkeep__ApprovalRow *row,
                            const char *start,
                            char out[LIMIT_NAME + 1])
@@ -121,7 +121,7 @@ static enum err read_request(const struct admin_request *r, struct found *f)
     return tally_read(r->a, f->row, &f->tally);
 }
 
-/* False: the administrative request has ended. */
+/* Loads the named approval request. On error, fails the admin request and returns false. */
 static bool find_request(struct admin_request *r, struct found *f)
 {
     const enum err e = read_request(r, f);
@@ -141,7 +141,7 @@ static void put_votes(struct admin_request *r, const struct found *f)
     admin_text(r, "rejected_by", f->tally.rejected_by);
 }
 
-/* The core knows only ids. */
+/* Adds the keyring's label and the client's name, since the core's text contains only ids. */
 static void put_names(struct admin_request *r, const Ringkeep__ApprovalRow *row)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -182,7 +182,7 @@ void admin_approval_show(struct admin_request *r)
 
 /* -- voting -- */
 
-/* The request may be gone already, but the vote has counted. */
+/* Replies with the current votes. Succeeds even if the approval request is already gone. */
 static void vote_counted(struct admin_request *r)
 {
     FOUND_SCOPED f = { 0 };
@@ -212,7 +212,7 @@ static const char *signature_problem(enum err e)
                : "this is not an SSH signature: give the output of 'ssh-keygen -Y sign'";
 }
 
-/* False: the administrative request has ended. */
+/* Verifies that an approver signed the request, and fills in `vote`. Otherwise fails r. */
 static bool check_vote(struct admin_request *r,
                        const struct found *f,
                        struct buf *signature,
@@ -282,11 +282,6 @@ void admin_approval_reject(struct admin_request *r)
 
 /* -- canceling -- */
 
-static void on_canceled(struct admin_request *r, const struct outcome *outcome)
-{
-    admin_visible(r, outcome->index, admin_done);
-}
-
 static void cancel(struct admin_request *r)
 {
     FOUND_SCOPED f = { 0 };
@@ -295,7 +290,7 @@ static void cancel(struct admin_request *r)
         m.subject = wire_array(f.subject, sizeof f.subject);
         m.stamp = f.row->stamp;
         admin_propose(r, RINGKEEP__COMMAND__OP_APPROVAL_CLOSE, &m, "canceling the request",
-                      on_canceled);
+                      admin_done_when_visible);
     }
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Manages the current backup or restore job, the results of earlier jobs, and the threads that do
  * their file I/O. */
-#include "appliance/admin/request.h"
+#include "appliance/command/request.h"
 #include "appliance/backup/internal.h"
 
 #include <stdio.h>
@@ -12,16 +12,15 @@
 #include <unistd.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/core_port.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/random.h"
 
-#define NICE 10      /* a tenth of the weight of the threads that serve clients */
-#define AGAIN_S 600u /* between two reads of the directory */
+#define NICE 10       /* a tenth of the weight of the threads that serve clients */
+#define RESCAN_S 600u /* interval between scans of the directory */
 #define HOUR_S 3600u
 #define POLL_MS 1000u
-#define JOBS 4u       /* that wait for the job's thread */
+#define JOBS 4u       /* queue length of the job thread */
 #define FILE_JOBS 64u /* queued for the directory thread */
 
 enum err backup_job_begin(struct backups *b, const char *what)
@@ -70,7 +69,7 @@ bool backup_job_find(const struct backups *b, const char *id, struct backup_job 
 
 void backup_job_record(struct admin_request *r)
 {
-    struct backups *b = r->a->backups; /* NULL: the daemon stops */
+    struct backups *b = r->a->backups; /* NULL during shutdown */
     if (b != NULL && b->busy && b->record == NULL) {
         b->record = command_record_start_job(r);
     }
@@ -86,14 +85,15 @@ void backup_job_end(struct backups *b, enum err e, const char *text)
     command_record_end_job(b->record, e);
     b->record = NULL;
     if (e != ERR_OK) {
-        log_warn("backup: %s failed: %s", b->what, b->text);
+        /* The report of conflicts has private labels, which must not reach the disk. */
+        log_warn("backup: %s failed: %s", b->what, e == ERR_CONFLICT ? err_name(e) : b->text);
     }
     backup_directory_scan(b);
 }
 
 enum err backup_job_post(struct backups *b, executor_work_cb work, executor_done_cb done, void *arg)
 {
-    TRY(backup_job_stopped(b)); /* the thread is gone, or going */
+    TRY(backup_job_stopped(b)); /* the thread is closed during shutdown */
     return executor_post(executor_thread_executor(b->thread), work, done, arg);
 }
 
@@ -124,8 +124,9 @@ static void run_check(void *arg)
     backups_scan(b->a, &b->seen);
 }
 
-/* A backup starts only if the directory has just responded. */
-static void on_looked(void *arg)
+/* Adopts the scan's result. A due backup starts only here, when the directory has just
+ * responded. */
+static void on_scanned(void *arg)
 {
     struct backups *b = arg;
     b->scanning = false;
@@ -134,7 +135,7 @@ static void on_looked(void *arg)
         return;
     }
     b->known = b->seen;
-    b->looked_ms = clock_mono_ms(b->a->clock);
+    b->scanned_ms = clock_mono_ms(b->a->clock);
     if (backup_job_stopped(b) == ERR_OK && backup_schedule_is_due(b)) {
         backup_schedule_run(b);
     }
@@ -145,7 +146,7 @@ void backup_directory_scan(struct backups *b)
     b->stale = b->scanning;
     if (!b->scanning) {
         b->sweeps = !b->busy && backup_clock_is_steady(b);
-        b->scanning = backup_directory_post(b, run_check, on_looked, b) == ERR_OK;
+        b->scanning = backup_directory_post(b, run_check, on_scanned, b) == ERR_OK;
     }
 }
 
@@ -159,15 +160,15 @@ static void on_timer(uv_timer_t *timer)
     struct backups *b = timer->data;
     partial_restore_check(b);
     backup_schedule_tick(b);
-    const bool old = clock_mono_ms(b->a->clock) >= b->looked_ms + AGAIN_S * UINT64_C(1000);
+    const bool old = clock_mono_ms(b->a->clock) >= b->scanned_ms + RESCAN_S * UINT64_C(1000);
     if (!b->scanning && (old || backup_schedule_is_due(b))) {
         backup_directory_scan(b);
     }
 }
 
-/* -- its life ----------------------------------------------------------------------------- */
+/* -- startup and shutdown -- */
 
-static void settle_down(void *arg)
+static void lower_priority(void *arg)
 {
     (void)arg;
     (void)setpriority(PRIO_PROCESS, (id_t)gettid(), NICE);
@@ -177,8 +178,8 @@ static enum err open_threads(struct backups *b)
 {
     TRY(executor_thread_open(b->a->loop, JOBS, &b->thread));
     TRY(executor_thread_open(b->a->loop, FILE_JOBS, &b->directory));
-    TRY(backup_job_post(b, settle_down, NULL, NULL));
-    return backup_directory_post(b, settle_down, NULL, NULL);
+    TRY(backup_job_post(b, lower_priority, NULL, NULL));
+    return backup_directory_post(b, lower_priority, NULL, NULL);
 }
 
 enum err backups_open(struct appliance *a, struct backups **out)
@@ -189,14 +190,14 @@ enum err backups_open(struct appliance *a, struct backups **out)
     }
     b->a = a;
     b->what = "";
-    a->restoring = partial_restore_is_there(a->settings);
+    a->restoring = partial_restore_exists(a->settings);
     task_begin(&b->task, a, LIMIT_REQUEST_MS, b);
-    /* The first backup reports a directory that is missing. */
+    /* A failure is ignored here; the first backup reports a missing directory. */
     (void)!file_make_directory(a->settings->backup_directory, 0700, NULL);
     backup_schedule_open(b);
     sweep(b, 0);
     backups_scan(a, &b->known);
-    b->looked_ms = clock_mono_ms(a->clock);
+    b->scanned_ms = clock_mono_ms(a->clock);
     b->timer.data = b;
     (void)uv_timer_init(a->loop, &b->timer); /* neither fails for a new timer */
     (void)uv_timer_start(&b->timer, on_timer, POLL_MS, POLL_MS);
@@ -209,8 +210,8 @@ enum err backups_open(struct appliance *a, struct backups **out)
     return ERR_OK;
 }
 
-/* A job that waits for the cluster or the core still gets its answer, and ends by itself then.
- * Where none comes, what it has belongs to the process, which ends next. */
+/* Frees b unless a job still awaits the cluster or the core. Then b leaks, because the reply may
+ * yet arrive and the process is about to exit. */
 static void on_closed(uv_handle_t *handle)
 {
     struct backups *b = handle->data;

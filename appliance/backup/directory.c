@@ -10,11 +10,12 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "appliance/limits.h"
 #include "base/file.h"
+#include "base/parse.h"
+#include "base/utc.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
@@ -48,11 +49,8 @@ void backup_path(const struct settings *s, const char *name, char out[BACKUP_PAT
 
 static void make_name(const struct backup_head *h, const char *tag, char out[BACKUP_NAME])
 {
-    const time_t at = (time_t)h->time;
-    struct tm utc = { 0 };
     char when[20] = "", hex[9];
-    (void)gmtime_r(&at, &utc);
-    (void)strftime(when, sizeof when, "%Y%m%d-%H%M%S", &utc);
+    (void)utc_format(h->time, "%Y%m%d-%H%M%S", when, sizeof when);
     (void)snprintf(out, BACKUP_NAME, "%.19s-%.8s%.19s%s", when,
                    hex_from(bytes_of(h->backup_id, 4), hex), tag,
                    h->migration ? MIGRATION_ENDING : ENDING);
@@ -63,7 +61,7 @@ void backup_name_of(const struct backup_head *h, char out[BACKUP_NAME])
     make_name(h, "", out);
 }
 
-/* -- whose a file is ------------------------------------------------------------------------- */
+/* -- file ownership -- */
 
 void backup_owner_read(const struct appliance *a, struct backup_owner *out)
 {
@@ -203,9 +201,9 @@ enum err backup_free_space(
     return ERR_OK;
 }
 
-/* -- what status and metrics tell --------------------------------------------------------- */
+/* -- data for status and metrics -- */
 
-/* Each cluster has its own file. Earlier releases wrote one for the directory, named DRILL. */
+/* Builds the path of this cluster's drill result. Earlier releases shared one file, named DRILL. */
 static void drill_path(const struct settings *s,
                        const struct backup_owner *owner,
                        char out[BACKUP_PATH])
@@ -236,11 +234,11 @@ static bool read_drill(const char *path, struct backups_known *out)
         return false;
     }
     char *rest = fgets(line, sizeof line, f);
-    out->drill_s = rest == NULL ? 0 : strtoull(line, &rest, 10);
+    out->drill_s = rest == NULL ? 0 : decimal_prefix(line, &rest);
     out->drill_succeeded = rest != NULL && strcmp(rest, " 1\n") == 0;
     rest = fgets(line, sizeof line, f);
-    out->drill_opened = rest == NULL ? 0 : strtoull(line, &rest, 10);
-    out->drill_objects = rest == NULL ? 0 : strtoull(rest, NULL, 10);
+    out->drill_opened = rest == NULL ? 0 : decimal_prefix(line, &rest);
+    out->drill_objects = rest == NULL ? 0 : decimal_prefix(rest, NULL);
     (void)fclose(f);
     return true;
 }
@@ -249,7 +247,7 @@ struct survey {
     const struct settings *s;
     struct backup_owner owner;
     uint64_t now_s;
-    bool shared; /* with another cluster */
+    bool shared; /* the directory also holds another cluster's backups */
     struct backups_known *known;
 };
 

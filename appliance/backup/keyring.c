@@ -1,24 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Chooses the keyring of `backup restore --keyring` in the file, and decides from what the cluster
- * has of it how it returns: whole, from its grace period, as single keys, or as a copy. */
+/* Finds the keyring of `backup restore --keyring` in the file. Its state in the cluster decides how
+ * it is restored: entirely, by undeleting it, as single keys, or as a copy. */
 #include "appliance/backup/restore.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/keyring.h"
+#include "appliance/command/find.h"
+#include "appliance/keyring/keyring.h"
 #include "appliance/state/sessions.h"
 
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 #include "proto/rollover.h"
 
-/* -- which keyring ----------------------------------------------------------------------------- */
+/* -- choosing the keyring -- */
 
-/* Ascending precedence. A label means what it meant in the backup, unless keys are to be added. */
+/* How well a keyring matches the name, worst first. The backup's labels win, except with --key. */
 enum rank { RANK_NONE, RANK_RENAMED, RANK_DELETED, RANK_LABEL, RANK_EXACT };
 
 enum err restore_keyring_find_live(struct restore *x)
@@ -96,7 +96,8 @@ static void on_record(struct admin_request *r, const struct core_reply *core)
     struct restore *x = restore_of(r);
     admin_text(r, "warning",
                "the keyring has the passwords, roles and policies of the backup: old passwords "
-               "work again and removed roles are back. Review them: ringkeep keyring roles");
+               "work again and removed roles are back. Review them: ringkeep keyring roles. "
+               "Restore any later key versions before you rotate");
     enum err e = restore_take_record(x, core->section[CORE_OUT(KEYRING_RESTORE, record)]);
     e = e == ERR_OK ? restore_feed(x, label_of(x)) : e;
     if (e != ERR_OK) {
@@ -121,7 +122,7 @@ static void undeleted(struct admin_request *r)
                    "keyring %s was recovered from its grace period as it was when deleted, with "
                    "its clients; to get the state of the backup, destroy it and restore again",
                    label_of(x));
-    restore_let_go(x);
+    restore_detach_request(x);
     restore_end(x, ERR_OK, NULL);
 }
 
@@ -130,7 +131,7 @@ static void on_undeleted(struct admin_request *r, const struct outcome *outcome)
     admin_visible(r, outcome->index, undeleted);
 }
 
-/* The cluster's own state of it is newer than any backup, so none of that is replaced. */
+/* Undeletes the keyring instead of restoring it, because that state is newer than any backup. */
 static void undelete(struct restore *x)
 {
     Ringkeep__KeyringReturn m = RINGKEEP__KEYRING_RETURN__INIT;
@@ -154,7 +155,7 @@ static void on_shares(struct admin_request *r, const struct core_reply *core)
     restore_consent_begin(restore_of(r));
 }
 
-/* The backup's objects may be under SMKs whose shares the live record has dropped. */
+/* Has the core open the backup's record, since the live one may lack key shares for older SMKs. */
 static void open_shares(struct restore *x)
 {
     const struct core_request q = { .command = CORE_ROLLOVER_BACKUP,
@@ -173,7 +174,8 @@ static enum err refuse(struct restore *x, enum err e, const char *text)
     return e;
 }
 
-/* Its key is replaced by C_InitToken, and by a change of password while it is empty. */
+/* Whether the keyring's key changed since the backup: by C_InitToken, or a new password while
+ * empty. */
 static bool has_other_key(const Ringkeep__KeyringRow *old, const Ringkeep__KeyringRow *live)
 {
     return old->has_kk_id && live->has_kk_id && !bytes_all_zero(wire_bytes(old->kk_id)) &&
@@ -228,8 +230,8 @@ static enum err take_names(struct restore *x, const char *names)
     if (count > LIMIT_RESTORE_NAMES || admin_argument(x->request, "label") != NULL) {
         return refuse(x, ERR_USAGE, "--key names at most 64 keys, and cannot be used with --label");
     }
-    x->reseal.names = strdup(names);
-    return x->reseal.names != NULL ? ERR_OK : ERR_NOMEM;
+    x->plan.names = strdup(names);
+    return x->plan.names != NULL ? ERR_OK : ERR_NOMEM;
 }
 
 static enum err check_label(struct restore *x, const struct store_view *view)
@@ -246,7 +248,7 @@ static enum err check_label(struct restore *x, const struct store_view *view)
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-/* *next: the step that restores it. */
+/* Checks the request against the cluster, and sets *next to the step that restores the keyring. */
 static enum err decide(struct restore *x, void (**next)(struct restore *x))
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -296,7 +298,7 @@ void restore_keyring_begin(struct restore *x)
         return;
     }
     x->text[0] = '\0';
-    sessions_close_handle(r->a->sessions, r->handle); /* the HSM SO's */
+    sessions_close_handle(r->a->sessions, r->handle); /* ends the HSM SO's login */
     r->handle = 0;
     admin_act(r, "co", ROLE_CO, authorized);
 }

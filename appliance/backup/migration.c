@@ -3,23 +3,21 @@
  * exports the keyring like a backup, and the destination imports it like a keyring restore. Loop
  * thread. */
 #include <stdio.h>
-#include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
 #include "appliance/backup/restore.h"
 #include "appliance/state/sessions.h"
-#include "appliance/task/core_port.h"
 #include "keyring/store/query.h"
 #include "proto/backup/migration.h"
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
-#define OBJECT_SIZE 2048u /* of most objects, in a file */
+#define OBJECT_SIZE 2048u /* estimated bytes per exported object */
 
-/* -- there: keyring request -------------------------------------------------------------------- */
+/* -- destination: keyring request -- */
 
 static void on_request(struct admin_request *r, const struct core_reply *core)
 {
@@ -40,7 +38,7 @@ void admin_keyring_request(struct admin_request *r)
     admin_core(r, &q, "creating the request", on_request);
 }
 
-/* -- here: keyring export ----------------------------------------------------------------- */
+/* -- source: keyring export -- */
 
 struct export
 {
@@ -59,7 +57,7 @@ static void drop_export(void *state)
 
 static void on_sealed(struct admin_request *r, const struct core_reply *core)
 {
-    struct backups *b = r->a->backups; /* NULL: the daemon stops */
+    struct backups *b = r->a->backups; /* NULL during shutdown */
     struct export *x = r->state;
     const enum err e = b == NULL
                            ? ERR_CANCELLED
@@ -123,7 +121,7 @@ static void run_space(void *arg)
 static void on_space(void *arg)
 {
     struct export *x = arg;
-    const struct backups *b = x->r->a->backups; /* NULL: the daemon stops */
+    const struct backups *b = x->r->a->backups; /* NULL during shutdown */
     const enum err stopped = b == NULL ? ERR_CANCELLED : backup_job_stopped(b);
     const enum err e = stopped != ERR_OK ? stopped : x->error;
     if (e != ERR_OK) {
@@ -133,8 +131,9 @@ static void on_space(void *arg)
     seal_keyring(x->r);
 }
 
-/* No view stays open while waiting for the directory, since that would grow the store's file. */
-static void ask_room(struct admin_request *r)
+/* Checks the free disk space. No view stays open meanwhile, since that would grow the store's
+ * file. */
+static void check_space(struct admin_request *r)
 {
     struct export *x = r->state;
     STORE_VIEW_SCOPED *view = NULL;
@@ -160,11 +159,11 @@ static void ask_room(struct admin_request *r)
 void admin_keyring_export(struct admin_request *r)
 {
     if (admin_state(r, sizeof(struct export), drop_export) != NULL) {
-        admin_act(r, "co", ROLE_CO, ask_room);
+        admin_act(r, "co", ROLE_CO, check_space);
     }
 }
 
-/* -- there: keyring import ---------------------------------------------------------------- */
+/* -- destination: keyring import -- */
 
 static const char *open_text(enum err e)
 {
@@ -235,8 +234,8 @@ static void on_ends(struct restore *x)
         restore_fail(x, ERR_USAGE, "no keyring was uploaded");
         return;
     }
-    const enum err e = backup_free_space(s->store, RESTORE_TIMES * x->size, s->disk_floor, x->text,
-                                         sizeof x->text);
+    const enum err e = backup_free_space(s->store, RESTORE_SPACE_FACTOR * x->size, s->disk_floor,
+                                         x->text, sizeof x->text);
     if (e != ERR_OK) {
         restore_fail(x, e, NULL);
         return;
@@ -253,7 +252,7 @@ void admin_keyring_import(struct admin_request *r)
     }
 }
 
-/* Said before the file is spent. */
+/* Checks that the keyring's id and label are unused, before the single-use file is consumed. */
 static enum err check_free(struct restore *x, const char *label)
 {
     STORE_VIEW_SCOPED *view = NULL;

@@ -11,15 +11,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/find.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/find.h"
 #include "appliance/backup/order.h"
-#include "appliance/periodic/periodic.h"
 #include "appliance/state/sessions.h"
-#include "appliance/task/core_port.h"
 #include "keyring/store/query.h"
 
-/* -- its life ---------------------------------------------------------------------------------- */
+/* -- completion and cleanup -- */
 
 static void drop(struct restore *x)
 {
@@ -36,7 +34,7 @@ static void drop(struct restore *x)
         }
     }
     buf_drop(&x->reseal.blob);
-    free(x->reseal.names);
+    restore_plan_drop(&x->plan);
     free(x->batch);
     free(x->destroyed);
     free(x);
@@ -50,21 +48,21 @@ static void run_unlink(void *arg)
     (void)unlink(path);
 }
 
-/* The directory thread works in order, so the next upload follows this cleanup. If its queue is
- * full, a later sweep cleans up. */
+/* Ends the job and queues the upload's deletion, which the directory thread runs before any later
+ * upload. If its queue is full, a later sweep deletes the file. */
 void restore_end(struct restore *x, enum err e, const char *text)
 {
     struct backups *b = x->b;
-    const bool said = text == NULL && x->text[0] != '\0';
+    const bool has_own_text = text == NULL && x->text[0] != '\0';
     (void)!backup_directory_post(b, run_unlink, NULL, b);
-    backup_job_end(b, e, said ? x->text : text);
+    backup_job_end(b, e, has_own_text ? x->text : text);
     if (e != ERR_OK && x->kind == RESTORE_CLUSTER && b->a->restoring) {
-        partial_restore_leave(b);
+        partial_restore_abandon(b);
     }
     drop(x);
 }
 
-/* What a request holds while it is not answered: where it ends before, so does the job. */
+/* The request's state. If the request ends before restore_detach_request, the job ends with it. */
 struct holder {
     struct admin_keyring_login login; /* for consent.c */
     struct restore *x;
@@ -99,7 +97,7 @@ struct restore *restore_of(const struct admin_request *r)
     return ((struct holder *)r->state)->x;
 }
 
-void restore_let_go(struct restore *x)
+void restore_detach_request(struct restore *x)
 {
     struct admin_request *r = x->request;
     ((struct holder *)r->state)->x = NULL;
@@ -114,6 +112,9 @@ static enum err note_row(struct restore *x, const struct backup_row *row)
 {
     if (row->table == EXPORT_CLUSTER && x->cluster == NULL) {
         return rows_unpack(STORE_CLUSTER, row->value, &x->cluster);
+    }
+    if (row->table == EXPORT_REVOKED && row->key.size >= sizeof(uint64_t)) {
+        x->last_revocation = rows_get_be64(row->key.data);
     }
     x->keyrings += row->table == EXPORT_KEYRING ? 1 : 0;
     if (x->kind == RESTORE_MIGRATION && x->keyring == NULL) {
@@ -162,14 +163,14 @@ static void on_scanned(void *arg)
     admin_number(r, "rows", atomic_load(&x->b->done));
     admin_number(r, "keyrings", x->keyrings);
     if (x->kind == RESTORE_INSPECT) {
-        restore_let_go(x);
+        restore_detach_request(x);
         restore_end(x, ERR_OK, "the backup was decrypted and verified");
     } else if (x->kind == RESTORE_KEYRING) {
         restore_keyring_begin(x);
     } else if (x->kind == RESTORE_MIGRATION) {
         restore_migration_begin(x);
     } else {
-        restore_let_go(x);
+        restore_detach_request(x);
         restore_cluster_begin(x);
     }
 }
@@ -181,7 +182,7 @@ enum err restore_scan(struct restore *x)
 
 /* -- the shares --------------------------------------------------------------------------- */
 
-/* Whose share the core did not take. */
+/* Writes an error message that names the holder of the rejected share; `number` counts from 1. */
 static void name_holder(struct restore *x, uint64_t number)
 {
     const unsigned i = (unsigned)number - 1;
@@ -262,7 +263,7 @@ static void logged_in(struct admin_request *r)
     task_core(&r->task, &q, on_open);
 }
 
-/* -- the beginning ------------------------------------------------------------------------ */
+/* -- starting a restore -- */
 
 static enum err read_ends(struct restore *x)
 {
@@ -318,7 +319,7 @@ static const char *const kinds[] = {
     [RESTORE_INSPECT] = "look", [RESTORE_CLUSTER] = "cluster", [RESTORE_KEYRING] = "keyring"
 };
 
-/* Into an empty member, and none that has a newer backup of that cluster. */
+/* A cluster restore requires an empty member that has no newer backup of that cluster. */
 static enum err check_cluster(struct restore *x)
 {
     const struct appliance *a = x->b->a;
@@ -375,8 +376,8 @@ static enum err prepare(struct restore *x)
     }
     x->drill = x->kind == RESTORE_CLUSTER && admin_argument(x->request, "drill") != NULL;
     TRY(checks[x->kind](x));
-    return backup_free_space(a->settings->store, RESTORE_TIMES * x->size, a->settings->disk_floor,
-                             x->text, sizeof x->text);
+    return backup_free_space(a->settings->store, RESTORE_SPACE_FACTOR * x->size,
+                             a->settings->disk_floor, x->text, sizeof x->text);
 }
 
 static void begin_login(struct restore *x)

@@ -17,12 +17,13 @@
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define ROWS 2048u
-#define BYTES (LIMIT_RESTORE_ROWS - LIMIT_BLOB) /* then no more rows go in */
+#define BYTES (LIMIT_RESTORE_ROWS - LIMIT_BLOB) /* a batch this large takes no more rows */
 #define BUSY_MS 50u
-#define AGAIN 400u /* times that a write is sent once more while there is no leader */
+#define MAX_RETRIES 400u /* retries of writes that found no leader or got no outcome */
+#define IDS_SHOWN 8u
 
 struct batch {
     Ringkeep__RestoredRow row[ROWS], *pointer[ROWS];
@@ -33,6 +34,25 @@ struct batch {
 
 /* -- the thread: rows into batches -------------------------------------------------------- */
 
+static bool keeps_object(struct restore *x, const struct backup_row *row)
+{
+    ROW_SCOPED Ringkeep__ObjectRow *object = NULL;
+    const uint8_t *id = row->key.data + ID_SIZE;
+    char hex[2 * ID_SIZE + 1];
+    x->error = rows_unpack(STORE_OBJECTS, row->value, &object);
+    if (x->error != ERR_OK ||
+        (x->kind == RESTORE_COPY && restore_copy_is_code(id, wire_bytes(object->blob)))) {
+        return false;
+    }
+    const enum restore_omission why =
+        restore_omission_of(x, wire_bytes(object->blob), object->handle);
+    if (x->omitted[why]++ < IDS_SHOWN && (why == OMIT_DESTROYED || why == OMIT_UNCERTAIN)) {
+        restore_report_add(&x->omitted_ids, "left out %s", hex_from(bytes_of(id, ID_SIZE), hex));
+    }
+    return why == OMIT_NOTHING;
+}
+
+/* Whether this row of the file is restored. Also cancels tombstones, and may set x->error. */
 static bool is_wanted(struct restore *x, const struct backup_row *row)
 {
     if (x->kind == RESTORE_CLUSTER) {
@@ -45,9 +65,7 @@ static bool is_wanted(struct restore *x, const struct backup_row *row)
         memcmp(row->key.data, x->source_id, ID_SIZE) != 0) {
         return false;
     }
-    const bool gone = !x->with_destroyed && restore_is_destroyed(x, row->key.data + ID_SIZE);
-    x->left_out += gone ? 1 : 0;
-    return !gone;
+    return x->kind == RESTORE_KEYS || keeps_object(x, row);
 }
 
 static void add(struct batch *b, const struct backup_row *row)
@@ -66,6 +84,13 @@ static void add(struct batch *b, const struct backup_row *row)
     b->used += row->key.size + row->value.size;
 }
 
+static enum err read_row(struct restore *x, struct backup_row *row, const char **why)
+{
+    const enum err e = x->file_ended ? ERR_NOTFOUND : backup_rows_next(x->rows, row, why);
+    x->file_ended = e == ERR_NOTFOUND;
+    return x->file_ended && x->kind == RESTORE_COPY ? restore_copy_next_code(x, row) : e;
+}
+
 static enum err fill(struct restore *x)
 {
     struct batch *b = x->batch;
@@ -75,7 +100,7 @@ static enum err fill(struct restore *x)
     TRY(x->kind != RESTORE_CLUSTER && x->destroyed == NULL ? restore_destroyed_load(x) : ERR_OK);
     TRY(x->rows == NULL ? backup_rows_open(x->path, x->key.data, &x->rows, &why) : ERR_OK);
     while (b->count < ROWS && b->used < BYTES) {
-        const enum err e = backup_rows_next(x->rows, &row, &why);
+        const enum err e = read_row(x, &row, &why);
         if (e == ERR_NOTFOUND) {
             b->last = true;
             return ERR_OK;
@@ -85,9 +110,10 @@ static enum err fill(struct restore *x)
                            why != NULL ? why : "");
             return ERR_DATA_INVALID;
         }
-        if (is_wanted(x, &row)) {
+        if (x->file_ended || is_wanted(x, &row)) {
             add(b, &row);
         }
+        TRY(x->error == ERR_CORRUPT ? ERR_DATA_INVALID : x->error);
     }
     return backup_job_stopped(x->b);
 }
@@ -111,14 +137,14 @@ static void next_batch(struct restore *x)
     }
 }
 
-/* Rows that were written already are the same ones. BUSY: of a keyring that was deleted, objects
- * are still going, or too much waits for its turn. */
-bool restore_again(struct restore *x, enum err e, void (*cb)(void *))
+/* Retrying is safe, because rewritten rows are identical. ERR_BUSY is retried without limit: a
+ * deleted keyring is still being purged, or the proposal queue is full. */
+bool restore_retry_write(struct restore *x, enum err e, void (*cb)(void *))
 {
     const bool lost = e == ERR_UNKNOWN_OUTCOME || e == ERR_NOT_LEADER || e == ERR_NO_QUORUM;
     x->lost += lost ? 1 : 0;
-    return (e == ERR_BUSY || (lost && x->lost <= AGAIN)) && backup_job_stopped(x->b) == ERR_OK &&
-           appliance_later(x->b->a, BUSY_MS, cb, x) == ERR_OK;
+    return (e == ERR_BUSY || (lost && x->lost <= MAX_RETRIES)) &&
+           backup_job_stopped(x->b) == ERR_OK && appliance_later(x->b->a, BUSY_MS, cb, x) == ERR_OK;
 }
 
 static const char *write_text(const struct restore *x, enum err e)
@@ -139,7 +165,7 @@ static void on_written(void *arg, enum err e, const struct outcome *outcome)
 {
     struct restore *x = arg;
     e = e == ERR_OK ? outcome->error : e;
-    if (restore_again(x, e, restore_batch_ready)) {
+    if (restore_retry_write(x, e, restore_batch_ready)) {
         return;
     }
     if (e != ERR_OK) {
@@ -189,7 +215,7 @@ void restore_batch_ready(void *restore)
         return;
     }
     const enum err e = x->error == ERR_OK ? propose(x) : x->error;
-    if (e != ERR_OK && !(x->error == ERR_OK && restore_again(x, e, restore_batch_ready))) {
+    if (e != ERR_OK && !(x->error == ERR_OK && restore_retry_write(x, e, restore_batch_ready))) {
         restore_end(x, e, x->error == ERR_OK ? write_text(x, e) : NULL);
     }
 }
@@ -197,8 +223,10 @@ void restore_batch_ready(void *restore)
 static void on_filled(void *arg)
 {
     struct restore *x = arg;
-    if (x->error == ERR_OK && (x->kind == RESTORE_KEYS || x->kind == RESTORE_COPY)) {
+    if (x->error == ERR_OK && x->kind == RESTORE_KEYS) {
         restore_reseal_batch(x);
+    } else if (x->error == ERR_OK && x->kind == RESTORE_COPY) {
+        restore_copy_batch(x);
     } else {
         restore_batch_ready(x);
     }
@@ -209,11 +237,16 @@ struct Ringkeep__RestoredRow *restore_batch_row(struct restore *x, size_t i)
     return i < x->batch->count ? &x->batch->row[i] : NULL;
 }
 
+void restore_batch_remove(struct restore *x, size_t i)
+{
+    x->batch->row[i] = x->batch->row[--x->batch->count];
+}
+
 void restore_rewind(struct restore *x)
 {
     backup_rows_close(x->rows);
     x->rows = NULL;
-    x->batch->last = false;
+    x->batch->last = x->file_ended = false;
     next_batch(x);
 }
 
@@ -235,10 +268,10 @@ static void on_certificate(void *arg, enum err e)
     (void)e; /* periodic.c tries again */
     restore_end(arg, ERR_OK,
                 "restored: this member is now the cluster's only member; add the others with "
-                "ringkeep member invite");
+                "ringkeep member invite; " REPORT_LATER_VERSIONS "; " BACKUP_REVOCATIONS_UNKNOWN);
 }
 
-static void on_known(void *arg)
+static void on_core_refreshed(void *arg)
 {
     struct restore *x = arg;
     if (x->b->a->periodic == NULL) {
@@ -258,10 +291,10 @@ static void on_member(void *arg, enum err e, const struct core_reply *reply)
     }
     x->b->drill = x->drill;
     partial_restore_end(x->b);
-    core_port_refresh(x->b->a->port, on_known, x);
+    core_port_refresh(x->b->a->port, on_core_refreshed, x);
 }
 
-/* The rows that a backup would have now. */
+/* Digest and count of the restored store's rows, for comparison with the backup's trailer. */
 struct compared {
     struct restore *x;
     struct digest *digest;
@@ -357,6 +390,8 @@ void restore_cluster_begin(struct restore *x)
     from.recovery = old->recovery;
     from.rollover = old->rollover;
     from.ca = old->ca;
+    from.has_history = old->has_history;
+    from.history = old->history;
     from.successors = wire_data(buf_bytes(&x->part[RESTORE_SUCCESSORS]));
     m.cluster_id = wire_array(x->head.cluster_id, ID_SIZE);
     m.recovery_epoch = wire_array(x->recovery_epoch, ID_SIZE);
@@ -382,24 +417,46 @@ void restore_cluster_begin(struct restore *x)
 
 /* -- one keyring -------------------------------------------------------------------------- */
 
-static void say_restored(struct restore *x, enum err e)
+static void report_omissions(const struct restore *x, struct restore_report *r)
 {
-    char text[256], clients[80] = "assign it to its clients: ringkeep keyring assign";
+    const bool imported = x->kind == RESTORE_MIGRATION;
+    if (x->omitted[OMIT_REVOKED] > 0) {
+        restore_report_add(r, RESTORE_REVOKED_TEXT, (unsigned long long)x->omitted[OMIT_REVOKED]);
+    }
+    if (x->omitted[OMIT_DESTROYED] > 0) {
+        restore_report_add(
+            r, "%s: %llu",
+            imported
+                ? "objects destroyed in this cluster were not restored"
+                : "objects destroyed since the backup were not restored (see --with-destroyed)",
+            (unsigned long long)x->omitted[OMIT_DESTROYED]);
+    }
+    if (x->omitted[OMIT_UNCERTAIN] > 0) {
+        restore_report_add(r, "objects that may be revoked credentials were not restored%s: %llu",
+                           imported ? ""
+                                    : " (to add the keys among them, repeat with the KRCO password "
+                                      "and --with-destroyed or --key)",
+                           (unsigned long long)x->omitted[OMIT_UNCERTAIN]);
+    }
+}
+
+static void report_restored(struct restore *x, enum err e)
+{
+    struct restore_report omissions = { .size = 0 };
+    char text[BACKUP_TEXT], clients[80] = "assign it to its clients: ringkeep keyring assign";
     if (x->reassigned > 0) {
         (void)snprintf(clients, sizeof clients, "clients reassigned to the same slots: %llu",
                        (unsigned long long)x->reassigned);
     }
-    (void)snprintf(
-        text, sizeof text, "keyring %s is %s with %llu objects%s; %s", x->label,
-        x->kind == RESTORE_MIGRATION ? "here"
-        : x->kind == RESTORE_COPY    ? "a new copy"
-                                     : "back",
-        (unsigned long long)x->staged,
-        x->left_out == 0 ? ""
-        : x->kind == RESTORE_MIGRATION
-            ? "; objects destroyed in this cluster were not restored"
-            : "; objects destroyed since the backup were not restored (see --with-destroyed)",
-        clients);
+    report_omissions(x, &omissions);
+    (void)snprintf(text, sizeof text, "keyring %s is %s with %llu objects%s%s; %s%s", x->label,
+                   x->kind == RESTORE_MIGRATION ? "here"
+                   : x->kind == RESTORE_COPY    ? "a new copy"
+                                                : "back",
+                   (unsigned long long)x->staged, omissions.text, x->omitted_ids.text, clients,
+                   x->kind == RESTORE_MIGRATION ? "; " BACKUP_REVOCATIONS_UNKNOWN : "");
+    const size_t size = strlen(text);
+    (void)snprintf(text + size, sizeof text - size, "; " REPORT_LATER_VERSIONS);
     restore_end(x, e,
                 e == ERR_OK ? text
                 : e == ERR_EXISTS
@@ -407,8 +464,8 @@ static void say_restored(struct restore *x, enum err e)
                     : NULL);
 }
 
-/* It already exists, possibly from an attempt whose reply was lost. The version tells, since each
- * restore generates its own. */
+/* After ERR_EXISTS, checks whether our own attempt created the keyring and lost the reply. Each
+ * restore generates its own record version, so a match proves it. */
 static void on_found(void *arg, enum err e, uint64_t index)
 {
     struct restore *x = arg;
@@ -417,21 +474,21 @@ static void on_found(void *arg, enum err e, uint64_t index)
     (void)index;
     e = e == ERR_OK ? store_view_open(x->b->a->store, &view) : e;
     e = e == ERR_OK ? query_keyring(view, x->keyring->keyring_id.data, &row) : e;
-    say_restored(x, e == ERR_OK && row->version == x->keyring->version ? ERR_OK : ERR_EXISTS);
+    report_restored(x, e == ERR_OK && row->version == x->keyring->version ? ERR_OK : ERR_EXISTS);
 }
 
 static void on_restored(void *arg, enum err e, const struct outcome *outcome)
 {
     struct restore *x = arg;
     e = e == ERR_OK ? outcome->error : e;
-    if (restore_again(x, e, restore_put_keyring) ||
+    if (restore_retry_write(x, e, restore_put_keyring) ||
         (e == ERR_EXISTS && x->lost > 0 &&
          cluster_wait_visible(x->b->a->cluster, outcome->index, LIMIT_CALL_MS, on_found, x) ==
              ERR_OK)) {
         return;
     }
     x->reassigned = e == ERR_OK ? outcome->number : 0;
-    say_restored(x, e);
+    report_restored(x, e);
 }
 
 void restore_put_keyring(void *restore)
@@ -441,13 +498,16 @@ void restore_put_keyring(void *restore)
     Ringkeep__KeyringRow row = *x->keyring;
     row.label = x->label;
     row.object_count = x->staged;
+    if (row.next_handle <= x->max_revoked_handle) { /* or a new credential would seem revoked */
+        row.next_handle = x->max_revoked_handle + 1;
+    }
     m.keyring = &row;
     m.has_reassign = m.reassign =
         x->kind == RESTORE_KEYRING && cluster_version(x->b->a->cluster) >= COMMAND_WITH_KEY_RESTORE;
     task_extend(&x->b->task, LIMIT_CALL_MS);
     const enum err e =
         task_send(&x->b->task, NULL, RINGKEEP__COMMAND__OP_KEYRING_RESTORE, &m, on_restored, x);
-    if (e != ERR_OK && !restore_again(x, e, restore_put_keyring)) {
+    if (e != ERR_OK && !restore_retry_write(x, e, restore_put_keyring)) {
         restore_end(x, e, NULL);
     }
 }
@@ -506,14 +566,13 @@ enum err restore_take_record(struct restore *x, struct bytes record)
 
 enum err restore_feed(struct restore *x, const char *label)
 {
-    x->with_destroyed =
-        x->kind == RESTORE_KEYS || admin_argument(x->request, "with_destroyed") != NULL;
+    x->with_destroyed = admin_argument(x->request, "with_destroyed") != NULL;
     if (x->kind != RESTORE_COPY) {
         memcpy(x->source_id, x->keyring->keyring_id.data, ID_SIZE);
     }
     TRY(begin_feeding(x));
     (void)snprintf(x->label, sizeof x->label, "%s", label);
-    restore_let_go(x);
+    restore_detach_request(x);
     next_batch(x);
     return ERR_OK;
 }

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/request.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/request.h"
 #include "appliance/backup/backup.h"
 #include "appliance/periodic/periodic.h"
 #include "appliance/task/core_port.h"
@@ -17,7 +17,7 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 /* -- smk backup ------------------------------------------------------------------------------ */
 
@@ -26,8 +26,8 @@ static void drop_file(void *state)
     buf_drop(state);
 }
 
-/* Passes the membership list to the core immediately, so that applications that log in from now on
- * also learn that key. */
+/* Replies with the file. The core gets the new membership list at once, so that clients that log in
+ * from now on learn to trust the backup's successor key. */
 static void give_file(struct admin_request *r)
 {
     if (r->a->periodic != NULL) {
@@ -42,7 +42,7 @@ static void on_committed(struct admin_request *r, const struct outcome *outcome)
     admin_visible(r, outcome->index, give_file);
 }
 
-/* The file leaves once every member will know the key that is in it. */
+/* Commits the membership list with the backup's successor key before releasing the file. */
 static void on_file(struct admin_request *r, const struct core_reply *core)
 {
     Ringkeep__MembershipPut put = RINGKEEP__MEMBERSHIP_PUT__INIT;
@@ -83,7 +83,7 @@ void admin_smk_backup(struct admin_request *r)
     }
 }
 
-/* -- who may go on with these data -------------------------------------------------------- */
+/* -- preconditions of a restore -- */
 
 static enum err find_own(void *arg, struct bytes key, const Ringkeep__MemberRow *m)
 {
@@ -105,11 +105,11 @@ bool backups_smk_is_lost(const struct appliance *a)
            query_each_member(view, bytes_of(NULL, 0), find_own, &raft_id) == ERR_OK && raft_id == 0;
 }
 
-/* Others that run would be cut off from their own cluster, or still have the SMK. Lost ones leave
- * no majority. */
-static const char *find_other(const struct appliance *a, char out[256])
+/* Returns why the other members prevent a restore, or NULL. A running member would be cut off or
+ * still has the SMK, and lost members leave no quorum until `cluster recover`. */
+static const char *check_other_members(const struct appliance *a, char out[256])
 {
-    static struct cluster_member members[LIMIT_MEMBERS]; /* the loop thread's */
+    static struct cluster_member members[LIMIT_MEMBERS]; /* static is safe: loop thread only */
     const unsigned count = cluster_members(a->cluster, members, LIMIT_MEMBERS);
     bool leads = false;
     for (unsigned i = 0; i < count; i++) {
@@ -131,10 +131,10 @@ static const char *find_other(const struct appliance *a, char out[256])
                  "lost, stop this one and run ringkeep cluster recover first";
 }
 
-/* What can be told without a password. */
-static const char *find_obstacle(const struct appliance *a,
-                                 const Ringkeep__ClusterRow *row,
-                                 struct bytes file)
+/* Returns why this file cannot be restored here, or NULL. These checks need no password. */
+static const char *check_file(const struct appliance *a,
+                              const Ringkeep__ClusterRow *row,
+                              struct bytes file)
 {
     static const struct {
         enum err error;
@@ -144,19 +144,19 @@ static const char *find_obstacle(const struct appliance *a,
         { ERR_BAD_TAG, "the file was modified after it was created" },
         { ERR_MALFORMED, "the file is not an SMK backup, or it is truncated" },
     };
-    struct smk_backup said;
+    struct smk_backup backup;
     struct blob_membership_header h;
-    const enum err e = smk_backup_read(file, &said);
+    const enum err e = smk_backup_read(file, &backup);
     for (size_t i = 0; i < sizeof reasons / sizeof reasons[0]; i++) {
         if (e == reasons[i].error) {
             return reasons[i].text;
         }
     }
-    if (!bytes_equal(wire_bytes(row->cluster_id), bytes_of(said.cluster_id, ID_SIZE))) {
+    if (!bytes_equal(wire_bytes(row->cluster_id), bytes_of(backup.cluster_id, ID_SIZE))) {
         return "the file belongs to a different cluster than this member's data";
     }
     if (blob_membership_parse(wire_bytes(row->membership), &h) != ERR_OK ||
-        !bytes_equal(bytes_of(h.smk_id, ID_SIZE), bytes_of(said.smk_id, ID_SIZE))) {
+        !bytes_equal(bytes_of(h.smk_id, ID_SIZE), bytes_of(backup.smk_id, ID_SIZE))) {
         return "this member's data is encrypted under a different SMK than the one in the file: "
                "use an SMK backup from after the last rollover, or restore a full backup";
     }
@@ -176,7 +176,7 @@ static void restored(struct admin_request *r)
 {
     admin_text(r, "state", appliance_state(r->a) == CORE_AUTHORIZED ? "authorized" : "sealed");
     admin_text(r, "next",
-               "applications must log in again; register a client again (ringkeep client register) "
+               "applications must log in again; run ringkeep client trust on a client "
                "if it has not logged in since the backup was created. Join the other members again "
                "with empty directories: ringkeep member invite");
     if (r->a->periodic != NULL) {
@@ -185,7 +185,7 @@ static void restored(struct admin_request *r)
     admin_done(r);
 }
 
-/* No ticket of before is good: there is nothing left to renew after a recovery. */
+/* The restore voids all earlier tickets, so a recovery's pending ticket key renewal is done. */
 static void on_member(struct admin_request *r, const struct core_reply *core)
 {
     (void)core;
@@ -207,7 +207,8 @@ static void on_data_ready(struct admin_request *r, const struct outcome *outcome
     admin_visible(r, outcome->index, take_keys);
 }
 
-/* The data first: where this is cut off, the same core restores once more. */
+/* Commits the membership before the core takes the SMK, so an interrupted restore can be
+ * repeated. */
 static void on_open(struct admin_request *r, const struct core_reply *core)
 {
     struct restoring *x = r->state;
@@ -282,8 +283,8 @@ static void check_restore(struct admin_request *r)
         return;
     }
     (void)admin_argument_data(r, "file", &file);
-    const char *obstacle = find_obstacle(r->a, row, file);
-    obstacle = obstacle != NULL ? obstacle : find_other(r->a, text);
+    const char *obstacle = check_file(r->a, row, file);
+    obstacle = obstacle != NULL ? obstacle : check_other_members(r->a, text);
     if (obstacle != NULL) {
         admin_fail(r, ERR_REFUSED, obstacle);
         return;

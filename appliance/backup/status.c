@@ -4,14 +4,15 @@
 #include <string.h>
 #include <time.h>
 
-#include "appliance/admin/request.h"
+#include "appliance/command/request.h"
 #include "appliance/backup/backup.h"
+#include "base/utc.h"
 #include "keyring/store/query.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define DATE_TEXT 96u
 #define DRILL_TEXT 64u
@@ -19,12 +20,10 @@
 /* Formats the time followed by `more`, or returns "none" for time 0. */
 static const char *date_of(uint64_t s, const char *more, char out[DATE_TEXT])
 {
-    const time_t at = (time_t)s;
-    struct tm tm = { 0 };
-    if (s == 0 || gmtime_r(&at, &tm) == NULL) {
+    if (s == 0 || !utc_format(s, "%Y-%m-%d %H:%M UTC", out, DATE_TEXT)) {
         return "none";
     }
-    const size_t size = strftime(out, DATE_TEXT, "%Y-%m-%d %H:%M UTC", &tm);
+    const size_t size = strlen(out);
     (void)snprintf(out + size, DATE_TEXT - size, "%s", more);
     return out;
 }
@@ -97,9 +96,9 @@ void backups_put_next(struct admin_request *r)
     }
 }
 
-void backups_smk_fate(const struct appliance *a, char *out, size_t size)
+void backups_smk_loss_warning(const struct appliance *a, char *out, size_t size)
 {
-    static struct cluster_member members[LIMIT_MEMBERS]; /* the loop thread's */
+    static struct cluster_member members[LIMIT_MEMBERS]; /* static is safe: loop thread only */
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     const unsigned count = cluster_members(a->cluster, members, LIMIT_MEMBERS);
@@ -130,7 +129,7 @@ void backups_smk_fate(const struct appliance *a, char *out, size_t size)
 }
 
 /* An interrupted restore leaves a cluster whose keys no core has. */
-bool backups_cut_off(const struct appliance *a)
+bool backups_restore_interrupted(const struct appliance *a)
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
@@ -151,7 +150,7 @@ static void put_cluster(struct admin_request *r)
                    : "none: if all members are lost, so are all keys (ringkeep backup key)");
     char text[DATE_TEXT];
     admin_text(r, "smk_backup", smk_backup_text(r->a->backups, row, text));
-    if (backups_cut_off(r->a)) {
+    if (backups_restore_interrupted(r->a)) {
         admin_text(
             r, "next",
             "a restore was interrupted: stop this member, delete its directories store and raft, "

@@ -4,18 +4,18 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "appliance/admin/handlers.h"
+#include "appliance/command/handlers.h"
 #include "appliance/ca/survey.h"
 #include "appliance/periodic/certificate.h"
 #include "appliance/rollover/rollover.h"
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define POLL_MS 100u
 
-/* The reply waits until this member serves the new state. */
+/* Delays the reply until this member's TLS files match the new stage, or a timeout. */
 static void await_files(struct admin_request *r)
 {
     struct ca_order *o = ca_order_read(r);

@@ -56,7 +56,7 @@ static bool refuse(struct http_request *r, unsigned status, enum err e, const ch
     return false;
 }
 
-/* A browser presents its certificate whichever site makes the request. */
+/* Detects request forgery: a browser presents its certificate whichever site makes the request. */
 static bool is_cross_site(const struct http_request *r, const char *host, bool plain)
 {
     const char *site = http_header(r, "sec-fetch-site"), *origin = http_header(r, "origin");
@@ -88,7 +88,7 @@ static void admit(struct console *c,
     struct rest_visit *v = r->user;
     struct rest_answer a = { 0 };
     const bool gets = route->method == HTTP_METHOD_GET;
-    rest_stranger(r->address, &v->who);
+    rest_anonymous(r->address, &v->who);
     if (gets ? !h->gets : !h->posts) {
         rest_refuse(ERR_UNSUPPORTED, gets ? "this path takes GET" : "this path takes POST", &a);
         a.status = 405;
@@ -96,7 +96,7 @@ static void admit(struct console *c,
         console_answer(r, &a);
     } else if (h->posts && !h->json) {
         (void)refuse(r, 415, ERR_UNSUPPORTED, "the body must have the type application/json");
-    } else if (route->callers == ACCOUNTS && !rest_who(c->rest, h, &v->who, &a)) {
+    } else if (route->callers == ACCOUNTS && !rest_authenticate(c->rest, h, &v->who, &a)) {
         console_answer(r, &a);
     } else {
         r->body_limit = LIMIT_CONSOLE_BODY;
@@ -104,23 +104,23 @@ static void admit(struct console *c,
     }
 }
 
-bool console_meet(struct console *c,
-                  struct http_request *r,
-                  bool plain,
-                  struct rest_head *h,
-                  struct admin_who *session)
+bool console_route_head(struct console *c,
+                        struct http_request *r,
+                        bool plain,
+                        struct rest_head *h,
+                        struct admin_who *session)
 {
     const struct console_route *route = find_route(r->path);
     const char *host = http_header(r, "host");
     struct console_session found;
-    /* Another site could point its own name at this machine. */
+    /* Prevents DNS rebinding, in which another site points its own name at this machine. */
     if (plain && (host == NULL || !console_is_loopback(host))) {
         return refuse(r, 403, ERR_REFUSED, "open this address as localhost or 127.0.0.1");
     }
     if (h->gets && console_send_file(r, h->path)) {
         return false;
     }
-    /* No other site can make a browser add a token. */
+    /* Bearer tokens are exempt, because another site cannot make a browser send one. */
     if (strncasecmp(h->authorization, "Bearer ", strlen("Bearer ")) != 0 &&
         strcmp(h->path, "/api/openapi.json") != 0 && is_cross_site(r, host, plain)) {
         return refuse(r, 403, ERR_REFUSED,

@@ -2,19 +2,18 @@
 /* Creates, registers and describes the console's client. */
 #include "appliance/console/identity.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "appliance/admin/find.h"
+#include "appliance/command/find.h"
 #include "base/file.h"
 #include "base/syserr.h"
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 static json_t *hex_of(struct bytes b)
 {
@@ -24,7 +23,7 @@ static json_t *hex_of(struct bytes b)
     return text;
 }
 
-/* Makes a key if there is none, or if the last one was revoked. */
+/* Describes the console's client as JSON. First generates its key, if missing or revoked. */
 static enum err describe(const struct appliance *a, const char *keyring, json_t **out)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -59,7 +58,7 @@ static enum err describe(const struct appliance *a, const char *keyring, json_t 
     return ERR_OK;
 }
 
-/* Puts the description into t->held. False: the task has ended. */
+/* Puts the client's description into t->held. On error, fails the task and returns false. */
 static bool load(struct console_task *t)
 {
     if (!console_permits(t, "console login")) {

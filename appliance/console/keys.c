@@ -26,16 +26,21 @@ static void on_pem(struct console_task *t, json_t *result)
     }
 }
 
-/* No option here may name a file or a program. */
+/* The browser supplies the values, so no option in this table may name a file or a program. */
 static const struct action {
     const char *name, *group, *command;
-    unsigned arguments; /* of the keyring and the key's name */
+    unsigned arguments; /* positional arguments: 1 for the keyring, 2 to add the key's name */
     console_cb done;
     struct {
         const char *field, *option;
     } options[OPTIONS];
 } actions[] = {
-    { "list", "key", "list", 1, on_list, { { "linearizable", "linearizable" } } },
+    { "list",
+      "key",
+      "list",
+      1,
+      on_list,
+      { { "linearizable", "linearizable" }, { "keys", "keys" } } },
     { "show", "key", "show", 2, console_cli_reply, { { NULL, NULL } } },
     { "create",
       "key",
@@ -70,7 +75,8 @@ static const struct action *find_action(const char *name)
 /* An option and its value are one argument, so that no value can become an option. */
 static bool add_option(json_t *arguments, const char *option, const json_t *value)
 {
-    const bool flag = strcmp(option, "dry-run") == 0 || strcmp(option, "linearizable") == 0;
+    const bool flag = strcmp(option, "dry-run") == 0 || strcmp(option, "linearizable") == 0 ||
+                      strcmp(option, "keys") == 0;
     json_t *argument = NULL;
     if (value == NULL || json_is_null(value) || json_is_false(value) ||
         (json_is_string(value) && json_string_length(value) == 0)) {
@@ -86,7 +92,7 @@ static bool add_option(json_t *arguments, const char *option, const json_t *valu
     return json_array_append_new(arguments, argument) == 0;
 }
 
-/* NULL: a value has the wrong type. */
+/* Builds the action's CLI arguments. Returns NULL if an input has the wrong type. */
 static json_t *command_line(const struct console_task *t, const struct action *a)
 {
     static const char *const positional[] = { "keyring", "name" };

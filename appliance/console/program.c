@@ -3,21 +3,20 @@
  * backups and manages keys, and in a child process that work cannot stall or crash the daemon. */
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "appliance/admin/listener.h"
+#include "appliance/admin_listener/listener.h"
 #include "appliance/console/internal.h"
+#include "base/child.h"
 #include "base/file.h"
 #include "proto/client_files.h"
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define ARGUMENTS 160u
 #define CHUNK 65536u
@@ -67,7 +66,7 @@ static void on_output(uv_poll_t *poll, int status, int events)
         if (t->on_line != NULL) {
             take_lines(t);
         }
-    } else if (size == 0) { /* both programs close their output only by exiting */
+    } else if (size == 0) { /* the CLI and curl close stdout only when they exit */
         *at = '\0';
         console_stop_waiting(t);
         reap(t);
@@ -77,16 +76,17 @@ static void on_output(uv_poll_t *poll, int status, int events)
     }
 }
 
-/* Callers who have not signed in have their own pool, shared by address. */
-static bool has_share(const struct console_task *t)
+/* Whether the caller may start another child process. Limits apply in total and per account;
+ * anonymous callers have a separate pool, limited per origin. */
+static bool within_child_limits(const struct console_task *t)
 {
-    const bool stranger = t->who.account[0] == '\0';
+    const bool anonymous = t->who.account[0] == '\0';
     unsigned all = 0, own = 0;
     for (const struct console_task *o = LIST_FIRST(&t->c->tasks); o != NULL;
          o = LIST_NEXT(o, link)) {
-        if (o->pid > 0 && (o->who.account[0] == '\0') == stranger) {
-            const int order = stranger ? strcmp(o->who.origin, t->who.origin)
-                                       : strcmp(o->who.account, t->who.account);
+        if (o->pid > 0 && (o->who.account[0] == '\0') == anonymous) {
+            const int order = anonymous ? strcmp(o->who.origin, t->who.origin)
+                                        : strcmp(o->who.account, t->who.account);
             all++;
             own += order == 0 ? 1 : 0;
         }
@@ -109,30 +109,6 @@ static enum err open_input(const struct console_task *t, struct bytes input, int
     return sent == (ssize_t)input.size ? ERR_OK : ERR_BUSY;
 }
 
-/* Returns an errno value. The child inherits this thread's low priority, and no other descriptor.
- */
-static int spawn(char *const argv[], char *const environment[], int in, int out, pid_t *pid)
-{
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t attributes;
-    sigset_t none;
-    (void)sigemptyset(&none);
-    (void)posix_spawn_file_actions_init(&files);
-    (void)posix_spawnattr_init(&attributes);
-    (void)posix_spawnattr_setsigmask(&attributes, &none);
-    (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
-    const bool ready =
-        posix_spawn_file_actions_adddup2(&files, in, STDIN_FILENO) == 0 &&
-        posix_spawn_file_actions_adddup2(&files, out, STDOUT_FILENO) == 0 &&
-        posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0) == 0 &&
-        posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1) == 0;
-    const int error =
-        ready ? posix_spawn(pid, argv[0], &files, &attributes, argv, environment) : ENOMEM;
-    (void)posix_spawn_file_actions_destroy(&files);
-    (void)posix_spawnattr_destroy(&attributes);
-    return error;
-}
-
 static int start(struct console_task *t, char *const argv[], bool admin, int in)
 {
     char temporary[CONSOLE_PATH];
@@ -145,7 +121,12 @@ static int start(struct console_task *t, char *const argv[], bool admin, int in)
     if (pipe2(ends, O_CLOEXEC) != 0) {
         return errno;
     }
-    const int error = spawn(argv, environment, in, ends[1], &pid);
+    /* The child inherits this thread's low priority. */
+    const struct child_options child = { .argv = (const char *const *)argv,
+                                         .environment = environment,
+                                         .stdio = { in, ends[1], -1 },
+                                         .isolated = true };
+    const int error = child_start(&child, &pid);
     (void)close(ends[1]);
     if (error != 0) {
         (void)close(ends[0]);
@@ -174,7 +155,7 @@ void console_run(struct console_task *t,
         console_fail(t, ERR_USAGE, NULL, "there are too many values, or one is not a string");
         return;
     }
-    if (!has_share(t) || open_input(t, input, &in) != ERR_OK) {
+    if (!within_child_limits(t) || open_input(t, input, &in) != ERR_OK) {
         console_fail(t, ERR_BUSY, NULL,
                      "too many console actions are in progress: wait for them, then try again");
         return;
@@ -190,23 +171,11 @@ void console_run(struct console_task *t,
     }
 }
 
-/* Beside the daemon in a build directory, or in PREFIX/bin. */
-static void find_cli(char out[CONSOLE_PATH])
-{
-    char self[SETTINGS_PATH] = "";
-    const char *directory =
-        readlink("/proc/self/exe", self, sizeof self - 1) > 0 ? dirname(self) : "/usr/bin";
-    (void)snprintf(out, CONSOLE_PATH, "%s/ringkeep", directory);
-    if (access(out, X_OK) != 0) {
-        (void)snprintf(out, CONSOLE_PATH, "%s/../../bin/ringkeep", directory);
-    }
-}
-
 void console_cli(struct console_task *t, json_t *arguments, struct bytes login, console_cb next)
 {
     const char *configured = t->c->a->settings->console.command;
     char path[CONSOLE_PATH];
-    find_cli(path);
+    (void)program_find_sibling("ringkeep", "../../bin", path, sizeof path);
     (void)json_array_insert_new(arguments, 0, json_string("--json"));
     console_run(t, configured[0] != '\0' ? configured : path, arguments, login, next);
 }
@@ -224,7 +193,7 @@ bool console_cli_succeeded(struct console_task *t, json_t *result)
         return false;
     }
     rest_refuse(e, console_text(result, "text"), &a);
-    a.status = a.status == 401 ? 403 : a.status; /* a keyring login ended, not the session */
+    a.status = a.status == 401 ? 403 : a.status; /* 401 would sign the browser out */
     console_send(t, &a);
     return false;
 }

@@ -3,7 +3,7 @@
  * page sends the other half in a header, because cookies also go to a host's other ports. */
 #include <stdio.h>
 
-#include "appliance/account/access.h"
+#include "appliance/command/access.h"
 #include "appliance/console/internal.h"
 #include "appliance/state/accounts.h"
 #include "keyring/store/query.h"
@@ -47,7 +47,7 @@ static bool certificate_of(const struct console *c,
 static void set_origin(const struct http_request *r, struct admin_who *who)
 {
     struct admin_who from;
-    rest_stranger(r->address, &from);
+    rest_anonymous(r->address, &from);
     memcpy(who->address, from.address, sizeof who->address);
     (void)snprintf(who->origin, sizeof who->origin, "console%.48s",
                    from.origin + strcspn(from.origin, " "));
@@ -77,7 +77,7 @@ bool console_identify(const struct console *c,
            (certificate_of(c, r, key) && memcmp(key, out->who.key, sizeof key) == 0);
 }
 
-/* The session, and the commands that its role allows. NULL: the account cannot be read. */
+/* Returns the session and its permitted commands as JSON, or NULL if the account is unreadable. */
 static json_t *describe(const struct appliance *a, const struct console_session *s)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -96,7 +96,7 @@ static json_t *describe(const struct appliance *a, const struct console_session 
             (void)json_array_append_new(may, json_string(v.command));
             console_put(commands, v.command,
                         json_pack("{ss ss sb sb}", "logins", v.logins, "arguments", v.arguments,
-                                  "reads", v.read_only, "destroys", row[i].preview != NULL));
+                                  "reads", v.read_only, "destroys", row[i].destroys));
         }
     }
     const uint64_t expires_s = s->started_s + a->settings->console.session_s;
@@ -142,7 +142,7 @@ static void begin(struct console_task *t, enum console_method method, const stru
     const struct rest_head head = { .authorization = "", .session = &t->session.who };
     t->session = (struct console_session){ .method = method, .who = *who };
     set_origin(t->r, &t->session.who);
-    if (!rest_who(t->c->rest, &head, &t->who, &a)) { /* the account's rate limit */
+    if (!rest_authenticate(t->c->rest, &head, &t->who, &a)) { /* applies the account's rate limit */
         console_send(t, &a);
         return;
     }
@@ -232,6 +232,6 @@ void console_sign_out(struct console_task *t)
         return;
     }
     console_session_end(t->c->a, s.id);
-    t->may_fail = true; /* a core that is down keeps nobody signed in */
+    t->may_fail = true; /* signing out must succeed even if the core is down */
     console_call(t, "console sign-out", json_pack("{ss}", "session", s.id), on_signed_out);
 }

@@ -2,7 +2,7 @@
 /* Suspends and completes the console's requests, and sends their admin commands. */
 #include <stdlib.h>
 
-#include "appliance/account/access.h"
+#include "appliance/command/access.h"
 #include "appliance/console/internal.h"
 #include "appliance/limits.h"
 #include "proto/answer_json.h"
@@ -68,7 +68,7 @@ void console_send(struct console_task *t, struct rest_answer *a)
     console_stop_waiting(t);
     console_program_stop(t);
     if (a->status != 200 && t->session.id[0] != '\0') {
-        console_session_end(t->c->a, t->session.id); /* a sign-in without its audit record */
+        console_session_end(t->c->a, t->session.id); /* undo a sign-in that failed */
     }
     console_answer(t->r, a);
     LIST_REMOVE(t, link);
@@ -148,7 +148,7 @@ static void on_reply(uv_poll_t *poll, int status, int events)
     (void)events;
     if (e == ERR_NOTFOUND) {
         if (status < 0) {
-            (void)uv_poll_start(poll, UV_READABLE, on_reply); /* read on, up to the error */
+            (void)uv_poll_start(poll, UV_READABLE, on_reply); /* libuv stops polling on error */
         }
         return;
     }
@@ -181,7 +181,7 @@ void console_call(struct console_task *t, const char *command, json_t *arguments
     v.command.read_only = false; /* the arguments are a body, not a query */
     t->command = v.command.command;
     t->next = next;
-    t->call = rest_ask(t->c->rest, &v, &body, &a);
+    t->call = rest_call_start(t->c->rest, &v, &body, &a);
     if (t->call == NULL) {
         call_failed(t, &a);
     } else if (console_await(t, rest_call_fd(t->call), on_reply) != ERR_OK) {

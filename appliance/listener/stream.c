@@ -4,33 +4,31 @@
  * only its own connection. Loop thread. */
 #include "appliance/listener/internal.h"
 
-#include <assert.h>
-
 #include "appliance/limits.h"
 
-#define KEPT_OUT ((size_t)262144) /* largest queue that is kept until the next sweep */
-/* What was sealed at once: the queue and what TLS adds. */
+#define MAX_RETAINED_OUTPUT ((size_t)262144) /* larger output buffers are freed right after use */
+/* Limit on one write: a full send queue, with ample margin for TLS overhead. */
 #define SENDING_LIMIT ((size_t)2 * (size_t)LIMIT_SEND_QUEUE)
 
-/* A bad peer: one line, and out. */
+/* Logs invalid input and closes the connection. */
 static void refuse(struct server_conn *c, enum err e)
 {
     server_log(c->server, "connection closed after invalid input", e);
     server_end(c);
 }
 
-/* Hands out the whole frames that are there, as many as the client has a right to now. */
+/* Dispatches complete frames until the client's quota for this loop iteration is used up. */
 static enum err take_frames(struct server_conn *c)
 {
     struct frame frame;
     enum err e = ERR_OK;
     while (!c->ending && !c->closing && (e = frames_next(&c->in, &frame)) == ERR_OK) {
-        if (!server_turn_takes(c)) {
+        if (!server_quota_take(c)) {
             frames_undo(&c->in);
-            server_turn_wait(c);
+            server_defer_input(c);
             break;
         }
-        c->part_ms = 0;
+        c->partial_ms = 0;
         c->server->o.handlers.on_frame(c->server->o.handlers.arg, c, &frame);
     }
     if (c->server->o.on_frames_end != NULL) {
@@ -41,12 +39,12 @@ static enum err take_frames(struct server_conn *c)
         frames_drop(&c->in);
         return e;
     }
-    return frames_settle(&c->in);
+    return frames_compact(&c->in);
 }
 
 static enum err take_plain(struct server_conn *c, struct bytes chunk)
 {
-    TRY(frames_delegate(&c->in, chunk));
+    TRY(frames_borrow(&c->in, chunk));
     return take_frames(c);
 }
 
@@ -55,7 +53,7 @@ static enum err decrypt(struct server_conn *c, size_t *size, bool *closed)
 {
     size_t got = 1;
     *size = 0;
-    while (got > 0 && !*closed && *size < SERVER_CLEAR && tls_has_part(c->tls)) {
+    while (got > 0 && !*closed && *size < SERVER_CLEAR && tls_has_buffered_input(c->tls)) {
         TRY(tls_read(c->tls, c->server->clear + *size, SERVER_CLEAR - *size, &got, closed));
         *size += got;
     }
@@ -67,7 +65,7 @@ static enum err take_clear(struct server_conn *c)
     uint8_t *clear = c->server->clear;
     bool closed = false;
     size_t got = 1;
-    while (got > 0 && !closed && !c->closing && !c->ending && tls_has_part(c->tls)) {
+    while (got > 0 && !closed && !c->closing && !c->ending && tls_has_buffered_input(c->tls)) {
         enum err e = decrypt(c, &got, &closed);
         e = e == ERR_OK && got > 0 ? take_plain(c, bytes_of(clear, got)) : e;
         bytes_wipe(clear, got);
@@ -85,7 +83,7 @@ static enum err take_cipher(struct server_conn *c, struct bytes chunk)
     if (!c->ready) {
         bool done = false;
         const enum err e = tls_handshake(c->tls, &done);
-        server_stream_dirty(c); /* the answer, or the alert that says why not */
+        server_stream_dirty(c); /* send the handshake response, or the alert on failure */
         TRY(e);
         if (!done) {
             return ERR_OK;
@@ -95,14 +93,14 @@ static enum err take_cipher(struct server_conn *c, struct bytes chunk)
     return c->closing ? ERR_OK : take_clear(c);
 }
 
-/* Whoever begins a frame ends it in time (appliance/listener/connection_slots.c looks). */
-static void note_part(struct server_conn *c)
+/* Records when a partial frame began to arrive, so that server_sweep can time it out. */
+static void track_partial_frame(struct server_conn *c)
 {
     if (c->is_later ||
-        (frames_rest(&c->in).size == 0 && (c->tls == NULL || !tls_has_part(c->tls)))) {
-        c->part_ms = 0;
-    } else if (c->part_ms == 0) {
-        c->part_ms = clock_mono_ms(c->server->o.clock);
+        (frames_rest(&c->in).size == 0 && (c->tls == NULL || !tls_has_buffered_input(c->tls)))) {
+        c->partial_ms = 0;
+    } else if (c->partial_ms == 0) {
+        c->partial_ms = clock_mono_ms(c->server->o.clock);
     }
 }
 
@@ -131,16 +129,16 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
     if (e != ERR_OK && !c->closing) {
         refuse(c, e);
     }
-    note_part(c);
+    track_partial_frame(c);
 }
 
-void server_stream_go_on(struct server_conn *c)
+void server_stream_resume(struct server_conn *c)
 {
     const enum err e = take_frames(c);
     if (e != ERR_OK && !c->closing) {
         refuse(c, e);
     }
-    note_part(c);
+    track_partial_frame(c);
     if (!c->is_later && !c->closing) {
         server_stream_start(c);
     }
@@ -163,7 +161,7 @@ void server_stream_dirty(struct server_conn *c)
     }
 }
 
-/* -- out ---------------------------------------------------------------------- */
+/* -- output -- */
 
 static void on_written(uv_write_t *write, int status)
 {
@@ -189,7 +187,7 @@ void server_stream_trim(struct server_conn *c)
 
 static void empty_out(struct server_conn *c)
 {
-    if (c->out.capacity > KEPT_OUT) {
+    if (c->out.capacity > MAX_RETAINED_OUTPUT) {
         buf_drop(&c->out);
         return;
     }
@@ -197,8 +195,8 @@ static void empty_out(struct server_conn *c)
     buf_clear(&c->out);
 }
 
-/* What may leave now: ciphertext, or the plain bytes themselves. */
-static enum err seal(struct server_conn *c, struct bytes *pending)
+/* Sets *pending to the bytes to write, first encrypting the queued replies if TLS is in use. */
+static enum err prepare_output(struct server_conn *c, struct bytes *pending)
 {
     if (c->tls == NULL) {
         *pending = buf_bytes(&c->out);
@@ -225,7 +223,7 @@ static void sent(struct server_conn *c, size_t size)
     }
 }
 
-/* The kernel takes all of it as a rule; the rest waits in `sending`. */
+/* Writes as much as the socket accepts now, and sends the rest asynchronously from c->sending. */
 static enum err push(struct server_conn *c, struct bytes pending)
 {
     uv_buf_t chunk = uv_buf_init((char *)(uintptr_t)pending.data, (unsigned)pending.size);
@@ -261,7 +259,7 @@ void server_stream_flush(struct server_conn *c)
     if (c->closing || c->writing) {
         return;
     }
-    enum err e = seal(c, &pending);
+    enum err e = prepare_output(c, &pending);
     if (e == ERR_OK && pending.size > 0) {
         e = push(c, pending);
     }

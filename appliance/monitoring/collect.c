@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Collects the metrics that need no loop thread state: from separate views of the store, from
- * files, and from this process. */
+/* Collects the metrics that do not depend on the loop thread, from the store, files and this
+ * process. */
 #include <dirent.h>
 #include <fcntl.h>
 #include <math.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/statvfs.h>
@@ -15,25 +14,26 @@
 #include "appliance/state/attempts.h"
 #include "appliance/monitoring/internal.h"
 #include "base/crypt/x509.h"
+#include "base/parse.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 /* -- the store -------------------------------------------------------------------------- */
 
 struct locked {
     const struct store_view *view;
     uint64_t now_s, count;
-    uint8_t last[ID_SIZE]; /* a keyring has a row for each role with wrong passwords */
+    uint8_t last[ID_SIZE]; /* the previous keyring, since each may have several login rows */
 };
 
 static enum err note_locked(void *arg, struct bytes key, const Ringkeep__LoginRow *counters)
 {
     struct locked *l = arg;
-    char text[ROLES_HINDRANCE];
+    char text[ROLES_LOCKOUT_TEXT];
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     (void)counters;
     if (key.size < ID_SIZE || memcmp(key.data, l->last, ID_SIZE) == 0 ||
@@ -41,19 +41,19 @@ static enum err note_locked(void *arg, struct bytes key, const Ringkeep__LoginRo
         return ERR_OK;
     }
     memcpy(l->last, key.data, ID_SIZE);
-    l->count += roles_hindrance(l->view, row, l->now_s, text) ? 1 : 0;
+    l->count += roles_describe_lockouts(l->view, row, l->now_s, text) ? 1 : 0;
     return ERR_OK;
 }
 
-/* -- certificates of clients --------------------------------------------------------------- */
+/* -- expiring client certificates -- */
 
-static void note_ending(struct monitoring_ending *e, struct bytes value, uint64_t now_s)
+static void count_if_expiring(struct monitoring_ending *e, struct bytes value, uint64_t now_s)
 {
     ROW_SCOPED Ringkeep__ClientRow *row = NULL;
     int64_t left_s = 0;
     if (rows_unpack(STORE_CLIENTS, value, &row) != ERR_OK || row->revoked ||
         x509_cert_remaining_s(wire_bytes(row->cert), now_s, &left_s) != ERR_OK ||
-        left_s >= (int64_t)LIMIT_ENDING_DAYS * 86400) {
+        left_s >= (int64_t)LIMIT_EXPIRING_DAYS * 86400) {
         return;
     }
     if (e->count < MONITORING_ENDING) {
@@ -66,17 +66,17 @@ static void note_ending(struct monitoring_ending *e, struct bytes value, uint64_
 static void end_walk(struct monitoring_walk *k)
 {
     k->last = k->now;
-    k->whole = true;
+    k->complete = true;
     k->now.count = 0;
     k->from_size = 0;
 }
 
 const struct monitoring_ending *monitoring_ending(const struct monitoring_walk *k)
 {
-    return k->whole ? &k->last : &k->now;
+    return k->complete ? &k->last : &k->now;
 }
 
-/* Each row is some 20 us of work; a member may have ten thousand. */
+/* Scans the next LIMIT_EXPIRING_ROWS clients. At 20 us each, all 10,000 would take too long. */
 static void walk_clients(struct monitoring_walk *k, const struct store_view *view, uint64_t now_s)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
@@ -85,22 +85,22 @@ static void walk_clients(struct monitoring_walk *k, const struct store_view *vie
     if (store_cursor_open(view, STORE_CLIENTS, bytes_of(NULL, 0), from, &cursor) != ERR_OK) {
         return;
     }
-    for (unsigned i = 0; i < LIMIT_ENDING_ROWS; i++) {
+    for (unsigned i = 0; i < LIMIT_EXPIRING_ROWS; i++) {
         if (store_cursor_next(cursor, &key, &value) != ERR_OK || key.size > sizeof k->from) {
             end_walk(k);
             return;
         }
-        note_ending(&k->now, value, now_s);
+        count_if_expiring(&k->now, value, now_s);
     }
     if (store_cursor_next(cursor, &key, &value) != ERR_OK || key.size > sizeof k->from) {
         end_walk(k);
         return;
     }
-    memcpy(k->from, key.data, key.size); /* the next time's first */
+    memcpy(k->from, key.data, key.size); /* the next call resumes here */
     k->from_size = key.size;
 }
 
-static void see_store(struct monitoring *w, struct monitoring_seen *out)
+static void collect_store(struct monitoring *w, struct monitoring_seen *out)
 {
     STORE_VIEW_SCOPED *view = NULL;
     struct locked l = { .now_s = clock_wall_s(w->a->clock) };
@@ -149,10 +149,10 @@ static uint64_t open_files(void)
         count += d->d_name[0] != '.' ? 1 : 0;
     }
     (void)closedir(directory);
-    return count - 1; /* the directory itself */
+    return count - 1; /* excludes the descriptor that opendir used */
 }
 
-/* The second number of the file counts pages. */
+/* Returns the resident set size in bytes. The second field of statm gives it in pages. */
 static uint64_t memory(void)
 {
     char text[128] = "";
@@ -163,7 +163,7 @@ static uint64_t memory(void)
     const ssize_t size = read(fd, text, sizeof text - 1);
     (void)close(fd);
     const char *second = size > 0 ? strchr(text, ' ') : NULL;
-    return second == NULL ? 0 : strtoull(second, NULL, 10) * (uint64_t)sysconf(_SC_PAGESIZE);
+    return second == NULL ? 0 : decimal_prefix(second, NULL) * (uint64_t)sysconf(_SC_PAGESIZE);
 }
 
 static double seconds(struct timeval t)
@@ -171,7 +171,7 @@ static double seconds(struct timeval t)
     return (double)t.tv_sec + (double)t.tv_usec / 1e6;
 }
 
-static void see_process(struct monitoring_seen *out)
+static void collect_process(struct monitoring_seen *out)
 {
     struct rusage used = { 0 };
     struct rlimit files = { 0 };
@@ -183,7 +183,7 @@ static void see_process(struct monitoring_seen *out)
     out->files_limit = files.rlim_cur;
 }
 
-static void see_backups(const struct monitoring *w, struct monitoring_seen *out)
+static void collect_backups(const struct monitoring *w, struct monitoring_seen *out)
 {
     const double now_s = (double)clock_wall_s(w->a->clock);
     struct backups_known known;
@@ -196,18 +196,18 @@ static void see_backups(const struct monitoring *w, struct monitoring_seen *out)
     out->drill_opened = known.drill_s == 0 ? (double)NAN : (double)known.drill_opened;
 }
 
-void monitoring_see(struct monitoring *w, struct monitoring_seen *out)
+void monitoring_collect(struct monitoring *w, struct monitoring_seen *out)
 {
     const struct settings *s = w->a->settings;
     struct statvfs disk;
     *out = (struct monitoring_seen){ 0 };
     out->logins_refused = counts_logins_refused(w->a->counts);
-    see_store(w, out);
-    see_process(out);
+    collect_store(w, out);
+    collect_process(out);
     if (statvfs(s->raft, &disk) == 0) {
         out->disk_free = (uint64_t)disk.f_bavail * disk.f_frsize;
     }
     out->server_left_s = certificate_left(w->a, "server.crt");
     out->ca_left_s = certificate_left(w->a, "ca.crt");
-    see_backups(w, out);
+    collect_backups(w, out);
 }

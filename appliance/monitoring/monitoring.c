@@ -32,7 +32,7 @@ enum err monitoring_open(struct appliance *a, struct monitoring **out)
     w->a = a;
     w->timer.data = w;
     (void)pthread_mutex_init(&w->lock, NULL);
-    (void)uv_timer_init(a->loop, &w->timer); /* neither fails for a new timer */
+    (void)uv_timer_init(a->loop, &w->timer); /* init and start cannot fail for a new timer */
     (void)uv_timer_start(&w->timer, on_timer, 0, REPORT_MS);
     *out = w;
     return ERR_OK;
@@ -54,10 +54,10 @@ void monitoring_close(struct monitoring *w)
     }
 }
 
-void monitoring_check(struct monitoring *w, struct monitoring_snapshot *out)
+void monitoring_take_snapshot(struct monitoring *w, struct monitoring_snapshot *out)
 {
     (void)pthread_mutex_lock(&w->lock);
     out->reported = w->reported;
     (void)pthread_mutex_unlock(&w->lock);
-    monitoring_see(w, &out->seen);
+    monitoring_collect(w, &out->seen);
 }

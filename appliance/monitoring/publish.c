@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Gathers the metrics that only the loop thread may read. All are in memory, so this sends no
- * request and does not read the disk. */
+/* Gathers the metrics that only the loop thread may read, without waiting for the core or for other
+ * members. */
 #include <math.h>
 #include <stdio.h>
 
 #include "appliance/backup/backup.h"
 #include "appliance/limits.h"
 #include "appliance/periodic/export.h"
-#include "appliance/request/client_listener.h"
+#include "appliance/client_listener/listener.h"
 #include "appliance/rollover/rollover.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/state/logins.h"
@@ -17,6 +17,7 @@
 #include "base/launcher_report.h"
 #include "appliance/monitoring/snapshot.h"
 #include "keyring/store/query.h"
+#include "proto/service.h"
 
 #include <command.pb-c.h>
 
@@ -45,6 +46,9 @@ const char *monitoring_unready(const struct appliance *a)
     if (why != NULL) {
         return why;
     }
+    if (core_port_service(a->port) == SERVICE_SMK) {
+        return "the core does not use the current SMK";
+    }
     if (a->clients == NULL || !client_listener_listening(a->clients)) {
         return "the client listener is not open yet";
     }
@@ -62,7 +66,7 @@ static void report_cluster(const struct appliance *a, struct monitoring_reported
     struct scrub now;
     out->is_member = cluster_is_member(a->cluster);
     out->damaged = cluster_is_damaged(a->cluster);
-    out->in_divergence = cluster_in_divergence(a->cluster);
+    out->in_divergence = cluster_is_diverged(a->cluster);
     out->stale_s = cluster_stale_s(a->cluster);
     cluster_replica_status(a->cluster, &out->raft);
     out->members = cluster_members(a->cluster, out->member, LIMIT_MEMBERS);
@@ -76,7 +80,6 @@ static void report_audit(const struct appliance *a, struct monitoring_reported *
         out->audited = true;
         out->audit_percent = (int)f->percent;
         out->audit_records = f->core.records;
-        out->audit_lost = f->core.lost;
     }
 }
 
@@ -183,14 +186,14 @@ unsigned monitoring_voters(const struct monitoring_reported *t)
     return voters;
 }
 
-/* Who is in quarantine does not help (docs/internals/replication.md 12). */
+/* A quarantined voter does not count toward the quorum (docs/internals/replication.md 12). */
 int monitoring_spare(const struct monitoring_reported *t)
 {
-    int helping = 0;
+    int available = 0;
     for (unsigned i = 0; i < t->members; i++) {
         const struct cluster_member *m = &t->member[i];
-        helping +=
+        available +=
             votes(m) && !monitoring_is_silent(m) && m->rollback != REPLICA_ROLLBACK_BEHIND ? 1 : 0;
     }
-    return helping - (int)(monitoring_voters(t) / 2 + 1);
+    return available - (int)(monitoring_voters(t) / 2 + 1);
 }

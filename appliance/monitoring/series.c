@@ -33,7 +33,7 @@ static enum err put_count(struct buf *out, const char *name, const char *labels,
 
 /* -- requests ----------------------------------------------------------------------------- */
 
-/* Kind and strictness as one number, so that one loop sees all. */
+/* A cell is a pair of request kind and strict mode, numbered so that one loop covers all pairs. */
 #define CELLS (COUNTS_KINDS * COUNTS_STRICT)
 struct cell {
     unsigned kind, strict;
@@ -76,23 +76,24 @@ enum err monitoring_series_requests(const struct monitoring *w,
     return ERR_OK;
 }
 
-/* Each bucket counts those below it, too; the count is the last one's, whatever is added
- * meanwhile. */
+/* Writes a cumulative latency histogram. _count is taken from the +Inf bucket, so the two agree
+ * even if requests complete during the scrape. */
 static enum err put_times(const struct counts_times *t,
                           const char *labels,
                           const char *name,
                           struct buf *out)
 {
-    char full[MONITORING_LABEL], part[96], most[32] = "";
+    char full[MONITORING_LABEL], part[96], upper_bound[32] = "";
     uint64_t all = 0;
     (void)snprintf(part, sizeof part, "%s_bucket", name);
     for (unsigned i = 0; i < COUNTS_BUCKETS; i++) {
         all += counts_read(&t->bucket[i]);
         if (i < COUNTS_BUCKETS - 1) {
-            (void)snprintf(most, sizeof most, "%g", (double)counts_bucket_us[i] / 1e6);
+            (void)snprintf(upper_bound, sizeof upper_bound, "%g",
+                           (double)counts_bucket_us[i] / 1e6);
         }
         (void)snprintf(full, sizeof full, "%s,le=\"%s\"", labels,
-                       i < COUNTS_BUCKETS - 1 ? most : "+Inf");
+                       i < COUNTS_BUCKETS - 1 ? upper_bound : "+Inf");
         TRY(monitoring_sample(out, part, full, (double)all));
     }
     (void)snprintf(part, sizeof part, "%s_sum", name);
@@ -148,16 +149,16 @@ static enum err put_keyring(const struct counts_keyring *k,
     return ERR_OK;
 }
 
-/* Labels are looked up now: a keyring that was deleted has none, and no line. */
+/* Writes a keyring's counters under its current label. Skips unused slots and deleted keyrings. */
 static enum err put_used(const struct store_view *view,
                          const struct counts_keyring *k,
                          const char *name,
                          struct buf *out)
 {
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
-    const bool there = atomic_load_explicit(&k->used, memory_order_acquire) &&
-                       query_keyring(view, k->id, &row) == ERR_OK;
-    return there ? put_keyring(k, row->label, name, out) : ERR_OK;
+    const bool exists = atomic_load_explicit(&k->used, memory_order_acquire) &&
+                        query_keyring(view, k->id, &row) == ERR_OK;
+    return exists ? put_keyring(k, row->label, name, out) : ERR_OK;
 }
 
 enum err monitoring_series_keyrings(const struct monitoring *w,
@@ -239,7 +240,7 @@ enum err monitoring_series_key_last(const struct monitoring *w,
 
 /* -- members ------------------------------------------------------------------------------- */
 
-/* kind: what the name is of, the label's own. */
+/* Writes a sample with one label, whose key is `kind` and whose value is `name`. */
 static enum err put_named(
     struct buf *out, const char *metric, const char *kind, const char *name, double value)
 {

@@ -8,12 +8,12 @@
 #include "appliance/limits.h"
 #include "appliance/monitoring/internal.h"
 
-/* -- sources that take more than a field ------------------------------------------------ */
+/* -- helpers for the `source` column of metric.def -- */
 
-/* Of what is not there, nothing is said: it would raise an alert. */
-static double monitoring_if(bool is_there, int value)
+/* Returns NAN, which omits the metric, if the value is unavailable. A zero could raise an alert. */
+static double monitoring_if(bool available, int value)
 {
-    return is_there ? (double)value : (double)NAN;
+    return available ? (double)value : (double)NAN;
 }
 
 static double monitoring_age(uint64_t s)
@@ -41,21 +41,21 @@ static unsigned monitoring_shortage(const struct monitoring_reported *t)
     return self == NULL ? 0 : (unsigned)self->space;
 }
 
-/* -- lines ------------------------------------------------------------------------------ */
+/* -- formatting lines -- */
 
 static enum err put(struct buf *out, const char *text, int size)
 {
     return size < 0 ? ERR_TOO_LARGE : buf_append(out, bytes_of(text, (size_t)size), LIMIT_METRICS);
 }
 
-/* A whole number as one: most are. */
+/* Formats a sample value. Integers are written in full, without a fraction or exponent. */
 static int number(double value, char *out, size_t size)
 {
     if (isinf(value)) {
         return snprintf(out, size, value > 0 ? "+Inf" : "-Inf");
     }
-    const bool whole = value > -1e15 && value < 1e15 && trunc(value) == value;
-    return snprintf(out, size, whole ? "%.0f" : "%.9g", value);
+    const bool is_integer = value > -1e15 && value < 1e15 && trunc(value) == value;
+    return snprintf(out, size, is_integer ? "%.0f" : "%.9g", value);
 }
 
 enum err monitoring_sample(struct buf *out, const char *name, const char *labels, double value)
@@ -79,26 +79,26 @@ static enum err head(struct buf *out, const char *name, const char *type, const 
     return put(out, text, n < (int)sizeof text ? n : -1);
 }
 
-/* How many bytes the character at `at` has in UTF-8; 0: it is none. */
-static size_t character(const unsigned char *at)
+/* Returns the length in bytes of the UTF-8 character at `at`, or 0 if it is invalid. */
+static size_t utf8_length(const unsigned char *at)
 {
     static const struct {
-        unsigned char mask, is, least; /* of the first byte; of the second, where that is more */
+        unsigned char mask, lead, min_second; /* first byte's pattern; overlong limit */
         size_t size;
     } kinds[] = {
         { 0x80, 0x00, 0, 1 }, { 0xe0, 0xc0, 0, 2 }, { 0xf0, 0xe0, 0xa0, 3 }, { 0xf8, 0xf0, 0x90, 4 }
     };
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        if ((at[0] & kinds[i].mask) != kinds[i].is) {
+        if ((at[0] & kinds[i].mask) != kinds[i].lead) {
             continue;
         }
         for (size_t j = 1; j < kinds[i].size; j++) {
             if ((at[j] & 0xc0) != 0x80) {
-                return 0; /* the zero at the end, too */
+                return 0; /* also stops at the terminating NUL */
             }
         }
         const bool overlong = (kinds[i].size == 2 && at[0] < 0xc2) ||
-                              ((at[0] == 0xe0 || at[0] == 0xf0) && at[1] < kinds[i].least);
+                              ((at[0] == 0xe0 || at[0] == 0xf0) && at[1] < kinds[i].min_second);
         const bool beyond =
             (at[0] == 0xed && at[1] >= 0xa0) || at[0] > 0xf4 || (at[0] == 0xf4 && at[1] >= 0x90);
         return overlong || beyond ? 0 : kinds[i].size;
@@ -111,7 +111,7 @@ void monitoring_label(const char *text, char out[MONITORING_LABEL])
     const unsigned char *at = (const unsigned char *)text;
     size_t used = 0;
     while (*at != '\0' && used + 6 < MONITORING_LABEL) {
-        const size_t size = character(at);
+        const size_t size = utf8_length(at);
         if (size == 0 || *at < ' ' || *at == 0x7f) {
             used += (size_t)snprintf(out + used, MONITORING_LABEL - used, "\\\\x%02x", *at++);
             continue;
@@ -126,7 +126,7 @@ void monitoring_label(const char *text, char out[MONITORING_LABEL])
     out[used] = '\0';
 }
 
-/* -- all rows --------------------------------------------------------------------------- */
+/* -- expanding metric.def -- */
 
 static enum err put_value(
     struct buf *out, const char *name, const char *type, const char *help, double value)

@@ -12,13 +12,13 @@
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 struct authorize_op {
     uint8_t object_id[ID_SIZE], attempt_id[ID_SIZE];
     uint64_t reserved_index, failed;
-    enum err result; /* what the client will hear */
-    bool right, not_compared;
+    enum err result; /* the result to report to the client */
+    bool correct, not_compared;
     struct command_origin resolve;
     uint8_t authorization[ID_SIZE];
 };
@@ -43,7 +43,7 @@ static void resolve(struct request *r);
 static void on_resolved(struct request *r, enum err e, const struct outcome *outcome)
 {
     const struct authorize_op *op = r->state;
-    if (request_again(r, e, outcome, resolve)) { /* the same request id: counted once */
+    if (request_again(r, e, outcome, resolve)) { /* a resend keeps its id, so it counts once */
         return;
     }
     if (outcome != NULL) {
@@ -53,7 +53,7 @@ static void on_resolved(struct request *r, enum err e, const struct outcome *out
         finish(r, op->result);
         return;
     }
-    /* Not committed, or the reservation had expired: no authorization leaves. */
+    /* The resolution did not commit, or the reservation expired, so withhold the authorization. */
     finish(r, outcome != NULL ? ERR_TIMEOUT : ERR_NO_QUORUM);
 }
 
@@ -64,7 +64,7 @@ static void resolve(struct request *r)
     m.keyring_id = wire_array(r->session.keyring_id, ID_SIZE);
     m.object_id = wire_array(op->object_id, ID_SIZE);
     m.attempt_id = wire_array(op->attempt_id, ID_SIZE);
-    m.ok = op->right;
+    m.ok = op->correct;
     m.has_not_compared = op->not_compared;
     m.not_compared = op->not_compared;
     request_propose(r, &op->resolve, RINGKEEP__COMMAND__OP_KEY_RESOLVE, &m, on_resolved);
@@ -84,7 +84,7 @@ static void begin_resolve(struct request *r, enum err result)
 static void on_compared(struct request *r, enum err e, const struct core_reply *core)
 {
     struct authorize_op *op = r->state;
-    op->right = e == ERR_OK;
+    op->correct = e == ERR_OK;
     op->not_compared = request_not_compared(r, e, core);
     if (e == ERR_OK && core != NULL && core->section[CORE_OUT(KEY_AUTH, result)].size == ID_SIZE) {
         memcpy(op->authorization, core->section[CORE_OUT(KEY_AUTH, result)].data, ID_SIZE);
@@ -94,7 +94,7 @@ static void on_compared(struct request *r, enum err e, const struct core_reply *
     begin_resolve(r, e);
 }
 
-/* The key is read behind the reservation: no older data are compared. */
+/* Reads the key after the reservation is visible, so stale authorization data is never compared. */
 static enum err compare(struct request *r)
 {
     const Ringkeep__KeyAuthorize *m = r->message;
@@ -140,7 +140,7 @@ static void on_reserved(struct request *r, enum err e, const struct outcome *out
         request_visible_within(r, outcome->index, LIMIT_RESERVED_MS, on_visible);
         return;
     }
-    if (request_again(r, e, e == ERR_BUSY ? NULL : outcome, reserve)) { /* the same attempt */
+    if (request_again(r, e, e == ERR_BUSY ? NULL : outcome, reserve)) { /* resend this attempt */
         return;
     }
     request_fail(r, e == ERR_UNKNOWN_OUTCOME || e == ERR_NOT_LEADER ? ERR_NO_QUORUM : e);
@@ -188,24 +188,30 @@ void op_key_authorize(struct request *r)
 
 /* -- release ------------------------------------------------------------------------------ */
 
-static void on_released(struct request *r, enum err e, const struct core_reply *core)
-{
-    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
-    (void)core;
-    if (e != ERR_OK) {
-        request_fail(r, e);
-        return;
-    }
-    request_reply(r, &reply);
-}
-
 void op_key_release(struct request *r)
 {
     const Ringkeep__KeyRelease *m = r->message;
     const struct core_request q = { .command = CORE_GRANT_END,
                                     .handle = r->session.handle,
                                     .section = { wire_bytes(m->authorization) } };
-    request_core(r, &q, on_released);
+    request_core(r, &q, request_reply_empty);
+}
+
+/* -- approvals ------------------------------------------------------------------------------- */
+
+void op_guards(struct request *r)
+{
+    const struct core_request q = { .command = CORE_APPROVAL_GUARDS, .handle = r->session.handle };
+    request_core(r, &q, request_reply_data);
+}
+
+void op_approval_grant(struct request *r)
+{
+    const Ringkeep__ApprovalGrant *m = r->message;
+    const struct core_request q = { .command = CORE_APPROVAL_GRANT,
+                                    .handle = r->session.handle,
+                                    .section = { wire_bytes(m->head), wire_bytes(m->data) } };
+    request_core(r, &q, request_reply_empty);
 }
 
 /* -- a message for the audit log ------------------------------------------------------------- */
@@ -216,5 +222,5 @@ void op_audit_note(struct request *r)
     const struct core_request q = { .command = CORE_AUDIT_NOTE,
                                     .handle = r->session.handle,
                                     .section = { wire_bytes(m->text) } };
-    request_core(r, &q, on_released);
+    request_core(r, &q, request_reply_empty);
 }

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Destroys objects and changes their attributes. For a change, the core seals a new generation of
  * the blob. Loop thread. */
-#include <assert.h>
 #include <string.h>
 
-#include "appliance/object/condition.h"
-#include "appliance/object/create.h"
+#include "appliance/request/condition.h"
+#include "appliance/request/create.h"
 #include "appliance/object/ref.h"
 #include "appliance/request/dispatch.h"
 #include "keyring/store/query.h"
+#include "proto/stored/destroys.h"
 #include "proto/envelope.h"
 #include "proto/key/template.h"
 #include "proto/module.h"
@@ -17,7 +17,7 @@
 #include <client.pb-c.h>
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 /* -- set attributes --------------------------------------------------------------------- */
 
@@ -73,8 +73,8 @@ static enum err parse(struct request *r, struct create_op *op)
     return op_create_origin(r, m->write, chunks, sizeof chunks / sizeof chunks[0], &op->origin);
 }
 
-/* A session object: its next generation goes back to its holder. */
-static void change_carried(struct request *r, struct create_op *op, struct core_request *q)
+/* Changes a session object. The new blob is returned to the client instead of being stored. */
+static void change_session_object(struct request *r, struct create_op *op, struct core_request *q)
 {
     const Ringkeep__SetAttributes *m = r->message;
     Ringkeep__KeyRef ref = RINGKEEP__KEY_REF__INIT;
@@ -92,7 +92,7 @@ static void change_carried(struct request *r, struct create_op *op, struct core_
     op->count = 1;
     q->handle = r->session.handle;
     q->section[CORE_IN(SET_ATTRIBUTES, blob)] = key.blob;
-    request_core(r, q, op_create_carried);
+    request_core(r, q, op_create_session_reply);
 }
 
 void op_set_attributes(struct request *r)
@@ -108,7 +108,7 @@ void op_set_attributes(struct request *r)
         q.section[CORE_IN(SET_ATTRIBUTES, authorization)] = wire_bytes(m->authorization);
     }
     if (m->has_blob) {
-        change_carried(r, op, &q);
+        change_session_object(r, op, &q);
         return;
     }
     const enum err e = parse(r, op);
@@ -177,7 +177,8 @@ static void on_destroyed(struct request *r, enum err e, const struct outcome *ou
     request_reply(r, &reply);
 }
 
-static void propose_destroy(struct request *r)
+/* Proposes the destruction. `check` is the DESTROY_CHECK reply, or NULL if the object is absent. */
+static void propose_destroy(struct request *r, const struct core_reply *check)
 {
     const struct destroy_op *op = r->state;
     Ringkeep__ObjectDestroy m = RINGKEEP__OBJECT_DESTROY__INIT;
@@ -185,18 +186,21 @@ static void propose_destroy(struct request *r)
     m.object_id = wire_array(op->object_id, ID_SIZE);
     Ringkeep__ObjectCondition condition;
     m.condition = op_condition_of(r, &condition);
+    if (check != NULL && cluster_version(r->a->cluster) >= COMMAND_WITH_REVOKED) {
+        m.has_destroys = 1;
+        m.destroys = (uint32_t)check->number;
+    }
     request_propose(r, &op->origin, RINGKEEP__COMMAND__OP_OBJECT_DESTROY, &m, on_destroyed);
 }
 
-/* The core says whether it may go; an object that no core can open may. */
+/* Proceeds if the core permits the destruction, as it does for an object that it cannot open. */
 static void on_checked(struct request *r, enum err e, const struct core_reply *core)
 {
-    (void)core;
     if (e != ERR_OK) {
         request_fail(r, e);
         return;
     }
-    propose_destroy(r);
+    propose_destroy(r, core);
 }
 
 void op_destroy(struct request *r)
@@ -208,7 +212,7 @@ void op_destroy(struct request *r)
             ? query_object(r->view, r->session.keyring_id, m->object_id.data, &row)
             : ERR_MALFORMED;
     if (found == ERR_NOTFOUND &&
-        !r->confirmed) { /* too new for this member? Then the core is asked */
+        !r->confirmed) { /* this member may lag, and an existing object needs the core's check */
         dispatch_confirm(r);
         return;
     }
@@ -219,7 +223,7 @@ void op_destroy(struct request *r)
     const struct bytes chunk = wire_bytes(m->object_id);
     enum err e = wire_copy(m->object_id, op->object_id, ID_SIZE);
     if (e == ERR_OK) {
-        /* No core checks an absent object, and a module's first state may be on its way. */
+        /* Refuse module ids here: the core cannot check a state object still being created. */
         e = module_owns_id(op->object_id) ? ERR_PROHIBITED
                                           : op_create_origin(r, m->write, &chunk, 1, &op->origin);
     }
@@ -228,11 +232,11 @@ void op_destroy(struct request *r)
         return;
     }
     if (found == ERR_NOTFOUND) {
-        propose_destroy(r); /* the first outcome of a retry, or ERR_NOTFOUND */
+        propose_destroy(r, NULL); /* yields an earlier attempt's outcome, or ERR_NOTFOUND */
         return;
     }
     if (found != ERR_OK) {
-        request_fail(r, found); /* it is there, and the core has not said that it may go */
+        request_fail(r, found); /* never destroy an existing object without the core's check */
         return;
     }
     struct core_request q = { .command = CORE_DESTROY_CHECK,

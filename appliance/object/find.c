@@ -4,7 +4,6 @@
  * (searches.h). Their attributes come from the catalogue, or from the core with up to
  * LIMIT_FIND_IN_FLIGHT concurrent calls. A filter (filter.h) narrows the candidates. Private
  * objects require a session with a ticket. Loop thread. */
-#include <assert.h>
 #include <limits.h>
 #include <p11-kit/pkcs11.h>
 #include <stdlib.h>
@@ -26,39 +25,40 @@
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define RETRY_MS 20u
 
 struct find_row {
     uint8_t object_id[ID_SIZE];
-    uint64_t handle, generation;
-    uint64_t changed; /* index, where it is looked for by that */
+    uint64_t handle, generation, stamp;
+    uint64_t changed; /* log index of the change, when listing changes */
     bool is_private, known, gone;
     struct buf attributes;
 };
 struct find_op {
     struct find_row row[LIMIT_FIND_ROWS];
     unsigned count;
-    unsigned next; /* first row not yet asked for */
+    unsigned next; /* next row whose attributes must be fetched */
     unsigned in_flight;
-    unsigned looked; /* rows read in this chunk, returned or not */
-    uint64_t last;   /* handle looked at last */
+    unsigned scanned; /* rows read in this chunk, returned or not */
+    uint64_t last;    /* cursor: the last handle, or log index, examined */
     bool full, more;
     enum err error;
     unsigned unreadable;                /* objects of this page that the core cannot open */
-    uint64_t index;                     /* of the first view: what changed later may be missing */
-    bool by_change;                     /* what changed after `last`, which is an index then */
-    uint64_t at;                        /* the index whose changes are being taken */
-    uint64_t gone[2 * LIMIT_FIND_ROWS]; /* and rows that went while they were being read */
+    uint64_t index;                     /* log index of the first view read for this page */
+    bool by_change;                     /* list the changes after log index `last` */
+    uint64_t at;                        /* the log index whose changes are being read */
+    uint64_t gone[2 * LIMIT_FIND_ROWS]; /* handles of destroyed or unreadable objects */
+    uint8_t gone_id[2 * LIMIT_FIND_ROWS][ID_SIZE];
     unsigned gone_count;
     bool paused;                   /* the chunk ended before the page was full */
-    const struct store_view *view; /* while changes are taken */
+    const struct store_view *view; /* set only while changes are being read */
     struct search search;
     uint64_t record_version;
     struct buf trusted; /* ids of the keys that the KRSO trusts */
     struct find_filter filter;
-    uint64_t changed_index; /* of the keyring, when the search began */
+    uint64_t changed_index; /* the keyring's last change when the search began */
 };
 struct asked {
     struct request *r;
@@ -84,7 +84,7 @@ static bool is_trusted(const struct find_op *op, const uint8_t object_id[ID_SIZE
     return false;
 }
 
-/* The record says it, not the object: what its blob holds is what nobody can change. */
+/* Adds CKA_TRUSTED to a trusted key. Trust is stored in the keyring's record, not in the blob. */
 static enum err mark_row(const struct find_op *op, struct find_row *row)
 {
     const bool trusted = row->known && is_trusted(op, row->object_id);
@@ -99,10 +99,10 @@ static enum err mark_trusted(struct find_op *op)
     return ERR_OK;
 }
 
-/* -- the answer --------------------------------------------------------------------- */
+/* -- the reply -- */
 
-/* The client goes on after the last row that it got; of changes, after the last index of
- * which it got all. */
+/* Ends the page after `count` rows. The client resumes after the last row or, when listing changes,
+ * after the last log index that the page covers completely. */
 static void cut_short(struct find_op *op, unsigned count)
 {
     op->more = true;
@@ -123,7 +123,7 @@ static void drop_rows(struct find_op *op)
     op->full = op->more = false;
 }
 
-/* What one index changed does not fit a page: all objects come, one by one. */
+/* Restarts as a full listing, because the changes of a single log index do not fit in a page. */
 static void start_over(struct request *r)
 {
     struct find_op *op = r->state;
@@ -133,7 +133,7 @@ static void start_over(struct request *r)
     wait_for_turn(r);
 }
 
-/* A client goes on after the last object that it got: from a page without any it cannot. */
+/* Detects an empty page that is not the last: the client would have no handle to resume from. */
 static bool is_dead_end(const struct find_op *op)
 {
     unsigned gone = 0;
@@ -143,7 +143,7 @@ static bool is_dead_end(const struct find_op *op)
     return op->more && !op->by_change && gone == op->count;
 }
 
-static void go_on(struct request *r)
+static void skip_empty_page(struct request *r)
 {
     if (task_expired(&r->task)) {
         request_fail(r, ERR_TIMEOUT);
@@ -153,18 +153,25 @@ static void go_on(struct request *r)
     wait_for_turn(r);
 }
 
+static void add_gone(struct find_op *op, uint64_t handle, const uint8_t object_id[ID_SIZE])
+{
+    memcpy(op->gone_id[op->gone_count], object_id, ID_SIZE);
+    op->gone[op->gone_count++] = handle;
+}
+
 static void answer(struct request *r)
 {
     struct find_op *op = r->state;
     Ringkeep__ObjectInfo info[LIMIT_FIND_ROWS], *pointers[LIMIT_FIND_ROWS];
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
-    size_t size = 1024, count = 0;
+    reply.has_gone_ids = ((const Ringkeep__Find *)r->message)->with_ids;
+    size_t size = 1024 + (reply.has_gone_ids ? sizeof op->gone_id : 0), count = 0;
     for (unsigned i = 0; i < op->count; i++) {
         const struct find_row *row = &op->row[i];
         if (row->gone) {
-            /* Left out of changes, it would stay with the client as it was before them. */
+            /* Report the object as destroyed, or the client would keep its stale copy. */
             if (op->by_change) {
-                op->gone[op->gone_count++] = row->handle;
+                add_gone(op, row->handle, row->object_id);
             }
             continue;
         }
@@ -198,6 +205,7 @@ static void answer(struct request *r)
     reply.changes_until = op->last;
     reply.n_gone = op->gone_count;
     reply.gone = op->gone;
+    reply.gone_ids = wire_data(bytes_of(op->gone_id, (size_t)op->gone_count * ID_SIZE));
     reply.has_changed_index = op->filter.kind != FILTER_NONE;
     reply.changed_index = op->changed_index;
     r->index = op->index;
@@ -208,6 +216,13 @@ static void answer(struct request *r)
 
 static void ask_more(struct request *r);
 
+/* An id and a generation can recur with another key, as when a named key is restored and rotated.
+ * The random nonce tells the two blobs apart. */
+static uint64_t stamp_of(const struct blob_header *h)
+{
+    return h->generation ^ get_u64(h->nonce);
+}
+
 static enum err keep(struct request *r, struct find_row *row, struct bytes attributes)
 {
     TRY(buf_append(&row->attributes, attributes, LIMIT_BLOB));
@@ -217,9 +232,9 @@ static enum err keep(struct request *r, struct find_row *row, struct bytes attri
     if (((const Ringkeep__Find *)r->message)->uncached || r->session.stc) {
         return ERR_OK;
     }
-    /* A catalogue that is full or out of memory only costs the next find time. */
+    /* Failing to cache the attributes only slows the next search, so it is not an error. */
     const enum err cached = catalogue_put(r->a->catalogue, r->session.keyring_id, row->object_id,
-                                          row->generation, attributes, clock_mono_ms(r->a->clock));
+                                          row->stamp, attributes, clock_mono_ms(r->a->clock));
     return cached == ERR_NOMEM || cached == ERR_TOO_LARGE ? ERR_OK : cached;
 }
 
@@ -234,9 +249,9 @@ static void on_attributes(void *arg, enum err e, const struct core_reply *reply)
     if (e == ERR_OK && reply != NULL) {
         e = keep(at.r, row, reply->section[CORE_OUT(ATTRIBUTES, attributes)]);
     } else if (e == ERR_REFUSED) {
-        /* One object that cannot be opened must not hide the others; of a blob's
-         * faults the core tells no more. */
-        if (op->unreadable++ == 0) { /* a keyring of them would fill the log */
+        /* Skip an object that cannot be opened, so that it does not hide the others. The core
+         * reports every fault in a blob as ERR_REFUSED. */
+        if (op->unreadable++ == 0) { /* log once per page, to avoid a flood */
             security_log(at.r, "stored object cannot be opened", e);
             log_warn(
                 "object %s cannot be opened and is skipped: remove it with ringkeep key destroy",
@@ -251,7 +266,7 @@ static void on_attributes(void *arg, enum err e, const struct core_reply *reply)
     ask_more(at.r);
 }
 
-/* The blob is read again: a page of blobs is not kept in memory. */
+/* Requests row i's attributes from the core. Rereads the blob, since pages do not keep blobs. */
 static enum err ask_row(struct request *r, const struct store_view *view, unsigned i)
 {
     struct find_op *op = r->state;
@@ -268,6 +283,7 @@ static enum err ask_row(struct request *r, const struct store_view *view, unsign
     enum err result = asked == NULL ? ERR_NOMEM : blob_parse(wire_bytes(object->blob), &h);
     if (result == ERR_OK) {
         row->generation = h.generation;
+        row->stamp = stamp_of(&h);
         *asked = (struct asked){ r, i };
         const struct core_request q = { .command = CORE_ATTRIBUTES,
                                         .handle = r->session.handle,
@@ -295,7 +311,7 @@ static enum err ask_rows(struct request *r)
         e = op->row[op->next].known ? ERR_OK : ask_row(r, view, op->next);
         op->next += e == ERR_OK ? 1 : 0;
     }
-    /* The ring is full: go on when an answer comes. */
+    /* ERR_BUSY means that the core's ring is full. The next reply resumes the requests. */
     return e == ERR_BUSY && op->in_flight > 0 ? ERR_OK : e;
 }
 
@@ -316,7 +332,7 @@ static void ask_more(struct request *r)
         request_fail(r, op->error);
         return;
     }
-    (is_dead_end(op) ? go_on : answer)(r);
+    (is_dead_end(op) ? skip_empty_page : answer)(r);
 }
 
 /* -- rows ---------------------------------------------------------------------------------- */
@@ -326,7 +342,7 @@ static bool is_hidden(const struct request *r, bool is_private)
     return is_private && !session_sees_private(&r->session);
 }
 
-/* The caller has checked that the row fits. */
+/* Adds an object to the page, with cached attributes if any. The caller ensures that it fits. */
 static enum err add_row(struct request *r,
                         const uint8_t object_id[ID_SIZE],
                         uint64_t handle,
@@ -341,7 +357,7 @@ static enum err add_row(struct request *r,
     row->changed = op->at;
     row->is_private = h->kind != BLOB_PUBLIC;
     if (!r->session.stc &&
-        catalogue_get(r->a->catalogue, r->session.keyring_id, object_id, h->generation,
+        catalogue_get(r->a->catalogue, r->session.keyring_id, object_id, stamp_of(h),
                       clock_mono_ms(r->a->clock), &attributes) == ERR_OK) {
         row->known = true;
         return buf_append(&row->attributes, attributes, LIMIT_BLOB);
@@ -353,8 +369,8 @@ static enum err add_row(struct request *r,
 static enum err count_row(struct request *r)
 {
     struct find_op *op = r->state;
-    op->looked++;
-    const bool over = op->looked >= LIMIT_FIND_SCAN || searches_over(r->client->searches);
+    op->scanned++;
+    const bool over = op->scanned >= LIMIT_FIND_SCAN || searches_slice_expired(r->client->searches);
     op->paused = over && !op->full;
     return over ? ERR_NOTFOUND : ERR_OK;
 }
@@ -382,7 +398,7 @@ static enum err take_row(void *arg,
     return count_row(r);
 }
 
-/* As it is in this view, unless a later change comes, which shows it. */
+/* Adds a changed object to the page, unless a later change supersedes this one. */
 static enum err take_changed(struct request *r, const struct change *c)
 {
     struct find_op *op = r->state;
@@ -399,7 +415,7 @@ static enum err take_changed(struct request *r, const struct change *c)
     return e;
 }
 
-/* Pages and chunks end only between two indexes. */
+/* Adds one change to the page. Chunks end only between log indexes, and so do pages if possible. */
 static enum err take_change(void *arg, const struct change *c)
 {
     struct request *r = arg;
@@ -408,24 +424,28 @@ static enum err take_change(void *arg, const struct change *c)
         op->last = op->at;
         op->full = op->more = op->count + LIMIT_OBJECTS_PER_COMMAND > LIMIT_FIND_ROWS ||
                               op->gone_count + LIMIT_OBJECTS_PER_COMMAND > LIMIT_FIND_ROWS;
-        if (op->full || (op->looked > 0 && count_row(r) != ERR_OK)) {
+        if (op->full || (op->scanned > 0 && count_row(r) != ERR_OK)) {
             return ERR_NOTFOUND;
         }
         op->at = c->index;
     }
-    op->looked++;
+    op->scanned++;
     if (is_hidden(r, c->is_private) || module_owns_id(c->object_id)) {
         return ERR_OK;
     }
+    if (op->count == LIMIT_FIND_ROWS || op->gone_count == LIMIT_FIND_ROWS) {
+        op->full = op->more = true; /* a large insertion: the next page repeats this index */
+        return ERR_NOTFOUND;
+    }
     if (c->generation == 0) {
-        op->gone[op->gone_count++] = c->handle;
+        add_gone(op, c->handle, c->object_id);
         return ERR_OK;
     }
     return take_changed(r, c);
 }
 
-/* What changed after op->last; everything by handle, where that is not remembered. */
-static enum err check_at_changes(struct request *r, const struct store_view *view)
+/* Scans the changes after log index op->last. Returns ERR_TOO_OLD if they have been pruned. */
+static enum err scan_changes(struct request *r, const struct store_view *view)
 {
     struct find_op *op = r->state;
     op->view = view;
@@ -439,8 +459,8 @@ static enum err check_at_changes(struct request *r, const struct store_view *vie
     return e;
 }
 
-/* The filter's candidates above op->last. */
-static enum err check_at_candidates(struct request *r, const struct store_view *view)
+/* Scans the filter's candidates whose handles are above op->last. */
+static enum err scan_candidates(struct request *r, const struct store_view *view)
 {
     struct find_op *op = r->state;
     const uint8_t *keyring_id = r->session.keyring_id;
@@ -451,7 +471,7 @@ static enum err check_at_candidates(struct request *r, const struct store_view *
                 ? query_objects_by_handle(view, keyring_id, step.handle - 1, 1, take_row, r)
                 : ERR_OK);
         if (op->full || op->last >= step.handle) {
-            continue; /* take_row has counted it */
+            continue; /* take_row has already handled this step */
         }
         op->last = step.handle;
         TRY(count_row(r));
@@ -459,11 +479,11 @@ static enum err check_at_candidates(struct request *r, const struct store_view *
     return ERR_OK;
 }
 
-static void check_again(struct request *r);
+static void scan_next_chunk(struct request *r);
 
 static void on_turn(void *arg)
 {
-    check_again(arg);
+    scan_next_chunk(arg);
 }
 
 static void wait_for_turn(struct request *r)
@@ -476,31 +496,34 @@ static void wait_for_turn(struct request *r)
     }
 }
 
-/* Reads one chunk. */
-static void look(struct request *r, const struct store_view *view)
+/* Scans one chunk. Then fetches the page's attributes, or waits for another time slice. */
+static void scan_chunk(struct request *r, const struct store_view *view)
 {
     struct find_op *op = r->state;
     enum err e = ERR_TOO_OLD;
-    op->looked = 0;
+    op->scanned = 0;
     op->paused = false;
     op->index = op->index == 0 ? store_view_index(view) : op->index;
     if (op->by_change) {
-        e = check_at_changes(r, view);
+        e = scan_changes(r, view);
     }
     if (e == ERR_TOO_OLD && op->count + op->gone_count > 0) {
-        op->more = true; /* pruned since the first chunk; the next page reports it */
+        op->more = true; /* changes were pruned mid-page; the next request detects that */
         e = ERR_OK;
     } else if (e == ERR_TOO_OLD && op->by_change) {
         op->by_change = false;
         op->last = 0;
     }
     if (op->filter.kind != FILTER_NONE) {
-        e = check_at_candidates(r, view);
+        e = scan_candidates(r, view);
     } else if (!op->by_change) {
         e = query_objects_by_handle(view, r->session.keyring_id, op->last, UINT_MAX, take_row, r);
     }
     if (e != ERR_OK && e != ERR_NOTFOUND) {
         request_fail(r, e);
+    } else if (op->by_change && op->full &&
+               op->last == ((const Ringkeep__Find *)r->message)->changes_after) {
+        start_over(r);
     } else if (!op->paused || task_expired(&r->task)) {
         op->more = op->more || op->paused;
         ask_more(r);
@@ -509,7 +532,7 @@ static void look(struct request *r, const struct store_view *view)
     }
 }
 
-static void check_again(struct request *r)
+static void scan_next_chunk(struct request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
     const enum err e = op_view(r, r->session.keyring_id, &view);
@@ -517,7 +540,7 @@ static void check_again(struct request *r)
         request_fail(r, e);
         return;
     }
-    look(r, view);
+    scan_chunk(r, view);
 }
 
 static void ask_trusted(struct request *r, const Ringkeep__KeyringRow *row);
@@ -550,7 +573,7 @@ static void on_trusted(struct request *r, enum err e, const struct core_reply *c
 {
     struct find_op *op = r->state;
     if ((e == ERR_REFUSED || e == ERR_LAGGING) && !task_expired(&r->task)) {
-        request_later(r, RETRY_MS, ask_again); /* it has seen a newer record than this view */
+        request_later(r, RETRY_MS, ask_again); /* the core has a newer record than our view */
         return;
     }
     if (e == ERR_OK) {
@@ -570,8 +593,8 @@ static void on_trusted(struct request *r, enum err e, const struct core_reply *c
     request_core(r, &q, on_tags);
 }
 
-/* Nothing new since the client looked: neither objects nor which keys are trusted. */
-static bool is_known(const Ringkeep__Find *m, const Ringkeep__KeyringRow *row)
+/* Whether the client's cache is current, for both the objects and the keyring's record. */
+static bool client_is_current(const Ringkeep__Find *m, const Ringkeep__KeyringRow *row)
 {
     return m->has_known_index && m->known_index >= row->changed_index &&
            (!m->has_known_record || m->known_record == row->version);
@@ -587,7 +610,7 @@ static void begin(struct request *r, const Ringkeep__KeyringRow *row, const stru
     op->filter = *f;
     op->changed_index = row->changed_index;
     op->last = m->has_after_handle ? m->after_handle : 0;
-    /* Which keys are trusted is no change of theirs: then all are looked at again. */
+    /* Trust changes are not in the change log, so a changed record forces a full listing. */
     if (m->has_changes_after && m->has_known_record && m->known_record == row->version) {
         op->by_change = true;
         op->last = m->changes_after;
@@ -620,7 +643,7 @@ void op_find(struct request *r)
         request_fail(r, e);
         return;
     }
-    if (is_known(r->message, row)) {
+    if (client_is_current(r->message, row)) {
         reply.has_unchanged = 1;
         reply.unchanged = 1;
         request_reply(r, &reply);
@@ -632,6 +655,6 @@ void op_find(struct request *r)
     if (indexed) {
         begin(r, row, &filter);
     } else {
-        request_reply(r, &reply); /* without changed_index: the client lists the keyring */
+        request_reply(r, &reply); /* omitting changed_index makes the client list everything */
     }
 }

@@ -1,24 +1,27 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Generate, import, create public objects; unwrap, derive, encapsulate, decapsulate, copy: the
- * core makes the blobs, one command stores them. Loop thread. */
-#include <assert.h>
+/* Handles the requests that create objects, such as generate, import, unwrap, derive and copy. The
+ * core seals the blobs, and one command stores those of token objects. Loop thread. */
 #include <string.h>
 
-#include "appliance/object/condition.h"
-#include "appliance/object/create.h"
+#include "appliance/request/condition.h"
+#include "appliance/request/create.h"
 #include "appliance/object/ref.h"
+#include "appliance/object/related.h"
+#include "keyring/store/query.h"
 #include "proto/envelope.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/pqc.h"
 #include "proto/key/template.h"
 #include "proto/slow.h"
+#include "proto/stored/kind.h"
 #include "sks/blob.h"
 
 #include <client.pb-c.h>
+#include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 static const struct bytes nothing;
 
@@ -42,10 +45,10 @@ static void on_stored_blobs(struct request *r, enum err e, const struct core_rep
         request_fail(r, e);
         return;
     }
-    op_condition_propose(r);
+    op_related_propose(r);
 }
 
-/* As far as the request tells; what was made is looked at once more. */
+/* Predicts which algorithms the new key needs. The core's result is checked again later. */
 static unsigned needs_of(const struct core_request *q)
 {
     const bool bare = q->command == CORE_IMPORT || q->command == CORE_CREATE_PUBLIC;
@@ -70,7 +73,7 @@ static bool is_too_new(const struct request *r, const struct core_request *q)
 }
 
 /* Slow requests run one at a time, so the deadline includes the wait for earlier ones. */
-static void wait_longer(struct request *r, const struct core_request *q)
+static void extend_deadline(struct request *r, const struct core_request *q)
 {
     struct core_request sent = *q;
     sent.sealed = r->sealed;
@@ -79,22 +82,22 @@ static void wait_longer(struct request *r, const struct core_request *q)
     }
 }
 
-/* Asks the core, unless the store knows the answer to this request id. */
+/* Has the core create the objects, unless the store already has an outcome for this request id. */
 static void make(struct request *r, const struct core_request *q, bool token)
 {
     if (token && op_create_remembered(r)) {
         return;
     }
-    const enum err e = is_too_new(r, q) ? ERR_RELEASE : op_create_able(r, needs_of(q));
+    const enum err e = is_too_new(r, q) ? ERR_RELEASE : op_create_check_abilities(r, needs_of(q));
     if (e != ERR_OK) {
         request_fail(r, e);
         return;
     }
-    if (r->session.stc) { /* the attributes will be sealed */
+    if (r->session.stc) { /* a secure channel hides the result's attributes from the daemon */
         ((struct create_op *)r->state)->needs = needs_of(q);
     }
-    wait_longer(r, q);
-    request_core(r, q, token ? on_stored_blobs : op_create_carried);
+    extend_deadline(r, q);
+    request_core(r, q, token ? on_stored_blobs : op_create_session_reply);
 }
 
 static enum err check_write(bool token, const void *write)
@@ -188,9 +191,35 @@ static enum err parse_import(struct request *r, struct create_op *op)
     return op_create_origin(r, m->write, chunks, sizeof chunks / sizeof chunks[0], &op->origin);
 }
 
-void op_import(struct request *r)
+static void import(struct request *r, struct bytes replaced)
 {
     const Ringkeep__Import *m = r->message;
+    const struct core_request q = { .command = CORE_IMPORT,
+                                    .handle = r->session.handle,
+                                    .number = m->token ? BLOB_TOKEN : BLOB_SESSION,
+                                    .section = { wire_bytes(m->template_), wire_bytes(m->challenge),
+                                                 wire_bytes(m->envelope), wire_bytes(m->object_id),
+                                                 replaced } };
+    make(r, &q, m->token);
+}
+
+/* The store can lag behind the client's previous write, which this one replaces. */
+static void on_replaced_visible(struct request *r, enum err e, uint64_t index)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
+    (void)index;
+    e = e == ERR_OK ? op_view(r, r->session.keyring_id, &view) : e;
+    if (e != ERR_OK) {
+        request_fail(r, e);
+        return;
+    }
+    r->view = view;
+    import(r, op_condition_replaced(r, &row));
+}
+
+void op_import(struct request *r)
+{
     struct create_op *op = begin(r);
     if (op == NULL) {
         return;
@@ -200,13 +229,13 @@ void op_import(struct request *r)
         request_fail(r, e);
         return;
     }
-    const struct core_request q = { .command = CORE_IMPORT,
-                                    .handle = r->session.handle,
-                                    .number = m->token ? BLOB_TOKEN : BLOB_SESSION,
-                                    .section = { wire_bytes(m->template_), wire_bytes(m->challenge),
-                                                 wire_bytes(m->envelope),
-                                                 wire_bytes(m->object_id) } };
-    make(r, &q, m->token);
+    ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
+    const struct bytes replaced = op_condition_replaced(r, &row);
+    if (replaced.size == 1 && r->index < op->origin.base_index) {
+        request_visible(r, op->origin.base_index, on_replaced_visible);
+    } else {
+        import(r, replaced);
+    }
 }
 
 /* -- create public --------------------------------------------------------------------------- */
@@ -216,6 +245,9 @@ static enum err parse_public(struct request *r, struct create_op *op)
     const Ringkeep__CreatePublic *m = r->message;
     TRY(template_check(wire_bytes(m->template_)));
     TRY(wire_copy(m->object_id, op->object[0].object_id, ID_SIZE));
+    if (r->session.role == ROLE_CU && !r->session.stc) {
+        stored_crypto_user_id(m->object_id.data, op->object[0].object_id); /* the core's mapping */
+    }
     op->count = 1;
     const struct bytes chunks[] = { wire_bytes(m->template_), wire_bytes(m->object_id) };
     return op_create_origin(r, m->write, chunks, sizeof chunks / sizeof chunks[0], &op->origin);
@@ -240,9 +272,9 @@ void op_create_public(struct request *r)
     make(r, &q, true);
 }
 
-/* -- keys from keys -------------------------------------------------------------------------- */
+/* -- creating keys from existing keys -- */
 
-/* What UNWRAP, DERIVE, DECAPSULATE and COPY have in common. */
+/* The arguments shared by UNWRAP, DERIVE, ENCAPSULATE, DECAPSULATE and COPY. */
 struct from_key {
     const Ringkeep__KeyRef *key;
     struct bytes template_list, object_id, parameter;
@@ -280,7 +312,7 @@ static enum err parse_from(struct request *r, const struct from_key *f, struct c
     return op_create_origin(r, f->write, chunks, sizeof chunks / sizeof chunks[0], &op->origin);
 }
 
-/* q's sections but the key's blob are set. */
+/* Adds the source key and the template to q, and sends it. The caller fills the other sections. */
 static void make_from(struct request *r, const struct from_key *f, struct core_request *q)
 {
     OP_REF_SCOPED key = { 0 };

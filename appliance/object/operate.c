@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sign, verify, encrypt, decrypt, wrap, reveal: a read of the blob, one call of the
- * core; no raft, no disk write. Loop thread. */
+/* Handles sign, verify, encrypt, decrypt, wrap and reveal. Each reads the key's blob and calls the
+ * core once, without writing to the Raft log. Loop thread. */
 #include <assert.h>
-#include <string.h>
 
-#include "appliance/masking/transfer.h"
+#include "appliance/object/transfer.h"
 #include "appliance/object/ref.h"
 #include "keyring/store/query.h"
 #include "proto/key/mechanism.h"
@@ -13,7 +12,7 @@
 #include <client.pb-c.h>
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 struct operation {
     unsigned command;
@@ -62,8 +61,8 @@ static void ask_core(struct request *r, struct bytes blob)
     request_core(r, &q, on_result);
 }
 
-/* Some signatures of SLH-DSA take a worker more than a second, and others may wait before it. */
-static void wait_longer(struct request *r, uint64_t mechanism)
+/* Extends the deadline for SLH-DSA, whose signatures can take over a second each and may queue. */
+static void extend_deadline(struct request *r, uint64_t mechanism)
 {
     if (r->type == FRAME_SIGN && (mechanism_needs(mechanism) & PQC_SLH_DSA) != 0) {
         task_extend(&r->task, LIMIT_CALL_MS);
@@ -75,14 +74,14 @@ void op_operate(struct request *r)
     const Ringkeep__Operate *m = r->message;
     OP_REF_SCOPED key = { 0 };
     assert(r->type < sizeof operations / sizeof operations[0]);
-    if (!transfer_key_passes(r, m->key)) {
+    if (!transfer_key_is_ready(r, m->key)) {
         return;
     }
     enum err e = ERR_OK;
-    if (m->data.len > mechanism_data_most(m->mechanism, r->type == FRAME_DECRYPT)) {
+    if (m->data.len > mechanism_max_input(m->mechanism, r->type == FRAME_DECRYPT)) {
         e = ERR_TOO_LARGE;
     } else if (r->type <= FRAME_VERIFY && m->has_signature != operations[r->type].verify) {
-        /* Encryptions are exempt: their chunks use that field to describe the complete message. */
+        /* Only encrypt and decrypt skip this check: they reuse `signature` for multi-part data. */
         e = ERR_MALFORMED;
     }
     e = e == ERR_OK ? op_ref_open(r, m->key, &key) : e;
@@ -90,13 +89,13 @@ void op_operate(struct request *r)
         request_fail(r, e);
         return;
     }
-    wait_longer(r, m->mechanism);
+    extend_deadline(r, m->mechanism);
     ask_core(r, key.blob);
 }
 
 /* -- wrap, reveal ----------------------------------------------------------------------- */
 
-/* With the keyring's record: which keys its security officer trusts is in there. */
+/* Sends WRAP to the core with the keyring's record, which lists the trusted wrapping keys. */
 static enum err ask_wrap(struct request *r, const Ringkeep__Wrap *m)
 {
     OP_REF_SCOPED wrapping = { 0 };

@@ -2,17 +2,17 @@
 /* Handles the parts of multi-part operations, with one core call each and no state in the daemon.
  * The state returned to the client is sealed by a core, so the client may continue at any member.
  * Loop thread. */
-#include "appliance/masking/transfer.h"
+#include "appliance/object/transfer.h"
 #include "appliance/object/ref.h"
 
 #include <client.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 void op_part(struct request *r)
 {
     const Ringkeep__Part *m = r->message;
-    if (!transfer_key_passes(r, m->key)) {
+    if (!transfer_key_is_ready(r, m->key)) {
         return;
     }
     OP_REF_SCOPED key = { 0 };
@@ -22,7 +22,7 @@ void op_part(struct request *r)
                               .number = m->operation };
     enum err e = m->data.len <= LIMIT_DATA ? ERR_OK : ERR_TOO_LARGE;
     if (e == ERR_OK && m->key == NULL && !m->has_continuation) {
-        e = ERR_MALFORMED; /* only the core knows whether the mechanism takes both */
+        e = ERR_MALFORMED; /* a key or a continuation is required; the core checks the rest */
     }
     if (e == ERR_OK && m->key != NULL) {
         e = op_ref_open(r, m->key, &key);

@@ -2,44 +2,44 @@
 /* Handles the `partition` commands. Limits are checked when the log is applied
  * (keyring/apply/partitions.c), so concurrent commands cannot exceed them. Loop thread. */
 #include <ctype.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "appliance/admin/find.h"
-#include "appliance/admin/handlers.h"
-#include "appliance/admin/keyring.h"
-#include "appliance/admin/record_edit.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
+#include "appliance/keyring/keyring.h"
+#include "appliance/command/record_edit.h"
+#include "base/parse.h"
 #include "proto/policy.h"
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 struct partition {
-    struct admin_creation keyring; /* first, for admin_keyring_make */
+    struct admin_creation keyring; /* must be first, for admin_keyring_make */
     Ringkeep__PartitionLimits limits;
     struct policy_changes changes;
     uint8_t policies[LIMIT_POLICY_CHANGES];
     uint32_t version;
 };
 
-/* A decimal number, optionally followed by one of `units`: each is 1,024 times the one before. */
-static bool read_number(const char *text, const char *units, uint64_t most, uint64_t *out)
+/* Parses a decimal number up to `max`. The nth letter of `units`, as a suffix, means 1024^n. */
+static bool read_number(const char *text, const char *units, uint64_t max, uint64_t *out)
 {
     char *end = NULL;
-    *out = strtoull(text, &end, 10);
+    *out = decimal_prefix(text, &end);
     const char *unit = *end == '\0' ? NULL : strchr(units, toupper((unsigned char)*end));
-    if (isdigit((unsigned char)text[0]) == 0 || *out > most) {
+    if (isdigit((unsigned char)text[0]) == 0 || *out > max) {
         return false;
     }
     if (unit != NULL) {
         *out <<= 10 * (unit - units + 1);
         end++;
     }
-    return *end == '\0' && *out <= most;
+    return *end == '\0' && *out <= max;
 }
 
-/* NULL: the request has ended. */
+/* Creates the request's state from `size` and `rate`. On error, fails it and returns NULL. */
 static struct partition *begin(struct admin_request *r)
 {
     const char *size = admin_argument(r, "size"), *rate = admin_argument(r, "rate");
@@ -50,7 +50,7 @@ static struct partition *begin(struct admin_request *r)
     }
     ringkeep__partition_limits__init(&p->limits);
     if (size != NULL && (!read_number(size, "KM", LIMIT_PARTITION, &p->limits.quota) ||
-                         p->limits.quota < LIMIT_PARTITION_LEAST)) {
+                         p->limits.quota < LIMIT_PARTITION_MIN)) {
         admin_fail(r, ERR_USAGE, "the size must be from 1K to 256M, such as 65536, 512K or 4M");
         return NULL;
     }
@@ -65,7 +65,7 @@ static struct partition *begin(struct admin_request *r)
     return p;
 }
 
-/* Resolves the argument `keyring`. False: the request has ended. */
+/* Finds the partition named by `keyring`. On error, fails the request and returns false. */
 static bool find(struct admin_request *r, uint8_t id[ID_SIZE], Ringkeep__KeyringRow **row)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -160,7 +160,7 @@ void admin_partition_show(struct admin_request *r)
 
 /* -- create -- */
 
-/* Turns on what the version stands for, unless the request or an HSM policy says otherwise. */
+/* Enables cloning, and masking for version 1, unless the request or an HSM policy prevents it. */
 static enum err add_defaults(struct partition *p, const struct policy_set *hsm)
 {
     const struct policy_change defaults[] = {

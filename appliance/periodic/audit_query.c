@@ -29,7 +29,7 @@ static enum err pack(const ProtobufCMessage *message, struct buf *out)
     return ERR_OK;
 }
 
-/* Finds the file of this name, or the first one without a name, and the one after it. */
+/* Finds the exported file named `wanted`, or the first file if that is NULL, and its successor. */
 static enum err find_file(const struct appliance *a,
                           const char *wanted,
                           char name[FILE_NAME],
@@ -51,11 +51,11 @@ static enum err find_file(const struct appliance *a,
     return e;
 }
 
-/* The newest file is being written: what has no seal yet comes later. */
-static uint64_t whole_of(const struct appliance *a, const char *path)
+/* Returns how much of a file may be read. The file being written is served up to its last seal. */
+static uint64_t readable_size(const struct appliance *a, const char *path)
 {
     const struct audit_export_status *f = a->audit == NULL ? NULL : audit_export_status(a->audit);
-    return f != NULL && strcmp(f->file, path) == 0 ? f->whole : UINT64_MAX;
+    return f != NULL && strcmp(f->file, path) == 0 ? f->sealed_size : UINT64_MAX;
 }
 
 static enum err serve_read(const struct appliance *a,
@@ -71,7 +71,8 @@ static enum err serve_read(const struct appliance *a,
     if (fd < 0) {
         return syserr("open %s", path);
     }
-    const uint64_t there = whole_of(a, path), left = there > q->offset ? there - q->offset : 0;
+    const uint64_t readable = readable_size(a, path),
+                   left = readable > q->offset ? readable - q->offset : 0;
     const ssize_t size = pread(fd, chunk, left < CHUNK ? (size_t)left : CHUNK, (off_t)q->offset);
     const enum err e = size < 0 ? syserr("read %s", path) : ERR_OK;
     (void)close(fd);

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Derives the files from the cluster's row, so that a crash between two of them does no harm. */
+/* Derives the TLS files from the cluster row, so the next run repairs an interrupted update. */
 #include "appliance/periodic/ca_files.h"
 
 #include <unistd.h>
 
-#include "appliance/request/client_listener.h"
+#include "appliance/client_listener/listener.h"
 #include "base/crypt/x509_chain.h"
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define PREVIOUS "server-previous.crt"
 #define MARGIN_S 3600u
@@ -79,13 +79,13 @@ enum err ca_files_write(const struct appliance *a, const Ringkeep__ClusterRow *c
              (x509_cert_read(path_of(a, PREVIOUS, &p), &previous) == ERR_OK &&
               !serves_overlap(a, c, buf_bytes(&previous)));
     if (c->ca == NULL) {
-        (void)unlink(path_of(a, "ca-clients.crt", &p)); /* after the restore of an older backup */
+        (void)unlink(path_of(a, "ca-clients.crt", &p)); /* stale after restoring an old backup */
         return ERR_OK;
     }
     const enum err e = write_all(a, c, *renew ? bytes_of(NULL, 0) : buf_bytes(&server), &changed);
     if (changed && a->clients != NULL && client_listener_listening(a->clients)) {
         if (ca_of(c)->phase == CA_FOR_CAUSE) {
-            client_listener_shake(a->clients);
+            client_listener_drop_all(a->clients);
         }
         TRY(client_listener_reload(a->clients));
     }

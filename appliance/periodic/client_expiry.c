@@ -11,15 +11,15 @@
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
-#define CHUNK 100u /* a second: LIMIT_CLIENTS take two minutes */
+#define CHUNK 100u /* clients per second, so LIMIT_CLIENTS take about two minutes */
 
 static void note(struct expiry_found *f, const Ringkeep__ClientRow *row, uint64_t now_s)
 {
     int64_t left_s = 0;
     if (row->revoked || x509_cert_remaining_s(wire_bytes(row->cert), now_s, &left_s) != ERR_OK ||
-        left_s >= (int64_t)LIMIT_ENDING_DAYS * 86400) {
+        left_s >= (int64_t)LIMIT_EXPIRING_DAYS * 86400) {
         return;
     }
     if (f->clients++ == 0 || left_s < f->first_s) {
@@ -28,7 +28,7 @@ static void note(struct expiry_found *f, const Ringkeep__ClientRow *row, uint64_
     }
 }
 
-/* ERR_NOTFOUND: that was the last. */
+/* Scans the next CHUNK clients. Returns ERR_NOTFOUND when it reaches the end of the table. */
 static enum err take_chunk(struct expiry *e, const struct appliance *a)
 {
     STORE_VIEW_SCOPED *view = NULL;

@@ -12,10 +12,11 @@
 #include "appliance/periodic/grace.h"
 #include "appliance/periodic/heads.h"
 #include "appliance/periodic/resealer.h"
+#include "appliance/periodic/service.h"
 #include "appliance/rollover/rollover.h"
 #include "appliance/state/catalogue.h"
 #include "appliance/ssh/user_list.h"
-#include "appliance/request/client_listener.h"
+#include "appliance/client_listener/listener.h"
 #include "appliance/state/tamper.h"
 #include "appliance/task/core_port.h"
 #include "appliance/state/logins.h"
@@ -25,27 +26,29 @@
 #include "keyring/store/ca.h"
 #include "keyring/store/query.h"
 #include "proto/audit/classes.h"
+#include "proto/history.h"
 
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define ROUND_MS 1000u
-#define CERTIFICATE_ROUNDS 60u /* how often the certificate's life is looked at */
+#define CERTIFICATE_ROUNDS 60u /* rounds between checks of the server certificate */
 #define SWEEP_ROUNDS 10u
 #define EXPIRE_ROUNDS 3u
 #define EXPIRE_BATCH 16u
 #define RECORD_BATCH 16u
-#define NEWS_MS 20u     /* from a command to RECORD_SEEN; many commands are one look */
-#define NEWS_PER_MS 16u /* sessions; so that looking stays a small part of the time */
+#define CHANGE_DELAY_MS 20u /* delay before RECORD_SEEN, to batch many commands */
+#define SESSIONS_PER_MS 16u /* each 16 sessions add 1 ms, to limit scanning time */
 #define LOGIN_KEY_S 86400u
 #define RETRY_S 10u
 
-/* What the core is asked for or told, each once at a time. */
+/* The periodic core requests. At most one of each kind is in flight. */
 enum question_number {
     ASK_SIGNED_HEARTBEAT,
     ASK_LOGIN_KEY,
+    ASK_IDENTITIES,
     REPORT_MEMBERSHIP,
     REPORT_CLUSTER,
     REPORT_CLASSES,
@@ -54,31 +57,33 @@ enum question_number {
 struct question {
     struct periodic *d;
     bool asking;
-    uint64_t due_ms;   /* of what is asked for; 0: at once */
+    bool unpublished;  /* the last statement was not committed */
+    uint64_t due_ms;   /* when to send the request next; 0 means now */
     uint64_t reported; /* version that the core has seen */
 };
 
 struct periodic {
-    struct task task; /* see in_time */
+    struct task task; /* shared by all calls; see renewed_task */
     struct appliance *a;
-    uv_timer_t timer, news;
-    unsigned held; /* by the timers until they are closed, and by each question */
+    uv_timer_t timer, change_timer;
+    unsigned held; /* references: one per open timer and per pending core call */
     uint64_t rounds;
     bool was_authorized, closing, core_hung;
     struct question question[QUESTIONS];
     uint64_t lk_version;
+    uint64_t unsigned_version;     /* membership version that we have yet to sign, or 0 */
     uint32_t version_reported;     /* cluster version, sent with the membership list */
-    unsigned reporting;            /* RECORD_SEEN under way */
-    bool left_out;                 /* a keyring, because a batch was full */
-    bool report_again;             /* a record was not taken */
-    const struct store_view *view; /* of the round */
+    unsigned reporting;            /* RECORD_SEEN calls in flight */
+    bool left_out;                 /* a keyring was skipped because the batch was full */
+    bool report_again;             /* a RECORD_SEEN failed, so resend all records */
+    const struct store_view *view; /* valid only during a round */
     struct certificate certificate;
     struct ssh_users_notes notes;
     struct expiry expiry;
     struct grace grace;
-    int64_t clock_offset_s; /* wall clock less boot clock, in the last round */
+    int64_t clock_offset_s; /* wall clock minus boot clock, in the last round */
     bool core_was_ahead;
-    bool ca_changed; /* and the TLS files do not show it yet */
+    bool ca_changed; /* the TLS files do not reflect the current CA stage yet */
 };
 
 static uint64_t now_ms(const struct periodic *d)
@@ -86,16 +91,16 @@ static uint64_t now_ms(const struct periodic *d)
     return clock_mono_ms(d->a->clock);
 }
 
-/* Each question and each command has this long from now. */
-static const struct task *in_time(struct periodic *d)
+/* Renews the shared task's deadline to LIMIT_REQUEST_MS from now, and returns the task. */
+static const struct task *renewed_task(struct periodic *d)
 {
     task_extend(&d->task, LIMIT_REQUEST_MS);
     return &d->task;
 }
 
-/* Call after each reply. True: the periodic tasks are closing and may be freed, which their last
- * holder does. */
-static bool is_over(struct periodic *d)
+/* Call after dropping a reference. Returns true if d is closing, in which case the caller must not
+ * use it again: the last reference frees it. */
+static bool free_if_closed(struct periodic *d)
 {
     const bool closing = d->closing;
     if (closing && d->held == 0 && !d->certificate.asking) {
@@ -113,49 +118,94 @@ static void on_ignored(void *arg, enum err e, const struct outcome *outcome)
     }
 }
 
-/* A command of the cluster itself. */
+/* Proposes a command that has no client. A failed outcome is only logged. */
 static enum err propose(struct periodic *d, unsigned field, const void *message)
 {
-    return task_send(in_time(d), NULL, field, message, on_ignored, NULL);
+    return task_send(renewed_task(d), NULL, field, message, on_ignored, NULL);
 }
 
 /* -- signed heartbeat and login key ------------------------------------------------------- */
 
-static enum err put_signed_heartbeat(struct periodic *d, struct bytes signed_by_core)
+/* Peers give no keys to a core without a recent heartbeat, so a statement that was not committed
+ * cannot wait for its next period. The first retry comes in the next round. */
+static void on_published(void *arg, enum err e, const struct outcome *outcome)
+{
+    struct question *q = arg;
+    struct periodic *d = q->d;
+    d->held--;
+    if (free_if_closed(d)) {
+        return;
+    }
+    const bool failed = e != ERR_OK || outcome->error != ERR_OK;
+    if (failed) {
+        q->due_ms = q->unpublished ? now_ms(d) + (uint64_t)RETRY_S * 1000 : 0;
+    }
+    q->unpublished = failed;
+}
+
+static enum err publish(struct periodic *d,
+                        enum question_number n,
+                        unsigned field,
+                        const void *message)
+{
+    d->held++;
+    const enum err e =
+        task_send(renewed_task(d), NULL, field, message, on_published, &d->question[n]);
+    d->held -= e != ERR_OK ? 1 : 0;
+    return e;
+}
+
+static enum err put_signed_heartbeat(struct periodic *d, const struct core_reply *core)
 {
     Ringkeep__SignedHeartbeatPut m = RINGKEEP__SIGNED_HEARTBEAT_PUT__INIT;
     uint8_t member[ID_SIZE];
     cluster_member_id(d->a->cluster, member);
     m.member_id = wire_array(member, sizeof member);
-    m.signed_heartbeat = wire_data(signed_by_core);
-    return propose(d, RINGKEEP__COMMAND__OP_SIGNED_HEARTBEAT_PUT, &m);
+    m.signed_heartbeat = wire_data(core->section[CORE_RESULT]);
+    return publish(d, ASK_SIGNED_HEARTBEAT, RINGKEEP__COMMAND__OP_SIGNED_HEARTBEAT_PUT, &m);
 }
 
-static enum err put_login_key(struct periodic *d, struct bytes signed_by_core)
+static enum err put_login_key(struct periodic *d, const struct core_reply *core)
 {
     Ringkeep__LoginKeyPut m = RINGKEEP__LOGIN_KEY_PUT__INIT;
     uint8_t member[ID_SIZE];
     cluster_member_id(d->a->cluster, member);
     m.member_id = wire_array(member, sizeof member);
-    m.login_key = wire_data(signed_by_core);
-    return propose(d, RINGKEEP__COMMAND__OP_LOGIN_KEY_PUT, &m);
+    m.login_key = wire_data(core->section[CORE_RESULT]);
+    return publish(d, ASK_LOGIN_KEY, RINGKEEP__COMMAND__OP_LOGIN_KEY_PUT, &m);
 }
 
-/* `put` takes what the core has signed to all members; what has none only tells. */
+static enum err put_identities(struct periodic *d, const struct core_reply *core)
+{
+    Ringkeep__LoginKeyPut m = RINGKEEP__LOGIN_KEY_PUT__INIT;
+    uint8_t member[ID_SIZE];
+    cluster_member_id(d->a->cluster, member);
+    m.member_id = wire_array(member, sizeof member);
+    m.login_key = wire_data(core->section[CORE_OUT(CHALLENGE, login_key)]);
+    m.has_identities = m.has_signature = 1;
+    m.identities = wire_data(core->section[CORE_OUT(CHALLENGE, identities)]);
+    m.signature = wire_data(core->section[CORE_OUT(CHALLENGE, signature)]);
+    return m.signature.len > 0 ? propose(d, RINGKEEP__COMMAND__OP_LOGIN_KEY_PUT, &m) : ERR_SEALED;
+}
+
+/* `put` replicates what the core has signed. It is NULL for requests that only inform the core. */
 struct question_row {
     unsigned command;
     uint64_t every_s;
-    enum err (*put)(struct periodic *d, struct bytes signed_by_core);
+    enum err (*put)(struct periodic *d, const struct core_reply *core);
     const char *what;
 };
 static const struct question_row questions[QUESTIONS] = {
     [ASK_SIGNED_HEARTBEAT] = { CORE_SIGNED_HEARTBEAT, LIMIT_SIGNED_HEARTBEAT_S,
                                put_signed_heartbeat, NULL },
     [ASK_LOGIN_KEY] = { CORE_LOGIN_KEY, LOGIN_KEY_S, put_login_key, NULL },
+    [ASK_IDENTITIES] = { CORE_CHALLENGE, RETRY_S, put_identities, NULL },
     [REPORT_MEMBERSHIP] = { CORE_MEMBERSHIP_SEEN, 0, NULL, "roster" },
     [REPORT_CLUSTER] = { CORE_CLUSTER_RECORD_SEEN, 0, NULL, "cluster record" },
     [REPORT_CLASSES] = { CORE_AUDIT_CLASSES_SEEN, 0, NULL, "audit classes" },
 };
+
+static void sign_membership(struct periodic *d);
 
 static void on_answer(void *arg, enum err e, const struct core_reply *reply)
 {
@@ -164,14 +214,18 @@ static void on_answer(void *arg, enum err e, const struct core_reply *reply)
     const struct question_row *row = &questions[q - d->question];
     q->asking = false;
     d->held--;
-    if (is_over(d)) {
+    if (free_if_closed(d)) {
         return;
     }
     if (row->put != NULL) {
-        e = e == ERR_OK ? row->put(d, reply->section[CORE_RESULT]) : e;
+        e = e == ERR_OK ? row->put(d, reply) : e;
         q->due_ms = now_ms(d) + (e == ERR_OK ? row->every_s : RETRY_S) * 1000;
     } else if (e == ERR_OK) {
         q->reported = reply->number;
+        if (row->command == CORE_MEMBERSHIP_SEEN) {
+            d->question[ASK_IDENTITIES].due_ms = 0;
+            sign_membership(d);
+        }
     } else {
         q->due_ms = now_ms(d) + (uint64_t)RETRY_S * 1000;
         d->version_reported = row->command == CORE_MEMBERSHIP_SEEN ? 0 : d->version_reported;
@@ -186,9 +240,19 @@ static void ask(struct periodic *d, enum question_number n, uint64_t number, str
                                           .number = number,
                                           .section = { section } };
     q->d = d;
-    if (!q->asking && task_ask(in_time(d), &request, on_answer, q) == ERR_OK) {
+    if (!q->asking && task_ask(renewed_task(d), &request, on_answer, q) == ERR_OK) {
         q->asking = true;
         d->held++;
+    }
+}
+
+/* Adds the core's signature of the current membership list to the history that clients follow. */
+static void sign_membership(struct periodic *d)
+{
+    if (d->unsigned_version != 0 &&
+        d->question[REPORT_MEMBERSHIP].reported >= d->unsigned_version &&
+        now_ms(d) >= d->question[ASK_IDENTITIES].due_ms) {
+        ask(d, ASK_IDENTITIES, 0, bytes_of(NULL, 0));
     }
 }
 
@@ -206,10 +270,10 @@ static void ask_what_is_due(struct periodic *d)
     }
 }
 
-/* -- what the core must know ----------------------------------------------------------- */
+/* -- passing replicated state to the core -- */
 
-/* The cluster's record: a password of PO or CO that was changed at another member; until this
- * core hears of it, it takes the old one. */
+/* Passes a newer membership list, cluster record or audit classes to the core. Until it has the new
+ * record, the core still accepts a PO or CO password that was changed at another member. */
 static void report_cluster(struct periodic *d)
 {
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
@@ -217,6 +281,12 @@ static void report_cluster(struct periodic *d)
     if (query_cluster(d->view, &row) != ERR_OK) {
         return;
     }
+    uint8_t member[ID_SIZE];
+    cluster_member_id(d->a->cluster, member);
+    const bool lacks = version >= COMMAND_WITH_HISTORY &&
+                       history_lacks(wire_bytes(row->history), row->membership_version, member);
+    d->unsigned_version = lacks ? row->membership_version : 0;
+    sign_membership(d);
     d->ca_changed = ca_stage(row) != d->a->ca_stage;
     if (!d->question[REPORT_MEMBERSHIP].asking &&
         (row->membership_version > d->question[REPORT_MEMBERSHIP].reported ||
@@ -240,7 +310,7 @@ static void on_record_reported(void *arg, enum err e, const struct core_reply *r
     (void)reply;
     d->reporting--;
     d->held--;
-    if (is_over(d)) {
+    if (free_if_closed(d)) {
         return;
     }
     if (e != ERR_OK) {
@@ -249,8 +319,8 @@ static void on_record_reported(void *arg, enum err e, const struct core_reply *r
     }
 }
 
-/* Keyrings with sessions here: a raised epoch ends their old handles. Others are
- * shown to the core with each login and open. */
+/* Passes the changed record of a keyring with open sessions to the core, so that a raised epoch
+ * invalidates old handles. Other keyrings' records reach the core at each login or open. */
 static void report_record(void *arg, struct session_keyring *k)
 {
     struct periodic *d = arg;
@@ -264,7 +334,7 @@ static void report_record(void *arg, struct session_keyring *k)
     /* A rollover changes a record's shares and seal, but not its version. */
     const uint64_t tag = get_u64(row->record.data + row->record.len - sizeof tag);
     if ((row->version > k->seen || tag != k->seen_tag) &&
-        task_ask(in_time(d), &q, on_record_reported, d) == ERR_OK) {
+        task_ask(renewed_task(d), &q, on_record_reported, d) == ERR_OK) {
         k->seen = row->version;
         k->seen_tag = tag;
         d->reporting++;
@@ -278,7 +348,7 @@ static void forget_reported(void *arg, struct session_keyring *k)
     k->seen = 0;
 }
 
-/* -- the leader's ------------------------------------------------------------------------- */
+/* -- cleanup by the leader -- */
 
 struct expired {
     struct periodic *d;
@@ -349,8 +419,8 @@ static void take_ended(void *arg, const uint8_t keyring_id[ID_SIZE])
     }
 }
 
-/* Deleted keyrings that nobody took back in time. Every member measures that time, since any may
- * become the leader; the command's stamp must agree. */
+/* Purges soft-deleted keyrings after their grace period. Every member measures the period, since
+ * any may become the leader. The applier also checks it against the command's timestamp. */
 static void end_deleted(struct periodic *d)
 {
     struct ended x = { .count = 0 };
@@ -369,17 +439,19 @@ static void end_deleted(struct periodic *d)
 }
 
 /* Each command, a refused one too, takes a few rows of a deleted keyring away: where nobody
- * writes, its sealed keys would stay on every disk. */
+ * writes, its sealed keys would stay on every disk. These commands name no keyring, because one
+ * that is delayed would destroy the keyring again after its restore. */
 static void sweep(struct periodic *d)
 {
+    uint8_t no_keyring[ID_SIZE] = { 0 };
     struct bytes id, value;
     const struct bytes any = bytes_of(NULL, 0);
     Ringkeep__KeyringDelete m = RINGKEEP__KEYRING_DELETE__INIT;
     if (!leads(d) || store_seek(d->view, STORE_PURGING, any, any, &id, &value) != ERR_OK ||
-        value.size > 0) { /* of a keyring that is being restored */
+        value.size > 0) { /* a value marks a keyring that is being restored */
         return;
     }
-    m.keyring_id = wire_data(id);
+    m.keyring_id = wire_array(no_keyring, ID_SIZE);
     for (unsigned i = 0; i < LIMIT_SWEEP_COMMANDS; i++) {
         if (propose(d, RINGKEEP__COMMAND__OP_KEYRING_DELETE, &m) != ERR_OK) {
             return;
@@ -387,7 +459,7 @@ static void sweep(struct periodic *d)
     }
 }
 
-/* -- reservations that nobody resolves any more ------------------------------------------- */
+/* -- orphaned login reservations -- */
 
 struct orphans {
     struct periodic *d;
@@ -400,7 +472,7 @@ struct orphans {
     } row[EXPIRE_BATCH];
 };
 
-/* An earlier process of this member had it, or a member that was removed. */
+/* Whether an earlier run of this daemon, or a removed member, made the reservation. */
 static bool is_orphan(const struct orphans *x, const Ringkeep__Reservation *r)
 {
     ROW_SCOPED Ringkeep__MemberRow *member = NULL;
@@ -428,8 +500,8 @@ static enum err take_orphans(void *arg, struct bytes key, const Ringkeep__LoginR
     return x->count < EXPIRE_BATCH ? ERR_OK : ERR_FULL;
 }
 
-/* As failed: a comparison may have been made, and its answer have got out. Without this
- * the role is busy until LIMIT_RESERVATION_S are over. */
+/* Resolves orphaned reservations, which would otherwise block their role for LIMIT_RESERVATION_S.
+ * They count as failures, because the password may have been compared and the result leaked. */
 static void resolve_orphans(struct periodic *d)
 {
     struct orphans x = { .d = d, .leads = leads(d) };
@@ -448,23 +520,23 @@ static void resolve_orphans(struct periodic *d)
 
 /* -- the round ------------------------------------------------------------------------------ */
 
-/* A core that was sealed meanwhile may have forgotten what it was told. */
+/* Returns true if the core was just unsealed. It may have lost state, so all is resent. */
 static bool note_authorized(struct periodic *d)
 {
     const struct cluster_core *core = core_port_cluster(d->a->port);
     const bool is = core->authorized(core->impl);
-    const bool news = is && !d->was_authorized;
+    const bool just_unsealed = is && !d->was_authorized;
     d->was_authorized = is;
-    if (news) {
+    if (just_unsealed) {
         for (unsigned n = 0; n < QUESTIONS; n++) {
             d->question[n].reported = d->question[n].due_ms = 0;
         }
         log_info("this member is authorized");
     }
-    return news;
+    return just_unsealed;
 }
 
-/* True: the wall clock or the core's time was stepped. What they stamped is then made again. */
+/* Returns true if the wall clock or the core's time jumped, which makes a heartbeat due. */
 static bool note_clock_step(struct periodic *d)
 {
     const int64_t offset_s =
@@ -480,7 +552,7 @@ static bool note_clock_step(struct periodic *d)
     return stepped;
 }
 
-/* Keeps the mark in this member's row, for which its peers refuse to unseal it, up to date. */
+/* Updates the tamper mark in this member's row. Peers refuse to unseal a marked member. */
 static void report_tamper(struct periodic *d)
 {
     Ringkeep__MemberTamper m = RINGKEEP__MEMBER_TAMPER__INIT;
@@ -499,7 +571,7 @@ static void report_tamper(struct periodic *d)
 static void as_member(struct periodic *d)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    const bool news = note_authorized(d);
+    const bool just_unsealed = note_authorized(d);
     const bool stepped = note_clock_step(d);
     if (store_view_open(d->a->store, &view) != ERR_OK) {
         return;
@@ -525,18 +597,19 @@ static void as_member(struct periodic *d)
     sweep(d);
     d->view = NULL;
     const bool no_listener = d->a->clients != NULL && !client_listener_listening(d->a->clients);
-    if (news || stepped || d->ca_changed || d->rounds % CERTIFICATE_ROUNDS == 0 || no_listener) {
+    if (just_unsealed || stepped || d->ca_changed || d->rounds % CERTIFICATE_ROUNDS == 0 ||
+        no_listener) {
         certificate_renew(&d->certificate, NULL, NULL);
     }
 }
 
-/* What waits at a core that hangs is tried elsewhere: its clients are let go, once. */
+/* Disconnects all clients when the core starts to hang, so that they retry at other members. */
 static void watch_core(struct periodic *d)
 {
     const bool hangs = core_port_hangs(d->a->port);
     if (hangs && !d->core_hung && d->a->clients != NULL) {
         log_warn("the core is not responding: redirecting clients to other members");
-        client_listener_shake(d->a->clients);
+        client_listener_drop_all(d->a->clients);
     }
     d->core_hung = hangs;
 }
@@ -561,23 +634,25 @@ void periodic_run(struct periodic *d)
     if (cluster_is_member(d->a->cluster)) {
         as_member(d);
     }
+    (void)service_check(d->a);
     ssh_users_notes_check(&d->notes, d->a);
     expiry_check(&d->expiry, d->a);
 }
 
-/* -- news ------------------------------------------------------------------------------------- */
+/* -- reacting to store changes -- */
 
-static void on_news(uv_timer_t *timer);
+static void on_store_changed(uv_timer_t *timer);
 
 static void check_soon(struct periodic *d)
 {
-    const unsigned delay_ms = NEWS_MS + sessions_count(d->a->sessions) / NEWS_PER_MS;
-    (void)uv_timer_start(&d->news, on_news, delay_ms < ROUND_MS ? delay_ms : ROUND_MS, 0);
+    const unsigned delay_ms = CHANGE_DELAY_MS + sessions_count(d->a->sessions) / SESSIONS_PER_MS;
+    (void)uv_timer_start(&d->change_timer, on_store_changed,
+                         delay_ms < ROUND_MS ? delay_ms : ROUND_MS, 0);
 }
 
-/* Policies, locks and epochs bind when the core has seen the record: at once here,
- * whoever changed it; a keyring that a full batch left out comes with the next look. */
-static void on_news(uv_timer_t *timer)
+/* Disconnects revoked clients and passes changed records to the core, since policies, locks and
+ * epochs take effect only then. Runs again soon if the records did not fit in one batch. */
+static void on_store_changed(uv_timer_t *timer)
 {
     struct periodic *d = timer->data;
     STORE_VIEW_SCOPED *view = NULL;
@@ -599,7 +674,7 @@ static void on_news(uv_timer_t *timer)
 void periodic_applied(struct periodic *d)
 {
     const bool served = d->a->clients != NULL && client_listener_connections(d->a->clients) > 0;
-    if (!d->closing && uv_is_active((const uv_handle_t *)&d->news) == 0 &&
+    if (!d->closing && uv_is_active((const uv_handle_t *)&d->change_timer) == 0 &&
         (served || sessions_count(d->a->sessions) > 0)) {
         check_soon(d);
     }
@@ -614,7 +689,9 @@ enum err periodic_open(struct appliance *a, struct periodic **out)
 {
     struct periodic *d = calloc(1, sizeof *d);
     if (d == NULL || rollover_open(a) != ERR_OK || resealer_open(a) != ERR_OK ||
-        audit_export_open(a, &a->audit) != ERR_OK || audit_heads_open(a, &a->heads) != ERR_OK) {
+        service_open(a) != ERR_OK || audit_export_open(a, &a->audit) != ERR_OK ||
+        audit_heads_open(a, &a->heads) != ERR_OK) {
+        service_close(a);
         resealer_close(a);
         rollover_close(a);
         audit_export_close(a->audit);
@@ -627,10 +704,10 @@ enum err periodic_open(struct appliance *a, struct periodic **out)
     ssh_users_beside(a->settings->socket, SSH_USERS_FILE, d->notes.path);
     task_begin(&d->task, a, LIMIT_REQUEST_MS, d);
     d->timer.data = d;
-    d->news.data = d;
+    d->change_timer.data = d;
     d->held = 2;
-    (void)uv_timer_init(a->loop, &d->timer); /* neither fails for a new timer */
-    (void)uv_timer_init(a->loop, &d->news);
+    (void)uv_timer_init(a->loop, &d->timer); /* init and start cannot fail for a new timer */
+    (void)uv_timer_init(a->loop, &d->change_timer);
     (void)uv_timer_start(&d->timer, on_timer, 0, ROUND_MS);
     *out = d;
     return ERR_OK;
@@ -640,12 +717,12 @@ static void on_closed(uv_handle_t *handle)
 {
     struct periodic *d = handle->data;
     d->held--;
-    (void)is_over(d);
+    (void)free_if_closed(d);
 }
 
 static void on_certificate_closed(void *owner)
 {
-    (void)is_over(owner);
+    (void)free_if_closed(owner);
 }
 
 void periodic_close(struct periodic *d)
@@ -654,6 +731,7 @@ void periodic_close(struct periodic *d)
         d->closing = true;
         audit_heads_close(d->a->heads);
         d->a->heads = NULL;
+        service_close(d->a);
         resealer_close(d->a);
         rollover_close(d->a);
         grace_save(&d->grace);
@@ -662,7 +740,7 @@ void periodic_close(struct periodic *d)
         d->certificate.closed = on_certificate_closed;
         d->certificate.owner = d;
         uv_close((uv_handle_t *)&d->timer, on_closed);
-        uv_close((uv_handle_t *)&d->news, on_closed);
+        uv_close((uv_handle_t *)&d->change_timer, on_closed);
     }
 }
 

@@ -7,14 +7,17 @@
 #include "keyring/store/ca.h"
 
 struct Ringkeep__CaNews;
+struct Ringkeep__Lineage;
 
 /* After the handshake: notes which CA issued the client's certificate. */
 enum err request_ca_admit(struct client *c, const struct store_view *view) MUST_USE;
-/* Renews the client's registered certificate. Borrows from both rows. */
+/* Builds the core request that renews a client's certificate. It points into both rows. */
 struct core_request request_ca_renewal(const struct Ringkeep__ClusterRow *cluster,
                                        const struct Ringkeep__ClientRow *client);
-/* Calls `answer` with what a hello's reply says about the CA, or NULL; or fails the request. */
-typedef void (*request_ca_cb)(struct request *r, struct Ringkeep__CaNews *news);
+/* Receives a hello reply's CA and trust data from request_ca_hello. Either may be NULL. */
+typedef void (*request_ca_cb)(struct request *r,
+                              struct Ringkeep__CaNews *news,
+                              struct Ringkeep__Lineage *trust);
 void request_ca_hello(struct request *r, request_ca_cb answer);
 /* Records that the client has stored this certificate and its CA. Ends the request. */
 void request_ca_installed(struct request *r, struct bytes certificate);

@@ -5,18 +5,7 @@
 
 #include <client.pb-c.h>
 
-static void on_deactivated(struct request *r, enum err e, const struct core_reply *core)
-{
-    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
-    (void)core;
-    if (e != ERR_OK) {
-        request_fail(r, e);
-        return;
-    }
-    request_reply(r, &reply);
-}
-
-/* A member that lags would report success for an activation that it has not seen. */
+/* Runs after a read barrier, or a lagging member could miss the activation yet succeed. */
 static void on_current(struct request *r, enum err e, uint64_t index)
 {
     const Ringkeep__Deactivate *m = r->message;
@@ -29,10 +18,10 @@ static void on_current(struct request *r, enum err e, uint64_t index)
         return;
     }
     r->view = view;
-    request_record_edit(r, m->write, &q, on_deactivated);
+    request_record_edit(r, m->write, &q, request_reply_empty);
 }
 
 void op_deactivate(struct request *r)
 {
-    request_see(r, cluster_read_index, 0, on_current);
+    request_await_confirmed(r, cluster_read_index, 0, on_current);
 }

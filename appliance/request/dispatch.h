@@ -1,42 +1,43 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The table of client requests (ops.def), and the checks that precede a handler: client
+/* A row of ops.def, and the checks that precede a handler: client
  * registration, size limits, this member's state, the session and its role, freshness (min_index)
  * and keyring assignment. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_REQUEST_DISPATCH_H
 #define RINGKEEP_APPLIANCE_REQUEST_DISPATCH_H
 
-#include "appliance/request/client_listener.h"
+#include "appliance/request/client.h"
 
 struct request;
 
 struct op_row {
     void (*handler)(struct request *r);
-    uint32_t roles; /* ROLES_ANYONE: no session is asked for */
+    uint32_t roles; /* permitted roles; ROLES_ANYONE requires no session */
     enum core_state state;
     const char *audit;
     unsigned deadline_ms;
-    size_t largest;
+    size_t max_size;
 };
 
 #define DISPATCH_TYPES 64u
-/* NULL: no such request. */
-const struct op_row *dispatch_find(unsigned type);
-/* A field of the request's message by its name; false: it has none, or could not be read. */
+/* Gets the named bytes field of the request's message. False if it is absent or not yet parsed. */
 bool dispatch_bytes(const struct request *r, const char *name, struct bytes *out);
-/* The stored key that it uses. */
+/* Gets the id of the stored key that the request uses. Returns false if it uses none. */
 bool dispatch_key(const struct request *r, struct bytes *object_id);
-/* Does it write to the store? */
+/* Whether the request writes to the store. */
 bool dispatch_writes(const struct request *r);
-/* Takes a frame of a client; answers now or later. */
-void dispatch_frame(struct appliance *a, struct client *c, const struct frame *frame);
+/* Checks the frame against its row, then runs the row's handler. Replies now or later. */
+void dispatch_request(struct appliance *a,
+                      struct client *c,
+                      const struct op_row *row,
+                      const struct frame *frame);
 /* Closes the view that is shared by frames that arrived together. Sharing is safe because all were
  * sent before it was opened. */
 void dispatch_frames_end(struct server_conn *conn);
 /* Repeats the checks and the handler in a current view. */
 void dispatch_again(struct request *r);
-/* The same, in a view that contains every write acknowledged before this call. */
+/* Like dispatch_again, in a view that contains every write acknowledged before this call. */
 void dispatch_confirm(struct request *r);
-/* query_uses for the session's keyring. */
+/* Reads the usage settings of the session's keyring (query_uses), cached per shared view. */
 enum err dispatch_uses(const struct request *r,
                        const struct store_view *view,
                        struct query_uses *out) MUST_USE;

@@ -5,7 +5,7 @@
  * refreshed their policies, so later requests here use the new ones. Loop thread. */
 #include <string.h>
 
-#include "appliance/object/create.h"
+#include "appliance/request/create.h"
 #include "appliance/state/new_record.h"
 #include "appliance/request/strict.h"
 #include "keyring/store/query.h"
@@ -15,7 +15,7 @@
 #include <client.pb-c.h>
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 struct policy_op {
     struct command_origin origin;
@@ -23,11 +23,11 @@ struct policy_op {
     struct new_record record;
     char label[LIMIT_LABEL + 1];
     uint64_t objects;
-    uint8_t word[POLICY_CONFIRM_CODE];
-    size_t word_size;
-    uint64_t number; /* of the core's answer */
-    uint64_t index;  /* of the command */
-    bool binds;      /* becomes strict: every member must know */
+    uint8_t confirmation[POLICY_CONFIRM_CODE];
+    size_t confirmation_size;
+    uint64_t number;     /* flags from the core's reply */
+    uint64_t index;      /* log index of the committed change */
+    bool becomes_strict; /* if set, wait until all members have the change */
 };
 
 static void drop_policy(void *state)
@@ -39,7 +39,7 @@ static void drop_policy(void *state)
 
 /* -- list ---------------------------------------------------------------------------- */
 
-/* Which mechanisms there are hangs on them as on policies. */
+/* Returns the optional algorithms that all members support, which limit the mechanism list. */
 static unsigned abilities_now(const struct request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -88,8 +88,8 @@ static void answer(struct request *r)
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     reply.has_verdicts = 1;
     reply.verdicts = wire_data(buf_bytes(&op->verdicts));
-    reply.has_word = op->word_size > 0;
-    reply.word = wire_array(op->word, op->word_size);
+    reply.has_word = op->confirmation_size > 0;
+    reply.word = wire_array(op->confirmation, op->confirmation_size);
     reply.has_object_count = 1;
     reply.object_count = op->objects;
     request_reply(r, &reply);
@@ -108,14 +108,14 @@ static void on_everywhere(struct request *r, enum err e, uint64_t index)
 static void finish(struct request *r)
 {
     const struct policy_op *op = r->state;
-    if (op->binds) {
+    if (op->becomes_strict) {
         strict_everywhere(r, op->index, on_everywhere);
     } else {
         answer(r);
     }
 }
 
-/* The core may have seen a newer record meanwhile: as good. */
+/* Waits for the workers to refresh. Errors are ignored: the core may have a newer record. */
 static void on_record_seen(struct request *r, enum err e, const struct core_reply *core)
 {
     if (e == ERR_OK) {
@@ -133,7 +133,7 @@ static void on_put_visible(struct request *r, enum err e, uint64_t index)
     }
     r->index = index;
     if (op->record.sealed.size == 0) {
-        finish(r); /* a retry of what had been done */
+        finish(r); /* a retry of a change that was already committed */
         return;
     }
     const struct core_request q = { .command = CORE_RECORD_SEEN,
@@ -177,10 +177,11 @@ static void propose_put(struct request *r)
 static enum err take_verdicts(struct policy_op *op, const struct core_reply *core)
 {
     op->number = core->number;
-    op->word_size = core->section[CORE_OUT(POLICY_KEYRING, confirmation)].size;
-    if (op->word_size > 0) {
-        TRY(op->word_size == POLICY_CONFIRM_CODE ? ERR_OK : ERR_PROTOCOL);
-        memcpy(op->word, core->section[CORE_OUT(POLICY_KEYRING, confirmation)].data, op->word_size);
+    op->confirmation_size = core->section[CORE_OUT(POLICY_KEYRING, confirmation)].size;
+    if (op->confirmation_size > 0) {
+        TRY(op->confirmation_size == POLICY_CONFIRM_CODE ? ERR_OK : ERR_PROTOCOL);
+        memcpy(op->confirmation, core->section[CORE_OUT(POLICY_KEYRING, confirmation)].data,
+               op->confirmation_size);
     }
     return buf_append(&op->verdicts, core->section[CORE_OUT(POLICY_KEYRING, verdicts)],
                       POLICY_VERDICT * POLICY_NUMBERS);
@@ -228,8 +229,8 @@ static enum err parse(struct request *r, struct policy_op *op)
     const struct bytes chunks[] = { wire_bytes(m->changes) };
     TRY(policy_change_decode(wire_bytes(m->changes), &changes));
     for (unsigned i = 0; i < changes.count; i++) {
-        op->binds =
-            op->binds || (changes.row[i].number == POLICY_STRICT && changes.row[i].value != 0);
+        op->becomes_strict = op->becomes_strict ||
+                             (changes.row[i].number == POLICY_STRICT && changes.row[i].value != 0);
     }
     if (m->has_word && m->word.len > POLICY_CONFIRM_CODE) {
         return ERR_MALFORMED;

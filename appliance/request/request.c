@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "appliance/approval/obtain.h"
+#include "appliance/state/approval_obtain.h"
 #include "appliance/request/dispatch.h"
 #include "appliance/request/security.h"
 #include "appliance/state/counts.h"
@@ -20,7 +20,7 @@
 
 #include <client.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define MINOR_WITH_APPROVALS 4u
 
@@ -29,9 +29,9 @@ static uint64_t now_ms(const struct request *r)
     return clock_mono_ms(r->a->clock);
 }
 
-/* -- answers ------------------------------------------------------------------------ */
+/* -- replies -- */
 
-static void note_death(struct request *r)
+static void note_worker_death(struct request *r)
 {
     struct appliance *a = r->a;
     const uint64_t number =
@@ -39,7 +39,7 @@ static void note_death(struct request *r)
     poison_note(&a->poison, r->client->spki_hash, number, now_ms(r));
 }
 
-/* Parts of a longer operation are not: its end is. */
+/* Request types that count as a key use. A multi-part operation counts once, at its final part. */
 static const uint64_t uses_keys = UINT64_C(1) << FRAME_SIGN | UINT64_C(1) << FRAME_VERIFY |
                                   UINT64_C(1) << FRAME_ENCRYPT | UINT64_C(1) << FRAME_DECRYPT |
                                   UINT64_C(1) << FRAME_WRAP | UINT64_C(1) << FRAME_UNWRAP |
@@ -57,10 +57,10 @@ static void count_use(const struct request *r)
 
 static void note(struct request *r, enum err e)
 {
-    counts_request(r->a, &(struct counted){ r->type, r->strict, e, r->came_ns,
+    counts_request(r->a, &(struct counted){ r->type, r->strict, e, r->arrived_ns,
                                             r->session.id != 0 ? r->session.keyring_id : NULL });
     if (e == ERR_WORKER_DIED) {
-        note_death(r);
+        note_worker_death(r);
     }
     security_note(r, e);
     if (r->counts_uses && e == ERR_OK) {
@@ -106,8 +106,8 @@ static void fill(struct request *r, Ringkeep__Reply *reply)
     }
 }
 
-/* A client of minor version 1 takes these for a broken answer, and the member for a broken one. */
-static enum err known_to(const struct client *c, enum err e)
+/* Maps newer error codes to older ones. An old client treats an unknown code as a faulty member. */
+static enum err compatible_error(const struct client *c, enum err e)
 {
     if (c->minor < MINOR_WITH_APPROVALS && e >= ERR_PED_PENDING && e <= ERR_PED_SCOPE) {
         return e == ERR_PED_INACTIVE ? ERR_PIN_LOCKED : ERR_REFUSED;
@@ -127,7 +127,7 @@ static enum err known_to(const struct client *c, enum err e)
 static enum err send_failure(struct request *r, enum err e)
 {
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
-    reply.error = (uint32_t)known_to(r->client, e);
+    reply.error = (uint32_t)compatible_error(r->client, e);
     char denial[LIMIT_ERROR_TEXT];
     const bool named = e == ERR_POLICY && policy_denial_text(r->denial, denial);
     reply.text = wire_text(named ? denial : appliance_advice(e));
@@ -178,6 +178,17 @@ void request_reply_data(struct request *r, enum err e, const struct core_reply *
     request_reply(r, &reply);
 }
 
+void request_reply_empty(struct request *r, enum err e, const struct core_reply *core)
+{
+    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
+    (void)core;
+    if (e != ERR_OK) {
+        request_fail(r, e);
+        return;
+    }
+    request_reply(r, &reply);
+}
+
 void *request_state(struct request *r, size_t size, void (*drop)(void *state))
 {
     assert(r->state == NULL);
@@ -190,10 +201,10 @@ void *request_state(struct request *r, size_t size, void (*drop)(void *state))
     return r->state;
 }
 
-/* -- waits --------------------------------------------------------------------------- */
+/* -- asynchronous calls -- */
 
-/* The core no longer knows the handle (restarted, ticket void): the session is over,
- * and the client opens another with its ticket. */
+/* Ends the session if the core has lost its handle, for example after a restart. The client then
+ * opens a new session with its ticket. */
 static void note_lost_handle(struct request *r, enum err e)
 {
     if ((e == ERR_LOGIN_REQUIRED || e == ERR_TICKET_EXPIRED || e == ERR_STC_CHANNEL) &&
@@ -202,8 +213,8 @@ static void note_lost_handle(struct request *r, enum err e)
     }
 }
 
-/* Once the core has the signatures, the client sends the request again, as it does when it is
- * directed to another member. */
+/* Once the core has the approvers' signatures, reports ERR_APPROVAL_ELSEWHERE, which makes the
+ * client resend its request. */
 static void on_approval(void *arg, enum err e, const char *text)
 {
     struct request *r = arg;
@@ -238,7 +249,7 @@ void request_core(struct request *r, const struct core_request *q, request_core_
     struct core_request own = *q;
     own.share = r->client->share;
     if (q->command == CORE_CHALLENGE) {
-        own.number = own.share; /* the core keeps each client its share of these, too */
+        own.number = own.share; /* the core limits outstanding challenges per client */
     }
     if (stc_command_of(r->sealed) == q->command) {
         own.sealed = r->sealed;
@@ -248,7 +259,7 @@ void request_core(struct request *r, const struct core_request *q, request_core_
     task_core(&r->task, &own, on_core);
 }
 
-/* Done, but not settled: the client asks again, and waits again. */
+/* Reports a committed but unsettled command as unknown, so that the client retries and waits. */
 static void on_outcome(void *arg, enum err e, const struct outcome *outcome)
 {
     struct request *r = arg;
@@ -283,25 +294,28 @@ static void on_index(void *arg, enum err e, uint64_t index)
     r->index_cb(r, e, index);
 }
 
-void request_barrier(struct request *r, unsigned most_ms, request_index_cb cb)
+void request_barrier(struct request *r, unsigned timeout_ms, request_index_cb cb)
 {
     r->index_cb = cb;
-    task_index(&r->task, cluster_barrier, most_ms, on_index);
+    task_index(&r->task, cluster_barrier, timeout_ms, on_index);
 }
 
-void request_see(struct request *r, task_confirm *confirm, uint64_t least, request_index_cb cb)
+void request_await_confirmed(struct request *r,
+                             task_confirm *confirm,
+                             uint64_t min_index,
+                             request_index_cb cb)
 {
     r->index_cb = cb;
-    task_see(&r->task, confirm, least, UINT_MAX, on_index);
+    task_await_confirmed(&r->task, confirm, min_index, UINT_MAX, on_index);
 }
 
 void request_visible_within(struct request *r,
                             uint64_t index,
-                            unsigned most_ms,
+                            unsigned timeout_ms,
                             request_index_cb cb)
 {
     r->index_cb = cb;
-    task_visible(&r->task, index, most_ms, on_index);
+    task_visible(&r->task, index, timeout_ms, on_index);
 }
 
 void request_visible(struct request *r, uint64_t index, request_index_cb cb)
@@ -323,7 +337,7 @@ void request_later(struct request *r, unsigned delay_ms, request_cb cb)
     }
 }
 
-/* -- tries that are counted -------------------------------------------------------------- */
+/* -- counted authentication attempts -- */
 
 bool request_again(struct request *r, enum err e, const struct outcome *outcome, request_cb cb)
 {

@@ -2,26 +2,24 @@
 /* Lists, creates, resets and removes a keyring's roles, and reinitializes its PKCS#11 token. The
  * core checks that a superior role makes each change. A new record takes effect when it is
  * committed, so changes need a quorum. Loop thread. */
-#include <string.h>
 
 #include "appliance/state/new_record.h"
 #include "appliance/request/ops.h"
 #include "appliance/state/attempts.h"
 #include "base/crypt/digest.h"
 #include "proto/envelope.h"
-#include "sks/blob.h"
 
 #include <client.pb-c.h>
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define RETRY_MS 150u
 
 struct roles_op {
-    unsigned command; /* of the core */
+    unsigned command; /* the core operation */
     unsigned role;
-    const char *label; /* InitToken; of the message */
+    const char *label; /* InitToken's new label; points into the message */
     bool active;
     struct new_record record;
     struct command_origin origin;
@@ -33,19 +31,14 @@ static void drop_roles(void *state)
     new_record_drop(&op->record);
 }
 
-/* -- the new record ------------------------------------------------------------------- */
+/* -- committing the new record -- */
 
 static void propose(struct request *r);
 
 static void on_visible(struct request *r, enum err e, uint64_t index)
 {
-    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     (void)index;
-    if (e != ERR_OK) {
-        request_fail(r, e);
-        return;
-    }
-    request_reply(r, &reply);
+    request_reply_empty(r, e, NULL);
 }
 
 static void on_put(struct request *r, enum err e, const struct outcome *outcome)
@@ -53,11 +46,11 @@ static void on_put(struct request *r, enum err e, const struct outcome *outcome)
     const bool lost = outcome == NULL && (e == ERR_UNKNOWN_OUTCOME || e == ERR_NOT_LEADER ||
                                           e == ERR_NO_QUORUM || e == ERR_TIMEOUT);
     if (lost && !task_expired(&r->task)) {
-        request_later(r, RETRY_MS, propose); /* the same request id: once */
+        request_later(r, RETRY_MS, propose); /* the request id is unchanged, so it applies once */
         return;
     }
     if (e != ERR_OK || outcome == NULL) {
-        /* ERR_REFUSED: somebody changed the record meanwhile; the client asks again. */
+        /* ERR_REFUSED means that the record changed concurrently. ERR_BUSY causes a retry. */
         request_fail(r, e == ERR_REFUSED ? ERR_BUSY : e);
         return;
     }
@@ -115,7 +108,7 @@ static void on_record(struct request *r, enum err e, const struct core_reply *co
     propose(r);
 }
 
-static void ask(struct request *r, struct core_request *q, unsigned record)
+static void call_core(struct request *r, struct core_request *q, unsigned record_section)
 {
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     const enum err e = query_keyring(r->view, r->session.keyring_id, &row);
@@ -124,7 +117,7 @@ static void ask(struct request *r, struct core_request *q, unsigned record)
         return;
     }
     q->handle = r->session.handle;
-    q->section[record] = wire_bytes(row->record);
+    q->section[record_section] = wire_bytes(row->record);
     request_core(r, q, on_record);
 }
 
@@ -153,7 +146,7 @@ void op_role_set(struct request *r)
     q.section[CORE_IN(KEYRING_ROLE_SET, challenge)] = wire_bytes(m->challenge);
     q.section[CORE_IN(KEYRING_ROLE_SET, envelope)] = wire_bytes(m->envelope);
     if (begin(r, q.command, m->role) != NULL) {
-        ask(r, &q, 2);
+        call_core(r, &q, 2);
     }
 }
 
@@ -166,7 +159,7 @@ void op_role_remove(struct request *r)
         return;
     }
     if (begin(r, q.command, m->role) != NULL) {
-        ask(r, &q, 0);
+        call_core(r, &q, 0);
     }
 }
 
@@ -183,11 +176,11 @@ void op_init_token(struct request *r)
     q.section[CORE_IN(KEYRING_INIT_TOKEN, envelope)] = wire_bytes(m->envelope);
     if (op != NULL) {
         op->label = m->label;
-        ask(r, &q, 2);
+        call_core(r, &q, 2);
     }
 }
 
-/* Which keys may wrap what insists on a trusted one: a list of ids in the record. */
+/* Adds a key to, or removes it from, the trusted wrapping keys listed in the keyring's record. */
 void op_trust(struct request *r)
 {
     const Ringkeep__Trust *m = r->message;
@@ -198,22 +191,22 @@ void op_trust(struct request *r)
     }
     q.section[CORE_IN(TRUST, object_id)] = wire_bytes(m->object_id);
     if (begin(r, q.command, ROLE_PUBLIC) != NULL) {
-        ask(r, &q, 0);
+        call_core(r, &q, 0);
     }
 }
 
-/* -- the list ------------------------------------------------------------------------------ */
+/* -- listing roles -- */
 
 struct list {
     Ringkeep__RoleRow row[ROLE_COUNT], *pointer[ROLE_COUNT];
-    struct roles_fact fact[ROLE_COUNT];
+    struct roles_status fact[ROLE_COUNT];
     size_t count;
 };
 
 static void fill_row(struct list *l, size_t i)
 {
     static const Ringkeep__RoleRow empty = RINGKEEP__ROLE_ROW__INIT;
-    const struct roles_fact *fact = &l->fact[i];
+    const struct roles_status *fact = &l->fact[i];
     Ringkeep__RoleRow *row = &l->row[i];
     *row = empty;
     row->role = fact->role;

@@ -6,8 +6,8 @@
 #include "appliance/limits.h"
 #include "appliance/rest/internal.h"
 
-/* Its own, or that of the account which has been silent for longest. NULL: all have calls under
- * way. */
+/* Returns the account's entry, reusing the longest idle one if it has none. Returns NULL if every
+ * entry has calls in progress. */
 static struct quota *find(struct quotas *s, const char *account, uint64_t now_ms)
 {
     struct quota *free_one = NULL;
@@ -33,8 +33,8 @@ enum err quota_take(struct quotas *s, const char *account, uint64_t now_ms)
     if (one == NULL) {
         return ERR_BUSY;
     }
-    const double came = (double)(now_ms - one->last_ms) * LIMIT_REST_PER_S / 1000;
-    one->left = one->left + came < LIMIT_REST_BURST ? one->left + came : LIMIT_REST_BURST;
+    const double refill = (double)(now_ms - one->last_ms) * LIMIT_REST_PER_S / 1000;
+    one->left = one->left + refill < LIMIT_REST_BURST ? one->left + refill : LIMIT_REST_BURST;
     one->last_ms = now_ms;
     if (one->left < 1) {
         return ERR_BUSY;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The leader's part for each keyring: the census of its objects, then the resealing of its record.
- * Whatever fails is found again by the next survey. */
+/* The leader's rollover work for each keyring: counting its objects by SMK (the census), and then
+ * resealing its record. The next survey of the keyrings queues any failed step again. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,7 +9,7 @@
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 void rollover_records_consider(struct rollover *s, const Ringkeep__KeyringRow *k)
 {
@@ -100,13 +100,13 @@ static enum err reseal(struct rollover *s, const uint8_t keyring_id[ID_SIZE])
     return e;
 }
 
-static bool has_next(const struct rollover *s, struct rollover_queue *q, unsigned most)
+static bool has_next(const struct rollover *s, struct rollover_queue *q, unsigned max_running)
 {
     const bool more = s->leads && q->next < q->count;
     if (!more && q->running == 0) {
         q->next = q->count = 0;
     }
-    return more && q->running < most;
+    return more && q->running < max_running;
 }
 
 void rollover_records_round(struct rollover *s)

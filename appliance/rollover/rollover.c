@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The rollover task's rounds, and whether this member may serve meanwhile. */
+/* Runs the rollover task's rounds, and decides whether this member may serve during a rollover. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,14 +9,14 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 #define IDLE_MS 1000u
 #define ACTIVE_MS 100u
 #define SURVEY_MS 500u
 #define SURVEY_IDLE_MS 5000u
-#define ERROR_MS 10000u  /* a failure is reported this long */
-#define BUSY_PER_S 1000u /* client requests from which resealing holds back */
+#define ERROR_MS 10000u  /* how long `status` reports a failure */
+#define BUSY_PER_S 1000u /* client request rate above which resealing is throttled */
 
 static void note_cluster(struct rollover *s, const Ringkeep__ClusterRow *c)
 {
@@ -29,7 +29,7 @@ static void note_cluster(struct rollover *s, const Ringkeep__ClusterRow *c)
     }
 }
 
-static bool core_opens(struct rollover *s)
+static bool core_has_current_smk(struct rollover *s)
 {
     const uint8_t *primary = core_port_status(s->a->port)->smk_id;
     if (memcmp(s->current, primary, ID_SIZE) != 0 && memcmp(s->current, s->usable, ID_SIZE) != 0 &&
@@ -52,13 +52,13 @@ bool rollover_serves(const struct appliance *a, const struct store_view *view)
     if (store_view_index(view) != s->index) {
         ROW_SCOPED Ringkeep__ClusterRow *c = NULL;
         if (query_cluster(view, &c) != ERR_OK) {
-            return true; /* the request fails by itself */
+            return true; /* let the request report the store's error */
         }
         s->index = store_view_index(view);
         note_cluster(s, c);
     }
     s->requests++;
-    return core_opens(s);
+    return core_has_current_smk(s);
 }
 
 struct survey {
@@ -78,7 +78,8 @@ static enum err survey_keyring(void *arg, struct bytes key, const Ringkeep__Keyr
     return ERR_OK;
 }
 
-/* A census refuses objects under the previous SMK, so it waits until workers have the new one. */
+/* Scans all keyrings to update the progress and queue work. After its census a keyring refuses
+ * objects under the previous SMK, so no census is queued until the workers have the new one. */
 static void survey(struct rollover *s)
 {
     const uint64_t now = rollover_now(s), elapsed_ms = now - s->surveyed_ms + 1;
@@ -105,7 +106,7 @@ static void run_round(struct rollover *s)
     s->leads = raft.role == REPLICA_LEADER && raft.leader_ready;
     s->error = rollover_now(s) < s->error_ms + ERROR_MS ? s->error : ERR_OK;
     note_cluster(s, s->cluster);
-    if (s->rolled && core_opens(s)) {
+    if (s->rolled && core_has_current_smk(s)) {
         if (rollover_now(s) >= s->survey_ms) {
             survey(s);
         }
@@ -160,7 +161,7 @@ enum err rollover_open(struct appliance *a)
     s->held = 1;
     s->timer.data = s;
     task_begin(&s->task, a, LIMIT_REQUEST_MS, s);
-    (void)uv_timer_init(a->loop, &s->timer); /* neither fails for a new timer */
+    (void)uv_timer_init(a->loop, &s->timer); /* init and start cannot fail for a new timer */
     (void)uv_timer_start(&s->timer, on_timer, IDLE_MS, 0);
     a->rollover = s;
     return ERR_OK;

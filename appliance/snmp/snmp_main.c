@@ -4,20 +4,20 @@
  *
  * Exit: 0 stopped by a signal, 2 wrong usage, 75 snmpd's library cannot be used. */
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "appliance/snmp/snmp.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/parse.h"
 #include "base/syserr.h"
 
 #define EXIT_USAGE 2
 #define EXIT_RESTART 75
 #define URL "http://127.0.0.1:9410/metrics"
 #define EVERY_S 10u
-#define EVERY_MOST_S 3600u
+#define MAX_INTERVAL_S 3600u
 
 static volatile sig_atomic_t stopped;
 
@@ -57,12 +57,10 @@ static bool parse(int argc, char **argv, struct options *o)
     return (o->source.certificate == NULL) == (o->source.key == NULL);
 }
 
-/* 0: no number of seconds that may be. */
+/* Parses the scrape interval. Returns 0 if it is invalid or out of range. */
 static unsigned seconds(const char *text)
 {
-    char *end = NULL;
-    const unsigned long n = strtoul(text, &end, 10);
-    return *text >= '0' && *text <= '9' && *end == '\0' && n <= EVERY_MOST_S ? (unsigned)n : 0;
+    return (unsigned)decimal_or(text, MAX_INTERVAL_S, 0);
 }
 
 static void on_alert(const struct snmp_alert *a)
@@ -71,8 +69,8 @@ static void on_alert(const struct snmp_alert *a)
     snmp_agent_report(a);
 }
 
-/* first: whatever it is, it is news. */
-static void look(const struct snmp_source *source, struct buf *page, bool first)
+/* Scrapes the member and updates the agent. Logs its reachability at first and on changes. */
+static void scrape(const struct snmp_source *source, struct buf *page, bool first)
 {
     struct snmp_numbers *n = snmp_numbers();
     const bool was_up = n->up;
@@ -95,9 +93,9 @@ int main(int argc, char **argv)
     const struct sigaction stop = { .sa_handler = on_signal };
     BUF_SCOPED page = { 0 };
     log_init("ringkeep-snmp", LOG_LEVEL_INFO, false);
-    const bool right = parse(argc, argv, &o);
+    const bool valid = parse(argc, argv, &o);
     const unsigned every_s = o.every == NULL ? EVERY_S : seconds(o.every);
-    if (!right || every_s == 0) {
+    if (!valid || every_s == 0) {
         log_error("usage: ringkeep-snmp [--url " URL
                   "] [--ca FILE] [--certificate FILE --key FILE] [--token FILE] [--agentx SOCKET] "
                   "[--every SECONDS]");
@@ -112,10 +110,10 @@ int main(int argc, char **argv)
     for (uint64_t next_ms = 0; !stopped;) {
         const uint64_t now_ms = clock_mono_ms(clock_system());
         if (now_ms >= next_ms) {
-            look(&o.source, &page, next_ms == 0);
+            scrape(&o.source, &page, next_ms == 0);
             next_ms = now_ms + UINT64_C(1000) * every_s;
         }
-        snmp_agent_turn();
+        snmp_agent_poll();
     }
     snmp_agent_close();
     return 0;

@@ -2,9 +2,9 @@
 /* Parses the daemon's list of SSH users and converts it to passwd(5) lines. No I/O. */
 #include "appliance/ssh/ssh_users.h"
 #include "appliance/limits.h"
+#include "base/parse.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define PASSWD_START "%s:*:%u:%u:" SSH_USERS_COMMENT ":/:" /* the shell follows */
@@ -24,18 +24,18 @@ static enum err put_line(struct buf *out, struct bytes line)
     return buf_append(out, bytes_of_text("\n"), LIMIT_SSH_USERS_FILE);
 }
 
-/* Digits alone, below `limit`. */
+/* Parses a number that consists only of decimal digits and is below `limit`. */
 static bool take_number(const char *text, unsigned limit, unsigned *out)
 {
     const size_t size = strlen(text);
     if (size == 0 || size > 9 || strspn(text, "0123456789") != size) {
         return false;
     }
-    *out = (unsigned)strtoul(text, NULL, 10);
+    *out = (unsigned)decimal_prefix(text, NULL);
     return *out < limit;
 }
 
-static bool is_there(const struct ssh_users *p, const struct ssh_users_row *row)
+static bool is_duplicate(const struct ssh_users *p, const struct ssh_users_row *row)
 {
     for (size_t i = 0; i < p->count; i++) {
         if (strcmp(p->row[i].name, row->name) == 0 || p->row[i].number == row->number) {
@@ -57,7 +57,7 @@ static enum err take_account(struct ssh_users *p, char *rest)
         return ERR_DATA_INVALID;
     }
     (void)snprintf(row.name, sizeof row.name, "%.*s", (int)LIMIT_ACCOUNT, rest);
-    if (is_there(p, &row)) {
+    if (is_duplicate(p, &row)) {
         return ERR_DATA_INVALID;
     }
     p->row[p->count++] = row;
@@ -85,7 +85,7 @@ static enum err take_line(struct ssh_users *p, char *line)
                                                    : ERR_DATA_INVALID;
 }
 
-/* The next line without its end, copied. False: it is too long, has no end or a zero in it. */
+/* Copies the next line without its newline. False if it is too long, unterminated or has a NUL. */
 static bool next_line(struct bytes *text, char out[LINE])
 {
     const uint8_t *end = memchr(text->data, '\n', text->size);
@@ -122,7 +122,7 @@ enum err ssh_users_read(struct bytes text, struct ssh_users *p, unsigned *line)
 
 /* -- passwd(5) --------------------------------------------------------------------------- */
 
-/* A line of ours has a uid of ours in its third field, and our comment. */
+/* Whether ringkeep-people wrote this passwd line: it has an account uid and the marker comment. */
 static bool is_ours(const uint8_t *line, size_t size)
 {
     const uint8_t *at = memchr(line, ':', size), *end = line + size;
@@ -137,7 +137,7 @@ static bool is_ours(const uint8_t *line, size_t size)
            memmem(line, size, comment, sizeof comment - 1) != NULL;
 }
 
-/* The first line, without its end; *rest is what comes behind it. */
+/* Returns the first line without its newline, and sets *rest to the remaining text. */
 static struct bytes first_line(struct bytes text, struct bytes *rest)
 {
     const uint8_t *end = memchr(text.data, '\n', text.size);

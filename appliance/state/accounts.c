@@ -9,10 +9,10 @@
 
 #include <command.pb-c.h>
 
-#include "appliance/task/wire.h"
+#include "proto/wire.h"
 
 struct wanted {
-    enum account_proof kind; /* 0: by the number */
+    enum account_proof kind; /* 0 to search by account number */
     struct bytes id;
     uint64_t now_s;
     unsigned number;
@@ -25,7 +25,7 @@ static bool proves(const struct wanted *w, const Ringkeep__AccountKey *key)
            secret_equal(wire_bytes(key->id), w->id);
 }
 
-static enum err look(void *arg, struct bytes name, const Ringkeep__AccountRow *row)
+static enum err match_account(void *arg, struct bytes name, const Ringkeep__AccountRow *row)
 {
     const struct wanted *w = arg;
     bool found = w->kind == 0 && row->number == w->number;
@@ -37,13 +37,13 @@ static enum err look(void *arg, struct bytes name, const Ringkeep__AccountRow *r
     }
     memcpy(w->account, name.data, name.size);
     w->account[name.size] = '\0';
-    return ERR_NOTFOUND; /* enough */
+    return ERR_NOTFOUND; /* stops the scan */
 }
 
 static enum err find(const struct store_view *view, struct wanted *w)
 {
     w->account[0] = '\0';
-    TRY(query_each_account(view, bytes_of(NULL, 0), look, w));
+    TRY(query_each_account(view, bytes_of(NULL, 0), match_account, w));
     return w->account[0] != '\0' ? ERR_OK : ERR_NOTFOUND;
 }
 
@@ -84,7 +84,7 @@ enum err accounts_holder(const struct store_view *view,
     const struct bytes chunks[] = { bytes_of_text("ringkeep/1/holder"), wire_bytes(row->instance),
                                     bytes_of_text(account) };
     digest_sha256(chunks, sizeof chunks / sizeof chunks[0], holder);
-    holder[0] |= 0x80u; /* never zero, and never the first letter of a name */
+    holder[0] |= 0x80u; /* so that a hash can never equal a zero-padded name */
     return ERR_OK;
 }
 

@@ -7,29 +7,29 @@
 #include "proto/core.h"
 #include "keyring/store/query.h"
 
-struct roles_fact {
+struct roles_status {
     unsigned role;
     bool must_change;
     bool locked;         /* refuses logins until the role is reset */
     bool resettable;     /* another role can reset it */
-    bool tried;          /* a wrong password since the last right one, at whichever member */
-    unsigned tries_left; /* before the lock, or before pauses begin */
-    uint64_t wait_s;     /* until the next attempt is accepted */
+    bool tried;          /* a login failed, on any member, since the last success */
+    unsigned tries_left; /* attempts until the lockout or its delays begin */
+    uint64_t wait_s;     /* seconds until the next attempt is accepted */
 };
-/* keyring: Ringkeep__KeyringRow. rows: section 0 of KEYRING_ROLES. now_s: Unix. */
+/* Gets the status of each role of a Ringkeep__KeyringRow. `rows` is the KEYRING_ROLES reply. */
 enum err roles_info(const struct store_view *view,
                     const void *keyring,
                     struct bytes rows,
                     uint64_t now_s,
-                    struct roles_fact out[ROLE_COUNT],
+                    struct roles_status out[ROLE_COUNT],
                     size_t *count) MUST_USE;
 
 /* Describes the roles that currently refuse logins according to the cluster's counters, and the
  * remedy. Yields "" and false if there are none. Cores also keep their own counts (roles_info). */
-#define ROLES_HINDRANCE 160u
-bool roles_hindrance(const struct store_view *view,
-                     const void *keyring,
-                     uint64_t now_s,
-                     char out[ROLES_HINDRANCE]);
+#define ROLES_LOCKOUT_TEXT 160u
+bool roles_describe_lockouts(const struct store_view *view,
+                             const void *keyring,
+                             uint64_t now_s,
+                             char out[ROLES_LOCKOUT_TEXT]);
 
 #endif

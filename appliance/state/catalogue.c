@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A bounded cache of attributes by keyring, object and generation: a hash table
+/* A bounded cache of attributes by keyring, object and stamp: a hash table
  * over all rows, a list per keyring (to drop it), one list by use (to stay in
  * bounds). Loop thread. */
 #include "appliance/state/catalogue.h"
@@ -9,18 +9,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BUCKETS 262144u /* of rows: a full catalogue has three in each */
+#define BUCKETS 262144u /* about three rows per bucket when the cache is full */
 #define KEYRING_BUCKETS 256u
 
 struct ring; /* one keyring's rows */
 
 struct row {
     uint8_t object_id[ID_SIZE];
-    uint64_t generation;
+    uint64_t stamp;
     struct ring *ring;
-    struct row *chain;             /* bucket */
-    struct row *newer, *older;     /* by use */
-    struct row *sibling, *brother; /* next and previous of the keyring */
+    struct row *chain;                 /* next in the hash bucket */
+    struct row *newer, *older;         /* the LRU list */
+    struct row *ring_next, *ring_prev; /* the list of the keyring's rows */
     size_t size;
     uint8_t attributes[];
 };
@@ -73,7 +73,7 @@ static struct ring **ring_find(struct catalogue *c, const uint8_t keyring_id[ID_
     return at;
 }
 
-/* By both halves: a client's ids may begin alike. */
+/* Hashes both halves of the id, because a client's ids may share a prefix. */
 static struct row **bucket_of(struct catalogue *c, const uint8_t object_id[ID_SIZE])
 {
     return &c->bucket[(get_u64(object_id) ^ get_u64(object_id + 8)) % BUCKETS];
@@ -97,9 +97,9 @@ static void drop_row(struct catalogue *c, struct row **at)
     assert(r != NULL);
     *at = r->chain;
     use_unlink(c, r);
-    *(r->brother != NULL ? &r->brother->sibling : &r->ring->first) = r->sibling;
-    if (r->sibling != NULL) {
-        r->sibling->brother = r->brother;
+    *(r->ring_prev != NULL ? &r->ring_prev->ring_next : &r->ring->first) = r->ring_next;
+    if (r->ring_next != NULL) {
+        r->ring_next->ring_prev = r->ring_prev;
     }
     assert(c->size >= cost(r) && c->count > 0);
     c->size -= cost(r);
@@ -118,7 +118,7 @@ static void drop_ring(struct catalogue *c, struct ring **at)
     free(ring);
 }
 
-/* -- public --------------------------------------------------------------------------- */
+/* -- public interface -- */
 
 enum err catalogue_open(size_t limit, struct catalogue **out)
 {
@@ -164,9 +164,9 @@ static void link_row(struct catalogue *c, struct row *r)
     struct row **bucket = bucket_of(c, r->object_id);
     r->chain = *bucket;
     *bucket = r;
-    r->sibling = r->ring->first;
-    if (r->sibling != NULL) {
-        r->sibling->brother = r;
+    r->ring_next = r->ring->first;
+    if (r->ring_next != NULL) {
+        r->ring_next->ring_prev = r;
     }
     r->ring->first = r;
     use_push(c, r);
@@ -177,7 +177,7 @@ static void link_row(struct catalogue *c, struct row *r)
 enum err catalogue_put(struct catalogue *c,
                        const uint8_t keyring_id[ID_SIZE],
                        const uint8_t object_id[ID_SIZE],
-                       uint64_t generation,
+                       uint64_t stamp,
                        struct bytes attributes,
                        uint64_t now_ms)
 {
@@ -200,7 +200,7 @@ enum err catalogue_put(struct catalogue *c,
         drop_row(c, row_find(c, c->oldest->ring, c->oldest->object_id));
     }
     memcpy(r->object_id, object_id, ID_SIZE);
-    r->generation = generation;
+    r->stamp = stamp;
     r->ring = ring;
     r->size = attributes.size;
     if (attributes.size > 0) {
@@ -214,7 +214,7 @@ enum err catalogue_put(struct catalogue *c,
 enum err catalogue_get(struct catalogue *c,
                        const uint8_t keyring_id[ID_SIZE],
                        const uint8_t object_id[ID_SIZE],
-                       uint64_t generation,
+                       uint64_t stamp,
                        uint64_t now_ms,
                        struct bytes *out)
 {
@@ -224,7 +224,7 @@ enum err catalogue_get(struct catalogue *c,
     }
     ring->used_ms = now_ms;
     struct row **at = row_find(c, ring, object_id);
-    if (*at == NULL || (*at)->generation != generation) {
+    if (*at == NULL || (*at)->stamp != stamp) {
         return ERR_NOTFOUND;
     }
     use_unlink(c, *at);

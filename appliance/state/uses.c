@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A set-associative table of key usage counts. A key's WAYS candidate slots depend on its id and a
- * per-process number, so nobody can choose ids that evict other users' keys. */
+ * random per-process number, so that clients cannot predict which slots an id maps to. */
 #include "appliance/state/uses.h"
 #include "appliance/limits.h"
 
@@ -9,11 +9,11 @@
 #include <string.h>
 
 #define WAYS 8u
-#define CHUNK 4096u /* places that are looked at under the lock */
+#define CHUNK 4096u /* slots scanned each time the lock is taken */
 
 struct uses {
     pthread_mutex_t lock;
-    uint64_t factor; /* odd */
+    uint64_t factor; /* random odd multiplier of the hash */
     struct use row[LIMIT_USES];
 };
 
@@ -39,13 +39,17 @@ void uses_close(struct uses *u)
     }
 }
 
-/* Its place, or the one whose key was used longest ago. */
-static struct use *find(struct uses *u, const uint8_t object_id[ID_SIZE])
+/* Returns the key's slot. If it has none, clears and returns the least recently used of its set. */
+static struct use *find(struct uses *u,
+                        const uint8_t keyring_id[ID_SIZE],
+                        const uint8_t object_id[ID_SIZE])
 {
-    const uint64_t mixed = (get_u64(object_id) ^ get_u64(object_id + 8)) * u->factor;
+    const uint64_t keyring = get_u64(keyring_id) ^ get_u64(keyring_id + 8);
+    const uint64_t mixed = (keyring ^ get_u64(object_id) ^ get_u64(object_id + 8)) * u->factor;
     struct use *set = &u->row[(mixed >> 52) * WAYS], *oldest = set;
     for (unsigned i = 0; i < WAYS; i++) {
-        if (set[i].count > 0 && memcmp(set[i].object_id, object_id, ID_SIZE) == 0) {
+        if (set[i].count > 0 && memcmp(set[i].object_id, object_id, ID_SIZE) == 0 &&
+            memcmp(set[i].keyring_id, keyring_id, ID_SIZE) == 0) {
             return &set[i];
         }
         oldest = set[i].last_s < oldest->last_s ? &set[i] : oldest;
@@ -60,7 +64,7 @@ void uses_add(struct uses *u,
               uint64_t now_s)
 {
     (void)pthread_mutex_lock(&u->lock);
-    struct use *row = find(u, object_id);
+    struct use *row = find(u, keyring_id, object_id);
     memcpy(row->keyring_id, keyring_id, ID_SIZE);
     memcpy(row->object_id, object_id, ID_SIZE);
     row->count++;
@@ -75,13 +79,13 @@ static bool is_wanted(const struct use *row, const uint8_t *keyring_id)
 }
 
 unsigned uses_copy(
-    struct uses *u, const uint8_t *keyring_id, struct use *out, unsigned most, unsigned *from)
+    struct uses *u, const uint8_t *keyring_id, struct use *out, unsigned capacity, unsigned *from)
 {
     unsigned at = *from, count = 0;
-    while (at < LIMIT_USES && count < most) {
+    while (at < LIMIT_USES && count < capacity) {
         const unsigned end = at / CHUNK * CHUNK + CHUNK;
         (void)pthread_mutex_lock(&u->lock);
-        for (; at < end && count < most; at++) {
+        for (; at < end && count < capacity; at++) {
             if (is_wanted(&u->row[at], keyring_id)) {
                 out[count++] = u->row[at];
             }

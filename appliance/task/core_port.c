@@ -18,11 +18,11 @@ struct waiter {
 
 struct core_port {
     const struct core *core; /* borrowed */
-    struct core gate;        /* the same, but for the hold */
+    struct core gate;        /* wraps `core` and enforces core_port_hold */
     bool holds;
     struct cluster_core cluster;
     struct core_status status;
-    uint32_t abilities, audit_classes, restarting;
+    uint32_t abilities, audit_classes, audit_blocks, restarting, service;
     bool known, asking;
     uint64_t asked_ms;
     bool hangs;
@@ -85,7 +85,7 @@ static bool is_authorized(void *impl)
     return core_port_answering(p) && p->status.state == CORE_AUTHORIZED;
 }
 
-/* Its use of the SMK, and an answer in time: a core that hangs is no core. */
+/* Whether the core is unsealed and answers STATUS promptly. */
 static bool is_healthy(void *impl)
 {
     const struct core_port *p = impl;
@@ -110,6 +110,17 @@ static uint32_t audit_classes_of(void *impl)
 {
     const struct core_port *p = impl;
     return core_port_answering(p) ? p->audit_classes : 0;
+}
+
+static uint32_t audit_blocks_of(void *impl)
+{
+    const struct core_port *p = impl;
+    return p->audit_blocks;
+}
+
+static uint32_t service_of(void *impl)
+{
+    return core_port_service(impl);
 }
 
 static uint32_t restarting_of(void *impl)
@@ -140,10 +151,16 @@ enum err core_port_open(const struct core *core, struct core_port **out)
     }
     p->core = core;
     p->gate = (struct core){ pass, p };
-    p->cluster = (struct cluster_core){
-        ask,          is_authorized, p, policies_of, is_healthy, abilities_of, audit_classes_of,
-        restarting_of
-    };
+    p->cluster = (struct cluster_core){ ask,
+                                        is_authorized,
+                                        p,
+                                        policies_of,
+                                        is_healthy,
+                                        abilities_of,
+                                        audit_classes_of,
+                                        restarting_of,
+                                        audit_blocks_of,
+                                        service_of };
     core_port_read_restarting(p);
     *out = p;
     return ERR_OK;
@@ -172,6 +189,21 @@ void core_port_hold(struct core_port *p, bool holds)
 void core_port_set_audit_classes(struct core_port *p, uint32_t classes)
 {
     p->audit_classes = classes;
+}
+
+void core_port_set_audit_blocks(struct core_port *p, uint32_t blocks)
+{
+    p->audit_blocks = blocks;
+}
+
+void core_port_set_service(struct core_port *p, uint32_t fault)
+{
+    p->service = fault;
+}
+
+uint32_t core_port_service(const struct core_port *p)
+{
+    return p->service;
 }
 
 void core_port_read_restarting(struct core_port *p)

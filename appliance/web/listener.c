@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Opens the HTTP endpoints once their files exist, and keeps their certificates current. */
-#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -14,8 +13,8 @@ static const char *const names[] = {
     [WEB_MONITORING] = "watch", [WEB_REST] = "rest", [WEB_CONSOLE] = "console"
 };
 
-/* Of every response: what a browser may do with it, which is little. */
-static const char rules[] =
+/* Browser security headers, sent with every response. */
+static const char security_headers[] =
     "cache-control: no-store\r\n"
     "content-security-policy: default-src 'none'; script-src 'self'; style-src 'self'; "
     "connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; "
@@ -26,7 +25,7 @@ static const char rules[] =
     "referrer-policy: no-referrer\r\n"
     "x-content-type-options: nosniff\r\n";
 
-static bool is_secret(const struct settings *s, enum web_site site)
+static bool needs_tls(const struct settings *s, enum web_site site)
 {
     if (site != WEB_MONITORING) {
         return site == WEB_REST;
@@ -34,7 +33,7 @@ static bool is_secret(const struct settings *s, enum web_site site)
     return !settings_is_local(s->monitoring_listen) || s->monitoring_clients[0] != '\0';
 }
 
-bool web_listener_knows(const struct settings *s, enum web_site site)
+bool web_client_ca_is_valid(const struct settings *s, enum web_site site)
 {
     const struct tls_options o = { .trust = TLS_TRUST_CA, .ca_path = s->monitoring_clients };
     struct tls_context *context = NULL;
@@ -49,14 +48,15 @@ bool web_listener_knows(const struct settings *s, enum web_site site)
 }
 
 /* Failures are retried each second, and logged once. */
-static bool is_news(struct web_endpoint *p)
+static bool is_first_failure(struct web_endpoint *p)
 {
-    const bool first = !p->complained;
-    p->complained = true;
+    const bool first = !p->failure_logged;
+    p->failure_logged = true;
     return first;
 }
 
-/* For REST an account names the client's key, whoever has signed its certificate. */
+/* Loads the endpoint's TLS context. REST accepts client certificates from any issuer, because an
+ * account identifies its client by public key. */
 static enum err load(struct web_endpoint *p, const char *cert, const char *key)
 {
     const struct settings *s = p->w->a->settings;
@@ -72,10 +72,10 @@ static enum err load(struct web_endpoint *p, const char *cert, const char *key)
     p->tls = NULL;
     const enum err e = tls_context_open(&o, &p->tls);
     if (e == ERR_OK) {
-        p->complained = false;
-    } else if (!is_news(p)) {
+        p->failure_logged = false;
+    } else if (!is_first_failure(p)) {
         return e;
-    } else if (web_listener_knows(s, p->site)) {
+    } else if (web_client_ca_is_valid(s, p->site)) {
         log_error("https: cannot load the certificate and its key; trying again each second");
     } else {
         log_error("%s: [monitoring] clients: %s must be a PEM file with a CA certificate; retrying",
@@ -84,8 +84,9 @@ static enum err load(struct web_endpoint *p, const char *cert, const char *key)
     return e;
 }
 
-/* The member's certificate is read again when it changes. The site's own is read only on reload,
- * because its key may not have been replaced yet. */
+/* Reloads the TLS context if necessary. The member's certificate is reloaded when its file changes.
+ * A certificate from [rest] is reloaded only on request, because its key may not have been replaced
+ * yet. */
 static enum err refresh(struct web_endpoint *p, bool reload)
 {
     const struct settings *s = p->w->a->settings;
@@ -102,7 +103,7 @@ static enum err refresh(struct web_endpoint *p, bool reload)
     }
     reload = reload || memcmp(&st.st_mtim, &p->loaded, sizeof p->loaded) != 0;
     p->loaded = st.st_mtim;
-    if (reload) { /* appliance/periodic/ca_files.h */
+    if (reload) { /* prefer the previous CA's certificate; see appliance/periodic/ca_files.h */
         char previous[sizeof cert];
         settings_tls_path(s, "server-previous.crt", previous, sizeof previous);
         return load(p, stat(previous, &st) == 0 ? previous : cert, key);
@@ -125,7 +126,7 @@ enum err web_serve(struct web_endpoint *p, int fd)
                                     .connections = LIMIT_WEB_CONNECTIONS,
                                     .body_limit = LIMIT_REST_BODY,
                                     .memory = LIMIT_WEB_MEMORY,
-                                    .headers = rules,
+                                    .headers = security_headers,
                                     .user_size = rest ? sizeof(struct rest_visit) : 0,
                                     .arg = p,
                                     .head = rest ? web_on_rest_head : web_on_monitoring,
@@ -144,16 +145,16 @@ void web_maintain(struct web_endpoint *p, bool reload)
     if (reload && p->server != NULL) {
         http_drain(p->server);
     }
-    if (address[0] == '\0' || (is_secret(s, p->site) && refresh(p, reload) != ERR_OK) ||
+    if (address[0] == '\0' || (needs_tls(s, p->site) && refresh(p, reload) != ERR_OK) ||
         p->server != NULL) {
         return;
     }
     enum err e = net_listen(address, &fd);
     e = e == ERR_OK ? web_serve(p, fd) : e;
     if (e == ERR_OK) {
-        p->complained = false;
+        p->failure_logged = false;
         log_info("%s listener open address=%s", names[p->site], address);
-    } else if (is_news(p)) {
+    } else if (is_first_failure(p)) {
         log_error("%s: %s; retrying", names[p->site], syserr_text(e));
     }
 }

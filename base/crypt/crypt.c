@@ -20,7 +20,7 @@
 #include "base/crypt/ossl.h"
 #include "base/crypt/scoped.h"
 
-#define HKDF_INFO_MAX 1024u /* OpenSSL's own bound */
+#define HKDF_INFO_MAX 1024u /* OpenSSL's limit */
 #define HKDF_OUT_MAX 8160u  /* RFC 5869: 255 blocks */
 #define LABEL_PREFIX "ringkeep/1/"
 #define SCRYPT_R 8u
@@ -45,10 +45,7 @@ static struct fetched ossl;
 static atomic_bool is_ready;
 static pthread_mutex_t init_lock = PTHREAD_MUTEX_INITIALIZER;
 
-static void wipe_seal_key(struct xaes_seal_key *k)
-{
-    bytes_wipe(k, sizeof(*k));
-}
+WIPE_FUNCTION(wipe_seal_key, struct xaes_seal_key)
 #define SEAL_KEY_SCOPED __attribute__((cleanup(wipe_seal_key))) struct xaes_seal_key
 
 static enum err from_ossl(int rc)
@@ -56,8 +53,8 @@ static enum err from_ossl(int rc)
     return rc == 1 ? ERR_OK : ERR_CRYPTO;
 }
 
-/* OpenSSL takes parameters it only reads as void *, and NULL as "not given". */
-static void *readable(struct bytes b)
+/* Casts away const for OpenSSL. Never returns NULL, which OpenSSL treats as a missing input. */
+static void *input_pointer(struct bytes b)
 {
     static const uint8_t nothing[1] = { 0 };
     return (void *)(uintptr_t)(b.data == NULL ? nothing : b.data);
@@ -65,17 +62,18 @@ static void *readable(struct bytes b)
 
 static OSSL_PARAM octets(const char *name, struct bytes b)
 {
-    return OSSL_PARAM_construct_octet_string(name, readable(b), b.size);
+    return OSSL_PARAM_construct_octet_string(name, input_pointer(b), b.size);
 }
 
-static OSSL_PARAM word(const char *name, const char *value)
+static OSSL_PARAM text_param(const char *name, const char *value)
 {
     return OSSL_PARAM_construct_utf8_string(name, (char *)(uintptr_t)value, 0);
 }
 
 static enum err fetch_all(struct fetched *f)
 {
-    OSSL_PARAM params[] = { word(OSSL_MAC_PARAM_DIGEST, "SHA256"), OSSL_PARAM_construct_end() };
+    OSSL_PARAM params[] = { text_param(OSSL_MAC_PARAM_DIGEST, "SHA256"),
+                            OSSL_PARAM_construct_end() };
     f->library = OSSL_LIB_CTX_new();
     const OSSL_PROVIDER *provider =
         f->library == NULL ? NULL : OSSL_PROVIDER_load(f->library, "default");
@@ -159,9 +157,9 @@ static enum err run_hkdf(const char *mode,
         salt = bytes_of(zeros, sizeof(zeros));
     }
     OSSL_PARAM params[] = {
-        word(OSSL_KDF_PARAM_MODE, mode),   word(OSSL_KDF_PARAM_DIGEST, "SHA256"),
-        octets(OSSL_KDF_PARAM_KEY, key),   octets(OSSL_KDF_PARAM_SALT, salt),
-        octets(OSSL_KDF_PARAM_INFO, info), OSSL_PARAM_construct_end()
+        text_param(OSSL_KDF_PARAM_MODE, mode), text_param(OSSL_KDF_PARAM_DIGEST, "SHA256"),
+        octets(OSSL_KDF_PARAM_KEY, key),       octets(OSSL_KDF_PARAM_SALT, salt),
+        octets(OSSL_KDF_PARAM_INFO, info),     OSSL_PARAM_construct_end()
     };
     if (ctx == NULL) {
         return ERR_NOMEM;
@@ -178,17 +176,17 @@ enum err crypt_hk(struct bytes key,
 {
     uint8_t info[HKDF_INFO_MAX];
     const size_t prefix = sizeof(LABEL_PREFIX) - 1;
-    const size_t named = strlen(label);
+    const size_t label_size = strlen(label);
     assert(n > 0 && n <= HKDF_OUT_MAX);
-    if (named > 64 || ctx.size > sizeof(info) - prefix - named - 1) {
+    if (label_size > 64 || ctx.size > sizeof(info) - prefix - label_size - 1) {
         return ERR_TOO_LARGE;
     }
     memcpy(info, LABEL_PREFIX, prefix);
-    memcpy(info + prefix, label, named + 1); /* including the NUL */
+    memcpy(info + prefix, label, label_size + 1); /* including the NUL */
     if (ctx.size > 0) {
-        memcpy(info + prefix + named + 1, ctx.data, ctx.size);
+        memcpy(info + prefix + label_size + 1, ctx.data, ctx.size);
     }
-    const struct bytes all = bytes_of(info, prefix + named + 1 + ctx.size);
+    const struct bytes all = bytes_of(info, prefix + label_size + 1 + ctx.size);
     return run_hkdf("EXTRACT_AND_EXPAND", key, salt, all, out, n);
 }
 
@@ -215,13 +213,13 @@ enum err crypt_hmac_sha256(struct bytes key, struct bytes data, uint8_t out[32])
     if (ctx == NULL) {
         return ERR_NOMEM;
     }
-    TRY(from_ossl(EVP_MAC_init(ctx, readable(key), key.size, NULL)));
-    TRY(from_ossl(EVP_MAC_update(ctx, readable(data), data.size)));
+    TRY(from_ossl(EVP_MAC_init(ctx, input_pointer(key), key.size, NULL)));
+    TRY(from_ossl(EVP_MAC_update(ctx, input_pointer(data), data.size)));
     TRY(from_ossl(EVP_MAC_final(ctx, out, &got, 32)));
     return got == 32 ? ERR_OK : ERR_CRYPTO;
 }
 
-/* K1 of C2SP XAES-256-GCM: the CMAC subkey. */
+/* Computes K1 of XAES-256-GCM (C2SP), which is the first CMAC subkey. */
 static enum err make_k1(struct xaes *x)
 {
     static const uint8_t zeros[16];
@@ -416,7 +414,7 @@ enum err x25519_shared(const uint8_t priv[32], const uint8_t pub[32], uint8_t ou
     PKEY_CTX_SCOPED *ctx = EVP_PKEY_CTX_new_from_pkey(ossl.library, own, NULL);
     TRY(from_ossl(ctx == NULL ? 0 : EVP_PKEY_derive_init(ctx)));
     TRY(from_ossl(EVP_PKEY_derive_set_peer(ctx, peer)));
-    /* OpenSSL fails where the point has small order: the all-zero result. */
+    /* OpenSSL fails for a point of small order, which would give an all-zero secret. */
     if (EVP_PKEY_derive(ctx, out, &size) != 1 || bytes_all_zero(bytes_of(out, 32))) {
         bytes_wipe(out, 32);
         return ERR_REFUSED;
@@ -440,7 +438,7 @@ enum err ed25519_sign(const uint8_t priv[32], struct bytes message, uint8_t sig[
         return ERR_CRYPTO;
     }
     TRY(from_ossl(EVP_DigestSignInit_ex(ctx, NULL, NULL, ossl.library, NULL, key, NULL)));
-    TRY(from_ossl(EVP_DigestSign(ctx, sig, &size, readable(message), message.size)));
+    TRY(from_ossl(EVP_DigestSign(ctx, sig, &size, input_pointer(message), message.size)));
     return size == 64 ? ERR_OK : ERR_CRYPTO;
 }
 
@@ -454,7 +452,7 @@ enum err ed25519_verify(const uint8_t pub[32], struct bytes message, const uint8
         return ERR_CRYPTO;
     }
     TRY(from_ossl(EVP_DigestVerifyInit_ex(ctx, NULL, NULL, ossl.library, NULL, key, NULL)));
-    const int rc = EVP_DigestVerify(ctx, sig, 64, readable(message), message.size);
+    const int rc = EVP_DigestVerify(ctx, sig, 64, input_pointer(message), message.size);
     return rc == 1 ? ERR_OK : ERR_BAD_TAG;
 }
 
@@ -462,7 +460,7 @@ enum err crypt_scrypt(
     struct bytes password, struct bytes salt, unsigned log_n, uint8_t *out, size_t n)
 {
     if (log_n < 1 || log_n > SCRYPT_LOG_N_MAX) {
-        return ERR_UNSUPPORTED; /* may come from a stored record: no assert */
+        return ERR_UNSUPPORTED; /* not asserted, since log_n may come from disk */
     }
     TRY(crypt_init());
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();

@@ -17,10 +17,7 @@ struct secrets {
     uint8_t kem[32], x25519[32];
 };
 
-static void secrets_wipe(struct secrets *s)
-{
-    bytes_wipe(s, sizeof *s);
-}
+WIPE_FUNCTION(secrets_wipe, struct secrets)
 #define SECRETS_SCOPED __attribute__((cleanup(secrets_wipe))) struct secrets
 
 /* -- ML-KEM -- */
@@ -35,7 +32,7 @@ bool hybrid_available(void)
     return ctx != NULL;
 }
 
-/* Loads a seed or a public key. OpenSSL only reads it. */
+/* Imports an ML-KEM seed or public key, distinguished by size. OpenSSL only reads the bytes. */
 static enum err load(struct bytes key, EVP_PKEY **out)
 {
     const bool is_seed = key.size == HYBRID_SEED;
@@ -66,7 +63,7 @@ enum err hybrid_kem_public(const uint8_t seed[HYBRID_SEED], uint8_t out[LIMIT_KE
     return expand(seed, &key, out);
 }
 
-/* The randomness comes from crypt_random, like that of every other key. */
+/* ML-KEM encapsulation. Its randomness comes from crypt_random, like that of every other key. */
 static enum err encapsulate(const uint8_t *pub, uint8_t *ciphertext, uint8_t secret[32])
 {
     SECRETS_SCOPED coins = { 0 };
@@ -100,7 +97,7 @@ static enum err decapsulate(const uint8_t *seed,
     return done && size == 32 ? ERR_OK : ERR_CRYPTO;
 }
 
-/* -- the combination -- */
+/* -- combining the two shared secrets -- */
 
 static enum err combine(const struct secrets *s,
                         const uint8_t *share,
@@ -159,7 +156,6 @@ void hybrid_mark(uint8_t out[HYBRID_MARK])
 size_t hybrid_lead(struct bytes message)
 {
     const bool marked =
-        message.size >= LIMIT_KEM_LEAD &&
-        bytes_equal(bytes_of(message.data, HYBRID_MARK), bytes_of(lead_mark, HYBRID_MARK));
+        message.size >= LIMIT_KEM_LEAD && memory_equal(message.data, lead_mark, HYBRID_MARK);
     return marked ? LIMIT_KEM_LEAD : 0;
 }

@@ -8,7 +8,7 @@
 struct ossl_lib_ctx_st;
 struct evp_md_st;
 
-/* Valid after crypt_init. Never freed. */
+/* Return the library context and its SHA-256. Both are valid after crypt_init and never freed. */
 struct ossl_lib_ctx_st *crypt_ossl_library(void);
 const struct evp_md_st *crypt_ossl_sha256(void);
 
@@ -18,5 +18,12 @@ const struct evp_md_st *crypt_ossl_sha256(void);
 void *crypt_ossl_mark(void);
 void crypt_ossl_unmark(void **mark);
 #define CRYPT_ERRORS_SCOPED __attribute__((cleanup(crypt_ossl_unmark))) __attribute__((unused)) void
+
+/* Makes an encrypted key fail to load, where OpenSSL would prompt on the terminal. */
+static inline int crypt_ossl_no_password(char *out, int size, int writing, void *arg)
+{
+    (void)out, (void)size, (void)writing, (void)arg;
+    return -1;
+}
 
 #endif

@@ -12,11 +12,11 @@
 #include "base/crypt/signature.h"
 #include "base/crypt/x509_keyparts.h"
 
-#define LEAST_SECURITY_BITS 112
-#define SECURITY_LEVEL 2 /* OpenSSL's name for the same strength */
+#define MIN_SECURITY_BITS 112
+#define SECURITY_LEVEL 2 /* the OpenSSL level that requires 112 bits */
 #define CHAIN_DEPTH 8
 
-static char no_password[] = ""; /* or OpenSSL would prompt for an encrypted PEM block */
+static char no_password[] = ""; /* keeps OpenSSL from prompting for encrypted PEM */
 
 static BIO *reader(struct bytes text)
 {
@@ -33,7 +33,7 @@ static enum err adopt(EVP_PKEY *key, struct public_key **out)
     if (key == NULL) {
         return ERR_DATA_INVALID;
     }
-    if (EVP_PKEY_get_security_bits(key) < LEAST_SECURITY_BITS) {
+    if (EVP_PKEY_get_security_bits(key) < MIN_SECURITY_BITS) {
         EVP_PKEY_free(key);
         return ERR_KEY_SIZE;
     }
@@ -174,7 +174,7 @@ static void read_trusted(struct bytes pem, X509_STORE *out)
 {
     BIO_SCOPED *bio = reader(pem);
     for (X509 *one = next_certificate(bio); one != NULL; one = next_certificate(bio)) {
-        (void)X509_STORE_add_cert(out, one); /* a failure only trusts less */
+        (void)X509_STORE_add_cert(out, one); /* a failure leaves it untrusted */
         X509_free(one);
     }
 }

@@ -8,59 +8,28 @@
 #include <openssl/evp.h>
 #include <openssl/param_build.h>
 
+#include "base/codec.h"
 #include "base/crypt/base64.h"
 #include "base/crypt/crypt.h"
 #include "base/crypt/ossl.h"
 #include "base/crypt/signature.h"
 
 #define MAGIC "SSHSIG"
-#define SIGNED_MOST 256u
-#define FIDO_TRAILER 5u /* flags, counter */
+#define MAX_SIGNED_BYTES 256u
+#define FIDO_TRAILER 5u /* u8 flags and u32 counter after a FIDO signature */
 #define FIDO_USER_PRESENT 1u
-#define EC_MOST 66u
-#define RSA_LEAST 256u
-#define RSA_MOST 1024u
+#define EC_MAX_BYTES 66u
+#define RSA_MIN_BYTES 256u
+#define RSA_MAX_BYTES 1024u
 
 /* -- the wire encoding of RFC 4251 -- */
 
-struct reader {
-    struct bytes rest;
-    bool bad;
-};
-
-static struct bytes take(struct reader *r, size_t size)
+/* Reads a positive mpint and strips its leading zero byte. */
+static struct bytes take_number(struct byte_reader *r)
 {
-    if (r->bad || size > r->rest.size) {
-        r->bad = true;
-        return bytes_of("", 0);
-    }
-    const struct bytes taken = bytes_of(r->rest.data, size);
-    r->rest = bytes_of(r->rest.data + size, r->rest.size - size);
-    return taken;
-}
-
-static uint32_t take_u32(struct reader *r)
-{
-    const struct bytes b = take(r, 4);
-    return b.size == 4 ? __builtin_bswap32(get_u32(b.data)) : 0;
-}
-
-static struct bytes take_string(struct reader *r)
-{
-    return take(r, take_u32(r));
-}
-
-/* A positive mpint, without its leading zero. */
-static struct bytes take_number(struct reader *r)
-{
-    const struct bytes b = take_string(r);
+    const struct bytes b = read_be_string(r);
     r->bad = r->bad || b.size == 0 || b.data[0] >= 0x80;
     return b.size > 1 && b.data[0] == 0 ? bytes_of(b.data + 1, b.size - 1) : b;
-}
-
-static bool ended(const struct reader *r)
-{
-    return !r->bad && r->rest.size == 0;
 }
 
 static bool is(struct bytes b, const char *text)
@@ -72,15 +41,15 @@ static enum err put_string(struct buf *out, struct bytes b)
 {
     uint8_t size[4];
     put_u32(size, __builtin_bswap32((uint32_t)b.size));
-    TRY(buf_append(out, bytes_of(size, sizeof size), SIGNED_MOST));
-    return buf_append(out, b, SIGNED_MOST);
+    TRY(buf_append(out, bytes_of(size, sizeof size), MAX_SIGNED_BYTES));
+    return buf_append(out, b, MAX_SIGNED_BYTES);
 }
 
 /* -- algorithms -- */
 
 enum family { FAMILY_ED25519, FAMILY_ECDSA, FAMILY_RSA };
 static const struct algorithm {
-    const char *key, *signature; /* signature NULL: named like the key */
+    const char *key, *signature; /* type names; signature is NULL if they are equal */
     const char *curve, *hash;
     enum family family;
     bool fido;
@@ -98,8 +67,8 @@ static const struct algorithm {
 struct parsed {
     const struct algorithm *algorithm;
     struct bytes key, name_space, hash;
-    struct bytes public, exponent;     /* the point or modulus */
-    struct bytes application, trailer; /* of a FIDO key */
+    struct bytes public, exponent;     /* `public` is the curve point or RSA modulus */
+    struct bytes application, trailer; /* set only for FIDO keys */
     struct bytes value;
 };
 
@@ -116,37 +85,38 @@ static const struct algorithm *find_algorithm(struct bytes key, struct bytes sig
 
 static enum err parse(struct bytes signature, struct parsed *p)
 {
-    struct reader all = { .rest = signature };
-    if (!is(take(&all, strlen(MAGIC)), MAGIC) || take_u32(&all) != 1) {
+    struct byte_reader all = reader_of(signature);
+    if (!is(read_span(&all, strlen(MAGIC)), MAGIC) || read_be32(&all) != 1) {
         return ERR_MALFORMED;
     }
-    p->key = take_string(&all);
-    p->name_space = take_string(&all);
-    const struct bytes reserved = take_string(&all);
-    p->hash = take_string(&all);
-    struct reader key = { .rest = p->key }, value = { .rest = take_string(&all) };
-    if (!ended(&all) || reserved.size != 0 || !(is(p->hash, "sha256") || is(p->hash, "sha512"))) {
+    p->key = read_be_string(&all);
+    p->name_space = read_be_string(&all);
+    const struct bytes reserved = read_be_string(&all);
+    p->hash = read_be_string(&all);
+    struct byte_reader key = reader_of(p->key), value = reader_of(read_be_string(&all));
+    if (!reader_done(&all) || reserved.size != 0 ||
+        !(is(p->hash, "sha256") || is(p->hash, "sha512"))) {
         return ERR_MALFORMED;
     }
-    p->algorithm = find_algorithm(take_string(&key), take_string(&value));
+    p->algorithm = find_algorithm(read_be_string(&key), read_be_string(&value));
     if (p->algorithm == NULL) {
         return ERR_KEY_TYPE;
     }
     if (p->algorithm->family == FAMILY_ECDSA) {
-        (void)take_string(&key); /* the curve, which the type has named */
+        (void)read_be_string(&key); /* skip the curve name, which the key type implies */
     }
     if (p->algorithm->family == FAMILY_RSA) {
         p->exponent = take_number(&key);
         p->public = take_number(&key);
     } else {
-        p->public = take_string(&key);
+        p->public = read_be_string(&key);
     }
-    p->value = take_string(&value);
+    p->value = read_be_string(&value);
     if (p->algorithm->fido) {
-        p->application = take_string(&key);
-        p->trailer = take(&value, FIDO_TRAILER);
+        p->application = read_be_string(&key);
+        p->trailer = read_span(&value, FIDO_TRAILER);
     }
-    return ended(&key) && ended(&value) ? ERR_OK : ERR_MALFORMED;
+    return reader_done(&key) && reader_done(&value) ? ERR_OK : ERR_MALFORMED;
 }
 
 static bool verify_with(const char *type,
@@ -173,13 +143,14 @@ static bool verify_with(const char *type,
 
 static bool verify_ecdsa(const struct parsed *p, struct bytes data)
 {
-    uint8_t raw[2 * EC_MOST] = { 0 }, der[ECDSA_DER_MAX];
-    struct reader value = { .rest = p->value };
+    uint8_t raw[2 * EC_MAX_BYTES] = { 0 }, der[ECDSA_DER_MAX];
+    struct byte_reader value = reader_of(p->value);
     const struct bytes r = take_number(&value), s = take_number(&value);
-    if (!ended(&value) || r.size > EC_MOST || s.size > EC_MOST || p->public.size < 65) {
+    if (!reader_done(&value) || r.size > EC_MAX_BYTES || s.size > EC_MAX_BYTES ||
+        p->public.size < 65) {
         return false;
     }
-    memcpy(raw + EC_MOST - r.size, r.data, r.size);
+    memcpy(raw + EC_MAX_BYTES - r.size, r.data, r.size);
     memcpy(raw + sizeof raw - s.size, s.data, s.size);
     const size_t size = ecdsa_to_der(bytes_of(raw, sizeof raw), der);
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
@@ -196,7 +167,7 @@ static bool verify_ecdsa(const struct parsed *p, struct bytes data)
 
 static bool verify_rsa(const struct parsed *p, struct bytes data)
 {
-    if (p->public.size < RSA_LEAST || p->public.size > RSA_MOST || p->exponent.size > 4) {
+    if (p->public.size < RSA_MIN_BYTES || p->public.size > RSA_MAX_BYTES || p->exponent.size > 4) {
         return false;
     }
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
@@ -222,7 +193,7 @@ static bool verify(const struct parsed *p, struct bytes data)
     return p->algorithm->family == FAMILY_RSA ? verify_rsa(p, data) : verify_ecdsa(p, data);
 }
 
-/* -- what is signed -- */
+/* -- the signed data -- */
 
 static enum err signed_data(const struct parsed *p, struct bytes message, struct buf *out)
 {
@@ -231,7 +202,7 @@ static enum err signed_data(const struct parsed *p, struct bytes message, struct
     struct digest_run *d = digest_run_begin(kind);
     digest_run_add(d, message);
     digest_run_end(d, hash);
-    TRY(buf_append(out, bytes_of_text(MAGIC), SIGNED_MOST));
+    TRY(buf_append(out, bytes_of_text(MAGIC), MAX_SIGNED_BYTES));
     TRY(put_string(out, p->name_space));
     TRY(put_string(out, bytes_of("", 0)));
     TRY(put_string(out, p->hash));

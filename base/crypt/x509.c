@@ -6,10 +6,8 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -40,30 +38,23 @@ static enum err from_ossl(int rc)
     return rc == 1 ? ERR_OK : ERR_CRYPTO;
 }
 
-/* Never asks a terminal: an encrypted key is an error. */
-static int no_password(char *out, int size, int writing, void *arg)
-{
-    (void)out, (void)size, (void)writing, (void)arg;
-    return -1;
-}
-
 static enum err read_file(const char *path, struct secret *out)
 {
-    SECRET_SCOPED whole = { 0 };
+    SECRET_SCOPED contents = { 0 };
     FD_SCOPED fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
         return errno == ENOENT ? ERR_NOTFOUND : syserr("open %s", path);
     }
-    TRY(secret_alloc(&whole, FILE_LIMIT + 1));
+    TRY(secret_alloc(&contents, FILE_LIMIT + 1));
     size_t size = 0;
-    if (file_read(fd, whole.data, whole.size, &size) != ERR_OK) {
+    if (file_read(fd, contents.data, contents.size, &size) != ERR_OK) {
         return syserr("read %s", path);
     }
     if (size > FILE_LIMIT) {
         return ERR_TOO_LARGE;
     }
-    whole.size = size;
-    *out = secret_take(&whole);
+    contents.size = size;
+    *out = secret_take(&contents);
     return ERR_OK;
 }
 
@@ -85,8 +76,8 @@ static enum err read_key(const char *path, EVP_PKEY **out)
     if (bio == NULL) {
         return ERR_NOMEM;
     }
-    EVP_PKEY *key =
-        PEM_read_bio_PrivateKey_ex(bio, NULL, no_password, NULL, crypt_ossl_library(), NULL);
+    EVP_PKEY *key = PEM_read_bio_PrivateKey_ex(bio, NULL, crypt_ossl_no_password, NULL,
+                                               crypt_ossl_library(), NULL);
     if (key == NULL) {
         return ERR_MALFORMED;
     }
@@ -102,14 +93,15 @@ static enum err make_key(const char *path, EVP_PKEY **out)
     if (key == NULL || bio == NULL) {
         return ERR_CRYPTO;
     }
-    TRY(from_ossl(PEM_write_bio_PKCS8PrivateKey(bio, key, NULL, NULL, 0, no_password, NULL)));
+    TRY(from_ossl(
+        PEM_write_bio_PKCS8PrivateKey(bio, key, NULL, NULL, 0, crypt_ossl_no_password, NULL)));
     TRY(write_bio(path, bio, 0600));
     *out = key;
     key = NULL;
     return ERR_OK;
 }
 
-/* All of der, nothing after it. */
+/* Parses one DER certificate and rejects trailing bytes. */
 static enum err parse_cert(struct bytes der, X509 **out)
 {
     const uint8_t *at = der.data;
@@ -261,7 +253,7 @@ enum err x509_cert_read(const char *path, struct buf *der)
     if (bio == NULL || cert == NULL) {
         return ERR_NOMEM;
     }
-    if (PEM_read_bio_X509(bio, &cert, no_password, NULL) == NULL) {
+    if (PEM_read_bio_X509(bio, &cert, crypt_ossl_no_password, NULL) == NULL) {
         return ERR_MALFORMED;
     }
     const int size = i2d_X509(cert, &out);

@@ -14,6 +14,7 @@
 #include <openssl/pem.h>
 #include <openssl/x509.h>
 
+#include "base/codec.h"
 #include "base/crypt/crypt.h"
 #include "base/crypt/digest.h"
 #include "base/crypt/ossl.h"
@@ -23,18 +24,7 @@
 #define PART_MAX LIMIT_TEMPLATE
 #define RSA_E 8u
 
-static void free_builder(OSSL_PARAM_BLD **b)
-{
-    OSSL_PARAM_BLD_free(*b);
-}
-static void free_params(OSSL_PARAM **p)
-{
-    OSSL_PARAM_free(*p);
-}
-#define BUILDER_SCOPED __attribute__((cleanup(free_builder))) OSSL_PARAM_BLD
-#define PARAMS_SCOPED __attribute__((cleanup(free_params))) OSSL_PARAM
-
-/* params is built for this kind of key. */
+/* Creates a key of OpenSSL's type `kind` from the parameters collected in `parts`. */
 static enum err build(const char *kind, OSSL_PARAM_BLD *parts, int selection, EVP_PKEY **out)
 {
     PARAMS_SCOPED *params = OSSL_PARAM_BLD_to_param(parts);
@@ -44,16 +34,16 @@ static enum err build(const char *kind, OSSL_PARAM_BLD *parts, int selection, EV
     return good ? ERR_OK : ERR_CRYPTO;
 }
 
-/* -- keys that are one string of bytes ------------------------------------------------------ */
+/* -- Edwards and Montgomery keys, which are raw byte strings -- */
 
 static const struct {
     const char *name;
     int nid;
-} strings[] = { { "ED25519", NID_ED25519 },
-                { "ED448", NID_ED448 },
-                { "X25519", NID_X25519 },
-                { "X448", NID_X448 } };
-#define STRINGS (sizeof(strings) / sizeof(strings[0]))
+} raw_key_types[] = { { "ED25519", NID_ED25519 },
+                      { "ED448", NID_ED448 },
+                      { "X25519", NID_X25519 },
+                      { "X448", NID_X448 } };
+#define RAW_KEY_TYPES (sizeof(raw_key_types) / sizeof(raw_key_types[0]))
 
 static enum err put_oid(int nid, struct buf *out)
 {
@@ -67,7 +57,7 @@ static enum err put_oid(int nid, struct buf *out)
     return buf_append(out, bytes_of(der, (size_t)size), PART_MAX);
 }
 
-static enum err take_string(EVP_PKEY *key, bool private, int nid, struct keyfile_item *out)
+static enum err take_raw_key(EVP_PKEY *key, bool private, int nid, struct keyfile_item *out)
 {
     uint8_t *at = NULL;
     size_t size = 0, private_size = 0;
@@ -97,7 +87,7 @@ static enum err take_string(EVP_PKEY *key, bool private, int nid, struct keyfile
 #define SEED "seed"
 #define RAW_MAX 4096u
 
-static bool is_young(const char *name)
+static bool is_pqc_name(const char *name)
 {
     return name != NULL && (strncmp(name, "ML-KEM-", 7) == 0 || strncmp(name, "ML-DSA-", 7) == 0 ||
                             strncmp(name, "SLH-DSA-", 8) == 0);
@@ -107,22 +97,25 @@ static bool is_young(const char *name)
  * used. */
 static enum err take_seed(EVP_PKEY *key, const char *name, struct bytes public, struct secret *out)
 {
-    SECRET_SCOPED whole = { 0 };
+    SECRET_SCOPED buffer = { 0 };
     size_t size = RAW_MAX;
-    TRY(secret_alloc(&whole, RAW_MAX));
+    TRY(secret_alloc(&buffer, RAW_MAX));
     const int got = strncmp(name, "SLH-", 4) == 0
-                        ? EVP_PKEY_get_raw_private_key(key, whole.data, &size)
-                        : EVP_PKEY_get_octet_string_param(key, SEED, whole.data, RAW_MAX, &size);
+                        ? EVP_PKEY_get_raw_private_key(key, buffer.data, &size)
+                        : EVP_PKEY_get_octet_string_param(key, SEED, buffer.data, RAW_MAX, &size);
     if (got != 1) {
         return ERR_DATA_INVALID;
     }
     TRY(secret_alloc(out, size + public.size));
-    memcpy(out->data, whole.data, size);
+    memcpy(out->data, buffer.data, size);
     memcpy(out->data + size, public.data, public.size);
     return ERR_OK;
 }
 
-static enum err take_young(EVP_PKEY *key, bool private, const char *name, struct keyfile_item *out)
+static enum err take_pqc_key(EVP_PKEY *key,
+                             bool private,
+                             const char *name,
+                             struct keyfile_item *out)
 {
     uint8_t *at = NULL;
     size_t size = RAW_MAX;
@@ -152,14 +145,14 @@ enum err keyparts_seeded(const char *name, struct bytes seed, struct keyfile_ite
     return key == NULL ? ERR_ALGORITHM : keyparts_key(key, true, out);
 }
 
-/* Recognizes these algorithms by their OIDs under NIST's arc, even if OpenSSL lacks them. */
-static bool is_plain(struct bytes params)
+/* Whether params is a post-quantum OID under NIST's arc, even one that this OpenSSL lacks. */
+static bool is_pqc_oid(struct bytes params)
 {
     static const uint8_t arc[] = { 0x06, 0x09, 0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04 };
     return params.size == sizeof(arc) + 2 && memcmp(params.data, arc, sizeof(arc)) == 0;
 }
 
-static enum err write_plain(const struct keyfile_public *key, BIO *bio)
+static enum err write_pqc_public(const struct keyfile_public *key, BIO *bio)
 {
     const unsigned char *at = key->params.data;
     ASN1_OBJECT *oid = d2i_ASN1_OBJECT(NULL, &at, (long)key->params.size);
@@ -177,9 +170,9 @@ static enum err write_plain(const struct keyfile_public *key, BIO *bio)
     return good ? ERR_OK : ERR_CRYPTO;
 }
 
-/* -- numbers ---------------------------------------------------------------------------------- */
+/* -- RSA and EC keys -- */
 
-/* Padded to `size` bytes. */
+/* Writes the named key component in big-endian order, zero-padded to `size` bytes. */
 static enum err take_number(EVP_PKEY *key, const char *name, uint8_t *out, size_t size)
 {
     BN_SCOPED *n = NULL;
@@ -189,7 +182,7 @@ static enum err take_number(EVP_PKEY *key, const char *name, uint8_t *out, size_
     return BN_bn2binpad(n, out, (int)size) == (int)size ? ERR_OK : ERR_KEY_SIZE;
 }
 
-static enum err take_whole(EVP_PKEY *key, const char *name, struct buf *out)
+static enum err take_unpadded_number(EVP_PKEY *key, const char *name, struct buf *out)
 {
     BN_SCOPED *n = NULL;
     uint8_t *at = NULL;
@@ -207,8 +200,8 @@ static enum err take_rsa(EVP_PKEY *key, bool private, struct keyfile_item *out)
                                           OSSL_PKEY_PARAM_RSA_EXPONENT1,
                                           OSSL_PKEY_PARAM_RSA_EXPONENT2,
                                           OSSL_PKEY_PARAM_RSA_COEFFICIENT1 };
-    TRY(take_whole(key, OSSL_PKEY_PARAM_RSA_N, &out->pub.modulus));
-    TRY(take_whole(key, OSSL_PKEY_PARAM_RSA_E, &out->pub.exponent));
+    TRY(take_unpadded_number(key, OSSL_PKEY_PARAM_RSA_N, &out->pub.modulus));
+    TRY(take_unpadded_number(key, OSSL_PKEY_PARAM_RSA_E, &out->pub.exponent));
     if (!private) {
         return ERR_OK;
     }
@@ -235,7 +228,7 @@ static enum err take_ec(EVP_PKEY *key, bool private, struct keyfile_item *out)
     TRY(put_oid(OBJ_sn2nid(group), &out->pub.params));
     const size_t size = ((size_t)EVP_PKEY_get_bits(key) + 7) / 8;
     TRY(buf_reserve(&out->pub.point, 1 + 2 * size, PART_MAX, &at));
-    at[0] = 4; /* whatever form the file has it in */
+    at[0] = 4; /* always an uncompressed point, even if the file's is compressed */
     TRY(take_number(key, OSSL_PKEY_PARAM_EC_PUB_X, at + 1, size));
     TRY(take_number(key, OSSL_PKEY_PARAM_EC_PUB_Y, at + 1 + size, size));
     out->pub.point.size = 1 + 2 * size;
@@ -247,8 +240,7 @@ static enum err take_ec(EVP_PKEY *key, bool private, struct keyfile_item *out)
     return take_number(key, OSSL_PKEY_PARAM_PRIV_KEY, out->material.data, size);
 }
 
-/* -- any key ------------------------------------------------------------------------------------
- */
+/* -- keys of any type -- */
 
 static enum err take_parts(EVP_PKEY *key, bool private, struct keyfile_item *out)
 {
@@ -258,16 +250,16 @@ static enum err take_parts(EVP_PKEY *key, bool private, struct keyfile_item *out
     if (EVP_PKEY_is_a(key, "EC")) {
         return take_ec(key, private, out);
     }
-    for (size_t i = 0; i < STRINGS; i++) {
-        if (EVP_PKEY_is_a(key, strings[i].name)) {
-            return take_string(key, private, strings[i].nid, out);
+    for (size_t i = 0; i < RAW_KEY_TYPES; i++) {
+        if (EVP_PKEY_is_a(key, raw_key_types[i].name)) {
+            return take_raw_key(key, private, raw_key_types[i].nid, out);
         }
     }
     const char *name = EVP_PKEY_get0_type_name(key);
-    return is_young(name) ? take_young(key, private, name, out) : ERR_KEY_TYPE;
+    return is_pqc_name(name) ? take_pqc_key(key, private, name, out) : ERR_KEY_TYPE;
 }
 
-/* RSA: of the PKCS#1 structure; else of the point. */
+/* Sets the key's id to the SHA-1 of its public point, or of its PKCS#1 encoding for RSA. */
 static enum err make_id(EVP_PKEY *key, struct keyfile_item *out)
 {
     unsigned char *der = NULL;
@@ -293,8 +285,7 @@ enum err keyparts_key(EVP_PKEY *key, bool private, struct keyfile_item *out)
     return make_id(key, out);
 }
 
-/* -- certificates ---------------------------------------------------------------------------------
- */
+/* -- certificates -- */
 
 static enum err put_der(int size, unsigned char *der, struct buf *out)
 {
@@ -363,9 +354,9 @@ enum err keyparts_public(const struct keyfile_public *key, EVP_PKEY **out)
                    : ERR_CRYPTO;
     }
     const char *name = curve_name(buf_bytes(&key->params), &nid);
-    for (size_t i = 0; i < STRINGS; i++) {
-        if (strings[i].nid == nid) {
-            *out = EVP_PKEY_new_raw_public_key_ex(crypt_ossl_library(), strings[i].name, NULL,
+    for (size_t i = 0; i < RAW_KEY_TYPES; i++) {
+        if (raw_key_types[i].nid == nid) {
+            *out = EVP_PKEY_new_raw_public_key_ex(crypt_ossl_library(), raw_key_types[i].name, NULL,
                                                   key->point.data, key->point.size);
             return *out == NULL ? ERR_CRYPTO : ERR_OK;
         }
@@ -390,8 +381,8 @@ enum err x509_keyfile_public_pem(const struct keyfile_public *key, struct buf *o
     if (bio == NULL) {
         return ERR_NOMEM;
     }
-    if (is_plain(buf_bytes(&key->params))) {
-        TRY(write_plain(key, bio));
+    if (is_pqc_oid(buf_bytes(&key->params))) {
+        TRY(write_pqc_public(key, bio));
     } else {
         TRY(keyparts_public(key, &pkey));
         TRY(PEM_write_bio_PUBKEY(bio, pkey) == 1 ? ERR_OK : ERR_CRYPTO);
@@ -400,37 +391,21 @@ enum err x509_keyfile_public_pem(const struct keyfile_public *key, struct buf *o
     return buf_append(out, bytes_of(text, (size_t)size), PART_MAX);
 }
 
-/* -- OpenSSH's own form
- * --------------------------------------------------------------------------------- */
-/* "openssh-key-v1\0", then strings (u32 size, bytes; big-endian): cipher, kdf, its options;
- * u32 1; the public key; the private part: two equal u32, the type's name, its parts. */
-
-static bool next_string(struct bytes *rest, struct bytes *out)
-{
-    if (rest->size < 4) {
-        return false;
-    }
-    const uint8_t *at = rest->data;
-    const size_t size = (size_t)at[0] << 24 | (size_t)at[1] << 16 | (size_t)at[2] << 8 | at[3];
-    if (size > rest->size - 4) {
-        return false;
-    }
-    *out = bytes_of(at + 4, size);
-    *rest = bytes_of(at + 4 + size, rest->size - 4 - size);
-    return true;
-}
+/* -- OpenSSH private keys -- */
+/* Reads an SSH string (big-endian u32 size, then bytes). A key file has "openssh-key-v1\0", cipher,
+ * KDF, KDF options, u32 1, public key and private part (two equal u32, type, fields). */
 
 static bool next_strings(struct bytes *rest, struct bytes *out, size_t count)
 {
+    struct byte_reader r = reader_of(*rest);
     for (size_t i = 0; i < count; i++) {
-        if (!next_string(rest, &out[i])) {
-            return false;
-        }
+        out[i] = read_be_string(&r);
     }
-    return true;
+    *rest = bytes_of(r.at, r.left);
+    return !r.bad;
 }
 
-/* n, e, d, 1/q mod p, p, q. */
+/* Builds an RSA key from OpenSSH's fields: n, e, d, 1/q mod p, p and q. */
 static enum err build_ssh_rsa(struct bytes rest, EVP_PKEY **out)
 {
     struct bytes part[6];
@@ -460,7 +435,7 @@ static enum err build_ssh_rsa(struct bytes rest, EVP_PKEY **out)
                : ERR_CRYPTO;
 }
 
-/* The curve's name, the point, the private number. */
+/* Builds an ECDSA key from OpenSSH's fields: curve name, public point and private scalar. */
 static enum err build_ssh_ecdsa(struct bytes rest, EVP_PKEY **out)
 {
     static const struct {
@@ -488,7 +463,7 @@ static enum err build_ssh_ecdsa(struct bytes rest, EVP_PKEY **out)
     return ERR_CURVE;
 }
 
-/* The public key; the seed and the public key again. */
+/* Builds an Ed25519 key from OpenSSH's two fields: the public key, and seed || public key. */
 static enum err build_ssh_ed25519(struct bytes rest, EVP_PKEY **out)
 {
     struct bytes part[2];
@@ -513,7 +488,7 @@ static enum err build_ssh(struct bytes private, EVP_PKEY **out)
         return ERR_DATA_INVALID;
     }
     struct bytes rest = bytes_of(private.data + 8, private.size - 8);
-    if (!next_string(&rest, &type)) {
+    if (!next_strings(&rest, &type, 1)) {
         return ERR_DATA_INVALID;
     }
     if (bytes_equal(type, bytes_of_text("ssh-rsa"))) {
@@ -553,15 +528,15 @@ static enum err decode_pem(struct bytes text, struct secret *out)
 enum err keyparts_openssh(struct bytes text, struct keyfile *f)
 {
     static const char magic[] = "openssh-key-v1";
-    SECRET_SCOPED whole = { 0 };
+    SECRET_SCOPED decoded = { 0 };
     PKEY_SCOPED *key = NULL;
     struct bytes head[3], body[2];
     (void)snprintf(f->why, sizeof(f->why), "is a damaged OpenSSH key");
-    TRY(decode_pem(text, &whole));
-    if (whole.size < sizeof(magic) || memcmp(whole.data, magic, sizeof(magic)) != 0) {
+    TRY(decode_pem(text, &decoded));
+    if (decoded.size < sizeof(magic) || memcmp(decoded.data, magic, sizeof(magic)) != 0) {
         return ERR_DATA_INVALID;
     }
-    struct bytes rest = bytes_of(whole.data + sizeof(magic), whole.size - sizeof(magic));
+    struct bytes rest = bytes_of(decoded.data + sizeof(magic), decoded.size - sizeof(magic));
     if (!next_strings(&rest, head, 3) || rest.size < 4) {
         return ERR_DATA_INVALID;
     }

@@ -5,7 +5,7 @@
 
 #include "admin.pb-c.h"
 #include "base/crypt/crypt.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/cli/internal.h"
 #include "client/cli/ped/ped.h"
 
@@ -16,7 +16,7 @@ struct sealed {
     size_t count;
     struct cli_password password[CLI_LOGINS];
     struct cli_password fresh;   /* the new password; at most one per command */
-    uint8_t ts[ENVELOPE_TS];     /* one for all: sets stand by right of the login */
+    uint8_t ts[ENVELOPE_TS];     /* shared by all envelopes; ties new passwords to the login */
     bool delegation[CLI_LOGINS]; /* a delegation token instead of a password */
     uint8_t challenge[CLI_LOGINS][ID_SIZE];
     uint8_t envelope[CLI_LOGINS][LIMIT_PIN_ENVELOPE];
@@ -43,7 +43,8 @@ static enum err collect_one(struct cli *s, const struct cli_ask *ask, struct sea
         x->password[i] = *ask->domain;
         return ERR_OK;
     }
-    /* A joiner types the domain secret of the cluster: it is not new. */
+    /* Role 0 is the domain secret. A joining member enters the existing one, so it is not confirmed
+     * as a new password. */
     const bool is_new = login->set && login->role != 0;
     TRY(password_get(s, login->purpose, password_name(login), is_new, &x->password[i]));
     return login->change ? password_get(s, "new", password_name(login), true, &x->fresh) : ERR_OK;
@@ -67,7 +68,7 @@ static enum err seal_one(struct cli *s, const struct cli_ask *ask, struct sealed
     x->message[i].purpose = x->login[i].purpose;
     x->pointer[i] = &x->message[i];
     if (x->delegation[i]) {
-        x->message[i].envelope = client_pb_of(x->envelope[i], DELEGATION_SIZE);
+        x->message[i].envelope = wire_array(x->envelope[i], DELEGATION_SIZE);
         return ERR_OK;
     }
     TRY(challenge_get(s, &c));
@@ -77,8 +78,8 @@ static enum err seal_one(struct cli *s, const struct cli_ask *ask, struct sealed
     TRY(challenge_seal(s, &c, &x->login[i], &x->password[i], &x->fresh, x->ts, ask->keyring_id,
                        x->envelope[i]));
     memcpy(x->challenge[i], c.challenge, ID_SIZE);
-    x->message[i].challenge = client_pb_of(x->challenge[i], ID_SIZE);
-    x->message[i].envelope = client_pb_of(x->envelope[i], c.envelope_size);
+    x->message[i].challenge = wire_array(x->challenge[i], ID_SIZE);
+    x->message[i].envelope = wire_array(x->envelope[i], c.envelope_size);
     return ERR_OK;
 }
 
@@ -103,7 +104,7 @@ static enum err collect_all(struct cli *s, const struct cli_ask *ask, struct sea
     return collect(s, ask, x);
 }
 
-struct line {
+struct argument_list {
     struct command_argument name[CLI_ARGUMENTS];
     Ringkeep__AdminArgument message[ARGUMENTS];
     Ringkeep__AdminArgument *pointer[ARGUMENTS];
@@ -112,10 +113,10 @@ struct line {
 
 static char *borrow(const char *text)
 {
-    return (char *)(uintptr_t)text; /* packing does not write */
+    return (char *)(uintptr_t)text; /* protobuf-c only reads it */
 }
 
-static enum err fill_arguments(struct cli *s, const struct cli_ask *ask, struct line *l)
+static enum err fill_arguments(struct cli *s, const struct cli_ask *ask, struct argument_list *l)
 {
     static const Ringkeep__AdminArgument empty = RINGKEEP__ADMIN_ARGUMENT__INIT;
     size_t known = 0;
@@ -133,7 +134,7 @@ static enum err fill_arguments(struct cli *s, const struct cli_ask *ask, struct 
         l->message[l->count].name = borrow(ask->extra[i].name);
         l->message[l->count].text = borrow(ask->extra[i].text);
         l->message[l->count].has_data = ask->extra[i].text == NULL;
-        l->message[l->count].data = client_pb_of(ask->extra[i].data.data, ask->extra[i].data.size);
+        l->message[l->count].data = wire_array(ask->extra[i].data.data, ask->extra[i].data.size);
         l->count++;
     }
     for (size_t i = 0; i < l->count; i++) {
@@ -142,7 +143,7 @@ static enum err fill_arguments(struct cli *s, const struct cli_ask *ask, struct 
     return ERR_OK;
 }
 
-static void add_dry_run(struct line *l)
+static void add_dry_run(struct argument_list *l)
 {
     l->message[l->count] = (Ringkeep__AdminArgument)RINGKEEP__ADMIN_ARGUMENT__INIT;
     l->message[l->count].name = borrow("dry_run");
@@ -161,7 +162,7 @@ static enum err seal_and_send(struct cli *s,
                               struct sealed *x,
                               struct cli_reply *r)
 {
-    struct line l = { .count = 0 };
+    struct argument_list l = { .count = 0 };
     Ringkeep__AdminRequest request = RINGKEEP__ADMIN_REQUEST__INIT;
     const bool dry_run = is_dry_run(s, ask);
     char name[LIMIT_NAME];

@@ -3,7 +3,6 @@
  * run ringkeepd (appliance/check.h, appliance/recover.h). It is found next to this executable or at
  * its installed relative path, for any PREFIX. */
 #include <errno.h>
-#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +11,7 @@
 #include <unistd.h>
 
 #include "admin.pb-c.h"
+#include "base/child.h"
 #include "base/text.h"
 #include "client/config.h"
 #include "client/cli/backup/backup.h"
@@ -30,9 +30,8 @@ static bool is_in(const char *directory, size_t size, const char *name, char out
 
 enum err cli_find_program(struct cli *s, const char *name, char out[CLI_PATH])
 {
-    char self[PATH_MAX] = "", libexec[PATH_MAX + 32];
-    const ssize_t size = readlink("/proc/self/exe", self, sizeof(self) - 1);
-    const char *own = size > 0 ? dirname(self) : "this executable's directory";
+    char own[PATH_MAX] = "this executable's directory", libexec[PATH_MAX + 32];
+    (void)program_directory(own);
     (void)snprintf(libexec, sizeof(libexec), "%s/../libexec/ringkeep", own);
     if (is_in(own, strlen(own), name, out) || is_in(libexec, strlen(libexec), name, out)) {
         return ERR_OK;
@@ -50,8 +49,8 @@ enum err cli_find_program(struct cli *s, const char *name, char out[CLI_PATH])
                      name, own);
 }
 
-/* Does not return where one is there and starts. */
-static enum err become(struct cli *s, char *const argv[])
+/* Replaces this process with the Ringkeep program argv[0]. Returns only on failure. */
+static enum err exec_program(struct cli *s, char *const argv[])
 {
     char path[PATH_MAX];
     TRY(cli_find_program(s, argv[0], path));
@@ -60,12 +59,12 @@ static enum err become(struct cli *s, char *const argv[])
     return cli_error(s, ERR_IO, "%s: %s", path, strerror(errno));
 }
 
-static char *word(const char *text)
+static char *argument(const char *text)
 {
-    return (char *)(uintptr_t)text; /* execv does not write */
+    return (char *)(uintptr_t)text; /* execv only reads it */
 }
 
-/* A client's configuration has sections that a member's has not. */
+/* Tells a client's configuration from a member's by its [client] and [cluster] sections. */
 static bool is_client_config(const struct cli *s, const char *path)
 {
     BUF_SCOPED text = { 0 };
@@ -88,7 +87,7 @@ static bool is_client_config(const struct cli *s, const char *path)
 static enum err check_client_config(struct cli *s, const char *path)
 {
     struct client_config config;
-    struct backup_says a;
+    struct cli_fields a;
     char text[1536];
     for (unsigned i = 0; i < LIMIT_CLUSTERS; i++) {
         const enum err e = client_config_read(path, i, &config, text, sizeof(text));
@@ -96,10 +95,10 @@ static enum err check_client_config(struct cli *s, const char *path)
             return cli_error(s, e, "%s", text);
         }
     }
-    backup_says_begin(&a);
-    backup_says_text(&a, "configuration", "valid");
-    backup_says_text(&a, "result", "sound");
-    return backup_says_show(s, &a);
+    cli_fields_begin(&a);
+    cli_fields_text(&a, "configuration", "valid");
+    cli_fields_text(&a, "result", "sound");
+    return cli_fields_show(s, &a);
 }
 
 enum err cli_check(struct cli *s)
@@ -107,20 +106,21 @@ enum err cli_check(struct cli *s)
     if (is_client_config(s, s->argument[0])) {
         return check_client_config(s, s->argument[0]);
     }
-    char *const argv[] = { word("ringkeepd"), word("--check"), word(s->argument[0]),
-                           s->options.json ? word("--json") : NULL, NULL };
-    return become(s, argv);
+    char *const argv[] = { argument("ringkeepd"), argument("--check"), argument(s->argument[0]),
+                           s->options.json ? argument("--json") : NULL, NULL };
+    return exec_program(s, argv);
 }
 
 enum err cli_cluster_recover(struct cli *s)
 {
-    /* Without the confirmation code it only reports, which is the dry run. */
+    /* Without the confirmation code, ringkeepd only reports the state, which serves as the dry
+     * run. */
     const bool confirms = s->argument_count > 1 && !s->options.dry_run;
-    char *const argv[] = { word("ringkeepd"),
-                           word("--config"),
-                           word(s->argument[0]),
-                           word("--recover"),
-                           confirms ? word(s->argument[1]) : NULL,
+    char *const argv[] = { argument("ringkeepd"),
+                           argument("--config"),
+                           argument(s->argument[0]),
+                           argument("--recover"),
+                           confirms ? argument(s->argument[1]) : NULL,
                            NULL };
-    return become(s, argv);
+    return exec_program(s, argv);
 }

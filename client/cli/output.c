@@ -12,14 +12,15 @@
 #include <unistd.h>
 
 #include "admin.pb-c.h"
-#include "client/base/pb.h"
+#include "base/utc.h"
+#include "proto/wire.h"
 #include "client/cli/internal.h"
 #include "client/cli/format.h"
 #include "proto/answer_json.h"
 
 #define CELL 160u
-#define COLUMNS 20u
-#define HEX_SHOWN 64u /* longer bytes are shown as their size */
+#define COLUMNS 24u
+#define HEX_SHOWN 64u /* longer binary fields are shown only as a size */
 #define STEP "ringkeep "
 
 /* Fields in seconds since 1970 that are displayed as dates. */
@@ -116,10 +117,7 @@ static bool is_time(const Ringkeep__AdminField *f)
 
 void format_time(uint64_t seconds, char out[FORMAT_TIME_SIZE])
 {
-    const time_t at = (time_t)seconds;
-    struct tm utc;
-    if (gmtime_r(&at, &utc) == NULL ||
-        strftime(out, FORMAT_TIME_SIZE, "%Y-%m-%d %H:%M:%S UTC", &utc) == 0) {
+    if (!utc_format(seconds, "%Y-%m-%d %H:%M:%S UTC", out, FORMAT_TIME_SIZE)) {
         (void)snprintf(out, FORMAT_TIME_SIZE, "%llu", (unsigned long long)seconds);
     }
 }
@@ -132,7 +130,7 @@ static void cell_of(const Ringkeep__AdminField *f, char out[CELL])
     } else if (f->has_number) {
         (void)snprintf(out, CELL, "%llu", (unsigned long long)f->number);
     } else if (f->has_data && f->data.len <= HEX_SHOWN) {
-        (void)snprintf(out, CELL, "%s", hex_from(client_pb_bytes(f->data), hex));
+        (void)snprintf(out, CELL, "%s", hex_from(wire_bytes(f->data), hex));
     } else if (f->has_data) {
         (void)snprintf(out, CELL, "(%zu bytes)", f->data.len);
     } else {
@@ -152,12 +150,12 @@ void output_step(struct cli *s, const char *text)
         (void)fprintf(s->out, "%s\n", text);
         return;
     }
-    char *whole = o->via != NULL ? NULL : realpath(o->socket, NULL);
-    const char *how = o->via != NULL ? o->via : whole != NULL ? whole : o->socket;
+    char *resolved = o->via != NULL ? NULL : realpath(o->socket, NULL);
+    const char *how = o->via != NULL ? o->via : resolved != NULL ? resolved : o->socket;
     at += sizeof(run) - 1;
     (void)fprintf(s->out, "%.*s%s '%s' %s\n", (int)(at - text), text,
                   o->via != NULL ? "--via" : "--socket", how, at);
-    free(whole);
+    free(resolved);
 }
 
 static void show_fields(struct cli *s, const Ringkeep__AdminReply *reply)
@@ -173,7 +171,7 @@ static void show_fields(struct cli *s, const Ringkeep__AdminReply *reply)
         (void)snprintf(name, sizeof(name), "%s", f->name);
         output_clean(name);
         if (f->text != NULL && !f->has_number && !f->has_data) {
-            output_clean(f->text); /* may be long: a token */
+            output_clean(f->text); /* not copied to a cell, which would truncate a token */
             (void)fprintf(s->out, "%-*s  ", (int)width, name);
             output_step(s, f->text);
         } else {
@@ -193,7 +191,8 @@ static const Ringkeep__AdminField *field_of(const Ringkeep__AdminRow *row, const
     return NULL;
 }
 
-/* The names of the longest row: one that knows less lacks cells, and shifts none. */
+/* Returns the row with the most fields. It defines the columns, so that a field missing from
+ * another row does not shift that row's cells. */
 static const Ringkeep__AdminRow *head_of(const Ringkeep__AdminReply *reply)
 {
     const Ringkeep__AdminRow *head = reply->rows[0];
@@ -244,7 +243,7 @@ static void make_header(char cell[CELL], size_t column)
     }
 }
 
-/* Natural order, so that web-2 precedes web-10; later columns break ties. */
+/* Compares rows in natural order, so that web-2 precedes web-10. Later columns break ties. */
 static int compare_rows(const void *a, const void *b, void *columns)
 {
     const char *const *one = a, *const *two = b;

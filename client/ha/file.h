@@ -16,8 +16,8 @@ struct ha_keyring {
     bool standby;
 };
 struct ha_definition {
-    char label[LIMIT_LABEL + 1]; /* "": this number is free */
-    struct secret secret;        /* authenticates tombstones */
+    char label[LIMIT_LABEL + 1]; /* empty if this group number is unused */
+    struct secret secret;        /* authenticates tombstones and checkpoints */
     bool manual, keep_password;
     unsigned count;
     struct ha_keyring member[RINGKEEP_HA_MEMBERS];
@@ -27,7 +27,6 @@ struct ha_file {
     struct ha_definition group[LIMIT_HA_GROUPS];
 };
 void ha_file_drop(struct ha_file *f);
-#define HA_FILE_SCOPED __attribute__((cleanup(ha_file_drop))) struct ha_file
 
 bool ha_label_is_valid(const char *label);
 /* These fill a zeroed *out, and explain errors in ringkeep_last_text. Parsing alters the text. A

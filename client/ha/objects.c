@@ -5,8 +5,8 @@
 #include "client/ha/group.h"
 #include "client/base/limits.h"
 
-#define HANDLE_RANGE 0x3ffffff0u /* PKCS#11 shows token objects below 2^30 */
-#define BLOB_MAGIC 0x41480000u   /* plus the member's bit */
+#define HANDLE_RANGE 0x3ffffff0u /* the PKCS#11 module keeps token object handles below 2^30 */
+#define BLOB_MAGIC 0x41480000u   /* "HA"; ORed with the member's bit */
 #define BLOB_HEAD 8u
 
 bool ha_objects_keep(void *objects, const struct ringkeep_object *o)
@@ -68,11 +68,11 @@ bool ha_key_at(const struct ringkeep_key *key, unsigned bit, struct ringkeep_key
 }
 
 struct ha_handle {
-    uint32_t handle; /* 0: free */
+    uint32_t handle; /* 0 marks a free entry */
     uint8_t id[ID_SIZE];
 };
 
-static struct ha_handle *place_of(struct ha_handle *table, size_t capacity, uint64_t handle)
+static struct ha_handle *find_slot(struct ha_handle *table, size_t capacity, uint64_t handle)
 {
     size_t at = (size_t)handle & (capacity - 1);
     while (table[at].handle != 0 && table[at].handle != handle) {
@@ -81,7 +81,7 @@ static struct ha_handle *place_of(struct ha_handle *table, size_t capacity, uint
     return &table[at];
 }
 
-static enum err make_room(struct ha_group *g)
+static enum err grow_handle_table(struct ha_group *g)
 {
     if (2 * g->handle_count < g->handle_capacity) {
         return ERR_OK;
@@ -93,7 +93,7 @@ static enum err make_room(struct ha_group *g)
         return ERR_NOMEM;
     }
     for (size_t i = 0; i < g->handle_capacity; i++) {
-        *place_of(table, capacity, g->handles[i].handle) = g->handles[i];
+        *find_slot(table, capacity, g->handles[i].handle) = g->handles[i];
     }
     free(g->handles);
     g->handles = table;
@@ -101,15 +101,15 @@ static enum err make_room(struct ha_group *g)
     return ERR_OK;
 }
 
-/* Derived from the id, so processes agree unless two objects collide. */
+/* The handle is derived from the object id, so all processes agree unless two objects collide. */
 enum err ha_handle_of(struct ha_group *g, const uint8_t id[ID_SIZE], uint64_t *out)
 {
     uint32_t handle = get_u32(id + ID_SIZE - 4);
     client_lock(g->root);
-    const enum err e = make_room(g);
+    const enum err e = grow_handle_table(g);
     for (bool found = e != ERR_OK; !found;) {
         handle = handle % HANDLE_RANGE + 1;
-        struct ha_handle *h = place_of(g->handles, g->handle_capacity, handle);
+        struct ha_handle *h = find_slot(g->handles, g->handle_capacity, handle);
         if (h->handle == 0) {
             h->handle = handle;
             memcpy(h->id, id, ID_SIZE);
@@ -127,61 +127,9 @@ bool ha_handle_find(struct ha_group *g, uint64_t handle, uint8_t id[ID_SIZE])
     struct ha_handle h = { 0 };
     client_lock(g->root);
     if (g->handles != NULL) {
-        h = *place_of(g->handles, g->handle_capacity, handle);
+        h = *find_slot(g->handles, g->handle_capacity, handle);
     }
     client_unlock(g->root);
     memcpy(id, h.id, ID_SIZE);
     return h.handle != 0;
-}
-
-struct translation {
-    struct ha_group *group;
-    struct client_changes changes;
-    enum err error;
-};
-
-static bool translate_one(void *arg, const struct ringkeep_object *real)
-{
-    struct translation *t = arg;
-    struct ringkeep_object o = *real;
-    if (!ha_is_record(real)) {
-        t->error = ha_handle_of(t->group, o.object_id, &o.handle);
-        t->error = t->error == ERR_OK ? client_changes_put(&t->changes, &o) : t->error;
-    }
-    return t->error == ERR_OK;
-}
-
-enum err ha_translate(struct ha_group *g,
-                      struct client_catalogue *real,
-                      bool cache,
-                      struct client_catalogue **out)
-{
-    static const struct client_catalogue empty;
-    struct translation t = { .group = g };
-    client_lock(g->root);
-    *out = g->real == real ? client_catalogue_share(g->translated) : NULL;
-    client_unlock(g->root);
-    if (*out != NULL) {
-        return ERR_OK;
-    }
-    struct client_catalogue *k = client_catalogue_make();
-    if (k == NULL) {
-        return ERR_NOMEM;
-    }
-    k->changed = real->changed;
-    k->record = real->record;
-    client_catalogue_each(real, translate_one, &t);
-    const enum err e = t.error == ERR_OK ? client_catalogue_apply(&empty, &t.changes, k) : t.error;
-    client_changes_drop(&t.changes);
-    if (e == ERR_OK && cache) {
-        client_lock(g->root);
-        client_catalogue_drop(g->real);
-        client_catalogue_drop(g->translated);
-        g->real = client_catalogue_share(real);
-        g->translated = client_catalogue_share(k);
-        client_unlock(g->root);
-    }
-    *out = e == ERR_OK ? client_catalogue_share(k) : NULL;
-    client_catalogue_drop(k);
-    return e;
 }

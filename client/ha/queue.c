@@ -28,7 +28,7 @@ struct entry {
 struct ha_queue {
     struct ha_group *group;
     struct ha_member *member;
-    struct ringkeep_queue *real; /* or NULL */
+    struct ringkeep_queue *real; /* the queue at `member`, or NULL */
     unsigned depth, pending, finished;
     int epoll;
     bool watched, closing;
@@ -60,8 +60,8 @@ static void on_done(void *arg, const struct ringkeep_result *result)
     struct ha_queue *q = x->queue;
     const enum err e = (enum err)result->error;
     q->silent_ms = 0;
-    if (e == ERR_CANCELLED || ha_is_elsewhere(e) || ha_failed(q->group, q->member, e)) {
-        x->synchronous = ha_is_elsewhere(e) || ++x->moves >= q->group->count;
+    if (e == ERR_CANCELLED || ha_may_succeed_elsewhere(e) || ha_failed(q->group, q->member, e)) {
+        x->synchronous = ha_may_succeed_elsewhere(e) || ++x->moves >= q->group->count;
         defer(x);
         return;
     }
@@ -72,7 +72,8 @@ static void on_done(void *arg, const struct ringkeep_result *result)
 static bool pass_on(struct entry *x)
 {
     const struct ha_queue *q = x->queue;
-    if (x->synchronous || q->real == NULL) {
+    if (x->synchronous || q->real == NULL ||
+        (ha_avoid(q->group, &x->with.use.key) & q->member->bit) != 0) {
         return false;
     }
     struct ringkeep_use use = x->with.use;
@@ -116,21 +117,29 @@ static void leave_member(struct ha_queue *q)
     }
 }
 
+static bool is_as_good(const struct ha_group *g,
+                       const struct ha_member *m,
+                       const struct ha_member *best)
+{
+    const unsigned stale = g->lasting > 0 ? g->stale : 0;
+    return m->error == 0 && m->standby == best->standby && m->permissive == best->permissive &&
+           ((stale & m->bit) == 0 || (stale & best->bit) != 0);
+}
+
 static void choose_member(struct ha_queue *q)
 {
-    struct ha_member *best = ha_choose(q->group, 0, true);
-    if (q->real != NULL && best != NULL && q->member->error == 0 &&
-        q->member->standby == best->standby &&
-        ha_choose(q->group, ~q->member->bit, false) != NULL) {
+    struct ha_member *best = ha_choose(q->group, 0, HA_BALANCED);
+    if (q->real != NULL && best != NULL && is_as_good(q->group, q->member, best) &&
+        ha_choose(q->group, ~q->member->bit, HA_IN_ORDER) != NULL) {
         return;
     }
     leave_member(q);
     if (best == NULL || best->error != 0) {
         return;
     }
-    const uint64_t before = client_call_patience(LIMIT_HA_SILENCE_MS);
+    const uint64_t before = client_set_group_timeout(LIMIT_HA_SILENCE_MS);
     best->error = ringkeep_queue_open(best->client, best->id, q->depth, 0, &q->real);
-    (void)client_call_patience(before);
+    (void)client_set_group_timeout(before);
     q->member = best;
     q->silent_ms = 0;
     best->busy += q->real != NULL ? 1 : 0;
@@ -164,7 +173,7 @@ unsigned ha_queue_poll(struct ha_queue *q, unsigned timeout_ms)
     if (q->real == NULL) {
         return q->finished;
     }
-    /* Time in which the application did not poll is not the member's silence. */
+    /* Cap the elapsed time, so that an application that polls rarely causes no failover. */
     const uint64_t now = client_now_ms(), passed = now - q->polled_ms;
     q->polled_ms = now;
     if (ringkeep_queue_pending(q->real) > 0) {

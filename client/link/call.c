@@ -2,6 +2,7 @@
 /* Retry and failover: classifies errors and moves a call from member to member. */
 #include "client/link/call.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/random.h"
@@ -13,15 +14,16 @@
 #include "client/link/hedge.h"
 #include "client/link/virtual.h"
 
-#define PAUSE_FIRST_MS 25u
-#define PAUSE_LAST_MS 400u
+#define KEPT_TEXT 512u
+#define MIN_PAUSE_MS 25u
+#define MAX_PAUSE_MS 400u
 
-static _Thread_local uint64_t patience_ms;
+static _Thread_local uint64_t group_timeout_ms;
 
-uint64_t client_call_patience(uint64_t ms)
+uint64_t client_set_group_timeout(uint64_t ms)
 {
-    const uint64_t before = patience_ms;
-    patience_ms = ms;
+    const uint64_t before = group_timeout_ms;
+    group_timeout_ms = ms;
     return before;
 }
 
@@ -34,59 +36,25 @@ enum err client_call_real_only(const struct ringkeep_client *c, const uint8_t *i
     return ERR_UNSUPPORTED;
 }
 
-/* -- what an error means ---------------------------------------------------------- */
+/* -- error classes -- */
 
-enum verdict {
-    DONE, /* success, or nothing will change by trying again */
-    NEXT, /* this member is unfit: the others, once */
-    AGAIN /* may pass: the others, and again while time lasts */
-};
-
-static enum verdict evaluate_class(enum err e)
+/* Whether a healthy member cannot serve just this request. That failover costs no retry budget. */
+static bool needs_other_member(enum err e)
 {
-    switch (err_class_of(e)) {
-        case ERR_CLASS_RETRY: return AGAIN;
-        case ERR_CLASS_FATAL: return NEXT;
-        case ERR_CLASS_CALLER:
-        case ERR_CLASS_LOGIN:
-        default: return DONE;
-    }
+    return err_failover_of(e) == FAILOVER_OTHER || err_failover_of(e) == FAILOVER_OTHER_AGAIN;
 }
 
-/* Another member can, and this one is fit for all else: it is neither held nor is a budget spent.
- */
-static bool is_elsewhere(enum err e)
+static bool is_transient(enum err e)
 {
-    /* ERR_BLOB_FOREIGN: the member may not have the newest masking key yet. */
-    return e == ERR_KEY_AUTH_ELSEWHERE || e == ERR_APPROVAL_ELSEWHERE || e == ERR_BLOB_FOREIGN ||
-           e == ERR_ALGORITHM || e == ERR_MODULE_RETRY || e == ERR_MODULE_PROCESS;
+    return err_failover_of(e) == FAILOVER_AGAIN || err_failover_of(e) == FAILOVER_OTHER_AGAIN;
 }
 
-static enum verdict evaluate(enum err e)
+bool client_call_is_retryable(enum err e)
 {
-    static const enum err unhealthy[] = { ERR_PROTOCOL,    ERR_IDENTITY, ERR_UNINITIALISED,
-                                          ERR_WRONG_STATE, ERR_NOMEM,    ERR_STC_CHANNEL };
-    if (e == ERR_OK || e == ERR_WORKER_DIED || e == ERR_QUARANTINED) {
-        return DONE; /* never elsewhere: it would end a worker there too */
-    }
-    if (is_elsewhere(e)) {
-        /* These two need a second request at the same member. */
-        return e == ERR_APPROVAL_ELSEWHERE || e == ERR_MODULE_RETRY ? AGAIN : NEXT;
-    }
-    for (size_t i = 0; i < sizeof(unhealthy) / sizeof(unhealthy[0]); i++) {
-        if (e == unhealthy[i]) {
-            return NEXT;
-        }
-    }
-    return evaluate_class(e);
+    return e != ERR_OK && err_failover_of(e) != FAILOVER_STOP;
 }
 
-bool client_call_may_pass(enum err e)
-{
-    return evaluate(e) != DONE;
-}
-
-/* A failure to reach says less than any member's answer. */
+/* Whether the member was not reached. Such an error is less informative than any reply. */
 static bool is_transport(enum err e)
 {
     return e == ERR_UNREACHABLE || e == ERR_TIMEOUT || e == ERR_TLS;
@@ -97,15 +65,15 @@ void client_call_evaluate_member(struct ringkeep_client *c, unsigned member, enu
     if (e == ERR_TIMEOUT || e == ERR_PROTOCOL || e == ERR_IDENTITY) {
         client_pool_failed(c, member);
     } else if (is_transport(e)) {
-        return; /* client/link/mux.c told it */
-    } else if (evaluate(e) != DONE && !is_elsewhere(e)) {
+        return; /* client/link/mux.c has already updated the pool */
+    } else if (client_call_is_retryable(e) && !needs_other_member(e)) {
         client_pool_hold(c, member);
     } else {
         client_pool_worked(c, member);
     }
 }
 
-/* -- notes of replies --------------------------------------------------------------- */
+/* -- state carried by replies -- */
 
 void client_call_note(struct ringkeep_client *c, unsigned member, const Ringkeep__Reply *reply)
 {
@@ -113,7 +81,7 @@ void client_call_note(struct ringkeep_client *c, unsigned member, const Ringkeep
     if (reply->has_recovery_epoch && reply->recovery_epoch.len == ID_SIZE) {
         if (c->have_recovery_epoch &&
             memcmp(c->recovery_epoch, reply->recovery_epoch.data, ID_SIZE) != 0) {
-            client_cut_history(c);
+            client_reset_epoch(c);
         }
         memcpy(c->recovery_epoch, reply->recovery_epoch.data, ID_SIZE);
         c->have_recovery_epoch = true;
@@ -136,7 +104,7 @@ uint64_t client_call_index(struct ringkeep_client *c)
 
 /* -- one member ------------------------------------------------------------------------- */
 
-static void note_divergence(struct client_call *call, enum err e)
+static void note_unknown_outcome(struct client_call *call, enum err e)
 {
     const bool writes = call->request->changes || call->request->write != NULL;
     call->outcome_unknown =
@@ -150,7 +118,7 @@ static enum err ask_member(struct client_call *call)
         if (e == CLIENT_WAITS || e == ERR_OK) {
             return e;
         }
-        note_divergence(call, e);
+        note_unknown_outcome(call, e);
         if (!client_session_again(call, &e)) {
             return e;
         }
@@ -169,11 +137,11 @@ static enum err attempt(struct client_call *call)
     client_unlock(call->client);
     const enum err e = r->attempt(call, r->arg);
     client_lock(call->client);
-    note_divergence(call, e);
+    note_unknown_outcome(call, e);
     return e;
 }
 
-/* -- the walk ----------------------------------------------------------------------------- */
+/* -- failover between members -- */
 
 void client_call_probe_members(struct ringkeep_client *c)
 {
@@ -186,7 +154,7 @@ void client_call_probe_members(struct ringkeep_client *c)
     }
 }
 
-/* A try after a failed one is paid for. False: not now. */
+/* Charges the retry budget for an attempt after a failure. Returns false if it is exhausted. */
 static bool may_try(struct client_call *call)
 {
     struct ringkeep_client *c = call->client;
@@ -197,7 +165,7 @@ static bool may_try(struct client_call *call)
     return client_budget_retry(&c->budget, c->now_ms);
 }
 
-/* False: all had their turn. */
+/* Starts an attempt at the best untried member. Returns false if all have been tried. */
 static bool begin_next(struct client_call *call)
 {
     uint64_t tried = call->tried | call->avoid;
@@ -210,76 +178,148 @@ static bool begin_next(struct client_call *call)
         return false;
     }
     call->tried |= 1ull << member;
-    call->owing = false;
+    call->has_abandoned = false;
     call->first.begun = true;
     call->first.member = member;
     return true;
 }
 
-/* Another round after a pause. False: that is of no use, or there is no time for it. */
+/* Waiting rarely changes these answers, so members that are down or sealed get a few rounds, not
+ * the timeout, and their errors do not replace the answer. */
+static bool is_lasting(enum err e)
+{
+    return e == ERR_PED_INACTIVE || e == ERR_BLOB_FOREIGN;
+}
+
+/* Schedules another round after a backoff. Returns false if it cannot help or no time is left. */
 static bool pause_call(struct client_call *call)
 {
     struct ringkeep_client *c = call->client;
     const uint64_t left = c->now_ms < call->deadline_ms ? call->deadline_ms - c->now_ms : 0;
-    const bool gone = c->in_group && patience_ms > 0 && call->kept == ERR_UNREACHABLE;
-    if (gone || !call->may_pass || left < (uint64_t)2 * PAUSE_FIRST_MS) {
+    const bool gone = c->in_group && group_timeout_ms > 0 && call->kept == ERR_UNREACHABLE;
+    const bool refused = is_lasting(call->kept) && call->pause_ms == MAX_PAUSE_MS;
+    if (gone || refused || !call->retryable || left < (uint64_t)2 * MIN_PAUSE_MS) {
         return false;
     }
     const uint64_t ms = call->pause_ms < left / 2 ? call->pause_ms : left / 2;
-    call->again_ms = c->now_ms + ms + random_u64(random_system()) % (ms / 4 + 1);
-    call->pause_ms = 2 * call->pause_ms < PAUSE_LAST_MS ? 2 * call->pause_ms : PAUSE_LAST_MS;
-    call->tried = call->request->never;
-    call->may_pass = false;
+    call->retry_at_ms = c->now_ms + ms + random_u64(random_system()) % (ms / 4 + 1);
+    call->pause_ms = 2 * call->pause_ms < MAX_PAUSE_MS ? 2 * call->pause_ms : MAX_PAUSE_MS;
+    call->tried = call->request->excluded;
+    call->retryable = false;
+    call->redials = 0;
     c->counters.retries++;
     return true;
 }
 
 /* After a recovery epoch change, drops cached state and restarts the round, once. */
-static bool goes_on_after_cut(struct client_call *call, enum err e)
+static bool restart_after_epoch_change(struct client_call *call, enum err e)
 {
-    if (e != ERR_INCARNATION || call->history_cut) {
+    if (e != ERR_INCARNATION || call->epoch_changed) {
         return false;
     }
-    call->history_cut = true;
-    client_cut_history(call->client);
+    call->epoch_changed = true;
+    client_reset_epoch(call->client);
     return true;
 }
 
-/* True: the error is final. */
+/* Behind a load balancer, retires the connection to reach another member. True to retry at once. */
+static bool redials(struct client_call *call, enum err e)
+{
+    struct client_conn *conn = call->first.conn;
+    if (conn == NULL || !client_call_is_retryable(e) || call->redials == LIMIT_BALANCER_DIALS) {
+        return false;
+    }
+    /* Keep the connection through brief errors: sessions and key authorizations end with it. */
+    const bool keeps = is_transport(e) || e == ERR_BUSY || e == ERR_KEY_AUTH_ELSEWHERE ||
+                       e == ERR_BLOB_FOREIGN || err_failover_of(e) == FAILOVER_OTHER_AGAIN ||
+                       (is_transient(e) && call->failed == 0);
+    if (!conn->replaced && (keeps || !call->client->members[conn->member].balanced)) {
+        return false;
+    }
+    conn->retired = call->client->mux.needs_sweep = true;
+    call->redials++;
+    return conn->replaced || !is_transient(e); /* transient errors wait for the next round */
+}
+
+static void keep_error(struct client_call *call, enum err e)
+{
+    call->unanswered = call->unanswered || is_transport(e);
+    /* A sealed member knows less than one that serves. */
+    if (e == ERR_SEALED && (is_lasting(call->kept) || call->kept == ERR_NO_QUORUM)) {
+        return;
+    }
+    call->kept = is_transport(e) && !is_transport(call->kept) ? call->kept : e;
+    if (!is_transport(e) && call->kept_text != NULL) {
+        (void)snprintf(call->kept_text, KEPT_TEXT, "%s", client_text_get());
+        call->kept_cause = client_text_states_cause(e);
+    }
+}
+
+/* Ends the attempt and records its result. Returns true if that result ends the call. */
 static bool end_attempt(struct client_call *call, enum err e)
 {
     const unsigned member = call->first.member;
     client_call_evaluate_member(call->client, member, e);
+    if (redials(call, e)) {
+        call->tried &= ~(1ull << member);
+    }
     client_try_end(call, &call->first);
-    const bool again = goes_on_after_cut(call, e);
-    if (!again && evaluate(e) == DONE) {
+    const bool again = restart_after_epoch_change(call, e);
+    if (!again && !client_call_is_retryable(e)) {
         return true;
     }
-    call->tried = again ? call->request->never : call->tried;
-    call->may_pass = call->may_pass || again || evaluate(e) == AGAIN;
-    call->kept = is_transport(e) && !is_transport(call->kept) ? call->kept : e;
-    call->failed += again || is_elsewhere(e) ? 0 : 1;
+    call->tried = again ? call->request->excluded : call->tried;
+    /* A configured endpoint of a former member is not worth another round. */
+    const bool former = is_transport(e) && call->client->have_map &&
+                        call->client->config.discovery && !call->client->members[member].mapped;
+    call->retryable = call->retryable || again || (is_transient(e) && !former);
+    keep_error(call, e);
+    call->failed += again || needs_other_member(e) ? 0 : 1;
     call->client->counters.failovers++;
     client_debug("member %u: %s", member, err_text(e));
     return false;
 }
 
-/* ERR_OK: the next member is chosen. CLIENT_WAITS: all had their turn. Others: the end. */
+static enum err give_up(struct client_call *call)
+{
+    if (call->kept == ERR_SEALED && call->unanswered) {
+        client_text_set("a member is sealed (not authorized), and others did not respond in time; "
+                        "start them, or have the CO run ringkeep cluster authorize on it");
+    } else if (call->kept_cause) {
+        client_text_set("%s", call->kept_text);
+    } else if (call->kept_text != NULL && call->kept_text[0] != '\0') {
+        client_text_set_foreign(call->kept_text);
+    }
+    client_trust_advise(&call->client->trust);
+    if (call->outcome_unknown) {
+        return ERR_UNKNOWN_OUTCOME;
+    }
+    if (call->kept == ERR_PED_INACTIVE && !call->retryable && call->inactive_login != 0 &&
+        call->request->keyring_id != NULL) {
+        client_session_end_login(call);
+        return ERR_LOGIN_REQUIRED;
+    }
+    return call->kept;
+}
+
+/* Returns ERR_OK once a member is chosen, CLIENT_WAITS between rounds, or the final error. */
 static enum err choose_member(struct client_call *call)
 {
     const struct ringkeep_client *c = call->client;
-    if (c->now_ms >= call->again_ms) {
+    if (c->now_ms >= call->retry_at_ms) {
         const bool may = c->now_ms < call->deadline_ms && may_try(call);
         if (may && begin_next(call)) {
             return ERR_OK;
         }
-        call->may_pass = call->may_pass || !may;
+        call->retryable = call->retryable || !may;
+        if (is_transport(call->kept)) {
+            client_pool_load_saved(call->client); /* addresses may have changed while idle */
+        }
         if (!pause_call(call)) {
-            client_trust_advise(&c->trust);
-            return call->outcome_unknown ? ERR_UNKNOWN_OUTCOME : call->kept;
+            return give_up(call);
         }
     }
-    call->wake_ms = call->again_ms;
+    call->wake_ms = call->retry_at_ms;
     return CLIENT_WAITS;
 }
 
@@ -291,29 +331,43 @@ enum err client_call_step(struct client_call *call)
         if (e == CLIENT_WAITS) {
             return e;
         }
-        if (end_attempt(call, e)) { /* a full disk now does not say what came of the first try */
+        if (end_attempt(call, e)) { /* despite ERR_FULL, an earlier attempt may have succeeded */
             return e == ERR_FULL && call->outcome_unknown ? ERR_UNKNOWN_OUTCOME : e;
         }
     }
+}
+
+enum err client_call_poll(struct client_call *call)
+{
+    client_waiter_acknowledge(&call->waiter);
+    call->wake_ms = call->deadline_ms;
+    const enum err e = client_call_step(call);
+    if (e != CLIENT_WAITS) {
+        client_waiter_acknowledge(&call->waiter); /* a closing connection may have notified it */
+    }
+    return e;
 }
 
 void client_call_begin(struct client_call *call,
                        struct ringkeep_client *c,
                        struct client_request *r)
 {
-    uint64_t call_ms = c->call_ms > r->whole_ms ? c->call_ms : r->whole_ms;
-    call_ms = r->most_ms > 0 ? r->most_ms : call_ms;
-    if (c->in_group && patience_ms > 0 && r->whole_ms == 0) {
-        call_ms = patience_ms;
+    uint64_t call_ms = c->call_ms > r->min_timeout_ms ? c->call_ms : r->min_timeout_ms;
+    call_ms = r->timeout_ms > 0 ? r->timeout_ms : call_ms;
+    if (c->in_group && group_timeout_ms > 0 && r->min_timeout_ms == 0) {
+        call_ms = group_timeout_ms;
     }
     call->client = c;
     call->request = r;
     call->deadline_ms = c->now_ms + call_ms;
-    call->tried = r->never;
-    call->avoid = call->again_ms = call->op = 0;
-    call->pause_ms = PAUSE_FIRST_MS;
-    call->failed = 0;
-    call->packed = call->may_pass = call->history_cut = call->lost = call->outcome_unknown = false;
+    call->tried = r->excluded;
+    call->avoid = call->retry_at_ms = call->op = 0;
+    call->pause_ms = MIN_PAUSE_MS;
+    call->failed = call->redials = 0;
+    call->inactive_login = 0;
+    call->kept_cause = call->unanswered = false;
+    call->packed = call->retryable = call->epoch_changed = call->lost = call->outcome_unknown =
+        false;
     call->kept = ERR_UNREACHABLE;
     r->request_ms = r->request_ms == 0 ? call_ms : r->request_ms;
     c->counters.calls++;
@@ -321,7 +375,7 @@ void client_call_begin(struct client_call *call,
 
 void client_call_cancel(struct client_call *call)
 {
-    client_waiter_check(&call->waiter);
+    client_waiter_acknowledge(&call->waiter);
     if (call->second.begun) {
         client_try_end(call, &call->second);
     }
@@ -330,14 +384,14 @@ void client_call_cancel(struct client_call *call)
     }
 }
 
-/* -- a thread that waits ---------------------------------------------------------------------- */
+/* -- blocking calls -- */
 
 static enum err drive(struct client_call *call, enum err (*step)(struct client_call *call))
 {
     struct client_sleeper *s = call->waiter.sleeper;
     for (;;) {
-        s->short_of = false;
-        client_waiter_check(&call->waiter);
+        s->starved = false;
+        client_waiter_acknowledge(&call->waiter);
         call->wake_ms = call->deadline_ms;
         const enum err e = step(call);
         if (e != CLIENT_WAITS) {
@@ -350,11 +404,13 @@ static enum err drive(struct client_call *call, enum err (*step)(struct client_c
 static enum err run_once(struct ringkeep_client *c, struct client_request *r)
 {
     struct client_sleeper sleeper = { .event = -1 };
-    struct client_call call = { .waiter.sleeper = &sleeper };
+    char text[KEPT_TEXT];
+    struct client_call call = { .waiter.sleeper = &sleeper, .kept_text = text };
+    text[0] = '\0';
     client_text_clear();
     client_lock(c);
     client_pool_save(c);
-    client_check_clock(c);
+    client_update_clock(c);
     client_call_probe_members(c);
     client_call_begin(&call, c, r);
     const enum err e = drive(&call, client_call_step);
@@ -366,6 +422,7 @@ enum err client_call_run(struct ringkeep_client *c, struct client_request *r)
 {
     TRY(client_call_real_only(c, r->keyring_id));
     uint64_t waited_s = 0;
+    r->excluded |= client_approval_excluded(r->keyring_id, r->type);
     enum err e = run_once(c, r);
     while (e == ERR_APPROVAL && client_approval_wait(&waited_s)) {
         message_drop(&r->arena);
@@ -374,7 +431,7 @@ enum err client_call_run(struct ringkeep_client *c, struct client_request *r)
     return e;
 }
 
-enum err client_call_report(struct ringkeep_client *c, struct client_request *r)
+enum err client_call_run_discard(struct ringkeep_client *c, struct client_request *r)
 {
     const enum err e = client_call_run(c, r);
     message_drop(&r->arena);
@@ -385,7 +442,7 @@ enum err client_call_ask(struct client_call *call, struct client_request *r)
 {
     struct client_request *outer = call->request;
     client_lock(call->client);
-    client_check_clock(call->client);
+    client_update_clock(call->client);
     call->request = r;
     r->request_ms = r->request_ms == 0 ? outer->request_ms : r->request_ms;
     const enum err e = drive(call, ask_member);
@@ -430,14 +487,14 @@ enum err client_call_other(struct client_call *call, uint64_t *tried, struct cli
                                  .request = call->request,
                                  .deadline_ms = call->deadline_ms };
     client_lock(c);
-    client_check_clock(c);
+    client_update_clock(c);
     while (e != ERR_OK && e != ERR_NOTFOUND) {
         const unsigned member = client_pool_choose(c, tried);
         const bool last = !client_pool_has_other(c, *tried);
         out->first = (struct client_try){ .begun = member != CLIENT_NO_MEMBER,
                                           .member = member,
-                                          .by_ms = last ? call->deadline_ms
-                                                        : c->now_ms + LIMIT_HEDGE_LAST_MS };
+                                          .deadline_ms = last ? call->deadline_ms
+                                                              : c->now_ms + LIMIT_HEDGE_LAST_MS };
         e = out->first.begun ? drive(out, connect_first) : ERR_NOTFOUND;
         if (e != ERR_OK && out->first.begun) {
             client_call_evaluate_member(c, member, e);

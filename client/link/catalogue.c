@@ -2,7 +2,6 @@
 /* Stores a keyring's cached objects in shared pages, each with one buffer for attributes. */
 #include "client/link/catalogue.h"
 
-#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,7 +15,7 @@ struct row {
     uint8_t object_id[ID_SIZE];
     uint64_t handle;
     bool is_private;
-    size_t at, size; /* of the attributes */
+    size_t at, size; /* range in the page's attribute buffer */
 };
 
 struct client_page {
@@ -57,7 +56,7 @@ enum err client_catalogue_object(const Ringkeep__ObjectInfo *from, struct ringke
     return ERR_OK;
 }
 
-/* -- life ---------------------------------------------------------------------------------- */
+/* -- reference counting -- */
 
 struct client_catalogue *client_catalogue_make(void)
 {
@@ -220,8 +219,8 @@ static int by_handle(const void *a, const void *b)
     return order != 0 ? order : (x->order > y->order) - (x->order < y->order);
 }
 
-/* Of each object its latest. */
-static void settle_changes(struct client_changes *c)
+/* Sorts the changes by handle, and keeps only the latest change of each object. */
+static void deduplicate_changes(struct client_changes *c)
 {
     size_t kept = 0;
     if (c->count > 0) {
@@ -255,7 +254,7 @@ static enum err add_row(const struct client_page *p, size_t row, struct client_c
     return client_catalogue_add(out, &o);
 }
 
-/* The page's rows and the changes [from, to), both by handle; a change takes its row's place. */
+/* Merges a page with the changes [from, to) into `out`. A change replaces its handle's row. */
 static enum err merge_page(const struct client_page *p,
                            const struct client_changes *c,
                            size_t from,
@@ -282,7 +281,7 @@ enum err client_catalogue_apply(const struct client_catalogue *before,
 {
     static const struct client_page none;
     size_t from = 0;
-    settle_changes(c);
+    deduplicate_changes(c);
     for (size_t i = 0; i < before->page_count; i++) {
         const bool last = i + 1 == before->page_count;
         size_t to = from;
@@ -310,23 +309,23 @@ void client_catalogue_each(const struct client_catalogue *k, ringkeep_object_cb 
     }
 }
 
-struct place {
-    const struct client_catalogue *k; /* NULL: empty */
+struct cursor {
+    const struct client_catalogue *k; /* NULL counts as empty */
     size_t page, row;
 };
 
-static bool at_end(const struct place *p)
+static bool at_end(const struct cursor *p)
 {
     return p->k == NULL || p->page == p->k->page_count;
 }
 
-static struct ringkeep_object object_at(const struct place *p)
+static struct ringkeep_object object_at(const struct cursor *p)
 {
     const struct ringkeep_object none = { 0 };
     return at_end(p) ? none : object_of(p->k->pages[p->page], p->row);
 }
 
-static void step(struct place *p)
+static void step(struct cursor *p)
 {
     if (++p->row == p->k->pages[p->page]->count) {
         p->row = 0;
@@ -334,8 +333,8 @@ static void step(struct place *p)
     }
 }
 
-/* Both begin the same page: nothing changed in it. */
-static bool skip_page(struct place *a, struct place *b)
+/* If both cursors are at the start of one shared page, skips it, since nothing in it changed. */
+static bool skip_page(struct cursor *a, struct cursor *b)
 {
     if (at_end(a) || at_end(b) || a->row != 0 || b->row != 0 ||
         a->k->pages[a->page] != b->k->pages[b->page]) {
@@ -357,7 +356,7 @@ void ringkeep_compare(const struct client_catalogue *before,
                       const struct client_catalogue *now,
                       const struct ringkeep_news *news)
 {
-    struct place a = { .k = before }, b = { .k = now };
+    struct cursor a = { .k = before }, b = { .k = now };
     bool going = true;
     while (going && (!at_end(&a) || !at_end(&b))) {
         if (skip_page(&a, &b)) {

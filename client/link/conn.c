@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A connection to a member. Sockets are non-blocking and waited for with poll, so
- * that every wait has an end; TLS works in memory between socket and frames. */
+/* A connection to a member. Sockets are non-blocking and polled, so that every wait has a deadline.
+ * TLS runs on memory buffers between the socket and the frames. */
 #include "client/link/conn.h"
 
 #include <assert.h>
 #include <errno.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -13,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -26,8 +26,8 @@
 _Static_assert(EAGAIN == EWOULDBLOCK, "one name is enough");
 
 #define READ_CHUNK 16384u
-#define PULLS 8u /* reads of a socket in one turn */
-#define WIRE_MOST ((size_t)LIMIT_REQUESTS_PER_CONNECTION * 2 * LIMIT_FRAME_CLIENT)
+#define MAX_READS 8u /* socket reads per client_conn_pull */
+#define MAX_WIRE_BYTES ((size_t)LIMIT_REQUESTS_PER_CONNECTION * 2 * LIMIT_FRAME_CLIENT)
 
 uint64_t client_now_ms(void)
 {
@@ -36,7 +36,7 @@ uint64_t client_now_ms(void)
 
 /* -- waiting ------------------------------------------------------------------ */
 
-static uint32_t awaited(struct client_conn *c)
+static uint32_t wanted_events(struct client_conn *c)
 {
     if (c->phase == CLIENT_CONN_DIALING) {
         return EPOLLOUT;
@@ -51,7 +51,7 @@ static enum err wait_for(struct client_conn *c, uint64_t deadline_ms)
         if (now >= deadline_ms) {
             return ERR_TIMEOUT;
         }
-        struct pollfd p = { c->fd, (short)awaited(c), 0 };
+        struct pollfd p = { c->fd, (short)wanted_events(c), 0 };
         const uint64_t left = deadline_ms - now;
         const int rc = poll(&p, 1, left > 60000 ? 60000 : (int)left);
         if (rc > 0) {
@@ -75,51 +75,21 @@ static void set_options(int fd)
     (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof(count));
 }
 
-/* A request on its way to a member that lost its network would else wait for its own
- * deadline: nobody is there to end the connection. Not before it stands: a lost SYN is
- * sent again only after a second. */
-static void bound_silence(int fd)
+/* Sets TCP_USER_TIMEOUT, so that a request to a member that lost its network fails before its own
+ * deadline. It is set only after connecting, because a lost SYN is retransmitted only after a
+ * second. */
+static void set_user_timeout(int fd)
 {
     const unsigned silence_ms = LIMIT_SILENCE_MS;
     (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &silence_ms, sizeof(silence_ms));
 }
 
-/* "host:port" or "[v6]:port" apart, in place. */
-static bool split_address(char *address, const char **host, const char **port)
+static bool has_next(const struct client_conn *c)
 {
-    char *colon = strrchr(address, ':');
-    if (colon == NULL || colon == address) {
-        return false;
-    }
-    *colon = '\0';
-    *port = colon + 1;
-    *host = address;
-    if (address[0] == '[' && colon[-1] == ']') {
-        colon[-1] = '\0';
-        *host = address + 1;
-    }
-    return true;
+    return c->phase != CLIENT_CONN_OPEN && c->dial_next < c->host.count;
 }
 
-static enum err check_up(const char *address, struct addrinfo **out)
-{
-    char copy[LIMIT_ADDRESS];
-    const char *host = NULL, *port = NULL;
-    struct addrinfo hints = { 0 };
-    hints.ai_socktype = SOCK_STREAM;
-    hints.ai_flags = AI_NUMERICSERV | AI_NUMERICHOST;
-    (void)snprintf(copy, sizeof(copy), "%s", address);
-    if (!split_address(copy, &host, &port)) {
-        return ERR_UNREACHABLE;
-    }
-    if (getaddrinfo(host, port, &hints, out) == 0) {
-        return ERR_OK;
-    }
-    hints.ai_flags = AI_NUMERICSERV;
-    return getaddrinfo(host, port, &hints, out) == 0 ? ERR_OK : ERR_UNREACHABLE;
-}
-
-/* epoll is told: a forked child may still have the socket, and epoll would go on. */
+/* Deregisters from epoll explicitly, since close does not while a forked child has the socket. */
 static void forget_socket(struct client_conn *c)
 {
     if (c->watched != 0) {
@@ -137,22 +107,21 @@ static void close_socket(struct client_conn *c)
     c->fd = -1;
 }
 
-/* Begins with the next of the host's addresses that takes a beginning. */
+/* Starts to connect to the host's next address, skipping addresses that fail immediately. */
 static enum err dial_next(struct client_conn *c)
 {
-    while (c->dial_next != NULL) {
-        const struct addrinfo *a = c->dial_next;
-        c->dial_next = a->ai_next;
-        c->fd = socket(a->ai_family, a->ai_socktype | SOCK_CLOEXEC | SOCK_NONBLOCK, a->ai_protocol);
+    while (has_next(c)) {
+        const union client_address *a = &c->host.address[c->dial_next++];
+        const socklen_t size = a->any.sa_family == AF_INET ? sizeof a->v4 : sizeof a->v6;
+        c->fd = socket(a->any.sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
         if (c->fd < 0) {
             continue;
         }
         set_options(c->fd);
-        if (connect(c->fd, a->ai_addr, a->ai_addrlen) == 0 || errno == EINPROGRESS ||
-            errno == EINTR) {
+        if (connect(c->fd, &a->any, size) == 0 || errno == EINPROGRESS || errno == EINTR) {
             c->dialed_ms = client_now_ms();
             c->ready_by_ms = c->dialed_ms;
-            c->ready_by_ms += c->dial_next != NULL ? LIMIT_NEXT_ADDRESS_MS : LIMIT_CONNECT_MS;
+            c->ready_by_ms += has_next(c) ? LIMIT_NEXT_ADDRESS_MS : LIMIT_CONNECT_MS;
             return ERR_OK;
         }
         (void)snprintf(c->why, sizeof(c->why), "%s: %s", c->address, client_text_errno(errno));
@@ -161,32 +130,22 @@ static enum err dial_next(struct client_conn *c)
     return ERR_UNREACHABLE;
 }
 
-static void end_dialing(struct client_conn *c)
-{
-    if (c->dial != NULL) {
-        freeaddrinfo(c->dial);
-    }
-    c->dial = NULL;
-    c->dial_next = NULL;
-}
-
-enum err client_conn_begin(struct tls_context *tls, const char *address, struct client_conn **out)
+enum err client_conn_begin(struct tls_context *tls,
+                           const char *address,
+                           const struct client_host *host,
+                           struct client_conn **out)
 {
     struct client_conn *c = calloc(1, sizeof(*c));
     if (c == NULL) {
         return ERR_NOMEM;
     }
     c->fd = -1;
-    c->request =
-        random_u64(random_system()) >> 1; /* a member's log has the numbers of all its clients */
+    c->request = random_u64(random_system()) >> 1; /* keeps clients distinct in a member's log */
     c->in = (struct frames){ .limit = LIMIT_FRAME_CLIENT, .idle = (size_t)4 * READ_CHUNK };
     (void)snprintf(c->address, sizeof(c->address), "%s", address);
     (void)snprintf(c->why, sizeof(c->why), "%s: no such host", c->address);
     enum err e = tls_conn_open(tls, &c->tls);
-    if (e == ERR_OK) {
-        e = check_up(address, &c->dial);
-    }
-    c->dial_next = c->dial;
+    c->host = *host;
     if (e == ERR_OK) {
         e = dial_next(c);
     }
@@ -202,7 +161,7 @@ enum err client_conn_begin(struct tls_context *tls, const char *address, struct 
 
 /* -- bytes -------------------------------------------------------------------- */
 
-static enum err ended(struct client_conn *c, enum err e)
+static enum err break_on_error(struct client_conn *c, enum err e)
 {
     c->broken = c->broken || e != ERR_OK;
     return e;
@@ -234,14 +193,14 @@ static enum err write_out(struct client_conn *c)
     const enum err e = tls_write(c->tls, buf_bytes(&c->out));
     bytes_wipe(c->out.data, c->out.size);
     buf_clear(&c->out);
-    return ended(c, e);
+    return break_on_error(c, e);
 }
 
 enum err client_conn_seal(struct client_conn *c)
 {
     TRY(write_out(c));
     const struct bytes pending = tls_pending(c->tls);
-    TRY(buf_append(&c->wire, pending, WIRE_MOST));
+    TRY(buf_append(&c->wire, pending, MAX_WIRE_BYTES));
     tls_sent(c->tls, pending.size);
     return ERR_OK;
 }
@@ -265,41 +224,42 @@ enum err client_conn_send(struct client_conn *c)
 }
 
 static _Thread_local struct {
-    const struct client_conn *by; /* NULL: nothing was read ahead */
+    const struct client_conn *by; /* source of the data, or NULL if nothing was read ahead */
     ssize_t size;
     int error;
     uint8_t chunk[4 * READ_CHUNK];
-} came;
+} read_ahead;
 
-void client_conn_receive(const struct client_conn *c)
+void client_conn_read_ahead(const struct client_conn *c)
 {
-    came.by = c != NULL && c->phase == CLIENT_CONN_OPEN ? c : NULL;
-    if (came.by != NULL) {
-        came.size = recv(c->fd, came.chunk, sizeof(came.chunk), 0);
-        came.error = errno;
+    read_ahead.by = c != NULL && c->phase == CLIENT_CONN_OPEN ? c : NULL;
+    if (read_ahead.by != NULL) {
+        read_ahead.size = recv(c->fd, read_ahead.chunk, sizeof(read_ahead.chunk), 0);
+        read_ahead.error = errno;
     }
 }
 
-/* *more: the socket may have more. */
+/* Feeds TLS with one socket read or the read-ahead data. Sets *more if the buffer was full. */
 static enum err pull_once(struct client_conn *c, bool *more)
 {
-    if (came.by != c) {
-        came.size = recv(c->fd, came.chunk, sizeof(came.chunk), 0);
-        came.error = errno;
+    if (read_ahead.by != c) {
+        read_ahead.size = recv(c->fd, read_ahead.chunk, sizeof(read_ahead.chunk), 0);
+        read_ahead.error = errno;
     }
-    came.by = NULL;
-    *more = came.size == (ssize_t)sizeof(came.chunk);
-    if (came.size > 0) {
-        return tls_feed(c->tls, bytes_of(came.chunk, (size_t)came.size));
+    read_ahead.by = NULL;
+    *more = read_ahead.size == (ssize_t)sizeof(read_ahead.chunk);
+    if (read_ahead.size > 0) {
+        return tls_feed(c->tls, bytes_of(read_ahead.chunk, (size_t)read_ahead.size));
     }
-    return came.size < 0 && (came.error == EAGAIN || came.error == EINTR) ? ERR_OK
-                                                                          : ERR_UNREACHABLE;
+    return read_ahead.size < 0 && (read_ahead.error == EAGAIN || read_ahead.error == EINTR)
+               ? ERR_OK
+               : ERR_UNREACHABLE;
 }
 
 enum err client_conn_pull(struct client_conn *c)
 {
     bool more = true;
-    for (unsigned i = 0; i < PULLS && more; i++) {
+    for (unsigned i = 0; i < MAX_READS && more; i++) {
         TRY(pull_once(c, &more));
     }
     return ERR_OK;
@@ -307,18 +267,18 @@ enum err client_conn_pull(struct client_conn *c)
 
 /* -- frames ------------------------------------------------------------------- */
 
-/* Decrypts one record. ERR_NOTFOUND: there is none. */
+/* Decrypts one TLS record. Returns ERR_NOTFOUND if none is complete. */
 static enum err read_record(struct client_conn *c)
 {
     size_t got = 0;
     bool closed = false;
     uint8_t *at = NULL;
-    if (!tls_has_part(c->tls)) {
+    if (!tls_has_buffered_input(c->tls)) {
         return ERR_NOTFOUND;
     }
     TRY(frames_reserve(&c->in, READ_CHUNK, &at));
     TRY(tls_read(c->tls, at, READ_CHUNK, &got, &closed));
-    frames_came(&c->in, got);
+    frames_commit(&c->in, got);
     return closed ? ERR_UNREACHABLE : (got > 0 ? ERR_OK : ERR_NOTFOUND);
 }
 
@@ -328,14 +288,14 @@ enum err client_conn_frame(struct client_conn *c, struct frame *out)
     while (e == ERR_NOTFOUND) {
         e = read_record(c);
         if (e != ERR_OK) {
-            return e == ERR_NOTFOUND ? e : ended(c, e);
+            return e == ERR_NOTFOUND ? e : break_on_error(c, e);
         }
         e = frames_next(&c->in, out);
     }
-    return ended(c, e == ERR_OK ? ERR_OK : ERR_PROTOCOL);
+    return break_on_error(c, e == ERR_OK ? ERR_OK : ERR_PROTOCOL);
 }
 
-/* -- one request at a time, by a thread that waits ------------------------------- */
+/* -- blocking exchange of one request -- */
 
 static enum err await_frame(struct client_conn *c, uint64_t deadline_ms, struct frame *out)
 {
@@ -364,7 +324,8 @@ static enum err receive_reply(struct client_conn *c,
     if (f.type != (type | FRAME_REPLY) || f.request != c->request || frames_rest(&c->in).size > 0) {
         return ERR_PROTOCOL;
     }
-    const enum err e = message_hear(&ringkeep__reply__descriptor, f.payload, arena, &message);
+    const enum err e =
+        message_unpack_lenient(&ringkeep__reply__descriptor, f.payload, arena, &message);
     if (e != ERR_OK) {
         return e == ERR_MALFORMED ? ERR_PROTOCOL : e;
     }
@@ -390,18 +351,18 @@ enum err client_conn_exchange(struct client_conn *c,
     } else if (e == ERR_PROTOCOL) {
         client_text_set("a member returned a malformed reply to %s", frame_name(type));
     }
-    return ended(c, e);
+    return break_on_error(c, e);
 }
 
 /* -- connecting, step by step ---------------------------------------------------- */
 
-/* Gives up the present address of the host for the next one. `e` where there is none. */
+/* Abandons the host's current address and dials the next. Returns `e` if none is left. */
 static enum err try_next(struct client_conn *c, enum err e)
 {
-    if (c->dial_next == NULL) {
+    if (!has_next(c)) {
         return e;
     }
-    if (c->phase == CLIENT_CONN_SHAKING) {
+    if (c->phase == CLIENT_CONN_HANDSHAKING) {
         TRY(tls_conn_restart(&c->tls));
     }
     close_socket(c);
@@ -414,8 +375,8 @@ static enum err dialed(struct client_conn *c)
     int failure = 0;
     socklen_t size = sizeof(failure);
     if (getsockopt(c->fd, SOL_SOCKET, SO_ERROR, &failure, &size) == 0 && failure == 0) {
-        bound_silence(c->fd);
-        c->phase = CLIENT_CONN_SHAKING;
+        set_user_timeout(c->fd);
+        c->phase = CLIENT_CONN_HANDSHAKING;
         c->ready_by_ms = c->dialed_ms + LIMIT_CONNECT_MS;
         return ERR_OK;
     }
@@ -423,19 +384,18 @@ static enum err dialed(struct client_conn *c)
     return ERR_UNREACHABLE;
 }
 
-static enum err shake(struct client_conn *c)
+static enum err handshake(struct client_conn *c)
 {
     bool done = false;
     const enum err pulled = client_conn_pull(c);
     const enum err e = tls_handshake(c->tls, &done);
-    const enum err pushed = push_some(c); /* an alert says why, too */
+    const enum err pushed = push_some(c); /* on failure, this sends the TLS alert */
     if (e != ERR_OK) {
         (void)snprintf(c->why, sizeof(c->why), "%s: TLS: %s", c->address, tls_reason(c->tls));
         return e;
     }
     if (done) {
         c->phase = CLIENT_CONN_OPEN;
-        end_dialing(c);
         return pushed;
     }
     (void)snprintf(c->why, sizeof(c->why), "%s: the connection closed during the TLS handshake",
@@ -446,27 +406,27 @@ static enum err shake(struct client_conn *c)
 enum err client_conn_advance(struct client_conn *c)
 {
     enum err e = c->phase == CLIENT_CONN_DIALING ? dialed(c) : ERR_OK;
-    if (e == ERR_OK && c->phase == CLIENT_CONN_SHAKING) {
-        e = shake(c);
+    if (e == ERR_OK && c->phase == CLIENT_CONN_HANDSHAKING) {
+        e = handshake(c);
     }
-    return e == ERR_OK ? e : ended(c, try_next(c, e));
+    return e == ERR_OK ? e : break_on_error(c, try_next(c, e));
 }
 
 enum err client_conn_expire(struct client_conn *c)
 {
-    return ended(c, try_next(c, ERR_TIMEOUT));
+    return break_on_error(c, try_next(c, ERR_TIMEOUT));
 }
 
 enum err client_conn_watch(struct client_conn *c, int epoll)
 {
-    struct epoll_event e = { .events = awaited(c), .data.ptr = c };
+    struct epoll_event e = { .events = wanted_events(c), .data.ptr = c };
     if (c->watched == e.events) {
         return ERR_OK;
     }
     const int what = c->watched == 0 ? EPOLL_CTL_ADD : EPOLL_CTL_MOD;
     c->epoll = epoll;
     c->watched = e.events;
-    return ended(c, epoll_ctl(epoll, what, c->fd, &e) == 0 ? ERR_OK : ERR_NOMEM);
+    return break_on_error(c, epoll_ctl(epoll, what, c->fd, &e) == 0 ? ERR_OK : ERR_NOMEM);
 }
 
 enum err client_conn_open(struct tls_context *tls,
@@ -476,12 +436,14 @@ enum err client_conn_open(struct tls_context *tls,
 {
     struct client_conn *c = NULL;
     const uint64_t begun_ms = client_now_ms();
-    TRY(client_conn_begin(tls, address, &c));
+    struct client_host host = { 0 };
+    client_host_resolve(address, LOOKUP_FULL, &host);
+    TRY(client_conn_begin(tls, address, &host, &c));
     enum err e = ERR_OK;
     while (e == ERR_OK && c->phase != CLIENT_CONN_OPEN) {
         /* The lookup, and addresses that failed, do not count against the caller's deadline. */
         const uint64_t last_ms = deadline_ms + (c->dialed_ms - begun_ms);
-        e = wait_for(c, c->dial_next != NULL ? c->ready_by_ms : last_ms);
+        e = wait_for(c, has_next(c) ? c->ready_by_ms : last_ms);
         e = e == ERR_OK ? client_conn_advance(c) : e == ERR_TIMEOUT ? client_conn_expire(c) : e;
     }
     if (e != ERR_OK) {
@@ -493,7 +455,14 @@ enum err client_conn_open(struct tls_context *tls,
     return ERR_OK;
 }
 
-/* -- ends --------------------------------------------------------------------- */
+/* -- closing -- */
+
+bool client_conn_delivered(const struct client_conn *c)
+{
+    int queued = 0;
+    return !c->sending && c->out.size == 0 && c->wire.size == 0 &&
+           (ioctl(c->fd, TIOCOUTQ, &queued) != 0 || queued == 0);
+}
 
 bool client_conn_ended(struct client_conn *c)
 {
@@ -501,8 +470,8 @@ bool client_conn_ended(struct client_conn *c)
     return poll(&p, 1, 0) > 0;
 }
 
-/* Another thread may be at the socket: its number stays taken until client_conn_close. */
-void client_conn_cut(struct client_conn *c)
+/* The descriptor stays open until client_conn_close, because another thread may be using it. */
+void client_conn_shutdown(struct client_conn *c)
 {
     c->broken = true;
     forget_socket(c);
@@ -513,7 +482,6 @@ void client_conn_cut(struct client_conn *c)
 
 static void free_conn(struct client_conn *c)
 {
-    end_dialing(c);
     tls_conn_close(c->tls);
     frames_drop(&c->in);
     buf_drop(&c->out);
@@ -526,12 +494,12 @@ static void free_conn(struct client_conn *c)
     free(c);
 }
 
-void client_conn_close(struct client_conn *c, bool polite)
+void client_conn_close(struct client_conn *c, bool graceful)
 {
     if (c == NULL) {
         return;
     }
-    if (polite && !c->broken && c->phase == CLIENT_CONN_OPEN) {
+    if (graceful && !c->broken && c->phase == CLIENT_CONN_OPEN) {
         tls_shutdown(c->tls);
         if (client_conn_seal(c) == ERR_OK) {
             (void)!client_conn_send(c);
@@ -543,7 +511,7 @@ void client_conn_close(struct client_conn *c, bool polite)
 
 void client_conn_abandon(struct client_conn *c)
 {
-    c->watched = 0; /* the parent's epoll goes on */
+    c->watched = 0; /* do not modify the epoll set, which the parent shares */
     close_socket(c);
     free_conn(c);
 }

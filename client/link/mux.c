@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/epoll.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "client.pb-c.h"
@@ -17,19 +16,20 @@
 #include "client/base/limits.h"
 #include "client/link/hello.h"
 #include "client/link/pool.h"
+#include "client/link/silence.h"
 
-#define TURN_EVENTS 64
-#define TURN_MS 250u  /* the reader looks around at least so often */
-#define LATE_MOST 16u /* a connection that owes more answers, and is silent, ends */
-#define LOOKED_MS 5u  /* so long an answer says that the connection is alive */
-#define PLACES LIMIT_REQUESTS_PER_CONNECTION
+#define MAX_EVENTS 64
+#define MAX_POLL_MS 100u     /* longest epoll wait of the reading thread */
+#define MAX_LATE_REPLIES 16u /* a silent connection that owes this many is closed */
+#define RECENT_REPLY_MS 5u   /* a reply this recent shows that the connection is alive */
+#define REQUEST_SLOTS LIMIT_REQUESTS_PER_CONNECTION
 
 _Static_assert(CLIENT_CONN_FULL < CLIENT_CONN_REQUESTS,
                "another connection before there is no room");
-_Static_assert(CLIENT_CONN_REQUESTS + LATE_MOST <= LIMIT_REQUESTS_PER_CONNECTION,
+_Static_assert(CLIENT_CONN_REQUESTS + MAX_LATE_REPLIES <= LIMIT_REQUESTS_PER_CONNECTION,
                "a member takes what we send, what nobody waits for and all");
 _Static_assert(CLIENT_MEMBERS == 64, "dialing has a place for each");
-_Static_assert(PLACES == 64, "a connection's places are one u64");
+_Static_assert(REQUEST_SLOTS == 64, "a connection's places are one u64");
 
 enum err client_mux_init(struct ringkeep_client *c)
 {
@@ -55,13 +55,13 @@ void client_mux_drop(struct ringkeep_client *c)
     c->mux.epoll = -1;
 }
 
-/* -- telling those who wait ---------------------------------------------------------------- */
+/* -- notifying waiters -- */
 
-static void wake_elsewhere(const struct client_sleeper *s)
+static void signal_eventfd(const struct client_sleeper *s)
 {
     const uint64_t one = 1;
     if (write(s->event, &one, sizeof(one)) < 0) {
-        client_debug("cannot wake a queue: %d", errno); /* it looks by itself soon */
+        client_debug("cannot wake a queue: %d", errno); /* the queue polls again soon anyway */
     }
 }
 
@@ -70,7 +70,7 @@ static void wake(struct ringkeep_client *c, struct client_sleeper *s)
     if (s->wakeup != NULL) {
         client_wakeup_mark(s->wakeup, &c->mux.wakeups);
     } else if (s->event >= 0 && !s->woken) {
-        wake_elsewhere(s);
+        signal_eventfd(s);
     }
     s->woken = true;
 }
@@ -79,74 +79,74 @@ void client_sleeper_leave(struct client_sleeper *s, int event)
 {
     s->event = event;
     if (s->woken) {
-        wake_elsewhere(s);
+        signal_eventfd(s);
     }
 }
 
-static void report(struct ringkeep_client *c, struct client_waiter *w)
+static void notify(struct ringkeep_client *c, struct client_waiter *w)
 {
     if (w == NULL) {
         return;
     }
     struct client_sleeper *s = w->sleeper;
-    if (!w->reported) {
-        w->reported = true;
+    if (!w->notified) {
+        w->notified = true;
         w->next = NULL;
-        *(s->reported == NULL ? &s->reported : s->reported_end) = w;
-        s->reported_end = &w->next;
+        *(s->notified == NULL ? &s->notified : s->notified_end) = w;
+        s->notified_end = &w->next;
     }
     wake(c, s);
 }
 
-void client_waiter_short_of(struct client_waiter *w)
+void client_waiter_set_starved(struct client_waiter *w)
 {
-    w->short_of = true;
-    w->sleeper->short_of = true;
+    w->starved = true;
+    w->sleeper->starved = true;
 }
 
-void client_waiter_check(struct client_waiter *w)
+void client_waiter_acknowledge(struct client_waiter *w)
 {
-    struct client_waiter **at = &w->sleeper->reported;
-    w->short_of = false;
-    if (!w->reported) {
+    struct client_waiter **at = &w->sleeper->notified;
+    w->starved = false;
+    if (!w->notified) {
         return;
     }
     while (*at != w) {
         at = &(*at)->next;
     }
     *at = w->next;
-    w->sleeper->reported_end = w->next == NULL ? at : w->sleeper->reported_end;
-    w->reported = false;
+    w->sleeper->notified_end = w->next == NULL ? at : w->sleeper->notified_end;
+    w->notified = false;
 }
 
 void client_mux_notify_changed(struct ringkeep_client *c)
 {
     for (struct client_sleeper *s = c->mux.sleepers; s != NULL; s = s->next) {
-        if (s->short_of) {
+        if (s->starved) {
             wake(c, s);
         }
     }
 }
 
-/* -- the end of a request -------------------------------------------------------------------- */
+/* -- completing requests -- */
 
-static void take_off(struct client_slot *slot, enum err e)
+static void complete_slot(struct client_slot *slot, enum err e)
 {
-    slot->conn->in_flight &= ~(1ull << slot->number % PLACES);
+    slot->conn->in_flight &= ~(1ull << slot->number % REQUEST_SLOTS);
     slot->error = e;
     slot->done = true;
 }
 
 static void finish(struct ringkeep_client *c, struct client_slot *slot, enum err e)
 {
-    take_off(slot, e);
-    report(c, slot->waiter);
+    complete_slot(slot, e);
+    notify(c, slot->waiter);
 }
 
-/* A member is not to blame for the end of a connection that nobody used. */
+/* Whether a failure counts against the member. Losing an idle or replaced connection does not. */
 static bool is_blamed(const struct client_conn *conn, enum err e)
 {
-    return e != ERR_UNREACHABLE || !conn->ready || conn->in_flight > 0;
+    return !conn->replaced && (e != ERR_UNREACHABLE || !conn->ready || conn->in_flight > 0);
 }
 
 static void fail_all(struct ringkeep_client *c, struct client_conn *conn, enum err e)
@@ -158,8 +158,8 @@ static void fail_all(struct ringkeep_client *c, struct client_conn *conn, enum e
             client_pool_failed(c, conn->member);
         }
     }
-    client_conn_cut(conn);
-    c->mux.odd = true;
+    client_conn_shutdown(conn);
+    c->mux.needs_sweep = true;
     while (conn->in_flight != 0) {
         finish(c, conn->waiting[__builtin_ctzll(conn->in_flight)], e);
     }
@@ -187,17 +187,17 @@ static void end_conn(struct ringkeep_client *c, struct client_conn *conn, enum e
 
 /* -- reading ---------------------------------------------------------------------------------- */
 
-static enum err hand_late(struct ringkeep_client *c,
-                          struct client_conn *conn,
-                          const struct client_late *late,
-                          const struct frame *f)
+static enum err deliver_late(struct ringkeep_client *c,
+                             struct client_conn *conn,
+                             const struct client_late *late,
+                             const struct frame *f)
 {
     MESSAGE_SCOPED *arena = NULL;
     void *reply = NULL;
     if (late->take == NULL) {
         return ERR_OK;
     }
-    TRY(message_hear(&ringkeep__reply__descriptor, f->payload, &arena, &reply));
+    TRY(message_unpack_lenient(&ringkeep__reply__descriptor, f->payload, &arena, &reply));
     return late->take(c, conn, &late->about, reply);
 }
 
@@ -209,25 +209,26 @@ static enum err take_late(struct ringkeep_client *c,
         const struct client_late late = conn->late[i];
         if (late.number == f->request) {
             conn->late[i] = conn->late[--conn->late_count];
-            client_pool_worked(c, conn->member); /* late, but alive */
-            return hand_late(c, conn, &late, f);
+            client_pool_worked(c, conn->member); /* even a late reply shows that it is alive */
+            return deliver_late(c, conn, &late, f);
         }
     }
-    return ERR_PROTOCOL; /* nobody asked for this */
+    return ERR_PROTOCOL; /* unsolicited reply */
 }
 
-/* The slot is looked at after the reply: until then its memory has come. */
+/* Delivers a reply to its slot. The reply is unpacked first, while the slot is being prefetched. */
 static enum err take_frame(struct ringkeep_client *c,
                            struct client_conn *conn,
                            const struct frame *f)
 {
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
-    const unsigned at = f->request % PLACES;
+    const unsigned at = f->request % REQUEST_SLOTS;
     struct client_slot *slot = (conn->in_flight >> at & 1) != 0 ? conn->waiting[at] : NULL;
     __builtin_prefetch(slot, 1);
     conn->heard_ms = c->now_ms;
-    const enum err e = message_hear(&ringkeep__reply__descriptor, f->payload, &arena, &message);
+    const enum err e =
+        message_unpack_lenient(&ringkeep__reply__descriptor, f->payload, &arena, &message);
     if (slot == NULL || slot->number != f->request) {
         return take_late(c, conn, f);
     }
@@ -243,8 +244,8 @@ static enum err take_frame(struct ringkeep_client *c,
 
 static void keep_session(struct ringkeep_client *c, struct client_conn *conn);
 
-/* The answer to its hello: from now on it is for all. */
-static enum err settle_greeting(struct ringkeep_client *c, struct client_conn *conn)
+/* Processes the hello reply once it has arrived, and makes the connection available to calls. */
+static enum err finish_hello(struct ringkeep_client *c, struct client_conn *conn)
 {
     if (conn->ready || !conn->greeting.done) {
         return ERR_OK;
@@ -258,7 +259,7 @@ static enum err settle_greeting(struct ringkeep_client *c, struct client_conn *c
     return ERR_OK;
 }
 
-/* False: there is no other frame. */
+/* Processes the connection's next frame. Returns false if there is none, or on failure. */
 static bool take_next(struct ringkeep_client *c, struct client_conn *conn)
 {
     struct frame f;
@@ -268,20 +269,20 @@ static bool take_next(struct ringkeep_client *c, struct client_conn *conn)
     }
     enum err e = client_conn_frame(conn, &f);
     e = e == ERR_OK ? take_frame(c, conn, &f) : e;
-    e = e == ERR_OK ? settle_greeting(c, conn) : e;
+    e = e == ERR_OK ? finish_hello(c, conn) : e;
     conn->unread = e == ERR_OK;
-    e = e == ERR_NOTFOUND ? conn->pulled : e;
+    e = e == ERR_NOTFOUND ? conn->read_error : e;
     if (e == ERR_IDENTITY) {
-        fail_all(c, conn, e); /* client/link/hello.c said why */
+        fail_all(c, conn, e); /* client/link/hello.c has set conn->why */
     } else if (e != ERR_OK) {
         end_conn(c, conn, e);
     }
     return conn->unread;
 }
 
-/* What was read goes to those who wait for it. A queue that nobody waits beside uses each answer
- * before the next one is unpacked: its memory is still in the cache. */
-static void hand_out(struct ringkeep_client *c, const struct client_sleeper *s)
+/* Delivers received replies to their waiters. If a queue is the only waiter, it stops after each
+ * reply, so that the queue handles it while it is still in the CPU cache. */
+static void deliver_replies(struct ringkeep_client *c, const struct client_sleeper *s)
 {
     struct client_conn *conn = c->mux.all;
     c->mux.reading = true;
@@ -292,8 +293,8 @@ static void hand_out(struct ringkeep_client *c, const struct client_sleeper *s)
     c->mux.unread = conn != NULL;
 }
 
-/* The lock is let go while the socket takes the bytes. Who asks meanwhile need not send: that goes
- * with the next ones. */
+/* Writes queued frames, releasing the lock during the send. Frames that other threads queue
+ * meanwhile are sent by this thread too. */
 static void push(struct ringkeep_client *c, struct client_conn *conn)
 {
     enum err e = ERR_OK;
@@ -330,8 +331,8 @@ void client_mux_flush(struct ringkeep_client *c)
     }
 }
 
-/* Bytes or an end. */
-static bool brings(const struct epoll_event *e)
+/* Whether the event signals input, a hangup or an error. */
+static bool has_input(const struct epoll_event *e)
 {
     return (e->events & ~(uint32_t)EPOLLOUT) != 0;
 }
@@ -346,16 +347,17 @@ static void serve(struct ringkeep_client *c, const struct epoll_event *event)
         } else if (conn->phase != CLIENT_CONN_OPEN) {
             (void)!client_conn_watch(conn, c->mux.epoll);
         } else {
-            push(c, conn); /* its hello */
+            push(c, conn); /* sends the queued hello */
         }
         return;
     }
     if (!conn->broken && (event->events & EPOLLOUT) != 0) {
         push(c, conn);
     }
-    if (!conn->broken && brings(event)) {
-        conn->pulled = client_conn_pull(conn);
+    if (!conn->broken && has_input(event)) {
+        conn->read_error = client_conn_pull(conn);
         conn->unread = true;
+        conn->pinged_ms = 0;
     }
 }
 
@@ -368,13 +370,13 @@ static void expire(struct ringkeep_client *c, struct client_conn *conn)
     }
 }
 
-/* Those end that are not ready in time, and go that nobody has any more; closing says goodbye
- * without waiting. */
-static void check_after(struct ringkeep_client *c)
+/* Times out connections that are not ready by their deadline, and closes broken or retired ones
+ * that no call uses. It never blocks. */
+static void sweep_connections(struct ringkeep_client *c)
 {
     struct client_conn **at = &c->mux.all;
-    const bool any = c->mux.odd;
-    c->mux.odd = false;
+    const bool any = c->mux.needs_sweep;
+    c->mux.needs_sweep = false;
     while (any && *at != NULL) {
         struct client_conn *conn = *at;
         if (!conn->ready && !conn->broken && c->now_ms >= conn->ready_by_ms) {
@@ -386,61 +388,61 @@ static void check_after(struct ringkeep_client *c)
             client_conn_close(conn, true);
             continue;
         }
-        c->mux.odd = c->mux.odd || ends || !conn->ready;
+        c->mux.needs_sweep = c->mux.needs_sweep || ends || !conn->ready;
         at = &conn->next_all;
     }
 }
 
-/* One turn for all, by the thread that reads. */
-static void read_turn(struct ringkeep_client *c, uint64_t until_ms)
+/* Runs one epoll wait on behalf of all threads, and handles its events. */
+static void poll_once(struct ringkeep_client *c, uint64_t until_ms)
 {
-    struct epoll_event events[TURN_EVENTS];
+    struct epoll_event events[MAX_EVENTS];
     const uint64_t left = until_ms > c->now_ms ? until_ms - c->now_ms : 0;
     c->mux.reading = true;
     client_unlock(c);
-    const int count =
-        epoll_wait(c->mux.epoll, events, TURN_EVENTS, (int)(left < TURN_MS ? left : TURN_MS));
-    client_conn_receive(count > 0 && brings(&events[0]) ? events[0].data.ptr : NULL);
+    const int count = epoll_wait(c->mux.epoll, events, MAX_EVENTS,
+                                 (int)(left < MAX_POLL_MS ? left : MAX_POLL_MS));
+    client_conn_read_ahead(count > 0 && has_input(&events[0]) ? events[0].data.ptr : NULL);
     client_lock(c);
-    client_check_clock(c);
+    client_update_clock(c);
     for (int i = 0; i < count; i++) {
         serve(c, &events[i]);
     }
     c->mux.reading = false;
-    check_after(c);
+    sweep_connections(c);
 }
 
 /* -- waiting ------------------------------------------------------------------------------ */
 
-/* While another thread reads. */
+/* Sleeps while another thread reads, until woken or until_ms. */
 static void sleep_for_reader(struct ringkeep_client *c, struct client_sleeper *s, uint64_t until_ms)
 {
     struct client_wakeup *wakeup = client_wakeup_take(&c->mux.wakeup_set);
     if (wakeup == NULL) {
         client_unlock(c);
-        (void)sched_yield(); /* as woken without a reason */
+        (void)sched_yield(); /* behaves like a spurious wakeup */
         client_lock(c);
         return;
     }
     s->wakeup = wakeup;
     s->next = c->mux.sleepers;
     c->mux.sleepers = s;
-    client_wakeup_hang(wakeup);
+    client_wakeup_arm(wakeup);
     client_unlock(c);
     client_wakeup_sleep(wakeup, until_ms);
     client_lock(c);
-    client_check_clock(c);
+    client_update_clock(c);
     struct client_sleeper **at = &c->mux.sleepers;
     while (*at != s) {
         at = &(*at)->next;
     }
     *at = s->next;
     s->wakeup = NULL;
-    client_wakeup_give(&c->mux.wakeup_set, wakeup);
+    client_wakeup_release(&c->mux.wakeup_set, wakeup);
 }
 
-/* Threads that were woken together ask again one after the other, and one write serves them as well
- * as one each. So the last of them to wake up sends for all. True: there is such a thread. */
+/* Whether a thread that is about to wake can send the queued requests. Threads that are woken
+ * together make their next requests in quick succession, so the last can send all in one write. */
 static bool another_sends(const struct ringkeep_client *c)
 {
     const struct client_sleeper *s = c->mux.sleepers;
@@ -453,17 +455,32 @@ static bool another_sends(const struct ringkeep_client *c)
     return s != NULL;
 }
 
+static enum err dial(struct ringkeep_client *c, unsigned member, struct client_conn **out);
+
+static void check_silence(struct ringkeep_client *c)
+{
+    struct client_conn *fresh = NULL;
+    const unsigned member = client_silence_check(c);
+    if (member != CLIENT_NO_MEMBER) {
+        (void)!dial(c, member, &fresh);
+    }
+}
+
 static void wait_once(struct ringkeep_client *c, struct client_sleeper *s, uint64_t until_ms)
 {
     if (c->mux.reading) {
         sleep_for_reader(c, s, until_ms);
         return;
     }
-    if (!c->mux.unread) {
-        read_turn(c, until_ms);
+    const bool reads = !c->mux.unread;
+    if (reads) {
+        poll_once(c, until_ms);
     }
-    hand_out(c, s);
-    s->woken = s->woken || s->short_of;
+    deliver_replies(c, s);
+    if (reads && !c->mux.unread) {
+        check_silence(c);
+    }
+    s->woken = s->woken || s->starved;
 }
 
 static _Thread_local struct {
@@ -485,7 +502,7 @@ static bool is_looping(const struct ringkeep_client *c)
 void client_mux_wait(struct ringkeep_client *c, struct client_sleeper *s, uint64_t until_ms)
 {
     const uint64_t send_by_ms =
-        c->now_ms + LIMIT_SEND_TOGETHER_MS; /* the other one may get no processor */
+        c->now_ms + LIMIT_SEND_TOGETHER_MS; /* in case the other thread is not scheduled */
     const bool loops = is_looping(c);
     do {
         const bool holds = c->now_ms < send_by_ms && send_by_ms < until_ms && another_sends(c);
@@ -499,8 +516,7 @@ void client_mux_wait(struct ringkeep_client *c, struct client_sleeper *s, uint64
         }
     } while (!s->woken && c->now_ms < until_ms);
     if (!c->mux.reading && c->mux.sleepers != NULL) {
-        client_wakeup_mark(c->mux.sleepers->wakeup,
-                           &c->mux.wakeups); /* that one reads from now on */
+        client_wakeup_mark(c->mux.sleepers->wakeup, &c->mux.wakeups); /* it takes over reading */
     }
     pace.left_us = c->now_us;
     /* A looping thread sends the held requests with its next one. If it stops, their owners do. */
@@ -512,14 +528,14 @@ void client_mux_wait(struct ringkeep_client *c, struct client_sleeper *s, uint64
 
 /* -- sending ------------------------------------------------------------------------------ */
 
-/* at: the place of who waits for the answer. */
+/* Queues a frame. Its request number encodes `at`, the slot's index in conn->waiting. */
 static enum err append(struct ringkeep_client *c,
                        struct client_conn *conn,
                        unsigned type,
                        const void *message,
                        unsigned at)
 {
-    const uint64_t number = (conn->request / PLACES + 1) * PLACES + at;
+    const uint64_t number = (conn->request / REQUEST_SLOTS + 1) * REQUEST_SLOTS + at;
     if (conn->broken) {
         return ERR_UNREACHABLE;
     }
@@ -547,13 +563,13 @@ enum err client_mux_send(struct ringkeep_client *c,
     return ERR_OK;
 }
 
-static void owe(struct ringkeep_client *c,
-                struct client_conn *conn,
-                uint64_t number,
-                const struct client_late *late)
+static void expect_late_reply(struct ringkeep_client *c,
+                              struct client_conn *conn,
+                              uint64_t number,
+                              const struct client_late *late)
 {
     const bool silent =
-        conn->late_count >= LATE_MOST && c->now_ms >= conn->heard_ms + LIMIT_SILENCE_MS;
+        conn->late_count >= MAX_LATE_REPLIES && c->now_ms >= conn->heard_ms + LIMIT_SILENCE_MS;
     if (silent || conn->late_count == LIMIT_REQUESTS_PER_CONNECTION) {
         fail_all(c, conn, ERR_TIMEOUT);
         return;
@@ -571,25 +587,25 @@ void client_mux_forget(struct ringkeep_client *c,
                        const struct client_late *late)
 {
     if (slot->conn != NULL && !slot->done) {
-        take_off(slot, ERR_TIMEOUT);
-        owe(c, slot->conn, slot->number, late);
+        complete_slot(slot, ERR_TIMEOUT);
+        expect_late_reply(c, slot->conn, slot->number, late);
     }
     message_drop(&slot->arena);
     *slot = (struct client_slot){ 0 };
 }
 
-enum err client_mux_report(struct ringkeep_client *c,
-                           struct client_conn *conn,
-                           unsigned type,
-                           const void *message,
-                           const struct client_late *late)
+enum err client_mux_send_detached(struct ringkeep_client *c,
+                                  struct client_conn *conn,
+                                  unsigned type,
+                                  const void *message,
+                                  const struct client_late *late)
 {
     TRY(append(c, conn, type, message, 0));
-    owe(c, conn, conn->request, late);
+    expect_late_reply(c, conn, conn->request, late);
     return conn->broken ? ERR_UNREACHABLE : ERR_OK;
 }
 
-/* -- TLS sessions: the next connection to a member goes on with the last one's --------------- */
+/* -- TLS session resumption -- */
 
 static void keep_session(struct ringkeep_client *c, struct client_conn *conn)
 {
@@ -614,8 +630,8 @@ static void resume(struct ringkeep_client *c, struct client_conn *conn)
 
 /* -- connections -------------------------------------------------------------------------- */
 
-/* Begins one. The lock is let go meanwhile: a name may have to be looked up. CLIENT_WAITS:
- * another thread is at it. */
+/* Starts a connection, releasing the lock because the name lookup may block. Returns CLIENT_WAITS
+ * if another thread is already dialing this member. */
 static enum err dial(struct ringkeep_client *c, unsigned member, struct client_conn **out)
 {
     char address[LIMIT_ADDRESS];
@@ -627,11 +643,19 @@ static enum err dial(struct ringkeep_client *c, unsigned member, struct client_c
     struct tls_context *tls = client_trust_context(c);
     const uint64_t swaps = c->trust.swaps;
     c->mux.dialing[member] = true;
+    struct client_host host = c->members[member].host;
+    const enum client_lookup how = client_pool_lookup(c, member);
     const uint64_t begun_ms = client_now_ms();
+    c->members[member].outstanding++; /* keeps the member's entry from being freed */
     client_unlock(c);
-    enum err e = client_conn_begin(tls, address, &conn);
+    client_host_resolve(address, how, &host);
+    const uint64_t lookup_ms = client_now_ms() - begun_ms;
+    enum err e = client_conn_begin(tls, address, &host, &conn);
     client_lock(c);
-    client_check_clock(c);
+    client_update_clock(c);
+    client_pool_release(c, member);
+    client_pool_looked_up(c, lookup_ms);
+    c->members[member].host = host;
     c->mux.dialing[member] = false;
     client_mux_notify_changed(c);
     if (e == ERR_OK) {
@@ -644,12 +668,11 @@ static enum err dial(struct ringkeep_client *c, unsigned member, struct client_c
     if (e != ERR_OK) {
         client_conn_close(conn, false);
         client_pool_failed(c, member);
-        client_pool_stalled(c, member, client_now_ms() - begun_ms);
         return e;
     }
     conn->next_all = c->mux.all;
     c->mux.all = conn;
-    c->mux.odd = true;
+    c->mux.needs_sweep = true;
     c->counters.connections++;
     *out = conn;
     return ERR_OK;
@@ -660,12 +683,12 @@ static bool has_space(const struct client_conn *conn)
     return conn->users + conn->late_count < CLIENT_CONN_REQUESTS;
 }
 
-/* Nobody has looked at a connection on which nothing is awaited. */
+/* Detects and ends an idle connection that the member closed while no thread was polling it. */
 static bool died_idle(struct ringkeep_client *c, struct client_conn *conn)
 {
-    const bool looked =
-        conn->in_flight > 0 || c->mux.reading || c->now_ms < conn->heard_ms + LOOKED_MS;
-    if (looked || !client_conn_ended(conn)) {
+    const bool known_alive =
+        conn->in_flight > 0 || c->mux.reading || c->now_ms < conn->heard_ms + RECENT_REPLY_MS;
+    if (known_alive || !client_conn_ended(conn)) {
         return false;
     }
     end_conn(c, conn, ERR_UNREACHABLE);
@@ -673,8 +696,8 @@ static bool died_idle(struct ringkeep_client *c, struct client_conn *conn)
 }
 
 struct choice {
-    struct client_conn *best, *pending; /* ready; in the making */
-    unsigned count;                     /* of all */
+    struct client_conn *best, *pending; /* the best ready one; one still opening */
+    unsigned count;                     /* all usable connections to the member */
 };
 
 static struct choice choose(struct ringkeep_client *c, unsigned member, bool packed)
@@ -723,13 +746,13 @@ enum err client_mux_take(struct ringkeep_client *c,
     return ERR_OK;
 }
 
-void client_mux_give(struct ringkeep_client *c, struct client_conn *conn)
+void client_mux_release(struct ringkeep_client *c, struct client_conn *conn)
 {
     assert(conn->users > 0);
     conn->users--;
     client_mux_notify_changed(c);
     if (conn->users == 0 && (conn->broken || conn->retired) && !c->mux.reading) {
-        check_after(c);
+        sweep_connections(c);
     }
 }
 
@@ -751,8 +774,8 @@ void client_mux_retire(struct ringkeep_client *c, unsigned member, const uint8_t
             conn->retired ||
             (meant && (keyring_id == NULL || client_conn_session(conn, keyring_id) != NULL));
     }
-    c->mux.odd = true;
+    c->mux.needs_sweep = true;
     if (!c->mux.reading) {
-        check_after(c);
+        sweep_connections(c);
     }
 }

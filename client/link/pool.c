@@ -9,23 +9,23 @@
 
 #include "base/random.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
-#include "client/base/text.h"
+#include "proto/wire.h"
 #include "client/base/limits.h"
 #include "client/link/memory.h"
 
-#define ASIDE_FIRST_MS 200u
-#define ASIDE_LAST_MS 5000u
+#define MIN_BACKOFF_MS 200u
+#define MAX_BACKOFF_MS 5000u
 #define HOLD_MS 250u
-#define STALL_TIMES 20u    /* a slow failed lookup rests this many times its duration */
-#define FAILED_ONCE_MS 50u /* connections of one member that break together count once */
-#define EVEN_US 1000u      /* latencies below it are alike */
-#define TOGETHER 32u       /* calls for one member before the next, since they share wakeups */
-#define SLOW_MOST 8u       /* a slow member gets at least so many times fewer requests */
-#define LATENCY_PART 8u    /* a new latency's part of the mean */
-#define FADE_MS 1000u      /* halves what is remembered of one that is not asked */
-#define SILENCE_DOUBLED 6u /* times, at most: longer than a request may take */
-#define HEDGE_TIMES 8u     /* the usual latency, before a second try */
+#define STALL_TIMES 20u    /* optional lookups pause for this multiple of a slow one */
+#define MOVED_FAILURES 3u  /* failures before a serving member is resolved again */
+#define FAILED_ONCE_MS 50u /* a member's failures within this time count once */
+#define EVEN_US 1000u      /* latencies below this count as equal */
+#define TOGETHER 32u       /* short calls that count as one, as they share wakeups */
+#define MAX_WEIGHT 8u      /* cap on a slow member's load multiplier */
+#define LATENCY_PART 8u    /* a new sample has 1/8 weight in the mean latency */
+#define FADE_MS 1000u      /* half-life of an unused member's latency */
+#define MAX_DOUBLINGS 6u   /* maximum doublings of the failover timeout */
+#define HEDGE_TIMES 8u     /* hedge after this multiple of the mean latency */
 
 /* -- the table ------------------------------------------------------------------ */
 
@@ -39,15 +39,29 @@ static struct client_member *find_address(struct ringkeep_client *c, const char 
     return NULL;
 }
 
-static struct client_member *find_id(struct ringkeep_client *c, struct bytes id)
+/* Finds the configured entry that reaches this member, possibly by another address. It represents
+ * the member until the advertised address changes, and then remains as a fallback. */
+static struct client_member *find_seed(struct ringkeep_client *c, const Ringkeep__MapMember *row)
 {
-    for (unsigned i = 0; i < c->member_end; i++) {
+    const struct bytes id = wire_bytes(row->member_id);
+    for (unsigned i = 0; i < c->member_end && !bytes_all_zero(id); i++) {
         struct client_member *m = &c->members[i];
-        if (m->used && !bytes_all_zero(id) && bytes_equal(bytes_of(m->member_id, ID_SIZE), id)) {
+        if (m->seed && bytes_equal(bytes_of(m->member_id, ID_SIZE), id) &&
+            (m->advertised[0] == '\0' || strcmp(m->advertised, row->address) == 0)) {
             return m;
         }
     }
     return NULL;
+}
+
+void client_pool_identify(struct ringkeep_client *c, unsigned member, const uint8_t id[ID_SIZE])
+{
+    struct client_member *m = &c->members[member];
+    const bool other =
+        !bytes_all_zero(bytes_of(m->member_id, ID_SIZE)) && memcmp(m->member_id, id, ID_SIZE) != 0;
+    m->balanced = m->balanced || (other && strcmp(m->advertised, m->address) != 0);
+    m->advertised[0] = '\0';
+    memcpy(m->member_id, id, ID_SIZE);
 }
 
 static struct client_member *add_member(struct ringkeep_client *c, const char *address)
@@ -78,7 +92,7 @@ static bool drop_unlisted(struct client_member *m)
     return false;
 }
 
-/* Of an earlier run: as if the file named it, until a map comes. */
+/* Adds an address saved by an earlier run. It is used until a map arrives that omits it. */
 static void remember(void *arg, const char *address)
 {
     struct ringkeep_client *c = arg;
@@ -88,7 +102,7 @@ static void remember(void *arg, const char *address)
     }
 }
 
-/* What the map names and the file does not, where that has changed. */
+/* Saves only the addresses that are in the map but not in the configuration file. */
 void client_pool_save(struct ringkeep_client *c)
 {
     if (!c->members_changed) {
@@ -115,9 +129,17 @@ void client_pool_init(struct ringkeep_client *c)
             struct client_member *m = add_member(c, c->config.members[i]);
             assert(m != NULL);
             m->seed = true;
+            m->balanced = !c->config.discovery;
         }
     }
-    client_memory_load(c->config.members_file, remember, c);
+    client_pool_load_saved(c);
+}
+
+void client_pool_load_saved(struct ringkeep_client *c)
+{
+    if (c->config.discovery) {
+        client_memory_load(c->config.members_file, remember, c);
+    }
 }
 
 /* -- the map -------------------------------------------------------------------- */
@@ -128,29 +150,31 @@ static bool row_ok(const Ringkeep__MapMember *row)
     return row->member_id.len == ID_SIZE && size > 0 && size < LIMIT_ADDRESS;
 }
 
-/* grouped: the client prefers some of the members, so that the others come after. */
+/* Updates the table from one map row. `grouped` means that the client has an affinity group. */
 static void take_row(struct ringkeep_client *c, const Ringkeep__MapMember *row, bool grouped)
 {
-    struct client_member *m = find_id(c, client_pb_bytes(row->member_id));
+    struct client_member *m = find_seed(c, row);
     if (m == NULL) {
         m = find_address(c, row->address);
     }
-    if (m == NULL) {
+    if (m == NULL && c->config.discovery) {
         m = add_member(c, row->address);
     }
     if (m != NULL) {
         memcpy(m->member_id, row->member_id.data, ID_SIZE);
         c->members_changed = c->members_changed || (!m->seed && !m->remembered && !m->was_mapped);
+        (void)snprintf(m->advertised, sizeof(m->advertised), "%s", row->address);
+        m->balanced = m->balanced || m->mapped;
+        m->authorized = row->authorized || (m->mapped && m->authorized);
         m->mapped = true;
         m->was_mapped = true;
-        m->authorized = row->authorized;
         m->preferred = !grouped || row->preferred;
         m->standby = grouped && row->standby;
         (void)snprintf(m->name, sizeof(m->name), "%s", row->name);
     }
 }
 
-/* A group without members is as none. */
+/* Whether the map gives this client an affinity group with at least one member. */
 static bool is_grouped(const Ringkeep__Map *map)
 {
     bool any = false;
@@ -181,6 +205,7 @@ uint64_t client_pool_take_map(struct ringkeep_client *c,
         c->members[i].remembered = c->members[i].remembered && c->members[i].mapped;
         gone |= (uint64_t)drop_unlisted(&c->members[i]) << i;
     }
+    c->members_changed = c->members_changed || gone != 0;
     c->have_map = false;
     for (unsigned i = 0; i < c->member_end; i++) {
         c->have_map = c->have_map || c->members[i].mapped;
@@ -193,7 +218,7 @@ uint64_t client_pool_take_map(struct ringkeep_client *c,
 
 /* -- choosing ------------------------------------------------------------------- */
 
-/* Microseconds that a request takes there; what is not measured any more fades. */
+/* Returns the mean latency in microseconds, halved for each FADE_MS without a new sample. */
 static uint64_t latency_of(const struct ringkeep_client *c, const struct client_member *m)
 {
     const uint64_t halvings = (c->now_ms - m->latency_at_ms) / FADE_MS;
@@ -205,8 +230,8 @@ static bool is_candidate(const struct client_member *m)
     return m->used && (m->seed || m->mapped || m->remembered);
 }
 
-/* The fastest member's latency, the measure for the others. */
-static uint64_t even_latency(const struct ringkeep_client *c)
+/* Returns the baseline for weighting members: the lowest latency, but at least EVEN_US. */
+static uint64_t baseline_latency(const struct ringkeep_client *c)
 {
     uint64_t best = UINT64_MAX;
     for (unsigned i = 0; i < c->member_end; i++) {
@@ -218,35 +243,35 @@ static uint64_t even_latency(const struct ringkeep_client *c)
     return best == UINT64_MAX || best < EVEN_US ? EVEN_US : best;
 }
 
-/* Smaller is better: alive before set aside, in the map before a mere address of the
- * file, authorized before not, of the client's group before others, in service before
- * standby. */
+/* Returns a member's priority class; lower is better. In order of importance, it prefers members
+ * that are not backing off, are in the map, are authorized, are in the client's affinity group, and
+ * are not standbys. */
 static uint64_t class_of(const struct ringkeep_client *c, const struct client_member *m)
 {
-    const uint64_t aside = m->failures > 0 || m->aside_until_ms > c->now_ms ? 1 : 0;
+    const uint64_t backoff = m->failures > 0 || m->backoff_until_ms > c->now_ms ? 1 : 0;
     const uint64_t outside = c->have_map && !m->mapped ? 1 : 0;
     const uint64_t sealed = m->authorized ? 0 : 1;
     const uint64_t standby = m->standby ? 1 : 0;
     const uint64_t other = m->preferred ? 0 : 1;
-    return aside << 4 | outside << 3 | sealed << 2 | other << 1 | standby;
+    return backoff << 4 | outside << 3 | sealed << 2 | other << 1 | standby;
 }
 
 /* Recomputes the ranks used to choose a member, after each update and periodically. */
 static void rate(struct ringkeep_client *c)
 {
-    const uint64_t even_us = even_latency(c);
+    const uint64_t even_us = baseline_latency(c);
     for (unsigned i = 0; i < c->member_end; i++) {
         struct client_member *m = &c->members[i];
         const uint64_t times = latency_of(c, m) / even_us;
-        m->weight = times <= 1 ? 1 : (times < SLOW_MOST ? times : SLOW_MOST);
+        m->weight = times <= 1 ? 1 : (times < MAX_WEIGHT ? times : MAX_WEIGHT);
         m->together = latency_of(c, m) <= EVEN_US ? TOGETHER : 1;
         m->rank = is_candidate(m) ? class_of(c, m) << 42 : UINT64_MAX;
     }
     c->rated_ms = c->now_ms;
 }
 
-/* By class, then little load before much; idle: as if nobody had any. */
-static unsigned choose(struct ringkeep_client *c, uint64_t tried, bool idle)
+/* Returns the best member outside `tried`, by class and then by load. */
+static unsigned choose(struct ringkeep_client *c, uint64_t tried, bool ignore_load)
 {
     unsigned best = CLIENT_NO_MEMBER;
     uint64_t best_rank = UINT64_MAX;
@@ -258,7 +283,8 @@ static unsigned choose(struct ringkeep_client *c, uint64_t tried, bool idle)
         if ((tried >> i & 1) != 0 || m->rank == UINT64_MAX) {
             continue;
         }
-        const uint64_t rank = m->rank | (idle ? 0 : (m->outstanding / m->together + 1) * m->weight);
+        const uint64_t rank =
+            m->rank | (ignore_load ? 0 : (m->outstanding / m->together + 1) * m->weight);
         if (rank < best_rank ||
             (rank == best_rank && m->tie_breaker < c->members[best].tie_breaker)) {
             best = i;
@@ -295,8 +321,8 @@ unsigned client_pool_due(struct ringkeep_client *c)
 {
     for (unsigned i = 0; i < c->member_end && c->down_count > 0; i++) {
         struct client_member *m = &c->members[i];
-        if (is_candidate(m) && m->failures > 0 && m->aside_until_ms <= c->now_ms) {
-            m->aside_until_ms = c->now_ms + ASIDE_FIRST_MS; /* one thread sees to it */
+        if (is_candidate(m) && m->failures > 0 && m->backoff_until_ms <= c->now_ms) {
+            m->backoff_until_ms = c->now_ms + MIN_BACKOFF_MS; /* so only one thread probes it */
             return i;
         }
     }
@@ -323,7 +349,7 @@ uint64_t client_pool_silence_ms(struct ringkeep_client *c, unsigned member, unsi
         return UINT64_MAX;
     }
     const unsigned doubled = failed + (c->members[best].failures > 0 ? 1 : 0);
-    return (uint64_t)LIMIT_HEDGE_LAST_MS << (doubled < SILENCE_DOUBLED ? doubled : SILENCE_DOUBLED);
+    return (uint64_t)LIMIT_HEDGE_LAST_MS << (doubled < MAX_DOUBLINGS ? doubled : MAX_DOUBLINGS);
 }
 
 void client_pool_release(struct ringkeep_client *c, unsigned member)
@@ -338,32 +364,45 @@ void client_pool_failed(struct ringkeep_client *c, unsigned member)
     if (m->failures > 0 && c->now_ms < m->failed_at_ms + FAILED_ONCE_MS) {
         return;
     }
-    uint64_t aside = ASIDE_FIRST_MS;
-    for (unsigned i = 0; i < m->failures && aside < ASIDE_LAST_MS; i++) {
-        aside *= 2;
+    uint64_t backoff = MIN_BACKOFF_MS;
+    for (unsigned i = 0; i < m->failures && backoff < MAX_BACKOFF_MS; i++) {
+        backoff *= 2;
     }
     c->rated_ms = 0;
     c->down_count += m->failures == 0 ? 1 : 0;
     m->failures += m->failures < 16 ? 1 : 0;
     m->failed_at_ms = c->now_ms;
-    m->aside_until_ms = c->now_ms + (aside < ASIDE_LAST_MS ? aside : ASIDE_LAST_MS);
+    m->backoff_until_ms = c->now_ms + (backoff < MAX_BACKOFF_MS ? backoff : MAX_BACKOFF_MS);
 }
 
-void client_pool_stalled(struct ringkeep_client *c, unsigned member, uint64_t took_ms)
+enum client_lookup client_pool_lookup(struct ringkeep_client *c, unsigned member)
 {
-    struct client_member *m = &c->members[member];
-    if (took_ms >= LIMIT_NEXT_ADDRESS_MS) {
-        m->aside_until_ms = c->now_ms + STALL_TIMES * took_ms;
+    const struct client_member *m = &c->members[member];
+    if (m->host.count > 0 && m->failures == 0) {
+        return LOOKUP_CACHED;
+    }
+    if (!client_pool_has_other(c, 1ull << member)) {
+        return LOOKUP_FULL;
+    }
+    const bool moved = m->mapped && m->authorized && m->failures >= MOVED_FAILURES;
+    return (m->host.count == 0 || moved) && c->now_ms >= c->lookups_at_ms ? LOOKUP_BRIEF
+                                                                          : LOOKUP_CACHED;
+}
+
+void client_pool_looked_up(struct ringkeep_client *c, uint64_t took_ms)
+{
+    if (took_ms >= LIMIT_LOOKUP_MS / 2) {
+        c->lookups_at_ms = c->now_ms + STALL_TIMES * took_ms;
     }
 }
 
 void client_pool_worked(struct ringkeep_client *c, unsigned member)
 {
     struct client_member *m = &c->members[member];
-    if (m->failures > 0 || m->aside_until_ms > 0) {
+    if (m->failures > 0 || m->backoff_until_ms > 0) {
         c->down_count -= m->failures > 0 ? 1 : 0;
         m->failures = 0;
-        m->aside_until_ms = 0;
+        m->backoff_until_ms = 0;
         c->rated_ms = 0;
     }
 }
@@ -371,11 +410,11 @@ void client_pool_worked(struct ringkeep_client *c, unsigned member)
 void client_pool_hold(struct ringkeep_client *c, unsigned member)
 {
     client_pool_worked(c, member);
-    c->members[member].aside_until_ms = c->now_ms + HOLD_MS;
+    c->members[member].backoff_until_ms = c->now_ms + HOLD_MS;
     c->rated_ms = 0;
 }
 
-void client_pool_took(struct ringkeep_client *c, unsigned member, uint64_t us)
+void client_pool_record_latency(struct ringkeep_client *c, unsigned member, uint64_t us)
 {
     struct client_member *m = &c->members[member];
     const uint64_t old = m->requests == 0 ? us : latency_of(c, m);
@@ -385,7 +424,7 @@ void client_pool_took(struct ringkeep_client *c, unsigned member, uint64_t us)
     c->rated_ms = 0;
 }
 
-uint64_t client_pool_patience_ms(const struct ringkeep_client *c, unsigned member)
+uint64_t client_pool_hedge_delay_ms(const struct ringkeep_client *c, unsigned member)
 {
     const uint64_t usual_ms = HEDGE_TIMES * latency_of(c, &c->members[member]) / 1000;
     return usual_ms < LIMIT_HEDGE_MS
@@ -417,7 +456,7 @@ static void show_all(struct ringkeep_client *c,
                      size_t *count)
 {
     client_lock(c);
-    client_check_clock(c);
+    client_update_clock(c);
     for (unsigned i = 0; i < c->member_end; i++) {
         if (is_candidate(&c->members[i])) {
             if (*count < capacity) {

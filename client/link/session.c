@@ -8,12 +8,12 @@
 #include "base/clock.h"
 #include "base/random.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/link/hedge.h"
 #include "client/stc/channel.h"
 
-#define REFRESH_AGAIN_MS 60000u /* after one that failed */
-/* On one connection; the others that a member holds are for what calls under way open. */
+#define REFRESH_AGAIN_MS 60000u /* delay before a failed ticket refresh is retried */
+/* Sessions cached per connection. The rest of the member's limit is for opens in flight. */
 #define SESSIONS_KEPT (LIMIT_SESSIONS_PER_CONNECTION - LIMIT_REQUESTS_PER_CONNECTION)
 
 /* -- tickets ---------------------------------------------------------------------- */
@@ -27,7 +27,7 @@ uint64_t client_session_serial(struct ringkeep_client *c, const uint8_t keyring_
     return serial;
 }
 
-/* The login that the session was opened with, if it still is the present one. */
+/* Returns the login that opened the session, or NULL if it is no longer current. */
 static struct client_login *login_of(struct ringkeep_client *c, const struct client_session *s)
 {
     struct client_keyring *k = client_keyring_find(c, s->keyring_id, false);
@@ -42,6 +42,13 @@ static void void_ticket(struct ringkeep_client *c, const struct client_session *
     }
 }
 
+void client_session_end_login(struct client_call *call)
+{
+    struct client_session s = { .serial = call->inactive_login };
+    memcpy(s.keyring_id, call->request->keyring_id, ID_SIZE);
+    void_ticket(call->client, &s);
+}
+
 static enum err take_ticket(struct ringkeep_client *c,
                             struct client_conn *conn,
                             const struct client_session *about,
@@ -51,8 +58,8 @@ static enum err take_ticket(struct ringkeep_client *c,
     struct client_login *login = login_of(c, about);
     (void)conn;
     if (login == NULL || reply->error != ERR_OK || !reply->has_ticket ||
-        buf_append(&ticket, client_pb_bytes(reply->ticket), CLIENT_TICKET) != ERR_OK) {
-        return ERR_OK; /* no harm while the old one lives */
+        buf_append(&ticket, wire_bytes(reply->ticket), CLIENT_TICKET) != ERR_OK) {
+        return ERR_OK; /* harmless while the old ticket is valid */
     }
     const struct buf old = login->ticket;
     login->ticket = ticket;
@@ -62,7 +69,7 @@ static enum err take_ticket(struct ringkeep_client *c,
     return ERR_OK;
 }
 
-/* One call asks for a fresh ticket when it is time, and another one where no answer comes. */
+/* Requests a fresh ticket in the background when one is due. */
 static enum err refresh(struct ringkeep_client *c,
                         struct client_conn *conn,
                         const struct client_session *s,
@@ -76,7 +83,7 @@ static enum err refresh(struct ringkeep_client *c,
     Ringkeep__Refresh m = RINGKEEP__REFRESH__INIT;
     m.session = s->number;
     login->refresh_at_ms = now + REFRESH_AGAIN_MS;
-    return client_mux_report(c, conn, FRAME_REFRESH, &m, &late);
+    return client_mux_send_detached(c, conn, FRAME_REFRESH, &m, &late);
 }
 
 /* -- opening ------------------------------------------------------------------------ */
@@ -88,7 +95,7 @@ static Ringkeep__Close close_of(const struct client_session *s)
     return m;
 }
 
-/* It is kept for all calls, unless there is another or nobody wants it any more. */
+/* Caches a newly opened session, or closes it if it is a duplicate or its login has ended. */
 static enum err take_session(struct ringkeep_client *c,
                              struct client_conn *conn,
                              const struct client_session *about,
@@ -103,14 +110,14 @@ static enum err take_session(struct ringkeep_client *c,
     s.used = conn->request;
     const Ringkeep__Close m = close_of(&s);
     const struct client_keyring *k = client_keyring_find(c, s.keyring_id, false);
-    /* The handshake of an abandoned attempt cannot be completed. */
+    /* The STC handshake of an abandoned attempt cannot be completed. */
     const bool usable = !c->config.stc || s.serial == 0 || s.channel != NULL;
     const bool wanted = usable && (k == NULL ? 0 : k->login.serial) == s.serial &&
                         (have == NULL || have->number == 0);
     client_mux_notify_changed(c);
     return wanted && client_conn_keep_session(conn, &s) == ERR_OK
                ? ERR_OK
-               : client_mux_report(c, conn, FRAME_CLOSE, &m, NULL);
+               : client_mux_send_detached(c, conn, FRAME_CLOSE, &m, NULL);
 }
 
 void client_session_leave(struct ringkeep_client *c, struct client_try *t)
@@ -134,10 +141,10 @@ static enum err open_session(struct client_call *call,
                              const struct client_login *login)
 {
     Ringkeep__Open m = RINGKEEP__OPEN__INIT;
-    m.keyring_id = client_pb_of(t->session.keyring_id, ID_SIZE);
+    m.keyring_id = wire_array(t->session.keyring_id, ID_SIZE);
     m.has_ticket = login != NULL;
-    m.ticket = login == NULL ? client_pb_of(NULL, 0)
-                             : client_pb_of(login->ticket.data, login->ticket.size);
+    m.ticket =
+        login == NULL ? wire_array(NULL, 0) : wire_array(login->ticket.data, login->ticket.size);
     m.min_index = call->client->index;
     m.has_min_index = m.min_index != 0;
     if (login != NULL && call->client->config.stc) {
@@ -147,13 +154,13 @@ static enum err open_session(struct client_call *call,
     t->fresh = true;
     const enum err e = client_try_ask(call, t, FRAME_OPEN, &m);
     if (e == CLIENT_WAITS) {
-        TRY(client_conn_keep_session(t->conn, &t->session)); /* others wait for this one */
+        TRY(client_conn_keep_session(t->conn, &t->session)); /* other calls wait for this entry */
     }
     return e;
 }
 
-/* Out of *old where there are as many as may stay. */
-static bool take_oldest(struct client_conn *conn, struct client_session *old)
+/* If the cache is full, evicts the least recently used idle session into *old and returns true. */
+static bool evict_oldest(struct client_conn *conn, struct client_session *old)
 {
     const struct client_session *s =
         conn->session_count < SESSIONS_KEPT ? NULL : client_conn_idle_session(conn);
@@ -164,20 +171,20 @@ static bool take_oldest(struct client_conn *conn, struct client_session *old)
     return s != NULL;
 }
 
-/* A member holds so many sessions for a connection and refuses the next: the one least
- * recently used ends first. Its answer is waited for, so that those are never more. */
-static enum err ask_member(struct client_call *call, struct client_try *t)
+/* Sends the next request needed to open a session. If the cache is full, it first closes the least
+ * recently used session and awaits the reply, so that the member's limit is never exceeded. */
+static enum err request_session(struct client_call *call, struct client_try *t)
 {
     struct ringkeep_client *c = call->client;
     struct client_session old;
     const struct client_session *have = client_conn_session(t->conn, t->session.keyring_id);
-    if (have != NULL) { /* of an earlier login */
+    if (have != NULL) { /* left over from an earlier login */
         const Ringkeep__Close m = close_of(have);
         const bool open = have->number != 0;
         client_conn_forget_session(t->conn, t->session.keyring_id);
-        TRY(open ? client_mux_report(c, t->conn, FRAME_CLOSE, &m, NULL) : ERR_OK);
+        TRY(open ? client_mux_send_detached(c, t->conn, FRAME_CLOSE, &m, NULL) : ERR_OK);
     }
-    if (take_oldest(t->conn, &old)) {
+    if (evict_oldest(t->conn, &old)) {
         const Ringkeep__Close m = close_of(&old);
         return client_try_ask(call, t, FRAME_CLOSE, &m);
     }
@@ -207,9 +214,11 @@ static enum err take_answer(struct client_call *call, struct client_try *t)
                (e == ERR_TICKET_EXPIRED || e == ERR_LOGIN_REQUIRED)) {
         void_ticket(c, &t->session);
         e = ERR_LOGIN_REQUIRED;
+    } else if (answered && e == ERR_PED_INACTIVE) {
+        call->inactive_login = t->session.serial;
     }
     client_session_leave(c, t);
-    t->by_ms = 0;
+    t->deadline_ms = 0;
     return e;
 }
 
@@ -228,20 +237,20 @@ enum err client_session_enter(struct client_call *call, struct client_try *t)
             t->session.channel = NULL;
             return serial == 0 ? ERR_OK : refresh(c, t->conn, s, &k->login);
         }
-        if (s != NULL && s->serial == serial) { /* another call opens it */
-            client_waiter_short_of(&call->waiter);
+        if (s != NULL && s->serial == serial) { /* another call is opening the session */
+            client_waiter_set_starved(&call->waiter);
             return client_try_await(call, t);
         }
         t->session = (struct client_session){ .serial = serial };
         memcpy(t->session.keyring_id, keyring_id, ID_SIZE);
-        TRY(ask_member(call, t));
+        TRY(request_session(call, t));
     }
 }
 
-/* -- once more ------------------------------------------------------------------------- */
+/* -- retrying at the same member -- */
 
-/* A member says that a write's base is too old: its outcome, if it had one, is forgotten. Where
- * it was on its way only this once it had none, and goes on as another write. */
+/* Gives a write a new request id and base index after ERR_TOO_OLD. That is safe only if it was sent
+ * just once, because the member no longer knows whether an earlier attempt took effect. */
 static bool renew(struct client_call *call, struct client_request *r)
 {
     if (r->write == NULL || r->sent != 1 || call->outcome_unknown || call->lost) {
@@ -272,8 +281,8 @@ bool client_session_again(struct client_call *call, enum err *e)
         client_conn_forget_session(t->conn, r->keyring_id);
     }
     r->sent -= call->lost ? 0 : 1;
-    const bool again = !t->again && (!t->fresh || !known);
-    t->again = true;
+    const bool again = !t->retried && (!t->fresh || !known);
+    t->retried = true;
     if (!again && *e == ERR_TICKET_EXPIRED) {
         void_ticket(c, &t->session);
         *e = ERR_LOGIN_REQUIRED;

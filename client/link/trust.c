@@ -14,9 +14,10 @@
 #include "base/file.h"
 #include "base/syserr.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
-#include "client/link/state.h"
+#include "client/link/hello.h"
+#include "client/link/lineage.h"
 
 static uint64_t file_stamp(const char *path)
 {
@@ -43,7 +44,7 @@ void client_trust_drop(struct client_trust *t)
     tls_context_close(t->next);
 }
 
-/* Logins are bound to the client's key, so another key requires a restart. */
+/* Reloads changed certificates. A different client key is refused, as logins are bound to it. */
 static enum err reload(struct ringkeep_client *c)
 {
     const struct tls_options options = { .trust = TLS_TRUST_CA,
@@ -71,7 +72,7 @@ static enum err reload(struct ringkeep_client *c)
 struct tls_context *client_trust_context(struct ringkeep_client *c)
 {
     struct client_trust *t = &c->trust;
-    (void)reload(c); /* what was loaded before stays in use */
+    (void)reload(c); /* on failure, the previous context stays in use */
     bool swaps = t->next != NULL;
     for (unsigned i = 0; i < CLIENT_MEMBERS; i++) {
         swaps = swaps && !c->mux.dialing[i];
@@ -106,22 +107,22 @@ static enum err store_ca(const struct client_config *f, const Ringkeep__CaNews *
     BUF_SCOPED first = { 0 };
     bool changed = false;
     TRY(x509_cert_read(f->ca, &first));
-    const struct bytes both[] = { client_pb_bytes(news->ca), buf_bytes(&first) };
+    const struct bytes both[] = { wire_bytes(news->ca), buf_bytes(&first) };
     if (bytes_equal(both[0], both[1])) {
         if (news->link.len == 0 && x509_chain_write(f->ca, both, 1, &changed) != ERR_OK) {
             client_debug("%s: cannot remove the previous CA", f->ca);
         }
         return ERR_OK;
     }
-    return x509_cert_links(client_pb_bytes(news->link), both[1], both[0])
+    return x509_cert_links(wire_bytes(news->link), both[1], both[0])
                ? x509_chain_write(f->ca, both, 2, &changed)
                : ERR_IDENTITY;
 }
 
-/* The lock on the key's file keeps other processes from writing at the same time. */
+/* Saves the new CA and client certificate. A lock on the key file excludes other processes. */
 static enum err store(const struct client_config *f, const Ringkeep__CaNews *news, struct buf *own)
 {
-    const struct bytes ca = client_pb_bytes(news->ca), fresh = client_pb_bytes(news->certificate);
+    const struct bytes ca = wire_bytes(news->ca), fresh = wire_bytes(news->certificate);
     FD_SCOPED lock = open(f->key, O_RDONLY | O_CLOEXEC);
     if (lock < 0 || flock(lock, LOCK_EX | LOCK_NB) != 0) {
         return syserr("lock %s", f->key);
@@ -138,7 +139,7 @@ static enum err store(const struct client_config *f, const Ringkeep__CaNews *new
     return x509_cert_read(f->certificate, own);
 }
 
-/* Moves the logins to the new ticket key, as soon as the cores use it. */
+/* Schedules an early refresh of all tickets, for when the cores use the new ticket key. */
 static void refresh_soon(struct ringkeep_client *c)
 {
     const uint64_t at_ms = clock_boot_ms(clock_system()) + UINT64_C(1000) * LIMIT_CA_SPREAD_S;
@@ -147,12 +148,27 @@ static void refresh_soon(struct ringkeep_client *c)
     }
 }
 
+/* Tells the cluster whether this client has the new CA and can accept the next login key. Until
+ * then, the cluster lists the client as waiting. */
+static enum err report(struct ringkeep_client *c,
+                       struct client_conn *conn,
+                       const Ringkeep__Reply *hello,
+                       struct bytes certificate)
+{
+    Ringkeep__Renew m = RINGKEEP__RENEW__INIT;
+    const bool installed = hello->ca->installed;
+    const bool ready = hello->trust != NULL ? client_lineage_holds(c, hello, !installed)
+                                            : installed || conn->minor < CLIENT_MINOR_OF_TRUST;
+    m.has_installed = 1;
+    m.installed = wire_array(certificate.data, ready ? certificate.size : 0);
+    return ready != installed ? client_mux_send_detached(c, conn, FRAME_RENEW, &m, NULL) : ERR_OK;
+}
+
 enum err client_trust_follow(struct ringkeep_client *c,
                              struct client_conn *conn,
-                             const Ringkeep__CaNews *news)
+                             const Ringkeep__Reply *hello)
 {
-    static const struct client_late unheard = { .take = NULL };
-    Ringkeep__Renew m = RINGKEEP__RENEW__INIT;
+    const Ringkeep__CaNews *news = hello->ca;
     BUF_SCOPED own = { 0 };
     if (news->link.len > 0 && !c->trust.overlap) {
         refresh_soon(c);
@@ -168,10 +184,8 @@ enum err client_trust_follow(struct ringkeep_client *c,
         (void)snprintf(conn->why, sizeof conn->why,
                        "this client's certificate is from a retired CA; as the owner of its "
                        "directory, run: ringkeep client trust FINGERPRINT");
-        return e == ERR_OK ? ERR_UNREACHABLE : ERR_IDENTITY; /* the next connection will do */
+        return e == ERR_OK ? ERR_UNREACHABLE
+                           : ERR_IDENTITY; /* if renewed, reconnecting will work */
     }
-    m.has_installed = 1;
-    m.installed = client_pb_of(own.data, own.size);
-    return e == ERR_OK && !news->installed ? client_mux_report(c, conn, FRAME_RENEW, &m, &unheard)
-                                           : ERR_OK;
+    return e == ERR_OK ? report(c, conn, hello, buf_bytes(&own)) : ERR_OK;
 }

@@ -27,6 +27,14 @@ enum virtual_op {
     VIRTUAL_KEY_AUTHORIZE,
     VIRTUAL_CONTEXT_LOGIN,
     VIRTUAL_CHECK,
+    /* client/named/record.h and client/guard.h: */
+    VIRTUAL_RECORD_GET,
+    VIRTUAL_RECORD_LIST,
+    VIRTUAL_RECORD_PUT,
+    VIRTUAL_RECORD_GENERATE,
+    VIRTUAL_RECORD_DESTROY, /* without a key, deletes the record itself */
+    VIRTUAL_GUARDS,
+    VIRTUAL_GRANT,
     /* Created by one member, and cloned: */
     VIRTUAL_GENERATE,
     VIRTUAL_IMPORT,
@@ -44,15 +52,16 @@ enum virtual_op {
     VIRTUAL_LOGIN_ROLE
 };
 
-/* The arguments of any of these functions. */
+/* The arguments of a call on a virtual slot. Each operation uses only some fields. */
 struct virtual_call {
     enum virtual_op op;
-    const void *with;                       /* the function's struct, or its filter */
-    const struct ringkeep_key *key, *other; /* also if `with` contains them */
+    const void *with;                       /* the function's argument struct or filter */
+    const struct ringkeep_key *key, *other; /* set even if `with` also contains them */
     struct bytes data;                      /* input, template or password */
     uint64_t number;                        /* mechanism, role or capacity */
     enum ringkeep_operation operation;
-    bool token, linearizable;
+    bool token, linearizable, with_records;
+    struct ringkeep_record *record; /* the record to access, or a write's condition */
     const struct ringkeep_parts *parts;
     void *out, *second_out;
     size_t *out_size;
@@ -60,16 +69,17 @@ struct virtual_call {
     void *arg;
 };
 
+struct client_request;
 struct ha_queue;
 struct virtual_slots {
     bool only; /* real slots are hidden */
     size_t count;
     const struct ringkeep_slot *slot;
     int (*call)(struct ringkeep_client *c, const uint8_t *id, const struct virtual_call *call);
-    /* After an object was destroyed through a real slot. */
-    enum err (*destroyed)(struct ringkeep_client *c,
-                          const uint8_t *keyring_id,
-                          const uint8_t *object_id);
+    /* Runs a destruction on a real slot, with a tombstone if the keyring is in a group. */
+    enum err (*destroy)(struct ringkeep_client *c,
+                        struct client_request *r,
+                        const uint8_t *object_id);
     void (*close)(struct ringkeep_client *c, void (*end)(struct ringkeep_client *c));
     enum err (*queue_open)(struct ringkeep_client *c,
                            const uint8_t *id,
@@ -90,14 +100,6 @@ static inline bool client_is_virtual(const struct ringkeep_client *c, const uint
            memcmp(id + ID_SIZE / 2, VIRTUAL_SUFFIX, ID_SIZE / 2) == 0;
 }
 
-/* Leaves a tombstone if the keyring is in a group. */
-static inline enum err client_note_destroyed(struct ringkeep_client *c,
-                                             const uint8_t *keyring_id,
-                                             const uint8_t *object_id)
-{
-    return c->groups != NULL ? c->groups->destroyed(c, keyring_id, object_id) : ERR_OK;
-}
-
 #define VIRTUAL_CALL(c, id, ...)                                                                   \
     (c)->groups->call(c, id, &(const struct virtual_call){ .op = __VA_ARGS__ })
 #define RETURN_IF_VIRTUAL(c, id, ...)                                                              \
@@ -105,17 +107,17 @@ static inline enum err client_note_destroyed(struct ringkeep_client *c,
         return VIRTUAL_CALL(c, id, __VA_ARGS__);                                                   \
     }
 
-/* Shortens this thread's calls to group members, and ends them once every address has refused the
- * connection. 0 restores the default. Returns the previous value. (client/link/call.c) */
-uint64_t client_call_patience(uint64_t ms);
-/* ERR_UNSUPPORTED, with an explanation, for a virtual slot. */
+/* Sets the timeout of this thread's calls to group members, which then also end once every address
+ * has refused to connect. 0 restores the default. Returns the old value (link/call.c). */
+uint64_t client_set_group_timeout(uint64_t ms);
+/* Returns ERR_UNSUPPORTED and sets the error text if `id` is a virtual slot. */
 enum err client_call_real_only(const struct ringkeep_client *c, const uint8_t *id) MUST_USE;
 /* ringkeep_check with a choice of consistency. (client/find.c) */
 int client_find_all(struct ringkeep_client *c,
                     const uint8_t *keyring_id,
                     bool linearizable,
                     struct client_catalogue **out);
-/* A client for one cluster of a configuration, without groups. (client/open.c) */
+/* Opens a client for one cluster of a configuration, without HA groups (client/open.c). */
 enum err client_open_cluster(const char *where,
                              unsigned index,
                              struct ringkeep_client **out) MUST_USE;

@@ -6,6 +6,7 @@
 #include "client/base/text.h"
 #include "client/base/limits.h"
 #include "client/named/key.h"
+#include "proto/key/change_times.h"
 #include "proto/key/curve.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -18,7 +19,7 @@ static const struct type {
     const char *name;
     uint64_t key_type;
     unsigned size; /* bytes of a secret, bits of RSA, or the number of a curve or parameter set */
-    bool encrypts, signs; /* those that sign are pairs */
+    bool encrypts, signs; /* every signing type is a key pair */
 } types[] = {
     { "aes256-gcm96", CKK_AES, 32, true, false },
     { "aes192-gcm96", CKK_AES, 24, true, false },
@@ -49,22 +50,16 @@ static const struct type *type_named(const char *name)
     return NULL;
 }
 
-static uint64_t number_of(struct bytes list, uint32_t attribute)
-{
-    uint64_t value = 0;
-    return template_get_u64(list, attribute, &value) == ERR_OK ? value : 0;
-}
-
 static bool is_set(struct bytes list, uint32_t attribute)
 {
     bool value = false;
     return template_get_bool(list, attribute, &value) == ERR_OK && value;
 }
 
-/* The HMAC key types of single hashes count as generic secrets. */
+/* Returns the key type, treating hash-specific HMAC key types as CKK_GENERIC_SECRET. */
 static uint64_t family_of(struct bytes list)
 {
-    const uint64_t type = number_of(list, CKA_KEY_TYPE);
+    const uint64_t type = template_u64_or_zero(list, CKA_KEY_TYPE);
     return hash_find(HASH_BY_KEY, type) == HASH_NONE ? type : CKK_GENERIC_SECRET;
 }
 
@@ -102,7 +97,7 @@ void named_describe(struct named_key *k, struct bytes attributes)
     const uint64_t family = family_of(attributes);
     const struct mechanism_row *generator = mechanism_generator(family);
     const uint64_t size = curve != NULL       ? curve->number
-                          : generator != NULL ? number_of(attributes, generator->needed)
+                          : generator != NULL ? template_u64_or_zero(attributes, generator->needed)
                                               : 0;
     const bool generic = family == CKK_GENERIC_SECRET, signs = is_set(attributes, CKA_SIGN);
     const char *name = "other";
@@ -112,8 +107,8 @@ void named_describe(struct named_key *k, struct bytes attributes)
         }
     }
     (void)snprintf(k->shown.type, sizeof k->shown.type, "%s", name);
-    k->pair = number_of(attributes, CKA_CLASS) == CKO_PRIVATE_KEY;
-    k->key_size = (uint32_t)number_of(attributes, CKA_VALUE_LEN);
+    k->pair = template_u64_or_zero(attributes, CKA_CLASS) == CKO_PRIVATE_KEY;
+    k->key_size = (uint32_t)template_u64_or_zero(attributes, CKA_VALUE_LEN);
     k->lacks_hmac = !(generic && signs);
     k->shown.key_type = family;
     k->shown.imported = !is_set(attributes, CKA_LOCAL);
@@ -130,7 +125,7 @@ static enum err secret_template(uint64_t key_type, unsigned size, struct buf *ou
     return template_put_u64(out, CKA_VALUE_LEN, size);
 }
 
-/* The derived keys stay in the core, whatever policy 48 (readable_derived) allows. */
+/* Builds a base key's template. Derived keys are sensitive despite policy 48 (readable_derived). */
 static enum err base_template(const struct named_key *k, struct buf *out)
 {
     BUF_SCOPED derived = { 0 };
@@ -182,6 +177,8 @@ static enum err inherit(const struct record_store *s, const uint8_t *id, struct 
         CKA_START_DATE,
         CKA_END_DATE,
         CKA_RINGKEEP_ASSIGNED,
+        CHANGE_TIMES_ATTRIBUTE,
+        CKA_RINGKEEP_GUARD, /* the core applies the guard to the new version itself */
     };
     struct ringkeep_object o;
     TRY(record_find(s, id, 0, out, &o));
@@ -197,7 +194,7 @@ static enum err inherit(const struct record_store *s, const uint8_t *id, struct 
 }
 
 /* Gives the public key the size and the matching usages of the private key. */
-static enum err mirror(struct bytes own, struct buf *out)
+static enum err public_template_of(struct bytes own, struct buf *out)
 {
     static const uint32_t pairs[][2] = {
         { CKA_MODULUS_BITS, CKA_MODULUS_BITS },
@@ -243,7 +240,21 @@ static enum err put_names(struct buf *list, const char *label, const uint8_t *id
     return template_put(list, CKA_ID, bytes_of(id, ID_SIZE));
 }
 
-/* If a concurrent or interrupted rotation has generated the key, that key is the version. */
+/* Whether `found` has the wanted label and module, which determine the guards on a key. */
+static bool has_guards_of(struct bytes found, struct bytes wanted)
+{
+    static const uint32_t compared[] = { CKA_LABEL, CKA_RINGKEEP_MODULE };
+    for (size_t i = 0; i < sizeof compared / sizeof compared[0]; i++) {
+        struct bytes a, b;
+        if (template_get(wanted, compared[i], &a) == ERR_OK &&
+            (template_get(found, compared[i], &b) != ERR_OK || !bytes_equal(a, b))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Generates a key with this id, or accepts one from a concurrent or interrupted rotation. */
 static enum err generate(const struct record_store *s,
                          const struct named_key *k,
                          struct bytes own,
@@ -268,8 +279,11 @@ static enum err generate(const struct record_store *s,
     e = record_find(s, id, RINGKEEP_LINEARIZABLE, &found, &o);
     TRY(e == ERR_NOTFOUND ? ERR_OK : e);
     if (e == ERR_OK && o.is_private && is_set(buf_bytes(&found), CKA_LOCAL) &&
-        family_of(buf_bytes(&found)) == family_of(own)) {
+        family_of(buf_bytes(&found)) == family_of(own) && has_guards_of(buf_bytes(&found), own)) {
         return ERR_OK;
+    }
+    if (record_evict(s, e == ERR_OK ? id : public_id) == ERR_OK) {
+        return ERR_CONFLICT; /* the caller starts again */
     }
     client_text_set("object %s occupies the new version's id: remove it with ringkeep key destroy",
                     hex_from(bytes_of(e == ERR_OK ? id : public_id, ID_SIZE), hex));
@@ -288,7 +302,7 @@ enum err named_generate_key(const struct record_store *s,
     TRY(version == 1 ? first_template(k, &own) : next_templates(s, k, version, &own, &public_part));
     TRY(put_names(&own, label, v.key_id));
     if (k->pair) {
-        TRY(public_part.size == 0 ? mirror(buf_bytes(&own), &public_part) : ERR_OK);
+        TRY(public_part.size == 0 ? public_template_of(buf_bytes(&own), &public_part) : ERR_OK);
         TRY(put_names(&public_part, label, v.key_id));
     }
     return generate(s, k, buf_bytes(&own), buf_bytes(&public_part), v.key_id,

@@ -9,6 +9,7 @@
 #include "client/named/key.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
+#include "proto/stored/merge.h"
 
 struct ringkeep_record named_record(const struct named_key *k)
 {
@@ -36,8 +37,9 @@ static bool is_key(const struct ringkeep_object *o)
 
 struct labeled {
     struct named_key *k;
-    struct buf *attributes; /* of the secret or private key */
+    struct buf *attributes; /* attributes of the secret or private key */
     unsigned keys, public_keys;
+    uint64_t public_handle;
     enum err error;
 };
 
@@ -52,7 +54,7 @@ static bool take_key(void *arg, const struct ringkeep_object *o)
     return true;
 }
 
-/* A post-quantum private key shows no public numbers, so at least its origin must agree. */
+/* A post-quantum private key exposes no public value, so CKA_LOCAL is compared instead. */
 bool named_is_pair(struct bytes private_key, struct bytes public_key)
 {
     struct bytes own = { 0 }, other = { 0 };
@@ -78,19 +80,22 @@ enum err named_check_public(const struct record_store *s, const struct ringkeep_
     return named_is_pair(buf_bytes(&own), buf_bytes(&other)) ? ERR_OK : ERR_BAD_CONTENT;
 }
 
-/* Any user can store a public key under any label, so it must agree with the private key. */
+/* Any user can store a public key under any label, so it must agree with the private key. The
+ * oldest one counts, so that a later copy changes nothing. */
 static bool take_public(void *arg, const struct ringkeep_object *o)
 {
     struct labeled *l = arg;
     if (class_of(o) == CKO_PUBLIC_KEY &&
         named_is_pair(buf_bytes(l->attributes), bytes_of(o->attributes, o->attributes_size))) {
-        l->public_keys++;
-        memcpy(l->k->adopted_public, o->object_id, ID_SIZE);
+        if (l->public_keys++ == 0 || o->handle < l->public_handle) {
+            l->public_handle = o->handle;
+            memcpy(l->k->adopted_public, o->object_id, ID_SIZE);
+        }
     }
     return true;
 }
 
-/* C programs often store a label with its terminating zero. */
+/* Calls cb for objects with the key's label, also with the NUL that C applications often store. */
 static enum err each_labeled(const struct record_store *s, ringkeep_object_cb cb, struct labeled *l)
 {
     BUF_SCOPED list = { 0 };
@@ -115,7 +120,9 @@ static enum err load_labeled(const struct record_store *s, struct named_key *k)
     TRY(l.keys == 0 ? ERR_NOTFOUND : named_add_version(k, 0));
     named_describe(k, buf_bytes(&attributes));
     TRY(k->pair ? each_labeled(s, take_public, &l) : ERR_OK);
-    if (l.public_keys > 1) {
+    struct bytes set; /* several post-quantum matches may be different keys, so use none */
+    if (l.public_keys > 1 &&
+        template_get(buf_bytes(&attributes), CKA_PARAMETER_SET, &set) == ERR_OK) {
         memset(k->adopted_public, 0, ID_SIZE);
     }
     return ERR_OK;
@@ -150,11 +157,11 @@ enum err named_load(const struct record_store *s,
         return e;
     }
     TRY(load_labeled(s, k));
-    e = load_record(s, name, 0, k); /* it may be version 1 of a key that was just created */
+    e = load_record(s, name, 0, k); /* the label may belong to a named key created just now */
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-enum err named_give(struct named_key *k, struct ringkeep_named **out)
+enum err named_move_to_heap(struct named_key *k, struct ringkeep_named **out)
 {
     if (out == NULL) {
         return ERR_OK;
@@ -192,7 +199,7 @@ int ringkeep_named_get(struct ringkeep_client *c,
         e = named_load(&s, name, RINGKEEP_LINEARIZABLE, &k);
     }
     TRY(e);
-    return (int)(named_is_usable(&k) ? named_give(&k, out) : ERR_NOTFOUND);
+    return (int)(named_is_usable(&k) ? named_move_to_heap(&k, out) : ERR_NOTFOUND);
 }
 
 static bool take_label(void *arg, const struct ringkeep_object *o)
@@ -215,4 +222,38 @@ int ringkeep_named_list(struct ringkeep_client *c,
         TRY((enum err)ringkeep_find(c, keyring_id, take_label, &names));
     }
     return (int)record_names_each(&names, cb, arg);
+}
+
+/* -- conflict copies ------------------------------------------------------------------------- */
+
+struct attempts {
+    const struct record_store *store;
+    const char *name;
+    uint32_t version;
+    named_attempt_cb attempt;
+    void *arg;
+    bool succeeded;
+};
+
+static bool try_copy(void *arg, const struct ringkeep_record *record)
+{
+    NAMED_KEY_SCOPED k = { .oldest = 0 };
+    struct attempts *a = arg;
+    struct ringkeep_named_version v;
+    a->succeeded = key_conflict_is_copy(a->name, record->name) &&
+                   named_load(a->store, record->name, 0, &k) == ERR_OK && named_is_usable(&k) &&
+                   ringkeep_named_select(&k.shown, a->version, RINGKEEP_DECRYPT, &v) == ERR_OK &&
+                   a->attempt(a->arg, &v);
+    return !a->succeeded;
+}
+
+bool named_try_conflict_copies(const struct record_store *s,
+                               const char *name,
+                               uint32_t version,
+                               named_attempt_cb attempt,
+                               void *arg)
+{
+    struct attempts a = { s, name, version, attempt, arg, false };
+    (void)ringkeep_named_list(s->client, s->keyring_id, 0, try_copy, &a);
+    return a.succeeded;
 }

@@ -7,51 +7,43 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/crypt/digest.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/link/internal.h"
 #include "client/ops.h"
 #include "client/route.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
+#include "proto/stored/kind.h"
 
 #define MINOR_OF_CONDITIONS 4u
-#define SPACE_MAX 32u
-#define LABEL_PREFIX "ringkeep/"
 #define STORED_MAX (ID_SIZE + RINGKEEP_RECORD_MAX)
 
 _Static_assert(RINGKEEP_ERR_CONFLICT == ERR_CONFLICT && RINGKEEP_ERR_KEY_VERSION == ERR_KEY_VERSION,
                "the public numbers are those of base/err.h");
 
-static bool fits(const char *text, size_t most)
+static bool fits(const char *text, size_t max_length)
 {
-    return text != NULL && text[0] != '\0' && strnlen(text, most + 1) <= most;
+    return text != NULL && text[0] != '\0' && strnlen(text, max_length + 1) <= max_length;
 }
 
 static enum err id_of(const struct ringkeep_record *r, uint8_t out[ID_SIZE])
 {
-    static const char domain[] = "ringkeep/1/named-record";
-    uint8_t hash[DIGEST_SIZE];
-    if (!fits(r->space, SPACE_MAX) || !fits(r->name, RINGKEEP_NAME_MAX)) {
+    if (!fits(r->space, STORED_SPACE_MAX) || !fits(r->name, RINGKEEP_NAME_MAX)) {
         client_text_set("a name must have 1 to %u bytes, and a record's space 1 to %u",
-                        RINGKEEP_NAME_MAX, SPACE_MAX);
+                        RINGKEEP_NAME_MAX, STORED_SPACE_MAX);
         return ERR_USAGE;
     }
-    const struct bytes parts[] = { bytes_of(domain, sizeof domain),
-                                   bytes_of(r->space, strlen(r->space) + 1),
-                                   bytes_of_text(r->name) };
-    digest_sha256(parts, sizeof parts / sizeof parts[0], hash);
-    memcpy(out, hash, ID_SIZE);
+    stored_record_id(bytes_of_text(r->space), bytes_of_text(r->name), out);
     return ERR_OK;
 }
 
 /* All records of a space share one label, so the search index can list them. */
 static enum err space_template(const char *space, struct buf *out)
 {
-    char label[sizeof LABEL_PREFIX + SPACE_MAX];
-    (void)snprintf(label, sizeof label, LABEL_PREFIX "%.32s", space);
+    char label[sizeof STORED_LABEL_PREFIX + STORED_SPACE_MAX];
+    (void)snprintf(label, sizeof label, STORED_LABEL_PREFIX "%.32s", space);
     TRY(template_put_u64(out, CKA_CLASS, CKO_DATA));
     TRY(template_put_bool(out, CKA_PRIVATE, true));
     return template_put(out, CKA_LABEL, bytes_of_text(label));
@@ -59,7 +51,7 @@ static enum err space_template(const char *space, struct buf *out)
 
 /* -- reading --------------------------------------------------------------------------------- */
 
-/* Without a user's login, private objects would seem not to exist. */
+/* Requires a user's login, because without one, private objects would appear not to exist. */
 static enum err check_login(const struct record_store *s)
 {
     const unsigned role = ringkeep_login_role(s->client, s->keyring_id);
@@ -98,20 +90,24 @@ enum err record_find(const struct record_store *s,
 }
 
 /* The stored value starts with the record's id, so one record cannot pass for another. */
-static enum err read_value(const struct record_store *s, const uint8_t *id, struct buf *out)
+enum err record_read_value(const struct record_store *s,
+                           const uint8_t id[ID_SIZE],
+                           struct bytes blob,
+                           struct buf *out)
 {
     BUF_SCOPED stored = { 0 };
-    const struct ringkeep_key key = { .object_id = id };
+    const struct ringkeep_key key = { .object_id = blob.size > 0 ? NULL : id,
+                                      .blob = blob.data,
+                                      .blob_size = blob.size };
+    struct bytes value;
     size_t size = STORED_MAX;
     uint8_t *at = NULL;
     TRY(buf_reserve(&stored, size, size, &at));
     TRY((enum err)ringkeep_reveal(s->client, s->keyring_id, &key, at, &size));
     stored.size = size;
-    if (size < ID_SIZE || memcmp(at, id, ID_SIZE) != 0) {
-        return ERR_BAD_CONTENT;
-    }
+    TRY(stored_record_value(id, buf_bytes(&stored), &value));
     buf_clear(out);
-    return buf_append(out, bytes_of(at + ID_SIZE, size - ID_SIZE), RINGKEEP_RECORD_MAX);
+    return buf_append(out, value, RINGKEEP_RECORD_MAX);
 }
 
 int ringkeep_record_get(struct ringkeep_client *c,
@@ -124,16 +120,15 @@ int ringkeep_record_get(struct ringkeep_client *c,
     const struct record_store s = { c, keyring_id };
     struct ringkeep_object o;
     uint8_t id[ID_SIZE];
-    char hex[2 * ID_SIZE + 1];
     record->revision = 0;
     TRY(id_of(record, id));
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_RECORD_GET, .record = record, .number = flags,
+                      .out = value);
     TRY(record_find(&s, id, flags, &attributes, &o));
-    if (!o.is_private) { /* even a CU can create a public object */
-        client_text_set("public object %s occupies this name: remove it with ringkeep key destroy",
-                        hex_from(bytes_of(id, ID_SIZE), hex));
-        return ERR_BAD_CONTENT;
+    if (!o.is_private) {
+        return ERR_NOTFOUND; /* not a record: even a CU can create a public object with this id */
     }
-    TRY(value == NULL ? ERR_OK : read_value(&s, id, (struct buf *)value));
+    TRY(value == NULL ? ERR_OK : record_read_value(&s, id, bytes_of(NULL, 0), (struct buf *)value));
     record->revision = o.handle;
     return ERR_OK;
 }
@@ -148,17 +143,28 @@ struct guarded {
     Ringkeep__Write write;
 };
 
-static enum err begin(const struct record_store *s,
-                      const struct ringkeep_record *guard,
-                      struct guarded *g)
+static void begin_on(const struct record_store *s,
+                     const uint8_t id[ID_SIZE],
+                     uint64_t handle,
+                     struct guarded *g)
 {
     g->client = client_route(s->client, s->keyring_id);
     client_ops_begin_write(g->client, &g->ids, &g->write);
     ringkeep__write_condition__init(&g->condition);
-    g->condition.object_id = client_pb_of(g->record_id, ID_SIZE);
-    g->condition.handle = guard->revision;
+    g->condition.object_id = wire_array(g->record_id, ID_SIZE);
+    g->condition.handle = handle;
     g->write.condition = &g->condition;
-    return id_of(guard, g->record_id);
+    memcpy(g->record_id, id, ID_SIZE);
+}
+
+static enum err begin(const struct record_store *s,
+                      const struct ringkeep_record *guard,
+                      struct guarded *g)
+{
+    uint8_t id[ID_SIZE];
+    TRY(id_of(guard, id));
+    begin_on(s, id, guard->revision, g);
+    return ERR_OK;
 }
 
 static enum err check_member(struct client_call *call, void *arg)
@@ -171,6 +177,15 @@ static enum err check_member(struct client_call *call, void *arg)
     return ERR_RELEASE;
 }
 
+static enum err write_virtual(const struct record_store *s,
+                              struct ringkeep_record guard,
+                              struct virtual_call call)
+{
+    call.record = &guard;
+    call.token = true;
+    return (enum err)s->client->groups->call(s->client, s->keyring_id, &call);
+}
+
 enum err record_generate(const struct record_store *s,
                          const struct ringkeep_record *guard,
                          const struct ringkeep_keygen_params *params,
@@ -181,10 +196,17 @@ enum err record_generate(const struct record_store *s,
     struct guarded g = { 0 };
     struct client_request r = { .keyring_id = s->keyring_id, .prepare = check_member };
     TRY(begin(s, guard, &g));
+    if (client_is_virtual(s->client, s->keyring_id)) {
+        const struct ringkeep_key key = { .object_id = id }, other = { .object_id = public_id };
+        return write_virtual(
+            s, *guard,
+            (struct virtual_call){
+                .op = VIRTUAL_RECORD_GENERATE, .with = params, .key = &key, .other = &other });
+    }
     memcpy(g.ids.object, id, ID_SIZE);
     memcpy(g.ids.public_object, public_id, ID_SIZE);
     TRY(client_ops_generate(params, &g.ids, &g.write, &m, &r));
-    return client_call_report(g.client, &r);
+    return client_call_run_discard(g.client, &r);
 }
 
 enum err record_destroy(const struct record_store *s,
@@ -196,37 +218,59 @@ enum err record_destroy(const struct record_store *s,
     struct client_request r = { CLIENT_REQUEST(s->keyring_id, DESTROY, m), .write = &g.write,
                                 .prepare = check_member };
     TRY(begin(s, guard, &g));
-    m.object_id = client_pb_of(id, ID_SIZE);
+    if (client_is_virtual(s->client, s->keyring_id)) {
+        const struct ringkeep_key key = { .object_id = id };
+        return write_virtual(s, *guard,
+                             (struct virtual_call){ .op = VIRTUAL_RECORD_DESTROY, .key = &key });
+    }
+    m.object_id = wire_array(id, ID_SIZE);
     m.write = &g.write;
-    TRY(client_call_report(g.client, &r));
-    /* HA groups copy a named key's objects, but not its record. */
-    return memcmp(id, g.record_id, ID_SIZE) == 0
-               ? ERR_OK
-               : client_note_destroyed(s->client, s->keyring_id, id);
+    return s->client->groups != NULL ? s->client->groups->destroy(s->client, &r, id)
+                                     : client_call_run_discard(g.client, &r);
 }
 
-struct putting {
+enum err record_evict(const struct record_store *s, const uint8_t id[ID_SIZE])
+{
+    BUF_SCOPED attributes = { 0 };
+    Ringkeep__Destroy m = RINGKEEP__DESTROY__INIT;
+    struct guarded g = { 0 };
+    struct client_request r = { CLIENT_REQUEST(s->keyring_id, DESTROY, m), .write = &g.write };
+    struct ringkeep_object o;
+    bool generated = false;
+    TRY(record_find(s, id, 0, &attributes, &o));
+    (void)!template_get_bool(buf_bytes(&attributes), CKA_LOCAL, &generated);
+    if (o.is_private || generated) {
+        return ERR_NOTFOUND;
+    }
+    begin_on(s, id, o.handle, &g);
+    m.object_id = g.condition.object_id;
+    m.write = &g.write;
+    const enum err e = client_call_run_discard(g.client, &r);
+    return e == ERR_CONFLICT ? ERR_OK : e; /* another caller evicted it first */
+}
+
+struct put_request {
     const uint8_t *keyring_id;
     Ringkeep__Import message;
     uint8_t challenge[ID_SIZE];
     struct buf list, value, envelope;
 };
-static void putting_drop(struct putting *p)
+static void put_request_drop(struct put_request *p)
 {
     buf_drop(&p->list);
     buf_drop(&p->value);
     buf_drop(&p->envelope);
 }
-#define PUTTING_SCOPED __attribute__((cleanup(putting_drop))) struct putting
+#define PUT_REQUEST_SCOPED __attribute__((cleanup(put_request_drop))) struct put_request
 
 static enum err seal_value(struct client_call *call, void *arg)
 {
-    struct putting *p = arg;
+    struct put_request *p = arg;
     TRY(check_member(call, NULL));
     TRY(client_ops_envelope(call, p->keyring_id, buf_bytes(&p->list), buf_bytes(&p->value),
                             p->challenge, &p->envelope));
-    p->message.challenge = client_pb_of(p->challenge, ID_SIZE);
-    p->message.envelope = client_pb_of(p->envelope.data, p->envelope.size);
+    p->message.challenge = wire_array(p->challenge, ID_SIZE);
+    p->message.envelope = wire_array(p->envelope.data, p->envelope.size);
     return ERR_OK;
 }
 
@@ -242,23 +286,32 @@ int ringkeep_record_put(struct ringkeep_client *c,
                         const void *value,
                         size_t size)
 {
-    PUTTING_SCOPED p = { .keyring_id = keyring_id, .message = RINGKEEP__IMPORT__INIT };
+    PUT_REQUEST_SCOPED p = { .keyring_id = keyring_id, .message = RINGKEEP__IMPORT__INIT };
     const struct record_store s = { c, keyring_id };
     struct guarded g = { 0 };
     struct client_request r = { CLIENT_REQUEST(keyring_id, IMPORT, p.message), .write = &g.write,
                                 .prepare = seal_value, .arg = &p };
     client_text_clear();
     TRY(begin(&s, record, &g));
+    RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_RECORD_PUT, .record = record, .token = true,
+                      .data = bytes_of(value, size));
     TRY(space_template(record->space, &p.list));
     TRY(template_put(&p.list, CKA_APPLICATION, bytes_of_text(record->name)));
     TRY(template_put_bool(&p.list, CKA_MODIFIABLE, false));
     TRY(buf_append(&p.value, bytes_of(g.record_id, ID_SIZE), STORED_MAX));
     TRY(buf_append(&p.value, bytes_of(value, size), STORED_MAX));
-    p.message.template_ = client_pb_of(p.list.data, p.list.size);
+    p.message.template_ = wire_array(p.list.data, p.list.size);
     p.message.object_id = g.condition.object_id;
     p.message.token = true;
     p.message.write = &g.write;
-    return (int)client_ops_make(g.client, &r, 1, g.record_id, take_revision, &record->revision);
+    struct client_request again = r;
+    const enum err e =
+        client_ops_make(g.client, &r, 1, g.record_id, take_revision, &record->revision);
+    if (e != ERR_CONFLICT || record->revision != 0 || record_evict(&s, g.record_id) != ERR_OK) {
+        return (int)e;
+    }
+    TRY(begin(&s, record, &g));
+    return (int)client_ops_make(g.client, &again, 1, g.record_id, take_revision, &record->revision);
 }
 
 int ringkeep_record_delete(struct ringkeep_client *c,
@@ -268,11 +321,32 @@ int ringkeep_record_delete(struct ringkeep_client *c,
     const struct record_store s = { c, keyring_id };
     uint8_t id[ID_SIZE];
     TRY(id_of(record, id));
+    if (client_is_virtual(c, keyring_id)) {
+        return (int)write_virtual(&s, *record,
+                                  (struct virtual_call){ .op = VIRTUAL_RECORD_DESTROY });
+    }
     return record->revision == 0 ? ringkeep_destroy(c, keyring_id, id)
                                  : (int)record_destroy(&s, record, id);
 }
 
 /* -- listing --------------------------------------------------------------------------------- */
+
+enum err record_list_objects(const struct record_store *s,
+                             bool linearizable,
+                             ringkeep_object_cb cb,
+                             void *arg)
+{
+    struct client_catalogue *all = NULL;
+    if (!client_is_virtual(s->client, s->keyring_id)) {
+        return (enum err)ringkeep_list(s->client, s->keyring_id, linearizable, cb, arg);
+    }
+    TRY((enum err)VIRTUAL_CALL(s->client, s->keyring_id, VIRTUAL_CHECK,
+                               .linearizable = linearizable, .with_records = true,
+                               .out = (void *)&all));
+    client_catalogue_each(all, cb, arg);
+    client_catalogue_drop(all);
+    return ERR_OK;
+}
 
 static struct ringkeep_record *rows_of(const struct record_names *n, size_t *count)
 {
@@ -301,7 +375,7 @@ bool record_name_of(const struct ringkeep_object *o,
     }
     memcpy(out, value, size);
     out[size] = '\0';
-    return out[0] != '\0' && strlen(out) + 1 >= size; /* a label may include its final zero */
+    return out[0] != '\0' && strlen(out) + 1 >= size; /* allows a terminating NUL */
 }
 
 bool record_names_add(struct record_names *n, const char *name, uint64_t revision)
@@ -333,7 +407,12 @@ static bool take_name(void *arg, const struct ringkeep_object *o)
 enum err record_names_read(const struct record_store *s, unsigned flags, struct record_names *n)
 {
     BUF_SCOPED list = { 0 };
-    TRY(fits(n->space, SPACE_MAX) ? space_template(n->space, &list) : ERR_USAGE);
+    TRY(fits(n->space, STORED_SPACE_MAX) ? space_template(n->space, &list) : ERR_USAGE);
+    if (client_is_virtual(s->client, s->keyring_id)) {
+        struct ringkeep_record all = { .space = n->space };
+        return (enum err)VIRTUAL_CALL(s->client, s->keyring_id, VIRTUAL_RECORD_LIST, .record = &all,
+                                      .number = flags, .out = n);
+    }
     const struct ringkeep_filter filter = { .attributes = list.data,
                                             .attributes_size = list.size,
                                             .linearizable = (flags & RINGKEEP_LINEARIZABLE) != 0 };

@@ -14,7 +14,7 @@
 #define LABEL 32u
 #define ROWS 8u
 
-/* 0: no user type of this module. */
+/* Returns the role for a PKCS#11 user type, or 0 if the type is unknown. */
 static unsigned role_of(CK_USER_TYPE user)
 {
     switch (user) {
@@ -44,8 +44,9 @@ static CK_FLAGS so_flags(const struct ringkeep_role *r)
                                              (r->tried ? CKF_SO_PIN_COUNT_LOW : 0));
 }
 
-/* What a right password ends, where the cluster does not say so in time. */
-static CK_FLAGS wrong_flags(CK_USER_TYPE user)
+/* Returns the token flags that report failed logins. A successful login clears them locally, in
+ * case the next status request times out. */
+static CK_FLAGS failed_login_flags(CK_USER_TYPE user)
 {
     switch (user) {
         case CKU_SO: return CKF_SO_PIN_LOCKED | CKF_SO_PIN_FINAL_TRY | CKF_SO_PIN_COUNT_LOW;
@@ -54,8 +55,9 @@ static CK_FLAGS wrong_flags(CK_USER_TYPE user)
     }
 }
 
-/* With the lock, which it gives up: false where the cluster does not say. */
-static bool ask_pins(const struct p11_slot *slot, struct p11_pins *out)
+/* Fetches the PIN status from the cluster, and returns false on failure. Call with the lock, which
+ * is released during the request. */
+static bool fetch_pins(const struct p11_slot *slot, struct p11_pins *out)
 {
     struct ringkeep_role row[ROWS];
     size_t count = 0;
@@ -78,20 +80,20 @@ static bool ask_pins(const struct p11_slot *slot, struct p11_pins *out)
  * after a delay, for all of its slots. */
 struct p11_pins p11_slot_pins(struct p11_slot *slot)
 {
-    static const struct p11_pins usual = { .flags = CKF_USER_PIN_INITIALIZED, /* try it */
-                                           .bounds = { .least = LIMIT_PASSWORD_MIN,
-                                                       .greatest = LIMIT_PASSWORD } };
-    static uint64_t away_until_ms[LIMIT_CLUSTERS];
+    static const struct p11_pins fallback = { .flags = CKF_USER_PIN_INITIALIZED, /* allow a login */
+                                              .bounds = { .min = LIMIT_PASSWORD_MIN,
+                                                          .max = LIMIT_PASSWORD } };
+    static uint64_t retry_at_ms[LIMIT_CLUSTERS];
     struct p11_pins pins;
-    uint64_t *until_ms = &away_until_ms[slot->info.slot / LIMIT_CLUSTER_SLOTS % LIMIT_CLUSTERS];
+    uint64_t *until_ms = &retry_at_ms[slot->info.slot / LIMIT_CLUSTER_SLOTS % LIMIT_CLUSTERS];
     if (clock_boot_ms(clock_system()) >= *until_ms) {
-        if (ask_pins(slot, &pins)) {
+        if (fetch_pins(slot, &pins)) {
             slot->pins = pins;
         } else {
             *until_ms = clock_boot_ms(clock_system()) + LIMIT_SLOT_EVENT_MS;
         }
     }
-    return slot->pins.known ? slot->pins : usual;
+    return slot->pins.known ? slot->pins : fallback;
 }
 
 /* -- login -------------------------------------------------------------------- */
@@ -130,8 +132,8 @@ static CK_RV login_allowed(const struct p11_session *s, CK_USER_TYPE user)
                                                                       : CKR_OK;
 }
 
-/* Of threads that log in at once one does, and the others find that it did: a second login
- * would end the first one's session keys. */
+/* Serializes logins to a slot. Of several concurrent threads only one may log in, because a second
+ * login would invalidate the first one's session keys. */
 static CK_RV login_begin(struct p11_session *s, CK_USER_TYPE user)
 {
     p11_lock();
@@ -153,7 +155,7 @@ static void login_end(struct p11_session *s, CK_USER_TYPE user, bool done)
         s->slot->user = user;
         s->slot->login++;
         s->slot->policies_known = false;
-        s->slot->pins.flags &= ~wrong_flags(user);
+        s->slot->pins.flags &= ~failed_login_flags(user);
     }
     p11_wake();
     p11_unlock();
@@ -161,10 +163,7 @@ static void login_end(struct p11_session *s, CK_USER_TYPE user, bool done)
 
 static CK_RV login(struct p11_session *s, CK_USER_TYPE user, const void *pin, CK_ULONG size)
 {
-    const CK_RV rv = login_begin(s, user);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(login_begin(s, user));
     if (pin == NULL || size == 0 || size > LIMIT_PASSWORD) {
         login_end(s, user, false);
         return pin == NULL ? CKR_ARGUMENTS_BAD : CKR_PIN_INCORRECT;
@@ -174,8 +173,8 @@ static CK_RV login(struct p11_session *s, CK_USER_TYPE user, const void *pin, CK
     return e == (int)ERR_NOTFOUND ? CKR_USER_PIN_NOT_INITIALIZED : rv_from_err(e);
 }
 
-/* Luna's numbers for the same roles. */
-static CK_USER_TYPE own_type(CK_USER_TYPE user)
+/* Maps Luna's vendor user types to Ringkeep's. */
+static CK_USER_TYPE canonical_user_type(CK_USER_TYPE user)
 {
     return user == CKU_CRYPTO_USER              ? CKU_RK_CU
            : user == CKU_LIMITED_CRYPTO_OFFICER ? CKU_RK_LCO
@@ -186,7 +185,7 @@ CK_RV p11_Login(CK_SESSION_HANDLE session, CK_USER_TYPE user, CK_UTF8CHAR_PTR pi
 {
     P11_ENTER(s, session);
     return user == CKU_CONTEXT_SPECIFIC ? p11_context_login(s, pin, size)
-                                        : login(s, own_type(user), pin, size);
+                                        : login(s, canonical_user_type(user), pin, size);
 }
 
 CK_RV p11_Logout(CK_SESSION_HANDLE session)
@@ -207,7 +206,7 @@ CK_RV p11_Logout(CK_SESSION_HANDLE session)
 
 static const struct {
     const char *name;
-    CK_USER_TYPE user; /* as C_Login takes it */
+    CK_USER_TYPE user; /* user type for C_Login */
     CK_USER_TYPE given;
 } users[] = {
     { "krso", CKU_SO, CKU_SO },
@@ -216,13 +215,13 @@ static const struct {
     { "cu", CKU_RK_CU, CKU_USER },
 };
 
-/* The user that C_Login knows, or CKU_INVALID. */
+/* user_named returns this for an unknown name, or one that contradicts the user type. */
 #define CKU_INVALID CK_UNAVAILABLE_INFORMATION
 
 static CK_USER_TYPE user_named(CK_USER_TYPE type, const CK_UTF8CHAR *name, CK_ULONG size)
 {
     if (size == 0) {
-        return type; /* the type alone says who */
+        return type; /* without a name, the type selects the role */
     }
     for (size_t i = 0; i < sizeof(users) / sizeof(users[0]); i++) {
         if (strlen(users[i].name) == size && memcmp(users[i].name, name, size) == 0) {
@@ -248,26 +247,26 @@ CK_RV p11_LoginUser(CK_SESSION_HANDLE session,
     if (name == NULL && name_size > 0) {
         return CKR_ARGUMENTS_BAD;
     }
-    const CK_USER_TYPE known = user_named(own_type(user), name, name_size);
+    const CK_USER_TYPE known = user_named(canonical_user_type(user), name, name_size);
     return known == CKU_INVALID ? CKR_USER_TYPE_INVALID : p11_Login(session, known, pin, size);
 }
 
 /* -- PINs ------------------------------------------------------------------------- */
 
-/* Of the role that is logged in; the user's in a public session. */
-static unsigned own_role(const struct p11_session *s)
+/* Returns the logged-in role, or the KRCO in a public session. */
+static unsigned current_role(const struct p11_session *s)
 {
     return s->slot->logged_in ? role_of(s->slot->user) : RINGKEEP_ROLE_KRCO;
 }
 
-/* Judged before anything is asked of the cluster: it costs no try at the old one. */
+/* Validates a new PIN locally, so that an invalid one costs no attempt at the old PIN. */
 static CK_RV check_new_pin(struct bytes pin)
 {
     uint8_t text[LIMIT_PASSWORD];
     const size_t size = password_text(pin, text);
-    const bool seen = password_check(bytes_of(text, size)) == ERR_OK;
+    const bool valid = password_check(bytes_of(text, size)) == ERR_OK;
     bytes_wipe(text, sizeof(text));
-    return size < LIMIT_PASSWORD_MIN ? CKR_PIN_LEN_RANGE : seen ? CKR_OK : CKR_PIN_INVALID;
+    return size < LIMIT_PASSWORD_MIN ? CKR_PIN_LEN_RANGE : valid ? CKR_OK : CKR_PIN_INVALID;
 }
 
 static CK_RV set_pin(struct p11_session *s, struct bytes before, struct bytes after)
@@ -278,15 +277,12 @@ static CK_RV set_pin(struct p11_session *s, struct bytes before, struct bytes af
     if (before.data == NULL || after.data == NULL) {
         return CKR_ARGUMENTS_BAD;
     }
-    const CK_RV rv = check_new_pin(after);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(check_new_pin(after));
     if (before.size == 0 || before.size > LIMIT_PASSWORD) {
         return CKR_PIN_INCORRECT;
     }
     p11_lock();
-    const unsigned role = own_role(s);
+    const unsigned role = current_role(s);
     p11_unlock();
     const int e = ringkeep_change_password(p11_client(), s->slot->info.keyring_id, role,
                                            before.data, before.size, after.data, after.size, 0);
@@ -318,13 +314,10 @@ static CK_RV init_pin(struct p11_session *s, struct bytes pin)
     if (pin.data == NULL) {
         return CKR_ARGUMENTS_BAD;
     }
-    const CK_RV rv = check_new_pin(pin);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(check_new_pin(pin));
     const int e = ringkeep_set_role(p11_client(), s->slot->info.keyring_id, RINGKEEP_ROLE_KRCO,
                                     pin.data, pin.size, 0);
-    /* Single identity, or no reset: HSM policy 15. */
+    /* The core refuses if the keyring has a single identity or HSM policy 15 forbids a reset. */
     return e == (int)ERR_REFUSED ? CKR_FUNCTION_FAILED : p11_session_rv(s, e);
 }
 
@@ -336,15 +329,15 @@ CK_RV p11_InitPIN(CK_SESSION_HANDLE session, CK_UTF8CHAR_PTR pin, CK_ULONG size)
 
 /* -- C_InitToken ---------------------------------------------------------------------- */
 
-/* On success the call counts: C_Finalize waits for it. */
-static CK_RV find_token(CK_SLOT_ID id, bool unused, uint8_t keyring_id[ID_SIZE])
+/* Finds a slot's keyring id. On success, C_Finalize waits until the caller calls p11_idle. */
+static CK_RV find_token(CK_SLOT_ID id, bool require_no_sessions, uint8_t keyring_id[ID_SIZE])
 {
     p11_lock();
     CK_RV rv = p11_refresh_slots();
     const struct p11_slot *slot = rv == CKR_OK ? p11_slot_find(id) : NULL;
     if (rv == CKR_OK && slot == NULL) {
         rv = CKR_SLOT_ID_INVALID;
-    } else if (rv == CKR_OK && slot->sessions > 0 && unused) {
+    } else if (rv == CKR_OK && slot->sessions > 0 && require_no_sessions) {
         rv = CKR_SESSION_EXISTS;
     } else if (rv == CKR_OK) {
         memcpy(keyring_id, slot->info.keyring_id, ID_SIZE);
@@ -364,7 +357,7 @@ static void trim(const CK_UTF8CHAR *label, char out[LABEL + 1])
     out[size] = '\0';
 }
 
-static CK_RV restart(const uint8_t keyring_id[ID_SIZE], struct bytes pin, const char *label)
+static CK_RV reinitialize(const uint8_t keyring_id[ID_SIZE], struct bytes pin, const char *label)
 {
     struct ringkeep_client *c = p11_client();
     if (pin.size == 0 || pin.size > LIMIT_PASSWORD) {
@@ -378,7 +371,7 @@ static CK_RV restart(const uint8_t keyring_id[ID_SIZE], struct bytes pin, const 
     (void)ringkeep_logout(c, keyring_id);
     switch (e) {
         case ERR_POLICY: return CKR_TOKEN_WRITE_PROTECTED; /* keyring policy 51 */
-        case ERR_EXISTS:                                   /* the label is another's */
+        case ERR_EXISTS:                                   /* the label is in use */
         case ERR_TOO_LARGE: return CKR_FUNCTION_FAILED;    /* LIMIT_RESET_OBJECTS */
         default: return rv_from_err(e);
     }
@@ -395,13 +388,11 @@ CK_RV p11_InitToken(CK_SLOT_ID id, CK_UTF8CHAR_PTR pin, CK_ULONG size, CK_UTF8CH
         return CKR_ARGUMENTS_BAD;
     }
     CK_RV rv = find_token(id, true, keyring_id);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     trim(label, text);
-    rv = restart(keyring_id, bytes_of(pin, size), text);
+    rv = reinitialize(keyring_id, bytes_of(pin, size), text);
     p11_lock();
-    p11_forget_slots(); /* its label may be another */
+    p11_forget_slots(); /* the label may have changed */
     p11_idle();
     p11_unlock();
     return rv;
@@ -413,11 +404,8 @@ CK_RV p11_Deactivate(CK_SLOT_ID slot, CK_USER_TYPE user)
     if (!p11_running()) {
         return CKR_CRYPTOKI_NOT_INITIALIZED;
     }
-    const CK_RV rv =
-        role_of(user) == 0 ? CKR_USER_TYPE_INVALID : find_token(slot, false, keyring_id);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    user = canonical_user_type(user);
+    P11_TRY(role_of(user) == 0 ? CKR_USER_TYPE_INVALID : find_token(slot, false, keyring_id));
     const int e = ringkeep_deactivate(p11_client(), keyring_id, role_of(user));
     p11_lock();
     p11_idle();

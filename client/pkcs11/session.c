@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sessions (PKCS#11 2.40, 5.6): all local, found by handle in a table of chains. */
+/* Sessions (PKCS#11 2.40, 5.6). They exist only in this process, in a hash table by handle. */
 #include "client/pkcs11/p11.h"
 
 #include <stdlib.h>
 
-#define BUCKETS 4096u /* a power of two; handles count up */
+#define BUCKETS 4096u /* a power of two; handles are sequential */
 
 static struct {
     struct p11_session *chains[BUCKETS];
@@ -17,7 +17,7 @@ static struct p11_session **chain_of(CK_SESSION_HANDLE handle)
     return &sessions.chains[handle & (BUCKETS - 1)];
 }
 
-/* The link that points at the session, or at NULL. */
+/* Returns the list link that points to the session, or to NULL if there is no such session. */
 static struct p11_session **find(CK_SESSION_HANDLE handle)
 {
     struct p11_session **link = chain_of(handle);
@@ -27,7 +27,7 @@ static struct p11_session **find(CK_SESSION_HANDLE handle)
     return link;
 }
 
-/* In a forked child a busy one stays: a thread of the parent was changing its buffers. */
+/* Frees a session. A forked child leaks a busy one, whose buffers a parent thread was changing. */
 static void drop_session(struct p11_session *s)
 {
     if (s->busy) {
@@ -77,8 +77,7 @@ CK_RV p11_session_open(struct p11_slot *slot, CK_FLAGS flags, CK_SESSION_HANDLE 
     return CKR_OK;
 }
 
-/* Unlinks and frees *link. The last session of a slot logs it out: the caller does
- * that, without the lock. */
+/* Unlinks and frees the session at *link. If it was the slot's last, the caller must log out. */
 static void end_session(struct p11_session **link)
 {
     struct p11_session *s = *link;
@@ -119,7 +118,7 @@ static void logout_if_idle(struct p11_slot *slot)
     p11_idle();
 }
 
-/* The link to the session once no other thread's call is in it, or until C_Finalize. */
+/* Like find, but waits until no other thread uses the session or C_Finalize begins. */
 static struct p11_session **find_idle(CK_SESSION_HANDLE handle, CK_RV *rv)
 {
     struct p11_session **link = find(handle);
@@ -137,17 +136,15 @@ CK_RV p11_session_close(CK_SESSION_HANDLE handle)
 {
     CK_RV rv = CKR_OK;
     struct p11_session **link = find_idle(handle, &rv);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     struct p11_slot *slot = (*link)->slot;
     end_session(link);
     logout_if_idle(slot);
     return CKR_OK;
 }
 
-/* One of the slot, or NULL. */
-static const struct p11_session *any_of(const struct p11_slot *slot, size_t *bucket)
+/* Returns a session of the slot, searching from *bucket onward, or NULL. */
+static const struct p11_session *next_in_slot(const struct p11_slot *slot, size_t *bucket)
 {
     for (; *bucket < BUCKETS; (*bucket)++) {
         struct p11_session *s = sessions.chains[*bucket];
@@ -169,14 +166,14 @@ CK_RV p11_session_close_all(CK_SLOT_ID id)
         return CKR_SLOT_ID_INVALID;
     }
     CK_RV rv = CKR_OK;
-    p11_busy(); /* the slot stays */
-    const struct p11_session *s = any_of(slot, &bucket);
+    p11_busy(); /* keeps C_Finalize from freeing the slot */
+    const struct p11_session *s = next_in_slot(slot, &bucket);
     while (s != NULL && rv != CKR_CRYPTOKI_NOT_INITIALIZED) {
         struct p11_session **link = find_idle(s->handle, &rv);
         if (rv == CKR_OK) {
             end_session(link);
         }
-        s = any_of(slot, &bucket);
+        s = next_in_slot(slot, &bucket);
     }
     if (s == NULL) {
         logout_if_idle(slot);
@@ -211,7 +208,7 @@ void p11_leave(struct p11_session *s)
     p11_unlock();
 }
 
-/* -- the functions ------------------------------------------------------------------------- */
+/* -- PKCS#11 entry points -- */
 
 CK_RV p11_OpenSession(CK_SLOT_ID id,
                       CK_FLAGS flags,
@@ -223,9 +220,7 @@ CK_RV p11_OpenSession(CK_SLOT_ID id,
     (void)application;
     (void)notify;
     CK_RV rv = p11_token_begin(id, session, &slot);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     rv = (flags & CKF_SERIAL_SESSION) == 0 ? CKR_SESSION_PARALLEL_NOT_SUPPORTED
                                            : p11_session_open(slot, flags, session);
     p11_unlock();
@@ -243,9 +238,7 @@ CK_RV p11_CloseSession(CK_SESSION_HANDLE session)
 CK_RV p11_CloseAllSessions(CK_SLOT_ID id)
 {
     CK_RV rv = p11_slots_begin();
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     rv = p11_session_close_all(id);
     p11_unlock();
     return rv;
@@ -292,7 +285,7 @@ static const struct {
     { CKF_VERIFY_RECOVER, P11_VERIFY_RECOVER },
 };
 
-/* What is not active needs no cancelling. */
+/* Cancelling an operation that is not active is not an error. */
 CK_RV p11_SessionCancel(CK_SESSION_HANDLE session, CK_FLAGS flags)
 {
     P11_ENTER(s, session);

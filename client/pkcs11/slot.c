@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Slots and tokens (PKCS#11 2.40, 5.5): a slot is a keyring that the client has. */
+/* Slots and tokens (PKCS#11 2.40, 5.5). Each slot is a keyring assigned to the client. */
 #include "client/base/limits.h"
 #include "client/pkcs11/p11.h"
 
@@ -21,15 +21,13 @@ CK_RV p11_GetSlotList(CK_BBOOL present, CK_SLOT_ID_PTR list, CK_ULONG_PTR count)
     if (count == NULL) {
         return p11_running() ? CKR_ARGUMENTS_BAD : CKR_CRYPTOKI_NOT_INITIALIZED;
     }
-    if (list == NULL) { /* the standard's moment to look for new ones */
+    if (list == NULL) { /* the standard rescans the slots at a length query */
         p11_lock();
         p11_forget_slots();
         p11_unlock();
     }
     CK_RV rv = p11_slots_begin();
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     for (size_t i = 0; i < p11_slot_count(); i++) {
         const struct p11_slot *slot = p11_slot_at(i);
         if (slot->gone && present != CK_FALSE) {
@@ -46,16 +44,13 @@ CK_RV p11_GetSlotList(CK_BBOOL present, CK_SLOT_ID_PTR list, CK_ULONG_PTR count)
     return rv;
 }
 
-/* With the lock on success. */
+/* Finds a slot. On success, returns with the lock held. */
 static CK_RV begin_slot(CK_SLOT_ID id, const void *argument, struct p11_slot **out)
 {
     if (argument == NULL) {
         return p11_running() ? CKR_ARGUMENTS_BAD : CKR_CRYPTOKI_NOT_INITIALIZED;
     }
-    CK_RV rv = p11_slots_begin();
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(p11_slots_begin());
     *out = p11_slot_find(id);
     if (*out == NULL) {
         p11_unlock();
@@ -77,10 +72,7 @@ CK_RV p11_token_begin(CK_SLOT_ID id, const void *argument, struct p11_slot **out
 CK_RV p11_GetSlotInfo(CK_SLOT_ID id, CK_SLOT_INFO_PTR info)
 {
     struct p11_slot *slot = NULL;
-    CK_RV rv = begin_slot(id, info, &slot);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(begin_slot(id, info, &slot));
     memset(info, 0, sizeof(*info));
     p11_pad(info->slotDescription, sizeof(info->slotDescription), slot->info.label);
     p11_pad(info->manufacturerID, sizeof(info->manufacturerID), P11_VENDOR);
@@ -93,10 +85,7 @@ CK_RV p11_GetTokenInfo(CK_SLOT_ID id, CK_TOKEN_INFO_PTR info)
 {
     struct p11_slot *slot = NULL;
     char serial[33];
-    CK_RV rv = p11_token_begin(id, info, &slot);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(p11_token_begin(id, info, &slot));
     const struct p11_pins pins = p11_slot_pins(slot);
     memset(info, 0, sizeof(*info));
     (void)hex_from(bytes_of(slot->info.keyring_id, ID_SIZE), serial);
@@ -107,8 +96,8 @@ CK_RV p11_GetTokenInfo(CK_SLOT_ID id, CK_TOKEN_INFO_PTR info)
     p11_pad(info->serialNumber, sizeof(info->serialNumber), serial);
     info->flags = CKF_TOKEN_INITIALIZED | CKF_LOGIN_REQUIRED | CKF_RNG |
                   CKF_DUAL_CRYPTO_OPERATIONS | pins.flags;
-    info->ulMinPinLen = pins.bounds.least;
-    info->ulMaxPinLen = pins.bounds.greatest;
+    info->ulMinPinLen = pins.bounds.min;
+    info->ulMaxPinLen = pins.bounds.max;
     info->ulMaxSessionCount = P11_SESSIONS;
     info->ulSessionCount = slot->sessions;
     info->ulMaxRwSessionCount = P11_SESSIONS;
@@ -129,11 +118,8 @@ CK_RV p11_GetTokenInfo(CK_SLOT_ID id, CK_TOKEN_INFO_PTR info)
 CK_RV p11_GetMechanismList(CK_SLOT_ID id, CK_MECHANISM_TYPE_PTR list, CK_ULONG_PTR count)
 {
     struct p11_slot *slot = NULL;
-    CK_MECHANISM_TYPE all[P11_MECHANISMS_MOST];
-    CK_RV rv = p11_token_begin(id, count, &slot);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    CK_MECHANISM_TYPE all[P11_MAX_MECHANISMS];
+    P11_TRY(p11_token_begin(id, count, &slot));
     const size_t have = p11_mechanism_list(p11_slot_bounds(slot), all);
     p11_unlock();
     const bool fits = list == NULL || *count >= have;
@@ -148,19 +134,17 @@ CK_RV p11_GetMechanismInfo(CK_SLOT_ID id, CK_MECHANISM_TYPE type, CK_MECHANISM_I
 {
     struct p11_slot *slot = NULL;
     CK_RV rv = p11_token_begin(id, info, &slot);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     rv = p11_mechanism_info(type, p11_slot_bounds(slot), info) ? CKR_OK : CKR_MECHANISM_INVALID;
     p11_unlock();
     return rv;
 }
 
-/* -- slots that change ------------------------------------------------------------------ */
+/* -- slot events -- */
 
-/* Asks the cluster; a keyring that was assigned or taken away since, or whose label is
- * another, is an event. With the lock. */
-static CK_RV look(CK_SLOT_ID *slot)
+/* With the lock: reloads the slots, and reports one whose keyring was assigned, unassigned or
+ * renamed since it was last reported. */
+static CK_RV poll_event(CK_SLOT_ID *slot)
 {
     bool changed = false;
     p11_forget_slots();
@@ -174,7 +158,7 @@ static CK_RV look(CK_SLOT_ID *slot)
     return rv == CKR_OK && !changed ? CKR_NO_EVENT : rv;
 }
 
-/* Waiting is looking every few seconds: no thread of the module's own listens. */
+/* Polls the cluster every few seconds, because the module has no thread to receive events. */
 CK_RV p11_WaitForSlotEvent(CK_FLAGS flags, CK_SLOT_ID_PTR slot, CK_VOID_PTR reserved)
 {
     CK_SLOT_ID found = 0;
@@ -185,14 +169,14 @@ CK_RV p11_WaitForSlotEvent(CK_FLAGS flags, CK_SLOT_ID_PTR slot, CK_VOID_PTR rese
         return CKR_ARGUMENTS_BAD;
     }
     if ((flags & CKF_DONT_BLOCK) == 0 && p11_guard_is_on()) {
-        return CKR_FUNCTION_NOT_SUPPORTED; /* no other thread's call would get in */
+        return CKR_FUNCTION_NOT_SUPPORTED; /* its mutex would block all other calls */
     }
     p11_lock();
     p11_busy();
-    CK_RV rv = look(&found);
+    CK_RV rv = poll_event(&found);
     while (rv == CKR_NO_EVENT && (flags & CKF_DONT_BLOCK) == 0 &&
            !p11_wait_for_end(LIMIT_SLOT_EVENT_MS / 1000)) {
-        rv = look(&found);
+        rv = poll_event(&found);
     }
     rv = p11_running() ? rv : CKR_CRYPTOKI_NOT_INITIALIZED;
     p11_idle();

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Opens channels, seals requests by their plans, and accepts only replies that the core sealed. */
+/* Opens channels, seals requests (see plan.h), and accepts only replies that the core sealed. */
 #include "client/stc/channel.h"
 
 #include <assert.h>
@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/link/hedge.h"
 #include "proto/key/container.h"
@@ -20,7 +20,7 @@ _Static_assert(STC_SLOTS == LIMIT_REQUESTS_PER_CONNECTION,
                "a connection's slots are the channel's");
 
 struct client_channel {
-    struct secret memory; /* this struct */
+    struct secret memory; /* the allocation that holds this struct */
     unsigned references;
     uint32_t sequence;
     struct aead *requests, *replies;
@@ -49,7 +49,7 @@ void client_stc_release(struct client_channel **channel)
     }
 }
 
-static enum err distrust(struct ringkeep_client *c, const struct client_try *t)
+static enum err reject_reply(struct ringkeep_client *c, const struct client_try *t)
 {
     client_mux_break(c, t->conn, ERR_PROTOCOL);
     client_text_set("%s returned a reply that its core did not send", t->conn->address);
@@ -79,7 +79,7 @@ enum err client_stc_hello(struct ringkeep_client *c,
     TRY(aead_open(&ch->replies));
     TRY(stc_hello_make(&ch->handshake, buf_bytes(&login->ticket), buf_bytes(&c->spki), key,
                        &ch->sealed));
-    *hello = client_pb_of(ch->sealed.data, ch->sealed.size);
+    *hello = wire_array(ch->sealed.data, ch->sealed.size);
     return ERR_OK;
 }
 
@@ -89,15 +89,15 @@ enum err client_stc_accept(struct ringkeep_client *c, struct client_try *t)
     struct client_channel *ch = t->channel;
     TRY(secret_alloc(&memory, sizeof(struct stc_keys)));
     struct stc_keys *keys = (void *)memory.data;
-    const enum err e = stc_accept_check(&ch->handshake, client_pb_bytes(t->slot.reply->stc), keys);
+    const enum err e = stc_accept_check(&ch->handshake, wire_bytes(t->slot.reply->stc), keys);
     bytes_wipe(&ch->handshake, sizeof ch->handshake);
-    TRY(e == ERR_OK ? aead_key(ch->requests, keys->request) : distrust(c, t));
+    TRY(e == ERR_OK ? aead_key(ch->requests, keys->request) : reject_reply(c, t));
     return aead_key(ch->replies, keys->reply);
 }
 
 /* -- requests ------------------------------------------------------------------------------- */
 
-/* NULL: the attempt's login has ended. */
+/* Returns the login's table of known objects, or NULL if the attempt's login has ended. */
 static struct stc_known *known_of(struct ringkeep_client *c, const struct client_try *t)
 {
     struct client_keyring *k = client_keyring_find(c, t->session.keyring_id, false);
@@ -106,7 +106,7 @@ static struct stc_known *known_of(struct ringkeep_client *c, const struct client
 
 static void set_field(void *message, size_t field, size_t has, struct bytes value)
 {
-    const ProtobufCBinaryData data = client_pb_of(value.data, value.size);
+    const ProtobufCBinaryData data = wire_array(value.data, value.size);
     const protobuf_c_boolean present = value.size > 0 || field == offsetof(Ringkeep__Reply, data);
     memcpy((uint8_t *)message + field, &data, sizeof data);
     memcpy((uint8_t *)message + has, &present, sizeof present);
@@ -125,7 +125,7 @@ static enum err send_sealed(struct client_call *call,
     }
     struct client_channel *ch = s->channel;
     if (ch->sequence == UINT32_MAX) {
-        return distrust(call->client, t); /* the core has asked for new keys long ago */
+        return reject_reply(call->client, t); /* an honest core forces new keys much earlier */
     }
     assert(t->channel == NULL && message->descriptor->sizeof_message <= sizeof copy);
     t->channel = client_stc_share(ch);
@@ -158,7 +158,8 @@ static enum err send_request(struct client_call *call, struct client_try *t)
 
 /* -- replies -------------------------------------------------------------------------------- */
 
-/* Replaces the fields with the core's sections, or compares them where the daemon carried them. */
+/* Fills the reply's fields from the core's sealed sections. Fields that the daemon relayed in
+ * plaintext are verified against the core's hashes instead. */
 static enum err take_fields(const struct stc_expected *x,
                             const struct stc_sections *out,
                             Ringkeep__Reply *reply)
@@ -173,20 +174,21 @@ static enum err take_fields(const struct stc_expected *x,
             const bool continues = i > 0 && x->field[i - 1] == x->field[i];
             set_field(reply, x->field[i], x->has[i],
                       continues ? bytes_of(now.data, now.len + out->value[i].size) : out->value[i]);
-        } else if (!stc_is_hash_of(out, i, client_pb_bytes(now))) {
+        } else if (!stc_is_hash_of(out, i, wire_bytes(now))) {
             return ERR_BAD_TAG;
         }
     }
-    /* The core returns the blobs of a pair in the other order. */
+    /* Verify the blobs. The core returns those of a key pair in reverse order. */
     for (unsigned i = 0; i < reply->n_blobs && !x->unpacks; i++) {
-        if (i >= x->ids || !stc_is_hash_of(out, x->ids - 1 - i, client_pb_bytes(reply->blobs[i]))) {
+        if (i >= x->ids || !stc_is_hash_of(out, x->ids - 1 - i, wire_bytes(reply->blobs[i]))) {
             return ERR_BAD_TAG;
         }
     }
     return ERR_OK;
 }
 
-/* What the daemon does to listed attributes that it can read. The result fits the sealed form. */
+/* Shortens a listed object's attributes and sets CKA_TRUSTED, as the daemon does without STC. The
+ * result fits in the space of the sealed attributes. */
 static enum err edit_listed(Ringkeep__ObjectInfo *info, struct bytes attributes)
 {
     BUF_SCOPED list = { 0 };
@@ -214,14 +216,14 @@ static enum err take_object(const struct client_try *t,
     if (t->expected.lists && (info->trusted || o.attributes.size > LIMIT_TEMPLATE)) {
         return edit_listed(info, o.attributes);
     }
-    info->attributes = client_pb_of(o.attributes.data, o.attributes.size);
+    info->attributes = wire_array(o.attributes.data, o.attributes.size);
     return ERR_OK;
 }
 
-/* client/transfer.c compares the blobs with the receipts. */
+/* Records inserted objects from the core's receipts. client/transfer.c verifies their blobs. */
 static enum err take_unpacked(const Ringkeep__Reply *reply, struct stc_known *known)
 {
-    struct bytes list = client_pb_bytes(reply->data), item;
+    struct bytes list = wire_bytes(reply->data), item;
     for (size_t i = 0; i < reply->n_objects; i++) {
         const uint64_t handle = reply->objects[i]->handle;
         if (!container_list_next(&list, &item) || item.size < CONTAINER_RECEIPT) {
@@ -269,15 +271,15 @@ static enum err core_error(const struct stc_reply *inner, enum err outer)
     return inner->error;
 }
 
-/* A daemon may always fail a request. It may report success without the core only for a search, and
- * for a repeated write whose outcome it remembers. */
+/* Authenticates a reply. A daemon may always fail a request, but may report success without the
+ * core's seal only for a search, or for a retried write whose outcome it remembers. */
 static enum err take_reply(struct client_call *call, const struct client_try *t, enum err outer)
 {
     const struct client_request *r = call->request;
     Ringkeep__Reply *reply = t->slot.reply;
     struct stc_reply inner = { .error = ERR_OK };
-    const bool of_core = outer == ERR_STC_PRIVATE || outer == ERR_SIGNATURE_INVALID;
-    if (outer != ERR_OK && !of_core) {
+    const bool from_core = outer == ERR_STC_PRIVATE || outer == ERR_SIGNATURE_INVALID;
+    if (outer != ERR_OK && !from_core) {
         return outer;
     }
     const bool optional = t->expected.lists || (r->write != NULL && r->sent > 1);
@@ -288,26 +290,26 @@ static enum err take_reply(struct client_call *call, const struct client_try *t,
     if (e == ERR_OK && inner.error != ERR_OK) {
         return core_error(&inner, outer);
     }
-    e = e == ERR_OK && !of_core ? take_fields(&t->expected, &inner.out, reply) : ERR_BAD_TAG;
+    e = e == ERR_OK && !from_core ? take_fields(&t->expected, &inner.out, reply) : ERR_BAD_TAG;
     e = e == ERR_OK ? take_objects(call, t) : e;
     if (e == ERR_OK || e == ERR_NOMEM) {
         return e;
     }
-    call->owing = true; /* the core may have done it */
-    return distrust(call->client, t);
+    call->has_abandoned = true; /* the core may have executed the request */
+    return reject_reply(call->client, t);
 }
 
-/* Nothing authenticates a list from before the login. An application must not find a private key
- * in it, because the daemon would then choose which key has that label. */
+/* Checks a listing from before the login, which is unauthenticated. It must contain no private or
+ * secret key, or the daemon could choose which key an application finds under a label. */
 static enum err take_public(struct client_call *call, const struct client_try *t)
 {
     for (size_t i = 0; i < t->slot.reply->n_objects; i++) {
         const Ringkeep__ObjectInfo *info = t->slot.reply->objects[i];
         uint64_t class = 0;
         if (info->is_private ||
-            template_get_u64(client_pb_bytes(info->attributes), CKA_CLASS, &class) != ERR_OK ||
+            template_get_u64(wire_bytes(info->attributes), CKA_CLASS, &class) != ERR_OK ||
             class == CKO_PRIVATE_KEY || class == CKO_SECRET_KEY) {
-            return distrust(call->client, t);
+            return reject_reply(call->client, t);
         }
     }
     return ERR_OK;

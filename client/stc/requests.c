@@ -3,18 +3,16 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/stc/known.h"
 #include "client/stc/plan.h"
+#include "proto/blob_offsets.h"
 #include "proto/envelope.h"
 #include "proto/frame.h"
 #include "proto/key/search.h"
 #include "proto/transfer.h"
 
-#define BLOB_GENERATION 88u
-#define BLOB_OBJECT_ID 56u /* offset in a blob's header (docs/internals/formats.md 2) */
-
-/* The kind of a new object, as core.def numbers it. */
+/* Plans the creation of a token object (kind 1 in core.def) or a session object (kind 2). */
 static void new_object(struct stc_plan *p, size_t section, ProtobufCBinaryData id, bool token)
 {
     p->request.number = token ? 1 : 2;
@@ -22,7 +20,8 @@ static void new_object(struct stc_plan *p, size_t section, ProtobufCBinaryData i
     stc_object(p, id);
 }
 
-/* The daemon commits the new record and kk_id, which begin at this section of the reply. */
+/* Plans a change to the keyring's record. The daemon supplies it in section `in`, and reads the new
+ * record and kk_id from sections `out` and `out + 1` in order to commit them. */
 static void edits_record(struct stc_plan *p, size_t in, size_t out)
 {
     stc_record(p, in);
@@ -49,12 +48,12 @@ static void plan_module_call(struct stc_plan *p, void *message)
     p->request.number = m->output_max;
     for (size_t i = 0; i < m->key_ids.len / ID_SIZE; i++) {
         stc_stored(p, CORE_IN(MODULE_CALL, key) + i,
-                   client_pb_of(m->key_ids.data + i * ID_SIZE, ID_SIZE));
+                   wire_array(m->key_ids.data + i * ID_SIZE, ID_SIZE));
     }
     stc_bind(p, CORE_IN(MODULE_CALL, authorization), m->authorization);
     stc_bind(p, CORE_IN(MODULE_CALL, name), m->name);
     stc_hide(p, CORE_IN(MODULE_CALL, input), &m->input);
-    stc_leave(p, CORE_IN(MODULE_CALL, state));
+    stc_from_daemon(p, CORE_IN(MODULE_CALL, state));
     STC_RETURNS(p, CORE_OUT(MODULE_CALL, output), data);
     STC_RETURNS(p, CORE_OUT(MODULE_CALL, reason), module_reason);
     stc_shows(p, CORE_OUT(MODULE_CALL, state));
@@ -139,9 +138,9 @@ static void plan_set_attributes(struct stc_plan *p, void *message)
     Ringkeep__SetAttributes *m = message;
     stc_hide(p, CORE_IN(SET_ATTRIBUTES, template), &m->template_);
     stc_bind(p, CORE_IN(SET_ATTRIBUTES, authorization), m->authorization);
-    if (m->blob.len >= BLOB_OBJECT_ID + ID_SIZE) {
+    if (m->blob.len >= BLOB_AT_OBJECT_ID + ID_SIZE) {
         stc_bind(p, CORE_IN(SET_ATTRIBUTES, blob), m->blob);
-        stc_object(p, client_pb_of(m->blob.data + BLOB_OBJECT_ID, ID_SIZE));
+        stc_object(p, wire_array(m->blob.data + BLOB_AT_OBJECT_ID, ID_SIZE));
     } else {
         stc_stored(p, CORE_IN(SET_ATTRIBUTES, blob), m->object_id);
         stc_object(p, m->object_id);
@@ -230,12 +229,12 @@ static void want_objects(struct stc_plan *p, Ringkeep__Transfer *m)
         if (key->has_object_id) {
             memcpy(at, key->object_id.data, ID_SIZE);
             put_u64(at + ID_SIZE, stc_known_generation(p->known, at));
-        } else if (key->blob.len >= BLOB_GENERATION + 8) {
-            memcpy(at, key->blob.data + BLOB_OBJECT_ID, ID_SIZE);
-            memcpy(at + ID_SIZE, key->blob.data + BLOB_GENERATION, 8);
+        } else if (key->blob.len >= BLOB_AT_GENERATION + 8) {
+            memcpy(at, key->blob.data + BLOB_AT_OBJECT_ID, ID_SIZE);
+            memcpy(at + ID_SIZE, key->blob.data + BLOB_AT_GENERATION, 8);
         }
     }
-    stc_leave(p, CORE_IN(BLOB_EXTRACT, blobs));
+    stc_from_daemon(p, CORE_IN(BLOB_EXTRACT, blobs));
     stc_hide(p, CORE_IN(BLOB_EXTRACT, wanted), &m->wanted);
 }
 
@@ -259,6 +258,7 @@ static void plan_transfer(struct stc_plan *p, void *message)
         edits_record(p, CORE_IN(MASKING_CREATE, record), CORE_OUT(MASKING_CREATE, record));
     } else if (step->effect == TRANSFER_UNPACKS) {
         p->expected->unpacks = true;
+        stc_hide(p, CORE_IN(BLOB_INSERT, choices), &m->choices);
         stc_shows(p, CORE_OUT(BLOB_INSERT, blobs));
         stc_shows(p, CORE_OUT(BLOB_INSERT, tags));
         STC_RETURNS(p, CORE_OUT(BLOB_INSERT, attributes), data);
@@ -314,8 +314,8 @@ static void plan_context(struct stc_plan *p, void *message)
     stc_bind(p, CORE_IN(CONTEXT, request_id), m->request_id);
     stc_bind(p, CORE_IN(CONTEXT, object_id), m->object_id);
     stc_record(p, CORE_IN(CONTEXT, record));
-    stc_leave(p, CORE_IN(CONTEXT, client));
-    stc_leave(p, CORE_IN(CONTEXT, reserved_at));
+    stc_from_daemon(p, CORE_IN(CONTEXT, client));
+    stc_from_daemon(p, CORE_IN(CONTEXT, reserved_at));
     stc_shows(p, CORE_OUT(CONTEXT, authorization));
     stc_shows(p, CORE_OUT(CONTEXT, login_reply));
     STC_RETURNS(p, CORE_OUT(CONTEXT, authorization), data);
@@ -326,6 +326,19 @@ static void plan_audit_note(struct stc_plan *p, void *message)
 {
     Ringkeep__AuditNote *m = message;
     stc_hide(p, CORE_IN(AUDIT_NOTE, text), &m->text);
+}
+
+static void plan_guards(struct stc_plan *p, void *message)
+{
+    (void)message;
+    STC_RETURNS(p, CORE_OUT(APPROVAL_GUARDS, rules), data);
+}
+
+static void plan_approval_grant(struct stc_plan *p, void *message)
+{
+    Ringkeep__ApprovalGrant *m = message;
+    stc_hide(p, CORE_IN(APPROVAL_GRANT, head), &m->head);
+    stc_hide(p, CORE_IN(APPROVAL_GRANT, data), &m->data);
 }
 
 static void plan_trust(struct stc_plan *p, void *message)
@@ -426,6 +439,8 @@ static const struct stc_row rows[FRAME_ADMIN] = {
     SEALED(KEY_RELEASE, KeyRelease, GRANT_END, plan_key_release),
     SEALED(CONTEXT, Login, CONTEXT, plan_context),
     SEALED(AUDIT_NOTE, AuditNote, AUDIT_NOTE, plan_audit_note),
+    SEALED(GUARDS, Guards, APPROVAL_GUARDS, plan_guards),
+    SEALED(APPROVAL_GRANT, ApprovalGrant, APPROVAL_GRANT, plan_approval_grant),
     SEALED(TRUST, Trust, TRUST, plan_trust),
     SEALED(ROLE_SET, RoleSet, KEYRING_ROLE_SET, plan_role_set),
     SEALED(ROLE_REMOVE, RoleRemove, KEYRING_ROLE_REMOVE, plan_role_remove),

@@ -6,28 +6,33 @@
 #include "base/log.h"
 #include "base/syserr.h"
 #include "cluster/health/internal.h"
+#include "proto/service.h"
 #include "cluster/limits.h"
 
-#define WATCH_MS 500u
+#define CHECK_MS 500u
+#define UNANSWERED_HELLOS_MAX 2u
 
 bool leadership_core_is_healthy(const struct cluster *c)
 {
     const struct cluster_core *core = c->o.core;
     if (store_is_damaged(c->o.store)) {
-        return false; /* clients are served from the state */
+        return false; /* a core cannot serve clients without a valid store */
+    }
+    if (core->service != NULL && core->service(core->impl) == SERVICE_SMK) {
+        return false;
     }
     return core->healthy != NULL ? core->healthy(core->impl) : core->authorized(core->impl);
 }
 
-/* A target must be alive and have disk space. One whose core has the SMK is preferred. */
-static bool is_fit(struct cluster *c, uint64_t raft_id, bool authorized)
+/* Whether a peer is alive and undamaged, has disk space, and has the given `authorized` state. */
+static bool is_eligible(struct cluster *c, uint64_t raft_id, bool authorized)
 {
     const struct peer *p = peer_find(c, raft_id);
     return peer_is_alive(p) && p->authorized == authorized && !p->damaged && !p->differs &&
            p->space == CLUSTER_SPACE_ENOUGH;
 }
 
-/* In the order in which they are taken: those with the longest logs first. */
+/* Appends the eligible voters to `ids`, longest log first, and returns the new count. */
 static unsigned find_targets(struct cluster *c, bool authorized, uint64_t *ids, unsigned count)
 {
     struct replica_server server[LIMIT_MEMBERS];
@@ -38,7 +43,7 @@ static unsigned find_targets(struct cluster *c, bool authorized, uint64_t *ids, 
         const struct replica_server *s = &server[i];
         const struct directory_row *row = directory_by_raft_id(&c->directory, s->raft_id);
         const bool votes = s->vote == REPLICA_VOTER && (row == NULL || !row->non_voting);
-        if (!votes || !is_fit(c, s->raft_id, authorized)) {
+        if (!votes || !is_eligible(c, s->raft_id, authorized)) {
             continue;
         }
         unsigned at = count++;
@@ -52,7 +57,7 @@ static unsigned find_targets(struct cluster *c, bool authorized, uint64_t *ids, 
     return count;
 }
 
-static void on_handed(void *arg, enum err e, uint64_t index)
+static void on_handed_over(void *arg, enum err e, uint64_t index)
 {
     struct cluster *c = arg;
     (void)index;
@@ -65,16 +70,17 @@ static void on_handed(void *arg, enum err e, uint64_t index)
     cluster_release(c);
 }
 
-static enum err hand_over(struct cluster *c, bool any, const char *why)
+static enum err hand_over_to(struct cluster *c,
+                             const uint64_t *ids,
+                             unsigned count,
+                             const char *why)
 {
-    uint64_t ids[LIMIT_MEMBERS];
     if (c->health->leadership.busy) {
         return ERR_BUSY;
     }
-    unsigned count = find_targets(c, true, ids, 0);
-    count = any ? find_targets(c, false, ids, count) : count;
     cluster_hold(c);
-    const enum err e = replica_hand_over(c->replica, ids, count, LIMIT_HAND_OVER_MS, on_handed, c);
+    const enum err e =
+        replica_hand_over(c->replica, ids, count, LIMIT_HAND_OVER_MS, on_handed_over, c);
     if (e != ERR_OK) {
         cluster_release(c);
         return e;
@@ -84,67 +90,104 @@ static enum err hand_over(struct cluster *c, bool any, const char *why)
     return ERR_OK;
 }
 
+static enum err hand_over(struct cluster *c, bool any, const char *why)
+{
+    uint64_t ids[LIMIT_MEMBERS];
+    unsigned count = find_targets(c, true, ids, 0);
+    count = any ? find_targets(c, false, ids, count) : count;
+    return hand_over_to(c, ids, count, why);
+}
+
+static bool has_link(const struct peer *from, uint64_t raft_id)
+{
+    for (unsigned i = 0; i < from->link_count; i++) {
+        if (from->links[i].raft_id == raft_id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Hands over to a voter that has a link to p, if p keeps refusing our hellos. A member that was
+ * down when we joined learns our key only from the log, so it needs a leader that it knows. */
+static void hand_over_if_unknown(struct cluster *c, struct peer *p)
+{
+    uint64_t ids[LIMIT_MEMBERS];
+    unsigned known = 0;
+    const unsigned count = find_targets(c, false, ids, find_targets(c, true, ids, 0));
+    for (unsigned i = 0; i < count; i++) {
+        if (has_link(peer_find(c, ids[i]), p->row.raft_id)) {
+            ids[known++] = ids[i];
+        }
+    }
+    if (known == 0 ||
+        (p->unanswered_hellos > UNANSWERED_HELLOS_MAX &&
+         hand_over_to(c, ids, known, "a returning member does not know this one") == ERR_OK)) {
+        p->unanswered_hellos = 0;
+    }
+}
+
 enum err leadership_hand_over(struct cluster *c, const char *why)
 {
     return hand_over(c, true, why);
 }
 
-/* -- the watchdogs: full disks, a core that is away --------------------------------------- */
+/* -- monitoring disk space, the clock and the core -- */
 
-/* The log's disk or the store's, which has less. */
-static enum err find_room(const struct cluster *c, uint64_t *left, const char **dir)
+/* Reports the free bytes and directory of the log's disk or the store's, whichever has fewer. */
+static enum err min_free_space(const struct cluster *c, uint64_t *free_bytes, const char **dir)
 {
     const char *const dirs[] = { c->raft_dir, store_dir(c->o.store) };
-    *left = UINT64_MAX;
+    *free_bytes = UINT64_MAX;
     for (size_t i = 0; i < sizeof dirs / sizeof dirs[0]; i++) {
         struct statvfs st;
         if (statvfs(dirs[i], &st) != 0) {
             return syserr("read the free space of %s", dirs[i]);
         }
-        const uint64_t has = (uint64_t)st.f_bavail * st.f_frsize;
-        *dir = has < *left ? dirs[i] : *dir;
-        *left = has < *left ? has : *left;
+        const uint64_t available = (uint64_t)st.f_bavail * st.f_frsize;
+        *dir = available < *free_bytes ? dirs[i] : *dir;
+        *free_bytes = available < *free_bytes ? available : *free_bytes;
     }
     return ERR_OK;
 }
 
-/* Going out of a state takes an eighth more than going in. */
-static enum cluster_space evaluate_space(const struct cluster *c, uint64_t left)
+/* Classifies free space. To avoid flapping, recovering requires an extra eighth of the floor. */
+static enum cluster_space evaluate_space(const struct cluster *c, uint64_t free_bytes)
 {
     const uint64_t floor = c->o.disk_floor != 0 ? c->o.disk_floor : LIMIT_DISK_FLOOR;
     const uint64_t low =
         2 * floor + (c->health->leadership.space >= CLUSTER_SPACE_LOW ? floor / 8 : 0);
-    const uint64_t least =
+    const uint64_t minimum =
         floor + (c->health->leadership.space == CLUSTER_SPACE_SHORT ? floor / 8 : 0);
-    if (left < least) {
+    if (free_bytes < minimum) {
         return CLUSTER_SPACE_SHORT;
     }
-    return left < low ? CLUSTER_SPACE_LOW : CLUSTER_SPACE_ENOUGH;
+    return free_bytes < low ? CLUSTER_SPACE_LOW : CLUSTER_SPACE_ENOUGH;
 }
 
-static void leadership_space(struct cluster *c)
+static void check_disk_space(struct cluster *c)
 {
     static const char *const texts[] = { "has free space again: accepting log entries",
                                          "is nearly full: this member avoids leadership",
                                          "is full: refusing log entries until space is freed" };
     const char *dir = NULL;
-    uint64_t left = 0;
-    if (find_room(c, &left, &dir) != ERR_OK) {
+    uint64_t free_bytes = 0;
+    if (min_free_space(c, &free_bytes, &dir) != ERR_OK) {
         return;
     }
-    const enum cluster_space space = evaluate_space(c, left);
+    const enum cluster_space space = evaluate_space(c, free_bytes);
     if (space == c->health->leadership.space) {
         return;
     }
     log_warn("the disk of %s %s", dir, texts[space]);
     c->health->leadership.space = space;
-    c->health->status.next_ms = 0; /* tell it at once */
+    c->health->status.next_ms = 0; /* send the new status at once */
     replica_take_entries(c->replica, space != CLUSTER_SPACE_SHORT);
 }
 
-/* Ahead of a majority's clocks, as they said and as time went on since
- * (docs/internals/replication.md 15): a stamp would bind all members until their clocks have come
- * there. */
+/* Returns false if wall_s is too far ahead of a majority's clocks, estimated from their last status
+ * (docs/internals/replication.md 15). The replicated timestamp never decreases by itself, so a
+ * future one would affect all members until their clocks caught up. */
 bool leadership_clock_fits(void *cluster, uint64_t wall_s)
 {
     struct cluster *c = cluster;
@@ -164,11 +207,10 @@ bool leadership_clock_fits(void *cluster, uint64_t wall_s)
     return behind * 2 <= voters;
 }
 
-/* Why this leader should not lead; NULL: it should. A removed one has no say about
- * the members any more. */
-static const char *unhealthy_to_lead(const struct cluster *c,
-                                     const struct replica_status *s,
-                                     uint64_t now_ms)
+/* Returns the reason why this leader should transfer leadership, or NULL if there is none. */
+static const char *reason_to_step_down(const struct cluster *c,
+                                       const struct replica_status *s,
+                                       uint64_t now_ms)
 {
     if (c->directory.count > 0 && !c->directory.complete && s->visible_index > 1) {
         return "this member was removed";
@@ -186,7 +228,7 @@ static const char *unhealthy_to_lead(const struct cluster *c,
     if (!leadership_clock_fits((void *)(uintptr_t)c, clock_wall_s(c->o.clock))) {
         return "this member's clock is ahead of the others'";
     }
-    return now_ms - c->health->leadership.fit_ms > LIMIT_CORE_AWAY_MS
+    return now_ms - c->health->leadership.healthy_ms > LIMIT_CORE_AWAY_MS
                ? "this member's core is unavailable"
                : NULL;
 }
@@ -197,16 +239,21 @@ void leadership_tick(struct cluster *c, uint64_t now_ms)
     struct replica_status s;
     cluster_raft_status(c, &s);
     if (leadership_core_is_healthy(c) || s.role != REPLICA_LEADER) {
-        w->fit_ms = now_ms;
+        w->healthy_ms = now_ms;
     }
     if (now_ms < w->next_ms) {
         return;
     }
-    w->next_ms = now_ms + WATCH_MS;
-    leadership_space(c);
-    const char *why = s.role == REPLICA_LEADER ? unhealthy_to_lead(c, &s, now_ms) : NULL;
+    w->next_ms = now_ms + CHECK_MS;
+    check_disk_space(c);
+    const char *why = s.role == REPLICA_LEADER ? reason_to_step_down(c, &s, now_ms) : NULL;
     if (why != NULL) {
         (void)hand_over(c, false, why);
+    }
+    for (unsigned i = 0; i < c->peer_count && s.role == REPLICA_LEADER; i++) {
+        if (c->peers[i]->unanswered_hellos > 0) {
+            hand_over_if_unknown(c, c->peers[i]);
+        }
     }
 }
 
@@ -221,7 +268,7 @@ void leadership_leave(void *cluster)
     }
 }
 
-/* A member that has just restarted is about to ask for the SMK, and no other can give it. */
+/* Whether a linked peer is sealed, as after a restart, and only this member can give it the SMK. */
 static bool is_last_donor(const struct cluster *c)
 {
     bool sealed = false;
@@ -235,7 +282,7 @@ static bool is_last_donor(const struct cluster *c)
     return sealed && leadership_core_is_healthy(c);
 }
 
-/* The next leader may need this member's vote: not before it leads. */
+/* A stopping leader stays until it knows its successor, which may need its vote to be elected. */
 bool leadership_has_left(const struct cluster *c)
 {
     struct replica_status s;

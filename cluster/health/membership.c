@@ -13,15 +13,15 @@
 
 #define STEP_MS 200u
 #define RETRY_MS 1000u
-#define CAUGHT_UP 1000u /* entries behind the leader */
+#define MAX_LAG 1000u /* maximum lag, in entries, of a standby that is promoted */
 
-/* A member that is being removed or has become non-voting is not counted, although it still votes.
- * Another is promoted before it leaves, since the only voter of two could not transfer
- * leadership. */
+/* The Raft configuration and the wanted number of voters. `voters` excludes members that still vote
+ * but are being removed or made non-voting. Their successors are thus promoted first, without which
+ * a sole voter could not transfer leadership. */
 struct plan {
-    bool leaving; /* this member */
+    bool leaving; /* this member is being removed */
     struct replica_server server[LIMIT_MEMBERS];
-    unsigned count, voting; /* in raft */
+    unsigned count, voting; /* servers and voters in Raft's configuration */
     unsigned voters, wanted;
     uint64_t last_index;
 };
@@ -40,7 +40,7 @@ static void on_changed(void *arg, enum err e, uint64_t index)
     cluster_release(c);
 }
 
-/* -- what there is to do ------------------------------------------------------------- */
+/* -- planning changes -- */
 
 static const struct replica_server *server_of(const struct plan *p, uint64_t raft_id)
 {
@@ -58,14 +58,14 @@ static bool is_non_voting(const struct cluster *c, uint64_t raft_id)
     return row != NULL && row->non_voting;
 }
 
-/* The voters that rule 24 wants of these members. */
+/* Returns how many members should vote (docs/internals/replication.md 24). */
 static unsigned count_wanted(const struct cluster *c, bool leaving)
 {
     unsigned members = 0;
     for (unsigned i = 0; i < c->directory.count; i++) {
         const struct directory_row *row = &c->directory.row[i];
-        const bool goes = leaving && row->raft_id == c->self.raft_id;
-        members += row->non_voting || goes ? 0 : 1;
+        const bool is_leaving = leaving && row->raft_id == c->self.raft_id;
+        members += row->non_voting || is_leaving ? 0 : 1;
     }
     if (members == 2 && c->directory.pair) {
         return 2;
@@ -79,24 +79,25 @@ static void read_plan(struct cluster *c, const struct replica_status *s, struct 
     memset(p, 0, sizeof *p);
     p->count = replica_servers(c->replica, p->server, LIMIT_MEMBERS);
     p->last_index = s->last_index;
-    p->leaving = retire_under_way(c);
+    p->leaving = retire_in_progress(c);
     p->wanted = count_wanted(c, p->leaving);
     for (unsigned i = 0; i < p->count; i++) {
         const uint64_t raft_id = p->server[i].raft_id;
-        const bool goes = (p->leaving && raft_id == c->self.raft_id) || is_non_voting(c, raft_id);
+        const bool is_leaving =
+            (p->leaving && raft_id == c->self.raft_id) || is_non_voting(c, raft_id);
         const bool votes = p->server[i].vote == REPLICA_VOTER;
         p->voting += votes ? 1 : 0;
-        p->voters += votes && !goes ? 1 : 0;
+        p->voters += votes && !is_leaving ? 1 : 0;
     }
 }
 
 static bool has_caught_up(struct cluster *c, const struct plan *p, const struct replica_server *s)
 {
-    return s->vote == REPLICA_STANDBY && s->match_index + CAUGHT_UP >= p->last_index &&
+    return s->vote == REPLICA_STANDBY && s->match_index + MAX_LAG >= p->last_index &&
            s->match_index > 0 && peer_is_alive(peer_find(c, s->raft_id));
 }
 
-static const struct replica_server *standby_of(struct cluster *c, const struct plan *p)
+static const struct replica_server *standby_to_promote(struct cluster *c, const struct plan *p)
 {
     const struct replica_server *first = NULL;
     unsigned ready = 0;
@@ -106,13 +107,13 @@ static const struct replica_server *standby_of(struct cluster *c, const struct p
             ready++;
         }
     }
-    /* From one voter to three leads over two, which stop when either dies: not
-     * begun before both are there. */
+    /* Promote only when enough standbys are ready. Going from one voter to three passes through two
+     * voters, which tolerate no failure. */
     return p->voters + ready >= p->wanted ? first : NULL;
 }
 
-/* Whom to make a standby: one that is away before one that answers; never us. */
-static const struct replica_server *surplus_of(struct cluster *c, const struct plan *p)
+/* Chooses another voter to demote to standby, preferring one that is unreachable. */
+static const struct replica_server *voter_to_demote(struct cluster *c, const struct plan *p)
 {
     const struct replica_server *best = NULL;
     for (unsigned i = 0; i < p->count; i++) {
@@ -129,7 +130,7 @@ static const struct replica_server *surplus_of(struct cluster *c, const struct p
 
 /* Finds a non-voting member that is still a Raft voter. If that is this member, it transfers
  * leadership first (leadership.c). */
-static const struct replica_server *voting_reader(const struct cluster *c, const struct plan *p)
+static const struct replica_server *voter_to_exclude(const struct cluster *c, const struct plan *p)
 {
     for (unsigned i = 0; i < p->count; i++) {
         const struct replica_server *s = &p->server[i];
@@ -141,11 +142,11 @@ static const struct replica_server *voting_reader(const struct cluster *c, const
     return NULL;
 }
 
-/* -- one change ------------------------------------------------------------------------ */
+/* -- making one change -- */
 
-/* raft takes no second server at one address. A lost member's, whose row is gone, has to go
- * first (false). Where a member has moved away from there, the new one is noted under its id,
- * too: only the rows say where members are (stream.c). */
+/* Chooses a new server's Raft address, which libraft requires to be unique. Returns false while a
+ * removed member's server still holds it. If a member that has moved holds it, prefixes the Raft
+ * id, which is harmless because only the rows' addresses are dialed (stream.c). */
 static bool choose_address(const struct cluster *c,
                            const struct plan *p,
                            const struct directory_row *row,
@@ -201,13 +202,14 @@ static enum err remove_extra(struct cluster *c, const struct plan *p)
 static enum err balance(struct cluster *c, const struct plan *p)
 {
     const struct replica_server *s = NULL;
-    if (p->voters < p->wanted && p->voting < LIMIT_VOTERS && (s = standby_of(c, p)) != NULL) {
+    if (p->voters < p->wanted && p->voting < LIMIT_VOTERS &&
+        (s = standby_to_promote(c, p)) != NULL) {
         return replica_assign(c->replica, s->raft_id, REPLICA_VOTER, on_changed, c);
     }
-    if (p->voters > 0 && (s = voting_reader(c, p)) != NULL) {
+    if (p->voters > 0 && (s = voter_to_exclude(c, p)) != NULL) {
         return replica_assign(c->replica, s->raft_id, REPLICA_STANDBY, on_changed, c);
     }
-    if (p->voters > p->wanted && !p->leaving && (s = surplus_of(c, p)) != NULL) {
+    if (p->voters > p->wanted && !p->leaving && (s = voter_to_demote(c, p)) != NULL) {
         return replica_assign(c->replica, s->raft_id, REPLICA_STANDBY, on_changed, c);
     }
     return ERR_NOTFOUND;
@@ -222,7 +224,7 @@ static enum err change_one(struct cluster *c, const struct plan *p)
     return e == ERR_NOTFOUND ? balance(c, p) : e;
 }
 
-/* Rows older than our own term's beginning could miss a member: wait for them. */
+/* Whether the store has all commits from before this term. Older rows could lack a member. */
 static bool rows_are_current(struct membership *m, const struct replica_status *s)
 {
     if (m->term != s->term) {

@@ -12,7 +12,7 @@
 
 #define RETIRE_MS 10000u
 
-/* -- the one that goes ---------------------------------------------------------------- */
+/* -- the member being removed -- */
 
 static void answer(struct cluster *c, enum err e, const char *text)
 {
@@ -81,7 +81,7 @@ void retire_frame(struct guest *g, const struct frame *f)
     guest_hold(g);
 }
 
-bool retire_under_way(const struct cluster *c)
+bool retire_in_progress(const struct cluster *c)
 {
     return c->health->retire.guest != NULL;
 }
@@ -99,7 +99,7 @@ void retire_tick(struct cluster *c, uint64_t now_ms)
     } else if (s.role != REPLICA_LEADER) {
         erase(c);
     } else {
-        (void)leadership_hand_over(c, "this member is removed"); /* again until one is level */
+        (void)leadership_hand_over(c, "this member is removed"); /* retried at each tick */
     }
 }
 
@@ -110,16 +110,16 @@ void retire_stop(struct cluster *c)
     }
 }
 
-/* -- the one that asks --------------------------------------------------------------------- */
+/* -- the member that requests the removal -- */
 
-struct asked {
+struct retire_call {
     cluster_done_cb cb;
     void *arg;
 };
 
 static void on_reply(void *arg, enum err e, const void *reply)
 {
-    struct asked a = *(struct asked *)arg;
+    struct retire_call a = *(struct retire_call *)arg;
     const Ringkeep__PeerReply *r = reply;
     free(arg);
     if (e == ERR_OK) {
@@ -130,15 +130,15 @@ static void on_reply(void *arg, enum err e, const void *reply)
     a.cb(a.arg, e, NULL);
 }
 
-enum err retire_ask(
+enum err retire_request(
     struct cluster *c, uint64_t raft_id, struct bytes membership, cluster_done_cb cb, void *arg)
 {
     Ringkeep__PeerRetire m = RINGKEEP__PEER_RETIRE__INIT;
-    struct asked *a = malloc(sizeof *a);
+    struct retire_call *a = malloc(sizeof *a);
     if (a == NULL) {
         return ERR_NOMEM;
     }
-    *a = (struct asked){ cb, arg };
+    *a = (struct retire_call){ cb, arg };
     m.membership.data = (uint8_t *)(uintptr_t)membership.data;
     m.membership.len = membership.size;
     const enum err e =

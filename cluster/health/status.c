@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/log.h"
 #include "cluster/health/internal.h"
 #include "keyring/store/query.h"
 #include "command.pb-c.h"
@@ -23,38 +22,48 @@ static uint32_t own_audit_classes(const struct cluster *c)
     return c->o.core->audit_classes == NULL ? 0 : c->o.core->audit_classes(c->o.core->impl);
 }
 
+static uint32_t own_audit_blocks(const struct cluster *c)
+{
+    return c->o.core->audit_blocks == NULL ? 0 : c->o.core->audit_blocks(c->o.core->impl);
+}
+
+static uint32_t own_service(const struct cluster *c)
+{
+    return c->o.core->service == NULL ? 0 : c->o.core->service(c->o.core->impl);
+}
+
 static uint32_t own_restarting(const struct cluster *c)
 {
     return c->o.core->restarting == NULL ? 0 : c->o.core->restarting(c->o.core->impl);
 }
 
-/* -- ours ----------------------------------------------------------------------------- */
+/* -- sending our status -- */
 
 #define MARKS (LIMIT_MARKS + 1u)
 
-/* The digests at indexes that the others pass, too, and the present one. */
-struct said {
+/* Storage for the digest marks of an outgoing PeerStatus. */
+struct mark_storage {
     Ringkeep__DigestMark mark[LIMIT_MARKS], *marks[LIMIT_MARKS];
 };
 
-static void say_marks(struct compare *k, struct said *said, Ringkeep__PeerStatus *m)
+static void fill_marks(struct compare *k, struct mark_storage *storage, Ringkeep__PeerStatus *m)
 {
     for (unsigned i = 0; i < k->own_count; i++) {
-        ringkeep__digest_mark__init(&said->mark[i]);
-        said->mark[i].index = k->own[i].index;
-        said->mark[i].digest.data = k->own[i].digest;
-        said->mark[i].digest.len = DIGEST_SIZE;
-        said->marks[i] = &said->mark[i];
+        ringkeep__digest_mark__init(&storage->mark[i]);
+        storage->mark[i].index = k->own[i].index;
+        storage->mark[i].digest.data = k->own[i].digest;
+        storage->mark[i].digest.len = DIGEST_SIZE;
+        storage->marks[i] = &storage->mark[i];
     }
     m->n_marks = k->own_count;
-    m->marks = said->marks;
+    m->marks = storage->marks;
 }
 
 static void send_status(struct cluster *c)
 {
     Ringkeep__PeerStatus m = RINGKEEP__PEER_STATUS__INIT;
     struct replica_status s;
-    struct said said;
+    struct mark_storage storage;
     uint8_t digest[DIGEST_SIZE];
     STORE_VIEW_SCOPED *view = NULL;
     if (store_view_open(c->o.store, &view) != ERR_OK) {
@@ -63,7 +72,7 @@ static void send_status(struct cluster *c)
     compare_own(c, view);
     store_view_digest(view, digest);
     cluster_raft_status(c, &s);
-    say_marks(&c->health->compare, &said, &m);
+    fill_marks(&c->health->compare, &storage, &m);
     m.has_damaged = 1;
     m.damaged = store_is_damaged(c->o.store) || s.stuck_index != 0;
     m.member_id.data = c->self.member_id;
@@ -82,6 +91,10 @@ static void send_status(struct cluster *c)
     m.policies = own_policies(c);
     m.has_audit_classes = 1;
     m.audit_classes = own_audit_classes(c);
+    m.audit_blocks = own_audit_blocks(c);
+    m.has_audit_blocks = m.audit_blocks != 0;
+    m.service = own_service(c);
+    m.has_service = m.service != 0;
     m.restarting = own_restarting(c);
     m.has_restarting = m.restarting != 0;
     m.has_stale_s = 1;
@@ -91,9 +104,9 @@ static void send_status(struct cluster *c)
     peer_send_all(c, FRAME_PEER_STATUS, &m);
 }
 
-/* -- theirs ----------------------------------------------------------------------------- */
+/* -- receiving a peer's status -- */
 
-static void hear_mark(struct peer *p, uint64_t index, ProtobufCBinaryData digest)
+static void read_mark(struct peer *p, uint64_t index, ProtobufCBinaryData digest)
 {
     if (digest.len == DIGEST_SIZE && index != 0 && p->mark_count < MARKS) {
         p->marks[p->mark_count].index = index;
@@ -101,12 +114,12 @@ static void hear_mark(struct peer *p, uint64_t index, ProtobufCBinaryData digest
     }
 }
 
-static void hear_marks(struct peer *p, const Ringkeep__PeerStatus *m)
+static void read_marks(struct peer *p, const Ringkeep__PeerStatus *m)
 {
     p->mark_count = 0;
-    hear_mark(p, m->applied_index, m->digest);
+    read_mark(p, m->applied_index, m->digest);
     for (size_t i = 0; i < m->n_marks; i++) {
-        hear_mark(p, m->marks[i]->index, m->marks[i]->digest);
+        read_mark(p, m->marks[i]->index, m->marks[i]->digest);
     }
     p->damaged = m->has_damaged && m->damaged;
 }
@@ -115,7 +128,8 @@ void status_heard(struct cluster *c, struct peer *p, const struct frame *f)
 {
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
-    if (message_hear(&ringkeep__peer_status__descriptor, f->payload, &arena, &message) != ERR_OK) {
+    if (message_unpack_lenient(&ringkeep__peer_status__descriptor, f->payload, &arena, &message) !=
+        ERR_OK) {
         return;
     }
     const Ringkeep__PeerStatus *m = message;
@@ -131,18 +145,21 @@ void status_heard(struct cluster *c, struct peer *p, const struct frame *f)
     memcpy(p->digest, m->digest.data, DIGEST_SIZE);
     p->policies = m->policies;
     p->audit_classes = m->audit_classes;
+    p->audit_blocks = m->audit_blocks;
+    p->service = m->service;
     p->restarting = m->restarting;
     p->stale_s = m->has_stale_s ? m->stale_s : UINT64_MAX;
     p->wall_s = m->wall_s;
     rollback_sync_status(c, p, m);
     p->space = m->space > CLUSTER_SPACE_SHORT ? CLUSTER_SPACE_SHORT : (enum cluster_space)m->space;
-    hear_marks(p, m);
+    read_marks(p, m);
     links_heard(p, m);
+    moving_heard(c, p);
     compare_heard(c);
     status_check_map(c);
 }
 
-/* -- the table --------------------------------------------------------------------------- */
+/* -- the member table -- */
 
 static enum replica_vote vote_of(const struct replica_server *servers,
                                  unsigned count,
@@ -176,6 +193,8 @@ static void fill_self(const struct cluster *c,
     m->last_index = s->last_index;
     m->policies = own_policies(c);
     m->audit_classes = own_audit_classes(c);
+    m->audit_blocks = own_audit_blocks(c);
+    m->service = own_service(c);
     m->restarting = own_restarting(c);
     m->damaged = store_is_damaged(c->o.store) || s->stuck_index != 0;
     m->stale_s = contact_stale_s(&c->log->contact, c->o.clock);
@@ -189,7 +208,7 @@ static void fill_peer(struct cluster *c, struct cluster_member *m)
     m->stale_s = UINT64_MAX;
     m->restarting = p != NULL ? p->restarting : 0;
     if (p == NULL || !p->heard) {
-        if (p != NULL && p->heard_ms != 0) { /* its link has closed since */
+        if (p != NULL && p->heard_ms != 0) { /* it reported earlier, but has disconnected */
             m->heard_ms_ago = cluster_now_ms(c) - p->heard_ms;
         }
         return;
@@ -202,9 +221,11 @@ static void fill_peer(struct cluster *c, struct cluster_member *m)
     memcpy(m->digest, p->digest, DIGEST_SIZE);
     m->policies = p->policies;
     m->audit_classes = p->audit_classes;
+    m->audit_blocks = p->audit_blocks;
+    m->service = p->service;
     m->stale_s = p->stale_s;
     m->space = p->space;
-    if (m->rollback == REPLICA_ROLLBACK_COMPLETE) {
+    if (m->rollback == REPLICA_ROLLBACK_NONE) {
         m->rollback = p->rollback;
         m->rollback_until = p->rollback_until;
     }
@@ -223,7 +244,7 @@ unsigned status_members(struct cluster *c, struct cluster_member *out, unsigned 
     for (; n < c->directory.count && n < capacity; n++) {
         const struct directory_row *row = &c->directory.row[n];
         struct cluster_member *m = &out[n];
-        memset(m, 0, sizeof *m); /* with its padding: digest_map */
+        memset(m, 0, sizeof *m); /* digest_map also hashes the padding */
         m->raft_id = row->raft_id;
         memcpy(m->member_id, row->member_id, ID_SIZE);
         (void)snprintf(m->name, sizeof m->name, "%s", row->name);
@@ -232,9 +253,10 @@ unsigned status_members(struct cluster *c, struct cluster_member *out, unsigned 
         m->vote = vote_of(servers, count, row->raft_id);
         m->non_voting = row->non_voting;
         m->leader = s.leader_id == row->raft_id;
-        m->rollback = rollback_sync_rollback(c, row->raft_id, &m->rollback_until);
-        m->knows = peer_knows(c, row->raft_id);
+        m->rollback = rollback_sync_quarantine(c, row->raft_id, &m->rollback_until);
+        m->max_version = peer_max_version(c, row->raft_id);
         m->abilities = row->abilities;
+        m->from_welcome = !c->directory.complete;
         m->listed_index = c->listed_index;
         if (row->raft_id == c->self.raft_id) {
             fill_self(c, &s, m);
@@ -246,9 +268,9 @@ unsigned status_members(struct cluster *c, struct cluster_member *out, unsigned 
     return n;
 }
 
-/* -- the map --------------------------------------------------------------------------------- */
+/* -- the member map for clients -- */
 
-/* Index of the last change of an affinity group or a client's preference: 0 before any. */
+/* Returns the index of the last change to an affinity group or a client's preference, or 0. */
 static uint64_t affinity_index(struct cluster *c)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -273,12 +295,14 @@ static void digest_map(struct cluster *c, uint8_t out[DIGEST_SIZE])
         m->heard_ms_ago = 0;
         m->policies = 0;
         m->audit_classes = 0;
+        m->audit_blocks = 0;
+        m->service = 0;
         m->restarting = 0;
         m->stale_s = 0;
         m->rollback_until = 0;
-        m->knows = 0;
+        m->max_version = 0;
         memset(m->groups, 0, sizeof m->groups);
-        m->damaged = m->differs = false; /* it is not authorized then, or dead */
+        m->damaged = m->differs = false; /* `authorized` and `alive` already reflect damage */
         memset(m->digest, 0, sizeof m->digest);
         chunks[i] = bytes_of(m, sizeof *m);
     }
@@ -298,8 +322,8 @@ void status_check_map(struct cluster *c)
         return;
     }
     memcpy(s->map_digest, digest, sizeof digest);
-    /* By the wall clock, so that the epochs of two members (and of one before and
-     * after a restart) are about the same number for the same change. */
+    /* The epoch follows the wall clock, so that the same change gets about the same number on
+     * different members and across restarts. */
     const uint64_t now = clock_wall_s(c->o.clock);
     s->map_epoch = now > s->map_epoch ? now : s->map_epoch + 1;
     if (c->o.on_change != NULL) {
@@ -311,7 +335,8 @@ void status_tick(struct cluster *c, uint64_t now_ms)
 {
     struct status *s = &c->health->status;
     const bool ok = leadership_core_is_healthy(c);
-    if (now_ms >= s->next_ms || ok != s->was_ok) {
+    if (now_ms >= s->next_ms || ok != s->was_ok || own_service(c) != s->service) {
+        s->service = own_service(c);
         s->was_ok = ok;
         s->next_ms = now_ms + STATUS_MS;
         send_status(c);

@@ -3,7 +3,6 @@
  * every few seconds. A member whose ticket and login keys are older than a peer's asks that peer.
  * appliance/periodic/periodic.c keeps this possible by giving the core signed heartbeats and
  * membership lists. Loop thread. */
-#include <string.h>
 
 #include <stdatomic.h>
 
@@ -15,12 +14,12 @@
 #include "peer.pb-c.h"
 
 #define PAUSE_MS 2000u
-#define NOBODY_MS 500u
+#define NO_DONOR_MS 500u
 #define FIRST_MS 500u
-#define AGAIN_MS 5000u
+#define AFTER_SUCCESS_MS 5000u
 #define REPLY_MS 10000u
-/* Its place in a statement of a login key (docs/internals/formats.md 3). */
-#define LOGIN_KEY_VERSION 32u
+/* Offset of the version in a signed login key statement (docs/internals/formats.md 3). */
+#define LOGIN_KEY_VERSION_OFFSET 32u
 
 static bool is_authorized(const struct cluster *c)
 {
@@ -56,18 +55,18 @@ static void on_failed(void *arg, enum err e, const char *text, bool spent)
         log_info("this member is still sealed and will retry; to unseal it now, run ringkeep "
                  "cluster authorize");
     }
-    in->refused = true; /* said once */
+    in->refused = true; /* log only the first of consecutive failures */
     end(c, PAUSE_MS);
 }
 
-static void on_given(void *arg)
+static void on_smk_received(void *arg)
 {
     struct cluster *c = arg;
     char hex[CLUSTER_HEX];
     log_security("inherit", cluster_hex(c->self.member_id, hex),
                  "this member's core was unsealed from a peer", err_name(ERR_OK));
     c->join->peer_unseal.refused = false;
-    end(c, AGAIN_MS);
+    end(c, AFTER_SUCCESS_MS);
     if (c->o.on_authorized != NULL) {
         c->o.on_authorized(c->o.arg);
     }
@@ -92,7 +91,7 @@ static enum err begin(struct cluster *c, struct bytes request)
 {
     Ringkeep__CloneBegin b = RINGKEEP__CLONE_BEGIN__INIT;
     const struct joiner_options o = {
-        .c = c, .send = send_clone, .given = on_given, .failed = on_failed, .arg = c
+        .c = c, .send = send_clone, .succeeded = on_smk_received, .failed = on_failed, .arg = c
     };
     b.purpose = CLONE_PEER_UNSEAL;
     b.request.data = (uint8_t *)(uintptr_t)request.data;
@@ -108,44 +107,44 @@ static void on_request(void *arg, enum err e, uint64_t number, const struct byte
     if (c->stopped) {
         c->join->peer_unseal.busy = false;
     } else if (e != ERR_OK || begin(c, sections[0]) != ERR_OK) {
-        end(c, PAUSE_MS); /* a core without a cluster of its own, or the donor just went */
+        end(c, PAUSE_MS); /* the core has no cluster, or the donor has disconnected */
     }
     cluster_release(c);
 }
 
-/* The statements of login keys, which all members replicate, say whose keys are the newest. */
+/* Our login key version, and the highest among reachable unsealed peers, from the member rows. */
 struct newest {
     struct cluster *c;
     uint64_t own, version, raft_id;
 };
 
-static enum err check_at_key(void *arg, struct bytes key, const Ringkeep__MemberRow *m)
+static enum err compare_login_key(void *arg, struct bytes key, const Ringkeep__MemberRow *m)
 {
     struct newest *n = arg;
     (void)key;
-    if (!m->has_login_key || m->login_key.len < LOGIN_KEY_VERSION + 8) {
+    if (!m->has_login_key || m->login_key.len < LOGIN_KEY_VERSION_OFFSET + 8) {
         return ERR_OK;
     }
-    const uint64_t version = get_u64(m->login_key.data + LOGIN_KEY_VERSION);
+    const uint64_t version = get_u64(m->login_key.data + LOGIN_KEY_VERSION_OFFSET);
+    const struct peer *p = peer_find(n->c, m->raft_id);
     if (m->raft_id == n->c->self.raft_id) {
         n->own = version;
-    } else if (version > n->version) {
+    } else if (version > n->version && p != NULL && p->heard && p->authorized &&
+               peer_is_up(n->c, m->raft_id)) {
         n->version = version;
         n->raft_id = m->raft_id;
     }
     return ERR_OK;
 }
 
-/* A removal for cause drew new keys in one core. */
+/* Chooses as donor a peer with newer ticket and login keys, which a removal for cause generates. */
 static bool find_newer(struct cluster *c)
 {
     STORE_VIEW_SCOPED *view = NULL;
     struct newest n = { .c = c };
     const bool found = store_view_open(c->o.store, &view) == ERR_OK &&
-                       query_each_member(view, bytes_of(NULL, 0), check_at_key, &n) == ERR_OK;
-    const struct peer *p = found ? peer_find(c, n.raft_id) : NULL;
-    if (n.own == 0 || n.version <= n.own || p == NULL || !p->heard || !p->authorized ||
-        !peer_is_up(c, n.raft_id)) {
+                       query_each_member(view, bytes_of(NULL, 0), compare_login_key, &n) == ERR_OK;
+    if (!found || n.own == 0 || n.version <= n.own) {
         return false;
     }
     c->join->peer_unseal.donor_raft_id = n.raft_id;
@@ -156,14 +155,27 @@ static bool choose_donor(struct cluster *c)
 {
     struct peer_unseal *in = &c->join->peer_unseal;
     for (unsigned i = 0; i < c->peer_count; i++) {
-        const struct peer *p = c->peers[(in->turn + i) % c->peer_count];
+        const struct peer *p = c->peers[(in->next_peer + i) % c->peer_count];
         if (p->heard && p->authorized && peer_is_up(c, p->row.raft_id)) {
             in->donor_raft_id = p->row.raft_id;
-            in->turn = (in->turn + i + 1) % c->peer_count;
+            in->next_peer = (in->next_peer + i + 1) % c->peer_count;
             return true;
         }
     }
     return false;
+}
+
+/* Starts unsealing in the core. The membership history lets it trust a donor that joined later. */
+static enum err begin_in_core(struct cluster *c)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
+    const bool found =
+        store_view_open(c->o.store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK;
+    const struct bytes history =
+        found ? bytes_of(row->history.data, row->history.len) : bytes_of(NULL, 0);
+    return c->o.core->ask(c->o.core->impl, CORE_PEER_UNSEAL_BEGIN, 0, 0, &history, 1, on_request,
+                          c);
 }
 
 static void try_peer_unseal(struct cluster *c, uint64_t now_ms)
@@ -176,20 +188,19 @@ static void try_peer_unseal(struct cluster *c, uint64_t now_ms)
     if (wanted != 0) {
         in->donor_raft_id = wanted;
     } else if (is_authorized(c) ? !find_newer(c) : !choose_donor(c)) {
-        in->next_ms = now_ms + NOBODY_MS;
+        in->next_ms = now_ms + NO_DONOR_MS;
         return;
     }
     in->busy = true;
     cluster_hold(c);
-    const enum err e =
-        c->o.core->ask(c->o.core->impl, CORE_PEER_UNSEAL_BEGIN, 0, 0, NULL, 0, on_request, c);
+    const enum err e = begin_in_core(c);
     if (e != ERR_OK) {
         end(c, PAUSE_MS);
         cluster_release(c);
     }
 }
 
-/* What the core's state is must be known first. */
+/* The delay gives the core time to report whether it is sealed. */
 void peer_unseal_later(struct cluster *c)
 {
     c->join->peer_unseal.next_ms = jittered(c, FIRST_MS);

@@ -4,12 +4,12 @@
 
 #include "cluster/link/internal.h"
 
-/* A new cluster starts at version 1, so the members' own versions count too. */
+/* A new cluster starts at version 1, so it also suffices that every member reports support. */
 bool dns_names_usable(struct cluster *c)
 {
     bool all = true;
     for (unsigned i = 0; i < c->directory.count; i++) {
-        all = all && peer_knows(c, c->directory.row[i].raft_id) >= DNS_NAMES_SINCE;
+        all = all && peer_max_version(c, c->directory.row[i].raft_id) >= DNS_NAMES_SINCE;
     }
     return all || c->directory.version >= DNS_NAMES_SINCE;
 }

@@ -11,7 +11,7 @@
 #include "command.pb-c.h"
 #include "peer.pb-c.h"
 
-/* -- its life and time ---------------------------------------------------------------- */
+/* -- reference counts and timers -- */
 
 void cluster_hold(struct cluster *c)
 {
@@ -54,10 +54,11 @@ void cluster_timer_close(uv_timer_t *timer)
     uv_close((uv_handle_t *)timer, on_timer_closed);
 }
 
-/* -- who it is, and who the others are --------------------------------------------------- */
+/* -- this member's identity and the table of members -- */
 
-/* The SMK came back into another core than this member had: it goes on under that one's id. */
-static bool has_another_core(struct cluster *c)
+/* Adopts the member id in the store, which changes when an SMK backup is restored into a different
+ * core. Returns whether the id changed. */
+static bool adopt_new_member_id(struct cluster *c)
 {
     struct local_state now;
     char hex[CLUSTER_HEX];
@@ -72,13 +73,13 @@ static bool has_another_core(struct cluster *c)
 
 void cluster_refresh(struct cluster *c)
 {
-    static _Thread_local struct directory fresh; /* 18 KiB, not kept */
-    if (!c->stale || !c->has_facts || c->stopped) {
+    static _Thread_local struct directory fresh; /* 18 KiB of scratch space, kept off the stack */
+    if (!c->stale || !c->has_local_state || c->stopped) {
         return;
     }
     const uint64_t listed = c->visible_index;
     enum err e = directory_load(c->o.store, c->self.member_id, &fresh);
-    if (e == ERR_OK && !fresh.complete && has_another_core(c)) {
+    if (e == ERR_OK && !fresh.complete && adopt_new_member_id(c)) {
         e = directory_load(c->o.store, c->self.member_id, &fresh);
     }
     if (e != ERR_OK) {
@@ -88,6 +89,16 @@ void cluster_refresh(struct cluster *c)
     c->stale = false;
     c->listed_index = listed;
     c->events->on_rows(c, &fresh);
+}
+
+struct peer *peer_find(struct cluster *c, uint64_t raft_id)
+{
+    for (unsigned i = 0; i < c->peer_count; i++) {
+        if (c->peers[i]->row.raft_id == raft_id) {
+            return c->peers[i];
+        }
+    }
+    return NULL;
 }
 
 void cluster_raft_status(const struct cluster *c, struct replica_status *out)
@@ -120,7 +131,7 @@ const char *cluster_hex(const uint8_t id[ID_SIZE], char out[CLUSTER_HEX])
     return hex_from(bytes_of(id, ID_SIZE), out);
 }
 
-/* -- its connections ------------------------------------------------------------------------ */
+/* -- connections -- */
 
 void cluster_link_options(struct cluster *c,
                           struct tls_context *tls,

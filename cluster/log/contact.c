@@ -5,11 +5,11 @@
  * Loop thread. */
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/file.h"
 #include "base/log.h"
+#include "base/parse.h"
 #include "cluster/limits.h"
 #include "cluster/log/internal.h"
 
@@ -18,9 +18,9 @@ static void path_of(const struct cluster *c, const char *name, char out[CLUSTER_
     (void)snprintf(out, CLUSTER_PATH + 16, "%s/%s", c->tls_dir, name);
 }
 
-/* The file is a date in text: an operator may read it. One that is lost or broken makes
- * the state older, never younger: it is not synced. */
-static void keep(struct cluster *c)
+/* Saves the time of the last confirmation as text. The file is not synced, because losing it can
+ * only make the state look older. */
+static void save_contact_time(struct cluster *c)
 {
     char path[CLUSTER_PATH + 16], text[32];
     path_of(c, "confirmed", path);
@@ -38,7 +38,7 @@ void contact_open(struct cluster *c)
     path_of(c, "confirmed", path);
     FILE *f = fopen(path, "re");
     if (f != NULL && fgets(text, sizeof text, f) != NULL) {
-        c->log->contact.wall_s = strtoull(text, NULL, 10);
+        c->log->contact.wall_s = decimal_prefix(text, NULL);
     }
     if (f != NULL) {
         (void)fclose(f);
@@ -55,7 +55,7 @@ static void on_confirmed(void *arg, enum err e, uint64_t index)
         t->heard = true;
         t->boot_ms = t->asked_ms;
         t->wall_s = clock_wall_s(c->o.clock);
-        keep(c);
+        save_contact_time(c);
     }
     cluster_release(c);
 }

@@ -17,19 +17,19 @@
 struct proposal {
     struct cluster *c;
     LIST_ENTRY(proposal) listed;
-    struct buf command; /* empty: a barrier */
-    bool barrier, safe; /* safe: carries a request id */
-    bool read;          /* a barrier that need not be in the log */
-    bool sent;          /* somebody has it now */
-    bool doubtful;      /* somebody had it and did not say what became of it */
-    bool ended;         /* the caller was told; kept for the one who has it */
+    struct buf command; /* empty for a barrier */
+    bool barrier, safe; /* a command is safe to retry if it has a request id */
+    bool read;          /* a read index: a barrier without a log entry */
+    bool sent;          /* an attempt is in flight */
+    bool maybe_logged;  /* an earlier attempt had an unknown outcome */
+    bool ended;         /* the caller was notified; freed when the attempt returns */
     uint64_t deadline_ms;
     replica_outcome_cb outcome_cb;
     replica_index_cb index_cb;
     void *arg;
 };
 
-/* -- the end of one ------------------------------------------------------------------- */
+/* -- completion -- */
 
 static void unlist(struct proposal *p)
 {
@@ -49,11 +49,11 @@ static void drop(struct proposal *p)
     cluster_release(c);
 }
 
-/* Where one may have logged it, another's refusal is no answer: only an outcome is. */
+/* Notifies the caller. Once an attempt may have been logged, any error is ERR_UNKNOWN_OUTCOME. */
 static void report(struct proposal *p, enum err e, const struct outcome *outcome, uint64_t index)
 {
     assert(!p->ended);
-    e = e != ERR_OK && p->doubtful ? ERR_UNKNOWN_OUTCOME : e;
+    e = e != ERR_OK && p->maybe_logged ? ERR_UNKNOWN_OUTCOME : e;
     p->ended = true;
     unlist(p);
     if (p->barrier) {
@@ -73,8 +73,11 @@ static bool was_not_logged(enum err e)
     return e == ERR_NOT_LEADER || e == ERR_UNREACHABLE || e == ERR_CANCELLED || e == ERR_NO_QUORUM;
 }
 
-/* Whoever had it has answered, or nobody will. */
-static void came_back(struct proposal *p, enum err e, const struct outcome *outcome, uint64_t index)
+/* Handles an attempt's result: reports it, or leaves the proposal for the timer to retry. */
+static void on_attempt_done(struct proposal *p,
+                            enum err e,
+                            const struct outcome *outcome,
+                            uint64_t index)
 {
     p->sent = false;
     if (p->ended) {
@@ -86,7 +89,7 @@ static void came_back(struct proposal *p, enum err e, const struct outcome *outc
         return;
     }
     if (e == ERR_UNKNOWN_OUTCOME && !p->barrier) {
-        p->doubtful = true;
+        p->maybe_logged = true;
     }
     const bool again = was_not_logged(e) || (e == ERR_UNKNOWN_OUTCOME && (p->barrier || p->safe));
     if (!again || p->c->stopped) {
@@ -96,12 +99,12 @@ static void came_back(struct proposal *p, enum err e, const struct outcome *outc
 
 static void on_own_outcome(void *arg, enum err e, const struct outcome *outcome)
 {
-    came_back(arg, e, outcome, 0);
+    on_attempt_done(arg, e, outcome, 0);
 }
 
 static void on_own_index(void *arg, enum err e, uint64_t index)
 {
-    came_back(arg, e, NULL, index);
+    on_attempt_done(arg, e, NULL, index);
 }
 
 static void read_outcome(const Ringkeep__PeerReply *r, struct outcome *out)
@@ -117,27 +120,27 @@ static void read_outcome(const Ringkeep__PeerReply *r, struct outcome *out)
     }
 }
 
-/* A reply with an index is an outcome (maybe a refusal), one without says why there
- * is none. */
-static void on_far_reply(void *arg, enum err e, const void *reply)
+/* Handles the leader's reply. A reply with an index carries the outcome, which may be a refusal. A
+ * reply without one carries the error that prevented an outcome. */
+static void on_leader_reply(void *arg, enum err e, const void *reply)
 {
     struct proposal *p = arg;
     const Ringkeep__PeerReply *r = reply;
     struct outcome outcome = { 0 };
     if (e != ERR_OK) {
-        came_back(p, e, NULL, 0);
+        on_attempt_done(p, e, NULL, 0);
         return;
     }
     if (!r->has_index) {
         const enum err why = err_from_wire(r->error);
-        came_back(p, why == ERR_OK ? ERR_PROTOCOL : why, NULL, 0);
+        on_attempt_done(p, why == ERR_OK ? ERR_PROTOCOL : why, NULL, 0);
         return;
     }
     read_outcome(r, &outcome);
-    came_back(p, ERR_OK, &outcome, r->index);
+    on_attempt_done(p, ERR_OK, &outcome, r->index);
 }
 
-static enum err try_here(struct proposal *p)
+static enum err try_local(struct proposal *p)
 {
     struct replica *r = p->c->replica;
     if (p->read) {
@@ -147,23 +150,23 @@ static enum err try_here(struct proposal *p)
                       : replica_propose(r, buf_bytes(&p->command), on_own_outcome, p);
 }
 
-static enum err try_there(struct proposal *p, uint64_t leader, uint64_t now_ms)
+static enum err try_leader(struct proposal *p, uint64_t leader, uint64_t now_ms)
 {
     Ringkeep__PeerPropose propose = RINGKEEP__PEER_PROPOSE__INIT;
     Ringkeep__PeerBarrier barrier = RINGKEEP__PEER_BARRIER__INIT;
     const unsigned left = p->deadline_ms > now_ms ? (unsigned)(p->deadline_ms - now_ms) : 1;
     if (p->read) {
         Ringkeep__PeerReadIndex read = RINGKEEP__PEER_READ_INDEX__INIT;
-        return peer_call(p->c, leader, FRAME_PEER_READ_INDEX, &read, left, on_far_reply, p);
+        return peer_call(p->c, leader, FRAME_PEER_READ_INDEX, &read, left, on_leader_reply, p);
     }
     propose.command.data = p->command.data;
     propose.command.len = p->command.size;
     return p->barrier
-               ? peer_call(p->c, leader, FRAME_PEER_BARRIER, &barrier, left, on_far_reply, p)
-               : peer_call(p->c, leader, FRAME_PEER_PROPOSE, &propose, left, on_far_reply, p);
+               ? peer_call(p->c, leader, FRAME_PEER_BARRIER, &barrier, left, on_leader_reply, p)
+               : peer_call(p->c, leader, FRAME_PEER_PROPOSE, &propose, left, on_leader_reply, p);
 }
 
-/* ERR_OK: it is under way. Errors of was_not_logged: later. */
+/* Makes one attempt, locally or at the leader. Callers retry errors that satisfy was_not_logged. */
 static enum err try_once(struct proposal *p)
 {
     struct cluster *c = p->c;
@@ -174,16 +177,16 @@ static enum err try_once(struct proposal *p)
         return ERR_WRONG_STATE;
     }
     if (s.role == REPLICA_LEADER) {
-        e = s.leader_ready ? try_here(p) : ERR_NOT_LEADER;
+        e = s.leader_ready ? try_local(p) : ERR_NOT_LEADER;
     } else if (s.leader_id != 0 && s.leader_id != c->self.raft_id) {
-        e = try_there(p, s.leader_id, cluster_now_ms(c));
+        e = try_leader(p, s.leader_id, cluster_now_ms(c));
     }
     p->sent = e == ERR_OK;
     return e;
 }
 
-/* What the caller is told when the time is up. */
-static enum err verdict(const struct proposal *p)
+/* Returns the error for a proposal that is abandoned before it has a result. */
+static enum err abandon_error(const struct proposal *p)
 {
     return !p->barrier && p->sent ? ERR_UNKNOWN_OUTCOME : ERR_NO_QUORUM;
 }
@@ -191,11 +194,11 @@ static enum err verdict(const struct proposal *p)
 static void step(struct proposal *p, uint64_t now_ms)
 {
     if (now_ms >= p->deadline_ms) {
-        report(p, verdict(p), NULL, 0);
+        report(p, abandon_error(p), NULL, 0);
         return;
     }
-    if (p->c->erased) { /* nobody listens to this member any more: elsewhere, at once */
-        const enum err e = verdict(p);
+    if (p->c->erased) { /* peers ignore an erased member, so let the client fail over now */
+        const enum err e = abandon_error(p);
         report(p, e == ERR_UNKNOWN_OUTCOME ? e : ERR_SEALED, NULL, 0);
         return;
     }
@@ -208,8 +211,8 @@ static void step(struct proposal *p, uint64_t now_ms)
     }
 }
 
-/* A callback may start others (put first) or end the cluster; `next` stays listed,
- * since a callback ends only its own. */
+/* Retries or expires each proposal. A callback may add proposals at the head or stop the cluster,
+ * but cannot otherwise end another proposal, so `next` stays valid. */
 static void step_all(struct cluster *c)
 {
     const uint64_t now_ms = cluster_now_ms(c);
@@ -226,7 +229,7 @@ static void on_timer(uv_timer_t *timer)
     step_all(timer->data);
 }
 
-/* -- beginning -------------------------------------------------------------------------- */
+/* -- starting a proposal -- */
 
 static enum err begin(struct cluster *c, struct proposal *p, unsigned timeout_ms)
 {
@@ -246,7 +249,10 @@ static enum err begin(struct cluster *c, struct proposal *p, unsigned timeout_ms
     return ERR_OK;
 }
 
-static enum err make(struct cluster *c, struct bytes command, void *arg, struct proposal **out)
+static enum err create_proposal(struct cluster *c,
+                                struct bytes command,
+                                void *arg,
+                                struct proposal **out)
 {
     if (c->stopped) {
         return ERR_CANCELLED;
@@ -268,8 +274,8 @@ static enum err make(struct cluster *c, struct bytes command, void *arg, struct 
     return ERR_OK;
 }
 
-/* Has it a request id? The packer writes fields in the order of their numbers:
- * version (1) and stamp (2), both varints, then the request id (3). */
+/* Whether a packed command has a request id. The packer writes fields in numerical order: version
+ * (1) and stamp (2), both varints, then the request id (3). */
 static bool has_request_id(struct bytes command)
 {
     size_t at = 0;
@@ -287,7 +293,7 @@ enum err forward_propose(
     struct cluster *c, struct bytes command, unsigned timeout_ms, replica_outcome_cb cb, void *arg)
 {
     struct proposal *p = NULL;
-    TRY(make(c, command, arg, &p));
+    TRY(create_proposal(c, command, arg, &p));
     p->safe = has_request_id(command);
     p->outcome_cb = cb;
     const enum err e = begin(c, p, timeout_ms);
@@ -302,7 +308,7 @@ static enum err begin_index(
     struct cluster *c, bool read, unsigned timeout_ms, replica_index_cb cb, void *arg)
 {
     struct proposal *p = NULL;
-    TRY(make(c, bytes_of(NULL, 0), arg, &p));
+    TRY(create_proposal(c, bytes_of(NULL, 0), arg, &p));
     p->barrier = true;
     p->read = read;
     p->index_cb = cb;
@@ -342,7 +348,7 @@ enum err forward_command(struct cluster *c,
     return forward_propose(c, buf_bytes(&command), timeout_ms, cb, arg);
 }
 
-/* -- its own life ---------------------------------------------------------------------------- */
+/* -- startup and shutdown -- */
 
 void forward_init(struct cluster *c)
 {
@@ -356,7 +362,7 @@ void forward_kick(struct cluster *c)
     }
 }
 
-/* None can be added any more, and each callback ends only its own. */
+/* Fails all proposals. Iteration is safe: callbacks can no longer add or remove any. */
 void forward_stop(struct cluster *c)
 {
     struct proposal *p = LIST_FIRST(&c->log->forward.all);

@@ -5,7 +5,6 @@
 #include "cluster/log/use_lease.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/mutant.h"
 #include "cluster/limits.h"
@@ -26,12 +25,12 @@ static bool is_non_voting(const struct cluster *c)
 
 /* -- the lease ------------------------------------------------------------------------ */
 
-static void on_asked(struct cluster *c, enum err e)
+static void finish_renewal(struct cluster *c, enum err e)
 {
     struct leasing *l = &c->log->leasing;
     l->asking = false;
     if (e == ERR_OK) {
-        c->stale = true; /* who was removed before that index has no row in it: is_non_voting */
+        c->stale = true; /* reload, so that is_non_voting sees a removal before this index */
         cluster_refresh(c);
         const uint64_t from_ms = mutant(stamp_at_receipt) ? boot_ms(c) : l->asked_ms;
         use_lease_grant(&l->lease, from_ms, l->index);
@@ -40,15 +39,15 @@ static void on_asked(struct cluster *c, enum err e)
     cluster_release(c);
 }
 
-/* This view may be the first in which this member is non-voting, and index waiters are notified
- * before on_applied. */
+/* Reloads the members before granting the lease. This view may be the first in which this member is
+ * non-voting, and index waiters are notified before on_applied. */
 static void on_lease_visible(void *arg, enum err e, uint64_t index)
 {
     struct cluster *c = arg;
     (void)index;
     c->stale = true;
     cluster_refresh(c);
-    on_asked(c, c->stale ? ERR_IO : e);
+    finish_renewal(c, c->stale ? ERR_IO : e);
 }
 
 static void on_lease_index(void *arg, enum err e, uint64_t index)
@@ -60,7 +59,7 @@ static void on_lease_index(void *arg, enum err e, uint64_t index)
         e = visible_wait(c, seen, LIMIT_USE_LEASE_MS, on_lease_visible, c);
     }
     if (e != ERR_OK) {
-        on_asked(c, e);
+        finish_renewal(c, e);
     }
 }
 
@@ -74,15 +73,15 @@ void leasing_renew(struct cluster *c)
         return;
     }
     l->asking = true;
-    l->asked_ms = boot_ms(c); /* before the question */
+    l->asked_ms = boot_ms(c); /* read before sending, so that delays shorten the lease */
     cluster_hold(c);
     const enum err e = reads_index(c, LIMIT_USE_LEASE_MS, on_lease_index, c);
     if (e != ERR_OK) {
-        on_asked(c, e);
+        finish_renewal(c, e);
     }
 }
 
-bool leasing_covers(struct cluster *c, unsigned strict, uint64_t shown)
+bool leasing_covers(struct cluster *c, unsigned strict, uint64_t view_index)
 {
     if (strict != POLICY_STRICT_LEASE || is_non_voting(c)) {
         return strict == POLICY_STRICT_NONE;
@@ -90,11 +89,11 @@ bool leasing_covers(struct cluster *c, unsigned strict, uint64_t shown)
     if (use_lease_is_due(&c->log->leasing.lease, boot_ms(c))) {
         leasing_renew(c);
     }
-    shown = mutant(lease_unseen) ? UINT64_MAX : shown;
-    return use_lease_covers(&c->log->leasing.lease, boot_ms(c), shown) || mutant_leads();
+    view_index = mutant(lease_unseen) ? UINT64_MAX : view_index;
+    return use_lease_covers(&c->log->leasing.lease, boot_ms(c), view_index) || mutant_leads();
 }
 
-/* -- who went --------------------------------------------------------------------------- */
+/* -- members that leave -- */
 
 static bool may_lease(const struct directory *d, uint64_t raft_id)
 {
@@ -113,16 +112,16 @@ void leasing_sync(struct cluster *c, const struct directory *before, const struc
     }
 }
 
-/* -- settled ------------------------------------------------------------------------------ */
+/* -- settling commands -- */
 
 struct settling {
     struct cluster *c;
     struct settling *next;
-    replica_index_cb cb; /* NULL: told */
+    replica_index_cb cb; /* NULL once the caller has been notified */
     void *arg;
     uint64_t index, until_ms;
     unsigned asked, holds;
-    bool all; /* nobody that was to be asked could not be */
+    bool all; /* every possible lease holder has confirmed, or still can */
     uv_timer_t timer;
 };
 
@@ -156,7 +155,7 @@ static void settled(struct settling *s, enum err e)
     }
 }
 
-/* libuv's time is that of its loop's turn: the clock decides. */
+/* Ends the wait for leases. Rechecks the boot clock, because a libuv timer may fire early. */
 static void on_settling_timer(uv_timer_t *timer)
 {
     struct settling *s = timer->data;
@@ -168,7 +167,7 @@ static void on_settling_timer(uv_timer_t *timer)
     (void)uv_timer_start(timer, on_settling_timer, s->until_ms - now_ms, 0);
 }
 
-static void on_shown(void *arg, enum err e, const void *reply)
+static void on_peer_confirmed(void *arg, enum err e, const void *reply)
 {
     struct settling *s = arg;
     const Ringkeep__PeerReply *r = reply;
@@ -192,8 +191,8 @@ static void ask_members(struct settling *s)
         }
         s->holds++;
         s->asked++;
-        if (peer_call(c, row->raft_id, FRAME_PEER_SHOW, &m, LIMIT_USE_LEASE_MS, on_shown, s) !=
-            ERR_OK) {
+        if (peer_call(c, row->raft_id, FRAME_PEER_SHOW, &m, LIMIT_USE_LEASE_MS, on_peer_confirmed,
+                      s) != ERR_OK) {
             s->all = false;
             s->asked--;
             s->holds--;
@@ -201,8 +200,8 @@ static void ask_members(struct settling *s)
     }
 }
 
-/* The members are those of a view that has the command. */
-static void on_own(void *arg, enum err e, uint64_t index)
+/* Once the command is visible here, reloads the members and asks them to confirm it too. */
+static void on_visible_locally(void *arg, enum err e, uint64_t index)
 {
     struct settling *s = arg;
     struct cluster *c = s->c;
@@ -235,7 +234,7 @@ enum err leasing_settle(struct cluster *c, uint64_t index, replica_index_cb cb, 
     *s = (struct settling){
         .c = c, .cb = cb, .arg = arg, .index = index, .until_ms = boot_ms(c) + wait_ms
     };
-    s->holds = 2; /* the timer's, the wait's */
+    s->holds = 2; /* one for the timer, one for visible_wait */
     s->next = l->first;
     l->first = s;
     s->timer.data = s;
@@ -243,13 +242,13 @@ enum err leasing_settle(struct cluster *c, uint64_t index, replica_index_cb cb, 
     l->settling++;
     cluster_hold(c);
     (void)uv_timer_start(&s->timer, on_settling_timer, wait_ms, 0);
-    if (visible_wait(c, index, LIMIT_USE_LEASE_MS, on_own, s) != ERR_OK) {
+    if (visible_wait(c, index, LIMIT_USE_LEASE_MS, on_visible_locally, s) != ERR_OK) {
         settling_release(s);
     }
     return ERR_OK;
 }
 
-/* After c->stopped is set. */
+/* Cancels all waits for settlement. Call after c->stopped is set. */
 void leasing_stop(struct cluster *c)
 {
     for (struct settling *s = c->log->leasing.first; s != NULL; s = s->next) {

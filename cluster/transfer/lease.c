@@ -25,7 +25,7 @@ static void drop(struct lease *l)
     l->first = false;
 }
 
-/* -- asking ------------------------------------------------------------------------- */
+/* -- requesting -- */
 
 static enum err propose(
     struct lease *l, unsigned seconds, uint64_t entries, replica_outcome_cb cb, void *arg)
@@ -46,15 +46,15 @@ static void report_spent(const struct lease *l)
     }
 }
 
-/* No majority has answered, or so many proposals are waiting that the lease was not even proposed.
- * A diverged state is not transferred, because its copy would count as a second vote for it. */
+/* Whether the transfer may start without a lease: no majority answered, or the proposal queue is
+ * full. A diverged state must wait, because its copy would count as a second vote for it. */
 static bool may_go_without(const struct lease *l, enum err e)
 {
     return (e == ERR_NO_QUORUM || e == ERR_UNKNOWN_OUTCOME || e == ERR_BUSY) &&
            !l->c->health->compare.divergence;
 }
 
-/* The target may fetch a state at `index` or later. */
+/* Lets the transfer start, with a state at `index` or later. */
 static void grant(struct lease *l, uint64_t index)
 {
     l->first = false;
@@ -62,8 +62,8 @@ static void grant(struct lease *l, uint64_t index)
     l->on.granted(l->on.arg, ERR_OK, index);
 }
 
-/* The majority may need this very target, which takes no entry before it has the state. A log that
- * commits nothing is not cut, and the ticks go on asking for the lease. */
+/* Starts the transfer without a lease, since the majority may need this target, which accepts no
+ * entries until it has the state. A stalled log is not compacted, and tick keeps requesting. */
 static void go_without(struct lease *l)
 {
     struct replica_status s;
@@ -103,7 +103,7 @@ static void on_outcome(void *arg, enum err e, const struct outcome *o)
     cluster_release(c);
 }
 
-static enum err ask(struct lease *l)
+static enum err request_lease(struct lease *l)
 {
     const uint64_t entries =
         l->c->o.lease_entries != 0 ? l->c->o.lease_entries : LIMIT_LEASE_ENTRIES;
@@ -119,7 +119,7 @@ static enum err ask(struct lease *l)
     return e;
 }
 
-/* The target's own, or a free one. */
+/* Returns the target's existing lease, or else a free slot, or NULL. */
 static struct lease *find(struct transfer_state *t, uint64_t raft_id)
 {
     struct lease *unused = NULL;
@@ -150,7 +150,7 @@ enum err lease_take(struct cluster *c,
     l->until_ms = l->served_ms = 0;
     l->on = *callbacks;
     l->first = true;
-    const enum err e = ask(l);
+    const enum err e = request_lease(l);
     if (e != ERR_OK && !may_go_without(l, e)) {
         drop(l);
         return e;
@@ -162,26 +162,26 @@ enum err lease_take(struct cluster *c,
     return ERR_OK;
 }
 
-/* -- giving back ---------------------------------------------------------------------- */
+/* -- releasing -- */
 
-static void on_given_back(void *arg, enum err e, const struct outcome *o)
+static void on_released(void *arg, enum err e, const struct outcome *o)
 {
     struct cluster *c = arg;
-    (void)e; /* it expires by itself */
+    (void)e; /* if the release fails, the lease expires anyway */
     (void)o;
     cluster_release(c);
 }
 
-static void give_back(struct lease *l)
+static void release_lease(struct lease *l)
 {
     cluster_hold(l->c);
-    if (propose(l, 0, 0, on_given_back, l->c) != ERR_OK) {
+    if (propose(l, 0, 0, on_released, l->c) != ERR_OK) {
         cluster_release(l->c);
     }
     drop(l);
 }
 
-/* By what the target says of its log each second. */
+/* Whether the target has reported, since the transfer, a last index close to ours. */
 static bool has_caught_up(const struct lease *l)
 {
     struct replica_status s;
@@ -193,7 +193,7 @@ static bool has_caught_up(const struct lease *l)
            p->last_index + near >= s.last_index;
 }
 
-/* It went away after it had everything: nobody would say when it has caught up. */
+/* Whether the target has been silent for a full lease period after the transfer. */
 static bool is_abandoned(const struct lease *l, uint64_t now_ms)
 {
     const struct peer *p = peer_find(l->c, l->raft_id);
@@ -202,7 +202,7 @@ static bool is_abandoned(const struct lease *l, uint64_t now_ms)
     return l->served_ms != 0 && now_ms >= last_ms + (uint64_t)lease_s(l->c) * 1000;
 }
 
-/* Then the answer is that it is over: not found out only when it expires. */
+/* Whether the log has passed the leased range. Renewing now gets the refusal without delay. */
 static bool is_used_up(const struct lease *l, uint64_t now_ms)
 {
     struct replica_status s;
@@ -210,9 +210,9 @@ static bool is_used_up(const struct lease *l, uint64_t now_ms)
     return s.commit_index > l->until_index && now_ms >= l->asked_ms + RETRY_MS;
 }
 
-/* The log has a bound in bytes, too: past it every member cuts it whatever is leased
- * (raft-glue/snapshots.c), and the target would lack what came after its state. */
-static bool is_cut(const struct lease *l)
+/* Whether entries that the target needs were compacted. Members ignore leases once the log exceeds
+ * its byte limit (raft-glue/snapshots.c). */
+static bool is_compacted(const struct lease *l)
 {
     struct replica_status s;
     cluster_raft_status(l->c, &s);
@@ -228,12 +228,12 @@ static void tick(struct lease *l, uint64_t now_ms)
         (l->until_ms != 0 && now_ms >= l->until_ms)) {
         log_info("transfer: log compaction resumes after %llu s",
                  (unsigned long long)((now_ms - l->since_ms) / 1000));
-        give_back(l);
-    } else if (is_cut(l)) {
-        give_back(l);
+        release_lease(l);
+    } else if (is_compacted(l)) {
+        release_lease(l);
         report_spent(l);
     } else if (now_ms >= l->renew_ms || is_used_up(l, now_ms)) {
-        (void)ask(l); /* again in a while */
+        (void)request_lease(l); /* a failure is retried after RETRY_MS */
     }
 }
 
@@ -244,10 +244,10 @@ void lease_tick(struct cluster *c, uint64_t now_ms)
     }
 }
 
-void lease_served(struct lease *l, bool whole)
+void lease_served(struct lease *l, bool complete)
 {
     const uint64_t now_ms = cluster_now_ms(l->c);
-    l->on.spent = NULL; /* whom it would tell serves others from now on */
-    l->served_ms = whole ? now_ms : 0;
-    l->until_ms = now_ms + (whole ? CATCH_UP_MS : (uint64_t)LIMIT_TRANSFER_KEEP_S * 1000);
+    l->on.spent = NULL; /* the connection slot may now be reused for another target */
+    l->served_ms = complete ? now_ms : 0;
+    l->until_ms = now_ms + (complete ? CATCH_UP_MS : (uint64_t)LIMIT_TRANSFER_KEEP_S * 1000);
 }

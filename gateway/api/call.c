@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Vault's response envelope and errors, and the end of a call. */
+/* Writes responses and errors in Vault's format, and finishes calls. */
 #include "gateway/api/call.h"
 
 #include <stdarg.h>
 
+#include "gateway/api/json_values.h"
 #include "gateway/auth/auth.h"
 #include "gateway/limits.h"
 

@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "base/crypt/base64.h"
+#include "base/parse.h"
 #include "gateway/limits.h"
 
 #define EVERY_BYTE(value) (0x0101010101010101ull * (value))
@@ -91,7 +92,7 @@ static const uint8_t *skip_plain(const uint8_t *at, const uint8_t *end)
     return at;
 }
 
-/* Starts after the opening quote. */
+/* Scans and validates a string whose opening quote has been consumed. */
 static bool take_string(struct scanner *s)
 {
     const uint8_t *start = s->at - 1;
@@ -108,7 +109,7 @@ static bool take_string(struct scanner *s)
     return plain || decoded != NULL;
 }
 
-/* The contents of a scanned string, which *holder may own. Its data is NULL without memory. */
+/* Returns a scanned string's contents, which *holder may own. The data is NULL if out of memory. */
 static struct bytes unquote(struct bytes quoted, json_t **holder)
 {
     if (memchr(quoted.data, '\\', quoted.size) == NULL) {
@@ -118,7 +119,7 @@ static struct bytes unquote(struct bytes quoted, json_t **holder)
     return bytes_of(json_string_value(*holder), json_string_length(*holder));
 }
 
-static bool keep(struct fields *out, struct bytes quoted, struct bytes value)
+static bool store_field(struct fields *out, struct bytes quoted, struct bytes value)
 {
     json_auto_t *holder = NULL;
     const struct bytes name = unquote(quoted, &holder);
@@ -133,7 +134,7 @@ static bool keep(struct fields *out, struct bytes quoted, struct bytes value)
 
 static bool take_value(struct scanner *s, unsigned depth, struct bytes *out);
 
-/* These two start after the opening bracket. `out` may be NULL. */
+/* take_object and take_array start after the opening bracket. `out` may be NULL. */
 static bool take_object(struct scanner *s, unsigned depth, struct fields *out)
 {
     if (take_mark(s, '}')) {
@@ -142,7 +143,7 @@ static bool take_object(struct scanner *s, unsigned depth, struct fields *out)
     do {
         struct bytes name, value;
         if (!take_value(s, depth, &name) || name.data[0] != '"' || !take_mark(s, ':') ||
-            !take_value(s, depth, &value) || (out != NULL && !keep(out, name, value))) {
+            !take_value(s, depth, &value) || (out != NULL && !store_field(out, name, value))) {
             return false;
         }
     } while (take_mark(s, ','));
@@ -224,7 +225,7 @@ bool fields_next(struct bytes *array, struct fields *out)
 bool number_parse(const char *text, uint32_t *out)
 {
     const size_t digits = strspn(text, "0123456789");
-    const unsigned long long number = strtoull(text, NULL, 10);
+    const unsigned long long number = decimal_prefix(text, NULL);
     *out = (uint32_t)number;
     return digits > 0 && number <= UINT32_MAX &&
            (text[digits] == '\0' || strcmp(text + digits, ".0") == 0);
@@ -235,33 +236,6 @@ bool flag_parse(const char *text, bool *out)
     *out = strcasecmp(text, "true") == 0 || strcasecmp(text, "t") == 0 || strcmp(text, "1") == 0;
     return *out || strcasecmp(text, "false") == 0 || strcasecmp(text, "f") == 0 ||
            strcmp(text, "0") == 0;
-}
-
-bool duration_parse(const char *text, uint64_t *out_s)
-{
-    double total = 0;
-    const char *at = text;
-    do {
-        char *end = NULL;
-        const double number = strtod(at, &end);
-        if (end == at || end != at + strspn(at, "0123456789.") || (*end == '\0' && at != text)) {
-            return false;
-        }
-        switch (*end) {
-            case 'd': total += number * 86400; break;
-            case 'h': total += number * 3600; break;
-            case 'm': total += number * 60; break;
-            case 's':
-            case '\0': total += number; break;
-            default: return false;
-        }
-        at = *end == '\0' ? end : end + 1;
-    } while (*at != '\0');
-    if (total > UINT32_MAX || (total > 0 && total < 1)) { /* 0 would mean no limit */
-        return false;
-    }
-    *out_s = (uint64_t)total;
-    return true;
 }
 
 void fields_refuse(struct fields *f, enum field which, const char *problem)
@@ -343,7 +317,7 @@ unsigned fields_choice(struct fields *f, enum field which, const char *const *ch
     return 0;
 }
 
-/* Like Go's decoder, it accepts the line breaks that base64(1) writes. */
+/* Decodes base64. Like Go's decoder, it accepts the line breaks that base64(1) writes. */
 static enum err decode_base64(struct bytes text, bool url, struct buf *out)
 {
     enum err (*decode)(const char *, size_t, struct buf *, size_t) = url ? base64url_to : base64_to;
@@ -395,6 +369,6 @@ uint32_t fields_versioned(struct fields *f, enum field which, bool url, struct b
     if (decode_base64(bytes_of(s.at, (size_t)(s.end - s.at)), url, out) != ERR_OK) {
         fields_refuse(f, which, "is not valid base64");
     }
-    const uint32_t version = (uint32_t)strtoul((const char *)digits, NULL, 10);
+    const uint32_t version = (uint32_t)decimal_prefix((const char *)digits, NULL);
     return version == 0 ? 1 : version; /* Vault's first releases wrote v0 for version 1 */
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* JSON documents in the library's records, and the credentials among them. */
+/* Stores JSON documents, including tokens and secret ids, in libringkeep's records. */
 #include "base/clock.h"
 #include "base/crypt/crypt.h"
 #include "gateway/auth/auth.h"
@@ -9,8 +9,8 @@
 #define SECRET_SIZE 32u
 #define OWNER_SLOTS 16384u
 
-/* Stored credentials by owner: what the last tidying counted, and what this process issued since.
- */
+/* The number of credentials per owner hash: the count at the last auth_tidy, plus those that this
+ * process has issued since. */
 static atomic_uint issued[OWNER_SLOTS];
 
 enum err store_read(struct gateway_mount *m,
@@ -153,6 +153,31 @@ enum err credential_select(struct call *c, const char *field, enum credential_na
         credential_hash(text, hash, c->subject);
     }
     return ERR_OK;
+}
+
+static enum err revoke_space(struct gateway_mount *m, const char *space, size_t *count)
+{
+    json_auto_t *names = json_array();
+    TRY(store_names(m, space, names));
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        TRY(store_delete(m, space, text_at(names, i)));
+        (*count)++;
+    }
+    return ERR_OK;
+}
+
+/* A credential can issue others until it is deleted, so repeat until a round finds none. */
+enum err auth_revoke_all(struct gateway_mount *m, size_t *count)
+{
+    for (unsigned round = 0; round < LIMIT_GATEWAY_ATTEMPTS; round++) {
+        const size_t before = *count;
+        TRY(revoke_space(m, SPACE_SECRET_ID, count));
+        TRY(revoke_space(m, SPACE_TOKEN, count));
+        if (*count == before) {
+            return ERR_OK;
+        }
+    }
+    return ERR_BUSY;
 }
 
 /* -- tidying ---------------------------------------------------------------------------- */

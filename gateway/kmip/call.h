@@ -4,7 +4,7 @@
 #define RINGKEEP_GATEWAY_KMIP_CALL_H
 
 #include "client/ringkeep.h"
-#include "gateway/kmip/ttlv.h"
+#include "proto/kmip/ttlv.h"
 #include "gateway/limits.h"
 
 #define KMIP_UID (2 * ID_SIZE + 1) /* a Unique Identifier is an object id in hex */
@@ -26,7 +26,7 @@ enum kmip_reason {
     KMIP_GENERAL_FAILURE = 256
 };
 
-/* Of one batch item, for the access log. */
+/* The result of one batch item, for the access log. */
 struct kmip_outcome {
     const char *operation;
     char uid[KMIP_UID];
@@ -36,22 +36,23 @@ struct kmip_outcome {
 struct kmip_call {
     struct ringkeep_client *client;
     const uint8_t *keyring;
-    bool exports; /* [kmip] export_keys */
+    bool exports;            /* [kmip] export_keys */
+    bool accepts_unreadable; /* [kmip] accept_unreadable */
     uint64_t now_s;
     /* If set, every operation fails with this reason and text, and nothing blocks. */
     enum kmip_reason refusal;
     const char *why;
 
     unsigned minor;
-    char placeholder[KMIP_UID]; /* the object of an item that names none */
+    char placeholder[KMIP_UID]; /* ID Placeholder, for items without an identifier */
     struct ttlv in;             /* the current item's payload */
-    struct ttlv_writer out;     /* the contents of its response's payload */
+    struct ttlv_writer out;     /* the current item's response payload */
     char text[400];
     struct kmip_outcome outcomes[LIMIT_KMIP_BATCH], *current;
     size_t count;
 };
 
-/* Writes a response to any request. False: the request was not valid TTLV. */
+/* Always writes a response. Returns false if the request was not valid TTLV. */
 bool kmip_respond(struct kmip_call *c, struct bytes request, struct ttlv_writer *out);
 
 /* KMIP_FAIL(c, reason, format, ...) describes the current item's failure and yields an error. */

@@ -4,14 +4,14 @@
 
 #include "base/log.h"
 #include "client/base/key_id.h"
-#include "gateway/kmip/object.h"
+#include "gateway/kmip/unreadable.h"
 #include "gateway/limits.h"
 #include "proto/key/curve.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
-/* A pair's common template comes second, and does not override. */
+/* Adds a template's attributes. A pair's common template is applied last, and does not override. */
 static enum err take_template(struct kmip_call *c, uint32_t tag, struct kmip_object *o)
 {
     struct ttlv given = ttlv_find(c->in, tag);
@@ -39,9 +39,9 @@ static enum err claim_names(struct kmip_call *c, const struct kmip_object *o)
     return ERR_OK;
 }
 
-/* The label shows the key to PKCS#11 and transit, so it is set once the key is sure to stay. Both
- * halves of a pair get the label and CKA_ID of the private key. If the keyring forbids the
- * change, they keep the random CKA_ID of their template. */
+/* Sets the label, which makes the key findable through PKCS#11 and transit, once creation can no
+ * longer be undone. Both keys of a pair get the label and CKA_ID of the private key. If the keyring
+ * forbids the change, they keep the random CKA_ID of their template. */
 static void set_label(struct kmip_call *c, struct kmip_object *o, const struct kmip_object *first)
 {
     BUF_SCOPED list = { 0 };
@@ -65,7 +65,7 @@ static void set_label(struct kmip_call *c, struct kmip_object *o, const struct k
     }
 }
 
-/* Takes one new object, or a private and a public key. */
+/* Saves, names and labels one new object, or a private and a public key. */
 static enum err publish(struct kmip_call *c, struct kmip_object **objects, size_t count)
 {
     enum err e = ERR_OK;
@@ -78,7 +78,7 @@ static enum err publish(struct kmip_call *c, struct kmip_object **objects, size_
     for (size_t i = 0; i < count && e == ERR_OK; i++) {
         e = claim_names(c, objects[i]);
     }
-    /* If the outcome is unknown, another client may already have found the key by its name. */
+    /* Roll back only after a definite refusal. Otherwise another client may already use the key. */
     const bool refused = err_class_of(e) == ERR_CLASS_CALLER && e != ERR_TOO_OLD;
     for (size_t i = 0; i < count; i++) {
         if (e == ERR_OK) {
@@ -111,11 +111,16 @@ static uint64_t symmetric_type(const struct kmip_object *o)
     return hmac && bits % 8 == 0 && bits >= 128 && bits <= 4096 ? CKK_GENERIC_SECRET : 0;
 }
 
+static bool is_readable(const struct kmip_call *c, const struct kmip_object *o)
+{
+    return c->exports && !kmip_is_guarded(o);
+}
+
 static enum err symmetric_template(struct kmip_call *c,
                                    const struct kmip_object *o,
                                    struct buf *out)
 {
-    const bool readable = c->exports && !kmip_is_guarded(o);
+    const bool readable = is_readable(c, o);
     TRY(readable ? kmip_may_export(c) : ERR_OK);
     TRY(template_put_u64(out, CKA_CLASS, CKO_SECRET_KEY));
     TRY(template_put_u64(out, CKA_KEY_TYPE, symmetric_type(o)));
@@ -136,6 +141,7 @@ enum err kmip_create(struct kmip_call *c)
                          "Create makes a Symmetric Key: AES of 128, 192, 256 or 512 bits, or HMAC "
                          "of 128 to 4096");
     }
+    TRY(is_readable(c, &o) ? ERR_OK : kmip_unreadable_may_create(c, &o));
     TRY(symmetric_template(c, &o, &list));
     TRY(template_put_u64(&list, CKA_VALUE_LEN, kmip_number(&o.list, ATTR_LENGTH) / 8));
     TRY((enum err)ringkeep_generate(c->client, c->keyring, row->number, list.data, list.size, NULL,
@@ -205,6 +211,7 @@ enum err kmip_create_pair(struct kmip_call *c)
     if (!bytes_equal(buf_bytes(&private_list), buf_bytes(&public_list))) {
         return KMIP_FAIL(c, KMIP_INVALID_FIELD, "the two keys differ in algorithm or length");
     }
+    TRY(kmip_unreadable_may_create(c, &private_key));
     TRY(put_usages(&private_key, false, &private_list));
     TRY(put_usages(&public_key, true, &public_list));
     TRY(client_key_id_default(&private_list, &public_list));
@@ -237,7 +244,7 @@ static enum err take_field(struct kmip_call *c,
     return ERR_OK;
 }
 
-/* What the core cannot use is kept as it came, in a private data object. */
+/* An object that the core cannot use is stored unchanged, as a private data object. */
 static enum err value_template(struct kmip_call *c,
                                const struct kmip_object *o,
                                size_t size,
@@ -288,6 +295,8 @@ enum err kmip_register(struct kmip_call *c)
         TRY(kmip_only(c, ttlv_find(block, TAG_KEY_VALUE),
                       (const uint32_t[]){ TAG_KEY_MATERIAL, 0 }));
         TRY(take_field(c, &o, ATTR_LENGTH, 8 * value.value.size));
+        TRY(is_readable(c, &o) ? kmip_unreadable_check_rules(c, &o)
+                               : kmip_unreadable_may_register(c, &o));
         TRY(symmetric_template(c, &o, &list));
     } else {
         value = object;

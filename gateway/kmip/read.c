@@ -5,7 +5,7 @@
 #include "base/crypt/base64.h"
 #include "base/crypt/x509_keyfile.h"
 #include "client/base/public_key.h"
-#include "gateway/kmip/object.h"
+#include "gateway/kmip/unreadable.h"
 #include "gateway/limits.h"
 #include "proto/key/pkcs11_numbers.h"
 
@@ -102,6 +102,7 @@ enum err kmip_get(struct kmip_call *c)
                          "this version is below the key's minimum decryption version");
     }
     if (type != KMIP_PUBLIC && type != KMIP_CERTIFICATE) {
+        TRY(kmip_unreadable_explain(c, &o));
         TRY(kmip_may_export(c));
         if (o.class == CKO_PRIVATE_KEY || kmip_is_guarded(&o)) {
             return KMIP_FAIL(c, KMIP_DENIED, "the key is sensitive and cannot leave the HSM");
@@ -250,7 +251,7 @@ static bool take_candidate(void *arg, const struct ringkeep_object *o)
     return all->error == ERR_OK;
 }
 
-/* Newest first. */
+/* Scans the keyring for matching objects, newest first. */
 static enum err search_all(struct kmip_call *c, struct buf *found)
 {
     KMIP_OBJECT_SCOPED o = { 0 };
@@ -291,14 +292,14 @@ enum err kmip_locate(struct kmip_call *c)
 {
     BUF_SCOPED found = { 0 };
     const uint64_t storage = ttlv_number_in(c->in, TAG_STORAGE_MASK),
-                   most = ttlv_number_in(c->in, TAG_MAXIMUM_ITEMS);
+                   max_items = ttlv_number_in(c->in, TAG_MAXIMUM_ITEMS);
     size_t count = 0;
     TRY(storage == 0 || (storage & ONLINE) != 0 ? search(c, &found) : ERR_OK);
     if (c->minor >= 3) {
         ttlv_put_number(&c->out, TAG_LOCATED_ITEMS, found.size / ID_SIZE);
     }
     for (size_t at = ttlv_number_in(c->in, TAG_OFFSET_ITEMS) * ID_SIZE;
-         at < found.size && (most == 0 || count < most); at += ID_SIZE, count++) {
+         at < found.size && (max_items == 0 || count < max_items); at += ID_SIZE, count++) {
         ttlv_put_text(&c->out, TAG_ID,
                       hex_from(bytes_of(found.data + at, ID_SIZE), c->placeholder));
     }

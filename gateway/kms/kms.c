@@ -15,6 +15,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/syserr.h"
+#include "client/named/key.h"
 #include "gateway/kms/grpc.h"
 #include "gateway/limits.h"
 #include "kms.pb-c.h"
@@ -32,7 +33,7 @@ struct kms {
     struct gateway_mount *mount;
     struct grpc_service service;
     struct net_listener *listener;
-    atomic_uint announced; /* the version of the last Status; 0: none yet */
+    atomic_uint announced; /* key version that Status last reported, or 0 */
     bool stopping;
 };
 
@@ -49,7 +50,7 @@ struct job {
     size_t size;
     struct buf response;
     enum err error;
-    const char *why; /* NULL: the library knows */
+    const char *why; /* error text, or NULL to use libringkeep's */
     char text[512];
 };
 
@@ -81,7 +82,7 @@ static enum err select_version(struct job *j, uint32_t version, enum ringkeep_op
     return ERR_OK;
 }
 
-/* Without a nonce, the core generates one and appends it. */
+/* Decrypts with `nonce`. If it is NULL, encrypts, and the core generates and appends a nonce. */
 static enum err gcm(struct job *j, const uint8_t *nonce, struct bytes data)
 {
     const struct gateway_mount *m = j->kms->mount;
@@ -101,7 +102,7 @@ static enum err gcm(struct job *j, const uint8_t *nonce, struct bytes data)
     return nonce != NULL || j->size == data.size + TAG + NONCE ? ERR_OK : ERR_PROTOCOL;
 }
 
-/* Healthy means that the key encrypts and decrypts now. */
+/* Reports a healthy status only after a test encryption and decryption. */
 static enum err run_status(struct job *j)
 {
     static char version[] = "v2", healthy[] = "ok";
@@ -118,7 +119,7 @@ static enum err run_status(struct job *j)
     return message_pack(&j->response, &out, LIMIT_KMS_MESSAGE);
 }
 
-/* The API server rejects a key id that Status has not announced, so a rotation waits for that. */
+/* Encrypts with the version that Status last announced, since the API server rejects other ids. */
 static enum err run_encrypt(struct job *j)
 {
     Ringkeep__KmsResult out = RINGKEEP__KMS_RESULT__INIT;
@@ -161,6 +162,41 @@ enum err kms_parse_ciphertext(struct bytes text, uint32_t *version, struct buf *
     return out->size >= NONCE + TAG && out->size <= SEALED ? ERR_OK : ERR_MALFORMED;
 }
 
+struct decryption {
+    struct job *j;
+    struct bytes sealed;
+    enum err error;
+};
+
+static bool decrypt_with(void *arg, const struct ringkeep_named_version *version)
+{
+    struct decryption *d = arg;
+    d->j->version = *version;
+    d->error = gcm(d->j, d->sealed.data, bytes_of(d->sealed.data + NONCE, d->sealed.size - NONCE));
+    return d->error == ERR_OK;
+}
+
+/* Decrypts with the given version, and falls back to the key's conflict copies, which Kubernetes
+ * cannot name. A version below the minimum is refused first. */
+static enum err decrypt(struct job *j, uint32_t version, struct bytes sealed)
+{
+    const struct record_store store = { j->kms->mount->client, j->kms->mount->keyring_id };
+    const struct bytes key_id = bytes_of(j->request->key_id.data, j->request->key_id.len);
+    struct decryption d = { j, sealed, ERR_OK };
+    const bool exists = version <= j->key->latest_version;
+    TRY(exists ? select_version(j, version, RINGKEEP_DECRYPT) : ERR_OK);
+    const bool same_id = exists && bytes_equal(key_id, bytes_of_text(j->key_id));
+    if (same_id && (decrypt_with(&d, &j->version) ||
+                    (d.error != ERR_BAD_TAG && d.error != ERR_DATA_INVALID))) {
+        return d.error;
+    }
+    if (named_try_conflict_copies(&store, j->key->name, version, decrypt_with, &d) || same_id) {
+        return d.error;
+    }
+    TRY(select_version(j, version, RINGKEEP_DECRYPT));
+    return fail(j, ERR_NOTFOUND, "the key id belongs to another key: check [kms] key and mount");
+}
+
 static enum err run_decrypt(struct job *j)
 {
     const Ringkeep__KmsRequest *q = j->request;
@@ -171,12 +207,7 @@ static enum err run_decrypt(struct job *j)
         return fail(j, ERR_MALFORMED, "the ciphertext was not made by this plugin");
     }
     TRY(version > j->key->latest_version ? load_key(j, RINGKEEP_LINEARIZABLE) : ERR_OK);
-    TRY(select_version(j, version, RINGKEEP_DECRYPT));
-    if (!bytes_equal(bytes_of(q->key_id.data, q->key_id.len), bytes_of_text(j->key_id))) {
-        return fail(j, ERR_NOTFOUND,
-                    "the key id belongs to another key: check [kms] key and mount");
-    }
-    TRY(gcm(j, sealed.data, bytes_of(sealed.data + NONCE, sealed.size - NONCE)));
+    TRY(decrypt(j, version, buf_bytes(&sealed)));
     out.data = (ProtobufCBinaryData){ j->size, j->data };
     return message_pack(&j->response, &out, LIMIT_KMS_MESSAGE);
 }
@@ -204,7 +235,7 @@ static void work(void *arg)
     }
 }
 
-/* -- the loop's part ----------------------------------------------------------------------- */
+/* -- on the event loop -- */
 
 static enum grpc_status status_of(enum err e)
 {
@@ -254,7 +285,8 @@ static enum err start(struct kms *k, struct job *j)
     if (j->method->path == NULL) {
         return fail(j, ERR_UNSUPPORTED, "unknown method: set the provider's apiVersion to v2");
     }
-    TRY(message_hear(&ringkeep__kms_request__descriptor, j->call->message, &j->arena, &request));
+    TRY(message_unpack_lenient(&ringkeep__kms_request__descriptor, j->call->message, &j->arena,
+                               &request));
     j->request = request;
     if (k->stopping || !k->mount->opened || !access_log_works(k->g->log)) {
         return fail(j, ERR_BUSY, "the gateway is not ready: see its log");
@@ -279,7 +311,7 @@ static void on_call(void *arg, struct grpc_call *call)
     }
 }
 
-/* Replaces only a socket that nobody listens on. The mode is set before the name exists. */
+/* Listens on a Unix socket, replacing only a stale one. Sets mode 0600 before the path exists. */
 static enum err listen_at(const char *path, int *out)
 {
     struct sockaddr_un to = { .sun_family = AF_UNIX };

@@ -16,7 +16,7 @@
 #include "keyring/store/internal.h"
 #include "proto/frame.h"
 
-#define OUTCOMES_DROPPED 2u /* per command: more than it adds, so they never pile up */
+#define OUTCOMES_DROPPED 2u /* per command; each adds at most one, so none accumulate */
 
 typedef enum err (*command_cb)(struct apply *a, const Ringkeep__Command *c);
 
@@ -41,7 +41,7 @@ bool apply_text(const char *text, size_t max)
     return size > 0 && size <= max;
 }
 
-static command_cb command_of(const Ringkeep__Command *c)
+static command_cb handler_of(const Ringkeep__Command *c)
 {
     for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
         if (commands[i].number == c->op_case) {
@@ -51,17 +51,17 @@ static command_cb command_of(const Ringkeep__Command *c)
     return NULL;
 }
 
-/* -- at most once ----------------------------------------------------------------------- */
+/* -- request deduplication -- */
 
 static enum err check_request(const Ringkeep__Command *c)
 {
-    const bool whole = apply_sized(c->request_id, ID_SIZE) && c->has_client &&
-                       apply_sized(c->client, 32) && c->has_request_hash &&
-                       apply_sized(c->request_hash, 32) && c->has_base_index;
-    return whole ? ERR_OK : ERR_MALFORMED;
+    const bool complete = apply_sized(c->request_id, ID_SIZE) && c->has_client &&
+                          apply_sized(c->client, 32) && c->has_request_hash &&
+                          apply_sized(c->request_hash, 32) && c->has_base_index;
+    return complete ? ERR_OK : ERR_MALFORMED;
 }
 
-static enum err rollback_sync_ids(const Ringkeep__OutcomeRow *row, struct outcome *out)
+static enum err copy_object_ids(const Ringkeep__OutcomeRow *row, struct outcome *out)
 {
     if (row->n_object_ids > LIMIT_OBJECTS_PER_COMMAND) {
         return ERR_CORRUPT;
@@ -76,17 +76,18 @@ static enum err rollback_sync_ids(const Ringkeep__OutcomeRow *row, struct outcom
     return ERR_OK;
 }
 
-/* The first outcome of this request; ERR_NOTFOUND where none is remembered. */
+/* Loads the stored outcome of a repeated request, or returns ERR_NOTFOUND. A request id that is
+ * reused by another client or with other content is refused. */
 static enum err find_remembered(struct apply *a, const Ringkeep__Command *c)
 {
     ROW_SCOPED Ringkeep__OutcomeRow *row = NULL;
-    TRY(rows_get_outcome(a->v, apply_bytes(c->request_id), &row));
+    TRY(rows_get_outcome(a->v, wire_bytes(c->request_id), &row));
     if (!apply_same(row->client, c->client) || !apply_same(row->request_hash, c->request_hash)) {
         a->out->error = ERR_REFUSED;
         a->out->index = a->index;
         return ERR_OK;
     }
-    TRY(rollback_sync_ids(row, a->out));
+    TRY(copy_object_ids(row, a->out));
     a->out->error = err_from_wire(row->error);
     a->out->index = row->index;
     a->out->number = row->number;
@@ -97,10 +98,10 @@ static enum err remember(struct apply *a, const Ringkeep__Command *c)
 {
     Ringkeep__OutcomeRow row = RINGKEEP__OUTCOME_ROW__INIT;
     ProtobufCBinaryData ids[LIMIT_OBJECTS_PER_COMMAND];
-    const struct bytes id = apply_bytes(c->request_id);
+    const struct bytes id = wire_bytes(c->request_id);
     const struct rows_key order = rows_key_order(a->index, id);
     for (unsigned i = 0; i < a->out->object_count; i++) {
-        ids[i] = apply_binary(bytes_of(a->out->object_ids[i], ID_SIZE));
+        ids[i] = wire_data(bytes_of(a->out->object_ids[i], ID_SIZE));
     }
     row.client = c->client;
     row.request_hash = c->request_hash;
@@ -114,14 +115,14 @@ static enum err remember(struct apply *a, const Ringkeep__Command *c)
     return store_txn_put(a->t, STORE_OUTCOME_ORDER, rows_key_bytes(&order), bytes_of(NULL, 0));
 }
 
-/* Has this index left the window of W commands that ends with the present one? */
+/* Whether `index` is older than the outcome window that ends at the current command. */
 static bool left_window(const struct apply *a, uint64_t index)
 {
     const uint64_t window = a->v->store->window;
     return a->index > window && index < a->index - window;
 }
 
-/* ERR_NOTFOUND: nothing is old enough. */
+/* Deletes the oldest outcome if it has left the window, and otherwise returns ERR_NOTFOUND. */
 static enum err drop_oldest(struct apply *a)
 {
     struct bytes key, value;
@@ -141,7 +142,7 @@ static enum err drop_oldest(struct apply *a)
     return store_txn_delete(a->t, STORE_OUTCOME_ORDER, rows_key_bytes(&order));
 }
 
-/* Bounded work after each command, the same on every member. */
+/* Deletes a few expired outcomes and purged objects after each command, alike on all members. */
 static enum err sweep(struct apply *a)
 {
     enum err e = ERR_OK;
@@ -154,14 +155,14 @@ static enum err sweep(struct apply *a)
     return apply_keyrings_sweep(a);
 }
 
-/* -- one command --------------------------------------------------------------------------- */
+/* -- applying a command -- */
 
-static enum err check_history(const struct apply *a, const Ringkeep__Command *c)
+static enum err check_epoch_and_base(const struct apply *a, const Ringkeep__Command *c)
 {
-    const bool begins = c->op_case == RINGKEEP__COMMAND__OP_CLUSTER_INIT ||
-                        c->op_case == RINGKEEP__COMMAND__OP_CLUSTER_RECOVER;
-    if (!begins && (a->cluster == NULL || !c->has_recovery_epoch ||
-                    !apply_same(c->recovery_epoch, a->cluster->recovery_epoch))) {
+    const bool starts_epoch = c->op_case == RINGKEEP__COMMAND__OP_CLUSTER_INIT ||
+                              c->op_case == RINGKEEP__COMMAND__OP_CLUSTER_RECOVER;
+    if (!starts_epoch && (a->cluster == NULL || !c->has_recovery_epoch ||
+                          !apply_same(c->recovery_epoch, a->cluster->recovery_epoch))) {
         return ERR_INCARNATION;
     }
     if (!c->has_request_id) {
@@ -175,14 +176,14 @@ static enum err check_history(const struct apply *a, const Ringkeep__Command *c)
 static enum err evaluate(struct apply *a, const Ringkeep__Command *c)
 {
     const unsigned writes = a->t->writes;
-    enum err e = check_history(a, c);
+    enum err e = check_epoch_and_base(a, c);
     if (e == ERR_OK) {
-        e = command_of(c)(a, c);
+        e = handler_of(c)(a, c);
     }
     if (apply_is_local(e) && !mutant(local_failure)) {
         return e;
     }
-    assert(e == ERR_OK || a->t->writes == writes); /* all checks before the first put */
+    assert(e == ERR_OK || a->t->writes == writes); /* a refused command must not have written */
     a->out->error = e;
     a->out->index = a->index;
     a->out->fresh = e == ERR_OK;
@@ -193,7 +194,7 @@ static enum err evaluate(struct apply *a, const Ringkeep__Command *c)
                                                                             : ERR_OK;
 }
 
-static enum err decide(struct apply *a, const Ringkeep__Command *c)
+static enum err apply_once(struct apply *a, const Ringkeep__Command *c)
 {
     if (!c->has_request_id) {
         return evaluate(a, c);
@@ -215,14 +216,14 @@ static enum err run(struct apply *a, const Ringkeep__Command *c)
         return e;
     }
     a->cluster = cluster;
-    TRY(decide(a, c));
+    TRY(apply_once(a, c));
     return sweep(a);
 }
 
 /* A command that cannot be unpacked or has unknown fields must come from a newer version, so this
  * member stops. Garbage is never proposed (command_stamp). */
 static enum err unpack(struct bytes command,
-                       uint32_t knows,
+                       uint32_t max_version,
                        struct message_arena **arena,
                        const Ringkeep__Command **out)
 {
@@ -232,7 +233,7 @@ static enum err unpack(struct bytes command,
         return e == ERR_MALFORMED ? ERR_VERSION : e;
     }
     const Ringkeep__Command *c = message;
-    if (c->version == 0 || c->version > knows || command_of(c) == NULL) {
+    if (c->version == 0 || c->version > max_version || handler_of(c) == NULL) {
         return ERR_VERSION;
     }
     *out = c;
@@ -250,7 +251,7 @@ enum err apply_command(
         *skipped = true;
         return ERR_OK;
     }
-    TRY(unpack(command, t->view.store->knows, &arena, &c));
+    TRY(unpack(command, t->view.store->max_version, &arena, &c));
     TRY(store_txn_mark(t, index));
     struct apply a = { .t = t, .v = store_txn_view(t), .index = index, .out = &result };
     const bool later = c->stamp_s > store_txn_stamp(t) || mutant(stamp_goes_back);

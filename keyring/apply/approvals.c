@@ -10,18 +10,20 @@
 /* -- a new request -- */
 
 struct census {
-    unsigned clients, own; /* open requests of all clients, and of the new one's owner */
+    unsigned clients, own; /* open requests from any client, and from the new request's owner */
 };
 
-/* A used request stays for a while, for the retry of the client that it belongs to. */
-static bool is_over(const struct apply *a, const Ringkeep__ApprovalRow *row, bool crowded)
+/* Whether a request has ended. Unless the table is crowded, a used one is kept for retries. */
+static bool has_ended(const struct apply *a, const Ringkeep__ApprovalRow *row, bool crowded)
 {
     return a->stamp >= row->expires_s ||
            (row->has_used_s && (crowded || a->stamp >= row->used_s + LIMIT_APPROVAL_USED_S));
 }
 
-/* Counts the other open requests, or with census NULL deletes those that are over. */
-static enum err walk(struct apply *a, const Ringkeep__ApprovalOpen *open, struct census *census)
+/* Counts the open requests other than `open`. If `census` is NULL, deletes ended ones instead. */
+static enum err scan_requests(struct apply *a,
+                              const Ringkeep__ApprovalOpen *open,
+                              struct census *census)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
     const bool crowded = store_count(a->v, STORE_APPROVALS) >= (uint64_t)2 * LIMIT_APPROVALS;
@@ -31,9 +33,9 @@ static enum err walk(struct apply *a, const Ringkeep__ApprovalOpen *open, struct
     while ((e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
         ROW_SCOPED Ringkeep__ApprovalRow *row = NULL;
         TRY(rows_unpack(STORE_APPROVALS, value, &row));
-        const bool over = is_over(a, row, crowded || census != NULL);
-        TRY(census == NULL && over ? store_txn_delete(a->t, STORE_APPROVALS, key) : ERR_OK);
-        if (census != NULL && !over && !bytes_equal(key, apply_bytes(open->subject))) {
+        const bool ended = has_ended(a, row, crowded || census != NULL);
+        TRY(census == NULL && ended ? store_txn_delete(a->t, STORE_APPROVALS, key) : ERR_OK);
+        if (census != NULL && !ended && !bytes_equal(key, wire_bytes(open->subject))) {
             census->clients += row->client.len > 0 ? 1 : 0;
             census->own += apply_same(row->client, open->row->client) ? 1 : 0;
         }
@@ -44,7 +46,7 @@ static enum err walk(struct apply *a, const Ringkeep__ApprovalOpen *open, struct
 static bool is_new_row(const Ringkeep__ApprovalRow *row)
 {
     struct approval_rule rule;
-    struct bytes encoded = apply_bytes(row->rule);
+    struct bytes encoded = wire_bytes(row->rule);
     return row->text.len > 0 && row->text.len <= LIMIT_APPROVAL_TEXT &&
            apply_sized(row->stamp, APPROVAL_STAMP) && apply_sized(row->member_id, ID_SIZE) &&
            (row->client.len == 0 || row->client.len == APPLY_SPKI) && row->n_votes == 0 &&
@@ -60,18 +62,19 @@ enum err apply_approval_open(struct apply *a, const struct Ringkeep__Command *c)
     if (!apply_sized(open->subject, DIGEST_SIZE) || !is_new_row(open->row)) {
         return ERR_MALFORMED;
     }
-    const enum err e = rows_get_approval(a->v, apply_bytes(open->subject), &old);
+    const enum err e = rows_get_approval(a->v, wire_bytes(open->subject), &old);
     TRY(e == ERR_NOTFOUND ? ERR_OK : e);
     if (e == ERR_OK && !apply_same(old->stamp, open->replaces)) {
         return ERR_EXISTS;
     }
-    TRY(walk(a, open, &census));
-    if (census.own >= LIMIT_APPROVALS_OF_ONE ||
-        (open->row->client.len > 0 && census.clients >= LIMIT_APPROVALS - LIMIT_APPROVALS_OF_ONE)) {
+    TRY(scan_requests(a, open, &census));
+    if (census.own >= LIMIT_APPROVALS_PER_OWNER ||
+        (open->row->client.len > 0 &&
+         census.clients >= LIMIT_APPROVALS - LIMIT_APPROVALS_PER_OWNER)) {
         return ERR_FULL;
     }
-    TRY(walk(a, open, NULL));
-    return rows_put(a->t, STORE_APPROVALS, apply_bytes(open->subject), open->row);
+    TRY(scan_requests(a, open, NULL));
+    return rows_put(a->t, STORE_APPROVALS, wire_bytes(open->subject), open->row);
 }
 
 /* -- an existing request -- */
@@ -84,7 +87,7 @@ static enum err find(const struct apply *a,
     if (!apply_sized(subject, DIGEST_SIZE)) {
         return ERR_MALFORMED;
     }
-    TRY(rows_get_approval(a->v, apply_bytes(subject), out));
+    TRY(rows_get_approval(a->v, wire_bytes(subject), out));
     return apply_same((*out)->stamp, stamp) ? ERR_OK : ERR_NOTFOUND;
 }
 
@@ -116,7 +119,7 @@ enum err apply_approval_vote(struct apply *a, const struct Ringkeep__Command *c)
         }
     }
     votes[row.n_votes++] = m->vote;
-    return rows_put(a->t, STORE_APPROVALS, apply_bytes(m->subject), &row);
+    return rows_put(a->t, STORE_APPROVALS, wire_bytes(m->subject), &row);
 }
 
 enum err apply_approval_close(struct apply *a, const struct Ringkeep__Command *c)
@@ -125,10 +128,10 @@ enum err apply_approval_close(struct apply *a, const struct Ringkeep__Command *c
     ROW_SCOPED Ringkeep__ApprovalRow *old = NULL;
     TRY(find(a, m->subject, m->stamp, &old));
     if (!m->used) {
-        return store_txn_delete(a->t, STORE_APPROVALS, apply_bytes(m->subject));
+        return store_txn_delete(a->t, STORE_APPROVALS, wire_bytes(m->subject));
     }
     Ringkeep__ApprovalRow row = *old;
     row.has_used_s = 1;
     row.used_s = a->stamp;
-    return rows_put(a->t, STORE_APPROVALS, apply_bytes(m->subject), &row);
+    return rows_put(a->t, STORE_APPROVALS, wire_bytes(m->subject), &row);
 }

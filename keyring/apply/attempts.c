@@ -10,7 +10,7 @@
 struct attempts {
     struct rows_key key;
     Ringkeep__ObjectRow *row;       /* owned */
-    Ringkeep__Reservation *pending; /* borrowed; NULL: no valid reservation */
+    Ringkeep__Reservation *pending; /* borrowed; NULL without a valid reservation */
     uint32_t failed;
 };
 #define ATTEMPTS_SCOPED __attribute__((cleanup(drop_attempts))) struct attempts
@@ -20,19 +20,20 @@ static void drop_attempts(struct attempts *t)
     rows_drop(t->row);
 }
 
-static void fail_once(struct attempts *t)
+static void count_failure(struct attempts *t)
 {
     if (t->failed < UINT32_MAX) {
         t->failed++;
     }
 }
 
-/* An attempt with a future time was made before the timestamp was set back
- * (keyring/apply/clock.c). */
-static bool is_over(const struct apply *a, const Ringkeep__Reservation *r)
+/* Whether a reservation has expired. One far in the future also counts as expired, since it was
+ * made before the timestamp was set back (keyring/apply/clock.c). */
+static bool is_expired(const struct apply *a, const Ringkeep__Reservation *r)
 {
-    const uint64_t apart = a->stamp > r->stamp_s ? a->stamp - r->stamp_s : r->stamp_s - a->stamp;
-    return apart > LIMIT_RESERVATION_S;
+    const uint64_t distance_s =
+        a->stamp > r->stamp_s ? a->stamp - r->stamp_s : r->stamp_s - a->stamp;
+    return distance_s > LIMIT_RESERVATION_S;
 }
 
 static enum err load(struct apply *a,
@@ -43,14 +44,14 @@ static enum err load(struct apply *a,
     if (!apply_sized(keyring_id, ID_SIZE) || !apply_sized(object_id, ID_SIZE)) {
         return ERR_MALFORMED;
     }
-    TRY(rows_exist(a->v, STORE_KEYRINGS, apply_bytes(keyring_id)));
-    t->key = rows_key_pair(apply_bytes(keyring_id), apply_bytes(object_id));
+    TRY(rows_exist(a->v, STORE_KEYRINGS, wire_bytes(keyring_id)));
+    t->key = rows_key_pair(wire_bytes(keyring_id), wire_bytes(object_id));
     TRY(rows_get_object(a->v, rows_key_bytes(&t->key), &t->row));
     t->failed = t->row->has_failed ? t->row->failed : 0;
     t->pending = t->row->pending;
-    if (t->pending != NULL && is_over(a, t->pending)) {
+    if (t->pending != NULL && is_expired(a, t->pending)) {
         t->pending = NULL;
-        fail_once(t);
+        count_failure(t);
     }
     return ERR_OK;
 }
@@ -78,7 +79,7 @@ enum err apply_key_reserve(struct apply *a, const struct Ringkeep__Command *c)
     if (!apply_sized(reserve->attempt_id, ID_SIZE) || !apply_sized(reserve->member_id, ID_SIZE)) {
         return ERR_MALFORMED;
     }
-    const enum err member = rows_exist(a->v, STORE_MEMBERS, apply_bytes(reserve->member_id));
+    const enum err member = rows_exist(a->v, STORE_MEMBERS, wire_bytes(reserve->member_id));
     if (member != ERR_OK) {
         return member == ERR_NOTFOUND ? ERR_REFUSED : member;
     }
@@ -107,12 +108,12 @@ enum err apply_key_resolve(struct apply *a, const struct Ringkeep__Command *c)
     if (is_pending(&t, resolve->attempt_id)) {
         t.pending = NULL;
     } else if (resolve->ok) {
-        return ERR_TIMEOUT; /* expired, counted as wrong: clears nothing */
+        return ERR_TIMEOUT; /* the expired attempt already counts as a failure */
     }
     if (resolve->ok) {
         t.failed = 0;
     } else if (!not_compared) {
-        fail_once(&t);
+        count_failure(&t);
     }
     return save(a, &t);
 }

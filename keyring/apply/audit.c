@@ -12,16 +12,16 @@
 #include "command.pb-c.h"
 #include "keyring/limits.h"
 
-#define KEEPS_FROM 5u /* the cluster version that has ClusterRow.audit_kept */
+#define ARCHIVE_SINCE 5u /* first cluster version with ClusterRow.audit_kept */
 
-/* -- heads that no member's row holds any longer --------------------------------------------- */
+/* -- archived heads of removed members and ended logs -- */
 
 static void describe(const struct apply *a,
                      const Ringkeep__MemberRow *m,
                      const struct audit_seal *seal,
                      struct audit_kept *out)
 {
-    const struct bytes membership = apply_bytes(a->cluster->membership);
+    const struct bytes membership = wire_bytes(a->cluster->membership);
     struct blob_membership_header header;
     const unsigned rows = blob_membership_parse(membership, &header) == ERR_OK ? header.count : 0;
     memset(out, 0, sizeof *out);
@@ -42,7 +42,9 @@ static void describe(const struct apply *a,
 
 /* Returns the entry to evict, or count if none has to go. A core at its own limit loses its own
  * oldest head, so that it cannot push out those of others. */
-static size_t evicted(const struct audit_kept *all, size_t count, const uint8_t core[ID_SIZE])
+static size_t choose_eviction(const struct audit_kept *all,
+                              size_t count,
+                              const uint8_t core[ID_SIZE])
 {
     size_t own = 0, oldest = 0;
     for (size_t i = count; i-- > 0;) {
@@ -54,38 +56,40 @@ static size_t evicted(const struct audit_kept *all, size_t count, const uint8_t 
     return own >= LIMIT_AUDIT_KEPT_CORE ? oldest : count >= LIMIT_AUDIT_KEPT ? 0 : count;
 }
 
-static enum err keep(struct apply *a, const Ringkeep__MemberRow *m, ProtobufCBinaryData line)
+static enum err archive_head(struct apply *a,
+                             const Ringkeep__MemberRow *m,
+                             ProtobufCBinaryData line)
 {
-    ROW_SCOPED Ringkeep__ClusterRow *now = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *current = NULL;
     struct audit_kept all[LIMIT_AUDIT_KEPT];
     struct audit_seal seal;
-    if (a->cluster->cluster_version < KEEPS_FROM || line.len == 0 ||
-        audit_seal_read(apply_bytes(line), &seal) != ERR_OK) {
+    if (a->cluster->cluster_version < ARCHIVE_SINCE || line.len == 0 ||
+        audit_seal_read(wire_bytes(line), &seal) != ERR_OK) {
         return ERR_OK;
     }
     /* This command may have changed the row since a->cluster was read. */
-    TRY(rows_get_cluster(a->v, bytes_of(NULL, 0), &now));
-    size_t count = now->audit_kept.len / sizeof all[0];
+    TRY(rows_get_cluster(a->v, bytes_of(NULL, 0), &current));
+    size_t count = current->audit_kept.len / sizeof all[0];
     count = count < LIMIT_AUDIT_KEPT ? count : LIMIT_AUDIT_KEPT;
     if (count > 0) {
-        memcpy(all, now->audit_kept.data, count * sizeof all[0]);
+        memcpy(all, current->audit_kept.data, count * sizeof all[0]);
     }
-    const size_t gone = evicted(all, count, seal.core);
-    if (gone < count) {
+    const size_t victim = choose_eviction(all, count, seal.core);
+    if (victim < count) {
         count--;
-        memmove(all + gone, all + gone + 1, (count - gone) * sizeof all[0]);
+        memmove(all + victim, all + victim + 1, (count - victim) * sizeof all[0]);
     }
     describe(a, m, &seal, &all[count++]);
-    Ringkeep__ClusterRow row = *now;
+    Ringkeep__ClusterRow row = *current;
     row.has_audit_kept = 1;
-    row.audit_kept = apply_binary(bytes_of(all, count * sizeof all[0]));
+    row.audit_kept = wire_data(bytes_of(all, count * sizeof all[0]));
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }
 
 enum err apply_audit_keep_removed(struct apply *a, const struct Ringkeep__MemberRow *m)
 {
-    TRY(keep(a, m, m->audit_ended));
-    return keep(a, m, m->audit_seal);
+    TRY(archive_head(a, m, m->audit_ended));
+    return archive_head(a, m, m->audit_seal);
 }
 
 /* -- a member's next head ---------------------------------------------------------------------- */
@@ -103,17 +107,17 @@ static enum err tree_before(const Ringkeep__MemberRow *m,
 {
     struct audit_seal old;
     audit_tree_begin(out, 0);
-    if (!m->has_audit_seal || audit_seal_read(apply_bytes(m->audit_seal), &old) != ERR_OK ||
+    if (!m->has_audit_seal || audit_seal_read(wire_bytes(m->audit_seal), &old) != ERR_OK ||
         !is_of_same_log(&old, next)) {
         return ERR_OK;
     }
-    return audit_tree_of_peaks(old.count, apply_bytes(m->audit_peaks), out);
+    return audit_tree_of_peaks(old.count, wire_bytes(m->audit_peaks), out);
 }
 
-static bool ends_another(const Ringkeep__MemberRow *m, const struct audit_seal *next)
+static bool starts_new_log(const Ringkeep__MemberRow *m, const struct audit_seal *next)
 {
     struct audit_seal old;
-    return m->has_audit_seal && audit_seal_read(apply_bytes(m->audit_seal), &old) == ERR_OK &&
+    return m->has_audit_seal && audit_seal_read(wire_bytes(m->audit_seal), &old) == ERR_OK &&
            !is_of_same_log(&old, next);
 }
 
@@ -125,13 +129,13 @@ enum err apply_audit_head(struct apply *a, const struct Ringkeep__Command *c)
     struct audit_tree tree;
     uint8_t root[AUDIT_HASH];
     if (!apply_sized(put->member_id, ID_SIZE) ||
-        audit_seal_read(apply_bytes(put->seal), &seal) != ERR_OK ||
+        audit_seal_read(wire_bytes(put->seal), &seal) != ERR_OK ||
         !apply_is_id(put->member_id, seal.core)) {
         return ERR_MALFORMED;
     }
-    TRY(rows_get_member(a->v, apply_bytes(put->member_id), &m));
+    TRY(rows_get_member(a->v, wire_bytes(put->member_id), &m));
     if (tree_before(m, &seal, &tree) != ERR_OK ||
-        audit_tree_extend(&tree, seal.count, apply_bytes(put->nodes)) != ERR_OK) {
+        audit_tree_extend(&tree, seal.count, wire_bytes(put->nodes)) != ERR_OK) {
         return ERR_REFUSED;
     }
     audit_tree_root(&tree, root);
@@ -139,14 +143,14 @@ enum err apply_audit_head(struct apply *a, const struct Ringkeep__Command *c)
         return ERR_REFUSED;
     }
     Ringkeep__MemberRow row = *m;
-    if (ends_another(m, &seal)) {
-        TRY(keep(a, m, m->audit_ended));
+    if (starts_new_log(m, &seal)) {
+        TRY(archive_head(a, m, m->audit_ended));
         row.has_audit_ended = 1;
         row.audit_ended = m->audit_seal;
     }
     row.has_audit_seal = 1;
     row.audit_seal = put->seal;
     row.has_audit_peaks = 1;
-    row.audit_peaks = apply_binary(bytes_of(tree.node, (size_t)tree.used * AUDIT_HASH));
-    return rows_put(a->t, STORE_MEMBERS, apply_bytes(put->member_id), &row);
+    row.audit_peaks = wire_data(bytes_of(tree.node, (size_t)tree.used * AUDIT_HASH));
+    return rows_put(a->t, STORE_MEMBERS, wire_bytes(put->member_id), &row);
 }

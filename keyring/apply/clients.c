@@ -4,12 +4,10 @@
  * numbers are never reused. */
 #include "keyring/apply/internal.h"
 
-#include <string.h>
-
 #include "command.pb-c.h"
 #include "keyring/limits.h"
 
-/* ERR_EXISTS where another client has the name. */
+/* Returns ERR_EXISTS if another client has this name. */
 static enum err check_name(struct apply *a, const char *name, struct bytes spki)
 {
     struct bytes holder;
@@ -25,7 +23,7 @@ static enum err write_client(struct apply *a,
                              const Ringkeep__ClientRow *old)
 {
     Ringkeep__ClientRow row = RINGKEEP__CLIENT_ROW__INIT;
-    const struct bytes spki = apply_bytes(put->spki_hash);
+    const struct bytes spki = wire_bytes(put->spki_hash);
     if (old != NULL) {
         row = *old;
         TRY(store_txn_delete(a->t, STORE_NAMES, bytes_of_text(old->name)));
@@ -52,15 +50,15 @@ enum err apply_client_put(struct apply *a, const struct Ringkeep__Command *c)
         put->cert.len == 0 || put->cert.len > APPLY_CERT_MAX) {
         return ERR_MALFORMED;
     }
-    const enum err e = rows_get_client(a->v, apply_bytes(put->spki_hash), &old);
+    const enum err e = rows_get_client(a->v, wire_bytes(put->spki_hash), &old);
     if (e != ERR_OK && e != ERR_NOTFOUND) {
         return e;
     }
     if (old != NULL && old->revoked) {
-        return ERR_REFUSED; /* a revoked key never comes back */
+        return ERR_REFUSED; /* a revoked key can never be registered again */
     }
     TRY(apply_affinity_known(a, put->has_affinity ? put->affinity : 0));
-    TRY(check_name(a, put->name, apply_bytes(put->spki_hash)));
+    TRY(check_name(a, put->name, wire_bytes(put->spki_hash)));
     if (old == NULL && store_count(a->v, STORE_CLIENTS) >= LIMIT_CLIENTS) {
         return ERR_FULL;
     }
@@ -81,14 +79,14 @@ static enum err unassign_all(struct apply *a, struct bytes spki)
 
 enum err apply_client_revoke(struct apply *a, const struct Ringkeep__Command *c)
 {
-    const struct bytes spki = apply_bytes(c->client_revoke->spki_hash);
+    const struct bytes spki = wire_bytes(c->client_revoke->spki_hash);
     ROW_SCOPED Ringkeep__ClientRow *old = NULL;
     if (spki.size != APPLY_SPKI) {
         return ERR_MALFORMED;
     }
     TRY(rows_get_client(a->v, spki, &old));
     if (old->revoked) {
-        return ERR_OK; /* as asked */
+        return ERR_OK; /* revocation is idempotent */
     }
     Ringkeep__ClientRow row = *old;
     row.revoked = 1;
@@ -112,17 +110,17 @@ static enum err count_assignments(struct apply *a, struct bytes spki, unsigned *
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-/* The client's row, where it may be assigned to this keyring. */
+/* Loads the client's row, and checks that the client may be assigned to the keyring. */
 static enum err check_assign(struct apply *a,
                              const Ringkeep__Assign *assign,
                              Ringkeep__ClientRow **client)
 {
     unsigned count = 0;
-    const struct bytes spki = apply_bytes(assign->spki_hash);
+    const struct bytes spki = wire_bytes(assign->spki_hash);
     if (!apply_sized(assign->keyring_id, ID_SIZE) || spki.size != APPLY_SPKI) {
         return ERR_MALFORMED;
     }
-    TRY(rows_exist(a->v, STORE_KEYRINGS, apply_bytes(assign->keyring_id)));
+    TRY(rows_exist(a->v, STORE_KEYRINGS, wire_bytes(assign->keyring_id)));
     TRY(rows_get_client(a->v, spki, client));
     if ((*client)->revoked) {
         return ERR_REFUSED;
@@ -131,12 +129,12 @@ static enum err check_assign(struct apply *a,
     return count < LIMIT_ASSIGNMENTS_PER_CLIENT ? ERR_OK : ERR_FULL;
 }
 
-/* Scripts assign a keyring after they restore it. That succeeds once where the restore has already
- * brought the assignment back. ERR_EXISTS otherwise. */
+/* Handles an assignment that already exists. If a restore brought it back, this succeeds once,
+ * because scripts assign a keyring after restoring it. Otherwise it returns ERR_EXISTS. */
 static enum err confirm_restored(struct apply *a, const Ringkeep__Assign *assign)
 {
     const struct rows_key key =
-        rows_key_pair(apply_bytes(assign->keyring_id), apply_bytes(assign->spki_hash));
+        rows_key_pair(wire_bytes(assign->keyring_id), wire_bytes(assign->spki_hash));
     const enum err e = store_txn_delete(a->t, STORE_FORMER_ASSIGNMENTS, rows_key_bytes(&key));
     return e == ERR_NOTFOUND ? ERR_EXISTS : e;
 }
@@ -149,7 +147,7 @@ enum err apply_assign(struct apply *a, const struct Ringkeep__Command *c)
     Ringkeep__AssignmentRow row = RINGKEEP__ASSIGNMENT_ROW__INIT;
     TRY(check_assign(a, assign, &client));
     const struct rows_key key =
-        rows_key_pair(apply_bytes(assign->spki_hash), apply_bytes(assign->keyring_id));
+        rows_key_pair(wire_bytes(assign->spki_hash), wire_bytes(assign->keyring_id));
     const enum err e = rows_get_assignment(a->v, rows_key_bytes(&key), &present);
     if (e != ERR_NOTFOUND) {
         a->out->number = e == ERR_OK ? present->slot : 0;
@@ -161,7 +159,7 @@ enum err apply_assign(struct apply *a, const struct Ringkeep__Command *c)
     next.next_slot = row.slot + 1;
     a->out->number = row.slot;
     TRY(rows_put(a->t, STORE_ASSIGNMENTS, rows_key_bytes(&key), &row));
-    return rows_put(a->t, STORE_CLIENTS, apply_bytes(assign->spki_hash), &next);
+    return rows_put(a->t, STORE_CLIENTS, wire_bytes(assign->spki_hash), &next);
 }
 
 enum err apply_unassign(struct apply *a, const struct Ringkeep__Command *c)
@@ -172,19 +170,19 @@ enum err apply_unassign(struct apply *a, const struct Ringkeep__Command *c)
         return ERR_MALFORMED;
     }
     const struct rows_key key =
-        rows_key_pair(apply_bytes(unassign->spki_hash), apply_bytes(unassign->keyring_id));
-    return store_txn_delete(a->t, STORE_ASSIGNMENTS, rows_key_bytes(&key)); /* ERR_NOTFOUND */
+        rows_key_pair(wire_bytes(unassign->spki_hash), wire_bytes(unassign->keyring_id));
+    return store_txn_delete(a->t, STORE_ASSIGNMENTS, rows_key_bytes(&key));
 }
 
 /* -- assignments of destroyed keyrings --------------------------------------------------------- */
 
 enum err apply_clients_remember(struct apply *a, struct bytes spki, struct bytes keyring_id)
 {
-    ROW_SCOPED Ringkeep__AssignmentRow *now = NULL;
+    ROW_SCOPED Ringkeep__AssignmentRow *current = NULL;
     Ringkeep__FormerAssignmentRow row = RINGKEEP__FORMER_ASSIGNMENT_ROW__INIT;
     const struct rows_key key = rows_key_pair(spki, keyring_id);
     const struct rows_key former = rows_key_pair(keyring_id, spki);
-    enum err e = rows_get_assignment(a->v, rows_key_bytes(&key), &now);
+    enum err e = rows_get_assignment(a->v, rows_key_bytes(&key), &current);
     if (e == ERR_NOTFOUND) {
         e = store_txn_delete(a->t, STORE_FORMER_ASSIGNMENTS, rows_key_bytes(&former));
         return e == ERR_NOTFOUND ? ERR_OK : e;
@@ -196,29 +194,29 @@ enum err apply_clients_remember(struct apply *a, struct bytes spki, struct bytes
         TRY(store_seek(a->v, STORE_FORMER_ASSIGNMENTS, none, none, &first, &value));
         TRY(store_txn_delete(a->t, STORE_FORMER_ASSIGNMENTS, first));
     }
-    row.slot = now->slot;
+    row.slot = current->slot;
     return rows_put(a->t, STORE_FORMER_ASSIGNMENTS, rows_key_bytes(&former), &row);
 }
 
-/* A client's slot numbers are never reused, so the old one is still free. */
+/* Restores an assignment in its former slot, which is free because slots are never reused. */
 static enum err reassign(struct apply *a, struct bytes spki, struct bytes keyring_id, uint64_t slot)
 {
     ROW_SCOPED Ringkeep__ClientRow *client = NULL;
     Ringkeep__Assign assign = RINGKEEP__ASSIGN__INIT;
     Ringkeep__AssignmentRow row = RINGKEEP__ASSIGNMENT_ROW__INIT;
     const struct rows_key key = rows_key_pair(spki, keyring_id);
-    assign.keyring_id = apply_binary(keyring_id);
-    assign.spki_hash = apply_binary(spki);
+    assign.keyring_id = wire_data(keyring_id);
+    assign.spki_hash = wire_data(spki);
     const enum err e = check_assign(a, &assign, &client);
     if (e != ERR_OK || slot >= client->next_slot) {
-        return apply_is_local(e) ? e : ERR_OK; /* revoked since, or it has no free slot */
+        return apply_is_local(e) ? e : ERR_OK; /* skip a revoked or full client */
     }
     row.slot = slot;
     a->out->number++;
     return rows_put(a->t, STORE_ASSIGNMENTS, rows_key_bytes(&key), &row);
 }
 
-/* The remembered rows stay, for confirm_restored. */
+/* Leaves the rows in STORE_FORMER_ASSIGNMENTS, because confirm_restored needs them. */
 enum err apply_clients_reassign(struct apply *a, struct bytes keyring_id)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
@@ -227,7 +225,7 @@ enum err apply_clients_reassign(struct apply *a, struct bytes keyring_id)
     enum err e = store_cursor_open(a->v, STORE_FORMER_ASSIGNMENTS, keyring_id, none, &cursor);
     while (e == ERR_OK && (e = store_cursor_next(cursor, &found, &value)) == ERR_OK) {
         ROW_SCOPED Ringkeep__FormerAssignmentRow *row = NULL;
-        const struct rows_key key = rows_key_pair(found, none); /* a write moves LMDB's copy */
+        const struct rows_key key = rows_key_pair(found, none); /* a write may move `found` */
         TRY(rows_unpack(STORE_FORMER_ASSIGNMENTS, value, &row));
         TRY(reassign(a, bytes_of(key.data + ID_SIZE, APPLY_SPKI), keyring_id, row->slot));
     }

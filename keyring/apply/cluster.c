@@ -7,9 +7,10 @@
 #include "keyring/store/command.h"
 #include "keyring/store/internal.h"
 #include "keyring/store/rollover.h"
+#include "proto/stored/destroys.h"
 #include "sks/blob.h"
 
-#define CLUSTER_VERSION 1u /* of a new one; the leader raises it (cluster/health/raise.c) */
+#define INITIAL_CLUSTER_VERSION 1u /* the leader raises it later (cluster/health/raise.c) */
 #define ORDER_FIRST 1u
 
 static enum err check_record(ProtobufCBinaryData record,
@@ -17,14 +18,14 @@ static enum err check_record(ProtobufCBinaryData record,
                              uint64_t version,
                              struct blob_record_header *out)
 {
-    TRY(blob_record_parse(apply_bytes(record), BLOB_CLUSTER_RECORD, out));
+    TRY(blob_record_parse(wire_bytes(record), BLOB_CLUSTER_RECORD, out));
     return apply_is_id(cluster_id, out->owner_id) && out->version == version ? ERR_OK : ERR_REFUSED;
 }
 
 static enum err check_ca(const Ringkeep__ClusterInit *init)
 {
     struct blob_header h;
-    TRY(blob_parse(apply_bytes(init->ca_blob), &h));
+    TRY(blob_parse(wire_bytes(init->ca_blob), &h));
     if (h.kind != BLOB_SYSTEM || !apply_is_id(init->cluster_id, h.keyring_id)) {
         return ERR_REFUSED;
     }
@@ -39,14 +40,14 @@ static enum err check_init(struct apply *a, const Ringkeep__ClusterInit *init, u
         !apply_sized(init->domain_id, ID_SIZE) || !apply_text(init->label, LIMIT_LABEL)) {
         return ERR_MALFORMED;
     }
-    TRY(blob_membership_parse(apply_bytes(init->membership), &membership));
+    TRY(blob_membership_parse(wire_bytes(init->membership), &membership));
     if (!apply_is_id(init->cluster_id, membership.cluster_id)) {
         return ERR_REFUSED;
     }
-    TRY(blob_record_parse(apply_bytes(init->cluster_record), BLOB_CLUSTER_RECORD, &record));
+    TRY(blob_record_parse(wire_bytes(init->cluster_record), BLOB_CLUSTER_RECORD, &record));
     TRY(check_record(init->cluster_record, init->cluster_id, record.version, &record));
     TRY(check_ca(init));
-    TRY(apply_members_check(a, init->member, apply_bytes(init->membership)));
+    TRY(apply_members_check(a, init->member, wire_bytes(init->membership)));
     versions[0] = membership.version;
     versions[1] = record.version;
     return ERR_OK;
@@ -71,17 +72,17 @@ enum err apply_cluster_init(struct apply *a, const struct Ringkeep__Command *c)
     row.ca_blob = init->ca_blob;
     row.ca_cert = init->ca_cert;
     row.label = init->label;
-    row.cluster_version = CLUSTER_VERSION;
+    row.cluster_version = INITIAL_CLUSTER_VERSION;
     row.next_order = ORDER_FIRST;
     Ringkeep__RolloverRow rollover;
     if (init->restored != NULL && init->restored->rollover != NULL) {
         rollover = *init->restored->rollover;
-        apply_rollover_abort(&rollover); /* the backup has no next SMK */
+        apply_rollover_abort(&rollover); /* a backup lacks the SMK being distributed */
         row.rollover = &rollover;
     }
     if (init->restored != NULL) {
         const Ringkeep__ClusterRestored *from = init->restored;
-        row.cluster_version = c->version; /* its rows may use newer features */
+        row.cluster_version = c->version; /* restored rows may use newer features */
         row.next_order = from->next_order;
         row.has_next_affinity = from->has_next_affinity;
         row.next_affinity = from->next_affinity;
@@ -90,6 +91,8 @@ enum err apply_cluster_init(struct apply *a, const struct Ringkeep__Command *c)
         row.has_recovery = row.has_successors = row.has_restoring = row.restoring = 1;
         row.recovery = from->recovery;
         row.ca = from->ca;
+        row.has_history = from->has_history;
+        row.history = from->history;
         row.successors = from->successors;
     }
     TRY(rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row));
@@ -100,13 +103,13 @@ enum err apply_cluster_record_put(struct apply *a, const struct Ringkeep__Comman
 {
     const Ringkeep__ClusterRecordPut *put = c->cluster_record_put;
     struct blob_record_header old, fresh;
-    if (blob_record_parse(apply_bytes(a->cluster->cluster_record), BLOB_CLUSTER_RECORD, &old) !=
+    if (blob_record_parse(wire_bytes(a->cluster->cluster_record), BLOB_CLUSTER_RECORD, &old) !=
         ERR_OK) {
         return ERR_CORRUPT;
     }
     TRY(check_record(put->record, a->cluster->cluster_id, put->version, &fresh));
     if (fresh.has_annex && a->cluster->cluster_version < COMMAND_WITH_ANNEX) {
-        return ERR_UNSUPPORTED; /* as at a member of an earlier release */
+        return ERR_UNSUPPORTED; /* the result must match that of older releases */
     }
     if (!blob_record_accepts(a->cluster->cluster_record_version, old.epoch, fresh.version,
                              fresh.epoch)) {
@@ -114,7 +117,7 @@ enum err apply_cluster_record_put(struct apply *a, const struct Ringkeep__Comman
     }
     Ringkeep__ClusterRow row = *a->cluster;
     Ringkeep__RolloverRow rollover = *rollover_of(a->cluster);
-    /* While an SMK is distributed, the next version is already sealed under it. */
+    /* Refused while a new SMK is distributed: the rollover has sealed the next record version. */
     TRY(rollover.begin != NULL ? ERR_ROLLOVER : apply_rollover_sealed(a, fresh.smk_id));
     if (put->has_rollover_every_s) {
         rollover.every_s = put->rollover_every_s;
@@ -150,12 +153,12 @@ enum err apply_cluster_recover(struct apply *a, const struct Ringkeep__Command *
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }
 
-/* A member that does not support the new version stops before it is written, and can restart only
- * with a newer release. */
+/* A member that does not support the new cluster version stops before storing it, and can restart
+ * only with a newer release. */
 enum err apply_cluster_raise(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__ClusterRaise *raise = c->cluster_raise;
-    if (raise->version > a->v->store->knows) {
+    if (raise->version > a->v->store->max_version) {
         return ERR_VERSION;
     }
     if (raise->version <= a->cluster->cluster_version ||
@@ -165,6 +168,10 @@ enum err apply_cluster_raise(struct apply *a, const struct Ringkeep__Command *c)
     Ringkeep__ClusterRow row = *a->cluster;
     row.cluster_version = raise->version;
     a->out->number = raise->version;
+    if (a->cluster->cluster_version < COMMAND_WITH_REVOKED &&
+        raise->version >= COMMAND_WITH_REVOKED) {
+        TRY(apply_tombstone_index(a));
+    }
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }
 

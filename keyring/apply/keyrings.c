@@ -4,37 +4,38 @@
  * STORE_PURGING. */
 #include "keyring/apply/internal.h"
 
-#include <assert.h>
 #include <string.h>
 
 #include "base/mutant.h"
 #include "command.pb-c.h"
 #include "keyring/store/changes.h"
 #include "keyring/store/command.h"
+#include "keyring/store/lifecycle.h"
 #include "proto/role.h"
 #include "keyring/store/tags.h"
 #include "sks/blob.h"
 
 #define SWEEP_ROWS 32u
+#define RESET_ROWS (LIMIT_RESET_OBJECTS * (TAGS_ROWS + STORE_TABLES)) /* upper bound */
 #define ROLE_FIRST ROLE_KRSO
 #define ROLE_LAST ROLE_CU
-#define MAX_FAIL_BOUND 255u
+#define MAX_FAIL_LIMIT 255u
 #define HANDLE_FIRST 1u
-#define STRICT_MOST 2u
+#define STRICT_MAX 2u
 
-static bool is_stale_hours(uint32_t hours)
+static bool is_valid_max_stale(uint32_t hours)
 {
     return hours > 0 && hours <= LIMIT_STALE_FOR_EVER;
 }
 
-/* The default value is not stored. */
+/* Sets the maximum staleness, omitting the field if it has the default value. */
 static void set_max_stale(Ringkeep__KeyringRow *row, uint32_t hours)
 {
     row->has_max_stale = hours != LIMIT_MAX_STALE_H;
     row->max_stale = row->has_max_stale ? hours : 0;
 }
 
-/* For both new and changed rows. Default values are not stored. */
+/* Copies the grace period and use counting policies into a row, omitting default values. */
 #define SET_POLICIES(row, m)                                                                       \
     do {                                                                                           \
         if ((m)->has_grace_days) {                                                                 \
@@ -52,18 +53,18 @@ static bool is_key_id(protobuf_c_boolean has, ProtobufCBinaryData id)
     return !has || id.len == ID_SIZE;
 }
 
-/* -- put ----------------------------------------------------------------------------------- */
+/* -- creating and updating -- */
 
 static enum err check_record(const struct apply *a, const Ringkeep__KeyringPut *put)
 {
     struct blob_record_header h;
     if (!apply_sized(put->keyring_id, ID_SIZE) ||
-        (put->has_max_fail && (put->max_fail == 0 || put->max_fail > MAX_FAIL_BOUND))) {
+        (put->has_max_fail && (put->max_fail == 0 || put->max_fail > MAX_FAIL_LIMIT))) {
         return ERR_MALFORMED;
     }
-    if ((put->has_strict && put->strict > STRICT_MOST) ||
-        (put->has_max_stale && !is_stale_hours(put->max_stale)) ||
-        (put->has_grace_days && put->grace_days > LIMIT_GRACE_MOST) ||
+    if ((put->has_strict && put->strict > STRICT_MAX) ||
+        (put->has_max_stale && !is_valid_max_stale(put->max_stale)) ||
+        (put->has_grace_days && put->grace_days > LIMIT_GRACE_DAYS_MAX) ||
         !is_key_id(put->has_kk_id, put->kk_id)) {
         return ERR_MALFORMED;
     }
@@ -72,16 +73,16 @@ static enum err check_record(const struct apply *a, const Ringkeep__KeyringPut *
             return ERR_MALFORMED;
         }
     }
-    TRY(blob_record_parse(apply_bytes(put->record), BLOB_RECORD, &h));
+    TRY(blob_record_parse(wire_bytes(put->record), BLOB_RECORD, &h));
     if (h.has_annex && a->cluster->cluster_version < COMMAND_WITH_ANNEX) {
-        return ERR_UNSUPPORTED; /* as at a member of an earlier release */
+        return ERR_UNSUPPORTED; /* the result must match that of older releases */
     }
     const bool same = apply_is_id(put->keyring_id, h.owner_id) && h.version == put->version &&
                       h.epoch == put->epoch;
     return same ? ERR_OK : ERR_REFUSED;
 }
 
-/* ERR_EXISTS where the key is taken. */
+/* Returns ERR_EXISTS if the table has a row with this key. */
 static enum err check_absent(const struct apply *a, enum store_table table, struct bytes key)
 {
     const enum err e = rows_exist(a->v, table, key);
@@ -100,13 +101,13 @@ enum err apply_keyrings_admit(const struct apply *a, const char *label)
 static enum err check_create(struct apply *a, const Ringkeep__KeyringPut *put)
 {
     if (put->version != 1) {
-        return ERR_NOTFOUND; /* a change of a keyring that is gone */
+        return ERR_NOTFOUND; /* this updates a keyring that has been deleted */
     }
     if (!apply_text(put->label, LIMIT_LABEL)) {
         return ERR_MALFORMED;
     }
-    TRY(check_absent(a, STORE_PURGING, apply_bytes(put->keyring_id)));
-    TRY(check_absent(a, STORE_SOFT_DELETED, apply_bytes(put->keyring_id)));
+    TRY(check_absent(a, STORE_PURGING, wire_bytes(put->keyring_id)));
+    TRY(check_absent(a, STORE_SOFT_DELETED, wire_bytes(put->keyring_id)));
     return apply_keyrings_admit(a, put->label);
 }
 
@@ -140,26 +141,25 @@ static enum err create(struct apply *a, const Ringkeep__KeyringPut *put)
     row.kk_id = put->kk_id;
     row.order = cluster.next_order++;
     a->out->number = put->version;
-    TRY(rows_put(a->t, STORE_KEYRINGS, apply_bytes(put->keyring_id), &row));
-    TRY(store_txn_put(a->t, STORE_LABELS, bytes_of_text(put->label), apply_bytes(put->keyring_id)));
+    TRY(rows_put(a->t, STORE_KEYRINGS, wire_bytes(put->keyring_id), &row));
+    TRY(store_txn_put(a->t, STORE_LABELS, bytes_of_text(put->label), wire_bytes(put->keyring_id)));
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &cluster);
 }
 
-/* One row that may be absent. */
-static enum err forget(struct apply *a, enum store_table table, struct bytes key)
+static enum err delete_if_present(struct apply *a, enum store_table table, struct bytes key)
 {
     const enum err e = store_txn_delete(a->t, table, key);
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-/* Also ends the attempts in progress, whose resolution then finds no reservation. */
+/* Resets a role's failed login count, and drops the reservations of its attempts in progress. */
 static enum err clear_counter(struct apply *a, struct bytes keyring_id, uint32_t role)
 {
     const struct rows_key key = rows_key_login(keyring_id, role);
-    return forget(a, STORE_LOGINS, rows_key_bytes(&key));
+    return delete_if_present(a, STORE_LOGINS, rows_key_bytes(&key));
 }
 
-enum err apply_keyrings_clear(struct apply *a, struct bytes keyring_id)
+enum err apply_keyrings_clear_logins(struct apply *a, struct bytes keyring_id)
 {
     for (unsigned role = ROLE_FIRST; role <= ROLE_LAST; role++) {
         TRY(clear_counter(a, keyring_id, role));
@@ -169,9 +169,9 @@ enum err apply_keyrings_clear(struct apply *a, struct bytes keyring_id)
 
 /* Whether the new record replaces the keyring key while objects are sealed under the old one, which
  * could then never be opened. The sender had seen an empty keyring, and must retry. */
-static bool leaves_objects(const Ringkeep__KeyringPut *put, const Ringkeep__KeyringRow *old)
+static bool orphans_objects(const Ringkeep__KeyringPut *put, const Ringkeep__KeyringRow *old)
 {
-    const bool known = old->has_kk_id && !bytes_all_zero(apply_bytes(old->kk_id));
+    const bool known = old->has_kk_id && !bytes_all_zero(wire_bytes(old->kk_id));
     return known && put->has_kk_id && !apply_same(put->kk_id, old->kk_id) &&
            old->object_count > 0 && !mutant(key_left);
 }
@@ -183,7 +183,7 @@ static enum err change(struct apply *a,
     if (!blob_record_accepts(old->version, old->epoch, put->version, put->epoch) ||
         (put->label != NULL && strcmp(put->label, old->label) != 0) ||
         (put->has_one_counter && put->one_counter != old->one_counter) ||
-        leaves_objects(put, old)) {
+        orphans_objects(put, old)) {
         return ERR_REFUSED;
     }
     Ringkeep__KeyringRow row = *old;
@@ -210,9 +210,9 @@ static enum err change(struct apply *a,
     }
     a->out->number = put->version;
     for (size_t i = 0; i < put->n_clear_roles; i++) {
-        TRY(clear_counter(a, apply_bytes(put->keyring_id), put->clear_roles[i]));
+        TRY(clear_counter(a, wire_bytes(put->keyring_id), put->clear_roles[i]));
     }
-    return rows_put(a->t, STORE_KEYRINGS, apply_bytes(put->keyring_id), &row);
+    return rows_put(a->t, STORE_KEYRINGS, wire_bytes(put->keyring_id), &row);
 }
 
 enum err apply_keyring_put(struct apply *a, const struct Ringkeep__Command *c)
@@ -220,8 +220,8 @@ enum err apply_keyring_put(struct apply *a, const struct Ringkeep__Command *c)
     const Ringkeep__KeyringPut *put = c->keyring_put;
     ROW_SCOPED Ringkeep__KeyringRow *old = NULL;
     TRY(check_record(a, put));
-    TRY(apply_rollover_sealed(a, blob_smk_id(apply_bytes(put->record))));
-    const enum err e = rows_get_keyring(a->v, apply_bytes(put->keyring_id), &old);
+    TRY(apply_rollover_sealed(a, blob_smk_id(wire_bytes(put->record))));
+    const enum err e = rows_get_keyring(a->v, wire_bytes(put->keyring_id), &old);
     if (e == ERR_NOTFOUND) {
         return create(a, put);
     }
@@ -241,7 +241,7 @@ static enum err move_label(struct apply *a, struct bytes id, const char *from, c
 
 enum err apply_keyring_rename(struct apply *a, const struct Ringkeep__Command *c)
 {
-    const struct bytes id = apply_bytes(c->keyring_rename->keyring_id);
+    const struct bytes id = wire_bytes(c->keyring_rename->keyring_id);
     ROW_SCOPED Ringkeep__KeyringRow *old = NULL;
     char *label = c->keyring_rename->label;
     if (id.size != ID_SIZE || !apply_text(label, LIMIT_LABEL)) {
@@ -260,7 +260,7 @@ enum err apply_keyring_rename(struct apply *a, const struct Ringkeep__Command *c
 /* -- delete -------------------------------------------------------------------------------- */
 
 /* Assignments are keyed by client, so this takes up to LIMIT_CLIENTS lookups. */
-static enum err forget_assignments(struct apply *a, struct bytes keyring_id, bool remember)
+static enum err delete_assignments(struct apply *a, struct bytes keyring_id, bool remember)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
     struct bytes client, value;
@@ -269,21 +269,21 @@ static enum err forget_assignments(struct apply *a, struct bytes keyring_id, boo
     while ((e = store_cursor_next(cursor, &client, &value)) == ERR_OK) {
         const struct rows_key key = rows_key_pair(client, keyring_id);
         TRY(remember ? apply_clients_remember(a, client, keyring_id) : ERR_OK);
-        TRY(forget(a, STORE_ASSIGNMENTS, rows_key_bytes(&key)));
+        TRY(delete_if_present(a, STORE_ASSIGNMENTS, rows_key_bytes(&key)));
     }
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
 enum err apply_keyrings_purge(struct apply *a, struct bytes keyring_id, bool keep_slots)
 {
-    TRY(forget_assignments(a, keyring_id, keep_slots && a->cluster->has_recovery));
+    TRY(delete_assignments(a, keyring_id, keep_slots && a->cluster->has_recovery));
     TRY(changes_purge(a->t, keyring_id));
     return store_txn_put(a->t, STORE_PURGING, keyring_id, bytes_of(NULL, 0));
 }
 
 enum err apply_keyring_delete(struct apply *a, const struct Ringkeep__Command *c)
 {
-    const struct bytes id = apply_bytes(c->keyring_delete->keyring_id);
+    const struct bytes id = wire_bytes(c->keyring_delete->keyring_id);
     ROW_SCOPED Ringkeep__KeyringRow *old = NULL;
     if (id.size != ID_SIZE) {
         return ERR_MALFORMED;
@@ -292,11 +292,11 @@ enum err apply_keyring_delete(struct apply *a, const struct Ringkeep__Command *c
     a->out->number = old->object_count;
     TRY(store_txn_delete(a->t, STORE_KEYRINGS, id));
     TRY(store_txn_delete(a->t, STORE_LABELS, bytes_of_text(old->label)));
-    TRY(apply_keyrings_clear(a, id));
+    TRY(apply_keyrings_clear_logins(a, id));
     return apply_keyrings_purge(a, id, c->keyring_delete->keep_slots);
 }
 
-/* Deletes up to *budget rows under the prefix; ERR_OK while some may be left. */
+/* Deletes up to *budget rows with this prefix. Returns ERR_NOTFOUND once none are left. */
 static enum err sweep_table(struct apply *a,
                             enum store_table table,
                             struct bytes prefix,
@@ -311,6 +311,18 @@ static enum err sweep_table(struct apply *a,
     return ERR_OK;
 }
 
+/* Runs sweep_table on every per-object table, with one shared budget. */
+static enum err sweep_objects(struct apply *a, struct bytes keyring_id, unsigned budget)
+{
+    enum err e = ERR_NOTFOUND;
+    for (enum store_table table = 0; table < STORE_TABLES && e == ERR_NOTFOUND; table++) {
+        if (lifecycle_owner(table) == TABLE_OF_OBJECT) {
+            e = sweep_table(a, table, keyring_id, &budget);
+        }
+    }
+    return e;
+}
+
 /* -- reset ----------------------------------------------------------------------------------- */
 
 static enum err check_reset(const struct apply *a,
@@ -319,14 +331,14 @@ static enum err check_reset(const struct apply *a,
 {
     struct blob_record_header h;
     if (!apply_text(reset->label, LIMIT_LABEL) ||
-        (reset->has_max_fail && (reset->max_fail == 0 || reset->max_fail > MAX_FAIL_BOUND)) ||
-        (reset->has_strict && reset->strict > STRICT_MOST) ||
-        (reset->has_max_stale && !is_stale_hours(reset->max_stale)) ||
-        (reset->has_grace_days && reset->grace_days > LIMIT_GRACE_MOST) ||
+        (reset->has_max_fail && (reset->max_fail == 0 || reset->max_fail > MAX_FAIL_LIMIT)) ||
+        (reset->has_strict && reset->strict > STRICT_MAX) ||
+        (reset->has_max_stale && !is_valid_max_stale(reset->max_stale)) ||
+        (reset->has_grace_days && reset->grace_days > LIMIT_GRACE_DAYS_MAX) ||
         !is_key_id(reset->has_kk_id, reset->kk_id)) {
         return ERR_MALFORMED;
     }
-    TRY(blob_record_parse(apply_bytes(reset->record), BLOB_RECORD, &h));
+    TRY(blob_record_parse(wire_bytes(reset->record), BLOB_RECORD, &h));
     if (!apply_is_id(reset->keyring_id, h.owner_id) || h.version != reset->version ||
         h.epoch != reset->epoch ||
         !blob_record_accepts(old->version, old->epoch, reset->version, reset->epoch)) {
@@ -338,32 +350,23 @@ static enum err check_reset(const struct apply *a,
     return old->object_count <= LIMIT_RESET_OBJECTS ? ERR_OK : ERR_TOO_LARGE;
 }
 
-/* Objects, their handles and their tags. */
-static enum err forget_objects(struct apply *a, struct bytes keyring_id)
+static enum err delete_objects(struct apply *a, struct bytes keyring_id)
 {
-    const struct rows_key id = rows_key_pair(keyring_id, bytes_of(NULL, 0));
-    unsigned objects = LIMIT_RESET_OBJECTS + 1, handles = LIMIT_RESET_OBJECTS + 1;
-    const enum err e = sweep_table(a, STORE_OBJECTS, rows_key_bytes(&id), &objects);
-    const enum err f = sweep_table(a, STORE_HANDLES, rows_key_bytes(&id), &handles);
-    if (e != ERR_NOTFOUND || f != ERR_NOTFOUND) {
-        return e == ERR_OK || f == ERR_OK ? ERR_CORRUPT : e != ERR_NOTFOUND ? e : f;
-    }
-    unsigned tags = LIMIT_RESET_OBJECTS * TAGS_ROWS + 2; /* the cursor's row, and one more */
-    const enum err g = sweep_table(a, STORE_TAGS, rows_key_bytes(&id), &tags);
-    return g == ERR_NOTFOUND ? ERR_OK : g == ERR_OK ? ERR_CORRUPT : g;
+    const enum err e = sweep_objects(a, keyring_id, RESET_ROWS);
+    return e == ERR_NOTFOUND ? ERR_OK : e == ERR_OK ? ERR_CORRUPT : e;
 }
 
 enum err apply_keyring_reset(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__KeyringReset *reset = c->keyring_reset;
-    const struct bytes id = apply_bytes(reset->keyring_id);
+    const struct bytes id = wire_bytes(reset->keyring_id);
     ROW_SCOPED Ringkeep__KeyringRow *old = NULL;
     if (id.size != ID_SIZE) {
         return ERR_MALFORMED;
     }
     TRY(rows_get_keyring(a->v, id, &old));
     TRY(check_reset(a, reset, old));
-    TRY(apply_rollover_sealed(a, blob_smk_id(apply_bytes(reset->record))));
+    TRY(apply_rollover_sealed(a, blob_smk_id(wire_bytes(reset->record))));
     Ringkeep__KeyringRow row = *old;
     row.label = reset->label;
     row.record = reset->record;
@@ -390,18 +393,19 @@ enum err apply_keyring_reset(struct apply *a, const struct Ringkeep__Command *c)
     row.has_kk_id = reset->has_kk_id;
     row.kk_id = reset->kk_id;
     a->out->number = old->object_count;
-    TRY(forget_objects(a, id));
+    TRY(delete_objects(a, id));
     static const uint8_t all[ID_SIZE];
-    TRY(apply_restore_note(a, id, bytes_of(all, ID_SIZE)));
-    TRY(changes_cut(a->t, id, a->index));
+    const struct rows_key everything = rows_key_pair(id, bytes_of(all, ID_SIZE));
+    TRY(apply_tombstone_add(a, &everything, bytes_of(NULL, 0)));
+    TRY(changes_invalidate(a->t, id, a->index));
     TRY(move_label(a, id, old->label, reset->label));
-    TRY(apply_keyrings_clear(a, id));
+    TRY(apply_keyrings_clear_logins(a, id));
     return rows_put(a->t, STORE_KEYRINGS, id, &row);
 }
 
-/* -- the sweep ------------------------------------------------------------------------------- */
+/* -- purging deleted keyrings -- */
 
-/* The first deleted keyring. */
+/* Finds the first keyring that awaits purging, skipping those that a restore is staging. */
 static enum err find_purging(const struct apply *a, struct rows_key *out)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
@@ -410,26 +414,22 @@ static enum err find_purging(const struct apply *a, struct rows_key *out)
     TRY(store_cursor_open(a->v, STORE_PURGING, none, none, &cursor));
     do {
         TRY(store_cursor_next(cursor, &key, &value));
-    } while (apply_restore_waits(a, value));
+    } while (apply_restore_is_staged(a, value));
     *out = rows_key_pair(key, none); /* copy: LMDB may move the key */
     return ERR_OK;
 }
 
 enum err apply_keyrings_sweep(struct apply *a)
 {
-    static const enum store_table tables[] = { STORE_OBJECTS, STORE_HANDLES, STORE_TAGS };
     struct rows_key id;
-    unsigned budget = SWEEP_ROWS;
-    TRY(changes_sweep(a->t)); /* own budget: the other steps must match on every member */
+    TRY(changes_sweep(a->t)); /* has its own budget, because members' histories differ */
     enum err e = find_purging(a, &id);
     if (e != ERR_OK) {
         return e == ERR_NOTFOUND ? ERR_OK : e;
     }
-    for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
-        e = sweep_table(a, tables[i], rows_key_bytes(&id), &budget);
-        if (e != ERR_NOTFOUND) {
-            return e; /* out of budget, or a local failure */
-        }
+    e = sweep_objects(a, rows_key_bytes(&id), SWEEP_ROWS);
+    if (e != ERR_NOTFOUND) {
+        return e; /* out of budget, or a local failure */
     }
     return store_txn_delete(a->t, STORE_PURGING, rows_key_bytes(&id));
 }

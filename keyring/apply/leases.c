@@ -7,7 +7,7 @@
 
 #include "command.pb-c.h"
 
-static bool is_over(const struct apply *a, const Ringkeep__LeaseRow *row)
+static bool is_expired(const struct apply *a, const Ringkeep__LeaseRow *row)
 {
     return a->stamp >= row->expiry_s;
 }
@@ -25,7 +25,7 @@ static enum err visit(struct apply *a,
     if (bytes_equal(key, own)) {
         return ERR_OK;
     }
-    if (!is_over(a, row)) {
+    if (!is_expired(a, row)) {
         (*live)++;
         return ERR_OK;
     }
@@ -51,8 +51,8 @@ static enum err release(struct apply *a, struct bytes member)
     return store_txn_delete(a->t, STORE_LEASES, member);
 }
 
-/* Computes the renewed row. ERR_FULL: the log was kept long enough for this member, which may retry
- * once the lease has expired. */
+/* Computes the new or renewed lease. Returns ERR_FULL if the log has passed the current lease's
+ * last index; the member may then retry once that lease has expired. */
 static enum err renew(struct apply *a,
                       struct bytes member,
                       const Ringkeep__TransferLease *lease,
@@ -66,7 +66,7 @@ static enum err renew(struct apply *a,
     out->expiry_s = a->stamp + lease->seconds;
     out->begun_index = a->index;
     out->until_index = a->index + lease->entries;
-    if (old == NULL || is_over(a, old)) {
+    if (old == NULL || is_expired(a, old)) {
         return ERR_OK;
     }
     out->begun_index = old->begun_index;
@@ -78,7 +78,7 @@ static enum err renew(struct apply *a,
 enum err apply_transfer_lease(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__TransferLease *lease = c->transfer_lease;
-    const struct bytes member = apply_bytes(lease->member_id);
+    const struct bytes member = wire_bytes(lease->member_id);
     Ringkeep__LeaseRow row = RINGKEEP__LEASE_ROW__INIT;
     unsigned live = 0;
     if (!apply_sized(lease->member_id, ID_SIZE)) {

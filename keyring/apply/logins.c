@@ -10,19 +10,19 @@
 #include "keyring/limits.h"
 #include "proto/role.h"
 
-#define ROLE_FIRST ROLE_KRSO /* the roles before it log in to one core */
+#define ROLE_FIRST ROLE_KRSO /* lower roles log in to a single core, not to a keyring */
 #define ROLE_LAST ROLE_CU
 
-/* The counters of one role as of the command's stamp. */
+/* The login counters of one role, as of the command's timestamp. */
 struct counters {
-    Ringkeep__LoginRow *stored;                             /* owned; NULL: no row */
+    Ringkeep__LoginRow *stored;                             /* owned; NULL if there is no row */
     Ringkeep__Reservation *pending[LIMIT_RESERVATIONS + 1]; /* borrowed */
     size_t count;
     uint32_t failed;
-    uint32_t expired;    /* reservations that became failures just now */
+    uint32_t expired;    /* expired reservations that were counted while loading */
     uint64_t wait_until; /* no attempt is granted before this; 0: no delay */
-    uint32_t most;
-    bool delays; /* a full counter delays instead of locking */
+    uint32_t max_fail;
+    bool delays; /* reaching max_fail delays logins instead of locking the role */
     struct rows_key key;
 };
 #define COUNTERS_SCOPED __attribute__((cleanup(drop_counters))) struct counters
@@ -34,18 +34,18 @@ static void drop_counters(struct counters *l)
 
 /* Counts a failed attempt at this time. Once the limit is reached, a keyring with delays makes the
  * next attempt wait. */
-static void fail_once(struct counters *l, uint64_t stamp)
+static void count_failure(struct counters *l, uint64_t stamp)
 {
     if (l->failed < UINT32_MAX) {
         l->failed++;
     }
-    if (l->delays && l->failed >= l->most) {
-        const uint64_t until = stamp + role_delay_s(l->failed - l->most);
+    if (l->delays && l->failed >= l->max_fail) {
+        const uint64_t until = stamp + role_delay_s(l->failed - l->max_fail);
         l->wait_until = until > l->wait_until ? until : l->wait_until;
     }
 }
 
-/* Single identity: KRSO and KRCO have one password, hence one counter, KRCO's. */
+/* Returns the role whose counter applies. If KRSO and KRCO share a password, it is the KRCO. */
 static uint32_t counter_of(const Ringkeep__KeyringRow *keyring, uint32_t role)
 {
     return keyring->one_counter && role == ROLE_KRSO ? ROLE_KRCO : role;
@@ -56,9 +56,9 @@ static enum err load(struct apply *a,
                      uint32_t role,
                      struct counters *l)
 {
-    l->most = keyring->max_fail;
+    l->max_fail = keyring->max_fail;
     l->delays = keyring->delay;
-    l->key = rows_key_login(apply_bytes(keyring->keyring_id), counter_of(keyring, role));
+    l->key = rows_key_login(wire_bytes(keyring->keyring_id), counter_of(keyring, role));
     const enum err e = rows_get_login(a->v, rows_key_bytes(&l->key), &l->stored);
     if (e != ERR_OK) {
         return e == ERR_NOTFOUND ? ERR_OK : e;
@@ -71,7 +71,7 @@ static enum err load(struct apply *a,
     for (size_t i = 0; i < l->stored->n_pending; i++) {
         Ringkeep__Reservation *r = l->stored->pending[i];
         if (a->stamp > r->stamp_s && a->stamp - r->stamp_s > LIMIT_RESERVATION_S) {
-            fail_once(l, r->stamp_s);
+            count_failure(l, r->stamp_s);
             l->expired++;
         } else {
             l->pending[l->count++] = r;
@@ -80,7 +80,7 @@ static enum err load(struct apply *a,
     return ERR_OK;
 }
 
-/* No failure and nothing pending: no row. */
+/* Writes the counters, or deletes the row if it has no failures and no pending attempts. */
 static enum err save(struct apply *a, struct counters *l)
 {
     Ringkeep__LoginRow row = RINGKEEP__LOGIN_ROW__INIT;
@@ -105,10 +105,10 @@ static enum err check_role(struct apply *a,
     if (!apply_sized(keyring_id, ID_SIZE) || role < ROLE_FIRST || role > ROLE_LAST) {
         return ERR_MALFORMED;
     }
-    return rows_get_keyring(a->v, apply_bytes(keyring_id), out);
+    return rows_get_keyring(a->v, wire_bytes(keyring_id), out);
 }
 
-/* Position of the attempt; count where it is not pending. */
+/* Returns the attempt's position in l->pending, or l->count if it is absent. */
 static size_t find(const struct counters *l, ProtobufCBinaryData attempt_id)
 {
     size_t i = 0;
@@ -128,13 +128,13 @@ static void remove_at(struct counters *l, size_t at)
 
 /* Computes how many attempts may be in progress: those left before the limit or, beyond it with
  * delays, one after each delay. */
-static enum err count_room(const struct counters *l, uint64_t stamp, uint32_t *room)
+static enum err max_pending(const struct counters *l, uint64_t stamp, uint32_t *allowed)
 {
-    if (l->failed < l->most) {
-        *room = l->most - l->failed;
+    if (l->failed < l->max_fail) {
+        *allowed = l->max_fail - l->failed;
         return ERR_OK;
     }
-    *room = 1;
+    *allowed = 1;
     if (!l->delays) {
         return ERR_PIN_LOCKED;
     }
@@ -142,21 +142,21 @@ static enum err count_room(const struct counters *l, uint64_t stamp, uint32_t *r
 }
 
 /* Pending attempts never lock a role: if they use up its remaining attempts, it is busy. */
-static enum err check_room(const struct counters *l,
-                           const Ringkeep__LoginReserve *reserve,
-                           uint64_t stamp)
+static enum err check_may_reserve(const struct counters *l,
+                                  const Ringkeep__LoginReserve *reserve,
+                                  uint64_t stamp)
 {
-    uint32_t room = 0;
-    TRY(count_room(l, stamp, &room));
+    uint32_t allowed = 0;
+    TRY(max_pending(l, stamp, &allowed));
     if (find(l, reserve->attempt_id) < l->count) {
         return ERR_EXISTS;
     }
-    if (l->count >= LIMIT_RESERVATIONS || l->count >= room) {
+    if (l->count >= LIMIT_RESERVATIONS || l->count >= allowed) {
         return ERR_BUSY;
     }
     for (size_t i = 0; i < l->count; i++) {
         if (apply_same(l->pending[i]->member_id, reserve->member_id)) {
-            return ERR_BUSY; /* one open reservation per member: its crash costs one count */
+            return ERR_BUSY; /* one per member, so that a crash costs only one attempt */
         }
     }
     return ERR_OK;
@@ -172,14 +172,14 @@ enum err apply_login_reserve(struct apply *a, const struct Ringkeep__Command *c)
         return ERR_MALFORMED;
     }
     TRY(check_role(a, reserve->keyring_id, reserve->role, &keyring));
-    const enum err member = rows_exist(a->v, STORE_MEMBERS, apply_bytes(reserve->member_id));
+    const enum err member = rows_exist(a->v, STORE_MEMBERS, wire_bytes(reserve->member_id));
     if (member != ERR_OK) {
         return member == ERR_NOTFOUND ? ERR_REFUSED : member;
     }
     TRY(load(a, keyring, reserve->role, &l));
     a->out->number = l.failed;
     if (!mutant(not_reserved)) {
-        TRY(check_room(&l, reserve, a->stamp));
+        TRY(check_may_reserve(&l, reserve, a->stamp));
     }
     r.attempt_id = reserve->attempt_id;
     r.member_id = reserve->member_id;
@@ -212,7 +212,7 @@ enum err apply_login_resolve(struct apply *a, const struct Ringkeep__Command *c)
         l.failed = 0;
         l.wait_until = 0;
     } else if (!not_compared) {
-        fail_once(&l, a->stamp);
+        count_failure(&l, a->stamp);
     }
     return save(a, &l);
 }

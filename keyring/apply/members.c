@@ -7,13 +7,14 @@
 
 #include "command.pb-c.h"
 #include "keyring/store/rollover.h"
+#include "proto/history.h"
 #include "sks/blob.h"
 
-#define SIGNED_HEARTBEAT_SIZE 128u /* b || signature; b begins with the member id */
-#define LOGIN_KEY_SIZE 128u        /* l 48 || member id || signature */
+#define SIGNED_HEARTBEAT_SIZE 128u /* body || signature; the body starts with the member id */
+#define LOGIN_KEY_SIZE 128u        /* 48-byte body || member id || signature */
 #define LOGIN_KEY_MEMBER_OFFSET 48u
 
-/* -- rows against the membership list -------------------------------------------------- */
+/* -- checking rows against the membership list -- */
 
 /* Finds a member's active row in an already parsed membership list. */
 static bool find_active(struct bytes membership,
@@ -39,25 +40,26 @@ static bool names_member(ProtobufCBinaryData sealed,
                          ProtobufCBinaryData member_id)
 {
     return apply_sized(sealed, size) &&
-           bytes_equal(bytes_of(sealed.data + offset, ID_SIZE), apply_bytes(member_id));
+           bytes_equal(bytes_of(sealed.data + offset, ID_SIZE), wire_bytes(member_id));
 }
 
 static enum err check_fields(const Ringkeep__MemberRow *m)
 {
-    const bool good = apply_sized(m->member_id, ID_SIZE) && apply_sized(m->spki_hash, APPLY_SPKI) &&
-                      m->raft_id != 0 && apply_text(m->name, LIMIT_NAME) &&
-                      apply_text(m->client_address, LIMIT_ADDRESS - 1) &&
-                      apply_text(m->peer_address, LIMIT_ADDRESS - 1) &&
-                      apply_text(m->join_address, LIMIT_ADDRESS - 1) &&
-                      (!m->has_signed_heartbeat ||
-                       names_member(m->signed_heartbeat, SIGNED_HEARTBEAT_SIZE, 0, m->member_id)) &&
-                      (!m->has_login_key || names_member(m->login_key, LOGIN_KEY_SIZE,
-                                                         LOGIN_KEY_MEMBER_OFFSET, m->member_id)) &&
-                      (!m->has_data_uuid || apply_sized(m->data_uuid, ID_SIZE));
-    return good ? ERR_OK : ERR_MALFORMED;
+    const bool valid =
+        apply_sized(m->member_id, ID_SIZE) && apply_sized(m->spki_hash, APPLY_SPKI) &&
+        m->raft_id != 0 && apply_text(m->name, LIMIT_NAME) &&
+        apply_text(m->client_address, LIMIT_ADDRESS - 1) &&
+        apply_text(m->peer_address, LIMIT_ADDRESS - 1) &&
+        apply_text(m->join_address, LIMIT_ADDRESS - 1) &&
+        (!m->has_signed_heartbeat ||
+         names_member(m->signed_heartbeat, SIGNED_HEARTBEAT_SIZE, 0, m->member_id)) &&
+        (!m->has_login_key ||
+         names_member(m->login_key, LOGIN_KEY_SIZE, LOGIN_KEY_MEMBER_OFFSET, m->member_id)) &&
+        (!m->has_data_uuid || apply_sized(m->data_uuid, ID_SIZE));
+    return valid ? ERR_OK : ERR_MALFORMED;
 }
 
-/* Name and raft id belong to one member. */
+/* Returns ERR_EXISTS if another member has the same name or Raft id. */
 static enum err check_unique(struct apply *a, const Ringkeep__MemberRow *m)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
@@ -75,12 +77,12 @@ static enum err check_unique(struct apply *a, const Ringkeep__MemberRow *m)
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-static enum err check_named(const Ringkeep__MemberRow *m, struct bytes membership)
+static enum err check_listed(const Ringkeep__MemberRow *m, struct bytes membership)
 {
     struct blob_membership_row row;
     TRY(check_fields(m));
-    return find_active(membership, apply_bytes(m->member_id), &row) &&
-                   bytes_equal(apply_bytes(m->spki_hash), bytes_of(row.spki_hash, APPLY_SPKI))
+    return find_active(membership, wire_bytes(m->member_id), &row) &&
+                   bytes_equal(wire_bytes(m->spki_hash), bytes_of(row.spki_hash, APPLY_SPKI))
                ? ERR_OK
                : ERR_REFUSED;
 }
@@ -89,11 +91,11 @@ enum err apply_members_check(struct apply *a,
                              const struct Ringkeep__MemberRow *m,
                              struct bytes membership)
 {
-    TRY(check_named(m, membership));
+    TRY(check_listed(m, membership));
     return check_unique(a, m);
 }
 
-/* Keeps the old row's values for the fields that are reported later. */
+/* Copies from the old row the optional fields that the new one lacks, and the tamper mark. */
 static void keep_optional(Ringkeep__MemberRow *row, const Ringkeep__MemberRow *old)
 {
     if (!row->has_signed_heartbeat) {
@@ -132,19 +134,19 @@ enum err apply_members_write(struct apply *a, const struct Ringkeep__MemberRow *
 {
     ROW_SCOPED Ringkeep__MemberRow *old = NULL;
     Ringkeep__MemberRow row = *m;
-    const enum err e = rows_get_member(a->v, apply_bytes(m->member_id), &old);
+    const enum err e = rows_get_member(a->v, wire_bytes(m->member_id), &old);
     if (e == ERR_OK) {
         keep_optional(&row, old);
     } else if (e != ERR_NOTFOUND) {
         return e;
     }
-    return rows_put(a->t, STORE_MEMBERS, apply_bytes(m->member_id), &row);
+    return rows_put(a->t, STORE_MEMBERS, wire_bytes(m->member_id), &row);
 }
 
 enum err apply_member_put(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__MemberRow *m = c->member_put->member;
-    TRY(apply_members_check(a, m, apply_bytes(a->cluster->membership)));
+    TRY(apply_members_check(a, m, wire_bytes(a->cluster->membership)));
     return apply_members_write(a, m);
 }
 
@@ -153,40 +155,39 @@ enum err apply_member_put(struct apply *a, const struct Ringkeep__Command *c)
 static enum err check_membership(struct apply *a, const Ringkeep__MembershipPut *put)
 {
     struct blob_membership_header h;
-    TRY(blob_membership_parse(apply_bytes(put->membership), &h));
+    TRY(blob_membership_parse(wire_bytes(put->membership), &h));
     if (!apply_is_id(a->cluster->cluster_id, h.cluster_id) || h.version != put->version ||
         h.version != a->cluster->membership_version + 1) {
         return ERR_REFUSED;
     }
     TRY(apply_rollover_sealed(a, h.smk_id));
-    /* The cluster version rose while it joined. */
+    /* The cluster version may have been raised while the member was joining. */
     if (put->member != NULL && (put->has_knows ? put->knows : 1) < a->cluster->cluster_version) {
         return ERR_RELEASE;
     }
     return put->member == NULL ? ERR_OK
-                               : apply_members_check(a, put->member, apply_bytes(put->membership));
+                               : apply_members_check(a, put->member, wire_bytes(put->membership));
 }
 
-/* Updates one member's row for a new membership list: deletes it, sets a new TLS key, or leaves
- * it. */
-static enum err follow(struct apply *a, const Ringkeep__MemberRow *m, struct bytes membership)
+/* Deletes a member's row if the new list drops the member, or else updates its TLS key hash. */
+static enum err sync_member(struct apply *a, const Ringkeep__MemberRow *m, struct bytes membership)
 {
     struct blob_membership_row row;
-    if (!find_active(membership, apply_bytes(m->member_id), &row)) {
-        TRY(apply_affinity_forget(a, apply_bytes(m->member_id)));
+    if (!find_active(membership, wire_bytes(m->member_id), &row)) {
+        TRY(apply_affinity_forget(a, wire_bytes(m->member_id)));
         TRY(apply_audit_keep_removed(a, m));
-        return store_txn_delete(a->t, STORE_MEMBERS, apply_bytes(m->member_id));
+        return store_txn_delete(a->t, STORE_MEMBERS, wire_bytes(m->member_id));
     }
     const struct bytes spki = bytes_of(row.spki_hash, APPLY_SPKI);
-    if (bytes_equal(apply_bytes(m->spki_hash), spki)) {
+    if (bytes_equal(wire_bytes(m->spki_hash), spki)) {
         return ERR_OK;
     }
     Ringkeep__MemberRow fresh = *m;
-    fresh.spki_hash = apply_binary(spki);
-    return rows_put(a->t, STORE_MEMBERS, apply_bytes(m->member_id), &fresh);
+    fresh.spki_hash = wire_data(spki);
+    return rows_put(a->t, STORE_MEMBERS, wire_bytes(m->member_id), &fresh);
 }
 
-static enum err follow_all(struct apply *a, struct bytes membership)
+static enum err sync_members(struct apply *a, struct bytes membership)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
     struct bytes key, value;
@@ -195,7 +196,7 @@ static enum err follow_all(struct apply *a, struct bytes membership)
     while ((e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
         ROW_SCOPED Ringkeep__MemberRow *m = NULL;
         TRY(rows_unpack(STORE_MEMBERS, value, &m));
-        TRY(follow(a, m, membership));
+        TRY(sync_member(a, m, membership));
     }
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
@@ -216,13 +217,13 @@ enum err apply_membership_put(struct apply *a, const struct Ringkeep__Command *c
     }
     a->out->number = put->version;
     TRY(rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row));
-    TRY(follow_all(a, apply_bytes(put->membership)));
+    TRY(sync_members(a, wire_bytes(put->membership)));
     return put->member == NULL ? ERR_OK : apply_members_write(a, put->member);
 }
 
 /* -- restoring the SMK ----------------------------------------------------------------- */
 
-static bool names_one(struct bytes membership, unsigned count)
+static bool has_one_active_member(struct bytes membership, unsigned count)
 {
     struct blob_membership_row row;
     unsigned active = 0;
@@ -233,36 +234,37 @@ static bool names_one(struct bytes membership, unsigned count)
     return active == 1;
 }
 
-/* This membership list's version is a timestamp, and thus above all earlier versions. */
+/* A restored membership list has a timestamp as its version, so any higher version is accepted. */
 enum err apply_smk_restored(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__SmkRestored *put = c->smk_restored;
-    const struct bytes membership = apply_bytes(put->membership);
+    const struct bytes membership = wire_bytes(put->membership);
     struct blob_membership_header h;
     TRY(blob_membership_parse(membership, &h));
     if (!apply_is_id(a->cluster->cluster_id, h.cluster_id) || h.version != put->version ||
-        h.version <= a->cluster->membership_version || !names_one(membership, h.count)) {
+        h.version <= a->cluster->membership_version ||
+        !has_one_active_member(membership, h.count)) {
         return ERR_REFUSED;
     }
-    TRY(check_named(put->member, membership));
+    TRY(check_listed(put->member, membership));
     Ringkeep__ClusterRow row = *a->cluster;
     row.membership = put->membership;
     row.membership_version = put->version;
     Ringkeep__RolloverRow rollover = *rollover_of(a->cluster);
-    apply_rollover_abort(&rollover); /* the backup has no next SMK */
+    apply_rollover_abort(&rollover); /* a backup lacks the SMK being distributed */
     row.rollover = row.rollover != NULL ? &rollover : NULL;
     row.has_successors = 1;
     row.successors = put->successors;
     a->out->number = put->version;
     TRY(rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row));
-    TRY(follow_all(a, membership));
+    TRY(sync_members(a, membership));
     return apply_members_write(a, put->member);
 }
 
-/* -- who votes ------------------------------------------------------------------------------- */
+/* -- non-voting members -- */
 
-/* Does another member vote? */
-static enum err another_votes(struct apply *a, ProtobufCBinaryData member_id)
+/* Returns ERR_LAST_VOTER unless some other member is eligible to vote. */
+static enum err check_other_voter(struct apply *a, ProtobufCBinaryData member_id)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
     struct bytes key, value;
@@ -278,7 +280,6 @@ static enum err another_votes(struct apply *a, ProtobufCBinaryData member_id)
     return e == ERR_NOTFOUND ? ERR_LAST_VOTER : e;
 }
 
-/* Idempotent. */
 enum err apply_member_non_voting(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__MemberNonVoting *put = c->member_non_voting;
@@ -286,14 +287,14 @@ enum err apply_member_non_voting(struct apply *a, const struct Ringkeep__Command
     if (!apply_sized(put->member_id, ID_SIZE)) {
         return ERR_MALFORMED;
     }
-    TRY(rows_get_member(a->v, apply_bytes(put->member_id), &m));
+    TRY(rows_get_member(a->v, wire_bytes(put->member_id), &m));
     if (put->non_voting) {
-        TRY(another_votes(a, put->member_id));
+        TRY(check_other_voter(a, put->member_id));
     }
     Ringkeep__MemberRow row = *m;
     row.has_non_voting = put->non_voting;
     row.non_voting = put->non_voting;
-    return rows_put(a->t, STORE_MEMBERS, apply_bytes(put->member_id), &row);
+    return rows_put(a->t, STORE_MEMBERS, wire_bytes(put->member_id), &row);
 }
 
 /* -- what members report about themselves -------------------------------------------------- */
@@ -306,11 +307,11 @@ enum err apply_signed_heartbeat_put(struct apply *a, const struct Ringkeep__Comm
         !names_member(put->signed_heartbeat, SIGNED_HEARTBEAT_SIZE, 0, put->member_id)) {
         return ERR_MALFORMED;
     }
-    TRY(rows_get_member(a->v, apply_bytes(put->member_id), &m));
+    TRY(rows_get_member(a->v, wire_bytes(put->member_id), &m));
     Ringkeep__MemberRow row = *m;
     row.has_signed_heartbeat = 1;
     row.signed_heartbeat = put->signed_heartbeat;
-    return rows_put(a->t, STORE_MEMBERS, apply_bytes(put->member_id), &row);
+    return rows_put(a->t, STORE_MEMBERS, wire_bytes(put->member_id), &row);
 }
 
 enum err apply_member_abilities(struct apply *a, const struct Ringkeep__Command *c)
@@ -320,11 +321,11 @@ enum err apply_member_abilities(struct apply *a, const struct Ringkeep__Command 
     if (!apply_sized(put->member_id, ID_SIZE)) {
         return ERR_MALFORMED;
     }
-    TRY(rows_get_member(a->v, apply_bytes(put->member_id), &m));
+    TRY(rows_get_member(a->v, wire_bytes(put->member_id), &m));
     Ringkeep__MemberRow row = *m;
     row.has_abilities = put->abilities != 0;
     row.abilities = put->abilities;
-    return rows_put(a->t, STORE_MEMBERS, apply_bytes(put->member_id), &row);
+    return rows_put(a->t, STORE_MEMBERS, wire_bytes(put->member_id), &row);
 }
 
 enum err apply_member_tamper(struct apply *a, const struct Ringkeep__Command *c)
@@ -334,14 +335,28 @@ enum err apply_member_tamper(struct apply *a, const struct Ringkeep__Command *c)
     if (!apply_sized(put->member_id, ID_SIZE)) {
         return ERR_MALFORMED;
     }
-    TRY(rows_get_member(a->v, apply_bytes(put->member_id), &m));
+    TRY(rows_get_member(a->v, wire_bytes(put->member_id), &m));
     if (m->tamper_s != put->was_s) {
         return ERR_REFUSED;
     }
     Ringkeep__MemberRow row = *m;
     row.has_tamper_s = put->tamper_s != 0;
     row.tamper_s = put->tamper_s;
-    return rows_put(a->t, STORE_MEMBERS, apply_bytes(put->member_id), &row);
+    return rows_put(a->t, STORE_MEMBERS, wire_bytes(put->member_id), &row);
+}
+
+static enum err add_to_history(struct apply *a, const Ringkeep__LoginKeyPut *put)
+{
+    BUF_SCOPED history = { 0 };
+    Ringkeep__ClusterRow row = *a->cluster;
+    TRY(history_add(wire_bytes(row.history), wire_bytes(put->identities), put->member_id.data,
+                    wire_bytes(put->signature), &history));
+    if (get_u64(put->identities.data) > row.membership_version) {
+        return ERR_REFUSED;
+    }
+    row.has_history = 1;
+    row.history = wire_data(buf_bytes(&history));
+    return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }
 
 enum err apply_login_key_put(struct apply *a, const struct Ringkeep__Command *c)
@@ -352,9 +367,10 @@ enum err apply_login_key_put(struct apply *a, const struct Ringkeep__Command *c)
         !names_member(put->login_key, LOGIN_KEY_SIZE, LOGIN_KEY_MEMBER_OFFSET, put->member_id)) {
         return ERR_MALFORMED;
     }
-    TRY(rows_get_member(a->v, apply_bytes(put->member_id), &m));
+    TRY(rows_get_member(a->v, wire_bytes(put->member_id), &m));
+    TRY(put->has_identities ? add_to_history(a, put) : ERR_OK);
     Ringkeep__MemberRow row = *m;
     row.has_login_key = 1;
     row.login_key = put->login_key;
-    return rows_put(a->t, STORE_MEMBERS, apply_bytes(put->member_id), &row);
+    return rows_put(a->t, STORE_MEMBERS, wire_bytes(put->member_id), &row);
 }

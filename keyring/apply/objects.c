@@ -11,21 +11,23 @@
 #include "keyring/store/changes.h"
 #include "keyring/store/query.h"
 #include "keyring/store/tags.h"
+#include "keyring/store/tombstones.h"
+#include "proto/stored/destroys.h"
 #include "sks/blob.h"
 
-/* The keyring's row, where its objects may be written. */
-static enum err writable(struct apply *a,
-                         ProtobufCBinaryData keyring_id,
-                         Ringkeep__KeyringRow **out)
+/* Loads the keyring's row. Returns ERR_WRONG_STATE unless the keyring is active. */
+static enum err get_active_keyring(struct apply *a,
+                                   ProtobufCBinaryData keyring_id,
+                                   Ringkeep__KeyringRow **out)
 {
     if (!apply_sized(keyring_id, ID_SIZE)) {
         return ERR_MALFORMED;
     }
-    TRY(rows_get_keyring(a->v, apply_bytes(keyring_id), out));
+    TRY(rows_get_keyring(a->v, wire_bytes(keyring_id), out));
     return (*out)->active ? ERR_OK : ERR_WRONG_STATE;
 }
 
-/* A stored object's blob: kind 1 or 4, made for this very row. */
+/* Checks that the blob is a token or public object whose header names this keyring and object. */
 static enum err check_blob(ProtobufCBinaryData blob,
                            ProtobufCBinaryData keyring_id,
                            ProtobufCBinaryData object_id,
@@ -34,7 +36,7 @@ static enum err check_blob(ProtobufCBinaryData blob,
     if (!apply_sized(object_id, ID_SIZE)) {
         return ERR_MALFORMED;
     }
-    TRY(blob_parse(apply_bytes(blob), out));
+    TRY(blob_parse(wire_bytes(blob), out));
     const bool stored_kind = out->kind == BLOB_TOKEN || out->kind == BLOB_PUBLIC;
     const bool ours =
         apply_is_id(keyring_id, out->keyring_id) && apply_is_id(object_id, out->object_id);
@@ -60,7 +62,7 @@ static enum err check_tags(bool present, ProtobufCBinaryData tags)
 
 static struct rows_key object_key(ProtobufCBinaryData keyring_id, ProtobufCBinaryData object_id)
 {
-    return rows_key_pair(apply_bytes(keyring_id), apply_bytes(object_id));
+    return rows_key_pair(wire_bytes(keyring_id), wire_bytes(object_id));
 }
 
 static enum err write_keyring(struct apply *a,
@@ -72,7 +74,7 @@ static enum err write_keyring(struct apply *a,
     row.object_count = count;
     row.next_handle = old->next_handle + handles;
     row.changed_index = a->index;
-    return rows_put(a->t, STORE_KEYRINGS, apply_bytes(old->keyring_id), &row);
+    return rows_put(a->t, STORE_KEYRINGS, wire_bytes(old->keyring_id), &row);
 }
 
 static enum err check_condition(struct apply *a,
@@ -94,9 +96,9 @@ static enum err check_condition(struct apply *a,
 
 /* -- create -------------------------------------------------------------------------------- */
 
-static enum err check_fresh(struct apply *a,
-                            const Ringkeep__KeyringRow *keyring,
-                            const Ringkeep__NewObject *object)
+static enum err check_new_object(struct apply *a,
+                                 const Ringkeep__KeyringRow *keyring,
+                                 const Ringkeep__NewObject *object)
 {
     struct blob_header h;
     TRY(check_blob(object->blob, keyring->keyring_id, object->object_id, &h));
@@ -110,9 +112,8 @@ static enum err check_fresh(struct apply *a,
     return e == ERR_OK ? ERR_EXISTS : e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-/* Refuses a key that some member's core cannot use. Only a member that joins later can hold such a
- * key. */
-static enum err check_able(struct apply *a, const Ringkeep__ObjectsCreate *create)
+/* Refuses a key whose algorithm some member's core lacks (docs/internals/replication.md 26). */
+static enum err check_algorithms(struct apply *a, const Ringkeep__ObjectsCreate *create)
 {
     unsigned all = 0;
     if (!create->has_needs) {
@@ -129,9 +130,9 @@ static enum err check_create(struct apply *a,
     if (create->n_objects == 0 || create->n_objects > LIMIT_OBJECTS_PER_COMMAND) {
         return ERR_MALFORMED;
     }
-    TRY(check_able(a, create));
+    TRY(check_algorithms(a, create));
     for (size_t i = 0; i < create->n_objects; i++) {
-        TRY(check_fresh(a, keyring, create->objects[i]));
+        TRY(check_new_object(a, keyring, create->objects[i]));
         for (size_t j = 0; j < i; j++) {
             if (apply_same(create->objects[i]->object_id, create->objects[j]->object_id)) {
                 return ERR_EXISTS;
@@ -154,7 +155,7 @@ static enum err note_change(struct apply *a,
         .index = a->index, .handle = handle, .generation = generation, .is_private = is_private
     };
     memcpy(c.object_id, object_id.data, ID_SIZE);
-    return changes_note(a->t, apply_bytes(keyring_id), &c);
+    return changes_note(a->t, wire_bytes(keyring_id), &c);
 }
 
 static enum err write_object(struct apply *a,
@@ -164,24 +165,25 @@ static enum err write_object(struct apply *a,
 {
     Ringkeep__ObjectRow row = RINGKEEP__OBJECT_ROW__INIT;
     const struct rows_key key = object_key(keyring_id, object->object_id);
-    const struct rows_key handle_key = rows_key_number(apply_bytes(keyring_id), handle);
+    const struct rows_key handle_key = rows_key_number(wire_bytes(keyring_id), handle);
     struct blob_header h;
-    TRY(blob_parse(apply_bytes(object->blob), &h));
+    TRY(blob_parse(wire_bytes(object->blob), &h));
     row.blob = object->blob;
     row.handle = handle;
     TRY(rows_put(a->t, STORE_OBJECTS, rows_key_bytes(&key), &row));
     TRY(store_txn_put(a->t, STORE_HANDLES, rows_key_bytes(&handle_key),
-                      apply_bytes(object->object_id)));
+                      wire_bytes(object->object_id)));
+    TRY(apply_tombstone_cancel(a, &key, h.generation));
     if (object->has_tags) {
-        TRY(tags_put(a->t, keyring_id.data, handle, apply_bytes(object->tags)));
+        TRY(tags_put(a->t, keyring_id.data, handle, wire_bytes(object->tags)));
         TRY(tags_advance(a->t, keyring_id.data, LIMIT_OBJECTS_PER_COMMAND));
     }
     return note_change(a, keyring_id, object->object_id, handle, h.generation,
                        h.kind != BLOB_PUBLIC);
 }
 
-/* The object keeps its id and gets a new handle. It leaves no tombstone, so a restore brings back
- * the value that the backup has. */
+/* Replaces an object, which keeps its id and gets a new handle. Unless the command revokes the old
+ * value, a restore can bring that value back. */
 static enum err replace_object(struct apply *a,
                                const Ringkeep__ObjectsCreate *create,
                                Ringkeep__KeyringRow *keyring)
@@ -189,22 +191,22 @@ static enum err replace_object(struct apply *a,
     ROW_SCOPED Ringkeep__ObjectRow *old = NULL;
     const Ringkeep__NewObject *object = create->objects[0];
     struct blob_header h;
-    const enum err e = check_fresh(a, keyring, object);
-    TRY(e == ERR_EXISTS ? check_able(a, create) : e);
+    const enum err e = check_new_object(a, keyring, object);
+    TRY(e == ERR_EXISTS ? check_algorithms(a, create) : e);
     const struct rows_key key = object_key(create->keyring_id, object->object_id);
     TRY(rows_get_object(a->v, rows_key_bytes(&key), &old));
     TRY(apply_partition_charge(keyring, object->blob.len, old->blob.len));
     const bool was_private =
-        blob_parse(apply_bytes(old->blob), &h) != ERR_OK || h.kind != BLOB_PUBLIC;
-    const struct rows_key handle_key =
-        rows_key_number(apply_bytes(create->keyring_id), old->handle);
+        blob_parse(wire_bytes(old->blob), &h) != ERR_OK || h.kind != BLOB_PUBLIC;
+    const struct rows_key handle_key = rows_key_number(wire_bytes(create->keyring_id), old->handle);
     a->out->number = keyring->next_handle;
     a->out->object_count = 1;
-    apply_rollover_forget(a, keyring, apply_bytes(old->blob));
+    apply_rollover_forget(a, keyring, wire_bytes(old->blob));
     memcpy(a->out->object_ids[0], object->object_id.data, ID_SIZE);
     TRY(store_txn_delete(a->t, STORE_HANDLES, rows_key_bytes(&handle_key)));
     TRY(tags_remove(a->t, create->keyring_id.data, old->handle));
     TRY(note_change(a, create->keyring_id, object->object_id, old->handle, 0, was_private));
+    TRY(create->revokes ? apply_tombstone_revoke(a, &key, old) : ERR_OK);
     TRY(write_object(a, create->keyring_id, object, keyring->next_handle));
     return write_keyring(a, keyring, keyring->object_count, 1);
 }
@@ -213,7 +215,7 @@ enum err apply_objects_create(struct apply *a, const struct Ringkeep__Command *c
 {
     const Ringkeep__ObjectsCreate *create = c->objects_create;
     ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
-    TRY(writable(a, create->keyring_id, &keyring));
+    TRY(get_active_keyring(a, create->keyring_id, &keyring));
     TRY(check_condition(a, create->keyring_id, create->condition));
     if (revocation_replaces(create)) {
         return replace_object(a, create, keyring);
@@ -233,7 +235,7 @@ enum err apply_objects_create(struct apply *a, const struct Ringkeep__Command *c
 
 /* -- insert -------------------------------------------------------------------------------- */
 
-/* *is_new: neither the keyring nor an earlier object of the command has this id. */
+/* Validates object i, and sets *is_new unless the keyring or an earlier object has its id. */
 static enum err check_inserted(struct apply *a,
                                const Ringkeep__KeyringRow *keyring,
                                const Ringkeep__ObjectsCreate *m,
@@ -261,11 +263,11 @@ enum err apply_objects_insert(struct apply *a, const struct Ringkeep__Command *c
     const Ringkeep__NewObject *added[LIMIT_CONTAINER_OBJECTS];
     ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
     size_t count = 0;
-    TRY(writable(a, m->keyring_id, &keyring));
+    TRY(get_active_keyring(a, m->keyring_id, &keyring));
     if (m->n_objects == 0 || m->n_objects > LIMIT_CONTAINER_OBJECTS) {
         return ERR_MALFORMED;
     }
-    TRY(check_able(a, m));
+    TRY(check_algorithms(a, m));
     for (size_t i = 0; i < m->n_objects; i++) {
         bool is_new = false;
         TRY(check_inserted(a, keyring, m, i, &is_new));
@@ -287,13 +289,6 @@ enum err apply_objects_insert(struct apply *a, const struct Ringkeep__Command *c
 
 /* -- restore ------------------------------------------------------------------------------- */
 
-static enum err forget_tombstone(struct apply *a, uint64_t stamp, const struct rows_key *object)
-{
-    const struct rows_key key = rows_key_order(stamp, rows_key_bytes(object));
-    const enum err e = store_txn_delete(a->t, STORE_DESTROYED, rows_key_bytes(&key));
-    return e == ERR_NOTFOUND ? ERR_OK : e;
-}
-
 static enum err set_failed(struct apply *a, const struct rows_key *key, uint32_t failed)
 {
     ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
@@ -308,7 +303,7 @@ enum err apply_object_restore(struct apply *a, const struct Ringkeep__Command *c
     const Ringkeep__ObjectRestore *m = c->object_restore;
     ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
     struct blob_header h;
-    TRY(writable(a, m->keyring_id, &keyring));
+    TRY(get_active_keyring(a, m->keyring_id, &keyring));
     TRY(check_blob(m->object->blob, m->keyring_id, m->object->object_id, &h));
     TRY(check_tags(m->object->has_tags, m->object->tags));
     TRY(check_key(a, keyring, &h));
@@ -324,7 +319,7 @@ enum err apply_object_restore(struct apply *a, const struct Ringkeep__Command *c
     a->out->number = keyring->next_handle;
     TRY(write_object(a, m->keyring_id, m->object, keyring->next_handle));
     TRY(m->failed > 0 ? set_failed(a, &key, m->failed) : ERR_OK);
-    TRY(m->has_destroyed_s ? forget_tombstone(a, m->destroyed_s, &key) : ERR_OK);
+    TRY(m->has_destroyed_s ? apply_tombstone_remove(a, &key, m->destroyed_s) : ERR_OK);
     return write_keyring(a, keyring, keyring->object_count + 1, 1);
 }
 
@@ -336,7 +331,7 @@ static enum err load_object(struct apply *a,
                             struct blob_header *h)
 {
     TRY(rows_get_object(a->v, rows_key_bytes(key), out));
-    return blob_parse(apply_bytes((*out)->blob), h) == ERR_OK ? ERR_OK : ERR_CORRUPT;
+    return blob_parse(wire_bytes((*out)->blob), h) == ERR_OK ? ERR_OK : ERR_CORRUPT;
 }
 
 enum err apply_object_update(struct apply *a, const struct Ringkeep__Command *c)
@@ -345,7 +340,7 @@ enum err apply_object_update(struct apply *a, const struct Ringkeep__Command *c)
     ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
     ROW_SCOPED Ringkeep__ObjectRow *old = NULL;
     struct blob_header fresh, stored;
-    TRY(writable(a, update->keyring_id, &keyring));
+    TRY(get_active_keyring(a, update->keyring_id, &keyring));
     TRY(check_blob(update->blob, update->keyring_id, update->object_id, &fresh));
     TRY(check_key(a, keyring, &fresh));
     TRY(check_tags(update->has_tags, update->tags));
@@ -359,11 +354,11 @@ enum err apply_object_update(struct apply *a, const struct Ringkeep__Command *c)
     TRY(apply_partition_charge(keyring, update->blob.len, old->blob.len));
     Ringkeep__ObjectRow row = *old;
     row.blob = update->blob;
-    apply_rollover_forget(a, keyring, apply_bytes(old->blob));
+    apply_rollover_forget(a, keyring, wire_bytes(old->blob));
     a->out->number = fresh.generation;
     TRY(rows_put(a->t, STORE_OBJECTS, rows_key_bytes(&key), &row));
     TRY(update->has_tags
-            ? tags_put(a->t, update->keyring_id.data, old->handle, apply_bytes(update->tags))
+            ? tags_put(a->t, update->keyring_id.data, old->handle, wire_bytes(update->tags))
             : tags_invalidate(a->t, update->keyring_id.data, old->handle));
     TRY(note_change(a, update->keyring_id, update->object_id, old->handle, fresh.generation,
                     fresh.kind != BLOB_PUBLIC));
@@ -375,10 +370,11 @@ enum err apply_object_destroy(struct apply *a, const struct Ringkeep__Command *c
     const Ringkeep__ObjectDestroy *destroy = c->object_destroy;
     ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
     ROW_SCOPED Ringkeep__ObjectRow *old = NULL;
-    if (!apply_sized(destroy->keyring_id, ID_SIZE) || !apply_sized(destroy->object_id, ID_SIZE)) {
+    if (!apply_sized(destroy->keyring_id, ID_SIZE) || !apply_sized(destroy->object_id, ID_SIZE) ||
+        destroy->destroys >= DESTROYS_KINDS) {
         return ERR_MALFORMED;
     }
-    TRY(rows_get_keyring(a->v, apply_bytes(destroy->keyring_id), &keyring));
+    TRY(rows_get_keyring(a->v, wire_bytes(destroy->keyring_id), &keyring));
     TRY(check_condition(a, destroy->keyring_id, destroy->condition));
     const struct rows_key key = object_key(destroy->keyring_id, destroy->object_id);
     TRY(rows_get_object(a->v, rows_key_bytes(&key), &old));
@@ -386,18 +382,23 @@ enum err apply_object_destroy(struct apply *a, const struct Ringkeep__Command *c
         return ERR_CORRUPT;
     }
     const struct rows_key handle_key =
-        rows_key_number(apply_bytes(destroy->keyring_id), old->handle);
+        rows_key_number(wire_bytes(destroy->keyring_id), old->handle);
     struct blob_header h;
-    if (blob_parse(apply_bytes(old->blob), &h) != ERR_OK) {
-        h.kind = BLOB_TOKEN; /* one that cannot be read can be destroyed, too */
+    if (blob_parse(wire_bytes(old->blob), &h) != ERR_OK) {
+        h.kind = BLOB_TOKEN; /* a corrupt object must still be destroyable */
     }
     TRY(apply_partition_charge(keyring, 0, old->blob.len));
     a->out->number = old->handle;
-    apply_rollover_forget(a, keyring, apply_bytes(old->blob));
+    apply_rollover_forget(a, keyring, wire_bytes(old->blob));
     TRY(store_txn_delete(a->t, STORE_OBJECTS, rows_key_bytes(&key)));
     TRY(store_txn_delete(a->t, STORE_HANDLES, rows_key_bytes(&handle_key)));
     TRY(tags_remove(a->t, destroy->keyring_id.data, old->handle));
-    TRY(apply_restore_note(a, apply_bytes(destroy->keyring_id), apply_bytes(destroy->object_id)));
+    uint8_t value[TOMBSTONE_VALUE] = { (uint8_t)destroy->destroys };
+    put_u64(value + 1, old->handle);
+    TRY(destroy->destroys >= DESTROYS_CREDENTIAL
+            ? apply_tombstone_revoke(a, &key, old)
+            : apply_tombstone_add(a, &key,
+                                  bytes_of(value, destroy->has_destroys ? sizeof value : 0)));
     TRY(note_change(a, destroy->keyring_id, destroy->object_id, old->handle, 0,
                     h.kind != BLOB_PUBLIC));
     return write_keyring(a, keyring, keyring->object_count - (mutant(count_kept) ? 0 : 1), 0);
@@ -419,7 +420,7 @@ static enum err check_reseal(const Ringkeep__ObjectsReseal *reseal)
     return ERR_OK;
 }
 
-/* Skips an object that was changed or destroyed since the resealer read it. */
+/* Stores an object's search tags, unless it has changed since the resealer read it. */
 static enum err reseal_object(struct apply *a,
                               ProtobufCBinaryData keyring_id,
                               const Ringkeep__ResealedObject *object)
@@ -434,7 +435,7 @@ static enum err reseal_object(struct apply *a,
     if (row->handle != object->handle || h.generation != object->generation) {
         return ERR_OK;
     }
-    /* An SMK rollover keeps the generation, and writes tags under the new key. */
+    /* Keep existing tags: an SMK rollover writes newer ones without changing the generation. */
     const enum err tagged = a->cluster->rollover != NULL
                                 ? tags_exist(a->v, keyring_id.data, row->handle)
                                 : ERR_NOTFOUND;
@@ -443,7 +444,7 @@ static enum err reseal_object(struct apply *a,
     }
     a->out->number++;
     return tags_put(a->t, keyring_id.data, row->handle,
-                    object->has_tags ? apply_bytes(object->tags) : bytes_of(NULL, 0));
+                    object->has_tags ? wire_bytes(object->tags) : bytes_of(NULL, 0));
 }
 
 /* No attribute changes, so the keyring's changed_index stays and clients' caches remain valid. */
@@ -451,7 +452,7 @@ enum err apply_objects_reseal(struct apply *a, const struct Ringkeep__Command *c
 {
     const Ringkeep__ObjectsReseal *reseal = c->objects_reseal;
     TRY(check_reseal(reseal));
-    TRY(rows_exist(a->v, STORE_KEYRINGS, apply_bytes(reseal->keyring_id)));
+    TRY(rows_exist(a->v, STORE_KEYRINGS, wire_bytes(reseal->keyring_id)));
     for (size_t i = 0; i < reseal->n_objects; i++) {
         TRY(reseal_object(a, reseal->keyring_id, reseal->objects[i]));
     }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A partition is a keyring with a quota. Its use is the size of its sealed objects. */
+/* Applies partition limits. A partition is a keyring with a quota on its sealed objects' size. */
 #include "keyring/apply/internal.h"
 
 #include "command.pb-c.h"
@@ -55,7 +55,7 @@ static enum err add_deleted(void *arg, struct bytes key, const Ringkeep__SoftDel
     return add_live(arg, key, row->keyring);
 }
 
-/* A deleted partition counts during its grace period, so that it can always be recovered. */
+/* Checks the cluster-wide limits. Soft-deleted partitions count, so that they stay recoverable. */
 static enum err check_profile(const struct apply *a,
                               const Ringkeep__PartitionLimits *m,
                               const Ringkeep__KeyringRow *row)
@@ -79,8 +79,7 @@ enum err apply_partition_limit(const struct apply *a,
                                Ringkeep__KeyringRow *row)
 {
     const uint64_t quota = m->has_quota ? m->quota : row->quota;
-    if (quota < LIMIT_PARTITION_LEAST || quota > LIMIT_PARTITION ||
-        m->rate > LIMIT_PARTITION_RATE) {
+    if (quota < LIMIT_PARTITION_MIN || quota > LIMIT_PARTITION || m->rate > LIMIT_PARTITION_RATE) {
         return ERR_MALFORMED;
     }
     if (m->has_quota && quota < row->used) {
@@ -101,7 +100,7 @@ enum err apply_partition_set(struct apply *a, const struct Ringkeep__Command *c)
     if (!apply_sized(m->keyring_id, ID_SIZE)) {
         return ERR_MALFORMED;
     }
-    TRY(rows_get_keyring(a->v, apply_bytes(m->keyring_id), &row));
+    TRY(rows_get_keyring(a->v, wire_bytes(m->keyring_id), &row));
     if (!row->has_quota) {
         return ERR_NOT_PARTITION;
     }
@@ -110,5 +109,5 @@ enum err apply_partition_set(struct apply *a, const struct Ringkeep__Command *c)
     } else {
         row->has_quota = row->has_used = row->has_rate = 0;
     }
-    return rows_put(a->t, STORE_KEYRINGS, apply_bytes(m->keyring_id), row);
+    return rows_put(a->t, STORE_KEYRINGS, wire_bytes(m->keyring_id), row);
 }

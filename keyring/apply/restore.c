@@ -1,23 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Applies rows from a backup: all rows of a restored cluster, or the objects of one keyring, which
- * stay invisible until the keyring's row arrives. Also writes the tombstones that keep a restore
- * from reviving destroyed objects. */
+ * stay invisible until the keyring's row arrives. */
 #include "keyring/apply/internal.h"
 
-#include <string.h>
-
 #include "command.pb-c.h"
-#include "keyring/limits.h"
 #include "keyring/store/changes.h"
 #include "keyring/store/export.h"
+#include "keyring/store/tombstones.h"
+#include "proto/stored/destroys.h"
 #include "sks/blob.h"
 
-#define WAITS 16u /* expiry u64, objects u64 */
-#define ORDERED_TOMBSTONES_SINCE 5u
+#define STAGING_SIZE 16u /* u64 expiry time, u64 number of staged objects */
 
 /* -- rows of each table ------------------------------------------------------------------------ */
 
-static enum err take_client(struct apply *a, struct bytes key, struct bytes value, bool write)
+static enum err restore_client(struct apply *a, struct bytes key, struct bytes value, bool write)
 {
     ROW_SCOPED Ringkeep__ClientRow *row = NULL;
     TRY(rows_unpack(STORE_CLIENTS, value, &row));
@@ -30,14 +27,14 @@ static enum err take_client(struct apply *a, struct bytes key, struct bytes valu
     return write ? store_txn_put(a->t, STORE_CLIENTS, key, value) : ERR_OK;
 }
 
-static enum err take_object(struct apply *a, struct bytes key, struct bytes value, bool write)
+static enum err restore_object(struct apply *a, struct bytes key, struct bytes value, bool write)
 {
     ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
     struct blob_header h;
     const struct bytes keyring = bytes_of(key.data, ID_SIZE);
     const struct bytes object = bytes_of(key.data + ID_SIZE, ID_SIZE);
     TRY(rows_unpack(STORE_OBJECTS, value, &row));
-    TRY(blob_parse(apply_bytes(row->blob), &h));
+    TRY(blob_parse(wire_bytes(row->blob), &h));
     if (!bytes_equal(bytes_of(h.keyring_id, ID_SIZE), keyring) ||
         !bytes_equal(bytes_of(h.object_id, ID_SIZE), object)) {
         return ERR_REFUSED;
@@ -50,53 +47,59 @@ static enum err take_object(struct apply *a, struct bytes key, struct bytes valu
     return ERR_OK;
 }
 
-/* Also invalidates the keyring's change history. */
+/* Writes a restored keyring's row and label, and invalidates its change history. */
 static enum err write_keyring(struct apply *a, const Ringkeep__KeyringRow *old)
 {
-    const struct bytes id = apply_bytes(old->keyring_id);
+    const struct bytes id = wire_bytes(old->keyring_id);
     Ringkeep__KeyringRow row = *old;
     row.changed_index = a->index;
     row.census = NULL;
     TRY(rows_put(a->t, STORE_KEYRINGS, id, &row));
     TRY(store_txn_put(a->t, STORE_LABELS, bytes_of_text(row.label), id));
-    return changes_cut(a->t, id, a->index);
+    return changes_invalidate(a->t, id, a->index);
 }
 
 static enum err check_keyring(const Ringkeep__KeyringRow *row)
 {
     struct blob_record_header h;
-    TRY(blob_record_parse(apply_bytes(row->record), BLOB_RECORD, &h));
-    const bool fits = apply_sized(row->keyring_id, ID_SIZE) &&
-                      apply_is_id(row->keyring_id, h.owner_id) && h.version == row->version &&
-                      h.epoch == row->epoch && apply_text(row->label, LIMIT_LABEL);
-    return fits ? ERR_OK : ERR_REFUSED;
+    TRY(blob_record_parse(wire_bytes(row->record), BLOB_RECORD, &h));
+    const bool valid = apply_sized(row->keyring_id, ID_SIZE) &&
+                       apply_is_id(row->keyring_id, h.owner_id) && h.version == row->version &&
+                       h.epoch == row->epoch && apply_text(row->label, LIMIT_LABEL);
+    return valid ? ERR_OK : ERR_REFUSED;
 }
 
-static enum err take_keyring(struct apply *a, struct bytes key, struct bytes value, bool write)
+static enum err restore_keyring_row(struct apply *a,
+                                    struct bytes key,
+                                    struct bytes value,
+                                    bool write)
 {
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     TRY(rows_unpack(STORE_KEYRINGS, value, &row));
     TRY(check_keyring(row));
-    if (!bytes_equal(apply_bytes(row->keyring_id), key)) {
+    if (!bytes_equal(wire_bytes(row->keyring_id), key)) {
         return ERR_REFUSED;
     }
     return write ? write_keyring(a, row) : ERR_OK;
 }
 
-static enum err take_soft_deleted(struct apply *a, struct bytes key, struct bytes value, bool write)
+static enum err restore_soft_deleted(struct apply *a,
+                                     struct bytes key,
+                                     struct bytes value,
+                                     bool write)
 {
     ROW_SCOPED Ringkeep__SoftDeletedRow *row = NULL;
     TRY(rows_unpack(STORE_SOFT_DELETED, value, &row));
     TRY(check_keyring(row->keyring));
-    if (!bytes_equal(apply_bytes(row->keyring->keyring_id), key) || row->keyring->census != NULL) {
+    if (!bytes_equal(wire_bytes(row->keyring->keyring_id), key) || row->keyring->census != NULL) {
         return ERR_REFUSED;
     }
     row->keyring->changed_index = a->index;
-    TRY(write ? changes_cut(a->t, key, a->index) : ERR_OK);
+    TRY(write ? changes_invalidate(a->t, key, a->index) : ERR_OK);
     return write ? rows_put(a->t, STORE_SOFT_DELETED, key, row) : ERR_OK;
 }
 
-static enum err take_plain(
+static enum err restore_verbatim(
     struct apply *a, enum store_table table, struct bytes key, struct bytes value, bool write)
 {
     if (rows_are_messages(table)) {
@@ -106,19 +109,27 @@ static enum err take_plain(
     return write ? store_txn_put(a->t, table, key, value) : ERR_OK;
 }
 
-/* Tables whose rows need more than being stored: a check, or rows derived from them. */
+static enum err restore_revoked(struct apply *a, struct bytes key, struct bytes value, bool write)
+{
+    return value.size == TOMBSTONE_REVOKED_VALUE
+               ? restore_verbatim(a, STORE_REVOKED, key, value, write)
+               : ERR_MALFORMED;
+}
+
+/* Restores a row of a table that needs extra validation or derived index rows. */
 typedef enum err (*restorer)(struct apply *a, struct bytes key, struct bytes value, bool write);
 static const restorer restorers[STORE_TABLES] = {
-    [STORE_CLIENTS] = take_client,
-    [STORE_OBJECTS] = take_object,
-    [STORE_SOFT_DELETED] = take_soft_deleted,
-    [STORE_KEYRINGS] = take_keyring,
+    [STORE_CLIENTS] = restore_client,
+    [STORE_OBJECTS] = restore_object,
+    [STORE_SOFT_DELETED] = restore_soft_deleted,
+    [STORE_KEYRINGS] = restore_keyring_row,
+    [STORE_REVOKED] = restore_revoked,
 };
 
 /* Validates or writes a row. A row that cannot be unpacked is bad input, not a local failure. */
-static enum err take(struct apply *a, const Ringkeep__RestoredRow *r, bool write)
+static enum err restore_row(struct apply *a, const Ringkeep__RestoredRow *r, bool write)
 {
-    const struct bytes key = apply_bytes(r->key), value = apply_bytes(r->value);
+    const struct bytes key = wire_bytes(r->key), value = wire_bytes(r->value);
     const struct export_kind *kind = export_kind_of(r->table);
     if (kind == NULL || kind->table == STORE_CLUSTER || key.size < kind->key_min ||
         key.size > kind->key_max) {
@@ -126,22 +137,22 @@ static enum err take(struct apply *a, const Ringkeep__RestoredRow *r, bool write
     }
     const enum err e = restorers[kind->table] != NULL
                            ? restorers[kind->table](a, key, value, write)
-                           : take_plain(a, kind->table, key, value, write);
+                           : restore_verbatim(a, kind->table, key, value, write);
     return !write && (e == ERR_CORRUPT || e == ERR_VERSION) ? ERR_MALFORMED : e;
 }
 
-static enum err take_all(struct apply *a, Ringkeep__RestoredRow *const *rows, size_t count)
+static enum err restore_all(struct apply *a, Ringkeep__RestoredRow *const *rows, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        TRY(take(a, rows[i], false));
+        TRY(restore_row(a, rows[i], false));
     }
     for (size_t i = 0; i < count; i++) {
-        TRY(take(a, rows[i], true));
+        TRY(restore_row(a, rows[i], true));
     }
     return ERR_OK;
 }
 
-/* -- an entire cluster ----------------------------------------------------------------- */
+/* -- restoring a cluster -- */
 
 enum err apply_restore_rows(struct apply *a, const struct Ringkeep__Command *c)
 {
@@ -149,24 +160,24 @@ enum err apply_restore_rows(struct apply *a, const struct Ringkeep__Command *c)
     if (!a->cluster->restoring) {
         return ERR_WRONG_STATE;
     }
-    TRY(take_all(a, restore->rows, restore->n_rows));
+    TRY(restore_all(a, restore->rows, restore->n_rows));
     if (!restore->last) {
         return ERR_OK;
     }
     Ringkeep__ClusterRow row = *a->cluster;
     row.has_restoring = 0;
+    TRY(row.cluster_version >= COMMAND_WITH_REVOKED ? apply_tombstone_index(a) : ERR_OK);
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }
 
-/* -- one keyring
- * ----------------------------------------------------------------------------------- */
+/* restoring a keyring */
 
-bool apply_restore_waits(const struct apply *a, struct bytes purging)
+bool apply_restore_is_staged(const struct apply *a, struct bytes purging)
 {
-    return purging.size == WAITS && get_u64(purging.data) > a->stamp;
+    return purging.size == STAGING_SIZE && get_u64(purging.data) > a->stamp;
 }
 
-/* ERR_EXISTS if a keyring has this id, even a soft-deleted one. */
+/* Returns ERR_EXISTS if a keyring has this id, even a soft-deleted one. */
 static enum err check_absent(const struct apply *a, struct bytes keyring_id)
 {
     enum err e = rows_exist(a->v, STORE_KEYRINGS, keyring_id);
@@ -174,9 +185,9 @@ static enum err check_absent(const struct apply *a, struct bytes keyring_id)
     return e == ERR_OK ? ERR_EXISTS : e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-/* Counts the objects that are already staged. ERR_BUSY: those of an earlier keyring with this id
- * are still being purged. */
-static enum err count_waiting(struct apply *a, struct bytes keyring_id, uint64_t *out)
+/* Counts the objects that are already staged. Returns ERR_BUSY while an earlier keyring with this
+ * id is still being purged. */
+static enum err count_staged(struct apply *a, struct bytes keyring_id, uint64_t *out)
 {
     struct bytes value;
     *out = 0;
@@ -185,27 +196,27 @@ static enum err count_waiting(struct apply *a, struct bytes keyring_id, uint64_t
         return ERR_OK;
     }
     TRY(e);
-    if (!apply_restore_waits(a, value)) {
+    if (!apply_restore_is_staged(a, value)) {
         return ERR_BUSY;
     }
     *out = get_u64(value.data + 8);
     return ERR_OK;
 }
 
-static enum err check_staged(struct apply *a, const Ringkeep__KeyringStage *stage, uint64_t *fresh)
+static enum err check_staged(struct apply *a, const Ringkeep__KeyringStage *stage, uint64_t *added)
 {
-    *fresh = 0;
+    *added = 0;
     for (size_t i = 0; i < stage->n_rows; i++) {
-        const struct bytes key = apply_bytes(stage->rows[i]->key);
+        const struct bytes key = wire_bytes(stage->rows[i]->key);
         if (stage->rows[i]->table != EXPORT_OBJECT || key.size != 2 * (size_t)ID_SIZE ||
-            !bytes_equal(bytes_of(key.data, ID_SIZE), apply_bytes(stage->keyring_id))) {
+            !bytes_equal(bytes_of(key.data, ID_SIZE), wire_bytes(stage->keyring_id))) {
             return ERR_REFUSED;
         }
         const enum err e = rows_exist(a->v, STORE_OBJECTS, key);
         if (e != ERR_OK && e != ERR_NOTFOUND) {
             return e;
         }
-        *fresh += e == ERR_NOTFOUND ? 1 : 0;
+        *added += e == ERR_NOTFOUND ? 1 : 0;
     }
     return ERR_OK;
 }
@@ -213,39 +224,39 @@ static enum err check_staged(struct apply *a, const Ringkeep__KeyringStage *stag
 enum err apply_keyring_stage(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__KeyringStage *stage = c->keyring_stage;
-    const struct bytes id = apply_bytes(stage->keyring_id);
-    uint64_t waiting = 0, fresh = 0;
-    uint8_t value[WAITS];
+    const struct bytes id = wire_bytes(stage->keyring_id);
+    uint64_t staged = 0, added = 0;
+    uint8_t value[STAGING_SIZE];
     if (id.size != ID_SIZE) {
         return ERR_MALFORMED;
     }
     TRY(check_absent(a, id));
-    TRY(count_waiting(a, id, &waiting));
-    TRY(check_staged(a, stage, &fresh));
-    if (waiting + fresh > LIMIT_OBJECTS_PER_KEYRING) {
+    TRY(count_staged(a, id, &staged));
+    TRY(check_staged(a, stage, &added));
+    if (staged + added > LIMIT_OBJECTS_PER_KEYRING) {
         return ERR_FULL;
     }
-    TRY(take_all(a, stage->rows, stage->n_rows));
+    TRY(restore_all(a, stage->rows, stage->n_rows));
     put_u64(value, a->stamp + LIMIT_STAGE_S);
-    put_u64(value + 8, waiting + fresh);
-    a->out->number = waiting + fresh;
+    put_u64(value + 8, staged + added);
+    a->out->number = staged + added;
     return store_txn_put(a->t, STORE_PURGING, id, bytes_of(value, sizeof(value)));
 }
 
 enum err apply_keyring_restore(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__KeyringRow *given = c->keyring_restore->keyring;
-    const struct bytes id = apply_bytes(given->keyring_id);
-    uint64_t waiting = 0;
+    const struct bytes id = wire_bytes(given->keyring_id);
+    uint64_t staged = 0;
     TRY(check_keyring(given));
-    TRY(apply_rollover_opens(a, blob_smk_id(apply_bytes(given->record))));
-    TRY(count_waiting(a, id, &waiting));
+    TRY(apply_rollover_opens(a, blob_smk_id(wire_bytes(given->record))));
+    TRY(count_staged(a, id, &staged));
     const enum err taken = rows_exist(a->v, STORE_LABELS, bytes_of_text(given->label));
     if (taken != ERR_NOTFOUND) {
         return taken == ERR_OK ? ERR_EXISTS : taken;
     }
     TRY(check_absent(a, id));
-    if (given->object_count != waiting) {
+    if (given->object_count != staged) {
         return ERR_NOTFOUND; /* staging expired or is incomplete */
     }
     if (store_count(a->v, STORE_KEYRINGS) >= LIMIT_KEYRINGS) {
@@ -256,62 +267,10 @@ enum err apply_keyring_restore(struct apply *a, const struct Ringkeep__Command *
     row.order = cluster.next_order++;
     TRY(apply_partition_recount(a, &row)); /* destroyed objects may have been left out */
     TRY(write_keyring(a, &row));
+    TRY(apply_tombstone_cancel_restored(a, id));
     TRY(c->keyring_restore->reassign ? apply_clients_reassign(a, id) : ERR_OK);
-    if (waiting > 0) {
+    if (staged > 0) {
         TRY(store_txn_delete(a->t, STORE_PURGING, id));
     }
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &cluster);
-}
-
-/* -- what was destroyed
- * ---------------------------------------------------------------------------- */
-
-/* Whether a tombstone has this position or a later one. */
-static enum err is_taken(const struct apply *a, uint64_t position, bool *out)
-{
-    struct bytes key, value;
-    const struct bytes none = bytes_of(NULL, 0);
-    const struct rows_key from = rows_key_order(position, bytes_of("", 0));
-    const enum err e = store_seek(a->v, STORE_DESTROYED, none, rows_key_bytes(&from), &key, &value);
-    *out = e == ERR_OK;
-    return e == ERR_NOTFOUND ? ERR_OK : e;
-}
-
-/* The stamp, or the position after the last tombstone if that is higher. Tombstones thus stay in
- * log order when the cluster's time stands still or is set back. Cursors only move forward, so the
- * end of the table is found by doubling a step and then halving it. */
-static enum err next_position(const struct apply *a, uint64_t *out)
-{
-    bool taken = false;
-    *out = a->stamp;
-    if (a->cluster->cluster_version < ORDERED_TOMBSTONES_SINCE) {
-        return ERR_OK;
-    }
-    bool growing = true;
-    for (uint64_t step = 1; step > 0; step = growing ? step * 2 : step / 2) {
-        TRY(is_taken(a, *out + step - 1, &taken));
-        taken = taken && step <= UINT64_MAX - *out;
-        *out += taken ? step : 0;
-        growing = growing && taken;
-    }
-    return ERR_OK;
-}
-
-enum err apply_restore_note(struct apply *a, struct bytes keyring_id, struct bytes object_id)
-{
-    struct bytes oldest, value;
-    const struct bytes none = bytes_of(NULL, 0);
-    if (!a->cluster->has_recovery) {
-        return ERR_OK; /* there is no backup that could bring it back */
-    }
-    if (store_count(a->v, STORE_DESTROYED) >= LIMIT_DESTROYED) {
-        TRY(store_seek(a->v, STORE_DESTROYED, none, none, &oldest, &value));
-        TRY(store_txn_delete(a->t, STORE_DESTROYED, oldest));
-    }
-    uint64_t position = 0;
-    TRY(next_position(a, &position));
-    struct rows_key key = rows_key_order(position, keyring_id);
-    memcpy(key.data + key.size, object_id.data, ID_SIZE);
-    key.size += ID_SIZE;
-    return store_txn_put(a->t, STORE_DESTROYED, rows_key_bytes(&key), none);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Applies the resealing of keyrings. A census counts each keyring's objects under other SMKs than
- * the current one. From its start no such object is accepted, so the counts only fall, and a record
- * may drop a share exactly when its count is zero. */
+/* Applies the resealing of keyrings. A census counts each keyring's objects that older SMKs still
+ * seal. Once it starts, no such object is accepted, so the counts only fall, and the keyring's
+ * record may drop its key share for an older SMK exactly when that SMK's count is zero. */
 #include <string.h>
 
 #include "base/mutant.h"
@@ -17,16 +17,16 @@ static enum err put_keyring(struct apply *a,
                             Ringkeep__KeyringRow *row)
 {
     if (k->deleted == NULL) {
-        return rows_put(a->t, STORE_KEYRINGS, apply_bytes(row->keyring_id), row);
+        return rows_put(a->t, STORE_KEYRINGS, wire_bytes(row->keyring_id), row);
     }
     Ringkeep__SoftDeletedRow deleted = *k->deleted;
     deleted.keyring = row;
-    return rows_put(a->t, STORE_SOFT_DELETED, apply_bytes(row->keyring_id), &deleted);
+    return rows_put(a->t, STORE_SOFT_DELETED, wire_bytes(row->keyring_id), &deleted);
 }
 
-/* The index of an SMK's count; n_counts if it has none. The last possible count takes all further
- * SMKs, which only damaged objects can name. */
-static size_t count_of(const Ringkeep__KeyringCensus *census, const uint8_t smk_id[ID_SIZE])
+/* Returns the index of an SMK's counter, or n_counts if it has none. The last possible counter is
+ * shared by all further SMKs, which only damaged objects can name. */
+static size_t counter_index(const Ringkeep__KeyringCensus *census, const uint8_t smk_id[ID_SIZE])
 {
     size_t i = 0;
     while (i < census->n_counts && i < LIMIT_ROLLOVER_SMKS - 1 &&
@@ -43,7 +43,7 @@ enum err apply_rollover_object(const struct apply *a,
                                const uint8_t smk_id[ID_SIZE])
 {
     const bool untouched = rollover_census(a->cluster, k) == NULL &&
-                           blob_id_order(blob_smk_id(apply_bytes(k->record)), smk_id) == 0;
+                           blob_id_order(blob_smk_id(wire_bytes(k->record)), smk_id) == 0;
     return untouched ? ERR_OK : apply_rollover_sealed(a, smk_id);
 }
 
@@ -55,7 +55,7 @@ void apply_rollover_forget(const struct apply *a, Ringkeep__KeyringRow *k, struc
         (census->has_cursor && blob_id_order(h.object_id, census->cursor.data) >= 0)) {
         return;
     }
-    const size_t i = count_of(census, h.smk_id);
+    const size_t i = counter_index(census, h.smk_id);
     if (i < census->n_counts && census->counts[i] > 0) {
         census->counts[i]--;
         census->public_left -= h.kind == BLOB_PUBLIC ? 1 : 0;
@@ -84,7 +84,7 @@ static enum err count_object(void *arg, struct bytes blob)
     if (rollover_is_current(n->cluster, blob) || blob_parse(blob, &h) != ERR_OK) {
         return ERR_OK;
     }
-    const size_t i = count_of(&n->census, h.smk_id);
+    const size_t i = counter_index(&n->census, h.smk_id);
     if (i == n->census.n_counts) {
         memcpy(n->ids[i], h.smk_id, ID_SIZE);
         n->counts[n->census.n_counts++] = 0;
@@ -107,9 +107,9 @@ static void resume(struct counting *n, const Ringkeep__KeyringCensus *old)
             n->counts[i] = old->counts[i];
         }
     }
-    n->census.smk_id = apply_binary(bytes_of(rollover_smk(n->cluster), ID_SIZE));
-    n->census.cursor = apply_binary(bytes_of(n->cursor, ID_SIZE));
-    n->census.smk_ids = apply_binary(bytes_of(n->ids, sizeof n->ids));
+    n->census.smk_id = wire_data(bytes_of(rollover_smk(n->cluster), ID_SIZE));
+    n->census.cursor = wire_data(bytes_of(n->cursor, ID_SIZE));
+    n->census.smk_ids = wire_data(bytes_of(n->ids, sizeof n->ids));
     n->census.counts = n->counts;
 }
 
@@ -132,10 +132,10 @@ static enum err count_keyring(struct apply *a, struct bytes id, struct counting 
     return e;
 }
 
-/* The outcome's number says how many of the keyrings are finished. */
+/* Continues the listed keyrings' censuses. The outcome's number counts the finished keyrings. */
 enum err apply_smk_census(struct apply *a, const struct Ringkeep__Command *c)
 {
-    const struct bytes ids = apply_bytes(c->smk_census->keyring_ids);
+    const struct bytes ids = wire_bytes(c->smk_census->keyring_ids);
     struct counting n = { .cluster = a->cluster, .budget = LIMIT_ROLLOVER_CENSUS };
     if (ids.size % ID_SIZE != 0 || ids.size / ID_SIZE > LIMIT_ROLLOVER_KEYRINGS) {
         return ERR_MALFORMED;
@@ -158,7 +158,7 @@ enum err apply_smk_census(struct apply *a, const struct Ringkeep__Command *c)
 static bool drops_needed(const Ringkeep__KeyringCensus *census, ProtobufCBinaryData dropped)
 {
     for (size_t at = 0; at + ID_SIZE <= dropped.len; at += ID_SIZE) {
-        const size_t i = count_of(census, dropped.data + at);
+        const size_t i = counter_index(census, dropped.data + at);
         if (i < census->n_counts && census->counts[i] > 0) {
             return true;
         }
@@ -172,7 +172,7 @@ enum err apply_smk_record(struct apply *a, const struct Ringkeep__Command *c)
     ROLLOVER_KEYRING_SCOPED k = { 0 };
     struct blob_record_header h;
     uint8_t needed[LIMIT_ROLLOVER_SMKS][ID_SIZE];
-    TRY(blob_record_parse(apply_bytes(m->record), BLOB_RECORD, &h));
+    TRY(blob_record_parse(wire_bytes(m->record), BLOB_RECORD, &h));
     TRY(apply_rollover_sealed(a, h.smk_id));
     TRY(rollover_keyring_get(a->v, bytes_of(h.owner_id, ID_SIZE), &k));
     Ringkeep__KeyringCensus *census = rollover_census(a->cluster, k.row);
@@ -193,7 +193,7 @@ enum err apply_smk_record(struct apply *a, const struct Ringkeep__Command *c)
 
 static enum err check_objects(const struct apply *a, const Ringkeep__SmkObjects *m)
 {
-    struct bytes rest = apply_bytes(m->objects), blob;
+    struct bytes rest = wire_bytes(m->objects), blob;
     struct blob_header h;
     for (unsigned count = 0; rest.size > 0; count++) {
         TRY(blob_take(&rest, SEARCH_TAGS, &blob));
@@ -206,29 +206,29 @@ static enum err check_objects(const struct apply *a, const Ringkeep__SmkObjects 
     return rollover_of(a->cluster)->has_previous ? ERR_OK : ERR_NO_ROLLOVER;
 }
 
-/* Compare-and-set: skips an object that was changed, destroyed or resealed since it was read. */
+/* Stores a resealed object, unless it was changed, destroyed or resealed since it was read. */
 static enum err replace_object(struct apply *a,
                                Ringkeep__KeyringRow *k,
                                uint64_t next_handle,
                                struct bytes blob)
 {
     ROW_SCOPED Ringkeep__ObjectRow *old = NULL;
-    struct blob_header h, was;
+    struct blob_header h, stored;
     TRY(blob_parse(blob, &h));
     const struct rows_key key =
-        rows_key_pair(apply_bytes(k->keyring_id), bytes_of(h.object_id, ID_SIZE));
+        rows_key_pair(wire_bytes(k->keyring_id), bytes_of(h.object_id, ID_SIZE));
     const enum err e = rows_get_object(a->v, rows_key_bytes(&key), &old);
     if (e != ERR_OK) {
         return e == ERR_NOTFOUND ? ERR_OK : e;
     }
-    if (old->handle >= next_handle || blob_parse(apply_bytes(old->blob), &was) != ERR_OK ||
-        was.generation != h.generation || was.kind != h.kind ||
-        blob_id_order(was.kk_id, h.kk_id) != 0 || blob_id_order(was.smk_id, h.smk_id) == 0) {
+    if (old->handle >= next_handle || blob_parse(wire_bytes(old->blob), &stored) != ERR_OK ||
+        stored.generation != h.generation || stored.kind != h.kind ||
+        blob_id_order(stored.kk_id, h.kk_id) != 0 || blob_id_order(stored.smk_id, h.smk_id) == 0) {
         return ERR_OK;
     }
     Ringkeep__ObjectRow row = *old;
-    row.blob = apply_binary(blob);
-    apply_rollover_forget(a, k, apply_bytes(old->blob));
+    row.blob = wire_data(blob);
+    apply_rollover_forget(a, k, wire_bytes(old->blob));
     a->out->number++;
     TRY(rows_put(a->t, STORE_OBJECTS, rows_key_bytes(&key), &row));
     return tags_put(a->t, h.keyring_id, row.handle, bytes_of(blob.data + blob.size, SEARCH_TAGS));
@@ -238,9 +238,9 @@ enum err apply_smk_objects(struct apply *a, const struct Ringkeep__Command *c)
 {
     const Ringkeep__SmkObjects *m = c->smk_objects;
     ROLLOVER_KEYRING_SCOPED k = { 0 };
-    struct bytes rest = apply_bytes(m->objects), blob;
+    struct bytes rest = wire_bytes(m->objects), blob;
     TRY(check_objects(a, m));
-    TRY(rollover_keyring_get(a->v, apply_bytes(m->keyring_id), &k));
+    TRY(rollover_keyring_get(a->v, wire_bytes(m->keyring_id), &k));
     while (blob_take(&rest, SEARCH_TAGS, &blob) == ERR_OK) {
         TRY(replace_object(a, k.row, m->next_handle, blob));
     }

@@ -2,41 +2,33 @@
 /* Packs Raft log commands, and timestamps them on the leader. Stateless and thread-safe. */
 #include "keyring/store/command.h"
 
-#include <assert.h>
-#include <string.h>
-
 #include "command.pb-c.h"
 #include "proto/frame.h"
+#include "proto/wire.h"
 
 #define FIELDS_PER_VERSION 100u
-
-static ProtobufCBinaryData binary(const uint8_t *data, size_t size)
-{
-    ProtobufCBinaryData b = { size, (uint8_t *)(uintptr_t)data };
-    return b;
-}
 
 static void set_origin(Ringkeep__Command *c, const struct command_origin *origin)
 {
     if (!bytes_all_zero(bytes_of(origin->recovery_epoch, ID_SIZE))) {
         c->has_recovery_epoch = 1;
-        c->recovery_epoch = binary(origin->recovery_epoch, ID_SIZE);
+        c->recovery_epoch = wire_array(origin->recovery_epoch, ID_SIZE);
     }
     if (!origin->present) {
         return;
     }
     c->has_request_id = 1;
-    c->request_id = binary(origin->request_id, ID_SIZE);
+    c->request_id = wire_array(origin->request_id, ID_SIZE);
     c->has_client = 1;
-    c->client = binary(origin->client, sizeof(origin->client));
+    c->client = wire_array(origin->client, sizeof(origin->client));
     c->has_request_hash = 1;
-    c->request_hash = binary(origin->request_hash, sizeof(origin->request_hash));
+    c->request_hash = wire_array(origin->request_hash, sizeof(origin->request_hash));
     c->has_base_index = 1;
     c->base_index = origin->base_index;
 }
 
-/* Is `message` of the type that this field of the oneof holds? */
-static bool belongs(unsigned field, const void *message)
+/* Whether `message` has the type of this field of Command's oneof. */
+static bool matches_field(unsigned field, const void *message)
 {
     const ProtobufCFieldDescriptor *f =
         protobuf_c_message_descriptor_get_field(&ringkeep__command__descriptor, field);
@@ -58,10 +50,10 @@ enum err command_build(struct buf *out,
                        const void *op_message)
 {
     Ringkeep__Command c = RINGKEEP__COMMAND__INIT;
-    if (!belongs(field, op_message)) {
+    if (!matches_field(field, op_message)) {
         return ERR_USAGE;
     }
-    c.stamp_s = 0; /* the leader's to set */
+    c.stamp_s = 0; /* the leader sets it in command_stamp */
     if (origin != NULL) {
         set_origin(&c, origin);
     }
@@ -74,11 +66,11 @@ enum err command_build(struct buf *out,
 
 /* Determines why a command cannot be unpacked: either it declares a newer version than its readable
  * part needs, or it is garbage. */
-static enum err why_not(struct bytes command)
+static enum err unpack_error(struct bytes command)
 {
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
-    TRY(message_hear(&ringkeep__command__descriptor, command, &arena, &message));
+    TRY(message_unpack_lenient(&ringkeep__command__descriptor, command, &arena, &message));
     const Ringkeep__Command *c = message;
     return c->version > version_of(c) ? ERR_RELEASE : ERR_MALFORMED;
 }
@@ -94,7 +86,7 @@ enum err command_stamp(struct buf *command, uint64_t stamp_s, uint32_t *version)
     const struct bytes given = buf_bytes(command);
     const enum err e = message_unpack(&ringkeep__command__descriptor, given, &arena, &message);
     if (e != ERR_OK) {
-        return e == ERR_MALFORMED ? why_not(given) : e;
+        return e == ERR_MALFORMED ? unpack_error(given) : e;
     }
     Ringkeep__Command *c = message;
     if (c->op_case == RINGKEEP__COMMAND__OP__NOT_SET) {
@@ -124,7 +116,7 @@ bool command_grows(struct bytes command)
            is_command(command, RINGKEEP__COMMAND__OP_OBJECTS_INSERT);
 }
 
-bool command_begins(struct bytes command)
+bool command_creates_cluster(struct bytes command)
 {
     return is_command(command, RINGKEEP__COMMAND__OP_CLUSTER_INIT);
 }

@@ -11,7 +11,7 @@
 /* The first version with soft-deleted keyrings and the keyring policies for the grace period (62)
  * and for counting key uses (63). */
 #define COMMAND_WITH_SOFT_DELETED 4u
-/* The same for tamper marks and HSM policies 40, 46 and 48. */
+/* The first version with tamper marks and HSM policies 40, 46 and 48. */
 #define COMMAND_WITH_TAMPER 6u
 /* The first version with ObjectRestore, KeyringRename and remembered assignments. */
 #define COMMAND_WITH_KEY_RESTORE 5u
@@ -46,6 +46,6 @@ enum err command_stamp(struct buf *command, uint64_t stamp_s, uint32_t *version)
  * not a command. */
 bool command_grows(struct bytes command);
 /* Whether the command creates the cluster, in which case no other member has to understand it. */
-bool command_begins(struct bytes command);
+bool command_creates_cluster(struct bytes command);
 
 #endif

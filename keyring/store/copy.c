@@ -22,15 +22,16 @@ static const char local_prefix[] = "local.";
 
 struct store_staged {
     struct store *store;
-    struct store_env *env; /* once checked */
+    struct store_env *env; /* opened by store_stage_check */
     unsigned number;
+    bool may_be_current; /* then only the next start can tell which directory to remove */
     uint64_t index;
     char path[STORE_PATH];
 };
 
-/* -- a copy of ours ------------------------------------------------------------------ */
+/* -- copying the local store -- */
 
-/* From the file's beginning. */
+/* Overwrites the file with an uncompacted copy of the store. */
 static int copy_plain(struct store_env *v, int fd)
 {
     if (ftruncate(fd, 0) != 0 || lseek(fd, 0, SEEK_SET) != 0) {
@@ -102,7 +103,7 @@ static enum err read_copy(struct store *s, struct store_copy *c)
         return ERR_NOMEM;
     }
     v->store = s;
-    v->uses = 1;
+    v->refs = 1;
     const enum err e = store_env_open_file(v, c->path, false);
     if (e != ERR_OK) {
         store_env_release(v);
@@ -144,7 +145,7 @@ void store_copy_drop(struct store_copy *c)
     }
 }
 
-/* -- another member's ------------------------------------------------------------------- */
+/* -- staging another member's copy -- */
 
 enum err store_stage_begin(struct store *s, uint64_t size, struct store_staged **out)
 {
@@ -153,10 +154,10 @@ enum err store_stage_begin(struct store *s, uint64_t size, struct store_staged *
     if (g == NULL) {
         return ERR_NOMEM;
     }
-    struct store_env *now = store_env_use(s);
+    struct store_env *current = store_env_use(s);
     g->store = s;
-    g->number = now->number + 1;
-    store_env_release(now);
+    g->number = current->number + 1;
+    store_env_release(current);
     enum err e = store_directory_make(s->dir, g->number);
     if (e == ERR_OK) {
         e = store_directory_path(s->dir, g->number, "data.mdb", g->path);
@@ -187,7 +188,9 @@ void store_stage_drop(struct store_staged *g)
     if (g->env != NULL) {
         store_env_release(g->env);
     }
-    store_directory_remove(g->store->dir, g->number);
+    if (!g->may_be_current) {
+        store_directory_remove(g->store->dir, g->number);
+    }
     free(g);
 }
 
@@ -210,7 +213,7 @@ enum err store_stage_check(struct store_staged *g, char *text, size_t text_size)
     TRY(sync_file(g->path));
     TRY(store_env_open(g->store, g->number, &g->env));
     (void)pthread_mutex_lock(&g->store->lock);
-    g->env->uses++; /* the view's */
+    g->env->refs++; /* this reference passes to the view */
     (void)pthread_mutex_unlock(&g->store->lock);
     TRY(store_env_view(g->env, &view));
     TRY(store_check_view(view, text, text_size));
@@ -218,7 +221,7 @@ enum err store_stage_check(struct store_staged *g, char *text, size_t text_size)
     return ERR_OK;
 }
 
-/* -- adopting ------------------------------------------------------------------------------ */
+/* -- switching to the staged store -- */
 
 static bool is_local(MDB_val key)
 {
@@ -281,7 +284,7 @@ static enum err change_locals(struct store_staged *g, const struct store_view *o
 }
 
 /* Durably writes this member's local values into the staged store. */
-static enum err make_own(struct store_staged *g, const struct store_view *own)
+static enum err write_locals(struct store_staged *g, const struct store_view *own)
 {
     MDB_txn *txn = NULL;
     TRY(store_err(mdb_txn_begin(g->env->env, NULL, 0, &txn)));
@@ -294,12 +297,7 @@ static enum err make_own(struct store_staged *g, const struct store_view *own)
     return store_err(mdb_env_sync(g->env->env, 1));
 }
 
-void store_test_crash(struct store *s, unsigned step)
-{
-    s->crash_at = step;
-}
-
-static void pass(const struct store *s, unsigned step)
+static void crash_point(const struct store *s, unsigned step)
 {
     if (s->crash_at == step) {
         _exit(99);
@@ -308,26 +306,27 @@ static void pass(const struct store *s, unsigned step)
 
 /* The order matters: write the local values into the staged store, make its directory and CURRENT
  * durable, switch the pointer, and finally remove the old files, which readers keep open. */
-static enum err take_over(struct store *s, struct store_staged *g)
+static enum err switch_store(struct store *s, struct store_staged *g)
 {
     STORE_VIEW_SCOPED *own = NULL;
     TRY(store_view_open(s, &own));
-    const uint64_t least = store_is_damaged(s) ? own->index : own->index + 1;
-    if (g->env == NULL || g->index < least) {
+    const uint64_t min_index = store_is_damaged(s) ? own->index : own->index + 1;
+    if (g->env == NULL || g->index < min_index) {
         return ERR_REFUSED;
     }
     const unsigned old = own->env->number;
-    pass(s, 1);
-    TRY(make_own(g, own));
-    pass(s, 2);
-    TRY(store_directory_name(s->dir, g->number));
-    pass(s, 3);
+    crash_point(s, 1);
+    TRY(write_locals(g, own));
+    crash_point(s, 2);
+    g->may_be_current = true; /* the sync can fail after the rename */
+    TRY(store_directory_set_current(s->dir, g->number));
+    crash_point(s, 3);
     store_scrub_forget(s);
     store_env_publish(s, g->env);
     g->env = NULL;
-    pass(s, 4);
+    crash_point(s, 4);
     store_directory_remove(s->dir, old);
-    pass(s, 5);
+    crash_point(s, 5);
     return ERR_OK;
 }
 
@@ -336,7 +335,7 @@ enum err store_adopt(struct store *s, struct store_staged **g)
     struct store_staged *staged = *g;
     *g = NULL;
     assert(staged->store == s);
-    const enum err e = take_over(s, staged);
+    const enum err e = switch_store(s, staged);
     if (e != ERR_OK) {
         store_stage_drop(staged);
         return e;

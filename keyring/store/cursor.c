@@ -14,7 +14,7 @@ static const struct {
     bool in_digest;
 } tables[STORE_TABLES] = {
 #define RECORDS(id, name, ...) [STORE_##id] = { name, true },
-#define RAW(id, name, backup, digest) [STORE_##id] = { name, digest },
+#define RAW(id, name, backup, owner, sealed, digest) [STORE_##id] = { name, digest },
 #include "keyring/store/tables.def"
 };
 
@@ -26,7 +26,7 @@ struct store_cursor {
     bool started;
     uint8_t prefix[STORE_KEY_MAX], from[STORE_KEY_MAX];
     size_t prefix_size, from_size;
-    uint8_t last[STORE_KEY_MAX]; /* key given last: a delete may move the cursor */
+    uint8_t last[STORE_KEY_MAX]; /* last key returned; a delete may move LMDB's cursor */
     size_t last_size;
 };
 
@@ -65,11 +65,11 @@ struct bytes store_key_out(enum store_table table, MDB_val key)
 
 /* -- reading ----------------------------------------------------------------------- */
 
-static enum err open_place(const struct store_view *v, enum store_table table)
+static enum err open_cached_cursor(const struct store_view *v, enum store_table table)
 {
-    return v->places[table] != NULL
+    return v->cursors[table] != NULL
                ? ERR_OK
-               : store_err(mdb_cursor_open(v->txn, v->env->tables[table], &v->places[table]));
+               : store_err(mdb_cursor_open(v->txn, v->env->tables[table], &v->cursors[table]));
 }
 
 enum err store_get(const struct store_view *v,
@@ -83,9 +83,9 @@ enum err store_get(const struct store_view *v,
     if (v->env->absent[table]) {
         return ERR_NOTFOUND;
     }
-    if (v->places != NULL) {
-        TRY(open_place(v, table));
-        TRY(store_err(mdb_cursor_get(v->places[table], &k, &value, MDB_SET)));
+    if (v->cursors != NULL) {
+        TRY(open_cached_cursor(v, table));
+        TRY(store_err(mdb_cursor_get(v->cursors[table], &k, &value, MDB_SET)));
     } else {
         TRY(store_err(mdb_get(v->txn, v->env->tables[table], &k, &value)));
     }
@@ -136,8 +136,8 @@ enum err store_cursor_open(const struct store_view *v,
     return ERR_OK;
 }
 
-/* Ordinary byte order, as LMDB's. */
-static int compare(struct bytes a, struct bytes b)
+/* Compares keys lexicographically, as LMDB does. */
+int store_compare_keys(struct bytes a, struct bytes b)
 {
     const size_t size = a.size < b.size ? a.size : b.size;
     const int order = size == 0 ? 0 : memcmp(a.data, b.data, size);
@@ -148,7 +148,7 @@ static enum err move_first(struct store_cursor *c, MDB_val *key, MDB_val *value)
 {
     const struct bytes prefix = bytes_of(c->prefix, c->prefix_size);
     const struct bytes from = bytes_of(c->from, c->from_size);
-    const struct bytes start = compare(from, prefix) > 0 ? from : prefix;
+    const struct bytes start = store_compare_keys(from, prefix) > 0 ? from : prefix;
     c->started = true;
     if (start.size == 0) {
         return store_err(mdb_cursor_get(c->cursor, key, value, MDB_FIRST));
@@ -157,8 +157,8 @@ static enum err move_first(struct store_cursor *c, MDB_val *key, MDB_val *value)
     return store_err(mdb_cursor_get(c->cursor, key, value, MDB_SET_RANGE));
 }
 
-/* Seeks past the last key by its bytes: right also when that row was deleted. */
-static enum err move_on(struct store_cursor *c, MDB_val *key, MDB_val *value)
+/* Seeks to the first key after the last one returned, which works even if that row was deleted. */
+static enum err move_next(struct store_cursor *c, MDB_val *key, MDB_val *value)
 {
     *key = value_in(bytes_of(c->last, c->last_size));
     TRY(store_err(mdb_cursor_get(c->cursor, key, value, MDB_SET_RANGE)));
@@ -171,7 +171,7 @@ static enum err move_on(struct store_cursor *c, MDB_val *key, MDB_val *value)
 enum err store_cursor_next(struct store_cursor *c, struct bytes *key, struct bytes *value)
 {
     MDB_val k, v;
-    TRY(c->started ? move_on(c, &k, &v) : move_first(c, &k, &v));
+    TRY(c->started ? move_next(c, &k, &v) : move_first(c, &k, &v));
     if (k.mv_size > STORE_KEY_MAX) {
         return ERR_CORRUPT;
     }
@@ -211,7 +211,7 @@ enum err store_seek(const struct store_view *v,
     return store_cursor_next(c, key, value);
 }
 
-/* Local names have a prefix, so that none is the state's or the format's. */
+/* Builds a local value's key. The prefix prevents collisions with the other rows of STORE_META. */
 static struct bytes local_key(const char *name, char out[STORE_KEY_MAX + 1])
 {
     const int n = snprintf(out, STORE_KEY_MAX + 1, "local.%s", name);
@@ -234,7 +234,7 @@ static enum err break_txn(struct store_txn *t, enum err e)
     return e == ERR_NOTFOUND ? ERR_CORRUPT : e;
 }
 
-static bool planted_failure(struct store *s)
+static bool injected_failure(struct store *s)
 {
     if (s->fail_in == 0) {
         return false;
@@ -251,7 +251,7 @@ enum err store_txn_get(const struct store_txn *t,
     return store_get(&t->view, table, key, out);
 }
 
-/* Takes the row's present value out of the digest. ERR_NOTFOUND: there is none. */
+/* Subtracts the row's current value from the digest. Returns ERR_NOTFOUND if the row is absent. */
 static enum err subtract(struct store_txn *t, enum store_table table, struct bytes key)
 {
     struct bytes old;
@@ -270,11 +270,11 @@ static enum err write_row(struct store_txn *t,
 {
     MDB_val k = store_key_in(key);
     MDB_val v = value_in(value);
-    if (planted_failure(t->view.store)) {
+    if (injected_failure(t->view.store)) {
         return ERR_IO;
     }
-    TRY(open_place(&t->view, table));
-    return store_err(mdb_cursor_put(t->places[table], &k, &v, 0));
+    TRY(open_cached_cursor(&t->view, table));
+    return store_err(mdb_cursor_put(t->cursors[table], &k, &v, 0));
 }
 
 /* key and value must be the caller's own memory, since a write may move data that LMDB returned. */
@@ -301,21 +301,21 @@ enum err store_txn_put(struct store_txn *t,
     return ERR_OK;
 }
 
-/* Deletes the row that was just read. That may rebalance the tree, so the place is not reused. */
+/* Deletes the row that was just read. That may rebalance the tree, so the cursor is not reused. */
 static enum err delete_row(struct store_txn *t, enum store_table table)
 {
-    if (planted_failure(t->view.store)) {
+    if (injected_failure(t->view.store)) {
         return ERR_IO;
     }
-    const int code = mdb_cursor_del(t->places[table], 0);
-    mdb_cursor_close(t->places[table]);
-    t->places[table] = NULL;
+    const int code = mdb_cursor_del(t->cursors[table], 0);
+    mdb_cursor_close(t->cursors[table]);
+    t->cursors[table] = NULL;
     return store_err(code);
 }
 
 enum err store_txn_delete(struct store_txn *t, enum store_table table, struct bytes key)
 {
-    uint8_t copy[STORE_KEY_MAX]; /* key may be LMDB's, from a cursor */
+    uint8_t copy[STORE_KEY_MAX]; /* `key` may point into LMDB's pages */
     assert(table != STORE_META && table < STORE_TABLES && key.size <= STORE_KEY_MAX);
     if (key.size > 0) {
         memcpy(copy, key.data, key.size);

@@ -8,7 +8,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -16,6 +15,7 @@
 
 #include "base/file.h"
 #include "base/limits.h"
+#include "base/parse.h"
 #include "base/syserr.h"
 
 #define FIRST_NUMBER 1u
@@ -41,7 +41,7 @@ static bool parse_number(const char *text, const char *tail, unsigned *out)
 {
     char *end = NULL;
     errno = 0;
-    const unsigned long number = strtoul(text, &end, 10);
+    const unsigned long number = decimal_prefix(text, &end);
     if (errno != 0 || text[0] < '1' || text[0] > '9' || number > INT_MAX ||
         strcmp(end, tail) != 0) {
         return false;
@@ -50,7 +50,6 @@ static bool parse_number(const char *text, const char *tail, unsigned *out)
     return true;
 }
 
-/* ERR_NOTFOUND: CURRENT does not exist yet. */
 enum err store_directory_current(const char *dir, unsigned *out)
 {
     char path[STORE_PATH];
@@ -71,12 +70,12 @@ enum err store_directory_current(const char *dir, unsigned *out)
 static enum err write_durably(const char *path, const char *text)
 {
     FD_SCOPED fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    const bool good = fd >= 0 && file_write(fd, bytes_of_text(text)) == ERR_OK && fsync(fd) == 0;
-    return good ? ERR_OK : syserr("write %s", path);
+    const bool ok = fd >= 0 && file_write(fd, bytes_of_text(text)) == ERR_OK && fsync(fd) == 0;
+    return ok ? ERR_OK : syserr("write %s", path);
 }
 
 /* A crash leaves either the old or the new CURRENT intact. */
-enum err store_directory_name(const char *dir, unsigned number)
+enum err store_directory_set_current(const char *dir, unsigned number)
 {
     char path[STORE_PATH], directory[STORE_PATH];
     char text[16];
@@ -89,8 +88,8 @@ enum err store_directory_name(const char *dir, unsigned number)
 
 /* -- damage --------------------------------------------------------------------------- */
 
-#define MARK_NAME "DAMAGED"       /* inside the directory; removed with it */
-#define MARKED_NAME "LAST_DAMAGE" /* next to the directory; kept */
+#define MARK_NAME "DAMAGED"       /* in the numbered directory, and removed with it */
+#define MARKED_NAME "LAST_DAMAGE" /* in the parent directory, so it outlives the state */
 
 enum err store_directory_mark(const char *dir, unsigned number, uint64_t now_s, const char *why)
 {
@@ -125,10 +124,10 @@ uint64_t store_directory_marked_s(const char *dir)
     }
     const ssize_t n = read(fd, text, sizeof(text) - 1);
     (void)close(fd);
-    return n > 0 ? strtoull(text, NULL, 10) : 0;
+    return n > 0 ? decimal_prefix(text, NULL) : 0;
 }
 
-/* -- beginning ------------------------------------------------------------------------ */
+/* -- opening and creating -- */
 
 /* The original layout kept its file directly in dir. The file is linked, named in CURRENT and only
  * then unlinked, so that it is found again after a crash. Sets *out if there was one. */
@@ -147,7 +146,7 @@ static enum err move_first_layout(const char *dir, bool *out)
     if (link(old, moved) != 0) {
         return syserr("link %s to %s", old, moved);
     }
-    TRY(store_directory_name(dir, FIRST_NUMBER));
+    TRY(store_directory_set_current(dir, FIRST_NUMBER));
     (void)unlink(lock);
     return unlink(old) == 0 ? ERR_OK : syserr("remove %s", old);
 }

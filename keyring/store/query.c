@@ -36,7 +36,7 @@ enum err query_keyring(const struct store_view *v,
     return rows_get_keyring(v, id_of(keyring_id), out);
 }
 
-/* -- one number of a packed row --------------------------------------------------------- */
+/* -- reading numeric fields without unpacking the row -- */
 
 #define STRICT_FIELD 60u  /* KeyringRow.strict */
 #define STALE_FIELD 85u   /* KeyringRow.max_stale */
@@ -61,7 +61,7 @@ static bool take_varint(struct bytes *b, uint64_t *out)
     return false;
 }
 
-/* Skips one field that is bytes or text; our rows have no other kinds but numbers. */
+/* Skips a length-delimited field, the only wire type besides varint that the rows use. */
 static bool skip_bytes(struct bytes *b)
 {
     uint64_t size = 0;
@@ -72,7 +72,7 @@ static bool skip_bytes(struct bytes *b)
     return true;
 }
 
-/* The next field: its number and, where it is one, its value. */
+/* Reads the next field's number and, for a varint, its value. Other fields yield the value 0. */
 static enum err take_field(struct bytes *row, uint64_t *field, uint64_t *value)
 {
     uint64_t tag = 0;
@@ -134,17 +134,17 @@ enum err query_version(const struct store_view *v, uint32_t *out)
     return ERR_OK;
 }
 
-/* Fixed-size value of an index table. */
-static enum err indexed(const struct store_view *v,
-                        enum store_table table,
-                        const char *name,
-                        size_t bound,
-                        uint8_t *out,
-                        size_t size)
+/* Looks up a name in an index table, and copies its fixed-size value to `out`. */
+static enum err lookup_index(const struct store_view *v,
+                             enum store_table table,
+                             const char *name,
+                             size_t max_length,
+                             uint8_t *out,
+                             size_t size)
 {
     struct bytes value;
-    const size_t length = strnlen(name, bound + 1);
-    if (length == 0 || length > bound) {
+    const size_t length = strnlen(name, max_length + 1);
+    if (length == 0 || length > max_length) {
         return ERR_NOTFOUND;
     }
     TRY(store_get(v, table, bytes_of(name, length), &value));
@@ -159,7 +159,7 @@ enum err query_keyring_by_label(const struct store_view *v,
                                 const char *label,
                                 uint8_t keyring_id[ID_SIZE])
 {
-    return indexed(v, STORE_LABELS, label, LIMIT_LABEL, keyring_id, ID_SIZE);
+    return lookup_index(v, STORE_LABELS, label, LIMIT_LABEL, keyring_id, ID_SIZE);
 }
 
 enum err query_object(const struct store_view *v,
@@ -182,7 +182,7 @@ enum err query_client(const struct store_view *v,
 
 enum err query_client_by_name(const struct store_view *v, const char *name, uint8_t spki_hash[32])
 {
-    return indexed(v, STORE_NAMES, name, LIMIT_NAME, spki_hash, 32);
+    return lookup_index(v, STORE_NAMES, name, LIMIT_NAME, spki_hash, 32);
 }
 
 enum err query_assigned(const struct store_view *v,
@@ -221,10 +221,10 @@ enum err query_affinity(const struct store_view *v,
 
 struct named {
     const char *name;
-    uint64_t number; /* 0: not found */
+    uint64_t number; /* stays 0 if no group has the name */
 };
 
-static enum err see_name(void *arg, struct bytes key, const Ringkeep__AffinityRow *row)
+static enum err match_name(void *arg, struct bytes key, const Ringkeep__AffinityRow *row)
 {
     struct named *n = arg;
     if (strcmp(row->name, n->name) != 0) {
@@ -237,7 +237,7 @@ static enum err see_name(void *arg, struct bytes key, const Ringkeep__AffinityRo
 enum err query_affinity_by_name(const struct store_view *v, const char *name, uint64_t *out)
 {
     struct named n = { name, 0 };
-    TRY(query_each_affinity(v, bytes_of(NULL, 0), see_name, &n));
+    TRY(query_each_affinity(v, bytes_of(NULL, 0), match_name, &n));
     if (n.number == 0) {
         return ERR_NOTFOUND;
     }
@@ -260,9 +260,9 @@ enum err query_account_role(const struct store_view *v,
                                     : ERR_NOTFOUND;
 }
 
-/* -- walks --------------------------------------------------------------------------- */
+/* -- iteration -- */
 
-/* ERR_NOTFOUND: they are objects of a keyring that was deleted. */
+/* Opens a cursor. Returns ERR_NOTFOUND if the prefix selects the objects of a deleted keyring. */
 static enum err open_rows(const struct store_view *v,
                           enum store_table table,
                           struct bytes prefix,
@@ -284,7 +284,7 @@ static enum err next_row(struct store_cursor *c,
     return rows_unpack(table, value, out);
 }
 
-#define RECORDS(id, name, backup, word, type)                                                      \
+#define RECORDS(id, name, backup, owner, sealed, word, type)                                       \
     enum err query_each_##word(const struct store_view *v, struct bytes prefix,                    \
                                query_each_##word##_cb cb, void *arg)                               \
     {                                                                                              \
@@ -301,12 +301,12 @@ static enum err next_row(struct store_cursor *c,
 #define RAW(...)
 #include "keyring/store/tables.def"
 
-static enum err hand_object(const struct store_view *v,
-                            const uint8_t keyring_id[ID_SIZE],
-                            struct bytes handle_key,
-                            struct bytes object_id,
-                            query_object_cb cb,
-                            void *arg)
+static enum err visit_object(const struct store_view *v,
+                             const uint8_t keyring_id[ID_SIZE],
+                             struct bytes handle_key,
+                             struct bytes object_id,
+                             query_object_cb cb,
+                             void *arg)
 {
     ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
     if (handle_key.size != ID_SIZE + 8 || object_id.size != ID_SIZE) {
@@ -339,7 +339,7 @@ enum err query_objects_by_handle(const struct store_view *v,
     for (unsigned i = 0; i < limit && e == ERR_OK; i++) {
         e = store_cursor_next(c, &key, &object_id);
         if (e == ERR_OK) {
-            e = hand_object(v, keyring_id, key, object_id, cb, arg);
+            e = visit_object(v, keyring_id, key, object_id, cb, arg);
         }
     }
     return e == ERR_NOTFOUND ? ERR_OK : e;
@@ -352,7 +352,7 @@ struct leased {
     bool live;
 };
 
-static enum err see_lease(void *arg, struct bytes key, const Ringkeep__LeaseRow *row)
+static enum err find_live_lease(void *arg, struct bytes key, const Ringkeep__LeaseRow *row)
 {
     struct leased *l = arg;
     (void)key;
@@ -363,14 +363,14 @@ static enum err see_lease(void *arg, struct bytes key, const Ringkeep__LeaseRow 
 enum err query_leased(const struct store_view *v, uint64_t now_s, uint64_t next_index, bool *out)
 {
     struct leased l = { .now_s = now_s, .next_index = next_index };
-    TRY(query_each_lease(v, bytes_of(NULL, 0), see_lease, &l));
+    TRY(query_each_lease(v, bytes_of(NULL, 0), find_live_lease, &l));
     *out = l.live;
     return ERR_OK;
 }
 
-/* -- what all members can do --------------------------------------------------------------- */
+/* -- algorithms that all members support -- */
 
-static enum err join_abilities(void *arg, struct bytes key, const Ringkeep__MemberRow *row)
+static enum err intersect_abilities(void *arg, struct bytes key, const Ringkeep__MemberRow *row)
 {
     unsigned *all = arg;
     (void)key;
@@ -381,5 +381,5 @@ static enum err join_abilities(void *arg, struct bytes key, const Ringkeep__Memb
 enum err query_abilities(const struct store_view *v, unsigned *out)
 {
     *out = PQC_ALL;
-    return query_each_member(v, bytes_of(NULL, 0), join_abilities, out);
+    return query_each_member(v, bytes_of(NULL, 0), intersect_abilities, out);
 }

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks an offline store without modifying it. */
+/* Opens a stopped member's store read-only, scrubs it and runs the full consistency check. */
 #include "keyring/store/scan.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "keyring/store/internal.h"
@@ -43,7 +42,7 @@ static enum err read_file(struct store *s, const char *path, struct store_scan *
         return ERR_NOMEM;
     }
     v->store = s;
-    v->uses = 1;
+    v->refs = 1;
     const enum err e = store_env_open_file(v, path, true);
     if (e != ERR_OK) {
         store_env_release(v);

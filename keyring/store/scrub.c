@@ -4,7 +4,6 @@
  * digest. */
 #include "keyring/store/scrub.h"
 
-#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -13,7 +12,7 @@
 #include "keyring/store/internal.h"
 #include "sks/blob.h"
 
-/* -- one row ---------------------------------------------------------------------------- */
+/* -- checking a row -- */
 
 static enum err check_object(struct bytes key, const void *message)
 {
@@ -50,7 +49,7 @@ static enum err check_cluster(struct bytes key, const void *message)
                : ERR_CORRUPT;
 }
 
-/* Every message must unpack. These tables also have a check of its content. */
+/* Content checks for the tables whose rows need more validation than unpacking. */
 static enum err (*const content_checks[STORE_TABLES])(struct bytes key, const void *message) = {
     [STORE_CLUSTER] = check_cluster,
     [STORE_KEYRINGS] = check_keyring,
@@ -70,7 +69,7 @@ enum err scrub_check_row(enum store_table table, struct bytes key, struct bytes 
     if (row != NULL) {
         protobuf_c_message_free_unpacked(row, NULL);
     }
-    return e == ERR_NOMEM ? ERR_OK : e; /* says nothing about the row */
+    return e == ERR_NOMEM ? ERR_OK : e; /* lack of memory does not imply damage */
 }
 
 void scrub_row_text(const struct scrub_row *r, char *text, size_t text_size)
@@ -80,23 +79,16 @@ void scrub_row_text(const struct scrub_row *r, char *text, size_t text_size)
                    hex_from(bytes_of(r->key, r->key_size), hex));
 }
 
-/* -- the sum -------------------------------------------------------------------------------- */
-
-static int compare(struct bytes a, struct bytes b)
-{
-    const size_t size = a.size < b.size ? a.size : b.size;
-    const int order = size == 0 ? 0 : memcmp(a.data, b.data, size);
-    return order != 0 ? order : (a.size > b.size) - (a.size < b.size);
-}
+/* -- tracking writes during a pass -- */
 
 void store_scrub_note(
     struct store *s, bool added, enum store_table table, struct bytes key, struct bytes value)
 {
     struct scrub *g = &s->scrub;
-    const bool behind =
+    const bool already_read =
         table < g->at.table ||
-        (table == g->at.table && compare(key, bytes_of(g->at.key, g->at.key_size)) <= 0);
-    if (!g->under_way || !behind) {
+        (table == g->at.table && store_compare_keys(key, bytes_of(g->at.key, g->at.key_size)) <= 0);
+    if (!g->in_progress || !already_read) {
         return;
     }
     if (added) {
@@ -108,14 +100,14 @@ void store_scrub_note(
 
 void store_scrub_forget(struct store *s)
 {
-    s->scrub.under_way = false;
+    s->scrub.in_progress = false;
 }
 
-/* -- the walk --------------------------------------------------------------------------------- */
+/* -- reading the tables -- */
 
 static void begin(struct scrub *g)
 {
-    *g = (struct scrub){ .under_way = true, .walks = g->walks };
+    *g = (struct scrub){ .in_progress = true, .passes = g->passes };
     g->at.table = STORE_META + 1;
 }
 
@@ -178,8 +170,8 @@ static enum err read_some(struct scrub *g, const struct store_view *v, size_t by
 
 static void end(struct scrub *g, const struct store_view *v, enum err e)
 {
-    g->under_way = false;
-    g->walks++;
+    g->in_progress = false;
+    g->passes++;
     g->error = e == ERR_NOTFOUND ? ERR_OK : e;
     g->differs = e == ERR_NOTFOUND && memcmp(g->sum, v->digest, DIGEST_SIZE) != 0;
 }
@@ -201,7 +193,7 @@ void scrub_chunk(struct store *s, struct store_txn *t, size_t bytes, struct scru
         v = own;
     }
     if (v != NULL) {
-        if (!g->under_way) {
+        if (!g->in_progress) {
             begin(g);
         }
         const enum err e = read_some(g, v, bytes);

@@ -23,14 +23,14 @@
 
 #define MAP_SIZE ((size_t)1 << 40)
 #define READERS_MAX 1024u
-#define STATE_SIZE (8u + 8u + DIGEST_SIZE) /* index, stamp, digest */
+#define STATE_SIZE (8u + 8u + DIGEST_SIZE) /* applied index, timestamp, digest */
 
 _Static_assert(sizeof(size_t) == 8, "the map takes 1 TiB of address space");
 
 static const char format_key[] = "format";
 static const char state_key[] = "state";
 static const char changes_key[] =
-    "changes"; /* the state's index, and since when the history is complete */
+    "changes"; /* holds the applied index and store_env.changes_since */
 
 /* -- opening ----------------------------------------------------------------------- */
 
@@ -68,7 +68,7 @@ static enum err open_tables(struct store_env *v, MDB_txn *txn)
     return ERR_OK;
 }
 
-/* Fresh stores get the format number, others must have ours. */
+/* Writes the format number into a new store, or checks that of an existing one. */
 static enum err check_format(struct store_env *v, MDB_txn *txn)
 {
     uint8_t ours[4];
@@ -188,13 +188,13 @@ static enum err check_version(struct store_env *v)
 {
     STORE_VIEW_SCOPED *view = NULL;
     uint32_t version = 0;
-    v->uses++;
+    v->refs++;
     enum err e = store_env_view(v, &view);
     if (e == ERR_OK) {
         e = query_version(view, &version);
     }
     (void)e;
-    return version > v->store->knows ? ERR_VERSION : ERR_OK;
+    return version > v->store->max_version ? ERR_VERSION : ERR_OK;
 }
 
 enum err store_env_open(struct store *s, unsigned number, struct store_env **out)
@@ -206,7 +206,7 @@ enum err store_env_open(struct store *s, unsigned number, struct store_env **out
     }
     v->store = s;
     v->number = number;
-    v->uses = 1;
+    v->refs = 1;
     enum err e = store_directory_path(s->dir, number, NULL, path);
     v->damaged = store_directory_is_marked(s->dir, number);
     if (e == ERR_OK) {
@@ -227,7 +227,7 @@ void store_env_release(struct store_env *v)
 {
     pthread_mutex_t *lock = &v->store->lock;
     (void)pthread_mutex_lock(lock);
-    const bool last = --v->uses == 0;
+    const bool last = --v->refs == 0;
     (void)pthread_mutex_unlock(lock);
     if (!last) {
         return;
@@ -242,7 +242,7 @@ struct store_env *store_env_use(struct store *s)
 {
     (void)pthread_mutex_lock(&s->lock);
     struct store_env *v = s->env;
-    v->uses++;
+    v->refs++;
     (void)pthread_mutex_unlock(&s->lock);
     return v;
 }
@@ -274,7 +274,7 @@ static enum err open_current(struct store *s)
         if (store_view_index(view) != 0) {
             return ERR_CORRUPT; /* there is data, but CURRENT was removed */
         }
-        TRY(store_directory_name(s->dir, number));
+        TRY(store_directory_set_current(s->dir, number));
     }
     return store_directory_sweep(s->dir, number);
 }
@@ -290,7 +290,8 @@ enum err store_open_test(const char *dir, const struct store_test *test, struct 
     s->window = test->window != 0 ? test->window : LIMIT_OUTCOME_WINDOW;
     s->mark_every = test->mark_every != 0 ? test->mark_every : LIMIT_MARK_EVERY;
     s->changes = test->changes != 0 ? test->changes : LIMIT_CHANGES;
-    s->knows = test->knows != 0 ? test->knows : COMMAND_VERSION;
+    s->tombstones = test->tombstones != 0 ? test->tombstones : LIMIT_DESTROYED;
+    s->max_version = test->max_version != 0 ? test->max_version : COMMAND_VERSION;
     enum err e = strlen(dir) < STORE_DIR ? ERR_OK : ERR_TOO_LARGE;
     if (e == ERR_OK) {
         (void)snprintf(s->dir, sizeof(s->dir), "%s", dir);
@@ -316,16 +317,16 @@ void store_close(struct store *s)
         return;
     }
     if (s->env != NULL) {
-        assert(s->env->uses == 1);
+        assert(s->env->refs == 1);
         store_env_release(s->env);
     }
     (void)pthread_mutex_destroy(&s->lock);
     free(s);
 }
 
-uint32_t store_knows(const struct store *s)
+uint32_t store_max_version(const struct store *s)
 {
-    return s->knows;
+    return s->max_version;
 }
 
 const char *store_dir(const struct store *s)
@@ -338,7 +339,7 @@ size_t store_size(struct store *s, size_t *quota)
     MDB_envinfo info;
     MDB_stat stat;
     struct store_env *v = store_env_use(s);
-    (void)mdb_env_info(v->env, &info); /* fail without an environment only */
+    (void)mdb_env_info(v->env, &info); /* both calls fail only for a NULL environment */
     (void)mdb_env_stat(v->env, &stat);
     store_env_release(v);
     *quota = info.me_mapsize / 4 * 3;
@@ -367,11 +368,6 @@ bool store_is_damaged(struct store *s)
 uint64_t store_damaged_s(struct store *s)
 {
     return store_directory_marked_s(s->dir);
-}
-
-void store_test_fail(struct store *s, unsigned n)
-{
-    s->fail_in = n;
 }
 
 /* -- the state row --------------------------------------------------------------- */
@@ -419,7 +415,7 @@ enum err store_begin(struct store *s, struct store_txn **out)
         return ERR_NOMEM;
     }
     t->view.store = s;
-    t->view.places = t->places;
+    t->view.cursors = t->cursors;
     t->view.env = store_env_use(s);
     enum err e = store_err(mdb_txn_begin(t->view.env->env, NULL, 0, &t->view.txn));
     if (e == ERR_OK) {
@@ -447,7 +443,7 @@ enum err store_commit(struct store_txn **t)
         store_abort(t);
         return e;
     }
-    e = store_err(mdb_txn_commit(txn->view.txn)); /* frees it in any case */
+    e = store_err(mdb_txn_commit(txn->view.txn)); /* frees the LMDB transaction even on failure */
     store_env_release(txn->view.env);
     free(txn);
     *t = NULL;
@@ -493,7 +489,7 @@ void store_txn_note_index(struct store_txn *t, uint64_t index, uint64_t stamp_s)
     }
 }
 
-void store_txn_turn_back(struct store_txn *t, uint64_t stamp_s)
+void store_txn_rewind_stamp(struct store_txn *t, uint64_t stamp_s)
 {
     t->dirty = true;
     t->view.stamp = stamp_s;
@@ -501,7 +497,6 @@ void store_txn_turn_back(struct store_txn *t, uint64_t stamp_s)
 
 /* -- readers ------------------------------------------------------------------------- */
 
-/* Takes over the caller's reference to env. */
 enum err store_env_view(struct store_env *env, struct store_view **out)
 {
     struct store_view *v = calloc(1, sizeof(*v));

@@ -9,16 +9,16 @@
 #include <sys/queue.h>
 
 #define BUCKETS 65536u
-#define PRINT 12u /* bytes of a verified line's hash that are kept to recognize a repetition */
+#define LINE_HASH 12u /* bytes kept of each verified line's hash, to recognize repeats */
 #define N(number) ((unsigned long long)(number))
 
-/* A line that waits for its run. Its key is its number and tag. */
+/* A line that is buffered until its run reaches it, hashed by number and tag. */
 struct pending {
     TAILQ_ENTRY(pending) arrival;
     LIST_ENTRY(pending) bucket;
     uint64_t number, position, file;
-    uint8_t tag[2 * ID_SIZE]; /* of a seal: log and core; of a record: its short hash */
-    uint8_t print[PRINT];
+    uint8_t tag[2 * ID_SIZE]; /* a seal's log id and core id, or a record's short hash */
+    uint8_t line_hash[LINE_HASH];
     bool is_seal, relayed;
     size_t size;
     uint8_t line[];
@@ -27,10 +27,10 @@ struct pending {
 struct run {
     struct audit_check check;
     uint8_t tag[2 * ID_SIZE];
-    uint64_t first_seal, before; /* its mark's number and count */
+    uint64_t first_seal, before; /* seal number and record count of the starting mark */
     struct buf mark;
-    struct buf records, seals; /* PRINT bytes for each verified line */
-    bool stalled;              /* its next seal is here and lacks records */
+    struct buf records, seals; /* LINE_HASH bytes for each verified line */
+    bool stalled;              /* the next seal has arrived, but not all of its records */
 };
 
 LIST_HEAD(bucket, pending);
@@ -50,29 +50,29 @@ struct audit_order {
     struct audit_order_result result;
 };
 
-static enum err say(struct audit_order *o, uint64_t at, const char *format, ...)
+static enum err report_corrupt(struct audit_order *o, uint64_t at, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-static enum err say(struct audit_order *o, uint64_t at, const char *format, ...)
+static enum err report_corrupt(struct audit_order *o, uint64_t at, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    (void)vsnprintf(o->result.said, sizeof o->result.said, format, arguments);
+    (void)vsnprintf(o->result.problem, sizeof o->result.problem, format, arguments);
     va_end(arguments);
     o->result.at = at;
     return ERR_CORRUPT;
 }
 
-/* Passes on what a check found. */
+/* Returns e. For ERR_CORRUPT, it also copies the verifier's finding to the result. */
 static enum err checked(struct audit_order *o, const struct audit_check *c, enum err e)
 {
     if (e != ERR_CORRUPT) {
         return e;
     }
     memcpy(o->result.core, c->last.core, ID_SIZE);
-    return say(o, c->at, "%s", c->said);
+    return report_corrupt(o, c->at, "%s", c->problem);
 }
 
-/* -- lines that wait -------------------------------------------------------------------------- */
+/* -- buffered lines -- */
 
 static size_t bucket_of(uint64_t number, const uint8_t *tag)
 {
@@ -90,7 +90,7 @@ static struct bytes line_of(const struct pending *p)
     return bytes_of(p->line, p->size);
 }
 
-/* seal: NULL for a record. */
+/* Buffers a line. seal is its parsed form, or NULL if the line is a record. */
 static enum err hold(struct audit_order *o,
                      struct bytes line,
                      const struct audit_seal *seal,
@@ -106,7 +106,7 @@ static enum err hold(struct audit_order *o,
         return ERR_NOMEM;
     }
     audit_leaf(line, leaf);
-    memcpy(p->print, leaf, PRINT);
+    memcpy(p->line_hash, leaf, LINE_HASH);
     memcpy(p->tag, leaf, AUDIT_SHORT);
     if (seal != NULL) {
         seal_tag(seal, p->tag);
@@ -146,21 +146,21 @@ static struct pending *next_seal(const struct audit_order *o, const struct run *
     return NULL;
 }
 
-enum fit { FIT_IN_PLACE, FIT_ELSEWHERE, FIT_MOVED };
+enum fit { FIT_IN_ORDER, FIT_ELSEWHERE, FIT_MOVED };
 
-/* after: the position of the previous record under this seal. */
+/* Classifies a record's position relative to its seal and to the previous record (`after`). */
 static enum fit fit_of(const struct pending *record, const struct pending *seal, uint64_t after)
 {
     if (record->file == seal->file && record->position > after &&
         record->position < seal->position) {
-        return FIT_IN_PLACE;
+        return FIT_IN_ORDER;
     }
     return record->file != seal->file || record->relayed ? FIT_ELSEWHERE : FIT_MOVED;
 }
 
-/* Finds the records that a seal names, NULL for each that is not here, and returns how many are.
- * Two logs can hold the same line, so the copy that fits best is taken. *moved: 0, or the first
- * record that is out of place. */
+/* Collects a seal's buffered records in out (NULL if missing) and returns how many it found. Two
+ * logs can hold the same line, so the best-positioned copy wins. *moved receives the number of the
+ * first record that is out of order, or 0. */
 static unsigned gather(const struct audit_order *o,
                        const struct pending *seal,
                        const struct audit_seal *s,
@@ -170,8 +170,8 @@ static unsigned gather(const struct audit_order *o,
     unsigned found = 0;
     uint64_t after = 0;
     *moved = 0;
-    for (unsigned i = 0; !s->mark && i < s->shorts; i++) {
-        const uint64_t n = s->count - s->shorts + 1 + i;
+    for (unsigned i = 0; !s->mark && i < s->hash_count; i++) {
+        const uint64_t n = s->count - s->hash_count + 1 + i;
         enum fit best = FIT_MOVED;
         struct pending *p;
         out[i] = NULL;
@@ -185,7 +185,7 @@ static unsigned gather(const struct audit_order *o,
             }
         }
         found += out[i] != NULL ? 1 : 0;
-        after = best == FIT_IN_PLACE ? out[i]->position : after;
+        after = best == FIT_IN_ORDER ? out[i]->position : after;
         *moved = *moved == 0 && out[i] != NULL && best == FIT_MOVED ? n : *moved;
     }
     return found;
@@ -193,20 +193,20 @@ static unsigned gather(const struct audit_order *o,
 
 /* -- runs ------------------------------------------------------------------------------------- */
 
-static bool has_print(const struct buf *prints, uint64_t index, const struct pending *p)
+static bool has_line_hash(const struct buf *hashes, uint64_t index, const struct pending *p)
 {
-    return index < prints->size / PRINT &&
-           memcmp(prints->data + index * PRINT, p->print, PRINT) == 0;
+    return index < hashes->size / LINE_HASH &&
+           memcmp(hashes->data + index * LINE_HASH, p->line_hash, LINE_HASH) == 0;
 }
 
-/* Has this run verified the very same line? Numbers below its start wrap around and miss. */
+/* Whether the run has verified an identical line. Numbers before its start wrap and never match. */
 static bool has_line(const struct run *r, const struct pending *p)
 {
-    return p->is_seal ? has_print(&r->seals, p->number - r->first_seal, p)
-                      : has_print(&r->records, p->number - r->before - 1, p);
+    return p->is_seal ? has_line_hash(&r->seals, p->number - r->first_seal, p)
+                      : has_line_hash(&r->records, p->number - r->before - 1, p);
 }
 
-/* Returns the run of this seal's log that starts closest before or at it, or NULL. */
+/* Returns the latest run of this seal's log that starts at or before the seal, or NULL. */
 static struct run *run_before(const struct audit_order *o, const struct pending *seal)
 {
     struct run *best = NULL;
@@ -227,13 +227,13 @@ static enum err feed(struct audit_order *o, struct run *r, struct pending *p)
     TRY(p->is_seal ? ERR_OK : o->cb(o->arg, &r->check, line));
     TRY(checked(o, &r->check, audit_check_line(&r->check, line)));
     TRY(p->is_seal ? o->cb(o->arg, &r->check, line) : ERR_OK);
-    TRY(buf_append(p->is_seal ? &r->seals : &r->records, bytes_of(p->print, PRINT),
+    TRY(buf_append(p->is_seal ? &r->seals : &r->records, bytes_of(p->line_hash, LINE_HASH),
                    LIMIT_AUDIT_DIGESTS));
     drop(o, p);
     return ERR_OK;
 }
 
-/* Returns a waiting record that has this number, whatever its hash, and is not a repetition. */
+/* Finds a buffered record n with any hash, preferring the last one before the seal. */
 static struct pending *any_record(const struct audit_order *o,
                                   const struct pending *seal,
                                   uint64_t n)
@@ -253,16 +253,16 @@ static enum err feed_batch(struct audit_order *o,
                            const struct audit_seal *s,
                            struct pending *const *record)
 {
-    for (unsigned i = 0; !s->mark && i < s->shorts; i++) {
+    for (unsigned i = 0; !s->mark && i < s->hash_count; i++) {
         struct pending *p = record[i];
-        p = p != NULL ? p : any_record(o, seal, s->count - s->shorts + 1 + i);
+        p = p != NULL ? p : any_record(o, seal, s->count - s->hash_count + 1 + i);
         TRY(p != NULL ? feed(o, r, p) : ERR_OK);
     }
     return feed(o, r, seal);
 }
 
-/* Extends a run as far as its lines are here. `last`: no more will come, so an incomplete batch is
- * checked as it is, which tells an edited record from a missing one. */
+/* Verifies as many of a run's buffered batches as possible. At the end of the input (`last`), it
+ * also checks an incomplete batch, to distinguish an edited record from a missing one. */
 static enum err advance(struct audit_order *o, struct run *r, bool last)
 {
     struct pending *seal, *record[LIMIT_AUDIT_BATCH];
@@ -271,14 +271,15 @@ static enum err advance(struct audit_order *o, struct run *r, bool last)
     r->stalled = false;
     while ((seal = next_seal(o, r)) != NULL && run_before(o, seal) == r) {
         TRY(audit_seal_read(line_of(seal), &s));
-        const unsigned needed = s.mark ? 0 : s.shorts;
+        const unsigned needed = s.mark ? 0 : s.hash_count;
         if ((gather(o, seal, &s, record, &moved) < needed || moved != 0) && !last) {
             r->stalled = true;
             return ERR_OK;
         }
         if (moved != 0) {
             memcpy(o->result.core, s.core, ID_SIZE);
-            return say(o, moved, "record %llu was moved from its place in the file", N(moved));
+            return report_corrupt(o, moved, "record %llu was moved from its place in the file",
+                                  N(moved));
         }
         TRY(feed_batch(o, r, seal, &s, record));
     }
@@ -304,8 +305,8 @@ static enum err begin_run(struct audit_order *o, struct pending *mark, const str
     return advance(o, r, false);
 }
 
-/* Drops a seal whose number the run has passed, and its records, if they are the same again. */
-static enum err take_again(struct audit_order *o, const struct run *r, struct pending *seal)
+/* Discards a repeated seal and its records. A different seal with the same number is a fork. */
+static enum err take_repeated_seal(struct audit_order *o, const struct run *r, struct pending *seal)
 {
     struct pending *record[LIMIT_AUDIT_BATCH];
     struct audit_seal s;
@@ -313,13 +314,14 @@ static enum err take_again(struct audit_order *o, const struct run *r, struct pe
     TRY(audit_seal_read(line_of(seal), &s));
     if (!has_line(r, seal)) {
         memcpy(o->result.core, s.core, ID_SIZE);
-        return say(o, s.count,
-                   "there are two different seals %llu: the log was rolled back and diverged, or a "
-                   "copy of it was edited",
-                   N(s.number));
+        return report_corrupt(
+            o, s.count,
+            "there are two different seals %llu: the log was rolled back and diverged, or a "
+            "copy of it was edited",
+            N(s.number));
     }
     (void)gather(o, seal, &s, record, &moved);
-    for (unsigned i = 0; !s.mark && i < s.shorts; i++) {
+    for (unsigned i = 0; !s.mark && i < s.hash_count; i++) {
         if (record[i] != NULL && has_line(r, record[i])) {
             drop(o, record[i]);
             o->result.repeated++;
@@ -335,15 +337,16 @@ static enum err take_seal(struct audit_order *o, struct bytes line, bool relayed
     struct audit_seal s;
     struct pending *p = NULL;
     if (audit_seal_read(line, &s) != ERR_OK) {
-        return say(o, o->last_record + 1,
-                   "the line after record %llu is neither a record nor a seal that can be read",
-                   N(o->last_record));
+        return report_corrupt(
+            o, o->last_record + 1,
+            "the line after record %llu is neither a record nor a seal that can be read",
+            N(o->last_record));
     }
     TRY(hold(o, line, &s, relayed, &p));
     o->sealed_position = o->position;
     struct run *r = run_before(o, p);
     if (r != NULL && s.number <= r->check.last.number) {
-        return take_again(o, r, p);
+        return take_repeated_seal(o, r, p);
     }
     if (r != NULL && (s.number == r->check.last.number + 1 || (r->stalled && !s.mark))) {
         return advance(o, r, false);
@@ -353,7 +356,7 @@ static enum err take_seal(struct audit_order *o, struct bytes line, bool relayed
 
 /* -- input ------------------------------------------------------------------------------------ */
 
-/* A proof shows itself in its first or second line. */
+/* Switches to verifying a proof, and passes on the record that may have preceded its path. */
 static enum err begin_proof(struct audit_order *o)
 {
     const struct pending *record = TAILQ_FIRST(&o->waiting);
@@ -374,8 +377,8 @@ enum err audit_order_line(struct audit_order *o, struct bytes line, bool relayed
         return checked(o, &o->proof.check, audit_proof_line(&o->proof, line));
     }
     if (line.size >= LIMIT_AUDIT_LINE) {
-        return say(o, o->last_record + 1, "the line after record %llu is too long",
-                   N(o->last_record));
+        return report_corrupt(o, o->last_record + 1, "the line after record %llu is too long",
+                              N(o->last_record));
     }
     if (n == 0) {
         return take_seal(o, line, relayed);
@@ -403,13 +406,14 @@ static enum err settle_seal(struct audit_order *o, struct pending *seal)
     struct run *r = run_before(o, seal);
     if (r == NULL) {
         memcpy(o->result.core, seal->tag + ID_SIZE, ID_SIZE);
-        return say(o, 0,
-                   "seal %llu does not start at a verifiable point: its beginning was cut off; "
-                   "give the file before it, too",
-                   N(seal->number));
+        return report_corrupt(
+            o, 0,
+            "seal %llu does not start at a verifiable point: its beginning was cut off; "
+            "give the file before it, too",
+            N(seal->number));
     }
     /* After a gap, the run's check names the first missing record. */
-    return seal->number <= r->check.last.number ? take_again(o, r, seal) : feed(o, r, seal);
+    return seal->number <= r->check.last.number ? take_repeated_seal(o, r, seal) : feed(o, r, seal);
 }
 
 static enum err settle_record(struct audit_order *o, struct pending *p)
@@ -419,26 +423,26 @@ static enum err settle_record(struct audit_order *o, struct pending *p)
         known = has_line(o->run[i], p);
     }
     if (!known) {
-        return say(o, p->number,
-                   "record %llu has no seal: the end was cut off, the record was "
-                   "added, or the log was copied while it was written",
-                   N(p->number));
+        return report_corrupt(o, p->number,
+                              "record %llu has no seal: the end was cut off, the record was "
+                              "added, or the log was copied while it was written",
+                              N(p->number));
     }
     if (!p->relayed) {
-        return say(o, p->number, "record %llu appears twice", N(p->number));
+        return report_corrupt(o, p->number, "record %llu appears twice", N(p->number));
     }
     drop(o, p);
     o->result.repeated++;
     return ERR_OK;
 }
 
-/* No run can use the lines that still wait: they are repetitions or damage. */
+/* Handles the lines left at the end of the input, which are either repeats or corruption. */
 static enum err settle(struct audit_order *o)
 {
     struct pending_list seals = TAILQ_HEAD_INITIALIZER(seals);
     struct pending *p, *next;
     enum err e = ERR_OK;
-    /* Seals go first and may drop any record, so they are set aside while the list changes. */
+    /* Handle the seals first, from a separate list, because each may remove any record. */
     for (p = TAILQ_FIRST(&o->waiting); p != NULL; p = next) {
         next = TAILQ_NEXT(p, arrival);
         if (p->is_seal) {
@@ -464,7 +468,7 @@ static int by_log_and_seal(const void *a, const void *b)
     return by_log != 0 ? by_log : (x->first_seal > y->first_seal) - (x->first_seal < y->first_seal);
 }
 
-/* Each run's mark must be the next seal of the run before it. */
+/* Joins each log's runs into one span. A run's mark must be the previous run's next seal. */
 static enum err join_runs(struct audit_order *o)
 {
     o->result.span = o->spans = calloc(o->runs, sizeof *o->spans);
@@ -503,10 +507,10 @@ enum err audit_order_end(struct audit_order *o)
         TRY(advance(o, o->run[i], true));
     }
     TRY(settle(o));
-    return o->runs == 0 ? say(o, 0, "there is no seal") : join_runs(o);
+    return o->runs == 0 ? report_corrupt(o, 0, "there is no seal") : join_runs(o);
 }
 
-/* -- life ------------------------------------------------------------------------------------- */
+/* -- opening and closing -- */
 
 const struct audit_order_result *audit_order_result(const struct audit_order *o)
 {

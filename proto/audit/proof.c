@@ -3,8 +3,9 @@
 #include "proto/audit/proof.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
+
+#include "base/parse.h"
 
 #define LINK_START "{\"consistency\":["
 #define HEX ((size_t)2 * AUDIT_HASH)
@@ -30,7 +31,7 @@ static bool take_hash(const char *text, uint8_t out[AUDIT_HASH])
     return hex_to(hex, out, AUDIT_HASH) == ERR_OK;
 }
 
-/* Picks the values out, and accepts the line if writing them gives exactly the same line. */
+/* Parses a consistency proof, and accepts it only if it re-encodes to exactly the same line. */
 static bool read_link(struct bytes line, struct audit_consistency *out)
 {
     char text[LIMIT_AUDIT_LINE + 4] = "", again[LIMIT_AUDIT_LINE];
@@ -50,8 +51,8 @@ static bool read_link(struct bytes line, struct audit_consistency *out)
         !take_hash(strchr(root, ':') + 2, out->from_root)) {
         return false;
     }
-    out->from = strtoull(strchr(from, ':') + 1, NULL, 10);
-    out->to = strtoull(strchr(to, ':') + 1, NULL, 10);
+    out->from = decimal_prefix(strchr(from, ':') + 1, NULL);
+    out->to = decimal_prefix(strchr(to, ':') + 1, NULL);
     return bytes_equal(line, bytes_of(again, audit_consistency_text(out, again)));
 }
 
@@ -68,7 +69,7 @@ bool audit_proof_is_line(struct bytes line)
 static enum err refuse(struct audit_proof *p, const char *why)
 {
     p->check.at = p->record;
-    (void)snprintf(p->check.said, sizeof p->check.said, "%s", why);
+    (void)snprintf(p->check.problem, sizeof p->check.problem, "%s", why);
     return ERR_CORRUPT;
 }
 
@@ -87,7 +88,7 @@ enum err audit_proof_line(struct audit_proof *p, struct bytes line)
     p->record = p->record == 0 ? audit_record_number(line) : p->record;
     if (p->record == 0 && audit_seal_read(line, &seal) == ERR_OK) {
         c->proof = true; /* without a record, the path is empty and starts at the root */
-        memcpy(c->climbed, seal.root, AUDIT_HASH);
+        memcpy(c->path_hash, seal.root, AUDIT_HASH);
     }
     return audit_check_line(c, line);
 }

@@ -25,14 +25,14 @@ unsigned ped_role_find(const char *name)
                                        : role_find(strcmp(name, "so") == 0 ? "hsm-so" : name);
 }
 
-/* -- boxes -- */
+/* -- encrypting a share under an X25519 shared secret -- */
 
 struct box {
     const char *label;
     const uint8_t *private_key, *public_key;
     uint8_t context[DIGEST_SIZE];
 };
-static const uint8_t zero_iv[12]; /* each key encrypts one share */
+static const uint8_t zero_iv[12]; /* safe because each key encrypts one share */
 
 static enum err box_key(const struct box *b, uint8_t key[CRYPT_KEY])
 {
@@ -118,7 +118,7 @@ void ped_quorum_digest(const struct ped_quorum *q, uint8_t out[DIGEST_SIZE])
 unsigned ped_quorum_find(const struct ped_quorum *q, const uint8_t key[32])
 {
     unsigned i = 0;
-    while (i < q->count && !bytes_equal(bytes_of(q->holder[i].key, 32), bytes_of(key, 32))) {
+    while (i < q->count && !memory_equal(q->holder[i].key, key, 32)) {
         i++;
     }
     return i;
@@ -195,9 +195,9 @@ static struct bytes statement(const struct ped_request *r, uint8_t out[STATEMENT
 
 enum err ped_request_sign(struct ped_request *r, const uint8_t id_private[32])
 {
-    uint8_t said[STATEMENT];
+    uint8_t signed_bytes[STATEMENT];
     TRY(ed25519_public(id_private, r->head.core_key));
-    return ed25519_sign(id_private, statement(r, said), r->head.signature);
+    return ed25519_sign(id_private, statement(r, signed_bytes), r->head.signature);
 }
 
 enum err ped_request_encode(const struct ped_request *r, struct buf *out)
@@ -209,7 +209,7 @@ enum err ped_request_encode(const struct ped_request *r, struct buf *out)
 
 enum err ped_request_decode(struct bytes in, struct ped_request *out)
 {
-    uint8_t said[STATEMENT];
+    uint8_t signed_bytes[STATEMENT];
     if (in.size < sizeof out->head) {
         return ERR_MALFORMED;
     }
@@ -226,7 +226,7 @@ enum err ped_request_decode(struct bytes in, struct ped_request *out)
         out->text[i] = (char)in.data[i];
     }
     out->text[in.size] = '\0';
-    return ed25519_verify(out->head.core_key, statement(out, said), out->head.signature);
+    return ed25519_verify(out->head.core_key, statement(out, signed_bytes), out->head.signature);
 }
 
 enum err ped_answer_seal(const struct ped_request *r,
@@ -291,7 +291,7 @@ bool ped_credential_names(const struct ped_credential *c, const struct ped_quoru
 {
     uint8_t digest[DIGEST_SIZE];
     ped_quorum_digest(q, digest);
-    return bytes_equal(bytes_of(c->digest, sizeof c->digest), bytes_of(digest, sizeof c->digest));
+    return memory_equal(c->digest, digest, sizeof c->digest);
 }
 
 void ped_credential_prefix(const struct ped_credential *c, uint8_t out[PED_ID_PREFIX])

@@ -105,7 +105,7 @@ static enum err get_field(struct bytes in, size_t *at, struct bytes *out)
 
 /* -- hello ---------------------------------------------------------------------------------- */
 
-/* Sets the transcript, the text that the client signs, and its proof that it knows ts. */
+/* Computes the transcript hash, the text to sign, and the proof of knowing the ticket secret. */
 static enum err begin(struct stc_handshake *h,
                       struct bytes ticket,
                       struct bytes offer,
@@ -142,7 +142,7 @@ enum err stc_hello_make(struct stc_handshake *h,
     return buf_append(out, bytes_of(proof, sizeof proof), LIMIT_STC_HELLO);
 }
 
-/* The public key is parsed last, so only for a sender who has logged in. */
+/* Checks the proof of ts first, so that OpenSSL parses keys only from logged-in senders. */
 enum err stc_hello_check(struct stc_handshake *h,
                          struct bytes ticket,
                          const uint8_t client[32],
@@ -161,7 +161,7 @@ enum err stc_hello_check(struct stc_handshake *h,
     }
     h->suite = hello.data[0];
     digest_sha256(&spki, 1, hash);
-    if (!bytes_equal(bytes_of(hash, sizeof hash), bytes_of(client, sizeof hash))) {
+    if (!memory_equal(hash, client, sizeof hash)) {
         return ERR_IDENTITY;
     }
     return tls_identity_verify(spki, bytes_of(text, sizeof text), signature);

@@ -10,16 +10,16 @@
 #include "raft-glue/workarounds/internal.h"
 
 struct workarounds_append {
-    struct raft_io_append req; /* ours; the original is libraft's */
+    struct raft_io_append req; /* submitted instead of libraft's `original` */
     struct workarounds_append *next;
     struct workarounds *workarounds;
     struct raft_io_append *original;
     raft_io_append_cb cb;
-    raft_term term;  /* when it was submitted */
-    raft_index last; /* its last entry */
+    raft_term term;  /* the current term at submission */
+    raft_index last; /* index of the last entry in this write */
     uint64_t since_ms;
-    raft_index cut;       /* truncation point, if first after one; else 0 */
-    uint64_t truncations; /* of the log before it */
+    raft_index truncated_at; /* index of a directly preceding truncation, or 0 */
+    uint64_t truncations;    /* the number of truncations before this write */
 };
 
 static struct workarounds *of(struct raft_io *io)
@@ -71,7 +71,7 @@ static bool indexes_are_right(struct workarounds *f,
 
 /* B5: raft_uv silently truncates an open segment at the first damaged byte, losing acknowledged
  * entries. This is detected if the store has applied more than the log holds. */
-static bool has_its_end(struct workarounds *f, raft_index last)
+static bool log_covers_store(struct workarounds *f, raft_index last)
 {
     if (last >= f->store_index || !workarounds_act(f, WORKAROUND_LOG_END)) {
         return true;
@@ -113,7 +113,8 @@ int workarounds_load(struct raft_io *io,
         return rc;
     }
     if ((*snapshot != NULL && !workarounds_check_snapshot(f, *snapshot)) ||
-        !indexes_are_right(f, *start, *entries, *count) || !has_its_end(f, *start + *count - 1) ||
+        !indexes_are_right(f, *start, *entries, *count) ||
+        !log_covers_store(f, *start + *count - 1) ||
         !term_is_possible(f, *term, *entries, *count)) {
         free_entries(*entries, *count);
         workarounds_free_snapshot(*snapshot);
@@ -145,7 +146,7 @@ int workarounds_set_term(struct raft_io *io, raft_term term)
     return 0;
 }
 
-/* B4: the last defense after vote_is_double. */
+/* B4: exits rather than store a second vote in one term, in case vote_is_double missed it. */
 int workarounds_set_vote(struct raft_io *io, raft_id id)
 {
     struct workarounds *f = of(io);
@@ -162,7 +163,7 @@ int workarounds_set_vote(struct raft_io *io, raft_id id)
 
 /* -- append -------------------------------------------------------------------------- */
 
-/* Bytes of an encoded configuration before its padding; 0: not understood. */
+/* Returns the size of an encoded configuration without its padding, or 0 if it is malformed. */
 static size_t configuration_used(const uint8_t *data, size_t size)
 {
     enum { HEAD = 1 + 8 };
@@ -176,7 +177,7 @@ static size_t configuration_used(const uint8_t *data, size_t size)
         if (zero == NULL) {
             return 0;
         }
-        at = (size_t)(zero - data) + 2; /* the text's zero, the role */
+        at = (size_t)(zero - data) + 2; /* skip the address's NUL and the role byte */
         if (at > size) {
             return 0;
         }
@@ -229,10 +230,10 @@ static void check_written(struct workarounds *f, int status)
 
 /* B7: raft_uv truncates on a thread and does not report a failure. Entries acknowledged from now on
  * would follow a stale tail, and be lost at the next start. */
-static void check_cut(struct workarounds *f, const struct workarounds_append *a)
+static void check_truncated(struct workarounds *f, const struct workarounds_append *a)
 {
-    if (a->cut != 0 && f->is_cut != NULL && !f->is_cut(f->arg, a->cut) &&
-        workarounds_act(f, WORKAROUND_CUT_ERROR)) {
+    if (a->truncated_at != 0 && f->is_truncated != NULL &&
+        !f->is_truncated(f->arg, a->truncated_at) && workarounds_act(f, WORKAROUND_CUT_ERROR)) {
         workarounds_die(f, "raft: the log could not be truncated");
     }
 }
@@ -242,7 +243,7 @@ static void on_appended(struct raft_io_append *req, int status)
     struct workarounds_append *a = req->data;
     struct workarounds *f = a->workarounds;
     check_written(f, status);
-    check_cut(f, a);
+    check_truncated(f, a);
     unlink_append(f, a);
     f->truncating = f->truncating && a->truncations != f->truncations;
     f->in_append = true;
@@ -265,59 +266,59 @@ int workarounds_append(struct raft_io *io,
     if (a == NULL) {
         workarounds_die(f, "raft: no memory for an append");
     }
-    if (f->raft->state == RAFT_LEADER) {
+    if (libraft_state(f->raft) == RAFT_LEADER) {
         stamp_own_entries(f, entries, count);
     }
     a->req.data = a;
     a->workarounds = f;
     a->original = req;
     a->cb = cb;
-    a->term = f->raft->current_term;
+    a->term = libraft_term(f->raft);
     a->last = f->next_index + count - 1;
     a->since_ms = workarounds_awake_ms(f);
     a->truncations = f->truncations;
-    a->cut = f->cut;
-    f->cut = 0;
+    a->truncated_at = f->truncated_at;
+    f->truncated_at = 0;
     if (a->last != raft_last_index(f->raft)) {
         workarounds_die(f, "raft: the logs on disk and in memory end at different indexes");
     }
     f->next_index += count;
     *f->appends_end = a;
     f->appends_end = &a->next;
-    /* A failed submission may leave the request queued all the same (B7). */
+    /* B7: a failed submission is fatal, because it may leave the request queued. */
     if (f->inner.append(io, &a->req, entries, count, on_appended) != 0) {
         workarounds_die_of_disk(f, "raft: a write to the log could not be submitted", RAFT_IOERR);
     }
     return 0;
 }
 
-/* check_cut verifies the truncation after the next write. */
+/* check_truncated verifies the truncation after the next write. */
 int workarounds_truncate(struct raft_io *io, raft_index index)
 {
     struct workarounds *f = of(io);
-    workarounds_note_cut(f, index);
+    workarounds_note_truncation(f, index);
     if (f->inner.truncate(io, index) != 0) {
         workarounds_die(f, "raft: a truncation could not be submitted");
     }
-    f->next_index = f->cut = index;
+    f->next_index = f->truncated_at = index;
     f->truncations++;
-    f->truncating = true; /* until what libraft appends next is written */
+    f->truncating = true; /* cleared when the next append completes */
     return 0;
 }
 
 /* -- a stalled disk -------------------------------------------------------------------- */
 
-#define TICK_MOST_MS 1000u
+#define TICK_MAX_MS 1000u
 
 /* A process that was frozen (by a signal or a paused container) sees the time jump before it sees
  * the writes that completed meanwhile. So between two ticks a write ages by at most one second, or
  * two heartbeats if that is longer. */
 uint64_t workarounds_awake_ms(const struct workarounds *f)
 {
-    const uint64_t two_ms = 2 * (uint64_t)f->raft->heartbeat_timeout;
-    const uint64_t most_ms = two_ms > TICK_MOST_MS ? two_ms : TICK_MOST_MS;
+    const uint64_t two_ms = 2 * (uint64_t)libraft_heartbeat_ms(f->raft);
+    const uint64_t max_ms = two_ms > TICK_MAX_MS ? two_ms : TICK_MAX_MS;
     const uint64_t passed = workarounds_now_ms(f) - f->tick_ms;
-    return f->awake_ms + (passed < most_ms ? passed : most_ms);
+    return f->awake_ms + (passed < max_ms ? passed : max_ms);
 }
 
 static uint64_t oldest_write_ms(const struct workarounds *f)
@@ -330,9 +331,9 @@ bool workarounds_disk_is_late(const struct workarounds *f)
     return oldest_write_ms(f) > LIMIT_DISK_LATE_MS;
 }
 
-/* B7: the last defense. A snapshot write that never completes would let the log grow and keep the
- * leader's proposals waiting. */
-void workarounds_watch_disk(struct workarounds *f)
+/* B7: exits if a log or snapshot write has stalled. A snapshot write that never completes would let
+ * the log grow and keep the leader's proposals waiting. */
+void workarounds_check_disk_stall(struct workarounds *f)
 {
     f->awake_ms = workarounds_awake_ms(f);
     f->tick_ms = workarounds_now_ms(f);

@@ -13,7 +13,7 @@
 void workarounds_strip(struct raft_append_entries *a)
 {
     if (a->n_entries > 0) {
-        raft_free(a->entries[0].batch); /* one per message */
+        raft_free(a->entries[0].batch); /* a message's entries share one batch */
     }
     raft_free(a->entries);
     a->entries = NULL;
@@ -30,13 +30,13 @@ static bool indexes_are_right(const struct raft_append_entries *a)
     return true;
 }
 
-/* B17: libraft appends entries below the start of its cut log as new ones. */
+/* B17: drops entries below the start of the compacted log, which libraft would append as new. */
 static void cut_to_log_start(struct workarounds *f, struct raft_append_entries *a)
 {
     const struct raft *r = f->raft;
-    const raft_index start = r->log.snapshot.last_index;
+    const raft_index start = libraft_snapshot_index(r);
     const raft_index end = a->prev_log_index + a->n_entries;
-    if (a->n_entries == 0 || a->prev_log_index >= r->log.offset ||
+    if (a->n_entries == 0 || a->prev_log_index >= libraft_log_offset(r) ||
         !workarounds_act(f, WORKAROUND_LOG_START)) {
         return;
     }
@@ -48,21 +48,7 @@ static void cut_to_log_start(struct workarounds *f, struct raft_append_entries *
         memmove(a->entries, a->entries + skip, a->n_entries * sizeof(*a->entries));
     }
     a->prev_log_index = start;
-    a->prev_log_term = r->log.snapshot.last_term;
-}
-
-static bool has_reference(const struct raft_log *l, raft_index index, raft_term term)
-{
-    if (l->refs == NULL) {
-        return false;
-    }
-    const struct raft_entry_ref *slot = &l->refs[(index - 1) % l->refs_size];
-    for (; slot != NULL && slot->count > 0; slot = slot->next) {
-        if (slot->index == index && slot->term == term) {
-            return true;
-        }
-    }
-    return false;
+    a->prev_log_term = libraft_snapshot_term(r);
 }
 
 /* B18: an entry that was truncated while a write or a send still holds it, then
@@ -73,7 +59,7 @@ static bool is_still_referenced(const struct raft *r, const struct raft_append_e
         const raft_index index = a->prev_log_index + 1 + i;
         const struct raft_entry *e = workarounds_entry(r, index);
         const bool held = e != NULL && e->term == a->entries[i].term;
-        if (!held && has_reference(&r->log, index, a->entries[i].term)) {
+        if (!held && libraft_has_reference(r, index, a->entries[i].term)) {
             return true;
         }
     }
@@ -90,8 +76,8 @@ static void drop_other_indexes(struct workarounds *f, struct raft_append_entries
     }
 }
 
-/* C21: what is committed is handed to the applier at once, and its queue is memory. */
-static void spare_applier(struct workarounds *f, struct raft_append_entries *a)
+/* C21: refuses entries while overloaded, since committed ones queue in memory for the applier. */
+static void drop_if_overloaded(struct workarounds *f, struct raft_append_entries *a)
 {
     if (a->n_entries > 0 && f->overloaded(f->arg) &&
         workarounds_act(f, WORKAROUND_APPLIER_BEHIND)) {
@@ -99,7 +85,6 @@ static void spare_applier(struct workarounds *f, struct raft_append_entries *a)
     }
 }
 
-/* B18: see is_still_referenced. */
 static void drop_referenced(struct workarounds *f, struct raft_append_entries *a)
 {
     if (is_still_referenced(f->raft, a) && workarounds_act(f, WORKAROUND_REFERENCE)) {
@@ -127,16 +112,16 @@ static void bound_commit(struct workarounds *f, struct raft_append_entries *a)
     }
 }
 
-/* A message that must not append becomes a heartbeat. */
+/* Applies all workarounds for AppendEntries. A message that must not append becomes a heartbeat. */
 static void admit_entries(struct workarounds *f, struct raft_append_entries *a)
 {
     drop_other_indexes(f, a);
     cut_to_log_start(f, a);
-    spare_applier(f, a);
+    drop_if_overloaded(f, a);
     drop_referenced(f, a);
-    workarounds_gather(f, a);
+    workarounds_pause_for_snapshot(f, a);
     truncate_later(f, a);
-    workarounds_roll_back(f, a);
+    workarounds_revert_config(f, a);
     bound_commit(f, a);
 }
 
@@ -146,10 +131,12 @@ static void admit_entries(struct workarounds *f, struct raft_append_entries *a)
 static void hold_early_ack(struct workarounds *f, struct raft_append_entries_result *result)
 {
     const struct raft *r = f->raft;
-    if (r->state != RAFT_LEADER || result->term != r->current_term || result->rejected != 0) {
+    if (libraft_state(r) != RAFT_LEADER || result->term != libraft_term(r) ||
+        result->rejected != 0) {
         return;
     }
-    const bool early = f->barrier_term != r->current_term || r->last_stored < f->barrier_index;
+    const bool early =
+        f->barrier_term != libraft_term(r) || libraft_last_stored(r) < f->barrier_index;
     if (early && workarounds_act(f, WORKAROUND_EARLY_ACK)) {
         result->last_log_index = 0;
     }
@@ -157,8 +144,8 @@ static void hold_early_ack(struct workarounds *f, struct raft_append_entries_res
 
 /* -- votes ---------------------------------------------------------------------------------- */
 
-/* B4: the sender is known from its connection, the candidate is only claimed. */
-static bool is_another(struct workarounds *f, const struct raft_message *m)
+/* B4: whether a vote request names a candidate other than its authenticated sender. */
+static bool candidate_is_not_sender(struct workarounds *f, const struct raft_message *m)
 {
     return m->request_vote.candidate_id != m->server_id && workarounds_act(f, WORKAROUND_CANDIDATE);
 }
@@ -167,15 +154,15 @@ static bool is_another(struct workarounds *f, const struct raft_message *m)
 static bool vote_is_double(struct workarounds *f, const struct raft_request_vote *v)
 {
     const struct raft *r = f->raft;
-    return !v->pre_vote && v->term == r->current_term && r->voted_for != 0 &&
-           r->voted_for != v->candidate_id && workarounds_act(f, WORKAROUND_DOUBLE_VOTE);
+    return !v->pre_vote && v->term == libraft_term(r) && libraft_voted_for(r) != 0 &&
+           libraft_voted_for(r) != v->candidate_id && workarounds_act(f, WORKAROUND_DOUBLE_VOTE);
 }
 
 static bool is_installing(const struct raft *r)
 {
-    /* pending: it is taking its own snapshot, which is harmless. */
-    return r->state == RAFT_FOLLOWER && r->snapshot.put.data != NULL &&
-           r->snapshot.pending.term == 0;
+    /* A nonzero pending term means that this server is writing its own snapshot instead. */
+    return libraft_state(r) == RAFT_FOLLOWER && libraft_is_writing_snapshot(r) &&
+           !libraft_is_taking_snapshot(r);
 }
 
 /* B10: libraft campaigns and votes in the middle of an install, without a log. */
@@ -187,20 +174,20 @@ bool workarounds_hold_installing(struct workarounds *f)
 static bool admit_vote(struct workarounds *f, struct raft_message *m)
 {
     struct raft_request_vote *v = &m->request_vote;
-    if (is_another(f, m)) {
+    if (candidate_is_not_sender(f, m)) {
         return false;
     }
-    workarounds_evaluate_request(f, v);
+    workarounds_filter_vote_request(f, v);
     return !workarounds_hold_installing(f) && !vote_is_double(f, v);
 }
 
-/* B8: libraft obeys an order to campaign with a tail that is not on disk. */
+/* B8: libraft obeys TimeoutNow and campaigns even if the end of its log is not on disk yet. */
 static bool has_unwritten(struct workarounds *f)
 {
     return f->appends != NULL && workarounds_act(f, WORKAROUND_TIMEOUT_NOW);
 }
 
-static bool admit_order(struct workarounds *f)
+static bool admit_timeout_now(struct workarounds *f)
 {
     return !f->abstains && !workarounds_hold_installing(f) && !workarounds_hold_campaign(f) &&
            !has_unwritten(f);
@@ -210,7 +197,7 @@ static bool admit_order(struct workarounds *f)
 
 static bool writes_term_or_vote(const struct raft *r, const struct raft_message *m)
 {
-    const raft_term now = r->current_term;
+    const raft_term now = libraft_term(r);
     switch (m->type) {
         case RAFT_IO_APPEND_ENTRIES: return m->append_entries.term > now;
         case RAFT_IO_APPEND_ENTRIES_RESULT: return m->append_entries_result.term > now;
@@ -223,7 +210,7 @@ static bool writes_term_or_vote(const struct raft *r, const struct raft_message 
 
 /* B7: terms and votes are written on the loop thread. With a stalled disk that would block every
  * timer, including the watchdog's (DISK_STALL). */
-static bool is_deaf(struct workarounds *f, const struct raft_message *m)
+static bool would_block_on_disk(struct workarounds *f, const struct raft_message *m)
 {
     return workarounds_disk_is_late(f) && writes_term_or_vote(f->raft, m) &&
            workarounds_act(f, WORKAROUND_LATE_DEAF);
@@ -238,12 +225,12 @@ static void drop(struct raft_message *m)
     }
 }
 
-/* -- all ------------------------------------------------------------------------------------ */
+/* -- dispatching messages -- */
 
 /* Returns false if the message was dropped. */
 static bool admit(struct workarounds *f, struct raft_message *m)
 {
-    if (is_deaf(f, m)) {
+    if (would_block_on_disk(f, m)) {
         drop(m);
         return false;
     }
@@ -257,7 +244,7 @@ static bool admit(struct workarounds *f, struct raft_message *m)
         case RAFT_IO_REQUEST_VOTE_RESULT: return workarounds_counts_vote(f, m);
         case RAFT_IO_INSTALL_SNAPSHOT:
             return workarounds_admit_snapshot(f, &m->install_snapshot, m->server_id);
-        case RAFT_IO_TIMEOUT_NOW: return admit_order(f);
+        case RAFT_IO_TIMEOUT_NOW: return admit_timeout_now(f);
         default: return false;
     }
 }
@@ -265,12 +252,14 @@ static bool admit(struct workarounds *f, struct raft_message *m)
 /* B20: libraft lets a server vote only if its own log makes it a voter. If a promotion commits
  * without the promoted server, losing one more voter stops the cluster although a majority is
  * alive. The candidate, whose log is at least as new, should decide whose vote counts. */
-static struct raft_server *delegate_vote(struct workarounds *f, const struct raft_message *m)
+static const struct raft_server *find_temporary_voter(struct workarounds *f,
+                                                      const struct raft_message *m)
 {
-    const struct raft_configuration *c = &f->raft->configuration;
+    const struct raft_configuration *c = libraft_configuration(f->raft);
     for (unsigned i = 0; m->type == RAFT_IO_REQUEST_VOTE && i < c->n; i++) {
-        const bool stands_by = c->servers[i].id == f->raft->id && c->servers[i].role != RAFT_VOTER;
-        if (stands_by && workarounds_act(f, WORKAROUND_STANDBY_VOTES)) {
+        const bool is_non_voter =
+            c->servers[i].id == libraft_id(f->raft) && c->servers[i].role != RAFT_VOTER;
+        if (is_non_voter && workarounds_act(f, WORKAROUND_STANDBY_VOTES)) {
             workarounds_forget_silent(f);
             return &c->servers[i];
         }
@@ -280,34 +269,34 @@ static struct raft_server *delegate_vote(struct workarounds *f, const struct raf
 
 static void receive(struct workarounds *f, struct raft_message *m)
 {
-    struct raft_server *delegation = delegate_vote(f, m);
-    const int role = delegation != NULL ? delegation->role : 0;
-    if (delegation != NULL) {
-        delegation->role = RAFT_VOTER;
+    const struct raft_server *self = find_temporary_voter(f, m);
+    const int role = self != NULL ? self->role : 0;
+    if (self != NULL) {
+        libraft_set_role(f->raft, self, RAFT_VOTER);
     }
     f->in_recv = m->type == RAFT_IO_APPEND_ENTRIES || m->type == RAFT_IO_INSTALL_SNAPSHOT;
     if (m->type == RAFT_IO_APPEND_ENTRIES) {
-        workarounds_prime(f, &m->append_entries);
+        workarounds_begin_reapply(f, &m->append_entries);
     }
     f->recv(&f->io, m);
-    workarounds_unprime(f);
+    workarounds_end_reapply(f);
     f->in_recv = false;
-    if (delegation != NULL) {
-        delegation->role = role;
+    if (self != NULL) {
+        libraft_set_role(f->raft, self, role);
     }
 }
 
 void workarounds_receive(struct raft_io *io, struct raft_message *m)
 {
     struct workarounds *f = (struct workarounds *)(void *)io;
-    workarounds_evaluate_term(f, m);
+    workarounds_filter_term(f, m);
     const bool entries = m->type == RAFT_IO_APPEND_ENTRIES;
     const raft_term term = entries ? m->append_entries.term : 0;
     workarounds_note_sender(f, m);
     if (admit(f, m)) {
         receive(f, m);
     }
-    if (entries && term == f->raft->current_term) {
+    if (entries && term == libraft_term(f->raft)) {
         f->contact_ms = workarounds_now_ms(f);
     }
     workarounds_finish(f);

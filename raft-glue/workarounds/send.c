@@ -8,8 +8,6 @@
 #include "raft-glue/limits.h"
 #include "raft-glue/workarounds/internal.h"
 
-enum { PROGRESS_PROBE = 0 }; /* libraft's progress.h, not installed */
-
 struct flight {
     struct workarounds *workarounds;
     struct workarounds_peer *peer;
@@ -43,17 +41,7 @@ static struct workarounds_peer *peer_of(struct workarounds *f, raft_id id)
     return unused;
 }
 
-static bool is_probed(const struct raft *r, raft_id id)
-{
-    for (unsigned i = 0; r->state == RAFT_LEADER && i < r->configuration.n; i++) {
-        if (r->configuration.servers[i].id == id) {
-            return r->leader_state.progress[i].state == PROGRESS_PROBE;
-        }
-    }
-    return false;
-}
-
-static int land(struct flight *fl)
+static int finish_flight(struct flight *fl)
 {
     const int status = fl->status;
     fl->peer->flights--;
@@ -73,7 +61,7 @@ static void on_part_sent(struct raft_io_send *req, int status)
     if (--fl->left == 0) {
         struct raft_io_send *original = fl->original;
         raft_io_send_cb cb = fl->cb;
-        const int outcome = land(fl);
+        const int outcome = finish_flight(fl);
         if (cb != NULL) {
             cb(original, outcome);
         }
@@ -152,7 +140,7 @@ static void send_parts(struct flight *fl, const struct raft_message *m)
     struct raft_message c = *m;
     struct raft_append_entries *a = &c.append_entries;
     unsigned left = m->append_entries.n_entries;
-    const bool probed = is_probed(f->raft, m->server_id);
+    const bool probed = libraft_is_probed(f->raft, m->server_id);
     do {
         size_t bytes;
         a->n_entries = part_count(f, a->entries, left, &bytes);
@@ -173,8 +161,7 @@ static void send_parts(struct flight *fl, const struct raft_message *m)
     } while (left > 0 && !probe_is_enough(f, probed));
 }
 
-/* libraft takes NOCONNECTION as "not sent": its progress stays, and the server is
- * caught up later. */
+/* libraft treats RAFT_NOCONNECTION as "not sent", keeps the server's progress and retries later. */
 int workarounds_send_entries(struct workarounds *f,
                              struct raft_io_send *req,
                              const struct raft_message *m,
@@ -188,9 +175,9 @@ int workarounds_send_entries(struct workarounds *f,
     if (fl == NULL) {
         return RAFT_NOMEM;
     }
-    /* One more than the parts, so that none of them ends the flight in here. */
+    /* `left` starts at 1, so that a part that completes at once cannot free the flight. */
     *fl = (struct flight){ f, peer, req, cb, 1, 0, 0 };
     peer->flights++;
     send_parts(fl, m);
-    return --fl->left == 0 ? land(fl) : 0;
+    return --fl->left == 0 ? finish_flight(fl) : 0;
 }

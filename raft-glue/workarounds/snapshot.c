@@ -1,26 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The libraft workarounds for snapshots (B9, B10; docs/internals/replication.md 5). Loop thread. */
 #include <stdlib.h>
-#include <string.h>
 
-#include "base/log.h"
-#include "base/mutant.h"
 #include "raft-glue/workarounds/internal.h"
 
-/* -- written and read ---------------------------------------------------------------- */
+/* -- writing and reading snapshots -- */
 
-/* C5: libraft fills in these two before it calls fsm.snapshot, and reads them afterwards. */
+/* C5: libraft sets the pending index and term before fsm.snapshot, and reads them afterward. */
 void workarounds_move_snapshot(struct workarounds *f, raft_index index)
 {
     const struct raft_entry *e = workarounds_entry(f->raft, index);
     if (e == NULL) {
         workarounds_die(f, "raft: a snapshot would end outside the log");
     }
-    f->raft->snapshot.pending.index = index;
-    f->raft->snapshot.pending.term = e->term;
+    libraft_set_snapshot_end(f->raft, index, e->term);
 }
 
-/* B9: libraft answers a snapshot that could not be written as if it had been. */
+/* B9: libraft would acknowledge a snapshot that could not be written. */
 static void check_put(struct workarounds *f, int status)
 {
     if (status != 0 && workarounds_act(f, WORKAROUND_INSTALL_ERROR)) {
@@ -38,7 +34,7 @@ static void on_put(struct raft_io_snapshot_put *req, int status)
     workarounds_finish(f);
 }
 
-/* Without trailing entries it replaces the log: the next append follows it. */
+/* A snapshot without trailing entries replaces the log, so the next append follows its index. */
 int workarounds_put_snapshot(struct raft_io *io,
                              unsigned trailing,
                              struct raft_io_snapshot_put *req,
@@ -63,7 +59,7 @@ int workarounds_put_snapshot(struct raft_io *io,
 }
 
 struct get {
-    struct raft_io_snapshot_get req; /* ours; the original is libraft's */
+    struct raft_io_snapshot_get req; /* submitted instead of libraft's `original` */
     struct workarounds *workarounds;
     struct raft_io_snapshot_get *original;
     raft_io_snapshot_get_cb cb;
@@ -108,7 +104,7 @@ int workarounds_get_snapshot(struct raft_io *io,
 
 bool workarounds_check_snapshot(struct workarounds *f, const struct raft_snapshot *s)
 {
-    if (s->n_bufs != 1 || !f->fits(f->arg, &s->bufs[0], f->text, sizeof(f->text))) {
+    if (s->n_bufs != 1 || !f->matches_store(f->arg, &s->bufs[0], f->text, sizeof(f->text))) {
         return false;
     }
     if (!workarounds_copy_configuration(&s->configuration, &f->committed)) {
@@ -131,7 +127,7 @@ void workarounds_free_snapshot(struct raft_snapshot *s)
     raft_free(s);
 }
 
-/* -- received ---------------------------------------------------------------------------- */
+/* -- receiving snapshots -- */
 
 void workarounds_drop_snapshot(struct raft_install_snapshot *s)
 {
@@ -146,13 +142,13 @@ static bool log_is_changing(struct workarounds *f)
     return (f->truncating || f->put_original != NULL) && workarounds_act(f, WORKAROUND_TRUNCATE);
 }
 
-/* B9, and as in B2: the reply may acknowledge only this snapshot. */
+/* B9: drops a snapshot that cannot be installed yet. B2: the reply acknowledges only its index. */
 bool workarounds_admit_snapshot(struct workarounds *f,
                                 struct raft_install_snapshot *s,
                                 raft_id from)
 {
-    const bool present = s->term >= f->raft->current_term;
-    if (present && (log_is_changing(f) || !f->admits(f->arg, s, from))) {
+    const bool current_term = s->term >= libraft_term(f->raft);
+    if (current_term && (log_is_changing(f) || !f->admits(f->arg, s, from))) {
         workarounds_drop_snapshot(s);
         return false;
     }
@@ -164,18 +160,18 @@ bool workarounds_admit_snapshot(struct workarounds *f,
 
 /* C5: the applier gets nothing new until it has finished its queue. Dropping entries is safe, and
  * the contact still counts. */
-void workarounds_gather(struct workarounds *f, struct raft_append_entries *a)
+void workarounds_pause_for_snapshot(struct workarounds *f, struct raft_append_entries *a)
 {
     const struct raft *r = f->raft;
-    if (r->state != RAFT_FOLLOWER || f->due(f->arg) == WORKAROUNDS_NOT_DUE ||
+    if (libraft_state(r) != RAFT_FOLLOWER || f->due(f->arg) == WORKAROUNDS_NOT_DUE ||
         !workarounds_act(f, WORKAROUND_GATHER)) {
         return;
     }
     if (a->n_entries > 0) {
         workarounds_strip(a);
     }
-    if (a->leader_commit > r->last_applied) {
-        a->leader_commit = r->last_applied;
+    if (a->leader_commit > libraft_last_applied(r)) {
+        a->leader_commit = libraft_last_applied(r);
     }
 }
 
@@ -183,27 +179,26 @@ void workarounds_gather(struct workarounds *f, struct raft_append_entries *a)
  * again (the state machine skips it), through a heartbeat that declares it committed. It is
  * committed, whatever this leader knows. Otherwise a new leader that knows less would wait for this
  * follower, which accepts no entries until its snapshot is taken. */
-void workarounds_prime(struct workarounds *f, struct raft_append_entries *a)
+void workarounds_begin_reapply(struct workarounds *f, struct raft_append_entries *a)
 {
     struct raft *r = f->raft;
-    const raft_index last = r->last_applied;
-    if (r->state != RAFT_FOLLOWER || a->n_entries > 0 || a->term != r->current_term ||
-        r->commit_index != last || workarounds_entry(r, last) == NULL ||
+    const raft_index last = libraft_last_applied(r);
+    if (libraft_state(r) != RAFT_FOLLOWER || a->n_entries > 0 || a->term != libraft_term(r) ||
+        libraft_commit_index(r) != last || workarounds_entry(r, last) == NULL ||
         f->due(f->arg) != WORKAROUNDS_READY) {
         return;
     }
-    f->primed = last;
+    f->reapplied = last;
     a->leader_commit = last;
-    r->commit_index = r->last_applied = last - 1;
+    libraft_rewind_applied(r, last - 1);
 }
 
-void workarounds_unprime(struct workarounds *f)
+void workarounds_end_reapply(struct workarounds *f)
 {
     struct raft *r = f->raft;
-    if (f->primed == 0) {
+    if (f->reapplied == 0) {
         return;
     }
-    r->last_applied = r->last_applied < f->primed ? f->primed : r->last_applied;
-    r->commit_index = r->commit_index < f->primed ? f->primed : r->commit_index;
-    f->primed = 0;
+    libraft_restore_applied(r, f->reapplied);
+    f->reapplied = 0;
 }

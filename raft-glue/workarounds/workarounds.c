@@ -23,10 +23,8 @@
 #include "base/mutant.h"
 #include "raft-glue/workarounds/payload.h"
 
-_Static_assert(sizeof(struct raft) == 656, "libraft 0.15 of Debian 12: its struct is read here");
-
-struct workarounds_settled {
-    struct workarounds_settled *next;
+struct workarounds_dropped_send {
+    struct workarounds_dropped_send *next;
     struct raft_io_send *req;
     raft_io_send_cb cb;
 };
@@ -56,25 +54,6 @@ uint64_t workarounds_now_ms(const struct workarounds *f)
     return clock_mono_ms(f->clock);
 }
 
-/* -- the log in memory ----------------------------------------------------------- */
-
-static size_t log_count(const struct raft_log *l)
-{
-    if (l->size == 0) {
-        return 0;
-    }
-    return l->front <= l->back ? l->back - l->front : l->size - l->front + l->back;
-}
-
-const struct raft_entry *workarounds_entry(const struct raft *r, raft_index index)
-{
-    const struct raft_log *l = &r->log;
-    if (index <= l->offset || index > l->offset + log_count(l)) {
-        return NULL;
-    }
-    return &l->entries[(l->front + (size_t)(index - l->offset - 1)) % l->size];
-}
-
 /* B6, B19: commands and barriers carry their index. Configurations do not: they
  * are the one kind of entry that a re-numbered tail could hide. */
 bool workarounds_index_is_right(const struct raft_entry *e, raft_index index)
@@ -94,22 +73,22 @@ bool workarounds_index_is_right(const struct raft_entry *e, raft_index index)
 
 /* Completes a send without sending it. Returning an error instead would cause a double free in
  * libraft when the result answers a message with entries. */
-static int swallow(struct workarounds *f, struct raft_io_send *req, raft_io_send_cb cb)
+static int drop_send(struct workarounds *f, struct raft_io_send *req, raft_io_send_cb cb)
 {
-    struct workarounds_settled *s = malloc(sizeof(*s));
+    struct workarounds_dropped_send *s = malloc(sizeof(*s));
     if (s == NULL) {
         workarounds_die(f, "raft: no memory");
     }
-    *s = (struct workarounds_settled){ f->settled, req, cb };
-    f->settled = s;
+    *s = (struct workarounds_dropped_send){ f->dropped_sends, req, cb };
+    f->dropped_sends = s;
     return 0;
 }
 
-static void settle(struct workarounds *f)
+static void complete_dropped_sends(struct workarounds *f)
 {
-    while (f->settled != NULL) {
-        struct workarounds_settled *s = f->settled;
-        f->settled = s->next;
+    while (f->dropped_sends != NULL) {
+        struct workarounds_dropped_send *s = f->dropped_sends;
+        f->dropped_sends = s->next;
         if (s->cb != NULL) {
             s->cb(s->req, 0);
         }
@@ -120,7 +99,7 @@ static void settle(struct workarounds *f)
 /* B3: a write from an older term must not be acknowledged to the new leader. */
 static bool ack_is_stale(struct workarounds *f)
 {
-    return f->in_append && f->bound_term != f->raft->current_term &&
+    return f->in_append && f->bound_term != libraft_term(f->raft) &&
            workarounds_act(f, WORKAROUND_STALE_ACK);
 }
 
@@ -140,12 +119,12 @@ static int send_result(struct workarounds *f,
                        raft_io_send_cb cb)
 {
     struct raft_message copy = *m;
-    if (m->server_id == 0) { /* it forgot its leader during the write */
-        return swallow(f, req, cb);
+    if (m->server_id == 0) { /* the follower forgot its leader during the write */
+        return drop_send(f, req, cb);
     }
     if (m->append_entries_result.rejected == 0) {
         if (ack_is_stale(f)) {
-            return swallow(f, req, cb);
+            return drop_send(f, req, cb);
         }
         clamp_ack(f, &copy.append_entries_result);
     }
@@ -162,9 +141,9 @@ static int send_vote(struct workarounds *f,
 {
     struct raft_message copy = *m;
     struct raft_request_vote_result *v = &copy.request_vote_result;
-    if (!v->vote_granted && v->term < f->raft->current_term &&
+    if (!v->vote_granted && v->term < libraft_term(f->raft) &&
         workarounds_act(f, WORKAROUND_REPORT_TERM)) {
-        v->term = f->raft->current_term;
+        v->term = libraft_term(f->raft);
     }
     return f->inner.send(&f->io, req, &copy, cb);
 }
@@ -173,14 +152,14 @@ static int send_vote(struct workarounds *f,
  * silent, it steps down for lack of replies, and the others elect a new leader. */
 static bool is_mute(struct workarounds *f)
 {
-    return f->raft->state == RAFT_LEADER && workarounds_disk_is_late(f) &&
+    return libraft_state(f->raft) == RAFT_LEADER && workarounds_disk_is_late(f) &&
            workarounds_act(f, WORKAROUND_LATE_MUTE);
 }
 
-static int send_switchable(struct raft_io *io,
-                           struct raft_io_send *req,
-                           const struct raft_message *m,
-                           raft_io_send_cb cb)
+static int wrapped_send(struct raft_io *io,
+                        struct raft_io_send *req,
+                        const struct raft_message *m,
+                        raft_io_send_cb cb)
 {
     struct workarounds *f = of(io);
     if (m->type == RAFT_IO_APPEND_ENTRIES_RESULT) {
@@ -193,25 +172,25 @@ static int send_switchable(struct raft_io *io,
         return send_vote(f, req, m, cb);
     }
     if (m->type == RAFT_IO_REQUEST_VOTE && !workarounds_asks_for_vote(f, m)) {
-        return swallow(f, req, cb);
+        return drop_send(f, req, cb);
     }
     return f->inner.send(io, req, m, cb);
 }
 
-/* -- time -------------------------------------------------------------------------------- */
+/* -- ticks -- */
 
 /* B11: libraft campaigns with a tail that is not on disk, and mistakes the completion of a
  * follower's write for a leader's. A former leader can have such a tail too. */
 static bool has_tail_in_flight(struct workarounds *f)
 {
-    return f->raft->state != RAFT_LEADER && f->appends != NULL &&
+    return libraft_state(f->raft) != RAFT_LEADER && f->appends != NULL &&
            workarounds_act(f, WORKAROUND_TAIL_IN_FLIGHT);
 }
 
 /* B7: libraft stops permanently after an internal error, and has no callback for that. */
-static void check_engine(struct workarounds *f)
+static void check_available(struct workarounds *f)
 {
-    if (f->raft->state == RAFT_UNAVAILABLE && workarounds_act(f, WORKAROUND_UNAVAILABLE)) {
+    if (libraft_state(f->raft) == RAFT_UNAVAILABLE && workarounds_act(f, WORKAROUND_UNAVAILABLE)) {
         workarounds_die(f, "raft: libraft became unavailable");
     }
 }
@@ -219,12 +198,12 @@ static void check_engine(struct workarounds *f)
 static void on_tick(struct raft_io *io)
 {
     struct workarounds *f = of(io);
-    workarounds_watch_disk(f);
-    if (f->rise_to != 0) {
-        workarounds_rise(f);
+    workarounds_check_disk_stall(f);
+    if (f->raise_to != 0) {
+        workarounds_raise_term(f);
     }
     const bool abstains =
-        f->raft->state != RAFT_LEADER && f->abstains; /* its tick only campaigns */
+        libraft_state(f->raft) != RAFT_LEADER && f->abstains; /* its tick could start an election */
     if (!abstains && !has_tail_in_flight(f) && !workarounds_hold_installing(f) &&
         !workarounds_hold_campaign(f)) {
         f->tick(io);
@@ -232,23 +211,15 @@ static void on_tick(struct raft_io *io)
     workarounds_finish(f);
 }
 
-void workarounds_beat(struct workarounds *f)
+void workarounds_send_heartbeats(struct workarounds *f)
 {
-    struct raft *r = f->raft;
-    const unsigned heartbeat_ms = r->heartbeat_timeout;
-    const raft_time since_ms = r->election_timer_start;
-    r->heartbeat_timeout = 0; /* makes every heartbeat due */
-    r->election_timer_start =
-        workarounds_now_ms(f); /* the ticks check whether it still has a majority */
-    f->tick(&f->io);
-    r->heartbeat_timeout = heartbeat_ms;
-    r->election_timer_start = since_ms;
+    libraft_send_heartbeats(f->raft, f->tick, workarounds_now_ms(f));
 }
 
-static int start_switchable(struct raft_io *io,
-                            unsigned ms,
-                            raft_io_tick_cb tick,
-                            raft_io_recv_cb recv)
+static int wrapped_start(struct raft_io *io,
+                         unsigned ms,
+                         raft_io_tick_cb tick,
+                         raft_io_recv_cb recv)
 {
     struct workarounds *f = of(io);
     f->tick = tick;
@@ -256,7 +227,7 @@ static int start_switchable(struct raft_io *io,
     return f->inner.start(io, ms, on_tick, workarounds_receive);
 }
 
-/* -- own barrier ------------------------------------------------------------------------------- */
+/* -- a new leader's barrier -- */
 
 struct own_barrier {
     struct raft_barrier req;
@@ -268,24 +239,24 @@ static void on_own_barrier(struct raft_barrier *req, int status)
 {
     struct own_barrier *b = req->data;
     struct workarounds *f = b->workarounds;
-    if (status == 0 && f->raft->state == RAFT_LEADER && b->term == f->raft->current_term) {
+    if (status == 0 && libraft_state(f->raft) == RAFT_LEADER && b->term == libraft_term(f->raft)) {
         f->leader_ready = true;
     }
     free(b);
 }
 
-/* B1: libraft 0.15 appends nothing of its own at the start of a leadership, and
- * commits entries of older terms by counting. A barrier that cannot be made (a
- * transfer under way, C20) is tried again at the next event; the gate stays shut. */
-static void keep_own_barrier(struct workarounds *f)
+/* B1: appends a barrier at the start of a leadership, since libraft 0.15 appends nothing and
+ * commits entries of older terms by counting. If that is impossible, as during a leadership
+ * transfer (C20), the next event retries, and proposals are refused until then. */
+static void ensure_own_barrier(struct workarounds *f)
 {
     struct raft *r = f->raft;
-    if (r->state != RAFT_LEADER) {
+    if (libraft_state(r) != RAFT_LEADER) {
         f->barrier_term = 0;
         f->leader_ready = false;
         return;
     }
-    if (f->barrier_term == r->current_term || r->transfer != NULL) {
+    if (f->barrier_term == libraft_term(r) || libraft_is_transferring(r)) {
         return;
     }
     workarounds_elect_alone(f);
@@ -299,7 +270,7 @@ static void keep_own_barrier(struct workarounds *f)
     }
     b->req.data = b;
     b->workarounds = f;
-    b->term = r->current_term;
+    b->term = libraft_term(r);
     const raft_index index = raft_last_index(r) + 1;
     f->leader_ready = false;
     if (raft_barrier(r, &b->req, on_own_barrier) != 0) {
@@ -316,25 +287,25 @@ static void report_barrier(struct workarounds *f)
 {
     const struct raft *r = f->raft;
     if (f->barrier_term != 0 && f->barrier_reported != f->barrier_term &&
-        r->last_stored >= f->barrier_index) {
+        libraft_last_stored(r) >= f->barrier_index) {
         f->barrier_reported = f->barrier_term;
-        workarounds_beat(f);
+        workarounds_send_heartbeats(f);
     }
 }
 
 void workarounds_started(struct workarounds *f)
 {
-    workarounds_remember(f);
-    workarounds_divergence_change(f);
+    workarounds_check_own_rollback(f);
+    workarounds_mark_config_uncommitted(f);
     workarounds_finish(f);
 }
 
 void workarounds_finish(struct workarounds *f)
 {
-    settle(f);
-    workarounds_keep_change(f);
-    check_engine(f);
-    keep_own_barrier(f);
+    complete_dropped_sends(f);
+    workarounds_save_committed_config(f);
+    check_available(f);
+    ensure_own_barrier(f);
     report_barrier(f);
     f->step(f->arg);
 }
@@ -342,16 +313,16 @@ void workarounds_finish(struct workarounds *f)
 void workarounds_wrap(struct workarounds *f)
 {
     assert(f->raft != NULL && f->step != NULL && f->overloaded != NULL && f->fatal != NULL);
-    assert(f->due != NULL && f->admits != NULL && f->fits != NULL);
+    assert(f->due != NULL && f->admits != NULL && f->matches_store != NULL);
     raft_configuration_init(&f->committed);
     f->inner = f->io;
     f->appends_end = &f->appends;
     f->tick_ms = workarounds_now_ms(f);
     f->io.load = workarounds_load;
-    f->io.start = start_switchable;
+    f->io.start = wrapped_start;
     f->io.set_term = workarounds_set_term;
     f->io.set_vote = workarounds_set_vote;
-    f->io.send = send_switchable;
+    f->io.send = wrapped_send;
     f->io.append = workarounds_append;
     f->io.truncate = workarounds_truncate;
     f->io.snapshot_put = workarounds_put_snapshot;

@@ -81,7 +81,7 @@ enum err membership_open(struct bytes sealed,
     memcpy(copy, sealed.data, sealed.size);
     const struct bytes all = bytes_of(copy, sealed.size);
     TRY(blob_membership_parse(all, &h));
-    if (blob_id_order(h.cluster_id, cluster_id) != 0) {
+    if (!id_equal(h.cluster_id, cluster_id)) {
         return ERR_WRONG_KEY;
     }
     TRY(smk_opener_find(opener, h.smk_id, &key));
@@ -102,11 +102,11 @@ enum err membership_open(struct bytes sealed,
 
 bool membership_same(const struct membership *a, const struct membership *b)
 {
-    uint8_t said[2][LIMIT_MEMBERSHIP];
-    const size_t size = encode_clear(a, said[0]);
-    const size_t from = BLOB_PREFIX + ID_SIZE; /* a rollover changes only the SMK */
-    return encode_clear(b, said[1]) == size && bytes_equal(bytes_of(said[0] + from, size - from),
-                                                           bytes_of(said[1] + from, size - from));
+    uint8_t encoded[2][LIMIT_MEMBERSHIP];
+    const size_t size = encode_clear(a, encoded[0]);
+    const size_t from = BLOB_PREFIX + ID_SIZE; /* skips the SMK id, which a rollover changes */
+    return encode_clear(b, encoded[1]) == size &&
+           memory_equal(encoded[0] + from, encoded[1] + from, size - from);
 }
 
 /* ---- Rows ---- */
@@ -114,7 +114,7 @@ bool membership_same(const struct membership *a, const struct membership *b)
 struct blob_membership_row *membership_find(struct membership *r, const uint8_t member_id[ID_SIZE])
 {
     for (unsigned i = 0; i < r->count; i++) {
-        if (blob_id_order(r->row[i].member_id, member_id) == 0) {
+        if (id_equal(r->row[i].member_id, member_id)) {
             return &r->row[i];
         }
     }
@@ -125,7 +125,7 @@ const struct blob_membership_row *membership_find_active(const struct membership
                                                          const uint8_t member_id[ID_SIZE])
 {
     for (unsigned i = 0; i < r->count; i++) {
-        if (blob_id_order(r->row[i].member_id, member_id) == 0) {
+        if (id_equal(r->row[i].member_id, member_id)) {
             return r->row[i].state == BLOB_MEMBERSHIP_ACTIVE ? &r->row[i] : NULL;
         }
     }
@@ -134,10 +134,10 @@ const struct blob_membership_row *membership_find_active(const struct membership
 
 enum err membership_put(struct membership *r, const struct blob_membership_row *row)
 {
-    struct blob_membership_row *there = membership_find(r, row->member_id);
+    struct blob_membership_row *existing = membership_find(r, row->member_id);
     unsigned at = 0;
-    if (there != NULL) {
-        *there = *row;
+    if (existing != NULL) {
+        *existing = *row;
         return ERR_OK;
     }
     if (r->count >= LIMIT_MEMBERSHIP_ROWS) {

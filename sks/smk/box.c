@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "sks/wipe.h"
+#include "base/wipe.h"
 
 #define PLAIN (SMK_BACKUP_BOX - CRYPT_TAG)
 #define KEYS (SMK_SET_SIZE + 32u)
@@ -30,7 +30,7 @@ enum err smk_box_lock(const struct smk_box_keys *keys,
 {
     KEY_SCOPED(k);
     uint8_t plain[KEYS];
-    struct smk_set set = keys->set;
+    SMK_SET_SCOPED set = keys->set;
     bytes_wipe(set.tk, sizeof(set.tk));
     bytes_wipe(set.lk_private, sizeof(set.lk_private));
     smk_set_encode(&set, plain);
@@ -40,7 +40,6 @@ enum err smk_box_lock(const struct smk_box_keys *keys,
         e = gcm_seal(k, used_once, bytes_of(head, SMK_BACKUP_HEAD), bytes_of(plain, sizeof(plain)),
                      inner, inner + KEYS);
     }
-    smk_set_wipe(&set);
     bytes_wipe(plain, sizeof(plain));
     return e;
 }
@@ -102,7 +101,7 @@ enum err smk_box_open(const uint8_t *sealed,
 
 /* -- the successor key's row ----------------------------------------------------------- */
 
-/* The id is that of a recovery key whose version has 56 bits: the highest eight are ff. */
+/* A successor key's id has the recovery key's prefix, followed by 0xff. */
 static bool is_successor(const struct blob_membership_row *row)
 {
     return envelope_is_recovery(row->member_id) && row->member_id[8] == 0xff;
@@ -125,7 +124,7 @@ enum err membership_put_successor(struct membership *r,
     r->version++;
     memset(row.member_id, 0xfe, 8);
     row.member_id[8] = 0xff;
-    for (unsigned i = 1; i < 8; i++) { /* big-endian, as ids are ordered */
+    for (unsigned i = 1; i < 8; i++) { /* big-endian, so that ids sort by version */
         row.member_id[8 + i] = (uint8_t)(r->version >> (56 - 8 * i));
     }
     memcpy(row.id_pub, id_pub, 32);

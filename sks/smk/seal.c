@@ -7,10 +7,10 @@
 #include <string.h>
 
 #include "base/crypt/digest.h"
+#include "base/wipe.h"
 #include "sks/smk/smk.h"
-#include "sks/wipe.h"
 
-/* Which key opens a kind, and where such blobs come from. */
+/* For each blob kind, the key that opens it, and whether it comes from a client or the store. */
 static const struct kind_rule {
     enum seal_key_role role;
     bool from_client;
@@ -24,11 +24,6 @@ static const struct kind_rule *rule_of(unsigned kind)
 {
     assert(kind >= BLOB_TOKEN && kind <= BLOB_SYSTEM);
     return &kind_rules[kind];
-}
-
-static bool same_id(const uint8_t a[ID_SIZE], const uint8_t b[ID_SIZE])
-{
-    return blob_id_order(a, b) == 0;
 }
 
 /* ---- The ring ---- */
@@ -77,14 +72,14 @@ enum err seal_ring_find(const struct seal_ring *r,
                         const struct seal_key **out)
 {
     const enum seal_key_role role = rule_of(h->kind)->role;
-    if (!same_id(r->owner_id, h->keyring_id)) {
+    if (!id_equal(r->owner_id, h->keyring_id)) {
         return ERR_WRONG_KEY;
     }
-    if (role == SEAL_BLOB_KEY && !same_id(r->kk_id, h->kk_id)) {
+    if (role == SEAL_BLOB_KEY && !id_equal(r->kk_id, h->kk_id)) {
         return ERR_WRONG_KEY;
     }
     for (unsigned i = 0; i < r->count; i++) {
-        if (r->key[i].role == role && same_id(r->key[i].smk_id, h->smk_id)) {
+        if (r->key[i].role == role && id_equal(r->key[i].smk_id, h->smk_id)) {
             *out = &r->key[i];
             return ERR_OK;
         }
@@ -130,7 +125,7 @@ enum err seal_source_check(const struct blob_header *h,
     if (rule_of(h->kind)->from_client != source->from_client) {
         return ERR_REFUSED;
     }
-    if (h->kind == BLOB_SESSION && !same_id(h->bind, source->family)) {
+    if (h->kind == BLOB_SESSION && !id_equal(h->bind, source->family)) {
         return ERR_REFUSED;
     }
     if (h->kind == BLOB_SESSION && key->retired != 0 &&
@@ -143,26 +138,23 @@ enum err seal_source_check(const struct blob_header *h,
     return ERR_OK;
 }
 
-/* The derived key of one seal; both sections use it. */
+/* The state for sealing or opening one blob. Both sections use the same derived key. */
 struct seal_pass {
     struct bytes blob;
     struct blob_header header;
     struct xaes_seal_key derived;
 };
 
-static void pass_wipe(struct seal_pass *p)
-{
-    bytes_wipe(p, sizeof(*p));
-}
+WIPE_FUNCTION(pass_wipe, struct seal_pass)
 
 static enum err derive(const struct seal_key *key,
                        const uint8_t nonce[BLOB_NONCE],
                        struct xaes_seal_key *out)
 {
-    uint8_t whole[CRYPT_NONCE];
-    memcpy(whole, nonce, BLOB_NONCE);
-    whole[BLOB_NONCE] = 'A';
-    return xaes_derive(key->xaes, whole, out);
+    uint8_t full_nonce[CRYPT_NONCE];
+    memcpy(full_nonce, nonce, BLOB_NONCE);
+    full_nonce[BLOB_NONCE] = 'A';
+    return xaes_derive(key->xaes, full_nonce, out);
 }
 
 static enum err open_section(struct seal_pass *p, unsigned section, uint8_t *out)
@@ -279,7 +271,7 @@ static enum err fill_header(const struct seal_ring *ring,
     return blob_header_check(h);
 }
 
-/* K's plaintext is encoded into `plain` (len_k bytes), sealed into out. */
+/* Writes the header and both sealed sections to `out`. `plain` is scratch space of len_k bytes. */
 static enum err seal_sections(const struct seal_key *key,
                               const struct seal_draft *d,
                               const struct blob_header *h,

@@ -1,19 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The key hierarchy: key and id derivations, the SMK set and the rollover rules. slot.c seals the
  * core's state. Pure functions on top of base/crypt; thread-safe. */
+#include "base/wipe.h"
 #include "sks/scrypt_cost.h"
 #include "sks/smk/smk.h"
 
 #include <assert.h>
 #include <string.h>
 
-#include "sks/wipe.h"
-
 #define NOTHING bytes_of(NULL, 0)
 #define SET_LABEL "ringkeep/1/smk-set"
 #define SET_AAD (sizeof(SET_LABEL) - 1 + ID_SIZE)
 
-/* Labels of the keys of one cluster, by use. */
+/* The derivation labels of the cluster-wide keys. They must never change. */
 static const char *const use_label[SMK_USES] = {
     [SMK_RECORD] = "record",
     [SMK_MEMBERSHIP] = "roster",
@@ -22,7 +21,7 @@ static const char *const use_label[SMK_USES] = {
     [SMK_CLUSTER_RECORD] = "cluster-record",
 };
 
-/* HK without salt, context one id (NULL: none). */
+/* Runs HKDF without a salt. The context is `id`, or empty if that is NULL. */
 static enum err derive(
     const uint8_t key[CRYPT_KEY], const char *label, const uint8_t *id, uint8_t *out, size_t n)
 {
@@ -214,7 +213,7 @@ enum err smk_opener_make(const struct smk_set *s,
 {
     const uint8_t *const smk[SMK_OPENERS] = { s->primary, s->rollover };
     assert(s->count == 1 || s->count == 2);
-    __attribute__((cleanup(smk_opener_wipe))) struct smk_opener o = { .count = s->count };
+    SMK_OPENER_SCOPED o = { .count = s->count };
     for (unsigned i = 0; i < s->count && i < SMK_OPENERS; i++) {
         TRY(smk_id(smk[i], o.key[i].smk_id));
         TRY(smk_cluster_key(smk[i], use, cluster_id, o.key[i].key));
@@ -226,7 +225,7 @@ enum err smk_opener_make(const struct smk_set *s,
 enum err smk_opener_find(const struct smk_opener *o, const uint8_t id[ID_SIZE], const uint8_t **out)
 {
     for (unsigned i = 0; i < o->count; i++) {
-        if (blob_id_order(o->key[i].smk_id, id) == 0) {
+        if (id_equal(o->key[i].smk_id, id)) {
             *out = o->key[i].key;
             return ERR_OK;
         }

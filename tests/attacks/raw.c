@@ -7,7 +7,7 @@
 #include "base/crypt/crypt.h"
 #include "base/random.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/login.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -89,8 +89,8 @@ struct guess {
 
 #define PLAIN (ENVELOPE_PIN - 32u - CRYPT_TAG)
 
-/* What envelope_pin_seal does with a password that it takes (proto/envelope.c). The format has
- * a byte for the size and 255 for the text: what is longer runs on into the next field. */
+/* Like envelope_pin_seal (proto/envelope.c), but without its length check: a password longer than
+ * the 255 bytes of its field overflows into the next field. */
 static void seal(const struct ringkeep_client *c,
                  const struct guess *g,
                  const struct client_challenge *ch,
@@ -133,11 +133,11 @@ static enum err attempt(struct client_call *call, void *arg)
     TRY(client_login_challenge(call, g->keyring, true, &ch));
     seal(call->client, g, &ch, envelope);
     random_fill(random_system(), request_id, ID_SIZE);
-    m.keyring_id = client_pb_of(g->keyring, ID_SIZE);
+    m.keyring_id = wire_array(g->keyring, ID_SIZE);
     m.role = g->role;
-    m.challenge = client_pb_of(ch.challenge, ID_SIZE);
-    m.envelope = client_pb_of(envelope, sizeof envelope);
-    m.request_id = client_pb_of(request_id, ID_SIZE);
+    m.challenge = wire_array(ch.challenge, ID_SIZE);
+    m.envelope = wire_array(envelope, sizeof envelope);
+    m.request_id = wire_array(request_id, ID_SIZE);
     return client_call_exchange(call, FRAME_LOGIN, &m, &arena, &reply);
 }
 
@@ -148,5 +148,5 @@ enum err raw_login(struct ringkeep_client *c,
 {
     struct guess g = { keyring, role, pin };
     struct client_request r = { .attempt = attempt, .arg = &g };
-    return client_call_report(c, &r);
+    return client_call_run_discard(c, &r);
 }

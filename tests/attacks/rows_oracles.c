@@ -4,19 +4,19 @@
 
 #include "tests/attacks/attacks.h"
 
-/* What was made of these bytes: error, size and, where there are some, the bytes. */
-struct reported {
+/* The return value and output of one operation. */
+struct op_result {
     CK_RV rv;
     CK_BYTE bytes[512];
     CK_ULONG size;
 };
 
-static void report(const struct face *f,
-                   enum face_act act,
-                   CK_MECHANISM *m,
-                   const struct face_object *key,
-                   struct face_data in,
-                   struct reported *out)
+static void run_operation(const struct face *f,
+                          enum face_act act,
+                          CK_MECHANISM *m,
+                          const struct face_object *key,
+                          struct face_data in,
+                          struct op_result *out)
 {
     struct face_data got = { out->bytes, sizeof out->bytes };
     out->rv = f->operate(act, m, key, in, &got);
@@ -38,47 +38,47 @@ static void drop_pair(struct pair *p)
     face_object_drop(&p->key[1]);
 }
 
-/* A ciphertext with one byte changed, its number below the modulus still: the first
- * byte stays small. */
+/* Changes one ciphertext byte other than the first, so that the value stays below the modulus. */
 static void maul(struct face_data c, unsigned i)
 {
     c.data[1 + i % (c.size - 1)] ^= (CK_BYTE)(1 + i);
 }
 
-/* Each mauled block decrypts to something, the same again, or nothing at all ever says
- * that it was wrong; a policy that refuses the mechanism would be seen by the twin. */
+/* Implicit rejection: a corrupted ciphertext must decrypt without an error, to the same wrong
+ * plaintext each time. */
 void row_33(struct attack *a, const struct face *f)
 {
     PAIR_OF_FACE p = { { { 0 }, { 0 } } };
     CK_BYTE text[16] = "the true answer";
-    struct reported c = { 0 }, plain = { 0 }, once, again;
+    struct op_result c = { 0 }, plain = { 0 }, once, again;
     CK_ATTRIBUTE seals[] = { YES(CKA_ENCRYPT) }, opens[] = { YES(CKA_DECRYPT) };
     attack_twin(a, attack_make_rsa(f, 2048, LIST(seals), LIST(opens), p.key), "a pair");
-    report(f, FACE_ENCRYPT, &pkcs, &p.key[0], (struct face_data){ text, 16 }, &c);
+    run_operation(f, FACE_ENCRYPT, &pkcs, &p.key[0], (struct face_data){ text, 16 }, &c);
     attack_twin(a, c.rv, "encrypted");
-    report(f, FACE_DECRYPT, &pkcs, &p.key[1], (struct face_data){ c.bytes, c.size }, &plain);
+    run_operation(f, FACE_DECRYPT, &pkcs, &p.key[1], (struct face_data){ c.bytes, c.size }, &plain);
     attack_twin(a, plain.rv, "decrypted");
-    attack_must(a, plain.size == 16 && memcmp(plain.bytes, text, 16) == 0, "to what it was");
+    attack_must(a, plain.size == 16 && memcmp(plain.bytes, text, 16) == 0, "the plaintext matches");
     for (unsigned i = 0; i < 40; i++) {
-        struct reported bad = c;
+        struct op_result bad = c;
         bad.bytes[0] = 0;
         maul((struct face_data){ bad.bytes, bad.size }, i);
-        report(f, FACE_DECRYPT, &pkcs, &p.key[1], (struct face_data){ bad.bytes, bad.size }, &once);
-        report(f, FACE_DECRYPT, &pkcs, &p.key[1], (struct face_data){ bad.bytes, bad.size },
-               &again);
+        run_operation(f, FACE_DECRYPT, &pkcs, &p.key[1], (struct face_data){ bad.bytes, bad.size },
+                      &once);
+        run_operation(f, FACE_DECRYPT, &pkcs, &p.key[1], (struct face_data){ bad.bytes, bad.size },
+                      &again);
         attack_must(a, once.rv == CKR_OK && again.rv == CKR_OK,
                     "a mauled block gets the answer of a right one");
         attack_must(a, once.size == again.size && memcmp(once.bytes, again.bytes, once.size) == 0,
-                    "the same each time");
+                    "a corrupted block always decrypts alike");
         attack_must(a, once.size != 16 || memcmp(once.bytes, text, 16) != 0,
-                    "which is not the message");
+                    "a corrupted block does not yield the message");
     }
-    report(f, FACE_DECRYPT, &pkcs, &p.key[1], (struct face_data){ c.bytes, 255 }, &once);
+    run_operation(f, FACE_DECRYPT, &pkcs, &p.key[1], (struct face_data){ c.bytes, 255 }, &once);
     attack_refused(a, once.rv, "a block of another size", CKR_DATA_LEN_RANGE,
                    CKR_ENCRYPTED_DATA_LEN_RANGE, CKR_ENCRYPTED_DATA_INVALID);
 }
 
-#define ASK(...)                                                                                   \
+#define AES_TEMPLATE(...)                                                                          \
     {                                                                                              \
         VALUE(CKA_CLASS, attack_secret), VALUE(CKA_KEY_TYPE, attack_aes), NO(CKA_TOKEN),           \
             __VA_ARGS__                                                                            \
@@ -90,7 +90,7 @@ void row_34(struct attack *a, const struct face *f)
     OBJECT_OF_FACE out = { 0 };
     CK_BYTE block[256] = { 0 };
     CK_ATTRIBUTE wraps[] = { YES(CKA_WRAP) }, unwraps[] = { YES(CKA_UNWRAP) },
-                 list[] = ASK(YES(CKA_ENCRYPT));
+                 list[] = AES_TEMPLATE(YES(CKA_ENCRYPT));
     attack_twin(a, attack_make_rsa(f, 2048, LIST(wraps), LIST(unwraps), p.key),
                 "a pair that unwraps");
     CK_RV first = CKR_OK;
@@ -101,7 +101,7 @@ void row_34(struct attack *a, const struct face *f)
                       LIST(list), &out);
         attack_refused(a, rv, "PKCS#1 v1.5 unwraps", CKR_MECHANISM_INVALID, 0, 0);
         first = i == 0 ? rv : first;
-        attack_must(a, rv == first, "all alike");
+        attack_must(a, rv == first, "every unwrap fails with the same error");
     }
 }
 
@@ -109,33 +109,34 @@ void row_35(struct attack *a, const struct face *f)
 {
     PAIR_OF_FACE p = { { { 0 }, { 0 } } };
     CK_BYTE text[16] = "the true answer";
-    struct reported c = { 0 }, got;
+    struct op_result c = { 0 }, got;
     CK_ATTRIBUTE seals[] = { YES(CKA_ENCRYPT) }, opens[] = { YES(CKA_DECRYPT) };
     attack_twin(a, attack_make_rsa(f, 2048, LIST(seals), LIST(opens), p.key), "a pair");
-    report(f, FACE_ENCRYPT, &oaep, &p.key[0], (struct face_data){ text, 16 }, &c);
-    report(f, FACE_DECRYPT, &oaep, &p.key[1], (struct face_data){ c.bytes, c.size }, &got);
+    run_operation(f, FACE_ENCRYPT, &oaep, &p.key[0], (struct face_data){ text, 16 }, &c);
+    run_operation(f, FACE_DECRYPT, &oaep, &p.key[1], (struct face_data){ c.bytes, c.size }, &got);
     attack_twin(a, got.rv, "decrypted");
     CK_RV first = CKR_OK;
     for (unsigned i = 0; i < 40; i++) {
-        struct reported bad = c;
+        struct op_result bad = c;
         bad.bytes[0] = 0;
         maul((struct face_data){ bad.bytes, bad.size }, i);
-        report(f, FACE_DECRYPT, &oaep, &p.key[1], (struct face_data){ bad.bytes, bad.size }, &got);
+        run_operation(f, FACE_DECRYPT, &oaep, &p.key[1], (struct face_data){ bad.bytes, bad.size },
+                      &got);
         first = i == 0 ? got.rv : first;
         attack_refused(a, got.rv, "a mauled block", CKR_DATA_INVALID, CKR_ENCRYPTED_DATA_INVALID,
                        0);
-        attack_must(a, got.rv == first, "all with one answer");
+        attack_must(a, got.rv == first, "every corrupted block gives the same error");
     }
 }
 
-/* For keys the oracle does not exist. */
+/* Wrapped keys have no padding oracle, because CBC cannot be used to unwrap. */
 static void unwrap_padded(struct attack *a, const struct face *f)
 {
     OBJECT_OF_FACE kek = { 0 };
     CK_BYTE iv[16] = { 0 }, block[32] = { 0 };
     CK_MECHANISM pad = { CKM_AES_CBC_PAD, iv, sizeof iv };
-    CK_ATTRIBUTE list[] = ASK(YES(CKA_ENCRYPT));
-    struct reported got;
+    CK_ATTRIBUTE list[] = AES_TEMPLATE(YES(CKA_ENCRYPT));
+    struct op_result got;
     attack_twin(a, attack_make_kek(f, 32, &kek), "a wrapping key");
     for (unsigned last = 0; last < 256; last++) {
         OBJECT_OF_FACE out = { 0 };
@@ -143,13 +144,13 @@ static void unwrap_padded(struct attack *a, const struct face *f)
         attack_refused(a, f->unwrap(&pad, &kek, (struct face_data){ block, 32 }, LIST(list), &out),
                        "unwrapped by CBC with padding", CKR_MECHANISM_INVALID, 0, 0);
     }
-    report(f, FACE_DECRYPT, &pad, &kek, (struct face_data){ block, 32 }, &got);
+    run_operation(f, FACE_DECRYPT, &pad, &kek, (struct face_data){ block, 32 }, &got);
     attack_refused(a, got.rv, "a wrapping key asked to decrypt instead",
                    CKR_KEY_FUNCTION_NOT_PERMITTED, CKR_MECHANISM_INVALID, 0);
 }
 
-/* Vaudenay's attack on one block: from its last byte to the first, bytes of the IV are
- * tried until the padding is right. How many bytes came out before it was slowed. */
+/* Vaudenay's attack on one block: tries IV bytes, last to first, until the padding is valid.
+ * Returns how many bytes were recovered before the core throttled the login. */
 static unsigned vaudenay(struct attack *a,
                          const struct face *f,
                          const struct face_object *key,
@@ -157,14 +158,14 @@ static unsigned vaudenay(struct attack *a,
 {
     CK_BYTE iv[16] = { 0 };
     CK_MECHANISM pad = { CKM_AES_CBC_PAD, iv, sizeof iv };
-    struct reported got = { 0 };
+    struct op_result got = { 0 };
     for (unsigned known = 0; known < 16; known++) {
         for (unsigned i = 0; i < known; i++) {
-            iv[15 - i] ^= (CK_BYTE)(known ^ (known + 1)); /* from one padding to the next */
+            iv[15 - i] ^= (CK_BYTE)(known ^ (known + 1)); /* advance to the next padding length */
         }
         do {
             iv[15 - known]++;
-            report(f, FACE_DECRYPT, &pad, key, block, &got);
+            run_operation(f, FACE_DECRYPT, &pad, key, block, &got);
             if (got.rv == CKR_FUNCTION_FAILED) {
                 attack_refused(a, got.rv, "a login that guesses", CKR_FUNCTION_FAILED, 0, 0);
                 return known;
@@ -174,25 +175,27 @@ static unsigned vaudenay(struct attack *a,
     return 16;
 }
 
-/* In decryption the oracle is the mechanism's own, so it is slowed down. */
+/* The padding oracle is inherent in CBC decryption of data, so the core throttles it. */
 void row_36(struct attack *a, const struct face *f)
 {
     CK_BYTE iv[16] = { 0 }, text[20] = "sixteen secret bytes";
-    CK_MECHANISM pad = { CKM_AES_CBC_PAD, iv, sizeof iv }, whole = { CKM_AES_CBC, iv, sizeof iv };
-    struct reported c = { 0 }, got;
+    CK_MECHANISM pad = { CKM_AES_CBC_PAD, iv, sizeof iv },
+                 unpadded = { CKM_AES_CBC, iv, sizeof iv };
+    struct op_result c = { 0 }, got;
     unwrap_padded(a, f);
     for (unsigned login = 0; login < 2; login++) {
         OBJECT_OF_FACE key = { 0 };
         attack_twin(a, f->login(CKU_USER, NULL), "a login of its own");
         attack_twin(a, attack_make_aes(f, 32, NO_LIST, &key), "a key for data");
-        report(f, FACE_ENCRYPT, &pad, &key, (struct face_data){ text, 20 }, &c);
-        report(f, FACE_DECRYPT, &pad, &key, (struct face_data){ c.bytes, c.size }, &got);
+        run_operation(f, FACE_ENCRYPT, &pad, &key, (struct face_data){ text, 20 }, &c);
+        run_operation(f, FACE_DECRYPT, &pad, &key, (struct face_data){ c.bytes, c.size }, &got);
         attack_twin(a, got.rv, "decrypts what it encrypted, also after another login guessed");
         if (login == 0) {
             attack_must(a, vaudenay(a, f, &key, (struct face_data){ c.bytes, 16 }) < 4,
                         "it is slowed before four bytes are out");
-            report(f, FACE_DECRYPT, &whole, &key, (struct face_data){ c.bytes, 16 }, &got);
-            attack_twin(a, got.rv, "what tells nothing goes on");
+            run_operation(f, FACE_DECRYPT, &unpadded, &key, (struct face_data){ c.bytes, 16 },
+                          &got);
+            attack_twin(a, got.rv, "unpadded CBC is not throttled");
         }
     }
 }
@@ -231,7 +234,7 @@ void row_37(struct attack *a, const struct face *f)
             memset(bad + 1, 0, 64);
         }
         attack_refused(a, agree_with(f, &p.key[1], (struct face_data){ bad, sizes[i] }),
-                       "a point that is none", CKR_MECHANISM_PARAM_INVALID,
+                       "ECDH with an invalid point", CKR_MECHANISM_PARAM_INVALID,
                        CKR_DOMAIN_PARAMS_INVALID, 0);
         if (i < 2) {
             OBJECT_OF_FACE out = { 0 };
@@ -243,7 +246,7 @@ void row_37(struct attack *a, const struct face *f)
                                     YES(CKA_PRIVATE),
                                     { CKA_EC_PARAMS, attack_p256, sizeof attack_p256 },
                                     { CKA_EC_POINT, again, 67 } };
-            attack_refused(a, f->create(LIST(list), &out), "a public key that is none",
+            attack_refused(a, f->create(LIST(list), &out), "a public key with an invalid point",
                            CKR_ATTRIBUTE_VALUE_INVALID, CKR_DOMAIN_PARAMS_INVALID,
                            CKR_TEMPLATE_INCONSISTENT);
         }
@@ -264,17 +267,17 @@ void row_38(struct attack *a, const struct face *f)
         CK_ATTRIBUTE public_list[] = { NO(CKA_TOKEN), YES(CKA_PRIVATE), params[i] },
                      private_list[] = { NO(CKA_TOKEN) };
         CK_BYTE point[67] = { 4, 65, 4 };
-        CK_ATTRIBUTE brought[] = { VALUE(CKA_CLASS, attack_public),
-                                   VALUE(CKA_KEY_TYPE, attack_ec),
-                                   NO(CKA_TOKEN),
-                                   YES(CKA_PRIVATE),
-                                   params[i],
-                                   { CKA_EC_POINT, point, 67 } };
+        CK_ATTRIBUTE imported[] = { VALUE(CKA_CLASS, attack_public),
+                                    VALUE(CKA_KEY_TYPE, attack_ec),
+                                    NO(CKA_TOKEN),
+                                    YES(CKA_PRIVATE),
+                                    params[i],
+                                    { CKA_EC_POINT, point, 67 } };
         attack_refused(a,
                        f->pair(CKM_EC_KEY_PAIR_GEN, LIST(public_list), LIST(private_list), p.key),
-                       "a curve of one's own", CKR_DOMAIN_PARAMS_INVALID, CKR_CURVE_NOT_SUPPORTED,
-                       CKR_ATTRIBUTE_VALUE_INVALID);
-        attack_refused(a, f->create(LIST(brought), &p.key[0]), "a key on such a curve",
+                       "an explicit or weak curve", CKR_DOMAIN_PARAMS_INVALID,
+                       CKR_CURVE_NOT_SUPPORTED, CKR_ATTRIBUTE_VALUE_INVALID);
+        attack_refused(a, f->create(LIST(imported), &p.key[0]), "a key on such a curve",
                        CKR_DOMAIN_PARAMS_INVALID, CKR_CURVE_NOT_SUPPORTED,
                        CKR_ATTRIBUTE_VALUE_INVALID);
     }
@@ -290,21 +293,21 @@ static CK_RV gcm(const struct face *f,
                  struct face_data iv,
                  CK_ULONG tag_bits,
                  struct face_data in,
-                 struct reported *out)
+                 struct op_result *out)
 {
     CK_GCM_PARAMS parameter = { iv.data, iv.size, 8 * iv.size, NULL, 0, tag_bits };
     CK_MECHANISM m = { CKM_AES_GCM, &parameter, sizeof parameter };
-    report(f, act, &m, key, in, out);
+    run_operation(f, act, &m, key, in, out);
     return out->rv;
 }
 
-/* In the keyring whose policy 49 is on; elsewhere callers bring their own, bounded. */
+/* A caller may supply an IV of limited size, unless policy 49 makes the core generate it. */
 void row_39(struct attack *a, const struct face *f)
 {
     OBJECT_OF_FACE key = { 0 };
     CK_BYTE iv[300] = { 7 }, text[16] = { 0 };
     const struct face_data in = { text, 16 }, none = { NULL, 0 };
-    struct reported one = { 0 }, two = { 0 }, back = { 0 };
+    struct op_result one = { 0 }, two = { 0 }, back = { 0 };
     attack_twin(a, attack_make_aes(f, 32, NO_LIST, &key), "a key");
     attack_refused(a, gcm(f, &key, FACE_ENCRYPT, (struct face_data){ iv, 257 }, 128, in, &one),
                    "an IV past the bound", CKR_MECHANISM_PARAM_INVALID, 0, 0);
@@ -319,7 +322,7 @@ void row_39(struct attack *a, const struct face *f)
             "the caller's IV", CKR_MECHANISM_PARAM_INVALID, CKR_ACTION_PROHIBITED, 0);
     }
     attack_twin(a, gcm(f, &strict, FACE_ENCRYPT, none, 128, in, &one), "the core's IV");
-    attack_twin(a, gcm(f, &strict, FACE_ENCRYPT, none, 128, in, &two), "and again");
+    attack_twin(a, gcm(f, &strict, FACE_ENCRYPT, none, 128, in, &two), "a second encryption");
     attack_must(a,
                 one.size == two.size && one.size == 44 &&
                     memcmp(one.bytes + 32, two.bytes + 32, 12) != 0,
@@ -338,7 +341,7 @@ void row_40(struct attack *a, const struct face *f)
     OBJECT_OF_FACE key = { 0 };
     CK_BYTE iv[12] = { 9 }, text[64] = "no byte of this before its tag";
     const struct face_data own = { iv, 12 };
-    struct reported c = { 0 }, got = { 0 };
+    struct op_result c = { 0 }, got = { 0 };
     attack_twin(a, attack_make_aes(f, 32, NO_LIST, &key), "a key");
     for (unsigned i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         attack_refused(
@@ -368,23 +371,23 @@ void row_41(struct attack *a, const struct face *f)
     CK_AES_CTR_PARAMS parameter = { 8, { 0 } };
     CK_MECHANISM m = { CKM_AES_CTR, &parameter, sizeof parameter };
     static CK_BYTE text[400];
-    struct reported got = { 0 };
+    struct op_result got = { 0 };
     attack_twin(a, attack_make_aes(f, 32, NO_LIST, &key), "a key");
     parameter.cb[15] = 250;
-    report(f, FACE_ENCRYPT, &m, &key, (struct face_data){ text, 7 * 16 }, &got);
-    attack_refused(a, got.rv, "a counter that begins anew", CKR_DATA_LEN_RANGE,
+    run_operation(f, FACE_ENCRYPT, &m, &key, (struct face_data){ text, 7 * 16 }, &got);
+    attack_refused(a, got.rv, "a counter that wraps around", CKR_DATA_LEN_RANGE,
                    CKR_MECHANISM_PARAM_INVALID, 0);
-    report(f, FACE_ENCRYPT, &m, &key, (struct face_data){ text, 6 * 16 }, &got);
-    attack_twin(a, got.rv, "a counter that ends");
+    run_operation(f, FACE_ENCRYPT, &m, &key, (struct face_data){ text, 6 * 16 }, &got);
+    attack_twin(a, got.rv, "a counter that reaches its maximum");
     parameter.ulCounterBits = 0;
-    report(f, FACE_ENCRYPT, &m, &key, (struct face_data){ text, 16 }, &got);
+    run_operation(f, FACE_ENCRYPT, &m, &key, (struct face_data){ text, 16 }, &got);
     attack_refused(a, got.rv, "a counter of no bits", CKR_MECHANISM_PARAM_INVALID, 0, 0);
     parameter.ulCounterBits = 129;
-    report(f, FACE_ENCRYPT, &m, &key, (struct face_data){ text, 16 }, &got);
-    attack_refused(a, got.rv, "a counter of too many", CKR_MECHANISM_PARAM_INVALID, 0, 0);
+    run_operation(f, FACE_ENCRYPT, &m, &key, (struct face_data){ text, 16 }, &got);
+    attack_refused(a, got.rv, "a 129-bit counter", CKR_MECHANISM_PARAM_INVALID, 0, 0);
 }
 
-/* -- keys, signatures, chance ----------------------------------------------------------- */
+/* -- keys, signatures, randomness -- */
 
 void row_46(struct attack *a, const struct face *f)
 {
@@ -424,8 +427,8 @@ void row_47(struct attack *a, const struct face *f)
     attack_twin(a, attack_make_ec(f, NO_LIST, ec.key), "an EC pair");
     for (unsigned i = 0; i < 2; i++) {
         struct face_object *pair = i == 0 ? rsa.key : ec.key;
-        struct reported s = { 0 };
-        report(f, FACE_SIGN, &forms[i], &pair[1], in, &s);
+        struct op_result s = { 0 };
+        run_operation(f, FACE_SIGN, &forms[i], &pair[1], in, &s);
         attack_twin(a, s.rv, "signed");
         const struct face_data good = { s.bytes, s.size };
         attack_twin(a, verify(f, &forms[i], &pair[0], in, good), "verified");
@@ -454,16 +457,17 @@ static CK_RV generate_after_seed(const struct face *f, const void *arg, CK_BYTE 
     return f->random((struct face_data){ seed, sizeof seed }, &generated);
 }
 
-/* Two forks of one program at the same point. */
+/* Two forks of one process must get different random bytes after the same seed. */
 static void generate_in_forks(struct attack *a, const struct face *f)
 {
     struct attack_other fork[2] = { attack_other_begin(f, generate_after_seed, NULL),
                                     attack_other_begin(f, generate_after_seed, NULL) };
     CK_BYTE generated[2][32];
     for (unsigned round = 0; round < 2; round++) {
-        attack_twin(a, attack_other_do(&fork[0], generated[0]), "drawn in a fork");
-        attack_twin(a, attack_other_do(&fork[1], generated[1]), "drawn in another");
-        attack_must(a, memcmp(generated[0], generated[1], 32) != 0, "two forks draw the same");
+        attack_twin(a, attack_other_do(&fork[0], generated[0]), "random bytes in the first fork");
+        attack_twin(a, attack_other_do(&fork[1], generated[1]), "random bytes in the second fork");
+        attack_must(a, memcmp(generated[0], generated[1], 32) != 0,
+                    "two forks get different bytes");
     }
     attack_other_end(&fork[0]);
     attack_other_end(&fork[1]);
@@ -475,16 +479,16 @@ void row_48(struct attack *a, const struct face *f)
     for (unsigned i = 0; i < 8; i++) {
         struct face_data out = { generated[i], 32 };
         if (i == 4) {
-            attack_twin(a, f->client(attack_conf()), "the client begins anew");
+            attack_twin(a, f->client(attack_conf()), "the client restarts");
             attack_twin(a, f->keyring("demo"), "with the same keyring");
-            attack_twin(a, f->login(CKU_USER, NULL), "and a login");
+            attack_twin(a, f->login(CKU_USER, NULL), "login after the restart");
         }
         attack_twin(a, f->random((struct face_data){ seed, 32 }, &out),
-                    "drawn after the same seed");
+                    "random bytes after the same seed");
         for (unsigned k = 0; k < i; k++) {
             const bool same = memcmp(generated[k], generated[i], 32) == 0;
-            attack_refused(a, same ? CKR_OK : CKR_FUNCTION_REJECTED,
-                           "a seed that decides what is drawn", CKR_FUNCTION_REJECTED, 0, 0);
+            attack_refused(a, same ? CKR_OK : CKR_FUNCTION_REJECTED, "a seed determines the output",
+                           CKR_FUNCTION_REJECTED, 0, 0);
         }
     }
     generate_in_forks(a, f);

@@ -16,10 +16,10 @@
 
 #include "tests/chaos/daemon_faults.h"
 
-#define OURS __attribute__((visibility("default")))
+#define EXPORTED __attribute__((visibility("default")))
 
-static const struct daemon_faults calm;
-static const volatile struct daemon_faults *faults = &calm;
+static const struct daemon_faults no_faults;
+static const volatile struct daemon_faults *faults = &no_faults;
 
 static int (*next_clock_gettime)(clockid_t, struct timespec *);
 static int (*next_fdatasync)(int);
@@ -27,7 +27,7 @@ static ssize_t (*next_pwrite)(int, const void *, size_t, off_t);
 static ssize_t (*next_writev)(int, const struct iovec *, int);
 static long (*next_syscall)(long, long, long, long, long, long, long);
 
-/* dlsym gives void *, which ISO C makes no function pointer. */
+/* Stores libc's function through `out`, since ISO C cannot cast void * to a function pointer. */
 static void find(const char *name, void *out)
 {
     *(void **)out = dlsym(RTLD_NEXT, name);
@@ -47,7 +47,7 @@ __attribute__((constructor)) static void begin(void)
     }
 }
 
-/* True where the call shall fail; sleeps where it shall be slow. */
+/* Applies the injected delay, sets errno, and returns nonzero if the call must fail. */
 static int disk_fails(void)
 {
     const uint32_t ms = faults->disk_slow_ms;
@@ -59,7 +59,7 @@ static int disk_fails(void)
     return faults->disk_errno != 0;
 }
 
-OURS int clock_gettime(clockid_t id, struct timespec *out)
+EXPORTED int clock_gettime(clockid_t id, struct timespec *out)
 {
     if (next_clock_gettime == NULL) {
         find("clock_gettime", &next_clock_gettime);
@@ -71,7 +71,7 @@ OURS int clock_gettime(clockid_t id, struct timespec *out)
     return rc;
 }
 
-OURS time_t time(time_t *out)
+EXPORTED time_t time(time_t *out)
 {
     struct timespec now = { 0, 0 };
     (void)clock_gettime(CLOCK_REALTIME, &now);
@@ -81,26 +81,26 @@ OURS time_t time(time_t *out)
     return now.tv_sec;
 }
 
-OURS int fdatasync(int fd);
-OURS int fdatasync(int fd)
+EXPORTED int fdatasync(int fd);
+EXPORTED int fdatasync(int fd)
 {
     return disk_fails() ? -1 : next_fdatasync(fd);
 }
 
-OURS ssize_t pwrite(int fd, const void *data, size_t size, off_t at);
-OURS ssize_t pwrite(int fd, const void *data, size_t size, off_t at)
+EXPORTED ssize_t pwrite(int fd, const void *data, size_t size, off_t at);
+EXPORTED ssize_t pwrite(int fd, const void *data, size_t size, off_t at)
 {
     return disk_fails() ? -1 : next_pwrite(fd, data, size, at);
 }
 
-OURS ssize_t writev(int fd, const struct iovec *v, int count)
+EXPORTED ssize_t writev(int fd, const struct iovec *v, int count)
 {
     return disk_fails() ? -1 : next_writev(fd, v, count);
 }
 
-/* libc's takes the arguments in the same six registers, however many a call has. */
-OURS long syscall(long number, long a, long b, long c, long d, long e, long f);
-OURS long syscall(long number, long a, long b, long c, long d, long e, long f)
+/* Always forwards six arguments, as libc's syscall does, however many the call uses. */
+EXPORTED long syscall(long number, long a, long b, long c, long d, long e, long f);
+EXPORTED long syscall(long number, long a, long b, long c, long d, long e, long f)
 {
     if (next_syscall == NULL) {
         find("syscall", &next_syscall);

@@ -13,10 +13,10 @@ trap 'rm -rf "$scratch"' EXIT
 compile_with() {
     local copy
     copy=$(mktemp -d -p "$scratch") && mkdir -p "$copy/${1%/*}" && sed "$2" "$1" >"$copy/$1" &&
-        LC_ALL=C gcc -std=gnu11 -fsyntax-only -I"$copy" -I. hsm-sim/keymgr/rule_checks.c
+        LC_ALL=C gcc -std=gnu11 -fsyntax-only -I"$copy" -I. hsm-sim/core/keymgr/rule_checks.c
 }
 rejected() { refused_text 1 "error: .*$1" compile_with "${@:2}"; }
-audit=proto/table/audit.def guarded=hsm-sim/approval/guarded.def uses=hsm-sim/approval/key_uses.def
+audit=proto/table/audit.def guarded=hsm-sim/core/approval/guarded.def uses=hsm-sim/core/approval/key_uses.def
 t "the unchanged tables compile" compile_with $audit ''
 t "an operation needs an audit rule" rejected "audit_rule_of_DIGEST' undeclared" $audit '/(DIGEST,/d'
 t "a key manager's operation needs an approval rule" rejected "approval_rule_of_SMK_BACKUP' undeclared" $guarded '/(SMK_BACKUP,/d'
@@ -38,7 +38,7 @@ lacks() {
     [ $? -eq 1 ]
 }
 test_code='(^|_)test_|^(cheap|fixture|__wrap)_|^(worker|keymgr)_probe$|^fastkey_fault_plant$'
-t "the search finds the test code of the tests' core" symbols_match "$BUILD/tests/quick/ringkeep-hsm" "$test_code"
+t "the symbol search finds test code in the test build of the core" symbols_match "$BUILD/tests/quick/ringkeep-hsm" "$test_code"
 t "the shipped core contains no test code" lacks "$BUILD/ringkeep-hsm" "$test_code"
 t "the linker drops functions that only tests call" lacks "$BUILD/ringkeep-hsm" \
     '^(worker_generator_deadline|worker_policy_reads|selftest_rows|core_command_rows|envelope_pin_seal_with)$'

@@ -11,20 +11,21 @@
 #include "proto/key/template.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/lib/fake/fake_cluster.h"
+#include "tests/lib/raw_frame.h"
 
-#define CALL_MS 400u /* what is tried again is not for long */
+#define CALL_MS 400u /* call timeout; keeps retries short */
 #define OBJECTS 3u
-#define CHUNK 600u /* of an input, for one answer */
+#define CHUNK 600u /* maximum input bytes added to one reply */
 
 static struct fake_cluster cluster;
 static struct buf attributes;
 static CK_FUNCTION_LIST_PTR f;
-static struct fuzz_input input; /* under the cluster's lock */
+static struct fuzz_input input; /* guarded by cluster.mutex */
 
-/* Each answer takes from the input what happens to it. */
+/* The mutation of a reply, which the next input byte selects. */
 enum twist {
     TWIST_NONE,
-    TWIST_FIELDS, /* more fields behind: the last of a name counts, rows add up */
+    TWIST_FIELDS, /* append fields: singular ones override, repeated ones accumulate */
     TWIST_BYTE,
     TWIST_CUT,
     TWIST_PAYLOAD,
@@ -68,8 +69,8 @@ static void set_input(const uint8_t *data, size_t size)
 {
     (void)pthread_mutex_lock(&cluster.mutex);
     input = fuzz_open(data, size);
-    cluster.request_count = cluster.write_count = 0; /* it remembers so many, */
-    cluster.object_count = OBJECTS;                  /* and keeps what is made */
+    cluster.request_count = cluster.write_count = 0; /* the fake's history is bounded */
+    cluster.object_count = OBJECTS;                  /* drop objects of earlier inputs */
     (void)pthread_mutex_unlock(&cluster.mutex);
 }
 
@@ -95,11 +96,10 @@ static void open_cluster(void)
               "an environment");
 }
 
-/* -- what a program does -------------------------------------------------------------------------
- */
+/* the application's calls */
 
-/* Of exactly this size. */
-static void *room(size_t size)
+/* Allocates exactly `size` bytes, so that ASan catches any overrun. */
+static void *alloc_exact(size_t size)
 {
     void *p = calloc(1, size > 0 ? size : 1);
     fuzz_must(p != NULL, "memory");
@@ -123,7 +123,7 @@ static void read_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object)
             continue;
         }
         const CK_ULONG size = a.ulValueLen;
-        a.pValue = room(size);
+        a.pValue = alloc_exact(size);
         const CK_RV rv = f->C_GetAttributeValue(session, object, &a, 1);
         fuzz_must(rv != CKR_OK || a.ulValueLen <= size,
                   "an attribute is no larger than its buffer");
@@ -144,9 +144,9 @@ static void use(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object)
         return;
     }
     for (CK_ULONG size = 1; size <= 64;
-         size *= 8) { /* the operation goes on where a buffer is too small */
+         size *= 8) { /* CKR_BUFFER_TOO_SMALL keeps the operation active */
         CK_ULONG got = size;
-        CK_BYTE *out = room(size);
+        CK_BYTE *out = alloc_exact(size);
         rv = f->C_Sign(session, data, sizeof data, out, &got);
         fuzz_must(rv != CKR_OK || got <= size, "a signature is no larger than its buffer");
         free(out);
@@ -158,7 +158,7 @@ static void use(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object)
 
 static void find(CK_SESSION_HANDLE session)
 {
-    CK_OBJECT_HANDLE *found = room(2 * sizeof *found);
+    CK_OBJECT_HANDLE *found = alloc_exact(2 * sizeof *found);
     CK_ULONG count = 0;
     if (f->C_FindObjectsInit(session, NULL, 0) == CKR_OK) {
         for (unsigned i = 0; i < 3 && f->C_FindObjects(session, found, 2, &count) == CKR_OK; i++) {
@@ -173,7 +173,7 @@ static void find(CK_SESSION_HANDLE session)
     free(found);
 }
 
-static void make(CK_SESSION_HANDLE session)
+static void generate(CK_SESSION_HANDLE session)
 {
     CK_MECHANISM aes = { CKM_AES_KEY_GEN, NULL, 0 };
     CK_BBOOL yes = CK_TRUE;
@@ -181,7 +181,7 @@ static void make(CK_SESSION_HANDLE session)
     CK_ATTRIBUTE template[] = { { CKA_TOKEN, &yes, sizeof yes },
                                 { CKA_VALUE_LEN, &size, sizeof size } };
     CK_OBJECT_HANDLE key = 0;
-    CK_BYTE *out = room(21);
+    CK_BYTE *out = alloc_exact(21);
     if (f->C_GenerateKey(session, &aes, template, 2, &key) == CKR_OK) {
         read_attributes(session, key);
     }
@@ -189,10 +189,10 @@ static void make(CK_SESSION_HANDLE session)
     free(out);
 }
 
-static void be_a_program(void)
+static void run_application(void)
 {
     CK_ULONG count = 2;
-    CK_SLOT_ID *slots = room(count * sizeof *slots);
+    CK_SLOT_ID *slots = alloc_exact(count * sizeof *slots);
     CK_SESSION_HANDLE session = 0;
     CK_TOKEN_INFO info;
     ringkeep_set_call_ms(p11_client(), CALL_MS);
@@ -203,14 +203,14 @@ static void be_a_program(void)
             (void)f->C_Login(session, CKU_USER, (CK_BYTE *)cluster.password,
                              strlen(cluster.password));
             find(session);
-            make(session);
+            generate(session);
         }
     }
     free(slots);
 }
 
-/* The members are threads: what they are just using looks lost to a check between inputs. The
- * unit tests of the client are looked through for leaks (make asan). */
+/* Disables leak detection: the fake members are threads, and memory that they are using looks
+ * leaked between inputs. `make asan` checks the client's unit tests for leaks instead. */
 int __lsan_is_turned_off(void);
 int __lsan_is_turned_off(void)
 {
@@ -223,17 +223,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         open_cluster();
     }
     set_input(data, size);
-    fake_cluster_pin(&cluster, 1); /* what an answer of the input before made it trust is gone */
+    fake_cluster_pin(&cluster, 1); /* undo pins that the previous input changed */
     if (f->C_Initialize(NULL) == CKR_OK) {
-        be_a_program();
+        run_application();
         (void)f->C_Finalize(NULL);
     }
     set_input((const uint8_t *)"", 0);
     return 0;
 }
 
-/* -- seeds: the n-th answer is changed
- * ----------------------------------------------------------------- */
+/* seeds: each mutates the nth reply */
 
 void fuzz_seeds(void)
 {
@@ -241,7 +240,7 @@ void fuzz_seeds(void)
     static const struct {
         const char *name;
         uint8_t size, fields[24];
-    } lies[] = {
+    } forged[] = {
         { "data", 6, { 0xaa, 0x01, 3, 1, 2, 3 } },
         { "session", 3, { 0x88, 0x01, 9 } },
         { "object", 15, { 0x92, 0x01, 12, 0x0a, 2, 1, 1, 0x10, 9, 0x18, 1, 0x22, 0, 0x28, 1 } },
@@ -250,14 +249,14 @@ void fuzz_seeds(void)
     };
     fuzz_seed("honest", bytes_of("", 0));
     for (unsigned answer = 0; answer < 12; answer++) {
-        for (size_t i = 0; i < sizeof lies / sizeof lies[0]; i++) {
+        for (size_t i = 0; i < sizeof forged / sizeof forged[0]; i++) {
             uint8_t out[64] = { 0 };
             char name[32];
             out[answer] = TWIST_FIELDS;
-            out[answer + 1] = lies[i].size;
-            memcpy(out + answer + 3, lies[i].fields, lies[i].size);
-            (void)snprintf(name, sizeof name, "%s-%u", lies[i].name, answer);
-            fuzz_seed(name, bytes_of(out, answer + 3u + lies[i].size));
+            out[answer + 1] = forged[i].size;
+            memcpy(out + answer + 3, forged[i].fields, forged[i].size);
+            (void)snprintf(name, sizeof name, "%s-%u", forged[i].name, answer);
+            fuzz_seed(name, bytes_of(out, answer + 3u + forged[i].size));
         }
     }
 }

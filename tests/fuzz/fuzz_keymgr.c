@@ -13,7 +13,7 @@
 #define REQUESTS 12u
 
 static struct world world;
-static bool made;
+static bool initialized;
 static struct smk_opener secrets[SMK_USES];
 static unsigned answers;
 static uint64_t last_number;
@@ -27,7 +27,7 @@ static void no_secret(struct bytes b)
     }
 }
 
-/* The peer answers what the core as donor says, so that later messages are good. */
+/* Lets the peer core answer the donor's cloning messages, so that the next messages are valid. */
 static void follow_clone(const struct core_request *q, const struct core_reply *r)
 {
     world.peer_used = world.peer_used || q->command == CORE_CLONE_M1 || q->command == CORE_CLONE_M3;
@@ -70,9 +70,9 @@ static void ask(struct fuzz_input *in)
 
 static void prepare(void)
 {
-    if (!made) {
+    if (!initialized) {
         world_make(&world);
-        made = true;
+        initialized = true;
         for (unsigned use = 0; use < SMK_USES; use++) {
             keymgr_test_opener(world.core.keymgr, (enum smk_use)use, &secrets[use]);
         }
@@ -96,8 +96,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     {                                                                                              \
         .item = (i)                                                                                \
     }
-static const uint8_t change[5] = { POLICY_PIN_MIN, 9 }; /* number, value u32 */
-/* A good request of each verb; [0] in the name of a sequence's first line only. */
+static const uint8_t change[5] = { POLICY_PIN_MIN, 9 }; /* policy number, then its value as u32 */
+/* Valid requests for the main operations. plain_seeds covers the others. */
 static const struct {
     const char *name;
     struct fuzz_line line;
@@ -253,11 +253,12 @@ static void plain_seeds(void)
     }
 }
 
-/* Each alone, and the donor's side of a whole inheritance. */
+/* Writes each request as its own seed, and one seed with the donor's side of a complete peer
+ * unseal. */
 void fuzz_seeds(void)
 {
     plain_seeds();
-    BUF_SCOPED whole = { 0 };
+    BUF_SCOPED sequence = { 0 };
     for (size_t i = 0; i < SEEDS; i++) {
         BUF_SCOPED one = { 0 };
         fuzz_line_write(&one, &seeds[i].line);
@@ -265,8 +266,8 @@ void fuzz_seeds(void)
         const unsigned command = seeds[i].line.command;
         if (command == CORE_CLONE_M1 || command == CORE_CLONE_CHECK || command == CORE_CLONE_M3 ||
             command == CORE_CLONE_DONE) {
-            fuzz_line_write(&whole, &seeds[i].line);
+            fuzz_line_write(&sequence, &seeds[i].line);
         }
     }
-    fuzz_seed("inheritance", buf_bytes(&whole));
+    fuzz_seed("inheritance", buf_bytes(&sequence));
 }

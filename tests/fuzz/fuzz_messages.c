@@ -11,6 +11,7 @@
 #include "peer.pb-c.h"
 #include "proto/frame.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/lib/raw_frame.h"
 
 static const struct {
     const char *name;
@@ -54,8 +55,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     }
     const void *type = messages[which].descriptor;
-    if (message_unpack(type, fuzz_rest(&in), &arena, &message) == ERR_OK ||
-        message_hear(type, fuzz_rest(&in), &arena, &message) == ERR_OK) {
+    const struct bytes input = fuzz_rest(&in);
+    if (message_unpack(type, input, &arena, &message) == ERR_OK ||
+        message_unpack_lenient(type, input, &arena, &message) == ERR_OK) {
         (void)message_top_field(message);
         fuzz_must(message_pack(&packed, message, LIMIT_FRAME_PEER) == ERR_OK,
                   "what unpacks packs again");
@@ -64,7 +66,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     return 0;
 }
 
-/* Every field once, filled by its type. */
+/* Encodes a message with a dummy value in every field, and returns its size. */
 static size_t fill(const ProtobufCMessageDescriptor *m, uint8_t *out)
 {
     size_t n = 0;

@@ -4,8 +4,8 @@
  * back to the same bytes. */
 #include <string.h>
 
-#include "hsm-sim/state/state.h"
-#include "hsm-sim/object/wrapping.h"
+#include "hsm-sim/core/state/state.h"
+#include "hsm-sim/core/object/wrapping.h"
 #include "proto/envelope.h"
 #include "sks/attributes.h"
 #include "sks/clone.h"
@@ -26,8 +26,8 @@ static struct seal_ring ring;
 
 static void prepare(void)
 {
-    static bool made;
-    if (!made) {
+    static bool initialized;
+    if (!initialized) {
         fuzz_must(crypt_init() == ERR_OK, "OpenSSL starts");
         cheap_scrypt_allow(true);
         opener.count = 1;
@@ -37,11 +37,11 @@ static void prepare(void)
         fuzz_must(seal_ring_add(&ring, SEAL_BLOB_KEY, id, 0, key) == ERR_OK &&
                       seal_ring_add(&ring, SEAL_PUBLIC_KEY, id, 0, key) == ERR_OK,
                   "a ring of keys");
-        made = true;
+        initialized = true;
     }
 }
 
-/* -- raw --------------------------------------------------------------------------- */
+/* -- untrusted bytes -- */
 
 static void raw_blob(struct bytes b)
 {
@@ -92,7 +92,8 @@ static void raw_small(struct bytes b)
     (void)envelope_identities_decode(b, &i);
 }
 
-/* What the header says is what the key is asked for: with the right one its tag decides. */
+/* Opens a continuation with its own header as the expected context, so that only the tag can reject
+ * it. */
 static void raw_continuation(struct bytes b)
 {
     struct continuation c;
@@ -122,7 +123,7 @@ static void raw_envelopes(struct bytes b)
     }
 }
 
-/* -- behind the tag ------------------------------------------------------------------- */
+/* -- parsers behind the authentication tag -- */
 
 static void state(struct bytes b)
 {
@@ -160,12 +161,12 @@ static void record_body(struct bytes b)
                              sealed + BLOB_RECORD_HEADER,
                              sealed + BLOB_RECORD_HEADER + b.size) == ERR_OK,
               "sealing works");
-    struct bytes whole = bytes_of(sealed, BLOB_RECORD_HEADER + b.size + BLOB_TAG);
-    if (record_open(whole, BLOB_RECORD, id, &opener, &r) == ERR_OK) {
+    struct bytes encoded = bytes_of(sealed, BLOB_RECORD_HEADER + b.size + BLOB_TAG);
+    if (record_open(encoded, BLOB_RECORD, id, &opener, &r) == ERR_OK) {
         uint8_t again[LIMIT_RECORD];
         size_t size = 0;
         fuzz_must(record_seal_with(&r, &opener, h.nonce, again, &size) == ERR_OK &&
-                      bytes_equal(bytes_of(again, size), whole),
+                      bytes_equal(bytes_of(again, size), encoded),
                   "a record has one encoding");
     }
 }
@@ -210,7 +211,7 @@ static void invite_body(struct bytes b)
     (void)invite_open(bytes_of(sealed, sizeof sealed), id, &opener, 1800000000, &i);
 }
 
-/* A slot of the state's file as a stranger's, and one whose body is the input. */
+/* Parses the input as an untrusted core state slot, then round-trips it as a slot's body. */
 static void slot(struct bytes b)
 {
     BUF_SCOPED sealed = { 0 };
@@ -236,24 +237,24 @@ static void clone_parameters(struct bytes b)
     }
 }
 
-/* What a wrapping key has opened: a private key's PKCS#8, or all of section K. */
+/* Parses unwrapped key material: a private key in PKCS#8, or a complete sealed key section (K). */
 static void unwrapped(struct bytes b)
 {
     static uint8_t material[LIMIT_IMPORT_MATERIAL], again[LIMIT_WRAPPED];
     struct wrapping_private found;
-    struct key_info whole;
+    struct key_info info;
     size_t size = 0;
     if (wrapping_decode_private(b, material, sizeof material, &size, &found) == ERR_OK) {
         fuzz_must(size > 0 && size <= sizeof material, "material fits");
     }
-    if (wrapping_decode_whole(b, &whole) == ERR_OK) {
-        fuzz_must(wrapping_encode_whole(&whole, again, sizeof again, &size) == ERR_OK &&
+    if (wrapping_decode_native(b, &info) == ERR_OK) {
+        fuzz_must(wrapping_encode_native(&info, again, sizeof again, &size) == ERR_OK &&
                       bytes_equal(bytes_of(again, size), b),
                   "the whole form has one encoding");
     }
 }
 
-/* A and K of an object: u16 size of A, then both. */
+/* Parses an object's attribute section (A) and key section (K). Input: u16 size of A, A, K. */
 static void sections(struct bytes b)
 {
     struct fuzz_input in = fuzz_open(b.data, b.size);
@@ -274,7 +275,7 @@ static void sections(struct bytes b)
     (void)attributes_check(a, true);
 }
 
-/* Whole blobs of the right ids: header from the input, both sections sealed. */
+/* Opens the input as a complete sealed object. The seed has the right ids and valid tags. */
 static void blob(struct bytes b)
 {
     struct seal_opened opened = { 0 };
@@ -307,21 +308,22 @@ static void delegation_body(struct bytes b)
     }
 }
 
-/* The clear part of a backup of an SMK, signed by whoever made it; then what its locks hold. */
+/* Parses an SMK backup as given and then with a valid signature, which anyone can make, and tries
+ * to open its key box. */
 static void smk_file(struct bytes b)
 {
     uint8_t file[SMK_BACKUP], again[SMK_BACKUP_HEAD];
-    struct smk_backup said;
+    struct smk_backup backup;
     struct smk_box box;
-    (void)smk_backup_read(b, &said);
-    if (b.size != SMK_BACKUP_SAID) {
+    (void)smk_backup_read(b, &backup);
+    if (b.size != SMK_BACKUP_SIGNED_PART) {
         return;
     }
     memcpy(file, b.data, b.size);
     fuzz_must(ed25519_public(key, file + 72) == ERR_OK && smk_backup_sign(key, file) == ERR_OK,
               "a file is signed");
-    if (smk_backup_read(bytes_of(file, sizeof file), &said) == ERR_OK) {
-        smk_backup_head_write(&said, again);
+    if (smk_backup_read(bytes_of(file, sizeof file), &backup) == ERR_OK) {
+        smk_backup_head_write(&backup, again);
         fuzz_must(memcmp(again, file, sizeof again) == 0, "a head has one encoding");
         (void)smk_box_open(file + SMK_BACKUP_HEAD, key, file, &box);
     }
@@ -442,7 +444,7 @@ static void seed_continuation(void)
     seed("continuation", RAW_CONTINUATION, bytes_of(sealed, sizeof sealed));
 }
 
-/* Of each type that can be wrapped. */
+/* Seeds for unwrapped AES, EC and Edwards keys. */
 static void seed_unwrapped(void)
 {
     static const uint8_t pkcs8[] = { 0x30, 0x2e, 2,    1,    0, 0x30, 5, 6,
@@ -458,7 +460,7 @@ static void seed_unwrapped(void)
                                    .bits = SEAL_CURVE_P384,
                                    .material = bytes_of(ec, sizeof ec) };
     size_t size = 0;
-    fuzz_must(wrapping_encode_whole(&aes, out, sizeof out, &size) == ERR_OK,
+    fuzz_must(wrapping_encode_native(&aes, out, sizeof out, &size) == ERR_OK,
               "a key is encoded whole");
     seed("unwrapped_whole", UNWRAPPED, bytes_of(out, size));
     fuzz_must(wrapping_encode(&p384, out, sizeof out, &size) == ERR_OK, "a private key is encoded");
@@ -478,9 +480,9 @@ static void seed_slot(void)
 
 static void seed_smk_file(void)
 {
-    const struct smk_backup said = { .time = 1, .cluster = "cluster", .label = "safe" };
-    uint8_t file[SMK_BACKUP_SAID] = { 0 };
-    smk_backup_head_write(&said, file);
+    const struct smk_backup backup = { .time = 1, .cluster = "cluster", .label = "safe" };
+    uint8_t file[SMK_BACKUP_SIGNED_PART] = { 0 };
+    smk_backup_head_write(&backup, file);
     seed("smk_file", SMK_FILE, bytes_of(file, sizeof file));
 }
 
@@ -506,7 +508,7 @@ void fuzz_seeds(void)
     seed("set", SET, bytes_of(plain, sizeof plain));
     seed("ticket", TICKET_BODY, bytes_of(small, BLOB_TICKET_SEALED));
     small[0] = RECORD_PO;
-    put_u64(small + 16, 1); /* its end */
+    put_u64(small + 16, 1); /* expiry time */
     small[24] = 'a';
     seed("lent", DELEGATION_BODY, bytes_of(small, DELEGATION_SEALED));
     memset(small, 0, DELEGATION_SEALED);

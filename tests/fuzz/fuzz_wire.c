@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "hsm-sim/keymgr/keymgr.h"
+#include "hsm-sim/core/keymgr/keymgr.h"
 #include "tests/fuzz/fuzz.h"
 
 static void request(struct bytes b)
@@ -55,7 +55,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     return 0;
 }
 
-/* One request of each row, with full sections where they are small. */
+/* Seeds one request per core operation, with up to 64 bytes per section, and the reply formats. */
 void fuzz_seeds(void)
 {
     static uint8_t bytes[1 + LIMIT_RING_LARGE];
@@ -79,7 +79,9 @@ void fuzz_seeds(void)
     bytes[0] = 2;
     keymgr_keys_encode(&keys, bytes + 1);
     fuzz_seed("keys", bytes_of(bytes, 1 + KEYMGR_KEYS_SIZE));
-    const struct core_role role = { .role = 6, .flags = 1, .failures = 2, .most = 10, .wait_s = 3 };
+    const struct core_role role = {
+        .role = 6, .flags = 1, .failures = 2, .max_failures = 10, .wait_s = 3
+    };
     core_role_encode(&role, bytes + 1);
     fuzz_seed("role", bytes_of(bytes, 1 + CORE_ROLE_SIZE));
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/backup/conflict.h"
 #include "proto/envelope.h"
 #include "proto/key/inline_key.h"
 #include "proto/key/mechanism.h"
@@ -15,7 +16,7 @@
 #include "tests/lib/fixture/worker.h"
 
 #define REQUESTS 8u
-#define FIRST_DIGEST 250u /* as a line's mechanism */
+#define FIRST_DIGEST 250u /* mechanism indexes from here on select a digest */
 #define DONE(call) fuzz_must((call) == ERR_OK, #call)
 
 enum {
@@ -51,8 +52,9 @@ enum {
     ITEM_RECORD,
     ITEM_INLINE,
     ITEM_SPLIT,   /* the stream section that asks for two segments */
-    ITEM_SEGMENT, /* the first of them, finished */
+    ITEM_SEGMENT, /* the state after the first segment */
     ITEM_SEGMENT_2,
+    ITEM_CONFLICT,
     ITEMS
 };
 
@@ -61,7 +63,7 @@ static const uint8_t sixteen[16] = "sixteen bytes...",
                      digest[32] = "a digest of thirty-two bytes....";
 static struct worker_fixture fixture;
 static struct buf pool[ITEMS];
-static bool made;
+static bool initialized;
 
 static void put(unsigned item, struct bytes b)
 {
@@ -124,6 +126,8 @@ static void make_chunks(void)
     const struct mechanism_oaep oaep = { CKM_SHA256, CKG_MGF1_SHA256, { NULL, 0 } };
     const struct mechanism_gcm gcm = { 128, bytes_of(sixteen, 12), bytes_of(digest, 5) };
     struct buf *import = &pool[ITEM_TEMPLATE_IMPORT], *cert = &pool[ITEM_TEMPLATE_CERT];
+    static const struct restore_conflict conflict = { .name = "orders" };
+    put(ITEM_CONFLICT, bytes_of(&conflict, sizeof conflict));
     put(ITEM_ID, bytes_of(sixteen, sizeof sixteen));
     put(ITEM_CHALLENGE, bytes_of(sixteen, sizeof sixteen));
     put(ITEM_IV, bytes_of(sixteen, sizeof sixteen));
@@ -169,7 +173,7 @@ static void make_parameters(void)
     DONE(mechanism_chunk_append(&pool[ITEM_KBKDF], &fixed));
 }
 
-/* What goes with keys from keys: made as a client would. */
+/* Creates valid items for wrapping, derivation, multi-part signing and key authorization. */
 static void make_wrapping(void)
 {
     const uint32_t open = SEAL_EXTRACTABLE | SEAL_MODIFIABLE | SEAL_COPYABLE | SEAL_DESTROYABLE;
@@ -233,7 +237,8 @@ static void check_reply(const struct core_reply *r)
     }
 }
 
-/* Digests have no row in the table of mechanisms: they come behind it. */
+/* Maps an index to a mechanism. Digests are not in the mechanism table, so they use the indexes
+ * from FIRST_DIGEST up. */
 static uint64_t mechanism_of(uint64_t index)
 {
     static const uint64_t digests[] = { CKM_SHA_1, CKM_SHA256, CKM_SHA512, CKM_SHA3_256 };
@@ -246,7 +251,7 @@ static void ask(struct fuzz_input *in)
 {
     static struct fuzz_request q;
     fuzz_request_read(in, item, NULL, &q);
-    /* Making RSA keys takes seconds and no parser. */
+    /* Skip RSA key generation: it takes seconds and exercises no further parser. */
     const bool slow = q.row->command == CORE_GENERATE_PAIR || q.row->command == CORE_CA_CREATE;
     q.request.mechanism = mechanism_of(q.request.mechanism);
     if (q.row->runs != CORE_RUNS_WORKER || !core_command_fits(q.row, &q.request) ||
@@ -262,7 +267,7 @@ static void ask(struct fuzz_input *in)
 
 static void prepare(void)
 {
-    if (!made) {
+    if (!initialized) {
         worker_fixture_open(&fixture);
         worker_fixture_policy(&fixture, POLICY_DIGEST_KEY, 1);
         make_keys();
@@ -270,7 +275,7 @@ static void prepare(void)
         make_parameters();
         make_wrapping();
         make_segments();
-        made = true;
+        initialized = true;
     }
 }
 
@@ -290,7 +295,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     {                                                                                              \
         .item = (i)                                                                                \
     }
-/* verb, key, parameter, data, for each mechanism; then the others. */
+/* Seeds for operations other than sign, verify, encrypt and decrypt; see seed_operations for
+ * those. */
 static const struct fuzz_line others[] = {
     { CORE_GENERATE_KEY,
       FIXTURE_USER,
@@ -315,6 +321,8 @@ static const struct fuzz_line others[] = {
     { CORE_OPEN_CHECK, FIXTURE_USER, 0, 0, 1, { ITEM(ITEM_AES) } },
     { CORE_OBJECT_TAGS, FIXTURE_USER, 0, 0, 1, { ITEM(ITEM_AES) } },
     { CORE_SEARCH_TAGS, FIXTURE_USER, 0, 0, 1, { ITEM(ITEM_TEMPLATE_CERT) } },
+    { CORE_RESTORE_INSPECT, FIXTURE_USER, 0, 0, 1, { ITEM(ITEM_AES) } },
+    { CORE_RESTORE_CONFLICT, FIXTURE_USER, 3, 0, 2, { ITEM(ITEM_OPEN), ITEM(ITEM_CONFLICT) } },
     { CORE_RESTORE_OBJECT, FIXTURE_USER, 0, 0, 1, { ITEM(ITEM_AES) } },
     { CORE_SET_ATTRIBUTES,
       FIXTURE_USER,
@@ -356,22 +364,22 @@ static void seed_lines(const struct fuzz_line *lines, size_t count)
     }
 }
 
-/* Keys from keys, and what is done with a key's data: each good to the end. */
-static void seed_keys_of_keys(void)
+/* Seeds valid requests that wrap, unwrap, derive, copy, reveal or otherwise use existing keys. */
+static void seed_key_management(void)
 {
-    const uint8_t whole = row_of(CKM_RINGKEEP_KEY_WRAP), hkdf = row_of(CKM_HKDF_DERIVE);
+    const uint8_t key_wrap = row_of(CKM_RINGKEEP_KEY_WRAP), hkdf = row_of(CKM_HKDF_DERIVE);
     const uint8_t kbkdf = row_of(CKM_SP800_108_COUNTER_KDF), ecdh = row_of(CKM_ECDH1_DERIVE);
     const struct fuzz_line lines[] = {
         { CORE_WRAP,
           FIXTURE_USER,
           0,
-          whole,
+          key_wrap,
           5,
           { ITEM(ITEM_KEK), ITEM(ITEM_OPEN), ITEM(0), ITEM(0), ITEM(ITEM_RECORD) } },
         { CORE_UNWRAP,
           FIXTURE_USER,
           BLOB_TOKEN,
-          whole,
+          key_wrap,
           5,
           { ITEM(ITEM_KEK), ITEM(ITEM_TEMPLATE_UNWRAPPED), ITEM(0), ITEM(ITEM_WRAPPED),
             ITEM(ITEM_ID) } },
@@ -501,5 +509,5 @@ void fuzz_seeds(void)
         fuzz_seed(core_command_find(others[i].command)->name, buf_bytes(&out));
     }
     seed_operations();
-    seed_keys_of_keys();
+    seed_key_management();
 }

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Derives, compares and unwraps in one call, which the key manager does in separate steps. kk may
- * be NULL, and is zeroed if the row has no wrapped key. */
+/* Checks a role's password and unwraps the keyring key in one call; the key manager does this in
+ * separate steps. `kk` may be NULL, and is zeroed if the row has no wrapped key. */
 #ifndef RINGKEEP_TESTS_LIB_RECORD_LOGIN_H
 #define RINGKEEP_TESTS_LIB_RECORD_LOGIN_H
 
 #include <string.h>
 
+#include "base/wipe.h"
 #include "sks/record.h"
-#include "sks/wipe.h"
 
 static inline enum err record_row_login(const struct record_row *row,
                                         const uint8_t owner_id[ID_SIZE],

@@ -16,20 +16,28 @@ ALLOWED = {
     "hsm-sim": {"hsm-sim", "base", "proto", "sks"},
     "client": {"client", "base", "proto"},
     "appliance": {"appliance", "base", "http", "proto", "sks", "keyring", "raft-glue", "cluster",
-                  "hsm-sim/boundary/core_client.h"},
+                  "hsm-sim/driver/core_client.h"},
     "gateway": {"gateway", "base", "http", "proto", "client"},
     "bench": {"bench", "base", "proto", "client"},
 }
-# Header -> the only places (folders or files without ending) that may include it.
+# Maps a header to the only path prefixes that may include it.
 ONLY = {
     "llhttp.h": ("http/",),
     "lmdb.h": ("keyring/",),
     "raft.h": ("raft-glue/",),
     "raft/uv.h": ("raft-glue/",),
     "openssl/": ("base/crypt/", "hsm-sim/", "bench/bench_verify", "bench/stream_main"),
-    "seccomp.h": ("hsm-sim/boundary/sandbox",),
+    "seccomp.h": ("hsm-sim/core/sandbox/", "hsm-sim/module/sandbox_module"),
 }
+# Each runs in a different process. What they share is in hsm-sim/boundary/.
+PROCESSES = ("hsm-sim/core/", "hsm-sim/driver/", "hsm-sim/launcher/", "hsm-sim/module/")
 INCLUDE = re.compile(r'^\s*#\s*include\s+([<"])([^>"]+)[>"]')
+
+
+def may_include(path: str, header: str) -> bool:
+    allowed = ALLOWED[path.split("/")[0]]
+    other_process = any(header.startswith(p) and not path.startswith(p) for p in PROCESSES)
+    return header in allowed or (header.split("/")[0] in allowed and not other_process)
 
 
 def problems(path):
@@ -41,14 +49,13 @@ def problems(path):
         kind, name = match.groups()
         if path.endswith(".h") and name.endswith(".pb-c.h"):
             yield f"{path}:{number}: {name} in a header"
-        for header, places in ONLY.items():
+        for header, prefixes in ONLY.items():
             if name == header or (header.endswith("/") and name.startswith(header)):
-                if not path.startswith(places):
-                    yield f"{path}:{number}: <{name}> only in {', '.join(places)}"
+                if not path.startswith(prefixes):
+                    yield f"{path}:{number}: <{name}> only in {', '.join(prefixes)}"
         if kind == '"' and "/" in name and folder in ALLOWED:
-            target = name.split("/")[0]
-            if target not in ALLOWED[folder] and name not in ALLOWED[folder]:
-                yield f"{path}:{number}: {folder}/ may not include {name}"
+            if not may_include(path, name):
+                yield f"{path}:{number}: may not include {name}"
 
 
 def main() -> int:

@@ -14,12 +14,12 @@
 struct sim_write {
     struct sim_write *next;
     enum { APPEND, TRUNCATE, INSTALL } kind;
-    uint64_t first; /* of a truncation */
+    uint64_t first; /* TRUNCATE: the first index to remove */
     unsigned count;
     struct sim_entry *entries;
     struct raft_io_append *req;
     raft_io_append_cb cb;
-    const struct sim_snapshot *snapshot; /* of an install */
+    const struct sim_snapshot *snapshot; /* INSTALL: the snapshot to install */
     struct raft_io_snapshot_put *put;
     raft_io_snapshot_put_cb put_cb;
 };
@@ -71,13 +71,13 @@ static void make_durable(struct sim_disk *d, const struct sim_write *w)
     }
 }
 
-/* B6: the snapshot is stored, the old open segments are not removed yet. They carry
- * no index, so at the next load they follow the snapshot. */
+/* Simulates B6, a crash after storing a snapshot but before removing the old open segments. Their
+ * entries carry no index, so the next load numbers them as if they followed the snapshot. */
 static void renumber(struct sim_disk *d, const struct sim_write *w)
 {
     const uint64_t have = d->last + 1 - d->first;
     const uint64_t left =
-        have > 0 ? sim_generate(1, sim_randomness(500) && have > 3 ? 3 : have) : 0;
+        have > 0 ? sim_random_between(1, sim_with_probability(500) && have > 3 ? 3 : have) : 0;
     struct sim_entry *old = sim_alloc((size_t)left * sizeof(*old));
     memcpy(old, &d->entries[d->last + 1 - left], (size_t)left * sizeof(*old));
     make_durable(d, w);
@@ -95,7 +95,7 @@ void sim_disk_alone(struct sim_member *m)
 {
     struct raft_configuration c;
     struct raft_buffer b;
-    sim.cur = m; /* whose heap it is */
+    sim.cur = m; /* libraft allocates from the current member's heap */
     raft_configuration_init(&c);
     (void)raft_configuration_add(&c, m->raft_id, m->address, RAFT_VOTER);
     (void)raft_configuration_encode(&c, &b);
@@ -128,7 +128,7 @@ static void limit_keyring(void *command)
     put->active = 1;
 }
 
-/* A cluster, its members, a keyring, a client assigned to it. */
+/* The initial log creates a cluster, its members, a keyring, and a client assigned to it. */
 void sim_disk_begin(struct sim_member *m)
 {
     struct sim_disk *d = &m->disk;
@@ -168,12 +168,12 @@ uint64_t sim_disk_time(struct sim_member *m)
         return 3600 * (uint64_t)SIM_S;
     }
     if (sim.healed || sim.quiet) {
-        return sim_generate(100, 1000);
+        return sim_random_between(100, 1000);
     }
     if (sim_strikes(FAULT_SLOW_DISK, 200)) {
-        return sim_generate(20, sim_randomness(150) ? 4000 : 800) * SIM_MS;
+        return sim_random_between(20, sim_with_probability(150) ? 4000 : 800) * SIM_MS;
     }
-    return sim_generate(100, 8000);
+    return sim_random_between(100, 8000);
 }
 
 static int write_status(struct sim_member *m)
@@ -182,7 +182,7 @@ static int write_status(struct sim_member *m)
         return RAFT_NOSPACE;
     }
     if (sim_strikes(FAULT_NO_SPACE, 3)) {
-        m->disk.full_until = sim.now + sim_generate(100, 4000) * SIM_MS;
+        m->disk.full_until = sim.now + sim_random_between(100, 4000) * SIM_MS;
         return RAFT_NOSPACE;
     }
     return sim_strikes(FAULT_APPEND_ERROR, 3) ? RAFT_IOERR : 0;
@@ -201,7 +201,7 @@ static void on_written(struct sim_member *m, void *arg)
         d->writes_end = &d->writes;
     }
     const int status = w->kind == TRUNCATE ? 0 : write_status(m);
-    if (status == 0 || sim_randomness(300)) {
+    if (status == 0 || sim_with_probability(300)) {
         make_durable(d, w);
     }
     d->failed = status != 0;
@@ -217,9 +217,9 @@ static void kick(struct sim_member *m)
 {
     if (m->disk.writes != NULL && !m->disk.busy) {
         m->disk.busy = true;
-        /* Begins with a write to the log: that is what the product watches. */
+        /* A stall begins only at an append, because the product detects only stalled appends. */
         if (m->disk.writes->kind == APPEND && sim_strikes(FAULT_STALL, 2)) {
-            m->disk.stall_until = UINT64_MAX; /* until the process is another one */
+            m->disk.stall_until = UINT64_MAX; /* until the member restarts */
         }
         sim_after(sim_disk_time(m), 'd', m, on_written, NULL);
     }
@@ -301,8 +301,8 @@ void sim_disk_crash(struct sim_member *m)
     if (d->failed) {
         keep = 0;
     } else if (count > 0) {
-        keep = sim_strikes(FAULT_TORN, 600) ? (unsigned)sim_generate(0, count - 1)
-                                            : (unsigned)sim_generate(0, count);
+        keep = sim_strikes(FAULT_TORN, 600) ? (unsigned)sim_random_between(0, count - 1)
+                                            : (unsigned)sim_random_between(0, count);
     }
     for (const struct sim_write *w = d->writes; w != NULL && keep > 0; w = w->next) {
         if (w->kind == INSTALL && sim_nemesis_may_lose(m) && sim_strikes(FAULT_RENUMBER, 900)) {
@@ -322,17 +322,17 @@ void sim_disk_crash(struct sim_member *m)
 void sim_disk_harm(struct sim_member *m)
 {
     struct sim_disk *d = &m->disk;
-    /* Only below the store's index; above it: sim_rollback.c. */
+    /* Damages the log only below the store's index. sim_rollback.c simulates losses above it. */
     if (m->committed <= d->first + 1 || d->last < m->committed || m->copied >= m->committed) {
         return;
     }
     if (sim_strikes(FAULT_LOST_TAIL, 700)) {
-        d->last = sim_generate(d->first, m->committed - 1);
+        d->last = sim_random_between(d->first, m->committed - 1);
         m->harmed = true;
         sim_trace("m%u: the log is cut at %llu", m->slot, (unsigned long long)d->last);
     } else if (sim_strikes(FAULT_BIT_FLIP, 700)) {
-        d->corrupt = sim_randomness(500); /* in a closed segment, else in the open one */
-        d->last = d->corrupt ? d->last : sim_generate(d->first, m->committed - 1);
+        d->corrupt = sim_with_probability(500); /* in a closed segment, else in the open one */
+        d->last = d->corrupt ? d->last : sim_random_between(d->first, m->committed - 1);
         m->harmed = true;
         sim_trace("m%u: a bit flips, %s", m->slot,
                   d->corrupt ? "in a closed segment" : "in the open one");
@@ -389,11 +389,11 @@ static int io_start(struct raft_io *io, unsigned ms, raft_io_tick_cb tick, raft_
     (void)ms;
     m->tick = tick;
     m->recv = recv;
-    sim_after(sim_generate(1, SIM_HEARTBEAT_MS * SIM_MS), 't', m, on_tick, NULL);
+    sim_after(sim_random_between(1, SIM_HEARTBEAT_MS * SIM_MS), 't', m, on_tick, NULL);
     return 0;
 }
 
-/* Set by replica.c; libraft wants something before. */
+/* libraft needs a clock before replica.c installs its own. */
 static raft_time io_time(struct raft_io *io)
 {
     return sim_mono_us(member_of(io)) / SIM_MS;

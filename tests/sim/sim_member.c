@@ -4,6 +4,7 @@
  *
  * libuv's timer functions are overridden by name, so production code that starts a timer on its
  * replica's loop gets one in virtual time. */
+#include "keyring/store/internal.h"
 #include "tests/sim/sim.h"
 
 #include <assert.h>
@@ -23,11 +24,11 @@ uint64_t sim_mono_us(const struct sim_member *m)
 {
     const struct sim_clock *c = &m->time;
     const uint64_t now = c->frozen_until > sim.now ? c->since : sim.now;
-    const uint64_t rollback = now > c->since ? now - c->since : 0;
-    return c->mono_us + rollback + (uint64_t)((int64_t)rollback * c->rate_ppm / 1000000);
+    const uint64_t elapsed = now > c->since ? now - c->since : 0;
+    return c->mono_us + elapsed + (uint64_t)((int64_t)elapsed * c->rate_ppm / 1000000);
 }
 
-/* What the clock shows now becomes its new beginning. */
+/* Makes the clock's current reading the base for later readings. */
 static void rebase(struct sim_member *m)
 {
     m->time.mono_us = sim_mono_us(m);
@@ -45,7 +46,7 @@ void sim_clock_freeze(struct sim_member *m, uint64_t until)
 {
     rebase(m);
     m->time.frozen_until = until;
-    m->time.since = until; /* it goes on from there */
+    m->time.since = until; /* the clock resumes at that time */
     m->paused_until = until;
 }
 
@@ -75,13 +76,13 @@ static void fill_random(void *impl, void *out, size_t size)
     uint8_t *at = out;
     (void)impl;
     for (size_t i = 0; i < size; i++) {
-        at[i] = (uint8_t)sim_generate(0, 255);
+        at[i] = (uint8_t)sim_random_between(0, 255);
     }
 }
 
 /* -- the loop's timers ----------------------------------------------------------------- */
 
-struct alarm { /* what a timer is started for; it points here */
+struct alarm { /* one start of a timer; timer->u.reserved[0] points to it */
     uv_timer_t *timer;
     bool live;
     uint64_t repeat;
@@ -124,7 +125,8 @@ int uv_timer_start(uv_timer_t *timer, uv_timer_cb cb, uint64_t timeout, uint64_t
     timer->flags = 1;
     timer->u.reserved[0] = a;
     *a = (struct alarm){ timer, true, repeat };
-    sim_after(timeout == 0 ? sim_generate(1, 50) : in_true_time(m, timeout), 'a', m, on_alarm, a);
+    sim_after(timeout == 0 ? sim_random_between(1, 50) : in_true_time(m, timeout), 'a', m, on_alarm,
+              a);
     return 0;
 }
 
@@ -132,7 +134,7 @@ int uv_timer_stop(uv_timer_t *timer)
 {
     struct alarm *a = timer->u.reserved[0];
     if (a != NULL) {
-        a->live = false; /* the timer's memory may be gone when it goes off */
+        a->live = false; /* the timer may be freed before the alarm's event runs */
     }
     timer->flags = 0;
     return 0;
@@ -155,7 +157,7 @@ void uv_close(uv_handle_t *handle, uv_close_cb cb)
     struct closing *c = sim_alloc(sizeof(*c));
     *c = (struct closing){ handle, cb };
     (void)uv_timer_stop((uv_timer_t *)handle);
-    sim_after(sim_generate(1, 50), 'a', handle->loop->data, on_closed, c);
+    sim_after(sim_random_between(1, 50), 'a', handle->loop->data, on_closed, c);
 }
 
 int uv_is_active(const uv_handle_t *handle)
@@ -182,7 +184,7 @@ static void complete(void *impl, executor_done_cb done, void *arg)
     struct sim_member *m = impl;
     struct completion *c = sim_alloc(sizeof(*c));
     *c = (struct completion){ done, arg };
-    const uint64_t at = sim.now + sim_generate(5, 300);
+    const uint64_t at = sim.now + sim_random_between(5, 300);
     m->completed_at = at > m->completed_at ? at : m->completed_at + 1;
     sim_after(m->completed_at - sim.now, 'c', m, on_completion, c);
 }
@@ -190,7 +192,7 @@ static void complete(void *impl, executor_done_cb done, void *arg)
 static void keep_image(struct sim_member *m);
 static unsigned current_of(const struct sim_member *m);
 
-/* Another member's state took the place of what was here. */
+/* Forgets the store's images if m has adopted another member's state. */
 static void note_adoption(struct sim_member *m)
 {
     const unsigned directory = current_of(m);
@@ -226,7 +228,7 @@ static void on_job(struct sim_member *m, void *arg)
     m->job_first = (m->job_first + 1) % SIM_JOBS;
     m->job_count--;
     if (m->store != NULL && sim_strikes(FAULT_STORE_FAIL, 4)) {
-        store_test_fail(m->store, (unsigned)sim_generate(1, 12));
+        m->store->fail_in = (unsigned)sim_random_between(1, 12);
     }
     j.work(j.arg);
     if (j.done != NULL) {
@@ -241,8 +243,9 @@ static void start_job(struct sim_member *m)
 {
     if (m->job_count > 0 && !m->job_running) {
         m->job_running = true;
-        const uint64_t us = sim_strikes(FAULT_SLOW_APPLY, 40) ? sim_generate(50, 3000) * SIM_MS
-                                                              : sim_generate(20, 2000);
+        const uint64_t us = sim_strikes(FAULT_SLOW_APPLY, 40)
+                                ? sim_random_between(50, 3000) * SIM_MS
+                                : sim_random_between(20, 2000);
         sim_after(us, 'j', m, on_job, NULL);
     }
 }
@@ -264,7 +267,7 @@ static enum err post(void *impl, executor_work_cb work, executor_done_cb done, v
 
 /* -- the store's file ------------------------------------------------------------------------ */
 
-/* The folder of the store that CURRENT names. */
+/* Returns the number of the store directory that the file CURRENT names, or 0. */
 static unsigned current_of(const struct sim_member *m)
 {
     char path[160], text[16] = "";
@@ -292,10 +295,10 @@ void sim_store_read(struct sim_member *m, struct sim_image *i)
     if (fd < 0 || fstat(fd, &st) != 0) {
         sim_violation("the store's file is gone");
     }
-    if (i->room < (size_t)st.st_size) {
+    if (i->capacity < (size_t)st.st_size) {
         free(i->data);
-        i->room = 2 * (size_t)st.st_size;
-        i->data = malloc(i->room);
+        i->capacity = 2 * (size_t)st.st_size;
+        i->data = malloc(i->capacity);
         assert(i->data != NULL);
     }
     i->size = (size_t)st.st_size;
@@ -325,20 +328,20 @@ static void keep_image(struct sim_member *m)
     m->image_have += m->image_have < SIM_IMAGES ? 1u : 0u;
 }
 
-/* A power cut may take the last commits with it; LMDB's commit itself is whole. */
-static void go_back(struct sim_member *m)
+/* Reverts the store to a recent commit. A power cut may lose commits, but never tears one. */
+static void revert_store(struct sim_member *m)
 {
     unsigned have = m->image_have;
-    const uint64_t least = sim_snapshot_needs(m); /* was synced before raft cut its log */
-    while (have > 0 && m->images[(m->image_count - have) % SIM_IMAGES].index < least) {
+    const uint64_t min_index = sim_snapshot_needs(m); /* synced before libraft compacted its log */
+    while (have > 0 && m->images[(m->image_count - have) % SIM_IMAGES].index < min_index) {
         have--;
     }
     if (have == 0) {
         return;
     }
-    const unsigned back = (unsigned)sim_generate(1, have);
+    const unsigned back = (unsigned)sim_random_between(1, have);
     sim_store_write(m, &m->images[(m->image_count - back) % SIM_IMAGES]);
-    m->image_count -= back - 1; /* the later ones never were */
+    m->image_count -= back - 1; /* discard the later images */
     m->image_have -= back - 1;
 }
 
@@ -350,8 +353,7 @@ static void make_store_dir(struct sim_member *m)
     }
 }
 
-/* -- incarnations --------------------------------------------------------------------------------
- */
+/* creating, starting and crashing members */
 
 void sim_member_create(struct sim_member *m, unsigned slot)
 {
@@ -371,7 +373,7 @@ void sim_member_create(struct sim_member *m, unsigned slot)
     m->time = time;
     m->knows = sim_update_release();
     m->number = ++sim.numbers;
-    m->raft_id = 1000 + m->number; /* as its row says (tests/lib/command_samples.c) */
+    m->raft_id = 1000 + m->number; /* must match the member row in tests/lib/command_samples.c */
     (void)snprintf(m->address, sizeof(m->address), "m%u", slot);
     m->recovery_epoch = sim.recovery_epoch;
     m->exists = true;
@@ -424,7 +426,7 @@ static void open_store(struct sim_member *m)
         .map_size = STORE_MAP,
         .window = SIM_WINDOW,
         .mark_every = 16,
-        .knows = m->knows,
+        .max_version = m->knows,
         .no_sync = true,
     };
     const enum err e = store_open_test(m->dir, &test, &m->store);
@@ -472,7 +474,7 @@ static void open_replica(struct sim_member *m)
     }
 }
 
-/* Its disk says that it must not go on; only what was harmed may say so. */
+/* Handles a member that refuses to start, which is a violation unless its disk was damaged. */
 static void refuse(struct sim_member *m, const char *text)
 {
     sim_trace("refuses to start: %s", text);
@@ -555,7 +557,7 @@ void sim_member_crash(struct sim_member *m)
         close_store(m);
         sim_disk_crash(m);
         if (sim_strikes(FAULT_STORE_BACK, 400)) {
-            go_back(m);
+            revert_store(m);
         }
         if (sim_nemesis_may_lose(m)) {
             sim_disk_harm(m);
@@ -563,8 +565,9 @@ void sim_member_crash(struct sim_member *m)
         m->up = false;
         m->life++;
         sim_net_died(m);
-        const uint64_t rest = sim.healed ? sim_generate(10, 100)
-                                         : sim_generate(20, sim_randomness(200) ? 6000 : 1500);
+        const uint64_t rest = sim.healed
+                                  ? sim_random_between(10, 100)
+                                  : sim_random_between(20, sim_with_probability(200) ? 6000 : 1500);
         sim_after((rest + sim_rollback_away_ms(m)) * SIM_MS, 'r', NULL, on_restart, m);
     }
     if (own) {

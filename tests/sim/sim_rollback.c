@@ -13,7 +13,7 @@
 
 enum { IMAGES = 3, AWAY_MS = 2000, LAG_MS = 6000 };
 
-struct image { /* a whole disk */
+struct image { /* a copy of a member's entire disk */
     uint64_t term, vote, first, last, copied;
     struct sim_snapshot snapshot;
     struct sim_entry *entries;
@@ -26,7 +26,7 @@ static struct {
     unsigned taken;
 } images[SIM_SLOTS];
 
-/* Lives that have said hello to each other. */
+/* greeted[a][b] is the run number of b when it last exchanged hellos with a. */
 static unsigned greeted[SIM_SLOTS][SIM_SLOTS];
 static bool asked[SIM_SLOTS][SIM_SLOTS]; /* a hello is under way */
 
@@ -35,7 +35,7 @@ bool sim_rollback_on(void)
     return (sim.mix >> FAULT_OLD_IMAGE & 1u) != 0;
 }
 
-/* -- the file ------------------------------------------------------------------------- */
+/* -- the rollback detection file -- */
 
 static void on_kept(struct sim_member *m, void *arg)
 {
@@ -54,26 +54,26 @@ void sim_rollback_keep(void *arg, struct bytes rollback, bool now)
     }
     struct sim_rollback_file *late = sim_alloc(sizeof(*late));
     *late = f;
-    sim_after(sim_generate(100, 8000), 'p', m, on_kept, late);
+    sim_after(sim_random_between(100, 8000), 'p', m, on_kept, late);
 }
 
-/* -- who knows what was forgotten ------------------------------------------------------ */
+/* -- which members can detect a rollback -- */
 
 static struct rollback_claim claim_of(const struct sim_disk *d)
 {
     return (struct rollback_claim){ .term = d->term, .vote = d->vote, .stored = sim_disk_end(d) };
 }
 
-static bool covers(const struct rollback_claim *most, const struct rollback_claim *lost)
+static bool covers(const struct rollback_claim *highest, const struct rollback_claim *lost)
 {
-    const bool vote = most->term > lost->term || lost->vote == 0 || most->vote == lost->vote;
-    return !rollback_before(most->stored, lost->stored) && most->term >= lost->term && vote;
+    const bool vote = highest->term > lost->term || lost->vote == 0 || highest->vote == lost->vote;
+    return !rollback_before(highest->stored, lost->stored) && highest->term >= lost->term && vote;
 }
 
 static bool knows(struct rollback *p, const struct sim_member *m)
 {
     const struct rollback_row *row = rollback_find(p, m->raft_id);
-    return row != NULL && covers(&row->most, &m->rollback.lost);
+    return row != NULL && covers(&row->highest, &m->rollback.lost);
 }
 
 static bool has_kept(const struct sim_member *x, const struct sim_member *m)
@@ -84,20 +84,22 @@ static bool has_kept(const struct sim_member *x, const struct sim_member *m)
            knows(&p, m);
 }
 
-/* Not in quarantine, as seen from outside: it has again what it had, in a later term. */
-bool sim_rollback_is_whole(const struct sim_member *m)
+/* A rolled-back member is intact once it knows of its loss and has its log again, in a later
+ * term. */
+bool sim_rollback_is_intact(const struct sim_member *m)
 {
     const struct rollback_claim now = claim_of(&m->disk);
     return !m->rollback.back || (!rollback_before(now.stored, m->rollback.lost.stored) &&
                                  now.term > m->rollback.lost.term && !m->rollback.unreported);
 }
 
-/* What it loses now, with what it has not got back since the last time. */
+/* Returns what a rollback would make m forget, including what it still lacks from an earlier
+ * one. */
 static struct rollback_claim loss_of(const struct sim_member *m)
 {
     struct rollback_claim lost = claim_of(&m->disk);
     const struct rollback_claim *before = &m->rollback.lost;
-    if (sim_rollback_is_whole(m)) {
+    if (sim_rollback_is_intact(m)) {
         return lost;
     }
     lost.stored = rollback_before(lost.stored, before->stored) ? before->stored : lost.stored;
@@ -119,7 +121,7 @@ static bool somebody_knows(const struct sim_member *m)
     return false;
 }
 
-/* -- going back -------------------------------------------------------------------------- */
+/* -- rolling a disk back -- */
 
 static void take_image(struct sim_member *m)
 {
@@ -140,14 +142,14 @@ static void take_image(struct sim_member *m)
 
 static void on_image(struct sim_member *none, void *arg)
 {
-    struct sim_member *m = &sim.member[sim_generate(0, SIM_SLOTS - 1)];
+    struct sim_member *m = &sim.member[sim_random_between(0, SIM_SLOTS - 1)];
     (void)none;
     (void)arg;
     if (m->exists && m->up && !m->harmed) {
         take_image(m);
     }
     if (!sim.healed) {
-        sim_after(sim_generate(100, 800) * SIM_MS, 'i', NULL, on_image, NULL);
+        sim_after(sim_random_between(100, 800) * SIM_MS, 'i', NULL, on_image, NULL);
     }
 }
 
@@ -158,7 +160,7 @@ static bool put_back_image(struct sim_member *m)
     if (taken == 0) {
         return false;
     }
-    const unsigned which = (unsigned)sim_generate(1, taken < IMAGES ? taken : IMAGES);
+    const unsigned which = (unsigned)sim_random_between(1, taken < IMAGES ? taken : IMAGES);
     const struct image *i = &images[m->slot].at[(taken - which) % IMAGES];
     d->term = i->term;
     d->vote = i->vote;
@@ -176,23 +178,23 @@ static bool put_back_image(struct sim_member *m)
     return true;
 }
 
-/* Above the store's index, where nothing but its past can tell. */
+/* Truncates the log above the store's index, a loss that only rollback detection can notice. */
 static bool lose_tail(struct sim_member *m)
 {
     struct sim_disk *d = &m->disk;
-    uint64_t least = d->first > m->committed ? d->first : m->committed;
-    least = least > d->snapshot.index ? least : d->snapshot.index;
-    if (least >= d->last) {
+    uint64_t min_index = d->first > m->committed ? d->first : m->committed;
+    min_index = min_index > d->snapshot.index ? min_index : d->snapshot.index;
+    if (min_index >= d->last) {
         return false;
     }
-    d->last = sim_generate(least, d->last - 1);
+    d->last = sim_random_between(min_index, d->last - 1);
     sim_count(FAULT_LOST_END);
     return true;
 }
 
-static bool go_back(struct sim_member *m)
+static bool roll_back_disk(struct sim_member *m)
 {
-    const bool tail = (sim.mix >> FAULT_LOST_END & 1u) != 0 && sim_randomness(400);
+    const bool tail = (sim.mix >> FAULT_LOST_END & 1u) != 0 && sim_with_probability(400);
     const struct sim_rollback_state was = m->rollback;
     m->rollback.lost = loss_of(m);
     if (!sim_nemesis_may_lose(m) || m->harmed || !somebody_knows(m) ||
@@ -210,7 +212,7 @@ static bool go_back(struct sim_member *m)
     return true;
 }
 
-/* -- when ----------------------------------------------------------------------------------- */
+/* -- scheduling rollbacks -- */
 
 static void catch_up(void)
 {
@@ -229,11 +231,11 @@ static void on_catch_up(struct sim_member *none, void *arg)
     catch_up();
 }
 
-/* A minority hears of entries, but does not store them. */
+/* Makes a minority of followers stop storing entries, so that commits depend on the victim v. */
 static void hold_back(const struct sim_member *v)
 {
     unsigned left = sim.members / 2;
-    const unsigned from = (unsigned)sim_generate(0, SIM_SLOTS - 1);
+    const unsigned from = (unsigned)sim_random_between(0, SIM_SLOTS - 1);
     for (unsigned i = 0; i < SIM_SLOTS && left > 0; i++) {
         struct sim_member *m = &sim.member[(from + i) % SIM_SLOTS];
         if (m != v && m->up && m->replica != NULL && m != sim_member_leader()) {
@@ -256,23 +258,23 @@ static void on_fall(struct sim_member *none, void *arg)
 
 void sim_rollback_hurt(struct sim_member *v)
 {
-    if (!sim_rollback_on() || !sim_randomness(200) || v->rollback.going ||
+    if (!sim_rollback_on() || !sim_with_probability(200) || v->rollback.going ||
         !sim_nemesis_may_lose(v)) {
         return;
     }
-    if (sim_randomness(700)) {
+    if (sim_with_probability(700)) {
         hold_back(v);
     }
-    sim_after(sim_generate(300, 2500) * SIM_MS, 'i', NULL, on_fall, v);
+    sim_after(sim_random_between(300, 2500) * SIM_MS, 'i', NULL, on_fall, v);
 }
 
-/* Long enough that everybody has heard of what it had. */
+/* A member about to be rolled back stays down long enough for gossip about its state to spread. */
 uint64_t sim_rollback_away_ms(const struct sim_member *m)
 {
     return m->rollback.going && !sim.healed ? AWAY_MS : 0;
 }
 
-/* The leader, who has what was forgotten, is gone when it comes back. */
+/* After the rollback, usually crashes the leader too, because it holds the forgotten entries. */
 void sim_rollback_return(struct sim_member *m)
 {
     const bool going = m->rollback.going;
@@ -281,7 +283,7 @@ void sim_rollback_return(struct sim_member *m)
         return;
     }
     struct sim_member *l = sim_member_leader();
-    if (go_back(m) && l != NULL && sim_randomness(700)) {
+    if (roll_back_disk(m) && l != NULL && sim_with_probability(700)) {
         sim_member_crash(l);
     }
     catch_up();
@@ -296,7 +298,7 @@ struct news {
     struct rollback_claim self;
     struct {
         uint64_t id;
-        struct rollback_claim most;
+        struct rollback_claim highest;
     } known[SIM_SLOTS];
 };
 
@@ -305,15 +307,16 @@ static void take_news(struct sim_member *m, void *arg)
     const struct news *n = arg;
     (void)replica_heard(m->replica, n->from_id, &n->self);
     for (unsigned i = 0; i < n->count; i++) {
-        const enum rollback_news p =
-            replica_reported(m->replica, n->from_id, n->known[i].id, &n->known[i].most);
-        if (p == ROLLBACK_WENT_BACK) {
+        const enum rollback_event p =
+            replica_reported(m->replica, n->from_id, n->known[i].id, &n->known[i].highest);
+        if (p == ROLLBACK_DETECTED) {
             sim_trace("hears of m%u that it went back in time", n->from);
         }
     }
 }
 
-/* What m says; `to`: only what it knows of that one, as in a hello. */
+/* Builds m's gossip about itself and its peers. If `to` is set, it is the only peer, as in a
+ * hello. */
 static void fill_news(struct sim_member *m, const struct sim_member *to, struct news *n)
 {
     *n = (struct news){ .from_id = m->raft_id, .from = m->slot, .from_life = m->life };
@@ -321,7 +324,7 @@ static void fill_news(struct sim_member *m, const struct sim_member *to, struct 
     for (unsigned i = 0; i < SIM_SLOTS; i++) {
         const struct sim_member *x = &sim.member[i];
         if (x != m && x->exists && (to == NULL || x == to) &&
-            replica_known(m->replica, x->raft_id, &n->known[n->count].most)) {
+            replica_known(m->replica, x->raft_id, &n->known[n->count].highest)) {
             n->known[n->count++].id = x->raft_id;
         }
     }
@@ -332,7 +335,7 @@ static bool runs(const struct sim_member *m)
     return m->up && m->replica != NULL && m->replica->started;
 }
 
-/* Who came back meets one first who can tell. */
+/* A rolled-back member must first meet a peer that knows what it lost. */
 static bool may_meet(const struct sim_member *m, struct sim_member *x)
 {
     return !m->rollback.unreported || knows(&x->replica->workarounds.rollback, m);
@@ -367,7 +370,6 @@ static void on_hello(struct sim_member *none, void *arg)
     greeted[b->slot][a->slot] = a->life;
 }
 
-/* Nothing is sent before it; else one is begun. */
 bool sim_rollback_met(const struct sim_member *from, const struct sim_member *to)
 {
     if (!sim_rollback_on() || (greeted[from->slot][to->slot] == to->life &&
@@ -379,7 +381,7 @@ bool sim_rollback_met(const struct sim_member *from, const struct sim_member *to
         pair[0] = from;
         pair[1] = to;
         asked[from->slot][to->slot] = asked[to->slot][from->slot] = true;
-        sim_after(sim_generate(500, 20000), 'i', NULL, on_hello, pair);
+        sim_after(sim_random_between(500, 20000), 'i', NULL, on_hello, pair);
     }
     return false;
 }
@@ -394,7 +396,7 @@ static void on_news(struct sim_member *m, void *arg)
     }
 }
 
-/* Those who knew have gone, or went back themselves: it is to be replaced. */
+/* Stops a rolled-back member for replacement if no peer remains that knows what it lost. */
 static void give_up(struct sim_member *m)
 {
     if (m->rollback.unreported && !somebody_knows(m)) {
@@ -416,18 +418,18 @@ static void on_gossip(struct sim_member *m, void *arg)
         }
         struct news *n = sim_alloc(sizeof(*n));
         fill_news(m, NULL, n);
-        const uint64_t late = sim_strikes(FAULT_DELAY, 40) ? sim_generate(1, 400) * SIM_MS : 0;
-        sim_after(sim_generate(100, 1500) + late, 'g', x, on_news, n);
+        const uint64_t late =
+            sim_strikes(FAULT_DELAY, 40) ? sim_random_between(1, 400) * SIM_MS : 0;
+        sim_after(sim_random_between(100, 1500) + late, 'g', x, on_news, n);
     }
 }
 
-/* -- begin and end
- * ---------------------------------------------------------------------------------- */
+/* setup and healing */
 
 void sim_rollback_boot(struct sim_member *m)
 {
     if (sim_rollback_on()) {
-        sim_after(sim_generate(1, LIMIT_ROLLBACK_MS) * SIM_MS, 'g', m, on_gossip, NULL);
+        sim_after(sim_random_between(1, LIMIT_ROLLBACK_MS) * SIM_MS, 'g', m, on_gossip, NULL);
     }
 }
 
@@ -440,7 +442,7 @@ void sim_rollback_create(struct sim_member *m)
 void sim_rollback_start(void)
 {
     if (sim_rollback_on()) {
-        sim_after(sim_generate(500, 1500) * SIM_MS, 'i', NULL, on_image, NULL);
+        sim_after(sim_random_between(500, 1500) * SIM_MS, 'i', NULL, on_image, NULL);
     }
 }
 

@@ -10,7 +10,7 @@
 #include "tests/lib/command_samples.h"
 
 static struct {
-    uint64_t begins; /* 0: not in this seed */
+    uint64_t begins; /* start time of the upgrade, or 0 if this seed has none */
     bool begun, taken;
 } update;
 
@@ -19,7 +19,7 @@ uint32_t sim_update_release(void)
     return update.begun || sim_rolls_over() ? SAMPLE_NEXT : 1;
 }
 
-bool sim_update_is_through(void)
+bool sim_update_is_done(void)
 {
     return update.begins == 0 || update.taken;
 }
@@ -86,7 +86,7 @@ static void on_step(struct sim_member *none, void *arg)
     struct sim_member *leader = sim_member_leader(), *old = next_old();
     (void)none;
     (void)arg;
-    if (sim_update_is_through()) {
+    if (sim_update_is_done()) {
         return;
     }
     if (leader != NULL) {
@@ -97,17 +97,17 @@ static void on_step(struct sim_member *none, void *arg)
     }
     if (old != NULL && sim.now >= update.begins) {
         update.begun = true;
-        old->knows = SAMPLE_NEXT; /* from its next start on */
+        old->knows = SAMPLE_NEXT; /* takes effect at the restart */
         sim_count(FAULT_UPDATE);
         sim_member_crash(old);
     }
-    sim_after(sim_generate(200, 1500) * SIM_MS, 'u', NULL, on_step, NULL);
+    sim_after(sim_random_between(200, 1500) * SIM_MS, 'u', NULL, on_step, NULL);
 }
 
 void sim_update_start(void)
 {
     if ((sim.mix >> FAULT_UPDATE & 1u) != 0 || sim_rolls_over()) {
-        update.begins = sim_generate(3, 9) * SIM_S;
+        update.begins = sim_random_between(3, 9) * SIM_S;
         sim_after(2 * (uint64_t)SIM_S, 'u', NULL, on_step, NULL);
     }
 }

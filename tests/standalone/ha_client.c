@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Drives a slot for the tests and the benchmark of HA groups. Any error ends it.
  *
- *   ha_client CONF LABEL PIN_FILE sign|queue STOP   signs with a new stored key and a session key
- *                                                   until the file STOP exists
- *   ha_client CONF LABEL PIN_FILE fill COUNT        creates key pairs
- *   ha_client CONF LABEL PIN_FILE threads ROUNDS    four threads create, use, change and destroy
- * keys ha_client CONF LABEL PIN_FILE forbid KEY        clears CKA_SIGN ha_client CONF LABEL
- * PIN_FILE brim MOST         fills a partition, and destroys a tiny object */
+ * ha_client CONF LABEL PIN_FILE MODE ARGUMENT
+ *   sign|queue STOP  signs with a new stored key and a session key until the file STOP exists
+ *   fill COUNT       creates key pairs
+ *   threads ROUNDS   four threads create, use, change and destroy keys
+ *   forbid KEY       clears CKA_SIGN
+ *   brim MAX         fills a partition with at most MAX tiny objects, and destroys one */
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -79,7 +79,7 @@ static void create(unsigned long count, bool token, struct ha_objects *keys)
     ringkeep_data_free(&public);
 }
 
-/* Returns milliseconds. */
+/* Signs once, and returns the duration in milliseconds. */
 static uint64_t sign(const struct ringkeep_object *o, bool queued)
 {
     uint8_t digest[32] = { 1 }, out[64];
@@ -244,14 +244,14 @@ static void forbid_signing(const char *label)
     ringkeep_data_free(&list);
 }
 
-static void brim(unsigned long most)
+static void fill_partition(unsigned long max_objects)
 {
     HA_OBJECTS_SCOPED first = { 0 };
     struct ringkeep_data list = { 0 };
     int e = ERR_OK;
     MUST(ringkeep_put_number(&list, CKA_CLASS, CKO_DATA));
     MUST(ringkeep_put_flag(&list, CKA_PRIVATE, false));
-    for (unsigned long i = 0; i < most && e == ERR_OK; i++) {
+    for (unsigned long i = 0; i < max_objects && e == ERR_OK; i++) {
         e = ringkeep_create_public(client, slot, list.data, list.size,
                                    i == 0 ? ha_objects_keep : NULL, &first);
     }
@@ -274,7 +274,7 @@ int main(int argc, char **argv)
     } else if (strcmp(argv[4], "forbid") == 0) {
         forbid_signing(argv[5]);
     } else if (strcmp(argv[4], "brim") == 0) {
-        brim(strtoul(argv[5], NULL, 10));
+        fill_partition(strtoul(argv[5], NULL, 10));
     } else {
         load(strcmp(argv[4], "queue") == 0, argv[5]);
     }

@@ -21,7 +21,7 @@
 #include "proto/key/template.h"
 #include "tests/lib/fixture/client.h"
 
-enum { THREADS = 64, MOST = 2048, NAME = 32 };
+enum { THREADS = 64, MAX_FOUND = 2048, NAME = 32 };
 
 static struct client_fixture fixture;
 static const char *pin_file;
@@ -37,7 +37,7 @@ static void must(bool holds, const char *what, int line)
     }
 }
 
-/* What a search asks for; an empty text and CKO_DATA ask for nothing. */
+/* A search filter. An empty label or id, and the class CKO_DATA, match everything. */
 struct query {
     CK_ULONG class;
     char label[NAME], id[NAME];
@@ -48,7 +48,7 @@ struct found {
         uint64_t handle;
         uint8_t object_id[16];
         struct query is;
-    } row[MOST];
+    } row[MAX_FOUND];
 };
 
 static struct query query_of(CK_ULONG class, unsigned n)
@@ -83,7 +83,7 @@ static bool note(void *arg, const struct ringkeep_object *o)
     if (f == NULL) {
         return true;
     }
-    MUST(f->count < MOST && template_get_u64(list, CKA_CLASS, &class) == ERR_OK);
+    MUST(f->count < MAX_FOUND && template_get_u64(list, CKA_CLASS, &class) == ERR_OK);
     f->row[f->count].handle = o->handle;
     memcpy(f->row[f->count].object_id, o->object_id, 16);
     f->row[f->count].is.class = class;
@@ -203,7 +203,7 @@ static void open_module(const char *path, const char *keyring)
     MUST(p11->C_Login(session, CKU_USER, (CK_BYTE *)pin, strcspn(pin, "\n")) == CKR_OK);
 }
 
-static CK_ULONG module_search(struct query q, CK_OBJECT_HANDLE out[MOST])
+static CK_ULONG module_search(struct query q, CK_OBJECT_HANDLE out[MAX_FOUND])
 {
     CK_ATTRIBUTE list[3];
     CK_ULONG size = 0, count = 0;
@@ -217,12 +217,12 @@ static CK_ULONG module_search(struct query q, CK_OBJECT_HANDLE out[MOST])
         list[size++] = (CK_ATTRIBUTE){ CKA_ID, q.id, strlen(q.id) };
     }
     MUST(p11->C_FindObjectsInit(session, list, size) == CKR_OK);
-    MUST(p11->C_FindObjects(session, out, MOST, &count) == CKR_OK);
+    MUST(p11->C_FindObjects(session, out, MAX_FOUND, &count) == CKR_OK);
     MUST(p11->C_FindObjectsFinal(session) == CKR_OK);
     return count;
 }
 
-/* "" if the handle is invalid. */
+/* Returns an object's label through the PKCS#11 module, or "" if the handle is invalid. */
 static const char *module_label(CK_OBJECT_HANDLE handle)
 {
     static char label[NAME];
@@ -238,7 +238,7 @@ static struct found all;
 
 static void agree_on(struct query q)
 {
-    static CK_OBJECT_HANDLE handles[MOST];
+    static CK_OBJECT_HANDLE handles[MAX_FOUND];
     size_t count = 0;
     if (q.class == CKO_DATA && q.label[0] == 0 && q.id[0] == 0) {
         return; /* no filter */
@@ -264,13 +264,14 @@ static void agree(void)
     BUF_SCOPED list = { 0 };
     MUST(template_put(&list, CKA_LABEL, bytes_of_text("none")) == ERR_OK);
     const struct ringkeep_filter filter = { .attributes = list.data, .attributes_size = list.size };
-    MUST(ringkeep_check_up(fixture.client, fixture.keyring_id, &filter, &answer) == 0);
+    MUST(ringkeep_look_up(fixture.client, fixture.keyring_id, &filter, &answer) == 0);
     ringkeep_check_end(answer);
     MUST(ringkeep_find(fixture.client, fixture.keyring_id, note, &all) == 0 && all.count > 0);
     MUST(ringkeep_list(fixture.client, fixture.keyring_id, false, note, &listed) == 0);
     MUST(memcmp(&all, &listed, sizeof all) == 0);
     for (size_t i = 0; i < all.count; i++) {
-        /* By turns: all three, class and label, class and id, and a label that may be gone. */
+        /* Alternates filters: class, label and id; class and label; class and id; an original
+         * label. */
         struct query q = i % 4 == 3 ? query_of(CKO_DATA, (unsigned)i / 4) : all.row[i].is;
         if (i % 4 != 0) {
             (i % 4 == 2 ? q.label : q.id)[0] = 0;
@@ -287,15 +288,16 @@ static void agree(void)
     printf("%zu objects\n", all.count);
 }
 
-/* Uses up pairs first to first + 2. */
+/* Checks that the module sees another client's rename and destroy. Uses pairs first to first +
+ * 2. */
 static void follow(unsigned first)
 {
-    static CK_OBJECT_HANDLE renamed[MOST], destroyed[MOST], other[MOST];
+    static CK_OBJECT_HANDLE renamed[MAX_FOUND], destroyed[MAX_FOUND], other[MAX_FOUND];
     const struct query a = query_of(CKO_PRIVATE_KEY, first),
                        b = query_of(CKO_PRIVATE_KEY, first + 1),
                        c = query_of(CKO_PRIVATE_KEY, first + 2);
     MUST(strcmp(module_label(matching(c)->row[0].handle), c.label) ==
-         0); /* a handle unseen so far */
+         0); /* a handle that the module has not seen yet */
     MUST(module_search(a, renamed) == 1 && module_search(b, destroyed) == 1);
     set_text(a, CKA_LABEL, "label-of-follower");
     destroy(b);
@@ -325,7 +327,7 @@ int main(int argc, char **argv)
     } else if (strcmp(what, "agree") == 0) {
         agree();
     } else if (strcmp(what, "follow") == 0) {
-        static CK_OBJECT_HANDLE handles[MOST];
+        static CK_OBJECT_HANDLE handles[MAX_FOUND];
         follow(50);
         MUST(module_search((struct query){ .class = CKO_DATA }, handles) >
              0); /* lists everything */

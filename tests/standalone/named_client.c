@@ -5,15 +5,22 @@
  *   named_client CONF PIN-FILE race COUNT   creates the key "raced", rotates it COUNT times, and
  *                                           prints each new version with a ciphertext
  *   named_client CONF PIN-FILE swap         creates the key "swapped" with a foreign public key
+ *   named_client CONF PIN-FILE occupy       stores public objects under a key's ids, also as CU
+ *   named_client CONF PIN-FILE claim        does so as CU, then creates and rotates that key
+ *   named_client CONF PIN-FILE relabel      creates the key "moved" with version 1 labeled "alias"
  *   named_client CONF PIN-FILE open         decrypts those lines from standard input */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "client.pb-c.h"
 #include "client/base/limits.h"
+#include "proto/wire.h"
 #include "client/named/key.h"
+#include "client/ops.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
+#include "proto/stored/kind.h"
 
 static struct ringkeep_client *c;
 static uint8_t ring[ID_SIZE];
@@ -33,7 +40,7 @@ static void free_key(struct ringkeep_named **key)
 {
     ringkeep_named_free(*key);
 }
-#define KEY_SCOPED __attribute__((cleanup(free_key))) struct ringkeep_named
+#define HANDLE_SCOPED __attribute__((cleanup(free_key))) struct ringkeep_named
 #define DATA_SCOPED __attribute__((cleanup(ringkeep_data_free))) struct ringkeep_data
 
 static bool count_record(void *arg, const struct ringkeep_record *record)
@@ -113,7 +120,7 @@ static void records(void)
 
 static void life(const char *type, unsigned per_version)
 {
-    KEY_SCOPED *key = NULL;
+    HANDLE_SCOPED *key = NULL;
     const struct ringkeep_named_params params = { .type = type };
     const struct ringkeep_named_settings set = { 2, 3, 2, 60, true };
     const unsigned before = objects();
@@ -189,7 +196,7 @@ static void undestroyable(void)
 {
     DATA_SCOPED list = { 0 };
     BUF_SCOPED attributes = { 0 };
-    KEY_SCOPED *key = NULL;
+    HANDLE_SCOPED *key = NULL;
     const struct record_store s = { c, ring };
     const struct ringkeep_named_settings set = { .deletion_allowed = true };
     OK(ringkeep_put(&list, CKA_LABEL, "kept", sizeof "kept"));
@@ -211,7 +218,7 @@ static void undestroyable(void)
 
 static void derived(const char *type, uint64_t mechanism)
 {
-    KEY_SCOPED *key = NULL;
+    HANDLE_SCOPED *key = NULL;
     DATA_SCOPED blob = { 0 };
     const struct ringkeep_named_params params = { .type = type, .derived = true };
     static const struct {
@@ -235,10 +242,10 @@ static void derived(const char *type, uint64_t mechanism)
     printf("ok %s: a derived key depends on context and version\n", type);
 }
 
-static void limits(const char *name, const char *type, uint64_t mechanism, size_t most)
+static void limits(const char *name, const char *type, uint64_t mechanism, size_t max_size)
 {
     static const size_t sizes[] = { 0, 65508, 65509, 65520, 65521, 65535, 65536, 65537 };
-    KEY_SCOPED *key = NULL;
+    HANDLE_SCOPED *key = NULL;
     const struct ringkeep_named_params params = { .type = type };
     OK(ringkeep_named_create(c, ring, name, &params, &key));
     const struct ringkeep_named_version v = version_of(key, 0);
@@ -247,8 +254,8 @@ static void limits(const char *name, const char *type, uint64_t mechanism, size_
         size_t size = sizes[i];
         memset(text, 0, sizeof text);
         IS(cipher(RINGKEEP_ENCRYPT, use, mechanism, &size),
-           sizes[i] <= most ? ERR_OK : ERR_DATA_LENGTH);
-        if (sizes[i] <= most) {
+           sizes[i] <= max_size ? ERR_OK : ERR_DATA_LENGTH);
+        if (sizes[i] <= max_size) {
             OK(cipher(RINGKEEP_DECRYPT, use, mechanism, &size));
             IS(size == sizes[i] && (size == 0 || bytes_all_zero(bytes_of(text, size))), true);
         }
@@ -279,7 +286,7 @@ static void api(void)
 static void race(unsigned long count)
 {
     for (unsigned long i = 0; i <= count; i++) {
-        KEY_SCOPED *key = NULL;
+        HANDLE_SCOPED *key = NULL;
         char hex[2 * SEALED + 1];
         size_t size = 4;
         const int error = i == 0 ? ringkeep_named_create(c, ring, "raced", NULL, &key)
@@ -298,7 +305,7 @@ static void race(unsigned long count)
 
 static void open_lines(void)
 {
-    KEY_SCOPED *key = NULL;
+    HANDLE_SCOPED *key = NULL;
     char number[16], hex[2 * SEALED + 1];
     uint32_t count = 0;
     OK(ringkeep_named_get(c, ring, "raced", RINGKEEP_LINEARIZABLE, &key));
@@ -316,7 +323,7 @@ static void open_lines(void)
 
 static void swap_public(void)
 {
-    KEY_SCOPED *key = NULL;
+    HANDLE_SCOPED *key = NULL;
     BUF_SCOPED own = { 0 };
     BUF_SCOPED other = { 0 };
     const struct record_store store = { c, ring };
@@ -340,6 +347,86 @@ static void swap_public(void)
     IS(named_check_public(&store, &v), ERR_BAD_CONTENT);
 }
 
+/* Returns whether the object got the requested id. */
+static bool store_under(const uint8_t id[ID_SIZE])
+{
+    BUF_SCOPED list = { 0 };
+    Ringkeep__CreatePublic m = RINGKEEP__CREATE_PUBLIC__INIT;
+    Ringkeep__Write write = RINGKEEP__WRITE__INIT;
+    struct client_ids ids;
+    struct client_request r = { CLIENT_REQUEST(ring, CREATE_PUBLIC, m), .write = &write };
+    struct ringkeep_object o;
+    OK(template_put_u64(&list, CKA_CLASS, CKO_DATA));
+    client_ops_begin_write(c, &ids, &write);
+    m.template_ = wire_array(list.data, list.size);
+    m.object_id = wire_array(id, ID_SIZE);
+    m.write = &write;
+    OK(client_call_run_discard(c, &r));
+    return record_find(&(struct record_store){ c, ring }, id, 0, &list, &o) == ERR_OK;
+}
+
+/* Public objects must not block a named key's ids. The KRCO creates those that a 0.4.0 CU could. */
+static void occupy(const char *password)
+{
+    HANDLE_SCOPED *key = NULL;
+    uint8_t id[ID_SIZE];
+    stored_record_id(bytes_of_text(RECORD_SPACE_KEYS), bytes_of_text("occupied"), id);
+    IS(store_under(id), true);
+    OK(ringkeep_named_create(c, ring, "occupied",
+                             &(struct ringkeep_named_params){ .type = "ed25519" }, &key));
+    struct ringkeep_named_version v = named_version((const struct named_key *)key, 2);
+    IS(store_under(v.key_id) && store_under(v.public_id) && store_under(v.hmac_id), true);
+    OK(ringkeep_named_rotate(c, ring, "occupied", 0, NULL));
+    OK(named_check_public(&(struct record_store){ c, ring }, &v));
+    OK(ringkeep_destroy(c, ring, v.public_id));
+    ringkeep_logout(c, ring);
+    OK(ringkeep_login(c, ring, RINGKEEP_ROLE_CU, password, strcspn(password, "\n")));
+    IS(store_under(v.public_id), false);
+    v = named_version((const struct named_key *)key, 3);
+    IS(store_under(v.key_id), false);
+}
+
+static void switch_role(unsigned role, const char *password)
+{
+    ringkeep_logout(c, ring);
+    OK(ringkeep_login(c, ring, role, password, strcspn(password, "\n")));
+}
+
+static void claim_id(const uint8_t id[ID_SIZE], const char *password)
+{
+    switch_role(RINGKEEP_ROLE_CU, password);
+    (void)store_under(id);
+    switch_role(RINGKEEP_ROLE_KRCO, password);
+}
+
+static void claim(const char *password)
+{
+    HANDLE_SCOPED *key = NULL;
+    uint8_t id[ID_SIZE];
+    stored_record_id(bytes_of_text(RECORD_SPACE_KEYS), bytes_of_text("claimed"), id);
+    claim_id(id, password);
+    OK(ringkeep_named_create(c, ring, "claimed",
+                             &(struct ringkeep_named_params){ .type = "ed25519" }, &key));
+    const struct ringkeep_named_version v = named_version((const struct named_key *)key, 2);
+    claim_id(v.key_id, password);
+    claim_id(v.public_id, password);
+    claim_id(v.hmac_id, password);
+    OK(ringkeep_named_rotate(c, ring, "claimed", 0, NULL));
+    OK(named_check_public(&(struct record_store){ c, ring }, &v));
+}
+
+static void relabel(void)
+{
+    HANDLE_SCOPED *key = NULL;
+    BUF_SCOPED list = { 0 };
+    OK(ringkeep_named_create(c, ring, "moved", NULL, &key));
+    OK(ringkeep_named_rotate(c, ring, "moved", 0, NULL));
+    const struct ringkeep_named_version v = named_version((const struct named_key *)key, 1);
+    OK(template_put(&list, CKA_LABEL, bytes_of_text("alias")));
+    OK(template_put(&list, CKA_ID, bytes_of_text("other")));
+    OK(ringkeep_set_attributes(c, ring, v.key_id, list.data, list.size, NULL, NULL));
+}
+
 int main(int argc, char **argv)
 {
     struct ringkeep_slot slot;
@@ -361,6 +448,12 @@ int main(int argc, char **argv)
         race(strtoul(argv[4], NULL, 10));
     } else if (strcmp(argv[3], "swap") == 0) {
         swap_public();
+    } else if (strcmp(argv[3], "occupy") == 0) {
+        occupy(password);
+    } else if (strcmp(argv[3], "claim") == 0) {
+        claim(password);
+    } else if (strcmp(argv[3], "relabel") == 0) {
+        relabel();
     } else {
         (strcmp(argv[3], "api") == 0 ? api : open_lines)();
     }

@@ -18,8 +18,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "hsm-sim/mechanism/fastkey.h"
-#include "hsm-sim/mechanism/selftest_key.h"
+#include "hsm-sim/core/fastkey/fastkey.h"
+#include "hsm-sim/core/mechanism/selftest_key.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "tests/lib/timing.h"
@@ -28,11 +28,11 @@
 
 #define K 256u
 #define HASH 32u
-#define PS_LEAST 8u
-#define MESSAGE_MOST (K - 3u - PS_LEAST)
-#define LEAK 3000000.0 /* steps of the planted leak, over the root of the samples */
-#define TWIN_MOST 5000u
-#define CHECK_AGAIN 16u /* every so many ciphertexts are decrypted twice */
+#define MIN_PADDING 8u
+#define MAX_MESSAGE (K - 3u - MIN_PADDING)
+#define LEAK 3000000.0 /* the planted leak spins LEAK / sqrt(samples) steps */
+#define MAX_CONTROL_SAMPLES 5000u
+#define CHECK_AGAIN 16u /* one ciphertext in this many is decrypted twice */
 
 static const struct bytes none;
 static const struct key_info key = {
@@ -44,14 +44,14 @@ static const struct key_info key = {
 };
 static struct worker_fixture fixture;
 static struct rsa_st *rsa;
-static struct multibuf *multibuf; /* NULL: requests run alone */
+static struct multibuf *multibuf; /* NULL unless requests are batched */
 static EVP_MD *sha256;
 static struct buf blob, parameter;
 static uint8_t em[K], unmasked[K], cipher[K];
-static unsigned kind;  /* of the input: 0 right, else how it was mauled */
-static size_t message; /* bytes, of a right one */
+static unsigned kind;  /* 0 for a valid input, else its kind of corruption */
+static size_t message; /* size of the plaintext in the block */
 static unsigned leak, made;
-static uint64_t *heads; /* first 8 bytes of what mauled ones gave */
+static uint64_t *heads; /* first 8 bytes of each corrupted ciphertext's result */
 static size_t head_count, mauled, size_sum, seen_right, again;
 
 static void must(bool good, const char *what)
@@ -62,20 +62,20 @@ static void must(bool good, const char *what)
     }
 }
 
-/* A twin has something to see: fewer do. */
-static size_t twin_samples(size_t samples)
+/* Limits the samples of a positive control, whose planted leak is easy to detect. */
+static size_t control_samples(size_t samples)
 {
-    return samples > TWIN_MOST ? TWIN_MOST : samples;
+    return samples > MAX_CONTROL_SAMPLES ? MAX_CONTROL_SAMPLES : samples;
 }
 
-static unsigned randomness(unsigned below)
+static unsigned random_below(unsigned below)
 {
     uint32_t n = 0;
     must(crypt_random((uint8_t *)&n, sizeof n) == ERR_OK, "random");
     return n % below;
 }
 
-/* em -> cipher. */
+/* Encrypts the padded block `em` into `cipher`. */
 static void seal_em(void)
 {
     must(fastkey_rsa_public(rsa, em, cipher) == ERR_OK, "em is below n");
@@ -116,22 +116,22 @@ static void maul_type2(void)
 {
     switch (kind) {
         case 1: em[0] = 1; break;
-        case 2: em[1] = (uint8_t)(3 + randomness(253)); break;
-        case 3: em[2 + randomness(PS_LEAST)] = 0; break;
+        case 2: em[1] = (uint8_t)(3 + random_below(253)); break;
+        case 3: em[2 + random_below(MIN_PADDING)] = 0; break;
         case 4: em[K - 1 - message] |= 1; break;
-        default: /* what a bit changed in a ciphertext gives */
+        default: /* a random block, as from a flipped ciphertext bit */
             (void)!crypt_random(em, K);
-            em[0] = (uint8_t)(1 + randomness(0x7f));
+            em[0] = (uint8_t)(1 + random_below(0x7f));
     }
 }
 
-/* Right messages measure what made-up ones do: anything from none to the most. */
+/* Makes a valid (class 0) or corrupted ciphertext. Sizes are uniform, like synthetic messages'. */
 static void prepare_type2(unsigned class)
 {
     (void)!crypt_random(em, K);
-    message = randomness(MESSAGE_MOST + 1);
+    message = random_below(MAX_MESSAGE + 1);
     for (unsigned i = 0; i < K; i++) {
-        em[i] |= 1; /* none is zero, of the message neither */
+        em[i] |= 1; /* no zero bytes, even in the message */
     }
     em[0] = 0;
     em[1] = 2;
@@ -167,14 +167,14 @@ static void evaluate_type2(void)
 {
     static uint8_t first[K];
     const struct bytes got = fixture.reply.section[0];
-    must(got.size <= MESSAGE_MOST && fixture.reply.number == 0, "a size or number that tells");
+    must(got.size <= MAX_MESSAGE && fixture.reply.number == 0, "a size or number that tells");
     if (kind == 0) {
         must(bytes_equal(got, bytes_of(em + K - message, message)), "a right one is decrypted");
         seen_right++;
     } else {
         note_mauled(got);
     }
-    if (randomness(CHECK_AGAIN) == 0) {
+    if (random_below(CHECK_AGAIN) == 0) {
         const size_t size = got.size;
         memcpy(first, got.data, size);
         run_type2();
@@ -188,10 +188,10 @@ static int ascending(const void *a, const void *b)
     return memcmp(a, b, sizeof *heads);
 }
 
-/* No two mauled ones gave the same, and their sizes are spread evenly (six deviations). */
+/* Checks that the synthetic messages all differ, and that their mean size is within six sigma. */
 static int evaluate_answers(void)
 {
-    const double mean = (double)size_sum / (double)mauled, middle = MESSAGE_MOST / 2.0;
+    const double mean = (double)size_sum / (double)mauled, middle = MAX_MESSAGE / 2.0;
     const double slack = 6 * 71.0;
     bool good = mauled > 0 && head_count > mauled * 9 / 10 && again > 0;
     qsort(heads, head_count, sizeof *heads, ascending);
@@ -203,33 +203,33 @@ static int evaluate_answers(void)
         "# %zu mauled gave ERR_OK and %.1f bytes on average, %zu right ones; %zu decrypted twice\n",
         mauled, mean, seen_right, again);
     (void)fflush(stdout);
-    printf("%s row_33_every_mauled_pkcs1_ciphertext_gives_a_message_of_its_own\n",
+    printf("%s row_33_every_corrupted_pkcs1_ciphertext_gives_a_distinct_message\n",
            good ? "ok" : "not ok");
     return good ? 0 : 1;
 }
 
-/* The log for the time of a measure. A refusal, last, shows that it would have spoken. */
+/* Checks that nothing is logged during a measurement. A final refusal proves that logging works. */
 static int measure_in_silence(const struct timing_case *c, size_t samples)
 {
     const int log = memfd_create("log", 0), screen = dup(STDERR_FILENO);
-    struct stat said = { 0 }, refused = { 0 };
+    struct stat logged = { 0 }, refused = { 0 };
     must(log >= 0 && dup2(log, STDERR_FILENO) >= 0, "a log");
     int failed = timing_check(c, samples);
-    must(fstat(log, &said) == 0, "the log");
+    must(fstat(log, &logged) == 0, "the log");
     must(worker_fixture_operate(&fixture, CORE_SIGN, CKM_RSA_PKCS, &blob, none, bytes_of(em, 32),
                                 none) != ERR_OK,
          "a key that may not sign");
     must(fstat(log, &refused) == 0 && refused.st_size > 0, "a refusal is logged");
     must(dup2(screen, STDERR_FILENO) >= 0 && close(screen) == 0 && close(log) == 0, "the screen");
-    printf("%s row_33_no_line_of_the_log_tells_of_a_mauled_ciphertext\n",
-           said.st_size == 0 ? "ok" : "not ok");
-    return failed | (said.st_size != 0);
+    printf("%s row_33_a_corrupted_ciphertext_is_not_logged\n",
+           logged.st_size == 0 ? "ok" : "not ok");
+    return failed | (logged.st_size != 0);
 }
 
 static int row_33(size_t samples)
 {
     const struct timing_case even = {
-        "row_33_decrypt_pkcs1_tells_nothing_by_its_time",
+        "row_33_pkcs1_decryption_has_no_timing_leak",
         prepare_type2,
         run_type2,
         evaluate_type2,
@@ -239,18 +239,18 @@ static int row_33(size_t samples)
         "row_33_the_measure_sees_a_planted_leak", prepare_type2, run_leaky, evaluate_type2, true,
     };
     heads = calloc(TIMING_ALL_SAMPLES(samples), sizeof *heads);
-    must(heads != NULL, "room");
+    must(heads != NULL, "memory allocation");
     int failed = measure_in_silence(&even, samples);
     failed |= evaluate_answers();
     head_count = 0;
-    failed |= timing_check(&leaky, twin_samples(samples));
+    failed |= timing_check(&leaky, control_samples(samples));
     free(heads);
     return failed;
 }
 
 /* -- OAEP --------------------------------------------------------------------------------- */
 
-/* seed and DB into em, masked (RFC 8017 7.1.1). */
+/* Masks the seed and DB in `em` (RFC 8017 7.1.1), and sets the first byte. */
 static void mask_oaep(uint8_t first)
 {
     uint8_t mask[K];
@@ -267,26 +267,26 @@ static void mask_oaep(uint8_t first)
     }
 }
 
-/* Class 1: right but for the first byte, Manger's question. Class 0: a right first byte and
- * something else wrong. Class 2 is right. */
+/* Class 1 is wrong only in its first byte, which is what Manger's attack probes. Class 0 has a
+ * correct first byte and another error. Class 2 is valid. */
 static void prepare_oaep(unsigned class)
 {
     uint8_t *db = em + 1 + HASH;
     (void)!crypt_random(em, K);
     must(EVP_Digest("", 0, db, NULL, sha256, NULL) == 1, "the label's hash");
-    message = randomness(K - 2 * HASH - 2 + 1);
+    message = random_below(K - 2 * HASH - 2 + 1);
     memset(db + HASH, 0, K - 1 - HASH - HASH - message);
     em[K - 1 - message] = 1;
     kind = class == 2 ? 0 : class == 1 ? 1 : 2 + made++ % 3;
     if (kind == 2) {
-        db[randomness(HASH)] ^= (uint8_t)(1 + randomness(255)); /* of another label */
+        db[random_below(HASH)] ^= (uint8_t)(1 + random_below(255)); /* wrong label hash */
     } else if (kind == 3) {
-        em[K - 1 - message] = 2; /* neither padding nor its end */
+        em[K - 1 - message] = 2; /* wrong separator */
     } else if (kind == 4) {
-        memset(db + HASH, 0, K - 1 - HASH - HASH); /* without end */
+        memset(db + HASH, 0, K - 1 - HASH - HASH); /* no separator */
     }
     memcpy(unmasked, em, K);
-    mask_oaep(class == 1 ? (uint8_t)(1 + randomness(0x7f)) : 0);
+    mask_oaep(class == 1 ? (uint8_t)(1 + random_below(0x7f)) : 0);
     seal_em();
 }
 
@@ -311,7 +311,7 @@ static void evaluate_oaep(void)
 static int row_35(size_t samples)
 {
     const struct mechanism_oaep wire = { CKM_SHA256, CKG_MGF1_SHA256, none };
-    const struct timing_case even = { "row_35_decrypt_oaep_tells_nothing_by_its_time", prepare_oaep,
+    const struct timing_case even = { "row_35_oaep_decryption_has_no_timing_leak", prepare_oaep,
                                       run_oaep, evaluate_oaep, false };
     const struct timing_case leaky = { "row_35_the_measure_sees_a_planted_leak", prepare_oaep,
                                        run_oaep_leaky, evaluate_oaep, true };
@@ -319,21 +319,23 @@ static int row_35(size_t samples)
     mauled = 0;
     int failed = timing_check(&even, samples);
     printf("# %zu mauled, each with ERR_DATA_INVALID and no byte\n", mauled);
-    printf("ok row_35_every_mauled_oaep_ciphertext_gets_one_answer\n");
+    printf("ok row_35_every_corrupted_oaep_ciphertext_gets_the_same_error\n");
     prepare_oaep(2);
     run_oaep();
     must(bytes_equal(fixture.reply.section[0], bytes_of(unmasked + K - message, message)),
          "a right one is decrypted");
     printf("ok row_35_a_right_oaep_ciphertext_is_decrypted\n");
-    failed |= timing_check(&leaky, twin_samples(samples));
+    failed |= timing_check(&leaky, control_samples(samples));
     return failed;
 }
 
 static int in_batches(size_t samples)
 {
     static const struct timing_case cases[] = {
-        { "row_33_nor_does_a_batch", prepare_type2, run_type2, NULL, false },
-        { "row_35_nor_does_a_batch", prepare_oaep, run_oaep, evaluate_oaep, false },
+        { "row_33_batched_pkcs1_decryption_has_no_timing_leak", prepare_type2, run_type2, NULL,
+          false },
+        { "row_35_batched_oaep_decryption_has_no_timing_leak", prepare_oaep, run_oaep,
+          evaluate_oaep, false },
     };
     multibuf = multibuf_fixture_open();
     if (multibuf == NULL) {
@@ -360,7 +362,7 @@ int main(int argc, char **argv)
     sha256 = EVP_MD_fetch(NULL, "SHA2-256", NULL);
     must(sha256 != NULL && fastkey_rsa_open(&key, &rsa) == ERR_OK && samples > 0, "set up");
     blob = worker_fixture_seal(&fixture, &key);
-    leak = (unsigned)(LEAK / sqrt((double)twin_samples(samples)));
+    leak = (unsigned)(LEAK / sqrt((double)control_samples(samples)));
     failed = row_33(samples);
     failed |= row_35(samples);
     failed |= in_batches((samples + 3) / 4);

@@ -12,7 +12,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/link/call.h"
 #include "client/link/internal.h"
 #include "proto/key/mechanism.h"
@@ -51,7 +51,7 @@ static int make(const struct pqc_row *row)
                              NULL);
 }
 
-/* Signed by the private key, verified by `verifier`. */
+/* Signs, then checks that `verifier` accepts the signature and rejects a corrupted one. */
 static int sign(uint64_t mechanism, const uint8_t *verifier)
 {
     static uint8_t signature[LIMIT_SIGNATURE];
@@ -95,10 +95,10 @@ static enum err call(struct client_request *r, struct buf *blob, struct buf *dat
     r->repeatable = true;
     enum err e = client_call_run(fixture.client, r);
     if (e == ERR_OK) {
-        e = buf_append(blob, client_pb_bytes(r->reply->blobs[0]), LIMIT_BLOB);
+        e = buf_append(blob, wire_bytes(r->reply->blobs[0]), LIMIT_BLOB);
     }
     if (e == ERR_OK && r->reply->has_data) {
-        e = buf_append(data, client_pb_bytes(r->reply->data), LIMIT_ENCAPSULATED);
+        e = buf_append(data, wire_bytes(r->reply->data), LIMIT_ENCAPSULATED);
     }
     message_drop(&r->arena);
     return e;
@@ -122,16 +122,16 @@ static int agree(void)
     Ringkeep__Decapsulate d = RINGKEEP__DECAPSULATE__INIT;
     TRY(template_put_u64(&list, CKA_KEY_TYPE, CKK_AES));
     key.has_object_id = true;
-    key.object_id = client_pb_of(public_id, 16);
+    key.object_id = wire_array(public_id, 16);
     e.key = d.key = &key;
     e.mechanism = d.mechanism = CKM_ML_KEM;
-    e.template_ = d.template_ = client_pb_of(list.data, list.size);
-    e.object_id = client_pb_of(id[0], 16);
-    d.object_id = client_pb_of(id[1], 16);
+    e.template_ = d.template_ = wire_array(list.data, list.size);
+    e.object_id = wire_array(id[0], 16);
+    d.object_id = wire_array(id[1], 16);
     struct client_request encapsulate = REQUEST(FRAME_ENCAPSULATE, &e);
     TRY(call(&encapsulate, &ours, &sent));
-    key.object_id = client_pb_of(private_id, 16);
-    d.encapsulated = client_pb_of(sent.data, sent.size);
+    key.object_id = wire_array(private_id, 16);
+    d.encapsulated = wire_array(sent.data, sent.size);
     struct client_request decapsulate = REQUEST(FRAME_DECAPSULATE, &d);
     TRY(call(&decapsulate, &theirs, NULL));
     TRY(encrypt(buf_bytes(&ours), block[0]));
@@ -139,9 +139,9 @@ static int agree(void)
     return memcmp(block[0], block[1], 16) == 0 ? ERR_OK : ERR_FAULT;
 }
 
-/* -- words ------------------------------------------------------------------------------- */
+/* -- command-line arguments -- */
 
-static int obey(const char *word)
+static int run_argument(const char *word)
 {
     size_t count = 0;
     const struct pqc_row *rows = pqc_rows(&count);
@@ -169,7 +169,7 @@ int main(int argc, char **argv)
         return 2;
     }
     for (int i = 4; i < argc; i++) {
-        const int error = obey(argv[i]);
+        const int error = run_argument(argv[i]);
         if (error == ERR_OK) {
             printf("ok %s %s\n", argv[i], hex_from(bytes_of(private_id, 16), hex));
         } else {

@@ -19,7 +19,7 @@
 #include "base/crypt/digest.h"
 #include "base/random.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/link/state.h"
 #include "client/ringkeep.h"
 #include "keyring/limits.h"
@@ -27,12 +27,12 @@
 
 #define MEMBERS 3u
 #define CREATIONS 1000u
-#define PATIENCE_MS 20000u
+#define RETRY_TIMEOUT_MS 20000u
 
 struct creation {
     uint8_t request_id[ID_SIZE], object_id[2][ID_SIZE]; /* private, public */
     uint64_t base_index;
-    bool known; /* answered once: made is what the answer said */
+    bool known; /* a reply was received, and `made` is its digest */
     uint8_t made[DIGEST_SIZE];
 };
 
@@ -84,9 +84,9 @@ static enum err show_ticket(struct ringkeep_client *c, struct line *line)
     Ringkeep__Reply *reply = NULL;
     Ringkeep__Open open = RINGKEEP__OPEN__INIT;
     const struct client_keyring *k = client_keyring_find(c, keyring_id, false);
-    open.keyring_id = client_pb_of(keyring_id, ID_SIZE);
+    open.keyring_id = wire_array(keyring_id, ID_SIZE);
     open.has_ticket = true;
-    open.ticket = client_pb_of(k->login.ticket.data, k->login.ticket.size);
+    open.ticket = wire_array(k->login.ticket.data, k->login.ticket.size);
     TRY(client_conn_exchange(line->conn, FRAME_OPEN, &open, client_now_ms() + LIMIT_REQUEST_MS,
                              &arena, &reply));
     line->session = reply->session;
@@ -124,22 +124,22 @@ static void fill(struct request *r, const struct creation *x, const struct line 
     static const Ringkeep__Generate generate = RINGKEEP__GENERATE__INIT;
     Ringkeep__Generate *m = &r->message;
     r->write = write;
-    r->write.request_id = client_pb_of(x->request_id, ID_SIZE);
+    r->write.request_id = wire_array(x->request_id, ID_SIZE);
     r->write.base_index = x->base_index;
     *m = generate;
     m->session = line->session;
     m->mechanism = CKM_EC_KEY_PAIR_GEN;
     m->has_template_ = m->has_public_template = m->has_public_object_id = true;
-    m->template_ = client_pb_of(private_list.data, private_list.size);
-    m->public_template = client_pb_of(public_list.data, public_list.size);
-    m->object_id = client_pb_of(x->object_id[0], ID_SIZE);
-    m->public_object_id = client_pb_of(x->object_id[1], ID_SIZE);
+    m->template_ = wire_array(private_list.data, private_list.size);
+    m->public_template = wire_array(public_list.data, public_list.size);
+    m->object_id = wire_array(x->object_id[0], ID_SIZE);
+    m->public_object_id = wire_array(x->object_id[1], ID_SIZE);
     m->token = true;
     m->write = &r->write;
 }
 
-/* Sends and cuts off: after `wait_ms`, by FIN or by RST; half: only half of the
- * request, so that this member never gets it. */
+/* Sends a creation and disconnects after `wait_ms`, by RST if `reset` is set. With `half`, only
+ * half of the request is sent, so the member never processes it. */
 static enum err send_and_cut(
     unsigned member, const struct creation *x, uint64_t wait_ms, bool reset, bool half)
 {
@@ -165,7 +165,7 @@ static enum err send_and_cut(
     return e;
 }
 
-/* What an answer says was made: ids, handles, attributes with the public key. */
+/* Hashes the key pair in a reply: its ids, handles and attributes, which include the public key. */
 static enum err digest_made(const Ringkeep__Reply *reply,
                             const struct creation *x,
                             uint8_t out[DIGEST_SIZE])
@@ -177,7 +177,7 @@ static enum err digest_made(const Ringkeep__Reply *reply,
     }
     for (unsigned i = 0; i < 2; i++) {
         const Ringkeep__ObjectInfo *o = reply->objects[i];
-        const struct bytes id = client_pb_bytes(o->object_id);
+        const struct bytes id = wire_bytes(o->object_id);
         put_u64(handles[i], o->handle);
         if (!bytes_equal(id, bytes_of(x->object_id[i], ID_SIZE)) || o->handle == 0 ||
             o->attributes.len < 65) {
@@ -185,7 +185,7 @@ static enum err digest_made(const Ringkeep__Reply *reply,
         }
         chunks[3 * i] = id;
         chunks[3 * i + 1] = bytes_of(handles[i], 8);
-        chunks[3 * i + 2] = client_pb_bytes(o->attributes);
+        chunks[3 * i + 2] = wire_bytes(o->attributes);
     }
     digest_sha256(chunks, 6, out);
     return ERR_OK;
@@ -210,10 +210,10 @@ static enum err ask_once(struct ringkeep_client *c,
     return e;
 }
 
-/* At this member alone, until it answers for good. */
+/* Sends a creation to one member, and retries there until the reply is final or time runs out. */
 static enum err ask(unsigned member, const struct creation *x, uint8_t made[DIGEST_SIZE])
 {
-    const uint64_t end = client_now_ms() + PATIENCE_MS;
+    const uint64_t end = client_now_ms() + RETRY_TIMEOUT_MS;
     for (;;) {
         const enum err e = ask_once(client, member, x, made);
         if (e == ERR_OK || err_class_of(e) != ERR_CLASS_RETRY || client_now_ms() >= end) {
@@ -234,7 +234,7 @@ static struct creation *new_creation(void)
     return x;
 }
 
-/* Asks this member for these creations: ok, and what was answered before. */
+/* Resends creations from..to-1 to a member. Each must succeed and match any earlier reply. */
 static void ask_range(unsigned member, unsigned from, unsigned to, const char *name)
 {
     char more[160] = "";
@@ -255,8 +255,8 @@ static void ask_range(unsigned member, unsigned from, unsigned to, const char *n
     report(wrong == 0, name, more);
 }
 
-/* Every eighth request only half arrives; the others are cut 0 to 30 ms after they
- * were sent. */
+/* Sends new creations and disconnects 0 to 30 ms later; every eighth is only half sent. With
+ * `retried`, repeats each at the next member. */
 static void cut_range(unsigned creations_wanted, bool retried)
 {
     unsigned unsent = 0;
@@ -272,7 +272,7 @@ static void cut_range(unsigned creations_wanted, bool retried)
                 x->known = true;
                 memcpy(x->made, made, DIGEST_SIZE);
             } else {
-                report(false, "a retry elsewhere", err_name(e));
+                report(false, "a retry at another member succeeds", err_name(e));
             }
         }
     }
@@ -296,7 +296,7 @@ static unsigned wait_for_death(void)
     return MEMBERS;
 }
 
-/* Every fourth creation once more at each member, changed in one way. */
+/* Resends every fourth creation after `change`, to the members in turn, and expects `wanted`. */
 static void expect_refusal(struct ringkeep_client *c,
                            enum err wanted,
                            void (*change)(struct creation *x),
@@ -329,7 +329,7 @@ static void change_request(struct creation *x)
 {
     x->request_id[0] ^= 1;
 }
-/* A request of its own that claims to have seen what no member has. */
+/* Makes a new request whose base index is beyond every member's log. */
 static void change_base(struct creation *x)
 {
     x->request_id[1] ^= 1;
@@ -345,9 +345,8 @@ static void expect_refusals(void)
     expect_refusal(other, ERR_REFUSED, change_nothing,
                    "the same request id of another client is refused");
     expect_refusal(client, ERR_EXISTS, change_request,
-                   "another request for the same object exists");
-    expect_refusal(client, ERR_TOO_OLD, change_base,
-                   "a base index that is not there yet is refused");
+                   "a new request for an existing object is refused");
+    expect_refusal(client, ERR_TOO_OLD, change_base, "a base index beyond the log is refused");
 }
 
 /* -- start -------------------------------------------------------------------------- */
@@ -393,7 +392,7 @@ static void run(unsigned wanted)
 {
     const unsigned first = wanted * 2 / 3;
     cut_range(first, true);
-    ask_range(2, 0, first, "a third member knows each of them");
+    ask_range(2, 0, first, "the third member answers each retry with the same keys");
     cut_range(wanted - first, false);
     const unsigned dead = wait_for_death();
     if (dead == MEMBERS) {
@@ -402,8 +401,8 @@ static void run(unsigned wanted)
     }
     ask_range((dead + 1) % MEMBERS, 0, count,
               "after the leader's death a survivor answers each retry");
-    ask_range((dead + 2) % MEMBERS, 0, count, "and the other one with the same keys");
-    ask_range(dead, 0, count, "and the killed one, once it is back");
+    ask_range((dead + 2) % MEMBERS, 0, count, "the second survivor returns the same keys");
+    ask_range(dead, 0, count, "the restarted former leader returns the same keys");
     expect_refusals();
     ask_range(0, 0, count, "after the refusals each retry is still answered");
     for (unsigned i = 0; i < count; i++) {

@@ -32,8 +32,8 @@
 static struct worker_fixture fixture;
 static struct ring *listener, *worker;
 static uint8_t *slots;
-static atomic_size_t target, reach; /* where the thread flips, and how far */
-static atomic_uint rest;            /* steps from flip to flip, at most */
+static atomic_size_t target, reach; /* offset and size of the range in which bits flip */
+static atomic_uint rest;            /* maximum spin steps between two flips */
 static atomic_bool stop;
 static uint64_t accepted, refused, wrong;
 
@@ -174,14 +174,14 @@ static void run(uint64_t operations)
     }
 }
 
-/* -- the control: in place ----------------------------------------------------------------- */
+/* -- the positive control, which reads the slots without copying -- */
 
 static EVP_CIPHER_CTX *ctx;
 static const uint8_t key[32] = { 3 }, iv[12] = { 4 }, plain[CONTROL_DATA];
 static uint8_t cipher[CONTROL_DATA + 16];
 
-/* Before the thread begins: a flip that it takes back after the text was laid over it
- * would change the text for good, and no decryption could succeed any more. */
+/* Must run before the flipping thread starts. Undoing a flip after the ciphertext was copied over
+ * it would corrupt the ciphertext permanently. */
 static void control_begin(void)
 {
     int n = 0;
@@ -196,7 +196,7 @@ static void control_begin(void)
     atomic_store(&rest, CONTROL_REST);
 }
 
-static bool decrypt_in_place(uint8_t *out)
+static bool decrypt_from_slot(uint8_t *out)
 {
     int n = 0;
     must(EVP_DecryptInit_ex(ctx, EVP_aes_256_gcm(), NULL, key, iv) == 1 &&
@@ -206,8 +206,8 @@ static bool decrypt_in_place(uint8_t *out)
     return EVP_DecryptFinal_ex(ctx, out + n, &n) == 1;
 }
 
-/* Checks, and then reads what it checked once more. Ends with the first wrong one; gives
- * the operations. */
+/* Verifies the ciphertext, then reads it again to decrypt it, until a wrong plaintext is accepted
+ * or time runs out. Returns the number of operations. */
 static uint64_t control(uint64_t seconds)
 {
     static uint8_t out[CONTROL_DATA];
@@ -215,12 +215,12 @@ static uint64_t control(uint64_t seconds)
     uint64_t i = 0;
     while (wrong == 0 && (i % 1024 != 0 || clock_mono_ms(clock_system()) < until)) {
         i++;
-        if (!decrypt_in_place(out)) {
+        if (!decrypt_from_slot(out)) {
             refused++;
             continue;
         }
         accepted++;
-        (void)decrypt_in_place(out);
+        (void)decrypt_from_slot(out);
         wrong += memcmp(out, plain, CONTROL_DATA) != 0;
     }
     EVP_CIPHER_CTX_free(ctx);
@@ -229,17 +229,17 @@ static uint64_t control(uint64_t seconds)
 
 int main(int argc, char **argv)
 {
-    bool in_place = argc > 2 && strcmp(argv[2], "control") == 0;
+    bool is_control = argc > 2 && strcmp(argv[2], "control") == 0;
     uint64_t operations = argc > 1 ? strtoull(argv[1], NULL, 10) : USUAL_OPERATIONS;
     pthread_t thread;
     worker_fixture_open(&fixture);
     open_ring();
     atomic_store(&reach, DATA);
-    if (in_place) {
+    if (is_control) {
         control_begin();
     }
     must(pthread_create(&thread, NULL, flip, NULL) == 0, "thread");
-    if (in_place) {
+    if (is_control) {
         operations = control(operations != 0 ? operations : CONTROL_SECONDS);
     } else {
         run(operations);
@@ -253,5 +253,5 @@ int main(int argc, char **argv)
                   (unsigned long long)refused);
     printf("%llu operations, %llu accepted wrong\n", (unsigned long long)operations,
            (unsigned long long)wrong);
-    return in_place ? wrong == 0 : wrong != 0 || refused == 0 || accepted == 0;
+    return is_control ? wrong == 0 : wrong != 0 || refused == 0 || accepted == 0;
 }

@@ -19,14 +19,14 @@
 #include "client/link/state.h"
 #include "tests/lib/fixture/client.h"
 
-#define MOST 100000u
-#define SPARE 2000u /* rounds that may not count */
+#define MAX_ROUNDS 100000u
+#define SPARE 2000u /* extra rounds, to replace those that do not count */
 
 static struct client_fixture here, there;
 
 struct times {
     const char *what;
-    uint64_t us[MOST];
+    uint64_t us[MAX_ROUNDS];
     unsigned count;
 };
 static struct times same = { .what = "sign at the same member" };
@@ -52,8 +52,8 @@ static int by_size(const void *a, const void *b)
 static void print(struct times *t)
 {
     qsort(t->us, t->count, sizeof t->us[0], by_size);
-    const size_t half = t->count / 2, most = t->count - 1 - t->count / 100;
-    printf("%s: %.1f %.1f\n", t->what, (double)t->us[half] / 1000, (double)t->us[most] / 1000);
+    const size_t half = t->count / 2, p99 = t->count - 1 - t->count / 100;
+    printf("%s: %.1f %.1f\n", t->what, (double)t->us[half] / 1000, (double)t->us[p99] / 1000);
 }
 
 /* -- one round --------------------------------------------------------------------------- */
@@ -78,7 +78,7 @@ static bool on_found(void *arg, const struct ringkeep_object *object)
     return !w->found;
 }
 
-/* As one program tells another: the index and the key's id. */
+/* Passes the first client's log index to the second, as one application would to another. */
 static void report_index(void)
 {
     client_lock(here.client);
@@ -89,7 +89,7 @@ static void report_index(void)
     client_unlock(there.client);
 }
 
-/* Every other round finds first: a find waits for the catalogue, a use for the store. */
+/* Rounds alternate between searching and signing first: one awaits the catalog, one the store. */
 static int round_of(unsigned number, unsigned *misses)
 {
     uint8_t id[ID_SIZE];
@@ -120,7 +120,7 @@ static bool sync_block(int fd)
 /* -- the clients --------------------------------------------------------------------------------
  */
 
-/* The member of its affinity group, and how many signatures that has answered. */
+/* Returns the client's state, including the request count, of the member in its affinity group. */
 static struct client_member own_member(struct ringkeep_client *c)
 {
     struct client_member own = { .name = "nobody" };
@@ -132,8 +132,7 @@ static struct client_member own_member(struct ringkeep_client *c)
     return own;
 }
 
-/* A client leaves a member that is slow for a while. Such a round does not count, but a miss in it
- * does. */
+/* A client may fail over from a slow member. Such a round is not counted, but its misses are. */
 static int counted_round(unsigned *done, unsigned *misses)
 {
     const uint64_t at_here = own_member(here.client).requests,
@@ -152,7 +151,7 @@ int main(int argc, char **argv)
 {
     const unsigned count = argc == 7 ? (unsigned)strtoul(argv[5], NULL, 10) : 0;
     unsigned misses = 0, done = 0;
-    if (count == 0 || count > MOST - SPARE) {
+    if (count == 0 || count > MAX_ROUNDS - SPARE) {
         return 2;
     }
     const int fd = open(argv[6], O_WRONLY | O_CREAT | O_CLOEXEC, 0600);

@@ -24,14 +24,14 @@
 
 static struct client_fixture clients[CLIENTS];
 static int count;
-static pid_t stopped; /* 0: none */
+static pid_t stopped; /* the process to pause, or 0 */
 
 struct tally {
     unsigned stale, races, refused, other;
 };
 
-/* A child of ours goes on with it, since we wait for its answer. */
-static void go_on_later(void)
+/* Resumes the paused process after 100 ms, from a child, because the caller blocks on its reply. */
+static void resume_later(void)
 {
     static const struct timespec pause = { 0, 100000000 };
     if (stopped == 0 || fork() != 0) {
@@ -48,13 +48,13 @@ static int race(struct tally *t)
     TRY((enum err)client_fixture_make_p256(&clients[0], key_id));
     for (int i = 1; i < count; i++) {
         (void)client_fixture_sign(&clients[i],
-                                  key_id); /* may come too early where nothing is confirmed */
+                                  key_id); /* may fail if the member does not have the key yet */
     }
     if (stopped != 0) {
         (void)kill(stopped, SIGSTOP);
     }
     const enum err e = (enum err)ringkeep_destroy(clients[0].client, clients[0].keyring_id, key_id);
-    go_on_later();
+    resume_later();
     TRY(e);
     for (int i = 1; i < count; i++) {
         const int error = client_fixture_sign(&clients[i], key_id);
@@ -84,7 +84,7 @@ int main(int argc, char **argv)
     stopped = *end == ':' ? (pid_t)strtol(end + 1, NULL, 10) : 0;
     int error = ERR_OK;
     while (t.races < wanted && in_a_row < 100) {
-        const int e = race(&t); /* fails at an election: the outcome is not known */
+        const int e = race(&t); /* may fail during an election, with an unknown outcome */
         failed += e == ERR_OK ? 0 : 1;
         in_a_row = e == ERR_OK ? 0 : in_a_row + 1;
         error = e == ERR_OK ? error : e;

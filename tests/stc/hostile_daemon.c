@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "appliance/listener/server.h"
-#include "hsm-sim/boundary/core_client.h"
+#include "hsm-sim/driver/core_client.h"
 #include "proto/frame.h"
 
 #include <client.pb-c.h>
@@ -70,7 +70,7 @@ static struct bytes flipped(struct bytes data)
 /* -- towards the core ----------------------------------------------------------------------- */
 
 struct call {
-    core_reply_cb cb; /* NULL: a replay */
+    core_reply_cb cb; /* NULL for a replayed request */
     void *arg;
     struct core_request request;
     uint8_t frame[];

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Prints the answers of hsm-sim/multibuf/selftest.c, computed with Python's integers alone."""
+"""Prints the answers of hsm-sim/core/multibuf/selftest.c, computed with Python's integers alone."""
 import hashlib
 
 LANES = 8
@@ -83,7 +83,7 @@ CURVES = [
 ]
 
 
-# -- RSA: primes so little below a power of two -------------------------------------------
+# -- RSA: each prime is given by its distance below a power of two --
 def rsa(bits, below):
     primes = [2 ** (bits // 2) - b for b in below]
     n = primes[0] * primes[1]

@@ -17,6 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/child.h"
 #include "base/clock.h"
 
 #include <admin.pb-c.h>
@@ -29,7 +30,7 @@
 
 /* -- the member's directory --------------------------------------------------------------- */
 
-/* Ports that are free, all held until the last is known. */
+/* Finds three free loopback ports. All stay bound until the end, so that they differ. */
 static enum err find_ports(unsigned port[3])
 {
     int fd[3];
@@ -91,27 +92,19 @@ static void remove_directory(const struct drill *d)
     (void)nftw(d->dir, remove_one, 16, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
 }
 
-/* -- the process that keeps it ------------------------------------------------------------ */
+/* -- the supervisor process -- */
 
-static const char *const places[] = { "ringkeep-run", "../libexec/ringkeep/ringkeep-run" };
-
-__attribute__((noreturn)) static void become(const struct drill *d)
+__attribute__((noreturn)) static void exec_launcher(const struct drill *d)
 {
     char path[PATH_MAX + 64], log[PATH_MAX + 32];
-    const ssize_t size = readlink("/proc/self/exe", path, PATH_MAX);
-    char *name = NULL;
-    if (size > 0) {
-        path[size] = '\0';
-        name = strrchr(path, '/');
-    }
     (void)snprintf(log, sizeof(log), "%s/start.log", d->dir);
     const int out = open(log, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     const int in = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    const bool apart = setsid() >= 0 && out >= 0 && dup2(in, 0) >= 0 && dup2(out, 1) >= 0 &&
-                       dup2(out, 2) >= 0 && prctl(PR_SET_PDEATHSIG, SIGTERM, 0, 0, 0) == 0;
-    for (size_t i = 0; apart && name != NULL && i < sizeof(places) / sizeof(places[0]); i++) {
+    const bool detached = setsid() >= 0 && out >= 0 && dup2(in, 0) >= 0 && dup2(out, 1) >= 0 &&
+                          dup2(out, 2) >= 0 && prctl(PR_SET_PDEATHSIG, SIGTERM, 0, 0, 0) == 0;
+    if (detached &&
+        program_find_sibling("ringkeep-run", "../libexec/ringkeep", path, sizeof path)) {
         char directory[PATH_MAX + 64];
-        (void)snprintf(name + 1, sizeof(path) - (size_t)(name + 1 - path), "%s", places[i]);
         (void)snprintf(directory, sizeof(directory), "%.*s", (int)(strrchr(path, '/') - path),
                        path);
         (void)execl(path, "ringkeep-run", "--dir", d->dir, "--bin", directory, "--workers", "1",
@@ -120,31 +113,21 @@ __attribute__((noreturn)) static void become(const struct drill *d)
     _exit(127);
 }
 
-static void end_launcher(pid_t launcher)
+/* Runs the supervisor. One byte on `control` starts the member. When the command closes its end,
+ * the supervisor stops the member and removes the directory. */
+__attribute__((noreturn)) static void supervise(const struct drill *d, int control)
 {
-    const uint64_t until = clock_mono_ms(clock_system()) + END_MS;
-    (void)kill(launcher, SIGTERM);
-    while (waitpid(launcher, NULL, WNOHANG) == 0) {
-        if (clock_mono_ms(clock_system()) >= until) {
-            (void)kill(launcher, SIGKILL);
-        }
-        (void)poll(NULL, 0, POLL_MS);
-    }
-}
-
-/* The command says by a byte that the member is to start. Then nothing more comes but the end. */
-__attribute__((noreturn)) static void keep(const struct drill *d, int line)
-{
-    char word = 0;
-    struct pollfd end = { line, POLLIN, 0 };
-    const bool wanted = setsid() >= 0 && read(line, &word, 1) == 1;
+    char byte = 0;
+    struct pollfd end = { control, POLLIN, 0 };
+    const bool wanted = setsid() >= 0 && read(control, &byte, 1) == 1;
     const pid_t launcher = wanted ? fork() : -1;
     if (launcher == 0) {
-        become(d);
+        exec_launcher(d);
     }
     while (launcher > 0 && waitpid(launcher, NULL, WNOHANG) == 0) {
         if (poll(&end, 1, POLL_MS) != 0) {
-            end_launcher(launcher);
+            (void)kill(launcher, SIGTERM);
+            (void)child_wait(launcher, END_MS, NULL);
             break;
         }
     }
@@ -154,17 +137,17 @@ __attribute__((noreturn)) static void keep(const struct drill *d, int line)
 
 enum err drill_begin(struct cli *s, struct drill *d)
 {
-    int line[2] = { -1, -1 };
-    *d = (struct drill){ .line = -1 };
+    int control[2] = { -1, -1 };
+    *d = (struct drill){ .control_fd = -1 };
     TRY(make_directory(s, d));
     (void)fflush(NULL);
-    d->supervisor = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, line) == 0 ? fork() : -1;
+    d->supervisor = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, control) == 0 ? fork() : -1;
     if (d->supervisor == 0) {
-        (void)close(line[0]);
-        keep(d, line[1]);
+        (void)close(control[0]);
+        supervise(d, control[1]);
     }
-    (void)close(line[1]);
-    d->line = line[0];
+    (void)close(control[1]);
+    d->control_fd = control[0];
     if (d->supervisor < 0) {
         remove_directory(d);
         drill_end(d);
@@ -179,17 +162,17 @@ enum err drill_begin(struct cli *s, struct drill *d)
 
 void drill_end(struct drill *d)
 {
-    (void)close(d->line);
+    (void)close(d->control_fd);
     if (d->supervisor > 0) {
         (void)waitpid(d->supervisor, NULL, 0);
     }
     d->supervisor = 0;
-    d->line = -1;
+    d->control_fd = -1;
 }
 
-/* -- its start ---------------------------------------------------------------------------- */
+/* -- starting the member -- */
 
-static bool answers(const struct drill *d)
+static bool is_listening(const struct drill *d)
 {
     struct sockaddr_un at = { .sun_family = AF_UNIX };
     const size_t size = strlen(d->socket);
@@ -208,9 +191,9 @@ static bool answers(const struct drill *d)
 enum err drill_start(struct cli *s, struct drill *d)
 {
     const uint64_t until = clock_mono_ms(clock_system()) + START_MS;
-    bool lives = send(d->line, "s", 1, MSG_NOSIGNAL) == 1;
+    bool lives = send(d->control_fd, "s", 1, MSG_NOSIGNAL) == 1;
     while (lives && clock_mono_ms(clock_system()) < until) {
-        if (answers(d)) {
+        if (is_listening(d)) {
             return ERR_OK;
         }
         lives = waitpid(d->supervisor, NULL, WNOHANG) == 0;

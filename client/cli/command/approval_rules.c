@@ -8,7 +8,7 @@
 #include "client/base/limits.h"
 #include "proto/account.h"
 
-#define APPROVERS 2u /* its place among the arguments */
+#define APPROVERS 2u /* index of the argument that lists the approvers */
 
 static enum err read_fingerprint(struct cli *s, const char *path, char out[ACCOUNT_KEY_TEXT])
 {
@@ -23,7 +23,8 @@ static enum err read_fingerprint(struct cli *s, const char *path, char out[ACCOU
     return ERR_OK;
 }
 
-/* NAME=SHA256:.., NAME=FILE, or NAME.pub. An account's SSH shell opens no files. */
+/* Appends an approver as NAME=FINGERPRINT. `entry` is NAME=SHA256:..., NAME=FILE or NAME.pub. An
+ * account's SSH shell opens no files, and passes the entry unchanged. */
 static enum err add_approver(struct cli *s, const char *entry, struct buf *list)
 {
     char fingerprint[ACCOUNT_KEY_TEXT];
@@ -72,13 +73,13 @@ enum err cli_approval_rule(struct cli *s)
 enum err cli_approval_remove_rule(struct cli *s)
 {
     static const char *const names[] = { "operation", "keyring", "key" };
-    struct backup_line l;
+    struct cli_request l;
     if (s->options.share_count == 0) {
         return admin_command_run(s);
     }
-    TRY(backup_line_begin(s, &l, s->command->name));
+    TRY(cli_request_begin(s, &l, s->command->name));
     for (size_t i = 0; i < s->argument_count && i < sizeof names / sizeof names[0]; i++) {
-        backup_line_text(&l, names[i], s->argument[i]);
+        cli_request_text(&l, names[i], s->argument[i]);
     }
-    return backup_line_present(s, &l);
+    return backup_present_shares(s, &l);
 }

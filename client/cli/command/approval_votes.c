@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "admin.pb-c.h"
+#include "base/child.h"
 #include "base/crypt/crypt.h"
-#include "base/file.h"
 #include "client/cli/backup/backup.h"
 #include "client/cli/key/hash.h"
 #include "proto/approval.h"
@@ -28,7 +28,7 @@ static void close_fd(const int *fd)
 }
 #define DESCRIPTOR_SCOPED __attribute__((cleanup(close_fd))) const int
 
-/* -- is the request about this file? -- */
+/* -- matching a request against --in -- */
 
 static bool names_mechanism(const char *text, uint64_t mechanism)
 {
@@ -45,22 +45,9 @@ static bool names_data(const char *text, const uint8_t hash[DIGEST_SIZE])
     return strstr(text, line) != NULL;
 }
 
-static enum err hash_file(int fd, enum digest_kind kind, uint8_t out[DIGEST_KIND_SIZE])
-{
-    uint8_t chunk[16384];
-    size_t size = sizeof chunk;
-    struct digest_run *run = digest_run_begin(kind);
-    enum err e = lseek(fd, 0, SEEK_SET) == 0 ? ERR_OK : ERR_IO;
-    while (e == ERR_OK && size == sizeof chunk) {
-        e = file_read(fd, chunk, sizeof chunk, &size);
-        digest_run_add(run, bytes_of(chunk, e == ERR_OK ? size : 0));
-    }
-    digest_run_end(run, out);
-    return e;
-}
-
-/* A mechanism that signs a digest must be given the file's digest, never the file itself, whose
- * first bytes could be the digest of something else. */
+/* Checks that the request's data hash corresponds to the file. If the mechanism signs a digest, the
+ * data must be the file's digest and never the file itself, whose first bytes could be the digest
+ * of something else. */
 static enum err match_file(int fd, const char *text)
 {
     uint8_t digest[DIGEST_KIND_SIZE];
@@ -76,7 +63,7 @@ static enum err match_file(int fd, const char *text)
             continue;
         }
         takes_digest = true;
-        TRY(hash_file(fd, h.hash->kind, digest));
+        TRY(key_hash_file(fd, h.hash->kind, digest));
         TRY(key_hash_input(&h, digest, &input));
         const struct bytes data = buf_bytes(&input);
         digest_sha256(&data, 1, digest);
@@ -84,7 +71,7 @@ static enum err match_file(int fd, const char *text)
             return ERR_OK;
         }
     }
-    TRY(takes_digest ? ERR_DATA_INVALID : hash_file(fd, DIGEST_SHA256, digest));
+    TRY(takes_digest ? ERR_DATA_INVALID : key_hash_file(fd, DIGEST_SHA256, digest));
     return names_data(text, digest) ? ERR_OK : ERR_DATA_INVALID;
 }
 
@@ -131,26 +118,26 @@ enum err cli_approval_show(struct cli *s)
     }
     if (!s->options.json) {
         (void)fprintf(s->out, "%s\nReported by the member, and not signed:\n", text);
-        r.reply->n_fields--; /* the text is the last one */
+        r.reply->n_fields--; /* omit the last field, the text printed above */
     }
     return output_reply(s, &r);
 }
 
 /* -- voting -- */
 
-/* Returns ssh-keygen's exit code. It asks for a passphrase or a touch at the terminal. */
+/* Signs with ssh-keygen, which may ask for a passphrase or a touch, and returns its exit code. */
 static int run_signer(const char *key, const char *name_space, int in, int out)
 {
-    int status = 0;
-    const pid_t pid = fork();
-    if (pid == 0) {
-        if (dup2(in, STDIN_FILENO) >= 0 && dup2(out, STDOUT_FILENO) >= 0) {
-            (void)execlp("ssh-keygen", "ssh-keygen", "-q", "-Y", "sign", "-n", name_space, "-f",
-                         key, (char *)NULL);
-        }
-        _exit(NOT_STARTED);
+    const char *const argv[] = {
+        "ssh-keygen", "-q", "-Y", "sign", "-n", name_space, "-f", key, NULL
+    };
+    const struct child_options child = { .argv = argv, .stdio = { in, out, -1 } };
+    pid_t pid = 0;
+    int status = -1;
+    if (child_start(&child, &pid) != 0) {
+        return NOT_STARTED;
     }
-    return pid > 0 && waitpid(pid, &status, 0) == pid && WIFEXITED(status) ? WEXITSTATUS(status)
+    return child_wait(pid, CHILD_NO_TIMEOUT, &status) && WIFEXITED(status) ? WEXITSTATUS(status)
                                                                            : 1;
 }
 

@@ -42,7 +42,7 @@ static enum err add_id(struct audit_name *n, const char *id)
     return ERR_OK;
 }
 
-/* -- at the member ---------------------------------------------------------------------------- */
+/* -- asking the member -- */
 
 static const char *cell(const Ringkeep__AdminRow *row, const char *name)
 {
@@ -92,7 +92,7 @@ enum err audit_name_ask(struct cli *s, struct audit_name *n)
     return e;
 }
 
-/* -- in the log ------------------------------------------------------------------------------- */
+/* -- searching the log -- */
 
 static const char *text_of(const json_t *record, const char *field)
 {
@@ -100,9 +100,9 @@ static const char *text_of(const json_t *record, const char *field)
     return text == NULL ? "" : text;
 }
 
-/* Does the note of a command's record have ARGUMENT=NAME? A name with spaces is quoted there.
- * Notes of the class `external` are anybody's text and name nothing. */
-static bool notes(const json_t *record, const char *argument, const char *name)
+/* Returns true if the record's note contains ARGUMENT=NAME, with quotes if the name has spaces.
+ * Notes of the class `external` are ignored, because any client can write them. */
+static bool note_has_argument(const json_t *record, const char *argument, const char *name)
 {
     char word[2 * LIMIT_AUDIT_TEXT];
     const char *note = text_of(record, "note"), *quote = strpbrk(name, " \t\n") != NULL ? "'" : "";
@@ -116,8 +116,8 @@ static bool notes(const json_t *record, const char *argument, const char *name)
     return false;
 }
 
-/* Logs without command records have only the note of the officer's login, "keyring create NAME".
- * The record of the creation has the id and the same `op`. */
+/* Returns true if the record has the same `op` as an officer's login with the note "keyring create
+ * NAME". In logs without command records, only this links the name to the keyring's id. */
 static bool follows_login(struct audit_name *n, const json_t *record)
 {
     static const char create[] = "keyring create ";
@@ -139,12 +139,12 @@ enum err audit_name_learn(struct audit_name *n, const json_t *record)
 {
     const char *what = text_of(record, "what");
     const bool creates = strcmp(what, is_keyring(n) ? "keyring create" : "client register") == 0;
-    const bool names = follows_login(n, record) || notes(record, n->field, n->name) ||
-                       (creates && notes(record, name_field(n), n->name));
+    const bool names = follows_login(n, record) || note_has_argument(record, n->field, n->name) ||
+                       (creates && note_has_argument(record, name_field(n), n->name));
     return names ? add_id(n, text_of(record, n->field)) : ERR_OK;
 }
 
-bool audit_name_fits(const struct audit_name *n, const json_t *record)
+bool audit_name_matches(const struct audit_name *n, const json_t *record)
 {
-    return has_id(n, text_of(record, n->field)) || notes(record, n->field, n->name);
+    return has_id(n, text_of(record, n->field)) || note_has_argument(record, n->field, n->name);
 }

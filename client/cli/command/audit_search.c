@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `audit search`: prints the records that fit all terms, as they stand in the log. */
+/* `audit search`: prints the audit records that match all search terms. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +13,7 @@
 #include "client/base/limits.h"
 
 #define HEX_DIGITS "0123456789abcdefABCDEF"
-#define ID_DIGITS 32u /* so many hex digits are an id; fewer may also be a name, such as "ca" */
+#define ID_DIGITS 32u /* length of an id; a shorter hex string, such as "ca", may be a name */
 
 enum term_kind {
     TERM_WORD,
@@ -44,7 +44,7 @@ struct term {
     struct audit_name name;
 };
 
-/* A record does not name its member; the seal after it does. */
+/* A matching record that waits for its seal, because only the seal identifies the member. */
 struct unsealed {
     uint64_t n;
     uint8_t leaf[AUDIT_HASH];
@@ -57,8 +57,8 @@ struct searching {
     struct term term[CLI_ARGUMENTS];
     size_t terms;
     struct audit_known_heads *heads;
-    const struct audit_known_head *member; /* of the term member= */
-    bool by_seal;                          /* files are read, and results need their member */
+    const struct audit_known_head *member; /* selected by the term member=, or NULL */
+    bool by_seal; /* results from files wait for the seal that names their member */
     struct unsealed waiting[LIMIT_AUDIT_UNSEALED];
     size_t waiting_count;
 };
@@ -81,7 +81,7 @@ static enum err refuse_field(struct cli *s, const char *text)
                      (int)strcspn(text, "="), text, known);
 }
 
-/* FIELD=VALUE, or a word that may stand anywhere in the line. */
+/* Parses a term: FIELD=VALUE, or a word that may occur anywhere in the line. */
 static enum err read_term(struct cli *s, const char *text, struct term *t)
 {
     const size_t size = strcspn(text, "=");
@@ -112,8 +112,9 @@ static enum err read_term(struct cli *s, const char *text, struct term *t)
     return ERR_OK;
 }
 
-/* An empty value fits every record that has the field. */
-static bool fits(const struct term *t, const json_t *record, struct bytes line)
+/* Returns true if the record matches the term. An empty value matches every record that has the
+ * field. */
+static bool matches(const struct term *t, const json_t *record, struct bytes line)
 {
     if (t->kind == TERM_WORD) {
         return memmem(line.data, line.size, t->value, strlen(t->value)) != NULL;
@@ -129,7 +130,7 @@ static bool fits(const struct term *t, const json_t *record, struct bytes line)
                (t->value[0] == '\0' || json_integer_value(value) == strtoll(t->value, NULL, 10));
     }
     if (t->kind == TERM_NAME) {
-        return audit_name_fits(&t->name, record);
+        return audit_name_matches(&t->name, record);
     }
     return t->kind == TERM_MEMBER || (text[0] != '\0' && strcasestr(text, t->value) != NULL);
 }
@@ -172,7 +173,8 @@ static enum err learn_input(void *arg)
     return audit_source_each(x->from, learn_line, x);
 }
 
-/* Reads the input once more, beforehand, for names that the member does not know. */
+/* Makes an extra pass over the input before the search, to resolve names that the member does not
+ * know. */
 static enum err learn_from_log(struct searching *x)
 {
     struct stat st;
@@ -216,7 +218,7 @@ static enum err resolve_names(struct searching *x)
                              "knows a %s named '%s': check ringkeep %s list, or give its id",
                              t->field, t->value, t->field);
         }
-        t->kind = TERM_TEXT; /* a part of an id */
+        t->kind = TERM_TEXT; /* treat it as part of an id */
     }
     return ERR_OK;
 }
@@ -251,7 +253,7 @@ static enum err resolve_member(struct searching *x)
 
 /* -- results ---------------------------------------------------------------------------------- */
 
-/* With --all-members a record gains a last field, "member"; null if no seal tells. */
+/* Prints a record. With --all-members it appends the field "member", which is null if unknown. */
 static void print(const struct searching *x, struct bytes line, const char *member)
 {
     FILE *out = x->s->out;
@@ -266,18 +268,19 @@ static void print(const struct searching *x, struct bytes line, const char *memb
     json_decref(name);
 }
 
-/* Settles the waiting results that this seal covers; without a seal, all of them. */
+/* Prints or discards the waiting results that this seal covers. If `seal` is NULL, prints all of
+ * them. */
 static void release(struct searching *x, const struct audit_seal *seal)
 {
     const struct audit_known_head *h =
         seal == NULL ? NULL : audit_heads_of_core(x->heads, seal->core);
-    const uint64_t first = seal == NULL ? 0 : seal->count - seal->shorts + 1;
+    const uint64_t first = seal == NULL ? 0 : seal->count - seal->hash_count + 1;
     bool taken[LIMIT_AUDIT_BATCH] = { false }; /* two logs can hold the same line */
     size_t kept = 0;
     for (size_t i = 0; i < x->waiting_count; i++) {
         struct unsealed *u = &x->waiting[i];
         const uint64_t at = u->n - first;
-        if (seal != NULL && (at >= seal->shorts || taken[at] ||
+        if (seal != NULL && (at >= seal->hash_count || taken[at] ||
                              memcmp(seal->short_hash[at], u->leaf, AUDIT_SHORT) != 0)) {
             x->waiting[kept++] = *u;
             continue;
@@ -322,7 +325,7 @@ static enum err search_line(void *arg, struct bytes line, bool relayed)
     const enum err e = learn(x, record);
     bool all = record != NULL && e == ERR_OK;
     for (size_t i = 0; i < x->terms; i++) {
-        all = all && fits(&x->term[i], record, line);
+        all = all && matches(&x->term[i], record, line);
     }
     json_decref(record);
     return all ? found(x, line) : e;

@@ -11,34 +11,34 @@
 #include "admin.pb-c.h"
 #include "base/crypt/crypt.h"
 #include "base/file.h"
+#include "base/parse.h"
 #include "base/random.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/cli/internal.h"
 #include "client/cli/command/policy_text.h"
 #include "client/cli/command/policy_warning.h"
 #include "client/cli/progress.h"
 #include "proto/role.h"
 
-#define PART 64u /* keyrings of one request */
+#define PART 64u /* keyrings per request */
 #define ENVELOPES (PART + 1u)
 #define FILE_LIMIT ((size_t)1 << 20)
-#define EXTRAS 2u /* identity, policies */
+#define EXTRAS 2u /* the arguments "identity" and "policies" */
 
 struct sealed {
     uint8_t challenge[ID_SIZE], envelope[LIMIT_PIN_ENVELOPE];
 };
 
-/* One request under way, and what all have in common. */
+/* The state of the command, and the buffers of its current request. */
 struct batch {
     struct cli *s;
-    unsigned count, first; /* of this part, from 1 */
-    unsigned made, there;
-    bool dual;
+    unsigned count, first; /* total keyrings; 1-based number of the current request's first */
+    unsigned made, existing;
     struct progress progress;
     struct command_login co, set;
     struct cli_password co_password, password;
-    struct secret lines; /* of --passwords; each ends with a zero */
-    const char *line;    /* of the next keyring */
+    struct secret lines; /* the lines of --passwords, each NUL-terminated */
+    const char *line;    /* the next keyring's password in `lines` */
     uint8_t policies[LIMIT_POLICY_CHANGES];
     struct bytes template;
     uint8_t ts[ENVELOPE_TS];
@@ -60,10 +60,8 @@ static void batch_drop(struct batch *b)
 static enum err take_count(struct batch *b)
 {
     struct cli *s = b->s;
-    char *end = NULL;
-    const unsigned long n = strtoul(s->options.count, &end, 10);
-    if (s->options.count[0] < '1' || s->options.count[0] > '9' || *end != '\0' ||
-        n > LIMIT_KEYRINGS) {
+    const unsigned long n = decimal_or(s->options.count, LIMIT_KEYRINGS, 0);
+    if (s->options.count[0] == '0' || n == 0) {
         return cli_error(s, ERR_USAGE, "keyring create: invalid --count '%s'; use 1 to %u",
                          s->options.count, LIMIT_KEYRINGS);
     }
@@ -77,9 +75,10 @@ static enum err take_count(struct batch *b)
     return ERR_OK;
 }
 
-/* -- first passwords -------------------------------------------------------------------- */
+/* -- initial passwords -- */
 
-/* Ends each line with a zero; ERR_USAGE where there are not as many as keyrings. */
+/* Splits the password file into NUL-terminated lines. Reports ERR_USAGE unless there is one line
+ * per keyring. */
 static enum err take_lines(struct batch *b, struct bytes text)
 {
     struct cli *s = b->s;
@@ -116,11 +115,12 @@ static enum err read_lines(struct batch *b)
     return e;
 }
 
-/* The next keyring's; each line is used once, also for a keyring that is there. */
+/* Loads the next keyring's password. An existing keyring also consumes its line, so that a resumed
+ * run stays aligned. */
 static enum err next_password(struct batch *b)
 {
     if (b->line == NULL) {
-        return ERR_OK; /* one for all */
+        return ERR_OK; /* all keyrings share one password */
     }
     size_t size = strlen(b->line);
     const char *line = b->line;
@@ -136,7 +136,7 @@ static enum err next_password(struct batch *b)
     return ERR_OK;
 }
 
-/* -- one part --------------------------------------------------------------------------- */
+/* -- one request -- */
 
 static enum err seal(struct batch *b,
                      const struct command_login *login,
@@ -153,64 +153,59 @@ static enum err seal(struct batch *b,
     memcpy(b->sealed[i].challenge, c.challenge, ID_SIZE);
     b->envelope[i] = empty;
     b->envelope[i].purpose = (char *)(uintptr_t)login->purpose;
-    b->envelope[i].challenge = client_pb_of(b->sealed[i].challenge, ID_SIZE);
-    b->envelope[i].envelope = client_pb_of(b->sealed[i].envelope, c.envelope_size);
+    b->envelope[i].challenge = wire_array(b->sealed[i].challenge, ID_SIZE);
+    b->envelope[i].envelope = wire_array(b->sealed[i].envelope, c.envelope_size);
     b->envelope_at[i] = &b->envelope[i];
     b->envelopes++;
     return ERR_OK;
 }
 
 /* Seals the CO's password or delegation token. */
-static enum err seal_co(struct batch *b, const uint8_t power[DELEGATION_SIZE], bool delegation)
+static enum err seal_co(struct batch *b, const uint8_t token[DELEGATION_SIZE], bool delegation)
 {
     static const Ringkeep__AdminEnvelope empty = RINGKEEP__ADMIN_ENVELOPE__INIT;
     const size_t i = b->envelopes;
     if (!delegation) {
         return seal(b, &b->co, &b->co_password, NULL);
     }
-    memcpy(b->sealed[i].envelope, power, DELEGATION_SIZE);
+    memcpy(b->sealed[i].envelope, token, DELEGATION_SIZE);
     b->envelope[i] = empty;
     b->envelope[i].purpose = b->co.purpose;
-    b->envelope[i].envelope = client_pb_of(b->sealed[i].envelope, DELEGATION_SIZE);
+    b->envelope[i].envelope = wire_array(b->sealed[i].envelope, DELEGATION_SIZE);
     b->envelope_at[i] = &b->envelope[i];
     b->envelopes++;
     return ERR_OK;
 }
 
-static void argue(
+static void add_argument(
     struct batch *b, size_t *count, const char *name, const char *text, struct bytes data)
 {
     static const Ringkeep__AdminArgument empty = RINGKEEP__ADMIN_ARGUMENT__INIT;
     Ringkeep__AdminArgument *a = &b->argument[*count];
     *a = empty;
-    a->name = (char *)(uintptr_t)name; /* packing does not write */
+    a->name = (char *)(uintptr_t)name; /* protobuf-c only reads it */
     a->text = (char *)(uintptr_t)text;
     a->has_data = data.size > 0;
-    a->data = client_pb_of(data.data, data.size);
+    a->data = wire_array(data.data, data.size);
     b->argument_at[(*count)++] = a;
-}
-
-static uint64_t number_of(const struct cli_reply *r, const char *name)
-{
-    const Ringkeep__AdminField *f = admin_socket_field(r, name);
-    return f == NULL ? 0 : f->number;
 }
 
 static enum err take_part(struct batch *b, const struct cli_reply *r, unsigned count)
 {
     const Ringkeep__AdminField *problem = admin_socket_field(r, "trouble");
-    const unsigned made = (unsigned)number_of(r, "made");
+    const unsigned made = (unsigned)admin_socket_number(r, "made");
     b->made += made;
     if (problem != NULL) {
-        return cli_error(b->s, err_from_wire((unsigned)number_of(r, "error")),
+        return cli_error(b->s, err_from_wire((unsigned)admin_socket_number(r, "error")),
                          "keyring create stopped after creating %u keyrings: %s: %s. Run the same "
                          "command again to resume",
-                         b->made, err_text(err_from_wire((unsigned)number_of(r, "error"))),
+                         b->made,
+                         err_text(err_from_wire((unsigned)admin_socket_number(r, "error"))),
                          problem->text == NULL ? "" : problem->text);
     }
-    b->there += count - made;
-    if (!progress_show(&b->progress, b->made + b->there)) {
-        (void)fprintf(b->s->err, "ringkeep: %u of %u\n", b->made + b->there, b->count);
+    b->existing += count - made;
+    if (!progress_show(&b->progress, b->made + b->existing)) {
+        (void)fprintf(b->s->err, "ringkeep: %u of %u\n", b->made + b->existing, b->count);
     }
     return ERR_OK;
 }
@@ -222,22 +217,22 @@ static enum err ask_part(struct batch *b, unsigned count)
     static char command[] = "keyring batch";
     size_t arguments = 0;
     b->envelopes = 0;
-    uint8_t power[DELEGATION_SIZE];
+    uint8_t token[DELEGATION_SIZE];
     TRY(crypt_random(b->ts, sizeof(b->ts)));
-    const bool delegation = challenge_delegation(&b->co, &b->co_password, power, b->ts);
+    const bool delegation = challenge_delegation(&b->co, &b->co_password, token, b->ts);
     for (unsigned i = 0; i < count; i++) {
         random_fill(random_system(), b->id[i], ID_SIZE);
         (void)snprintf(b->label[i], sizeof(b->label[i]), "%s-%u", b->s->argument[0], b->first + i);
-        argue(b, &arguments, "keyring", b->label[i], bytes_of(b->id[i], ID_SIZE));
+        add_argument(b, &arguments, "keyring", b->label[i], bytes_of(b->id[i], ID_SIZE));
         TRY(next_password(b));
         TRY(seal(b, &b->set, &b->password, b->id[i]));
     }
-    TRY(seal_co(b, power, delegation));
+    TRY(seal_co(b, token, delegation));
     if (b->s->options.identity != NULL) {
-        argue(b, &arguments, "identity", b->s->options.identity, bytes_of(NULL, 0));
+        add_argument(b, &arguments, "identity", b->s->options.identity, bytes_of(NULL, 0));
     }
     if (b->template.size > 0) {
-        argue(b, &arguments, "policies", NULL, b->template);
+        add_argument(b, &arguments, "policies", NULL, b->template);
     }
     request.command = command;
     request.n_arguments = arguments;
@@ -254,7 +249,7 @@ static enum err ask_part(struct batch *b, unsigned count)
     return take_part(b, &r, count);
 }
 
-/* -- all -------------------------------------------------------------------------------- */
+/* -- the command -- */
 
 static enum err prepare(struct batch *b)
 {
@@ -267,11 +262,11 @@ static enum err prepare(struct batch *b)
     b->co = login[0];
     b->set = login[1];
     if (s->options.identity != NULL && strcmp(s->options.identity, "dual") == 0) {
-        b->set.role = ROLE_KRSO; /* who makes the KRCO */
+        b->set.role = ROLE_KRSO; /* the KRSO creates the KRCO later */
     }
     TRY(policy_text_given(s, POLICY_OF_KEYRING, &changes));
     if (changes.count > 0) {
-        TRY(policy_commands_fit(s, &changes));
+        TRY(policy_commands_check_initial(s, &changes));
         policy_warning_initial(s, POLICY_OF_KEYRING, &changes);
         b->template = bytes_of(b->policies, policy_change_encode(&changes, b->policies));
     }
@@ -287,11 +282,11 @@ static void show(const struct batch *b)
     struct cli *s = b->s;
     if (s->options.json) {
         output_json(s, json_pack("{s:b,s:i,s:i}", "ok", 1, "made", (int)b->made, "there_already",
-                                 (int)b->there));
+                                 (int)b->existing));
         return;
     }
     (void)fprintf(s->out, "made           %u\nthere already  %u\nlabels         %s-1 .. %s-%u\n",
-                  b->made, b->there, s->argument[0], s->argument[0], b->count);
+                  b->made, b->existing, s->argument[0], s->argument[0], b->count);
 }
 
 static enum err make_all(struct batch *b)

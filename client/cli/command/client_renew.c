@@ -3,13 +3,18 @@
 #include "base/clock.h"
 #include "base/crypt/x509.h"
 #include "base/syserr.h"
-#include "client/link/state.h"
+#include "client/link/lineage.h"
 #include "client/cli/internal.h"
 #include "client/cli/format.h"
 
 #define CERTIFICATE 4096u
 
-/* At one cluster. With --json standard output is for the verdict. */
+static enum err check_lineage(struct client_call *call, void *arg)
+{
+    return client_lineage_check(call, arg);
+}
+
+/* Renews the certificate for one cluster. With --json, the details go to standard error. */
 static enum err renew_one(struct cli *s, struct ringkeep_client *c)
 {
     const char *path = c->config.certificate;
@@ -32,20 +37,29 @@ static enum err renew_one(struct cli *s, struct ringkeep_client *c)
     TRY(x509_cert_remaining_s(bytes_of(der, size), now_s, &left_s));
     format_time((uint64_t)((int64_t)now_s + left_s), end);
     (void)fprintf(s->options.json ? s->err : s->out, "written  %s\nends     %s\n", path, end);
+    bool stranded = false;
+    struct client_request r = { .attempt = check_lineage, .arg = &stranded };
+    if (client_call_run(c, &r) == ERR_OK && stranded) {
+        return cli_error(
+            s, ERR_IDENTITY,
+            "the certificate is renewed, but too few known members can sign the login key: %s",
+            CLIENT_TRUST_ADVICE);
+    }
     return ERR_OK;
 }
 
 enum err cli_client_renew(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
-    enum err worst = ERR_OK;
+    enum err last_error = ERR_OK;
     TRY(client_use_open(s, &c));
     for (struct ringkeep_client *at = c; at != NULL; at = at->more) {
         const enum err e = renew_one(s, at);
-        worst = e == ERR_OK ? worst : e; /* the others' certificates end, too */
+        last_error =
+            e == ERR_OK ? last_error : e; /* still renew the other clusters' certificates */
     }
-    if (worst == ERR_OK && s->options.json) {
+    if (last_error == ERR_OK && s->options.json) {
         client_use_ok(s);
     }
-    return worst;
+    return last_error;
 }

@@ -3,7 +3,6 @@
  * cluster receives the public key and returns the certificate, CA, login key and identities. */
 #include <errno.h>
 #include <limits.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -14,7 +13,7 @@
 #include "base/crypt/crypt.h"
 #include "base/crypt/x509.h"
 #include "base/syserr.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/config.h"
 #include "client/link/memory.h"
 #include "client/link/pins.h"
@@ -37,7 +36,8 @@ static enum err in_directory(struct cli *s,
 
 /* -- the key --------------------------------------------------------------------------- */
 
-/* It becomes the certificate's subject, where one is 1 to 64 characters. */
+/* Validates a client name. It becomes the certificate's common name, which X.509 limits to 64
+ * characters. */
 static enum err check_name(struct cli *s, const char *name)
 {
     const size_t size = strlen(name);
@@ -54,7 +54,7 @@ static enum err check_name(struct cli *s, const char *name)
 }
 
 /* Explains why a file in the client directory cannot be read or written. */
-static enum err say_file(struct cli *s, const char *path, enum err e)
+static enum err report_file_error(struct cli *s, const char *path, enum err e)
 {
     struct stat info;
     if (e != ERR_IO) {
@@ -71,7 +71,8 @@ static enum err say_file(struct cli *s, const char *path, enum err e)
     return cli_error(s, e, "%s", syserr_text(ERR_IO));
 }
 
-/* P-256 key and its SubjectPublicKeyInfo; keeps a key that is there. */
+/* Generates a P-256 key unless one exists, and writes its SubjectPublicKeyInfo to *spki and to
+ * client.spki. */
 static enum err make_key(struct cli *s, const char *directory, const char *name, struct buf *spki)
 {
     char key[PATH_MAX], certificate[PATH_MAX], hash_file[PATH_MAX];
@@ -89,7 +90,7 @@ static enum err make_key(struct cli *s, const char *directory, const char *name,
         e = x509_key_spki(key, spki, hash);
     }
     if (e != ERR_OK) {
-        return say_file(s, key, e);
+        return report_file_error(s, key, e);
     }
     return cli_file_write(s, hash_file, buf_bytes(spki), 0644, true);
 }
@@ -129,7 +130,7 @@ static enum err write_certificate(struct cli *s,
     if (f == NULL || !f->has_data || f->data.len == 0) {
         return admin_socket_lacks(s, field);
     }
-    const enum err e = x509_cert_write(path, client_pb_bytes(f->data));
+    const enum err e = x509_cert_write(path, wire_bytes(f->data));
     return e == ERR_OK ? e : cli_error(s, e, "%s: %s", path, syserr_text(e));
 }
 
@@ -143,7 +144,8 @@ static enum err write_pins(struct cli *s, const struct cli_challenge *c, const c
     if (e != ERR_OK) {
         return challenge_too_early(s);
     }
-    /* Until suite 2 is required, the client may be of a release that cannot read this pin. */
+    /* Pin suite 2 only once it is required, because until then the client may run a release that
+     * cannot read this pin. */
     if (suite_offer_level(buf_bytes(&c->suite_offer)) == SUITE_REQUIRED) {
         pins.suite = SUITE_REQUIRED;
     }
@@ -163,7 +165,7 @@ static const char *row_address(const Ringkeep__AdminRow *row)
     return NULL;
 }
 
-/* The reply has one row a member. */
+/* Appends a "member =" line for each member in the reply, and collects the addresses. */
 static enum err add_members(struct cli *s,
                             const struct cli_reply *r,
                             struct buf *out,
@@ -184,7 +186,7 @@ static enum err add_members(struct cli *s,
                                           "client in its ringkeepd.conf");
 }
 
-/* Is `named` the file of this name beside the configuration, whatever path leads there? */
+/* Returns true if the path `named` refers to the file `name` in the configuration's directory. */
 static bool is_beside(const char *config, const char *name, const char *named)
 {
     char own[PATH_MAX];
@@ -196,7 +198,8 @@ static bool is_beside(const char *config, const char *name, const char *named)
                                        a.st_dev == b.st_dev && a.st_ino == b.st_ino);
 }
 
-/* Does a client find this cluster by the file, and log in with what is registered? If not, why. */
+/* Returns true if the existing configuration names this cluster and the files that the registration
+ * writes. Otherwise `why` receives the reason. */
 static bool is_of_cluster(const char *path,
                           const uint8_t cluster_id[ID_SIZE],
                           struct client_config *old,
@@ -245,7 +248,8 @@ enum err client_setup_config(struct cli *s,
     struct stat info;
     if (lstat(path, &info) == 0) {
         if (is_of_cluster(path, cluster_id, &old, why)) {
-            /* Those that the file names may all be gone. */
+            /* Save the current addresses, because all members in the file may have been
+             * replaced. */
             client_memory_save(old.members_file, members->address, members->count);
             (void)fprintf(s->err, "ringkeep: %s already refers to this cluster and is unchanged\n",
                           path);
@@ -276,7 +280,7 @@ static enum err write_directory(struct cli *s, const char *directory, const stru
     char path[PATH_MAX];
     TRY(cli_file_directory(s, directory));
     TRY(challenge_get(s, &c));
-    TRY(known_cores_check(s, &c.core)); /* what is pinned for the client comes from here */
+    TRY(known_cores_check(s, &c.core)); /* the client's pins will come from this core */
     TRY(in_directory(s, directory, "client.crt", path));
     TRY(write_certificate(s, r, "certificate", path));
     TRY(in_directory(s, directory, "ca.crt", path));
@@ -287,7 +291,7 @@ static enum err write_directory(struct cli *s, const char *directory, const stru
     return write_config(s, &c, r, path);
 }
 
-/* A file with the SPKI in DER, or its hex digits. */
+/* Reads a DER SubjectPublicKeyInfo. `named` is either its hex encoding or a file name. */
 static enum err read_spki(struct cli *s, const char *named, struct buf *out)
 {
     uint8_t *at = NULL;

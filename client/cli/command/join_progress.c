@@ -2,7 +2,6 @@
 /* Follows the state transfer to a member that has joined, which takes longer the more the cluster
  * stores, and reports its progress on standard error. */
 #include <poll.h>
-#include <string.h>
 
 #include "admin.pb-c.h"
 #include "base/clock.h"
@@ -10,22 +9,16 @@
 #include "client/cli/progress.h"
 
 #define POLL_MS 300
-#define REPORT_MS 10000u /* where standard error is no terminal: a line each */
+#define REPORT_MS 10000u /* interval of progress lines if standard error is not a terminal */
 #define STANDSTILL_MS 120000u
 
-struct arrival {
+struct transfer_progress {
     struct progress progress;
     uint64_t bytes, size;
     uint64_t moved_ms, reported_ms; /* when the bytes last changed, and when they were last shown */
 };
 
-static uint64_t number_of(const struct cli_reply *r, const char *name)
-{
-    const Ringkeep__AdminField *f = admin_socket_field(r, name);
-    return f == NULL ? 0 : f->number;
-}
-
-static void report(struct cli *s, struct arrival *a, uint64_t now_ms)
+static void report(struct cli *s, struct transfer_progress *a, uint64_t now_ms)
 {
     a->progress.total = a->size;
     if (progress_show(&a->progress, a->bytes) || now_ms - a->reported_ms < REPORT_MS) {
@@ -45,16 +38,18 @@ static enum err ask(struct cli *s, struct cli_reply *r)
     return admin_socket_ask(s, &request, r);
 }
 
-/* ERR_LAGGING: nothing more has come for two minutes. */
-static enum err look(struct cli *s, const struct cli_reply *r, struct arrival *a)
+/* Records and shows the transfer's progress. Reports ERR_LAGGING after two minutes without any. */
+static enum err check_progress(struct cli *s,
+                               const struct cli_reply *r,
+                               struct transfer_progress *a)
 {
     const uint64_t now_ms = clock_mono_ms(clock_system());
-    const uint64_t bytes = number_of(r, "arrived_bytes");
+    const uint64_t bytes = admin_socket_number(r, "arrived_bytes");
     if (bytes != a->bytes || a->moved_ms == 0) {
         a->moved_ms = now_ms;
     }
     a->bytes = bytes;
-    a->size = number_of(r, "state_bytes");
+    a->size = admin_socket_number(r, "state_bytes");
     if (now_ms - a->moved_ms > STANDSTILL_MS) {
         const Ringkeep__AdminField *why = admin_socket_field(r, "trouble");
         return cli_error(s, ERR_LAGGING,
@@ -67,20 +62,20 @@ static enum err look(struct cli *s, const struct cli_reply *r, struct arrival *a
     return ERR_OK;
 }
 
-static enum err follow(struct cli *s, struct cli_reply *r, struct arrival *a)
+static enum err follow(struct cli *s, struct cli_reply *r, struct transfer_progress *a)
 {
     while (admin_socket_field(r, "arrived_bytes") != NULL) {
-        TRY(look(s, r, a));
+        TRY(check_progress(s, r, a));
         (void)poll(NULL, 0, POLL_MS);
         TRY(ask(s, r));
     }
     return ERR_OK;
 }
 
-enum err arrival_follow(struct cli *s, struct cli_reply *r)
+enum err join_follow_transfer(struct cli *s, struct cli_reply *r)
 {
-    struct arrival a = { .progress = { .s = s, .what = "Receiving the cluster's state" },
-                         .reported_ms = clock_mono_ms(clock_system()) };
+    struct transfer_progress a = { .progress = { .s = s, .what = "Receiving the cluster's state" },
+                                   .reported_ms = clock_mono_ms(clock_system()) };
     const enum err e = follow(s, r, &a);
     progress_end(&a.progress);
     return e;

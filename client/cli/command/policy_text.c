@@ -3,10 +3,10 @@
 #include "client/cli/command/policy_text.h"
 
 #include <ctype.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "base/parse.h"
 #include "base/text.h"
 
 #define TEMPLATE_MAX 65536u
@@ -33,10 +33,10 @@ void policy_text_reason(enum policy_scope scope,
     const struct policy_row *row = policy_find(scope, v->number);
     if (row == NULL) {
         (void)snprintf(out, LIMIT_NAME + 64, "no such policy");
-    } else if (!row->acts) {
+    } else if (!row->supported) {
         (void)snprintf(out, LIMIT_NAME + 64, "not supported here, always %u", row->initial);
-    } else if (v->to < row->least || v->to > row->most) {
-        (void)snprintf(out, LIMIT_NAME + 64, "the allowed range is %u..%u", row->least, row->most);
+    } else if (v->to < row->min || v->to > row->max) {
+        (void)snprintf(out, LIMIT_NAME + 64, "the allowed range is %u..%u", row->min, row->max);
     } else if (v->number == POLICY_PIN_MIN || v->number == POLICY_PIN_MAX) {
         (void)snprintf(out, LIMIT_NAME + 64, "the minimum length would exceed the maximum");
     } else {
@@ -46,16 +46,15 @@ void policy_text_reason(enum policy_scope scope,
 
 static bool parse_number(const char *text, uint32_t *out)
 {
-    char *end = NULL;
-    const unsigned long value = strtoul(text, &end, 10);
-    if (!isdigit((unsigned char)text[0]) || *end != '\0' || value > UINT32_MAX) {
+    const uint64_t value = decimal_or(text, UINT32_MAX, UINT64_MAX);
+    if (value > UINT32_MAX) {
         return false;
     }
     *out = (uint32_t)value;
     return true;
 }
 
-/* A number, or a name of that scope. */
+/* Parses a policy's number, or its name within `scope`. */
 static bool parse_policy(enum policy_scope scope, const char *text, uint32_t *number)
 {
     size_t count = 0;
@@ -116,7 +115,7 @@ static enum err add_chunk(struct cli *s,
     return e == ERR_OK ? e : cli_error(s, ERR_USAGE, "policy %s is given twice: remove one", chunk);
 }
 
-/* One --policy. */
+/* Adds the comma-separated settings of one --policy option. */
 static enum err add_list(struct cli *s,
                          enum policy_scope scope,
                          const char *at,
@@ -156,7 +155,7 @@ struct template_reader {
     enum policy_scope scope, section;
     bool in_section;
     unsigned line, faults;
-    unsigned settings, own_settings; /* in all sections; in that of `scope` */
+    unsigned settings, own_settings; /* settings read in all sections, and in that of `scope` */
     struct policy_changes *out;
 };
 
@@ -176,7 +175,7 @@ static void take_header(struct template_reader *t, const char *text)
     }
 }
 
-/* NULL, or why the line cannot be. *v: what it sets. */
+/* Parses a "policy = value" line into *v. Returns NULL, or the reason why the line is invalid. */
 static const char *parse_setting(const struct template_reader *t,
                                  const char *line,
                                  struct policy_verdict *v)
@@ -184,13 +183,12 @@ static const char *parse_setting(const struct template_reader *t,
     char copy[TEMPLATE_LINE];
     uint32_t number = 0;
     (void)snprintf(copy, sizeof(copy), "%s", line);
-    char *equals = strchr(copy, '=');
-    if (equals == NULL) {
+    char *key = NULL, *value = NULL;
+    if (!setting_split(copy, &key, &value)) {
         return "write number = value";
     }
-    *equals = '\0';
-    const char *given = text_unquote(text_trim(equals + 1));
-    if (!parse_policy(t->section, text_trim(copy), &number)) {
+    const char *given = text_unquote(value);
+    if (!parse_policy(t->section, key, &number)) {
         return "no such policy in this section";
     }
     v->number = (uint8_t)number;
@@ -207,8 +205,8 @@ static void take_setting(struct template_reader *t, const char *text)
         return;
     }
     const struct policy_row *row = policy_find(t->section, v.number);
-    /* Also what cannot be set may stand there as it is: an export says all. */
-    if (row != NULL && !row->acts && v.to == row->initial) {
+    /* Accept an unsupported policy at its fixed value, because an export lists every policy. */
+    if (row != NULL && !row->supported && v.to == row->initial) {
         return;
     }
     if (policy_check(t->section, v.number, v.to, NULL) != ERR_OK) {
@@ -271,7 +269,7 @@ static enum err export_row(const struct policy_row *row,
     char line[2 * LIMIT_NAME], name[LIMIT_NAME];
     policy_name(row, name);
     (void)snprintf(line, sizeof(line), "%u = %u  # %s%s\n", row->number, set->value[row->number],
-                   name, row->acts ? "" : ", not supported here");
+                   name, row->supported ? "" : ", not supported here");
     return buf_append(out, bytes_of_text(line), TEMPLATE_MAX);
 }
 
@@ -302,7 +300,7 @@ enum err policy_text_export(const struct policy_set *hsm,
                            : export_section(POLICY_OF_KEYRING, "[keyring]\n", keyring, out);
 }
 
-/* The built-in templates. Policies that are given explicitly take precedence. */
+/* Adds the partition limits of --profile. Policies that are given explicitly take precedence. */
 static enum err add_profile(struct cli *s, enum policy_scope scope, struct policy_changes *out)
 {
     static const struct {

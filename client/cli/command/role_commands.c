@@ -17,7 +17,7 @@ static unsigned flags_of(const struct cli *s)
     return s->options.end_sessions ? RINGKEEP_END_SESSIONS : 0;
 }
 
-/* A keyring accepts no keys until its initial password has been changed. */
+/* Returns true if the keyring still has its initial password, and so cannot hold keys yet. */
 static bool is_unused(struct ringkeep_client *c, const uint8_t id[ID_SIZE])
 {
     struct ringkeep_slot *slots = calloc(LIMIT_ASSIGNMENTS_PER_CLIENT, sizeof(*slots));
@@ -39,7 +39,8 @@ static bool note_object(void *arg, const struct ringkeep_object *o)
     return false;
 }
 
-/* False if that is uncertain, as for the KRSO, who does not see private objects. */
+/* Returns true if the keyring is known to be empty. The KRSO cannot tell, because it does not see
+ * private objects. */
 static bool is_empty(struct ringkeep_client *c,
                      const uint8_t id[ID_SIZE],
                      unsigned role,
@@ -83,7 +84,7 @@ enum err cli_keyring_passwd(struct cli *s)
     return ERR_OK;
 }
 
-/* Who may set or remove this role. */
+/* Logs in as the role that manages `role`: the KRSO for the KRCO, and otherwise the KRCO. */
 static enum err login_above(struct cli *s,
                             struct ringkeep_client *c,
                             const uint8_t id[ID_SIZE],
@@ -96,13 +97,13 @@ static enum err login_above(struct cli *s,
     return e == ERR_OK ? e : attempts_fail(s, c, id, above, e, "login");
 }
 
-static enum err take_role(struct cli *s, unsigned least, unsigned *role)
+static enum err take_role(struct cli *s, unsigned min_role, unsigned *role)
 {
     *role = role_find(s->argument[1]);
-    return *role >= least && *role <= ROLE_CU
+    return *role >= min_role && *role <= ROLE_CU
                ? ERR_OK
                : cli_error(s, ERR_USAGE, "invalid role '%s'; use %slco or cu", s->argument[1],
-                           least == ROLE_KRCO ? "krco, " : "");
+                           min_role == ROLE_KRCO ? "krco, " : "");
 }
 
 enum err cli_role_set(struct cli *s)

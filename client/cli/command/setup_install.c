@@ -4,16 +4,15 @@
 #include <libgen.h>
 #include <poll.h>
 #include <pwd.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/address.h"
+#include "base/child.h"
 #include "base/clock.h"
 #include "base/config.h"
 #include "base/file.h"
@@ -29,7 +28,8 @@ static const char *directory(const struct setup *x)
     return x->s->options.dir != NULL ? x->s->options.dir : MACHINE_DIRECTORY;
 }
 
-/* Sets this mode regardless of root's umask, because the daemon must read the contents. */
+/* Creates a directory with exactly this mode, regardless of the umask, because the daemon must read
+ * its contents. */
 static enum err make_directory(struct cli *s, const char *path, mode_t mode)
 {
     bool created = false;
@@ -53,8 +53,9 @@ static enum err write_config(struct setup *x, const char *path)
     return cli_file_write(x->s, path, bytes_of(text, (size_t)size), 0644, false);
 }
 
-/* A configuration that is there stays: it may be of an earlier run that was cut off. */
-static enum err place_config(struct setup *x)
+/* Writes the member's configuration. An existing one is kept, because it may come from an
+ * interrupted run. */
+static enum err install_config(struct setup *x)
 {
     char path[PATH_MAX];
     const bool service = x->s->options.dir == NULL;
@@ -73,13 +74,14 @@ static enum err place_config(struct setup *x)
     if (access(SERVICE_CONFIG, F_OK) != 0) {
         TRY(write_config(x, SERVICE_CONFIG));
     }
-    (void)unlink(path); /* a link to nothing */
+    (void)unlink(path); /* removes a dangling link */
     return symlink(SERVICE_CONFIG, path) == 0
                ? ERR_OK
                : cli_error(x->s, ERR_IO, "%s: %s", path, strerror(errno));
 }
 
-/* A DNS name in the file may stand for the IP address that setup was given. */
+/* Returns true if the configured address can be compared with the given one as text. A configured
+ * DNS name may resolve to a given IP address, so that pair is not compared. */
 static bool is_comparable(const struct setup *x, const char *client)
 {
     char host[LIMIT_ADDRESS];
@@ -88,8 +90,8 @@ static bool is_comparable(const struct setup *x, const char *client)
            (address_is_ip(host) || (address_is_name(host) && address_is_name(x->host)));
 }
 
-/* Of a file that begins with [member], as setup writes it; another one is its author's to know. */
-enum err setup_fits(struct setup *x)
+/* This checks only a file that begins with [member], as setup writes it. */
+enum err setup_check_config(struct setup *x)
 {
     char path[PATH_MAX], name[LIMIT_NAME + 1] = "", client[LIMIT_ADDRESS] = "";
     char wanted[LIMIT_ADDRESS + 8], other[LIMIT_ADDRESS], error[512];
@@ -101,7 +103,7 @@ enum err setup_fits(struct setup *x)
     };
     (void)snprintf(path, sizeof(path), "%s/ringkeepd.conf", directory(x));
     (void)snprintf(wanted, sizeof(wanted), "%s:%u", x->host, x->port);
-    /* It ends at the first section that is not known here. */
+    /* Parsing stops with an error at the first other section, so the result is ignored. */
     const enum err e =
         config_read(path, keys, sizeof(keys) / sizeof(keys[0]), error, sizeof(error));
     (void)e;
@@ -116,9 +118,9 @@ enum err setup_fits(struct setup *x)
                      path, name, client, x->name, wanted);
 }
 
-/* -- the key on another medium ------------------------------------------------------------ */
+/* -- the MTK on a separate medium -- */
 
-/* The core generates the key into this file at its first start. */
+/* Creates an empty MTK file, which the core fills at its first start. */
 static enum err prepare_key(struct setup *x)
 {
     const struct passwd *core = getpwnam("ringkeep-core");
@@ -150,7 +152,7 @@ static bool core_has(const struct setup *x, const char *name)
     return stat(path, &st) == 0 && st.st_size > 0;
 }
 
-static enum err place_key(struct setup *x)
+static enum err install_mtk_file(struct setup *x)
 {
     const bool is_there = access(x->mtk, F_OK) == 0;
     if (x->mtk[0] == '\0') {
@@ -174,17 +176,17 @@ static enum err place_key(struct setup *x)
 
 /* -- the service -------------------------------------------------------------------------- */
 
-static bool run(const char *first, const char *second, const char *third)
+static bool run_systemctl(const char *first, const char *second, const char *third)
 {
-    char *const argv[] = { (char *)(uintptr_t) "systemctl", (char *)(uintptr_t)first,
-                           (char *)(uintptr_t)second, (char *)(uintptr_t)third, NULL };
+    const char *const argv[] = { "systemctl", first, second, third, NULL };
+    const struct child_options child = { .argv = argv, .stdio = { -1, -1, -1 } };
     pid_t pid = 0;
-    int status = 0;
-    return posix_spawnp(&pid, argv[0], NULL, NULL, argv, environ) == 0 &&
-           waitpid(pid, &status, 0) == pid && status == 0;
+    int status = -1;
+    return child_start(&child, &pid) == 0 && child_wait(pid, CHILD_NO_TIMEOUT, &status) &&
+           status == 0;
 }
 
-static bool answers(const struct cli *s)
+static bool is_listening(const struct cli *s)
 {
     struct sockaddr_un address = { .sun_family = AF_UNIX };
     const char *path = admin_socket_path(s);
@@ -199,7 +201,7 @@ static bool answers(const struct cli *s)
     return good;
 }
 
-/* If root started the member, its socket is in a separate directory. */
+/* Selects the admin socket below --dir. It is in ctl/ if root started the member. */
 static void choose_socket(struct setup *x)
 {
     static char path[PATH_MAX];
@@ -214,7 +216,7 @@ static void choose_socket(struct setup *x)
     x->s->options.socket = path;
 }
 
-/* One word of a shell command, quoted if it has to be. */
+/* Prints one word of a shell command, quoted if necessary. */
 static void put_word(FILE *out, const char *before, const char *word)
 {
     static const char plain[] =
@@ -227,7 +229,8 @@ static void put_word(FILE *out, const char *before, const char *word)
     (void)fputs(quote, out);
 }
 
-/* With absolute paths, so that it works in any directory and with any PATH. */
+/* Prints the command that starts the member, with absolute paths so that it works in any directory
+ * and with any PATH. */
 static enum err print_start_command(struct setup *x)
 {
     char launcher[PATH_MAX], dir[PATH_MAX];
@@ -250,7 +253,7 @@ static enum err start_by_hand(struct setup *x)
 {
     TRY(print_start_command(x));
     const uint64_t end = clock_mono_ms(clock_system()) + START_MS;
-    for (choose_socket(x); !answers(x->s); choose_socket(x)) {
+    for (choose_socket(x); !is_listening(x->s); choose_socket(x)) {
         if (clock_mono_ms(clock_system()) >= end) {
             return cli_error(x->s, ERR_UNREACHABLE,
                              "setup: no member answers at %s; start the member and run setup again",
@@ -270,18 +273,18 @@ enum err setup_install(struct setup *x)
                          "setup: installing the service requires root; run as root, or use --dir "
                          "to run a member as your own user");
     }
-    TRY(place_config(x));
-    TRY(x->tpm ? machine_tpm_setup(s) : place_key(x));
+    TRY(install_config(x));
+    TRY(x->tpm ? machine_tpm_setup(s) : install_mtk_file(x));
     choose_socket(x);
-    if (answers(s)) {
+    if (is_listening(s)) {
         return ERR_OK;
     }
-    TRY(setup_fits(x));
+    TRY(setup_check_config(x));
     if (!service || access("/run/systemd/system", F_OK) != 0) {
         return start_by_hand(x);
     }
-    (void)run("daemon-reload", NULL, NULL);
-    return run("enable", "--now", "ringkeep.service")
+    (void)run_systemctl("daemon-reload", NULL, NULL);
+    return run_systemctl("enable", "--now", "ringkeep.service")
                ? ERR_OK
                : cli_error(s, ERR_UNREACHABLE,
                            "setup: the service failed to start; see 'journalctl -u ringkeep', then "

@@ -3,18 +3,18 @@
 #include "client/cli/key/match.h"
 
 #include <string.h>
-#include <time.h>
 
 #include <jansson.h>
 #include <p11-kit/pkcs11.h>
 
+#include "base/utc.h"
 #include "client/cli/format.h"
 #include "client/cli/key/type.h"
 #include "client/cli/key/version.h"
 #include "client/base/limits.h"
 #include "proto/key/template.h"
 
-static const char *class_name(uint64_t class)
+const char *key_class_name(uint64_t class)
 {
     switch (class) {
         case CKO_DATA: return "data";
@@ -46,13 +46,10 @@ static void hex_attribute(struct bytes list, uint32_t type, char out[129])
     }
 }
 
-/* "never" where no member has used it. */
+/* Formats the time of a key's last use, or "never". */
 static void last_use(const struct ringkeep_use_count *use, char out[32])
 {
-    const time_t t = (time_t)use->last_s;
-    struct tm tm;
-    if (use->count == 0 || gmtime_r(&t, &tm) == NULL ||
-        strftime(out, 32, "%Y-%m-%dT%H:%M:%SZ", &tm) == 0) {
+    if (use->count == 0 || !utc_format(use->last_s, UTC_RFC3339, out, 32)) {
         (void)snprintf(out, 32, "never");
     }
 }
@@ -122,6 +119,23 @@ static void show_on_terminal(const struct key_listing *l,
     (void)fputs(id[0] == '\0' ? "-" : id, l->s->out);
 }
 
+void key_listing_type(json_t *row, struct key_type type)
+{
+    (void)json_object_set_new(row, "type",
+                              strcmp(type.name, "-") == 0 ? json_null() : json_string(type.name));
+    (void)json_object_set_new(row, "bits",
+                              type.bits == 0 ? json_null() : json_integer((json_int_t)type.bits));
+}
+
+bool key_listing_add(struct key_listing *l, json_t *row)
+{
+    (void)json_array_append_new(l->rows, row);
+    if (l->streams && json_array_size(l->rows) > (l->s->rows_open ? 0 : LIMIT_LIST_BUFFERED)) {
+        output_json_rows(l->s, l->rows);
+    }
+    return !l->streams || ferror(l->s->out) == 0;
+}
+
 bool key_listing_object(void *arg, const struct ringkeep_object *o)
 {
     struct key_listing *l = arg;
@@ -135,10 +149,10 @@ bool key_listing_object(void *arg, const struct ringkeep_object *o)
     if (l->rows == NULL) {
         begin_layout(l);
         if (l->layout == KEY_LAYOUT_TERMINAL) {
-            show_on_terminal(l, o, class_name(class), label, id);
+            show_on_terminal(l, o, key_class_name(class), label, id);
         } else {
-            (void)fprintf(l->s->out, "%s  %-11s  %-24s  %s", object_id, class_name(class), label,
-                          id);
+            (void)fprintf(l->s->out, "%s  %-11s  %-24s  %s", object_id, key_class_name(class),
+                          label, id);
             show_uses(l, o, NULL);
         }
         (void)fputc('\n', l->s->out);
@@ -147,23 +161,20 @@ bool key_listing_object(void *arg, const struct ringkeep_object *o)
     json_t *row = json_object();
     (void)json_object_set_new(row, "object", json_string(object_id));
     (void)json_object_set_new(row, "handle", json_integer((json_int_t)o->handle));
-    (void)json_object_set_new(row, "class", json_string(class_name(class)));
+    (void)json_object_set_new(row, "class", json_string(key_class_name(class)));
     if (json_object_set_new(row, "label", json_string(label)) != 0) {
         (void)json_object_set_new(row, "label", json_null());
     }
     (void)json_object_set_new(row, "id", json_string(id));
+    key_listing_type(row, key_type_of(list));
     show_uses(l, o, row);
-    (void)json_array_append_new(l->rows, row);
-    if (l->streams && json_array_size(l->rows) > (l->s->rows_open ? 0 : LIMIT_LIST_BUFFERED)) {
-        output_json_rows(l->s, l->rows);
-    }
-    return !l->streams || ferror(l->s->out) == 0;
+    return key_listing_add(l, row);
 }
 
-void key_listing_end(struct key_listing *l, bool good)
+void key_listing_end(struct key_listing *l, bool succeeded)
 {
     if (l->rows == NULL) {
-        if (good && l->streams) {
+        if (succeeded && l->streams) {
             begin_layout(l); /* an empty keyring still gets the header */
         }
         return;
@@ -175,14 +186,13 @@ void key_listing_end(struct key_listing *l, bool good)
     } else {
         (void)json_object_set_new(object, "rows", l->rows);
     }
-    if (good) {
+    if (succeeded) {
         output_json(l->s, object);
     } else {
         json_decref(object);
     }
 }
 
-/* Opens, finds the keyring, logs in. */
 enum err key_use_keyring(struct cli *s, struct ringkeep_client **c, uint8_t id[ID_SIZE])
 {
     TRY(client_use_open(s, c));
@@ -190,7 +200,7 @@ enum err key_use_keyring(struct cli *s, struct ringkeep_client **c, uint8_t id[I
     return client_use_login(s, *c, id);
 }
 
-/* -- by name ----------------------------------------------------------------------------------- */
+/* -- lookup by name -- */
 
 static bool take_object(void *arg, const struct ringkeep_object *o)
 {
@@ -198,7 +208,7 @@ static bool take_object(void *arg, const struct ringkeep_object *o)
     struct key_listing l = { .rows = m->rows };
     for (size_t i = 0; i < m->count; i++) {
         if (memcmp(m->found[i], o->object_id, ID_SIZE) == 0) {
-            return true; /* by its id and by its label */
+            return true; /* already found through another attribute */
         }
     }
     if (m->count == KEY_MATCHES || m->error != ERR_OK) {
@@ -221,7 +231,7 @@ static bool take_if_wanted(void *arg, const struct ringkeep_object *o)
     return !wanted || take_object(arg, o);
 }
 
-static bool take_if_shown_so(void *arg, const struct ringkeep_object *o)
+static bool take_if_displayed_label(void *arg, const struct ringkeep_object *o)
 {
     const struct key_match *m = arg;
     char label[128];
@@ -243,7 +253,7 @@ static enum err by_attribute(const struct lookup *l, uint32_t type, struct bytes
                                             take_if_wanted, l->m);
 }
 
-/* The name as hex digits, if it is that. */
+/* If the name is hex, looks it up as an object id and, failing that, as a CKA_ID. */
 static enum err by_hex(const struct lookup *l, bool *is_object_id)
 {
     uint8_t id[LIMIT_SEARCH_VALUE];
@@ -258,7 +268,7 @@ static enum err by_hex(const struct lookup *l, bool *is_object_id)
     return *is_object_id ? ERR_OK : by_attribute(l, CKA_ID, bytes_of(id, size));
 }
 
-/* C programs often store the label with its terminating zero. */
+/* Also tries the label with a terminating NUL, which C applications often store. */
 static enum err by_label(const struct lookup *l)
 {
     const size_t size = strlen(l->m->name);
@@ -266,11 +276,11 @@ static enum err by_label(const struct lookup *l)
     return by_attribute(l, CKA_LABEL, bytes_of(l->m->name, size + 1));
 }
 
-static enum err check_up(const struct lookup *l)
+static enum err look_up(const struct lookup *l)
 {
     const char *name = l->m->name;
     const size_t size = strlen(name);
-    const bool capitals = strpbrk(name, "ABCDEF") != NULL; /* "CAFE" is a label before it is hex */
+    const bool capitals = strpbrk(name, "ABCDEF") != NULL; /* try "CAFE" as a label first */
     bool is_object_id = false;
     if (size == 0 || size > (size_t)2 * LIMIT_SEARCH_VALUE) {
         return ERR_OK;
@@ -278,9 +288,9 @@ static enum err check_up(const struct lookup *l)
     TRY(capitals ? ERR_OK : by_hex(l, &is_object_id));
     TRY(is_object_id || size > LIMIT_SEARCH_VALUE ? ERR_OK : by_label(l));
     TRY(capitals && l->m->count == 0 ? by_hex(l, &is_object_id) : ERR_OK);
-    /* `key list` shortens long labels and masks control characters; no index knows that form. */
+    /* `key list` shortens labels and masks control characters. Only a scan finds that form. */
     if (l->m->count == 0 && (size == 127 || strchr(name, '?') != NULL)) {
-        return (enum err)ringkeep_list(l->c, l->keyring_id, false, take_if_shown_so, l->m);
+        return (enum err)ringkeep_list(l->c, l->keyring_id, false, take_if_displayed_label, l->m);
     }
     return ERR_OK;
 }
@@ -318,10 +328,10 @@ enum err key_match_find(struct cli *s,
 {
     const struct lookup l = { c, id, m };
     m->name = m->name != NULL ? m->name : s->argument[1];
-    enum err e = check_up(&l);
+    enum err e = look_up(&l);
     if (e == ERR_OK && m->count == 0 && m->or_public) {
         m->class[0] = CKO_PUBLIC_KEY;
-        e = check_up(&l);
+        e = look_up(&l);
     }
     e = e == ERR_OK ? m->error : e;
     if (e != ERR_OK) {
@@ -363,6 +373,9 @@ enum err key_match_one(struct cli *s,
     }
     m->rows = json_array();
     enum err e = m->rows == NULL ? ERR_NOMEM : key_match_find(s, c, id, m);
+    e = e == ERR_OK && m->count > 1 && m->class[0] == CKO_PUBLIC_KEY
+            ? key_version_narrow(s, c, id, m)
+            : e;
     if (e == ERR_OK && m->count > 1) {
         e = cli_error(s, ERR_USAGE, "'%s' names several keys; select one by its object id: %s",
                       m->name, key_match_names(m->rows, names));
@@ -393,8 +406,8 @@ static bool share_their_id(const json_t *rows)
     return true;
 }
 
-/* A pair or a secret key, with its certificates. Labels and short ids repeat easily: then the
- * others may be objects that nobody means. Without a CKA_ID, only a pair belongs together. */
+/* Whether the rows are one key pair or secret key with its certificates. Unrelated objects may
+ * share a label, so all must have the same CKA_ID. Without one, only a pair belongs together. */
 static bool is_one_key(const json_t *rows)
 {
     const size_t count = json_array_size(rows), secret = count_class(rows, "secret key");
@@ -405,11 +418,11 @@ static bool is_one_key(const json_t *rows)
            share_their_id(rows) && (has_id || count == 1 || count == private + public);
 }
 
-enum err key_match_whole(struct cli *s,
-                         struct ringkeep_client *c,
-                         const uint8_t id[ID_SIZE],
-                         struct key_match *m,
-                         const char *done)
+enum err key_match_with_related(struct cli *s,
+                                struct ringkeep_client *c,
+                                const uint8_t id[ID_SIZE],
+                                struct key_match *m,
+                                const char *done)
 {
     char list[KEY_NAMES];
     TRY(key_match_find(s, c, id, m));

@@ -6,11 +6,12 @@
 #include <jansson.h>
 
 #include "base/crypt/base64.h"
+#include "base/parse.h"
 #include "client/cli/staged_file.h"
 #include "client/base/limits.h"
 #include "client/ringkeep.h"
 
-#define STEP 49152u /* a multiple of 3, so that base64 pads only the end */
+#define CHUNK_SIZE 49152u /* a multiple of 3, so that base64 pads only the end */
 
 enum format { HEX, BASE64, RAW, FORMATS };
 
@@ -20,9 +21,8 @@ static enum err parse(struct cli *s, unsigned *format, size_t *size)
     const struct cli_options *o = &s->options;
     const char *count = s->argument_count > 0 ? s->argument[0] : "32";
     const char *name = o->format != NULL ? o->format : names[o->out != NULL ? RAW : HEX];
-    char *end = NULL;
-    const unsigned long long number = strtoull(count, &end, 10);
-    if (*end != '\0' || number == 0 || number > LIMIT_CLI_RANDOM) {
+    const unsigned long long number = decimal_lenient_or(count, LIMIT_CLI_RANDOM, 0);
+    if (number == 0) {
         return cli_error(s, ERR_USAGE, "random: '%.64s' is not a number of bytes from 1 to %u",
                          count, LIMIT_CLI_RANDOM);
     }
@@ -33,15 +33,15 @@ static enum err parse(struct cli *s, unsigned *format, size_t *size)
     if (*format == FORMATS) {
         return cli_error(s, ERR_USAGE, "invalid --format '%.64s'; use hex, base64 or raw", name);
     }
-    if (o->json && o->out == NULL && (*format == RAW || *size > STEP)) {
+    if (o->json && o->out == NULL && (*format == RAW || *size > CHUNK_SIZE)) {
         return cli_error(s, ERR_USAGE,
                          "random: JSON holds up to %u bytes, as hex or base64; use --out FILE",
-                         STEP);
+                         CHUNK_SIZE);
     }
     return ERR_OK;
 }
 
-/* work has room for the bytes, followed by their text. */
+/* Fetches and encodes random bytes. `work` holds CHUNK_SIZE raw bytes, then their text. */
 static enum err fetch(struct cli *s,
                       struct ringkeep_client *c,
                       unsigned format,
@@ -49,7 +49,7 @@ static enum err fetch(struct cli *s,
                       uint8_t *work,
                       struct bytes *out)
 {
-    char *text = (char *)work + STEP;
+    char *text = (char *)work + CHUNK_SIZE;
     const enum err e = (enum err)ringkeep_random(c, work, size);
     *out = bytes_of(work, size);
     if (format != RAW) {
@@ -68,15 +68,16 @@ enum err cli_random(struct cli *s)
     size_t size = 0;
     TRY(parse(s, &format, &size));
     TRY(client_use_open(s, &c));
-    TRY(secret_alloc(&work, (size_t)3 * STEP + 1));
+    TRY(secret_alloc(&work, (size_t)3 * CHUNK_SIZE + 1));
     if (s->options.json && s->options.out == NULL) {
         TRY(fetch(s, c, format, size, work.data, &data));
         output_json(s, json_pack("{sbss}", "ok", 1, "random", (const char *)data.data));
         return ERR_OK;
     }
     TRY(staged_open(s, s->options.out, &file));
-    for (size_t done = 0; done < size; done += STEP) {
-        TRY(fetch(s, c, format, size - done < STEP ? size - done : STEP, work.data, &data));
+    for (size_t done = 0; done < size; done += CHUNK_SIZE) {
+        TRY(fetch(s, c, format, size - done < CHUNK_SIZE ? size - done : CHUNK_SIZE, work.data,
+                  &data));
         TRY(staged_write(s, &file, data));
     }
     TRY(staged_write(s, &file, bytes_of_text(format == RAW ? "" : "\n")));

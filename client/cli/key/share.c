@@ -2,7 +2,6 @@
 /* `key encapsulate` and `key decapsulate` establish a shared secret with ML-KEM. One side
  * encapsulates with the other's public key and sends a file; afterwards both keyrings hold the same
  * secret key. */
-#include <string.h>
 
 #include "client/base/key_id.h"
 #include "client/cli/key/match.h"
@@ -11,7 +10,7 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
-/* aes:256 where --type says nothing. */
+/* Builds the shared secret's template. The default --type is aes:256. */
 static enum err secret_template(struct cli *s, struct buf *list)
 {
     uint64_t type = CKK_AES;
@@ -19,7 +18,7 @@ static enum err secret_template(struct cli *s, struct buf *list)
     if (s->options.type != NULL) {
         TRY(key_template_secret(s, &type, &size));
     }
-    TRY(client_key_id_default(list, NULL)); /* --id replaces it */
+    TRY(client_key_id_default(list, NULL)); /* -- id overrides this default -- */
     return size == 32
                ? key_template_begin(s, list, CKO_SECRET_KEY, type)
                : cli_error(s, ERR_USAGE,
@@ -41,15 +40,15 @@ static enum err end_with(struct cli *s, struct key_listing *l, enum err e, const
     return e == ERR_OK ? e : client_use_fail(s, e, what);
 }
 
-/* The secret as the session has it, before it is stored. */
-struct made {
+/* The shared secret as a sealed session object, before it is stored. */
+struct session_secret {
     struct buf blob;
     enum err error;
 };
 
-static bool on_made(void *arg, const struct ringkeep_object *o)
+static bool on_secret(void *arg, const struct ringkeep_object *o)
 {
-    struct made *m = arg;
+    struct session_secret *m = arg;
     m->error = buf_append(&m->blob, bytes_of(o->blob, o->blob_size), LIMIT_BLOB);
     return true;
 }
@@ -66,24 +65,25 @@ static enum err store(struct ringkeep_client *c,
                                    key_listing_object, l);
 }
 
-/* The file is written before the secret is stored: without it nobody gets the other half, and not
- * every role that makes a key may destroy it again. */
+/* Writes the ciphertext before storing the secret. The secret is useless without that file, and not
+ * every role that may create a key may destroy it. */
 static enum err send_and_store(struct cli *s,
                                struct ringkeep_client *c,
                                const uint8_t keyring_id[ID_SIZE],
                                const struct ringkeep_derivation *with)
 {
-    uint8_t sent[LIMIT_ENCAPSULATED];
-    size_t size = sizeof(sent);
-    struct made m = { .error = ERR_OK };
+    uint8_t ciphertext[LIMIT_ENCAPSULATED];
+    size_t size = sizeof(ciphertext);
+    struct session_secret m = { .error = ERR_OK };
     struct key_listing l = { .s = s };
-    enum err e = (enum err)ringkeep_encapsulate(c, keyring_id, with, sent, &size, on_made, &m);
+    enum err e =
+        (enum err)ringkeep_encapsulate(c, keyring_id, with, ciphertext, &size, on_secret, &m);
     e = e == ERR_OK ? m.error : e;
     if (e != ERR_OK) {
         buf_drop(&m.blob);
         return client_use_fail(s, e, "key encapsulate");
     }
-    e = cli_file_write(s, s->options.out, bytes_of(sent, size), 0644, true);
+    e = cli_file_write(s, s->options.out, bytes_of(ciphertext, size), 0644, true);
     if (e == ERR_OK) {
         l.rows = s->options.json ? json_array() : NULL;
         e = end_with(s, &l, store(c, keyring_id, buf_bytes(&m.blob), &l),
@@ -116,7 +116,7 @@ enum err cli_key_decapsulate(struct cli *s)
     CLIENT_SCOPED *c = NULL;
     KEY_MATCH_SCOPED m = { .class = { CKO_PRIVATE_KEY, CKO_PRIVATE_KEY } };
     BUF_SCOPED list = { 0 };
-    BUF_SCOPED sent = { 0 };
+    BUF_SCOPED ciphertext = { 0 };
     uint8_t keyring_id[ID_SIZE];
     struct key_listing l = { .s = s };
     if (s->options.in == NULL) {
@@ -125,15 +125,15 @@ enum err cli_key_decapsulate(struct cli *s)
             "key decapsulate requires --in FILE, the ciphertext from 'ringkeep key encapsulate'");
     }
     TRY(secret_template(s, &list));
-    TRY(cli_file_read(s, s->options.in, LIMIT_ENCAPSULATED, &sent));
+    TRY(cli_file_read(s, s->options.in, LIMIT_ENCAPSULATED, &ciphertext));
     TRY(find_one(s, &c, keyring_id, &m));
     struct key_owned k = { .key = { .object_id = m.found[0] } };
     TRY(key_owner_authorize(s, c, keyring_id, &k));
     l.rows = s->options.json ? json_array() : NULL;
     const struct ringkeep_unwrapping with = { .by = k.key,
                                               .mechanism = CKM_ML_KEM,
-                                              .wrapped = sent.data,
-                                              .wrapped_size = sent.size,
+                                              .wrapped = ciphertext.data,
+                                              .wrapped_size = ciphertext.size,
                                               .template_tlv = list.data,
                                               .template_size = list.size,
                                               .token = true };

@@ -4,17 +4,17 @@
 
 #include <ctype.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "base/parse.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
 #define SEPARATORS ":-_"
 
 /* Returns what follows `word` at the start of `text`, or NULL. Ignores case and separators. */
-static const char *after(const char *text, const char *word)
+static const char *skip_prefix(const char *text, const char *word)
 {
     for (;; text++, word++) {
         word += strspn(word, SEPARATORS);
@@ -30,13 +30,13 @@ static const char *after(const char *text, const char *word)
 
 static bool spells(const char *text, const char *word)
 {
-    const char *rest = after(text, word);
+    const char *rest = skip_prefix(text, word);
     return rest != NULL && *rest == '\0';
 }
 
 static const struct curve_row *curve_named(const char *text)
 {
-    /* The names of X9.62, SEC 2, OpenSSH and RFC 8032. */
+    /* Alternative curve names from X9.62, SEC 2, OpenSSH and RFC 8032. */
     static const char *const aliases[][2] = {
         { "prime256v1", "P-256" }, { "secp256r1", "P-256" },  { "nistp256", "P-256" },
         { "secp384r1", "P-384" },  { "nistp384", "P-384" },   { "secp521r1", "P-521" },
@@ -60,7 +60,7 @@ const struct curve_row *key_type_curve(const char *text)
     static const char *const prefixes[] = { "", "ec", "ecc", "ecdsa" };
     const struct curve_row *curve = NULL;
     for (size_t i = 0; curve == NULL && i < sizeof(prefixes) / sizeof(prefixes[0]); i++) {
-        const char *rest = after(text, prefixes[i]);
+        const char *rest = skip_prefix(text, prefixes[i]);
         curve = rest == NULL ? NULL : curve_named(rest);
     }
     return curve;
@@ -80,19 +80,13 @@ const struct pqc_row *key_type_pqc(const char *text)
 
 unsigned long key_type_bits(const char *text, const char *family)
 {
-    char *end = NULL;
-    const char *rest = after(text, family);
+    const char *rest = skip_prefix(text, family);
     if (rest == NULL || *rest == '\0') {
         return 0;
     }
-    const unsigned long bits = strtoul(rest + (strchr(SEPARATORS, *rest) != NULL), &end, 10);
-    return *end != '\0' || bits > 65536 || bits % 8 != 0 ? 0 : bits;
-}
-
-static uint64_t number_of(struct bytes attributes, uint32_t attribute)
-{
-    uint64_t value = 0;
-    return template_get_u64(attributes, attribute, &value) == ERR_OK ? value : 0;
+    const unsigned long bits =
+        decimal_lenient_or(rest + (strchr(SEPARATORS, *rest) != NULL), 65536, 0);
+    return bits % 8 != 0 ? 0 : bits;
 }
 
 struct key_type key_type_of(struct bytes attributes)
@@ -103,7 +97,7 @@ struct key_type key_type_of(struct bytes attributes)
     if (template_get_u64(attributes, CKA_KEY_TYPE, &type) != ERR_OK) {
         return t;
     }
-    const struct pqc_row *set = pqc_find(type, number_of(attributes, CKA_PARAMETER_SET));
+    const struct pqc_row *set = pqc_find(type, template_u64_or_zero(attributes, CKA_PARAMETER_SET));
     const struct curve_row *curve =
         template_get(attributes, CKA_EC_PARAMS, &params) == ERR_OK ? curve_of_params(params) : NULL;
     const char *name = curve != NULL                ? curve->name
@@ -119,7 +113,7 @@ struct key_type key_type_of(struct bytes attributes)
         (void)snprintf(t.name, sizeof(t.name), "CKK 0x%llx", (unsigned long long)type);
     }
     t.bits = curve != NULL     ? curve->bits
-             : type == CKK_RSA ? number_of(attributes, CKA_MODULUS_BITS)
-                               : 8 * number_of(attributes, CKA_VALUE_LEN);
+             : type == CKK_RSA ? template_u64_or_zero(attributes, CKA_MODULUS_BITS)
+                               : 8 * template_u64_or_zero(attributes, CKA_VALUE_LEN);
     return t;
 }

@@ -2,9 +2,9 @@
 /* Resolves a command's key argument to a version of a named key. */
 #include "client/cli/key/version.h"
 
-#include <stdlib.h>
 #include <string.h>
 
+#include "base/parse.h"
 #include "client/named/key.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -18,7 +18,7 @@ enum err key_named_find(struct cli *s,
     struct ringkeep_record record = { RECORD_SPACE_KEYS, name, 0 };
     enum err e = (enum err)ringkeep_record_get(c, id, &record, 0, NULL);
     if (e == ERR_ROLE || e == ERR_USAGE || e == ERR_BAD_CONTENT) {
-        return ERR_OK; /* the KRSO, or a name that only an ordinary key can have */
+        return ERR_OK; /* no record is readable (as KRSO, or with this name); try ordinary keys */
     }
     e = e == ERR_OK ? (enum err)ringkeep_named_get(c, id, name, 0, out) : e;
     return e == ERR_OK || e == ERR_NOTFOUND ? ERR_OK : client_use_fail(s, e, "find");
@@ -28,9 +28,9 @@ enum err key_named_find(struct cli *s,
 static uint32_t cut_version(char *label)
 {
     const size_t stem = named_label_stem(label);
-    char *end = NULL;
-    const unsigned long long number = stem == 0 ? 0 : strtoull(label + stem + 1, &end, 10);
-    if (number == 0 || number > UINT32_MAX || *end != '\0') {
+    const unsigned long long number =
+        stem == 0 ? 0 : decimal_lenient_or(label + stem + 1, UINT32_MAX, 0);
+    if (number == 0) {
         return 0;
     }
     label[stem] = '\0';
@@ -59,12 +59,29 @@ enum err key_version_take(struct cli *s,
     if (e == ERR_NOTFOUND) {
         return cli_error(s, e,
                          "%s: key %s is not in this keyring; if it was trimmed or destroyed, "
-                         "restore it from a backup",
+                         "restore it from a backup; if it came in as a conflict copy, name that",
                          s->command->name, hex_from(bytes_of(object_id, ID_SIZE), hex));
     }
     memcpy(m->found[0], object_id, ID_SIZE);
     m->count = 1;
     return e == ERR_OK ? e : client_use_fail(s, e, "find");
+}
+
+enum err key_version_narrow(struct cli *s,
+                            struct ringkeep_client *c,
+                            const uint8_t id[ID_SIZE],
+                            struct key_match *m)
+{
+    NAMED_KEY_SCOPED k = { .oldest = 0 };
+    const struct record_store store = { c, id };
+    const bool unique = named_load(&store, m->name, 0, &k) == ERR_OK;
+    const uint8_t *own = k.pair ? k.adopted_public : k.adopted;
+    for (size_t i = 0; unique && i < m->count; i++) {
+        if (memcmp(m->found[i], own, ID_SIZE) == 0) {
+            return key_version_take(s, c, id, own, m);
+        }
+    }
+    return ERR_OK;
 }
 
 enum err key_version_check_public(struct cli *s,
@@ -132,7 +149,7 @@ enum err key_version_attach(struct cli *s,
         return ERR_OK;
     }
     m->version = v;
-    return named_give(&k, &m->named);
+    return named_move_to_heap(&k, &m->named);
 }
 
 enum err key_version_match(struct cli *s,

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `key wrap` and `key unwrap`. The file is the mechanism's plain output, as other HSMs expect it.
- */
-#include <string.h>
+/* `key wrap` and `key unwrap`. The file is the mechanism's raw output, as other HSMs expect. */
 
 #include "client/base/key_id.h"
 #include "client/cli/key/match.h"
@@ -18,12 +16,13 @@ static uint64_t number_of(const struct buf *list, uint32_t attribute)
     return value;
 }
 
-/* The standard mechanisms do not carry a secret key's type, so they take only AES keys. */
-static enum err choose(struct cli *s,
-                       const struct buf *by,
-                       const struct buf *key,
-                       uint64_t *mechanism,
-                       struct buf *parameter)
+/* Chooses the mechanism and its parameter. AES-KWP does not carry a secret key's type, so under an
+ * AES wrapping key, secret keys other than AES default to Ringkeep's own mechanism. */
+static enum err choose_mechanism(struct cli *s,
+                                 const struct buf *by,
+                                 const struct buf *key,
+                                 uint64_t *mechanism,
+                                 struct buf *parameter)
 {
     const struct mechanism_oaep oaep = { CKM_SHA256, CKG_MGF1_SHA256, { NULL, 0 } };
     const struct mechanism_rsa_aes hybrid = { .bits = 256 };
@@ -77,7 +76,7 @@ enum err cli_key_wrap(struct cli *s)
     TRY(key_use_keyring(s, &c, id));
     TRY(key_match_one(s, c, id, &key));
     TRY(key_match_one(s, c, id, &by));
-    TRY(choose(s, &by.attributes, &key.attributes, &mechanism, &parameter));
+    TRY(choose_mechanism(s, &by.attributes, &key.attributes, &mechanism, &parameter));
     struct key_owned k = { .key = { .object_id = by.found[0] } };
     TRY(key_owner_authorize(s, c, id, &k));
     const struct ringkeep_wrapping with = {
@@ -91,7 +90,7 @@ enum err cli_key_wrap(struct cli *s)
     return ERR_OK;
 }
 
-/* Names no usages, so that the key keeps those that it was wrapped with. */
+/* The template sets no usages, so the key keeps the usages that it was wrapped with. */
 static enum err unwrap_template(struct cli *s, struct buf *out)
 {
     BUF_SCOPED own = { 0 };
@@ -103,7 +102,7 @@ static enum err unwrap_template(struct cli *s, struct buf *out)
     return key_template_names(s, out);
 }
 
-/* A default must not contradict the CKA_ID that the unwrapping key prescribes. */
+/* Adds a default CKA_ID, unless the unwrapping key's CKA_UNWRAP_TEMPLATE prescribes one. */
 static enum err put_default_id(const struct buf *by, struct buf *list)
 {
     struct bytes prescribed = { NULL, 0 }, id = { NULL, 0 };
@@ -132,7 +131,7 @@ enum err cli_key_unwrap(struct cli *s)
     TRY(key_use_keyring(s, &c, id));
     TRY(key_match_one(s, c, id, &by));
     TRY(put_default_id(&by.attributes, &list));
-    TRY(choose(s, &by.attributes, &list, &mechanism, &parameter));
+    TRY(choose_mechanism(s, &by.attributes, &list, &mechanism, &parameter));
     struct key_owned k = { .key = { .object_id = by.found[0] } };
     TRY(key_owner_authorize(s, c, id, &k));
     struct key_listing l = { .s = s, .rows = s->options.json ? json_array() : NULL };

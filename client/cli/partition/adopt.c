@@ -22,7 +22,6 @@ static void adoption_drop(struct adoption *a)
 
 static void object_drop(struct adopt_object *o)
 {
-    bytes_wipe(o->template.data, o->template.size);
     buf_drop(&o->template);
     buf_drop(&o->wrapped);
     buf_drop(&o->copy.blob);
@@ -35,7 +34,7 @@ struct search {
     enum err error;
 };
 
-/* Two keys can share a label and a 3-byte check value, so each copy answers for one original. */
+/* Marks a keyring object as matched, since two keys can share a label and a 3-byte check value. */
 static bool claim(void *arg, const struct ringkeep_object *found)
 {
     struct search *x = arg;
@@ -76,7 +75,7 @@ static bool on_candidate(void *arg, const struct ringkeep_object *found)
     if (o->class == CKO_DATA || o->class == CKO_CERTIFICATE) {
         x->error = compare_value(x, found);
     } else {
-        /* A source may give a point without its DER header. */
+        /* Compare only the tail, because a source may return an EC point without its DER header. */
         const uint32_t mark = o->type == CKK_AES   ? CKA_CHECK_VALUE
                               : o->type == CKK_RSA ? CKA_MODULUS
                                                    : CKA_EC_POINT;
@@ -127,7 +126,7 @@ static enum err store(struct search *x)
                                      true, claim, x);
 }
 
-static enum err move(struct adoption *a, struct adopt_object *o)
+static enum err adopt_one(struct adoption *a, struct adopt_object *o)
 {
     struct search x = { a, o, ERR_OK };
     a->why[0] = '\0';
@@ -175,7 +174,7 @@ static void show(const struct adoption *a,
                   id.size > 0 ? " id " : "", hex, note[0] != '\0' ? ": " : "", note);
 }
 
-static enum err move_all(struct adoption *a, json_t *rows, int count[RESULTS])
+static enum err adopt_all(struct adoption *a, json_t *rows, int count[RESULTS])
 {
     PROGRESS_SCOPED bar = { .s = a->s,
                             .what = "Adopting",
@@ -184,9 +183,9 @@ static enum err move_all(struct adoption *a, json_t *rows, int count[RESULTS])
     for (size_t i = 0; i < bar.total; i++) {
         __attribute__((cleanup(object_drop))) struct adopt_object o = { 0 };
         memcpy(&o.handle, a->handles.data + i * sizeof o.handle, sizeof o.handle);
-        bar.drawn_ms = a->s->options.json ? bar.drawn_ms : 0; /* the previous row erased it */
+        bar.drawn_ms = a->s->options.json ? bar.drawn_ms : 0; /* the last row erased the bar */
         (void)progress_show(&bar, i);
-        const enum err e = move(a, &o);
+        const enum err e = adopt_one(a, &o);
         if (e != ERR_OK && (e == ERR_FULL || e == ERR_ROLE || !err_is_refusal(e) ||
                             err_class_of(e) != ERR_CLASS_CALLER)) {
             return client_use_fail(a->s, e, "keyring adopt stopped; run it again to resume");
@@ -213,7 +212,7 @@ enum err cli_keyring_adopt(struct cli *s)
     TRY(key_use_keyring(s, &a.client, a.id));
     TRY(adopt_open(&a));
     json_auto_t *rows = json_array();
-    TRY(move_all(&a, rows, count));
+    TRY(adopt_all(&a, rows, count));
     s->problem = count[LEFT] > 0;
     if (s->options.json) {
         output_json(s,

@@ -19,7 +19,7 @@ static struct {
 
 /* -- options -- */
 
-/* The rest of "ROLE" or "ROLE=FILE", or NULL if the option is for another purpose. */
+/* Returns what follows ROLE in "ROLE" or "ROLE=FILE", or NULL if ROLE is not `purpose`. */
 static const char *match(const char *option, const char *purpose)
 {
     purpose = strcmp(purpose, "secret") == 0 ? "domain" : purpose;
@@ -41,8 +41,10 @@ enum err ped_check_options(struct cli *s)
 {
     for (size_t i = 0; i < s->options.ped_count; i++) {
         const char *o = s->options.ped[i], *domain = match(o, "domain");
-        if (match(o, "so") == NULL && match(o, "auditor") == NULL && match(o, "po") == NULL &&
-            match(o, "co") == NULL && (domain == NULL || domain[0] != '=')) {
+        const bool drills = strcmp(o, "krco") == 0 && strcmp(s->command->name, "backup drill") == 0;
+        if (!drills && match(o, "so") == NULL && match(o, "auditor") == NULL &&
+            match(o, "po") == NULL && match(o, "co") == NULL &&
+            (domain == NULL || domain[0] != '=')) {
             return cli_error(s, ERR_USAGE,
                              "--ped takes so, auditor, po, co or domain=FILE; for a keyring's "
                              "role, run ringkeep ped login first");
@@ -145,7 +147,7 @@ struct tally {
     uint64_t presented, need;
 };
 
-/* False unless the id proves that the request belongs to this credential. */
+/* Parses a `ped list` row. Returns true if the request's id has this credential's prefix. */
 static bool read_row(const Ringkeep__AdminRow *row, struct tally *out)
 {
     uint8_t id[ID_SIZE];
@@ -168,7 +170,7 @@ static enum err list(struct cli *s, struct cli_reply *r)
     return ped_query(s, &ask, r);
 }
 
-/* Updates *p. Without an id, finds this credential's incomplete request if there is one. */
+/* Updates the share counts in *p. If p has no id, finds this credential's incomplete request. */
 static enum err refresh(struct cli *s, struct tally *p)
 {
     REPLY_SCOPED r = { 0 };
@@ -236,17 +238,17 @@ bool ped_repeats(struct cli *s, enum err *e)
     return *e == ERR_OK;
 }
 
-/* A saved credential keeps its quorum until its command succeeds. Errors are ignored, because a
- * request expires anyway. */
+/* Requests of a --ped-credential file stay open until the command succeeds. Errors in closing are
+ * ignored, because a request expires anyway. */
 void ped_finish(struct cli *s, enum err e)
 {
     REPLY_SCOPED r = { 0 };
-    struct cli aside = *s;
-    aside.quiet = true;
+    struct cli auxiliary = *s;
+    auxiliary.quiet = true;
     const bool closes =
         requester.credential.size > 0 &&
         (s->options.ped_credential == NULL || (e == ERR_OK && s->command->run != cli_seal));
-    const size_t rows = closes && list(&aside, &r) == ERR_OK ? r.reply->n_rows : 0;
+    const size_t rows = closes && list(&auxiliary, &r) == ERR_OK ? r.reply->n_rows : 0;
     for (size_t i = 0; i < rows; i++) {
         REPLY_SCOPED closed = { 0 };
         struct tally p;
@@ -254,7 +256,7 @@ void ped_finish(struct cli *s, enum err e)
         const struct cli_ask ask = { .command = command_admin("ped cancel"),
                                      .argument = &id,
                                      .argument_count = 1 };
-        if (read_row(r.reply->rows[i], &p) && ped_query(&aside, &ask, &closed) != ERR_OK) {
+        if (read_row(r.reply->rows[i], &p) && ped_query(&auxiliary, &ask, &closed) != ERR_OK) {
             break;
         }
     }

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `ped enroll`, `holders`, `remove` and `login`, and `role activate`. */
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "admin.pb-c.h"
+#include "base/parse.h"
 #include "client/cli/ped/ped.h"
 #include "proto/role.h"
 
@@ -59,7 +59,7 @@ static enum err look_up(struct cli *s, struct target *t)
 
 /* -- ped enroll -- */
 
-/* An argument that is no file is the name of a present holder, whose key the core knows. */
+/* Reads a holder's public key file. A plain name means an enrolled holder, whom the core knows. */
 static enum err read_holder(struct cli *s, const char *argument, struct ped_holder *out)
 {
     BUF_SCOPED content = { 0 };
@@ -78,10 +78,10 @@ static enum err read_holder(struct cli *s, const char *argument, struct ped_hold
 
 static enum err read_plan(struct cli *s, struct ped_quorum *plan)
 {
-    char *end = NULL;
     const size_t count = s->argument_count - 1;
-    const unsigned long need = strtoul(s->options.need != NULL ? s->options.need : "", &end, 10);
-    if (count == 0 || count > LIMIT_PED_HOLDERS || *end != '\0' || need == 0 || need > count) {
+    const unsigned long need =
+        decimal_lenient_or(s->options.need != NULL ? s->options.need : "", count, 0);
+    if (count == 0 || count > LIMIT_PED_HOLDERS || need == 0) {
         return cli_error(s, ERR_USAGE,
                          "give 1 to %u holders, and with --need how many of them must answer",
                          LIMIT_PED_HOLDERS);
@@ -100,8 +100,8 @@ static enum err read_plan(struct cli *s, struct ped_quorum *plan)
     return ERR_OK;
 }
 
-/* Finds out before the holders are asked whether the quorum file can be written. */
-static enum err check_out(struct cli *s, unsigned role)
+/* Checks that the quorum file can be written, before the holders are asked for their shares. */
+static enum err check_output_file(struct cli *s, unsigned role)
 {
     if (s->options.out != NULL) {
         TRY(cli_file_write(s, s->options.out, bytes_of_text("\n"), 0600, false));
@@ -114,7 +114,7 @@ static enum err check_out(struct cli *s, unsigned role)
     return ERR_OK;
 }
 
-static enum err present_password(struct cli *s, struct target *t)
+static enum err get_current_password(struct cli *s, struct target *t)
 {
     static const char *const purposes[] = { "", "so", "auditor", "po", "co" };
     const struct command_login login = { .role = t->change.role };
@@ -133,8 +133,13 @@ enum err cli_ped_enroll(struct cli *s)
     TRY(read_plan(s, &plan));
     TRY(look_up(s, &t));
     plan.role = (uint8_t)t.change.role;
-    TRY(check_out(s, plan.role));
-    TRY(present_password(s, &t));
+    TRY(check_output_file(s, plan.role));
+    if (t.enrolled && plan.role >= ROLE_KRSO) {
+        (void)fputs("ringkeep: note: changing the holders ends the keyring's sessions and this "
+                    "role's activation\n",
+                    s->err);
+    }
+    TRY(get_current_password(s, &t));
     TRY(ped_credential_for(s, &plan, &t.change.next));
     struct cli_ask ask = ask_of("ped enroll", &t);
     ask.extra[ask.extra_count++] = (struct cli_extra){ "plan", ped_quorum_bytes(&plan), NULL };
@@ -199,6 +204,20 @@ static enum err set_password(struct cli *s, const char *role, const char *keyrin
         (void)unlink(s->options.out);
     }
     return e == ERR_OK ? output_reply(s, &r) : e;
+}
+
+enum err ped_drill_login(struct cli *s, const struct cli_password *password)
+{
+    REPLY_SCOPED r = { 0 };
+    TARGET_SCOPED t = { .name = { "krco", s->options.keyring } };
+    const char *arguments[] = { t.name[1], t.name[0] };
+    TRY(look_up(s, &t));
+    TRY(ped_credential_for(s, NULL, &t.change.present));
+    t.change.next = *password;
+    struct cli_ask ask = ask_of("ped login", &t);
+    ask.argument = arguments;
+    ask.new_core = true;
+    return admin_command_ask(s, &ask, &r);
 }
 
 enum err cli_ped_remove(struct cli *s)

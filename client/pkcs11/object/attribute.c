@@ -62,10 +62,7 @@ static CK_RV put_list(const CK_ATTRIBUTE *a, struct buf *out)
         if (form_of(one.type) == P11_LIST) {
             return CKR_TEMPLATE_INCONSISTENT;
         }
-        CK_RV rv = put_one(&one, &list);
-        if (rv != CKR_OK) {
-            return rv;
-        }
+        P11_TRY(put_one(&one, &list));
     }
     return rv_from_err((int)template_put(out, (uint32_t)a->type, buf_bytes(&list)));
 }
@@ -81,7 +78,7 @@ static CK_RV put_one(const CK_ATTRIBUTE *a, struct buf *out)
         return CKR_ATTRIBUTE_VALUE_INVALID;
     }
     if (template_get(buf_bytes(out), (uint32_t)a->type, &old) == ERR_OK) {
-        return CKR_TEMPLATE_INCONSISTENT; /* twice, with the same value or not */
+        return CKR_TEMPLATE_INCONSISTENT; /* a duplicate, even if the values are equal */
     }
     if (form == P11_BOOL) {
         const uint8_t *value = a->pValue;
@@ -121,10 +118,7 @@ CK_RV p11_attr_to_tlv(const CK_ATTRIBUTE *attributes,
             (skip != NULL && skip(attributes[i].type))) {
             continue;
         }
-        CK_RV rv = put_one(&attributes[i], out);
-        if (rv != CKR_OK) {
-            return rv;
-        }
+        P11_TRY(put_one(&attributes[i], out));
     }
     return CKR_OK;
 }
@@ -142,7 +136,7 @@ CK_RV p11_attr_key_to_tlv(const CK_ATTRIBUTE *attributes,
     return rv;
 }
 
-/* The value as the caller wants it: u64 lists become CK_ULONGs. */
+/* Returns a value's size in the caller's format, in which each u64 becomes a CK_ULONG. */
 static size_t native_size(enum p11_form form, struct bytes value)
 {
     return form == P11_U64 || form == P11_MECHANISMS ? value.size / 8 * sizeof(CK_ULONG)
@@ -161,7 +155,7 @@ static void native_copy(enum p11_form form, struct bytes value, void *out)
     }
 }
 
-static CK_RV give(enum p11_form form, struct bytes value, CK_ATTRIBUTE *a)
+static CK_RV copy_out(enum p11_form form, struct bytes value, CK_ATTRIBUTE *a)
 {
     const size_t size = native_size(form, value);
     if (a->pValue == NULL) {
@@ -181,7 +175,7 @@ static CK_RV give(enum p11_form form, struct bytes value, CK_ATTRIBUTE *a)
 
 /* Fills the caller's array, which may be unaligned. The caller first queries its size, then passes
  * a buffer or NULL for each value (PKCS#11 2.40, 5.7: C_GetAttributeValue of a template). */
-static CK_RV give_list(struct bytes list, CK_ATTRIBUTE *a)
+static CK_RV copy_out_list(struct bytes list, CK_ATTRIBUTE *a)
 {
     struct template_entry e;
     size_t at = 0, count = 0;
@@ -189,25 +183,25 @@ static CK_RV give_list(struct bytes list, CK_ATTRIBUTE *a)
     while (template_next(list, &at, &e) == ERR_OK) {
         count++;
     }
-    const size_t size = count * sizeof(CK_ATTRIBUTE), room = a->ulValueLen;
-    a->ulValueLen = a->pValue == NULL || room >= size ? size : CK_UNAVAILABLE_INFORMATION;
-    if (a->pValue == NULL || room < size) {
+    const size_t size = count * sizeof(CK_ATTRIBUTE), capacity = a->ulValueLen;
+    a->ulValueLen = a->pValue == NULL || capacity >= size ? size : CK_UNAVAILABLE_INFORMATION;
+    if (a->pValue == NULL || capacity < size) {
         return a->pValue == NULL ? CKR_OK : CKR_BUFFER_TOO_SMALL;
     }
     at = 0;
     for (size_t i = 0; i < count && template_next(list, &at, &e) == ERR_OK; i++) {
-        uint8_t *place = (uint8_t *)a->pValue + i * sizeof(CK_ATTRIBUTE);
+        uint8_t *entry = (uint8_t *)a->pValue + i * sizeof(CK_ATTRIBUTE);
         CK_ATTRIBUTE one;
-        memcpy(&one, place, sizeof(one));
+        memcpy(&one, entry, sizeof(one));
         one.type = e.type;
-        const CK_RV each = give(form_of(e.type), e.value, &one);
+        const CK_RV each = copy_out(form_of(e.type), e.value, &one);
         rv = rv == CKR_OK ? each : rv;
-        memcpy(place, &one, sizeof(one));
+        memcpy(entry, &one, sizeof(one));
     }
     return rv;
 }
 
-/* Stored, default or computed; a computed value is held by `computed`. */
+/* Gets an attribute's stored, default or computed value. A computed one points into `computed`. */
 static enum err value_of(struct bytes tlv,
                          CK_ATTRIBUTE_TYPE type,
                          struct buf *computed,
@@ -235,16 +229,16 @@ CK_RV p11_attr_fill(struct bytes tlv, bool is_key, CK_ATTRIBUTE *a)
         return e == ERR_NOMEM ? CKR_HOST_MEMORY : CKR_ATTRIBUTE_TYPE_INVALID;
     }
     const enum p11_form form = form_of(a->type);
-    return form == P11_LIST ? give_list(value, a) : give(form, value, a);
+    return form == P11_LIST ? copy_out_list(value, a) : copy_out(form, value, a);
 }
 
-bool p11_attr_says(struct bytes tlv, CK_ATTRIBUTE_TYPE type, bool other)
+bool p11_attr_bool(struct bytes tlv, CK_ATTRIBUTE_TYPE type, bool fallback)
 {
-    bool on = other;
-    return template_get_bool(tlv, (uint32_t)type, &on) == ERR_OK ? on : other;
+    bool on = fallback;
+    return template_get_bool(tlv, (uint32_t)type, &on) == ERR_OK ? on : fallback;
 }
 
-bool p11_attr_takes(struct bytes tlv, CK_MECHANISM_TYPE mechanism)
+bool p11_attr_allows_mechanism(struct bytes tlv, CK_MECHANISM_TYPE mechanism)
 {
     struct bytes list = { 0 };
     if (template_get(tlv, CKA_ALLOWED_MECHANISMS, &list) != ERR_OK || list.size == 0) {
@@ -265,7 +259,7 @@ bool p11_attr_match(struct bytes tlv, const CK_ATTRIBUTE *a)
     struct bytes value = { 0 };
     struct bytes want = { 0 };
     if (a->type > UINT32_MAX || put_one(a, &wanted) != CKR_OK) {
-        return false; /* an attribute nobody can have matches nothing */
+        return false; /* an invalid attribute matches nothing */
     }
     return value_of(tlv, a->type, &computed, &value) == ERR_OK &&
            template_get(buf_bytes(&wanted), (uint32_t)a->type, &want) == ERR_OK &&

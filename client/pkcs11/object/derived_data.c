@@ -9,20 +9,21 @@
 #include "proto/key/template.h"
 #include "proto/policy.h"
 
-#define ANY_SIZE CK_UNAVAILABLE_INFORMATION /* that of the hash */
+#define ANY_SIZE CK_UNAVAILABLE_INFORMATION /* the output has the size of the hash */
 
-/* A secret has a minimum size, which the IV of TLS 1.3 is below. A shorter output of HKDF is a
- * prefix of a longer one. */
+/* Builds the readable secret's template. Sizes below a secret's minimum, such as a TLS 1.3 IV's,
+ * are rounded up. The caller truncates, since a shorter HKDF output is a prefix of a longer one. */
 static enum err secret_template(CK_ULONG size, struct buf *tlv)
 {
-    const CK_ULONG least = mechanism_generator(CKK_GENERIC_SECRET)->minimum;
+    const CK_ULONG min_size = mechanism_generator(CKK_GENERIC_SECRET)->minimum;
     TRY(template_put_bool(tlv, CKA_SENSITIVE, false));
     TRY(template_put_bool(tlv, CKA_EXTRACTABLE, true));
-    return size == ANY_SIZE ? ERR_OK
-                            : template_put_u64(tlv, CKA_VALUE_LEN, size < least ? least : size);
+    return size == ANY_SIZE
+               ? ERR_OK
+               : template_put_u64(tlv, CKA_VALUE_LEN, size < min_size ? min_size : size);
 }
 
-/* The core's answer does not name the policy. */
+/* Maps the error, and names policy readable_derived if that is the cause. The core does not. */
 static CK_RV explain(struct p11_session *s, int error)
 {
     const CK_RV rv = error == (int)ERR_NOTFOUND ? CKR_KEY_HANDLE_INVALID : p11_session_rv(s, error);
@@ -54,9 +55,7 @@ static CK_RV derive(struct p11_session *s,
     CK_RV rv = p11_param_encode(mechanism, &parameter);
     rv = rv == CKR_OK ? rv_from_err((int)secret_template(size, &tlv)) : rv;
     rv = rv == CKR_OK ? rv_from_err((int)buf_reserve(out, got, got, &at)) : rv;
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     int error = ringkeep_derive(p11_client(), keyring, &from, CKM_HKDF_DERIVE, parameter.data,
                                 parameter.size, tlv.data, tlv.size, false, p11_on_copy, &secret);
     if (error == 0) {
@@ -71,7 +70,7 @@ static CK_RV derive(struct p11_session *s,
     return size == ANY_SIZE || got >= size ? CKR_OK : CKR_DEVICE_ERROR;
 }
 
-/* The caller's template, with the value in place of CKA_VALUE_LEN. */
+/* Creates the data object from the caller's template, with `value` replacing CKA_VALUE_LEN. */
 static CK_RV create_data(struct p11_session *s,
                          const CK_ATTRIBUTE *list,
                          CK_ULONG count,
@@ -94,10 +93,8 @@ static CK_RV check_template(const CK_ATTRIBUTE *list, CK_ULONG count)
 {
     BUF_SCOPED tlv = { 0 };
     uint64_t class_number = CKO_DATA, size = 1;
-    const CK_RV rv = p11_attr_to_tlv(list, count, NULL, &tlv); /* count, forms, duplicates */
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    const CK_RV rv = p11_attr_to_tlv(list, count, NULL, &tlv); /* validates the template */
+    P11_TRY(rv);
     if (template_get_u64(buf_bytes(&tlv), CKA_CLASS, &class_number) == ERR_OK &&
         class_number != CKO_DATA) {
         return p11_refuse(CKR_TEMPLATE_INCONSISTENT, "CKM_HKDF_DATA creates a CKO_DATA object");
@@ -121,7 +118,7 @@ CK_RV p11_derive_data(struct p11_session *s,
     const CK_ULONG size = p11_ulong_of(list, count, CKA_VALUE_LEN);
     CK_RV rv = p11_object_get(s, base_key, &base);
     rv = rv == CKR_OBJECT_HANDLE_INVALID ? CKR_KEY_HANDLE_INVALID : rv;
-    if (rv == CKR_OK && !p11_attr_takes(buf_bytes(&base.attributes), CKM_HKDF_DATA)) {
+    if (rv == CKR_OK && !p11_attr_allows_mechanism(buf_bytes(&base.attributes), CKM_HKDF_DATA)) {
         rv = CKR_MECHANISM_INVALID;
     }
     rv = rv == CKR_OK ? check_template(list, count) : rv;

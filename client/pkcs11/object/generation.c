@@ -3,19 +3,17 @@
  * key, but not the reverse. */
 #include "client/pkcs11/object/rule.h"
 
-#include <string.h>
-
 #include "client/pkcs11/object/key_check.h"
 #include "client/pkcs11/refusal.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
-/* The row that makes keys under this number, which takes no parameter; one that is given is not
- * looked at. */
+/* Returns the table row of a key generation mechanism, or NULL. These mechanisms take no parameter,
+ * and ignore one that is given. */
 static const struct mechanism_row *generator_of(CK_MECHANISM_TYPE type)
 {
-    /* GnuTLS 3.7 and Knot ask for a pair by the name of its signatures. */
+    /* GnuTLS 3.7 and Knot pass the signature mechanism to generate an EdDSA key pair. */
     const struct mechanism_row *row =
         type == CKM_EDDSA ? mechanism_generator(CKK_EC_EDWARDS) : mechanism_find(type);
     return row == NULL || row->needed == 0 ? NULL : row;
@@ -91,9 +89,9 @@ struct pair_template {
     CK_ULONG count;
 };
 
-static bool stored(struct pair_template t, bool other)
+static bool is_token_object(struct pair_template t, bool fallback)
 {
-    return p11_flag_of(t.attributes, t.count, CKA_TOKEN, other);
+    return p11_flag_of(t.attributes, t.count, CKA_TOKEN, fallback);
 }
 
 static CK_RV to_lists(struct pair_template public_one,
@@ -101,11 +99,11 @@ static CK_RV to_lists(struct pair_template public_one,
                       struct buf *public_tlv,
                       struct buf *private_tlv)
 {
-    const bool token = stored(private_one, false);
+    const bool token = is_token_object(private_one, false);
     CK_RV rv = p11_attr_to_tlv(public_one.attributes, public_one.count, NULL, public_tlv);
     if (rv == CKR_OK) {
-        /* Of the session it is sealed for this login like the private one, so that it
-         * can be used. */
+        /* A session public key is made private, so that the core seals it for this login and can
+         * use it later. */
         rv = rv_from_err(token ? (int)template_put_bool(public_tlv, CKA_TOKEN, true)
                                : (int)template_put_bool(public_tlv, CKA_PRIVATE, true));
     }
@@ -116,7 +114,7 @@ static CK_RV to_lists(struct pair_template public_one,
     return rv == CKR_OK ? rv_from_err((int)p11_rule_narrow(private_tlv)) : rv;
 }
 
-/* What a public key is made of; all else is the caller's. */
+/* The attributes copied from the generated public key. All others come from the template. */
 static const CK_ATTRIBUTE_TYPE material[] = { CKA_CLASS,           CKA_KEY_TYPE,  CKA_MODULUS,
                                               CKA_PUBLIC_EXPONENT, CKA_EC_PARAMS, CKA_EC_POINT,
                                               CKA_PARAMETER_SET,   CKA_VALUE };
@@ -127,7 +125,7 @@ static enum err take_material(const struct p11_object *made,
 {
     struct bytes value = { 0 };
     if (template_get(buf_bytes(&made->attributes), (uint32_t)type, &value) != ERR_OK) {
-        return ERR_OK; /* of another type of key */
+        return ERR_OK; /* this key type lacks the attribute */
     }
     return template_put(out, (uint32_t)type, value);
 }
@@ -135,7 +133,7 @@ static enum err take_material(const struct p11_object *made,
 static enum err import_list(struct pair_template t, const struct p11_object *made, struct buf *out)
 {
     if (p11_attr_to_tlv(t.attributes, t.count, NULL, out) != CKR_OK) {
-        return ERR_TEMPLATE; /* it was well formed a moment ago */
+        return ERR_TEMPLATE; /* unexpected: to_lists already encoded it */
     }
     for (size_t i = 0; i < sizeof(material) / sizeof(material[0]); i++) {
         TRY(take_material(made, material[i], out));
@@ -146,8 +144,8 @@ static enum err import_list(struct pair_template t, const struct p11_object *mad
     return template_put_bool(out, CKA_PRIVATE, true);
 }
 
-/* The stored public key becomes one of the session: *handle is the new one. OpenDNSSEC
- * asks for such pairs, to keep no public keys in the token. */
+/* Replaces the stored public key with a session object, and updates *handle. OpenDNSSEC requests
+ * such pairs, to keep no public keys in the token. */
 static CK_RV to_session(struct p11_session *s, struct pair_template t, CK_OBJECT_HANDLE *handle)
 {
     struct p11_object made = { 0 };
@@ -188,15 +186,15 @@ static CK_RV generate_pair(struct p11_session *s,
 {
     BUF_SCOPED public_tlv = { 0 };
     BUF_SCOPED private_tlv = { 0 };
-    const bool token = stored(private_one, false);
+    const bool token = is_token_object(private_one, false);
     struct p11_made m = { .session = s, .token = token };
     if (!p11_generation_known(mechanism->mechanism, true)) {
         return CKR_MECHANISM_INVALID;
     }
     CK_RV rv = p11_write_allowed(s, token);
     rv = rv == CKR_OK ? check_templates(mechanism, public_one, private_one) : rv;
-    if (rv == CKR_OK && !token && stored(public_one, false)) {
-        rv = CKR_TEMPLATE_INCONSISTENT; /* it would outlive its private key */
+    if (rv == CKR_OK && !token && is_token_object(public_one, false)) {
+        rv = CKR_TEMPLATE_INCONSISTENT; /* the public key would outlive the private key */
     }
     rv = rv == CKR_OK ? to_lists(public_one, private_one, &public_tlv, &private_tlv) : rv;
     if (rv == CKR_OK) {
@@ -207,7 +205,7 @@ static CK_RV generate_pair(struct p11_session *s,
                                                token, p11_on_made, &m),
                              2);
     }
-    if (rv == CKR_OK && token && !stored(public_one, true)) {
+    if (rv == CKR_OK && token && !is_token_object(public_one, true)) {
         rv = to_session(s, public_one, &m.handles[1]);
     }
     if (rv == CKR_OK) {

@@ -8,22 +8,22 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
-/* The caller's key: CKR_KEY_.. for a handle that is none. */
+/* Loads a key and prepares it for use by a core. Returns `invalid_rv` for an invalid handle. */
 static CK_RV get_key(struct p11_session *s,
                      CK_OBJECT_HANDLE handle,
-                     CK_RV none,
+                     CK_RV invalid_rv,
                      struct p11_object *o)
 {
     const CK_RV rv = p11_object_get(s, handle, o);
     if (rv != CKR_OK) {
-        return rv == CKR_OBJECT_HANDLE_INVALID ? none : rv;
+        return rv == CKR_OBJECT_HANDLE_INVALID ? invalid_rv : rv;
     }
     return p11_local_prepare(s, o, true);
 }
 
 /* -- copy ------------------------------------------------------------------------------ */
 
-/* A copy that a core makes: of what it keeps, or sealed. */
+/* Has a core copy a token object or a sealed session object. */
 static CK_RV copy_in_core(struct p11_session *s,
                           const struct p11_object *o,
                           const CK_ATTRIBUTE *attributes,
@@ -41,17 +41,17 @@ static CK_RV copy_in_core(struct p11_session *s,
                                  1);
 }
 
-/* An unsealed object is created again if the copy is private or a session key. */
-static bool is_sealed_again(const struct p11_object *o,
-                            const CK_ATTRIBUTE *attributes,
-                            CK_ULONG count,
-                            bool token)
+/* Returns true if the copy of an unsealed object must be sealed: it is private or a session key. */
+static bool copy_needs_sealing(const struct p11_object *o,
+                               const CK_ATTRIBUTE *attributes,
+                               CK_ULONG count,
+                               bool token)
 {
     return !o->is_private && (p11_flag_of(attributes, count, CKA_PRIVATE, false) ||
-                              (!token && p11_object_is_open_key(o)));
+                              (!token && p11_object_is_unsealed_key(o)));
 }
 
-/* Without a request, or as the session's or the token's. */
+/* Copies an object in this process, by importing it, or in a core, depending on its storage. */
 static CK_RV copy_object(struct p11_session *s,
                          const struct p11_object *o,
                          const CK_ATTRIBUTE *attributes,
@@ -63,17 +63,17 @@ static CK_RV copy_object(struct p11_session *s,
     if (p11_object_is_profile(o)) {
         return CKR_ACTION_PROHIBITED;
     }
-    const bool again = is_sealed_again(o, attributes, count, m.token);
+    const bool seal = copy_needs_sealing(o, attributes, count, m.token);
     const bool stays_public = !o->is_private && !p11_flag_of(attributes, count, CKA_PRIVATE, false);
     const bool without_login =
-        !s->slot->logged_in && !m.token && stays_public && p11_object_is_open_key(o);
-    if ((p11_object_is_local(o) && !again) || without_login) {
+        !s->slot->logged_in && !m.token && stays_public && p11_object_is_unsealed_key(o);
+    if ((p11_object_is_local(o) && !seal) || without_login) {
         return p11_local_copy(s, o, attributes, count, out);
     }
     CK_RV rv = p11_write_allowed(s, m.token);
     if (rv == CKR_OK) {
-        rv = again ? p11_local_seal(s, o, attributes, count, &m)
-                   : copy_in_core(s, o, attributes, count, &m);
+        rv = seal ? p11_local_seal(s, o, attributes, count, &m)
+                  : copy_in_core(s, o, attributes, count, &m);
     }
     *out = m.handles[0];
     return rv;
@@ -110,7 +110,7 @@ CK_RV p11_CopyObject(CK_SESSION_HANDLE session,
 
 /* -- wrap ------------------------------------------------------------------------------- */
 
-/* What the error says about which of the two keys. */
+/* Maps a wrap error to the PKCS#11 code that names the key at fault. */
 static CK_RV wrap_rv(struct p11_session *s, int error)
 {
     switch (error) {
@@ -134,29 +134,25 @@ static CK_RV wrap(struct p11_session *s,
     size_t made = sizeof(wrapped);
     BUF_SCOPED parameter = { 0 };
     const struct ringkeep_key wrapping = p11_key_of(by), target = p11_key_of(key);
-    const CK_MECHANISM_TYPE type = p11_mechanism_own(mechanism->mechanism);
+    const CK_MECHANISM_TYPE type = p11_mechanism_canonical(mechanism->mechanism);
     const size_t known =
         p11_size_of_wrapped(type, buf_bytes(&by->attributes), buf_bytes(&key->attributes));
     CK_RV rv = p11_param_encode(mechanism, &parameter);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     if (known == 0 || (out != NULL && *size >= known)) {
         rv = wrap_rv(s, ringkeep_wrap(p11_client(), s->slot->info.keyring_id, &wrapping, &target,
                                       type, parameter.data, parameter.size, wrapped, &made));
     } else {
         made = known;
     }
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     const bool fits = out != NULL && *size >= made;
-    const bool asked = out == NULL;
+    const bool length_query = out == NULL;
     *size = made;
     if (fits) {
         memcpy(out, wrapped, made);
     }
-    return fits || asked ? CKR_OK : CKR_BUFFER_TOO_SMALL;
+    return fits || length_query ? CKR_OK : CKR_BUFFER_TOO_SMALL;
 }
 
 CK_RV p11_WrapKey(CK_SESSION_HANDLE session,
@@ -185,7 +181,7 @@ CK_RV p11_WrapKey(CK_SESSION_HANDLE session,
 
 /* -- unwrap, derive ------------------------------------------------------------------------ */
 
-/* One key from another; `wrapped` is empty for a derivation. */
+/* The arguments of an unwrap or a derivation. `wrapped` is empty for a derivation. */
 struct from_key {
     const CK_MECHANISM *mechanism;
     CK_OBJECT_HANDLE key;
@@ -195,7 +191,7 @@ struct from_key {
     CK_ULONG count;
 };
 
-/* What the error says of the one key that the call has. */
+/* Maps an error to PKCS#11, which has separate codes for unwrapping keys and base keys. */
 static CK_RV from_rv(const struct from_key *f, const struct p11_made *m, int error)
 {
     switch (error) {
@@ -207,7 +203,8 @@ static CK_RV from_rv(const struct from_key *f, const struct p11_made *m, int err
     }
 }
 
-/* No derived key wraps: one that is asked to, too, is made without. */
+/* Like p11_rule_narrow, but also turns off WRAP and UNWRAP for a derived key, which may not
+ * wrap. */
 static enum err narrow(const struct from_key *f, struct buf *tlv)
 {
     struct bytes value = { 0 };
@@ -219,15 +216,15 @@ static enum err narrow(const struct from_key *f, struct buf *tlv)
     return p11_rule_narrow(tlv);
 }
 
-static int ask(struct p11_session *s,
-               const struct from_key *f,
-               const struct ringkeep_key *key,
-               const struct buf *parameter,
-               const struct buf *tlv,
-               struct p11_made *m)
+static int send_request(struct p11_session *s,
+                        const struct from_key *f,
+                        const struct ringkeep_key *key,
+                        const struct buf *parameter,
+                        const struct buf *tlv,
+                        struct p11_made *m)
 {
     const uint8_t *keyring = s->slot->info.keyring_id;
-    const CK_MECHANISM_TYPE type = p11_mechanism_own(f->mechanism->mechanism);
+    const CK_MECHANISM_TYPE type = p11_mechanism_canonical(f->mechanism->mechanism);
     if (f->unwrap) {
         return ringkeep_unwrap(p11_client(), keyring, key, type, parameter->data, parameter->size,
                                f->wrapped.data, f->wrapped.size, tlv->data, tlv->size, m->token,
@@ -255,7 +252,7 @@ static CK_RV make_from(struct p11_session *s, const struct from_key *f, CK_OBJEC
     rv = rv == CKR_OK ? rv_from_err((int)narrow(f, &tlv)) : rv;
     if (rv == CKR_OK) {
         const struct ringkeep_key key = p11_key_of(&o);
-        rv = from_rv(f, &m, ask(s, f, &key, &parameter, &tlv, &m));
+        rv = from_rv(f, &m, send_request(s, f, &key, &parameter, &tlv, &m));
     }
     if (rv == CKR_OK && out != NULL) {
         *out = m.handles[0];
@@ -298,18 +295,15 @@ CK_RV p11_DeriveKey(CK_SESSION_HANDLE session,
                : make_from(s, &f, key);
 }
 
-/* -- values that are told ------------------------------------------------------------------- */
+/* -- revealed values -- */
 
 void p11_value_drop(struct p11_value *v)
 {
-    if (v->tlv.data != NULL) {
-        bytes_wipe(v->tlv.data, v->tlv.size);
-    }
     buf_drop(&v->tlv);
 }
 
-/* The core decides; this only saves it the question. */
-static bool may_be_reported(const struct p11_object *o)
+/* Returns false if a reveal request is pointless. This only saves a request; the core decides. */
+static bool may_be_revealed(const struct p11_object *o)
 {
     uint64_t class_number = 0;
     struct bytes value = { 0 };
@@ -318,21 +312,21 @@ static bool may_be_reported(const struct p11_object *o)
         return false;
     }
     if (class_number == CKO_SECRET_KEY) {
-        return !p11_attr_says(a, CKA_SENSITIVE, true) && p11_attr_says(a, CKA_EXTRACTABLE, false);
+        return !p11_attr_bool(a, CKA_SENSITIVE, true) && p11_attr_bool(a, CKA_EXTRACTABLE, false);
     }
-    /* Of a public one only where the list left it out: it was stored longer than lists are. */
+    /* A public object's value is fetched only if it was too long to be included in the listing. */
     const bool listed = template_get(a, CKA_VALUE, &value) == ERR_OK || p11_object_is_local(o);
     return (o->is_private || !listed) &&
            (class_number == CKO_DATA || class_number == CKO_CERTIFICATE);
 }
 
-bool p11_value_reported(struct p11_session *s, const struct p11_object *o, struct p11_value *v)
+bool p11_value_reveal(struct p11_session *s, const struct p11_object *o, struct p11_value *v)
 {
     const struct ringkeep_key key = p11_key_of(o);
     BUF_SCOPED value = { 0 };
     uint8_t *at = NULL;
     size_t size = LIMIT_BLOB;
-    if (v->asked || !may_be_reported(o)) {
+    if (v->asked || !may_be_revealed(o)) {
         return v->tlv.size > 0;
     }
     v->asked = true;
@@ -341,31 +335,31 @@ bool p11_value_reported(struct p11_session *s, const struct p11_object *o, struc
         return false;
     }
     value.size = size;
-    const bool reported = template_put(&v->tlv, CKA_VALUE, buf_bytes(&value)) == ERR_OK;
+    const bool revealed = template_put(&v->tlv, CKA_VALUE, buf_bytes(&value)) == ERR_OK;
     bytes_wipe(value.data, value.size);
-    return reported;
+    return revealed;
 }
 
-/* -- logins for one key --------------------------------------------------------------------- */
+/* -- context-specific logins -- */
 
-/* Of the operations that ask for a login the one that was begun last. */
-static struct p11_work *waiting(struct p11_session *s)
+/* Returns the newest operation whose key needs a context-specific login, or NULL. */
+static struct p11_work *awaiting_login(struct p11_session *s)
 {
     struct p11_work *last = NULL;
     for (size_t i = 0; i < sizeof(s->work) / sizeof(s->work[0]); i++) {
         struct p11_work *w = &s->work[i];
-        const bool asks = w->kind != P11_NONE && (w->each || w->assigned);
-        last = asks && (last == NULL || w->number > last->number) ? w : last;
+        const bool needs_login = w->kind != P11_NONE && (w->always_authenticate || w->assigned);
+        last = needs_login && (last == NULL || w->number > last->number) ? w : last;
     }
     return last;
 }
 
-/* A key with data of its own that is not for each use stays authorized. */
-static void keep(struct p11_session *s, const struct p11_work *w)
+/* Caches the authorization of a key with its own authorization data, unless each use needs one. */
+static void cache_authorization(struct p11_session *s, const struct p11_work *w)
 {
     p11_lock();
     struct p11_object *o = p11_object_find(s->slot, w->key);
-    if (o != NULL && w->assigned && !w->each) {
+    if (o != NULL && w->assigned && !w->always_authenticate) {
         o->authorized = true;
         memcpy(o->authorization, w->authorization, ID_SIZE);
     }
@@ -374,7 +368,7 @@ static void keep(struct p11_session *s, const struct p11_work *w)
 
 CK_RV p11_context_login(struct p11_session *s, const void *pin, CK_ULONG size)
 {
-    struct p11_work *w = waiting(s);
+    struct p11_work *w = awaiting_login(s);
     const uint8_t *keyring = s->slot->info.keyring_id;
     if (w == NULL) {
         return CKR_OPERATION_NOT_INITIALIZED;
@@ -390,6 +384,6 @@ CK_RV p11_context_login(struct p11_session *s, const void *pin, CK_ULONG size)
         return p11_session_rv(s, error);
     }
     w->authorized = true;
-    keep(s, w);
+    cache_authorization(s, w);
     return CKR_OK;
 }

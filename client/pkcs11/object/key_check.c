@@ -10,8 +10,8 @@
 #include "proto/key/pqc.h"
 
 #define EXPONENT_BITS_MAX 64u
-#define EXPONENT_BITS_MIN 17u       /* of an odd number: 65,537 */
-#define PUBLIC_EXPONENT_BITS_MIN 2u /* 3 */
+#define EXPONENT_BITS_MIN 17u       /* the smallest odd 17-bit number is 65,537 */
+#define PUBLIC_EXPONENT_BITS_MIN 2u /* allows an exponent of 3 */
 #define UNKNOWN CK_UNAVAILABLE_INFORMATION
 
 static struct p11_key_verdict require(bool holds, CK_RV rv, const char *rule)
@@ -113,19 +113,19 @@ static struct p11_key_verdict check_secret_size(CK_KEY_TYPE type, CK_ULONG size)
 {
     static const struct {
         CK_KEY_TYPE type;
-        CK_ULONG least, most, step;
+        CK_ULONG min, max, step;
         const char *rule;
     } sizes[] = {
-#define SECRET(name, type, least, most, step, ...)                                                 \
-    { type, least, most, step,                                                                     \
-      "a key of this type must have " #least " to " #most " bytes, in steps of " #step },
+#define SECRET(name, type, min, max, step, ...)                                                    \
+    { type, min, max, step,                                                                        \
+      "a key of this type must have " #min " to " #max " bytes, in steps of " #step },
 #include "proto/table/mechanism.def"
     };
     type = hash_find(HASH_BY_KEY, type) == HASH_NONE ? type : CKK_GENERIC_SECRET;
     for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
         if (sizes[i].type == type) {
-            return require(size >= sizes[i].least && size <= sizes[i].most &&
-                               (size - sizes[i].least) % sizes[i].step == 0,
+            return require(size >= sizes[i].min && size <= sizes[i].max &&
+                               (size - sizes[i].min) % sizes[i].step == 0,
                            CKR_KEY_SIZE_RANGE, sizes[i].rule);
         }
     }
@@ -153,7 +153,7 @@ struct p11_key_verdict p11_key_check_one(const struct p11_key_template *t, const
 {
     const struct bytes value = value_of(a);
     const struct p11_key_verdict fine = { CKR_OK, NULL };
-    const bool number = value.size == sizeof(CK_ULONG); /* the form is checked elsewhere */
+    const bool number = value.size == sizeof(CK_ULONG); /* a wrong size is refused elsewhere */
     switch (a->type) {
         case CKA_MODULUS_BITS:
             return number ? check_bits(number_of(t, a->type), t->mechanism != NULL) : fine;

@@ -14,10 +14,13 @@
 
 /* -- helpers ---------------------------------------------------------------- */
 
-bool p11_flag_of(const CK_ATTRIBUTE *attributes, CK_ULONG count, CK_ATTRIBUTE_TYPE type, bool other)
+bool p11_flag_of(const CK_ATTRIBUTE *attributes,
+                 CK_ULONG count,
+                 CK_ATTRIBUTE_TYPE type,
+                 bool fallback)
 {
     const CK_ATTRIBUTE *a = p11_attr_find(attributes, count, type);
-    return a == NULL || a->pValue == NULL || a->ulValueLen != 1 ? other
+    return a == NULL || a->pValue == NULL || a->ulValueLen != 1 ? fallback
                                                                 : *(const CK_BBOOL *)a->pValue != 0;
 }
 
@@ -67,7 +70,7 @@ bool p11_on_made(void *arg, const struct ringkeep_object *object)
 CK_RV p11_made_result(const struct p11_made *m, int error, size_t wanted)
 {
     if (error == (int)ERR_TOO_LARGE) {
-        return CKR_DEVICE_MEMORY; /* more than an object can hold */
+        return CKR_DEVICE_MEMORY; /* the object exceeds the size limit */
     }
     if (error != 0) {
         return p11_session_rv(m->session, error);
@@ -88,26 +91,25 @@ static CK_RV create_public(struct p11_session *s,
     BUF_SCOPED tlv = { 0 };
     CK_RV rv = p11_attr_to_tlv(attributes, count, NULL, &tlv);
     rv = rv == CKR_OK ? rv_from_err((int)p11_rule_narrow(&tlv)) : rv;
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     return p11_made_result(m,
                            ringkeep_create_public(p11_client(), s->slot->info.keyring_id, tlv.data,
                                                   tlv.size, p11_on_made, m),
                            1);
 }
 
-/* What is private, or of the session: its value in an envelope, the object under the
- * keyring's own key. A session object of any class is private here. */
+/* Imports a data object, certificate or public key for the core to seal, which makes it private.
+ * CKA_VALUE travels in an encrypted envelope, except for a public key. */
 static CK_RV create_private(struct p11_session *s,
                             const CK_ATTRIBUTE *attributes,
                             CK_ULONG count,
                             struct p11_made *m)
 {
     BUF_SCOPED tlv = { 0 };
-    const bool open = class_of(attributes, count) == CKO_PUBLIC_KEY; /* its value is no secret */
-    const CK_ATTRIBUTE *value = open ? NULL : p11_attr_find(attributes, count, CKA_VALUE);
-    CK_RV rv = p11_attr_to_tlv(attributes, count, open ? NULL : p11_material_attribute, &tlv);
+    const bool is_public_key = class_of(attributes, count) == CKO_PUBLIC_KEY;
+    const CK_ATTRIBUTE *value = is_public_key ? NULL : p11_attr_find(attributes, count, CKA_VALUE);
+    CK_RV rv =
+        p11_attr_to_tlv(attributes, count, is_public_key ? NULL : p11_material_attribute, &tlv);
     if (rv == CKR_OK && value != NULL && value->pValue == NULL && value->ulValueLen > 0) {
         rv = CKR_ATTRIBUTE_VALUE_INVALID;
     }
@@ -115,9 +117,7 @@ static CK_RV create_private(struct p11_session *s,
         rv = rv_from_err((int)template_put_bool(&tlv, CKA_PRIVATE, true));
     }
     rv = rv == CKR_OK ? rv_from_err((int)p11_rule_narrow(&tlv)) : rv;
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     return p11_made_result(m,
                            ringkeep_import(p11_client(), s->slot->info.keyring_id, tlv.data,
                                            tlv.size, value == NULL ? NULL : value->pValue,
@@ -138,9 +138,7 @@ static CK_RV import_key(struct p11_session *s,
     if (rv == CKR_OK) {
         rv = p11_material_encode(attributes, count, &material);
     }
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     return p11_made_result(m,
                            ringkeep_import(p11_client(), s->slot->info.keyring_id, tlv.data,
                                            tlv.size, material.data, material.size, m->token,
@@ -211,11 +209,9 @@ CK_RV p11_destroy(struct p11_session *s, CK_OBJECT_HANDLE handle)
 {
     struct p11_object o = { 0 };
     CK_RV rv = p11_object_get(s, handle, &o);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     if (p11_object_is_profile(&o) ||
-        (o.session != 0 && !p11_attr_says(buf_bytes(&o.attributes), CKA_DESTROYABLE, true))) {
+        (o.session != 0 && !p11_attr_bool(buf_bytes(&o.attributes), CKA_DESTROYABLE, true))) {
         rv = CKR_ACTION_PROHIBITED;
     } else if (o.session == 0) {
         rv = p11_write_allowed(s, true);
@@ -259,7 +255,7 @@ static bool object_is_key(const struct p11_object *o)
            (class_number == CKO_PRIVATE_KEY || class_number == CKO_SECRET_KEY);
 }
 
-/* Every attribute is filled before an error is reported; the first one counts. */
+/* Fills every attribute that it can, then returns the first error. */
 CK_RV p11_GetAttributeValue(CK_SESSION_HANDLE session,
                             CK_OBJECT_HANDLE object,
                             CK_ATTRIBUTE_PTR attributes,
@@ -272,7 +268,7 @@ CK_RV p11_GetAttributeValue(CK_SESSION_HANDLE session,
     const bool is_key = rv == CKR_OK && object_is_key(&o);
     const bool found = rv == CKR_OK;
     for (CK_ULONG i = 0; found && i < count; i++) {
-        CK_RV one = attributes[i].type == CKA_VALUE && p11_value_reported(s, &o, &value)
+        CK_RV one = attributes[i].type == CKA_VALUE && p11_value_reveal(s, &o, &value)
                         ? p11_attr_fill(buf_bytes(&value.tlv), false, &attributes[i])
                         : p11_attr_fill(buf_bytes(&o.attributes), is_key, &attributes[i]);
         rv = rv == CKR_OK ? one : rv;
@@ -281,7 +277,7 @@ CK_RV p11_GetAttributeValue(CK_SESSION_HANDLE session,
     return rv;
 }
 
-/* The next generation of a session object takes its place under the same handle. */
+/* Context of on_changed, which replaces a session object with its new version. */
 struct change {
     struct p11_slot *slot;
     CK_OBJECT_HANDLE handle;
@@ -390,15 +386,16 @@ static bool on_candidate(void *arg, const struct ringkeep_object *object)
     return true;
 }
 
-/* With the lock. candidates: among the token objects; NULL: all of the table. */
+/* With the lock: stores the matching handles in the session. Searches `candidates` and the profile
+ * and session objects, or the entire table if `candidates` is NULL. */
 static CK_RV collect(struct p11_session *s,
                      struct search *q,
                      const struct client_catalogue *candidates)
 {
     const struct p11_slot *slot = s->slot;
     const size_t first = candidates == NULL ? 0 : p11_objects_first_local(slot);
-    const size_t most = slot->count - first + (candidates == NULL ? 0 : candidates->count);
-    q->found = calloc(most + 1, sizeof(*q->found));
+    const size_t max = slot->count - first + (candidates == NULL ? 0 : candidates->count);
+    q->found = calloc(max + 1, sizeof(*q->found));
     if (q->found == NULL) {
         return CKR_HOST_MEMORY;
     }
@@ -416,7 +413,8 @@ static CK_RV collect(struct p11_session *s,
     return CKR_OK;
 }
 
-/* The indexed attributes of the template. An invalid one is left out: it matches nothing later. */
+/* Builds a filter from the template's indexed attributes. Unusable ones are left to the local
+ * match. */
 static enum err filter_of(const struct search *q, struct buf *out)
 {
     const CK_ULONG class_number = class_of(q->attributes, q->count);
@@ -440,7 +438,7 @@ static CK_RV search(struct p11_session *s, struct search *q)
     CK_RV rv = rv_from_err((int)filter_of(q, &indexed));
     const struct ringkeep_filter filter = { .attributes = indexed.data,
                                             .attributes_size = indexed.size };
-    rv = rv == CKR_OK ? p11_objects_check_up(s, &filter, &candidates) : rv;
+    rv = rv == CKR_OK ? p11_objects_lookup(s, &filter, &candidates) : rv;
     if (rv == CKR_OK) {
         p11_lock();
         rv = collect(s, q, candidates);
@@ -462,7 +460,7 @@ CK_RV p11_FindObjectsInit(CK_SESSION_HANDLE session, CK_ATTRIBUTE_PTR attributes
 
 CK_RV p11_FindObjects(CK_SESSION_HANDLE session,
                       CK_OBJECT_HANDLE_PTR objects,
-                      CK_ULONG most,
+                      CK_ULONG max,
                       CK_ULONG_PTR count)
 {
     P11_ENTER(s, session);
@@ -472,7 +470,7 @@ CK_RV p11_FindObjects(CK_SESSION_HANDLE session,
     } else if (!s->finding) {
         rv = CKR_OPERATION_NOT_INITIALIZED;
     } else {
-        for (*count = 0; *count < most && s->found_next < s->found_count; (*count)++) {
+        for (*count = 0; *count < max && s->found_next < s->found_count; (*count)++) {
             objects[*count] = s->found[s->found_next++];
         }
     }

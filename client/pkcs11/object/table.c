@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The slot's table of objects: attributes are answered from here, and the cluster
- * is asked when a search begins or a handle is not known. The table holds what look-ups through
- * the member's index brought, until a search needs the whole keyring; then it mirrors that. */
+/* Each slot's object cache. Attributes are read from it, and the cluster is queried when a search
+ * begins or a handle is unknown. It holds only the results of indexed lookups until a search needs
+ * a full listing. From then on it mirrors the keyring. */
 #include "client/pkcs11/p11.h"
 
 #include <stdlib.h>
@@ -11,7 +11,6 @@
 #include "client/link/catalogue.h"
 #include "client/link/internal.h"
 #include "proto/key/search.h"
-#include "proto/key/template.h"
 
 #define OBJECTS_MAX LIMIT_OBJECTS_PER_KEYRING
 
@@ -61,7 +60,7 @@ void p11_object_drop(struct p11_slot *slot, CK_OBJECT_HANDLE handle)
 {
     struct p11_object *o = p11_object_find(slot, handle);
     if (o != NULL && slot->refreshing > 0) {
-        o->gone = slot->some_gone = true; /* handles are never given twice */
+        o->gone = slot->some_gone = true; /* safe, since handles are never reused */
         o->seen = slot->refreshes;
     } else if (o != NULL) {
         remove_at(slot, (size_t)(o - slot->objects));
@@ -70,12 +69,12 @@ void p11_object_drop(struct p11_slot *slot, CK_OBJECT_HANDLE handle)
 
 typedef bool (*drop_cb)(const struct p11_object *o, uint64_t number);
 
-/* Starts at index `from`. */
-static void drop_where(struct p11_slot *slot, size_t from, drop_cb purging, uint64_t number)
+/* Removes the objects at or after index `from` for which `should_drop` returns true. */
+static void drop_where(struct p11_slot *slot, size_t from, drop_cb should_drop, uint64_t number)
 {
     size_t kept = from;
     for (size_t i = from; i < slot->count; i++) {
-        if (purging(&slot->objects[i], number)) {
+        if (should_drop(&slot->objects[i], number)) {
             clear_object(&slot->objects[i]);
         } else {
             slot->objects[kept++] = slot->objects[i];
@@ -107,7 +106,8 @@ static bool is_gone(const struct p11_object *o, uint64_t ignored)
     return o->gone;
 }
 
-/* Made here before the refresh began, and destroyed elsewhere before it looked. */
+/* Returns true for a token object added before this refresh that no full listing has contained,
+ * which means that another client destroyed it. */
 static bool is_lost(const struct p11_object *o, uint64_t refresh)
 {
     return o->made_here && o->session == 0 && o->seen < refresh && !p11_object_is_profile(o);
@@ -121,8 +121,8 @@ static bool is_stale(const struct p11_object *o, uint64_t refresh)
 void p11_objects_clear(struct p11_slot *slot, bool private_only)
 {
     drop_where(slot, 0, private_only ? is_private : is_any, 0);
-    ringkeep_check_end(slot->shown);
-    slot->shown = NULL;
+    ringkeep_check_end(slot->snapshot);
+    slot->snapshot = NULL;
 }
 
 void p11_objects_free(struct p11_slot *slot)
@@ -131,8 +131,8 @@ void p11_objects_free(struct p11_slot *slot)
         clear_object(&slot->objects[i]);
     }
     free(slot->objects);
-    ringkeep_check_end(slot->shown);
-    slot->shown = NULL;
+    ringkeep_check_end(slot->snapshot);
+    slot->snapshot = NULL;
     slot->objects = NULL;
     slot->count = slot->capacity = 0;
 }
@@ -177,7 +177,7 @@ static CK_RV fill_object(struct p11_object *o, const struct ringkeep_object *fro
     return CKR_OK;
 }
 
-/* `seen`: the number of the refresh that this comes of. */
+/* Inserts or updates an object. `seen` is the number of the refresh that supplied it. */
 static CK_RV store(struct p11_slot *slot,
                    CK_OBJECT_HANDLE handle,
                    const struct ringkeep_object *object,
@@ -186,16 +186,13 @@ static CK_RV store(struct p11_slot *slot,
 {
     const size_t at = lower_bound(slot, handle);
     if (at == slot->count || slot->objects[at].handle != handle) {
-        const CK_RV rv = make_space(slot, at);
-        if (rv != CKR_OK) {
-            return rv;
-        }
+        P11_TRY(make_space(slot, at));
         slot->objects[at].handle = handle;
         slot->objects[at].session = session;
         slot->objects[at].made_here = true;
     }
     if (slot->objects[at].seen > seen) {
-        return CKR_OK; /* what is there is newer */
+        return CKR_OK; /* the cached version is newer */
     }
     slot->objects[at].seen = seen;
     return fill_object(&slot->objects[at], object);
@@ -234,8 +231,8 @@ struct ringkeep_key p11_key_of(const struct p11_object *o)
 
 /* -- refresh ------------------------------------------------------------------ */
 
-/* Refreshes have numbers, since threads make them at once: who ends after a later one changes
- * nothing, and brings nothing back that was destroyed meanwhile. */
+/* Refreshes are numbered because threads run them concurrently. One that finishes after a newer one
+ * is discarded, so that it cannot restore an object destroyed meanwhile. */
 struct refresh {
     struct p11_slot *slot;
     uint64_t number;
@@ -246,7 +243,7 @@ static bool on_changed(void *arg, const struct ringkeep_object *object)
 {
     struct refresh *r = arg;
     if (object->handle >= P11_PROFILE_OBJECT) {
-        return true; /* a 32-bit application sees the first 2^30 */
+        return true; /* a 32-bit application sees only handles below 2^30 */
     }
     const CK_OBJECT_HANDLE handle = (CK_OBJECT_HANDLE)object->handle;
     r->rv = store(r->slot, handle, object, 0, r->number);
@@ -266,18 +263,18 @@ static void on_gone(void *arg, uint64_t handle)
     }
 }
 
-/* The table becomes what the cluster answered: by what changed since the last answer, or else as
- * a whole. *now is taken over, then NULL. */
-static void take_answer(struct refresh *r, struct client_catalogue **now)
+/* Updates the table from a full listing, applying only the differences if there is a previous one.
+ * On success, takes ownership of *now and sets it to NULL. */
+static void apply_listing(struct refresh *r, struct client_catalogue **now)
 {
     struct p11_slot *slot = r->slot;
-    struct client_catalogue *before = slot->shown;
+    struct client_catalogue *before = slot->snapshot;
     const struct ringkeep_news news = { on_changed, on_gone, r };
     ringkeep_compare(before, *now, &news);
     if (r->rv != CKR_OK) {
-        slot->shown = NULL; /* half of it is there */
+        slot->snapshot = NULL; /* the listing was only partly applied */
     } else {
-        slot->shown = *now;
+        slot->snapshot = *now;
         slot->refreshed = r->number;
         *now = NULL;
         if (before == NULL || slot->some_made) {
@@ -287,7 +284,7 @@ static void take_answer(struct refresh *r, struct client_catalogue **now)
     ringkeep_check_end(before);
 }
 
-/* Both with the lock. */
+/* begin_refresh and end_refresh require the lock. */
 static struct refresh begin_refresh(struct p11_slot *slot)
 {
     slot->refreshing++;
@@ -311,7 +308,7 @@ CK_RV p11_objects_refresh(struct p11_session *s)
     const int error = ringkeep_check(p11_client(), s->slot->info.keyring_id, &now);
     p11_lock();
     if (error == 0 && r.number > s->slot->refreshed) {
-        take_answer(&r, &now);
+        apply_listing(&r, &now);
     }
     end_refresh(s->slot);
     p11_unlock();
@@ -330,9 +327,9 @@ static bool on_found(void *arg, const struct ringkeep_object *object)
     return r->rv == CKR_OK;
 }
 
-/* A lookup says nothing about the other objects. If the keyring has changed they count as outdated,
- * so that after any search an application sees what it would after a full refresh. */
-static void take_found(struct refresh *r, const struct client_catalogue *found, uint64_t handle)
+/* Stores a lookup's results. If the keyring has changed, all other objects become outdated, so that
+ * after any search an application sees what it would after a full refresh. */
+static void apply_lookup(struct refresh *r, const struct client_catalogue *found, uint64_t handle)
 {
     struct p11_slot *slot = r->slot;
     if (found->changed != slot->changed_index || found->record != slot->record_version) {
@@ -340,7 +337,7 @@ static void take_found(struct refresh *r, const struct client_catalogue *found, 
         slot->record_version = found->record;
         slot->outdated = r->number > slot->outdated ? r->number : slot->outdated;
     }
-    slot->some_made = true; /* they are in no full answer yet */
+    slot->some_made = true; /* no full listing has confirmed these objects */
     client_catalogue_each(found, on_found, r);
     const struct p11_object *o = p11_object_find(slot, (CK_OBJECT_HANDLE)handle);
     if (r->rv == CKR_OK && o != NULL && o->seen < r->number) {
@@ -348,24 +345,25 @@ static void take_found(struct refresh *r, const struct client_catalogue *found, 
     }
 }
 
-CK_RV p11_objects_check_up(struct p11_session *s,
-                           const struct ringkeep_filter *filter,
-                           struct client_catalogue **found)
+CK_RV p11_objects_lookup(struct p11_session *s,
+                         const struct ringkeep_filter *filter,
+                         struct client_catalogue **found)
 {
     struct p11_slot *slot = s->slot;
     const bool named = search_names_a_key(bytes_of(filter->attributes, filter->attributes_size));
     *found = NULL;
     p11_lock();
-    /* A mirror is cheap to keep current. The index only saves comparing a large one. */
-    const bool ask = slot->shown == NULL || (named && slot->count > LIMIT_SEARCH_LOCAL);
+    /* A full mirror is cheap to refresh, so it needs the index only to avoid a long local scan. */
+    const bool use_index = slot->snapshot == NULL || (named && slot->count > LIMIT_SEARCH_LOCAL);
     struct refresh r = begin_refresh(slot);
     p11_unlock();
-    const int error = ask ? ringkeep_check_up(p11_client(), slot->info.keyring_id, filter, found)
+    const int error = use_index
+                          ? ringkeep_look_up(p11_client(), slot->info.keyring_id, filter, found)
                           : (int)ERR_UNSUPPORTED;
     p11_lock();
-    const bool partial = error == 0 && slot->shown == NULL && r.number > slot->refreshed;
+    const bool partial = error == 0 && slot->snapshot == NULL && r.number > slot->refreshed;
     if (partial) {
-        take_found(&r, *found, filter->handle);
+        apply_lookup(&r, *found, filter->handle);
     }
     end_refresh(slot);
     p11_unlock();
@@ -377,7 +375,7 @@ CK_RV p11_objects_check_up(struct p11_session *s,
 
 static bool is_outdated(const struct p11_slot *slot, const struct p11_object *o)
 {
-    return slot->shown == NULL && o->handle < P11_PROFILE_OBJECT && o->seen < slot->outdated;
+    return slot->snapshot == NULL && o->handle < P11_PROFILE_OBJECT && o->seen < slot->outdated;
 }
 
 static bool copy_object(struct p11_slot *slot,
@@ -411,11 +409,9 @@ CK_RV p11_object_get(struct p11_session *s, CK_OBJECT_HANDLE handle, struct p11_
     if (handle >= P11_PROFILE_OBJECT || handle == 0) {
         return CKR_OBJECT_HANDLE_INVALID;
     }
-    const CK_RV rv = p11_objects_check_up(s, &filter, &found);
+    const CK_RV rv = p11_objects_lookup(s, &filter, &found);
     ringkeep_check_end(found);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(rv);
     return copy_object(s->slot, handle, true, copy) ? CKR_OK : CKR_OBJECT_HANDLE_INVALID;
 }
 

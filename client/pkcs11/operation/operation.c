@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sign, verify, encrypt, decrypt (PKCS#11 2.40, 5.8 to 5.12). One machine serves
- * all four: Init takes the key, Update collects, the last call sends one request.
- * A length query and CKR_BUFFER_TOO_SMALL keep the operation; any other outcome
- * ends it. Nothing of a decryption is given before the core has checked the tag. */
+/* Sign, verify, encrypt and decrypt (PKCS#11 2.40, 5.8 to 5.12) share one state machine. Init loads
+ * the key, Update normally buffers the input, and the final call sends it. A length query or
+ * CKR_BUFFER_TOO_SMALL keeps the operation active; any other outcome ends it. Authenticated modes
+ * release no plaintext before the core has checked the tag. */
 #include "client/pkcs11/refusal.h"
 
 #include <stdlib.h>
@@ -22,8 +22,8 @@
 #define PAUSE_MS 100u
 
 static const struct {
-    CK_FLAGS flag;      /* that the mechanism's row must have */
-    uint32_t attribute; /* that the key must have */
+    CK_FLAGS flag;      /* required mechanism flag */
+    uint32_t attribute; /* required key usage */
     enum ringkeep_operation operation;
 } kinds[] = {
     [P11_SIGN] = { CKF_SIGN, CKA_SIGN, RINGKEEP_SIGN },
@@ -31,7 +31,7 @@ static const struct {
     [P11_ENCRYPT] = { CKF_ENCRYPT, CKA_ENCRYPT, RINGKEEP_ENCRYPT },
     [P11_DECRYPT] = { CKF_DECRYPT, CKA_DECRYPT, RINGKEEP_DECRYPT },
     [P11_SIGN_RECOVER] = { CKF_SIGN_RECOVER, CKA_SIGN_RECOVER, RINGKEEP_SIGN },
-    /* operation/recovery.c does it, without the core. */
+    /* Implemented in operation/recovery.c, without the core. */
     [P11_VERIFY_RECOVER] = { CKF_VERIFY_RECOVER, CKA_VERIFY_RECOVER, RINGKEEP_VERIFY },
 };
 
@@ -46,7 +46,7 @@ void p11_work_reset(struct p11_work *w)
     memset(w, 0, sizeof(*w));
 }
 
-/* Size of a signature, or of an RSA result, from the key's own attributes; 0: not of that kind. */
+/* Returns the size of an asymmetric key's signatures or RSA results, or 0 for other keys. */
 static size_t known_output(struct bytes attributes)
 {
     uint64_t type = 0, set = 0;
@@ -67,19 +67,21 @@ static size_t known_output(struct bytes attributes)
     }
     if (type == CKK_EC && template_get(attributes, CKA_EC_POINT, &value) == ERR_OK &&
         value.size > 3) {
-        /* OCTET STRING of 04||X||Y: one length byte below 128, two from there on. */
+        /* The point is 04||X||Y in an OCTET STRING, whose length takes two bytes from 128 on. */
         return value.size - (value.data[1] < 0x80 ? 3u : 4u);
     }
     return 0;
 }
 
-/* For CKM_RINGKEEP_MODULE, the parameter that is kept is the name of the key's module. */
+/* Encodes the mechanism parameter. For CKM_RINGKEEP_MODULE, stores the key's module name
+ * instead. */
 static CK_RV take_parameter(const CK_MECHANISM *mechanism, struct bytes attributes, struct buf *out)
 {
     struct bytes name = { 0 };
     if (mechanism->mechanism != CKM_RINGKEEP_MODULE) {
-        return p11_attr_takes(attributes, mechanism->mechanism) ? p11_param_encode(mechanism, out)
-                                                                : CKR_MECHANISM_INVALID;
+        return p11_attr_allows_mechanism(attributes, mechanism->mechanism)
+                   ? p11_param_encode(mechanism, out)
+                   : CKR_MECHANISM_INVALID;
     }
     if (mechanism->ulParameterLen != 0) {
         return CKR_MECHANISM_PARAM_INVALID;
@@ -114,7 +116,7 @@ static CK_RV begin(struct p11_session *s,
     if (!fits ||
         template_get_bool(buf_bytes(&o.attributes), kinds[kind].attribute, &allowed) != ERR_OK ||
         !allowed) {
-        p11_object_copy_drop(&o); /* the core would say the same */
+        p11_object_copy_drop(&o);
         return fits ? CKR_KEY_FUNCTION_NOT_PERMITTED : CKR_KEY_TYPE_INCONSISTENT;
     }
     p11_work_reset(w);
@@ -133,11 +135,12 @@ static CK_RV begin(struct p11_session *s,
             memcpy(&ccm, mechanism->pParameter, sizeof ccm); /* take_parameter checked its size */
             w->ccm_size = ccm.ulDataLen;
         }
-        w->plain_cbc = p11_attr_takes(buf_bytes(&o.attributes), CKM_AES_CBC);
+        w->plain_cbc = p11_attr_allows_mechanism(buf_bytes(&o.attributes), CKM_AES_CBC);
         memcpy(w->object_id, o.object_id, ID_SIZE);
         w->key = o.handle;
-        w->assigned = p11_attr_says(buf_bytes(&o.attributes), CKA_RINGKEEP_ASSIGNED, false);
-        w->each = p11_attr_says(buf_bytes(&o.attributes), CKA_ALWAYS_AUTHENTICATE, false);
+        w->assigned = p11_attr_bool(buf_bytes(&o.attributes), CKA_RINGKEEP_ASSIGNED, false);
+        w->always_authenticate =
+            p11_attr_bool(buf_bytes(&o.attributes), CKA_ALWAYS_AUTHENTICATE, false);
         w->authorized = o.authorized;
         memcpy(w->authorization, o.authorization, ID_SIZE);
         w->blob = o.blob;
@@ -154,7 +157,7 @@ bool p11_work_cancel(struct p11_work *w)
     return active;
 }
 
-/* Without a mechanism: 3.0 ends the operation that is active. */
+/* A NULL mechanism cancels the active operation (PKCS#11 3.0). */
 CK_RV p11_work_init(CK_SESSION_HANDLE session,
                     enum p11_operation kind,
                     const CK_MECHANISM *mechanism,
@@ -167,7 +170,7 @@ CK_RV p11_work_init(CK_SESSION_HANDLE session,
     return s->work[kind].kind != P11_NONE ? CKR_OPERATION_ACTIVE : begin(s, kind, mechanism, key);
 }
 
-/* Size of the result for `size` bytes of input; the largest for a decryption. */
+/* Returns the result size for `size` bytes of input. For a decryption, this is an upper bound. */
 static size_t output_bound(const struct p11_work *w, size_t size)
 {
     return w->output > 0
@@ -180,7 +183,7 @@ static bool has_exact_size(const struct p11_work *w)
     return w->kind != P11_DECRYPT && w->mechanism != CKM_RINGKEEP_MODULE;
 }
 
-/* What the error says of the operation. */
+/* Maps libringkeep's error to the PKCS#11 code that suits this operation. */
 static CK_RV use_rv(struct p11_session *s, const struct p11_work *w, int error)
 {
     if (error == (int)ERR_MALFORMED && inline_key_is(buf_bytes(&w->blob))) {
@@ -195,7 +198,7 @@ static CK_RV use_rv(struct p11_session *s, const struct p11_work *w, int error)
                                   ? NULL
                                   : "EdDSA with a context or prehash needs OpenSSL 3.2 or later "
                                     "at the member (Debian 13)");
-        case (int)ERR_TOO_LARGE: return CKR_DEVICE_ERROR; /* more than can come of it */
+        case (int)ERR_TOO_LARGE: return CKR_DEVICE_ERROR; /* an impossibly long result */
         case (int)ERR_DATA_INVALID:
             return w->kind == P11_DECRYPT ? CKR_ENCRYPTED_DATA_INVALID : CKR_DATA_INVALID;
         case (int)ERR_DATA_LENGTH:
@@ -204,8 +207,8 @@ static CK_RV use_rv(struct p11_session *s, const struct p11_work *w, int error)
     }
 }
 
-/* A decryption may give less than its bound; all else is as long as it must be, or the member
- * that answered is no member (docs/internals/attack-tests.md, row 78). */
+/* Checks the size of a member's result. Only decryptions and modules may return less than `bound`.
+ * Any other mismatch means a faulty or hostile member (docs/internals/attack-tests.md, row 78). */
 static CK_RV take_result(struct p11_work *w, size_t size, size_t bound)
 {
     if (w->kind == P11_VERIFY) {
@@ -227,21 +230,21 @@ static struct ringkeep_key key_of(const struct p11_work *w)
     return key;
 }
 
-static bool goes_on(const struct p11_work *w)
+static bool can_continue(const struct p11_work *w)
 {
     return (w->kind == P11_SIGN || w->kind == P11_VERIFY) && ringkeep_continues(w->mechanism);
 }
 
-/* How much one operation takes, where it is sent as a whole. An authorization for one use covers
- * one request. */
-static size_t most_data(const struct p11_work *w)
+/* Returns the maximum input of a single call to libringkeep. A CKA_ALWAYS_AUTHENTICATE key cannot
+ * stream, because its authorization covers one request. */
+static size_t max_input(const struct p11_work *w)
 {
-    return (w->each ? mechanism_data_most : mechanism_stream_most)(w->mechanism,
-                                                                   w->kind == P11_DECRYPT);
+    return (w->always_authenticate ? mechanism_max_input
+                                   : mechanism_max_stream)(w->mechanism, w->kind == P11_DECRYPT);
 }
 
-/* To a core, which seals how far it is; any member goes on from there. */
-static CK_RV pass_on(struct p11_session *s, const struct p11_work *w, struct bytes data)
+/* Sends part of the input to a core, which returns a sealed state that any member can continue. */
+static CK_RV send_part(struct p11_session *s, const struct p11_work *w, struct bytes data)
 {
     const struct ringkeep_key key = key_of(w);
     const int error = data.size == 0 ? 0
@@ -251,8 +254,8 @@ static CK_RV pass_on(struct p11_session *s, const struct p11_work *w, struct byt
     return error == 0 ? CKR_OK : use_rv(s, w, error);
 }
 
-/* What was collected, and then `data`. */
-static CK_RV pass_all_on(struct p11_session *s, struct p11_work *w, struct bytes data)
+/* Sends the buffered input and then `data` to a core. */
+static CK_RV flush_parts(struct p11_session *s, struct p11_work *w, struct bytes data)
 {
     if (w->sealed == NULL) {
         w->sealed = calloc(1, sizeof(*w->sealed));
@@ -260,9 +263,9 @@ static CK_RV pass_all_on(struct p11_session *s, struct p11_work *w, struct bytes
     if (w->sealed == NULL) {
         return CKR_HOST_MEMORY;
     }
-    const CK_RV rv = pass_on(s, w, buf_bytes(&w->data));
+    const CK_RV rv = send_part(s, w, buf_bytes(&w->data));
     buf_clear(&w->data);
-    return rv == CKR_OK ? pass_on(s, w, data) : rv;
+    return rv == CKR_OK ? send_part(s, w, data) : rv;
 }
 
 static int run_once(struct p11_session *s,
@@ -297,7 +300,7 @@ static int run_once(struct p11_session *s,
 }
 
 /* After several padding errors a core delays all of this login's decryptions, even valid ones
- * (hsm-sim/worker/guess.c). An application would mistake that refusal for a broken token. */
+ * (hsm-sim/core/worker/guess.c). An application would mistake that refusal for a broken token. */
 static int run(struct p11_session *s,
                const struct p11_work *w,
                struct bytes data,
@@ -306,13 +309,13 @@ static int run(struct p11_session *s,
                size_t *size)
 {
     const struct timespec pause = { 0, PAUSE_MS * 1000000L };
-    const size_t room = *size;
+    const size_t capacity = *size;
     int error = run_once(s, w, data, signature, out, size);
     for (unsigned ms = 0;
-         error == (int)ERR_THROTTLED && w->kind == P11_DECRYPT && ms < LIMIT_GUESS_PATIENCE_MS;
+         error == (int)ERR_THROTTLED && w->kind == P11_DECRYPT && ms < LIMIT_THROTTLE_WAIT_MS;
          ms += PAUSE_MS) {
         (void)nanosleep(&pause, NULL);
-        *size = room;
+        *size = capacity;
         error = run_once(s, w, data, signature, out, size);
     }
     return error;
@@ -324,21 +327,18 @@ static CK_RV send(struct p11_session *s,
                   struct bytes signature)
 {
     const size_t bound = output_bound(w, data.size);
-    size_t room = bound;
+    size_t size = bound;
     uint8_t *out = NULL;
-    if (data.size > most_data(w)) {
-        const CK_RV rv = goes_on(w) ? pass_all_on(s, w, data) : CKR_DATA_LEN_RANGE;
-        if (rv != CKR_OK) {
-            return rv;
-        }
+    if (data.size > max_input(w)) {
+        P11_TRY(can_continue(w) ? flush_parts(s, w, data) : CKR_DATA_LEN_RANGE);
         data = bytes_of(NULL, 0);
     }
     buf_clear(&w->result);
-    if (buf_reserve(&w->result, room + 1, LIMIT_DATA_STREAM + LIMIT_FRAME_CLIENT, &out) != ERR_OK) {
+    if (buf_reserve(&w->result, size + 1, LIMIT_DATA_STREAM + LIMIT_FRAME_CLIENT, &out) != ERR_OK) {
         return CKR_HOST_MEMORY;
     }
-    const int error = run(s, w, data, signature, out, &room);
-    return error == 0 ? take_result(w, room, bound) : use_rv(s, w, error);
+    const int error = run(s, w, data, signature, out, &size);
+    return error == 0 ? take_result(w, size, bound) : use_rv(s, w, error);
 }
 
 CK_RV p11_work_send(struct p11_session *s, struct p11_work *w, struct bytes data)
@@ -346,7 +346,7 @@ CK_RV p11_work_send(struct p11_session *s, struct p11_work *w, struct bytes data
     return send(s, w, data, bytes_of(NULL, 0));
 }
 
-/* Gives the result out: *keep says that the operation goes on. */
+/* Copies the result to the caller. If the buffer is too small, sets *keep to allow a retry. */
 static CK_RV deliver(struct p11_work *w, CK_BYTE_PTR out, CK_ULONG_PTR out_size, bool *keep)
 {
     if (*out_size < w->result.size) {
@@ -361,11 +361,11 @@ static CK_RV deliver(struct p11_work *w, CK_BYTE_PTR out, CK_ULONG_PTR out_size,
     return CKR_OK;
 }
 
-/* A large cipher result goes straight to the application's buffer. In place, a failure would
- * destroy the input. */
-static bool goes_directly(const struct p11_work *w, struct bytes data, const CK_BYTE *out)
+/* Returns true if a large cipher result can be written straight to the application's buffer.
+ * In-place operations are excluded, because a failure would destroy the input. */
+static bool can_write_directly(const struct p11_work *w, struct bytes data, const CK_BYTE *out)
 {
-    return !w->finished && data.size > LIMIT_DATA + LIMIT_DATA_ADDED && data.size <= most_data(w) &&
+    return !w->finished && data.size > LIMIT_DATA + LIMIT_DATA_ADDED && data.size <= max_input(w) &&
            out != data.data;
 }
 
@@ -398,9 +398,9 @@ static CK_RV check_ccm_size(const struct p11_work *w, size_t size)
                       "set ulDataLen in CK_CCM_PARAMS to the length of the data without the MAC");
 }
 
-/* The end of sign, encrypt and decrypt, single part or Final. Where the size is
- * known before, a short buffer costs no request. A decryption or an operation whose
- * result was too large is done once and its result kept. */
+/* Finishes a single-part or multi-part sign, encrypt or decrypt. If the result size is known in
+ * advance, a short buffer costs no request. Otherwise the operation runs once, and its result is
+ * kept for the retry. */
 static CK_RV finish(struct p11_session *s,
                     struct p11_work *w,
                     struct bytes data,
@@ -424,16 +424,13 @@ static CK_RV finish(struct p11_session *s,
         *keep = true;
         return CKR_BUFFER_TOO_SMALL;
     }
-    if (*out_size >= bound && goes_directly(w, data, out)) {
+    if (*out_size >= bound && can_write_directly(w, data, out)) {
         return send_directly(s, w, data, out, out_size);
     }
     if (!w->finished) {
-        CK_RV rv = data.size > LIMIT_DATA && (p11_blocks_flow(w) || p11_blocks_deferred(w))
-                       ? p11_blocks_whole(s, w, data)
-                       : send(s, w, data, bytes_of(NULL, 0));
-        if (rv != CKR_OK) {
-            return rv;
-        }
+        P11_TRY(data.size > LIMIT_DATA && (p11_blocks_incremental(w) || p11_blocks_deferred(w))
+                    ? p11_blocks_process_all(s, w, data)
+                    : send(s, w, data, bytes_of(NULL, 0)));
         w->finished = true;
     }
     return deliver(w, out, out_size, keep);
@@ -459,7 +456,7 @@ CK_RV p11_work_end(CK_SESSION_HANDLE session,
         rv = CKR_OPERATION_ACTIVE;
         keep = true;
     } else {
-        if (!single && p11_blocks_all_given(w)) {
+        if (!single && p11_blocks_drained(w)) {
             buf_clear(&w->result);
             w->finished = true;
         }
@@ -471,13 +468,13 @@ CK_RV p11_work_end(CK_SESSION_HANDLE session,
     return rv;
 }
 
-/* ECDSA takes signatures that are shorter than two whole numbers, both halves alike
- * (PKCS#11 2.40 Mechanisms, 2.3.1): Java leaves leading zeros out. The core wants them. */
-static CK_RV whole_signature(const struct p11_work *w, struct bytes given, struct buf *out)
+/* Checks a signature's length, and left-pads both halves of a short ECDSA signature for the core.
+ * PKCS#11 allows short ones (2.40 Mechanisms, 2.3.1), and Java omits leading zeros. */
+static CK_RV pad_signature(const struct p11_work *w, struct bytes given, struct buf *out)
 {
     const size_t size = output_bound(w, 0), half = given.size / 2;
     uint8_t *at = NULL;
-    if (given.size == size || !p11_size_halves(w->mechanism) || given.size > size ||
+    if (given.size == size || !p11_is_ecdsa(w->mechanism) || given.size > size ||
         given.size % 2 != 0 || half == 0) {
         return given.size == size ? rv_from_err((int)buf_append(out, given, LIMIT_DATA))
                                   : CKR_SIGNATURE_LEN_RANGE;
@@ -492,19 +489,19 @@ static CK_RV whole_signature(const struct p11_work *w, struct bytes given, struc
     return CKR_OK;
 }
 
-/* C_Verify.. and C_VerifySignature.. go on with their own operations. */
+/* Returns true if the operation is active. C_Verify and C_VerifySignature calls cannot be mixed. */
 static bool is_begun(const struct p11_work *w, bool signed_first)
 {
     return w->kind != P11_NONE && w->signed_first == signed_first;
 }
 
-/* signature NULL: it was given first. */
+/* Finishes a verification. `signature` is NULL if C_VerifySignatureInit supplied it. */
 static CK_RV verify_end(CK_SESSION_HANDLE session,
                         bool single,
                         struct bytes data,
                         const struct bytes *signature)
 {
-    BUF_SCOPED whole = { 0 };
+    BUF_SCOPED padded = { 0 };
     P11_ENTER(s, session);
     CK_RV rv = CKR_OK;
     struct p11_work *w = &s->work[P11_VERIFY];
@@ -516,27 +513,28 @@ static CK_RV verify_end(CK_SESSION_HANDLE session,
     if (given.data == NULL || (data.data == NULL && data.size > 0)) {
         rv = CKR_ARGUMENTS_BAD;
     } else {
-        rv = whole_signature(w, given, &whole);
+        rv = pad_signature(w, given, &padded);
     }
     if (rv == CKR_OK) {
-        rv = send(s, w, single ? data : buf_bytes(&w->data), buf_bytes(&whole));
+        rv = send(s, w, single ? data : buf_bytes(&w->data), buf_bytes(&padded));
     }
     p11_work_reset(w);
     return rv;
 }
 
-/* Collects; gives nothing out before the end. */
+/* Buffers input for the final call. Beyond LIMIT_DATA, sends it to a core if the mechanism
+ * allows. */
 static CK_RV collect(struct p11_session *s, struct p11_work *w, struct bytes data)
 {
     if (data.data == NULL && data.size > 0) {
         return CKR_ARGUMENTS_BAD;
     }
     w->parts = true;
-    if (w->data.size + data.size > LIMIT_DATA && goes_on(w)) {
-        return pass_all_on(s, w, data);
+    if (w->data.size + data.size > LIMIT_DATA && can_continue(w)) {
+        return flush_parts(s, w, data);
     }
     const size_t limit =
-        p11_blocks_deferred(w) ? LIMIT_DATA_STREAM + LIMIT_DATA_ADDED : most_data(w);
+        p11_blocks_deferred(w) ? LIMIT_DATA_STREAM + LIMIT_DATA_ADDED : max_input(w);
     if (buf_append(&w->data, data, limit) != ERR_OK) {
         return CKR_DATA_LEN_RANGE;
     }
@@ -562,15 +560,16 @@ static CK_RV update(CK_SESSION_HANDLE session,
     return rv;
 }
 
-/* Whole blocks where they flow, else nothing before the end. *keep: nothing was taken. */
-static CK_RV take_in(struct p11_session *s,
-                     struct p11_work *w,
-                     struct bytes data,
-                     CK_BYTE *out,
-                     CK_ULONG_PTR out_size,
-                     bool *keep)
+/* Outputs complete blocks in incremental modes, and buffers the input otherwise. Sets *keep, and
+ * consumes nothing, if the output buffer is too small. */
+static CK_RV cipher_update(struct p11_session *s,
+                           struct p11_work *w,
+                           struct bytes data,
+                           CK_BYTE *out,
+                           CK_ULONG_PTR out_size,
+                           bool *keep)
 {
-    const size_t ready = p11_blocks_flow(w) ? p11_blocks_ready(w, data.size) : 0;
+    const size_t ready = p11_blocks_incremental(w) ? p11_blocks_ready(w, data.size) : 0;
     if (data.data == NULL && data.size > 0) {
         return CKR_ARGUMENTS_BAD;
     }
@@ -580,7 +579,7 @@ static CK_RV take_in(struct p11_session *s,
         return CKR_BUFFER_TOO_SMALL;
     }
     *out_size = ready;
-    return p11_blocks_flow(w) ? p11_blocks_update(s, w, data, out) : collect(s, w, data);
+    return p11_blocks_incremental(w) ? p11_blocks_update(s, w, data, out) : collect(s, w, data);
 }
 
 /* A length query consumes no input. It returns a sufficient size rather than 0, for which an
@@ -598,9 +597,9 @@ static CK_RV update_crypt(CK_SESSION_HANDLE session,
     if (w->kind == P11_NONE) {
         rv = CKR_OPERATION_NOT_INITIALIZED;
     } else if (out == NULL && out_size != NULL) {
-        *out_size = data.size + P11_UPDATE_MORE;
+        *out_size = data.size + P11_UPDATE_OVERHEAD;
     } else {
-        rv = out_size == NULL ? CKR_ARGUMENTS_BAD : take_in(s, w, data, out, out_size, &keep);
+        rv = out_size == NULL ? CKR_ARGUMENTS_BAD : cipher_update(s, w, data, out, out_size, &keep);
         if (rv != CKR_OK && !keep) {
             p11_work_reset(w);
         }
@@ -608,7 +607,7 @@ static CK_RV update_crypt(CK_SESSION_HANDLE session,
     return rv;
 }
 
-/* C_Encrypt.. and C_Decrypt.. differ in the kind alone. */
+/* Defines the four C_Encrypt or C_Decrypt functions, which differ only in `kind`. */
 #define CIPHER(name, kind)                                                                         \
     CK_RV p11_##name##Init(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism,                  \
                            CK_OBJECT_HANDLE key)                                                   \
@@ -682,7 +681,7 @@ CK_RV p11_VerifyFinal(CK_SESSION_HANDLE session, CK_BYTE_PTR signature, CK_ULONG
     return verify_end(session, false, bytes_of(NULL, 0), &given);
 }
 
-/* -- the signature first (3.2) ------------------------------------------------------------- */
+/* -- verification with the signature given at Init (PKCS#11 3.2) -- */
 
 static CK_RV begin_signed(struct p11_session *s,
                           const CK_MECHANISM *mechanism,

@@ -11,7 +11,7 @@
 #include "proto/key/template.h"
 
 #define BLOCK_SIZE 16u
-#define CORE_IV 12u /* what the core adds where it made the IV */
+#define CORE_IV 12u /* size of an IV that the core generates and adds to the output */
 #define CHUNKS_MAX 16u
 
 /* Copies a structure of exactly `size` bytes. */
@@ -24,27 +24,27 @@ static enum err take(const CK_MECHANISM *m, void *out, size_t size)
     return ERR_OK;
 }
 
-static enum err take_bytes(const void *data, CK_ULONG size, CK_ULONG most, struct bytes *out)
+static enum err take_bytes(const void *data, CK_ULONG size, CK_ULONG max, struct bytes *out)
 {
     *out = bytes_of(data, size);
-    return size <= most && (data != NULL || size == 0) ? ERR_OK : ERR_MECHANISM_PARAM;
+    return size <= max && (data != NULL || size == 0) ? ERR_OK : ERR_MECHANISM_PARAM;
 }
 
-static enum err take_number(CK_ULONG n, CK_ULONG least, CK_ULONG most, CK_ULONG step, uint32_t *out)
+static enum err take_number(CK_ULONG n, CK_ULONG min, CK_ULONG max, CK_ULONG step, uint32_t *out)
 {
     *out = (uint32_t)n;
-    return n >= least && n <= most && (n - least) % step == 0 ? ERR_OK : ERR_MECHANISM_PARAM;
+    return n >= min && n <= max && (n - min) % step == 0 ? ERR_OK : ERR_MECHANISM_PARAM;
 }
 
-/* -- structures with the fields of the layout, in its order ------------------------------- */
+/* -- parameters whose PKCS#11 structure has the same fields as the wire format -- */
 
 #define U64(field) CK_ULONG field;
 #define U32(field) CK_ULONG field;
 #define WITHIN(field, ...) CK_ULONG field;
-#define BYTES(field, most)                                                                         \
+#define BYTES(field, max)                                                                          \
     CK_BYTE_PTR field;                                                                             \
     CK_ULONG field##_size;
-#define COUNTED(field, most)                                                                       \
+#define COUNTED(field, max)                                                                        \
     CK_ULONG field##_size;                                                                         \
     CK_BYTE_PTR field;
 #define BLOCK(field) CK_BYTE field[BLOCK_SIZE];
@@ -59,7 +59,7 @@ static enum err take_number(CK_ULONG n, CK_ULONG least, CK_ULONG most, CK_ULONG 
 #define U64(field) p.field = given.field;
 #define U32(field) WITHIN(field, 0, UINT32_MAX, 1)
 #define WITHIN(field, ...) TRY(take_number(given.field, __VA_ARGS__, &p.field));
-#define BYTES(field, most) TRY(take_bytes(given.field, given.field##_size, most, &p.field));
+#define BYTES(field, max) TRY(take_bytes(given.field, given.field##_size, max, &p.field));
 #define COUNTED BYTES
 #define BLOCK(field) p.field = given.field;
 #define PARAMETER(form, fields)                                                                    \
@@ -76,7 +76,7 @@ static enum err take_number(CK_ULONG n, CK_ULONG least, CK_ULONG most, CK_ULONG 
 
 /* -- other structures ---------------------------------------------------------------------- */
 
-/* Applications pass a parameter anyway (an IV with ECB, a hash with SHA256_RSA_PKCS). */
+/* Ignores any parameter. Applications pass needless ones, such as an IV with ECB. */
 static enum err encode_none(const CK_MECHANISM *m, struct buf *out)
 {
     (void)m;
@@ -88,10 +88,10 @@ static enum err encode_oaep(const CK_MECHANISM *m, struct buf *out)
 {
     CK_RSA_PKCS_OAEP_PARAMS given;
     TRY(take(m, &given, sizeof(given)));
-    /* OpenSSL's pkcs11 provider names neither where its user did not: what RFC 8017 means then. */
-    const bool unreported = given.hashAlg == 0 && given.mgf == 0;
-    struct mechanism_oaep p = { unreported ? CKM_SHA_1 : given.hashAlg,
-                                unreported ? CKG_MGF1_SHA1 : given.mgf,
+    /* OpenSSL's pkcs11 provider may leave both hash and MGF zero. Use the defaults of RFC 8017. */
+    const bool unspecified = given.hashAlg == 0 && given.mgf == 0;
+    struct mechanism_oaep p = { unspecified ? CKM_SHA_1 : given.hashAlg,
+                                unspecified ? CKG_MGF1_SHA1 : given.mgf,
                                 { NULL, 0 } };
     TRY(take_bytes(given.pSourceData, given.ulSourceDataLen, LIMIT_PARAMETER, &p.label));
     return mechanism_oaep_append(out, &p);
@@ -108,7 +108,7 @@ static enum err encode_rsa_aes(const CK_MECHANISM *m, struct buf *out)
     return encode_oaep(&oaep, out);
 }
 
-/* Without ulIvBits, as PKCS#11 2.40 printed it and JDK 17 sends it first. */
+/* CK_GCM_PARAMS without ulIvBits, as printed in PKCS#11 2.40. JDK 17 tries this form first. */
 struct short_gcm {
     CK_BYTE_PTR iv;
     CK_ULONG iv_size;
@@ -175,7 +175,7 @@ static enum err encode_eddsa(const CK_MECHANISM *m, struct buf *out)
     return p.prehash || p.context.size > 0 ? mechanism_eddsa_append(out, &p) : ERR_OK;
 }
 
-/* The salt as bytes or none; another key as salt is not offered. */
+/* The salt must be absent or given as bytes. A key as salt is not supported. */
 static enum err encode_hkdf(const CK_MECHANISM *m, struct buf *out)
 {
     struct ck_hkdf_params given;
@@ -277,7 +277,7 @@ static enum err encode_feedback(const CK_MECHANISM *m, struct buf *out)
     return append_kbkdf(&given, true, out);
 }
 
-/* -- the table ------------------------------------------------------------------------------- */
+/* -- encoders by parameter format -- */
 
 static enum err (*const encoders[])(const CK_MECHANISM *m, struct buf *out) = {
 #define STRUCTURE(form) [PARAMETER_##form] = encode_##form,
@@ -286,18 +286,19 @@ static enum err (*const encoders[])(const CK_MECHANISM *m, struct buf *out) = {
 #include "proto/table/parameter.def"
 };
 
-/* Those of ML-DSA and SLH-DSA: hedged then, and no context. */
-static bool may_lack(const struct mechanism_row *row, const CK_MECHANISM *m)
+/* ML-DSA and SLH-DSA may omit their parameter, which means hedged signing without a context. */
+static bool is_omitted(const struct mechanism_row *row, const CK_MECHANISM *m)
 {
     return row->parameter == PARAMETER_signing && m->pParameter == NULL && m->ulParameterLen == 0;
 }
 
 CK_RV p11_param_encode(const CK_MECHANISM *m, struct buf *out)
 {
-    const struct mechanism_row *row = mechanism_find(p11_mechanism_own(m->mechanism));
-    const enum err e = row == NULL || may_lack(row, m) ? ERR_OK : encoders[row->parameter](m, out);
+    const struct mechanism_row *row = mechanism_find(p11_mechanism_canonical(m->mechanism));
+    const enum err e =
+        row == NULL || is_omitted(row, m) ? ERR_OK : encoders[row->parameter](m, out);
     if (e == ERR_MECHANISM_PARAM || (e == ERR_OK && out->size > LIMIT_PARAMETER)) {
-        return CKR_MECHANISM_PARAM_INVALID; /* the library has no more to say about it */
+        return CKR_MECHANISM_PARAM_INVALID; /* not rv_from_err: no libringkeep call failed */
     }
     return rv_from_err((int)e);
 }
@@ -319,7 +320,7 @@ size_t p11_size_of_result(enum p11_operation kind,
                           size_t data_size)
 {
     const struct mechanism_row *row = mechanism_find(mechanism);
-    struct mechanism_size said = { 0 };
+    struct mechanism_size requested = { 0 };
     if (row == NULL || kind == P11_DECRYPT) {
         return data_size;
     }
@@ -327,7 +328,7 @@ size_t p11_size_of_result(enum p11_operation kind,
         case RESULT_HASH: return hash_row(row->hash)->size;
         case RESULT_BLOCK: return BLOCK_SIZE;
         case RESULT_PARAMETER:
-            return mechanism_size_parse(parameter, &said) == ERR_OK ? said.size : 0;
+            return mechanism_size_parse(parameter, &requested) == ERR_OK ? requested.size : 0;
         case RESULT_PADDED: return (data_size / BLOCK_SIZE + 1) * BLOCK_SIZE;
         case RESULT_TAGGED: return tagged_size(parameter, data_size);
         case RESULT_DATA: return data_size;
@@ -346,7 +347,7 @@ size_t p11_size_of_wrapped(CK_MECHANISM_TYPE mechanism, struct bytes by, struct 
     uint64_t length = 0;
     struct bytes modulus = { 0 };
     if (template_get_u64(key, CKA_VALUE_LEN, &length) != ERR_OK || length > LIMIT_WRAPPED) {
-        return 0; /* a private key: its PKCS#8 */
+        return 0; /* the size of a private key's PKCS#8 encoding is unknown */
     }
     const size_t wrapped = ((size_t)length + 7u) / 8u * 8u + 8u;
     if (result == RESULT_WRAPPED) {
@@ -359,7 +360,7 @@ size_t p11_size_of_wrapped(CK_MECHANISM_TYPE mechanism, struct bytes by, struct 
     return modulus.size + (result == RESULT_KEY ? 0 : wrapped);
 }
 
-bool p11_size_halves(CK_MECHANISM_TYPE mechanism)
+bool p11_is_ecdsa(CK_MECHANISM_TYPE mechanism)
 {
     const struct mechanism_row *row = mechanism_find(mechanism);
     return row != NULL && row->result == RESULT_KEY && row->key_type[0] == CKK_EC;

@@ -34,7 +34,7 @@ CK_RV p11_VerifyRecoverInit(CK_SESSION_HANDLE session,
     return p11_work_init(session, P11_VERIFY_RECOVER, mechanism, key);
 }
 
-/* The key's numbers are looked up again: Init kept the handle. */
+/* Recovers the signed data. Loads the key again, because Init kept only its handle. */
 static CK_RV recover(struct p11_session *s,
                      const struct p11_work *w,
                      struct bytes signature,
@@ -57,18 +57,15 @@ static CK_RV recover(struct p11_session *s,
     return rv == CKR_OBJECT_HANDLE_INVALID ? CKR_KEY_HANDLE_INVALID : rv;
 }
 
-static CK_RV give(struct p11_session *s,
-                  const struct p11_work *w,
-                  struct bytes signature,
-                  CK_BYTE_PTR out,
-                  CK_ULONG_PTR out_size)
+static CK_RV recover_to_caller(struct p11_session *s,
+                               const struct p11_work *w,
+                               struct bytes signature,
+                               CK_BYTE_PTR out,
+                               CK_ULONG_PTR out_size)
 {
     uint8_t block[BLOCK];
     size_t size = 0;
-    CK_RV rv = recover(s, w, signature, block, &size);
-    if (rv != CKR_OK) {
-        return rv;
-    }
+    P11_TRY(recover(s, w, signature, block, &size));
     const bool fits = *out_size >= size;
     *out_size = size;
     if (fits) {
@@ -92,10 +89,10 @@ CK_RV p11_VerifyRecover(CK_SESSION_HANDLE session,
     } else if (signature == NULL || out_size == NULL) {
         rv = CKR_ARGUMENTS_BAD;
     } else if (out == NULL) {
-        *out_size = w->output; /* at most */
+        *out_size = w->output; /* an upper bound */
         keep = true;
     } else {
-        rv = give(s, w, bytes_of(signature, signature_size), out, out_size);
+        rv = recover_to_caller(s, w, bytes_of(signature, signature_size), out, out_size);
         keep = rv == CKR_BUFFER_TOO_SMALL;
     }
     if (!keep) {

@@ -23,10 +23,11 @@
 #include "base/crypt/tls.h"
 #include "admin.pb-c.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "peer.pb-c.h"
 #include "client/link/pins.h"
 #include "tests/lib/classical_envelope.h"
+#include "tests/lib/raw_frame.h"
 
 /* -- the core ------------------------------------------------------------------------- */
 
@@ -35,7 +36,7 @@ static size_t identities(struct fake_cluster *c, uint8_t out[ENVELOPE_IDENTITIES
     struct envelope_identities i = { 0 };
     i.membership_version = c->membership_version;
     i.count = (uint8_t)c->count;
-    for (unsigned n = 0; n < c->count; n++) { /* ids ascend by number */
+    for (unsigned n = 0; n < c->count; n++) { /* members are already sorted by id */
         memcpy(i.row[n].member_id, c->member[n].member_id, ID_SIZE);
         memcpy(i.row[n].id_pub, c->member[n].id_pub, 32);
     }
@@ -68,7 +69,7 @@ struct answer {
 static void set(protobuf_c_boolean *has, ProtobufCBinaryData *field, const void *data, size_t size)
 {
     *has = 1;
-    *field = client_pb_of(data, size);
+    *field = wire_array(data, size);
 }
 
 static void on_hello(struct fake_member *m, struct answer *a)
@@ -79,7 +80,7 @@ static void on_hello(struct fake_member *m, struct answer *a)
     (void)snprintf(a->name, sizeof(a->name), "m");
     for (unsigned n = 0; n < c->in_map; n++) {
         ringkeep__map_member__init(&a->map_member[n]);
-        a->map_member[n].member_id = client_pb_of(c->member[n].member_id, ID_SIZE);
+        a->map_member[n].member_id = wire_array(c->member[n].member_id, ID_SIZE);
         a->map_member[n].name = a->name;
         a->map_member[n].address = c->member[n].address;
         a->map_member[n].authorized = 1;
@@ -95,7 +96,7 @@ static void on_hello(struct fake_member *m, struct answer *a)
 static void on_challenge(struct fake_member *m, struct answer *a)
 {
     random_fill(random_system(), a->challenge, ID_SIZE);
-    memset(a->challenge, 0x5c, 4); /* so that LOGIN can tell a challenge of ours */
+    memset(a->challenge, 0x5c, 4); /* a recognizable prefix */
     statement(m, a->l);
     set(&a->reply.has_challenge, &a->reply.challenge, a->challenge, ID_SIZE);
     set(&a->reply.has_login_key, &a->reply.login_key, a->l, sizeof(a->l));
@@ -118,7 +119,7 @@ static enum err on_login(struct fake_member *m,
     memcpy(context.client_spki, c->client_spki, 32);
     context.role = (uint8_t)q->role;
     envelope_pin_context(&context, packed);
-    TRY(envelope_pin_open(client_pb_bytes(q->envelope), c->lk_private, packed, &pin));
+    TRY(envelope_pin_open(wire_bytes(q->envelope), c->lk_private, packed, &pin));
     if (pin.command != (change ? (unsigned)ENVELOPE_CHANGE : fake_cluster_login_command(c))) {
         return ERR_REFUSED;
     }
@@ -146,11 +147,11 @@ static enum err on_login(struct fake_member *m,
 static enum err on_open(struct fake_cluster *c, const Ringkeep__Open *q, struct answer *a)
 {
     const struct bytes ticket = bytes_of(c->ticket, sizeof(c->ticket));
-    if (q->has_ticket && (!c->ticket_good || !bytes_equal(client_pb_bytes(q->ticket), ticket))) {
+    if (q->has_ticket && (!c->ticket_good || !bytes_equal(wire_bytes(q->ticket), ticket))) {
         return ERR_TICKET_EXPIRED;
     }
     a->reply.has_session = 1;
-    a->reply.session = ++c->next_session * 2 + (q->has_ticket ? 1 : 0); /* odd: logged in */
+    a->reply.session = ++c->next_session * 2 + (q->has_ticket ? 1 : 0); /* odd ids are logged in */
     return ERR_OK;
 }
 
@@ -158,13 +159,13 @@ static void put_object(const struct fake_cluster *c, struct answer *a, const str
 {
     Ringkeep__ObjectInfo *info = &a->object[a->reply.n_objects];
     ringkeep__object_info__init(info);
-    info->object_id = client_pb_of(o->object_id, ID_SIZE);
+    info->object_id = wire_array(o->object_id, ID_SIZE);
     info->handle = o->handle;
     info->generation = 1;
     info->is_private = o->is_private;
     info->attributes = c->attributes.size > 0
-                           ? client_pb_of(c->attributes.data, c->attributes.size)
-                           : client_pb_of("\0\0\0\0\x08\0\0\0\x03\0\0\0\0\0\0\0", 16);
+                           ? wire_array(c->attributes.data, c->attributes.size)
+                           : wire_array("\0\0\0\0\x08\0\0\0\x03\0\0\0\0\0\0\0", 16);
     a->object_pointer[a->reply.n_objects++] = info;
     a->reply.objects = a->object_pointer;
 }
@@ -190,7 +191,8 @@ static void on_find(struct fake_cluster *c, const Ringkeep__Find *q, struct answ
     }
 }
 
-/* At most once, as the store would. */
+/* Records a write, and executes it only once per request id, like the real store. Returns the
+ * object id of the first execution. */
 static const uint8_t *note_write(struct fake_cluster *c,
                                  const Ringkeep__Write *w,
                                  const uint8_t *object_id)
@@ -236,7 +238,7 @@ static enum err on_generate(struct fake_cluster *c, const Ringkeep__Generate *q,
         memcpy(o.object_id, note_write(c, q->write, q->object_id.data), ID_SIZE);
         o.handle = 1;
     } else {
-        a->blob[0] = client_pb_of("session blob", 12);
+        a->blob[0] = wire_array("session blob", 12);
         a->reply.blobs = a->blob;
         a->reply.n_blobs = 1;
     }
@@ -255,9 +257,9 @@ static enum err on_import(struct fake_cluster *c, const Ringkeep__Import *q, str
     memcpy(context.challenge, q->challenge.data, ID_SIZE);
     memcpy(context.kr_id, c->keyring_id, ID_SIZE);
     memcpy(context.client_spki, c->client_spki, 32);
-    envelope_import_context(&context, client_pb_bytes(q->template_), packed);
+    envelope_import_context(&context, wire_bytes(q->template_), packed);
     TRY(envelope_import_key(q->envelope.data, c->lk_private, packed, k));
-    TRY(envelope_import_open(client_pb_bytes(q->envelope), k, packed, a->data, &size));
+    TRY(envelope_import_open(wire_bytes(q->envelope), k, packed, a->data, &size));
     if (!bytes_equal(bytes_of(a->data, size), bytes_of_text("key material"))) {
         return ERR_DATA_INVALID;
     }
@@ -273,7 +275,7 @@ static void on_slots(struct fake_cluster *c, struct answer *a)
     ringkeep__slot_row__init(&a->slot);
     (void)snprintf(a->label, sizeof(a->label), "signing");
     a->slot.slot = 7;
-    a->slot.keyring_id = client_pb_of(c->keyring_id, ID_SIZE);
+    a->slot.keyring_id = wire_array(c->keyring_id, ID_SIZE);
     a->slot.label = a->label;
     a->slot.active = 1;
     a->slot_pointer[0] = &a->slot;
@@ -287,7 +289,7 @@ static enum err on_operate(const Ringkeep__Operate *q, unsigned type, struct ans
         return ERR_LOGIN_REQUIRED;
     }
     if (type == FRAME_VERIFY) {
-        const struct bytes s = client_pb_bytes(q->signature);
+        const struct bytes s = wire_bytes(q->signature);
         return s.size == q->data.len + 1 && s.data[0] == 'S' ? ERR_OK : ERR_SIGNATURE_INVALID;
     }
     a->data[0] = 'S';
@@ -384,7 +386,8 @@ static void do_request(struct fake_member *m,
     free(a);
 }
 
-/* False: end the connection after what is in out. */
+/* Appends the reply to `out`, applying any scripted fault. Returns false if the connection must be
+ * closed after sending it. */
 static bool answer_request(struct fake_member *m, const struct frame *f, struct buf *out)
 {
     struct fake_cluster *c = m->cluster;
@@ -430,7 +433,7 @@ static bool answer_request(struct fake_member *m, const struct frame *f, struct 
 struct served {
     struct fake_member *member;
     int fd;
-    unsigned place;
+    unsigned slot;
 };
 
 static bool flush(struct tls_conn *tls, int fd)
@@ -468,7 +471,7 @@ static bool serve_frames(struct fake_member *m, struct tls_conn *tls, int fd, st
 }
 
 static bool serve_bytes(
-    struct fake_member *m, struct tls_conn *tls, int fd, struct buf *in, bool *shaken)
+    struct fake_member *m, struct tls_conn *tls, int fd, struct buf *in, bool *handshake_done)
 {
     uint8_t chunk[16384];
     size_t got = 0;
@@ -477,10 +480,10 @@ static bool serve_bytes(
     if (n <= 0 || tls_feed(tls, bytes_of(chunk, (size_t)n)) != ERR_OK) {
         return false;
     }
-    if (!*shaken) {
-        const enum err e = tls_handshake(tls, shaken);
+    if (!*handshake_done) {
+        const enum err e = tls_handshake(tls, handshake_done);
         (void)flush(tls, fd);
-        if (e != ERR_OK || !*shaken) {
+        if (e != ERR_OK || !*handshake_done) {
             return e == ERR_OK;
         }
     }
@@ -500,14 +503,14 @@ static void *serve(void *arg)
     struct fake_member *m = s->member;
     BUF_SCOPED in = { 0 };
     struct tls_conn *tls = NULL;
-    bool shaken = false;
+    bool handshake_done = false;
     const enum err e = tls_conn_open(m->cluster->tls, &tls);
     assert(e == ERR_OK);
-    while (serve_bytes(m, tls, s->fd, &in, &shaken)) {
+    while (serve_bytes(m, tls, s->fd, &in, &handshake_done)) {
     }
     tls_conn_close(tls);
     (void)pthread_mutex_lock(&m->cluster->mutex);
-    m->fds[s->place] = -1;
+    m->fds[s->slot] = -1;
     (void)close(s->fd);
     m->open--;
     (void)pthread_mutex_unlock(&m->cluster->mutex);
@@ -523,17 +526,17 @@ static void begin_serving(struct fake_member *m, int fd)
     s->member = m;
     s->fd = fd;
     (void)pthread_mutex_lock(&m->cluster->mutex);
-    if (m->stop) { /* nobody would end this connection */
+    if (m->stop) { /* accepted too late for fake_cluster_stop to close it */
         (void)pthread_mutex_unlock(&m->cluster->mutex);
         (void)close(fd);
         free(s);
         return;
     }
-    while (s->place < 64 && m->fds[s->place] >= 0) {
-        s->place++;
+    while (s->slot < 64 && m->fds[s->slot] >= 0) {
+        s->slot++;
     }
-    assert(s->place < 64);
-    m->fds[s->place] = fd;
+    assert(s->slot < 64);
+    m->fds[s->slot] = fd;
     m->connections++;
     m->open++;
     (void)pthread_mutex_unlock(&m->cluster->mutex);
@@ -587,7 +590,7 @@ void fake_cluster_start(struct fake_cluster *c, unsigned member)
     }
     m->listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     (void)setsockopt(m->listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-    /* As a real member. An answer that waits for an acknowledgement would cost a second try. */
+    /* Like a real member. A reply delayed by Nagle's algorithm would trigger a hedged request. */
     (void)setsockopt(m->listener, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
     int rc = bind(m->listener, (struct sockaddr *)&a, sizeof(a));
     assert(rc == 0);
@@ -634,8 +637,7 @@ void fake_cluster_stop(struct fake_cluster *c, unsigned member)
     m->up = false;
 }
 
-/* -- the whole ----------------------------------------------------------------------------------
- */
+/* the cluster */
 
 static void write_config(struct fake_cluster *c, unsigned seeds)
 {
@@ -682,7 +684,7 @@ static void make_member(struct fake_cluster *c, unsigned n)
     m->cluster = c;
     m->number = n;
     random_fill(random_system(), m->member_id, ID_SIZE);
-    m->member_id[0] = (uint8_t)(n + 1); /* ascending */
+    m->member_id[0] = (uint8_t)(n + 1); /* keeps the ids sorted */
     random_fill(random_system(), m->id_private, 32);
     const enum err e = ed25519_public(m->id_private, m->id_pub);
     assert(e == ERR_OK);

@@ -18,10 +18,10 @@ enum { ATTEMPTS = 8, REASON_SIZE = 256 };
 #define DISK_STALL "raft: the disk is not responding"
 
 struct raft_net net;
-/* What a run leaves for its parent. */
+/* Shared memory through which a run reports to its parent process. */
 static struct {
     char directory[sizeof net.dir];
-    char reason[REASON_SIZE]; /* for MISSED and FATAL */
+    char reason[REASON_SIZE]; /* why the run ended as MISSED or FATAL */
 } * shared;
 
 static void keep_reason(const char *reason)
@@ -62,11 +62,11 @@ static void remove_directory(void)
     shared->directory[0] = '\0';
 }
 
-/* A disk stall comes from a slow machine, so it does not count as an expected fatal error either.
- */
+/* Classifies a run's wait status. A disk stall means a slow machine, so it counts as MISSED even if
+ * the test expects a fatal error. */
 static enum end end_of(int status)
 {
-    if (WIFSIGNALED(status)) { /* an assertion is one of ours: libraft has none */
+    if (WIFSIGNALED(status)) { /* an abort is ours: libraft is built without assertions */
         return WTERMSIG(status) == SIGSEGV ? CRASHED : BROKEN;
     }
     const int code = WEXITSTATUS(status);
@@ -77,7 +77,7 @@ static enum end end_of(int status)
                                                                                 : BROKEN;
 }
 
-/* One run in a process of its own. */
+/* Runs the scenario once, in a child process. */
 static enum end run_once(const struct fault *f, bool without)
 {
     keep_reason("");
@@ -87,8 +87,7 @@ static enum end run_once(const struct fault *f, bool without)
         const struct rlimit none = { 0, 0 };
         (void)setrlimit(RLIMIT_CORE, &none);
         if (without) {
-            (void)signal(SIGSEGV,
-                         SIG_DFL); /* ASan would make a report of the crash that is meant */
+            (void)signal(SIGSEGV, SIG_DFL); /* keeps ASan from reporting the intended crash */
         }
         if (getenv("PROVOKE_LOG") == NULL) {
             (void)!freopen("/dev/null", "w", stderr);
@@ -106,18 +105,18 @@ static enum end run_once(const struct fault *f, bool without)
 static int run(const struct fault *f, bool without)
 {
     const char *name = without ? f->without : f->name;
-    const enum end foreseen = without ? f->harm : f->saved;
+    const enum end expected = without ? f->harm : f->saved;
     enum end e = MISSED;
     for (unsigned i = 0; i < ATTEMPTS && e == MISSED; i++) {
         retried_if(i > 0, "%s: %s", name, shared->reason);
         e = run_once(f, without);
     }
-    printf("%s %s\n", e == foreseen ? "ok" : "not ok", name);
-    if (e != foreseen) {
+    printf("%s %s\n", e == expected ? "ok" : "not ok", name);
+    if (e != expected) {
         printf("# ended as %d %s\n", (int)e, shared->reason);
     }
     (void)fflush(stdout);
-    return e == foreseen ? 0 : 1;
+    return e == expected ? 0 : 1;
 }
 
 int provoke_all(const struct fault *faults, size_t count)

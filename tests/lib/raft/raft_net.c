@@ -20,14 +20,14 @@
 #include "tests/lib/raft/raft_sample.h"
 #include "tests/lib/retried.h"
 
-#define GIB_4 ((size_t)1 << 32) /* TSan has no room for 1 TiB */
+#define GIB_4 ((size_t)1 << 32) /* TSan cannot map 1 TiB */
 
 enum {
     ELECTION_MS = 200,
     HEARTBEAT_MS = 40,
-    PATIENCE_MS = 20000,
+    WAIT_TIMEOUT_MS = 20000,
     QUIET_MS = 30,
-    STEP_MOST_NS = 10000000
+    MAX_STEP_NS = 10000000
 };
 
 struct raft_net_job {
@@ -45,13 +45,13 @@ struct raft_net_dial {
     void *arg;
 };
 
-static void nap_ms(unsigned ms)
+static void sleep_ms(unsigned ms)
 {
     const struct timespec t = { ms / 1000, (long)(ms % 1000) * 1000000L };
     (void)nanosleep(&t, NULL);
 }
 
-/* -- the applier's executor, run at the member's turn ---------------------------------- */
+/* -- the applier's executor, which runs when its member is stepped -- */
 
 static enum err post_job(void *impl, executor_work_cb work, executor_done_cb done, void *arg)
 {
@@ -237,15 +237,15 @@ static void on_role(void *arg, enum replica_role role)
 static void on_applied(void *arg, uint64_t index)
 {
     struct raft_net_node *node = arg;
-    assert(index > node->visible); /* never back inside one life */
+    assert(index > node->visible); /* the index only grows between restarts */
     node->visible = index;
 }
 
 static void on_fetch(void *arg, uint64_t source, const struct replica_manifest *m)
 {
     struct raft_net_node *node = arg;
-    assert(!node->wants);
-    node->wants = true;
+    assert(!node->fetch_pending);
+    node->fetch_pending = true;
     node->source = source;
     node->manifest = *m;
 }
@@ -255,14 +255,14 @@ static uint64_t real_ns(void)
     return clock_system()->mono_ns(clock_system()->impl);
 }
 
-/* While the one thread stands still, so does the members' time: else a busy machine would depose
- * their leader. */
+/* The members' clock advances by at most MAX_STEP_NS per reading. Otherwise a stall of the test's
+ * thread on a busy machine would depose the leader. */
 static uint64_t mono_ns(void *impl)
 {
     struct raft_net *n = impl;
-    const uint64_t real = real_ns(), passed = real - n->looked_ns;
-    n->looked_ns = real;
-    n->now_ns += passed < STEP_MOST_NS ? passed : STEP_MOST_NS;
+    const uint64_t real = real_ns(), passed = real - n->last_real_ns;
+    n->last_real_ns = real;
+    n->now_ns += passed < MAX_STEP_NS ? passed : MAX_STEP_NS;
     return n->now_ns;
 }
 
@@ -271,7 +271,7 @@ static uint64_t wall_s(void *impl)
     return ((struct raft_net *)impl)->wall_s;
 }
 
-/* -- questions for a term ---------------------------------------------------------------- */
+/* -- term queries -- */
 
 struct raft_net_term {
     struct raft_net_term *next;
@@ -293,7 +293,8 @@ static void ask_term(void *arg, uint64_t raft_id, uint64_t round)
     node->net->terms_asked++;
 }
 
-/* One hop a turn; false: it is at its end. */
+/* Delivers a term query or its reply, one per step. Returns false once it is finished or
+ * dropped. */
 static bool carry_term(struct raft_net *n, struct raft_net_term *t)
 {
     struct raft_net_node *to = node_of(n, t->to_id);
@@ -320,7 +321,7 @@ static bool carry_term(struct raft_net *n, struct raft_net_term *t)
 static void carry_terms(struct raft_net *n)
 {
     struct raft_net_term *t = n->terms;
-    n->terms = NULL; /* an answer may lead to the next question */
+    n->terms = NULL; /* a reply may queue another query */
     while (t != NULL) {
         struct raft_net_term *next = t->next;
         if (carry_term(n, t)) {
@@ -392,7 +393,7 @@ void raft_net_start(struct raft_net *n, unsigned i, bool bootstrap)
     assert(rc == 0);
     node->transport = (struct replica_transport){ listen_here, connect_from, node };
     node->visible = 0;
-    node->hold = node->frozen = node->wants = node->hold_fetch = false;
+    node->hold = node->frozen = node->fetch_pending = node->hold_fetch = false;
     const struct store_test small = { .map_size = n->map_size != 0 ? n->map_size : GIB_4 };
     enum err e = store_open_test(store_dir, &small, &node->store);
     assert(e == ERR_OK);
@@ -413,8 +414,9 @@ void raft_net_start(struct raft_net *n, unsigned i, bool bootstrap)
     }
 }
 
-/* The rest of a killed member: its files closed, its memory left. */
-static void lay_down(struct raft_net *n, struct raft_net_node *node)
+/* Disconnects a stopped or killed member and closes its store. Its loop and replica stay
+ * allocated. */
+static void tear_down_node(struct raft_net *n, struct raft_net_node *node)
 {
     node->up = false;
     node->accept = NULL;
@@ -428,10 +430,10 @@ static void lay_down(struct raft_net *n, struct raft_net_node *node)
             break_streams(n, node->number, j);
         }
     }
-    graveyard_keep(node->loop);
-    graveyard_keep(node->replica);
+    stopped_members_keep(node->loop);
+    stopped_members_keep(node->replica);
     pool_wait(node->loop);
-    nap_ms(QUIET_MS); /* a write that the kernel has may still land */
+    sleep_ms(QUIET_MS); /* a write already submitted to the kernel may still complete */
     store_close(node->store);
     node->store = NULL;
     node->replica = NULL;
@@ -444,7 +446,7 @@ void raft_net_kill(struct raft_net *n, unsigned i)
     drop_jobs(node);
     applier_abandon(node->replica->applier);
     run_one_job(node);
-    lay_down(n, node);
+    tear_down_node(n, node);
 }
 
 void raft_net_stop(struct raft_net *n, unsigned i)
@@ -455,11 +457,10 @@ void raft_net_stop(struct raft_net *n, unsigned i)
     while (node->jobs != NULL) {
         run_one_job(node);
     }
-    lay_down(n, node);
+    tear_down_node(n, node);
 }
 
-/* -- time ----------------------------------------------------------------------------------------
- */
+/* stepping and waiting */
 
 static void copy_file(const char *from, const char *to)
 {
@@ -476,9 +477,9 @@ bool raft_net_fetch(struct raft_net *n, unsigned i)
     struct store_staged *staged = NULL;
     struct store_copy copy;
     char text[128];
-    assert(node->wants);
+    assert(node->fetch_pending);
     if (source == NULL || n->cut[i][source->number]) {
-        node->wants = false;
+        node->fetch_pending = false;
         replica_fetched(node->replica, ERR_UNREACHABLE, NULL);
         return false;
     }
@@ -492,12 +493,12 @@ bool raft_net_fetch(struct raft_net *n, unsigned i)
         assert(e == ERR_OK && store_stage_index(staged) == copy.index);
     }
     store_copy_drop(&copy);
-    node->wants = false;
+    node->fetch_pending = false;
     replica_fetched(node->replica, staged != NULL ? ERR_OK : ERR_LAGGING, staged);
     return staged != NULL;
 }
 
-static void turn(struct raft_net *n)
+static void step_all(struct raft_net *n)
 {
     answer_dials(n);
     carry_terms(n);
@@ -509,7 +510,7 @@ static void turn(struct raft_net *n)
         if (!node->hold) {
             run_one_job(node);
         }
-        if (node->wants && !node->hold_fetch) {
+        if (node->fetch_pending && !node->hold_fetch) {
             (void)raft_net_fetch(n, i);
         }
         (void)uv_run(node->loop, UV_RUN_NOWAIT);
@@ -523,7 +524,7 @@ bool raft_net_until(struct raft_net *n, unsigned ms, raft_net_check_cb check, vo
         if (clock_mono_ms(&n->clock) >= end) {
             return false;
         }
-        turn(n);
+        step_all(n);
         const struct timespec t = { 0, 50000 };
         (void)nanosleep(&t, NULL);
     }
@@ -567,7 +568,7 @@ static bool find_leader(struct raft_net *n, void *arg)
 unsigned raft_net_leader(struct raft_net *n)
 {
     unsigned leader = 0;
-    const bool found = raft_net_until(n, PATIENCE_MS, find_leader, &leader);
+    const bool found = raft_net_until(n, WAIT_TIMEOUT_MS, find_leader, &leader);
     assert(found);
     return leader;
 }
@@ -605,7 +606,7 @@ void raft_net_settle(struct raft_net *n)
     uint8_t first[DIGEST_SIZE] = { 0 }, other[DIGEST_SIZE] = { 0 };
     bool have = false;
     (void)raft_net_leader(n);
-    const bool settled = raft_net_until(n, PATIENCE_MS, is_settled, NULL);
+    const bool settled = raft_net_until(n, WAIT_TIMEOUT_MS, is_settled, NULL);
     assert(settled);
     for (unsigned i = 0; i < n->count; i++) {
         if (n->nodes[i].up) {
@@ -646,7 +647,7 @@ static bool is_answered(struct raft_net *n, void *arg)
 
 void raft_net_wait(struct raft_net *n, struct raft_net_answer *a)
 {
-    const bool answered = raft_net_until(n, PATIENCE_MS, is_answered, a);
+    const bool answered = raft_net_until(n, WAIT_TIMEOUT_MS, is_answered, a);
     assert(answered && a->calls == 1);
 }
 
@@ -687,7 +688,7 @@ void raft_net_prepare(struct raft_net *n, unsigned count, bool threads)
     assert(count <= RAFT_NET_NODES);
     (void)signal(SIGPIPE, SIG_IGN);
     *n = (struct raft_net){ .count = count, .threads = threads, .wall_s = 1700000000 };
-    n->now_ns = n->looked_ns = real_ns();
+    n->now_ns = n->last_real_ns = real_ns();
     n->clock = (struct clock){ mono_ns, mono_ns, wall_s, n };
     (void)snprintf(n->dir, sizeof(n->dir), "/tmp/ringkeep-net-XXXXXX");
     char *made = mkdtemp(n->dir);

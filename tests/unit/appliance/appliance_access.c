@@ -10,11 +10,11 @@
 #include "tests/lib/fixture/appliance.h"
 #include "tests/lib/module_samples.h"
 
-#include "appliance/request/dispatch.h"
+#include "appliance/client_listener/table.h"
 
 #include <peer.pb-c.h>
 
-#define FILL 2u /* bytes in a field of bytes: no handler takes it for more than it is */
+#define FILL 2u /* size of every bytes field: too short to be a valid id or envelope */
 
 /* -- messages of any type ------------------------------------------------------------ */
 
@@ -33,7 +33,7 @@ static void *take(size_t size)
 
 static ProtobufCMessage *fill(const ProtobufCMessageDescriptor *type, uint64_t session);
 
-/* The value of a required field; `session` where it is the session's. */
+/* Fills a field with a dummy value, or with `session` if it is the session field. */
 static void fill_field(const ProtobufCFieldDescriptor *f, uint8_t *at, uint64_t session)
 {
     const uint64_t wide = strcmp(f->name, "session") == 0 ? session : 1;
@@ -77,7 +77,7 @@ static ProtobufCMessage *fill(const ProtobufCMessageDescriptor *type, uint64_t s
     return m;
 }
 
-/* -- the client door --------------------------------------------------------------------- */
+/* -- the client listener -- */
 
 static uint64_t open_as(struct appliance_fixture *k, unsigned role)
 {
@@ -96,13 +96,13 @@ static uint64_t open_as(struct appliance_fixture *k, unsigned role)
 static enum err try_cell(struct appliance_fixture *k, unsigned type, uint64_t session)
 {
     ProtobufCMessage *m = fill(types[type], session);
-    k->now_ms += 1000; /* so many lines a second */
+    k->now_ms += 1000; /* stays below the log's rate limit */
     const enum err e = err_from_wire(fixture_ask(k, type, m)->error);
     protobuf_c_message_free_unpacked(m, NULL);
     return e;
 }
 
-Test(access, every_cell_of_the_client_listener_is_as_its_row_says, .timeout = 120)
+Test(access, every_client_request_admits_exactly_the_roles_in_ops_def, .timeout = 120)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;
     struct appliance_fixture *k = &fixture;
@@ -111,7 +111,7 @@ Test(access, every_cell_of_the_client_listener_is_as_its_row_says, .timeout = 12
     fixture_connect(k, true);
     for (unsigned role = ROLE_PUBLIC; role < ROLE_COUNT; role++) {
         if (role != ROLE_PUBLIC && role < ROLE_KRSO) {
-            continue; /* no ticket has it */
+            continue; /* tickets carry only keyring roles */
         }
         for (unsigned type = 0; type < DISPATCH_TYPES; type++) {
             const struct op_row *row = dispatch_find(type);
@@ -140,17 +140,17 @@ Test(access, every_cell_of_the_client_listener_is_as_its_row_says, .timeout = 12
     }
     cr_expect_gt(allowed, 30);
     cr_expect_gt(refused, 15);
-    /* No client comes as far as a login of the HSM SO: its wrong passwords destroy the core's
-     * keys. */
+    /* No client request may reach an HSM SO login, because wrong SO passwords zeroize the core. */
     cr_expect_eq(k->calls[CORE_LOGIN_CORE], 0);
     cr_expect_eq(k->calls[CORE_ROLE_PASSWORD], 0);
     cr_expect_eq(k->calls[CORE_ZEROIZE], 0);
     cr_expect_eq(k->calls[CORE_AUDITOR_INIT], 0);
 }
 
-/* -- the admin door ------------------------------------------------------------------------- */
+/* -- the admin listener -- */
 
-/* Of "purpose:role:act ..": the first whose password is compared; 0: none. */
+/* Returns the first role in "purpose:role:action ..." whose password is checked, or 0 if none
+ * is. */
 static unsigned first_login(const char *logins)
 {
     for (const char *at = logins; *at != '\0'; at += strcspn(at, " "), at += strspn(at, " ")) {
@@ -208,7 +208,7 @@ static struct bytes sample_module(void)
     return buf_bytes(&file);
 }
 
-/* What a verb wants besides, before it asks for a password; state 0: an authorized member. */
+/* The extra argument and core state (0 for authorized) that a command needs to reach its login. */
 static const struct need {
     const char *command;
     const char *name, *value;
@@ -260,7 +260,7 @@ static const char *sample_token(void)
     return text;
 }
 
-/* That says aloud what the verb destroys. */
+/* Returns the confirmation word that a destructive command requires. */
 static const char *word_of(const char *command)
 {
     return strstr(command, "factory") != NULL   ? "factory-reset"
@@ -355,8 +355,8 @@ static enum err ask_admin(struct appliance_fixture *k, struct admin_ask *a)
     return err_from_wire(reply->error);
 }
 
-/* The daemon knows its core's state from the last time that it asked. */
-static void be_in(struct appliance_fixture *k, enum core_state state)
+/* Sets the fake core's state, and runs "status" so that the daemon refreshes its cached copy. */
+static void set_core_state(struct appliance_fixture *k, enum core_state state)
 {
     struct admin_ask a;
     k->state = state;
@@ -365,19 +365,20 @@ static void be_in(struct appliance_fixture *k, enum core_state state)
     cr_assert_eq(ask_admin(k, &a), ERR_OK);
 }
 
-/* The group that verbs about groups want; there already, or taken away by the one before. */
+/* Creates the affinity group "team" unless it exists, since an earlier command may have deleted
+ * it. */
 static void make_group(struct appliance_fixture *k)
 {
     static const struct need team = { "affinity create", "group", "team", 0 };
     struct admin_ask a;
-    be_in(k, CORE_AUTHORIZED);
+    set_core_state(k, CORE_AUTHORIZED);
     k->right_role = ROLE_PO;
     begin(&a, "affinity create", "po:3:login", &team);
     const enum err e = ask_admin(k, &a);
     cr_assert(e == ERR_OK || e == ERR_EXISTS, "%s", err_name(e));
 }
 
-/* One password at one verb, right for this role alone. */
+/* Runs a command with the password of `role`, which must be refused unless that role is `own`. */
 static void try_password(struct appliance_fixture *k,
                          const struct admin_row *row,
                          unsigned own,
@@ -386,7 +387,7 @@ static void try_password(struct appliance_fixture *k,
     const struct need *need = need_of(row->command);
     struct admin_ask a;
     make_group(k);
-    be_in(k, need->state != 0 ? need->state : CORE_AUTHORIZED);
+    set_core_state(k, need->state != 0 ? need->state : CORE_AUTHORIZED);
     begin(&a, row->command, row->logins, need);
     k->right_role = role;
     k->calls[CORE_PED_CHANGE] = 0;
@@ -399,7 +400,8 @@ static void try_password(struct appliance_fixture *k,
     cr_expect_gt(
         k->calls[CORE_LOGIN_CORE] + k->calls[CORE_ROLE_PASSWORD] + k->calls[CORE_PED_CHANGE], 0,
         "%s by %s never asked for a password: %s", row->command, role_name(role), err_name(e));
-    if (role == own && strcmp(row->logins, "po:3:login co:4:login") != 0) { /* that takes both */
+    if (role == own && strcmp(row->logins, "po:3:login co:4:login") !=
+                           0) { /* one of two passwords is not enough */
         cr_expect_neq(e, ERR_PIN_INCORRECT, "%s by %s", row->command, role_name(role));
     } else {
         cr_expect_eq(e, ERR_PIN_INCORRECT, "%s by %s: %s", row->command, role_name(role),
@@ -435,6 +437,7 @@ static void try_roles(const struct admin_row *row, unsigned own)
     fixture_start(k);
     fixture_pair(k, admin_listener_server(k->a.admins));
     k->peers = true;
+    k->m3_alive = strcmp(row->command, "member remove") == 0; /* it must leave a majority */
     if (strncmp(row->command, "partition ", 10) == 0) {
         make_partition(k);
     }
@@ -472,9 +475,7 @@ static bool is_tested_end_to_end(const char *command)
     return false;
 }
 
-Test(access,
-     every_command_of_the_admin_listener_takes_the_password_of_its_row_and_of_no_other_role,
-     .timeout = 120)
+Test(access, every_admin_command_accepts_only_the_password_of_its_declared_role, .timeout = 120)
 {
     size_t count = 0;
     const struct admin_row *rows = admin_listener_rows(&count);
@@ -486,7 +487,7 @@ Test(access,
     }
 }
 
-Test(access, a_change_of_attributes_without_a_write_part_ended_the_daemon, .timeout = 60)
+Test(access, set_attributes_without_a_write_field_is_refused_as_malformed, .timeout = 60)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;
     struct appliance_fixture *k = &fixture;
@@ -497,7 +498,7 @@ Test(access, a_change_of_attributes_without_a_write_part_ended_the_daemon, .time
     cr_expect_eq(try_cell(k, FRAME_SLOTS, session), ERR_OK);
 }
 
-/* An object whose row cannot be read at this member. */
+/* Overwrites an object's row so that it cannot be unpacked. */
 static void damage(struct appliance_fixture *k, const uint8_t object_id[ID_SIZE])
 {
     static const uint8_t nothing[] = { 0xff };
@@ -512,8 +513,8 @@ static void damage(struct appliance_fixture *k, const uint8_t object_id[ID_SIZE]
     cr_assert_eq(store_commit(&t), ERR_OK);
 }
 
-/* After any failure of the store the core was not asked whether the object may go. */
-Test(access, an_object_that_cannot_be_read_is_not_destroyed_unasked, .timeout = 60)
+/* A store error must not bypass the core's check of whether the object may be destroyed. */
+Test(access, destroying_an_object_with_a_corrupt_row_is_refused, .timeout = 60)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;
     struct appliance_fixture *k = &fixture;

@@ -2,6 +2,9 @@
 /* Tests the daemon's part of a backup: a shutdown in the middle, and an unresponsive directory. */
 #include <criterion/criterion.h>
 
+#include "command.pb-c.h"
+#include "proto/stored/destroys.h"
+#include "sks/blob.h"
 #include "tests/lib/fixture/appliance.h"
 
 #include <malloc.h>
@@ -27,9 +30,9 @@ static void close_backups(struct appliance_fixture *k)
     k->a.backups = NULL;
 }
 
-/* -- a stop ---------------------------------------------------------------------------------- */
+/* -- shutdown during a restore -- */
 
-/* A keyring comes back, and the last command about it is on its way. */
+/* Starts a keyring restore, and leaves its final command proposed but unanswered. */
 static void begin_restore(struct appliance_fixture *k)
 {
     struct restore *x = calloc(1, sizeof *x);
@@ -46,12 +49,12 @@ static void begin_restore(struct appliance_fixture *k)
     cr_assert_eq(k->proposals, 1);
 }
 
-/* The cluster answers all that was asked when it stops, after the backups were closed. What is
- * freed is overwritten, so that an answer that still finds its way there fails without a sanitizer,
- * too. */
+/* At shutdown, the cluster completes pending proposals after backups_close. M_PERTURB overwrites
+ * freed memory, so that a use after free fails even without a sanitizer. */
 static void stop_in_a_restore(bool turns)
 {
-    static struct backups *b; /* the process's, where the loop has turned before the answer */
+    static struct backups
+        *b; /* static, because it is never freed if the loop runs before the reply */
     FIXTURE;
     (void)mallopt(M_PERTURB, 0x5a);
     b = k->a.backups;
@@ -69,20 +72,20 @@ static void stop_in_a_restore(bool turns)
     (void)mallopt(M_PERTURB, 0);
 }
 
-Test(backups, a_restore_hears_from_the_cluster_after_the_stop, .timeout = 60)
+Test(backups, a_restore_fails_safely_on_a_reply_after_shutdown, .timeout = 60)
 {
     stop_in_a_restore(false);
 }
 
-Test(backups, and_from_what_answers_in_the_last_turn_of_the_loop, .timeout = 60)
+Test(backups, a_restore_fails_safely_on_a_reply_after_the_last_loop_iteration, .timeout = 60)
 {
     stop_in_a_restore(true);
 }
 
-/* -- a folder that does not answer ------------------------------------------------------------- */
+/* -- an unresponsive backup directory -- */
 
-/* Whoever opens this file waits until somebody writes to it: so does who looks at a mount that is
- * gone. */
+/* Creates a FIFO with a backup's name. Opening it blocks until a writer appears, which simulates a
+ * hung mount. */
 static void hang(const struct appliance_fixture *k, char path[128])
 {
     fixture_tls_path(k, "20260101-000000-00000000.rkbackup", path);
@@ -97,7 +100,7 @@ static void answer(const char *path)
     (void)close(fd);
 }
 
-/* With a keyring, and a password of each role that is asked for one. */
+/* Sends a command with a dummy CO envelope, without waiting for the reply. */
 static void ask(struct appliance_fixture *k, const char *command)
 {
     static uint8_t filler[ENVELOPE_PIN];
@@ -118,8 +121,9 @@ static void ask(struct appliance_fixture *k, const char *command)
     fixture_send(k, FRAME_ADMIN, &m);
 }
 
-/* Other threads have their part in it: it takes as long as it takes. */
-static const Ringkeep__AdminReply *hear_error(struct appliance_fixture *k, enum err e)
+/* Waits for a reply with error `e`. Other threads do the work, so only the test's timeout
+ * applies. */
+static const Ringkeep__AdminReply *await_error(struct appliance_fixture *k, enum err e)
 {
     const Ringkeep__AdminReply *reply = NULL;
     while (reply == NULL) {
@@ -131,13 +135,13 @@ static const Ringkeep__AdminReply *hear_error(struct appliance_fixture *k, enum 
     return reply;
 }
 
-static const Ringkeep__AdminReply *hear(struct appliance_fixture *k)
+static const Ringkeep__AdminReply *await_ok(struct appliance_fixture *k)
 {
-    return hear_error(k, ERR_OK);
+    return await_error(k, ERR_OK);
 }
 
-/* Whoever asks this has no answer yet, and others have theirs. */
-static void ask_in_vain(struct appliance_fixture *k, const char *command)
+/* Sends a command that must block, and checks that another connection is still served. */
+static void send_and_expect_blocked(struct appliance_fixture *k, const char *command)
 {
     fixture_pair(k, admin_listener_server(k->a.admins));
     const int asker = k->fd;
@@ -145,19 +149,19 @@ static void ask_in_vain(struct appliance_fixture *k, const char *command)
     cr_expect_null(fixture_receive(k, &ringkeep__admin_reply__descriptor, 60), "%s", command);
     fixture_pair(k, admin_listener_server(k->a.admins));
     ask(k, "status");
-    (void)hear(k);
+    (void)await_ok(k);
     (void)close(k->fd);
     k->fd = asker;
 }
 
-Test(backups, a_directory_that_hangs_holds_up_nobody_but_who_asks_for_it, .timeout = 60)
+Test(backups, a_hung_directory_blocks_backup_list_but_not_status, .timeout = 60)
 {
     FIXTURE;
     char path[128];
     hang(k, path);
-    ask_in_vain(k, "backup list");
+    send_and_expect_blocked(k, "backup list");
     answer(path);
-    cr_expect_eq(hear(k)->n_rows, 0);
+    cr_expect_eq(await_ok(k)->n_rows, 0);
     close_backups(k);
 }
 
@@ -166,39 +170,39 @@ static void wait_for(void *arg)
     uv_sem_wait(arg);
 }
 
-/* What was sent lies in the folder, too. */
-static void wait_alone(const char *command)
+/* Makes the uploaded file hang, and checks that only `command` blocks. */
+static void check_only_caller_blocks(const char *command)
 {
     FIXTURE;
     char path[128];
     fixture_tls_path(k, BACKUP_UPLOAD, path);
     cr_assert_eq(mkfifo(path, 0600), 0);
-    ask_in_vain(k, command);
+    send_and_expect_blocked(k, command);
     answer(path);
-    (void)hear_error(k, ERR_USAGE); /* nothing was sent */
+    (void)await_error(k, ERR_USAGE); /* the upload is empty */
     fixture_disconnect(k);
     close_backups(k);
 }
 
-Test(backups, a_restore_waits_alone_for_a_directory_that_hangs, .timeout = 60)
+Test(backups, a_hung_directory_blocks_a_restore_but_not_status, .timeout = 60)
 {
-    wait_alone("backup open");
+    check_only_caller_blocks("backup open");
 }
 
-Test(backups, an_import_waits_alone_for_a_directory_that_hangs, .timeout = 60)
+Test(backups, a_hung_directory_blocks_an_import_but_not_status, .timeout = 60)
 {
-    wait_alone("keyring import");
+    check_only_caller_blocks("keyring import");
 }
 
-/* Where a FIFO does not hold up who removes a file or looks for room, the threads do. */
-Test(backups, a_backup_and_an_export_wait_alone_for_a_directory_that_hangs, .timeout = 60)
+/* A FIFO does not block unlink or a free-space query, so this test blocks the threads directly. */
+Test(backups, a_hung_directory_blocks_backup_and_export_but_not_status, .timeout = 60)
 {
     static const struct {
         const char *command;
         enum err then;
     } rows[] = {
         { "backup create", ERR_NOTFOUND }, /* there is no recovery key */
-        { "keyring export", ERR_USAGE },   /* no request of another cluster was given */
+        { "keyring export", ERR_USAGE },   /* the target cluster's request is missing */
     };
     FIXTURE;
     uv_sem_t answers;
@@ -206,10 +210,10 @@ Test(backups, a_backup_and_an_export_wait_alone_for_a_directory_that_hangs, .tim
     for (size_t i = 0; i < 2; i++) {
         cr_assert_eq(backup_job_post(k->a.backups, wait_for, NULL, &answers), ERR_OK);
         cr_assert_eq(backup_directory_post(k->a.backups, wait_for, NULL, &answers), ERR_OK);
-        ask_in_vain(k, rows[i].command);
+        send_and_expect_blocked(k, rows[i].command);
         uv_sem_post(&answers);
         uv_sem_post(&answers);
-        (void)hear_error(k, rows[i].then);
+        (void)await_error(k, rows[i].then);
         fixture_disconnect(k);
     }
     close_backups(k);
@@ -224,22 +228,22 @@ Test(backups, a_list_does_not_wait_for_the_backup_that_is_being_made, .timeout =
     cr_assert_eq(backup_job_post(k->a.backups, wait_for, NULL, &made), ERR_OK);
     fixture_pair(k, admin_listener_server(k->a.admins));
     ask(k, "backup list");
-    (void)hear(k);
+    (void)await_ok(k);
     uv_sem_post(&made);
     close_backups(k);
     uv_sem_destroy(&made);
 }
 
-/* The loop turns while the timer has the folder looked at; a backup begins when that has answered.
- */
-Test(backups, the_schedule_waits_for_the_directory_and_no_client_does, .timeout = 60)
+/* The loop keeps running while the schedule scans the directory. The backup starts after the
+ * scan. */
+Test(backups, a_hung_directory_delays_a_scheduled_backup_but_not_the_loop, .timeout = 60)
 {
     FIXTURE;
     char path[128];
     int fd = -1;
     k->settings.backup_every_h = 1;
     hang(k, path);
-    while (fd < 0) { /* until somebody has it open */
+    while (fd < 0) { /* until the scan has opened the FIFO */
         fixture_spin(k);
         (void)usleep(1000);
         fd = open(path, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
@@ -264,7 +268,7 @@ static struct rows_key tombstone(uint64_t stamp, const uint8_t *keyring, const u
     return rows_key_order(stamp, rows_key_bytes(&id));
 }
 
-/* A member that is cut off dates its backup long after a key was destroyed elsewhere. */
+/* A partitioned member's backup may be dated after a destruction that it has not seen. */
 Test(appliance_backups, a_tombstone_counts_whatever_its_time_unless_the_backup_has_it)
 {
     FIXTURE;
@@ -284,11 +288,75 @@ Test(appliance_backups, a_tombstone_counts_whatever_its_time_unless_the_backup_h
     cr_assert_eq(restore_destroyed_load(&x), ERR_OK);
     cr_expect(restore_is_destroyed(&x, kept), "the keyring was reset after the backup");
     restore_destroyed_cancel(&x, rows_key_bytes(&keys[0]));
-    cr_expect_not(restore_is_destroyed(&x, kept), "or before it");
+    cr_expect_not(restore_is_destroyed(&x, kept), "the reset preceded the backup");
     restore_destroyed_cancel(&x, rows_key_bytes(&keys[1]));
     cr_expect(restore_is_destroyed(&x, gone), "revived, backed up, and destroyed again");
     restore_destroyed_cancel(&x, rows_key_bytes(&keys[2]));
     cr_expect_not(restore_is_destroyed(&x, gone));
     free(x.destroyed);
     close_backups(k);
+}
+
+static void with_recovery_key(void *op)
+{
+    static uint8_t manifest[] = "manifest";
+    Ringkeep__MembershipPut *put = op;
+    put->has_recovery = 1;
+    put->recovery = (ProtobufCBinaryData){ sizeof manifest, manifest };
+}
+
+/* Objects 1 to 4 have attributes of 60 bytes. Only the last two revocations are remembered. */
+Test(appliance_backups, a_restore_withholds_what_may_be_a_revoked_credential)
+{
+    static const struct {
+        unsigned object, size, handle;
+        bool recent_backup;
+        enum restore_omission expected;
+    } rows[] = {
+        { 1, 90, 1, true, OMIT_UNCERTAIN }, { 2, 60, 2, false, OMIT_UNCERTAIN },
+        { 4, 60, 4, true, OMIT_REVOKED },   { 4, 60, 5, true, OMIT_NOTHING },
+        { 9, 90, 1, false, OMIT_NOTHING },  { 9, 60, 1, true, OMIT_NOTHING },
+    };
+    static struct appliance a;
+    static struct backups b = { .a = &a };
+    FIXTURE_SCOPED f;
+    BUF_SCOPED blob = { 0 };
+    struct restore x = { .b = &b, .kind = RESTORE_KEYRING, .with_destroyed = true };
+    fixture_keyring(&f, 0);
+    fixture_commit(&f);
+    f.options.tombstones = 2;
+    fixture_reopen(&f);
+    f.sample.edit = with_recovery_key;
+    sample_membership_put(&f.command, &f.sample, 2, 7, 0, 0);
+    cr_assert_eq(fixture_apply(&f), ERR_OK);
+    for (unsigned object = 1; object <= 4; object++) {
+        sample_objects_insert(&f.command, &f.sample, 1, object);
+        cr_assert_eq(fixture_apply(&f), ERR_OK);
+        if (object == 1) {
+            sample_object_destroy(&f.command, &f.sample, 1, object);
+        } else {
+            sample_object_destroy_as(&f.command, &f.sample, 1, object, DESTROYS_CREDENTIAL);
+        }
+        cr_assert_eq(fixture_apply(&f), ERR_OK);
+    }
+    fixture_commit(&f);
+    a.store = f.store;
+    sample_id(x.source_id, 'K', 1);
+    cr_assert_eq(restore_destroyed_load(&x), ERR_OK);
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        x.last_revocation = rows[i].recent_backup ? UINT64_MAX : 0;
+        sample_blob(&blob, BLOB_TOKEN, 1, rows[i].object, 1, rows[i].size);
+        cr_expect_eq(restore_omission_of(&x, buf_bytes(&blob), rows[i].handle), rows[i].expected,
+                     "row %zu", i);
+    }
+    free(x.destroyed);
+}
+
+Test(appliance_backups, a_full_report_counts_the_remaining_entries)
+{
+    struct restore_report r = { .size = 0 };
+    restore_report_add(&r, "two\nlines");
+    restore_report_add(&r, "%*s", (int)REPORT_TEXT, "long");
+    restore_report_add(&r, "short");
+    cr_expect_str_eq(r.text, "; two?lines; and 2 more");
 }

@@ -30,7 +30,8 @@ static void send_login(struct appliance_fixture *k)
     fixture_send(k, FRAME_LOGIN, &m);
 }
 
-/* All wait before the first is compared. */
+/* Sends `count` logins while the core is held, so that all are queued before the first is
+ * checked. */
 static void send_together(struct appliance_fixture *k, unsigned count)
 {
     k->hold_core = true;
@@ -41,16 +42,16 @@ static void send_together(struct appliance_fixture *k, unsigned count)
     k->hold_core = false;
 }
 
-/* How many of the answers say this. */
+/* Receives `count` replies, and returns how many have the result `e`. */
 static unsigned count_answers(struct appliance_fixture *k, unsigned count, enum err e)
 {
-    unsigned said = 0;
+    unsigned matching = 0;
     for (unsigned i = 0; i < count; i++) {
         const Ringkeep__Reply *reply = fixture_receive(k, &ringkeep__reply__descriptor, 400);
         cr_assert_not_null(reply, "answer %u", i);
-        said += reply->error == (uint32_t)e ? 1 : 0;
+        matching += reply->error == (uint32_t)e ? 1 : 0;
     }
-    return said;
+    return matching;
 }
 
 static uint32_t failed(struct appliance_fixture *k, size_t *pending)
@@ -68,7 +69,7 @@ static uint32_t failed(struct appliance_fixture *k, size_t *pending)
     return row->failed;
 }
 
-Test(appliance_logins, each_of_sixty_right_logins_waited_for_two_commits_of_its_own)
+Test(appliance_logins, sixty_concurrent_correct_logins_share_two_commits)
 {
     FIXTURE;
     size_t pending = 0;
@@ -81,7 +82,7 @@ Test(appliance_logins, each_of_sixty_right_logins_waited_for_two_commits_of_its_
     cr_expect_eq(pending, 0);
 }
 
-Test(appliance_logins, a_wrong_one_spends_the_reservation_and_is_counted)
+Test(appliance_logins, a_wrong_password_ends_a_shared_reservation_and_is_counted)
 {
     FIXTURE;
     size_t pending = 0;
@@ -90,13 +91,13 @@ Test(appliance_logins, a_wrong_one_spends_the_reservation_and_is_counted)
     k->answer[CORE_LOGIN] = ERR_PIN_INCORRECT;
     send_together(k, 6);
     cr_expect_eq(count_answers(k, 6, ERR_PIN_INCORRECT), 3);
-    /* reserve, three right, one wrong: count it, resolve; then two alone. */
+    /* The first four logins take three proposals (reserve, count, resolve), the others two each. */
     cr_expect_eq(k->proposals - before, 3 + 2 + 2);
-    cr_expect_eq(failed(k, &pending), 2, "those behind the last right one");
+    cr_expect_eq(failed(k, &pending), 2, "the two failures after the shared reservation");
     cr_expect_eq(pending, 0);
 }
 
-Test(appliance_logins, parallel_guesses_are_compared_no_oftener_than_the_limit)
+Test(appliance_logins, parallel_guesses_cannot_exceed_the_attempt_limit)
 {
     FIXTURE;
     size_t pending = 0;
@@ -107,7 +108,7 @@ Test(appliance_logins, parallel_guesses_are_compared_no_oftener_than_the_limit)
     cr_expect_leq(k->calls[CORE_LOGIN], LIMIT_MAX_FAIL);
 }
 
-Test(appliance_logins, what_the_core_did_not_compare_ends_a_round_and_costs_nothing)
+Test(appliance_logins, a_login_refused_before_the_password_check_is_not_counted)
 {
     FIXTURE;
     size_t pending = 0;
@@ -119,15 +120,16 @@ Test(appliance_logins, what_the_core_did_not_compare_ends_a_round_and_costs_noth
     cr_expect_eq(pending, 0);
 }
 
-/* A core that saw a wrong password counts for itself until it is shown a right one. */
-Test(appliance_logins, a_wrong_try_at_another_member_survived_a_right_login)
+/* A core keeps its own failure count until it sees a correct password, so that count may be
+ * stale. */
+Test(appliance_logins, a_correct_login_clears_the_failure_flag_despite_a_core_count)
 {
     FIXTURE;
     STORE_VIEW_SCOPED *view = NULL;
     const struct core_role counted = {
-        .role = ROLE_KRCO, .flags = CORE_ROLE_EXISTS, .failures = 3, .most = 10
+        .role = ROLE_KRCO, .flags = CORE_ROLE_EXISTS, .failures = 3, .max_failures = 10
     };
-    struct roles_fact fact[ROLE_COUNT];
+    struct roles_status fact[ROLE_COUNT];
     uint8_t id[ID_SIZE], row[CORE_ROLE_SIZE];
     size_t count = 0;
     core_role_encode(&counted, row);
@@ -142,13 +144,13 @@ Test(appliance_logins, a_wrong_try_at_another_member_survived_a_right_login)
         cr_assert_eq(query_keyring(view, id, &keyring), ERR_OK);
         cr_assert_eq(roles_info(view, keyring, bytes_of(row, sizeof row), 0, fact, &count), ERR_OK);
         cr_expect_eq(fact[0].tried, wrong == 1);
-        cr_expect_eq(fact[0].tries_left, 7, "that core takes no more");
+        cr_expect_eq(fact[0].tries_left, 7, "the core's own count still limits the attempts");
         store_view_close(view);
         view = NULL;
     }
 }
 
-Test(appliance_logins, the_core_hears_for_whom_a_challenge_is)
+Test(appliance_logins, a_challenge_request_identifies_its_client_to_the_core)
 {
     FIXTURE;
     uint8_t id[ID_SIZE];
@@ -156,7 +158,7 @@ Test(appliance_logins, the_core_hears_for_whom_a_challenge_is)
     sample_id(id, 'K', 1);
     m.keyring_id = fixture_data(id, sizeof id);
     cr_assert_eq(fixture_ask(k, FRAME_CHALLENGE, &m)->error, (uint32_t)ERR_OK);
-    cr_expect_neq(k->challenge_number, 0, "0 is the local door");
+    cr_expect_neq(k->challenge_number, 0, "0 means the admin socket");
 }
 
 /* -- a key's own authorization data ------------------------------------------------------ */
@@ -173,8 +175,8 @@ static uint32_t failed_at_key(struct appliance_fixture *k, bool *pending)
     return row->failed;
 }
 
-/* A core that was busy had compared nothing, and the try counted all the same. */
-Test(appliance_logins, a_try_at_a_key_that_the_core_did_not_take_was_counted_as_wrong)
+/* A busy core has checked nothing, so the attempt must not count as failed. */
+Test(appliance_logins, a_key_authorization_at_a_busy_core_is_not_counted_as_failed)
 {
     FIXTURE;
     bool pending = true;
@@ -200,10 +202,10 @@ Test(appliance_logins, a_try_at_a_key_that_the_core_did_not_take_was_counted_as_
     k->full = 0;
     k->answer[CORE_KEY_AUTH] = ERR_PIN_INCORRECT;
     cr_expect_eq(fixture_ask(k, FRAME_KEY_AUTHORIZE, &m)->error, ERR_PIN_INCORRECT);
-    cr_expect_eq(failed_at_key(k, &pending), 1, "a wrong one is");
+    cr_expect_eq(failed_at_key(k, &pending), 1, "wrong authorization data is counted");
 }
 
-/* -- shares --------------------------------------------------------------------------- */
+/* -- fairness between clients -- */
 
 struct turn {
     struct logins_turn t;
@@ -229,7 +231,7 @@ static enum err enter(struct logins *l, struct turn *t, unsigned keyring, uint8_
     return logins_enter(l, &t->t);
 }
 
-Test(appliance_logins, a_client_with_many_waiting_kept_another_one_out)
+Test(appliance_logins, a_client_that_fills_the_login_queue_does_not_block_another)
 {
     static struct turn greedy[LIMIT_LOGIN_WAITING + 1];
     struct turn other;
@@ -252,7 +254,7 @@ Test(appliance_logins, a_client_with_many_waiting_kept_another_one_out)
     logins_close(l);
 }
 
-Test(appliance_logins, wrong_passwords_for_many_keyrings_filled_the_core)
+Test(appliance_logins, logins_to_many_keyrings_do_not_starve_another_client)
 {
     static struct turn greedy[3 * LIMIT_LOGIN_ROUNDS];
     struct turn other;
@@ -275,7 +277,7 @@ Test(appliance_logins, wrong_passwords_for_many_keyrings_filled_the_core)
     logins_close(l);
 }
 
-Test(appliance_logins, a_reservation_is_handed_on_by_turns_and_to_its_role_alone)
+Test(appliance_logins, a_reservation_passes_only_to_plain_logins_of_the_same_role)
 {
     struct turn first, again, other, elsewhere;
     struct logins *l = NULL;
@@ -286,7 +288,7 @@ Test(appliance_logins, a_reservation_is_handed_on_by_turns_and_to_its_role_alone
     cr_assert_eq(enter(l, &elsewhere, 2, 3), ERR_OK);
     again.t.joins = false;
     cr_expect_eq(logins_next(l, &first.t), &other.t);
-    cr_expect_null(logins_next(l, &other.t), "a change of password wants its own");
+    cr_expect_null(logins_next(l, &other.t), "a password change needs its own reservation");
     logins_leave(l, &first.t);
     cr_expect_eq(again.calls, 0, "the round goes on");
     logins_leave(l, &other.t);

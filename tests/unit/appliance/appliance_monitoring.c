@@ -33,7 +33,7 @@ static const char *const alerted[] = {
 #undef ALERT
 };
 
-Test(metrics, each_name_and_each_object_stands_once, .timeout = 60)
+Test(metrics, metric_names_and_snmp_object_numbers_are_unique, .timeout = 60)
 {
     for (size_t i = 0; i < sizeof values / sizeof values[0]; i++) {
         for (size_t j = 0; j < i; j++) {
@@ -43,7 +43,7 @@ Test(metrics, each_name_and_each_object_stands_once, .timeout = 60)
     }
 }
 
-Test(metrics, an_alert_is_about_a_value, .timeout = 60)
+Test(metrics, every_alert_refers_to_an_existing_metric, .timeout = 60)
 {
     for (size_t i = 0; i < sizeof alerted / sizeof alerted[0]; i++) {
         bool found = strcmp(alerted[i], "up") == 0;
@@ -54,7 +54,7 @@ Test(metrics, an_alert_is_about_a_value, .timeout = 60)
     }
 }
 
-Test(metrics, a_label_stays_text, .timeout = 60)
+Test(metrics, label_values_escape_quotes_newlines_and_invalid_utf8, .timeout = 60)
 {
     static const struct {
         const char *text, *is;
@@ -65,8 +65,8 @@ Test(metrics, a_label_stays_text, .timeout = 60)
         { "Z\xc3\xbcrich \xe2\x82\xac \xf0\x9f\x94\x91",
           "Z\xc3\xbcrich \xe2\x82\xac \xf0\x9f\x94\x91" },
         { "cut \xe2\x82", "cut \\\\xe2\\\\x82" },
-        { "\xc0\xae", "\\\\xc0\\\\xae" },            /* a longer way to write a dot */
-        { "\xed\xa0\x80", "\\\\xed\\\\xa0\\\\x80" }, /* half a character of UTF-16 */
+        { "\xc0\xae", "\\\\xc0\\\\xae" },            /* an overlong encoding of a dot */
+        { "\xed\xa0\x80", "\\\\xed\\\\xa0\\\\x80" }, /* a UTF-16 surrogate */
         { "\xf4\x90\x80\x80", "\\\\xf4\\\\x90\\\\x80\\\\x80" },
     };
     char out[MONITORING_LABEL];
@@ -81,7 +81,7 @@ Test(metrics, a_label_stays_text, .timeout = 60)
     cr_expect_lt(strlen(out), MONITORING_LABEL);
 }
 
-/* -- a member that is watched --------------------------------------------------------------- */
+/* -- a member with monitoring enabled -- */
 
 static void begin(struct appliance_fixture *k, struct monitoring **w)
 {
@@ -95,7 +95,7 @@ static void begin(struct appliance_fixture *k, struct monitoring **w)
 static char *text_of(struct monitoring *w, struct monitoring_snapshot *f)
 {
     BUF_SCOPED out = { 0 };
-    monitoring_check(w, f);
+    monitoring_take_snapshot(w, f);
     cr_assert_eq(monitoring_text(w, f, &out), ERR_OK);
     return strndup((const char *)out.data, out.size);
 }
@@ -132,8 +132,8 @@ Test(metrics, answered_requests_are_counted_by_kind_and_result, .timeout = 60)
     monitoring_close(w);
 }
 
-/* It came at no known time, and counted as if it had taken as long as the machine runs. */
-Test(metrics, a_request_from_before_the_watch_is_not_counted, .timeout = 60)
+/* Such a request has no start time, so its duration would be recorded as the machine's uptime. */
+Test(metrics, a_request_begun_before_monitoring_started_is_not_counted, .timeout = 60)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;
     struct monitoring *w = NULL;
@@ -148,7 +148,7 @@ Test(metrics, a_request_from_before_the_watch_is_not_counted, .timeout = 60)
     while (fixture.calls[CORE_RANDOM] == 0) {
         cr_assert(fixture_read(&fixture));
     }
-    fixture.a.counts = counts; /* as after SIGHUP */
+    fixture.a.counts = counts; /* enables monitoring, as a SIGHUP may */
     fixture.hold_core = false;
     cr_assert_not_null(fixture_receive(&fixture, &ringkeep__reply__descriptor, 60));
     cr_expect_eq(counts_answered(counts, FRAME_RANDOM, 0), 0);
@@ -157,7 +157,7 @@ Test(metrics, a_request_from_before_the_watch_is_not_counted, .timeout = 60)
     monitoring_close(w);
 }
 
-Test(metrics, a_session_counts_for_its_keyring, .timeout = 60)
+Test(metrics, requests_are_counted_per_keyring_and_timed, .timeout = 60)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;
     struct monitoring *w = NULL;
@@ -166,12 +166,12 @@ Test(metrics, a_session_counts_for_its_keyring, .timeout = 60)
     struct counted r = { .kind = FRAME_SIGN, .strict = POLICY_STRICT_LEASE, .keyring_id = id };
     begin(&fixture, &w);
     sample_id(id, 'K', 1);
-    r.came_ns = counts_begin(&fixture.a);
+    r.arrived_ns = counts_begin(&fixture.a);
     fixture.now_ms += 3;
     counts_request(&fixture.a, &r);
     r.result = ERR_KEY_USAGE;
     counts_request(&fixture.a, &r);
-    sample_id(id, 'K', 77); /* deleted since */
+    sample_id(id, 'K', 77); /* a keyring that no longer exists */
     counts_request(&fixture.a, &r);
     char *text = text_of(w, &f);
     EXPECT_LINE(text, "ringkeep_keyring_requests_total{keyring=\"one\",result=\"ok\"} 1");
@@ -188,15 +188,15 @@ Test(metrics, a_session_counts_for_its_keyring, .timeout = 60)
     monitoring_close(w);
 }
 
-Test(metrics, more_keyrings_than_there_may_be_are_not_reported_apart, .timeout = 60)
+Test(metrics, per_keyring_counters_stop_at_the_keyring_limit, .timeout = 60)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;
     struct monitoring *w = NULL;
     uint8_t id[ID_SIZE] = { 0 };
-    const struct counted r = { .kind = FRAME_SIGN, .came_ns = 1, .keyring_id = id };
+    const struct counted r = { .kind = FRAME_SIGN, .arrived_ns = 1, .keyring_id = id };
     begin(&fixture, &w);
     for (uint64_t i = 0; i < LIMIT_KEYRINGS + 10; i++) {
-        put_u64(id, i * COUNTS_KEYRINGS); /* all want the same place */
+        put_u64(id, i * COUNTS_KEYRINGS); /* all ids hash to the same slot */
         counts_request(&fixture.a, &r);
     }
     cr_expect_eq(fixture.a.counts->keyrings_used, LIMIT_KEYRINGS);
@@ -204,27 +204,27 @@ Test(metrics, more_keyrings_than_there_may_be_are_not_reported_apart, .timeout =
     monitoring_close(w);
 }
 
-/* The fixture's certificates are no certificates: none ends, and each row is looked at. */
-Test(metrics, clients_are_looked_through_in_chunks, .timeout = 60)
+/* The fixture's certificates are dummies, so none counts as expiring, but every row is scanned. */
+Test(metrics, client_certificates_are_scanned_in_chunks, .timeout = 60)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;
     struct monitoring *w = NULL;
     static struct monitoring_snapshot f;
     begin(&fixture, &w);
-    for (unsigned i = 0; i < LIMIT_ENDING_ROWS; i++) {
+    for (unsigned i = 0; i < LIMIT_EXPIRING_ROWS; i++) {
         char name[32];
         (void)snprintf(name, sizeof name, "client-%u", i);
         sample_no_request(&fixture.f.sample);
         sample_client_put(&fixture.f.command, &fixture.f.sample, 10 + i, name);
         fixture_apply_command(&fixture);
     }
-    monitoring_check(w, &f);
-    cr_expect_not(w->walk.whole);
+    monitoring_take_snapshot(w, &f);
+    cr_expect_not(w->walk.complete);
     cr_expect_gt(w->walk.from_size, 0);
-    monitoring_check(w, &f);
-    cr_expect(w->walk.whole);
+    monitoring_take_snapshot(w, &f);
+    cr_expect(w->walk.complete);
     cr_expect_eq(w->walk.from_size, 0);
-    cr_expect_gt(f.seen.clients, LIMIT_ENDING_ROWS);
+    cr_expect_gt(f.seen.clients, LIMIT_EXPIRING_ROWS);
     monitoring_close(w);
 }
 
@@ -236,7 +236,7 @@ static void edit_certificate(void *message)
         (ProtobufCBinaryData){ real_certificate.size, (uint8_t *)(uintptr_t)real_certificate.data };
 }
 
-Test(metrics, a_client_whose_certificate_ends_is_named, .timeout = 60)
+Test(metrics, a_client_whose_certificate_expires_soon_is_named, .timeout = 60)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;
     struct monitoring *w = NULL;
@@ -258,7 +258,7 @@ Test(metrics, a_client_whose_certificate_ends_is_named, .timeout = 60)
     char *text = text_of(w, &f);
     EXPECT_LINE(text, "ringkeep_client_certificates_ending 0");
     free(text);
-    fixture.f.sample.stamp_s = (uint64_t)ends_s - 86400; /* also the kit's clock */
+    fixture.f.sample.stamp_s = (uint64_t)ends_s - 86400; /* also sets the fixture's wall clock */
     text = text_of(w, &f);
     EXPECT_LINE(text, "ringkeep_client_certificates_ending 1");
     EXPECT_LINE(text, "ringkeep_client_certificate_seconds{client=\"edge\"} 86400");
@@ -266,7 +266,7 @@ Test(metrics, a_client_whose_certificate_ends_is_named, .timeout = 60)
     monitoring_close(w);
 }
 
-Test(metrics, a_member_of_no_cluster_raises_no_alert_of_one, .timeout = 60)
+Test(metrics, a_member_without_a_cluster_exports_no_raft_metrics, .timeout = 60)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;
     struct monitoring *w = NULL;
@@ -283,7 +283,7 @@ Test(metrics, a_member_of_no_cluster_raises_no_alert_of_one, .timeout = 60)
     monitoring_close(w);
 }
 
-Test(ready, says_what_is_missing, .timeout = 60)
+Test(ready, the_readiness_check_names_what_is_missing, .timeout = 60)
 {
     APPLIANCE_FIXTURE_SCOPED fixture;
     fixture_start(&fixture);
@@ -296,7 +296,10 @@ Test(ready, says_what_is_missing, .timeout = 60)
 
 /* -- settings --------------------------------------------------------------------------------- */
 
-static enum err read_watch(const char *lines, struct settings *s, char *error, size_t size)
+static enum err read_monitoring_section(const char *lines,
+                                        struct settings *s,
+                                        char *error,
+                                        size_t size)
 {
     char path[] = "/tmp/ringkeep-conf-XXXXXX";
     const int fd = mkstemp(path);
@@ -311,7 +314,7 @@ static enum err read_watch(const char *lines, struct settings *s, char *error, s
     return e;
 }
 
-Test(watch_settings, others_than_this_machine_must_say_who_they_are, .timeout = 60)
+Test(monitoring_settings, a_non_loopback_listener_requires_authentication, .timeout = 60)
 {
     static const struct {
         const char *lines;
@@ -335,26 +338,26 @@ Test(watch_settings, others_than_this_machine_must_say_who_they_are, .timeout = 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct settings s;
         char error[256] = "";
-        cr_expect_eq(read_watch(rows[i].lines, &s, error, sizeof error), rows[i].is, "%s%s",
-                     rows[i].lines, error);
+        cr_expect_eq(read_monitoring_section(rows[i].lines, &s, error, sizeof error), rows[i].is,
+                     "%s%s", rows[i].lines, error);
         cr_expect_eq(error[0] == '\0', rows[i].is == ERR_OK, "%s", rows[i].lines);
     }
 }
 
-Test(watch_settings, the_listener_does_not_open_without_the_ca_of_its_readers, .timeout = 60)
+Test(monitoring_settings, a_configured_client_ca_must_be_a_readable_certificate, .timeout = 60)
 {
     static struct settings s;
     char directory[] = "/tmp/ringkeep-watch-XXXXXX", key[64], cert[64];
     cr_assert_not_null(mkdtemp(directory));
     (void)snprintf(key, sizeof key, "%s/server.key", directory);
     (void)snprintf(cert, sizeof cert, "%s/server.crt", directory);
-    cr_expect(web_listener_knows(&s, WEB_MONITORING), "without the setting none is needed");
+    cr_expect(web_client_ca_is_valid(&s, WEB_MONITORING), "without the setting none is needed");
     (void)snprintf(s.monitoring_clients, sizeof s.monitoring_clients, "%s/nothing", directory);
-    cr_expect_not(web_listener_knows(&s, WEB_MONITORING));
+    cr_expect_not(web_client_ca_is_valid(&s, WEB_MONITORING));
     cr_assert_eq(x509_make_identity(key, cert, "m1"), ERR_OK);
     (void)snprintf(s.monitoring_clients, sizeof s.monitoring_clients, "%s", key);
-    cr_expect_not(web_listener_knows(&s, WEB_MONITORING), "a key is no certificate");
+    cr_expect_not(web_client_ca_is_valid(&s, WEB_MONITORING), "a key is no certificate");
     (void)snprintf(s.monitoring_clients, sizeof s.monitoring_clients, "%s", cert);
-    cr_expect(web_listener_knows(&s, WEB_MONITORING));
+    cr_expect(web_client_ca_is_valid(&s, WEB_MONITORING));
     cr_assert(unlink(key) == 0 && unlink(cert) == 0 && rmdir(directory) == 0);
 }

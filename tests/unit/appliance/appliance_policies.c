@@ -29,9 +29,10 @@ static uint64_t open_session(struct appliance_fixture *k)
     return reply->session;
 }
 
-/* A change is answered a second later: workers keep a session's policies so long. */
-static const Ringkeep__Reply *ask_patiently(struct appliance_fixture *k,
-                                            const Ringkeep__PolicySet *m)
+/* Sends a policy change and waits. The reply takes a second, until workers' cached policies
+ * expire. */
+static const Ringkeep__Reply *send_policy_change(struct appliance_fixture *k,
+                                                 const Ringkeep__PolicySet *m)
 {
     const Ringkeep__Reply *reply = NULL;
     fixture_send(k, FRAME_POLICY_SET, m);
@@ -62,7 +63,7 @@ static const Ringkeep__Reply *change(struct appliance_fixture *k,
     m.changes = fixture_data(changes, sizeof changes);
     m.dry_run = dry_run;
     m.write = dry_run ? NULL : &write;
-    return ask_patiently(k, &m);
+    return send_policy_change(k, &m);
 }
 
 static const Ringkeep__Reply *set(struct appliance_fixture *k,
@@ -105,7 +106,7 @@ Test(op_policy, a_dry_run_proposes_nothing, .timeout = 60)
     cr_expect_eq(version_of(k), version + 1);
 }
 
-Test(op_policy, a_change_is_answered_when_this_core_has_seen_the_record, .timeout = 60)
+Test(op_policy, a_policy_change_reaches_the_local_core_before_the_reply, .timeout = 60)
 {
     FIXTURE;
     const uint64_t session = open_session(k);
@@ -117,7 +118,7 @@ Test(op_policy, a_change_is_answered_when_this_core_has_seen_the_record, .timeou
     cr_expect_eq(row->max_fail, 4, "the daemon counts as the record says");
 }
 
-Test(op_policy, a_retry_changes_nothing_a_second_time, .timeout = 60)
+Test(op_policy, a_retried_policy_change_is_applied_once, .timeout = 60)
 {
     FIXTURE;
     const uint64_t session = open_session(k);
@@ -129,7 +130,7 @@ Test(op_policy, a_retry_changes_nothing_a_second_time, .timeout = 60)
     cr_expect_eq(k->calls[CORE_POLICY_KEYRING], asked, "answered from the store");
 }
 
-Test(op_policy, a_destructive_change_takes_the_objects_in_the_same_command, .timeout = 60)
+Test(op_policy, a_destructive_change_erases_the_objects_in_the_same_command, .timeout = 60)
 {
     FIXTURE;
     const uint64_t session = open_session(k);
@@ -142,7 +143,7 @@ Test(op_policy, a_destructive_change_takes_the_objects_in_the_same_command, .tim
     k->policy_number = CORE_DESTROYS | CORE_DELAYS;
     const Ringkeep__Reply *reply = set(k, session, false, 1);
     cr_assert_eq(reply->error, ERR_OK, "%s", err_name((enum err)reply->error));
-    cr_expect_eq(reply->object_count, 2, "what there was");
+    cr_expect_eq(reply->object_count, 2, "the count before the change");
     cr_expect_eq(k->f.index, index + 1, "one command");
     ROW_SCOPED Ringkeep__KeyringRow *row = row_of(k);
     cr_expect_eq(row->object_count, 0);
@@ -151,7 +152,7 @@ Test(op_policy, a_destructive_change_takes_the_objects_in_the_same_command, .tim
     cr_expect_eq(row->delay, 1);
 }
 
-Test(op_policy, another_role_is_refused_before_the_core_is_asked, .timeout = 60)
+Test(op_policy, a_policy_change_by_the_krco_never_reaches_the_core, .timeout = 60)
 {
     FIXTURE;
     k->role = ROLE_KRCO;
@@ -160,7 +161,7 @@ Test(op_policy, another_role_is_refused_before_the_core_is_asked, .timeout = 60)
     cr_expect_eq(k->calls[CORE_POLICY_KEYRING], 0);
 }
 
-Test(op_policy, what_the_core_refuses_is_not_proposed, .timeout = 60)
+Test(op_policy, a_policy_change_that_the_core_refuses_is_not_proposed, .timeout = 60)
 {
     FIXTURE;
     const uint64_t session = open_session(k);
@@ -172,7 +173,7 @@ Test(op_policy, what_the_core_refuses_is_not_proposed, .timeout = 60)
     cr_expect_eq(set(k, session, false, 2)->error, ERR_OK);
 }
 
-/* The timer of 20 ms is the loop's own. */
+/* Returns whether the core is told of a record. Waits in real time, for a 20 ms libuv timer. */
 static bool reported(struct appliance_fixture *k, unsigned before)
 {
     for (unsigned i = 0; i < 200 && k->calls[CORE_RECORD_SEEN] == before; i++) {
@@ -182,8 +183,8 @@ static bool reported(struct appliance_fixture *k, unsigned before)
     return k->calls[CORE_RECORD_SEEN] > before;
 }
 
-/* A round of the duties' own timer may have asked in the last spin, and its answer is still to
- * come. */
+/* Returns whether a periodic round tells the core of a record. Tries several rounds, because a call
+ * from the timer's own round may still be pending. */
 static bool reported_by_a_round(struct appliance_fixture *k)
 {
     for (unsigned i = 0; i < 4; i++) {
@@ -205,7 +206,7 @@ static void change_elsewhere(struct appliance_fixture *k, uint64_t version)
     periodic_applied(k->a.periodic);
 }
 
-Test(periodic, report_the_core_of_a_record_that_another_member_changed, .timeout = 60)
+Test(periodic, the_core_learns_of_a_record_that_another_member_changed, .timeout = 60)
 {
     FIXTURE;
     cr_assert_eq(periodic_open(&k->a, &k->a.periodic), ERR_OK);
@@ -214,7 +215,7 @@ Test(periodic, report_the_core_of_a_record_that_another_member_changed, .timeout
         fixture_spin(k);
     }
     (void)open_session(k);
-    (void)reported(k, k->calls[CORE_RECORD_SEEN]); /* the first look at this keyring */
+    (void)reported(k, k->calls[CORE_RECORD_SEEN]); /* the keyring's initial report */
     unsigned before = k->calls[CORE_RECORD_SEEN];
     change_elsewhere(k, 3);
     cr_expect(reported(k, before), "at once, not with the next round");
@@ -224,15 +225,15 @@ Test(periodic, report_the_core_of_a_record_that_another_member_changed, .timeout
     k->answer[CORE_RECORD_SEEN] = ERR_BUSY;
     change_elsewhere(k, 4);
     cr_expect(reported(k, before));
-    cr_expect(reported_by_a_round(k), "again, where the core did not take it");
+    cr_expect(reported_by_a_round(k), "the report is repeated if the core was busy");
     k->answer[CORE_RECORD_SEEN] = ERR_OK;
     for (unsigned i = 0; i < 10; i++) {
-        fixture_spin(k); /* no answer is left when it goes */
+        fixture_spin(k); /* drains pending replies before closing */
     }
     periodic_close(k->a.periodic);
 }
 
-/* -- policy 52 ------------------------------------------------------------------------- */
+/* -- policy 52 (strict) -- */
 
 static enum err find(struct appliance_fixture *k, uint64_t session)
 {
@@ -254,7 +255,7 @@ static void make_strict(struct appliance_fixture *k, uint64_t session)
     make_strict_as(k, session, POLICY_STRICT_CONFIRM);
 }
 
-Test(op_strict, a_use_under_a_lease_asks_nobody_and_without_one_it_is_confirmed, .timeout = 60)
+Test(op_strict, a_use_needs_a_quorum_read_only_without_a_lease, .timeout = 60)
 {
     FIXTURE;
     const uint64_t session = open_session(k);
@@ -270,7 +271,7 @@ Test(op_strict, a_use_under_a_lease_asks_nobody_and_without_one_it_is_confirmed,
     cr_expect_eq(find(k, session), ERR_NO_QUORUM);
 }
 
-Test(op_strict, what_takes_something_from_a_keyring_with_leases_is_settled_first, .timeout = 60)
+Test(op_strict, a_retried_policy_change_still_waits_for_leases, .timeout = 60)
 {
     FIXTURE;
     const uint64_t session = open_session(k);
@@ -289,7 +290,7 @@ static void put_lease(void *message)
     m->strict = POLICY_STRICT_LEASE;
 }
 
-/* As another member's administrator would make it. */
+/* Sets the keyring to strict=lease directly in the store, as if another member had changed it. */
 static void become_leased(struct appliance_fixture *k)
 {
     sample_no_request(&k->f.sample);
@@ -298,8 +299,8 @@ static void become_leased(struct appliance_fixture *k)
     fixture_apply_command(k);
 }
 
-/* It waited for every member, as if the first try had taken something away. */
-Test(op_strict, a_creation_that_is_asked_for_again_settles_nothing, .timeout = 60)
+/* A creation revokes nothing, so its retry must not wait for other members' leases. */
+Test(op_strict, a_retried_creation_does_not_wait_for_leases, .timeout = 60)
 {
     FIXTURE;
     uint8_t request[ID_SIZE], object[ID_SIZE];
@@ -344,7 +345,7 @@ static void send_destroy(struct appliance_fixture *k, uint64_t session)
     fixture_send(k, FRAME_DESTROY, &m);
 }
 
-Test(op_strict, a_destroy_that_commits_after_its_keyring_became_strict_is_settled, .timeout = 60)
+Test(op_strict, a_destroy_waits_for_leases_if_its_keyring_just_became_strict, .timeout = 60)
 {
     FIXTURE;
     k->role = 0;
@@ -357,8 +358,9 @@ Test(op_strict, a_destroy_that_commits_after_its_keyring_became_strict_is_settle
     cr_expect_eq(k->settled, 1u);
 }
 
-/* A timer of libuv counts from the beginning of the loop's turn, which may be long ago. */
-Test(op_strict, where_members_cannot_be_asked_the_clock_decides_and_no_timer, .timeout = 60)
+/* A libuv timer counts from the start of the loop iteration, so it may fire before leases
+ * expire. */
+Test(op_strict, the_wait_for_lease_expiry_follows_the_clock_not_a_timer, .timeout = 60)
 {
     FIXTURE;
     k->role = 0;
@@ -383,9 +385,9 @@ Test(op_strict, where_members_cannot_be_asked_the_clock_decides_and_no_timer, .t
     cr_expect_eq(reply->error, ERR_OK, "%s", err_name((enum err)reply->error));
 }
 
-/* The simulator's seeds 86, 120 and 129: the store of a member that had just started did
- * not have the keyring's policy (again), and its destroys were answered at once. */
-Test(op_strict, who_may_not_know_yet_that_a_keyring_is_strict_waits_for_its_leases, .timeout = 60)
+/* A member that has just started may not have applied the keyring's strict policy yet, so it must
+ * assume that other members hold leases. */
+Test(op_strict, a_member_with_unconfirmed_state_waits_for_possible_leases, .timeout = 60)
 {
     FIXTURE;
     const uint64_t session = open_session(k);
@@ -396,7 +398,7 @@ Test(op_strict, who_may_not_know_yet_that_a_keyring_is_strict_waits_for_its_leas
     cr_expect_eq(k->settled, 1u);
 }
 
-Test(op_strict, a_use_of_a_strict_keyring_is_confirmed_and_of_another_not, .timeout = 60)
+Test(op_strict, only_a_strict_keyring_needs_a_quorum_read_for_each_use, .timeout = 60)
 {
     FIXTURE;
     const uint64_t session = open_session(k);
@@ -422,7 +424,7 @@ Test(op_strict, a_member_that_is_cut_off_for_longer_than_max_stale_refuses_uses,
     FIXTURE;
     const uint64_t session = open_session(k);
     k->stale_s = 24 * 3600;
-    cr_expect_eq(find(k, session), ERR_OK, "a day where nothing is said");
+    cr_expect_eq(find(k, session), ERR_OK, "the default limit is one day");
     k->stale_s = 24 * 3600 + 1;
     cr_expect_eq(find(k, session), ERR_STALE);
     k->stale_s = 0;
@@ -435,7 +437,7 @@ Test(op_strict, a_member_that_is_cut_off_for_longer_than_max_stale_refuses_uses,
     cr_expect_eq(find(k, session), ERR_STALE);
 }
 
-Test(op_strict, a_keyring_may_allow_any_age, .timeout = 60)
+Test(op_strict, unlimited_max_stale_allows_uses_at_any_staleness, .timeout = 60)
 {
     FIXTURE;
     const uint64_t session = open_session(k);
@@ -446,14 +448,15 @@ Test(op_strict, a_keyring_may_allow_any_age, .timeout = 60)
     cr_expect_eq(find(k, session), ERR_OK);
 }
 
-Test(op_strict, a_use_waits_for_the_core_to_know_the_record_and_for_the_workers, .timeout = 60)
+Test(op_strict, a_use_after_a_record_change_waits_for_worker_caches_to_expire, .timeout = 60)
 {
     FIXTURE;
     const uint64_t session = open_session(k);
     make_strict(k, session);
     cr_assert_eq(find(k, session), ERR_OK);
     sample_no_request(&k->f.sample);
-    sample_keyring_activate(&k->f.command, &k->f.sample, 1, version_of(k) + 1, 1); /* elsewhere */
+    sample_keyring_activate(&k->f.command, &k->f.sample, 1, version_of(k) + 1,
+                            1); /* by another member */
     fixture_apply_command(k);
     Ringkeep__Find m = RINGKEEP__FIND__INIT;
     m.session = session;
@@ -473,7 +476,7 @@ Test(op_strict, a_use_waits_for_the_core_to_know_the_record_and_for_the_workers,
     cr_expect_eq(reply->error, ERR_OK);
 }
 
-/* With members that say nothing for a while, or (times_out) for good. */
+/* Makes the keyring strict while a member lags, briefly or, with `times_out`, past the deadline. */
 static enum err become_strict(struct appliance_fixture *k, unsigned times_out)
 {
     const uint64_t session = open_session(k);
@@ -505,14 +508,14 @@ static enum err become_strict(struct appliance_fixture *k, unsigned times_out)
     return (enum err)reply->error;
 }
 
-Test(op_strict, it_is_acknowledged_when_every_member_has_it, .timeout = 60)
+Test(op_strict, enabling_strict_is_acknowledged_once_every_member_has_it, .timeout = 60)
 {
     FIXTURE;
     const enum err e = become_strict(k, 0);
     cr_expect_eq(e, ERR_OK, "%s", err_name(e));
 }
 
-Test(op_strict, a_member_that_does_not_say_so_is_an_error_in_the_end, .timeout = 60)
+Test(op_strict, enabling_strict_fails_if_a_member_never_confirms, .timeout = 60)
 {
     FIXTURE;
     const enum err e = become_strict(k, 1);

@@ -39,7 +39,8 @@ static void start(struct appliance_fixture *k)
 
 enum kind { MANUAL, SCHEDULED, CUT_OFF /* scheduled, without a majority */, EXPORT };
 
-/* A head and a signed end, which is all that the directory code reads. */
+/* Writes a backup file with only a header and a signed trailer, which is all that the retention
+ * code reads. */
 static struct file put(const struct appliance_fixture *k,
                        const struct backup_owner *owner,
                        enum kind kind,
@@ -50,7 +51,7 @@ static struct file put(const struct appliance_fixture *k,
     static uint8_t serial;
     struct file f = { .head = { .migration = kind == EXPORT, .time = time, .index = index } };
     const struct backup_end end = { .chunks = 1 };
-    uint8_t data[BACKUP_HEAD + BACKUP_END], text[BACKUP_SIGNED], *said = data + BACKUP_HEAD;
+    uint8_t data[BACKUP_HEAD + BACKUP_END], text[BACKUP_SIGNED], *trailer = data + BACKUP_HEAD;
     char name[BACKUP_NAME];
     f.head.backup_id[0] = ++serial;
     f.head.core_id[0] = core;
@@ -62,9 +63,10 @@ static struct file put(const struct appliance_fixture *k,
     cr_assert_eq(crypt_init(), ERR_OK);
     cr_assert_eq(ed25519_public(key, f.head.id_pub), ERR_OK);
     backup_head_write(&f.head, data);
-    backup_end_write(&end, said);
-    backup_signed_text(f.head.cluster_id, f.head.backup_id, said, text);
-    cr_assert_eq(ed25519_sign(key, bytes_of(text, sizeof text), said + BACKUP_END_SAID), ERR_OK);
+    backup_end_write(&end, trailer);
+    backup_signed_text(f.head.cluster_id, f.head.backup_id, trailer, text);
+    cr_assert_eq(ed25519_sign(key, bytes_of(text, sizeof text), trailer + BACKUP_END_FIELDS),
+                 ERR_OK);
     backup_name_of(&f.head, name);
     if (kind == SCHEDULED || kind == CUT_OFF) {
         backup_scheduled_name(&f.head, owner, name);
@@ -152,7 +154,7 @@ Test(retention, status_ignores_other_clusters_and_the_future, .timeout = 60)
     cr_expect(known.last_s == NOW_S - 10 && known.scheduled_s == NOW_S - 20);
 }
 
-Test(retention, two_daemons_leave_each_others_temporary_files, .timeout = 60)
+Test(retention, the_sweep_spares_open_temporary_files_and_exports_of_other_clusters, .timeout = 60)
 {
     FIXTURE;
     char first[BACKUP_PATH], second[BACKUP_PATH];
@@ -181,7 +183,7 @@ Test(retention, a_clock_jump_suspends_deleting_and_postpones_no_backup, .timeout
     FIXTURE;
     static struct backups b;
     b.a = &k->a;
-    b.busy = true; /* no proposal leaves */
+    b.busy = true; /* keeps the schedule from proposing a backup */
     b.known.scheduled_s = NOW_S;
     k->settings.backup_every_h = 24;
     backup_schedule_open(&b);

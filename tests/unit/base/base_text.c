@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Text files as editors save them, and what is read from them. */
+/* Tests the normalization of text files with various encodings and line endings. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,14 +14,14 @@ TestSuite(text, .timeout = 20);
 struct saved {
     const char *bytes;
     size_t size;
-    const char *text; /* NULL: refused */
+    const char *text; /* expected result, or NULL if the input is refused */
 };
 #define SAVED(bytes, text)                                                                         \
     {                                                                                              \
         bytes, sizeof(bytes) - 1, text                                                             \
     }
 
-Test(text, what_editors_write_is_the_same_text)
+Test(text, encodings_and_line_endings_are_normalized_or_refused)
 {
     static const struct saved files[] = {
         SAVED("", ""),
@@ -79,7 +79,7 @@ Test(text, what_editors_write_is_the_same_text)
     }
 }
 
-Test(text, it_may_not_grow_past_its_limit)
+Test(text, conversion_to_utf8_respects_the_size_limit)
 {
     BUF_SCOPED file = { 0 };
     const char *why = NULL;
@@ -90,7 +90,7 @@ Test(text, it_may_not_grow_past_its_limit)
 
 static char path[] = "/tmp/base_text.XXXXXX";
 
-/* The member's address, or the message. */
+/* Parses `bytes` as a configuration file. Returns the member's address, or the error message. */
 static const char *read_member(const char *bytes, size_t size)
 {
     static char member[LIMIT_ADDRESS], error[256];
@@ -108,7 +108,7 @@ static void expect_member(const char *bytes, size_t size)
     cr_expect_str_eq(read_member(bytes, size), "10.0.0.1:1792", "%s", bytes);
 }
 
-Test(text, a_configuration_saved_by_windows_was_refused)
+Test(text, a_configuration_saved_on_windows_is_accepted)
 {
     static const char plain[] = "[cluster]\r\nmember = 10.0.0.1:1792 # m1\r\n";
     char wide[2 * sizeof(plain)] = "\xff\xfe";

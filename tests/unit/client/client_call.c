@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* libringkeep against scripted members over loopback TLS: failover, retries with
- * the same request id, broken and hostile answers, sessions, threads, fork. */
+/* Tests libringkeep against scripted members over loopback TLS: failover, retries with the same
+ * request id, malformed replies, sessions, threads and fork. */
 #include <criterion/criterion.h>
 #include <signal.h>
 #include <stdio.h>
@@ -62,8 +62,8 @@ static int generate(bool token)
                              NULL);
 }
 
-/* All members are stopped. A call whose time ends within a try says ERR_TIMEOUT, and is made anew.
- */
+/* Expects ERR_UNREACHABLE while all members are stopped. A call whose deadline expires during an
+ * attempt returns ERR_TIMEOUT instead, and is repeated. */
 static void expect_unreachable(int (*call)(void))
 {
     int e = ERR_TIMEOUT;
@@ -82,9 +82,9 @@ static void timed_sign(struct in_time *t)
     (void)in_time_stop(t);
 }
 
-/* -- the usual ------------------------------------------------------------------------ */
+/* -- normal operation -- */
 
-Test(client_call, a_login_serves_every_member, .timeout = 60)
+Test(client_call, one_login_is_valid_at_every_member, .timeout = 60)
 {
     struct ringkeep_slot slot;
     size_t count = 0;
@@ -98,7 +98,7 @@ Test(client_call, a_login_serves_every_member, .timeout = 60)
     cr_expect(ringkeep_logged_in(c, f.keyring_id));
     cr_expect_eq(ringkeep_login_role(c, f.keyring_id), RINGKEEP_ROLE_KRCO);
     cr_expect_eq(sign(), ERR_OK);
-    for (unsigned i = 0; i < 2; i++) { /* the members it did not know before */
+    for (unsigned i = 0; i < 2; i++) { /* fail over to members learned from the cluster */
         fake_cluster_stop(&f, i);
         cr_expect_eq(sign(), ERR_OK);
     }
@@ -135,7 +135,7 @@ Test(client_call, random_bytes_come_in_chunks, .timeout = 60)
     close_all();
 }
 
-Test(client_call, a_small_buffer_is_reported_its_size, .timeout = 60)
+Test(client_call, a_short_output_buffer_returns_the_required_size, .timeout = 60)
 {
     static const uint8_t id[16] = { 1 };
     const struct ringkeep_key key = { .object_id = id };
@@ -159,25 +159,25 @@ Test(client_call, a_small_buffer_is_reported_its_size, .timeout = 60)
 
 /* -- failover and retry ------------------------------------------------------------------ */
 
-Test(client_call, members_that_a_map_named_are_remembered_for_the_next_start, .timeout = 60)
+Test(client_call, learned_members_are_remembered_across_client_restarts, .timeout = 60)
 {
     const char *text = "";
     open_all(3, 1);
     cr_assert_eq(login(), ERR_OK);
     cr_assert_eq(sign(), ERR_OK);
     ringkeep_close(c);
-    fake_cluster_stop(&f, 0); /* the only one that the configuration names */
+    fake_cluster_stop(&f, 0); /* the only configured member */
     cr_assert_eq(ringkeep_open(fake_cluster_path(&f, "ringkeep.conf"), &c, &text), ERR_OK);
     cr_expect_eq(login(), ERR_OK, "%s", ringkeep_last_text());
     cr_expect_eq(sign(), ERR_OK);
     ringkeep_close(c);
-    (void)unlink(fake_cluster_path(&f, "login.state.members")); /* without its memory */
+    (void)unlink(fake_cluster_path(&f, "login.state.members")); /* forget the learned members */
     cr_assert_eq(ringkeep_open(fake_cluster_path(&f, "ringkeep.conf"), &c, &text), ERR_OK);
     expect_unreachable(login);
     close_all();
 }
 
-static void stop_one_that_signed(unsigned *alive) /* a bit for each member */
+static void stop_one_that_signed(unsigned *alive) /* `alive` has one bit per member */
 {
     for (unsigned i = 0; i < f.count; i++) {
         if ((*alive & 1u << i) != 0 && fake_cluster_seen(&f, i, FRAME_SIGN) > 0) {
@@ -189,7 +189,7 @@ static void stop_one_that_signed(unsigned *alive) /* a bit for each member */
     cr_assert_fail("no member that is alive has signed");
 }
 
-Test(client_call, a_dead_member_is_passed_at_once, .timeout = 60)
+Test(client_call, a_stopped_member_is_skipped_without_delay, .timeout = 60)
 {
     struct in_time t = { .limit_ms = 1000 };
     do {
@@ -210,8 +210,8 @@ Test(client_call, a_dead_member_is_passed_at_once, .timeout = 60)
     } while (in_time_again(&t));
 }
 
-/* Signs while one of two members is cut off, and the client does ask that one first: on a busy
- * machine it has set it aside at times, and all begins anew. */
+/* Signs while the client's preferred member is cut off, which forces a hedged request. On a busy
+ * machine the client may prefer the other member by then, so the setup is repeated. */
 static void sign_past_a_cut_member(struct in_time *t)
 {
     struct ringkeep_counters earlier, counters;
@@ -232,9 +232,7 @@ static void sign_past_a_cut_member(struct in_time *t)
     cr_assert_fail("the cut member was never asked");
 }
 
-Test(client_call,
-     a_request_at_a_member_cut_off_its_network_goes_elsewhere_before_the_network_says_so,
-     .timeout = 60)
+Test(client_call, a_request_to_a_partitioned_member_is_hedged_before_tcp_times_out, .timeout = 60)
 {
     struct ringkeep_counters earlier, counters;
     struct in_time t = { .limit_ms = 2000 };
@@ -251,7 +249,7 @@ Test(client_call,
     } while (in_time_again(&t));
 }
 
-Test(client_call, a_restarted_member_costs_the_caller_nothing, .timeout = 60)
+Test(client_call, a_member_restart_causes_no_error_or_delay, .timeout = 60)
 {
     struct in_time t = { .limit_ms = 500 };
     do {
@@ -265,7 +263,7 @@ Test(client_call, a_restarted_member_costs_the_caller_nothing, .timeout = 60)
     } while (in_time_again(&t));
 }
 
-Test(client_call, a_second_connection_goes_on_with_the_tls_session, .timeout = 60)
+Test(client_call, reconnecting_resumes_the_tls_session, .timeout = 60)
 {
     struct ringkeep_counters counters;
     open_all(1, 1);
@@ -282,7 +280,7 @@ Test(client_call, a_second_connection_goes_on_with_the_tls_session, .timeout = 6
     close_all();
 }
 
-Test(client_call, errors_that_pass_are_waited_for, .timeout = 60)
+Test(client_call, transient_errors_are_retried_until_the_deadline, .timeout = 60)
 {
     struct ringkeep_counters counters;
     struct in_time t = { .limit_ms = 2000 };
@@ -291,8 +289,7 @@ Test(client_call, errors_that_pass_are_waited_for, .timeout = 60)
         cr_assert_eq(login(), ERR_OK);
         fake_cluster_script_all(&f, FRAME_SIGN, FAKE_ERROR, ERR_SEALED, 3);
         cr_expect_eq(sign(), ERR_OK);
-        ringkeep_counters(
-            c, &counters); /* a second try, on a busy machine, may meet the first good answer */
+        ringkeep_counters(c, &counters); /* on a busy machine, hedging adds requests */
         cr_expect_geq(fake_cluster_seen_all(&f, FRAME_SIGN), 4);
         cr_expect_leq(fake_cluster_seen_all(&f, FRAME_SIGN), 7 + counters.hedges);
         fake_cluster_script_all(&f, FRAME_SIGN, FAKE_ERROR, ERR_LAGGING, 0);
@@ -305,8 +302,9 @@ Test(client_call, errors_that_pass_are_waited_for, .timeout = 60)
     } while (in_time_again(&t));
 }
 
-/* All members answer `e`. One that is late costs further requests, and then all begins anew. */
-static void expect_asked(unsigned members, enum err e, unsigned times)
+/* Makes all members reply with `e`, and expects one signature to take `times` requests. Repeats the
+ * test if a slow reply caused extra requests. */
+static void expect_request_count(unsigned members, enum err e, unsigned times)
 {
     unsigned seen = times + 1;
     for (unsigned attempts = 0; attempts < 10 && seen > times; attempts++) {
@@ -321,22 +319,22 @@ static void expect_asked(unsigned members, enum err e, unsigned times)
     cr_expect_eq(seen, times, "%s: %u requests", err_name(e), seen);
 }
 
-Test(client_call, refusals_and_dead_workers_are_never_asked_twice, .timeout = 60)
+Test(client_call, refusals_and_worker_crashes_are_not_retried, .timeout = 60)
 {
     static const enum err final[] = { ERR_WORKER_DIED, ERR_QUARANTINED, ERR_KEY_USAGE, ERR_NOTFOUND,
                                       ERR_TOO_OLD };
     for (unsigned i = 0; i < sizeof(final) / sizeof(final[0]); i++) {
-        expect_asked(3, final[i], 1);
+        expect_request_count(3, final[i], 1);
     }
 }
 
-Test(client_call, an_unhealthy_member_is_left_for_the_others_once, .timeout = 60)
+Test(client_call, a_member_specific_error_is_tried_once_at_each_member, .timeout = 60)
 {
-    expect_asked(2, ERR_ALGORITHM, 2);
-    expect_asked(2, ERR_CORRUPT, 2);
+    expect_request_count(2, ERR_ALGORITHM, 2);
+    expect_request_count(2, ERR_CORRUPT, 2);
 }
 
-Test(client_call, a_write_is_retried_as_the_same_write, .timeout = 60)
+Test(client_call, a_retried_write_keeps_its_request_id_and_base_index, .timeout = 60)
 {
     static const enum fake_fault lost[] = { FAKE_DO_CLOSE, FAKE_DO_ERROR };
     open_all(3, 3);
@@ -357,7 +355,7 @@ Test(client_call, a_write_is_retried_as_the_same_write, .timeout = 60)
     close_all();
 }
 
-Test(client_call, a_write_whose_answer_is_lost_for_good_is_unknown, .timeout = 60)
+Test(client_call, a_write_whose_replies_are_all_lost_has_an_unknown_outcome, .timeout = 60)
 {
     open_all(2, 2);
     cr_assert_eq(login(), ERR_OK);
@@ -368,7 +366,7 @@ Test(client_call, a_write_whose_answer_is_lost_for_good_is_unknown, .timeout = 6
     close_all();
 }
 
-Test(client_call, a_silent_member_ends_at_the_deadline, .timeout = 60)
+Test(client_call, a_call_to_a_silent_member_times_out_at_its_deadline, .timeout = 60)
 {
     struct in_time t = { .limit_ms = 1500 };
     do {
@@ -383,7 +381,7 @@ Test(client_call, a_silent_member_ends_at_the_deadline, .timeout = 60)
     } while (in_time_again(&t));
 }
 
-Test(client_call, a_silent_member_is_answered_for_by_another, .timeout = 60)
+Test(client_call, a_request_to_a_silent_member_is_hedged_to_another, .timeout = 60)
 {
     struct ringkeep_counters counters;
     struct in_time t = { .limit_ms = 2000 };
@@ -404,9 +402,9 @@ Test(client_call, a_silent_member_is_answered_for_by_another, .timeout = 60)
     } while (in_time_again(&t));
 }
 
-/* Signatures stood still for up to two seconds beside packet loss at one member: the second
- * try was for the signature alone, not for the session that it needs. */
-Test(client_call, a_session_that_was_slow_to_open_held_a_signature_up, .timeout = 60)
+/* Hedging must also cover opening the session. Otherwise packet loss at one member stalls
+ * signatures for up to two seconds. */
+Test(client_call, a_stalled_session_open_does_not_delay_a_signature, .timeout = 60)
 {
     struct in_time t = { .limit_ms = 1000 };
     do {
@@ -419,8 +417,8 @@ Test(client_call, a_session_that_was_slow_to_open_held_a_signature_up, .timeout 
     } while (in_time_again(&t));
 }
 
-/* Returns the member that is slow to open. On a busy machine it is in time after all, and all
- * begins anew. */
+/* Signs while one member is slow to open a session, and returns that member. Repeats the setup if
+ * the member was used anyway, as can happen on a busy machine. */
 static unsigned sign_past_a_slow_member(void)
 {
     for (unsigned attempts = 0; attempts < 10; attempts++) {
@@ -444,7 +442,7 @@ Test(client_call, a_session_that_opened_late_is_used, .timeout = 60)
 {
     const unsigned slow = sign_past_a_slow_member();
     cr_assert(fake_cluster_await(&f, slow, FRAME_OPEN, 1));
-    cr_expect_eq(sign(), ERR_OK); /* its answer is read meanwhile */
+    cr_expect_eq(sign(), ERR_OK); /* this call reads the late OPEN reply */
     for (unsigned i = 0; i < f.count; i++) {
         if (i != slow) {
             fake_cluster_stop(&f, i);
@@ -457,7 +455,7 @@ Test(client_call, a_session_that_opened_late_is_used, .timeout = 60)
     close_all();
 }
 
-Test(client_call, a_fresh_ticket_and_a_new_map_are_not_waited_for, .timeout = 60)
+Test(client_call, calls_do_not_wait_for_a_ticket_refresh_or_a_new_member_map, .timeout = 60)
 {
     struct in_time t = { .limit_ms = 1000 };
     do {
@@ -476,14 +474,14 @@ Test(client_call, a_fresh_ticket_and_a_new_map_are_not_waited_for, .timeout = 60
     } while (in_time_again(&t));
 }
 
-/* The answer to a hello brings a map, a map has the next member looked at, and that was a hello. */
-Test(client_call, members_were_greeted_for_ever, .timeout = 60)
+/* A HELLO reply carries a member map, which must not trigger further HELLOs endlessly. */
+Test(client_call, hello_requests_are_not_repeated_endlessly, .timeout = 60)
 {
     open_all(3, 3);
     cr_assert_eq(login(), ERR_OK);
     for (unsigned i = 0; i < 100; i++) {
         cr_assert_eq(sign(), ERR_OK);
-        (void)usleep(2000); /* a second connection is made meanwhile */
+        (void)usleep(2000); /* leaves time to open a second connection */
     }
     cr_expect_leq(fake_cluster_seen_all(&f, FRAME_HELLO), 6);
     close_all();
@@ -505,7 +503,7 @@ Test(client_call,
     } while (in_time_again(&t));
 }
 
-Test(client_call, what_was_authorized_at_one_core_is_never_asked_of_two, .timeout = 60)
+Test(client_call, a_request_with_a_key_authorization_is_never_hedged, .timeout = 60)
 {
     static const uint8_t id[16] = { 1 }, authorization[16] = { 2 };
     const struct ringkeep_key key = { .object_id = id, .authorization = authorization };
@@ -525,7 +523,7 @@ Test(client_call, what_was_authorized_at_one_core_is_never_asked_of_two, .timeou
     close_all();
 }
 
-Test(client_call, second_attempts_stay_within_their_part_of_the_requests, .timeout = 60)
+Test(client_call, hedges_and_retries_stay_within_their_budgets, .timeout = 60)
 {
     struct client_budget b;
     unsigned hedges = 0, retries = 0;
@@ -543,7 +541,7 @@ Test(client_call, second_attempts_stay_within_their_part_of_the_requests, .timeo
     cr_expect(client_budget_retry(&b, 2000), "a client that does little else goes on, slowly");
 }
 
-Test(client_call, a_slow_member_gets_less, .timeout = 60)
+Test(client_call, a_slow_member_receives_fewer_requests, .timeout = 60)
 {
     uint64_t tried = 0;
     unsigned slow_turns = 0;
@@ -553,8 +551,8 @@ Test(client_call, a_slow_member_gets_less, .timeout = 60)
     client_pool_release(c, slow);
     client_pool_release(c, fast);
     for (unsigned i = 0; i < 50; i++) {
-        client_pool_took(c, slow, 60000);
-        client_pool_took(c, fast, 1000);
+        client_pool_record_latency(c, slow, 60000);
+        client_pool_record_latency(c, fast, 1000);
     }
     for (unsigned i = 0; i < 16; i++) {
         tried = 0;
@@ -580,7 +578,7 @@ Test(client_call, hostile_answers_are_clean_errors, .timeout = 60)
         cr_expect_eq(sign(), ERR_PROTOCOL, "fault %d: %s", (int)hostile[i], ringkeep_last_text());
         fake_cluster_script_all(&f, FRAME_SIGN, FAKE_NONE, ERR_OK, 0);
         cr_expect_eq(sign(), ERR_OK);
-        fake_cluster_script(&f, 0, FRAME_SIGN, hostile[i], ERR_OK, 0); /* one liar among two */
+        fake_cluster_script(&f, 0, FRAME_SIGN, hostile[i], ERR_OK, 0); /* only member 0 is faulty */
         cr_expect_eq(sign(), ERR_OK);
         cr_expect_eq(sign(), ERR_OK);
         fake_cluster_script_all(&f, FRAME_SIGN, FAKE_NONE, ERR_OK, 0);
@@ -588,7 +586,7 @@ Test(client_call, hostile_answers_are_clean_errors, .timeout = 60)
     close_all();
 }
 
-Test(client_call, an_answer_that_comes_twice_ends_the_connection_and_counts_once, .timeout = 60)
+Test(client_call, a_duplicate_reply_closes_the_connection_without_failing_the_call, .timeout = 60)
 {
     struct ringkeep_counters counters;
     open_all(1, 1);
@@ -602,7 +600,7 @@ Test(client_call, an_answer_that_comes_twice_ends_the_connection_and_counts_once
     close_all();
 }
 
-Test(client_call, hostile_greetings_are_clean_errors, .timeout = 60)
+Test(client_call, hostile_hello_replies_are_clean_errors, .timeout = 60)
 {
     static const enum fake_fault hostile[] = { FAKE_GARBAGE,  FAKE_NOISE,     FAKE_WRONG_ID,
                                                FAKE_TOO_LONG, FAKE_TRUNCATED, FAKE_CLOSE };
@@ -688,7 +686,7 @@ Test(client_call, the_ticket_is_renewed_at_half_life, .timeout = 60)
     close_all();
 }
 
-/* -- the map, the index --------------------------------------------------------------------- */
+/* -- member map and log index -- */
 
 Test(client_call, the_map_is_fetched_when_its_epoch_changes, .timeout = 60)
 {
@@ -700,16 +698,16 @@ Test(client_call, the_map_is_fetched_when_its_epoch_changes, .timeout = 60)
     cr_assert_eq(sign(), ERR_OK);
     f.in_map = 3;
     c->members[1].map_reported = c->members[1].map_taken =
-        f.map_epoch + 100; /* each counts by itself */
+        f.map_epoch + 100; /* map epochs are tracked per member */
     f.map_epoch++;
-    cr_assert_eq(sign(), ERR_OK); /* learns that there is a newer one */
-    cr_assert_eq(sign(), ERR_OK); /* asks for it */
+    cr_assert_eq(sign(), ERR_OK); /* learns that a newer map exists */
+    cr_assert_eq(sign(), ERR_OK); /* requests the new map */
     fake_cluster_stop(&f, 0);
     cr_expect_eq(sign(), ERR_OK);
     close_all();
 }
 
-Test(client_call, another_history_is_taken_once, .timeout = 60)
+Test(client_call, a_call_retries_once_after_the_recovery_epoch_changes, .timeout = 60)
 {
     open_all(1, 1);
     cr_assert_eq(login(), ERR_OK);
@@ -759,7 +757,7 @@ Test(client_call, threads_see_no_error_while_members_die, .timeout = 60)
 
 /* -- fork ------------------------------------------------------------------------------------- */
 
-Test(client_call, a_child_drops_the_client_without_disturbing_the_parent, .timeout = 60)
+Test(client_call, a_forked_child_drops_the_client_without_disturbing_the_parent, .timeout = 60)
 {
     int status = 0;
     open_all(1, 1);

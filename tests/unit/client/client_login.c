@@ -59,7 +59,7 @@ Test(client_login, a_wrong_password_is_tried_once, .timeout = 60)
     close_all();
 }
 
-Test(client_login, no_quorum_at_one_member_is_waited_out, .timeout = 60)
+Test(client_login, a_login_is_retried_while_members_lack_quorum, .timeout = 60)
 {
     open_all(2);
     fake_cluster_script(&f, 0, FRAME_LOGIN, FAKE_ERROR, ERR_NO_QUORUM, 2);
@@ -79,8 +79,9 @@ Test(client_login, a_password_can_be_changed, .timeout = 60)
     close_all();
 }
 
-/* Of an empty keyring: its new key ended the login that C_SetPIN was called in. */
-Test(client_login, who_changes_a_password_stays_logged_in, .timeout = 60)
+/* Changing the password of an empty keyring replaces its key, which invalidates the ticket. The
+ * client must log in again by itself, so that C_SetPIN does not end the login. */
+Test(client_login, changing_a_password_keeps_the_caller_logged_in, .timeout = 60)
 {
     open_all(1);
     f.key_again = true;
@@ -97,13 +98,63 @@ Test(client_login, who_changes_a_password_stays_logged_in, .timeout = 60)
     close_all();
 }
 
-Test(client_login, a_change_whose_answer_is_lost_is_found_out, .timeout = 60)
+Test(client_login, a_password_change_succeeds_although_its_reply_is_lost, .timeout = 60)
 {
     open_all(2);
     fake_cluster_script(&f, 0, FRAME_PASSWORD, FAKE_DO_CLOSE, ERR_OK, 1);
     fake_cluster_script(&f, 1, FRAME_PASSWORD, FAKE_DO_CLOSE, ERR_OK, 1);
     cr_expect_eq(change("correct horse", "battery staple"), ERR_OK);
     cr_expect_str_eq(f.password, "battery staple");
+    close_all();
+}
+
+Test(client_login, an_expired_ped_activation_sends_the_login_to_another_member, .timeout = 60)
+{
+    open_all(2);
+    for (unsigned i = 0; i < 2; i++) {
+        fake_cluster_script(&f, i, FRAME_LOGIN, FAKE_ERROR, ERR_PED_INACTIVE, 0);
+        fake_cluster_script(&f, 1 - i, FRAME_LOGIN, FAKE_NONE, ERR_OK, 0);
+        cr_expect_eq(login_with(f.password), ERR_OK);
+    }
+    fake_cluster_stop(&f, 0);
+    cr_expect_eq(login_with(f.password), ERR_PED_INACTIVE);
+    close_all();
+}
+
+Test(client_login, a_refused_hello_reveals_a_new_recovery_epoch, .timeout = 60)
+{
+    open_all(1);
+    cr_assert_eq(login_with(f.password), ERR_OK);
+    fake_cluster_stop(&f, 0);
+    f.recovery_epoch[0] ^= 1;
+    f.index = 5;
+    fake_cluster_script(&f, 0, FRAME_HELLO, FAKE_ERROR, ERR_LAGGING, 0);
+    fake_cluster_start(&f, 0);
+    ringkeep_set_call_ms(c, 1000);
+    cr_expect_eq(login_with(f.password), ERR_LAGGING);
+    cr_expect_eq(c->index, 5);
+    close_all();
+}
+
+Test(client_login, a_member_of_another_epoch_is_refused_while_the_cluster_serves, .timeout = 60)
+{
+    open_all(2);
+    fake_cluster_stop(&f, 1);
+    cr_assert_eq(login_with(f.password), ERR_OK);
+    f.recovery_epoch[0] ^= 1; /* only member 1 is asked from here on */
+    fake_cluster_start(&f, 1);
+    struct client_sleeper sleeper = { .event = -1 };
+    struct client_conn *conn = NULL;
+    client_lock(c);
+    client_mux_retire(c, 1, NULL);
+    cr_assert_eq(client_mux_take(c, 1, false, &conn), ERR_OK);
+    while (!conn->ready && !conn->broken) {
+        client_mux_wait(c, &sleeper, c->now_ms + 10);
+    }
+    cr_expect_eq(conn->error, ERR_LAGGING);
+    cr_expect_neq(c->recovery_epoch[0], f.recovery_epoch[0]);
+    client_mux_release(c, conn);
+    client_unlock(c);
     close_all();
 }
 
@@ -142,7 +193,7 @@ static uint64_t pinned_membership(void)
     return pins.identities.membership_version;
 }
 
-/* Who has the pinned login key alone, a removed member, could name whom it likes. */
+/* A removed member still holds the pinned login key, so that key cannot vouch for a member list. */
 Test(client_login, a_list_of_members_that_nobody_signed_changes_no_pins, .timeout = 60)
 {
     open_all(3);
@@ -159,29 +210,29 @@ Test(client_login, a_list_of_members_that_nobody_signed_changes_no_pins, .timeou
     close_all();
 }
 
-Test(client_login, one_member_of_three_changes_no_list_alone, .timeout = 60)
+Test(client_login, one_signer_of_three_cannot_change_the_pinned_member_list, .timeout = 60)
 {
     open_all(3);
     const uint64_t before = f.membership_version++;
     for (unsigned i = 1; i < 3; i++) {
-        random_fill(random_system(), f.member[i].id_private, 32); /* others than were pinned */
+        random_fill(random_system(), f.member[i].id_private, 32); /* not the pinned identity keys */
     }
     cr_assert_eq(login_with(f.password), ERR_OK, "%s", ringkeep_last_text());
     cr_expect_eq(pinned_membership(), before);
     close_all();
 }
 
-Test(client_login, a_stranger_s_login_key_gets_no_password, .timeout = 60)
+Test(client_login, no_password_is_sent_to_a_login_key_from_an_unknown_signer, .timeout = 60)
 {
     open_all(1);
     fake_cluster_rotate(&f);
-    random_fill(random_system(), f.member[0].id_private, 32); /* another ID signs */
+    random_fill(random_system(), f.member[0].id_private, 32); /* signs with an unpinned identity */
     cr_expect_eq(login_with(f.password), ERR_IDENTITY);
     cr_expect_eq(fake_cluster_seen_all(&f, FRAME_LOGIN), 0);
     close_all();
 }
 
-Test(client_login, without_pins_there_is_no_login, .timeout = 60)
+Test(client_login, login_fails_if_the_pin_file_is_missing_or_world_writable, .timeout = 60)
 {
     open_all(1);
     (void)unlink(fake_cluster_path(&f, "login.state"));
@@ -194,7 +245,7 @@ Test(client_login, without_pins_there_is_no_login, .timeout = 60)
     close_all();
 }
 
-Test(client_login, a_login_reply_that_is_not_the_core_s_is_dropped, .timeout = 60)
+Test(client_login, a_login_reply_that_the_core_did_not_authenticate_is_rejected, .timeout = 60)
 {
     open_all(1);
     fake_cluster_script(&f, 0, FRAME_LOGIN, FAKE_BARE, ERR_OK, 0);
@@ -205,8 +256,8 @@ Test(client_login, a_login_reply_that_is_not_the_core_s_is_dropped, .timeout = 6
     close_all();
 }
 
-/* As when a member joins between challenge and answer. */
-Test(client_login, an_answer_that_does_not_fit_is_asked_for_once_more, .timeout = 60)
+/* Verification also fails harmlessly when a member joins between the challenge and the reply. */
+Test(client_login, a_login_is_retried_after_a_reply_fails_verification, .timeout = 60)
 {
     open_all(1);
     fake_cluster_script(&f, 0, FRAME_LOGIN, FAKE_TAMPER, ERR_OK, 1);
@@ -249,7 +300,7 @@ static bool on_made(void *arg, const struct ringkeep_object *o)
     return true;
 }
 
-Test(client_login, session_objects_come_as_blobs_and_are_no_write, .timeout = 60)
+Test(client_login, a_session_object_is_returned_as_a_blob_without_a_replicated_write, .timeout = 60)
 {
     static const uint8_t list[] = { 0, 0, 0, 0, 8, 0, 0, 0, 4, 0, 0, 0, 0, 0, 0, 0 };
     BUF_SCOPED blob = { 0 };
@@ -295,7 +346,7 @@ static unsigned find(void)
     return count;
 }
 
-Test(client_find, pages_are_read_once_and_again_when_changed, .timeout = 60)
+Test(client_find, the_object_list_is_cached_until_the_keyring_or_the_login_changes, .timeout = 60)
 {
     open_all(1);
     add_objects(40, false);
@@ -313,7 +364,7 @@ Test(client_find, pages_are_read_once_and_again_when_changed, .timeout = 60)
     close_all();
 }
 
-Test(client_find, another_history_empties_the_cache, .timeout = 60)
+Test(client_find, a_new_recovery_epoch_empties_the_object_cache, .timeout = 60)
 {
     open_all(1);
     add_objects(5, false);
@@ -332,7 +383,7 @@ static bool stop_at_once(void *arg, const struct ringkeep_object *o)
     return false;
 }
 
-/* cb may call back: no lock is held, and what it looks at stays. */
+/* Re-enters ringkeep_find from its callback. No lock may be held, and `o` must stay valid. */
 static bool calls_back(void *arg, const struct ringkeep_object *o)
 {
     unsigned inner = 0;
@@ -344,7 +395,7 @@ static bool calls_back(void *arg, const struct ringkeep_object *o)
     return true;
 }
 
-Test(client_find, callbacks_may_stop_and_call_back, .timeout = 60)
+Test(client_find, a_callback_may_stop_the_listing_or_reenter_the_library, .timeout = 60)
 {
     unsigned count = 0;
     open_all(1);

@@ -36,7 +36,7 @@ static bool is_known(void *arg)
            query_abilities(v, &all) == ERR_OK && all == x->all;
 }
 
-Test(cluster_abilities, the_log_knows_what_a_member_can_do_that_is_away)
+Test(cluster_abilities, the_log_retains_the_capabilities_of_a_member_that_is_down)
 {
     struct expected none = { 0, 0 }, all = { 0, PQC_ALL };
     cluster_fixture_open(&k);
@@ -53,7 +53,7 @@ Test(cluster_abilities, the_log_knows_what_a_member_can_do_that_is_away)
     cluster_fixture_up(&k, 2);
     report(2);
     cr_assert(cluster_fixture_until(&k, is_known, &none, 30000));
-    able[2] = UINT32_MAX; /* its core does not answer: nothing new is known */
+    able[2] = UINT32_MAX; /* the core does not respond, so the record is unchanged */
     cluster_fixture_run(&k, 1500);
     cr_expect(is_known(&none));
     able[2] = PQC_ALL;

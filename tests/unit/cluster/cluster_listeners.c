@@ -23,7 +23,7 @@
 
 TestSuite(cluster_listeners, .timeout = 90);
 
-/* -- a visitor: our own link code, on its own loop, with any key ------------------------ */
+/* -- a test peer that uses the product's link code, on its own loop, with any key -- */
 
 struct visitor {
     struct cluster_fixture *fixture;
@@ -32,7 +32,7 @@ struct visitor {
     struct link *link;
     bool ready, closed;
     unsigned frames, type;
-    uint32_t error; /* of the last reply */
+    uint32_t error; /* error code of the last reply */
     char text[128];
 };
 
@@ -96,7 +96,8 @@ static bool wait_frames(struct visitor *v, unsigned frames, unsigned ms)
     return v->frames >= frames;
 }
 
-/* dir: folder with member.key and member.crt; NULL: no certificate. */
+/* Connects to `address` with member.key and member.crt from `dir`, or without a certificate if
+ * `dir` is NULL. */
 static void visit(struct visitor *v,
                   struct cluster_fixture *k,
                   const char *dir,
@@ -159,7 +160,7 @@ static void one(struct cluster_fixture *k)
     cluster_fixture_must_create(k, 0);
 }
 
-/* The second member is gone, its key is the test's. */
+/* Creates a cluster of two and stops member 1, so that the test can connect with its key. */
 static void two(struct cluster_fixture *k)
 {
     one(k);
@@ -189,9 +190,9 @@ static void hello_of(struct cluster_fixture *k, unsigned i, Ringkeep__PeerHello 
     }
 }
 
-/* -- the peer door -------------------------------------------------------------------------- */
+/* -- peer listener -- */
 
-Test(cluster_listeners, a_stranger_at_the_peer_listener_is_closed)
+Test(cluster_listeners, the_peer_listener_disconnects_non_members)
 {
     static struct cluster_fixture k;
     struct visitor v;
@@ -234,7 +235,7 @@ static bool ends(struct cluster_fixture *k, int fd, unsigned ms)
     return false;
 }
 
-Test(cluster_listeners, noise_and_silence_end)
+Test(cluster_listeners, garbage_and_idle_connections_are_closed)
 {
     static struct cluster_fixture k;
     const char noise[] = "GET / HTTP/1.1\r\nHost: ringkeep\r\n\r\n";
@@ -255,7 +256,7 @@ Test(cluster_listeners, noise_and_silence_end)
     cluster_fixture_close(&k);
 }
 
-/* OpenSSL's, but for the calls that a test lets fail. */
+/* The number of upcoming SSL_new calls that the wrapper below will fail. */
 static unsigned ssl_fails;
 
 SSL *SSL_new(SSL_CTX *context)
@@ -269,7 +270,7 @@ SSL *SSL_new(SSL_CTX *context)
     return real(context);
 }
 
-Test(cluster_listeners, one_that_nothing_can_be_made_for_keeps_no_other_out)
+Test(cluster_listeners, a_listener_keeps_accepting_after_connection_setup_fails)
 {
     static struct cluster_fixture k;
     struct visitor v;
@@ -310,13 +311,13 @@ static void refused_hello(struct cluster_fixture *k,
     leave(&v);
 }
 
-Test(cluster_listeners, a_hello_must_fit_its_key)
+Test(cluster_listeners, a_hello_with_a_wrong_identity_epoch_or_version_is_refused)
 {
     static struct cluster_fixture k;
     static uint8_t other[ID_SIZE] = { 1 };
     Ringkeep__PeerHello h, own;
     two(&k);
-    hello_of(&k, 0, &h); /* member 0's name under member 1's key */
+    hello_of(&k, 0, &h); /* member 0's identity with member 1's key */
     refused_hello(&k, &h, ERR_IDENTITY);
     hello_of(&k, 1, &own);
     h = own;
@@ -328,7 +329,7 @@ Test(cluster_listeners, a_hello_must_fit_its_key)
     h = own;
     h.recovery_epoch.data = other;
     refused_hello(&k, &h, ERR_INCARNATION);
-    h = own; /* its data uuid is zero: another directory under the same key */
+    h = own; /* a zero data UUID: right key, wrong data directory */
     refused_hello(&k, &h, ERR_IDENTITY);
     h = own;
     h.major++;
@@ -337,8 +338,8 @@ Test(cluster_listeners, a_hello_must_fit_its_key)
     cluster_fixture_close(&k);
 }
 
-/* Else no member of a next release could talk to one of this. */
-Test(cluster_listeners, a_hello_that_reports_more_than_we_know_is_taken)
+/* Otherwise a member of a later release could not connect to this one. */
+Test(cluster_listeners, a_hello_with_unknown_fields_is_accepted)
 {
     static struct cluster_fixture k;
     static uint8_t value[] = { 1 };
@@ -408,9 +409,9 @@ Test(cluster_listeners, broken_frames_end_their_connection_only)
     cluster_fixture_close(&k);
 }
 
-/* -- the join door ----------------------------------------------------------------------------- */
+/* -- join listener -- */
 
-Test(cluster_listeners, the_join_listener_takes_few_at_a_time)
+Test(cluster_listeners, the_join_listener_limits_concurrent_connections)
 {
     static struct cluster_fixture k;
     static struct visitor v[LIMIT_JOIN_CONNECTIONS + 1];
@@ -432,7 +433,7 @@ Test(cluster_listeners, the_join_listener_takes_few_at_a_time)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_listeners, a_message_out_of_turn_is_refused)
+Test(cluster_listeners, out_of_order_or_invalid_join_messages_are_refused)
 {
     static struct cluster_fixture k;
     struct visitor v;
@@ -482,7 +483,7 @@ static enum err join_at(struct cluster_fixture *k,
     return a.error;
 }
 
-Test(cluster_listeners, a_wrong_clock_is_refused_and_spends_nothing)
+Test(cluster_listeners, a_joiner_with_a_wrong_clock_is_refused_and_keeps_its_invite)
 {
     static struct cluster_fixture k;
     struct cluster_fixture_invite v;
@@ -500,7 +501,7 @@ Test(cluster_listeners, a_wrong_clock_is_refused_and_spends_nothing)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_listeners, an_invite_serves_once)
+Test(cluster_listeners, an_invite_admits_only_one_member)
 {
     static struct cluster_fixture k;
     struct cluster_fixture_invite v, unknown;
@@ -517,7 +518,7 @@ Test(cluster_listeners, an_invite_serves_once)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_listeners, other_addresses_are_tried)
+Test(cluster_listeners, a_joiner_falls_back_to_the_next_address)
 {
     static struct cluster_fixture k;
     struct cluster_fixture_invite v;
@@ -530,13 +531,13 @@ Test(cluster_listeners, other_addresses_are_tried)
     cr_expect_eq(join_at(&k, 1, &v, nobody, NULL), ERR_UNREACHABLE);
     cr_expect_eq(join_at(&k, 1, &v, nobody, k.member[0].join), ERR_OK);
     cluster_fixture_must_invite(&k, 0, &v);
-    /* a member that belongs to no cluster sends the joiner on */
+    /* The first address belongs to no cluster, so the joiner tries the next one. */
     cluster_fixture_up(&k, 3);
     cr_expect_eq(join_at(&k, 2, &v, k.member[3].join, k.member[0].join), ERR_OK);
     cluster_fixture_close(&k);
 }
 
-Test(cluster_listeners, names_and_states_are_checked_before_the_invite_is_spent)
+Test(cluster_listeners, a_join_is_refused_for_a_taken_name_or_an_existing_member)
 {
     static struct cluster_fixture k;
     struct cluster_fixture_invite v;
@@ -578,7 +579,7 @@ static void on_join(void *arg, enum err e, const char *text)
     on_any(arg, e, 0);
 }
 
-Test(cluster_listeners, a_stop_ends_everything_that_waits)
+Test(cluster_listeners, stopping_a_member_completes_every_pending_call_once)
 {
     static struct cluster_fixture k;
     struct counted barrier = { 0 }, visible = { 0 }, join = { 0 };
@@ -606,7 +607,7 @@ Test(cluster_listeners, a_stop_ends_everything_that_waits)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_listeners, addresses_are_numbers)
+Test(cluster_listeners, the_address_parser_accepts_only_an_ip_address_with_a_valid_port)
 {
     struct sockaddr_storage a;
     cr_expect_eq(link_parse_address("127.0.0.1:1793", &a), ERR_OK);

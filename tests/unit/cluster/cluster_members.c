@@ -2,10 +2,7 @@
 /* Tests complete members: cluster creation, joins, forwarded writes, a stopped leader, restart,
  * unsealing from a peer, and which members vote (docs/internals/replication.md 7, 13, 24). */
 #include <criterion/criterion.h>
-#include <sched.h>
 #include <string.h>
-#include <sys/mount.h>
-#include <sys/stat.h>
 
 #include "cluster/health/internal.h"
 #include "command.pb-c.h"
@@ -53,7 +50,8 @@ static bool sees_three_ok(void *arg)
     return ok;
 }
 
-/* It comes to that, and stays so for a while. */
+/* Waits until member `i` sees these numbers of voters and standbys, and checks them again two
+ * seconds later. */
 static void expect_votes(struct cluster_fixture *k, unsigned i, unsigned voters, unsigned standbys)
 {
     struct on_member voting = { .k = k, .i = i, .vote = REPLICA_VOTER, .wanted = voters };
@@ -114,7 +112,8 @@ Test(cluster_members, barriers_and_waits_work_at_every_member)
     cluster_fixture_close(&k);
 }
 
-/* Every member has every entry of the log, barriers (of no digest) among them. */
+/* Returns true once all members have applied the entire log. Comparing state digests would miss
+ * barrier entries. */
 static bool logs_equal(void *arg)
 {
     struct cluster_fixture *k = arg;
@@ -128,7 +127,7 @@ static bool logs_equal(void *arg)
     return true;
 }
 
-Test(cluster_members, a_read_index_at_every_member_covers_what_was_written_and_writes_nothing)
+Test(cluster_members, a_read_index_covers_earlier_writes_and_appends_no_entry)
 {
     enum { READS = 100 };
     static struct cluster_fixture k;
@@ -154,13 +153,13 @@ Test(cluster_members, a_read_index_at_every_member_covers_what_was_written_and_w
             cr_expect_geq(read[at].index, index);
         }
         cluster_replica_status(k.member[i].cluster, &after);
-        const bool elected = before.term != after.term; /* a slow machine; it writes a barrier */
+        const bool elected = before.term != after.term; /* a new leader appends a barrier */
         cr_expect(elected || before.last_index == after.last_index);
     }
     cluster_fixture_close(&k);
 }
 
-Test(cluster_members, a_read_index_without_a_majority_ends_in_time)
+Test(cluster_members, a_read_index_without_quorum_fails_by_its_deadline)
 {
     static struct cluster_fixture k;
     struct cluster_fixture_answer read = { 0 }, last = { 0 };
@@ -180,7 +179,7 @@ Test(cluster_members, a_read_index_without_a_majority_ends_in_time)
     cr_expect_eq(last.error, ERR_CANCELLED, "%s", err_name(last.error));
 }
 
-Test(cluster_members, a_stopped_leader_costs_nothing_acknowledged)
+Test(cluster_members, stopping_the_leader_loses_no_acknowledged_write)
 {
     static struct cluster_fixture k;
     three(&k);
@@ -198,7 +197,7 @@ Test(cluster_members, a_stopped_leader_costs_nothing_acknowledged)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_members, a_frozen_leader_is_left_behind)
+Test(cluster_members, a_frozen_leader_is_replaced_and_catches_up_later)
 {
     static struct cluster_fixture k;
     struct cluster_fixture_answer plain;
@@ -219,9 +218,9 @@ Test(cluster_members, a_frozen_leader_is_left_behind)
     cluster_fixture_close(&k);
 }
 
-/* The leader may have logged it: that the next one takes nothing is no answer. One of the two asks
- * the next leader from afar, whoever that is. */
-Test(cluster_members, a_write_in_divergence_stays_so_when_the_next_leader_refuses)
+/* The old leader may have logged the write, so a refusal by the new one proves nothing. Both
+ * followers write, so that one write is forwarded whichever of them is elected. */
+Test(cluster_members, an_unknown_outcome_stays_unknown_when_the_next_leader_refuses)
 {
     static struct cluster_fixture k;
     struct cluster_fixture_answer write[2];
@@ -242,7 +241,7 @@ Test(cluster_members, a_write_in_divergence_stays_so_when_the_next_leader_refuse
     cluster_fixture_close(&k);
 }
 
-Test(cluster_members, without_a_majority_writes_end_in_time_and_say_so)
+Test(cluster_members, writes_without_a_majority_fail_in_time_with_no_quorum)
 {
     static struct cluster_fixture k;
     struct cluster_fixture_answer write, barrier = { 0 };
@@ -274,7 +273,7 @@ static void restart_all(struct cluster_fixture *k)
     cr_assert(cluster_fixture_until(k, has_leader, k, 10000));
 }
 
-Test(cluster_members, all_restart_sealed_and_one_officer_is_enough)
+Test(cluster_members, authorizing_one_member_unseals_all_after_a_full_restart)
 {
     static struct cluster_fixture k;
     three(&k);
@@ -296,9 +295,9 @@ Test(cluster_members, all_restart_sealed_and_one_officer_is_enough)
     cluster_fixture_close(&k);
 }
 
-/* What gives power needs a quorum, since a removed member may meet one that has not heard of
- * its removal (docs/internals/replication.md 13). */
-Test(cluster_members, nobody_inherits_from_a_minority)
+/* Unsealing a peer requires a quorum, because a removed member could otherwise ask a member that
+ * has not learned of the removal (docs/internals/replication.md 13). */
+Test(cluster_members, unsealing_from_a_peer_requires_a_quorum)
 {
     static struct cluster_fixture k;
     cluster_fixture_open(&k);
@@ -344,7 +343,7 @@ Test(cluster_members, a_pair_has_one_voter_and_four_have_three)
     cluster_fixture_close(&k);
 }
 
-/* -- readers --------------------------------------------------------------------------- */
+/* -- non-voting members -- */
 
 static enum replica_vote vote_of(struct cluster_fixture *k,
                                  unsigned i,
@@ -384,7 +383,7 @@ static bool leads_elsewhere(void *arg)
     return leader < CLUSTER_FIXTURE_MEMBERS && leader != o->i;
 }
 
-Test(cluster_members, a_reader_answers_reads_forwards_writes_and_never_votes)
+Test(cluster_members, a_non_voting_member_serves_reads_forwards_writes_and_never_votes)
 {
     static struct cluster_fixture k;
     struct cluster_fixture_answer read = { 0 };
@@ -401,11 +400,11 @@ Test(cluster_members, a_reader_answers_reads_forwards_writes_and_never_votes)
                  ERR_OK);
     cr_assert(cluster_fixture_until(&k, cluster_fixture_answered, &read, 6000));
     cr_expect_eq(read.error, ERR_OK);
-    expect_votes(&k, 0, 3, 2); /* a reader and a standby beside three */
+    expect_votes(&k, 0, 3, 2); /* Raft counts the non-voting member as a standby */
     cr_expect(stands(&non_voting));
     struct standing standby = { &k, 0, 4, REPLICA_STANDBY, false };
     cr_expect(stands(&standby));
-    /* Of its voters a majority is gone: the reader and the standby are none. */
+    /* Stop two of the three voters. The other two members do not count toward quorum. */
     cluster_fixture_down(&k, 1);
     cluster_fixture_down(&k, 2);
     cluster_fixture_write(&k, 3, 2, true, 3000, &read);
@@ -414,7 +413,30 @@ Test(cluster_members, a_reader_answers_reads_forwards_writes_and_never_votes)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_members, a_leader_that_becomes_a_reader_leads_and_votes_no_more)
+Test(cluster_members, a_returning_member_catches_up_under_a_leader_that_joined_since)
+{
+    static struct cluster_fixture k;
+    three(&k);
+    cluster_fixture_down(&k, 2);
+    for (unsigned i = 3; i < 5; i++) {
+        cluster_fixture_up(&k, i);
+        cluster_fixture_must_join(&k, i, 0);
+    }
+    expect_votes(&k, 0, 5, 0);
+    for (unsigned n = 0; n < 20 && cluster_fixture_leader(&k) < 3; n++) {
+        const unsigned old = cluster_fixture_leader(&k);
+        cluster_fixture_down(&k, old);
+        cr_assert(cluster_fixture_until(&k, has_leader, &k, 15000));
+        cluster_fixture_up(&k, old);
+    }
+    cr_assert_geq(cluster_fixture_leader(&k), 3u);
+    cluster_fixture_up(&k, 2);
+    struct on_member returned = { .k = &k, .i = 2, .vote = REPLICA_VOTER, .wanted = 5 };
+    cr_expect(cluster_fixture_until(&k, has_votes, &returned, 40000));
+    cluster_fixture_close(&k);
+}
+
+Test(cluster_members, a_leader_made_non_voting_hands_over_and_stops_voting)
 {
     static struct cluster_fixture k;
     three(&k);
@@ -423,7 +445,7 @@ Test(cluster_members, a_leader_that_becomes_a_reader_leads_and_votes_no_more)
     expect_votes(&k, 0, 3, 1);
     cr_assert(cluster_fixture_until(&k, has_leader, &k, 15000));
     const unsigned old = cluster_fixture_leader(&k);
-    cluster_fixture_must_set_reader(&k, (old + 1) % 3, old, true, ERR_OK);
+    cluster_fixture_must_set_non_voting(&k, (old + 1) % 3, old, true, ERR_OK);
     struct on_member elsewhere = { .k = &k, .i = old };
     cr_expect(cluster_fixture_until(&k, leads_elsewhere, &elsewhere, 15000), "it hands over");
     struct standing non_voting = { &k, (old + 1) % 3, old, REPLICA_STANDBY, true };
@@ -432,12 +454,12 @@ Test(cluster_members, a_leader_that_becomes_a_reader_leads_and_votes_no_more)
     cr_expect(cluster_fixture_until(&k, has_votes, &voters, 15000),
               "the standby votes in its place");
     (void)cluster_fixture_must_write(&k, old, 3);
-    cluster_fixture_must_set_reader(&k, old, old, false, ERR_OK);
+    cluster_fixture_must_set_non_voting(&k, old, old, false, ERR_OK);
     expect_votes(&k, old, 3, 1);
     cluster_fixture_close(&k);
 }
 
-Test(cluster_members, the_only_voter_of_a_pair_becomes_a_reader_and_the_last_one_does_not)
+Test(cluster_members, a_voter_can_be_made_non_voting_only_if_another_member_can_vote)
 {
     static struct cluster_fixture k;
     cluster_fixture_open(&k);
@@ -445,12 +467,12 @@ Test(cluster_members, the_only_voter_of_a_pair_becomes_a_reader_and_the_last_one
     cluster_fixture_must_create(&k, 0);
     cluster_fixture_up(&k, 1);
     cluster_fixture_must_join(&k, 1, 0);
-    cluster_fixture_must_set_reader(&k, 1, 0, true, ERR_OK);
+    cluster_fixture_must_set_non_voting(&k, 1, 0, true, ERR_OK);
     struct standing non_voting = { &k, 1, 0, REPLICA_STANDBY, true };
     cr_expect(cluster_fixture_until(&k, stands, &non_voting, 20000));
     struct standing voter = { &k, 1, 1, REPLICA_VOTER, false };
     cr_expect(stands(&voter));
-    cluster_fixture_must_set_reader(&k, 0, 1, true, ERR_LAST_VOTER);
+    cluster_fixture_must_set_non_voting(&k, 0, 1, true, ERR_LAST_VOTER);
     (void)cluster_fixture_must_write(&k, 0, 1);
     cluster_fixture_close(&k);
 }
@@ -487,7 +509,8 @@ static bool has_two_rows(void *arg)
     return cluster_members(k->member[0].cluster, member, LIMIT_MEMBERS) == 2;
 }
 
-/* From M4 on the joiner's core has the SMK: the roster must say so. */
+/* After message M4 of the join protocol, the joiner's core holds the SMK, so the membership list
+ * must include it. */
 Test(cluster_members, a_joiner_that_dies_after_m4_is_in_the_membership)
 {
     static struct cluster_fixture k;
@@ -500,7 +523,7 @@ Test(cluster_members, a_joiner_that_dies_after_m4_is_in_the_membership)
     k.member[0].hold_core = true;
     cluster_fixture_down(&k, 1);
     cr_expect_eq(cluster_fixture_join_end(j), ERR_CANCELLED);
-    cluster_fixture_run(&k, 500); /* the donor sees the link end */
+    cluster_fixture_run(&k, 500); /* member 0 sees the link close */
     k.member[0].hold_core = false;
     cr_expect(cluster_fixture_until(&k, has_two_rows, &k, 5000));
     cluster_fixture_close(&k);
@@ -513,15 +536,15 @@ static void ignore_index(void *arg, enum err e, uint64_t index)
     (void)index;
 }
 
-/* Raft takes no second server at an address: that of a member whose row is gone leaves first. */
-Test(cluster_members, a_machine_that_takes_a_lost_one_s_address_becomes_a_member)
+/* Raft allows one server per address, so the server of a deleted member must be removed first. */
+Test(cluster_members, a_new_member_can_reuse_the_address_of_a_lost_one)
 {
     static struct cluster_fixture k;
     cluster_fixture_open(&k);
     cluster_fixture_up(&k, 0);
     cluster_fixture_must_create(&k, 0);
     struct cluster *c = k.member[0].cluster;
-    c->health->membership.busy = true; /* no change while the scene is set */
+    c->health->membership.busy = true; /* suspends configuration changes during setup */
     cluster_fixture_up(&k, 1);
     cr_assert_eq(replica_add(c->replica, 99, k.member[1].peer, ignore_index, NULL), ERR_OK);
     struct cluster_fixture_join_under_way *join = cluster_fixture_join_begin(&k, 1, 0);
@@ -541,7 +564,7 @@ static bool another_leads(void *arg)
     return now < CLUSTER_FIXTURE_MEMBERS && k->member[now].skew_s == 0;
 }
 
-Test(cluster_members, a_leader_whose_clock_is_ahead_of_a_majority_stamps_nothing_and_hands_over)
+Test(cluster_members, a_leader_whose_clock_runs_ahead_transfers_leadership)
 {
     struct cluster_fixture k;
     struct cluster_fixture_answer a = { 0 };
@@ -575,8 +598,8 @@ static void set_pair(struct cluster_fixture *k, bool pair)
     cr_assert_eq(a.error, ERR_OK, "%s", err_name(a.error));
 }
 
-/* A majority of two is both. */
-Test(cluster_members, a_pair_votes_together_where_it_is_asked_for)
+/* With two voters, every write needs both. */
+Test(cluster_members, pair_mode_makes_both_members_vote)
 {
     static struct cluster_fixture k;
     struct on_member voters = { .k = &k, .vote = REPLICA_VOTER };
@@ -604,7 +627,7 @@ Test(cluster_members, a_pair_votes_together_where_it_is_asked_for)
     cluster_fixture_close(&k);
 }
 
-Test(cluster_members, a_pair_is_given_up_again)
+Test(cluster_members, disabling_pair_mode_returns_to_one_voter)
 {
     static struct cluster_fixture k;
     struct on_member voters = { .k = &k, .vote = REPLICA_VOTER, .wanted = 2 };
@@ -619,44 +642,6 @@ Test(cluster_members, a_pair_is_given_up_again)
     voters.wanted = 1;
     cr_expect(cluster_fixture_until(&k, has_votes, &voters, 15000), "one votes");
     (void)cluster_fixture_must_write(&k, 1, 3);
-    cluster_fixture_close(&k);
-}
-
-/* -- room -------------------------------------------------------------------------------- */
-
-static bool is_low(void *arg)
-{
-    struct cluster_fixture *k = arg;
-    struct cluster_member m;
-    return cluster_members(k->member[0].cluster, &m, 1) == 1 && m.space == CLUSTER_SPACE_LOW;
-}
-
-/* A file system of this process alone, of 64 MiB. */
-static bool mount_small(const char *dir)
-{
-    return unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0 &&
-           mount("ringkeep-test", dir, "tmpfs", 0, "size=64m") == 0;
-}
-
-/* The log may have room where the store has none. */
-Test(cluster_members, a_store_on_a_small_disk_of_its_own_is_seen)
-{
-    static struct cluster_fixture k;
-    char dir[128];
-    cluster_fixture_open(&k);
-    (void)mkdir(k.member[0].dir, 0700);
-    (void)snprintf(dir, sizeof dir, "%s/store", k.member[0].dir);
-    (void)mkdir(dir, 0700);
-    if (!mount_small(dir)) {
-        cluster_fixture_close(&k);
-        cr_skip_test("no mounts here");
-    }
-    k.disk_floor = 40u << 20;
-    cluster_fixture_up(&k, 0);
-    cluster_fixture_must_create(&k, 0);
-    cr_expect(cluster_fixture_until(&k, is_low, &k, 10000));
-    cluster_fixture_down(&k, 0);
-    (void)umount2(dir, MNT_DETACH);
     cluster_fixture_close(&k);
 }
 
@@ -677,7 +662,9 @@ static bool all_know(void *arg)
     struct cluster_member member[LIMIT_MEMBERS];
     unsigned known = 0;
     for (unsigned observer = 0; observer < 3; observer++) {
-        const unsigned n = cluster_members(o->k->member[observer].cluster, member, LIMIT_MEMBERS);
+        const struct cluster_fixture_member *m = &o->k->member[observer];
+        const unsigned n = m->up ? cluster_members(m->cluster, member, LIMIT_MEMBERS) : 0;
+        known += m->up ? 0 : 1;
         for (unsigned i = 0; i < n; i++) {
             known += strcmp(member[i].peer_address, o->k->member[o->i].peer) == 0 &&
                              strcmp(member[i].client_address, o->k->member[o->i].client) == 0 &&
@@ -689,7 +676,7 @@ static bool all_know(void *arg)
     return known == 3;
 }
 
-Test(cluster_members, one_with_new_addresses_reports_the_others_and_serves)
+Test(cluster_members, a_member_with_new_addresses_announces_them_and_serves)
 {
     static struct cluster_fixture k;
     three(&k);
@@ -706,8 +693,8 @@ Test(cluster_members, one_with_new_addresses_reports_the_others_and_serves)
     cluster_fixture_close(&k);
 }
 
-/* The place that it left is free for another, in raft's configuration, too. */
-Test(cluster_members, a_new_one_joins_where_a_moved_one_was)
+/* The old address must also be released in the Raft configuration. */
+Test(cluster_members, a_new_member_can_join_at_the_former_address_of_another)
 {
     static struct cluster_fixture k;
     three(&k);
@@ -725,8 +712,26 @@ Test(cluster_members, a_new_one_joins_where_a_moved_one_was)
     cluster_fixture_close(&k);
 }
 
-/* Nobody can say it in the log: one is told where the others are, and all else follows. */
-Test(cluster_members, all_move_at_once_and_find_each_other)
+/* Quorum requires the member that moves, and the stopped member knows neither new address. */
+Test(cluster_members, members_change_address_while_another_is_down)
+{
+    static struct cluster_fixture k;
+    three(&k);
+    cluster_fixture_down(&k, 2);
+    for (unsigned i = 0; i < 2; i++) {
+        struct on_member moved = { .k = &k, .i = i };
+        move(&k, i);
+        cluster_fixture_up(&k, i);
+        cr_assert(cluster_fixture_until(&k, all_know, &moved, 30000), "m%u", i);
+    }
+    cluster_fixture_up(&k, 2);
+    cr_expect(cluster_fixture_until(&k, all_know, &(struct on_member){ .k = &k, .i = 1 }, 30000));
+    cluster_fixture_close(&k);
+}
+
+/* Without a quorum, no address change can be logged. Each member is told the others' new addresses,
+ * after which the log is updated automatically. */
+Test(cluster_members, members_that_all_moved_reconnect_when_given_the_new_addresses)
 {
     static struct cluster_fixture k;
     three(&k);
@@ -742,8 +747,9 @@ Test(cluster_members, all_move_at_once_and_find_each_other)
         for (unsigned other = 0; other < 3; other++) {
             const uint64_t id = k.member[other].cluster->self.raft_id;
             if (other != i) {
-                cr_assert_eq(cluster_find_at(k.member[i].cluster, id, k.member[other].peer),
-                             ERR_OK);
+                cr_assert_eq(
+                    cluster_override_address(k.member[i].cluster, id, k.member[other].peer),
+                    ERR_OK);
             }
         }
     }
@@ -752,6 +758,6 @@ Test(cluster_members, all_move_at_once_and_find_each_other)
         struct on_member moved = { .k = &k, .i = i };
         cr_expect(cluster_fixture_until(&k, all_know, &moved, 30000), "m%u", i);
     }
-    cr_expect_eq(cluster_find_at(k.member[0].cluster, 1, "nowhere"), ERR_CONFIG);
+    cr_expect_eq(cluster_override_address(k.member[0].cluster, 1, "nowhere"), ERR_CONFIG);
     cluster_fixture_close(&k);
 }

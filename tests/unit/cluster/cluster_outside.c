@@ -16,8 +16,8 @@ static void three(struct cluster_fixture *k)
     cluster_fixture_must_be_three(k);
 }
 
-/* However long one program's search takes, no heartbeat waits for it. */
-Test(cluster_outside, a_leader_whose_clients_loop_is_busy_for_long_goes_on_leading)
+/* A long client request, such as a search, must not delay heartbeats. */
+Test(cluster_outside, a_leader_with_a_stalled_client_loop_stays_leader)
 {
     static struct cluster_fixture k;
     struct replica_status before, after;
@@ -25,9 +25,9 @@ Test(cluster_outside, a_leader_whose_clients_loop_is_busy_for_long_goes_on_leadi
     const unsigned leader = cluster_fixture_leader(&k), other = (leader + 1) % 3;
     (void)cluster_fixture_must_write(&k, other, 1);
     cluster_replica_status(k.member[other].cluster, &before);
-    k.member[leader].frozen = true; /* of it only the clients' loop is the kit's to stop */
+    k.member[leader].frozen = true; /* freezes only the client loop, not consensus */
     cluster_fixture_run(&k, 5 * k.election_ms);
-    (void)cluster_fixture_must_write(&k, other, 2); /* forwarded to it, and committed */
+    (void)cluster_fixture_must_write(&k, other, 2); /* forwarded to the frozen leader */
     cluster_replica_status(k.member[other].cluster, &after);
     cr_expect_eq(after.term, before.term, "no election");
     cr_expect_eq(after.leader_id, before.leader_id);
@@ -37,7 +37,7 @@ Test(cluster_outside, a_leader_whose_clients_loop_is_busy_for_long_goes_on_leadi
     cluster_fixture_close(&k);
 }
 
-Test(cluster_outside, answers_come_once_and_see_what_they_are_about)
+Test(cluster_outside, cross_thread_calls_complete_once_and_reflect_earlier_writes)
 {
     enum { READS = 100 };
     static struct cluster_fixture k;
@@ -84,10 +84,10 @@ struct lease {
 static bool is_covered(void *arg)
 {
     const struct lease *l = arg;
-    return cluster_covers(l->c, POLICY_STRICT_LEASE, l->shown);
+    return cluster_may_use_keys(l->c, POLICY_STRICT_LEASE, l->shown);
 }
 
-/* The lease may come between a view and the question whether it covers it. */
+/* A lease may arrive after a view is opened but before the view is checked against it. */
 Test(cluster_outside, a_lease_covers_views_that_have_its_index_and_no_others)
 {
     static struct cluster_fixture k;
@@ -102,12 +102,12 @@ Test(cluster_outside, a_lease_covers_views_that_have_its_index_and_no_others)
     cr_expect_geq(s.visible_index, state.index);
     struct lease older = { any.c, 0 };
     cr_expect_not(is_covered(&older));
-    cr_expect(cluster_covers(any.c, POLICY_STRICT_NONE, 0));
-    cr_expect_not(cluster_covers(any.c, POLICY_STRICT_CONFIRM, UINT64_MAX));
+    cr_expect(cluster_may_use_keys(any.c, POLICY_STRICT_NONE, 0));
+    cr_expect_not(cluster_may_use_keys(any.c, POLICY_STRICT_CONFIRM, UINT64_MAX));
     cluster_fixture_close(&k);
 }
 
-Test(cluster_outside, what_is_asked_when_it_stops_is_answered)
+Test(cluster_outside, stopping_a_member_cancels_its_pending_cross_thread_calls)
 {
     enum { ASKED = 50 };
     static struct cluster_fixture k;

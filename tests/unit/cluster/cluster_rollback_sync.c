@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests the rollback detection file, raft/past: what had to be on disk first is retained however
- * far the applier lags. */
+/* Tests the rollback detection file, raft/past. A record that was written synchronously must
+ * survive, however late the applier writes an older one. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -9,7 +9,7 @@
 
 TestSuite(cluster_rollback_sync, .timeout = 60);
 
-/* An applier that is busy: it holds its job until the test lets it go. */
+/* Simulates a busy applier, which holds one job until the test runs it. */
 struct held {
     executor_work_cb work;
     executor_done_cb done;
@@ -22,7 +22,7 @@ static enum err hold(void *impl, executor_work_cb work, executor_done_cb done, v
     return ERR_OK;
 }
 
-static void let_go(struct held *h)
+static void run_held_job(struct held *h)
 {
     h->work(h->arg);
     h->done(h->arg);
@@ -44,7 +44,7 @@ static void must_find(const char *dir, const char *expected)
               (const char *)found.data);
 }
 
-Test(cluster_rollback_sync, a_job_that_comes_late_takes_no_newer_ones_place)
+Test(cluster_rollback_sync, a_delayed_write_does_not_overwrite_a_newer_record)
 {
     static struct cluster c;
     struct held job = { 0 };
@@ -54,16 +54,16 @@ Test(cluster_rollback_sync, a_job_that_comes_late_takes_no_newer_ones_place)
     c = (struct cluster){ .holds = 1, .o = { .applier = &busy, .fatal = on_fatal } };
     (void)snprintf(c.raft_dir, sizeof c.raft_dir, "%s", dir);
     cr_expect_eq(rollback_sync_load(&c).size, 0u);
-    rollback_sync_keep(&c, bytes_of_text("first"), false);
+    rollback_sync_save(&c, bytes_of_text("first"), false);
     rollback_sync_tick(&c);
     cr_assert_not_null(job.work);
-    rollback_sync_keep(&c, bytes_of_text("second"), true);
-    rollback_sync_keep(&c, bytes_of_text("third"), true); /* in the slot that the job is for */
-    let_go(&job);
+    rollback_sync_save(&c, bytes_of_text("second"), true);
+    rollback_sync_save(&c, bytes_of_text("third"), true); /* reuses the held job's file slot */
+    run_held_job(&job);
     must_find(dir, "third");
-    rollback_sync_keep(&c, bytes_of_text("fourth"), false);
+    rollback_sync_save(&c, bytes_of_text("fourth"), false);
     rollback_sync_tick(&c);
-    let_go(&job);
+    run_held_job(&job);
     must_find(dir, "fourth");
     (void)unlink(c.rollback_sync.path);
     (void)rmdir(dir);

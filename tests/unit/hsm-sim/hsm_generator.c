@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests the thread that generates large RSA keys (hsm-sim/worker/generator.h): one key at a time,
- * the deadline, and what it leaves behind. */
+/* Tests the thread that generates large RSA keys (hsm-sim/core/worker/generator.h): one key at a
+ * time, the deadline, validation of imported keys, and wiping. */
 #include <criterion/criterion.h>
 #include <poll.h>
 #include <string.h>
 
 #include "base/crypt/crypt.h"
 #include "hsm-sim/limits.h"
-#include "hsm-sim/mechanism/fastkey.h"
-#include "hsm-sim/worker/generator.h"
+#include "hsm-sim/core/fastkey/fastkey.h"
+#include "hsm-sim/core/worker/generator.h"
 
 #define E 65537u
 
@@ -33,7 +33,7 @@ static void wait_done(void)
     cr_assert(worker_generator_done(generator));
 }
 
-/* n and e of the first bytes, checked as an imported key is. */
+/* Checks that `key` passes the validation of an imported RSA private key. */
 static void expect_key(unsigned bits)
 {
     struct key_info info = { .class = SEAL_CLASS_PRIVATE,
@@ -44,7 +44,7 @@ static void expect_key(unsigned bits)
     cr_expect_eq(fastkey_rsa_check(&info, NULL), ERR_OK);
 }
 
-Test(hsm_generator, a_key_is_begun_once_and_given_when_it_is_done)
+Test(hsm_generator, a_generated_key_goes_only_to_the_request_that_claims_it)
 {
     cr_assert_eq(worker_generator_rsa(generator, 2048, E, key), ERR_BUSY);
     cr_expect(worker_generator_began(generator));
@@ -61,16 +61,16 @@ Test(hsm_generator, a_key_is_begun_once_and_given_when_it_is_done)
     cr_expect(worker_generator_began(generator));
 }
 
-Test(hsm_generator, while_one_is_made_another_is_busy)
+Test(hsm_generator, a_second_generation_does_not_start_while_one_is_running)
 {
     cr_assert_eq(worker_generator_rsa(generator, 8192, E, key), ERR_BUSY);
     cr_assert(worker_generator_began(generator));
     cr_expect_eq(worker_generator_rsa(generator, 4096, E, key), ERR_BUSY);
     cr_expect_not(worker_generator_began(generator));
-    /* Closing gives up: the test ends long before 8,192 bits are made, mostly. */
+    /* Closing the generator aborts the 8192-bit generation, so the test does not wait for it. */
 }
 
-Test(hsm_generator, past_its_deadline_a_key_ends_with_an_error_and_the_next_is_made)
+Test(hsm_generator, a_generation_times_out_and_the_next_one_succeeds)
 {
     worker_generator_deadline(generator, 1);
     cr_assert_eq(worker_generator_rsa(generator, 8192, E, key), ERR_BUSY);

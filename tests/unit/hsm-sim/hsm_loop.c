@@ -14,9 +14,9 @@
 #include <unistd.h>
 
 #include "tests/lib/core_local.h"
-#include "hsm-sim/keymgr/keymgr.h"
+#include "hsm-sim/core/keymgr/keymgr.h"
 #include "hsm-sim/exit.h"
-#include "hsm-sim/worker/loop.h"
+#include "hsm-sim/core/worker/loop.h"
 #include "proto/key/template.h"
 #include "proto/policy.h"
 #include "sks/blob.h"
@@ -91,7 +91,8 @@ static unsigned submit(unsigned command, uint64_t number)
 #define SOON_MS 3000u
 #define LONG_KEY_MS 240000u
 
-/* The next reply. Each call of `wait` takes a millisecond. */
+/* Reads the next reply into `reply` and returns its slot. Each call of `wait` takes a
+ * millisecond. */
 static unsigned complete_within(unsigned ms, void (*wait)(void))
 {
     unsigned slot = 0;
@@ -178,7 +179,7 @@ Test(hsm_loop, keymgr_commands_do_not_hold_up_others)
     cr_expect_eq(reply.error, ERR_WRONG_STATE);
 }
 
-Test(hsm_loop, question_of_the_worker_waits_while_other_answers_pass)
+Test(hsm_loop, replies_are_relayed_while_the_worker_waits_for_the_key_manager)
 {
     static struct asked relayed, question;
     unsigned slow = submit(CORE_STATUS, 0);
@@ -199,7 +200,7 @@ Test(hsm_loop, question_of_the_worker_waits_while_other_answers_pass)
     cr_expect_eq(reply.error, ERR_LOGIN_REQUIRED);
 }
 
-/* One login, as the keeper answers it. */
+/* Answers the worker's CORE_KEYS request with a session's keys, as the key manager would. */
 static void give_keys(const struct asked *question)
 {
     static const struct keymgr_keys keys = { .keyring_id = { 1 },
@@ -240,7 +241,7 @@ static unsigned submit_pair(uint64_t bits)
     return slot;
 }
 
-/* A worker asks for the keys of a login anew after LIMIT_KEY_CHECK_MS. */
+/* Answers a pending CORE_KEYS request, which the worker repeats after LIMIT_KEY_CHECK_MS. */
 static void serve_keys(void)
 {
     static struct asked question;
@@ -251,9 +252,9 @@ static void serve_keys(void)
     }
 }
 
-/* Of 8,192 bits: the others are answered long before, a second one is told so at once,
- * and the worker that is stopped gives it up. */
-Test(hsm_loop, a_long_key_holds_up_nobody)
+/* While an 8192-bit key is generated, other calls complete and a second large key gets ERR_BUSY.
+ * Stopping the worker aborts the generation. */
+Test(hsm_loop, generating_a_large_rsa_key_does_not_block_other_calls)
 {
     static struct asked question;
     (void)submit_pair(8192);
@@ -269,8 +270,9 @@ Test(hsm_loop, a_long_key_holds_up_nobody)
     cr_expect_eq(reply.error, ERR_BUSY);
 }
 
-/* The pair of 4,096 bits is made on the thread, sealed and answered in its slot. */
-Test(hsm_loop, a_long_key_is_answered_in_its_slot, .timeout = 300)
+/* The generator thread creates the 4096-bit pair, and the reply arrives in the request's ring
+ * slot. */
+Test(hsm_loop, a_large_rsa_key_is_returned_in_the_slot_of_its_request, .timeout = 300)
 {
     const unsigned pair = submit_pair(4096);
     cr_expect_eq(complete_within(LONG_KEY_MS, serve_keys), pair);
@@ -278,7 +280,7 @@ Test(hsm_loop, a_long_key_is_answered_in_its_slot, .timeout = 300)
     cr_expect_gt(reply.section[1].size, 2048);
 }
 
-Test(hsm_loop, answers_to_nobody_are_dropped)
+Test(hsm_loop, unmatched_key_manager_replies_are_dropped)
 {
     static struct asked asked;
     uint8_t junk[5] = { 1 };
@@ -335,7 +337,7 @@ static void on_local(void *arg, enum err e, const struct core_reply *r)
     ++*count;
 }
 
-Test(hsm_local, keymgr_and_worker_answer_when_run, .timeout = 60)
+Test(hsm_local, the_in_process_core_answers_calls_only_when_run, .timeout = 60)
 {
     char dir[] = "/tmp/hsm_local_XXXXXX";
     struct core_local *l = NULL;

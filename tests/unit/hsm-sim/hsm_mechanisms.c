@@ -9,13 +9,13 @@
 #include <openssl/rsa.h>
 #include <string.h>
 
-#include "hsm-sim/mechanism/mechanism.h"
+#include "hsm-sim/core/mechanism/mechanism.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "tests/lib/fixture/worker.h"
 
 static struct worker_fixture fixture;
-static struct buf blob[2], a[2]; /* public, private */
+static struct buf blob[2], a[2]; /* blobs and attributes: [0] public key, [1] private key */
 static const struct bytes none;
 
 static void begin(void)
@@ -127,7 +127,8 @@ static const struct {
 };
 #define HASH_ROWS (sizeof hash_rows / sizeof hash_rows[0])
 
-/* Both blobs verify it, EVP too; one bit less and nobody does. */
+/* Signs, then verifies with both blobs and, if `key` is given, with EVP. The worker must refuse a
+ * modified or truncated signature. */
 static void check_signature(uint64_t mechanism,
                             struct bytes parameter,
                             EVP_PKEY *key,
@@ -159,11 +160,11 @@ static void check_signature(uint64_t mechanism,
     cr_expect_eq(e, ERR_SIGNATURE_LENGTH);
 }
 
-Test(hsm_mechanisms, rsa_signatures_are_evps)
+Test(hsm_mechanisms, rsa_signatures_verify_with_openssl)
 {
     worker_fixture_rsa_pair(&fixture, blob, a);
     EVP_PKEY *key = rsa_key(&a[0]);
-    for (unsigned i = 1; i < HASH_ROWS; i++) { /* over SHA-1 they are verified alone */
+    for (unsigned i = 1; i < HASH_ROWS; i++) { /* skips SHA-1, which may only verify */
         check_signature(hash_rows[i].pkcs, none, key, hash_rows[i].md, false, 0);
         BUF_SCOPED p = pss(hash_rows[i].hash, hash_rows[i].mgf, (uint64_t)hash_rows[i].size);
         check_signature(hash_rows[i].pss, buf_bytes(&p), key, hash_rows[i].md, true,
@@ -174,7 +175,7 @@ Test(hsm_mechanisms, rsa_signatures_are_evps)
     EVP_PKEY_free(key);
 }
 
-Test(hsm_mechanisms, rsa_raw_takes_a_digest_info)
+Test(hsm_mechanisms, ckm_rsa_pkcs_signs_a_digest_info)
 {
     static const uint8_t prefix[] = { 0x30, 0x31, 0x30, 0x0d, 6, 9, 0x60, 0x86, 0x48, 1,
                                       0x65, 3,    4,    2,    1, 5, 0,    4,    0x20 };
@@ -242,8 +243,8 @@ Test(hsm_mechanisms, pss_parameters_are_checked)
                  ERR_MECHANISM_PARAM);
 }
 
-/* policy KEYRING 55 is off. */
-Test(hsm_mechanisms, sha1_is_verified_and_not_signed)
+/* Keyring policy 55, which allows signing with SHA-1, is off by default. */
+Test(hsm_mechanisms, signing_with_sha1_is_refused_by_default)
 {
     worker_fixture_rsa_pair(&fixture, blob, a);
     cr_expect_eq(worker_fixture_operate(&fixture, CORE_SIGN, CKM_SHA1_RSA_PKCS, &blob[1], none,
@@ -259,7 +260,7 @@ Test(hsm_mechanisms, sha1_is_verified_and_not_signed)
         ERR_KEY_TYPE);
 }
 
-Test(hsm_mechanisms, rsa_encryption_both_ways)
+Test(hsm_mechanisms, rsa_encryption_round_trips_and_accepts_openssl_oaep)
 {
     worker_fixture_rsa_pair(&fixture, blob, a);
     EVP_PKEY *key = rsa_key(&a[0]);
@@ -341,13 +342,13 @@ static struct buf to_der(struct bytes raw)
     return out;
 }
 
-Test(hsm_mechanisms, ecdsa_signatures_are_evps)
+Test(hsm_mechanisms, ecdsa_signatures_verify_with_openssl)
 {
     static const unsigned curves[] = { SEAL_CURVE_P256, SEAL_CURVE_P384, SEAL_CURVE_P521 };
     for (unsigned c = 0; c < 3; c++) {
         worker_fixture_ec_pair(&fixture, curves[c], blob, a);
         EVP_PKEY *key = ec_key(&a[0], curves[c]);
-        for (unsigned i = 1; i < HASH_ROWS; i++) { /* over SHA-1 they are verified alone */
+        for (unsigned i = 1; i < HASH_ROWS; i++) { /* skips SHA-1, which may only verify */
             cr_assert_eq(worker_fixture_operate(&fixture, CORE_SIGN, hash_rows[i].ecdsa, &blob[1],
                                                 none, text(), none),
                          ERR_OK);
@@ -363,8 +364,8 @@ Test(hsm_mechanisms, ecdsa_signatures_are_evps)
     }
 }
 
-/* A zero r or s, or one past the order, is not a signature. */
-Test(hsm_mechanisms, ecdsa_absurd_signatures_do_not_match)
+/* A signature is invalid if r or s is zero or exceeds the group order. */
+Test(hsm_mechanisms, ecdsa_signatures_out_of_range_are_invalid)
 {
     uint8_t sig[64];
     worker_fixture_ec_pair(&fixture, SEAL_CURVE_P256, blob, a);
@@ -419,7 +420,7 @@ static size_t evp_gcm(const uint8_t *key,
     return in.size + (size_t)tag;
 }
 
-Test(hsm_mechanisms, gcm_is_evps_in_both_directions)
+Test(hsm_mechanisms, gcm_matches_openssl_in_both_directions)
 {
     uint8_t key[32], iv[64], aad[40], data[3000], out[3100];
     memset(key, 1, sizeof key);
@@ -473,7 +474,7 @@ Test(hsm_mechanisms, gcm_parameters_are_checked)
                  { 127, 12, ERR_MECHANISM_PARAM },
                  { 136, 12, ERR_MECHANISM_PARAM },
                  { 0, 12, ERR_MECHANISM_PARAM },
-                 { 128, 0, ERR_OK }, /* the core's own IV */
+                 { 128, 0, ERR_OK }, /* the core generates the IV */
                  { 128, 256, ERR_OK },
                  { 88, 256, ERR_MECHANISM_PARAM },
                  { 128, 12, ERR_OK } };
@@ -503,7 +504,7 @@ static int evp_cbc(
     return n + more;
 }
 
-Test(hsm_mechanisms, cbc_is_evps_in_both_directions)
+Test(hsm_mechanisms, cbc_matches_openssl_in_both_directions)
 {
     uint8_t key[32] = { 1 }, iv[16] = { 2 }, data[512] = { 3 }, out[600];
     for (size_t size = 0; size <= 64; size++) {
@@ -541,7 +542,7 @@ Test(hsm_mechanisms, cbc_is_evps_in_both_directions)
 
 /* -- the tables ---------------------------------------------------------------------------- */
 
-Test(hsm_mechanisms, what_is_announced_is_done_and_nothing_else)
+Test(hsm_mechanisms, advertised_mechanism_flags_match_the_implemented_operations)
 {
     static const uint32_t flag[MECH_OPS] = { CKF_SIGN,    CKF_VERIFY,      CKF_ENCRYPT,
                                              CKF_DECRYPT, CKF_WRAP,        CKF_UNWRAP,
@@ -579,7 +580,7 @@ Test(hsm_mechanisms, key_of_another_type_is_refused)
         ERR_MECHANISM);
 }
 
-/* Keys of RSA whose second prime is the larger one, and other exponents. */
+/* Swaps p and q with their CRT values, since either prime of an imported key may be the larger. */
 Test(hsm_mechanisms, rsa_with_swapped_primes_signs_right)
 {
     worker_fixture_rsa_pair(&fixture, blob, a);
@@ -621,7 +622,7 @@ Test(hsm_mechanisms, rsa_with_swapped_primes_signs_right)
     BN_CTX_free(ctx);
 }
 
-/* A key whose CRT half is wrong: no faulty signature leaves the core. */
+/* A signature with a faulty CRT half would reveal the key, so it must never leave the core. */
 Test(hsm_mechanisms, faulty_crt_half_gives_no_wrong_signature)
 {
     worker_fixture_rsa_pair(&fixture, blob, a);
@@ -633,7 +634,9 @@ Test(hsm_mechanisms, faulty_crt_half_gives_no_wrong_signature)
                  ERR_OK);
     for (unsigned part = 0; part < 6; part++) {
         struct key_info info = opened.info;
-        static const unsigned at[] = { 300, 600, 700, 850, 950, 1100 }; /* d p q dp dq qi */
+        static const unsigned at[] = {
+            300, 600, 700, 850, 950, 1100
+        }; /* offsets in d, p, q, dp, dq, qi */
         memcpy(broken, opened.info.material.data, sizeof broken);
         broken[at[part]] ^= 0x10;
         info.material = bytes_of(broken, sizeof broken);
@@ -641,7 +644,7 @@ Test(hsm_mechanisms, faulty_crt_half_gives_no_wrong_signature)
         BUF_SCOPED bad = worker_fixture_seal(&fixture, &info);
         enum err e = worker_fixture_operate(&fixture, CORE_SIGN, CKM_SHA256_RSA_PKCS, &bad, none,
                                             text(), none);
-        if (e == ERR_OK) { /* OpenSSL repaired it without CRT: then it is right */
+        if (e == ERR_OK) { /* OpenSSL recomputed it without CRT, so it must be valid */
             BUF_SCOPED sig = worker_fixture_take(&fixture, 0);
             e = worker_fixture_operate(&fixture, CORE_VERIFY, CKM_SHA256_RSA_PKCS, &blob[0], none,
                                        text(), buf_bytes(&sig));

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/crypt/crypt.h"
-#include "hsm-sim/mechanism/mechanism.h"
+#include "hsm-sim/core/mechanism/mechanism.h"
 #include "tests/lib/fixture/multibuf.h"
 
 #define ROUNDS 32u
@@ -50,12 +50,12 @@ static const struct curve {
 };
 #define CURVES_ (sizeof curves / sizeof curves[0])
 
-/* Below `most`. Kinds 0 to 7: one and two, `most` less one and two, a run of ones, one bit, so
- * much less than `most`; others by chance. */
-static void number(unsigned kind, struct bytes most, uint8_t *out)
+/* Writes a number below `bound`. Kinds 0, 2, 4 and 6 give 1, 2, a single bit and a run of ones.
+ * Kinds 1, 3, 5 and 7 give `bound` minus those values. Other kinds give a random number. */
+static void number(unsigned kind, struct bytes bound, uint8_t *out)
 {
-    const int n = (int)most.size;
-    BIGNUM *top = BN_bin2bn(most.data, n, NULL), *made = BN_new();
+    const int n = (int)bound.size;
+    BIGNUM *top = BN_bin2bn(bound.data, n, NULL), *made = BN_new();
     cr_assert_eq(BN_priv_rand_range(made, top), 1);
     if (kind < 4) {
         cr_assert_eq(BN_set_word(made, kind / 2 + 1), 1);
@@ -93,13 +93,13 @@ static struct bytes point_of(const struct curve *c, const struct pair *p)
     return bytes_of(p->material + c->size, 2 * c->size + 1);
 }
 
-/* -- eight at once --------------------------------------------------------------------------- */
+/* -- batches of eight -- */
 
 static uint8_t out[MULTIBUF_WIDTH][OUT];
 static enum err error[MULTIBUF_WIDTH];
 
-/* The same questions twice, with the arithmetic in between. */
-static void ask(const struct multibuf_request *q, unsigned count)
+/* Runs a batch: submits each request, computes, and repeats each request to collect its result. */
+static void run_batch(const struct multibuf_request *q, unsigned count)
 {
     for (unsigned i = 0; i < count; i++) {
         multibuf_job_begin(multibuf_job_at(multibuf, i));
@@ -128,7 +128,7 @@ static void sign_round(const struct curve *c, unsigned round)
         q[i] = (struct multibuf_request){ MULTIBUF_SIGN, &pair[i].key, bytes_of(digest[i], size),
                                           none, i % 2 == 0 };
     }
-    ask(q, MULTIBUF_WIDTH);
+    run_batch(q, MULTIBUF_WIDTH);
     for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
         cr_assert_eq(error[i], ERR_OK, "curve %u, round %u, lane %u", c->number, round, i);
         cr_assert_eq(fastkey_ec_verify(m.ec, c->number, point_of(c, &pair[i]), q[i].input,
@@ -137,14 +137,14 @@ static void sign_round(const struct curve *c, unsigned round)
     }
 }
 
-Test(hsm_multibuf, ecdsa_signatures_are_right)
+Test(hsm_multibuf, batched_ecdsa_signatures_verify_with_openssl)
 {
     for (unsigned i = 0; i < CURVES_ * ROUNDS; i++) {
         sign_round(&curves[i / ROUNDS], i % ROUNDS);
     }
 }
 
-Test(hsm_multibuf, a_nonce_never_comes_again)
+Test(hsm_multibuf, batched_ecdsa_never_repeats_a_nonce)
 {
     static struct pair pair;
     static uint8_t seen[ROUNDS * MULTIBUF_WIDTH][32];
@@ -156,8 +156,8 @@ Test(hsm_multibuf, a_nonce_never_comes_again)
             q[i] = (struct multibuf_request){ MULTIBUF_SIGN, &pair.key, bytes_of(digest, 32), none,
                                               false };
         }
-        ask(q, MULTIBUF_WIDTH);
-        for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) { /* r tells the nonce */
+        run_batch(q, MULTIBUF_WIDTH);
+        for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) { /* equal nonces would give equal r */
             memcpy(seen[round * MULTIBUF_WIDTH + i], out[i], 32);
         }
     }
@@ -168,7 +168,7 @@ Test(hsm_multibuf, a_nonce_never_comes_again)
     }
 }
 
-Test(hsm_multibuf, only_right_ecdsa_signatures_pass)
+Test(hsm_multibuf, a_batch_accepts_only_valid_ecdsa_signatures)
 {
     static struct pair pair;
     static uint8_t signature[MULTIBUF_WIDTH][2 * FASTKEY_EC_PRIVATE];
@@ -191,7 +191,7 @@ Test(hsm_multibuf, only_right_ecdsa_signatures_pass)
         cr_assert_eq(hex_to(c->order, signature[4], n), ERR_OK);
         cr_assert_eq(hex_to(c->order, signature[5] + n, n), ERR_OK);
         memset(signature[6], 0xff, 2 * n);
-        ask(q, MULTIBUF_WIDTH);
+        run_batch(q, MULTIBUF_WIDTH);
         for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
             cr_assert_eq(error[i], i % 7 == 0 ? ERR_OK : ERR_NOTFOUND, "curve %u, lane %u",
                          c->number, i);
@@ -199,7 +199,8 @@ Test(hsm_multibuf, only_right_ecdsa_signatures_pass)
     }
 }
 
-/* One private number next to the order is not for the library. */
+/* Compares one batch of ECDH with OpenSSL. The batch must decline private keys just below the
+ * order. */
 static void agree_round(const struct curve *c, unsigned round)
 {
     static struct pair mine[MULTIBUF_WIDTH], other[MULTIBUF_WIDTH];
@@ -210,7 +211,7 @@ static void agree_round(const struct curve *c, unsigned round)
         q[i] = (struct multibuf_request){ MULTIBUF_AGREE, &mine[i].key, point_of(c, &other[i]),
                                           none, false };
     }
-    ask(q, MULTIBUF_WIDTH);
+    run_batch(q, MULTIBUF_WIDTH);
     for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
         uint8_t z[FASTKEY_EC_PRIVATE];
         const unsigned kind = (i + round) % 16;
@@ -224,14 +225,14 @@ static void agree_round(const struct curve *c, unsigned round)
     }
 }
 
-Test(hsm_multibuf, agreement_gives_what_openssl_gives)
+Test(hsm_multibuf, batched_ecdh_matches_openssl)
 {
     for (unsigned i = 0; i < CURVES_ * ROUNDS; i++) {
         agree_round(&curves[i / ROUNDS], i % ROUNDS);
     }
 }
 
-Test(hsm_multibuf, new_pairs_belong_together)
+Test(hsm_multibuf, batched_key_pairs_are_consistent_and_distinct)
 {
     for (unsigned c = 0; c < CURVES_; c++) {
         const size_t n = curves[c].size;
@@ -240,7 +241,7 @@ Test(hsm_multibuf, new_pairs_belong_together)
         const struct multibuf_request q[MULTIBUF_WIDTH] = {
             one, one, one, one, one, one, one, one
         };
-        ask(q, MULTIBUF_WIDTH);
+        run_batch(q, MULTIBUF_WIDTH);
         for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
             uint8_t point[FASTKEY_EC_PUBLIC];
             cr_assert_eq(error[i], ERR_OK);
@@ -255,32 +256,32 @@ Test(hsm_multibuf, new_pairs_belong_together)
 
 /* -- RSA --------------------------------------------------------------------------------------- */
 
-static bool goes_on(void *arg)
+static bool always_continue(void *arg)
 {
     (void)arg;
     return true;
 }
 
-/* The signatures of eight messages are OpenSSL's, and give the messages back. Decryption is the
- * same function, also in a batch that is not full. */
-Test(hsm_multibuf, rsa_gives_what_openssl_gives)
+/* Batched signatures must equal OpenSSL's and recover to their messages. Decryption uses the same
+ * private-key operation, and is also tested with partial batches. */
+Test(hsm_multibuf, batched_rsa_matches_openssl)
 {
     static uint8_t material[FASTKEY_RSA_MATERIAL], message[MULTIBUF_WIDTH][256],
         signature[MULTIBUF_WIDTH][256], alone[256];
-    const struct fastkey_patience patience = { goes_on, NULL };
+    const struct fastkey_progress progress = { always_continue, NULL };
     const struct key_info key = { .class = SEAL_CLASS_PRIVATE,
                                   .type = SEAL_KEY_RSA,
                                   .bits = 2048,
                                   .material = bytes_of(material, 2 * 256 + 8 + 5 * 128) };
     struct multibuf_request q[MULTIBUF_WIDTH];
-    cr_assert_eq(fastkey_rsa_generate(2048, 65537, &patience, material), ERR_OK);
+    cr_assert_eq(fastkey_rsa_generate(2048, 65537, &progress, material), ERR_OK);
     for (unsigned round = 0; round < ROUNDS; round++) {
         for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
             number((i + round) % 16, bytes_of(material, 256), message[i]);
             q[i] = (struct multibuf_request){ MULTIBUF_SIGN, &key, bytes_of(message[i], 256), none,
                                               true };
         }
-        ask(q, MULTIBUF_WIDTH);
+        run_batch(q, MULTIBUF_WIDTH);
         for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
             cr_assert_eq(error[i], ERR_OK);
             cr_assert_eq(fastkey_rsa_private(m.blinding, &key, message[i], alone), ERR_OK);
@@ -290,7 +291,7 @@ Test(hsm_multibuf, rsa_gives_what_openssl_gives)
             q[i] = (struct multibuf_request){ MULTIBUF_RECOVER, &key, none,
                                               bytes_of(signature[i], 256), false };
         }
-        ask(q, MULTIBUF_WIDTH);
+        run_batch(q, MULTIBUF_WIDTH);
         for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
             cr_assert_eq(error[i], ERR_OK);
             cr_assert(bytes_equal(bytes_of(message[i], 256), bytes_of(out[i], 256)));
@@ -298,7 +299,7 @@ Test(hsm_multibuf, rsa_gives_what_openssl_gives)
                                               none, false };
         }
         const unsigned count = 3 + round % (MULTIBUF_WIDTH - 2);
-        ask(q, count);
+        run_batch(q, count);
         for (unsigned i = 0; i < count; i++) {
             cr_assert_eq(error[i], ERR_OK);
             cr_assert(bytes_equal(bytes_of(signature[i], 256), bytes_of(out[i], 256)));
@@ -306,9 +307,9 @@ Test(hsm_multibuf, rsa_gives_what_openssl_gives)
     }
 }
 
-/* -- what is left ---------------------------------------------------------------------------- */
+/* -- requests that are not batched -- */
 
-Test(hsm_multibuf, what_is_not_theirs_is_computed_alone)
+Test(hsm_multibuf, unsupported_and_lone_requests_are_not_batched)
 {
     static struct pair pair;
     static uint8_t rsa[2 * 256 + 8 + 5 * 128];
@@ -320,7 +321,7 @@ Test(hsm_multibuf, what_is_not_theirs_is_computed_alone)
                                                 .material = bytes_of(rsa, sizeof rsa) };
     other.bits = SEAL_CURVE_SECP256K1;
     memset(rsa, 0xff, 256);
-    rsa[256 + 7] = 3; /* e */
+    rsa[256 + 7] = 3; /* public exponent */
     const struct multibuf_request lone = { MULTIBUF_SIGN, &pair.key, bytes_of(digest, 32), none,
                                            false };
     const struct multibuf_request others[] = {
@@ -329,7 +330,7 @@ Test(hsm_multibuf, what_is_not_theirs_is_computed_alone)
         { MULTIBUF_RECOVER, &three, none, bytes_of(rsa, 256), false },
         lone,
     };
-    ask(others, 4);
+    run_batch(others, 4);
     for (unsigned i = 0; i < 4; i++) {
         cr_expect_eq(error[i], ERR_NOTFOUND, "%u", i);
     }

@@ -5,11 +5,11 @@
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
-#include "hsm-sim/audit/record.h"
+#include "hsm-sim/core/audit/record.h"
 #include "proto/core.h"
 #include "proto/key/inline_key.h"
 #include "proto/key/search.h"
-#include "hsm-sim/object/rules.h"
+#include "hsm-sim/core/object/rules.h"
 #include "tests/lib/fixture/worker.h"
 #include "tests/unit/hsm-sim/hsm_templates.h"
 
@@ -17,7 +17,7 @@
 #define ALLOWED 0x40000600u
 
 static struct worker_fixture fixture;
-static struct buf blob[2], a[2]; /* public, private; or one in [0] */
+static struct buf blob[2], a[2]; /* blobs and attributes: [0] public or only key, [1] private key */
 static const struct bytes none;
 
 static void begin(void)
@@ -57,7 +57,7 @@ static enum err cbc(const struct buf *b, unsigned command)
 
 /* -- defaults ------------------------------------------------------------------------- */
 
-Test(hsm_objects, bare_aes_template_works_and_reports_everything)
+Test(hsm_objects, a_minimal_aes_template_gets_the_default_attributes)
 {
     BUF_SCOPED t = aes_template();
     cr_assert_eq(worker_fixture_generate(&fixture, CKM_AES_KEY_GEN, &t, &blob[0], &a[0]), ERR_OK);
@@ -82,12 +82,12 @@ Test(hsm_objects, bare_aes_template_works_and_reports_everything)
                   { CKA_DESTROYABLE, true },
                   { CKA_WRAP_WITH_TRUSTED, false } };
     for (unsigned i = 0; i < sizeof bools / sizeof bools[0]; i++) {
-        cr_expect_eq(says_bool(&a[0], bools[i].type), bools[i].value, "%x", bools[i].type);
+        cr_expect_eq(must_get_bool(&a[0], bools[i].type), bools[i].value, "%x", bools[i].type);
     }
-    cr_expect_eq(says_u64(&a[0], CKA_CLASS), CKO_SECRET_KEY);
-    cr_expect_eq(says_u64(&a[0], CKA_KEY_TYPE), CKK_AES);
-    cr_expect_eq(says_u64(&a[0], CKA_VALUE_LEN), 32);
-    cr_expect_eq(says_u64(&a[0], CKA_KEY_GEN_MECHANISM), CKM_AES_KEY_GEN);
+    cr_expect_eq(must_get_u64(&a[0], CKA_CLASS), CKO_SECRET_KEY);
+    cr_expect_eq(must_get_u64(&a[0], CKA_KEY_TYPE), CKK_AES);
+    cr_expect_eq(must_get_u64(&a[0], CKA_VALUE_LEN), 32);
+    cr_expect_eq(must_get_u64(&a[0], CKA_KEY_GEN_MECHANISM), CKM_AES_KEY_GEN);
     cr_expect(has(&a[0], CKA_LABEL) && has(&a[0], CKA_ID) && has(&a[0], UNIQUE_ID));
     cr_expect_not(has(&a[0], CKA_VALUE));
     cr_expect_eq(cbc(&blob[0], CORE_ENCRYPT), ERR_OK);
@@ -101,15 +101,15 @@ Test(hsm_objects, bare_aes_template_works_and_reports_everything)
     cr_expect(bytes_equal(unique, bytes_of_text(hex_from(bytes_of(h.object_id, 16), hex))));
 }
 
-Test(hsm_objects, bare_pairs_work)
+Test(hsm_objects, minimal_pair_templates_get_the_default_attributes)
 {
     worker_fixture_rsa_pair(&fixture, blob, a);
-    cr_expect(says_bool(&a[1], CKA_SIGN) && says_bool(&a[1], CKA_DECRYPT) &&
-              !says_bool(&a[1], CKA_UNWRAP));
-    cr_expect(says_bool(&a[0], CKA_VERIFY) && says_bool(&a[0], CKA_ENCRYPT) &&
-              !says_bool(&a[0], CKA_WRAP));
-    cr_expect_not(says_bool(&a[0], CKA_PRIVATE));
-    cr_expect_eq(says_u64(&a[0], CKA_MODULUS_BITS), 2048);
+    cr_expect(must_get_bool(&a[1], CKA_SIGN) && must_get_bool(&a[1], CKA_DECRYPT) &&
+              !must_get_bool(&a[1], CKA_UNWRAP));
+    cr_expect(must_get_bool(&a[0], CKA_VERIFY) && must_get_bool(&a[0], CKA_ENCRYPT) &&
+              !must_get_bool(&a[0], CKA_WRAP));
+    cr_expect_not(must_get_bool(&a[0], CKA_PRIVATE));
+    cr_expect_eq(must_get_u64(&a[0], CKA_MODULUS_BITS), 2048);
     for (unsigned i = 0; i < 2; i++) {
         cr_expect(has(&a[i], CKA_MODULUS) && has(&a[i], CKA_PUBLIC_EXPONENT) &&
                   has(&a[i], CKA_MODULUS_BITS));
@@ -117,16 +117,16 @@ Test(hsm_objects, bare_pairs_work)
             cr_expect_not(has(&a[i], type));
         }
     }
-    cr_expect_not(says_bool(&a[1], CKA_ALWAYS_AUTHENTICATE));
+    cr_expect_not(must_get_bool(&a[1], CKA_ALWAYS_AUTHENTICATE));
     worker_fixture_drop(blob, 2);
     worker_fixture_drop(a, 2);
     worker_fixture_ec_pair(&fixture, SEAL_CURVE_P521, blob, a);
-    cr_expect(says_bool(&a[1], CKA_SIGN) && says_bool(&a[0], CKA_VERIFY) &&
-              !says_bool(&a[0], CKA_ENCRYPT));
+    cr_expect(must_get_bool(&a[1], CKA_SIGN) && must_get_bool(&a[0], CKA_VERIFY) &&
+              !must_get_bool(&a[0], CKA_ENCRYPT));
     cr_expect(has(&a[1], CKA_EC_POINT) && has(&a[1], CKA_EC_PARAMS) && !has(&a[1], CKA_MODULUS));
 }
 
-Test(hsm_objects, usage_named_in_the_template_is_the_only_one)
+Test(hsm_objects, naming_a_usage_in_the_template_disables_the_default_usages)
 {
     BUF_SCOPED t = aes_template();
     put_bool_(&t, CKA_ENCRYPT, true);
@@ -141,7 +141,7 @@ Test(hsm_objects, wrong_secret_templates_are_refused)
 {
     static const struct {
         uint32_t type;
-        uint64_t value; /* one byte where size is 1 */
+        uint64_t value; /* truncated to `size` bytes */
         uint8_t size;
         enum err want;
     } rows[] = {
@@ -191,7 +191,7 @@ Test(hsm_objects, key_that_wraps_and_decrypts_is_refused)
     }
 }
 
-Test(hsm_objects, duplicates_and_disorder_are_refused)
+Test(hsm_objects, duplicate_attributes_and_truncated_templates_are_refused)
 {
     BUF_SCOPED t = aes_template();
     BUF_SCOPED twice = { 0 };
@@ -263,7 +263,7 @@ Test(hsm_objects, an_inline_key_only_verifies_and_encrypts)
         ERR_POLICY);
 }
 
-Test(hsm_objects, pair_sizes_and_exponents)
+Test(hsm_objects, pair_generation_validates_size_exponent_and_curve)
 {
     static const struct {
         uint64_t bits;
@@ -293,12 +293,12 @@ Test(hsm_objects, pair_sizes_and_exponents)
                  ERR_TEMPLATE);
     cr_expect_eq(worker_fixture_pair(&fixture, CKM_EC_KEY_PAIR_GEN, &empty, NULL, blob, a),
                  ERR_TEMPLATE);
-    put_text(&empty, CKA_EC_PARAMS, "\x06\x05\x2b\x81\x04\x01\x0a"); /* secp256k1 and no DER */
+    put_text(&empty, CKA_EC_PARAMS, "\x06\x05\x2b\x81\x04\x01\x0a"); /* an unknown curve OID */
     cr_expect_eq(worker_fixture_pair(&fixture, CKM_EC_KEY_PAIR_GEN, &empty, NULL, blob, a),
                  ERR_CURVE);
 }
 
-Test(hsm_objects, who_may_make)
+Test(hsm_objects, key_generation_requires_a_permitted_role_and_blob_kind)
 {
     static const struct {
         uint64_t handle;
@@ -348,7 +348,7 @@ static void session_key(uint64_t handle)
 Test(hsm_objects, session_blob_opens_under_its_own_login_alone)
 {
     session_key(FIXTURE_USER);
-    cr_expect_not(says_bool(&a[0], CKA_TOKEN));
+    cr_expect_not(must_get_bool(&a[0], CKA_TOKEN));
     cr_expect_eq(cbc(&blob[0], CORE_ENCRYPT), ERR_OK);
     fixture.request.handle = FIXTURE_OTHER_LOGIN;
     cr_expect_eq(worker_fixture_answer(&fixture), ERR_REFUSED);
@@ -372,11 +372,11 @@ Test(hsm_objects, session_pair_has_no_public_blob)
     cr_expect_eq(sign(&blob[1]), ERR_OK);
 }
 
-Test(hsm_objects, dates_bind)
+Test(hsm_objects, start_and_end_dates_are_enforced)
 {
     BUF_SCOPED t = aes_template();
-    put_text(&t, CKA_START_DATE, "20270110"); /* 1799539200 */
-    put_text(&t, CKA_END_DATE, "20270120");   /* ends 1800489599 */
+    put_text(&t, CKA_START_DATE, "20270110"); /* starts at Unix time 1799539200 */
+    put_text(&t, CKA_END_DATE, "20270120");   /* ends at Unix time 1800489599 */
     cr_assert_eq(worker_fixture_generate(&fixture, CKM_AES_KEY_GEN, &t, &blob[0], &a[0]), ERR_OK);
     static const struct {
         uint64_t now;
@@ -387,7 +387,7 @@ Test(hsm_objects, dates_bind)
                  { 1800489600, ERR_KEY_DATE } };
     for (unsigned i = 0; i < 4; i++) {
         fixture.wall_s = rows[i].now;
-        fixture.mono_ms += LIMIT_KEY_CHECK_MS; /* the keeper is asked anew */
+        fixture.mono_ms += LIMIT_KEY_CHECK_MS; /* the worker queries the key manager again */
         cr_expect_eq(cbc(&blob[0], CORE_ENCRYPT), rows[i].want, "row %u", i);
     }
     put_text(&t, CKA_START_DATE, "20270121");
@@ -398,11 +398,11 @@ Test(hsm_objects, dates_bind)
                  ERR_ATTRIBUTE);
 }
 
-/* Workers asked the wall clock alone. */
-Test(hsm_objects, a_clock_set_back_let_an_expired_key_sign)
+/* The worker must also use the key manager's time, because the wall clock can be set back. */
+Test(hsm_objects, setting_the_clock_back_does_not_revive_an_expired_key)
 {
     BUF_SCOPED t = aes_template();
-    put_text(&t, CKA_END_DATE, "20270120"); /* ends 1800489599 */
+    put_text(&t, CKA_END_DATE, "20270120"); /* ends at Unix time 1800489599 */
     cr_assert_eq(worker_fixture_generate(&fixture, CKM_AES_KEY_GEN, &t, &blob[0], &a[0]), ERR_OK);
     fixture.keymgr_s = 1800489598;
     fixture.wall_s = 1800000000;
@@ -413,7 +413,7 @@ Test(hsm_objects, a_clock_set_back_let_an_expired_key_sign)
     cr_expect_eq(cbc(&blob[0], CORE_ENCRYPT), ERR_KEY_DATE);
 }
 
-Test(hsm_objects, days_are_counted_right)
+Test(hsm_objects, dates_convert_to_unix_time)
 {
     static const struct {
         const char *day;
@@ -429,7 +429,7 @@ Test(hsm_objects, days_are_counted_right)
     }
 }
 
-Test(hsm_objects, mechanism_list_binds)
+Test(hsm_objects, allowed_mechanisms_are_enforced)
 {
     uint8_t list[16];
     BUF_SCOPED t = aes_template();
@@ -448,7 +448,6 @@ Test(hsm_objects, mechanism_list_binds)
                  ERR_TEMPLATE);
 }
 
-/* Public objects: one screen, no login needed to use them. */
 Test(hsm_objects, public_key_works_without_login)
 {
     worker_fixture_ec_pair(&fixture, SEAL_CURVE_P256, blob, a);
@@ -467,7 +466,7 @@ Test(hsm_objects, public_key_works_without_login)
     cr_expect_eq(worker_fixture_answer(&fixture), ERR_OK);
 }
 
-/* -- blobs from elsewhere --------------------------------------------------------------------- */
+/* -- tampered blobs -- */
 
 Test(hsm_objects, every_flipped_bit_of_a_blob_is_refused)
 {
@@ -492,7 +491,7 @@ Test(hsm_objects, every_flipped_bit_of_a_blob_is_refused)
     cr_expect_eq(sign(&blob[1]), ERR_OK);
 }
 
-Test(hsm_objects, sections_of_two_seals_do_not_fit_together)
+Test(hsm_objects, the_key_section_of_another_blob_is_refused)
 {
     struct buf second[2] = { { 0 } }, second_a[2] = { { 0 } };
     worker_fixture_ec_pair(&fixture, SEAL_CURVE_P256, blob, a);
@@ -552,7 +551,7 @@ Test(hsm_objects, usage_only_narrows)
     cr_expect_eq(change(&blob[1], &widen), ERR_ATTRIBUTE_READ_ONLY);
 }
 
-Test(hsm_objects, what_may_not_change_does_not)
+Test(hsm_objects, read_only_attributes_cannot_be_changed)
 {
     static const struct {
         uint32_t type;
@@ -591,10 +590,9 @@ Test(hsm_objects, what_may_not_change_does_not)
     cr_expect_eq(change(&blob[1], &label), ERR_ATTRIBUTE_READ_ONLY);
 }
 
-/* -- the cache of keys
- * ------------------------------------------------------------------------------------ */
+/* session key cache */
 
-Test(hsm_objects, keys_are_asked_for_again_after_a_while)
+Test(hsm_objects, cached_session_keys_are_revalidated_periodically)
 {
     worker_fixture_ec_pair(&fixture, SEAL_CURVE_P256, blob, a);
     unsigned asked = fixture.keys_asked;
@@ -614,10 +612,9 @@ Test(hsm_objects, keys_are_asked_for_again_after_a_while)
     cr_expect_eq(sign(&blob[1]), ERR_TICKET_EXPIRED);
 }
 
-/* -- chance and the table
- * --------------------------------------------------------------------------------- */
+/* random numbers and the operation table */
 
-Test(hsm_objects, random_is_bounded)
+Test(hsm_objects, random_requests_are_limited_to_64_kib)
 {
     static const struct {
         uint64_t size;
@@ -635,7 +632,7 @@ Test(hsm_objects, random_is_bounded)
     }
 }
 
-Test(hsm_objects, keymgr_commands_and_unknown_ones_are_not_the_workers)
+Test(hsm_objects, a_worker_refuses_key_manager_and_unknown_operations)
 {
     for (unsigned command = 0; command < 70; command++) {
         const struct core_command_row *row = core_command_find(command);
@@ -649,7 +646,7 @@ Test(hsm_objects, keymgr_commands_and_unknown_ones_are_not_the_workers)
 
 /* -- search tags ---------------------------------------------------------------------- */
 
-/* Does a search of this session for the label name this tag? */
+/* Returns whether the search tags that session `handle` computes for `label` include `tag`. */
 static bool label_has_tag(uint64_t handle, const char *label, const uint8_t *tag)
 {
     BUF_SCOPED t = { 0 };
@@ -693,7 +690,7 @@ Test(hsm_objects, only_a_session_that_opens_an_object_can_compute_its_tags)
     cr_expect_not(label_has_tag(FIXTURE_SECURITY_OFFICER, "web", hidden));
 }
 
-/* -- what a drill asks ---------------------------------------------------------------- */
+/* -- the check used by backup drills -- */
 
 static enum err opens(uint64_t handle)
 {
@@ -702,7 +699,7 @@ static enum err opens(uint64_t handle)
     return worker_fixture_answer(&fixture);
 }
 
-/* Its attributes open still: they are sealed by themselves. */
+/* The attributes are sealed separately, so they remain readable. */
 Test(hsm_objects, a_key_with_a_changed_byte_does_not_open)
 {
     BUF_SCOPED t = aes_template();

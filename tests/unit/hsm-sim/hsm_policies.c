@@ -5,7 +5,7 @@
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
-#include "hsm-sim/worker/policy.h"
+#include "hsm-sim/core/worker/policy.h"
 #include "proto/key/mechanism.h"
 #include "tests/lib/fixture/worker.h"
 
@@ -47,7 +47,7 @@ static enum err make_aes(const uint32_t *yes, unsigned count, struct buf *blob)
 
 static unsigned curve = SEAL_CURVE_P256;
 
-/* Private key in *blob; the public one is dropped. */
+/* Generates an EC pair, and returns only the private key, in `blob`. */
 static enum err make_ec(const uint32_t *yes, unsigned count, struct buf *blob)
 {
     struct buf public = { 0 }, private = template_of(yes, count), blobs[2] = { 0 }, a[2] = { 0 };
@@ -74,7 +74,7 @@ static struct buf rsa(void)
     return out;
 }
 
-/* -- acts: each makes what it needs under the policies of a new keyring ------------------ */
+/* -- setup functions (need_*) and operations for the table -- */
 
 static enum err wrap_with(struct buf *wrapper, struct buf *key)
 {
@@ -329,7 +329,7 @@ static enum err encrypt_gcm_core_iv(void)
     return e;
 }
 
-/* A session secret that was made to be told. */
+/* Seals an extractable, non-sensitive secret key. */
 static void need_readable(void)
 {
     struct key_info info = hmac_key();
@@ -340,9 +340,8 @@ static void need_readable(void)
 static enum err check_read(void)
 {
     const struct key_info info = hmac_key();
-    const struct worker_asked asked = {
-        WORKER_READ, WORKER_NO_MECHANISM, false, false, NULL, &info
-    };
+    const struct worker_policy_query asked = { WORKER_READ, WORKER_NO_MECHANISM, false, false, NULL,
+                                               &info };
     return worker_policy_check(
         policy_bound(policy_bits(&fixture.keyring_policy), &fixture.hsm_policy), &asked,
         fixture.wall_s, &(uint64_t){ 0 });
@@ -361,11 +360,11 @@ static enum err digest_key(void)
 
 static const struct row {
     enum policy policy;
-    uint32_t allows; /* this value; the other one refuses */
+    uint32_t allows; /* the policy value that allows `act` */
     enum err refusal;
     void (*need)(void);
     enum err (*act)(void);
-    enum err (*still)(void); /* goes with either value; may be NULL */
+    enum err (*still)(void); /* must succeed with either value; may be NULL */
 } table[] = {
     { POLICY_PRIVATE_WRAP, 1, ERR_POLICY, need_private, wrap, sign_ecdsa },
     { POLICY_PRIVATE_UNWRAP, 1, ERR_POLICY, need_wrapped_private, unwrap_private, sign_ecdsa },
@@ -415,7 +414,7 @@ static void run_row(const struct row *r)
     buf_drop(&wrapped);
 }
 
-Test(hsm_policies, one_value_allows_and_the_other_refuses)
+Test(hsm_policies, each_policy_allows_its_operation_with_one_value_and_refuses_with_the_other)
 {
     for (size_t i = 0; i < ROWS; i++) {
         end();
@@ -424,8 +423,8 @@ Test(hsm_policies, one_value_allows_and_the_other_refuses)
     }
 }
 
-/* policy KEYRING 54 is hsm_mechanisms'; what else has a rule is in the table. */
-Test(hsm_policies, every_rule_of_the_worker_has_its_row)
+/* Every keyring policy that worker_policy_reads reports must have a row in the table above. */
+Test(hsm_policies, every_policy_enforced_by_the_worker_has_a_test_row)
 {
     size_t count = 0;
     const struct policy_row *rows = policy_rows(&count);
@@ -434,13 +433,13 @@ Test(hsm_policies, every_rule_of_the_worker_has_its_row)
         for (size_t n = 0; n < ROWS; n++) {
             there = there || table[n].policy == rows[i].number;
         }
-        const bool reads = rows[i].scope == POLICY_OF_KEYRING && rows[i].acts &&
+        const bool reads = rows[i].scope == POLICY_OF_KEYRING && rows[i].supported &&
                            worker_policy_reads((enum policy)rows[i].number);
         cr_expect(!reads || there, "policy %u (%s) has no test", rows[i].number, rows[i].name);
     }
 }
 
-Test(hsm_policies, the_core_s_own_bound_a_keyring_s)
+Test(hsm_policies, hsm_fips_mode_overrides_the_keyring_policy)
 {
     worker_fixture_policy(&fixture, POLICY_RAW_RSA, 1);
     need_rsa();

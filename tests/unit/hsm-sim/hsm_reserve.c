@@ -2,7 +2,7 @@
 /* Tests how much of a worker's time is reserved for an interactive client, using simulated time. */
 #include <criterion/criterion.h>
 
-#include "hsm-sim/boundary/core_reserve.h"
+#include "hsm-sim/driver/core_reserve.h"
 #include "hsm-sim/limits.h"
 
 #define US UINT64_C(1000)
@@ -10,7 +10,8 @@
 static struct core_reserve r;
 static uint64_t now = 10000000 * US;
 
-/* The percentage of a client's pauses in which others are held back. */
+/* Simulates a client that pauses between calls. Returns the percentage of its pauses during which a
+ * worker stays reserved for it. */
 static unsigned reserved(uint64_t pause_us, unsigned workers, unsigned backlogged)
 {
     unsigned held = 0;
@@ -24,7 +25,7 @@ static unsigned reserved(uint64_t pause_us, unsigned workers, unsigned backlogge
     return (held + 50) / 100;
 }
 
-Test(hsm_reserve, an_interactive_client_gets_one_share)
+Test(hsm_reserve, an_interactive_client_reserves_only_its_fair_share)
 {
     cr_expect_eq(reserved(50, 1, 1), 50);
     cr_expect_eq(reserved(50, 1, 9), 10);

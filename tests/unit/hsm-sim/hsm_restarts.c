@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* When the launcher reports that a process keeps restarting, and when it stops. */
+/* Tests when the launcher starts and stops reporting that a process keeps restarting. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "hsm-sim/limits.h"
-#include "hsm-sim/run_health.h"
+#include "hsm-sim/launcher/run_health.h"
 
 #define START 1000u
 

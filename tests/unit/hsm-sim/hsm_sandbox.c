@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The core's sandbox (hsm-sim/boundary/sandbox.h). */
+/* Tests the core's sandbox (hsm-sim/core/sandbox/sandbox.h). */
 #include <criterion/criterion.h>
 #include <pthread.h>
 #include <sched.h>
@@ -8,14 +8,15 @@
 #include <unistd.h>
 
 #include "base/crypt/crypt.h"
-#include "hsm-sim/boundary/sandbox.h"
+#include "hsm-sim/core/sandbox/sandbox.h"
 
 static void *begin(void *arg)
 {
     return arg;
 }
 
-/* On one processor a thread begins once its maker waits. */
+/* Creates a thread and seals the sandbox before it runs. Pinned to one CPU, the thread usually
+ * starts only when its creator blocks. */
 static int seal_first(void)
 {
     pthread_t thread;
@@ -31,7 +32,7 @@ static int seal_first(void)
     return pthread_join(thread, &result) == 0 && result == &one ? 0 : 2;
 }
 
-Test(hsm_sandbox, a_thread_may_begin_after_it_is_closed)
+Test(hsm_sandbox, an_existing_thread_may_first_run_after_the_sandbox_is_sealed)
 {
     for (unsigned i = 0; i < 20; i++) {
         int status = -1;

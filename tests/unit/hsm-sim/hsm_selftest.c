@@ -5,8 +5,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "hsm-sim/mechanism/selftest.h"
-#include "hsm-sim/worker/internal.h"
+#include "hsm-sim/core/mechanism/selftest.h"
+#include "hsm-sim/core/worker/internal.h"
 #include "tests/lib/fixture/worker.h"
 
 TestSuite(hsm_selftest, .timeout = 30);
@@ -41,7 +41,7 @@ Test(hsm_selftest, costs_less_than_a_tenth_of_a_second)
     cr_expect_lt(us, 100000, "%ld us", us);
 }
 
-Test(hsm_selftest, a_worker_that_fails_it_serves_nothing)
+Test(hsm_selftest, a_worker_that_failed_the_self_test_refuses_requests)
 {
     static struct worker_fixture fixture;
     worker_fixture_open(&fixture);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Secure transport mode against the known answers of tests/lib/core_state.py, including a crash
- * between the two slots, the parsers of control messages and of the TPM's file, and erasure while
- * the audit log fails. */
+/* Tests secure transport mode against the known answers of tests/lib/core_state.py, including a
+ * crash between writing the two state slots. Also tests the parsers of control messages and of the
+ * TPM's file, and erasure while the audit log fails. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <string.h>
@@ -9,9 +9,9 @@
 #include <unistd.h>
 
 #include "base/tpm.h"
-#include "hsm-sim/state/memory.h"
-#include "hsm-sim/state/state.h"
-#include "hsm-sim/tamper/tamper.h"
+#include "hsm-sim/core/state/memory.h"
+#include "hsm-sim/core/state/state.h"
+#include "hsm-sim/core/tamper/tamper.h"
 #include "tests/lib/fixture/keymgr.h"
 
 #define STRING "0123456789abcdef0123456789abcdef"
@@ -20,7 +20,8 @@
 
 TestSuite(hsm_tamper, .timeout = 60);
 
-/* Bit i of in_transport: the i-th write is under the transport key. */
+/* Writes both state slots and recovers. Bit i of `in_transport` puts write i under the transport
+ * key. */
 static void recover_from(unsigned in_transport)
 {
     static const uint8_t event[] = { 1, 7, 0, 0, 0, 0, 0, 0, 0, 'l', 'i', 'd' };
@@ -46,7 +47,7 @@ static void recover_from(unsigned in_transport)
         bytes_equal(keymgr_section_get(&s, KEYMGR_SECTION_TAMPER), bytes_of(event, sizeof event)));
 }
 
-Test(hsm_tamper, recovery_gives_the_known_answer_after_any_interruption)
+Test(hsm_tamper, transport_recovery_gives_the_known_answer_after_any_interruption)
 {
     cr_assert_eq(crypt_init(), ERR_OK);
     for (unsigned in_transport = 1; in_transport <= 3; in_transport++) {
@@ -54,7 +55,7 @@ Test(hsm_tamper, recovery_gives_the_known_answer_after_any_interruption)
     }
 }
 
-Test(hsm_tamper, a_reason_is_one_line_of_whole_characters)
+Test(hsm_tamper, a_tamper_reason_is_one_line_without_split_utf8_characters)
 {
     struct control m = { .op = CONTROL_TAMPER }, back;
     uint8_t frame[CONTROL_MAX];

@@ -15,7 +15,8 @@ TestSuite(policy_coverage, .timeout = 60);
 #define HSM POLICY_OF_HSM
 #define KEYRING POLICY_OF_KEYRING
 
-/* The test's file has "policy SCOPE number" or POLICY_NAME in it. */
+/* Maps each enforced policy to its test. A unit test must contain "policy SCOPE number" or
+ * POLICY_NAME. */
 static const struct {
     enum policy_scope scope;
     unsigned number;
@@ -103,7 +104,7 @@ static char *read_all(const char *path)
     return text;
 }
 
-/* The name as a whole word. */
+/* Returns whether `text` contains `name`, not followed by another identifier character. */
 static bool names(const char *text, const char *name)
 {
     const size_t size = strlen(name);
@@ -125,7 +126,7 @@ static const char *test_of(const struct policy_row *row)
     return NULL;
 }
 
-Test(policy_coverage, no_policy_that_acts_is_without_a_test)
+Test(policy_coverage, every_enforced_policy_has_a_test)
 {
     size_t count = 0;
     const struct policy_row *rows = policy_rows(&count);
@@ -133,7 +134,7 @@ Test(policy_coverage, no_policy_that_acts_is_without_a_test)
         const struct policy_row *row = &rows[i];
         const char *test = test_of(row);
         char path[64], marker[64], name[64];
-        cr_expect_eq(row->acts, test != NULL, "policy %u, %s", row->number, row->name);
+        cr_expect_eq(row->supported, test != NULL, "policy %u, %s", row->number, row->name);
         if (test == NULL) {
             continue;
         }
@@ -161,8 +162,8 @@ Test(policy_coverage, the_reference_has_every_policy_with_its_default)
     for (size_t i = 0; i < count; i++) {
         const struct policy_row *row = &rows[i];
         char line[256], range[32] = "";
-        if (row->least != row->most) {
-            (void)snprintf(range, sizeof range, "%u..%u|", row->least, row->most);
+        if (row->min != row->max) {
+            (void)snprintf(range, sizeof range, "%u..%u|", row->min, row->max);
         }
         (void)snprintf(line, sizeof line, "\n|%u|`%s`|%u|%s", row->number,
                        row->scope == HSM ? row->name + 4 : row->name, policy_first(row), range);

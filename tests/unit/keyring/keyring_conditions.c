@@ -8,12 +8,12 @@
 
 static uint8_t guard[ID_SIZE];
 static Ringkeep__ObjectCondition condition = RINGKEEP__OBJECT_CONDITION__INIT;
-static enum takes takes;
+static enum revocation_scope takes;
 
 static void guard_create(void *op)
 {
     ((Ringkeep__ObjectsCreate *)op)->condition = &condition;
-    takes = revocation_note(RINGKEEP__COMMAND__OP_OBJECTS_CREATE, op).takes;
+    takes = revocation_of_command(RINGKEEP__COMMAND__OP_OBJECTS_CREATE, op).scope;
 }
 
 static void guard_destroy(void *op)
@@ -21,7 +21,8 @@ static void guard_destroy(void *op)
     ((Ringkeep__ObjectDestroy *)op)->condition = &condition;
 }
 
-/* Creates `count` objects, or with 0 destroys one, if object 1 has this handle. */
+/* Creates `count` objects, or destroys `object` if `count` is 0, on condition that object 1 has
+ * `handle`. */
 static enum err write_if(struct keyring_fixture *f,
                          uint64_t handle,
                          unsigned object,
@@ -49,14 +50,14 @@ Test(conditions, a_write_requires_the_current_handle, .timeout = 60)
     condition.object_id.len = ID_SIZE;
     cr_assert_eq(write_if(&f, 0, 1, 1), ERR_OK);
     const uint64_t first = f.last.number;
-    cr_expect_eq(takes, TAKES_NOTHING);
+    cr_expect_eq(takes, REVOKES_NOTHING);
     cr_expect_eq(write_if(&f, 0, 1, 1), ERR_CONFLICT);
     cr_expect_eq(write_if(&f, first, 1, 2), ERR_EXISTS, "a pair replaces nothing");
     cr_expect_eq(write_if(&f, first, 2, 2), ERR_OK);
     cr_expect_eq(write_if(&f, first, 2, 1), ERR_EXISTS, "only the condition's object is replaced");
     cr_assert_eq(write_if(&f, first, 1, 1), ERR_OK);
     const uint64_t second = f.last.number;
-    cr_expect_eq(takes, TAKES_FROM_ONE, "a replacement waits for leases");
+    cr_expect_eq(takes, REVOKES_IN_ONE_KEYRING, "a replacement waits for leases");
     cr_expect_eq(fixture_check(&f, text, sizeof text), ERR_OK, "%s", text);
     cr_expect_eq(write_if(&f, first, 1, 1), ERR_CONFLICT);
     cr_expect_eq(write_if(&f, first, 4, 1), ERR_CONFLICT);

@@ -14,7 +14,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "keyring/store/internal.h"
 #include "tests/lib/keyring_fixture.h"
+
+#define STORE_ADOPT_STEPS 5u /* the crash points of store_adopt */
 
 TestSuite(keyring_copy, .timeout = 60);
 
@@ -23,7 +26,7 @@ TestSuite(keyring_copy, .timeout = 60);
 
 enum { CRASHED = 99 };
 
-/* `count` objects on top of a cluster with a keyring. */
+/* Creates a cluster with one keyring that holds `count` objects. */
 static void fill(struct keyring_fixture *f, unsigned count)
 {
     fixture_keyring(f, 0);
@@ -77,7 +80,7 @@ static void expect_local(struct store *s, const char *value)
     cr_expect(bytes_equal(found, bytes_of_text(value)));
 }
 
-Test(keyring_copy, has_the_index_and_digest_of_the_state)
+Test(keyring_copy, a_store_copy_has_the_index_and_digest_of_its_source)
 {
     F source;
     struct store_copy copy;
@@ -95,7 +98,8 @@ Test(keyring_copy, has_the_index_and_digest_of_the_state)
     cr_expect_neq(stat(copy.path, &st), 0);
 }
 
-/* LMDB's, but for the codes that a test wants: of a compacting copy, half written, and of any. */
+/* Errors that the LMDB wrapper below returns after a partial write, for a compacting copy and for a
+ * plain copy. With 0, it calls LMDB. */
 static int compact_fails, copy_fails;
 
 int mdb_env_copyfd2(MDB_env *env, mdb_filehandle_t fd, unsigned flags)
@@ -111,20 +115,20 @@ int mdb_env_copyfd2(MDB_env *env, mdb_filehandle_t fd, unsigned flags)
     return real(env, fd, flags);
 }
 
-Test(keyring_copy, is_made_where_lmdb_cannot_compact)
+Test(keyring_copy, a_store_is_copied_without_compaction_if_compaction_fails)
 {
     F source;
     F target;
     fill(&source, 50);
     fill(&target, 1);
-    compact_fails = MDB_INCOMPATIBLE; /* "page leak or corrupt DB" */
+    compact_fails = MDB_INCOMPATIBLE; /* LMDB's "page leak or corrupt DB" */
     struct store_staged *g = stage(&source, &target);
     cr_expect_eq(store_stage_index(g), source.index);
     cr_assert_eq(store_adopt(target.store, &g), ERR_OK);
     cr_expect_eq(objects(target.store), 50u);
 }
 
-Test(keyring_copy, leaves_nothing_behind_where_it_cannot_be_made_at_all)
+Test(keyring_copy, a_failed_store_copy_leaves_no_file_behind)
 {
     F source;
     struct store_copy copy;
@@ -141,7 +145,7 @@ Test(keyring_copy, leaves_nothing_behind_where_it_cannot_be_made_at_all)
     cr_expect_neq(stat(path, &st), 0);
 }
 
-Test(keyring_copy, is_adopted_with_the_target_s_own_facts)
+Test(keyring_copy, adopting_a_copy_keeps_the_local_data_of_the_target)
 {
     F source;
     F target;
@@ -161,8 +165,8 @@ Test(keyring_copy, is_adopted_with_the_target_s_own_facts)
     expect_local(target.store, "target");
 }
 
-/* A copy is ahead of the log that it comes to. */
-Test(keyring_copy, counts_as_logged_only_what_came_after_it)
+/* An adopted copy contains entries that the target's own Raft log never held. */
+Test(keyring_copy, only_entries_applied_after_adoption_count_as_logged)
 {
     F source;
     F target;
@@ -181,7 +185,7 @@ Test(keyring_copy, counts_as_logged_only_what_came_after_it)
     cr_expect_eq(store_view_logged(after), source.index + 1);
 }
 
-Test(keyring_copy, open_readers_keep_the_old_state)
+Test(keyring_copy, open_views_keep_the_old_state_when_a_copy_is_adopted)
 {
     F source;
     F target;
@@ -194,7 +198,7 @@ Test(keyring_copy, open_readers_keep_the_old_state)
     cr_expect_eq(objects(target.store), 30);
 }
 
-Test(keyring_copy, one_that_is_not_ahead_is_refused)
+Test(keyring_copy, a_copy_that_is_not_newer_than_the_store_is_refused)
 {
     F source;
     F target;
@@ -207,7 +211,7 @@ Test(keyring_copy, one_that_is_not_ahead_is_refused)
     cr_expect_eq(objects(target.store), 5);
 }
 
-/* Where an object's blob has its nonce, as sample_blob makes it. */
+/* Returns the file offset of the first blob's nonce, which sample_blob fills with 0x9e. */
 static off_t find_blob(int fd, uint64_t size)
 {
     uint8_t nonce[16], *all = malloc(size);
@@ -220,7 +224,7 @@ static off_t find_blob(int fd, uint64_t size)
     return at;
 }
 
-Test(keyring_copy, a_flipped_byte_is_found)
+Test(keyring_copy, a_corrupted_byte_in_a_staged_copy_is_detected)
 {
     F source;
     F target;
@@ -246,9 +250,9 @@ Test(keyring_copy, a_flipped_byte_is_found)
     cr_expect_eq(objects(target.store), 1);
 }
 
-/* A process that ends at each step in turn; what is there afterwards is the one
- * state or the other, with the member's own facts, and nothing is left over. */
-Test(keyring_copy, a_crash_at_any_step_leaves_one_whole_store)
+/* A child process exits at each step in turn. The store must then hold the old or the new state,
+ * with the member's local data and no leftover files. */
+Test(keyring_copy, a_crash_at_any_adoption_step_leaves_one_consistent_store)
 {
     for (unsigned step = 1; step <= STORE_ADOPT_STEPS; step++) {
         F source;
@@ -258,7 +262,7 @@ Test(keyring_copy, a_crash_at_any_step_leaves_one_whole_store)
         fill(&target, 2);
         local(&target, "target");
         struct store_staged *g = stage(&source, &target);
-        store_test_crash(target.store, step);
+        target.store->crash_at = step;
         const pid_t pid = fork();
         if (pid == 0) {
             const enum err e = store_adopt(target.store, &g);
@@ -268,7 +272,7 @@ Test(keyring_copy, a_crash_at_any_step_leaves_one_whole_store)
         int status = 0;
         cr_assert_eq(waitpid(pid, &status, 0), pid);
         cr_assert(WIFEXITED(status) && WEXITSTATUS(status) == CRASHED, "step %u", step);
-        store_close(target.store); /* ours is the state before, as it was opened */
+        store_close(target.store); /* this process still has the old state open */
         target.store = NULL;
         cr_assert_eq(store_open_test(target.dir, &target.options, &target.store), ERR_OK);
         const uint64_t found = objects(target.store);
@@ -276,7 +280,7 @@ Test(keyring_copy, a_crash_at_any_step_leaves_one_whole_store)
         expect_local(target.store, "target");
         cr_expect_eq(store_check(target.store, text, sizeof(text)), ERR_OK, "%s", text);
         (void)snprintf(command, sizeof(command), "test $(ls %s | wc -l) -eq 2", target.dir);
-        cr_expect_eq(system(command), 0, "step %u", step); /* CURRENT and one folder */
+        cr_expect_eq(system(command), 0, "step %u", step); /* CURRENT and one directory */
         target.txn = NULL;
     }
 }
@@ -292,7 +296,7 @@ Test(keyring_copy, a_half_finished_transfer_is_swept_at_the_next_start)
     fill(&target, 1);
     cr_assert_eq(store_copy_make(target.store, &copy), ERR_OK);
     cr_assert_eq(store_stage_begin(target.store, 1, &g), ERR_OK);
-    fixture_reopen(&target); /* nobody dropped them */
+    fixture_reopen(&target); /* without dropping the copy or the staged store */
     (void)snprintf(command, sizeof(command), "test $(ls %s | wc -l) -eq 2", target.dir);
     cr_expect_eq(system(command), 0);
     cr_expect_eq(objects(target.store), 1);

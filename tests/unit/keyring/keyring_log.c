@@ -14,6 +14,7 @@
 #include "command.pb-c.h"
 #include "keyring/store/command.h"
 #include "proto/ca.h"
+#include "proto/stored/destroys.h"
 #include "proto/frame.h"
 #include "sks/blob.h"
 #include "tests/lib/command_samples_rollover.h"
@@ -24,8 +25,8 @@
 
 /* -- recording ------------------------------------------------------------------------- */
 
-/* What the sample log of the other tests does not say: its last members are 1 and 3, of
- * roster 4, its keyring is 1. */
+/* Defines a function that builds one command of the recorded log. These commands follow sample_log,
+ * which ends with members 1 and 3, membership version 4 and keyring 1. */
 #define ENTRY(name, call)                                                                          \
     static void name(struct buf *o, struct sample *s)                                              \
     {                                                                                              \
@@ -101,7 +102,7 @@ ENTRY(joiner, EDIT(edit_joiner, sample_membership_put(o, s, 5, 13, 2, 4)))
 ENTRY(recover, sample_cluster_recover(o, s, 0, 2))
 ENTRY(cut_off, sample_keyring_delete(o, s, 1))
 
-/* Version 2, in the history that `recover` began. */
+/* Version 2. From here on, commands carry the recovery epoch that `recover` started. */
 #define RECOVERED(call) (sample_id(s->origin.recovery_epoch, 'I', 2), (call))
 ENTRY(raise_2, RECOVERED(sample_cluster_raise(o, s, 2, 5)))
 ENTRY(clock_back, RECOVERED(sample_cluster_clock(o, s, s->stamp_s - 100)))
@@ -173,7 +174,7 @@ static void put_account(struct buf *o, struct sample *s, bool create, const char
     m.create = create;
     pack_account(o, s, RINGKEEP__COMMAND__OP_ACCOUNT_PUT, &m);
 }
-/* Version 5: with an instance id. */
+/* Version 5: creates an account with an instance id of `size` bytes. */
 static void put_account_instance(struct buf *o, struct sample *s, size_t size)
 {
     static char role[] = "monitor";
@@ -243,7 +244,7 @@ ENTRY(account_instance, put_account_instance(o, s, ID_SIZE))
 ENTRY(account_role, put_account(o, s, false, "maker"))
 ENTRY(ssh_key, put_account_key(o, s, 1))
 ENTRY(certificate, put_account_key(o, s, 2))
-ENTRY(token, put_account_key(o, s, 3))         /* is over when the next command comes */
+ENTRY(token, put_account_key(o, s, 3))         /* expires before the next command */
 ENTRY(oidc_identity, put_account_key(o, s, 4)) /* version 6 */
 /* Version 4: heads of audit logs. */
 ENTRY(audit_head, RECOVERED(sample_audit_head(o, s, 1, "a log", 0, 5)))
@@ -323,7 +324,7 @@ static void edit_active(void *op)
     Ringkeep__KeyringPut *put = op;
     put->has_active = put->active = 1;
 }
-/* The bounds are those of policy HSM 62 and policy HSM 63. */
+/* The maximum count and total size stand for the values of policy HSM 62 and policy HSM 63. */
 static Ringkeep__PartitionLimits *limits_of(uint64_t quota)
 {
     static Ringkeep__PartitionLimits m = RINGKEEP__PARTITION_LIMITS__INIT;
@@ -395,6 +396,27 @@ ENTRY(ca_started, ca_change(o, s, 3, CA_OVERLAP))
 ENTRY(ca_started_twice, ca_change(o, s, 4, CA_OVERLAP))
 ENTRY(ca_installed, RECOVERED(EDIT(edit_ca_generation, sample_client_put(o, s, 3, "east client"))))
 ENTRY(ca_ended, ca_change(o, s, 4, CA_IDLE))
+
+/* Version 7. */
+static void edit_recovery_key(void *op)
+{
+    static uint8_t manifest[] = "manifest";
+    Ringkeep__MembershipPut *put = op;
+    put->has_recovery = 1;
+    put->recovery = (ProtobufCBinaryData){ sizeof manifest, manifest };
+}
+static void edit_revoking(void *op)
+{
+    Ringkeep__ObjectsCreate *create = op;
+    create->condition = condition_of(3);
+    create->has_revokes = create->revokes = 1;
+}
+ENTRY(recovery_key, RECOVERED(EDIT(edit_recovery_key, sample_membership_put(o, s, 91, 32, 0, 0))))
+ENTRY(unindexed_tombstone, RECOVERED(sample_object_destroy(o, s, 9, 70)))
+ENTRY(raise_7, RECOVERED(sample_cluster_raise(o, s, 7, 91)))
+ENTRY(login_replaced, RECOVERED(EDIT(edit_revoking, sample_objects_create(o, s, 63, 1, 1))))
+ENTRY(credential_deleted, RECOVERED(sample_object_destroy_as(o, s, 63, 1, DESTROYS_CREDENTIAL)))
+ENTRY(settings_deleted, RECOVERED(sample_object_destroy_as(o, s, 63, 1, DESTROYS_RECORD)))
 
 static void (*const more[])(struct buf *, struct sample *) = {
     keyring,
@@ -473,7 +495,7 @@ static void (*const more[])(struct buf *, struct sample *) = {
     backup_made,
     audit_classes,
     audit_classes_older,
-    oidc_identity, /* too early */
+    oidc_identity, /* refused before version 6 */
     raise_6,
     oidc_identity,
     partition_made,
@@ -485,7 +507,7 @@ static void (*const more[])(struct buf *, struct sample *) = {
     records_keyring,
     record_created,
     record_replaced,
-    record_replaced, /* a conflict */
+    record_replaced, /* the repeat fails its condition */
     record_deleted,
     approval_opened,
     approval_voted,
@@ -500,6 +522,15 @@ static void (*const more[])(struct buf *, struct sample *) = {
     ca_started_twice,
     ca_installed,
     ca_ended,
+    recovery_key,
+    unindexed_tombstone,
+    raise_7,
+    record_created,
+    login_replaced,
+    credential_deleted,
+    record_created,
+    settings_deleted,
+    record_created,
 };
 #define MORE (sizeof(more) / sizeof(more[0]))
 
@@ -526,7 +557,7 @@ static void record(const char *path)
     for (unsigned i = 0; i < SAMPLE_LOG + MORE + SAMPLE_STEPS; i++) {
         if (i < SAMPLE_LOG + MORE) {
             make(&f.command, i);
-        } else { /* last, since every other entry is sealed under the first SMK */
+        } else { /* rollover steps come last, because all other entries use the first SMK */
             STORE_VIEW_SCOPED *v = fixture_view(&f);
             cr_assert(sample_rollover(&f.command, &f.sample, v,
                                       (enum sample_step)(i - SAMPLE_LOG - MORE)));
@@ -543,12 +574,12 @@ static void record(const char *path)
 
 /* -- replay ------------------------------------------------------------------------------- */
 
-static bool seen[COMMANDS_MAX]; /* verbs of all logs */
+static bool seen[COMMANDS_MAX]; /* the operations that occur in any replayed log */
 
 struct replay {
     struct keyring_fixture *f;
     unsigned count;
-    uint32_t version; /* of the log */
+    uint32_t version; /* the log's command version */
     bool ended;
 };
 
@@ -604,7 +635,7 @@ static void take_line(struct replay *r, char *line)
     take_command(r, second, hex);
 }
 
-/* False: there is no log of this version. */
+/* Replays the recorded log of `version` and checks the results. Returns false if it is missing. */
 static bool replay(uint32_t version)
 {
     char *line = malloc(LINE), text[200], path[64];
@@ -628,7 +659,7 @@ static bool replay(uint32_t version)
     return true;
 }
 
-Test(log, each_version_makes_the_state_that_was_recorded, .timeout = 60)
+Test(log, replaying_the_log_of_each_version_gives_the_recorded_state, .timeout = 60)
 {
     const ProtobufCMessageDescriptor *c = &ringkeep__command__descriptor;
     if (getenv("RINGKEEP_LOG") != NULL) {

@@ -20,7 +20,7 @@ static const struct {
 #define BACKUP(kind, number, min, max) (number)
 #define NO_BACKUP 0
 #define RECORDS(id, name, backup, ...) [STORE_##id] = { true, true, backup },
-#define RAW(id, name, backup, digest) [STORE_##id] = { false, digest, backup },
+#define RAW(id, name, backup, owner, sealed, digest) [STORE_##id] = { false, digest, backup },
 #include "keyring/store/tables.def"
 };
 
@@ -32,7 +32,7 @@ static struct bytes key_of(enum store_table table)
     return bytes_of(some_key, kind != NULL ? kind->key_max : ID_SIZE);
 }
 
-/* Leaves a transaction open in which the table has one row, whose value is no message. */
+/* Returns an open transaction that has added one unparsable row to `table`. */
 static struct store_txn *with_bad_row(struct keyring_fixture *f, enum store_table table)
 {
     struct store_txn *t = NULL;
@@ -41,7 +41,7 @@ static struct store_txn *with_bad_row(struct keyring_fixture *f, enum store_tabl
     return t;
 }
 
-Test(keyring_tables, every_kind_is_scrubbed_and_digested)
+Test(keyring_tables, every_table_is_scrubbed_and_digested_as_declared)
 {
     FIXTURE_SCOPED f = { 0 };
     uint8_t empty[DIGEST_SIZE], digest[DIGEST_SIZE];
@@ -80,7 +80,7 @@ Test(keyring_tables, a_backup_reads_exactly_the_declared_tables)
         struct store_txn *t = with_bad_row(&f, table);
         unsigned seen = 0;
         const enum err e = export_rows(store_txn_view(t), note_number, &seen);
-        /* A table with a filter unpacks the row, and so reports it. */
+        /* A table with an export filter unpacks the row, and so fails with ERR_CORRUPT. */
         const bool reported = e == ERR_CORRUPT && declared[table].backup != 0;
         cr_expect(reported || (e == ERR_OK && seen == declared[table].backup), "%s",
                   store_table_name(table));

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Barriers, waiting for an index, and changes of the membership. */
+/* Tests barriers, waiting for an index, membership changes and leadership transfer. */
 #include <criterion/criterion.h>
 
 #include <string.h>
@@ -20,7 +20,7 @@ static bool all_visible(struct raft_net *n, void *arg)
     return true;
 }
 
-Test(raft_membership, a_barrier_on_an_idle_cluster_moves_visible_everywhere_within_a_second)
+Test(raft_membership, a_barrier_on_an_idle_cluster_is_visible_everywhere_within_a_second)
 {
     struct raft_net n;
     raft_net_open(&n, 3, false);
@@ -37,7 +37,7 @@ Test(raft_membership, a_barrier_on_an_idle_cluster_moves_visible_everywhere_with
     raft_net_close(&n);
 }
 
-Test(raft_membership, visible_reaches_the_end_right_after_an_election)
+Test(raft_membership, the_last_log_entry_becomes_visible_right_after_an_election)
 {
     struct raft_net n;
     raft_net_open(&n, 3, false);
@@ -48,7 +48,7 @@ Test(raft_membership, visible_reaches_the_end_right_after_an_election)
     raft_net_close(&n);
 }
 
-Test(raft_membership, readers_of_one_turn_share_a_barrier)
+Test(raft_membership, barrier_requests_in_one_loop_iteration_share_a_log_entry)
 {
     enum { COUNT = 100 };
     struct raft_net n;
@@ -73,7 +73,7 @@ Test(raft_membership, an_idle_cluster_appends_nothing_and_runs_nothing)
     raft_net_open(&n, 3, false);
     const unsigned leader = raft_net_leader(&n);
     const struct replica_status before = raft_net_status(&n, leader);
-    unsigned busy = 0; /* a tick may just be due */
+    unsigned busy = 0; /* some samples may catch a timer that is just due */
     for (unsigned k = 0; k < 60; k++) {
         raft_net_run(&n, 7);
         for (unsigned i = 0; i < 3; i++) {
@@ -88,7 +88,7 @@ Test(raft_membership, an_idle_cluster_appends_nothing_and_runs_nothing)
     raft_net_close(&n);
 }
 
-Test(raft_membership, a_cut_off_leader_gives_no_barrier)
+Test(raft_membership, a_barrier_fails_on_an_isolated_leader)
 {
     struct raft_net n;
     struct raft_net_answer a = { 0 };
@@ -125,7 +125,7 @@ Test(raft_membership, waiting_ends_when_the_index_is_committed_in_the_store)
     raft_net_close(&n);
 }
 
-Test(raft_membership, waiting_has_a_time_limit_and_a_bound)
+Test(raft_membership, index_waiters_time_out_and_are_limited_in_number)
 {
     struct raft_net n;
     struct raft_net_answer a = { 0 };
@@ -195,7 +195,7 @@ Test(raft_membership, a_fourth_member_is_added_as_standby_made_voter_and_removed
     raft_net_close(&n);
 }
 
-Test(raft_membership, changes_go_one_at_a_time_and_repeats_are_harmless)
+Test(raft_membership, membership_changes_run_one_at_a_time_and_are_idempotent)
 {
     struct raft_net n;
     struct raft_net_answer a = { 0 }, b = { 0 };
@@ -218,7 +218,7 @@ Test(raft_membership, changes_go_one_at_a_time_and_repeats_are_harmless)
     raft_net_close(&n);
 }
 
-Test(raft_membership, the_last_voter_stays)
+Test(raft_membership, the_last_voter_cannot_be_removed_or_demoted)
 {
     struct raft_net n;
     struct raft_net_answer a = { 0 };
@@ -229,8 +229,9 @@ Test(raft_membership, the_last_voter_stays)
     raft_net_close(&n);
 }
 
-/* It leads and has applied its log before anything else is asked of it. */
-Test(raft_membership, b12_an_only_voter_that_starts_again_takes_new_members)
+/* A sole voter becomes leader and applies its log during startup, so its newest configuration must
+ * not remain marked as uncommitted. */
+Test(raft_membership, b12_a_restarted_sole_voter_can_add_members)
 {
     struct raft_net n;
     struct raft_net_answer a = { 0 };
@@ -260,7 +261,7 @@ Test(raft_membership, a_leader_can_remove_itself)
     raft_net_close(&n);
 }
 
-Test(raft_membership, a_change_at_a_cut_off_leader_has_an_unknown_outcome)
+Test(raft_membership, a_membership_change_at_an_isolated_leader_has_an_unknown_outcome)
 {
     struct raft_net n;
     struct raft_net_answer a = { 0 };
@@ -270,7 +271,7 @@ Test(raft_membership, a_change_at_a_cut_off_leader_has_an_unknown_outcome)
     cr_assert_eq(replica_add(n.nodes[old].replica, 55, "far:1", raft_net_index, &a), ERR_OK);
     raft_net_wait(&n, &a);
     cr_assert_eq(a.error, ERR_UNKNOWN_OUTCOME);
-    raft_net_create(&n, 1, 1, &a); /* by the others: the change is rolled back */
+    raft_net_create(&n, 1, 1, &a); /* the new leader's entries will replace the change */
     raft_net_isolate(&n, old, false);
     raft_net_settle(&n);
     cr_assert_eq(raft_net_status(&n, old).servers, 3);
@@ -283,7 +284,7 @@ static bool has_stored_all(struct raft_net *n, void *arg)
     return n->nodes[i].replica->workarounds.appends == NULL;
 }
 
-/* B12: libraft forgets at a restart that its newest configuration may be undone. */
+/* B12: after a restart, libraft forgets that its newest configuration may be uncommitted. */
 Test(raft_membership, b12_a_change_that_was_never_committed_is_rolled_back_after_a_restart)
 {
     struct raft_net n;
@@ -303,7 +304,7 @@ Test(raft_membership, b12_a_change_that_was_never_committed_is_rolled_back_after
     raft_net_close(&n);
 }
 
-Test(raft_membership, bootstrap_only_once)
+Test(raft_membership, a_replica_cannot_be_bootstrapped_twice)
 {
     struct raft_net n;
     raft_net_open(&n, 1, false);
@@ -316,7 +317,7 @@ Test(raft_membership, bootstrap_only_once)
     raft_net_close(&n);
 }
 
-/* A member, and a moment. */
+/* The argument of has_heard_since: a member's index and a monotonic time. */
 struct since {
     unsigned member;
     uint64_t ms;
@@ -328,11 +329,11 @@ static bool has_heard_since(struct raft_net *n, void *arg)
     return clock_mono_ms(&n->clock) - raft_net_status(n, s->member).contact_ms > s->ms;
 }
 
-/* All members share a thread, and none has a reason for an election: a short time for one
- * would only measure the machine. */
-Test(raft_membership, a_follower_whose_applier_is_behind_keeps_its_leader_and_its_bound)
+/* The election timeout is long because all members share one thread. A short one would cause
+ * needless elections on a slow machine. */
+Test(raft_membership, a_follower_with_a_slow_applier_stops_appending_but_keeps_its_leader)
 {
-    enum { COUNT = 700 }; /* of 64 KB: more than LIMIT_APPLY_QUEUE */
+    enum { COUNT = 700 }; /* at 64 KB each, more than LIMIT_APPLY_QUEUE */
     struct raft_net n;
     struct raft_net_answer a;
     raft_net_prepare(&n, 3, false);
@@ -363,7 +364,7 @@ static bool leads_no_more(struct raft_net *n, void *arg)
     return raft_net_status(n, *(unsigned *)arg).role != REPLICA_LEADER;
 }
 
-Test(raft_membership, leadership_goes_to_the_one_that_was_asked_and_proposals_come_through_first)
+Test(raft_membership, a_leadership_transfer_finishes_proposals_and_elects_its_target)
 {
     enum { COUNT = 20 };
     struct raft_net n;
@@ -393,7 +394,7 @@ Test(raft_membership, leadership_goes_to_the_one_that_was_asked_and_proposals_co
     raft_net_close(&n);
 }
 
-Test(raft_membership, a_hand_over_to_one_that_is_cut_off_ends_in_time_and_the_leader_leads_on)
+Test(raft_membership, a_transfer_to_an_isolated_member_times_out_and_the_leader_stays)
 {
     struct raft_net n;
     struct raft_net_answer a, handed = { 0 };
@@ -414,7 +415,7 @@ Test(raft_membership, a_hand_over_to_one_that_is_cut_off_ends_in_time_and_the_le
     raft_net_close(&n);
 }
 
-Test(raft_membership, a_follower_without_room_takes_no_entries_and_catches_up_once_it_has_some)
+Test(raft_membership, a_follower_without_disk_space_refuses_entries_and_catches_up_later)
 {
     struct raft_net n;
     struct raft_net_answer a;
@@ -435,7 +436,7 @@ Test(raft_membership, a_follower_without_room_takes_no_entries_and_catches_up_on
     raft_net_close(&n);
 }
 
-Test(raft_membership, a_leader_without_room_takes_no_proposal)
+Test(raft_membership, a_leader_without_disk_space_refuses_proposals)
 {
     struct raft_net n;
     struct raft_net_answer a = { 0 };

@@ -11,12 +11,13 @@
 
 #include "raft-glue/internal.h"
 #include "raft-glue/workarounds/payload.h"
+#include "tests/lib/executor_inline.h"
 #include "tests/lib/raft/raft_net.h"
 #include "tests/lib/raft/raft_sample.h"
 
 TestSuite(raft_payload, .timeout = 60);
 
-Test(raft_payload, has_the_layout_of_the_header)
+Test(raft_payload, a_payload_has_the_documented_byte_layout)
 {
     uint8_t out[40];
     static const uint8_t expected[24] = { 0x2a, 0, 0, 0, 0, 0, 0,   0,   3,  0,
@@ -29,7 +30,7 @@ Test(raft_payload, has_the_layout_of_the_header)
     cr_assert_eq(out[24], 0xee);
 }
 
-Test(raft_payload, reads_back_every_size)
+Test(raft_payload, payloads_round_trip_and_a_wrong_index_or_length_is_refused)
 {
     uint8_t data[64], out[96];
     memset(data, 0x77, sizeof(data));
@@ -47,7 +48,7 @@ Test(raft_payload, reads_back_every_size)
     }
 }
 
-Test(raft_payload, refuses_a_claimed_size_that_does_not_fit)
+Test(raft_payload, a_payload_with_an_oversized_length_or_nonzero_padding_is_refused)
 {
     uint8_t out[32] = { 1 };
     struct bytes c;
@@ -59,7 +60,7 @@ Test(raft_payload, refuses_a_claimed_size_that_does_not_fit)
     cr_assert_eq(payload_read(bytes_of(out, 32), 1, &c), ERR_CORRUPT);
 }
 
-Test(raft_payload, an_entry_with_another_index_ends_the_member, .exit_code = 70)
+Test(raft_payload, an_entry_applied_at_the_wrong_index_is_fatal, .exit_code = 70)
 {
     struct raft_net n;
     uint8_t payload[32];
@@ -72,7 +73,7 @@ Test(raft_payload, an_entry_with_another_index_ends_the_member, .exit_code = 70)
     (void)r->fsm.apply(&r->fsm, &b, &result);
 }
 
-/* A log written by libraft alone, whose entry 2 claims to be `index`. */
+/* A libraft instance without workarounds, used to write a log entry that claims a wrong index. */
 struct plain {
     uv_loop_t loop;
     struct raft_uv_transport streams;
@@ -163,7 +164,7 @@ static enum err start_on(const char *raft_dir, const char *store_dir, char *text
     return e;
 }
 
-Test(raft_payload, a_log_with_another_index_does_not_start)
+Test(raft_payload, a_replica_does_not_start_if_a_log_entry_has_the_wrong_index)
 {
     char dir[] = "/tmp/ringkeep-log-XXXXXX", raft_dir[64], store_dir[64], text[256];
     cr_assert_not_null(mkdtemp(dir));
@@ -190,7 +191,7 @@ Test(raft_payload, a_log_shorter_than_the_store_does_not_start)
     raft_net_kill(&n, 0);
     (void)snprintf(raft_dir, sizeof(raft_dir), "%s/raft", n.nodes[0].dir);
     (void)snprintf(store_dir, sizeof(store_dir), "%s/store", n.nodes[0].dir);
-    /* The first segment, with the configuration alone, stays; the open ones go. */
+    /* Delete the open segments. Only the first segment, which holds the configuration, remains. */
     (void)snprintf(command, sizeof(command), "cd %s && ls && rm -f open-* && ls", raft_dir);
     cr_assert_eq(system(command), 0);
     const enum err e = start_on(raft_dir, store_dir, text, sizeof(text));

@@ -14,7 +14,7 @@
 TestSuite(raft_snapshots, .timeout = 120);
 
 enum { THRESHOLD = 40, TRAILING = 15, ROUND = 10 };
-enum { DISK_MS = 20000 }; /* for a snapshot to get onto a slow disk */
+enum { DISK_MS = 20000 }; /* the time allowed for writing a snapshot to a slow disk */
 
 static enum err propose(
     struct raft_net *n, unsigned leader, uint32_t number, size_t size, struct raft_net_answer *a)
@@ -25,8 +25,7 @@ static enum err propose(
     return replica_propose(n->nodes[leader].replica, buf_bytes(&c), raft_net_outcome, a);
 }
 
-/* Objects from..to with so many bytes each, a few at a time; proposers may be pushed
- * back. */
+/* Creates objects from..to of `size` bytes in small batches, and retries refused proposals. */
 static void create_large(struct raft_net *n, uint32_t from, uint32_t to, size_t size)
 {
     struct raft_net_answer a[ROUND];
@@ -91,28 +90,28 @@ static bool leader_has_newer(struct raft_net *n, void *index)
     return raft_net_status(n, raft_net_leader(n)).snapshot_index > *(uint64_t *)index;
 }
 
-/* Objects from..to. Returns when all that run have cut away what came before them, which takes a
- * snapshot on the disk: who lacks them can then only fetch the state. */
+/* Creates objects from..to, and waits until all running members have compacted the earlier log. A
+ * member that lacks those entries must then fetch the state. */
 static void create_and_cut(struct raft_net *n, uint32_t from, uint32_t to)
 {
     uint64_t beyond = last_of(n) + THRESHOLD + TRAILING;
     create_some(n, from, to);
     cr_assert(raft_net_until(n, DISK_MS, all_have, &beyond));
-    raft_net_run(n, 500); /* heartbeats push older entries out of libraft's queue for the absent */
+    raft_net_run(n, 500); /* lets heartbeats displace entries queued for a stopped member */
 }
 
-/* The log that each member keeps, the largest. */
+/* Returns the largest number of log entries that any running member keeps. */
 static uint64_t longest_log(struct raft_net *n)
 {
-    uint64_t most = 0;
+    uint64_t max = 0;
     for (unsigned i = 0; i < n->count; i++) {
         const uint64_t entries = n->nodes[i].up ? raft_net_status(n, i).log_entries : 0;
-        most = entries > most ? entries : most;
+        max = entries > max ? entries : max;
     }
-    return most;
+    return max;
 }
 
-Test(raft_snapshots, bound_the_log_of_every_member_while_writes_go_on)
+Test(raft_snapshots, snapshots_bound_the_log_of_every_member_during_writes)
 {
     struct raft_net n;
     raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
@@ -125,7 +124,7 @@ Test(raft_snapshots, bound_the_log_of_every_member_while_writes_go_on)
     raft_net_close(&n);
 }
 
-Test(raft_snapshots, restart_from_one_applies_nothing_twice)
+Test(raft_snapshots, a_restart_from_a_snapshot_applies_nothing_twice)
 {
     struct raft_net n;
     raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
@@ -144,7 +143,7 @@ Test(raft_snapshots, restart_from_one_applies_nothing_twice)
 
 /* The scenario of docs/internals/replication.md 5: a snapshot ahead of the store would leave a
  * hole after a crash. */
-Test(raft_snapshots, c5_none_is_taken_before_the_store_has_everything_on_disk)
+Test(raft_snapshots, c5_no_snapshot_is_taken_ahead_of_the_durable_store)
 {
     struct raft_net n;
     raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
@@ -157,14 +156,14 @@ Test(raft_snapshots, c5_none_is_taken_before_the_store_has_everything_on_disk)
     cr_expect_leq(snapshot, raft_net_status(&n, late).visible_index);
     cr_expect(raft_net_until(&n, DISK_MS, leader_has_newer, &snapshot));
     raft_net_kill(&n, late);
-    raft_net_start(&n, late, false); /* would not start with a hole */
+    raft_net_start(&n, late, false); /* fails if the log starts beyond the store */
     create_some(&n, 151, 160);
     raft_net_settle(&n);
     cr_expect_eq(raft_sample_objects(n.nodes[late].store), 160);
     raft_net_close(&n);
 }
 
-/* Leaves a snapshot due and the store committed. Returns the store's index. */
+/* Commits enough entries to the store to make a snapshot due, and returns the store's index. */
 static uint64_t make_due(struct raft_net *n)
 {
     create_some(n, 1, THRESHOLD);
@@ -175,7 +174,7 @@ static uint64_t make_due(struct raft_net *n)
     return last_of(n);
 }
 
-Test(raft_snapshots, one_ends_at_the_last_commit_while_the_log_goes_on)
+Test(raft_snapshots, a_snapshot_ends_at_the_last_store_commit_while_the_log_grows)
 {
     struct raft_net n;
     struct raft_net_answer a;
@@ -193,7 +192,7 @@ Test(raft_snapshots, one_ends_at_the_last_commit_while_the_log_goes_on)
     raft_net_close(&n);
 }
 
-Test(raft_snapshots, none_ends_before_the_configuration_that_it_carries)
+Test(raft_snapshots, no_snapshot_ends_before_the_configuration_that_it_carries)
 {
     struct raft_net n;
     struct raft_net_answer added = { 0 }, a = { 0 };
@@ -215,7 +214,7 @@ Test(raft_snapshots, none_ends_before_the_configuration_that_it_carries)
     raft_net_close(&n);
 }
 
-Test(raft_snapshots, a_leader_takes_one_although_its_applier_was_late)
+Test(raft_snapshots, a_leader_takes_a_snapshot_although_its_applier_trails_the_log)
 {
     struct raft_net n;
     raft_net_open_small(&n, 1, THRESHOLD, TRAILING);
@@ -225,7 +224,7 @@ Test(raft_snapshots, a_leader_takes_one_although_its_applier_was_late)
     raft_net_close(&n);
 }
 
-Test(raft_snapshots, b9_a_member_that_was_away_fetches_then_accepts)
+Test(raft_snapshots, b9_a_lagging_member_fetches_the_state_before_it_accepts_a_snapshot)
 {
     struct raft_net n;
     raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
@@ -236,8 +235,8 @@ Test(raft_snapshots, b9_a_member_that_was_away_fetches_then_accepts)
     raft_net_start(&n, away, false);
     n.nodes[away].hold_fetch = true;
     const uint64_t before = raft_net_status(&n, away).log_entries;
-    raft_net_run(&n, 3000); /* offered several times: nothing is installed */
-    cr_expect(n.nodes[away].wants);
+    raft_net_run(&n, 3000); /* the snapshot is offered repeatedly, but not installed */
+    cr_expect(n.nodes[away].fetch_pending);
     cr_expect_eq(raft_net_status(&n, away).log_entries, before);
     cr_expect_eq(raft_net_status(&n, away).fetches, 1);
     n.nodes[away].hold_fetch = false;
@@ -248,8 +247,8 @@ Test(raft_snapshots, b9_a_member_that_was_away_fetches_then_accepts)
     raft_net_close(&n);
 }
 
-/* A copy is ahead of the log that it comes to: no lost end. */
-Test(raft_snapshots, a_crash_between_fetching_and_accepting_is_no_lost_log)
+/* A fetched store is ahead of the member's own log, which must not look like lost entries. */
+Test(raft_snapshots, a_member_restarts_after_a_crash_between_fetch_and_snapshot_install)
 {
     struct raft_net n;
     raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
@@ -259,7 +258,7 @@ Test(raft_snapshots, a_crash_between_fetching_and_accepting_is_no_lost_log)
     raft_net_start(&n, away, false);
     n.nodes[away].hold_fetch = true;
     raft_net_run(&n, 2500);
-    cr_assert(n.nodes[away].wants);
+    cr_assert(n.nodes[away].fetch_pending);
     n.nodes[away].hold_fetch = false;
     n.nodes[away].hold = true;
     cr_assert(raft_net_fetch(&n, away));
@@ -291,7 +290,7 @@ Test(raft_snapshots, a_new_member_gets_the_state_and_not_the_log)
     raft_net_close(&n);
 }
 
-Test(raft_snapshots, a_source_that_cannot_be_reached_is_tried_again)
+Test(raft_snapshots, a_failed_state_fetch_is_retried)
 {
     struct raft_net n;
     raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
@@ -302,7 +301,7 @@ Test(raft_snapshots, a_source_that_cannot_be_reached_is_tried_again)
     raft_net_start(&n, away, false);
     n.nodes[away].hold_fetch = true;
     raft_net_run(&n, 2500);
-    cr_assert(n.nodes[away].wants);
+    cr_assert(n.nodes[away].fetch_pending);
     raft_net_isolate(&n, away, true);
     cr_expect(!raft_net_fetch(&n, away));
     raft_net_isolate(&n, away, false);
@@ -318,9 +317,9 @@ static bool has_committed(struct raft_net *n, void *arg)
     return raft_net_status(n, i).commit_index == last_of(n);
 }
 
-/* The log was faster than the copy. What the applier had open is committed before the copy is
- * looked at, and nothing else may come for a long time that would show it. */
-Test(raft_snapshots, a_copy_that_is_refused_hides_nothing)
+/* The applier commits its open transaction before it examines the outdated copy. That commit must
+ * become visible at once, because no further entry may arrive for a long time. */
+Test(raft_snapshots, refusing_an_outdated_copy_still_makes_applied_entries_visible)
 {
     struct raft_net n;
     raft_net_open(&n, 3, false);
@@ -329,8 +328,8 @@ Test(raft_snapshots, a_copy_that_is_refused_hides_nothing)
     node->hold = true;
     create_some(&n, 1, 1);
     cr_assert(raft_net_until(&n, 5000, has_committed, &behind));
-    node->source = node->raft_id; /* its own state, which is older than its log */
-    node->wants = true;
+    node->source = node->raft_id; /* fetches its own state, which is older than its log */
+    node->fetch_pending = true;
     cr_assert(raft_net_fetch(&n, behind));
     node->hold = false;
     raft_net_settle(&n);
@@ -349,7 +348,7 @@ Test(raft_snapshots, a_lease_keeps_the_log_on_every_member_until_it_expires)
         cr_expect_leq(raft_net_status(&n, i).snapshot_index, from);
         cr_expect_geq(raft_net_status(&n, i).log_entries, 200);
     }
-    raft_net_kill(&n, raft_net_leader(&n)); /* the next leader honours it too */
+    raft_net_kill(&n, raft_net_leader(&n)); /* the next leader must honor the lease too */
     create_some(&n, 201, 250);
     cr_expect_leq(raft_net_status(&n, raft_net_leader(&n)).snapshot_index, from);
     n.wall_s += LIMIT_LEASE_S + 1;
@@ -359,7 +358,7 @@ Test(raft_snapshots, a_lease_keeps_the_log_on_every_member_until_it_expires)
     raft_net_close(&n);
 }
 
-Test(raft_snapshots, a_lease_ends_at_its_bound_and_writes_go_on)
+Test(raft_snapshots, a_lease_stops_holding_the_log_at_its_entry_limit)
 {
     struct raft_net n;
     raft_net_open_small(&n, 3, THRESHOLD, TRAILING);
@@ -373,24 +372,24 @@ Test(raft_snapshots, a_lease_ends_at_its_bound_and_writes_go_on)
 
 static uint64_t largest_log(struct raft_net *n)
 {
-    uint64_t most = 0;
+    uint64_t max = 0;
     for (unsigned i = 0; i < n->count; i++) {
         const uint64_t bytes = n->nodes[i].up ? raft_net_status(n, i).log_bytes : 0;
-        most = bytes > most ? bytes : most;
+        max = bytes > max ? bytes : max;
     }
-    return most;
+    return max;
 }
 
-/* A member that had to wait for a processor cuts its log a little later. */
+/* Tests poll this, because a member on a busy machine compacts its log a little late. */
 static bool all_within_bytes(struct raft_net *n, void *arg)
 {
     (void)arg;
     return largest_log(n) <= n->log_bytes;
 }
 
-/* Growth in bytes (docs/internals/replication.md 21): the threshold counts entries and would not
- * stop it before 4 MB. */
-Test(raft_snapshots, the_log_is_bounded_in_bytes_where_few_entries_are_large)
+/* The entry threshold is never reached here, so only the byte limit can trigger a snapshot
+ * (docs/internals/replication.md 21). */
+Test(raft_snapshots, the_log_is_bounded_in_bytes_when_entries_are_few_but_large)
 {
     struct raft_net n;
     raft_net_prepare(&n, 3, false);
@@ -405,7 +404,7 @@ Test(raft_snapshots, the_log_is_bounded_in_bytes_where_few_entries_are_large)
     raft_net_close(&n);
 }
 
-Test(raft_snapshots, a_lease_does_not_hold_the_log_beyond_three_quarters_of_its_bytes)
+Test(raft_snapshots, a_lease_stops_holding_the_log_at_three_quarters_of_the_byte_limit)
 {
     struct raft_net n;
     raft_net_prepare(&n, 3, false);
@@ -430,7 +429,7 @@ static bool is_answered(struct raft_net *n, void *arg)
     return a->calls > 0;
 }
 
-Test(raft_snapshots, proposers_are_pushed_back_while_the_log_cannot_be_cut)
+Test(raft_snapshots, proposals_are_refused_while_a_full_log_cannot_be_compacted)
 {
     enum { MANY = 700 };
     struct raft_net n;
@@ -440,7 +439,7 @@ Test(raft_snapshots, proposers_are_pushed_back_while_the_log_cannot_be_cut)
     const unsigned leader = raft_net_leader(&n);
     struct raft_net_answer *a = calloc(MANY, sizeof(*a));
     unsigned taken = 0;
-    n.nodes[leader].hold = true; /* its applier: no snapshot is to be had */
+    n.nodes[leader].hold = true; /* pauses the applier, which prevents snapshots */
     while (taken < MANY && propose(&n, leader, taken + 1, 60000, &a[taken]) == ERR_OK) {
         taken++;
         raft_net_run(&n, 2);
@@ -455,13 +454,13 @@ Test(raft_snapshots, proposers_are_pushed_back_while_the_log_cannot_be_cut)
         const bool lost = a[i].error == ERR_UNKNOWN_OUTCOME || a[i].error == ERR_NOT_LEADER;
         cr_expect(a[i].error == ERR_OK || lost, "a busy machine may elect another leader");
     }
-    create_large(&n, 1000, 1010, 60000); /* and goes on */
+    create_large(&n, 1000, 1010, 60000); /* proposals are accepted again */
     cr_expect_leq(largest_log(&n), n.log_bytes + LIMIT_PROPOSAL_BATCH_SIZE);
     raft_net_close(&n);
     free(a);
 }
 
-/* Without a lease the member would run after a snapshot that moves on with the writes. */
+/* Without a lease, newer snapshots would keep overtaking the state that the member fetches. */
 Test(raft_snapshots, with_a_lease_one_fetch_is_enough_under_writes)
 {
     struct raft_net n;
@@ -472,19 +471,19 @@ Test(raft_snapshots, with_a_lease_one_fetch_is_enough_under_writes)
     raft_net_start(&n, away, false);
     n.nodes[away].hold_fetch = true;
     raft_net_run(&n, 2500);
-    cr_assert(n.nodes[away].wants);
+    cr_assert(n.nodes[away].fetch_pending);
     lease(&n, LIMIT_LEASE_S, 5000);
     n.nodes[away].hold = true;
     cr_assert(raft_net_fetch(&n, away));
-    create_some(&n, 201, 400); /* ten thresholds while the copy is on its way */
+    create_some(&n, 201, 400); /* several snapshot thresholds pass during the transfer */
     n.nodes[away].hold = n.nodes[away].hold_fetch = false;
     raft_net_settle(&n);
     cr_expect_eq(raft_net_status(&n, away).fetches, 1);
     raft_net_close(&n);
 }
 
-/* Outcomes come before the store's commit, and only commits count as used: the quarter
- * that a real map keeps free holds any number of them, this small one does not. */
+/* Waits until the store has committed `index`. Only committed data counts as used space, and the
+ * free quarter of this test's small map cannot hold many uncommitted writes. */
 static void wait_visible(struct raft_net *n, uint64_t index)
 {
     struct raft_net_answer a = { 0 };
@@ -494,9 +493,9 @@ static void wait_visible(struct raft_net *n, uint64_t index)
     cr_assert_eq(a.error, ERR_OK);
 }
 
-/* A map is never resized, so a leader takes nothing that grows it once it is three
- * quarters full; a full map would end every member at the same entry. */
-Test(raft_snapshots, a_nearly_full_store_takes_no_new_objects_and_everything_else)
+/* The LMDB map is never resized, and a full map would stop every member at the same entry. So the
+ * leader refuses commands that grow the store once it is three quarters full. */
+Test(raft_snapshots, a_nearly_full_store_refuses_new_objects_but_accepts_other_commands)
 {
     struct raft_net n;
     BUF_SCOPED object = { 0 };
@@ -522,9 +521,9 @@ Test(raft_snapshots, a_nearly_full_store_takes_no_new_objects_and_everything_els
     raft_net_close(&n);
 }
 
-/* -- the bytes ------------------------------------------------------------------------- */
+/* -- manifest encoding -- */
 
-Test(raft_snapshots, a_manifest_reads_back_and_nothing_else_does)
+Test(raft_snapshots, a_snapshot_manifest_round_trips_and_malformed_ones_are_refused)
 {
     struct replica_manifest m = { .index = 77, .state_index = 70 }, back;
     uint8_t bytes[MANIFEST_SIZE];

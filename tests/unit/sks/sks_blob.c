@@ -49,7 +49,8 @@ static const struct seal_ring *ring_for(struct bytes blob)
     return blob.size > 4 && blob.data[4] == BLOB_SYSTEM ? &cluster : &keyring;
 }
 
-/* Where a case says the blob came from; the defaults are blob_context's. */
+/* Returns the blob's origin for test case `c`. Missing fields default to those of
+ * "blob_context". */
 static struct seal_source source_of(json_t *c, struct bytes blob)
 {
     json_t *context = vector_section("blob_context");
@@ -79,7 +80,7 @@ static enum err open_as(struct bytes blob,
 static struct bytes join_blob(json_t *c)
 {
     static const char *const parts[] = { "header", "a_cipher", "a_tag", "k_cipher", "k_tag" };
-    uint8_t *at = vector_room(LIMIT_BLOB);
+    uint8_t *at = vector_arena_alloc(LIMIT_BLOB);
     size_t size = 0;
     for (unsigned i = 0; i < 5; i++) {
         const struct bytes part = vector_hex(c, parts[i]);
@@ -105,7 +106,7 @@ static struct bytes find_blob(const char *name, struct seal_source *s)
     return bytes_of(NULL, 0);
 }
 
-/* Seals what was opened once more with the same header: the same bytes. */
+/* Checks that resealing the opened blob with the same header and nonce gives the same bytes. */
 static void expect_same_seal(struct bytes blob, const struct seal_opened *o)
 {
     struct seal_ring r = *ring_for(blob);
@@ -116,7 +117,7 @@ static void expect_same_seal(struct bytes blob, const struct seal_opened *o)
                             .info = o->has_info ? &o->info : NULL };
     memcpy(d.object_id, o->header.object_id, ID_SIZE);
     memcpy(d.bind, o->header.bind, ID_SIZE);
-    r.key[0] = *o->key; /* also what lies under the old SMK */
+    r.key[0] = *o->key; /* the key that opened it, even under the old SMK */
     r.key[0].retired = 0;
     r.count = 1;
     cr_assert_eq(seal_make_with(&r, &d, o->header.nonce, blob_out, sizeof(blob_out), &size),
@@ -151,7 +152,7 @@ Test(sks_blob, known_answers_open_and_seal_to_the_same_bytes)
     }
 }
 
-Test(sks_blob, an_operation_opens_k_and_only_where_there_is_a_template_a)
+Test(sks_blob, opening_the_key_section_also_opens_the_attributes_only_for_a_template)
 {
     struct seal_source s;
     struct seal_opened o = { 0 };
@@ -168,7 +169,7 @@ Test(sks_blob, an_operation_opens_k_and_only_where_there_is_a_template_a)
     cr_expect(bytes_all_zero(bytes_of(plain, sizeof(plain))));
 }
 
-Test(sks_blob, material_of_the_known_keys_and_their_authorization)
+Test(sks_blob, key_material_and_authorization_verifiers_match_the_known_answers)
 {
     json_t *m = vector_section("blob_material");
     struct seal_source s;
@@ -249,7 +250,7 @@ Test(sks_blob, resealing_raises_the_generation_and_changes_the_smk)
     }
 }
 
-Test(sks_blob, every_negative_case_gets_its_verdict)
+Test(sks_blob, every_negative_blob_vector_gives_its_expected_result)
 {
     json_t *c = NULL;
     size_t i = 0;
@@ -259,7 +260,7 @@ Test(sks_blob, every_negative_case_gets_its_verdict)
         const struct bytes given = vector_hex(c, "blob");
         const size_t zeros = vector_number_or(c, "append_zeros", 0);
         struct seal_opened o = { 0 };
-        uint8_t *all = vector_room(given.size + zeros);
+        uint8_t *all = vector_arena_alloc(given.size + zeros);
         memset(all, 0, given.size + zeros);
         memcpy(all, given.data, given.size);
         const struct bytes blob = bytes_of(all, given.size + zeros);
@@ -272,7 +273,7 @@ Test(sks_blob, every_negative_case_gets_its_verdict)
     }
 }
 
-Test(sks_blob, a_share_is_needed_as_the_vectors_say)
+Test(sks_blob, the_need_for_a_retired_smk_share_matches_the_known_answers)
 {
     json_t *c = NULL;
     size_t i = 0;
@@ -290,7 +291,7 @@ Test(sks_blob, every_flipped_bit_and_every_truncation_is_refused)
     struct seal_source s;
     struct seal_opened o = { 0 };
     const struct bytes blob = find_blob("p256 token", &s);
-    uint8_t *copy = vector_room(blob.size);
+    uint8_t *copy = vector_arena_alloc(blob.size);
     memcpy(copy, blob.data, blob.size);
     for (size_t bit = 0; bit < blob.size * 8; bit++) {
         copy[bit / 8] ^= (uint8_t)(1u << bit % 8);
@@ -305,8 +306,8 @@ Test(sks_blob, every_flipped_bit_and_every_truncation_is_refused)
     cr_expect_eq(open_as(bytes_of(copy, blob.size), &s, SEAL_A | SEAL_K, &o), ERR_OK);
 }
 
-/* Two seals of one object: the same lengths, each its own nonce. */
-Test(sks_blob, sections_of_two_seals_never_fit_together)
+/* Sealing one object twice gives blobs of equal lengths but with different nonces. */
+Test(sks_blob, a_blob_that_mixes_sections_of_two_sealings_is_refused)
 {
     struct seal_source s;
     struct seal_opened o = { 0 };
@@ -318,7 +319,7 @@ Test(sks_blob, sections_of_two_seals_never_fit_together)
     cr_assert_eq(seal_again(&keyring, &o, other, sizeof(other), &size), ERR_OK);
     cr_assert_eq(size, blob.size);
     const size_t cut[] = { 104, BLOB_HEADER, BLOB_HEADER + o.header.len_a + BLOB_TAG, size };
-    for (unsigned mask = 1; mask < 7; mask++) { /* header nonce, A, K from one or the other */
+    for (unsigned mask = 1; mask < 7; mask++) { /* each bit swaps the nonce, attributes or key */
         uint8_t mixed[1024];
         memcpy(mixed, blob.data, size);
         for (unsigned part = 0; part < 3; part++) {
@@ -332,13 +333,13 @@ Test(sks_blob, sections_of_two_seals_never_fit_together)
     }
 }
 
-Test(sks_blob, moved_to_another_keyring_it_does_not_open)
+Test(sks_blob, a_blob_moved_to_another_keyring_does_not_open)
 {
     struct seal_source s;
     struct seal_opened o = { 0 };
     struct seal_ring r;
     const struct bytes blob = find_blob("p256 token", &s);
-    uint8_t *copy = vector_room(blob.size);
+    uint8_t *copy = vector_arena_alloc(blob.size);
     memcpy(copy, blob.data, blob.size);
     seal_ring_init(&r, vector_key("keyring2_id"), vector_key("kk_id"));
     add(&r, SEAL_BLOB_KEY, "smk_id", "BK", 0); /* even with the same key */
@@ -349,7 +350,7 @@ Test(sks_blob, moved_to_another_keyring_it_does_not_open)
     seal_ring_drop(&r);
 }
 
-Test(sks_blob, what_breaks_a_rule_is_not_sealed)
+Test(sks_blob, sealing_refuses_inconsistent_or_invalid_objects)
 {
     struct seal_source s;
     struct seal_opened o = { 0 };
@@ -358,13 +359,13 @@ Test(sks_blob, what_breaks_a_rule_is_not_sealed)
     cr_assert_eq(open_as(blob, &s, SEAL_A | SEAL_K, &o), ERR_OK);
     struct seal_draft d = { .kind = BLOB_TOKEN, .generation = 1, .a = o.a, .info = &o.info };
     cr_expect_eq(seal_make(&keyring, &d, blob_out, sizeof(blob_out), &size), ERR_OK);
-    o.info.usage &= ~(uint32_t)SEAL_ENCRYPT; /* A says otherwise */
+    o.info.usage &= ~(uint32_t)SEAL_ENCRYPT; /* contradicts the attributes */
     cr_expect_eq(seal_make(&keyring, &d, blob_out, sizeof(blob_out), &size), ERR_BAD_CONTENT);
     o.info.usage |= SEAL_ENCRYPT;
     o.info.material.size--;
     cr_expect_eq(seal_make(&keyring, &d, blob_out, sizeof(blob_out), &size), ERR_BAD_CONTENT);
     o.info.material.size++;
-    d.kind = BLOB_SESSION; /* CKA_TOKEN=true */
+    d.kind = BLOB_SESSION; /* contradicts CKA_TOKEN=true */
     cr_expect_eq(seal_make(&keyring, &d, blob_out, sizeof(blob_out), &size), ERR_BAD_CONTENT);
     d.kind = BLOB_TOKEN;
     d.generation = 0;

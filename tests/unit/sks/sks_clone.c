@@ -9,7 +9,7 @@ struct known {
     json_t *c;
     struct clone_params params;
     struct clone_own own;
-    struct membership membership; /* at P's version */
+    struct membership membership; /* the version that `params` names */
     struct clone_key_set key_set;
     struct smk_set set;
     const uint8_t *donor_id, *joiner_id, *dk, *invite;
@@ -39,7 +39,7 @@ static struct clone_own own_of(const struct clone_params *p)
     return own;
 }
 
-/* The sealed roster and cluster record that a run carries. */
+/* Fills in what the donor sends in M3: the keys, the membership list and the cluster record. */
 static void fill_key_set(struct known *k)
 {
     k->key_set.cuk = vector_key("CUK");
@@ -103,7 +103,7 @@ static void joiner_begin(const struct known *k,
         ERR_OK);
 }
 
-/* Both sides up to M3. */
+/* Runs the handshake until the donor has written M3 to m3_made. */
 static void run_to_m3(const struct known *k, struct clone_donor *d, struct clone_joiner *j)
 {
     uint8_t m1[CLONE_M1], m2[CLONE_M2];
@@ -184,17 +184,17 @@ Test(sks_clone, a_join_gives_the_known_messages)
     cr_expect(vector_same(vector_hex(k.c, "M3"), m3_made, sizeof(m3_made)));
 }
 
-Test(sks_clone, an_inheritance_gives_the_known_messages)
+Test(sks_clone, a_peer_unseal_gives_the_known_messages)
 {
     expect_known_run("inherit");
 }
 
-Test(sks_clone, a_push_gives_the_known_messages)
+Test(sks_clone, an_smk_push_gives_the_known_messages)
 {
     expect_known_run("push");
 }
 
-/* J's own fields and copy of the roster as a case of M1_cases gives them. */
+/* Reads the joiner's own fields from a test case of "M1_cases". */
 static struct clone_own own_of_case(json_t *o)
 {
     struct clone_own own = { .purpose = (uint8_t)vector_number(o, "purpose") };
@@ -224,7 +224,7 @@ static struct membership membership_of_case(json_t *active)
     return r;
 }
 
-Test(sks_clone, a_joiner_answers_only_a_right_m1)
+Test(sks_clone, a_joiner_accepts_only_a_valid_first_message)
 {
     json_t *c = NULL;
     size_t i = 0;
@@ -240,7 +240,7 @@ Test(sks_clone, a_joiner_answers_only_a_right_m1)
     }
 }
 
-/* Negative cases are changes of the join run. */
+/* Runs the known join with the one modification that case `c` describes, and returns the error. */
 static enum err evaluate_negative(const struct known *k, json_t *c)
 {
     struct clone_donor d = { 0 };
@@ -264,7 +264,7 @@ static enum err evaluate_negative(const struct known *k, json_t *c)
         memcpy(m3_made, known.data, known.size);
         if (cut == 0) {
             const size_t at = vector_number(c, "M3_flip_at");
-            /* "byte 100 of the ciphertext" begins behind sigD and macD */
+            /* Ciphertext offsets start after the donor's signature and MAC, which take 96 bytes. */
             m3_made[strstr(vector_name(c), "ciphertext") != NULL ? 96 + at : at] ^= 1;
         }
         e = clone_joiner_take_m3(&j, bytes_of(m3_made, sizeof(m3_made) - cut), NULL, &taken);
@@ -274,7 +274,7 @@ static enum err evaluate_negative(const struct known *k, json_t *c)
     return e;
 }
 
-Test(sks_clone, every_negative_case_gets_its_verdict)
+Test(sks_clone, every_negative_handshake_vector_gives_its_expected_result)
 {
     struct known k;
     json_t *c = NULL;
@@ -286,7 +286,7 @@ Test(sks_clone, every_negative_case_gets_its_verdict)
     }
 }
 
-Test(sks_clone, each_message_with_a_byte_changed_ends_the_run)
+Test(sks_clone, a_modified_byte_in_any_message_aborts_and_wipes_the_handshake)
 {
     struct known k;
     uint8_t m1[CLONE_M1], m2[CLONE_M2], m4[CLONE_M4] = { 0 };
@@ -322,7 +322,7 @@ Test(sks_clone, each_message_with_a_byte_changed_ends_the_run)
     }
 }
 
-/* The donor's rules on a run whose M2 was right. */
+/* Runs a handshake through a valid M2, and returns the result of the donor's admission check. */
 static enum err rules_with(const struct known *k,
                            const struct membership *r,
                            uint64_t signed_heartbeat,
@@ -341,7 +341,7 @@ static enum err rules_with(const struct known *k,
     return e;
 }
 
-Test(sks_clone, a_donor_gives_only_to_whom_the_membership_lets)
+Test(sks_clone, a_donor_serves_only_peers_that_the_membership_list_allows)
 {
     struct known k;
     load("inherit", &k);
@@ -367,7 +367,7 @@ Test(sks_clone, a_donor_gives_only_to_whom_the_membership_lets)
     cr_expect_eq(rules_with(&k, &r, 0, now), ERR_REFUSED);
 }
 
-Test(sks_clone, a_joiner_takes_no_lower_login_key_on_peer_unseal_or_push)
+Test(sks_clone, a_push_with_an_older_or_conflicting_login_key_is_refused)
 {
     struct known k;
     struct clone_donor d = { 0 };
@@ -384,7 +384,7 @@ Test(sks_clone, a_joiner_takes_no_lower_login_key_on_peer_unseal_or_push)
     cr_expect_eq(clone_joiner_take_m3(&j, bytes_of(m3_made, CLONE_M3), &own, &taken), ERR_REFUSED);
 }
 
-Test(sks_clone, a_run_knows_its_order)
+Test(sks_clone, handshake_steps_out_of_order_fail_with_wrong_state)
 {
     struct known k;
     struct clone_donor d = { 0 };
@@ -402,7 +402,7 @@ Test(sks_clone, a_run_knows_its_order)
     joiner_begin(&k, m1, &j, m2);
     cr_assert_eq(clone_donor_check_m2(&d, bytes_of(m2, sizeof(m2)), k.dk, k.invite), ERR_OK);
     cr_expect_eq(clone_donor_make_m3(&d, k.donor_id, &k.key_set, m3_made),
-                 ERR_WRONG_STATE); /* rules unseen */
+                 ERR_WRONG_STATE); /* the rules were not checked */
     cr_expect(wiped(&d.run));
     run_to_m3(&k, &d, &j);
     cr_assert_eq(clone_joiner_take_m3(&j, bytes_of(m3_made, CLONE_M3), NULL, &taken), ERR_OK);
@@ -412,7 +412,7 @@ Test(sks_clone, a_run_knows_its_order)
     cr_expect_eq(clone_donor_check_m2(&d, bytes_of(m2, sizeof(m2)), k.dk, NULL), ERR_WRONG_STATE);
 }
 
-Test(sks_clone, a_key_set_that_does_not_fit_is_not_sent)
+Test(sks_clone, an_oversized_key_set_is_not_sent)
 {
     struct known k;
     struct clone_donor d = { 0 };
@@ -429,7 +429,7 @@ Test(sks_clone, a_key_set_that_does_not_fit_is_not_sent)
     cr_expect(wiped(&d.run));
 }
 
-Test(sks_clone, the_clear_request_has_145_bytes)
+Test(sks_clone, a_clone_request_round_trips_and_malformed_ones_are_refused)
 {
     struct known k;
     struct clone_request back;

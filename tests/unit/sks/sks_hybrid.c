@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Suite 2 against the known answers of tests/lib/hybrid.py. Without ML-KEM, it must fail closed. */
+/* Tests suite 2 (X25519 with ML-KEM) against the known answers of tests/lib/hybrid.py. Without
+ * ML-KEM, it must fail closed. */
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "base/crypt/key_box.h"
 #include "proto/stc/handshake.h"
 #include "proto/suite.h"
 #include "sks/clone.h"
 #include "sks/domain.h"
-#include "sks/key_box.h"
 #include "tests/lib/classical_envelope.h"
 #include "tests/lib/vectors.h"
 
@@ -53,7 +54,7 @@ Test(hybrid, envelopes_and_boxes_match_the_known_answers)
     cr_assert(bytes_equal(bytes_of(out, sizeof out), known("kem")));
     OK(envelope_pin_open_as(known("pin"), own, zeros, &pin));
     cr_assert(bytes_equal(bytes_of(pin.pin, pin.pin_size), text));
-    OK(key_box_open("backup", own, text, known("box"), out));
+    OK(key_box_open(&(struct hybrid_use){ .label = "backup" }, own, text, known("box"), out));
     cr_assert(bytes_equal(bytes_of(out, text.size), text));
     cr_assert_eq(hybrid_lead(import), LIMIT_KEM_LEAD);
     OK(envelope_import_key_as(import.data + HYBRID_MARK, own, zeros, key));
@@ -78,7 +79,7 @@ Test(hybrid, stc_and_cloning_match_the_known_answers)
     }
 }
 
-Test(hybrid, the_smk_handshake_matches_the_known_answer_and_cannot_be_stripped)
+Test(hybrid, the_smk_handshake_matches_the_known_answer_and_cannot_be_downgraded)
 {
     struct clone_donor d = {
         .run = { .step = CLONE_BEGUN, .params = { .purpose = CLONE_PEER_UNSEAL, .hybrid = true } }
@@ -93,21 +94,22 @@ Test(hybrid, the_smk_handshake_matches_the_known_answer_and_cannot_be_stripped)
     (void)gives(clone_donor_check_m2(&d, known("m2"), zeros, NULL), ERR_OK);
 }
 
-Test(hybrid, one_key_alone_opens_nothing)
+Test(hybrid, neither_the_x25519_key_nor_the_ml_kem_key_decrypts_alone)
 {
     const struct hybrid_private halves[] = { { own.x25519, zeros }, { zeros, own.seed } };
     struct envelope_pin pin;
     uint8_t out[8];
     for (size_t i = 0; i < 2; i++) {
         (void)gives(envelope_pin_open_as(known("pin"), halves[i], zeros, &pin), ERR_BAD_TAG);
-        (void)gives(key_box_open("backup", halves[i], bytes_of_text("a secret"), known("box"), out),
+        (void)gives(key_box_open(&(struct hybrid_use){ .label = "backup" }, halves[i],
+                                 bytes_of_text("a secret"), known("box"), out),
                     ERR_BAD_TAG);
     }
     const struct bytes stripped = bytes_of(known("pin").data + LIMIT_KEM_CIPHERTEXT, ENVELOPE_PIN);
     cr_assert_eq(envelope_pin_open(stripped, own.x25519, zeros, &pin), ERR_BAD_TAG);
 }
 
-Test(hybrid, an_altered_offer_is_refused)
+Test(hybrid, an_altered_or_replayed_suite_offer_is_refused)
 {
     struct suite_offer with_signature, with_tag, o;
     uint8_t id[32], lk[32];

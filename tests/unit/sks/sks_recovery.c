@@ -18,8 +18,7 @@ static void begin(void)
     cr_assert_eq(crypt_init(), ERR_OK);
 }
 
-/* Each set of `needed` shares gives the secret, and none of fewer. */
-Test(sks_recovery, any_shares_that_suffice_give_the_secret, .init = begin)
+Test(sks_recovery, any_m_of_n_shares_give_the_secret_and_fewer_do_not, .init = begin)
 {
     uint8_t secret[32], back[32];
     struct shamir_share all[LIMIT_SHARES], some[LIMIT_SHARES];
@@ -46,8 +45,8 @@ Test(sks_recovery, any_shares_that_suffice_give_the_secret, .init = begin)
     cr_expect_eq(shamir_join(some, 1, back), ERR_MALFORMED, "a share that is the secret");
 }
 
-/* secret 0..31, coefficients 0x53 and 0xca: (s + 53 x + ca x^2) for x = 1, 2, 3 at bytes 0 and 31
- */
+/* The secret's bytes are 0..31, and the polynomial is s + 0x53 x + 0xca x^2 over GF(256). The test
+ * checks bytes 0 and 31 for x = 1, 2, 3. */
 Test(sks_recovery, shares_have_known_values, .init = begin)
 {
     uint8_t secret[32], randomness[2][32];
@@ -65,7 +64,7 @@ Test(sks_recovery, shares_have_known_values, .init = begin)
     }
 }
 
-Test(sks_recovery, the_key_hangs_on_cluster_and_smk, .init = begin)
+Test(sks_recovery, the_recovery_key_depends_on_the_smk_id, .init = begin)
 {
     static const uint8_t secret[32] = "a secret that shares make whole";
     struct recovery_key a, b;
@@ -75,7 +74,7 @@ Test(sks_recovery, the_key_hangs_on_cluster_and_smk, .init = begin)
     cr_expect_arr_neq(a.id_pub, b.id_pub, 32);
 }
 
-/* -- words ------------------------------------------------------------------------------------ */
+/* -- shares as text -- */
 
 static struct backup_share a_share(void)
 {
@@ -84,7 +83,7 @@ static struct backup_share a_share(void)
     return s;
 }
 
-Test(sks_recovery, words_are_read_as_ssh_users_give_them, .init = begin)
+Test(sks_recovery, share_text_may_have_comments_capitals_and_line_breaks, .init = begin)
 {
     const struct backup_share s = a_share();
     struct backup_share back;
@@ -103,8 +102,8 @@ Test(sks_recovery, words_are_read_as_ssh_users_give_them, .init = begin)
     cr_expect_arr_eq(back.y, s.y, 32);
 }
 
-/* A letter for another that words have, too. */
-Test(sks_recovery, each_wrong_message_is_found, .init = begin)
+/* Replaces each letter with another that is valid there, so only the checksum can detect it. */
+Test(sks_recovery, any_mistyped_letter_in_a_share_is_detected, .init = begin)
 {
     const struct backup_share s = a_share();
     struct backup_share back;
@@ -123,22 +122,21 @@ Test(sks_recovery, each_wrong_message_is_found, .init = begin)
     cr_expect_eq(backup_share_read("", &back), ERR_MALFORMED);
 }
 
-Test(sks_recovery, a_pin_covers_a_share, .init = begin)
+Test(sks_recovery, a_pin_protected_share_is_recovered_only_with_the_right_pin, .init = begin)
 {
     const struct backup_share plain = a_share();
     struct backup_share s = plain;
-    cr_assert_eq(backup_share_turn(&s, bytes_of_text("1234")), ERR_OK);
+    cr_assert_eq(backup_share_toggle_pin(&s, bytes_of_text("1234")), ERR_OK);
     cr_expect(s.pin);
     cr_expect_arr_neq(s.y, plain.y, 32);
     struct backup_share wrong = s;
-    cr_assert_eq(backup_share_turn(&wrong, bytes_of_text("1235")), ERR_OK);
+    cr_assert_eq(backup_share_toggle_pin(&wrong, bytes_of_text("1235")), ERR_OK);
     cr_expect_arr_neq(wrong.y, plain.y, 32);
-    cr_assert_eq(backup_share_turn(&s, bytes_of_text("1234")), ERR_OK);
+    cr_assert_eq(backup_share_toggle_pin(&s, bytes_of_text("1234")), ERR_OK);
     cr_expect_arr_eq(s.y, plain.y, 32);
 }
 
-/* -- the roster's row ----------------------------------------------------------------------------
- */
+/* the recovery key's row in the membership list */
 
 static void put_member(struct membership *r, uint8_t id, unsigned state)
 {
@@ -147,7 +145,7 @@ static void put_member(struct membership *r, uint8_t id, unsigned state)
     cr_assert_eq(membership_put(r, &row), ERR_OK);
 }
 
-Test(sks_recovery, the_membership_has_one_recovery_key_that_no_member_pushes_out, .init = begin)
+Test(sks_recovery, the_membership_list_keeps_one_recovery_key_and_never_evicts_it, .init = begin)
 {
     struct membership r = { .version = 7 };
     struct envelope_identities i;
@@ -173,7 +171,7 @@ Test(sks_recovery, the_membership_has_one_recovery_key_that_no_member_pushes_out
 /* -- clients after a restore
  * ------------------------------------------------------------------------ */
 
-Test(sks_recovery, clients_take_new_members_from_the_recovery_key_alone, .init = begin)
+Test(sks_recovery, a_successor_list_must_be_newer_and_signed_by_the_recovery_key, .init = begin)
 {
     static const uint8_t secret[32] = "a secret that shares make whole";
     struct recovery_key key;

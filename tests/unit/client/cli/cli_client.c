@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The command line's client commands against a fake cluster. */
+/* Tests the CLI's client commands against a fake cluster. */
 #include <criterion/criterion.h>
 #include <jansson.h>
 
 #include "base/crypt/x509.h"
 #include "client.pb-c.h"
-#include "client/base/pb.h"
+#include "proto/wire.h"
 #include "client/cli/key/template.h"
 #include "client/cli/command/client_setup.h"
 #include "client/cli/command/setup.h"
@@ -14,12 +14,11 @@
 #include "tests/lib/fake/fake_cluster.h"
 #include "tests/unit/client/cli/cli_run.h"
 
-/* -- at a cluster
- * ------------------------------------------------------------------------------------- */
+/* key commands */
 
 static struct fake_cluster f;
 
-/* Objects of its keyring, by handle. */
+/* The objects of the fake keyring. An object's handle is its index plus one. */
 static struct {
     uint64_t class;
     const char *label;
@@ -33,8 +32,9 @@ static struct {
 };
 #define OBJECTS (sizeof(objects) / sizeof(objects[0]))
 
-/* Each object has attributes of its own, and the member is of this release. */
-static void refine(const struct frame *request, struct buf *out)
+/* Rewrites the fake member's replies to carry each object's attributes and the current protocol
+ * version. */
+static void rewrite_reply(const struct frame *request, struct buf *out)
 {
     MESSAGE_SCOPED *arena = NULL;
     struct frame answer = { 0 };
@@ -48,13 +48,13 @@ static void refine(const struct frame *request, struct buf *out)
     reply->minor = PROTOCOL_MINOR;
     for (size_t i = 0; request->type == FRAME_FIND && i < reply->n_objects; i++) {
         const struct buf *own = &objects[reply->objects[i]->handle - 1].attributes;
-        reply->objects[i]->attributes = client_pb_of(own->data, own->size);
+        reply->objects[i]->attributes = wire_array(own->data, own->size);
     }
-    BUF_SCOPED whole = { 0 };
-    cr_assert_eq(message_append(&whole, answer.type, answer.request, reply, LIMIT_FRAME_CLIENT),
+    BUF_SCOPED rewritten = { 0 };
+    cr_assert_eq(message_append(&rewritten, answer.type, answer.request, reply, LIMIT_FRAME_CLIENT),
                  ERR_OK);
     buf_clear(out);
-    cr_assert_eq(buf_append(out, buf_bytes(&whole), LIMIT_FRAME_CLIENT), ERR_OK);
+    cr_assert_eq(buf_append(out, buf_bytes(&rewritten), LIMIT_FRAME_CLIENT), ERR_OK);
 }
 
 static void open_cluster(void)
@@ -72,7 +72,7 @@ static void open_cluster(void)
                                             .is_private = true };
     }
     f.object_count = OBJECTS;
-    f.twist = refine;
+    f.twist = rewrite_reply;
 }
 
 static void close_cluster(void)
@@ -97,59 +97,62 @@ static int run_key(const char *words)
 }
 
 Test(shell_key,
-     destroy_took_all_keys_of_an_id,
+     destroy_refuses_a_cka_id_shared_by_unrelated_keys,
      .init = open_cluster,
      .fini = close_cluster,
      .timeout = 60)
 {
-    cr_expect_eq(run_key("destroy signing 02"), 2, "%s", err_text_said);
-    cr_expect_not_null(
-        strstr(err_text_said, "private key a3000000000000000000000000000000 'db', private key a4"),
-        "%s", err_text_said);
-    cr_expect_eq(run_key("destroy signing 03"), 2, "%s", err_text_said);
-    cr_expect_not_null(strstr(err_text_said, "matches several keys, so nothing was destroyed"),
-                       "%s", err_text_said);
+    cr_expect_eq(run_key("destroy signing 02"), 2, "%s", captured_stderr);
+    cr_expect_not_null(strstr(captured_stderr,
+                              "private key a3000000000000000000000000000000 'db', private key a4"),
+                       "%s", captured_stderr);
+    cr_expect_eq(run_key("destroy signing 03"), 2, "%s", captured_stderr);
+    cr_expect_not_null(strstr(captured_stderr, "matches several keys, so nothing was destroyed"),
+                       "%s", captured_stderr);
     cr_expect_eq(f.object_count, OBJECTS, "a secret key and a private one are no pair");
-    cr_assert_eq(run_key("destroy signing 01"), 0, "%s", err_text_said);
+    cr_assert_eq(run_key("destroy signing 01"), 0, "%s", captured_stderr);
     cr_expect_str_eq(out_text, "ok\n");
     cr_expect_not_null(
-        strstr(err_text_said, "destroyed private key a0000000000000000000000000000000 'web'"), "%s",
-        err_text_said);
+        strstr(captured_stderr, "destroyed private key a0000000000000000000000000000000 'web'"),
+        "%s", captured_stderr);
     cr_expect_eq(f.object_count, OBJECTS - 3, "a pair and its certificate");
     cr_expect_eq(run_key("destroy signing a3000000000000000000000000000000"), 0, "%s",
-                 err_text_said);
-    cr_expect_eq(run_key("destroy signing 04 --json"), 0, "%s", err_text_said);
+                 captured_stderr);
+    cr_expect_eq(run_key("destroy signing 04 --json"), 0, "%s", captured_stderr);
     cr_expect_not_null(strstr(out_text, "{\"ok\": true, \"rows\": [{\"object\": \"a7"), "%s",
                        out_text);
     cr_expect_eq(f.object_count, OBJECTS - 5);
 }
 
-/* The member's log names it. */
+/* An object that no core can unseal is not listed. The operator takes its id from the member's
+ * log. */
 Test(shell_key,
-     what_no_core_can_open_could_not_be_destroyed,
+     an_unlisted_object_can_be_destroyed_by_its_full_id,
      .init = open_cluster,
      .fini = close_cluster,
      .timeout = 60)
 {
     cr_expect_eq(run_key("destroy signing f0000000000000000000000000000000"), 0, "%s",
-                 err_text_said);
-    cr_expect_not_null(strstr(err_text_said, "destroyed object f0000000000000000000000000000000\n"),
-                       "%s", err_text_said);
+                 captured_stderr);
+    cr_expect_not_null(
+        strstr(captured_stderr, "destroyed object f0000000000000000000000000000000\n"), "%s",
+        captured_stderr);
     cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_DESTROY), 1,
                  "the member knows whether it is there");
-    cr_expect_eq(run_key("destroy signing f0"), 5, "%s", err_text_said);
+    cr_expect_eq(run_key("destroy signing f0"), 5, "%s", captured_stderr);
     cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_DESTROY), 1);
     fake_cluster_script(&f, 0, FRAME_DESTROY, FAKE_ERROR, ERR_NOTFOUND, 0);
     cr_expect_eq(run_key("destroy signing f1000000000000000000000000000000"), 5, "%s",
-                 err_text_said);
-    cr_expect_not_null(strstr(err_text_said, "no object 'f1000000000000000000000000000000' in this "
-                                             "keyring; see 'ringkeep key list'"),
-                       "%s", err_text_said);
+                 captured_stderr);
+    cr_expect_not_null(strstr(captured_stderr,
+                              "no object 'f1000000000000000000000000000000' in this "
+                              "keyring; see 'ringkeep key list'"),
+                       "%s", captured_stderr);
 }
 
-/* Another object's CKA_ID may be the same bytes. */
+/* An object id takes precedence over another object's CKA_ID with the same bytes. */
 Test(shell_key,
-     an_object_id_is_of_one_object,
+     destroy_by_object_id_removes_only_that_object,
      .init = open_cluster,
      .fini = close_cluster,
      .timeout = 60)
@@ -158,33 +161,33 @@ Test(shell_key,
         template_put(&objects[0].attributes, CKA_ID, bytes_of(f.object[3].object_id, ID_SIZE)),
         ERR_OK);
     cr_expect_eq(run_key("destroy signing a3000000000000000000000000000000"), 0, "%s",
-                 err_text_said);
+                 captured_stderr);
     cr_expect_eq(f.object_count, OBJECTS - 1);
     cr_expect_eq(f.object[0].handle, 1);
 }
 
-/* One object, with a blob where it is the session's. */
+/* Answers ENCAPSULATE with a session object and a ciphertext, and COPY with a stored object. */
 static enum err answer_kem(unsigned type, Ringkeep__Reply *reply)
 {
     static Ringkeep__ObjectInfo made, *pointer = &made;
     static ProtobufCBinaryData blob;
     ringkeep__object_info__init(&made);
-    made.object_id = client_pb_of("0123456789abcdef", ID_SIZE);
-    made.attributes = client_pb_of(objects[5].attributes.data, objects[5].attributes.size);
+    made.object_id = wire_array("0123456789abcdef", ID_SIZE);
+    made.attributes = wire_array(objects[5].attributes.data, objects[5].attributes.size);
     reply->n_objects = 1;
     reply->objects = &pointer;
     if (type == FRAME_ENCAPSULATE) {
-        blob = client_pb_of("session blob", 12);
+        blob = wire_array("session blob", 12);
         reply->n_blobs = 1;
         reply->blobs = &blob;
         reply->has_data = 1;
-        reply->data = client_pb_of("other half", 10);
+        reply->data = wire_array("other half", 10);
     }
     return type == FRAME_ENCAPSULATE || type == FRAME_COPY ? ERR_OK : ERR_UNSUPPORTED;
 }
 
 Test(shell_key,
-     encapsulate_kept_a_secret_whose_other_half_was_lost,
+     encapsulate_stores_the_secret_only_after_writing_the_ciphertext,
      .init = open_cluster,
      .fini = close_cluster,
      .timeout = 60)
@@ -192,31 +195,30 @@ Test(shell_key,
     char line[128];
     f.other = answer_kem;
     cr_expect_eq(run_key("encapsulate signing web --out /nonexistent/sent"), 70, "%s",
-                 err_text_said);
+                 captured_stderr);
     cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_ENCAPSULATE), 1);
     cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_COPY), 0, "nothing is stored");
     cr_expect_str_eq(out_text, "");
     (void)snprintf(line, sizeof(line), "encapsulate signing web --out %s", in_directory("sent"));
-    cr_expect_eq(run_key(line), 0, "%s", err_text_said);
+    cr_expect_eq(run_key(line), 0, "%s", captured_stderr);
     cr_expect_eq(fake_cluster_seen(&f, 0, FRAME_COPY), 1);
     cr_expect_not_null(strstr(out_text, "secret key"), "%s", out_text);
     expect_content("sent", "other half");
     fake_cluster_script(&f, 0, FRAME_COPY, FAKE_ERROR, ERR_FULL, 0);
     cr_expect_neq(run_key(line), 0);
-    cr_expect_not_null(strstr(err_text_said, "the file that was written is of no use"), "%s",
-                       err_text_said);
+    cr_expect_not_null(strstr(captured_stderr, "the file that was written is of no use"), "%s",
+                       captured_stderr);
 }
 
-/* -- certificates that end
- * ------------------------------------------------------------------------------- */
+/* expiring certificates */
 
-static struct fake_cluster g; /* the second one of the file */
-static struct buf renewed[2]; /* of both clusters: the same certificates again */
+static struct fake_cluster g; /* the second cluster in ringkeep.conf */
+static struct buf renewed[2]; /* each cluster renews by returning the current certificate */
 
 static enum err answer_renewal(unsigned type, Ringkeep__Reply *reply, const struct buf *der)
 {
     reply->has_data = 1;
-    reply->data = client_pb_of(der->data, der->size);
+    reply->data = wire_array(der->data, der->size);
     return type == FRAME_RENEW ? ERR_OK : ERR_UNSUPPORTED;
 }
 
@@ -230,8 +232,8 @@ static enum err answer_second(unsigned type, Ringkeep__Reply *reply)
     return answer_renewal(type, reply, &renewed[1]);
 }
 
-/* What stands before a certificate in its file is no part of it, and goes when another is written.
- */
+/* Prepends a line to client.crt. PEM parsers ignore the line, and it disappears when the file is
+ * rewritten. */
 static void mark_old(struct fake_cluster *c, struct buf *der)
 {
     cr_assert_eq(x509_cert_read(fake_cluster_path(c, "client.crt"), der), ERR_OK);
@@ -254,7 +256,7 @@ static bool is_old(struct fake_cluster *c)
 }
 
 Test(shell_client,
-     renew_forgot_all_clusters_but_the_first,
+     renew_covers_every_cluster_even_if_one_fails,
      .init = open_cluster,
      .fini = close_cluster,
      .timeout = 60)
@@ -271,20 +273,20 @@ Test(shell_client,
     f.other = answer_first;
     g.other = answer_second;
     fake_cluster_script(&f, 0, FRAME_RENEW, FAKE_ERROR, ERR_REFUSED, 1);
-    cr_expect_eq(run_at("client renew"), 1, "%s", err_text_said);
-    cr_expect_not_null(strstr(err_text_said, fake_cluster_path(&f, "client.crt")), "%s",
-                       err_text_said);
+    cr_expect_eq(run_at("client renew"), 1, "%s", captured_stderr);
+    cr_expect_not_null(strstr(captured_stderr, fake_cluster_path(&f, "client.crt")), "%s",
+                       captured_stderr);
     cr_expect_not_null(strstr(out_text, fake_cluster_path(&g, "client.crt")), "%s", out_text);
     cr_expect(is_old(&f) && !is_old(&g), "one failure stops no other");
-    cr_expect_eq(run_at("client renew --json"), 0, "%s", err_text_said);
+    cr_expect_eq(run_at("client renew --json"), 0, "%s", captured_stderr);
     cr_expect_str_eq(out_text, "{\"ok\": true}\n");
     cr_expect(!is_old(&f));
     fake_cluster_close(&g);
 }
 
-/* Those of the fake end in some days. */
+/* The fake cluster's certificates expire within days, so the doctor warns about both. */
 Test(shell_client,
-     the_doctor_had_a_ca_renewed,
+     doctor_advises_renewing_the_client_certificate_but_not_the_ca,
      .init = open_cluster,
      .fini = close_cluster,
      .timeout = 60)
@@ -296,6 +298,6 @@ Test(shell_client,
     own = strstr(own, "-> ");
     ca = strstr(ca, "-> ");
     cr_expect_eq(strncmp(own, "-> run: ringkeep client renew\n", 30), 0, "%s", out_text);
-    cr_expect_eq(strncmp(ca, "-> a cluster's CA cannot be renewed: create a new cluster", 55), 0,
-                 "%s", out_text);
+    cr_expect_eq(strncmp(ca, "-> ask the PO to replace the CA before that day", 47), 0, "%s",
+                 out_text);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests what is generated for REST from the command tables: the OpenAPI document and the web
- * page. */
+/* Tests what is generated for REST from the command tables: the OpenAPI document and
+ * docs/reference/rest-routes.md. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
@@ -8,8 +8,8 @@
 #include "client/cli/cli.h"
 #include "proto/openapi.h"
 
-/* What the command line asks a member, REST can, and nothing more. */
-Test(rest, the_document_has_a_path_for_each_command, .timeout = 60)
+/* REST must offer exactly the commands that the CLI sends to a member. */
+Test(rest, the_openapi_document_has_one_path_per_admin_command, .timeout = 60)
 {
     json_t *document = openapi_document(), *paths = json_object_get(document, "paths");
     size_t count = 0;
@@ -31,7 +31,7 @@ Test(rest, the_document_has_a_path_for_each_command, .timeout = 60)
     json_decref(document);
 }
 
-Test(rest, the_page_of_commands_is_made_of_the_tables, .timeout = 60)
+Test(rest, the_route_reference_matches_the_command_tables, .timeout = 60)
 {
     static char made[262144], kept[262144];
     static char command[] = "ringkeep", manual[] = "manual", rest[] = "rest";

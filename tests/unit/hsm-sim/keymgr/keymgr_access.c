@@ -13,8 +13,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "appliance/account/access.h"
-#include "hsm-sim/worker/worker.h"
+#include "appliance/command/access.h"
+#include "hsm-sim/core/worker/worker.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/policy.h"
@@ -27,14 +27,14 @@ TestSuite(keymgr_access, .timeout = 120);
 
 #define FIRST "first-password"
 #define PIN "password-of-role"
-#define NOBODY ROLE_COUNT /* no handle at all */
+#define NOBODY ROLE_COUNT /* a caller without a session handle */
 
 struct world {
     struct fixture c;
     struct keymgr_fixture_keyring kr;
     struct worker *worker;
     uint64_t handle[ROLE_COUNT + 1];
-    int log; /* what stderr became */
+    int log; /* memfd that captures stderr */
 };
 
 /* -- a core with every role logged in --------------------------------------------- */
@@ -91,9 +91,10 @@ static void open_world(struct world *w)
     cr_assert(w->log >= 0 && dup2(w->log, STDERR_FILENO) >= 0);
 }
 
-/* -- what must not change, what must be said ------------------------------------------ */
+/* -- state and log checks -- */
 
-/* Both slots whole: a store would raise the sequence of one. */
+/* Hashes both state slots. Any write changes the hash, because it raises a slot's sequence
+ * number. */
 static uint64_t sum_state(const struct fixture *c)
 {
     static uint8_t data[1 << 20];
@@ -113,10 +114,10 @@ static bool log_names(struct world *w, const char *name)
     const ssize_t n = pread(w->log, text, sizeof text - 1, 0);
     cr_assert_geq(n, 0);
     text[n] = '\0';
-    const bool said = strstr(text, "security") != NULL && strstr(text, name) != NULL;
+    const bool logged = strstr(text, "security") != NULL && strstr(text, name) != NULL;
     cr_assert_eq(ftruncate(w->log, 0), 0);
     cr_assert_eq(lseek(w->log, 0, SEEK_SET), 0);
-    return said;
+    return logged;
 }
 
 static enum err ask(struct world *w, const struct core_command_row *row, uint64_t handle)
@@ -126,7 +127,7 @@ static enum err ask(struct world *w, const struct core_command_row *row, uint64_
     struct core_reply reply;
     struct fixture_reply r;
     if (row->runs == CORE_RUNS_WORKER) {
-        w->c.boot_ms += 1000; /* so many lines a second */
+        w->c.boot_ms += 1000; /* avoids the log's rate limit */
         worker_answer(w->worker, &q, out, sizeof out, &reply);
         return reply.error;
     }
@@ -134,13 +135,13 @@ static enum err ask(struct world *w, const struct core_command_row *row, uint64_
     return r.error;
 }
 
-static bool names(const struct core_command_row *row, unsigned role)
+static bool row_allows(const struct core_command_row *row, unsigned role)
 {
     return row->roles == ROLES_ANYONE ||
            (role != NOBODY && (row->roles & UINT32_C(1) << role) != 0);
 }
 
-Test(keymgr_access, every_cell_of_the_table_is_as_its_row_says)
+Test(keymgr_access, every_operation_admits_exactly_the_roles_in_core_def)
 {
     struct world w;
     size_t count = 0;
@@ -151,12 +152,12 @@ Test(keymgr_access, every_cell_of_the_table_is_as_its_row_says)
         const struct core_command_row *row = &rows[i];
         for (unsigned role = ROLE_PUBLIC; role <= NOBODY; role++) {
             if (row->command == CORE_CLOSE) {
-                continue; /* it would end the handle; whoever knows one may */
+                continue; /* anyone may close a handle, and the test still needs it */
             }
             (void)log_names(&w, "");
             const uint64_t before = sum_state(&w.c);
             const enum err e = ask(&w, row, w.handle[role]);
-            if (names(row, role)) {
+            if (row_allows(row, role)) {
                 cr_expect(e != ERR_ROLE && (row->roles == ROLES_ANYONE || e != ERR_LOGIN_REQUIRED),
                           "%s by %s: %s", row->name, role_name(role), err_name(e));
                 allowed++;
@@ -176,9 +177,10 @@ Test(keymgr_access, every_cell_of_the_table_is_as_its_row_says)
     fixture_drop(&w.c);
 }
 
-/* -- one good request ------------------------------------------------------------------- */
+/* -- valid requests -- */
 
-/* What the requests below are about: templates and a parameter, then what is made of them. */
+/* Inputs of the requests below: first templates and a parameter, then the results of earlier
+ * requests. */
 struct goods {
     struct buf nothing, size, curve, label, wraps, leaves, derives, aes, agreed, point;
     struct buf secret, kek, leaver, wrapped, pair[2], signature, agree[2];
@@ -203,10 +205,10 @@ static enum err ask_ok(struct world *w,
 }
 
 #define AT(name) (offsetof(struct goods, name) + 1)
-#define TEXT 1000u /* sixteen bytes */
-/* Per verb: sections as members of struct goods; `only`: the object is such that other
- * roles that the row names are refused all the same; first, second: where make_goods keeps
- * the results, for the rows below it. */
+#define TEXT 1000u /* marks a section of 16 fixed bytes */
+/* Valid requests. `section` refers to members of struct goods. If `only` is set, the object limits
+ * the request to those roles, although core.def allows more. `first` and `second` are where
+ * make_goods stores the results for later rows. */
 static const struct good {
     unsigned command;
     uint64_t mechanism, number;
@@ -241,8 +243,13 @@ static const struct good {
     { CORE_DECRYPT, CKM_AES_CBC, 0, { AT(secret), TEXT, TEXT }, 0, 0, 0 },
     { CORE_SET_ATTRIBUTES, 0, 0, { AT(secret), AT(label) }, 0, 0, 0 },
     { CORE_COPY, 0, BLOB_TOKEN, { AT(secret), AT(label), TEXT }, 0, 0, 0 },
-    { CORE_DESTROY_CHECK, 0, 0, { AT(secret) }, UINT32_C(1) << ROLE_KRCO, 0, 0 }, /* an LCO: his own
-                                                                                   */
+    { CORE_DESTROY_CHECK,
+      0,
+      0,
+      { AT(secret) },
+      UINT32_C(1) << ROLE_KRCO,
+      0,
+      0 }, /* an LCO needs key authorization */
     { CORE_PART, CKM_ECDSA_SHA256, CONTINUATION_VERIFY, { AT(pair[0]), TEXT }, 0, 0, 0 },
     { CORE_DIGEST, CKM_SHA256, WORKER_DIGEST_END, { TEXT }, 0, 0, 0 },
     { CORE_WRAP, CKM_AES_KEY_WRAP_KWP, 0, { AT(kek), AT(leaver) }, 0, AT(wrapped), 0 },
@@ -294,8 +301,7 @@ static void put_bools(struct buf *t, uint32_t first, uint32_t second)
     cr_assert_eq(template_put_bool(t, second, true), ERR_OK);
 }
 
-/* The other side's point: any of the curve will do, and this is its base point (SP
- * 800-186, 3.2.1.3). */
+/* The peer's ECDH key. Any point on P-256 will do; this is the base point (SP 800-186, 3.2.1.3). */
 static const uint8_t base_point[65] = { 0x04, 0x6b, 0x17, 0xd1, 0xf2, 0xe1, 0x2c, 0x42, 0x47, 0xf8,
                                         0xbc, 0xe6, 0xe5, 0x63, 0xa4, 0x40, 0xf2, 0x77, 0x03, 0x7d,
                                         0x81, 0x2d, 0xeb, 0x33, 0xa0, 0xf4, 0xa1, 0x39, 0x45, 0xd8,
@@ -341,9 +347,9 @@ static void make_goods(struct world *w, struct goods *g)
     }
 }
 
-/* An empty request came past the table, which is all that the test above can see: here
- * whoever a row names is served, and nobody else. */
-Test(keymgr_access, a_good_request_is_served_to_whom_its_row_names)
+/* The test above shows only that empty requests pass the role check. This one checks that valid
+ * requests succeed for exactly the permitted roles. */
+Test(keymgr_access, a_valid_request_succeeds_only_for_permitted_roles)
 {
     struct world w;
     struct goods g;
@@ -357,7 +363,7 @@ Test(keymgr_access, a_good_request_is_served_to_whom_its_row_names)
             const bool sees = good->only == 0 || (good->only & UINT32_C(1) << role) != 0;
             fill_good(good, &g, w.handle[role], &q);
             const enum err e = ask_ok(&w, &q, NULL, NULL);
-            cr_expect_eq(e == ERR_OK, names(row, role) && sees, "%s by %s: %s", row->name,
+            cr_expect_eq(e == ERR_OK, row_allows(row, role) && sees, "%s by %s: %s", row->name,
                          role_name(role), err_name(e));
         }
     }
@@ -366,7 +372,7 @@ Test(keymgr_access, a_good_request_is_served_to_whom_its_row_names)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_access, the_krso_uses_and_sees_no_private_key_and_the_cu_makes_none)
+Test(keymgr_access, key_operations_are_limited_to_user_and_generator_roles)
 {
     static const unsigned makes[] = { CORE_GENERATE_KEY, CORE_GENERATE_PAIR, CORE_IMPORT, CORE_WRAP,
                                       CORE_UNWRAP };
@@ -505,8 +511,8 @@ static char *read_doc(void)
     return text;
 }
 
-/* RINGKEEP_ROLES=1 prints what belongs behind the line "## The tables". */
-Test(keymgr_access, the_page_of_roles_says_what_the_rows_say)
+/* With RINGKEEP_ROLES=1, prints the text that belongs after the heading "## The tables". */
+Test(keymgr_access, the_permissions_page_matches_the_tables)
 {
     char *tables = make_tables();
     char *doc = read_doc();

@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "hsm-sim/audit/slot.h"
+#include "hsm-sim/core/audit/slot.h"
 #include "hsm-sim/limits.h"
 #include "proto/audit/audit.h"
 #include "proto/policy.h"
@@ -28,7 +28,7 @@ TestSuite(keymgr_audit, .timeout = 120);
 struct text {
     char data[TEXT];
     size_t size;
-    char *line[LINES]; /* without their ends */
+    char *line[LINES]; /* without line terminators */
     unsigned count;
 };
 static struct text log_text;
@@ -61,7 +61,7 @@ static void read_log(struct fixture *c, struct text *t)
     split(t);
 }
 
-static bool know(void *arg, const uint8_t core[ID_SIZE], uint8_t out[32])
+static bool lookup_core_key(void *arg, const uint8_t core[ID_SIZE], uint8_t out[32])
 {
     const struct fixture *c = arg;
     memcpy(out, c->status.id_pub, 32);
@@ -70,7 +70,7 @@ static bool know(void *arg, const uint8_t core[ID_SIZE], uint8_t out[32])
 
 static enum err check(struct fixture *c, const struct text *t, struct audit_check *out)
 {
-    audit_check_begin(out, know, c);
+    audit_check_begin(out, lookup_core_key, c);
     for (unsigned i = 0; i < t->count; i++) {
         TRY(audit_check_line(out, bytes_of_text(t->line[i])));
     }
@@ -95,7 +95,8 @@ static void wait_a_second(struct fixture *c)
     keymgr_tick(c->keymgr);
 }
 
-/* Three acts, then five refusals that one seal covers. */
+/* Fills the log: initializes the core, creates a cluster and a keyring, then causes five refusals
+ * that one signed seal covers. */
 static void make_world(struct fixture *c)
 {
     static const unsigned commands[] = { CORE_INVITE_CREATE, CORE_ZEROIZE, CORE_TRUST,
@@ -111,7 +112,7 @@ static void make_world(struct fixture *c)
     wait_a_second(c);
 }
 
-Test(keymgr_audit, each_act_is_there_and_all_of_it_is_right)
+Test(keymgr_audit, operations_are_logged_in_order_and_the_log_verifies)
 {
     struct fixture c;
     struct audit_check found;
@@ -124,12 +125,12 @@ Test(keymgr_audit, each_act_is_there_and_all_of_it_is_right)
         find(&log_text, "\"what\":\"keyring made\",\"result\":\"OK\",\"role\":\"co\"", cluster);
     (void)find(&log_text, "\"result\":\"LOGIN_REQUIRED\"", keyring);
     const enum err e = check(&c, &log_text, &found);
-    cr_expect_eq(e, ERR_OK, "%s", found.said);
+    cr_expect_eq(e, ERR_OK, "%s", found.problem);
     cr_expect_geq(found.records, 9);
     fixture_drop(&c);
 }
 
-Test(keymgr_audit, a_wrong_password_is_on_disk_before_its_answer)
+Test(keymgr_audit, a_failed_login_is_logged_before_its_reply)
 {
     struct fixture c;
     uint64_t handle = 0;
@@ -143,15 +144,14 @@ Test(keymgr_audit, a_wrong_password_is_on_disk_before_its_answer)
     fixture_drop(&c);
 }
 
-/* -- what was done to it
- * ------------------------------------------------------------------------------ */
+/* tamper detection */
 
 static uint64_t number_of(const struct text *t, unsigned line)
 {
     return audit_record_number(bytes_of_text(t->line[line]));
 }
 
-Test(keymgr_audit, an_edited_record_is_found)
+Test(keymgr_audit, an_edited_record_is_detected)
 {
     struct fixture c;
     struct audit_check found;
@@ -163,14 +163,14 @@ Test(keymgr_audit, an_edited_record_is_found)
         if (n != 0) {
             result[10] ^= 1;
             cr_expect_eq(check(&c, &log_text, &found), ERR_CORRUPT);
-            cr_expect_eq(found.at, n, "record %llu: %s", (unsigned long long)n, found.said);
+            cr_expect_eq(found.at, n, "record %llu: %s", (unsigned long long)n, found.problem);
             result[10] ^= 1;
         }
     }
     fixture_drop(&c);
 }
 
-Test(keymgr_audit, a_record_that_was_cut_out_is_found)
+Test(keymgr_audit, a_deleted_record_is_detected)
 {
     struct fixture c;
     struct audit_check found;
@@ -186,7 +186,7 @@ Test(keymgr_audit, a_record_that_was_cut_out_is_found)
         less->count = log_text.count - 1;
         if (n != 0) {
             cr_expect_eq(check(&c, less, &found), ERR_CORRUPT);
-            cr_expect_eq(found.at, n, "record %llu: %s", (unsigned long long)n, found.said);
+            cr_expect_eq(found.at, n, "record %llu: %s", (unsigned long long)n, found.problem);
         } else {
             cr_expect_eq(check(&c, less, &found), ERR_CORRUPT, "a seal is missing");
         }
@@ -195,7 +195,7 @@ Test(keymgr_audit, a_record_that_was_cut_out_is_found)
     fixture_drop(&c);
 }
 
-Test(keymgr_audit, records_in_another_order_are_found)
+Test(keymgr_audit, reordered_records_are_detected)
 {
     struct fixture c;
     struct audit_check found;
@@ -208,7 +208,7 @@ Test(keymgr_audit, records_in_another_order_are_found)
     log_text.line[i] = log_text.line[i + 1];
     log_text.line[i + 1] = line;
     cr_expect_eq(check(&c, &log_text, &found), ERR_CORRUPT);
-    cr_expect_eq(found.at, n, "%s", found.said);
+    cr_expect_eq(found.at, n, "%s", found.problem);
     fixture_drop(&c);
 }
 
@@ -219,8 +219,9 @@ static void copy_file(int from, int to)
     cr_assert(size > 0 && ftruncate(to, 0) == 0 && pwrite(to, data, (size_t)size, 0) == size);
 }
 
-/* What an auditor keeps of before, and what the core says after its disk was put back. */
-Test(keymgr_audit, a_log_that_forked_is_found_where_it_did)
+/* Joins an auditor's earlier copy of the log with what the core writes after its file is rolled
+ * back. */
+Test(keymgr_audit, a_forked_log_is_detected_at_the_fork)
 {
     struct fixture c;
     struct audit_check found;
@@ -238,18 +239,18 @@ Test(keymgr_audit, a_log_that_forked_is_found_where_it_did)
     cr_assert_eq(fixture_restart(&c), ERR_OK);
     cr_assert_eq(fixture_login_core(&c, ROLE_HSM_SO, FIXTURE_SO, &handle), ERR_OK);
     read_log(&c, &log_text);
-    cr_expect_eq(check(&c, &log_text, &found), ERR_OK, "by itself it is whole: %s", found.said);
+    cr_expect_eq(check(&c, &log_text, &found), ERR_OK, "by itself it is whole: %s", found.problem);
     const unsigned other = find(&log_text, "login to the core", 0);
     for (unsigned i = other; i < log_text.count; i++) {
         before.line[before.count++] = log_text.line[i];
     }
     cr_expect_eq(check(&c, &before, &found), ERR_CORRUPT);
-    cr_expect_eq(found.at, fork, "%s", found.said);
+    cr_expect_eq(found.at, fork, "%s", found.problem);
     close(image);
     fixture_drop(&c);
 }
 
-Test(keymgr_audit, another_core_cannot_have_written_it)
+Test(keymgr_audit, the_log_does_not_verify_under_another_core_identity)
 {
     struct fixture c;
     struct audit_check found;
@@ -257,10 +258,10 @@ Test(keymgr_audit, another_core_cannot_have_written_it)
     read_log(&c, &log_text);
     c.status.id_pub[0] ^= 1;
     cr_expect_eq(check(&c, &log_text, &found), ERR_CORRUPT);
-    cr_expect_not_null(strstr(found.said, "was not signed by the core"));
+    cr_expect_not_null(strstr(found.problem, "was not signed by the core"));
     c.status.core_id[0] ^= 1;
     cr_expect_eq(check(&c, &log_text, &found), ERR_CORRUPT);
-    cr_expect_not_null(strstr(found.said, "is unknown: give the heads"));
+    cr_expect_not_null(strstr(found.problem, "is unknown: give the heads"));
     fixture_drop(&c);
 }
 
@@ -281,7 +282,7 @@ static bool prove(const struct text *t, uint64_t n, char *path, size_t size)
     return p.found;
 }
 
-Test(keymgr_audit, a_record_can_be_proved_alone)
+Test(keymgr_audit, each_record_has_a_valid_inclusion_proof)
 {
     struct fixture c;
     struct audit_check found;
@@ -300,7 +301,7 @@ Test(keymgr_audit, a_record_can_be_proved_alone)
         proof.line[1] = path;
         proof.line[2] = log_text.line[log_text.count - 1];
         cr_expect_eq(check(&c, &proof, &found), ERR_OK, "record %llu: %s", (unsigned long long)n,
-                     found.said);
+                     found.problem);
         proof.line[0][20] ^= 1;
         cr_expect_eq(check(&c, &proof, &found), ERR_CORRUPT);
         proof.line[0][20] ^= 1;
@@ -312,7 +313,7 @@ Test(keymgr_audit, a_record_can_be_proved_alone)
  * ---------------------------------------------------------------------------------------------------
  */
 
-static int steps_left = -1; /* writes of this process before it ends in the middle of one */
+static int steps_left = -1; /* writes left before a simulated crash; -1 disables it */
 
 ssize_t pwrite(int fd, const void *data, size_t size, off_t at)
 {
@@ -328,12 +329,13 @@ ssize_t pwrite(int fd, const void *data, size_t size, off_t at)
     return real(fd, data, size, at);
 }
 
-/* A login of the HSM SO in a process that ends at its nth write. False: it came to its end. */
+/* Logs the HSM SO in, in a child that crashes halfway through write `n`. Returns false if the login
+ * finished first. */
 static bool crash_at(struct fixture *c, int n)
 {
     int status = 0;
     const pid_t child = fork();
-    if (child == 0) { /* says nothing to Criterion */
+    if (child == 0) { /* the child must not report to Criterion */
         uint64_t handle = 0;
         steps_left = n;
         (void)fixture_login_core(c, ROLE_HSM_SO, FIXTURE_SO, &handle);
@@ -343,7 +345,7 @@ static bool crash_at(struct fixture *c, int n)
     return WIFEXITED(status) && WEXITSTATUS(status) == 9;
 }
 
-Test(keymgr_audit, a_crash_at_any_step_leaves_a_whole_log)
+Test(keymgr_audit, the_log_verifies_after_a_crash_at_any_write)
 {
     struct fixture c;
     struct audit_check found;
@@ -355,14 +357,15 @@ Test(keymgr_audit, a_crash_at_any_step_leaves_a_whole_log)
         cr_assert_eq(fixture_restart(&c), ERR_OK, "after a crash at write %d", n);
         cr_assert_eq(fixture_login_core(&c, ROLE_HSM_SO, FIXTURE_SO, &handle), ERR_OK);
         read_log(&c, &log_text);
-        cr_expect_eq(check(&c, &log_text, &found), ERR_OK, "at write %d: %s", n, found.said);
+        cr_expect_eq(check(&c, &log_text, &found), ERR_OK, "at write %d: %s", n, found.problem);
         n++;
     }
     cr_expect_geq(n, 4, "the state twice, the batch, its slot");
     fixture_drop(&c);
 }
 
-/* The daemon says every second how far it has taken the log out; a message waits for longer. */
+/* The daemon releases the exported part of the log every second, possibly while a note is still
+ * buffered in the core. */
 Test(keymgr_audit, a_crash_after_a_release_leaves_no_gap)
 {
     struct fixture c;
@@ -370,7 +373,7 @@ Test(keymgr_audit, a_crash_after_a_release_leaves_no_gap)
     int status = 0;
     fixture_init(&c);
     fixture_must_initialise(&c);
-    struct fixture_reply mark; /* a file begins there */
+    struct fixture_reply mark; /* the start of a new log file */
     fixture_ask(&c, CORE_AUDIT_MARK, 0, 0, NULL, 0, &mark);
     cr_assert_eq(mark.error, ERR_OK);
     const pid_t child = fork();
@@ -387,7 +390,7 @@ Test(keymgr_audit, a_crash_after_a_release_leaves_no_gap)
     uint64_t handle = 0;
     cr_assert_eq(fixture_login_core(&c, ROLE_HSM_SO, FIXTURE_SO, &handle), ERR_OK);
     read_log(&c, &log_text);
-    cr_expect_eq(check(&c, &log_text, &found), ERR_OK, "%s", found.said);
+    cr_expect_eq(check(&c, &log_text, &found), ERR_OK, "%s", found.problem);
     fixture_drop(&c);
 }
 
@@ -395,7 +398,7 @@ Test(keymgr_audit, a_crash_after_a_release_leaves_no_gap)
  * ----------------------------------------------------------------------------------------------------------
  */
 
-Test(keymgr_audit, a_second_later_no_key_is_left_that_signed_anything)
+Test(keymgr_audit, used_signing_keys_are_erased_from_both_slots_after_a_tick)
 {
     struct fixture c;
     struct audit_slot slot[2];
@@ -411,8 +414,7 @@ Test(keymgr_audit, a_second_later_no_key_is_left_that_signed_anything)
     fixture_drop(&c);
 }
 
-/* -- full, put back, reset
- * ------------------------------------------------------------------------------------------ */
+/* full log, rollback and zeroization */
 
 static void fill(struct fixture *c)
 {
@@ -430,8 +432,8 @@ static void fill(struct fixture *c)
     cr_assert_eq(s.full, 1);
 }
 
-/* policy HSM 59 */
-Test(keymgr_audit, a_full_log_stops_what_the_policy_says_and_goes_on_once_it_is_released)
+/* Tests policy HSM 59, which decides whether a full log blocks operations or drops records. */
+Test(keymgr_audit, a_full_log_blocks_or_drops_by_policy_until_it_is_released)
 {
     struct fixture c;
     struct fixture_reply r;
@@ -450,7 +452,7 @@ Test(keymgr_audit, a_full_log_stops_what_the_policy_says_and_goes_on_once_it_is_
     cr_assert_eq(audit_status_decode(r.section[0], &s), ERR_OK);
     cr_expect_eq(s.lost, 1);
     read_log(&c, &log_text);
-    cr_expect_eq(check(&c, &log_text, &found), ERR_OK, "%s", found.said);
+    cr_expect_eq(check(&c, &log_text, &found), ERR_OK, "%s", found.problem);
     fixture_ask(&c, CORE_AUDIT_RELEASE, 0, s.to, NULL, 0, &r);
     cr_assert_eq(r.error, ERR_OK);
     fixture_ask(&c, CORE_AUDIT_MARK, 0, 0, NULL, 0, &r);
@@ -460,7 +462,7 @@ Test(keymgr_audit, a_full_log_stops_what_the_policy_says_and_goes_on_once_it_is_
     read_log(&c, &log_text);
     (void)find(&log_text, "records lost: the log was full", 0);
     cr_expect_eq(check(&c, &log_text, &found), ERR_OK, "a file that begins with a mark: %s",
-                 found.said);
+                 found.problem);
     fixture_drop(&c);
 }
 
@@ -471,8 +473,8 @@ static void status_of(struct fixture *c, struct audit_status *out)
     cr_assert_eq(audit_status_decode(r.section[0], out), ERR_OK);
 }
 
-/* policy HSM 60 */
-Test(keymgr_audit, its_size_is_that_of_the_policy_once_nothing_waits_in_it)
+/* Tests policy HSM 60, the size of the log. */
+Test(keymgr_audit, the_log_is_resized_only_after_its_records_are_released)
 {
     struct fixture c;
     struct fixture_reply r;
@@ -492,11 +494,11 @@ Test(keymgr_audit, its_size_is_that_of_the_policy_once_nothing_waits_in_it)
     fixture_ask(&c, CORE_AUDIT_MARK, 0, 0, NULL, 0, &r);
     cr_assert_eq(fixture_login_core(&c, ROLE_PO, FIXTURE_PO, &handle), ERR_OK);
     read_log(&c, &log_text);
-    cr_expect_eq(check(&c, &log_text, &found), ERR_OK, "%s", found.said);
+    cr_expect_eq(check(&c, &log_text, &found), ERR_OK, "%s", found.problem);
     fixture_drop(&c);
 }
 
-Test(keymgr_audit, what_the_auditor_holds_goes_by_him_alone)
+Test(keymgr_audit, only_the_auditor_can_hold_the_log_and_release_it)
 {
     struct fixture c;
     struct fixture_envelope e;
@@ -537,7 +539,7 @@ static enum err ask_head(struct fixture *c,
     return r->error;
 }
 
-Test(keymgr_audit, heads_follow_each_other_and_a_log_that_was_put_back_ends)
+Test(keymgr_audit, log_heads_are_consistent_and_a_rollback_starts_a_new_log)
 {
     struct fixture c;
     struct fixture_reply r;
@@ -573,7 +575,7 @@ Test(keymgr_audit, heads_follow_each_other_and_a_log_that_was_put_back_ends)
     fixture_drop(&c);
 }
 
-Test(keymgr_audit, a_zeroized_core_has_its_end_and_its_beginning_in_the_log)
+Test(keymgr_audit, zeroization_is_recorded_in_both_the_old_and_the_new_log)
 {
     struct fixture c;
     struct fixture_reply r;

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The core's part in command records and in cluster-wide audit classes. */
+/* Tests how the core records administrative commands and applies cluster-wide audit classes. */
 #include <criterion/criterion.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "hsm-sim/audit/slot.h"
+#include "hsm-sim/core/audit/slot.h"
 #include "hsm-sim/limits.h"
 #include "proto/audit/classes.h"
 #include "tests/lib/fixture/keymgr.h"
@@ -42,7 +42,7 @@ static unsigned count_in_log(struct fixture *c, const char *words)
     return count;
 }
 
-/* The note is the longest that there can be: every byte needs an escape. */
+/* Sends an ADMIT or OUTCOME request with the longest possible note: every byte needs an escape. */
 static enum err command(
     struct fixture *c, unsigned command, const char *name, unsigned id, enum err e)
 {
@@ -161,7 +161,7 @@ static void make_pair(struct fixture *a, struct fixture *b)
     make_auditor(a, AUDITOR);
 }
 
-Test(keymgr_audit_commands, a_setting_cannot_be_forged_or_replayed)
+Test(keymgr_audit_commands, an_audit_class_setting_cannot_be_forged_or_replayed)
 {
     struct fixture a, b;
     uint8_t few[AUDIT_SETTING], more[AUDIT_SETTING];
@@ -186,7 +186,7 @@ Test(keymgr_audit_commands, a_setting_cannot_be_forged_or_replayed)
     fixture_drop(&b);
 }
 
-Test(keymgr_audit_commands, another_auditor_only_adds_classes)
+Test(keymgr_audit_commands, a_setting_from_an_auditor_with_another_password_only_adds_classes)
 {
     struct fixture a, b;
     uint8_t setting[AUDIT_SETTING];
@@ -205,8 +205,9 @@ Test(keymgr_audit_commands, another_auditor_only_adds_classes)
     fixture_drop(&b);
 }
 
-/* Classes of an earlier release stay, and its cores can read the slot until the version rises. */
-Test(keymgr_audit_commands, the_old_slot_form_and_its_classes_stay)
+/* The audit slot keeps its old format until the cluster version rises, so that cores of the
+ * previous release can read it. The selected classes must survive in that format. */
+Test(keymgr_audit_commands, the_old_audit_slot_format_is_kept_and_preserves_the_classes)
 {
     struct fixture a, b;
     uint8_t setting[AUDIT_SETTING], sealed[AUDIT_SLOT];

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests a CA rotation's known answers, and the rules that a core keeps whatever a daemon sends. */
+/* Tests CA rotation: known answers, and the rules that the core enforces against any daemon. */
 #include <criterion/criterion.h>
 #include <string.h>
 
 #include "base/crypt/x509_chain.h"
 #include "base/crypt/x509_spki.h"
-#include "hsm-sim/worker/worker.h"
+#include "hsm-sim/core/worker/worker.h"
 #include "sks/ca_rotation.h"
 #include "sks/domain.h"
 #include "tests/lib/fixture/keymgr.h"
@@ -64,7 +64,7 @@ static void start(enum ca_phase phase)
     commit(next.section[RECORD]);
 }
 
-/* A certificate for the key of `subject`. */
+/* Has `ca` issue a certificate for the public key in the certificate `subject`. */
 static enum err issue(const struct fixture_reply *ca,
                       unsigned kind,
                       struct bytes subject,
@@ -109,7 +109,7 @@ Test(keymgr_ca, only_the_new_ca_issues_and_only_for_clients_of_its_predecessors)
     cr_expect_eq(renew(foreign.section[0], &other), ERR_REFUSED);
 }
 
-Test(keymgr_ca, both_ticket_keys_work_until_the_end)
+Test(keymgr_ca, old_and_new_tickets_both_work_until_the_ca_rotation_ends)
 {
     uint8_t before[BLOB_TICKET_SIZE], during[BLOB_TICKET_SIZE];
     uint64_t handle = 0, other = 0;
@@ -129,7 +129,7 @@ Test(keymgr_ca, both_ticket_keys_work_until_the_end)
     cr_expect_eq(keymgr_fixture_open(&a, &kr, during, fixture_spki, &other), ERR_OK);
 }
 
-Test(keymgr_ca, for_cause_there_is_no_link_and_no_login_survives)
+Test(keymgr_ca, a_rotation_for_cause_issues_no_link_certificate_and_ends_all_logins)
 {
     uint8_t ticket[BLOB_TICKET_SIZE];
     uint64_t handle = 0;
@@ -143,7 +143,7 @@ Test(keymgr_ca, for_cause_there_is_no_link_and_no_login_survives)
     cr_expect_eq(keymgr_fixture_open(&a, &kr, ticket, fixture_spki, &handle), ERR_TICKET_EXPIRED);
 }
 
-Test(keymgr_ca, known_answers)
+Test(keymgr_ca, ca_rotation_matches_the_known_answers)
 {
     static struct annex cluster, keyring;
     struct ca_rotation rotation;

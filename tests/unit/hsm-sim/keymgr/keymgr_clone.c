@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "hsm-sim/limits.h"
+#include "proto/history.h"
 #include "tests/lib/fixture/keymgr.h"
 #include "tests/lib/keymgr_hooks.h"
 
@@ -25,7 +26,7 @@ static void open_pair(struct fixture *d, struct fixture *j)
     fixture_must_join(d, j);
 }
 
-/* A join up to the donor's M1. */
+/* Runs a join up to the donor's first message, M1. */
 static void must_begin(struct fixture *d,
                        struct fixture *j,
                        struct fixture_invite *v,
@@ -70,7 +71,7 @@ Test(keymgr_clone, a_joined_core_can_be_a_donor)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, a_restarted_member_inherits_inside_the_window)
+Test(keymgr_clone, a_restarted_member_unseals_from_a_peer_only_within_the_window)
 {
     struct fixture d, j;
     uint8_t signed_heartbeat[128];
@@ -85,15 +86,15 @@ Test(keymgr_clone, a_restarted_member_inherits_inside_the_window)
     cr_assert_eq(fixture_restart(&j), ERR_OK);
     d.wall_s += 1;
     cr_expect_eq(fixture_peer_unseal(&d, &j, bytes_of(signed_heartbeat, 128)), ERR_REFUSED,
-                 "beacon too old");
-    cr_expect_eq(fixture_peer_unseal(&d, &j, none), ERR_REFUSED, "no beacon");
+                 "heartbeat too old");
+    cr_expect_eq(fixture_peer_unseal(&d, &j, none), ERR_REFUSED, "no heartbeat");
     fixture_status(&j);
     cr_expect_eq(j.status.state, (unsigned)CORE_MEMBER);
     fixture_drop(&j);
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, a_signed_heartbeat_of_another_member_does_not_serve)
+Test(keymgr_clone, peer_unseal_refuses_the_signed_heartbeat_of_another_member)
 {
     struct fixture d, j;
     uint8_t signed_heartbeat[128];
@@ -105,7 +106,7 @@ Test(keymgr_clone, a_signed_heartbeat_of_another_member_does_not_serve)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, a_signed_heartbeat_that_was_changed_does_not_serve)
+Test(keymgr_clone, peer_unseal_refuses_a_modified_signed_heartbeat)
 {
     struct fixture d, j;
     uint8_t signed_heartbeat[128];
@@ -123,7 +124,7 @@ Test(keymgr_clone, a_signed_heartbeat_that_was_changed_does_not_serve)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, a_stranger_does_not_peer_unseal)
+Test(keymgr_clone, peer_unseal_refuses_a_core_of_another_cluster)
 {
     struct fixture d, j, other;
     uint8_t signed_heartbeat[128];
@@ -146,7 +147,7 @@ Test(keymgr_clone, a_core_without_a_cluster_does_not_peer_unseal)
     fixture_drop(&j);
 }
 
-/* Puts a roster with j removed, made under the cluster's SMK, before both. */
+/* Replaces d's membership list with a valid newer one that marks j as removed. */
 static void remove_from_membership(struct fixture *d, const struct fixture *j)
 {
     struct membership membership = { 0 };
@@ -179,7 +180,7 @@ Test(keymgr_clone, a_removed_member_does_not_peer_unseal)
     remove_from_membership(&d, &j);
     cr_assert_eq(fixture_restart(&j), ERR_OK);
     cr_expect_eq(fixture_peer_unseal(&d, &j, bytes_of(signed_heartbeat, 128)), ERR_REFUSED);
-    /* An older roster is not taken either: this core has seen the newer. */
+    /* The donor has seen the newer membership list, so it refuses the older one. */
     memcpy(d.membership, old, old_size);
     d.membership_size = old_size;
     cr_expect_eq(fixture_peer_unseal(&d, &j, bytes_of(signed_heartbeat, 128)), ERR_REFUSED);
@@ -188,7 +189,61 @@ Test(keymgr_clone, a_removed_member_does_not_peer_unseal)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, a_joiner_that_has_seen_more_takes_nothing_older)
+/* Builds a membership history whose only entry is this core's current list and signature. */
+static void sign_history(struct fixture *c, struct buf *out)
+{
+    struct fixture_reply r;
+    fixture_ask(c, CORE_CHALLENGE, 0, 0, NULL, 0, &r);
+    cr_assert_eq(history_add(none, r.section[CORE_OUT(CHALLENGE, identities)], c->status.core_id,
+                             r.section[CORE_OUT(CHALLENGE, signature)], out),
+                 ERR_OK);
+}
+
+static enum err answer_donor(struct fixture *d, struct fixture *j, struct bytes history)
+{
+    struct fixture_reply reply;
+    struct fixture_run r;
+    uint8_t heartbeat[128];
+    fixture_signed_heartbeat(j, heartbeat);
+    fixture_ask(j, CORE_PEER_UNSEAL_BEGIN, 0, 0, &history, 1, &reply);
+    cr_assert_eq(reply.error, ERR_OK);
+    memcpy(r.request, reply.section[0].data, sizeof r.request);
+    cr_assert_eq(fixture_m1(d, CLONE_PEER_UNSEAL, NULL, bytes_of(heartbeat, 128), &r), ERR_OK);
+    return fixture_m2(j, &r);
+}
+
+Test(keymgr_clone, a_new_donor_needs_the_signature_of_a_known_member)
+{
+    static const uint8_t largest[HISTORY_MAX];
+    struct fixture d, j, later;
+    BUF_SCOPED by_known = { 0 };
+    BUF_SCOPED by_itself = { 0 };
+    BUF_SCOPED after_removal = { 0 };
+    open_pair(&d, &j);
+    open_fresh(&later);
+    fixture_must_join(&d, &later);
+    sign_history(&d, &by_known);
+    sign_history(&later, &by_itself);
+    cr_expect_eq(answer_donor(&later, &j, none), ERR_REFUSED);
+    cr_expect_eq(answer_donor(&later, &j, buf_bytes(&by_itself)), ERR_REFUSED);
+    cr_expect_eq(answer_donor(&later, &j, buf_bytes(&by_known)), ERR_OK);
+    cr_expect_eq(answer_donor(&d, &j, bytes_of(largest, sizeof largest)), ERR_OK);
+
+    remove_from_membership(&d, &later);
+    cr_assert_eq(fixture_membership_seen(&d, &d), ERR_OK);
+    sign_history(&d, &after_removal);
+    BUF_SCOPED both = { 0 };
+    cr_assert_eq(buf_append(&both, buf_bytes(&by_known), HISTORY_MAX), ERR_OK);
+    cr_assert_eq(buf_append(&both, buf_bytes(&after_removal), HISTORY_MAX), ERR_OK);
+    cr_expect_eq(answer_donor(&later, &j, buf_bytes(&both)), ERR_REFUSED);
+    cr_assert_eq(fixture_membership_seen(&j, &d), ERR_OK);
+    cr_expect_eq(answer_donor(&later, &j, buf_bytes(&by_known)), ERR_REFUSED, "a replayed history");
+    fixture_drop(&later);
+    fixture_drop(&j);
+    fixture_drop(&d);
+}
+
+Test(keymgr_clone, peer_unseal_refuses_a_donor_with_an_older_membership_list)
 {
     struct fixture d, j;
     struct fixture ahead = { 0 };
@@ -216,7 +271,7 @@ Test(keymgr_clone, a_joiner_that_has_seen_more_takes_nothing_older)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, rosters_are_taken_whole_or_not)
+Test(keymgr_clone, a_membership_list_with_any_modified_byte_is_refused)
 {
     struct fixture d;
     fixture_must_found(&d);
@@ -230,7 +285,7 @@ Test(keymgr_clone, rosters_are_taken_whole_or_not)
 
 /* -- invites ----------------------------------------------------------------- */
 
-Test(keymgr_clone, an_invite_serves_once_also_after_a_restart)
+Test(keymgr_clone, a_used_invite_is_refused_even_after_the_donor_restarts)
 {
     struct fixture d, j, other;
     struct fixture_invite v;
@@ -277,7 +332,7 @@ Test(keymgr_clone, spent_expired_and_changed_invites_are_refused)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, another_invites_row_does_not_serve)
+Test(keymgr_clone, the_donor_refuses_a_join_checked_against_a_different_invite)
 {
     struct fixture d, j;
     struct fixture_invite v, other;
@@ -316,7 +371,7 @@ Test(keymgr_clone, five_wrong_guesses_void_an_invite)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, the_domain_secret_alone_does_not_join)
+Test(keymgr_clone, a_join_with_the_domain_secret_but_a_wrong_invite_secret_is_refused)
 {
     struct fixture d, j;
     struct fixture_invite v;
@@ -332,7 +387,7 @@ Test(keymgr_clone, the_domain_secret_alone_does_not_join)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, another_domain_does_not_join)
+Test(keymgr_clone, a_join_with_a_different_domain_id_is_refused)
 {
     struct fixture d, j;
     struct fixture_invite v;
@@ -375,7 +430,7 @@ Test(keymgr_clone, a_member_does_not_join_again)
 
 /* -- messages ---------------------------------------------------------------- */
 
-Test(keymgr_clone, every_flip_of_m1_is_refused)
+Test(keymgr_clone, every_sampled_bit_flip_in_message_m1_is_refused)
 {
     struct fixture d, j;
     struct fixture_invite v;
@@ -394,7 +449,7 @@ Test(keymgr_clone, every_flip_of_m1_is_refused)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, every_flip_of_m2_is_refused)
+Test(keymgr_clone, every_bit_flip_in_message_m2_is_refused)
 {
     struct fixture d, j;
     uint8_t signed_heartbeat[128];
@@ -409,7 +464,7 @@ Test(keymgr_clone, every_flip_of_m2_is_refused)
         cr_assert_eq(fixture_m2(&j, &r), ERR_OK);
         broken = r;
         broken.m2[bit / 8] ^= (uint8_t)(1u << (bit % 8));
-        /* The highest bit of an X25519 point is not read (RFC 7748), but th2 has it. */
+        /* X25519 ignores a point's top bit (RFC 7748), but the transcript hash th2 covers it. */
         cr_expect_eq(keymgr_fixture_check(&d, &broken), ERR_REFUSED, "bit %u", bit);
     }
     cr_expect_eq(keymgr_fixture_check(&d, &r), ERR_REFUSED, "the run is over");
@@ -418,7 +473,7 @@ Test(keymgr_clone, every_flip_of_m2_is_refused)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, sampled_flips_of_m3_are_refused_and_change_nothing)
+Test(keymgr_clone, sampled_bit_flips_in_message_m3_are_refused_and_change_nothing)
 {
     struct fixture d, j;
     uint8_t signed_heartbeat[128];
@@ -445,7 +500,7 @@ Test(keymgr_clone, sampled_flips_of_m3_are_refused_and_change_nothing)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, every_flip_of_m4_is_refused)
+Test(keymgr_clone, every_bit_flip_in_message_m4_is_refused)
 {
     struct fixture d, j;
     uint8_t signed_heartbeat[128];
@@ -468,7 +523,7 @@ Test(keymgr_clone, every_flip_of_m4_is_refused)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, messages_of_another_run_do_not_fit)
+Test(keymgr_clone, messages_replayed_from_another_cloning_run_are_refused)
 {
     struct fixture d, j;
     uint8_t signed_heartbeat[128];
@@ -506,7 +561,7 @@ Test(keymgr_clone, a_reflected_message_is_refused)
     fixture_signed_heartbeat(&j, signed_heartbeat[0]);
     fixture_signed_heartbeat(&d, signed_heartbeat[1]);
     cr_assert_eq(fixture_restart(&j), ERR_OK);
-    /* d's M1 for j, shown to a third that asked too: not its own ids. */
+    /* d makes an M1 for j, restarts, asks to be unsealed, and receives that M1 back. */
     cr_assert_eq(fixture_peer_unseal_begin(&j, &r), ERR_OK);
     cr_assert_eq(fixture_m1(&d, CLONE_PEER_UNSEAL, NULL, bytes_of(signed_heartbeat[0], 128), &r),
                  ERR_OK);
@@ -541,7 +596,7 @@ Test(keymgr_clone, steps_out_of_order_are_refused)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, a_run_ends_after_thirty_seconds)
+Test(keymgr_clone, a_cloning_run_expires_after_thirty_seconds)
 {
     struct fixture d, j;
     uint8_t signed_heartbeat[128];
@@ -564,7 +619,7 @@ Test(keymgr_clone, a_run_ends_after_thirty_seconds)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, runs_are_bounded_and_one_per_peer)
+Test(keymgr_clone, cloning_runs_are_limited_in_total_and_to_one_per_peer)
 {
     struct fixture d, j;
     struct fixture_invite v;
@@ -590,7 +645,7 @@ Test(keymgr_clone, runs_are_bounded_and_one_per_peer)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, a_joiner_does_not_take_a_cluster_over_its_own)
+Test(keymgr_clone, a_core_that_has_a_cluster_cannot_join_another)
 {
     struct fixture d, j;
     struct fixture_invite v;
@@ -603,7 +658,7 @@ Test(keymgr_clone, a_joiner_does_not_take_a_cluster_over_its_own)
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, a_join_begun_before_a_cluster_was_made_does_not_replace_it)
+Test(keymgr_clone, a_pending_join_cannot_replace_a_cluster_created_meanwhile)
 {
     struct fixture d, j;
     struct fixture_invite v;
@@ -642,7 +697,7 @@ static enum err remove_member(struct fixture *c,
     return r.error;
 }
 
-Test(keymgr_clone, a_removed_core_erases_its_keys_once_it_sees_the_membership_and_inherits_no_more)
+Test(keymgr_clone, a_removed_core_erases_its_keys_and_cannot_unseal_from_a_peer)
 {
     struct fixture d, j;
     struct fixture_reply r;
@@ -676,7 +731,7 @@ Test(keymgr_clone, a_removed_core_erases_its_keys_once_it_sees_the_membership_an
     fixture_drop(&d);
 }
 
-Test(keymgr_clone, a_removed_core_comes_back_under_a_new_id_only)
+Test(keymgr_clone, a_removed_core_can_rejoin_only_with_a_new_id)
 {
     struct fixture d, j;
     struct fixture_invite v;

@@ -5,7 +5,7 @@
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
-#include "hsm-sim/worker/worker.h"
+#include "hsm-sim/core/worker/worker.h"
 #include "proto/envelope_purpose.h"
 #include "proto/key/template.h"
 #include "proto/policy.h"
@@ -22,8 +22,8 @@ struct world {
     struct fixture c;
     struct keymgr_fixture_keyring kr, copy;
     struct worker *worker;
-    uint64_t co, application; /* handles: of the CO, and of the KRCO through a client */
-    uint64_t source, target;  /* of the last log_in */
+    uint64_t co, application; /* login handles: the CO, and the KRCO through a client */
+    uint64_t source, target;  /* login handles that the last log_in opened */
     struct buf key, answer;
 };
 
@@ -77,7 +77,8 @@ static void close_world(struct world *w)
     fixture_drop(&w->c);
 }
 
-/* verb: LOGIN or KEYRING_COPY. */
+/* Logs the KRCO in with CORE_LOGIN or CORE_KEYRING_COPY. Sets w->source, and w->target for a
+ * copy. */
 static enum err log_in(struct world *w, unsigned command, const char *pin, const uint8_t spki[32])
 {
     static struct fixture_reply r;
@@ -121,12 +122,18 @@ static enum err restore(struct world *w, uint64_t handle, uint64_t target)
     return work(w, &q);
 }
 
-Test(keymgr_key_restore, needs_the_krco_at_the_admin_socket)
+Test(keymgr_key_restore, restoring_a_key_requires_the_krco_at_the_admin_socket)
 {
     static struct world w;
     struct blob_header before, after;
     open_world(&w, KEYMGR_IDENTITY_SINGLE);
     cr_expect_eq(restore(&w, w.application, 0), ERR_REFUSED);
+    for (unsigned command = CORE_RESTORE_INSPECT; command <= CORE_RESTORE_CONFLICT; command++) {
+        const struct core_request q = { .command = command,
+                                        .handle = w.application,
+                                        .section = { buf_bytes(&w.key) } };
+        cr_expect_eq(work(&w, &q), ERR_REFUSED);
+    }
     cr_expect_neq(restore(&w, w.co, 0), ERR_OK);
     cr_expect_eq(log_in(&w, CORE_KEYRING_COPY, PIN, fixture_spki), ERR_REFUSED);
     cr_expect_eq(log_in(&w, CORE_KEYRING_COPY, FIRST, admin_socket), ERR_PIN_INCORRECT);
@@ -139,7 +146,7 @@ Test(keymgr_key_restore, needs_the_krco_at_the_admin_socket)
     close_world(&w);
 }
 
-Test(keymgr_key_restore, a_key_goes_only_to_the_copy_of_the_same_login)
+Test(keymgr_key_restore, a_key_is_restored_only_into_the_keyring_copy_made_by_the_same_login)
 {
     static struct world w;
     uint64_t handle = 0;
@@ -160,7 +167,7 @@ Test(keymgr_key_restore, a_key_goes_only_to_the_copy_of_the_same_login)
     close_world(&w);
 }
 
-Test(keymgr_key_restore, a_copy_keeps_the_policies_and_locks_a_separate_krso)
+Test(keymgr_key_restore, a_keyring_copy_keeps_the_policies_and_locks_a_separate_krso)
 {
     static struct world w;
     struct keymgr_keys keys;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests keyring logins in a core: counting an attempt before checking the password, envelope
- * binding, changing initial passwords, opening tickets, keeping floors, and clock checks. */
+ * binding, changing initial passwords, opening tickets, refusing old records, and clock checks. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -35,7 +35,7 @@ static void restart(struct world *w)
     cr_assert_eq(fixture_login_core(&w->c, 4, FIXTURE_CO, &handle), ERR_OK);
 }
 
-Test(keymgr_login, a_first_password_opens_nothing_but_its_change)
+Test(keymgr_login, the_first_password_must_be_changed_before_login)
 {
     struct world w;
     fixture_must_found(&w.c);
@@ -50,7 +50,7 @@ Test(keymgr_login, a_first_password_opens_nothing_but_its_change)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, single_identity_changes_both_rows)
+Test(keymgr_login, in_single_identity_mode_a_password_change_applies_to_krso_and_krco)
 {
     struct world w;
     open_world(&w, KEYMGR_IDENTITY_SINGLE);
@@ -76,7 +76,7 @@ Test(keymgr_login, the_krso_gets_no_blob_key)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, the_key_stays_over_a_later_change)
+Test(keymgr_login, a_later_password_change_keeps_the_keyring_key)
 {
     struct world w;
     struct keymgr_keys before, after;
@@ -93,7 +93,7 @@ Test(keymgr_login, the_key_stays_over_a_later_change)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, the_first_record_and_password_open_no_key_later)
+Test(keymgr_login, replaying_the_first_record_with_the_first_password_is_refused)
 {
     struct world w;
     struct keymgr_fixture_keyring first;
@@ -108,7 +108,7 @@ Test(keymgr_login, the_first_record_and_password_open_no_key_later)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, wrong_passwords_count_on_disk_and_lock)
+Test(keymgr_login, failed_logins_survive_restarts_and_lock_the_role)
 {
     struct world w;
     open_world(&w, KEYMGR_IDENTITY_SINGLE);
@@ -123,8 +123,8 @@ Test(keymgr_login, wrong_passwords_count_on_disk_and_lock)
     fixture_drop(&w.c);
 }
 
-/* Two hundred guesses, ten for each version that another role's user made. */
-Test(keymgr_login, any_new_version_of_the_record_gave_ten_new_guesses)
+/* Otherwise anyone who can change the record, such as by setting a policy, gains new guesses. */
+Test(keymgr_login, a_new_record_version_does_not_reset_the_failure_count)
 {
     struct world w;
     unsigned guesses = 0;
@@ -143,7 +143,7 @@ Test(keymgr_login, any_new_version_of_the_record_gave_ten_new_guesses)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, a_new_password_gives_new_attempts)
+Test(keymgr_login, a_password_changed_on_another_member_resets_the_failure_count)
 {
     struct world w;
     struct fixture other;
@@ -162,8 +162,8 @@ Test(keymgr_login, a_new_password_gives_new_attempts)
     fixture_drop(&w.c);
 }
 
-/* A scrypt thread that stands still: what a crash between count and comparison
- * leaves is what the next keeper finds. */
+/* A scrypt job that is held back, so that a test can restart the key manager after it counted an
+ * attempt but before it compared the password. */
 struct held {
     executor_work_cb work;
     executor_done_cb done;
@@ -183,7 +183,7 @@ static void note_error(void *arg, const struct core_reply *reply)
     *(enum err *)arg = reply->error;
 }
 
-Test(keymgr_login, the_count_is_on_disk_before_the_comparison)
+Test(keymgr_login, an_attempt_is_stored_before_the_password_is_compared)
 {
     struct fixture c;
     struct held held = { 0 };
@@ -222,7 +222,7 @@ Test(keymgr_login, the_count_is_on_disk_before_the_comparison)
         cr_expect_eq(answered, ERR_PIN_INCORRECT);
         answered = ERR_COUNT;
     }
-    /* Two counts were on disk: one more ends the core. */
+    /* Both attempts were stored, so a third failure zeroizes the core. */
     cr_expect_eq(fixture_login_core(&c, 1, "wrong-password", &handle), ERR_PIN_INCORRECT);
     fixture_status(&c);
     cr_expect_eq(c.status.state, (unsigned)CORE_UNINITIALISED);
@@ -230,7 +230,7 @@ Test(keymgr_login, the_count_is_on_disk_before_the_comparison)
     fixture_drop(&c);
 }
 
-/* Many scrypt threads that stand still until the test lets them go. */
+/* Scrypt jobs that wait until the test runs them. */
 struct queue {
     struct held job[8];
     unsigned count;
@@ -243,7 +243,7 @@ static enum err enqueue(void *impl, executor_work_cb work, executor_done_cb done
     return ERR_OK;
 }
 
-static void let_go(const struct held *h)
+static void run_job(const struct held *h)
 {
     h->work(h->arg);
     h->done(h->arg);
@@ -265,7 +265,7 @@ static void ask_so(struct fixture *c, const char *pin, enum err *answer)
     keymgr_answer(c->keymgr, &q, false, note_error, answer);
 }
 
-Test(keymgr_login, a_full_count_with_comparisons_under_way_waits)
+Test(keymgr_login, a_login_gets_busy_while_pending_comparisons_use_all_attempts)
 {
     struct fixture c;
     struct queue queue = { 0 };
@@ -287,11 +287,11 @@ Test(keymgr_login, a_full_count_with_comparisons_under_way_waits)
     ask_so(&c, "wrong-password", &answer[2]);
     ask_so(&c, FIXTURE_SO, &answer[3]);
     cr_expect_eq(answer[3], ERR_BUSY, "three are under way");
-    let_go(&queue.job[0]);
+    run_job(&queue.job[0]);
     cr_expect_eq(answer[0], ERR_PIN_INCORRECT);
-    let_go(&queue.job[1]);
+    run_job(&queue.job[1]);
     cr_expect_eq(answer[1], ERR_OK, "leaves the count of the one under way");
-    let_go(&queue.job[2]);
+    run_job(&queue.job[2]);
     cr_expect_eq(answer[2], ERR_PIN_INCORRECT);
     fixture_status(&c);
     cr_expect_eq(c.status.state, (unsigned)CORE_INITIALISED);
@@ -301,7 +301,7 @@ Test(keymgr_login, a_full_count_with_comparisons_under_way_waits)
     fixture_drop(&c);
 }
 
-Test(keymgr_login, a_comparison_under_way_when_the_core_leaves_its_cluster_does_not_count)
+Test(keymgr_login, a_login_pending_during_member_removal_is_not_counted_as_a_failure)
 {
     struct fixture d, c;
     struct queue queue = { 0 };
@@ -326,7 +326,7 @@ Test(keymgr_login, a_comparison_under_way_when_the_core_leaves_its_cluster_does_
     fixture_ask(&c, CORE_MEMBERSHIP_SEEN, 0, 0, &membership, 1, &seen);
     fixture_status(&c);
     cr_assert_eq(c.status.state, (unsigned)CORE_INITIALISED);
-    let_go(&queue.job[0]);
+    run_job(&queue.job[0]);
     cr_expect_eq(answer, ERR_UNINITIALISED);
     c.scrypt = usual;
     for (unsigned i = 0; i + 1 < LIMIT_MAX_FAIL_SO; i++) {
@@ -339,14 +339,14 @@ Test(keymgr_login, a_comparison_under_way_when_the_core_leaves_its_cluster_does_
 
 /* -- envelopes --------------------------------------------------------------- */
 
-struct twist {
+struct mismatch {
     const char *name;
     bool challenge, keyring, role, client, command, flip;
 };
 
-Test(keymgr_login, a_twisted_envelope_is_refused_without_counting)
+Test(keymgr_login, a_mismatched_envelope_is_refused_without_counting_an_attempt)
 {
-    static const struct twist twists[] = {
+    static const struct mismatch mismatches[] = {
         { .name = "challenge", .challenge = true }, { .name = "keyring", .keyring = true },
         { .name = "role", .role = true },           { .name = "client", .client = true },
         { .name = "verb", .command = true },        { .name = "flipped", .flip = true },
@@ -354,8 +354,8 @@ Test(keymgr_login, a_twisted_envelope_is_refused_without_counting)
     struct world w;
     open_world(&w, KEYMGR_IDENTITY_SINGLE);
     for (unsigned round = 0; round < 3; round++) {
-        for (unsigned i = 0; i < sizeof twists / sizeof twists[0]; i++) {
-            const struct twist *t = &twists[i];
+        for (unsigned i = 0; i < sizeof mismatches / sizeof mismatches[0]; i++) {
+            const struct mismatch *t = &mismatches[i];
             struct fixture_envelope e;
             struct fixture_reply r;
             uint8_t start[8];
@@ -387,7 +387,7 @@ Test(keymgr_login, a_twisted_envelope_is_refused_without_counting)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, an_old_reservation_is_not_compared)
+Test(keymgr_login, a_login_with_an_expired_attempt_reservation_times_out)
 {
     struct world w;
     struct fixture_reply r;
@@ -414,7 +414,7 @@ Test(keymgr_login, an_old_reservation_is_not_compared)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, the_login_reply_pins_what_the_challenge_showed)
+Test(keymgr_login, a_challenge_carries_the_signed_login_key_and_the_core_identities)
 {
     struct world w;
     struct fixture_reply r;
@@ -450,7 +450,7 @@ Test(keymgr_login, a_ticket_opens_for_its_client_until_it_expires)
     cr_expect_eq(fixture_keys(&w.c, handle, &keys), ERR_LOGIN_REQUIRED);
     cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle),
                  ERR_TICKET_EXPIRED);
-    /* Putting the clock back does not bring it back. */
+    /* Setting the clock back does not revive the expired ticket. */
     w.c.wall_s -= 86400;
     cr_expect_eq(keymgr_fixture_open(&w.c, &w.kr, w.ticket, fixture_spki, &handle),
                  ERR_TICKET_EXPIRED);
@@ -458,8 +458,8 @@ Test(keymgr_login, a_ticket_opens_for_its_client_until_it_expires)
     fixture_drop(&w.c);
 }
 
-/* A program that is idle for longer than 12 hours was logged out, and no policy let it be. */
-Test(keymgr_login, policy_56_says_how_long_a_ticket_lives)
+/* The policy lets an application stay idle for longer than the default of 12 hours. */
+Test(keymgr_login, policy_56_sets_the_ticket_lifetime)
 {
     struct world w;
     struct fixture_reply r;
@@ -482,8 +482,8 @@ Test(keymgr_login, policy_56_says_how_long_a_ticket_lives)
     fixture_drop(&w.c);
 }
 
-/* The latest time seen stood still with the clock, and tickets with it. */
-Test(keymgr_login, a_clock_that_was_held_back_kept_a_ticket_alive)
+/* The core also advances its time by the boot clock, so a stopped wall clock extends nothing. */
+Test(keymgr_login, a_ticket_expires_although_the_wall_clock_is_held_back)
 {
     struct world w;
     struct keymgr_keys keys;
@@ -501,15 +501,15 @@ Test(keymgr_login, a_clock_that_was_held_back_kept_a_ticket_alive)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, a_clock_that_is_set_back_a_little_every_hour_stays_good)
+Test(keymgr_login, small_hourly_clock_corrections_do_not_block_logins)
 {
     struct world w;
     uint8_t signed_heartbeat[128];
     open_world(&w, KEYMGR_IDENTITY_SINGLE);
     for (unsigned hour = 0; hour < 1000; hour++) {
-        w.c.boot_ms += 3602 * UINT64_C(1000); /* two seconds an hour fast */
+        w.c.boot_ms += 3602 * UINT64_C(1000); /* the boot clock gains 2 s per hour */
         w.c.wall_s += 3600;
-        fixture_signed_heartbeat(&w.c, signed_heartbeat); /* looks at the time */
+        fixture_signed_heartbeat(&w.c, signed_heartbeat); /* makes the core read its clocks */
     }
     cr_expect_eq(fixture_login(&w.c, &w.kr, 6, OWN, w.ticket), ERR_OK);
     fixture_drop(&w.c);
@@ -524,8 +524,8 @@ static enum err accept_clock(struct fixture *c)
     return r.error;
 }
 
-/* Once in the future, for an hour: no login until real time came as far. */
-Test(keymgr_login, one_jump_of_the_clock_spoiled_a_core_for_good)
+/* After the clock jumps ahead and back, logins fail until the HSM SO accepts the current time. */
+Test(keymgr_login, accepting_the_clock_restores_logins_after_a_clock_jump)
 {
     const uint64_t year = 365 * UINT64_C(86400);
     struct world w;
@@ -549,7 +549,7 @@ Test(keymgr_login, one_jump_of_the_clock_spoiled_a_core_for_good)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, after_a_jump_old_tickets_expire_and_new_ones_open)
+Test(keymgr_login, accepting_an_earlier_clock_expires_tickets_from_the_future)
 {
     const uint64_t month = 30 * UINT64_C(86400);
     struct world w;
@@ -568,7 +568,7 @@ Test(keymgr_login, after_a_jump_old_tickets_expire_and_new_ones_open)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, a_factory_reset_forgets_the_future)
+Test(keymgr_login, a_factory_reset_clears_the_latest_time_seen)
 {
     struct world w;
     struct fixture_reply r;
@@ -577,8 +577,8 @@ Test(keymgr_login, a_factory_reset_forgets_the_future)
     w.c.wall_s += 86400;
     cr_assert_eq(fixture_login_core(&w.c, 1, FIXTURE_SO, &so), ERR_OK);
     w.c.wall_s -= 86400;
-    const struct bytes word = bytes_of_text(KEYMGR_FACTORY_CONFIRM);
-    fixture_ask(&w.c, CORE_ZEROIZE, so, KEYMGR_FACTORY_RESET, &word, 1, &r);
+    const struct bytes confirmation = bytes_of_text(KEYMGR_FACTORY_CONFIRM);
+    fixture_ask(&w.c, CORE_ZEROIZE, so, KEYMGR_FACTORY_RESET, &confirmation, 1, &r);
     cr_assert_eq(r.error, ERR_OK);
     fixture_status(&w.c);
     fixture_must_initialise(&w.c);
@@ -609,7 +609,7 @@ Test(keymgr_login, a_ticket_renews_without_a_password)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, a_raised_epoch_ends_tickets_and_handles)
+Test(keymgr_login, raising_the_session_epoch_invalidates_tickets_and_handles)
 {
     struct world w;
     struct keymgr_fixture_keyring old;
@@ -639,7 +639,7 @@ Test(keymgr_login, a_raised_epoch_ends_tickets_and_handles)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, a_change_without_end_of_sessions_leaves_tickets)
+Test(keymgr_login, tickets_survive_a_password_change_that_does_not_end_sessions)
 {
     struct world w;
     uint64_t handle = 0;
@@ -649,7 +649,7 @@ Test(keymgr_login, a_change_without_end_of_sessions_leaves_tickets)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, a_late_member_says_late)
+Test(keymgr_login, a_member_with_an_older_record_answers_a_new_ticket_with_ticket_late)
 {
     struct fixture other;
     struct world w;
@@ -672,7 +672,7 @@ Test(keymgr_login, a_late_member_says_late)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, every_flip_of_a_ticket_is_refused)
+Test(keymgr_login, a_ticket_with_any_modified_byte_is_refused)
 {
     struct world w;
     uint64_t handle = 0;
@@ -686,7 +686,7 @@ Test(keymgr_login, every_flip_of_a_ticket_is_refused)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, a_public_session_has_the_public_key_alone)
+Test(keymgr_login, a_public_session_gets_only_the_key_that_seals_public_objects)
 {
     struct world w;
     struct fixture_reply r;
@@ -709,7 +709,7 @@ Test(keymgr_login, a_public_session_has_the_public_key_alone)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, an_import_key_is_the_envelopes_and_serves_once)
+Test(keymgr_login, the_key_for_an_import_envelope_is_released_only_once)
 {
     struct world w;
     struct fixture_reply r;
@@ -745,7 +745,7 @@ Test(keymgr_login, an_import_key_is_the_envelopes_and_serves_once)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, the_smk_without_the_password_opens_nothing)
+Test(keymgr_login, a_keyring_blob_key_is_unavailable_without_a_login_to_that_keyring)
 {
     struct world w;
     struct fixture_reply r;
@@ -755,7 +755,7 @@ Test(keymgr_login, the_smk_without_the_password_opens_nothing)
     fixture_ask(&w.c, CORE_OPEN_PUBLIC, 0, 0, s, 2, &r);
     cr_assert_eq(fixture_keys(&w.c, r.number, &keys), ERR_OK);
     cr_expect_eq(keys.has_bk, 0u);
-    /* Nor does a ticket go together with another keyring's record. */
+    /* A ticket is refused with another keyring's record. */
     struct keymgr_fixture_keyring other;
     uint64_t handle = 0;
     fixture_must_keyring(&w.c, KEYMGR_IDENTITY_SINGLE, FIRST, &other);
@@ -763,7 +763,7 @@ Test(keymgr_login, the_smk_without_the_password_opens_nothing)
     fixture_drop(&w.c);
 }
 
-Test(keymgr_login, records_are_taken_whole_or_not)
+Test(keymgr_login, a_keyring_record_with_any_modified_byte_is_refused)
 {
     struct world w;
     struct fixture_reply r;

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Multifactor quorum authentication in the core, with the test as its daemon, and the known answers
- * of tests/vectors/ped.py. Holder i has the private key filled(i + 1). */
+/* Tests multifactor quorum authentication in the core, with the test acting as the daemon, and the
+ * known answers of tests/vectors/ped.py. Holder i has the private key filled(i + 1). */
 #include <criterion/criterion.h>
 #include <string.h>
 
 #include "hsm-sim/limits.h"
-#include "hsm-sim/tamper/tamper.h"
+#include "hsm-sim/core/tamper/tamper.h"
 #include "proto/ped/key_file.h"
 #include "tests/lib/fixture/keymgr.h"
 #include "tests/lib/keymgr_hooks.h"
@@ -69,7 +69,7 @@ static enum err ask(unsigned command, uint64_t handle, uint64_t number, struct b
     return reply.error;
 }
 
-/* Reads the last request that has no share yet. */
+/* Loads into `request` the last quorum request for which no share has been presented. */
 static void fetch(void)
 {
     uint8_t id[ID_SIZE] = { 0 };
@@ -154,7 +154,8 @@ static enum err change(enum ped_action action, unsigned role, const char *old, c
     return ERR_OK;
 }
 
-/* password NULL: by the present holders. */
+/* Performs `action`, and grants each quorum request that it raises. If `password` is NULL, the
+ * role's current key holders authenticate instead. */
 static void agree(enum ped_action action, unsigned role, const char *password, const char *fresh)
 {
     char own[sizeof credential];
@@ -218,7 +219,7 @@ static void activate(void)
     IS(application(), OK);
 }
 
-Test(ped, known_answers)
+Test(ped, request_answer_and_key_file_match_the_known_answers)
 {
     BUF_SCOPED encoded = { 0 };
     BUF_SCOPED file = { 0 };
@@ -244,7 +245,7 @@ Test(ped, known_answers)
     cr_assert(bytes_equal(buf_bytes(&file), ped_key_bytes(&key)));
 }
 
-Test(ped, shares_of_a_saboteur_are_named_and_block_nobody)
+Test(ped, a_wrong_share_marks_its_holder_and_does_not_block_the_quorum)
 {
     enroll(ROLE_PO, FIXTURE_PO);
     open_invite();
@@ -252,7 +253,7 @@ Test(ped, shares_of_a_saboteur_are_named_and_block_nobody)
         IS(send_share(0), PED_SHARE);
     }
     IS(send_share(7), PED_HOLDER);
-    memcpy(answer.holder_key, plan.holder[2].key, 32); /* a stranger cannot frame a holder */
+    memcpy(answer.holder_key, plan.holder[2].key, 32); /* an outsider poses as holder 2 */
     IS(deliver(&answer), BAD_TAG);
     IS(present(1), OK);
     const struct ped_summary *s = (const void *)reply.section[0].data;
@@ -263,7 +264,7 @@ Test(ped, shares_of_a_saboteur_are_named_and_block_nobody)
     IS(login(ROLE_PO, "member invite"), OK);
 }
 
-Test(ped, replay_into_a_later_or_altered_request_fails)
+Test(ped, a_share_cannot_be_replayed_into_a_later_or_altered_request)
 {
     enroll(ROLE_PO, FIXTURE_PO);
     open_invite();
@@ -278,7 +279,7 @@ Test(ped, replay_into_a_later_or_altered_request_fails)
     IS(ped_share_open(&request.quorum, 0, filled(1), share), BAD_TAG);
 }
 
-Test(ped, removed_holder_and_old_shares_fail)
+Test(ped, reenrollment_invalidates_removed_holders_and_old_shares)
 {
     uint8_t old[CRYPT_KEY];
     enroll(ROLE_PO, FIXTURE_PO);
@@ -288,13 +289,13 @@ Test(ped, removed_holder_and_old_shares_fail)
     memcpy(old, share, sizeof old);
     plan.count = 2;
     enroll(ROLE_PO, NULL);
-    open_invite(); /* the earlier quorum is void */
+    open_invite(); /* enrolling again canceled the granted request */
     memcpy(share, old, sizeof old);
     IS(send_share(2), PED_HOLDER);
     IS(send_share(0), PED_SHARE);
 }
 
-Test(ped, scope_is_the_shown_command_once_for_its_requester)
+Test(ped, scope_is_one_use_of_the_displayed_command_by_its_requester)
 {
     enroll(ROLE_PO, FIXTURE_PO);
     open_invite();
@@ -311,7 +312,7 @@ Test(ped, scope_is_the_shown_command_once_for_its_requester)
     IS(login(ROLE_PO, "member invite"), PED_PENDING);
 }
 
-Test(ped, scope_covers_the_policy_values)
+Test(ped, scope_of_a_policy_change_covers_only_the_displayed_values)
 {
     uint8_t encoded[LIMIT_POLICY_CHANGES], other[LIMIT_POLICY_CHANGES];
     struct policy_changes changes = { .count = 1, .row = { { .number = POLICY_HSM_REMOTE_PED } } };
@@ -325,23 +326,23 @@ Test(ped, scope_covers_the_policy_values)
     IS(ask(CORE_POLICY_CORE, handle, 0, bytes_of(other, policy_change_encode(&changes, other))),
        PED_SCOPE);
     IS(ask(CORE_POLICY_CORE, handle, 0, policies), OK);
-    IS(present(2), POLICY); /* this test is not local root */
+    IS(present(2), POLICY); /* remote PED is now off, and this caller is not local root */
 }
 
 Test(ped, every_operation_of_an_officer_has_a_scope)
 {
     bool listed[CORE_COMMAND_NUMBERS] = { false };
 #define SCOPE(command, role, operation, text) listed[CORE_##operation] = true;
-#include "hsm-sim/ped/scopes.def"
+#include "hsm-sim/core/ped/scopes.def"
     for (unsigned n = 0; n < CORE_COMMAND_NUMBERS; n++) {
         const struct core_command_row *row = core_command_find(n);
         if (row != NULL && (row->roles & ROLES_CORE) != 0) {
-            cr_expect(listed[n], "add %s to hsm-sim/ped/scopes.def", row->name);
+            cr_expect(listed[n], "add %s to hsm-sim/core/ped/scopes.def", row->name);
         }
     }
 }
 
-Test(ped, enrollment_takes_the_requesters_holders_and_obeys_policies)
+Test(ped, enrollment_is_bound_to_the_requested_holders_and_obeys_policies)
 {
     new_credential(&plan, credential);
     IS(fixture_own_password(&c, ROLE_PO, FIXTURE_PO, credential, 0), REFUSED);
@@ -358,7 +359,7 @@ Test(ped, enrollment_takes_the_requesters_holders_and_obeys_policies)
     IS(change(PED_ENROLL, ROLE_PO, FIXTURE_PO, credential), POLICY);
 }
 
-Test(ped, bypass_by_a_challenge_secret_fails)
+Test(ped, a_challenge_secret_cannot_bypass_the_quorum)
 {
     uint64_t handle = 0;
     activate();
@@ -369,7 +370,7 @@ Test(ped, bypass_by_a_challenge_secret_fails)
     IS(fixture_login(&c, &kr, ROLE_KRSO, CHALLENGE, ticket), PED_INACTIVE);
 }
 
-Test(ped, bypass_by_a_reset_with_one_password_fails)
+Test(ped, a_password_reset_cannot_bypass_the_quorum)
 {
     uint64_t handle = 0;
     keymgr_test_policy(c.keymgr, POLICY_HSM_SO_RESET, 1);
@@ -390,7 +391,7 @@ Test(ped, bypass_by_a_reset_with_one_password_fails)
     IS(ask(CORE_ROLE_RESET, handle, 0, bytes_of(NULL, 0)), PED_REQUIRED);
 }
 
-Test(ped, activation_ends_with_its_tickets_and_cannot_be_rolled_back)
+Test(ped, deactivation_ends_tickets_and_cannot_be_rolled_back)
 {
     static struct keymgr_fixture_keyring before;
     uint64_t handle = 0;
@@ -417,7 +418,7 @@ Test(ped, activation_survives_two_hours_of_downtime_and_no_more)
     restart_after(LIMIT_PED_DOWNTIME_S);
     IS(application(), OK);
     restart_after(LIMIT_PED_DOWNTIME_S + 1);
-    IS(keymgr_fixture_open(&c, &kr, ticket, fixture_spki, &handle), TICKET_EXPIRED);
+    IS(keymgr_fixture_open(&c, &kr, ticket, fixture_spki, &handle), PED_INACTIVE);
     restart_after(1);
     IS(application(), PED_INACTIVE);
     agree(PED_ACTIVATE, ROLE_KRCO, NULL, CHALLENGE);

@@ -19,7 +19,7 @@ TestSuite(keymgr_purpose, .timeout = 120);
 struct world {
     struct fixture c;
     struct keymgr_fixture_keyring kr;
-    uint64_t so, co; /* handles */
+    uint64_t so, co; /* login handles */
 };
 
 static void open_world(struct world *w)
@@ -37,7 +37,7 @@ static void open_world(struct world *w)
     cr_assert_eq(fixture_handle(c, &w->kr, ROLE_KRSO, PIN, &w->so), ERR_OK);
 }
 
-/* What the client sealed the password for; what the daemon then asks with it. */
+/* Seals the password for `purpose` like a client, then sends it with `command` like a daemon. */
 static enum err ask(struct world *w, unsigned purpose, const char *key, unsigned command)
 {
     const bool token = command == CORE_KEYRING_INIT_TOKEN;
@@ -69,7 +69,7 @@ static enum err ask(struct world *w, unsigned purpose, const char *key, unsigned
     return r.error;
 }
 
-Test(keymgr_purpose, a_login_s_password_authorizes_no_key_and_begins_no_token_again)
+Test(keymgr_purpose, a_password_sealed_for_one_purpose_is_refused_for_the_others)
 {
     static const struct {
         unsigned purpose, command;
@@ -95,7 +95,7 @@ Test(keymgr_purpose, a_login_s_password_authorizes_no_key_and_begins_no_token_ag
     fixture_drop(&w.c);
 }
 
-Test(keymgr_purpose, a_policy_ends_what_release_1_leaves_open)
+Test(keymgr_purpose, policy_57_restricts_passwords_that_name_no_purpose)
 {
     static const struct {
         uint32_t value;

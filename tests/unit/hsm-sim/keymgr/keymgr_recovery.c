@@ -16,7 +16,7 @@ TestSuite(keymgr_recovery, .timeout = 120);
 #define HOLDERS 3u
 static const uint8_t rows_key[32] = "the daemon's key for the rows...", own_spki[32] = { 5 };
 
-/* What leaves a cluster before it is lost. */
+/* Everything needed to restore a lost cluster: a backup and the recovery key's shares. */
 struct saved {
     uint8_t share_manifest[LIMIT_BACKUP_SHARE_MANIFEST], front[LIMIT_BACKUP_FRONT], end[BACKUP_END];
     size_t share_manifest_size, front_size;
@@ -58,7 +58,7 @@ static enum err begin(struct fixture *c, struct saved *b)
     return r.error;
 }
 
-/* A backup without rows. */
+/* Creates and signs a backup that has no rows. */
 static void make_backup(struct fixture *c, struct saved *b)
 {
     struct backup_head head;
@@ -67,10 +67,10 @@ static void make_backup(struct fixture *c, struct saved *b)
     cr_assert_eq(backup_head_parse(bytes_of(b->front, b->front_size), &head), ERR_OK);
     cr_expect_eq(head.index, 77u);
     memset(b->end, 0, sizeof b->end);
-    const struct bytes s[] = { bytes_of(head.backup_id, 16), bytes_of(b->end, BACKUP_END_SAID) };
+    const struct bytes s[] = { bytes_of(head.backup_id, 16), bytes_of(b->end, BACKUP_END_FIELDS) };
     fixture_ask(c, CORE_BACKUP_SIGN, 0, 0, s, 2, &r);
     cr_assert_eq(r.error, ERR_OK);
-    memcpy(b->end + BACKUP_END_SAID, r.section[0].data, r.section[0].size);
+    memcpy(b->end + BACKUP_END_FIELDS, r.section[0].data, r.section[0].size);
 }
 
 static void found(struct fixture *c, struct saved *b)
@@ -80,7 +80,7 @@ static void found(struct fixture *c, struct saved *b)
     make_backup(c, b);
 }
 
-/* -- the way back ----------------------------------------------------------------------------- */
+/* -- restore -- */
 
 static void seal_shares(struct fixture *c, struct bytes shares, struct fixture_envelope *out)
 {
@@ -120,14 +120,14 @@ static void fresh_core(struct fixture *c)
     fixture_must_initialise(c);
 }
 
-static enum err refused(struct fixture *c, const struct saved *b)
+static enum err try_open(struct fixture *c, const struct saved *b)
 {
     struct fixture_reply r;
     ask_open(c, b, 0, 0, &r);
     return r.error;
 }
 
-Test(keymgr_recovery, any_two_shares_and_a_backup_make_another_core_the_cluster)
+Test(keymgr_recovery, two_of_three_shares_and_a_backup_restore_the_cluster_on_a_new_core)
 {
     struct fixture old, c;
     struct saved b;
@@ -158,7 +158,7 @@ Test(keymgr_recovery, any_two_shares_and_a_backup_make_another_core_the_cluster)
     uint8_t ticket[264];
     cr_expect_eq(fixture_login(&c, &demo, 6, "a-password", ticket), ERR_PIN_MUST_CHANGE,
                  "its keyrings know their passwords");
-    cr_expect_eq(refused(&c, &b), ERR_WRONG_STATE, "a core that is in a cluster keeps it");
+    cr_expect_eq(try_open(&c, &b), ERR_WRONG_STATE, "a core that is in a cluster keeps it");
     fixture_drop(&c);
     fixture_drop(&old);
 }
@@ -176,15 +176,14 @@ Test(keymgr_recovery, a_wrong_share_is_named_and_nothing_changes)
     cr_expect_eq(r.number, 2u, "bob's");
     b.share[1][7] ^= 1;
     memcpy(b.share[1], b.share[0], BACKUP_SHARE_SENT);
-    cr_expect_neq(refused(&c, &b), ERR_OK, "one share twice");
+    cr_expect_neq(try_open(&c, &b), ERR_OK, "one share twice");
     fixture_status(&c);
     cr_expect_eq(c.status.state, CORE_INITIALISED);
     fixture_drop(&c);
     fixture_drop(&old);
 }
 
-/* Whoever has the file and writes into it. */
-Test(keymgr_recovery, no_byte_of_the_front_may_change)
+Test(keymgr_recovery, a_backup_with_a_modified_header_or_trailer_is_refused)
 {
     struct fixture old, c;
     struct saved b;
@@ -192,19 +191,19 @@ Test(keymgr_recovery, no_byte_of_the_front_may_change)
     fresh_core(&c);
     for (size_t i = 0; i < b.front_size; i += 37) {
         b.front[i] ^= 1;
-        cr_expect_neq(refused(&c, &b), ERR_OK, "byte %zu", i);
+        cr_expect_neq(try_open(&c, &b), ERR_OK, "byte %zu", i);
         b.front[i] ^= 1;
     }
     b.end[20] ^= 1;
-    cr_expect_neq(refused(&c, &b), ERR_OK, "another end");
+    cr_expect_neq(try_open(&c, &b), ERR_OK, "another end");
     b.end[20] ^= 1;
-    cr_expect_eq(refused(&c, &b), ERR_OK);
+    cr_expect_eq(try_open(&c, &b), ERR_OK);
     fixture_drop(&c);
     fixture_drop(&old);
 }
 
-/* A daemon that would like backups to be sealed to a key of its own. */
-Test(keymgr_recovery, only_the_recovery_key_of_the_newest_membership_counts)
+/* A compromised daemon must not be able to choose the key that backups are sealed to. */
+Test(keymgr_recovery, backups_are_sealed_only_to_the_current_recovery_key)
 {
     struct fixture c;
     struct saved first = { .share_manifest_size = 0 }, second;
@@ -215,10 +214,10 @@ Test(keymgr_recovery, only_the_recovery_key_of_the_newest_membership_counts)
     const size_t older_size = c.membership_size;
     memcpy(older, c.membership, older_size);
     make_key(&c, &second);
-    cr_expect_eq(begin(&c, &first), ERR_REFUSED, "the sheet of the one before");
+    cr_expect_eq(begin(&c, &first), ERR_REFUSED, "the previous key's share manifest");
     cr_expect_eq(begin(&c, &second), ERR_OK);
     memcpy(c.membership, older, older_size);
     c.membership_size = older_size;
-    cr_expect_neq(begin(&c, &first), ERR_OK, "the roster of before, too");
+    cr_expect_neq(begin(&c, &first), ERR_OK, "the previous membership list");
     fixture_drop(&c);
 }

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests an SMK rollover's known answers, and the rules that cores keep whatever a daemon sends. */
+/* Tests SMK rollover: known answers, and the rules that cores enforce against any daemon. */
 #include <criterion/criterion.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "hsm-sim/worker/worker.h"
+#include "hsm-sim/core/worker/worker.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "sks/smk/rollover.h"
@@ -42,7 +42,8 @@ static enum err as_officers(unsigned command, uint64_t number, struct fixture_re
     return ask(&a, &q, out);
 }
 
-/* Returns the core's phase. */
+/* Reports the cluster's rollover phase to the core, saves any confirmation that it signs, and
+ * returns the core's own phase. */
 static uint64_t see(struct fixture *c, uint64_t generation, enum rollover_phase phase)
 {
     const struct core_request q = { .command = CORE_ROLLOVER_SEEN,
@@ -110,7 +111,7 @@ static enum err reseal(struct keymgr_fixture_keyring *kr)
     return ERR_OK;
 }
 
-Test(keymgr_rollover, known_answers)
+Test(keymgr_rollover, smk_rollover_matches_the_known_answers)
 {
     struct smk_set s = {
         .count = 2, .generation = 0x01020304, .pending = true, .absent = 1, .lk_version = 5
@@ -132,7 +133,7 @@ Test(keymgr_rollover, known_answers)
     cr_expect_str_eq(hex_from(bytes_of(out, ROLLOVER_CONFIRMATION), hex), KNOWN_CONFIRMATION);
 }
 
-Test(keymgr_rollover, no_switch_without_confirmations_and_no_way_back)
+Test(keymgr_rollover, the_smk_switch_needs_every_confirmation_and_cannot_be_undone)
 {
     uint8_t of_a[128], of_b[128];
     found();
@@ -162,7 +163,7 @@ Test(keymgr_rollover, no_switch_without_confirmations_and_no_way_back)
     cr_expect_eq(fixture_peer_unseal(&b, &a, bytes_of(of_a, 128)), ERR_REFUSED);
 }
 
-Test(keymgr_rollover, the_end_overwrites_both_state_slots)
+Test(keymgr_rollover, finishing_a_rollover_overwrites_both_state_slots)
 {
     static uint8_t slot[2][65536];
     uint64_t handle = 0;
@@ -181,7 +182,7 @@ Test(keymgr_rollover, the_end_overwrites_both_state_slots)
     }
 }
 
-Test(keymgr_rollover, resealing_revives_no_record_and_session_keys_last_twelve_hours)
+Test(keymgr_rollover, resealing_refuses_stale_records_and_session_keys_last_twelve_hours)
 {
     static struct keymgr_fixture_keyring kr, old, sibling;
     BUF_SCOPED size = { 0 };
@@ -219,7 +220,7 @@ Test(keymgr_rollover, resealing_revives_no_record_and_session_keys_last_twelve_h
     cr_expect(reseal(&kr) == ERR_OK && r.section[1].size == ID_SIZE);
 }
 
-Test(keymgr_rollover, a_daemon_starts_one_only_when_the_officers_schedule_is_due)
+Test(keymgr_rollover, the_daemon_can_start_a_rollover_only_when_the_schedule_is_due)
 {
     struct core_request q = { .command = CORE_ROLLOVER_START, .mechanism = ROLLOVER_SCHEDULED };
     found();

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests the encoding of a core's state: a round trip, truncation at every length and corruption of
- * every byte. Also tests the limits on floors and invites. */
+ * every byte. Also tests the limits on invites and floors (per-keyring minimum record versions). */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/crypt/digest.h"
 #include "hsm-sim/limits.h"
-#include "hsm-sim/state/state.h"
+#include "hsm-sim/core/state/state.h"
 
 TestSuite(keymgr_state, .timeout = 120);
 
@@ -20,7 +20,7 @@ static struct record_row make_row(unsigned role)
     return row;
 }
 
-/* A member's state, as full as the counts say. */
+/* Builds a member's state with the given numbers of floors and invites. The caller frees it. */
 static struct keymgr_state *make_state(unsigned floors, unsigned invites)
 {
     struct keymgr_state *s = calloc(1, sizeof *s);
@@ -39,12 +39,13 @@ static struct keymgr_state *make_state(unsigned floors, unsigned invites)
     policy_set_initial(POLICY_OF_HSM, &s->policy);
     s->policy.value[POLICY_HSM_SO_RESET] = 1;
     s->failures[RECORD_CO] = 4;
-    s->home = (struct record){ .kind = BLOB_CLUSTER_RECORD, .version = 3, .epoch = 1, .state = 2 };
-    memcpy(s->home.owner_id, s->cluster_id, ID_SIZE);
-    s->home.policy_count = 1;
-    s->home.policy[0] = (struct record_policy){ 21, 1 };
-    s->home.row_count = 1;
-    s->home.row[0] = make_row(RECORD_CO);
+    s->cluster_record =
+        (struct record){ .kind = BLOB_CLUSTER_RECORD, .version = 3, .epoch = 1, .state = 2 };
+    memcpy(s->cluster_record.owner_id, s->cluster_id, ID_SIZE);
+    s->cluster_record.policy_count = 1;
+    s->cluster_record.policy[0] = (struct record_policy){ 21, 1 };
+    s->cluster_record.row_count = 1;
+    s->cluster_record.row[0] = make_row(RECORD_CO);
     memset(member.member_id, 1, ID_SIZE);
     memset(member.id_pub, 3, sizeof member.id_pub);
     memset(opener.key[0].key, 4, CRYPT_KEY);
@@ -84,22 +85,22 @@ static void round_trip(unsigned floors, unsigned invites)
     cr_expect_arr_eq(s->invite, back->invite, sizeof s->invite);
     cr_expect_arr_eq(s->membership, back->membership, sizeof s->membership);
     cr_expect_arr_eq(s->failures, back->failures, sizeof s->failures);
-    cr_expect_eq(back->home.version, 3u);
-    cr_expect_eq(back->home.policy[0].value, 1u);
-    cr_expect_arr_eq(back->home.row[0].salt, s->home.row[0].salt, 32);
+    cr_expect_eq(back->cluster_record.version, 3u);
+    cr_expect_eq(back->cluster_record.policy[0].value, 1u);
+    cr_expect_arr_eq(back->cluster_record.row[0].salt, s->cluster_record.row[0].salt, 32);
     free(s);
     free(back);
 }
 
-Test(keymgr_state, comes_back_as_it_was)
+Test(keymgr_state, the_core_state_survives_an_encoding_round_trip)
 {
     round_trip(0, 0);
     round_trip(3, 2);
     round_trip(LIMIT_KEYRING_FLOORS, KEYMGR_INVITES);
 }
 
-/* The body that the core of release 1 writes for this state. */
-Test(keymgr_state, a_state_of_release_1_opens_and_stays_readable_to_it)
+/* `released` is the SHA-256 of the encoding that release 1 writes for this state. */
+Test(keymgr_state, a_release_1_state_decodes_and_reencodes_unchanged)
 {
     static const char released[] =
         "2b6eeaa6758e0986a840004de465c4b3d110182964071a22cb91888176f98f87";
@@ -124,7 +125,7 @@ Test(keymgr_state, a_state_of_release_1_opens_and_stays_readable_to_it)
     free(back);
 }
 
-Test(keymgr_state, sections_change_the_form_only_while_they_exist)
+Test(keymgr_state, optional_sections_change_the_state_format_only_while_they_exist)
 {
     static const uint8_t tail[] = { 1, 0, 0, 0, 1, 3, 0, 0, 0, 'l', 'i', 'd' };
     struct keymgr_state *s = make_state(1, 1);
@@ -152,14 +153,14 @@ Test(keymgr_state, sections_change_the_form_only_while_they_exist)
     free(s);
 }
 
-Test(keymgr_state, no_shorter_or_longer_body_is_read)
+Test(keymgr_state, a_truncated_or_extended_state_is_refused)
 {
     struct keymgr_state *s = make_state(2, 2);
     struct keymgr_state *back = calloc(1, sizeof *back);
     SECRET_SCOPED body = { 0 };
     cr_assert_eq(keymgr_state_encode(s, &body), ERR_OK);
     for (size_t size = 0; size < body.size; size++) {
-        /* A copy of that size, so that a sanitizer sees a byte too far. */
+        /* Use a short copy, so that a sanitizer can detect reads past its end. */
         uint8_t *cut = malloc(size + 1);
         memcpy(cut, body.data, size);
         memset(back, 0, sizeof *back);
@@ -175,7 +176,7 @@ Test(keymgr_state, no_shorter_or_longer_body_is_read)
     free(back);
 }
 
-Test(keymgr_state, a_wild_body_is_read_within_its_bounds)
+Test(keymgr_state, decoding_a_corrupted_state_stays_within_bounds)
 {
     struct keymgr_state *s = make_state(2, 2);
     struct keymgr_state *back = calloc(1, sizeof *back);
@@ -195,7 +196,7 @@ Test(keymgr_state, a_wild_body_is_read_within_its_bounds)
     free(back);
 }
 
-Test(keymgr_state, the_oldest_idle_floor_makes_room)
+Test(keymgr_state, a_full_floor_table_evicts_the_oldest_idle_keyring_without_failures)
 {
     struct keymgr_state *s = make_state(LIMIT_KEYRING_FLOORS, 0);
     uint8_t id[ID_SIZE] = { 1 };

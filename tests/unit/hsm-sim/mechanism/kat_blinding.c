@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks RSA with kept blinding state against plain exponentiation, across OpenSSL's renewals of
+/* Checks RSA with cached blinding state against plain exponentiation, across OpenSSL's renewals of
  * the factor and across evictions, and checks that no factor is used twice. */
 #include <criterion/criterion.h>
 #include <openssl/bn.h>
 #include <string.h>
 
 #include "hsm-sim/limits.h"
-#include "hsm-sim/mechanism/fastkey.h"
-#include "hsm-sim/mechanism/selftest_key.h"
+#include "hsm-sim/core/fastkey/fastkey.h"
+#include "hsm-sim/core/mechanism/selftest_key.h"
 
 #define K 256u
-#define USES 70u /* more than two renewals */
+#define USES 70u /* enough for OpenSSL to renew the blinding factor twice */
 
 static const struct key_info key = { .class = SEAL_CLASS_PRIVATE,
                                      .type = SEAL_KEY_RSA,
@@ -29,7 +29,7 @@ static void end(void)
 }
 TestSuite(kat_blinding, .init = begin, .fini = end, .timeout = 60);
 
-/* number^d mod n, without the primes or blinding. */
+/* Replaces `number` with number^d mod n, computed without the CRT or blinding. */
 static void power(uint8_t number[K])
 {
     BN_CTX *ctx = BN_CTX_new();
@@ -42,7 +42,7 @@ static void power(uint8_t number[K])
     BN_CTX_free(ctx);
 }
 
-/* Zero, one, n - 1, the prime p, and numbers of many lengths. */
+/* Writes test input `i`: zero, one, n - 1, the prime p, then numbers of decreasing length. */
 static void input(unsigned i, uint8_t out[K])
 {
     memset(out, 0, K);
@@ -58,7 +58,7 @@ static void input(unsigned i, uint8_t out[K])
     }
 }
 
-Test(kat_blinding, results_are_those_of_plain_rsa)
+Test(kat_blinding, blinded_results_match_plain_rsa)
 {
     uint8_t number[K], signature[K], plain[K];
     for (unsigned i = 0; i < USES; i++) {
@@ -70,14 +70,14 @@ Test(kat_blinding, results_are_those_of_plain_rsa)
     }
 }
 
-Test(kat_blinding, the_modulus_is_refused_and_not_reduced)
+Test(kat_blinding, an_input_equal_to_the_modulus_is_refused_and_not_reduced)
 {
     uint8_t out[K];
     cr_expect_eq(fastkey_rsa_private(b, &key, selftest_rsa, out), ERR_DATA_INVALID);
     cr_expect_eq(fastkey_rsa_decrypt(b, &key, selftest_rsa, out), ERR_DATA_INVALID);
 }
 
-Test(kat_blinding, no_factor_repeats)
+Test(kat_blinding, no_blinding_factor_is_used_twice)
 {
     static uint8_t seen[USES][K], inverse[K];
     input(1, seen[0]);
@@ -90,7 +90,7 @@ Test(kat_blinding, no_factor_repeats)
     }
 }
 
-/* The other keys differ only in e, and their factors would not suit this key. */
+/* The other keys differ only in e, so using one of their factors would give a wrong result. */
 Test(kat_blinding, other_keys_and_eviction_do_not_disturb_a_result)
 {
     uint8_t wanted[K], number[K], inverse[K], other[K + 8], unused[2][K] = { { 0 } };

@@ -9,7 +9,7 @@
 #include <openssl/param_build.h>
 #include <string.h>
 
-#include "hsm-sim/mechanism/mechanism.h"
+#include "hsm-sim/core/mechanism/mechanism.h"
 #include "proto/key/curve.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -56,7 +56,7 @@ static const struct {
 };
 #define HASHES (sizeof hashes / sizeof hashes[0])
 
-/* By the name that a section begins with; 0: not one of ours. */
+/* Returns the curve whose name is a prefix of `name`, or 0 if the curve is unsupported. */
 static unsigned curve_named(const char *name)
 {
     for (unsigned i = 0; i < CURVES_; i++) {
@@ -67,19 +67,19 @@ static unsigned curve_named(const char *name)
     return 0;
 }
 
-static struct bytes joined(struct bytes a, struct bytes b, const char *head, uint8_t *room)
+static struct bytes joined(struct bytes a, struct bytes b, const char *head, uint8_t *buffer)
 {
     size_t n = strlen(head);
-    memcpy(room, head, n);
-    memcpy(room + n, a.data, a.size);
-    memcpy(room + n + a.size, b.data, b.size);
-    return bytes_of(room, n + a.size + b.size);
+    memcpy(buffer, head, n);
+    memcpy(buffer + n, a.data, a.size);
+    memcpy(buffer + n + a.size, b.data, b.size);
+    return bytes_of(buffer, n + a.size + b.size);
 }
 
-/* 04 | X | Y from two values of the record. */
-static struct bytes point_of(const char *x, const char *y, size_t n, uint8_t room[133])
+/* Builds the uncompressed point 04 | X | Y from the named fields of the current vector. */
+static struct bytes point_of(const char *x, const char *y, size_t n, uint8_t buffer[133])
 {
-    return joined(vectors_number(&v, x, n), vectors_number(&v, y, n), "\x04", room);
+    return joined(vectors_number(&v, x, n), vectors_number(&v, y, n), "\x04", buffer);
 }
 
 static struct buf public_blob(unsigned type, unsigned curve, struct bytes point)
@@ -115,7 +115,8 @@ static uint64_t hash_of_section(void)
 
 /* -- ECDSA --------------------------------------------------------------------------------- */
 
-/* verdicts: the file tells some to be wrong. */
+/* Verifies a file's signatures and returns their count. With `verdicts`, each record's Result field
+ * tells whether its signature is valid. */
 static unsigned ecdsa_file(const char *path, bool verdicts)
 {
     static const char *const result_ends[] = { "Result", NULL };
@@ -127,7 +128,7 @@ static unsigned ecdsa_file(const char *path, bool verdicts)
         uint64_t mechanism = hash_of_section();
         uint8_t point[133], sig[132];
         if (curve == 0 || mechanism == 0) {
-            continue; /* P-192, P-224, binary curves */
+            continue; /* skips P-192, P-224 and binary curves */
         }
         size_t n = seal_curve_private_size(curve);
         BUF_SCOPED key = public_blob(SEAL_KEY_EC, curve, point_of("Qx", "Qy", n, point));
@@ -142,14 +143,14 @@ static unsigned ecdsa_file(const char *path, bool verdicts)
     return count;
 }
 
-Test(kat_ec, ecdsa_verdicts_of_nist)
+Test(kat_ec, ecdsa_verification_matches_the_nist_vectors)
 {
     cr_assert_geq(ecdsa_file("asymmetric/ECDSA/FIPS_186-3/SigVer.rsp", true), 200);
     cr_assert_geq(ecdsa_file("asymmetric/ECDSA/FIPS_186-3/SigGen.rsp", false), 150);
     cr_assert_geq(ecdsa_file("asymmetric/ECDSA/SECP256K1/SigGen.txt", false), 20);
 }
 
-static EVP_PKEY *libcryptos(unsigned curve, struct bytes point)
+static EVP_PKEY *libcrypto_key(unsigned curve, struct bytes point)
 {
     OSSL_PARAM_BLD *build = OSSL_PARAM_BLD_new();
     EVP_PKEY *key = NULL;
@@ -184,9 +185,9 @@ static bool libcrypto_verifies(EVP_PKEY *key, const char *md, struct bytes text,
     return good == 1;
 }
 
-/* What we sign libcrypto accepts: every curve, every hash, and the raw mechanism. Attack
- * 42: no two signatures of one message have the same r. */
-Test(kat_ec, ecdsa_signatures_are_libcryptos)
+/* Covers every curve, every hash that may sign, and the raw mechanism. Attack 42: consecutive
+ * signatures of one message must not share r. */
+Test(kat_ec, libcrypto_verifies_our_ecdsa_signatures)
 {
     struct bytes text = bytes_of_text("what is to be signed");
     for (unsigned c = 0; c < CURVES_; c++) {
@@ -195,7 +196,7 @@ Test(kat_ec, ecdsa_signatures_are_libcryptos)
         cr_assert_eq(fastkey_ec_generate(m.ec, curves[c].number, material), ERR_OK);
         struct bytes point = bytes_of(material + n, 2 * n + 1);
         BUF_SCOPED key = private_blob(SEAL_KEY_EC, curves[c].number, bytes_of(material, 3 * n + 1));
-        EVP_PKEY *other = libcryptos(curves[c].number, point);
+        EVP_PKEY *other = libcrypto_key(curves[c].number, point);
         for (unsigned h = 1; h < HASHES; h++) {
             for (unsigned raw = 0; raw < 2; raw++) {
                 size_t size = 0;
@@ -220,8 +221,8 @@ Test(kat_ec, ecdsa_signatures_are_libcryptos)
     }
 }
 
-/* With policy 54 on the signature is verified first: the same signatures come out. */
-Test(kat_ec, ecdsa_checked_before_release)
+/* With policy 54 on, the core verifies each signature before returning it. */
+Test(kat_ec, ecdsa_signing_works_with_verify_after_sign)
 {
     fixture.keyring_policy.value[POLICY_CHECK_ECDSA] = 1;
     struct buf blob[2] = { { 0 } }, a[2] = { { 0 } };
@@ -237,8 +238,8 @@ Test(kat_ec, ecdsa_checked_before_release)
     worker_fixture_drop(a, 2);
 }
 
-/* A pair whose halves do not belong together, as a fault would leave it: nothing comes out. */
-Test(kat_ec, ecdsa_of_a_broken_key_stays_inside)
+/* Simulates a fault with a public point that does not match the private scalar. */
+Test(kat_ec, an_ecdsa_signature_that_fails_its_check_is_withheld)
 {
     uint8_t material[FASTKEY_EC_MATERIAL], other[FASTKEY_EC_MATERIAL];
     fixture.keyring_policy.value[POLICY_CHECK_ECDSA] = 1;
@@ -251,7 +252,7 @@ Test(kat_ec, ecdsa_of_a_broken_key_stays_inside)
                  ERR_FAULT);
     cr_expect_eq(fixture.reply.section[0].size, 0);
     cr_expect(bytes_all_zero(bytes_of(fixture.out, 64)));
-    /* It is set aside: not even without the check. */
+    /* The faulty key stays blocked even after the check is turned off. */
     fixture.keyring_policy.value[POLICY_CHECK_ECDSA] = 0;
     fixture.mono_ms += 2 * LIMIT_KEY_CHECK_MS;
     cr_expect_eq(worker_fixture_operate(&fixture, CORE_SIGN, CKM_ECDSA_SHA256, &key, none,
@@ -261,7 +262,7 @@ Test(kat_ec, ecdsa_of_a_broken_key_stays_inside)
 
 /* -- points and pairs (attacks 37, 38) --------------------------------------------------------- */
 
-Test(kat_ec, public_keys_are_validated_as_nist_says)
+Test(kat_ec, public_key_validation_matches_the_nist_vectors)
 {
     static const char *const ends[] = { "Result", NULL };
     unsigned count = 0, bad = 0;
@@ -290,13 +291,13 @@ Test(kat_ec, public_keys_are_validated_as_nist_says)
     cr_assert(count >= 30 && bad >= 15, "%u %u", count, bad);
 }
 
-Test(kat_ec, public_keys_of_private_ones)
+Test(kat_ec, public_keys_computed_from_private_keys_match_the_nist_vectors)
 {
     static const char *const ends[] = { "Qy", NULL };
     unsigned count = 0;
     vectors_open(&v, "asymmetric/ECDSA/FIPS_186-3/KeyPair.rsp");
     while (vectors_next(&v, ends)) {
-        unsigned curve = curve_named(v.outer); /* [P-256], then [B.4.2 ..] */
+        unsigned curve = curve_named(v.outer); /* the outer section names the curve */
         uint8_t point[133], made[133];
         if (curve == 0) {
             continue;
@@ -312,7 +313,7 @@ Test(kat_ec, public_keys_of_private_ones)
     cr_assert_eq(count, 30, "%u", count);
 }
 
-static uint8_t room[1024];
+static uint8_t buffer[1024];
 
 static enum err derive_by(uint64_t mechanism,
                           const struct key_info *key,
@@ -325,15 +326,16 @@ static enum err derive_by(uint64_t mechanism,
     struct mech_call c = { .row = mech_find(mechanism),
                            .key = key,
                            .parameter = buf_bytes(&p),
-                           .out = room,
-                           .capacity = sizeof room };
-    memset(room, 0xee, sizeof room);
+                           .out = buffer,
+                           .capacity = sizeof buffer };
+    memset(buffer, 0xee, sizeof buffer);
     enum err e = mech_run(&m, MECH_DERIVE, &c);
-    *out = bytes_of(room, c.size);
+    *out = bytes_of(buffer, c.size);
     return e;
 }
 
-/* Both mechanisms: the cofactor is 1, or the other one does not take the key. */
+/* Derives with plain and cofactor ECDH. They must agree for EC keys, whose cofactor is 1. Cofactor
+ * ECDH must refuse other key types. */
 static enum err derive(const struct key_info *key, struct bytes point, struct bytes *out)
 {
     uint8_t first[66];
@@ -364,9 +366,9 @@ static struct key_info ec_key(unsigned curve,
                               .material = bytes_of(material, 3 * n + 1) };
 }
 
-/* -- agreements ------------------------------------------------------------------------------- */
+/* -- key agreement -- */
 
-/* "ED - SHA384" in the sections of that file. */
+/* Returns the curve for a NIST KAS section name such as "ED - SHA384", or 0 if unsupported. */
 static unsigned kas_curve(void)
 {
     return strncmp(v.section, "EC", 2) == 0   ? SEAL_CURVE_P256
@@ -406,7 +408,7 @@ static unsigned kas_file(const char *path)
     return count;
 }
 
-Test(kat_ec, ecdh_of_nist)
+Test(kat_ec, ecdh_matches_the_nist_vectors)
 {
     cr_assert_geq(kas_file("asymmetric/ECDH/KASValidityTest_ECCStaticUnified_NOKC_ZZOnly_init.fax"),
                   90);
@@ -414,7 +416,7 @@ Test(kat_ec, ecdh_of_nist)
                   90);
 }
 
-Test(kat_ec, ecdh_of_rfc7027)
+Test(kat_ec, ecdh_matches_rfc7027)
 {
     static const char *const ends[] = { "y_Z", NULL };
     unsigned count = 0;
@@ -440,9 +442,8 @@ Test(kat_ec, ecdh_of_rfc7027)
     vectors_close(&v);
 }
 
-/* Both sides get the same, on every curve; the point also in its DER wrapping. Points that
- * are none are refused (attack 37). */
-Test(kat_ec, ecdh_both_sides_and_bad_points)
+/* Covers every curve, with raw and DER-wrapped points. Invalid points are attack 37. */
+Test(kat_ec, ecdh_agrees_on_both_sides_and_refuses_invalid_points)
 {
     for (unsigned c = 0; c < CURVES_; c++) {
         size_t n = seal_curve_private_size(curves[c].number), m1 = 2 * n + 1;
@@ -516,9 +517,9 @@ static void ed_is(
                  ERR_SIGNATURE_LENGTH);
 }
 
-Test(kat_ec, ed25519_of_its_authors)
+Test(kat_ec, ed25519_matches_the_reference_vectors)
 {
-    /* seed | public : public : message : signature | message : */
+    /* Each line is "seed | public : public : message : signature | message :" in hex. */
     FILE *f = fopen(
         "/usr/lib/python3/dist-packages/cryptography_vectors/asymmetric/Ed25519/sign.input", "r");
     static uint8_t bytes[4][4096];
@@ -549,14 +550,14 @@ Test(kat_ec, ed25519_of_its_authors)
     cr_assert_eq(count, 1024);
 }
 
-Test(kat_ec, ed448_of_rfc8032)
+Test(kat_ec, ed448_matches_rfc8032)
 {
     static const char *const ends[] = { "SIGNATURE", NULL };
     unsigned count = 0;
     vectors_open(&v, "asymmetric/Ed448/rfc8032.txt");
     while (vectors_next(&v, ends)) {
         if (vectors_text(&v, "CONTEXT") != NULL) {
-            vectors_forget(&v, "CONTEXT"); /* pure alone */
+            vectors_forget(&v, "CONTEXT"); /* skips vectors that have a context */
             continue;
         }
         ed_is(SEAL_CURVE_ED448, vectors_hex(&v, "SECRET"), vectors_hex(&v, "PUBLIC"),
@@ -590,14 +591,14 @@ static unsigned x_file(const char *path, unsigned curve)
     return count;
 }
 
-Test(kat_ec, x25519_and_x448_of_rfc7748)
+Test(kat_ec, x25519_and_x448_match_rfc7748)
 {
     cr_assert_geq(x_file("asymmetric/X25519/rfc7748.txt", SEAL_CURVE_X25519), 3);
     cr_assert_geq(x_file("asymmetric/X448/rfc7748.txt", SEAL_CURVE_X448), 3);
 }
 
-/* RFC 7748, 6: points of small order give zeros, which are no secret. */
-Test(kat_ec, x_points_of_small_order_are_refused)
+/* Points of small order give an all-zero shared secret (RFC 7748, section 6). */
+Test(kat_ec, x25519_and_x448_refuse_points_of_small_order)
 {
     static const unsigned both[] = { SEAL_CURVE_X25519, SEAL_CURVE_X448 };
     for (unsigned i = 0; i < 2; i++) {

@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Checks deletion protection, and orders the destruction of a key's parts. */
+#include "client/named/destroy.h"
+
+#include <sys/param.h>
+
+#include "client/base/text.h"
+#include "client/link/internal.h"
+
+static bool is_target(const struct inventory_item *item)
+{
+    return (item->tag & (NAMED_IGNORED | NAMED_CONTEXT)) == 0;
+}
+
+static bool is_key(const struct inventory_item *item)
+{
+    return item->kind == STORED_KEY || item->kind == STORED_BOUND_KEY;
+}
+
+static enum err check_allowed(struct bytes name, struct bytes value)
+{
+    struct key_state k;
+    const enum err e = key_state_decode(value, &k);
+    if (e != ERR_OK || !key_state_is_usable(&k) || (k.flags & KEY_DELETION_ALLOWED) != 0) {
+        return e == ERR_BAD_CONTENT ? ERR_OK : e;
+    }
+    client_text_set("key '%.*s' is protected from deletion, so nothing was destroyed; first run "
+                    "'ringkeep key config' with --deletion allow",
+                    (int)name.size, (const char *)name.data);
+    return ERR_PROHIBITED;
+}
+
+/* A key that was selected without the record of a named key. */
+static bool is_ungrouped(const struct inventory_item *item)
+{
+    return item != NULL && is_target(item) && item->head->kind != STORED_KEY_STATE &&
+           (is_key(item) || item->kind == STORED_PUBLIC_KEY);
+}
+
+static bool owns_ungrouped(const struct key_state *k, const struct inventory *v)
+{
+    uint8_t id[ID_SIZE];
+    for (uint32_t version = MAX(k->oldest, k->min_available); version <= k->latest; version++) {
+        for (unsigned part = 0; part < KEY_PARTS; part++) {
+            if (key_part_id(k, version, part, id) && is_ungrouped(inventory_find(v, id))) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+struct owner_search {
+    const struct record_store *store;
+    const struct inventory *v;
+    enum err error;
+};
+
+static bool check_owner(void *arg, const struct ringkeep_record *listed)
+{
+    BUF_SCOPED value = { 0 };
+    struct owner_search *x = arg;
+    struct ringkeep_record record = *listed;
+    struct key_state k;
+    enum err e = (enum err)ringkeep_record_get(x->store->client, x->store->keyring_id, &record, 0,
+                                               (struct ringkeep_data *)&value);
+    e = e == ERR_OK ? key_state_decode(buf_bytes(&value), &k) : e;
+    if (e == ERR_OK && owns_ungrouped(&k, x->v)) {
+        e = check_allowed(bytes_of_text(record.name), buf_bytes(&value));
+    }
+    x->error = e == ERR_NOTFOUND || e == ERR_BAD_CONTENT ? ERR_OK : e;
+    return x->error == ERR_OK;
+}
+
+/* PKCS#11 can change any label and CKA_ID, so only the records tell which key owns an object. */
+static enum err check_owners(const struct record_store *s, const struct inventory *v)
+{
+    struct owner_search x = { s, v, ERR_OK };
+    TRY((enum err)ringkeep_record_list(s->client, s->keyring_id, RECORD_SPACE_KEYS, 0, check_owner,
+                                       &x));
+    return x.error;
+}
+
+enum err named_check_deletions(const struct record_store *s, const struct inventory *v)
+{
+    bool ungrouped = false;
+    if (ringkeep_login_role(s->client, s->keyring_id) == RINGKEEP_ROLE_CU) {
+        client_text_set("the CU role cannot destroy stored objects: log in as the KRCO");
+        return ERR_ROLE;
+    }
+    for (size_t i = 0; i < v->count; i++) {
+        const struct inventory_item *item = &v->item[i], *head = item->head;
+        if (!is_target(item)) {
+            continue;
+        }
+        TRY(head->kind == STORED_KEY_STATE
+                ? check_allowed(bytes_of_text(head->name), buf_bytes(&head->value))
+                : ERR_OK);
+        ungrouped = ungrouped || is_ungrouped(item);
+    }
+    return ungrouped ? check_owners(s, v) : ERR_OK;
+}
+
+enum err named_check_destroyable(struct inventory *v)
+{
+    char hex[2 * ID_SIZE + 1];
+    for (size_t i = 0; i < v->count; i++) {
+        struct inventory_item *item = &v->item[i];
+        const bool refuses = (item->tag & NAMED_UNDESTROYABLE) != 0;
+        if (item->kind == STORED_CERTIFICATE && item->version != 0 &&
+            (refuses || !bytes_equal(key_label_parse(bytes_of_text(item->name)).name,
+                                     bytes_of_text(item->head->name)))) {
+            item->tag |= NAMED_CONTEXT;
+        }
+        if (refuses && is_target(item)) {
+            client_text_set(
+                "%s %s does not allow its destruction (CKA_DESTROYABLE), so nothing was destroyed",
+                stored_row(item->kind)->noun, hex_from(bytes_of(item->id, ID_SIZE), hex));
+            return ERR_PROHIBITED;
+        }
+    }
+    return ERR_OK;
+}
+
+enum err named_destroy_prepare(const struct record_store *s,
+                               struct inventory *v,
+                               struct client_grant *grant)
+{
+    BUF_SCOPED ids = { 0 };
+    TRY(named_check_destroyable(v));
+    for (size_t i = 0; i < v->count; i++) {
+        if (!is_target(&v->item[i]) || !is_key(&v->item[i])) {
+            continue;
+        }
+        TRY(buf_append(&ids, bytes_of(v->item[i].id, ID_SIZE), v->count * ID_SIZE));
+    }
+    const struct client_intent intent = { .action = APPROVAL_TO_DESTROY, .ids = buf_bytes(&ids) };
+    return ids.size == 0 ? ERR_OK : client_grant_begin(grant, s->client, s->keyring_id, &intent);
+}
+
+/* Order of destruction. Keys without authorization data go first, as an LCO is refused those. */
+enum phase {
+    PHASE_KEYS,
+    PHASE_ASSIGNED_KEYS,
+    PHASE_OBJECTS,
+    PHASE_RECORDS,
+    PHASE_KEY_STATES,
+    PHASES
+};
+
+static enum phase phase_of(const struct inventory_item *item)
+{
+    if (is_key(item)) {
+        return (item->tag & NAMED_ASSIGNED) != 0 ? PHASE_ASSIGNED_KEYS : PHASE_KEYS;
+    }
+    if (item->kind == STORED_KEY_STATE && item->value.size > 0) {
+        return PHASE_KEY_STATES;
+    }
+    return stored_is_record(item->kind) ? PHASE_RECORDS : PHASE_OBJECTS;
+}
+
+static enum err delete_unchanged(const struct record_store *s, const struct inventory_item *item)
+{
+    BUF_SCOPED value = { 0 };
+    struct ringkeep_record record = { item->space, item->name, 0 };
+    TRY((enum err)ringkeep_record_get(s->client, s->keyring_id, &record, 0,
+                                      (struct ringkeep_data *)&value));
+    return bytes_equal(buf_bytes(&value), buf_bytes(&item->value))
+               ? (enum err)ringkeep_record_delete(s->client, s->keyring_id, &record)
+               : ERR_CONFLICT;
+}
+
+enum err named_destroy_items(const struct record_store *s,
+                             const struct inventory *v,
+                             named_destroy_cb destroy,
+                             void *arg)
+{
+    for (unsigned phase = 0; phase < PHASES; phase++) {
+        for (size_t i = 0; i < v->count; i++) {
+            const struct inventory_item *item = &v->item[i];
+            if (!is_target(item) || phase_of(item) != phase) {
+                continue;
+            }
+            const enum err e =
+                phase == PHASE_KEY_STATES ? delete_unchanged(s, item) : destroy(arg, item);
+            if (e != ERR_OK && e != ERR_NOTFOUND) {
+                return e;
+            }
+        }
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,658 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The core's persistent state: the body format, the two slots, floors and invitations.
+ * Key manager thread only.
+ *
+ * Version 3, that of release 1, lacks the renewal member id and the digests and salts in the
+ * floors. A state that was read in version 3 is written in version 3 until no release 1 member is
+ * left, so that a member can be downgraded.
+ *
+ * Body, little-endian, in order:
+ *   u32 version, u8 state, u8 label size, label 32, core id 16, ID 32, AK 32,
+ *   HSM SO row 112 (zero while uninitialized), Auditor's row 112 (zero: none),
+ *   u32 HSM policies {number u8, value u32}, failures of roles 1..4 (4), their
+ *   wait_until u64 (4), lk_version u64, latest time u64, uses u64,
+ *   as member: cluster id 16, domain id 16, DK 32, set, cluster record, u32 size of the
+ *   membership list, the list, id of the member whose removal renews the keys 16;
+ *   u32 invites {id 16, expiry u64, spent u8, failures u8},
+ *   u32 floors {keyring 16, version u64, epoch u64, used u64, failures 4,
+ *   wait_until u64 (4), SHA-256 of the sealed record 32, salts 8 (4)}
+ *   in version 5: u32 sections (at least 1) {number u8, ascending; u32 size, not 0; content}
+ * Cluster record:
+ *   version u64, epoch u64, cuk_id 16, state u8, mode u8, policies u8
+ *   {number u8, value u32}, rows u8 {112}; with HAS_ANNEX in that count, u32 size and the
+ * annex */
+#include "hsm-sim/core/state/state.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stddef.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/codec.h"
+#include "base/syserr.h"
+#include "hsm-sim/limits.h"
+
+#define BODY_MAX ((size_t)1024 * 1024)
+#define BODY_FIXED (16384u + LIMIT_ANNEX) /* all but the lists; write_reserve() asserts it */
+#define FLOOR_SIZE 140u
+#define INVITE_SIZE 26u
+#define SECTION_HEAD 5u
+#define CLUSTER_RECORD_MAX                                                                         \
+    (36u + 5u * RECORD_POLICIES + RECORD_ROLES * RECORD_ROW + 4u + LIMIT_ANNEX)
+#define HAS_ANNEX 0x80u
+
+_Static_assert(LIMIT_KEYRING_FLOORS *FLOOR_SIZE + KEYMGR_INVITES * INVITE_SIZE + BODY_FIXED +
+                       sizeof(struct keymgr_sections) + KEYMGR_SECTIONS <
+                   BODY_MAX,
+               "a full state fits its slot");
+
+/* -- writing and reading ---------------------------------------------------- */
+
+static void write_times(struct byte_writer *w, const uint64_t *times, unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        write_u64(w, times[i]);
+    }
+}
+
+static void read_times(struct byte_reader *r, uint64_t *out, unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        out[i] = read_u64(r);
+    }
+}
+
+/* -- sections --------------------------------------------------------------- */
+
+static const struct {
+    size_t offset;
+    uint32_t largest;
+    uint8_t number;
+    enum { SCOPE_CORE, SCOPE_CLUSTER } scope;
+} sections[KEYMGR_SECTIONS] = {
+#define SECTION(name, number, largest, scope)                                                      \
+    { offsetof(struct keymgr_sections, of_##name), largest, number, SCOPE_##scope },
+#include "hsm-sim/core/state/sections.def"
+#undef SECTION
+};
+
+struct bytes keymgr_section_get(const struct keymgr_state *s, enum keymgr_section which)
+{
+    return bytes_of((const uint8_t *)&s->sections + sections[which].offset,
+                    s->sections.size[which]);
+}
+
+void keymgr_section_set(struct keymgr_state *s, enum keymgr_section which, struct bytes content)
+{
+    uint8_t *at = (uint8_t *)&s->sections + sections[which].offset;
+    assert(content.size <= sections[which].largest);
+    if (content.size != 0) {
+        memmove(at, content.data, content.size);
+    }
+    bytes_wipe(at + content.size, sections[which].largest - content.size);
+    s->sections.size[which] = (uint32_t)content.size;
+}
+
+void keymgr_sections_leave(struct keymgr_state *s)
+{
+    for (unsigned i = 0; i < KEYMGR_SECTIONS; i++) {
+        if (sections[i].scope == SCOPE_CLUSTER) {
+            keymgr_section_set(s, (enum keymgr_section)i, bytes_of(NULL, 0));
+        }
+    }
+}
+
+static uint32_t count_sections(const struct keymgr_state *s)
+{
+    uint32_t count = 0;
+    for (unsigned i = 0; i < KEYMGR_SECTIONS; i++) {
+        count += s->sections.size[i] != 0;
+    }
+    return count;
+}
+
+static void write_sections(struct byte_writer *w, const struct keymgr_state *s)
+{
+    write_u32(w, count_sections(s));
+    for (unsigned i = 0; i < KEYMGR_SECTIONS; i++) {
+        const struct bytes content = keymgr_section_get(s, (enum keymgr_section)i);
+        assert(i == 0 || sections[i - 1].number < sections[i].number);
+        if (content.size != 0) {
+            write_u8(w, sections[i].number);
+            write_u32(w, (uint32_t)content.size);
+            write_bytes(w, content.data, content.size);
+        }
+    }
+}
+
+/* An unknown section may carry a restriction, so it makes the state unreadable. */
+static void read_sections(struct byte_reader *r, struct keymgr_state *out)
+{
+    const uint32_t count = read_count(r, KEYMGR_SECTIONS);
+    for (unsigned i = 0; i < KEYMGR_SECTIONS && !r->bad && r->left != 0; i++) {
+        if (r->at[0] != sections[i].number) {
+            continue;
+        }
+        (void)read_u8(r);
+        const struct bytes content = read_string(r, sections[i].largest);
+        r->bad = r->bad || content.size == 0;
+        if (!r->bad) {
+            keymgr_section_set(out, (enum keymgr_section)i, content);
+        }
+    }
+    r->bad = r->bad || count == 0 || count != count_sections(out);
+}
+
+/* -- parts of the body ------------------------------------------------------ */
+
+static void write_row(struct byte_writer *w, const struct record_row *row)
+{
+    record_row_encode(row, write_reserve(w, RECORD_ROW));
+}
+
+static void read_row(struct byte_reader *r, struct record_row *out)
+{
+    uint8_t row[RECORD_ROW];
+    read_bytes(r, row, sizeof row);
+    r->bad = r->bad || record_row_decode(row, out) != ERR_OK;
+    bytes_wipe(row, sizeof row);
+}
+
+static void write_auditor(struct byte_writer *w, const struct keymgr_state *s)
+{
+    if (s->auditor.role != 0) {
+        write_row(w, &s->auditor);
+    } else {
+        write_zeros(w, RECORD_ROW);
+    }
+}
+
+static void read_auditor(struct byte_reader *r, struct keymgr_state *out)
+{
+    const struct bytes row = read_span(r, RECORD_ROW);
+    if (!bytes_all_zero(row)) {
+        r->bad = r->bad || record_row_decode(row.data, &out->auditor) != ERR_OK ||
+                 out->auditor.role != RECORD_AUDITOR;
+    }
+}
+
+/* Writes only the policies that differ from their defaults. */
+static void write_policies(struct byte_writer *w, const struct policy_set *set)
+{
+    struct policy_set initial;
+    uint8_t *count = write_reserve(w, 4);
+    uint32_t n = 0;
+    policy_set_initial(POLICY_OF_HSM, &initial);
+    for (unsigned i = 0; i < POLICY_NUMBERS; i++) {
+        if (set->value[i] != initial.value[i]) {
+            write_u8(w, (uint8_t)i);
+            write_u32(w, set->value[i]);
+            n++;
+        }
+    }
+    put_u32(count, n);
+}
+
+static void read_policies(struct byte_reader *r, struct policy_set *out)
+{
+    uint32_t n = read_count(r, POLICY_NUMBERS);
+    policy_set_initial(POLICY_OF_HSM, out);
+    for (uint32_t i = 0; !r->bad && i < n; i++) {
+        unsigned number = read_u8(r);
+        uint32_t value = read_u32(r);
+        r->bad = r->bad || policy_check(POLICY_OF_HSM, number, value, NULL) != ERR_OK;
+        if (!r->bad) {
+            out->value[number] = value;
+        }
+    }
+}
+
+static void write_cluster_record(struct byte_writer *w, const struct record *record)
+{
+    write_u64(w, record->version);
+    write_u64(w, record->epoch);
+    write_bytes(w, record->kk_id, ID_SIZE);
+    write_u8(w, record->state);
+    write_u8(w, record->identity_mode);
+    write_u8(w, record->policy_count);
+    for (unsigned i = 0; i < record->policy_count; i++) {
+        write_u8(w, record->policy[i].number);
+        write_u32(w, record->policy[i].value);
+    }
+    write_u8(w, (uint8_t)(record->row_count | (record->annex.size > 0 ? HAS_ANNEX : 0)));
+    for (unsigned i = 0; i < record->row_count; i++) {
+        write_row(w, &record->row[i]);
+    }
+    if (record->annex.size > 0) {
+        write_u32(w, (uint32_t)record->annex.size);
+        write_bytes(w, record->annex.data, record->annex.size);
+    }
+}
+
+bool keymgr_same_cluster_record(const struct record *a, const struct record *b)
+{
+    uint8_t encoded[2][CLUSTER_RECORD_MAX] = { { 0 } };
+    struct byte_writer w[2] = { { encoded[0], CLUSTER_RECORD_MAX },
+                                { encoded[1], CLUSTER_RECORD_MAX } };
+    write_cluster_record(&w[0], a);
+    write_cluster_record(&w[1], b);
+    const bool same = secret_equal(bytes_of(encoded[0], CLUSTER_RECORD_MAX),
+                                   bytes_of(encoded[1], CLUSTER_RECORD_MAX));
+    bytes_wipe(encoded, sizeof encoded);
+    return same;
+}
+
+static void read_cluster_record(struct byte_reader *r,
+                                const uint8_t cluster_id[ID_SIZE],
+                                struct record *out)
+{
+    out->kind = BLOB_CLUSTER_RECORD;
+    memcpy(out->owner_id, cluster_id, ID_SIZE);
+    out->version = read_u64(r);
+    out->epoch = read_u64(r);
+    read_bytes(r, out->kk_id, ID_SIZE);
+    out->state = read_u8(r);
+    out->identity_mode = read_u8(r);
+    out->policy_count = read_u8(r);
+    r->bad = r->bad || out->policy_count > RECORD_POLICIES;
+    for (unsigned i = 0; !r->bad && i < out->policy_count; i++) {
+        out->policy[i].number = read_u8(r);
+        out->policy[i].value = read_u32(r);
+    }
+    const unsigned rows = read_u8(r);
+    out->row_count = (uint8_t)(rows & ~HAS_ANNEX);
+    r->bad = r->bad || out->row_count > RECORD_ROLES;
+    for (unsigned i = 0; !r->bad && i < out->row_count; i++) {
+        read_row(r, &out->row[i]);
+    }
+    out->annex.size = 0;
+    if ((rows & HAS_ANNEX) != 0) {
+        const struct bytes annex = read_string(r, LIMIT_ANNEX);
+        const enum err e = annex_decode(annex, &out->annex);
+        r->bad = r->bad || annex.size == 0 || e != ERR_OK;
+    }
+}
+
+static uint32_t form_of(const struct keymgr_state *s)
+{
+    if (count_sections(s) != 0) {
+        return KEYMGR_FORM_SECTIONS;
+    }
+    return s->form != 0 ? s->form : KEYMGR_FORM_2;
+}
+
+static void write_member(struct byte_writer *w, const struct keymgr_state *s)
+{
+    write_bytes(w, s->cluster_id, ID_SIZE);
+    write_bytes(w, s->domain_id, ID_SIZE);
+    write_bytes(w, s->dk, sizeof s->dk);
+    write_bytes(w, s->set, sizeof s->set);
+    write_cluster_record(w, &s->cluster_record);
+    write_u32(w, (uint32_t)s->membership_size);
+    write_bytes(w, s->membership, s->membership_size);
+    if (form_of(s) >= KEYMGR_FORM_2) {
+        write_bytes(w, s->renew_for, sizeof s->renew_for);
+    }
+}
+
+static void read_member(struct byte_reader *r, struct keymgr_state *out)
+{
+    struct membership membership;
+    read_bytes(r, out->cluster_id, ID_SIZE);
+    read_bytes(r, out->domain_id, ID_SIZE);
+    read_bytes(r, out->dk, sizeof out->dk);
+    read_bytes(r, out->set, sizeof out->set);
+    read_cluster_record(r, out->cluster_id, &out->cluster_record);
+    out->membership_size = read_count(r, LIMIT_MEMBERSHIP);
+    read_bytes(r, out->membership, out->membership_size);
+    if (out->form >= KEYMGR_FORM_2) {
+        read_bytes(r, out->renew_for, sizeof out->renew_for);
+    }
+    r->bad = r->bad || keymgr_state_membership(out, &membership) != ERR_OK;
+}
+
+static void write_lists(struct byte_writer *w, const struct keymgr_state *s)
+{
+    uint8_t *count = write_reserve(w, 4);
+    uint32_t n = 0;
+    for (unsigned i = 0; i < KEYMGR_INVITES; i++) {
+        const struct keymgr_invite *v = &s->invite[i];
+        if (v->expiry != 0) {
+            write_bytes(w, v->invite_id, ID_SIZE);
+            write_u64(w, v->expiry);
+            write_u8(w, v->spent);
+            write_u8(w, v->failures);
+            n++;
+        }
+    }
+    put_u32(count, n);
+    count = write_reserve(w, 4);
+    n = 0;
+    for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
+        const struct keymgr_floor *f = &s->floor[i];
+        if (f->used != 0) {
+            write_bytes(w, f->keyring_id, ID_SIZE);
+            write_u64(w, f->version);
+            write_u64(w, f->epoch);
+            write_u64(w, f->used);
+            write_bytes(w, f->failures, sizeof f->failures);
+            write_times(w, f->wait_until, KEYMGR_KEYRING_ROLES);
+            if (form_of(s) >= KEYMGR_FORM_2) {
+                write_bytes(w, f->digest, sizeof f->digest);
+                write_bytes(w, f->salt, sizeof f->salt);
+            }
+            n++;
+        }
+    }
+    put_u32(count, n);
+}
+
+static void read_lists(struct byte_reader *r, struct keymgr_state *out)
+{
+    uint32_t n = read_count(r, KEYMGR_INVITES);
+    for (uint32_t i = 0; !r->bad && i < n; i++) {
+        struct keymgr_invite *v = &out->invite[i];
+        read_bytes(r, v->invite_id, ID_SIZE);
+        v->expiry = read_u64(r);
+        v->spent = read_u8(r);
+        v->failures = read_u8(r);
+        r->bad = r->bad || v->expiry == 0 || v->spent > 1;
+    }
+    n = read_count(r, LIMIT_KEYRING_FLOORS);
+    for (uint32_t i = 0; !r->bad && i < n; i++) {
+        struct keymgr_floor *f = &out->floor[i];
+        read_bytes(r, f->keyring_id, ID_SIZE);
+        f->version = read_u64(r);
+        f->epoch = read_u64(r);
+        f->used = read_u64(r);
+        read_bytes(r, f->failures, sizeof f->failures);
+        read_times(r, f->wait_until, KEYMGR_KEYRING_ROLES);
+        if (out->form >= KEYMGR_FORM_2) {
+            read_bytes(r, f->digest, sizeof f->digest);
+            read_bytes(r, f->salt, sizeof f->salt);
+        }
+        r->bad = r->bad || f->used == 0 || f->used > out->uses;
+    }
+}
+
+/* Bounds the size of this state's body, so that no more memory is locked and wiped than needed. */
+static size_t body_max_size(const struct keymgr_state *s)
+{
+    size_t size = BODY_FIXED;
+    for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
+        size += s->floor[i].used != 0 ? FLOOR_SIZE : 0;
+    }
+    for (unsigned i = 0; i < KEYMGR_SECTIONS; i++) {
+        size += SECTION_HEAD + s->sections.size[i];
+    }
+    return size + (size_t)KEYMGR_INVITES * INVITE_SIZE;
+}
+
+enum err keymgr_state_encode(const struct keymgr_state *s, struct secret *out)
+{
+    SECRET_SCOPED body = { 0 };
+    TRY(secret_alloc(&body, body_max_size(s)));
+    struct byte_writer w = { body.data, body.size };
+    write_u32(&w, form_of(s));
+    write_u8(&w, s->state);
+    write_u8(&w, s->label_size);
+    write_bytes(&w, s->label, sizeof s->label);
+    write_bytes(&w, s->core_id, ID_SIZE);
+    write_bytes(&w, s->id_private, sizeof s->id_private);
+    write_bytes(&w, s->ak_private, sizeof s->ak_private);
+    if (s->state >= CORE_INITIALISED) {
+        write_row(&w, &s->so);
+    } else {
+        write_zeros(&w, RECORD_ROW);
+    }
+    write_auditor(&w, s);
+    write_policies(&w, &s->policy);
+    write_bytes(&w, s->failures + 1, sizeof s->failures - 1);
+    write_times(&w, s->wait_until + 1, 4);
+    write_u64(&w, s->lk_version);
+    write_u64(&w, s->latest_s);
+    write_u64(&w, s->uses);
+    if (s->state >= CORE_MEMBER) {
+        write_member(&w, s);
+    }
+    write_lists(&w, s);
+    if (form_of(s) == KEYMGR_FORM_SECTIONS) {
+        write_sections(&w, s);
+    }
+    body.size -= w.left;
+    *out = secret_take(&body);
+    return ERR_OK;
+}
+
+enum err keymgr_state_decode(struct bytes body, struct keymgr_state *out)
+{
+    struct byte_reader r = reader_of(body);
+    const uint32_t form = read_u32(&r);
+    bool ok = form >= KEYMGR_FORM_1 && form <= KEYMGR_FORM_SECTIONS;
+    out->form = form == KEYMGR_FORM_1 ? KEYMGR_FORM_1 : KEYMGR_FORM_2;
+    out->state = read_u8(&r);
+    out->label_size = read_u8(&r);
+    ok = ok && out->state <= CORE_MEMBER && out->label_size <= LIMIT_LABEL;
+    read_bytes(&r, out->label, sizeof out->label);
+    read_bytes(&r, out->core_id, ID_SIZE);
+    read_bytes(&r, out->id_private, sizeof out->id_private);
+    read_bytes(&r, out->ak_private, sizeof out->ak_private);
+    if (ok && out->state >= CORE_INITIALISED) {
+        read_row(&r, &out->so);
+    } else {
+        read_zeros(&r, RECORD_ROW);
+    }
+    read_auditor(&r, out);
+    read_policies(&r, &out->policy);
+    read_bytes(&r, out->failures + 1, sizeof out->failures - 1);
+    read_times(&r, out->wait_until + 1, 4);
+    out->lk_version = read_u64(&r);
+    out->latest_s = read_u64(&r);
+    out->uses = read_u64(&r);
+    if (ok && out->state >= CORE_MEMBER) {
+        read_member(&r, out);
+    }
+    read_lists(&r, out);
+    bytes_wipe(&out->sections, sizeof out->sections);
+    if (form == KEYMGR_FORM_SECTIONS) {
+        read_sections(&r, out);
+    }
+    return ok && reader_done(&r) ? ERR_OK : ERR_CORRUPT;
+}
+
+/* -- slots ------------------------------------------------------------------ */
+
+static enum err read_file(int fd, struct buf *out)
+{
+    uint8_t *at = NULL;
+    ssize_t got = 0;
+    do {
+        TRY(buf_reserve(out, 65536, SMK_SLOT_MAX, &at));
+        got = pread(fd, at, 65536, (off_t)out->size);
+        if (got < 0 && errno != EINTR) {
+            return syserr("read core/state.*");
+        }
+        out->size += got > 0 ? (size_t)got : 0;
+    } while (got != 0);
+    return ERR_OK;
+}
+
+static enum err write_file(int fd, struct bytes data)
+{
+    size_t done = 0;
+    while (done < data.size) {
+        ssize_t n = pwrite(fd, data.data + done, data.size - done, (off_t)done);
+        if (n < 0 && errno != EINTR) {
+            return syserr("write core/state.*");
+        }
+        done += n > 0 ? (size_t)n : 0;
+    }
+    const bool good = ftruncate(fd, (off_t)data.size) == 0 && fdatasync(fd) == 0;
+    return good ? ERR_OK : syserr("write core/state.*");
+}
+
+/* Reads and unseals one slot file. Sets *empty if the file has no content. */
+static enum err open_slot(const struct keymgr_slots *slots,
+                          unsigned file,
+                          bool *empty,
+                          uint64_t *sequence,
+                          struct secret *body)
+{
+    BUF_SCOPED slot = { 0 };
+    uint8_t core_id[ID_SIZE];
+    uint8_t stk[CRYPT_KEY];
+    TRY(read_file(slots->fd[file], &slot));
+    *empty = slot.size == 0;
+    if (*empty) {
+        return ERR_NOTFOUND;
+    }
+    TRY(smk_slot_core_id(buf_bytes(&slot), core_id));
+    TRY(smk_state_key(slots->mtk, core_id, stk));
+    enum err e = smk_slot_open(buf_bytes(&slot), stk, core_id, sequence, body);
+    bytes_wipe(stk, sizeof stk);
+    if (e == ERR_OK && smk_slot_file(*sequence) != file) {
+        secret_drop(body);
+        return ERR_CORRUPT;
+    }
+    return e;
+}
+
+enum err keymgr_slots_load(struct keymgr_slots *slots, struct keymgr_state *out)
+{
+    SECRET_SCOPED first = { 0 };
+    SECRET_SCOPED second = { 0 };
+    struct secret *body[2] = { &first, &second };
+    uint64_t sequence[2] = { 0, 0 };
+    bool empty[2] = { false, false };
+    enum err e[2];
+    for (unsigned i = 0; i < 2; i++) {
+        e[i] = open_slot(slots, i, &empty[i], &sequence[i], body[i]);
+        if (e[i] == ERR_IO || e[i] == ERR_NOMEM || e[i] == ERR_CRYPTO) {
+            return e[i];
+        }
+    }
+    if (empty[0] && empty[1]) {
+        return ERR_NOTFOUND;
+    }
+    if (e[0] != ERR_OK && e[1] != ERR_OK) {
+        return ERR_CORRUPT;
+    }
+    unsigned best = e[0] != ERR_OK || (e[1] == ERR_OK && sequence[1] > sequence[0]) ? 1 : 0;
+    memset(out, 0, sizeof *out);
+    TRY(keymgr_state_decode(secret_bytes(body[best]), out));
+    slots->sequence = sequence[best];
+    return ERR_OK;
+}
+
+enum err keymgr_slots_store(struct keymgr_slots *slots, const struct keymgr_state *s)
+{
+    SECRET_SCOPED body = { 0 };
+    BUF_SCOPED slot = { 0 };
+    uint8_t stk[CRYPT_KEY];
+    const uint64_t sequence = slots->sequence + 1;
+    TRY(keymgr_state_encode(s, &body));
+    TRY(smk_state_key(slots->mtk, s->core_id, stk));
+    enum err e = smk_slot_seal(stk, s->core_id, sequence, secret_bytes(&body), &slot);
+    bytes_wipe(stk, sizeof stk);
+    TRY(e);
+    TRY(write_file(slots->fd[smk_slot_file(sequence)], buf_bytes(&slot)));
+    slots->sequence = sequence;
+    return ERR_OK;
+}
+
+/* -- floors and invites ----------------------------------------------------- */
+
+struct keymgr_floor *keymgr_floor_find(struct keymgr_state *s, const uint8_t keyring_id[ID_SIZE])
+{
+    for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
+        struct keymgr_floor *f = &s->floor[i];
+        if (f->used != 0 && id_equal(f->keyring_id, keyring_id)) {
+            return f;
+        }
+    }
+    return NULL;
+}
+
+static bool floor_is_busy(const struct keymgr_floor *f)
+{
+    return !bytes_all_zero(bytes_of(f->in_flight, sizeof f->in_flight));
+}
+
+static bool is_worth_keeping(const struct keymgr_floor *f)
+{
+    return f->share_count != 0 || !bytes_all_zero(bytes_of(f->failures, sizeof f->failures));
+}
+
+/* Floors without failed logins or shares are evicted first, then the least recently used. There are
+ * more floors than keyrings, so eviction happens only after keyrings have been deleted. */
+static bool evicts_before(const struct keymgr_floor *a, const struct keymgr_floor *b)
+{
+    const bool keep_a = is_worth_keeping(a), keep_b = is_worth_keeping(b);
+    return keep_a != keep_b ? keep_b : a->used < b->used;
+}
+
+struct keymgr_floor *keymgr_floor_use(struct keymgr_state *s, const uint8_t keyring_id[ID_SIZE])
+{
+    struct keymgr_floor *f = keymgr_floor_find(s, keyring_id);
+    for (unsigned i = 0; f == NULL && i < LIMIT_KEYRING_FLOORS; i++) {
+        f = s->floor[i].used == 0 ? &s->floor[i] : NULL;
+    }
+    if (f == NULL) {
+        for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
+            struct keymgr_floor *g = &s->floor[i];
+            f = !floor_is_busy(g) && (f == NULL || evicts_before(g, f)) ? g : f;
+        }
+        assert(f != NULL); /* LIMIT_SCRYPT_QUEUE bounds the busy ones */
+        memset(f, 0, sizeof *f);
+    }
+    memcpy(f->keyring_id, keyring_id, ID_SIZE);
+    f->used = ++s->uses;
+    return f;
+}
+
+struct keymgr_invite *keymgr_invite_find(struct keymgr_state *s, const uint8_t invite_id[ID_SIZE])
+{
+    for (unsigned i = 0; i < KEYMGR_INVITES; i++) {
+        struct keymgr_invite *v = &s->invite[i];
+        if (v->expiry != 0 && id_equal(v->invite_id, invite_id)) {
+            return v;
+        }
+    }
+    return NULL;
+}
+
+struct keymgr_invite *keymgr_invite_use(struct keymgr_state *s,
+                                        const uint8_t invite_id[ID_SIZE],
+                                        uint64_t expiry,
+                                        uint64_t now)
+{
+    struct keymgr_invite *v = keymgr_invite_find(s, invite_id);
+    for (unsigned i = 0; v == NULL && i < KEYMGR_INVITES; i++) {
+        v = s->invite[i].expiry <= now ? &s->invite[i] : NULL;
+        if (v != NULL) {
+            *v = (struct keymgr_invite){ .expiry = expiry };
+            memcpy(v->invite_id, invite_id, ID_SIZE);
+        }
+    }
+    return v;
+}
+
+enum err keymgr_state_membership(const struct keymgr_state *s, struct membership *out)
+{
+    struct blob_membership_header h;
+    struct bytes sealed = bytes_of(s->membership, s->membership_size);
+    if (s->membership_size == 0) {
+        return ERR_NOTFOUND;
+    }
+    TRY(blob_membership_parse(sealed, &h));
+    *out = (struct membership){ .version = h.version,
+                                .peer_unseal_window_s = h.peer_unseal_window_s,
+                                .count = h.count };
+    memcpy(out->smk_id, h.smk_id, ID_SIZE);
+    memcpy(out->cluster_id, h.cluster_id, ID_SIZE);
+    for (unsigned i = 0; i < h.count; i++) {
+        blob_membership_row(sealed, i, &out->row[i]);
+    }
+    return id_equal(h.cluster_id, s->cluster_id) ? ERR_OK : ERR_WRONG_KEY;
+}

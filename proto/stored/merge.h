@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Combines two copies of a key, and defines what happens if they conflict
+ * (docs/internals/named-keys.md). "Own" is the target's copy. Thread-safe. */
+#ifndef RINGKEEP_PROTO_STORED_MERGE_H
+#define RINGKEEP_PROTO_STORED_MERGE_H
+
+#include "proto/stored/key_state.h"
+
+/* Restricts a key's state to the versions first..last, which it must contain. */
+void key_state_narrow(struct key_state *k, uint32_t first, uint32_t last);
+
+/* Appends a state with the versions of both to *out. CLONE takes the incoming settings, SYNCHRONIZE
+ * the newer, and others the target's; minimums are lowered for restored versions. Returns
+ * ERR_CONFLICT for two different keys, and ERR_FULL for too many versions. */
+enum err key_state_merge(const struct key_state *own,
+                         const struct key_state *incoming,
+                         enum stored_operation operation,
+                         struct buf *out) MUST_USE;
+
+/* After a conflict the target's key stays as it is, and the entire incoming key is stored beside it
+ * as its conflict copy, NAME.conflict-XXXXXXXX. The same conflict always yields the same copy. */
+#define KEY_CONFLICT_MARK ".conflict-"
+#define KEY_CONFLICT_STEM                                                                          \
+    (STORED_NAME_MAX - (sizeof KEY_CONFLICT_MARK - 1) - 8) /* longer names are cut */
+struct key_conflict {
+    char name[STORED_NAME_MAX + 1];
+    struct key_state state; /* `created` points into the incoming state's data */
+};
+/* Derives a conflict copy's name and state. fingerprint belongs to the first incoming object that
+ * differs, by version and then part, or is NULL if only the names collide. */
+void key_conflict_init(const char *name,
+                       const struct key_state *incoming,
+                       const uint8_t *fingerprint,
+                       struct key_conflict *out);
+bool key_conflict_is_copy(const char *name, const char *candidate);
+
+/* The new ids and label of an object in a conflict copy. The struct is sent as is. */
+struct key_rename {
+    uint8_t object_id[ID_SIZE], cka_id[ID_SIZE];
+    char label[KEY_LABEL_SIZE]; /* zero-padded */
+};
+void key_conflict_rename(const struct key_conflict *c,
+                         uint32_t version,
+                         enum key_part part,
+                         struct key_rename *out);
+/* Rewrites an object's attributes. ERR_PROHIBITED if it is not copyable, or the id is reserved. */
+enum err key_rename_apply(const struct key_rename *r, struct buf *attributes) MUST_USE;
+
+/* Chooses an object to unpack from a container (proto/key/container.h). rename may be NULL. */
+enum err key_choices_add(struct buf *choices,
+                         const uint8_t id[ID_SIZE],
+                         const struct key_rename *rename) MUST_USE;
+/* Looks up an object's rename, if any. Returns ERR_NOTFOUND if the object is not chosen, or
+ * ERR_MALFORMED. An empty list chooses every object. */
+enum err key_choices_find(struct bytes choices,
+                          const uint8_t id[ID_SIZE],
+                          const struct key_rename **rename) MUST_USE;
+
+#endif
