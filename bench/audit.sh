@@ -9,11 +9,11 @@ ROUNDS=${ROUNDS:-5} WORK=${WORK:-p256_sign}
 classes=("access,manage,failure,success" "access,manage,first,failure,success" "access,manage,first,usage,failure,success")
 names=(none first every)
 
-say "starting three members"
+echo "starting three members"
 cluster_up
 (umask 077 && echo password-of-the-auditor >"$DIR/secrets/auditor.pin")
 for m in $(members); do admin "$m" auditor init --auditor-pin-file "$DIR/secrets/auditor.pin" >/dev/null; done
-say "machine: $(machine); $(date -u +%F); $DEPTH calls in flight, $SECONDS_EACH s each, $ROUNDS rounds of $WORK"
+echo "machine: $(machine); $(date -u +%F); $DEPTH calls in flight, $SECONDS_EACH s each, $ROUNDS rounds of $WORK"
 for _ in $(seq "$ROUNDS"); do
     for i in 0 1 2; do
         for m in $(members); do

@@ -21,7 +21,7 @@ seconds() { # seconds COMMAND..: runs the command and prints its duration
     awk -v a="$began" -v b="$(date +%s.%N)" 'BEGIN { printf "%.1f", b - a }'
 }
 
-say "1. a member with $OBJECTS objects"
+echo "1. a member with $OBJECTS objects"
 write_conf m1 1
 MEMBERS=1 WORKERS=1 "$here/deploy/up.sh" >"$DIR/up.log" 2>&1 || fail "the member did not come up: $(tail -n 3 "$DIR/up.log")"
 admin m1 keyring create bulk --co-pin-file "$secrets/co.pin" --password-pin-file "$secrets/demo.pin" >/dev/null
@@ -33,7 +33,7 @@ served() { "$BUILD/ringkeep" slots | grep -qw demo; }
 wait_for 60 "the member to accept the client" served
 admin m1 backup key 1 alice --out "$DIR/shares" --po-pin-file "$secrets/po.pin" >/dev/null
 
-say "2. a backup while keys are made"
+echo "2. a backup while keys are made"
 "$BUILD/tests/standalone/key_generator" "$RINGKEEP_CONF" demo "$secrets/demo.pin" 3600 4 > >(watch_writes "$DIR/writes" 2>"$DIR/errors") &
 maker=$!
 bench_pids+=("$maker")
@@ -47,7 +47,7 @@ wait_for 5 "the count" counted
 read -r writes gap _ <"$DIR/writes"
 checked=$(seconds admin m1 backup verify "$file")
 
-say "3. all is lost, and comes back"
+echo "3. all is lost, and comes back"
 end_member m1 || fail "m1 does not stop"
 rm -rf "$DIR/m1"/{store,raft,core,tls,backup,audit,log,ctl,run.pid} "$secrets/cores"
 run_member m1

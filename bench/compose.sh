@@ -117,16 +117,16 @@ write_page() { # writes the table and the chart from DIR.lines
     python3 "$repo/bench/scale.py" "$WORK, $CLIENTS clients with $DEPTH calls in flight each, $SECONDS_EACH s a run; $(machine); $(date -u +%F)" <"$DIR.lines" >"$PAGE.md"
     sed 's/[^ =]*=//g' "$DIR.lines" | awk '$4 == "-" { print $3, $5, $NF }' >"$DIR.data"
     gnuplot -e "data='$DIR.data'; title='$(machine), $(date -u +%F)'; picture='$PAGE.svg'" "$repo/bench/scale.gp"
-    say "$PAGE.md and $PAGE.svg are written"
+    echo "$PAGE.md and $PAGE.svg are written"
 }
 
 : >"$DIR.lines"
 for size in $SIZES; do
-    say "a cluster of $size"
+    echo "a cluster of $size"
     cluster_up "$size"
     clients_up "$size"
     run_healthy "$size" | tee -a "$DIR.lines"
     [ "$size" -eq 1 ] || run_killed "$size" | tee -a "$DIR.lines"
 done
-say "members and clients share $(nproc) processors here; own_machines_ops: what members on machines like this one, each by itself, have processor time for"
+echo "members and clients share $(nproc) processors here; own_machines_ops: what members on machines like this one, each by itself, have processor time for"
 [ -z "$PAGE" ] || write_page

@@ -7,7 +7,7 @@
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=deploy/gateway_lib.sh
 . "$here/deploy/gateway_lib.sh"
-say "starting three members and a gateway"
+echo "starting three members and a gateway"
 cluster_up
 "$here/deploy/gateway.sh" >/dev/null
 # shellcheck source=/dev/null
@@ -17,7 +17,7 @@ GATEWAY_PIDS=$(gateway_pid gateway) DAEMON_PIDS=$(daemon_pids) CORE_PIDS=$(core_
 export GATEWAY_PIDS DAEMON_PIDS CORE_PIDS SECONDS_EACH CONNECTIONS=${CONNECTIONS:-32}
 load() { python3 -B "$here/bench/gateway_load.py" "$@"; }
 
-say "machine: $(machine); $(date -u +%F); $CONNECTIONS TLS connections, $SECONDS_EACH s each"
+echo "machine: $(machine); $(date -u +%F); $CONNECTIONS TLS connections, $SECONDS_EACH s each"
 while read -r work goal batch_goal; do
     library=$("$BUILD/ringkeep-bench" "$work" "$DIR/client/ringkeep.conf" demo "$DIR/secrets/demo.pin" "$SECONDS_EACH" "$DEPTH" \
         "$SPREAD" "$DAEMON_PIDS" "$CORE_PIDS" | awk '{ print $7 + $8 + $9 }')

@@ -6,7 +6,7 @@
 . "$(dirname "$0")/lib.sh"
 count=${KEYRINGS:-3499}
 cluster_up
-say "machine: $(machine); $(date -u +%F)"
+echo "machine: $(machine); $(date -u +%F)"
 began=$EPOCHREALTIME
 admin m1 keyring create many --count "$count" --co-pin-file "$DIR/secrets/co.pin" --password-pin-file "$DIR/secrets/demo.pin" >/dev/null
 /usr/bin/python3 - "$count" "$began" "$EPOCHREALTIME" <<'PY'

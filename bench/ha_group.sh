@@ -10,7 +10,7 @@ trap 'set +e; ha_end; bench_end' EXIT
 ROUNDS=${ROUNDS:-5} KEYS=${KEYS:-10000} MEMBERS=${MEMBERS:-3}
 two_clusters
 make_group >/dev/null
-say "machine: $(machine); $(date -u +%F); $SECONDS_EACH s each, $ROUNDS rounds"
+echo "machine: $(machine); $(date -u +%F); $SECONDS_EACH s each, $ROUNDS rounds"
 
 queued() { "$BUILD/ringkeep-bench" p256_sign "$HA_CONF" "$1" "$HA_PIN" "$SECONDS_EACH" "$DEPTH" "$SPREAD" "$(daemon_pids)" "$(core_pids)" | awk '{ print $3 } $6 > 0 { exit 1 }'; }
 pkcs11() { RINGKEEP_CONF=$HA_CONF "$BUILD/ringkeep-bench-p11" "$BUILD/libringkeep-pkcs11.so" "$1" "$HA_PIN" 1 "$SECONDS_EACH" | awk '{ print $1 }'; }
@@ -28,7 +28,7 @@ outage() { # outage NAME COMMAND...
     sleep "$SECONDS_EACH"
     load_end
     load_says 'second=[1-9]' >/dev/null || fail "$(cat "$DIR"/{sign,queue}.out)"
-    for way in sign queue; do say "bench ha_$1_$way $(grep -o 'longest_ms=[0-9]*' "$DIR/$way.out") errors=0 goal=1000"; done
+    for way in sign queue; do echo "bench ha_$1_$way $(grep -o 'longest_ms=[0-9]*' "$DIR/$way.out") errors=0 goal=1000"; done
 }
 outage silent signal_cluster STOP
 signal_cluster CONT

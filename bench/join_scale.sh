@@ -19,14 +19,14 @@ export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 # Take snapshots early, so that the new member needs a state transfer instead of replaying the log.
 for i in 1 2 3 4; do write_conf "m$i" "$i" "$(printf 'snapshot_threshold = 1000\nsnapshot_trailing = 1000\n%s' "${RATE:+transfer_rate = $RATE}")"; done
 mv "$DIR/m4" "$DIR/later"
-say "1. a cluster of three"
+echo "1. a cluster of three"
 cluster_up
 (umask 077 && head -c 15 /dev/urandom | base64 | tr -d '\n' | tr '+/' 'ab' >"$DIR/secrets/bulk.pin")
 admin m1 keyring create bulk --co-pin-file "$DIR/secrets/co.pin" --password-pin-file "$DIR/secrets/bulk.pin" >/dev/null
 equal() { [ "$(for m in m1 m2 m3; do member_field "$m" digest; done | sort -u | wc -l)" -eq 1 ]; }
 wait_for 20 "equal digests" equal
 
-say "2. $OBJECTS objects into each store"
+echo "2. $OBJECTS objects into each store"
 began=$(date +%s)
 fill_members bulk "$OBJECTS" || fail "the stores could not be filled"
 for m in m1 m2 m3; do wait_for 60 "the admin socket of $m" admin "$m" --json status; done
@@ -34,9 +34,9 @@ admin m1 cluster authorize --co-pin-file "$DIR/secrets/co.pin" >/dev/null
 for m in m1 m2 m3; do wait_for 60 "$m to be authorized" member_is "$m" authorized; done
 wait_for 20 "equal digests" equal
 bytes=$(stat -c %s "$DIR/m1/store/$(cat "$DIR/m1/store/CURRENT")/data.mdb")
-say "   $((bytes >> 20)) MiB a store, $(($(date +%s) - began)) s"
+echo "   $((bytes >> 20)) MiB a store, $(($(date +%s) - began)) s"
 
-say "3. keys are made by $THREADS threads; m4 joins"
+echo "3. keys are made by $THREADS threads; m4 joins"
 writes_began=$(date +%s.%N)
 "$BUILD/tests/standalone/key_generator" "$RINGKEEP_CONF" demo "$DIR/secrets/demo.pin" 3600 "$THREADS" > >(watch_writes "$DIR/writes" 2>"$DIR/errors") &
 maker=$!

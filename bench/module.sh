@@ -8,14 +8,14 @@
 . "$here/tests/lib/module.sh"
 ROUNDS=${ROUNDS:-3}
 cd "$DIR"
-say "starting three members"
+echo "starting three members"
 cluster_up
 { build_modules ascii probe && set_policy_50 1 && install_module ascii && install_module probe && add_client other &&
     user key generate demo --label plain; } >/dev/null || fail "the modules were not loaded"
 # A member starts a module's process at the first call that it receives.
 runs_everywhere() { drive ascii ascii a 1 "$DEPTH" && for m in $(members); do module_pids "$m" || return 1; done; }
 wait_for 30 "every member runs the module" runs_everywhere
-say "machine: $(machine); $(date -u +%F); $SECONDS_EACH s each, $ROUNDS rounds"
+echo "machine: $(machine); $(date -u +%F); $SECONDS_EACH s each, $ROUNDS rounds"
 cores=$({ core_pids && for m in $(members); do module_pids "$m"; done; } | paste -sd,)
 
 measure() { # NAME KEY MODULE [CORE_PIDS]: records rate, p99, and CPU time of client, daemons, cores and in total

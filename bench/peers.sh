@@ -32,7 +32,7 @@ etcd_figures() { # measures puts spread over all three members, then sent only t
     line etcd_put "$base" 0 "$figure" -
     figure=$(etcd_puts "$DIR/notes" leader)
     line etcd_put_leader "$base" 0 "$figure" -
-    say "etcd: values of $(created_size "$DIR/notes") bytes, gRPC on one clear HTTP/2 connection a member; ours: TLS, two objects a creation" >&2
+    echo "etcd: values of $(created_size "$DIR/notes") bytes, gRPC on one clear HTTP/2 connection a member; ours: TLS, two objects a creation" >&2
 }
 table() {
     python3 - "$out" <<'PY'
@@ -52,9 +52,9 @@ for w in "p256_sign rsa2048_sign aes_gcm_1k create_p256".split():
 PY
 }
 
-say "starting three members"
+echo "starting three members"
 cluster_up
-say "machine: $(machine); $(date -u +%F); $DEPTH calls in flight, SoftHSM two threads, $SECONDS_EACH s each"
+echo "machine: $(machine); $(date -u +%F); $DEPTH calls in flight, SoftHSM two threads, $SECONDS_EACH s each"
 : >"$out"
 for name in $works; do figure "$name" 2> >(tee -a "$DIR/notes" >&2) | tee -a "$out"; done
 "$here/deploy/down.sh" >/dev/null

@@ -6,7 +6,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 if [ -z "${DRAW_ONLY:-}" ]; then
     bench/peers.sh | tee bench/results.new
-    grep -q '^bench etcd_put_leader ' bench/results.new || { echo "error: the run was not whole; make bench-peers says why" >&2; exit 1; }
+    grep -q '^bench etcd_put_leader ' bench/results.new || { echo "error: the run was incomplete; make bench-peers says why" >&2; exit 1; }
     mv bench/results.new bench/results.txt
 fi
 data=$(mktemp)

@@ -16,9 +16,9 @@
 FIGURES=${FIGURES:-$(works | cut -d" " -f1)}
 p11_goals=([1]=ratio:1.0 [4]=ratio:1.5 [16]=ratio:3.0)
 
-say "starting three members"
+echo "starting three members"
 cluster_up
-say "machine: $(machine); $(date -u +%F); $DEPTH calls in flight, $SECONDS_EACH s each"
+echo "machine: $(machine); $(date -u +%F); $DEPTH calls in flight, $SECONDS_EACH s each"
 for threads in ${P11_THREADS-1 4 16}; do p11_loop "$threads" "${p11_goals[threads]:--}"; done
 for name in $FIGURES; do figure "$name"; done
 for scenario in ${SCENARIOS:-}; do

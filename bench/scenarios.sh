@@ -43,7 +43,7 @@ release_figure() {
     local release=4db5461 theirs tree
     # shellcheck source=tests/lib/release_build.sh
     . "$here/tests/lib/release_build.sh"
-    tree=$(release_tree "$release") || { say "skip aes_gcm_1k_release: this checkout lacks commit $release"; return; }
+    tree=$(release_tree "$release") || { echo "skip aes_gcm_1k_release: this checkout lacks commit $release"; return; }
     "$tree/deploy/install.sh" build >&2
     release_build "$release" programs build/dev/ringkeep-bench >/dev/null
     theirs=$(BUILD=build/dev BIN='' BASE=$((BASE + 100)) SECONDS_EACH=$SECONDS_EACH SPEED_SECONDS=1 FIGURES=aes_gcm_1k P11_THREADS='' "$tree/bench/quick.sh" |

@@ -8,13 +8,13 @@
 . "$here/tests/lib/blobs.sh"
 measure() { "$BUILD/ringkeep-bench-blobs" "$1" "$DIR/client/ringkeep.conf" users "$DIR/secrets/demo.pin" "${@:2}"; }
 
-say "starting three members"
+echo "starting three members"
 cluster_up
 "$BUILD/ringkeep" domain new "$DIR/domain" >/dev/null
 for keyring in users copies; do
     new_keyring "$keyring" private_masking=1 private_cloning=1 >/dev/null
     add_domain "$keyring" "$DIR/domain" >/dev/null
 done
-say "machine: $(machine); $(date -u +%F); 64 calls in flight, three rounds of $SECONDS_EACH s each"
+echo "machine: $(machine); $(date -u +%F); 64 calls in flight, three rounds of $SECONDS_EACH s each"
 measure sign "${BLOBS:-100000}" "$SECONDS_EACH"
 measure clone "${CLONES:-10000}" copies

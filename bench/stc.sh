@@ -6,11 +6,11 @@
 . "$(dirname "$0")/lib.sh"
 ROUNDS=${ROUNDS:-5}
 
-say "starting three members"
+echo "starting three members"
 cluster_up
 admin m1 client register secure --out "$DIR/secure" --stc --keyring demo \
     --po-pin-file "$DIR/secrets/po.pin" --pin-file "$DIR/secrets/demo.pin" >/dev/null
-say "machine: $(machine); $(date -u +%F); $SECONDS_EACH s each, $ROUNDS rounds"
+echo "machine: $(machine); $(date -u +%F); $SECONDS_EACH s each, $ROUNDS rounds"
 for _ in $(seq "$ROUNDS"); do
     for run in "client:$DEPTH" "secure:$DEPTH" client:1 secure:1; do
         out=$("$BUILD/ringkeep-bench" p256_sign "$DIR/${run%:*}/ringkeep.conf" demo "$DIR/secrets/demo.pin" "$SECONDS_EACH" "${run#*:}" "$SPREAD" "$(daemon_pids)" "$(core_pids)") ||

@@ -13,7 +13,7 @@ name=$(debian_name "${RELEASE:-$(debian_release)}")
 image=debian:$name-slim
 need_engine
 if docker image inspect "$image" >/dev/null 2>&1; then
-    say "$image is here"
+    echo "$image is here"
     exit 0
 fi
 
@@ -26,7 +26,7 @@ security=${security:-http://deb.debian.org/debian-security}
 command -v debootstrap >/dev/null || PATH=$PATH:/usr/sbin:/sbin
 command -v debootstrap >/dev/null || fail "debootstrap is missing: apt-get install debootstrap"
 
-say "building $image with debootstrap from $mirror (needed once; to use the published image, run 'docker pull $image' first)"
+echo "building $image with debootstrap from $mirror (needed once; to use the published image, run 'docker pull $image' first)"
 root=$(mktemp -d)
 log=$(mktemp)
 finish() {
@@ -56,10 +56,10 @@ find usr/share/doc -type f ! -name copyright -delete
 find usr/share/doc -type l -delete
 rm -f etc/resolv.conf etc/hostname
 ' sh "$root" "$mirror" "$security" "$name"
-say "  importing .."
+echo "  importing .."
 # Tag the image only after a complete import, so that a partial one is never reused.
 if ! id=$(as_root tar -C "$root" -c . | docker import --change 'CMD ["bash"]' --message "debootstrap minbase $name" -); then
     fail "the container engine could not import the image; check the free disk space (docker system df)"
 fi
 docker tag "$id" "$image"
-say "$image is made: $(docker image inspect -f '{{.Size}}' "$image" | awk '{ printf "%d MB", $1 / 1000000 }')"
+echo "$image is made: $(docker image inspect -f '{{.Size}}' "$image" | awk '{ printf "%d MB", $1 / 1000000 }')"

@@ -30,7 +30,7 @@ mkdir tree
 # shellcheck disable=SC2046 # each release must be a separate argument
 private_apt_begin "$architecture" $(awk '{ print $2 }' <<<"$rows" | sort -u)
 fetch() { private_apt "$name" "$@"; }
-say "fetching $(awk '{ print $3 " " $4 " of Debian " $2 }' <<<"$rows" | paste -sd, | sed 's/,/, /g')"
+echo "fetching $(awk '{ print $3 " " $4 " of Debian " $2 }' <<<"$rows" | paste -sd, | sed 's/,/, /g')"
 fetch update
 while read -r _ _ package version _ sum; do
     fetch download "$package=$version"

@@ -12,7 +12,7 @@ for m in $(members); do member_pid "$m" >/dev/null || fail "$m is not running: r
 . "$repo/deploy/demo_steps.sh"
 
 make_certificates
-say "5. $LOAD s of TLS handshakes at four openssl s_server; the leader is killed in between"
+echo "5. $LOAD s of TLS handshakes at four openssl s_server; the leader is killed in between"
 start_servers
 start_load "$LOAD"
 sleep $((LOAD / 3))

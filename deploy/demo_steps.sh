@@ -61,16 +61,16 @@ make_certificates() {
     run_id=$(date +%s)
     ca=demo-ca-$run_id server=demo-server-$run_id
     write_openssl_conf
-    say "1. keys $ca and $server in the keyring"
+    echo "1. keys $ca and $server in the keyring"
     ringkeep key generate "$DEMO_TOKEN" --type ec:P-256 --label "$ca" --pin-file "$PIN_FILE" >/dev/null
     ringkeep key generate "$DEMO_TOKEN" --type ec:P-256 --label "$server" --pin-file "$PIN_FILE" >/dev/null
-    say "2. a CA certificate, by openssl req and its PKCS#11 engine"
+    echo "2. a CA certificate, by openssl req and its PKCS#11 engine"
     quietly ssl req -new -x509 -engine pkcs11 -keyform engine -key "$(uri "$ca")" -subj "/CN=$ca" -days 30 -extensions ca -out "$work/ca.pem"
-    say "3. a server certificate, signed by it"
+    echo "3. a server certificate, signed by it"
     quietly ssl req -new -engine pkcs11 -keyform engine -key "$(uri "$server")" -subj "/CN=localhost" -out "$work/server.csr"
     quietly ssl x509 -req -in "$work/server.csr" -engine pkcs11 -CAkeyform engine -CAkey "$(uri "$ca")" -CA "$work/ca.pem" -set_serial "$run_id" -days 30 \
         -extfile "$work/openssl.cnf" -extensions server -out "$work/server.pem"
-    say "4. checked with plain openssl, without engine or module"
+    echo "4. checked with plain openssl, without engine or module"
     openssl verify -x509_strict -CAfile "$work/ca.pem" "$work/server.pem" | sed "s|$work/||"
 }
 
@@ -100,9 +100,9 @@ end_load() {
     local code=0
     wait "$load" || code=$?
     cat "$work/errors" >&2
-    say "   $(cat "$work/result")"
+    echo "   $(cat "$work/result")"
     [ "$code" -eq 0 ] || { tail -n 3 "$work"/server*.log >&2; fail "a client saw an error"; }
-    say "done: no client saw an error"
+    echo "done: no client saw an error"
 }
 
-now() { say "   $(date +%T) $*"; }
+now() { echo "   $(date +%T) $*"; }

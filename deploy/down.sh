@@ -8,14 +8,14 @@
 . "$(dirname "$0")/gateway_lib.sh"
 for path in "$DIR"/gateway*; do
     if gateway_pid "${path##*/}" >/dev/null; then
-        say "stopping ${path##*/}"
+        echo "stopping ${path##*/}"
         gateway_stop "${path##*/}" || true
     fi
 done
 pids=()
 for m in $(members); do
     if pid=$(member_pid "$m"); then
-        say "stopping $m"
+        echo "stopping $m"
         kill -TERM "$pid"
         pids+=("$pid")
     fi
@@ -27,4 +27,4 @@ for pid in "${pids[@]}"; do
     done
     [ ! -e "/proc/$pid" ] || kill -KILL "$pid" 2>/dev/null || true
 done
-[ ${#pids[@]} -gt 0 ] || say "nothing of $DIR is running"
+[ ${#pids[@]} -gt 0 ] || echo "nothing of $DIR is running"

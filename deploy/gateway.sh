@@ -7,7 +7,7 @@
 . "$(dirname "$0")/gateway_lib.sh"
 # Vault's port, unless BASE gives this cluster its own range.
 gateway_up gateway $((${BASE:-0} == 0 ? 8200 : BASE + 1797))
-say ""
-say "A gateway serves the keyring as the mount 'transit' of Vault's API."
+echo ""
+echo "A gateway serves the keyring as the mount 'transit' of Vault's API."
 sed -n '/ VAULT_TOKEN=/d; s/^export/ /p' "$DIR/gateway/env"
-say "  to set these and VAULT_TOKEN:  . $DIR/gateway/env"
+echo "  to set these and VAULT_TOKEN:  . $DIR/gateway/env"

@@ -53,7 +53,7 @@ gateway_start() {
     disown
     (wait_for 20 "$1 to log in" gateway_has_settled "$1" "$pid") && gateway_pid "$1" >/dev/null && return 0
     tail -n 3 "$DIR/$1/gateway.log" >&2
-    say "error: $1 did not start; its settings are in $DIR/$1/gateway.conf" >&2
+    echo "error: $1 did not start; its settings are in $DIR/$1/gateway.conf" >&2
     return 1
 }
 

@@ -13,7 +13,6 @@ export DIR BUILD BIN
 # A core requires the launcher of its own release.
 launcher() { if [ -x "$BIN/ringkeep-run" ]; then echo "$BIN/ringkeep-run"; else echo "$BUILD/ringkeep-run"; fi; }
 
-say() { printf '%s\n' "$*"; }
 fail() { printf 'error: %s\n' "$*" >&2; exit 1; }
 
 # Creates the system users that a launcher needs when it is started as root.
@@ -22,7 +21,7 @@ add_users() {
     [ "$EUID" -eq 0 ] || return 0
     for user in ringkeep ringkeep-core; do
         id "$user" >/dev/null 2>&1 && continue
-        say "adding the system user $user"
+        echo "adding the system user $user"
         # A concurrent run may have just added the user.
         useradd --system --no-create-home --shell /usr/sbin/nologin "$user" || id "$user" >/dev/null
     done

@@ -24,7 +24,7 @@ keep_size() {
     mkdir -p "$DIR"
     have=$(members | wc -l)
     if [ "$have" -eq "$MEMBERS" ] || { [ "$have" -lt "$MEMBERS" ] && [ ! -e "$DIR/made" ]; }; then return 0; fi
-    say "this cluster has $have members; MEMBERS=$MEMBERS changes nothing"
+    echo "this cluster has $have members; MEMBERS=$MEMBERS changes nothing"
     MEMBERS=$have
 }
 
@@ -51,7 +51,7 @@ admin_with_retry() {
         code=$?
         [ "$code" -eq 3 ] || break
         ! "$is_done" "$1" || return 0
-        [ "$try" -eq 3 ] || say "asking $1 again" >&2
+        [ "$try" -eq 3 ] || echo "asking $1 again" >&2
     done
     return "$code"
 }
@@ -63,7 +63,7 @@ init_core() {
 }
 
 make_cluster() {
-    say "making the cluster with m1"
+    echo "making the cluster with m1"
     init_core m1
     admin m1 cluster create demo-cluster --so-pin-file "$(pin so-m1)" --po-pin-file "$(pin po)" --co-pin-file "$(pin co)" \
         --domain-out "$(pin domain)" >/dev/null
@@ -71,7 +71,7 @@ make_cluster() {
 }
 
 join_member() { # join_member m4 [INVITED BY]
-    say "joining $1"
+    echo "joining $1"
     init_core "$1"
     (umask 077; admin_with_retry false "${2:-m1}" --json member invite --po-pin-file "$(pin po)" | tail -n 1 |
         python3 -c 'import json,sys; print(json.load(sys.stdin)["token"])' >"$DIR/secrets/token.$1")
@@ -86,7 +86,7 @@ has_slot() { keyring slots 2>/dev/null | grep -qw demo; }
 
 make_client() {
     if [ ! -e "$DIR/client/ringkeep.conf" ]; then
-        say "registering a client and making the keyring demo"
+        echo "registering a client and making the keyring demo"
         admin m1 client register demo-client --out "$DIR/client" --po-pin-file "$(pin po)" >/dev/null
     fi
     [ ! -e "$DIR/made" ] || return 0
@@ -106,7 +106,7 @@ authorize_one() {
     for m in $(members); do
         if member_is "$m" authorized; then return 0; fi
     done
-    say "authorizing m1 with the CO's password"
+    echo "authorizing m1 with the CO's password"
     admin m1 cluster authorize --co-pin-file "$(pin co)" >/dev/null
 }
 
@@ -117,7 +117,7 @@ authorize_remaining() {
         since=$SECONDS
         until member_is "$m" authorized; do
             if [ $((SECONDS - since)) -ge $((INHERIT_SECONDS * ${WAIT_FACTOR:-1})) ]; then
-                say "authorizing $m, too"
+                echo "authorizing $m, too"
                 admin "$m" cluster authorize --co-pin-file "$(pin co)" >/dev/null || true # it may just have unsealed
                 break
             fi
@@ -142,7 +142,7 @@ serve() {
     make_client
 }
 
-tell() { # prints a summary; the argument is the prefix of the make targets
+print_summary() { # the argument is the prefix of the make targets
     cat <<EOF
 
 A cluster of $(members | wc -l) members is up with the keyring 'demo'.

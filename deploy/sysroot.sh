@@ -19,7 +19,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 chmod 755 "$work" # apt downloads as the user _apt
 cd "$work"
-say "fetching the $1 libraries of Debian $release"
+echo "fetching the $1 libraries of Debian $release"
 private_apt_begin "$1" "$release"
 private_apt "the $1 libraries" update
 private_apt "the $1 libraries" install --download-only --no-install-recommends -o Debug::NoLocking=1 "${packages[@]}"

@@ -18,7 +18,7 @@ else
     if [ "$limit" != unlimited ] && [ "$limit" -lt 450000 ]; then
         fail "the core must lock 450000 KiB of memory, but RLIMIT_MEMLOCK allows only $limit KiB: run 'sudo make up', or give this user 'memlock unlimited' in /etc/security/limits.conf"
     fi
-    say "not root: daemon and core share your uid, so the core is not isolated from the daemon"
+    echo "not root: daemon and core share your uid, so the core is not isolated from the daemon"
 fi
 
 write_config() { # write_config m1 1
@@ -59,7 +59,7 @@ for i in $(seq 1 "$MEMBERS"); do
     start_member "m$i"
 done
 serve
-tell ""
+print_summary ""
 if [ "${CONSOLE:-0}" != 0 ] && link=$(admin m1 console | grep -o 'http[^ ]*#link=[0-9a-f]*'); then
     printf '\nThe web console is at %s\n  sign in        %s\n' "${link%#*}" "$link"
     echo "  another link   $BUILD/ringkeep --socket $DIR/m1/ctl/admin.sock console"

@@ -57,7 +57,7 @@ wait_back() {
 }
 
 make_certificates
-say "5. TLS handshakes at four openssl s_server while members fail and one is added"
+echo "5. TLS handshakes at four openssl s_server while members fail and one is added"
 start_servers
 start_load 300
 sleep "$PAUSE"
@@ -88,7 +88,7 @@ cut=
 sleep "$PAUSE"
 
 if [ -e "$DIR/m4" ]; then
-    say "   m4 is a member already (an earlier demo added it)"
+    echo "   m4 is a member already (an earlier demo added it)"
 else
     now "adding m4"
     make_secrets 4

@@ -7,11 +7,11 @@
 need_compose
 [ -z "${1:-}" ] || [ "$1" = --volumes ] || fail "usage: down.sh [--volumes]"
 [ ! -d "$DIR/second" ] || DIR=$DIR/second "$0" "$@"
-if [ -z "$(containers)" ]; then say "no container of $DIR is there"; else say "stopping $(containers | wc -l) containers"; fi
+if [ -z "$(containers)" ]; then echo "no container of $DIR is there"; else echo "stopping $(containers | wc -l) containers"; fi
 # Any network will do here, because `compose down` selects by project name.
 RINGKEEP_NET=${RINGKEEP_NET:-10.89.0} compose down ${1:+"$1"}
 if [ -n "${1:-}" ]; then
     docker rmi --no-prune "$RINGKEEP_IMAGE" >/dev/null 2>&1 || true
     rm -rf -- "$DIR/secrets" "$DIR/client" "$DIR/made" "$DIR/compose.env" "$DIR"/m[1-9]
-    [ ! -d "$DIR" ] || rmdir -- "$DIR" 2>/dev/null || say "$DIR has other files; they stay"
+    [ ! -d "$DIR" ] || rmdir -- "$DIR" 2>/dev/null || echo "$DIR has other files; they stay"
 fi

@@ -17,7 +17,7 @@ each_container() { local m; for m in $(members); do docker "$1" "$(container "$m
 trap 'each_container start || true; demo_end' EXIT
 
 make_certificates
-say "5. TLS handshakes at four openssl s_server while a whole cluster fails"
+echo "5. TLS handshakes at four openssl s_server while a whole cluster fails"
 start_servers
 start_load 300
 sleep "$PAUSE"

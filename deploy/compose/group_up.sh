@@ -5,11 +5,11 @@
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=deploy/ha_steps.sh
 . "$repo/deploy/ha_steps.sh"
-say "the second cluster:"
+echo "the second cluster:"
 share_secrets
 DIR=$DIR/second CLUSTERS=1 "$repo/deploy/compose/up.sh" --no-summary
 if [ ! -e "$HA_CONF.ha" ]; then
-    say "creating the HA group demo-ha"
+    echo "creating the HA group demo-ha"
     allow_cloning
     (
         DIR=$DIR/second

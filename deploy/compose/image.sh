@@ -29,10 +29,10 @@ take_programs() {
     { echo "ARG BASE" && sed -n '/^FROM ${BASE}$/,$p' "$repo/deploy/Dockerfile" | sed 's,--from=packages /,,; s,--from=build /,,'; } >"$context/Dockerfile"
 }
 if [ -z "${RELEASE:-}${FROM_SOURCES:-}" ]; then
-    say "building $name"
+    echo "building $name"
     take_programs
 else
-    say "building $name (the first build takes a few minutes)"
+    echo "building $name (the first build takes a few minutes)"
 fi
 file=$context/Dockerfile
 [ "$context" != "$repo" ] || file=$repo/deploy/Dockerfile

@@ -4,15 +4,15 @@
 # shellcheck source=deploy/compose/lib.sh
 . "$(dirname "$0")/lib.sh"
 need_engine
-[ -n "$(members)" ] || { say "no cluster in $DIR: run make compose-up"; exit 0; }
+[ -n "$(members)" ] || { echo "no cluster in $DIR: run make compose-up"; exit 0; }
 if [ -d "$DIR/second" ]; then
-    say "the second cluster:"
+    echo "the second cluster:"
     DIR=$DIR/second "$0" || true
-    say "the first cluster:"
+    echo "the first cluster:"
 fi
 for m in $(members); do
-    running "$m" || { say "$m is not running: run make compose-up"; continue; }
-    say "$m $(docker inspect -f '{{.State.Health.Status}}' "$(container "$m")") at $(address "$m")"
+    running "$m" || { echo "$m is not running: run make compose-up"; continue; }
+    echo "$m $(docker inspect -f '{{.State.Health.Status}}' "$(container "$m")") at $(address "$m")"
     answered=${answered:-$m}
 done
 [ -n "${answered:-}" ] && admin "$answered" status

@@ -45,10 +45,10 @@ stale() {
     return 1
 }
 if stale; then
-    say "image or compose.yaml changed: recreating the containers and keeping the data"
+    echo "image or compose.yaml changed: recreating the containers and keeping the data"
     compose down
 fi
-say "starting ${names[*]} at $(address m1) and on"
+echo "starting ${names[*]} at $(address m1) and on"
 compose up -d --no-build --no-recreate "${names[@]}"
 # The members' network is unreachable if the engine is remote or runs in a virtual machine.
 listens() { timeout 2 bash -c "</dev/tcp/$(address m1)/1795"; }
@@ -58,5 +58,5 @@ serve
 if [ "$CLUSTERS" = 2 ] || [ -d "$DIR/second" ]; then
     MEMBERS=$MEMBERS "$repo/deploy/compose/group_up.sh"
 elif [ "${1:-}" != --no-summary ]; then
-    tell compose-
+    print_summary compose-
 fi

@@ -44,7 +44,7 @@ void workarounds_mark_config_uncommitted(struct workarounds *f)
     }
     /* A sole voter is already leader and has applied everything. */
     if (f->change_before != 0 && f->change_last > libraft_last_applied(r) &&
-        workarounds_act(f, WORKAROUND_DIVERGENCE_CHANGE)) {
+        workarounds_act(f, WORKAROUND_UNCOMMITTED_CHANGE)) {
         libraft_set_configuration_index(r, f->change_before);
         libraft_set_uncommitted_change(r, f->change_last);
     }

@@ -76,7 +76,7 @@ t "synchronization reports the forged tombstone" refused_text 8 'victim.*tombsto
 t "a forged tombstone destroys no key" second holds victim
 t "the key's remaining copy is destroyed" second as_user key destroy demo victim
 
-synchronizes() { says "$1" grouped hagroup synchronize "${2:-demo-ha}" --prune; }
+synchronizes() { succeeds_with "$1" grouped hagroup synchronize "${2:-demo-ha}" --prune; }
 same='0 copied, 0 changed, 0 destroyed, 0 refused'
 t "threads wrap, unwrap, derive, change and destroy" driver "$HA_CONF" demo-ha "$HA_PIN" threads 6
 t "concurrent operations leave the group members equal" synchronizes "$same"
@@ -125,7 +125,7 @@ t "synchronization propagates the module binding" synchronizes '1 changed'
 t "the group refuses direct use of the bound key" rejects 'bound to a module' grouped sign demo-ha bound --in "$HA_CONF" --out signature
 mkdir vault
 t "an archive reports the bound key that it omits" refused_text 8 'is bound to a module, so only a cluster backup holds it' as_user partition archive backup demo vault/first
-t "the archive restores the unbound keys" says 'restored [1-9]' as_user partition archive restore demo vault/first
+t "the archive restores the unbound keys" succeeds_with 'restored [1-9]' as_user partition archive restore demo vault/first
 
 t "STC identities are registered at both clusters" both as_user stc register demo self
 sed -i '/^\[client\]/a stc = yes' "$HA_CONF" {.,second}/client/ringkeep.conf

@@ -21,8 +21,8 @@ t "the PO's holders see the file's hash, and load it" refused_text 0 "$(sha256su
 t "a key is bound to the module" user key generate demo --label probe --module probe
 t "the activated role calls the module" gives 01 probe c
 t "an approval rule guards modules" both approval rule module 1 publisher.pub demo --ped po
-says 1 'has 0 of' both module unload demo probe --ped po
+t_output 1 'has 0 of' both module unload demo probe --ped po
 t "the approver approves unloading the module" admin m1 approval approve "$(admin m1 approval list | grep -oE '[0-9a-f]{32}' | head -n 1)" --ssh-key publisher
 t "the PO's holders unload the module" both module unload demo probe --ped po
-says 0 unloaded admin m1 module list demo
+t_output 0 unloaded admin m1 module list demo
 e2e_finish

@@ -12,13 +12,13 @@ watch_on() { # MEMBER CONFIG_LINE...
     stop_member "$1" && start_member "$1" && wait_ok 40 "$1 to be authorized" member_is "$1" authorized
 }
 page() { curl -s --noproxy '*' --max-time 60 "$@"; }
-says() { page "$HTTP/$1" | grep -qxF -- "$2"; } # says PAGE LINE
+page_has_line() { page "$HTTP/$1" | grep -qxF -- "$2"; } # page_has_line PAGE LINE
 status() { page -o /dev/null -w '%{http_code}\n' "$@"; }
 value() { page "$HTTP/metrics" | awk -v name="$1" '$1 == name { print $2 }'; }
 
 t "monitoring is enabled on m1" watch_on m1 "listen = 127.0.0.1:$((9410 + BASE))" "keyrings = yes"
-t "/live reports live" wait_ok 20 "/live" says live live
-t "/ready reports ready" wait_ok 40 "/ready" says ready ready
+t "/live reports live" wait_ok 20 "/live" page_has_line live live
+t "/ready reports ready" wait_ok 40 "/ready" page_has_line ready ready
 lint() { page "$HTTP/metrics" >"$DIR/metrics" && promtool check metrics <"$DIR/metrics"; }
 t "promtool finds nothing wrong in the metrics" lint
 
@@ -102,9 +102,9 @@ t "the daemon refuses unauthenticated monitoring on a public address" open_to_al
 # -- no quorum --
 t "m2 stops" stop_member m2
 t "m3 stops" stop_member m3
-not_ready() { [ "$(status "$HTTP/ready")" = 503 ] && says ready "no leader is known"; }
+not_ready() { [ "$(status "$HTTP/ready")" = 503 ] && page_has_line ready "no leader is known"; }
 t "without a majority, /ready returns 503" wait_ok 60 "the loss to be noticed" not_ready
-t "without a majority, /live still reports live" says live live
+t "without a majority, /live still reports live" page_has_line live live
 spare() { [ "$(value ringkeep_voters_spare)" -lt 0 ] && [ "$(value ringkeep_members_silent)" -eq 2 ]; }
 t "the metrics show the lost quorum and two silent members" wait_ok 60 "the members to count as silent" spare
 e2e_finish

@@ -22,7 +22,7 @@ start() { # start KEYRING: runs parts_client, with replies on descriptor 7 and c
     eval "exec ${program[0]}<&- ${program[1]}>&-"
     read -r -t 90 line <&7 && [ "$line" = ready ]
 }
-says() { # says SECONDS PATTERN: matches the application's next line
+next_line_matches() { # next_line_matches SECONDS PATTERN: matches the application's next line
     local line=
     read -r -t "$1" line <&7
     echo "it said: $line"
@@ -30,7 +30,7 @@ says() { # says SECONDS PATTERN: matches the application's next line
 }
 asked() { # asked COMMAND PATTERN
     echo "$1" >&8
-    says 120 "$2"
+    next_line_matches 120 "$2"
 }
 
 # -- multi-part operations --

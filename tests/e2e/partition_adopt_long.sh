@@ -51,7 +51,7 @@ t "repeating a finished adopt copies nothing" refused_text 8 '^0 copied, 9 alrea
 t "repeated adopts create no duplicates" is "$(figure shop objects)" 9
 signs_for_old() {
     as_user sign shop "$1" --in "$DIR/cert" --out "$DIR/signature" --raw &&
-        says 'signature is valid' old --verify --id "$2" -m "$3" -i "$4" --signature-file "$DIR/signature"
+        succeeds_with 'signature is valid' old --verify --id "$2" -m "$3" -i "$4" --signature-file "$DIR/signature"
 }
 openssl dgst -sha256 -binary -out "$DIR/hash" "$DIR/cert"
 t "the RSA key matches its old public key" signs_for_old rsa 01 SHA256-RSA-PKCS "$DIR/cert"

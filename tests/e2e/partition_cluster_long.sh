@@ -39,7 +39,7 @@ t "the keyring joins a different cloning domain" add_domain other "$DIR/theirs"
 t "the partition is archived to a local Backup HSM" archive backup shop "$hsm/one"
 t "the partition is archived to a remote Backup HSM" archive backup shop backup@127.0.0.1:two
 t "an existing archive is not overwritten" refused_text 6 'already exists: choose another slot name' archive backup shop "$hsm/two"
-t "the local archive list shows the partition" says 'one +shop' archive list "$hsm"
+t "the local archive list shows the partition" succeeds_with 'one +shop' archive list "$hsm"
 t "the remote archive list shows the object count" is "$(archive list backup@127.0.0.1: --json | json 'd["rows"][1]["objects"]')" "$(figure shop objects)"
 t "the Python implementation opens the archive" /usr/bin/python3 "$here/tests/lib/archive.py" "$hsm/one" "$DIR/ours" tenant-key "$hsm/forged"
 mkdir "$DIR/full"
@@ -72,11 +72,11 @@ t "a partition rate limit is set" partition resize shop --size 128K --rate 25
 t "the rate limit is enforced within 10%" between 90 "$(CONF=$(at m1) application shop rate 4)" 110
 many() { admin m1 keyring create many --count "$1" --co-pin-file "$(pin co)" --password-pin-file "$(pin first)"; }
 t "the keyring limit is raised to allow 70 more" admin m1 policy set --policy keyrings=76 --so-pin-file "$(pin so-m1)"
-t "bulk creation shows progress" says '64 of 68' many 68
-t "bulk creation resumes and reaches the keyring limit" says 'made +2' many 70
+t "bulk creation shows progress" succeeds_with '64 of 68' many 68
+t "bulk creation resumes and reaches the keyring limit" succeeds_with 'made +2' many 70
 stop_member m1
 printf '[monitoring]\nlisten = 127.0.0.1:%s\n' $((BASE + 90)) >>"$DIR/m1/ringkeepd.conf"
 start_member m1
-t "metrics show the quota" wait_ok 5 metrics says 'partition_size_bytes.partition="shop". 131072' \
+t "metrics show the quota" wait_ok 5 metrics succeeds_with 'partition_size_bytes.partition="shop". 131072' \
     curl -s --noproxy '*' "http://127.0.0.1:$((BASE + 90))/metrics"
 e2e_finish

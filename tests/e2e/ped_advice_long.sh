@@ -36,7 +36,7 @@ t "the cluster is healthy" healthy
 
 t "a recovery key is created" admin m1 backup key 1 erin --out "$DIR/shares" "${po[@]}"
 t "a backup is created" admin m1 backup create --out "$DIR/full"
-says 0 "private objects were NOT tested" drill --pin-file other.pin
+t_output 0 "private objects were NOT tested" drill --pin-file other.pin
 t "the key holders authenticate at the drill's temporary member" drill_with_holders
 t "the drill with key holders opens the private key" wait_ok 10 "the result" status_has m1 '2 of 2 objects opened'
 
@@ -46,9 +46,9 @@ t "status on m2 suggests role activate" reports m2 "role activate demo krco"
 t "the KRCO is activated again" activate
 t "reactivation makes the cluster healthy" healthy
 
-says 0 "ends all logins and activations" admin m1 smk rollover start --for-cause "${po[@]}" "${co[@]}"
+t_output 0 "ends all logins and activations" admin m1 smk rollover start --for-cause "${po[@]}" "${co[@]}"
 t "status reports the activation lost in a rollover for cause" reports m1 "role activate demo krco"
 t "the lapsed role is deactivated" retry_ok 20 "the change" admin m1 role deactivate demo krco
 t "deactivation makes the cluster healthy" healthy
-says 0 "changing the holders ends the keyring's sessions" enroll krco --keyring demo
+t_output 0 "changing the holders ends the keyring's sessions" enroll krco --keyring demo
 e2e_finish

@@ -14,26 +14,26 @@ id=$(request half ped enroll co --need 2 {alice,bob,carol}.ped.pub --co-pin-file
 t "only one of two required holders answers an enrollment" present "$id" alice
 t "an incomplete enrollment leaves the password working" admin m1 cluster authorize --co-pin-file "$(pin co)"
 t "the CO is enrolled" enroll co --co-pin-file "$(pin co)" --out co.quorum
-says 4 "needs a quorum" admin m1 cluster authorize --co-pin-file "$(pin co)"
+t_output 4 "needs a quorum" admin m1 cluster authorize --co-pin-file "$(pin co)"
 
 t "the member restarts sealed" restart m1 sealed
 id=$(request cold cluster authorize --ped co)
-says 0 "Allows: unseal this member" present "$id" alice
-says 6 "this holder has already answered" present "$id" alice
-says 4 "repeat this command when it is complete" admin m1 cluster authorize --ped co --ped-credential cold
+t_output 0 "Allows: unseal this member" present "$id" alice
+t_output 6 "this holder has already answered" present "$id" alice
+t_output 4 "repeat this command when it is complete" admin m1 cluster authorize --ped co --ped-credential cold
 t "one holder answering twice does not unseal the member" member_is m1 sealed
 t "a second holder answers" present "$id" carol
 t "two of three holders unseal the member" admin m1 cluster authorize --ped co --ped-credential cold
-says 5 "has expired, was closed" present "$id" bob
-says 0 "carol: cluster authorize" admin m1 audit search
+t_output 5 "has expired, was closed" present "$id" bob
+t_output 0 "carol: cluster authorize" admin m1 audit search
 t "the cluster has a leader" wait_ok 20 "a leader" leader
 
 t "dave replaces carol as a key holder" quorum "alice bob" ped enroll co --need 2 alice bob dave.ped.pub --out co2.quorum
-says 4 "was removed from the quorum" present "$(request later cluster authorize --ped co)" carol
+t_output 4 "was removed from the quorum" present "$(request later cluster authorize --ped co)" carol
 t "the new holder takes part in a quorum" quorum "dave bob" keyring create web --ped co --password-pin-file other.pin
 
 t "the KRCO is enrolled" enroll krco --keyring demo --pin-file "$(pin demo)"
-says 1 CKR_USER_PIN_NOT_INITIALIZED p11_login "$(pin demo)"
+t_output 1 CKR_USER_PIN_NOT_INITIALIZED p11_login "$(pin demo)"
 t "the key holders activate the KRCO" quorum "alice bob" role activate demo krco --out challenge.pin
 t "pkcs11-tool logs in with the challenge secret" p11_login challenge.pin
 t "a key generated before the enrollment signs" client sign demo kept --in holder.pin --out signature --pin-file challenge.pin

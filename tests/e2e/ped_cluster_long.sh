@@ -27,7 +27,7 @@ t "the Auditor's quorum rotates the audit log" both audit rotate --ped auditor
 for n in 1 2 3 4; do t "attempt $n with the old HSM SO password is refused without zeroizing" refused_text 4 "needs a quorum" admin m1 hsm clock --so-pin-file "$(pin so-m1)"; done
 
 # -- Remote PED
-says 0 'Reported argument: "account=mia"' both account create mia operator --ped po
+t_output 0 'Reported argument: "account=mia"' both account create mia operator --ped po
 token=$(both --json account add-token mia --ped po 2>/dev/null | json 'd["token"]')
 api() { curl -s --noproxy '*' -m 20 --cacert client/ca.crt -H "Authorization: Bearer $token" -H 'Content-Type: application/json' "https://127.0.0.1:$((BASE + 8443))/api/v1/$1" "${@:2}"; }
 printf '[rest]\nlisten = 127.0.0.1:%s\n' $((BASE + 8443)) >>m1/ringkeepd.conf
@@ -44,13 +44,13 @@ id=$(request remote affinity create east --ped po)
 other=$(request other affinity create west --ped po)
 t "a token holder answers over REST" refused_text 0 '"presented": ?1' remotely "$id" alice
 sed "s/$id/$other/" body.json >moved.json
-says 0 "or made for another request" api ped/present --data @moved.json
-says 0 "only the account that made the request" api ped/cancel --data "{\"request\":\"$id\"}"
+t_output 0 "or made for another request" api ped/present --data @moved.json
+t_output 0 "only the account that made the request" api ped/cancel --data "{\"request\":\"$id\"}"
 t "a passphrase holder answers over REST" refused_text 0 '"presented": ?2' remotely "$id" carol
 t "a quorum does not authorize the command with other arguments" refused_text 4 "has 0 of 2" admin m1 affinity create north --ped po --ped-credential remote
 rest_command() { admin m1 seal affinity create east --ped po --ped-credential remote >command.json && api affinity/create --data @command.json; }
 t "the authorized command runs over REST" refused_text 0 '"ok": ?true' rest_command
-says 0 'Policy 25 \(remote_ped\): 0' both policy set --policy remote_ped=0 --ped so
+t_output 0 'Policy 25 \(remote_ped\): 0' both policy set --policy remote_ped=0 --ped so
 t "policy 25 refuses a remote holder" refused_text 0 "policy 25" remotely "$other" alice
 t "a local holder answers while Remote PED is off" present "$other" alice
 t "root answers through a relay while Remote PED is off" ringkeep --via "$BUILD/ringkeep --socket m1/ctl/admin.sock relay" --pins none ped present "$other" --core "$core" --holder-key bob.ped "${unlock[@]}" --yes
@@ -58,7 +58,7 @@ t "the PO's quorum creates a delegation token" both po delegate root --for 1h --
 t "the delegation token works without a quorum" admin m1 affinity create south --po-pin-file po.token
 
 # -- keyring roles
-says 1 "the KRSO cannot be activated" admin m1 role activate demo krso --new-pin-file other.pin
+t_output 1 "the KRSO cannot be activated" admin m1 role activate demo krso --new-pin-file other.pin
 t "the KRSO logs in by quorum" both ped login demo krso --out krso.pin
 t "the KRCO is activated" both role activate demo krco --out challenge.pin
 guess() { client key list demo --pin-file other.pin >/dev/null 2>&1; }
@@ -68,7 +68,7 @@ for seconds in 3 5; do sleep "$seconds" && guess; done
 t "wrong challenge secrets lock the role out" refused 4 signs
 t "a new activation clears the lockout" both role activate demo krco --new-pin-file challenge.pin
 t "the KRSO logs in again" both ped login demo krso --new-pin-file krso.pin
-says 6 "use its challenge secret" admin m1 ped login demo krco --new-pin-file other.pin
+t_output 6 "use its challenge secret" admin m1 ped login demo krco --new-pin-file other.pin
 t "another member accepts the challenge secret" signs "$(at m3)"
 t "the KRCO's challenge secret does not log in the KRSO" refused 4 client policy set --keyring demo --policy 23=0 --pin-file challenge.pin
 t "an STC client is registered" both client register secure --out secure --stc --keyring demo --ped po --pin-file krso.pin
@@ -97,7 +97,7 @@ finalize(None, None, None)' "$BUILD/libringkeep-pkcs11.so" "$1"
 }
 t "CA_Deactivate refuses an unknown user type" is "$(ca_deactivate 99)" $((0x103))
 t "CA_Deactivate ends the activation" is "$(ca_deactivate 1)" 0
-says 4 "have not activated it" signs "$(at m3)"
+t_output 4 "have not activated it" signs "$(at m3)"
 
 # -- a tamper event, and cold starts
 t "a tamper event locks m1" ringkeep tamper signal lid --dir "$DIR/m1"

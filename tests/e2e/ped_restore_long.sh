@@ -17,7 +17,7 @@ t "three key holders get PED keys" token_holders alice bob carol
 stop_member m2 && rm secrets/cores
 t "m1 is emptied" empty m1
 t "m2 is emptied" empty m2
-says 1 "exists only in a cluster" admin m1 ped holders po
+t_output 1 "exists only in a cluster" admin m1 ped holders po
 t "a domain secret is split before there is a cluster" enroll domain --out domain.quorum
 t "the HSM SO is enrolled before there is a cluster" enroll so "${so[@]}"
 t "the HSM SO and domain quorums create a cluster" both cluster create prod --ped so --ped domain=domain.quorum --po-pin-file other.pin --co-pin-file holder.pin

@@ -35,7 +35,7 @@ t "m1 shows that it lost m3" wait_ok 15 "m3 lost" lost m1 m3
 start_member m3
 t "m3 comes back authorized by itself" wait_ok 30 "m3 authorized" member_is m3 authorized
 t "m3 logs that it unsealed from a peer" logs m3 'was unsealed from a peer'
-t "the application kept signing while m3 restarted" says '^ok signs .* [0-9]{2,}$'
+t "the application kept signing while m3 restarted" next_line_matches '^ok signs .* [0-9]{2,}$'
 t "digests agree" digests_agree
 
 # -- one member starts alone --

@@ -50,8 +50,8 @@ t "the application still signs with key management disabled" asked sign '^ok '
 t "an unsupported policy is refused" refused_text 1 "not supported" krso --policy 16=1
 t "a keyring policy cannot be more permissive than the core allows" refused_text 1 "always 0" krso --policy 34=1
 word=$(krso --policy 28=1 --dry-run --json | json "d['word']")
-says_objects() { krso --policy 28=1 --dry-run | tee /dev/stderr | grep -qE 'all keys and objects of the keyring .currently [1-9]'; }
-t "a dry run counts the objects that the change would destroy" says_objects
+preview_counts_objects() { krso --policy 28=1 --dry-run | tee /dev/stderr | grep -qE 'all keys and objects of the keyring .currently [1-9]'; }
+t "a dry run counts the objects that the change would destroy" preview_counts_objects
 t "a destructive keyring policy change requires a confirmation code" refused_text 1 "dry-run" krso --policy 28=1
 t "a wrong confirmation code is refused" refused 1 krso --policy 28=1 --confirm 00000000
 listed() { client --json key list demo --pin-file "$(pin demo)" | json "len(d.get('rows', []))"; }

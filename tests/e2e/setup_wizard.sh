@@ -30,8 +30,8 @@ first() {
         --domain-out "$(pin domain)"
 }
 t "setup makes a cluster with the first member" first
-says_so() { is "$(member_field m1 state)" authorized && admin m1 status --verbose | grep -E '^mtk +elsewhere' && admin m1 policy list | grep -E '^15 .* (1|on)( |$)'; }
-t "setup applied the requested policy and MTK location" says_so
+shows_choices() { is "$(member_field m1 state)" authorized && admin m1 status --verbose | grep -E '^mtk +elsewhere' && admin m1 policy list | grep -E '^15 .* (1|on)( |$)'; }
+t "setup applied the requested policy and MTK location" shows_choices
 token=$(json 'd["tokens"][0]' <"$DIR/answer") another=$(json 'd["tokens"][1]' <"$DIR/answer")
 second() { by_hand setup m2 $((BASE + 11)) "$token" --mtk "$DIR/m2.mtk" --domain-pin-file "$(pin domain)"; }
 t "a policy that contradicts the invite is refused" refused_text 1 "contradict the cluster's \(15=1\)" setup m2 $((BASE + 11)) "$token" --policy 15=0

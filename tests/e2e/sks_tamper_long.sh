@@ -32,7 +32,7 @@ program "$(at m3)"
 t "an application logs in at m3" ready
 echo "signs 6" >&8
 t "root signals a tamper event at m3" machine m3 tamper signal lid
-t "the application fails over without an error" says '^ok signs .* [0-9]{2,}$'
+t "the application fails over without an error" next_line_matches '^ok signs .* [0-9]{2,}$'
 t "m3 is locked" shows m3 locked
 as_root "the locked core's memory holds no SMK" scan
 t "ringkeep_tampered is 1 after the event" wait_ok 10 "the metric" metric 1

@@ -65,8 +65,8 @@ t "the imported key is destroyed and no longer listed" destroys
 # Calls the PKCS#11 functions directly, covering every key type and mechanism, output lengths and fork.
 "$BUILD/tests/standalone/p11_ops" "$module" "$(pin demo)" || e2e_failed=1
 
-says_authorized() { admin m2 --json cluster inherit | grep -q '"authorized"'; }
-t "cluster inherit at an authorized member changes nothing" says_authorized
+reports_authorized() { admin m2 --json cluster inherit | grep -q '"authorized"'; }
+t "cluster inherit at an authorized member changes nothing" reports_authorized
 
 # Remote administration with --via, here through a relay on the same machine.
 via() { "$BUILD/ringkeep" --via "$BUILD/ringkeep --socket $DIR/m2/ctl/admin.sock relay" --pins "$DIR/secrets/via" "$@"; }

@@ -14,7 +14,7 @@ new_partition() { # new_partition LABEL OPTION...
         client keyring passwd "$1" --pin-file "$(pin first)" --new-pin-file "$(pin demo)"
 }
 figure() { admin "${3:-m1}" partition show "$1" --json | json "d['$2']"; }
-says() { refused_text 0 "$@"; }
+succeeds_with() { refused_text 0 "$@"; }
 application() {
     RINGKEEP_CONF=${CONF:-$DIR/client/ringkeep.conf} foreign python3 "$here/tests/lib/partition.py" \
         "$BUILD/libringkeep-pkcs11.so" "$(pin demo)" "$@"

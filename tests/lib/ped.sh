@@ -35,7 +35,7 @@ quorum() {
 # request CREDENTIAL COMMAND...: prints the id of the request that the command opens.
 request() { admin "${AT:-m1}" "${@:2}" --ped-credential "$1" 2>&1 | grep -oEm1 '[0-9a-f]{32}'; }
 enroll() { quorum "alice bob" ped enroll "$1" --need 2 {alice,bob,carol}.ped.pub "${@:2}"; }
-says() { t "the command exits with $1 and prints: $2" refused_text "$@"; } # says CODE PATTERN COMMAND...
+t_output() { t "the command exits with $1 and prints: $2" refused_text "$@"; } # t_output CODE PATTERN COMMAND...
 restart() { stop_member "$1" && start_member "$1" && wait_ok 20 "$1 $2" member_is "$1" "$2"; }
 p11_login() { # p11_login PIN-FILE [CONFIGURATION]
     RINGKEEP_CONF=${2:-$DIR/client/ringkeep.conf} foreign pkcs11-tool --module "$BUILD/libringkeep-pkcs11.so" --token-label demo --login --pin "$(cat "$1")" -O

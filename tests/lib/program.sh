@@ -7,14 +7,14 @@ program() { # program CONF: starts the client; do not call inside t
     # shellcheck disable=SC2154
     exec 7<&"${program[0]}" 8>&"${program[1]}"
 }
-says() { # says PATTERN: matches the client's next line
+next_line_matches() { # next_line_matches PATTERN: matches the client's next line
     local line=
     read -r -t 90 line <&7
     echo "it said: $line"
     [[ $line =~ $1 ]]
 }
-ready() { says '^ready$'; }
+ready() { next_line_matches '^ready$'; }
 asked() { # asked COMMAND PATTERN: sends COMMAND and matches the reply
     echo "$1" >&8
-    says "$2"
+    next_line_matches "$2"
 }

@@ -32,7 +32,7 @@ release_build() (
     mapfile -t kept < <(env | grep -E '^(PATH|HOME|DEBIAN_MIRROR|https?_proxy|CCACHE_[A-Z]+)=')
     for target in "${@:2}"; do
         ! grep -qsxF "$target" "$tree/build/targets" || continue
-        say "making '$target' of commit $1 in $tree, once" >&2
+        echo "making '$target' of commit $1 in $tree, once" >&2
         env -i "${kept[@]}" make -s -C "$tree" -j"$(nproc)" "$target" >&2 || fail "cannot make '$target' of commit $1"
         echo "$target" >>"$tree/build/targets"
     done

@@ -43,7 +43,7 @@ release_bootstrap() (
     release_remove "$1"
     name=$(debian_name "$1") && mirror=$(debian_mirror) || return 1
     proxy=$(apt_proxy)
-    say "installing a minimal Debian $1 in $root, once"
+    echo "installing a minimal Debian $1 in $root, once"
     # These roots are disposable, so dpkg need not sync each file.
     mkdir -p "$root/etc/dpkg/dpkg.cfg.d" && echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/disposable"
     # A private mount namespace keeps debootstrap from leaving mounts behind.

@@ -24,7 +24,7 @@ else
     # shellcheck disable=SC2016
     in_release "$release" bash -c '. "$0/deploy/lib.sh" && . "$0/tests/lib/release_build.sh" && release_build "$LAST_RELEASE" deb' "$repo"
 fi
-say "lintian" && lintian --allow-root --fail-on error,warning "$SERVICE_PACKAGES"/*.deb
+echo "lintian" && lintian --allow-root --fail-on error,warning "$SERVICE_PACKAGES"/*.deb
 export SERVICE_PACKAGES RELEASED_PACKAGES=$released/build/deb RELEASE=$release WHOLE=yes RELEASE_ROOTS
 (
     # shellcheck source=tests/lib/service.sh

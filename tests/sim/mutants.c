@@ -45,7 +45,7 @@ static const struct {
     { MUTANT_tail_in_flight, 1, { WORKAROUND_TAIL_IN_FLIGHT } },
     { MUTANT_install_error, 1, { WORKAROUND_INSTALL_ERROR } },
     { MUTANT_fetch_first, 1, { WORKAROUND_FETCH_FIRST } },
-    { MUTANT_divergence_change, 1, { WORKAROUND_DIVERGENCE_CHANGE } },
+    { MUTANT_uncommitted_change, 1, { WORKAROUND_UNCOMMITTED_CHANGE } },
     { MUTANT_log_start, 1, { WORKAROUND_LOG_START } },
     { MUTANT_reference, 1, { WORKAROUND_REFERENCE } },
     { MUTANT_barrier_index, 1, { WORKAROUND_STAMP } },
