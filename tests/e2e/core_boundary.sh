@@ -58,7 +58,11 @@ t "the daemon's user cannot list the core's files" denied ls core
 t "the daemon's user cannot open the core's state" denied cat core/state.0
 twin() { [ -s core/state.0 ] || [ -s core/state.1 ]; }
 t "root can see the core's state file" twin
-cannot_start() { denied "$BUILD/ringkeep-hsm" keeper --workers 1; as_daemon "$BUILD/ringkeep-hsm" keeper --workers 1 >/dev/null 2>&1; [ $? -ne 0 ]; }
+# To get as far as the state, that user needs the program as a descriptor, and the right to lock memory.
+cannot_start() {
+    refused_text 78 'Permission denied: core/state.0' as_daemon --inh-caps +ipc_lock --ambient-caps +ipc_lock \
+        timeout 60 /proc/self/fd/9 keeper --workers 1 9<"$BUILD/ringkeep-hsm"
+}
 t "the daemon's user cannot start a key manager on the core's state" cannot_start
 
 # The owner of a member's directory could plant symbolic links at paths that root writes.
