@@ -3,6 +3,7 @@
  * must have a known error code, keep its sections within the reply buffer, and never contain the
  * bytes of a sensitive key known to the test. */
 #include <p11-kit/pkcs11.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -354,10 +355,11 @@ static uint8_t row_of(uint64_t mechanism)
     return i;
 }
 
-static void seed_lines(const struct fuzz_line *lines, size_t count)
+static void seed_lines(const char *prefix, const struct fuzz_line *lines, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        const char name[] = { 'k', 'e', 'y', 's', (char)('a' + i), 0 };
+        char name[32];
+        (void)snprintf(name, sizeof name, "%s-%zu", prefix, i);
         BUF_SCOPED out = { 0 };
         fuzz_line_write(&out, &lines[i]);
         fuzz_seed(name, buf_bytes(&out));
@@ -435,7 +437,7 @@ static void seed_key_management(void)
           { ITEM(ITEM_RSA), ITEM(0), ITEM(ITEM_DIGEST), ITEM(0), ITEM(0),
             ITEM(ITEM_CONTINUATION) } },
     };
-    seed_lines(lines, sizeof lines / sizeof lines[0]);
+    seed_lines("keys", lines, sizeof lines / sizeof lines[0]);
 }
 
 static void seed_operations(void)
@@ -478,7 +480,7 @@ static void stream_seeds(void)
           { ITEM(ITEM_KNOWN), ITEM(0), ITEM(ITEM_SEGMENT_2), ITEM(0), ITEM(0),
             ITEM(ITEM_SEGMENT) } },
     };
-    seed_lines(lines, sizeof lines / sizeof lines[0]);
+    seed_lines("stream", lines, sizeof lines / sizeof lines[0]);
 }
 
 static void plain_seeds(void)
