@@ -159,6 +159,10 @@ enum err ha_tombstone_check(const struct ha_group *g,
                             const struct ha_member *at,
                             const uint8_t *object_id,
                             struct bytes attributes) MUST_USE;
+/* Returns ERR_REFUSED if the member stored this object after its own tombstone for it. */
+enum err ha_tombstone_check_order(const struct ha_group *g,
+                                  const struct ha_member *at,
+                                  const struct ringkeep_object *o) MUST_USE;
 /* Adds a row for each of the member's tombstones that has a valid HMAC. */
 enum err ha_tombstones_list(const struct ha_group *g,
                             const struct ha_member *at,

@@ -138,6 +138,24 @@ enum err ha_tombstone_check(const struct ha_group *g,
     return ERR_REFUSED;
 }
 
+/* A record's revision is its handle. A keyring's handles only grow, and a restore of the entire
+ * keyring or cluster keeps them. They order nothing across members, where a later destruction may
+ * have followed, so such an object is kept but not copied. */
+enum err ha_tombstone_check_order(const struct ha_group *g,
+                                  const struct ha_member *at,
+                                  const struct ringkeep_object *o)
+{
+    char name[2 * HEX_ID + 1];
+    struct ringkeep_record r = { HA_TOMBSTONES, tombstone_name(g, o->object_id, name), 0 };
+    TRY(ha_record_read(at, &r, 0, NULL));
+    if (r.revision == 0 || o->handle < r.revision) {
+        return ERR_OK;
+    }
+    client_text_set("it was brought back after its destruction, and is kept; run 'ringkeep key "
+                    "clone' to every other member so that the group uses it, or destroy it here");
+    return ERR_REFUSED;
+}
+
 struct tombstones {
     const struct ha_group *group;
     struct ha_baseline *rows;

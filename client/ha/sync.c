@@ -70,15 +70,24 @@ static enum err update_record(struct ha_sync *s, const struct ha_member *m, stru
     return ERR_OK;
 }
 
+/* Whether the first pass cloned the object to m, where a tombstone may have arrived before it. */
+static bool is_own_clone(const struct ha_sync *s, const struct ha_member *m, const uint8_t *id)
+{
+    const struct ha_difference *r = ha_baseline_find(&s->first, id);
+    return r != NULL && (r->flags & HA_DESTROYED) == 0 && (r->at[HA_OBJECT] & m->bit) == 0;
+}
+
 static enum err destroy_copy(struct ha_sync *s,
                              const struct ha_member *m,
                              const struct ha_difference *r)
 {
     BUF_SCOPED attributes = { 0 };
+    const struct record_store store = { m->client, m->id };
+    struct ringkeep_object o;
     if (stored_is_record(r->kind)) {
         return update_record(s, m, *r);
     }
-    TRY(ha_fetch(m, r->id, &attributes));
+    TRY(record_find(&store, r->id, 0, &attributes, &o));
     if ((s->present & r->at[HA_TOMBSTONE]) == 0) { /* its fingerprint cannot be checked */
         client_text_set("the member that destroyed it is unavailable; synchronize when it returns");
         return ERR_REFUSED;
@@ -86,6 +95,7 @@ static enum err destroy_copy(struct ha_sync *s,
     HA_EACH_OF (s->group, s->present & r->at[HA_TOMBSTONE], other) {
         TRY(ha_tombstone_check(s->group, other, r->id, buf_bytes(&attributes)));
     }
+    TRY(is_own_clone(s, m, r->id) ? ERR_OK : ha_tombstone_check_order(s->group, m, &o));
     TRY(ha_sync_check_deletion(s, m, r));
     return (enum err)ringkeep_destroy(m->client, m->id, r->id);
 }
@@ -290,12 +300,12 @@ static enum err each_present(struct ha_sync *s,
 /* Applies destructions that raced with the cloning, and replicates new conflict copies. */
 static enum err second_pass(struct ha_sync *s)
 {
-    HA_BASELINE_SCOPED first = s->found;
+    s->first = s->found;
     s->found = (struct ha_baseline){ 0 };
     TRY(ha_compare(s->group, s->present, HA_LINEARIZABLE, &s->found));
     for (size_t i = 0; i < ha_row_count(&s->found); i++) {
         struct ha_difference *r = &ha_rows(&s->found)[i];
-        const struct ha_difference *earlier = ha_baseline_find(&first, r->id);
+        const struct ha_difference *earlier = ha_baseline_find(&s->first, r->id);
         if (earlier != NULL && (r->flags & ~earlier->flags & HA_DESTROYED) == 0) {
             r->flags |= HA_HANDLED;
         }
@@ -343,6 +353,7 @@ enum err ha_synchronize(struct ha_group *g, struct ringkeep_ha_sync *report)
     const enum err e = run(s);
     (void)client_set_group_timeout(before);
     ha_baseline_drop(&s->found);
+    ha_baseline_drop(&s->first);
     ha_baseline_drop(&s->prunable);
     free(s);
     return e;

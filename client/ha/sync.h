@@ -12,6 +12,7 @@ struct ha_sync {
     unsigned unsafe; /* members where a destruction or attribute change failed */
     unsigned full;   /* members that had no space for an object */
     struct ha_baseline found;
+    struct ha_baseline first;    /* in the second pass, what the first one found */
     struct ha_baseline prunable; /* the tombstones from before the comparison */
     struct ha_markers markers[RINGKEEP_HA_MEMBERS];
     struct ringkeep_key batch[LIMIT_HA_BATCH];

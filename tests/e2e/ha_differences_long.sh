@@ -29,6 +29,7 @@ keeps_checkpoint() { local before; before=$(checkpoint) && "$@" && is "$(checkpo
 t "agreement is confirmed from the checkpoint, without a full listing" keeps_checkpoint repairs
 
 t "a key is generated through the group" as_user key generate both --label old
+t "a named key is created before the backup" as_user key create both named --type ec:P-256
 t "a recovery key is created" po m1 backup key 1 ann --out shares
 t "a backup is created" admin m1 backup create --out "$DIR/backup"
 t "the key is destroyed" as_user key destroy both old
@@ -41,6 +42,16 @@ t "hagroup list reports the restored keyring's missing and destroyed objects" di
 t "a CU signs with the newer key" signs new "$(pin co)" --role cu
 t "a CU cannot sign with the destroyed key that the restore revived" refused_text 5 old signs old "$(pin co)" --role cu
 t "synchronization repairs the restored keyring" repairs
+t "the named key may be deleted" as_user key config both named --deletion allow
+t "the named key is destroyed" as_user key destroy both named
+for k in old named; do
+    t "key $k is restored at one member" admin m1 backup restore "$DIR/backup" --keyring two --key $k --share shares/share-1.txt \
+        --so-pin-file "$(pin so-m1)" --co-pin-file "$(pin co)" --pin-file "$HA_PIN"
+    t "synchronization keeps the restored key $k" refused_text 8 'brought back.*destroy it here' as_user hagroup synchronize both
+    t "the restored key $k is cloned to the other member" clone two one $k
+    t "the members agree on the restored key $k" repairs
+    t "the group signs with the restored key $k" signs $k
+done
 t "a key is destroyed at one member, bypassing the group" plain key destroy one new
 t "the missing key is detected from the member's change history" keeps_checkpoint differs 'one@0: 2 missing'
 t "synchronization copies the missing key back" repairs

@@ -182,6 +182,45 @@ Test(ha_sync, a_key_that_is_destroyed_while_it_is_copied_stays_destroyed)
     cr_expect_eq(report.refused, 0);
 }
 
+static void destroy_first_key_ahead_of_its_clone(void)
+{
+    destroy(A, 1);
+    cr_assert_eq(ha_tombstone_put(&group, member(B), id_of(1)), ERR_OK);
+}
+
+Test(ha_sync, a_clone_that_arrives_after_the_tombstone_is_not_mistaken_for_a_restore)
+{
+    create(A, 1);
+    keyring(B)->before_clone = destroy_first_key_ahead_of_its_clone;
+    synchronize();
+    cr_expect(holders(1) == 0 && report.refused == 0);
+}
+
+Test(ha_sync, a_key_that_was_brought_back_is_kept_and_serves_once_every_member_has_it)
+{
+    create(ALL, 1);
+    destroy(A, 1);
+    synchronize();
+    create(B, 1);
+    for (unsigned prune = 0; prune < 2; prune++) {
+        report.prune = prune == 1;
+        synchronize();
+        cr_expect(holders(1) == B && report.refused == 1 && tombstones(B) == 1);
+    }
+    create(A | C, 1);
+    synchronize();
+    cr_expect(holders(1) == ALL && report.refused == 0 && ha_behind(&group) == 0);
+}
+
+Test(ha_sync, a_key_that_is_older_than_the_tombstone_beside_it_is_destroyed)
+{
+    create(ALL, 1);
+    destroy(A, 1);
+    cr_assert_eq(ha_tombstone_put(&group, member(B), id_of(1)), ERR_OK);
+    synchronize();
+    cr_expect_eq(holders(1), 0);
+}
+
 Test(ha_sync, tombstones_are_pruned_only_after_every_member_has_destroyed_the_key)
 {
     create(ALL, 1);
