@@ -163,13 +163,18 @@ enum err keymgr_leave(struct keymgr *k)
     return keymgr_events_leave(k);
 }
 
-enum err keymgr_authorize(struct keymgr *k, const uint8_t cuk[CRYPT_KEY], const struct smk_set *set)
+/* Until when envelopes for an earlier login key may arrive, if `set` replaces the current keys. */
+static uint64_t in_flight_until(const struct keymgr *k, const struct smk_set *set)
 {
     const bool new_login_key =
         k->authorized &&
         !secret_equal(bytes_of(set->lk_private, CRYPT_KEY), bytes_of(k->set.lk_private, CRYPT_KEY));
-    const uint64_t in_flight_ms =
-        new_login_key ? clock_boot_ms(k->clock) + LIMIT_REQUEST_MS : k->rotation.in_flight_ms;
+    return new_login_key ? clock_boot_ms(k->clock) + LIMIT_REQUEST_MS : k->rotation.in_flight_ms;
+}
+
+enum err keymgr_authorize(struct keymgr *k, const uint8_t cuk[CRYPT_KEY], const struct smk_set *set)
+{
+    const uint64_t in_flight_ms = in_flight_until(k, set);
     deauthorize(k);
     TRY(keymgr_is_tampered(k) ? ERR_TAMPERED : ERR_OK);
     k->rotation.in_flight_ms = in_flight_ms;
@@ -200,7 +205,9 @@ enum err keymgr_renew_set(struct keymgr *k, const uint8_t cuk[CRYPT_KEY], struct
     if (set->lk_version > k->state.lk_version) {
         k->state.lk_version = set->lk_version;
     }
+    const uint64_t in_flight_ms = in_flight_until(k, set);
     end_all(k);
+    k->rotation.in_flight_ms = in_flight_ms;
     TRY(keymgr_store(k));
     keymgr_note(k, "authorize", "new ticket key: all earlier logins are revoked", ERR_OK);
     return ERR_OK;

@@ -307,6 +307,46 @@ Test(keymgr_members, removal_for_cause_renews_the_login_key_for_remaining_member
     fixture_drop(&d);
 }
 
+static enum err send_login(struct fixture *c,
+                           const struct keymgr_fixture_keyring *kr,
+                           const struct fixture_envelope *e)
+{
+    struct fixture_reply r;
+    uint8_t start[8];
+    put_u64(start, c->boot_ms - 10);
+    const struct bytes s[] = { bytes_of(e->challenge, 16),     bytes_of(e->envelope, 593),
+                               bytes_of(kr->record, kr->size), bytes_of(fixture_spki, 32),
+                               bytes_of(kr->id, 16),           bytes_of(start, 8) };
+    fixture_ask(c, CORE_LOGIN, 0, 6, s, 6, &r);
+    return r.error;
+}
+
+Test(keymgr_members, a_login_that_crosses_a_removal_for_cause_can_be_retried_at_every_core)
+{
+    struct fixture core[2], thief;
+    struct keymgr_fixture_keyring kr;
+    struct fixture_envelope early[2];
+    uint8_t ticket[264];
+    fixture_must_found(&core[0]);
+    must_join(&core[0], &core[1]);
+    must_join(&core[0], &thief);
+    fixture_must_keyring(&core[0], KEYMGR_IDENTITY_SINGLE, FIRST, &kr);
+    cr_assert_eq(fixture_password(&core[0], &kr, 6, FIRST, OLD, 0), ERR_OK);
+    const struct fixture_pin pin = { true, 1, 6, kr.id, fixture_spki, OLD, NULL, fixture_ts };
+    cr_assert_eq(removal_with(&core[0], thief.status.core_id, KEYMGR_RENEW, &core[0]), ERR_OK);
+    for (unsigned i = 0; i < 2; i++) {
+        fixture_seal(&core[i], &pin, &early[i]);
+        cr_assert_eq(fixture_membership_seen(&core[i], &core[0]), ERR_OK);
+    }
+    cr_assert_eq(peer_unseal_running(&core[0], &core[1]), ERR_OK);
+    for (unsigned i = 0; i < 2; i++) {
+        cr_expect_eq(send_login(&core[i], &kr, &early[i]), ERR_LAGGING, "core %u", i);
+        cr_expect_eq(fixture_login(&core[i], &kr, 6, OLD, ticket), ERR_OK);
+        fixture_drop(&core[i]);
+    }
+    fixture_drop(&thief);
+}
+
 /* -- many member replacements -- */
 
 #define REPLACEMENTS 100u
