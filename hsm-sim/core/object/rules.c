@@ -35,9 +35,20 @@ const struct object_rule *object_rule_find(uint32_t type)
     return NULL;
 }
 
+/* object_rule_date alone reads 29 February of a common year as 1 March, for stored objects. */
+static bool is_calendar_date(struct bytes digits)
+{
+    uint64_t seconds = 0;
+    uint8_t again[8];
+    if (object_rule_date(digits, &seconds) != ERR_OK) {
+        return false;
+    }
+    object_rule_format_date(seconds, again);
+    return bytes_equal(digits, bytes_of(again, sizeof again));
+}
+
 enum err object_rule_form(const struct object_rule *rule, struct bytes value)
 {
-    uint64_t ignored;
     bool fits = value.size <= rule->limit;
     if (rule->form == OBJECT_BOOL) {
         fits = value.size == 1 && value.data[0] <= 1;
@@ -46,7 +57,7 @@ enum err object_rule_form(const struct object_rule *rule, struct bytes value)
     } else if (rule->form == OBJECT_MECHANISMS) {
         fits = fits && value.size % 8 == 0;
     } else if (rule->form == OBJECT_DATE && value.size > 0) {
-        fits = object_rule_date(value, &ignored) == ERR_OK;
+        fits = is_calendar_date(value);
     }
     return fits ? ERR_OK : ERR_ATTRIBUTE;
 }

@@ -413,6 +413,16 @@ Test(hsm_objects, setting_the_clock_back_does_not_revive_an_expired_key)
     cr_expect_eq(cbc(&blob[0], CORE_ENCRYPT), ERR_KEY_DATE);
 }
 
+Test(hsm_objects, a_template_may_name_29_february_only_in_a_leap_year)
+{
+    const struct object_rule *rule = object_rule_find(CKA_END_DATE);
+    cr_expect_eq(object_rule_form(rule, bytes_of_text("20280229")), ERR_OK);
+    cr_expect_eq(object_rule_form(rule, bytes_of_text("20000229")), ERR_OK);
+    cr_expect_eq(object_rule_form(rule, bytes_of_text("99991231")), ERR_OK);
+    cr_expect_eq(object_rule_form(rule, bytes_of_text("20270229")), ERR_ATTRIBUTE);
+    cr_expect_eq(object_rule_form(rule, bytes_of_text("21000229")), ERR_ATTRIBUTE);
+}
+
 Test(hsm_objects, dates_convert_to_unix_time)
 {
     static const struct {
