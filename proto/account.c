@@ -63,8 +63,17 @@ static bool is_type(const char *word, size_t size)
     return false;
 }
 
+/* The encoding may start with zeros, so its size does not give the number of bits. */
+static bool is_short_modulus(struct bytes n)
+{
+    while (n.size > 0 && n.data[0] == 0) {
+        n = bytes_of(n.data + 1, n.size - 1);
+    }
+    return n.size < RSA_MIN_BYTES || (n.size == RSA_MIN_BYTES && n.data[0] < 0x80);
+}
+
 /* Whether the blob is its type name followed by nonempty strings. Also rejects short RSA keys. */
-static bool is_blob(struct bytes blob, struct bytes type)
+static bool is_blob(struct bytes blob, struct bytes type, bool *weak)
 {
     struct byte_reader r = reader_of(blob);
     struct bytes part = read_be_string(&r);
@@ -80,6 +89,7 @@ static bool is_blob(struct bytes blob, struct bytes type)
         parts++;
     }
     const bool rsa = bytes_equal(type, bytes_of_text("ssh-rsa"));
+    *weak = rsa && is_short_modulus(part);
     return parts > 0 && (!rsa || (parts == 2 && part.size >= RSA_MIN_BYTES));
 }
 
@@ -110,7 +120,7 @@ enum err account_ssh_key_parse(const char *line, struct account_ssh_key *out, co
     }
     if (type + 1 + size > LIMIT_ACCOUNT_KEY ||
         base64_to(key, size, &blob, LIMIT_ACCOUNT_KEY) != ERR_OK ||
-        !is_blob(buf_bytes(&blob), bytes_of(line, type))) {
+        !is_blob(buf_bytes(&blob), bytes_of(line, type), &out->weak)) {
         return reject_key(
             "is incomplete, or an RSA key of less than 2048 bits: copy the entire line "
             "of the .pub file",

@@ -48,6 +48,7 @@ struct account_ssh_key {
     char text[LIMIT_ACCOUNT_KEY + 1]; /* the key type and the key in base64 */
     char note[LIMIT_NAME + 1];        /* the trailing comment, truncated */
     uint8_t id[ACCOUNT_KEY_ID];
+    bool weak; /* RSA below 2048 bits that earlier releases stored; no account may add it */
 };
 /* Parses a public key line. On ERR_DATA_INVALID, *why is a phrase such as "is not an SSH key". */
 enum err account_ssh_key_parse(const char *line,

@@ -223,6 +223,10 @@ void admin_account_add_key(struct admin_request *r)
         (void)snprintf(text, sizeof text, "the key %s", why == NULL ? "is missing" : why);
         admin_fail(r, ERR_USAGE, text);
         return;
+    } else if (p->ssh.weak) {
+        admin_fail(r, ERR_USAGE,
+                   "the key is an RSA key of less than 2048 bits: generate a new one");
+        return;
     } else {
         p->kind = ACCOUNT_SSH;
         memcpy(p->id, p->ssh.id, sizeof p->id);

@@ -19,6 +19,9 @@ static enum err read_fingerprint(struct cli *s, const char *path, char out[ACCOU
     if (account_ssh_key_parse((const char *)text.data, &key, &why) != ERR_OK) {
         return cli_error(s, ERR_DATA_INVALID, "%s %s", path, why);
     }
+    if (key.weak) {
+        return cli_error(s, ERR_DATA_INVALID, "%s is an RSA key of less than 2048 bits", path);
+    }
     (void)account_key_text(ACCOUNT_SSH, key.id, out);
     return ERR_OK;
 }

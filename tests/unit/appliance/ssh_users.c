@@ -2,6 +2,7 @@
 /* Tests the mapping of accounts to SSH users: what is accepted from the daemon's file, and what is
  * written. */
 #include <criterion/criterion.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "appliance/ssh/ssh_users.h"
@@ -103,4 +104,26 @@ Test(ssh_users, public_keys_are_parsed_and_private_or_weak_keys_are_refused)
     cr_expect_eq(account_ssh_key_parse("ssh-dss AAAA", &key, &why), ERR_DATA_INVALID);
     cr_expect_eq(account_ssh_key_parse("ssh-rsa AAAAB3NzaC1yc2EAAAADAQABAAAAAQE=", &key, &why),
                  ERR_DATA_INVALID, "a short RSA key");
+}
+
+/* A weak key must still parse, or one that is stored would invalidate the file of all users. */
+Test(ssh_users, an_rsa_key_just_below_2048_bits_is_weak)
+{
+    static const struct {
+        const char *head, *tail;
+        bool weak;
+    } rows[] = {
+        { "AAAAB3NzaC1yc2EAAAADAQABAAABAACA", "=", true },  /* 2040 bits */
+        { "AAAAB3NzaC1yc2EAAAADAQABAAABAEAA", "=", true },  /* 2047 bits */
+        { "AAAAB3NzaC1yc2EAAAADAQABAAABAQCA", "A", false }, /* 2048 bits */
+    };
+    char zeros[340] = "", line[400];
+    memset(zeros, 'A', sizeof zeros - 1);
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct account_ssh_key key;
+        const char *why = NULL;
+        (void)snprintf(line, sizeof line, "ssh-rsa %s%s%s", rows[i].head, zeros, rows[i].tail);
+        cr_assert_eq(account_ssh_key_parse(line, &key, &why), ERR_OK);
+        cr_expect_eq(key.weak, rows[i].weak, "row %zu", i);
+    }
 }
