@@ -102,21 +102,25 @@ enum err command_stamp(struct buf *command, uint64_t stamp_s, uint32_t *version)
     return ERR_OK;
 }
 
-static bool is_command(struct bytes command, Ringkeep__Command__OpCase op)
+static Ringkeep__Command__OpCase op_of(struct bytes command)
 {
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
-    return message_unpack(&ringkeep__command__descriptor, command, &arena, &message) == ERR_OK &&
-           ((const Ringkeep__Command *)message)->op_case == op;
+    return message_unpack(&ringkeep__command__descriptor, command, &arena, &message) == ERR_OK
+               ? ((const Ringkeep__Command *)message)->op_case
+               : RINGKEEP__COMMAND__OP__NOT_SET;
 }
 
+/* RestoreRows is exempt: it fills an empty store, and the backup of a full cluster must restore. */
 bool command_grows(struct bytes command)
 {
-    return is_command(command, RINGKEEP__COMMAND__OP_OBJECTS_CREATE) ||
-           is_command(command, RINGKEEP__COMMAND__OP_OBJECTS_INSERT);
+    const Ringkeep__Command__OpCase op = op_of(command);
+    return op == RINGKEEP__COMMAND__OP_OBJECTS_CREATE ||
+           op == RINGKEEP__COMMAND__OP_OBJECTS_INSERT ||
+           op == RINGKEEP__COMMAND__OP_OBJECT_RESTORE || op == RINGKEEP__COMMAND__OP_KEYRING_STAGE;
 }
 
 bool command_creates_cluster(struct bytes command)
 {
-    return is_command(command, RINGKEEP__COMMAND__OP_CLUSTER_INIT);
+    return op_of(command) == RINGKEEP__COMMAND__OP_CLUSTER_INIT;
 }

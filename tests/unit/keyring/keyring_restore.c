@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "command.pb-c.h"
+#include "keyring/store/command.h"
 #include "keyring/store/export.h"
 #include "keyring/store/rows.h"
 #include "proto/frame.h"
@@ -431,4 +432,16 @@ Test(keyring_restore, renaming_a_keyring_needs_a_free_label_and_frees_the_old_on
     DO(keyring_rename, 2, "one");
     EXPECT_APPLY(ERR_OK);
     expect_consistent(&f);
+}
+
+Test(keyring_restore, only_restores_into_a_running_cluster_count_toward_the_store_quota)
+{
+    BUF_SCOPED command = { 0 };
+    struct sample sample = { 0 };
+    sample_keyring_stage(&command, &sample, 1, 1, 1);
+    cr_expect(command_grows(buf_bytes(&command)));
+    sample_object_restore(&command, &sample, 1, 1, 0);
+    cr_expect(command_grows(buf_bytes(&command)));
+    sample_restore_rows(&command, &sample, 1, 1);
+    cr_expect_not(command_grows(buf_bytes(&command)));
 }
