@@ -488,7 +488,7 @@ void admin_backup_put(struct admin_request *r)
         return;
     }
     x->offset = number_of(r, "offset");
-    backup_path(r->a->settings, BACKUP_UPLOAD, x->path);
+    backup_upload_path(r->a->backups, x->path);
     run_job(x, run_put, on_put);
 }
 

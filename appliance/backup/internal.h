@@ -56,6 +56,7 @@ struct backups {
     uv_timer_t timer;
     struct task task;
     atomic_bool stop;
+    char upload[BACKUP_NAME]; /* set once, by backup_upload_path */
     struct backup_schedule schedule;
     bool made;                                  /* this process has completed a backup */
     struct backup_job ended[LIMIT_BACKUP_JOBS]; /* a ring of the last results */
@@ -129,6 +130,8 @@ bool backup_clock_is_steady(struct backups *b);
 bool backup_is_name(const char *name);
 bool backup_is_migration(const char *name);
 void backup_path(const struct settings *s, const char *name, char out[BACKUP_PATH]);
+/* The path of this member's upload. It has the core's id, since members may share the directory. */
+void backup_upload_path(struct backups *b, char out[BACKUP_PATH]);
 void backup_name_of(const struct backup_head *h, char out[BACKUP_NAME]);
 /* A backup in the directory. backup_list returns up to LIMIT_BACKUPS of them, newest first. */
 struct backup_file {

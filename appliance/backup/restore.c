@@ -44,7 +44,7 @@ static void run_unlink(void *arg)
 {
     const struct backups *b = arg;
     char path[BACKUP_PATH];
-    backup_path(b->a->settings, BACKUP_UPLOAD, path);
+    backup_path(b->a->settings, b->upload, path);
     (void)unlink(path);
 }
 
@@ -54,7 +54,9 @@ void restore_end(struct restore *x, enum err e, const char *text)
 {
     struct backups *b = x->b;
     const bool has_own_text = text == NULL && x->text[0] != '\0';
-    (void)!backup_directory_post(b, run_unlink, NULL, b);
+    if (b->upload[0] != '\0') {
+        (void)!backup_directory_post(b, run_unlink, NULL, b);
+    }
     backup_job_end(b, e, has_own_text ? x->text : text);
     if (e != ERR_OK && x->kind == RESTORE_CLUSTER && b->a->restoring) {
         partial_restore_abandon(b);
@@ -307,7 +309,7 @@ static void on_ends(void *arg)
 
 void restore_read_ends(struct restore *x, void (*next)(struct restore *x))
 {
-    backup_path(x->b->a->settings, BACKUP_UPLOAD, x->path);
+    backup_upload_path(x->b, x->path);
     x->next = next;
     const enum err e = backup_directory_post(x->b, run_ends, on_ends, x);
     if (e != ERR_OK) {

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "appliance/limits.h"
+#include "appliance/task/core_port.h"
 #include "base/file.h"
 #include "base/log.h"
 
@@ -115,10 +116,21 @@ int backup_part_open(const struct settings *s, const struct backup_head *h, char
     return -1;
 }
 
-static bool is_part(const char *name)
+void backup_upload_path(struct backups *b, char out[BACKUP_PATH])
 {
-    const size_t size = strlen(BACKUP_PART);
-    return strncmp(name, BACKUP_PART, size) == 0 &&
+    char hex[2 * ID_SIZE + 1];
+    if (b->upload[0] == '\0') {
+        (void)snprintf(b->upload, sizeof b->upload, BACKUP_UPLOAD ".%s",
+                       hex_from(bytes_of(core_port_status(b->a->port)->core_id, ID_SIZE), hex));
+    }
+    backup_path(b->a->settings, b->upload, out);
+}
+
+/* Whether the name is `stem`, with or without an id after it. */
+static bool is_part(const char *name, const char *stem)
+{
+    const size_t size = strlen(stem);
+    return strncmp(name, stem, size) == 0 &&
            (name[size] == '\0' ||
             (name[size] == '.' && strlen(name) == size + 1 + (size_t)2 * ID_SIZE));
 }
@@ -126,7 +138,9 @@ static bool is_part(const char *name)
 static int is_temporary(const struct dirent *entry)
 {
     const char *name = entry->d_name;
-    return backup_is_migration(name) || strcmp(name, BACKUP_UPLOAD) == 0 || is_part(name) ? 1 : 0;
+    return backup_is_migration(name) || is_part(name, BACKUP_UPLOAD) || is_part(name, BACKUP_PART)
+               ? 1
+               : 0;
 }
 
 /* Deletes a temporary file, unless a daemon may be using it or another cluster exported it. */
@@ -134,7 +148,7 @@ static void sweep_file(const char *path, const char *name, const struct backup_o
 {
     uint8_t bytes[BACKUP_HEAD];
     struct backup_head head;
-    if (strcmp(name, BACKUP_UPLOAD) == 0) {
+    if (is_part(name, BACKUP_UPLOAD)) {
         struct stat st;
         if (lstat(path, &st) == 0 && st.st_mtime + UPLOAD_IDLE_S < time(NULL)) {
             (void)unlink(path);

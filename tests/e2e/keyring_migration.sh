@@ -44,7 +44,7 @@ by_hand=$(python3 "$here/tests/lib/migration.py" request "$DIR/by-hand" "$DIR/by
 t "export accepts a request from an independent implementation" export_to "$DIR/by-hand" "$by_hand"
 t "the independent implementation opens the keys with the password" python3 "$here/tests/lib/migration.py" open "$file" "$DIR/by-hand.keys" "$pin"
 rm -f "$file"
-no_file() { [ ! -e "$file" ] && [ ! -e "$file.part" ] && prints_nothing find "$DIR/m1/backup" -name '*.rkkeyring' -o -name '*.part'; }
+no_file() { [ ! -e "$file" ] && [ ! -e "$file.part" ] && prints_nothing find "$DIR/m1/backup" -name '*.rkkeyring' -o -name '*.part*'; }
 t "no export file or partial file remains" no_file
 asked() { # ANSWER: runs the export at a terminal and answers its prompt
     "$here/tests/lib/typist.py" "Does it match=$1" -- "$BUILD/ringkeep" --socket "$DIR/m1/ctl/admin.sock" --pins "$DIR/secrets/cores" keyring export demo --to "$request" --out "$file" --co-pin-file "$(pin co)"

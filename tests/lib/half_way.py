@@ -5,8 +5,9 @@
 Waits until FILE has BYTES bytes, pauses the process, grows FILLER until only LEFT bytes are free on its disk, and
 resumes the process. FILLER exists, empty, as soon as the script is waiting. A member checks its disk every second;
 the pause is longer, so the member checks first when it resumes. If LEFT is `kill`, the process is killed instead
-and nothing is filled."""
+and nothing is filled. FILE may be a pattern."""
 import contextlib
+import glob
 import os
 import signal
 import sys
@@ -24,6 +25,7 @@ except PermissionError:
 with open(filler, "wb"):
     pass
 while True:
+    path = next(glob.iglob(sys.argv[2]), path)
     try:
         if os.stat(path).st_blocks * 512 >= threshold:
             break

@@ -174,13 +174,30 @@ static void wait_for(void *arg)
 static void check_only_caller_blocks(const char *command)
 {
     FIXTURE;
-    char path[128];
-    fixture_tls_path(k, BACKUP_UPLOAD, path);
+    char path[BACKUP_PATH];
+    backup_upload_path(k->a.backups, path);
     cr_assert_eq(mkfifo(path, 0600), 0);
     send_and_expect_blocked(k, command);
     answer(path);
     (void)await_error(k, ERR_USAGE); /* the upload is empty */
     fixture_disconnect(k);
+    close_backups(k);
+}
+
+Test(backups, an_upload_is_named_after_its_core_and_swept_only_when_abandoned, .timeout = 60)
+{
+    FIXTURE;
+    char path[BACKUP_PATH], hex[2 * ID_SIZE + 1];
+    const struct timespec long_ago[2] = { { 1, 0 }, { 1, 0 } };
+    const struct backup_owner owner = { 0 };
+    backup_upload_path(k->a.backups, path);
+    cr_expect_str_eq(strrchr(path, '.') + 1,
+                     hex_from(bytes_of(core_port_status(k->a.port)->core_id, ID_SIZE), hex));
+    cr_assert_eq(mknod(path, S_IFREG | 0600, 0), 0);
+    backup_sweep(&k->settings, &owner, 0);
+    cr_assert_eq(utimensat(AT_FDCWD, path, long_ago, 0), 0);
+    backup_sweep(&k->settings, &owner, 0);
+    cr_expect_neq(access(path, F_OK), 0);
     close_backups(k);
 }
 
