@@ -224,8 +224,7 @@ void admin_account_add_key(struct admin_request *r)
         admin_fail(r, ERR_USAGE, text);
         return;
     } else if (p->ssh.weak) {
-        admin_fail(r, ERR_USAGE,
-                   "the key is an RSA key of less than 2048 bits: generate a new one");
+        admin_fail(r, ERR_USAGE, "RSA keys need at least 2048 bits: generate a new one");
         return;
     } else {
         p->kind = ACCOUNT_SSH;

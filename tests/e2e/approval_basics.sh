@@ -16,6 +16,9 @@ t "an unknown operation lists the known ones" refused_text 2 'one of: key invite
 t "a quorum larger than the number of approvers is refused" refused_text 2 'between 1 and' po m1 approval rule invite 4 $three
 t "two approvers cannot share a key" refused_text 2 'same key' po m1 approval rule invite 2 a=alice.pub,b=alice.pub
 t "a private key file is refused as an approver's key" refused_text 1 'is a private key' po m1 approval rule invite 1 alice
+t "an RSA key of 2040 bits is generated" ssh-keygen -q -t rsa -b 2040 -N "" -f weak
+t "an approver cannot have that key" refused_text 1 "is an RSA key of less than 2048 bits" po m1 approval rule invite 1 weak.pub
+t "an account cannot have that key" refused_text 2 "RSA keys need at least 2048 bits" po m1 account add-key alice "$(<weak.pub)"
 t "a request lifetime over seven days is refused" refused_text 2 'at most 7d' po m1 approval rule invite 2 $three --for 8d
 t "removing a rule that does not exist is refused" refused_text 5 'there is no such rule' po m1 approval remove-rule invite
 t "a 2-of-3 approval rule is set for invites" po m1 approval rule invite 2 $three
