@@ -60,7 +60,7 @@
 /* Times, milliseconds */
 #define LIMIT_NEXT_ADDRESS_MS 1000u /* TCP connect timeout if the host has more addresses */
 #define LIMIT_SILENCE_MS 1000u      /* timeout for a member's host to acknowledge TCP data */
-#define LIMIT_PING_MS 200u          /* silence before a ping; also the pause between dials */
+#define LIMIT_PING_MS 200u          /* silence before a ping; the first pause between dials */
 #define LIMIT_PING_TIMEOUT_MS 1200u /* timeout of a ping, if another member can serve */
 #define LIMIT_LOOKUP_MS 1000u       /* DNS timeout per server, if another member can serve */
 #define LIMIT_SLOT_EVENT_MS 5000u   /* polling interval of C_WaitForSlotEvent */

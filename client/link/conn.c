@@ -377,7 +377,7 @@ static enum err dialed(struct client_conn *c)
     if (getsockopt(c->fd, SOL_SOCKET, SO_ERROR, &failure, &size) == 0 && failure == 0) {
         set_user_timeout(c->fd);
         c->phase = CLIENT_CONN_HANDSHAKING;
-        c->ready_by_ms = c->dialed_ms + LIMIT_CONNECT_MS;
+        c->ready_by_ms = c->dialed_ms + (LIMIT_CONNECT_MS << c->timeouts);
         return ERR_OK;
     }
     (void)snprintf(c->why, sizeof(c->why), "%s: %s", c->address, client_text_errno(failure));

@@ -81,6 +81,7 @@ struct client_conn {
     unsigned late_count;
     struct client_slot greeting; /* the hello request */
     uint64_t ready_by_ms;        /* deadline for the hello's reply */
+    unsigned timeouts;           /* of earlier handshakes; each doubles the time for this one */
     uint64_t heard_ms;           /* time of the last reply, or of the first request after idling */
     bool unread;                 /* has unprocessed frames */
     enum err read_error;         /* socket error to report after those frames */

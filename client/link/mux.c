@@ -22,6 +22,7 @@
 #define MAX_POLL_MS 100u     /* longest epoll wait of the reading thread */
 #define MAX_LATE_REPLIES 16u /* a silent connection that owes this many is closed */
 #define RECENT_REPLY_MS 5u   /* a reply this recent shows that the connection is alive */
+#define MAX_TIMEOUTS 2u      /* doublings of a handshake's timeout */
 #define REQUEST_SLOTS LIMIT_REQUESTS_PER_CONNECTION
 
 _Static_assert(CLIENT_CONN_FULL < CLIENT_CONN_REQUESTS,
@@ -252,6 +253,7 @@ static enum err finish_hello(struct ringkeep_client *c, struct client_conn *conn
     }
     TRY(client_hello_take(c, conn));
     conn->ready = true;
+    c->members[conn->member].timeouts = 0;
     keep_session(c, conn);
     message_drop(&conn->greeting.arena);
     client_pool_worked(c, conn->member);
@@ -361,8 +363,12 @@ static void serve(struct ringkeep_client *c, const struct epoll_event *event)
     }
 }
 
+/* The next handshake gets more time, or an overloaded member would never complete one. */
 static void expire(struct ringkeep_client *c, struct client_conn *conn)
 {
+    if (conn->phase != CLIENT_CONN_DIALING && conn->timeouts < MAX_TIMEOUTS) {
+        c->members[conn->member].timeouts = conn->timeouts + 1;
+    }
     enum err e = client_conn_expire(conn);
     e = e == ERR_OK ? client_conn_watch(conn, c->mux.epoll) : e;
     if (e != ERR_OK) {
@@ -660,6 +666,7 @@ static enum err dial(struct ringkeep_client *c, unsigned member, struct client_c
     client_mux_notify_changed(c);
     if (e == ERR_OK) {
         conn->member = member;
+        conn->timeouts = c->members[member].timeouts;
         conn->trust = swaps;
         resume(c, conn);
         e = client_hello_put(c, conn);

@@ -10,6 +10,7 @@
 #include "client/link/pool.h"
 
 #define MAX_CONNS (2 * CLIENT_CONNS) /* per member; doubled so silent ones can be replaced */
+#define MAX_DOUBLINGS 6u
 
 struct siblings {
     unsigned count;
@@ -29,6 +30,18 @@ static struct siblings siblings_of(const struct ringkeep_client *c, const struct
         }
     }
     return s;
+}
+
+/* Returns the pause before another connection. It grows with every unanswered handshake, at any
+ * member: they indicate overload, which more handshakes would sustain. */
+static uint64_t dial_pause_ms(const struct ringkeep_client *c, unsigned member)
+{
+    unsigned count = 2 * c->members[member].timeouts;
+    for (const struct client_conn *o = c->mux.all; o != NULL; o = o->next_all) {
+        count += !o->ready && !o->broken && o->phase != CLIENT_CONN_DIALING ? 1 : 0;
+    }
+    const unsigned doublings = count > 0 ? count - 1 : 0;
+    return LIMIT_PING_MS << (doublings < MAX_DOUBLINGS ? doublings : MAX_DOUBLINGS);
 }
 
 /* Closes a silent connection, and the others to that member that have been silent as long. */
@@ -66,7 +79,8 @@ static bool check(struct ringkeep_client *c, struct client_conn *conn)
     const bool greeting = !conn->ready && conn->phase == CLIENT_CONN_OPEN &&
                           c->now_ms < conn->dialed_ms + LIMIT_PING_TIMEOUT_MS;
     const uint64_t last_ms = s.dialed_ms > conn->pinged_ms ? s.dialed_ms : conn->pinged_ms;
-    return !greeting && s.count < MAX_CONNS && c->now_ms >= last_ms + LIMIT_PING_MS &&
+    return !greeting && s.count < MAX_CONNS &&
+           c->now_ms >= last_ms + dial_pause_ms(c, conn->member) &&
            c->now_ms >= c->members[conn->member].failed_at_ms + LIMIT_PING_MS;
 }
 

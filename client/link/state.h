@@ -45,6 +45,7 @@ struct client_member {
     uint64_t weight, rank; /* load multiplier and priority class (client/link/pool.c) */
     unsigned together;     /* outstanding calls that count as one unit of load */
     unsigned failures;     /* consecutive connection failures; nonzero means down */
+    unsigned timeouts;     /* consecutive handshakes that timed out, as under overload */
     uint64_t failed_at_ms, backoff_until_ms;
     uint64_t map_reported,
         map_taken; /* this member's map epochs: newest reported, and last fetched */

@@ -44,6 +44,21 @@ static void connect_and_break(void)
     }
 }
 
+Test(client_second, members_that_answer_no_handshake_get_few_connections, .timeout = 60)
+{
+    const char *text = "";
+    uint8_t out[4];
+    fake_cluster_open(&f, 3, 3);
+    fake_cluster_script_all(&f, FRAME_HELLO, FAKE_SILENT, ERR_OK, 0);
+    cr_assert_eq(ringkeep_open(fake_cluster_path(&f, "ringkeep.conf"), &c, &text), ERR_OK, "%s",
+                 text);
+    c->call_ms = 10000;
+    cr_expect_eq(ringkeep_random(c, out, sizeof(out)), ERR_TIMEOUT);
+    cr_expect_leq(c->counters.connections, 4 * f.count, "%u", (unsigned)c->counters.connections);
+    ringkeep_close(c);
+    fake_cluster_close(&f);
+}
+
 Test(client_second, a_call_succeeds_although_two_connections_break_during_hedging, .timeout = 60)
 {
     const char *text = "";
