@@ -16,6 +16,7 @@
 
 #include "appliance/task/settings.h"
 #include "appliance/web/web.h"
+#include "base/address.h"
 #include "base/file.h"
 #include "base/syserr.h"
 #include "keyring/store/scan.h"
@@ -285,7 +286,7 @@ static void check_address(struct report *r, const char *address)
     unsigned port = 0;
     struct addrinfo *found = NULL;
     const struct addrinfo hints = { .ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM };
-    if (settings_address(address, host, sizeof host, &port) != ERR_OK ||
+    if (address_split(address, host, sizeof host, &port) != ERR_OK ||
         getaddrinfo(host, NULL, &hints, &found) != 0) {
         return;
     }

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "appliance/rollover/rollover.h"
+#include "base/address.h"
 #include "base/crypt/digest.h"
 #include "base/random.h"
 #include "base/syserr.h"
@@ -76,7 +77,7 @@ static bool answers(const char *address)
     unsigned number = 0;
     const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
     struct addrinfo *found = NULL;
-    if (settings_address(address, host, sizeof host, &number) != ERR_OK) {
+    if (address_split(address, host, sizeof host, &number) != ERR_OK) {
         return false;
     }
     (void)snprintf(port, sizeof port, "%u", number);

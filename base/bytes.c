@@ -76,9 +76,7 @@ enum err buf_reserve(struct buf *b, size_t more, size_t limit, uint8_t **out)
         if (data == NULL) {
             return ERR_NOMEM;
         }
-        if (b->size > 0) {
-            memcpy(data, b->data, b->size);
-        }
+        bytes_copy(data, buf_bytes(b));
         if (b->data != NULL) {
             bytes_wipe(b->data, b->capacity);
             free(b->data);
@@ -295,9 +293,7 @@ enum err secret_alloc(struct secret *s, size_t size)
 enum err secret_copy(struct secret *s, struct bytes from)
 {
     TRY(secret_alloc(s, from.size));
-    if (from.size > 0) {
-        memcpy(s->data, from.data, from.size);
-    }
+    bytes_copy(s->data, from);
     return ERR_OK;
 }
 

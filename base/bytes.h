@@ -13,6 +13,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "base/err.h"
 
@@ -51,6 +52,13 @@ static inline struct bytes secret_bytes(const struct secret *s)
     return bytes_of(s->data, s->size);
 }
 struct bytes bytes_of_text(const char *text);
+/* Like memcpy, but the pointers may be NULL if there is nothing to copy. */
+static inline void bytes_copy(void *to, struct bytes from)
+{
+    if (from.size > 0) {
+        memcpy(to, from.data, from.size);
+    }
+}
 /* These are not constant-time: use secret_equal for secrets. */
 bool bytes_equal(struct bytes a, struct bytes b);
 static inline bool memory_equal(const void *a, const void *b, size_t size)
@@ -60,6 +68,15 @@ static inline bool memory_equal(const void *a, const void *b, size_t size)
 static inline bool id_equal(const void *a, const void *b)
 {
     return memory_equal(a, b, ID_SIZE);
+}
+/* Compares two ids, which are public. Lists of ids are ascending and unique. */
+static inline int id_order(const void *a, const void *b)
+{
+    return memcmp(a, b, ID_SIZE);
+}
+static inline bool bytes_start_with(struct bytes b, const char *text)
+{
+    return b.size >= strlen(text) && memcmp(b.data, text, strlen(text)) == 0;
 }
 bool bytes_all_zero(struct bytes b);
 

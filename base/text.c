@@ -26,9 +26,7 @@ static enum encoding find_encoding(const struct buf *text, size_t *mark)
 {
     uint8_t first[4] = { 1, 1, 1, 1 }; /* missing bytes must not read as zero */
     const size_t size = text->size < sizeof(first) ? text->size : sizeof(first);
-    if (size > 0) {
-        memcpy(first, text->data, size);
-    }
+    bytes_copy(first, bytes_of(text->data, size));
     for (size_t i = 0; i < sizeof(heads) / sizeof(heads[0]); i++) {
         bool fits = heads[i].mark > 0 || memcmp(first, "\0\0\0\0", 4) != 0;
         for (size_t n = 0; n < sizeof(first); n++) {

@@ -16,6 +16,21 @@ static inline bool text_is_blank(char c)
 {
     return c == ' ' || c == '\t';
 }
+/* Whether the text contains an ASCII control character. */
+static inline bool text_has_control(struct bytes text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.data[i] < ' ' || text.data[i] == 0x7f) {
+            return true;
+        }
+    }
+    return false;
+}
+/* Compares two elements of an array of strings, for qsort and bsearch. */
+static inline int text_order(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
 /* Trims blanks from both ends in place, including the non-breaking spaces that come with text
  * copied from a web page. */
 char *text_trim(char *text);

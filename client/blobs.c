@@ -81,9 +81,7 @@ int ringkeep_masking_status(struct ringkeep_client *c,
         return ERR_PROTOCOL;
     }
     *out = (struct ringkeep_masking_status){ .keys = (unsigned)(ids.size / ID_SIZE) };
-    if (ids.size > 0) {
-        memcpy(out->id, ids.data, ids.size);
-    }
+    bytes_copy(out->id, ids);
     return ERR_OK;
 }
 

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "proto/wire.h"
 #include "client/link/session.h"
 #include "client/route.h"
 

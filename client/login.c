@@ -359,10 +359,7 @@ struct sealed {
     uint8_t request_id[ID_SIZE];
 };
 
-static void sealed_wipe(struct sealed *s)
-{
-    bytes_wipe(s, sizeof(*s));
-}
+WIPE_FUNCTION(sealed_wipe, struct sealed)
 #define SEALED_SCOPED __attribute__((cleanup(sealed_wipe))) struct sealed
 
 /* Fills in the envelope's plaintext with the password and its purpose. Cores of release 1 do not

@@ -394,9 +394,7 @@ enum err client_ops_copy_data(const struct Ringkeep__Reply *reply, void *out, si
     if (!fits) {
         return ERR_TOO_LARGE;
     }
-    if (size > 0) {
-        memcpy(out, reply->data.data, size);
-    }
+    bytes_copy(out, bytes_of(reply->data.data, size));
     return ERR_OK;
 }
 

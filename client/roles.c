@@ -3,7 +3,6 @@
  * of that login's ticket, so a daemon cannot set one. */
 #include <string.h>
 
-#include "base/clock.h"
 #include "client.pb-c.h"
 #include "proto/wire.h"
 #include "client/login.h"

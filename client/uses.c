@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "client.pb-c.h"
-#include "proto/wire.h"
 #include "client/link/call.h"
 #include "client/link/internal.h"
 #include "client/route.h"

@@ -4,7 +4,6 @@
  * on their own loop. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/address.h"
 #include "cluster/limits.h"

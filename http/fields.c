@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "http/message.h"
+#include "base/text.h"
 
 #define HOST_CHARACTERS                                                                            \
     "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~%!$&'()*+;=:[]"
@@ -128,10 +129,8 @@ static bool take_target(struct http_message *m)
     if ((path[0] != '/' && !any) || decode(path, size, '+', path, size + 1) != ERR_OK) {
         return false;
     }
-    for (const char *at = path; *at != '\0'; at++) {
-        if ((uint8_t)*at < ' ' || *at == 0x7f) {
-            return false;
-        }
+    if (text_has_control(bytes_of_text(path))) {
+        return false;
     }
     m->r.path = path;
     return true;

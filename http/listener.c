@@ -9,6 +9,7 @@
 #include "base/address.h"
 #include "base/clock.h"
 #include "base/crypt/crypt.h"
+#include "base/file.h"
 #include "base/limits.h"
 #include "base/syserr.h"
 #include "http/stream_state.h"
@@ -193,9 +194,7 @@ enum err net_listener_open(uv_loop_t *loop, const struct net_options *o, struct 
         crypt_random((uint8_t *)&l->seed, sizeof l->seed) != ERR_OK ||
         (o->fd >= 0 && uv_poll_init(loop, &l->poll, o->fd) != 0)) {
         free(l);
-        if (o->fd >= 0) {
-            (void)close(o->fd);
-        }
+        file_close(&o->fd);
         return ERR_NOMEM;
     }
     l->o = *o;

@@ -114,12 +114,6 @@ const struct core_command_row *core_command_find(unsigned command)
     return &rows[row_of[command] - 1];
 }
 
-const struct core_command_row *core_command_rows(size_t *count)
-{
-    *count = ROW_COUNT;
-    return rows;
-}
-
 static size_t sum_sizes(const struct bytes *section)
 {
     size_t sum = 0;
@@ -154,9 +148,7 @@ static void put_sections(const struct bytes *section, struct bytes sealed, uint8
             at += section[i].size;
         }
     }
-    if (sealed.size > 0) {
-        memcpy(at, sealed.data, sealed.size);
-    }
+    bytes_copy(at, sealed);
 }
 
 void core_request_encode(const struct core_request *r, uint8_t *out)

@@ -327,6 +327,5 @@ bool core_command_fits(const struct core_command_row *row, const struct core_req
  * available to a daemon. ERR_TOO_LARGE: a section or the entire request exceeds its limit. */
 enum err core_request_check(const struct core_request *r,
                             const struct core_command_row **row) MUST_USE;
-const struct core_command_row *core_command_rows(size_t *count);
 
 #endif

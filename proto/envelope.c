@@ -93,12 +93,8 @@ enum err envelope_pin_fill(unsigned command,
     }
     p.pin_size = (uint8_t)pin.size;
     p.new_pin_size = (uint8_t)new_pin.size;
-    if (pin.size > 0) {
-        memcpy(p.pin, pin.data, pin.size);
-    }
-    if (new_pin.size > 0) {
-        memcpy(p.new_pin, new_pin.data, new_pin.size);
-    }
+    bytes_copy(p.pin, pin);
+    bytes_copy(p.new_pin, new_pin);
     if (ts != NULL) {
         memcpy(p.ts, ts, ENVELOPE_TS);
     } else {
@@ -147,11 +143,11 @@ static struct hybrid_use pin_binding(const uint8_t context[ENVELOPE_PIN_CONTEXT]
     return b;
 }
 
-static enum err seal_pin(struct hybrid_public to,
-                         const uint8_t context[ENVELOPE_PIN_CONTEXT],
-                         const struct envelope_pin *pin,
-                         const uint8_t e_private[32],
-                         uint8_t *out)
+enum err envelope_pin_seal_with(struct hybrid_public to,
+                                const uint8_t context[ENVELOPE_PIN_CONTEXT],
+                                const struct envelope_pin *pin,
+                                const uint8_t e_private[32],
+                                uint8_t *out)
 {
     const struct hybrid_use b = pin_binding(context);
     uint8_t aad[AAD_MAX];
@@ -170,21 +166,12 @@ static enum err seal_pin(struct hybrid_public to,
     return e;
 }
 
-enum err envelope_pin_seal_with(const uint8_t recipient_pub[32],
-                                const uint8_t context[ENVELOPE_PIN_CONTEXT],
-                                const struct envelope_pin *pin,
-                                const uint8_t e_private[32],
-                                uint8_t out[ENVELOPE_PIN])
-{
-    return seal_pin((struct hybrid_public){ recipient_pub, NULL }, context, pin, e_private, out);
-}
-
 enum err envelope_pin_seal_to(struct hybrid_public to,
                               const uint8_t context[ENVELOPE_PIN_CONTEXT],
                               const struct envelope_pin *pin,
                               uint8_t *out)
 {
-    return seal_pin(to, context, pin, NULL, out);
+    return envelope_pin_seal_with(to, context, pin, NULL, out);
 }
 
 enum err envelope_pin_open_as(struct bytes envelope,
@@ -223,11 +210,11 @@ static struct hybrid_use import_binding(const uint8_t context[ENVELOPE_IMPORT_CO
     return b;
 }
 
-static enum err seal_import(struct hybrid_public to,
-                            const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
-                            struct bytes material,
-                            const uint8_t e_private[32],
-                            uint8_t *out)
+enum err envelope_import_seal_with(struct hybrid_public to,
+                                   const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
+                                   struct bytes material,
+                                   const uint8_t e_private[32],
+                                   uint8_t *out)
 {
     SECRET_SCOPED plain = { 0 };
     const struct hybrid_use b = import_binding(context);
@@ -237,9 +224,7 @@ static enum err seal_import(struct hybrid_public to,
     }
     TRY(secret_alloc(&plain, material.size + 4));
     put_u32(plain.data, (uint32_t)material.size);
-    if (material.size > 0) {
-        memcpy(plain.data + 4, material.data, material.size);
-    }
+    bytes_copy(plain.data + 4, material);
     if (to.kem != NULL) {
         hybrid_mark(out);
         out += HYBRID_MARK;
@@ -247,22 +232,12 @@ static enum err seal_import(struct hybrid_public to,
     return key_box_seal(&b, to, e_private, binding_aad(&b, aad), secret_bytes(&plain), out);
 }
 
-enum err envelope_import_seal_with(const uint8_t recipient_pub[32],
-                                   const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
-                                   struct bytes material,
-                                   const uint8_t e_private[32],
-                                   uint8_t *out)
-{
-    return seal_import((struct hybrid_public){ recipient_pub, NULL }, context, material, e_private,
-                       out);
-}
-
 enum err envelope_import_seal_to(struct hybrid_public to,
                                  const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
                                  struct bytes material,
                                  uint8_t *out)
 {
-    return seal_import(to, context, material, NULL, out);
+    return envelope_import_seal_with(to, context, material, NULL, out);
 }
 
 enum err envelope_import_key_as(const uint8_t *share,

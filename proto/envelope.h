@@ -57,11 +57,11 @@ enum err envelope_pin_fill(unsigned command,
                            struct bytes new_pin,
                            const uint8_t *ts,
                            struct envelope_pin *out) MUST_USE;
-enum err envelope_pin_seal_with(const uint8_t recipient_pub[32],
+enum err envelope_pin_seal_with(struct hybrid_public to,
                                 const uint8_t context[ENVELOPE_PIN_CONTEXT],
                                 const struct envelope_pin *pin,
                                 const uint8_t e_private[32],
-                                uint8_t out[ENVELOPE_PIN]) MUST_USE;
+                                uint8_t *out) MUST_USE;
 /* The next four functions support both suites. Suite 2 prepends the ML-KEM ciphertext. */
 static inline size_t envelope_pin_size(bool hybrid)
 {
@@ -88,8 +88,8 @@ enum err envelope_pin_check_set(const struct envelope_pin *p,
 /* ---- Import envelope, sealed to LK: e_pub 32 || u32 length, material || tag ---- */
 #define ENVELOPE_IMPORT_OVERHEAD (32u + 4u + CRYPT_TAG)
 #define ENVELOPE_IMPORT_MAX (ENVELOPE_IMPORT_OVERHEAD + LIMIT_IMPORT_MATERIAL)
-/* Writes material.size + ENVELOPE_IMPORT_OVERHEAD bytes to out, or returns ERR_TOO_LARGE. */
-enum err envelope_import_seal_with(const uint8_t recipient_pub[32],
+/* Writes material.size + ENVELOPE_IMPORT_OVERHEAD bytes in suite 1, or returns ERR_TOO_LARGE. */
+enum err envelope_import_seal_with(struct hybrid_public to,
                                    const uint8_t context[ENVELOPE_IMPORT_CONTEXT],
                                    struct bytes material,
                                    const uint8_t e_private[32],

@@ -24,17 +24,6 @@
 
 _Static_assert(CRYPT_NONCE + REPLY_PLAIN + CRYPT_TAG == ENVELOPE_LOGIN_REPLY, "login reply");
 
-/* Compares two ids byte by byte, like memcmp. */
-static int id_order(const uint8_t a[ID_SIZE], const uint8_t b[ID_SIZE])
-{
-    for (size_t i = 0; i < ID_SIZE; i++) {
-        if (a[i] != b[i]) {
-            return a[i] < b[i] ? -1 : 1;
-        }
-    }
-    return 0;
-}
-
 /* -- Login key statement (L) -- */
 
 static void signed_text(const uint8_t *body,

@@ -2,77 +2,24 @@
 /* Applies committed log entries to the store. The loop thread owns the queue. A job owns its list
  * of entries from when it is posted until its outcomes are posted back. The executor's thread owns
  * the transaction. Nothing else is shared, so there is no lock. */
-#include "raft-glue/applier.h"
+#include "raft-glue/applier_state.h"
 
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
-#include <uv.h>
 
 #include "base/log.h"
 #include "base/mutant.h"
 #include "base/syserr.h"
 #include "raft-glue/limits.h"
 
-struct item {
-    struct item *next;
+struct applier_item {
+    struct applier_item *next;
     uint64_t index;
     bool mine;
     struct outcome outcome;
     size_t size;
     uint8_t command[];
-};
-
-struct job {
-    struct applier *applier;
-    struct item *items; /* NULL once the loop has reported their outcomes */
-    size_t bytes;
-    uint64_t marker; /* the applied index after this job */
-    bool commit;
-    bool backlog;   /* more commands wait, so fewer commits help to catch up */
-    unsigned dirty; /* commands in the open transaction afterwards */
-    uint64_t stuck; /* index of a command that hit a damaged row, now or earlier; else 0 */
-};
-
-struct applier {
-    struct applier_options options;
-
-    /* Loop thread. */
-    uv_timer_t timer;
-    struct item *first, **end;
-    unsigned count; /* queued items */
-    size_t bytes;   /* size of the queued items and of those in a job */
-    uint64_t added, marker, posted, applied, visible;
-    uint64_t wanted;
-    uint64_t awaited; /* the last command whose outcome a proposer needs */
-    unsigned dirty;   /* uncommitted commands after the last job */
-    bool due;         /* the group commit timer has expired */
-    bool extended;    /* the deadline was extended because of heavy load */
-    bool flush;       /* the next job commits */
-    bool running, kicking, stopped;
-    bool held;            /* until an adoption, or permanently if a row is damaged */
-    struct job job, last; /* the running job, and the final one of applier_stop */
-    struct adoption {
-        struct store_staged *staged; /* the state that awaits adoption, or NULL */
-        uint64_t index;
-        enum err error;
-        void (*cb)(void *arg, enum err e);
-        void *arg;
-    } adoption;
-
-    struct visit {
-        struct applier *applier;
-        applier_visit_cb work; /* NULL if no visit is in progress */
-        void (*done)(void *arg);
-        void *arg;
-    } visit;
-
-    /* Executor's thread. */
-    struct store_txn *txn;
-    unsigned txn_count;
-    size_t txn_size;
-    uint64_t stuck; /* index of the command that hit a damaged row, or 0 */
 };
 
 /* -- executor's thread ------------------------------------------------------------ */
@@ -95,7 +42,7 @@ static void abort_txn(struct applier *a)
 
 /* Stops applying after a command hits a damaged row. It does not exit, since a restart would fail
  * again. The owner replaces this state if the other members could apply the command. */
-static void stop_on_damage(struct applier *a, const struct item *i)
+static void stop_on_damage(struct applier *a, const struct applier_item *i)
 {
     log_error("applier: %s at index %llu read a damaged row: this member applies no more entries "
               "until it restarts or fetches another member's state",
@@ -104,7 +51,7 @@ static void stop_on_damage(struct applier *a, const struct item *i)
     a->stuck = i->index;
 }
 
-static void apply_item(struct applier *a, struct item *i)
+static void apply_item(struct applier *a, struct applier_item *i)
 {
     enum err e = a->txn == NULL ? store_begin(a->options.store, &a->txn) : ERR_OK;
     if (e != ERR_OK) {
@@ -145,9 +92,9 @@ static void on_applied(void *arg);
 
 static void run(void *arg)
 {
-    struct job *j = arg;
+    struct applier_job *j = arg;
     struct applier *a = j->applier;
-    for (struct item *i = j->items; i != NULL && a->stuck == 0; i = i->next) {
+    for (struct applier_item *i = j->items; i != NULL && a->stuck == 0; i = i->next) {
         apply_item(a, i);
     }
     j->stuck = a->stuck;
@@ -178,13 +125,8 @@ static void run_adoption(void *arg)
 
 static void run_visit(void *arg)
 {
-    struct visit *v = arg;
+    struct applier_visit *v = arg;
     v->work(v->arg, v->applier->txn);
-}
-
-static void run_abandon(void *arg)
-{
-    abort_txn(arg);
 }
 
 /* -- loop thread -------------------------------------------------------------------- */
@@ -203,10 +145,10 @@ static void become_visible(struct applier *a, uint64_t index)
     }
 }
 
-static void drop_items(struct item *i)
+static void drop_items(struct applier_item *i)
 {
     while (i != NULL) {
-        struct item *next = i->next;
+        struct applier_item *next = i->next;
         free(i);
         i = next;
     }
@@ -214,7 +156,7 @@ static void drop_items(struct item *i)
 
 /* The commands since the last commit are gone from both the store and the queue, so continuing
  * would leave a gap. */
-static void hold_permanently(struct applier *a, struct job *j)
+static void hold_permanently(struct applier *a, struct applier_job *j)
 {
     const bool first = !a->held;
     drop_items(j->items);
@@ -233,14 +175,14 @@ static void hold_permanently(struct applier *a, struct job *j)
 
 static void on_applied(void *arg)
 {
-    struct job *j = arg;
+    struct applier_job *j = arg;
     struct applier *a = j->applier;
-    struct item *i = j->items;
+    struct applier_item *i = j->items;
     j->items = NULL;
     a->bytes -= j->bytes;
     raise_to(&a->applied, j->marker);
     while (i != NULL) {
-        struct item *next = i->next;
+        struct applier_item *next = i->next;
         if (i->mine) {
             a->options.on_outcome(a->options.arg, i->index, &i->outcome);
         }
@@ -266,7 +208,7 @@ static void on_time(uv_timer_t *timer)
 
 static void on_done(void *arg)
 {
-    struct job *j = arg;
+    struct applier_job *j = arg;
     struct applier *a = j->applier;
     if (j->stuck == 0 && j->items != NULL) {
         on_applied(j);
@@ -295,9 +237,9 @@ static void on_done(void *arg)
 static void on_adopted(void *arg)
 {
     struct applier *a = arg;
-    const struct adoption done = a->adoption;
+    const struct applier_adoption done = a->adoption;
     a->running = false;
-    a->adoption = (struct adoption){ 0 };
+    a->adoption = (struct applier_adoption){ 0 };
     a->dirty = 0;
     a->due = a->extended = a->flush = false;
     (void)uv_timer_stop(&a->timer);
@@ -314,17 +256,17 @@ static void on_adopted(void *arg)
 }
 
 /* Moves items into j until it holds `limit` bytes. */
-static void fill(struct applier *a, struct job *j, size_t limit)
+static void fill(struct applier *a, struct applier_job *j, size_t limit)
 {
-    *j = (struct job){ .applier = a, .items = a->first, .marker = a->marker };
-    struct item **at = &a->first;
+    *j = (struct applier_job){ .applier = a, .items = a->first, .marker = a->marker };
+    struct applier_item **at = &a->first;
     unsigned n = 0;
     for (; *at != NULL && j->bytes < limit; at = &(*at)->next) {
         n++;
         j->bytes += sizeof(**at) + (*at)->size;
         j->marker = (*at)->index;
     }
-    struct item *rest = *at;
+    struct applier_item *rest = *at;
     if (n > 0) {
         *at = NULL;
     } else {
@@ -341,12 +283,12 @@ static void fill(struct applier *a, struct job *j, size_t limit)
 }
 
 /* Returns a job's items to the front of the queue, after the executor refused the job. */
-static void requeue(struct applier *a, struct job *j)
+static void requeue(struct applier *a, struct applier_job *j)
 {
     if (j->items == NULL) {
         return;
     }
-    struct item *tail = j->items;
+    struct applier_item *tail = j->items;
     unsigned n = 1;
     while (tail->next != NULL) {
         tail = tail->next;
@@ -433,7 +375,7 @@ enum err applier_add(struct applier *a, uint64_t index, struct bytes command, bo
     if (a->stopped || index <= a->added) {
         return ERR_OK; /* entries repeat after a restart or a transfer, or for a snapshot */
     }
-    struct item *i = malloc(sizeof(*i) + command.size);
+    struct applier_item *i = malloc(sizeof(*i) + command.size);
     if (i == NULL) {
         return ERR_NOMEM;
     }
@@ -442,9 +384,7 @@ enum err applier_add(struct applier *a, uint64_t index, struct bytes command, bo
     i->mine = mine;
     i->outcome = (struct outcome){ 0 };
     i->size = command.size;
-    if (command.size > 0) {
-        memcpy(i->command, command.data, command.size);
-    }
+    bytes_copy(i->command, command);
     a->added = index;
     a->awaited = mine ? index : a->awaited;
     *a->end = i;
@@ -487,7 +427,7 @@ void applier_adopt(struct applier *a,
                    void *arg)
 {
     assert(a->adoption.staged == NULL);
-    a->adoption = (struct adoption){
+    a->adoption = (struct applier_adoption){
         .staged = staged, .index = store_stage_index(staged), .cb = cb, .arg = arg
     };
 }
@@ -514,7 +454,7 @@ size_t applier_bytes(const struct applier *a)
 
 static void on_visited(void *arg)
 {
-    struct visit *v = arg;
+    struct applier_visit *v = arg;
     v->work = NULL;
     v->done(v->arg);
 }
@@ -524,7 +464,7 @@ enum err applier_visit(struct applier *a, applier_visit_cb work, void (*done)(vo
     if (a->stopped || a->visit.work != NULL) {
         return ERR_BUSY;
     }
-    a->visit = (struct visit){ a, work, done, arg };
+    a->visit = (struct applier_visit){ a, work, done, arg };
     const enum err e = executor_post(a->options.executor, run_visit, on_visited, &a->visit);
     if (e != ERR_OK) {
         a->visit.work = NULL; /* on success, the executor owns it until on_visited */
@@ -548,11 +488,4 @@ void applier_stop(struct applier *a)
     if (e != ERR_OK) {
         die(a, "the last commit could not be posted", a->marker, e);
     }
-}
-
-void applier_abandon(struct applier *a)
-{
-    a->stopped = true;
-    (void)uv_timer_stop(&a->timer);
-    (void)executor_post(a->options.executor, run_abandon, NULL, a);
 }

@@ -73,7 +73,5 @@ enum err applier_visit(struct applier *a,
 /* Posts the remaining commands and a commit, and accepts no more. The applier is not freed, since
  * the executor still refers to it. */
 void applier_stop(struct applier *a);
-/* For tests: drops the open transaction, as a crash would, on the executor. */
-void applier_abandon(struct applier *a);
 
 #endif

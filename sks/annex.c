@@ -29,9 +29,7 @@ enum err annex_decode(struct bytes encoded, struct annex *out)
         last = type;
         at += size;
     }
-    if (encoded.size > 0) {
-        memcpy(out->data, encoded.data, encoded.size);
-    }
+    bytes_copy(out->data, encoded);
     out->size = encoded.size;
     return ERR_OK;
 }

@@ -15,16 +15,6 @@ static bool zero(const uint8_t *at, size_t size)
     return bytes_all_zero(bytes_of(at, size));
 }
 
-int blob_id_order(const uint8_t a[ID_SIZE], const uint8_t b[ID_SIZE])
-{
-    for (size_t i = 0; i < ID_SIZE; i++) {
-        if (a[i] != b[i]) {
-            return a[i] < b[i] ? -1 : 1;
-        }
-    }
-    return 0;
-}
-
 void blob_prefix_write(unsigned kind, uint8_t out[BLOB_PREFIX])
 {
     memset(out, 0, BLOB_PREFIX);
@@ -211,7 +201,7 @@ static enum err check_row(struct bytes membership, unsigned i)
     if (!zero(at + 114, 6)) {
         return ERR_MALFORMED;
     }
-    if (i > 0 && blob_id_order(at - BLOB_MEMBERSHIP_ROW, at) >= 0) {
+    if (i > 0 && id_order(at - BLOB_MEMBERSHIP_ROW, at) >= 0) {
         return ERR_MALFORMED;
     }
     return ERR_OK;
@@ -251,6 +241,19 @@ void blob_membership_row(struct bytes membership, unsigned i, struct blob_member
     memcpy(out->spki_hash, at + 80, 32);
     out->state = at[112];
     out->suite = at[113];
+}
+
+bool blob_membership_find(struct bytes list, struct bytes id, struct blob_membership_row *out)
+{
+    struct blob_membership_header h;
+    const unsigned count = blob_membership_parse(list, &h) == ERR_OK ? h.count : 0;
+    for (unsigned i = 0; i < count; i++) {
+        blob_membership_row(list, i, out);
+        if (bytes_equal(bytes_of(out->member_id, ID_SIZE), id)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void blob_membership_row_write(const struct blob_membership_row *row,

@@ -126,6 +126,8 @@ enum err blob_membership_parse(struct bytes membership,
                                struct blob_membership_header *out) MUST_USE;
 /* Reads row i < count of a list that blob_membership_parse accepted. */
 void blob_membership_row(struct bytes membership, unsigned i, struct blob_membership_row *out);
+/* Returns false if the list is malformed or has no row for this member. */
+bool blob_membership_find(struct bytes list, struct bytes id, struct blob_membership_row *out);
 void blob_membership_row_write(const struct blob_membership_row *row,
                                uint8_t out[BLOB_MEMBERSHIP_ROW]);
 
@@ -140,9 +142,6 @@ struct blob_invite_header {
     uint8_t nonce[24];
 };
 enum err blob_invite_parse(struct bytes invite, struct blob_invite_header *out) MUST_USE;
-
-/* Compares two ids like memcmp; ids are public. Lists of ids are ascending and unique. */
-int blob_id_order(const uint8_t a[ID_SIZE], const uint8_t b[ID_SIZE]);
 
 /* Checks the prefix of any format, for the decoders in sks/. In order: ERR_MALFORMED if the size is
  * outside min..max or the magic is wrong; ERR_UNSUPPORTED; ERR_MALFORMED if bytes 5..7 are not

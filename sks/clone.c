@@ -30,10 +30,7 @@ void clone_randomness_wipe(struct clone_randomness *c)
     bytes_wipe(c, sizeof(*c));
 }
 
-static void run_wipe(struct clone_run *r)
-{
-    bytes_wipe(r, sizeof(*r));
-}
+WIPE_FUNCTION(run_wipe, struct clone_run)
 
 /* A failed step ends the run. */
 static enum err wipe_on_error(struct clone_run *r, enum err e)

@@ -28,9 +28,7 @@ enum err domains_decode(struct bytes section, struct domains *out)
     }
     domains_wipe(out);
     out->count = (unsigned)(section.size / sizeof out->domain[0]);
-    if (section.size > 0) {
-        memcpy(out->domain, section.data, section.size);
-    }
+    bytes_copy(out->domain, section);
     return ERR_OK;
 }
 

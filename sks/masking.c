@@ -31,9 +31,7 @@ static enum err take_count(size_t size, struct masking_keys *out)
 enum err masking_decode(struct bytes plain, struct masking_keys *out)
 {
     TRY(take_count(plain.size, out));
-    if (plain.size > 0) {
-        memcpy(out->key, plain.data, plain.size);
-    }
+    bytes_copy(out->key, plain);
     return ERR_OK;
 }
 

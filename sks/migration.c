@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/crypt/key_box.h"
-#include "base/wipe.h"
 
 #define FIXED ((size_t)4 * CRYPT_KEY)
 _Static_assert(HYBRID_SHARE + CRYPT_TAG + FIXED + LIMIT_RECORD <= LIMIT_BACKUP_BOX, "it fits");

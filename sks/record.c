@@ -80,7 +80,7 @@ static enum err decode_trusted(struct byte_reader *in, struct record *r)
     r->trusted_count = count;
     for (unsigned i = 0; i < r->trusted_count; i++) {
         read_bytes(in, r->trusted[i], ID_SIZE);
-        if (in->bad || (i > 0 && blob_id_order(r->trusted[i], r->trusted[i - 1]) <= 0)) {
+        if (in->bad || (i > 0 && id_order(r->trusted[i], r->trusted[i - 1]) <= 0)) {
             return ERR_BAD_CONTENT;
         }
     }
@@ -282,12 +282,8 @@ enum err record_floor_check(const struct record *r, uint64_t floor_version, uint
 
 struct record_row *record_row_find(struct record *r, unsigned role)
 {
-    for (unsigned i = 0; i < r->row_count; i++) {
-        if (r->row[i].role == role) {
-            return &r->row[i];
-        }
-    }
-    return NULL;
+    const struct record_row *row = record_row_of(r, role);
+    return row == NULL ? NULL : &r->row[row - r->row];
 }
 
 const struct record_row *record_row_of(const struct record *r, unsigned role)
@@ -366,7 +362,7 @@ enum err record_policy_put(struct record *r, unsigned number, uint32_t value)
 static unsigned trusted_index(const struct record *r, const uint8_t object_id[ID_SIZE])
 {
     unsigned at = 0;
-    while (at < r->trusted_count && blob_id_order(r->trusted[at], object_id) < 0) {
+    while (at < r->trusted_count && id_order(r->trusted[at], object_id) < 0) {
         at++;
     }
     return at;

@@ -93,9 +93,8 @@ enum err membership_put_recovery(struct membership *r,
     TRY(membership_make_space(r));
     r->version++;
     memset(row.member_id, 0xfe, 8);
-    for (unsigned i = 0; i < 8; i++) { /* big-endian, so that ids sort by version */
-        row.member_id[8 + i] = (uint8_t)(r->version >> (56 - 8 * i));
-    }
+    /* big-endian, so that ids sort by version */
+    put_u64(row.member_id + 8, __builtin_bswap64(r->version));
     memcpy(row.id_pub, key->id_pub, 32);
     memcpy(row.ak_pub, key->ak_pub, 32);
     memcpy(row.spki_hash, share_manifest_hash, 32);

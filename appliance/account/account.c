@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "appliance/command/access.h"
 #include "appliance/account/custom_role.h"
 #include "appliance/command/handlers.h"
 #include "appliance/command/preview.h"
@@ -255,9 +254,7 @@ static void put_token(struct admin_request *r)
 {
     struct new_credential *p = r->state;
     char text[32] = "";
-    const enum err e = make_token(r, p);
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
+    if (!admin_require(r, make_token(r, p))) {
         return;
     }
     (void)utc_format(p->end_s, UTC_RFC3339, text, sizeof text);
@@ -424,8 +421,7 @@ void admin_account_delete_role_preview(struct admin_request *r)
     }
     enum err e = query_each_account(view, bytes_of(NULL, 0), refuse_holder, wire_text(role));
     e = e == ERR_OK ? query_account_role(view, role, &row) : e;
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
+    if (!admin_require(r, e)) {
         return;
     }
     admin_preview(r, "delete the custom role %s", role);

@@ -122,12 +122,7 @@ static void on_keyring_roles(struct admin_request *r, const struct core_reply *c
     admin_hex(r, "keyring", bytes_of(id, ID_SIZE));
     admin_text(r, "identity", mode == KEYMGR_IDENTITY_SINGLE ? "single" : "dual");
     admin_text(r, "full_counter", (core->number & KEYMGR_ROLES_DELAY) != 0 ? "delays" : "locks");
-    const enum err e = put_keyring_roles(r, id, core->section[CORE_OUT(KEYRING_ROLES, roles)]);
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
-        return;
-    }
-    admin_done(r);
+    admin_finish(r, put_keyring_roles(r, id, core->section[CORE_OUT(KEYRING_ROLES, roles)]));
 }
 
 static void show_roles(struct admin_request *r)
@@ -138,15 +133,10 @@ static void show_roles(struct admin_request *r)
     if (id == NULL) {
         return;
     }
-    if (!admin_view(r, &view, NULL)) {
+    if (!admin_view(r, &view, NULL) || !admin_find_keyring(r, view, id)) {
         return;
     }
-    if (!admin_find_keyring(r, view, id)) {
-        return;
-    }
-    const enum err e = query_keyring(view, id, &row);
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
+    if (!admin_require(r, query_keyring(view, id, &row))) {
         return;
     }
     const struct core_request q = { .command = CORE_KEYRING_ROLES,

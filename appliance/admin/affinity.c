@@ -254,12 +254,7 @@ static enum err take_group(void *arg, struct bytes key, const Ringkeep__Affinity
 static void list_groups(struct admin_request *r, const struct store_view *view)
 {
     struct listing l = { .r = r, .view = view };
-    const enum err e = query_each_affinity(view, bytes_of(NULL, 0), take_group, &l);
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
-        return;
-    }
-    admin_done(r);
+    admin_finish(r, query_each_affinity(view, bytes_of(NULL, 0), take_group, &l));
 }
 
 static void count_clients(struct admin_request *r)
@@ -289,8 +284,7 @@ static void begin_list(struct admin_request *r)
     if (e == ERR_OK) {
         e = query_each_affinity(view, bytes_of(NULL, 0), note_group, c);
     }
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
+    if (!admin_require(r, e)) {
         return;
     }
     count_clients(r);

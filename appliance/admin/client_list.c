@@ -207,11 +207,7 @@ static void list_keyrings(struct admin_request *r)
     struct listing l = { r, view };
     const enum err e =
         query_each_assignment(view, bytes_of(spki_hash, sizeof spki_hash), take_assignment, &l);
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
-        return;
-    }
-    admin_done(r);
+    admin_finish(r, e);
 }
 
 void admin_client_keyrings(struct admin_request *r)

@@ -11,6 +11,7 @@
 #include "appliance/periodic/periodic.h"
 #include "base/crypt/digest.h"
 #include "base/crypt/x509.h"
+#include "base/text.h"
 #include "proto/envelope.h"
 
 #include <command.pb-c.h>
@@ -40,12 +41,7 @@ static bool label_of(const struct admin_request *r, size_t max, const char **out
     const char *label = admin_argument(r, "label");
     const size_t size = label == NULL ? 0 : strlen(label);
     *out = label;
-    for (size_t i = 0; i < size; i++) {
-        if ((unsigned char)label[i] < 0x20 || label[i] == 0x7f) {
-            return false;
-        }
-    }
-    return size > 0 && size <= max;
+    return size > 0 && size <= max && !text_has_control(bytes_of(label, size));
 }
 
 /* -- challenge ------------------------------------------------------------------------ */

@@ -47,9 +47,7 @@ static void ask_list(struct admin_request *r, admin_core_cb cb)
         return;
     }
     const struct admin_keyring_login *l = r->state;
-    const enum err e = query_keyring(view, l->keyring_id, &row);
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
+    if (!admin_require(r, query_keyring(view, l->keyring_id, &row))) {
         return;
     }
     const struct core_request q = { .command = CORE_DOMAIN_LIST,

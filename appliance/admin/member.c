@@ -111,9 +111,7 @@ static void on_invite(struct admin_request *r, const struct core_reply *core)
 {
     struct invite_state *i = r->state;
     Ringkeep__InvitePut m = RINGKEEP__INVITE_PUT__INIT;
-    const enum err e = fill_token(r, i, core);
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
+    if (!admin_require(r, fill_token(r, i, core))) {
         return;
     }
     m.invite_id = wire_array(i->token.invite_id, ID_SIZE);

@@ -40,8 +40,7 @@ static void list_policies(struct admin_request *r)
             return;
         }
         e = e == ERR_OK ? query_keyring(view, id, &row) : e;
-        if (e != ERR_OK) {
-            admin_fail(r, e, NULL);
+        if (!admin_require(r, e)) {
             return;
         }
         q.section[CORE_IN(POLICIES, record)] = wire_bytes(row->record);

@@ -28,8 +28,7 @@ void admin_client_revoke_preview(struct admin_request *r)
     }
     const enum err e =
         query_each_assignment(view, bytes_of(client, sizeof client), count_assignment, &count);
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
+    if (!admin_require(r, e)) {
         return;
     }
     admin_preview(r, "revoke client %s permanently; keyrings assigned to it: %u",
@@ -44,9 +43,7 @@ void admin_keyring_unassign_preview(struct admin_request *r)
         !admin_find_client(r, view, client)) {
         return;
     }
-    const enum err e = query_assigned(view, client, keyring);
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
+    if (!admin_require(r, query_assigned(view, client, keyring))) {
         return;
     }
     admin_preview(r, "stop client %s from using keyring %s", admin_argument(r, "client"),

@@ -3,7 +3,6 @@
  * the PO's login, this member's core signs a membership list that marks the member as removed. Once
  * that list is committed, the other members refuse it on every listener. Loop thread. */
 #include <stdio.h>
-#include <string.h>
 
 #include "appliance/admin/audit_read.h"
 #include "appliance/command/find.h"

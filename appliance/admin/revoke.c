@@ -151,8 +151,7 @@ static void propose(struct admin_request *r)
     if (e == ERR_OK) {
         e = read_client(v, view);
     }
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
+    if (!admin_require(r, e)) {
         return;
     }
     m.spki_hash = wire_array(v->spki_hash, X509_SPKI_HASH);

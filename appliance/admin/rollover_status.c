@@ -239,12 +239,7 @@ void admin_rollover_put(struct admin_request *r)
 
 void admin_rollover_report(struct admin_request *r)
 {
-    const enum err e = put(r, true);
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
-    } else {
-        admin_done(r);
-    }
+    admin_finish(r, put(r, true));
 }
 
 void admin_rollover_status(struct admin_request *r)

@@ -43,11 +43,7 @@ static void show(struct admin_request *r)
         e = store_view_open(r->a->store, &view);
         e = e == ERR_OK ? query_each_member(view, bytes_of(NULL, 0), put_marked, r) : e;
     }
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
-        return;
-    }
-    admin_done(r);
+    admin_finish(r, e);
 }
 
 static void on_reason(struct admin_request *r, const struct core_reply *core)

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "appliance/admin_listener/internal.h"
 #include "appliance/command/access.h"
 #include "appliance/admin_listener/slots.h"
 #include "appliance/command/handlers.h"
@@ -39,18 +40,6 @@ struct pending_conn {
     struct pending_conn *next;
     struct admin_who who;
     int fd;
-};
-
-struct admin_listener {
-    struct appliance *a;
-    struct server *root, *accounts, *https;
-    uv_async_t wake;
-    unsigned parts;                   /* how many of the three servers and `wake` are open */
-    const struct admin_who *adopting; /* the caller during server_adopt; otherwise NULL */
-    uint64_t uses;                    /* counts connections and frames, for struct slot */
-    pthread_mutex_t lock;             /* guards `pending` and `waiting` */
-    struct pending_conn *pending;
-    unsigned waiting;
 };
 
 /* -- connections -------------------------------------------------------------------------- */
@@ -346,9 +335,4 @@ void admin_listener_close(struct admin_listener *d)
         server_close(d->https);
         uv_close((uv_handle_t *)&d->wake, on_wake_closed);
     }
-}
-
-struct server *admin_listener_server(struct admin_listener *d)
-{
-    return d->root;
 }

@@ -17,8 +17,7 @@ extern const struct admin_handler admin_handlers[];
 enum err admin_listener_open(struct appliance *a,
                              const char *path,
                              struct admin_listener **out) MUST_USE;
-void admin_listener_close(struct admin_listener *d);            /* accepts NULL */
-struct server *admin_listener_server(struct admin_listener *d); /* the server of root's socket */
+void admin_listener_close(struct admin_listener *d); /* accepts NULL */
 
 /* Returns a connected, blocking socket for a caller who has already authenticated as `who`. The
  * caller exchanges frames of admin.proto on it, as on the local socket, and closes it. End of file

@@ -14,6 +14,7 @@
 #include "appliance/command/preview.h"
 #include "appliance/command/request.h"
 #include "appliance/backup/internal.h"
+#include "base/file.h"
 #include "base/parse.h"
 #include "base/syserr.h"
 #include "keyring/store/rows.h"
@@ -322,9 +323,7 @@ static void run_read(void *arg)
     const ssize_t n = fd < 0 || x->offset > INT64_MAX
                           ? -1
                           : pread(fd, x->chunk, LIMIT_BACKUP_READ, (off_t)x->offset);
-    if (fd >= 0) {
-        (void)close(fd);
-    }
+    file_close(&fd);
     x->error = n < 0 ? ERR_NOTFOUND : ERR_OK;
     x->count = n < 0 ? 0 : (size_t)n;
 }

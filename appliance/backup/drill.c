@@ -299,9 +299,7 @@ static void begin(struct admin_request *r)
     if (!admin_view(r, &view, NULL)) {
         return;
     }
-    const enum err e = backup_job_begin(t->b, "drill");
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
+    if (!admin_require(r, backup_job_begin(t->b, "drill"))) {
         return;
     }
     atomic_store(&t->b->total, store_count(view, STORE_OBJECTS));
@@ -326,11 +324,7 @@ static bool find_record(struct admin_request *r, struct Ringkeep__KeyringRow **o
     if (!admin_view(r, &view, NULL) || !admin_find_keyring(r, view, t->login_id)) {
         return false;
     }
-    const enum err e = query_keyring(view, t->login_id, out);
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
-    }
-    return e == ERR_OK;
+    return admin_require(r, query_keyring(view, t->login_id, out));
 }
 
 static void on_login(struct admin_request *r, const struct core_reply *core)

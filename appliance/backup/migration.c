@@ -7,7 +7,6 @@
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/backup/restore.h"
-#include "appliance/state/sessions.h"
 #include "keyring/store/query.h"
 #include "proto/backup/migration.h"
 
@@ -91,8 +90,7 @@ static void seal_keyring(struct admin_request *r)
     }
     enum err e = query_keyring(h->view, h->keyring_id, &row);
     e = e == ERR_OK ? make_key(h) : e;
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
+    if (!admin_require(r, e)) {
         return;
     }
     h->objects = row->object_count;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Compares the keys of a backup with those of the live keyring. */
 #include "appliance/backup/plan.h"
+#include "base/text.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -83,21 +84,11 @@ static bool differs(const struct restore_plan *p, const struct inventory_item *i
            memcmp(live.object->tag, plan_object_of(&p->backup, item)->tag, ID_SIZE) != 0;
 }
 
-static bool is_key(const struct inventory_item *item)
-{
-    return item->kind == STORED_KEY || item->kind == STORED_BOUND_KEY;
-}
-
-static int by_label(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static enum err index_new_labels(struct restore_plan *p)
 {
     for (size_t i = 0; i < p->live.inventory.count; i++) {
         const struct inventory_item *item = &p->live.inventory.item[i];
-        if (!is_key(item) || item->name[0] == '\0' ||
+        if (!inventory_is_key(item) || item->name[0] == '\0' ||
             inventory_find(&p->backup.inventory, item->id) != NULL) {
             continue;
         }
@@ -105,7 +96,7 @@ static enum err index_new_labels(struct restore_plan *p)
                        sizeof(char *) * LIMIT_OBJECTS_PER_KEYRING));
     }
     if (p->new_labels.size > 0) {
-        qsort(p->new_labels.data, p->new_labels.size / sizeof(char *), sizeof(char *), by_label);
+        qsort(p->new_labels.data, p->new_labels.size / sizeof(char *), sizeof(char *), text_order);
     }
     return ERR_OK;
 }
@@ -114,7 +105,7 @@ static bool is_label_taken(const struct restore_plan *p, const char *label)
 {
     return p->new_labels.size > 0 &&
            bsearch(&label, p->new_labels.data, p->new_labels.size / sizeof(char *), sizeof(char *),
-                   by_label) != NULL;
+                   text_order) != NULL;
 }
 
 /* -- single objects ---------------------------------------------------------------------------- */
@@ -417,7 +408,7 @@ static enum err plan_ordinary(struct restore_plan *p, const struct inventory_ite
     char hex[2 * ID_SIZE + 1];
     for (const struct inventory_item *i = head; i != NULL; i = i->next) {
         const uint64_t names = plan_object_of(&p->backup, i)->names;
-        if (names != 0 && (is_key(i) || i->kind == STORED_PUBLIC_KEY) && differs(p, i)) {
+        if (names != 0 && (inventory_is_key(i) || i->kind == STORED_PUBLIC_KEY) && differs(p, i)) {
             restore_report_add(
                 &p->problems,
                 "conflict: left out key '%.255s', because object %s now has another value: restore "
@@ -430,8 +421,9 @@ static enum err plan_ordinary(struct restore_plan *p, const struct inventory_ite
     for (const struct inventory_item *i = head; i != NULL; i = i->next) {
         plan_object(p, i);
     }
-    return is_key(head) && plan_object_of(&p->backup, head)->names != 0 ? plan_label(p, head)
-                                                                        : ERR_OK;
+    return inventory_is_key(head) && plan_object_of(&p->backup, head)->names != 0
+               ? plan_label(p, head)
+               : ERR_OK;
 }
 
 enum err restore_plan_make(struct restore_plan *p)

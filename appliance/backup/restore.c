@@ -15,6 +15,7 @@
 #include "appliance/command/find.h"
 #include "appliance/backup/order.h"
 #include "appliance/state/sessions.h"
+#include "base/file.h"
 #include "keyring/store/query.h"
 
 /* -- completion and cleanup -- */
@@ -255,8 +256,7 @@ static void logged_in(struct admin_request *r)
     enum err e = admin_envelope(r, "shares", &q.section[CORE_IN(RESTORE_OPEN, challenge)],
                                 &q.section[CORE_IN(RESTORE_OPEN, envelope)]);
     e = e == ERR_OK ? admin_find_own_spki(r, spki) : e;
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
+    if (!admin_require(r, e)) {
         return;
     }
     r->doing = "opening the backup";
@@ -279,9 +279,7 @@ static enum err read_ends(struct restore *x)
     e = e == ERR_OK ? backup_read_end(fd, x->end) : e;
     x->front_size = size;
     x->size = fd < 0 ? 0 : (uint64_t)lseek(fd, 0, SEEK_END);
-    if (fd >= 0) {
-        (void)close(fd);
-    }
+    file_close(&fd);
     return e;
 }
 

@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "appliance/periodic/periodic.h"
-#include "appliance/state/sessions.h"
 #include "appliance/task/core_port.h"
 #include "keyring/store/query.h"
 #include "sks/blob.h"
@@ -74,9 +73,7 @@ static void add(struct batch *b, const struct backup_row *row)
     uint8_t *at = b->data + b->used;
     ringkeep__restored_row__init(r);
     memcpy(at, row->key.data, row->key.size);
-    if (row->value.size > 0) {
-        memcpy(at + row->key.size, row->value.data, row->value.size);
-    }
+    bytes_copy(at + row->key.size, row->value);
     r->table = row->table;
     r->key = wire_array(at, row->key.size);
     r->value = wire_array(at + row->key.size, row->value.size);

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "keyring/store/export.h"
 
 #define CHANGED "it was modified after it was created, or is damaged"
@@ -70,9 +71,7 @@ void backup_rows_close(struct backup_rows *r)
     backup_reader_close(r->file);
     digest_drop(r->digest);
     buf_drop(&r->plain);
-    if (r->fd >= 0) {
-        (void)close(r->fd);
-    }
+    file_close(&r->fd);
     bytes_wipe(r, sizeof *r);
     free(r);
 }

@@ -8,6 +8,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "appliance/client_listener/internal.h"
 #include "appliance/limits.h"
 #include "appliance/request/ca.h"
 #include "appliance/client_listener/table.h"
@@ -18,16 +19,6 @@
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
-
-struct client_listener {
-    struct appliance *a;
-    struct server *server;
-    struct searches *searches;
-    struct ahead ahead;
-    bool listening;
-    bool complained;  /* a failure to listen has been logged */
-    uint64_t revoked; /* number of revoked clients at the last check */
-};
 
 void client_listener_share(struct client_listener *d, struct client *c)
 {
@@ -245,9 +236,4 @@ static void report_unreported(void *arg, struct server_conn *conn)
 void client_listener_report_unreported(struct client_listener *d)
 {
     server_each(d->server, report_unreported, NULL);
-}
-
-struct server *client_listener_server(struct client_listener *d)
-{
-    return d->server;
 }

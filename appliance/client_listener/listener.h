@@ -23,7 +23,5 @@ void client_listener_check(struct client_listener *d);
 void client_listener_report_unreported(struct client_listener *d);
 /* Sets up the client's fair scheduling share from c->spki_hash. */
 void client_listener_share(struct client_listener *d, struct client *c);
-/* Returns the underlying server, so that tests can call server_adopt. */
-struct server *client_listener_server(struct client_listener *d);
 
 #endif

@@ -77,9 +77,7 @@ void admin_data(struct admin_request *r, const char *name, struct bytes data)
         r->failed_memory = true;
         return;
     }
-    if (data.size > 0) {
-        memcpy(copy, data.data, data.size);
-    }
+    bytes_copy(copy, data);
     f->has_data = 1;
     f->data = wire_array(copy, data.size);
 }

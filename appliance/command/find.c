@@ -10,12 +10,6 @@
 #include "keyring/store/query.h"
 #include "proto/policy.h"
 
-/* Decodes `text` into `out`. Returns false unless it is exactly 2 * size hex digits. */
-static bool is_hex(const char *text, uint8_t *out, size_t size)
-{
-    return strlen(text) == 2 * size && hex_to(text, out, size) == ERR_OK;
-}
-
 static bool keyring_exists(const struct store_view *view, const uint8_t id[ID_SIZE])
 {
     ROW_SCOPED struct Ringkeep__KeyringRow *row = NULL;
@@ -31,7 +25,7 @@ static bool client_exists(const struct store_view *view, const uint8_t spki_hash
 bool admin_find_is_keyring(const struct store_view *view, const char *text, uint8_t id[ID_SIZE])
 {
     return text != NULL && (query_keyring_by_label(view, text, id) == ERR_OK ||
-                            (is_hex(text, id, ID_SIZE) && keyring_exists(view, id)));
+                            (hex_to(text, id, ID_SIZE) == ERR_OK && keyring_exists(view, id)));
 }
 
 bool admin_find_keyring(struct admin_request *r, const struct store_view *view, uint8_t id[ID_SIZE])
@@ -60,7 +54,7 @@ bool admin_find_client(struct admin_request *r,
     if (query_client_by_name(view, text, spki_hash) == ERR_OK) {
         return true;
     }
-    if (is_hex(text, spki_hash, 32) && client_exists(view, spki_hash)) {
+    if (hex_to(text, spki_hash, 32) == ERR_OK && client_exists(view, spki_hash)) {
         return true;
     }
     admin_fail(r, ERR_NOTFOUND, "no such client: see ringkeep client list");
@@ -121,7 +115,7 @@ bool admin_find_page(struct admin_request *r, struct bytes key, bool *stop)
     uint8_t after[64];
     const char *text = admin_argument(r, "after");
     *stop = false;
-    if (text != NULL && key.size <= sizeof after && is_hex(text, after, key.size) &&
+    if (text != NULL && key.size <= sizeof after && hex_to(text, after, key.size) == ERR_OK &&
         memcmp(key.data, after, key.size) <= 0) {
         return false;
     }
@@ -141,11 +135,7 @@ void admin_find_rows(struct admin_request *r, admin_walk walk)
     if (e == ERR_OK) {
         e = walk(r, view);
     }
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
-        return;
-    }
-    admin_done(r);
+    admin_finish(r, e);
 }
 
 uint64_t admin_find_duration_s(const char *text, uint64_t max_s)

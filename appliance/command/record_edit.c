@@ -67,9 +67,7 @@ void admin_record_edit(struct admin_request *r,
                        admin_core_cb cb)
 {
     struct core_request filled = *q;
-    const enum err e = record_edit_begin(r->a, keyring_id, &filled, &r->edit);
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
+    if (!admin_require(r, record_edit_begin(r->a, keyring_id, &filled, &r->edit))) {
         return;
     }
     filled.handle = q->handle != 0 ? q->handle : r->handle;

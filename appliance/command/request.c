@@ -536,11 +536,7 @@ static enum err open_view(const struct admin_request *r,
 
 bool admin_view(struct admin_request *r, struct store_view **view, Ringkeep__ClusterRow **row)
 {
-    const enum err e = open_view(r, view, row);
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
-    }
-    return e == ERR_OK;
+    return admin_require(r, open_view(r, view, row));
 }
 
 bool admin_cluster_record(struct admin_request *r,
@@ -679,8 +675,7 @@ static void on_visible(void *arg, enum err e, uint64_t index)
     if (index != 0) {
         r->doing = "waiting for this member's store";
     }
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
+    if (!admin_require(r, e)) {
         return;
     }
     r->next(r);

@@ -60,6 +60,20 @@ void admin_request_begin(struct appliance *a,
 void admin_done(struct admin_request *r) FREES_FIRST;
 /* text is advice for the user; NULL uses appliance_advice. */
 void admin_fail(struct admin_request *r, enum err e, const char *text) FREES_FIRST;
+/* Returns whether e is ERR_OK. If it is not, the request has failed and is freed. */
+MUST_USE static inline bool admin_require(struct admin_request *r, enum err e)
+{
+    if (e != ERR_OK) {
+        admin_fail(r, e, NULL);
+    }
+    return e == ERR_OK;
+}
+static inline void admin_finish(struct admin_request *r, enum err e)
+{
+    if (admin_require(r, e)) {
+        admin_done(r);
+    }
+}
 /* The command-specific message for e, or NULL to use the general one (error_text.c). */
 const char *admin_error_text(const char *command, enum err e);
 /* Like admin_error_text, for a login with a delegation token. */

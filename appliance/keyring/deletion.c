@@ -123,8 +123,7 @@ static bool find_target(struct admin_request *r, struct deletion *d)
         return false;
     }
     e = query_keyring(view, d->keyring_id, &row);
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
+    if (!admin_require(r, e)) {
         return false;
     }
     d->objects = row->object_count;

@@ -10,6 +10,7 @@
 #include "appliance/state/new_record.h"
 #include "appliance/state/attempts.h"
 #include "base/parse.h"
+#include "base/text.h"
 #include "keyring/store/query.h"
 #include "keyring/store/tags.h"
 #include "proto/policy.h"
@@ -98,9 +99,7 @@ static void on_record(struct admin_request *r, const struct core_reply *core)
     const struct admin_creation *c = r->state;
     Ringkeep__KeyringPut m = RINGKEEP__KEYRING_PUT__INIT;
     struct new_record record = { 0 };
-    const enum err e = new_record_take(&record, core, 0);
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
+    if (!admin_require(r, new_record_take(&record, core, 0))) {
         return;
     }
     new_record_put(&record, &m);
@@ -201,12 +200,8 @@ void admin_keyring_create(struct admin_request *r)
 
 bool admin_keyring_is_label(const char *label)
 {
-    for (const char *at = label; at != NULL && *at != '\0'; at++) {
-        if ((unsigned char)*at < 0x20 || *at == 0x7f) {
-            return false;
-        }
-    }
-    return label != NULL && label[0] != '\0' && strlen(label) <= LIMIT_LABEL;
+    return label != NULL && label[0] != '\0' && strlen(label) <= LIMIT_LABEL &&
+           !text_has_control(bytes_of_text(label));
 }
 
 static void renamed(struct admin_request *r)
@@ -468,10 +463,7 @@ void admin_objects(struct admin_request *r)
     struct page page = { r, 0 };
     const char *after = admin_argument(r, "after"); /* handle of the last row shown */
     const uint64_t from = after == NULL ? 0 : decimal_prefix(after, NULL);
-    if (!admin_view(r, &view, NULL)) {
-        return;
-    }
-    if (!admin_find_keyring(r, view, id)) {
+    if (!admin_view(r, &view, NULL) || !admin_find_keyring(r, view, id)) {
         return;
     }
     admin_hex(r, "keyring", bytes_of(id, ID_SIZE));

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "appliance/limits.h"
-#include "appliance/task/settings.h"
+#include "base/address.h"
 #include "base/syserr.h"
 
 /* -- closing and freeing -- */
@@ -309,7 +309,7 @@ enum err server_listen_tcp(struct server *s, const char *address)
     if (s->listening) {
         return ERR_BUSY; /* also while the handle of a failed attempt is closing */
     }
-    TRY(settings_address(address, host, sizeof host, &port));
+    TRY(address_split(address, host, sizeof host, &port));
     memset(&to, 0, sizeof to);
     if (uv_ip4_addr(host, (int)port, &to.in) != 0 && uv_ip6_addr(host, (int)port, &to.in6) != 0) {
         return ERR_CONFIG;

@@ -47,9 +47,7 @@ static void call_core(struct admin_request *r, unsigned command, admin_core_cb c
         !admin_find_keyring(r, view, op->login.keyring_id)) {
         return;
     }
-    const enum err e = query_keyring(view, op->login.keyring_id, &row);
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
+    if (!admin_require(r, query_keyring(view, op->login.keyring_id, &row))) {
         return;
     }
     const struct core_request q = {

@@ -27,8 +27,7 @@ static void finish(struct request *r, enum err e)
 {
     const struct authorize_op *op = r->state;
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     reply.has_data = 1;
@@ -178,8 +177,7 @@ void op_key_authorize(struct request *r)
         e = ERR_MALFORMED;
     }
     e = e == ERR_OK ? op_ref_stored(r, wire_bytes(m->object_id), &key) : e;
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     random_fill(r->a->random, op->attempt_id, ID_SIZE);

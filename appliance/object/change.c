@@ -31,8 +31,7 @@ static void on_resealed(struct request *r, enum err e, const struct core_reply *
     if (e == ERR_OK) {
         e = blob_parse(buf_bytes(&op->object[0].blob), &h) == ERR_OK ? ERR_OK : ERR_PROTOCOL;
     }
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     Ringkeep__ObjectUpdate m = RINGKEEP__OBJECT_UPDATE__INIT;
@@ -50,9 +49,7 @@ static void reseal(struct request *r, struct core_request *q)
 {
     const struct create_op *op = r->state;
     OP_REF_SCOPED key = { 0 };
-    const enum err e = op_ref_stored(r, bytes_of(op->object[0].object_id, ID_SIZE), &key);
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, op_ref_stored(r, bytes_of(op->object[0].object_id, ID_SIZE), &key))) {
         return;
     }
     q->handle = r->session.handle;
@@ -84,8 +81,7 @@ static void change_session_object(struct request *r, struct create_op *op, struc
     ref.blob = m->blob;
     enum err e = m->has_object_id || m->write != NULL ? ERR_MALFORMED : op_ref_open(r, &ref, &key);
     e = e == ERR_OK ? blob_parse(key.blob, &h) : e;
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     memcpy(op->object[0].object_id, h.object_id, ID_SIZE);
@@ -104,16 +100,12 @@ void op_set_attributes(struct request *r)
         return;
     }
     q.section[CORE_IN(SET_ATTRIBUTES, template)] = wire_bytes(m->template_);
-    if (m->has_authorization) {
-        q.section[CORE_IN(SET_ATTRIBUTES, authorization)] = wire_bytes(m->authorization);
-    }
+    q.section[CORE_IN(SET_ATTRIBUTES, authorization)] = wire_bytes(m->authorization);
     if (m->has_blob) {
         change_session_object(r, op, &q);
         return;
     }
-    const enum err e = parse(r, op);
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, parse(r, op))) {
         return;
     }
     if (!op_create_remembered(r)) {
@@ -142,12 +134,8 @@ void op_key_assign(struct request *r)
     }
     q.section[CORE_IN(KEY_AUTH, challenge)] = wire_bytes(m->challenge);
     q.section[CORE_IN(KEY_AUTH, envelope)] = wire_bytes(m->envelope);
-    if (m->has_authorization) {
-        q.section[CORE_IN(KEY_AUTH, authorization)] = wire_bytes(m->authorization);
-    }
-    const enum err e = parse_assign(r, op);
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    q.section[CORE_IN(KEY_AUTH, authorization)] = wire_bytes(m->authorization);
+    if (!request_require(r, parse_assign(r, op))) {
         return;
     }
     if (!op_create_remembered(r)) {
@@ -169,8 +157,7 @@ static void on_destroyed(struct request *r, enum err e, const struct outcome *ou
     if (outcome != NULL) {
         r->index = outcome->index;
     }
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     catalogue_drop_object(r->a->catalogue, r->session.keyring_id, op->object_id);
@@ -196,8 +183,7 @@ static void propose_destroy(struct request *r, const struct core_reply *check)
 /* Proceeds if the core permits the destruction, as it does for an object that it cannot open. */
 static void on_checked(struct request *r, enum err e, const struct core_reply *core)
 {
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     propose_destroy(r, core);
@@ -227,8 +213,7 @@ void op_destroy(struct request *r)
         e = module_owns_id(op->object_id) ? ERR_PROHIBITED
                                           : op_create_origin(r, m->write, &chunk, 1, &op->origin);
     }
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     if (found == ERR_NOTFOUND) {
@@ -242,8 +227,6 @@ void op_destroy(struct request *r)
     struct core_request q = { .command = CORE_DESTROY_CHECK,
                               .handle = r->session.handle,
                               .section = { wire_bytes(row->blob) } };
-    if (m->has_authorization) {
-        q.section[CORE_IN(DESTROY_CHECK, authorization)] = wire_bytes(m->authorization);
-    }
+    q.section[CORE_IN(DESTROY_CHECK, authorization)] = wire_bytes(m->authorization);
     request_core(r, &q, on_checked);
 }

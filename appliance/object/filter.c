@@ -2,8 +2,6 @@
 /* Parses the filter of a FIND request and iterates over the objects that may match it. */
 #include "appliance/object/filter.h"
 
-#include <string.h>
-
 #include "keyring/store/query.h"
 #include "proto/key/template.h"
 
@@ -66,9 +64,7 @@ enum err find_filter_take_tags(struct find_filter *f, const struct core_reply *c
             return ERR_PROTOCOL;
         }
         f->tags.count[i] = (unsigned)(tags.size / SEARCH_TAG);
-        if (tags.size > 0) {
-            memcpy(f->tags.tag[i], tags.data, tags.size);
-        }
+        bytes_copy(f->tags.tag[i], tags);
     }
     return ERR_OK;
 }

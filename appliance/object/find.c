@@ -535,9 +535,7 @@ static void scan_chunk(struct request *r, const struct store_view *view)
 static void scan_next_chunk(struct request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    const enum err e = op_view(r, r->session.keyring_id, &view);
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, op_view(r, r->session.keyring_id, &view))) {
         return;
     }
     scan_chunk(r, view);
@@ -551,8 +549,7 @@ static void ask_again(struct request *r)
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     enum err e = op_view(r, r->session.keyring_id, &view);
     e = e == ERR_OK ? query_keyring(view, r->session.keyring_id, &row) : e;
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     ask_trusted(r, row);
@@ -562,8 +559,7 @@ static void on_tags(struct request *r, enum err e, const struct core_reply *core
 {
     struct find_op *op = r->state;
     e = e == ERR_OK ? find_filter_take_tags(&op->filter, core) : e;
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     wait_for_turn(r);
@@ -579,8 +575,7 @@ static void on_trusted(struct request *r, enum err e, const struct core_reply *c
     if (e == ERR_OK) {
         e = buf_append(&op->trusted, core->section[CORE_OUT(TRUSTED_LIST, ids)], LIMIT_RECORD);
     }
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     if (op->filter.kind != FILTER_TEMPLATE) {
@@ -639,8 +634,7 @@ void op_find(struct request *r)
     if (e == ERR_OK && filter.kind == FILTER_TEMPLATE) {
         e = find_filter_indexed(r, &indexed);
     }
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     if (client_is_current(r->message, row)) {

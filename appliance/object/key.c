@@ -23,8 +23,6 @@
 #include "appliance/limits.h"
 #include "proto/wire.h"
 
-static const struct bytes nothing;
-
 /* -- common --------------------------------------------------------------------------- */
 
 static struct create_op *begin(struct request *r)
@@ -41,8 +39,7 @@ static void on_stored_blobs(struct request *r, enum err e, const struct core_rep
     if (e == ERR_OK) {
         e = op_create_take(r->state, core);
     }
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     op_related_propose(r);
@@ -89,8 +86,7 @@ static void make(struct request *r, const struct core_request *q, bool token)
         return;
     }
     const enum err e = is_too_new(r, q) ? ERR_RELEASE : op_create_check_abilities(r, needs_of(q));
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     if (r->session.stc) { /* a secure channel hides the result's attributes from the daemon */
@@ -110,9 +106,8 @@ static enum err check_write(bool token, const void *write)
 static enum err parse_generate(struct request *r, struct create_op *op)
 {
     const Ringkeep__Generate *m = r->message;
-    const struct bytes template = m->has_template_ ? wire_bytes(m->template_) : nothing;
-    const struct bytes public_template =
-        m->has_public_template ? wire_bytes(m->public_template) : nothing;
+    const struct bytes template = wire_bytes(m->template_);
+    const struct bytes public_template = wire_bytes(m->public_template);
     uint8_t mechanism[9];
     TRY(check_write(m->token, m->write));
     TRY(template_check(template));
@@ -129,11 +124,8 @@ static enum err parse_generate(struct request *r, struct create_op *op)
     put_u64(mechanism, m->mechanism);
     mechanism[8] = (uint8_t)op->count;
     const struct bytes chunks[] = {
-        bytes_of(mechanism, sizeof mechanism),
-        template,
-        public_template,
-        wire_bytes(m->object_id),
-        m->has_public_object_id ? wire_bytes(m->public_object_id) : nothing,
+        bytes_of(mechanism, sizeof mechanism), template, public_template, wire_bytes(m->object_id),
+        wire_bytes(m->public_object_id),
     };
     return op_create_origin(r, m->write, chunks, sizeof chunks / sizeof chunks[0], &op->origin);
 }
@@ -145,20 +137,17 @@ void op_generate(struct request *r)
     if (op == NULL) {
         return;
     }
-    const enum err e = parse_generate(r, op);
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, parse_generate(r, op))) {
         return;
     }
-    const struct bytes template = m->has_template_ ? wire_bytes(m->template_) : nothing;
+    const struct bytes template = wire_bytes(m->template_);
     struct core_request q = { .command = CORE_GENERATE_KEY,
                               .handle = r->session.handle,
                               .mechanism = m->mechanism,
                               .number = m->token ? BLOB_TOKEN : BLOB_SESSION };
     if (op->count == 2) {
         q.command = CORE_GENERATE_PAIR;
-        q.section[CORE_IN(GENERATE_PAIR, public_template)] =
-            m->has_public_template ? wire_bytes(m->public_template) : nothing;
+        q.section[CORE_IN(GENERATE_PAIR, public_template)] = wire_bytes(m->public_template);
         q.section[CORE_IN(GENERATE_PAIR, private_template)] = template;
         q.section[CORE_IN(GENERATE_PAIR, public_id)] = wire_bytes(m->public_object_id);
         q.section[CORE_IN(GENERATE_PAIR, private_id)] = wire_bytes(m->object_id);
@@ -210,8 +199,7 @@ static void on_replaced_visible(struct request *r, enum err e, uint64_t index)
     ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
     (void)index;
     e = e == ERR_OK ? op_view(r, r->session.keyring_id, &view) : e;
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     r->view = view;
@@ -224,9 +212,7 @@ void op_import(struct request *r)
     if (op == NULL) {
         return;
     }
-    const enum err e = parse_import(r, op);
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, parse_import(r, op))) {
         return;
     }
     ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
@@ -260,9 +246,7 @@ void op_create_public(struct request *r)
     if (op == NULL) {
         return;
     }
-    const enum err e = parse_public(r, op);
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, parse_public(r, op))) {
         return;
     }
     const struct core_request q = { .command = CORE_CREATE_PUBLIC,
@@ -322,8 +306,7 @@ static void make_from(struct request *r, const struct from_key *f, struct core_r
     }
     enum err e = parse_from(r, f, op);
     e = e == ERR_OK ? op_ref_open(r, f->key, &key) : e;
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     q->handle = r->session.handle;
@@ -345,12 +328,11 @@ void op_unwrap(struct request *r)
                           .token = m->token,
                           .write = m->write };
     struct core_request q = { .command = CORE_UNWRAP };
-    f.parameter = m->has_parameter ? wire_bytes(m->parameter) : nothing;
+    f.parameter = wire_bytes(m->parameter);
     q.section[CORE_IN(UNWRAP, parameter)] = f.parameter;
     q.section[CORE_IN(UNWRAP, wrapped)] = f.wrapped;
     q.section[CORE_IN(UNWRAP, object_id)] = f.object_id;
-    q.section[CORE_IN(UNWRAP, authorization)] =
-        m->has_authorization ? wire_bytes(m->authorization) : nothing;
+    q.section[CORE_IN(UNWRAP, authorization)] = wire_bytes(m->authorization);
     make_from(r, &f, &q);
 }
 
@@ -364,11 +346,10 @@ void op_derive(struct request *r)
                           .token = m->token,
                           .write = m->write };
     struct core_request q = { .command = CORE_DERIVE };
-    f.parameter = m->has_parameter ? wire_bytes(m->parameter) : nothing;
+    f.parameter = wire_bytes(m->parameter);
     q.section[CORE_IN(DERIVE, parameter)] = f.parameter;
     q.section[CORE_IN(DERIVE, object_id)] = f.object_id;
-    q.section[CORE_IN(DERIVE, authorization)] =
-        m->has_authorization ? wire_bytes(m->authorization) : nothing;
+    q.section[CORE_IN(DERIVE, authorization)] = wire_bytes(m->authorization);
     make_from(r, &f, &q);
 }
 
@@ -380,7 +361,7 @@ void op_encapsulate(struct request *r)
                           .object_id = wire_bytes(m->object_id),
                           .mechanism = m->mechanism };
     struct core_request q = { .command = CORE_ENCAPSULATE };
-    f.parameter = m->has_parameter ? wire_bytes(m->parameter) : nothing;
+    f.parameter = wire_bytes(m->parameter);
     q.section[CORE_IN(ENCAPSULATE, parameter)] = f.parameter;
     q.section[CORE_IN(ENCAPSULATE, object_id)] = f.object_id;
     make_from(r, &f, &q);
@@ -397,11 +378,10 @@ void op_decapsulate(struct request *r)
                           .token = m->token,
                           .write = m->write };
     struct core_request q = { .command = CORE_DECAPSULATE };
-    f.parameter = m->has_parameter ? wire_bytes(m->parameter) : nothing;
+    f.parameter = wire_bytes(m->parameter);
     q.section[CORE_IN(DECAPSULATE, parameter)] = f.parameter;
     q.section[CORE_IN(DECAPSULATE, object_id)] = f.object_id;
-    q.section[CORE_IN(DECAPSULATE, authorization)] =
-        m->has_authorization ? wire_bytes(m->authorization) : nothing;
+    q.section[CORE_IN(DECAPSULATE, authorization)] = wire_bytes(m->authorization);
     q.section[CORE_IN(DECAPSULATE, ciphertext)] = f.wrapped;
     make_from(r, &f, &q);
 }

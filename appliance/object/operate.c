@@ -28,8 +28,7 @@ static const struct operation operations[] = {
 static void on_result(struct request *r, enum err e, const struct core_reply *core)
 {
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     if (!operations[r->type].verify) {
@@ -46,18 +45,10 @@ static void ask_core(struct request *r, struct bytes blob)
                               .handle = r->session.handle,
                               .mechanism = m->mechanism,
                               .section = { blob, { 0 }, wire_bytes(m->data) } };
-    if (m->has_parameter) {
-        q.section[CORE_IN(VERIFY, parameter)] = wire_bytes(m->parameter);
-    }
-    if (m->has_signature) {
-        q.section[CORE_IN(VERIFY, signature)] = wire_bytes(m->signature);
-    }
-    if (m->has_authorization) {
-        q.section[CORE_IN(VERIFY, authorization)] = wire_bytes(m->authorization);
-    }
-    if (m->has_continuation) {
-        q.section[CORE_IN(VERIFY, continuation)] = wire_bytes(m->continuation);
-    }
+    q.section[CORE_IN(VERIFY, parameter)] = wire_bytes(m->parameter);
+    q.section[CORE_IN(VERIFY, signature)] = wire_bytes(m->signature);
+    q.section[CORE_IN(VERIFY, authorization)] = wire_bytes(m->authorization);
+    q.section[CORE_IN(VERIFY, continuation)] = wire_bytes(m->continuation);
     request_core(r, &q, on_result);
 }
 
@@ -85,8 +76,7 @@ void op_operate(struct request *r)
         e = ERR_MALFORMED;
     }
     e = e == ERR_OK ? op_ref_open(r, m->key, &key) : e;
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     extend_deadline(r, m->mechanism);
@@ -108,12 +98,8 @@ static enum err ask_wrap(struct request *r, const Ringkeep__Wrap *m)
                               .handle = r->session.handle,
                               .mechanism = m->mechanism,
                               .section = { wrapping.blob, key.blob } };
-    if (m->has_parameter) {
-        q.section[CORE_IN(WRAP, parameter)] = wire_bytes(m->parameter);
-    }
-    if (m->has_authorization) {
-        q.section[CORE_IN(WRAP, authorization)] = wire_bytes(m->authorization);
-    }
+    q.section[CORE_IN(WRAP, parameter)] = wire_bytes(m->parameter);
+    q.section[CORE_IN(WRAP, authorization)] = wire_bytes(m->authorization);
     q.section[CORE_IN(WRAP, record)] = wire_bytes(keyring->record);
     request_core(r, &q, request_reply_data);
     return ERR_OK;
@@ -136,13 +122,10 @@ void op_reveal(struct request *r)
                               .number = m->type };
     enum err e = wire_copy(m->request_id, q.request_id, sizeof q.request_id);
     e = e == ERR_OK ? op_ref_open(r, m->key, &key) : e;
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     q.section[CORE_IN(REVEAL, blob)] = key.blob;
-    if (m->has_authorization) {
-        q.section[CORE_IN(REVEAL, authorization)] = wire_bytes(m->authorization);
-    }
+    q.section[CORE_IN(REVEAL, authorization)] = wire_bytes(m->authorization);
     request_core(r, &q, request_reply_data);
 }

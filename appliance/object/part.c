@@ -27,15 +27,12 @@ void op_part(struct request *r)
     if (e == ERR_OK && m->key != NULL) {
         e = op_ref_open(r, m->key, &key);
     }
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     q.section[CORE_IN(PART, blob)] = key.blob;
     q.section[CORE_IN(PART, data)] = wire_bytes(m->data);
-    if (m->has_continuation) {
-        q.section[CORE_IN(PART, continuation)] = wire_bytes(m->continuation);
-    }
+    q.section[CORE_IN(PART, continuation)] = wire_bytes(m->continuation);
     request_core(r, &q, request_reply_data);
 }
 
@@ -51,17 +48,12 @@ void op_digest(struct request *r)
     if (e == ERR_OK && m->key != NULL) {
         e = op_ref_open(r, m->key, &key);
     }
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     q.section[CORE_IN(DIGEST, data)] = wire_bytes(m->data);
     q.section[CORE_IN(DIGEST, blob)] = key.blob;
-    if (m->has_continuation) {
-        q.section[CORE_IN(DIGEST, continuation)] = wire_bytes(m->continuation);
-    }
-    if (m->has_authorization) {
-        q.section[CORE_IN(DIGEST, authorization)] = wire_bytes(m->authorization);
-    }
+    q.section[CORE_IN(DIGEST, continuation)] = wire_bytes(m->continuation);
+    q.section[CORE_IN(DIGEST, authorization)] = wire_bytes(m->authorization);
     request_core(r, &q, request_reply_data);
 }

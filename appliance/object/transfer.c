@@ -32,9 +32,7 @@ bool transfer_core_is_current(struct request *r)
 {
     const struct session_keyring *k = sessions_keyring(r->a->sessions, r->session.keyring_id);
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
-    const enum err e = query_keyring(r->view, r->session.keyring_id, &row);
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, query_keyring(r->view, r->session.keyring_id, &row))) {
         return false;
     }
     if (r->record_shown || (k != NULL && k->strict_sync.version >= row->version)) {
@@ -71,17 +69,6 @@ static enum err gather(const struct request *r, struct buf *blobs)
     return ERR_OK;
 }
 
-static void on_edited(struct request *r, enum err e, const struct core_reply *core)
-{
-    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
-    (void)core;
-    if (e != ERR_OK) {
-        request_fail(r, e);
-    } else {
-        request_reply(r, &reply);
-    }
-}
-
 static void call_core(struct request *r, const struct transfer_step *step)
 {
     const Ringkeep__Transfer *m = r->message;
@@ -90,8 +77,7 @@ static void call_core(struct request *r, const struct transfer_step *step)
                               .handle = r->session.handle,
                               .number = m->step };
     const enum err e = step->effect == TRANSFER_PACKS ? gather(r, &blobs) : ERR_OK;
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     q.section[CORE_IN(BLOB_EXTRACT, blobs)] = buf_bytes(&blobs);
@@ -106,7 +92,7 @@ static void call_core(struct request *r, const struct transfer_step *step)
         q.section[CORE_IN(BLOB_INSERT, envelope)] = wire_bytes(m->envelope);
     }
     if (step->effect == TRANSFER_EDITS) {
-        request_record_edit(r, m->write, &q, on_edited);
+        request_record_edit(r, m->write, &q, request_reply_empty);
     } else {
         request_core(r, &q,
                      step->effect == TRANSFER_UNPACKS ? transfer_insert : request_reply_data);

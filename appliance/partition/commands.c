@@ -74,10 +74,7 @@ static bool find(struct admin_request *r, uint8_t id[ID_SIZE], Ringkeep__Keyring
     }
     enum err e = query_keyring(view, id, row);
     e = e == ERR_OK && !(*row)->has_quota ? ERR_NOT_PARTITION : e;
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
-    }
-    return e == ERR_OK;
+    return admin_require(r, e);
 }
 
 static enum err take_profile(struct partition *p,
@@ -187,8 +184,7 @@ static void create(struct admin_request *r, const struct core_reply *core)
     struct policy_set hsm;
     enum err e = take_profile(p, core, &hsm);
     e = e == ERR_OK ? add_defaults(p, &hsm) : e;
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
+    if (!admin_require(r, e)) {
         return;
     }
     p->keyring.identity = KEYMGR_IDENTITY_DUAL;

@@ -48,11 +48,7 @@ static bool find_keyring(struct admin_request *r, Ringkeep__KeyringRow **row)
     if (!admin_view(r, &view, NULL) || !admin_find_keyring(r, view, t->keyring_id)) {
         return false;
     }
-    const enum err e = query_keyring(view, t->keyring_id, row);
-    if (e != ERR_OK) {
-        admin_fail(r, e, NULL);
-    }
-    return e == ERR_OK;
+    return admin_require(r, query_keyring(view, t->keyring_id, row));
 }
 
 static void finish_with_holders(struct admin_request *r, struct bytes encoded)

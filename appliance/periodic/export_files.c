@@ -15,16 +15,12 @@
 #include "base/file.h"
 #include "base/parse.h"
 #include "base/syserr.h"
+#include "base/text.h"
 #include "base/utc.h"
 
 #define ENDING ".log"
 #define FLAGS (O_RDWR | O_APPEND | O_NOFOLLOW | O_CLOEXEC)
 #define NAME_ATTEMPTS 60u
-
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
 
 static bool is_export(const char *name)
 {
@@ -53,7 +49,7 @@ enum err audit_export_list(const char *directory, char ***names, size_t *count)
     }
     (void)closedir(dir);
     if (n > 1) {
-        qsort(list, n, sizeof *list, by_name);
+        qsort(list, n, sizeof *list, text_order);
     }
     *names = list;
     *count = n;
@@ -70,9 +66,7 @@ static void free_list(char **names, size_t count)
 
 void export_file_close(struct export_file *f)
 {
-    if (f->fd >= 0) {
-        (void)close(f->fd);
-    }
+    file_close(&f->fd);
     f->fd = -1;
 }
 

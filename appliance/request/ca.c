@@ -44,8 +44,7 @@ static struct rows *open_rows(struct request *r)
 {
     struct rows *x = request_state(r, sizeof *x, drop_rows);
     const enum err e = x != NULL ? read_rows(r, x) : ERR_OK;
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return NULL;
     }
     return x;

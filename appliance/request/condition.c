@@ -67,8 +67,7 @@ struct bytes op_condition_replaced(const struct request *r, struct Ringkeep__Obj
 static void on_checked(struct request *r, enum err e, const struct core_reply *core)
 {
     struct create_op *op = r->state;
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     op->revokes =

@@ -146,8 +146,7 @@ void op_create_session_reply(struct request *r, enum err e, const struct core_re
         e = buf_append(&op->ciphertext, core->section[CORE_OUT(ENCAPSULATE, ciphertext)],
                        LIMIT_ENCAPSULATED);
     }
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     answer(r, true);
@@ -164,8 +163,7 @@ static void on_attributes(struct request *r, enum err e, const struct core_reply
     if (e == ERR_OK) {
         e = buf_append(&o->attributes, core->section[CORE_OUT(ATTRIBUTES, attributes)], LIMIT_BLOB);
     }
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     op->next++;
@@ -265,8 +263,7 @@ void op_create_outcome(struct request *r, enum err e, const struct outcome *outc
     if (outcome != NULL) {
         r->index = outcome->index;
     }
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     for (unsigned i = 0; i < op->count; i++) {

@@ -13,8 +13,7 @@ static void on_current(struct request *r, enum err e, uint64_t index)
     (void)index;
     STORE_VIEW_SCOPED *view = NULL;
     e = e == ERR_OK ? op_view(r, r->session.keyring_id, &view) : e;
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     r->view = view;

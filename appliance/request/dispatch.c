@@ -231,8 +231,7 @@ static void run_in(struct request *r, struct store_view *view)
         refuse_identity(r);
         return;
     }
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     if (!strict_passes(r, view)) {
@@ -261,8 +260,7 @@ static void on_fresh(struct request *r, enum err e, uint64_t index)
     if (e == ERR_OK) { /* during shutdown, a wait can outlive the listener */
         e = r->a->clients == NULL ? ERR_CANCELLED : open_view(r->a, &r->shown, &view);
     }
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     run_in(r, view);
@@ -311,9 +309,7 @@ static void on_caught_up(struct request *r, enum err e, uint64_t index)
 /* Waits until this member has caught up with the log index that the client has seen. */
 static void wait_for(struct request *r, uint64_t min_index)
 {
-    const enum err e = ahead_begin(r->client->ahead, r->client->share);
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, ahead_begin(r->client->ahead, r->client->share))) {
         return;
     }
     request_visible_within(r, min_index, max_lag_ms(r), on_caught_up);
@@ -324,8 +320,7 @@ static void run(struct request *r)
     const uint64_t min_index = required_index(r);
     struct client *c = r->client;
     const enum err e = c->view != NULL ? ERR_OK : open_view(r->a, &c->shown, &c->view);
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     r->shown = c->shown;
@@ -408,9 +403,7 @@ void dispatch_request(struct appliance *a,
         refuse_identity(r);
         return;
     }
-    const enum err e = check(r, frame);
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, check(r, frame))) {
         return;
     }
     run(r);

@@ -73,8 +73,7 @@ static void answer(struct request *r, enum err e)
     struct login_op *op = r->state;
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     logins_leave(r->a->logins, &op->turn);
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     reply.has_login_reply = 1;
@@ -383,8 +382,7 @@ static void reserve(struct request *r)
 static void on_turn(void *arg, enum err e)
 {
     struct request *r = arg;
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     reserve_again(r);

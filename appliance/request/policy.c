@@ -10,7 +10,6 @@
 #include "appliance/request/strict.h"
 #include "keyring/store/query.h"
 #include "proto/policy.h"
-#include "sks/blob.h"
 
 #include <client.pb-c.h>
 #include <command.pb-c.h>
@@ -56,8 +55,7 @@ static void on_policies(struct request *r, enum err e, const struct core_reply *
     for (unsigned i = 0; e == ERR_OK && i < 3; i++) {
         e = buf_append(&all, core->section[i], 3 * POLICY_VALUES);
     }
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     reply.has_policies = 1;
@@ -70,9 +68,7 @@ static void on_policies(struct request *r, enum err e, const struct core_reply *
 void op_policy_list(struct request *r)
 {
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
-    const enum err e = query_keyring(r->view, r->session.keyring_id, &row);
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, query_keyring(r->view, r->session.keyring_id, &row))) {
         return;
     }
     const struct core_request q = { .command = CORE_POLICIES,
@@ -98,8 +94,7 @@ static void answer(struct request *r)
 static void on_everywhere(struct request *r, enum err e, uint64_t index)
 {
     (void)index;
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     answer(r);
@@ -127,8 +122,7 @@ static void on_record_seen(struct request *r, enum err e, const struct core_repl
 static void on_put_visible(struct request *r, enum err e, uint64_t index)
 {
     const struct policy_op *op = r->state;
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     r->index = index;
@@ -215,9 +209,7 @@ static void evaluate(struct request *r, const Ringkeep__KeyringRow *row)
     (void)snprintf(op->label, sizeof op->label, "%s", row->label);
     q.section[CORE_IN(POLICY_KEYRING, record)] = wire_bytes(row->record);
     q.section[CORE_IN(POLICY_KEYRING, changes)] = wire_bytes(m->changes);
-    if (m->has_word) {
-        q.section[CORE_IN(POLICY_KEYRING, confirmation)] = wire_bytes(m->word);
-    }
+    q.section[CORE_IN(POLICY_KEYRING, confirmation)] = wire_bytes(m->word);
     q.number = m->dry_run ? CORE_DRY_RUN : 0;
     request_core(r, &q, on_evaluated);
 }
@@ -256,8 +248,7 @@ void op_policy_set(struct request *r)
         return;
     }
     e = e == ERR_OK ? query_keyring(r->view, r->session.keyring_id, &row) : e;
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     evaluate(r, row);

@@ -26,8 +26,7 @@ static void on_put(struct request *r, enum err e, const struct outcome *outcome)
     const struct renewal *n = r->state;
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     (void)outcome;
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     reply.has_data = 1;
@@ -79,8 +78,7 @@ void op_renew(struct request *r)
     }
     enum err e = query_client(r->view, r->client->spki_hash, &row);
     e = e == ERR_OK ? query_cluster(r->view, &cluster) : e;
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     const struct core_request q = request_ca_renewal(cluster, row);

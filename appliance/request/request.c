@@ -24,11 +24,6 @@
 
 #define MINOR_WITH_APPROVALS 4u
 
-static uint64_t now_ms(const struct request *r)
-{
-    return clock_mono_ms(r->a->clock);
-}
-
 /* -- replies -- */
 
 static void note_worker_death(struct request *r)
@@ -36,7 +31,7 @@ static void note_worker_death(struct request *r)
     struct appliance *a = r->a;
     const uint64_t number =
         a->rings != NULL ? core_rings_stats(a->rings).worker_deaths : a->poison.deaths;
-    poison_note(&a->poison, r->client->spki_hash, number, now_ms(r));
+    poison_note(&a->poison, r->client->spki_hash, number, clock_mono_ms(r->a->clock));
 }
 
 /* Request types that count as a key use. A multi-part operation counts once, at its final part. */
@@ -158,8 +153,7 @@ void request_reply(struct request *r, void *reply)
     message->error = ERR_OK;
     fill(r, message);
     const enum err e = server_send(r->client->conn, r->type | FRAME_REPLY, r->number, message);
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     note(r, ERR_OK);
@@ -169,8 +163,7 @@ void request_reply(struct request *r, void *reply)
 void request_reply_data(struct request *r, enum err e, const struct core_reply *core)
 {
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     reply.has_data = 1;
@@ -182,8 +175,7 @@ void request_reply_empty(struct request *r, enum err e, const struct core_reply 
 {
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     (void)core;
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     request_reply(r, &reply);

@@ -61,6 +61,14 @@ struct request {
  * map_epoch. */
 void request_reply(struct request *r, void *reply) FREES_FIRST;
 void request_fail(struct request *r, enum err e) FREES_FIRST;
+/* Returns whether e is ERR_OK. If it is not, the request has failed and is freed. */
+MUST_USE static inline bool request_require(struct request *r, enum err e)
+{
+    if (e != ERR_OK) {
+        request_fail(r, e);
+    }
+    return e == ERR_OK;
+}
 /* A request_core_cb that replies with the result alone. `core` is ignored. */
 void request_reply_empty(struct request *r, enum err e, const struct core_reply *core) FREES_FIRST;
 /* A request_core_cb that replies with the first section of the core's reply as the data. */

@@ -95,8 +95,7 @@ static void on_record(struct request *r, enum err e, const struct core_reply *co
     if (e == ERR_OK) {
         e = new_record_take(&op->record, core, 0);
     }
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     const struct bytes chunk = buf_bytes(&op->record.sealed);
@@ -111,9 +110,7 @@ static void on_record(struct request *r, enum err e, const struct core_reply *co
 static void call_core(struct request *r, struct core_request *q, unsigned record_section)
 {
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
-    const enum err e = query_keyring(r->view, r->session.keyring_id, &row);
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, query_keyring(r->view, r->session.keyring_id, &row))) {
         return;
     }
     q->handle = r->session.handle;
@@ -240,8 +237,7 @@ static void on_roles(struct request *r, enum err e, const struct core_reply *cor
         e = roles_info(view, row, core->section[CORE_OUT(KEYRING_ROLES, roles)],
                        clock_wall_s(r->a->clock), l.fact, &l.count);
     }
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     for (size_t i = 0; i < l.count; i++) {
@@ -261,9 +257,7 @@ static void on_roles(struct request *r, enum err e, const struct core_reply *cor
 void op_roles(struct request *r)
 {
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
-    const enum err e = query_keyring(r->view, r->session.keyring_id, &row);
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, query_keyring(r->view, r->session.keyring_id, &row))) {
         return;
     }
     const struct core_request q = { .command = CORE_KEYRING_ROLES,

@@ -189,9 +189,7 @@ void op_slots(struct request *r)
     s->r = r;
     s->after = slots->has_after ? wire_bytes(slots->after) : bytes_of(NULL, 0);
     const struct bytes mine = bytes_of(r->client->spki_hash, X509_SPKI_HASH);
-    const enum err e = query_each_assignment(r->view, mine, take_slot, s);
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, query_each_assignment(r->view, mine, take_slot, s))) {
         return;
     }
     reply.n_slots = s->count;
@@ -219,8 +217,7 @@ static void on_challenge(struct request *r, enum err e, const struct core_reply 
 {
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     const Ringkeep__Challenge *m = r->message;
@@ -334,8 +331,7 @@ static void on_opened(struct request *r, enum err e, const struct core_reply *co
         e = sessions_add(r->a->sessions, &r->client->sessions, op->keyring_id, core->number, role,
                          &id);
     }
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     note_shown(r);
@@ -355,9 +351,7 @@ static void open_in(struct request *r, const struct store_view *view)
     const Ringkeep__Open *open = r->message;
     struct open_op *op = r->state;
     ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
-    const enum err e = query_keyring(view, op->keyring_id, &keyring);
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, query_keyring(view, op->keyring_id, &keyring))) {
         return;
     }
     const struct bytes spki = bytes_of(r->client->spki_hash, X509_SPKI_HASH);
@@ -381,9 +375,7 @@ static void open_again(struct request *r)
 {
     const struct open_op *op = r->state;
     STORE_VIEW_SCOPED *view = NULL;
-    const enum err e = op_view(r, op->keyring_id, &view);
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, op_view(r, op->keyring_id, &view))) {
         return;
     }
     open_in(r, view);
@@ -404,9 +396,7 @@ void op_open(struct request *r)
     if (op == NULL) {
         return;
     }
-    const enum err e = wire_copy(open->keyring_id, op->keyring_id, ID_SIZE);
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, wire_copy(open->keyring_id, op->keyring_id, ID_SIZE))) {
         return;
     }
     open_in(r, r->view);
@@ -417,8 +407,7 @@ void op_open(struct request *r)
 static void on_ticket(struct request *r, enum err e, const struct core_reply *core)
 {
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, e)) {
         return;
     }
     reply.has_ticket = 1;

@@ -109,9 +109,7 @@ bool strict_passes(struct request *r, const struct store_view *view)
     if (r->session.id == 0 || r->row->state != CORE_AUTHORIZED) {
         return true;
     }
-    const enum err e = dispatch_uses(r, view, &uses);
-    if (e != ERR_OK) {
-        request_fail(r, e);
+    if (!request_require(r, dispatch_uses(r, view, &uses))) {
         return false;
     }
     r->strict = uses.strict;

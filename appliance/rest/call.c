@@ -9,6 +9,7 @@
 #include "appliance/admin_listener/listener.h"
 #include "appliance/rest/form.h"
 #include "appliance/rest/internal.h"
+#include "base/file.h"
 #include "proto/answer_json.h"
 #include "proto/stream.h"
 
@@ -148,9 +149,7 @@ void rest_call_close(struct rest_call *c)
     if (c->quota != NULL) {
         quota_end(&c->r->quotas, c->quota);
     }
-    if (c->fd >= 0) {
-        (void)close(c->fd);
-    }
+    file_close(&c->fd);
     frames_drop(&c->in);
     free(c);
 }

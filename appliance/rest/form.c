@@ -28,9 +28,9 @@ struct form {
     char *problem;
 };
 
-static enum err usage_error(struct form *f, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
-static enum err usage_error(struct form *f, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static enum err usage_error(struct form *f,
+                                                                  const char *format,
+                                                                  ...)
 {
     va_list list;
     va_start(list, format);

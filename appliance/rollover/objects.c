@@ -205,7 +205,7 @@ static enum err take_object(void *arg, struct bytes blob)
     struct batch *b = arg;
     struct rollover_pass *p = b->pass;
     struct blob_header h;
-    p->done = p->wrapped && blob_id_order(p->cursor, p->first) >= 0;
+    p->done = p->wrapped && id_order(p->cursor, p->first) >= 0;
     if (p->done || b->scanned++ == SCAN) {
         return ERR_FULL;
     }

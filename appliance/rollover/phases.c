@@ -74,7 +74,7 @@ static void sync_core(struct rollover *s, const Ringkeep__RolloverRow *r)
 
 static bool is_origin(const Ringkeep__RolloverRow *r, const uint8_t *member_id)
 {
-    return r->begin != NULL && blob_id_order(r->begin->member_id.data, member_id) == 0;
+    return r->begin != NULL && id_order(r->begin->member_id.data, member_id) == 0;
 }
 
 /* Requests the missing SMK from a member that should have it, trying another one each time. */

@@ -21,7 +21,7 @@
 static void note_cluster(struct rollover *s, const Ringkeep__ClusterRow *c)
 {
     s->rolled = rollover_of(c)->has_previous;
-    if (blob_id_order(s->current, rollover_smk(c)) != 0) {
+    if (id_order(s->current, rollover_smk(c)) != 0) {
         memcpy(s->current, rollover_smk(c), ID_SIZE);
         s->changed_ms = rollover_now(s);
         s->survey_ms = 0;

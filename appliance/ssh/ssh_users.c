@@ -27,12 +27,8 @@ static enum err put_line(struct buf *out, struct bytes line)
 /* Parses a number that consists only of decimal digits and is below `limit`. */
 static bool take_number(const char *text, unsigned limit, unsigned *out)
 {
-    const size_t size = strlen(text);
-    if (size == 0 || size > 9 || strspn(text, "0123456789") != size) {
-        return false;
-    }
-    *out = (unsigned)decimal_prefix(text, NULL);
-    return *out < limit;
+    *out = (unsigned)decimal_or(text, limit, limit);
+    return strlen(text) <= 9 && *out < limit;
 }
 
 static bool is_duplicate(const struct ssh_users *p, const struct ssh_users_row *row)

@@ -18,10 +18,9 @@
 
 #include <command.pb-c.h>
 
-static enum err put_line(struct buf *out, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
-
-static enum err put_line(struct buf *out, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static enum err put_line(struct buf *out,
+                                                               const char *format,
+                                                               ...)
 {
     char line[LIMIT_ACCOUNT_KEY + 64];
     va_list arguments;

@@ -5,15 +5,11 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include <command.pb-c.h>
 
 #include "proto/wire.h"
-
-static unsigned min(unsigned a, unsigned b)
-{
-    return a < b ? a : b;
-}
 
 /* Merges the role's replicated failure counter into *status, keeping the stricter values. */
 static enum err add_counter(const struct store_view *view,
@@ -33,7 +29,7 @@ static enum err add_counter(const struct store_view *view,
     const uint64_t wait = row->wait_until_s > now_s ? row->wait_until_s - now_s : 0;
     const size_t left = counted < keyring->max_fail ? keyring->max_fail - counted : 0;
     status->tried = row->failed > 0;
-    status->tries_left = min(status->tries_left, (unsigned)left);
+    status->tries_left = MIN(status->tries_left, (unsigned)left);
     status->wait_s = wait > status->wait_s ? wait : status->wait_s;
     status->locked = status->locked || (row->failed >= keyring->max_fail && !keyring->delay);
     return ERR_OK;
@@ -61,7 +57,7 @@ enum err roles_info(const struct store_view *view,
             .tries_left = r.failures < r.max_failures ? (unsigned)(r.max_failures - r.failures) : 0,
             .wait_s = r.wait_s,
         };
-        status->tries_left = min(status->tries_left, row->max_fail);
+        status->tries_left = MIN(status->tries_left, row->max_fail);
         TRY(add_counter(view, row, now_s, status));
     }
     return ERR_OK;

@@ -131,20 +131,6 @@ enum err catalogue_open(size_t limit, struct catalogue **out)
     return ERR_OK;
 }
 
-void catalogue_close(struct catalogue *c)
-{
-    if (c == NULL) {
-        return;
-    }
-    for (unsigned i = 0; i < KEYRING_BUCKETS; i++) {
-        while (c->ring[i] != NULL) {
-            drop_ring(c, &c->ring[i]);
-        }
-    }
-    assert(c->size == 0 && c->count == 0);
-    free(c);
-}
-
 static enum err take_ring(struct catalogue *c, const uint8_t keyring_id[ID_SIZE], struct ring **out)
 {
     struct ring **at = ring_find(c, keyring_id);
@@ -203,9 +189,7 @@ enum err catalogue_put(struct catalogue *c,
     r->stamp = stamp;
     r->ring = ring;
     r->size = attributes.size;
-    if (attributes.size > 0) {
-        memcpy(r->attributes, attributes.data, attributes.size);
-    }
+    bytes_copy(r->attributes, attributes);
     ring->used_ms = now_ms;
     link_row(c, r);
     return ERR_OK;
@@ -269,9 +253,4 @@ void catalogue_sweep(struct catalogue *c, uint64_t now_ms)
 size_t catalogue_size(const struct catalogue *c)
 {
     return c->size;
-}
-
-unsigned catalogue_count(const struct catalogue *c)
-{
-    return c->count;
 }

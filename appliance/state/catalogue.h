@@ -16,7 +16,6 @@
 
 struct catalogue;
 enum err catalogue_open(size_t limit, struct catalogue **out) MUST_USE;
-void catalogue_close(struct catalogue *c); /* wipes all rows; accepts NULL */
 
 /* Caches an object's attributes, replacing any old row. ERR_TOO_LARGE if they exceed the limit. */
 enum err catalogue_put(struct catalogue *c,
@@ -39,6 +38,5 @@ void catalogue_drop_keyring(struct catalogue *c, const uint8_t keyring_id[ID_SIZ
 /* Drops keyrings that nobody read for LIMIT_CATALOGUE_IDLE_S. */
 void catalogue_sweep(struct catalogue *c, uint64_t now_ms);
 size_t catalogue_size(const struct catalogue *c);
-unsigned catalogue_count(const struct catalogue *c);
 
 #endif

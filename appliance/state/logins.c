@@ -34,16 +34,6 @@ enum err logins_open(struct logins **out)
     return ERR_OK;
 }
 
-void logins_close(struct logins *l)
-{
-    while (l != NULL && l->clients != NULL) {
-        struct logins_client *c = l->clients;
-        l->clients = c->next;
-        free(c);
-    }
-    free(l);
-}
-
 /* -- clients --------------------------------------------------------------------------- */
 
 static struct logins_client *client_of(struct logins *l, const uint8_t spki_hash[X509_SPKI_HASH])

@@ -29,7 +29,6 @@ struct logins_turn { /* owned by the caller, and must live until its turn ends *
 };
 
 enum err logins_open(struct logins **out) MUST_USE;
-void logins_close(struct logins *l); /* accepts NULL */
 /* Queues a login, calling t->cb at once if it need not wait. ERR_BUSY if the queue is full. */
 enum err logins_enter(struct logins *l, struct logins_turn *t) MUST_USE;
 /* Returns the login that takes over t's reservation, or NULL if none waits. It then has its turn

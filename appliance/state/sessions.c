@@ -135,19 +135,6 @@ enum err sessions_open(const struct core *core,
     return ERR_OK;
 }
 
-void sessions_close(struct sessions *s)
-{
-    if (s == NULL) {
-        return;
-    }
-    for (unsigned i = 0; i < BUCKETS; i++) {
-        while (s->bucket[i] != NULL) {
-            drop_node(&s->bucket[i]);
-        }
-    }
-    free(s);
-}
-
 static void on_closed(void *arg, enum err e, const struct core_reply *reply)
 {
     (void)arg, (void)reply;

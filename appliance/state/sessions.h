@@ -36,7 +36,6 @@ enum err sessions_open(const struct core *core,
                        const struct random_source *random,
                        struct catalogue *catalogue,
                        struct sessions **out) MUST_USE;
-void sessions_close(struct sessions *s); /* end all tables' sessions first; accepts NULL */
 
 /* Adds a session and sets *id, which is never 0. Takes ownership of the core's handle, and closes
  * it on failure (ERR_FULL, ERR_NOMEM). */

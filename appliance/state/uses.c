@@ -31,14 +31,6 @@ enum err uses_open(const struct random_source *random, struct uses **out)
     return ERR_OK;
 }
 
-void uses_close(struct uses *u)
-{
-    if (u != NULL) {
-        (void)pthread_mutex_destroy(&u->lock);
-        free(u);
-    }
-}
-
 /* Returns the key's slot. If it has none, clears and returns the least recently used of its set. */
 static struct use *find(struct uses *u,
                         const uint8_t keyring_id[ID_SIZE],

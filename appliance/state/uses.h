@@ -16,7 +16,6 @@ struct use {
 };
 
 enum err uses_open(const struct random_source *random, struct uses **out) MUST_USE;
-void uses_close(struct uses *u); /* accepts NULL */
 void uses_add(struct uses *u,
               const uint8_t keyring_id[ID_SIZE],
               const uint8_t object_id[ID_SIZE],

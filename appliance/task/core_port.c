@@ -166,11 +166,6 @@ enum err core_port_open(const struct core *core, struct core_port **out)
     return ERR_OK;
 }
 
-void core_port_close(struct core_port *p)
-{
-    free(p);
-}
-
 const struct cluster_core *core_port_cluster(struct core_port *p)
 {
     return &p->cluster;

@@ -11,7 +11,6 @@ struct core_port;
 typedef void (*core_port_cb)(void *arg);
 
 enum err core_port_open(const struct core *core, struct core_port **out) MUST_USE;
-void core_port_close(struct core_port *p); /* no call may be in progress; accepts NULL */
 const struct cluster_core *core_port_cluster(struct core_port *p);
 /* The core interface for the whole daemon. It honors core_port_hold. */
 const struct core *core_port_core(const struct core_port *p);

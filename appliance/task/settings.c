@@ -42,11 +42,6 @@ static void set_defaults(struct settings *s)
     (void)snprintf(s->level, sizeof s->level, "info");
 }
 
-enum err settings_address(const char *text, char *host, size_t host_size, unsigned *port)
-{
-    return address_split(text, host, host_size, port);
-}
-
 static bool has_ipv6(void)
 {
     const int fd = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -91,8 +86,8 @@ static enum err check(struct settings *s, char *error, size_t size)
         if (rows[i].bind[0] == '\0') {
             default_bind(rows[i].value, rows[i].bind);
         }
-        if (settings_address(rows[i].value, host, sizeof host, &port) != ERR_OK ||
-            settings_address(rows[i].bind, host, sizeof host, &port) != ERR_OK) {
+        if (address_split(rows[i].value, host, sizeof host, &port) != ERR_OK ||
+            address_split(rows[i].bind, host, sizeof host, &port) != ERR_OK) {
             (void)snprintf(error, size, "[member] or [bind] %s must be host:port", rows[i].key);
             return ERR_CONFIG;
         }
@@ -124,7 +119,7 @@ bool settings_is_local(const char *address)
     char host[LIMIT_ADDRESS];
     unsigned char binary[16];
     unsigned port = 0;
-    if (settings_address(address, host, sizeof host, &port) != ERR_OK) {
+    if (address_split(address, host, sizeof host, &port) != ERR_OK) {
         return false;
     }
     return inet_pton(AF_INET, host, binary) == 1 ? binary[0] == 127 : strcmp(host, "::1") == 0;
@@ -137,7 +132,7 @@ static bool is_listen_address(const char *address)
     unsigned char binary[16];
     unsigned port = 0;
     return address[0] == '\0' ||
-           (settings_address(address, host, sizeof host, &port) == ERR_OK &&
+           (address_split(address, host, sizeof host, &port) == ERR_OK &&
             (inet_pton(AF_INET, host, binary) == 1 || inet_pton(AF_INET6, host, binary) == 1));
 }
 

@@ -54,8 +54,6 @@ typedef void (*settings_differ)(void *arg, const char *section, const char *key)
 void settings_compare(struct settings *a, struct settings *b, settings_differ differs, void *arg);
 /* Builds the path of a file in the TLS directory. SETTINGS_PATH + 64 bytes are enough. */
 void settings_tls_path(const struct settings *s, const char *name, char *out, size_t size);
-/* Splits "host:port" or "[host]:port". Returns ERR_CONFIG if the address is malformed. */
-enum err settings_address(const char *text, char *host, size_t host_size, unsigned *port) MUST_USE;
 
 /* The names of the server certificate: the host of [member] client, then [rest] names. */
 struct settings_names {

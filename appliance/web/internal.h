@@ -23,8 +23,7 @@ struct web_text {
     unsigned references;
     struct buf data;
 };
-struct web_text *web_text_new(void); /* empty, with one reference; NULL if out of memory */
-struct web_text *web_text_hold(struct web_text *t);
+struct web_text *web_text_new(void);       /* empty, with one reference; NULL if out of memory */
 void web_text_release(struct web_text *t); /* accepts NULL */
 
 struct web_request {

@@ -19,7 +19,7 @@
 #define MAX_TOKEN_SIZE 512u
 #define TOKEN_FILE ((size_t)4 * MAX_TOKEN_SIZE)
 
-struct web_text *web_text_hold(struct web_text *t)
+static struct web_text *web_text_hold(struct web_text *t)
 {
     t->references++;
     return t;

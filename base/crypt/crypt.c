@@ -48,11 +48,6 @@ static pthread_mutex_t init_lock = PTHREAD_MUTEX_INITIALIZER;
 WIPE_FUNCTION(wipe_seal_key, struct xaes_seal_key)
 #define SEAL_KEY_SCOPED __attribute__((cleanup(wipe_seal_key))) struct xaes_seal_key
 
-static enum err from_ossl(int rc)
-{
-    return rc == 1 ? ERR_OK : ERR_CRYPTO;
-}
-
 /* Casts away const for OpenSSL. Never returns NULL, which OpenSSL treats as a missing input. */
 static void *input_pointer(struct bytes b)
 {
@@ -183,9 +178,7 @@ enum err crypt_hk(struct bytes key,
     }
     memcpy(info, LABEL_PREFIX, prefix);
     memcpy(info + prefix, label, label_size + 1); /* including the NUL */
-    if (ctx.size > 0) {
-        memcpy(info + prefix + label_size + 1, ctx.data, ctx.size);
-    }
+    bytes_copy(info + prefix + label_size + 1, ctx);
     const struct bytes all = bytes_of(info, prefix + label_size + 1 + ctx.size);
     return run_hkdf("EXTRACT_AND_EXPAND", key, salt, all, out, n);
 }

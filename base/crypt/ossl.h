@@ -5,6 +5,8 @@
 #ifndef RINGKEEP_BASE_CRYPT_OSSL_H
 #define RINGKEEP_BASE_CRYPT_OSSL_H
 
+#include "base/err.h"
+
 struct ossl_lib_ctx_st;
 struct evp_md_st;
 
@@ -18,6 +20,11 @@ const struct evp_md_st *crypt_ossl_sha256(void);
 void *crypt_ossl_mark(void);
 void crypt_ossl_unmark(void **mark);
 #define CRYPT_ERRORS_SCOPED __attribute__((cleanup(crypt_ossl_unmark))) __attribute__((unused)) void
+
+static inline enum err from_ossl(int rc)
+{
+    return rc == 1 ? ERR_OK : ERR_CRYPTO;
+}
 
 /* Makes an encrypted key fail to load, where OpenSSL would prompt on the terminal. */
 static inline int crypt_ossl_no_password(char *out, int size, int writing, void *arg)

@@ -31,7 +31,6 @@ SCOPED_RELEASE(scoped_md, EVP_MD_CTX, EVP_MD_CTX_free)
 SCOPED_RELEASE(scoped_params, OSSL_PARAM, OSSL_PARAM_free) /* wipes copies of secure BIGNUMs */
 SCOPED_RELEASE(scoped_pkey, EVP_PKEY, EVP_PKEY_free)
 SCOPED_RELEASE(scoped_pkey_ctx, EVP_PKEY_CTX, EVP_PKEY_CTX_free)
-#undef SCOPED_RELEASE
 
 #define BIO_SCOPED __attribute__((cleanup(scoped_bio))) BIO
 #define BN_SCOPED __attribute__((cleanup(scoped_bn))) BIGNUM

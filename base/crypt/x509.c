@@ -6,7 +6,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -32,11 +31,6 @@
 /* Peers pin the key hash, so the dates do not matter. The end date is RFC 5280's "no expiry". */
 #define NOT_BEFORE "20200101000000Z"
 #define NOT_AFTER "99991231235959Z"
-
-static enum err from_ossl(int rc)
-{
-    return rc == 1 ? ERR_OK : ERR_CRYPTO;
-}
 
 static enum err read_file(const char *path, struct secret *out)
 {

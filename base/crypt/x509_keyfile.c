@@ -310,9 +310,7 @@ static enum err read_by_openssl(struct bytes file, struct password_prompt *a, st
             f->why, sizeof(f->why),
             "has a key without its seed, which is required: openssl genpkey includes it");
     }
-    if (e != ERR_OK) {
-        return e;
-    }
+    TRY(e);
     return f->count == 0 || (a->asked && a->error != ERR_OK) ? explain(&r, a, file, f) : ERR_OK;
 }
 

@@ -24,10 +24,7 @@ struct sealed {
     Ringkeep__AdminEnvelope *pointer[CLI_LOGINS];
 };
 
-static void sealed_wipe(struct sealed *x)
-{
-    bytes_wipe(x, sizeof(*x));
-}
+WIPE_FUNCTION(sealed_wipe, struct sealed)
 #define SEALED_SCOPED __attribute__((cleanup(sealed_wipe))) struct sealed
 
 static enum err collect_one(struct cli *s, const struct cli_ask *ask, struct sealed *x, size_t i)
@@ -111,11 +108,6 @@ struct argument_list {
     size_t count;
 };
 
-static char *borrow(const char *text)
-{
-    return (char *)(uintptr_t)text; /* protobuf-c only reads it */
-}
-
 static enum err fill_arguments(struct cli *s, const struct cli_ask *ask, struct argument_list *l)
 {
     static const Ringkeep__AdminArgument empty = RINGKEEP__ADMIN_ARGUMENT__INIT;
@@ -126,13 +118,13 @@ static enum err fill_arguments(struct cli *s, const struct cli_ask *ask, struct 
     for (size_t i = 0; i < ask->argument_count; i++) {
         l->message[l->count] = empty;
         l->message[l->count].name = l->name[i].name;
-        l->message[l->count].text = borrow(ask->argument[i]);
+        l->message[l->count].text = wire_text(ask->argument[i]);
         l->count++;
     }
     for (size_t i = 0; i < ask->extra_count; i++) {
         l->message[l->count] = empty;
-        l->message[l->count].name = borrow(ask->extra[i].name);
-        l->message[l->count].text = borrow(ask->extra[i].text);
+        l->message[l->count].name = wire_text(ask->extra[i].name);
+        l->message[l->count].text = wire_text(ask->extra[i].text);
         l->message[l->count].has_data = ask->extra[i].text == NULL;
         l->message[l->count].data = wire_array(ask->extra[i].data.data, ask->extra[i].data.size);
         l->count++;
@@ -146,8 +138,8 @@ static enum err fill_arguments(struct cli *s, const struct cli_ask *ask, struct 
 static void add_dry_run(struct argument_list *l)
 {
     l->message[l->count] = (Ringkeep__AdminArgument)RINGKEEP__ADMIN_ARGUMENT__INIT;
-    l->message[l->count].name = borrow("dry_run");
-    l->message[l->count].text = borrow("yes");
+    l->message[l->count].name = wire_text("dry_run");
+    l->message[l->count].text = wire_text("yes");
     l->pointer[l->count] = &l->message[l->count];
     l->count++;
 }

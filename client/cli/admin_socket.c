@@ -12,6 +12,7 @@
 
 #include "admin.pb-c.h"
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/random.h"
 #include "proto/wire.h"
@@ -74,9 +75,7 @@ enum err admin_socket_connect(struct cli *s, int *out)
     const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0 || connect(fd, (const struct sockaddr *)&address, sizeof(address)) != 0) {
         const int why = errno;
-        if (fd >= 0) {
-            (void)close(fd);
-        }
+        file_close(&fd);
         return cli_error(
             s, ERR_UNREACHABLE,
             "%s: %s; check that ringkeepd is running and that you may access its socket", path,

@@ -251,7 +251,6 @@ void output_clean(char *text);
 
 /* -- the client library (client_use.c) ---------------------------------------------------- */
 struct ringkeep_client;
-struct ringkeep_slot;
 enum err client_use_open(struct cli *s, struct ringkeep_client **out) MUST_USE;
 void client_use_close(struct ringkeep_client **c);
 #define CLIENT_SCOPED __attribute__((cleanup(client_use_close))) struct ringkeep_client

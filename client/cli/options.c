@@ -232,10 +232,7 @@ static enum err take_options(struct cli *s, const struct table *t, int argc, cha
                              "options that name files, programs or hosts are not allowed in this "
                              "shell: use 'ringkeep --member HOST' on your own machine");
         }
-        const enum err e = take_option(s, t, option == 'h' ? OPTION_help : option);
-        if (e != ERR_OK) {
-            return e;
-        }
+        TRY(take_option(s, t, option == 'h' ? OPTION_help : option));
     }
 }
 

@@ -11,7 +11,6 @@
 
 #include "base/crypt/crypt.h"
 #include "base/file.h"
-#include "base/text.h"
 #include "client/cli/internal.h"
 #include "client/cli/ped/ped.h"
 #include "client/cli/secrets_file.h"
@@ -81,10 +80,7 @@ struct raw {
     uint8_t data[4 * LIMIT_PASSWORD];
     size_t size;
 };
-static void raw_wipe(struct raw *r)
-{
-    bytes_wipe(r, sizeof(*r));
-}
+WIPE_FUNCTION(raw_wipe, struct raw)
 
 static enum err read_all(struct cli *s, int fd, const char *name, struct raw *out)
 {

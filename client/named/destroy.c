@@ -12,11 +12,6 @@ static bool is_target(const struct inventory_item *item)
     return (item->tag & (NAMED_IGNORED | NAMED_CONTEXT)) == 0;
 }
 
-static bool is_key(const struct inventory_item *item)
-{
-    return item->kind == STORED_KEY || item->kind == STORED_BOUND_KEY;
-}
-
 static enum err check_allowed(struct bytes name, struct bytes value)
 {
     struct key_state k;
@@ -34,7 +29,7 @@ static enum err check_allowed(struct bytes name, struct bytes value)
 static bool is_ungrouped(const struct inventory_item *item)
 {
     return item != NULL && is_target(item) && item->head->kind != STORED_KEY_STATE &&
-           (is_key(item) || item->kind == STORED_PUBLIC_KEY);
+           (inventory_is_key(item) || item->kind == STORED_PUBLIC_KEY);
 }
 
 static bool owns_ungrouped(const struct key_state *k, const struct inventory *v)
@@ -129,7 +124,7 @@ enum err named_destroy_prepare(const struct record_store *s,
     BUF_SCOPED ids = { 0 };
     TRY(named_check_destroyable(v));
     for (size_t i = 0; i < v->count; i++) {
-        if (!is_target(&v->item[i]) || !is_key(&v->item[i])) {
+        if (!is_target(&v->item[i]) || !inventory_is_key(&v->item[i])) {
             continue;
         }
         TRY(buf_append(&ids, bytes_of(v->item[i].id, ID_SIZE), v->count * ID_SIZE));
@@ -150,7 +145,7 @@ enum phase {
 
 static enum phase phase_of(const struct inventory_item *item)
 {
-    if (is_key(item)) {
+    if (inventory_is_key(item)) {
         return (item->tag & NAMED_ASSIGNED) != 0 ? PHASE_ASSIGNED_KEYS : PHASE_KEYS;
     }
     if (item->kind == STORED_KEY_STATE && item->value.size > 0) {

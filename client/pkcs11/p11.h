@@ -177,9 +177,7 @@ struct p11_slot *p11_slot_find(CK_SLOT_ID id);
 CK_RV p11_slots_begin(void);
 CK_RV p11_token_begin(CK_SLOT_ID id, const void *argument, struct p11_slot **out);
 
-CK_RV p11_session_open(struct p11_slot *slot, CK_FLAGS flags, CK_SESSION_HANDLE *out);
 CK_RV p11_session_close(CK_SESSION_HANDLE handle);
-CK_RV p11_session_close_all(CK_SLOT_ID id);
 /* With the lock: closes the sessions of a slot whose token is gone. Busy ones close when their call
  * ends. */
 void p11_sessions_end(struct p11_slot *slot);
@@ -237,7 +235,7 @@ size_t p11_objects_first_local(const struct p11_slot *slot);
 /* Without the lock: makes a deep copy of an object. Fetches the object from the cluster if its
  * handle is unknown or its entry is outdated. */
 CK_RV p11_object_get(struct p11_session *s, CK_OBJECT_HANDLE handle, struct p11_object *copy);
-void p11_object_copy_drop(struct p11_object *copy);
+void p11_object_clear(struct p11_object *copy);
 /* Callback that puts a new object into the struct p11_object `arg`, and not into the table. */
 bool p11_on_copy(void *arg, const struct ringkeep_object *object);
 
@@ -282,8 +280,6 @@ struct ringkeep_key p11_key_of(const struct p11_object *o);
 
 void p11_work_reset(struct p11_work *w);
 void p11_digest_reset(struct p11_digest *d);
-/* Cancels the operation, and returns true if it was active. */
-bool p11_work_cancel(struct p11_work *w);
 /* Implements the Init call of every operation that uses a key. */
 CK_RV p11_work_init(CK_SESSION_HANDLE session,
                     enum p11_operation kind,

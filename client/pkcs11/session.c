@@ -53,7 +53,7 @@ void p11_sessions_drop(void)
     sessions.count = 0;
 }
 
-CK_RV p11_session_open(struct p11_slot *slot, CK_FLAGS flags, CK_SESSION_HANDLE *out)
+static CK_RV p11_session_open(struct p11_slot *slot, CK_FLAGS flags, CK_SESSION_HANDLE *out)
 {
     if (sessions.count >= P11_SESSIONS) {
         return CKR_SESSION_COUNT;
@@ -158,7 +158,7 @@ static const struct p11_session *next_in_slot(const struct p11_slot *slot, size_
     return NULL;
 }
 
-CK_RV p11_session_close_all(CK_SLOT_ID id)
+static CK_RV p11_session_close_all(CK_SLOT_ID id)
 {
     size_t bucket = 0;
     struct p11_slot *slot = p11_slot_find(id);

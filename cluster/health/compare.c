@@ -212,15 +212,10 @@ static void compare_all(struct cluster *c)
 
 /* -- collecting digests -- */
 
-static bool is_damaged(const struct cluster *c)
-{
-    return store_is_damaged(c->o.store);
-}
-
 void compare_own(struct cluster *c, const struct store_view *v)
 {
     struct compare *k = &c->health->compare;
-    if (is_damaged(c)) {
+    if (store_is_damaged(c->o.store)) {
         k->own_count = 0; /* these digests must not count, even after the repair */
         memset(k->recent, 0, sizeof k->recent);
         return;
@@ -237,7 +232,7 @@ void compare_own(struct cluster *c, const struct store_view *v)
 
 void compare_heard(struct cluster *c)
 {
-    if (c->replica != NULL && !c->stopped && !is_damaged(c)) {
+    if (c->replica != NULL && !c->stopped && !store_is_damaged(c->o.store)) {
         compare_all(c);
     }
 }
@@ -259,7 +254,7 @@ static const struct peer *find_source(struct cluster *c)
 
 void compare_tick(struct cluster *c, uint64_t now_ms)
 {
-    if (!is_damaged(c) || now_ms < c->health->compare.next_ms) {
+    if (!store_is_damaged(c->o.store) || now_ms < c->health->compare.next_ms) {
         return;
     }
     c->health->compare.next_ms = now_ms + REPAIR_CHECK_MS;

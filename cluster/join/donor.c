@@ -317,9 +317,7 @@ static void log_fingerprint(const struct donor *d, struct bytes fingerprint)
 {
     char text[64];
     const size_t size = fingerprint.size < sizeof text ? fingerprint.size : sizeof text - 1;
-    if (size > 0) {
-        memcpy(text, fingerprint.data, size);
-    }
+    bytes_copy(text, bytes_of(fingerprint.data, size));
     text[size] = '\0';
     log_info("%s of %s: fingerprint %s", class_of(d), d->who.member.name, text);
 }

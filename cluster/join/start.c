@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Starts Raft on this member, either on an empty directory or from existing data. Loop thread. */
 #include <stdio.h>
-#include <string.h>
 
 #include "base/log.h"
 #include "base/syserr.h"

@@ -10,15 +10,7 @@
 #include "keyring/store/query.h"
 #include "peer.pb-c.h"
 #include "proto/frame.h"
-
-static bool copy_exact(ProtobufCBinaryData from, uint8_t *to, size_t size)
-{
-    if (from.len != size) {
-        return false;
-    }
-    memcpy(to, from.data, size);
-    return true;
-}
+#include "proto/wire.h"
 
 #define COPY_TEXT(to, from) (snprintf((to), sizeof(to), "%s", (from)) < (int)sizeof(to))
 
@@ -29,9 +21,9 @@ bool directory_read(const void *member_row, struct directory_row *out)
     out->has_uuid = m->has_data_uuid != 0;
     out->non_voting = m->non_voting != 0;
     out->abilities = m->has_abilities ? m->abilities : 0;
-    return copy_exact(m->member_id, out->member_id, ID_SIZE) &&
-           copy_exact(m->spki_hash, out->spki_hash, X509_SPKI_HASH) &&
-           (!out->has_uuid || copy_exact(m->data_uuid, out->data_uuid, ID_SIZE)) &&
+    return wire_copy(m->member_id, out->member_id, ID_SIZE) == ERR_OK &&
+           wire_copy(m->spki_hash, out->spki_hash, X509_SPKI_HASH) == ERR_OK &&
+           (!out->has_uuid || wire_copy(m->data_uuid, out->data_uuid, ID_SIZE) == ERR_OK) &&
            COPY_TEXT(out->name, m->name) && COPY_TEXT(out->client_address, m->client_address) &&
            COPY_TEXT(out->peer_address, m->peer_address) &&
            COPY_TEXT(out->join_address, m->join_address);

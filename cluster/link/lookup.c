@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/address.h"
+#include "base/file.h"
 #include "base/syserr.h"
 #include "cluster/limits.h"
 
@@ -95,9 +96,7 @@ enum err lookup_start(const char *address, struct lookup **out)
     l->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     const enum err e = l->fd < 0 ? syserr("start the lookup of %s", address) : start_thread(l);
     if (e != ERR_OK) {
-        if (l->fd >= 0) {
-            (void)close(l->fd);
-        }
+        file_close(&l->fd);
         free(l);
         return e;
     }

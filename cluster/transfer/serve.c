@@ -11,6 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/syserr.h"
 #include "cluster/limits.h"
 #include "peer.pb-c.h"
@@ -66,9 +67,7 @@ static enum err hash_file(struct serve *s, const char *path)
     }
     digest_end(d, s->sha256);
     free(chunk);
-    if (fd >= 0) {
-        (void)close(fd);
-    }
+    file_close(&fd);
     return n == 0 ? ERR_OK : syserr("read %s", path);
 }
 
@@ -118,11 +117,6 @@ static enum err send_chunk(struct serve *s, uint32_t kind, struct bytes data)
     return ERR_OK;
 }
 
-static uint64_t now_ms(void)
-{
-    return clock_mono_ms(clock_system());
-}
-
 static uint64_t rate_of(const struct serve *s)
 {
     const uint64_t rate = s->c->o.transfer_rate;
@@ -140,8 +134,8 @@ static size_t chunk_size(const struct serve *s)
 static void throttle(const struct serve *s, uint64_t since_ms, uint64_t sent)
 {
     const uint64_t due_ms = since_ms + sent * 1000 / rate_of(s);
-    while (!atomic_load(&s->stop) && now_ms() < due_ms) {
-        const uint64_t left = due_ms - now_ms();
+    while (!atomic_load(&s->stop) && clock_mono_ms(clock_system()) < due_ms) {
+        const uint64_t left = due_ms - clock_mono_ms(clock_system());
         const struct timespec nap = { 0, (left < STOP_SLICE_MS ? (long)left + 1 : STOP_SLICE_MS) *
                                              999999L };
         (void)nanosleep(&nap, NULL);
@@ -151,7 +145,7 @@ static void throttle(const struct serve *s, uint64_t since_ms, uint64_t sent)
 static enum err stream(struct serve *s, int fd, uint64_t offset)
 {
     uint8_t *chunk = malloc(LIMIT_TRANSFER_CHUNK);
-    const uint64_t since = now_ms(), first = offset;
+    const uint64_t since = clock_mono_ms(clock_system()), first = offset;
     enum err e = chunk != NULL ? ERR_OK : ERR_NOMEM;
     while (e == ERR_OK && offset < s->copy.size) {
         const ssize_t n = pread(fd, chunk, chunk_size(s), (off_t)offset);

@@ -4,6 +4,7 @@
 
 #include <stdarg.h>
 
+#include "base/text.h"
 #include "gateway/api/json_values.h"
 #include "gateway/auth/auth.h"
 #include "gateway/limits.h"
@@ -108,11 +109,6 @@ bool call_collect_name(void *names, const struct ringkeep_record *record)
            json_array_append_new(names, json_string(record->name)) == 0;
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 enum err call_list(struct call *c, const json_t *names)
 {
     char after[RINGKEEP_NAME_MAX + 16], text[FIELD_WORD];
@@ -133,7 +129,7 @@ enum err call_list(struct call *c, const json_t *names)
             sorted[count++] = name;
         }
     }
-    qsort(sorted, count, sizeof(*sorted), compare_names);
+    qsort(sorted, count, sizeof(*sorted), text_order);
     call_begin_data(c);
     for (size_t i = 0; i < count && i < limit; i++) {
         writer_text(&c->out, i == 0 ? "{\"keys\":[" : ",");

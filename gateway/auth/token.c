@@ -5,11 +5,6 @@
 #include "gateway/auth/auth.h"
 #include "gateway/limits.h"
 
-static uint64_t now_s(void)
-{
-    return clock_wall_s(clock_system());
-}
-
 /* Returns the lower of two limits, where 0 means no limit. */
 static uint64_t min_limit(uint64_t a, uint64_t b)
 {
@@ -29,7 +24,7 @@ enum err token_expiry(struct gateway_mount *m,
                        &ancestor));
         *out_s = min_limit(*out_s, number_of(ancestor, "expires"));
     }
-    return *out_s != 0 && *out_s <= now_s() ? ERR_NOTFOUND : ERR_OK;
+    return *out_s != 0 && *out_s <= clock_wall_s(clock_system()) ? ERR_NOTFOUND : ERR_OK;
 }
 
 static enum err read_valid(struct gateway_mount *m,
@@ -99,7 +94,7 @@ enum err token_load(struct gateway_mount *m, const char *accessor, struct cached
 /* Sets the token's expiry. *lease_s holds the requested lease, and receives the granted one. */
 static enum err extend(json_t *record, uint64_t *lease_s)
 {
-    const uint64_t now = now_s(), period = number_of(record, "period");
+    const uint64_t now = clock_wall_s(clock_system()), period = number_of(record, "period");
     const uint64_t max_ttl = min_limit(number_of(record, "explicit_max_ttl"),
                                        period != 0 ? 0 : number_of(record, "max_ttl"));
     const uint64_t ttl = period != 0 ? period : *lease_s;
@@ -112,7 +107,7 @@ static enum err extend(json_t *record, uint64_t *lease_s)
 static enum err issue(struct gateway_mount *m, json_t *record, struct credential *out)
 {
     uint64_t lease = number_of(record, "ttl");
-    TRY(set_number(record, "created", now_s()));
+    TRY(set_number(record, "created", clock_wall_s(clock_system())));
     TRY(extend(record, &lease));
     TRY(set_number(record, "ttl", lease));
     TRY(set_value(
@@ -290,7 +285,7 @@ enum err token_lookup(struct call *c)
     json_auto_t *t = NULL;
     char issued[TIME_TEXT], expiry[TIME_TEXT];
     uint64_t expires = 0;
-    const uint64_t now = now_s();
+    const uint64_t now = clock_wall_s(clock_system());
     TRY(select_token(c));
     TRY(check_known(c, find_valid(c->api->store, c->subject, &t, &expires)));
     return call_data(

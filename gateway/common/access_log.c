@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "gateway/limits.h"
 #include "gateway/common/writer.h"
@@ -39,9 +40,7 @@ void access_log_reopen(struct access_log *l)
         log_error("cannot open the access log %s: %s", l->path, strerror(errno));
         return;
     }
-    if (l->fd >= 0) {
-        (void)close(l->fd);
-    }
+    file_close(&l->fd);
     l->fd = fd;
 }
 

@@ -13,6 +13,7 @@
 
 #include "base/mutant.h"
 #include "command.pb-c.h"
+#include "base/text.h"
 #include "keyring/store/internal.h"
 #include "proto/frame.h"
 
@@ -32,13 +33,7 @@ static const struct {
 bool apply_text(const char *text, size_t max)
 {
     const size_t size = text == NULL ? 0 : strnlen(text, max + 1);
-    for (size_t i = 0; i < size; i++) {
-        const unsigned char c = (unsigned char)text[i];
-        if (c < 0x20 || c == 0x7f) {
-            return false;
-        }
-    }
-    return size > 0 && size <= max;
+    return size > 0 && size <= max && !text_has_control(bytes_of(text, size));
 }
 
 static command_cb handler_of(const Ringkeep__Command *c)

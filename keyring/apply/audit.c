@@ -22,15 +22,10 @@ static void describe(const struct apply *a,
                      struct audit_kept *out)
 {
     const struct bytes membership = wire_bytes(a->cluster->membership);
-    struct blob_membership_header header;
-    const unsigned rows = blob_membership_parse(membership, &header) == ERR_OK ? header.count : 0;
+    struct blob_membership_row row;
     memset(out, 0, sizeof *out);
-    for (unsigned i = 0; i < rows; i++) {
-        struct blob_membership_row row;
-        blob_membership_row(membership, i, &row);
-        if (memcmp(row.member_id, seal->core, ID_SIZE) == 0) {
-            memcpy(out->identity, row.id_pub, sizeof out->identity);
-        }
+    if (blob_membership_find(membership, bytes_of(seal->core, ID_SIZE), &row)) {
+        memcpy(out->identity, row.id_pub, sizeof out->identity);
     }
     memcpy(out->core, seal->core, ID_SIZE);
     memcpy(out->log, seal->log, ID_SIZE);

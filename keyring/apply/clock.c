@@ -7,13 +7,10 @@
  * rows. */
 #include "keyring/apply/internal.h"
 
+#include <sys/param.h>
+
 #include "command.pb-c.h"
 #include "proto/role.h"
-
-static uint64_t clamp_time(uint64_t time_s, uint64_t max_s)
-{
-    return time_s < max_s ? time_s : max_s;
-}
 
 /* Returns a role's delay after this many failures, computed as in keyring/apply/logins.c. */
 static enum err login_delay(const struct apply *a,
@@ -41,9 +38,9 @@ static enum err rewind_login(struct apply *a, struct bytes key, struct bytes val
     TRY(rows_unpack(STORE_LOGINS, value, &row));
     TRY(login_delay(a, key, row, &wait_s));
     for (size_t i = 0; i < row->n_pending; i++) {
-        row->pending[i]->stamp_s = clamp_time(row->pending[i]->stamp_s, a->stamp);
+        row->pending[i]->stamp_s = MIN(row->pending[i]->stamp_s, a->stamp);
     }
-    row->wait_until_s = clamp_time(row->wait_until_s, a->stamp + wait_s);
+    row->wait_until_s = MIN(row->wait_until_s, a->stamp + wait_s);
     return rows_put(a->t, STORE_LOGINS, key, row);
 }
 
@@ -52,7 +49,7 @@ static enum err rewind_invite(struct apply *a, struct bytes key, struct bytes va
     const uint32_t longest_s = LIMIT_INVITE_S;
     ROW_SCOPED Ringkeep__InviteRow *row = NULL;
     TRY(rows_unpack(STORE_INVITES, value, &row));
-    row->expiry = clamp_time(row->expiry, a->stamp + longest_s);
+    row->expiry = MIN(row->expiry, a->stamp + longest_s);
     return rows_put(a->t, STORE_INVITES, key, row);
 }
 
@@ -60,7 +57,7 @@ static enum err rewind_lease(struct apply *a, struct bytes key, struct bytes val
 {
     ROW_SCOPED Ringkeep__LeaseRow *row = NULL;
     TRY(rows_unpack(STORE_LEASES, value, &row));
-    row->expiry_s = clamp_time(row->expiry_s, a->stamp + LIMIT_LEASE_S);
+    row->expiry_s = MIN(row->expiry_s, a->stamp + LIMIT_LEASE_S);
     return rows_put(a->t, STORE_LEASES, key, row);
 }
 
@@ -68,7 +65,7 @@ static enum err rewind_soft_deleted(struct apply *a, struct bytes key, struct by
 {
     ROW_SCOPED Ringkeep__SoftDeletedRow *row = NULL;
     TRY(rows_unpack(STORE_SOFT_DELETED, value, &row));
-    row->until_s = clamp_time(row->until_s, a->stamp + apply_grace_s(row->keyring));
+    row->until_s = MIN(row->until_s, a->stamp + apply_grace_s(row->keyring));
     return rows_put(a->t, STORE_SOFT_DELETED, key, row);
 }
 

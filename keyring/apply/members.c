@@ -21,17 +21,7 @@ static bool find_active(struct bytes membership,
                         struct bytes member_id,
                         struct blob_membership_row *out)
 {
-    struct blob_membership_header h;
-    if (blob_membership_parse(membership, &h) != ERR_OK) {
-        return false;
-    }
-    for (unsigned i = 0; i < h.count; i++) {
-        blob_membership_row(membership, i, out);
-        if (bytes_equal(bytes_of(out->member_id, ID_SIZE), member_id)) {
-            return out->state == BLOB_MEMBERSHIP_ACTIVE;
-        }
-    }
-    return false;
+    return blob_membership_find(membership, member_id, out) && out->state == BLOB_MEMBERSHIP_ACTIVE;
 }
 
 static bool names_member(ProtobufCBinaryData sealed,

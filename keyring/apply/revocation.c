@@ -33,11 +33,6 @@ static enum revocation_scope scope_of(unsigned field)
     return REVOKES_NOTHING;
 }
 
-bool revocation_is_any(unsigned field)
-{
-    return scope_of(field) != REVOKES_NOTHING;
-}
-
 static enum err find_leased_keyring(void *arg, struct bytes key, const Ringkeep__KeyringRow *row)
 {
     bool *leased = arg;

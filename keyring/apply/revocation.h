@@ -13,8 +13,6 @@ struct revocation_target {
     uint8_t keyring_id[ID_SIZE]; /* only for REVOKES_IN_ONE_KEYRING */
 };
 
-/* Whether commands of this type revoke something. `field` is a number in Command's oneof. */
-bool revocation_is_any(unsigned field);
 /* Whether the command replaces an object, which revokes the old one. */
 struct Ringkeep__ObjectsCreate;
 bool revocation_replaces(const struct Ringkeep__ObjectsCreate *create);

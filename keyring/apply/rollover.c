@@ -10,8 +10,7 @@
 
 enum err apply_rollover_sealed(const struct apply *a, const uint8_t smk_id[ID_SIZE])
 {
-    return !rollover_of(a->cluster)->has_previous ||
-                   blob_id_order(smk_id, rollover_smk(a->cluster)) == 0
+    return !rollover_of(a->cluster)->has_previous || id_order(smk_id, rollover_smk(a->cluster)) == 0
                ? ERR_OK
                : ERR_LAGGING;
 }
@@ -85,7 +84,7 @@ enum err apply_smk_confirm(struct apply *a, const struct Ringkeep__Command *c)
         const uint8_t *other = r.confirmations.data + at;
         const enum err e = rows_exist(a->v, STORE_MEMBERS, bytes_of(other, ID_SIZE));
         TRY(e == ERR_NOTFOUND ? ERR_OK : e);
-        if (e == ERR_OK && blob_id_order(other, all[0]) != 0) {
+        if (e == ERR_OK && id_order(other, all[0]) != 0) {
             memcpy(all[count++], other, sizeof all[0]);
         }
     }
@@ -111,12 +110,11 @@ static enum err check_switch(const Ringkeep__ClusterRow *old,
                            bytes_equal(bytes_of(m->membership.data + rows_at, clear),
                                        bytes_of(old->membership.data + rows_at, clear));
     const bool same_ca = ca.kind == BLOB_SYSTEM && ca.generation == old_ca.generation + 1 &&
-                         blob_id_order(ca.object_id, old_ca.object_id) == 0;
+                         id_order(ca.object_id, old_ca.object_id) == 0;
     const bool same_classes = m->audit_classes.len == old->audit_classes.len &&
                               audit_setting_generation(wire_bytes(m->audit_classes)) ==
                                   audit_setting_generation(wire_bytes(old->audit_classes));
-    const bool resealed =
-        blob_id_order(list.smk_id, next) == 0 && blob_id_order(ca.smk_id, next) == 0;
+    const bool resealed = id_order(list.smk_id, next) == 0 && id_order(ca.smk_id, next) == 0;
     return same_list && same_ca && same_classes && resealed ? ERR_OK : ERR_REFUSED;
 }
 

@@ -30,7 +30,7 @@ static size_t counter_index(const Ringkeep__KeyringCensus *census, const uint8_t
 {
     size_t i = 0;
     while (i < census->n_counts && i < LIMIT_ROLLOVER_SMKS - 1 &&
-           blob_id_order(census->smk_ids.data + i * ID_SIZE, smk_id) != 0) {
+           id_order(census->smk_ids.data + i * ID_SIZE, smk_id) != 0) {
         i++;
     }
     return i;
@@ -43,7 +43,7 @@ enum err apply_rollover_object(const struct apply *a,
                                const uint8_t smk_id[ID_SIZE])
 {
     const bool untouched = rollover_census(a->cluster, k) == NULL &&
-                           blob_id_order(blob_smk_id(wire_bytes(k->record)), smk_id) == 0;
+                           id_order(blob_smk_id(wire_bytes(k->record)), smk_id) == 0;
     return untouched ? ERR_OK : apply_rollover_sealed(a, smk_id);
 }
 
@@ -52,7 +52,7 @@ void apply_rollover_forget(const struct apply *a, Ringkeep__KeyringRow *k, struc
     Ringkeep__KeyringCensus *census = rollover_census(a->cluster, k);
     struct blob_header h;
     if (census == NULL || rollover_is_current(a->cluster, blob) || blob_parse(blob, &h) != ERR_OK ||
-        (census->has_cursor && blob_id_order(h.object_id, census->cursor.data) >= 0)) {
+        (census->has_cursor && id_order(h.object_id, census->cursor.data) >= 0)) {
         return;
     }
     const size_t i = counter_index(census, h.smk_id);
@@ -223,7 +223,7 @@ static enum err replace_object(struct apply *a,
     }
     if (old->handle >= next_handle || blob_parse(wire_bytes(old->blob), &stored) != ERR_OK ||
         stored.generation != h.generation || stored.kind != h.kind ||
-        blob_id_order(stored.kk_id, h.kk_id) != 0 || blob_id_order(stored.smk_id, h.smk_id) == 0) {
+        id_order(stored.kk_id, h.kk_id) != 0 || id_order(stored.smk_id, h.smk_id) == 0) {
         return ERR_OK;
     }
     Ringkeep__ObjectRow row = *old;

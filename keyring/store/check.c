@@ -87,19 +87,9 @@ static enum err check_cluster(struct walk *w, struct bytes key, struct bytes val
 
 static bool membership_has(struct bytes membership, struct bytes member_id, struct bytes spki)
 {
-    struct blob_membership_header h;
     struct blob_membership_row row;
-    if (blob_membership_parse(membership, &h) != ERR_OK) {
-        return false;
-    }
-    for (unsigned i = 0; i < h.count; i++) {
-        blob_membership_row(membership, i, &row);
-        if (bytes_equal(bytes_of(row.member_id, ID_SIZE), member_id)) {
-            return row.state == BLOB_MEMBERSHIP_ACTIVE &&
-                   bytes_equal(bytes_of(row.spki_hash, 32), spki);
-        }
-    }
-    return false;
+    return blob_membership_find(membership, member_id, &row) &&
+           row.state == BLOB_MEMBERSHIP_ACTIVE && bytes_equal(bytes_of(row.spki_hash, 32), spki);
 }
 
 static enum err check_member(struct walk *w, struct bytes key, struct bytes value)

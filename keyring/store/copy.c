@@ -60,7 +60,7 @@ static enum err write_copy(struct store_env *v, const char *path)
 }
 
 /* Opens a file read-only, without creating a lock file. */
-enum err store_env_open_file(struct store_env *v, const char *path, bool all)
+static enum err open_file(struct store_env *v, const char *path, bool all)
 {
     MDB_txn *txn = NULL;
     TRY(store_err(mdb_env_create(&v->env)));
@@ -81,22 +81,7 @@ enum err store_env_open_file(struct store_env *v, const char *path, bool all)
     return store_err(mdb_txn_commit(txn));
 }
 
-/* Reads the index and digest from the copy itself. The view takes over the reference to v. */
-static enum err read_view(struct store_env *v, struct store_copy *c)
-{
-    STORE_VIEW_SCOPED *view = NULL;
-    struct stat st;
-    TRY(store_env_view(v, &view));
-    c->index = store_view_index(view);
-    store_view_digest(view, c->digest);
-    if (stat(c->path, &st) != 0) {
-        return syserr("access %s", c->path);
-    }
-    c->size = (uint64_t)st.st_size;
-    return ERR_OK;
-}
-
-static enum err read_copy(struct store *s, struct store_copy *c)
+enum err store_file_view(struct store *s, const char *path, bool all, struct store_view **out)
 {
     struct store_env *v = calloc(1, sizeof(*v));
     if (v == NULL) {
@@ -104,12 +89,27 @@ static enum err read_copy(struct store *s, struct store_copy *c)
     }
     v->store = s;
     v->refs = 1;
-    const enum err e = store_env_open_file(v, c->path, false);
+    const enum err e = open_file(v, path, all);
     if (e != ERR_OK) {
         store_env_release(v);
         return e;
     }
-    return read_view(v, c);
+    return store_env_view(v, out);
+}
+
+/* Reads the index and digest from the copy itself. */
+static enum err read_copy(struct store *s, struct store_copy *c)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    struct stat st;
+    TRY(store_file_view(s, c->path, false, &view));
+    c->index = store_view_index(view);
+    store_view_digest(view, c->digest);
+    if (stat(c->path, &st) != 0) {
+        return syserr("access %s", c->path);
+    }
+    c->size = (uint64_t)st.st_size;
+    return ERR_OK;
 }
 
 enum err store_copy_make(struct store *s, struct store_copy *out)

@@ -58,7 +58,7 @@ MDB_val store_key_in(struct bytes key)
     return key.size == 0 ? value_in(bytes_of(empty_key, sizeof(empty_key))) : value_in(key);
 }
 
-struct bytes store_key_out(enum store_table table, MDB_val key)
+static struct bytes store_key_out(enum store_table table, MDB_val key)
 {
     return bytes_of(key.mv_data, table == STORE_CLUSTER ? 0 : key.mv_size);
 }
@@ -120,13 +120,9 @@ enum err store_cursor_open(const struct store_view *v,
     }
     c->table = table;
     c->prefix_size = prefix.size;
-    if (prefix.size > 0) {
-        memcpy(c->prefix, prefix.data, prefix.size);
-    }
+    bytes_copy(c->prefix, prefix);
     c->from_size = from.size;
-    if (from.size > 0) {
-        memcpy(c->from, from.data, from.size);
-    }
+    bytes_copy(c->from, from);
     const enum err e = store_err(mdb_cursor_open(v->txn, v->env->tables[table], &c->cursor));
     if (e != ERR_OK) {
         free(c);
@@ -185,18 +181,12 @@ enum err store_cursor_next(struct store_cursor *c, struct bytes *key, struct byt
     return ERR_OK;
 }
 
-void store_cursor_close(struct store_cursor *c)
-{
-    if (c == NULL) {
-        return;
-    }
-    mdb_cursor_close(c->cursor);
-    free(c);
-}
-
 void store_cursor_scope(struct store_cursor **c)
 {
-    store_cursor_close(*c);
+    if (*c != NULL) {
+        mdb_cursor_close((*c)->cursor);
+        free(*c);
+    }
 }
 
 enum err store_seek(const struct store_view *v,
@@ -317,9 +307,7 @@ enum err store_txn_delete(struct store_txn *t, enum store_table table, struct by
 {
     uint8_t copy[STORE_KEY_MAX]; /* `key` may point into LMDB's pages */
     assert(table != STORE_META && table < STORE_TABLES && key.size <= STORE_KEY_MAX);
-    if (key.size > 0) {
-        memcpy(copy, key.data, key.size);
-    }
+    bytes_copy(copy, key);
     const struct bytes own = bytes_of(copy, key.size);
     TRY(subtract(t, table, own));
     const enum err e = delete_row(t, table);

@@ -38,7 +38,10 @@ struct store {
     unsigned crash_at;    /* for tests: the step at which store_adopt exits */
 };
 
-enum err store_env_open_file(struct store_env *v, const char *path, bool all) MUST_USE;
+enum err store_file_view(struct store *s,
+                         const char *path,
+                         bool all,
+                         struct store_view **out) MUST_USE;
 enum err store_env_open(struct store *s, unsigned number, struct store_env **out) MUST_USE;
 struct store_env *store_env_use(struct store *s); /* takes a reference to the current one */
 void store_env_release(struct store_env *v);
@@ -74,7 +77,6 @@ struct store_txn {
 enum err store_err(int code);
 /* LMDB refuses empty keys, so the single row of STORE_CLUSTER is stored under one zero byte. */
 MDB_val store_key_in(struct bytes key);
-struct bytes store_key_out(enum store_table table, MDB_val key);
 /* Notify the scrub (scrub.c). Call store_scrub_note when a row enters or leaves the digest, and
  * store_scrub_forget when the state is replaced or a transaction is aborted. */
 void store_scrub_note(

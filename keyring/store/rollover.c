@@ -20,13 +20,13 @@ const uint8_t *rollover_smk(const Ringkeep__ClusterRow *c)
 
 bool rollover_is_current(const Ringkeep__ClusterRow *c, struct bytes sealed)
 {
-    return blob_id_order(rollover_smk(c), blob_smk_id(sealed)) == 0;
+    return id_order(rollover_smk(c), blob_smk_id(sealed)) == 0;
 }
 
 static bool contains_id(ProtobufCBinaryData list, size_t entry_size, const uint8_t *id)
 {
     for (size_t at = 0; at + entry_size <= list.len; at += entry_size) {
-        if (blob_id_order(list.data + at, id) == 0) {
+        if (id_order(list.data + at, id) == 0) {
             return true;
         }
     }

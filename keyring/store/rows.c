@@ -90,9 +90,7 @@ enum err rows_exist(const struct store_view *v, enum store_table table, struct b
 static void append(struct rows_key *key, struct bytes part)
 {
     assert(part.size <= sizeof(key->data) - key->size);
-    if (part.size > 0) {
-        memcpy(key->data + key->size, part.data, part.size);
-    }
+    bytes_copy(key->data + key->size, part);
     key->size += part.size;
 }
 
@@ -127,16 +125,10 @@ struct rows_key rows_key_login(struct bytes keyring_id, unsigned role)
 
 void rows_put_be64(uint8_t at[8], uint64_t v)
 {
-    for (unsigned i = 0; i < 8; i++) {
-        at[i] = (uint8_t)(v >> (56 - 8 * i));
-    }
+    put_u64(at, __builtin_bswap64(v));
 }
 
 uint64_t rows_get_be64(const uint8_t at[8])
 {
-    uint64_t v = 0;
-    for (unsigned i = 0; i < 8; i++) {
-        v = v << 8 | at[i];
-    }
-    return v;
+    return __builtin_bswap64(get_u64(at));
 }

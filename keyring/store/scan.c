@@ -37,18 +37,7 @@ static void read_all(const struct store_view *v, struct store_scan *out)
 static enum err read_file(struct store *s, const char *path, struct store_scan *out)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    struct store_env *v = calloc(1, sizeof(*v));
-    if (v == NULL) {
-        return ERR_NOMEM;
-    }
-    v->store = s;
-    v->refs = 1;
-    const enum err e = store_env_open_file(v, path, true);
-    if (e != ERR_OK) {
-        store_env_release(v);
-        return e;
-    }
-    TRY(store_env_view(v, &view));
+    TRY(store_file_view(s, path, true, &view));
     read_all(view, out);
     return ERR_OK;
 }

@@ -56,7 +56,8 @@ static enum err (*const content_checks[STORE_TABLES])(struct bytes key, const vo
     [STORE_OBJECTS] = check_object,
 };
 
-enum err scrub_check_row(enum store_table table, struct bytes key, struct bytes value)
+/* Checks that a single row is valid in itself. ERR_CORRUPT. Any thread. */
+static enum err scrub_check_row(enum store_table table, struct bytes key, struct bytes value)
 {
     ProtobufCMessage *row = NULL;
     if (!rows_are_messages(table)) {
@@ -121,9 +122,7 @@ static void note_damage(struct scrub *g)
 
 static void read_row(struct scrub *g, struct bytes key, struct bytes value)
 {
-    if (key.size > 0) {
-        memcpy(g->at.key, key.data, key.size);
-    }
+    bytes_copy(g->at.key, key);
     g->at.key_size = key.size;
     g->rows++;
     g->bytes += key.size + value.size;

@@ -35,8 +35,6 @@ void scrub_chunk(
     struct store *s, struct store_txn *t, size_t bytes, struct scrub *out, bool *ended);
 /* Scrubs an unchanging view in one call. Any thread. */
 void scrub_walk(const struct store_view *v, struct scrub *out);
-/* Checks that a single row is valid in itself. ERR_CORRUPT. Any thread. */
-enum err scrub_check_row(enum store_table table, struct bytes key, struct bytes value) MUST_USE;
 /* Formats a row's table and key, as in "objects 00ff..". */
 void scrub_row_text(const struct scrub_row *r, char *text, size_t text_size);
 

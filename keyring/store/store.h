@@ -150,7 +150,6 @@ enum err store_cursor_open(const struct store_view *v,
                            struct bytes from,
                            struct store_cursor **out) MUST_USE;
 enum err store_cursor_next(struct store_cursor *c, struct bytes *key, struct bytes *value) MUST_USE;
-void store_cursor_close(struct store_cursor *c);
 /* Returns the number of rows in a table, in constant time. */
 uint64_t store_count(const struct store_view *v, enum store_table table);
 const char *store_table_name(enum store_table table);

@@ -14,9 +14,10 @@ void audit_check_begin(struct audit_check *c, audit_identity_cb identity, void *
     c->arg = arg;
 }
 
-static enum err report_corrupt(struct audit_check *c, uint64_t at, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
-static enum err report_corrupt(struct audit_check *c, uint64_t at, const char *format, ...)
+__attribute__((format(printf, 3, 4))) static enum err report_corrupt(struct audit_check *c,
+                                                                     uint64_t at,
+                                                                     const char *format,
+                                                                     ...)
 {
     va_list arguments;
     va_start(arguments, format);
@@ -232,11 +233,6 @@ static enum err take_seal(struct audit_check *c, struct bytes line)
     return ERR_OK;
 }
 
-static bool begins(struct bytes line, const char *text)
-{
-    return line.size >= strlen(text) && memcmp(line.data, text, strlen(text)) == 0;
-}
-
 enum err audit_check_line(struct audit_check *c, struct bytes line)
 {
     const uint64_t n = audit_record_number(line);
@@ -247,10 +243,10 @@ enum err audit_check_line(struct audit_check *c, struct bytes line)
     if (n != 0) {
         return take_record(c, n, line);
     }
-    if (begins(line, "{\"path\":[")) {
+    if (bytes_start_with(line, "{\"path\":[")) {
         return take_path(c, line);
     }
-    return begins(line, "{\"seal\":")
+    return bytes_start_with(line, "{\"seal\":")
                ? take_seal(c, line)
                : report_corrupt(c, c->tree.count + 1,
                                 "the line after record %llu is neither a record nor a seal",

@@ -50,9 +50,10 @@ struct audit_order {
     struct audit_order_result result;
 };
 
-static enum err report_corrupt(struct audit_order *o, uint64_t at, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
-static enum err report_corrupt(struct audit_order *o, uint64_t at, const char *format, ...)
+__attribute__((format(printf, 3, 4))) static enum err report_corrupt(struct audit_order *o,
+                                                                     uint64_t at,
+                                                                     const char *format,
+                                                                     ...)
 {
     va_list arguments;
     va_start(arguments, format);

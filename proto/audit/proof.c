@@ -56,14 +56,9 @@ static bool read_link(struct bytes line, struct audit_consistency *out)
     return bytes_equal(line, bytes_of(again, audit_consistency_text(out, again)));
 }
 
-static bool starts(struct bytes line, const char *text)
-{
-    return line.size >= strlen(text) && memcmp(line.data, text, strlen(text)) == 0;
-}
-
 bool audit_proof_is_line(struct bytes line)
 {
-    return starts(line, LINK_START) || starts(line, "{\"path\":[");
+    return bytes_start_with(line, LINK_START) || bytes_start_with(line, "{\"path\":[");
 }
 
 static enum err refuse(struct audit_proof *p, const char *why)
@@ -77,7 +72,7 @@ enum err audit_proof_line(struct audit_proof *p, struct bytes line)
 {
     struct audit_check *c = &p->check;
     struct audit_seal seal;
-    if (starts(line, LINK_START)) {
+    if (bytes_start_with(line, LINK_START)) {
         return p->links < LIMIT_AUDIT_LINKS && read_link(line, &p->link[p->links++])
                    ? ERR_OK
                    : refuse(p, "a consistency proof cannot be read, or there are too many");

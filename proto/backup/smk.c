@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/crypt/crypt.h"
+#include "base/text.h"
 #include "proto/backup/prefix.h"
 
 #define SIGNED "ringkeep/1/smk-backup"
@@ -40,12 +41,7 @@ enum err smk_backup_sign(const uint8_t id_private[32], uint8_t file[SMK_BACKUP])
 
 bool smk_backup_is_label(struct bytes text)
 {
-    for (size_t i = 0; i < text.size; i++) {
-        if (text.data[i] < 0x20 || text.data[i] == 0x7f) {
-            return false;
-        }
-    }
-    return text.size > 0 && text.size <= LIMIT_LABEL;
+    return text.size > 0 && text.size <= LIMIT_LABEL && !text_has_control(text);
 }
 
 enum err smk_backup_read(struct bytes file, struct smk_backup *out)

@@ -125,9 +125,7 @@ enum err template_put(struct buf *list, uint32_t type, struct bytes value)
     memmove(at + new_size, at + old, list->size - offset - old);
     put_u32(at, type);
     put_u32(at + 4, (uint32_t)value.size);
-    if (value.size > 0) {
-        memcpy(at + ENTRY_HEAD, value.data, value.size);
-    }
+    bytes_copy(at + ENTRY_HEAD, value);
     list->size = list->size - old + new_size;
     return ERR_OK;
 }

@@ -180,9 +180,7 @@ enum err stc_object_seal(struct aead *key,
     uint8_t *at = out + AEAD_NONCE;
     put_u64(at, o->generation);
     at[8] = o->is_private ? 1 : 0;
-    if (o->attributes.size > 0) {
-        memcpy(at + OBJECT_FIXED, o->attributes.data, o->attributes.size);
-    }
+    bytes_copy(at + OBJECT_FIXED, o->attributes);
     return aead_seal(key, out, bytes_of(id, ID_SIZE), at, OBJECT_FIXED + o->attributes.size);
 }
 

@@ -72,11 +72,6 @@ bool inventory_needs_value(enum stored_kind kind)
 
 /* -- indexes -- */
 
-static int by_key(const void *a, const void *b)
-{
-    return memcmp(a, b, ID_SIZE);
-}
-
 static enum err index_add(struct buf *index, const uint8_t key[ID_SIZE], size_t item)
 {
     struct entry e = { .item = item };
@@ -87,7 +82,7 @@ static enum err index_add(struct buf *index, const uint8_t key[ID_SIZE], size_t 
 static void index_sort(struct buf *index)
 {
     if (index->size > 0) {
-        qsort(index->data, index->size / sizeof(struct entry), sizeof(struct entry), by_key);
+        qsort(index->data, index->size / sizeof(struct entry), sizeof(struct entry), id_order);
     }
 }
 
@@ -95,13 +90,13 @@ static const struct entry *index_find(const struct buf *index, const uint8_t key
 {
     return index->size == 0 ? NULL
                             : bsearch(key, index->data, index->size / sizeof(struct entry),
-                                      sizeof(struct entry), by_key);
+                                      sizeof(struct entry), id_order);
 }
 
 static bool is_unique(const struct buf *index, const struct entry *e)
 {
     const struct entry *first = (const void *)index->data, *end = first + index->size / sizeof *e;
-    return (e == first || by_key(e - 1, e) != 0) && (e + 1 == end || by_key(e + 1, e) != 0);
+    return (e == first || id_order(e - 1, e) != 0) && (e + 1 == end || id_order(e + 1, e) != 0);
 }
 
 struct inventory_item *inventory_find(const struct inventory *v, const uint8_t id[ID_SIZE])

@@ -23,6 +23,10 @@ struct inventory_item {
     uint32_t version;            /* 0 for a head, and outside named keys */
     enum key_part part;          /* its part in a named key's version, or KEY_PARTS */
 };
+static inline bool inventory_is_key(const struct inventory_item *item)
+{
+    return item->kind == STORED_KEY || item->kind == STORED_BOUND_KEY;
+}
 struct inventory {
     struct inventory_item *item; /* in the order of their addition */
     size_t count;

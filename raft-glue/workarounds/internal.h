@@ -89,8 +89,6 @@ bool workarounds_copy_configuration(const struct raft_configuration *from,
 /* raft-glue/workarounds/quarantine.c */
 /* After loading, compares the disk's contents with the saved rollback detection state. */
 void workarounds_check_own_rollback(struct workarounds *f);
-/* Whether rollback quarantine allows server `id` to vote or be elected in this term. */
-bool workarounds_may_vote(struct workarounds *f, raft_id id, raft_term term);
 /* B23: libraft adopts any term that it receives, and cannot go past the maximum. One compromised
  * member or one edited disk could otherwise prevent all future elections. */
 void workarounds_filter_term(struct workarounds *f, struct raft_message *m);

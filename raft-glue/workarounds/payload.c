@@ -11,9 +11,7 @@ void payload_write(uint8_t *out, struct bytes command)
     put_u64(out + AT_INDEX, 0);
     put_u32(out + AT_SIZE, (uint32_t)command.size);
     put_u32(out + AT_ZERO, 0);
-    if (command.size > 0) {
-        memcpy(out + PAYLOAD_HEAD, command.data, command.size);
-    }
+    bytes_copy(out + PAYLOAD_HEAD, command);
     const size_t end = PAYLOAD_HEAD + command.size;
     memset(out + end, 0, payload_size(command.size) - end);
 }

@@ -122,7 +122,8 @@ void workarounds_note_truncation(struct workarounds *f, raft_index from)
 
 /* -- votes -------------------------------------------------------------------------------- */
 
-bool workarounds_may_vote(struct workarounds *f, raft_id id, raft_term term)
+/* Whether rollback quarantine allows server `id` to vote or be elected in this term. */
+static bool workarounds_may_vote(struct workarounds *f, raft_id id, raft_term term)
 {
     struct rollback_row *row = rollback_find(&f->rollback, id);
     if (row != NULL && row->quarantined && id == libraft_id(f->raft)) {

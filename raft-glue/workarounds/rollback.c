@@ -3,6 +3,8 @@
  * have had, and decides who may vote. */
 #include "raft-glue/workarounds/rollback.h"
 
+#include <sys/param.h>
+
 bool rollback_before(struct rollback_point a, struct rollback_point b)
 {
     return a.term < b.term || (a.term == b.term && a.index < b.index);
@@ -61,11 +63,6 @@ bool rollback_may_vote(const struct rollback_row *row, uint64_t term)
 
 /* -- merging claims -- */
 
-static uint64_t higher(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
 static bool raise_point(struct rollback_point *to, struct rollback_point from)
 {
     const bool changed = rollback_before(*to, from);
@@ -97,7 +94,7 @@ static void quarantine(struct rollback_row *row,
 {
     row->quarantined = true;
     (void)raise_point(&row->until, highest->stored);
-    row->return_term = higher(row->return_term, higher(highest->term, term));
+    row->return_term = MAX(row->return_term, MAX(highest->term, term));
 }
 
 bool rollback_end_quarantine(struct rollback *p, struct rollback_row *row)
@@ -122,7 +119,7 @@ enum rollback_event rollback_process_claim(struct rollback *p,
     const bool rolled_back =
         claim->run != row->highest.run && rollback_lost_state(&row->highest, claim);
     if (rolled_back) {
-        quarantine(row, &row->highest, higher(claim->term, now_term));
+        quarantine(row, &row->highest, MAX(claim->term, now_term));
     }
     if (claim->run != row->last.run) {
         row->last = *claim;

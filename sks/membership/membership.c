@@ -143,7 +143,7 @@ enum err membership_put(struct membership *r, const struct blob_membership_row *
     if (r->count >= LIMIT_MEMBERSHIP_ROWS) {
         return ERR_FULL;
     }
-    while (at < r->count && blob_id_order(r->row[at].member_id, row->member_id) < 0) {
+    while (at < r->count && id_order(r->row[at].member_id, row->member_id) < 0) {
         at++;
     }
     memmove(&r->row[at + 1], &r->row[at], (r->count - at) * sizeof(r->row[0]));

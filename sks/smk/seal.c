@@ -118,9 +118,9 @@ static enum err find_sealer(const struct seal_ring *r, unsigned kind, const stru
 
 /* ---- Opening ---- */
 
-enum err seal_source_check(const struct blob_header *h,
-                           const struct seal_key *key,
-                           const struct seal_source *source)
+static enum err seal_source_check(const struct blob_header *h,
+                                  const struct seal_key *key,
+                                  const struct seal_source *source)
 {
     if (rule_of(h->kind)->from_client != source->from_client) {
         return ERR_REFUSED;

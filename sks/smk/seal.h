@@ -180,9 +180,6 @@ struct seal_source {
     uint8_t family[ID_SIZE];
     uint64_t now; /* Unix seconds */
 };
-enum err seal_source_check(const struct blob_header *h,
-                           const struct seal_key *key,
-                           const struct seal_source *source) MUST_USE;
 
 enum seal_section { SEAL_A = 1, SEAL_K = 2 };
 struct seal_opened {

@@ -209,9 +209,7 @@ enum err seal_k_encode(const struct key_info *k, uint8_t *out, size_t capacity, 
         put_u32(at, k->mech[i]);
     }
     memcpy(at, k->pka, pka_size(k));
-    if (k->material.size > 0) {
-        memcpy(at + pka_size(k), k->material.data, k->material.size);
-    }
+    bytes_copy(at + pka_size(k), k->material);
     *size = seal_k_size(k);
     return ERR_OK;
 }

@@ -4,7 +4,6 @@
 #include <assert.h>
 #include <string.h>
 
-#include "base/wipe.h"
 #include "sks/smk/smk.h"
 
 enum err smk_state_key(const uint8_t mtk[CRYPT_KEY],

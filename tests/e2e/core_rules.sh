@@ -40,6 +40,6 @@ lacks() {
 test_code='(^|_)test_|^(cheap|fixture|__wrap)_|^(worker|keymgr)_probe$|^fastkey_fault_plant$'
 t "the symbol search finds test code in the test build of the core" symbols_match "$BUILD/tests/quick/ringkeep-hsm" "$test_code"
 t "the shipped core contains no test code" lacks "$BUILD/ringkeep-hsm" "$test_code"
-t "the linker drops functions that only tests call" lacks "$BUILD/ringkeep-hsm" \
-    '^(worker_generator_deadline|worker_policy_reads|selftest_rows|core_command_rows|envelope_pin_seal_with)$'
+t "the linker drops functions that only clients call" lacks "$BUILD/ringkeep-hsm" \
+    '^(envelope_pin_seal_to|envelope_pin_seal_with)$'
 e2e_finish

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "tests/lib/core_commands.h"
 
 static const char *seed_dir;
 static int report_fd = STDERR_FILENO; /* a copy of stderr that survives -close_fd_mask=2 */

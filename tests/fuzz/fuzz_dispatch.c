@@ -5,6 +5,7 @@
  * error code, and no connection may use another's session. */
 #include "appliance/client_listener/table.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/lib/core_commands.h"
 #include "tests/lib/fixture/appliance.h"
 #include "tests/lib/raw_frame.h"
 

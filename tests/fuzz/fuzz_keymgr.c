@@ -8,6 +8,7 @@
 #include "proto/policy.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/keymgr_world.h"
+#include "tests/lib/core_commands.h"
 #include "tests/lib/keymgr_hooks.h"
 
 #define REQUESTS 12u

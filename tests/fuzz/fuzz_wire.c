@@ -6,6 +6,7 @@
 
 #include "hsm-sim/core/keymgr/keymgr.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/lib/core_commands.h"
 
 static void request(struct bytes b)
 {

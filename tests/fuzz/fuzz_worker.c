@@ -13,6 +13,7 @@
 #include "proto/key/pkcs11_numbers.h"
 #include "sks/continuation.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/lib/core_commands.h"
 #include "tests/lib/fixture/worker.h"
 
 #define REQUESTS 8u

@@ -290,9 +290,10 @@ static void classify_revocation(const struct store_view *view,
         sim_violation("a request cannot be looked at");
     }
     const Ringkeep__Command *c = message;
-    a->revokes = revocation_is_any(c->op_case);
     const struct revocation_target taking =
         revocation_of_command(c->op_case, c->object_destroy); /* any member of the union will do */
+    a->revokes =
+        taking.scope != REVOKES_NOTHING && c->op_case != RINGKEEP__COMMAND__OP_OBJECTS_CREATE;
     a->settles = revocation_concerns_leases(view, &taking, false);
 }
 

@@ -5,6 +5,7 @@
  * libuv's timer functions are overridden by name, so production code that starts a timer on its
  * replica's loop gets one in virtual time. */
 #include "keyring/store/internal.h"
+#include "tests/lib/raft/applier_hooks.h"
 #include "tests/sim/sim.h"
 
 #include <assert.h>

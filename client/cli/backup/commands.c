@@ -222,10 +222,7 @@ enum err cli_backup_verify(struct cli *s)
 
 /* -- restore ------------------------------------------------------------------------------ */
 
-static void wipe_keyring(struct backup_keyring *k)
-{
-    bytes_wipe(k, sizeof(*k));
-}
+WIPE_FUNCTION(wipe_keyring, struct backup_keyring)
 
 static enum err join_keys(const struct cli_options *options, struct buf *out)
 {

@@ -22,6 +22,7 @@
 
 #include <admin.pb-c.h>
 
+#include "base/file.h"
 #include "client/cli/backup/backup.h"
 
 #define START_MS 20000u
@@ -182,9 +183,7 @@ static bool is_listening(const struct drill *d)
     }
     const bool is = fd >= 0 && size < sizeof(at.sun_path) &&
                     connect(fd, (const struct sockaddr *)&at, sizeof(at)) == 0;
-    if (fd >= 0) {
-        (void)close(fd);
-    }
+    file_close(&fd);
     return is;
 }
 

@@ -18,16 +18,11 @@
 
 /* -- building a request -- */
 
-static char *borrow(const char *text)
-{
-    return (char *)(uintptr_t)text; /* the string is not modified */
-}
-
 enum err cli_request_begin(struct cli *s, struct cli_request *l, const char *command)
 {
     memset(l, 0, sizeof(*l));
     ringkeep__admin_request__init(&l->m);
-    l->m.command = borrow(command);
+    l->m.command = wire_text(command);
     l->m.arguments = l->arguments;
     l->m.envelopes = l->envelopes;
     const bool works = crypt_init() == ERR_OK && crypt_random(l->ts, sizeof(l->ts)) == ERR_OK;
@@ -38,7 +33,7 @@ static Ringkeep__AdminArgument *add(struct cli_request *l, const char *name)
 {
     Ringkeep__AdminArgument *a = &l->argument[l->m.n_arguments];
     ringkeep__admin_argument__init(a);
-    a->name = borrow(name);
+    a->name = wire_text(name);
     l->arguments[l->m.n_arguments++] = a;
     return a;
 }
@@ -46,7 +41,7 @@ static Ringkeep__AdminArgument *add(struct cli_request *l, const char *name)
 void cli_request_text(struct cli_request *l, const char *name, const char *text)
 {
     if (text != NULL) {
-        add(l, name)->text = borrow(text);
+        add(l, name)->text = wire_text(text);
     }
 }
 
@@ -71,7 +66,7 @@ enum err cli_request_seal(struct cli *s,
     Ringkeep__AdminEnvelope *e = &l->envelope[i];
     if (challenge_delegation(&login, p, l->sealed[i], l->ts)) {
         ringkeep__admin_envelope__init(e);
-        e->purpose = borrow(purpose);
+        e->purpose = wire_text(purpose);
         e->envelope = wire_array(l->sealed[i], DELEGATION_SIZE);
         l->envelopes[l->m.n_envelopes++] = e;
         return ERR_OK;
@@ -83,7 +78,7 @@ enum err cli_request_seal(struct cli *s,
     TRY(challenge_seal(s, &c, &login, p, &none, l->ts, l->keyring_id, l->sealed[i]));
     memcpy(l->challenge[i], c.challenge, ID_SIZE);
     ringkeep__admin_envelope__init(e);
-    e->purpose = borrow(purpose);
+    e->purpose = wire_text(purpose);
     e->challenge = wire_array(l->challenge[i], ID_SIZE);
     e->envelope = wire_array(l->sealed[i], c.envelope_size);
     l->envelopes[l->m.n_envelopes++] = e;
@@ -103,14 +98,14 @@ static Ringkeep__AdminField *add_field(struct cli_fields *a, const char *name)
 {
     Ringkeep__AdminField *f = &a->field[a->reply.n_fields];
     ringkeep__admin_field__init(f);
-    f->name = borrow(name);
+    f->name = wire_text(name);
     a->fields[a->reply.n_fields++] = f;
     return f;
 }
 
 void cli_fields_text(struct cli_fields *a, const char *name, const char *text)
 {
-    add_field(a, name)->text = borrow(text);
+    add_field(a, name)->text = wire_text(text);
 }
 
 void cli_fields_number(struct cli_fields *a, const char *name, uint64_t number)

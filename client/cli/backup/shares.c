@@ -28,10 +28,7 @@ struct issued_shares {
     const char *holders; /* as typed: "alice,bob" */
     struct cli_password pin[LIMIT_SHARES];
 };
-static void issued_shares_wipe(struct issued_shares *g)
-{
-    bytes_wipe(g, sizeof(*g));
-}
+WIPE_FUNCTION(issued_shares_wipe, struct issued_shares)
 
 /* -- checks before the key is generated, since its shares are issued only once ------------ */
 

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/crypt/crypt.h"
+#include "base/file.h"
 #include "client/cli/backup/smk.h"
 #include "client/base/limits.h"
 
@@ -117,9 +118,7 @@ static enum err add(const char *directory, const char *name, struct buf *out)
     const int fd =
         n > 0 && n < PATH_MAX ? open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK) : -1;
     const ssize_t size = fd < 0 ? -1 : read(fd, file, sizeof(file));
-    if (fd >= 0) {
-        (void)close(fd);
-    }
+    file_close(&fd);
     if (size != (ssize_t)SMK_BACKUP || memcmp(file, "RK", 2) != 0 || out->size >= LIST_MAX) {
         return ERR_OK;
     }

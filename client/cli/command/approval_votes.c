@@ -13,20 +13,13 @@
 #include "admin.pb-c.h"
 #include "base/child.h"
 #include "base/crypt/crypt.h"
+#include "base/file.h"
 #include "client/cli/backup/backup.h"
 #include "client/cli/key/hash.h"
 #include "proto/approval.h"
 
 #define ARMORED ((size_t)4 * LIMIT_SSH_SIGNATURE)
 #define NOT_STARTED 127
-
-static void close_fd(const int *fd)
-{
-    if (*fd >= 0) {
-        (void)close(*fd);
-    }
-}
-#define DESCRIPTOR_SCOPED __attribute__((cleanup(close_fd))) const int
 
 /* -- matching a request against --in -- */
 
@@ -77,7 +70,7 @@ static enum err match_file(int fd, const char *text)
 
 static enum err check_file(struct cli *s, const char *text)
 {
-    DESCRIPTOR_SCOPED fd = open(s->options.in, O_RDONLY | O_CLOEXEC);
+    FD_SCOPED fd = open(s->options.in, O_RDONLY | O_CLOEXEC);
     const enum err e = fd < 0 ? ERR_IO : match_file(fd, text);
     if (e == ERR_DATA_INVALID) {
         return cli_error(s, e, "the request is not for the content of %s", s->options.in);
@@ -146,8 +139,8 @@ enum err cli_ssh_sign(struct cli *s,
                       struct bytes message,
                       struct buf *signature)
 {
-    DESCRIPTOR_SCOPED in = memfd_create("request", MFD_CLOEXEC);
-    DESCRIPTOR_SCOPED out = memfd_create("signature", MFD_CLOEXEC);
+    FD_SCOPED in = memfd_create("request", MFD_CLOEXEC);
+    FD_SCOPED out = memfd_create("signature", MFD_CLOEXEC);
     if (in < 0 || out < 0 || pwrite(in, message.data, message.size, 0) != (ssize_t)message.size) {
         return ERR_NOMEM;
     }

@@ -6,7 +6,6 @@
 
 #include "base/file.h"
 #include "base/syserr.h"
-#include "client/cli/internal.h"
 #include "client/cli/command/audit_source.h"
 #include "client/cli/progress.h"
 #include "client/base/limits.h"

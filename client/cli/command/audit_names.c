@@ -8,6 +8,7 @@
 #include "admin.pb-c.h"
 #include "client/cli/internal.h"
 #include "client/base/limits.h"
+#include "proto/status.h"
 
 static bool is_keyring(const struct audit_name *n)
 {
@@ -44,21 +45,12 @@ static enum err add_id(struct audit_name *n, const char *id)
 
 /* -- asking the member -- */
 
-static const char *cell(const Ringkeep__AdminRow *row, const char *name)
-{
-    for (size_t i = 0; i < row->n_fields; i++) {
-        if (strcmp(row->fields[i]->name, name) == 0 && row->fields[i]->text != NULL) {
-            return row->fields[i]->text;
-        }
-    }
-    return "";
-}
-
 static enum err read_page(const Ringkeep__AdminReply *page, struct audit_name *n, const char **last)
 {
     for (size_t i = 0; i < page->n_rows; i++) {
-        *last = cell(page->rows[i], n->field);
-        TRY(strcmp(cell(page->rows[i], name_field(n)), n->name) == 0 ? add_id(n, *last) : ERR_OK);
+        *last = status_row_text(page->rows[i], n->field);
+        TRY(strcmp(status_row_text(page->rows[i], name_field(n)), n->name) == 0 ? add_id(n, *last)
+                                                                                : ERR_OK);
     }
     return ERR_OK;
 }

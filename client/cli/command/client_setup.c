@@ -13,6 +13,7 @@
 #include "base/crypt/crypt.h"
 #include "base/crypt/x509.h"
 #include "base/syserr.h"
+#include "base/text.h"
 #include "proto/wire.h"
 #include "client/config.h"
 #include "client/link/memory.h"
@@ -41,11 +42,9 @@ static enum err in_directory(struct cli *s,
 static enum err check_name(struct cli *s, const char *name)
 {
     const size_t size = strlen(name);
-    for (size_t i = 0; i < size; i++) {
-        if ((unsigned char)name[i] < ' ' || name[i] == 0x7f) {
-            return cli_error(s, ERR_USAGE,
-                             "the client name contains a control character: type it again");
-        }
+    if (text_has_control(bytes_of(name, size))) {
+        return cli_error(s, ERR_USAGE,
+                         "the client name contains a control character: type it again");
     }
     return size > 0 && size <= LIMIT_NAME
                ? ERR_OK

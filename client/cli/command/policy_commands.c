@@ -276,9 +276,7 @@ static enum err take_evaluation(struct cli *s, const struct cli_reply *r, struct
         policy_change_decode_verdicts(wire_bytes(verdicts->data), &out->verdicts) != ERR_OK) {
         return cli_error(s, ERR_PROTOCOL, "the member's policy evaluation is malformed");
     }
-    if (code->data.len > 0) {
-        memcpy(out->confirmation_code, code->data.data, code->data.len);
-    }
+    bytes_copy(out->confirmation_code, wire_bytes(code->data));
     out->loss = others == NULL ? 0 : others->number;
     out->done = done != NULL && done->number == 1;
     return ERR_OK;

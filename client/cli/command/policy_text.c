@@ -2,7 +2,6 @@
 /* Parses and prints policy settings and policy template files. */
 #include "client/cli/command/policy_text.h"
 
-#include <ctype.h>
 #include <string.h>
 #include <strings.h>
 

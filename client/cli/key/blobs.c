@@ -25,10 +25,7 @@ struct passwords {
     struct ringkeep_password list[LIMIT_SHARES];
 };
 
-static void passwords_wipe(struct passwords *p)
-{
-    bytes_wipe(p, sizeof *p);
-}
+WIPE_FUNCTION(passwords_wipe, struct passwords)
 #define PASSWORDS_SCOPED __attribute__((cleanup(passwords_wipe))) struct passwords
 
 /* Reads the blob's passwords from the given files, or else prompts for `prompts` of them. */

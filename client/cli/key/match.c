@@ -321,10 +321,12 @@ enum err key_match_none(struct cli *s, const char *name)
                      name);
 }
 
-enum err key_match_find(struct cli *s,
-                        struct ringkeep_client *c,
-                        const uint8_t id[ID_SIZE],
-                        struct key_match *m)
+/* Resolves the key in m->name, or else in the command's second argument. An object id matches only
+ * that object; any other name matches by CKA_ID or label. Reports ERR_NOTFOUND. */
+static enum err key_match_find(struct cli *s,
+                               struct ringkeep_client *c,
+                               const uint8_t id[ID_SIZE],
+                               struct key_match *m)
 {
     const struct lookup l = { c, id, m };
     m->name = m->name != NULL ? m->name : s->argument[1];

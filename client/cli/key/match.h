@@ -37,12 +37,6 @@ void key_match_drop(struct key_match *m);
 #define KEY_MATCH_SCOPED __attribute__((cleanup(key_match_drop))) struct key_match
 /* Reports that no object has this name, and returns ERR_NOTFOUND. */
 enum err key_match_none(struct cli *s, const char *name) MUST_USE;
-/* Resolves the key in m->name, or else in the command's second argument. An object id matches only
- * that object; any other name matches by CKA_ID or label. Reports ERR_NOTFOUND. */
-enum err key_match_find(struct cli *s,
-                        struct ringkeep_client *c,
-                        const uint8_t id[ID_SIZE],
-                        struct key_match *m) MUST_USE;
 /* Resolves the name to one object, m->found[0]. Reports ERR_USAGE if several match. */
 enum err key_match_one(struct cli *s,
                        struct ringkeep_client *c,

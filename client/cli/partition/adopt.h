@@ -47,7 +47,6 @@ enum err adopt_refuse(struct adoption *a, const char *why) MUST_USE;
 enum err adopt_check(struct adoption *a, const char *what, CK_RV rv) MUST_USE;
 /* Read a source attribute. A missing one yields false, CK_UNAVAILABLE_INFORMATION or no entry. */
 bool adopt_flag(const struct adoption *a, CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type);
-CK_ULONG adopt_number(const struct adoption *a, CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type);
 enum err adopt_bytes(struct adoption *a,
                      CK_OBJECT_HANDLE object,
                      uint32_t type,

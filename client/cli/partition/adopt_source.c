@@ -166,7 +166,9 @@ bool adopt_flag(const struct adoption *a, CK_OBJECT_HANDLE object, CK_ATTRIBUTE_
     return read_flag(a, object, type, false);
 }
 
-CK_ULONG adopt_number(const struct adoption *a, CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type)
+static CK_ULONG adopt_number(const struct adoption *a,
+                             CK_OBJECT_HANDLE object,
+                             CK_ATTRIBUTE_TYPE type)
 {
     CK_ULONG value = 0;
     CK_ATTRIBUTE at = { type, &value, sizeof value };

@@ -14,10 +14,7 @@ struct target {
     bool enrolled;
     struct cli_change change;
 };
-static void target_wipe(struct target *t)
-{
-    bytes_wipe(t, sizeof *t);
-}
+WIPE_FUNCTION(target_wipe, struct target)
 #define TARGET_SCOPED __attribute__((cleanup(target_wipe))) struct target
 
 static struct cli_ask ask_of(const char *command, const struct target *t)

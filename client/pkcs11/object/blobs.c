@@ -38,7 +38,7 @@ struct selection {
 static void selection_drop(struct selection *x)
 {
     for (size_t i = 0; i < x->count; i++) {
-        p11_object_copy_drop(&x->object[i]);
+        p11_object_clear(&x->object[i]);
     }
 }
 
@@ -269,7 +269,7 @@ CK_RV p11_SIMMultiSign(CK_SESSION_HANDLE session,
                        CK_BYTE **signatures)
 {
     const struct messages messages = { count, data_sizes, data, signature_sizes, signatures };
-    __attribute__((cleanup(p11_object_copy_drop))) struct p11_object unlocked = { 0 };
+    __attribute__((cleanup(p11_object_clear))) struct p11_object unlocked = { 0 };
     struct ringkeep_password passwords[LIMIT_SHARES];
     struct ringkeep_blob_info info;
     BUF_SCOPED parameter = { 0 };
@@ -334,7 +334,7 @@ CK_RV p11_CloneObject(CK_SESSION_HANDLE target,
                       CK_OBJECT_HANDLE handle,
                       CK_OBJECT_HANDLE *copy)
 {
-    __attribute__((cleanup(p11_object_copy_drop))) struct p11_object o = { 0 };
+    __attribute__((cleanup(p11_object_clear))) struct p11_object o = { 0 };
     struct ringkeep_slot slot = { 0 };
     (void)type;
     CK_RV rv = read_source(source, handle, &slot, &o);

@@ -119,7 +119,7 @@ CK_RV p11_EncapsulateKey(CK_SESSION_HANDLE session,
              : out == NULL ? CKR_OK
                            : CKR_BUFFER_TOO_SMALL;
     }
-    p11_object_copy_drop(&o);
+    p11_object_clear(&o);
     return rv;
 }
 
@@ -146,6 +146,6 @@ CK_RV p11_DecapsulateKey(CK_SESSION_HANDLE session,
                  ? create_secret(s, &p, &o, bytes_of(data, size), NULL, NULL, key)
                  : CKR_WRAPPED_KEY_LEN_RANGE;
     }
-    p11_object_copy_drop(&o);
+    p11_object_clear(&o);
     return rv;
 }

@@ -62,7 +62,7 @@ static CK_RV derive(struct p11_session *s,
         const struct ringkeep_key key = p11_key_of(&secret);
         error = ringkeep_reveal(p11_client(), keyring, &key, at, &got);
     }
-    p11_object_copy_drop(&secret);
+    p11_object_clear(&secret);
     if (error != 0) {
         return explain(s, error);
     }
@@ -128,6 +128,6 @@ CK_RV p11_derive_data(struct p11_session *s,
         const CK_ATTRIBUTE a = { CKA_VALUE, value.data, size == ANY_SIZE ? value.size : size };
         rv = create_data(s, list, count, a, out);
     }
-    p11_object_copy_drop(&base);
+    p11_object_clear(&base);
     return rv;
 }

@@ -19,7 +19,8 @@ static const struct mechanism_row *generator_of(CK_MECHANISM_TYPE type)
     return row == NULL || row->needed == 0 ? NULL : row;
 }
 
-bool p11_generation_known(CK_MECHANISM_TYPE mechanism, bool pair)
+/* Whether the mechanism generates secret keys, or with `pair` key pairs. */
+static bool p11_generation_known(CK_MECHANISM_TYPE mechanism, bool pair)
 {
     const struct mechanism_row *row = generator_of(mechanism);
     return row != NULL && (row->flags == CKF_GENERATE_KEY_PAIR) == pair;
@@ -163,7 +164,7 @@ static CK_RV to_session(struct p11_session *s, struct pair_template t, CK_OBJECT
     if (rv == CKR_OK) {
         *handle = m.handles[0];
     }
-    p11_object_copy_drop(&made);
+    p11_object_clear(&made);
     return rv;
 }
 

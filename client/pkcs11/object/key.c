@@ -92,7 +92,7 @@ static CK_RV copy(struct p11_session *s,
     if (rv == CKR_OK) {
         *out = made;
     }
-    p11_object_copy_drop(&o);
+    p11_object_clear(&o);
     return rv;
 }
 
@@ -174,8 +174,8 @@ CK_RV p11_WrapKey(CK_SESSION_HANDLE session,
         rv = rv == CKR_OK ? get_key(s, key, CKR_KEY_HANDLE_INVALID, &target) : rv;
         rv = rv == CKR_OK ? wrap(s, mechanism, &by, &target, wrapped, wrapped_size) : rv;
     }
-    p11_object_copy_drop(&by);
-    p11_object_copy_drop(&target);
+    p11_object_clear(&by);
+    p11_object_clear(&target);
     return rv;
 }
 
@@ -257,7 +257,7 @@ static CK_RV make_from(struct p11_session *s, const struct from_key *f, CK_OBJEC
     if (rv == CKR_OK && out != NULL) {
         *out = m.handles[0];
     }
-    p11_object_copy_drop(&o);
+    p11_object_clear(&o);
     return rv;
 }
 

@@ -226,7 +226,7 @@ CK_RV p11_destroy(struct p11_session *s, CK_OBJECT_HANDLE handle)
         p11_object_drop(s->slot, handle);
         p11_unlock();
     }
-    p11_object_copy_drop(&o);
+    p11_object_clear(&o);
     return rv;
 }
 
@@ -244,7 +244,7 @@ CK_RV p11_GetObjectSize(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_U
     if (rv == CKR_OK) {
         *size = o.attributes.size + o.blob.size;
     }
-    p11_object_copy_drop(&o);
+    p11_object_clear(&o);
     return rv;
 }
 
@@ -273,7 +273,7 @@ CK_RV p11_GetAttributeValue(CK_SESSION_HANDLE session,
                         : p11_attr_fill(buf_bytes(&o.attributes), is_key, &attributes[i]);
         rv = rv == CKR_OK ? one : rv;
     }
-    p11_object_copy_drop(&o);
+    p11_object_clear(&o);
     return rv;
 }
 
@@ -340,7 +340,7 @@ static CK_RV set_attributes(struct p11_session *s,
     } else if (rv == CKR_OK) {
         rv = o.session != 0 ? change_session_object(s, &o, &tlv) : change_stored(s, &o, &tlv);
     }
-    p11_object_copy_drop(&o);
+    p11_object_clear(&o);
     return rv;
 }
 

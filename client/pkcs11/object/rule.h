@@ -41,7 +41,5 @@ bool p11_rule_wraps(const CK_ATTRIBUTE *list, CK_ULONG count);
 /* operation/mechanism.c: whether the mechanism exists. Checked before the template, login and keys,
  * because applications probe for mechanisms this way. */
 bool p11_mechanism_known(CK_MECHANISM_TYPE type);
-/* object/generation.c: whether the mechanism generates secret keys, or with `pair` key pairs. */
-bool p11_generation_known(CK_MECHANISM_TYPE mechanism, bool pair);
 
 #endif

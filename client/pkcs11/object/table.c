@@ -42,7 +42,7 @@ size_t p11_objects_first_local(const struct p11_slot *slot)
     return lower_bound(slot, P11_PROFILE_OBJECT);
 }
 
-static void clear_object(struct p11_object *o)
+void p11_object_clear(struct p11_object *o)
 {
     buf_drop(&o->attributes);
     buf_drop(&o->blob);
@@ -50,7 +50,7 @@ static void clear_object(struct p11_object *o)
 
 static void remove_at(struct p11_slot *slot, size_t at)
 {
-    clear_object(&slot->objects[at]);
+    p11_object_clear(&slot->objects[at]);
     memmove(&slot->objects[at], &slot->objects[at + 1],
             (slot->count - at - 1) * sizeof(slot->objects[0]));
     slot->count--;
@@ -75,7 +75,7 @@ static void drop_where(struct p11_slot *slot, size_t from, drop_cb should_drop, 
     size_t kept = from;
     for (size_t i = from; i < slot->count; i++) {
         if (should_drop(&slot->objects[i], number)) {
-            clear_object(&slot->objects[i]);
+            p11_object_clear(&slot->objects[i]);
         } else {
             slot->objects[kept++] = slot->objects[i];
         }
@@ -128,7 +128,7 @@ void p11_objects_clear(struct p11_slot *slot, bool private_only)
 void p11_objects_free(struct p11_slot *slot)
 {
     for (size_t i = 0; i < slot->count; i++) {
-        clear_object(&slot->objects[i]);
+        p11_object_clear(&slot->objects[i]);
     }
     free(slot->objects);
     ringkeep_check_end(slot->snapshot);
@@ -405,7 +405,7 @@ CK_RV p11_object_get(struct p11_session *s, CK_OBJECT_HANDLE handle, struct p11_
     if (copy_object(s->slot, handle, false, copy)) {
         return CKR_OK;
     }
-    p11_object_copy_drop(copy);
+    p11_object_clear(copy);
     if (handle >= P11_PROFILE_OBJECT || handle == 0) {
         return CKR_OBJECT_HANDLE_INVALID;
     }
@@ -418,9 +418,4 @@ CK_RV p11_object_get(struct p11_session *s, CK_OBJECT_HANDLE handle, struct p11_
 bool p11_on_copy(void *arg, const struct ringkeep_object *object)
 {
     return fill_object(arg, object) == CKR_OK;
-}
-
-void p11_object_copy_drop(struct p11_object *copy)
-{
-    clear_object(copy);
 }

@@ -179,7 +179,7 @@ static CK_RV digest_key(struct p11_session *s, CK_OBJECT_HANDLE key)
     struct bytes revealed = { 0 };
     CK_RV rv = p11_object_get(s, key, &o);
     if (rv != CKR_OK || !is_secret_key(&o)) {
-        p11_object_copy_drop(&o);
+        p11_object_clear(&o);
         return rv == CKR_OK || rv == CKR_OBJECT_HANDLE_INVALID ? CKR_KEY_HANDLE_INVALID : rv;
     }
     if (s->digest.sealed == NULL && p11_value_reveal(s, &o, &value) &&
@@ -190,7 +190,7 @@ static CK_RV digest_key(struct p11_session *s, CK_OBJECT_HANDLE key)
     }
     s->digest.parts = true;
     s->digest.unsaveable = true;
-    p11_object_copy_drop(&o);
+    p11_object_clear(&o);
     return rv;
 }
 
@@ -246,9 +246,7 @@ CK_RV p11_GetOperationState(CK_SESSION_HANDLE session, CK_BYTE_PTR state, CK_ULO
             put_u32(state, STATE_MAGIC);
             put_u64(state + 8, d->mechanism);
             put_u64(state + 16, d->seen.size);
-            if (d->seen.size > 0) {
-                memcpy(state + STATE_HEAD, d->seen.data, d->seen.size);
-            }
+            bytes_copy(state + STATE_HEAD, buf_bytes(&d->seen));
         }
     }
     return rv;

@@ -116,7 +116,7 @@ static CK_RV begin(struct p11_session *s,
     if (!fits ||
         template_get_bool(buf_bytes(&o.attributes), kinds[kind].attribute, &allowed) != ERR_OK ||
         !allowed) {
-        p11_object_copy_drop(&o);
+        p11_object_clear(&o);
         return fits ? CKR_KEY_FUNCTION_NOT_PERMITTED : CKR_KEY_TYPE_INCONSISTENT;
     }
     p11_work_reset(w);
@@ -146,11 +146,12 @@ static CK_RV begin(struct p11_session *s,
         w->blob = o.blob;
         memset(&o.blob, 0, sizeof(o.blob));
     }
-    p11_object_copy_drop(&o);
+    p11_object_clear(&o);
     return rv;
 }
 
-bool p11_work_cancel(struct p11_work *w)
+/* Cancels the operation, and returns true if it was active. */
+static bool p11_work_cancel(struct p11_work *w)
 {
     const bool active = w->kind != P11_NONE;
     p11_work_reset(w);
@@ -354,9 +355,7 @@ static CK_RV deliver(struct p11_work *w, CK_BYTE_PTR out, CK_ULONG_PTR out_size,
         *keep = true;
         return CKR_BUFFER_TOO_SMALL;
     }
-    if (w->result.size > 0) {
-        memcpy(out, w->result.data, w->result.size);
-    }
+    bytes_copy(out, buf_bytes(&w->result));
     *out_size = w->result.size;
     return CKR_OK;
 }

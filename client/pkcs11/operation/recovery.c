@@ -53,7 +53,7 @@ static CK_RV recover(struct p11_session *s,
         rv = rv_from_err(
             (int)crypt_rsa_recover(n, e, w->mechanism == CKM_RSA_PKCS, signature, out, size));
     }
-    p11_object_copy_drop(&o);
+    p11_object_clear(&o);
     return rv == CKR_OBJECT_HANDLE_INVALID ? CKR_KEY_HANDLE_INVALID : rv;
 }
 

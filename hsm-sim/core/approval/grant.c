@@ -123,7 +123,7 @@ static enum err allocate(struct keymgr_call *call,
 
 static int compare_ids(const void *a, const void *b)
 {
-    return blob_id_order(a, b);
+    return id_order(a, b);
 }
 
 static bool lists_all(const struct approval_grant *g, struct bytes ids)

@@ -42,17 +42,9 @@ struct fastkey_ec {
     BN_CTX *ctx;
 };
 
-static void free_signature(ECDSA_SIG **s)
-{
-    ECDSA_SIG_free(*s);
-    *s = NULL;
-}
+SCOPED_RELEASE(free_signature, ECDSA_SIG, ECDSA_SIG_free)
 #define SIGNATURE_SCOPED __attribute__((cleanup(free_signature))) ECDSA_SIG
-static void free_key(EC_KEY **k)
-{
-    EC_KEY_free(*k);
-    *k = NULL;
-}
+SCOPED_RELEASE(free_key, EC_KEY, EC_KEY_free)
 #define EC_KEY_SCOPED __attribute__((cleanup(free_key))) EC_KEY
 
 static bool template_open(struct template *t, int nid)

@@ -33,10 +33,7 @@ struct fastkey_ecx {
 };
 
 /* Resets the reused context so that it releases its key. */
-static void reset_md(EVP_MD_CTX **c)
-{
-    (void)EVP_MD_CTX_reset(*c);
-}
+SCOPED_RELEASE(reset_md, EVP_MD_CTX, EVP_MD_CTX_reset)
 #define MD_USED_SCOPED __attribute__((cleanup(reset_md))) EVP_MD_CTX
 
 enum err fastkey_ecx_open(struct fastkey_ecx **out)

@@ -23,10 +23,7 @@ struct fastkey_pqc {
 };
 
 /* Resets the reused context so that it releases its key. */
-static void reset_md(EVP_MD_CTX **c)
-{
-    (void)EVP_MD_CTX_reset(*c);
-}
+SCOPED_RELEASE(reset_md, EVP_MD_CTX, EVP_MD_CTX_reset)
 #define MD_USED_SCOPED __attribute__((cleanup(reset_md))) EVP_MD_CTX
 
 static void open_set(struct fastkey_pqc *f, size_t i, const struct pqc_row *row)

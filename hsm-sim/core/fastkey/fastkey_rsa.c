@@ -256,10 +256,7 @@ static int on_candidate(int what, int number, BN_GENCB *cb)
     return a->ended ? 0 : 1;
 }
 
-static void free_gencb(BN_GENCB **cb)
-{
-    BN_GENCB_free(*cb);
-}
+SCOPED_RELEASE(free_gencb, BN_GENCB, BN_GENCB_free)
 #define GENCB_SCOPED __attribute__((cleanup(free_gencb))) BN_GENCB
 
 enum err fastkey_rsa_generate(unsigned bits,

@@ -213,9 +213,7 @@ static enum err prepare_login(struct keymgr_call *call,
         return ERR_MALFORMED;
     }
     job->sealed_size = record.size;
-    if (record.size > 0) {
-        memcpy(job->sealed, record.data, record.size);
-    }
+    bytes_copy(job->sealed, record);
     job->work = work_login;
     job->finish = finish_login;
     return keymgr_officer_prepare(call, out, ENVELOPE_LOGIN, job);

@@ -127,9 +127,7 @@ static enum err prepare_init(struct keymgr_call *call,
     }
     TRY(prepare_first(call, job, RECORD_HSM_SO, LIMIT_MAX_FAIL_SO));
     job->sealed_size = label.size;
-    if (label.size > 0) {
-        memcpy(job->sealed, label.data, label.size);
-    }
+    bytes_copy(job->sealed, label);
     job->finish = finish_init;
     return keymgr_changes_initial(call->k, call->request->section[CORE_IN(INIT, policies)],
                                   &job->policy);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/login/session.h"
 #include "hsm-sim/core/state/memory.h"
@@ -121,12 +122,7 @@ enum err keymgr_stc_spend(struct keymgr_call *call, struct keymgr_out *out)
 
 static bool is_name(struct bytes name)
 {
-    for (size_t i = 0; i < name.size; i++) {
-        if (name.data[i] < ' ' || name.data[i] == 0x7f) {
-            return false;
-        }
-    }
-    return name.size > 0;
+    return name.size > 0 && !text_has_control(name);
 }
 
 static enum err change(struct keymgr_call *call, struct record *r, struct keymgr_out *out)

@@ -199,9 +199,7 @@ static enum err fixed_put(struct fixed *f, struct bytes b)
     if (b.size > FIXED_MAX - f->size) {
         return ERR_MECHANISM_PARAM;
     }
-    if (b.size > 0) {
-        memcpy(f->bytes + f->size, b.data, b.size);
-    }
+    bytes_copy(f->bytes + f->size, b);
     f->size += b.size;
     return ERR_OK;
 }

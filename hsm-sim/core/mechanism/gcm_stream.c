@@ -96,9 +96,7 @@ static enum err gmac(struct mech *m,
 /* Writes a byte count as a 64-bit big-endian number of bits. */
 static void put_bits(uint8_t *out, uint64_t bytes)
 {
-    for (unsigned i = 0; i < 8; i++) {
-        out[i] = (uint8_t)(bytes * 8u >> (56 - 8 * i));
-    }
+    put_u64(out, __builtin_bswap64(bytes * 8u));
 }
 
 /* Continues GHASH over the data, padded with zeros. All blocks but the last go through GMAC, which
@@ -135,8 +133,7 @@ static enum err ghash(struct mech *m,
 
 static uint32_t counter_of(const uint8_t block[MECH_BLOCK])
 {
-    return (uint32_t)block[12] << 24 | (uint32_t)block[13] << 16 | (uint32_t)block[14] << 8 |
-           block[15];
+    return __builtin_bswap32(get_u32(block + COUNTER_AT));
 }
 
 static void advance_counter(uint8_t block[MECH_BLOCK], uint32_t by)

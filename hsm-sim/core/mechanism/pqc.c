@@ -78,9 +78,7 @@ static enum err run_on_digest(struct mech *m,
     uint8_t bare[BARE_MAX], *at = bare;
     *at++ = 1;
     *at++ = (uint8_t)p->context.size;
-    if (p->context.size > 0) {
-        memcpy(at, p->context.data, p->context.size);
-    }
+    bytes_copy(at, p->context);
     at += p->context.size;
     memcpy(at, oid, DIGEST_OID);
     memcpy(at + DIGEST_OID, digest.data, digest.size);

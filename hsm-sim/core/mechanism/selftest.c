@@ -486,11 +486,6 @@ static const struct {
 };
 #define ROWS (sizeof rows / sizeof rows[0])
 
-unsigned selftest_rows(void)
-{
-    return ROWS;
-}
-
 static bool row_passes(struct mech *m, unsigned i, bool spoiled)
 {
     struct test_output out = { .size = 0 };

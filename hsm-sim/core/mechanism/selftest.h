@@ -12,7 +12,6 @@
  * the index of a test to fail on purpose; the product passes SELFTEST_NONE. */
 #define SELFTEST_NONE UINT32_MAX
 enum err selftest_run(struct mech *m, unsigned spoiled, const char **what) MUST_USE;
-unsigned selftest_rows(void);
 /* Like selftest_run, for a process without a struct mech: uses its own contexts and logs a failure.
  * abilities: the enum pqc_ability values that passed. */
 enum err selftest_alone(unsigned spoiled, unsigned *abilities) MUST_USE;

@@ -51,9 +51,7 @@ static void put(struct writer *w, struct bytes b)
         return;
     }
     w->at -= b.size;
-    if (b.size > 0) {
-        memcpy(w->at, b.data, b.size);
-    }
+    bytes_copy(w->at, b);
 }
 
 static void put_byte(struct writer *w, unsigned byte)

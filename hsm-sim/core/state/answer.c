@@ -28,9 +28,7 @@ uint8_t *keymgr_out_space(struct keymgr_out *out, size_t size)
 void keymgr_out_put(struct keymgr_out *out, const void *data, size_t size)
 {
     uint8_t *at = keymgr_out_space(out, size);
-    if (size > 0) {
-        memcpy(at, data, size);
-    }
+    bytes_copy(at, bytes_of(data, size));
 }
 
 enum err keymgr_section(const struct core_request *q, unsigned i, size_t size)

@@ -187,9 +187,7 @@ static void take_details(const struct audit_act *act,
         memcpy(r->client, client.data, sizeof r->client);
     }
     r->note_size = note.size < sizeof r->note ? note.size : sizeof r->note;
-    if (r->note_size > 0) {
-        memcpy(r->note, note.data, r->note_size);
-    }
+    bytes_copy(r->note, bytes_of(note.data, r->note_size));
     if (q->command == CORE_MASKING_SEND) {
         audit_note_destination(q->section[CORE_IN(MASKING_SEND, offer)], (char *)r->note);
         r->note_size = strlen((const char *)r->note);

@@ -57,9 +57,7 @@ enum err stc_identities_set(struct record *r, const uint8_t client[32], struct b
     struct bytes list;
     size_t size = 1;
     TRY(name.size <= sizeof padded ? stc_identities_list(r, &list) : ERR_TOO_LARGE);
-    if (name.size > 0) {
-        memcpy(padded, name.data, name.size);
-    }
+    bytes_copy(padded, name);
     for (size_t at = 0; at < list.size; at += STC_IDENTITY_SIZE) {
         if (is_of(list.data + at, client)) {
             continue;

@@ -25,10 +25,7 @@
 #define P256_SCALAR 32u
 #define P256_POINT 65u
 
-static void free_names(GENERAL_NAMES **n)
-{
-    GENERAL_NAMES_free(*n);
-}
+SCOPED_RELEASE(free_names, GENERAL_NAMES, GENERAL_NAMES_free)
 #define RING_SCOPED __attribute__((cleanup(seal_ring_drop))) struct seal_ring
 #define NAMES_SCOPED __attribute__((cleanup(free_names))) GENERAL_NAMES
 

@@ -112,9 +112,7 @@ enum err worker_container_seal(struct container_job *job,
     if (head.size > a->left) {
         return ERR_TOO_LARGE;
     }
-    if (head.size > 0) {
-        memcpy(a->at, head.data, head.size);
-    }
+    bytes_copy(a->at, head);
     TRY(audit(job));
     TRY(container_seal(key, passwords, &job->header, bytes_of(job->w->container.data, job->size),
                        a->at + head.size, a->left - head.size));

@@ -157,11 +157,6 @@ int worker_generator_fd(const struct worker_generator *m)
     return m->event;
 }
 
-void worker_generator_deadline(struct worker_generator *m, uint64_t ms)
-{
-    m->allowed_ms = ms;
-}
-
 /* -- opening and closing -- */
 
 /* The thread takes no signals: they belong to the worker's loop. */

@@ -43,7 +43,5 @@ bool worker_generator_done(struct worker_generator *m);
 void worker_generator_claim(struct worker_generator *m);
 /* Wipes the generated key and frees the thread for the next one. */
 void worker_generator_forget(struct worker_generator *m);
-/* Overrides the time limit per key. For tests. */
-void worker_generator_deadline(struct worker_generator *m, uint64_t ms);
 
 #endif

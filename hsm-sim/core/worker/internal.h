@@ -177,9 +177,6 @@ enum err key_use_open_for(struct key_use *u,
                           const struct core_request *r,
                           enum mech_op op) MUST_USE;
 void key_use_end(struct key_use *u);
-/* Calls mech_run on an opened key. A key whose result fails its check (ERR_FAULT) is not used
- * again. */
-enum err key_use_run(struct key_use *u, enum mech_op op, struct mech_call *c) MUST_USE;
 /* Maps every fault in a blob or an envelope to one error. */
 enum err worker_blob_error(enum err e);
 

@@ -176,13 +176,3 @@ enum err worker_policy_check(uint64_t policies,
     }
     return ERR_OK;
 }
-
-bool worker_policy_reads(enum policy policy)
-{
-    for (size_t i = 0; i < RULES; i++) {
-        if (rules[i].policy == policy) {
-            return true;
-        }
-    }
-    return false;
-}

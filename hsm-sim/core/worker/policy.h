@@ -41,7 +41,4 @@ enum err worker_policy_check(uint64_t policies,
                              uint64_t now_s,
                              uint64_t *denial /* set on refusal: policy_denial() */) MUST_USE;
 
-/* Whether any rule enforces this policy. For tests and docs/reference/policies.md. */
-bool worker_policy_reads(enum policy policy);
-
 #endif

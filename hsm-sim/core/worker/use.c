@@ -130,7 +130,9 @@ static bool is_faulty(const struct worker *w, const uint8_t id[ID_SIZE])
     return false;
 }
 
-enum err key_use_run(struct key_use *u, enum mech_op op, struct mech_call *c)
+/* Calls mech_run on an opened key. A key whose result fails its check (ERR_FAULT) is not used
+ * again. */
+static enum err key_use_run(struct key_use *u, enum mech_op op, struct mech_call *c)
 {
     struct worker *w = u->worker;
     enum err e = mech_run(&w->mech, op, c);

@@ -54,9 +54,7 @@ enum err answer_copy(struct answer *a, struct bytes b)
     if (b.size > a->left) {
         return ERR_TOO_LARGE;
     }
-    if (b.size > 0) {
-        memcpy(a->at, b.data, b.size);
-    }
+    bytes_copy(a->at, b);
     answer_add(a, b.size);
     return ERR_OK;
 }

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "raft-glue/internal.h"
+#include "tests/lib/raft/applier_hooks.h"
 #include "tests/lib/raft/stopped_members.h"
 #include "tests/lib/raft/pool.h"
 #include "tests/lib/raft/raft_sample.h"

@@ -435,7 +435,7 @@ static void try_roles(const struct admin_row *row, unsigned own)
     APPLIANCE_FIXTURE_SCOPED fixture;
     struct appliance_fixture *k = &fixture;
     fixture_start(k);
-    fixture_pair(k, admin_listener_server(k->a.admins));
+    fixture_pair(k, k->a.admins->root);
     k->peers = true;
     k->m3_alive = strcmp(row->command, "member remove") == 0; /* it must leave a majority */
     if (strncmp(row->command, "partition ", 10) == 0) {

@@ -18,7 +18,7 @@
     APPLIANCE_FIXTURE_SCOPED fixture;                                                              \
     struct appliance_fixture *k = &fixture;                                                        \
     fixture_start(k);                                                                              \
-    fixture_pair(k, admin_listener_server(k->a.admins))
+    fixture_pair(k, k->a.admins->root)
 
 static char *text(const char *t)
 {
@@ -176,7 +176,7 @@ Test(accounts, each_built_in_role_may_run_exactly_its_commands, .timeout = 120)
         become(k, "root"); /* over HTTPS, "root" is just an unknown account */
         EXPECT(ERR_IDENTITY, "status", NULL);
         fixture_disconnect(k);
-        fixture_pair(k, admin_listener_server(k->a.admins));
+        fixture_pair(k, k->a.admins->root);
         EXPECT(ERR_OK, "account create", "account", name, "role", name);
         become(k, name);
         for (size_t i = 0; i < count; i++) {

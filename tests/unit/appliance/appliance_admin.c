@@ -8,12 +8,13 @@
 
 #include "appliance/limits.h"
 #include "appliance/periodic/periodic.h"
+#include "tests/lib/core_commands.h"
 
 #define FIXTURE                                                                                    \
     APPLIANCE_FIXTURE_SCOPED fixture;                                                              \
     struct appliance_fixture *k = &fixture;                                                        \
     fixture_start(k);                                                                              \
-    fixture_pair(k, admin_listener_server(k->a.admins))
+    fixture_pair(k, k->a.admins->root)
 
 #define ARGUMENTS 6u
 

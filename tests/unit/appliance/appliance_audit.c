@@ -11,7 +11,7 @@
     APPLIANCE_FIXTURE_SCOPED fixture;                                                              \
     struct appliance_fixture *k = &fixture;                                                        \
     fixture_start(k);                                                                              \
-    fixture_pair(k, admin_listener_server(k->a.admins))
+    fixture_pair(k, k->a.admins->root)
 
 static const Ringkeep__AdminReply *ask(struct appliance_fixture *k, const char *command)
 {

@@ -143,11 +143,11 @@ static const Ringkeep__AdminReply *await_ok(struct appliance_fixture *k)
 /* Sends a command that must block, and checks that another connection is still served. */
 static void send_and_expect_blocked(struct appliance_fixture *k, const char *command)
 {
-    fixture_pair(k, admin_listener_server(k->a.admins));
+    fixture_pair(k, k->a.admins->root);
     const int asker = k->fd;
     ask(k, command);
     cr_expect_null(fixture_receive(k, &ringkeep__admin_reply__descriptor, 60), "%s", command);
-    fixture_pair(k, admin_listener_server(k->a.admins));
+    fixture_pair(k, k->a.admins->root);
     ask(k, "status");
     (void)await_ok(k);
     (void)close(k->fd);
@@ -226,7 +226,7 @@ Test(backups, a_list_does_not_wait_for_the_backup_that_is_being_made, .timeout =
     uv_sem_t made;
     cr_assert_eq(uv_sem_init(&made, 0), 0);
     cr_assert_eq(backup_job_post(k->a.backups, wait_for, NULL, &made), ERR_OK);
-    fixture_pair(k, admin_listener_server(k->a.admins));
+    fixture_pair(k, k->a.admins->root);
     ask(k, "backup list");
     (void)await_ok(k);
     uv_sem_post(&made);

@@ -4,6 +4,7 @@
 #include <criterion/criterion.h>
 
 #include "appliance/limits.h"
+#include "appliance/state/catalogue.c" /* NOLINT(bugprone-suspicious-include) */
 #include "tests/lib/fixture/appliance.h"
 
 #define FIXTURE                                                                                    \
@@ -282,7 +283,7 @@ Test(op_find, a_label_search_unseals_and_caches_only_matching_objects, .timeout 
     cr_expect_eq(reply->objects[0]->handle, 101);
     cr_expect_not(reply->more);
     cr_expect_eq(k->calls[CORE_ATTRIBUTES], 2);
-    cr_expect_eq(catalogue_count(k->a.catalogue), 2);
+    cr_expect_eq(k->a.catalogue->count, 2);
     cr_expect_eq(ask_label(k, find, "x")->n_objects, 0);
     cr_expect_eq(ask_label(k, find_of(open_session(k, false)), "b")->n_objects, 0,
                  "they are private");
@@ -323,7 +324,7 @@ Test(op_find, a_lookup_by_handle_or_object_id_needs_no_search_index, .timeout = 
         cr_assert_eq(reply->n_objects, find.handle == 50 ? 0 : 1);
         cr_expect(find.handle == 50 || reply->objects[0]->handle == find.handle);
     }
-    cr_expect_eq(catalogue_count(k->a.catalogue), 0);
+    cr_expect_eq(k->a.catalogue->count, 0);
     sample_id(id, 'O', 7);
     find.has_object_id = 1;
     find.object_id = fixture_data(id, ID_SIZE);
@@ -411,7 +412,7 @@ Test(affinity, clients_are_counted_in_chunks_for_all_groups_at_once, .timeout = 
         add_client(k, n, n % 3 == 0 ? group[0] : n % 3 == 1 ? group[1] : 0);
     }
     fixture_commit(&k->f);
-    fixture_pair(k, admin_listener_server(k->a.admins));
+    fixture_pair(k, k->a.admins->root);
     Ringkeep__AdminRequest m = RINGKEEP__ADMIN_REQUEST__INIT;
     m.command = (char *)(uintptr_t) "affinity list";
     fixture_send(k, FRAME_ADMIN, &m);

@@ -70,13 +70,13 @@ Test(server, a_bad_length_at_the_admin_listener_ends_that_connection, .timeout =
     FIXTURE;
     for (size_t i = 0; i < BADS; i++) {
         uint8_t h[FRAME_HEAD];
-        fixture_pair(k, admin_listener_server(k->a.admins));
+        fixture_pair(k, k->a.admins->root);
         head(h, bads[i].length, FRAME_ADMIN, bads[i].flags);
         send_raw(k, h, sizeof h);
         cr_expect(is_ended(k), "%s", bads[i].what);
         fixture_disconnect(k);
     }
-    cr_expect_eq(server_connections(admin_listener_server(k->a.admins)), 0);
+    cr_expect_eq(server_connections(k->a.admins->root), 0);
 }
 
 Test(server, a_bad_length_at_the_client_listener_ends_that_connection, .timeout = 60)
@@ -99,7 +99,7 @@ Test(server, non_tls_bytes_close_the_connection, .timeout = 60)
     fixture_connect(k, true); /* gives the listener a certificate */
     fixture_disconnect(k);
     memset(junk, 0x41, sizeof junk);
-    fixture_pair(k, client_listener_server(k->a.clients));
+    fixture_pair(k, k->a.clients->server);
     send_raw(k, junk, sizeof junk);
     cr_expect(is_ended(k));
 }
@@ -114,7 +114,7 @@ Test(server, a_bad_frame_does_not_affect_other_connections, .timeout = 60)
     const int fd = k->fd;
     struct tls_conn *conn = k->conn;
     k->conn = NULL;
-    fixture_pair(k, admin_listener_server(k->a.admins));
+    fixture_pair(k, k->a.admins->root);
     head(h, UINT32_MAX, FRAME_ADMIN, 0);
     send_raw(k, h, sizeof h);
     cr_expect(is_ended(k));
@@ -211,7 +211,7 @@ Test(server, only_unidentified_idle_connections_time_out, .timeout = 60)
     const int known = k->fd;
     struct tls_conn *conn = k->conn;
     k->conn = NULL;
-    fixture_pair(k, client_listener_server(k->a.clients)); /* never begins its handshake */
+    fixture_pair(k, k->a.clients->server); /* never begins its handshake */
     fixture_spin(k);
     cr_expect_eq(client_listener_connections(k->a.clients), 2);
     k->now_ms += LIMIT_HANDSHAKE_MS + 1;
@@ -505,7 +505,7 @@ Test(server, unidentified_connections_evict_each_other_but_not_clients, .timeout
     fixture_connect(k, true);
     struct aside known = put_aside(k);
     for (unsigned i = 0; i < 2 * SHARE; i++) {
-        fixture_pair(k, client_listener_server(k->a.clients));
+        fixture_pair(k, k->a.clients->server);
         fixture_spin(k);
         strangers[i] = put_aside(k);
     }
@@ -665,7 +665,7 @@ Test(server, a_failed_accept_does_not_block_later_connections, .timeout = 60)
         cr_assert_eq(connect(fd[i], (struct sockaddr *)&at, sizeof at), 0);
     }
     pipe_fails = 5; /* fails the first two connections, but not the handle that closes the first */
-    while (server_connections(admin_listener_server(listener)) == 0 || !has_ended(fd[1])) {
+    while (server_connections(listener->root) == 0 || !has_ended(fd[1])) {
         fixture_spin(k);
     }
     cr_expect(has_ended(fd[0]));

@@ -7,8 +7,10 @@
 
 #include "appliance/limits.h"
 #include "appliance/client_listener/table.h"
+#include "appliance/state/catalogue.c" /* NOLINT(bugprone-suspicious-include) */
 #include "appliance/task/poison.h"
 #include "appliance/task/settings.h"
+#include "base/address.h"
 
 Test(dispatch, every_client_frame_has_a_row_and_no_other_number_has_one, .timeout = 60)
 {
@@ -180,12 +182,12 @@ Test(settings, addresses_are_split_at_the_last_colon, .timeout = 60)
 {
     char host[LIMIT_ADDRESS];
     unsigned port = 0;
-    cr_assert_eq(settings_address("[::1]:1792", host, sizeof host, &port), ERR_OK);
+    cr_assert_eq(address_split("[::1]:1792", host, sizeof host, &port), ERR_OK);
     cr_expect_str_eq(host, "::1");
     cr_expect_eq(port, 1792);
-    cr_expect_eq(settings_address("x:65536", host, sizeof host, &port), ERR_CONFIG);
-    cr_expect_eq(settings_address(":1", host, sizeof host, &port), ERR_CONFIG);
-    cr_expect_eq(settings_address("x:1y", host, sizeof host, &port), ERR_CONFIG);
+    cr_expect_eq(address_split("x:65536", host, sizeof host, &port), ERR_CONFIG);
+    cr_expect_eq(address_split(":1", host, sizeof host, &port), ERR_CONFIG);
+    cr_expect_eq(address_split("x:1y", host, sizeof host, &port), ERR_CONFIG);
 }
 
 /* -- catalogue ------------------------------------------------------------------------- */
@@ -234,16 +236,16 @@ Test(catalogue,
     cr_assert_eq(catalogue_put(c, one, id, 1, bytes_of_text("a"), 5), ERR_OK);
     cr_assert_eq(catalogue_put(c, two, id, 1, bytes_of_text("b"), 5), ERR_OK);
     cr_assert_eq(catalogue_put(c, one, id, 2, bytes_of_text("aa"), 5), ERR_OK);
-    cr_expect_eq(catalogue_count(c), 2);
+    cr_expect_eq(c->count, 2);
     cr_expect_eq(catalogue_get(c, one, id, 1, 5, &out), ERR_NOTFOUND);
     cr_expect_eq(catalogue_get(c, one, id, 2, 5, &out), ERR_OK);
     catalogue_drop_keyring(c, one);
     cr_expect_eq(catalogue_get(c, one, id, 2, 5, &out), ERR_NOTFOUND);
     cr_expect_eq(catalogue_get(c, two, id, 1, 5, &out), ERR_OK);
     catalogue_sweep(c, 5 + LIMIT_CATALOGUE_IDLE_S * 1000u);
-    cr_expect_eq(catalogue_count(c), 1);
+    cr_expect_eq(c->count, 1);
     catalogue_sweep(c, 6 + LIMIT_CATALOGUE_IDLE_S * 1000u);
-    cr_expect_eq(catalogue_count(c), 0);
+    cr_expect_eq(c->count, 0);
     cr_expect_eq(catalogue_size(c), 0);
     catalogue_close(c);
 }

@@ -70,7 +70,7 @@ Test(uses, key_uses_are_counted_and_reported_only_when_the_policy_is_on)
     cr_expect_eq(reply->uses[0]->count + reply->uses[1]->count, 5);
     cr_expect_neq(reply->uses[0]->last_s, 0);
     cr_expect_not(reply->has_after);
-    uses_close(k->a.uses);
+    free(k->a.uses);
     k->a.uses = NULL;
 }
 
@@ -86,7 +86,7 @@ Test(uses, keyrings_count_the_same_object_id_separately)
     uses_add(u, keyring[1], object, 2);
     cr_assert_eq(uses_copy(u, NULL, rows, 3, &from), 2);
     cr_expect(rows[0].count == 1 && rows[1].count == 1);
-    uses_close(u);
+    free(u);
 }
 
 Test(uses, a_full_usage_table_prefers_recently_used_keys)
@@ -110,5 +110,5 @@ Test(uses, a_full_usage_table_prefers_recently_used_keys)
     cr_expect_gt(recent, count / 4 * 3, "%u of %u", recent, count);
     keyring[0] = 2;
     cr_expect_eq(uses_copy(u, keyring, all, LIMIT_USES, &from), 0);
-    uses_close(u);
+    free(u);
 }

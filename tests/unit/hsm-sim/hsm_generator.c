@@ -12,13 +12,23 @@
 
 #define E 65537u
 
+/* Each reading of the generator's clock advances it by step_ms. */
+static _Atomic uint64_t step_ms, elapsed_ms;
+
+static uint64_t read_clock(void *impl)
+{
+    (void)impl;
+    return (elapsed_ms += step_ms) * 1000000u;
+}
+
+static const struct clock stepping_clock = { .mono_ns = read_clock };
 static struct worker_generator *generator;
 static uint8_t key[FASTKEY_RSA_MATERIAL];
 
 static void begin(void)
 {
     cr_assert_eq(crypt_init(), ERR_OK);
-    cr_assert_eq(worker_generator_open(clock_system(), &generator), ERR_OK);
+    cr_assert_eq(worker_generator_open(&stepping_clock, &generator), ERR_OK);
 }
 static void end(void)
 {
@@ -72,13 +82,13 @@ Test(hsm_generator, a_second_generation_does_not_start_while_one_is_running)
 
 Test(hsm_generator, a_generation_times_out_and_the_next_one_succeeds)
 {
-    worker_generator_deadline(generator, 1);
+    step_ms = LIMIT_KEYGEN_MS;
     cr_assert_eq(worker_generator_rsa(generator, 8192, E, key), ERR_BUSY);
     wait_done();
     worker_generator_claim(generator);
     cr_expect_eq(worker_generator_rsa(generator, 8192, E, key), ERR_TIMEOUT);
     worker_generator_forget(generator);
-    worker_generator_deadline(generator, LIMIT_KEYGEN_MS);
+    step_ms = 0;
     cr_assert_eq(worker_generator_rsa(generator, 2048, E, key), ERR_BUSY);
     wait_done();
     worker_generator_claim(generator);
@@ -120,6 +130,6 @@ Test(hsm_generator, an_imported_key_is_completed_and_validated_within_the_deadli
     key[SIZE_2048 - 1] ^= 1;
     cr_expect_eq(validate(), ERR_ATTRIBUTE);
     key[SIZE_2048 - 1] ^= 1;
-    worker_generator_deadline(generator, 0);
+    step_ms = LIMIT_KEYGEN_MS;
     cr_expect_eq(validate(), ERR_TIMEOUT);
 }

@@ -5,7 +5,7 @@
 #include <p11-kit/pkcs11.h>
 #include <string.h>
 
-#include "hsm-sim/core/worker/policy.h"
+#include "hsm-sim/core/worker/policy.c" /* NOLINT(bugprone-suspicious-include) */
 #include "proto/key/mechanism.h"
 #include "tests/lib/fixture/worker.h"
 
@@ -423,7 +423,17 @@ Test(hsm_policies, each_policy_allows_its_operation_with_one_value_and_refuses_w
     }
 }
 
-/* Every keyring policy that worker_policy_reads reports must have a row in the table above. */
+static bool is_enforced(enum policy policy)
+{
+    for (size_t i = 0; i < RULES; i++) {
+        if (rules[i].policy == policy) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Every keyring policy that the worker enforces must have a row in the table above. */
 Test(hsm_policies, every_policy_enforced_by_the_worker_has_a_test_row)
 {
     size_t count = 0;
@@ -434,7 +444,7 @@ Test(hsm_policies, every_policy_enforced_by_the_worker_has_a_test_row)
             there = there || table[n].policy == rows[i].number;
         }
         const bool reads = rows[i].scope == POLICY_OF_KEYRING && rows[i].supported &&
-                           worker_policy_reads((enum policy)rows[i].number);
+                           is_enforced((enum policy)rows[i].number);
         cr_expect(!reads || there, "policy %u (%s) has no test", rows[i].number, rows[i].name);
     }
 }

@@ -5,7 +5,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "hsm-sim/core/mechanism/selftest.h"
+#include "hsm-sim/core/mechanism/selftest.c" /* NOLINT(bugprone-suspicious-include) */
+#undef OUT                                   /* proto/core.h has its own */
 #include "hsm-sim/core/worker/internal.h"
 #include "tests/lib/fixture/worker.h"
 
@@ -17,8 +18,8 @@ Test(hsm_selftest, passes_and_notices_each_wrong_answer)
     const char *what = NULL;
     cr_assert_eq(crypt_init(), ERR_OK);
     cr_assert_eq(mech_open(&m), ERR_OK);
-    cr_assert_geq(selftest_rows(), 21);
-    for (unsigned i = 0; i < selftest_rows(); i++) {
+    cr_assert_geq(ROWS, 21);
+    for (unsigned i = 0; i < ROWS; i++) {
         what = NULL;
         cr_expect_eq(selftest_run(&m, i, &what), ERR_SELF_TEST, "row %u", i);
         cr_expect_not_null(what);

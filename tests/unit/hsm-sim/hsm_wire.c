@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/core.h"
+#include "tests/lib/core_commands.h"
 
 #define TIMEOUT .timeout = 60
 

@@ -15,7 +15,8 @@ static void expect_pin_seal(json_t *c, const uint8_t *recipient, const struct en
     uint8_t pub[32], out[ENVELOPE_PIN];
     const uint8_t *context = vector_fixed(c, "ctx", ENVELOPE_PIN_CONTEXT);
     cr_assert_eq(x25519_public(recipient, pub), ERR_OK);
-    cr_assert_eq(envelope_pin_seal_with(pub, context, pin, vector_fixed(c, "e_priv", 32), out),
+    cr_assert_eq(envelope_pin_seal_with((struct hybrid_public){ pub, NULL }, context, pin,
+                                        vector_fixed(c, "e_priv", 32), out),
                  ERR_OK);
     cr_expect(vector_same(vector_hex(c, "envelope"), out, sizeof(out)), "%s", vector_name(c));
 }
@@ -169,7 +170,9 @@ Test(proto_envelope, import_envelopes_match_the_known_answers)
     cr_expect(vector_same(material, opened, size));
     cr_assert_eq(x25519_public(vector_key("LK_priv"), pub), ERR_OK);
     const uint8_t *e = vector_fixed(v, "e_priv", 32);
-    cr_assert_eq(envelope_import_seal_with(pub, context, material, e, sealed), ERR_OK);
+    cr_assert_eq(envelope_import_seal_with((struct hybrid_public){ pub, NULL }, context, material,
+                                           e, sealed),
+                 ERR_OK);
     cr_expect(vector_same(known, sealed, material.size + ENVELOPE_IMPORT_OVERHEAD));
     json_array_foreach(json_object_get(v, "negative"), i, c)
     {

@@ -11,6 +11,7 @@
 #include "hsm-sim/core/stc/gate.h"
 #include "hsm-sim/core/state/stc_identities.h"
 #include "proto/policy.h"
+#include "tests/lib/core_commands.h"
 #include "tests/vectors/stc.inc"
 
 TestSuite(proto_stc, .timeout = 60);

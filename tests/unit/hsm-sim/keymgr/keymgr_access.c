@@ -20,6 +20,7 @@
 #include "proto/policy.h"
 #include "proto/key/template.h"
 #include "sks/continuation.h"
+#include "tests/lib/core_commands.h"
 #include "tests/lib/fixture/keymgr.h"
 #include "tests/lib/fixture/worker.h"
 

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "hsm-sim/limits.h"
+#include "tests/lib/core_commands.h"
 #include "tests/lib/fixture/keymgr.h"
 
 TestSuite(keymgr_life, .timeout = 120);

@@ -7,6 +7,7 @@
 
 #include "hsm-sim/limits.h"
 #include "proto/policy.h"
+#include "tests/lib/core_commands.h"
 #include "tests/lib/fixture/keymgr.h"
 #include "tests/lib/keymgr_hooks.h"
 
