@@ -68,7 +68,8 @@
 #define LIMIT_CLIENTS 10000u
 #define LIMIT_ASSIGNMENTS_PER_CLIENT 3500u
 #define LIMIT_OBJECTS_PER_KEYRING 1000000u
-#define LIMIT_ADDRESS 64u /* "host:port", including the NUL */
+#define LIMIT_ADDRESS 260u      /* "host:port", including the NUL */
+#define LIMIT_SHORT_ADDRESS 64u /* the same before command version 7 */
 #define LIMIT_HOST_NAME 253u
 #define LIMIT_CERT_NAMES 16u  /* names in a server certificate */
 #define LIMIT_ERROR_TEXT 384u /* an error message that a member composes */

@@ -674,9 +674,9 @@ RINGKEEP_API int ringkeep_context_login(struct ringkeep_client *c,
 
 /* The client's current view of a member. Reading it sends no request. */
 struct ringkeep_member {
-    unsigned cluster; /* the cluster's number in the configuration */
-    char name[65];    /* empty if only the address is known */
-    char address[64];
+    unsigned cluster;    /* the cluster's number in the configuration */
+    char name[65];       /* empty if only the address is known */
+    char address[64];    /* truncated if it is longer */
     bool in_map;         /* listed by the cluster */
     bool authorized;     /* unsealed, as last reported by the cluster */
     bool preferred;      /* in the client's affinity group, or there is no group */

@@ -286,6 +286,8 @@ struct envelope_token {
     uint8_t policies[LIMIT_POLICY_CHANGES];
 };
 void envelope_token_wipe(struct envelope_token *t);
+/* Adds the address if the token has space for it. Any two addresses fit. */
+void envelope_token_offer(struct envelope_token *t, const char *address);
 /* ERR_TOKEN for an invalid count or address. */
 enum err envelope_token_encode(const struct envelope_token *t,
                                char out[ENVELOPE_TOKEN_TEXT]) MUST_USE;

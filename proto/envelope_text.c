@@ -12,8 +12,9 @@
 #define TOKEN_FIXED 81u /* three ids, secret, count */
 #define TOKEN_POLICIES                                                                             \
     0x80u /* flag in the count byte, so that cutting off the policies is detected */
-#define TOKEN_BYTES                                                                                \
-    (TOKEN_FIXED + ENVELOPE_TOKEN_ADDRESSES * LIMIT_ADDRESS + 1u + LIMIT_POLICY_CHANGES)
+#define TOKEN_ADDRESS_BYTES ((size_t)ENVELOPE_TOKEN_ADDRESSES * LIMIT_SHORT_ADDRESS)
+#define TOKEN_LONG 255u /* after this size byte, another holds the rest of the size */
+#define TOKEN_BYTES (TOKEN_FIXED + TOKEN_ADDRESS_BYTES + 1u + LIMIT_POLICY_CHANGES)
 #define BASE32_SIZE(bytes) (((bytes)*8u + 4u) / 5u)
 
 _Static_assert(TOKEN_PREFIX_SIZE + BASE32_SIZE(TOKEN_BYTES) + 1 <= ENVELOPE_TOKEN_TEXT,
@@ -112,16 +113,38 @@ static bool is_valid_address(const char *text, size_t size)
     return port <= 65535;
 }
 
-/* Writes the addresses. Returns 0 if one is invalid. */
+static size_t encoded_size(size_t size)
+{
+    return size + (size < TOKEN_LONG ? 1 : 2);
+}
+
+void envelope_token_offer(struct envelope_token *t, const char *address)
+{
+    const size_t size = strlen(address);
+    size_t total = encoded_size(size);
+    for (unsigned i = 0; i < t->count; i++) {
+        total += encoded_size(strlen(t->address[i]));
+    }
+    if (size < LIMIT_ADDRESS && t->count < ENVELOPE_TOKEN_ADDRESSES &&
+        total <= TOKEN_ADDRESS_BYTES) {
+        memcpy(t->address[t->count++], address, size + 1);
+    }
+}
+
+/* Writes the addresses. Returns 0 if one is invalid or does not fit. */
 static size_t encode_addresses(const struct envelope_token *t, uint8_t *out)
 {
     uint8_t *at = out;
     for (unsigned i = 0; i < t->count; i++) {
         const size_t size = strnlen(t->address[i], LIMIT_ADDRESS);
-        if (!is_valid_address(t->address[i], size)) {
+        if (!is_valid_address(t->address[i], size) ||
+            (size_t)(at - out) + encoded_size(size) > TOKEN_ADDRESS_BYTES) {
             return 0;
         }
-        *at++ = (uint8_t)size;
+        if (size >= TOKEN_LONG) {
+            *at++ = TOKEN_LONG;
+        }
+        *at++ = (uint8_t)(size % TOKEN_LONG);
         memcpy(at, t->address[i], size);
         at += size;
     }
@@ -182,19 +205,20 @@ static enum err decode_policies(const uint8_t *at, size_t left, struct envelope_
 
 static enum err decode_addresses(const uint8_t *at, size_t left, struct envelope_token *t)
 {
+    size_t used = 0;
     for (unsigned i = 0; i < t->count; i++) {
-        if (left < 1 || left - 1 < at[0]) {
+        if (left - used < 2) {
             return ERR_TOKEN;
         }
-        const size_t size = at[0];
-        if (!is_valid_address((const char *)at + 1, size)) {
+        const size_t size = at[used] < TOKEN_LONG ? at[used] : TOKEN_LONG + at[used + 1];
+        used += encoded_size(size);
+        if (used > left || used > TOKEN_ADDRESS_BYTES ||
+            !is_valid_address((const char *)at + used - size, size)) {
             return ERR_TOKEN;
         }
-        memcpy(t->address[i], at + 1, size);
-        at += 1 + size;
-        left -= 1 + size;
+        memcpy(t->address[i], at + used - size, size);
     }
-    return decode_policies(at, left, t);
+    return decode_policies(at + used, left - used, t);
 }
 
 static enum err decode_token(const uint8_t *plain, size_t size, struct envelope_token *t)

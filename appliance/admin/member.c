@@ -68,10 +68,8 @@ static bool is_reachable(const struct addresses *x, struct bytes id)
 static enum err take_address(void *arg, struct bytes key, const Ringkeep__MemberRow *row)
 {
     struct addresses *x = arg;
-    const bool fits = strlen(row->join_address) < LIMIT_ADDRESS;
-    if (fits && x->token->count < ENVELOPE_TOKEN_ADDRESSES && is_reachable(x, key)) {
-        memcpy(x->token->address[x->token->count++], row->join_address,
-               strlen(row->join_address) + 1);
+    if (is_reachable(x, key)) {
+        envelope_token_offer(x->token, row->join_address);
     }
     return ERR_OK;
 }

@@ -61,7 +61,7 @@ struct client_conn {
     unsigned dial_next; /* index of the next address to try */
     uint64_t dialed_ms; /* when the current address was dialed */
     char address[LIMIT_ADDRESS];
-    char why[256]; /* description of the failure */
+    char why[LIMIT_ADDRESS + 192]; /* description of the failure */
     struct tls_conn *tls;
     struct frames in;
     struct buf out;   /* frames not yet encrypted */

@@ -439,7 +439,7 @@ static void show(const struct ringkeep_client *c,
                  struct ringkeep_member *out)
 {
     memcpy(out->name, m->name, sizeof(out->name));
-    memcpy(out->address, m->address, sizeof(out->address));
+    (void)snprintf(out->address, sizeof(out->address), "%.63s", m->address);
     out->in_map = m->mapped;
     out->authorized = m->authorized;
     out->preferred = m->preferred;

@@ -104,13 +104,15 @@ static enum err announce(struct cluster *c, const struct directory_row *row)
 static bool must_wait_for_upgrade(struct cluster *c, const struct directory_row *row)
 {
     struct moving *m = &c->health->moving;
-    if (!dns_names_in(c->peer_address, c->join_address) ||
-        dns_names_in(row->peer_address, row->join_address) || dns_names_usable(c)) {
+    const bool fit =
+        dns_names_fit(c->directory.version, c->client_address, c->peer_address, c->join_address);
+    if (fit && (!dns_names_in(c->peer_address, c->join_address) ||
+                dns_names_in(row->peer_address, row->join_address) || dns_names_usable(c))) {
         return false;
     }
     if (!m->warned_of_name) {
-        log_warn("the cluster keeps this member's address %s: " DNS_NAMES_UNUSABLE,
-                 row->peer_address);
+        log_warn("the cluster keeps this member's address %s: %s", row->peer_address,
+                 fit ? DNS_NAMES_UNUSABLE : DNS_NAMES_TOO_LONG);
     }
     m->warned_of_name = true;
     return true;

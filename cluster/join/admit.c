@@ -64,6 +64,11 @@ const char admit_too_old[] = "the cluster requires a newer release: install that
 
 static enum err check_dns_names(struct cluster *c, const struct applicant *a, const char **text)
 {
+    *text = DNS_NAMES_TOO_LONG;
+    if (!dns_names_fit(c->directory.version, a->member.client_address, a->member.peer_address,
+                       a->member.join_address)) {
+        return ERR_RELEASE;
+    }
     *text = DNS_NAMES_UNUSABLE;
     if (dns_names_in(a->member.peer_address, a->member.join_address) && !dns_names_usable(c)) {
         return ERR_RELEASE;

@@ -3,13 +3,18 @@
 #ifndef RINGKEEP_CLUSTER_LINK_DNS_NAMES_H
 #define RINGKEEP_CLUSTER_LINK_DNS_NAMES_H
 
+#include <string.h>
+
 #include "base/address.h"
-#include "base/limits.h"
+#include "keyring/store/command.h"
 
 #define DNS_NAMES_SINCE 5u /* the first command version that resolves DNS names */
 #define DNS_NAMES_UNUSABLE                                                                         \
     "members older than 0.3.0 cannot connect to a DNS name: use IP addresses for [member] peer "   \
     "and admin until the cluster version is 5"
+#define DNS_NAMES_TOO_LONG                                                                         \
+    "members older than 0.5.0 allow 63 characters in an address: use shorter [member] addresses "  \
+    "until the cluster version is 7"
 
 struct cluster;
 
@@ -24,6 +29,17 @@ static inline bool dns_names_has(const char *address)
 static inline bool dns_names_in(const char *peer_address, const char *join_address)
 {
     return dns_names_has(peer_address) || dns_names_has(join_address);
+}
+
+/* Whether a cluster of this version stores addresses of these lengths. */
+static inline bool dns_names_fit(uint32_t version,
+                                 const char *client,
+                                 const char *peer,
+                                 const char *join)
+{
+    return version >= COMMAND_WITH_LONG_ADDRESSES ||
+           (strlen(client) < LIMIT_SHORT_ADDRESS && strlen(peer) < LIMIT_SHORT_ADDRESS &&
+            strlen(join) < LIMIT_SHORT_ADDRESS);
 }
 
 /* Whether every member is known to resolve DNS names. Call on the cluster's loop. */

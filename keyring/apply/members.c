@@ -8,6 +8,7 @@
 #include "command.pb-c.h"
 #include "keyring/store/rollover.h"
 #include "proto/history.h"
+#include "keyring/store/command.h"
 #include "sks/blob.h"
 
 #define SIGNED_HEARTBEAT_SIZE 128u /* body || signature; the body starts with the member id */
@@ -33,14 +34,16 @@ static bool names_member(ProtobufCBinaryData sealed,
            bytes_equal(bytes_of(sealed.data + offset, ID_SIZE), wire_bytes(member_id));
 }
 
-static enum err check_fields(const Ringkeep__MemberRow *m)
+static enum err check_fields(const struct apply *a, const Ringkeep__MemberRow *m)
 {
+    /* The member that creates a cluster has no older peers. */
+    const bool older =
+        a->cluster != NULL && a->cluster->cluster_version < COMMAND_WITH_LONG_ADDRESSES;
+    const size_t max = (older ? LIMIT_SHORT_ADDRESS : LIMIT_ADDRESS) - 1;
     const bool valid =
         apply_sized(m->member_id, ID_SIZE) && apply_sized(m->spki_hash, APPLY_SPKI) &&
-        m->raft_id != 0 && apply_text(m->name, LIMIT_NAME) &&
-        apply_text(m->client_address, LIMIT_ADDRESS - 1) &&
-        apply_text(m->peer_address, LIMIT_ADDRESS - 1) &&
-        apply_text(m->join_address, LIMIT_ADDRESS - 1) &&
+        m->raft_id != 0 && apply_text(m->name, LIMIT_NAME) && apply_text(m->client_address, max) &&
+        apply_text(m->peer_address, max) && apply_text(m->join_address, max) &&
         (!m->has_signed_heartbeat ||
          names_member(m->signed_heartbeat, SIGNED_HEARTBEAT_SIZE, 0, m->member_id)) &&
         (!m->has_login_key ||
@@ -67,10 +70,12 @@ static enum err check_unique(struct apply *a, const Ringkeep__MemberRow *m)
     return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
-static enum err check_listed(const Ringkeep__MemberRow *m, struct bytes membership)
+static enum err check_listed(const struct apply *a,
+                             const Ringkeep__MemberRow *m,
+                             struct bytes membership)
 {
     struct blob_membership_row row;
-    TRY(check_fields(m));
+    TRY(check_fields(a, m));
     return find_active(membership, wire_bytes(m->member_id), &row) &&
                    bytes_equal(wire_bytes(m->spki_hash), bytes_of(row.spki_hash, APPLY_SPKI))
                ? ERR_OK
@@ -81,7 +86,7 @@ enum err apply_members_check(struct apply *a,
                              const struct Ringkeep__MemberRow *m,
                              struct bytes membership)
 {
-    TRY(check_listed(m, membership));
+    TRY(check_listed(a, m, membership));
     return check_unique(a, m);
 }
 
@@ -236,7 +241,7 @@ enum err apply_smk_restored(struct apply *a, const struct Ringkeep__Command *c)
         !has_one_active_member(membership, h.count)) {
         return ERR_REFUSED;
     }
-    TRY(check_listed(put->member, membership));
+    TRY(check_listed(a, put->member, membership));
     Ringkeep__ClusterRow row = *a->cluster;
     row.membership = put->membership;
     row.membership_version = put->version;

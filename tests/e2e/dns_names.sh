@@ -17,8 +17,9 @@ ip link set lo up
 . "$here/deploy/steps.sh"
 make_secrets 2
 export HOME=$DIR
+one=$(printf '%060d.' 1 2 3 4)xone.test # 253 characters
 hosts() { printf '%s\n' '127.0.0.1 localhost rest.test more.test site.test' "$@" >"$DIR/hosts"; }
-hosts '127.0.7.1 one.test' '127.0.7.2 two.test'
+hosts "127.0.7.1 $one" '127.0.7.2 two.test'
 echo 'hosts: files' >"$DIR/nsswitch.conf"
 echo 'multi on' >"$DIR/host.conf"
 for f in hosts nsswitch.conf host.conf; do
@@ -34,7 +35,7 @@ setup() { # setup m1 ADDRESS ARGUMENTS..
     asks=$!
     wait_ok 20 "the configuration" test -s "$DIR/$1/ringkeepd.conf" && start_member "$1" && wait "$asks"
 }
-t "setup accepts a DNS name as the address" setup m1 one.test --cluster named --invites 1 --po-pin-file "$(pin po)" \
+t "setup accepts the longest DNS name as the address" setup m1 "$one" --cluster named --invites 1 --po-pin-file "$(pin po)" \
     --co-pin-file "$(pin co)" --domain-out "$(pin domain)"
 token=$(json 'd["tokens"][0]' <"$DIR/answer")
 t "a member joins by DNS name" setup m2 two.test:1802 "$token" --domain-pin-file "$(pin domain)"
@@ -44,7 +45,7 @@ t "both members vote" admin m1 cluster pair --po-pin-file "$(pin po)"
 t "a key is made" retry_ok 20 "a key" make_key first
 
 # -- names that change ----------------------------------------------------------------------------
-hosts '127.0.7.1 one.test'
+hosts "127.0.7.1 $one"
 stop_member m2
 t "a name that does not resolve is logged" logs m1 'member m2: cannot resolve two.test:1803'
 # Before its right address, two.test has one that refuses, one that never answers, and one where
@@ -67,7 +68,7 @@ with open(sys.argv[2], "w", buffering=1) as log:
 END
 decoys=$!
 wait_ok 20 "the other servers" test -e "$DIR/decoys"
-hosts '127.0.7.1 one.test' '127.0.7.10 two.test' '127.0.7.11 two.test' '127.0.7.12 two.test' '127.0.7.13 two.test'
+hosts "127.0.7.1 $one" '127.0.7.10 two.test' '127.0.7.11 two.test' '127.0.7.12 two.test' '127.0.7.13 two.test'
 printf '[bind]\nclient = 127.0.7.13:1802\npeer = 127.0.7.13:1803\nadmin = 127.0.7.13:1805\n' >>"$DIR/m2/ringkeepd.conf"
 start_member m2
 t "a member is found at the last address of its name" wait_ok 30 "m2" member_is m2 authorized
@@ -82,7 +83,7 @@ t "a client tries every address" only_two
 reached() { client client doctor | tee /dev/stderr | grep -E '^ok .*two.test:1802'; }
 t "client doctor tries every address of a name" reached
 kill "$decoys"
-hosts '127.0.7.1 one.test' '127.0.7.13 two.test'
+hosts "127.0.7.1 $one" '127.0.7.13 two.test'
 
 # -- the member's own name ------------------------------------------------------------------------
 rename() { sed -i "s/^name = .*/name = $1/" "$DIR/m2/ringkeepd.conf" && restart m2; }

@@ -97,7 +97,7 @@ static enum err take_address(struct setup *x, const char *text)
         !address_is_valid(last)) {
         return cli_error(x->s, ERR_USAGE,
                          "setup: '%.80s' is not a valid address; use HOST or HOST:PORT, where HOST "
-                         "is an IP address or DNS name (63 characters at most)",
+                         "is an IP address or DNS name (253 characters at most)",
                          text);
     }
     x->port = (unsigned)port;

@@ -176,8 +176,8 @@ static void control_name(void *op)
 }
 static void long_address(void *op)
 {
-    static char address[LIMIT_ADDRESS + 1];
-    memset(address, 'a', LIMIT_ADDRESS);
+    static char address[LIMIT_SHORT_ADDRESS + 1]; /* too long for the fixture's version */
+    memset(address, 'a', LIMIT_SHORT_ADDRESS);
     ((Ringkeep__MemberPut *)op)->member->peer_address = address;
 }
 static void other_key(void *op)

@@ -439,8 +439,8 @@ static struct envelope_token some_token(unsigned count)
     cr_assert_eq(crypt_random(t.cluster_id, ID_SIZE), ERR_OK);
     cr_assert_eq(crypt_random(t.secret, 32), ERR_OK);
     for (unsigned i = 0; i < count && i < ENVELOPE_TOKEN_ADDRESSES; i++) {
-        memset(t.address[i], 'a', LIMIT_ADDRESS - 1 - i);
-        memcpy(t.address[i] + LIMIT_ADDRESS - 7 - i, ":65535", 7);
+        memset(t.address[i], 'a', LIMIT_SHORT_ADDRESS - 1 - i);
+        memcpy(t.address[i] + LIMIT_SHORT_ADDRESS - 7 - i, ":65535", 7);
     }
     return t;
 }
@@ -454,6 +454,23 @@ Test(proto_envelope, an_invite_token_survives_an_encoding_round_trip)
         cr_assert_eq(envelope_token_decode(text, &back), ERR_OK);
         cr_expect(bytes_equal(bytes_of(&t, sizeof(t)), bytes_of(&back, sizeof(back))));
         cr_expect_eq(strncmp(text, "rk1-", 4), 0);
+    }
+}
+
+Test(proto_envelope, an_invite_token_holds_two_addresses_of_any_length)
+{
+    char text[ENVELOPE_TOKEN_TEXT], address[LIMIT_ADDRESS];
+    for (unsigned size = 1; size <= LIMIT_HOST_NAME; size++) {
+        struct envelope_token back, t = some_token(0);
+        memset(address, 'a', size);
+        memcpy(address + size, ":65535", 7);
+        for (unsigned i = 0; i <= ENVELOPE_TOKEN_ADDRESSES; i++) {
+            envelope_token_offer(&t, address);
+        }
+        cr_assert_geq(t.count, 2);
+        cr_assert_eq(envelope_token_encode(&t, text), ERR_OK);
+        cr_assert_eq(envelope_token_decode(text, &back), ERR_OK);
+        cr_assert(bytes_equal(bytes_of(&t, sizeof(t)), bytes_of(&back, sizeof(back))));
     }
 }
 
