@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #define LAUNCHER_REPORT_FILE "run.status"
+#define LAUNCHER_DAEMON_ONLY_FILE "daemon.only" /* marks the directory of `--only daemon` */
 #define LAUNCHER_REPORT_TEXT 64u
 
 /* Members send these numbers to each other, so they must not change. */

@@ -2,7 +2,7 @@
 # One member of a cluster: built here from the sources, run without compiler or make.
 # Context: the repository (.dockerignore lets through what is needed and no more).
 # deploy/compose/image.sh builds it and deploy/compose.yaml runs it; docs/internals/decisions/0013-containers.md
-# says why it starts as root and with which capabilities. BASE: Debian 12 or 13 (trixie).
+# explains its two modes and their users. BASE: Debian 12 or 13 (trixie).
 ARG BASE=debian:bookworm-slim
 
 FROM ${BASE} AS packages
@@ -30,8 +30,10 @@ RUN apt-get update -qq \
  && useradd --system --uid 990 --no-create-home --shell /usr/sbin/nologin ringkeep \
  && useradd --system --uid 991 --no-create-home --shell /usr/sbin/nologin ringkeep-core \
  && useradd --system --uid 992 --no-create-home --shell /usr/sbin/nologin ringkeep-gateway \
- && install -d -m 0711 /var/lib/ringkeep && install -d /run/ringkeep \
- && ln -s /var/lib/ringkeep/ctl/admin.sock /run/ringkeep/admin.sock
+ && install -d -m 0711 /var/lib/ringkeep \
+ && install -d -o ringkeep /var/lib/ringkeep-daemon /run/ringkeep \
+ && install -d -o ringkeep-core /var/lib/ringkeep-core /var/lib/ringkeep-mtk /run/ringkeep-link \
+ && ln -s /var/lib/ringkeep/ctl/admin.sock /run/ringkeep/admin.sock && chown -h ringkeep /run/ringkeep/admin.sock
 COPY --from=build /out/usr/libexec/ringkeep /usr/libexec/ringkeep
 COPY --from=build /out/usr/bin/ringkeep /usr/bin/ringkeep
 COPY --from=build /out/usr/bin/ringkeep-gateway /usr/bin/ringkeep-gateway

@@ -21,6 +21,7 @@ static struct {
     struct exit_history ends[OWN_ROW + 1];
 } health;
 static bool changed;
+static uint32_t core_restarting;
 
 void run_health_open(bool after_crash, uint64_t now_s)
 {
@@ -50,6 +51,17 @@ void run_health_set_binding(enum tpm_binding binding)
     changed = true;
 }
 
+void run_health_set_core(struct launcher_report report)
+{
+    core_restarting = report.restarting;
+    run_health_set_binding((enum tpm_binding)report.tpm_binding);
+}
+
+struct launcher_report run_health_report(void)
+{
+    return health.report;
+}
+
 /* Returns the latest exit among the processes that keep restarting, or 0 if none does. */
 static uint32_t find_restarting(uint64_t now_s)
 {
@@ -62,7 +74,7 @@ static uint32_t find_restarting(uint64_t now_s)
             found = e;
         }
     }
-    return found != NULL ? found->last : 0;
+    return found != NULL ? found->last : core_restarting;
 }
 
 void run_health_publish(uint64_t now_s)

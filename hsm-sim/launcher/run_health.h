@@ -14,6 +14,9 @@ void run_health_open(bool after_crash, uint64_t now_s);
  * `status` is from waitpid. */
 void run_health_count(enum launcher_process process, unsigned child, int status, uint64_t now_s);
 void run_health_set_binding(enum tpm_binding binding);
+/* Includes the report of the core's own launcher. */
+void run_health_set_core(struct launcher_report report);
+struct launcher_report run_health_report(void);
 /* Writes the report if it has changed. After a failure, the next call tries again. */
 void run_health_publish(uint64_t now_s);
 

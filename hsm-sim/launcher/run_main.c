@@ -3,7 +3,9 @@
  * daemon, and restarts any that die. Each runs under its own uid with an empty environment and only
  * the descriptors that it needs. The launcher never reads keys or serves clients, and signals only
  * the pids that it has recorded. It runs in the member's directory, which only it may write. One
- * thread. */
+ * thread.
+ *
+ * With --only, two unprivileged launchers share this work (run_link.h). */
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -17,14 +19,17 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/syserr.h"
+#include "hsm-sim/boundary/memory.h"
 #include "hsm-sim/boundary/ring.h"
 #include "hsm-sim/exit.h"
 #include "hsm-sim/launcher/run_modules.h"
 #include "hsm-sim/launcher/run_child.h"
 #include "hsm-sim/launcher/run_deaths.h"
 #include "hsm-sim/launcher/run_health.h"
+#include "hsm-sim/launcher/run_link.h"
 #include "hsm-sim/launcher/run_log.h"
 #include "hsm-sim/launcher/run_notify.h"
+#include "hsm-sim/launcher/run_resources.h"
 #include "hsm-sim/launcher/run_setup.h"
 #include "hsm-sim/launcher/run_tamper.h"
 
@@ -35,6 +40,7 @@
 #define CORE_STOP_MS 3000u
 #define DAEMON_STOP_MS 15000u
 #define MAX_FDS (3u * LIMIT_WORKERS + 1u)
+#define MAX_VARIABLES 4u
 #define TICK_MS 100
 
 struct child {
@@ -50,7 +56,7 @@ struct child {
 
 static struct {
     struct run_setup setup;
-    unsigned count;                                     /* children: key manager, workers, daemon */
+    unsigned count; /* children: key manager, workers, daemon; or only the daemon */
     int ring[LIMIT_WORKERS][3], pair[LIMIT_WORKERS][2]; /* pair[i][0] is the key manager's end */
     struct child child[LIMIT_WORKERS + 2];
     FILE *log_file;
@@ -58,7 +64,23 @@ static struct {
     int end;      /* exit code */
     struct run_heartbeat heartbeat;
     struct run_tamper tamper;
+    struct run_link link;
+    bool unlocked; /* the core runs without locked memory */
+    int failure;   /* the exit code of the last child that gave up */
 } run;
+
+static char unlocked_variable[] = MEMORY_UNLOCKED "=1", small_variable[] = MEMORY_SMALL "=1";
+
+/* With --only core this child never runs, but its back-off paces the connections. */
+static struct child *daemon_child(void)
+{
+    return &run.child[run.count - 1];
+}
+
+static bool is_keymgr(unsigned index)
+{
+    return index == KEYMGR && run.child[index].core;
+}
 
 static uint64_t now_ms(void)
 {
@@ -83,14 +105,22 @@ static void drain_logs(void)
     }
 }
 
-static void make_rings(void)
+static void close_rings(void)
 {
-    for (unsigned i = 0; i < run.setup.workers; i++) {
+    for (unsigned i = 0; i < LIMIT_WORKERS; i++) {
         for (unsigned j = 0; j < 3; j++) {
             if (run.ring[i][j] > 0) {
                 (void)close(run.ring[i][j]);
             }
+            run.ring[i][j] = -1;
         }
+    }
+}
+
+static void make_rings(void)
+{
+    close_rings();
+    for (unsigned i = 0; i < run.setup.workers; i++) {
         if (ring_create(run.ring[i]) != ERR_OK) {
             run_setup_refuse("cannot create", "a ring");
         }
@@ -128,17 +158,40 @@ static unsigned choose_fds(unsigned index, int *fds)
         return count;
     }
     for (unsigned i = 0; i < run.setup.workers; i++) {
-        unsigned each = index == KEYMGR ? 1 : 3;
-        memcpy(&fds[count], index == KEYMGR ? run.pair[i] : run.ring[i], each * sizeof fds[0]);
+        unsigned each = is_keymgr(index) ? 1 : 3;
+        memcpy(&fds[count], is_keymgr(index) ? run.pair[i] : run.ring[i], each * sizeof fds[0]);
         count += each;
     }
-    for (unsigned i = 0; index == KEYMGR && i < 2 && run.tamper.given[i] >= 0; i++) {
+    for (unsigned i = 0; is_keymgr(index) && i < 2 && run.tamper.given[i] >= 0; i++) {
         fds[count++] = run.tamper.given[i];
     }
-    if (index != KEYMGR && run.managed) {
+    if (!is_keymgr(index) && run.managed) {
         fds[count++] = run.heartbeat.pipe[1];
     }
     return count;
+}
+
+static void choose_environment(unsigned index, char **variables)
+{
+    if (run.setup.journal[0] != 0) {
+        *variables++ = run.setup.journal;
+    }
+    if (is_keymgr(index) && run.setup.mtk[0] != 0) {
+        *variables++ = run.setup.mtk;
+    }
+    if (is_keymgr(index) && run.setup.small) {
+        *variables++ = small_variable;
+    }
+    if (run.child[index].core && run.unlocked) {
+        *variables = unlocked_variable;
+    } else if (!run.child[index].core && run.managed) {
+        *variables = run.heartbeat.variable;
+    }
+}
+
+static bool is_isolated(void)
+{
+    return run.setup.isolated || run.setup.part != RUN_BOTH;
 }
 
 static void start(unsigned index)
@@ -150,26 +203,17 @@ static void start(unsigned index)
     char workers[] = "--workers", isolated[] = "--isolated", daemon[] = "ringkeepd",
          config[] = "--config", file[] = "ringkeepd.conf", multibuf[] = "--lanes",
          given[] = "given", control[] = "--control";
-    char *const keymgr_argv[] = { hsm,
-                                  keymgr,
-                                  workers,
-                                  number,
-                                  control,
-                                  run.tamper.argument,
-                                  run.setup.isolated ? isolated : NULL,
-                                  NULL };
+    char *const keymgr_argv[] = {
+        hsm, keymgr, workers, number, control, run.tamper.argument, is_isolated() ? isolated : NULL,
+        NULL
+    };
     char *const worker_argv[] = { hsm,      worker,
                                   at,       number,
                                   multibuf, run.setup.multibuf_fd < 0 ? run.setup.multibuf : given,
                                   NULL };
     char *const daemon_argv[] = { daemon, config, file, workers, number, NULL };
-    char *environment[3] = { run.setup.journal[0] != 0 ? run.setup.journal : NULL };
-    if (index == KEYMGR && run.setup.mtk[0] != 0) {
-        environment[environment[0] != NULL] = run.setup.mtk;
-    }
-    if (!c->core && run.managed) {
-        environment[environment[0] != NULL] = run.heartbeat.variable;
-    }
+    char *environment[MAX_VARIABLES + 1] = { NULL };
+    choose_environment(index, environment);
     const struct run_child child = {
         .name = c->name,
         .bin_fd = run.setup.bin_fd[c->core],
@@ -180,9 +224,9 @@ static void start(unsigned index)
         .drop_privileges = run.setup.isolated,
         .uid = run.setup.uid[c->core],
         .gid = run.setup.gid[c->core],
-        .argv = index == KEYMGR ? keymgr_argv
-                : c->core       ? worker_argv
-                                : daemon_argv,
+        .argv = is_keymgr(index) ? keymgr_argv
+                : c->core        ? worker_argv
+                                 : daemon_argv,
         .environment = environment,
     };
     (void)snprintf(number, sizeof number, "%u",
@@ -258,6 +302,7 @@ static void report_end(unsigned index, int code)
 static void report_down(const struct child *c, int code)
 {
     char state[128];
+    run.failure = code;
     write_log("not restarted, see its log; after", c->name, code);
     (void)snprintf(state, sizeof state, "STATUS=%s was not restarted: see its log", c->name);
     run_notify(state);
@@ -271,6 +316,18 @@ static void back_off(struct child *c)
                         : c->backoff_ms * 2;
     c->backoff_ms = c->backoff_ms > BACKOFF_MAX_MS ? BACKOFF_MAX_MS : c->backoff_ms;
     c->next_start_ms = now_ms() + c->backoff_ms;
+}
+
+/* No ring serves a second daemon. */
+static void retire_rings(void)
+{
+    run_link_disconnect(&run.link);
+    if (run.setup.part == RUN_DAEMON) {
+        close_rings();
+    } else {
+        end_workers(daemon_child()->next_start_ms);
+        make_rings();
+    }
 }
 
 /* Handles a child's exit. Returns true if the member must stop: the daemon exited cleanly, or it
@@ -303,17 +360,49 @@ static bool on_exit_of(unsigned index, int status)
         run.end = code;
         return true;
     }
-    if (index == KEYMGR) {
+    if (is_keymgr(index)) {
         end_workers(c->next_start_ms);
         make_pairs();
     } else if (daemon && !c->down) {
-        end_workers(c->next_start_ms);
-        make_rings();
+        retire_rings();
     }
     if (c->core) {
         report_end(index, code);
     }
     return false;
+}
+
+static bool is_recorded(pid_t pid)
+{
+    bool found = false;
+    for (unsigned i = 0; i < run.count; i++) {
+        found = found || run.child[i].pid == pid;
+        for (unsigned j = 0; j < LIMIT_MODULE_PROCESSES; j++) {
+            found = found || run.child[i].modules.pid[j] == pid;
+        }
+    }
+    return found;
+}
+
+/* The first process of a container inherits the orphans of probes and of a dead daemon. */
+static void reap_orphan(void)
+{
+    siginfo_t ended = { 0 };
+    if (waitid(P_ALL, 0, &ended, WEXITED | WNOHANG | WNOWAIT) == 0 && ended.si_pid != 0 &&
+        !is_recorded(ended.si_pid)) {
+        (void)waitpid(ended.si_pid, NULL, WNOHANG);
+    }
+}
+
+/* The launcher stays for a pending tamper event, which the cluster must learn, and for a core on
+ * hold, which only its socket can recover. */
+static bool gives_up(void)
+{
+    bool down = false;
+    for (unsigned i = 0; i < run.count; i++) {
+        down = down || run.child[i].down;
+    }
+    return down && run.setup.exit_on_failure && run.tamper.hold == 0 && run.tamper.pending.op == 0;
 }
 
 static bool reap(void)
@@ -326,7 +415,24 @@ static bool reap(void)
             stop = on_exit_of(i, status) || stop;
         }
     }
+    reap_orphan();
+    if (gives_up()) {
+        run.end = run.failure;
+        return true;
+    }
     return stop;
+}
+
+/* A core that can neither lock its memory nor do without refuses to start, and explains why. */
+static void choose_locking(void)
+{
+    const bool can_swap = run_resources_can_swap();
+    run.unlocked = (run.setup.allow_swap || !can_swap) && !run_resources_can_lock();
+    if (run.unlocked) {
+        write_log(can_swap ? "memory NOT locked: keys may be written to swap;"
+                           : "memory not locked, but there is no swap;",
+                  "workers", (int)run.setup.workers);
+    }
 }
 
 static void start_keymgr(void)
@@ -351,6 +457,7 @@ static void start_keymgr(void)
         report_end(KEYMGR, HSM_STOP);
         return;
     }
+    choose_locking();
     start(KEYMGR);
     run_tamper_after_start(&run.tamper);
 }
@@ -369,16 +476,88 @@ static void end_core(void)
     report_end(KEYMGR, HSM_STOP);
 }
 
+static void watch_swap(void)
+{
+    if (run.unlocked && !run.setup.allow_swap && run_resources_can_swap()) {
+        write_log("swap was turned on, so the unlocked core is stopped;", "workers",
+                  (int)run.setup.workers);
+        run.unlocked = false;
+        end_core();
+    }
+}
+
+/* -- the other launcher -- */
+
+/* Logs a cause once, although the attempt repeats at every tick. */
+static void note_link(enum err e)
+{
+    static char last[SYSERR_TEXT];
+    const char *text = e == ERR_OK ? "connected to the other launcher" : syserr_text(e);
+    if (e != ERR_NOTFOUND && strcmp(text, last) != 0) {
+        (void)snprintf(last, sizeof last, "%s", text);
+        write_log(text, e == ERR_OK ? "- workers" : "- waiting after error",
+                  e == ERR_OK ? (int)run.link.state.workers : (int)e);
+    }
+}
+
+static void serve_daemon(void)
+{
+    struct child *daemon = daemon_child();
+    if (run_link_is_lost(&run.link, 0)) {
+        note_link(syserr_code(0, "serve the daemon: its launcher closed the connection"));
+        back_off(daemon);
+        retire_rings();
+    }
+    if (run.link.peer < 0 && daemon->next_start_ms <= now_ms()) {
+        daemon->started_ms = now_ms();
+        note_link(run_link_accept(&run.link, run.ring));
+    }
+    run_link_publish(&run.link);
+}
+
+/* The daemon runs only while the core's launcher does. */
+static void follow_core(void)
+{
+    const enum err e = run_link_receive(&run.link, run.ring);
+    note_link(e);
+    run.setup.workers = run.link.state.workers;
+    if (e == ERR_IO) {
+        if (run_link_is_lost(&run.link, 0)) {
+            report_end(KEYMGR, HSM_STOP);
+        }
+        stop_child(daemon_child());
+        retire_rings();
+    }
+}
+
+/* Keeps the core serving while the daemon hands over. */
+static void wait_for_daemon(void)
+{
+    const uint64_t until_ms = now_ms() + DAEMON_STOP_MS;
+    run_link_announce_stop(&run.link);
+    while (run.link.peer >= 0 && !run_link_is_lost(&run.link, TICK_MS) && now_ms() < until_ms) {
+        drain_logs();
+    }
+}
+
+/* -- the loop -- */
+
+static bool may_start_daemon(void)
+{
+    return run.setup.part == RUN_BOTH ||
+           (run.setup.part == RUN_DAEMON && run.link.state.workers != 0);
+}
+
 static void start_due(void)
 {
     for (unsigned i = 0; i < run.count; i++) {
         const struct child *c = &run.child[i];
         bool worker = c->core && i != KEYMGR;
         if (c->pid != 0 || c->down || c->next_start_ms > now_ms() ||
-            (c->core && run.tamper.hold != 0)) {
+            (c->core ? run.tamper.hold != 0 : !may_start_daemon())) {
             continue;
         }
-        if (i == KEYMGR) {
+        if (is_keymgr(i)) {
             start_keymgr();
         } else if (!worker || (run.child[KEYMGR].pid != 0 && run.tamper.pending.op == 0)) {
             start(i);
@@ -408,7 +587,7 @@ static void reopen_logs(void)
 /* Reopens the logs and tells the daemon to reload its configuration. */
 static void reload(void)
 {
-    const struct child *daemon = &run.child[run.count - 1];
+    const struct child *daemon = daemon_child();
     reopen_logs();
     if (daemon->pid != 0) {
         (void)kill(daemon->pid, SIGHUP);
@@ -418,17 +597,21 @@ static void reload(void)
 /* Waits up to one tick for an event and drains the logs. Returns the signal received, or 0. */
 static int next_signal(int signals)
 {
-    struct pollfd waits[2 * LIMIT_WORKERS + 4] = { { signals, POLLIN, 0 } };
+    struct pollfd waits[3 + 2 * (LIMIT_WORKERS + 2)] = {
+        { signals, POLLIN, 0 },
+        { run.tamper.listener, POLLIN, 0 },
+        /* A refused connection must not wake the loop, which would then connect without pause. */
+        { run.link.state.workers != 0 ? run.link.peer : -1,
+          run.setup.part == RUN_DAEMON ? POLLIN : 0, 0 },
+    };
     struct signalfd_siginfo got = { 0 };
+    nfds_t count = 3;
     for (unsigned i = 0; i < run.count; i++) {
-        waits[i + 1] = (struct pollfd){ run.child[i].log.from, POLLIN, 0 };
+        const int modules = run.child[i].modules.own;
+        waits[count++] = (struct pollfd){ run.child[i].log.from, POLLIN, 0 };
+        waits[count++] = (struct pollfd){ modules > 0 ? modules : -1, POLLIN, 0 };
     }
-    waits[run.count + 1] = (struct pollfd){ run.tamper.listener, POLLIN, 0 };
-    for (unsigned i = 1; i <= run.setup.workers; i++) {
-        const int fd = run.child[i].modules.own;
-        waits[run.count + 1 + i] = (struct pollfd){ fd > 0 ? fd : -1, POLLIN, 0 };
-    }
-    (void)poll(waits, run.count + 2 + run.setup.workers, TICK_MS);
+    (void)poll(waits, count, TICK_MS);
     drain_logs();
     return read(signals, &got, sizeof got) == (ssize_t)sizeof got ? (int)got.ssi_signo : 0;
 }
@@ -466,13 +649,15 @@ static void report_ready(void)
 
 static void serve_modules(void)
 {
+    char *const environment[] = { run.unlocked ? unlocked_variable : NULL, NULL };
     for (unsigned i = 1; i <= run.setup.workers; i++) {
         const struct run_child child = { .bin_fd = run.setup.module_fd,
                                          .log_fd = run.child[i].log.to,
                                          .core = true,
                                          .drop_privileges = run.setup.isolated,
                                          .uid = run.setup.uid[1],
-                                         .gid = run.setup.gid[1] };
+                                         .gid = run.setup.gid[1],
+                                         .environment = environment };
         module_launcher_serve(&run.child[i].modules, child);
     }
 }
@@ -485,10 +670,19 @@ static void supervise(void)
         if (got == SIGHUP) {
             reload();
         }
+        if (run.setup.part == RUN_DAEMON) {
+            follow_core();
+        }
+        watch_swap();
         start_due();
         run_health_publish(now_s());
-        run_tamper_serve(&run.tamper);
-        serve_modules();
+        if (run.setup.part != RUN_DAEMON) {
+            run_tamper_serve(&run.tamper);
+            serve_modules();
+        }
+        if (run.setup.part == RUN_CORE) {
+            serve_daemon();
+        }
         report_ready();
         got = next_signal(signals);
     } while (got != SIGTERM && got != SIGINT && !reap());
@@ -496,23 +690,38 @@ static void supervise(void)
     (void)close(run.tamper.listener);
     run_notify("STOPPING=1");
     write_log("stopping, daemon first, on", "signal", got);
+    if (run.setup.part == RUN_CORE) {
+        wait_for_daemon();
+    }
     for (unsigned i = run.count; i-- > 0;) {
         stop_child(&run.child[i]);
     }
     (void)unlink("run.pid");
 }
 
+static void open_core(void)
+{
+    make_rings();
+    make_pairs();
+    run_tamper_open(
+        &run.tamper, &run.setup,
+        &(struct run_tamper_hooks){ end_workers_now, end_core, start_keymgr, write_log });
+    write_log(is_isolated() ? "core isolated" : "core NOT isolated: it runs as the daemon's user",
+              "workers", (int)run.setup.workers);
+}
+
 int main(int argc, char **argv)
 {
-    run.managed = run_notify_open();
+    const bool has_manager = run_notify_open();
     run_setup(&run.setup, argc, argv);
-    run.count = run.setup.workers + 2;
+    run.managed = has_manager && run.setup.part == RUN_BOTH;
+    run.count = run.setup.part == RUN_DAEMON ? 1 : run.setup.workers + 2;
     for (unsigned i = 0; i < run.count; i++) {
         struct child *c = &run.child[i];
         c->core = i + 1 < run.count;
         c->modules.on_end = run_deaths_note;
         c->stop_ms = c->core ? CORE_STOP_MS : DAEMON_STOP_MS;
-        const char *name = i == KEYMGR ? "keeper" : "ringkeepd";
+        const char *name = is_keymgr(i) ? "keeper" : "ringkeepd";
         if (c->core && i != KEYMGR) {
             (void)snprintf(c->name, sizeof c->name, "worker-%u", i - 1);
         } else {
@@ -523,18 +732,15 @@ int main(int argc, char **argv)
     run.log_file = fdopen(run_setup_log(&run.setup, "run"), "a");
     run_deaths_open(fileno(run.log_file), run.setup.directory);
     run_health_open(access("run.pid", F_OK) == 0, now_s());
-    make_rings();
-    make_pairs();
     if (run.managed) {
         run_heartbeat_open(&run.heartbeat, 3 + 3 * (int)run.setup.workers);
     }
-    run_tamper_open(
-        &run.tamper, &run.setup,
-        &(struct run_tamper_hooks){ end_workers_now, end_core, start_keymgr, write_log });
+    run_link_open(&run.link, &run.setup);
+    run.tamper.listener = -1;
+    if (run.setup.part != RUN_DAEMON) {
+        open_core();
+    }
     run_setup_write_pid();
-    write_log(run.setup.isolated ? "core isolated"
-                                 : "core NOT isolated: it runs as the daemon's user",
-              "workers", (int)run.setup.workers);
     supervise();
     return run.end;
 }

@@ -75,7 +75,6 @@ static void start(struct module_launcher *l, struct order order, struct run_chil
     }
     child.name = name;
     child.argv = argv;
-    child.environment = &argv[1];
     child.fds = &pair[1];
     child.count = 1;
     l->pid[order.slot] = run_child_start(&child);

@@ -19,7 +19,8 @@ struct module_launcher {
 void module_launcher_close(struct module_launcher *l);
 /* Calls module_launcher_close, then creates the socket for a new worker. */
 bool module_launcher_open(struct module_launcher *l);
-/* Reaps processes and serves one request. `child` gives the executable, the log and the user. */
+/* Reaps processes and serves one request. `child` gives the executable, log, user and environment.
+ */
 void module_launcher_serve(struct module_launcher *l, struct run_child child);
 
 #endif

@@ -13,19 +13,37 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/launcher_report.h"
 #include "base/limits.h"
 #include "base/parse.h"
+#include "base/syserr.h"
 #include "hsm-sim/exit.h"
+#include "hsm-sim/launcher/run_modes.h"
+#include "hsm-sim/launcher/run_resources.h"
 
 void run_setup_refuse(const char *what, const char *which)
 {
     const char *why = errno != 0 ? strerror(errno) : "not usable";
     (void)fprintf(stderr, "ringkeep-run: %s %s: %s\n", what, which, why);
     exit(HSM_CONFIG);
+}
+
+__attribute__((noreturn)) static void refuse(const char *message)
+{
+    (void)fprintf(stderr, "ringkeep-run: %s\n", message);
+    exit(HSM_CONFIG);
+}
+
+static void require(enum err e)
+{
+    if (e != ERR_OK) {
+        refuse(syserr_text(e));
+    }
 }
 
 static void make_dir(const struct run_setup *s, const char *path, unsigned who)
@@ -93,6 +111,24 @@ __attribute__((noreturn)) static void refuse_user(const char *name, bool core, c
     exit(HSM_CONFIG);
 }
 
+/* The other part's user may be a number, because it need not exist in this container. */
+static void find_other_user(struct run_setup *s)
+{
+    const bool core = s->part == RUN_DAEMON;
+    const char *name = core ? s->core_user : s->user;
+    const struct passwd *p = getpwnam(name);
+    s->uid[core] = p != NULL ? p->pw_uid : (uid_t)decimal_or(name, UINT32_MAX - 1, 0);
+    if (geteuid() == 0) {
+        refuse("--only does not run as root: start the daemon and the core as two ordinary users");
+    }
+    if (s->uid[core] == 0) {
+        refuse_user(name, core, "it is root, or there is no such user");
+    }
+    if (s->uid[core] == geteuid()) {
+        refuse_user(name, core, "the daemon and the core need different users");
+    }
+}
+
 /* No child may keep root's user or group, or be able to return to them. */
 static void find_users(struct run_setup *s)
 {
@@ -101,6 +137,9 @@ static void find_users(struct run_setup *s)
     if (getuid() != geteuid()) {
         errno = EPERM;
         run_setup_refuse("cannot start with", "different real and effective user IDs");
+    }
+    if (s->part != RUN_BOTH) {
+        find_other_user(s);
     }
     for (unsigned i = 0; i < 2 && s->isolated; i++) {
         const struct passwd *p = getpwnam(name[i]);
@@ -182,17 +221,40 @@ struct target {
     bool path; /* must exist; made absolute */
 };
 
+/* The options that are interpreted after all have been read. */
+struct choices {
+    char workers[16], only[16], on_failure[16];
+};
+
+/* Returns false if a value or a combination is invalid. */
+static bool apply_choices(struct run_setup *s, const struct choices *c)
+{
+    const struct run_resources resources = run_resources_read("");
+    s->small = run_resources_are_small(&resources);
+    s->workers = strcmp(c->workers, "auto") == 0 ? run_resources_workers(&resources)
+                                                 : (unsigned)decimal_prefix(c->workers, NULL);
+    s->part = strcmp(c->only, "core") == 0     ? RUN_CORE
+              : strcmp(c->only, "daemon") == 0 ? RUN_DAEMON
+                                               : RUN_BOTH;
+    s->exit_on_failure = strcmp(c->on_failure, "exit") == 0;
+    return s->workers >= 1 && s->workers <= LIMIT_WORKERS &&
+           (s->exit_on_failure || strcmp(c->on_failure, "stay") == 0) &&
+           (s->part == RUN_BOTH ? c->only[0] == 0 && s->link[0] == 0 : s->link[0] == '/');
+}
+
 static void read_arguments(struct run_setup *s, int argc, char **argv)
 {
     static const struct option options[] = {
-        { "dir", 1, NULL, 0 },     { "bin", 1, NULL, 1 },
-        { "user", 1, NULL, 2 },    { "core-user", 1, NULL, 3 },
-        { "mtk", 1, NULL, 4 },     { "log", 1, NULL, 5 },
-        { "workers", 1, NULL, 6 }, { "multi-buffer", 1, NULL, 7 },
+        { "dir", 1, NULL, 0 },         { "bin", 1, NULL, 1 },
+        { "user", 1, NULL, 2 },        { "core-user", 1, NULL, 3 },
+        { "mtk", 1, NULL, 4 },         { "log", 1, NULL, 5 },
+        { "workers", 1, NULL, 6 },     { "multi-buffer", 1, NULL, 7 },
         { "lanes", 1, NULL, 7 }, /* the former name of --multi-buffer */
+        { "only", 1, NULL, 8 },        { "link", 1, NULL, 9 },
+        { "on-failure", 1, NULL, 10 }, { "allow-swap", 0, NULL, 's' },
         { NULL, 0, NULL, 0 },
     };
-    char number[16] = "2";
+    struct choices c = { .workers = "2", .on_failure = "stay" };
     const size_t variable = strlen("RINGKEEP_MTK=");
     const struct target targets[] = {
         { s->directory, sizeof s->directory, true },
@@ -201,14 +263,21 @@ static void read_arguments(struct run_setup *s, int argc, char **argv)
         { s->core_user, sizeof s->core_user, false },
         { s->mtk + variable, sizeof s->mtk - variable, true },
         { s->log, sizeof s->log, false },
-        { number, sizeof number, false },
+        { c.workers, sizeof c.workers, false },
         { s->multibuf, sizeof s->multibuf, false },
+        { c.only, sizeof c.only, false },
+        { s->link, sizeof s->link, false },
+        { c.on_failure, sizeof c.on_failure, false },
     };
     int which = 0;
     while ((which = getopt_long(argc, argv, "", options, NULL)) != -1) {
         if (which == '?') {
             errno = EINVAL;
             run_setup_refuse("bad", "option");
+        }
+        if (which == 's') {
+            s->allow_swap = true;
+            continue;
         }
         const struct target *t = &targets[which];
         char *real = t->path ? realpath(optarg, NULL) : strdup(optarg);
@@ -220,14 +289,13 @@ static void read_arguments(struct run_setup *s, int argc, char **argv)
     if (s->mtk[variable] != 0) {
         memcpy(s->mtk, "RINGKEEP_MTK=", variable);
     }
-    s->workers = (unsigned)decimal_prefix(number, NULL);
-    if (s->directory[0] == 0 || s->binaries[0] == 0 || s->workers < 1 ||
-        s->workers > LIMIT_WORKERS || optind != argc ||
+    if (s->directory[0] == 0 || s->binaries[0] == 0 || !apply_choices(s, &c) || optind != argc ||
         (strcmp(s->multibuf, "yes") != 0 && strcmp(s->multibuf, "no") != 0)) {
         errno = EINVAL;
-        run_setup_refuse("usage: ringkeep-run --dir DIR/mN --bin BINDIR [--workers 1..16] "
+        run_setup_refuse("usage: ringkeep-run --dir DIR/mN --bin BINDIR [--workers 1..16|auto] "
                          "[--user U] [--core-user U] [--mtk FILE]",
-                         "[--log DIR|-] [--multi-buffer yes|no]");
+                         "[--log DIR|-] [--multi-buffer yes|no] [--allow-swap] [--on-failure "
+                         "stay|exit] [--only core|daemon --link /SOCKET]");
     }
 }
 
@@ -276,15 +344,48 @@ static void enter_directory(const struct run_setup *s)
         run_setup_refuse("another user owns", s->directory);
     }
     lock_directory(s);
+    if ((st.st_mode & S_ISGID) != 0) { /* this mark of fsGroup goes last, in case of a crash */
+        (void)chmod(".", S_ISGID | 0711);
+        require(run_modes_restore_all());
+    }
     if (chmod(".", 0711) != 0) {
         run_setup_refuse("cannot use", s->directory);
     }
 }
 
+/* The MTK may be on a volume of its own. */
+static void restore_mtk_mode(const struct run_setup *s)
+{
+    const char *option = strchr(s->mtk, '=');
+    struct stat st;
+    if (option != NULL && stat(option + 1, &st) == 0 && S_ISREG(st.st_mode) && st.st_uid != 0 &&
+        (st.st_mode & S_IWGRP) != 0) {
+        require(run_modes_restore(option + 1));
+    }
+}
+
+static void make_directories(const struct run_setup *s)
+{
+    static const char *const daemon[] = { "store", "raft", "tls", "ctl", "audit", "backup" };
+    const bool marked = access(LAUNCHER_DAEMON_ONLY_FILE, F_OK) == 0;
+    if (s->part == RUN_DAEMON && access("core", F_OK) == 0) {
+        refuse("this directory holds a core: give --only daemon a directory of its own");
+    }
+    if (s->part != RUN_DAEMON && marked) {
+        refuse("this directory holds a daemon whose core is elsewhere: use --only daemon");
+    }
+    if (s->part != RUN_DAEMON) {
+        make_dir(s, "core", 1);
+    } else if (!marked) {
+        require(file_replace(LAUNCHER_DAEMON_ONLY_FILE, bytes_of_text(""), 0644));
+    }
+    for (size_t i = 0; s->part != RUN_CORE && i < sizeof daemon / sizeof daemon[0]; i++) {
+        make_dir(s, daemon[i], 0);
+    }
+}
+
 void run_setup(struct run_setup *s, int argc, char **argv)
 {
-    static const char *const directories[] = { "store", "raft",  "tls",   "ctl",
-                                               "core",  "audit", "backup" };
     (void)snprintf(s->user, sizeof s->user, "ringkeep");
     (void)snprintf(s->core_user, sizeof s->core_user, "ringkeep-core");
     (void)snprintf(s->multibuf, sizeof s->multibuf, "yes");
@@ -296,8 +397,10 @@ void run_setup(struct run_setup *s, int argc, char **argv)
     open_multibuf(s);
     (void)umask(022);
     enter_directory(s);
-    for (size_t i = 0; i < sizeof directories / sizeof directories[0]; i++) {
-        make_dir(s, directories[i], strcmp(directories[i], "core") == 0);
+    restore_mtk_mode(s);
+    make_directories(s);
+    if (s->part == RUN_CORE) { /* other processes of this user must not take its descriptors */
+        (void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
     }
     if (!run_setup_logs_to_stderr(s)) {
         make_dir(s, s->log, 0);

@@ -8,7 +8,13 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
+enum run_part { RUN_BOTH, RUN_DAEMON, RUN_CORE };
+
 struct run_setup {
+    enum run_part part;
+    char link[108]; /* the socket between the two parts */
+    bool allow_swap, exit_on_failure;
+    bool small; /* see run_resources_are_small */
     unsigned workers;
     char directory[4096], log[4096], binaries[4096], user[64], core_user[64];
     char mtk[4096 + 16]; /* "RINGKEEP_MTK=path" or "" */

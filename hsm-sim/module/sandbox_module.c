@@ -4,11 +4,13 @@
 
 #include <seccomp.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "hsm-sim/boundary/memory.h"
 #include "hsm-sim/limits.h"
 
 #ifdef RINGKEEP_ASAN
@@ -27,7 +29,8 @@ static bool set_limits(void)
     return setrlimit(RLIMIT_MEMLOCK, &locked) == 0 && setrlimit(RLIMIT_CORE, &none) == 0 &&
            setrlimit(RLIMIT_AS, &memory) == 0 && prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) == 0 &&
            prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) == 0 &&
-           mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) == 0;
+           (getenv(MEMORY_UNLOCKED) != NULL ||
+            mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) == 0);
 }
 
 static bool install_filter(void)

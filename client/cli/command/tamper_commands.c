@@ -13,6 +13,7 @@
 #include "base/control.h"
 #include "base/crypt/crypt.h"
 #include "base/file.h"
+#include "base/launcher_report.h"
 #include "base/syserr.h"
 #include "client/cli/backup/backup.h"
 #include "client/cli/command/machine.h"
@@ -38,7 +39,14 @@ enum err machine_open(struct cli *s, int *fd)
     }
     *fd = open(machine_path(s, "", path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     const bool found = *fd >= 0 && fstat(*fd, &st) == 0 &&
-                       fstatat(*fd, "ringkeepd.conf", &config, AT_SYMLINK_NOFOLLOW) == 0;
+                       (fstatat(*fd, "ringkeepd.conf", &config, AT_SYMLINK_NOFOLLOW) == 0 ||
+                        fstatat(*fd, LAUNCHER_REPORT_FILE, &config, 0) == 0);
+    if (found && fstatat(*fd, LAUNCHER_DAEMON_ONLY_FILE, &config, 0) == 0) {
+        return cli_error(s, ERR_USAGE,
+                         "%s holds only the daemon: run this command in the core's container, and "
+                         "name the core's directory with --dir",
+                         path);
+    }
     if (!found && errno != EACCES) {
         return cli_error(s, ERR_NOTFOUND,
                          "%s is not a member's data directory; name one with --dir", path);

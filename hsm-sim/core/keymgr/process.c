@@ -23,6 +23,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/syserr.h"
+#include "hsm-sim/boundary/memory.h"
 #include "hsm-sim/core/audit/log.h"
 #include "hsm-sim/core/sandbox/sandbox.h"
 #include "hsm-sim/exit.h"
@@ -35,8 +36,6 @@
 
 #define FIRST_FD 3
 #define TICK_MS 5000
-/* Two scrypt runs with N = 2^17, plus the key manager's own maximum. */
-#define MEMORY ((size_t)384 * 1024 * 1024)
 #define HEAD CORE_FRAME_HEAD
 
 static int log_failure(int code, const char *what, const char *which)
@@ -320,7 +319,8 @@ static int open_signals(void)
 static int open_loop(struct loop *l, unsigned workers)
 {
     int signals = open_signals();
-    if (signals < 0 || keymgr_scrypt_open(&l->scrypt) != ERR_OK) {
+    const unsigned threads = getenv(MEMORY_SMALL) != NULL ? 1 : LIMIT_SCRYPT_THREADS;
+    if (signals < 0 || keymgr_scrypt_open(threads, &l->scrypt) != ERR_OK) {
         return log_failure(HSM_RESTART, "cannot start threads", strerror(errno));
     }
     l->workers = workers;
@@ -417,7 +417,7 @@ static int start(struct loop *l, struct files *f, unsigned workers, bool isolate
     if (sandbox_begin(find_descriptors(f, workers)) != ERR_OK) {
         return log_failure(HSM_NO_RESTART, "the sandbox cannot be prepared", "");
     }
-    if (sandbox_lock(MEMORY, why, sizeof why) != ERR_OK) {
+    if (sandbox_lock(MEMORY_KEYMGR, why, sizeof why) != ERR_OK) {
         return log_failure(HSM_NO_RESTART, why, "");
     }
     int code = open_state(f);

@@ -152,7 +152,7 @@ void keymgr_scrypt_run(struct keymgr_scrypt *x)
     }
 }
 
-static bool start_threads(struct keymgr_scrypt *x)
+static bool start_threads(struct keymgr_scrypt *x, unsigned threads)
 {
     pthread_attr_t attributes;
     sigset_t all, before;
@@ -160,7 +160,7 @@ static bool start_threads(struct keymgr_scrypt *x)
         pthread_attr_init(&attributes) == 0 && pthread_attr_setstacksize(&attributes, STACK) == 0;
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    while (ok && x->threads < LIMIT_SCRYPT_THREADS) {
+    while (ok && x->threads < threads && x->threads < LIMIT_SCRYPT_THREADS) {
         ok = pthread_create(&x->thread[x->threads], &attributes, run_thread, x) == 0;
         x->threads += ok ? 1 : 0;
     }
@@ -175,7 +175,7 @@ static bool start_threads(struct keymgr_scrypt *x)
     return ok;
 }
 
-enum err keymgr_scrypt_open(struct keymgr_scrypt **out)
+enum err keymgr_scrypt_open(unsigned threads, struct keymgr_scrypt **out)
 {
     struct keymgr_scrypt *x = calloc(1, sizeof *x);
     if (x == NULL) {
@@ -192,7 +192,7 @@ enum err keymgr_scrypt_open(struct keymgr_scrypt **out)
     (void)pthread_cond_init(&x->wake, NULL);
     (void)pthread_cond_init(&x->up, NULL);
     x->event = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    if (x->event < 0 || !start_threads(x)) {
+    if (x->event < 0 || !start_threads(x, threads)) {
         keymgr_scrypt_close(x);
         return ERR_NOMEM;
     }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The key manager's executor for scrypt: LIMIT_SCRYPT_THREADS threads, a bounded queue, and
+/* The key manager's executor for scrypt: up to LIMIT_SCRYPT_THREADS threads, a bounded queue, and
  * completions through an eventfd. Unlike the single thread that base/executor.h describes, it may
  * run jobs concurrently, which is safe because they are independent. Open it before the sandbox is
  * sealed, which forbids new threads. */
@@ -9,7 +9,7 @@
 #include "base/executor.h"
 
 struct keymgr_scrypt;
-enum err keymgr_scrypt_open(struct keymgr_scrypt **out) MUST_USE;
+enum err keymgr_scrypt_open(unsigned threads, struct keymgr_scrypt **out) MUST_USE;
 const struct executor *keymgr_scrypt_executor(struct keymgr_scrypt *x);
 /* Readable when completions wait for keymgr_scrypt_run, on the owner's thread. */
 int keymgr_scrypt_fd(const struct keymgr_scrypt *x);

@@ -29,12 +29,17 @@
 
 #include "base/crypt/crypt.h"
 #include "base/syserr.h"
+#include "hsm-sim/boundary/memory.h"
 
 #ifdef RINGKEEP_ASAN
 #define SANITIZED true
 #else
 #define SANITIZED false
 #endif
+
+#define OTHER_WAYS                                                                                 \
+    "turn swap off, or accept that keys may reach it (ringkeep-run --allow-swap; in a container, " \
+    "RINGKEEP_ALLOW_SWAP=yes)"
 
 static bool locked;
 
@@ -197,7 +202,7 @@ static bool may_lock_anything(void)
 
 enum err sandbox_lock(size_t need, char *why, size_t why_size)
 {
-    if (SANITIZED) {
+    if (SANITIZED || getenv(MEMORY_UNLOCKED) != NULL) {
         return ERR_OK;
     }
     struct rlimit limit = { 0, 0 };
@@ -210,12 +215,14 @@ enum err sandbox_lock(size_t need, char *why, size_t why_size)
         (void)snprintf(why, why_size,
                        "cannot lock memory: %zu MiB needed, RLIMIT_MEMLOCK allows %" PRIu64
                        " KiB; raise it (ulimit -l unlimited, LimitMEMLOCK=infinity, compose: "
-                       "ulimits memlock -1) or grant CAP_IPC_LOCK",
+                       "ulimits memlock -1), grant CAP_IPC_LOCK, " OTHER_WAYS,
                        need >> 20, (uint64_t)limit.rlim_cur >> 10);
         return ERR_CONFIG;
     }
     if (mlockall(MCL_CURRENT | MCL_FUTURE) != 0) {
-        (void)snprintf(why, why_size, "cannot lock memory: mlockall: %s", strerror(errno));
+        (void)snprintf(why, why_size,
+                       "cannot lock memory: mlockall: %s; raise RLIMIT_MEMLOCK, " OTHER_WAYS,
+                       strerror(errno));
         return ERR_CONFIG;
     }
     locked = true;
