@@ -8,6 +8,7 @@
 ##   make bench-audit                the cost of the audit log
 ##   make bench-index [OBJECTS=1000000]  finding a key and listing keys in a large keyring
 ##   make join-scale | backup-scale [OBJECTS=896000]  a join or a backup of a large cluster
+##   make bench-containers           a member in two containers beside a member in one
 ##   make compose-bench              one to four members in containers, with a failover
 
 # The benchmark driver (bench/lib.sh), an ordinary client application.
@@ -42,7 +43,7 @@ bench-index:
 	@deploy/install.sh build run bench
 	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/tests/standalone/store_filler $(BUILD)/tests/standalone/index_client
 	@OBJECTS=$(OBJECTS) bench/index_scale.sh
-FEATURE_BENCHES := $(addprefix bench-,sks gateway ha stc module)
+FEATURE_BENCHES := $(addprefix bench-,sks gateway ha stc module containers)
 $(FEATURE_BENCHES): bench-%:
 	@deploy/install.sh build run bench $*
 	@$(MAKE) -s -j$$(nproc) bench-build

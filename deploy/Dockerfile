@@ -20,7 +20,7 @@ WORKDIR /src
 COPY deploy/borrow.sh deploy/borrowed.txt deploy/debian.sh deploy/lib.sh deploy/
 RUN deploy/borrow.sh raft && deploy/borrow.sh llhttp && { [ "$(dpkg --print-architecture)" != amd64 ] || deploy/borrow.sh crypto-mb; }
 COPY . .
-RUN make -s -j"$(nproc)" programs && make -s install DESTDIR=/out PREFIX=/usr && find /out/usr/bin /out/usr/libexec -type f ! -name ringkeep-tamper -exec strip {} +
+RUN make -s -j"$(nproc)" programs && make -s install DESTDIR=/out PREFIX=/usr && find /out/usr/bin /out/usr/libexec /out/usr/lib/pkcs11 -type f ! -name ringkeep-tamper -exec strip {} +
 
 FROM ${BASE}
 COPY --from=packages /image /packages
@@ -37,6 +37,7 @@ RUN apt-get update -qq \
 COPY --from=build /out/usr/libexec/ringkeep /usr/libexec/ringkeep
 COPY --from=build /out/usr/bin/ringkeep /usr/bin/ringkeep
 COPY --from=build /out/usr/bin/ringkeep-gateway /usr/bin/ringkeep-gateway
+COPY --from=build /out/usr/lib/pkcs11/libringkeep-pkcs11.so /usr/lib/pkcs11/libringkeep-pkcs11.so
 COPY --from=build /out/usr/share/doc/ringkeep/NOTICE /out/usr/share/doc/ringkeep/licenses /usr/share/doc/ringkeep/licenses/
 COPY deploy/compose/container.sh /usr/libexec/ringkeep/container
 # Known cores of a `ringkeep` that is run in here; the rest is read-only.

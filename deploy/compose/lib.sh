@@ -36,6 +36,10 @@ compose() { # runs Docker Compose, and shows its output only on failure
         fail "${compose_command[*]} $1"
     }
 }
+choose_net() { # prints an unused /24 in 10.89.0.0/16, searching from an offset derived from the project name
+    { docker network ls -q | xargs -r docker network inspect -f '{{range .IPAM.Config}}{{println .Subnet}}{{end}}'; cat /proc/net/route; } |
+        python3 "$repo/deploy/compose/free_net.py" "$PROJECT"
+}
 container() { printf '%s-%s' "$PROJECT" "$1"; }
 network() { printf '%s_members' "$PROJECT"; }
 address() { printf '%s.1%s' "$RINGKEEP_NET" "${1#m}"; }

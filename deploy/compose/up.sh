@@ -21,10 +21,6 @@ fi
 
 keep_size
 make_secrets "$MEMBERS"
-choose_net() { # prints an unused /24 in 10.89.0.0/16, searching from an offset derived from the project name
-    { docker network ls -q | xargs -r docker network inspect -f '{{range .IPAM.Config}}{{println .Subnet}}{{end}}'; cat /proc/net/route; } |
-        python3 "$repo/deploy/compose/free_net.py" "$PROJECT"
-}
 if [ -z "$RINGKEEP_NET" ]; then
     RINGKEEP_NET=$(choose_net) || fail "no free network in 10.89.0.0/16: docker network prune removes unused ones"
     printf 'RINGKEEP_NET=%s # clients know these addresses: it stays\n' "$RINGKEEP_NET" >"$DIR/compose.env"

@@ -99,7 +99,7 @@ lint() { NODES=15000 lines lint 1800 tests/lint/lint.sh; }
 # Timing tests run one at a time, after all other tests.
 alone=(oracle_compare oracle_decrypt oracle_field oracle_keyrings oracle_nonce oracle_timing)
 # These tests need the host's network, for the container engine, the Debian mirror or the history checker's Go module.
-host=(other_debian hybrid_cluster_long docker_compose chaos_short)
+host=(other_debian hybrid_cluster_long docker_compose two_containers_long chaos_short)
 # The longest tests start first, so that none of them prolongs the end of the run.
 first=(docker_compose lint fuzz_short tsan key_leaks attack_catalogue client_programs state_transfer role_logins simulator secret_leaks policy_changes p11_roles)
 

@@ -19,6 +19,7 @@ benchmark bench-gateway IDLE=100
 benchmark bench-ha KEYRINGS=4 KEYS=20
 benchmark bench-stc
 benchmark bench-module
+benchmark bench-containers
 benchmark join-scale OBJECTS=1000
 benchmark backup-scale OBJECTS=1000
 benchmark compose-bench SIZES=3 SECONDS_EACH=4 PAGE=
