@@ -29,10 +29,12 @@
 #define LIMIT_SEND_LOOP_US 100u   /* calls closer together than this look like a loop */
 #define LIMIT_SEND_LOOP_CALLS 32u /* such calls after which a thread counts as looping */
 #define LIMIT_CLIENT_CATALOGUE (UINT64_C(2) << 30) /* bytes of object cache per keyring */
-#define LIMIT_NAMED_ATTEMPTS 1000u   /* attempts to change a named key despite conflicts */
-#define LIMIT_NAMED_PAUSE_MS 10u     /* longest pause between those attempts */
-#define LIMIT_NAMED_CONTEXT 1024u    /* bytes of a derived key's context */
-#define LIMIT_CLI_RANDOM 1073741824u /* bytes of one `ringkeep random` */
+#define LIMIT_NAMED_ATTEMPTS 1000u    /* attempts to change a named key despite conflicts */
+#define LIMIT_NAMED_PAUSE_MS 10u      /* longest pause between those attempts */
+#define LIMIT_NAMED_IMPORT_S 3600u    /* how long an unfinished import keeps its name */
+#define LIMIT_TRANSIT_FILE 134217728u /* bytes of a transit backup or export */
+#define LIMIT_NAMED_CONTEXT 1024u     /* bytes of a derived key's context */
+#define LIMIT_CLI_RANDOM 1073741824u  /* bytes of one `ringkeep random` */
 
 /* Searching and resealing */
 #define LIMIT_SEARCH_LOCAL 1024u  /* objects that the PKCS#11 module compares one by one */

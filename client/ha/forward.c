@@ -145,6 +145,7 @@ static int dispatch(struct ha_group *g,
         case VIRTUAL_RECORD_LIST:
         case VIRTUAL_RECORD_PUT:
         case VIRTUAL_RECORD_GENERATE:
+        case VIRTUAL_RECORD_CREATE:
         case VIRTUAL_RECORD_DESTROY: return (int)access_record(m, v);
         case VIRTUAL_GUARDS:
         case VIRTUAL_GRANT:

@@ -32,6 +32,7 @@ enum virtual_op {
     VIRTUAL_RECORD_LIST,
     VIRTUAL_RECORD_PUT,
     VIRTUAL_RECORD_GENERATE,
+    VIRTUAL_RECORD_CREATE,
     VIRTUAL_RECORD_DESTROY, /* without a key, deletes the record itself */
     VIRTUAL_GUARDS,
     VIRTUAL_GRANT,

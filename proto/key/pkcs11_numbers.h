@@ -30,6 +30,8 @@
 #define CKK_ML_KEM 0x49UL
 #define CKK_ML_DSA 0x4aUL
 #define CKK_SLH_DSA 0x4bUL
+/* In an RSA key's CKA_UNWRAP_TEMPLATE: the caller names the type of each unwrapped key. */
+#define CKK_RINGKEEP_ANY 0xd24b0001UL
 
 /* The values of CKA_PARAMETER_SET, such as CKP_ML_KEM_512. */
 enum {

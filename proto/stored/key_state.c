@@ -112,7 +112,7 @@ const char *key_state_problem(const struct key_state *k)
 
 bool key_state_is_usable(const struct key_state *k)
 {
-    return k->latest > 0 && (k->flags & KEY_DELETING) == 0;
+    return k->latest > 0 && (k->flags & (KEY_DELETING | KEY_IMPORTING)) == 0;
 }
 
 uint64_t key_state_created(const struct key_state *k, uint32_t version)

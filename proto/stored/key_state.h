@@ -22,7 +22,14 @@ enum key_flag {
     KEY_IS_PAIR = 1 << 6,
     KEY_DELETING = 1 << 7,
     KEY_LACKS_HMAC = 1 << 8,
-    KEY_FLAGS_ALL = (1 << 9) - 1
+    /* Release 0.4.0 refuses a key with any of the following. */
+    KEY_IMPORTING = 1 << 9, /* some of the versions are not stored yet */
+    KEY_NO_ROTATION = 1 << 10,
+    KEY_CONVERGENT = 1 << 11,
+    KEY_DECRYPTS_ONLY = 1 << 12, /* convergent by an earlier scheme */
+    KEY_COUNTER_KDF = 1 << 13,
+    KEY_DERIVES_PAIRS = 1 << 14,
+    KEY_FLAGS_ALL = (1 << 15) - 1
 };
 struct key_state {
     unsigned flags;
@@ -42,7 +49,7 @@ enum err key_state_decode(struct bytes value, struct key_state *out) MUST_USE;
 enum err key_state_encode(const struct key_state *k, struct buf *out) MUST_USE;
 /* Returns why the minimum versions or the rotation period are invalid, or NULL. */
 const char *key_state_problem(const struct key_state *k);
-/* False while the key is being created or deleted. */
+/* False while the key is being created, imported or deleted. */
 bool key_state_is_usable(const struct key_state *k);
 /* Returns a version's creation time, or 0 if it is unknown. */
 uint64_t key_state_created(const struct key_state *k, uint32_t version);

@@ -219,7 +219,9 @@ static const char *problem_of(const struct key_state *state, const struct tally 
         return "settings unreadable";
     }
     if (!key_state_is_usable(state)) {
-        return state->latest == 0 ? "being created" : "being deleted";
+        return state->latest == 0                   ? "being created"
+               : (state->flags & KEY_DELETING) != 0 ? "being deleted"
+                                                    : "being imported";
     }
     return t->versions <= state->latest - state->oldest ? "versions missing" : "";
 }

@@ -65,6 +65,9 @@ enum audit_change audit_change_of(const struct audit_subject *before,
     if (((from.flags ^ to.flags) & KEY_DELETING) != 0) {
         return (to.flags & KEY_DELETING) != 0 ? AUDIT_CHANGE_DELETING : AUDIT_CHANGE_KEPT;
     }
+    if ((from.flags & ~to.flags & KEY_IMPORTING) != 0) {
+        return AUDIT_CHANGE_FIRST_VERSION;
+    }
     if (to.latest > from.latest) {
         return from.latest == 0 ? AUDIT_CHANGE_FIRST_VERSION : AUDIT_CHANGE_ROTATED;
     }

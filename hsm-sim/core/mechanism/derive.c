@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/crypt/crypt.h"
 #include "base/crypt/scoped.h"
 #include "hsm-sim/core/multibuf/multibuf.h"
 #include "hsm-sim/core/mechanism/internal.h"
@@ -316,4 +317,43 @@ enum err mech_counter_derive(struct mech *m, struct mech_call *c)
 enum err mech_feedback_derive(struct mech *m, struct mech_call *c)
 {
     return kbkdf(m, c, true);
+}
+
+/* -- Vault's transit engine ------------------------------------------------------------- */
+
+#define TRANSIT_KEY 32u
+
+/* One block of counter mode. Vault counts from 0, which OpenSSL's KBKDF cannot. */
+static enum err transit_counter(struct mech_call *c, struct bytes context)
+{
+    struct fixed f = { .size = COUNTER_BITS / 8 };
+    TRY(fixed_put(&f, context));
+    TRY(fixed_put_length(&f, COUNTER_BITS, TRANSIT_KEY));
+    c->size = TRANSIT_KEY;
+    return crypt_hmac_sha256(c->key->material, bytes_of(f.bytes, f.size), c->out);
+}
+
+/* Whole keys are skipped, so that no two results differ by a part small enough to guess. */
+enum err mech_transit_derive(struct mech *m, struct mech_call *c)
+{
+    struct list l = { .count = 0 };
+    struct mechanism_transit p;
+    TRY(mechanism_transit_parse(c->parameter, &p));
+    if (p.context.size == 0 || (p.counter != 0 && p.skip != 0)) {
+        return ERR_MECHANISM_PARAM;
+    }
+    if (c->wanted != 0 && c->wanted != TRANSIT_KEY) {
+        return ERR_KEY_SIZE;
+    }
+    if (p.counter != 0) {
+        return c->capacity < TRANSIT_KEY ? ERR_TOO_LARGE : transit_counter(c, p.context);
+    }
+    put_text(&l, OSSL_KDF_PARAM_DIGEST, hash_row(HASH_SHA256)->name);
+    put_bytes(&l, OSSL_KDF_PARAM_KEY, c->key->material);
+    put_bytes(&l, OSSL_KDF_PARAM_INFO, p.context);
+    TRY(derive(m, MECH_HKDF, &l, c, p.skip + TRANSIT_KEY));
+    memmove(c->out, c->out + p.skip, TRANSIT_KEY);
+    bytes_wipe(c->out + TRANSIT_KEY, p.skip);
+    c->size = TRANSIT_KEY;
+    return ERR_OK;
 }

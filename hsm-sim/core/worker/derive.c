@@ -2,7 +2,6 @@
 /* Operations that create an object from another (derive, encapsulate, decapsulate, copy), and two
  * that inspect one: revealing its value, and checking whether it may be destroyed. */
 #include <assert.h>
-#include <p11-kit/pkcs11.h>
 #include <string.h>
 
 #include "hsm-sim/core/object/bounds.h"
@@ -11,6 +10,7 @@
 #include "hsm-sim/core/worker/internal.h"
 #include "proto/stored/destroys.h"
 #include "proto/envelope.h"
+#include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "sks/attributes.h"
 
@@ -33,18 +33,21 @@ static enum err derived_template(const struct key_use *use,
         (void)attributes_find(use->opened.a, lists[op], &list);
     }
     TRY(object_bounds_merge(requested, list, out));
-    TRY(template_put_u64(out, CKA_CLASS, SEAL_CLASS_SECRET));
     if (template_get_u64(buf_bytes(out), CKA_KEY_TYPE, &type) == ERR_NOTFOUND) {
         TRY(template_put_u64(out, CKA_KEY_TYPE, SEAL_KEY_GENERIC));
     }
     return ERR_OK;
 }
 
-static enum err check_class(struct bytes requested)
+/* A derived key is a secret key, except that transit's derivation also seeds Ed25519 keys. */
+static enum err derived_class(const struct core_request *r, uint64_t *class)
 {
-    uint64_t class = SEAL_CLASS_SECRET;
-    const enum err e = template_get_u64(requested, CKA_CLASS, &class);
-    return (e == ERR_OK || e == ERR_NOTFOUND) && class == SEAL_CLASS_SECRET ? ERR_OK : ERR_TEMPLATE;
+    const struct bytes requested = r->section[CORE_IN(DERIVE, template)];
+    const bool seeds = r->mechanism == CKM_RINGKEEP_TRANSIT_DERIVE &&
+                       template_u64_or_zero(requested, CKA_KEY_TYPE) == SEAL_KEY_EDWARDS;
+    uint64_t named = *class = seeds ? SEAL_CLASS_PRIVATE : SEAL_CLASS_SECRET;
+    const enum err e = template_get_u64(requested, CKA_CLASS, &named);
+    return (e == ERR_OK || e == ERR_NOTFOUND) && named == *class ? ERR_OK : ERR_TEMPLATE;
 }
 
 /* Reads CKA_VALUE_LEN. Very short keys are refused: they could be brute-forced byte by byte. */
@@ -97,9 +100,6 @@ static enum err begin_derived(struct key_use *use,
     TRY(worker_kind_of(r, &o->kind));
     o->template = template;
     TRY(worker_make_kind(o));
-    if (o->class != SEAL_CLASS_SECRET) {
-        return ERR_TEMPLATE;
-    }
     if (use->keys->session_info.role == ROLE_CU && o->kind != BLOB_SESSION) {
         return ERR_ROLE;
     }
@@ -125,6 +125,7 @@ static enum err derive(struct worker *w,
     OBJECT_SCOPED o = { .origin = OBJECT_DERIVED, .mechanism = OBJECT_NO_MECHANISM };
     struct key_info made;
     struct sent sent = { 0 };
+    uint64_t class = 0;
     size_t size = 0;
     struct key_act act = { .op = op,
                            .mechanism = r->mechanism,
@@ -135,10 +136,11 @@ static enum err derive(struct worker *w,
     if (act.row == NULL || act.row->op[op] == NULL) {
         return ERR_MECHANISM;
     }
-    TRY(check_class(r->section[CORE_IN(DERIVE, template)]));
+    TRY(derived_class(r, &class));
     TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(DERIVE, blob)], SEAL_K));
     TRY(worker_may_make(use.keys));
     TRY(derived_template(&use, op, r->section[CORE_IN(DERIVE, template)], &template));
+    TRY(template_put_u64(&template, CKA_CLASS, class));
     TRY(begin_derived(&use, r, op, buf_bytes(&template), &o));
     object_info(&o, 0, &made);
     TRY(key_use_check(&use, &act));

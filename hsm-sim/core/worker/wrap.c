@@ -238,13 +238,25 @@ static enum err require_curve(struct buf *template, unsigned type, unsigned curv
     return named == curve ? ERR_OK : ERR_TEMPLATE;
 }
 
-/* Accepts a raw secret key. It is limited to its type's default usages, so it can never wrap. */
+/* Whether the key was generated to receive foreign keys of every type. Only an RSA key can be: it
+ * never wraps, and its public key does so only with the KRSO's trust. */
+static bool unwraps_any(const struct key_use *use)
+{
+    return use->info->class == SEAL_CLASS_PRIVATE &&
+           is_type_of(use, ATTRIBUTES_UNWRAP_TEMPLATE, CKK_RINGKEEP_ANY);
+}
+
+/* Accepts a raw secret key. It gets its type's default usages, or derives, so it can never wrap. */
 static enum err decode_secret(struct worker *w,
                               const struct key_use *use,
                               struct bytes plain,
                               struct arriving *v)
 {
-    if (!is_type_of(use, ATTRIBUTES_UNWRAP_TEMPLATE, v->object.type)) {
+    bool derives = false;
+    if (unwraps_any(use) && v->object.type == SEAL_KEY_GENERIC) {
+        (void)attributes_find_bool(buf_bytes(&v->template), CKA_DERIVE, &derives);
+    }
+    if (!unwraps_any(use) && !is_type_of(use, ATTRIBUTES_UNWRAP_TEMPLATE, v->object.type)) {
         return ERR_TEMPLATE;
     }
     if (plain.size > w->material.size || worker_secret_size(v->object.type, plain.size) != ERR_OK) {
@@ -252,7 +264,8 @@ static enum err decode_secret(struct worker *w,
     }
     memcpy(w->material.data, plain.data, plain.size);
     v->size = plain.size;
-    return restrict_usage(&v->template, v->object.class, default_usage(v->object.type));
+    return restrict_usage(&v->template, v->object.class,
+                          derives ? (uint32_t)SEAL_DERIVE : default_usage(v->object.type));
 }
 
 static enum err decode_private(struct worker *w, struct bytes plain, struct arriving *v)
@@ -350,11 +363,14 @@ static enum err begin_arriving(struct key_use *use,
                                const struct core_request *r,
                                struct arriving *v)
 {
+    BUF_SCOPED own = { 0 };
     struct bytes list = { 0 };
     if ((use->info->flags & SEAL_HAS_TEMPLATE) != 0) {
         (void)attributes_find(use->opened.a, ATTRIBUTES_UNWRAP_TEMPLATE, &list);
     }
-    TRY(object_bounds_merge(r->section[CORE_IN(UNWRAP, template)], list, &v->template));
+    TRY(buf_append(&own, list, LIMIT_BLOB));
+    TRY(unwraps_any(use) ? template_remove(&own, CKA_KEY_TYPE) : ERR_OK);
+    TRY(object_bounds_merge(r->section[CORE_IN(UNWRAP, template)], buf_bytes(&own), &v->template));
     v->object.template = buf_bytes(&v->template);
     TRY(worker_make_kind(&v->object));
     return v->object.class >= SEAL_CLASS_PRIVATE ? worker_kind_of(r, &v->object.kind)

@@ -469,3 +469,35 @@ Test(kat_derive, x963_kdf_matches_a_reference_implementation)
     BUF_SCOPED unknown = ecdh(CKD_SHA1_KDF_ASN1, none, point);
     cr_expect_eq(derive(CKM_ECDH1_DERIVE, &key, buf_bytes(&unknown), 0, &out), ERR_MECHANISM_PARAM);
 }
+
+static enum err transit(const struct key_info *key,
+                        uint32_t counter,
+                        uint32_t skip,
+                        struct bytes *out)
+{
+    BUF_SCOPED p = { 0 };
+    TRY(mechanism_transit_append(&p,
+                                 &(struct mechanism_transit){ counter, skip, bytes_of("x", 1) }));
+    return derive(CKM_RINGKEEP_TRANSIT_DERIVE, key, buf_bytes(&p), 32, out);
+}
+
+/* gateway_import checks both against OpenBao's answers. */
+Test(kat_derive, transit_kdfs_match_their_definitions)
+{
+    const struct key_info key =
+        secret_of(bytes_of("a key of some thirty bytes......", 32), SEAL_KEY_GENERIC);
+    BUF_SCOPED p = hkdf(true, true, CKM_SHA256, none, bytes_of("x", 1));
+    uint8_t expected[64];
+    struct bytes out;
+    cr_assert_eq(derive(CKM_HKDF_DERIVE, &key, buf_bytes(&p), sizeof expected, &out), ERR_OK);
+    bytes_copy(expected, out);
+    for (uint32_t skip = 0; skip <= 32; skip += 16) {
+        cr_assert_eq(transit(&key, 0, skip, &out), ERR_OK);
+        cr_assert(bytes_equal(out, bytes_of(expected + skip, 32)));
+    }
+    cr_assert_eq(transit(&key, 1, 0, &out), ERR_OK);
+    cr_assert(bytes_equal(
+        out, hmac_by("SHA256", key.material, bytes_of("\0\0\0\0x\0\0\1\0", 9), expected)));
+    cr_expect_eq(transit(&key, 0, 1, &out), ERR_MECHANISM_PARAM);
+    cr_expect_eq(transit(&key, 1, 16, &out), ERR_MECHANISM_PARAM);
+}
