@@ -20,7 +20,7 @@ WORKDIR /src
 COPY deploy/borrow.sh deploy/borrowed.txt deploy/debian.sh deploy/lib.sh deploy/
 RUN deploy/borrow.sh raft && deploy/borrow.sh llhttp && { [ "$(dpkg --print-architecture)" != amd64 ] || deploy/borrow.sh crypto-mb; }
 COPY . .
-RUN make -s -j"$(nproc)" programs && make -s install DESTDIR=/out PREFIX=/usr && find /out/usr/bin /out/usr/libexec /out/usr/lib/pkcs11 -type f ! -name ringkeep-tamper -exec strip {} +
+RUN make -s -j"$(nproc)" programs && make -s install DESTDIR=/out PREFIX=/usr P11_MODULES=/usr/lib/pkcs11 && find /out/usr/bin /out/usr/libexec /out/usr/lib/pkcs11 -type f ! -name ringkeep-tamper -exec strip {} +
 
 FROM ${BASE}
 COPY --from=packages /image /packages

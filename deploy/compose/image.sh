@@ -22,7 +22,7 @@ trap 'rm -rf "$log" "$ids"; [ "$context" = "$repo" ] || rm -rf "$context"' EXIT
 # from a directory instead of from the build stage.
 take_programs() {
     context=$(mktemp -d)
-    make -s -C "$repo" install "DESTDIR=$context/out" PREFIX=/usr >"$log" 2>&1 || { cat "$log" >&2; fail "make install"; }
+    make -s -C "$repo" install "DESTDIR=$context/out" PREFIX=/usr P11_MODULES=/usr/lib/pkcs11 >"$log" 2>&1 || { cat "$log" >&2; fail "make install"; }
     find "$context"/out/usr/{bin,libexec,lib/pkcs11} -type f ! -name ringkeep-tamper -exec strip {} +
     awk -v release="$(debian_release)" '$1 == "image" && ($3 == "" || $3 == release) { print $2 }' "$repo/deploy/packages.txt" >"$context/image"
     install -D "$repo/deploy/compose/container.sh" "$context/deploy/compose/container.sh"
