@@ -27,6 +27,8 @@ struct reader {
     const char *path;
     const struct config_key *keys;
     size_t count;
+    config_line_cb cb; /* replaces `keys` unless NULL */
+    void *arg;
     unsigned line;
     char section[64];
     char *error;
@@ -175,6 +177,12 @@ static const char *plain_value(const struct reader *r, char *value)
     return text_unquote(value);
 }
 
+static enum err pass_line(struct reader *r, const char *key, const char *value)
+{
+    const char *problem = r->cb(r->arg, r->line, key, value);
+    return problem == NULL ? ERR_OK : refuse(r, "%s", problem);
+}
+
 static enum err read_pair(struct reader *r, char *text)
 {
     char *key = NULL, *raw = NULL;
@@ -187,6 +195,9 @@ static enum err read_pair(struct reader *r, char *text)
     }
     if (*value == '\0') {
         return refuse(r, "key '%s' has no value", key);
+    }
+    if (r->cb != NULL) {
+        return pass_line(r, key, value);
     }
     for (size_t i = 0; i < r->count; i++) {
         if (same_section(r->keys[i].section, current_section(r->section)) &&
@@ -206,6 +217,9 @@ static enum err read_section(struct reader *r, char *text)
     }
     text[size - 1] = '\0';
     const char *name = text_trim(text + 1);
+    if (r->cb != NULL) {
+        return pass_line(r, NULL, name);
+    }
     for (size_t i = 0; i < r->count; i++) {
         if (*name != '\0' && same_section(r->keys[i].section, current_section(name))) {
             (void)snprintf(r->section, sizeof(r->section), "%s", name);
@@ -263,25 +277,36 @@ static enum err read_file(struct reader *r, int fd)
     return ERR_CONFIG;
 }
 
+static enum err read_path(struct reader *r, char *error, size_t error_size)
+{
+    r->error = error;
+    r->error_size = error_size;
+    error[0] = '\0';
+    const int fd = open(r->path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        const int code = errno;
+        (void)snprintf(error, error_size, "%s: cannot be opened: %s", r->path, strerror(code));
+        return code == ENOENT ? ERR_NOTFOUND : ERR_CONFIG;
+    }
+    const enum err e = read_file(r, fd);
+    (void)close(fd);
+    return e;
+}
+
 enum err config_read(
     const char *path, const struct config_key *keys, size_t count, char *error, size_t error_size)
 {
-    struct reader r = {
-        .path = path, .keys = keys, .count = count, .error = error, .error_size = error_size
-    };
+    struct reader r = { .path = path, .keys = keys, .count = count };
     assert(count <= KEYS_MAX && error_size > 0);
     for (size_t i = 0; i < count; i++) {
         assert((keys[i].kind == CONFIG_LIST) == (keys[i].count != NULL));
         assert(keys[i].section == NULL || strlen(keys[i].section) < sizeof(r.section));
     }
-    error[0] = '\0';
-    const int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        const int code = errno;
-        (void)snprintf(error, error_size, "%s: cannot be opened: %s", path, strerror(code));
-        return code == ENOENT ? ERR_NOTFOUND : ERR_CONFIG;
-    }
-    const enum err e = read_file(&r, fd);
-    (void)close(fd);
-    return e;
+    return read_path(&r, error, error_size);
+}
+
+enum err config_each(const char *path, config_line_cb cb, void *arg, char *error, size_t error_size)
+{
+    struct reader r = { .path = path, .cb = cb, .arg = arg };
+    return read_path(&r, error, error_size);
 }

@@ -39,4 +39,11 @@ enum err config_read(const char *path,
                      char *error,
                      size_t error_size) MUST_USE;
 
+/* For files whose sections repeat or have names. Receives each setting, and each section header as
+ * a value whose key is NULL. Returns NULL, or what is wrong with the line. */
+typedef const char *(*config_line_cb)(void *arg, unsigned line, const char *key, const char *value);
+/* Like config_read, but leaves the meaning of the lines to cb. */
+enum err config_each(
+    const char *path, config_line_cb cb, void *arg, char *error, size_t error_size) MUST_USE;
+
 #endif

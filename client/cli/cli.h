@@ -141,6 +141,8 @@ int cli_exit_code(enum err e);
 enum err cli_help(struct cli *s);
 enum err cli_manual(struct cli *s);
 enum err cli_setup(struct cli *s);
+enum err cli_apply(struct cli *s);
+enum err cli_dev(struct cli *s);
 enum err cli_init(struct cli *s);
 enum err cli_cluster_create(struct cli *s);
 enum err cli_cluster_recover(struct cli *s);

@@ -39,6 +39,7 @@ t "setup accepts the longest DNS name as the address" setup m1 "$one" --cluster 
     --co-pin-file "$(pin co)" --domain-out "$(pin domain)"
 token=$(json 'd["tokens"][0]' <"$DIR/answer")
 t "a member joins by DNS name" setup m2 two.test:1802 "$token" --domain-pin-file "$(pin domain)"
+make_client() { { declare_members '' m1 m2 && declare_client; } | apply_declared; }
 t "a client is registered with members that have DNS names" make_client
 t "the client's configuration contains a member's DNS name" grep 'two.test:1802' "$DIR/client/ringkeep.conf"
 t "both members vote" admin m1 cluster pair --po-pin-file "$(pin po)"

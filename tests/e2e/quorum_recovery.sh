@@ -98,24 +98,21 @@ t "m1 is stopped" stop_member m1
 rm -rf "$DIR/m1" && mv "$DIR/m1.wiped" "$DIR/m1"
 
 # -- the lost members rejoin --
-# Simulates a timeout of the first `member join`: before it takes effect for m1, and afterward for m2.
+# Cuts the connection of the first `member join`: before it takes effect for m1, and afterward for m2.
 joins_though_late() ( # MEMBER
-    joins=0
-    eval "real_$(declare -f admin)"
+    lose=reply sent=$DIR/joins-$1
+    [ "$1" = m2 ] || lose=request
     # shellcheck disable=SC2317 # join_member calls it
-    admin() {
-        [ "$2 ${3:-}" = "member join" ] && [ $((++joins)) -eq 1 ] || { real_admin "$@"; return; }
-        [ "$1" = m1 ] || real_admin "$@"
-        return 3
-    }
-    join_member "$1" m3 && [[ $1/$joins =~ ^(m1/2|m2/1)$ ]]
+    admin_options() { ADMIN_OPTIONS=(--via "python3 $here/tests/lib/lossy_relay.py $1/ctl/admin.sock $lose $sent 'member join'"); }
+    join_member "$1" m3 && [[ $1/$(wc -l <"$sent") =~ ^(m1/2|m2/1)$ ]] &&
+        sed -i "\|/$1/ctl/admin.sock\$|d" "$DIR/secrets/cores" # the old core's pin
 )
 for m in m1 m2; do
     t "$m is deleted" po m3 member delete "$m"
     start_member "$m"
     t "$m comes back empty" wait_ok 40 "initialised" member_is "$m" initialised
     t "the lost member's core is zeroized" admin "$m" hsm zeroize zeroize --so-pin-file "$(pin "so-$m")"
-    t "$m joins under a new id despite a timed-out join" joins_though_late "$m"
+    t "$m joins under a new id despite an interrupted join" joins_though_late "$m"
 done
 t "digests agree" digests_agree
 t "keys from before the recovery still exist" has_key before

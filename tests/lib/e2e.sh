@@ -58,6 +58,7 @@ client() { "$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" "$@"; }
 has_pinned() { hex <"$DIR/client/login.state" | grep -q "${1:?}"; }
 has_pinned_recovery_key() { has_pinned fefefefefefefefe; } # the prefix of a recovery key's id
 pin() { printf '%s/secrets/%s.pin' "$DIR" "$1"; }
+init_core() { wait_ok 20 "the core of $1" member_is "$1" uninitialised && admin "$1" init "$1" --so-pin-file "$(pin "so-$1")"; }
 krso() { client policy set --keyring demo --pin-file "$(pin demo)" "$@"; }
 make_key() { client key generate demo --type ec:P-256 --label "$1" --pin-file "$(pin demo)"; }
 json() { python3 -c 'import json,sys; d=json.load(sys.stdin); print(eval(sys.argv[1]))' "$1"; }

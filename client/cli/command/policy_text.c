@@ -73,6 +73,17 @@ static bool parse_policy(enum policy_scope scope, const char *text, uint32_t *nu
     return false;
 }
 
+bool policy_text_one(enum policy_scope scope, const char *text, struct policy_change *out)
+{
+    char line[TEMPLATE_LINE], *name = NULL, *value = NULL;
+    uint32_t number = 0;
+    const bool valid = snprintf(line, sizeof(line), "%s", text) < (int)sizeof(line) &&
+                       setting_split(line, &name, &value) && parse_policy(scope, name, &number) &&
+                       parse_number(value, &out->value);
+    out->number = (uint8_t)number;
+    return valid;
+}
+
 /* Reads the next comma-separated item. False at the end or if it is too long. */
 static bool next_chunk(const char **at, char out[WORD_MAX])
 {

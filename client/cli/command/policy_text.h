@@ -6,6 +6,8 @@
 #include "client/cli/internal.h"
 #include "proto/policy.h"
 
+/* Parses one NAME=VALUE, with optional blanks. */
+bool policy_text_one(enum policy_scope scope, const char *text, struct policy_change *out);
 /* Parses --policy and --value. Reports ERR_USAGE. */
 enum err policy_text_options(struct cli *s,
                              enum policy_scope scope,

@@ -1,0 +1,171 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The step for clients: registers them and writes their directories. */
+#include <libgen.h>
+#include <unistd.h>
+
+#include "base/crypt/base64.h"
+#include "base/crypt/crypt.h"
+#include "base/crypt/x509.h"
+#include "base/crypt/x509_keyfile.h"
+#include "client/cli/apply/step.h"
+#include "client/config.h"
+
+#define SPKI_MAX 1024u
+#define KEY_FILE_MAX 65536u
+
+bool apply_client_has(const struct declared_client *c, const char *name, char out[CLI_PATH])
+{
+    return c->directory != NULL && snprintf(out, CLI_PATH, "%s/%s", c->directory, name) > 0 &&
+           access(out, F_OK) == 0;
+}
+
+static enum err no_password(void *arg, uint8_t *out, size_t capacity, size_t *size)
+{
+    (void)arg;
+    bytes_wipe(out, capacity);
+    *size = 0;
+    return ERR_PIN_INCORRECT;
+}
+
+static enum err spki_of(const struct keyfile_public *key, struct buf *out)
+{
+    BUF_SCOPED pem = { 0 };
+    TRY(x509_keyfile_public_pem(key, &pem));
+    TRY(buf_append(&pem, bytes_of("", 1), KEY_FILE_MAX));
+    for (char *rest = (char *)pem.data; rest != NULL;) {
+        const char *line = strsep(&rest, "\n");
+        TRY(line[0] == '-' || line[0] == '\0' ? ERR_OK
+                                              : base64_to(line, strlen(line), out, SPKI_MAX));
+    }
+    return ERR_OK;
+}
+
+static enum err read_public_key(struct cli *s, const char *path, struct buf *spki)
+{
+    BUF_SCOPED content = { 0 };
+    KEYFILE_SCOPED f = { .count = 0 };
+    TRY(cli_file_read(s, path, KEY_FILE_MAX, &content));
+    if (x509_keyfile_read(buf_bytes(&content), no_password, NULL, &f) != ERR_OK || f.count != 1 ||
+        f.item[0].kind == KEYFILE_PRIVATE || spki_of(&f.item[0].pub, spki) != ERR_OK) {
+        return cli_error(s, ERR_CONFIG,
+                         "%s is not one public key; use client.spki from 'ringkeep client init', "
+                         "or a PEM file",
+                         path);
+    }
+    return ERR_OK;
+}
+
+/* Leaves `spki` empty if the key is yet to be generated. */
+static enum err read_key(struct cli *s, const struct declared_client *c, struct buf *spki)
+{
+    char path[CLI_PATH];
+    uint8_t hash[X509_SPKI_HASH];
+    TRY(crypt_init());
+    if (c->public_key != NULL) {
+        return read_public_key(s, c->public_key, spki);
+    }
+    if (apply_client_has(c, "client.key", path) && x509_key_spki(path, spki, hash) != ERR_OK) {
+        return cli_error(
+            s, ERR_CONFIG,
+            "cannot read %s as a PEM key; repair it, or declare the client's public_key", path);
+    }
+    return ERR_OK;
+}
+
+/* Registering overwrites the directory's certificates, which must not be another cluster's. */
+static enum err check_directory(struct apply *a, const struct declared_client *c)
+{
+    char path[CLI_PATH], why[512], id[2 * ID_SIZE + 1];
+    struct client_config config;
+    if (a->serving == NULL || !apply_client_has(c, "ringkeep.conf", path)) {
+        (void)snprintf(path, sizeof path, "%s", c->directory);
+        const char *nearest = access(path, F_OK) == 0 ? path : dirname(path);
+        return access(nearest, W_OK | X_OK) == 0
+                   ? ERR_OK
+                   : cli_error(a->s, ERR_CONFIG,
+                               "cannot write the files of client %s; create the directory %s, and "
+                               "make it writable",
+                               c->name, nearest);
+    }
+    char where[CLIENT_PATH];
+    if (client_config_find(path, where, why, sizeof why) != ERR_OK ||
+        client_config_read(where, 0, &config, why, sizeof why) != ERR_OK) {
+        return cli_error(a->s, ERR_CONFIG, "%s", why);
+    }
+    return step_is(a->status[a->serving - a->d->members], "cluster_id",
+                   hex_from(bytes_of(config.cluster_id, ID_SIZE), id))
+               ? ERR_OK
+               : cli_error(a->s, ERR_EXISTS,
+                           "%s belongs to another cluster; give client %s another directory", path,
+                           c->name);
+}
+
+static bool has_files(const struct declared_client *c)
+{
+    char path[CLI_PATH];
+    return c->directory == NULL ||
+           (apply_client_has(c, "ringkeep.conf", path) && apply_client_has(c, "client.crt", path) &&
+            apply_client_has(c, "ca.crt", path) && apply_client_has(c, "login.state", path));
+}
+
+/* `own` is the row with the client's key, if there is one. */
+static enum err check_registration(struct apply *a,
+                                   const struct declared_client *c,
+                                   const json_t *list,
+                                   const json_t *own)
+{
+    if (own != NULL && !step_is(own, "name", c->name)) {
+        return cli_error(a->s, ERR_EXISTS, "client %s has the key of client %s; give it its own",
+                         c->name, step_text(own, "name"));
+    }
+    /* A revoked name is not registered again, because that would undo the revocation unattended. */
+    const json_t *row = own != NULL ? own : step_row(list, "name", c->name);
+    if (step_is(row, "state", "revoked")) {
+        return cli_error(a->s, ERR_REFUSED,
+                         "client %s was revoked; remove its section, or give it a new name and key",
+                         c->name);
+    }
+    return row == own ? ERR_OK
+                      : cli_error(a->s, ERR_EXISTS,
+                                  "client %s is registered with another key; put that key back, or "
+                                  "give the new one another name",
+                                  c->name);
+}
+
+static enum err register_client(struct apply *a, const struct declared_client *c, json_t *list)
+{
+    BUF_SCOPED spki = { 0 };
+    struct step x;
+    uint8_t hash[X509_SPKI_HASH];
+    char id[2 * X509_SPKI_HASH + 1], hex[2 * SPKI_MAX + 1];
+    TRY(read_key(a->s, c, &spki));
+    x509_spki_hash(buf_bytes(&spki), hash);
+    const json_t *own = step_row(list, "client", hex_from(bytes_of(hash, sizeof hash), id));
+    TRY(check_registration(a, c, list, own));
+    TRY(c->directory == NULL ? ERR_OK : check_directory(a, c));
+    if (own != NULL && has_files(c)) {
+        return ERR_OK;
+    }
+    if (spki.size > 0) { /* so that a later client with the same key is noticed */
+        (void)json_array_append_new(json_object_get(list, "rows"),
+                                    json_pack("{ss,ss}", "client", id, "name", c->name));
+    }
+    step_begin(&x, a, a->serving, "client register", c->name,
+               c->public_key != NULL ? hex_from(buf_bytes(&spki), hex) : NULL);
+    x.cli.options.out = c->directory;
+    x.silent = true; /* it would advise assigning a keyring */
+    return step_take(&x, "%s", c->name);
+}
+
+enum err apply_clients(struct apply *a)
+{
+    json_auto_t *list = json_object();
+    TRY(a->d->client_count == 0 ? ERR_OK : apply_list(a, "client list", NULL, &list));
+    if (json_object_get(list, "rows") == NULL) {
+        (void)json_object_set_new(list, "rows", json_array());
+    }
+    for (size_t i = 0; i < a->d->client_count; i++) {
+        TRY(register_client(a, &a->d->clients[i], list));
+    }
+    return ERR_OK;
+}

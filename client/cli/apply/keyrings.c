@@ -1,0 +1,242 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The steps for a keyring: create it, assign it, replace its initial password and set its policies.
+ * Only a client of the keyring can take the last two. */
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "base/crypt/digest.h"
+#include "base/file.h"
+#include "base/syserr.h"
+#include "client/cli/apply/step.h"
+
+#define UNUSED_STATE "first password not changed yet" /* a `state` in `keyring list` */
+
+struct keyring_work {
+    struct apply *a;
+    const struct declared_keyring *k;
+    bool existed;
+    char config[CLI_PATH]; /* of an assigned client whose private key is here, or "" */
+};
+
+static size_t declared_policy(const struct declared_keyring *k, enum policy number)
+{
+    const struct policy_changes *c = &k->policies.values;
+    for (unsigned i = 0; i < c->count; i++) {
+        if (c->row[i].number == number) {
+            return c->row[i].value;
+        }
+    }
+    return policy_find(POLICY_OF_KEYRING, number)->initial;
+}
+
+static enum err read_password(struct keyring_work *w, const char *file, struct cli_password *out)
+{
+    struct step x;
+    const size_t min = declared_policy(w->k, POLICY_PIN_MIN);
+    const size_t max = declared_policy(w->k, POLICY_PIN_MAX);
+    step_begin(&x, w->a, NULL, "keyring create", NULL, NULL);
+    step_password(&x, "password", file, -1);
+    TRY(password_get(&x.cli, "password", "keyring password", true, out));
+    return out->size >= min && out->size <= max
+               ? ERR_OK
+               : cli_error(w->a->s, ERR_PIN_LENGTH, "the password in %s must have %zu to %zu bytes",
+                           file, min, max);
+}
+
+/* Unless it is declared, the initial password is derived from the final one, so that an interrupted
+ * run can resume without having stored it. The caller closes *fd. */
+static enum err give_initial(struct keyring_work *w, struct step *x, const char *purpose, int *fd)
+{
+    PASSWORD_SCOPED p = { .size = 0 }, hash = { .size = 0 };
+    const struct declared_keyring *k = w->k;
+    int ends[2];
+    TRY(k->pin_file == NULL ? ERR_OK : read_password(w, k->pin_file, &p));
+    if (k->initial_pin_file != NULL) {
+        step_password(x, purpose, k->initial_pin_file, -1);
+        return read_password(w, k->initial_pin_file, &p);
+    }
+    const struct bytes parts[] = { bytes_of_text("ringkeep initial password"),
+                                   bytes_of(p.data, p.size) };
+    digest_sha256(parts, 2, hash.data);
+    for (size_t i = 0; i < p.size; i++) { /* the same length satisfies the same policies */
+        p.data[i] = (uint8_t)('0' + hash.data[i % DIGEST_SIZE] % 64);
+    }
+    if (pipe2(ends, O_CLOEXEC) != 0) {
+        return syserr("create a pipe");
+    }
+    const enum err e = file_write(ends[1], bytes_of(p.data, p.size));
+    (void)close(ends[1]);
+    *fd = ends[0];
+    step_password(x, purpose, NULL, *fd);
+    return e;
+}
+
+static enum err create(struct keyring_work *w)
+{
+    FD_SCOPED fd = -1;
+    struct step x;
+    const struct declared_keyring *k = w->k;
+    if (k->pin_file == NULL && k->initial_pin_file == NULL) {
+        return cli_error(w->a->s, ERR_CONFIG,
+                         "keyring %s does not exist; to create it, add pin_file or "
+                         "initial_pin_file to its section",
+                         k->label);
+    }
+    step_begin(&x, w->a, w->a->serving, "keyring create", k->label, NULL);
+    TRY(step_policies(&x, k->label, false, &k->policies.values));
+    TRY(give_initial(w, &x, "password", &fd));
+    return step_take(&x, "%s%s%s", k->label, x.policies[0] != '\0' ? " with " : "", x.policies);
+}
+
+static enum err assign(struct keyring_work *w, const struct declared_client *c, const json_t *list)
+{
+    struct step x;
+    char path[CLI_PATH];
+    if (w->config[0] == '\0' &&
+        (c->public_key == NULL || apply_client_has(c, "client.key", path))) {
+        (void)apply_client_has(c, "ringkeep.conf", w->config);
+    }
+    step_begin(&x, w->a, w->a->serving, "keyring assign", w->k->label, c->name);
+    return step_row(list, "name", c->name) != NULL
+               ? ERR_OK
+               : step_take(&x, "%s to %s", w->k->label, c->name);
+}
+
+static enum err assign_all(struct keyring_work *w)
+{
+    json_auto_t *list = NULL;
+    const struct declaration *d = w->a->d;
+    TRY(w->existed ? apply_list(w->a, "keyring clients", w->k->label, &list) : ERR_OK);
+    for (size_t i = 0; i < d->assignment_count; i++) {
+        const struct declared_assignment *x = &d->assignments[i];
+        TRY(strcmp(x->keyring, w->k->label) == 0 ? assign(w, x->client, list) : ERR_OK);
+    }
+    return ERR_OK;
+}
+
+/* -- as a client -- */
+
+/* The client may ask any member, so each must have applied the assignment. */
+static enum err await_members(struct apply *a)
+{
+    json_auto_t *status = NULL;
+    uint64_t since_ms = 0;
+    TRY(step_read(a, a->serving, "status", NULL, &status));
+    const json_int_t index = json_integer_value(json_object_get(status, "applied"));
+    for (size_t i = 0; i < a->d->member_count;) {
+        TRY(step_read(a, &a->d->members[i], "status", NULL, &status));
+        const bool current = json_integer_value(json_object_get(status, "visible")) >= index;
+        i += current || !step_pause(&since_ms, a->wait_ms) ? 1 : 0;
+    }
+    return ERR_OK;
+}
+
+static enum err await_slot(struct keyring_work *w)
+{
+    json_auto_t *slots = NULL;
+    struct step x;
+    uint64_t since_ms = 0;
+    TRY(await_members(w->a));
+    step_begin(&x, w->a, w->a->serving, "slots", NULL, NULL);
+    x.cli.options.config = w->config;
+    x.cli.quiet = true;
+    while (step_run(&x, &slots) != ERR_OK || step_row(slots, "label", w->k->label) == NULL) {
+        if (!step_pause(&since_ms, w->a->wait_ms)) {
+            w->a->gave_up = true;
+            return cli_error(w->a->s, ERR_UNREACHABLE,
+                             "cannot reach keyring %s as a client from this machine; see 'ringkeep "
+                             "client doctor --config %s', and run apply again",
+                             w->k->label, w->config);
+        }
+    }
+    return ERR_OK;
+}
+
+static enum err prepare_login(struct keyring_work *w, struct step *x, const char *role)
+{
+    json_auto_t *roles = NULL;
+    struct apply *a = w->a;
+    const char *label = w->k->label, *command = x->cli.command->name;
+    if (w->config[0] == '\0' || w->k->pin_file == NULL) {
+        return cli_error(a->s, ERR_CONFIG,
+                         "'%s' on keyring %s needs its pin_file, and an assigned client whose "
+                         "directory holds the private key; declare both, or declare "
+                         "initial_pin_file and let the keyring's owner run that command",
+                         command, label);
+    }
+    TRY(w->existed ? step_read(a, a->serving, "keyring roles", label, &roles) : ERR_OK);
+    if (step_is(roles, "identity", "dual")) {
+        return cli_error(a->s, ERR_REFUSED, "keyring %s has its own KRSO, who must run '%s'", label,
+                         command);
+    }
+    TRY(step_check_attempts(a, roles, role, label));
+    x->cli.options.config = w->config;
+    return a->planning ? ERR_OK : await_slot(w);
+}
+
+static enum err set_password(struct keyring_work *w)
+{
+    FD_SCOPED fd = -1;
+    struct step x;
+    step_begin(&x, w->a, w->a->serving, "keyring passwd", w->k->label, NULL);
+    TRY(prepare_login(w, &x, "krco"));
+    TRY(give_initial(w, &x, "", &fd));
+    step_password(&x, "new", w->k->pin_file, -1);
+    return step_take(&x, "%s", w->k->label);
+}
+
+static enum err set_policies(struct keyring_work *w)
+{
+    struct step x;
+    step_begin(&x, w->a, w->a->serving, "policy set", NULL, NULL);
+    TRY(step_policies(&x, w->k->label, true, &w->k->policies.values));
+    if (x.policies[0] == '\0') {
+        return ERR_OK;
+    }
+    TRY(prepare_login(w, &x, "krso"));
+    x.cli.options.keyring = w->k->label;
+    step_password(&x, "", w->k->pin_file, -1);
+    return step_take(&x, "keyring %s with %s", w->k->label, x.policies);
+}
+
+/* -- the sequence -- */
+
+/* Deleted keyrings are listed too, and may have the label of a live one. */
+static const json_t *find_live(const json_t *list, const char *label)
+{
+    const json_t *rows = json_object_get(list, "rows");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        if (step_is(row, "label", label) &&
+            (step_is(row, "state", "active") || step_is(row, "state", UNUSED_STATE))) {
+            return row;
+        }
+    }
+    return NULL;
+}
+
+static enum err apply_keyring(struct apply *a, const struct declared_keyring *k, const json_t *list)
+{
+    const json_t *row = find_live(list, k->label);
+    struct keyring_work w = { .a = a, .k = k, .existed = row != NULL };
+    if (row == NULL && step_row(list, "label", k->label) != NULL) {
+        return cli_error(a->s, ERR_EXISTS,
+                         "keyring %s was deleted; remove it from the declaration, or recover it "
+                         "with 'ringkeep keyring undelete'",
+                         k->label);
+    }
+    TRY(w.existed ? ERR_OK : create(&w));
+    TRY(assign_all(&w));
+    TRY(k->pin_file == NULL || step_is(row, "state", "active") ? ERR_OK : set_password(&w));
+    return w.existed && k->policies.values.count > 0 ? set_policies(&w) : ERR_OK;
+}
+
+enum err apply_keyrings(struct apply *a)
+{
+    json_auto_t *list = NULL;
+    TRY(a->d->keyring_count == 0 ? ERR_OK : apply_list(a, "keyring list", NULL, &list));
+    for (size_t i = 0; i < a->d->keyring_count; i++) {
+        TRY(apply_keyring(a, &a->d->keyrings[i], list));
+    }
+    return ERR_OK;
+}

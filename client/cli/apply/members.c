@@ -1,0 +1,272 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The steps for members: survey them, create or unseal the cluster, and join the new ones. */
+#include "client/cli/apply/step.h"
+
+#define SILENT "core does not answer" /* a value of the field `state` in `status` */
+
+typedef enum err (*member_step)(struct apply *a, const struct declared_member *m);
+
+static enum err each_member(struct apply *a, member_step step)
+{
+    for (size_t i = 0; i < a->d->member_count; i++) {
+        TRY(step(a, &a->d->members[i]));
+    }
+    return ERR_OK;
+}
+
+static const json_t *status_of(const struct apply *a, const struct declared_member *m)
+{
+    return a->status[m - a->d->members];
+}
+
+static bool is_in(const struct apply *a, const struct declared_member *m, const char *state)
+{
+    return step_is(status_of(a, m), "state", state);
+}
+
+static bool is_new(const struct apply *a, const struct declared_member *m)
+{
+    return is_in(a, m, "uninitialised") || is_in(a, m, "initialised");
+}
+
+static bool is_non_voting(const struct declared_member *m)
+{
+    return m->voting != NULL && strcmp(m->voting, "no") == 0;
+}
+
+/* Waits until the member's core answers, and stores its status. */
+static enum err read_status(struct apply *a, const struct declared_member *m)
+{
+    struct step x;
+    uint64_t since_ms = 0;
+    step_begin(&x, a, m, "status", NULL, NULL);
+    x.cli.quiet = true;
+    for (;;) {
+        const enum err e = step_run(&x, &a->status[m - a->d->members]);
+        if (e == ERR_OK && !is_in(a, m, SILENT)) {
+            return ERR_OK;
+        }
+        if (!x.cli.quiet) {
+            a->gave_up = true;
+            return cli_error(a->s, e == ERR_OK ? ERR_UNREACHABLE : e,
+                             "%smember %s does not answer; start it or correct its socket or via, "
+                             "and run apply again. If it is lost, remove its section",
+                             e == ERR_OK ? "the core of " : "", m->name);
+        }
+        /* The last attempt reports the cause. */
+        x.cli.quiet = (e == ERR_OK || step_is_transient(e)) && step_pause(&since_ms, a->wait_ms);
+    }
+}
+
+/* -- the survey -- */
+
+static unsigned rank(const struct apply *a, const struct declared_member *m)
+{
+    if (m == NULL || is_new(a, m)) {
+        return 0;
+    }
+    if (!is_in(a, m, "authorized")) {
+        return is_in(a, m, "sealed") ? 2 : 1;
+    }
+    return step_is(status_of(a, m), "role", "leader") ? 4 : 3;
+}
+
+static enum err survey_member(struct apply *a, const struct declared_member *m)
+{
+    TRY(read_status(a, m));
+    const json_t *status = status_of(a, m);
+    if (!step_is(status, "name", m->name)) {
+        return cli_error(a->s, ERR_CONFIG,
+                         "[member %s] reaches the member %s; correct the name, socket or via",
+                         m->name, step_text(status, "name"));
+    }
+    /* A zeroized core reports itself as uninitialized, although the cluster's data remains. */
+    if (is_in(a, m, "removed") || is_in(a, m, "without SMK") ||
+        (is_in(a, m, "uninitialised") && !step_is(status, "cluster_id", ""))) {
+        return cli_error(a->s, ERR_REFUSED,
+                         "member %s has a cluster's data, but its core is not in that cluster "
+                         "(state: %s); 'ringkeep status' on it names the next step",
+                         m->name, step_text(status, "state"));
+    }
+    a->serving = rank(a, m) > rank(a, a->serving) ? m : a->serving;
+    return ERR_OK;
+}
+
+/* A member that is still receiving the cluster's state does not know its id or label. */
+static bool differs(const json_t *status, const char *field, const char *text)
+{
+    return text != NULL && text[0] != '\0' && !step_is(status, field, "") &&
+           !step_is(status, field, text);
+}
+
+static enum err check_membership(struct apply *a, const struct declared_member *m)
+{
+    const json_t *cluster = status_of(a, a->serving), *own = status_of(a, m);
+    const json_t *row = step_row(cluster, "name", m->name);
+    if (is_new(a, m) && row != NULL && !step_is(row, "id", step_text(own, "core"))) {
+        return cli_error(a->s, ERR_EXISTS,
+                         "member %s is empty, but the cluster still lists it; mount its data again "
+                         "or, if that is lost, run 'ringkeep member delete %s' on %s, and then "
+                         "apply again",
+                         m->name, m->name, a->serving->name);
+    }
+    if (differs(own, "cluster_id", step_text(cluster, "cluster_id"))) {
+        return cli_error(a->s, ERR_CONFIG,
+                         "%s and %s belong to different clusters; remove one from the declaration",
+                         a->serving->name, m->name);
+    }
+    if (differs(own, "label", a->d->label)) {
+        return cli_error(
+            a->s, ERR_CONFIG,
+            "%s belongs to the cluster '%s', not '%s'; correct the label or the member", m->name,
+            step_text(own, "label"), a->d->label);
+    }
+    return ERR_OK;
+}
+
+static enum err check_creation(struct apply *a)
+{
+    char path[CLI_PATH];
+    if (a->d->label == NULL) {
+        return cli_error(a->s, ERR_CONFIG,
+                         "no member belongs to a cluster; mount their data or restore a backup. To "
+                         "create a new cluster, add a label to [cluster]");
+    }
+    for (size_t i = 0; i < a->d->client_count; i++) {
+        if (apply_client_has(&a->d->clients[i], "ringkeep.conf", path)) {
+            return cli_error(a->s, ERR_EXISTS,
+                             "all members are empty, but %s belongs to an earlier cluster; mount "
+                             "their data or restore a backup. To create a new cluster, remove that "
+                             "file",
+                             path);
+        }
+    }
+    return is_non_voting(a->d->members)
+               ? cli_error(a->s, ERR_CONFIG,
+                           "the first member creates the cluster; list a voter first")
+               : ERR_OK;
+}
+
+enum err apply_survey(struct apply *a)
+{
+    a->serving = NULL;
+    TRY(each_member(a, survey_member));
+    return a->serving == NULL ? check_creation(a) : each_member(a, check_membership);
+}
+
+/* -- unsealing -- */
+
+/* Succeeds also if the time runs out. */
+static enum err watch_unsealing(struct apply *a, const struct declared_member *m, uint64_t limit_ms)
+{
+    uint64_t since_ms = 0;
+    while (!a->planning && !is_in(a, m, "authorized") && step_pause(&since_ms, limit_ms)) {
+        TRY(read_status(a, m));
+    }
+    return ERR_OK;
+}
+
+static enum err await_unsealed(struct apply *a, const struct declared_member *m)
+{
+    TRY(watch_unsealing(a, m, a->wait_ms));
+    if (a->planning || is_in(a, m, "authorized")) {
+        return ERR_OK;
+    }
+    a->gave_up = true;
+    return cli_error(a->s, ERR_TIMEOUT,
+                     "member %s is still in state '%s'; see 'ringkeep status' on it and its log, "
+                     "and run apply again",
+                     m->name, step_text(status_of(a, m), "state"));
+}
+
+/* The other members get time to unseal from the serving one, which needs no password. */
+static enum err unseal(struct apply *a, const struct declared_member *m)
+{
+    struct step x;
+    if (is_new(a, m) || is_in(a, m, "authorized")) {
+        return ERR_OK;
+    }
+    TRY(m == a->serving ? ERR_OK : watch_unsealing(a, m, a->wait_ms / 2));
+    step_begin(&x, a, m, "cluster authorize", NULL, NULL);
+    TRY(is_in(a, m, "sealed") ? step_take(&x, "%s", m->name) : ERR_OK);
+    return await_unsealed(a, m);
+}
+
+static enum err unseal_other(struct apply *a, const struct declared_member *m)
+{
+    return m == a->serving ? ERR_OK : unseal(a, m);
+}
+
+/* -- cores and membership -- */
+
+static enum err prepare_core(struct apply *a, const struct declared_member *m)
+{
+    struct step x;
+    char label[LIMIT_LABEL + 1];
+    const bool exists = !is_in(a, m, "uninitialised");
+    if (exists && a->d->policies.values.count == 0 && a->d->keyring_count == 0) {
+        return ERR_OK; /* no step depends on its policies */
+    }
+    (void)snprintf(label, sizeof label, "%s", m->name);
+    step_begin(&x, a, m, exists ? "policy set" : "init", exists ? NULL : label, NULL);
+    TRY(step_policies(&x, NULL, exists, &a->d->policies.values));
+    if (x.policies[0] != '\0') {
+        return step_take(&x, "%s with %s", m->name, x.policies);
+    }
+    return exists ? ERR_OK : step_take(&x, "%s", m->name);
+}
+
+/* Only the first member ever creates the cluster, so that concurrent runs cannot create two. */
+static enum err create_cluster(struct apply *a)
+{
+    struct step x;
+    const struct declared_member *first = a->d->members;
+    step_begin(&x, a, first, "cluster create", a->d->label, NULL);
+    TRY(step_take(&x, "%s on %s", a->d->label, first->name));
+    a->serving = a->planning ? NULL : first;
+    return await_unsealed(a, first);
+}
+
+static enum err join(struct apply *a, const struct declared_member *m)
+{
+    json_auto_t *invite = NULL;
+    struct step x;
+    if (!is_new(a, m) || (a->serving == NULL && m == a->d->members)) {
+        return ERR_OK;
+    }
+    step_begin(&x, a, a->serving, "member invite", NULL, NULL);
+    TRY(step_check(&x));
+    TRY(a->planning ? ERR_OK : step_run(&x, &invite));
+    step_begin(&x, a, m, "member join", step_text(invite, "token"), NULL);
+    x.cli.options.non_voting = is_non_voting(m);
+    TRY(step_take(&x, "%s", m->name));
+    return await_unsealed(a, m);
+}
+
+static enum err set_voting(struct apply *a, const struct declared_member *m)
+{
+    json_auto_t *members = NULL;
+    struct step x;
+    TRY(m->voting == NULL ? ERR_OK : apply_list(a, "member list", NULL, &members));
+    const json_t *row = step_row(members, "name", m->name);
+    if (row == NULL || step_is(row, "vote", "reader") == is_non_voting(m)) {
+        return ERR_OK;
+    }
+    step_begin(&x, a, a->serving, is_non_voting(m) ? "member demote" : "member promote", m->name,
+               NULL);
+    return step_take(&x, "%s", m->name);
+}
+
+enum err apply_unseal(struct apply *a)
+{
+    TRY(a->serving == NULL ? ERR_OK : unseal(a, a->serving));
+    return each_member(a, unseal_other);
+}
+
+enum err apply_members(struct apply *a)
+{
+    TRY(each_member(a, prepare_core));
+    TRY(a->serving == NULL ? create_cluster(a) : ERR_OK);
+    TRY(each_member(a, join));
+    return each_member(a, set_voting);
+}

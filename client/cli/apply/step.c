@@ -1,0 +1,330 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Runs ordinary commands inside this process on behalf of a declaration, and reads their JSON. */
+#include "client/cli/apply/step.h"
+
+#include <assert.h>
+#include <poll.h>
+#include <stdarg.h>
+#include <stdlib.h>
+
+#include "base/clock.h"
+#include "client/cli/command/policy_text.h"
+#include "client/cli/command/policy_warning.h"
+#include "proto/role.h"
+
+#define PAUSE_MIN_MS 20u
+#define PAUSE_MAX_MS 500u
+
+const char *step_text(const json_t *object, const char *field)
+{
+    const char *text = json_string_value(json_object_get(object, field));
+    return text == NULL ? "" : text;
+}
+
+bool step_is(const json_t *object, const char *field, const char *text)
+{
+    return strcmp(step_text(object, field), text) == 0;
+}
+
+const json_t *step_row(const json_t *reply, const char *field, const char *text)
+{
+    const json_t *rows = json_object_get(reply, "rows");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        if (step_is(json_array_get(rows, i), field, text)) {
+            return json_array_get(rows, i);
+        }
+    }
+    return NULL;
+}
+
+bool step_is_transient(enum err e)
+{
+    return cli_exit_code(e) == cli_exit_code(ERR_UNREACHABLE);
+}
+
+bool step_pause(uint64_t *since_ms, uint64_t limit_ms)
+{
+    const uint64_t now_ms = clock_mono_ms(clock_system());
+    *since_ms = *since_ms == 0 ? now_ms : *since_ms;
+    if (now_ms - *since_ms >= limit_ms) {
+        return false;
+    }
+    const uint64_t pause_ms = PAUSE_MIN_MS + (now_ms - *since_ms) / 16;
+    (void)poll(NULL, 0, (int)(pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS));
+    return true;
+}
+
+/* -- running a command -- */
+
+void step_password(struct step *x, const char *purpose, const char *file, int fd)
+{
+    struct cli_options *o = &x->cli.options;
+    if (file != NULL || fd >= 0) {
+        assert(o->source_count < CLI_SOURCES);
+        struct cli_source *source = &o->source[o->source_count++];
+        *source = (struct cli_source){ .file = file, .fd = fd };
+        (void)snprintf(source->purpose, sizeof source->purpose, "%s", purpose);
+    }
+}
+
+void step_begin(struct step *x,
+                struct apply *a,
+                const struct declared_member *at,
+                const char *command,
+                const char *first,
+                const char *second)
+{
+    const struct declaration *d = a->d;
+    const struct cli_options *given = &a->s->options;
+    struct cli_options *o = &x->cli.options;
+    char name[LIMIT_NAME], *rest = name;
+    size_t used = 0;
+    at = at == NULL ? d->members : at;
+    *x = (struct step){ .a = a,
+                        .at = at,
+                        .cli = { .argument = { first, second }, .err = a->s->err } };
+    x->cli.argument_count = first == NULL ? 0 : second == NULL ? 1 : 2;
+    (void)snprintf(name, sizeof name, "%s", command);
+    (void)strsep(&rest, " ");
+    x->cli.command = command_find((const char *const[]){ name, rest }, rest == NULL ? 1 : 2, &used);
+    assert(x->cli.command != NULL);
+    const bool declared = at->socket != NULL || at->via != NULL;
+    o->socket = declared ? at->socket : given->socket;
+    o->via = declared ? at->via : given->via;
+    o->pins = given->pins;
+    o->secrets = given->secrets != NULL ? given->secrets : d->secrets;
+    o->json = o->yes = true;
+    step_password(x, "so", at->so_pin_file != NULL ? at->so_pin_file : d->so_pin_file, -1);
+    step_password(x, "po", d->po_pin_file, -1);
+    step_password(x, "co", d->co_pin_file, -1);
+    step_password(x, "domain", d->domain_pin_file, -1);
+}
+
+struct capture {
+    FILE *stream;
+    char *text;
+    size_t size;
+};
+
+static void capture_drop(struct capture *c)
+{
+    if (c->stream != NULL) {
+        (void)fclose(c->stream);
+        bytes_wipe(c->text, c->size); /* it may be an invite */
+        free(c->text);
+    }
+}
+#define CAPTURE_SCOPED __attribute__((cleanup(capture_drop))) struct capture
+
+enum err step_run(struct step *x, json_t **reply)
+{
+    CAPTURE_SCOPED out = { 0 }, notes = { 0 };
+    struct cli inner = x->cli;
+    out.stream = open_memstream(&out.text, &out.size);
+    notes.stream = open_memstream(&notes.text, &notes.size);
+    if (out.stream == NULL || notes.stream == NULL) {
+        return ERR_NOMEM;
+    }
+    if (x->a->connected != x->at) {
+        admin_socket_end();
+        x->a->connected = x->at;
+    }
+    inner.out = out.stream;
+    inner.err = x->silent ? notes.stream : inner.err;
+    const enum err e =
+        (inner.command->run != NULL ? inner.command->run : admin_command_run)(&inner);
+    if (fflush(out.stream) != 0 || fflush(notes.stream) != 0) {
+        return ERR_NOMEM;
+    }
+    if (e != ERR_OK) {
+        (void)fputs(notes.text, x->cli.err);
+    } else if (reply != NULL) {
+        json_decref(*reply);
+        *reply = json_loadb(out.text, out.size, 0, NULL);
+        return *reply != NULL ? ERR_OK : admin_socket_lacks(&x->cli, "ok");
+    }
+    return e;
+}
+
+enum err step_read(struct apply *a,
+                   const struct declared_member *at,
+                   const char *command,
+                   const char *argument,
+                   json_t **reply)
+{
+    struct step x;
+    step_begin(&x, a, at, command, argument, NULL);
+    return step_run(&x, reply);
+}
+
+enum err apply_list(struct apply *a, const char *command, const char *argument, json_t **reply)
+{
+    uint64_t since_ms = 0;
+    do {
+        TRY(a->serving == NULL ? ERR_OK : step_read(a, a->serving, command, argument, reply));
+        if (json_object_get(*reply, "as_of") == NULL) {
+            return ERR_OK;
+        }
+    } while (step_pause(&since_ms, a->wait_ms));
+    a->gave_up = true;
+    return cli_error(a->s, ERR_NO_QUORUM,
+                     "the cluster has no majority; see 'ringkeep status', and run apply again");
+}
+
+/* -- passwords -- */
+
+/* Something that restarts a failed apply would otherwise zeroize a core or lock a role. */
+enum err step_check_attempts(struct apply *a,
+                             const json_t *roles,
+                             const char *role,
+                             const char *owner)
+{
+    const json_t *left = json_object_get(step_row(roles, "role", role), "tries_left");
+    if (json_integer_value(left) != 1) {
+        return ERR_OK;
+    }
+    return cli_error(a->s, ERR_PIN_LOCKED,
+                     "the role %s of %s has one attempt left, which apply never uses; correct the "
+                     "password's file, and log in once with another command to reset the count",
+                     role, owner);
+}
+
+static enum err check_secret(struct step *x, const struct command_login *login)
+{
+    PASSWORD_SCOPED p = { .size = 0 };
+    bool given = false;
+    TRY(password_is_given(&x->cli, login->purpose, &given));
+    if (!given) {
+        return cli_error(&x->cli, ERR_CONFIG,
+                         "'%s' needs the %s; add %s_pin_file to [cluster], or a line '%s' to the "
+                         "secrets file",
+                         x->cli.command->name, password_name(login), login->purpose,
+                         login->purpose);
+    }
+    TRY(password_get(&x->cli, login->purpose, password_name(login), login->set, &p));
+    if (login->role == 0 && envelope_domain_secret_check(bytes_of(p.data, p.size)) != ERR_OK) {
+        return cli_error(&x->cli, ERR_PIN_LENGTH, "the domain secret must have at least %u bytes",
+                         ENVELOPE_DOMAIN_SECRET_MIN);
+    }
+    return ERR_OK;
+}
+
+static enum err check_officer(struct step *x, const struct command_login *login)
+{
+    json_auto_t *roles = NULL;
+    TRY(check_secret(x, login));
+    if (x->a->planning || login->set) {
+        return ERR_OK;
+    }
+    TRY(step_read(x->a, x->at, "hsm roles", NULL, &roles));
+    return step_check_attempts(x->a, roles, role_name(login->role), x->at->name);
+}
+
+enum err step_check(struct step *x)
+{
+    struct command_login login[CLI_LOGINS];
+    size_t count = 0;
+    const bool as_client = x->cli.options.config != NULL;
+    TRY(as_client ? ERR_OK : command_logins(x->cli.command, login, &count));
+    for (size_t i = 0; i < count; i++) {
+        TRY(login[i].role < ROLE_KRSO ? check_officer(x, &login[i]) : ERR_OK);
+    }
+    return ERR_OK;
+}
+
+enum err step_take(struct step *x, const char *format, ...)
+{
+    struct apply *a = x->a;
+    const char *command = x->cli.command->name;
+    char subject[STEP_POLICIES + 4 * LIMIT_NAME];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(subject, sizeof subject, format, arguments);
+    va_end(arguments);
+    TRY(step_check(x));
+    a->planned++;
+    if (a->planning && !a->s->options.dry_run) {
+        return ERR_OK;
+    }
+    if (a->progress != NULL) {
+        (void)fprintf(a->progress, "%s%s: %s\n", a->planning ? "would run " : "", command, subject);
+        (void)fflush(a->progress);
+    }
+    TRY(a->planning ? ERR_OK : step_run(x, NULL));
+    a->taken++;
+    (void)json_array_append_new(a->changes,
+                                json_pack("{ss,ss}", "command", command, "subject", subject));
+    return ERR_OK;
+}
+
+/* -- policies -- */
+
+static enum err read_policies(struct step *x, const char *keyring, struct policy_set *out)
+{
+    json_auto_t *reply = NULL;
+    TRY(step_read(x->a, x->at, "policy list", keyring, &reply));
+    const json_t *rows = json_object_get(reply, "rows");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        const size_t number = (size_t)json_integer_value(json_object_get(row, "number"));
+        assert(number < POLICY_NUMBERS); /* it comes from this program's table */
+        out->value[number] = (uint32_t)json_integer_value(json_object_get(row, "value"));
+    }
+    return ERR_OK;
+}
+
+static enum err add_verdict(struct step *x,
+                            const char *keyring,
+                            bool exists,
+                            const struct policy_verdict *v)
+{
+    const enum policy_scope scope = keyring == NULL ? POLICY_OF_HSM : POLICY_OF_KEYRING;
+    char name[LIMIT_NAME],
+        why[LIMIT_NAME + 64] =
+            "that destroys keys, which apply never does; see 'ringkeep policy set --dry-run'";
+    const size_t used = strlen(x->policies);
+    policy_name(policy_find(scope, v->number), name);
+    if (v->error != ERR_OK) {
+        policy_text_reason(scope, v, why);
+    }
+    if (v->error != ERR_OK || (exists && v->destructive)) {
+        return cli_error(x->a->s, ERR_POLICY, "cannot change policy %s of %s from %u to %u: %s",
+                         name, keyring == NULL ? x->at->name : keyring, v->from, v->to, why);
+    }
+    (void)snprintf(x->policies + used, sizeof x->policies - used, "%s%s=%u", used > 0 ? "," : "",
+                   name, v->to);
+    x->cli.options.policy[0] = x->policies;
+    x->cli.options.policy_count = 1;
+    return ERR_OK;
+}
+
+enum err step_policies(struct step *x,
+                       const char *keyring,
+                       bool exists,
+                       const struct policy_changes *wanted)
+{
+    struct apply *a = x->a;
+    const bool hsm = keyring == NULL;
+    const enum policy_scope scope = hsm ? POLICY_OF_HSM : POLICY_OF_KEYRING;
+    struct policy_changes differing = { .count = 0 };
+    struct policy_verdicts v;
+    struct policy_set now, after;
+    policy_set_initial(scope, &now);
+    TRY(exists ? read_policies(x, keyring, &now) : ERR_OK);
+    for (unsigned i = 0; i < wanted->count; i++) {
+        if (!exists || now.value[wanted->row[i].number] != wanted->row[i].value) {
+            differing.row[differing.count++] = wanted->row[i];
+        }
+    }
+    (void)policy_change_evaluate(scope, &differing, &now, hsm ? NULL : &a->hsm, &v, &after);
+    for (unsigned i = 0; i < v.count; i++) {
+        TRY(add_verdict(x, keyring, exists, &v.row[i]));
+    }
+    if (a->s->options.dry_run) {
+        policy_warning_print(a->s->err, scope, &v);
+    }
+    if (hsm && (a->serving == NULL || a->serving == x->at)) {
+        a->hsm = after;
+    }
+    return ERR_OK;
+}

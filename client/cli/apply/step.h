@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the steps of apply.h share. The same code plans and acts: while `planning` is set, step_take
+ * only checks that a step's secrets are at hand. */
+#ifndef RINGKEEP_CLIENT_CLI_APPLY_STEP_H
+#define RINGKEEP_CLIENT_CLI_APPLY_STEP_H
+
+#include <jansson.h>
+
+#include "client/cli/apply/declaration.h"
+
+struct apply {
+    struct cli *s;
+    const struct declaration *d;
+    FILE *progress;
+    json_t *changes;
+    bool planning;
+    bool gave_up; /* a wait has expired, so another attempt is pointless */
+    size_t planned, taken;
+    uint64_t wait_ms;
+    json_t *status[LIMIT_MEMBERS];           /* of each declared member */
+    const struct declared_member *serving;   /* takes the cluster's commands; NULL: no cluster */
+    const struct declared_member *connected; /* the cached --via connection leads here */
+    struct policy_set hsm;                   /* the serving core's policies, once applied */
+};
+
+#define STEP_POLICIES (POLICY_NUMBERS * (LIMIT_NAME + 12u))
+/* One command. Between step_begin and running it, the caller may set options in `cli`. */
+struct step {
+    struct apply *a;
+    const struct declared_member *at;
+    struct cli cli;
+    bool silent; /* drop the command's notes; cli.quiet also drops its error */
+    char policies[STEP_POLICIES];
+};
+/* `command` is a name from the command tables. The arguments may be NULL. */
+void step_begin(struct step *x,
+                struct apply *a,
+                const struct declared_member *at,
+                const char *command,
+                const char *first,
+                const char *second);
+/* Supplies a password from a file or, if that is NULL, from a descriptor other than -1. */
+void step_password(struct step *x, const char *purpose, const char *file, int fd);
+/* Runs the command. If `reply` is not NULL, its JSON answer replaces *reply. */
+enum err step_run(struct step *x, json_t **reply) MUST_USE;
+/* Checks the officers' passwords that the command needs. Unless planning, it also refuses to use a
+ * role's last attempt. */
+enum err step_check(struct step *x) MUST_USE;
+/* Checks, announces and runs a command that changes something. The format gives its subject. */
+enum err step_take(struct step *x, const char *format, ...) MUST_USE
+    __attribute__((format(printf, 2, 3)));
+/* Runs a command that only reads. */
+enum err step_read(struct apply *a,
+                   const struct declared_member *at,
+                   const char *command,
+                   const char *argument,
+                   json_t **reply) MUST_USE;
+/* Refuses if the role in the reply of `hsm roles` or `keyring roles` is at its last attempt. */
+enum err step_check_attempts(struct apply *a,
+                             const json_t *roles,
+                             const char *role,
+                             const char *owner) MUST_USE;
+
+/* Gives x the --policy option with the wanted values that differ, if there are any. They are those
+ * of the keyring or, with NULL, of the core. Refuses invalid changes and, if the core or keyring
+ * exists, destructive ones. */
+enum err step_policies(struct step *x,
+                       const char *keyring,
+                       bool exists,
+                       const struct policy_changes *wanted) MUST_USE;
+
+/* Whether a member was unreachable, busy or without a majority. */
+bool step_is_transient(enum err e);
+/* Sleeps briefly. Returns false once limit_ms have passed since *since_ms, which starts as 0. */
+bool step_pause(uint64_t *since_ms, uint64_t limit_ms);
+
+const char *step_text(const json_t *object, const char *field); /* "" if it is missing */
+bool step_is(const json_t *object, const char *field, const char *text);
+/* The first of a reply's rows in which the field has this text, or NULL. */
+const json_t *step_row(const json_t *reply, const char *field, const char *text);
+
+/* -- the steps, in order -- */
+/* Waits for every member's status, and refuses members that do not fit together. */
+enum err apply_survey(struct apply *a) MUST_USE;
+enum err apply_unseal(struct apply *a) MUST_USE;
+/* Creates the cluster, joins members, and sets their policies and backup schedules. */
+enum err apply_members(struct apply *a) MUST_USE;
+enum err apply_clients(struct apply *a) MUST_USE;
+enum err apply_keyrings(struct apply *a) MUST_USE; /* with assignments, passwords and policies */
+
+/* Whether the client has a directory with this file, whose path is written to `out`. */
+bool apply_client_has(const struct declared_client *c, const char *name, char out[CLI_PATH]);
+/* Reads a list from the serving member once that is current. Without a cluster, it does nothing. */
+enum err apply_list(struct apply *a,
+                    const char *command,
+                    const char *argument,
+                    json_t **reply) MUST_USE;
+
+#endif

@@ -1,0 +1,54 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# `ringkeep apply` on three members: lost replies, an interrupted run, a full restart and lost volumes.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/apply.sh
+. "$here/tests/lib/apply.sh"
+for i in 1 2 3; do start_empty "$i"; done
+{ declare_members prod m1 m2 m3 && declare_client; } >"$DIR/wanted.conf"
+
+lossy="s|^socket = \(m.\)\(.*\)|via = python3 $here/tests/lib/lossy_relay.py $DIR/\1\2 reply $DIR/sent-\1"
+lossy+=" 'cluster create' 'member join' 'keyring create' 'keyring assign' init|"
+resumes() { # three losses in a row end a run
+    for _ in 1 2 3 4; do
+        edited "$lossy" && return
+        [ $? -eq 3 ] || return
+    done
+    return 1
+}
+t "apply resumes after each step's reply was lost" resumes
+t "no step was repeated" is "$(cat "$DIR"/sent-m? | paste -sd,)" \
+    'init,cluster create,keyring create,keyring assign,init,member join,init,member join'
+t "the keyring works" make_key first
+t "a second run changes nothing" runs '' apply
+t "three members vote" wait_ok 30 "three voters" voters m1 3
+t "a member is demoted" runs 'member demote' edited '/member m3/a voting = no'
+t "a member is promoted" runs 'member promote' edited '/member m3/a voting = yes'
+t "three members vote again" wait_ok 30 "three voters" voters m1 3
+t "an HSM policy is set on every core" runs 'policy set,policy set,policy set' edited '/^label/a policy = 33=50'
+sed -i '/^label/a policy = 33=50' "$DIR/wanted.conf"
+
+for m in m1 m2 m3; do stop_member "$m"; done
+for m in m1 m2 m3; do start_member "$m"; done
+t "a dry run does not unseal" refused_text 7 'cluster authorize' apply --dry-run
+t "a wrong CO password stops the run" refused 4 edited s/co.pin$/wrong.pin/
+t "it was tried once in all" is "$(tries_left m1 co) $(tries_left m2 co) $(tries_left m3 co)" '9 10 10'
+t "one password unseals the cluster" runs 'cluster authorize' apply
+
+start_empty 1
+t "an empty first member beside a living cluster names the next step" refused_text 6 'member delete m1' apply
+t "the empty member is untouched" member_is m1 uninitialised
+t "the lost member is deleted" wait_ok 30 "the deletion" admin m2 member delete m1 --po-pin-file "$(pin po)"
+t "the empty member joins" runs 'init,member join' apply
+t "the key is still there" refused_text 0 first client key list demo --pin-file "$(pin demo)"
+
+start_empty 3
+declare_members prod m3 >"$DIR/other.conf"
+t "another cluster is created" runs 'init,cluster create' apply_file other.conf
+t "members of two clusters are refused" refused_text 2 'different clusters' apply
+declare_client >>"$DIR/other.conf"
+t "another cluster's client directory is kept" refused_text 6 'another cluster' apply_file other.conf
+start_empty 3
+t "a lost cluster is not replaced silently" refused_text 6 'earlier cluster' apply_file other.conf
+e2e_finish
