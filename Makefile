@@ -6,6 +6,7 @@ DIR ?= run
 BUILD := build/$(MODE)
 GEN := build/gen
 SHELL := /bin/bash
+$(if $(wildcard $(SHELL)),,$(error the build needs $(SHELL); install bash))
 export MEMBERS DIR BUILD
 .DEFAULT_GOAL := help
 
@@ -21,6 +22,8 @@ make down                         stop the cluster and keep its data
 make clean-run                    stop the cluster and remove its data
 make programs                     build the programs and libraries
 make install [PREFIX=/usr/local]  install them
+make client | install-client      build or install only the command line and the libraries
+make dist                         source, client and server archives, in build/dist
 make deb                          Debian packages, in build/deb
 make check                        the fast unit tests, the smoke test and lint without analyzers
 make test [ONLY=a,b]              the test suite, or only the tests whose names contain a or b
@@ -31,6 +34,8 @@ endef
 
 ## Build
 ##   make programs | clean           build the programs and libraries; remove the build directory
+##   make programs WITH_MODULES=no   omit functionality modules, which need wabt and a C++ compiler
+##   make client                     build only the command line and the libraries
 help:
 	@: $(info $(HELP))
 help-all:

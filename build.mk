@@ -7,7 +7,8 @@ PROTOS := $(wildcard proto/table/*.proto)
 GEN_C := $(PROTOS:proto/table/%.proto=$(GEN)/%.pb-c.c)
 GEN_H := $(GEN_C:.c=.h)
 # Prerequisites of every object that are not in the source directories.
-MADE := $(GEN_H) $(GEN)/command_ops.def $(RAFT)/rows $(LLHTTP_DIR)/rows
+CLIENT_MADE := $(GEN_H) $(GEN)/command_ops.def
+MADE := $(GEN)/server.checked $(CLIENT_MADE) $(RAFT)/rows $(LLHTTP_DIR)/rows
 
 # Covers a directory and its subdirectories, except those that have their own archive.
 sources = $(wildcard $(1)/*.c) $(filter-out bench/peers/% $(addsuffix /%,$(filter $(1)/%,$(FOLDERS))),$(wildcard $(1)/*/*.c $(1)/*/*/*.c))
@@ -34,7 +35,10 @@ $(BUILD)/%.flags: FORCE
 .PHONY: FORCE
 $(call archive,base): $(BUILD)/link.flags
 
-$(GEN)/%.pb-c.c $(GEN)/%.pb-c.h: proto/table/%.proto
+$(GEN)/client.checked $(GEN)/server.checked: $(GEN)/%.checked:
+	@CC='$(CC)' deploy/prerequisites.sh $*
+	@mkdir -p $(GEN) && touch $@
+$(GEN)/%.pb-c.c $(GEN)/%.pb-c.h: proto/table/%.proto | $(GEN)/client.checked
 	@mkdir -p $(GEN)
 	protoc-c -Iproto/table --c_out=$(GEN) $< 2> >(grep -v 'protoc-c. is deprecated' >&2)
 # OP(NAME, apply_name) for each operation of a command.
@@ -43,14 +47,23 @@ $(GEN)/command_ops.def: proto/table/command.proto
 	@sed -nE '/oneof op/,/}/s/^ *[A-Z]\w* (\w+) = .*/OP(\U\1\E, apply_\1)/p' $< >$@
 DPKG_x86_64 := amd64
 DPKG_aarch64 := arm64
-$(RAFT)/rows $(CRYPTO_MB)/rows $(LLHTTP_DIR)/rows: deploy/borrowed.txt
+$(RAFT)/rows $(CRYPTO_MB)/rows $(LLHTTP_DIR)/rows: deploy/borrowed.txt | $(GEN)/server.checked
 	@deploy/borrow.sh $(patsubst %$(CROSS),%,$(notdir $(@D))) $(or $(DPKG_$(MACHINE)),$(MACHINE)) $(notdir $(@D))
 $(BUILD)/gen/%.o: $(GEN)/%.c $(BUILD)/compile.flags
 	@mkdir -p $(@D)
 	$(CC) -std=gnu11 -g -fPIC -fvisibility=hidden $(OPT_$(MODE)) -w -I$(GEN) -c $< -o $@
-$(BUILD)/%.o: %.c $(BUILD)/compile.flags | $(MADE)
+define compile
 	@mkdir -p $(@D)
 	$(CC) $(CFLAGS) $(CFLAGS_EXTRA) -c $< -o $@
+endef
+$(BUILD)/%.o: %.c $(BUILD)/compile.flags | $(MADE)
+	$(compile)
+# The client needs neither the borrowed libraries nor libuv, so it has its own archive of proto and base.
+COMMON_O := $(filter-out $(addprefix $(BUILD)/base/,executor.o mailbox.o reject.o),$(call objects,proto) $(call objects,base))
+CLIENT_O := $(COMMON_O) $(foreach f,client client/cli client/pkcs11,$(call objects,$(f))) $(BUILD)/client/cli/ringkeep_main.o
+$(CLIENT_O): $(BUILD)/%.o: %.c $(BUILD)/compile.flags | $(CLIENT_MADE)
+	$(compile)
+$(eval $(call folder_rule,common,$(COMMON_O) $(GEN_O) $(BUILD)/link.flags))
 $(BUILD)/http/%.o $(BUILD)/tests/fuzz/fuzz_http.o: CFLAGS_EXTRA = -isystem $(LLHTTP_DIR)/usr/include
 # The web console's files are embedded. Their checksum is for compiler caches, which do not see the
 # files that the assembler includes.
@@ -71,48 +84,59 @@ DAEMON_LIBS := $(call A,appliance http cluster raft-glue keyring hsm-sim sks pro
 CLIENT_LIBS := $(call A,client proto base)
 group = -Wl,--start-group $(1) -Wl,--end-group
 
-PROGRAMS := $(BUILD)/ringkeepd $(BUILD)/ringkeep-hsm $(BUILD)/ringkeep-run $(BUILD)/ringkeep $(BUILD)/ringkeep-people
-PROGRAMS += $(BUILD)/ringkeep-module
-PROGRAMS += $(BUILD)/ringkeep-gateway
+# `make dist` links the same objects a second time, into another directory (deploy/install.mk).
+LINKED := $(BUILD)$(if $(PORTABLE),/portable)
+PROGRAMS := $(LINKED)/ringkeepd $(LINKED)/ringkeep-hsm $(LINKED)/ringkeep-run $(LINKED)/ringkeep $(LINKED)/ringkeep-people
+MODULE_RUNNER := $(if $(filter yes,$(WITH_MODULES)),$(LINKED)/ringkeep-module)
+PROGRAMS += $(MODULE_RUNNER)
+PROGRAMS += $(LINKED)/ringkeep-gateway
 # Built only if the net-snmp and curl libraries are installed; a member does not need it.
-PROGRAMS += $(if $(wildcard $(SYSROOT)/usr/include/net-snmp/agent/*.h),$(if $(wildcard $(SYSROOT)/usr/include/*/curl/curl.h),$(BUILD)/ringkeep-snmp))
-LIBRARIES := $(BUILD)/libringkeep.so.0 $(BUILD)/libringkeep-pkcs11.so
+ifndef PORTABLE
+PROGRAMS += $(if $(wildcard $(SYSROOT)/usr/include/net-snmp/agent/*.h),$(if $(wildcard $(SYSROOT)/usr/include/*/curl/curl.h),$(LINKED)/ringkeep-snmp))
+endif
+LIBRARIES := $(LINKED)/libringkeep.so.0 $(LINKED)/libringkeep-pkcs11.so
 
-$(BUILD)/ringkeepd: $(BUILD)/appliance/ringkeepd_main.o $(DAEMON_LIBS)
+$(LINKED)/ringkeepd: $(BUILD)/appliance/ringkeepd_main.o $(DAEMON_LIBS)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(DAEMON_LIBS)) $(LIBS_DAEMON)
 # The linker drops all code and data that the core cannot reach, such as those of the daemon, the clients
 # and the tests in shared files. tests/e2e/core_rules.sh checks the result.
 $(addprefix $(BUILD)/,hsm-sim/%.o sks/%.o proto/%.o base/%.o): CFLAGS_EXTRA += -ffunction-sections -fdata-sections
 CORE_LDFLAGS := -Wl,--gc-sections
-$(BUILD)/ringkeep-hsm: $(BUILD)/hsm-sim/core/hsm_main.o $(CORE_LIBS)
+$(LINKED)/ringkeep-hsm: $(BUILD)/hsm-sim/core/hsm_main.o $(CORE_LIBS)
 	$(CC) $(LDFLAGS) $(CORE_LDFLAGS) -o $@ $< $(call group,$(CORE_LIBS)) $(LIBS_CORE)
 # The only C++. It is never instrumented, because libwabt.a, which shares its inline functions, is not.
-CXXFLAGS := -std=c++17 -g1 -fPIE $(OPT_dev) -fno-rtti -fno-access-control -Wall -Wextra -Werror -MD -MP -I.
+CXXFLAGS := -std=c++17 -g1 -fPIE $(OPT_dev) -fno-rtti -fno-access-control -Wall -Wextra $(FATAL_WARNINGS) -MD -MP -I.
 $(BUILD)/%.o: %.cc $(BUILD)/compile.flags
 	@mkdir -p $(@D)
 	$(CXX) $(CXXFLAGS) -c $< -o $@
-$(BUILD)/ringkeep-module: $(addprefix $(BUILD)/hsm-sim/module/,module_main.o interpreter.o imports.o sandbox_module.o) $(BUILD)/hsm-sim/boundary/module_message.o $(call A,base)
+$(LINKED)/ringkeep-module: $(addprefix $(BUILD)/hsm-sim/module/,module_main.o interpreter.o imports.o sandbox_module.o) $(BUILD)/hsm-sim/boundary/module_message.o $(call A,base)
 	$(CC) $(LDFLAGS) -o $@ $^ -lwabt -l:libstdc++.a -lm $(LIBS_CORE)
-$(BUILD)/ringkeep-run: $(BUILD)/hsm-sim/launcher/run_main.o $(call A,hsm-sim base) | $(CRYPTO_MB_MADE)
+$(LINKED)/ringkeep-run: $(BUILD)/hsm-sim/launcher/run_main.o $(call A,hsm-sim base) | $(CRYPTO_MB_MADE)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,hsm-sim base)) $(LIBS_CORE)
-$(BUILD)/ringkeep: $(BUILD)/client/cli/ringkeep_main.o $(call A,client/cli) $(CLIENT_LIBS)
-	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,client/cli) $(CLIENT_LIBS)) $(LIBS_CLI)
+$(LINKED)/ringkeep: $(BUILD)/client/cli/ringkeep_main.o $(call A,client/cli client common)
+	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,client/cli client common)) $(LIBS_CLI)
 LIBS_GATEWAY := $(LIBS_CLIENT) $(LLHTTP) -lnghttp2 -luv -ljansson -lpthread
-$(BUILD)/ringkeep-gateway: $(BUILD)/gateway/gateway_main.o $(call A,gateway http) $(CLIENT_LIBS)
+$(LINKED)/ringkeep-gateway: $(BUILD)/gateway/gateway_main.o $(call A,gateway http) $(CLIENT_LIBS)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,gateway http) $(CLIENT_LIBS)) $(LIBS_GATEWAY)
-$(BUILD)/ringkeep-people: $(BUILD)/appliance/ssh/ssh_users_main.o $(BUILD)/appliance/ssh/ssh_users.o $(call A,proto base)
+$(LINKED)/ringkeep-people: $(BUILD)/appliance/ssh/ssh_users_main.o $(BUILD)/appliance/ssh/ssh_users.o $(call A,proto base)
 	$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(call A,proto base)) -lcrypto -lpthread
-$(BUILD)/ringkeep-snmp: $(BUILD)/appliance/snmp/snmp_main.o $(call A,appliance/snmp base)
+$(LINKED)/ringkeep-snmp: $(BUILD)/appliance/snmp/snmp_main.o $(call A,appliance/snmp base)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,appliance/snmp base)) -lnetsnmpagent -lnetsnmp -lcurl -lcrypto -lpthread
-$(BUILD)/libringkeep.so.0: $(CLIENT_LIBS) client/export.map
+$(LINKED)/libringkeep.so.0: $(call A,client common) client/export.map
 	$(CC) $(filter-out -pie,$(LDFLAGS)) -shared -Wl,-soname,libringkeep.so.0 -Wl,--version-script=client/export.map \
-	  -o $@ -Wl,--whole-archive $(call archive,client) -Wl,--no-whole-archive $(call group,$(call A,proto base)) $(LIBS_CLIENT)
-$(BUILD)/libringkeep-pkcs11.so: $(call A,client/pkcs11) $(CLIENT_LIBS) client/pkcs11/export.map
-	$(CC) $(filter-out -pie,$(LDFLAGS)) -shared -Wl,--version-script=client/pkcs11/export.map \
-	  -o $@ -Wl,--whole-archive $(call archive,client/pkcs11) -Wl,--no-whole-archive $(call group,$(CLIENT_LIBS)) $(LIBS_CLIENT)
+	  -o $@ -Wl,--whole-archive $(call archive,client) -Wl,--no-whole-archive $(call A,common) $(LIBS_SHARED)
+# With -Bsymbolic, the module's references to its C_ functions cannot bind to another module's.
+$(LINKED)/libringkeep-pkcs11.so: $(call A,client/pkcs11 client common) client/pkcs11/export.map
+	$(CC) $(filter-out -pie,$(LDFLAGS)) -shared -Wl,-Bsymbolic,--version-script=client/pkcs11/export.map \
+	  -o $@ -Wl,--whole-archive $(call archive,client/pkcs11) -Wl,--no-whole-archive $(call A,client common) $(LIBS_SHARED)
 
-.PHONY: all programs
+.PHONY: all programs client
 all: programs
 programs: $(PROGRAMS) $(LIBRARIES)
+ifeq ($(WITH_MODULES),no)
+	@rm -f $(LINKED)/ringkeep-module
+	@echo "built without functionality modules, which need wabt 1.0.32 or 1.0.36 (WITH_MODULES=no)"
+endif
+client: $(LINKED)/ringkeep $(LIBRARIES)
 .SECONDARY:
 -include $(shell find $(BUILD) -name '*.d' 2>/dev/null)

@@ -7,20 +7,27 @@ CROSS :=
 ifeq ($(MODE),arm64)
 include deploy/arm64.mk
 endif
+# Warnings are errors only in development: in a Git checkout, on the releases whose compilers the tests cover.
+WERROR := $(if $(and $(wildcard $(dir $(realpath Makefile)).git),$(shell grep -sE '^VERSION_CODENAME=(bookworm|trixie)$$' /etc/os-release)),yes,no)
+FATAL_WARNINGS := $(if $(filter yes,$(WERROR)),-Werror)
+# Metering uses private members of wabt, so functionality modules are built by default only with a tested version.
+WITH_MODULES ?= $(if $(shell grep -sE 'WABT_VERSION_STRING "1\.0\.3[26]\b' $(SYSROOT)/usr/include/wabt/config.h),yes,no)
+$(foreach v,WERROR WITH_MODULES,$(if $(filter yes no,$($(v))),,$(error $(v) must be yes or no, not '$($(v))')))
 WARN_gcc := -Wall -Wextra -Wshadow -Wconversion -Wsign-conversion -Warith-conversion -Wstrict-prototypes \
   -Wmissing-prototypes -Wold-style-definition -Wpointer-arith -Wcast-align=strict -Wcast-qual \
   -Wwrite-strings -Wformat=2 -Wundef -Wvla -Wnull-dereference -Wswitch-enum -Wimplicit-fallthrough=5 \
   -Wlogical-op -Wduplicated-cond -Wduplicated-branches -Wdouble-promotion -Wredundant-decls \
-  -Wnested-externs -Wstringop-overflow=4 -Werror
+  -Wnested-externs -Wstringop-overflow=4 $(FATAL_WARNINGS)
 # Warnings are checked with gcc; clang builds only the fuzzers.
-WARN_clang := -Wall -Wextra -Wno-c2x-extensions -Wno-missing-field-initializers -Werror
+WARN_clang := -Wall -Wextra -Wno-c2x-extensions -Wno-missing-field-initializers $(FATAL_WARNINGS)
 # MODE=dev has already checked the warnings of the code that TSan builds.
 WARN := $(if $(filter tsan,$(MODE)),-w,$(WARN_$(if $(filter fuzz,$(MODE)),clang,gcc)))
 MACHINE := $(firstword $(subst -, ,$(shell $(CC) -dumpmachine 2>/dev/null)))
 HARDEN_x86_64 := -fcf-protection=full
 HARDEN_aarch64 := -mbranch-protection=standard
-HARDEN := -D_FORTIFY_SOURCE=2 -fstack-protector-strong -fstack-clash-protection $(HARDEN_$(MACHINE)) \
-  -ftrivial-auto-var-init=zero
+# GCC 11 cannot initialize local variables.
+ZERO_LOCALS := $(if $(filter 11 11.%,$(shell $(CC) -dumpversion 2>/dev/null)),,-ftrivial-auto-var-init=zero)
+HARDEN := -D_FORTIFY_SOURCE=2 -fstack-protector-strong -fstack-clash-protection $(HARDEN_$(MACHINE)) $(ZERO_LOCALS)
 OPT_dev := -O2 $(HARDEN)
 OPT_asan := -O1 -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DRINGKEEP_ASAN
 # `make test` fuzzes for only seconds, so compile time matters more (tests/e2e/fuzz_short.sh).
@@ -44,4 +51,6 @@ LIBS_BASE := -lssl -lcrypto -luv
 LIBS_DAEMON := $(LIBRAFT) -llmdb -lprotobuf-c $(LIBS_BASE) $(LLHTTP) -ljansson -lpthread -lm
 LIBS_CORE := -lseccomp -lcrypto -lpthread
 LIBS_CLIENT := -lprotobuf-c -lssl -lcrypto
+# The shared libraries contain protobuf-c, so that applications need only libc and OpenSSL. Some systems lack its archive.
+LIBS_SHARED = $(or $(wildcard $(shell $(CC) -print-file-name=libprotobuf-c.a)),-lprotobuf-c) -lssl -lcrypto
 LIBS_CLI := $(LIBS_CLIENT) -ljansson -lbsd -ledit -lfido2 -ldl

@@ -6,7 +6,8 @@
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <string.h>
+
+#include "base/libc.h"
 
 static _Thread_local struct {
     bool pending;
@@ -22,7 +23,8 @@ __attribute__((format(printf, 2, 0))) static enum err record(int code,
     char operation[SYSERR_TEXT - 112], reason[96];
     (void)vsnprintf(operation, sizeof operation, format, arguments);
     (void)snprintf(last.text, sizeof last.text, "cannot %s%s%.96s", operation,
-                   code == 0 ? "" : ": ", code == 0 ? "" : strerror_r(code, reason, sizeof reason));
+                   code == 0 ? "" : ": ",
+                   code == 0 ? "" : libc_error_text(code, reason, sizeof reason));
     last.pending = true;
     last.code = code;
     errno = code;

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/crypt/crypt.h"
+#include "base/libc.h"
 #include "client/base/text.h"
 #include "client/batch.h"
 #include "client/ha/group.h"
@@ -85,7 +86,7 @@ static bool open_mutex(pthread_mutex_t *mutex)
     if (pthread_mutexattr_init(&attributes) != 0) {
         return false;
     }
-    const bool good = pthread_mutexattr_settype(&attributes, PTHREAD_MUTEX_ADAPTIVE_NP) == 0 &&
+    const bool good = pthread_mutexattr_settype(&attributes, LIBC_SPINNING_MUTEX) == 0 &&
                       pthread_mutex_init(mutex, &attributes) == 0;
     (void)pthread_mutexattr_destroy(&attributes);
     return good;

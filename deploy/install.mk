@@ -3,6 +3,8 @@
 
 ## Install
 ##   make install [PREFIX=/usr/local] [DESTDIR=]
+##   make install-client             the same for only the command line and the libraries
+##   make dist [SIGNING_KEY=FILE]    source, client and server archives with checksums, in build/dist
 ##   make deb [REVISION=1]           Debian packages, in build/deb
 ##   make arm64                      cross-build into build/arm64
 
@@ -22,23 +24,33 @@ UNITS ?= $(PREFIX)/lib/systemd/system
 DOCS := $(PREFIX)/share/doc/ringkeep
 MONITORING := $(wildcard deploy/monitoring/alerts.yml deploy/monitoring/dashboard.json)
 SNMP := $(filter %-snmp,$(PROGRAMS))
-install: programs
-	install -d $(DESTDIR)$(PREFIX)/bin $(DESTDIR)$(PREFIX)/sbin $(DESTDIR)$(PREFIX)/libexec/ringkeep $(DESTDIR)$(PREFIX)/include $(DESTDIR)$(LIBDIR)/pkgconfig $(DESTDIR)$(P11_MODULES) $(DESTDIR)$(P11_CONFIGS)
-	install -m 755 $(BUILD)/ringkeep $(DESTDIR)$(PREFIX)/bin
-	install -m 755 $(BUILD)/ringkeepd $(BUILD)/ringkeep-run $(BUILD)/ringkeep-hsm $(BUILD)/ringkeep-module $(BUILD)/ringkeep-people $(DESTDIR)$(PREFIX)/libexec/ringkeep
-	ln -sf ../../bin/ringkeep $(DESTDIR)$(PREFIX)/libexec/ringkeep/ringkeep-shell
-	$(if $(CRYPTO_MB_MADE),install -m 644 $(CRYPTO_MB)/usr/lib/$(MACHINE)-linux-gnu/libcrypto_mb.so.11 $(DESTDIR)$(PREFIX)/libexec/ringkeep)
-	install -m 644 $(BUILD)/libringkeep.so.0 $(DESTDIR)$(LIBDIR)
+PROTOBUF_LICENSE := $(firstword $(wildcard /usr/share/doc/libprotobuf-c-dev/copyright /usr/share/licenses/protobuf-c/LICENSE))
+install-client: client
+	install -d $(DESTDIR)$(PREFIX)/bin $(DESTDIR)$(PREFIX)/include $(DESTDIR)$(LIBDIR)/pkgconfig $(DESTDIR)$(P11_MODULES) $(DESTDIR)$(P11_CONFIGS)
+	install -m 755 $(LINKED)/ringkeep $(DESTDIR)$(PREFIX)/bin
+	install -m 644 $(LINKED)/libringkeep.so.0 $(DESTDIR)$(LIBDIR)
 	ln -sf libringkeep.so.0 $(DESTDIR)$(LIBDIR)/libringkeep.so
-	install -m 644 $(BUILD)/libringkeep-pkcs11.so $(DESTDIR)$(P11_MODULES)
+	install -m 644 $(LINKED)/libringkeep-pkcs11.so $(DESTDIR)$(P11_MODULES)
 	install -m 644 client/ringkeep*.h $(DESTDIR)$(PREFIX)/include
 	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/ringkeep/sdk client/sdk/Makefile client/sdk/ringkeep_fm.h
 	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/ringkeep/sdk/examples examples/modules/*.c
 	install -d $(DESTDIR)$(DOCS)/examples
 	sed 's|@PREFIX@|$(PREFIX)|; s|@LIBDIR@|$(LIBDIR)|; s|@MODULES@|$(P11_MODULES)|; s|@VERSION@|$(shell cat VERSION)|' deploy/ringkeep.pc.in >$(DESTDIR)$(LIBDIR)/pkgconfig/ringkeep.pc
 	sed 's|@MODULES@|$(P11_MODULES)|' deploy/ringkeep.module.in >$(DESTDIR)$(P11_CONFIGS)/ringkeep.module
-	install -m 644 examples/*.c examples/*.h deploy/client.conf.example deploy/ringkeepd.conf.example $(DESTDIR)$(DOCS)/examples
-	install -d $(DESTDIR)$(UNITS) $(DESTDIR)$(PREFIX)/lib/sysusers.d $(DESTDIR)$(PREFIX)/share/man/man1 $(DESTDIR)$(PREFIX)/share/bash-completion/completions
+	install -m 644 examples/*.c examples/*.h deploy/client.conf.example $(DESTDIR)$(DOCS)/examples
+	install -d $(DESTDIR)$(PREFIX)/share/man/man1 $(DESTDIR)$(PREFIX)/share/bash-completion/completions
+	$(LINKED)/ringkeep manual >$(DESTDIR)$(PREFIX)/share/man/man1/ringkeep.1
+	$(LINKED)/ringkeep manual bash >$(DESTDIR)$(PREFIX)/share/bash-completion/completions/ringkeep
+	install -D -m 644 LICENSE $(DESTDIR)$(DOCS)/licenses/ringkeep
+	install -m 644 NOTICE $(DESTDIR)$(DOCS)
+	$(if $(PROTOBUF_LICENSE),install -m 644 $(PROTOBUF_LICENSE) $(DESTDIR)$(DOCS)/licenses/protobuf-c)
+install: programs install-client
+	install -d $(DESTDIR)$(PREFIX)/sbin $(DESTDIR)$(PREFIX)/libexec/ringkeep
+	install -m 755 $(LINKED)/ringkeepd $(LINKED)/ringkeep-run $(LINKED)/ringkeep-hsm $(MODULE_RUNNER) $(LINKED)/ringkeep-people $(DESTDIR)$(PREFIX)/libexec/ringkeep
+	ln -sf ../../bin/ringkeep $(DESTDIR)$(PREFIX)/libexec/ringkeep/ringkeep-shell
+	$(if $(CRYPTO_MB_MADE),install -m 644 $(CRYPTO_MB)/usr/lib/$(MACHINE)-linux-gnu/libcrypto_mb.so.11 $(DESTDIR)$(PREFIX)/libexec/ringkeep)
+	install -m 644 deploy/ringkeepd.conf.example $(DESTDIR)$(DOCS)/examples
+	install -d $(DESTDIR)$(UNITS) $(DESTDIR)$(PREFIX)/lib/sysusers.d
 	for unit in ringkeep ringkeep-authorize ringkeep-tamper@ ringkeep-people; do sed 's|@LIBEXEC@|$(PREFIX)/libexec/ringkeep|g; s|@BIN@|$(PREFIX)/bin|; s|@DOC@|$(DOCS)|' \
 	  deploy/package/$$unit.service.in >$(DESTDIR)$(UNITS)/$$unit.service; done
 	install -m 755 deploy/package/ringkeep-tamper $(DESTDIR)$(PREFIX)/libexec/ringkeep
@@ -46,12 +58,9 @@ install: programs
 	install -m 644 deploy/package/ringkeep-people.sshd.conf $(DESTDIR)$(DOCS)/examples
 	sed -i 's|/usr/libexec/|$(PREFIX)/libexec/|' $(DESTDIR)$(DOCS)/examples/ringkeep-people.sshd.conf
 	install -m 644 deploy/package/ringkeep.sysusers $(DESTDIR)$(PREFIX)/lib/sysusers.d/ringkeep.conf
-	$(BUILD)/ringkeep manual >$(DESTDIR)$(PREFIX)/share/man/man1/ringkeep.1
-	$(BUILD)/ringkeep manual bash >$(DESTDIR)$(PREFIX)/share/bash-completion/completions/ringkeep
 	deploy/package/install-docs.sh $(DESTDIR)$(DOCS)
-	install -D -m 644 LICENSE $(DESTDIR)$(DOCS)/licenses/ringkeep
 	install -m 644 $(RAFT)/usr/share/doc/libraft-dev/copyright $(DESTDIR)$(DOCS)/licenses/libraft
-	install -m 644 $(firstword $(wildcard /usr/share/doc/wabt/copyright) LICENSE) $(DESTDIR)$(DOCS)/licenses/wabt
+	$(if $(MODULE_RUNNER),install -m 644 $(firstword $(wildcard /usr/share/doc/wabt/copyright) LICENSE) $(DESTDIR)$(DOCS)/licenses/wabt)
 	install -m 644 $(LLHTTP_DIR)/usr/share/doc/libllhttp-dev/copyright $(DESTDIR)$(DOCS)/licenses/llhttp
 	$(if $(CRYPTO_MB_MADE),install -m 644 $(CRYPTO_MB)/usr/share/doc/libcrypto-mb11/copyright $(DESTDIR)$(DOCS)/licenses/crypto-mb)
 	install -m 755 examples/rest.sh examples/rest.py $(DESTDIR)$(DOCS)/examples
@@ -62,7 +71,7 @@ install: programs
 	$(if $(SNMP),$(MAKE) -s install-snmp)
 install: install-gateway
 install-gateway: programs
-	install -D -m 755 -t $(DESTDIR)$(PREFIX)/bin $(BUILD)/ringkeep-gateway
+	install -D -m 755 -t $(DESTDIR)$(PREFIX)/bin $(LINKED)/ringkeep-gateway
 	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/man/man8 deploy/package/ringkeep-gateway.8
 	install -D -m 644 -t $(DESTDIR)$(DOCS)-gateway deploy/package/gateway.conf.example
 	install -D -m 644 $(LLHTTP_DIR)/usr/share/doc/libllhttp-dev/copyright $(DESTDIR)$(DOCS)-gateway/licenses/llhttp
@@ -82,8 +91,16 @@ deb:
 	@deploy/install.sh build run deb
 	@echo "building" && $(MAKE) -s -j$$(nproc) programs
 	@deploy/package/build.sh
+dist:
+	@deploy/install.sh build dist
+	@deploy/dist.sh
+# deploy/dist.sh fills the directory `static`, whose archives take precedence over shared libraries, and reads the maps.
+# Dropping unused sections removes the only call of libstdc++ that needs glibc 2.36.
+ifdef PORTABLE
+$(PROGRAMS) $(LIBRARIES): private LDFLAGS += -L$(LINKED)/static -s -Wl,--gc-sections,-Map=$(LINKED)/maps/
+endif
 arm64:
 	@deploy/install.sh build arm64
 	@deploy/sysroot.sh arm64
 	@$(MAKE) -s -j$$(nproc) MODE=arm64 programs
-.PHONY: install install-gateway install-snmp deb arm64
+.PHONY: install install-client install-gateway install-snmp deb dist arm64

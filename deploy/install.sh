@@ -1,16 +1,21 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Installs the missing packages of deploy/packages.txt for the given purposes, and lists them. Usage: install.sh
-# build run test lint
+# build run test lint. Without apt, it only names what is missing.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 # shellcheck source=deploy/debian.sh
 . "$here/debian.sh"
+if ! has_apt; then
+    exec "$here/prerequisites.sh" "${@/#build/server}"
+fi
 release=$(debian_release)
 missing=()
 for purpose in "$@"; do
     while read -r kind package only; do
-        [ "$kind" = "$purpose" ] && [ "${only:-$release}" = "$release" ] || continue
+        [ "$kind" = "$purpose" ] || continue
+        [ "${only:-$release}" = "$release" ] || { [ "$only" = other ] && ! is_debian; } || continue
+        [ "$package ${WITH_MODULES:-}" != "wabt no" ] || continue
         dpkg-query -W -f '${Status}\n' "$package" 2>/dev/null | grep -q '^install ok installed$' || missing+=("$package")
     done < <(grep -v '^#' "$here/packages.txt")
 done

@@ -4,6 +4,7 @@
 ifeq ($(MODE),asan)
 LDFLAGS += $(BUILD)/tests/run/asan_options.o
 $(call archive,base): $(BUILD)/tests/run/asan_options.o
+$(call archive,common): | $(BUILD)/tests/run/asan_options.o
 endif
 
 # The libraries that tests link. MODE=fuzz and MODE=tsan need fewer, and do not build the rest.

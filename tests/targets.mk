@@ -29,6 +29,7 @@
 ##   make backup-test [OBJECTS=20000]  backup and restore while daemons are killed
 ##   make admin-test                 every role with every command; Ansible
 ##   make service-test [RELEASE=13]  the packages on three machines with systemd
+##   make dist-test [DIST_OPT=-O0]   the archives in bare roots, and builds on simulated platforms
 ##   make record-log                 record the golden log of the unreleased command version
 
 test:
@@ -151,6 +152,10 @@ backup-test:
 	@$(MAKE) -s -j$$(nproc) programs $(QUICK_CORE) $(BUILD)/tests/standalone/store_filler $(BUILD)/tests/standalone/key_generator
 	@OBJECTS=$(OBJECTS) tests/backup/run.sh
 	@WITH_BACKUP=1 tests/e2e/released_data.sh
+dist-test:
+	@deploy/install.sh build run test dist dist-test
+	@$(MAKE) -s -j$$(nproc) client
+	@tests/dist/run.sh
 lint:
 	@deploy/install.sh build lint
 	@tests/lint/lint.sh
@@ -163,6 +168,6 @@ admin-test:
 	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/e2e/rest_api.sh
 	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/admin/ansible.sh
 .PHONY: test check test-long release-check quick-start-test test-full gateway-test kms-kmip-clients transit-clients \
-  test-release test-arm64 test-busy sim record-log mutants workarounds models chaos soak lifecycle asan tsan \
+  dist-test test-release test-arm64 test-busy sim record-log mutants workarounds models chaos soak lifecycle asan tsan \
   fuzz attacks clients conformance conformance32 oracles attacks-broken test-asan backup-test lint \
   service-test admin-test $(FEATURE_TESTS)

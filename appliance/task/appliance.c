@@ -137,7 +137,8 @@ static const struct advice advices[] = {
     { ERR_SELF_TEST,
       "see the ringkeep-hsm log on this member, then check its OpenSSL library and hardware" },
     { ERR_MODULE_RETRY, "repeat the call" },
-    { ERR_MODULE_PROCESS, "see the launcher's log on this member" },
+    { ERR_MODULE_PROCESS, "if it was built without functionality modules, rebuild it with "
+                          "WITH_MODULES=yes; otherwise see its launcher's log" },
     { ERR_IO, "check this member's log and disk" },
     { ERR_CORRUPT, "stop this member and run ringkeep check on its directory" },
     { ERR_VERSION, "install a newer release on that member (make install)" },

@@ -9,6 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/libc.h"
+
 #define TEXT_SIZE 512u
 
 static _Thread_local char last_text[TEXT_SIZE];
@@ -56,7 +58,7 @@ const char *client_text_get(void)
 
 const char *client_text_errno(int number)
 {
-    return strerror_r(number, errno_text, sizeof(errno_text));
+    return libc_error_text(number, errno_text, sizeof(errno_text));
 }
 
 bool client_debugs(void)

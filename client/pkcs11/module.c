@@ -101,21 +101,47 @@ NOT_OFFERED(unwrap,
             CK_ULONG,
             CK_OBJECT_HANDLE_PTR)
 
-/* The list entries that PKCS#11 3.0 adds. */
+/* The functions that PKCS#11 3.0 and 3.2 add, and their implementations. */
+#define ADDED_IN_3_0(X)                                                                            \
+    X(LoginUser, reported_LoginUser)                                                               \
+    X(SessionCancel, reported_SessionCancel)                                                       \
+    X(MessageEncryptInit, no_message_init)                                                         \
+    X(EncryptMessage, no_message_crypt)                                                            \
+    X(EncryptMessageBegin, no_message_crypt_begin)                                                 \
+    X(EncryptMessageNext, no_message_crypt_next)                                                   \
+    X(MessageEncryptFinal, no_message_final)                                                       \
+    X(MessageDecryptInit, no_message_init)                                                         \
+    X(DecryptMessage, no_message_crypt)                                                            \
+    X(DecryptMessageBegin, no_message_crypt_begin)                                                 \
+    X(DecryptMessageNext, no_message_crypt_next)                                                   \
+    X(MessageDecryptFinal, no_message_final)                                                       \
+    X(MessageSignInit, no_message_init)                                                            \
+    X(SignMessage, no_message_sign)                                                                \
+    X(SignMessageBegin, no_message_begin)                                                          \
+    X(SignMessageNext, no_message_sign)                                                            \
+    X(MessageSignFinal, no_message_final)                                                          \
+    X(MessageVerifyInit, no_message_init)                                                          \
+    X(VerifyMessage, no_message_verify)                                                            \
+    X(VerifyMessageBegin, no_message_begin)                                                        \
+    X(VerifyMessageNext, no_message_verify)                                                        \
+    X(MessageVerifyFinal, no_message_final)
+#define ADDED_IN_3_2(X)                                                                            \
+    X(EncapsulateKey, reported_EncapsulateKey)                                                     \
+    X(DecapsulateKey, reported_DecapsulateKey)                                                     \
+    X(VerifySignatureInit, reported_VerifySignatureInit)                                           \
+    X(VerifySignature, reported_VerifySignature)                                                   \
+    X(VerifySignatureUpdate, reported_VerifySignatureUpdate)                                       \
+    X(VerifySignatureFinal, reported_VerifySignatureFinal)                                         \
+    X(GetSessionValidationFlags, no_validation)                                                    \
+    X(AsyncComplete, no_async_complete)                                                            \
+    X(AsyncGetID, no_async_id)                                                                     \
+    X(AsyncJoin, no_async_join)                                                                    \
+    X(WrapKeyAuthenticated, no_wrap)                                                               \
+    X(UnwrapKeyAuthenticated, no_unwrap)
+
+#define ENTRY(name, function) .C_##name = (function),
 #define FUNCTIONS_3                                                                                \
-    .C_GetInterfaceList = C_GetInterfaceList, .C_GetInterface = C_GetInterface,                    \
-    .C_LoginUser = reported_LoginUser, .C_SessionCancel = reported_SessionCancel,                  \
-    .C_MessageEncryptInit = no_message_init, .C_EncryptMessage = no_message_crypt,                 \
-    .C_EncryptMessageBegin = no_message_crypt_begin,                                               \
-    .C_EncryptMessageNext = no_message_crypt_next, .C_MessageEncryptFinal = no_message_final,      \
-    .C_MessageDecryptInit = no_message_init, .C_DecryptMessage = no_message_crypt,                 \
-    .C_DecryptMessageBegin = no_message_crypt_begin,                                               \
-    .C_DecryptMessageNext = no_message_crypt_next, .C_MessageDecryptFinal = no_message_final,      \
-    .C_MessageSignInit = no_message_init, .C_SignMessage = no_message_sign,                        \
-    .C_SignMessageBegin = no_message_begin, .C_SignMessageNext = no_message_sign,                  \
-    .C_MessageSignFinal = no_message_final, .C_MessageVerifyInit = no_message_init,                \
-    .C_VerifyMessage = no_message_verify, .C_VerifyMessageBegin = no_message_begin,                \
-    .C_VerifyMessageNext = no_message_verify, .C_MessageVerifyFinal = no_message_final
+    .C_GetInterfaceList = C_GetInterfaceList, .C_GetInterface = C_GetInterface, ADDED_IN_3_0(ENTRY)
 
 /* Every list starts with the 68 functions of 2.40. Its C_GetInfo reports the list's version. */
 #define BEGINNING(major, minor)                                                                    \
@@ -150,18 +176,7 @@ static struct p11_functions_three_two list_3_2 = {
         },
         FUNCTIONS_3
     },
-    .C_EncapsulateKey = reported_EncapsulateKey,
-    .C_DecapsulateKey = reported_DecapsulateKey,
-    .C_VerifySignatureInit = reported_VerifySignatureInit,
-    .C_VerifySignature = reported_VerifySignature,
-    .C_VerifySignatureUpdate = reported_VerifySignatureUpdate,
-    .C_VerifySignatureFinal = reported_VerifySignatureFinal,
-    .C_GetSessionValidationFlags = no_validation,
-    .C_AsyncComplete = no_async_complete,
-    .C_AsyncGetID = no_async_id,
-    .C_AsyncJoin = no_async_join,
-    .C_WrapKeyAuthenticated = no_wrap,
-    .C_UnwrapKeyAuthenticated = no_unwrap,
+    ADDED_IN_3_2(ENTRY)
 };
 
 /* The first interface is the default. None has CKF_INTERFACE_FORK_SAFE, because a forked child must
@@ -176,6 +191,18 @@ static CK_INTERFACE interfaces[] = {
 #define INTERFACES (sizeof(interfaces) / sizeof(interfaces[0]))
 
 #define EXPORTED __attribute__((visibility("default")))
+
+/* Exports every function by name, for applications that use dlsym. The assembler name avoids a
+ * conflict with p11-kit's prototypes, which differ between its versions. */
+#define EXPORT(standard, function)                                                                 \
+    EXPORTED extern __typeof__(function) exported_##standard __asm__("C_" #standard)               \
+        __attribute__((alias(#function)));
+#undef FUNCTION
+#define FUNCTION(standard, ...) EXPORT(standard, reported_##standard)
+#include "client/pkcs11/functions.def"
+EXPORT(GetInfo, info_2_40)
+ADDED_IN_3_0(EXPORT)
+ADDED_IN_3_2(EXPORT)
 
 #define VENDOR(function, parameters, arguments, ...)                                               \
     EXPORTED CK_RV CA_##function parameters                                                        \

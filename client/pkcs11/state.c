@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/crypt/crypt.h"
+#include "base/libc.h"
 #include "base/process.h"
 #include "client/link/state.h"
 
@@ -29,9 +30,18 @@ static struct {
     size_t slot_count;
     bool slots_known;
     bool exiting; /* exit handlers may have cleaned up OpenSSL */
-} state = { .lock = PTHREAD_ADAPTIVE_MUTEX_INITIALIZER_NP,
-            .changed = PTHREAD_COND_INITIALIZER,
-            .ending = PTHREAD_COND_INITIALIZER };
+} state = { .lock = LIBC_SPINNING_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER };
+
+/* No static initializer selects the monotonic clock. */
+static void init_ending(void)
+{
+    pthread_condattr_t attributes;
+    const bool good = pthread_condattr_init(&attributes) == 0 &&
+                      pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC) == 0 &&
+                      pthread_cond_init(&state.ending, &attributes) == 0;
+    assert(good);
+    (void)pthread_condattr_destroy(&attributes);
+}
 
 /* Runs before OpenSSL's own cleanup, since it is registered after it. */
 static void note_exit(void)
@@ -66,7 +76,7 @@ bool p11_wait_for_end(unsigned seconds)
     (void)clock_gettime(CLOCK_MONOTONIC, &until);
     until.tv_sec += seconds;
     while (p11_running() && e == 0) {
-        e = pthread_cond_clockwait(&state.ending, &state.lock, CLOCK_MONOTONIC, &until);
+        e = pthread_cond_timedwait(&state.ending, &state.lock, &until);
     }
     return !p11_running();
 }
@@ -125,11 +135,11 @@ static void drop_everything(void)
 /* Resets the lock and counters. The state is consistent because the lock was held across fork. */
 static void after_fork_in_child(void)
 {
-    static const pthread_mutex_t fresh = PTHREAD_ADAPTIVE_MUTEX_INITIALIZER_NP;
+    static const pthread_mutex_t fresh = LIBC_SPINNING_MUTEX_INITIALIZER;
     static const pthread_cond_t fresh_cond = PTHREAD_COND_INITIALIZER;
     memcpy(&state.lock, &fresh, sizeof(fresh));
     memcpy(&state.changed, &fresh_cond, sizeof(fresh_cond));
-    memcpy(&state.ending, &fresh_cond, sizeof(fresh_cond));
+    init_ending();
     state.waiting = 0;
     state.calls = 0;
     state.stopping = false;
@@ -186,7 +196,8 @@ static CK_RV start(void)
  * the lock must be free at that point. */
 CK_RV p11_start(void)
 {
-    if (crypt_init_guest() != ERR_OK) {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    if (pthread_once(&once, init_ending) != 0 || crypt_init_guest() != ERR_OK) {
         return CKR_HOST_MEMORY;
     }
     p11_lock();

@@ -1,25 +1,23 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Runs deploy/borrow.sh and install.sh in a scratch directory with a mock apt-get that serves a locally built
+# Runs deploy/borrow.sh and install.sh in a scratch directory with a mock mirror that serves a locally built
 # package. Checks what is fetched and when, that only packages matching deploy/borrowed.txt are used, and that each
 # Debian release gets packages that exist in it. Then tests purging the package, with a private root directory and
 # debconf.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
-mkdir -p "$DIR/deploy" "$DIR/package/DEBIAN" "$DIR/package/usr/lib" "$DIR/bin"
+pool=$DIR/mirror/pool/main/t/thing
+deb=$pool/thing_2.0-1_amd64.deb
+mkdir -p "$pool" "$DIR/deploy" "$DIR/package/DEBIAN" "$DIR/package/usr/lib" "$DIR/bin"
 cp "$here"/deploy/{borrow,install,lib,debian}.sh "$DIR/deploy"
 printf 'Package: thing\nVersion: 1:2.0-1\nArchitecture: amd64\nMaintainer: nobody <nobody@localhost>\nDescription: a thing\n' >"$DIR/package/DEBIAN/control"
 echo one >"$DIR/package/usr/lib/thing.a"
-pack() { dpkg-deb --root-owner-group -b "$DIR/package" "$DIR/thing.deb" >/dev/null && sha256sum "$DIR/thing.deb" | cut -d' ' -f1; }
-cat >"$DIR/bin/apt-get" <<END
-#!/bin/sh
-echo "\$*" >>"$DIR/asked"
-case "\$*" in *" download "*) cp "$DIR/thing.deb" thing_1%3a2.0-1_amd64.deb ;; esac
-END
+pack() { dpkg-deb --root-owner-group -b "$DIR/package" "$deb" >/dev/null && sha256sum "$deb" | cut -d' ' -f1; }
+echo '#!/bin/sh' >"$DIR/bin/apt-get"
 chmod +x "$DIR/bin/apt-get"
-rows() { printf 'thing 12 thing 1:2.0-1 amd64 %s\nother 13 other 1 amd64 0\n' "$1" >"$DIR/deploy/borrowed.txt"; }
+rows() { printf 'thing 12 thing 1:2.0-1 amd64 %s t/thing 1:2.\nother 13 other 1 amd64 0 o/other 1\n' "$1" >"$DIR/deploy/borrowed.txt"; }
 borrow() { DEBIAN_MIRROR=file:$DIR/nowhere "$DIR/deploy/borrow.sh" "$@"; }
-faked() { PATH=$DIR/bin:$PATH borrow "$@"; }
+faked() { DEBIAN_MIRROR=file:$DIR/mirror "$DIR/deploy/borrow.sh" "$@"; }
 holds() { grep -qx "$1" "$DIR/build/borrowed/thing/usr/lib/thing.a"; }
 
 pack >"$DIR/sum"
@@ -29,13 +27,13 @@ t "a package with a wrong checksum is not unpacked" test ! -e "$DIR/build/borrow
 rows "$(cat "$DIR/sum")"
 t "a package with the listed checksum is fetched" faked thing amd64
 t "the fetched package is unpacked" holds one
-wanted() { grep -q ' download thing=1:2.0-1$' "$DIR/asked"; }
-t "apt-get downloads the exact listed version" wanted
-rm -f "$DIR/asked"
-again() { faked thing amd64 && [ ! -e "$DIR/asked" ]; }
-t "a fetched package is not downloaded again" again
+t "a fetched package is not downloaded again" borrow thing amd64
+BORROW_FROM=$pool t "a directory replaces the mirror" borrow thing amd64 offline
+BORROW_FROM=$DIR t "the file that a directory lacks is named" refused_text 1 "lacks thing_2.0-1_amd64.deb" borrow thing amd64 lacking
 echo two >"$DIR/package/usr/lib/thing.a"
-rows "$(pack)"
+pack >"$DIR/sum"
+BORROW_FROM=$pool t "a changed file in a directory is refused" refused_text 1 "has the checksum" borrow thing amd64 changed
+rows "$(cat "$DIR/sum")"
 newer() { faked thing amd64 && holds two; }
 t "a package is fetched again when its checksum in the list changes" newer
 t "an unlisted package is refused" refused_text 1 "has no package for 'nothing' on amd64" borrow nothing amd64

@@ -13,7 +13,12 @@ suite() { # suite BUILD GROUP...
 t "a cluster of three is up" up
 suite "$BUILD" || e2e_failed=1
 vendor_functions() { sed -n 's/^CK_RV \(CA_[A-Za-z]*\)(.*/\1/p' "$here/client/ringkeep_pkcs11.h" | LC_ALL=C sort | tr '\n' ' '; }
-exported() { test "$(nm -D --defined-only "$module" | awk '{ print $3 }' | LC_ALL=C sort | tr '\n' ' ')" = "$(vendor_functions)C_GetFunctionList C_GetInterface C_GetInterfaceList "; }
+standard_functions() {
+    { printf 'C_%s\n' Initialize GetFunctionList GetInterface GetInterfaceList && sed -nE 's/^[A-Z]+\((\w+),.*/C_\1/p' "$here"/tests/conformance/calls*.def; } |
+        LC_ALL=C sort -u | tr '\n' ' '
+}
+needed_libraries() { objdump -p "$module" | awk '$1 == "NEEDED" && $2 !~ /^ld-/ { print $2 }' | xargs; }
+exported() { test "$(nm -D --defined-only "$module" | awk '{ print $3 }' | LC_ALL=C sort | tr '\n' ' ')" = "$(vendor_functions)$(standard_functions)"; }
 # The fork group runs without a leak check: a child loses the pointers on the other threads' stacks.
 valgrind_finds_nothing() {
     "${checked[@]}" --leak-check=full --errors-for-leak-kinds=definite "${driver[@]}" objects digests operations recover stress logins finalize &&
@@ -24,7 +29,9 @@ driver=("$BUILD/tests/conformance/conformance" "$module" demo "$(pin demo)")
 if [[ $BUILD == */asan ]]; then
     skip "valgrind" "this is built with AddressSanitizer"
 else
-    t "the module exports only the standard entry points and the CA_ functions" exported
+    t "the module exports exactly the standard functions and the CA_ functions" exported
+    t "the loader resolves none of the module's references to them" prints_no ' CA?_' objdump -R "$module"
+    t "the module needs only OpenSSL and libc" is "$(needed_libraries)" "libssl.so.3 libcrypto.so.3 libc.so.6"
     t "valgrind finds nothing" valgrind_finds_nothing
 fi
 # Thread leak reports are off, because a forked child cannot join its parent's finished threads.

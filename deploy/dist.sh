@@ -1,0 +1,138 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# `make dist`: writes the source, client and server archives, LIBRARIES.txt and SHA256SUMS to build/dist. With
+# SIGNING_KEY, a key file for ssh-keygen, it also signs SHA256SUMS. A failure leaves build/dist unchanged.
+# shellcheck source=deploy/lib.sh
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=deploy/debian.sh
+. "$repo/deploy/debian.sh"
+shopt -s inherit_errexit
+export LC_ALL=C
+umask 022
+cd "$repo"
+OLDEST_GLIBC=2.34
+# These have the same names on all distributions, and get security updates from there. The others are linked statically.
+SYSTEM_LIBRARIES='^(ld-linux.*|lib(c|m|gcc_s|ssl|crypto|seccomp|fido2))\.so'
+version=$(cat VERSION) linked=$BUILD/portable
+source_name=ringkeep-$version
+client_name=ringkeep-client-$version-linux-$(uname -m)
+server_name=ringkeep-server-$version-linux-$(uname -m)
+
+check_setup() {
+    local untracked
+    [ "$(debian_release)" = 12 ] || fail "run make dist on Debian 12: programs built on a later system do not run with glibc $OLDEST_GLIBC"
+    [ "$BUILD" = "$repo/build/dev" ] || fail "make dist packs only the native build; omit MODE"
+    [ -e .git ] || fail "make dist needs a Git checkout, which tells the sources from other files"
+    untracked=$(git ls-files -o --exclude-standard '*.[ch]' '*.def' '*.proto' docs examples)
+    [ -z "$untracked" ] || fail "the source archive would lack these files; add them to Git or remove them: $untracked"
+    [ -z "${SIGNING_KEY:-}" ] || ssh-keygen -l -f "$SIGNING_KEY" >/dev/null || fail "SIGNING_KEY must name an SSH key file"
+}
+
+# The archive lists the versions that it contains, which may be updates of those in the repository's list.
+stage_source() {
+    local tree=$work/$source_name name architecture directory
+    mkdir -p "$tree/borrowed"
+    git ls-files -z | tar --null -T - -cf - | tar -C "$tree" -xf -
+    grep '^#' deploy/borrowed.txt >"$tree/deploy/borrowed.txt"
+    while read -r name architecture; do
+        directory=build/borrowed/$name
+        [ "$architecture" = "$(dpkg --print-architecture)" ] || directory+=-$architecture
+        [ -d "$directory/packages" ] || rm -f "$directory/rows"
+        deploy/borrow.sh "$name" "$architecture" "${directory##*/}"
+        cp "$directory"/packages/*.deb "$tree/borrowed"
+        cat "$directory/packages/rows" >>"$tree/deploy/borrowed.txt"
+    done < <(awk '!/^#/ { print $1, $5 }' deploy/borrowed.txt | sort -u)
+}
+
+link_statically() { # link_statically NAME ARCHIVE...: writes a linker script that resolves -lNAME to the archives
+    local archive
+    echo "GROUP($(for archive in "${@:2}"; do gcc -print-file-name="lib$archive.a"; done))" >"$linked/static/lib$1.so"
+}
+link_programs() {
+    local name
+    rm -rf "$linked"
+    mkdir -p "$linked"/{static,maps}
+    for name in lz4 lmdb protobuf-c jansson nghttp2; do link_statically "$name" "$name"; done
+    link_statically uv uv_a
+    link_statically bsd bsd md
+    link_statically edit edit tinfo bsd md
+    make -s -j"$(nproc)" PORTABLE=yes programs
+}
+
+needed_by() { objdump -p "$1" | awk '$1 == "NEEDED" { print $2 }'; }
+check_portable() { # FILE
+    local newest others
+    newest=$({ echo $OLDEST_GLIBC && objdump -p "$1" | sed -n 's/.* GLIBC_//p'; } | sort -V | tail -n 1)
+    [ "$newest" = $OLDEST_GLIBC ] || fail "${1##*/} needs glibc $newest: $(objdump -T "$1" | grep -F "GLIBC_$newest")"
+    if others=$(needed_by "$1" | grep -vE "$SYSTEM_LIBRARIES"); then
+        fail "${1##*/} needs $others; link it statically in deploy/dist.sh"
+    fi
+}
+
+declare -A package_of=()
+# describe FILE LINKAGE LIBRARY: prints a row of LIBRARIES.txt.
+describe() {
+    local path=$3
+    if [[ $path == build/borrowed/* ]]; then
+        package_of[$3]=$(tail -n 1 "${path%%/usr/*}/packages/rows" | cut -d' ' -f3,4)
+    elif [ -z "${package_of[$3]:-}" ]; then
+        path=$(realpath "$path")
+        package_of[$3]=$(dpkg-query -S "*${path#/usr}" | sed -n '1s/: .*//p' | xargs dpkg-query -W -f '${Package} ${Version}')
+    fi
+    echo "${1##*/} $2 ${3##*/} ${package_of[$3]}"
+}
+list_libraries() { # FILE: its linker map begins with the members that it took from archives
+    local library map=$linked/maps/${1##*/}.map
+    if [[ $1 == */libcrypto_mb.* ]]; then
+        describe ringkeep-hsm bundled "build/borrowed/crypto-mb/usr/${1##*/}"
+        return
+    fi
+    sed -nE 's,^((/|build/borrowed/)[^ (]*\.a)\(.*,\1,p' "$map" | sort -u >"$work/archives"
+    while read -r library; do describe "$1" static "$library"; done <"$work/archives"
+    for library in $(needed_by "$1"); do describe "$1" system "$(gcc -print-file-name="$library")"; done
+}
+
+stage_binaries() { # stage_binaries NAME TARGET
+    local tree=$work/$1 docs=$work/$1/share/doc/ringkeep file package
+    make -s PORTABLE=yes "$2" DESTDIR="$work/root" PREFIX=/usr/local P11_CONFIGS=/usr/local/share/p11-kit/modules
+    mv "$work/root/usr/local" "$tree"
+    # shellcheck disable=SC2016 # pkg-config expands these
+    sed -i 's,^prefix=.*,prefix=${pcfiledir}/../..,; s,/usr/local,${prefix},' "$tree/lib/pkgconfig/ringkeep.pc"
+    echo "FILE LINKAGE LIBRARY DEBIAN_PACKAGE VERSION" >"$work/rows"
+    while read -r file; do
+        cmp -s -n 4 "$file" <(printf '\177ELF') || continue
+        check_portable "$file"
+        list_libraries "$file" >>"$work/rows"
+    done < <(find "$tree"/{bin,lib*} -type f | sort)
+    xargs printf '%-22s %-8s %-21s %-18s %s\n' <"$work/rows" >"$docs/LIBRARIES.txt"
+    while read -r package; do
+        grep -qF " $package " deploy/borrowed.txt || cp "/usr/share/doc/$package/copyright" "$docs/licenses/$package"
+    done < <(awk '$2 == "static" { print $4 }' "$work/rows" | sort -u)
+}
+
+pack() { # NAME
+    tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mode=go=rX --mtime="@$(git log -1 --format=%ct)" -cf - "$1" |
+        gzip -n >"$work/dist/$1.tar.gz"
+}
+
+check_setup
+mkdir -p build
+exec 9>build/dist.lock
+flock 9
+work=$(mktemp -d build/dist.XXXXXX)
+trap 'rm -rf "$work"' EXIT
+mkdir "$work/dist"
+stage_source
+echo "building"
+link_programs
+stage_binaries "$client_name" install-client
+stage_binaries "$server_name" install
+for name in "$source_name" "$client_name" "$server_name"; do pack "$name"; done
+cp "$work/$server_name/share/doc/ringkeep/LIBRARIES.txt" "$work/dist"
+(cd "$work/dist" && sha256sum -- *.tar.gz LIBRARIES.txt >SHA256SUMS)
+if [ -n "${SIGNING_KEY:-}" ]; then
+    ssh-keygen -q -Y sign -n ringkeep-release -f "$SIGNING_KEY" "$work/dist/SHA256SUMS" || fail "cannot sign the checksums with $SIGNING_KEY"
+fi
+rm -rf build/dist
+mv "$work/dist" build/dist
+ls -1 build/dist/*

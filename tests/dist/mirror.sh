@@ -1,0 +1,72 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Runs deploy/borrow.sh with the real apt against a signed archive in a directory, whose package gets updates.
+# Ubuntu and a system without apt are simulated in the root.
+# shellcheck source=tests/dist/lib.sh
+. "$(dirname "$0")/lib.sh"
+root_begin
+t "the root gets the tools that unpack and download" root_install binutils xz-utils curl
+mirror=$root/debian tree=$root/src
+export GNUPGHOME=$DIR/gnupg
+mkdir -p "$tree" package/DEBIAN
+mkdir -m 700 "$GNUPGHOME"
+cp -r "$here/deploy" "$tree"
+for key in archive stranger; do gpg -q --batch --passphrase '' --quick-generate-key $key ed25519 sign never; done
+gpg --export archive >"$root/usr/share/keyrings/debian-archive-keyring.gpg"
+gpg --export stranger >"$root/stranger.gpg"
+
+pack() { # pack VERSION CONTENT
+    printf 'Package: thing\nVersion: %s\nArchitecture: amd64\nMaintainer: nobody <nobody@localhost>\nDescription: a thing\n' "$1" >package/DEBIAN/control
+    echo "$2" >package/content
+    dpkg-deb -Znone -b package "$mirror/pool/main/t/thing" >/dev/null
+}
+publish() ( # publish VERSION [KEY]: replaces the archive
+    index=main/binary-amd64/Packages
+    rm -rf "$mirror" && mkdir -p "$mirror"/{pool/main/t/thing,"dists/trixie/${index%/*}"} && pack "$1" "$1" && cd "$mirror" &&
+        dpkg-scanpackages pool >dists/trixie/$index 2>/dev/null && cd dists/trixie &&
+        printf 'Codename: trixie\nDate: %s\nSHA256:\n %s %s %s\n' "$(date -Ru)" "$(sha256sum $index | cut -c-64)" "$(stat -c %s $index)" $index >Release &&
+        gpg -q -u "${2:-archive}" --clearsign -o InRelease Release
+)
+borrow() { rm -rf "$tree/build" && offline env DEBIAN_MIRROR=file:///debian "$@" /src/deploy/borrow.sh thing amd64; }
+gets() { borrow "${@:2}" && is "$(<"$tree/build/borrowed/thing/content")" "$1"; }
+refuses() { refused_text 1 "$1" borrow "${@:2}" && test ! -e "$tree/build/borrowed/thing"; }
+
+listed=2.0+dfsg~1-2 update=2.0+dfsg~1-2+deb13u1
+publish $listed
+cp -r "$mirror" "$root/original"
+echo "thing 13 thing $listed amd64 $(sha256sum "$mirror"/pool/main/t/thing/* | cut -c-64) t/thing 2." >"$tree/deploy/borrowed.txt"
+t "the listed version needs no signature" gets $listed DEBIAN_KEYRING=/stranger.gpg
+publish $update
+t "a signed update replaces a version that has left the archive" gets $update
+t "the update is recorded for make dist" grep -F "$update amd64 $(sha256sum "$mirror"/pool/main/t/thing/* | cut -c-64)" "$tree/build/borrowed/thing/packages/rows"
+pack $update changed
+t "an update that differs from the index is refused" refuses "could not fetch"
+publish $update stranger
+t "an update signed by another key is refused" refuses "cannot verify Debian's signature"
+t "DEBIAN_KEYRING names other keys" gets $update DEBIAN_KEYRING=/stranger.gpg
+rm "$mirror/dists/trixie/InRelease"
+printf '%s "true";\n' Acquire::AllowInsecureRepositories APT::Get::AllowUnauthenticated >"$root/etc/apt/apt.conf.d/insecure"
+t "an unsigned update is refused, even if this machine's apt allows those" refuses "cannot verify Debian's signature"
+publish 2.0+dfsg~1-1
+t "an older version is refused" refuses "not a compatible update"
+publish 3.0-1
+t "another series is refused" refuses "not a compatible update"
+publish $update
+gpgconf --kill gpg-agent
+
+t "the root gets the templates that Ubuntu has" root_install python-apt-common
+template=$root/usr/share/python-apt/templates/Debian.info
+sed -i -E 's,https?://[^/]*,file://,' "$template"
+printf 'ID=ubuntu\nID_LIKE=debian\nVERSION_ID="24.04"\n' >"$root/usr/lib/os-release"
+echo 'deb file:///ubuntu noble main' >"$root/etc/apt/sources.list"
+t "Ubuntu: the package comes from Debian's archive" gets $update DEBIAN_MIRROR=
+rm "$template"
+t "Ubuntu: without the templates, the error asks for a mirror" refuses "DEBIAN_MIRROR=URL" DEBIAN_MIRROR=
+t "Ubuntu: install.sh adds Debian's keys and the templates" refused_text 1 "installing with apt: .*python-apt-common" \
+    offline sh -c 'dpkg -r python-apt-common && /src/deploy/install.sh build'
+
+rm -r "$root"/usr/bin/{apt,dpkg}* "$root/usr/lib/apt"
+t "without apt, the listed version is downloaded" gets $listed DEBIAN_MIRROR=file:///original
+t "without apt, an update is refused with the alternatives" refuses "source archive, or set BORROW_FROM"
+t "without apt, a directory replaces the mirror" gets $listed DEBIAN_MIRROR= BORROW_FROM=original/pool/main/t/thing
+root_finish
