@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/libc.h"
 
 #define POLL_MS 2
 
@@ -28,7 +29,7 @@ static bool add_actions(posix_spawn_file_actions_t *files, const struct child_op
     }
     return !o->isolated ||
            (posix_spawn_file_actions_addopen(files, STDERR_FILENO, "/dev/null", O_WRONLY, 0) == 0 &&
-            posix_spawn_file_actions_addclosefrom_np(files, STDERR_FILENO + 1) == 0);
+            libc_spawn_close_from(files, STDERR_FILENO + 1) == 0);
 }
 
 int child_start(const struct child_options *options, pid_t *pid)

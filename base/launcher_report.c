@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/libc.h"
 
 struct launcher_report launcher_report_read(void)
 {
@@ -31,7 +32,7 @@ const char *launcher_restarting_text(uint32_t restarting, char out[LAUNCHER_REPO
     const uint32_t process = restarting >> 16;
     const int status = (uint16_t)restarting;
     const char *name = names[process <= LAUNCHER_ITSELF ? process : 0];
-    const char *signal_name = WIFSIGNALED(status) ? sigabbrev_np(WTERMSIG(status)) : NULL;
+    const char *signal_name = WIFSIGNALED(status) ? libc_signal_name(WTERMSIG(status)) : NULL;
     if (signal_name != NULL) {
         (void)snprintf(out, LAUNCHER_REPORT_TEXT, "%s (SIG%.16s)", name, signal_name);
     } else if (WEXITSTATUS(status) != 0) {
