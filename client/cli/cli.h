@@ -187,6 +187,7 @@ enum err cli_stc_list(struct cli *s) MUST_USE;
 enum err cli_paged_list(struct cli *s);
 enum err cli_status(struct cli *s);
 enum err cli_cluster_clock(struct cli *s);
+enum err cli_cluster_authorize(struct cli *s);
 enum err cli_relay(struct cli *s);
 enum err cli_seal(struct cli *s);
 enum err cli_shell(struct cli *s);

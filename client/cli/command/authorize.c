@@ -1,0 +1,197 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Runs `cluster authorize`. With --watch it keeps running, and unseals the member whenever no peer
+ * does. It is more careful than a person has to be: the CO's login lifts the cluster's tamper mark,
+ * and each wrong password uses one of the CO's attempts. */
+#include <signal.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "admin.pb-c.h"
+#include "base/clock.h"
+#include "client/cli/internal.h"
+#include "client/cli/ped/ped.h"
+#include "proto/role.h"
+#include "proto/status.h"
+
+#define POLL_S 2u
+#define PEER_WAIT_MS 6000u   /* peers get this long to unseal the member without the password */
+#define RESERVED_ATTEMPTS 5u /* left for people, however often this process is restarted */
+#define REPORT_SIZE 2048u
+
+struct unsealer {
+    uint64_t sealed_ms; /* when the wait for peers began, or 0 */
+    bool pinned;
+    enum err refusal;
+    struct cli_password refused; /* not sent again while the member stays sealed */
+};
+WIPE_FUNCTION(unsealer_wipe, struct unsealer)
+WIPE_FUNCTION(login_wipe, struct cli_change)
+
+static enum err query(struct cli *s, const char *command, struct cli_reply *r)
+{
+    const struct cli_ask ask = { .command = command_admin(command) };
+    return admin_command_send(s, &ask, r);
+}
+
+static uint64_t co_attempts(const Ringkeep__AdminReply *roles)
+{
+    for (size_t i = 0; i < roles->n_rows; i++) {
+        const Ringkeep__AdminRow *row = roles->rows[i];
+        const bool is_co = role_find(status_row_text(row, "role")) == ROLE_CO;
+        for (size_t j = 0; is_co && j < row->n_fields; j++) {
+            if (strcmp(row->fields[j]->name, "tries_left") == 0) {
+                return row->fields[j]->number;
+            }
+        }
+    }
+    return 0;
+}
+
+static enum err read_password(struct cli *s, struct cli_password *out)
+{
+    bool given = false;
+    TRY(password_is_given(s, "co", &given));
+    return given ? password_get(s, "co", "CO password", false, out)
+                 : cli_error(s, ERR_USAGE, "the secrets file has no CO password: add 'co = ...'");
+}
+
+/* Pins the core, so that a daemon which is compromised later cannot present another, and reports an
+ * unusable password file before an outage needs it. */
+static enum err prepare(struct cli *s, struct unsealer *u)
+{
+    CHALLENGE_SCOPED c = { 0 };
+    PASSWORD_SCOPED password = { .size = 0 };
+    password_wipe(&u->refused);
+    if (!u->pinned) {
+        TRY(challenge_get(s, &c));
+        TRY(known_cores_check(s, &c.core));
+        u->pinned = true;
+    }
+    return read_password(s, &password);
+}
+
+static enum err check_attempts(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    TRY(query(s, "hsm roles", &r));
+    const uint64_t left = co_attempts(r.reply);
+    if (left > RESERVED_ATTEMPTS) {
+        return ERR_OK;
+    }
+    return cli_error(s, ERR_REFUSED,
+                     "the CO has %u attempts left, which --watch does not use; correct the stored "
+                     "password, and run: ringkeep cluster authorize",
+                     (unsigned)left);
+}
+
+static enum err check_tamper(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    TRY(query(s, "tamper show", &r));
+    const char *state = status_text(r.reply, "tamper");
+    if (strcmp(state, "none") != 0) {
+        return cli_error(s, ERR_TAMPERED, "not unsealing, because the tamper state is '%s': %s",
+                         state, status_text(r.reply, "next"));
+    }
+    /* A disk image from before a tamper event learns of it only from the other members. */
+    if (strcmp(status_text(r.reply, "current"), "yes") != 0) {
+        return cli_error(s, ERR_NO_QUORUM,
+                         "waiting for a majority of the members; to unseal without one, run: "
+                         "ringkeep cluster authorize");
+    }
+    return ERR_OK;
+}
+
+static enum err unseal(struct cli *s, struct unsealer *u)
+{
+    REPLY_SCOPED r = { 0 };
+    __attribute__((cleanup(login_wipe))) struct cli_change login = { .role = ROLE_CO };
+    const struct cli_ask ask = { .command = s->command, .change = &login };
+    TRY(read_password(s, &login.present));
+    if (secret_equal(bytes_of(login.present.data, login.present.size),
+                     bytes_of(u->refused.data, u->refused.size))) {
+        return cli_error(s, u->refusal,
+                         "the stored CO password was refused (%s); waiting for its file to change",
+                         err_text(u->refusal));
+    }
+    TRY(check_attempts(s));
+    const enum err e = admin_command_ask(s, &ask, &r);
+    password_hint(s, e);
+    if (e == ERR_PIN_INCORRECT || e == ERR_PED_REQUIRED) {
+        u->refused = login.present;
+        u->refusal = e;
+    } else if (r.sent) {
+        u->sealed_ms = 0;
+    }
+    TRY(e);
+    (void)fprintf(s->err, "ringkeep: logged in with the stored CO password\n");
+    return ERR_OK;
+}
+
+static enum err poll_member(struct cli *s, struct unsealer *u)
+{
+    REPLY_SCOPED r = { 0 };
+    const uint64_t since_ms = u->sealed_ms, now_ms = clock_mono_ms(clock_system());
+    u->sealed_ms = 0;
+    TRY(query(s, "status", &r));
+    const char *state = status_text(r.reply, "state");
+    char line[LIMIT_NAME];
+    (void)snprintf(line, sizeof line, "%s", state);
+    output_clean(line);
+    (void)fprintf(s->err, "ringkeep: member state: %s\n", line);
+    if (strcmp(state, "sealed") != 0) {
+        return strcmp(state, "authorized") == 0 ? prepare(s, u) : ERR_OK;
+    }
+    TRY(check_tamper(s));
+    u->sealed_ms = since_ms != 0 ? since_ms : now_ms;
+    return now_ms - u->sealed_ms < PEER_WAIT_MS ? ERR_OK : unseal(s, u);
+}
+
+static void on_stop(int number)
+{
+    (void)number;
+    _exit(0);
+}
+
+/* Polls until a signal arrives. A round's messages are printed unless they repeat the last. */
+static enum err keep_unsealed(struct cli *s)
+{
+    __attribute__((cleanup(unsealer_wipe))) struct unsealer u = { 0 };
+    char previous[REPORT_SIZE] = "";
+    FILE *log = s->err;
+    (void)signal(SIGTERM, on_stop); /* a container's first process has no default actions */
+    (void)signal(SIGINT, on_stop);
+    for (;;) {
+        char report[REPORT_SIZE] = "";
+        FILE *round = fmemopen(report, sizeof report - 1, "w");
+        if (round == NULL) {
+            return ERR_NOMEM;
+        }
+        s->err = round;
+        (void)poll_member(s, &u);
+        s->err = log;
+        (void)fclose(round);
+        if (strcmp(report, previous) != 0) {
+            (void)fputs(report, log);
+            memcpy(previous, report, sizeof previous);
+        }
+        (void)sleep(POLL_S);
+    }
+}
+
+enum err cli_cluster_authorize(struct cli *s)
+{
+    if (!s->options.keep_unsealed) {
+        return admin_command_run(s);
+    }
+    const struct cli_source *source = options_source(&s->options, "co");
+    if ((source != NULL ? source->file : s->options.secrets) == NULL || ped_replaces(s, "co")) {
+        return cli_error(s, ERR_USAGE,
+                         "--watch reads the CO password whenever it needs it: give --co-pin-file "
+                         "FILE or --secrets FILE");
+    }
+    if (s->seals || s->options.json) {
+        return cli_error(s, ERR_USAGE, "--watch only writes a log: omit --json and 'seal'");
+    }
+    return keep_unsealed(s);
+}
