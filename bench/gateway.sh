@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # `make bench-gateway`: processor time per transit operation (gateway, daemons and cores together) beside the C
-# library's, the memory of idle connections, fair shares, and errors when a member dies.
-# Variables: those of bench/lib.sh, CONNECTIONS (32) and IDLE (5000).
+# library's, the memory of large requests and idle connections, fair shares, and errors when a member dies.
+# Variables: those of bench/lib.sh, CONNECTIONS (32), LARGE (24) and IDLE (5000).
 # shellcheck source=bench/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=deploy/gateway_lib.sh
@@ -30,4 +30,7 @@ rsa2048_sign 150
 EOF
 load shares
 load idle "${IDLE:-5000}"
+gateway_stop gateway && gateway_start gateway # resets the peak memory
+GATEWAY_PIDS=$(gateway_pid gateway)
+load large "${LARGE:-24}"
 load failover

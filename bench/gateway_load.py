@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The load generator of bench/gateway.sh, which sets its environment. Each connection has one request in flight."""
 import base64
+import concurrent.futures
+import http.client
 import json
 import os
 import pathlib
@@ -137,6 +139,29 @@ def idle(count):
     report("idle", sum(c.errors for c in connections), connections=count, resident_mib=int(resident[1]) / 1024, goal_mib=200)
 
 
+def large(count):
+    """Encrypts 25 MB from `count` loopback addresses at once. Each repeats its request after a 503, and those are counted."""
+    plaintext = base64.b64encode(os.urandom(25_000_000)).decode()
+    body, statuses, last = json.dumps({"plaintext": plaintext}).encode(), [], {}
+
+    def send(number):
+        while True:
+            c = http.client.HTTPSConnection(HOST, int(PORT), context=TLS, source_address=(f"127.0.1.{number + 1}", 0))
+            c.request("PUT", "/v1/transit/encrypt/aes256-gcm96", body, {"X-Vault-Token": ROOT})
+            response = c.getresponse()
+            statuses.append(response.status)
+            if response.status != 503:
+                return last.update(json.load(response).get("data", {}))
+            time.sleep(int(response.getheader("Retry-After")))
+
+    with concurrent.futures.ThreadPoolExecutor(int(count)) as pool:
+        list(pool.map(send, range(int(count))))
+    wrong = Connection("transit/decrypt/aes256-gcm96", last).result()["data"]["plaintext"] != plaintext
+    peak = re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{PIDS['gateway'][0]}/status").read_text())
+    report("large", int(count) - statuses.count(200) + wrong, requests=count, answered_503=statuses.count(503),
+           peak_mib=int(peak[1]) / 1024, goal_mib=512)
+
+
 def failover():
     """Kills the daemon that serves most of the load."""
     load = Load("p256_sign", 1)
@@ -146,4 +171,4 @@ def failover():
 
 
 signal.alarm(int(600 + 3 * SECONDS))
-{"cost": cost, "shares": shares, "idle": idle, "failover": failover}[sys.argv[1]](*sys.argv[2:])
+{"cost": cost, "shares": shares, "idle": idle, "large": large, "failover": failover}[sys.argv[1]](*sys.argv[2:])

@@ -9,6 +9,7 @@
 
 #include "gateway/common/access_log.h"
 #include "gateway/common/config.h"
+#include "gateway/common/endpoint.h"
 #include "gateway/limits.h"
 #include "gateway/common/mount.h"
 #include "gateway/common/pool.h"
@@ -23,8 +24,11 @@ struct gateway {
     struct gateway_pool *work, *bulk, *lookups, *logins;
     struct gateway_pool *kms, *kmip; /* NULL unless the protocol is configured */
     struct access_log *log;
-    struct net_listener *listener; /* the transit API's listener, or NULL */
-    unsigned active;               /* transit requests in progress */
+    struct gateway_endpoint transit_endpoint, kmip_endpoint;
+    bool checking;              /* services only validate: `open` must not listen or create files */
+    bool kms_failing;           /* the last KMS Status call failed */
+    struct http_server *server; /* the transit API's, or NULL */
+    unsigned active;            /* transit requests in progress */
 };
 
 /* Returns the mount of this name, or NULL. Any thread. */

@@ -44,8 +44,8 @@ static const char usage[] =
     "       ringkeep-gateway [--config FILE] revoke-tokens\n\n"
     "Serves Ringkeep's keyrings over the network. FILE defaults to "
     "/etc/ringkeep-gateway/gateway.conf.\n"
-    "  check          Check the configuration, log in to every mount, and list the registered\n"
-    "                 KMIP keys that Get cannot return\n"
+    "  check          Check all that a start needs, log in to every mount, and list the\n"
+    "                 registered KMIP keys that Get cannot return\n"
     "  root-token     Print a new transit token that may do everything. It expires after\n"
     "                 DURATION (default 1h), or never if that is 0\n"
     "  revoke-tokens  Revoke every token and secret id, for example after a restore\n";
@@ -54,7 +54,7 @@ static void on_stopping(uv_timer_t *timer)
 {
     const struct process *p = timer->data;
     const struct gateway *g = &p->gateway;
-    const unsigned sending = g->listener == NULL ? 0 : net_connections(g->listener);
+    const unsigned sending = g->server == NULL ? 0 : net_connections(http_listener(g->server));
     const unsigned jobs = gateway_pool_pending(g->work) + gateway_pool_pending(g->bulk) +
                           gateway_pool_pending(g->kms) + gateway_pool_pending(g->kmip);
     if (g->active + sending + jobs == 0 || clock_mono_ms(clock_system()) >= p->stop_at_ms) {
@@ -117,8 +117,16 @@ static enum err serve(struct process *p)
     return ERR_OK;
 }
 
-static enum err check(struct gateway *g)
+/* Runs the services' own startup code, so that the check cannot differ from a start. */
+static enum err check(struct process *p)
 {
+    struct gateway *g = &p->gateway;
+    g->checking = true;
+    TRY(gateway_check_log(p->config.access_log));
+    for (size_t i = 0; i < SERVICES; i++) {
+        TRY(services[i]->open(g, &p->running[i]));
+    }
+    TRY(g->transit_endpoint.expired || g->kmip_endpoint.expired ? ERR_CONFIG : ERR_OK);
     for (size_t i = 0; i < g->mount_count; i++) {
         TRY(gateway_mount_check(&g->mounts[i]));
     }
@@ -169,6 +177,7 @@ static enum err set_up(struct process *p, const char *path)
     (void)prctl(PR_SET_DUMPABLE, 0);
     (void)signal(SIGPIPE, SIG_IGN);
     (void)mallopt(M_TRIM_THRESHOLD, HEAP_KEPT);
+    (void)mallopt(M_ARENA_MAX, 2); /* each arena keeps up to HEAP_KEPT of free memory */
     (void)mallopt(M_TOP_PAD, HEAP_KEPT / 16);
     (void)mallopt(M_MMAP_THRESHOLD, LIMIT_GATEWAY_INLINE_BODY);
     if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
@@ -218,7 +227,7 @@ int main(int count, char **arguments)
     if (e == ERR_OK) {
         e = issues    ? print_root_token(&p.gateway, ttl_s)
             : revokes ? revoke_tokens(&p.gateway)
-            : checks  ? check(&p.gateway)
+            : checks  ? check(&p)
                       : serve(&p);
     }
     if (e == ERR_NOMEM) {

@@ -13,9 +13,12 @@
 #define LIMIT_GATEWAY_SMALL_BODY 65536u    /* body size for routes without bulk data */
 #define LIMIT_GATEWAY_INLINE_BODY 1048576u /* larger ones are decoded off the event loop */
 #define LIMIT_GATEWAY_RESPONSE 134217728u
-#define LIMIT_GATEWAY_MEMORY 536870912u /* bytes of all requests in progress */
-#define LIMIT_GATEWAY_SHARE 134217728u  /* the same for one token or role */
-#define LIMIT_GATEWAY_REQUESTS 4096u    /* concurrent requests of one token or role */
+#define LIMIT_GATEWAY_MEMORY_MIB 512u /* default for all requests in progress */
+#define LIMIT_GATEWAY_MEMORY_MIN_MIB 64u
+#define LIMIT_GATEWAY_MEMORY_MAX_MIB 1048576u
+#define LIMIT_GATEWAY_BODY_COPIES 3u /* held beside a body: decoded, the result, the response */
+#define LIMIT_GATEWAY_CALL 32768u    /* bytes charged for any request */
+#define LIMIT_GATEWAY_REQUESTS 4096u /* the default memory admits so many per token */
 /* Leaves 170 KiB of a decrypt request for other fields. */
 #define LIMIT_GATEWAY_PLAINTEXT 25034752u
 #define LIMIT_GATEWAY_ASSOCIATED (LIMIT_PARAMETER - 64u) /* leaves space for the nonce */
@@ -33,6 +36,10 @@
 #define LIMIT_GATEWAY_CHECK_MS 1000u     /* interval of a mount's login check */
 #define LIMIT_GATEWAY_UPKEEP_MS 300000u  /* interval of scheduled rotation and tidying */
 #define LIMIT_GATEWAY_STOP_MS 10000u     /* time for requests to finish after SIGTERM */
+#define LIMIT_GATEWAY_PROBE_MS 2000u     /* wait for a core to confirm a login */
+#define LIMIT_GATEWAY_RARE_CHECKS 30u    /* login checks per reading of the client's certificate */
+#define LIMIT_GATEWAY_REFUSALS 10u       /* refused connections logged per listener and period */
+#define LIMIT_GATEWAY_REFUSALS_MS 10000u
 #define LIMIT_GATEWAY_COUNTERS 1024u
 #define LIMIT_GATEWAY_ATTEMPTS 64u /* conditional write attempts; roles tried per certificate */
 #define LIMIT_GATEWAY_POLICIES 32u /* per token */

@@ -7,9 +7,9 @@
 
 extern const struct gateway_service api_service, monitoring_service, upkeep_service;
 
-/* Whether every mount is logged in and the access log works. */
-bool gateway_is_ready(const struct gateway *g);
-/* Opens the listening socket of a configuration section. Logs why it fails. */
-enum err gateway_listen(const char *section, const char *address, int *fd) MUST_USE;
+/* For load balancers: whether the transit API can serve at least one mount. */
+bool gateway_is_ready(struct gateway *g);
+/* Whether everything works. Appends a line for each problem to `problems`, which may be NULL. */
+bool gateway_is_healthy(struct gateway *g, struct writer *problems);
 
 #endif

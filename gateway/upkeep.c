@@ -97,6 +97,9 @@ static void start(struct task *t, struct task plan)
 
 static enum err open_upkeep(struct gateway *g, void **out)
 {
+    if (g->checking) {
+        return ERR_OK;
+    }
     struct upkeep *u = calloc(1, sizeof(*u));
     if (u == NULL) {
         return ERR_NOMEM;

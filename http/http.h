@@ -30,6 +30,8 @@ struct http_request {
     uint8_t *body;
     size_t body_size;
     size_t body_limit;            /* the `head` callback may lower this limit */
+    bool may_be_large;            /* the body is chunked, or exceeds LIMIT_HTTP_SMALL */
+    bool anonymous;               /* `head` may set it to charge the body to LIMIT_HTTP_ANONYMOUS */
     uint8_t address[NET_ADDRESS]; /* the peer's IPv6 or IPv4-mapped address */
     void *user;                   /* handler state; starts as user_size zero bytes or NULL */
 };
@@ -44,11 +46,14 @@ struct http_response {
 struct http_options {
     int fd;                                /* as in struct net_options */
     struct tls_context *(*tls)(void *arg); /* as in struct net_options */
+    struct net_peers *peers;               /* as in struct net_options */
     unsigned connections;
     size_t body_limit;
     /* Byte budget for large bodies and unsent responses, at least twice body_limit. One address may
      * use half. A large request that would exceed the budget gets status 503. */
     size_t memory;
+    unsigned body_copies; /* further copies of a body that the handler needs; they count too */
+    size_t reserved;      /* the part of `memory` that large bodies leave for http_charge */
     /* Timeout for each of reading the head, reading the body and sending the response; 0 means
      * LIMIT_HTTP_MS. The last two get an extra second per LIMIT_HTTP_RATE bytes. */
     unsigned transfer_ms;
@@ -57,7 +62,8 @@ struct http_options {
     size_t user_size;
     void *arg;
     /* Optional: called before the body is read. It may refuse the request by replying before it
-     * returns. It must not keep r or allocate for it, since `request` may never follow. */
+     * returns. It must not keep r or allocate for it, since `request` may never follow.
+     * To decide later, it calls http_hold. */
     void (*head)(void *arg, struct http_request *r);
     void (*request)(void *arg, struct http_request *r);
     /* Optional: replies at once to a malformed, oversized or slow request in the protocol's own
@@ -87,6 +93,16 @@ bool http_query(const struct http_request *r, const char *name, char *out, size_
 bool http_cookie(const struct http_request *r, const char *name, char *out, size_t size);
 /* Returns the request's TLS connection, or NULL if it has closed or does not use TLS. */
 struct tls_conn *http_tls(const struct http_request *r);
+
+/* In `head`, if r->may_be_large: leaves the body unread, and r valid, until http_reply or
+ * http_proceed. The latter gives r back to the server, and may call `refuse`. */
+void http_hold(struct http_request *r);
+void http_proceed(struct http_request *r);
+/* Charges the handler's memory to the budget until the reply. False if it does not fit. */
+bool http_charge(struct http_request *r, size_t size);
+size_t http_memory_used(const struct http_server *s);
+/* Optional, just before http_reply: false if there is no memory to send a body of this size. */
+bool http_reserve(struct http_request *r, size_t size);
 
 /* Sends the response and frees r; unsent data is copied. Adds Date, Content-Length, Connection and,
  * for 429 and 503, Retry-After. No callback runs during this call. */

@@ -6,11 +6,14 @@
 #include "base/limits.h"
 
 /* Every HTTP listener (docs/reference/http.md) */
-#define LIMIT_HTTP_SMALL 16384u      /* bodies up to this size bypass the memory budget */
-#define LIMIT_HTTP_UNSENT 268435456u /* maximum unsent bytes per connection */
-#define LIMIT_HTTP_RATE 65536u       /* bytes that extend a transfer's timeout by 1 s */
-#define LIMIT_HTTP_IDLE_MS 120000u   /* idle timeout; Go clients close after 90 s */
-#define LIMIT_HTTP_LINGER_MS 10000u  /* time for the peer to read the last response */
+#define LIMIT_HTTP_SMALL 16384u       /* bodies up to this size bypass the memory budget */
+#define LIMIT_HTTP_UNSENT 268435456u  /* maximum unsent bytes per connection */
+#define LIMIT_HTTP_RATE 65536u        /* bytes that extend a transfer's timeout by 1 s */
+#define LIMIT_HTTP_IDLE_MS 120000u    /* idle timeout; Go clients close after 90 s */
+#define LIMIT_HTTP_LINGER_MS 10000u   /* time for the peer to read the last response */
+#define LIMIT_HTTP_ANONYMOUS 8388608u /* memory budget for the bodies of unknown callers */
+#define LIMIT_PROXY_RANGES 64u        /* addresses and networks in a list of proxies */
+#define LIMIT_PROXY_HEADER 4096u
 
 /* JSON Web Tokens (docs/reference/transit-api.md) */
 #define LIMIT_JWT 16384u

@@ -58,22 +58,30 @@ const char *net_address_text(const uint8_t address[NET_ADDRESS], char out[NET_AD
     return out;
 }
 
-/* Records the peer's address and hashes it to an accounting bucket. Only the /64 prefix of an IPv6
- * address is hashed, since one host can use all addresses in it. */
+static const uint8_t ipv4_prefix[12] = { [10] = 0xff, [11] = 0xff };
+
+/* Only the /64 prefix of an IPv6 address is hashed, since one host can use all addresses in it. */
+unsigned net_share_of(const struct net_listener *l, const uint8_t address[NET_ADDRESS])
+{
+    const uint64_t host =
+        get_u64(address + (memcmp(address, ipv4_prefix, sizeof ipv4_prefix) ? 0 : 8));
+    return (unsigned)(host * (l->seed | 1u) / (UINT64_MAX / NET_SHARES + 1));
+}
+
 static void identify(struct net_stream *s)
 {
-    static const uint8_t mapped[12] = { [10] = 0xff, [11] = 0xff };
+    const struct net_peers *peers = s->listener->o.peers;
     union address from = { 0 };
     socklen_t size = sizeof from;
     (void)getpeername(s->fd, &from.any, &size);
     if (from.any.sa_family == AF_INET) {
-        memcpy(s->address, mapped, sizeof mapped);
-        memcpy(s->address + sizeof mapped, &from.in.sin_addr, sizeof from.in.sin_addr);
+        memcpy(s->address, ipv4_prefix, sizeof ipv4_prefix);
+        memcpy(s->address + sizeof ipv4_prefix, &from.in.sin_addr, sizeof from.in.sin_addr);
     } else if (from.any.sa_family == AF_INET6) {
         memcpy(s->address, &from.in6.sin6_addr, NET_ADDRESS);
     }
-    const uint64_t host = get_u64(s->address + (memcmp(s->address, mapped, sizeof mapped) ? 0 : 8));
-    s->share = (unsigned)(host * (s->listener->seed | 1u) / (UINT64_MAX / NET_SHARES + 1));
+    s->share = net_share_of(s->listener, s->address);
+    s->awaits_proxy = peers != NULL && proxy_list_has(&peers->proxies, s->address);
 }
 
 static bool evict(struct net_listener *l)

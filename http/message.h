@@ -10,6 +10,7 @@
 /* Memory used by large bodies and unsent responses, in total and per address bucket. */
 struct http_budget {
     size_t limit, used, of_share[NET_SHARES];
+    size_t reserved, body_copies; /* as in struct http_options */
 };
 
 enum http_stage { HTTP_IN_METHOD, HTTP_IN_HEAD, HTTP_IN_BODY, HTTP_COMPLETE };
@@ -21,6 +22,8 @@ struct http_message {
     struct http_budget *budget;
     unsigned share;
     bool handed_over; /* the handler owes a reply */
+    bool in_head_callback;
+    size_t handler_bytes; /* from http_charge */
     uint64_t body_began_ms;
 
     llhttp_t parser;

@@ -40,9 +40,10 @@ static void drop_body(struct http_message *m)
 static bool reserve(struct http_message *m, size_t capacity)
 {
     const struct http_budget *b = m->budget;
-    const size_t more = capacity > LIMIT_HTTP_SMALL ? capacity - m->charged : 0;
-    const bool fits =
-        more == 0 || (b->used + more <= b->limit && b->of_share[m->share] + more <= b->limit / 2);
+    const size_t more =
+        capacity > LIMIT_HTTP_SMALL ? capacity * (1 + b->body_copies) - m->charged : 0;
+    const bool fits = more == 0 || (b->used + more + b->reserved <= b->limit &&
+                                    b->of_share[m->share] + more <= b->limit / 2);
     uint8_t *body = fits ? malloc(capacity + 1) : NULL;
     if (body == NULL) {
         http_reject(m, 503, NO_MEMORY);
@@ -147,6 +148,7 @@ static int on_head(llhttp_t *p)
     p->upgrade = 0; /* a server may ignore Upgrade (RFC 9110, 7.8) */
     m->stage = HTTP_IN_BODY;
     m->has_body = p->content_length > 0 || (p->flags & F_CHUNKED) != 0;
+    m->r.may_be_large = p->content_length > LIMIT_HTTP_SMALL || (p->flags & F_CHUNKED) != 0;
     m->keeps_alive = llhttp_should_keep_alive(p) != 0 && (p->flags & F_CONNECTION_CLOSE) == 0;
     http_check_head(m);
     return HPE_PAUSED;

@@ -14,7 +14,7 @@ struct http_server {
     struct http_options o;
     struct net_listener *listener;
     unsigned references; /* one for the listener and one per message */
-    struct http_budget budget;
+    struct http_budget budget, anonymous;
     time_t date_s;
     char date[48];
     char head[LIMIT_HTTP_HEAD]; /* status line and headers of the current response */
@@ -24,6 +24,7 @@ struct http_server {
 struct connection {
     struct http_message *message; /* NULL between requests */
     size_t charged;               /* unsent response bytes charged to the budget */
+    unsigned share;               /* the bucket that they are charged to */
     bool used, last;              /* has received a request; closes after the next response */
 };
 
@@ -38,6 +39,7 @@ static void release(void *arg)
 static void free_message(struct http_message *m)
 {
     struct http_server *s = m->server;
+    s->budget.used -= m->handler_bytes;
     http_message_drop(m);
     bytes_wipe(m->user, s->o.user_size);
     free(m);
@@ -155,13 +157,38 @@ static void charge_unsent(struct net_stream *stream, size_t size)
 {
     struct http_budget *b = &((struct http_server *)net_arg(stream))->budget;
     struct connection *c = net_state(stream);
-    size_t *share = &b->of_share[net_share(stream)];
+    size_t *share = &b->of_share[c->share];
     if (size > LIMIT_HTTP_SMALL && (b->used / 2 > b->limit || *share > b->limit)) {
         net_close(stream);
     }
     b->used = b->used - c->charged + size;
     *share = *share - c->charged + size;
     c->charged = size;
+}
+
+/* An address exceeds half of the budget only by not reading its responses. It is refused before
+ * that can affect the others. */
+bool http_charge(struct http_request *r, size_t size)
+{
+    struct http_message *m = (void *)r;
+    struct http_budget *b = &m->server->budget;
+    if (b->used + size > b->limit || b->of_share[m->share] > b->limit / 4 * 3) {
+        return false;
+    }
+    b->used += size;
+    m->handler_bytes += size;
+    return true;
+}
+
+size_t http_memory_used(const struct http_server *s)
+{
+    return s->budget.used;
+}
+
+bool http_reserve(struct http_request *r, size_t size)
+{
+    const struct http_message *m = (void *)r;
+    return m->stream == NULL || net_reserve(m->stream, size);
 }
 
 void http_reply(struct http_request *r, const struct http_response *response)
@@ -177,6 +204,7 @@ void http_reply(struct http_request *r, const struct http_response *response)
         c->message = NULL;
         send_response(m, response, keep_alive);
         const size_t unsent = net_unsent(stream);
+        c->share = c->charged == 0 ? m->share : c->share;
         charge_unsent(stream, unsent);
         if (keep_alive) {
             net_deadline(stream, unsent == 0 ? o->idle_ms
@@ -244,27 +272,81 @@ static void await_body(struct http_message *m)
     net_deadline(m->stream, left < timeout_ms ? left : timeout_ms);
 }
 
+static void admit_body(struct http_message *m)
+{
+    m->budget = m->r.anonymous ? &m->server->anonymous : m->budget;
+    http_admit_body(m);
+}
+
+void http_hold(struct http_request *r)
+{
+    struct http_message *m = (void *)r;
+    m->handed_over = true;
+    net_pause(m->stream);
+    net_deadline(m->stream, LIMIT_HTTP_HANDLER_MS);
+}
+
+void http_proceed(struct http_request *r)
+{
+    struct http_message *m = (void *)r;
+    if (m->stream == NULL) {
+        free_message(m);
+        return;
+    }
+    m->handed_over = false;
+    net_resume(m->stream);
+    if (m->in_head_callback) {
+        return;
+    }
+    admit_body(m);
+    if (m->status != 0) {
+        refuse(m);
+    } else {
+        await_body(m);
+    }
+}
+
+static void find_client(struct http_message *m, const struct proxy_list *forwarders)
+{
+    uint8_t client[NET_ADDRESS];
+    const char *line = NULL;
+    bool found = false;
+    while ((line = http_header_next(&m->r, "x-forwarded-for", line)) != NULL) {
+        proxy_forwarded_parse(forwarders, line, &found, client);
+    }
+    if (found) {
+        memcpy(m->r.address, client, NET_ADDRESS);
+        m->share = net_share_of(m->server->listener, client);
+    }
+}
+
 static size_t advance(struct connection *c, struct http_message *m, struct bytes data)
 {
     const struct http_options *o = &m->server->o;
     const bool in_head = m->stage < HTTP_IN_BODY;
     size_t used = http_parse(m, data);
     if (in_head && m->stage == HTTP_IN_BODY && m->status == 0) {
+        if (o->peers != NULL && proxy_list_has(&o->peers->forwarders, m->r.address)) {
+            find_client(m, &o->peers->forwarders);
+        }
+        m->in_head_callback = true;
         if (o->head != NULL) {
             o->head(o->arg, &m->r);
         }
         if (c->message == NULL) {
             return used;
         }
-        http_admit_body(m);
+        m->in_head_callback = false;
+        if (m->handed_over) {
+            return used;
+        }
+        admit_body(m);
         used += http_parse(m, bytes_of(data.data + used, data.size - used));
     }
     if (m->status != 0) {
         refuse(m);
     } else if (m->stage == HTTP_COMPLETE) {
-        m->handed_over = true;
-        net_pause(m->stream);
-        net_deadline(m->stream, LIMIT_HTTP_HANDLER_MS);
+        http_hold(&m->r);
         o->request(o->arg, &m->r);
     } else if (m->stage == HTTP_IN_BODY) {
         await_body(m);
@@ -340,9 +422,13 @@ enum err http_open(uv_loop_t *loop, const struct http_options *o, struct http_se
     s->o.transfer_ms = o->transfer_ms == 0 ? LIMIT_HTTP_MS : o->transfer_ms;
     s->o.idle_ms = o->idle_ms == 0 ? LIMIT_HTTP_IDLE_MS : o->idle_ms;
     s->budget.limit = o->memory;
+    s->budget.reserved = o->reserved;
+    s->budget.body_copies = o->body_copies;
+    s->anonymous.limit = LIMIT_HTTP_ANONYMOUS;
     s->references = 1;
     const struct net_options net = { .fd = o->fd,
                                      .tls = o->tls == NULL ? NULL : context_of,
+                                     .peers = o->peers,
                                      .connections = o->connections,
                                      .first_ms = s->o.transfer_ms,
                                      .state_size = sizeof(struct connection),

@@ -10,7 +10,8 @@
 #include "http/limits.h"
 #include "http/stream_state.h"
 
-#define READS 8u /* maximum reads per loop iteration */
+#define READS 8u             /* maximum reads per loop iteration */
+#define RESERVE_FROM 262144u /* smaller output rarely needs a buffer */
 
 void *net_state(struct net_stream *s)
 {
@@ -97,6 +98,18 @@ static void put_plain(struct net_stream *s, struct bytes data)
     }
 }
 
+/* A buffer that grows by doubling would need up to three times the size. */
+bool net_reserve(struct net_stream *s, size_t size)
+{
+    if (size < RESERVE_FROM || s->out.data != NULL) {
+        return true;
+    }
+    size += size / 256 + LIMIT_HTTP_HEAD; /* TLS records, and a response's head */
+    s->out.data = malloc(size);
+    s->out.capacity = s->out.data == NULL ? 0 : size;
+    return s->out.data != NULL;
+}
+
 void net_send(struct net_stream *s, struct bytes first, struct bytes second)
 {
     uint8_t *both = s->listener->output;
@@ -111,6 +124,9 @@ void net_send(struct net_stream *s, struct bytes first, struct bytes second)
     } else {
         put_plain(s, first);
         put_plain(s, second);
+        if (s->out.size == 0) {
+            buf_drop(&s->out);
+        }
     }
     net_watch(s);
 }
@@ -135,7 +151,7 @@ static void flush(struct net_stream *s)
 
 static bool takes_input(const struct net_stream *s)
 {
-    return !s->closing && !s->finishing && !s->paused && net_unsent(s) == 0;
+    return !s->closing && !s->finishing && !s->paused && !s->awaits_proxy && net_unsent(s) == 0;
 }
 
 static void deliver(struct net_stream *s, size_t size)
@@ -167,6 +183,38 @@ static enum err decrypt(struct net_stream *s, size_t size)
     return ERR_OK;
 }
 
+static void refuse(struct net_stream *s, const char *why)
+{
+    struct net_peers *peers = s->listener->o.peers;
+    if (peers != NULL && !s->handshake_done) {
+        peers->refused(peers, s->address, why);
+    }
+    net_finish(s); /* sends the TLS alert */
+}
+
+/* Removes the PROXY header from the input, and returns the number of bytes that remain. */
+static size_t take_proxy_header(struct net_stream *s, size_t size)
+{
+    struct net_listener *l = s->listener;
+    size_t used = 0;
+    if (buf_append(&s->held, bytes_of(l->input, size), LIMIT_PROXY_HEADER + NET_RECORD) != ERR_OK ||
+        proxy_header_parse(buf_bytes(&s->held), &used, s->address) != ERR_OK) {
+        refuse(s, "a listed proxy must begin with a valid PROXY protocol header");
+        return 0;
+    }
+    if (used == 0) {
+        return 0;
+    }
+    const size_t rest = s->held.size - used;
+    memmove(l->input, l->input + size - rest, rest);
+    buf_drop(&s->held);
+    s->awaits_proxy = false;
+    l->of_share[s->share]--;
+    s->share = net_share_of(l, s->address);
+    l->of_share[s->share]++;
+    return rest;
+}
+
 /* Reads once from the socket and processes the data. Returns true if it should be called again. */
 static bool receive(struct net_stream *s)
 {
@@ -184,12 +232,16 @@ static bool receive(struct net_stream *s)
         bytes_wipe(s->listener->input, (size_t)n);
         return true;
     }
+    const size_t size = s->awaits_proxy ? take_proxy_header(s, (size_t)n) : (size_t)n;
+    if (size == 0) {
+        return false;
+    }
     if (s->tls == NULL) {
-        deliver(s, (size_t)n);
-    } else if (decrypt(s, (size_t)n) == ERR_OK) {
+        deliver(s, size);
+    } else if (decrypt(s, size) == ERR_OK) {
         put_pending(s);
     } else {
-        net_finish(s); /* sends the alert */
+        refuse(s, tls_reason(s->tls));
     }
     return n == NET_RECORD && takes_input(s) && s->held.size == 0 && !s->ended;
 }
@@ -199,12 +251,15 @@ static void on_socket(uv_poll_t *poll, int status, int events)
     struct net_stream *s = poll->data;
     (void)events;
     if (status < 0) {
+        if (s->tls != NULL && !s->handshake_done) {
+            (void)receive(s); /* a peer that rejects our certificate sends an alert and a reset */
+        }
         net_close(s);
     } else if (net_unsent(s) > 0) {
         flush(s);
     } else if (s->paused) {
         s->stalled = true;
-    } else if (s->held.size > 0 && !s->finishing) {
+    } else if (s->held.size > 0 && !s->finishing && !s->awaits_proxy) {
         buf_consume(&s->held, s->listener->o.data(s, buf_bytes(&s->held)));
         if (s->held.size == 0) {
             buf_drop(&s->held);

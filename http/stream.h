@@ -10,18 +10,26 @@
 #include <uv.h>
 
 #include "base/crypt/tls.h"
+#include "http/proxy.h"
 
-#define NET_ADDRESS 16u
 #define NET_ADDRESS_TEXT 46u
 #define NET_SHARES 8192u
 
 struct net_listener;
 struct net_stream;
 
+/* Which peers may speak for a client, and where refused connections are reported. */
+struct net_peers {
+    struct proxy_list proxies;    /* must begin with a PROXY header */
+    struct proxy_list forwarders; /* HTTP only: their X-Forwarded-For is believed */
+    void (*refused)(struct net_peers *p, const uint8_t address[NET_ADDRESS], const char *why);
+};
+
 struct net_options {
     int fd; /* listening socket, closed even if opening fails; -1 to use only net_adopt */
     /* Returns a new connection's TLS context, or NULL to drop it. Leave unset for plaintext. */
     struct tls_context *(*tls)(void *arg);
+    struct net_peers *peers; /* optional; must outlive the listener */
     unsigned connections;
     unsigned first_ms; /* a new connection's timeout, including the TLS handshake */
     size_t state_size; /* bytes of per-connection state (net_state) */
@@ -61,10 +69,13 @@ const uint8_t *net_address(const struct net_stream *s);
 const char *net_address_text(const uint8_t address[NET_ADDRESS], char out[NET_ADDRESS_TEXT]);
 /* Returns the peer's accounting bucket: a keyed hash of its address, less than NET_SHARES. */
 unsigned net_share(const struct net_stream *s);
+unsigned net_share_of(const struct net_listener *l, const uint8_t address[NET_ADDRESS]);
 
 /* Sends both parts, with one system call if they are small. Data that the socket does not accept is
  * buffered, and no input is delivered until it is sent. A failure closes the stream. */
 void net_send(struct net_stream *s, struct bytes first, struct bytes second);
+/* Allocates the buffer for a large net_send, which must follow. False if memory is short. */
+bool net_reserve(struct net_stream *s, size_t size);
 size_t net_unsent(const struct net_stream *s);
 void net_deadline(struct net_stream *s, uint64_t ms); /* sets the deadline to now + ms */
 /* Pause a stream while its request is processed. It then delivers no input and is not evicted. */

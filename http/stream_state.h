@@ -14,7 +14,8 @@ struct net_stream {
     uint64_t deadline_ms, turn; /* turn orders streams by last progress, for eviction */
     unsigned share;
     bool paused, finishing, closing;
-    bool stalled; /* input arrived while paused, so the socket is not watched */
+    bool stalled;      /* input arrived while paused, so the socket is not watched */
+    bool awaits_proxy; /* `held` collects the PROXY header */
     bool handshake_done;
     bool ended; /* the peer sent close_notify */
     struct net_listener *listener;

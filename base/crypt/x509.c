@@ -423,3 +423,21 @@ enum err x509_chain_write(const char *path, const struct bytes *der, size_t coun
     *changed = true;
     return write_bio(path, bio, 0644);
 }
+
+void x509_chain_expiry(const char *path, int64_t *first_s, int64_t *earliest_s)
+{
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    BIO_SCOPED *file = BIO_new_file(path, "re");
+    for (bool first = true; file != NULL; first = false) {
+        CERT_SCOPED *cert = X509_new_ex(crypt_ossl_library(), NULL);
+        struct tm end;
+        if (cert == NULL ||
+            PEM_read_bio_X509_AUX(file, &cert, crypt_ossl_no_password, NULL) == NULL ||
+            ASN1_TIME_to_tm(X509_get0_notAfter(cert), &end) != 1) {
+            return;
+        }
+        const int64_t end_s = timegm(&end);
+        *first_s = first ? end_s : *first_s;
+        *earliest_s = first || end_s < *earliest_s ? end_s : *earliest_s;
+    }
+}

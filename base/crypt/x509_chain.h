@@ -15,5 +15,8 @@ enum err x509_chain_write(const char *path,
                           const struct bytes *der,
                           size_t count,
                           bool *changed) MUST_USE;
+/* Reads when a PEM file's first certificate expires, and when the earliest of all does, as Unix
+ * times. Both are unchanged if the file has no certificate. */
+void x509_chain_expiry(const char *path, int64_t *first_s, int64_t *earliest_s);
 
 #endif

@@ -214,7 +214,8 @@ static enum err advance(struct client_call *call, struct client_try *t)
         }
         fill(call, t, r);
     }
-    const enum err e = call->client->config.stc && r->keyring_id != NULL
+    /* A refresh carries only a sealed ticket, and never uses the channel. */
+    const enum err e = call->client->config.stc && r->keyring_id != NULL && r->type != FRAME_REFRESH
                            ? client_stc_ask(call, t)
                            : client_try_ask(call, t, r->type, r->message);
     t->sent = t->slot.conn != NULL;

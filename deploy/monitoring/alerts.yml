@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Generated from appliance/monitoring/metric.def by deploy/monitoring/make.py.
-# The members are scraped as the job "ringkeep".
+# Generated from the metric.def tables by deploy/monitoring/make.py.
+# The members are scraped as the job "ringkeep", and the gateways as "ringkeep-gateway".
 groups:
   - name: ringkeep
     rules:
@@ -81,6 +81,27 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: Members have diverged and no majority agrees on one state"
           runbook: troubleshooting.md#ringkeepindoubt
+      - alert: RingkeepGatewayDown
+        expr: up{job="ringkeep-gateway"} < 1
+        for: 60s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }}: The gateway does not answer"
+          runbook: troubleshooting.md#ringkeepgatewaydown
+      - alert: RingkeepGatewayMountDown
+        expr: ringkeep_gateway_mount_up < 1
+        for: 60s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }}: A mount has lost its login, its keyring or the cluster"
+          runbook: troubleshooting.md#ringkeepgatewaymountdown
+      - alert: RingkeepGatewayUnhealthy
+        expr: ringkeep_gateway_healthy < 1
+        for: 120s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }}: The gateway's strict health check fails"
+          runbook: troubleshooting.md#ringkeepgatewayunhealthy
       - alert: RingkeepNotReady
         expr: ringkeep_ready < 1
         for: 300s
@@ -242,3 +263,17 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: Scheduled backups are failing"
           runbook: troubleshooting.md#ringkeepbackupschedulefailing
+      - alert: RingkeepGatewayCertificateExpires
+        expr: ringkeep_gateway_certificate_seconds < 1209600
+        for: 600s
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: A gateway certificate has less than 14 days left"
+          runbook: troubleshooting.md#ringkeepgatewaycertificateexpires
+      - alert: RingkeepGatewayHandshakesRefused
+        expr: increase(ringkeep_gateway_handshakes_refused_total[10m]) > 0
+        for: 900s
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: The gateway keeps refusing TLS handshakes"
+          runbook: troubleshooting.md#ringkeepgatewayhandshakesrefused

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Generated from appliance/monitoring/metric.def by deploy/monitoring/make.py: promtool test rules alerts_test.yml
+# Generated from the metric.def tables by deploy/monitoring/make.py: promtool test rules alerts_test.yml
 rule_files: [alerts.yml]
 evaluation_interval: 1m
 tests:
@@ -133,6 +133,42 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: ringkeep, instance: "m1:9410" }
             exp_annotations: { summary: "m1:9410: Members have diverged and no majority agrees on one state", runbook: "troubleshooting.md#ringkeepindoubt" }
+  - interval: 1m
+    input_series:
+      - series: 'up{job="ringkeep-gateway",instance="m1:9410"}'
+        values: 1x20 0x201
+    alert_rule_test:
+      - { eval_time: 20m, alertname: RingkeepGatewayDown, exp_alerts: [] }
+      - { eval_time: 21m, alertname: RingkeepGatewayDown, exp_alerts: [] }
+      - eval_time: 23m
+        alertname: RingkeepGatewayDown
+        exp_alerts:
+          - exp_labels: { severity: critical, job: ringkeep-gateway, instance: "m1:9410" }
+            exp_annotations: { summary: "m1:9410: The gateway does not answer", runbook: "troubleshooting.md#ringkeepgatewaydown" }
+  - interval: 1m
+    input_series:
+      - series: 'ringkeep_gateway_mount_up{job="ringkeep-gateway",instance="m1:9410"}'
+        values: 1x20 0x201
+    alert_rule_test:
+      - { eval_time: 20m, alertname: RingkeepGatewayMountDown, exp_alerts: [] }
+      - { eval_time: 21m, alertname: RingkeepGatewayMountDown, exp_alerts: [] }
+      - eval_time: 23m
+        alertname: RingkeepGatewayMountDown
+        exp_alerts:
+          - exp_labels: { severity: critical, job: ringkeep-gateway, instance: "m1:9410" }
+            exp_annotations: { summary: "m1:9410: A mount has lost its login, its keyring or the cluster", runbook: "troubleshooting.md#ringkeepgatewaymountdown" }
+  - interval: 1m
+    input_series:
+      - series: 'ringkeep_gateway_healthy{job="ringkeep-gateway",instance="m1:9410"}'
+        values: 1x20 0x202
+    alert_rule_test:
+      - { eval_time: 20m, alertname: RingkeepGatewayUnhealthy, exp_alerts: [] }
+      - { eval_time: 22m, alertname: RingkeepGatewayUnhealthy, exp_alerts: [] }
+      - eval_time: 24m
+        alertname: RingkeepGatewayUnhealthy
+        exp_alerts:
+          - exp_labels: { severity: critical, job: ringkeep-gateway, instance: "m1:9410" }
+            exp_annotations: { summary: "m1:9410: The gateway's strict health check fails", runbook: "troubleshooting.md#ringkeepgatewayunhealthy" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_ready{job="ringkeep",instance="m1:9410"}'
@@ -404,3 +440,27 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
             exp_annotations: { summary: "m1:9410: Scheduled backups are failing", runbook: "troubleshooting.md#ringkeepbackupschedulefailing" }
+  - interval: 1m
+    input_series:
+      - series: 'ringkeep_gateway_certificate_seconds{job="ringkeep-gateway",instance="m1:9410"}'
+        values: 1209600x20 1209599x210
+    alert_rule_test:
+      - { eval_time: 20m, alertname: RingkeepGatewayCertificateExpires, exp_alerts: [] }
+      - { eval_time: 30m, alertname: RingkeepGatewayCertificateExpires, exp_alerts: [] }
+      - eval_time: 32m
+        alertname: RingkeepGatewayCertificateExpires
+        exp_alerts:
+          - exp_labels: { severity: warning, job: ringkeep-gateway, instance: "m1:9410" }
+            exp_annotations: { summary: "m1:9410: A gateway certificate has less than 14 days left", runbook: "troubleshooting.md#ringkeepgatewaycertificateexpires" }
+  - interval: 1m
+    input_series:
+      - series: 'ringkeep_gateway_handshakes_refused_total{job="ringkeep-gateway",instance="m1:9410"}'
+        values: 0x20 1+1x215
+    alert_rule_test:
+      - { eval_time: 20m, alertname: RingkeepGatewayHandshakesRefused, exp_alerts: [] }
+      - { eval_time: 35m, alertname: RingkeepGatewayHandshakesRefused, exp_alerts: [] }
+      - eval_time: 37m
+        alertname: RingkeepGatewayHandshakesRefused
+        exp_alerts:
+          - exp_labels: { severity: warning, job: ringkeep-gateway, instance: "m1:9410" }
+            exp_annotations: { summary: "m1:9410: The gateway keeps refusing TLS handshakes", runbook: "troubleshooting.md#ringkeepgatewayhandshakesrefused" }

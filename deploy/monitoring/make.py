@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Generates the alert rules and their test, the dashboard, the MIB and the metric and alert references from
-appliance/monitoring/metric.def.
+appliance/monitoring/metric.def and gateway/common/metric.def.
 
 make.py            writes the files
 make.py --check    exits 1 if a file is out of date
@@ -13,11 +13,11 @@ import sys
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-TABLE = HERE.parents[1] / "appliance/monitoring/metric.def"
+SOURCES = {"ringkeep": "appliance/monitoring/metric.def", "ringkeep-gateway": "gateway/common/metric.def"}  # by Prometheus job
 METRICS_PAGE = HERE.parents[1] / "docs/reference/metrics.md"
 ALERTS_PAGE = HERE.parents[1] / "docs/reference/alerts.md"
 RUNBOOK = HERE.parents[1] / "docs/operations/troubleshooting.md"
-MADE = "from appliance/monitoring/metric.def by deploy/monitoring/make.py"
+MADE = "from the metric.def tables by deploy/monitoring/make.py"
 RISES_MINUTES = 10
 SIGNS = {"ABOVE": ">", "BELOW": "<", "RISES": ">"}
 
@@ -38,27 +38,27 @@ def arguments(text):
 def read():
     """Parses metric.def into groups of metrics with their headings, and a list of alerts."""
     groups, alerts = [], []
-    for line in TABLE.read_text().splitlines():
+    for job, line in ((job, line) for job, path in SOURCES.items() for line in (HERE.parents[1] / path).read_text().splitlines()):
         if heading := re.fullmatch(r"/\* (.*) \*/", line):
             groups.append((heading[1], []))
         elif row := re.fullmatch(r"(VALUE|SERIES|ALERT)\((.*)\)", line):
             fields = arguments(row[2])
             if row[1] == "VALUE":
                 name, kind, number, _, text = fields
-                groups[-1][1].append({"name": name, "kind": kind, "object": int(number), "labels": [], "help": text})
+                groups[-1][1].append({"name": name, "kind": kind, "object": int(number), "labels": [], "help": text, "job": job})
             elif row[1] == "SERIES":
                 name, kind, labels, _, text = fields
-                groups[-1][1].append({"name": name, "kind": kind, "object": 0, "labels": labels.split(","), "help": text})
+                groups[-1][1].append({"name": name, "kind": kind, "object": 0, "labels": re.findall(r"\w+", labels), "help": text, "job": job})
             else:
-                alerts.append(dict(zip(("name", "severity", "metric", "test", "bound", "seconds", "text"), fields)))
-    return [(heading, metrics) for heading, metrics in groups if metrics], alerts
+                alerts.append(dict(zip(("name", "severity", "metric", "test", "bound", "seconds", "text"), fields), job=job))
+    return [(heading, metrics) for heading, metrics in groups if metrics], sorted(alerts, key=lambda a: a["severity"] != "CRITICAL")
 
 
 # -- alert rules ---------------------------------------------------------------------------
 
 
 def expression(alert):
-    metric = 'up{job="ringkeep"}' if alert["metric"] == "up" else alert["metric"]
+    metric = f'up{{job="{alert["job"]}"}}' if alert["metric"] == "up" else alert["metric"]
     if alert["test"] == "RISES":
         metric = f"increase({metric}[{RISES_MINUTES}m])"
     return f"{metric} {SIGNS[alert['test']]} {alert['bound']}"
@@ -69,7 +69,8 @@ def runbook(alert):
 
 
 def rules(alerts):
-    yield f"# SPDX-License-Identifier: Apache-2.0\n# Generated {MADE}.\n# The members are scraped as the job \"ringkeep\".\n"
+    yield f"# SPDX-License-Identifier: Apache-2.0\n# Generated {MADE}.\n"
+    yield '# The members are scraped as the job "ringkeep", and the gateways as "ringkeep-gateway".\n'
     yield "groups:\n  - name: ringkeep\n    rules:\n"
     for a in alerts:
         yield f"      - alert: {a['name']}\n        expr: {expression(a)}\n        for: {a['seconds']}s\n"
@@ -93,13 +94,13 @@ def rules_test(alerts):
     yield "rule_files: [alerts.yml]\nevaluation_interval: 1m\ntests:\n"
     for a in alerts:
         begins, lasts = GOOD_MINUTES + 1, -(-int(a["seconds"]) // 60)
-        labels = 'job="ringkeep",instance="m1:9410"'
+        labels = f'job="{a["job"]}",instance="m1:9410"'
         yield f"  - interval: 1m\n    input_series:\n      - series: '{a['metric']}{{{labels}}}'\n        values: {test_series(a)}\n"
         yield f"    alert_rule_test:\n      - {{ eval_time: {GOOD_MINUTES}m, alertname: {a['name']}, exp_alerts: [] }}\n"
         if lasts > 0:
             yield f"      - {{ eval_time: {begins + lasts - 1}m, alertname: {a['name']}, exp_alerts: [] }}\n"
         yield f"      - eval_time: {begins + lasts + 1}m\n        alertname: {a['name']}\n        exp_alerts:\n"
-        yield f"          - exp_labels: {{ severity: {a['severity'].lower()}, job: ringkeep, instance: \"m1:9410\" }}\n"
+        yield f"          - exp_labels: {{ severity: {a['severity'].lower()}, job: {a['job']}, instance: \"m1:9410\" }}\n"
         yield f"            exp_annotations: {{ summary: \"m1:9410: {a['text']}\", runbook: \"{runbook(a)}\" }}\n"
 
 
@@ -133,7 +134,8 @@ def panel(number, position, title, unit_name, query, legend, text=""):
 
 def metric_panel(number, position, m):
     legend = " ".join(["{{instance}}", *(f"{{{{{label}}}}}" for label in m["labels"])])
-    query = f"{m['name']}{{{CHOSEN}}}"
+    chosen = CHOSEN if m["job"] == "ringkeep" else 'instance=~"$gateway"'
+    query = f"{m['name']}{{{chosen}}}"
     if m["kind"] == "COUNTER":
         query = f"rate({query}[$__rate_interval])"
     return panel(number, position, m["name"], unit(m["name"]), query, legend, m["help"])
@@ -155,6 +157,7 @@ def dashboard(groups):
         {"name": "member", "type": "query", "datasource": SOURCE, "query": "label_values(ringkeep_ready, instance)", "label": "Member",
          "refresh": 2, "includeAll": True, "multi": True, "allValue": ".*", "current": {"text": "All", "value": "$__all"}},
     ]
+    choices.append({**choices[-1], "name": "gateway", "label": "Gateway", "query": "label_values(ringkeep_gateway_healthy, instance)"})
     made = {"title": "Ringkeep", "uid": "ringkeep", "tags": ["ringkeep"], "schemaVersion": 36, "editable": True, "refresh": "30s",
             "time": {"from": "now-6h", "to": "now"}, "templating": {"list": choices}, "panels": panels}
     yield json.dumps(made, indent=1) + "\n"
@@ -167,7 +170,7 @@ def queries(groups):
             yield from all_panels(p["panels"]) if "panels" in p else [p]
     yield "groups:\n  - name: dashboard\n    rules:\n"
     for p in all_panels(json.loads("".join(dashboard(groups)))["panels"]):
-        query = p["targets"][0]["expr"].replace("$__rate_interval", "5m").replace("$member", ".*")
+        query = p["targets"][0]["expr"].replace("$__rate_interval", "5m").replace("$member", ".*").replace("$gateway", ".*")
         yield f"      - record: panel:{p['id']}\n        expr: {json.dumps(query)}\n"
 
 
@@ -281,7 +284,7 @@ def mib(groups):
 
 def metrics_page(groups):
     yield (f"# Metrics\n\n<!-- Generated {MADE}. -->\n\n"
-           "A member serves these metrics at `/metrics`; see [Monitoring](../operations/monitoring.md) and [Alerts](alerts.md).\n"
+           "Members and gateways serve these metrics at `/metrics`; see [Monitoring](../operations/monitoring.md) and [Alerts](alerts.md).\n"
            "Names that end in `_total` are counters, and the others are gauges unless noted. A metric is absent until it has a value.\n")
     for heading, metrics in groups:
         yield f"\n## {heading}\n\n|Metric|Meaning|\n|---|---|\n"

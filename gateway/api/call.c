@@ -67,7 +67,9 @@ void call_conclude(struct call *c, enum err e, const char *detail)
 enum err call_check_fields(struct call *c)
 {
     const struct fields *f = &c->fields;
-    return f->problem == NULL ? ERR_OK : call_fail(c, 400, "%s %s", f->subject, f->problem);
+    return f->problem == NULL ? ERR_OK
+                              : call_fail(c, f->problem == fields_no_memory ? 503 : 400, "%s %s",
+                                          f->subject, f->problem);
 }
 
 void call_begin_data(struct call *c)
@@ -148,12 +150,16 @@ static size_t *account_of(const struct call *c)
 
 enum err call_charge(struct call *c, size_t size)
 {
-    if (*account_of(c) + size > LIMIT_GATEWAY_SHARE ||
-        c->api->charged_total + size > LIMIT_GATEWAY_MEMORY) {
+    /* The first charge adds the body to the share. The HTTP server has budgeted for a large one. */
+    const size_t body = c->charged == 0 ? c->request->body_size : 0;
+    if (*account_of(c) + body + size > c->api->share_limit) {
         return ERR_BUSY;
     }
+    if (!http_charge(c->request, size + (body <= LIMIT_HTTP_SMALL ? body : 0))) {
+        return call_fail(c, 503, "the gateway's memory for requests is in use: retry shortly");
+    }
+    size += body;
     *account_of(c) += size;
-    c->api->charged_total += size;
     c->charged += size;
     return ERR_OK;
 }
@@ -180,7 +186,7 @@ static void log_call(const struct call *c)
 
 void call_finish(struct call *c)
 {
-    if (c->out.failed) {
+    if (c->out.failed || !http_reserve(c->request, c->out.text.size)) {
         (void)call_fail(c, 503, "there is not enough memory for the response");
     }
     c->status = c->status == 0 ? 204 : c->status;
@@ -189,8 +195,12 @@ void call_finish(struct call *c)
     }
     http_reply(c->request, &(struct http_response){ c->status, "application/json", c->headers,
                                                     buf_bytes(&c->out.text) });
+    call_free(c);
+}
+
+void call_free(struct call *c)
+{
     *account_of(c) -= c->charged;
-    c->api->charged_total -= c->charged;
     c->api->gateway->active--;
     cached_release((struct cached *)c->token);
     json_decref(c->body);

@@ -26,12 +26,10 @@ struct api_mount {
 struct api {
     struct gateway *gateway;
     struct gateway_mount *store; /* stores tokens, policies and roles */
-    struct http_server *server;
-    struct tls_context *tls;
     struct cache tokens;
     struct api_mount mounts[LIMIT_GATEWAY_MOUNTS];
     size_t charged[LIMIT_GATEWAY_CONNECTIONS]; /* bytes of running requests, by share */
-    size_t charged_total;
+    size_t share_limit;
     uv_timer_t sweep;
     uint8_t request_id[ID_SIZE]; /* starts random, and is incremented per request */
 };
@@ -76,6 +74,7 @@ struct call {
     struct buf certificates; /* the client's TLS chain, for a login */
     struct batch *batch;
     size_t items;
+    bool head_only;  /* only decides whether the body may be read */
     bool repeated;   /* already retried because the cached key was gone */
     unsigned status; /* HTTP status; 0 becomes 204 */
     char headers[64];
@@ -106,10 +105,12 @@ enum err call_list(struct call *c, const json_t *names);
 /* A ringkeep_record_cb that appends the name to a JSON array. */
 bool call_collect_name(void *names, const struct ringkeep_record *record);
 
-/* Charges memory to the token's share until the call ends, or returns ERR_BUSY. Loop only. */
+/* Charges memory to the token's share until the call ends. Fails with status 429 if the share is
+ * used up, and 503 if the gateway's memory is. Loop only. */
 enum err call_charge(struct call *c, size_t size) MUST_USE;
 /* Logs the call, sends its response and frees it. Loop only. */
 void call_finish(struct call *c);
+void call_free(struct call *c); /* without a response */
 
 enum err sys_health(struct call *c);
 enum err sys_seal_status(struct call *c);

@@ -3,15 +3,21 @@
  * jansson validates and decodes all others. */
 #include "gateway/api/fields.h"
 
+#include <errno.h>
 #include <jansson.h>
 #include <string.h>
 #include <strings.h>
 
 #include "base/crypt/base64.h"
 #include "base/parse.h"
+#include "gateway/common/writer.h"
 #include "gateway/limits.h"
 
 #define EVERY_BYTE(value) (0x0101010101010101ull * (value))
+#define CHUNK 1024u /* bytes of a string that jansson decodes at once */
+#define ESCAPE 6u   /* bytes of the longest escape sequence */
+
+const char fields_no_memory[] = "cannot be read for lack of memory: retry shortly";
 
 static const char *const names[FIELD_COUNT] = {
 #define FIELD(name, text) text,
@@ -71,10 +77,40 @@ static bool take_number(struct scanner *s)
     return take_digits(s);
 }
 
-static json_t *decode_string(struct bytes quoted)
+/* Whether the text starts with a UTF-8 continuation byte or an escaped low surrogate. */
+static bool continues_character(const uint8_t *at, size_t size)
 {
-    return json_loadb((const char *)quoted.data, quoted.size, JSON_DECODE_ANY | JSON_ALLOW_NUL,
-                      NULL);
+    return (at[0] & 0xc0) == 0x80 || (size >= ESCAPE && at[0] == '\\' && at[1] == 'u' &&
+                                      (at[2] | 0x20) == 'd' && (at[3] | 0x20) >= 'c');
+}
+
+/* Returns the size of a prefix that ends between characters: less than CHUNK + 3 * ESCAPE. */
+static size_t chunk_size(const uint8_t *text, size_t size)
+{
+    size_t at = 0;
+    while (at < size && at < CHUNK + 2 * ESCAPE &&
+           (at < CHUNK || continues_character(text + at, size - at))) {
+        at += text[at] != '\\' ? 1 : at + 1 < size && text[at + 1] == 'u' ? ESCAPE : 2;
+    }
+    return at < size ? at : size;
+}
+
+/* Decodes a string into `out`, or only validates it if that is NULL. It works in chunks, because
+ * jansson needs three times its input. errno is ENOMEM afterward if memory ran short. */
+static bool decode_string(struct bytes quoted, struct buf *out)
+{
+    char chunk[CHUNK + 3 * ESCAPE + 2] = "\"";
+    bool good = true;
+    for (size_t at = 1, size = 0; good && at < quoted.size - 1; at += size) {
+        size = chunk_size(quoted.data + at, quoted.size - 1 - at);
+        memcpy(chunk + 1, quoted.data + at, size);
+        chunk[size + 1] = '"';
+        json_auto_t *part = json_loadb(chunk, size + 2, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+        const struct bytes text = bytes_of(json_string_value(part), json_string_length(part));
+        good = part != NULL && (out == NULL || buf_append(out, text, quoted.size) == ERR_OK);
+        bytes_wipe(chunk + 1, size);
+    }
+    return good;
 }
 
 /* Skips eight bytes at a time while all are ASCII above the quote, and none is a backslash. A byte
@@ -105,23 +141,22 @@ static bool take_string(struct scanner *s)
     if (!take(s, '"')) {
         return false;
     }
-    json_auto_t *decoded = plain ? NULL : decode_string(bytes_of(start, (size_t)(s->at - start)));
-    return plain || decoded != NULL;
+    return plain || decode_string(bytes_of(start, (size_t)(s->at - start)), NULL);
 }
 
 /* Returns a scanned string's contents, which *holder may own. The data is NULL if out of memory. */
-static struct bytes unquote(struct bytes quoted, json_t **holder)
+static struct bytes unquote(struct bytes quoted, struct buf *holder)
 {
     if (memchr(quoted.data, '\\', quoted.size) == NULL) {
         return bytes_of(quoted.data + 1, quoted.size - 2);
     }
-    *holder = decode_string(quoted);
-    return bytes_of(json_string_value(*holder), json_string_length(*holder));
+    allocate_exactly(holder, quoted.size);
+    return decode_string(quoted, holder) ? buf_bytes(holder) : bytes_of(NULL, 0);
 }
 
 static bool store_field(struct fields *out, struct bytes quoted, struct bytes value)
 {
-    json_auto_t *holder = NULL;
+    BUF_SCOPED holder = { 0 };
     const struct bytes name = unquote(quoted, &holder);
     for (size_t i = 0; i < FIELD_COUNT; i++) {
         if (bytes_equal(name, bytes_of_text(names[i]))) {
@@ -189,13 +224,16 @@ bool fields_parse(struct bytes text, struct fields *out)
 {
     struct scanner s = { text.data, text.data + text.size };
     *out = (struct fields){ 0 };
+    errno = 0;
     (void)take_word(&s, "\xef\xbb\xbf");
     const bool good =
         take_mark(&s, '{') ? take_object(&s, 0, out) : s.at == s.end || take_word(&s, "null");
     skip_space(&s);
     if (!good || s.at != s.end) {
-        *out = (struct fields){ .subject = "the body",
-                                .problem = "is not a valid JSON object in UTF-8" };
+        *out =
+            (struct fields){ .subject = "the body",
+                             .problem = errno == ENOMEM ? fields_no_memory
+                                                        : "is not a valid JSON object in UTF-8" };
     }
     return out->problem == NULL;
 }
@@ -214,8 +252,10 @@ bool fields_next(struct bytes *array, struct fields *out)
 {
     struct scanner s = { array->data, array->data + array->size };
     *out = (struct fields){ 0 };
+    errno = 0;
     const bool good =
         (take_mark(&s, ',') || take(&s, '[')) && take_mark(&s, '{') && take_object(&s, 0, out);
+    out->problem = !good && errno == ENOMEM ? fields_no_memory : NULL;
     *array = bytes_of(s.at, (size_t)(s.end - s.at));
     return good;
 }
@@ -254,7 +294,7 @@ bool fields_has(const struct fields *f, enum field which)
 
 const char *fields_word(struct fields *f, enum field which, char out[FIELD_WORD])
 {
-    json_auto_t *holder = NULL;
+    BUF_SCOPED holder = { 0 };
     struct bytes value = f->value[which];
     out[0] = '\0';
     if (value.size == 0) {
@@ -263,7 +303,7 @@ const char *fields_word(struct fields *f, enum field which, char out[FIELD_WORD]
     value = value.data[0] == '"' ? unquote(value, &holder) : value;
     if (value.data == NULL || value.size >= FIELD_WORD ||
         memchr(value.data, 0, value.size) != NULL) {
-        fields_refuse(f, which, "has an unsupported value");
+        fields_refuse(f, which, value.data == NULL ? fields_no_memory : "has an unsupported value");
         return out;
     }
     memcpy(out, value.data, value.size);
@@ -323,9 +363,12 @@ static enum err decode_base64(struct bytes text, bool url, struct buf *out)
     enum err (*decode)(const char *, size_t, struct buf *, size_t) = url ? base64url_to : base64_to;
     BUF_SCOPED joined = { 0 };
     uint8_t *at = NULL;
-    if (decode((const char *)text.data, text.size, out, LIMIT_GATEWAY_BODY) == ERR_OK) {
-        return ERR_OK;
+    allocate_exactly(out, text.size / 4 * 3 + 3);
+    const enum err e = decode((const char *)text.data, text.size, out, LIMIT_GATEWAY_BODY);
+    if (e == ERR_OK || e == ERR_NOMEM) {
+        return e;
     }
+    allocate_exactly(&joined, text.size + 1);
     TRY(buf_reserve(&joined, text.size, LIMIT_GATEWAY_BODY, &at));
     for (size_t i = 0; i < text.size; i++) {
         if (text.data[i] != '\n' && text.data[i] != '\r') {
@@ -336,24 +379,39 @@ static enum err decode_base64(struct bytes text, bool url, struct buf *out)
                             : decode((const char *)at, joined.size, out, LIMIT_GATEWAY_BODY);
 }
 
-static struct bytes string_of(const struct fields *f, enum field which, json_t **holder)
+static struct bytes string_of(struct fields *f, enum field which, struct buf *holder)
 {
     const struct bytes value = f->value[which];
-    return value.size > 0 && value.data[0] == '"' ? unquote(value, holder) : bytes_of(NULL, 0);
+    if (value.size == 0 || value.data[0] != '"') {
+        return bytes_of(NULL, 0);
+    }
+    const struct bytes text = unquote(value, holder);
+    if (text.data == NULL) {
+        fields_refuse(f, which, fields_no_memory);
+    }
+    return text;
+}
+
+static void check_decoded(struct fields *f, enum field which, enum err e)
+{
+    if (e != ERR_OK) {
+        fields_refuse(f, which, e == ERR_NOMEM ? fields_no_memory : "is not valid base64");
+    }
 }
 
 void fields_base64(struct fields *f, enum field which, struct buf *out)
 {
-    json_auto_t *holder = NULL;
+    BUF_SCOPED holder = { 0 };
     const struct bytes text = string_of(f, which, &holder);
-    if (fields_has(f, which) && (text.data == NULL || decode_base64(text, false, out) != ERR_OK)) {
-        fields_refuse(f, which, "is not valid base64");
+    if (fields_has(f, which)) {
+        check_decoded(f, which,
+                      text.data == NULL ? ERR_MALFORMED : decode_base64(text, false, out));
     }
 }
 
 uint32_t fields_versioned(struct fields *f, enum field which, bool url, struct buf *out)
 {
-    json_auto_t *holder = NULL;
+    BUF_SCOPED holder = { 0 };
     const struct bytes text = string_of(f, which, &holder);
     if (text.size == 0) {
         fields_refuse(f, which, "is missing, or is not a string");
@@ -366,9 +424,7 @@ uint32_t fields_versioned(struct fields *f, enum field which, bool url, struct b
         fields_refuse(f, which, "must have the form vault:vVERSION:BASE64");
         return 0;
     }
-    if (decode_base64(bytes_of(s.at, (size_t)(s.end - s.at)), url, out) != ERR_OK) {
-        fields_refuse(f, which, "is not valid base64");
-    }
+    check_decoded(f, which, decode_base64(bytes_of(s.at, (size_t)(s.end - s.at)), url, out));
     const uint32_t version = (uint32_t)decimal_prefix((const char *)digits, NULL);
     return version == 0 ? 1 : version; /* Vault's first releases wrote v0 for version 1 */
 }

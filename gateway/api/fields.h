@@ -22,6 +22,9 @@ struct fields {
     const char *subject, *problem;   /* static error text: a field's name and its defect */
 };
 
+/* The `problem` if memory ran short, which is not the caller's fault. */
+extern const char fields_no_memory[];
+
 /* Parses a JSON object. `null` and empty input count as an empty object. */
 bool fields_parse(struct bytes text, struct fields *out);
 /* Counts the elements of a parsed value. 0 if it is not an array. */

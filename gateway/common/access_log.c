@@ -143,20 +143,13 @@ bool access_log_works(const struct access_log *l)
     return !l->broken;
 }
 
-static void write_family(const struct access_log *l, bool items, struct writer *out)
+void access_log_metrics(const struct access_log *l,
+                        const char *name,
+                        bool items,
+                        struct writer *out)
 {
-    const char *name = items ? "ringkeep_gateway_items_total" : "ringkeep_gateway_requests_total";
-    writer_format(out, "# HELP %s %s\n# TYPE %s counter\n", name,
-                  items ? "Key operations, counting each item of a batch" : "Answered requests",
-                  name);
     for (const struct counter *c = l->counters; c < l->counters + l->counter_count; c++) {
         writer_format(out, "%s{protocol=\"%s\",operation=\"%s\",status=\"%u\"} %" PRIu64 "\n", name,
                       c->protocol, c->operation, c->status, items ? c->items : c->requests);
     }
-}
-
-void access_log_metrics(const struct access_log *l, struct writer *out)
-{
-    write_family(l, false, out);
-    write_family(l, true, out);
 }

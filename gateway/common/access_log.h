@@ -27,8 +27,11 @@ void access_log_add(struct access_log *l, const struct access_entry *entry);
 void access_log_flush(struct access_log *l);
 /* False while the log cannot be written. Protocols must then refuse requests. */
 bool access_log_works(const struct access_log *l);
-/* Appends the counters in Prometheus's text format. */
+/* Appends the counts of requests, or of their items, in Prometheus's text format. */
 struct writer;
-void access_log_metrics(const struct access_log *l, struct writer *out);
+void access_log_metrics(const struct access_log *l,
+                        const char *name,
+                        bool items,
+                        struct writer *out);
 
 #endif

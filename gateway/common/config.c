@@ -17,6 +17,10 @@
     {                                                                                              \
         .section = in, .key = name, .kind = CONFIG_TEXT, .target = field, .size = sizeof(field)    \
     }
+#define PROXIES(in, name, field)                                                                   \
+    {                                                                                              \
+        in, name, CONFIG_LIST, (field).lines, LIMIT_PROXY_RANGES, 0, 0, &(field).count             \
+    }
 
 static enum err resolve_path(const char *file, const struct config_key *key)
 {
@@ -46,6 +50,13 @@ static enum err read_keys(const char *path, struct gateway_config *c)
         TEXT("transit", "certificate", c->transit.certificate),
         TEXT("transit", "key", c->transit.key),
         TEXT("transit", "auth_mount", c->transit.auth_mount),
+        { "transit", "memory_mib", CONFIG_NUMBER, &c->transit.memory_mib, 0,
+          LIMIT_GATEWAY_MEMORY_MIN_MIB, LIMIT_GATEWAY_MEMORY_MAX_MIB, NULL },
+        { "transit", "connections", CONFIG_NUMBER, &c->transit.connections, 0, 1,
+          LIMIT_GATEWAY_CONNECTIONS, NULL },
+        PROXIES("transit", "proxy_protocol_from", c->transit.proxies),
+        PROXIES("transit", "forwarded_for_from", c->transit.forwarders),
+        PROXIES("kmip", "proxy_protocol_from", c->kmip.proxies),
         TEXT("kms", "socket", c->kms.socket),
         TEXT("kms", "mount", c->kms.mount),
         TEXT("kms", "key", c->kms.key),
@@ -152,6 +163,8 @@ static const char *problem_of(const struct gateway_config *c)
 
 enum err gateway_config_read(const char *path, struct gateway_config *out)
 {
+    out->transit.memory_mib = LIMIT_GATEWAY_MEMORY_MIB;
+    out->transit.connections = LIMIT_GATEWAY_CONNECTIONS;
     TRY(read_keys(path, out));
     for (size_t i = 0; i < LIMIT_GATEWAY_MOUNTS; i++) {
         struct gateway_mount_config *m = &out->mounts[i];

@@ -5,9 +5,11 @@
 #define RINGKEEP_GATEWAY_COMMON_CONFIG_H
 
 #include <stddef.h>
+#include <stdint.h>
 
 #include "base/err.h"
 #include "gateway/limits.h"
+#include "http/limits.h"
 
 #define GATEWAY_PATH 1024u
 #define GATEWAY_NAME 65u
@@ -18,11 +20,17 @@ struct gateway_mount_config {
     unsigned role;
 };
 
+struct gateway_proxy_config {
+    char lines[LIMIT_PROXY_RANGES][LIMIT_ADDRESS];
+    size_t count;
+};
+
 struct gateway_kms_config {
     char socket[GATEWAY_PATH], mount[GATEWAY_NAME], key[256];
 };
 
 struct gateway_kmip_config {
+    struct gateway_proxy_config proxies;
     char listen[LIMIT_ADDRESS], mount[GATEWAY_NAME];
     char certificate[GATEWAY_PATH], key[GATEWAY_PATH], clients[GATEWAY_PATH];
     char allow[LIMIT_KMIP_CLIENTS][LIMIT_ADDRESS];
@@ -36,6 +44,8 @@ struct gateway_config {
     struct {
         char listen[LIMIT_ADDRESS], certificate[GATEWAY_PATH], key[GATEWAY_PATH];
         char auth_mount[GATEWAY_NAME]; /* the mount that stores tokens, policies and roles */
+        struct gateway_proxy_config proxies, forwarders;
+        uint64_t memory_mib, connections;
     } transit;
     struct gateway_kms_config kms;
     struct gateway_kmip_config kmip;

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/syserr.h"
 #include "client/ha/group.h"
+#include "client/probe.h"
 #include "gateway/gateway.h"
 #include "gateway/limits.h"
 #include "proto/password.h"
@@ -110,6 +111,7 @@ static enum err read_policies(struct gateway_mount *m)
 {
     struct ringkeep_policies policies;
     TRY((enum err)ringkeep_policies(m->client, m->keyring_id, &policies));
+    m->renewable = policies.effective[POLICY_ACTIVATION] != 0;
     m->fips = policies.effective[POLICY_NON_FIPS] == 0;
     m->signs_sha1 = policies.effective[POLICY_SHA1_SIGN] != 0 && !m->fips;
     return ringkeep_logged_in(m->client, m->keyring_id) ? ERR_OK : ERR_LOGIN_REQUIRED;
@@ -135,12 +137,42 @@ static void supervise_group(struct gateway_mount *m, struct ha_group *g)
     m->degraded = degraded;
 }
 
+static void probe_login(struct gateway_mount *m, struct ha_group *g)
+{
+    if (g == NULL) {
+        client_probe_login(m->client, m->keyring_id, LIMIT_GATEWAY_PROBE_MS);
+        return;
+    }
+    HA_EACH_OF (g, ha_reachable(g), member) {
+        client_probe_login(member->client, member->id, LIMIT_GATEWAY_PROBE_MS);
+    }
+}
+
+static void read_certificate(struct gateway_mount *m)
+{
+    struct ha_group *g = ha_find(m->client, m->keyring_id);
+    int64_t end_s = INT64_MAX;
+    if (g == NULL) {
+        end_s = client_probe_certificate(m->client, m->keyring_id);
+    } else {
+        HA_EACH (g, member) {
+            const int64_t member_s = client_probe_certificate(member->client, member->id);
+            end_s = member_s < end_s ? member_s : end_s;
+        }
+    }
+    m->certificate_s = end_s == INT64_MAX ? m->certificate_s : end_s;
+}
+
 static enum err connect_mount(struct gateway_mount *m)
 {
     if (!m->opened) {
         TRY(find_keyring(m));
     }
     struct ha_group *group = ha_find(m->client, m->keyring_id);
+    /* A keyring that forbids refreshes logs each probe as a refusal, so it gets few. */
+    if (m->renewable || m->checks % LIMIT_GATEWAY_RARE_CHECKS == 0) {
+        probe_login(m, group);
+    }
     if (group != NULL && ringkeep_logged_in(m->client, m->keyring_id)) {
         supervise_group(m, group);
     }
@@ -168,7 +200,11 @@ enum err gateway_mount_check(struct gateway_mount *m)
     } else if (e == ERR_OK && !m->healthy) {
         log_info("mount %s: serving keyring %s", m->config->name, m->config->keyring);
     }
-    m->last_error = e;
     m->healthy = e == ERR_OK;
+    m->checked = true;
+    if (m->checks++ % LIMIT_GATEWAY_RARE_CHECKS == 0 || e != m->last_error) {
+        read_certificate(m);
+    }
+    m->last_error = e;
     return e;
 }

@@ -15,12 +15,16 @@ struct gateway_mount {
     struct ringkeep_client *client; /* thread-safe */
     atomic_bool opened;             /* keyring_id and queue are set, and never change again */
     uint8_t keyring_id[ID_SIZE];
-    struct ringkeep_queue *queue; /* belongs to the transit scheduler */
-    atomic_bool healthy;          /* the last check succeeded */
-    atomic_bool fips, signs_sha1; /* the keyring's policies */
+    struct ringkeep_queue *queue;  /* belongs to the transit scheduler */
+    atomic_bool healthy;           /* the last check succeeded */
+    atomic_bool checked;           /* the first check has ended */
+    _Atomic int64_t certificate_s; /* when the client's certificate expires; 0 if unknown */
+    atomic_bool fips, signs_sha1;  /* the keyring's policies */
     /* Only the thread in gateway_mount_check uses these fields. */
     struct secret rejected; /* a wrong password, never retried so that the role cannot lock */
     enum err last_error;
+    unsigned checks;
+    bool renewable;    /* the keyring allows ticket refreshes */
     unsigned degraded; /* mask of HA group members that are unreachable or behind */
 };
 

@@ -4,12 +4,21 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/crypt/base64.h"
 #include "base/utc.h"
 #include "gateway/limits.h"
 
 #define FORMAT_MAX 512u
+
+void allocate_exactly(struct buf *empty, size_t size)
+{
+    if (empty->data == NULL) {
+        empty->data = malloc(size);
+        empty->capacity = empty->data == NULL ? 0 : size;
+    }
+}
 
 char *writer_reserve(struct writer *w, size_t size)
 {

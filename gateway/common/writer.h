@@ -14,6 +14,10 @@ struct writer {
     bool failed;
 };
 
+/* Gives a buffer without memory exactly this capacity, if possible. A growing one would double, and
+ * all of its capacity must be wiped. */
+void allocate_exactly(struct buf *empty, size_t size);
+
 /* Makes space for `size` bytes without appending them. NULL on failure. */
 char *writer_reserve(struct writer *w, size_t size);
 void writer_bytes(struct writer *w, struct bytes raw);

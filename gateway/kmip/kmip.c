@@ -4,7 +4,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "base/clock.h"
 #include "base/crypt/base64.h"
@@ -18,8 +17,6 @@ struct kmip {
     struct gateway *g;
     struct gateway_mount *mount;
     struct net_listener *listener;
-    struct tls_context *tls;
-    uint64_t stamp; /* ctimes and sizes of the TLS files when last read */
     bool stopping;
 };
 
@@ -200,46 +197,17 @@ static void on_closed(struct net_stream *stream)
     }
 }
 
-static uint64_t stamp_of(const char *path)
-{
-    struct stat st;
-    return stat(path, &st) != 0 ? 1
-                                : (uint64_t)st.st_ctim.tv_sec * 1000000000u +
-                                      (uint64_t)st.st_ctim.tv_nsec + (uint64_t)st.st_size;
-}
-
-/* Returns the TLS context, reloaded if its files changed. A failed reload keeps the old one. */
 static struct tls_context *context_of(void *arg)
 {
-    struct kmip *k = arg;
-    const struct gateway_kmip_config *c = &k->g->config->kmip;
-    const struct tls_options o = { .server = true,
-                                   .trust = TLS_TRUST_CA,
-                                   .cert_path = c->certificate,
-                                   .key_path = c->key,
-                                   .ca_path = c->clients,
-                                   .any_purpose = true,
-                                   .tls12 = true };
-    const uint64_t stamp = stamp_of(c->certificate) + stamp_of(c->key) + stamp_of(c->clients);
-    struct tls_context *fresh = NULL;
-    if (stamp == k->stamp) {
-        return k->tls;
-    }
-    k->stamp = stamp;
-    if (tls_context_open(&o, &fresh) == ERR_OK) {
-        tls_context_close(k->tls);
-        k->tls = fresh;
-    } else {
-        log_error("[kmip]: cannot load the certificate %s, its key %s and the CA %s: each must be "
-                  "a readable, unencrypted PEM file in UTF-8",
-                  c->certificate, c->key, c->clients);
-    }
-    return k->tls;
+    const struct kmip *k = arg;
+    return gateway_endpoint_tls(&k->g->kmip_endpoint);
 }
 
 static enum err start(struct kmip *k, const struct gateway_kmip_config *c)
 {
+    struct gateway_endpoint *endpoint = &k->g->kmip_endpoint;
     struct net_options o = { .tls = context_of,
+                             .peers = &endpoint->peers,
                              .connections = LIMIT_KMIP_CONNECTIONS,
                              .first_ms = LIMIT_HTTP_MS,
                              .state_size = sizeof(struct connection),
@@ -260,9 +228,20 @@ static enum err start(struct kmip *k, const struct gateway_kmip_config *c)
             return ERR_CONFIG;
         }
     }
-    TRY(context_of(k) == NULL ? ERR_CONFIG : ERR_OK);
+    endpoint->section = "kmip";
+    endpoint->options = (struct tls_options){ .server = true,
+                                              .trust = TLS_TRUST_CA,
+                                              .cert_path = c->certificate,
+                                              .key_path = c->key,
+                                              .ca_path = c->clients,
+                                              .any_purpose = true,
+                                              .tls12 = true };
+    TRY(gateway_endpoint_open(endpoint, &c->proxies, NULL));
+    TRY(gateway_listen(k->g, "kmip", c->listen, &o.fd));
+    if (k->g->checking) {
+        return ERR_OK;
+    }
     TRY(gateway_pool_open(k->g->loop, &k->g->kmip));
-    TRY(gateway_listen("kmip", c->listen, &o.fd));
     log_info("kmip listener open address=%s", c->listen);
     return net_listener_open(k->g->loop, &o, &k->listener);
 }
@@ -280,7 +259,6 @@ static enum err open_kmip(struct gateway *g, void **out)
     *k = (struct kmip){ .g = g, .mount = gateway_mount_find(g, c->mount) };
     const enum err e = start(k, c);
     if (e != ERR_OK) {
-        tls_context_close(k->tls);
         free(k);
         return e;
     }

@@ -3,16 +3,12 @@
  * which is never reused. */
 #include "gateway/kms/kms.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/crypt/base64.h"
-#include "base/file.h"
 #include "base/log.h"
 #include "base/syserr.h"
 #include "client/named/key.h"
@@ -255,7 +251,7 @@ static enum grpc_status status_of(enum err e)
 static void done(void *arg)
 {
     struct job *j = arg;
-    const struct gateway *g = j->kms->g;
+    struct gateway *g = j->kms->g;
     const struct access_entry entry = { .protocol = "kms",
                                         .operation = j->method->name,
                                         .request_id = j->request == NULL ? NULL : j->request->uid,
@@ -266,6 +262,9 @@ static void done(void *arg)
                                         .failed = j->error != ERR_OK,
                                         .items = j->key == NULL ? 0 : 1 };
     access_log_add(g->log, &entry);
+    if (j->method->run == run_status) {
+        g->kms_failing = j->error != ERR_OK;
+    }
     grpc_reply(j->call, status_of(j->error),
                j->error == ERR_OK ? buf_bytes(&j->response)
                                   : bytes_of_text(j->why != NULL ? j->why : err_text(j->error)));
@@ -311,30 +310,6 @@ static void on_call(void *arg, struct grpc_call *call)
     }
 }
 
-/* Listens on a Unix socket, replacing only a stale one. Sets mode 0600 before the path exists. */
-static enum err listen_at(const char *path, int *out)
-{
-    struct sockaddr_un to = { .sun_family = AF_UNIX };
-    struct stat st;
-    if (strlen(path) >= sizeof to.sun_path) {
-        return syserr_code(ENAMETOOLONG, "listen at %s", path);
-    }
-    memcpy(to.sun_path, path, strlen(path) + 1);
-    FD_SCOPED probe = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (probe >= 0 && lstat(path, &st) == 0 && S_ISSOCK(st.st_mode) &&
-        connect(probe, (struct sockaddr *)&to, sizeof to) != 0 && errno == ECONNREFUSED) {
-        (void)unlink(path);
-    }
-    *out = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (*out < 0 || fchmod(*out, 0600) != 0 || bind(*out, (struct sockaddr *)&to, sizeof to) != 0 ||
-        listen(*out, SOMAXCONN) != 0) {
-        const enum err e = syserr("listen at %s", path);
-        (void)close(*out);
-        return e;
-    }
-    return ERR_OK;
-}
-
 static enum err open_kms(struct gateway *g, void **out)
 {
     const struct gateway_kms_config *c = &g->config->kms;
@@ -347,14 +322,17 @@ static enum err open_kms(struct gateway *g, void **out)
         log_error("[kms] requires socket, key, and mount with the name of a [mount] section");
         return ERR_CONFIG;
     }
+    TRY(gateway_listen_local(g, "kms", c->socket, &fd));
+    if (g->checking) {
+        return ERR_OK;
+    }
     TRY(gateway_pool_open(g->loop, &g->kms));
     struct kms *k = malloc(sizeof *k);
     if (k == NULL) {
         return ERR_NOMEM;
     }
     *k = (struct kms){ .g = g, .mount = mount, .service = { on_call, k } };
-    enum err e = listen_at(c->socket, &fd);
-    e = e == ERR_OK ? grpc_open(g->loop, fd, &k->service, &k->listener) : e;
+    const enum err e = grpc_open(g->loop, fd, &k->service, &k->listener);
     if (e != ERR_OK) {
         log_error("[kms] socket: %s", syserr_text(e));
         free(k);

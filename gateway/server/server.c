@@ -3,7 +3,6 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/random.h"
-#include "base/syserr.h"
 #include "gateway/auth/auth.h"
 #include "gateway/limits.h"
 #include "gateway/services.h"
@@ -74,6 +73,20 @@ static enum err refuse_token(struct call *c)
     return call_fail(c, 403, "permission denied: the token is missing, invalid or expired");
 }
 
+/* Lets the server read the body. The complete request is checked again, as a new call, since its
+ * token may be revoked during the upload. */
+static enum err accept_body(struct call *c)
+{
+    struct http_request *r = c->request;
+    r->anonymous = c->token == NULL;
+    if (r->anonymous || (c->route->flags & ROUTE_BULK) == 0) {
+        r->body_limit = LIMIT_GATEWAY_SMALL_BODY;
+    }
+    call_free(c);
+    http_proceed(r);
+    return ERR_OK;
+}
+
 static enum err authorize(struct call *c)
 {
     const struct route *route = c->route;
@@ -88,8 +101,11 @@ static enum err authorize(struct call *c)
         return call_fail(c, 403, "permission denied: the token's policies do not allow this at %s",
                          path);
     }
+    if (c->head_only) {
+        return accept_body(c);
+    }
     c->waiter.share = c->token->share;
-    TRY(call_charge(c, c->request->body_size + LIMIT_GATEWAY_SHARE / LIMIT_GATEWAY_REQUESTS));
+    TRY(call_charge(c, LIMIT_GATEWAY_CALL));
     return dispatch(c);
 }
 
@@ -147,14 +163,14 @@ static enum err admit(struct call *c)
     const struct http_request *r = c->request;
     char accessor[ACCESSOR_TEXT];
     TRY(route_find(c));
+    if (c->head_only && (c->route->flags & ROUTE_PUBLIC) != 0) {
+        return accept_body(c);
+    }
     if ((c->route->flags & ROUTE_PROBE) != 0) {
         return dispatch(c);
     }
     if (asks_for(r, "x-vault-wrap-ttl", "0") || asks_for(r, "x-vault-namespace", "root")) {
         return call_fail(c, 400, "response wrapping and namespaces are not supported");
-    }
-    if ((c->route->flags & ROUTE_BULK) == 0 && r->body_size > LIMIT_GATEWAY_SMALL_BODY) {
-        return call_fail(c, 413, "this path accepts at most %u bytes", LIMIT_GATEWAY_SMALL_BODY);
     }
     if (!access_log_works(c->api->gateway->log)) {
         return call_fail(c, 503, "the gateway cannot write its access log");
@@ -219,15 +235,21 @@ static void on_refuse(void *arg, struct http_request *r, unsigned status, const 
 {
     struct call *c = begin_call(arg, r);
     if (c != NULL) {
-        finish_if_failed(c, call_fail(c, status, "%s", why));
+        finish_if_failed(c, status == 413
+                                ? call_fail(c, status, "%s: this path accepts at most %zu bytes",
+                                            why, r->body_limit)
+                                : call_fail(c, status, "%s", why));
     }
 }
 
+/* Checks the token and its policies before a large body gets any memory. */
 static void on_head(void *arg, struct http_request *r)
 {
-    (void)arg;
-    if (token_of(r) == NULL) {
-        r->body_limit = LIMIT_GATEWAY_SMALL_BODY;
+    struct call *c = r->may_be_large ? begin_call(arg, r) : NULL;
+    if (c != NULL) {
+        c->head_only = true;
+        http_hold(r);
+        finish_if_failed(c, admit(c));
     }
 }
 
@@ -236,28 +258,52 @@ static void on_head(void *arg, struct http_request *r)
 static struct tls_context *current_tls(void *arg)
 {
     const struct api *api = arg;
-    return api->tls;
+    return gateway_endpoint_tls(&api->gateway->transit_endpoint);
 }
 
-/* Loads the TLS certificate. On failure, the previous one stays in use. */
 static void load_certificate(void *service)
 {
     struct api *api = service;
-    const struct gateway_config *config = api->gateway->config;
-    const struct tls_options options = { .server = true,
-                                         .trust = TLS_TRUST_NONE,
-                                         .tls12 = true,
-                                         .cert_path = config->transit.certificate,
-                                         .key_path = config->transit.key };
-    struct tls_context *fresh = NULL;
-    const enum err e = tls_context_open(&options, &fresh);
-    if (e != ERR_OK) {
-        log_error("[transit] %s and %s must be a readable PEM certificate and its key: %s",
-                  options.cert_path, options.key_path, syserr_text(e));
-        return;
-    }
-    tls_context_close(api->tls);
-    api->tls = fresh;
+    api->gateway->transit_endpoint.stamp = 0;
+    (void)current_tls(api);
+}
+
+static enum err open_endpoint(struct gateway *g, int *fd)
+{
+    const struct gateway_config *c = g->config;
+    struct gateway_endpoint *endpoint = &g->transit_endpoint;
+    endpoint->section = "transit";
+    endpoint->options = (struct tls_options){ .server = true,
+                                              .trust = TLS_TRUST_NONE,
+                                              .tls12 = true,
+                                              .cert_path = c->transit.certificate,
+                                              .key_path = c->transit.key };
+    TRY(gateway_endpoint_open(endpoint, &c->transit.proxies, &c->transit.forwarders));
+    return gateway_listen(g, "transit", c->transit.listen, fd);
+}
+
+static enum err open_server(struct api *api, int fd)
+{
+    struct gateway *g = api->gateway;
+    const size_t memory = (size_t)g->config->transit.memory_mib << 20;
+    const size_t fitting = memory / 2 / (1 + LIMIT_GATEWAY_BODY_COPIES); /* in an address's half */
+    const struct http_options options = {
+        .fd = fd,
+        .tls = current_tls,
+        .peers = &g->transit_endpoint.peers,
+        .connections = (unsigned)g->config->transit.connections,
+        .body_limit = fitting < LIMIT_GATEWAY_BODY ? fitting : LIMIT_GATEWAY_BODY,
+        .memory = memory,
+        .body_copies = LIMIT_GATEWAY_BODY_COPIES,
+        .reserved = memory / 8,
+        .headers = "Cache-Control: no-store\r\n",
+        .arg = api,
+        .head = on_head,
+        .request = on_request,
+        .refuse = on_refuse,
+    };
+    api->share_limit = memory / 4;
+    return http_open(g->loop, &options, &g->server);
 }
 
 static void on_sweep(uv_timer_t *timer)
@@ -273,6 +319,11 @@ static void on_sweep(uv_timer_t *timer)
 static enum err open_api(struct gateway *g, void **out)
 {
     if (g->config->transit.listen[0] == '\0') {
+        return ERR_OK;
+    }
+    int fd = -1;
+    TRY(open_endpoint(g, &fd));
+    if (g->checking) {
         return ERR_OK;
     }
     struct api *api = calloc(1, sizeof(*api));
@@ -293,24 +344,7 @@ static enum err open_api(struct gateway *g, void **out)
                                               .refresh_pool = g->lookups };
         TRY(scheduler_open(g->loop, &g->mounts[i], &api->mounts[i].scheduler));
     }
-    load_certificate(api);
-    if (api->tls == NULL) {
-        return ERR_CONFIG;
-    }
-    struct http_options options = {
-        .tls = current_tls,
-        .connections = LIMIT_GATEWAY_CONNECTIONS,
-        .body_limit = LIMIT_GATEWAY_BODY,
-        .memory = LIMIT_GATEWAY_MEMORY,
-        .headers = "Cache-Control: no-store\r\n",
-        .arg = api,
-        .head = on_head,
-        .request = on_request,
-        .refuse = on_refuse,
-    };
-    TRY(gateway_listen("transit", g->config->transit.listen, &options.fd));
-    TRY(http_open(g->loop, &options, &api->server));
-    g->listener = http_listener(api->server);
+    TRY(open_server(api, fd));
     (void)uv_timer_init(g->loop, &api->sweep);
     api->sweep.data = api;
     (void)uv_timer_start(&api->sweep, on_sweep, LIMIT_GATEWAY_CHECK_MS, LIMIT_GATEWAY_CHECK_MS);
@@ -321,8 +355,8 @@ static enum err open_api(struct gateway *g, void **out)
 static void stop_api(void *service)
 {
     struct api *api = service;
-    net_listener_stop(http_listener(api->server));
-    http_drain(api->server);
+    net_listener_stop(http_listener(api->gateway->server));
+    http_drain(api->gateway->server);
 }
 
 const struct gateway_service api_service = { .open = open_api,

@@ -27,6 +27,14 @@ enum err sys_health(struct call *c)
         (!number_parse(text, &status) || status < 200 || status > 599)) {
         return call_fail(c, 400, "sealedcode must be a status from 200 to 599");
     }
+    bool strict = false;
+    if (http_query(c->request, "strict", text, sizeof(text)) && !flag_parse(text, &strict)) {
+        return call_fail(c, 400, "strict must be true or false");
+    }
+    if (strict && !gateway_is_healthy(c->api->gateway, NULL)) {
+        return call_fail(c, 503,
+                         "unhealthy: see the gateway's log, or /health on its monitoring port");
+    }
     return report_state(c, status);
 }
 

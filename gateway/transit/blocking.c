@@ -113,6 +113,7 @@ static enum err operate(struct item *item, struct reused *r, struct buf *result)
     if (item->batch->key->named->derived && !item->is_hmac) {
         TRY(derive(item, r));
     }
+    allocate_exactly(result, size);
     TRY(buf_reserve(result, size, size, &out));
     if (item->is_hmac && use->data_size > LIMIT_DATA) {
         struct ringkeep_parts parts = { .size = 0 };
@@ -145,6 +146,7 @@ static enum err run(struct batch *b)
     }
     ringkeep_data_free(&reused.derived);
     public_key_close(reused.public_key);
+    buf_drop(&result);
     batch_write(b);
     return ERR_OK;
 }

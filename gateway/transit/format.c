@@ -77,15 +77,6 @@ enum err batch_read_options(struct batch *b)
     return ERR_OK;
 }
 
-/* Allocates the exact size. A growing buf would double, and all of its capacity must be wiped. */
-static void allocate_exactly(struct buf *empty, size_t size)
-{
-    if (empty->data == NULL) {
-        empty->data = malloc(size);
-        empty->capacity = empty->data == NULL ? 0 : size;
-    }
-}
-
 static void read_item(struct item *item, struct fields *f, uint32_t version)
 {
     const struct batch *b = item->batch;
@@ -134,10 +125,12 @@ enum err batch_read_items(struct batch *b)
     }
     for (size_t i = 0; i < b->count; i++) {
         if (b->listed && !fields_next(&rest, &inner)) {
+            TRY(inner.problem == fields_no_memory ? ERR_NOMEM : ERR_OK);
             return call_fail(b->call, 400, "item %zu of batch_input is not an object", i + 1);
         }
         b->items[i].batch = b;
         read_item(&b->items[i], b->listed ? &inner : outer, version);
+        TRY(b->items[i].problem == fields_no_memory ? ERR_NOMEM : ERR_OK);
     }
     return call_check_fields(b->call);
 }
@@ -208,7 +201,7 @@ void batch_write(struct batch *b)
         return;
     }
     for (size_t i = 0; i < b->count; i++) {
-        size += BASE64_SIZE(b->items[i].data.size) + ITEM_TEXT;
+        size += BASE64_SIZE(b->items[i].data.size) + b->items[i].reference.size + ITEM_TEXT;
         failures += b->items[i].error != ERR_OK ? 1u : 0u;
     }
     allocate_exactly(&w->text, size);

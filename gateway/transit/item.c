@@ -227,6 +227,9 @@ static enum err prepare(struct item *item)
 bool item_prepare(struct item *item)
 {
     item->error = prepare(item);
+    if (item->error == ERR_NOMEM) {
+        item->batch->unavailable = ERR_NOMEM;
+    }
     item->use.parameter = item->parameter.data;
     item->use.parameter_size = item->parameter.size;
     item->use.data = item->data.data;

@@ -24,7 +24,7 @@ wrong_password() {
         sibling gateway3 $((BASE + 1817)) || return 1
     printf '[mount2]\nname = use\nkeyring = demo\nrole = cu\npin_file = %s\n' "$(pin mounted)" >>"$DIR/gateway3/gateway.conf"
     gateway_start gateway3 && wait_ok 10 "the refusal" grep 'wrong password' "$DIR/gateway3/gateway.log" &&
-        encrypts 503 "$third" use && answers 503 "$third" sys/health && sleep 3 || return 1
+        encrypts 503 "$third" use && answers 503 "$third" "sys/health?strict=true" && sleep 3 || return 1
     is "$(cat "$DIR"/m*/log/ringkeepd.log | grep -c PIN_INCORRECT)" 1 && cp "$(pin cu)" "$(pin mounted)" &&
         wait_ok 10 "the login" encrypts 200 "$third" use
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Fuzzes the HTTP request parser. Where a request ends and what it contains must not depend on how
- * its bytes are split, and the memory budget must balance. fuzz_web covers the connections. */
+ * its bytes are split, and the memory budget must balance. fuzz_web covers the connections.
+ * Every input is also read as a PROXY header, a list of proxies and X-Forwarded-For. */
 #include <string.h>
 
 #include "tests/fuzz/fuzz.h"
@@ -28,10 +29,49 @@ static size_t parse(struct http_message *m, struct bytes data, size_t step)
     return m->status == 0 && m->stage == HTTP_COMPLETE ? at : 0;
 }
 
+static void parse_proxy_header(struct bytes data)
+{
+    uint8_t client[NET_ADDRESS] = { 0 }, again[NET_ADDRESS] = { 0 };
+    size_t size = 0, used = 0;
+    if (proxy_header_parse(data, &size, client) != ERR_OK) {
+        fuzz_must(bytes_all_zero(bytes_of(client, NET_ADDRESS)), "a bad header names no client");
+        return;
+    }
+    fuzz_must(size <= data.size && (size > 0 || data.size < LIMIT_PROXY_HEADER),
+              "a bounded header");
+    for (size_t part = 0; part <= size; part++) {
+        fuzz_must(proxy_header_parse(bytes_of(data.data, part), &used, again) == ERR_OK &&
+                      used == (part == size ? size : 0),
+                  "a split header waits for its end");
+    }
+    fuzz_must(memcmp(client, again, NET_ADDRESS) == 0, "later bytes do not change the client");
+}
+
+static void parse_forwarded(struct bytes data)
+{
+    static const uint8_t real[NET_ADDRESS] = { [10] = 0xff, 0xff, 192, 0, 2, 1 };
+    static const char appended[] = ", 192.0.2.1, 10.1.2.3";
+    struct proxy_list any = { 0 }, listed = { 0 };
+    char text[512 + sizeof appended] = "";
+    uint8_t client[NET_ADDRESS];
+    bool found = false;
+    bytes_copy((uint8_t *)text, bytes_of(data.data, data.size < 512 ? data.size : 512));
+    if (proxy_list_add(&any, text) && any.count > 0) {
+        fuzz_must(proxy_list_has(&any, any.ranges[0].address), "a network contains its address");
+    }
+    memcpy(text + strlen(text), appended, sizeof appended);
+    fuzz_must(proxy_list_add(&listed, "10.0.0.0/9"), "a valid network");
+    proxy_forwarded_parse(&listed, text, &found, client);
+    fuzz_must(found && memcmp(client, real, NET_ADDRESS) == 0,
+              "a client cannot choose its address");
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct http_message one, split;
     char text[16];
+    parse_proxy_header(bytes_of(data, size));
+    parse_forwarded(bytes_of(data, size));
     const size_t end = parse(&one, bytes_of(data, size), size);
     const size_t split_end = parse(&split, bytes_of(data, size), 1 + size % 7);
     fuzz_must(end == split_end || size > LIMIT_HTTP_HEAD, "the same end");
@@ -57,6 +97,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 #define HEAD " HTTP/1.1\r\nHost: h\r\n"
 void fuzz_seeds(void)
 {
+    static const char v2[] = "\r\n\r\n\0\r\nQUIT\n\x21\x11\0\x0c"
+                             "fromdestppPPrest";
+    fuzz_seed("proxy2", bytes_of(v2, sizeof v2));
+    fuzz_seed("proxy1", bytes_of_text("PROXY TCP6 2001:db8::1 ::1 1 65535\r\nrest"));
+    fuzz_seed("forwarded", bytes_of_text("unknown, [2001:db8::1]:80,[::1], 192.0.2.9:1"));
+    fuzz_seed("networks", bytes_of_text("10.0.0.0/9, 2001:db8::/127 ::1"));
     fuzz_seed("list", bytes_of_text("LIST /%6b?a=%31+2&b" HEAD "Cookie: b=1; a=2\r\nE:\r\n\r\n"));
     fuzz_seed("length", bytes_of_text("PUT http://h/" HEAD
                                       "Expect: 100-continue\r\nContent-Length: 2\r\n\r\n{}GET"));

@@ -34,7 +34,7 @@ def check_group_keys(w, token):
 def check_gateway(w):
     w.gateway.request(f"transit/encrypt/{ANCHOR}", {"plaintext": ENCODED})
     compare(w.versions + w.credentials, w.state.versions | w.state.credentials, lambda thing: thing.works_at_gateway(w.gateway))
-    w.gateway.request("sys/health")
+    w.gateway.request("sys/health?strict=true")
 
 
 def check_applications(w):

@@ -21,7 +21,7 @@ class Gateway:
         self.root_token = run(f"{command} root-token --ttl 0").stdout.strip()
         tls = ssl.create_default_context(cafile="gateway/ca.crt")
         self.connection = http.client.HTTPSConnection("127.0.0.1", BASE + 1797, timeout=CALL_SECONDS, context=tls)
-        eventually("the gateway starts", lambda: self.request("sys/health"))
+        eventually("the gateway starts", lambda: self.request("sys/health?strict=true"))
 
     def request(self, path, body=None, token=None, refusal=None):
         """Returns the response's fields, or None for the status `refusal`."""

@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Sets up the listeners, for a start and for `check`. */
+#include "gateway/common/endpoint.h"
+
+#include <errno.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "base/address.h"
+#include "base/clock.h"
+#include "base/crypt/x509_chain.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/syserr.h"
+#include "gateway/gateway.h"
+
+#define LOCALHOST "localhost:"
+#define CLAIM_TEXT 48u
+
+/* -- TLS and proxies -- */
+
+static uint64_t stamp_of(const char *path)
+{
+    struct stat st;
+    return path == NULL || stat(path, &st) != 0
+               ? 1
+               : (uint64_t)st.st_ctim.tv_sec * 1000000000u + (uint64_t)st.st_ctim.tv_nsec +
+                     (uint64_t)st.st_size;
+}
+
+static void load(struct gateway_endpoint *p)
+{
+    const struct tls_options *o = &p->options;
+    const char *const paths[] = { o->cert_path, o->key_path, o->ca_path, NULL };
+    struct tls_context *fresh = NULL;
+    int64_t first_s = 0;
+    p->reload_failed = tls_context_open(o, &fresh) != ERR_OK;
+    if (!p->reload_failed) {
+        tls_context_close(p->tls);
+        p->tls = fresh;
+        x509_chain_expiry(o->cert_path, &p->leaf_s, &p->chain_s);
+        if (o->ca_path != NULL) {
+            x509_chain_expiry(o->ca_path, &first_s, &p->clients_s);
+        }
+        return;
+    }
+    for (size_t i = 0; paths[i] != NULL; i++) {
+        if (access(paths[i], R_OK) != 0) {
+            log_error("[%s] cannot read %s: %s", p->section, paths[i], strerror(errno));
+            return;
+        }
+    }
+    log_error("[%s] %s and %s must be a PEM certificate and its unencrypted key, in UTF-8%s%s",
+              p->section, o->cert_path, o->key_path,
+              o->ca_path == NULL ? "" : "; also check the CA file ",
+              o->ca_path == NULL ? "" : o->ca_path);
+}
+
+struct tls_context *gateway_endpoint_tls(struct gateway_endpoint *p)
+{
+    const struct tls_options *o = &p->options;
+    const uint64_t stamp = stamp_of(o->cert_path) + stamp_of(o->key_path) + stamp_of(o->ca_path);
+    if (stamp != p->stamp) {
+        p->stamp = stamp;
+        load(p);
+    }
+    const bool expired = p->leaf_s != 0 && p->leaf_s < (int64_t)clock_wall_s(clock_system());
+    if (expired && !p->expired) {
+        log_error("[%s] the certificate %s has expired: replace it", p->section, o->cert_path);
+    }
+    p->expired = expired;
+    return p->tls;
+}
+
+static void on_refused(struct net_peers *peers, const uint8_t address[NET_ADDRESS], const char *why)
+{
+    struct gateway_endpoint *p = (struct gateway_endpoint *)peers;
+    const uint64_t now_ms = clock_mono_ms(clock_system());
+    char peer[NET_ADDRESS_TEXT];
+    p->refusals++;
+    if (now_ms >= p->period_end_ms) {
+        p->period_end_ms = now_ms + LIMIT_GATEWAY_REFUSALS_MS;
+        p->logged = 0;
+    }
+    if (p->logged == LIMIT_GATEWAY_REFUSALS) {
+        p->unlogged++;
+        return;
+    }
+    log_warn("[%s] refused a TLS connection: %s peer=%s suppressed=%" PRIu64, p->section, why,
+             net_address_text(address, peer), p->unlogged);
+    p->logged++;
+    p->unlogged = 0;
+}
+
+static enum err read_proxies(const char *section,
+                             const char *key,
+                             const struct gateway_proxy_config *c,
+                             struct proxy_list *out)
+{
+    for (size_t i = 0; c != NULL && i < c->count; i++) {
+        if (!proxy_list_add(out, c->lines[i])) {
+            log_error(
+                "[%s] %s = %s: expected up to %u IP addresses or networks such as 10.0.0.0/24",
+                section, key, c->lines[i], LIMIT_PROXY_RANGES);
+            return ERR_CONFIG;
+        }
+    }
+    return ERR_OK;
+}
+
+enum err gateway_endpoint_open(struct gateway_endpoint *p,
+                               const struct gateway_proxy_config *proxies,
+                               const struct gateway_proxy_config *forwarders)
+{
+    p->peers.refused = on_refused;
+    TRY(read_proxies(p->section, "proxy_protocol_from", proxies, &p->peers.proxies));
+    TRY(read_proxies(p->section, "forwarded_for_from", forwarders, &p->peers.forwarders));
+    return gateway_endpoint_tls(p) == NULL ? ERR_CONFIG : ERR_OK;
+}
+
+/* -- addresses -- */
+
+/* `check` usually runs beside the gateway that is about to restart, and must tell its sockets from
+ * another program's. So a gateway claims a name in the abstract socket namespace for each, until it
+ * exits. Nothing can connect to such a name. Returns whether it was already claimed. */
+static bool claim(const struct gateway *g, const char *name)
+{
+    struct sockaddr_un to = { .sun_family = AF_UNIX };
+    (void)snprintf(to.sun_path + 1, sizeof to.sun_path - 1, "ringkeep-gateway/%.80s", name);
+    const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    const bool taken =
+        fd >= 0 && bind(fd, (struct sockaddr *)&to, sizeof to) != 0 && errno == EADDRINUSE;
+    if (taken || g->checking) {
+        file_close(&fd);
+    }
+    return taken;
+}
+
+/* Also claims the port alone, since a new configuration may change only the host. */
+static bool claim_address(const struct gateway *g, const char *address)
+{
+    const bool taken = claim(g, address);
+    return claim(g, strrchr(address, ':')) || taken;
+}
+
+static bool claim_path(const struct gateway *g, const char *path)
+{
+    char name[CLAIM_TEXT];
+    struct stat st;
+    if (lstat(path, &st) != 0) {
+        return false;
+    }
+    (void)snprintf(name, sizeof name, "%jx/%jx", (uintmax_t)st.st_dev, (uintmax_t)st.st_ino);
+    return claim(g, name);
+}
+
+static enum err note_running(const char *address)
+{
+    syserr_clear();
+    log_info("a running gateway listens at %s, and must stop before this one starts", address);
+    return ERR_OK;
+}
+
+static const char *numeric(const char *address, char out[LIMIT_ADDRESS])
+{
+    if (strncasecmp(address, LOCALHOST, strlen(LOCALHOST)) != 0) {
+        return address;
+    }
+    (void)snprintf(out, LIMIT_ADDRESS, "127.0.0.1:%s", address + strlen(LOCALHOST));
+    return out;
+}
+
+static bool covers(const char *host, const char *other)
+{
+    return strcmp(host, other) == 0 || strcmp(host, "::") == 0 ||
+           (strcmp(host, "0.0.0.0") == 0 && strchr(other, ':') == NULL);
+}
+
+static bool overlap(const char *one, const char *other)
+{
+    char text[LIMIT_ADDRESS], host[2][LIMIT_ADDRESS];
+    unsigned port[2];
+    return address_split(numeric(one, text), host[0], LIMIT_ADDRESS, &port[0]) == ERR_OK &&
+           address_split(numeric(other, text), host[1], LIMIT_ADDRESS, &port[1]) == ERR_OK &&
+           port[0] == port[1] && (covers(host[0], host[1]) || covers(host[1], host[0]));
+}
+
+static enum err try_address(const struct gateway *g, const char *address)
+{
+    const struct gateway_config *c = g->config;
+    FD_SCOPED fd = -1;
+    if (overlap(address, c->transit.listen) + overlap(address, c->kmip.listen) +
+            overlap(address, c->monitoring) >
+        1) {
+        return syserr_code(0, "listen at %s: another section uses the same port", address);
+    }
+    const enum err e = net_listen(address, &fd);
+    return e == ERR_IO && errno == EADDRINUSE && claim_address(g, address) ? note_running(address)
+                                                                           : e;
+}
+
+enum err gateway_listen(const struct gateway *g, const char *section, const char *address, int *fd)
+{
+    char text[LIMIT_ADDRESS];
+    const char *at = numeric(address, text);
+    *fd = -1;
+    const enum err e = g->checking ? try_address(g, at) : net_listen(at, fd);
+    if (e != ERR_OK) {
+        log_error("[%s] listen = %s: %s", section, address,
+                  e == ERR_CONFIG ? "expected IP:PORT or localhost:PORT" : syserr_text(e));
+    } else if (!g->checking) {
+        (void)claim_address(g, at);
+    }
+    return e;
+}
+
+static bool may_create(const char *path)
+{
+    char copy[GATEWAY_PATH];
+    (void)snprintf(copy, sizeof copy, "%s", path);
+    return path[strlen(path) - 1] != '/' && access(dirname(copy), W_OK | X_OK) == 0;
+}
+
+static enum err listen_local(const struct gateway *g, const char *path, int *out)
+{
+    struct sockaddr_un to = { .sun_family = AF_UNIX };
+    struct stat st;
+    if (strlen(path) >= sizeof to.sun_path) {
+        return syserr_code(ENAMETOOLONG, "listen at %s", path);
+    }
+    memcpy(to.sun_path, path, strlen(path) + 1);
+    FD_SCOPED probe = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    const bool exists = lstat(path, &st) == 0;
+    const bool stale = probe >= 0 && exists && S_ISSOCK(st.st_mode) &&
+                       connect(probe, (struct sockaddr *)&to, sizeof to) != 0 &&
+                       errno == ECONNREFUSED;
+    if (g->checking && exists && !stale) {
+        return claim_path(g, path) ? note_running(path)
+                                   : syserr_code(EADDRINUSE, "listen at %s", path);
+    }
+    if (g->checking) {
+        return (stale || errno == ENOENT) && may_create(path) ? ERR_OK
+                                                              : syserr("listen at %s", path);
+    }
+    if (stale) {
+        (void)unlink(path);
+    }
+    *out = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (*out < 0 || fchmod(*out, 0600) != 0 || bind(*out, (struct sockaddr *)&to, sizeof to) != 0 ||
+        listen(*out, SOMAXCONN) != 0) {
+        const enum err e = syserr("listen at %s", path);
+        file_close(out);
+        return e;
+    }
+    (void)claim_path(g, path);
+    return ERR_OK;
+}
+
+enum err gateway_listen_local(const struct gateway *g,
+                              const char *section,
+                              const char *path,
+                              int *fd)
+{
+    *fd = -1;
+    const enum err e = listen_local(g, path, fd);
+    if (e != ERR_OK) {
+        log_error("[%s] socket: %s", section, syserr_text(e));
+    }
+    return e;
+}
+
+enum err gateway_check_log(const char *path)
+{
+    if (path[0] == '\0') {
+        return ERR_OK;
+    }
+    FD_SCOPED fd = open(path, O_WRONLY | O_APPEND | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0 && (errno != ENOENT || !may_create(path))) {
+        log_error("cannot open the access log %s: %s", path, strerror(errno));
+        return ERR_CONFIG;
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the gateway's listeners share: addresses, certificates, proxies and the log of refused
+ * connections. Every function logs why it fails. Loop only. */
+#ifndef RINGKEEP_GATEWAY_COMMON_ENDPOINT_H
+#define RINGKEEP_GATEWAY_COMMON_ENDPOINT_H
+
+#include "gateway/common/config.h"
+#include "http/stream.h"
+
+struct gateway;
+
+struct gateway_endpoint {
+    struct net_peers peers; /* must be the first member */
+    const char *section;    /* NULL unless the listener is configured */
+    struct tls_options options;
+    struct tls_context *tls;
+    uint64_t stamp; /* ctimes and sizes of the TLS files when last read; 0 forces a reload */
+    bool reload_failed, expired;
+    /* Expiry as Unix times: the certificate, and the earliest in its file and in the CA file. */
+    int64_t leaf_s, chain_s, clients_s;
+    uint64_t refusals, unlogged, period_end_ms;
+    unsigned logged; /* refusals in this period */
+};
+
+/* Loads the TLS files and the proxies, once `section` and `options` are set. */
+enum err gateway_endpoint_open(struct gateway_endpoint *p,
+                               const struct gateway_proxy_config *proxies,
+                               const struct gateway_proxy_config *forwarders) MUST_USE;
+/* Returns the TLS context, reloaded if its files changed. A failed reload keeps the old one. */
+struct tls_context *gateway_endpoint_tls(struct gateway_endpoint *p);
+
+/* Opens a section's listening socket. If g->checking, only tests the address and sets *fd to -1. */
+enum err gateway_listen(const struct gateway *g,
+                        const char *section,
+                        const char *address,
+                        int *fd) MUST_USE;
+/* The same for a Unix socket with mode 0600. It replaces only a stale socket. */
+enum err gateway_listen_local(const struct gateway *g,
+                              const char *section,
+                              const char *path,
+                              int *fd) MUST_USE;
+/* Tests whether the access log could be opened, without creating it. */
+enum err gateway_check_log(const char *path) MUST_USE;
+
+#endif

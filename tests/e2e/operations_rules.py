@@ -1,0 +1,232 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The clients of gateway_operations_long.sh. Its gateway expects the PROXY protocol from 127.0.2.0/25, and believes
+X-Forwarded-For from 127.0.3.0/24. Addresses outside 127.0.0.0/8 appear only inside headers."""
+import base64
+import contextlib
+import http.client
+import ipaddress
+import json
+import os
+import pathlib
+import re
+import resource
+import socket
+import ssl
+import subprocess
+import sys
+import time
+
+from gateway_fixture import Gateway, check, failed
+
+G = Gateway("gateway")
+os.chdir(G.directory)
+ROOT, PID = pathlib.Path("token").read_text().strip(), int(pathlib.Path("gateway.pid").read_text())
+TLS, MIB, ENCRYPT = G.tls(), 2**20, "transit/encrypt/k"
+
+
+def eventually(condition):
+    deadline = time.monotonic() + 60
+    while not (met := condition()) and time.monotonic() < deadline:
+        time.sleep(0.05)
+    return bool(met)
+
+
+def connect(source="127.0.0.1", header=(), port=G.port, tls=TLS, flags=0):
+    s = socket.create_connection(("127.0.0.1", port), 120, (source, 0))
+    s.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    for part in header:
+        s.sendall(part, flags)
+        time.sleep(0.002)  # lets the parts arrive separately
+    return tls.wrap_socket(s, server_hostname="localhost")
+
+
+def head(path, token, *lines, method="PUT"):
+    return "\r\n".join((f"{method} /v1/{path} HTTP/1.1", "Host: h", f"X-Vault-Token: {token}", *lines, "", "")).encode()
+
+
+def answer(s):
+    response = http.client.HTTPResponse(s)
+    response.begin()
+    return response.status, json.loads(response.read() or "{}")
+
+
+def send(s, path, body=b"", *lines, token=ROOT, method="PUT"):
+    s.sendall(head(path, token, f"Content-Length: {len(body)}", *lines, method=method))
+    s.sendall(body)
+    return answer(s)
+
+
+def announce(s, size, *lines, token=ROOT, path=ENCRYPT):
+    """Sends only a head. The status 100 means that the gateway has reserved memory for the body."""
+    s.sendall(head(path, token, f"Content-Length: {size}" if size else "Transfer-Encoding: chunked", "Expect: 100-continue", *lines))
+    return int(s.recv(4096).split()[1])
+
+
+def page(path):
+    c = http.client.HTTPConnection("127.0.0.1", G.port + 1, timeout=60)
+    c.request("GET", path)
+    response = c.getresponse()
+    return response.status, response.read().decode()
+
+
+def metric(name):
+    return int(re.search(rf"^ringkeep_gateway_{re.escape(name)}\S* (\S+)", page("/metrics")[1], re.M)[1])
+
+
+def log_count(pattern):
+    return len(re.findall(pattern, pathlib.Path("gateway.log").read_text()))
+
+
+def v1(client):
+    return f"PROXY TCP{ipaddress.ip_address(client).version} {client} {client} 1 2\r\n".encode()
+
+
+def v2(client, command=0x21):
+    rest = 2 * ipaddress.ip_address(client).packed + bytes(4) + b"\x04\x00\x01x"
+    return b"\r\n\r\n\0\r\nQUIT\n" + bytes((command, 0x21 if ":" in client else 0x11, 0, len(rest))) + rest
+
+
+def kmip(certificate):
+    tls = G.tls()
+    tls.load_cert_chain(certificate, "client.key")
+    return {"port": G.port + 2, "tls": tls}
+
+
+def is_refused(*arguments, **options):
+    with contextlib.suppress(ssl.SSLError, ConnectionError):
+        connect(*arguments, **options).recv(1)
+        return False
+    return True
+
+
+def sees(client, s, *lines):
+    request_id = send(s, "transit/random", b"", *lines)[1]["request_id"]
+    return eventually(lambda: G.logged(request_id)) and G.logged(request_id, client)
+
+
+def proxies():
+    for version in (v1, v2):
+        for client in ("192.0.2.1", "2001:db8::1"):
+            header, name = version(client), f"PROXY {version.__name__} names {client}"
+            check(f"{name} in one segment with TLS", sees(client, connect("127.0.2.1", [header], flags=socket.MSG_MORE)))
+            check(f"{name} byte by byte", sees(client, connect("127.0.2.127", [bytes([b]) for b in header])))
+    for header in (b"PROXY UNKNOWN\r\n", v2("192.0.2.1", 0x20)):
+        check("a proxy's own request keeps its address", sees("127.0.2.1", connect("127.0.2.1", [header])))
+    check("an unlisted peer cannot send a PROXY header", is_refused("127.0.2.128", [v1("192.0.2.1")]))
+    check("a listed proxy must send one", is_refused("127.0.2.1") and log_count("PROXY protocol header peer=127.0.2.1"), 1)
+    with connect("127.0.2.1", [v2("192.0.2.7")], **kmip("client.crt")) as s:
+        s.sendall(bytes(8))
+        check("KMIP logs the real client", eventually(lambda: G.logged("kmip", "192.0.2.7")))
+    s = connect("127.0.3.1")
+    for client, *values in (("192.0.2.2", "192.0.2.1, 192.0.2.2:80, 127.0.3.9"), ("2001:db8::2", "192.0.2.1", "[2001:db8::2]"),
+                            ("127.0.3.1", "192.0.2.1, unknown"), ("127.0.3.1",)):
+        check(f"X-Forwarded-For {values} means {client}", sees(client, s, *("X-Forwarded-For: " + v for v in values)))
+    check("an unlisted peer's X-Forwarded-For is ignored", sees("127.0.0.1", connect(), "X-Forwarded-For: 192.0.2.1"))
+    streams = [connect("127.0.2.1", [v1("192.0.2.1")]), connect("127.0.3.1"), connect("127.0.3.1")]
+    check("the limit of an address follows the real client",
+          [announce(s, 20 * MIB, f"X-Forwarded-For: 192.0.2.{n}") for s, n in zip(streams, (9, 1, 2))], [100, 503, 100])
+
+
+def expired(key):
+    request = subprocess.check_output(["openssl", "req", "-new", "-key", key, "-subj", "/CN=old"])
+    pathlib.Path("index").write_text("")
+    pathlib.Path("ca.conf").write_text("[own]\ndatabase=index\nserial=serial\npolicy=any\n[any]\ncommonName=supplied\n")
+    command = ("openssl ca -batch -config ca.conf -name own -cert kmip-ca.crt -keyfile kmip-ca.key -md sha256 -rand_serial -outdir . "
+               "-notext -in /dev/stdin -startdate 20200101000000Z -enddate 20200102000000Z")
+    return subprocess.run(command.split(), input=request, check=True, capture_output=True).stdout
+
+
+def handshakes():
+    pathlib.Path("old.crt").write_bytes(expired("client.key"))
+    old, start = kmip("old.crt"), time.monotonic()
+    check("an expired KMIP client is refused", all(is_refused(**old) for _ in range(50)))
+    periods = 1 + (time.monotonic() - start) // 10
+    check("its reason is logged at a bounded rate", 10 <= log_count("certificate has expired peer=127.0.0.1") <= 10 * periods)
+    check("every refusal is counted", metric('handshakes_refused_total{protocol="kmip"'), 50)
+    check("a transit client that distrusts the gateway is logged",
+          is_refused("127.0.0.9", tls=ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)) and eventually(lambda: log_count("peer=127.0.0.9")))
+
+
+def issue(**fields):
+    return send(connect(), "auth/token/create", json.dumps(fields).encode())[1]["auth"]["client_token"]
+
+
+def tokens():
+    for name, token in (("no", ""), ("a false", "rk." + "0" * 64), ("an unauthorized", issue(policies=["default"]))):
+        check(f"{name} token is refused before the body", [announce(connect(), size, token=token) for size in (MIB, None)], [403, 403])
+    for path in ("auth/approle/login", "transit/keys/k"):
+        check(f"{path} refuses a large body at once", announce(connect(), 65537, path=path), 413)
+    check("abandoned uploads return their memory", eventually(lambda: metric("memory_used") == 0))
+    streams = [connect() for _ in range(65)]
+    check("login bodies are bounded", [announce(s, 65536, token="", path="auth/approle/login") for s in streams], [100] * 64 + [503])
+    check("they use none of the memory for requests", metric("memory_used"), 0)
+    s, token, body = connect(), issue(), b'{"plaintext":""}'.ljust(20000)
+    s.sendall(head(ENCRYPT, token, "Transfer-Encoding: chunked") + b"%x\r\n%s\r\n0\r\n\r\n" % (len(body), body))
+    check("a body that arrives during the token's lookup is kept", answer(s)[0], 200)
+    check("a valid token may upload", announce(s, len(body), token=token), 100)
+    send(connect(), "auth/token/revoke-self", token=token)
+    s.sendall(body)
+    check("a token that is revoked during the upload is refused", answer(s)[0], 403)
+
+
+def certificates():
+    check("the client's certificate is measured", metric('certificate_seconds{certificate="client"') > 0)
+    server, clients, old, s = pathlib.Path("tls.crt"), pathlib.Path("kmip-ca.crt"), expired("tls.key"), connect()
+    good = {path: path.read_bytes() for path in (server, clients)}
+    server.write_bytes(old)
+    check("health names an expired certificate", page("/health"), (503, "transit: a certificate has expired\nkmip: a certificate has expired\n"))
+    check("only KMS stays ready", [page("/ready?protocol=" + p)[0] for p in ("transit", "kmip", "kms")], [503, 503, 200])
+    check("sys/health fails", send(s, "sys/health", method="GET")[0], 503)
+    check("the metrics show it", (metric('certificate_seconds{certificate="transit"') < 0, metric("healthy")), (True, 0))
+    server.write_bytes(good[server])
+    clients.write_bytes(good[clients] + old)
+    check("health names an expired CA", page("/health"), (503, "kmip-clients: a certificate has expired\n"))
+    server.write_text("damaged")
+    check("a damaged file is reported, and the old one serves", "cannot be loaded" in page("/health")[1] and sees("127.0.0.1", connect()))
+    for path, text in good.items():
+        path.write_bytes(text)
+    check("good files restore health", page("/health")[0], 200)
+
+
+def process_bytes(field):
+    return 1024 * int(re.search(field + r":\s*(\d+)", pathlib.Path(f"/proc/{PID}/status").read_text())[1])
+
+
+def memory():
+    text = base64.encodebytes(os.urandom(50000)).decode()
+    items = [{"plaintext": text, "reference": "x" * n + '\U0001f511\u20ac\\"' * 300} for n in range(24)]
+    for escapes in (True, False):
+        sealed = send(connect(), ENCRYPT, json.dumps({"batch_input": items}, ensure_ascii=escapes).encode())[1]["data"]["batch_results"]
+        opened = G.transit("decrypt/k", batch_input=sealed)["batch_results"]
+        check("long strings with escapes are decoded exactly", opened, [{**i, "plaintext": text.replace("\n", "")} for i in items])
+    assert eventually(lambda: metric("memory_used") == 0)
+    body = b'{"plaintext":"%s\\n"}' % base64.b64encode(bytes(25_000_000))
+    streams = [connect(f"127.0.1.{n + 1}") for n in range(24)]
+    statuses = [announce(s, len(body)) for s in streams]
+    check("of 24 requests of 25 MB, those that do not fit get 503", sorted(statuses), [100] + [503] * 23)
+    check("small requests are served meanwhile", sees("127.0.0.1", connect()))
+    s, before = streams[statuses.index(100)], process_bytes("VmHWM")
+    s.sendall(body)
+    check("the admitted one succeeds", answer(s)[0], 200)
+    if "libasan" in pathlib.Path(os.environ["BUILD"], "ringkeep-gateway").read_text("latin-1"):
+        return  # the sanitizer keeps freed memory, and cannot run under a limit
+    check("it needs no more than it was charged", process_bytes("VmHWM") - before <= 4 * len(body))
+    check("all memory is returned", eventually(lambda: metric("memory_used") == 0))
+    limits, size, statuses = resource.prlimit(PID, resource.RLIMIT_AS), process_bytes("VmSize"), set()
+    for spare in (10, 40, 70, 100, 200):
+        resource.prlimit(PID, resource.RLIMIT_AS, (size + spare * MIB, limits[1]))
+        statuses.add(send(connect(), ENCRYPT, body)[0])
+    resource.prlimit(PID, resource.RLIMIT_AS, limits)
+    check("a failed allocation gives 503", statuses, {200, 503})
+
+
+def one_mount_down():
+    check("the other mounts stay in the balancer", [page("/ready" + q)[0] for q in ("", "?mount=transit", "?mount=other")], [200, 200, 503])
+    check("only the strict sys/health fails", [send(connect(), "sys/health" + q, method="GET")[0] for q in ("", "?strict=true")], [200, 503])
+    check("the other mounts work", "ciphertext" in G.transit("encrypt/k", plaintext=""))
+
+
+assert eventually(lambda: page("/ready?protocol=transit")[0] == 200)
+for step in sys.argv[1:]:
+    globals()[step]()
+sys.exit(bool(failed))
