@@ -89,7 +89,7 @@ LINKED := $(BUILD)$(if $(PORTABLE),/portable)
 PROGRAMS := $(LINKED)/ringkeepd $(LINKED)/ringkeep-hsm $(LINKED)/ringkeep-run $(LINKED)/ringkeep $(LINKED)/ringkeep-people
 MODULE_RUNNER := $(if $(filter yes,$(WITH_MODULES)),$(LINKED)/ringkeep-module)
 PROGRAMS += $(MODULE_RUNNER)
-PROGRAMS += $(LINKED)/ringkeep-gateway
+PROGRAMS += $(LINKED)/ringkeep-gateway $(LINKED)/development/ringkeep-hsm
 # Built only if the net-snmp and curl libraries are installed; a member does not need it.
 ifndef PORTABLE
 PROGRAMS += $(if $(wildcard $(SYSROOT)/usr/include/net-snmp/agent/*.h),$(if $(wildcard $(SYSROOT)/usr/include/*/curl/curl.h),$(LINKED)/ringkeep-snmp))
@@ -104,6 +104,10 @@ $(addprefix $(BUILD)/,hsm-sim/%.o sks/%.o proto/%.o base/%.o): CFLAGS_EXTRA += -
 CORE_LDFLAGS := -Wl,--gc-sections
 $(LINKED)/ringkeep-hsm: $(BUILD)/hsm-sim/core/hsm_main.o $(CORE_LIBS)
 	$(CC) $(LDFLAGS) $(CORE_LDFLAGS) -o $@ $< $(call group,$(CORE_LIBS)) $(LIBS_CORE)
+# The core of `ringkeep dev`, in a directory of its own for the launcher's --bin.
+$(LINKED)/development/ringkeep-hsm: $(BUILD)/hsm-sim/core/hsm_main.o $(BUILD)/sks/development_main.o $(CORE_LIBS)
+	@mkdir -p $(@D) && ln -sf ../ringkeepd $(@D)/ringkeepd
+	$(CC) $(LDFLAGS) $(CORE_LDFLAGS) -o $@ $(filter %.o,$^) $(call group,$(CORE_LIBS)) $(LIBS_CORE)
 # The only C++. It is never instrumented, because libwabt.a, which shares its inline functions, is not.
 CXXFLAGS := -std=c++17 -g1 -fPIE $(OPT_dev) -fno-rtti -fno-access-control -Wall -Wextra $(FATAL_WARNINGS) -MD -MP -I.
 $(BUILD)/%.o: %.cc $(BUILD)/compile.flags

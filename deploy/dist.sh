@@ -102,7 +102,7 @@ stage_binaries() { # stage_binaries NAME TARGET
     while read -r file; do
         cmp -s -n 4 "$file" <(printf '\177ELF') || continue
         check_portable "$file"
-        list_libraries "$file" >>"$work/rows"
+        [[ $file == */development/* ]] || list_libraries "$file" >>"$work/rows"
     done < <(find "$tree"/{bin,lib*} -type f | sort)
     xargs printf '%-22s %-8s %-21s %-18s %s\n' <"$work/rows" >"$docs/LIBRARIES.txt"
     while read -r package; do

@@ -47,6 +47,8 @@ install-client: client
 install: programs install-client
 	install -d $(DESTDIR)$(PREFIX)/sbin $(DESTDIR)$(PREFIX)/libexec/ringkeep
 	install -m 755 $(LINKED)/ringkeepd $(LINKED)/ringkeep-run $(LINKED)/ringkeep-hsm $(MODULE_RUNNER) $(LINKED)/ringkeep-people $(DESTDIR)$(PREFIX)/libexec/ringkeep
+	install -D -m 755 -t $(DESTDIR)$(PREFIX)/libexec/ringkeep/development $(LINKED)/development/ringkeep-hsm
+	ln -sf ../ringkeepd $(DESTDIR)$(PREFIX)/libexec/ringkeep/development/ringkeepd
 	ln -sf ../../bin/ringkeep $(DESTDIR)$(PREFIX)/libexec/ringkeep/ringkeep-shell
 	$(if $(CRYPTO_MB_MADE),install -m 644 $(CRYPTO_MB)/usr/lib/$(MACHINE)-linux-gnu/libcrypto_mb.so.11 $(DESTDIR)$(PREFIX)/libexec/ringkeep)
 	install -m 644 deploy/ringkeepd.conf.example $(DESTDIR)$(DOCS)/examples
@@ -98,6 +100,7 @@ dist:
 # Dropping unused sections removes the only call of libstdc++ that needs glibc 2.36.
 ifdef PORTABLE
 $(PROGRAMS) $(LIBRARIES): private LDFLAGS += -L$(LINKED)/static -s -Wl,--gc-sections,-Map=$(LINKED)/maps/
+$(LINKED)/development/ringkeep-hsm: private LDFLAGS += -Wl,-Map=$(LINKED)/maps/development.map
 endif
 arm64:
 	@deploy/install.sh build arm64

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The cost of scrypt, as the logarithm of N. The product has no way to lower it. These functions
- * are weak symbols, so that a test program can link tests/lib/cheap_scrypt.c in their place. */
+/* The cost of scrypt, as the logarithm of N. No setting lowers it. These functions are weak
+ * symbols, which development_main.c and tests/lib/cheap_scrypt.c replace in other programs. */
 #ifndef RINGKEEP_SKS_SCRYPT_COST_H
 #define RINGKEEP_SKS_SCRYPT_COST_H
 

@@ -194,6 +194,7 @@ enum err backups_open(struct appliance *a, struct backups **out)
     task_begin(&b->task, a, LIMIT_REQUEST_MS, b);
     /* A failure is ignored here; the first backup reports a missing directory. */
     (void)!file_make_directory(a->settings->backup_directory, 0700, NULL);
+    backup_schedule_load(b);
     backup_schedule_open(b);
     sweep(b, 0);
     backups_scan(a, &b->known);

@@ -28,6 +28,9 @@ void backups_scan(const struct appliance *a, struct backups_known *out);
 /* Returns the last scan's result. External changes to the directory appear within ten minutes. */
 void backups_known(const struct backups *b, struct backups_known *out); /* b may be NULL */
 bool backups_busy(const struct backups *b);                             /* b may be NULL */
+/* The schedule in effect: its interval, or 0, and how many backups it keeps. b may be NULL. */
+uint64_t backups_every_h(const struct appliance *a, const struct backups *b);
+uint64_t backups_kept(const struct appliance *a, const struct backups *b);
 /* Returns why the scheduled backup is missing, or NULL if none is. b may be NULL. */
 const char *backups_schedule_failure(const struct backups *b);
 /* Whether any member is known to have completed a backup. b may be NULL. */

@@ -38,6 +38,7 @@ struct backup_job {
 
 /* The state of schedule.c. Millisecond times use the boot clock. */
 struct backup_schedule {
+    _Atomic uint64_t every_h, keep; /* from `backup schedule`, or 0; monitoring reads them */
     uint64_t retry_at_ms, announce_at_ms;
     bool overdue;
     uint64_t overdue_since_ms;
@@ -116,6 +117,7 @@ void backup_directory_scan(struct backups *b);
 /* -- the schedule: schedule.c ---------------------------------------------------------------- */
 
 void backup_schedule_open(struct backups *b);
+void backup_schedule_load(struct backups *b); /* schedule_setting.c */
 void backup_schedule_tick(struct backups *b); /* every second */
 bool backup_schedule_is_due(const struct backups *b);
 void backup_schedule_run(struct backups *b);
@@ -171,6 +173,7 @@ enum err backup_drill_write(const struct appliance *a, const struct backups_know
 /* Deletes the owner's old scheduled backups. Keeps the new backup `made` and those with the highest
  * log indexes, [backup] keep in total, and always one that a majority confirmed. */
 void backup_rotate(const struct settings *s,
+                   uint64_t kept,
                    const struct backup_owner *owner,
                    const struct backup_head *made);
 /* Deletes abandoned temporary files that are older than older_s seconds. */

@@ -30,6 +30,7 @@ struct make {
     struct backup_head head;
     uint8_t keyring_id[ID_SIZE]; /* set only for a keyring export */
     bool scheduled, rotate;
+    uint64_t kept; /* scheduled backups that the rotation leaves */
     struct backup_owner owner;
     char part[BACKUP_PATH]; /* empty once the file has its final name */
     char name[BACKUP_NAME];
@@ -235,7 +236,7 @@ static enum err complete(struct make *m)
         return fail_writing(m);
     }
     if (m->rotate) {
-        backup_rotate(s, &m->owner, &m->head);
+        backup_rotate(s, m->kept, &m->owner, &m->head);
     }
     return ERR_OK;
 }
@@ -446,6 +447,7 @@ enum err backup_make_scheduled(struct backups *b, bool rotate)
     TRY(begin(b, "create", &m));
     m->scheduled = true;
     m->rotate = rotate;
+    m->kept = backups_kept(b->a, b);
     return check_space(m);
 }
 

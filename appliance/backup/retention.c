@@ -50,6 +50,7 @@ static int highest_index_first(const void *left, const void *right)
 }
 
 void backup_rotate(const struct settings *s,
+                   uint64_t kept,
                    const struct backup_owner *owner,
                    const struct backup_head *made)
 {
@@ -62,7 +63,7 @@ void backup_rotate(const struct settings *s,
     }
     backup_each(s, collect, &c);
     qsort(c.file, c.count, sizeof *c.file, highest_index_first);
-    size_t keep = s->backup_keep > 0 ? (size_t)s->backup_keep - 1 : 0; /* besides the new one */
+    size_t keep = kept > 0 ? (size_t)kept - 1 : 0; /* besides the new one */
     if (keep == 0 && c.count > 0 && c.file[0].head.index > made->index) {
         keep = 1; /* this member is behind another one that shares the directory */
     }

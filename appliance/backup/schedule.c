@@ -49,7 +49,7 @@ bool backup_clock_is_steady(struct backups *b)
 /* A backup dated in the future does not postpone the next one. */
 static bool is_overdue(const struct backups *b)
 {
-    const uint64_t every_h = b->a->settings->backup_every_h, last_s = b->known.scheduled_s;
+    const uint64_t every_h = backups_every_h(b->a, b), last_s = b->known.scheduled_s;
     const uint64_t now_s = clock_wall_s(b->a->clock);
     return every_h != 0 && (last_s == 0 || now_s >= last_s + every_h * HOUR_S ||
                             last_s > now_s + LIMIT_BACKUP_SKEW_S);

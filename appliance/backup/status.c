@@ -174,9 +174,12 @@ static void put_schedule(struct admin_request *r)
 {
     char text[320];
     const char *failure = backups_schedule_failure(r->a->backups);
-    if (r->a->settings->backup_every_h != 0) {
+    const uint64_t every_h = backups_every_h(r->a, r->a->backups);
+    if (every_h != 0) {
         (void)snprintf(text, sizeof text, "FAILING: %s", failure != NULL ? failure : "");
         admin_text(r, "backup_schedule", failure != NULL ? text : "on");
+        admin_number(r, "backup_every_hours", every_h);
+        admin_number(r, "backup_keep", backups_kept(r->a, r->a->backups));
     }
 }
 

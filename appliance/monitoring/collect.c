@@ -188,7 +188,7 @@ static void collect_backups(const struct monitoring *w, struct monitoring_seen *
     const double now_s = (double)clock_wall_s(w->a->clock);
     struct backups_known known;
     backups_scan(w->a, &known);
-    const bool expected = w->a->settings->backup_every_h != 0 || known.future_dated;
+    const bool expected = backups_every_h(w->a, w->a->backups) != 0 || known.future_dated;
     const double none = expected ? (double)INFINITY : (double)NAN;
     out->backup_s = known.last_s == 0 ? none : now_s - (double)known.last_s;
     out->drill_s = known.drill_s == 0 ? (double)NAN : now_s - (double)known.drill_s;

@@ -101,7 +101,7 @@ static void report_backups(const struct appliance *a, struct monitoring_reported
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     out->backup_missing = out->backup_failing = (double)NAN;
-    if (a->settings->backup_every_h != 0) {
+    if (backups_every_h(a, a->backups) != 0) {
         out->backup_failing = backups_schedule_failure(a->backups) != NULL ? 1 : 0;
     }
     if (store_view_open(a->store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK &&

@@ -131,7 +131,7 @@ static enum err set_serial(X509 *cert)
     return set ? ERR_OK : ERR_NOMEM;
 }
 
-static enum err fill_cert(X509 *cert, EVP_PKEY *key, const char *name)
+static enum err fill_cert(X509 *cert, EVP_PKEY *key, const char *name, const char *hosts)
 {
     X509_NAME *subject = X509_get_subject_name(cert);
     const unsigned char *text = (const unsigned char *)name;
@@ -145,17 +145,18 @@ static enum err fill_cert(X509 *cert, EVP_PKEY *key, const char *name)
     TRY(from_ossl(X509_set_pubkey(cert, key)));
     TRY(add_extension(cert, NID_basic_constraints, "critical,CA:FALSE"));
     TRY(add_extension(cert, NID_key_usage, "critical,digitalSignature"));
+    TRY(hosts == NULL ? ERR_OK : add_extension(cert, NID_subject_alt_name, hosts));
     return X509_sign(cert, key, crypt_ossl_sha256()) > 0 ? ERR_OK : ERR_CRYPTO;
 }
 
-static enum err make_cert(const char *path, EVP_PKEY *key, const char *name)
+static enum err make_cert(const char *path, EVP_PKEY *key, const char *name, const char *hosts)
 {
     CERT_SCOPED *cert = X509_new_ex(crypt_ossl_library(), NULL);
     BIO_SCOPED *bio = BIO_new(BIO_s_mem());
     if (cert == NULL || bio == NULL) {
         return ERR_NOMEM;
     }
-    TRY(fill_cert(cert, key, name));
+    TRY(fill_cert(cert, key, name, hosts));
     TRY(from_ossl(PEM_write_bio_X509(bio, cert)));
     return write_bio(path, bio, 0644);
 }
@@ -173,7 +174,10 @@ void x509_spki_hash(struct bytes spki_der, uint8_t out[X509_SPKI_HASH])
     digest_sha256(&spki_der, 1, out);
 }
 
-enum err x509_make_identity(const char *key_path, const char *cert_path, const char *name)
+static enum err make_identity(const char *key_path,
+                              const char *cert_path,
+                              const char *name,
+                              const char *hosts)
 {
     TRY(crypt_init());
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
@@ -182,15 +186,26 @@ enum err x509_make_identity(const char *key_path, const char *cert_path, const c
     enum err e = read_key(key_path, &key);
     if (e == ERR_NOTFOUND) {
         TRY(make_key(key_path, &key));
-        return make_cert(cert_path, key, name); /* a certificate for an older key is useless */
+        return make_cert(cert_path, key, name,
+                         hosts); /* a certificate for an older key is useless */
     }
     TRY(e);
     e = x509_cert_read(cert_path, &der);
     if (e == ERR_NOTFOUND) {
-        return make_cert(cert_path, key, name);
+        return make_cert(cert_path, key, name, hosts);
     }
     TRY(e);
     return check_pair(buf_bytes(&der), key);
+}
+
+enum err x509_make_identity(const char *key_path, const char *cert_path, const char *name)
+{
+    return make_identity(key_path, cert_path, name, NULL);
+}
+
+enum err x509_make_loopback_identity(const char *key_path, const char *cert_path)
+{
+    return make_identity(key_path, cert_path, "localhost", "DNS:localhost,IP:127.0.0.1");
 }
 
 enum err x509_key_spki(const char *key_path, struct buf *spki_der, uint8_t hash[X509_SPKI_HASH])

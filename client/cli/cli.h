@@ -81,6 +81,8 @@ struct cli {
     const struct cli_command *command;
     const char *argument[CLI_ARGUMENTS];
     size_t argument_count;
+    const char *const *words; /* all arguments: `dev` takes more than `argument` holds */
+    size_t word_count;
     FILE *out, *err;
     bool rows_open;      /* output_json_rows has begun a JSON object, which output_json ends */
     bool problem;        /* the command ran but found a problem: CLI_PROBLEM */
@@ -90,7 +92,7 @@ struct cli {
     const struct cli_reply *rights; /* the reply to whoami, if `shell` has fetched it */
     bool confined;                  /* an account's login shell (client/cli/shell.c) */
     const char *line;               /* the line of `ringkeep-shell -c LINE`, or NULL */
-    int code;                       /* exit code of the last line that `shell` ran */
+    int code;                       /* exit code of what `shell` or `dev` ran last */
     char member_command[CLI_REACH]; /* the --via command built from --member */
 };
 #define CLI_PROBLEM 8

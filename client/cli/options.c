@@ -242,7 +242,7 @@ static void accept_luna_version(int argc, char **argv)
 {
     static char option[] = "--partition-version";
     bool partition = false;
-    for (int i = 1; i < argc; i++) {
+    for (int i = 1; i < argc && strcmp(argv[i], "--") != 0; i++) {
         partition = partition || strcmp(argv[i], "partition") == 0;
         argv[i] = partition && strcmp(argv[i], "--version") == 0 ? option : argv[i];
     }
@@ -355,11 +355,13 @@ enum err options_parse(struct cli *s, int argc, char **argv)
     if (s->command == NULL) {
         return options_unknown(s, rest, words);
     }
-    if (words - used > CLI_ARGUMENTS) {
+    s->words = rest + used;
+    s->word_count = words - used;
+    if (s->word_count > CLI_ARGUMENTS && s->command->run != cli_dev) {
         return cli_error(s, ERR_USAGE, "too many arguments: see 'ringkeep help %s'",
                          s->command->name);
     }
-    for (size_t i = used; i < words; i++) {
+    for (size_t i = used; i < words && s->argument_count < CLI_ARGUMENTS; i++) {
         s->argument[s->argument_count++] = rest[i];
     }
     if (s->options.help) {

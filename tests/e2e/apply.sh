@@ -19,7 +19,7 @@ a misspelled policy|/^pin_file/a policy = strikt=1|:12: 'strikt=1'
 a policy out of range|/^pin_file/a policy = strict=9|:12: .*range
 a repeated section|$a [keyring demo]|:15: line 10 declares
 a missing password file|s/demo.pin/none.pin/|:11: .*create or mount it
-an undeclared password|/^co_pin/d|needs the CO password; add co_pin_file
+an undeclared password|/^co_pin/d|needs the CO password; add co_pin_file to
 a wrong member name|s/member m1/member m7/|reaches the member m1
 a new cluster without a label|/^label/d|add a label
 a password that no client can set|/^keyring/d|an assigned client
@@ -38,24 +38,24 @@ sed 's/$/\r/; s/^label/Label/' "$DIR/wanted.conf" | iconv -t UTF-16 >"$DIR/windo
 t "a declaration from Windows takes the same steps" runs "$all" apply_file windows.conf
 t "the keyring works with the declared password" make_key first
 t "a second run changes nothing and needs no password" runs '' edited '/pin_file/d'
-t "another cluster's label is refused" refused_text 2 "cluster 'prod', not 'test'" edited s/prod/test/
+t "another cluster's label is refused" refused_text 2 "belongs to the cluster 'prod', not 'test'" edited s/prod/test/
 strict='/^pin_file/a policy = strict = 1'
 t "a keyring policy is changed" runs 'policy set' edited "$strict"
 t "the policy is changed only once" runs '' edited "$strict"
-t "a destructive keyring policy is refused" refused_text 1 'destroys keys' edited '/^pin_file/a policy = 1=1'
+t "a destructive keyring policy is refused" refused_text 1 'cannot change policy .* destroys keys' edited '/^pin_file/a policy = 1=1'
 t "a destructive HSM policy is refused" refused_text 1 'destroys keys' edited '/^label/a policy = so_reset=1'
 openssl genpkey -algorithm ec -pkeyopt ec_paramgen_curve:P-256 | openssl pkey -pubout >"$DIR/web.pem"
 web='s/demo-client/web/; s/^directory.*/public_key = web.pem/; s/ demo/ web/; s/^pin_file/initial_&/'
 t "a client is registered by its public key" runs 'client register,keyring create,keyring assign' edited "$web"
 t "that client is registered only once" runs '' edited "$web"
-t "a known name with another key is refused" refused_text 6 'another key' edited 's/^directory.*/directory = new/'
+t "a known name with another key is refused" refused_text 6 'with another key' edited 's/^directory.*/directory = new/'
 rm "$DIR/client/ringkeep.conf"
 t "a client's missing files are written again" runs 'client register' apply
 t "what a declaration omitted still works" refused_text 0 first client key list demo --pin-file "$(pin demo)"
 t "a keyring is deleted" admin m1 keyring delete demo delete --co-pin-file "$(pin co)"
-t "a deleted keyring is not replaced" refused_text 6 undelete apply
+t "a deleted keyring is not replaced" refused_text 6 'keyring undelete' apply
 t "a client is revoked" admin m1 client revoke web --po-pin-file "$(pin po)"
-t "a revoked client is not registered again" refused_text 1 revoked edited "$web"
+t "a revoked client is not registered again" refused_text 1 'was revoked; remove' edited "$web"
 
 # -- wrong passwords --
 wrong='s/so-m1/wrong/; /^\[keyring/,$ d; /^label/a policy = 33=50'

@@ -28,19 +28,34 @@ t "a member is promoted" runs 'member promote' edited '/member m3/a voting = yes
 t "three members vote again" wait_ok 30 "three voters" voters m1 3
 t "an HSM policy is set on every core" runs 'policy set,policy set,policy set' edited '/^label/a policy = 33=50'
 sed -i '/^label/a policy = 33=50' "$DIR/wanted.conf"
+unforced='/^label/a policy = force_change=0
+s/ demo$/ plain/; s/ demo]/ plain]/'
+t "a keyring needs no password change if the policy is off" \
+    runs 'policy set,policy set,policy set,keyring create,keyring assign' edited "$unforced"
+t "that keyring has the declared password" client key generate plain --label k --pin-file "$(pin demo)"
+sed -i '/^label/a policy = force_change=0' "$DIR/wanted.conf"
+
+printf '%s\n' '[backup]' 'every_hours = 6' 'keep = 5' >>"$DIR/wanted.conf"
+t "a recovery key is created" admin m1 backup key 1 alice --out shares --po-pin-file "$(pin po)"
+t "each member gets the backup schedule" runs 'backup schedule,backup schedule,backup schedule' apply
+t "a scheduled backup appears" wait_ok 30 "a backup" compgen -G "$DIR/m1/backup/*-scheduled-*.rkbackup"
+t "keeping fewer backups is refused" refused_text 1 'backup schedule 6 4' edited 's/^keep.*/keep = 4/'
+t "an invalid schedule is refused" refused_text 2 'give 0 to' admin m1 backup schedule 6 0
+printf '%s\n' '[backup]' 'every_hours = 6' 'keep = 5' >>"$DIR/m3/ringkeepd.conf"
 
 for m in m1 m2 m3; do stop_member "$m"; done
 for m in m1 m2 m3; do start_member "$m"; done
-t "a dry run does not unseal" refused_text 7 'cluster authorize' apply --dry-run
+t "a dry run does not unseal" refused_text 7 'cannot compare a sealed cluster' apply --dry-run
 t "a wrong CO password stops the run" refused 4 edited s/co.pin$/wrong.pin/
 t "it was tried once in all" is "$(tries_left m1 co) $(tries_left m2 co) $(tries_left m3 co)" '9 10 10'
-t "one password unseals the cluster" runs 'cluster authorize' apply
+t "one password unseals the cluster, and the schedule has survived" runs 'cluster authorize' apply
+t "a schedule in ringkeepd.conf takes precedence" refused_text 1 ringkeepd.conf admin m3 backup schedule 0
 
 start_empty 1
 t "an empty first member beside a living cluster names the next step" refused_text 6 'member delete m1' apply
 t "the empty member is untouched" member_is m1 uninitialised
 t "the lost member is deleted" wait_ok 30 "the deletion" admin m2 member delete m1 --po-pin-file "$(pin po)"
-t "the empty member joins" runs 'init,member join' apply
+t "the empty member joins" runs 'init,member join,backup schedule' apply
 t "the key is still there" refused_text 0 first client key list demo --pin-file "$(pin demo)"
 
 start_empty 3
@@ -48,7 +63,7 @@ declare_members prod m3 >"$DIR/other.conf"
 t "another cluster is created" runs 'init,cluster create' apply_file other.conf
 t "members of two clusters are refused" refused_text 2 'different clusters' apply
 declare_client >>"$DIR/other.conf"
-t "another cluster's client directory is kept" refused_text 6 'another cluster' apply_file other.conf
+t "another cluster's client directory is kept" refused_text 6 'belongs to another cluster' apply_file other.conf
 start_empty 3
 t "a lost cluster is not replaced silently" refused_text 6 'earlier cluster' apply_file other.conf
 e2e_finish

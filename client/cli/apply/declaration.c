@@ -17,6 +17,8 @@
 
 #define ASSIGNMENTS_MAX 20000u
 #define WAIT_MAX_S 86400u
+#define BACKUP_HOURS_MAX 8760u /* both as in ringkeepd.conf */
+#define BACKUP_KEEP_MAX 1024u
 #define PROBLEM_SIZE 1024u
 #define PATH_SIZE 4000 /* leaves room for a file name in a directory */
 
@@ -57,6 +59,8 @@ static const struct setting {
     { CLUSTER, AS_FILE, "domain_pin_file", OF_CLUSTER(domain_pin_file), 0, 0 },
     { CLUSTER, AS_POLICY, "policy", OF_CLUSTER(policies.values), 0, 0 },
     { CLUSTER, AS_FILE, "policy_template", OF_CLUSTER(policies.template_file), 0, 0 },
+    { BACKUP, AS_NUMBER, "every_hours", OF_CLUSTER(backup_every_hours), 0, BACKUP_HOURS_MAX },
+    { BACKUP, AS_NUMBER, "keep", OF_CLUSTER(backup_keep), 1, BACKUP_KEEP_MAX },
     { MEMBER, AS_PATH, "socket", OF(member, socket), 0, 0 },
     { MEMBER, AS_TEXT, "via", OF(member, via), 1, CLI_PATH },
     { MEMBER, AS_FILE, "so_pin_file", OF(member, so_pin_file), 0, 0 },

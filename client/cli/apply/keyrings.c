@@ -15,6 +15,7 @@ struct keyring_work {
     struct apply *a;
     const struct declared_keyring *k;
     bool existed;
+    bool needs_change;     /* its initial password is yet to be replaced */
     char config[CLI_PATH]; /* of an assigned client whose private key is here, or "" */
 };
 
@@ -51,9 +52,10 @@ static enum err give_initial(struct keyring_work *w, struct step *x, const char 
     const struct declared_keyring *k = w->k;
     int ends[2];
     TRY(k->pin_file == NULL ? ERR_OK : read_password(w, k->pin_file, &p));
-    if (k->initial_pin_file != NULL) {
-        step_password(x, purpose, k->initial_pin_file, -1);
-        return read_password(w, k->initial_pin_file, &p);
+    const char *file = k->pin_file != NULL && !w->needs_change ? k->pin_file : k->initial_pin_file;
+    if (file != NULL) {
+        step_password(x, purpose, file, -1);
+        return read_password(w, file, &p);
     }
     const struct bytes parts[] = { bytes_of_text("ringkeep initial password"),
                                    bytes_of(p.data, p.size) };
@@ -225,9 +227,11 @@ static enum err apply_keyring(struct apply *a, const struct declared_keyring *k,
                          "with 'ringkeep keyring undelete'",
                          k->label);
     }
+    w.needs_change =
+        w.existed ? !step_is(row, "state", "active") : a->hsm.value[POLICY_HSM_FORCE_CHANGE] != 0;
     TRY(w.existed ? ERR_OK : create(&w));
     TRY(assign_all(&w));
-    TRY(k->pin_file == NULL || step_is(row, "state", "active") ? ERR_OK : set_password(&w));
+    TRY(k->pin_file == NULL || !w.needs_change ? ERR_OK : set_password(&w));
     return w.existed && k->policies.values.count > 0 ? set_policies(&w) : ERR_OK;
 }
 

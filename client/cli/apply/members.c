@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The steps for members: survey them, create or unseal the cluster, and join the new ones. */
+#include "base/parse.h"
 #include "client/cli/apply/step.h"
 
 #define SILENT "core does not answer" /* a value of the field `state` in `status` */
@@ -49,9 +50,9 @@ static enum err read_status(struct apply *a, const struct declared_member *m)
         if (!x.cli.quiet) {
             a->gave_up = true;
             return cli_error(a->s, e == ERR_OK ? ERR_UNREACHABLE : e,
-                             "%smember %s does not answer; start it or correct its socket or via, "
+                             "member %s does not answer; start it or correct its socket or via, "
                              "and run apply again. If it is lost, remove its section",
-                             e == ERR_OK ? "the core of " : "", m->name);
+                             m->name);
         }
         /* The last attempt reports the cause. */
         x.cli.quiet = (e == ERR_OK || step_is_transient(e)) && step_pause(&since_ms, a->wait_ms);
@@ -257,6 +258,32 @@ static enum err set_voting(struct apply *a, const struct declared_member *m)
     return step_take(&x, "%s", m->name);
 }
 
+static enum err set_schedule(struct apply *a, const struct declared_member *m)
+{
+    struct step x;
+    const struct declaration *d = a->d;
+    const json_t *status = status_of(a, m);
+    const uint64_t hours =
+        (uint64_t)json_integer_value(json_object_get(status, "backup_every_hours"));
+    const uint64_t kept = (uint64_t)json_integer_value(json_object_get(status, "backup_keep"));
+    const uint64_t wanted = decimal_or(d->backup_every_hours, UINT32_MAX, 0);
+    const uint64_t keep =
+        wanted == 0 || d->backup_keep == NULL ? kept : decimal_or(d->backup_keep, UINT32_MAX, 0);
+    if (keep < kept) {
+        return cli_error(a->s, ERR_REFUSED,
+                         "%s keeps %llu backups, and keeping fewer deletes some, which apply never "
+                         "does; run 'ringkeep backup schedule %s %s' on it",
+                         m->name, (unsigned long long)kept, d->backup_every_hours, d->backup_keep);
+    }
+    if (!a->planning && m == a->serving && wanted != 0 &&
+        strncmp(step_text(status, "recovery_key"), "none", 4) == 0) {
+        (void)fputs("ringkeep: note: backups fail until you run 'ringkeep backup key'\n",
+                    a->s->err);
+    }
+    step_begin(&x, a, m, "backup schedule", d->backup_every_hours, d->backup_keep);
+    return hours == wanted && keep == kept ? ERR_OK : step_take(&x, "%s", m->name);
+}
+
 enum err apply_unseal(struct apply *a)
 {
     TRY(a->serving == NULL ? ERR_OK : unseal(a, a->serving));
@@ -268,5 +295,6 @@ enum err apply_members(struct apply *a)
     TRY(each_member(a, prepare_core));
     TRY(a->serving == NULL ? create_cluster(a) : ERR_OK);
     TRY(each_member(a, join));
+    TRY(a->d->backup_every_hours == NULL ? ERR_OK : each_member(a, set_schedule));
     return each_member(a, set_voting);
 }

@@ -7,6 +7,7 @@
 #include <limits.h>
 
 #include "client/cli/internal.h"
+#include "client/cli/scratch.h"
 #include "proto/backup/backup.h"
 #include "proto/backup/share.h"
 
@@ -123,8 +124,7 @@ const char *backup_field(const struct cli_reply *r, const char *name);
 /* -- the temporary member of a drill: drill_member.c -------------------------------------- */
 struct drill {
     char dir[PATH_MAX], socket[PATH_MAX + 32];
-    int control_fd; /* closing it tells the cleanup process that the command has ended */
-    pid_t supervisor;
+    struct scratch scratch;
 };
 /* Creates the directory, and forks a process that removes it however this one ends. The fork copies
  * memory, so call this before reading any secret. */

@@ -97,25 +97,15 @@ static const char *const read_only[] = {
 static const char *const audits[] = { "auditor init",  "auditor password", "auditor status",
                                       "audit classes", "audit rotate",     "audit read" };
 /* Commands denied to operators, because they expose, replace or delete keys, backups or modules. */
-static const char *const governs[] = { "backup key",
-                                       "backup delete",
-                                       "backup put",
-                                       "backup open",
-                                       "backup try",
-                                       "smk backup",
-                                       "domain add",
-                                       "module load",
-                                       "module unload",
-                                       "domain remove",
-                                       "smk restore",
-                                       "ca rotate start",
-                                       "ca rotate end",
-                                       "smk rollover start",
-                                       "smk rollover abort",
-                                       "smk rollover end",
-                                       "smk rollover schedule",
-                                       "keyring export",
-                                       "keyring import" };
+static const char *const governs[] = {
+    "backup key",         "backup delete",    "backup schedule",
+    "backup put",         "backup open",      "backup try",
+    "smk backup",         "domain add",       "module load",
+    "module unload",      "domain remove",    "smk restore",
+    "ca rotate start",    "ca rotate end",    "smk rollover start",
+    "smk rollover abort", "smk rollover end", "smk rollover schedule",
+    "keyring export",     "keyring import"
+};
 
 /* Every account may vote: the signature is the credential. */
 static const char *const approves[] = { "approval rules", "approval list", "approval show",

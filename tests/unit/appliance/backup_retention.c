@@ -83,8 +83,7 @@ static bool exists(const char *path)
 
 static void rotate(struct appliance_fixture *k, uint64_t keep, const struct file *made)
 {
-    k->settings.backup_keep = keep;
-    backup_rotate(&k->settings, &us, &made->head);
+    backup_rotate(&k->settings, keep, &us, &made->head);
     cr_expect(exists(made->path), "the new backup always stays");
 }
 
