@@ -53,6 +53,9 @@ t "both members vote" admin m1 cluster pair --po-pin-file "$(pin po)"
 t "the votes are in effect" wait_ok 30 "two voters" voters m1 2
 stop_member m2
 t "a minority's stale state is not compared" wait_ok 30 "the loss" refused_text 3 'the cluster has no majority' edited "$impatient"
+stop_member m1 && start_member m1
+t "the member restarts" wait_ok 30 "the restart" member_is m1 sealed
+t "a minority is not unsealed" refused_text 3 'sealed and reaches no majority' edited "$impatient"
 stop_member m1 && rm -r "$DIR/m1/core" && start_member m1
 t "a member that lost only its core's volume is not initialized" refused_text 1 'its core is not in that cluster' apply
 e2e_finish

@@ -51,6 +51,16 @@ t "it was tried once in all" is "$(tries_left m1 co) $(tries_left m2 co) $(tries
 t "one password unseals the cluster, and the schedule has survived" runs 'cluster authorize' apply
 t "a schedule in ringkeepd.conf takes precedence" refused_text 1 ringkeepd.conf admin m3 backup schedule 0
 
+cp -a "$DIR/m3/core" "$DIR/earlier"
+t "a tamper event is signaled" "$BUILD/ringkeep" tamper signal lid --dir "$DIR/m3"
+is_marked() { admin m1 --json tamper show | grep -F '"member": "m3"'; }
+t "the cluster marks the member" wait_ok 20 "the mark" is_marked
+stop_member m3 && rm -r "$DIR/m3/core" && mv "$DIR/earlier" "$DIR/m3/core" && start_member m3
+t "a disk image from before the event is not unsealed" refused_text 1 'stays sealed after a tamper event' apply
+t "the mark remains" is_marked
+t "the CO unseals it by hand" admin m3 cluster authorize --co-pin-file "$(pin co)"
+t "unsealing twice is harmless, as when a peer is quicker" admin m3 cluster authorize --co-pin-file "$(pin co)"
+
 start_empty 1
 t "an empty first member beside a living cluster names the next step" refused_text 6 'member delete m1' apply
 t "the empty member is untouched" member_is m1 uninitialised

@@ -180,6 +180,34 @@ static enum err await_unsealed(struct apply *a, const struct declared_member *m)
                      m->name, step_text(status_of(a, m), "state"));
 }
 
+/* The CO's login lifts the cluster's tamper mark, which a person must decide. A disk image from
+ * before the event learns of the mark only from a majority. */
+static enum err check_tamper(struct apply *a, const struct declared_member *m)
+{
+    json_auto_t *reply = NULL;
+    uint64_t since_ms = 0;
+    if (step_is(status_of(a, m), "tamper", "")) {
+        return ERR_OK; /* a release without tamper events */
+    }
+    do {
+        TRY(step_read(a, m, "tamper show", NULL, &reply));
+        if (!step_is(reply, "tamper", "none")) {
+            return cli_error(a->s, ERR_REFUSED,
+                             "member %s stays sealed after a tamper event (state: %s); see "
+                             "'ringkeep tamper show' on it",
+                             m->name, step_text(reply, "tamper"));
+        }
+        if (!step_is(reply, "current", "no")) {
+            return ERR_OK;
+        }
+    } while (step_pause(&since_ms, a->wait_ms));
+    a->gave_up = true;
+    return cli_error(a->s, ERR_NO_QUORUM,
+                     "member %s is sealed and reaches no majority; start the others, or run "
+                     "'ringkeep cluster authorize' on it",
+                     m->name);
+}
+
 /* The other members get time to unseal from the serving one, which needs no password. */
 static enum err unseal(struct apply *a, const struct declared_member *m)
 {
@@ -187,7 +215,10 @@ static enum err unseal(struct apply *a, const struct declared_member *m)
     if (is_new(a, m) || is_in(a, m, "authorized")) {
         return ERR_OK;
     }
+    TRY(is_in(a, m, "sealed") ? check_tamper(a, m) : ERR_OK);
     TRY(m == a->serving ? ERR_OK : watch_unsealing(a, m, a->wait_ms / 2));
+    TRY(m != a->serving && is_in(a, m, "sealed") ? check_tamper(a, m)
+                                                 : ERR_OK); /* after the wait */
     step_begin(&x, a, m, "cluster authorize", NULL, NULL);
     TRY(is_in(a, m, "sealed") ? step_take(&x, "%s", m->name) : ERR_OK);
     return await_unsealed(a, m);
