@@ -27,9 +27,13 @@ static bool add_actions(posix_spawn_file_actions_t *files, const struct child_op
     if (o->directory != NULL && posix_spawn_file_actions_addchdir_np(files, o->directory) != 0) {
         return false;
     }
+    if (o->extra > 0 && posix_spawn_file_actions_adddup2(files, o->extra, CHILD_EXTRA_FD) != 0) {
+        return false;
+    }
+    const int last = o->extra > 0 ? CHILD_EXTRA_FD : STDERR_FILENO;
     return !o->isolated ||
            (posix_spawn_file_actions_addopen(files, STDERR_FILENO, "/dev/null", O_WRONLY, 0) == 0 &&
-            libc_spawn_close_from(files, STDERR_FILENO + 1) == 0);
+            libc_spawn_close_from(files, last + 1) == 0);
 }
 
 int child_start(const struct child_options *options, pid_t *pid)

@@ -9,6 +9,7 @@
 #include <sys/types.h>
 
 #define CHILD_NO_TIMEOUT UINT64_MAX
+#define CHILD_EXTRA_FD 3
 
 struct child_options {
     const char *const *argv;
@@ -18,6 +19,7 @@ struct child_options {
     /* For the daemon: does not search PATH, unblocks all signals, discards standard error and
      * closes all other descriptors. */
     bool isolated;
+    int extra; /* if positive, a descriptor that the child gets as CHILD_EXTRA_FD */
 };
 
 /* Returns 0, or an errno value if the program could not be executed. */

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* JWS compact serialization (RFC 7515) and key sets. Claims are parsed only after the signature has
- * been verified. */
+/* JWS compact serialization (RFC 7515) and key sets. jwt_verify parses claims only after it has
+ * verified the signature. */
 #include "http/jwt.h"
 
 #include <string.h>
 
 #include "base/crypt/base64.h"
 #include "base/crypt/digest.h"
+#include "base/text.h"
 #include "http/limits.h"
 
 static const struct algorithm {
@@ -226,6 +227,22 @@ enum err jwt_verify(const struct jwt_keys *keys,
     }
     *claims = json_incref(payload);
     return ERR_OK;
+}
+
+json_t *jwt_peek(const char *token, enum jwt_part part)
+{
+    const char *first = strchr(token, '.'), *last = strrchr(token, '.');
+    if (first == NULL || last == NULL || first == last || strlen(token) > LIMIT_JWT ||
+        text_has_control(bytes_of_text(token))) {
+        return NULL;
+    }
+    return part == JWT_HEADER ? decode_part(token, first) : decode_part(first + 1, last);
+}
+
+bool jwt_is_algorithm(const char *name)
+{
+    json_auto_t *header = json_pack("{ss}", "alg", name);
+    return algorithm_of(header) != NULL;
 }
 
 bool jwt_has_audience(const json_t *claims, const char *audience)

@@ -30,6 +30,10 @@ enum err jwt_verify(const struct jwt_keys *keys,
                     uint64_t now_s,
                     json_t **claims,
                     const char **why) MUST_USE;
+enum jwt_part { JWT_HEADER, JWT_CLAIMS };
+/* Decodes a part WITHOUT verifying the token. Returns NULL if the token is malformed. */
+json_t *jwt_peek(const char *token, enum jwt_part part);
+bool jwt_is_algorithm(const char *name);
 bool jwt_has_audience(const json_t *claims, const char *audience);
 
 #endif

@@ -20,4 +20,9 @@
 #define LIMIT_JWT_KEYS 32u
 #define LIMIT_JWT_SKEW_S 60u
 
+/* Requests to issuers (http/fetch.h) */
+#define LIMIT_FETCH_S 10u
+#define LIMIT_FETCH_URL 2048u
+#define LIMIT_FETCH_BODY 1048576u
+
 #endif

@@ -14,9 +14,9 @@
 #include "base/file.h"
 #include "base/syserr.h"
 #include "base/text.h"
+#include "http/fetch.h"
 #include "http/jwt.h"
 
-#define CURL "/usr/bin/curl"
 #define FLOW_SIZE 32u /* size in bytes: a u64 start time, then random bytes */
 #define DERIVED BASE64_SIZE(DIGEST_SIZE)
 #define MAX_SECRET_SIZE 4096u
@@ -94,15 +94,10 @@ static enum err compose(struct buf *out, const struct part *parts, size_t count)
 /* Fetches `url` with curl. `options` is a curl configuration, sent on stdin to hide its secrets. */
 static void fetch(struct console_task *t, const char *url, struct bytes options, console_cb next)
 {
-    const char *ca = t->c->a->settings->console.ca;
-    json_t *arguments = json_pack("[s s s s s s s o s s s s]", "--disable", "--globoff", "--silent",
-                                  "--show-error", "--stderr", "-", "--max-time",
-                                  json_sprintf("%u", LIMIT_OIDC_S), "--config", "-", "--url", url);
-    if (ca[0] != '\0') {
-        json_auto_t *trust = json_pack("[s s s s]", "--cacert", ca, "--capath", "/nonexistent");
-        (void)json_array_extend(arguments, trust);
-    }
-    console_run(t, CURL, arguments, options, next);
+    json_t *arguments = fetch_arguments(t->c->a->settings->console.ca, LIMIT_OIDC_S);
+    json_auto_t *target = json_pack("[s s]", "--url", url);
+    (void)json_array_extend(arguments, target);
+    console_run(t, FETCH_PROGRAM, arguments, options, next);
 }
 
 /* Checks that curl returned a JSON object. If not, fails the task and returns false. */

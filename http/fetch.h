@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Requests to other servers. curl makes them, so that no process with secrets contains an HTTP
+ * client. It gets no environment, and follows no redirect. */
+#ifndef RINGKEEP_HTTP_FETCH_H
+#define RINGKEEP_HTTP_FETCH_H
+
+#include <jansson.h>
+
+#include "base/bytes.h"
+
+#define FETCH_PROGRAM "/usr/bin/curl"
+#define FETCH_PROBLEM 256u
+
+/* Returns curl's arguments, except the URL. It reads further options from standard input, where
+ * secrets belong. If `ca_path` is not empty, only that file's CAs are trusted. */
+json_t *fetch_arguments(const char *ca_path, unsigned timeout_s);
+
+struct fetch {
+    const char *url;
+    const char *ca_pem, *bearer; /* may be empty */
+    const json_t *body;          /* NULL for a GET */
+    /* The outcome */
+    unsigned status; /* 0 without a complete response */
+    char problem[FETCH_PROBLEM];
+};
+/* Returns the JSON object of a 2xx response, or NULL and sets `problem`. Blocks for up to
+ * LIMIT_FETCH_S. Any thread. */
+json_t *fetch_json(struct fetch *f);
+/* The part of fetch_json that reads curl's output: the body, and then the three-digit status. */
+json_t *fetch_parse(struct fetch *f, struct bytes output, bool succeeded);
+/* Accepts HTTPS, and HTTP to a port on loopback, without a user name. */
+bool fetch_accepts_url(const char *url);
+
+#endif
