@@ -48,6 +48,15 @@
 #define LIMIT_GATEWAY_TOKEN_S 3600u        /* default lease of a login */
 #define LIMIT_GATEWAY_TOKEN_MAX_S 2764800u /* default maximum lifetime: 32 days */
 
+/* Login methods and their issuers */
+#define LIMIT_LOGIN_METHODS 256u
+#define LIMIT_ISSUER_REFRESH_MS 60000u /* a login fetches keys that are older */
+#define LIMIT_ISSUER_PACE_MS 2000u     /* average interval of fetches for unknown signatures */
+#define LIMIT_ISSUER_BURST 4u          /* fetches that may exceed that pace */
+#define LIMIT_ISSUER_REWRITE_S 3600u   /* interval at which unchanged keys are stored again */
+#define LIMIT_ISSUER_KEEP_S 86400u     /* stored keys are trusted for this long */
+#define LIMIT_CAPABILITY_PATHS 256u    /* per request to sys/capabilities */
+
 /* Kubernetes KMS and KMIP (docs/integrations/kubernetes.md, kmip.md) */
 #define LIMIT_KMS_CONNECTIONS 32u
 #define LIMIT_KMS_CALLS 32u /* concurrent calls per connection */

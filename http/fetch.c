@@ -48,9 +48,9 @@ bool fetch_accepts_url(const char *url)
 /* Appends a line of curl's configuration. `start` includes the opening quote. */
 static enum err add_option(struct buf *out, const char *start, struct bytes value)
 {
-    TRY(text_has_control(value) ? ERR_MALFORMED : ERR_OK);
     TRY(buf_append(out, bytes_of_text(start), LIMIT_FETCH_BODY));
     for (size_t i = 0; i < value.size; i++) {
+        TRY(value.data[i] < ' ' ? ERR_MALFORMED : ERR_OK); /* JSON text never has these */
         if (value.data[i] == '"' || value.data[i] == '\\') {
             TRY(buf_append(out, bytes_of_text("\\"), LIMIT_FETCH_BODY));
         }

@@ -30,6 +30,18 @@ enum err call_fail(struct call *c, unsigned status, const char *format, ...)
     return ERR_REFUSED;
 }
 
+void call_warn(struct call *c, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    json_auto_t *text = json_vsprintf(format, arguments);
+    va_end(arguments);
+    c->warnings = c->warnings == NULL ? json_array() : c->warnings;
+    if (!list_has(c->warnings, text_or_empty(text))) {
+        (void)json_array_append(c->warnings, text);
+    }
+}
+
 enum err call_not_found(struct call *c)
 {
     restart(c, 404);
@@ -81,9 +93,30 @@ void call_begin_data(struct call *c)
                          "info\":null,\"data\":");
 }
 
+static void write_warnings(struct call *c)
+{
+    if (c->warnings == NULL) {
+        writer_text(&c->out, ",\"warnings\":null");
+    } else {
+        writer_text(&c->out, ",\"warnings\":");
+        writer_json(&c->out, json_incref(c->warnings));
+    }
+}
+
 void call_end_data(struct call *c)
 {
-    writer_text(&c->out, ",\"warnings\":null,\"auth\":null}\n");
+    write_warnings(c);
+    writer_text(&c->out, ",\"auth\":null}\n");
+}
+
+enum err call_flat_data(struct call *c, json_t *data)
+{
+    TRY(call_data(c, data));
+    json_auto_t *all = json_loadb((const char *)c->out.text.data, c->out.text.size, 0, NULL);
+    TRY(json_object_update_missing(all, json_object_get(all, "data")) == 0 ? ERR_OK : ERR_NOMEM);
+    restart(c, 200);
+    writer_json(&c->out, json_incref(all));
+    return ERR_OK;
 }
 
 enum err call_data(struct call *c, json_t *data)
@@ -94,11 +127,11 @@ enum err call_data(struct call *c, json_t *data)
     return ERR_OK;
 }
 
-enum err call_auth(struct call *c, json_t *auth, const char *warning)
+enum err call_auth(struct call *c, json_t *auth)
 {
     call_begin_data(c);
-    writer_text(&c->out, "null,\"warnings\":");
-    writer_json(&c->out, warning == NULL ? json_null() : json_pack("[s]", warning));
+    writer_text(&c->out, "null");
+    write_warnings(c);
     writer_text(&c->out, ",\"auth\":");
     writer_json(&c->out, auth);
     writer_text(&c->out, "}\n");
@@ -174,7 +207,7 @@ static void log_call(const struct call *c)
         .peer = net_address_text(c->request->address, peer),
         .accessor = c->token == NULL ? NULL : c->token->accessor,
         .name = c->token == NULL ? c->subject_name : c->token->name,
-        .mount = c->mount == NULL ? NULL : c->mount->config->name,
+        .mount = c->mount == NULL ? c->login_path : c->mount->config->name,
         .key = c->route == NULL ? NULL : c->argument[0],
         .subject = c->subject,
         .status = c->status,
@@ -186,6 +219,9 @@ static void log_call(const struct call *c)
 
 void call_finish(struct call *c)
 {
+    if (c->status == 0 && c->warnings != NULL) {
+        (void)call_data(c, json_null());
+    }
     if (c->out.failed || !http_reserve(c->request, c->out.text.size)) {
         (void)call_fail(c, 503, "there is not enough memory for the response");
     }
@@ -204,6 +240,8 @@ void call_free(struct call *c)
     c->api->gateway->active--;
     cached_release((struct cached *)c->token);
     json_decref(c->body);
+    json_decref(c->method);
+    json_decref(c->warnings);
     buf_drop(&c->certificates);
     buf_drop(&c->out.text);
     free(c);

@@ -46,7 +46,8 @@ enum route_flag {
 
 struct call;
 struct route {
-    const char *pattern; /* `+` is a name, a final `?` an optional one, a final `*` anything */
+    /* `+` is a name, `#` a nested one, a final `?` an optional one, a final `*` anything */
+    const char *pattern;
     const char *operation;
     /* Writes call->out, or fails. Unless it has called call_fail, the error selects the status. */
     enum err (*handler)(struct call *c);
@@ -69,9 +70,12 @@ struct call {
     struct token *token;
     unsigned capabilities; /* the token's ACL capabilities at this path */
     size_t charged;
-    struct fields fields;    /* the parsed body for a mount's routes */
-    json_t *body;            /* the parsed body for sys/ and auth/ routes */
-    struct buf certificates; /* the client's TLS chain, for a login */
+    struct fields fields;          /* the parsed body for a mount's routes */
+    json_t *body;                  /* the parsed body for sys/ and auth/ routes */
+    struct buf certificates;       /* the client's TLS chain, for a login */
+    char login_path[GATEWAY_NAME]; /* PATH of auth/PATH/..., or empty for auth/token */
+    json_t *method;                /* the login method at that path, after route_resolve */
+    json_t *warnings;              /* NULL if there is none */
     struct batch *batch;
     size_t items;
     bool head_only;  /* only decides whether the body may be read */
@@ -83,7 +87,11 @@ struct call {
 
 /* Sets the route, mount and arguments, or fails. */
 enum err route_find(struct call *c) MUST_USE;
+/* Loads the login method, if the path names one, and selects the route for its type. Blocks. */
+enum err route_resolve(struct call *c) MUST_USE;
 
+/* Adds a warning to a response that is not written yet. Repetitions are dropped. */
+void call_warn(struct call *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Replaces the response with an error. Returns ERR_REFUSED. */
 enum err call_fail(struct call *c, unsigned status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
@@ -99,7 +107,9 @@ void call_begin_data(struct call *c);
 void call_end_data(struct call *c);
 /* These reply with `data` or `auth`, and release that JSON value. */
 enum err call_data(struct call *c, json_t *data);
-enum err call_auth(struct call *c, json_t *auth, const char *warning); /* warning may be NULL */
+enum err call_auth(struct call *c, json_t *auth);
+/* Like call_data, and repeats the fields beside `data`, as Vault's oldest routes do. */
+enum err call_flat_data(struct call *c, json_t *data);
 /* Answers a LIST with the sorted names, honoring `after` and `limit`. */
 enum err call_list(struct call *c, const json_t *names);
 /* A ringkeep_record_cb that appends the name to a JSON array. */
@@ -114,9 +124,6 @@ void call_free(struct call *c); /* without a response */
 
 enum err sys_health(struct call *c);
 enum err sys_seal_status(struct call *c);
-enum err sys_mounts(struct call *c);
-enum err sys_mount_enable(struct call *c);
-enum err sys_methods(struct call *c);
-enum err sys_method_enable(struct call *c);
+enum err sys_leader(struct call *c);
 
 #endif

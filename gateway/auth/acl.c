@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Parses and evaluates policies. Anything but `capabilities` is refused, since it would be a
- * restriction that the gateway does not enforce. */
+/* Parses and evaluates policies. As in Vault, JSON is another spelling of HCL, so one parser reads
+ * both. An unknown key is refused, since it may be a restriction that the gateway does not enforce.
+ */
 #include "gateway/auth/acl.h"
 
 #include <jansson.h>
@@ -9,21 +10,29 @@
 
 #include "gateway/limits.h"
 
+#define BOM "\xef\xbb\xbf"
 #define PATH_TEXT 1024u
 #define RULES_MAX ((size_t)LIMIT_GATEWAY_POLICIES * LIMIT_GATEWAY_SMALL_BODY)
+#define WRITES (ACL_CREATE | ACL_READ | ACL_UPDATE | ACL_DELETE | ACL_LIST)
 
-static enum err add_capability(struct bytes name, uint8_t *set, const char **why)
+struct parser {
+    const char *at;
+    const char *last; /* the start of the token that was examined last */
+    const char *why;
+    struct acl *acl;
+    bool only_denials;
+    char text[PATH_TEXT]; /* the last key or string; empty if it is too long */
+    char pattern[PATH_TEXT];
+    unsigned set;
+    bool listed; /* the rule has had its `capabilities` */
+};
+typedef enum err (*parse_cb)(struct parser *p);
+
+const char *acl_capability_name(unsigned bit)
 {
     static const char *const names[] = { "create", "read",  "update", "delete",
                                          "list",   "patch", "sudo",   "deny" };
-    for (unsigned i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        if (bytes_equal(name, bytes_of_text(names[i]))) {
-            *set = (uint8_t)(*set | 1u << i);
-            return ERR_OK;
-        }
-    }
-    *why = "a capability must be create, read, update, delete, list, patch, sudo or deny";
-    return ERR_MALFORMED;
+    return bit < sizeof(names) / sizeof(names[0]) ? names[bit] : NULL;
 }
 
 static bool is_pattern(struct bytes p)
@@ -37,50 +46,6 @@ static bool is_pattern(struct bytes p)
         }
     }
     return p.size > 0 && p.size < PATH_TEXT;
-}
-
-static enum err add_rule(struct acl *acl, struct bytes pattern, uint8_t set, const char **why)
-{
-    if (pattern.size > 0 && pattern.data[0] == '/') {
-        pattern = bytes_of(pattern.data + 1, pattern.size - 1);
-    }
-    if (!is_pattern(pattern)) {
-        *why = "a path may have + as a segment and * at its end, but no spaces or templates";
-        return ERR_MALFORMED;
-    }
-    TRY(buf_append(&acl->rules, bytes_of(&set, 1), RULES_MAX));
-    TRY(buf_append(&acl->rules, pattern, RULES_MAX));
-    return buf_append(&acl->rules, bytes_of("", 1), RULES_MAX);
-}
-
-static enum err add_json_capabilities(const json_t *list, uint8_t *set, const char **why)
-{
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const json_t *name = json_array_get(list, i);
-        TRY(add_capability(bytes_of(json_string_value(name), json_string_length(name)), set, why));
-    }
-    return ERR_OK;
-}
-
-static enum err add_json(struct acl *acl, const char *policy, const char **why)
-{
-    json_auto_t *document = json_loads(policy, JSON_REJECT_DUPLICATES, NULL);
-    json_t *paths = json_object_get(document, "path");
-    if (!json_is_object(paths) ||
-        json_object_size(document) != (json_object_get(document, "name") == NULL ? 1u : 2u)) {
-        return ERR_MALFORMED;
-    }
-    for (void *at = json_object_iter(paths); at != NULL; at = json_object_iter_next(paths, at)) {
-        const json_t *rule = json_object_iter_value(at),
-                     *list = json_object_get(rule, "capabilities");
-        uint8_t set = 0;
-        if (!json_is_array(list) || json_object_size(rule) != 1) {
-            return ERR_MALFORMED;
-        }
-        TRY(add_json_capabilities(list, &set, why));
-        TRY(add_rule(acl, bytes_of_text(json_object_iter_key(at)), set, why));
-    }
-    return ERR_OK;
 }
 
 /* Skips white space and comments. */
@@ -99,50 +64,209 @@ static const char *skip(const char *at)
     }
 }
 
-static bool take(const char **at, const char *word)
+static enum err require(struct parser *p, bool condition, const char *why)
 {
-    *at = skip(*at);
-    const bool found = strncmp(*at, word, strlen(word)) == 0;
-    *at += found ? strlen(word) : 0;
+    p->why = condition ? p->why : why;
+    return condition ? ERR_OK : ERR_MALFORMED;
+}
+
+static char peek(struct parser *p)
+{
+    p->at = skip(p->at);
+    p->last = *p->at == '\0' ? p->last : p->at;
+    return *p->at;
+}
+
+static bool take(struct parser *p, char sign)
+{
+    const bool found = peek(p) == sign;
+    p->at += found ? 1 : 0;
     return found;
 }
 
-static bool take_string(const char **at, struct bytes *out)
+static bool take_assignment(struct parser *p)
 {
-    if (!take(at, "\"")) {
-        return false;
-    }
-    *out = bytes_of(*at, strcspn(*at, "\"\\"));
-    *at += out->size;
-    return take(at, "\"");
+    return take(p, '=') || take(p, ':');
 }
 
-static enum err add_block(struct acl *acl, const char **at, const char **why)
+static bool is(const struct parser *p, const char *text)
 {
-    struct bytes pattern, name;
-    uint8_t set = 0;
-    if (!take(at, "path") || !take_string(at, &pattern) || !take(at, "{") ||
-        !take(at, "capabilities") || !take(at, "=") || !take(at, "[")) {
-        return ERR_MALFORMED;
-    }
-    for (bool more = true; !take(at, "]"); more = take(at, ",")) {
-        TRY(more && take_string(at, &name) ? add_capability(name, &set, why) : ERR_MALFORMED);
-    }
-    (void)take(at, ",");
-    return take(at, "}") ? add_rule(acl, pattern, set, why) : ERR_MALFORMED;
+    return strcmp(p->text, text) == 0;
 }
 
-enum err acl_add(struct acl *acl, const char *policy, const char **why)
+static void keep(struct parser *p, struct bytes text)
 {
-    *why = "expected only rules of the form: path \"PATTERN\" { capabilities = [\"update\"] }";
-    (void)take(&policy, "\xef\xbb\xbf");
-    if (*skip(policy) == '{') {
-        return add_json(acl, policy, why);
+    text.size = text.size < sizeof(p->text) ? text.size : 0;
+    bytes_copy(p->text, text);
+    p->text[text.size] = '\0';
+}
+
+static enum err read_value(struct parser *p)
+{
+    json_error_t end;
+    (void)peek(p);
+    json_auto_t *value = json_loads(p->at, JSON_DECODE_ANY | JSON_DISABLE_EOF_CHECK, &end);
+    TRY(require(p, value != NULL, "expected a string between straight double quotes"));
+    keep(p, bytes_of(json_string_value(value), json_string_length(value)));
+    p->at += end.position;
+    return ERR_OK;
+}
+
+static enum err read_key(struct parser *p)
+{
+    if (peek(p) == '"') {
+        return read_value(p);
     }
-    while (*skip(policy) != '\0') {
-        TRY(add_block(acl, &policy, why));
+    const size_t size =
+        strspn(p->at, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-");
+    keep(p, bytes_of(p->at, size));
+    p->at += size;
+    return require(p, size > 0, "expected a name, or a string between straight double quotes");
+}
+
+static enum err read_object(struct parser *p, parse_cb member)
+{
+    TRY(require(p, take(p, '{'), "expected {"));
+    while (!take(p, '}')) {
+        TRY(require(p, peek(p) != '\0', "expected }"));
+        TRY(member(p));
+        (void)take(p, ',');
     }
     return ERR_OK;
+}
+
+static enum err read_list(struct parser *p, parse_cb element)
+{
+    TRY(require(p, take(p, '['), "expected ["));
+    for (bool more = true; !take(p, ']'); more = take(p, ',')) {
+        TRY(require(p, more, "expected a comma or ]"));
+        TRY(element(p));
+    }
+    return ERR_OK;
+}
+
+static enum err read_capability(struct parser *p)
+{
+    TRY(read_value(p));
+    for (unsigned bit = 0; acl_capability_name(bit) != NULL; bit++) {
+        if (is(p, acl_capability_name(bit))) {
+            p->set |= 1u << bit;
+            return ERR_OK;
+        }
+    }
+    /* No route needs OpenBao's `scan`. */
+    return require(p, is(p, "scan"),
+                   "a capability must be create, read, update, delete, list, patch, sudo or deny");
+}
+
+/* Reads the value of `policy`, Vault's older notation for a set of capabilities. */
+static enum err read_level(struct parser *p)
+{
+    TRY(read_value(p));
+    const unsigned set = is(p, "deny")    ? ACL_DENY
+                         : is(p, "read")  ? ACL_READ | ACL_LIST
+                         : is(p, "write") ? WRITES
+                         : is(p, "sudo")  ? WRITES | ACL_SUDO
+                                          : 0;
+    p->set |= set;
+    return require(p, set != 0, "policy must be read, write, sudo or deny");
+}
+
+static enum err read_rule_member(struct parser *p)
+{
+    TRY(read_key(p));
+    TRY(require(p, !is(p, "path"), "expected } before the next path"));
+    TRY(require(p, is(p, "capabilities") || is(p, "policy") || is(p, "comment"),
+                "a rule supports only capabilities, policy and comment"));
+    TRY(require(p, take_assignment(p), "expected = (in JSON, a colon)"));
+    if (!is(p, "capabilities")) {
+        return is(p, "policy") ? read_level(p) : read_value(p);
+    }
+    TRY(require(p, !p->listed, "the rule has capabilities twice"));
+    p->listed = true;
+    return read_list(p, read_capability);
+}
+
+static enum err read_rule(struct parser *p)
+{
+    p->set = 0;
+    p->listed = false;
+    TRY(read_object(p, read_rule_member));
+    const uint8_t set = (uint8_t)p->set;
+    if (p->only_denials && (set & ACL_DENY) == 0) {
+        return ERR_OK;
+    }
+    TRY(buf_append(&p->acl->rules, bytes_of(&set, 1), RULES_MAX));
+    return buf_append(&p->acl->rules, bytes_of(p->pattern, strlen(p->pattern) + 1), RULES_MAX);
+}
+
+static enum err read_path(struct parser *p)
+{
+    TRY(read_key(p));
+    const char *pattern = p->text + (p->text[0] == '/' ? 1 : 0);
+    TRY(require(p, is_pattern(bytes_of_text(pattern)),
+                "a path may have + as a segment and * at its end, but no spaces or templates"));
+    memcpy(p->pattern, pattern, strlen(pattern) + 1);
+    (void)take_assignment(p);
+    return peek(p) == '[' ? read_list(p, read_rule) : read_rule(p);
+}
+
+static enum err read_paths(struct parser *p)
+{
+    return read_object(p, read_path);
+}
+
+static enum err read_policy_member(struct parser *p)
+{
+    TRY(read_key(p));
+    TRY(require(p, is(p, "path") || is(p, "name"),
+                "expected a rule of the form: path \"PATTERN\" { capabilities = [\"update\"] }"));
+    (void)take_assignment(p);
+    if (is(p, "name")) {
+        return read_value(p);
+    }
+    return peek(p) == '['   ? read_list(p, read_paths)
+           : peek(p) == '{' ? read_paths(p)
+                            : read_path(p);
+}
+
+static enum err read_policy(struct parser *p)
+{
+    p->at += bytes_start_with(bytes_of_text(p->at), BOM) ? strlen(BOM) : 0;
+    if (peek(p) == '{') {
+        TRY(read_object(p, read_policy_member));
+        return require(p, peek(p) == '\0', "expected nothing after the final }");
+    }
+    while (peek(p) != '\0') {
+        TRY(read_policy_member(p));
+        (void)take(p, ',');
+    }
+    return ERR_OK;
+}
+
+static enum err add(struct acl *acl, const char *policy, bool only_denials, struct acl_error *error)
+{
+    struct parser p = { .at = skip(policy),
+                        .last = policy,
+                        .why = "there are too many rules",
+                        .acl = acl,
+                        .only_denials = only_denials };
+    const enum err e = read_policy(&p);
+    *error = (struct acl_error){ p.why, 1 };
+    for (const char *at = policy; e != ERR_OK && at < p.last; at++) {
+        error->line += at[0] == '\n' || (at[0] == '\r' && at[1] != '\n') ? 1u : 0u;
+    }
+    return e;
+}
+
+enum err acl_add(struct acl *acl, const char *policy, struct acl_error *error)
+{
+    return add(acl, policy, false, error);
+}
+
+enum err acl_add_denials(struct acl *acl, const char *policy, struct acl_error *error)
+{
+    return add(acl, policy, true, error);
 }
 
 /* -- evaluation ------------------------------------------------------------------------- */

@@ -21,8 +21,17 @@ struct acl {
     struct buf rules; /* per rule: a capability byte, a pattern and a NUL */
 };
 
-/* Adds a policy's rules. On failure *why is a static sentence, and acl must be dropped. */
-enum err acl_add(struct acl *acl, const char *policy, const char **why) MUST_USE;
+struct acl_error {
+    const char *why; /* a static sentence */
+    unsigned line;
+};
+
+/* Adds a policy's rules. After a failure, acl must be dropped. */
+enum err acl_add(struct acl *acl, const char *policy, struct acl_error *error) MUST_USE;
+/* Adds only the rules that deny, which cannot grant anything. */
+enum err acl_add_denials(struct acl *acl, const char *policy, struct acl_error *error) MUST_USE;
+/* Returns the name of the capability 1 << bit, or NULL after the last one. */
+const char *acl_capability_name(unsigned bit);
 /* The capabilities of the most specific matching pattern. A list's path ends in a slash, which the
  * request and the pattern may omit. */
 unsigned acl_capabilities(const struct acl *acl, const char *path, bool lists);

@@ -29,13 +29,16 @@ static bool belongs_to(const json_t *secret, const json_t *role)
 
 enum err approle_role_of(struct gateway_mount *m, const json_t *secret, json_t **role)
 {
-    TRY(document_get(m, DOCUMENT_APPROLE, text_of(secret, "role"), role));
+    char name[RECORD_NAME];
+    TRY(document_name(secret, text_of(secret, "role"), name));
+    TRY(store_read(m, &(struct ringkeep_record){ document_space(DOCUMENT_APPROLE), name, 0 },
+                   RINGKEEP_LINEARIZABLE, role));
     return belongs_to(secret, *role) && !credential_has_expired(secret) ? ERR_OK : ERR_NOTFOUND;
 }
 
 static enum err role_in_path(struct call *c, json_t **role)
 {
-    const enum err e = document_get(c->api->store, DOCUMENT_APPROLE, c->argument[0], role);
+    const enum err e = document_get(c, DOCUMENT_APPROLE, c->argument[0], role);
     return e == ERR_NOTFOUND ? call_fail(c, 404, "role %s does not exist", c->argument[0]) : e;
 }
 
@@ -46,18 +49,63 @@ enum err approle_role_id(struct call *c)
     return call_data(c, json_pack("{ss}", "role_id", text_of(role, "role_id")));
 }
 
+enum err approle_set_role_id(struct call *c)
+{
+    json_auto_t *role = NULL;
+    if (json_object_size(c->body) != 1 || !is_set(c->body, "role_id")) {
+        return call_fail(c, 400, "this path takes role_id and no other field");
+    }
+    TRY(role_in_path(c, &role));
+    return document_write(c);
+}
+
+/* Reads a limit of a new secret id, which may be lower than its role's. */
+static enum err choose_limit(
+    struct call *c, const json_t *request, const char *name, uint64_t limit, json_int_t *out)
+{
+    const uint64_t wanted = number_of(request, name);
+    *out = (json_int_t)(wanted == 0 ? limit : wanted);
+    return limit != 0 && wanted > limit
+               ? call_fail(c, 400, "%s exceeds the role's secret_id_%s", name, name)
+               : ERR_OK;
+}
+
+static enum err read_metadata(struct call *c, const char *text, json_t **out)
+{
+    *out = json_loads(text[0] == '\0' || strcmp(text, "null") == 0 ? "{}" : text,
+                      JSON_REJECT_DUPLICATES, NULL);
+    bool valid = json_is_object(*out);
+    for (void *at = json_object_iter(*out); at != NULL; at = json_object_iter_next(*out, at)) {
+        valid = valid && json_string_value(json_object_iter_value(at)) != NULL;
+    }
+    return valid ? ERR_OK
+                 : call_fail(c, 400, "metadata must be the text of a JSON object of strings");
+}
+
 enum err approle_secret_create(struct call *c)
 {
-    static const struct setting none[] = { { 0 } };
+    static const struct setting settings[] = {
+        { "metadata", SETTING_TEXT, NULL },
+        { "ttl", SETTING_DURATION, NULL },
+        { "num_uses", SETTING_NUMBER, NULL },
+        { 0 },
+    };
     CREDENTIAL_SCOPED id = { 0 };
+    json_auto_t *request = json_object();
     json_auto_t *role = NULL;
-    TRY(settings_apply(c, none, c->body, NULL));
+    json_auto_t *metadata = NULL;
+    const json_int_t now = (json_int_t)clock_wall_s(clock_system());
+    json_int_t ttl = 0, uses = 0;
+    TRY(settings_apply(c, settings, c->body, request));
+    TRY(read_metadata(c, text_of(request, "metadata"), &metadata));
     TRY(role_in_path(c, &role));
-    const json_int_t ttl = (json_int_t)number_of(role, "secret_id_ttl"),
-                     uses = (json_int_t)number_of(role, "secret_id_num_uses");
-    json_auto_t *secret = json_pack("{ss ss sI sI}", "role", c->argument[0], "owner",
-                                    text_of(role, "instance"), "uses", uses, "expires",
-                                    ttl == 0 ? 0 : ttl + (json_int_t)clock_wall_s(clock_system()));
+    TRY(choose_limit(c, request, "ttl", number_of(role, "secret_id_ttl"), &ttl));
+    TRY(choose_limit(c, request, "num_uses", number_of(role, "secret_id_num_uses"), &uses));
+    json_auto_t *secret =
+        json_pack("{ss ss sI sI sI sI sO}", "role", c->argument[0], "owner",
+                  text_of(role, "instance"), "uses", uses, "expires", ttl == 0 ? 0 : now + ttl,
+                  "created", now, "ttl", ttl, "meta", metadata);
+    TRY(method_bind(c, secret));
     TRY(credential_issue(c->api->store, SPACE_SECRET_ID, secret, &id));
     memcpy(c->subject, id.accessor, ACCESSOR_TEXT);
     return call_data(c, json_pack("{ss ss sI sI}", "secret_id", id.text, "secret_id_accessor",
@@ -88,6 +136,35 @@ enum err approle_secret_list(struct call *c)
     return call_list(c, names);
 }
 
+enum err approle_secret_read(struct call *c)
+{
+    const enum credential_naming by = (enum credential_naming)c->route->variant;
+    json_auto_t *role = NULL;
+    json_auto_t *secret = NULL;
+    char created[TIME_TEXT], expiry[TIME_TEXT];
+    TRY(credential_select(c, by == BY_ACCESSOR ? "secret_id_accessor" : "secret_id", by));
+    TRY(role_in_path(c, &role));
+    const enum err e =
+        store_read(c->api->store, &(struct ringkeep_record){ SPACE_SECRET_ID, c->subject, 0 },
+                   RINGKEEP_LINEARIZABLE, &secret);
+    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    if (e == ERR_NOTFOUND || !belongs_to(secret, role) || credential_has_expired(secret)) {
+        /* Terraform recognizes an expired secret id by these words. */
+        return by == BY_ACCESSOR ? call_fail(c, 404, "failed to find accessor entry %s", c->subject)
+                                 : ERR_OK;
+    }
+    const uint64_t expires = number_of(secret, "expires");
+    json_t *metadata = json_object_get(secret, "meta");
+    return call_data(
+        c, json_pack("{ss sI sI ss ss so s[] s[]}", "secret_id_accessor", c->subject,
+                     "secret_id_num_uses", (json_int_t)number_of(secret, "uses"), "secret_id_ttl",
+                     (json_int_t)number_of(secret, "ttl"), "creation_time",
+                     time_text(number_of(secret, "created"), created), "expiration_time",
+                     expires == 0 ? "0001-01-01T00:00:00Z" : time_text(expires, expiry), "metadata",
+                     metadata == NULL ? json_object() : json_incref(metadata), "cidr_list",
+                     "token_bound_cidrs"));
+}
+
 enum err approle_secret_destroy(struct call *c)
 {
     const enum credential_naming by = (enum credential_naming)c->route->variant;
@@ -109,7 +186,8 @@ static enum err log_in_once(struct call *c)
     struct ringkeep_record r = { SPACE_SECRET_ID, c->subject, 0 };
     TRY(store_read(m, &r, RINGKEEP_LINEARIZABLE, &secret));
     TRY(approle_role_of(m, secret, &role));
-    if (!credential_matches(secret, text_of(c->body, "secret_id")) ||
+    if (strcmp(text_of(secret, "scope"), text_of(c->method, "scope")) != 0 ||
+        !credential_matches(secret, text_of(c->body, "secret_id")) ||
         !secret_equal(bytes_of_text(text_of(role, "role_id")),
                       bytes_of_text(text_of(c->body, "role_id")))) {
         return ERR_NOTFOUND;
@@ -121,7 +199,8 @@ static enum err log_in_once(struct call *c)
         TRY(set_number(secret, "uses", uses - 1));
         TRY(store_write(m, &r, secret));
     }
-    return token_grant(c, text_of(secret, "role"), role, c->subject);
+    return token_grant(c, text_of(secret, "role"), role, c->subject,
+                       json_object_get(secret, "meta"));
 }
 
 enum err approle_login(struct call *c)

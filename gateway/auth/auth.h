@@ -34,11 +34,21 @@ enum err settings_apply(struct call *c,
                         const struct setting *table,
                         json_t *given,
                         json_t *out) MUST_USE;
+/* Adds older names, and the default of each missing field: empty, or the first choice. */
+enum err settings_complete(const struct setting *table, json_t *document) MUST_USE;
+/* Whether a field has a text, list or object that is not empty. */
+bool is_set(const json_t *object, const char *name);
+/* Returns a JSON string without the white space around `text`. */
+json_t *trimmed(struct bytes text);
 
 /* -- store.c: records and credentials --------------------------------------------------- */
 
 #define SPACE_TOKEN "gateway/token"
 #define SPACE_SECRET_ID "gateway/secret-id"
+#define SPACE_POLICY "gateway/policy"
+#define SPACE_MOUNT "gateway/mount"
+#define SPACE_ISSUER_KEYS "gateway/issuer-keys"
+#define RECORD_NAME (RINGKEEP_NAME_MAX + 1)
 
 /* `flags` are those of ringkeep_record_get. */
 enum err store_read(struct gateway_mount *m,
@@ -50,6 +60,12 @@ enum err store_delete(struct gateway_mount *m,
                       const char *space,
                       const char *name) MUST_USE; /* idempotent */
 enum err store_names(struct gateway_mount *m, const char *space, json_t *names) MUST_USE;
+/* Collects the rest of each name that starts with `prefix`. An empty one excludes nested names. */
+enum err store_names_below(struct gateway_mount *m,
+                           const char *space,
+                           const char *prefix,
+                           unsigned flags,
+                           json_t *names) MUST_USE;
 /* Runs a read-modify-write step, and retries it on ERR_CONFLICT up to LIMIT_GATEWAY_ATTEMPTS
  * times. */
 enum err store_retry(struct call *c, enum err (*step)(struct call *c)) MUST_USE;
@@ -79,6 +95,42 @@ enum err auth_tidy(struct gateway_mount *m) MUST_USE;
 /* Deletes and counts every token and secret id. Returns ERR_BUSY if new ones keep appearing. */
 enum err auth_revoke_all(struct gateway_mount *m, size_t *count) MUST_USE;
 
+/* -- mounts.c: the settings of transit mounts, and the paths of login methods ----------- */
+
+enum mount_kind { MOUNT_TRANSIT, MOUNT_LOGIN };
+/* Each type of login method is always enabled at the path of its name. */
+bool method_is_type(const char *name);
+/* Returns the size of the method's path at the start of what follows auth/. */
+size_t method_path_size(const char *path);
+/* Reads a login method. Its `scope` precedes the names of its documents, and is empty at a default
+ * path. */
+enum err method_get(struct gateway_mount *m,
+                    const char *path,
+                    unsigned flags,
+                    json_t **out) MUST_USE;
+/* Ties a new token or secret id to the call's method. */
+enum err method_bind(const struct call *c, json_t *credential) MUST_USE;
+/* Returns ERR_NOTFOUND if the credential's method has been disabled. */
+enum err method_check(struct gateway_mount *m, const json_t *credential, unsigned flags) MUST_USE;
+enum err mounts_list(struct call *c);
+enum err mounts_read(struct call *c);
+enum err mounts_read_tuning(struct call *c);
+enum err mounts_tune(struct call *c);
+enum err mounts_enable(struct call *c);
+enum err mounts_disable(struct call *c);
+
+/* -- policies.c: finding policies by name ----------------------------------------------- */
+
+/* Validates names, and gives each the spelling of its stored policy, or warns. */
+enum err policies_resolve(struct call *c, const json_t *names, json_t **out) MUST_USE;
+void policies_report_collisions(struct call *c, const json_t *stored);
+/* Adds the rules of one of a token's policies. */
+enum err policies_load(struct gateway_mount *m, const char *name, struct acl *acl) MUST_USE;
+enum err policies_check(struct call *c, json_t *document);
+/* Gives the name in the path its stored spelling, if the token may read that. */
+enum err policies_select(struct call *c) MUST_USE;
+enum err policies_check_deletion(struct call *c) MUST_USE;
+
 /* -- documents.c: policies, roles and issuers ------------------------------------------- */
 
 enum document_kind {
@@ -93,17 +145,18 @@ enum document_kind {
 };
 #define CONFIG_NAME "config"
 const char *document_space(unsigned kind);
-const char *document_label(unsigned kind);
-/* Reads a document linearizably. */
-enum err document_get(struct gateway_mount *m,
-                      unsigned kind,
-                      const char *name,
-                      json_t **out) MUST_USE;
+/* Composes a record's name. `owner` is a login method or one of its credentials, or NULL. Returns
+ * ERR_NOTFOUND for an invalid name. */
+enum err document_name(const json_t *owner, const char *name, char out[RECORD_NAME]) MUST_USE;
+/* These read the documents of the call's login method, linearizably. */
+enum err document_get(struct call *c, unsigned kind, const char *name, json_t **out) MUST_USE;
+enum err document_names(struct call *c, unsigned kind, json_t *names) MUST_USE;
+/* Deletes the roles and the issuer of the call's login method. */
+enum err document_delete_all(struct call *c) MUST_USE;
 enum err document_read(struct call *c);
 enum err document_write(struct call *c);
 enum err document_delete(struct call *c);
 enum err document_list(struct call *c);
-enum err policies_check(struct call *c, const json_t *policies) MUST_USE;
 
 /* -- token.c ---------------------------------------------------------------------------- */
 
@@ -125,8 +178,13 @@ enum err token_expiry(struct gateway_mount *m,
                       unsigned flags,
                       uint64_t *out_s) MUST_USE;
 enum err token_issue_root(struct gateway_mount *m, uint64_t ttl_s, struct credential *out) MUST_USE;
-/* Issues a token for a successful login. `who` is the identity that the method established. */
-enum err token_grant(struct call *c, const char *role_name, const json_t *role, const char *who);
+/* Issues a token for a successful login. `who` is the identity that the method established, and
+ * `details` is further metadata or NULL. */
+enum err token_grant(
+    struct call *c, const char *role_name, const json_t *role, const char *who, json_t *details);
+/* Revokes the tokens of a login method at its default path. */
+enum err token_revoke_logins(struct gateway_mount *m, const char *type) MUST_USE;
+enum err token_capabilities(struct call *c);
 enum err token_create(struct call *c);
 enum err token_lookup(struct call *c);
 enum err token_renew(struct call *c);
@@ -134,12 +192,14 @@ enum err token_revoke(struct call *c);
 enum err token_list(struct call *c);
 enum err token_tidy(struct call *c);
 
-/* -- approle.c, cert.c and jwt_login.c. The checks validate a document before it is stored. */
+/* -- The login methods. The checks validate a document before it is stored. */
 
 enum err approle_check(struct call *c, json_t *role);
 /* Loads a secret id's role. Returns ERR_NOTFOUND if the id has expired or the role was deleted. */
 enum err approle_role_of(struct gateway_mount *m, const json_t *secret, json_t **role) MUST_USE;
 enum err approle_role_id(struct call *c);
+enum err approle_set_role_id(struct call *c);
+enum err approle_secret_read(struct call *c);
 enum err approle_secret_create(struct call *c);
 enum err approle_secret_list(struct call *c);
 enum err approle_secret_destroy(struct call *c);
@@ -149,6 +209,8 @@ enum err cert_login(struct call *c);
 enum err jwt_check_config(struct call *c, json_t *config);
 enum err jwt_check_role(struct call *c, json_t *role);
 enum err kubernetes_check_role(struct call *c, json_t *role);
+enum err kubernetes_check_config(struct call *c, json_t *config);
+enum err kubernetes_login(struct call *c);
 enum err jwt_login(struct call *c);
 bool any_glob_matches(const json_t *patterns, struct bytes text);
 

@@ -43,7 +43,7 @@ static void on_name(void *arg, enum public_name kind, struct bytes name)
 static enum err try_role(struct call *c, const char *name)
 {
     json_auto_t *role = NULL;
-    TRY(document_get(c->api->store, DOCUMENT_CERT, name, &role));
+    TRY(document_get(c, DOCUMENT_CERT, name, &role));
     struct matching m = { .role = role };
     bool good = public_verify_client(buf_bytes(&c->certificates),
                                      bytes_of_text(text_of(role, "certificate")),
@@ -51,7 +51,7 @@ static enum err try_role(struct call *c, const char *name)
     for (size_t i = 0; i < CONSTRAINTS; i++) {
         good = good && (m.met[i] || json_array_size(json_object_get(role, constraints[i])) == 0);
     }
-    return good ? token_grant(c, name, role, m.who) : ERR_NOTFOUND;
+    return good ? token_grant(c, name, role, m.who, NULL) : ERR_NOTFOUND;
 }
 
 enum err cert_login(struct call *c)
@@ -63,7 +63,7 @@ enum err cert_login(struct call *c)
         return call_fail(c, 400, "a TLS client certificate is required");
     }
     if (name[0] == '\0') {
-        TRY(store_names(c->api->store, document_space(DOCUMENT_CERT), names));
+        TRY(document_names(c, DOCUMENT_CERT, names));
     }
     if (json_array_size(names) > LIMIT_GATEWAY_ATTEMPTS) {
         return call_fail(c, 400, "there are too many roles to try: select one with 'name'");

@@ -48,7 +48,9 @@ static const struct setting jwt[] = {
     { "bound_subject", SETTING_TEXT, NULL },
     { "bound_claims", SETTING_MAP, NULL },
     { "bound_claims_type", SETTING_CHOICE, "|string|glob|" },
-    { "allowed_redirect_uris", SETTING_LIST, NULL }, /* ignored, but hvac requires it */
+    { "claim_mappings", SETTING_MAP, NULL },
+    { "user_claim_json_pointer", SETTING_FLAG, NULL }, /* a leading slash implies it */
+    { "allowed_redirect_uris", SETTING_LIST, NULL },   /* ignored, but hvac requires it */
     { 0 },
 };
 static const struct setting kubernetes[] = {
@@ -56,11 +58,20 @@ static const struct setting kubernetes[] = {
     { "bound_service_account_names", SETTING_LIST, NULL },
     { "bound_service_account_namespaces", SETTING_LIST, NULL },
     { "audience", SETTING_TEXT, NULL },
+    { "alias_name_source", SETTING_CHOICE,
+      "|serviceaccount_uid|serviceaccount_name|" }, /* unused */
     { 0 },
 };
 static const struct setting jwt_config[] = {
     { "jwt_validation_pubkeys", SETTING_LIST, NULL },
     { "jwks", SETTING_TEXT, NULL },
+    { "jwks_url", SETTING_TEXT, NULL },
+    { "jwks_ca_pem", SETTING_TEXT, NULL },
+    { "oidc_discovery_url", SETTING_TEXT, NULL },
+    { "oidc_discovery_ca_pem", SETTING_TEXT, NULL },
+    { "skip_jwks_validation", SETTING_FLAG, NULL },
+    { "jwt_supported_algs", SETTING_LIST, NULL },
+    { "namespace_in_state", SETTING_FLAG, NULL }, /* unused, but true by default in Vault */
     { "bound_issuer", SETTING_TEXT, NULL },
     { "default_role", SETTING_TEXT, NULL },
     { 0 },
@@ -69,36 +80,36 @@ static const struct setting kubernetes_config[] = {
     { "pem_keys", SETTING_LIST, NULL },
     { "jwks", SETTING_TEXT, NULL },
     { "issuer", SETTING_TEXT, NULL },
-    { "kubernetes_host", SETTING_TEXT, NULL }, /* clients require it; answered with a warning */
+    { "disable_iss_validation", SETTING_FLAG, NULL },
+    { "kubernetes_host", SETTING_TEXT, NULL },
+    { "kubernetes_ca_cert", SETTING_TEXT, NULL },
+    { "token_reviewer_jwt", SETTING_TEXT, NULL },
+    { "token_reviewer_jwt_set", SETTING_FLAG, NULL },
+    { "disable_local_ca_jwt", SETTING_FLAG, NULL },
     { 0 },
 };
 
-static enum err check_policy(struct call *c, json_t *document)
-{
-    struct acl acl = { 0 };
-    const char *why = "";
-    if (strcmp(c->argument[0], "root") == 0) {
-        return call_fail(c, 400, "the root policy cannot be changed");
-    }
-    const bool good =
-        acl_add(&acl, text_of(document, "policy"), &why) == ERR_OK && acl.rules.size > 0;
-    buf_drop(&acl.rules);
-    return good ? ERR_OK : call_fail(c, 400, "invalid policy: %s", why);
-}
-
+#define ROLE_FIXED(more) "{\"token_num_uses\":0,\"token_bound_cidrs\":[]" more "}"
 static const struct {
-    const char *space;
+    const char *space, *method;
     const struct setting *settings;
     enum err (*check)(struct call *c, json_t *document);
+    const char *fixed; /* fields that Terraform reads back, with their only supported values */
 } kinds[DOCUMENT_KINDS] = {
-    [DOCUMENT_POLICY] = { "gateway/policy", policy, check_policy },
-    [DOCUMENT_APPROLE] = { "gateway/approle", approle, approle_check },
-    [DOCUMENT_CERT] = { "gateway/cert", cert, cert_check },
-    [DOCUMENT_JWT] = { "gateway/jwt", jwt, jwt_check_role },
-    [DOCUMENT_KUBERNETES] = { "gateway/kubernetes", kubernetes, kubernetes_check_role },
-    [DOCUMENT_JWT_CONFIG] = { "gateway/jwt-config", jwt_config, jwt_check_config },
-    [DOCUMENT_KUBERNETES_CONFIG] = { "gateway/kubernetes-config", kubernetes_config,
-                                     jwt_check_config },
+    [DOCUMENT_POLICY] = { SPACE_POLICY, NULL, policy, policies_check, "{}" },
+    [DOCUMENT_APPROLE] = { "gateway/approle", "approle", approle, approle_check,
+                           ROLE_FIXED(",\"bind_secret_id\":true,\"secret_id_bound_cidrs\":[],"
+                                      "\"local_secret_ids\":false") },
+    [DOCUMENT_CERT] = { "gateway/cert", "cert", cert, cert_check,
+                        ROLE_FIXED(",\"allowed_names\":[],\"required_extensions\":[]") },
+    [DOCUMENT_JWT] = { "gateway/jwt", "jwt", jwt, jwt_check_role,
+                       ROLE_FIXED(",\"groups_claim\":\"\",\"clock_skew_leeway\":0,\"expiration_"
+                                  "leeway\":0,\"not_before_leeway\":0") },
+    [DOCUMENT_KUBERNETES] = { "gateway/kubernetes", "kubernetes", kubernetes, kubernetes_check_role,
+                              ROLE_FIXED("") },
+    [DOCUMENT_JWT_CONFIG] = { "gateway/jwt-config", "jwt", jwt_config, jwt_check_config, "{}" },
+    [DOCUMENT_KUBERNETES_CONFIG] = { "gateway/kubernetes-config", "kubernetes", kubernetes_config,
+                                     kubernetes_check_config, "{}" },
 };
 
 const char *document_space(unsigned kind)
@@ -106,55 +117,58 @@ const char *document_space(unsigned kind)
     return kinds[kind].space;
 }
 
-const char *document_label(unsigned kind)
-{
-    return kinds[kind].space + strlen("gateway/");
-}
-
 static const char *name_of(const struct call *c)
 {
     return c->argument[0][0] == '\0' ? CONFIG_NAME : c->argument[0];
 }
 
-enum err document_get(struct gateway_mount *m, unsigned kind, const char *name, json_t **out)
+enum err document_name(const json_t *owner, const char *name, char out[RECORD_NAME])
 {
-    return store_read(m, &(struct ringkeep_record){ kinds[kind].space, name, 0 },
+    return snprintf(out, RECORD_NAME, "%s%s", text_of(owner, "scope"), name) < (int)RECORD_NAME &&
+                   gateway_is_name(name)
+               ? ERR_OK
+               : ERR_NOTFOUND;
+}
+
+enum err document_get(struct call *c, unsigned kind, const char *name, json_t **out)
+{
+    char full[RECORD_NAME];
+    TRY(document_name(c->method, name, full));
+    return store_read(c->api->store, &(struct ringkeep_record){ kinds[kind].space, full, 0 },
                       RINGKEEP_LINEARIZABLE, out);
+}
+
+enum err document_names(struct call *c, unsigned kind, json_t *names)
+{
+    return store_names_below(c->api->store, kinds[kind].space, text_of(c->method, "scope"),
+                             RINGKEEP_LINEARIZABLE, names);
 }
 
 enum err document_read(struct call *c)
 {
+    const unsigned kind = c->route->variant;
     json_auto_t *document = NULL;
-    const enum err e = document_get(c->api->store, c->route->variant, name_of(c), &document);
+    json_auto_t *fixed = json_loads(kinds[kind].fixed, 0, NULL);
+    TRY(kind == DOCUMENT_POLICY ? policies_select(c) : ERR_OK);
+    const enum err e = document_get(c, kind, name_of(c), &document);
     TRY(e == ERR_NOTFOUND ? call_not_found(c) : e);
-    for (const struct setting *s = kinds[c->route->variant].settings; s->name != NULL; s++) {
-        json_t *value = json_object_get(document, s->name);
-        if (value == NULL || s->other == NULL || s->kind == SETTING_CHOICE ||
-            strcmp(s->name, "name") == 0) {
-            continue;
-        }
-        TRY(set_value(document, s->other, json_incref(value)));
-    }
+    TRY(settings_complete(kinds[kind].settings, document));
+    TRY(json_object_update(document, fixed) == 0 ? ERR_OK : ERR_NOMEM);
     (void)json_object_del(document, "role_id"); /* readable only at role-id, under its own ACL */
     (void)json_object_del(document, "instance");
+    (void)json_object_del(document, "token_reviewer_jwt");
     return call_data(c, json_incref(document));
-}
-
-enum err policies_check(struct call *c, const json_t *policies)
-{
-    for (size_t i = 0; i < json_array_size(policies); i++) {
-        if (i >= LIMIT_GATEWAY_POLICIES || !gateway_is_name(text_at(policies, i))) {
-            return call_fail(c, 400, "policies must be at most %u valid names",
-                             LIMIT_GATEWAY_POLICIES);
-        }
-    }
-    return ERR_OK;
 }
 
 static enum err write_once(struct call *c)
 {
     const unsigned kind = c->route->variant;
-    struct ringkeep_record record = { kinds[kind].space, name_of(c), 0 };
+    char name[RECORD_NAME];
+    if (document_name(c->method, name_of(c), name) != ERR_OK) {
+        return call_fail(c, 400, "the role's name is too long");
+    }
+    struct ringkeep_record record = { kinds[kind].space, name, 0 };
+    json_auto_t *resolved = NULL;
     json_auto_t *document = json_object();
     const enum err e = store_read(c->api->store, &record, RINGKEEP_LINEARIZABLE, &document);
     TRY(e == ERR_NOTFOUND ? ERR_OK : e);
@@ -163,38 +177,60 @@ static enum err write_once(struct call *c)
     }
     TRY(settings_apply(c, kinds[kind].settings, c->body, document));
     if (kind < DOCUMENT_JWT_CONFIG) {
-        TRY(set_value(document, "name", json_string(record.name)));
+        TRY(set_value(document, "name", json_string(name_of(c))));
     }
     const json_t *policies = json_object_get(document, "token_policies");
     TRY(list_has(policies, "root") ? call_fail(c, 400, "a login cannot grant the root policy")
-                                   : policies_check(c, policies));
+                                   : policies_resolve(c, policies, &resolved));
     TRY(kinds[kind].check(c, document));
     return store_write(c->api->store, &record, document);
 }
 
 enum err document_write(struct call *c)
 {
-    TRY(store_retry(c, write_once));
-    if (text_of(c->body, "kubernetes_host")[0] != '\0') {
-        return call_auth(c, json_null(),
-                         "kubernetes_host is never contacted: a service account token is accepted "
-                         "until it expires, even if its pod is deleted");
-    }
-    return ERR_OK;
+    return store_retry(c, write_once);
+}
+
+static enum err delete_one(struct call *c, const char *space, const char *name)
+{
+    char full[RECORD_NAME];
+    return document_name(c->method, name, full) == ERR_OK ? store_delete(c->api->store, space, full)
+                                                          : ERR_OK;
 }
 
 enum err document_delete(struct call *c)
 {
-    return store_delete(c->api->store, kinds[c->route->variant].space, name_of(c));
+    TRY(c->route->variant == DOCUMENT_POLICY ? policies_check_deletion(c) : ERR_OK);
+    return delete_one(c, kinds[c->route->variant].space, name_of(c));
+}
+
+static enum err delete_kind(struct call *c, unsigned kind)
+{
+    json_auto_t *names = json_array();
+    TRY(document_names(c, kind, names));
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        TRY(delete_one(c, kinds[kind].space, text_at(names, i)));
+    }
+    return ERR_OK;
+}
+
+enum err document_delete_all(struct call *c)
+{
+    const char *type = text_of(c->method, "type");
+    for (unsigned kind = 0; kind < DOCUMENT_KINDS; kind++) {
+        const bool own = kinds[kind].method != NULL && strcmp(kinds[kind].method, type) == 0;
+        TRY(own ? delete_kind(c, kind) : ERR_OK);
+    }
+    return delete_one(c, SPACE_ISSUER_KEYS, type);
 }
 
 enum err document_list(struct call *c)
 {
     json_auto_t *names = json_array();
-    TRY(store_names(c->api->store, kinds[c->route->variant].space, names));
-    if (c->route->variant == DOCUMENT_POLICY &&
-        json_array_append_new(names, json_string("root")) != 0) {
-        return ERR_NOMEM;
+    TRY(document_names(c, c->route->variant, names));
+    if (c->route->variant == DOCUMENT_POLICY) {
+        TRY(json_array_append_new(names, json_string("root")) == 0 ? ERR_OK : ERR_NOMEM);
+        policies_report_collisions(c, names);
     }
     return c->route->capability == ACL_LIST
                ? call_list(c, names)

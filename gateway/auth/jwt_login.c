@@ -1,37 +1,42 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The JWT and Kubernetes logins. Both verify a token with stored keys and contact no issuer. */
-#include "base/clock.h"
-#include "gateway/auth/auth.h"
-#include "http/jwt.h"
+/* The JWT login: an issuer's signature, and the claims that a role requires. */
+#include "gateway/auth/issuer.h"
 
-#define ACCOUNT_PREFIX "system:serviceaccount:"
-
-static enum err read_keys(struct call *c,
-                          const json_t *config,
-                          bool kubernetes,
-                          struct jwt_keys *keys)
+static struct issuer issuer_of(const json_t *config)
 {
-    const char *field = kubernetes ? "pem_keys" : "jwt_validation_pubkeys", *why = "";
-    const json_t *pems = json_object_get(config, field);
-    const struct bytes set = bytes_of_text(text_of(config, "jwks"));
-    enum err e = set.size == 0 ? ERR_OK : jwt_keys_add_jwks(keys, set, &why);
-    for (size_t i = 0; e == ERR_OK && i < json_array_size(pems); i++) {
-        e = jwt_keys_add_pem(keys, bytes_of_text(text_at(pems, i)), &why);
-    }
-    if (e != ERR_OK) {
-        return call_fail(c, 400, "%s", why);
-    }
-    return keys->count > 0
-               ? ERR_OK
-               : call_fail(c, 400,
-                           "%s or jwks is required: the gateway does not contact the issuer",
-                           field);
+    const bool discovers = is_set(config, "oidc_discovery_url");
+    return (struct issuer){
+        .url = text_of(config, discovers ? "oidc_discovery_url" : "jwks_url"),
+        .discovers = discovers,
+        .ca_pem = text_of(config, discovers ? "oidc_discovery_ca_pem" : "jwks_ca_pem"),
+        .bearer = "",
+        .name = text_of(config, "bound_issuer"),
+    };
 }
 
 enum err jwt_check_config(struct call *c, json_t *config)
 {
     JWT_KEYS_SCOPED keys = { .count = 0 };
-    return read_keys(c, config, c->route->variant == DOCUMENT_KUBERNETES_CONFIG, &keys);
+    const struct issuer from = issuer_of(config);
+    const json_t *algorithms = json_object_get(config, "jwt_supported_algs");
+    TRY(issuer_given_keys(c, config, "jwt_validation_pubkeys", &keys));
+    if ((keys.count > 0) + is_set(config, "jwks_url") + from.discovers != 1) {
+        return call_fail(c, 400,
+                         "give exactly one of oidc_discovery_url, jwks_url, and the keys "
+                         "themselves in jwt_validation_pubkeys or jwks");
+    }
+    for (size_t i = 0; i < json_array_size(algorithms); i++) {
+        if (!jwt_is_algorithm(text_at(algorithms, i))) {
+            return call_fail(c, 400, "the algorithm '%.16s' is not supported",
+                             text_at(algorithms, i));
+        }
+    }
+    TRY(issuer_check_ca(c, config, "jwks_ca_pem"));
+    TRY(issuer_check_ca(c, config, "oidc_discovery_ca_pem"));
+    return keys.count > 0 ? ERR_OK
+                          : issuer_fetch(c, &from,
+                                         !flag_of(config, "skip_jwks_validation") ||
+                                             !fetch_accepts_url(from.url));
 }
 
 enum err jwt_check_role(struct call *c, json_t *role)
@@ -44,16 +49,6 @@ enum err jwt_check_role(struct call *c, json_t *role)
                : call_fail(
                      c, 400,
                      "a role needs user_claim, and bound_audiences, bound_subject or bound_claims");
-}
-
-enum err kubernetes_check_role(struct call *c, json_t *role)
-{
-    return json_array_size(json_object_get(role, "bound_service_account_names")) > 0 &&
-                   json_array_size(json_object_get(role, "bound_service_account_namespaces")) > 0
-               ? ERR_OK
-               : call_fail(c, 400,
-                           "a role needs bound_service_account_names and "
-                           "bound_service_account_namespaces");
 }
 
 /* Looks up a claim. A name that starts with a slash is a path through nested objects. */
@@ -89,7 +84,7 @@ static bool claim_matches(const json_t *wanted, const json_t *given, bool glob)
     return json_equal(wanted, given) != 0;
 }
 
-/* These two return the claim that the role does not accept, or NULL. */
+/* Returns the claim that the role does not accept, or NULL. */
 static const char *jwt_mismatch(const json_t *role, const json_t *claims)
 {
     const json_t *audiences = json_object_get(role, "bound_audiences"),
@@ -110,57 +105,52 @@ static const char *jwt_mismatch(const json_t *role, const json_t *claims)
     return subject[0] == '\0' || strcmp(subject, text_of(claims, "sub")) == 0 ? NULL : "sub";
 }
 
-static const char *kubernetes_mismatch(const json_t *role, const json_t *claims)
+/* Returns the string claims that claim_mappings selects, under their new names. */
+static json_t *map_claims(const json_t *role, const json_t *claims)
 {
-    const char *audience = text_of(role, "audience"), *subject = text_of(claims, "sub");
-    /* As in a TokenReview, the default audience is the API server's, which equals the issuer. */
-    if (!jwt_has_audience(claims, audience[0] != '\0' ? audience : text_of(claims, "iss"))) {
-        return "aud";
+    json_t *mappings = json_object_get(role, "claim_mappings"), *mapped = json_object();
+    for (void *at = json_object_iter(mappings); at != NULL;
+         at = json_object_iter_next(mappings, at)) {
+        const char *name = json_string_value(json_object_iter_value(at));
+        const char *value = json_string_value(claim_at(claims, json_object_iter_key(at)));
+        if (name != NULL && value != NULL) {
+            (void)json_object_set_new(mapped, name, json_string(value));
+        }
     }
-    if (strncmp(subject, ACCOUNT_PREFIX, strlen(ACCOUNT_PREFIX)) != 0) {
-        return "sub";
+    return mapped;
+}
+
+static enum err verify(struct call *c, const json_t *config, json_t **claims)
+{
+    JWT_KEYS_SCOPED keys = { .count = 0 };
+    const struct issuer from = issuer_of(config);
+    json_auto_t *token = trimmed(bytes_of_text(text_of(c->body, "jwt")));
+    json_auto_t *header = jwt_peek(text_or_empty(token), JWT_HEADER);
+    TRY(issuer_given_keys(c, config, "jwt_validation_pubkeys", &keys));
+    TRY(issuer_verify(c, &from, &keys, text_or_empty(token), claims));
+    if (is_set(config, "jwt_supported_algs") &&
+        !list_has(json_object_get(config, "jwt_supported_algs"), text_of(header, "alg"))) {
+        return call_fail(c, 400, "the JWT's algorithm is not in jwt_supported_algs");
     }
-    const char *space = subject + strlen(ACCOUNT_PREFIX), *colon = strchr(space, ':');
-    const bool bound = colon != NULL &&
-                       any_glob_matches(json_object_get(role, "bound_service_account_namespaces"),
-                                        bytes_of(space, (size_t)(colon - space))) &&
-                       any_glob_matches(json_object_get(role, "bound_service_account_names"),
-                                        bytes_of_text(colon + 1));
-    return bound ? NULL : "sub";
+    return ERR_OK;
 }
 
 enum err jwt_login(struct call *c)
 {
-    const bool kubernetes = c->route->variant == DOCUMENT_KUBERNETES;
-    JWT_KEYS_SCOPED keys = { .count = 0 };
     json_auto_t *config = NULL;
     json_auto_t *role = NULL;
     json_auto_t *claims = NULL;
-    enum err e =
-        document_get(c->api->store, kubernetes ? DOCUMENT_KUBERNETES_CONFIG : DOCUMENT_JWT_CONFIG,
-                     CONFIG_NAME, &config);
-    TRY(e == ERR_NOTFOUND ? call_fail(c, 400, "auth/%s/config has not been written",
-                                      document_label(c->route->variant))
-                          : e);
-    TRY(read_keys(c, config, kubernetes, &keys));
-    const char *issuer = text_of(config, kubernetes ? "issuer" : "bound_issuer"),
-               *token = text_of(c->body, "jwt"), *why = "";
-    if (jwt_verify(&keys, bytes_of(token, strcspn(token, "\r\n")),
-                   issuer[0] == '\0' ? NULL : issuer, clock_wall_s(clock_system()), &claims,
-                   &why) != ERR_OK) {
-        return call_fail(c, 400, "%s", why);
-    }
-    const char *name = text_of(c->body, "role")[0] != '\0' ? text_of(c->body, "role")
-                                                           : text_of(config, "default_role");
-    e = document_get(c->api->store, c->route->variant, name, &role);
-    TRY(e == ERR_NOTFOUND ? call_fail(c, 400, "role '%.64s' does not exist", name) : e);
-    const char *user_claim = kubernetes ? "sub" : text_of(role, "user_claim");
+    TRY(issuer_config(c, DOCUMENT_JWT_CONFIG, &config));
+    TRY(verify(c, config, &claims));
+    const char *name =
+        is_set(c->body, "role") ? text_of(c->body, "role") : text_of(config, "default_role");
+    TRY(issuer_role(c, name, &role));
+    const char *user_claim = text_of(role, "user_claim"), *mismatch = jwt_mismatch(role, claims);
     const char *who = json_string_value(claim_at(claims, user_claim));
-    const char *mismatch =
-        kubernetes ? kubernetes_mismatch(role, claims) : jwt_mismatch(role, claims);
     if (mismatch != NULL || who == NULL) {
         return call_fail(c, 400, "role %s does not accept the JWT's claim '%.64s'", name,
                          mismatch != NULL ? mismatch : user_claim);
     }
-    return token_grant(c, name, role, who);
+    json_auto_t *details = map_claims(role, claims);
+    return token_grant(c, name, role, who, details);
 }

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Converts the loosely typed fields of Vault's clients into one stored form. */
+#include <ctype.h>
+
 #include "base/parse.h"
 #include "base/text.h"
 #include "gateway/auth/auth.h"
@@ -22,6 +24,23 @@ enum err set_value(json_t *object, const char *name, json_t *value)
 enum err set_number(json_t *object, const char *name, uint64_t number)
 {
     return set_value(object, name, json_integer((json_int_t)number));
+}
+
+bool is_set(const json_t *object, const char *name)
+{
+    const json_t *value = json_object_get(object, name);
+    return json_string_length(value) + json_array_size(value) + json_object_size(value) > 0;
+}
+
+json_t *trimmed(struct bytes text)
+{
+    while (text.size > 0 && isspace(text.data[text.size - 1])) {
+        text.size--;
+    }
+    while (text.size > 0 && isspace(text.data[0])) {
+        text = bytes_of(text.data + 1, text.size - 1);
+    }
+    return json_stringn(text.size == 0 ? "" : (const char *)text.data, text.size);
 }
 
 /* A string's contents, or the JSON text of another short value. */
@@ -84,14 +103,22 @@ static json_t *convert(const struct setting *s, json_t *value)
     }
 }
 
+static bool is_absent(const struct setting *s, const json_t *value)
+{
+    return value == NULL || json_is_null(value) ||
+           (json_is_string(value) && json_string_length(value) == 0 && s->kind != SETTING_TEXT &&
+            s->kind != SETTING_LIST);
+}
+
 static enum err apply(
-    struct call *c, const struct setting *s, const char *name, json_t *value, json_t *out)
+    struct call *c, const struct setting *s, const char *name, const json_t *given, json_t *out)
 {
     static const char *const expected[] = {
         "a string",          "true or false", "an integer", "seconds or a duration such as 1h",
         "a list of strings", "an object",     "one of "
     };
     char buffer[FIELD_WORD];
+    json_t *value = json_object_get(given, name);
     const char *word = word_of(value, buffer);
     const bool empty = is_among(word, "||0|0s|false|null|[]|{}|");
     while (s->name != NULL && strcmp(s->name, name) != 0 &&
@@ -101,23 +128,59 @@ static enum err apply(
     if (s->name == NULL) {
         return empty ? ERR_OK : call_fail(c, 400, "the field '%.64s' is not supported", name);
     }
-    const bool superseded = strcmp(s->name, name) != 0 && json_object_get(c->body, s->name) != NULL;
-    if (json_is_null(value) || (superseded && empty) ||
-        (word[0] == '\0' && s->kind != SETTING_TEXT && s->kind != SETTING_LIST)) {
+    if (is_absent(s, value)) {
         return ERR_OK;
     }
-    json_t *converted = convert(s, value);
+    json_auto_t *converted = convert(s, value);
+    json_t *newer = strcmp(s->name, name) == 0 ? NULL : json_object_get(given, s->name);
+    if (!is_absent(s, newer)) {
+        json_auto_t *used = convert(s, newer);
+        if (!json_equal(used, converted)) {
+            call_warn(c, "%s was ignored, because %s is given too", name, s->name);
+        }
+        return ERR_OK;
+    }
+    if (s->kind == SETTING_TEXT && converted == NULL && is_among(word, "|[]|{}|") &&
+        json_object_get(out, s->name) == NULL) {
+        return ERR_OK; /* clients send these for a secret id without metadata */
+    }
     if (converted == NULL) {
         return call_fail(c, 400, "%s must be %s%s", name, expected[s->kind],
                          s->kind == SETTING_CHOICE ? s->other : "");
     }
-    return set_value(out, s->name, converted);
+    return set_value(out, s->name, json_incref(converted));
 }
 
 enum err settings_apply(struct call *c, const struct setting *table, json_t *given, json_t *out)
 {
     for (void *at = json_object_iter(given); at != NULL; at = json_object_iter_next(given, at)) {
-        TRY(apply(c, table, json_object_iter_key(at), json_object_iter_value(at), out));
+        TRY(apply(c, table, json_object_iter_key(at), given, out));
+    }
+    return ERR_OK;
+}
+
+static json_t *default_of(const struct setting *s)
+{
+    switch (s->kind) {
+        case SETTING_TEXT: return json_string("");
+        case SETTING_FLAG: return json_false();
+        case SETTING_NUMBER:
+        case SETTING_DURATION: return json_integer(0);
+        case SETTING_LIST: return json_array();
+        case SETTING_MAP: return json_object();
+        case SETTING_CHOICE: return json_stringn(s->other + 1, strcspn(s->other + 1, "|"));
+        default: return NULL;
+    }
+}
+
+enum err settings_complete(const struct setting *table, json_t *document)
+{
+    for (const struct setting *s = table; s->name != NULL; s++) {
+        json_t *value = json_object_get(document, s->name);
+        const bool renamed =
+            s->kind != SETTING_CHOICE && s->other != NULL && strcmp(s->name, "name") != 0;
+        TRY(value == NULL ? set_value(document, s->name, default_of(s)) : ERR_OK);
+        TRY(value != NULL && renamed ? set_value(document, s->other, json_incref(value)) : ERR_OK);
     }
     return ERR_OK;
 }

@@ -19,11 +19,11 @@ enum err store_read(struct gateway_mount *m,
                     json_t **out)
 {
     __attribute__((cleanup(ringkeep_data_free))) struct ringkeep_data value = { 0 };
-    TRY(gateway_is_name(r->name) ? ERR_OK : ERR_NOTFOUND);
+    TRY(gateway_is_path(r->name) ? ERR_OK : ERR_NOTFOUND);
     TRY((enum err)ringkeep_record_get(m->client, m->keyring_id, r, flags, &value));
     json_auto_t *stored = json_loadb((const char *)value.data, value.size, 0, NULL);
     /* A later release's document may have restrictions that this one would overlook. */
-    if (number_of(stored, "format") != 1) {
+    if (number_of(stored, "format") != 1 && number_of(stored, "format") != 2) {
         return ERR_VERSION;
     }
     (void)json_object_del(stored, "format");
@@ -32,10 +32,19 @@ enum err store_read(struct gateway_mount *m,
     return ERR_OK;
 }
 
+/* Format 2 keeps gateways of 0.4.0 from using a document whose restrictions they would overlook. */
+static unsigned format_of(const json_t *value)
+{
+    return is_set(value, "scope") || is_set(value, "jwt_supported_algs") ||
+                   is_set(value, "token_reviewer_jwt") || is_set(value, "kubernetes_ca_cert")
+               ? 2
+               : 1;
+}
+
 enum err store_write(struct gateway_mount *m, struct ringkeep_record *r, json_t *value)
 {
     struct writer w = { 0 };
-    TRY(set_number(value, "format", 1));
+    TRY(set_number(value, "format", format_of(value)));
     writer_json(&w, json_incref(value));
     const int e = w.failed
                       ? ERR_NOMEM
@@ -54,10 +63,34 @@ enum err store_delete(struct gateway_mount *m, const char *space, const char *na
     return e == ERR_NOTFOUND ? ERR_OK : (enum err)e;
 }
 
+struct listing {
+    const char *prefix;
+    json_t *names;
+    bool failed;
+};
+
+static bool collect(void *arg, const struct ringkeep_record *record)
+{
+    struct listing *l = arg;
+    const size_t size = strlen(l->prefix);
+    if (strncmp(record->name, l->prefix, size) == 0 &&
+        (size == 0 ? gateway_is_name(record->name) : gateway_is_path(record->name))) {
+        l->failed = json_array_append_new(l->names, json_string(record->name + size)) != 0;
+    }
+    return !l->failed;
+}
+
+enum err store_names_below(
+    struct gateway_mount *m, const char *space, const char *prefix, unsigned flags, json_t *names)
+{
+    struct listing l = { prefix, names, false };
+    TRY((enum err)ringkeep_record_list(m->client, m->keyring_id, space, flags, collect, &l));
+    return l.failed ? ERR_NOMEM : ERR_OK;
+}
+
 enum err store_names(struct gateway_mount *m, const char *space, json_t *names)
 {
-    return (enum err)ringkeep_record_list(m->client, m->keyring_id, space, RINGKEEP_LINEARIZABLE,
-                                          call_collect_name, names);
+    return store_names_below(m, space, "", RINGKEEP_LINEARIZABLE, names);
 }
 
 enum err store_retry(struct call *c, enum err (*step)(struct call *c))

@@ -18,10 +18,12 @@ enum err token_expiry(struct gateway_mount *m,
 {
     const json_t *ancestors = json_object_get(record, "ancestors");
     *out_s = number_of(record, "expires");
+    TRY(method_check(m, record, flags));
     for (size_t i = 0; i < json_array_size(ancestors); i++) {
         json_auto_t *ancestor = NULL;
         TRY(store_read(m, &(struct ringkeep_record){ SPACE_TOKEN, text_at(ancestors, i), 0 }, flags,
                        &ancestor));
+        TRY(method_check(m, ancestor, flags));
         *out_s = min_limit(*out_s, number_of(ancestor, "expires"));
     }
     return *out_s != 0 && *out_s <= clock_wall_s(clock_system()) ? ERR_NOTFOUND : ERR_OK;
@@ -54,19 +56,6 @@ static void drop_token(struct cached *value)
     free(value);
 }
 
-static enum err add_policy(struct gateway_mount *m, const char *name, struct acl *acl)
-{
-    json_auto_t *policy = NULL;
-    const char *why = NULL;
-    const enum err e = store_read(
-        m, &(struct ringkeep_record){ document_space(DOCUMENT_POLICY), name, 0 }, 0, &policy);
-    if (e == ERR_OK) {
-        return acl_add(acl, text_of(policy, "policy"), &why);
-    }
-    /* ERR_BAD_CONTENT means that a public object has the name, which must not disable tokens. */
-    return e == ERR_NOTFOUND || e == ERR_BAD_CONTENT ? ERR_OK : e;
-}
-
 enum err token_load(struct gateway_mount *m, const char *accessor, struct cached **out)
 {
     json_auto_t *record = NULL;
@@ -84,7 +73,7 @@ enum err token_load(struct gateway_mount *m, const char *accessor, struct cached
     const json_t *policies = json_object_get(record, "policies");
     t->root = list_has(policies, "root");
     for (size_t i = 0; i < json_array_size(policies) && !t->root; i++) {
-        TRY(add_policy(m, text_at(policies, i), &t->acl));
+        TRY(policies_load(m, text_at(policies, i), &t->acl));
     }
     return ERR_OK;
 }
@@ -145,11 +134,11 @@ static enum err issue_and_answer(struct call *c, json_t *record, bool with_defau
                       : e);
     memcpy(c->subject, token.accessor, ACCESSOR_TEXT);
     (void)snprintf(c->subject_name, sizeof(c->subject_name), "%s", text_of(record, "display_name"));
-    const bool depends = json_object_get(record, "ancestors") != NULL && c->token->expires_s != 0;
-    return call_auth(c, auth_of(c, record, token.text, number_of(record, "ttl")),
-                     depends ? "this token expires with its parent; auth/token/create-orphan "
-                               "issues an independent one"
-                             : NULL);
+    if (json_object_get(record, "ancestors") != NULL && c->token->expires_s != 0) {
+        call_warn(c, "this token expires with its parent; auth/token/create-orphan issues an "
+                     "independent one");
+    }
+    return call_auth(c, auth_of(c, record, token.text, number_of(record, "ttl")));
 }
 
 enum err token_issue_root(struct gateway_mount *m, uint64_t ttl_s, struct credential *out)
@@ -164,37 +153,64 @@ static json_int_t duration_or(const json_t *role, const char *name, uint64_t oth
     return (json_int_t)(number_of(role, name) != 0 ? number_of(role, name) : otherwise);
 }
 
-enum err token_grant(struct call *c, const char *role_name, const json_t *role, const char *who)
+/* Gives a token the current limits of its role and method, and returns their default lease. An
+ * explicit maximum is never raised. */
+static enum err apply_limits(json_t *record,
+                             const json_t *role,
+                             const json_t *method,
+                             uint64_t *lease_s)
 {
-    const char *method = document_label(c->route->variant);
-    json_t *policies = json_object_get(role, "token_policies");
-    json_auto_t *record = json_pack(
-        "{so so ss s{ss ss ss} so sI sI sI sI}", "display_name",
-        json_sprintf("%s-%s-%s", method, role_name, who), "owner",
-        json_sprintf("%s/%s", method, role_name), "role_space", document_space(c->route->variant),
-        "meta", "role", role_name, "role_name", role_name, "identity", who, "policies",
-        policies == NULL ? json_array() : json_copy(policies), "ttl",
-        duration_or(role, "token_ttl", LIMIT_GATEWAY_TOKEN_S), "max_ttl",
-        duration_or(role, "token_max_ttl", LIMIT_GATEWAY_TOKEN_MAX_S), "explicit_max_ttl",
-        duration_or(role, "token_explicit_max_ttl", 0), "period",
-        duration_or(role, "token_period", 0));
+    const json_t *tuning = json_object_get(method, "config");
+    const uint64_t max_ttl =
+        min_limit(number_of(role, "token_max_ttl"), number_of(tuning, "max_lease_ttl"));
+    const uint64_t period = number_of(role, "token_period");
+    *lease_s = (uint64_t)duration_or(
+        role, "token_ttl",
+        (uint64_t)duration_or(tuning, "default_lease_ttl", LIMIT_GATEWAY_TOKEN_S));
+    TRY(set_number(record, "max_ttl", max_ttl == 0 ? LIMIT_GATEWAY_TOKEN_MAX_S : max_ttl));
+    TRY(set_number(record, "period", period == 0 ? 0 : min_limit(period, max_ttl)));
+    return set_number(record, "explicit_max_ttl",
+                      min_limit(number_of(record, "explicit_max_ttl"),
+                                number_of(role, "token_explicit_max_ttl")));
+}
+
+enum err token_grant(
+    struct call *c, const char *role_name, const json_t *role, const char *who, json_t *details)
+{
+    json_auto_t *policies = NULL;
+    uint64_t lease = 0;
+    TRY(policies_resolve(c, json_object_get(role, "token_policies"), &policies));
+    json_auto_t *record =
+        json_pack("{so so ss s{ss ss ss} sO}", "display_name",
+                  json_sprintf("%s-%s-%s", c->login_path, role_name, who), "owner",
+                  json_sprintf("%s/%s", c->login_path, role_name), "role_space",
+                  document_space(c->route->variant), "meta", "role", role_name, "role_name",
+                  role_name, "identity", who, "policies", policies);
+    (void)json_object_update_missing(json_object_get(record, "meta"), details);
+    TRY(method_bind(c, record));
+    TRY(apply_limits(record, role, c->method, &lease));
+    TRY(set_number(record, "ttl", lease));
     return issue_and_answer(c, record, !flag_of(role, "token_no_default_policy"));
 }
 
 static enum err choose_policies(struct call *c, json_t *record, json_t *own)
 {
-    const json_t *wanted = json_object_get(record, "policies");
+    json_t *wanted = json_object_get(record, "policies");
+    json_auto_t *resolved = NULL;
     if (json_array_size(wanted) == 0) {
         return set_value(record, "policies", json_copy(own));
     }
+    TRY(policies_resolve(c, wanted, &resolved));
     for (size_t i = 0; i < json_array_size(wanted); i++) {
-        const char *name = text_at(wanted, i);
-        if (!list_has(own, name) &&
-            ((c->capabilities & ACL_SUDO) == 0 || strcmp(name, "root") == 0)) {
+        const char *name = text_at(resolved, i);
+        if (list_has(own, name) ||
+            ((c->capabilities & ACL_SUDO) != 0 && strcmp(name, "root") != 0)) {
+            (void)json_array_set(wanted, i, json_array_get(resolved, i));
+        } else if (!list_has(own, text_at(wanted, i))) {
             return call_fail(c, 400, "child policies must be a subset of the parent's");
         }
     }
-    return policies_check(c, wanted);
+    return ERR_OK;
 }
 
 static enum err choose_lifetime(struct call *c, json_t *record)
@@ -303,27 +319,101 @@ enum err token_lookup(struct call *c)
                   "service", "entity_id", ""));
 }
 
-static enum err check_role(struct call *c, const json_t *record)
+static json_t *capabilities_at(const struct token *t, const char *path)
 {
-    json_auto_t *role = NULL;
-    const json_t *policies = json_object_get(record, "policies");
-    struct ringkeep_record r = { text_of(record, "role_space"),
-                                 text_of(json_object_get(record, "meta"), "role"), 0 };
-    if (r.space[0] == '\0') {
-        return ERR_OK;
+    path += path[0] == '/' ? 1 : 0;
+    const unsigned set =
+        acl_capabilities(&t->acl, path, path[0] != '\0' && path[strlen(path) - 1] == '/');
+    if (t->root || set == 0) {
+        return json_pack("[s]", t->root ? "root" : "deny");
     }
-    enum err e = store_read(c->api->store, &r, RINGKEEP_LINEARIZABLE, &role);
-    for (size_t i = 0; e == ERR_OK && i < json_array_size(policies); i++) {
-        const char *name = text_at(policies, i);
-        if (strcmp(name, "default") != 0 &&
-            !list_has(json_object_get(role, "token_policies"), name)) {
-            e = ERR_NOTFOUND;
+    json_t *names = json_array();
+    for (unsigned bit = 0; acl_capability_name(bit) != NULL; bit++) {
+        size_t at = 0; /* Vault sorts the names */
+        while (at < json_array_size(names) &&
+               strcmp(text_at(names, at), acl_capability_name(bit)) < 0) {
+            at++;
+        }
+        if ((set & 1u << bit) != 0) {
+            (void)json_array_insert_new(names, at, json_string(acl_capability_name(bit)));
         }
     }
-    return e == ERR_NOTFOUND
-               ? call_fail(c, 400,
-                           "the token's role was deleted or has lost a policy: log in again")
-               : e;
+    return names;
+}
+
+static enum err report_capabilities(struct call *c, const struct token *t, const json_t *paths)
+{
+    json_auto_t *data = json_object();
+    if (json_array_size(paths) == 0 || json_array_size(paths) > LIMIT_CAPABILITY_PATHS) {
+        return call_fail(c, 400, "paths must have 1 to %u elements", LIMIT_CAPABILITY_PATHS);
+    }
+    for (size_t i = 0; i < json_array_size(paths); i++) {
+        TRY(set_value(data, text_at(paths, i), capabilities_at(t, text_at(paths, i))));
+    }
+    if (json_array_size(paths) == 1) {
+        TRY(set_value(data, "capabilities", capabilities_at(t, text_at(paths, 0))));
+    }
+    return call_flat_data(c, json_incref(data));
+}
+
+enum err token_capabilities(struct call *c)
+{
+    static const struct setting settings[] = {
+        { "paths", SETTING_LIST, "path" },
+        { "token", SETTING_TEXT, NULL },
+        { "accessor", SETTING_TEXT, NULL },
+        { 0 },
+    };
+    json_auto_t *request = json_object();
+    struct cached *loaded = NULL;
+    TRY(settings_apply(c, settings, c->body, request));
+    TRY(select_token(c));
+    enum err e = token_load(c->api->store, c->subject, &loaded);
+    if (e == ERR_OK) {
+        e = report_capabilities(c, (struct token *)loaded, json_object_get(request, "paths"));
+    }
+    if (loaded != NULL) {
+        drop_token(loaded);
+    }
+    return check_known(c, e);
+}
+
+/* Returns the path of the login method that issued a token, or "". */
+static const char *login_path_of(const json_t *record)
+{
+    const char *type = strchr(text_of(record, "role_space"), '/');
+    return is_set(record, "method") || type == NULL ? text_of(record, "method") : type + 1;
+}
+
+/* Applies the role as it is now. Returns ERR_NOTFOUND if it is gone or has lost a policy. */
+static enum err follow_role(struct call *c, json_t *record, uint64_t *lease_s)
+{
+    json_auto_t *method = NULL;
+    json_auto_t *role = NULL;
+    json_auto_t *resolved = NULL;
+    char name[RECORD_NAME];
+    TRY(method_get(c->api->store, login_path_of(record), RINGKEEP_LINEARIZABLE, &method));
+    TRY(document_name(record, text_of(json_object_get(record, "meta"), "role"), name));
+    TRY(store_read(c->api->store,
+                   &(struct ringkeep_record){ text_of(record, "role_space"), name, 0 },
+                   RINGKEEP_LINEARIZABLE, &role));
+    const json_t *held = json_object_get(record, "policies"),
+                 *granted = json_object_get(role, "token_policies");
+    TRY(policies_resolve(c, granted, &resolved));
+    for (size_t i = 0; i < json_array_size(held); i++) {
+        const char *policy = text_at(held, i);
+        const bool implied =
+            strcmp(policy, "default") == 0 && !flag_of(role, "token_no_default_policy");
+        TRY(implied || list_has(granted, policy) || list_has(resolved, policy) ? ERR_OK
+                                                                               : ERR_NOTFOUND);
+    }
+    for (size_t i = 0; i < json_array_size(granted); i++) {
+        if (!list_has(held, text_at(granted, i)) && !list_has(held, text_at(resolved, i))) {
+            call_warn(c, "the role's new policy \"%s\" applies only after a new login",
+                      text_at(granted, i));
+        }
+    }
+    return apply_limits(record, role, method, lease_s);
 }
 
 static enum err renew_once(struct call *c)
@@ -343,14 +433,21 @@ static enum err renew_once(struct call *c)
     if (!flag_of(record, "renewable")) {
         return call_fail(c, 400, "lease is not renewable");
     }
-    TRY(check_role(c, record));
-    uint64_t lease = (uint64_t)duration_or(request, "increment", number_of(record, "ttl"));
+    uint64_t lease = number_of(record, "ttl");
+    const enum err e = is_set(record, "role_space") ? follow_role(c, record, &lease) : ERR_OK;
+    TRY(e == ERR_NOTFOUND
+            ? call_fail(c, 400, "the token's role was deleted or has lost a policy: log in again")
+            : e);
+    lease = (uint64_t)duration_or(request, "increment", lease);
     const uint64_t before = number_of(record, "expires");
     TRY(extend(record, &lease));
+    if (lease == 0) {
+        return call_fail(c, 400, "the token is past the max TTL: log in again");
+    }
     if (number_of(record, "expires") != before) {
         TRY(store_write(c->api->store, &r, record));
     }
-    return call_auth(c, auth_of(c, record, selected_text(c), lease), NULL);
+    return call_auth(c, auth_of(c, record, selected_text(c), lease));
 }
 
 enum err token_renew(struct call *c)
@@ -363,6 +460,20 @@ enum err token_revoke(struct call *c)
 {
     TRY(select_token(c));
     return store_delete(c->api->store, SPACE_TOKEN, c->subject);
+}
+
+enum err token_revoke_logins(struct gateway_mount *m, const char *type)
+{
+    json_auto_t *names = json_array();
+    TRY(store_names(m, SPACE_TOKEN, names));
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        json_auto_t *record = NULL;
+        struct ringkeep_record r = { SPACE_TOKEN, text_at(names, i), 0 };
+        const enum err e = store_read(m, &r, 0, &record);
+        TRY(e == ERR_NOTFOUND || e == ERR_BAD_CONTENT ? ERR_OK : e);
+        TRY(strcmp(login_path_of(record), type) == 0 ? store_delete(m, r.space, r.name) : ERR_OK);
+    }
+    return ERR_OK;
 }
 
 enum err token_list(struct call *c)

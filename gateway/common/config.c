@@ -50,6 +50,7 @@ static enum err read_keys(const char *path, struct gateway_config *c)
         TEXT("transit", "certificate", c->transit.certificate),
         TEXT("transit", "key", c->transit.key),
         TEXT("transit", "auth_mount", c->transit.auth_mount),
+        TEXT("transit", "service_account", c->transit.service_account),
         { "transit", "memory_mib", CONFIG_NUMBER, &c->transit.memory_mib, 0,
           LIMIT_GATEWAY_MEMORY_MIN_MIB, LIMIT_GATEWAY_MEMORY_MAX_MIB, NULL },
         { "transit", "connections", CONFIG_NUMBER, &c->transit.connections, 0, 1,
@@ -111,6 +112,22 @@ bool gateway_is_name(const char *name)
            is_word(name[size - 1]);
 }
 
+bool gateway_is_path(const char *path)
+{
+    char copy[RINGKEEP_NAME_MAX + 1], *rest = copy;
+    bool valid = snprintf(copy, sizeof(copy), "%s", path) < (int)sizeof(copy);
+    while (valid && rest != NULL) {
+        valid = gateway_is_name(strsep(&rest, "/"));
+    }
+    return valid;
+}
+
+bool gateway_is_within(const char *path, const char *prefix)
+{
+    const size_t size = strlen(prefix);
+    return strncmp(path, prefix, size) == 0 && (path[size] == '/' || path[size] == '\0');
+}
+
 static bool has_mount(const struct gateway_config *c, const char *name)
 {
     for (size_t i = 0; i < c->mount_count; i++) {
@@ -127,11 +144,23 @@ static const char *add_mount(struct gateway_config *c, struct gateway_mount_conf
     if (m->name[0] == '\0' || m->keyring[0] == '\0' || m->pin_file[0] == '\0') {
         return "needs name, keyring and pin_file";
     }
-    if (!gateway_is_name(m->name) || strcmp(m->name, "sys") == 0 || strcmp(m->name, "auth") == 0) {
-        return "needs a name of letters, digits, '_', '.' and '-', other than sys and auth";
+    if (!gateway_is_path(m->name) || gateway_is_within(m->name, "sys") ||
+        gateway_is_within(m->name, "auth")) {
+        return "needs a name of letters, digits and '_', with '.', '-' and '/' between them, "
+               "outside sys and auth";
+    }
+    const char *last = strrchr(m->name, '/');
+    if (last != NULL && strcmp(last, "/tune") == 0) {
+        return "needs a name that does not end in /tune";
     }
     if (has_mount(c, m->name)) {
         return "appears twice";
+    }
+    for (size_t i = 0; i < c->mount_count; i++) {
+        if (gateway_is_within(m->name, c->mounts[i].name) ||
+            gateway_is_within(c->mounts[i].name, m->name)) {
+            return "is above or below another mount: rename one of them";
+        }
     }
     if (m->role_name[0] == '\0' || strcasecmp(m->role_name, "krco") == 0) {
         m->role = RINGKEEP_ROLE_KRCO;

@@ -43,7 +43,8 @@ struct gateway_config {
     char monitoring[LIMIT_ADDRESS];
     struct {
         char listen[LIMIT_ADDRESS], certificate[GATEWAY_PATH], key[GATEWAY_PATH];
-        char auth_mount[GATEWAY_NAME]; /* the mount that stores tokens, policies and roles */
+        char auth_mount[GATEWAY_NAME];      /* the mount that stores tokens, policies and roles */
+        char service_account[GATEWAY_PATH]; /* the directory of a pod's token and ca.crt */
         struct gateway_proxy_config proxies, forwarders;
         uint64_t memory_mib, connections;
     } transit;
@@ -53,8 +54,12 @@ struct gateway_config {
     size_t mount_count;
 };
 
-/* Validates a mount, key or role name: letters, digits and `_`, with `.` and `-` only inside. */
+/* Validates a key or role name: letters, digits and `_`, with `.` and `-` only inside. */
 bool gateway_is_name(const char *name);
+/* Validates names that are joined by single slashes. */
+bool gateway_is_path(const char *path);
+/* Whether `path` is `prefix`, or continues it with a slash. */
+bool gateway_is_within(const char *path, const char *prefix);
 
 /* Reads the file into `out`, which must be zeroed. Logs the cause of a failure. */
 enum err gateway_config_read(const char *path, struct gateway_config *out) MUST_USE;

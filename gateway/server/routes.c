@@ -43,16 +43,30 @@ static const struct route below_mount[] = {
     { path, name "-delete", document_delete, ACL_DELETE, ROUTE_CHANGES, kind }
 #define DOCUMENTS(path, name, kind)                                                                \
     { path, name "-list", document_list, ACL_LIST, 0, kind }, DOCUMENT(path "/+", name, kind)
+#define MOUNT(path, name, kind)                                                                    \
+    { path "/#/tune", name "-read", mounts_read_tuning, ACL_READ, 0, kind },                       \
+    { path "/#/tune", name "-tune", mounts_tune, ACL_UPDATE, 0, kind },                            \
+    { path "/#", name "-read", mounts_read, ACL_READ, 0, kind }
 /* clang-format on */
 
 static const struct route below_sys[] = {
     { "health", "health", sys_health, ACL_READ, PROBE, 0 },
     { "seal-status", "health", sys_seal_status, ACL_READ, PROBE, 0 },
     { "init", "health", sys_seal_status, ACL_READ, PROBE, 0 },
-    { "mounts", "mount-list", sys_mounts, ACL_READ, 0, 0 },
-    { "mounts/+", "mount-enable", sys_mount_enable, ACL_UPDATE, 0, 0 },
-    { "auth", "method-list", sys_methods, ACL_READ, 0, 0 },
-    { "auth/+", "method-enable", sys_method_enable, ACL_UPDATE, 0, 0 },
+    { "leader", "health", sys_leader, ACL_READ, PROBE, 0 },
+    MOUNT("mounts/auth", "method", MOUNT_LOGIN),
+    MOUNT("mounts", "mount", MOUNT_TRANSIT),
+    { "mounts", "mount-list", mounts_list, ACL_READ, 0, MOUNT_TRANSIT },
+    { "mounts/#", "mount-enable", mounts_enable, ACL_UPDATE, 0, MOUNT_TRANSIT },
+    { "mounts/#", "mount-disable", mounts_disable, ACL_DELETE, 0, MOUNT_TRANSIT },
+    MOUNT("auth", "method", MOUNT_LOGIN),
+    { "auth", "method-list", mounts_list, ACL_READ, 0, MOUNT_LOGIN },
+    { "auth/#", "method-enable", mounts_enable, ACL_UPDATE, 0, MOUNT_LOGIN },
+    { "auth/#", "method-disable", mounts_disable, ACL_DELETE, ROUTE_CHANGES, MOUNT_LOGIN },
+    { "capabilities-self", "capabilities", token_capabilities, ACL_UPDATE, ROUTE_ANY_TOKEN,
+      BY_SELF },
+    { "capabilities", "capabilities", token_capabilities, ACL_UPDATE, 0, BY_SECRET },
+    { "capabilities-accessor", "capabilities", token_capabilities, ACL_UPDATE, 0, BY_ACCESSOR },
     DOCUMENTS("policies/acl", "policy", DOCUMENT_POLICY),
     DOCUMENTS("policy", "policy", DOCUMENT_POLICY),
     { "policy", "policy-list", document_list, ACL_READ, 0, DOCUMENT_POLICY },
@@ -76,9 +90,21 @@ static const struct route below_auth[] = {
     { "token/tidy", "token-tidy", token_tidy, ACL_UPDATE, 0, 0 },
     { "token/create", "token-create", token_create, ACL_UPDATE, 0, false },
     { "token/create-orphan", "token-create", token_create, ACL_UPDATE, 0, true },
+    { 0 },
+};
+
+/* A pattern starts with the method's type, which stands for any path of that type. A request is
+ * authorized before the type is known, so rows that differ only in it must have the same flags. */
+static const struct route below_login[] = {
     { "approle/login", "approle-login", approle_login, ACL_UPDATE, ROUTE_PUBLIC, DOCUMENT_APPROLE },
     DOCUMENTS("approle/role", "approle", DOCUMENT_APPROLE),
     { "approle/role/+/role-id", "approle-read", approle_role_id, ACL_READ, 0, 0 },
+    { "approle/role/+/role-id", "approle-write", approle_set_role_id, ACL_UPDATE, 0,
+      DOCUMENT_APPROLE },
+    { "approle/role/+/secret-id/lookup", "secret-id-read", approle_secret_read, ACL_UPDATE, 0,
+      BY_SECRET },
+    { "approle/role/+/secret-id-accessor/lookup", "secret-id-read", approle_secret_read, ACL_UPDATE,
+      0, BY_ACCESSOR },
     { "approle/role/+/secret-id", "secret-id-create", approle_secret_create, ACL_UPDATE, 0, 0 },
     { "approle/role/+/secret-id", "secret-id-list", approle_secret_list, ACL_LIST, 0, 0 },
     { "approle/role/+/secret-id/destroy", "secret-id-destroy", approle_secret_destroy, ACL_UPDATE,
@@ -90,7 +116,7 @@ static const struct route below_auth[] = {
     { "jwt/login", "jwt-login", jwt_login, ACL_UPDATE, ROUTE_PUBLIC, DOCUMENT_JWT },
     DOCUMENT("jwt/config", "jwt-config", DOCUMENT_JWT_CONFIG),
     DOCUMENTS("jwt/role", "jwt-role", DOCUMENT_JWT),
-    { "kubernetes/login", "kubernetes-login", jwt_login, ACL_UPDATE, ROUTE_PUBLIC,
+    { "kubernetes/login", "kubernetes-login", kubernetes_login, ACL_UPDATE, ROUTE_PUBLIC,
       DOCUMENT_KUBERNETES },
     DOCUMENT("kubernetes/config", "kubernetes-config", DOCUMENT_KUBERNETES_CONFIG),
     DOCUMENTS("kubernetes/role", "kubernetes-role", DOCUMENT_KUBERNETES),
@@ -109,11 +135,27 @@ static bool take_name(const char **path, char out[RINGKEEP_NAME_MAX + 1])
     return gateway_is_name(out);
 }
 
+/* Takes all of `path` up to the literal `suffix` as a nested name. */
+static bool take_nested(const char *path, const char *suffix, char *out)
+{
+    const size_t size = strlen(path) - strlen(suffix);
+    if (strlen(path) < strlen(suffix) || size >= GATEWAY_NAME || strcmp(path + size, suffix) != 0) {
+        return false;
+    }
+    memcpy(out, path, size);
+    out[size] = '\0';
+    return gateway_is_path(out);
+}
+
 static bool matches(struct call *c, const struct route *route, const char *path)
 {
     size_t count = 0;
     c->argument[0][0] = c->argument[1][0] = '\0';
-    for (const char *at = route->pattern; *at != '\0'; at++) {
+    const size_t type_size = c->login_path[0] == '\0' ? 0 : strcspn(route->pattern, "/");
+    for (const char *at = route->pattern + type_size; *at != '\0'; at++) {
+        if (*at == '#') {
+            return take_nested(path, at + 1, c->argument[0]);
+        }
         if (*at == '*' || (*at == '?' && *path == '\0')) {
             return true;
         }
@@ -156,29 +198,18 @@ static enum err refuse_method(struct call *c, unsigned allowed)
     return call_fail(c, 405, "unsupported operation: this path allows%s", methods + 1);
 }
 
-enum err route_find(struct call *c)
+/* `type` selects among the rows of below_login; NULL allows any row. */
+static enum err select_route(struct call *c,
+                             const struct route *route,
+                             const char *type,
+                             const char *path)
 {
-    char first[RINGKEEP_NAME_MAX + 1];
-    const char *path = c->request->path;
     const unsigned capability = capability_of(c->request);
     unsigned allowed = 0;
-    const bool versioned = strncmp(path, API_PREFIX, strlen(API_PREFIX)) == 0;
-    path += versioned ? strlen(API_PREFIX) : 0;
-    if (!versioned || !take_name(&path, first) || *path != '/') {
-        return call_fail(c, 404, "unsupported path: expected /v1/MOUNT/...");
-    }
-    const struct route *route = strcmp(first, "sys") == 0    ? below_sys
-                                : strcmp(first, "auth") == 0 ? below_auth
-                                                             : below_mount;
-    if (route == below_mount) {
-        c->mount = gateway_mount_find(c->api->gateway, first);
-        if (c->mount == NULL) {
-            return call_fail(c, 404, "no handler for route: the gateway has no mount '%s'", first);
-        }
-        c->served = &c->api->mounts[c->mount - c->api->gateway->mounts];
-    }
     for (; route->pattern != NULL; route++) {
-        allowed |= matches(c, route, path + 1) ? route->capability : 0;
+        if ((type == NULL || gateway_is_within(route->pattern, type)) && matches(c, route, path)) {
+            allowed |= route->capability;
+        }
         if ((allowed & capability) != 0) {
             c->route = route;
             return ERR_OK;
@@ -188,4 +219,84 @@ enum err route_find(struct call *c)
                         : call_fail(c, 404,
                                     "unsupported path, or a name with other characters than "
                                     "letters, digits, '_', '.' and '-'");
+}
+
+static enum err select_login_route(struct call *c, const char *type)
+{
+    return select_route(c, below_login, type,
+                        c->request->path + strlen(API_PREFIX "auth/") + strlen(c->login_path));
+}
+
+/* These stand for a login method's route until its type is known. */
+static const struct route *unresolved(const struct route *route)
+{
+    static const struct route rows[] = {
+        { "", "login", NULL, ACL_UPDATE, ROUTE_PUBLIC, 0 },
+        { "", "auth-write", NULL, ACL_UPDATE, 0, 0 },
+        { "", "auth-read", NULL, ACL_READ, 0, 0 },
+        { "", "auth-list", NULL, ACL_LIST, 0, 0 },
+        { "", "auth-delete", NULL, ACL_DELETE, 0, 0 },
+    };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        if (rows[i].capability == route->capability &&
+            rows[i].flags == (route->flags & ROUTE_PUBLIC)) {
+            return &rows[i];
+        }
+    }
+    return route;
+}
+
+static enum err find_below_auth(struct call *c, const char *path)
+{
+    const size_t size = method_path_size(path);
+    if (gateway_is_within(path, "token") || size == 0 || size >= sizeof(c->login_path)) {
+        return select_route(c, below_auth, NULL, path);
+    }
+    memcpy(c->login_path, path, size);
+    c->login_path[size] = '\0';
+    if (method_is_type(c->login_path)) {
+        return select_login_route(c, c->login_path);
+    }
+    TRY(select_login_route(c, NULL));
+    c->route = unresolved(c->route);
+    return ERR_OK;
+}
+
+enum err route_resolve(struct call *c)
+{
+    if (c->login_path[0] == '\0') {
+        return ERR_OK;
+    }
+    const enum err e = method_get(c->api->store, c->login_path, RINGKEEP_LINEARIZABLE, &c->method);
+    TRY(e == ERR_NOTFOUND
+            ? call_fail(c, 404, "no handler for route: no login method is enabled at auth/%s",
+                        c->login_path)
+            : e);
+    return select_login_route(c, text_of(c->method, "type"));
+}
+
+enum err route_find(struct call *c)
+{
+    char first[RINGKEEP_NAME_MAX + 1];
+    struct gateway *g = c->api->gateway;
+    const bool versioned = strncmp(c->request->path, API_PREFIX, strlen(API_PREFIX)) == 0;
+    const char *path = c->request->path + (versioned ? strlen(API_PREFIX) : 0), *rest = path;
+    if (!versioned || !take_name(&rest, first) || *rest != '/') {
+        return call_fail(c, 404, "unsupported path: expected /v1/MOUNT/...");
+    }
+    if (strcmp(first, "sys") == 0) {
+        return select_route(c, below_sys, NULL, rest + 1);
+    }
+    if (strcmp(first, "auth") == 0) {
+        return find_below_auth(c, rest + 1);
+    }
+    for (size_t i = 0; i < g->mount_count; i++) {
+        const char *name = g->mounts[i].config->name;
+        if (gateway_is_within(path, name) && path[strlen(name)] == '/') {
+            c->mount = &g->mounts[i];
+            c->served = &c->api->mounts[i];
+            return select_route(c, below_mount, NULL, path + strlen(name) + 1);
+        }
+    }
+    return call_fail(c, 404, "no handler for route: the gateway has no mount '%s'", first);
 }

@@ -27,7 +27,8 @@ static void run_handler(void *arg)
 {
     struct call *c = arg;
     if (parse_body(c) == ERR_OK) {
-        const enum err e = c->route->handler(c);
+        enum err e = route_resolve(c);
+        e = e == ERR_OK ? c->route->handler(c) : e;
         /* Error details name members and policies, so unauthenticated callers do not get them. */
         call_conclude(c, e, c->token == NULL ? "" : ringkeep_last_text());
     }

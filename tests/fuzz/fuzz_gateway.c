@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Fuzzes the gateway's parsers, each with the same input: request JSON (compared with jansson),
- * base64, durations, routes, policies, JWTs, key sets and certificates. */
+ * base64, durations, routes, policies, JWTs, key sets, certificates and curl's output. */
 #include "base/crypt/base64.h"
 #include "base/crypt/crypt.h"
 #include "gateway/auth/auth.h"
+#include "http/fetch.h"
 #include "http/jwt.h"
 #include "http/limits.h"
 #include "tests/fuzz/fuzz.h"
@@ -51,12 +52,17 @@ static void try_path_and_policy(const char *text)
     struct http_request request = { .method = HTTP_METHOD_PUT, .path = text, .query = "" };
     struct call call = { .api = &api, .request = &request };
     struct acl acl = { 0 };
-    const char *why = NULL;
+    struct acl_error error;
     fuzz_must((route_find(&call) == ERR_OK) == (call.status == 0),
               "a path has a route or an error");
-    if (acl_add(&acl, text, &why) == ERR_OK) {
+    if (acl_add(&acl, text, &error) == ERR_OK) {
         fuzz_must(acl_capabilities(&acl, "transit/keys/a", true) <= ACL_DENY,
                   "deny excludes the rest");
+    }
+    buf_drop(&acl.rules);
+    if (acl_add_denials(&acl, text, &error) == ERR_OK) {
+        fuzz_must((acl_capabilities(&acl, "transit/keys/a", true) & ACL_ALL) == 0,
+                  "denials grant nothing");
     }
     (void)glob_matches(text, bytes_of_text("a.example"));
     buf_drop(&acl.rules);
@@ -94,12 +100,24 @@ static void try_jwt(struct bytes input)
     buf_drop(&token.text);
 }
 
+static void try_issuer(struct bytes input, const char *text)
+{
+    struct fetch f = { .url = text };
+    json_auto_t *result = fetch_parse(&f, input, true);
+    fuzz_must(result == NULL ? f.problem[0] != '\0' : f.status / 100 == 2, "a result or a cause");
+    fuzz_must(fetch_parse(&f, input, false) == NULL && f.status == 0, "no result after a failure");
+    fuzz_must(!fetch_accepts_url(text) || strpbrk(text, "\r\n\"") == NULL, "a URL is one value");
+    json_decref(jwt_peek(text, JWT_HEADER));
+    json_decref(jwt_peek(text, JWT_CLAIMS));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char *text = size == 0 ? NULL : strndup((const char *)data, size);
     if (text != NULL) {
         try_request(bytes_of(data, size));
         try_path_and_policy(text);
+        try_issuer(bytes_of(data, size), text);
         try_jwt(bytes_of(data, size));
         fuzz_must(public_verify_client(bytes_of(data, size), bytes_of_text(""), 1000, NULL, NULL) !=
                       ERR_OK,
@@ -116,6 +134,11 @@ void fuzz_seeds(void)
         bytes_of_text("{\"batch_input\":[{\"plaintext\":\"QU\\/"
                       "D\\nRA==\"},{\"signature\":\"vault:v12:-_8\"}],"
                       "\"auto_rotate_period\":\"1h30m\",\"x\":[-1.5e3,true,null,\"\\u00e9\"]}"));
+    fuzz_seed("login", bytes_of_text("/v1/auth/k8s/prod/role/a"));
+    fuzz_seed("tune", bytes_of_text("/v1/sys/mounts/auth/a/b/tune"));
+    fuzz_seed("fetched", bytes_of_text("{\"keys\":[]}200"));
+    fuzz_seed("url", bytes_of_text("https://localhost/a@b"));
+    fuzz_seed("lists", bytes_of_text("{\"path\":[{\"*\":[{\"policy\":\"deny\"}]}]}"));
     fuzz_seed("path", bytes_of_text("/v1/transit/sign/a/sha2-256"));
     fuzz_seed(
         "hcl",

@@ -99,6 +99,10 @@ make_JWT_CONFIG() { api auth/jwt/config "$(with_pem ca.pub "{jwt_validation_pubk
 use_JWT_CONFIG() { reads auth/jwt/config 'BEGIN PUBLIC KEY'; }
 make_KUBERNETES_CONFIG() { api auth/kubernetes/config "$(with_pem ca.pub "{pem_keys: [\$pem]}")"; }
 use_KUBERNETES_CONFIG() { reads auth/kubernetes/config 'BEGIN PUBLIC KEY'; }
+make_MOUNT() { api sys/auth/team/a '{"type": "approle"}' && api auth/team/a/role/shop '{"role_id": "team-role"}'; }
+use_MOUNT() { reads auth/team/a/role/shop/role-id team-role; }
+make_ISSUER_KEYS() { stored put gateway/issuer-keys sample; }
+use_ISSUER_KEYS() { stored get gateway/issuer-keys sample; }
 
 make_HA_TOMBSTONE() {
     as_user key generate demo --type aes:256 --label doomed && as_user key destroy demo doomed && stored kinds | grep '^HA_TOMBSTONE ' >tombstone

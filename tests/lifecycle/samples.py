@@ -5,6 +5,7 @@ Each function adds its samples to the model, or returns a check that they are in
 """
 import json
 import re
+import runpy
 import ssl
 from pathlib import Path
 
@@ -111,6 +112,15 @@ def gateway_settings(w):
         for path, value in stored.items():
             require(w.gateway.request(path) == value, f"{path} has changed")
     return check
+
+
+@sample("MOUNT", "ISSUER_KEYS")
+def login_method(w):
+    w.gateway.write("sys/auth/ci/jobs", type="jwt")
+    with runpy.run_path(REPO / "tests/lib/issuer.py")["Issuer"](Path("gateway")) as issuer:
+        w.gateway.write("auth/ci/jobs/config", jwks_url=issuer.url + "/keys", jwks_ca_pem=issuer.ca)
+    stored = w.gateway.request("auth/ci/jobs/config")
+    return lambda _: require(w.gateway.request("auth/ci/jobs/config") == stored, "the login method has changed")
 
 
 @sample("TOKEN", "SECRET_ID")

@@ -55,6 +55,11 @@ class Api:
         got, answer = self.send("PUT", path, fields)
         assert got == status and text in answer["errors"][0], (path, got, answer)
 
+    def warns(self, text, path, **fields):
+        status, answer = self.send("PUT", path, fields)
+        assert status == 200 and text in " ".join(answer["warnings"] or []), (path, status, answer)
+        return answer["auth"]
+
     def issue(self, policy, **fields):
         """Returns a client whose token has only this policy."""
         name = os.urandom(4).hex()
@@ -79,8 +84,8 @@ def raises(kind, function, *arguments, **options):
     raise AssertionError(f"{function.__name__} did not raise {kind.__name__}")
 
 
-def eventually(condition):
-    deadline = time.monotonic() + 60
+def eventually(condition, seconds=60):
+    deadline = time.monotonic() + seconds
     while not condition():
         assert time.monotonic() < deadline, "timed out"
         time.sleep(0.1)

@@ -104,6 +104,89 @@ def check_approle(api):
     assert not is_valid(user)
 
 
+def approle_login(api, role, at="approle"):
+    path = f"auth/{at}/role/{role}"
+    ids = {**api.get(path + "/role-id"), "secret_id": api.put(path + "/secret-id")["secret_id"]}
+    return Api(api.put(f"auth/{at}/login", **ids)["client_token"]), ids
+
+
+def check_policy_names_in_other_letters(api):
+    def rights(auth):
+        found = Api(auth["client_token"]).put("sys/capabilities-self", paths=["x/denied", "granted", "other"])
+        return [path for path, names in found.items() if names == ["update"]]
+
+    api.put("sys/policy/base", policy=allow("x/*") + allow("auth/token/create") + allow("sys/policy/mixed", "read"))
+    early = api.warns('"mixed" does not exist', "auth/token/create", policies=["base", "mixed"])
+    api.put("sys/policy/Mixed", policy=allow("x/denied", "deny") + allow("granted"))
+    late, parent = api.put("auth/token/create", policies=["BASE", "mixed"]), Api(early["client_token"])
+    assert rights(late) == ["granted"] and rights(early) == rights(parent.put("auth/token/create", policies=["mixed"])) == []
+    parent.refuses(400, "subset", "auth/token/create", policies=["Mixed"])
+    assert api.get("sys/policy/mixed")["name"] == "Mixed" and parent.send("GET", "sys/policy/mixed")[0] == 404
+    api.warns('"typo" does not exist', "auth/approle/role/letters", token_policies="mixed,typo")
+    assert rights(approle_login(api, "letters")[0].put("auth/token/renew-self")) == ["granted"]
+    api.warns("differ only in case", "sys/policy/MIXED", policy=allow("other"))
+    assert "MIXED" in api.send("LIST", "sys/policies/acl")[1]["warnings"][0]
+    assert rights(api.warns("differ only in case", "auth/token/create", policies=["MIXED"])) == ["other"]
+    assert rights(api.warns("matches 2 policies", "auth/token/create", policies=["base", "mixed"])) == []
+    assert [api.send("DELETE", "sys/policy/Mixed")[0] for _ in range(2)] == [200, 400] and "other" not in rights(late)
+    assert rights(api.warns("does not exist", "auth/token/create", policies=["ROOT"])) == []
+    api.refuses(400, "root policy", "sys/policy/Root", policy=allow("x"))
+
+
+def check_reading_editing_and_writing_back(api):
+    role, policy = "auth/approle/role/edited", "sys/policies/acl/edited"
+    api.put(role, token_policies=["app", "admin"], token_ttl="24h")
+    api.put(role, **{**api.get(role), "token_policies": ["app"], "token_ttl": 60})
+    assert api.get(role).items() >= {"token_policies": ["app"], "token_ttl": 60}.items()
+    api.warns("policies was ignored", role, **{**api.get(role), "policies": []})
+    api.put(policy, policy=allow("a"))
+    api.put(policy, **{**api.get(policy), "policy": allow("b")})
+    api.refuses(400, "line 2", policy, policy=allow("a") + allow("b", "write"))
+    assert api.get(policy)["policy"] == allow("b")
+
+
+def check_renewal_follows_the_role(api):
+    role, renew = "auth/approle/role/renewed", "auth/token/renew-self"
+    api.put(role, token_period="24h")
+    user, _ = approle_login(api, "renewed")
+    for change, lease in (({"token_period": 9000}, 9000), ({"token_period": 0, "token_ttl": 8000}, 8000), ({"token_max_ttl": 7000}, 7000),
+                          ({"token_explicit_max_ttl": 6000}, 6000), ({"token_explicit_max_ttl": 0}, 6000)):
+        api.put(role, **change)
+        assert lease - 900 < user.put(renew)["lease_duration"] <= lease, change
+    created = user.get("auth/token/lookup-self")["creation_time"]
+    api.put(role, token_max_ttl=1)
+    eventually(lambda: time.time() > created + 1.1)
+    user.refuses(400, "past the max TTL", renew)
+
+
+def check_a_method_at_several_paths(api):
+    api.refuses(404, "no login method", "auth/team/a/login")
+    for path in ("team/a", "team"):
+        admin.sys.enable_auth_method("approle", path=path, config={"default_lease_ttl": "20m"})
+    api.put("sys/policy/parent", policy=allow("auth/token/create"))
+    for path in ("team/a", "team", "approle"):
+        api.put(f"auth/{path}/role/same", role_id="same", policies="parent")
+    (user, ids), (neighbor, _), (usual, _) = (approle_login(api, "same", path) for path in ("team/a", "team", "approle"))
+    child = Api(user.put("auth/token/create")["client_token"])
+    api.put("auth/token/tidy")
+    assert Api("", SECOND).put("auth/team/a/login", **ids)["lease_duration"] == user.put("auth/token/renew-self")["lease_duration"] == 1200
+    assert api.call("LIST", "auth/team/role")["keys"] == ["same"]
+    for path in ("team", "approle"):
+        api.refuses(400, "invalid role or secret", f"auth/{path}/login", **ids)
+    Api("").refuses(403, "permission denied", "auth/team/role/login")
+    api.refuses(404, "unsupported path", "auth/team/config")
+    for text, path, kind in (("in use", "team", "approle"), ("in use", "cert", "jwt"), ("type", "b", "ldap"), ("slash", "b/role", "jwt")):
+        api.refuses(400, text, "sys/auth/" + path, type=kind)
+    api.issue(allow("sys/auth/*")).refuses(403, "sudo", "sys/auth/b", type="jwt")
+    for path in ("team/a", "approle"):
+        admin.sys.disable_auth_method(path)
+        admin.sys.enable_auth_method("approle", path=path)
+        assert api.send("LIST", f"auth/{path}/role")[0] == 404
+    api.put("auth/team/a/role/same", role_id="same")
+    api.refuses(400, "invalid role or secret", "auth/team/a/login", **ids)
+    assert [is_valid(each) for each in (user, child, usual, neighbor)] == [False, False, False, True]
+
+
 def certificate(name, key, signer, days=1):
     subject, issuer = (x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, text)]) for text in (name, "ca"))
     now, day = datetime.datetime.now(datetime.timezone.utc), datetime.timedelta(1)
@@ -126,6 +209,10 @@ def check_certificates(api):
         only_encrypts(presenting(certificate("a.web", EC, RSA)).put("auth/cert/login", name=name))
     for bad in (certificate("a.db", EC, RSA), certificate("a.web", EC, RSA, -1), certificate("a.web", EC, EC) + authority):
         presenting(bad).refuses(400, "no role accepts", "auth/cert/login")
+    api.put("sys/auth/hosts", type="cert")
+    presenting(certificate("a.web", EC, RSA)).refuses(400, "no role accepts", "auth/hosts/login")
+    api.put("auth/hosts/certs/hosts", **api.get("auth/cert/certs/hosts"))
+    only_encrypts(presenting(certificate("a.web", EC, RSA)).put("auth/hosts/login"))
     api.refuses(400, "certificate is required", "auth/cert/login")
     api.refuses(400, "PEM", "auth/cert/certs/bad", certificate="text")
 
@@ -162,7 +249,7 @@ def check_jwt(api):
 
 
 def check_kubernetes(api):
-    api.refuses(400, "pem_keys", "auth/kubernetes/config", kubernetes_host=FIRST)
+    api.refuses(400, "pem_keys", "auth/kubernetes/config", issuer="issuer")
     assert "never contacted" in api.send("PUT", "auth/kubernetes/config", {"kubernetes_host": FIRST, "pem_keys": RSA_PEM})[1]["warnings"][0]
     admin.auth.kubernetes.create_role("pods", ["web-*"], ["shop"], policies=["app"])
     good = {"sub": "system:serviceaccount:shop:web-1", "aud": "issuer"}

@@ -99,4 +99,7 @@ func main() {
 	autoUnseal(root)
 	keys(root)
 	logins(root)
+	commandLine(root)
+	terraform(root)
+	issuers(root)
 }

@@ -28,7 +28,7 @@ def check_an_empty_mount(api):
     assert not hvac_client().sys.is_sealed()
     hvac_client().sys.enable_secrets_engine("transit")
     raises(exceptions.InvalidRequest, hvac_client().sys.enable_secrets_engine, "kv")
-    assert api.get("sys/mounts") == {"transit/": {"type": "transit"}}
+    assert {path: mount["type"] for path, mount in api.get("sys/mounts").items()} == {"transit/": "transit"}
 
 
 def check_the_life_of_a_key(api):

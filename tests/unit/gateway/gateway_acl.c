@@ -19,8 +19,8 @@ TestSuite(gateway_acl, .fini = clear, .timeout = 60);
 
 static void add(const char *policy)
 {
-    const char *why = NULL;
-    cr_assert_eq(acl_add(&acl, policy, &why), ERR_OK, "%s: %s", policy, why);
+    struct acl_error error;
+    cr_assert_eq(acl_add(&acl, policy, &error), ERR_OK, "%s: %s", policy, error.why);
 }
 
 static void add_rule(const char *pattern, const char *capability)
@@ -130,9 +130,9 @@ Test(gateway_acl, json_and_hcl_grant_the_same)
 
 static void expect_refused(const char *policy)
 {
-    const char *why = NULL;
-    cr_expect_eq(acl_add(&acl, policy, &why), ERR_MALFORMED, "%s", policy);
-    cr_expect_not_null(why);
+    struct acl_error error;
+    cr_expect_eq(acl_add(&acl, policy, &error), ERR_MALFORMED, "%s", policy);
+    cr_expect_not_null(error.why);
     clear();
 }
 
@@ -144,6 +144,39 @@ Test(gateway_acl, a_restriction_that_would_not_be_enforced_is_refused)
     expect_refused("path \"a/*/b\" { capabilities = [\"deny\"] }");
     expect_refused("path \"a\" { capabilities = [\"denied\"] }");
     expect_refused("{\"path\": {\"a\": {\"capabilities\": [7]}}}");
+}
+
+Test(gateway_acl, every_spelling_of_a_rule_grants_the_same)
+{
+    static const char *const policies[] = {
+        "\"path\" \"a/b\" { \"capabilities\" = [\"read\", \"list\"] }",
+        "name = \"n\"\npath \"a/b\" { comment = \"\\\"c\\\"\"\n policy = \"read\" }",
+        "path = { \"a/b\" = { capabilities = [\"read\", \"list\", \"scan\"] } }",
+        "{\"name\": 1, \"path\": {\"a\\/\\u0062\": {\"policy\": \"read\"}}}",
+        "{\"path\": [{\"x\": {}}, {\"a/b\": [{\"capabilities\": [\"read\", \"list\"]}]}]}",
+        "{\"path\": {\"a/b\": {\"policy\": \"read\"}}, \"path\": {\"x\": {}},}",
+    };
+    for (size_t i = 0; i < COUNT(policies); i++) {
+        clear();
+        add(policies[i]);
+        cr_expect_eq(granted("a/b"), ACL_READ | ACL_LIST, "%s", policies[i]);
+    }
+}
+
+Test(gateway_acl, an_error_names_its_line)
+{
+    static const char *const policies[] = {
+        "# c\npath \"a\" {\n capabilities = [\"reed\"]\n}",
+        "/*\r\n*/ path \"a\" {\r\n capabilities = [\"read\" \"list\"]\r\n}",
+        "\r\rpath \"a*b\" {\r}",
+        "\npath \"a\" {\n capabilities = [\"read\"]\n\n",
+        "{\"path\": {\n\"a\": {\n\"min_wrapping_ttl\": 1\n}}}",
+    };
+    for (size_t i = 0; i < COUNT(policies); i++) {
+        struct acl_error error;
+        cr_expect_eq(acl_add(&acl, policies[i], &error), ERR_MALFORMED);
+        cr_expect_eq(error.line, 3, "%s: line %u", policies[i], error.line);
+    }
 }
 
 Test(gateway_acl, a_truncated_rule_is_refused)
