@@ -76,7 +76,9 @@ touch enough
 wait "$maker"
 t "no key creation failed" test "$?$(grep ^error acked)" = 0
 wait "$signer"
-t "no signature failed" test "$?$(grep -v ^figure signed | tee /dev/stderr)" = 0
+signer_code=$?
+all_signed() { cat signed && [ "$signer_code" -eq 0 ] && awk '$1 == "figure" { runs++; errors += $6 } END { exit !runs || errors }' signed; }
+t "no signature failed" all_signed
 
 # -- tamper response --
 t "the core's container takes a tamper event" machine m3 tamper signal opened
@@ -126,4 +128,8 @@ serves_ipv6() {
         wait_ok 10 "the listeners" inside m4 bash -ec 'for port in 1792 1793 1794 1795; do </dev/tcp/::1/$port; done'
 }
 t "a member with an IPv6 address listens there" serves_ipv6
+t "the HSM SO allows decommissioning" admin m4 policy set --policy 46=0 --so-pin-file "$(pin so-m1)"
+t "the core's container decommissions the member" machine m4 hsm decommission decommission
+t "its state and its separate MTK are erased" prints_nothing find m4/mtk/mtk m4/core/member/core/state.{0,1} -size +0
+t "the daemon reports it" shows m4 decommissioned
 e2e_finish
