@@ -119,7 +119,7 @@ static enum err send_state(struct run_link *l, const void *rings)
         memcpy(p.control, &head, sizeof head);
         memcpy(p.control + CMSG_LEN(0), rings, size);
     }
-    if (memcmp(&p.state, &l->state, sizeof p.state) != 0 &&
+    if (!bytes_equal(bytes_of(&p.state, sizeof p.state), bytes_of(&l->state, sizeof l->state)) &&
         sendmsg(l->peer, &p.message, MSG_NOSIGNAL) < 0) {
         return syserr("send to the daemon's launcher");
     }

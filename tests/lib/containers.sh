@@ -33,4 +33,5 @@ run_daemon() { # MEMBER [OPTION OF docker run...]
         --memory 80m --memory-swap 80m --tmpfs /tmp -v "$DIR/$1/daemon:/var/lib/ringkeep-daemon" -v "$DIR/$1/socket:/run/ringkeep" \
         -v "$DIR/$1/link:/run/ringkeep-link:ro" "${@:2}" "$RINGKEEP_IMAGE" --daemon "$1" "$(address "$1")" >/dev/null
 }
+# shellcheck disable=SC2034
 admin_options() { ADMIN_OPTIONS=(--socket "$1/socket/admin.sock"); }
