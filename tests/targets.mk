@@ -7,6 +7,7 @@
 ##   make release-check [STAGE=x]    everything that CI omits, in stages; STAGE=list names them
 ##   make test-long [ONLY=a,b]       the long tests, which make test omits
 ##   make quick-start-test [RELEASE=13]  the README's quick start in a bare root of Debian 12 or 13
+##   make kubernetes-test            the Helm chart, with its pods run by podman; needs root and Docker
 ##   make test-full                  the longer forms of the audit, DNS name and clock tests
 ##   make sks-test | gateway-test | ha-test | quorum-test | module-test | console-test  one feature in full
 ##   make lint                       formatting, terms, layering, generated pages, static analysis
@@ -167,7 +168,12 @@ admin-test:
 	@CELLS=all RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/e2e/admin_week.sh
 	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/e2e/rest_api.sh
 	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/admin/ansible.sh
+kubernetes-test:
+	@deploy/install.sh build run test kubernetes
+	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/tests/standalone/p11_stays
+	@tests/kubernetes/render/build.sh
+	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/kubernetes/run.sh
 .PHONY: test check test-long release-check quick-start-test test-full gateway-test kms-kmip-clients transit-clients \
   dist-test test-release test-arm64 test-busy sim record-log mutants workarounds models chaos soak lifecycle asan tsan \
   fuzz attacks clients conformance conformance32 oracles attacks-broken test-asan backup-test lint \
-  service-test admin-test $(FEATURE_TESTS)
+  service-test admin-test kubernetes-test $(FEATURE_TESTS)

@@ -23,6 +23,7 @@ stage backup "$make backup-test" "backup and restore under kills, and of earlier
 stage lifecycle "$make lifecycle MINUTES=20" "random procedures while applications keep running"
 stage admin "$make admin-test" "every role with every command, and Ansible"
 stage compose tests/run/compose_demo.sh "the demo in containers"
+stage kubernetes "$make kubernetes-test" "the Helm chart's pods under podman"
 stage clients "$make clients" "real PKCS#11 applications"
 stage attacks "$make attacks" "the attack catalog"
 stage upgrade "$make test ONLY=release_upgrade_long" "a rolling upgrade from the last release with a running client"

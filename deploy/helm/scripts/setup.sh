@@ -1,0 +1,106 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# The setup Job. It generates the keys that the pods need, runs `ringkeep apply`, and saves each client's files in a
+# Secret. A key is saved before it is used and is never replaced, so the Job may be interrupted and repeated.
+# The directory /tmp/NAME mirrors the Secret $RELEASE-NAME.
+set -euo pipefail
+shopt -s inherit_errexit
+umask 077
+cd /tmp
+APPLY_ATTEMPTS=5
+CERTIFICATE_DAYS=7300 # each is pinned by its peers; to replace one, delete its Secret
+account=/var/run/secrets/kubernetes.io/serviceaccount
+host=${KUBERNETES_SERVICE_HOST:?}
+[[ $host != *:* ]] || host=[$host]
+fail() { echo "error: $*, then repeat helm upgrade" >&2; exit 1; }
+
+# request METHOD PATH [CURL OPTIONS]: prints the HTTP status, and writes the response to the file `response`.
+request() {
+    echo "Authorization: Bearer $(<"$account/token")" >headers
+    curl -sSg --max-time 30 --retry 5 --retry-connrefused --cacert "$account/ca.crt" -H @headers \
+        -H 'Content-Type: application/json' -o response -w '%{http_code}' -X "$1" "${@:3}" \
+        "https://$host:${KUBERNETES_SERVICE_PORT:?}/api/v1/namespaces/${NAMESPACE:?}/secrets$2" ||
+        fail "cannot reach the Kubernetes API; allow this pod's egress to it"
+}
+refused() { fail "cannot $1 the Secret $RELEASE-$2: $(jq -r .message response); correct that"; }
+
+load() {
+    local status key
+    mkdir "$1"
+    status=$(request GET "/${RELEASE:?}-$1")
+    [ "$status" != 404 ] || return 0
+    [ "$status" = 200 ] || refused read "$1"
+    mv response "$1.json"
+    for key in $(jq -r '.data // {} | keys[]' "$1.json"); do
+        jq -r --arg key "$key" '.data[$key]' "$1.json" | base64 -d >"$1/$key"
+    done
+}
+
+# The update carries the resourceVersion that was read, so it fails if someone else has changed the Secret.
+save() {
+    local target=(PUT "/$RELEASE-$1") status file
+    if [ ! -f "$1.json" ]; then
+        target=(POST "")
+        jq -n --arg name "$RELEASE-$1" '{apiVersion: "v1", kind: "Secret", metadata: {name: $name,
+            labels: {"app.kubernetes.io/created-by": (env.RELEASE + "-setup")}}}' >"$1.json"
+    fi
+    for file in "$1"/*; do printf '{"data": {"%s": "%s"}}' "${file##*/}" "$(base64 -w0 "$file")"; done |
+        jq -s 'reduce .[] as $part ({}; . * $part)' "$1.json" - >body
+    status=$(request "${target[@]}" --data-binary @body)
+    [[ $status == 20[01] ]] || refused write "$1"
+    mv response "$1.json"
+}
+
+certify() { # certify SECRET ALTERNATIVE-NAMES
+    load "$1"
+    [ -s "$1/tls.key" ] || openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out "$1/tls.key"
+    [ -s "$1/tls.crt" ] || openssl req -x509 -key "$1/tls.key" -days "$CERTIFICATE_DAYS" -subj "/CN=$RELEASE-$1" \
+        -addext "subjectAltName=$2" -addext basicConstraints=critical,CA:FALSE -out "$1/tls.crt"
+}
+
+for key in ${PASSWORDS:?}; do
+    [ -s "/passwords/$key" ] || fail "the Secret ${PASSWORD_SECRET:?} is missing or has no key '$key'; add it"
+done
+
+certify setup DNS:setup
+save setup
+certify admin DNS:admin
+cp setup/tls.crt admin/setup.crt
+save admin
+certify monitoring "DNS:$RELEASE-members"
+[ -s monitoring/token ] || printf %s "$(openssl rand -hex 32)" >monitoring/token
+save monitoring
+if [ -n "${GATEWAY_NAMES:-}" ]; then
+    certify gateway-tls "$GATEWAY_NAMES"
+    save gateway-tls
+fi
+for name in ${CLIENTS?}; do
+    load "client-$name"
+    if [ ! -s "client-$name/client.key" ]; then
+        ringkeep client init "client-$name" >/dev/null
+        save "client-$name"
+    fi
+    # A mounted Secret is read-only, so the client cannot renew its certificate or save its list of members itself.
+    find "client-$name" -type f ! -name client.key -delete
+done
+
+# If every volume is lost, the members must stay empty for a restore. Without a label, `apply` creates no cluster.
+cat /config/cluster.conf >cluster.conf
+if [ -e setup/created ]; then
+    echo "the cluster was created on $(<setup/created); no other is created unless you delete the Secret $RELEASE-setup"
+    sed -i 's/^label = /# &/' cluster.conf
+fi
+
+# Members may be restarting for the same upgrade. Only "unreachable" and "sealed" are retried, never a wrong password.
+for ((attempt = 1; ; attempt++)); do
+    code=0
+    ringkeep apply cluster.conf --pins setup/cores || code=$?
+    [ "$code" != 0 ] || [ -e setup/created ] || date -u +%F >setup/created
+    save setup
+    [[ $code == [37] && $attempt -lt $APPLY_ATTEMPTS ]] || break
+    echo "trying again"
+    sleep 10
+done
+[ "$code" = 0 ] || fail "ringkeep apply exited with $code; follow its message above"
+for name in $CLIENTS; do save "client-$name"; done
+echo "the cluster is ready"

@@ -1,0 +1,124 @@
+{{/* SPDX-License-Identifier: Apache-2.0 */}}
+{{/* A template that describes one component takes (list $ "COMPONENT"). */}}
+
+{{- define "ringkeep.selector" -}}
+app.kubernetes.io/name: ringkeep
+app.kubernetes.io/instance: {{ (first .).Release.Name | quote }}
+app.kubernetes.io/component: {{ last . }}
+{{- end }}
+
+{{/* Takes (list $ "COMPONENT") or (list $ "NAME" "COMPONENT"). */}}
+{{- define "ringkeep.metadata" -}}
+name: {{ (first .).Release.Name }}{{ with index . 1 }}-{{ . }}{{ end }}
+namespace: {{ (first .).Release.Namespace | quote }}
+labels:
+  {{- include "ringkeep.selector" . | nindent 2 }}
+  app.kubernetes.io/managed-by: {{ (first .).Release.Service }}
+{{- end }}
+
+{{- define "ringkeep.passwords" -}}
+{{ .Values.passwordSecret | default (print .Release.Name "-passwords") | quote }}
+{{- end }}
+
+{{- define "ringkeep.domain" -}}
+{{ .Release.Name }}-members.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{- define "ringkeep.any" -}}
+{{ ternary "[::]" "0.0.0.0" .Values.ipv6 }}
+{{- end }}
+
+{{- define "ringkeep.pod" -}}
+enableServiceLinks: false
+securityContext:
+  runAsNonRoot: true
+  fsGroup: 2000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+imagePullSecrets: {{ toJson .Values.image.pullSecrets }}
+nodeSelector: {{ toJson .Values.nodeSelector }}
+tolerations: {{ toJson .Values.tolerations }}
+priorityClassName: {{ quote .Values.priorityClassName }}
+{{- end }}
+
+{{/* Takes (list $ USER-ID). */}}
+{{- define "ringkeep.container" -}}
+{{- $image := (first .).Values.image -}}
+image: "{{ required "set image.repository to where you pushed the image of deploy/Dockerfile" $image.repository }}:{{ $image.tag | default (first .).Chart.AppVersion }}"
+imagePullPolicy: {{ $image.pullPolicy }}
+terminationMessagePolicy: FallbackToLogsOnError
+securityContext:
+  runAsUser: {{ last . }}
+  runAsGroup: {{ last . }}
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+{{- end }}
+
+{{/* The volumes `client` and `password`. Takes (list $ "CLIENT" "KEYRING"). The pod waits until every item exists. */}}
+{{- define "ringkeep.clientVolumes" -}}
+- name: client
+  secret:
+    secretName: {{ (first .).Release.Name }}-client-{{ index . 1 }}
+    defaultMode: 288 # 0440
+    items:
+      {{- range list "ringkeep.conf" "client.key" "client.crt" "ca.crt" "login.state" }}
+      - {key: {{ . }}, path: {{ . }}}
+      {{- end }}
+- name: password
+  secret:
+    secretName: {{ include "ringkeep.passwords" (first .) }}
+    defaultMode: 288
+    items: [{key: keyring-{{ last . }}, path: pin}]
+{{- end }}
+
+{{- define "ringkeep.budget" -}}
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {{- include "ringkeep.metadata" . | nindent 2 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "ringkeep.selector" . | nindent 6 }}
+{{- end }}
+
+{{- define "ringkeep.spread" -}}
+preferredDuringSchedulingIgnoredDuringExecution:
+  {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
+  - weight: 100
+    podAffinityTerm:
+      topologyKey: {{ . }}
+      labelSelector:
+        matchLabels: {{- include "ringkeep.selector" $ | nindent 10 }}
+  {{- end }}
+{{- end }}
+
+{{- define "ringkeep.memberConfig" -}}
+[monitoring]
+listen = {{ include "ringkeep.any" . }}:9410
+token = /monitoring/token
+[rest]
+certificate = /monitoring/tls.crt
+key = /monitoring/tls.key
+[backup]
+folder = /backup/files
+every_hours = {{ int .Values.backup.everyHours }}
+keep = {{ int .Values.backup.keep }}
+{{ .Values.members.config }}
+{{- end }}
+
+{{- define "ringkeep.gatewayConfig" -}}
+[gateway]
+client = /client/ringkeep.conf
+[transit]
+listen = {{ include "ringkeep.any" . }}:8200
+certificate = /tls/tls.crt
+key = /tls/tls.key
+[monitoring]
+listen = {{ include "ringkeep.any" . }}:8201
+[mount]
+name = transit
+keyring = {{ .Values.gateway.keyring }}
+pin_file = /password/pin
+{{ .Values.gateway.config }}
+{{- end }}

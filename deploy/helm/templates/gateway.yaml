@@ -1,0 +1,70 @@
+{{- /* SPDX-License-Identifier: Apache-2.0 */}}
+{{- if .Values.gateway.enabled }}
+{{- $self := list . "gateway" }}
+{{- $config := include "ringkeep.gatewayConfig" . }}
+apiVersion: v1
+kind: ConfigMap
+metadata: {{- include "ringkeep.metadata" $self | nindent 2 }}
+data:
+  gateway.conf: | {{- nindent 4 $config }}
+---
+apiVersion: v1
+kind: Service
+metadata: {{- include "ringkeep.metadata" $self | nindent 2 }}
+spec:
+  selector: {{- include "ringkeep.selector" $self | nindent 4 }}
+  ports:
+    - {name: https, port: 8200, targetPort: transit}
+---
+{{ include "ringkeep.budget" $self }}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {{- include "ringkeep.metadata" $self | nindent 2 }}
+spec:
+  replicas: {{ int .Values.gateway.count }}
+  selector:
+    matchLabels: {{- include "ringkeep.selector" $self | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "ringkeep.selector" $self | nindent 8 }}
+        {{ .Release.Name }}-client: "true"
+      annotations: {{ merge (dict "checksum/config" (sha256sum $config)) .Values.podAnnotations | toJson }}
+    spec:
+      {{- include "ringkeep.pod" . | nindent 6 }}
+      automountServiceAccountToken: false
+      affinity:
+        podAntiAffinity: {{- include "ringkeep.spread" $self | nindent 10 }}
+      containers:
+        - name: gateway
+          {{- include "ringkeep.container" (list . 992) | nindent 10 }}
+          command: [ringkeep-gateway]
+          ports:
+            - {name: transit, containerPort: 8200}
+            - {name: monitoring, containerPort: 8201}
+          livenessProbe:
+            httpGet: {path: /live, port: monitoring}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /ready, port: monitoring}
+            periodSeconds: 5
+            timeoutSeconds: 5
+          lifecycle:
+            preStop: # keep serving until the Service has dropped this pod
+              exec: {command: [sleep, "5"]}
+          resources: {{ toJson .Values.gateway.resources }}
+          volumeMounts:
+            - {name: config, mountPath: /etc/ringkeep-gateway, readOnly: true}
+            - {name: client, mountPath: /client, readOnly: true}
+            - {name: password, mountPath: /password, readOnly: true}
+            - {name: tls, mountPath: /tls, readOnly: true}
+      volumes:
+        {{- include "ringkeep.clientVolumes" (list . "gateway" .Values.gateway.keyring) | nindent 8 }}
+        - name: config
+          configMap: {name: {{ .Release.Name }}-gateway}
+        - name: tls
+          secret:
+            secretName: {{ .Values.gateway.tlsSecret | default (print .Release.Name "-gateway-tls") | quote }}
+            defaultMode: 288
+{{- end }}

@@ -1,0 +1,375 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Follows docs/operations/kubernetes.md. Each step builds on the last, so the first failure ends the test."""
+import contextlib
+import copy
+import json
+import os
+import re
+import shutil
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from network import IPV6, WORK, run, selects
+from node import NAMESPACE, Node, wait
+
+REPO = Path(__file__).resolve().parents[2]
+CHART = REPO / "deploy/helm"
+MODULE = "/usr/lib/pkcs11/libringkeep-pkcs11.so"
+MEMBERS = ["hsm-0", "hsm-1", "hsm-2"]
+PASSWORDS = {key: os.urandom(15).hex() for key in ("so", "po", "co", "domain", "keyring-transit", "keyring-example", "keyring-payments")}
+values = {"image": {"repository": "localhost/ringkeep"}, "ipv6": IPV6, "example": {"enabled": True},
+          "monitoring": {"podMonitors": True, "labels": {"team": "a"}, "rules": (REPO / "deploy/monitoring/alerts.yml").read_text()}}
+node = Node("localhost/ringkeep:" + (REPO / "VERSION").read_text().strip())
+pods, steps, kept = node.pods, [], {"revision": 0}
+
+
+def step(function):
+    steps.append(function)
+    return function
+
+
+def contains(text, pattern):
+    assert re.search(pattern, text), f"no '{pattern}' in: {text}"
+
+
+def render(given, chart=CHART, release="hsm", **options):
+    return run(REPO / "build/go/render", chart, release, NAMESPACE, kept["revision"], text=json.dumps(given), **options)
+
+
+def upgrade(**changes):
+    """Renders the next revision, and starts its Job."""
+    values.update(changes)
+    kept["revision"] += 1
+    node.objects = json.loads(render(values).stdout)
+    if "setup" in pods:
+        node.delete("setup", kill=True)
+    for job in node.all("Job").values():
+        node.create("setup", job)
+
+
+def job_ends(code=0, pattern="the cluster is ready"):
+    wait("the Job ends", lambda: not pods["setup"].states()[0]["Running"])
+    log = pods["setup"].log("setup")
+    contains(log, pattern)
+    assert pods["setup"].states()[0]["ExitCode"] == code, log
+    assert not any(password in log for password in PASSWORDS.values())
+
+
+def start(*names):
+    for name in names:
+        node.create(name, node.all("StatefulSet")["hsm"])
+
+
+def admin(*command, member="hsm-0", role=None, **options):
+    login = [f"--{role}-pin-fd", 0] if role else []
+    return pods[member].exec("admin", "ringkeep", *command, *login, text=PASSWORDS.get(role, ""), **options)
+
+
+def healthy():
+    for name in MEMBERS:
+        pods[name].wait_ready()
+    wait("status --check", lambda: admin("status", "--check", check=False).returncode == 0)
+
+
+def example_signs():
+    before = pods["example"].log("example").count("Verified OK")
+    wait("the example signs", lambda: pods["example"].log("example").count("Verified OK") > before)
+
+
+def sign():
+    print("sign", file=kept["application"].stdin)
+    return kept["application"].stdout.readline().strip()
+
+
+@contextlib.contextmanager
+def signing():
+    """The PKCS#11 application signs throughout, and no call may fail."""
+    done, results = threading.Event(), []
+
+    def repeat():
+        while not done.wait(0.05):
+            results.append(sign())
+    with ThreadPoolExecutor() as pool:
+        task = pool.submit(repeat)
+        try:
+            yield
+        finally:
+            done.set()
+        task.result()
+    assert {sign()} == set(results) == {"0x0"}, [result for result in results if result != "0x0"]
+    print(f"# {len(results)} signatures")
+
+
+def transit(path, **body):
+    reply = pods["example"].exec("example", "curl", "-sS", "--fail-with-body", "--cacert", "/tmp/gateway.crt", "-H", "@-", "-d", json.dumps(body),
+                                 f"https://{pods['gateway'].dns_names[0]}:8200/v1/transit/{path}", text="X-Vault-Token: " + kept["token"])
+    return json.loads(reply.stdout)["data"]
+
+
+def gateway_decrypts():
+    pods["gateway"].wait_ready()
+    assert transit("decrypt/orders", ciphertext=kept["ciphertext"])["plaintext"] == "aGk="
+
+
+@step
+def variants():
+    """the chart is valid and restricted with its features on and off"""
+    off = {"enabled": False}
+    for more in ({}, values, {"gateway": off, "networkPolicy": off, "members": {"count": 1, "unseal": False, "antiAffinity": "preferred"}},
+                 {"setup": off, "ipv6": True, "gateway": {"tlsSecret": "own"}, "podAnnotations": {"a": "b"}, "tolerations": [{"operator": "Exists"}],
+                  "networkPolicy": {"scrapers": [], "memberEgress": [{"ports": [{"port": 443}]}]}}):
+        node.objects = json.loads(render({"image": values["image"], **more}, release="r" * 32).stdout)
+        assert all(len(o["metadata"]["name"]) <= 63 for o in node.objects)
+        labels = [o["spec"]["template"]["metadata"]["labels"] for o in node.objects if "template" in o.get("spec", {})]
+        for selector in re.findall(r'\{"matchLabels": \{"app.*?\}\}', json.dumps([o for o in node.objects if o["kind"] != "NetworkPolicy"])):
+            assert sum(selects(json.loads(selector), own) for own in labels) == 1, selector
+
+
+@step
+def mistakes():
+    """wrong values, an unknown field and a privileged pod are each refused"""
+    for more, message in (({"image": {}}, "set image.repository"), ({"members": {"cuont": 3}}, "cuont"),
+                          ({"clients": {"Web 1": []}}, "Web 1"), ({"keyrings": {"lone": {}}}, "no client uses"),
+                          ({"tolerations": [{"kye": "a"}]}, "unknown field")):
+        contains(render({**values, **more}, check=False).stderr, message)
+    helpers = shutil.copytree(CHART, WORK / "chart") / "templates/_helpers.tpl"
+    helpers.write_text(helpers.read_text().replace("Escalation: false", "Escalation: true"))
+    contains(render(values, chart=WORK / "chart", check=False).stderr, "violates restricted")
+
+
+@step
+def missing_secret():
+    """the Job names a missing Secret"""
+    upgrade()
+    job_ends(1, "hsm-passwords is missing")
+
+
+@step
+def install():
+    """three members of 256 MiB each form a cluster"""
+    node.store.put("hsm-passwords", PASSWORDS)
+    upgrade()
+    start("hsm-0")
+    assert sum(int(c["resources"]["requests"]["memory"].removesuffix("Mi")) for c in pods["hsm-0"].containers.values()) == 256
+    wait("an empty member is live", lambda: pods["hsm-0"].probe("startup") and pods["hsm-0"].probe("liveness"))
+    assert not pods["hsm-0"].probe("readiness")
+    start("hsm-1", "hsm-2")
+    job_ends()
+
+
+@step
+def applications():
+    """the example signs, and so does an application with the image's PKCS#11 module"""
+    pod = node.create("example", node.all("Deployment")["hsm-example"])
+    example_signs()
+    shutil.copy(Path(os.environ["RINGKEEP_TEST_BUILD"]) / "tests/standalone/p11_stays", pod.volumes["tmp"])
+    kept["application"] = pod.spawn("example", "/tmp/p11_stays", MODULE, "example", "/password/pin")
+    contains(kept["application"].stdout.readline(), "ready")
+    assert sign() == "0x0"
+
+
+@step
+def gateway():
+    """the gateway encrypts and decrypts under its Service's name"""
+    pod = node.create("gateway", node.all("Deployment")["hsm-gateway"])
+    pod.wait_ready()
+    assert pod.probe("liveness")
+    (pods["example"].volumes["tmp"] / "gateway.crt").write_bytes(node.store.files("hsm-gateway-tls")["tls.crt"])
+    kept["token"] = pod.exec("gateway", "ringkeep-gateway", "root-token").stdout
+    kept["ciphertext"] = transit("encrypt/orders", plaintext="aGk=")["ciphertext"]
+    gateway_decrypts()
+
+
+@step
+def backups():
+    """scheduled backups reach the backup volume once a recovery key exists"""
+    admin("backup", "key", 1, "alice", "--out", "/tmp/shares", role="po")
+    kept["share"] = next((pods["hsm-0"].volumes["admin-tmp"] / "shares").glob("*alice*")).read_text()
+    kept["backup"] = "/backup/files/" + wait("a backup", lambda: list(pods["hsm-0"].volumes["backup"].glob("files/*-scheduled-*.rkbackup")))[0].name
+    admin("backup", "verify", kept["backup"])
+    healthy()
+
+
+@step
+def monitoring():
+    """metrics can be scraped as the PodMonitors say, and a member's need the token"""
+    endpoint = node.all("PodMonitor")["hsm-members"]["spec"]["podMetricsEndpoints"][0]
+    tls = endpoint["tlsConfig"]
+    ca, token = (node.store.files(s["name"])[s["key"]].decode() for s in (tls["ca"]["secret"], endpoint["authorization"]["credentials"]))
+    (WORK / "scraper.crt").write_text(ca)
+    curl = ["curl", "-sSg", "--noproxy", "*", "--cacert", WORK / "scraper.crt", "-H", "@-"]
+    member = ["--connect-to", f"::{pods['hsm-1'].host}:", f"{endpoint['scheme']}://{tls['serverName']}:9410/metrics"]
+    contains(run(*curl, *member, text="Authorization: Bearer " + token).stdout, "ringkeep_voters_spare 1")
+    contains(run(*curl, *member).stdout, "authentication required")
+    contains(run(*curl, f"http://{pods['gateway'].host}:8201/metrics").stdout, "ringkeep_gateway_mount_up.* 1")
+
+
+@step
+def network_policy():
+    """only labeled pods connect, and only to the ports for clients"""
+    def reachable(pod):
+        return [port for target, port in (("hsm-0", 1792), ("hsm-0", 1793), ("hsm-0", 1796), ("gateway", 8200))
+                if pod.exec("example", "socat", "/dev/null", f"TCP:{pods[target].host}:{port},connect-timeout=2", check=False).returncode == 0]
+    unlabeled = copy.deepcopy(node.all("Deployment")["hsm-example"])
+    del unlabeled["spec"]["template"]["metadata"]["labels"]["hsm-client"]
+    assert reachable(pods["example"]) == [1792, 8200]
+    assert not reachable(node.create("unlabeled", unlabeled))
+    node.delete("unlabeled", kill=True)
+
+
+@step
+def admin_port():
+    """the admin port refuses a client without the Job's certificate"""
+    via = f"socat - OPENSSL:{pods['hsm-0'].host}:1796,pf=ip{6 if IPV6 else 4},cafile=/tls/tls.crt,commonname=admin"
+    for identity, message in ("", "did not return a certificate"), (",cert=/tls/tls.crt,key=/tls/tls.key", "certificate verify failed"):
+        assert admin("--via", via + identity, "status", check=False).returncode == 3
+        wait(message, lambda wanted=message: wanted in pods["hsm-0"].log("admin"))
+
+
+@step
+def rolling_upgrade():
+    """no signature fails while an upgrade replaces every member and adds a client"""
+    with signing():
+        upgrade(backup={"keep": 7}, keyrings={"payments": {"policies": ["count_uses=1"]}}, clients={"web": ["payments"]})
+        assert node.all("StatefulSet")["hsm"]["spec"]["template"] != pods["hsm-0"].owner["template"]
+        for name in reversed(MEMBERS):
+            node.delete(name)
+            start(name)
+            pods[name].wait_ready()
+        job_ends()
+    contains(admin("client", "keyrings", "web").stdout, "payments")
+    assert "client.crt" in node.store.files("hsm-client-web")
+    healthy()
+    gateway_decrypts()
+
+
+@step
+def isolation():
+    """after fsGroup, the daemon sees neither the core's files and processes nor the CO password"""
+    def visible(container):
+        return pods["hsm-0"].exec(container, "sh", "-c", "cat /proc/[0-9]*/comm; find / -path /proc -prune -o -path /sys -prune -o "
+                                  "-path /usr -prune -o -type f -readable -print; cat /proc/[0-9]*/cmdline", check=False).stdout
+    daemon = visible("daemon")
+    contains(daemon, "member.key")
+    for container, pattern in ("core", r"/mtk\n"), ("core", r"/state\.[01]\n"), ("core", "ringkeep-hsm"), ("unseal", r"/co\n"), ("unseal", r"/cores\n"):
+        contains(visible(container), pattern)
+        assert not re.search(pattern, daemon), pattern
+
+
+@step
+def full_restart():
+    """after all members are killed, they unseal and the applications resume by themselves"""
+    node.delete(*MEMBERS, kill=True)
+    assert sign() != "0x0"
+    start(*MEMBERS)
+    healthy()
+    contains("".join(pods[name].log("unseal") for name in MEMBERS), "logged in with the stored CO password")
+    wait("the application signs", lambda: sign() == "0x0")
+    example_signs()
+    gateway_decrypts()
+
+
+@step
+def wrong_password():
+    """a wrong password fails the Job after one attempt"""
+    node.store.put("hsm-passwords", {**PASSWORDS, "po": "not the password"})
+    upgrade()
+    job_ends(1, "exited with 4")
+    assert next(iter(node.all("Job").values()))["spec"]["backoffLimit"] == 0
+    rows = [row for name in MEMBERS for row in json.loads(admin("--json", "hsm", "roles", member=name).stdout)["rows"]]
+    assert sorted(row["tries_left"] for row in rows if row["role"] == "po") == [9, 10, 10]
+    node.store.put("hsm-passwords", PASSWORDS)
+
+
+@step
+def lost_volume():
+    """the first member loses its volumes, and joins again only after `member delete`"""
+    with signing():
+        node.delete("hsm-0", kill=True, lose=["data", "mtk"])
+        start("hsm-0")
+        upgrade()
+        job_ends(1, "member delete hsm-0")
+        admin("member", "delete", "hsm-0", member="hsm-1", role="po")
+        upgrade()
+        job_ends()
+        healthy()
+    example_signs()
+
+
+def restart_clients():
+    """The old example's public key verifies the new one's signatures."""
+    old = pods["example"].volumes["tmp"]
+    node.delete("example", "gateway", kill=True)
+    for name in "example", "gateway":
+        node.create(name, node.all("Deployment")["hsm-" + name])
+    shutil.copy(old / "gateway.crt", pods["example"].volumes["tmp"])
+    example_signs()
+    assert (old / "public.pem").read_text() == (pods["example"].volumes["tmp"] / "public.pem").read_text()
+    gateway_decrypts()
+
+
+@step
+def lost_majority():
+    """the last member recovers the cluster in maintenance mode"""
+    node.delete("hsm-1", "hsm-2", kill=True, lose=["data", "mtk"])
+    upgrade(members={"maintenance": True})
+    node.delete("hsm-0")
+    start("hsm-0")
+    recover = ["ringkeep", "cluster", "recover", "/var/lib/ringkeep-daemon/member/ringkeepd.conf"]
+    preview = pods["hsm-0"].exec("daemon", *recover, check=False)
+    contains(preview.stdout + preview.stderr, r"ringkeepd\.conf (\S+)")
+    pods["hsm-0"].exec("daemon", *recover, re.findall(r"ringkeepd\.conf (\S+)", preview.stdout + preview.stderr)[-1])
+    upgrade(members={}, setup={"enabled": False})
+    node.delete("hsm-0")
+    start(*MEMBERS)
+    pods["hsm-0"].wait_ready()
+    for name in MEMBERS[1:]:
+        admin("member", "delete", name, role="po")
+    upgrade(setup={})
+    job_ends()
+    healthy()
+    restart_clients()
+
+
+@step
+def lost_cluster():
+    """with every data volume lost, no new cluster is created, and a backup restores the keys"""
+    node.delete(*MEMBERS, kill=True, lose=["data", "mtk"])
+    start(*MEMBERS)
+    upgrade()
+    job_ends(1, "label")
+    admin("init", "hsm-0", role="so")
+    for name, text in ("share", kept["share"]), ("so", PASSWORDS["so"]):
+        pods["hsm-0"].exec("admin", "sh", "-c", f"umask 077; cat >/tmp/{name}", text=text)
+    admin("backup", "restore", kept["backup"], "--share", "/tmp/share", "--so-pin-file", "/tmp/so", role="co")
+    del node.store.secrets["hsm-setup"]["data"]["cores"]
+    upgrade()
+    job_ends()
+    healthy()
+    restart_clients()
+
+
+@step
+def uninstall():
+    """every pod stops on SIGTERM, and none has run out of memory"""
+    node.delete("example", "gateway")
+    node.delete(*pods)
+
+
+def main():
+    """Runs the remaining steps, so it can be called again at the prompt of `run.sh -i`."""
+    while steps:
+        current = steps.pop(0)
+        try:
+            current()
+        except Exception:
+            for pod in pods.values():
+                for container in pod.containers:
+                    print(f"# {pod.name}.{container}", *pod.log(container).splitlines()[-8:], sep="\n")
+            print("not ok", current.__doc__)
+            raise
+        print("ok", current.__doc__)
+
+
+main()
