@@ -40,6 +40,7 @@ struct backup_job {
 struct backup_schedule {
     _Atomic uint64_t every_h, keep; /* from `backup schedule`, or 0; monitoring reads them */
     uint64_t retry_at_ms, announce_at_ms;
+    uint64_t membership_version; /* at the last attempt */
     bool overdue;
     uint64_t overdue_since_ms;
     char failure[256];     /* why the last attempt failed, or empty */

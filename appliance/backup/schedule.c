@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "appliance/limits.h"
+#include "appliance/task/core_port.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
@@ -55,10 +56,16 @@ static bool is_overdue(const struct backups *b)
                             last_s > now_s + LIMIT_BACKUP_SKEW_S);
 }
 
+/* A recovery key that was created at another member arrives with a new membership list. */
+static bool may_retry(const struct backups *b)
+{
+    return clock_boot_ms(b->a->clock) >= b->schedule.retry_at_ms ||
+           core_port_status(b->a->port)->membership_version != b->schedule.membership_version;
+}
+
 bool backup_schedule_is_due(const struct backups *b)
 {
-    return is_overdue(b) && !backup_job_waits(b) && !b->a->restoring &&
-           clock_boot_ms(b->a->clock) >= b->schedule.retry_at_ms &&
+    return is_overdue(b) && !backup_job_waits(b) && !b->a->restoring && may_retry(b) &&
            appliance_state(b->a) == CORE_AUTHORIZED && cluster_is_member(b->a->cluster);
 }
 
@@ -67,6 +74,7 @@ void backup_schedule_run(struct backups *b)
     struct backup_schedule *p = &b->schedule;
     watch_clock(b);
     p->retry_at_ms = clock_boot_ms(b->a->clock) + LIMIT_BACKUP_RETRY_S * UINT64_C(1000);
+    p->membership_version = core_port_status(b->a->port)->membership_version;
     const enum err e = backup_make_scheduled(b, !p->jumped);
     if (e != ERR_OK) {
         backup_schedule_ended(b, e, NULL);
