@@ -186,7 +186,8 @@ def backups():
     """scheduled backups reach the backup volume once a recovery key exists"""
     admin("backup", "key", 1, "alice", "--out", "/tmp/shares", role="po")
     kept["share"] = next((pods["hsm-0"].volumes["admin-tmp"] / "shares").glob("*alice*")).read_text()
-    kept["backup"] = "/backup/files/" + wait("a backup", lambda: list(pods["hsm-0"].volumes["backup"].glob("files/*-scheduled-*.rkbackup")))[0].name
+    files = [wait(f"{name}'s backup", lambda pod=pods[name]: list(pod.volumes["backup"].glob("files/*-scheduled-*.rkbackup"))) for name in MEMBERS]
+    kept["backup"] = "/backup/files/" + files[0][0].name
     admin("backup", "verify", kept["backup"])
     healthy()
 
