@@ -70,6 +70,7 @@ gateway:
   count: 2
   keyring: transit
   tlsSecret: "" # a Secret with tls.crt and tls.key; by default, a self-signed certificate in RELEASE-gateway-tls
+  tokenReview: false # let the gateway check Kubernetes logins with its own service account; adds a ClusterRoleBinding
   config: "" # further sections of gateway.conf
   resources:
     requests: {cpu: 100m, memory: 64Mi}

@@ -23,7 +23,7 @@ def selects(selector, labels):
 
 def firewall(pod, pods, policies):
     """All pods share one Kubernetes namespace, so a namespaceSelector matches none. The node may always connect."""
-    lines = ["flush ruleset", "table inet policy {"]
+    lines = ["flush ruleset", "table inet pod {"]
     for kind, hook, side, field in ("Ingress", "input", "from", "saddr"), ("Egress", "output", "to", "daddr"):
         own = [p for p in policies if selects(p["podSelector"], pod.labels) and kind in p["policyTypes"]]
         if not own:

@@ -117,10 +117,10 @@ def variants():
     """the chart is valid and restricted with its features on and off"""
     off = {"enabled": False}
     for more in ({}, values, {"gateway": off, "networkPolicy": off, "members": {"count": 1, "unseal": False, "antiAffinity": "preferred"}},
-                 {"setup": off, "ipv6": True, "gateway": {"tlsSecret": "own"}, "podAnnotations": {"a": "b"}, "tolerations": [{"operator": "Exists"}],
-                  "networkPolicy": {"scrapers": [], "memberEgress": [{"ports": [{"port": 443}]}]}}):
+                 {"setup": off, "ipv6": True, "gateway": {"tlsSecret": "own", "tokenReview": True}, "podAnnotations": {"a": "b"},
+                  "tolerations": [{"operator": "Exists"}], "networkPolicy": {"scrapers": [], "memberEgress": [{"ports": [{"port": 443}]}]}}):
         node.objects = json.loads(render({"image": values["image"], **more}, release="r" * 32).stdout)
-        assert all(len(o["metadata"]["name"]) <= 63 for o in node.objects)
+        assert all(len(o["metadata"]["name"]) <= 63 for o in node.objects if "namespace" in o["metadata"])
         labels = [o["spec"]["template"]["metadata"]["labels"] for o in node.objects if "template" in o.get("spec", {})]
         for selector in re.findall(r'\{"matchLabels": \{"app.*?\}\}', json.dumps([o for o in node.objects if o["kind"] != "NetworkPolicy"])):
             assert sum(selects(json.loads(selector), own) for own in labels) == 1, selector

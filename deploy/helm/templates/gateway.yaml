@@ -18,6 +18,20 @@ spec:
 ---
 {{ include "ringkeep.budget" $self }}
 ---
+apiVersion: v1
+kind: ServiceAccount
+metadata: {{- include "ringkeep.metadata" $self | nindent 2 }}
+{{- if .Values.gateway.tokenReview }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: {{ .Release.Namespace }}:{{ .Release.Name }}-gateway
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "system:auth-delegator"}
+subjects:
+  - {kind: ServiceAccount, name: {{ .Release.Name }}-gateway, namespace: {{ quote .Release.Namespace }}}
+{{- end }}
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata: {{- include "ringkeep.metadata" $self | nindent 2 }}
@@ -32,7 +46,8 @@ spec:
       annotations: {{ merge (dict "checksum/config" (sha256sum $config)) .Values.podAnnotations | toJson }}
     spec:
       {{- include "ringkeep.pod" . | nindent 6 }}
-      automountServiceAccountToken: false
+      serviceAccountName: {{ .Release.Name }}-gateway
+      automountServiceAccountToken: {{ .Values.gateway.tokenReview }}
       affinity:
         podAntiAffinity: {{- include "ringkeep.spread" $self | nindent 10 }}
       containers:
