@@ -184,8 +184,7 @@ def gateway():
 @step
 def backups():
     """scheduled backups reach the backup volume once a recovery key exists"""
-    admin("backup", "key", 1, "alice", "--out", "/tmp/shares", role="po")
-    kept["share"] = next((pods["hsm-0"].volumes["admin-tmp"] / "shares").glob("*alice*")).read_text()
+    kept["share"] = admin("backup", "key", 1, "alice", role="po").stdout
     files = [wait(f"{name}'s backup", lambda pod=pods[name]: list(pod.volumes["backup"].glob("files/*-scheduled-*.rkbackup"))) for name in MEMBERS]
     kept["backup"] = "/backup/files/" + files[0][0].name
     admin("backup", "verify", kept["backup"])

@@ -8,7 +8,8 @@ keyring() { ringkeep "$@" --pin-file /password/pin; }
 
 sign() {
     if [ ! -s public.pem ]; then
-        keyring key generate example --label clock --if-absent && keyring key public example clock --out public.pem || return
+        keyring key generate example --label clock --if-absent &&
+            keyring key export-public example clock --out public.pem || return
     fi
     date -u +%FT%TZ >message
     keyring sign example clock --in message --out signature >/dev/null &&
