@@ -69,6 +69,7 @@ gateway:
   enabled: true
   count: 2
   keyring: transit
+  client: gateway # its name as a client; after `client revoke`, choose a new one
   tlsSecret: "" # a Secret with tls.crt and tls.key; by default, a self-signed certificate in RELEASE-gateway-tls
   tokenReview: false # let the gateway check Kubernetes logins with its own service account; adds a ClusterRoleBinding
   config: "" # further sections of gateway.conf

@@ -28,6 +28,7 @@ start_unsealer --secrets "$DIR/partial"
 t "a secrets file without the password is reported" reports "has no CO password"
 start_unsealer
 t "a missing file is reported before it is needed" reports "cannot open password file $stored"
+t "the state is logged" reports "member state: authorized"
 t "the core is pinned before the password is needed" grep "$(member_field m3 core)" "$DIR/unsealer.pins"
 
 store po

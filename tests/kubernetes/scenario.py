@@ -30,7 +30,9 @@ def step(function):
 
 
 def contains(text, pattern):
-    assert re.search(pattern, text), f"no '{pattern}' in: {text}"
+    match = re.search(pattern, text)
+    assert match, f"no '{pattern}' in: {text}"
+    return match
 
 
 def render(given, chart=CHART, release="hsm", **options):
@@ -318,8 +320,7 @@ def lost_majority():
     start("hsm-0")
     recover = ["ringkeep", "cluster", "recover", "/var/lib/ringkeep-daemon/member/ringkeepd.conf"]
     preview = pods["hsm-0"].exec("daemon", *recover, check=False)
-    contains(preview.stdout + preview.stderr, r"ringkeepd\.conf (\S+)")
-    pods["hsm-0"].exec("daemon", *recover, re.findall(r"ringkeepd\.conf (\S+)", preview.stdout + preview.stderr)[-1])
+    pods["hsm-0"].exec("daemon", *recover, contains(preview.stdout + preview.stderr, r"confirmation code (\S+)")[1])
     upgrade(members={}, setup={"enabled": False})
     node.delete("hsm-0")
     start(*MEMBERS)
@@ -338,7 +339,7 @@ def lost_cluster():
     node.delete(*MEMBERS, kill=True, lose=["data", "mtk"])
     start(*MEMBERS)
     upgrade()
-    job_ends(1, "label")
+    job_ends(1, "no member belongs to a cluster")
     admin("init", "hsm-0", role="so")
     for name, text in ("share", kept["share"]), ("so", PASSWORDS["so"]):
         pods["hsm-0"].exec("admin", "sh", "-c", f"umask 077; cat >/tmp/{name}", text=text)

@@ -101,6 +101,7 @@ for ((attempt = 1; ; attempt++)); do
     echo "trying again"
     sleep 10
 done
+[ "$code" != 4 ] || echo "/passwords is the Secret $PASSWORD_SECRET, and setup/cores is the key 'cores' of the Secret $RELEASE-setup"
 [ "$code" = 0 ] || fail "ringkeep apply exited with $code; follow its message above"
 for name in $CLIENTS; do save "client-$name"; done
 echo "the cluster is ready"

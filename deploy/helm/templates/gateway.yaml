@@ -75,7 +75,7 @@ spec:
             - {name: password, mountPath: /password, readOnly: true}
             - {name: tls, mountPath: /tls, readOnly: true}
       volumes:
-        {{- include "ringkeep.clientVolumes" (list . "gateway" .Values.gateway.keyring) | nindent 8 }}
+        {{- include "ringkeep.clientVolumes" (list . .Values.gateway.client .Values.gateway.keyring) | nindent 8 }}
         - name: config
           configMap: {name: {{ .Release.Name }}-gateway}
         - name: tls

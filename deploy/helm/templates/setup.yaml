@@ -3,10 +3,10 @@
 {{- $self := list . "setup" }}
 {{- $clients := deepCopy .Values.clients }}
 {{- $keyrings := deepCopy .Values.keyrings }}
-{{- range $name, $keyring := dict "gateway" .Values.gateway.keyring "example" "example" }}
-  {{- if (get $.Values $name).enabled }}
-    {{- $_ := set $clients $name (append (get $clients $name | default list) $keyring | uniq) }}
-    {{- $_ := set $keyrings $keyring (get $keyrings $keyring | default dict) }}
+{{- range list .Values.gateway (dict "enabled" .Values.example.enabled "client" "example" "keyring" "example") }}
+  {{- if .enabled }}
+    {{- $_ := set $clients .client (append (get $clients .client | default list) .keyring | uniq) }}
+    {{- $_ := set $keyrings .keyring (get $keyrings .keyring | default dict) }}
   {{- end }}
 {{- end }}
 {{- $secrets := list "setup" "admin" "monitoring" "gateway-tls" }}
@@ -104,6 +104,7 @@ spec:
       {{- include "ringkeep.pod" . | nindent 6 }}
       serviceAccountName: {{ .Release.Name }}-setup
       restartPolicy: Never
+      terminationGracePeriodSeconds: 1 # so that it does not overlap with the next Job
       containers:
         - name: setup
           {{- include "ringkeep.container" (list . 993) | nindent 10 }}
