@@ -178,7 +178,8 @@ void op_related_propose(struct request *r)
     const struct create_op *op = r->state;
     Ringkeep__ObjectCondition condition;
     const bool enabled = cluster_version(r->a->cluster) >= COMMAND_WITH_KEY_GUARDS;
-    if (enabled && r->type == FRAME_GENERATE && op_condition_of(r, &condition) != NULL) {
+    const bool adds_key = r->type == FRAME_GENERATE || r->type == FRAME_UNWRAP;
+    if (enabled && adds_key && op_condition_of(r, &condition) != NULL) {
         request_visible(r, op->origin.base_index, on_record_visible);
     } else if (enabled && r->type == FRAME_CREATE_PUBLIC && r->session.role == ROLE_CU) {
         ask_public(r, bytes_of(NULL, 0), on_tags);

@@ -15,10 +15,12 @@
 /* NULL unless the request is a write that may have a condition. */
 static const Ringkeep__Write *write_of(const struct request *r)
 {
-    return r->type == FRAME_GENERATE  ? ((const Ringkeep__Generate *)r->message)->write
-           : r->type == FRAME_IMPORT  ? ((const Ringkeep__Import *)r->message)->write
-           : r->type == FRAME_DESTROY ? ((const Ringkeep__Destroy *)r->message)->write
-                                      : NULL;
+    return r->type == FRAME_GENERATE        ? ((const Ringkeep__Generate *)r->message)->write
+           : r->type == FRAME_IMPORT        ? ((const Ringkeep__Import *)r->message)->write
+           : r->type == FRAME_UNWRAP        ? ((const Ringkeep__Unwrap *)r->message)->write
+           : r->type == FRAME_CREATE_PUBLIC ? ((const Ringkeep__CreatePublic *)r->message)->write
+           : r->type == FRAME_DESTROY       ? ((const Ringkeep__Destroy *)r->message)->write
+                                            : NULL;
 }
 
 enum err op_condition_check(const struct request *r, const struct Ringkeep__Write *w)
@@ -28,6 +30,12 @@ enum err op_condition_check(const struct request *r, const struct Ringkeep__Writ
     }
     if (w != write_of(r) || w->condition->object_id.len != ID_SIZE) {
         return ERR_MALFORMED;
+    }
+    if (r->type == FRAME_UNWRAP || r->type == FRAME_CREATE_PUBLIC) { /* these never replace */
+        const struct create_op *op = r->state;
+        TRY(r->session.role == ROLE_CU ? ERR_ROLE : ERR_OK);
+        TRY(id_equal(w->condition->object_id.data, op->object[0].object_id) ? ERR_MALFORMED
+                                                                            : ERR_OK);
     }
     return cluster_version(r->a->cluster) >= COMMAND_WITH_CONDITIONS ? ERR_OK : ERR_RELEASE;
 }

@@ -85,6 +85,9 @@ static enum err access_record(const struct ha_member *m, const struct virtual_ca
     if (v->op == VIRTUAL_RECORD_GENERATE) {
         return record_generate(&store, v->record, v->with, v->key->object_id, v->other->object_id);
     }
+    if (v->op == VIRTUAL_RECORD_CREATE) {
+        return record_create(&store, v->record, v->with, v->key->object_id);
+    }
     if (v->op == VIRTUAL_RECORD_DESTROY) {
         return v->key != NULL ? record_destroy(&store, v->record, v->key->object_id)
                               : (enum err)ringkeep_record_delete(m->client, m->id, v->record);

@@ -148,6 +148,11 @@ static bool has_conflict(struct ha_group *g, const struct key_state *k)
     return false;
 }
 
+static bool adds_object(const struct access *a)
+{
+    return a->call.op == VIRTUAL_RECORD_GENERATE || a->call.op == VIRTUAL_RECORD_CREATE;
+}
+
 static enum err check_key(const struct access *a)
 {
     BUF_SCOPED value = { 0 };
@@ -163,7 +168,7 @@ static enum err check_key(const struct access *a)
     }
     TRY(g->avoided != 0 && has_conflict(g, &k) ? refuse_conflict(a) : ERR_OK);
     (void)key_part_id(&k, k.latest, KEY_PART_KEY, id);
-    HA_EACH_OF (g, a->call.op == VIRTUAL_RECORD_GENERATE && g->count > 1 ? g->all : 0, m) {
+    HA_EACH_OF (g, adds_object(a) && g->count > 1 ? g->all : 0, m) {
         TRY(check_unguarded(g, m, id));
     }
     return ERR_OK;
@@ -222,11 +227,11 @@ static enum err put(struct access *a)
     return e == ERR_OK && text.text[0] == '\0' ? ERR_OK : ERR_UNKNOWN_OUTCOME;
 }
 
-/* Generates a version and clones it to every member, before any record refers to it. After an
+/* Creates a version and clones it to every member, before any record refers to it. After an
  * error, the next rotation continues with the same objects. */
 static enum err generate(struct access *a)
 {
-    const struct ringkeep_keygen_params *params = a->call.with;
+    const bool pair = !id_equal(a->call.key->object_id, a->call.other->object_id);
     const struct ringkeep_key keys[] = { *a->call.key, *a->call.other };
     const enum err e = ha_attempt(a->group, a->primary, &a->call, LIMIT_CONNECT_MS);
     TRY(e == ERR_EXISTS ? ERR_OK : e);
@@ -234,8 +239,7 @@ static enum err generate(struct access *a)
         const struct ringkeep_keyring from = { a->primary->client, a->primary->id },
                                       to = { m->client, m->id };
         TRY(ha_result(a->group, m,
-                      (enum err)ringkeep_clone(
-                          &from, &to, keys, params->public_template_size > 0 ? 2 : 1, NULL, NULL)));
+                      (enum err)ringkeep_clone(&from, &to, keys, pair ? 2 : 1, NULL, NULL)));
     }
     return e;
 }
@@ -265,9 +269,7 @@ static enum err change(struct access *a)
     TRY(choose_primary(a));
     TRY(a->kind == STORED_KEY_STATE ? check_key(a) : ERR_OK);
     TRY(update_primary(a));
-    return a->call.op == VIRTUAL_RECORD_PUT        ? put(a)
-           : a->call.op == VIRTUAL_RECORD_GENERATE ? generate(a)
-                                                   : destroy(a);
+    return a->call.op == VIRTUAL_RECORD_PUT ? put(a) : adds_object(a) ? generate(a) : destroy(a);
 }
 
 enum err ha_record_call(struct ha_group *g, const struct virtual_call *call)

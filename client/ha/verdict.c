@@ -206,7 +206,7 @@ static enum err judge_key(struct ha_group *g,
         TRY(is_deleted_key(g, present, own, &deleted));
         set_outdated(r, deleted ? m->bit : 0, HA_DESTROYED);
         usable |= !deleted && key_state_is_usable(own) ? m->bit : 0;
-        unfinished |= own->latest == 0 ? m->bit : 0;
+        unfinished |= own->latest == 0 || (own->flags & KEY_IMPORTING) != 0 ? m->bit : 0;
     }
     r->behind = usable == 0 ? r->avoid : (uint16_t)(r->behind | unfinished);
     if ((r->flags & HA_CONFLICT) != 0) {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Creates, rotates, configures and deletes named keys. Each change reads the key's record, takes
- * effect with one conditional write of it, and starts again after a conflict. Any caller completes
- * what an interrupted one began (docs/internals/named-keys.md). */
+/* Creates, imports, rotates, configures and deletes named keys. Each change reads the key's record,
+ * takes effect with one conditional write of it, and starts again after a conflict. Any caller
+ * completes what an interrupted one began (docs/internals/named-keys.md). */
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -11,7 +11,7 @@
 #include "client/base/text.h"
 #include "client/base/limits.h"
 #include "client/named/destroy.h"
-#include "client/named/key.h"
+#include "client/named/import.h"
 
 #define TEXT_SIZE 512u
 
@@ -22,6 +22,9 @@ struct change {
     const struct ringkeep_named_params *params;
     const struct ringkeep_named_settings *settings;
     uint8_t instance[ID_SIZE]; /* instance id for a record that this call creates */
+    const struct named_import *import;
+    unsigned traits;         /* of a new key */
+    uint32_t stored_version; /* the version whose key this call has imported */
     bool committed;
     uint64_t adopted_revision; /* revision of the record created for an ordinary key */
     struct client_grant grant;
@@ -198,6 +201,24 @@ static enum err commit_version(const struct change *x, struct named_key *k)
     return save(x, k);
 }
 
+/* Commits the version that a concurrent or interrupted caller began, and starts again. */
+static enum err finish_other_version(const struct change *x, struct named_key *k)
+{
+    TRY(named_accept_key(&x->store, k, k->shown.latest_version));
+    TRY(commit_version(x, k));
+    return ERR_CONFLICT;
+}
+
+static enum err check_rotates(const struct named_key *k)
+{
+    if (named_has(&k->shown, KEY_NO_ROTATION)) {
+        client_text_set("the key was imported without allow_rotation: add versions with transit's "
+                        "import_version");
+        return ERR_USAGE;
+    }
+    return ERR_OK;
+}
+
 static enum err reserve_name(const struct change *x, struct named_key *k)
 {
     if (named_label_stem(x->name) > 0) {
@@ -205,14 +226,22 @@ static enum err reserve_name(const struct change *x, struct named_key *k)
         return ERR_USAGE;
     }
     k->shown.settings.rotate_period_s = x->params->rotate_period_s;
-    TRY(check_settings(&k->shown.settings, 1));
+    k->traits = x->traits;
+    TRY(check_settings(&k->shown.settings, k->shown.latest_version));
+    TRY(x->params->rotate_period_s != 0 ? check_rotates(k) : ERR_OK);
     TRY(named_set_type(k, x->params));
     return save(x, k);
 }
 
 static enum err create_step(struct change *x, struct named_key *k)
 {
-    if (k->deleting) {
+    const bool importing = named_has(&k->shown, KEY_IMPORTING);
+    if (importing && !k->deleting && now_s() < k->rotated_s + LIMIT_NAMED_IMPORT_S) {
+        client_text_set(
+            "a key with this name is being imported; if that was interrupted, repeat the import");
+        return ERR_WRONG_STATE;
+    }
+    if (k->deleting || importing) {
         TRY(purge(x, k));
         random_fill(random_system(), x->instance, ID_SIZE);
         return ERR_CONFLICT;
@@ -236,6 +265,15 @@ int ringkeep_named_create(struct ringkeep_client *c,
                         .name = name,
                         .params = params == NULL ? &defaults : params };
     return (int)run(&x, create_step, out);
+}
+
+enum err named_create(const struct record_store *s,
+                      const char *name,
+                      const struct ringkeep_named_params *params,
+                      unsigned traits)
+{
+    struct change x = { .store = *s, .name = name, .params = params, .traits = traits };
+    return run(&x, create_step, NULL);
 }
 
 /* Deletes the record that this call gave an ordinary key, so a refusal leaves the key as it was. */
@@ -281,8 +319,11 @@ static enum err rotate_step(struct change *x, struct named_key *k)
     if ((x->flags & RINGKEEP_NAMED_IF_DUE) != 0 && !is_due(k)) {
         return ERR_OK;
     }
+    TRY(check_rotates(k));
     TRY(begin_adoption(x, k));
-    TRY(undo(x, k, withdraw_adoption, begin_version(x, k)));
+    const enum err e = begin_version(x, k);
+    TRY(undo(x, k, withdraw_adoption,
+             e == ERR_WRONG_STATE && k->shown.imported ? finish_other_version(x, k) : e));
     TRY(commit_version(x, k));
     x->committed = true;
     return ERR_OK;
@@ -334,6 +375,111 @@ int ringkeep_named_rotate_due(struct ringkeep_client *c,
         client_text_set("%s", s.text);
     }
     return error != 0 ? error : (int)s.error;
+}
+
+/* -- importing ------------------------------------------------------------------------------- */
+
+static enum err store_key(struct change *x,
+                          struct named_key *k,
+                          uint32_t version,
+                          const struct named_material *m)
+{
+    const struct record_object object = { .material = buf_bytes(&m->key),
+                                          .wrapping = x->import->wrapping };
+    bool stored = false;
+    const enum err e = named_store_key(&x->store, k, version, object, &stored);
+    x->stored_version = stored ? version : 0;
+    return e;
+}
+
+static enum err store_versions(struct change *x, struct named_key *k)
+{
+    for (uint32_t version = k->oldest; version <= k->shown.latest_version; version++) {
+        const struct named_material *m = &x->import->versions[version - k->oldest];
+        const enum err e = store_key(x, k, version, m);
+        if (x->import->wrapping == NULL &&
+            (e == ERR_TEMPLATE || e == ERR_ATTRIBUTE || e == ERR_KEY_SIZE)) {
+            client_text_set("version %u is not a valid %s key, so nothing was imported", version,
+                            k->shown.type);
+        }
+        TRY(e);
+        TRY(named_store_hmac(&x->store, k, version, buf_bytes(&m->hmac)));
+    }
+    return ERR_OK;
+}
+
+/* The record lists all versions from the start, so that any caller can remove a partial import. */
+static enum err import_step(struct change *x, struct named_key *k)
+{
+    const struct named_import *im = x->import;
+    if (named_is_usable(k)) {
+        return ERR_EXISTS;
+    }
+    if (x->committed && !id_equal(x->instance, k->instance)) {
+        client_text_set("another caller imported or deleted this name at the same time");
+        return ERR_WRONG_STATE;
+    }
+    if (k->shown.revision != 0) {
+        TRY(purge(x, k));
+        return ERR_CONFLICT;
+    }
+    k->shown.settings = im->settings;
+    k->shown.imported = true;
+    k->oldest = im->settings.min_available_version == 0 ? 1 : im->settings.min_available_version;
+    k->shown.latest_version = k->oldest - 1;
+    for (const struct named_material *m = im->versions; m < im->versions + im->count; m++) {
+        TRY(named_add_version(k, m->created_s != 0 ? m->created_s : now_s()));
+    }
+    TRY(reserve_name(x, k));
+    x->committed = true;
+    TRY(undo(x, k, purge, store_versions(x, k)));
+    k->traits &= ~(unsigned)KEY_IMPORTING;
+    return save(x, k);
+}
+
+enum err named_import(const struct record_store *s,
+                      const char *name,
+                      const struct named_import *import,
+                      struct ringkeep_named **out)
+{
+    struct change x = { .store = *s,
+                        .name = name,
+                        .params = &import->params,
+                        .import = import,
+                        .traits = import->traits | KEY_IMPORTING };
+    return run(&x, import_step, out);
+}
+
+static enum err import_version_step(struct change *x, struct named_key *k)
+{
+    if (!named_is_usable(k) || (x->stored_version != 0 && !id_equal(x->instance, k->instance))) {
+        return ERR_NOTFOUND;
+    }
+    if (x->stored_version != 0 && x->stored_version <= k->shown.latest_version) {
+        return ERR_OK; /* committed by an earlier attempt or by another caller */
+    }
+    if (!k->shown.imported || named_has(&k->shown, KEY_CONVERGENT)) {
+        client_text_set("import_version requires an imported key without convergent encryption");
+        return ERR_USAGE;
+    }
+    TRY(begin_adoption(x, k));
+    TRY(named_add_version(k, now_s()));
+    const enum err e = x->stored_version != 0
+                           ? ERR_EXISTS
+                           : store_key(x, k, k->shown.latest_version, x->import->versions);
+    if (x->stored_version != 0) {
+        memcpy(x->instance, k->instance, ID_SIZE);
+    }
+    TRY(e == ERR_EXISTS ? finish_other_version(x, k) : undo(x, k, withdraw_adoption, e));
+    return commit_version(x, k);
+}
+
+enum err named_import_version(const struct record_store *s,
+                              const char *name,
+                              const struct named_import *import)
+{
+    struct change x = { .store = *s, .name = name, .import = import };
+    return run(&x, import_version_step, NULL);
 }
 
 /* -- settings -------------------------------------------------------------------------------- */
@@ -388,6 +534,7 @@ static enum err configure_step(struct change *x, struct named_key *k)
     struct ringkeep_named_settings wanted = k->shown.settings;
     TRY(named_is_usable(k) ? merge(x, &wanted) : ERR_NOTFOUND);
     TRY(check_settings(&wanted, k->shown.latest_version));
+    TRY(wanted.rotate_period_s != 0 ? check_rotates(k) : ERR_OK);
     const bool trims =
         (x->flags & RINGKEEP_SET_MIN_AVAILABLE) != 0 && wanted.min_available_version > k->oldest;
     TRY(trims ? prepare_destruction(x, wanted.min_available_version - 1, &v) : ERR_OK);

@@ -1,19 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The types of named keys, and the generation of their versions and derived keys. */
+/* The types of named keys, and the generation and import of their versions. */
 #include <stdio.h>
 #include <string.h>
 
 #include "client/base/text.h"
-#include "client/base/limits.h"
-#include "client/named/key.h"
+#include "client/named/import.h"
 #include "proto/key/change_times.h"
 #include "proto/key/curve.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
+#include "proto/key/pqc.h"
 #include "proto/key/template.h"
 
 #define HMAC_SIZE 32u
 #define HMAC_SIZE_MAX 512u
+#define SEED_SIZE 32u
+#define ED25519_BASE_SIZE 64u /* Vault derives from the seed and the public key */
 
 static const struct type {
     const char *name;
@@ -76,8 +78,14 @@ enum err named_set_type(struct named_key *k, const struct ringkeep_named_params 
         client_text_set("an hmac key must have %u to %u bytes", HMAC_SIZE, HMAC_SIZE_MAX);
         return ERR_USAGE;
     }
-    if (p->derived && (t->signs || !t->encrypts)) {
-        client_text_set("only AES and ChaCha20 keys can be derived");
+    const bool derives_pairs = p->derived && t->key_type == CKK_EC_EDWARDS;
+    if (named_has(&k->shown, KEY_CONVERGENT) && (!p->derived || t->signs || t->size % 16 != 0)) {
+        client_text_set(
+            "convergent_encryption requires a derived AES-128, AES-256 or ChaCha20 key");
+        return ERR_USAGE;
+    }
+    if (p->derived && !derives_pairs && (t->signs || !t->encrypts)) {
+        client_text_set("only AES, ChaCha20 and Ed25519 keys can be derived");
         return ERR_USAGE;
     }
     (void)snprintf(k->shown.type, sizeof k->shown.type, "%s", t->name);
@@ -86,6 +94,14 @@ enum err named_set_type(struct named_key *k, const struct ringkeep_named_params 
     k->shown.encrypts = t->encrypts;
     k->shown.signs = k->pair = t->signs;
     k->key_size = t->signs ? 0 : sized ? p->key_size : t->size;
+    if (derives_pairs) {
+        k->traits |= KEY_DERIVES_PAIRS;
+        k->pair = false;
+        k->key_size = ED25519_BASE_SIZE;
+    }
+    if (t->key_type == CKK_RSA && strcmp(k->shown.name, NAMED_WRAPPING_KEY) == 0) {
+        k->shown.encrypts = k->shown.signs = false;
+    }
     return ERR_OK;
 }
 
@@ -136,6 +152,14 @@ static enum err base_template(const struct named_key *k, struct buf *out)
     return secret_template(CKK_GENERIC_SECRET, k->key_size, out);
 }
 
+static enum err unwrapping_template(struct buf *out)
+{
+    BUF_SCOPED unwrapped = { 0 };
+    TRY(template_put_u64(&unwrapped, CKA_KEY_TYPE, CKK_RINGKEEP_ANY));
+    TRY(template_put(out, CKA_UNWRAP_TEMPLATE, buf_bytes(&unwrapped)));
+    return template_put_bool(out, CKA_UNWRAP, true);
+}
+
 static enum err first_template(const struct named_key *k, struct buf *out)
 {
     uint8_t params[CURVE_PARAMS_MAX];
@@ -148,8 +172,8 @@ static enum err first_template(const struct named_key *k, struct buf *out)
                                 : secret_template(t->key_type, k->key_size, out);
     }
     TRY(template_put_u64(out, CKA_KEY_TYPE, t->key_type));
-    TRY(template_put_bool(out, CKA_SIGN, true));
-    TRY(template_put_bool(out, CKA_DECRYPT, t->encrypts));
+    TRY(k->shown.signs ? template_put_bool(out, CKA_SIGN, true) : unwrapping_template(out));
+    TRY(template_put_bool(out, CKA_DECRYPT, k->shown.encrypts));
     if (t->key_type == CKK_RSA || t->key_type == CKK_ML_DSA) {
         return template_put_u64(out, t->key_type == CKK_RSA ? CKA_MODULUS_BITS : CKA_PARAMETER_SET,
                                 t->size);
@@ -254,6 +278,14 @@ static bool has_guards_of(struct bytes found, struct bytes wanted)
     return true;
 }
 
+static enum err refuse_occupied(const uint8_t *id)
+{
+    char hex[2 * ID_SIZE + 1];
+    client_text_set("object %s occupies the new version's id: remove it with ringkeep key destroy",
+                    hex_from(bytes_of(id, ID_SIZE), hex));
+    return ERR_WRONG_STATE;
+}
+
 /* Generates a key with this id, or accepts one from a concurrent or interrupted rotation. */
 static enum err generate(const struct record_store *s,
                          const struct named_key *k,
@@ -264,7 +296,6 @@ static enum err generate(const struct record_store *s,
 {
     BUF_SCOPED found = { 0 };
     struct ringkeep_object o;
-    char hex[2 * ID_SIZE + 1];
     const struct ringkeep_record guard = named_record(k);
     const struct mechanism_row *row = mechanism_generator(family_of(own));
     if (row == NULL) {
@@ -285,9 +316,27 @@ static enum err generate(const struct record_store *s,
     if (record_evict(s, e == ERR_OK ? id : public_id) == ERR_OK) {
         return ERR_CONFLICT; /* the caller starts again */
     }
-    client_text_set("object %s occupies the new version's id: remove it with ringkeep key destroy",
-                    hex_from(bytes_of(e == ERR_OK ? id : public_id, ID_SIZE), hex));
-    return ERR_WRONG_STATE;
+    return refuse_occupied(e == ERR_OK ? id : public_id);
+}
+
+static enum err templates(const struct record_store *s,
+                          const struct named_key *k,
+                          uint32_t version,
+                          struct buf *own,
+                          struct buf *public_part)
+{
+    char label[KEY_LABEL_SIZE];
+    const struct ringkeep_named_version v = named_version(k, version);
+    key_part_label(k->shown.name, version, KEY_PART_KEY, label);
+    TRY(version == 1 || named_has(&k->shown, KEY_IMPORTING)
+            ? first_template(k, own)
+            : next_templates(s, k, version, own, public_part));
+    TRY(put_names(own, label, v.key_id));
+    if (!k->pair) {
+        return ERR_OK;
+    }
+    TRY(public_part->size == 0 ? public_template_of(buf_bytes(own), public_part) : ERR_OK);
+    return put_names(public_part, label, v.key_id);
 }
 
 enum err named_generate_key(const struct record_store *s,
@@ -296,15 +345,8 @@ enum err named_generate_key(const struct record_store *s,
 {
     BUF_SCOPED own = { 0 };
     BUF_SCOPED public_part = { 0 };
-    char label[RINGKEEP_NAME_MAX + 32];
     const struct ringkeep_named_version v = named_version(k, version);
-    (void)snprintf(label, sizeof label, version == 1 ? "%s" : "%s@%u", k->shown.name, version);
-    TRY(version == 1 ? first_template(k, &own) : next_templates(s, k, version, &own, &public_part));
-    TRY(put_names(&own, label, v.key_id));
-    if (k->pair) {
-        TRY(public_part.size == 0 ? public_template_of(buf_bytes(&own), &public_part) : ERR_OK);
-        TRY(put_names(&public_part, label, v.key_id));
-    }
+    TRY(templates(s, k, version, &own, &public_part));
     return generate(s, k, buf_bytes(&own), buf_bytes(&public_part), v.key_id,
                     k->pair ? v.public_id : v.key_id);
 }
@@ -325,42 +367,110 @@ enum err named_generate_hmac(const struct record_store *s,
     return generate(s, k, buf_bytes(&list), bytes_of(NULL, 0), v.hmac_id, v.hmac_id);
 }
 
-/* -- derived keys ---------------------------------------------------------------------------- */
+/* -- importing ------------------------------------------------------------------------------- */
 
-static bool take_blob(void *arg, const struct ringkeep_object *o)
+static enum err import_templates(const struct record_store *s,
+                                 const struct named_key *k,
+                                 uint32_t version,
+                                 struct buf *own,
+                                 struct buf *public_part)
 {
-    return buf_append(arg, bytes_of(o->blob, o->blob_size), LIMIT_BLOB) == ERR_OK;
+    TRY(templates(s, k, version, own, public_part));
+    TRY(template_put_u64(own, CKA_CLASS, k->pair ? CKO_PRIVATE_KEY : CKO_SECRET_KEY));
+    TRY(template_put_bool(own, CKA_SENSITIVE, true));
+    TRY(template_put_bool(own, CKA_EXTRACTABLE, false));
+    return strcmp(k->shown.type, "hmac") == 0 ? template_remove(own, CKA_VALUE_LEN) : ERR_OK;
 }
 
-int ringkeep_named_derive(struct ringkeep_client *c,
-                          const struct ringkeep_named *key,
-                          uint32_t version,
-                          const void *context,
-                          size_t context_size,
-                          struct ringkeep_data *blob)
+/* Completes the template from the stored private key's attributes, and stores the public key. */
+static enum err store_public(const struct record_store *s,
+                             const struct named_key *k,
+                             const struct ringkeep_named_version *v,
+                             struct bytes private_key,
+                             struct buf *list)
 {
-    BUF_SCOPED list = { 0 };
-    BUF_SCOPED parameter = { 0 };
-    const struct named_key *k = (const struct named_key *)key;
-    const struct mechanism_hkdf hkdf = {
-        .extract = true, .expand = true, .hash = CKM_SHA256, .info = bytes_of(context, context_size)
-    };
-    struct ringkeep_named_version v;
-    if (!key->derived || context_size == 0 || context_size > LIMIT_NAMED_CONTEXT) {
-        client_text_set("derivation requires a derived key and a context of 1 to %u bytes",
-                        LIMIT_NAMED_CONTEXT);
+    static const uint32_t shared[] = { CKA_KEY_TYPE, CKA_MODULUS, CKA_PUBLIC_EXPONENT,
+                                       CKA_EC_POINT };
+    const struct ringkeep_record guard = named_record(k);
+    for (size_t i = 0; i < sizeof shared / sizeof shared[0]; i++) {
+        struct bytes value;
+        TRY(template_get(private_key, shared[i], &value) == ERR_OK
+                ? template_put(list, shared[i], value)
+                : ERR_OK);
+    }
+    TRY(template_put_u64(list, CKA_CLASS, CKO_PUBLIC_KEY));
+    const enum err e =
+        record_create(s, &guard, &(struct record_object){ .list = buf_bytes(list) }, v->public_id);
+    return e == ERR_EXISTS ? named_check_public(s, v) : e;
+}
+
+enum err named_store_key(const struct record_store *s,
+                         struct named_key *k,
+                         uint32_t version,
+                         struct record_object object,
+                         bool *stored)
+{
+    BUF_SCOPED own = { 0 };
+    BUF_SCOPED public_part = { 0 };
+    struct ringkeep_object o;
+    const struct ringkeep_record guard = named_record(k);
+    const struct ringkeep_named_version v = named_version(k, version);
+    const struct bytes material = object.material;
+    if (object.wrapping != NULL &&
+        (pqc_is_type(k->shown.key_type) || named_has(&k->shown, KEY_DERIVES_PAIRS))) {
+        client_text_set("ML-DSA and derived Ed25519 keys cannot be imported wrapped: use 'ringkeep "
+                        "key import'");
         return ERR_USAGE;
     }
-    TRY((enum err)ringkeep_named_select(key, version, RINGKEEP_DECRYPT, &v));
-    TRY(secret_template(key->key_type, k->key_size, &list));
-    TRY(mechanism_hkdf_append(&parameter, &hkdf));
-    const struct ringkeep_derivation with = { .base = { .object_id = v.key_id },
-                                              .mechanism = CKM_HKDF_DERIVE,
-                                              .parameter = parameter.data,
-                                              .parameter_size = parameter.size,
-                                              .template_tlv = list.data,
-                                              .template_size = list.size };
-    blob->size = 0;
-    TRY((enum err)ringkeep_derive_with(c, k->keyring_id, &with, take_blob, blob));
-    return blob->size > 0 ? ERR_OK : ERR_NOMEM;
+    TRY(import_templates(s, k, version, &own, &public_part));
+    if (k->shown.key_type == CKK_ML_DSA && material.size > SEED_SIZE) {
+        TRY(template_put(&public_part, CKA_VALUE,
+                         bytes_of(material.data + SEED_SIZE, material.size - SEED_SIZE)));
+    }
+    object.list = buf_bytes(&own);
+    TRY(record_create(s, &guard, &object, v.key_id));
+    *stored = true;
+    TRY(record_find(s, v.key_id, 0, &own, &o));
+    if (named_has(&k->shown, KEY_IMPORTING)) {
+        k->key_size = (uint32_t)template_u64_or_zero(buf_bytes(&own), CKA_VALUE_LEN);
+    }
+    return k->pair ? store_public(s, k, &v, buf_bytes(&own), &public_part) : ERR_OK;
+}
+
+enum err named_accept_key(const struct record_store *s, const struct named_key *k, uint32_t version)
+{
+    BUF_SCOPED own = { 0 };
+    BUF_SCOPED public_part = { 0 };
+    BUF_SCOPED found = { 0 };
+    struct ringkeep_object o;
+    const struct ringkeep_named_version v = named_version(k, version);
+    TRY(import_templates(s, k, version, &own, &public_part));
+    const enum err e = record_find(s, v.key_id, RINGKEEP_LINEARIZABLE, &found, &o);
+    TRY(e == ERR_NOTFOUND ? refuse_occupied(v.public_id) : e);
+    if (!o.is_private || family_of(buf_bytes(&found)) != family_of(buf_bytes(&own)) ||
+        !template_equal_in(buf_bytes(&found), buf_bytes(&own), CKA_CLASS) ||
+        !has_guards_of(buf_bytes(&found), buf_bytes(&own))) {
+        return refuse_occupied(v.key_id);
+    }
+    return k->pair ? store_public(s, k, &v, buf_bytes(&found), &public_part) : ERR_OK;
+}
+
+enum err named_store_hmac(const struct record_store *s,
+                          const struct named_key *k,
+                          uint32_t version,
+                          struct bytes secret)
+{
+    BUF_SCOPED list = { 0 };
+    char label[KEY_LABEL_SIZE];
+    const struct ringkeep_record guard = named_record(k);
+    const struct ringkeep_named_version v = named_version(k, version);
+    if (secret.size == 0 || id_equal(v.hmac_id, v.key_id)) {
+        return named_generate_hmac(s, k, version);
+    }
+    key_part_label(k->shown.name, version, KEY_PART_HMAC, label);
+    TRY(template_put_u64(&list, CKA_CLASS, CKO_SECRET_KEY));
+    TRY(secret_template(CKK_GENERIC_SECRET, (unsigned)secret.size, &list));
+    TRY(put_names(&list, label, v.hmac_id));
+    return record_create(s, &guard, &(struct record_object){ buf_bytes(&list), secret, NULL },
+                         v.hmac_id);
 }

@@ -15,12 +15,18 @@ struct named_key {
     uint32_t oldest;                                   /* older versions are destroyed */
     uint64_t rotated_s;                                /* start of the rotation period */
     uint64_t configured;                               /* see struct key_state */
+    unsigned traits;                                   /* the key_flag bits from KEY_IMPORTING on */
     bool pair, deleting;
     bool lacks_hmac;    /* the adopted key has no HMAC secret yet */
     struct buf created; /* u64 creation time of each version from `oldest` on */
 };
 void named_key_drop(struct named_key *k);
 #define NAMED_KEY_SCOPED __attribute__((cleanup(named_key_drop))) struct named_key
+
+static inline bool named_has(const struct ringkeep_named *key, enum key_flag trait)
+{
+    return (((const struct named_key *)key)->traits & trait) != 0;
+}
 
 /* -- state.c: no I/O -- */
 /* Converts the key to its stored state. The result borrows from k. */
@@ -73,5 +79,32 @@ enum err named_generate_key(const struct record_store *s,
 enum err named_generate_hmac(const struct record_store *s,
                              const struct named_key *k,
                              uint32_t version) MUST_USE;
+/* Stores a version's key and its public key from object->material. ERR_EXISTS if the version has a
+ * key already. *stored is set once the key is stored, even if a later step fails. */
+enum err named_store_key(const struct record_store *s,
+                         struct named_key *k,
+                         uint32_t version,
+                         struct record_object object,
+                         bool *stored) MUST_USE;
+/* Checks the key that a concurrent or interrupted caller stored, and adds its public key. */
+enum err named_accept_key(const struct record_store *s,
+                          const struct named_key *k,
+                          uint32_t version) MUST_USE;
+enum err named_store_hmac(const struct record_store *s,
+                          const struct named_key *k,
+                          uint32_t version,
+                          struct bytes secret) MUST_USE;
+
+/* -- derive.c -- */
+/* Like ringkeep_named_derive. `attributes` may be NULL; an Ed25519 key's contain its public key. */
+struct named_derivation {
+    uint32_t version;
+    struct bytes context;
+    bool nonce_key; /* derive the HMAC key that computes convergent nonces */
+    struct buf *blob, *attributes;
+};
+enum err named_derive(struct ringkeep_client *c,
+                      const struct ringkeep_named *key,
+                      struct named_derivation d) MUST_USE;
 
 #endif

@@ -18,7 +18,7 @@ struct ringkeep_record named_record(const struct named_key *k)
 
 bool named_is_usable(const struct named_key *k)
 {
-    return k->shown.latest_version > 0 && !k->deleting;
+    return k->shown.latest_version > 0 && !k->deleting && !named_has(&k->shown, KEY_IMPORTING);
 }
 
 static uint64_t class_of(const struct ringkeep_object *o)

@@ -15,9 +15,11 @@
 #include "client/route.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
+#include "proto/slow.h"
 #include "proto/stored/kind.h"
 
 #define MINOR_OF_CONDITIONS 4u
+#define MINOR_OF_IMPORTS 5u /* Unwrap and CreatePublic accept a condition too */
 #define STORED_MAX (ID_SIZE + RINGKEEP_RECORD_MAX)
 
 _Static_assert(RINGKEEP_ERR_CONFLICT == ERR_CONFLICT && RINGKEEP_ERR_KEY_VERSION == ERR_KEY_VERSION,
@@ -327,6 +329,91 @@ int ringkeep_record_delete(struct ringkeep_client *c,
     }
     return record->revision == 0 ? ringkeep_destroy(c, keyring_id, id)
                                  : (int)record_destroy(&s, record, id);
+}
+
+/* -- keys from elsewhere --------------------------------------------------------------------- */
+
+/* `arg` is the put_request of an import, or NULL. */
+static enum err prepare_creation(struct client_call *call, void *arg)
+{
+    if (call->first.conn->minor < MINOR_OF_IMPORTS) {
+        client_text_set("importing a named key needs release 0.5.0: upgrade every member");
+        return ERR_RELEASE;
+    }
+    return arg != NULL ? seal_value(call, arg) : ERR_OK;
+}
+
+static enum err run_creation(struct guarded *g, struct client_request r)
+{
+    r.write = &g->write;
+    r.prepare = prepare_creation;
+    return client_call_run_discard(g->client, &r);
+}
+
+static enum err create_imported(const struct record_store *s,
+                                const struct record_object *o,
+                                struct guarded *g)
+{
+    PUT_REQUEST_SCOPED p = { .keyring_id = s->keyring_id, .message = RINGKEEP__IMPORT__INIT };
+    struct client_request r = { CLIENT_REQUEST(s->keyring_id, IMPORT, p.message), .arg = &p };
+    TRY(buf_append(&p.list, o->list, LIMIT_TEMPLATE));
+    TRY(buf_append(&p.value, o->material, LIMIT_IMPORT_MATERIAL));
+    p.message.template_ = wire_data(o->list);
+    p.message.object_id = wire_array(g->ids.object, ID_SIZE);
+    p.message.token = true;
+    p.message.write = &g->write;
+    r.min_timeout_ms = slow_import(o->list, o->material.size) ? LIMIT_KEYGEN_TOTAL_MS : 0;
+    return run_creation(g, r);
+}
+
+static enum err create_unwrapped(const struct record_store *s,
+                                 const struct record_object *o,
+                                 struct guarded *g)
+{
+    Ringkeep__Unwrap m = RINGKEEP__UNWRAP__INIT;
+    Ringkeep__KeyRef key = RINGKEEP__KEY_REF__INIT;
+    struct client_request r = { CLIENT_REQUEST(s->keyring_id, UNWRAP, m) };
+    TRY(o->material.size > LIMIT_WRAPPED ? ERR_WRAPPED_KEY
+                                         : client_ops_ref(&o->wrapping->by, &key));
+    m.key = &key;
+    m.mechanism = o->wrapping->mechanism;
+    m.has_parameter = true;
+    m.parameter = wire_array(o->wrapping->parameter, o->wrapping->parameter_size);
+    m.wrapped = wire_data(o->material);
+    m.template_ = wire_data(o->list);
+    m.object_id = wire_array(g->ids.object, ID_SIZE);
+    m.token = true;
+    m.write = &g->write;
+    r.min_timeout_ms = slow_unwrap(o->list, o->material.size) ? LIMIT_KEYGEN_TOTAL_MS : 0;
+    return run_creation(g, r);
+}
+
+enum err record_create(const struct record_store *s,
+                       const struct ringkeep_record *guard,
+                       const struct record_object *object,
+                       const uint8_t id[ID_SIZE])
+{
+    Ringkeep__CreatePublic m = RINGKEEP__CREATE_PUBLIC__INIT;
+    struct guarded g = { 0 };
+    bool is_private = object->material.size > 0;
+    TRY(begin(s, guard, &g));
+    if (client_is_virtual(s->client, s->keyring_id)) {
+        const struct ringkeep_key key = { .object_id = id };
+        return write_virtual(
+            s, *guard,
+            (struct virtual_call){
+                .op = VIRTUAL_RECORD_CREATE, .with = object, .key = &key, .other = &key });
+    }
+    memcpy(g.ids.object, id, ID_SIZE);
+    (void)!template_get_bool(object->list, CKA_PRIVATE, &is_private);
+    if (object->wrapping != NULL || is_private) {
+        return (object->wrapping != NULL ? create_unwrapped : create_imported)(s, object, &g);
+    }
+    m.template_ = wire_data(object->list);
+    m.object_id = wire_array(id, ID_SIZE);
+    m.write = &g.write;
+    return run_creation(&g,
+                        (struct client_request){ CLIENT_REQUEST(s->keyring_id, CREATE_PUBLIC, m) });
 }
 
 /* -- listing --------------------------------------------------------------------------------- */

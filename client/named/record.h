@@ -30,6 +30,14 @@ enum err record_generate(const struct record_store *s,
                          const struct ringkeep_keygen_params *params,
                          const uint8_t id[ID_SIZE],
                          const uint8_t public_id[ID_SIZE]) MUST_USE;
+struct record_object {
+    struct bytes list, material;                /* a public key has no material */
+    const struct ringkeep_unwrapping *wrapping; /* if set, the material is wrapped this way */
+};
+enum err record_create(const struct record_store *s,
+                       const struct ringkeep_record *guard,
+                       const struct record_object *object,
+                       const uint8_t id[ID_SIZE]) MUST_USE;
 enum err record_destroy(const struct record_store *s,
                         const struct ringkeep_record *guard,
                         const uint8_t id[ID_SIZE]) MUST_USE;

@@ -45,6 +45,7 @@ struct key_state named_state(const struct named_key *k)
     for (unsigned i = 0; i < FLAGS; i++) {
         state.flags |= *(const bool *)((const char *)k + flag_at[i]) ? 1u << i : 0;
     }
+    state.flags |= k->traits;
     state.key_type = (uint32_t)k->shown.key_type;
     state.key_size = k->key_size;
     state.oldest = k->oldest;
@@ -80,6 +81,7 @@ enum err named_decode(struct bytes value, struct named_key *k)
     for (unsigned i = 0; i < FLAGS; i++) {
         *(bool *)((char *)k + flag_at[i]) = (state.flags & 1u << i) != 0;
     }
+    k->traits = state.flags >> FLAGS << FLAGS;
     k->shown.key_type = state.key_type;
     k->shown.latest_version = state.latest;
     k->key_size = state.key_size;

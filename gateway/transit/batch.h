@@ -21,6 +21,9 @@ struct item {
     struct buf context, associated, signature;
     uint32_t wanted_version, given_version; /* to encrypt or sign with; from the input's prefix */
     bool is_hmac, decrypted, valid;
+    bool pkcs1;                /* the ciphertext has PKCS#1 v1.5 padding */
+    uint8_t nonce[NONCE_SIZE]; /* of a convergent encryption */
+    uint8_t public_key[32];    /* of a derived Ed25519 key */
     enum err error;
     const char *subject, *problem; /* static error text, or NULL to describe `error` */
     /* The item's current libringkeep call. */
@@ -38,6 +41,7 @@ struct batch {
     struct transit_key fresh;
     bool listed; /* the request has batch_input */
     bool prehashed, pss, jws;
+    bool unhashed;               /* the hash algorithm is `none` */
     const struct hash_row *hash; /* NULL if the hash name is unknown */
     uint32_t salt, partial_status;
     uint8_t data_key[64];
@@ -65,6 +69,8 @@ enum err scheduler_add(struct scheduler *s, struct batch *b) MUST_USE;
 
 /* Fills item->use for the next call. Returns false if the item has failed or needs no call. */
 bool item_prepare(struct item *item);
+/* Makes a prepared encryption use item->nonce. */
+enum err item_use_nonce(struct item *item) MUST_USE;
 /* Stores a call's result. Returns true if another call is needed, as for a rewrap's encryption. */
 bool item_complete(struct item *item, enum err e, struct bytes result);
 /* A core needs the exact salt length, so the gateway verifies PSS if any length is accepted. */

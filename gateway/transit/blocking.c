@@ -4,6 +4,7 @@
 #include "base/crypt/public_key.h"
 #include "client/link/internal.h"
 #include "gateway/transit/batch.h"
+#include "proto/key/pkcs11_numbers.h"
 
 #define RESULT_MORE 8192u /* upper bound on how much a result exceeds its input */
 
@@ -11,7 +12,8 @@
 struct reused {
     uint32_t version;
     struct bytes context;
-    struct ringkeep_data derived;
+    struct buf derived, nonce_key;
+    struct keyfile_public derived_public;
     struct public_key *public_key;
 };
 
@@ -35,8 +37,8 @@ static bool names_newer_version(const struct batch *b)
 
 bool batch_must_block(const struct batch *b)
 {
-    if (b->key == NULL || (b->key->named->derived && b->use < USE_SIGN) || b->data_key_size > 0 ||
-        lacks_hmac(b)) {
+    if (b->key == NULL || (b->key->named->derived && (b->use < USE_SIGN || b->key->named->signs)) ||
+        b->data_key_size > 0 || lacks_hmac(b)) {
         return true;
     }
     for (size_t i = 0; i < b->count; i++) {
@@ -84,26 +86,71 @@ static enum err verify_locally(struct item *item, struct reused *r)
                : ERR_SIGNATURE_INVALID;
 }
 
+static enum err call_core(
+    struct gateway_mount *m, struct ringkeep_use use, bool is_hmac, uint8_t *out, size_t *size)
+{
+    struct ringkeep_parts parts = { .size = 0 };
+    if (!is_hmac || use.data_size <= LIMIT_DATA) {
+        return (enum err)ringkeep_operate_with(m->client, m->keyring_id, &use, out, size);
+    }
+    TRY((enum err)ringkeep_part(m->client, m->keyring_id, use.operation, &use.key, use.mechanism,
+                                use.data, use.data_size, &parts));
+    use.data_size = 0;
+    return (enum err)ringkeep_finish(m->client, m->keyring_id, &use, &parts, out, size);
+}
+
+static struct named_derivation derivation_of(const struct item *item, struct buf *blob)
+{
+    return (struct named_derivation){ .version = item->version.version,
+                                      .context = buf_bytes(&item->context),
+                                      .blob = blob };
+}
+
+/* A convergent nonce is the start of the plaintext's HMAC under a second derived key. */
+static enum err converge(struct item *item, struct reused *r)
+{
+    struct gateway_mount *m = item->batch->call->mount;
+    struct named_derivation d = derivation_of(item, &r->nonce_key);
+    uint8_t mac[DIGEST_SIZE];
+    size_t size = sizeof(mac);
+    d.nonce_key = true;
+    TRY(r->nonce_key.size > 0 ? ERR_OK : named_derive(m->client, item->batch->key->named, d));
+    const struct ringkeep_use use = { .operation = RINGKEEP_SIGN,
+                                      .key = { .blob = r->nonce_key.data,
+                                               .blob_size = r->nonce_key.size },
+                                      .mechanism = CKM_SHA256_HMAC,
+                                      .data = item->data.data,
+                                      .data_size = item->data.size };
+    TRY(call_core(m, use, true, mac, &size));
+    memcpy(item->nonce, mac, NONCE_SIZE);
+    return item_use_nonce(item);
+}
+
 static enum err derive(struct item *item, struct reused *r)
 {
     const struct batch *b = item->batch;
     if (r->version != item->version.version ||
         !bytes_equal(r->context, buf_bytes(&item->context))) {
         r->version = 0;
-        TRY((enum err)ringkeep_named_derive(b->call->mount->client, b->key->named,
-                                            item->version.version, item->context.data,
-                                            item->context.size, &r->derived));
+        r->nonce_key.size = 0;
+        TRY(transit_derive(b->call->mount, b->key->named, derivation_of(item, &r->derived),
+                           &r->derived_public));
         r->version = item->version.version;
         r->context = buf_bytes(&item->context);
     }
     item->use.key = (struct ringkeep_key){ .blob = r->derived.data, .blob_size = r->derived.size };
-    return ERR_OK;
+    if (r->derived_public.point.size == sizeof(item->public_key)) {
+        bytes_copy(item->public_key, buf_bytes(&r->derived_public.point));
+    }
+    return item->use.operation == RINGKEEP_ENCRYPT && named_has(b->key->named, KEY_CONVERGENT)
+               ? converge(item, r)
+               : ERR_OK;
 }
 
 static enum err operate(struct item *item, struct reused *r, struct buf *result)
 {
     struct gateway_mount *m = item->batch->call->mount;
-    struct ringkeep_use *use = &item->use;
+    const struct ringkeep_use *use = &item->use;
     size_t size = use->data_size + RESULT_MORE;
     uint8_t *out = NULL;
     buf_clear(result);
@@ -115,15 +162,7 @@ static enum err operate(struct item *item, struct reused *r, struct buf *result)
     }
     allocate_exactly(result, size);
     TRY(buf_reserve(result, size, size, &out));
-    if (item->is_hmac && use->data_size > LIMIT_DATA) {
-        struct ringkeep_parts parts = { .size = 0 };
-        TRY((enum err)ringkeep_part(m->client, m->keyring_id, use->operation, &use->key,
-                                    use->mechanism, use->data, use->data_size, &parts));
-        use->data_size = 0;
-        TRY((enum err)ringkeep_finish(m->client, m->keyring_id, use, &parts, out, &size));
-    } else {
-        TRY((enum err)ringkeep_operate_with(m->client, m->keyring_id, use, out, &size));
-    }
+    TRY(call_core(m, *use, item->is_hmac, out, &size));
     result->size = size;
     return ERR_OK;
 }
@@ -144,7 +183,9 @@ static enum err run(struct batch *b)
             more = item_complete(item, e, buf_bytes(&result));
         }
     }
-    ringkeep_data_free(&reused.derived);
+    buf_drop(&reused.derived);
+    buf_drop(&reused.nonce_key);
+    x509_keyfile_drop_public(&reused.derived_public);
     public_key_close(reused.public_key);
     buf_drop(&result);
     batch_write(b);

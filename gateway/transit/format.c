@@ -25,7 +25,14 @@ static uint32_t read_salt(struct fields *f)
     return size;
 }
 
-static void check_unsupported(struct fields *f)
+static bool reads_pkcs1(struct fields *f, enum transit_use use)
+{
+    char word[FIELD_WORD];
+    return use == USE_DECRYPT && fields_has(f, FIELD_PADDING) &&
+           strcmp(fields_word(f, FIELD_PADDING, word), "pkcs1v15") == 0;
+}
+
+static void check_unsupported(struct fields *f, enum transit_use use)
 {
     static const char *const paddings[] = { "oaep", NULL };
     if (fields_has(f, FIELD_NONCE)) {
@@ -34,7 +41,9 @@ static void check_unsupported(struct fields *f)
     if (fields_has(f, FIELD_SIGNATURE_CONTEXT)) {
         fields_refuse(f, FIELD_SIGNATURE_CONTEXT, "is not supported");
     }
-    (void)fields_choice(f, FIELD_PADDING, paddings);
+    if (!reads_pkcs1(f, use)) {
+        (void)fields_choice(f, FIELD_PADDING, paddings);
+    }
     (void)fields_choice(f, FIELD_ENCRYPT_PADDING, paddings);
     (void)fields_choice(f, FIELD_DECRYPT_PADDING, paddings);
 }
@@ -46,9 +55,10 @@ enum err batch_read_options(struct batch *b)
     struct fields *f = &c->fields;
     (void)fields_parse(bytes_of(c->request->body, c->request->body_size), f);
     transit_check_unsupported(f);
-    check_unsupported(f);
+    check_unsupported(f, b->use);
     if (b->use >= USE_SIGN) {
         b->hash = transit_hash_of(f, c->argument[1]);
+        b->unhashed = b->hash == NULL && transit_hash_is_none(f, c->argument[1]);
         b->prehashed = fields_flag(f, FIELD_PREHASHED);
         b->jws = b->use != USE_HMAC && fields_choice(f, FIELD_MARSHALING, encodings) == 1;
         b->salt = read_salt(f);
@@ -87,7 +97,8 @@ static void read_item(struct item *item, struct fields *f, uint32_t version)
                                ? 0
                                : fields_number(f, FIELD_KEY_VERSION, version);
     item->is_hmac = b->use == USE_HMAC || (b->use == USE_VERIFY && fields_has(f, FIELD_HMAC));
-    check_unsupported(f);
+    item->pkcs1 = reads_pkcs1(f, b->use);
+    check_unsupported(f, b->use);
     if (b->use == USE_DECRYPT || b->use == USE_REWRAP) {
         allocate_exactly(&item->data, f->value[FIELD_CIPHERTEXT].size / 4 * 3 + DATA_MORE);
         item->given_version = fields_versioned(f, FIELD_CIPHERTEXT, false, &item->data);
@@ -108,6 +119,9 @@ static void read_item(struct item *item, struct fields *f, uint32_t version)
     } else if (b->use < USE_SIGN) {
         fields_base64(f, FIELD_CONTEXT, &item->context);
         fields_base64(f, FIELD_ASSOCIATED_DATA, &item->associated);
+    }
+    if (b->use >= USE_SIGN && !item->is_hmac && b->key->named->derived) {
+        fields_base64(f, FIELD_CONTEXT, &item->context);
     }
     item->subject = f->subject;
     item->problem = f->problem;
@@ -178,6 +192,11 @@ static void write_result(struct writer *w, const struct item *item)
             writer_text(w, ",\"key_version\":");
             writer_number(w, item->version.version);
         }
+    }
+    if (b->use == USE_SIGN && item->error == ERR_OK && b->key->named->derived) {
+        writer_text(w, b->listed ? ",\"publickey\":\"" : ",\"public_key\":\""); /* as Vault does */
+        writer_base64(w, bytes_of(item->public_key, sizeof(item->public_key)), false);
+        writer_text(w, "\"");
     }
     if (b->use == USE_DATAKEY) {
         writer_text(w, ",");

@@ -36,6 +36,10 @@ enum err batch_check_key(struct batch *b)
         return call_fail(b->call, 400, "key %s of type %s does not support %s", key->name,
                          key->type, signs ? "signing" : "encryption");
     }
+    if (fields_flag(&b->call->fields, FIELD_CONVERGENT) && !named_has(key, KEY_CONVERGENT)) {
+        return call_fail(b->call, 400, "key %s was created without convergent_encryption",
+                         key->name);
+    }
     b->pss = b->use >= USE_SIGN && key->key_type == CKK_RSA &&
              fields_choice(&b->call->fields, FIELD_SIGNATURE_ALGORITHM, paddings) == 0;
     return call_check_fields(b->call);
@@ -58,9 +62,33 @@ static enum err prepare_oaep(struct item *item)
         }
         item->use.key.object_id = item->version.public_id;
     }
+    if (item->pkcs1) {
+        item->use.mechanism = CKM_RSA_PKCS;
+        return item->batch->key->named->imported
+                   ? ERR_OK
+                   : refuse(item, "padding_scheme", "pkcs1v15 is supported only for imported keys");
+    }
     item->use.mechanism = CKM_RSA_PKCS_OAEP;
     return (enum err)ringkeep_parameter_oaep(&item->parameter, CKM_SHA256, CKG_MGF1_SHA256, NULL,
                                              0);
+}
+
+static enum err set_nonce(struct item *item, struct bytes nonce)
+{
+    const struct buf *aad = &item->associated;
+    return (enum err)(type_of(item) == CKK_AES
+                          ? ringkeep_parameter_gcm(&item->parameter, nonce.data, nonce.size,
+                                                   aad->data, aad->size, 8 * TAG_SIZE)
+                          : ringkeep_parameter_chacha(&item->parameter, nonce.data, nonce.size,
+                                                      aad->data, aad->size));
+}
+
+enum err item_use_nonce(struct item *item)
+{
+    TRY(set_nonce(item, bytes_of(item->nonce, NONCE_SIZE)));
+    item->use.parameter = item->parameter.data;
+    item->use.parameter_size = item->parameter.size;
+    return ERR_OK;
 }
 
 static enum err prepare_aead(struct item *item)
@@ -68,10 +96,15 @@ static enum err prepare_aead(struct item *item)
     const bool gcm = type_of(item) == CKK_AES, encrypts = item->use.operation == RINGKEEP_ENCRYPT;
     const struct buf *aad = &item->associated;
     const size_t nonce = encrypts ? 0 : NONCE_SIZE;
-    if (item->batch->key->named->derived &&
-        (item->context.size == 0 || item->context.size > LIMIT_GATEWAY_CONTEXT)) {
-        return refuse(item, "context",
-                      "of 1 to 1024 bytes is required, because the key is derived");
+    if (encrypts && named_has(item->batch->key->named, KEY_DECRYPTS_ONLY)) {
+        return refuse(
+            item, "the key",
+            "uses an obsolete convergent scheme, and only decrypts: encrypt with a new key");
+    }
+    if (encrypts && aad->size > 0 && named_has(item->batch->key->named, KEY_CONVERGENT)) {
+        return refuse(
+            item, "associated_data",
+            "would repeat a convergent key's nonce, which allows forgeries: put it in the context");
     }
     if (aad->size > LIMIT_GATEWAY_ASSOCIATED) {
         return refuse(item, "associated_data", "is too long: the limit is just under 48 KiB");
@@ -85,10 +118,7 @@ static enum err prepare_aead(struct item *item)
         return refuse(item, "ciphertext", "is too short");
     }
     item->use.mechanism = gcm ? CKM_AES_GCM : CKM_CHACHA20_POLY1305;
-    TRY((enum err)(gcm ? ringkeep_parameter_gcm(&item->parameter, item->data.data, nonce, aad->data,
-                                                aad->size, 8 * TAG_SIZE)
-                       : ringkeep_parameter_chacha(&item->parameter, item->data.data, nonce,
-                                                   aad->data, aad->size)));
+    TRY(set_nonce(item, bytes_of(item->data.data, nonce)));
     if (!encrypts) {
         buf_consume(&item->data, NONCE_SIZE);
     }
@@ -159,7 +189,7 @@ static enum err prepare_ecdsa(struct item *item)
         }
         TRY(replace(&item->signature, bytes_of(raw, half), bytes_of(raw + half, half)));
     }
-    return hash_input(item, false);
+    return b->unhashed ? ERR_OK : hash_input(item, false);
 }
 
 static enum err prepare_signature(struct item *item)
@@ -174,6 +204,14 @@ static enum err prepare_signature(struct item *item)
         return item->data.size > LIMIT_DATA
                    ? refuse(item, "input", "is limited to 64 KiB for this key type")
                    : ERR_OK;
+    }
+    if (b->unhashed && !item->is_hmac) {
+        if (!b->prehashed || b->pss) {
+            return refuse(item, "hash_algorithm",
+                          "none requires prehashed, and for RSA the signature_algorithm pkcs1v15");
+        }
+        item->use.mechanism = CKM_RSA_PKCS;
+        return type == CKK_EC ? prepare_ecdsa(item) : ERR_OK;
     }
     if (b->hash == NULL) {
         return refuse(item, "the hash algorithm", "is not supported: use a name such as sha2-256");
@@ -216,6 +254,11 @@ static enum err prepare(struct item *item)
                       version > key->latest_version ? "is too new: it does not exist"
                                                     : "is disallowed by policy (too old)");
     }
+    if (key->derived && !item->is_hmac &&
+        (item->context.size == 0 || item->context.size > LIMIT_GATEWAY_CONTEXT)) {
+        return refuse(item, "context",
+                      "of 1 to 1024 bytes is required, because the key is derived");
+    }
     item->use =
         (struct ringkeep_use){ .operation = operation, .key.object_id = item->version.key_id };
     if (item->batch->use >= USE_SIGN) {
@@ -247,6 +290,9 @@ static enum err keep_result(struct item *item, struct bytes result)
 {
     uint8_t der[ECDSA_DER_MAX];
     if (item->use.operation == RINGKEEP_ENCRYPT && type_of(item) != CKK_RSA) {
+        if (named_has(item->batch->key->named, KEY_CONVERGENT)) {
+            return replace(&item->data, bytes_of(item->nonce, NONCE_SIZE), result);
+        }
         if (result.size != item->data.size + TAG_SIZE + NONCE_SIZE) {
             return ERR_PROTOCOL;
         }

@@ -1,16 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Key management: transit's routes on the library's named keys. Everything here blocks. */
+#include "base/crypt/base64.h"
 #include "client/base/public_key.h"
-#include "client/named/key.h"
 #include "gateway/transit/transit.h"
 #include "proto/key/curve.h"
 #include "proto/key/pkcs11_numbers.h"
-
-static void free_named(struct ringkeep_named **key)
-{
-    ringkeep_named_free(*key);
-}
-#define NAMED_SCOPED __attribute__((cleanup(free_named))) struct ringkeep_named
 
 struct public_reading {
     struct keyfile_public *out;
@@ -41,6 +35,18 @@ enum err transit_public_key(struct gateway_mount *m,
                                            read_public, &r));
     }
     return r.error;
+}
+
+enum err transit_derive(struct gateway_mount *m,
+                        const struct ringkeep_named *key,
+                        struct named_derivation d,
+                        struct keyfile_public *public_key)
+{
+    BUF_SCOPED attributes = { 0 };
+    d.attributes = key->signs ? &attributes : NULL;
+    x509_keyfile_drop_public(public_key);
+    TRY(named_derive(m->client, key, d));
+    return key->signs ? client_public_key(buf_bytes(&attributes), public_key) : ERR_OK;
 }
 
 enum err transit_key_get(struct gateway_mount *m,
@@ -92,27 +98,70 @@ enum err transit_key_load(struct gateway_mount *m, const char *name, struct cach
 
 /* -- describing a key ------------------------------------------------------------------- */
 
+enum public_format { PUBLIC_RAW, PUBLIC_PEM, PUBLIC_DER };
+
+static enum err write_public(struct writer *w,
+                             const struct keyfile_public *key,
+                             enum public_format format)
+{
+    BUF_SCOPED pem = { 0 };
+    TRY(format == PUBLIC_RAW ? ERR_OK : x509_keyfile_public_pem(key, &pem));
+    if (format == PUBLIC_PEM) {
+        writer_json(w, json_stringn((const char *)pem.data, pem.size));
+        return ERR_OK;
+    }
+    writer_text(w, "\"");
+    if (format == PUBLIC_RAW) {
+        writer_base64(w, buf_bytes(&key->point), false);
+    }
+    for (size_t start = 0, at = 0; at < pem.size; at++) { /* DER in base64 is PEM's inner lines */
+        if (pem.data[at] == '\n') {
+            writer_bytes(w, bytes_of(pem.data + start, pem.data[start] == '-' ? 0 : at - start));
+            start = at + 1;
+        }
+    }
+    writer_text(w, "\"");
+    return ERR_OK;
+}
+
+/* Gets the public key for the query's context. Without one, *out stays empty. */
+static enum err derived_public(struct call *c,
+                               const struct ringkeep_named *key,
+                               uint32_t version,
+                               struct keyfile_public *out)
+{
+    BUF_SCOPED context = { 0 };
+    BUF_SCOPED blob = { 0 };
+    char text[2 * LIMIT_GATEWAY_CONTEXT];
+    if (!http_query(c->request, "context", text, sizeof(text)) || text[0] == '\0') {
+        return ERR_OK;
+    }
+    if (base64_to(text, strlen(text), &context, sizeof(text)) != ERR_OK) {
+        return call_fail(c, 400, "context is not valid base64");
+    }
+    const struct named_derivation d = { .version = version,
+                                        .context = buf_bytes(&context),
+                                        .blob = &blob };
+    return transit_derive(c->mount, key, d, out);
+}
+
 static enum err write_pair(struct call *c,
                            const struct ringkeep_named *key,
                            const struct ringkeep_named_version *version)
 {
     PUBLIC_PARTS_SCOPED parts = { 0 };
-    BUF_SCOPED pem = { 0 };
     char created[TIME_TEXT];
-    const enum err e = transit_public_key(c->mount, version, &parts);
+    const enum err e = key->derived ? derived_public(c, key, version->version, &parts)
+                                    : transit_public_key(c->mount, version, &parts);
     TRY(e == ERR_NOTFOUND ? ERR_OK : e); /* list the other versions if PKCS#11 destroyed this one */
     const struct curve_row *curve =
         key->key_type == CKK_EC ? curve_of_params(buf_bytes(&parts.params)) : NULL;
     writer_format(&c->out, "{\"creation_time\":\"%s\",\"name\":\"%s\",\"public_key\":",
                   time_text(version->created_s, created), curve != NULL ? curve->name : key->type);
-    if (parts.modulus.size > 0 || (curve != NULL && parts.point.size > 0)) {
-        TRY(x509_keyfile_public_pem(&parts, &pem));
-        writer_json(&c->out, json_stringn((const char *)pem.data, pem.size));
-    } else {
-        writer_text(&c->out, "\"");
-        writer_base64(&c->out, buf_bytes(&parts.point), false);
-        writer_text(&c->out, "\"");
-    }
+    TRY(write_public(&c->out, &parts,
+                     parts.modulus.size > 0 || (curve != NULL && parts.point.size > 0)
+                         ? PUBLIC_PEM
+                         : PUBLIC_RAW));
     writer_text(&c->out, "}");
     return ERR_OK;
 }
@@ -120,6 +169,21 @@ static enum err write_pair(struct call *c,
 static void write_flag(struct writer *w, const char *name, bool value)
 {
     writer_format(w, "\"%s\":%s,", name, value ? "true" : "false");
+}
+
+static void write_traits(struct writer *w, const struct ringkeep_named *key)
+{
+    if (strcmp(key->type, "hmac") == 0) {
+        writer_format(w, "\"key_size\":%u,", ((const struct named_key *)key)->key_size);
+    }
+    if (key->imported) {
+        write_flag(w, "imported_key_allow_rotation", !named_has(key, KEY_NO_ROTATION));
+    }
+    if (key->derived) {
+        writer_format(w, "\"kdf\":\"%s\",",
+                      named_has(key, KEY_COUNTER_KDF) ? "hmac-sha256-counter" : "hkdf_sha256");
+        write_flag(w, "convergent_encryption", named_has(key, KEY_CONVERGENT));
+    }
 }
 
 static enum err describe(struct call *c, const struct ringkeep_named *key)
@@ -144,8 +208,9 @@ static enum err describe(struct call *c, const struct ringkeep_named *key)
     write_flag(w, "supports_encryption", key->encrypts);
     write_flag(w, "supports_decryption", key->encrypts);
     write_flag(w, "supports_signing", key->signs && pair);
-    write_flag(w, "supports_derivation", type == CKK_AES || type == CKK_CHACHA20);
-    writer_text(w, key->derived ? "\"kdf\":\"hkdf_sha256\",\"convergent_encryption\":false," : "");
+    write_flag(w, "supports_derivation",
+               type == CKK_AES || type == CKK_CHACHA20 || type == CKK_EC_EDWARDS);
+    write_traits(w, key);
     writer_text(w, "\"keys\":{");
     for (uint32_t number = s->min_decryption_version; number <= key->latest_version; number++) {
         struct ringkeep_named_version version;
@@ -187,20 +252,27 @@ enum err transit_refuse(struct call *c)
 
 void transit_check_unsupported(struct fields *f)
 {
-    static const enum field flags[] = { FIELD_EXPORTABLE, FIELD_PLAINTEXT_BACKUP,
-                                        FIELD_CONVERGENT };
+    static const enum field flags[] = { FIELD_EXPORTABLE, FIELD_PLAINTEXT_BACKUP };
     for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++) {
         if (fields_flag(f, flags[i])) {
-            fields_refuse(f, flags[i], "is not supported");
+            fields_refuse(f, flags[i],
+                          "is not supported, because keys never leave the cluster in clear: remove "
+                          "the setting");
         }
     }
+}
+
+static bool collect_key(void *names, const struct ringkeep_record *record)
+{
+    return bytes_start_with(bytes_of_text(record->name), NAMED_WRAPPING_KEY) ||
+           call_collect_name(names, record);
 }
 
 enum err transit_key_list(struct call *c)
 {
     json_auto_t *names = json_array();
     TRY((enum err)ringkeep_named_list(c->mount->client, c->mount->keyring_id, RINGKEEP_NAMED_LABELS,
-                                      call_collect_name, names));
+                                      collect_key, names));
     return call_list(c, names);
 }
 
@@ -216,6 +288,8 @@ enum err transit_key_read(struct call *c)
 enum err transit_key_ensure(struct call *c, bool derived)
 {
     struct fields *f = &c->fields;
+    const struct record_store store = { c->mount->client, c->mount->keyring_id };
+    const unsigned traits = fields_flag(f, FIELD_CONVERGENT) ? KEY_CONVERGENT : 0;
     char type[FIELD_WORD];
     (void)fields_word(f, FIELD_TYPE, type);
     const struct ringkeep_named_params params = {
@@ -226,9 +300,8 @@ enum err transit_key_ensure(struct call *c, bool derived)
     };
     transit_check_unsupported(f);
     TRY(call_check_fields(c));
-    const int e = ringkeep_named_create(c->mount->client, c->mount->keyring_id, c->argument[0],
-                                        &params, NULL);
-    return e == ERR_EXISTS ? ERR_OK : (enum err)e;
+    const enum err e = named_create(&store, c->argument[0], &params, traits);
+    return e == ERR_EXISTS ? ERR_OK : e;
 }
 
 enum err transit_key_create(struct call *c)
@@ -283,6 +356,9 @@ enum err transit_key_configure(struct call *c)
         (fields_has(f, FIELD_ROTATE_PERIOD) ? RINGKEEP_SET_ROTATE_PERIOD : 0) |
         (fields_has(f, FIELD_DELETION_ALLOWED) ? RINGKEEP_SET_DELETION_ALLOWED : 0);
     transit_check_unsupported(f);
+    if (fields_flag(f, FIELD_CONVERGENT)) {
+        fields_refuse(f, FIELD_CONVERGENT, "can be chosen only when the key is created");
+    }
     return configure(c, which, &settings);
 }
 
@@ -294,4 +370,62 @@ enum err transit_key_trim(struct call *c)
     }
     return configure(c, RINGKEEP_SET_MIN_AVAILABLE,
                      &(struct ringkeep_named_settings){ .min_available_version = oldest });
+}
+
+/* -- public keys ------------------------------------------------------------------------ */
+
+static enum err read_format(struct call *c, uint64_t type, enum public_format *out)
+{
+    char word[FIELD_WORD];
+    const bool has_raw = type != CKK_RSA && type != CKK_EC;
+    const bool given = http_query(c->request, "format", word, sizeof(word)) && word[0] != '\0';
+    const char *name = given ? word : has_raw ? "raw" : "pem";
+    *out = strcmp(name, "pem") == 0   ? PUBLIC_PEM
+           : strcmp(name, "der") == 0 ? PUBLIC_DER
+                                      : PUBLIC_RAW;
+    return *out != PUBLIC_RAW || (has_raw && strcmp(name, "raw") == 0)
+               ? ERR_OK
+               : call_fail(c, 400, "format must be pem, der or, for Ed25519 and ML-DSA, raw");
+}
+
+static enum err export_version(struct call *c,
+                               const struct ringkeep_named *key,
+                               uint32_t number,
+                               enum public_format format)
+{
+    PUBLIC_PARTS_SCOPED parts = { 0 };
+    struct ringkeep_named_version version;
+    TRY((enum err)ringkeep_named_select(key, number, RINGKEEP_VERIFY, &version));
+    TRY(transit_public_key(c->mount, &version, &parts));
+    writer_format(&c->out, "\"%u\":", number);
+    return write_public(&c->out, &parts, format);
+}
+
+enum err transit_export_public(struct call *c)
+{
+    NAMED_SCOPED *key = NULL;
+    enum public_format format = PUBLIC_RAW;
+    const char *wanted = c->argument[1];
+    const int e =
+        ringkeep_named_get(c->mount->client, c->mount->keyring_id, c->argument[0], 0, &key);
+    TRY(e == ERR_NOTFOUND ? call_not_found(c) : (enum err)e);
+    if (!((const struct named_key *)key)->pair) {
+        return call_fail(c, 400, "key %s has no public key%s", key->name,
+                         key->signs ? " of its own: read the key with a context" : "");
+    }
+    uint32_t last = key->latest_version;
+    if (wanted[0] != '\0' && strcmp(wanted, "latest") != 0 &&
+        (!number_parse(wanted + (wanted[0] == 'v'), &last) || last == 0)) {
+        return call_fail(c, 400, "invalid key version: use a number or 'latest'");
+    }
+    TRY(read_format(c, key->key_type, &format));
+    call_begin_data(c);
+    writer_format(&c->out, "{\"name\":\"%s\",\"type\":\"%s\",\"keys\":{", key->name, key->type);
+    for (uint32_t n = wanted[0] != '\0' ? last : key->settings.min_decryption_version; n <= last;
+         n++) {
+        TRY(export_version(c, key, n, format));
+        writer_text(&c->out, n < last ? "," : "}}");
+    }
+    call_end_data(c);
+    return ERR_OK;
 }

@@ -4,12 +4,23 @@
 #include "gateway/transit/transit.h"
 #include "proto/key/mechanism.h"
 
+static const char *hash_name(struct fields *f, const char *in_path, char word[FIELD_WORD])
+{
+    const enum field field =
+        fields_has(f, FIELD_HASH_ALGORITHM) ? FIELD_HASH_ALGORITHM : FIELD_ALGORITHM;
+    return in_path[0] != '\0' ? in_path : fields_word(f, field, word);
+}
+
+bool transit_hash_is_none(struct fields *f, const char *in_path)
+{
+    char word[FIELD_WORD];
+    return strcasecmp(hash_name(f, in_path, word), "none") == 0;
+}
+
 const struct hash_row *transit_hash_of(struct fields *f, const char *in_path)
 {
     char word[FIELD_WORD];
-    const enum field field =
-        fields_has(f, FIELD_HASH_ALGORITHM) ? FIELD_HASH_ALGORITHM : FIELD_ALGORITHM;
-    const char *name = in_path[0] != '\0' ? in_path : fields_word(f, field, word);
+    const char *name = hash_name(f, in_path, word);
     if (name[0] == '\0') {
         return hash_row(HASH_SHA256);
     }

@@ -4,6 +4,7 @@
 #define RINGKEEP_GATEWAY_TRANSIT_TRANSIT_H
 
 #include "base/crypt/x509_keyfile.h"
+#include "client/named/import.h"
 #include "gateway/api/call.h"
 
 enum transit_use {
@@ -25,9 +26,19 @@ enum err transit_key_delete(struct call *c);
 enum err transit_key_rotate(struct call *c);
 enum err transit_key_configure(struct call *c);
 enum err transit_key_trim(struct call *c);
+enum err transit_wrapping_key(struct call *c);
+enum err transit_import(struct call *c);
+enum err transit_import_version(struct call *c);
+enum err transit_export_public(struct call *c);
 enum err transit_refuse(struct call *c);
 enum err transit_random(struct call *c);
 enum err transit_hash(struct call *c);
+
+static inline void free_named(struct ringkeep_named **key)
+{
+    ringkeep_named_free(*key);
+}
+#define NAMED_SCOPED __attribute__((cleanup(free_named))) struct ringkeep_named
 
 struct transit_key {
     struct cached cached; /* must be the first member */
@@ -48,6 +59,11 @@ enum err transit_key_ensure(struct call *c, bool derived) MUST_USE;
 enum err transit_public_key(struct gateway_mount *m,
                             const struct ringkeep_named_version *version,
                             struct keyfile_public *out) MUST_USE;
+/* Derives the key for a context, and for Ed25519 also replaces *public_key. */
+enum err transit_derive(struct gateway_mount *m,
+                        const struct ringkeep_named *key,
+                        struct named_derivation d,
+                        struct keyfile_public *public_key) MUST_USE;
 
 enum err transit_key_missing(struct call *c);
 /* Records a problem if the fields ask for a kind of key that Ringkeep does not offer. */
@@ -55,6 +71,7 @@ void transit_check_unsupported(struct fields *f);
 
 /* Returns the hash named in the path or else the body, SHA-256 by default, or NULL if unknown. */
 const struct hash_row *transit_hash_of(struct fields *f, const char *in_path);
+bool transit_hash_is_none(struct fields *f, const char *in_path);
 void transit_digest(const struct hash_row *hash, struct bytes data, uint8_t *out);
 
 enum err scheduler_open(uv_loop_t *loop, struct gateway_mount *m, struct scheduler **out) MUST_USE;

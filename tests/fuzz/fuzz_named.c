@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Fuzzes encrypted files, the records of named keys, and the names of certificate requests. */
+/* Fuzzes encrypted files, the records of named keys, transit's key files, and the names of
+ * certificate requests. */
 #include <string.h>
 
 #include "base/crypt/x509_request.h"
-#include "client/named/key.h"
+#include "client/cli/key/transit_file.h"
 #include "proto/encrypted_file.h"
 #include "proto/stored/inventory.h"
 #include "proto/stored/kmip_state.h"
@@ -86,6 +87,24 @@ static void stored(struct bytes data)
     }
 }
 
+static void transit(struct bytes data)
+{
+    TRANSIT_FILE_SCOPED f = { .is_backup = false };
+    BUF_SCOPED text = { 0 };
+    if (!transit_file_detect(data) || buf_append(&text, data, data.size) != ERR_OK) {
+        return;
+    }
+    if (transit_file_read(&text, &f) != ERR_OK) {
+        fuzz_must(f.why[0] != '\0', "a refusal names its cause");
+        return;
+    }
+    fuzz_must(f.key.count > 0 && f.key.count <= KEY_VERSIONS_MAX, "the versions are bounded");
+    for (uint32_t i = 0; i < f.key.count; i++) {
+        fuzz_must(f.key.versions[i].key.size > 0, "every version has a key");
+    }
+    (void)!transit_file_add_hmac(&text, &f);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     BUF_SCOPED der = { 0 };
@@ -94,6 +113,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     file(bytes_of(data, size));
     record(bytes_of(data, size));
     stored(bytes_of(data, size));
+    transit(bytes_of(data, size));
     if (size > 0 && size < sizeof text) {
         memcpy(text, data, size);
     }
@@ -126,6 +146,16 @@ void fuzz_seeds(void)
     fuzz_must(key_choices_add(&value, secret, &(struct key_rename){ .label = "a" }) == ERR_OK,
               "a choice");
     fuzz_seed("choices", buf_bytes(&value));
+    fuzz_seed("export", bytes_of_text("{\"data\":{\"name\":\"a\",\"type\":\"aes128-gcm96\","
+                                      "\"keys\":{\"2\":\"AAAAAAAAAAAAAAAAAAAAAA==\"}}}"));
+    fuzz_seed(
+        "backup",
+        bytes_of_text("{\"policy\":{\"type\":1,\"latest_version\":2,\"min_decryption_version\":2,"
+                      "\"convergent_encryption\":true,\"convergent_version\":2,\"keys\":{\"2\":{"
+                      "\"ec_d\":12345678901234567890,\"ec_x\":1,\"ec_y\":2}}},"
+                      "\"archived_keys\":{\"keys\":[{},{\"ec_d\":1,\"ec_x\":1,\"ec_y\":2,\"rsa_"
+                      "key\":{\"N\":15,\"E\":3,\"D\":3,\"Primes\":[3,5]}},{}]}}"));
+    fuzz_seed("base64", bytes_of_text("{\"backup\":\"eyJwb2xpY3kiOnt9fQ==\"}"));
     fuzz_seed("subject", bytes_of_text("/O=a\\/b/CN=c@2"));
     fuzz_seed("address", bytes_of_text("IP:::1"));
 }

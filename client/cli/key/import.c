@@ -14,11 +14,14 @@
 #include "base/crypt/x509_keyfile.h"
 #include "base/file.h"
 #include "client/base/key_id.h"
+#include "client/base/limits.h"
 #include "client/base/public_key.h"
 #include "client/cli/key/match.h"
 #include "client/cli/key/pairing.h"
 #include "client/cli/key/template.h"
+#include "client/cli/key/transit_file.h"
 #include "client/cli/key/type.h"
+#include "client/cli/key/version.h"
 #include "proto/key/curve.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/pqc.h"
@@ -55,7 +58,8 @@ static void end_import(struct import *im)
 
 /* -- the file ----------------------------------------------------------------------------- */
 
-enum err key_file_read(struct cli *s, const char *path, struct secret *out)
+/* If `transit` is given and the file is a transit key, which can be much larger, it goes there. */
+static enum err read_file(struct cli *s, const char *path, struct secret *out, struct buf *transit)
 {
     const bool standard = strcmp(path, "-") == 0;
     const int fd = standard ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
@@ -63,8 +67,13 @@ enum err key_file_read(struct cli *s, const char *path, struct secret *out)
         return cli_error(s, ERR_USAGE, "%s: %s", path, strerror(errno));
     }
     TRY(secret_alloc(out, KEY_FILE_MAX + 1));
-    const enum err e = file_read(fd, out->data, KEY_FILE_MAX + 1, &out->size);
-    const int why = errno;
+    enum err e = file_read(fd, out->data, KEY_FILE_MAX + 1, &out->size);
+    if (e == ERR_OK && transit != NULL && transit_file_detect(secret_bytes(out))) {
+        e = buf_append(transit, secret_bytes(out), LIMIT_TRANSIT_FILE);
+        e = e == ERR_OK && out->size > KEY_FILE_MAX ? buf_read(transit, fd, LIMIT_TRANSIT_FILE) : e;
+        secret_drop(out);
+    }
+    const int why = e == ERR_TOO_LARGE ? EFBIG : errno;
     if (!standard) {
         (void)close(fd);
     }
@@ -75,6 +84,11 @@ enum err key_file_read(struct cli *s, const char *path, struct secret *out)
                ? ERR_OK
                : cli_error(s, ERR_TOO_LARGE, "cannot import %s: a key file has at most %u bytes",
                            path, KEY_FILE_MAX);
+}
+
+enum err key_file_read(struct cli *s, const char *path, struct secret *out)
+{
+    return read_file(s, path, out, NULL);
 }
 
 enum err key_file_password(void *arg, uint8_t *out, size_t capacity, size_t *size)
@@ -92,7 +106,6 @@ static enum err read_content(struct import *im)
 {
     struct cli *s = im->s;
     const char *path = s->argument[1];
-    TRY(key_file_read(s, path, &im->file));
     const enum err e =
         x509_keyfile_read(secret_bytes(&im->file), key_file_password, s, &im->content);
     if (e == ERR_OK || cli_last_error()[0] != '\0') {
@@ -432,8 +445,21 @@ static enum err import(struct import *im)
 
 enum err cli_key_import(struct cli *s)
 {
+    BUF_SCOPED transit = { 0 };
+    const struct cli_options *o = &s->options;
     IMPORT_SCOPED im = { .s = s };
     x509_keyfile_guard();
+    TRY(o->type == NULL ? read_file(s, s->argument[1], &im.file, &transit) : ERR_OK);
+    if (transit.size > 0) {
+        return key_transit_import(s, &transit);
+    }
+    if (o->hmac_keys != NULL || o->derived || o->convergent || o->min_decryption != NULL ||
+        o->min_encryption != NULL || o->rotate_every != NULL || o->deletion != NULL) {
+        return cli_error(
+            s, ERR_USAGE,
+            "the options for versions, derivation and deletion require a transit backup or export, "
+            "without --type; for other keys, use 'ringkeep key config'");
+    }
     const struct pqc_row *set = s->options.type == NULL ? NULL : key_type_pqc(s->options.type);
     if (set != NULL) {
         TRY(plan_seed(&im, set));
@@ -450,6 +476,7 @@ enum err cli_cert_import(struct cli *s)
 {
     IMPORT_SCOPED im = { .s = s, .pairs = s->options.id == NULL };
     x509_keyfile_guard();
+    TRY(key_file_read(s, s->argument[1], &im.file));
     TRY(read_content(&im));
     TRY(plan_content(&im, false));
     return import(&im);

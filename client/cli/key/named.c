@@ -159,25 +159,33 @@ enum err cli_key_rotate(struct cli *s)
     return finish(s, error, key);
 }
 
+enum err key_named_settings(struct cli *s, struct ringkeep_named_settings *set)
+{
+    const struct cli_options *o = &s->options;
+    if (o->deletion != NULL) {
+        set->deletion_allowed = strcmp(o->deletion, "allow") == 0;
+    }
+    if (o->deletion != NULL && !set->deletion_allowed && strcmp(o->deletion, "deny") != 0) {
+        return cli_error(s, ERR_USAGE, "invalid --deletion '%.64s'; use allow or deny",
+                         o->deletion);
+    }
+    TRY(parse_version(s, o->min_decryption, &set->min_decryption_version));
+    TRY(parse_version(s, o->min_encryption, &set->min_encryption_version));
+    return parse_period(s, &set->rotate_period_s);
+}
+
 enum err cli_key_config(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
     const struct cli_options *o = &s->options;
     struct ringkeep_named found = { .revision = 0 }, *key = NULL;
-    struct ringkeep_named_settings set = { .deletion_allowed = o->deletion != NULL &&
-                                                               strcmp(o->deletion, "allow") == 0 };
+    struct ringkeep_named_settings set = { 0 };
     const unsigned fields = (o->min_decryption != NULL ? RINGKEEP_SET_MIN_DECRYPTION : 0) |
                             (o->min_encryption != NULL ? RINGKEEP_SET_MIN_ENCRYPTION : 0) |
                             (o->rotate_every != NULL ? RINGKEEP_SET_ROTATE_PERIOD : 0) |
                             (o->deletion != NULL ? RINGKEEP_SET_DELETION_ALLOWED : 0);
     uint8_t id[ID_SIZE];
-    if (o->deletion != NULL && !set.deletion_allowed && strcmp(o->deletion, "deny") != 0) {
-        return cli_error(s, ERR_USAGE, "invalid --deletion '%.64s'; use allow or deny",
-                         o->deletion);
-    }
-    TRY(parse_version(s, o->min_decryption, &set.min_decryption_version));
-    TRY(parse_version(s, o->min_encryption, &set.min_encryption_version));
-    TRY(parse_period(s, &set.rotate_period_s));
+    TRY(key_named_settings(s, &set));
     TRY(find_name(s, &c, id, &found));
     const int error = ringkeep_named_configure(c, id, found.name, fields, &set, &key);
     return finish(s, error, key);

@@ -48,6 +48,9 @@ static void put_settings(const struct cli *s, json_t *to, const struct ringkeep_
     put_time(s, to, "next_rotation", key->rotate_at_s);
     (void)json_object_set_new(to, "deletion_allowed", json_boolean(key->settings.deletion_allowed));
     (void)json_object_set_new(to, "derived", json_boolean(key->derived));
+    if (key->derived) {
+        (void)json_object_set_new(to, "convergent", json_boolean(named_has(key, KEY_CONVERGENT)));
+    }
 }
 
 static void put_attributes(json_t *to, const struct key_match *m)

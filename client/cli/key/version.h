@@ -34,6 +34,10 @@ enum err key_version_take(struct cli *s,
                           const uint8_t id[ID_SIZE],
                           const uint8_t object_id[ID_SIZE],
                           struct key_match *m) MUST_USE;
+/* Replaces the settings for which the options of `key config` are given (named.c). */
+enum err key_named_settings(struct cli *s, struct ringkeep_named_settings *set) MUST_USE;
+/* `key import` for the text of a transit backup or export (transit_import.c). */
+enum err key_transit_import(struct cli *s, struct buf *text) MUST_USE;
 /* `key destroy` for a named key (named.c). */
 enum err key_named_destroy(struct cli *s,
                            struct ringkeep_client *c,

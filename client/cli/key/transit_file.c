@@ -1,0 +1,571 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads transit's JSON. A backup is the base64 of {"policy", "archived_keys"}, and an export is
+ * {"name", "type", "keys"}. Either may be inside the API's answer. The core validates the keys. */
+#include "client/cli/key/transit_file.h"
+
+#include <ctype.h>
+#include <malloc.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include <jansson.h>
+
+#include "base/crypt/base64.h"
+#include "base/crypt/x509_keyfile.h"
+#include "base/parse.h"
+#include "base/text.h"
+#include "client/base/limits.h"
+
+#define MATERIAL_MAX 16384u
+#define SECRET_SIZE 32u /* of an HMAC secret or a seed, and the least of an hmac key */
+#define HMAC_SIZE_MAX 512u
+#define VERSION_MAX 999999999u /* a ciphertext's prefix has at most nine digits */
+#define TIME_MAX_S 253402300799u
+#define LONG_DIGITS 19u
+#define NS_PER_S 1000000000u
+#define CONVERGENT_SCHEME 3
+
+enum family { SYMMETRIC, HMAC, ED25519, EC, RSA, ML_DSA };
+static const struct type {
+    const char *name;
+    unsigned number; /* in OpenBao's backups; Vault's differ from 10 on */
+    enum family family;
+    size_t size; /* bytes of the key, a coordinate or the modulus */
+} types[] = {
+    { "aes256-gcm96", 0, SYMMETRIC, 32 },
+    { "ecdsa-p256", 1, EC, 32 },
+    { "ed25519", 2, ED25519, 64 },
+    { "rsa-2048", 3, RSA, 256 },
+    { "rsa-4096", 4, RSA, 512 },
+    { "chacha20-poly1305", 5, SYMMETRIC, 32 },
+    { "ecdsa-p384", 6, EC, 48 },
+    { "ecdsa-p521", 7, EC, 66 },
+    { "aes128-gcm96", 8, SYMMETRIC, 16 },
+    { "rsa-3072", 9, RSA, 384 },
+    { "hmac", 10, HMAC, 0 },
+    { "mldsa-44", 12, ML_DSA, 32 },
+    { "mldsa-65", 13, ML_DSA, 32 },
+    { "mldsa-87", 14, ML_DSA, 32 },
+};
+#define TYPES (sizeof types / sizeof types[0])
+
+void transit_file_drop(struct transit_file *f)
+{
+    for (uint32_t i = 0; i < f->key.count; i++) {
+        buf_drop(&f->key.versions[i].key);
+        buf_drop(&f->key.versions[i].hmac);
+    }
+    free(f->key.versions);
+}
+
+__attribute__((format(printf, 2, 3))) static void explain(struct transit_file *f,
+                                                          const char *format,
+                                                          ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(f->why, sizeof f->why, format, arguments);
+    va_end(arguments);
+}
+#define REFUSE(f, ...) (explain(f, __VA_ARGS__), ERR_DATA_INVALID)
+
+/* -- JSON -- */
+
+bool transit_file_detect(struct bytes start)
+{
+    static const char pem[] = "\n-----BEGIN ";
+    char head[sizeof "KeyValue"] = "";
+    for (size_t i = 0, n = 0; i < start.size && n < sizeof head - 1; i++) {
+        if (start.data[i] > ' ' && start.data[i] <= '~' && start.data[i] != '"') {
+            head[n++] = (char)start.data[i]; /* skips byte order marks and UTF-16's zeros */
+        }
+    }
+    return (head[0] == '{' || strncmp(head, "ey", 2) == 0 || strncmp(head, "ew", 2) == 0 ||
+            strcmp(head, "KeyValue") == 0) &&
+           memmem(start.data, start.size, pem, sizeof pem - 1) == NULL;
+}
+
+static void wipe_and_free(void *p)
+{
+    if (p != NULL) {
+        bytes_wipe(p, malloc_usable_size(p));
+        free(p);
+    }
+}
+
+/* Go writes the numbers of RSA and EC keys as JSON integers, which jansson can read only as
+ * strings. */
+static enum err quote_long_numbers(struct bytes in, struct buf *out)
+{
+    const size_t limit = 2 * in.size + 1;
+    uint8_t *to = NULL;
+    TRY(buf_reserve(out, in.size + in.size / LONG_DIGITS * 2 + 1, limit, &to));
+    bool in_string = false;
+    for (size_t at = 0, size = 0; at < in.size; at += size) {
+        size = 0;
+        while (!in_string && at + size < in.size && isdigit(in.data[at + size])) {
+            size++;
+        }
+        const struct bytes quote = bytes_of("\"", size >= LONG_DIGITS ? 1 : 0);
+        size = in_string && in.data[at] == '\\' && at + 1 < in.size ? 2 : MAX(size, 1);
+        in_string = in_string != (in.data[at] == '"');
+        TRY(buf_append(out, quote, limit));
+        TRY(buf_append(out, bytes_of(in.data + at, size), limit));
+        TRY(buf_append(out, quote, limit));
+    }
+    return ERR_OK;
+}
+
+static enum err parse(struct transit_file *f, struct bytes text, json_t **out)
+{
+    BUF_SCOPED quoted = { 0 };
+    json_error_t error;
+    TRY(quote_long_numbers(text, &quoted));
+    json_set_alloc_funcs(malloc, wipe_and_free);
+    *out = json_loadb((const char *)quoted.data, quoted.size, JSON_REJECT_DUPLICATES, &error);
+    const bool repeats = *out == NULL && json_error_code(&error) == json_error_duplicate_key;
+    bytes_wipe(error.text, sizeof error.text); /* it quotes the input */
+    return *out != NULL ? ERR_OK
+                        : REFUSE(f, "its JSON %s at line %d; save it again",
+                                 repeats ? "repeats a field" : "is damaged or cut off", error.line);
+}
+
+static enum err parse_base64(struct transit_file *f, struct bytes text, json_t **out)
+{
+    BUF_SCOPED joined = { 0 };
+    BUF_SCOPED decoded = { 0 };
+    for (size_t i = 0; i < text.size; i++) {
+        const bool skipped = isspace(text.data[i]) || text.data[i] == '"';
+        TRY(skipped ? ERR_OK : buf_append(&joined, bytes_of(text.data + i, 1), text.size));
+    }
+    if (base64_to((const char *)joined.data, joined.size, &decoded, text.size) != ERR_OK) {
+        return REFUSE(f, "it is neither JSON nor a complete backup in base64; save it with 'vault "
+                         "read -format=json'");
+    }
+    return parse(f, buf_bytes(&decoded), out);
+}
+
+static const char *text_of(const json_t *value)
+{
+    return json_is_string(value) ? json_string_value(value) : "";
+}
+
+/* Parses the file, and removes the API's envelope and a backup's base64. */
+static enum err load(struct transit_file *f, struct buf *text, json_t **out)
+{
+    json_auto_t *root = NULL;
+    const char *why = "";
+    const enum err e = text_clean(text, LIMIT_TRANSIT_FILE, &why);
+    TRY(e == ERR_DATA_INVALID ? REFUSE(f, "it %s", why) : e);
+    if (text->size == 0 || memchr(text->data, '{', text->size) == NULL) {
+        return parse_base64(f, buf_bytes(text), out);
+    }
+    TRY(parse(f, buf_bytes(text), &root));
+    json_t *data = json_object_get(root, "data") != NULL ? json_object_get(root, "data") : root;
+    if (json_object_get(root, "errors") != NULL) {
+        return REFUSE(f, "it contains an error of Vault instead of a key; the key needs "
+                         "exportable, and for a backup allow_plaintext_backup");
+    }
+    if (json_object_get(data, "backup") != NULL) {
+        return parse_base64(f, bytes_of_text(text_of(json_object_get(data, "backup"))), out);
+    }
+    *out = json_incref(data);
+    return ERR_OK;
+}
+
+/* An absent field is 0. An invalid one also sets f->why, which the caller checks once. */
+static uint64_t number_of(struct transit_file *f,
+                          const json_t *object,
+                          const char *field,
+                          uint64_t max)
+{
+    const json_t *value = json_object_get(object, field);
+    const uint64_t n = json_is_integer(value) ? (uint64_t)json_integer_value(value)
+                       : value == NULL || json_is_null(value)
+                           ? 0
+                           : decimal_or(text_of(value), max, UINT64_MAX);
+    if (n > max) {
+        explain(f, "%s is not a number from 0 to %llu", field, (unsigned long long)max);
+    }
+    return n > max ? 0 : n;
+}
+
+static bool flag_of(struct transit_file *f, const json_t *object, const char *field)
+{
+    const json_t *value = json_object_get(object, field);
+    if (value != NULL && !json_is_boolean(value)) {
+        explain(f, "%s is neither true nor false", field);
+    }
+    return json_is_true(value);
+}
+
+static const json_t *version_in(const json_t *keys, uint32_t version)
+{
+    char name[sizeof "4294967295"];
+    (void)snprintf(name, sizeof name, "%u", version);
+    return json_object_get(keys, name);
+}
+
+/* -- key material -- */
+
+static bool take_base64(const json_t *value, struct buf *out)
+{
+    return base64_to(text_of(value), json_string_length(value), out, MATERIAL_MAX) == ERR_OK;
+}
+
+/* Appends a decimal number as `size` big-endian bytes. */
+static bool take_digits(const char *digits, size_t size, struct buf *out)
+{
+    uint8_t *at = NULL;
+    unsigned carry = 0;
+    if (digits[0] == '\0' || strlen(digits) > 3 * size ||
+        buf_reserve(out, size, MATERIAL_MAX, &at) != ERR_OK) {
+        return false;
+    }
+    memset(at, 0, size);
+    out->size += size;
+    for (; isdigit((unsigned char)*digits) && carry == 0; digits++) {
+        carry = (unsigned)(*digits - '0');
+        for (size_t i = size; i-- > 0; carry >>= 8) {
+            carry += 10u * at[i];
+            at[i] = (uint8_t)carry;
+        }
+    }
+    return *digits == '\0' && carry == 0;
+}
+
+static bool take_number(const json_t *value, size_t size, struct buf *out)
+{
+    char small[24];
+    (void)snprintf(small, sizeof small, "%lld", (long long)json_integer_value(value));
+    return take_digits(json_is_integer(value) ? small : text_of(value), size, out);
+}
+
+/* The core computes the three CRT values, which are left zero. */
+static bool take_rsa(const json_t *key, size_t size, struct buf *out)
+{
+    const json_t *primes = json_object_get(key, "Primes");
+    return json_array_size(primes) == 2 && take_number(json_object_get(key, "N"), size, out) &&
+           take_number(json_object_get(key, "E"), sizeof(uint64_t), out) &&
+           take_number(json_object_get(key, "D"), size, out) &&
+           take_number(json_array_get(primes, 0), size / 2, out) &&
+           take_number(json_array_get(primes, 1), size / 2, out) &&
+           take_digits("0", size / 2 * 3, out);
+}
+
+static bool take_ec(const json_t *entry, size_t size, struct buf *out)
+{
+    return take_number(json_object_get(entry, "ec_d"), size, out) && take_digits("4", 1, out) &&
+           take_number(json_object_get(entry, "ec_x"), size, out) &&
+           take_number(json_object_get(entry, "ec_y"), size, out);
+}
+
+static enum err no_password(void *arg, uint8_t *out, size_t capacity, size_t *size)
+{
+    (void)arg;
+    memset(out, 0, capacity);
+    *size = 0;
+    return ERR_PIN_INCORRECT;
+}
+
+/* Reads a key in base64, or for a key pair also in PEM or as base64 of DER. */
+static bool take_text(struct transit_file *f,
+                      const struct type *t,
+                      const json_t *value,
+                      struct buf *out)
+{
+    KEYFILE_SCOPED file = { .count = 0 };
+    char name[sizeof "ML-DSA-44"];
+    const bool decoded = take_base64(value, out), raw = decoded && out->size == t->size;
+    if (t->family == HMAC) {
+        return decoded && out->size >= SECRET_SIZE && out->size <= HMAC_SIZE_MAX;
+    }
+    if (t->family == SYMMETRIC || (t->family == ED25519 && raw)) {
+        return raw;
+    }
+    (void)snprintf(name, sizeof name, "ML-DSA-%.2s", t->name + strlen(t->name) - 2);
+    const enum err e =
+        t->family == ML_DSA && raw
+            ? x509_keyfile_seed(name, buf_bytes(out), &file)
+            : x509_keyfile_read(decoded ? buf_bytes(out) : bytes_of_text(text_of(value)),
+                                no_password, NULL, &file);
+    if (e == ERR_ALGORITHM) {
+        explain(f, "%s", file.why);
+    }
+    buf_clear(out);
+    return e == ERR_OK && file.count == 1 && file.item[0].kind == KEYFILE_PRIVATE &&
+           buf_append(out, secret_bytes(&file.item[0].material), MATERIAL_MAX) == ERR_OK;
+}
+
+/* -- what both forms share -- */
+
+static enum err refuse_version(struct transit_file *f, uint32_t version, const json_t *value)
+{
+    if (f->why[0] != '\0') {
+        return ERR_DATA_INVALID;
+    }
+    return value == NULL
+               ? REFUSE(f,
+                        "version %u is missing, which leaves a gap; save the key again with all "
+                        "its versions",
+                        version)
+               : REFUSE(f,
+                        "version %u has no valid secret or private key of type %s; use the "
+                        "unedited answer of backup, export/encryption-key or export/signing-key",
+                        version, f->key.params.type);
+}
+
+static enum err find_type(struct transit_file *f, const char *name, const struct type **out)
+{
+    for (*out = types; *out < types + TYPES; (*out)++) {
+        if (strcasecmp(name, (*out)->name) == 0) {
+            f->key.params.type = (*out)->name;
+            return ERR_OK;
+        }
+    }
+    return REFUSE(f, "the key type '%.40s' is not supported; move its data to another key in Vault",
+                  text_has_control(bytes_of_text(name)) ? "?" : name);
+}
+
+static enum err begin_key(struct transit_file *f,
+                          const json_t *object,
+                          uint32_t first,
+                          uint32_t last)
+{
+    const struct bytes name = bytes_of_text(text_of(json_object_get(object, "name")));
+    if (first > last || last - first >= KEY_VERSIONS_MAX) {
+        return REFUSE(f, "a key must have 1 to %u versions; trim older ones in Vault",
+                      KEY_VERSIONS_MAX);
+    }
+    if (name.size <= RINGKEEP_NAME_MAX && !text_has_control(name)) {
+        bytes_copy(f->name, name);
+    }
+    f->key.versions = calloc(last - first + 1, sizeof *f->key.versions);
+    f->key.count = f->key.versions == NULL ? 0 : last - first + 1;
+    return f->key.versions == NULL ? ERR_NOMEM : ERR_OK;
+}
+
+static enum err find_range(struct transit_file *f, json_t *keys, uint32_t *first, uint32_t *last)
+{
+    *first = UINT32_MAX;
+    *last = 0;
+    for (void *at = json_object_iter(keys); at != NULL; at = json_object_iter_next(keys, at)) {
+        const char *name = json_object_iter_key(at);
+        const uint32_t version = (uint32_t)decimal_or(name, VERSION_MAX, 0);
+        if (version == 0 || name[0] == '0') {
+            return REFUSE(f, "'keys' must map version numbers, from 1 on, to keys");
+        }
+        *first = MIN(*first, version);
+        *last = MAX(*last, version);
+    }
+    return *last > 0 ? ERR_OK
+                     : REFUSE(f, "it has no key versions; expected a transit backup or export");
+}
+
+/* -- backups -- */
+
+/* Both products number their types from 10 on differently. Only an hmac key has a size, and only
+ * OpenBao writes soft_deleted. */
+static enum err find_backup_type(struct transit_file *f,
+                                 const json_t *policy,
+                                 const struct type **out)
+{
+    static const char *const unsupported[] = { "managed_key", "xchacha20-poly1305",
+                                               "aes128-cmac", "aes256-cmac",
+                                               "ml-dsa",      "hybrid" };
+    const uint64_t shared = 10, number = number_of(f, policy, "type", UINT32_MAX);
+    char unknown[32];
+    if ((number == shared || number == shared + 1) &&
+        number_of(f, policy, "key_size", HMAC_SIZE_MAX) > 0) {
+        return find_type(f, "hmac", out);
+    }
+    for (size_t i = 0; i < TYPES; i++) {
+        if (types[i].number == number &&
+            (number < shared || json_object_get(policy, "soft_deleted") != NULL)) {
+            return find_type(f, types[i].name, out);
+        }
+    }
+    (void)snprintf(unknown, sizeof unknown, "number %u", (unsigned)number);
+    return find_type(f,
+                     number - shared < sizeof unsupported / sizeof unsupported[0]
+                         ? unsupported[number - shared]
+                         : unknown,
+                     out);
+}
+
+static enum err read_settings(struct transit_file *f, const json_t *policy, const struct type *t)
+{
+    struct named_import *k = &f->key;
+    const char *prefix = text_of(json_object_get(policy, "version_template"));
+    const uint32_t oldest = (uint32_t)number_of(f, policy, "min_decryption_version", VERSION_MAX);
+    k->settings.min_decryption_version = MAX(oldest, 1);
+    k->settings.min_encryption_version =
+        (uint32_t)number_of(f, policy, "min_encryption_version", VERSION_MAX);
+    k->settings.min_available_version =
+        (uint32_t)number_of(f, policy, "min_available_version", VERSION_MAX);
+    k->settings.deletion_allowed = flag_of(f, policy, "deletion_allowed");
+    k->params.rotate_period_s = number_of(f, policy, "auto_rotate_period", INT64_MAX) / NS_PER_S;
+    k->params.derived = flag_of(f, policy, "derived");
+    k->traits = flag_of(f, policy, "convergent_encryption") ? KEY_CONVERGENT : 0;
+    if (flag_of(f, policy, "Imported") && !flag_of(f, policy, "AllowImportedKeyRotation")) {
+        k->traits |= KEY_NO_ROTATION;
+        k->params.rotate_period_s = 0;
+    }
+    if (k->params.derived && number_of(f, policy, "kdf", 1) == 0 && f->why[0] == '\0') {
+        k->traits |= KEY_COUNTER_KDF;
+        TRY(t->size == SECRET_SIZE ? ERR_OK : REFUSE(f, "kdf 0 cannot derive %s keys", t->name));
+    }
+    if (prefix[0] != '\0' && strcmp(prefix, "vault:v{{version}}:") != 0) {
+        return REFUSE(f, "its version_template is not supported; only vault:vN: is");
+    }
+    return f->why[0] == '\0' ? ERR_OK : ERR_DATA_INVALID;
+}
+
+/* Scheme 2 decrypts like scheme 3. Encrypting by scheme 3 would not reproduce its ciphertexts. */
+static enum err read_scheme(struct transit_file *f,
+                            const json_t *policy,
+                            const json_t *entry,
+                            uint32_t version,
+                            uint32_t last)
+{
+    const json_int_t own = json_integer_value(json_object_get(entry, "convergent_version"));
+    const json_int_t scheme =
+        own != 0 ? own : json_integer_value(json_object_get(policy, "convergent_version"));
+    struct ringkeep_named_settings *s = &f->key.settings;
+    if (scheme == 0 || scheme == 1 || scheme > CONVERGENT_SCHEME) {
+        return REFUSE(f,
+                      "version %u uses convergent scheme %lld, which is not supported; move its "
+                      "data to another key in Vault",
+                      version, (long long)MAX(scheme, 1));
+    }
+    if ((f->key.traits & KEY_COUNTER_KDF) != 0 ||
+        (scheme != CONVERGENT_SCHEME && version == last)) {
+        f->key.traits |= KEY_DECRYPTS_ONLY;
+    } else if (scheme != CONVERGENT_SCHEME && s->min_encryption_version <= version &&
+               s->min_decryption_version <= version) {
+        s->min_encryption_version = version + 1;
+        f->raised_minimum = true;
+    }
+    return ERR_OK;
+}
+
+static enum err read_entry(struct transit_file *f,
+                           const struct type *t,
+                           const json_t *entry,
+                           uint32_t version,
+                           struct named_material *out)
+{
+    const json_t *hmac = json_object_get(entry, "hmac_key");
+    out->created_s = number_of(f, entry, "creation_time", TIME_MAX_S);
+    const bool valid =
+        t->family == RSA  ? take_rsa(json_object_get(entry, "rsa_key"), t->size, &out->key)
+        : t->family == EC ? take_ec(entry, t->size, &out->key)
+                          : take_text(f, t, json_object_get(entry, "key"), &out->key);
+    if (!valid || f->why[0] != '\0') {
+        return refuse_version(f, version, entry);
+    }
+    const bool absent = hmac == NULL || json_is_null(hmac); /* in versions that predate HMACs */
+    return absent || t->family == HMAC ||
+                   (take_base64(hmac, &out->hmac) && out->hmac.size == SECRET_SIZE)
+               ? ERR_OK
+               : REFUSE(f, "the hmac_key of version %u is not 32 bytes in base64", version);
+}
+
+/* Versions below min_decryption_version are only in the archive, which starts at
+ * min_available_version. */
+static enum err read_backup(struct transit_file *f, const json_t *policy, const json_t *archive)
+{
+    json_t *keys = json_object_get(policy, "keys");
+    const struct type *t = NULL;
+    uint32_t first = 0, highest = 0;
+    const uint32_t last = (uint32_t)number_of(f, policy, "latest_version", VERSION_MAX);
+    TRY(find_backup_type(f, policy, &t));
+    TRY(read_settings(f, policy, t));
+    TRY(find_range(f, keys, &first, &highest));
+    const uint32_t base = f->key.settings.min_available_version;
+    if (highest > last) {
+        return REFUSE(f, "it has version %u, but its latest_version is %u", highest, last);
+    }
+    first = MAX(base, 1);
+    TRY(begin_key(f, policy, first, last));
+    for (uint32_t version = first; version <= last; version++) {
+        const json_t *entry = version_in(keys, version);
+        if (entry == NULL && version < f->key.settings.min_decryption_version &&
+            json_array_size(archive) == (size_t)last + 1 - base) {
+            entry = json_array_get(archive, version - base);
+        }
+        TRY(read_entry(f, t, entry, version, &f->key.versions[version - first]));
+        TRY((f->key.traits & KEY_CONVERGENT) != 0 ? read_scheme(f, policy, entry, version, last)
+                                                  : ERR_OK);
+    }
+    return ERR_OK;
+}
+
+/* -- exports -- */
+
+static enum err read_export(struct transit_file *f, const json_t *export)
+{
+    json_t *keys = json_object_get(export, "keys");
+    const struct type *t = NULL;
+    uint32_t first = 0, last = 0;
+    TRY(find_range(f, keys, &first, &last));
+    TRY(find_type(f, text_of(json_object_get(export, "type")), &t));
+    for (uint32_t version = first; version <= last; version++) {
+        TRY(version_in(keys, version) == NULL ? refuse_version(f, version, NULL) : ERR_OK);
+    }
+    TRY(begin_key(f, export, first, last));
+    for (uint32_t version = first; version <= last; version++) {
+        const json_t *value = version_in(keys, version);
+        TRY(take_text(f, t, value, &f->key.versions[version - first].key)
+                ? ERR_OK
+                : refuse_version(f, version, value));
+    }
+    f->key.settings.min_decryption_version = first;
+    f->key.settings.min_available_version = first > 1 ? first : 0;
+    return ERR_OK;
+}
+
+enum err transit_file_read(struct buf *text, struct transit_file *f)
+{
+    json_auto_t *root = NULL;
+    TRY(load(f, text, &root));
+    const json_t *policy = json_object_get(root, "policy");
+    f->is_backup = policy != NULL;
+    return f->is_backup
+               ? read_backup(f, policy,
+                             json_object_get(json_object_get(root, "archived_keys"), "keys"))
+               : read_export(f, root);
+}
+
+enum err transit_file_add_hmac(struct buf *text, struct transit_file *f)
+{
+    json_auto_t *root = NULL;
+    uint32_t first = 0, last = 0;
+    const bool is_hmac = strcmp(f->key.params.type, "hmac") == 0;
+    TRY(load(f, text, &root));
+    json_t *keys = json_object_get(root, "keys");
+    TRY(find_range(f, keys, &first, &last));
+    if ((f->name[0] != '\0' && strcmp(f->name, text_of(json_object_get(root, "name"))) != 0) ||
+        first != MAX(f->key.settings.min_available_version, 1) ||
+        last - first + 1 != f->key.count) {
+        return REFUSE(f, "its name or versions differ from the key's; export both files again");
+    }
+    for (uint32_t version = first; version <= last && !is_hmac; version++) {
+        struct named_material *m = &f->key.versions[version - first];
+        const json_t *value = version_in(keys, version);
+        TRY(value == NULL ? refuse_version(f, version, NULL) : ERR_OK);
+        if (json_is_string(value) && json_string_length(value) == 0) {
+            continue; /* the version predates HMACs */
+        }
+        if (!take_base64(value, &m->hmac) || m->hmac.size != SECRET_SIZE ||
+            secret_equal(buf_bytes(&m->hmac), buf_bytes(&m->key))) {
+            return REFUSE(f,
+                          "version %u is not a separate HMAC key; --hmac-keys takes the answer of "
+                          "export/hmac-key",
+                          version);
+        }
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `key import` for a backup or export of Vault's transit engine. */
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "client/base/limits.h"
+#include "client/cli/key/show.h"
+#include "client/cli/key/transit_file.h"
+#include "client/cli/key/version.h"
+
+static enum err check_read(struct cli *s,
+                           const char *path,
+                           const struct transit_file *f,
+                           enum err e)
+{
+    return e == ERR_OK ? ERR_OK
+                       : cli_error(s, e, "cannot import %s: %s", path,
+                                   f->why[0] != '\0' ? f->why : err_text(e));
+}
+
+static enum err read_hmac_keys(struct cli *s, struct transit_file *f)
+{
+    BUF_SCOPED text = { 0 };
+    const char *path = s->options.hmac_keys;
+    const int fd = strcmp(path, "-") == 0 ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return cli_error(s, ERR_USAGE, "%s: %s", path, strerror(errno));
+    }
+    const enum err e = buf_read(&text, fd, LIMIT_TRANSIT_FILE);
+    (void)close(fd);
+    return check_read(s, path, f, e == ERR_OK ? transit_file_add_hmac(&text, f) : e);
+}
+
+static enum err apply_options(struct cli *s, struct transit_file *f)
+{
+    const struct cli_options *o = &s->options;
+    struct ringkeep_named_settings *set = &f->key.settings;
+    if (o->id != NULL || o->usage != NULL || o->extractable || o->module != NULL) {
+        return cli_error(s, ERR_USAGE,
+                         "--id, --usage, --extractable and --module do not apply to a transit key");
+    }
+    if (f->is_backup && (o->hmac_keys != NULL || o->derived || o->convergent)) {
+        return cli_error(s, ERR_USAGE,
+                         "a backup has its own HMAC keys and derivation: omit --hmac-keys, "
+                         "--derived and --convergent");
+    }
+    if (o->label == NULL && f->name[0] == '\0') {
+        return cli_error(s, ERR_USAGE, "%s has no usable key name: add --label", s->argument[1]);
+    }
+    TRY(o->hmac_keys != NULL ? read_hmac_keys(s, f) : ERR_OK);
+    TRY(key_named_settings(s, set));
+    if (set->min_decryption_version == 0) {
+        set->min_decryption_version = 1;
+    }
+    if (set->min_available_version > 0 && set->min_encryption_version == 0) {
+        set->min_encryption_version = set->min_decryption_version; /* a trimmed key needs both */
+    }
+    if (o->rotate_every != NULL) {
+        f->key.params.rotate_period_s = set->rotate_period_s;
+    }
+    f->key.params.derived = f->key.params.derived || o->derived || o->convergent;
+    f->key.traits |= o->convergent ? KEY_CONVERGENT : 0;
+    return ERR_OK;
+}
+
+static void report_differences(const struct cli *s, const struct transit_file *f)
+{
+    const struct named_import *k = &f->key;
+    const struct {
+        bool applies;
+        const char *text;
+    } notes[] = {
+        { !f->is_backup && s->options.hmac_keys == NULL && strcmp(k->params.type, "hmac") != 0,
+          "without --hmac-keys the key has new HMAC secrets, so existing HMACs do not verify" },
+        { !f->is_backup && k->settings.min_available_version > 1,
+          "the export lacks the versions below min_available_version; a backup includes retired "
+          "ones" },
+        { !f->is_backup,
+          "an export does not show its kind or derivation: try the key on existing data" },
+        { (k->traits & KEY_DECRYPTS_ONLY) != 0,
+          "the key uses an obsolete convergent scheme, and only decrypts" },
+        { f->raised_minimum, "versions below min_encryption_version use an obsolete convergent "
+                             "scheme: do not encrypt with them" },
+        { k->params.rotate_period_s != 0, "the key rotates on a schedule: while Vault also serves "
+                                          "it, turn that off on both sides" },
+    };
+    for (size_t i = 0; i < sizeof notes / sizeof notes[0]; i++) {
+        if (notes[i].applies) {
+            (void)fprintf(s->err, "ringkeep: note: %s\n", notes[i].text);
+        }
+    }
+}
+
+enum err key_transit_import(struct cli *s, struct buf *text)
+{
+    CLIENT_SCOPED *c = NULL;
+    TRANSIT_FILE_SCOPED f = { .is_backup = false };
+    struct ringkeep_named *key = NULL;
+    uint8_t id[ID_SIZE];
+    TRY(check_read(s, s->argument[1], &f, transit_file_read(text, &f)));
+    TRY(apply_options(s, &f));
+    TRY(key_use_keyring(s, &c, id));
+    const char *name = s->options.label != NULL ? s->options.label : f.name;
+    const enum err e = named_import(&(struct record_store){ c, id }, name, &f.key, &key);
+    if (e == ERR_EXISTS) {
+        return cli_error(s, e,
+                         "key import: '%s' already exists, so nothing was imported; choose another "
+                         "name with --label",
+                         name);
+    }
+    if (e != ERR_OK) {
+        return client_use_fail(s, e, "key import");
+    }
+    key_show(s, key, NULL);
+    ringkeep_named_free(key);
+    report_differences(s, &f);
+    return ERR_OK;
+}

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Named keys that come from Vault's transit engine, or have its special settings (change.c). */
+#ifndef RINGKEEP_CLIENT_NAMED_IMPORT_H
+#define RINGKEEP_CLIENT_NAMED_IMPORT_H
+
+#include "client/named/key.h"
+
+/* An RSA key of this name only unwraps. No transit path can spell the name. */
+#define NAMED_WRAPPING_KEY "transit/wrapping-key"
+
+struct named_material {
+    struct buf key;     /* as for ringkeep_import, or wrapped */
+    struct buf hmac;    /* generated if empty */
+    uint64_t created_s; /* 0: now */
+};
+struct named_import {
+    struct ringkeep_named_params params;
+    struct ringkeep_named_settings settings; /* min_available_version, or 1, is the first version */
+    unsigned traits;                         /* as in struct named_key */
+    struct named_material *versions;
+    uint32_t count;
+    const struct ringkeep_unwrapping *wrapping; /* NULL unless the keys are wrapped */
+};
+/* Creates a key with all its versions, or none. ERR_EXISTS if a key has this name or label. */
+enum err named_import(const struct record_store *s,
+                      const char *name,
+                      const struct named_import *import,
+                      struct ringkeep_named **out) MUST_USE;
+/* Adds import->versions[0], which is wrapped, as the next version of an imported key. */
+enum err named_import_version(const struct record_store *s,
+                              const char *name,
+                              const struct named_import *import) MUST_USE;
+/* Like ringkeep_named_create. */
+enum err named_create(const struct record_store *s,
+                      const char *name,
+                      const struct ringkeep_named_params *params,
+                      unsigned traits) MUST_USE;
+
+#endif
