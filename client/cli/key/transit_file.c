@@ -69,7 +69,7 @@ __attribute__((format(printf, 2, 3))) static void explain(struct transit_file *f
     (void)vsnprintf(f->why, sizeof f->why, format, arguments);
     va_end(arguments);
 }
-#define REFUSE(f, ...) (explain(f, __VA_ARGS__), ERR_DATA_INVALID)
+#define REFUSE(f, ...) (explain(f, __VA_ARGS__), (enum err)ERR_DATA_INVALID)
 
 /* -- JSON -- */
 

@@ -9,4 +9,5 @@ export GOBIN CGO_ENABLED=0
 quick=(-gcflags=all='-N -l') # no optimization: compiling takes far longer than the tests
 go build "${quick[@]}" -mod=readonly -o "$GOBIN/transit" . ||
     { echo "error: the clients need access to Go modules" >&2; exit 1; }
+(cd ../keysutil && go build "${quick[@]}" -mod=readonly -o "$GOBIN/keysutil" .)
 [ -x "$GOBIN/sops" ] || go install "${quick[@]}" github.com/getsops/sops/v3/cmd/sops@v3.13.3

@@ -208,7 +208,7 @@ def check_unsupported_features_are_refused(api):
         api.refuses(400, flag, "transit/keys/never", **{flag: True})
         api.refuses(400, flag, "transit/keys/batch/config", **{flag: "true"})
     api.refuses(400, "", "transit/keys/never", type="des")
-    api.refuses(400, "", "transit/keys/never", type="ed25519", derived=True)
+    api.refuses(400, "", "transit/keys/never", type="ecdsa-p256", derived=True)
     api.refuses(400, "nonce", "transit/encrypt/never", plaintext=DATA, nonce=DATA)
     raises(exceptions.InvalidPath, transit.read_key, "never")
     raises(exceptions.InvalidRequest, transit.export_key, "batch", "encryption-key")
