@@ -430,7 +430,8 @@ enum err named_store_key(const struct record_store *s,
     object.list = buf_bytes(&own);
     TRY(record_create(s, &guard, &object, v.key_id));
     *stored = true;
-    TRY(record_find(s, v.key_id, 0, &own, &o));
+    const enum err e = record_find(s, v.key_id, 0, &own, &o);
+    TRY(e == ERR_NOTFOUND ? ERR_CONFLICT : e); /* another caller is removing the key */
     if (named_has(&k->shown, KEY_IMPORTING)) {
         k->key_size = (uint32_t)template_u64_or_zero(buf_bytes(&own), CKA_VALUE_LEN);
     }

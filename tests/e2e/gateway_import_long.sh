@@ -23,7 +23,7 @@ vault() {
     local field=key
     [[ $3 != */hmac-key/* ]] || field=hmac_key
     case $3 in
-        transit/backup/orders) jq '{data: {backup: .keys.aes256.backup}}' "$VECTORS" ;;
+        transit/backup/orders) jq '{data: {backup: (.keys.aes256.backup | @base64d | sub("aes256"; "orders") | @base64)}}' "$VECTORS" ;;
         transit/export/*/tenants) jq ".keys.derived | {data: {name: \"tenants\", type, keys: (.backup | @base64d | fromjson | .policy.keys | map_values(.$field))}}" "$VECTORS" ;;
     esac
 }
@@ -45,7 +45,7 @@ t "OpenBao decrypts a rewrapped ciphertext of a later version" way_back
 lose_keys() { for name in trimmed convergent derived-{counter,ed25519} rsa2048 hmac; do delete_key "$name" || return; done; }
 t "the cluster is backed up" backup all.backup
 t "keys are deleted" lose_keys
-t "the backup is restored" restore all.backup
+t "the backup is restored" restore all.backup --with-destroyed
 t "the gateway restarts" restart_gateway
 checks imports.py known_answers rotation
 
