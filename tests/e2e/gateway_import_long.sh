@@ -60,6 +60,7 @@ remount() { sed -i "s/^keyring = .*/keyring = $1/" gateway/gateway.conf && resta
 serve() { # serve KEYRING
     t "the gateway serves $1" remount "$1"
     KEYRING=$1 VAULT_TOKEN=$(<gateway/token)
+    export VAULT_TOKEN
 }
 for k in one two late copy; do t "keyring $k joins a domain" domain_keyring $k; done
 t "two keyrings form a group" as_user hagroup create both one two

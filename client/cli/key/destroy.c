@@ -3,6 +3,7 @@
 #include "client/named/destroy.h"
 #include "client/cli/key/selection.h"
 #include "client/cli/key/version.h"
+#include "client/named/key.h"
 
 static enum err add_row(const struct record_store *store,
                         const struct inventory_item *item,
@@ -63,6 +64,21 @@ static enum err destroy_objects(struct cli *s, const struct record_store *store,
     return ERR_OK;
 }
 
+/* Sets *out if the name belongs to an unfinished import, which has no deletion protection yet. */
+static enum err find_unfinished(const struct record_store *store,
+                                const char *name,
+                                struct ringkeep_named **out)
+{
+    NAMED_KEY_SCOPED k = { .oldest = 0 };
+    struct ringkeep_record record = { RECORD_SPACE_KEYS, name, 0 };
+    if (ringkeep_record_get(store->client, store->keyring_id, &record, 0, NULL) != ERR_OK ||
+        named_load(store, name, 0, &k) != ERR_OK || !named_has(&k.shown, KEY_IMPORTING)) {
+        return ERR_OK;
+    }
+    k.shown.settings.deletion_allowed = true;
+    return named_move_to_heap(&k, out);
+}
+
 enum err cli_key_destroy(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
@@ -70,6 +86,8 @@ enum err cli_key_destroy(struct cli *s)
     uint8_t id[ID_SIZE];
     TRY(key_use_keyring(s, &c, id));
     TRY(key_named_find(s, c, id, s->argument[1], &m.named));
+    TRY(m.named == NULL ? find_unfinished(&(struct record_store){ c, id }, s->argument[1], &m.named)
+                        : ERR_OK);
     if (m.named != NULL) {
         return key_named_destroy(s, c, id, m.named);
     }

@@ -155,7 +155,7 @@ def check_vault_variants(api):
     """OpenBao's backups, edited to have Vault's type number and its earlier convergent scheme."""
     content = backup("hmac", type=11, auto_rotate_period=7200 * 10**9)
     del content["policy"]["soft_deleted"]
-    imports(content, "--label", "v-hmac", says="rotates on a schedule")
+    imports(content, "--label", "v-hmac", says="ringkeep: note: the key rotates on a schedule")
     answers_hold(api, "hmac", "v-hmac")
     assert api.get("transit/keys/v-hmac")["auto_rotate_period"] == 7200
     content = backup("convergent", convergent_version=2)
@@ -183,12 +183,14 @@ def check_bad_input_imports_nothing(_):
                            (backup("derived", kdf=2), "kdf"), (backup("aes256", latest_version=2), "latest_version"),
                            (export("p256", lambda entry: entry["public_key"]), "signing-key"), ({"errors": ["denied"]}, "exportable"),
                            (KEYS["aes256"]["backup"][:400].encode(), "cut off"), (b"Key  Value\n---  -----\n", "-format=json"),
-                           (b'{"keys": {"1": "", "1": ""}}', "repeats"), ({}, "no key versions")):
+                           (b'{"keys": {"1": "", "1": ""}}', "repeats"), ({}, f"cannot import {DIR}/import.json: it has no key")):
         imports(content, "--label", "bad", code=1, says=cause)
     for second, cause in (("aes256", "not a separate HMAC key"), ("derived", "versions differ")):
         imports(export("aes256"), "--label", "bad", "--hmac-keys", saved(export(second), "hmac.json"), code=1, says=cause)
-    imports(backup("aes256"), code=6, says="already exists")
-    imports(backup("aes256"), "--derived", code=2, says="omit")
+    imports(backup("aes256"), code=6, says="already exists, so nothing was imported")
+    imports(backup("aes256"), "--derived", code=2, says="has its own HMAC keys")
+    imports(backup("aes256"), "--extractable", code=2, says="do not apply to a transit key")
+    imports(backup("aes256", name=""), code=2, says="has no usable key name")
     imports(export("hmac"), "--label", "bad", "--derived", code=2, says="can be derived")
     imports(export("aes256"), "--label", "bad", "--min-decryption", "4", code=2, says="minimum version")
     assert objects() == before
@@ -250,6 +252,11 @@ def check_interrupted_import(api):
     assert len(objects()) == before + 601
     for version, secret in secrets.items():
         assert opened(api, "many", AESGCM(secret), version) == TEXT
+    with subprocess.Popen(command("import", saved(content), "--label", "abandoned")) as killed:
+        eventually(lambda: "abandoned" in api.call("LIST", "transit/keys")["keys"])
+        killed.kill()
+    subprocess.check_output(command("destroy", "abandoned"))
+    assert len(objects()) == before + 601
     return refusal
 
 
