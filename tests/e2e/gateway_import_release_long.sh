@@ -20,7 +20,7 @@ for name in trimmed derived rsa2048; do
     t "the old gateway decrypts with $name" vault_api "transit/decrypt/$name" "$(request $name)"
 done
 for name in convergent derived-{counter,ed25519}; do
-    t "the old gateway refuses $name" refused_text 22 'not supported|newer release' vault_api "transit/encrypt/$name" "$(request "$name")"
+    t "the old gateway refuses $name" refused_text 22 'unsupported format' vault_api "transit/encrypt/$name" "$(request "$name")"
     t "the old client refuses $name" refused_text 1 'newer release' "$old/ringkeep" --config "$DIR/client/ringkeep.conf" key rotate demo "$name" --pin-file "$(pin demo)"
 done
 e2e_finish

@@ -44,7 +44,7 @@ def objects():
     return sorted(row["object"] for row in json.loads(subprocess.check_output(command("list", "--json")))["rows"])
 
 
-def backup(name, **changes):
+def backup(name, /, **changes):
     content = json.loads(base64.b64decode(KEYS[name]["backup"]))
     content["policy"].update(changes)
     return content
