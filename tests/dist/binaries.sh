@@ -46,6 +46,7 @@ t "a member starts, and the module signs with only libc and OpenSSL" offline bas
     chown -R 65532 /image/web
     RINGKEEP_CONF=/web/ringkeep.conf chroot --userspec 65532:65532 /image /signer /opt/lib/pkcs11/libringkeep-pkcs11.so </user.pin' "$server"
 t "a functionality module is built" prepare_module
+t "the root gets ssh-keygen, with which module test signs" root_install openssh-client
 printf text >"$root/input"
 t "the archive runs the functionality module" offline "$server/bin/ringkeep" module test /ascii.wasm /input
 root_finish
