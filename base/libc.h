@@ -7,6 +7,18 @@
 #include <pthread.h>
 #include <spawn.h>
 #include <string.h>
+#include <unistd.h>
+
+#ifndef TEMP_FAILURE_RETRY
+#define TEMP_FAILURE_RETRY(call)                                                                   \
+    ({                                                                                             \
+        long result_;                                                                              \
+        do {                                                                                       \
+            result_ = (call);                                                                      \
+        } while (result_ == -1 && errno == EINTR);                                                 \
+        result_;                                                                                   \
+    })
+#endif
 
 /* A mutex that spins before it sleeps. musl has no separate type for that. */
 #ifdef __GLIBC__
