@@ -40,7 +40,8 @@ forks=(
     ':!hsm-sim/*child.c'                 # the launcher drops privileges before exec
     ':!hsm-sim/*/probe.c'                # test hooks that check the sandbox
     ':!appliance/*check.c'               # contains a crash of the store reader, without exec
-    ':!client/cli/backup/drill_member.c' # needs a supervisor and a parent death signal
+    ':!client/cli/scratch.c'             # needs a supervisor and a parent death signal
+    ':!client/cli/apply/dev.c'           # needs a parent death signal, and restores the user's signals
 )
 ban "start programs with child_start (base/child.h)" '\b(v?fork|posix_spawnp?|popen)\(' "${product[@]}" ':!base/child.c' "${forks[@]}"
 ban "find programs with base/child.h" 'readlink\("/proc/self/exe' "${product[@]}" ':!base/child.c' ':!hsm-sim/*setup.c'

@@ -23,12 +23,13 @@ enum { CANNOT_EXECUTE = 126, NOT_FOUND = 127, BY_SIGNAL = 128 }; /* exit codes, 
 /* Looks in the build tree, and where `make install`, the archive and Debian's package put it. */
 static bool find_module(char out[CLI_PATH])
 {
-    static const char *const places[] = { ".", "../lib/pkcs11", "../lib64/pkcs11",
-                                          "../lib/x86_64-linux-gnu/pkcs11",
-                                          "../lib/aarch64-linux-gnu/pkcs11" };
+    static const char *const directories[] = { ".", "../lib/pkcs11", "../lib64/pkcs11",
+                                               "../lib/x86_64-linux-gnu/pkcs11",
+                                               "../lib/aarch64-linux-gnu/pkcs11" };
     char own[PATH_MAX], path[PATH_MAX + 64];
-    for (size_t i = 0; i < sizeof places / sizeof places[0] && program_directory(own); i++) {
-        (void)snprintf(path, sizeof path, "%s/%s/libringkeep-pkcs11.so", own, places[i]);
+    for (size_t i = 0; i < sizeof directories / sizeof directories[0] && program_directory(own);
+         i++) {
+        (void)snprintf(path, sizeof path, "%s/%s/libringkeep-pkcs11.so", own, directories[i]);
         if (realpath(path, out) != NULL) {
             return true;
         }

@@ -72,7 +72,7 @@ static enum err enter_directory(struct dev *d)
     base = base != NULL && base[0] != '\0' ? base : "/tmp";
     (void)snprintf(name, sizeof name, "%s/ringkeep-dev.XXXXXX", base);
     const bool made =
-        kept == NULL ? mkdtemp(name) != NULL : mkdir(kept, 0700) == 0 || errno == EEXIST;
+        kept == NULL ? mkdtemp(name) != NULL : file_make_directory(kept, 0700, NULL) == ERR_OK;
     if (!made || chdir(kept != NULL ? kept : name) != 0 || getcwd(d->dir, sizeof d->dir) == NULL) {
         return cli_error(d->s, ERR_USAGE,
                          "cannot use the directory %s: %s; give another with --dir",
@@ -226,12 +226,12 @@ static bool gateway_is_ready(const struct dev *d)
     static const char request[] =
         "GET /ready HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n";
     char reply[sizeof "HTTP/1.1 200"] = "";
-    const struct timeval patience = { .tv_sec = 5 };
+    const struct timeval timeout = { .tv_sec = 5 };
     const struct sockaddr_in at = { .sin_family = AF_INET,
                                     .sin_port = htons(d->port[DEV_PORT_MONITORING]),
                                     .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
     FD_SCOPED fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    return fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience) == 0 &&
+    return fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout) == 0 &&
            connect(fd, (const struct sockaddr *)&at, sizeof at) == 0 &&
            send(fd, request, sizeof request - 1, MSG_NOSIGNAL) > 0 &&
            recv(fd, reply, sizeof reply - 1, MSG_WAITALL) > 0 && strcmp(reply, "HTTP/1.1 200") == 0;
@@ -282,8 +282,9 @@ static enum err start_gateway(struct dev *d)
 enum err dev_start(struct dev *d)
 {
     TRY(make_secrets(d));
-    if (mkdir("member", 0711) == 0 ? chmod("member", 0711) != 0 : errno != EEXIST) {
-        return syserr("create %s/member", d->dir);
+    TRY(file_make_directory("member", 0711, NULL));
+    if (chmod("member", 0711) != 0) { /* whatever the umask, the core's user must pass */
+        return syserr("chmod %s/member", d->dir);
     }
     TRY(choose_ports(d));
     scratch_start_next(&d->scratch);
