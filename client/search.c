@@ -2,6 +2,8 @@
 /* Searches that keep no copy of the keyring: look-ups through a member's index, and listing page
  * by page. Each page is a call of its own, so any member may serve the next one. Where there is no
  * index, a look-up falls back to the cached list of client/find.c. */
+#include "client/search.h"
+
 #include <string.h>
 
 #include "client.pb-c.h"
@@ -25,7 +27,8 @@ struct pager {
     struct client_catalogue *into; /* receives the objects of the next page */
     uint64_t last;                 /* the last handle received, or 0 */
     bool more;
-    uint64_t serial; /* the login and recovery epoch of the first page */
+    uint64_t timeout_ms; /* 0 for the default */
+    uint64_t serial;     /* the login and recovery epoch of the first page */
     uint8_t recovery_epoch[ID_SIZE];
     enum err verdict; /* an error that ends the search without a failover */
 };
@@ -130,7 +133,10 @@ static enum err attempt_page(struct client_call *call, void *arg)
 
 static enum err read_page(struct ringkeep_client *c, struct pager *p)
 {
-    struct client_request r = { .attempt = attempt_page, .arg = p, .request_ms = LIMIT_REQUEST_MS };
+    struct client_request r = { .attempt = attempt_page,
+                                .arg = p,
+                                .request_ms = LIMIT_REQUEST_MS,
+                                .timeout_ms = p->timeout_ms };
     if (p->into == NULL) {
         return ERR_NOMEM;
     }
@@ -298,4 +304,27 @@ int ringkeep_find_object(struct ringkeep_client *c,
 {
     struct visitor v = { .cb = cb, .arg = arg, .wanted = { .object_id = object_id } };
     return object_id == NULL ? (int)ERR_USAGE : visit_matches(c, keyring_id, &v);
+}
+
+static bool ignore(void *arg, const struct ringkeep_object *o)
+{
+    (void)arg, (void)o;
+    return false;
+}
+
+enum err client_catch_up(struct ringkeep_client *c,
+                         const uint8_t keyring_id[ID_SIZE],
+                         uint64_t timeout_ms)
+{
+    const struct ringkeep_filter nothing = { .object_id = keyring_id, .linearizable = true };
+    struct pager p = { .keyring_id = keyring_id,
+                       .filter = &nothing,
+                       .linearizable = true,
+                       .timeout_ms = timeout_ms,
+                       .into = client_catalogue_make() };
+    const enum err e = client_is_virtual(c, keyring_id) ? ERR_UNSUPPORTED : read_page(c, &p);
+    client_catalogue_drop(p.into);
+    return e == ERR_UNSUPPORTED
+               ? (enum err)ringkeep_find_filtered(c, keyring_id, &nothing, ignore, NULL)
+               : e;
 }

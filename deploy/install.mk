@@ -76,6 +76,7 @@ install-gateway: programs
 	install -D -m 755 -t $(DESTDIR)$(PREFIX)/bin $(LINKED)/ringkeep-gateway
 	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/man/man8 deploy/package/ringkeep-gateway.8
 	install -D -m 644 -t $(DESTDIR)$(DOCS)-gateway deploy/package/gateway.conf.example
+	install -m 755 examples/kmip_export.py $(DESTDIR)$(DOCS)-gateway
 	install -D -m 644 $(LLHTTP_DIR)/usr/share/doc/libllhttp-dev/copyright $(DESTDIR)$(DOCS)-gateway/licenses/llhttp
 	install -D -m 644 deploy/package/ringkeep-gateway.sysusers $(DESTDIR)$(PREFIX)/lib/sysusers.d/ringkeep-gateway.conf
 	install -d $(DESTDIR)$(UNITS)

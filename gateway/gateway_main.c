@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/parse.h"
 #include "gateway/auth/auth.h"
+#include "gateway/kmip/admin.h"
 #include "gateway/kmip/kmip.h"
 #include "gateway/kmip/unreadable.h"
 #include "gateway/kms/kms.h"
@@ -41,14 +42,19 @@ static const char usage[] =
     "usage: ringkeep-gateway [--config FILE]\n"
     "       ringkeep-gateway [--config FILE] check\n"
     "       ringkeep-gateway [--config FILE] root-token [--ttl DURATION]\n"
-    "       ringkeep-gateway [--config FILE] revoke-tokens\n\n"
+    "       ringkeep-gateway [--config FILE] revoke-tokens\n"
+    "       ringkeep-gateway [--config FILE] kmip-import KEYS.json [--owner CERTIFICATE]\n"
+    "       ringkeep-gateway [--config FILE] kmip-assign ID|SUBJECT|unowned --owner CERTIFICATE\n\n"
     "Serves Ringkeep's keyrings over the network. FILE defaults to "
     "/etc/ringkeep-gateway/gateway.conf.\n"
     "  check          Check all that a start needs, log in to every mount, and list the\n"
     "                 registered KMIP keys that Get cannot return\n"
     "  root-token     Print a new transit token that may do everything. It expires after\n"
     "                 DURATION (default 1h), or never if that is 0\n"
-    "  revoke-tokens  Revoke every token and secret id, for example after a restore\n";
+    "  revoke-tokens  Revoke every token and secret id, for example after a restore\n"
+    "  kmip-import    Import another KMIP server's objects with their identifiers and names\n"
+    "  kmip-assign    Give the client with CERTIFICATE one KMIP object, all those of an earlier\n"
+    "                 SUBJECT, or all without an owner\n";
 
 static void on_stopping(uv_timer_t *timer)
 {
@@ -198,18 +204,19 @@ static enum err set_up(struct process *p, const char *path)
 
 int main(int count, char **arguments)
 {
-    static const struct option options[] = { { "config", required_argument, NULL, 'c' },
-                                             { "ttl", required_argument, NULL, 't' },
-                                             { "help", no_argument, NULL, 'h' },
-                                             { "version", no_argument, NULL, 'v' },
-                                             { 0 } };
+    static const struct option options[] = {
+        { "config", required_argument, NULL, 'c' }, { "ttl", required_argument, NULL, 't' },
+        { "owner", required_argument, NULL, 'o' },  { "help", no_argument, NULL, 'h' },
+        { "version", no_argument, NULL, 'v' },      { 0 }
+    };
     static struct process p;
-    const char *path = "/etc/ringkeep-gateway/gateway.conf", *ttl = NULL;
+    const char *path = "/etc/ringkeep-gateway/gateway.conf", *ttl = NULL, *owner = NULL;
     uint64_t ttl_s = LIMIT_GATEWAY_TOKEN_S;
     for (int option; (option = getopt_long(count, arguments, "h", options, NULL)) != -1;) {
         switch (option) {
             case 'c': path = optarg; break;
             case 't': ttl = optarg; break;
+            case 'o': owner = optarg; break;
             case 'h': return fputs(usage, stdout) < 0;
             case 'v': return puts("ringkeep-gateway " RINGKEEP_VERSION) < 0;
             default: (void)fputs(usage, stderr); return EXIT_USAGE;
@@ -218,7 +225,10 @@ int main(int count, char **arguments)
     const char *command = optind + 1 == count ? arguments[optind] : "";
     const bool issues = strcmp(command, "root-token") == 0, checks = strcmp(command, "check") == 0;
     const bool revokes = strcmp(command, "revoke-tokens") == 0;
-    if ((optind < count && !issues && !checks && !revokes) ||
+    const bool imports = optind + 2 == count && strcmp(arguments[optind], "kmip-import") == 0;
+    const bool assigns = optind + 2 == count && strcmp(arguments[optind], "kmip-assign") == 0;
+    if ((optind < count && !issues && !checks && !revokes && !imports && !assigns) ||
+        (owner != NULL && !imports && !assigns) ||
         (ttl != NULL && (!issues || !duration_parse(ttl, &ttl_s)))) {
         (void)fputs(usage, stderr);
         return EXIT_USAGE;
@@ -226,6 +236,8 @@ int main(int count, char **arguments)
     enum err e = set_up(&p, path);
     if (e == ERR_OK) {
         e = issues    ? print_root_token(&p.gateway, ttl_s)
+            : imports ? kmip_admin_import(&p.gateway, arguments[optind + 1], owner)
+            : assigns ? kmip_admin_assign(&p.gateway, arguments[optind + 1], owner)
             : revokes ? revoke_tokens(&p.gateway)
             : checks  ? check(&p)
                       : serve(&p);

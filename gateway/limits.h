@@ -71,7 +71,14 @@
 #define LIMIT_KMIP_VALUE 32768u /* bytes of a stored object, and of an object's attributes */
 #define LIMIT_KMIP_ATTRIBUTES 128u
 #define LIMIT_KMIP_FILTERS 4096u        /* bytes of a Locate request */
-#define LIMIT_KMIP_SCAN 10000u          /* keys that a Locate without a name reads */
+#define LIMIT_KMIP_INDEX 134217728u     /* bytes of Locate's index */
+#define LIMIT_KMIP_INDEX_WAIT_S 20u     /* wait for another thread's update of the index */
+#define LIMIT_KMIP_MAJORITY_MS 2000u    /* wait for a majority before a read does without it */
+#define LIMIT_KMIP_MINORITY_MS 5000u    /* time until a read asks for a majority again */
+#define LIMIT_KMIP_ID 200u              /* bytes of an imported Unique Identifier */
+#define LIMIT_KMIP_OWNER 1024u          /* bytes of a client's subject */
+#define LIMIT_KMIP_IMPORT 134217728u    /* bytes of a file for kmip-import */
+#define LIMIT_KMIP_RSA_BITS 4096u       /* of a readable pair, which occupies a thread */
 #define LIMIT_KMIP_WARNING_MS 86400000u /* interval of warnings about unreadable keys */
 #define LIMIT_KMIP_ATTEMPTS 16u         /* attempts at a conditional write */
 

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Periodic tasks: checking each mount's login, scheduled rotation, removing expired
- * credentials, and warning of unreadable KMIP keys. Every gateway runs them; the cluster's
- * conditional writes make that safe. */
+ * credentials, updating KMIP's index, and warning of unreadable KMIP keys. Every gateway runs them;
+ * the cluster's conditional writes make that safe. */
 #include <stdlib.h>
 
 #include "base/log.h"
 #include "gateway/auth/auth.h"
+#include "gateway/kmip/admin.h"
 #include "gateway/kmip/unreadable.h"
 #include "gateway/limits.h"
 #include "gateway/services.h"
@@ -21,7 +22,7 @@ struct task {
 };
 
 struct upkeep {
-    struct task tasks[2 * LIMIT_GATEWAY_MOUNTS + 1];
+    struct task tasks[2 * LIMIT_GATEWAY_MOUNTS + 2];
     size_t count;
 };
 
@@ -66,8 +67,16 @@ static void warn_unreadable(void *arg)
     if (!t->mount->healthy) {
         return;
     }
+    kmip_admin_survey(t->gateway, t->mount);
     const enum err e = kmip_unreadable_warn(t->mount->client, t->mount->keyring_id);
     t->pause_ms = e == ERR_OK ? LIMIT_KMIP_WARNING_MS : LIMIT_GATEWAY_UPKEEP_MS;
+}
+
+static void refresh_index(void *arg)
+{
+    struct task *t = arg;
+    t->pause_ms =
+        t->mount->healthy ? kmip_admin_refresh(t->gateway, t->mount) : LIMIT_GATEWAY_CHECK_MS;
 }
 
 static void on_due(uv_timer_t *timer);
@@ -112,6 +121,9 @@ static enum err open_upkeep(struct gateway *g, void **out)
             start(&u->tasks[u->count++],
                   (struct task){
                       .gateway = g, .mount = m, .pool = g->work, .work = warn_unreadable });
+            start(
+                &u->tasks[u->count++],
+                (struct task){ .gateway = g, .mount = m, .pool = g->work, .work = refresh_index });
         }
         if (m->config->role != RINGKEEP_ROLE_CU) {
             start(&u->tasks[u->count++],

@@ -157,18 +157,30 @@ static enum err plan_item(const struct plan *p, struct inventory_item *item)
     return ERR_OK;
 }
 
-/* Sets *out if the target's KMIP name record points to a destroyed object, and may be replaced. */
+static bool is_kmip_name(const struct inventory_item *item)
+{
+    return item->kind == STORED_KMIP_NAME || item->kind == STORED_KMIP_PUBLIC_NAME;
+}
+
+/* Sets *out if the target's KMIP name record may be replaced, because its object was destroyed or
+ * has given the name up. */
 static enum err is_free_name(const struct plan *p,
                              const struct inventory_item *item,
                              struct bytes own,
                              bool *out)
 {
+    BUF_SCOPED state = { 0 };
     enum plan_presence owner = PLAN_SAME;
-    if ((item->kind == STORED_KMIP_NAME || item->kind == STORED_KMIP_PUBLIC_NAME) &&
-        own.size == ID_SIZE) {
-        TRY(plan_compare(p, own.data, item, &owner));
+    char hex[2 * ID_SIZE + 1];
+    if (!is_kmip_name(item) || own.size != ID_SIZE) {
+        return ERR_OK;
     }
-    *out = owner == PLAN_ABSENT;
+    struct ringkeep_record record = { stored_row(STORED_KMIP_STATE)->space, hex_from(own, hex), 0 };
+    TRY(plan_compare(p, own.data, item, &owner));
+    TRY(plan_read(p, &record, &state));
+    *out = owner == PLAN_ABSENT ||
+           (record.revision != 0 &&
+            !kmip_state_claims(kmip_state_attributes(buf_bytes(&state)), item->name));
     return ERR_OK;
 }
 
@@ -271,6 +283,16 @@ static enum err send_items(const struct plan *p)
     return ERR_OK;
 }
 
+static enum err merge_items(const struct plan *p, bool kmip_names)
+{
+    for (size_t i = 0; i < p->v->count; i++) {
+        struct inventory_item *item = &p->v->item[i];
+        TRY((item->tag & PLAN_MERGE) != 0 && is_kmip_name(item) == kmip_names ? merge_item(p, item)
+                                                                              : ERR_OK);
+    }
+    return ERR_OK;
+}
+
 static void plan_drop(struct plan *p)
 {
     inventory_drop(&p->target);
@@ -286,8 +308,7 @@ enum err named_copy(struct named_copy *x, struct inventory *v)
         TRY(item->kind == STORED_KEY_STATE && plan_includes(item) ? plan_key(&p, item) : ERR_OK);
     }
     TRY(send_items(&p));
-    for (size_t i = 0; i < v->count; i++) {
-        TRY((v->item[i].tag & PLAN_MERGE) != 0 ? merge_item(&p, &v->item[i]) : ERR_OK);
-    }
-    return ERR_OK;
+    /* KMIP names come last, because a merged state may have given one up. */
+    TRY(merge_items(&p, false));
+    return merge_items(&p, true);
 }

@@ -123,8 +123,9 @@ static enum err fetch_kmip(struct gathering *g, const uint8_t *id)
 {
     char hex[2 * ID_SIZE + 1];
     TRY(fetch_record(g, STORED_KMIP_STATE, bytes_of_text(hex_from(bytes_of(id, ID_SIZE), hex))));
-    struct bytes attributes = kmip_state_attributes(buf_bytes(&last_item(g)->value)), name;
-    while (kmip_state_next_name(&attributes, &name)) {
+    struct bytes attributes = kmip_state_attributes(buf_bytes(&last_item(g)->value));
+    for (char text[KMIP_STATE_CLAIM]; kmip_state_next_claim(&attributes, text);) {
+        const struct bytes name = bytes_of_text(text);
         TRY(unless_absent(fetch_claim(g, STORED_KMIP_NAME, name, id)));
         TRY(unless_absent(fetch_claim(g, STORED_KMIP_PUBLIC_NAME, name, id)));
     }

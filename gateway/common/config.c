@@ -69,6 +69,9 @@ static enum err read_keys(const char *path, struct gateway_config *c)
         { "kmip", "allow", CONFIG_LIST, c->kmip.allow, LIMIT_KMIP_CLIENTS, 0, 0,
           &c->kmip.allow_count },
         { "kmip", "export_keys", CONFIG_BOOL, &c->kmip.export_keys, 0, 0, 0, NULL },
+        { "kmip", "export_private_keys", CONFIG_BOOL, &c->kmip.export_private_keys, 0, 0, 0, NULL },
+        { "kmip", "isolate_clients", CONFIG_BOOL, &c->kmip.isolate_clients, 0, 0, 0, NULL },
+        { "kmip", "all_attributes", CONFIG_BOOL, &c->kmip.all_attributes, 0, 0, 0, NULL },
         { "kmip", "accept_unreadable", CONFIG_BOOL, &c->kmip.accept_unreadable, 0, 0, 0, NULL },
     };
     struct config_key

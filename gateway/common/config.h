@@ -35,7 +35,7 @@ struct gateway_kmip_config {
     char certificate[GATEWAY_PATH], key[GATEWAY_PATH], clients[GATEWAY_PATH];
     char allow[LIMIT_KMIP_CLIENTS][LIMIT_ADDRESS];
     size_t allow_count;
-    bool export_keys, accept_unreadable;
+    bool export_keys, export_private_keys, accept_unreadable, isolate_clients, all_attributes;
 };
 
 struct gateway_config {

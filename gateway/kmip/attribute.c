@@ -6,10 +6,11 @@
 #include <string.h>
 
 static const struct {
-    const char *name;
+    struct bytes name;
     unsigned type, rules;
 } rows[] = {
-#define X(kind, name, type, rules) { name, TTLV_##type, rules },
+#define X(kind, name, type, rules)                                                                 \
+    { { (const uint8_t *)(name), sizeof(name) - 1 }, TTLV_##type, rules },
     KMIP_ATTRIBUTES(X)
 #undef X
 };
@@ -19,12 +20,19 @@ struct kmip_attribute kmip_attribute_of(struct ttlv structure)
     const struct bytes name = ttlv_find(structure, TAG_ATTRIBUTE_NAME).value;
     const bool custom = name.size > 2 && memcmp(name.data, "x-", 2) == 0;
     unsigned i = custom ? ATTR_CUSTOM : 0;
-    while (!custom && i < ATTR_UNKNOWN && !bytes_equal(name, bytes_of_text(rows[i].name))) {
+    while (!custom && i < ATTR_UNKNOWN && !bytes_equal(name, rows[i].name)) {
         i++;
     }
     return (struct kmip_attribute){ (enum kmip_kind)i, rows[i].rules, name,
                                     ttlv_number_in(structure, TAG_ATTRIBUTE_INDEX),
                                     ttlv_find(structure, TAG_ATTRIBUTE_VALUE) };
+}
+
+struct kmip_attribute kmip_attribute_make(enum kmip_kind kind, struct bytes value)
+{
+    return (struct kmip_attribute){
+        kind, rows[kind].rules, rows[kind].name, 0, { TAG_ATTRIBUTE_VALUE, rows[kind].type, value }
+    };
 }
 
 bool kmip_attribute_next(struct bytes *list, struct kmip_attribute *out)
@@ -102,6 +110,12 @@ enum err kmip_attribute_check(struct kmip_call *c, const struct kmip_attribute *
         return KMIP_FAIL(c, KMIP_INVALID_FIELD, "a Name must have 1 to %u bytes and no NUL",
                          RINGKEEP_NAME_MAX);
     }
+    const uint64_t unit = ttlv_number_in(a->value, TAG_LIMIT_UNIT);
+    if (a->kind == ATTR_LIMITS &&
+        (unit == 0 || unit > 2 || (int64_t)ttlv_number_in(a->value, TAG_LIMIT_TOTAL) <= 0)) {
+        return KMIP_FAIL(c, KMIP_INVALID_FIELD,
+                         "Usage Limits require a positive total of bytes or objects");
+    }
     if (a->kind == ATTR_POLICY && !bytes_equal(a->value.value, bytes_of_text("default"))) {
         return KMIP_FAIL(c, KMIP_INVALID_FIELD, "the only operation policy is 'default'");
     }
@@ -118,7 +132,7 @@ enum err kmip_attribute_add(struct kmip_call *c, struct ttlv_writer *list, struc
     }
     if (a->index > 0 && (a->rules & KMIP_MULTIPLE) == 0) {
         return KMIP_FAIL(c, KMIP_ILLEGAL_OPERATION, "the attribute '%s' is already set",
-                         rows[a->kind].name);
+                         (const char *)rows[a->kind].name.data);
     }
     kmip_attribute_put(list, a);
     if (count >= LIMIT_KMIP_ATTRIBUTES || list->buf.size > LIMIT_KMIP_VALUE) {
@@ -133,8 +147,11 @@ struct ttlv kmip_value(const struct ttlv_writer *list, enum kmip_kind kind)
 {
     struct bytes rest = buf_bytes(&list->buf);
     struct kmip_attribute first = { .index = UINT64_MAX };
-    for (struct kmip_attribute a; kmip_attribute_next(&rest, &a);) {
-        first = a.kind == kind && a.index < first.index ? a : first;
+    for (struct ttlv t; first.index > 0 && ttlv_next(&rest, &t);) {
+        if (bytes_equal(ttlv_find(t, TAG_ATTRIBUTE_NAME).value, rows[kind].name) &&
+            ttlv_number_in(t, TAG_ATTRIBUTE_INDEX) < first.index) {
+            first = kmip_attribute_of(t);
+        }
     }
     return first.value;
 }
@@ -146,8 +163,7 @@ uint64_t kmip_number(const struct ttlv_writer *list, enum kmip_kind kind)
 
 void kmip_set(struct ttlv_writer *list, enum kmip_kind kind, struct bytes value)
 {
-    const struct kmip_attribute a = { .name = bytes_of_text(rows[kind].name),
-                                      .value = { .type = rows[kind].type, .value = value } };
+    const struct kmip_attribute a = kmip_attribute_make(kind, value);
     kmip_attribute_remove(list, &a);
     kmip_attribute_put(list, &a);
 }
@@ -156,6 +172,48 @@ void kmip_set_number(struct ttlv_writer *list, enum kmip_kind kind, uint64_t num
 {
     uint8_t buffer[8];
     kmip_set(list, kind, ttlv_of_number(rows[kind].type, number, buffer).value);
+}
+
+void kmip_set_fields(struct ttlv_writer *list,
+                     enum kmip_kind kind,
+                     const struct ttlv_writer *fields)
+{
+    list->error = fields->error == ERR_OK ? list->error : fields->error;
+    kmip_set(list, kind, buf_bytes(&fields->buf));
+}
+
+void kmip_set_allowance(struct ttlv_writer *list, uint64_t count)
+{
+    TTLV_SCOPED fields = { 0 };
+    const struct ttlv limits = kmip_value(list, ATTR_LIMITS);
+    ttlv_copy(&fields, ttlv_find(limits, TAG_LIMIT_TOTAL));
+    ttlv_put_number(&fields, TAG_LIMIT_COUNT, count);
+    ttlv_copy(&fields, ttlv_find(limits, TAG_LIMIT_UNIT));
+    if (limits.tag != 0) {
+        kmip_set_fields(list, ATTR_LIMITS, &fields);
+    }
+}
+
+void kmip_unset(struct ttlv_writer *list, enum kmip_kind kind)
+{
+    struct bytes rest = buf_bytes(&list->buf);
+    for (struct kmip_attribute a; kmip_attribute_next(&rest, &a);) {
+        if (a.kind == kind) {
+            kmip_attribute_remove(list, &a);
+            rest = buf_bytes(&list->buf);
+        }
+    }
+}
+
+bool kmip_contains(const struct ttlv_writer *list, const struct kmip_attribute *a)
+{
+    struct bytes rest = buf_bytes(&list->buf);
+    for (struct kmip_attribute b; kmip_attribute_next(&rest, &b);) {
+        if (bytes_equal(a->name, b.name) && bytes_equal(a->value.value, b.value.value)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool kmip_passed(const struct ttlv_writer *list, enum kmip_kind kind, uint64_t now_s)

@@ -17,7 +17,7 @@
 enum { ON_ERROR_CONTINUE = 1, ON_ERROR_STOP };
 enum { QUERY_OPERATIONS = 1, QUERY_OBJECTS, QUERY_SERVER };
 
-static kmip_operation query, discover;
+static kmip_operation query, discover, random_bytes;
 
 static const struct operation {
     unsigned number, since; /* available since KMIP 1.`since` */
@@ -32,11 +32,13 @@ static const struct operation {
       kmip_create_pair,
       { TAG_COMMON_TEMPLATE, TAG_PRIVATE_TEMPLATE, TAG_PUBLIC_TEMPLATE } },
     { 3, 0, "register", kmip_register, { 0 } }, /* its fields depend on the object type */
+    { 4, 0, "rekey", kmip_rekey, { TAG_ID, TAG_OFFSET, TAG_TEMPLATE } },
     { 8,
       0,
       "locate",
       kmip_locate,
-      { TAG_MAXIMUM_ITEMS, TAG_OFFSET_ITEMS, TAG_STORAGE_MASK, TAG_ATTRIBUTE } },
+      { TAG_MAXIMUM_ITEMS, TAG_OFFSET_ITEMS, TAG_STORAGE_MASK, TAG_ATTRIBUTE, TAG_TEMPLATE } },
+    { 9, 0, "check", kmip_check, { TAG_ID, TAG_LIMIT_COUNT, TAG_USAGE_MASK, TAG_LEASE_TIME } },
     { 10, 0, "get", kmip_get, { TAG_ID, TAG_KEY_FORMAT } },
     { 11, 0, "get_attributes", kmip_get_attributes, { TAG_ID, TAG_ATTRIBUTE_NAME } },
     { 12, 0, "get_attribute_list", kmip_list_attributes, { TAG_ID } },
@@ -58,6 +60,16 @@ static const struct operation {
       "decrypt",
       kmip_decrypt,
       { TAG_ID, TAG_PARAMETERS, TAG_DATA, TAG_IV, TAG_AAD, TAG_AEAD_TAG } },
+    { 33, 2, "sign", kmip_sign, { TAG_ID, TAG_PARAMETERS, TAG_DATA, TAG_DIGESTED_DATA } },
+    { 34,
+      2,
+      "signature_verify",
+      kmip_verify,
+      { TAG_ID, TAG_PARAMETERS, TAG_DATA, TAG_DIGESTED_DATA, TAG_SIGNATURE } },
+    { 35, 2, "mac", kmip_mac, { TAG_ID, TAG_PARAMETERS, TAG_DATA } },
+    { 36, 2, "mac_verify", kmip_verify_mac, { TAG_ID, TAG_PARAMETERS, TAG_DATA, TAG_MAC } },
+    { 37, 2, "rng_retrieve", random_bytes, { TAG_DATA_LENGTH } },
+    { 39, 2, "hash", kmip_hash, { TAG_PARAMETERS, TAG_DATA } },
     { 0, 0, "unknown", NULL, { 0 } },
 };
 
@@ -86,6 +98,20 @@ enum err kmip_only(struct kmip_call *c, struct ttlv parent, const uint32_t *tags
             return KMIP_FAIL(c, KMIP_NO_FEATURE, "the field 0x%06X is not supported here", t.tag);
         }
     }
+    return ERR_OK;
+}
+
+static enum err random_bytes(struct kmip_call *c)
+{
+    SECRET_SCOPED data = { 0 };
+    const uint64_t size = ttlv_number_in(c->in, TAG_DATA_LENGTH);
+    if (size == 0 || size > LIMIT_KMIP_VALUE) {
+        return KMIP_FAIL(c, KMIP_INVALID_FIELD, "the Data Length must be 1 to %u",
+                         LIMIT_KMIP_VALUE);
+    }
+    TRY(secret_alloc(&data, size));
+    TRY((enum err)ringkeep_random(c->client, data.data, size));
+    ttlv_put(&c->out, TAG_DATA, TTLV_BYTES, secret_bytes(&data));
     return ERR_OK;
 }
 
@@ -144,6 +170,7 @@ static enum err query(struct kmip_call *c)
     }
     if (has_query_function(c->in.value, QUERY_SERVER)) {
         ttlv_put_text(&c->out, TAG_VENDOR, "Ringkeep " RINGKEEP_VERSION);
+        ttlv_put(&c->out, TAG_SERVER_INFORMATION, TTLV_STRUCTURE, bytes_of(NULL, 0));
     }
     return ERR_OK;
 }
@@ -173,6 +200,14 @@ static enum kmip_reason reason_of(enum err e)
         case ERR_KEY_AUTH:
         case ERR_MECHANISM: return KMIP_DENIED;
         default: return KMIP_GENERAL_FAILURE;
+    }
+}
+
+void kmip_explain_error(struct kmip_call *c, enum err e)
+{
+    if (e != ERR_OK && c->current->reason == KMIP_SUCCESS) {
+        const char *detail = ringkeep_last_text();
+        kmip_explain(c, reason_of(e), "%s%s%s", err_text(e), detail[0] == '\0' ? "" : ": ", detail);
     }
 }
 
@@ -221,10 +256,9 @@ static bool answer_item(struct kmip_call *c,
     if (e == ERR_OK && (c->out.error != ERR_OK || size > LIMIT_KMIP_RESPONSE - ERRORS ||
                         (max_size != 0 && size > max_size))) {
         e = KMIP_FAIL(c, KMIP_RESPONSE_TOO_LARGE, "the response is too large");
-    } else if (e != ERR_OK && c->current->reason == KMIP_SUCCESS) {
-        const char *detail = ringkeep_last_text();
-        kmip_explain(c, reason_of(e), "%s%s%s", err_text(e), detail[0] == '\0' ? "" : ": ", detail);
     }
+    kmip_explain_error(c, e);
+    c->current->reason = e == ERR_OK ? KMIP_SUCCESS : c->current->reason;
     const size_t begin = ttlv_begin(w, TAG_BATCH_ITEM);
     ttlv_copy(w, ttlv_find(item, TAG_OPERATION));
     ttlv_copy(w, id);

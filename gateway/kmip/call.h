@@ -5,9 +5,9 @@
 
 #include "client/ringkeep.h"
 #include "proto/kmip/ttlv.h"
-#include "gateway/limits.h"
+#include "gateway/common/config.h"
 
-#define KMIP_UID (2 * ID_SIZE + 1) /* a Unique Identifier is an object id in hex */
+#define KMIP_UID (LIMIT_KMIP_ID + 1) /* an object id in hex, or an imported identifier */
 
 enum kmip_reason {
     KMIP_SUCCESS = 0,
@@ -36,8 +36,8 @@ struct kmip_outcome {
 struct kmip_call {
     struct ringkeep_client *client;
     const uint8_t *keyring;
-    bool exports;            /* [kmip] export_keys */
-    bool accepts_unreadable; /* [kmip] accept_unreadable */
+    const struct gateway_kmip_config *config;
+    char owner[LIMIT_KMIP_OWNER]; /* the subject of the client's certificate */
     uint64_t now_s;
     /* If set, every operation fails with this reason and text, and nothing blocks. */
     enum kmip_reason refusal;
@@ -59,14 +59,18 @@ bool kmip_respond(struct kmip_call *c, struct bytes request, struct ttlv_writer 
 #define KMIP_FAIL(...) (kmip_explain(__VA_ARGS__), (enum err)ERR_REFUSED)
 void kmip_explain(struct kmip_call *c, enum kmip_reason reason, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* Describes a library error, unless the failure has a description. */
+void kmip_explain_error(struct kmip_call *c, enum err e);
 /* Fails if the structure has a field that is not in `tags`, which ends with 0. */
 enum err kmip_only(struct kmip_call *c, struct ttlv parent, const uint32_t *tags) MUST_USE;
 
 typedef enum err kmip_operation(struct kmip_call *c);
-kmip_operation kmip_create, kmip_create_pair, kmip_register;                     /* create.c */
-kmip_operation kmip_get, kmip_get_attributes, kmip_list_attributes, kmip_locate; /* read.c */
-kmip_operation kmip_encrypt, kmip_decrypt;                                       /* cipher.c */
-kmip_operation kmip_activate, kmip_revoke, kmip_destroy;                         /* change.c */
+kmip_operation kmip_create, kmip_create_pair, kmip_rekey, kmip_register;        /* create.c */
+kmip_operation kmip_locate;                                                     /* locate.c */
+kmip_operation kmip_get, kmip_get_attributes, kmip_list_attributes, kmip_check; /* read.c */
+kmip_operation kmip_sign, kmip_verify, kmip_mac, kmip_verify_mac, kmip_hash;    /* sign.c */
+kmip_operation kmip_encrypt, kmip_decrypt;                                      /* cipher.c */
+kmip_operation kmip_activate, kmip_revoke, kmip_destroy;                        /* change.c */
 kmip_operation kmip_add_attribute, kmip_modify_attribute, kmip_delete_attribute;
 
 #endif

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Activate, Revoke, Destroy, and the operations that change attributes. */
-#include "gateway/kmip/object.h"
-#include "gateway/limits.h"
+#include "gateway/kmip/create.h"
+#include "gateway/kmip/unreadable.h"
+#include "proto/key/pkcs11_numbers.h"
 
 #define REASON_MAX 4096u /* bytes; fits in a record with the largest attribute list */
 
@@ -14,26 +15,60 @@ static enum err load_own(struct kmip_call *c, struct kmip_object *o)
         return KMIP_FAIL(c, KMIP_DENIED,
                          "the key was not created through KMIP: manage it with ringkeep key");
     }
-    buf_clear(&c->out.buf);
     ttlv_put_text(&c->out, TAG_ID, o->uid);
     return ERR_OK;
 }
 
-static enum err change(struct kmip_call *c,
-                       enum err (*edit)(struct kmip_call *c, struct ttlv_writer *list))
+static enum err change(struct kmip_call *c, kmip_edit *edit)
 {
     KMIP_OBJECT_SCOPED o = { 0 };
-    enum err e = ERR_CONFLICT;
-    for (unsigned i = 0; i < LIMIT_KMIP_ATTEMPTS && e == ERR_CONFLICT; i++) {
-        TRY(load_own(c, &o));
-        TRY(edit(c, &o.list));
-        e = kmip_save(c, &o);
-    }
-    return e;
+    TRY(load_own(c, &o));
+    return kmip_update(c, &o, edit);
 }
 
-static enum err activate(struct kmip_call *c, struct ttlv_writer *list)
+static enum err change_attribute(struct kmip_call *c, struct ttlv given, kmip_edit *edit)
 {
+    KMIP_OBJECT_SCOPED o = { 0 };
+    TTLV_SCOPED before = { 0 };
+    if (kmip_attribute_of(given).kind != ATTR_NAME) {
+        return change(c, edit);
+    }
+    TRY(load_own(c, &o));
+    TRY(buf_append(&before.buf, buf_bytes(&o.list.buf), LIMIT_KMIP_RESPONSE));
+    TRY(kmip_update(c, &o, edit));
+    kmip_release(c, &before);
+    if (o.class == CKO_SECRET_KEY && kmip_native(&o, CKA_LABEL).size == 0 &&
+        kmip_unreadable_check_rules(c, &o) == ERR_OK) {
+        kmip_label(c, (struct kmip_object *[]){ &o }, 1);
+    }
+    return ERR_OK;
+}
+
+/* Claims a new Name before the edit that shows it. A claim needs support in the saved attributes,
+ * so the name is first saved in an internal one. */
+static enum err reserve(struct kmip_call *c, struct kmip_object *o, const struct kmip_attribute *a)
+{
+    char name[RINGKEEP_NAME_MAX + 1];
+    if (!kmip_unique_name(a, name)) {
+        return ERR_OK;
+    }
+    TRY(kmip_check_name(c, name, o));
+    kmip_set(&o->list, ATTR_NEXT_NAME, a->value.value);
+    TRY(o->list.buf.size > LIMIT_KMIP_VALUE ? ERR_TOO_LARGE : kmip_save(c, o));
+    kmip_unset(&o->list, ATTR_NEXT_NAME);
+    return kmip_claim(c, name, o, o);
+}
+
+static void answer(struct kmip_call *c, const struct kmip_object *o, const struct kmip_attribute *a)
+{
+    buf_clear(&c->out.buf);
+    ttlv_put_text(&c->out, TAG_ID, o->uid);
+    kmip_attribute_put(&c->out, a);
+}
+
+static enum err activate(struct kmip_call *c, struct kmip_object *o)
+{
+    struct ttlv_writer *list = &o->list;
     if (kmip_number(list, ATTR_STATE) != KMIP_PRE_ACTIVE) {
         return KMIP_FAIL(c, KMIP_DENIED, "only a Pre-Active object can be activated");
     }
@@ -41,8 +76,9 @@ static enum err activate(struct kmip_call *c, struct ttlv_writer *list)
     return ERR_OK;
 }
 
-static enum err revoke_object(struct kmip_call *c, struct ttlv_writer *list)
+static enum err revoke_object(struct kmip_call *c, struct kmip_object *o)
 {
+    struct ttlv_writer *list = &o->list;
     const struct ttlv reason = ttlv_find(c->in, TAG_REVOCATION_REASON);
     const uint64_t code = ttlv_number_in(reason, TAG_REVOCATION_CODE);
     const uint64_t since_s = ttlv_number_in(c->in, TAG_COMPROMISE_OCCURRENCE);
@@ -63,12 +99,17 @@ static enum err revoke_object(struct kmip_call *c, struct ttlv_writer *list)
     return ERR_OK;
 }
 
-static enum err add(struct kmip_call *c, struct ttlv_writer *list)
+static enum err add(struct kmip_call *c, struct kmip_object *o)
 {
+    struct ttlv_writer *list = &o->list;
     struct kmip_attribute a = kmip_attribute_of(ttlv_find(c->in, TAG_ATTRIBUTE));
     TRY(kmip_attribute_check(c, &a, KMIP_CHANGEABLE));
+    if (a.kind == ATTR_NAME && kmip_contains(list, &a)) {
+        return KMIP_FAIL(c, KMIP_ILLEGAL_OPERATION, "the object already has this Name");
+    }
+    TRY(reserve(c, o, &a));
     TRY(kmip_attribute_add(c, list, &a));
-    kmip_attribute_put(&c->out, &a);
+    answer(c, o, &a);
     return ERR_OK;
 }
 
@@ -91,24 +132,27 @@ static enum err find_changeable(struct kmip_call *c,
     return KMIP_FAIL(c, KMIP_NOT_FOUND, "the object has no such attribute");
 }
 
-static enum err modify(struct kmip_call *c, struct ttlv_writer *list)
+static enum err modify(struct kmip_call *c, struct kmip_object *o)
 {
+    struct ttlv_writer *list = &o->list;
     const struct kmip_attribute a = kmip_attribute_of(ttlv_find(c->in, TAG_ATTRIBUTE));
     struct kmip_attribute old;
     TRY(kmip_attribute_check(c, &a, KMIP_CHANGEABLE));
     TRY(find_changeable(c, list, &a, &old));
+    TRY(reserve(c, o, &a));
     kmip_attribute_remove(list, &a);
     kmip_attribute_put(list, &a);
-    kmip_attribute_put(&c->out, &a);
+    answer(c, o, &a);
     return list->buf.size > LIMIT_KMIP_VALUE ? ERR_TOO_LARGE : ERR_OK;
 }
 
-static enum err remove_one(struct kmip_call *c, struct ttlv_writer *list)
+static enum err remove_one(struct kmip_call *c, struct kmip_object *o)
 {
+    struct ttlv_writer *list = &o->list;
     const struct kmip_attribute a = kmip_attribute_of(c->in);
     struct kmip_attribute old;
     TRY(find_changeable(c, list, &a, &old));
-    kmip_attribute_put(&c->out, &old);
+    answer(c, o, &old);
     kmip_attribute_remove(list, &a);
     return ERR_OK;
 }
@@ -125,17 +169,17 @@ enum err kmip_revoke(struct kmip_call *c)
 
 enum err kmip_add_attribute(struct kmip_call *c)
 {
-    return change(c, add);
+    return change_attribute(c, ttlv_find(c->in, TAG_ATTRIBUTE), add);
 }
 
 enum err kmip_modify_attribute(struct kmip_call *c)
 {
-    return change(c, modify);
+    return change_attribute(c, ttlv_find(c->in, TAG_ATTRIBUTE), modify);
 }
 
 enum err kmip_delete_attribute(struct kmip_call *c)
 {
-    return change(c, remove_one);
+    return change_attribute(c, c->in, remove_one);
 }
 
 enum err kmip_destroy(struct kmip_call *c)

@@ -1,15 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Create, CreateKeyPair and Register. */
+/* Create, ReKey, CreateKeyPair and Register. */
+#include "gateway/kmip/create.h"
+
 #include <string.h>
 
 #include "base/log.h"
 #include "client/base/key_id.h"
+#include "client/guard.h"
+#include "client/link/virtual.h"
+#include "gateway/kmip/material.h"
 #include "gateway/kmip/unreadable.h"
 #include "gateway/limits.h"
 #include "proto/key/curve.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
+
+#define RNG_DRBG 3u
+#define RSA_MIN_BITS 2048u
 
 /* Adds a template's attributes. A pair's common template is applied last, and does not override. */
 static enum err take_template(struct kmip_call *c, uint32_t tag, struct kmip_object *o)
@@ -27,34 +35,32 @@ static enum err take_template(struct kmip_call *c, uint32_t tag, struct kmip_obj
     return ERR_OK;
 }
 
-/* -- publishing ---------------------------------------------------------------------------- */
-
-static enum err claim_names(struct kmip_call *c, const struct kmip_object *o)
+static void mark_generated(const struct kmip_call *c, struct kmip_object *o)
 {
-    char name[RINGKEEP_NAME_MAX + 1];
-    struct bytes rest = buf_bytes(&o->list.buf);
-    for (struct kmip_attribute a; kmip_attribute_next(&rest, &a);) {
-        TRY(kmip_unique_name(&a, name) ? kmip_claim(c, name, o) : ERR_OK);
+    TTLV_SCOPED generator = { 0 };
+    ttlv_put_number(&generator, TAG_RNG_ALGORITHM, RNG_DRBG);
+    kmip_set_fields(&o->list, ATTR_GENERATOR, &generator);
+    if (!client_is_virtual(c->client, c->keyring)) { /* there Get must not wait for a write */
+        kmip_set_number(&o->list, ATTR_FRESH, true);
     }
-    return ERR_OK;
+    if (kmip_value(&o->list, ATTR_ORIGIN).tag == 0) {
+        kmip_set_number(&o->list, ATTR_ORIGIN, c->now_s);
+    }
 }
+
+/* -- publishing ---------------------------------------------------------------------------- */
 
 /* Sets the label, which makes the key findable through PKCS#11 and transit, once creation can no
  * longer be undone. Both keys of a pair get the label and CKA_ID of the private key. If the keyring
  * forbids the change, they keep the random CKA_ID of their template. */
-static void set_label(struct kmip_call *c, struct kmip_object *o, const struct kmip_object *first)
+static void set_label(struct kmip_call *c,
+                      struct kmip_object *o,
+                      const struct kmip_object *first,
+                      const char *name)
 {
     BUF_SCOPED list = { 0 };
-    char name[RINGKEEP_NAME_MAX + 1];
-    const struct kmip_attribute a = { .kind = ATTR_NAME,
-                                      .value = kmip_value(&first->list, ATTR_NAME) };
-    if (o->class == CKO_DATA) {
-        return;
-    }
     enum err e = template_put(&list, CKA_ID, bytes_of(first->id, ID_SIZE));
-    e = e == ERR_OK && kmip_unique_name(&a, name)
-            ? template_put(&list, CKA_LABEL, bytes_of_text(name))
-            : e;
+    e = e == ERR_OK && name != NULL ? template_put(&list, CKA_LABEL, bytes_of_text(name)) : e;
     if (e == ERR_OK) {
         e = (enum err)ringkeep_set_attributes(c->client, c->keyring, o->id, list.data, list.size,
                                               kmip_take, o);
@@ -65,36 +71,74 @@ static void set_label(struct kmip_call *c, struct kmip_object *o, const struct k
     }
 }
 
-/* Saves, names and labels one new object, or a private and a public key. */
-static enum err publish(struct kmip_call *c, struct kmip_object **objects, size_t count)
+void kmip_label(struct kmip_call *c, struct kmip_object **objects, size_t count)
+{
+    char name[RINGKEEP_NAME_MAX + 1];
+    struct ringkeep_named *other = NULL;
+    const struct kmip_attribute a =
+        kmip_attribute_make(ATTR_NAME, kmip_value(&objects[0]->list, ATTR_NAME).value);
+    if (objects[0]->class == CKO_DATA) {
+        return;
+    }
+    const bool is_free =
+        kmip_unique_name(&a, name) &&
+        ringkeep_named_get(c->client, c->keyring, name, 0, &other) == RINGKEEP_ERR_NOTFOUND;
+    ringkeep_named_free(other);
+    for (size_t i = 0; i < count; i++) {
+        set_label(c, objects[i], objects[0], is_free ? name : NULL);
+    }
+}
+
+static enum err save_new(struct kmip_call *c, struct kmip_object *o)
+{
+    const struct ttlv limits = kmip_value(&o->list, ATTR_LIMITS);
+    if (kmip_value(&o->list, ATTR_IMPORTED_ID).tag == 0 ||
+        ttlv_find(limits, TAG_LIMIT_COUNT).tag == 0) {
+        kmip_set_allowance(&o->list, ttlv_number_in(limits, TAG_LIMIT_TOTAL));
+    }
+    kmip_describe(o);
+    if (kmip_value(&o->list, ATTR_CREATED).tag == 0) {
+        kmip_set_number(&o->list, ATTR_CREATED, c->now_s);
+    }
+    if (kmip_value(&o->list, ATTR_OWNER).tag == 0) {
+        kmip_set(&o->list, ATTR_OWNER, bytes_of_text(c->owner));
+    }
+    return kmip_save(c, o);
+}
+
+/* Rolls back only after a definite refusal. Otherwise another client may already use the key. */
+static enum err roll_back(struct kmip_call *c, const struct kmip_object *o, enum err e)
+{
+    kmip_explain_error(c, e);
+    if (err_class_of(e) != ERR_CLASS_CALLER || e == ERR_TOO_OLD || kmip_erase(c, o) != ERR_OK) {
+        log_warn("kmip: a failed creation may have left object %s behind", o->uid);
+    }
+    return e;
+}
+
+enum err kmip_publish(struct kmip_call *c, struct kmip_object **objects, size_t count)
 {
     enum err e = ERR_OK;
     memcpy(c->current->uid, objects[0]->uid, KMIP_UID);
-    for (size_t i = 0; i < count && e == ERR_OK; i++) {
-        kmip_describe(objects[i]);
-        kmip_set_number(&objects[i]->list, ATTR_CREATED, c->now_s);
-        e = kmip_save(c, objects[i]);
-    }
-    for (size_t i = 0; i < count && e == ERR_OK; i++) {
-        e = claim_names(c, objects[i]);
-    }
-    /* Roll back only after a definite refusal. Otherwise another client may already use the key. */
-    const bool refused = err_class_of(e) == ERR_CLASS_CALLER && e != ERR_TOO_OLD;
-    for (size_t i = 0; i < count; i++) {
-        if (e == ERR_OK) {
-            set_label(c, objects[i], objects[0]);
-        } else if (!refused || kmip_erase(c, objects[i]) != ERR_OK) {
-            log_warn("kmip: a failed creation may have left object %s behind", objects[i]->uid);
-        }
-    }
     memcpy(c->placeholder, objects[0]->uid, KMIP_UID);
-    return e;
+    for (size_t i = 0; i < count && e == ERR_OK; i++) {
+        e = save_new(c, objects[i]);
+    }
+    for (size_t i = 0; i < count && e == ERR_OK; i++) {
+        e = kmip_claim_all(c, objects[i], NULL);
+    }
+    for (size_t i = 0; i < count && e != ERR_OK; i++) {
+        (void)roll_back(c, objects[i], e);
+    }
+    TRY(e);
+    kmip_label(c, objects, count);
+    return ERR_OK;
 }
 
 static enum err finish(struct kmip_call *c, struct kmip_object *o)
 {
     ttlv_put_text(&c->out, TAG_ID, o->uid);
-    return publish(c, &o, 1);
+    return kmip_publish(c, &o, 1);
 }
 
 /* -- symmetric keys ------------------------------------------------------------------------ */
@@ -113,7 +157,7 @@ static uint64_t symmetric_type(const struct kmip_object *o)
 
 static bool is_readable(const struct kmip_call *c, const struct kmip_object *o)
 {
-    return c->exports && !kmip_is_guarded(o);
+    return c->config->export_keys && !kmip_is_guarded(o);
 }
 
 static enum err symmetric_template(struct kmip_call *c,
@@ -121,7 +165,7 @@ static enum err symmetric_template(struct kmip_call *c,
                                    struct buf *out)
 {
     const bool readable = is_readable(c, o);
-    TRY(readable ? kmip_may_export(c) : ERR_OK);
+    TRY(readable ? kmip_may_export(c, o) : ERR_OK);
     TRY(template_put_u64(out, CKA_CLASS, CKO_SECRET_KEY));
     TRY(template_put_u64(out, CKA_KEY_TYPE, symmetric_type(o)));
     TRY(client_key_id_default(out, NULL));
@@ -129,25 +173,130 @@ static enum err symmetric_template(struct kmip_call *c,
     return template_put_bool(out, CKA_EXTRACTABLE, readable);
 }
 
+static enum err generate(struct kmip_call *c, uint64_t type, struct kmip_object *o)
+{
+    BUF_SCOPED list = { 0 };
+    const struct mechanism_row *row =
+        symmetric_type(o) == 0 ? NULL : mechanism_generator(symmetric_type(o));
+    if (type != KMIP_SYMMETRIC || row == NULL) {
+        return KMIP_FAIL(
+            c, KMIP_INVALID_FIELD,
+            "the object must be a Symmetric Key: AES of 128, 192, 256 or 512 bits, or HMAC "
+            "of 128 to 4096");
+    }
+    TRY(is_readable(c, o) ? ERR_OK : kmip_unreadable_may_create(c, o));
+    TRY(symmetric_template(c, o, &list));
+    TRY(template_put_u64(&list, CKA_VALUE_LEN, kmip_number(&o->list, ATTR_LENGTH) / 8));
+    TRY((enum err)ringkeep_generate(c->client, c->keyring, row->number, list.data, list.size, NULL,
+                                    0, true, kmip_take, o));
+    mark_generated(c, o);
+    return ERR_OK;
+}
+
 enum err kmip_create(struct kmip_call *c)
 {
     KMIP_OBJECT_SCOPED o = { 0 };
-    BUF_SCOPED list = { 0 };
     TRY(take_template(c, TAG_TEMPLATE, &o));
-    const struct mechanism_row *row =
-        symmetric_type(&o) == 0 ? NULL : mechanism_generator(symmetric_type(&o));
-    if (ttlv_number_in(c->in, TAG_OBJECT_TYPE) != KMIP_SYMMETRIC || row == NULL) {
-        return KMIP_FAIL(c, KMIP_INVALID_FIELD,
-                         "Create makes a Symmetric Key: AES of 128, 192, 256 or 512 bits, or HMAC "
-                         "of 128 to 4096");
-    }
-    TRY(is_readable(c, &o) ? ERR_OK : kmip_unreadable_may_create(c, &o));
-    TRY(symmetric_template(c, &o, &list));
-    TRY(template_put_u64(&list, CKA_VALUE_LEN, kmip_number(&o.list, ATTR_LENGTH) / 8));
-    TRY((enum err)ringkeep_generate(c->client, c->keyring, row->number, list.data, list.size, NULL,
-                                    0, true, kmip_take, &o));
+    TRY(generate(c, ttlv_number_in(c->in, TAG_OBJECT_TYPE), &o));
     ttlv_put_number(&c->out, TAG_OBJECT_TYPE, KMIP_SYMMETRIC);
     return finish(c, &o);
+}
+
+/* -- ReKey --------------------------------------------------------------------------------- */
+
+static bool is_inherited(const struct kmip_attribute *a)
+{
+    return a->kind == ATTR_OWNER || ((a->rules & KMIP_AT_CREATION) != 0 && a->kind != ATTR_LINK &&
+                                     a->kind != ATTR_ORIGIN && a->kind != ATTR_FRESH);
+}
+
+/* Sets the Activation Date, and moves the later dates by as much. */
+static void shift_dates(struct ttlv_writer *list, uint64_t activation_s)
+{
+    static const enum kmip_kind later[] = { ATTR_PROCESS_START, ATTR_PROTECT_STOP,
+                                            ATTR_DEACTIVATION };
+    const bool dated = kmip_value(list, ATTR_ACTIVATION).tag != 0;
+    const int64_t shift_s = (int64_t)(activation_s - kmip_number(list, ATTR_ACTIVATION));
+    for (size_t i = 0; dated && i < sizeof later / sizeof later[0]; i++) {
+        int64_t date_s = 0;
+        if (kmip_value(list, later[i]).tag != 0 &&
+            !__builtin_add_overflow((int64_t)kmip_number(list, later[i]), shift_s, &date_s)) {
+            kmip_set_number(list, later[i], (uint64_t)date_s);
+        }
+    }
+    kmip_set_number(list, ATTR_ACTIVATION, activation_s);
+}
+
+static enum err inherit(struct kmip_call *c, const struct kmip_object *old, struct kmip_object *o)
+{
+    KMIP_OBJECT_SCOPED given = { 0 };
+    const struct ttlv offset = ttlv_find(c->in, TAG_OFFSET);
+    struct bytes rest = buf_bytes(&old->list.buf);
+    for (struct kmip_attribute a; kmip_attribute_next(&rest, &a);) {
+        if (is_inherited(&a)) {
+            kmip_attribute_put(&o->list, &a);
+        }
+    }
+    if (offset.tag != 0) {
+        shift_dates(&o->list, c->now_s + ttlv_number(offset));
+    }
+    TRY(take_template(c, TAG_TEMPLATE, &given));
+    rest = buf_bytes(&given.list.buf);
+    for (struct kmip_attribute a; kmip_attribute_next(&rest, &a);) {
+        if ((a.rules & KMIP_MULTIPLE) == 0) {
+            kmip_unset(&o->list, a.kind);
+        }
+        TRY(kmip_contains(&o->list, &a) ? ERR_OK : kmip_attribute_add(c, &o->list, &a));
+    }
+    kmip_link(o, KMIP_TO_REPLACED, old->uid);
+    return o->list.error;
+}
+
+/* The first name that moves decides a race. From then on the new key may be in use, and stays. */
+static enum err take_over(struct kmip_call *c, const struct kmip_object *old, struct kmip_object *o)
+{
+    char name[RINGKEEP_NAME_MAX + 1];
+    struct bytes rest = buf_bytes(&old->list.buf);
+    bool moved = false;
+    enum err e = save_new(c, o);
+    e = e == ERR_OK ? kmip_claim_all(c, o, old) : e;
+    for (struct kmip_attribute a; e == ERR_OK && kmip_attribute_next(&rest, &a);) {
+        if (kmip_unique_name(&a, name)) {
+            e = kmip_claim(c, name, o, old);
+            moved = moved || e == ERR_OK;
+        }
+    }
+    return e == ERR_OK || moved ? e : roll_back(c, o, e);
+}
+
+static enum err mark_replaced(struct kmip_call *c, struct kmip_object *old)
+{
+    kmip_unset(&old->list, ATTR_NAME);
+    kmip_link(old, KMIP_TO_REPLACEMENT, c->placeholder);
+    return ERR_OK;
+}
+
+enum err kmip_rekey(struct kmip_call *c)
+{
+    KMIP_OBJECT_SCOPED old = { 0 };
+    KMIP_OBJECT_SCOPED o = { 0 };
+    CLIENT_GUARDS_SCOPED guards = { 0 };
+    TRY(kmip_target(c, RINGKEEP_LINEARIZABLE, &old));
+    TRY(client_guards_read(c->client, c->keyring, &guards));
+    if (old.revision == 0 || old.versioned ||
+        client_guard_of(&guards, old.id, buf_bytes(&old.native), NULL)) {
+        return KMIP_FAIL(c, KMIP_DENIED,
+                         "the key has versions or a guard, or was not created through KMIP: use "
+                         "ringkeep key rotate");
+    }
+    TRY(inherit(c, &old, &o));
+    TRY(generate(c, kmip_number(&old.list, ATTR_TYPE), &o));
+    TRY(take_over(c, &old, &o));
+    memcpy(c->placeholder, o.uid, KMIP_UID);
+    ttlv_put_text(&c->out, TAG_ID, o.uid);
+    TRY(kmip_update(c, &old, mark_replaced));
+    kmip_label(c, (struct kmip_object *[]){ &o }, 1);
+    return ERR_OK;
 }
 
 /* -- key pairs ----------------------------------------------------------------------------- */
@@ -196,35 +345,87 @@ static bool take_half(void *arg, const struct ringkeep_object *found)
     return kmip_take(halves[halves[0]->uid[0] != '\0'], found);
 }
 
+static enum err generate_in_core(struct kmip_call *c,
+                                 struct kmip_draft *own,
+                                 struct kmip_draft *other)
+{
+    struct kmip_object *halves[] = { &own->object, &other->object };
+    TRY(kmip_unreadable_may_create(c, halves[0]));
+    TRY(put_usages(halves[0], false, &own->list));
+    TRY(put_usages(halves[1], true, &other->list));
+    TRY(client_key_id_default(&own->list, &other->list));
+    const bool rsa = kmip_number(&own->object.list, ATTR_ALGORITHM) == KMIP_RSA;
+    return (enum err)ringkeep_generate(c->client, c->keyring,
+                                       rsa ? CKM_RSA_PKCS_KEY_PAIR_GEN : CKM_EC_KEY_PAIR_GEN,
+                                       own->list.data, own->list.size, other->list.data,
+                                       other->list.size, true, take_half, halves);
+}
+
+static enum err prepare_half(struct kmip_call *c, const struct key_der *key, struct kmip_draft *d)
+{
+    TTLV_SCOPED fields = { 0 };
+    const uint32_t tag = kmip_tag_of_type(kmip_number(&d->object.list, ATTR_TYPE));
+    buf_clear(&d->list);
+    kmip_set_number(&d->object.list, ATTR_LENGTH, key_der_bits(key));
+    TRY(kmip_put_key(c, &d->object, key, 0, &fields));
+    return kmip_draft_prepare(c, (struct ttlv){ tag, TTLV_STRUCTURE, buf_bytes(&fields.buf) }, d);
+}
+
+/* No core ever reveals a private key. A pair for Get is therefore generated here, checked by a core
+ * against the keyring's policies, and stored like a registered one. */
+static enum err generate_readable(struct kmip_call *c,
+                                  struct kmip_draft *own,
+                                  struct kmip_draft *other)
+{
+    KEY_DER_SCOPED key = { 0 };
+    BUF_SCOPED list = { 0 };
+    BUF_SCOPED blob = { 0 };
+    struct bytes params = { 0 };
+    const struct curve_row *curve =
+        template_get(buf_bytes(&own->list), CKA_EC_PARAMS, &params) == ERR_OK
+            ? curve_of_params(params)
+            : NULL;
+    const uint64_t bits = curve != NULL ? curve->bits : kmip_number(&own->object.list, ATTR_LENGTH);
+    if (curve == NULL && (bits < RSA_MIN_BITS || bits > LIMIT_KMIP_RSA_BITS || bits % 8 != 0)) {
+        return KMIP_FAIL(c, KMIP_INVALID_FIELD, "a readable RSA key has %u to %u bits",
+                         RSA_MIN_BITS, LIMIT_KMIP_RSA_BITS);
+    }
+    TRY(kmip_may_export(c, &own->object));
+    TRY(kmip_unreadable_check_rules(c, &own->object));
+    TRY(key_der_generate(curve == NULL, (unsigned)bits, &key));
+    TRY(kmip_key_template(&key, &list));
+    TRY(put_usages(&own->object, false, &list));
+    TRY(kmip_session_key(c, buf_bytes(&list), secret_bytes(&key.parts.material), &blob));
+    TRY(prepare_half(c, &key, own));
+    TRY(prepare_half(c, &key, other));
+    TRY(kmip_draft_store(c, own));
+    const enum err e = kmip_draft_store(c, other);
+    return e == ERR_OK ? e : roll_back(c, &own->object, e);
+}
+
 enum err kmip_create_pair(struct kmip_call *c)
 {
-    KMIP_OBJECT_SCOPED private_key = { 0 };
-    KMIP_OBJECT_SCOPED public_key = { 0 };
-    BUF_SCOPED private_list = { 0 };
-    BUF_SCOPED public_list = { 0 };
-    struct kmip_object *halves[] = { &private_key, &public_key };
+    KMIP_DRAFT_SCOPED own = { 0 };
+    KMIP_DRAFT_SCOPED other = { 0 };
+    struct kmip_object *halves[] = { &own.object, &other.object };
     for (size_t i = 0; i < 2; i++) {
         TRY(take_template(c, i == 0 ? TAG_PRIVATE_TEMPLATE : TAG_PUBLIC_TEMPLATE, halves[i]));
         TRY(take_template(c, TAG_COMMON_TEMPLATE, halves[i]));
-        TRY(put_size(c, halves[i], i == 0 ? &private_list : &public_list));
+        TRY(put_size(c, halves[i], i == 0 ? &own.list : &other.list));
+        kmip_set_number(&halves[i]->list, ATTR_TYPE, i == 0 ? KMIP_PRIVATE : KMIP_PUBLIC);
+        mark_generated(c, halves[i]);
     }
-    if (!bytes_equal(buf_bytes(&private_list), buf_bytes(&public_list))) {
+    if (!bytes_equal(buf_bytes(&own.list), buf_bytes(&other.list))) {
         return KMIP_FAIL(c, KMIP_INVALID_FIELD, "the two keys differ in algorithm or length");
     }
-    TRY(kmip_unreadable_may_create(c, &private_key));
-    TRY(put_usages(&private_key, false, &private_list));
-    TRY(put_usages(&public_key, true, &public_list));
-    TRY(client_key_id_default(&private_list, &public_list));
-    const bool rsa = kmip_number(&private_key.list, ATTR_ALGORITHM) == KMIP_RSA;
-    TRY((enum err)ringkeep_generate(c->client, c->keyring,
-                                    rsa ? CKM_RSA_PKCS_KEY_PAIR_GEN : CKM_EC_KEY_PAIR_GEN,
-                                    private_list.data, private_list.size, public_list.data,
-                                    public_list.size, true, take_half, halves));
-    kmip_link(&private_key, public_key.id);
-    kmip_link(&public_key, private_key.id);
-    ttlv_put_text(&c->out, TAG_PRIVATE_ID, private_key.uid);
-    ttlv_put_text(&c->out, TAG_PUBLIC_ID, public_key.uid);
-    return publish(c, halves, 2);
+    TRY(c->config->export_private_keys && !kmip_is_guarded(halves[0])
+            ? generate_readable(c, &own, &other)
+            : generate_in_core(c, &own, &other));
+    kmip_link(halves[0], KMIP_TO_PUBLIC, halves[1]->uid);
+    kmip_link(halves[1], KMIP_TO_PRIVATE, halves[0]->uid);
+    ttlv_put_text(&c->out, TAG_PRIVATE_ID, halves[0]->uid);
+    ttlv_put_text(&c->out, TAG_PUBLIC_ID, halves[1]->uid);
+    return kmip_publish(c, halves, 2);
 }
 
 /* -- Register ------------------------------------------------------------------------------ */
@@ -244,7 +445,7 @@ static enum err take_field(struct kmip_call *c,
     return ERR_OK;
 }
 
-/* An object that the core cannot use is stored unchanged, as a private data object. */
+/* Any other object is stored unchanged, as a private data object. */
 static enum err value_template(struct kmip_call *c,
                                const struct kmip_object *o,
                                size_t size,
@@ -256,53 +457,89 @@ static enum err value_template(struct kmip_call *c,
                          "such an object must be extractable, not sensitive, and at most %u bytes",
                          LIMIT_KMIP_VALUE);
     }
-    TRY(type == KMIP_PUBLIC || type == KMIP_CERTIFICATE ? ERR_OK : kmip_may_export(c));
+    TRY(type == KMIP_PUBLIC || type == KMIP_CERTIFICATE ? ERR_OK : kmip_may_export(c, o));
     TRY(template_put_u64(out, CKA_CLASS, CKO_DATA));
     TRY(template_put(out, CKA_APPLICATION, bytes_of_text(KMIP_APPLICATION)));
     TRY(template_put_bool(out, CKA_MODIFIABLE, false));
     return template_put_bool(out, CKA_PRIVATE, true);
 }
 
-enum err kmip_register(struct kmip_call *c)
+/* A private key that Get is not to return becomes a sensitive key of the core. */
+static enum err prepare_private(struct kmip_call *c, struct bytes fields, struct kmip_draft *d)
 {
-    KMIP_OBJECT_SCOPED o = { 0 };
-    BUF_SCOPED list = { 0 };
-    const uint64_t type = ttlv_number_in(c->in, TAG_OBJECT_TYPE);
-    const struct ttlv object = ttlv_find(c->in, kmip_tag_of_type(type));
-    const struct ttlv block = ttlv_find(object, TAG_KEY_BLOCK);
-    const uint64_t format = ttlv_number_in(block, TAG_KEY_FORMAT);
-    struct ttlv value = ttlv_find(ttlv_find(block, TAG_KEY_VALUE), TAG_KEY_MATERIAL);
-    if (type == KMIP_CERTIFICATE || type == KMIP_OPAQUE) {
-        value = ttlv_find(object, type == KMIP_OPAQUE ? TAG_OPAQUE_VALUE : TAG_CERTIFICATE_VALUE);
-    } else if (format == KMIP_TRANSPARENT) {
-        value = ttlv_find(value, TAG_KEY);
+    KEY_DER_SCOPED key = { 0 };
+    TRY(kmip_unreadable_may_register(c, &d->object));
+    TRY(kmip_parse_key(c, KMIP_PRIVATE, fields, &key));
+    TRY(take_field(c, &d->object, ATTR_LENGTH, key_der_bits(&key)));
+    TRY(take_field(c, &d->object, ATTR_ALGORITHM, key.parts.pub.modulus.size > 0 ? KMIP_RSA : 0));
+    TRY(kmip_key_template(&key, &d->list));
+    TRY(put_usages(&d->object, false, &d->list));
+    TRY(client_key_id_default(&d->list, NULL));
+    return buf_append(&d->material, secret_bytes(&key.parts.material), LIMIT_KMIP_VALUE);
+}
+
+void kmip_draft_drop(struct kmip_draft *d)
+{
+    kmip_object_drop(&d->object);
+    buf_drop(&d->list);
+    buf_drop(&d->material);
+}
+
+enum err kmip_draft_prepare(struct kmip_call *c, struct ttlv object, struct kmip_draft *d)
+{
+    struct kmip_object *o = &d->object;
+    const struct ttlv block = ttlv_find(object, TAG_KEY_BLOCK), value = kmip_material(object.value);
+    const uint64_t format = kmip_format(object.value);
+    uint64_t type = KMIP_OPAQUE;
+    while (type > 0 && kmip_tag_of_type(type) != object.tag) {
+        type--;
     }
     if (ttlv_find(block, TAG_WRAPPING_DATA).tag != 0) {
         return KMIP_FAIL(c, KMIP_NO_FEATURE, "wrapped keys are not supported");
     }
-    if (value.tag == 0) {
+    if (value.tag == 0 || type == 0 ||
+        (type == KMIP_CERTIFICATE) != (value.tag == TAG_CERTIFICATE_VALUE) ||
+        (type == KMIP_OPAQUE) != (value.tag == TAG_OPAQUE_VALUE)) {
         return KMIP_FAIL(c, KMIP_INVALID_FIELD,
                          "the object is missing, or its type is not supported");
     }
-    TRY(kmip_only(c, c->in, (const uint32_t[]){ TAG_OBJECT_TYPE, TAG_TEMPLATE, object.tag, 0 }));
-    TRY(take_template(c, TAG_TEMPLATE, &o));
-    TRY(take_field(c, &o, ATTR_TYPE, type));
-    TRY(take_field(c, &o, ATTR_CERTIFICATE_TYPE, ttlv_number_in(object, TAG_CERTIFICATE_TYPE)));
-    TRY(take_field(c, &o, ATTR_ALGORITHM, ttlv_number_in(block, TAG_ALGORITHM)));
-    TRY(take_field(c, &o, ATTR_LENGTH, ttlv_number_in(block, TAG_LENGTH)));
-    if (type == KMIP_SYMMETRIC && symmetric_type(&o) != 0 && value.type == TTLV_BYTES &&
+    TRY(take_field(c, o, ATTR_TYPE, type));
+    TRY(take_field(c, o, ATTR_CERTIFICATE_TYPE, ttlv_number_in(object, TAG_CERTIFICATE_TYPE)));
+    TRY(take_field(c, o, ATTR_ALGORITHM, ttlv_number_in(block, TAG_ALGORITHM)));
+    TRY(take_field(c, o, ATTR_LENGTH, ttlv_number_in(block, TAG_LENGTH)));
+    if (type == KMIP_SYMMETRIC && symmetric_type(o) != 0 && value.type == TTLV_BYTES &&
         (format == KMIP_RAW || format == KMIP_TRANSPARENT)) {
         TRY(kmip_only(c, ttlv_find(block, TAG_KEY_VALUE),
                       (const uint32_t[]){ TAG_KEY_MATERIAL, 0 }));
-        TRY(take_field(c, &o, ATTR_LENGTH, 8 * value.value.size));
-        TRY(is_readable(c, &o) ? kmip_unreadable_check_rules(c, &o)
-                               : kmip_unreadable_may_register(c, &o));
-        TRY(symmetric_template(c, &o, &list));
-    } else {
-        value = object;
-        TRY(value_template(c, &o, value.value.size, &list));
+        TRY(take_field(c, o, ATTR_LENGTH, 8 * value.value.size));
+        TRY(is_readable(c, o) ? kmip_unreadable_check_rules(c, o)
+                              : kmip_unreadable_may_register(c, o));
+        TRY(symmetric_template(c, o, &d->list));
+        return buf_append(&d->material, value.value, LIMIT_KMIP_VALUE);
     }
-    TRY((enum err)ringkeep_import(c->client, c->keyring, list.data, list.size, value.value.data,
-                                  value.value.size, true, kmip_take, &o));
-    return finish(c, &o);
+    if (type == KMIP_PRIVATE && !is_readable(c, o) &&
+        kmip_value(&o->list, ATTR_GENERATOR).tag == 0) {
+        return prepare_private(c, object.value, d);
+    }
+    TRY(value_template(c, o, object.value.size, &d->list));
+    return buf_append(&d->material, object.value, LIMIT_KMIP_VALUE);
+}
+
+enum err kmip_draft_store(struct kmip_call *c, struct kmip_draft *d)
+{
+    return (enum err)ringkeep_import(c->client, c->keyring, d->list.data, d->list.size,
+                                     d->material.data, d->material.size, true, kmip_take,
+                                     &d->object);
+}
+
+enum err kmip_register(struct kmip_call *c)
+{
+    KMIP_DRAFT_SCOPED d = { 0 };
+    const struct ttlv object =
+        ttlv_find(c->in, kmip_tag_of_type(ttlv_number_in(c->in, TAG_OBJECT_TYPE)));
+    TRY(take_template(c, TAG_TEMPLATE, &d.object));
+    TRY(kmip_draft_prepare(c, object, &d));
+    TRY(kmip_only(c, c->in, (const uint32_t[]){ TAG_OBJECT_TYPE, TAG_TEMPLATE, object.tag, 0 }));
+    TRY(kmip_draft_store(c, &d));
+    return finish(c, &d.object);
 }

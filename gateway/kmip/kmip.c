@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/crypt/base64.h"
+#include "base/crypt/key_der.h"
 #include "base/log.h"
 #include "gateway/kmip/call.h"
 #include "gateway/limits.h"
@@ -32,6 +33,7 @@ struct job {
 
 struct connection {
     struct job *job; /* NULL between requests */
+    char owner[LIMIT_KMIP_OWNER];
 };
 
 static void free_job(struct job *j)
@@ -80,12 +82,24 @@ static void done(void *arg)
     free_job(j);
 }
 
+static enum err identify(struct job *j)
+{
+    BUF_SCOPED certificate = { 0 };
+    struct connection *c = net_state(j->stream);
+    if (c->owner[0] == '\0') {
+        TRY(tls_peer_certificate(net_tls(j->stream), &certificate));
+        TRY(key_der_subject(buf_bytes(&certificate), c->owner, sizeof c->owner));
+    }
+    memcpy(j->call.owner, c->owner, sizeof c->owner);
+    return ERR_OK;
+}
+
 /* Authenticates the client for each request, because a connection can outlast its certificate. */
 static bool authenticate(struct job *j, uint8_t hash[X509_SPKI_HASH])
 {
     const struct gateway_kmip_config *c = &j->kmip->g->config->kmip;
     (void)net_address_text(net_address(j->stream), j->peer);
-    if (tls_peer_spki_hash(net_tls(j->stream), hash) != ERR_OK) {
+    if (tls_peer_spki_hash(net_tls(j->stream), hash) != ERR_OK || identify(j) != ERR_OK) {
         return false;
     }
     (void)base64_from(bytes_of(hash, X509_SPKI_HASH), j->accessor);
@@ -112,8 +126,7 @@ static void submit(struct job *j, const char *defect)
     uint8_t hash[X509_SPKI_HASH];
     j->call.client = k->mount->client;
     j->call.keyring = k->mount->keyring_id;
-    j->call.exports = k->g->config->kmip.export_keys;
-    j->call.accepts_unreadable = k->g->config->kmip.accept_unreadable;
+    j->call.config = &k->g->config->kmip;
     if (!authenticate(j, hash)) {
         refuse(j, KMIP_NOT_AUTHENTICATED,
                "the certificate has expired, or [kmip] allow does not list its key");

@@ -2,10 +2,14 @@
 /* Loads, saves, names and erases objects. */
 #include "gateway/kmip/object.h"
 
+#include <stdatomic.h>
+#include <stdio.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/parse.h"
 #include "client/named/key.h"
+#include "client/search.h"
 #include "proto/key/curve.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -13,9 +17,8 @@
 
 #define SPACE "kmip"
 #define FORMAT 0x540001u /* the tag of a record's only item */
+#define LEASE_S 3600u
 #define DATA_SCOPED __attribute__((cleanup(ringkeep_data_free))) struct ringkeep_data
-
-enum { LINK_PUBLIC = 0x102, LINK_PRIVATE };
 
 void kmip_object_drop(struct kmip_object *o)
 {
@@ -76,6 +79,7 @@ void kmip_describe(struct kmip_object *o)
     const struct curve_row *curve = curve_of_params(kmip_native(o, CKA_EC_PARAMS));
     const uint64_t type = native_number(o, CKA_KEY_TYPE);
     const bool secret = o->class == CKO_SECRET_KEY;
+    set_default(o, ATTR_LEASE, LEASE_S);
     if (o->class == CKO_DATA) {
         return;
     }
@@ -100,24 +104,28 @@ void kmip_describe(struct kmip_object *o)
     if (o->class != CKO_PUBLIC_KEY) {
         kmip_set_number(&o->list, ATTR_SENSITIVE, native_number(o, CKA_SENSITIVE));
         kmip_set_number(&o->list, ATTR_EXTRACTABLE, native_number(o, CKA_EXTRACTABLE));
+        kmip_set_number(&o->list, ATTR_ALWAYS_SENSITIVE, native_number(o, CKA_ALWAYS_SENSITIVE));
+        kmip_set_number(&o->list, ATTR_NEVER_EXTRACTABLE, native_number(o, CKA_NEVER_EXTRACTABLE));
     }
 }
 
-static void set_structure(struct kmip_object *o,
-                          enum kmip_kind kind,
-                          const struct ttlv_writer *fields)
+void kmip_link(struct kmip_object *o, unsigned type, const char *uid)
 {
-    o->list.error = fields->error == ERR_OK ? o->list.error : fields->error;
-    kmip_set(&o->list, kind, buf_bytes(&fields->buf));
-}
-
-void kmip_link(struct kmip_object *o, const uint8_t other_half[ID_SIZE])
-{
-    TTLV_SCOPED link = { 0 };
-    char uid[KMIP_UID];
-    ttlv_put_number(&link, TAG_LINK_TYPE, o->class == CKO_PUBLIC_KEY ? LINK_PRIVATE : LINK_PUBLIC);
-    ttlv_put_text(&link, TAG_LINKED_ID, hex_from(bytes_of(other_half, ID_SIZE), uid));
-    set_structure(o, ATTR_LINK, &link);
+    TTLV_SCOPED fields = { 0 };
+    ttlv_put_number(&fields, TAG_LINK_TYPE, type);
+    ttlv_put_text(&fields, TAG_LINKED_ID, uid);
+    struct kmip_attribute link = kmip_attribute_make(ATTR_LINK, buf_bytes(&fields.buf));
+    struct bytes rest = buf_bytes(&o->list.buf);
+    for (struct kmip_attribute a; kmip_attribute_next(&rest, &a);) {
+        if (a.kind == ATTR_LINK && ttlv_number_in(a.value, TAG_LINK_TYPE) == type) {
+            link.index = a.index;
+            break;
+        }
+        link.index = a.kind == ATTR_LINK && a.index >= link.index ? a.index + 1 : link.index;
+    }
+    o->list.error = fields.error == ERR_OK ? o->list.error : fields.error;
+    kmip_attribute_remove(&o->list, &link);
+    kmip_attribute_put(&o->list, &link);
 }
 
 bool kmip_is_guarded(const struct kmip_object *o)
@@ -127,14 +135,18 @@ bool kmip_is_guarded(const struct kmip_object *o)
            (extractable.tag != 0 && ttlv_number(extractable) == 0);
 }
 
-enum err kmip_may_export(struct kmip_call *c)
+enum err kmip_may_export(struct kmip_call *c, const struct kmip_object *o)
 {
     struct ringkeep_policies policies = { 0 };
-    TRY(c->exports ? (enum err)ringkeep_policies(c->client, c->keyring, &policies) : ERR_OK);
+    const bool pair = kmip_number(&o->list, ATTR_TYPE) == KMIP_PRIVATE &&
+                      kmip_value(&o->list, ATTR_GENERATOR).tag != 0;
+    const bool enabled = pair ? c->config->export_private_keys : c->config->export_keys;
+    TRY(enabled ? (enum err)ringkeep_policies(c->client, c->keyring, &policies) : ERR_OK);
     if (policies.effective[POLICY_READABLE_DERIVED] == 0) {
         return KMIP_FAIL(c, KMIP_DENIED,
-                         "readable keys and secrets require both [kmip] export_keys and a keyring "
-                         "created with --policy readable_derived=1");
+                         "readable keys and secrets require both [kmip] %s and a keyring "
+                         "created with --policy readable_derived=1",
+                         pair ? "export_private_keys" : "export_keys");
     }
     return ERR_OK;
 }
@@ -153,6 +165,11 @@ static unsigned state_of(const struct kmip_object *o, uint64_t now_s)
     const bool active = o->revision == 0 || kmip_passed(&o->list, ATTR_ACTIVATION,
                                                         changed_s > now_s ? changed_s : now_s);
     return active ? KMIP_ACTIVE : KMIP_PRE_ACTIVE;
+}
+
+void kmip_update_state(struct kmip_object *o, uint64_t now_s)
+{
+    kmip_set_number(&o->list, ATTR_STATE, state_of(o, now_s));
 }
 
 /* -- named keys ---------------------------------------------------------------------------- */
@@ -211,16 +228,29 @@ static enum err apply_version(struct kmip_call *c, unsigned flags, struct kmip_o
     if (o->revision == 0) {
         ttlv_put_text(&name, TAG_NAME_VALUE, label);
         ttlv_put_number(&name, TAG_NAME_TYPE, 1); /* uninterpreted text */
-        set_structure(o, ATTR_NAME, &name);
+        kmip_set_fields(&o->list, ATTR_NAME, &name);
         set_default(o, ATTR_CREATED, v.ids.created_s);
         if (v.ids.has_public) {
-            kmip_link(o, is_public ? v.ids.key_id : v.ids.public_id);
+            char uid[KMIP_UID];
+            kmip_link(o, is_public ? KMIP_TO_PRIVATE : KMIP_TO_PUBLIC,
+                      hex_from(bytes_of(is_public ? v.ids.key_id : v.ids.public_id, ID_SIZE), uid));
         }
     }
     return ERR_OK;
 }
 
 /* -- records ------------------------------------------------------------------------------- */
+
+enum err kmip_catch_up(struct kmip_call *c, bool insist)
+{
+    static _Atomic uint64_t retry_at_ms;
+    if (!insist && clock_mono_ms(clock_system()) < retry_at_ms) {
+        return ERR_NO_QUORUM;
+    }
+    const enum err e = client_catch_up(c->client, c->keyring, insist ? 0 : LIMIT_KMIP_MAJORITY_MS);
+    retry_at_ms = e == ERR_OK ? 0 : clock_mono_ms(clock_system()) + LIMIT_KMIP_MINORITY_MS;
+    return e;
+}
 
 static enum err load_record(struct kmip_call *c,
                             const uint8_t *id,
@@ -249,25 +279,46 @@ enum err kmip_load(struct kmip_call *c,
                    struct kmip_object *o)
 {
     kmip_object_drop(o);
-    enum err e = load_record(c, id, flags, o);
+    enum err e = load_record(c, id, flags & RINGKEEP_LINEARIZABLE, o);
     TRY(e == ERR_NOTFOUND ? ERR_OK : e);
     TRY((enum err)ringkeep_find_object(c->client, c->keyring, id, kmip_take, o));
     TRY(o->list.error);
     if (o->uid[0] == '\0' || (o->revision != 0 && native_number(o, CKA_PRIVATE) == 0)) {
         return ringkeep_logged_in(c->client, c->keyring) ? ERR_NOTFOUND : ERR_LOGIN_REQUIRED;
     }
-    e = apply_version(c, flags, o);
+    e = flags == KMIP_UNVERSIONED && o->revision != 0
+            ? ERR_OK
+            : apply_version(c, flags & RINGKEEP_LINEARIZABLE, o);
     TRY(e == ERR_NOTFOUND && o->revision != 0 ? ERR_OK : e);
     kmip_describe(o);
+    const struct bytes imported = kmip_value(&o->list, ATTR_IMPORTED_ID).value;
+    if (imported.size > 0) {
+        (void)snprintf(o->uid, sizeof o->uid, "%.*s", (int)imported.size,
+                       (const char *)imported.data);
+    }
+    if (o->revision != 0 && kmip_value(&o->list, ATTR_OWNER).tag == 0) {
+        kmip_set(&o->list, ATTR_OWNER, bytes_of_text(""));
+    }
     kmip_set(&o->list, ATTR_ID, bytes_of_text(o->uid));
-    kmip_set_number(&o->list, ATTR_STATE, state_of(o, c->now_s));
+    kmip_update_state(o, c->now_s);
     return o->list.error;
+}
+
+static enum err check_owner(struct kmip_call *c, const struct kmip_object *o)
+{
+    const struct bytes owner = kmip_value(&o->list, ATTR_OWNER).value;
+    if (!c->config->isolate_clients || bytes_equal(owner, bytes_of_text(c->owner))) {
+        return ERR_OK;
+    }
+    return KMIP_FAIL(c, KMIP_DENIED, "[kmip] isolate_clients is set, and the object %s",
+                     o->revision == 0  ? "was not created through KMIP"
+                     : owner.size == 0 ? "has no owner: run ringkeep-gateway kmip-assign"
+                                       : "belongs to another client");
 }
 
 enum err kmip_target(struct kmip_call *c, unsigned flags, struct kmip_object *o)
 {
     char text[RINGKEEP_NAME_MAX + 1];
-    uint8_t id[ID_SIZE];
     const struct ttlv given = ttlv_find(c->in, TAG_ID);
     enum err e = ERR_NOTFOUND;
     if (given.tag == 0 && c->placeholder[0] == '\0') {
@@ -275,14 +326,15 @@ enum err kmip_target(struct kmip_call *c, unsigned flags, struct kmip_object *o)
                          "no Unique Identifier, and no earlier batch item yielded exactly one");
     }
     if (kmip_text(given.tag == 0 ? bytes_of_text(c->placeholder) : given.value, text) &&
-        hex_to(text, id, ID_SIZE) == ERR_OK) {
-        (void)hex_from(bytes_of(id, ID_SIZE), c->current->uid);
-        e = kmip_load(c, id, flags, o);
+        strlen(text) < KMIP_UID) {
+        memcpy(c->current->uid, text, strlen(text) + 1);
+        e = kmip_by_uid(c, text, flags, o);
         /* This member may be behind another gateway's creation, so confirm the miss. */
         if (flags == 0 && e == ERR_NOTFOUND) {
-            e = kmip_load(c, id, RINGKEEP_LINEARIZABLE, o);
+            e = kmip_by_uid(c, text, RINGKEEP_LINEARIZABLE, o);
         }
     }
+    TRY(e == ERR_OK ? check_owner(c, o) : ERR_OK);
     return e == ERR_NOTFOUND ? KMIP_FAIL(c, KMIP_NOT_FOUND, "no object has this Unique Identifier")
                              : e;
 }
@@ -290,7 +342,8 @@ enum err kmip_target(struct kmip_call *c, unsigned flags, struct kmip_object *o)
 enum err kmip_save(struct kmip_call *c, struct kmip_object *o)
 {
     TTLV_SCOPED value = { 0 };
-    struct ringkeep_record record = { SPACE, o->uid, o->revision };
+    char hex[2 * ID_SIZE + 1];
+    struct ringkeep_record record = { SPACE, hex_from(bytes_of(o->id, ID_SIZE), hex), o->revision };
     const uint64_t changed_s = kmip_number(&o->list, ATTR_CHANGED);
     kmip_set_number(&o->list, ATTR_CHANGED, changed_s > c->now_s ? changed_s : c->now_s);
     TRY(o->list.error);
@@ -302,11 +355,31 @@ enum err kmip_save(struct kmip_call *c, struct kmip_object *o)
     return ERR_OK;
 }
 
+enum err kmip_update(struct kmip_call *c, struct kmip_object *o, kmip_edit *edit)
+{
+    uint8_t id[ID_SIZE];
+    enum err e = ERR_CONFLICT;
+    memcpy(id, o->id, ID_SIZE);
+    for (unsigned i = 0; i < LIMIT_KMIP_ATTEMPTS && e == ERR_CONFLICT; i++) {
+        TRY(i == 0 ? ERR_OK : kmip_load(c, id, RINGKEEP_LINEARIZABLE, o));
+        if (o->revision == 0) {
+            return KMIP_FAIL(c, KMIP_DENIED,
+                             "the key was not created through KMIP: manage it with ringkeep key");
+        }
+        e = edit(c, o);
+        e = e == ERR_OK ? kmip_save(c, o) : e;
+    }
+    return e;
+}
+
 /* -- names --------------------------------------------------------------------------------- */
 
+/* Imported identifiers, which end like versions, have one namespace for all types. */
 static struct ringkeep_record name_record(const char *name, bool is_public)
 {
-    return (struct ringkeep_record){ is_public ? "kmip-public-name" : "kmip-name", name, 0 };
+    return (struct ringkeep_record){ is_public && named_label_stem(name) == 0 ? "kmip-public-name"
+                                                                              : "kmip-name",
+                                     name, 0 };
 }
 
 static bool is_public_key(const struct kmip_object *o)
@@ -328,7 +401,7 @@ static enum err read_owner(struct kmip_call *c,
     return ERR_OK;
 }
 
-/* Loads the object that owns a name. Returns ERR_NOTFOUND if it was destroyed, freeing the name. */
+/* Loads the object that owns a name. Returns ERR_NOTFOUND if it was destroyed or renamed. */
 static enum err load_owner(struct kmip_call *c,
                            struct ringkeep_record *name,
                            unsigned flags,
@@ -336,7 +409,22 @@ static enum err load_owner(struct kmip_call *c,
 {
     uint8_t id[ID_SIZE];
     TRY(read_owner(c, name, flags, id));
-    return kmip_load(c, id, flags, o);
+    TRY(kmip_load(c, id, flags, o));
+    return kmip_state_claims(buf_bytes(&o->list.buf), name->name) ? ERR_OK : ERR_NOTFOUND;
+}
+
+enum err kmip_by_uid(struct kmip_call *c, const char *uid, unsigned flags, struct kmip_object *o)
+{
+    char name[KMIP_STATE_CLAIM];
+    uint8_t id[ID_SIZE];
+    const enum err e =
+        hex_to(uid, id, ID_SIZE) == ERR_OK ? kmip_load(c, id, flags, o) : ERR_NOTFOUND;
+    if (e != ERR_NOTFOUND || strlen(uid) > LIMIT_KMIP_ID) {
+        return e;
+    }
+    (void)snprintf(name, sizeof name, "%.*s" KMIP_STATE_ID_SUFFIX, (int)LIMIT_KMIP_ID, uid);
+    struct ringkeep_record record = name_record(name, false);
+    return load_owner(c, &record, flags, o);
 }
 
 enum err kmip_by_name(
@@ -358,49 +446,121 @@ enum err kmip_by_name(
                : kmip_load(c, is_public ? v.ids.public_id : v.ids.key_id, flags, o);
 }
 
-enum err kmip_claim(struct kmip_call *c, const char *name, const struct kmip_object *o)
+/* Finds the key that holds a name through its label. A renamed key's label holds nothing. */
+static enum err load_labeled(struct kmip_call *c,
+                             const char *name,
+                             bool is_public,
+                             struct kmip_object *o)
+{
+    struct ringkeep_named *key = NULL;
+    struct ringkeep_named_version v;
+    TRY((enum err)ringkeep_named_get(c->client, c->keyring, name, 0, &key));
+    const bool ordinary =
+        key->revision == 0 && ringkeep_named_select(key, 1, RINGKEEP_DECRYPT, &v) == 0;
+    ringkeep_named_free(key);
+    TRY(ordinary ? kmip_load(c, v.key_id, 0, o) : ERR_USAGE);
+    return o->revision == 0 || (!is_public && kmip_state_claims(buf_bytes(&o->list.buf), name))
+               ? ERR_OK
+               : ERR_NOTFOUND;
+}
+
+/* Reads a claim's revision, and fails unless the name is free or belongs to `o` or `from`. */
+static enum err check_claim(struct kmip_call *c,
+                            struct ringkeep_record *claim,
+                            const struct kmip_object *o,
+                            const struct kmip_object *from)
 {
     KMIP_OBJECT_SCOPED owner = { 0 };
-    struct ringkeep_record record = name_record(name, is_public_key(o));
-    if (named_label_stem(name) > 0) {
-        return KMIP_FAIL(c, KMIP_INVALID_FIELD,
-                         "names that end in @ and a number are reserved for versions");
+    enum err e = load_owner(c, claim, RINGKEEP_LINEARIZABLE, &owner);
+    e = e == ERR_NOTFOUND ? load_labeled(c, claim->name, is_public_key(o), &owner) : e;
+    if (e == ERR_USAGE ||
+        (e == ERR_OK && !id_equal(owner.id, o->id) && !id_equal(owner.id, from->id))) {
+        return KMIP_FAIL(c, KMIP_INVALID_FIELD, "another object has the name '%s'", claim->name);
     }
-    enum err e = load_owner(c, &record, RINGKEEP_LINEARIZABLE, &owner);
-    if (e == ERR_OK && memcmp(owner.id, o->id, ID_SIZE) == 0) {
-        return ERR_OK;
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}
+
+/* Rewrites even the object's own claim, so that a concurrent release or takeover of it fails. */
+static enum err write_claim(struct kmip_call *c,
+                            const char *name,
+                            const struct kmip_object *o,
+                            const struct kmip_object *from)
+{
+    struct ringkeep_record claim = name_record(name, is_public_key(o));
+    enum err e = ERR_CONFLICT;
+    for (unsigned i = 0; i < LIMIT_KMIP_ATTEMPTS && e == ERR_CONFLICT; i++) {
+        TRY(check_claim(c, &claim, o, from));
+        e = (enum err)ringkeep_record_put(c->client, c->keyring, &claim, o->id, ID_SIZE);
     }
-    if (e == ERR_NOTFOUND) {
-        struct ringkeep_named *key = NULL;
-        e = (enum err)ringkeep_named_get(c->client, c->keyring, name, RINGKEEP_LINEARIZABLE, &key);
-        ringkeep_named_free(key);
+    return e;
+}
+
+static enum err check_unreserved(struct kmip_call *c, const char *name)
+{
+    return named_label_stem(name) == 0
+               ? ERR_OK
+               : KMIP_FAIL(c, KMIP_INVALID_FIELD,
+                           "names that end in @ and a number are reserved for versions");
+}
+
+enum err kmip_check_name(struct kmip_call *c, const char *name, const struct kmip_object *o)
+{
+    struct ringkeep_record claim = name_record(name, is_public_key(o));
+    TRY(check_unreserved(c, name));
+    return check_claim(c, &claim, o, o);
+}
+
+enum err kmip_claim(struct kmip_call *c,
+                    const char *name,
+                    const struct kmip_object *o,
+                    const struct kmip_object *from)
+{
+    TRY(check_unreserved(c, name));
+    return write_claim(c, name, o, from);
+}
+
+enum err kmip_claim_all(struct kmip_call *c,
+                        const struct kmip_object *o,
+                        const struct kmip_object *replaced)
+{
+    char name[KMIP_STATE_CLAIM];
+    struct bytes rest = buf_bytes(&o->list.buf);
+    const struct bytes imported = kmip_value(&o->list, ATTR_IMPORTED_ID).value;
+    if (imported.size > 0) {
+        (void)snprintf(name, sizeof name, "%.*s" KMIP_STATE_ID_SUFFIX, (int)imported.size,
+                       (const char *)imported.data);
+        TRY(write_claim(c, name, o, o));
     }
-    if (e == ERR_NOTFOUND) {
-        e = (enum err)ringkeep_record_put(c->client, c->keyring, &record, o->id, ID_SIZE);
-    } else if (e == ERR_OK || e == ERR_USAGE) {
-        e = ERR_CONFLICT;
+    for (struct kmip_attribute a; kmip_attribute_next(&rest, &a);) {
+        const bool own =
+            kmip_unique_name(&a, name) &&
+            (replaced == NULL || !kmip_state_claims(buf_bytes(&replaced->list.buf), name));
+        TRY(own ? kmip_claim(c, name, o, o) : ERR_OK);
     }
-    return e == ERR_CONFLICT
-               ? KMIP_FAIL(c, KMIP_INVALID_FIELD, "another object has the name '%s'", name)
-               : e;
+    return ERR_OK;
+}
+
+void kmip_release(struct kmip_call *c, const struct ttlv_writer *list)
+{
+    KMIP_OBJECT_SCOPED owner = { 0 };
+    struct bytes rest = buf_bytes(&list->buf);
+    for (char name[KMIP_STATE_CLAIM]; kmip_state_next_claim(&rest, name);) {
+        struct ringkeep_record claim =
+            name_record(name, kmip_number(list, ATTR_TYPE) == KMIP_PUBLIC);
+        if (load_owner(c, &claim, 0, &owner) == ERR_NOTFOUND && claim.revision != 0) {
+            (void)ringkeep_record_delete(c->client, c->keyring, &claim);
+        }
+    }
 }
 
 /* Destroys the object first. Orphaned records are ignored, so failing to delete them is
  * harmless. */
 enum err kmip_erase(struct kmip_call *c, const struct kmip_object *o)
 {
-    char name[RINGKEEP_NAME_MAX + 1] = "";
-    uint8_t owner[ID_SIZE];
-    struct bytes rest = buf_bytes(&o->list.buf);
+    char hex[2 * ID_SIZE + 1];
+    const struct ringkeep_record state = { SPACE, hex_from(bytes_of(o->id, ID_SIZE), hex), 0 };
     TRY((enum err)ringkeep_destroy(c->client, c->keyring, o->id));
-    for (struct kmip_attribute a; kmip_attribute_next(&rest, &a);) {
-        struct ringkeep_record record = name_record(name, is_public_key(o));
-        if (kmip_unique_name(&a, name) && read_owner(c, &record, 0, owner) == ERR_OK &&
-            memcmp(owner, o->id, ID_SIZE) == 0) {
-            (void)ringkeep_record_delete(c->client, c->keyring, &record);
-        }
-    }
-    (void)ringkeep_record_delete(c->client, c->keyring,
-                                 &(struct ringkeep_record){ SPACE, o->uid, 0 });
+    kmip_release(c, &o->list);
+    (void)ringkeep_record_delete(c->client, c->keyring, &state);
     return ERR_OK;
 }

@@ -26,8 +26,27 @@ enum {
     KMIP_HMAC_SHA512 = 11,
     KMIP_EC = 26
 };
-enum { KMIP_RAW = 1, KMIP_PKCS1 = 3, KMIP_X509 = 5, KMIP_TRANSPARENT = 7 };
-enum { KMIP_SIGNS = 1, KMIP_VERIFIES = 2, KMIP_ENCRYPTS = 4, KMIP_DECRYPTS = 8, KMIP_MACS = 0x180 };
+enum {
+    KMIP_RAW = 1,
+    KMIP_PKCS1 = 3,
+    KMIP_PKCS8,
+    KMIP_X509,
+    KMIP_SEC1,
+    KMIP_TRANSPARENT,
+    KMIP_RSA_PRIVATE = 10,
+    KMIP_RSA_PUBLIC
+};
+enum {
+    KMIP_SIGNS = 1,
+    KMIP_VERIFIES = 2,
+    KMIP_ENCRYPTS = 4,
+    KMIP_DECRYPTS = 8,
+    KMIP_MAKES_MAC = 0x80,
+    KMIP_VERIFIES_MAC = 0x100,
+    KMIP_MACS = 0x180
+};
+enum { KMIP_SHA1 = 4, KMIP_SHA256 = 6, KMIP_SHA3_224 = 14 };
+enum { KMIP_TO_PUBLIC = 0x102, KMIP_TO_PRIVATE, KMIP_TO_REPLACEMENT = 0x106, KMIP_TO_REPLACED };
 
 struct kmip_object {
     uint8_t id[ID_SIZE];
@@ -48,21 +67,36 @@ bool kmip_take(void *arg, const struct ringkeep_object *found);
 struct bytes kmip_native(const struct kmip_object *o, uint32_t attribute);
 /* Sets the attributes that follow from a key's PKCS#11 attributes, unless they are set. */
 void kmip_describe(struct kmip_object *o);
-void kmip_link(struct kmip_object *o, const uint8_t other_half[ID_SIZE]);
+/* Adds a Link, or replaces the one of that type. */
+void kmip_link(struct kmip_object *o, unsigned type, const char *uid);
+void kmip_update_state(struct kmip_object *o, uint64_t now_s);
 /* Returns true if the object has Sensitive true or Extractable false. */
 bool kmip_is_guarded(const struct kmip_object *o);
-/* Fails unless both the gateway and the keyring allow handing out secrets. */
-enum err kmip_may_export(struct kmip_call *c) MUST_USE;
+/* Fails unless both the gateway and the keyring allow handing out such a secret. */
+enum err kmip_may_export(struct kmip_call *c, const struct kmip_object *o) MUST_USE;
 
-/* Loads an object and its attributes. `flags` is 0 or RINGKEEP_LINEARIZABLE. */
+/* Makes later reads reflect every acknowledged write. Unless `insist` is set, it soon gives up on
+ * a missing majority. */
+enum err kmip_catch_up(struct kmip_call *c, bool insist) MUST_USE;
+
+#define KMIP_UNVERSIONED 2u /* the caller knows that no named key has the object's label */
+/* Loads an object and its attributes. `flags` is 0, RINGKEEP_LINEARIZABLE or KMIP_UNVERSIONED. */
 enum err kmip_load(struct kmip_call *c,
                    const uint8_t id[ID_SIZE],
                    unsigned flags,
                    struct kmip_object *o) MUST_USE;
-/* Loads the object that the request names. A miss is confirmed with a linearizable read. */
+enum err kmip_by_uid(struct kmip_call *c,
+                     const char *uid,
+                     unsigned flags,
+                     struct kmip_object *o) MUST_USE;
+/* Loads the object that the request names, if the client may use it. A miss is confirmed with a
+ * linearizable read. */
 enum err kmip_target(struct kmip_call *c, unsigned flags, struct kmip_object *o) MUST_USE;
 /* Writes the object's record. Returns ERR_CONFLICT if it has changed since it was loaded. */
 enum err kmip_save(struct kmip_call *c, struct kmip_object *o) MUST_USE;
+/* Edits and saves a loaded object. After a conflict, it loads the object and edits it again. */
+typedef enum err kmip_edit(struct kmip_call *c, struct kmip_object *o);
+enum err kmip_update(struct kmip_call *c, struct kmip_object *o, kmip_edit *edit) MUST_USE;
 enum err kmip_erase(struct kmip_call *c, const struct kmip_object *o) MUST_USE;
 
 /* Finds an object by name. Public keys have a separate namespace, so a pair can share a name. */
@@ -71,7 +105,22 @@ enum err kmip_by_name(struct kmip_call *c,
                       bool is_public,
                       unsigned flags,
                       struct kmip_object *o) MUST_USE;
-/* Gives a saved object its name, atomically. ERR_REFUSED: the name is taken or reserved. */
-enum err kmip_claim(struct kmip_call *c, const char *name, const struct kmip_object *o) MUST_USE;
+/* Returns ERR_REFUSED if the name is reserved, or belongs to another object than `o`. */
+enum err kmip_check_name(struct kmip_call *c,
+                         const char *name,
+                         const struct kmip_object *o) MUST_USE;
+/* Atomically gives an object a name that its saved attributes have. The name must be free, or
+ * belong to `o` or `from`. Fails like kmip_check_name. */
+enum err kmip_claim(struct kmip_call *c,
+                    const char *name,
+                    const struct kmip_object *o,
+                    const struct kmip_object *from) MUST_USE;
+/* Claims the object's imported identifier and its names, except those that the optional `replaced`
+ * has. */
+enum err kmip_claim_all(struct kmip_call *c,
+                        const struct kmip_object *o,
+                        const struct kmip_object *replaced) MUST_USE;
+/* Deletes the claims that these earlier attributes had, if they have become free. */
+void kmip_release(struct kmip_call *c, const struct ttlv_writer *list);
 
 #endif

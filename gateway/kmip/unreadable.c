@@ -33,15 +33,18 @@ static bool asks_for_export(const struct kmip_object *o)
 
 static enum err refuse(struct kmip_call *c)
 {
-    return KMIP_FAIL(c, KMIP_DENIED,
-                     "Get could never return this key. It returns symmetric keys that are not "
-                     "Sensitive, and requires " REMEDY ". If the client never fetches the key, set "
-                     "Extractable to false, or set [kmip] accept_unreadable");
+    return KMIP_FAIL(
+        c, KMIP_DENIED,
+        "Get could never return this key. It returns keys that are not "
+        "Sensitive, and requires " REMEDY
+        " (export_private_keys for a generated pair). If the client never fetches the key, set "
+        "Extractable to false, or set [kmip] accept_unreadable");
 }
 
 enum err kmip_unreadable_may_create(struct kmip_call *c, const struct kmip_object *o)
 {
-    return c->accepts_unreadable || has_consent(o) || !asks_for_export(o) ? ERR_OK : refuse(c);
+    return c->config->accept_unreadable || has_consent(o) || !asks_for_export(o) ? ERR_OK
+                                                                                 : refuse(c);
 }
 
 enum err kmip_unreadable_may_register(struct kmip_call *c, struct kmip_object *o)
@@ -55,7 +58,7 @@ enum err kmip_unreadable_may_register(struct kmip_call *c, struct kmip_object *o
     if (has_consent(o)) {
         return ERR_OK;
     }
-    if (!c->accepts_unreadable && (!kmip_is_guarded(o) || asks_for_export(o))) {
+    if (!c->config->accept_unreadable && (!kmip_is_guarded(o) || asks_for_export(o))) {
         const enum err e = refuse(c);
         log_warn("kmip: Register refused: %s", c->text); /* few databases show the message */
         return e;

@@ -22,11 +22,33 @@ static struct ttlv next_value(struct bytes *attributes, const char *name)
     return (struct ttlv){ 0 };
 }
 
-bool kmip_state_next_name(struct bytes *attributes, struct bytes *name)
+bool kmip_state_next_claim(struct bytes *attributes, char name[KMIP_STATE_CLAIM])
 {
-    const struct ttlv value = next_value(attributes, "Name");
-    *name = ttlv_find(value, TAG_NAME_VALUE).value;
-    return value.tag != 0;
+    for (struct ttlv t; ttlv_next(attributes, &t);) {
+        const struct bytes kind = ttlv_find(t, TAG_ATTRIBUTE_NAME).value;
+        const struct ttlv value = ttlv_find(t, TAG_ATTRIBUTE_VALUE);
+        const bool is_id = bytes_equal(kind, bytes_of_text(KMIP_STATE_IMPORTED_ID));
+        const bool is_name = bytes_equal(kind, bytes_of_text("Name")) ||
+                             bytes_equal(kind, bytes_of_text(KMIP_STATE_NEXT_NAME));
+        const struct bytes text = is_id ? value.value : ttlv_find(value, TAG_NAME_VALUE).value;
+        const char *suffix = is_id ? KMIP_STATE_ID_SUFFIX : "";
+        if ((is_id || is_name) && text.size > 0 && text.size + strlen(suffix) < KMIP_STATE_CLAIM) {
+            bytes_copy(name, text);
+            memcpy(name + text.size, suffix, strlen(suffix) + 1);
+            return true;
+        }
+    }
+    return false;
+}
+
+bool kmip_state_claims(struct bytes attributes, const char *name)
+{
+    for (char own[KMIP_STATE_CLAIM]; kmip_state_next_claim(&attributes, own);) {
+        if (strcmp(own, name) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static struct ttlv value_of(struct bytes record, const char *name)

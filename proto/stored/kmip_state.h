@@ -5,10 +5,20 @@
 
 #include "base/bytes.h"
 
+/* An imported object keeps its Unique Identifier in this attribute, and claims it as a name with
+ * the suffix. No client can choose a name that ends like a version. */
+#define KMIP_STATE_IMPORTED_ID "y-ringkeep-id"
+#define KMIP_STATE_ID_SUFFIX "/id@1"
+#define KMIP_STATE_NEXT_NAME "y-ringkeep-next-name" /* reserves a name during a rename */
+#define KMIP_STATE_CLAIM 256u
+
 /* The record's attributes; empty if it is malformed. */
 struct bytes kmip_state_attributes(struct bytes value);
-/* Takes attributes off the list, up to and including the next Name. False at the end. */
-bool kmip_state_next_name(struct bytes *attributes, struct bytes *name);
+/* Takes attributes off the list, up to and including the next that may have a claim, and copies
+ * that claim's name. False at the end. */
+bool kmip_state_next_claim(struct bytes *attributes, char name[KMIP_STATE_CLAIM]);
+/* Whether the attributes support a claim. A claim without that support is free. */
+bool kmip_state_claims(struct bytes attributes, const char *name);
 /* Returns a positive number if a is newer than b, and a negative one if older. The life cycle stage
  * outranks the last change time, so choosing the newer record never undoes a revocation. */
 int kmip_state_compare(struct bytes a, struct bytes b);

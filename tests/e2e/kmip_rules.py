@@ -29,6 +29,10 @@ class Date(int):
     pass
 
 
+class Interval(int):
+    pass
+
+
 def encode(tag, value):
     """A dict is a structure, and a list repeats its tag."""
     if isinstance(value, list):
@@ -38,7 +42,7 @@ def encode(tag, value):
     elif isinstance(value, (str, bytes)):
         kind, data = (7, value.encode()) if isinstance(value, str) else (8, value)
     else:
-        kind, size = {int: (2, 4), bool: (6, 8), Date: (9, 8)}.get(type(value), (5, 4))
+        kind, size = {int: (2, 4), bool: (6, 8), Date: (9, 8), Interval: (10, 4)}.get(type(value), (5, 4))
         data = int(getattr(value, "value", value)).to_bytes(size, "big")
     return (E.Tags[tag.upper()].value << 40 | kind << 32 | len(data)).to_bytes(8, "big") + data + bytes(-len(data) % 8)
 
@@ -221,6 +225,21 @@ def attributes(r):
     check("the access log names the client", FIRST.logged("kmip", "activate", ids[2], accessor))
 
 
+def names(r, other):
+    one, two = r.create(named("first")), r.create()
+    r.ask("modify_attribute", one, attribute=named("second"))
+    check("a key is renamed", [other.locate(named(n)) for n in ("first", "second")], [[], [one]])
+    check("a taken or reserved name is refused", ([other.ask("add_attribute", two, attribute=named(n)) for n in ("second", "7/id@1")],
+          r.get("name_value", "get_attributes", two)), (["INVALID_FIELD"] * 2, []))
+    other.ask("add_attribute", two, attribute=named("first"))
+    check("the former name is free, and Locate takes a template", r.locate(template_attribute={"attribute": named("first")}), [two])
+    r.ask("delete_attribute", two, attribute_name="Name")
+    check("a name is removed", other.locate(named("first")), [])
+    (new,) = r.get("unique_identifier", "rekey", one)
+    check("ReKey moves the name and links the keys", (other.locate(named("second")), r.get("name_value", "get_attributes", one),
+          [r.get("linked_object_identifier", "get_attributes", k, attribute_name="Link") for k in (one, new)]), ([new], [], [[new], [one]]))
+
+
 def bad_input(r):
     query, deep = ("query", {"query_function": E.QueryFunction(1)}), {}
     good = message(query)
@@ -233,7 +252,7 @@ def bad_input(r):
                        "KMIP 2.0": message(query, protocol_version=version(0, 2))}.items():
         check(f"invalid message: {what}", Raw(FIRST).send(data), "INVALID_MESSAGE")
     check("Maximum Response Size is enforced", r.send(message(query, maximum_response_size=256)), "RESPONSE_TOO_LARGE")
-    check("Sign is unsupported, as is Encrypt in KMIP 1.1", [r.ask("sign"), r.ask("encrypt", minor=1)], ["OPERATION_NOT_SUPPORTED"] * 2)
+    check("Certify is unsupported, as is Encrypt in KMIP 1.1", [r.ask("certify"), r.ask("encrypt", minor=1)], ["OPERATION_NOT_SUPPORTED"] * 2)
     for what, more in (("Usage Limits", attribute("Usage Limits", {})), ("a NUL", named("a\0b")), ("a long name", named("n" * 256))):
         check(f"Create refuses {what}", r.ask("create", **aes(more)), "INVALID_FIELD")
     check("a client key that is not in the allow list is refused", Raw(FIRST, "unlisted").send(good), "AUTHENTICATION_NOT_SUCCESSFUL")
@@ -286,6 +305,7 @@ def guarded():
         ciphers(p, r)
         pairs(p, r)
     attributes(r)
+    names(r, Raw(SECOND))
     bad_input(r)
 
 
@@ -350,5 +370,6 @@ def create():
         peer.create_key_pair(RSA, 2048, public_usage_mask=[USE.VERIFY], private_usage_mask=[USE.SIGN])
 
 
-{"create": create, "guarded": guarded, "exporting": exporting, "unreadable": unreadable, "withheld": withheld, "stress": stress}[sys.argv[1]]()
-sys.exit(1 if failed else 0)
+if __name__ == "__main__":
+    {"create": create, "guarded": guarded, "exporting": exporting, "unreadable": unreadable, "withheld": withheld, "stress": stress}[sys.argv[1]]()
+    sys.exit(1 if failed else 0)

@@ -70,12 +70,12 @@ static void stored(struct bytes data)
     const struct key_rename *rename = NULL;
     struct fuzz_input in = fuzz_open(data.data, data.size);
     const struct bytes first = fuzz_bytes(&in, data.size / 2), second = fuzz_bytes(&in, data.size);
-    struct bytes attributes = kmip_state_attributes(data), name;
+    struct bytes attributes = kmip_state_attributes(data);
     merge(first, second);
     fuzz_must(kmip_state_compare(first, second) == -kmip_state_compare(second, first),
               "KMIP records have an order");
-    while (kmip_state_next_name(&attributes, &name)) {
-        fuzz_must(name.size < data.size, "a name is part of its record");
+    for (char name[KMIP_STATE_CLAIM]; kmip_state_next_claim(&attributes, name);) {
+        fuzz_must(strlen(name) < data.size, "a name is part of its record");
     }
     fuzz_must(key_label_parse(data).name.size <= data.size, "a name is part of its label");
     fuzz_must(inventory_add(&v, secret, data) == ERR_OK && inventory_group(&v) == ERR_OK &&

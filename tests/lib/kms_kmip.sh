@@ -14,10 +14,10 @@ kmip_certify() (
     echo "allow = $(eval "$(recipe kmip sh | grep ^openssl)")"
 )
 
-both_up() { # both_up NAME PORT [LINE...]: starts a gateway with KMS, and KMIP at PORT + 2; LINEs go in [kmip]
+both_up() { # both_up NAME PORT [LINE...]: starts a gateway with KMS, and shared KMIP at PORT + 2; LINEs go in [kmip]
     gateway_configure "$1" "$2" && {
         recipe kubernetes ini | sed 's|/run/ringkeep-gateway/||'
-        recipe kmip ini | sed "s/0.0.0.0:5696/127.0.0.1:$(($2 + 2))/"
+        recipe kmip ini | sed "s/0.0.0.0:5696/127.0.0.1:$(($2 + 2))/; /^isolate_clients/d"
         kmip_certify "$1" && printf '%s\n' "${@:3}"
     } >>"$DIR/$1/gateway.conf" && gateway_up "$1" "$2"
 }

@@ -1,0 +1,341 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Imports objects from another server, and assigns objects to clients. */
+#include "gateway/kmip/admin.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "client/link/virtual.h"
+#include "gateway/kmip/create.h"
+#include "gateway/kmip/import_file.h"
+#include "gateway/kmip/index.h"
+#include "gateway/kmip/material.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/stored/kind.h"
+
+static enum err read_file(struct kmip_call *c, const char *path, struct buf *out)
+{
+    FD_SCOPED fd = strcmp(path, "-") == 0 ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC);
+    const enum err e = fd < 0 ? ERR_IO : buf_read(out, fd, LIMIT_KMIP_IMPORT);
+    return e == ERR_OK ? e
+                       : KMIP_FAIL(c, KMIP_INVALID_FIELD, "cannot read %s: %s", path,
+                                   e == ERR_IO ? strerror(errno) : err_text(e));
+}
+
+static enum err no_password(void *arg, uint8_t *out, size_t capacity, size_t *size)
+{
+    (void)arg, (void)out, (void)capacity, (void)size;
+    return ERR_PIN_INCORRECT;
+}
+
+static enum err read_owner(struct kmip_call *c, const char *path)
+{
+    BUF_SCOPED content = { 0 };
+    KEYFILE_SCOPED file = { .count = 0 };
+    TRY(read_file(c, path, &content));
+    const enum err e = x509_keyfile_read(buf_bytes(&content), no_password, NULL, &file);
+    for (size_t i = 0; e == ERR_OK && i < file.count; i++) {
+        if (file.item[i].kind == KEYFILE_CERTIFICATE) {
+            return key_der_subject(buf_bytes(&file.item[i].der), c->owner, sizeof c->owner);
+        }
+    }
+    return KMIP_FAIL(c, KMIP_INVALID_FIELD, "--owner: %s is not a certificate in PEM or DER", path);
+}
+
+static void set_up(const struct gateway *g, const struct gateway_mount *m, struct kmip_call *c)
+{
+    c->client = m->client;
+    c->keyring = m->keyring_id;
+    c->config = &g->config->kmip;
+    c->now_s = clock_wall_s(clock_system());
+}
+
+static enum err begin(struct gateway *g,
+                      const char *certificate,
+                      bool needs_owner,
+                      struct kmip_call *c)
+{
+    struct gateway_mount *m = gateway_mount_find(g, g->config->kmip.mount);
+    if (m == NULL) {
+        return KMIP_FAIL(c, KMIP_INVALID_FIELD,
+                         "the configuration has no [kmip] section with a mount");
+    }
+    if (certificate == NULL && needs_owner) {
+        return KMIP_FAIL(c, KMIP_INVALID_FIELD,
+                         "add --owner with the certificate of the client that uses the objects");
+    }
+    TRY(certificate == NULL ? ERR_OK : read_owner(c, certificate));
+    TRY(gateway_mount_check(m));
+    set_up(g, m, c);
+    return kmip_catch_up(c, true);
+}
+
+/* -- import -------------------------------------------------------------------------------- */
+
+struct item {
+    struct kmip_draft draft;
+    bool present; /* an earlier import stored it */
+};
+
+struct import {
+    json_t *entries, *dropped;
+    json_t *ids, *names[2]; /* sets; public keys have their own names */
+    struct item *items;
+    size_t count, at, added;
+};
+
+static void import_drop(struct import *im)
+{
+    for (size_t i = 0; i < im->count; i++) {
+        kmip_draft_drop(&im->items[i].draft);
+    }
+    free(im->items);
+    json_decref(im->entries);
+    json_decref(im->dropped);
+    json_decref(im->ids);
+    json_decref(im->names[0]);
+    json_decref(im->names[1]);
+}
+
+static enum err read_entries(struct kmip_call *c, const char *path, struct import *im)
+{
+    BUF_SCOPED text = { 0 };
+    json_error_t error;
+    const char *why = "is too large";
+    TRY(read_file(c, path, &text));
+    if (text_clean(&text, LIMIT_KMIP_IMPORT, &why) != ERR_OK) {
+        return KMIP_FAIL(c, KMIP_INVALID_FIELD, "%s %s", path, why);
+    }
+    im->entries = json_loadb((const char *)text.data, text.size, JSON_REJECT_DUPLICATES, &error);
+    if (im->entries == NULL) { /* jansson's text could quote a key */
+        return KMIP_FAIL(c, KMIP_INVALID_FIELD,
+                         "%s has invalid JSON or a repeated field at line %d, column %d", path,
+                         error.line, error.column);
+    }
+    const size_t count = json_array_size(im->entries);
+    if (count == 0 || count > LIMIT_OBJECTS_PER_KEYRING) {
+        return KMIP_FAIL(c, KMIP_INVALID_FIELD, "%s must be a JSON list of 1 to %u objects", path,
+                         LIMIT_OBJECTS_PER_KEYRING);
+    }
+    im->items = calloc(count, sizeof *im->items);
+    im->count = im->items == NULL ? 0 : count;
+    return im->items == NULL ? ERR_NOMEM : ERR_OK;
+}
+
+static enum err add_unique(struct kmip_call *c, json_t *set, const char *what, const char *text)
+{
+    if (json_object_get(set, text) != NULL) {
+        return KMIP_FAIL(c, KMIP_INVALID_FIELD, "the file has the %s '%s' twice", what, text);
+    }
+    return json_object_set_new_nocheck(set, text, json_true()) == 0 ? ERR_OK : ERR_NOMEM;
+}
+
+/* Fails unless the stored object has the value of the draft, of which `trial` is a session copy. */
+static enum err check_same(struct kmip_call *c,
+                           const struct kmip_draft *d,
+                           const struct kmip_object *trial,
+                           const struct kmip_object *stored)
+{
+    TTLV_SCOPED fields = { 0 };
+    uint8_t own[STORED_FINGERPRINT], other[STORED_FINGERPRINT];
+    stored_fingerprint(buf_bytes(&trial->native), own);
+    stored_fingerprint(buf_bytes(&stored->native), other);
+    bool same = trial->class == stored->class && memory_equal(own, other, sizeof own) &&
+                (trial->class == CKO_DATA || bytes_equal(kmip_native(trial, CKA_SENSITIVE),
+                                                         kmip_native(stored, CKA_SENSITIVE)));
+    if (same && !kmip_is_guarded(stored)) {
+        TRY(kmip_fields(c, stored, 0, &fields));
+        const struct bytes value = buf_bytes(&fields.buf);
+        same = secret_equal(stored->class == CKO_DATA ? value : kmip_material(value).value,
+                            buf_bytes(&d->material));
+    }
+    if (same && c->owner[0] != '\0' &&
+        !bytes_equal(kmip_value(&stored->list, ATTR_OWNER).value, bytes_of_text(c->owner))) {
+        return KMIP_FAIL(c, KMIP_DENIED,
+                         "it is already stored with another owner: run kmip-assign");
+    }
+    return same ? ERR_OK : KMIP_FAIL(c, KMIP_INVALID_FIELD, "another object has this identifier");
+}
+
+static enum err check_item(struct kmip_call *c, struct import *im, struct item *item)
+{
+    TTLV_SCOPED object = { 0 };
+    KMIP_OBJECT_SCOPED trial = { 0 };
+    KMIP_OBJECT_SCOPED stored = { 0 };
+    char name[RINGKEEP_NAME_MAX + 1];
+    struct kmip_draft *d = &item->draft;
+    TRY(kmip_import_entry(c, json_array_get(im->entries, im->at), &d->object, &object,
+                          im->dropped));
+    TRY(add_unique(c, im->ids, "identifier", d->object.uid));
+    TRY(kmip_draft_prepare(c, ttlv_head(object.buf.data), d));
+    TRY((enum err)ringkeep_import(c->client, c->keyring, d->list.data, d->list.size,
+                                  d->material.data, d->material.size, false, kmip_take, &trial));
+    const enum err e = kmip_by_uid(c, d->object.uid, 0, &stored);
+    item->present = e == ERR_OK;
+    TRY(item->present ? check_same(c, d, &trial, &stored) : e == ERR_NOTFOUND ? ERR_OK : e);
+    TRY(item->present ? kmip_load(c, stored.id, 0, &d->object) : ERR_OK);
+    struct bytes rest = buf_bytes(&d->object.list.buf);
+    for (struct kmip_attribute a; kmip_attribute_next(&rest, &a);) {
+        if (!kmip_unique_name(&a, name)) {
+            continue;
+        }
+        TRY(add_unique(c, im->names[kmip_number(&d->object.list, ATTR_TYPE) == KMIP_PUBLIC], "name",
+                       name));
+        TRY(kmip_check_name(c, name, &d->object));
+    }
+    return ERR_OK;
+}
+
+static enum err store_item(struct kmip_call *c, struct import *im, struct item *item)
+{
+    struct kmip_object *o = &item->draft.object;
+    if (item->present) { /* an interruption may have left it without its names */
+        return kmip_claim_all(c, o, NULL);
+    }
+    TRY(kmip_draft_store(c, &item->draft));
+    TRY(kmip_publish(c, &o, 1));
+    im->added++;
+    return ERR_OK;
+}
+
+static enum err import_items(struct kmip_call *c, struct import *im)
+{
+    for (im->at = 0; im->at < im->count; im->at++) {
+        TRY(check_item(c, im, &im->items[im->at]));
+    }
+    for (im->at = 0; im->at < im->count; im->at++) {
+        TRY(store_item(c, im, &im->items[im->at]));
+    }
+    return ERR_OK;
+}
+
+/* Undoes the import after a refusal. After an outage, repeating the command continues it. */
+static void give_up(struct kmip_call *c, struct import *im, enum err e)
+{
+    const char *id = json_string_value(json_object_get(json_array_get(im->entries, im->at), "id"));
+    bool clean = err_class_of(e) == ERR_CLASS_CALLER || e == ERR_FULL || im->count == 0;
+    kmip_explain_error(c, e);
+    if (im->count == 0) {
+        log_error("%s", c->text);
+    } else {
+        log_error("entry %zu, '%.200s': %s", im->at + 1, id == NULL ? "" : id, c->text);
+    }
+    for (size_t i = 0; clean && im->added > 0 && i < im->at; i++) {
+        clean = im->items[i].present || kmip_erase(c, &im->items[i].draft.object) == ERR_OK;
+    }
+    log_error("%s",
+              clean ? "nothing was imported" : "the import is incomplete: repeat the command");
+}
+
+enum err kmip_admin_import(struct gateway *g, const char *path, const char *certificate)
+{
+    __attribute__((cleanup(import_drop))) struct import im = {
+        .dropped = json_object(), .ids = json_object(), .names = { json_object(), json_object() }
+    };
+    struct kmip_call c = { .current = c.outcomes };
+    enum err e = begin(g, certificate, g->config->kmip.isolate_clients, &c);
+    e = e == ERR_OK ? read_entries(&c, path, &im) : e;
+    e = e == ERR_OK ? import_items(&c, &im) : e;
+    if (e != ERR_OK) {
+        give_up(&c, &im, e);
+        return e;
+    }
+    for (void *i = json_object_iter(im.dropped); i != NULL;
+         i = json_object_iter_next(im.dropped, i)) {
+        log_warn("left out the attribute '%s'", json_object_iter_key(i));
+    }
+    log_info("imported %zu objects; %zu were already present", im.added, im.count - im.added);
+    return ERR_OK;
+}
+
+/* -- owners -------------------------------------------------------------------------------- */
+
+struct owned {
+    struct bytes owner;
+    struct buf *ids;
+};
+
+static enum err take_owned(void *arg, const struct kmip_object *o, uint64_t order)
+{
+    const struct owned *s = arg;
+    (void)order;
+    return o->revision != 0 && bytes_equal(kmip_value(&o->list, ATTR_OWNER).value, s->owner)
+               ? buf_append(s->ids, bytes_of(o->id, ID_SIZE), LIMIT_KMIP_INDEX)
+               : ERR_OK;
+}
+
+static enum err find_owned(struct kmip_call *c, const char *owner, struct buf *ids)
+{
+    return kmip_index_each(c, bytes_of(NULL, 0), take_owned,
+                           &(struct owned){ bytes_of_text(owner), ids });
+}
+
+static enum err set_owner(struct kmip_call *c, struct kmip_object *o)
+{
+    kmip_set(&o->list, ATTR_OWNER, bytes_of_text(c->owner));
+    return ERR_OK;
+}
+
+static enum err assign(struct kmip_call *c, const char *which)
+{
+    KMIP_OBJECT_SCOPED o = { 0 };
+    BUF_SCOPED ids = { 0 };
+    const bool unowned = strcmp(which, "unowned") == 0;
+    const enum err e = unowned ? ERR_NOTFOUND : kmip_by_uid(c, which, 0, &o);
+    TRY(e == ERR_OK         ? buf_append(&ids, bytes_of(o.id, ID_SIZE), ID_SIZE)
+        : e == ERR_NOTFOUND ? ERR_OK
+                            : e);
+    TRY(ids.size == 0 && which[0] != '\0' ? find_owned(c, unowned ? "" : which, &ids) : ERR_OK);
+    if (ids.size == 0 && !unowned) {
+        return KMIP_FAIL(c, KMIP_NOT_FOUND, "no object has the identifier or owner '%s'", which);
+    }
+    for (size_t at = 0; at < ids.size; at += ID_SIZE) {
+        TRY(kmip_load(c, ids.data + at, 0, &o));
+        TRY(kmip_update(c, &o, set_owner));
+    }
+    log_info("assigned %zu objects to %s", ids.size / ID_SIZE, c->owner);
+    return ERR_OK;
+}
+
+enum err kmip_admin_assign(struct gateway *g, const char *which, const char *certificate)
+{
+    struct kmip_call c = { .current = c.outcomes };
+    enum err e = begin(g, certificate, true, &c);
+    e = e == ERR_OK ? assign(&c, which) : e;
+    if (e != ERR_OK) {
+        kmip_explain_error(&c, e);
+        log_error("%s", c.text);
+    }
+    return e;
+}
+
+void kmip_admin_survey(const struct gateway *g, const struct gateway_mount *m)
+{
+    BUF_SCOPED ids = { 0 };
+    struct kmip_call c = { .current = c.outcomes };
+    set_up(g, m, &c);
+    const enum err e = find_owned(&c, "", &ids);
+    if (e != ERR_OK) {
+        kmip_explain_error(&c, e);
+        log_warn("kmip: cannot index the keyring: %s", c.text);
+    } else if (ids.size > 0 && c.config->isolate_clients) {
+        log_warn("kmip: %zu objects have no owner, so no client can use them: run ringkeep-gateway "
+                 "kmip-assign",
+                 ids.size / ID_SIZE);
+    }
+}
+
+unsigned kmip_admin_refresh(const struct gateway *g, const struct gateway_mount *m)
+{
+    struct kmip_call c = { .current = c.outcomes };
+    set_up(g, m, &c);
+    const enum err e = kmip_index_each(&c, bytes_of(NULL, 0), NULL, NULL);
+    return e == ERR_OK && !client_is_virtual(c.client, c.keyring) ? LIMIT_GATEWAY_CHECK_MS
+                                                                  : LIMIT_GATEWAY_UPKEEP_MS;
+}

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The KMIP commands of ringkeep-gateway, and its periodic tasks. They block, and log why they
+ * fail. `certificate` is the path of the owner's client certificate, or NULL. */
+#ifndef RINGKEEP_GATEWAY_KMIP_ADMIN_H
+#define RINGKEEP_GATEWAY_KMIP_ADMIN_H
+
+#include "gateway/gateway.h"
+
+/* Imports all objects of a file, or none. The path "-" is standard input. */
+enum err kmip_admin_import(struct gateway *g, const char *path, const char *certificate) MUST_USE;
+/* `which` is a Unique Identifier, the subject of an earlier owner, or "unowned". */
+enum err kmip_admin_assign(struct gateway *g, const char *which, const char *certificate) MUST_USE;
+/* Builds the index, and warns of objects that isolation hides from every client. */
+void kmip_admin_survey(const struct gateway *g, const struct gateway_mount *m);
+/* Updates the index so that Locate has little to load. Returns the milliseconds until the next
+ * call. */
+unsigned kmip_admin_refresh(const struct gateway *g, const struct gateway_mount *m);
+
+#endif

@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Locate. It follows a name's claim, and asks the index for all other attributes. */
+#include <stdlib.h>
+
+#include "client/link/virtual.h"
+#include "gateway/kmip/index.h"
+
+#define ONLINE 1u
+
+struct match {
+    uint64_t order;
+    char uid[KMIP_UID];
+};
+
+struct search {
+    struct ttlv_writer filters;
+    struct buf found; /* of struct match */
+};
+
+static void search_drop(struct search *s)
+{
+    ttlv_drop(&s->filters);
+    buf_drop(&s->found);
+}
+
+/* Two instances of a date select the range between them. */
+static bool in_range(struct bytes filters, const struct kmip_attribute *has)
+{
+    const int64_t date = (int64_t)ttlv_number(has->value);
+    bool from = false, until = false;
+    for (struct kmip_attribute a; kmip_attribute_next(&filters, &a);) {
+        if (bytes_equal(a.name, has->name)) {
+            from = from || (int64_t)ttlv_number(a.value) <= date;
+            until = until || (int64_t)ttlv_number(a.value) >= date;
+        }
+    }
+    return from && until;
+}
+
+/* A mask or a structure matches if it has the bits or fields that are wanted. */
+static bool value_matches(struct bytes filters,
+                          struct ttlv wanted,
+                          const struct kmip_attribute *has)
+{
+    if (wanted.type != has->value.type) {
+        return false;
+    }
+    if (has->kind == ATTR_USAGE) {
+        return (ttlv_number(wanted) & ~ttlv_number(has->value)) == 0;
+    }
+    if (wanted.type != TTLV_STRUCTURE) {
+        return wanted.type == TTLV_DATE ? in_range(filters, has)
+                                        : bytes_equal(wanted.value, has->value.value);
+    }
+    for (struct ttlv t; ttlv_next(&wanted.value, &t);) {
+        const struct ttlv own = ttlv_find(has->value, t.tag);
+        const bool minimum = has->kind == ATTR_LIMITS && t.type == TTLV_LONG;
+        if (minimum ? ttlv_number(own) < ttlv_number(t) : !bytes_equal(t.value, own.value)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static enum err keep_if_matching(void *arg, const struct kmip_object *o, uint64_t order)
+{
+    struct search *s = arg;
+    struct match m = { .order = order };
+    struct bytes filters = buf_bytes(&s->filters.buf);
+    bool matches = !o->below_decryption;
+    for (struct kmip_attribute wanted; matches && kmip_attribute_next(&filters, &wanted);) {
+        struct bytes rest = buf_bytes(&o->list.buf);
+        matches = false;
+        for (struct kmip_attribute has; !matches && kmip_attribute_next(&rest, &has);) {
+            matches = bytes_equal(has.name, wanted.name) &&
+                      value_matches(buf_bytes(&s->filters.buf), wanted.value, &has);
+        }
+    }
+    memcpy(m.uid, o->uid, KMIP_UID);
+    return matches ? buf_append(&s->found, bytes_of(&m, sizeof m), LIMIT_KMIP_INDEX) : ERR_OK;
+}
+
+static enum err search_name(struct kmip_call *c, const char *name, struct search *s)
+{
+    KMIP_OBJECT_SCOPED o = { 0 };
+    enum err e = kmip_by_name(c, name, false, 0, &o);
+    TRY(e == ERR_OK ? keep_if_matching(s, &o, 1) : e == ERR_NOTFOUND ? ERR_OK : e);
+    if (s->found.size > 0 && kmip_number(&o.list, ATTR_TYPE) != KMIP_PRIVATE) {
+        return ERR_OK;
+    }
+    e = kmip_by_name(c, name, true, 0, &o);
+    return e == ERR_OK ? keep_if_matching(s, &o, 0) : e == ERR_NOTFOUND ? ERR_OK : e;
+}
+
+static enum err search_owned(struct kmip_call *c, const char *owner, struct search *s)
+{
+    char name[RINGKEEP_NAME_MAX + 1];
+    if (c->config->isolate_clients) {
+        kmip_set(&s->filters, ATTR_OWNER, bytes_of_text(owner));
+    }
+    TRY(s->filters.error);
+    struct bytes rest = buf_bytes(&s->filters.buf);
+    for (struct kmip_attribute a; kmip_attribute_next(&rest, &a);) {
+        if (kmip_unique_name(&a, name)) {
+            return search_name(c, name, s);
+        }
+    }
+    return kmip_index_each(c, buf_bytes(&s->filters.buf), keep_if_matching, s);
+}
+
+/* A client that finds nothing creates a new key. An empty result therefore needs a majority, and
+ * must not hide an object that has yet to be assigned to its client. */
+static enum err search(struct kmip_call *c, struct search *s)
+{
+    /* The wait for an HA group's majority cannot be shortened, so a name is first tried without. */
+    const bool skips =
+        client_is_virtual(c->client, c->keyring) && kmip_value(&s->filters, ATTR_NAME).tag != 0;
+    const bool current = !skips && kmip_catch_up(c, false) == ERR_OK;
+    TRY(search_owned(c, c->owner, s));
+    if (s->found.size == 0 && !current) {
+        TRY(kmip_catch_up(c, true));
+        TRY(search_owned(c, c->owner, s));
+    }
+    if (s->found.size > 0 || !c->config->isolate_clients) {
+        return ERR_OK;
+    }
+    TRY(search_owned(c, "", s));
+    return s->found.size == 0 ? ERR_OK
+                              : KMIP_FAIL(c, KMIP_DENIED,
+                                          "[kmip] isolate_clients is set, and a matching object "
+                                          "has no owner: run ringkeep-gateway kmip-assign");
+}
+
+/* Some clients put the attributes in a template, which the standard does not provide for. */
+static enum err take_filters(struct kmip_call *c, struct ttlv_writer *filters)
+{
+    struct bytes rest = c->in.value;
+    if (rest.size > LIMIT_KMIP_FILTERS) {
+        return KMIP_FAIL(c, KMIP_INVALID_FIELD, "the search attributes exceed %u bytes",
+                         LIMIT_KMIP_FILTERS);
+    }
+    for (struct ttlv t; ttlv_next(&rest, &t);) {
+        const struct ttlv inner = t.tag == TAG_TEMPLATE ? t : (struct ttlv){ 0 };
+        TRY(kmip_only(c, inner, (const uint32_t[]){ TAG_ATTRIBUTE, 0 }));
+        TRY(buf_append(&filters->buf, inner.value, LIMIT_KMIP_FILTERS));
+        if (t.tag == TAG_ATTRIBUTE) {
+            ttlv_copy(filters, t);
+        }
+    }
+    return kmip_value(filters, ATTR_DIGEST).tag == 0
+               ? ERR_OK
+               : KMIP_FAIL(c, KMIP_NO_FEATURE, "Locate cannot search by Digest");
+}
+
+static int newest_first(const void *a, const void *b)
+{
+    const struct match *x = a, *y = b;
+    return (x->order < y->order) - (x->order > y->order);
+}
+
+enum err kmip_locate(struct kmip_call *c)
+{
+    __attribute__((cleanup(search_drop))) struct search s = { 0 };
+    const uint64_t storage = ttlv_number_in(c->in, TAG_STORAGE_MASK),
+                   max_items = ttlv_number_in(c->in, TAG_MAXIMUM_ITEMS);
+    size_t count = 0;
+    TRY(take_filters(c, &s.filters));
+    TRY(storage == 0 || (storage & ONLINE) != 0 ? search(c, &s) : ERR_OK);
+    struct match *found = (void *)s.found.data;
+    const size_t total = s.found.size / sizeof *found;
+    if (total > 1) {
+        qsort(found, total, sizeof *found, newest_first);
+    }
+    if (c->minor >= 3) {
+        ttlv_put_number(&c->out, TAG_LOCATED_ITEMS, total);
+    }
+    for (size_t i = ttlv_number_in(c->in, TAG_OFFSET_ITEMS);
+         i < total && (max_items == 0 || count < max_items); i++, count++) {
+        ttlv_put_text(&c->out, TAG_ID, found[i].uid);
+        memcpy(c->placeholder, found[i].uid, KMIP_UID);
+    }
+    if (count != 1) {
+        c->placeholder[0] = '\0';
+    }
+    memcpy(c->current->uid, c->placeholder, KMIP_UID);
+    return ERR_OK;
+}
