@@ -17,6 +17,7 @@
 struct gateway {
     uv_loop_t *loop;
     const struct gateway_config *config;
+    const char *config_path;
     struct gateway_mount mounts[LIMIT_GATEWAY_MOUNTS];
     size_t mount_count;
     /* Separate thread pools, so that writes, key operations, cache refreshes and unauthenticated

@@ -132,6 +132,11 @@ static enum err check(struct process *p)
     for (size_t i = 0; i < SERVICES; i++) {
         TRY(services[i]->open(g, &p->running[i]));
     }
+    if (g->transit_endpoint.section != NULL && g->mount_count > 1 && p->config.auth_mount_implied) {
+        log_warn("[transit] auth_mount is not set, so every mount depends on the keyring of '%s' "
+                 "for tokens, policies and roles; set it, preferably to a mount used only for them",
+                 p->config.transit.auth_mount);
+    }
     TRY(g->transit_endpoint.expired || g->kmip_endpoint.expired ? ERR_CONFIG : ERR_OK);
     for (size_t i = 0; i < g->mount_count; i++) {
         TRY(gateway_mount_check(&g->mounts[i]));
@@ -195,6 +200,7 @@ static enum err set_up(struct process *p, const char *path)
     TRY(crypt_init());
     TRY(gateway_config_read(path, &p->config));
     p->gateway.config = &p->config;
+    p->gateway.config_path = path;
     p->gateway.mount_count = p->config.mount_count;
     for (size_t i = 0; i < p->config.mount_count; i++) {
         TRY(gateway_mount_open(&p->gateway.mounts[i], &p->config.mounts[i]));

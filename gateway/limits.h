@@ -37,6 +37,7 @@
 #define LIMIT_GATEWAY_UPKEEP_MS 300000u  /* interval of scheduled rotation and tidying */
 #define LIMIT_GATEWAY_STOP_MS 10000u     /* time for requests to finish after SIGTERM */
 #define LIMIT_GATEWAY_PROBE_MS 2000u     /* wait for a core to confirm a login */
+#define LIMIT_GATEWAY_RELOAD_MS 1000u    /* between attempts to load unusable TLS files */
 #define LIMIT_GATEWAY_RARE_CHECKS 30u    /* login checks per reading of the client's certificate */
 #define LIMIT_GATEWAY_REFUSALS 10u       /* refused connections logged per listener and period */
 #define LIMIT_GATEWAY_REFUSALS_MS 10000u

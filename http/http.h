@@ -34,6 +34,9 @@ struct http_request {
     bool anonymous;               /* `head` may set it to charge the body to LIMIT_HTTP_ANONYMOUS */
     uint8_t address[NET_ADDRESS]; /* the peer's IPv6 or IPv4-mapped address */
     void *user;                   /* handler state; starts as user_size zero bytes or NULL */
+    /* `head` may set a counter for the caller's large bodies, which must outlive the request. Like
+     * an address, it may reach half of the budget. A body beyond that gets status 429. */
+    size_t *account;
 };
 
 struct http_response {
@@ -101,7 +104,7 @@ void http_proceed(struct http_request *r);
 /* Charges the handler's memory to the budget until the reply. False if it does not fit. */
 bool http_charge(struct http_request *r, size_t size);
 size_t http_memory_used(const struct http_server *s);
-/* Optional, just before http_reply: false if there is no memory to send a body of this size. */
+/* Optional, just before http_reply: false if a body of this size exceeds memory or the budget. */
 bool http_reserve(struct http_request *r, size_t size);
 
 /* Sends the response and frees r; unsent data is copied. Adds Date, Content-Length, Connection and,

@@ -26,6 +26,9 @@ static void set_charge(struct http_message *m, size_t size)
 {
     m->budget->used = m->budget->used - m->charged + size;
     m->budget->of_share[m->share] = m->budget->of_share[m->share] - m->charged + size;
+    if (m->r.account != NULL) {
+        *m->r.account = *m->r.account - m->charged + size;
+    }
     m->charged = size;
 }
 
@@ -44,6 +47,10 @@ static bool reserve(struct http_message *m, size_t capacity)
         capacity > LIMIT_HTTP_SMALL ? capacity * (1 + b->body_copies) - m->charged : 0;
     const bool fits = more == 0 || (b->used + more + b->reserved <= b->limit &&
                                     b->of_share[m->share] + more <= b->limit / 2);
+    if (fits && m->r.account != NULL && *m->r.account + more > b->limit / 2) {
+        http_reject(m, 429, "this caller has too many large requests in progress: retry shortly");
+        return false;
+    }
     uint8_t *body = fits ? malloc(capacity + 1) : NULL;
     if (body == NULL) {
         http_reject(m, 503, NO_MEMORY);

@@ -151,7 +151,7 @@ static void send_response(const struct http_message *m,
     bytes_wipe(s->head, s->head_size); /* may hold a cookie */
 }
 
-/* Charges unsent output to the budget. It is too late to refuse, so the budget may be exceeded,
+/* Charges unsent output to the budget. Without http_reserve, the budget may be exceeded,
  * which blocks new large requests. Beyond twice the budget, the connection is closed. */
 static void charge_unsent(struct net_stream *stream, size_t size)
 {
@@ -185,10 +185,21 @@ size_t http_memory_used(const struct http_server *s)
     return s->budget.used;
 }
 
+/* The response takes over its request's charge. Any more must fit as a large body would. */
+static bool response_fits(const struct http_message *m, size_t size)
+{
+    const struct http_budget *b = &m->server->budget;
+    const size_t held = m->handler_bytes + (m->budget == b ? m->charged : 0);
+    const size_t needed = net_wire_size(size);
+    return size <= LIMIT_HTTP_SMALL || needed <= held ||
+           (b->used + (needed - held) + b->reserved <= b->limit &&
+            b->of_share[m->share] + (needed - held) <= b->limit / 4 * 3);
+}
+
 bool http_reserve(struct http_request *r, size_t size)
 {
     const struct http_message *m = (void *)r;
-    return m->stream == NULL || net_reserve(m->stream, size);
+    return m->stream == NULL || (response_fits(m, size) && net_reserve(m->stream, size));
 }
 
 void http_reply(struct http_request *r, const struct http_response *response)

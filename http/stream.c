@@ -99,12 +99,17 @@ static void put_plain(struct net_stream *s, struct bytes data)
 }
 
 /* A buffer that grows by doubling would need up to three times the size. */
+size_t net_wire_size(size_t size)
+{
+    return size + size / 256 + LIMIT_HTTP_HEAD;
+}
+
 bool net_reserve(struct net_stream *s, size_t size)
 {
     if (size < RESERVE_FROM || s->out.data != NULL) {
         return true;
     }
-    size += size / 256 + LIMIT_HTTP_HEAD; /* TLS records, and a response's head */
+    size = net_wire_size(size);
     s->out.data = malloc(size);
     s->out.capacity = s->out.data == NULL ? 0 : size;
     return s->out.data != NULL;

@@ -76,6 +76,8 @@ unsigned net_share_of(const struct net_listener *l, const uint8_t address[NET_AD
 void net_send(struct net_stream *s, struct bytes first, struct bytes second);
 /* Allocates the buffer for a large net_send, which must follow. False if memory is short. */
 bool net_reserve(struct net_stream *s, size_t size);
+/* An upper bound for a body of this size with its head, in TLS records. */
+size_t net_wire_size(size_t size);
 size_t net_unsent(const struct net_stream *s);
 void net_deadline(struct net_stream *s, uint64_t ms); /* sets the deadline to now + ms */
 /* Pause a stream while its request is processed. It then delivers no input and is not evicted. */

@@ -185,6 +185,12 @@ enum err call_charge(struct call *c, size_t size)
 {
     /* The first charge adds the body to the share. The HTTP server has budgeted for a large one. */
     const size_t body = c->charged == 0 ? c->request->body_size : 0;
+    if (c->charged + body + size > c->api->share_limit) {
+        return call_fail(c, 413,
+                         "the batch needs more than a token's %zu MiB: split it, or raise the "
+                         "gateway's [transit] memory_mib",
+                         c->api->share_limit >> 20);
+    }
     if (*account_of(c) + body + size > c->api->share_limit) {
         return ERR_BUSY;
     }

@@ -29,6 +29,7 @@ struct api {
     struct cache tokens;
     struct api_mount mounts[LIMIT_GATEWAY_MOUNTS];
     size_t charged[LIMIT_GATEWAY_CONNECTIONS]; /* bytes of running requests, by share */
+    size_t uploads[LIMIT_GATEWAY_CONNECTIONS]; /* memory reserved for large bodies, by share */
     size_t share_limit;
     uv_timer_t sweep;
     uint8_t request_id[ID_SIZE]; /* starts random, and is incremented per request */
@@ -116,7 +117,8 @@ enum err call_list(struct call *c, const json_t *names);
 bool call_collect_name(void *names, const struct ringkeep_record *record);
 
 /* Charges memory to the token's share until the call ends. Fails with status 429 if the share is
- * used up, and 503 if the gateway's memory is. Loop only. */
+ * used up, 413 if the call alone exceeds it, and 503 if the gateway's memory is used up. Loop only.
+ */
 enum err call_charge(struct call *c, size_t size) MUST_USE;
 /* Logs the call, sends its response and frees it. Loop only. */
 void call_finish(struct call *c);

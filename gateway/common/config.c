@@ -206,7 +206,8 @@ enum err gateway_config_read(const char *path, struct gateway_config *out)
             return ERR_CONFIG;
         }
     }
-    if (out->transit.auth_mount[0] == '\0') {
+    out->auth_mount_implied = out->transit.auth_mount[0] == '\0';
+    if (out->auth_mount_implied) {
         memcpy(out->transit.auth_mount, out->mounts[0].name, GATEWAY_NAME);
     }
     const char *problem = problem_of(out);

@@ -52,6 +52,7 @@ struct gateway_config {
     struct gateway_kmip_config kmip;
     struct gateway_mount_config mounts[LIMIT_GATEWAY_MOUNTS];
     size_t mount_count;
+    bool auth_mount_implied;
 };
 
 /* Validates a key or role name: letters, digits and `_`, with `.` and `-` only inside. */

@@ -13,6 +13,7 @@
 
 #include "base/address.h"
 #include "base/clock.h"
+#include "base/crypt/digest.h"
 #include "base/crypt/x509_chain.h"
 #include "base/file.h"
 #include "base/log.h"
@@ -33,7 +34,7 @@ static uint64_t stamp_of(const char *path)
                      (uint64_t)st.st_size;
 }
 
-static void load(struct gateway_endpoint *p)
+static void load(struct gateway_endpoint *p, bool is_retry)
 {
     const struct tls_options *o = &p->options;
     const char *const paths[] = { o->cert_path, o->key_path, o->ca_path, NULL };
@@ -48,6 +49,10 @@ static void load(struct gateway_endpoint *p)
             x509_chain_expiry(o->ca_path, &first_s, &p->clients_s);
         }
         return;
+    }
+    p->retry_ms = clock_mono_ms(clock_system()) + LIMIT_GATEWAY_RELOAD_MS;
+    if (is_retry) {
+        return; /* the failure is already logged */
     }
     for (size_t i = 0; paths[i] != NULL; i++) {
         if (access(paths[i], R_OK) != 0) {
@@ -67,7 +72,9 @@ struct tls_context *gateway_endpoint_tls(struct gateway_endpoint *p)
     const uint64_t stamp = stamp_of(o->cert_path) + stamp_of(o->key_path) + stamp_of(o->ca_path);
     if (stamp != p->stamp) {
         p->stamp = stamp;
-        load(p);
+        load(p, false);
+    } else if (p->reload_failed && clock_mono_ms(clock_system()) >= p->retry_ms) {
+        load(p, true);
     }
     const bool expired = p->leaf_s != 0 && p->leaf_s < (int64_t)clock_wall_s(clock_system());
     if (expired && !p->expired) {
@@ -125,13 +132,32 @@ enum err gateway_endpoint_open(struct gateway_endpoint *p,
 
 /* -- addresses -- */
 
+/* Identifies the configuration by its directory and name, since editors replace the file itself. */
+static void hash_claim(const struct gateway *g, const char *name, uint8_t out[DIGEST_SIZE])
+{
+    char copy[PATH_MAX];
+    struct stat st = { 0 };
+    const char *slash = strrchr(g->config_path, '/');
+    const char *file = slash == NULL ? g->config_path : slash + 1;
+    (void)snprintf(copy, sizeof copy, "%s", g->config_path);
+    (void)stat(dirname(copy), &st);
+    const uint64_t directory[] = { st.st_dev, st.st_ino };
+    const struct bytes parts[] = { bytes_of(directory, sizeof directory),
+                                   bytes_of(file, strlen(file) + 1), bytes_of_text(name) };
+    digest_sha256(parts, sizeof parts / sizeof parts[0], out);
+}
+
 /* `check` usually runs beside the gateway that is about to restart, and must tell its sockets from
- * another program's. So a gateway claims a name in the abstract socket namespace for each, until it
- * exits. Nothing can connect to such a name. Returns whether it was already claimed. */
+ * all the others. So a gateway claims a name in the abstract socket namespace for each, until it
+ * exits. Nothing can connect to such a name. Returns whether this configuration has claimed it. */
 static bool claim(const struct gateway *g, const char *name)
 {
     struct sockaddr_un to = { .sun_family = AF_UNIX };
-    (void)snprintf(to.sun_path + 1, sizeof to.sun_path - 1, "ringkeep-gateway/%.80s", name);
+    uint8_t hash[DIGEST_SIZE];
+    char hex[2 * DIGEST_SIZE + 1];
+    hash_claim(g, name, hash);
+    (void)snprintf(to.sun_path + 1, sizeof to.sun_path - 1, "ringkeep-gateway/%s",
+                   hex_from(bytes_of(hash, sizeof hash), hex));
     const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     const bool taken =
         fd >= 0 && bind(fd, (struct sockaddr *)&to, sizeof to) != 0 && errno == EADDRINUSE;

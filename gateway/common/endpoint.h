@@ -14,7 +14,8 @@ struct gateway_endpoint {
     const char *section;    /* NULL unless the listener is configured */
     struct tls_options options;
     struct tls_context *tls;
-    uint64_t stamp; /* ctimes and sizes of the TLS files when last read; 0 forces a reload */
+    uint64_t stamp;    /* ctimes and sizes of the TLS files when last read; 0 forces a reload */
+    uint64_t retry_ms; /* when to repeat a failed reload */
     bool reload_failed, expired;
     /* Expiry as Unix times: the certificate, and the earliest in its file and in the CA file. */
     int64_t leaf_s, chain_s, clients_s;

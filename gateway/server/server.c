@@ -80,6 +80,9 @@ static enum err accept_body(struct call *c)
 {
     struct http_request *r = c->request;
     r->anonymous = c->token == NULL;
+    if (!r->anonymous) {
+        r->account = &c->api->uploads[c->token->share % LIMIT_GATEWAY_CONNECTIONS];
+    }
     if (r->anonymous || (c->route->flags & ROUTE_BULK) == 0) {
         r->body_limit = LIMIT_GATEWAY_SMALL_BODY;
     }

@@ -22,10 +22,15 @@ t "a gateway starts" both_up gateway "$port" 'proxy_protocol_from = 127.0.2.1' \
     '[mount2]' 'name = other' 'keyring = other' "pin_file = $(pin other)" \
     '[mount3]' 'name = secure' 'keyring = demo' "pin_file = $(pin demo)" "client = $DIR/secure/ringkeep.conf"
 
-checked() { # checked SED_SCRIPT
-    sed "$1" "$DIR/gateway/gateway.conf" >"$DIR/gateway/edited.conf"
-    "$BUILD/ringkeep-gateway" --config "$DIR/gateway/edited.conf" check
-}
+cp "$DIR/gateway/gateway.conf" "$DIR/original.conf"
+edit() { sed "$1" "$DIR/original.conf" >"$DIR/edited.conf" && mv "$DIR/edited.conf" "$DIR/gateway/${2:-gateway}.conf"; }
+checked() { edit "$@" && "$BUILD/ringkeep-gateway" --config "$DIR/gateway/./${2:-gateway}.conf" check; } # checked SED_SCRIPT [NAME]
+warnings() { checked "$2" 2>"$DIR/check.log" && [ "$(grep -c 'auth_mount is not set' "$DIR/check.log")" = "$1" ]; }
+t "check warns of several mounts without auth_mount" warnings 1 ''
+t "check accepts an explicit auth_mount" warnings 0 '/^memory_mib/a auth_mount = transit'
+t "one mount needs no auth_mount" warnings 0 "/mount2/,\$d"
+t "a second gateway cannot have the first one's port" refused_text 1 "$port: Address already in use" checked '' second
+t "a second gateway cannot have its socket" refused_text 1 "kms.sock: Address already in use" checked 's/127.0.0.1:/127.0.0.2:/' second
 t "check passes beside the running gateway" checked ''
 t "check accepts localhost and new files" checked 's/127.0.0.1:/localhost:/; s/kms.sock/new.sock/; s/access\.log/new.log/'
 t "check creates no files" prints_nothing find "$DIR/gateway" -name 'new.*'
@@ -45,11 +50,14 @@ done <<EOF
 2|s,access\.log,none/log,|cannot open the access log
 2|s,0/25,0/33,|IP addresses or networks
 2|s/^memory_mib.*/memory_mib = 1/|memory_mib
+2|s/^memory_mib.*/connections = 0/|connections
 EOF
 
-restart() { gateway_stop gateway && sed -i 's/127.0.0.1:/localhost:/' "$DIR/gateway/gateway.conf" && gateway_start gateway; }
-t "the gateway starts at localhost" restart
-rules operations proxies handshakes tokens certificates memory
+restart() { gateway_stop gateway && edit "$1" && gateway_start gateway; }
+t "the gateway starts at localhost" restart 's/127.0.0.1:/localhost:/'
+rules operations proxies handshakes tokens certificates reload_retry memory
+t "the gateway starts with low limits" restart 's/^memory_mib.*/memory_mib = 64\nconnections = 8/'
+rules operations connections shares responses kms_status
 
 page() { curl -s --noproxy '*' -w 'status %{http_code}\n' "http://127.0.0.1:$((port + 1))/$1" | grep -F "$2"; }
 shows() { wait_ok 30 "'$2' at /$1" page "$@"; }

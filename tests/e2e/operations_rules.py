@@ -124,7 +124,7 @@ def proxies():
     check("an unlisted peer's X-Forwarded-For is ignored", sees("127.0.0.1", connect(), "X-Forwarded-For: 192.0.2.1"))
     streams = [connect("127.0.2.1", [v1("192.0.2.1")]), connect("127.0.3.1"), connect("127.0.3.1")]
     check("the limit of an address follows the real client",
-          [announce(s, 20 * MIB, f"X-Forwarded-For: 192.0.2.{n}") for s, n in zip(streams, (9, 1, 2))], [100, 503, 100])
+          [announce(s, 20 * MIB, f"X-Forwarded-For: 192.0.2.{n}", token=issue()) for s, n in zip(streams, (9, 1, 2))], [100, 503, 100])
 
 
 def expired(key):
@@ -218,6 +218,65 @@ def memory():
         statuses.add(send(connect(), ENCRYPT, body)[0])
     resource.prlimit(PID, resource.RLIMIT_AS, limits)
     check("a failed allocation gives 503", statuses, {200, 503})
+
+
+def reload_retry():
+    s, limits = connect(), resource.prlimit(PID, resource.RLIMIT_NOFILE)
+    resource.prlimit(PID, resource.RLIMIT_NOFILE, (8, limits[1]))
+    pathlib.Path("tls.crt").touch()
+    check("a reload fails without file descriptors", send(s, "sys/health?strict=true", method="GET")[0], 503)
+    resource.prlimit(PID, resource.RLIMIT_NOFILE, limits)
+    check("it is retried although the files are unchanged", eventually(lambda: page("/health")[0] == 200))
+
+
+def is_served(s):
+    with contextlib.suppress(ssl.SSLError, ConnectionError):
+        return send(s, "transit/random")[0] == 200
+    return False
+
+
+def connections():
+    streams = [connect() for _ in range(12)]
+    served = [is_served(s) for s in streams]
+    check("connections = 8 keeps eight, and prefers new ones", (sum(served), served[0], served[-1]), (8, False, True))
+
+
+def shares():
+    token, streams = issue(), [connect(f"127.0.1.{n + 1}") for n in range(4)]
+    check("a token's uploads are limited across addresses", [announce(s, 5 * MIB, token=token) for s in streams[:2]], [100, 429])
+    streams[2].sendall(head(ENCRYPT, token, "Transfer-Encoding: chunked") + b"%x\r\n" % (5 * MIB))
+    check("chunked uploads count too", answer(streams[2])[0], 429)
+    check("another token may upload meanwhile", announce(streams[3], 3 * MIB), 100)
+    streams.clear()
+    assert eventually(lambda: metric("memory_used") == 0)
+    s, body = connect(), b'{"plaintext":""}'.ljust(5 * MIB)
+    check("abandoned and finished uploads return the share", [send(s, ENCRYPT, body, token=token)[0] for _ in range(2)], [200, 200])
+    status, reply = send(s, ENCRYPT, json.dumps({"batch_input": [{"plaintext": "AAAA" * 180}] * 10000}).encode())
+    check("a batch that can never fit names the setting", (status, "memory_mib" in str(reply)), (413, True))
+
+
+def responses():
+    def random(size):
+        return send(connect(), f"transit/random/{size}", b'{"format":"hex"}')[0]
+
+    streams = [connect(f"127.0.1.{n + 1}") for n in range(4)]
+    check("uploads fill the memory for large bodies", [announce(s, 7 * MIB // 2, token=issue()) for s in streams], [100] * 4)
+    check("only a response larger than its charge is refused", [random(32), random(131072)], [200, 503])
+    streams.clear()
+    assert eventually(lambda: metric("memory_used") == 0)
+    check("it is sent once it fits", random(131072), 200)
+
+
+def kms_status():
+    def health_after_status():
+        subprocess.run(["curl", "-s", "-m", "60", "--noproxy", "*", "--http2-prior-knowledge", "--unix-socket", "kms.sock", "--data-binary", "@-",
+                        "-H", "content-type: application/grpc", "http://localhost/v2.KeyManagementService/Status"],
+                       input=bytes(5), capture_output=True, check=False)
+        return page("/health")
+
+    check("health reports a failed KMS status", health_after_status(), (503, "kms: the last Status call failed\n"))
+    send(connect(), "transit/keys/etcd")
+    check("a good status restores health", health_after_status()[0], 200)
 
 
 def one_mount_down():
