@@ -65,6 +65,8 @@ t "--dir keeps the keys and the token" refused_text 0 first dev --dir "$kept" --
 mv "$kept" moved && rm moved/ports
 t "the directory works elsewhere and on other ports" refused_text 0 first dev --dir moved -- bash -c "$again"
 t "a directory with other files is refused" refused_text 2 'holds other files' dev --dir other -- true
+t "a directory that others may write is refused" refused_text 2 'others may write' dev --dir "$TMPDIR" -- true
+VAULT_NAMESPACE=own t "the caller's Vault settings are removed" prints_no VAULT_NAMESPACE dev --dir moved -- env
 rm "$copy/bin/ringkeep-gateway"
 t "it works without the gateway's package" refused_text 0 'no gateway' \
     "${user[@]}" env PATH="$copy/bin" ringkeep dev --dir moved -- ringkeep slots

@@ -121,6 +121,12 @@ static void release_signals(void)
 
 __attribute__((noreturn)) static void exec_command(struct cli *s, json_t *variables, char *token)
 {
+    static const char *const foreign[] = { "VAULT_ADDR",      "VAULT_TOKEN",   "VAULT_AGENT_ADDR",
+                                           "VAULT_NAMESPACE", "BAO_ADDR",      "BAO_TOKEN",
+                                           "BAO_AGENT_ADDR",  "BAO_NAMESPACE", "BAO_CACERT" };
+    for (size_t i = 0; i < sizeof foreign / sizeof foreign[0]; i++) {
+        (void)unsetenv(foreign[i]); /* it would lead the command to the user's real server */
+    }
     char **argv = calloc(s->word_count + 1, sizeof *argv);
     bool ready =
         argv != NULL && (token == NULL || setenv("VAULT_TOKEN", strsep(&token, "\n"), 1) == 0);

@@ -86,9 +86,9 @@ static enum err lock_directory(struct dev *d, int *lock)
 {
     struct stat st;
     if (stat(".", &st) != 0 || (st.st_uid != geteuid() && st.st_uid != 0) ||
-        (!exists(LOCK_FILE) && !is_empty())) {
+        (st.st_mode & (S_IWGRP | S_IWOTH)) != 0 || (!exists(LOCK_FILE) && !is_empty())) {
         return cli_error(d->s, ERR_USAGE,
-                         "%s holds other files or is another user's; give --dir a new directory",
+                         "%s holds other files, or others may write it; give --dir a new directory",
                          d->dir);
     }
     *lock = open(LOCK_FILE, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);

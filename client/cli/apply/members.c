@@ -49,10 +49,11 @@ static enum err read_status(struct apply *a, const struct declared_member *m)
         }
         if (!x.cli.quiet) {
             a->gave_up = true;
-            return cli_error(a->s, e == ERR_OK ? ERR_UNREACHABLE : e,
-                             "member %s does not answer; start it or correct its socket or via, "
-                             "and run apply again. If it is lost, remove its section",
-                             m->name);
+            return cli_error(
+                a->s, e == ERR_OK ? ERR_UNREACHABLE : e,
+                "member %s does not answer; start it or correct its socket or via, "
+                "and run apply again. If it is lost, remove its section and the label of [cluster]",
+                m->name);
         }
         /* The last attempt reports the cause. */
         x.cli.quiet = (e == ERR_OK || step_is_transient(e)) && step_pause(&since_ms, a->wait_ms);

@@ -12,6 +12,7 @@
 #include "client/cli/command/policy_warning.h"
 #include "proto/role.h"
 
+#define CO_ATTEMPTS_SPARED 6 /* the fewest with which `cluster authorize --watch` still unseals */
 #define PAUSE_MIN_MS 20u
 #define PAUSE_MAX_MS 500u
 
@@ -180,13 +181,14 @@ enum err step_check_attempts(struct apply *a,
                              const char *owner)
 {
     const json_t *left = json_object_get(step_row(roles, "role", role), "tries_left");
-    if (json_integer_value(left) != 1) {
+    const json_int_t count = json_integer_value(left);
+    if (left == NULL || (role_find(role) == ROLE_CO ? count > CO_ATTEMPTS_SPARED : count != 1)) {
         return ERR_OK;
     }
     return cli_error(a->s, ERR_PIN_LOCKED,
-                     "the role %s of %s has one attempt left, which apply never uses; correct the "
+                     "the role %s of %s has too few attempts left for apply (%u); correct the "
                      "password's file, and log in once with another command to reset the count",
-                     role, owner);
+                     role, owner, (unsigned)count);
 }
 
 static enum err check_secret(struct step *x, const struct command_login *login)

@@ -55,7 +55,7 @@ enum err step_read(struct apply *a,
                    const char *command,
                    const char *argument,
                    json_t **reply) MUST_USE;
-/* Refuses if the role in the reply of `hsm roles` or `keyring roles` is at its last attempt. */
+/* Refuses if the role in the reply of `hsm roles` or `keyring roles` has too few attempts left. */
 enum err step_check_attempts(struct apply *a,
                              const json_t *roles,
                              const char *role,
