@@ -31,7 +31,8 @@ keep_size() {
 declare_members() {
     local m ADMIN_OPTIONS
     printf '[cluster]\nwait = %s\n' $((30 * ${WAIT_FACTOR:-1}))
-    printf '%s_pin_file = secrets/%s.pin\n' po po co co domain domain
+    printf '%s_pin_file = secrets/%s.pin\n' po po co co
+    [ ! -e "$(pin domain)" ] || echo 'domain_pin_file = secrets/domain.pin' # a restart does not need it
     [ -z "$1" ] || echo "label = $1"
     [ -z "${CORE_POLICIES:-}" ] || echo "policy_template = \"$CORE_POLICIES\""
     for m in "${@:2}"; do
@@ -62,7 +63,7 @@ keyring() { "$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" "$@"; }
 serve() {
     local names
     mapfile -t names < <(members)
-    if [ -e "$DIR/made" ]; then
+    if [[ -e $DIR/made && (-e $DIR/client || -e $(pin domain)) ]]; then
         declare_members '' "${names[@]}" | apply_declared
     else
         new_pin domain.pin

@@ -63,7 +63,7 @@ for left in 2 1; do
     t "a wrong password stops the run with $left attempts left" refused 4 edited "$wrong"
     t "the core confirms $left attempts" is "$(tries_left m1 hsm-so)" "$left"
 done
-t "the last attempt is never used" refused_text 4 'too few attempts left' edited "$wrong"
+t "the last attempt is never used" refused_text 4 'too few attempts remaining' edited "$wrong"
 t "the core was not zeroized" member_is m1 authorized
 for _ in 1 2 3 4 5; do edited 's/co.pin$/wrong.pin/; s/ demo$/ new/; s/ demo]/ new]/' >/dev/null 2>&1; done
 t "the CO keeps the attempts that an unattended restart needs" is "$(tries_left m1 co)" 6

@@ -186,7 +186,7 @@ enum err step_check_attempts(struct apply *a,
         return ERR_OK;
     }
     return cli_error(a->s, ERR_PIN_LOCKED,
-                     "the role %s of %s has too few attempts left for apply (%u); correct the "
+                     "the role %s of %s has too few attempts remaining (%u); correct the "
                      "password's file, and log in once with another command to reset the count",
                      role, owner, (unsigned)count);
 }
