@@ -26,6 +26,7 @@ check_setup() {
     untracked=$(git ls-files -o --exclude-standard '*.[ch]' '*.def' '*.proto' docs examples)
     [ -z "$untracked" ] || fail "the source archive would lack these files; add them to Git or remove them: $untracked"
     [ -z "${SIGNING_KEY:-}" ] || ssh-keygen -l -f "$SIGNING_KEY" >/dev/null || fail "SIGNING_KEY must name an SSH key file"
+    [ -z "${SIGNING_KEY:-}" ] || git diff --quiet HEAD || fail "signed archives must match a commit; commit or stash your changes"
 }
 
 # The archive lists the versions that it contains, which may be updates of those in the repository's list.
