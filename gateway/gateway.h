@@ -23,6 +23,7 @@ struct gateway {
     /* Separate thread pools, so that writes, key operations, cache refreshes and unauthenticated
      * callers cannot delay one another. */
     struct gateway_pool *work, *bulk, *lookups, *logins;
+    struct gateway_pool *issuers;    /* for logins that may wait for another server */
     struct gateway_pool *kms, *kmip; /* NULL unless the protocol is configured */
     struct access_log *log;
     struct gateway_endpoint transit_endpoint, kmip_endpoint;

@@ -104,6 +104,7 @@ static enum err serve(struct process *p)
     TRY(gateway_pool_open(g->loop, &g->bulk));
     TRY(gateway_pool_open(g->loop, &g->lookups));
     TRY(gateway_pool_open(g->loop, &g->logins));
+    TRY(gateway_pool_open(g->loop, &g->issuers));
     (void)uv_timer_init(g->loop, &p->stopping);
     p->stopping.data = p;
     /* libuv runs prepare handles in reverse order, so the flush follows those that send replies. */

@@ -236,6 +236,13 @@ static enum err apply_tuning(struct call *c, json_t *given, json_t *mount)
                : ERR_OK;
 }
 
+static enum err require_sudo(struct call *c)
+{
+    return (c->capabilities & ACL_SUDO) != 0
+               ? ERR_OK
+               : call_fail(c, 403, "permission denied: changing a login method requires sudo");
+}
+
 /* Writes only what is new or changed, so that a setup script also runs on a `cu` mount. */
 static enum err update(struct call *c, const struct entry *e, json_t *settings, json_t *tuning)
 {
@@ -243,6 +250,10 @@ static enum err update(struct call *c, const struct entry *e, json_t *settings, 
     json_auto_t *before = json_deep_copy(e->value);
     TRY(settings_apply(c, mount_settings, settings, e->value));
     TRY(apply_tuning(c, tuning, e->value));
+    if (gateway_is_within(c->request->path, API_PREFIX "sys/auth") &&
+        !json_equal(json_object_get(before, "config"), json_object_get(e->value, "config"))) {
+        TRY(require_sudo(c));
+    }
     if (json_equal(before, e->value) && (e->revision != 0 || !is_set(e->value, "scope"))) {
         return ERR_OK;
     }
@@ -260,14 +271,6 @@ static enum err tune_once(struct call *c)
 enum err mounts_tune(struct call *c)
 {
     return store_retry(c, tune_once);
-}
-
-static enum err require_sudo(struct call *c)
-{
-    return (c->capabilities & ACL_SUDO) != 0
-               ? ERR_OK
-               : call_fail(c, 403,
-                           "permission denied: adding or disabling a login method requires sudo");
 }
 
 static enum err new_method(struct call *c, const char *type, json_t **out)

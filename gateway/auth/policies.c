@@ -154,6 +154,9 @@ enum err policies_check(struct call *c, json_t *document)
     if (strcasecmp(name, "root") == 0 && !s.exact) {
         return call_fail(c, 400, "the root policy cannot be changed");
     }
+    if (strcasecmp(name, "default") == 0 && !s.exact) {
+        return call_fail(c, 400, "write the default policy's name in lower case");
+    }
     if (e != ERR_OK) {
         return call_fail(c, 400, "invalid policy: line %u: %s", error.line, error.why);
     }

@@ -57,8 +57,12 @@ static enum err dispatch(struct call *c)
     const bool reads =
         (c->mount != NULL || (flags & ROUTE_ANY_TOKEN) != 0) && (flags & ROUTE_CHANGES) == 0;
     struct gateway_pool *pool = reads ? g->bulk : g->work;
-    return gateway_pool_post(c->token == NULL ? g->logins : pool, c->waiter.share, run_handler,
-                             on_handled, c);
+    if (c->token == NULL) { /* at any other path, the method may have an issuer */
+        const bool local =
+            strcmp(c->login_path, "approle") == 0 || strcmp(c->login_path, "cert") == 0;
+        pool = local ? g->logins : g->issuers;
+    }
+    return gateway_pool_post(pool, c->waiter.share, run_handler, on_handled, c);
 }
 
 static void finish_if_failed(struct call *c, enum err e)

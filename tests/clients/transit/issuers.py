@@ -153,6 +153,19 @@ def check_a_silent_server_delays_one_login_at_a_time(api):
         assert status("silent", token) == 503 and len(cluster.requests) == 2 and waiting.result() == 503
 
 
+def check_a_slow_server_does_not_delay_new_tokens(api):
+    with Issuer(FILES) as cluster, concurrent.futures.ThreadPoolExecutor(4) as pool:
+        kubernetes_method(api, "slow", kubernetes_host=cluster.url, kubernetes_ca_cert=cluster.ca, token_reviewer_jwt="reviewer")
+        user = Api(api.put("auth/token/create")["client_token"])
+        cluster.reviewers.add("reviewer")
+        cluster.responsive.clear()
+        logins = pool.map(status, ["slow"] * 4, [cluster.token(**EKS)] * 4)  # all threads that one address may have
+        eventually(lambda: len(cluster.requests) == 4)
+        user.get("auth/token/lookup-self")
+        cluster.responsive.set()
+        assert set(logins) == {200}
+
+
 def check_a_withdrawn_key_stops_working(api):
     with Issuer(FILES) as issuer:
         jwt_method(api, "aging", jwks_url=issuer.url + "/keys", jwks_ca_pem=issuer.ca)

@@ -130,6 +130,7 @@ def check_policy_names_in_other_letters(api):
     assert rights(api.warns("matches 2 policies", "auth/token/create", policies=["base", "mixed"])) == []
     assert [api.send("DELETE", "sys/policy/Mixed")[0] for _ in range(2)] == [200, 400] and "other" not in rights(late)
     assert rights(api.warns("does not exist", "auth/token/create", policies=["ROOT"])) == []
+    api.refuses(400, "lower case", "sys/policy/Default", policy=allow("x"))
     api.refuses(400, "root policy", "sys/policy/Root", policy=allow("x"))
 
 
@@ -177,7 +178,9 @@ def check_a_method_at_several_paths(api):
     api.refuses(404, "unsupported path", "auth/team/config")
     for text, path, kind in (("in use", "team", "approle"), ("in use", "cert", "jwt"), ("type", "b", "ldap"), ("slash", "b/role", "jwt")):
         api.refuses(400, text, "sys/auth/" + path, type=kind)
-    api.issue(allow("sys/auth/*")).refuses(403, "sudo", "sys/auth/b", type="jwt")
+    limited = api.issue(allow("sys/auth/*"))
+    limited.refuses(403, "sudo", "sys/auth/b", type="jwt")
+    limited.refuses(403, "sudo", "sys/auth/team/tune", max_lease_ttl="9000h")
     for path in ("team/a", "approle"):
         admin.sys.disable_auth_method(path)
         admin.sys.enable_auth_method("approle", path=path)
