@@ -438,6 +438,19 @@ enum err named_store_key(const struct record_store *s,
     return k->pair ? store_public(s, k, &v, buf_bytes(&own), &public_part) : ERR_OK;
 }
 
+/* Whether a stored key has the template's type, size, usages and restrictions. */
+static bool has_all_of(struct bytes found, struct bytes wanted)
+{
+    struct template_entry entry = { 0 };
+    for (size_t at = 0; template_next(wanted, &at, &entry) == ERR_OK;) {
+        struct bytes value;
+        if (template_get(found, entry.type, &value) != ERR_OK || !bytes_equal(value, entry.value)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 enum err named_accept_key(const struct record_store *s, const struct named_key *k, uint32_t version)
 {
     BUF_SCOPED own = { 0 };
@@ -448,9 +461,7 @@ enum err named_accept_key(const struct record_store *s, const struct named_key *
     TRY(import_templates(s, k, version, &own, &public_part));
     const enum err e = record_find(s, v.key_id, RINGKEEP_LINEARIZABLE, &found, &o);
     TRY(e == ERR_NOTFOUND ? refuse_occupied(v.public_id) : e);
-    if (!o.is_private || family_of(buf_bytes(&found)) != family_of(buf_bytes(&own)) ||
-        !template_equal_in(buf_bytes(&found), buf_bytes(&own), CKA_CLASS) ||
-        !has_guards_of(buf_bytes(&found), buf_bytes(&own))) {
+    if (!o.is_private || !has_all_of(buf_bytes(&found), buf_bytes(&own))) {
         return refuse_occupied(v.key_id);
     }
     return k->pair ? store_public(s, k, &v, buf_bytes(&found), &public_part) : ERR_OK;

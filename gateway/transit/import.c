@@ -17,16 +17,19 @@ static enum err find_wrapping_key(struct call *c, struct ringkeep_named_version 
     BUF_SCOPED attributes = { 0 };
     const struct record_store store = { c->mount->client, c->mount->keyring_id };
     struct ringkeep_object o;
+    struct bytes list = { 0 };
     bool unwraps = false; /* implies that a core generated the key, and that it cannot decrypt */
     TRY((enum err)ringkeep_named_get(store.client, store.keyring_id, NAMED_WRAPPING_KEY, 0, &key));
     TRY((enum err)ringkeep_named_select(key, 0, RINGKEEP_DECRYPT, out));
     TRY(record_find(&store, out->key_id, 0, &attributes, &o));
     (void)!template_get_bool(buf_bytes(&attributes), CKA_UNWRAP, &unwraps);
-    return unwraps && strcmp(key->type, "rsa-4096") == 0
+    (void)!template_get(buf_bytes(&attributes), CKA_UNWRAP_TEMPLATE, &list);
+    return unwraps && template_u64_or_zero(list, CKA_KEY_TYPE) == CKK_RINGKEEP_ANY &&
+                   strcmp(key->type, "rsa-4096") == 0
                ? ERR_OK
                : call_fail(c, 400,
                            "the key labeled " NAMED_WRAPPING_KEY
-                           " is not an RSA-4096 unwrapping key: relabel or destroy it");
+                           " was not generated for imports: relabel or destroy it");
 }
 
 enum err transit_wrapping_key(struct call *c)

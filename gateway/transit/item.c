@@ -192,6 +192,13 @@ static enum err prepare_ecdsa(struct item *item)
     return b->unhashed ? ERR_OK : hash_input(item, false);
 }
 
+static bool is_sha1_info(const struct buf *input)
+{
+    const struct hash_row *sha1 = hash_row(HASH_SHA1);
+    return input->size == (size_t)sha1->prefix_size + sha1->size &&
+           memory_equal(input->data, sha1->prefix, sha1->prefix_size);
+}
+
 static enum err prepare_signature(struct item *item)
 {
     const struct batch *b = item->batch;
@@ -209,6 +216,9 @@ static enum err prepare_signature(struct item *item)
         if (!b->prehashed || b->pss) {
             return refuse(item, "hash_algorithm",
                           "none requires prehashed, and for RSA the signature_algorithm pkcs1v15");
+        }
+        if (b->use == USE_SIGN && !b->call->mount->signs_sha1 && is_sha1_info(&item->data)) {
+            return refuse(item, "sha1", "signatures require keyring policy 55 (sha1_sign)");
         }
         item->use.mechanism = CKM_RSA_PKCS;
         return type == CKK_EC ? prepare_ecdsa(item) : ERR_OK;

@@ -246,16 +246,26 @@ static bool unwraps_any(const struct key_use *use)
            is_type_of(use, ATTRIBUTES_UNWRAP_TEMPLATE, CKK_RINGKEEP_ANY);
 }
 
+/* Whether the template asks for a base key whose derived keys can never be read. */
+static bool derives_secretly(struct bytes template)
+{
+    struct bytes list;
+    bool derives = false, sensitive = false, extractable = true;
+    return attributes_find_bool(template, CKA_DERIVE, &derives) && derives &&
+           attributes_find(template, ATTRIBUTES_DERIVE_TEMPLATE, &list) &&
+           template_check(list) == ERR_OK &&
+           attributes_find_bool(list, CKA_SENSITIVE, &sensitive) && sensitive &&
+           attributes_find_bool(list, CKA_EXTRACTABLE, &extractable) && !extractable;
+}
+
 /* Accepts a raw secret key. It gets its type's default usages, or derives, so it can never wrap. */
 static enum err decode_secret(struct worker *w,
                               const struct key_use *use,
                               struct bytes plain,
                               struct arriving *v)
 {
-    bool derives = false;
-    if (unwraps_any(use) && v->object.type == SEAL_KEY_GENERIC) {
-        (void)attributes_find_bool(buf_bytes(&v->template), CKA_DERIVE, &derives);
-    }
+    const bool derives = unwraps_any(use) && v->object.type == SEAL_KEY_GENERIC &&
+                         derives_secretly(buf_bytes(&v->template));
     if (!unwraps_any(use) && !is_type_of(use, ATTRIBUTES_UNWRAP_TEMPLATE, v->object.type)) {
         return ERR_TEMPLATE;
     }
@@ -365,6 +375,10 @@ static enum err begin_arriving(struct key_use *use,
 {
     BUF_SCOPED own = { 0 };
     struct bytes list = { 0 };
+    if (unwraps_any(use) && r->mechanism != CKM_RSA_AES_KEY_WRAP) {
+        return ERR_MECHANISM; /* OAEP alone would yield the temporary key, which decrypts the rest
+                               */
+    }
     if ((use->info->flags & SEAL_HAS_TEMPLATE) != 0) {
         (void)attributes_find(use->opened.a, ATTRIBUTES_UNWRAP_TEMPLATE, &list);
     }

@@ -208,6 +208,8 @@ def check_public_keys(api):
     assert key["keys"]["1"]["public_key"] == KEYS["derived-ed25519"]["versions"][0]["public_key"]
     api.refuses(400, "context", "transit/sign/derived-ed25519", input=DATA)
     api.refuses(400, "pkcs1v15", "transit/sign/rsa2048/none", input=DATA, prehashed=True)
+    sha1 = b64(bytes.fromhex("3021300906052b0e03021a05000414") + bytes(20))
+    api.refuses(400, "sha1_sign", "transit/sign/rsa2048/none", input=sha1, prehashed=True, signature_algorithm="pkcs1v15")
     api.refuses(400, "prehashed", "transit/sign/p256/none", input=DATA)
     api.refuses(400, "hash", "transit/hmac/p256/none", input=DATA)
 
@@ -304,6 +306,9 @@ def check_bad_wrapped_keys_import_nothing(api):
                                 ("SHA1/config", "allow_rotation", {"auto_rotate_period": "2h"}), ("SHA1/import_version", "omit", {"version": 1}),
                                 ("generated/import_version", "imported key", {}), ("w-p256/import_version", "does not unwrap", {"ciphertext": p384})):
         api.refuses(400, cause, "transit/keys/" + path, **{"ciphertext": good, **fields})
+    temporary = subprocess.run(command("unwrap", "--with", "transit/wrapping-key", "--mechanism", "RSA_PKCS_OAEP", "--type", "aes:256",
+                                       "--in", saved(base64.b64decode(good)[:512])), capture_output=True, text=True, check=False)
+    assert temporary.returncode == 1 and "mechanism" in temporary.stderr, temporary.stderr
     assert objects() == before
 
 
