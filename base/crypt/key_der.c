@@ -6,6 +6,7 @@
 
 #include <openssl/core_names.h>
 
+#include "base/crypt/crypt.h"
 #include "base/crypt/digest.h"
 #include "base/crypt/ossl.h"
 #include "base/crypt/scoped.h"
@@ -30,6 +31,7 @@ static enum err take_parts(struct key_der *k, bool is_private)
 enum err key_der_read(struct bytes der, enum keyfile_kind kind, struct key_der *out)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    TRY(crypt_init());
     const uint8_t *at = der.data;
     const long size = (long)der.size;
     if (size == 0) {
@@ -56,6 +58,7 @@ enum err key_der_from_rsa(const struct bytes *numbers, size_t count, struct key_
         OSSL_PKEY_PARAM_RSA_EXPONENT2, OSSL_PKEY_PARAM_RSA_COEFFICIENT1
     };
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    TRY(crypt_init());
     BN_CTX_SCOPED *pool = BN_CTX_secure_new();
     BUILDER_SCOPED *builder = OSSL_PARAM_BLD_new();
     PKEY_CTX_SCOPED *context = EVP_PKEY_CTX_new_from_name(crypt_ossl_library(), "RSA", NULL);
@@ -82,6 +85,7 @@ enum err key_der_from_rsa(const struct bytes *numbers, size_t count, struct key_
 enum err key_der_from_public(const struct keyfile_public *parts, struct key_der *out)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    TRY(crypt_init());
     TRY(keyparts_public(parts, &out->key));
     return take_parts(out, false);
 }
@@ -89,6 +93,7 @@ enum err key_der_from_public(const struct keyfile_public *parts, struct key_der 
 enum err key_der_generate(bool rsa, unsigned bits, struct key_der *out)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    TRY(crypt_init());
     char curve[16];
     (void)snprintf(curve, sizeof curve, "P-%u", bits);
     out->key = rsa ? EVP_PKEY_Q_keygen(crypt_ossl_library(), NULL, "RSA", (size_t)bits)

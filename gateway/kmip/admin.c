@@ -196,7 +196,8 @@ static enum err store_item(struct kmip_call *c, struct import *im, struct item *
 {
     struct kmip_object *o = &item->draft.object;
     if (item->present) { /* an interruption may have left it without its names */
-        return kmip_claim_all(c, o, NULL);
+        TRY(kmip_claim_all(c, o, NULL));
+        return kmip_settle(c, o);
     }
     TRY(kmip_draft_store(c, &item->draft));
     TRY(kmip_publish(c, &o, 1));

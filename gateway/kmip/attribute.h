@@ -54,6 +54,7 @@
     X(OWNER, "y-ringkeep-owner", TEXT, KMIP_INTERNAL)                                              \
     X(IMPORTED_ID, KMIP_STATE_IMPORTED_ID, TEXT, KMIP_INTERNAL)                                    \
     X(NEXT_NAME, KMIP_STATE_NEXT_NAME, STRUCTURE, KMIP_INTERNAL)                                   \
+    X(PENDING, "y-ringkeep-pending", BOOLEAN, KMIP_INTERNAL)                                       \
     X(CUSTOM, "x-", ANY, KMIP_CHANGEABLE | KMIP_MULTIPLE)                                          \
     X(UNKNOWN, "", ANY, 0)
 

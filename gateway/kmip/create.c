@@ -103,7 +103,23 @@ static enum err save_new(struct kmip_call *c, struct kmip_object *o)
     if (kmip_value(&o->list, ATTR_OWNER).tag == 0) {
         kmip_set(&o->list, ATTR_OWNER, bytes_of_text(c->owner));
     }
+    if (kmip_value(&o->list, ATTR_NAME).tag != 0 ||
+        kmip_value(&o->list, ATTR_IMPORTED_ID).tag != 0) {
+        kmip_set_number(&o->list, ATTR_PENDING, true);
+    }
     return kmip_save(c, o);
+}
+
+static enum err end_pending(struct kmip_call *c, struct kmip_object *o)
+{
+    (void)c;
+    kmip_unset(&o->list, ATTR_PENDING);
+    return ERR_OK;
+}
+
+enum err kmip_settle(struct kmip_call *c, struct kmip_object *o)
+{
+    return kmip_value(&o->list, ATTR_PENDING).tag == 0 ? ERR_OK : kmip_update(c, o, end_pending);
 }
 
 /* Rolls back only after a definite refusal. Otherwise another client may already use the key. */
@@ -131,6 +147,9 @@ enum err kmip_publish(struct kmip_call *c, struct kmip_object **objects, size_t 
         (void)roll_back(c, objects[i], e);
     }
     TRY(e);
+    for (size_t i = 0; i < count; i++) {
+        TRY(kmip_settle(c, objects[i]));
+    }
     kmip_label(c, objects, count);
     return ERR_OK;
 }
@@ -237,6 +256,10 @@ static enum err inherit(struct kmip_call *c, const struct kmip_object *old, stru
             kmip_attribute_put(&o->list, &a);
         }
     }
+    if (kmip_unreadable_is_at_risk(old)) { /* its client expects to get the replacement */
+        kmip_set_number(&o->list, ATTR_SENSITIVE, false);
+        kmip_set_number(&o->list, ATTR_EXTRACTABLE, true);
+    }
     if (offset.tag != 0) {
         shift_dates(&o->list, c->now_s + ttlv_number(offset));
     }
@@ -257,8 +280,8 @@ static enum err take_over(struct kmip_call *c, const struct kmip_object *old, st
 {
     char name[RINGKEEP_NAME_MAX + 1];
     struct bytes rest = buf_bytes(&old->list.buf);
-    bool moved = false;
-    enum err e = save_new(c, o);
+    bool moved = o->revision != 0;
+    enum err e = moved ? ERR_OK : save_new(c, o);
     e = e == ERR_OK ? kmip_claim_all(c, o, old) : e;
     for (struct kmip_attribute a; e == ERR_OK && kmip_attribute_next(&rest, &a);) {
         if (kmip_unique_name(&a, name)) {
@@ -267,6 +290,30 @@ static enum err take_over(struct kmip_call *c, const struct kmip_object *old, st
         }
     }
     return e == ERR_OK || moved ? e : roll_back(c, o, e);
+}
+
+/* Loads the key to which an interrupted ReKey has moved a name, or leaves *o empty. */
+static enum err find_replacement(struct kmip_call *c,
+                                 const struct kmip_object *old,
+                                 struct kmip_object *o)
+{
+    KMIP_OBJECT_SCOPED wanted = { 0 };
+    struct bytes rest = buf_bytes(&old->list.buf);
+    kmip_link(&wanted, KMIP_TO_REPLACED, old->uid);
+    const struct kmip_attribute link =
+        kmip_attribute_make(ATTR_LINK, kmip_value(&wanted.list, ATTR_LINK).value);
+    const struct kmip_attribute owner =
+        kmip_attribute_make(ATTR_OWNER, kmip_value(&old->list, ATTR_OWNER).value);
+    for (char name[KMIP_STATE_CLAIM]; kmip_state_next_claim(&rest, name);) {
+        const enum err e = kmip_by_name(c, name, false, 0, o);
+        TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+        if (e == ERR_OK && !id_equal(o->id, old->id) && kmip_contains(&o->list, &link) &&
+            kmip_contains(&o->list, &owner)) {
+            return ERR_OK;
+        }
+    }
+    kmip_object_drop(o);
+    return wanted.list.error;
 }
 
 static enum err mark_replaced(struct kmip_call *c, struct kmip_object *old)
@@ -289,9 +336,13 @@ enum err kmip_rekey(struct kmip_call *c)
                          "the key has versions or a guard, or was not created through KMIP: use "
                          "ringkeep key rotate");
     }
-    TRY(inherit(c, &old, &o));
-    TRY(generate(c, kmip_number(&old.list, ATTR_TYPE), &o));
+    TRY(find_replacement(c, &old, &o));
+    if (o.revision == 0) {
+        TRY(inherit(c, &old, &o));
+        TRY(generate(c, kmip_number(&old.list, ATTR_TYPE), &o));
+    }
     TRY(take_over(c, &old, &o));
+    TRY(kmip_settle(c, &o));
     memcpy(c->placeholder, o.uid, KMIP_UID);
     ttlv_put_text(&c->out, TAG_ID, o.uid);
     TRY(kmip_update(c, &old, mark_replaced));

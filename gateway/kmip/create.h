@@ -19,6 +19,8 @@ enum err kmip_draft_prepare(struct kmip_call *c, struct ttlv object, struct kmip
 enum err kmip_draft_store(struct kmip_call *c, struct kmip_draft *d) MUST_USE;
 /* Saves, names and labels one new object, or a private and a public key. A refusal erases them. */
 enum err kmip_publish(struct kmip_call *c, struct kmip_object **objects, size_t count) MUST_USE;
+/* Shows an object that has claimed its names to every search. */
+enum err kmip_settle(struct kmip_call *c, struct kmip_object *o) MUST_USE;
 /* Gives a key or a pair its first Name as the label, unless another key has that label. */
 void kmip_label(struct kmip_call *c, struct kmip_object **objects, size_t count);
 

@@ -80,6 +80,12 @@ static enum err keep_if_matching(void *arg, const struct kmip_object *o, uint64_
     return matches ? buf_append(&s->found, bytes_of(&m, sizeof m), LIMIT_KMIP_INDEX) : ERR_OK;
 }
 
+/* An object that has yet to claim its names may lose them, and is then destroyed. */
+static enum err keep_if_settled(void *arg, const struct kmip_object *o, uint64_t order)
+{
+    return kmip_value(&o->list, ATTR_PENDING).tag == 0 ? keep_if_matching(arg, o, order) : ERR_OK;
+}
+
 static enum err search_name(struct kmip_call *c, const char *name, struct search *s)
 {
     KMIP_OBJECT_SCOPED o = { 0 };
@@ -105,7 +111,7 @@ static enum err search_owned(struct kmip_call *c, const char *owner, struct sear
             return search_name(c, name, s);
         }
     }
-    return kmip_index_each(c, buf_bytes(&s->filters.buf), keep_if_matching, s);
+    return kmip_index_each(c, buf_bytes(&s->filters.buf), keep_if_settled, s);
 }
 
 /* A client that finds nothing creates a new key. An empty result therefore needs a majority, and

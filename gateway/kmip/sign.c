@@ -4,6 +4,7 @@
 #include "base/crypt/signature.h"
 #include "gateway/kmip/use.h"
 #include "proto/key/pkcs11_numbers.h"
+#include "proto/policy.h"
 
 enum { VALID = 1, INVALID };
 enum {
@@ -95,6 +96,18 @@ static enum err choose_pss(struct kmip_call *c, struct kmip_use *u, struct signi
         salt.tag == 0 ? hash_row(s->hash)->size : ttlv_number(salt));
 }
 
+/* The core cannot tell which hash a digest came from. */
+static enum err check_sha1(struct kmip_call *c)
+{
+    struct ringkeep_policies policies;
+    TRY((enum err)ringkeep_policies(c->client, c->keyring, &policies));
+    return policies.effective[POLICY_SHA1_SIGN] != 0 && policies.effective[POLICY_NON_FIPS] != 0
+               ? ERR_OK
+               : KMIP_FAIL(
+                     c, KMIP_DENIED,
+                     "signing with SHA-1 requires the keyring policy sha1_sign, outside FIPS mode");
+}
+
 static enum err prepare(struct kmip_call *c, unsigned usage, struct kmip_use *u, struct signing *s)
 {
     const struct ttlv data = ttlv_find(c->in, TAG_DATA),
@@ -121,6 +134,7 @@ enum err kmip_sign(struct kmip_call *c)
     struct signing s = { 0 };
     uint8_t der[ECDSA_DER_MAX];
     TRY(prepare(c, KMIP_SIGNS, &u, &s));
+    TRY(s.digested && s.hash == HASH_SHA1 ? check_sha1(c) : ERR_OK);
     TRY(kmip_use_run(c, &u, s.mechanism, bytes_of(NULL, 0)));
     const struct bytes raw = buf_bytes(&u.output);
     ttlv_put(&c->out, TAG_SIGNATURE, TTLV_BYTES,

@@ -84,7 +84,7 @@ enum err kmip_unreadable_check_rules(struct kmip_call *c, const struct kmip_obje
 
 /* -- existing keys ------------------------------------------------------------------------- */
 
-static bool is_at_risk(const struct kmip_object *o)
+bool kmip_unreadable_is_at_risk(const struct kmip_object *o)
 {
     return o->revision != 0 && o->class == CKO_SECRET_KEY &&
            bytes_all_zero(kmip_native(o, CKA_LOCAL)) && kmip_is_guarded(o) && !has_consent(o);
@@ -92,11 +92,12 @@ static bool is_at_risk(const struct kmip_object *o)
 
 enum err kmip_unreadable_explain(struct kmip_call *c, const struct kmip_object *o)
 {
-    return is_at_risk(o) ? KMIP_FAIL(c, KMIP_DENIED,
-                                     "the key was registered as sensitive, and no setting makes it "
-                                     "readable. Do not stop a client that still holds it: first "
-                                     "give it a new key, with " REMEDY)
-                         : ERR_OK;
+    return kmip_unreadable_is_at_risk(o)
+               ? KMIP_FAIL(c, KMIP_DENIED,
+                           "the key was registered as sensitive, and no setting makes it "
+                           "readable. Do not stop a client that still holds it: first "
+                           "give it a new key, with " REMEDY)
+               : ERR_OK;
 }
 
 struct search {
@@ -140,7 +141,7 @@ static enum err warn_of_each(struct ringkeep_client *client, const uint8_t *keyr
         char name[RINGKEEP_NAME_MAX + 1];
         const enum err e = kmip_load(&c, ids.data + at, 0, &o);
         TRY(err_class_of(e) == ERR_CLASS_CALLER ? ERR_OK : e); /* skip a bad record and continue */
-        if (e == ERR_OK && is_at_risk(&o)) {
+        if (e == ERR_OK && kmip_unreadable_is_at_risk(&o)) {
             const struct ttlv text = ttlv_find(kmip_value(&o.list, ATTR_NAME), TAG_NAME_VALUE);
             log_warn("kmip: Get cannot return the registered key %s '%s'", o.uid,
                      kmip_text(text.value, name) ? name : "");

@@ -12,6 +12,8 @@ enum err kmip_unreadable_may_create(struct kmip_call *c, const struct kmip_objec
 enum err kmip_unreadable_may_register(struct kmip_call *c, struct kmip_object *o) MUST_USE;
 /* For a key that would be readable: fails if an approval rule would keep Get from returning it. */
 enum err kmip_unreadable_check_rules(struct kmip_call *c, const struct kmip_object *o) MUST_USE;
+/* Whether the key was registered as unreadable without consent. */
+bool kmip_unreadable_is_at_risk(const struct kmip_object *o);
 /* Fails with an explanation if the key was registered as unreadable without consent. */
 enum err kmip_unreadable_explain(struct kmip_call *c, const struct kmip_object *o) MUST_USE;
 /* Logs a warning for each key in the keyring that was registered as unreadable without consent. */

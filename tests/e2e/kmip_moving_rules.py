@@ -130,7 +130,7 @@ def races():
             check("one of four keys gets a name", (len(won), peers[0].locate(name)), (1, won))
             answers = pool.map(lambda r, old=won[0]: r.ask("rekey", old), peers)
             new = [a["unique_identifier"][0] for a in answers if a != "INVALID_FIELD"]
-            holder, holders = peers[1].locate(name), [k for k in won + new if peers[1].get("name_value", "get_attributes", k)]
+            holder, holders = peers[1].locate(name), [k for k in {*won, *new} if peers[1].get("name_value", "get_attributes", k)]
             check("one of the concurrent replacements takes it over", (holders, holder[0] in new), (holder, True))
 
 
@@ -156,6 +156,8 @@ def operations():
                                                          for m in (mac, KEY, mac[:16], b"")], [[1], [2], [2], [2]])
     check("Hash offers SHA-3", r.get("data", "hash", cryptographic_parameters={"hashing_algorithm": E.HashingAlgorithm.SHA3_384}, data=TEXT),
           [hashlib.sha3_384(TEXT).digest()])
+    check("a SHA-1 digest is not signed without the policy", r.ask("sign", private, digested_data=bytes(20),
+          cryptographic_parameters={"hashing_algorithm": E.HashingAlgorithm.SHA_1}), DENIED)
     check("Check compares the usage mask", [r.ask("check", private, cryptographic_usage_mask=m) == DENIED for m in (1, 9)], [False, True])
     (new,) = r.get("unique_identifier", "rekey", r.create(ACTIVE, attribute("Protect Stop Date", Date(51)), attribute("Sensitive", True)), offset=Interval(900))
     start, *dates = r.value(new, ["Initial Date", "Activation Date", "Protect Stop Date"])

@@ -284,6 +284,11 @@ def unreadable():
     uid = r.register(named("master"))["unique_identifier"][0]
     r.get("unique_identifier", "delete_attribute", uid, attribute_name="x-ringkeep-unreadable")
     check("an earlier key stays unreadable, with a warning", (exporter.ask("get", uid), "Do not stop" in exporter.last["result_message"][0]), (DENIED, True))
+    uid = r.register()["unique_identifier"][0]
+    r.ask("delete_attribute", uid, attribute_name="x-ringkeep-unreadable")
+    (new,) = exporter.get("unique_identifier", "rekey", uid)
+    check("ReKey replaces such a key with a readable one", (len(exporter.get("key_material", "get", new)[0]), exporter.ask("get", uid)), (32, DENIED))
+    r.ask("destroy", uid)
 
 
 def withheld():
