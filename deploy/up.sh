@@ -35,6 +35,7 @@ admin = 127.0.0.1:$((1795 + offset))
 [paths]
 socket = ctl/admin.sock
 EOF
+    chmod a+r "$DIR/$1/ringkeepd.conf" # the daemon's user must read it, whatever the umask
 }
 
 # The daemon's user may be unable to reach the build directory, so each member gets its own `ringkeep`.
