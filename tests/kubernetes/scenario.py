@@ -275,12 +275,15 @@ def full_restart():
 @step
 def wrong_password():
     """a wrong password fails the Job after one attempt"""
+    def attempts_left():
+        rows = [row for name in MEMBERS for row in json.loads(admin("--json", "hsm", "roles", member=name).stdout)["rows"]]
+        return sum(row["tries_left"] for row in rows if row["role"] == "po")
+    before = attempts_left()  # a core that the upgrade stopped during a login has counted that attempt
     node.store.put("hsm-passwords", {**PASSWORDS, "po": "not the password"})
     upgrade()
     job_ends(1, "exited with 4")
     assert next(iter(node.all("Job").values()))["spec"]["backoffLimit"] == 0
-    rows = [row for name in MEMBERS for row in json.loads(admin("--json", "hsm", "roles", member=name).stdout)["rows"]]
-    assert sorted(row["tries_left"] for row in rows if row["role"] == "po") == [9, 10, 10]
+    assert attempts_left() == before - 1
     node.store.put("hsm-passwords", PASSWORDS)
 
 
