@@ -72,7 +72,11 @@ gateway:
   client: gateway # its name as a client; after `client revoke`, choose a new one
   tlsSecret: "" # a Secret with tls.crt and tls.key; by default, a self-signed certificate in RELEASE-gateway-tls
   tokenReview: false # let the gateway check Kubernetes logins with its own service account; adds a ClusterRoleBinding
-  config: "" # further sections of gateway.conf
+  # Further sections of gateway.conf. For a [mount2], add `clients: {gateway: [NAME]}` and use /password/keyring-NAME.
+  config: ""
+  # The memory limit must cover memoryMiB, 128 KiB for each connection, and another 128 MiB.
+  memoryMiB: 256
+  connections: 2048
   resources:
     requests: {cpu: 100m, memory: 64Mi}
     limits: {memory: 640Mi}

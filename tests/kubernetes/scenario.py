@@ -18,7 +18,7 @@ CHART = REPO / "deploy/helm"
 MODULE = "/usr/lib/pkcs11/libringkeep-pkcs11.so"
 MEMBERS = ["hsm-0", "hsm-1", "hsm-2"]
 PASSWORDS = {key: os.urandom(15).hex() for key in ("so", "po", "co", "domain", "keyring-transit", "keyring-example", "keyring-payments")}
-values = {"image": {"repository": "localhost/ringkeep"}, "ipv6": IPV6, "example": {"enabled": True},
+values = {"image": {"repository": "localhost/ringkeep"}, "ipv6": IPV6, "example": {"enabled": True}, "clients": {"gateway": ["example"]},
           "monitoring": {"podMonitors": True, "labels": {"team": "a"}, "rules": (REPO / "deploy/monitoring/alerts.yml").read_text()}}
 node = Node("localhost/ringkeep:" + (REPO / "VERSION").read_text().strip())
 pods, steps, kept = node.pods, [], {"revision": 0}
@@ -177,6 +177,7 @@ def gateway():
     pod = node.create("gateway", node.all("Deployment")["hsm-gateway"])
     pod.wait_ready()
     assert pod.probe("liveness")
+    assert sorted(os.listdir(pod.volumes["password"] / "..data")) == ["keyring-example", "pin"]
     (pods["example"].volumes["tmp"] / "gateway.crt").write_bytes(node.store.files("hsm-gateway-tls")["tls.crt"])
     kept["token"] = pod.exec("gateway", "ringkeep-gateway", "root-token").stdout
     kept["ciphertext"] = transit("encrypt/orders", plaintext="aGk=")["ciphertext"]
@@ -341,6 +342,7 @@ def lost_cluster():
     """with every data volume lost, no new cluster is created, and a backup restores the keys"""
     node.delete(*MEMBERS, kill=True, lose=["data", "mtk"])
     start(*MEMBERS)
+    del node.store.secrets["hsm-setup"]["data"]["created"]  # the clients' Secrets are evidence enough
     upgrade()
     job_ends(1, "no member belongs to a cluster")
     admin("init", "hsm-0", role="so")

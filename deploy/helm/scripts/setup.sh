@@ -80,6 +80,7 @@ for name in ${CLIENTS?}; do
         ringkeep client init "client-$name" >/dev/null
         save "client-$name"
     fi
+    [ ! -e "client-$name/ringkeep.conf" ] || echo yes >setup/created
     # A mounted Secret is read-only, so the client cannot renew its certificate or save its list of members itself.
     find "client-$name" -type f ! -name client.key -delete
 done
@@ -87,7 +88,7 @@ done
 # If every volume is lost, the members must stay empty for a restore. Without a label, `apply` creates no cluster.
 cat /config/cluster.conf >cluster.conf
 if [ -e setup/created ]; then
-    echo "the cluster was created on $(<setup/created); no other is created unless you delete the Secret $RELEASE-setup"
+    echo "this release has a cluster; no other is created while the Secrets $RELEASE-setup or $RELEASE-client-* exist"
     sed -i 's/^label = /# &/' cluster.conf
 fi
 
@@ -95,12 +96,13 @@ fi
 for ((attempt = 1; ; attempt++)); do
     code=0
     ringkeep apply cluster.conf --pins setup/cores || code=$?
-    [ "$code" != 0 ] || [ -e setup/created ] || date -u +%F >setup/created
+    [ "$code" != 0 ] || echo yes >setup/created
     save setup
     [[ $code == [37] && $attempt -lt $APPLY_ATTEMPTS ]] || break
     echo "trying again"
     sleep 10
 done
+[ "$code" != 3 ] || echo "if you have corrected the members' settings, delete their pods: Kubernetes does not replace unready ones"
 [ "$code" != 4 ] || echo "/passwords is the Secret $PASSWORD_SECRET, and setup/cores is the key 'cores' of the Secret $RELEASE-setup"
 [ "$code" = 0 ] || fail "ringkeep apply exited with $code; follow its message above"
 for name in $CLIENTS; do save "client-$name"; done

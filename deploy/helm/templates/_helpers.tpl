@@ -69,7 +69,11 @@ securityContext:
   secret:
     secretName: {{ include "ringkeep.passwords" (first .) }}
     defaultMode: 288
-    items: [{key: keyring-{{ last . }}, path: pin}]
+    items:
+      - {key: keyring-{{ last . }}, path: pin}
+      {{- range get (first .).Values.clients (index . 1) | default list }}
+      - {key: keyring-{{ . }}, path: keyring-{{ . }}}
+      {{- end }}
 {{- end }}
 
 {{- define "ringkeep.budget" -}}
@@ -114,6 +118,8 @@ client = /client/ringkeep.conf
 listen = {{ include "ringkeep.any" . }}:8200
 certificate = /tls/tls.crt
 key = /tls/tls.key
+memory_mib = {{ int .Values.gateway.memoryMiB }}
+connections = {{ int .Values.gateway.connections }}
 [monitoring]
 listen = {{ include "ringkeep.any" . }}:8201
 [mount]
