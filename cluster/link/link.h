@@ -15,7 +15,7 @@
 #include "base/crypt/tls.h"
 #include "proto/frame.h"
 
-#define LINK_WHY 160u
+#define LINK_WHY (LIMIT_ADDRESS + 96u)
 
 struct link;
 struct link_handlers {
