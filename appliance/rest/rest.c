@@ -45,7 +45,9 @@ void rest_close(struct rest *r)
 
 static void address_text(const uint8_t address[16], char out[INET6_ADDRSTRLEN])
 {
-    const bool mapped = IN6_IS_ADDR_V4MAPPED((const struct in6_addr *)(const void *)address);
+    struct in6_addr aligned;
+    memcpy(&aligned, address, sizeof aligned);
+    const bool mapped = IN6_IS_ADDR_V4MAPPED(&aligned);
     (void)inet_ntop(mapped ? AF_INET : AF_INET6, mapped ? address + 12 : address, out,
                     INET6_ADDRSTRLEN);
 }
