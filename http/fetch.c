@@ -51,9 +51,8 @@ static enum err add_option(struct buf *out, const char *start, struct bytes valu
     TRY(buf_append(out, bytes_of_text(start), LIMIT_FETCH_BODY));
     for (size_t i = 0; i < value.size; i++) {
         TRY(value.data[i] < ' ' ? ERR_MALFORMED : ERR_OK); /* JSON text never has these */
-        if (value.data[i] == '"' || value.data[i] == '\\') {
-            TRY(buf_append(out, bytes_of_text("\\"), LIMIT_FETCH_BODY));
-        }
+        const bool escaped = value.data[i] == '"' || value.data[i] == '\\';
+        TRY(escaped ? buf_append(out, bytes_of_text("\\"), LIMIT_FETCH_BODY) : ERR_OK);
         TRY(buf_append(out, bytes_of(value.data + i, 1), LIMIT_FETCH_BODY));
     }
     return buf_append(out, bytes_of_text("\"\n"), LIMIT_FETCH_BODY);

@@ -139,8 +139,9 @@ enum err batch_read_items(struct batch *b)
     }
     for (size_t i = 0; i < b->count; i++) {
         if (b->listed && !fields_next(&rest, &inner)) {
-            TRY(inner.problem == fields_no_memory ? ERR_NOMEM : ERR_OK);
-            return call_fail(b->call, 400, "item %zu of batch_input is not an object", i + 1);
+            return inner.problem == fields_no_memory
+                       ? ERR_NOMEM
+                       : call_fail(b->call, 400, "item %zu of batch_input is not an object", i + 1);
         }
         b->items[i].batch = b;
         read_item(&b->items[i], b->listed ? &inner : outer, version);
