@@ -140,14 +140,15 @@ def idle(count):
 
 
 def large(count):
-    """Encrypts 25 MB from `count` loopback addresses at once. Each repeats its request after a 503, and those are counted."""
+    """Encrypts 25 MB from `count` addresses and tokens at once. Each repeats its request after a 503, and those are counted."""
     plaintext = base64.b64encode(os.urandom(25_000_000)).decode()
     body, statuses, last = json.dumps({"plaintext": plaintext}).encode(), [], {}
 
     def send(number):
+        token = Connection("auth/token/create", {}).result()["auth"]["client_token"]
         while True:
             c = http.client.HTTPSConnection(HOST, int(PORT), context=TLS, source_address=(f"127.0.1.{number + 1}", 0))
-            c.request("PUT", "/v1/transit/encrypt/aes256-gcm96", body, {"X-Vault-Token": ROOT})
+            c.request("PUT", "/v1/transit/encrypt/aes256-gcm96", body, {"X-Vault-Token": token})
             response = c.getresponse()
             statuses.append(response.status)
             if response.status != 503:

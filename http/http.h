@@ -35,7 +35,7 @@ struct http_request {
     uint8_t address[NET_ADDRESS]; /* the peer's IPv6 or IPv4-mapped address */
     void *user;                   /* handler state; starts as user_size zero bytes or NULL */
     /* `head` may set a counter for the caller's large bodies, which must outlive the request. Like
-     * an address, it may reach half of the budget. A body beyond that gets status 429. */
+     * an address, it may reach half of the budget. A body beyond that gets status 503. */
     size_t *account;
 };
 

@@ -243,9 +243,9 @@ def connections():
 
 def shares():
     token, streams = issue(), [connect(f"127.0.1.{n + 1}") for n in range(4)]
-    check("a token's uploads are limited across addresses", [announce(s, 5 * MIB, token=token) for s in streams[:2]], [100, 429])
+    check("a token's uploads are limited across addresses", [announce(s, 5 * MIB, token=token) for s in streams[:2]], [100, 503])
     streams[2].sendall(head(ENCRYPT, token, "Transfer-Encoding: chunked") + b"%x\r\n" % (5 * MIB))
-    check("chunked uploads count too", answer(streams[2])[0], 429)
+    check("chunked uploads count too", answer(streams[2])[0], 503)
     check("another token may upload meanwhile", announce(streams[3], 3 * MIB), 100)
     streams.clear()
     assert eventually(lambda: metric("memory_used") == 0)
