@@ -1,6 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Messages from root to the launcher and on to the key manager, which bypass the daemon, and the
- * launcher's files that each hold one (docs/internals/tamper-formats.md). Thread-safe. */
+ * launcher's files that each hold one. Thread-safe.
+ *
+ * `run.sock` is a SOCK_SEQPACKET socket with mode 0600. The launcher forwards each request on a
+ * socket pair that only the key manager shares. Requests and replies are: u8 1, u8 operation,
+ * u16 dry run, u32 error, u32 tag, u64 time, and up to 400 bytes of text. These files are in the
+ * member's directory:
+ *
+ *   `tamper.pending`
+ *       An event's message. No worker starts until a new key manager confirms it.
+ *   `core.hold`
+ *       A transport or decommission message without text. The core is not started.
+ *   `tpm.pending`
+ *       The last move of the MTK, for the audit log
+ *   `mtk.tpm`
+ *       One line: the NV index, the PCRs and the TCTI
+ *   `mtk.tpm.next`, `mtk.tpm.previous`
+ *       The same for the new and the former index of an unfinished move. Each is erased unless
+ *       `mtk.tpm` names it too. */
 #ifndef RINGKEEP_BASE_CONTROL_H
 #define RINGKEEP_BASE_CONTROL_H
 

@@ -1,6 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Keeps the MTK in a TPM 2 NV index under a PCR policy, by running tpm2-tools. The key travels only
- * through pipes. After ERR_IO, base/syserr.h has the cause. For single-threaded processes. */
+ * through pipes. After ERR_IO, base/syserr.h has the cause. For single-threaded processes.
+ *
+ * The NV index is chosen at random in the owner's range. It has 32 bytes, the attributes
+ * `policyread`, `policywrite`, `writeall` and `writedefine`, and a `PolicyPCR` over the SHA-256
+ * bank. It is write-locked at enrollment. `tpm2_nvread` writes the key to a pipe, which the
+ * launcher passes unread to the key manager. */
 #ifndef RINGKEEP_BASE_TPM_H
 #define RINGKEEP_BASE_TPM_H
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reports the guards of keys (approval rules and module bindings), and obtains one approval for a
- * command of several requests. The core enforces both (docs/internals/approval-format.md). An HA
+ * command of several requests. The core enforces both (proto/approval.h). An HA
  * group has the rules of all its members. */
 #ifndef RINGKEEP_CLIENT_GUARD_H
 #define RINGKEEP_CLIENT_GUARD_H

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* ringkeep_operate for more data than one request holds (docs/internals/formats.md 9). *size is
+/* ringkeep_operate for more data than one request holds (sks/continuation.h). *size is
  * the capacity of out on entry and the length on return; with ERR_TOO_LARGE, the size needed. */
 #ifndef RINGKEEP_CLIENT_STREAM_H
 #define RINGKEEP_CLIENT_STREAM_H

@@ -1,7 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ringkeep-gateway serves keyrings over other products' protocols. This is what the protocols
  * share: one event loop, the mounts, threads for blocking calls, and the access log. Everything
- * runs on the loop unless it says otherwise. */
+ * runs on the loop unless it says otherwise.
+ *
+ * gateway/server/server.c finds the route, gets the token from a cache (cache.h) and evaluates
+ * its policies. A request that uses a key then stays on the event loop: fields.c reads it in
+ * place, and gateway/transit/scheduler.c submits its items to the library's queue. All other
+ * work blocks, and runs in one of five thread pools.
+ *
+ * A large or chunked request is authorized twice: before its body is read (`http_hold`), and
+ * again afterward. */
 #ifndef RINGKEEP_GATEWAY_GATEWAY_H
 #define RINGKEEP_GATEWAY_GATEWAY_H
 

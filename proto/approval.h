@@ -1,6 +1,48 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Approval rules and their encoding (docs/internals/approval-format.md). Pure functions;
- * thread-safe. */
+/* Approval rules and their encoding. Pure functions; thread-safe.
+ *
+ * All rules are concatenated in section 5 of the cluster record's annex. Every core keeps that
+ * record in its own state, so neither an old keyring record nor a restored keyring sheds a rule.
+ * Integers are little-endian.
+ *
+ *   Offset  Field
+ *   0       u8 operation (proto/table/approval.def), u8 approvals needed, u8 approvers, u8 size
+ *           of the key name
+ *   4       u32 lifetime of requests, in seconds
+ *   8       u64 version of the cluster record that brought the rule
+ *   16, 32  Keyring id and object id; zero means all
+ *   48      First 16 bytes of the recovery key's X25519 public key, or zero
+ *   64      For each approver: SSH key fingerprint (32), u8 size, name
+ *   Then    The key name, `NAME` or `NAME@2`
+ *
+ * With a name, the object id is the first 16 bytes of SHA-256(`ringkeep/1/approval-key` 00, u32
+ * version or 0, `NAME`), which workers also compute from each key's label. KEY_INHERIT passes a
+ * rule without a name to each new version, as attribute 0xd24b0071.
+ *
+ * A request is lines of printable ASCII. The core never parses one; it writes the text again to
+ * verify signatures.
+ *
+ *   Ringkeep approval request, format 1
+ *   Operation: sign
+ *   Mechanism: CKM_ECDSA_SHA256 (0x1044)
+ *   Data SHA-256: ...
+ *   Key: ...
+ *   Keyring: ...
+ *   Cluster: ...
+ *   Role: krco
+ *   Client: ...
+ *   Rule: key, 2 of 2, version 4
+ *   Approver: alice SHA256:...
+ *   Approver: bob SHA256:...
+ *   Core: ...
+ *   Expires: 2027-01-05T10:15:02Z
+ *   Nonce: ...
+ *
+ * The lines from `Operation` to the last `Approver` are the subject. Its SHA-256 is the key in
+ * the store's table `approvals`, so equal operations at different members share one request. An
+ * administrator's request has `Account`, as the daemon reports it, in place of `Client`. `Nonce`
+ * is the stamp: 8 random bytes and the u64 time of creation. A vote is an OpenSSH signature
+ * (SSHSIG, version 1) of the whole text. */
 #ifndef RINGKEEP_PROTO_APPROVAL_H
 #define RINGKEEP_PROTO_APPROVAL_H
 

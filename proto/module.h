@@ -1,6 +1,31 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The signed file of a functionality module, its entry in a keyring's annex, and the ids of the
- * objects that hold its code and state (docs/internals/modules.md). Thread-safe. */
+ * objects that hold its code and state. Thread-safe.
+ *
+ * Integers are little-endian. tests/lib/module.py is a second implementation.
+ *
+ *   Manifest, 88 bytes
+ *       `RKFM` 1 0 0 0, name 32 (zero-padded), u32 version, fuel, MiB and code size, SHA-256 of
+ *       the code
+ *   Signed file
+ *       Manifest, code, binary SSHSIG of the manifest in the namespace `ringkeep-module`
+ *   Entry in the annex, 121 bytes
+ *       Manifest, SHA-256 of the publisher's key, u8 loaded
+ *   Consent
+ *       The entry's SHA-256 in hex, in a third envelope that shares the secret of the PO's and
+ *       KRSO's logins
+ *   Object id
+ *       0xff `RKFM` 0xff, then 10 bytes of SHA-256(kind, u8 length, name, rest)
+ *   Code: kind `C`
+ *       rest: 8 bytes of the code's hash, u8 index. Public data objects of 30 KiB each
+ *   State: kind `S`
+ *       rest: the first key's id, or nothing. A private data object with flag bit 14 in section
+ *       K
+ *   Bound key
+ *       Flag bit 14 in section K, and attribute 0xd24b0070 in section A
+ *
+ * Cores refuse to create, reveal or destroy an object with such an id for a client. Older cores
+ * refuse the flag. */
 #ifndef RINGKEEP_PROTO_MODULE_H
 #define RINGKEEP_PROTO_MODULE_H
 

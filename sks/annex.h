@@ -1,7 +1,27 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The annex: typed sections inside a sealed record (docs/internals/annex.md). They share the
- * record's encryption, version and rollback protection. A section may restrict what is allowed, so
- * a record with an unknown section is refused. Sections may hold keys. Thread-safe. */
+/* The annex: typed sections inside a sealed record. They share the record's encryption, version and
+ * rollback protection. A section may restrict what is allowed, so a record with an unknown section
+ * is refused. Sections may hold keys. Thread-safe.
+ *
+ * The annex ends the body of a keyring record or the cluster record (docs/internals/formats.md
+ * 3), and travels with it in backups, exports and joins.
+ *
+ * A record with an annex has format 2 in byte 2 of its header, and at most 16,384 bytes. A
+ * record without one keeps format 1. Members accept format 2 from cluster version 6 on.
+ *
+ * Each section is a little-endian u16 type, a u16 size and the content. Types ascend, and are
+ * declared in sks/annex.def. A section has 1 to 8,192 bytes, and the annex at most 12,288.
+ *
+ * If the cluster record has an annex, the clone message M3 is padded to 20,592 bytes instead of
+ * 8,304. In the core's state, bit 7 of the record's row count is then set, and a u32 size and
+ * the annex follow the rows.
+ *
+ * In the core's state, only the MTK protects the cluster's annex. A secret in it needs its own
+ * encryption.
+ *
+ * appliance/state/record_edit.h commits a record that the core has edited. Workers receive the
+ * set of section types with a session's keys, and ask the key manager
+ * (hsm-sim/core/state/annexes.h) only if theirs is present. */
 #ifndef RINGKEEP_SKS_ANNEX_H
 #define RINGKEEP_SKS_ANNEX_H
 

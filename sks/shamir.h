@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Shamir's secret sharing of 32 bytes over GF(2^8), with the polynomial x^8 + x^4 + x^3 + x + 1.
  * Any `needed` shares recover the secret, and fewer reveal nothing about it. Constant-time in the
- * secret and the shares. It is implemented here because OpenSSL lacks it
- * (docs/internals/decisions/0117-sharing.md). Pure functions; thread-safe. */
+ * secret and the shares. It is implemented here because OpenSSL lacks it. Pure functions;
+ * thread-safe.
+ *
+ * Debian's libgfshare indexes tables by secret bytes, which leaks them through the cache, and
+ * defaults to random() for coefficients. This code uses the core's generator.
+ * tests/lib/backup.py recombines shares independently. */
 #ifndef RINGKEEP_SKS_SHAMIR_H
 #define RINGKEEP_SKS_SHAMIR_H
 

@@ -1,5 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Conditional writes (docs/internals/named-keys.md). Loop thread. */
+/* Conditional writes. Loop thread.
+ *
+ * `ObjectsCreate` and `ObjectDestroy` can carry a condition: an object id, and the handle that
+ * this object must have, or 0 if it must be absent. Otherwise the outcome is CONFLICT. Handles
+ * are never reused in a keyring.
+ *
+ * Creating the condition's own object replaces it under a new handle. The core must first allow
+ * the old object's destruction. A replacement waits for strict leases as a destruction does, but
+ * leaves no tombstone. From protocol minor 5, `Unwrap` and `CreatePublic` requests take a
+ * condition too, but cannot replace. */
 #ifndef RINGKEEP_APPLIANCE_REQUEST_CONDITION_H
 #define RINGKEEP_APPLIANCE_REQUEST_CONDITION_H
 

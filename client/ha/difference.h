@@ -1,5 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The differences found by comparing an HA group's members (docs/internals/ha-groups.md). */
+/* The differences found by comparing an HA group's members.
+ *
+ * A comparison yields each member's log position and the objects that differ. The next one reads
+ * only the members' changes since those positions. It lists the members if a history is
+ * incomplete, as after a restore. After reading 128 objects, a KRCO stores the result for other
+ * processes. It is valid only if the members' copies are equal.
+ *
+ *   Bytes    Checkpoint field, little-endian
+ *   2        Format 1; 1 if a cluster of 0.4.0 destroyed objects, which makes `list` and
+ *            `synchronize` read all objects
+ *   10 x 32  Recovery epoch, u64 index, u64 version of the keyring's record
+ *   28 each  Object id; u16 member masks: object, tombstone, forged tombstone, behind, unusable;
+ *            0 object, 1 record, 2 key settings; flags from bit 0: destroyed, differs, conflict
+ *   32       HMAC-SHA-256(secret, SHA-256(the above, keyring ids))
+ *
+ * In a keyring that allows cloning, the core notes when each freely changeable attribute last
+ * changed. Attribute `0xd24b0080` is a nested list of these u64 microseconds. In a tie, the
+ * first member without a marker wins.
+ *
+ * The first member decides each conditional write of a record. A key's new version is cloned
+ * before its record is written. */
 #ifndef RINGKEEP_CLIENT_HA_DIFFERENCE_H
 #define RINGKEEP_CLIENT_HA_DIFFERENCE_H
 

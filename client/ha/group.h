@@ -1,6 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* An HA group at run time (docs/internals/ha-groups.md). Each member has a private client, so the
- * group's login is independent of the real slots'. Sets of members are bit masks. */
+/* An HA group at run time. Each member has a private client, so the group's login is independent of
+ * the real slots'. Sets of members are bit masks.
+ *
+ * A group is built from cloning and records; clusters know nothing of it. A function that
+ * supports virtual slots starts with RETURN_IF_VIRTUAL. The group's id is 8 bytes of
+ * SHA-256(label), then `HA group`. It keeps records in these spaces:
+ *
+ *   `ha-destroyed`
+ *       Name, with ids in hex: Object id, then 16 bytes of HMAC-SHA-256(secret, object id)
+ *       Meaning: A tombstone. If its value is a fingerprint, it destroys only that key. With a
+ *         wrong tag, the object is reported, and neither copied nor destroyed.
+ *   `ha-behind`
+ *       Name, with ids in hex: Keyring id
+ *       Meaning: A marker: that member missed a write. It is excluded unless a comparison finds
+ *         it safe. Synchronization deletes only the revision that it read at its start.
+ *   `ha-behind`
+ *       Name, with ids in hex: `rules-` and a keyring id
+ *       Meaning: That member's approval rules, if this one lacks any for keys.
+ *   `ha-behind`
+ *       Name, with ids in hex: `checkpoint`
+ *       Meaning: The result of a comparison.
+ *
+ * A tombstone precedes the destruction, and counts only where the object is gone. A named key's
+ * record has none: it ends with its versions. An object with a higher handle than its member's
+ * tombstone was brought back, and is kept but not copied.
+ *
+ * A handle derives from the object id; on a collision, the process takes the next free number. A
+ * session object's blob is a list with one entry per member: u16 member bit, `HA`, u32 size
+ * (little-endian), and that member's blob. */
 #ifndef RINGKEEP_CLIENT_HA_GROUP_H
 #define RINGKEEP_CLIENT_HA_GROUP_H
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Creates, imports, rotates, configures and deletes named keys. Each change reads the key's record,
  * takes effect with one conditional write of it, and starts again after a conflict. Any caller
- * completes what an interrupted one began (docs/internals/named-keys.md). */
+ * completes what an interrupted one began (client/named/key.h). */
 #include <stdio.h>
 #include <string.h>
 #include <time.h>

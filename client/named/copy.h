@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Copies keys into a keyring, from another keyring, a blob or an archive, as proto/table/stored.def
- * prescribes. It destroys nothing, and repeating it is harmless (docs/internals/named-keys.md). */
+ * prescribes. It destroys nothing, and repeating it is harmless (proto/stored/merge.h). */
 #ifndef RINGKEEP_CLIENT_NAMED_COPY_H
 #define RINGKEEP_CLIENT_NAMED_COPY_H
 

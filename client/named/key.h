@@ -1,5 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The state of a named key, and the parts that maintain it (docs/internals/named-keys.md). */
+/* The state of a named key, and the parts that maintain it.
+ *
+ * - Rotation generates the next version's objects unless they exist, and takes effect by
+ *   replacing the record. All three writes are conditional on the record's revision. After a
+ *   conflict the caller starts again. Objects that an interrupted caller left become the next
+ *   version.
+ * - Creation reserves the name with a record whose latest version is 0, then rotates.
+ * - Import writes the complete record with the flag "being imported", stores the objects
+ *   conditionally, and clears the flag. Another import or a deletion removes an unfinished one,
+ *   and so does a creation after an hour.
+ * - Trimming and deletion obtain any approval, change the record, and then destroy objects, keys
+ *   first. A refusal restores the record.
+ *
+ * Readers treat a key that is being created, imported or deleted as absent, although listings
+ * include its name. The next creation or deletion of that name completes the work. */
 #ifndef RINGKEEP_CLIENT_NAMED_KEY_H
 #define RINGKEEP_CLIENT_NAMED_KEY_H
 

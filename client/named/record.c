@@ -1,6 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Records: private data objects whose id is a hash of their name, which makes the name unique, and
- * whose handle is their revision (docs/internals/named-keys.md). */
+/* Records: private, unmodifiable data objects whose id is a hash of their name, which makes the
+ * name unique, and whose handle is their revision.
+ *
+ *   Field            Value
+ *   Object id        `id("ringkeep/1/named-record" 00 space 00 name)`
+ *   CKA_LABEL        `ringkeep/` and the space
+ *   CKA_APPLICATION  The name
+ *   CKA_VALUE        The object id, then the value
+ *
+ * id(x) is the first 16 bytes of SHA-256(x). */
 #include "client/named/record.h"
 
 #include <stdio.h>

@@ -1,7 +1,39 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tokens, policies and login methods. They are JSON documents in private records of one keyring
- * (docs/internals/gateway.md), so all gateways share them. Functions that take a mount or a call
- * block, and run on a pool's thread. */
+/* Tokens, policies and login methods. They are JSON documents in private records of one keyring, so
+ * all gateways share them. Functions that take a mount or a call block, and run on a pool's thread.
+ *
+ * Each document has `"format": 1`. Format 2 marks restrictions that 0.4.0 would overlook.
+ * Another format is refused. These are the record spaces:
+ *
+ *   `gateway/token`
+ *       Name: Accessor
+ *       Contents: `hash`, `policies`, `display_name`, `created`, `expires` (0: never), the
+ *         renewal limits, `ancestors`, `owner`; for a login, `role_space` and `meta`
+ *   `gateway/secret-id`
+ *       Name: Accessor
+ *       Contents: `hash`, `role`, `owner` (the role's `instance`), `expires`, `uses` (0:
+ *         unlimited)
+ *   `gateway/policy`, `/approle`, `/cert`, `/jwt`, `/kubernetes`
+ *       Name: Its name
+ *       Contents: The fields of the API
+ *   `gateway/jwt-config`, `/kubernetes-config`
+ *       Name: `config`
+ *       Contents: The fields of the API
+ *   `gateway/mount`
+ *       Name: A mount's name, or `auth/PATH`
+ *       Contents: The fields of the API; `scope`
+ *   `gateway/issuer-keys`
+ *       Name: The method's type
+ *       Contents: `keys`, `issuer`, `fetched`, `source` (a hash of path, URL and CAs)
+ *
+ * A login method outside its default path has a random `scope`, which precedes the names of its
+ * records. Its credentials store `method` and `scope`, and are valid only while the two belong
+ * together.
+ *
+ * A token or secret id is `rk.` and 32 random bytes in hex. `hash` is the SHA-256 of that text,
+ * and the accessor is the first 16 bytes of the hash. `owner` selects the fair share and the
+ * quota. Renewals and uses of a secret id are conditional writes, so neither can undo a
+ * revocation. */
 #ifndef RINGKEEP_GATEWAY_AUTH_AUTH_H
 #define RINGKEEP_GATEWAY_AUTH_AUTH_H
 

@@ -1,6 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The process's index of the attributes in its one KMIP keyring (docs/internals/kmip.md). It is
- * derived from the keyring and never stored. Thread-safe; blocks. */
+/* The process's index of the attributes in its one KMIP keyring. It is derived from the keyring and
+ * never stored. Thread-safe; blocks.
+ *
+ * Searches that give no name use this index of up to 128 MiB in each gateway's memory, which is
+ * updated every second. Each search first reloads the objects that the keyring reports as
+ * changed, and then checks those that have its rarest attribute value. A range of dates narrows
+ * nothing, and an HA group is listed in full to find the changes. */
 #ifndef RINGKEEP_GATEWAY_KMIP_INDEX_H
 #define RINGKEEP_GATEWAY_KMIP_INDEX_H
 

@@ -1,7 +1,38 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* KMIP objects in a keyring (docs/internals/kmip.md). Those created through KMIP have a record with
- * their attributes. Versions of named keys may be used but not changed. All other objects, such as
- * the records that hold tokens, are invisible to KMIP clients. */
+/* KMIP objects in a keyring. Those created through KMIP have a record with their attributes.
+ * Versions of named keys may be used but not changed. All other objects, such as the records that
+ * hold tokens, are invisible to KMIP clients.
+ *
+ * KMIP uses ordinary private objects and records, which are copied and destroyed with their key.
+ *
+ *   Record in the space `kmip`
+ *       Name: The object id in hex
+ *       Value: One TTLV structure with the tag 0x540001, holding Attribute structures. State is
+ *         recomputed when it is read. `y-ringkeep-owner` is the owner, and `y-ringkeep-id` an
+ *         imported identifier
+ *   Record in `kmip-name`, or `kmip-public-name` for a public key
+ *       Name: The Name, or an imported identifier followed by `/id@1`
+ *       Value: The object id, 16 bytes
+ *   Data object with the application `kmip`
+ *       Value: The TTLV fields of an object that is not a key of the core
+ *
+ * Creation has four steps, and a gateway may die after any of them:
+ *
+ * 1. Generate or import the object, without a label. KMIP does not see it yet.
+ * 2. Write its attributes. If it has names, `y-ringkeep-pending` hides it from searches.
+ * 3. Claim each name with a conditional write. The loser of a race destroys its object.
+ * 4. Remove that attribute, and set the label.
+ *
+ * Locate by name follows only the claim, so it never returns the loser's key. Destroy removes
+ * the object first; a claim is free unless its object exists and has the name. An interrupted
+ * creation can leave an unlabeled key, which `ringkeep key destroy` removes.
+ *
+ * A rename saves the name as `y-ringkeep-next-name`, claims it, and then saves the edit. ReKey
+ * saves the new key, moves each claim, and then removes the old key's names.
+ *
+ * An object without a `kmip` record is visible only if its label resolves to it as a version of
+ * a named key. That hides records, HMAC secrets and derivation keys. Minimum versions are also
+ * found through the label, so relabeling a version with PKCS#11 frees it from them. */
 #ifndef RINGKEEP_GATEWAY_KMIP_OBJECT_H
 #define RINGKEEP_GATEWAY_KMIP_OBJECT_H
 

@@ -1,6 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The messages between a worker and a module process. The two take turns, one packet each, and a
- * packet holds several messages (docs/internals/modules.md). The worker trusts none of them. */
+ * packet holds several messages. The worker trusts none of them.
+ *
+ * A call takes these steps:
+ *
+ * 1. The daemon sends MODULE_CALL with the keys and the sealed state
+ *    (appliance/object/module_call.c).
+ * 2. The worker queues the call and serves other requests. If no process has the module, it asks
+ *    the launcher for one, and fetches the code from the key manager's cache. On a miss it
+ *    replies MODULE_RETRY, and the daemon supplies the code.
+ * 3. The process receives up to 32 calls of one client in one packet, and returns their results
+ *    in one. It resets memory and globals after each. A request to the core ends a packet early.
+ * 4. The worker computes final signatures in multi-buffer batches, and seals the new state.
+ * 5. The daemon commits the state with `ObjectsCreate`, conditional on the old state's handle,
+ *    and then replies.
+ *
+ * If a process dies with several calls, each runs again alone. The launcher kills a worker's
+ * module processes whenever that worker ends, which includes a tamper event. */
 #ifndef RINGKEEP_HSM_SIM_BOUNDARY_MODULE_MESSAGE_H
 #define RINGKEEP_HSM_SIM_BOUNDARY_MODULE_MESSAGE_H
 

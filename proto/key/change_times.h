@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* An attribute in which the core notes when an object's other attributes last changed. It travels
- * with clones and backups, so an HA group can order two labels (docs/internals/ha-groups.md). */
+ * with clones and backups, so an HA group can order two labels (client/ha/difference.h). */
 #ifndef RINGKEEP_PROTO_KEY_CHANGE_TIMES_H
 #define RINGKEEP_PROTO_KEY_CHANGE_TIMES_H
 

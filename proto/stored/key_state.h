@@ -1,6 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The record of a named key, and the ids and labels of its versions (docs/internals/named-keys.md).
- * Thread-safe. */
+/* The record of a named key, and the ids and labels of its versions. Thread-safe.
+ *
+ * Numbers are little-endian, and id(x) is the first 16 bytes of SHA-256(x). A key's state is a
+ * record in the space `key`:
+ *
+ *   Offset  Field
+ *   0       u16 format, 1
+ *   2       u16 flags from bit 0: deletion allowed, derived, imported, exportable, encrypts,
+ *           signs, pair, being deleted, version 1 lacks its HMAC secret; from bit 9, which 0.4.0
+ *           refuses: being imported, no rotation, convergent, decrypts only, counter KDF,
+ *           derives Ed25519 keys
+ *   4       u32 `CKK_` type, u32 size of a secret key
+ *   12      u32 each: latest version, oldest undestroyed version; minimum decryption, encryption
+ *           and available version
+ *   32      u64 rotation period, u64 start of the period
+ *   48      16 random bytes, the instance
+ *   64      Object ids of an existing key and its public key that became version 1, or zeros
+ *   96      Type name, padded with zeros to 20 bytes
+ *   116     u64 that rises with each change of the settings, to at least the Unix time; u32 zero
+ *   128     u64 creation time of each version from the oldest on
+ *
+ * A version's objects have the ids `id("ringkeep/1/named-version" 00 instance u32(version)
+ * part)`, where part is `k` for the key, `p` for its public key and `h` for the HMAC secret.
+ * Object ids are unique, so a version cannot get two keys. */
 #ifndef RINGKEEP_PROTO_STORED_KEY_STATE_H
 #define RINGKEEP_PROTO_STORED_KEY_STATE_H
 

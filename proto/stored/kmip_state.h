@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads KMIP records when a key is copied (docs/internals/kmip.md). Thread-safe. */
+/* Reads KMIP records when a key is copied (gateway/kmip/object.h). Thread-safe. */
 #ifndef RINGKEEP_PROTO_STORED_KMIP_STATE_H
 #define RINGKEEP_PROTO_STORED_KMIP_STATE_H
 

@@ -1,6 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Combines two copies of a key, and defines what happens if they conflict
- * (docs/internals/named-keys.md). "Own" is the target's copy. Thread-safe. */
+/* Combines two copies of a key, and defines what happens if they conflict. "Own" is the target's
+ * copy. Thread-safe.
+ *
+ * A copy stores objects first and merges records last. Two keys conflict if their instances
+ * differ, or if objects with one id differ in their fingerprint, a hash of the check value or
+ * public key. For the conflict copy, h is SHA-256 of `"ringkeep/1/named-conflict" 00 instance`,
+ * followed by the first differing fingerprint if there is one. Its instance is bytes 0 to 15 of
+ * h, and its name ends with bytes 16 to 19. The core renames its objects under the rules of
+ * `C_CopyObject`. */
 #ifndef RINGKEEP_PROTO_STORED_MERGE_H
 #define RINGKEEP_PROTO_STORED_MERGE_H
 

@@ -1,8 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Checks that rows.def, elsewhere.txt and docs/internals/attack-tests.md describe the same attacks. Every claimed row
-is tested, at most five are skipped, and every named test exists. The page has one line per row that says where it
-is tested, and the code that broken.sh removes exists. --write updates those parts of the page."""
+"""Checks the attack catalog in rows.def and elsewhere.txt. Every claimed row is tested, at most five are skipped, every
+named test exists, and so does the code that broken.sh removes."""
 import fnmatch
 import pathlib
 import re
@@ -10,8 +9,6 @@ import sys
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 CLAIMED = [*range(1, 61), *range(63, 68), *range(70, 90), *range(100, 105), *range(110, 117), *range(130, 134)]
-PAGE = TOP / "docs/internals/attack-tests.md"
-LINE = re.compile(r"^\| (\d+) \| (.*?) \| (.*?) \|$")
 
 
 def rows_of_faces():
@@ -43,15 +40,6 @@ def taken_out():
     return re.findall(r"^broken (\d+) (\w+) '([^']+)' (\S+) \\\n +'([^']+)'", text, re.M)
 
 
-def where(row, faces, others):
-    parts = ["client"] if row in faces else []
-    for number, _, kind, what, _ in others:
-        text = f"not: {what}" if kind == "skip" else what
-        if int(number) == row and text not in parts:
-            parts.append(text)
-    return ", ".join(parts)
-
-
 def main():
     faces, others, wrong = rows_of_faces(), rows_elsewhere(), []
     tested = faces | {int(o[0]) for o in others}
@@ -63,20 +51,6 @@ def main():
               if (TOP / path).read_text().count(text) != 1 or not unit_exists(program, pattern)]
     if sum(o[2] == "skip" for o in others) > 5:
         wrong.append("more than five rows are skipped")
-    lines, seen = PAGE.read_text().splitlines(), []
-    for i, line in enumerate(lines):
-        found = LINE.match(line)
-        if not found:
-            continue
-        row, words = int(found[1]), where(int(found[1]), faces, others)
-        seen.append(row)
-        if found[3] != words and "--write" not in sys.argv:
-            wrong.append(f"docs/internals/attack-tests.md, row {row}: it is tested by: {words} (tests/attacks/catalogue.py --write)")
-        lines[i] = f"| {row} | {found[2]} | {words} |"
-    if seen != CLAIMED:
-        wrong.append(f"docs/internals/attack-tests.md: these rows are missing, too many or not in order: {sorted(set(CLAIMED) ^ set(seen))}")
-    if "--write" in sys.argv:
-        PAGE.write_text("\n".join(lines) + "\n")
     for line in wrong:
         print(f"error: {line}", file=sys.stderr)
     return 1 if wrong else 0

@@ -5,6 +5,12 @@
 # this run. Otherwise all members use loopback, without network faults. Exits 1 on a violation and prints the seed;
 # exits 3 if porcupine is unavailable and everything else passed. `make test` runs the short form,
 # tests/e2e/chaos_short.sh, for which CHAOS_SAVE names where the run's record is saved.
+#
+# - nemesis.py kills, pauses and partitions. daemon_faults.c is linked in to break disk and clock, since preloading
+#   misses libraft's writes.
+# - chaos_client.c records each call's start, end and outcome. An unanswered write may apply later or never.
+# - check.py finds lost or duplicated objects, and uses after the client (if strict, anyone) learned of a destroy.
+#   porcupine checks each object's history.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 network=no

@@ -34,7 +34,7 @@ static void every_usage_named(void)
           "the AES key keeps CKA_ENCRYPT and CKA_DECRYPT");
 }
 
-/* A key never both wraps and decrypts (docs/internals/attack-tests.md, row 1), so the module drops
+/* A key never both wraps and decrypts (tests/attacks, row 1), so the module drops
  * the wrapping usages, and the key's attributes show that. */
 static void wraps_nothing(void)
 {

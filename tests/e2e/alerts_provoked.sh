@@ -1,7 +1,15 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Triggers alerts on running members, one fault at a time. Prometheus scrapes the members and evaluates the shipped
-# rules with their delays removed. docs/internals/testing.md lists the alerts that are not triggered here, and why.
+# rules with their delays removed. alert_rules tests every rule on synthetic values. Alerts that are not triggered
+# here include these:
+# - `RingkeepStale` needs an hour, `RingkeepBehind` a lag of 10,000 entries, and `RingkeepClientCertificateEnds` a
+#   shorter certificate than the CA issues.
+# - `sks_tamper_long` provokes the metric of `RingkeepTampered`.
+# - `process_deaths` provokes the metrics of `RingkeepRestarting` and `RingkeepMemberRestarting`.
+# - `RingkeepClockWrong` needs separate clocks (`chaos_short`).
+# - `RingkeepInDoubt` and `RingkeepStateDamaged` need a damaged store (`tampered_store`).
+# - `backup_schedule` provokes the metrics of `RingkeepBackupMissing` and `RingkeepBackupScheduleFailing`.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Edits the Raft log, term, vote and snapshot of a stopped member and repairs all checksums, as an attacker with disk
-# access could. The log has no MAC, so detection relies on the other members (docs/internals/attack-tests.md, row
-# 66).
+# access could. The log has no MAC, so detection relies on the other members (attack 66).
+# Edited sealed data fails to open, but Raft's files have only checksums. A changed entry causes divergence and a
+# state transfer, and a lowered term or vote causes rollback quarantine. An implausible term, or a snapshot newer than
+# the store, does not load. The same edit on a majority, or a sole member, is undetected.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/scale.sh

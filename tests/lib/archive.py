@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Opens an archive as docs/internals/partitions.md describes it: archive.py FILE DOMAIN_SECRET LABEL FORGED.
+"""Opens an archive as proto/backup/archive.h describes it: archive.py FILE DOMAIN_SECRET LABEL FORGED.
 Checks that an object has the label, and writes a copy whose first transfer claims policy 1 (private_wrap)."""
 import hashlib
 import sys

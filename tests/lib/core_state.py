@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""A second implementation of the core's state slots and of secure transport mode (docs/internals/tamper-formats.md).
+"""A second implementation of the core's state slots and of secure transport mode (hsm-sim/core/tamper/transport.c).
 
 opens CORE_DIR MTK_FILE            prints how many slots open under the MTK alone
 event CORE_DIR MTK_FILE REASON     checks that both slots hold this tamper event

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A second implementation of docs/internals/modules.md.
+"""A second implementation of proto/module.h.
 
 module.py pack NAME VERSION WASM KEY   writes the signed file to standard output
 module.py ids NAME WASM KEY_ID         prints the ids of the first chunk and of the key's state

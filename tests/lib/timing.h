@@ -3,7 +3,12 @@
  * time. Each measurement has a positive control with a planted leak that must be detected. Each
  * gets three attempts, doubling the samples every time: a shared machine can be sixty times noisier
  * than a quiet one, but a real leak stands out with more samples. Every retry is reported. Results
- * are printed as "ok NAME" or "not ok NAME", and 0 means success. Single-threaded. */
+ * are printed as "ok NAME" or "not ok NAME", and 0 means success. Single-threaded.
+ *
+ * The oracle tests in tests/standalone measure CPU time for two input classes in random order,
+ * drop the slowest 5%, and fail if Welch's |t| reaches 4.5. Prepare both classes with the same
+ * instructions and addresses, since a branch can shift timing by 30 ns. Nonces are recovered
+ * from signatures with the known key. */
 #ifndef RINGKEEP_TESTS_LIB_TIMING_H
 #define RINGKEEP_TESTS_LIB_TIMING_H
 

@@ -1,6 +1,18 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make lifecycle`: runs seeds side by side, each in its own network namespace. See docs/internals/testing.md.
+# `make lifecycle`: runs seeds side by side, each in its own network namespace.
+#
+# Each seed applies random procedures from the manual (tests/lifecycle/events.py) to a cluster that stores every kind
+# in stored.def. A PKCS#11 application, an STC client, an HA client and a gateway keep running, and one client stays
+# offline. After each event:
+#
+# - Every key, credential and blob made so far works, unless it was destroyed, revoked or lost; then it must fail.
+# - The applications work within ten seconds (times WAIT_FACTOR), with a new login only where the manual requires one.
+# - If the health checks pass, each member and each keyring of the group serves by itself.
+#
+# `SEEDS=n` or `MINUTES=n` runs seeds from `SEED` on, and `SEED=3,7` only those. EVENTS is a count (default 10) or a
+# list, such as `tamper:m3,smk_rollover,clear`. A failure prints its list and commands; logs are in `build/lifecycle`.
+# Seeds change meaning with the events, so add findings to tests/e2e/lifecycle_long.sh as lists.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 for name in SEEDS MINUTES JOBS; do

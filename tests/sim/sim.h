@@ -1,13 +1,32 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Simulates a cluster in one thread under virtual time. The production replica, libraft
- * workarounds, applier and store run on a simulated disk, network, clock and executor
- * (docs/internals/testing.md).
+ * workarounds, applier and store run on a simulated disk, network, clock and executor.
  *
  * There is one world, `sim`, built in a new process for each seed, so nothing needs freeing and a
  * crash inside libraft is just another finding. All randomness comes from the seed, and times are
  * microseconds of virtual time. Events run one at a time. Each belongs to one run of one member (or
  * to none), and is dropped when that run ends. A crash leaves libraft by longjmp, and that run's
- * memory is never used again. */
+ * memory is never used again.
+ *
+ * - Each seed enables a subset of faults.def, which finds more than all at once.
+ * - A crash abandons the member's memory, keeps some pending writes, and undoes up to four store
+ *   commits.
+ * - sim_model.c reinterprets the history independently. After each event, sim_oracle.c checks
+ *   for one leader per term, immutable committed entries, and equal digests at equal indexes.
+ * - In a strict keyring, no use requested after an acknowledged destroy may succeed. This check
+ *   knows nothing of leases or terms.
+ * - Disks roll back only where docs/internals/replication.md 12 applies: a member that remembers
+ *   is met first.
+ *
+ * Seeds change meaning with the simulator, so keep findings as unit tests. The simulator does
+ * not cover libraft's loader and disk writes, TLS, threads, listeners, power failure under LMDB,
+ * multi-part operations or maximum staleness. `tests/standalone/provoke_*.c` damage real files
+ * instead.
+ *
+ * The linker supplies all seams: it replaces libuv's timers (sim_member.c), wraps
+ * `apply_command` to compare outcomes, and links recompiled files with seeded bugs. Such a bug
+ * is `mutant(name)` (base/mutant.h), constant false in the product. tests/sim/mutants.def gives
+ * the faults and number of seeds that must find it; 0 means unit tests only. */
 #ifndef RINGKEEP_TESTS_SIM_SIM_H
 #define RINGKEEP_TESTS_SIM_SIM_H
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Prints annex.def: cluster records with an annex, built from docs/internals/annex.md and approval-format.md.
+"""Prints annex.def: cluster records with an annex, built from sks/annex.h and proto/approval.h.
 The key, the ids and the nonce are zero."""
 from struct import pack
 

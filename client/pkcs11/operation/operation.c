@@ -209,7 +209,7 @@ static CK_RV use_rv(struct p11_session *s, const struct p11_work *w, int error)
 }
 
 /* Checks the size of a member's result. Only decryptions and modules may return less than `bound`.
- * Any other mismatch means a faulty or hostile member (docs/internals/attack-tests.md, row 78). */
+ * Any other mismatch means a faulty or hostile member (tests/attacks, row 78). */
 static CK_RV take_result(struct p11_work *w, size_t size, size_t bound)
 {
     if (w->kind == P11_VERIFY) {

@@ -1,6 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Secure transport mode: the state's slots are sealed under a key derived from the MTK and the
- * transport string, in place of the MTK (docs/internals/tamper-formats.md). */
+ * transport string, in place of the MTK.
+ *
+ *   S             128 random bits as 32 lower-case hexadecimal digits
+ *   K             HK(S, MTK, "transport", "", 32); replaces the MTK for both state slots
+ *   verification  HK(K, "", "transport-check", SHA-256(body), 8)
+ *
+ * After a crash between the two slots, in either direction, one opens under K and recovery
+ * completes. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests multi-part operations that move between cores in a sealed continuation
- * (docs/internals/formats.md 9), and digests of keys (keyring policy 9). */
+ * (sks/continuation.h), and digests of keys (keyring policy 9). */
 #include <criterion/criterion.h>
 #include <openssl/evp.h>
 #include <p11-kit/pkcs11.h>

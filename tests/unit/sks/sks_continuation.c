@@ -43,7 +43,7 @@ static enum err open_it(struct bytes b)
     return e;
 }
 
-/* The answers were computed with python3-cryptography from docs/internals/formats.md 9. */
+/* The answers were computed with python3-cryptography from sks/continuation.h. */
 Test(sks_continuation, the_continuation_key_and_sealed_state_match_the_known_answers)
 {
 #include "tests/vectors/continuation.inc"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests the module against one scripted member: calls that need no request, and malicious replies
- * (docs/internals/attack-tests.md, row 78) such as results of the wrong length, malformed attribute
+ * (tests/attacks, row 78) such as results of the wrong length, malformed attribute
  * lists and invalid messages. The module must return CKR_DEVICE_ERROR and never write past the
  * caller's buffer. */
 #include <criterion/criterion.h>
