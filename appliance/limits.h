@@ -77,6 +77,7 @@
 #define LIMIT_ROLLOVER_BATCHES 12u   /* in flight per member; one while clients are busy */
 #define LIMIT_ROLLOVER_SLOW_MS 250u  /* a slower batch reduces the number in flight */
 #define LIMIT_ROLLOVER_REST_MS 3000u /* between batches while clients are busy */
+#define LIMIT_ROLLOVER_SURVEY 4096u  /* with more keyrings, progress is counted less often */
 #define LIMIT_ROLLOVER_NAMES 8u      /* waiting keyrings that `status` names */
 
 /* Backups (docs/internals/formats.md 10) */

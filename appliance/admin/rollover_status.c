@@ -207,6 +207,21 @@ static void put_details(const struct report *x)
     }
 }
 
+/* Between rollovers, `status` of a large cluster uses the last periodic count. */
+static enum err read_progress(struct report *x)
+{
+    x->progress = rollover_recent(x->r->a);
+    if (!x->lists && x->state->phase == ROLLOVER_IDLE &&
+        x->progress.keyrings > LIMIT_ROLLOVER_SURVEY) {
+        x->keyrings.count = (unsigned)x->progress.waiting;
+        (void)snprintf(x->keyrings.text, sizeof x->keyrings.text,
+                       "see ringkeep smk rollover status");
+        return ERR_OK;
+    }
+    TRY(rollover_progress(x->r->a, x->view, x->cluster, &x->progress));
+    return x->progress.waiting > 0 ? rollover_each_keyring(x->view, put_keyring, x) : ERR_OK;
+}
+
 static enum err put(struct admin_request *r, bool lists)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -217,8 +232,7 @@ static enum err put(struct admin_request *r, bool lists)
     struct report x = {
         .r = r, .view = view, .cluster = c, .state = rollover_of(c), .lists = lists
     };
-    TRY(rollover_progress(r->a, view, c, &x.progress));
-    TRY(x.progress.waiting > 0 ? rollover_each_keyring(view, put_keyring, &x) : ERR_OK);
+    TRY(read_progress(&x));
     if (lists) {
         put_details(&x);
         admin_ca_put_next(r);

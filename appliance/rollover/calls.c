@@ -39,7 +39,7 @@ bool rollover_resumes(struct rollover *s)
         return true;
     }
     if (s->held == 0) {
-        free(s->pass);
+        rollover_passes_free(s);
         free(s);
     }
     return false;

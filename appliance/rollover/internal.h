@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Shared by the parts of the rollover task: phases.c, records.c, objects.c and progress.c. */
+/* Shared by the parts of the rollover task. */
 #ifndef RINGKEEP_APPLIANCE_ROLLOVER_INTERNAL_H
 #define RINGKEEP_APPLIANCE_ROLLOVER_INTERNAL_H
+
+#include <sys/queue.h>
 
 #include "appliance/rollover/rollover.h"
 #include "appliance/task/task.h"
@@ -10,6 +12,7 @@
 #define ROLLOVER_WORKERS_MS (LIMIT_KEY_CHECK_MS + 100u)
 #define ROLLOVER_PAUSE_MS 2000u                    /* delay after a failure */
 #define ROLLOVER_ROWS ((size_t)2 * LIMIT_KEYRINGS) /* live and soft-deleted keyrings */
+#define ROLLOVER_BUCKETS (ROLLOVER_ROWS / 8)
 
 struct rollover_phases {
     bool asking, proposing, lacks_key, has_next;
@@ -28,6 +31,8 @@ struct rollover_queue {
 /* One pass over a keyring's objects. */
 struct rollover_pass {
     struct rollover *s;
+    TAILQ_ENTRY(rollover_pass) in_order;
+    LIST_ENTRY(rollover_pass) in_bucket;
     uint8_t keyring_id[ID_SIZE], cursor[ID_SIZE], first[ID_SIZE];
     uint64_t handle;     /* core session handle; 0 until it is open */
     uint64_t expires_ms; /* paused until then; a finished pass blocks a new one */
@@ -53,10 +58,10 @@ struct rollover {
     bool rolled;               /* the cluster has replaced an SMK */
     struct rollover_phases phases;
     struct rollover_queue census, records;
-    struct rollover_pass *pass; /* owned array of ROLLOVER_ROWS entries */
-    size_t turn;                /* where the search for a ready pass begins */
-    size_t passes;              /* entries from this index on are unused */
-    unsigned window;            /* batches that may be under way, beyond the first */
+    TAILQ_HEAD(, rollover_pass) order;                   /* owns the passes; the first runs next */
+    LIST_HEAD(, rollover_pass) bucket[ROLLOVER_BUCKETS]; /* the same passes by keyring id */
+    size_t passes;                                       /* at most ROLLOVER_ROWS */
+    unsigned window; /* batches that may be under way, beyond the first */
     unsigned batches, since_mark, requests, opening;
     bool clients_busy;
     uint64_t batch_ms, mark_index, next_mark_index, mark_ms;
@@ -83,6 +88,17 @@ bool rollover_resumes(struct rollover *s) MUST_USE;
 void rollover_soon(struct rollover *s, uint64_t delay_ms);
 /* Records an unexpected failure for `status`. Returns the call's error, or else the outcome's. */
 enum err rollover_note(struct rollover *s, enum err e, const struct outcome *outcome);
+
+/* passes.c. Adding returns NULL if another pass covers the keyring or the table is full. */
+struct rollover_pass *rollover_pass_add(struct rollover *s,
+                                        const uint8_t keyring_id[ID_SIZE],
+                                        bool public_only);
+/* Returns a pass that can continue, or NULL. Frees passes that have ended. */
+struct rollover_pass *rollover_pass_next(struct rollover *s);
+void rollover_pass_prefer(struct rollover_pass *p);
+/* Once a pass is done and has no call pending, ends it, or restarts it if a batch failed. */
+void rollover_pass_update(struct rollover_pass *p);
+void rollover_passes_free(struct rollover *s);
 
 void rollover_phases_round(struct rollover *s);
 void rollover_records_consider(struct rollover *s, const struct Ringkeep__KeyringRow *k);

@@ -18,34 +18,7 @@
 #define MARK_OBJECTS 16384u /* objects between checks that all members keep up */
 #define REST 14u            /* ratio of pause to work while clients are busy */
 
-/* -- passes ----------------------------------------------------------------------------------- */
-
-/* Adds a pass over the keyring. Returns NULL if another pass covers it or the table is full. */
-static struct rollover_pass *add_pass(struct rollover *s,
-                                      const uint8_t *keyring_id,
-                                      bool public_only)
-{
-    struct rollover_pass *p = NULL;
-    for (struct rollover_pass *x = s->pass; x < s->pass + s->passes; x++) {
-        if (!x->used) {
-            p = p != NULL ? p : x;
-        } else if (memcmp(x->keyring_id, keyring_id, ID_SIZE) == 0) {
-            if (public_only || !x->public_only) {
-                return NULL;
-            }
-            x->done = true;
-        }
-    }
-    if (p == NULL && s->passes == ROLLOVER_ROWS) {
-        return NULL;
-    }
-    p = p != NULL ? p : &s->pass[s->passes++];
-    *p = (struct rollover_pass){ .s = s, .used = true, .public_only = public_only };
-    memcpy(p->keyring_id, keyring_id, ID_SIZE);
-    random_fill(s->a->random, p->first, ID_SIZE);
-    memcpy(p->cursor, p->first, ID_SIZE);
-    return p;
-}
+/* -- beginning a pass ------------------------------------------------------------------------- */
 
 static void on_opened(void *arg, enum err e, const struct core_reply *reply)
 {
@@ -62,6 +35,8 @@ static void on_opened(void *arg, enum err e, const struct core_reply *reply)
     if (e == ERR_OK && reply->section[CORE_OUT(OPEN, role)].size == 1) {
         p->public_only = reply->section[CORE_OUT(OPEN, role)].data[0] == ROLE_KRSO;
     }
+    rollover_pass_prefer(p); /* otherwise every keyring would be open before the first batch */
+    rollover_pass_update(p);
 }
 
 static void open_pass(struct rollover_pass *p, const struct core_request *q)
@@ -82,7 +57,7 @@ void rollover_login(const struct appliance *a,
         !rollover_keyring_waits(c, k)) {
         return;
     }
-    struct rollover_pass *p = add_pass(s, k->keyring_id.data, false);
+    struct rollover_pass *p = rollover_pass_add(s, k->keyring_id.data, false);
     if (p != NULL) {
         open_pass(p, open);
     }
@@ -99,7 +74,7 @@ void rollover_objects_consider(struct rollover *s, const Ringkeep__KeyringRow *k
     if (handle == 0 && (!s->leads || census->public_left == 0)) {
         return;
     }
-    struct rollover_pass *p = add_pass(s, k->keyring_id.data, handle == 0);
+    struct rollover_pass *p = rollover_pass_add(s, k->keyring_id.data, handle == 0);
     if (p != NULL) {
         p->handle = handle;
     }
@@ -139,6 +114,7 @@ static void end_batch(struct batch *b, enum err e)
     p->done = p->done || (e != ERR_OK && !again);
     p->running--;
     s->batches--;
+    rollover_pass_update(p);
     free(b);
 }
 
@@ -297,48 +273,18 @@ static void advance(struct rollover_pass *p)
     }
 }
 
-static void finish(struct rollover_pass *p, uint64_t now)
-{
-    if (p->failed) {
-        p->failed = p->done = p->wrapped = false;
-        memcpy(p->cursor, p->first, ID_SIZE);
-        return;
-    }
-    if (p->owns_handle) {
-        sessions_close_handle(p->s->a->sessions, p->handle);
-    }
-    p->owns_handle = false;
-    p->expires_ms = p->damaged ? now + LIMIT_RESEAL_CHECK_MS : p->expires_ms;
-    p->damaged = false;
-    p->used = now < p->expires_ms;
-}
-
 /* Begins at most one batch, so that clients' requests run in between. */
 void rollover_objects_round(struct rollover *s)
 {
     const uint64_t now = rollover_now(s);
-    const size_t from = s->turn;
-    struct rollover_pass *next = NULL;
-    for (size_t i = 0; i < s->passes; i++) {
-        struct rollover_pass *p = &s->pass[(from + i) % s->passes];
-        if (p->used && p->done && p->running == 0) {
-            finish(p, now);
-        }
-        const bool ready =
-            p->used && !p->done && now >= p->expires_ms && (p->handle != 0 || p->running == 0);
-        next = next == NULL && ready ? p : next;
-    }
-    while (s->passes > 0 && !s->pass[s->passes - 1].used) {
-        s->passes--;
-    }
+    struct rollover_pass *next = rollover_pass_next(s);
     if (next == NULL || s->batches > (s->clients_busy ? 0 : s->window) ||
         s->opening >= LIMIT_ROLLOVER_BATCHES || !members_keep_up(s)) {
         return;
     }
     if (now >= s->batch_ms) {
         advance(next);
-        s->turn = next->done ? (size_t)(random_u64(s->a->random) % ROLLOVER_ROWS)
-                             : (size_t)(next - s->pass);
+        rollover_pass_update(next);
     }
     rollover_soon(s, s->batch_ms > now ? s->batch_ms - now : 0);
 }

@@ -9,6 +9,7 @@
 
 #include <command.pb-c.h>
 
+#include "appliance/limits.h"
 #include "proto/wire.h"
 
 #define IDLE_MS 1000u
@@ -96,7 +97,8 @@ static void survey(struct rollover *s)
     s->surveyed_ms = now;
     const bool moves =
         s->rate >= 1 || s->progress.records_left > 0 || s->census.count > 0 || s->records.count > 0;
-    s->survey_ms = now + (moves ? SURVEY_MS : SURVEY_IDLE_MS);
+    s->survey_ms = now + (uint64_t)(moves ? SURVEY_MS : SURVEY_IDLE_MS) *
+                             (1 + s->progress.keyrings / LIMIT_ROLLOVER_SURVEY);
 }
 
 static void run_round(struct rollover *s)
@@ -150,14 +152,11 @@ void rollover_wake(const struct appliance *a)
 enum err rollover_open(struct appliance *a)
 {
     struct rollover *s = calloc(1, sizeof *s);
-    struct rollover_pass *pass = calloc(ROLLOVER_ROWS, sizeof *pass);
-    if (s == NULL || pass == NULL) {
-        free(s);
-        free(pass);
+    if (s == NULL) {
         return ERR_NOMEM;
     }
     s->a = a;
-    s->pass = pass;
+    TAILQ_INIT(&s->order);
     s->held = 1;
     s->timer.data = s;
     task_begin(&s->task, a, LIMIT_REQUEST_MS, s);
