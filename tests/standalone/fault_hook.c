@@ -157,6 +157,28 @@ static void decryption_faults(const char *name, unsigned runs)
     report(good, name);
 }
 
+/* Two signatures of one message under different public halves reveal an Ed25519 key. Signing twice
+ * and comparing would miss this fault, because both results are equally wrong. */
+static void broken_ed25519_pairs(void)
+{
+    const struct fastkey_ed_message message = { .data = bytes_of_text("message") };
+    struct fastkey_ecx *f = NULL;
+    uint8_t pair[64], out[64];
+    const struct bytes key = { pair, sizeof pair };
+    size_t size = 0;
+    bool good = fastkey_ecx_open(&f) == ERR_OK &&
+                fastkey_ecx_generate(f, SEAL_CURVE_ED25519, pair) == ERR_OK &&
+                fastkey_ecx_sign(f, SEAL_CURVE_ED25519, key, &message, out, &size) == ERR_OK;
+    for (unsigned bit = 0; bit < 8 * sizeof pair && good; bit++) {
+        pair[bit / 8] ^= (uint8_t)(1u << bit % 8);
+        good = fastkey_ecx_sign(f, SEAL_CURVE_ED25519, key, &message, out, &size) == ERR_FAULT &&
+               bytes_all_zero(bytes_of(out, sizeof out));
+        pair[bit / 8] ^= (uint8_t)(1u << bit % 8);
+    }
+    fastkey_ecx_close(f);
+    report(good, "no_faulty_ed25519_signature_of_a_corrupted_pair_comes_out");
+}
+
 enum { RSA_PUBLIC = 256 + 8, RSA_ALL = RSA_PUBLIC + 256 + 5 * 128 };
 
 /* With one key bit flipped, signing must fail or be correct (OpenSSL may not use that
@@ -235,6 +257,7 @@ int main(int argc, char **argv)
     worker_fixture_drop(a, 2);
     worker_fixture_ec_pair(&fixture, SEAL_CURVE_ED25519, blob, a);
     faults("no_faulty_ed25519_signature_comes_out", &blob[1], CKM_EDDSA, none, 4000);
+    broken_ed25519_pairs();
     worker_fixture_drop(blob, 2);
     worker_fixture_drop(a, 2);
     worker_fixture_ec_pair(&fixture, SEAL_CURVE_ED448, blob, a);
