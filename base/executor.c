@@ -187,6 +187,7 @@ enum err executor_thread_open(uv_loop_t *loop, unsigned limit, struct executor_t
         mailbox_close(&x->finished, on_closed, x);
         return ERR_NOMEM;
     }
+    (void)pthread_setname_np(x->thread, "executor");
     *out = x;
     return ERR_OK;
 }

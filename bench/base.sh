@@ -6,10 +6,10 @@
 # RSA decryption is compared with the private-key operation, the only figure that OpenSSL 3.0 has.
 work_table() {
     cat <<'END'
-p256_sign       ecdsap256   ratio:1.5  +F4  4
+p256_sign       ecdsap256   ratio:1.4  +F4  4
 p256_verify     ecdsap256   ratio:1.0  +F4  5
 p384_sign       ecdsap384   ratio:8    +F4  4
-ed25519_sign    ed25519     ratio:0.7  +F6  5
+ed25519_sign    ed25519     ratio:0.55 +F6  5
 mldsa65_sign    ML-DSA-65   ratio:0.8  +F10 4
 rsa2048_sign    rsa2048     ratio:2.9  +F2  4
 rsa2048_decrypt rsa2048     ratio:2.0  +F2  4

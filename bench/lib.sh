@@ -33,8 +33,8 @@ bench_end() {
 trap bench_end EXIT
 trap 'exit 130' INT TERM
 
-cluster_up() {
-    MEMBERS=3 WORKERS=${WORKERS:-1} "$here/deploy/up.sh" >"$DIR.log" 2>&1 || { cat "$DIR.log" >&2; rm -f "$DIR.log"; fail "the cluster did not come up"; }
+cluster_up() { # has three members, unless CLUSTER_SIZE is set
+    MEMBERS=${CLUSTER_SIZE:-3} WORKERS=${WORKERS:-1} "$here/deploy/up.sh" >"$DIR.log" 2>&1 || { cat "$DIR.log" >&2; rm -f "$DIR.log"; fail "the cluster did not come up"; }
     rm -f "$DIR.log"
 }
 

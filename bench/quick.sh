@@ -12,7 +12,7 @@
 . "$here/bench/stream.sh"
 # shellcheck source=bench/writes.sh
 . "$here/bench/writes.sh"
-[ -n "${FIGURES:-}" ] || SCENARIOS=${SCENARIOS-stream release busy fairness login writes unbatched}
+[ -n "${FIGURES:-}" ] || SCENARIOS=${SCENARIOS-stream release busy login writes unbatched fairness threads}
 FIGURES=${FIGURES:-$(works | cut -d" " -f1)}
 p11_goals=([1]=ratio:1.0 [4]=ratio:1.5 [16]=ratio:3.0)
 
@@ -23,9 +23,9 @@ for threads in ${P11_THREADS-1 4 16}; do p11_loop "$threads" "${p11_goals[thread
 for name in $FIGURES; do figure "$name"; done
 for scenario in ${SCENARIOS:-}; do
     case $scenario in
-    stream | release | fairness | login | unbatched) "${scenario}_figure" ;;
+    stream | release | fairness | login | unbatched | threads) "${scenario}_figure" ;;
     busy) busy_figure 2 ratio:0.7; busy_figure 8 ratio:0.5 ;;
     writes) write_figures ;;
-    *) fail "unknown scenario '$scenario'; use stream, release, busy, fairness, login, writes or unbatched" ;;
+    *) fail "unknown scenario '$scenario'; use stream, release, busy, login, writes, unbatched, fairness or threads, in this order" ;;
     esac
 done

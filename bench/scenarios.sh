@@ -13,9 +13,28 @@ busy_figure() {
     stop_started
 }
 
+# Replaces the cluster with a new one of one member, so that other members' work does not blur a figure.
+single_member_up() {
+    [ "$(members | wc -l)" -gt 1 ] || return 0
+    "$here/deploy/down.sh" >/dev/null
+    find "$DIR" -mindepth 1 -delete
+    CLUSTER_SIZE=1 cluster_up
+}
+
+# Prints the CPU time that each busy thread of one member spends on an operation. The thread with the most limits the
+# member on a large machine, unless it is a worker, of which there can be more.
+threads_figure() {
+    local work
+    single_member_up
+    for work in p256_sign aes_gcm_1k rsa2048_sign create_p256; do
+        load "$work" | "$here/bench/thread_times.py" "$(daemon_pids)"
+    done
+}
+
 # Measures a client with 8 P-256 calls in flight, first alone and then against one with 540 RSA-2048 calls.
 fairness_figure() {
     local alone beside
+    single_member_up
     admin m1 client register greedy --out "$DIR/greedy" --po-pin-file "$DIR/secrets/po.pin" >"$DIR/greedy.out" 2>&1 || fail "$(cat "$DIR/greedy.out")"
     admin m1 keyring assign demo greedy --po-pin-file "$DIR/secrets/po.pin" >/dev/null
     alone=$(DEPTH=8 load p256_sign)

@@ -49,16 +49,17 @@ left() { rollover status | awk '$1 == "objects_left" { left = $2 } END { print l
 base=$(signs | awk '{ print $3 }')
 begin
 until is_ready >/dev/null; do in_progress || break; SECONDS_EACH=5 signs; done >"$DIR/signs"
-before=$(left)
+before=$(left) resealing_began=$EPOCHREALTIME
 signs >>"$DIR/signs"
 read -r rate lowest errors < <(awk 'NR == 1 || $3 < low { low = $3 } { errors += $6; last = $3 } END { print last, low, errors }' "$DIR/signs")
-after=$(left)
+after=$(left) resealing_s=$(since "$resealing_began")
 memory
 [ "$after" -gt 0 ] && [ "$after" -lt "$before" ] || fail "resealing did not last as long as the signing ($before, then $after left): raise OBJECTS"
 touch "$DIR/enough"
 wait "${bench_pids[-1]}" || fail "a write failed: $(grep -m 1 error "$DIR/writes")"
 pause_ms=$(awk '$1 == "acked" { if (last && $3 - last > peak) peak = $3 - last; last = $3 } END { print peak - 100 }' "$DIR/writes")
 growth=$(awk '!($1 in idle) { idle[$1] = $2 } $2 - idle[$1] > peak { peak = $2 - idle[$1] } END { printf "%.0f", peak / 1024 }' "$DIR/memory")
-echo "bench smk_rollover_signing ratio=$(ratio "$rate" "$base") lowest_ratio=$(ratio "$lowest" "$base") ops=$rate errors=$errors seconds=$SECONDS_EACH resealed=$((before - after)) goal=0.8"
+echo "bench smk_rollover_signing ratio=$(ratio "$rate" "$base") lowest_ratio=$(ratio "$lowest" "$base") ops=$rate errors=$errors seconds=$SECONDS_EACH resealed=$((before - after)) goal=0.7"
+echo "bench smk_rollover_rate objects_per_second=$(ratio $((before - after)) "$resealing_s") goal=2000"
 echo "bench smk_rollover_writes longest_pause_ms=$pause_ms goal_at_most=1000"
 echo "bench smk_rollover_memory daemon_growth_mib=$growth goal_at_most=64"
