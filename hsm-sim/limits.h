@@ -85,7 +85,6 @@
 #define LIMIT_RING_SMALL_SLOTS 256u
 #define LIMIT_RING_LARGE_SLOTS 8u
 #define LIMIT_RING_WAIT_MS 50u
-#define LIMIT_RING_GATHERED 32u          /* requests queued before the worker is woken */
 #define LIMIT_RING_DEFERRED 8u           /* queued replies after which the daemon is woken */
 #define LIMIT_RING_DEFER_US 150u         /* minimum age of those replies before that wakeup */
 #define LIMIT_RING_DEFER_MS 4u           /* longest delay of a reply, plus one operation */
@@ -100,7 +99,6 @@
 #define LIMIT_CORE_ALONE_US 10000u       /* ring work with a single client, to save wakeups */
 #define LIMIT_CORE_MIDDLE_US 200u        /* calls from this cost on are medium, such as RSA */
 #define LIMIT_CORE_PAUSE_US 3000u        /* time to expect another short call from a client */
-#define LIMIT_CORE_PROMPT_US 500u        /* a client that calls again this soon is interactive */
 #define LIMIT_CORE_RESERVE_PERIOD_MS 20u /* period in which a worker is partly reserved */
 #define LIMIT_CORE_HEAVY_MS 20u          /* longer calls leave one worker for other clients */
 #define LIMIT_RING_OWN_SMALL 32u         /* ring slots reserved for the member's own calls */

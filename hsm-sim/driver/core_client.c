@@ -138,9 +138,6 @@ static enum err channel_submit(struct channel *l, struct call *c)
     ring_defer(l->ring);
     TRY(ring_submit_sized(l->ring, request_of(c), c->reply_size, &slot));
     (void)uv_idle_start(&l->owner->kick, on_kick);
-    if (ring_deferred(l->ring) >= LIMIT_RING_GATHERED) {
-        ring_kick(l->ring);
-    }
     assert(slot < SLOTS && l->call[slot] == NULL);
     l->call[slot] = c;
     c->order = ++l->owner->order;
@@ -154,7 +151,7 @@ static enum err channel_submit(struct channel *l, struct call *c)
                      c->queued.kind == FAIR_QUEUE_SMALL && c->in_worker && !c->own &&
                      !core_call_is_backlogged(c);
     if (c->interactive) {
-        core_reserve_begin(&l->owner->reserve, now_ns());
+        core_reserve_begin(&l->owner->reserve, c->share);
     }
     return ERR_OK;
 }
@@ -169,7 +166,7 @@ static void on_release(uv_timer_t *timer)
 static bool waits_for_reservation(struct core_rings *r, const struct call *c)
 {
     const bool waits = fair_queue_shared(r->fair_queue) && core_call_is_backlogged(c) &&
-                       core_reserve_holds(&r->reserve, r->channels,
+                       core_reserve_holds(&r->reserve, c->share, r->channels,
                                           fair_queue_waiting_clients(r->fair_queue), now_ns());
     if (waits && !r->closing) {
         (void)uv_timer_start(&r->release, on_release, LIMIT_CORE_PAUSE_US / 1000, 0);
@@ -265,10 +262,6 @@ static struct call *channel_release(struct channel *l, unsigned slot, uint32_t c
     r->working[c->queued.kind]--;
     if (c->interactive) {
         core_reserve_end(&r->reserve, now_ns());
-    }
-    if (c->queued.kind == FAIR_QUEUE_SMALL && c->in_worker && !c->own &&
-        fair_queue_shared(r->fair_queue)) {
-        r->short_ns = now_ns();
     }
     if (cost_ns > 0 && c->in_worker && c->queued.kind < FAIR_QUEUE_MODULE) {
         core_costs_learn(&r->costs, c->class, cost_ns);

@@ -63,22 +63,12 @@ bool core_channel_takes(const struct channel *l, const struct call *c)
                        (!c->is_large || l->large < LARGE_SLOTS_OF_CLIENTS)));
 }
 
-/* Returns true if a client's short call ended so recently that another is likely to follow. */
-static bool has_short_calls(const struct core_rings *r)
-{
-    return r->short_ns != 0 && clock_system()->mono_ns(clock_system()->impl) - r->short_ns <
-                                   UINT64_C(1000) * LIMIT_CORE_PAUSE_US;
-}
-
 /* Slow key generations run one at a time. While clients share several workers, heavy calls must
- * leave one worker free. Medium calls must too while short calls keep arriving, because each short
- * call would otherwise wait behind a longer one. */
+ * leave one worker free. */
 bool core_kind_is_held_back(const struct core_rings *r, enum fair_queue_kind kind)
 {
     const unsigned max_workers =
         r->channels > 1 && fair_queue_shared(r->fair_queue) ? r->channels - 1 : r->channels;
     return (kind == FAIR_QUEUE_SLOW && r->working[kind] > 0) ||
-           (kind == FAIR_QUEUE_HEAVY && r->working[kind] >= max_workers) ||
-           (kind == FAIR_QUEUE_MIDDLE && r->working[kind] >= max_workers &&
-            max_workers < r->channels && has_short_calls(r));
+           (kind == FAIR_QUEUE_HEAVY && r->working[kind] >= max_workers);
 }

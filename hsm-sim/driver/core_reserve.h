@@ -10,15 +10,16 @@
 
 /* Initialize with zeros. */
 struct core_reserve {
-    uint64_t ended_ns;  /* when the last interactive call ended */
-    unsigned calls;     /* interactive calls in progress */
-    uint64_t prompt_ns; /* when a call last began right after the previous one ended */
+    uint64_t ended_ns; /* when the last interactive call ended */
+    unsigned calls;    /* interactive calls in progress */
+    uint64_t client;   /* who made the last one */
 };
 
-void core_reserve_begin(struct core_reserve *r, uint64_t now_ns);
+void core_reserve_begin(struct core_reserve *r, uint64_t client);
 void core_reserve_end(struct core_reserve *r, uint64_t now_ns);
-/* True while the `backlogged` clients must leave one of the workers free. */
+/* True while `client`, one of `backlogged` clients with a backlog, must leave a worker free. */
 bool core_reserve_holds(const struct core_reserve *r,
+                        uint64_t client,
                         unsigned workers,
                         unsigned backlogged,
                         uint64_t now_ns);

@@ -56,7 +56,6 @@ struct core_rings {
         *refused; /* calls quarantined while queued, whose callbacks are still due */
     struct core_costs costs;
     unsigned working[FAIR_QUEUE_KINDS];
-    uint64_t short_ns;           /* when the last short call ended while clients shared the core */
     struct core_reserve reserve; /* reservation of the last worker */
     uv_timer_t timer, release;   /* release: checks whether the reservation has ended */
     uv_idle_t kick;              /* runs before the loop sleeps */
