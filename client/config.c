@@ -7,10 +7,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "base/config.h"
 #include "client/base/limits.h"
+#include "proto/role.h"
 
 static const char system_path[] = "/etc/ringkeep/client.conf";
 static const char user_path[] = ".config/ringkeep/client.conf";
@@ -147,6 +149,7 @@ struct file {
     struct section cluster[LIMIT_CLUSTERS];
     struct config_key keys[LIMIT_CLUSTERS * KEYS_PER_CLUSTER + 4];
     size_t key_count;
+    char role[LIMIT_NAME];
 };
 
 static void add_key(struct file *f,
@@ -219,6 +222,7 @@ static enum err read_file(const char *path, struct file *f, char *error, size_t 
     for (unsigned i = 0; i < LIMIT_CLUSTERS; i++) {
         add_cluster(f, i);
     }
+    add_key(f, "client", "role", CONFIG_TEXT, f->role, sizeof(f->role), NULL);
     const enum err e = config_read(path, f->keys, f->key_count, error, error_size);
     if (e != ERR_OK && error[0] == '\0') {
         (void)snprintf(error, error_size, "%s: %s", path, err_text(e));
@@ -247,6 +251,18 @@ static enum err take_section(struct section *s, const char *path, char *error, s
     return check_members(c, error, error_size);
 }
 
+static enum err take_role(const char *name, struct client_config *c, char *error, size_t error_size)
+{
+    for (unsigned role = ROLE_KRCO; role <= ROLE_CU; role++) {
+        c->role = strcasecmp(name, role_name(role)) == 0 ? role : c->role;
+    }
+    if (c->role == 0 && name[0] != '\0') {
+        (void)snprintf(error, error_size, "%s: role must be cu, lco or krco", c->path);
+        return ERR_CONFIG;
+    }
+    return ERR_OK;
+}
+
 static enum err find_section(struct file *f,
                              const char *path,
                              unsigned index,
@@ -261,6 +277,7 @@ static enum err find_section(struct file *f,
         return ERR_NOTFOUND;
     }
     TRY(take_section(s, path, error, error_size));
+    TRY(take_role(f->role, &s->config, error, error_size));
     *out = s->config;
     for (unsigned i = 0; i < LIMIT_CLUSTERS; i++) {
         out->clusters |= is_configured(&f->cluster[i], i) ? 1u << i : 0;

@@ -23,6 +23,7 @@ struct client_config {
     char members[LIMIT_MEMBERS][LIMIT_ADDRESS];
     size_t member_count;
     unsigned clusters; /* bit i is set if the file configures cluster i */
+    unsigned role;     /* the role that users log in as, for all clusters; 0 if it is not set */
     bool discovery;    /* also use the addresses that the members advertise */
     bool stc;          /* every login uses a Secure Trusted Channel */
 };

@@ -214,3 +214,8 @@ struct ringkeep_client *client_route(struct ringkeep_client *c, const uint8_t ke
     }
     return found == NULL ? c : found;
 }
+
+unsigned client_user_role(const struct ringkeep_client *c)
+{
+    return c->config.role != 0 ? c->config.role : RINGKEEP_ROLE_KRCO;
+}

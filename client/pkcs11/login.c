@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Maps PKCS#11 logins (2.40, 5.5 and 5.6) to roles: CKU_SO is the KRSO, CKU_USER is the KRCO, and
- * the LCO and CU use vendor-defined user types. The core enforces all rules. */
+/* Maps PKCS#11 logins (2.40, 5.5 and 5.6) to roles: CKU_SO is the KRSO, CKU_USER is the KRCO
+ * unless ringkeep.conf names another role, and the LCO and CU also have vendor-defined user types.
+ * The core enforces all rules. */
 #include "client/pkcs11/refusal.h"
 
 #include <string.h>
 
 #include "client/base/limits.h"
 #include "client/ringkeep_pkcs11.h"
+#include "client/route.h"
 #include "base/clock.h"
 #include "proto/password.h"
 #include "proto/role.h"
@@ -19,8 +21,10 @@ static unsigned role_of(CK_USER_TYPE user)
 {
     switch (user) {
         case CKU_SO: return RINGKEEP_ROLE_KRSO;
-        case CKU_USER: return RINGKEEP_ROLE_KRCO;
+        case CKU_USER: return client_user_role(p11_client());
+        case CKU_LIMITED_CRYPTO_OFFICER: /* Luna's type, like CKU_CRYPTO_USER */
         case CKU_RK_LCO: return RINGKEEP_ROLE_LCO;
+        case CKU_CRYPTO_USER:
         case CKU_RK_CU: return RINGKEEP_ROLE_CU;
         default: return 0;
     }
@@ -46,13 +50,14 @@ static CK_FLAGS so_flags(const struct ringkeep_role *r)
 
 /* Returns the token flags that report failed logins. A successful login clears them locally, in
  * case the next status request times out. */
-static CK_FLAGS failed_login_flags(CK_USER_TYPE user)
+static CK_FLAGS failed_login_flags(unsigned role)
 {
-    switch (user) {
-        case CKU_SO: return CKF_SO_PIN_LOCKED | CKF_SO_PIN_FINAL_TRY | CKF_SO_PIN_COUNT_LOW;
-        case CKU_USER: return CKF_USER_PIN_LOCKED | CKF_USER_PIN_FINAL_TRY | CKF_USER_PIN_COUNT_LOW;
-        default: return 0;
+    if (role == role_of(CKU_USER)) {
+        return CKF_USER_PIN_LOCKED | CKF_USER_PIN_FINAL_TRY | CKF_USER_PIN_COUNT_LOW;
     }
+    return role == RINGKEEP_ROLE_KRSO
+               ? CKF_SO_PIN_LOCKED | CKF_SO_PIN_FINAL_TRY | CKF_SO_PIN_COUNT_LOW
+               : 0;
 }
 
 /* Fetches the PIN status from the cluster, and returns false on failure. Call with the lock, which
@@ -61,6 +66,7 @@ static bool fetch_pins(const struct p11_slot *slot, struct p11_pins *out)
 {
     struct ringkeep_role row[ROWS];
     size_t count = 0;
+    const unsigned user = role_of(CKU_USER);
     *out = (struct p11_pins){ .known = true };
     p11_busy();
     p11_unlock();
@@ -69,7 +75,7 @@ static bool fetch_pins(const struct p11_slot *slot, struct p11_pins *out)
     p11_lock();
     p11_idle();
     for (size_t i = 0; error == 0 && i < count && i < ROWS; i++) {
-        out->flags |= row[i].role == RINGKEEP_ROLE_KRCO   ? user_flags(&row[i])
+        out->flags |= row[i].role == user                 ? user_flags(&row[i])
                       : row[i].role == RINGKEEP_ROLE_KRSO ? so_flags(&row[i])
                                                           : 0;
     }
@@ -119,73 +125,66 @@ CK_RV p11_session_rv(struct p11_session *s, int error)
     return rv_from_err(error);
 }
 
-static CK_RV login_allowed(const struct p11_session *s, CK_USER_TYPE user)
+static CK_RV login_allowed(const struct p11_session *s, unsigned role)
 {
-    if (role_of(user) == 0) {
+    if (role == 0) {
         return CKR_USER_TYPE_INVALID;
     }
     if (s->slot->logged_in) {
-        return s->slot->user == user ? CKR_USER_ALREADY_LOGGED_IN
+        return s->slot->role == role ? CKR_USER_ALREADY_LOGGED_IN
                                      : CKR_USER_ANOTHER_ALREADY_LOGGED_IN;
     }
-    return user == CKU_SO && s->slot->sessions > s->slot->rw_sessions ? CKR_SESSION_READ_ONLY_EXISTS
-                                                                      : CKR_OK;
+    return role == RINGKEEP_ROLE_KRSO && s->slot->sessions > s->slot->rw_sessions
+               ? CKR_SESSION_READ_ONLY_EXISTS
+               : CKR_OK;
 }
 
 /* Serializes logins to a slot. Of several concurrent threads only one may log in, because a second
  * login would invalidate the first one's session keys. */
-static CK_RV login_begin(struct p11_session *s, CK_USER_TYPE user)
+static CK_RV login_begin(struct p11_session *s, unsigned role)
 {
     p11_lock();
     while (s->slot->logging_in) {
         p11_wait();
     }
-    const CK_RV rv = login_allowed(s, user);
+    const CK_RV rv = login_allowed(s, role);
     s->slot->logging_in = rv == CKR_OK;
     p11_unlock();
     return rv;
 }
 
-static void login_end(struct p11_session *s, CK_USER_TYPE user, bool done)
+static void login_end(struct p11_session *s, unsigned role, bool done)
 {
     p11_lock();
     s->slot->logging_in = false;
     if (done) {
         s->slot->logged_in = true;
-        s->slot->user = user;
+        s->slot->role = role;
         s->slot->login++;
         s->slot->policies_known = false;
-        s->slot->pins.flags &= ~failed_login_flags(user);
+        s->slot->pins.flags &= ~failed_login_flags(role);
     }
     p11_wake();
     p11_unlock();
 }
 
-static CK_RV login(struct p11_session *s, CK_USER_TYPE user, const void *pin, CK_ULONG size)
+static CK_RV login(struct p11_session *s, unsigned role, const void *pin, CK_ULONG size)
 {
-    P11_TRY(login_begin(s, user));
+    P11_TRY(login_begin(s, role));
     if (pin == NULL || size == 0 || size > LIMIT_PASSWORD) {
-        login_end(s, user, false);
+        login_end(s, role, false);
         return pin == NULL ? CKR_ARGUMENTS_BAD : CKR_PIN_INCORRECT;
     }
-    const int e = ringkeep_login(p11_client(), s->slot->info.keyring_id, role_of(user), pin, size);
-    login_end(s, user, e == 0);
+    const int e = ringkeep_login(p11_client(), s->slot->info.keyring_id, role, pin, size);
+    login_end(s, role, e == 0);
     return e == (int)ERR_NOTFOUND ? CKR_USER_PIN_NOT_INITIALIZED : rv_from_err(e);
-}
-
-/* Maps Luna's vendor user types to Ringkeep's. */
-static CK_USER_TYPE canonical_user_type(CK_USER_TYPE user)
-{
-    return user == CKU_CRYPTO_USER              ? CKU_RK_CU
-           : user == CKU_LIMITED_CRYPTO_OFFICER ? CKU_RK_LCO
-                                                : user;
 }
 
 CK_RV p11_Login(CK_SESSION_HANDLE session, CK_USER_TYPE user, CK_UTF8CHAR_PTR pin, CK_ULONG size)
 {
     P11_ENTER(s, session);
     return user == CKU_CONTEXT_SPECIFIC ? p11_context_login(s, pin, size)
-                                        : login(s, canonical_user_type(user), pin, size);
+                                        : login(s, role_of(user), pin, size);
 }
 
 CK_RV p11_Logout(CK_SESSION_HANDLE session)
@@ -204,31 +203,15 @@ CK_RV p11_Logout(CK_SESSION_HANDLE session)
 
 /* -- users by name -------------------------------------------------------------------- */
 
-static const struct {
-    const char *name;
-    CK_USER_TYPE user; /* user type for C_Login */
-    CK_USER_TYPE given;
-} users[] = {
-    { "krso", CKU_SO, CKU_SO },
-    { "krco", CKU_USER, CKU_USER },
-    { "lco", CKU_RK_LCO, CKU_USER },
-    { "cu", CKU_RK_CU, CKU_USER },
-};
-
-/* user_named returns this for an unknown name, or one that contradicts the user type. */
-#define CKU_INVALID CK_UNAVAILABLE_INFORMATION
-
-static CK_USER_TYPE user_named(CK_USER_TYPE type, const CK_UTF8CHAR *name, CK_ULONG size)
+/* Returns 0 for an unknown name, or one that contradicts the user type. */
+static unsigned role_named(CK_USER_TYPE user, struct bytes name)
 {
-    if (size == 0) {
-        return type; /* without a name, the type selects the role */
-    }
-    for (size_t i = 0; i < sizeof(users) / sizeof(users[0]); i++) {
-        if (strlen(users[i].name) == size && memcmp(users[i].name, name, size) == 0) {
-            return type == users[i].given || type == users[i].user ? users[i].user : CKU_INVALID;
+    for (unsigned role = ROLE_KRSO; role <= ROLE_CU; role++) {
+        if (bytes_equal(name, bytes_of_text(role_name(role)))) {
+            return role == role_of(user) || (user == CKU_USER && role != ROLE_KRSO) ? role : 0;
         }
     }
-    return CKU_INVALID;
+    return 0;
 }
 
 CK_RV p11_LoginUser(CK_SESSION_HANDLE session,
@@ -238,25 +221,20 @@ CK_RV p11_LoginUser(CK_SESSION_HANDLE session,
                     CK_UTF8CHAR_PTR name,
                     CK_ULONG name_size)
 {
-    CK_RV rv = CKR_OK;
-    struct p11_session *s = p11_enter(session, &rv);
-    if (s == NULL) {
-        return rv;
+    if (name_size == 0) {
+        return p11_Login(session, user, pin, size);
     }
-    p11_leave(s);
-    if (name == NULL && name_size > 0) {
-        return CKR_ARGUMENTS_BAD;
-    }
-    const CK_USER_TYPE known = user_named(canonical_user_type(user), name, name_size);
-    return known == CKU_INVALID ? CKR_USER_TYPE_INVALID : p11_Login(session, known, pin, size);
+    P11_ENTER(s, session);
+    return name == NULL ? CKR_ARGUMENTS_BAD
+                        : login(s, role_named(user, bytes_of(name, name_size)), pin, size);
 }
 
 /* -- PINs ------------------------------------------------------------------------- */
 
-/* Returns the logged-in role, or the KRCO in a public session. */
+/* Returns the logged-in role, or that of CKU_USER in a public session. */
 static unsigned current_role(const struct p11_session *s)
 {
-    return s->slot->logged_in ? role_of(s->slot->user) : RINGKEEP_ROLE_KRCO;
+    return s->slot->logged_in ? s->slot->role : role_of(CKU_USER);
 }
 
 /* Validates a new PIN locally, so that an invalid one costs no attempt at the old PIN. */
@@ -306,13 +284,18 @@ CK_RV p11_SetPIN(CK_SESSION_HANDLE session,
 static CK_RV init_pin(struct p11_session *s, struct bytes pin)
 {
     p11_lock();
-    const bool so = s->slot->logged_in && s->slot->user == CKU_SO;
+    const bool so = s->slot->logged_in && s->slot->role == RINGKEEP_ROLE_KRSO;
     p11_unlock();
     if (!so) {
         return CKR_USER_NOT_LOGGED_IN;
     }
     if (pin.data == NULL) {
         return CKR_ARGUMENTS_BAD;
+    }
+    if (role_of(CKU_USER) != RINGKEEP_ROLE_KRCO) { /* it would reset another role than CKU_USER */
+        return p11_refuse(
+            CKR_FUNCTION_FAILED,
+            "the KRCO sets the PIN of the role in ringkeep.conf: use 'ringkeep role set'");
     }
     P11_TRY(check_new_pin(pin));
     const int e = ringkeep_set_role(p11_client(), s->slot->info.keyring_id, RINGKEEP_ROLE_KRCO,
@@ -404,8 +387,8 @@ CK_RV p11_Deactivate(CK_SLOT_ID slot, CK_USER_TYPE user)
     if (!p11_running()) {
         return CKR_CRYPTOKI_NOT_INITIALIZED;
     }
-    user = canonical_user_type(user);
-    P11_TRY(role_of(user) == 0 ? CKR_USER_TYPE_INVALID : find_token(slot, false, keyring_id));
+    const bool known = user == CKU_USER || role_of(user) != 0; /* the client is not held yet */
+    P11_TRY(known ? find_token(slot, false, keyring_id) : CKR_USER_TYPE_INVALID);
     const int e = ringkeep_deactivate(p11_client(), keyring_id, role_of(user));
     p11_lock();
     p11_idle();

@@ -56,7 +56,7 @@ struct p11_slot {
     struct p11_pins pins;     /* cached from the cluster */
     struct p11_bounds bounds; /* cached; valid if policies_known */
     bool policies_known;
-    CK_USER_TYPE user;
+    unsigned role;
     struct p11_object *objects; /* sorted by handle */
     size_t count, capacity;
     /* The full listing that `objects` mirrors, or NULL if the table may be incomplete. */
@@ -200,7 +200,7 @@ static inline void p11_session_left(struct p11_session **s)
         return s##_rv;                                                                             \
     }
 
-/* Vendor user types of C_Login beside CKU_SO (KRSO) and CKU_USER (KRCO); docs/concepts/roles.md. */
+/* Vendor user types of C_Login beside CKU_SO and CKU_USER; docs/concepts/roles.md. */
 #define CKU_RK_LCO 0x80000007ul
 #define CKU_RK_CU 0x80000008ul
 /* With the lock, which it releases meanwhile: fetches the PIN status, or returns the last known

@@ -58,7 +58,7 @@ static CK_RV p11_session_open(struct p11_slot *slot, CK_FLAGS flags, CK_SESSION_
     if (sessions.count >= P11_SESSIONS) {
         return CKR_SESSION_COUNT;
     }
-    if ((flags & CKF_RW_SESSION) == 0 && slot->logged_in && slot->user == CKU_SO) {
+    if ((flags & CKF_RW_SESSION) == 0 && slot->logged_in && slot->role == RINGKEEP_ROLE_KRSO) {
         return CKR_SESSION_READ_WRITE_SO_EXISTS;
     }
     struct p11_session *s = calloc(1, sizeof(*s));
@@ -250,7 +250,7 @@ static CK_STATE session_state(const struct p11_session *s)
     if (!s->slot->logged_in) {
         return rw ? CKS_RW_PUBLIC_SESSION : CKS_RO_PUBLIC_SESSION;
     }
-    if (s->slot->user == CKU_SO) {
+    if (s->slot->role == RINGKEEP_ROLE_KRSO) {
         return CKS_RW_SO_FUNCTIONS;
     }
     return rw ? CKS_RW_USER_FUNCTIONS : CKS_RO_USER_FUNCTIONS;

@@ -10,6 +10,7 @@
 #include "client/cli/internal.h"
 #include "client/cli/attempts.h"
 #include "client/login.h"
+#include "client/route.h"
 #include "proto/client_files.h"
 #include "proto/role.h"
 
@@ -111,7 +112,7 @@ enum err client_use_login(struct cli *s, struct ringkeep_client *c, const uint8_
 {
     PASSWORD_SCOPED p = { .size = 0 };
     unsigned role = 0;
-    TRY(client_use_role(s, ROLE_KRCO, &role));
+    TRY(client_use_role(s, client_user_role(c), &role));
     if (cli_stdin_is(CLIENT_STDIN_TICKET)) {
         return client_use_ticket(c, id, role);
     }

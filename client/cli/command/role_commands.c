@@ -6,6 +6,7 @@
 #include <jansson.h>
 
 #include "client/ringkeep.h"
+#include "client/route.h"
 #include "client/cli/internal.h"
 #include "client/cli/attempts.h"
 #include "proto/role.h"
@@ -60,6 +61,7 @@ enum err cli_keyring_passwd(struct cli *s)
     unsigned role = 0;
     TRY(client_use_role(s, ROLE_KRCO, &role));
     TRY(client_use_open(s, &c));
+    role = s->options.role != NULL ? role : client_user_role(c);
     TRY(client_use_keyring(s, c, s->argument[0], id));
     TRY(password_get(s, "", "Current keyring password", false, &before));
     TRY(password_get(s, "new", "keyring password", true, &after));
