@@ -160,7 +160,8 @@ static const struct {
     const char *command, *key; /* key is the field by which the rows are sorted */
 } paged[] = {
     { "objects", "handle" },         { "keyring list", "keyring" },    { "client list", "client" },
-    { "keyring clients", "client" }, { "client keyrings", "keyring" },
+    { "keyring clients", "client" }, { "client keyrings", "keyring" }, { "app list", "client" },
+    { "app show", "keyring" },
 };
 
 const char *answer_page_key(const char *command)

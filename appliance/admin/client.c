@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Handles `client register`. Loop thread. */
+/* Handles `client register`, and `app add`, which also assigns a keyring. Loop thread. */
 #include <stdio.h>
 #include <string.h>
 
@@ -22,6 +22,8 @@ struct registration {
     uint8_t spki_hash[X509_SPKI_HASH];
     uint64_t affinity; /* id of the affinity group, or 0 */
     uint32_t ca_generation;
+    bool assigns;
+    uint8_t keyring_id[ID_SIZE];
 };
 
 static void drop_registration(void *state)
@@ -83,6 +85,16 @@ static void on_put(struct admin_request *r, const struct outcome *outcome)
     admin_visible(r, outcome->index, registered);
 }
 
+static void assign(struct admin_request *r, const struct outcome *outcome)
+{
+    const struct registration *g = r->state;
+    Ringkeep__Assign m = RINGKEEP__ASSIGN__INIT;
+    (void)outcome;
+    m.keyring_id = wire_array(g->keyring_id, ID_SIZE);
+    m.spki_hash = wire_array(g->spki_hash, X509_SPKI_HASH);
+    admin_propose(r, RINGKEEP__COMMAND__OP_ASSIGN, &m, "saving the assignment", on_put);
+}
+
 static void on_login_key(struct admin_request *r, const struct core_reply *core)
 {
     struct registration *g = r->state;
@@ -106,7 +118,8 @@ static void on_login_key(struct admin_request *r, const struct core_reply *core)
     m.affinity = g->affinity;
     m.has_ca_generation = g->ca_generation != 0;
     m.ca_generation = g->ca_generation;
-    admin_propose(r, RINGKEEP__COMMAND__OP_CLIENT_PUT, &m, "saving the registration", on_put);
+    admin_propose(r, RINGKEEP__COMMAND__OP_CLIENT_PUT, &m, "saving the registration",
+                  g->assigns ? assign : on_put);
 }
 
 static void ask_login_key(struct admin_request *r, admin_core_cb cb)
@@ -163,6 +176,24 @@ static void issue(struct admin_request *r)
     admin_core(r, &q, "issuing the certificate", on_issued);
 }
 
+static void issue_for_keyring(struct admin_request *r)
+{
+    struct registration *g = r->state;
+    STORE_VIEW_SCOPED *view = NULL;
+    const char *keyring = admin_argument(r, "keyring");
+    if (!admin_view(r, &view, NULL)) {
+        return;
+    }
+    if (!admin_find_is_keyring(view, keyring != NULL ? keyring : admin_argument(r, "name"),
+                               g->keyring_id)) {
+        admin_fail(r, ERR_NOTFOUND,
+                   "the application's keyring does not exist: first run ringkeep keyring create");
+        return;
+    }
+    g->assigns = query_assigned(view, g->spki_hash, g->keyring_id) != ERR_OK;
+    admin_later(r, 0, issue);
+}
+
 /* Reads the `spki` argument, which is DER in binary or hex, and computes its hash. */
 static enum err take_spki(const struct admin_request *r, struct registration *g)
 {
@@ -183,7 +214,7 @@ static enum err take_spki(const struct admin_request *r, struct registration *g)
     return buf_append(&g->spki, der, SPKI_MAX);
 }
 
-void admin_client_register(struct admin_request *r)
+static void begin(struct admin_request *r, admin_cb act)
 {
     const char *name = admin_argument(r, "name");
     struct registration *g = admin_state(r, sizeof *g, drop_registration);
@@ -198,5 +229,15 @@ void admin_client_register(struct admin_request *r)
         admin_fail(r, ERR_USAGE, "give the client's public key (SubjectPublicKeyInfo, DER)");
         return;
     }
-    admin_act(r, "po", ROLE_PO, issue);
+    admin_act(r, "po", ROLE_PO, act);
+}
+
+void admin_client_register(struct admin_request *r)
+{
+    begin(r, issue);
+}
+
+void admin_app_add(struct admin_request *r)
+{
+    begin(r, issue_for_keyring);
 }

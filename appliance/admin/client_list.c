@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Handles `client list`, `client keyrings` and `keyring clients`. There can be LIMIT_CLIENTS
- * clients, so each loop iteration reads only one chunk of them. Loop thread. */
+/* Handles `client list`, `client keyrings`, `keyring clients`, `app list` and `app show`. There can
+ * be LIMIT_CLIENTS clients, so each loop iteration reads only one chunk of them. Loop thread. */
+#include <stdio.h>
 #include <string.h>
 
 #include "appliance/command/find.h"
@@ -20,7 +21,7 @@
 /* The cursor and filters of a client listing. */
 struct walk {
     uint8_t next[X509_SPKI_HASH]; /* SPKI hash at which the scan resumes */
-    bool of_keyring;
+    bool of_keyring, applications;
     uint8_t keyring_id[ID_SIZE];
     int64_t within_s; /* only certificates that expire within this time; 0 for all */
 };
@@ -45,6 +46,24 @@ static void put_expiry(struct admin_request *r, int64_t left_s)
     admin_text(r, "certificate_ends", text);
 }
 
+static void put_client(struct admin_request *r,
+                       const struct store_view *view,
+                       struct bytes key,
+                       const Ringkeep__ClientRow *row)
+{
+    admin_text(r, "name", row->name);
+    admin_hex(r, "client", key);
+    admin_text(r, "state", row->revoked ? "revoked" : "registered");
+    put_affinity(r, view, row);
+}
+
+static int64_t remaining_s(const struct admin_request *r, const Ringkeep__ClientRow *row)
+{
+    int64_t left_s = 0;
+    const uint64_t now_s = clock_wall_s(r->a->clock);
+    return x509_cert_peek_remaining_s(wire_bytes(row->cert), now_s, &left_s) == ERR_OK ? left_s : 0;
+}
+
 static bool is_shown(struct admin_request *r,
                      const struct store_view *view,
                      struct bytes key,
@@ -55,9 +74,7 @@ static bool is_shown(struct admin_request *r,
     if (w->of_keyring && query_assigned(view, key.data, w->keyring_id) != ERR_OK) {
         return false;
     }
-    const bool known = x509_cert_peek_remaining_s(wire_bytes(row->cert), clock_wall_s(r->a->clock),
-                                                  left_s) == ERR_OK;
-    *left_s = known ? *left_s : 0;
+    *left_s = remaining_s(r, row);
     return w->within_s == 0 || (!row->revoked && *left_s < w->within_s);
 }
 
@@ -74,11 +91,51 @@ static enum err take_client(struct admin_request *r,
         return stop ? ERR_NOTFOUND : ERR_OK;
     }
     admin_row_begin(r);
-    admin_text(r, "name", row->name);
-    admin_hex(r, "client", key);
-    admin_text(r, "state", row->revoked ? "revoked" : "registered");
-    put_affinity(r, view, row);
+    put_client(r, view, key, row);
     put_expiry(r, left_s);
+    admin_row_end(r);
+    return ERR_OK;
+}
+
+/* -- one application -- */
+
+struct summary {
+    const struct store_view *view;
+    char text[LIMIT_LABEL + sizeof " and others"];
+};
+
+/* Stops at the second keyring, because a client can have thousands. */
+static enum err summarize(void *arg, struct bytes key, const Ringkeep__AssignmentRow *row)
+{
+    struct summary *s = arg;
+    ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
+    const size_t used = strlen(s->text);
+    (void)row;
+    const enum err e = query_keyring(s->view, key.data + X509_SPKI_HASH, &keyring);
+    if (e != ERR_OK) {
+        return e == ERR_NOTFOUND ? ERR_OK : e;
+    }
+    (void)snprintf(s->text + used, sizeof s->text - used, "%s",
+                   used == 0 ? keyring->label : " and others");
+    return used == 0 ? ERR_OK : ERR_NOTFOUND;
+}
+
+static enum err take_application(struct admin_request *r,
+                                 const struct store_view *view,
+                                 struct bytes key,
+                                 const Ringkeep__ClientRow *row)
+{
+    struct summary keyrings = { .view = view };
+    bool stop = false;
+    TRY(query_each_assignment(view, key, summarize, &keyrings));
+    if (keyrings.text[0] == '\0' || !admin_find_page(r, key, &stop)) {
+        return stop ? ERR_NOTFOUND : ERR_OK;
+    }
+    admin_row_begin(r);
+    admin_text(r, "name", row->name);
+    admin_text(r, "keyrings", keyrings.text);
+    put_expiry(r, remaining_s(r, row));
+    admin_hex(r, "client", key);
     admin_row_end(r);
     return ERR_OK;
 }
@@ -101,7 +158,7 @@ static enum err take_chunk(struct admin_request *r, const struct store_view *vie
             break;
         }
         TRY(rows_unpack(STORE_CLIENTS, value, &row));
-        TRY(take_client(r, view, key, row));
+        TRY((w->applications ? take_application : take_client)(r, view, key, row));
     }
     return ERR_OK;
 }
@@ -150,6 +207,15 @@ void admin_client_list(struct admin_request *r)
     admin_read_barrier(r, begin_walk);
 }
 
+void admin_app_list(struct admin_request *r)
+{
+    struct walk *w = admin_state(r, sizeof *w, NULL);
+    if (w != NULL) {
+        w->applications = true;
+        admin_read_barrier(r, begin_walk);
+    }
+}
+
 static void list_of_keyring(struct admin_request *r)
 {
     struct walk *w = r->state;
@@ -174,6 +240,7 @@ void admin_keyring_clients(struct admin_request *r)
 struct listing {
     struct admin_request *r;
     const struct store_view *view;
+    bool counts_objects;
 };
 
 static enum err take_assignment(void *arg, struct bytes key, const Ringkeep__AssignmentRow *row)
@@ -193,6 +260,9 @@ static enum err take_assignment(void *arg, struct bytes key, const Ringkeep__Ass
     admin_text(l->r, "label", keyring->label);
     admin_hex(l->r, "keyring", id);
     admin_number(l->r, "slot", row->slot);
+    if (l->counts_objects) {
+        admin_number(l->r, "objects", keyring->object_count);
+    }
     admin_row_end(l->r);
     return ERR_OK;
 }
@@ -204,7 +274,7 @@ static void list_keyrings(struct admin_request *r)
     if (!admin_view(r, &view, NULL) || !admin_find_client(r, view, spki_hash)) {
         return;
     }
-    struct listing l = { r, view };
+    struct listing l = { r, view, false };
     const enum err e =
         query_each_assignment(view, bytes_of(spki_hash, sizeof spki_hash), take_assignment, &l);
     admin_finish(r, e);
@@ -213,4 +283,25 @@ static void list_keyrings(struct admin_request *r)
 void admin_client_keyrings(struct admin_request *r)
 {
     admin_read_barrier(r, list_keyrings);
+}
+
+static void show_application(struct admin_request *r)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClientRow *row = NULL;
+    uint8_t spki_hash[X509_SPKI_HASH];
+    if (!admin_view(r, &view, NULL) || !admin_find_client(r, view, spki_hash) ||
+        !admin_require(r, query_client(view, spki_hash, &row))) {
+        return;
+    }
+    const struct bytes key = bytes_of(spki_hash, sizeof spki_hash);
+    struct listing l = { r, view, true };
+    put_client(r, view, key, row);
+    put_expiry(r, remaining_s(r, row));
+    admin_finish(r, query_each_assignment(view, key, take_assignment, &l));
+}
+
+void admin_app_show(struct admin_request *r)
+{
+    admin_read_barrier(r, show_application);
 }

@@ -6,6 +6,7 @@
 
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
+#include "appliance/command/preview.h"
 #include "base/utc.h"
 #include "keyring/store/query.h"
 
@@ -161,4 +162,23 @@ static void propose(struct admin_request *r)
 void admin_client_revoke(struct admin_request *r)
 {
     admin_act(r, "po", ROLE_PO, propose);
+}
+
+/* -- `app remove` is a revocation that says what it leaves -- */
+
+void admin_app_remove(struct admin_request *r)
+{
+    admin_text(r, "kept",
+               "its keyrings, with their keys and passwords; see ringkeep help keyring delete");
+    admin_client_revoke(r);
+}
+
+void admin_app_remove_preview(struct admin_request *r)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    uint8_t spki_hash[X509_SPKI_HASH];
+    if (admin_view(r, &view, NULL) && admin_find_client(r, view, spki_hash)) {
+        admin_preview(r, "revoke client %s permanently, and keep its keyrings and keys",
+                      admin_argument(r, "client"));
+    }
 }

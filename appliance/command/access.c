@@ -22,6 +22,8 @@ static const struct {
     { "console passwords", NULL },
     { "console passwd", "console login" },
     { "console keys", "console login" },
+    { "app password", "app add" },
+    { "app user", "app add" },
     { "keyring batch", "keyring create" },
     { "member arrival", "member join" },
     { "backup progress", "backup create" },

@@ -69,6 +69,8 @@ static const struct {
     { "co reset", ERR_REFUSED,
       "denied by HSM policy 15 (so_reset), which was off when the cluster was created: only the CO "
       "can change this password (ringkeep co password)" },
+    { "app add", ERR_EXISTS,
+      "a client with this name or key is already registered: see ringkeep client list" },
     { "client register", ERR_EXISTS,
       "a client with this name or key is already registered: see ringkeep client list" },
     { "partition create", ERR_EXISTS,

@@ -23,7 +23,7 @@ one key for two clients|$a [client two]\npublic_key = client/client.spki|6|has t
 one directory for two clients|$a [client two]\ndirectory = client|2|:15: .*directory of its own
 a new keyring without a password|/^pin_file/d|2|does not exist; to create it
 a password that the policy forbids|/^pin_file/a policy = pin_min=40|1|the password in .* 40 to 255
-a short domain secret|s/domain.pin$/short.pin/|1|the domain secret must have at least
+a short domain secret|s/domain.pin$/short.pin/|1|the cluster secret must have at least
 a schedule without an interval|$a [backup]|2|:15: .*needs every_hours
 EOF
 t "the member is untouched" member_is m1 uninitialised

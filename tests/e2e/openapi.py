@@ -27,12 +27,12 @@ VALUES |= {"request": "ab" * 16, "suite": "2", "size": "4K", "hours": "0", "keep
 ROUTE_VALUES = {"/ped/present": {"answer": "ab" * 80}, "/partition/create": {"rate": "10", "partition_version": "1"},
                 "/partition/resize": {"rate": "10"}}
 ROUTE_VALUES |= dict.fromkeys(("/ped/enroll", "/ped/holders", "/ped/remove"), {"role": "po"})
-ROUTE_VALUES |= dict.fromkeys(("/ped/login", "/role/activate", "/role/deactivate"), {"role": "krco"})
+ROUTE_VALUES |= dict.fromkeys(("/ped/login", "/role/activate", "/role/deactivate", "/app/password"), {"role": "krco"})
 # Matches errors about a request's syntax, as opposed to refusals of the operation.
 FORM = re.compile(r"' (must be|needs|does not take)|has no argument|must have|is missing")
 # Routes that require a file or a token that only another cluster or command can produce.
 OPAQUE = {"/member/join", "/keyring/export", "/keyring/import", "/backup/open", "/smk/restore", "/client/register",
-          "/member/address", "/ped/load"}
+          "/member/address", "/ped/load", "/app/add"}
 # These refuse a bearer token; console_api.py tests them with a session.
 CONSOLE = {"/console/sign-in", "/console/sign-out", "/console/login", "/console/passwd", "/console/keys"}
 faults = []

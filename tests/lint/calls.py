@@ -63,7 +63,7 @@ client/base
 client/link client/stc
 client client/ha client/named
 client/pkcs11 client/pkcs11/object client/pkcs11/operation
-client/cli client/cli/apply client/cli/command client/cli/key client/cli/backup client/cli/module client/cli/partition client/cli/ped
+client/cli client/cli/app client/cli/apply client/cli/command client/cli/key client/cli/backup client/cli/module client/cli/partition client/cli/ped
 gateway/common
 gateway/api
 gateway/auth gateway/transit

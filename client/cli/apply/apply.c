@@ -21,7 +21,7 @@ static enum err take_steps(struct apply *a, bool planning)
     return apply_keyrings(a);
 }
 
-static enum err converge(struct apply *a)
+static enum err converge_cluster(struct apply *a)
 {
     const bool dry_run = a->s->options.dry_run;
     a->planning = dry_run;
@@ -31,14 +31,14 @@ static enum err converge(struct apply *a)
         !step_is(a->status[a->serving - a->d->members], "state", "authorized")) {
         return cli_error(a->s, ERR_SEALED,
                          "a dry run cannot compare a sealed cluster; run 'ringkeep cluster "
-                         "authorize' first");
+                         "unseal' first");
     }
     TRY(take_steps(a, true));
     return dry_run || a->planned == 0 ? ERR_OK : take_steps(a, false);
 }
 
 /* A busy member may answer too late. The next attempt sees whether the step took effect. */
-static enum err converge_with_retries(struct apply *a)
+static enum err converge_with_retries(struct apply *a, enum err (*converge)(struct apply *a))
 {
     for (unsigned attempt = 1, in_a_row = 0;; attempt++) {
         a->taken = 0;
@@ -53,19 +53,27 @@ static enum err converge_with_retries(struct apply *a)
     }
 }
 
+enum err apply_run(struct apply *a, enum err (*converge)(struct apply *a))
+{
+    const struct declaration *d = a->d;
+    a->wait_ms = 1000 * (d->wait_s == NULL ? WAIT_S : decimal_or(d->wait_s, UINT32_MAX, WAIT_S));
+    const enum err e = converge_with_retries(a, converge);
+    admin_socket_end();
+    password_wipe(&a->po);
+    password_wipe(&a->co);
+    for (size_t i = 0; i < d->member_count; i++) {
+        json_decref(a->status[i]);
+    }
+    return e;
+}
+
 enum err apply_declaration(struct cli *s,
                            const struct declaration *d,
                            FILE *progress,
                            json_t *changes)
 {
     struct apply a = { .s = s, .d = d, .progress = progress, .changes = changes };
-    a.wait_ms = 1000 * (d->wait_s == NULL ? WAIT_S : decimal_or(d->wait_s, UINT32_MAX, WAIT_S));
-    const enum err e = converge_with_retries(&a);
-    admin_socket_end();
-    for (size_t i = 0; i < d->member_count; i++) {
-        json_decref(a.status[i]);
-    }
-    return e;
+    return apply_run(&a, converge_cluster);
 }
 
 enum err cli_apply(struct cli *s)

@@ -40,7 +40,7 @@ static enum err spki_of(const struct keyfile_public *key, struct buf *out)
     return ERR_OK;
 }
 
-static enum err read_public_key(struct cli *s, const char *path, struct buf *spki)
+enum err apply_public_key(struct cli *s, const char *path, struct buf *spki)
 {
     BUF_SCOPED content = { 0 };
     KEYFILE_SCOPED f = { .count = 0 };
@@ -62,7 +62,7 @@ static enum err read_key(struct cli *s, const struct declared_client *c, struct 
     uint8_t hash[X509_SPKI_HASH];
     TRY(crypt_init());
     if (c->public_key != NULL) {
-        return read_public_key(s, c->public_key, spki);
+        return apply_public_key(s, c->public_key, spki);
     }
     if (apply_client_has(c, "client.key", path) && x509_key_spki(path, spki, hash) != ERR_OK) {
         return cli_error(
@@ -108,6 +108,20 @@ static bool has_files(const struct declared_client *c)
             apply_client_has(c, "ca.crt", path) && apply_client_has(c, "login.state", path));
 }
 
+/* A person may use a revoked client's name again. A file may not, because that would undo the
+ * revocation unattended. */
+static const json_t *find_name(const struct apply *a, const json_t *list, const char *name)
+{
+    const json_t *rows = json_object_get(list, "rows");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        if (step_is(row, "name", name) && !(a->attended && step_is(row, "state", "revoked"))) {
+            return row;
+        }
+    }
+    return NULL;
+}
+
 /* `own` is the row with the client's key, if there is one. */
 static enum err check_registration(struct apply *a,
                                    const struct declared_client *c,
@@ -118,12 +132,14 @@ static enum err check_registration(struct apply *a,
         return cli_error(a->s, ERR_EXISTS, "client %s has the key of client %s; give it its own",
                          c->name, step_text(own, "name"));
     }
-    /* A revoked name is not registered again, because that would undo the revocation unattended. */
-    const json_t *row = own != NULL ? own : step_row(list, "name", c->name);
+    const json_t *row = own != NULL ? own : find_name(a, list, c->name);
     if (step_is(row, "state", "revoked")) {
-        return cli_error(a->s, ERR_REFUSED,
-                         "client %s was revoked; remove its section, or give it a new name and key",
-                         c->name);
+        return cli_error(
+            a->s, ERR_REFUSED,
+            a->attended
+                ? "the key of client %s was revoked; use a new directory and key"
+                : "client %s was revoked; remove its section, or give it a new name and key",
+            c->name);
     }
     return row == own ? ERR_OK
                       : cli_error(a->s, ERR_EXISTS,

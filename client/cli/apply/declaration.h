@@ -19,6 +19,7 @@ struct declared_member {
 };
 struct declared_keyring {
     const char *label, *pin_file, *initial_pin_file;
+    const struct cli_password *password; /* for planning: what pin_file is going to hold */
     struct declared_policies policies;
 };
 struct declared_client {

@@ -21,7 +21,7 @@ enum { CANNOT_EXECUTE = 126, NOT_FOUND = 127, BY_SIGNAL = 128 }; /* exit codes, 
 /* -- variables -- */
 
 /* Looks in the build tree, and where `make install`, the archive and Debian's package put it. */
-static bool find_module(char out[CLI_PATH])
+bool dev_find_module(char out[CLI_PATH])
 {
     static const char *const directories[] = { ".", "../lib/pkcs11", "../lib64/pkcs11",
                                                "../lib/x86_64-linux-gnu/pkcs11",
@@ -43,7 +43,7 @@ static json_t *variables_of(const struct dev *d)
     char module[CLI_PATH];
     json_t *all =
         json_pack("{ss+,ss*,ss,ss+,ss+,ss+}", "RINGKEEP_CONF", d->dir, "/" DEV_CLIENT,
-                  "RINGKEEP_MODULE", find_module(module) ? module : NULL, "RINGKEEP_KEYRING",
+                  "RINGKEEP_MODULE", dev_find_module(module) ? module : NULL, "RINGKEEP_KEYRING",
                   DEV_NAME, "RINGKEEP_PIN_FILE", d->dir, "/" DEV_PIN, "RINGKEEP_SOCKET", d->dir,
                   "/" DEV_SOCKET, "RINGKEEP_SECRETS", d->dir, "/" DEV_SECRETS);
     if (d->gateway[0] != '\0') {

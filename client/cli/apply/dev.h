@@ -36,5 +36,7 @@ enum err dev_open(struct dev *d) MUST_USE;
 enum err dev_start(struct dev *d) MUST_USE;
 /* Reports a failure together with the ends of the logs, which are about to be removed. */
 enum err dev_fail(struct dev *d, const char *what) MUST_USE;
+/* Finds the PKCS#11 module that was installed with this program. */
+bool dev_find_module(char out[CLI_PATH]);
 
 #endif

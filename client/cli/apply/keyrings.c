@@ -1,15 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The steps for a keyring: create it, assign it, replace its initial password and set its policies.
  * Only a client of the keyring can take the last two. */
-#include <fcntl.h>
-#include <unistd.h>
-
-#include "base/crypt/digest.h"
-#include "base/file.h"
-#include "base/syserr.h"
 #include "client/cli/apply/step.h"
 
 #define UNUSED_STATE "first password not changed yet" /* a `state` in `keyring list` */
+#define REPORT_MS 3000u /* members report their applied index once a second */
 
 struct keyring_work {
     struct apply *a;
@@ -36,46 +31,39 @@ static enum err read_password(struct keyring_work *w, const char *file, struct c
     const size_t min = declared_policy(w->k, POLICY_PIN_MIN);
     const size_t max = declared_policy(w->k, POLICY_PIN_MAX);
     step_begin(&x, w->a, NULL, "keyring create", NULL, NULL);
-    step_password(&x, "password", file, -1);
-    TRY(password_get(&x.cli, "password", "keyring password", true, out));
+    step_password(&x, "password", file);
+    if (w->a->planning && w->k->password != NULL && file == w->k->pin_file) {
+        *out = *w->k->password;
+    } else {
+        TRY(password_get(&x.cli, "password", "keyring password", true, out));
+    }
     return out->size >= min && out->size <= max
                ? ERR_OK
                : cli_error(w->a->s, ERR_PIN_LENGTH, "the password in %s must have %zu to %zu bytes",
                            file, min, max);
 }
 
-/* Unless it is declared, the initial password is derived from the final one, so that an interrupted
- * run can resume without having stored it. The caller closes *fd. */
-static enum err give_initial(struct keyring_work *w, struct step *x, const char *purpose, int *fd)
+/* Unless it is declared, the initial password is derived from the final one. *p holds it. */
+static enum err give_initial(struct keyring_work *w,
+                             struct step *x,
+                             const char *purpose,
+                             struct cli_password *p)
 {
-    PASSWORD_SCOPED p = { .size = 0 }, hash = { .size = 0 };
     const struct declared_keyring *k = w->k;
-    int ends[2];
-    TRY(k->pin_file == NULL ? ERR_OK : read_password(w, k->pin_file, &p));
+    TRY(k->pin_file == NULL ? ERR_OK : read_password(w, k->pin_file, p));
     const char *file = k->pin_file != NULL && !w->needs_change ? k->pin_file : k->initial_pin_file;
     if (file != NULL) {
-        step_password(x, purpose, file, -1);
-        return read_password(w, file, &p);
+        step_password(x, purpose, file);
+        return read_password(w, file, p);
     }
-    const struct bytes parts[] = { bytes_of_text("ringkeep initial password"),
-                                   bytes_of(p.data, p.size) };
-    digest_sha256(parts, 2, hash.data);
-    for (size_t i = 0; i < p.size; i++) { /* the same length satisfies the same policies */
-        p.data[i] = (uint8_t)('0' + hash.data[i % DIGEST_SIZE] % 64);
-    }
-    if (pipe2(ends, O_CLOEXEC) != 0) {
-        return syserr("create a pipe");
-    }
-    const enum err e = file_write(ends[1], bytes_of(p.data, p.size));
-    (void)close(ends[1]);
-    *fd = ends[0];
-    step_password(x, purpose, NULL, *fd);
-    return e;
+    step_derive_initial(p);
+    step_secret(x, purpose, p);
+    return ERR_OK;
 }
 
 static enum err create(struct keyring_work *w)
 {
-    FD_SCOPED fd = -1;
+    PASSWORD_SCOPED initial = { .size = 0 };
     struct step x;
     const struct declared_keyring *k = w->k;
     if (k->pin_file == NULL && k->initial_pin_file == NULL) {
@@ -86,7 +74,7 @@ static enum err create(struct keyring_work *w)
     }
     step_begin(&x, w->a, w->a->serving, "keyring create", k->label, NULL);
     TRY(step_policies(&x, k->label, false, &k->policies.values));
-    TRY(give_initial(w, &x, "password", &fd));
+    TRY(give_initial(w, &x, "password", &initial));
     return step_take(&x, "%s%s%s", k->label, x.policies[0] != '\0' ? " with " : "", x.policies);
 }
 
@@ -118,8 +106,20 @@ static enum err assign_all(struct keyring_work *w)
 
 /* -- as a client -- */
 
-/* The client may ask any member, so each must have applied the assignment. */
-static enum err await_members(struct apply *a)
+static bool lists_lagging_member(const json_t *status, json_int_t index)
+{
+    const json_t *rows = json_object_get(status, "rows");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        if (step_is(row, "alive", "yes") &&
+            json_integer_value(json_object_get(row, "applied")) < index) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum err apply_await_members(struct apply *a)
 {
     json_auto_t *status = NULL;
     uint64_t since_ms = 0;
@@ -130,25 +130,28 @@ static enum err await_members(struct apply *a)
         const bool current = json_integer_value(json_object_get(status, "visible")) >= index;
         i += current || !step_pause(&since_ms, a->wait_ms) ? 1 : 0;
     }
+    while (a->attended && lists_lagging_member(status, index) && step_pause(&since_ms, REPORT_MS)) {
+        TRY(step_read(a, a->serving, "status", NULL, &status));
+    }
     return ERR_OK;
 }
 
-static enum err await_slot(struct keyring_work *w)
+enum err apply_await_slot(struct apply *a, const char *config, const char *label)
 {
     json_auto_t *slots = NULL;
     struct step x;
     uint64_t since_ms = 0;
-    TRY(await_members(w->a));
-    step_begin(&x, w->a, w->a->serving, "slots", NULL, NULL);
-    x.cli.options.config = w->config;
+    TRY(apply_await_members(a));
+    step_begin(&x, a, a->serving, "slots", NULL, NULL);
+    x.cli.options.config = config;
     x.cli.quiet = true;
-    while (step_run(&x, &slots) != ERR_OK || step_row(slots, "label", w->k->label) == NULL) {
-        if (!step_pause(&since_ms, w->a->wait_ms)) {
-            w->a->gave_up = true;
-            return cli_error(w->a->s, ERR_UNREACHABLE,
+    while (step_run(&x, &slots) != ERR_OK || step_row(slots, "label", label) == NULL) {
+        if (!step_pause(&since_ms, a->wait_ms)) {
+            a->gave_up = true;
+            return cli_error(a->s, ERR_UNREACHABLE,
                              "cannot reach keyring %s as a client from this machine; see 'ringkeep "
-                             "client doctor --config %s', and run apply again",
-                             w->k->label, w->config);
+                             "client doctor --config %s', and repeat the command",
+                             label, config);
         }
     }
     return ERR_OK;
@@ -173,17 +176,18 @@ static enum err prepare_login(struct keyring_work *w, struct step *x, const char
     }
     TRY(step_check_attempts(a, roles, role, label));
     x->cli.options.config = w->config;
-    return a->planning ? ERR_OK : await_slot(w);
+    return a->planning ? ERR_OK : apply_await_slot(a, w->config, label);
 }
 
 static enum err set_password(struct keyring_work *w)
 {
-    FD_SCOPED fd = -1;
+    PASSWORD_SCOPED initial = { .size = 0 };
     struct step x;
     step_begin(&x, w->a, w->a->serving, "keyring passwd", w->k->label, NULL);
+    x.cli.options.role = "krco"; /* whatever role the client is configured for */
     TRY(prepare_login(w, &x, "krco"));
-    TRY(give_initial(w, &x, "", &fd));
-    step_password(&x, "new", w->k->pin_file, -1);
+    TRY(give_initial(w, &x, "", &initial));
+    step_password(&x, "new", w->k->pin_file);
     return step_take(&x, "%s", w->k->label);
 }
 
@@ -197,7 +201,7 @@ static enum err set_policies(struct keyring_work *w)
     }
     TRY(prepare_login(w, &x, "krso"));
     x.cli.options.keyring = w->k->label;
-    step_password(&x, "", w->k->pin_file, -1);
+    step_password(&x, "", w->k->pin_file);
     return step_take(&x, "keyring %s with %s", w->k->label, x.policies);
 }
 
@@ -223,7 +227,7 @@ static enum err apply_keyring(struct apply *a, const struct declared_keyring *k,
     struct keyring_work w = { .a = a, .k = k, .existed = row != NULL };
     if (row == NULL && step_row(list, "label", k->label) != NULL) {
         return cli_error(a->s, ERR_EXISTS,
-                         "keyring %s was deleted; remove it from the declaration, or recover it "
+                         "keyring %s was deleted; use another label, or recover it "
                          "with 'ringkeep keyring undelete'",
                          k->label);
     }

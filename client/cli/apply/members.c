@@ -205,7 +205,7 @@ static enum err check_tamper(struct apply *a, const struct declared_member *m)
     a->gave_up = true;
     return cli_error(a->s, ERR_NO_QUORUM,
                      "member %s is sealed and reaches no majority; start the others, or run "
-                     "'ringkeep cluster authorize' on it",
+                     "'ringkeep cluster unseal' on it",
                      m->name);
 }
 

@@ -3,11 +3,16 @@
 #include "client/cli/apply/step.h"
 
 #include <assert.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <stdarg.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/clock.h"
+#include "base/crypt/digest.h"
+#include "base/file.h"
+#include "base/syserr.h"
 #include "client/cli/command/policy_text.h"
 #include "client/cli/command/policy_warning.h"
 #include "proto/role.h"
@@ -57,14 +62,39 @@ bool step_pause(uint64_t *since_ms, uint64_t limit_ms)
 
 /* -- running a command -- */
 
-void step_password(struct step *x, const char *purpose, const char *file, int fd)
+static void add_source(struct step *x,
+                       const char *purpose,
+                       const char *file,
+                       const struct cli_password *p)
 {
     struct cli_options *o = &x->cli.options;
-    if (file != NULL || fd >= 0) {
-        assert(o->source_count < CLI_SOURCES);
-        struct cli_source *source = &o->source[o->source_count++];
-        *source = (struct cli_source){ .file = file, .fd = fd };
-        (void)snprintf(source->purpose, sizeof source->purpose, "%s", purpose);
+    assert(o->source_count < CLI_SOURCES);
+    x->secret[o->source_count] = p;
+    struct cli_source *source = &o->source[o->source_count++];
+    *source = (struct cli_source){ .file = file, .fd = -1 };
+    (void)snprintf(source->purpose, sizeof source->purpose, "%s", purpose);
+}
+
+void step_password(struct step *x, const char *purpose, const char *file)
+{
+    if (file != NULL) {
+        add_source(x, purpose, file, NULL);
+    }
+}
+
+void step_secret(struct step *x, const char *purpose, const struct cli_password *p)
+{
+    add_source(x, purpose, NULL, p);
+}
+
+void step_derive_initial(struct cli_password *p)
+{
+    PASSWORD_SCOPED hash = { .size = 0 };
+    const struct bytes parts[] = { bytes_of_text("ringkeep initial password"),
+                                   bytes_of(p->data, p->size) };
+    digest_sha256(parts, 2, hash.data);
+    for (size_t i = 0; i < p->size; i++) { /* the same length satisfies the same policies */
+        p->data[i] = (uint8_t)('0' + hash.data[i % DIGEST_SIZE] % 64);
     }
 }
 
@@ -95,10 +125,10 @@ void step_begin(struct step *x,
     o->pins = given->pins;
     o->secrets = given->secrets != NULL ? given->secrets : d->secrets;
     o->json = o->yes = true;
-    step_password(x, "so", at->so_pin_file != NULL ? at->so_pin_file : d->so_pin_file, -1);
-    step_password(x, "po", d->po_pin_file, -1);
-    step_password(x, "co", d->co_pin_file, -1);
-    step_password(x, "domain", d->domain_pin_file, -1);
+    step_password(x, "so", at->so_pin_file != NULL ? at->so_pin_file : d->so_pin_file);
+    step_password(x, "po", d->po_pin_file);
+    step_password(x, "co", d->co_pin_file);
+    step_password(x, "domain", d->domain_pin_file);
 }
 
 struct capture {
@@ -117,6 +147,35 @@ static void capture_drop(struct capture *c)
 }
 #define CAPTURE_SCOPED __attribute__((cleanup(capture_drop))) struct capture
 
+static enum err pipe_secret(const struct cli_password *p, int *out)
+{
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC) != 0) {
+        return syserr("create a pipe");
+    }
+    FD_SCOPED writer = ends[1];
+    *out = ends[0];
+    TRY(file_write(writer, bytes_of(p->data, p->size)));
+    return file_write(writer, bytes_of_text("\n")); /* which the reader drops */
+}
+
+static enum err run_with_secrets(const struct step *x, struct cli *inner)
+{
+    struct cli_source *source = inner->options.source;
+    const size_t count = inner->options.source_count;
+    enum err e = ERR_OK;
+    for (size_t i = 0; i < count && e == ERR_OK; i++) {
+        e = x->secret[i] == NULL ? ERR_OK : pipe_secret(x->secret[i], &source[i].fd);
+    }
+    if (e == ERR_OK) {
+        e = (inner->command->run != NULL ? inner->command->run : admin_command_run)(inner);
+    }
+    for (size_t i = 0; i < count; i++) {
+        file_close(&source[i].fd);
+    }
+    return e;
+}
+
 enum err step_run(struct step *x, json_t **reply)
 {
     CAPTURE_SCOPED out = { 0 }, notes = { 0 };
@@ -132,8 +191,7 @@ enum err step_run(struct step *x, json_t **reply)
     }
     inner.out = out.stream;
     inner.err = x->silent ? notes.stream : inner.err;
-    const enum err e =
-        (inner.command->run != NULL ? inner.command->run : admin_command_run)(&inner);
+    const enum err e = run_with_secrets(x, &inner);
     if (fflush(out.stream) != 0 || fflush(notes.stream) != 0) {
         return ERR_NOMEM;
     }
@@ -169,7 +227,7 @@ enum err apply_list(struct apply *a, const char *command, const char *argument, 
     } while (step_pause(&since_ms, a->wait_ms));
     a->gave_up = true;
     return cli_error(a->s, ERR_NO_QUORUM,
-                     "the cluster has no majority; see 'ringkeep status', and run apply again");
+                     "the cluster has no majority; see 'ringkeep status', and repeat the command");
 }
 
 /* -- passwords -- */
@@ -205,16 +263,27 @@ static enum err check_secret(struct step *x, const struct command_login *login)
     }
     TRY(password_get(&x->cli, login->purpose, password_name(login), login->set, &p));
     if (login->role == 0 && envelope_domain_secret_check(bytes_of(p.data, p.size)) != ERR_OK) {
-        return cli_error(&x->cli, ERR_PIN_LENGTH, "the domain secret must have at least %u bytes",
+        return cli_error(&x->cli, ERR_PIN_LENGTH, "the cluster secret must have at least %u bytes",
                          ENVELOPE_DOMAIN_SECRET_MIN);
     }
     return ERR_OK;
 }
 
+static enum err ask_once(struct step *x, const struct command_login *login)
+{
+    struct apply *a = x->a;
+    assert(login->role == ROLE_PO || login->role == ROLE_CO);
+    struct cli_password *p = login->role == ROLE_PO ? &a->po : &a->co;
+    step_secret(x, login->purpose, p);
+    return p->size > 0 || a->s->options.dry_run
+               ? ERR_OK
+               : password_get(a->s, login->purpose, password_name(login), false, p);
+}
+
 static enum err check_officer(struct step *x, const struct command_login *login)
 {
     json_auto_t *roles = NULL;
-    TRY(check_secret(x, login));
+    TRY(x->a->attended ? ask_once(x, login) : check_secret(x, login));
     if (x->a->planning || login->set) {
         return ERR_OK;
     }

@@ -21,7 +21,14 @@ struct apply {
     const struct declared_member *serving;   /* takes the cluster's commands; NULL: no cluster */
     const struct declared_member *connected; /* the cached --via connection leads here */
     struct policy_set hsm;                   /* the serving core's policies, once applied */
+    /* The command line describes the state, not a file. The PO's and CO's passwords then come from
+     * its options or a prompt, once each, and the one declared member stands for all. */
+    bool attended;
+    struct cli_password po, co;
 };
+
+/* Calls `converge`, and again after a transient error. Then releases and wipes what `a` holds. */
+enum err apply_run(struct apply *a, enum err (*converge)(struct apply *a)) MUST_USE;
 
 #define STEP_POLICIES (POLICY_NUMBERS * (LIMIT_NAME + 12u))
 /* One command. Between step_begin and running it, the caller may set options in `cli`. */
@@ -30,6 +37,7 @@ struct step {
     const struct declared_member *at;
     struct cli cli;
     bool silent; /* drop the command's notes; cli.quiet also drops its error */
+    const struct cli_password *secret[CLI_SOURCES]; /* by source; see step_secret */
     char policies[STEP_POLICIES];
 };
 /* `command` is a name from the command tables. The arguments may be NULL. */
@@ -39,8 +47,13 @@ void step_begin(struct step *x,
                 const char *command,
                 const char *first,
                 const char *second);
-/* Supplies a password from a file or, if that is NULL, from a descriptor other than -1. */
-void step_password(struct step *x, const char *purpose, const char *file, int fd);
+/* Supplies a password from a file, unless that is NULL. */
+void step_password(struct step *x, const char *purpose, const char *file);
+/* Supplies a password from memory, which is read when the step runs. */
+void step_secret(struct step *x, const char *purpose, const struct cli_password *p);
+/* Turns a role's password into the initial one that precedes it, so that an interrupted run can
+ * resume without having stored that. */
+void step_derive_initial(struct cli_password *p);
 /* Runs the command. If `reply` is not NULL, its JSON answer replaces *reply. */
 enum err step_run(struct step *x, json_t **reply) MUST_USE;
 /* Checks the officers' passwords that the command needs. Unless planning, it also refuses to use a
@@ -88,6 +101,12 @@ enum err apply_members(struct apply *a) MUST_USE;
 enum err apply_clients(struct apply *a) MUST_USE;
 enum err apply_keyrings(struct apply *a) MUST_USE; /* with assignments, passwords and policies */
 
+/* Waits until the members have what the serving one has applied, because a client may ask any. */
+enum err apply_await_members(struct apply *a) MUST_USE;
+/* Waits until the client with this configuration sees the keyring. */
+enum err apply_await_slot(struct apply *a, const char *config, const char *label) MUST_USE;
+/* Reads a PEM or DER public key as a SubjectPublicKeyInfo. */
+enum err apply_public_key(struct cli *s, const char *path, struct buf *spki) MUST_USE;
 /* Whether the client has a directory with this file, whose path is written to `out`. */
 bool apply_client_has(const struct declared_client *c, const char *name, char out[CLI_PATH]);
 /* Reads a list from the serving member once that is current. Without a cluster, it does nothing. */

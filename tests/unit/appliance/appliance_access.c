@@ -227,6 +227,7 @@ static const struct need {
     { "ped remove", "role", "krco", 0 },
     { "ped login", "role", "krco", 0 },
     { "role activate", "role", "krco", 0 },
+    { "app add", "spki", "3059", 0 },
     { "client register", "spki", "3059", 0 },
     { "client affinity", "group", "team", 0 },
     { "affinity create", "group", "fresh", 0 },
@@ -449,14 +450,16 @@ static void try_roles(const struct admin_row *row, unsigned own)
     try_password(k, row, own, own);
 }
 
-/* These commands reach their login only with a real backup file or console session. The named
- * script must have the check instead. */
+/* These commands reach their login only with a real backup file, console session or empty keyring.
+ * The named script must have the check instead. */
 static bool is_tested_end_to_end(const char *command)
 {
     static const char *const scripts[][2] = {
         { "backup open", "tests/e2e/backup_and_restore.sh" },
         { "smk restore", "tests/e2e/smk_backup.sh" },
         { "keyring import", "tests/e2e/keyring_migration.sh" },
+        { "app password", "tests/e2e/app_rest_long.sh" },
+        { "app user", "tests/e2e/app_rest_long.sh" },
         { "console login", "tests/e2e/console_api.py" },
         { "console passwd", "tests/e2e/console_api.py" },
     };

@@ -132,7 +132,8 @@ static bool may(enum account_role role, const char *command)
                                            "console end",      "console sign-in",
                                            "console sign-out", "console passwords",
                                            "cluster load" };
-    if (IN(command, browses)) {
+    static const char *const lists_apps[] = { "app list", "app show" };
+    if (IN(command, browses) || IN(command, lists_apps)) {
         return true;
     }
     if (IN(command, holds) || IN(command, enrolls)) {

@@ -63,7 +63,7 @@ Test(admin_table, commands_are_unique_and_have_help_unless_internal, .timeout = 
         "backup read",      "backup put",        "backup open",   "backup drilled",
         "audit read",       "backup try",        "ped load",      "console sign-in",
         "console sign-out", "console passwords", "console login", "console passwd",
-        "console keys",
+        "console keys",     "app password",      "app user",
     };
     size_t count = 0;
     const struct admin_row *rows = admin_listener_rows(&count);

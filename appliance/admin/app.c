@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Sets the passwords of a new application's keyring for REST and the console, which are not its
+ * clients. The passwords arrive sealed, and the core checks them as it does a client's. Only an
+ * empty keyring is served, so that an account cannot lock anybody out of keys. Loop thread. */
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
+#include "appliance/command/keyring_login.h"
+
+#include <command.pb-c.h>
+
+#include "proto/wire.h"
+
+static bool read_keyring(struct admin_request *r, Ringkeep__KeyringRow **row)
+{
+    struct admin_keyring_login *l = r->state;
+    STORE_VIEW_SCOPED *view = NULL;
+    return admin_view(r, &view, NULL) && admin_find_keyring(r, view, l->keyring_id) &&
+           admin_require(r, query_keyring(view, l->keyring_id, row));
+}
+
+/* -- creating the CU, under the KRCO's login -- */
+
+static void on_record(struct admin_request *r, const struct core_reply *core)
+{
+    struct admin_keyring_login *l = r->state;
+    Ringkeep__KeyringPut m = RINGKEEP__KEYRING_PUT__INIT;
+    uint32_t role = ROLE_CU;
+    if (!admin_require(r, new_record_take(&l->record, core, CORE_OUT(KEYRING_ROLE_SET, record)))) {
+        return;
+    }
+    new_record_put(&l->record, &m);
+    m.n_clear_roles = 1;
+    m.clear_roles = &role;
+    admin_propose(r, RINGKEEP__COMMAND__OP_KEYRING_PUT, &m, "saving the keyring's record",
+                  admin_done_when_visible);
+}
+
+static void on_open(struct admin_request *r, const struct core_reply *core)
+{
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    struct core_request q = { .command = CORE_KEYRING_ROLE_SET, .number = ROLE_CU };
+    q.handle = r->handle = core->number; /* the request's end closes it */
+    if (read_keyring(r, &row) &&
+        admin_require(r, admin_envelope(r, "new", &q.section[CORE_IN(KEYRING_ROLE_SET, challenge)],
+                                        &q.section[CORE_IN(KEYRING_ROLE_SET, envelope)]))) {
+        q.section[CORE_IN(KEYRING_ROLE_SET, record)] = wire_bytes(row->record);
+        admin_core(r, &q, "creating the CU", on_record);
+    }
+}
+
+static void open_session(struct admin_request *r)
+{
+    const struct admin_keyring_login *l = r->state;
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    struct core_request q = { .command = CORE_OPEN };
+    if (read_keyring(r, &row)) {
+        q.section[CORE_IN(OPEN, ticket)] = bytes_of(l->ticket, sizeof l->ticket);
+        q.section[CORE_IN(OPEN, record)] = wire_bytes(row->record);
+        q.section[CORE_IN(OPEN, client)] = bytes_of(l->client, sizeof l->client);
+        admin_core(r, &q, "opening the keyring", on_open);
+    }
+}
+
+/* -- the login -- */
+
+static void log_in(struct admin_request *r)
+{
+    const struct admin_keyring_login *l = r->state;
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    if (!read_keyring(r, &row)) {
+        return;
+    }
+    if (row->object_count > 0) {
+        admin_fail(r, ERR_REFUSED,
+                   "the keyring holds objects, so only its clients can set passwords: run ringkeep "
+                   "app add on the command line");
+        return;
+    }
+    admin_keyring_login(r, l->role, l->change ? admin_done : open_session);
+}
+
+static void begin(struct admin_request *r, unsigned role, bool change)
+{
+    struct admin_keyring_login *l = admin_state(r, sizeof *l, admin_keyring_login_drop);
+    if (l != NULL) {
+        l->role = role;
+        l->change = change;
+        admin_quorum(r, log_in);
+    }
+}
+
+void admin_app_password(struct admin_request *r)
+{
+    const char *name = admin_argument(r, "role");
+    const unsigned role = name == NULL ? ROLE_COUNT : role_find(name);
+    if (role != ROLE_KRCO && role != ROLE_CU) {
+        admin_fail(r, ERR_USAGE, "give the role krco or cu");
+        return;
+    }
+    begin(r, role, true);
+}
+
+void admin_app_user(struct admin_request *r)
+{
+    begin(r, ROLE_KRCO, false);
+}

@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the parts of `ringkeep app add` share (docs/operations/applications.md).
+ *
+ * Two rules make it safe to interrupt. A generated password is on disk before the cluster learns
+ * it, and neither a password's file nor a password in use is ever replaced. */
+#ifndef RINGKEEP_CLIENT_CLI_APP_APP_H
+#define RINGKEEP_CLIENT_CLI_APP_APP_H
+
+#include "client/cli/apply/step.h"
+#include "proto/role.h"
+
+#define APP_PATH 512u /* the longest directory; its files must fit CLIENT_PATH */
+#define APP_FILE_MAX 65536u
+
+struct app_owner {
+    uid_t uid;
+    gid_t gid;
+};
+
+struct app_password {
+    const char *file;
+    struct cli_password value; /* empty until it is known */
+    bool saved;                /* the file exists */
+};
+
+struct app {
+    struct apply apply; /* first, because its callback converts the pointer */
+    struct cli *s;
+    const char *name, *key; /* key is a label, or NULL */
+    struct declared_keyring keyring;
+    /* The application's client, and one for the officer if the former's key is elsewhere. */
+    struct declared_client client[2];
+    char member_name[LIMIT_NAME + 1];
+    char directory[APP_PATH]; /* absolute */
+    char pin_file[CLI_PATH];
+    char config[CLI_PATH]; /* of the client that takes the steps */
+    unsigned role;
+    bool has_role_line; /* ringkeep.conf names the role already */
+    /* Another user owns the directory, and could have redirected it to collect the officer's
+     * password. It is then neither written nor used to log in. */
+    bool handed_over;
+    struct app_owner owner;
+    struct app_password officer, user;
+};
+
+/* -- steps.c -- */
+enum err app_converge(struct apply *a) MUST_USE;
+
+/* -- passwords.c; `roles` is the reply of `keyring roles`, or NULL for a new keyring -- */
+/* Reads, asks for or generates the passwords, and writes nothing. */
+enum err app_passwords_find(struct app *app, const json_t *roles) MUST_USE;
+/* Asks for the officer's password unless it is known. */
+enum err app_passwords_need_officer(struct app *app) MUST_USE;
+enum err app_password_save(struct app *app, struct app_password *p) MUST_USE;
+
+/* -- directory.c -- */
+/* Checks the places that will be written, and fills in the fields that describe the directory. */
+enum err app_directory_check(struct app *app) MUST_USE;
+/* Writes the role, the program's configuration and the Secret, and then obeys --owner. */
+enum err app_directory_finish(struct app *app) MUST_USE;
+enum err app_find_owner(struct cli *s, struct app_owner *out) MUST_USE; /* of --owner */
+enum err app_hand_over(const char *directory, const struct app_owner *owner) MUST_USE;
+
+/* -- secret.c: the file of --kubernetes. `files` ends with NULL, and its first is the password. --
+ */
+/* Refuses an existing file unless it holds the same password: it may be another's last copy. */
+enum err app_secret_check(struct cli *s, const char *directory, const char *const *files) MUST_USE;
+/* Checks, and writes those of the directory's files that exist as the Secret ringkeep-NAME. */
+enum err app_secret_write(struct cli *s,
+                          const char *name,
+                          const char *directory,
+                          const char *const *files) MUST_USE;
+
+/* -- lines.c -- */
+void app_put_word(FILE *out, const char *text); /* quoted for a shell if necessary */
+enum err app_lines_check(const struct app *app) MUST_USE;
+/* The commands and settings for --program, as an array of strings, or NULL without memory. */
+json_t *app_lines(const struct app *app);
+/* The PKCS#11 module's path where the application runs. */
+void app_module(const struct app *app, char out[CLI_PATH]);
+
+/* -- request.c: the member's part alone, for `seal` and for a shell without files -- */
+enum err app_request(struct cli *s) MUST_USE;
+
+#endif

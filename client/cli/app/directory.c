@@ -1,0 +1,246 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Checks and completes an application's directory. */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "base/syserr.h"
+#include "base/text.h"
+#include "client/cli/app/app.h"
+#include "client/config.h"
+
+static const char *const files[] = { "pin",         "ringkeep.conf", "client.key",
+                                     "client.crt",  "client.spki",   "ca.crt",
+                                     "login.state", "java.cfg",      NULL };
+
+/* -- the entries -- */
+
+typedef enum err (*entry_cb)(const void *arg, int directory, const char *name);
+
+static enum err each_entry(const char *path, entry_cb visit, const void *arg)
+{
+    DIR *directory = opendir(path);
+    enum err e = ERR_OK;
+    if (directory == NULL) {
+        return syserr("open %s", path);
+    }
+    for (const struct dirent *f; e == ERR_OK && (f = readdir(directory)) != NULL;) {
+        const bool dots = strcmp(f->d_name, ".") == 0 || strcmp(f->d_name, "..") == 0;
+        e = dots ? ERR_OK : visit(arg, dirfd(directory), f->d_name);
+    }
+    (void)closedir(directory);
+    return e;
+}
+
+/* The client library keeps further files, whose names extend these. */
+static enum err check_entry(const void *arg, int directory, const char *name)
+{
+    const struct app *app = arg;
+    (void)directory;
+    for (const char *const *f = files; *f != NULL; f++) {
+        if (strncmp(name, *f, strlen(*f)) == 0) {
+            return ERR_OK;
+        }
+    }
+    return cli_error(app->s, ERR_EXISTS,
+                     "%s holds other files, such as %s; give --out a new directory", app->directory,
+                     name);
+}
+
+static enum err give_entry(const void *arg, int directory, const char *name)
+{
+    const struct app_owner *owner = arg;
+    return fchownat(directory, name, owner->uid, owner->gid, AT_SYMLINK_NOFOLLOW) == 0
+               ? ERR_OK
+               : syserr("chown %s", name);
+}
+
+/* -- before the steps -- */
+
+/* Makes a path absolute. Its last component need not exist. */
+static enum err resolve(struct cli *s, const char *path, char out[APP_PATH])
+{
+    char found[CLI_PATH], parent[CLI_PATH], last[CLI_PATH];
+    int size = 0;
+    (void)snprintf(parent, sizeof parent, "%s", path);
+    (void)snprintf(last, sizeof last, "%s", path);
+    if (realpath(path, found) != NULL) {
+        size = snprintf(out, APP_PATH, "%s", found);
+    } else if (errno == ENOENT && path[0] != '\0' && realpath(dirname(parent), found) != NULL) {
+        size = snprintf(out, APP_PATH, "%s/%s", found[1] == '\0' ? "" : found, basename(last));
+    } else {
+        return cli_error(s, ERR_USAGE,
+                         "cannot use '%.200s': %s; choose a place in an existing directory", path,
+                         strerror(errno));
+    }
+    json_auto_t *utf8 = json_string(out);
+    return size < (int)APP_PATH && utf8 != NULL && !text_has_control(bytes_of_text(out)) &&
+                   strcmp(path, "-") != 0
+               ? ERR_OK
+               : cli_error(s, ERR_USAGE,
+                           "a path must be printable text of fewer than %u bytes, and not '-'",
+                           APP_PATH);
+}
+
+static enum err check_outside(struct app *app, const char *path)
+{
+    char absolute[APP_PATH] = "";
+    const size_t size = strlen(app->directory);
+    TRY(resolve(app->s, path, absolute));
+    if (strncmp(absolute, app->directory, size) == 0 &&
+        (absolute[size] == '/' || absolute[size] == '\0')) {
+        return cli_error(
+            app->s, ERR_USAGE,
+            "%s must be outside the application's directory; choose another place for either",
+            path);
+    }
+    return ERR_OK;
+}
+
+enum err app_find_owner(struct cli *s, struct app_owner *out)
+{
+    const struct passwd *user = getpwnam(s->options.owner);
+    if (user == NULL || (geteuid() != 0 && geteuid() != user->pw_uid)) {
+        return cli_error(s, ERR_USAGE,
+                         "--owner needs root, and the name of a user of this machine");
+    }
+    out->uid = user->pw_uid;
+    out->gid = user->pw_gid;
+    return ERR_OK;
+}
+
+static enum err read_role(struct app *app, const char *path)
+{
+    struct client_config config;
+    char why[2 * CLIENT_PATH];
+    if (client_config_read(path, 0, &config, why, sizeof why) != ERR_OK) {
+        return cli_error(app->s, ERR_CONFIG, "%s", why);
+    }
+    app->has_role_line = config.role != 0;
+    if (app->has_role_line && app->s->options.role != NULL && config.role != app->role) {
+        return cli_error(app->s, ERR_EXISTS,
+                         "%s is set up for the role %s; omit --role, or add another application",
+                         path, role_name(config.role));
+    }
+    app->role = app->has_role_line ? config.role : app->role;
+    return ERR_OK;
+}
+
+static enum err refuse_shared(struct app *app, const char *path)
+{
+    return cli_error(
+        app->s, ERR_USAGE,
+        "%s must be a directory that others cannot write; chmod 0700 it, or move it away", path);
+}
+
+static bool is_guarded(const struct stat *st)
+{
+    return S_ISDIR(st->st_mode) && (st->st_mode & (S_IWGRP | S_IWOTH)) == 0;
+}
+
+static enum err check_existing(struct app *app, const struct stat *st)
+{
+    char path[CLI_PATH];
+    const struct cli_options *o = &app->s->options;
+    TRY(is_guarded(st) ? ERR_OK : refuse_shared(app, app->directory));
+    const bool configured = apply_client_has(app->client, "ringkeep.conf", path);
+    app->handed_over = st->st_uid != geteuid();
+    const bool gives = o->owner != NULL && !app->handed_over;
+    TRY(configured ? read_role(app, path) : ERR_OK);
+    TRY(configured && !gives ? ERR_OK : each_entry(app->directory, check_entry, app));
+    /* An interrupted handover leaves files that their new owner could not reach yet. */
+    const struct app_owner self = { geteuid(), getegid() };
+    const bool closed = (st->st_mode & (S_IRWXG | S_IRWXO)) == 0;
+    return gives && closed && !o->dry_run ? each_entry(app->directory, give_entry, &self) : ERR_OK;
+}
+
+static enum err check_officer_client(struct app *app)
+{
+    struct stat st;
+    const char *path = app->client[1].directory;
+    TRY(check_outside(app, path));
+    return lstat(path, &st) != 0 || (is_guarded(&st) && st.st_uid == geteuid())
+               ? ERR_OK
+               : refuse_shared(app, path);
+}
+
+enum err app_directory_check(struct app *app)
+{
+    const struct cli_options *o = &app->s->options;
+    struct stat st;
+    TRY(resolve(app->s, app->client[0].directory, app->directory));
+    app->client[0].directory = app->directory;
+    (void)apply_client_has(app->client, "pin", app->pin_file);
+    app->user.file = app->pin_file;
+    TRY(check_outside(app, app->officer.file));
+    TRY(app->client[0].public_key == NULL ? ERR_OK : check_officer_client(app));
+    TRY(o->kubernetes == NULL ? ERR_OK : check_outside(app, o->kubernetes));
+    TRY(o->owner == NULL ? ERR_OK : app_find_owner(app->s, &app->owner));
+    TRY(lstat(app->directory, &st) != 0 ? ERR_OK : check_existing(app, &st));
+    return o->kubernetes == NULL || app->handed_over
+               ? ERR_OK
+               : app_secret_check(app->s, app->directory, files);
+}
+
+/* -- after the steps -- */
+
+static enum err write_role(struct app *app)
+{
+    static const char section[] = "\n[client]\n";
+    BUF_SCOPED old = { 0 }, text = { 0 };
+    char path[CLI_PATH], line[64];
+    (void)apply_client_has(app->client, "ringkeep.conf", path);
+    TRY(cli_file_text(app->s, path, APP_FILE_MAX, &old));
+    const char *start = (const char *)old.data, *found = strstr(start, section);
+    const char *rest = found != NULL ? found + strlen(section) : start;
+    (void)snprintf(line, sizeof line, "%srole = %s\n", found != NULL ? "" : section + 1,
+                   role_name(app->role));
+    TRY(buf_append(&text, bytes_of(start, (size_t)(rest - start)), APP_FILE_MAX));
+    TRY(buf_append(&text, bytes_of_text(line), APP_FILE_MAX));
+    TRY(buf_append(&text, bytes_of_text(rest), APP_FILE_MAX));
+    return cli_file_write(app->s, path, buf_bytes(&text), 0644, true);
+}
+
+/* SunPKCS11 selects a token by its slot, not by its label. An existing file may have been edited.
+ */
+static enum err write_java(struct app *app)
+{
+    json_auto_t *keyrings = NULL;
+    char path[CLI_PATH], module[CLI_PATH], text[CLI_PATH + 128];
+    if (apply_client_has(app->client, "java.cfg", path)) {
+        return ERR_OK;
+    }
+    TRY(apply_list(&app->apply, "client keyrings", app->name, &keyrings));
+    const json_t *slot = json_object_get(step_row(keyrings, "label", app->keyring.label), "slot");
+    app_module(app, module);
+    (void)snprintf(text, sizeof text, "name = ringkeep\nlibrary = \"%s\"\nslot = %lld\n", module,
+                   json_integer_value(slot));
+    return cli_file_write(app->s, path, bytes_of_text(text), 0644, false);
+}
+
+/* The directory itself comes last, so that its owner shows whether the command has finished. */
+enum err app_hand_over(const char *directory, const struct app_owner *owner)
+{
+    FD_SCOPED fd = open(directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0 || fchmod(fd, 0700) != 0) {
+        return syserr("chmod %s", directory);
+    }
+    TRY(each_entry(directory, give_entry, owner));
+    return give_entry(owner, fd, ".");
+}
+
+enum err app_directory_finish(struct app *app)
+{
+    const struct cli_options *o = &app->s->options;
+    TRY(o->program != NULL && strcmp(o->program, "java") == 0 ? write_java(app) : ERR_OK);
+    TRY(app->has_role_line ? ERR_OK : write_role(app));
+    app->has_role_line = true;
+    TRY(o->kubernetes == NULL ? ERR_OK
+                              : app_secret_write(app->s, app->name, app->directory, files));
+    return o->owner == NULL ? ERR_OK : app_hand_over(app->directory, &app->owner);
+}

@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The commands and settings that `app add` prints for each program. The tests run them as printed.
+ */
+#include <ctype.h>
+#include <stdlib.h>
+#include <strings.h>
+
+#include "client/cli/app/app.h"
+#include "client/cli/apply/dev.h"
+
+#define IMAGE_MODULE "/usr/lib/pkcs11/libringkeep-pkcs11.so"
+#define PACKAGE_MODULE "/usr/lib/x86_64-linux-gnu/pkcs11/libringkeep-pkcs11.so"
+
+/* In these texts, @D is the directory, @M the module, @N the application, @R the keyring and @K
+ * the key, each quoted for a shell. @U is the key's URI. */
+#define CONFIG "RINGKEEP_CONF=@D/ringkeep.conf"
+#define CERTIFICATE                                                                                \
+    "# Create a self-signed certificate, or omit -x509 to request one from a CA:\n"                \
+    "openssl req -new -x509 -days 365 -subj /CN=@N -out @N.pem -engine pkcs11 -keyform engine "    \
+    "\\\n"                                                                                         \
+    "  -key '@U'\n"
+
+static const struct {
+    const char *name, *text;
+} programs[] = {
+    { "openssl", "# Sign with OpenSSL (package libengine-pkcs11-openssl):\n"
+                 "echo hello | " CONFIG " \\\n"
+                 "  PKCS11_MODULE_PATH=@M \\\n"
+                 "  openssl dgst -sha256 -engine pkcs11 -keyform engine -out hello.sig \\\n"
+                 "  -sign '@U'" },
+    { "nginx", "# Set these variables here, and for nginx (package libengine-pkcs11-openssl):\n"
+               "export " CONFIG " PKCS11_MODULE_PATH=@M\n" CERTIFICATE
+               "# Put @N.pem beside nginx.conf, and add at the top of that file:\n"
+               "env RINGKEEP_CONF;\n"
+               "# Add to the server block:\n"
+               "ssl_certificate @N.pem;\n"
+               "ssl_certificate_key \"engine:pkcs11:@U\";" },
+    { "java", "export " CONFIG " PKCS11_MODULE_PATH=@M\n" CERTIFICATE
+              "# Java lists only keys that have a certificate in the keyring:\n"
+              "ringkeep cert import @R @N.pem --label @K --pin-file @D/pin\n"
+              "jarsigner app.jar @K -keystore NONE -storetype PKCS11 -storepass:file @D/pin \\\n"
+              "  -addprovider SunPKCS11 -providerArg @D/java.cfg" },
+    { "openssh", "export " CONFIG "\n"
+                 "# Print the public keys for authorized_keys:\n"
+                 "ssh-keygen -D @M\n"
+                 "# Log in; the PIN is in @D/pin:\n"
+                 "ssh -I @M USER@@HOST" },
+    { "ringkeep", "export " CONFIG "\n"
+                  "ringkeep key show @R @K --pin-file @D/pin" },
+};
+
+/* OpenSSL's engine signs only with RSA and ECDSA. */
+static const char *text_of(const struct cli_options *o)
+{
+    const bool classic = o->type == NULL || strncasecmp(o->type, "rsa", 3) == 0 ||
+                         strncasecmp(o->type, "ec:P", 4) == 0;
+    const char *name = o->program != NULL ? o->program : classic ? "openssl" : "ringkeep";
+    for (size_t i = 0; i < sizeof programs / sizeof programs[0]; i++) {
+        if (strcmp(programs[i].name, name) == 0) {
+            return programs[i].text;
+        }
+    }
+    return "";
+}
+
+enum err app_lines_check(const struct app *app)
+{
+    return text_of(&app->s->options)[0] != '\0'
+               ? ERR_OK
+               : cli_error(app->s, ERR_USAGE,
+                           "--program takes openssl, nginx, java, openssh or ringkeep");
+}
+
+void app_module(const struct app *app, char out[CLI_PATH])
+{
+    const bool in_pod = app->s->options.kubernetes != NULL;
+    if (in_pod || !dev_find_module(out)) {
+        (void)snprintf(out, CLI_PATH, "%s", in_pod ? IMAGE_MODULE : PACKAGE_MODULE);
+    }
+}
+
+static bool is_plain(char c)
+{
+    return isalnum((unsigned char)c) || c == '.' || c == '_' || c == '-' || c == '/';
+}
+
+void app_put_word(FILE *out, const char *text)
+{
+    const char *quote = "";
+    for (const char *c = text; *c != '\0'; c++) {
+        quote = is_plain(*c) ? quote : "'";
+    }
+    (void)fputs(quote, out);
+    for (const char *c = text; *c != '\0'; c++) {
+        (void)(*c == '\'' ? fputs("'\\''", out) : fputc(*c, out));
+    }
+    (void)fputs(quote, out);
+}
+
+static void put_attribute(FILE *out, const char *prefix, const char *value)
+{
+    (void)fputs(prefix, out);
+    for (const char *c = value; *c != '\0'; c++) {
+        (void)(is_plain(*c) ? fputc(*c, out) : fprintf(out, "%%%02X", (unsigned char)*c));
+    }
+}
+
+static void expand(const struct app *app, const char *directory, const char *text, FILE *out)
+{
+    const char *key = app->key != NULL ? app->key : "KEY";
+    char module[CLI_PATH];
+    app_module(app, module);
+    for (const char *c = text; *c != '\0'; c++) {
+        switch (*c == '@' ? *++c : '\0') {
+            case 'D': app_put_word(out, directory); break;
+            case 'M': app_put_word(out, module); break;
+            case 'N': app_put_word(out, app->name); break;
+            case 'R': app_put_word(out, app->keyring.label); break;
+            case 'K': app_put_word(out, key); break;
+            case 'U':
+                put_attribute(out, "pkcs11:token=", app->keyring.label);
+                put_attribute(out, ";object=", key);
+                put_attribute(out, ";type=private;pin-source=file:", directory);
+                (void)fputs("/pin", out);
+                break;
+            default: (void)fputc(*c, out);
+        }
+    }
+}
+
+static void put_lines(const struct app *app, FILE *out)
+{
+    char elsewhere[APP_PATH];
+    const char *directory = elsewhere;
+    (void)snprintf(elsewhere, sizeof elsewhere, "/etc/ringkeep/%.32s", app->name);
+    if (app->s->options.kubernetes != NULL) {
+        expand(app, directory, "# Mount the Secret at @D, with mode 0440 and an fsGroup.\n", out);
+    } else if (app->client[0].public_key != NULL) {
+        expand(app, directory, "# Copy the files to @D, beside the application's client.key.\n",
+               out);
+    } else {
+        directory = app->directory;
+    }
+    if (app->key == NULL) {
+        (void)fputs("# KEY stands for a key's label; --key LABEL creates one.\n", out);
+    }
+    expand(app, directory, text_of(&app->s->options), out);
+}
+
+json_t *app_lines(const struct app *app)
+{
+    char *text = NULL;
+    size_t size = 0;
+    FILE *out = open_memstream(&text, &size);
+    if (out == NULL) {
+        return NULL;
+    }
+    put_lines(app, out);
+    json_t *lines = fclose(out) == 0 ? json_array() : NULL;
+    for (char *rest = text; lines != NULL && rest != NULL;) {
+        (void)json_array_append_new(lines, json_string(strsep(&rest, "\n")));
+    }
+    free(text);
+    return lines;
+}

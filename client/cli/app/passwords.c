@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds, generates and saves the passwords of an application and of its keyring's officer. */
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/crypt/crypt.h"
+#include "client/cli/app/app.h"
+#include "proto/password.h"
+
+#define RANDOM_BYTES 15u /* in hex; OpenSSL's engine, libp11, reads at most 31 characters */
+
+static enum err generate(struct cli_password *out)
+{
+    PASSWORD_SCOPED random = { .size = RANDOM_BYTES };
+    TRY(crypt_init());
+    TRY(crypt_random(random.data, random.size));
+    out->size = strlen(hex_from(bytes_of(random.data, random.size), (char *)out->data));
+    return ERR_OK;
+}
+
+/* Drops a file's encoding and line ending, which other programs would take as part of the PIN. */
+static void normalize(struct cli_password *p)
+{
+    PASSWORD_SCOPED given = *p;
+    p->size = password_text(bytes_of(given.data, given.size), p->data);
+}
+
+static bool same(const struct cli_password *a, const struct cli_password *b)
+{
+    PASSWORD_SCOPED first = *a, second = *b;
+    normalize(&first);
+    normalize(&second);
+    return secret_equal(bytes_of(first.data, first.size), bytes_of(second.data, second.size));
+}
+
+static enum err load(struct app *app, struct app_password *p)
+{
+    struct stat st;
+    p->saved = lstat(p->file, &st) == 0;
+    return p->saved ? password_read_file(app->s, p->file, &p->value) : ERR_OK;
+}
+
+enum err app_password_save(struct app *app, struct app_password *p)
+{
+    TRY(p->saved
+            ? ERR_OK
+            : cli_file_write(app->s, p->file, bytes_of(p->value.data, p->value.size), 0600, false));
+    p->saved = true;
+    return ERR_OK;
+}
+
+/* -- the officer -- */
+
+enum err app_passwords_need_officer(struct app *app)
+{
+    struct app_password *p = &app->officer;
+    if (p->value.size > 0 || app->s->options.dry_run) {
+        return ERR_OK;
+    }
+    if (isatty(STDIN_FILENO) == 0 || app->s->options.officer_file != NULL) {
+        return cli_error(
+            app->s, ERR_USAGE,
+            "keyring %s exists, but %s does not; give the KRCO's password with --officer-file",
+            app->keyring.label, p->file);
+    }
+    return password_get(app->s, "officer", "KRCO password", false, &p->value);
+}
+
+static enum err find_officer(struct app *app, const json_t *roles)
+{
+    struct app_password *p = &app->officer;
+    struct declared_keyring *k = &app->keyring;
+    const struct cli_source *initial = options_source(&app->s->options, "password");
+    const bool in_use = step_is(step_row(roles, "role", "krco"), "must_change", "no");
+    TRY(load(app, p));
+    k->initial_pin_file = initial != NULL ? initial->file : NULL;
+    k->pin_file = p->saved || !in_use ? p->file : NULL;
+    if (p->saved || in_use) {
+        return ERR_OK;
+    }
+    if (roles != NULL && k->initial_pin_file == NULL) {
+        return cli_error(
+            app->s, ERR_USAGE,
+            "keyring %s still has its initial password; give that with --password-pin-file, or "
+            "the file of an interrupted run with --officer-file",
+            k->label);
+    }
+    k->password = &p->value;
+    return generate(&p->value);
+}
+
+/* -- the application -- */
+
+static enum err take_given(struct app *app)
+{
+    PASSWORD_SCOPED given = { .size = 0 };
+    struct app_password *p = &app->user;
+    TRY(password_get(app->s, "", "Password of the application's role", false, &given));
+    if (p->saved && !same(&p->value, &given)) {
+        return cli_error(
+            app->s, ERR_EXISTS,
+            "%s holds another password than --pin-file; move it away if it is outdated", p->file);
+    }
+    p->value = given;
+    return ERR_OK;
+}
+
+static enum err find_user(struct app *app, bool exists)
+{
+    struct app_password *p = &app->user;
+    TRY(load(app, p));
+    if (options_source(&app->s->options, "") != NULL) {
+        return take_given(app);
+    }
+    if (p->saved || app->s->options.dry_run) {
+        return ERR_OK;
+    }
+    if (app->role == ROLE_KRCO) {
+        TRY(app_passwords_need_officer(app));
+        p->value = app->officer.value;
+        return ERR_OK;
+    }
+    if (!exists) {
+        return generate(&p->value);
+    }
+    return isatty(STDIN_FILENO) != 0
+               ? take_given(app)
+               : cli_error(
+                     app->s, ERR_USAGE,
+                     "keyring %s already has the role %s, which its applications share; give that "
+                     "password with --pin-file",
+                     app->keyring.label, role_name(app->role));
+}
+
+enum err app_passwords_find(struct app *app, const json_t *roles)
+{
+    struct cli_password *user = &app->user.value, *officer = &app->officer.value;
+    const bool exists = step_row(roles, "role", role_name(app->role)) != NULL;
+    TRY(find_officer(app, roles));
+    if (app->handed_over) {
+        return ERR_OK;
+    }
+    TRY(user->size > 0 ? ERR_OK : find_user(app, exists));
+    normalize(user);
+    if (app->role == ROLE_KRCO && !app->officer.saved && user->size > 0) {
+        *officer = *user;
+    }
+    TRY(exists ? ERR_OK : app_passwords_need_officer(app));
+    if (app->role != ROLE_KRCO && user->size > 0 && same(user, officer)) {
+        return cli_error(app->s, ERR_REFUSED,
+                         "the application would hold the officer's password; move %s away and omit "
+                         "--pin-file, or add --role krco",
+                         app->user.file);
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Writes an application's directory as the manifest of a Kubernetes Secret. */
+#include <ctype.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/crypt/base64.h"
+#include "client/cli/app/app.h"
+
+#define SECRET_MAX 1048576u /* Kubernetes' limit */
+
+static enum err append(struct buf *out, const char *text)
+{
+    return buf_append(out, bytes_of_text(text), SECRET_MAX);
+}
+
+static enum err append_file(struct cli *s, const char *directory, const char *name, struct buf *out)
+{
+    BUF_SCOPED content = { 0 };
+    char path[CLI_PATH];
+    uint8_t *at = NULL;
+    (void)snprintf(path, sizeof path, "%s/%s", directory, name);
+    if (access(path, F_OK) != 0) {
+        return ERR_OK;
+    }
+    TRY(cli_file_read(s, path, APP_FILE_MAX, &content));
+    TRY(append(out, "  "));
+    TRY(append(out, name));
+    TRY(append(out, ": \""));
+    TRY(buf_reserve(out, BASE64_SIZE(content.size), SECRET_MAX, &at));
+    out->size += strlen(base64_from(buf_bytes(&content), (char *)at));
+    return append(out, "\"\n");
+}
+
+enum err app_secret_check(struct cli *s, const char *directory, const char *const *files)
+{
+    BUF_SCOPED old = { 0 }, line = { 0 };
+    struct stat st;
+    const char *path = s->options.kubernetes;
+    if (lstat(path, &st) != 0) {
+        return ERR_OK;
+    }
+    TRY(S_ISREG(st.st_mode) ? cli_file_read(s, path, SECRET_MAX, &old) : ERR_OK);
+    TRY(append_file(s, directory, files[0], &line));
+    return old.size > 0 && line.size > 0 && memmem(old.data, old.size, line.data, line.size) != NULL
+               ? ERR_OK
+               : cli_error(s, ERR_EXISTS,
+                           "%s is not a Secret with this application's password; give --kubernetes "
+                           "a new file",
+                           path);
+}
+
+enum err app_secret_write(struct cli *s,
+                          const char *name,
+                          const char *directory,
+                          const char *const *files)
+{
+    BUF_SCOPED text = { 0 };
+    TRY(app_secret_check(s, directory, files));
+    TRY(append(&text, "apiVersion: v1\nkind: Secret\nmetadata:\n  name: ringkeep-"));
+    for (const unsigned char *c = (const unsigned char *)name; *c != '\0'; c++) {
+        TRY(append(&text, (const char[]){ (char)(isalnum(*c) ? tolower(*c) : '-'), '\0' }));
+    }
+    TRY(append(&text, "\ndata:\n"));
+    for (; *files != NULL; files++) {
+        TRY(append_file(s, directory, *files, &text));
+    }
+    return cli_file_write(s, s->options.kubernetes, buf_bytes(&text), 0600, true);
+}

@@ -1,0 +1,33 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Two commands from a running cluster to an application's first signature, as the Crypto User.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/app.sh
+. "$here/tests/lib/app.sh"
+MEMBERS=1 t "a member is up" up
+t "a dry run needs no password" refused_text 0 'would run role set: cu of web' app add web --key tls --dry-run
+t "a dry run writes nothing" test ! -e web -a ! -e web.officer.pin
+first() { add web --key tls >printed && sed -n '/^# Sign/,$p' printed >line.sh; }
+t "the first command adds the application" first
+t "the second, as printed, signs with OpenSSL" foreign bash -e line.sh
+t "the signature verifies" hello_verifies web web tls
+t "the secrets are private" is "$(stat -c %a web web/pin web.officer.pin | xargs)" '700 600 600'
+t "the application does not get the officer's password" no_match -rFf web.officer.pin web printed
+t "CKU_USER is the CU throughout PKCS#11" as_crypto_user web/ringkeep.conf web web/pin web.officer.pin
+t "the command line cannot destroy the key either" refused_text 1 'CU role cannot destroy' as_app web key destroy web tls
+t "no role has lost an attempt" unspent web
+mv web.officer.pin safe.pin
+t "a repeat changes nothing, and needs no officer" runs '' app add web --key tls
+t "a second application does not reset the shared role" refused_text 2 'which its applications share' add api --keyring web
+t "it joins with that role's password" runs 'client register,keyring assign' add api --keyring web --pin-file web/pin
+listed() { is "$(app list --json | jq -r '[.rows[] | .name + ":" + .keyrings] | sort | join(" ")')" "$1"; }
+t "a removal's dry run says what stays" refused_text 0 'keep its keyrings and keys' app remove web --dry-run
+t "the applications are listed" listed 'api:web demo-client:demo web:web'
+t "one is shown with its keyring" is "$(app show web --json | jq -c '[.state, .rows[0].label, .rows[0].objects]')" '["registered","web",2]'
+t "it is removed" app remove web "${po[@]}"
+t "a removed application is not listed" listed 'api:web demo-client:demo'
+t "its key stays, and serves the other application" signs api web
+t "its directory is not registered again" refused_text 1 'use a new directory and key' add web
+t "its name can be used again" add web --out web2 --pin-file web/pin
+e2e_finish

@@ -1,0 +1,60 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Runs the lines that `app add` prints with nginx, OpenSSH and Java, as the Crypto User on three members.
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/app.sh
+. "$here/tests/lib/app.sh"
+if [ "$(id -u)" -ne 0 ] || ! hash nginx sshd jarsigner 2>/dev/null; then
+    skip "real programs run as the CU" "this needs root, and the packages of deploy/install.sh clients"
+    e2e_finish
+fi
+t "three members are up" up
+export PATH=$BUILD:$PATH JAVA_TOOL_OPTIONS='-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xmx256m'
+chmod 755 "$DIR"
+cannot_destroy() {
+    RINGKEEP_CONF=$DIR/$1/ringkeep.conf refused_text 1 'C_DestroyObject.* failed' foreign pkcs11-tool --module "$MODULE" \
+        --login --pin "$(cat "$1/pin")" --delete-object --type privkey --label tls && unspent "$1"
+}
+
+serves() {
+    local port=$((BASE + 80)) version
+    lines_of web --key tls --program nginx --owner www-data >nginx.lines && sed '/^# Put/,$d' nginx.lines >nginx.sh || return
+    cat >nginx.conf <<END
+$(sed -n '/^# Put/,/^# Add/p' nginx.lines)
+user www-data; worker_processes 2; pid $DIR/nginx.pid; events {}
+http { access_log off; server { listen 127.0.0.1:$port ssl; return 200 served;
+$(sed -n '/^# Add/,$p' nginx.lines)
+} }
+END
+    trap 'cat nginx.log; kill "$(cat nginx.pid)"' EXIT
+    foreign bash -ec ". ./nginx.sh; nginx -c $DIR/nginx.conf -e $DIR/nginx.log" >>nginx.log 2>&1 && cannot_destroy web || return
+    for version in 1.2 1.3; do
+        is "$(curl -sS --noproxy '*' -m 60 --tls-max "$version" --cacert web.pem --resolve "web:$port:127.0.0.1" "https://web:$port")" served || return
+    done
+}
+t "nginx serves TLS with a key that its password cannot destroy" serves
+
+logs_in() {
+    local port=$((BASE + 81))
+    lines_of login --key tls --program openssh >ssh.lines && foreign bash -ec "$(sed '$d' ssh.lines)" >authorized &&
+        ssh-keygen -q -t ed25519 -N '' -f host && mkdir -p /run/sshd && cannot_destroy login || return
+    printf '#!/bin/sh\ncat %s\n' "$DIR/login/pin" >askpass && chmod 700 askpass
+    trap 'cat sshd.log; kill "$(cat sshd.pid)"' EXIT
+    /usr/sbin/sshd -f /dev/null -h "$DIR/host" -E "$DIR/sshd.log" -o "ListenAddress 127.0.0.1:$port" -o "PidFile $DIR/sshd.pid" \
+        -o "AuthorizedKeysFile $DIR/authorized" -o 'StrictModes no' -o 'AuthenticationMethods publickey' &&
+        wait_ok 20 sshd test -s sshd.pid || return
+    sed "s|USER@HOST|-nF none -p $port -o UserKnownHostsFile=known -o StrictHostKeyChecking=no -o IdentityFile=none -o IdentityAgent=none root@127.0.0.1 echo in|" ssh.lines >ssh.sh
+    SSH_ASKPASS=$DIR/askpass SSH_ASKPASS_REQUIRE=force foreign bash -e ssh.sh | grep -x in
+}
+t "OpenSSH logs in with a key that its password cannot destroy" logs_in
+
+signs_jar() { jar cf app.jar java.sh && foreign bash -ec "$1" && jarsigner -verify app.jar | grep 'jar verified'; }
+lines_of builder --key tls --program java >java.sh
+t "Java signs a JAR" signs_jar "$(cat java.sh)"
+export RINGKEEP_CONF=$DIR/builder/ringkeep.conf
+t "keytool cannot delete the key" refused_text 1 CKR_ foreign keytool -delete -alias tls -keystore NONE -storetype PKCS11 \
+    -storepass:file builder/pin -addprovider SunPKCS11 -providerArg builder/java.cfg
+t "Java still signs" signs_jar "$(tail -n 2 java.sh)"
+t "no role has lost an attempt" unspent builder
+e2e_finish

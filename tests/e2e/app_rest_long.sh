@@ -1,0 +1,76 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Adds, shows and removes applications over REST and in the shell.
+# shellcheck source=tests/lib/ssh_users.sh
+. "$(dirname "$0")/../lib/ssh_users.sh"
+ssh_users_alone "$0" "$@"
+# shellcheck source=tests/lib/e2e.sh
+. "$(dirname "$0")/../lib/e2e.sh"
+# shellcheck source=tests/lib/app.sh
+. "$here/tests/lib/app.sh"
+missing=$(ssh_users_missing)
+[ -z "$missing" ] || { skip "applications over REST and SSH" "$missing"; e2e_finish; }
+trap ssh_users_end EXIT
+t "the test sets up a private user database" ssh_users_machine
+MEMBERS=1 t "a member is up" up
+rest_on() {
+    printf '[rest]\nlisten = 127.0.0.1:%s\n' $((BASE + 80)) >>m1/ringkeepd.conf
+    stop_member m1 && start_member m1 && wait_ok 40 "its core" member_is m1 sealed && admin m1 cluster authorize "${co[@]}" &&
+        admin m1 account create olga operator "${po[@]}" && admin m1 --json account add-token olga "${po[@]}" | jq -er .token >token
+}
+t "an operator has a token for REST" rest_on
+api() {
+    curl -sS --fail-with-body --noproxy '*' -m 60 --cacert client/ca.crt -H "Authorization: Bearer $(cat token)" \
+        -H 'Content-Type: application/json' "https://127.0.0.1:$((BASE + 80))/api/v1/$1" "${@:2}"
+}
+post() { # seals with challenges from REST alone; the pause keeps within the account's rate
+    sleep 0.2
+    { api challenge && api challenge; } >challenges &&
+        "$BUILD/ringkeep" --socket "$DIR/none" --pins rest.pins --challenges challenges seal "$@" >body && api "$1/$2" -d @body
+}
+change() { post app "${@:3}" --password-pin-file "$(pin "$1")" --new-pin-file "$(pin "$2")"; }
+for name in first officer initial user; do new_pin "$name.pin"; done
+t "the application makes its key" "$BUILD/ringkeep" client init web
+t "it needs a keyring" refused_text 22 "keyring does not exist: first run" post app add web web/client.spki "${po[@]}"
+t "the keyring is created" post keyring create web "${co[@]}" --password-pin-file "$(pin first)"
+id=$(api 'keyring/roles?keyring=web' | jq -r .keyring)
+t "the officer's password is set" change first officer password "$id" krco
+t "the CU is created" change officer initial user "$id"
+t "app password refuses another role's password" refused_text 22 PIN_INCORRECT change officer user password "$id" cu
+t "the CU's password is set" change initial user password "$id" cu
+t "app user refuses another role's password" refused_text 22 PIN_INCORRECT change user initial user "$id"
+t "the attempt was counted" is "$(attempts web)" 'krso=9 krco=9 cu=10'
+t "other roles are refused" refused_text 22 'give the role krco or cu' change officer user password "$id" krso
+t "a request needs the public key" refused_text 2 'only registers a public key' post app add web "${po[@]}"
+t "a request ignores no option" refused_text 2 'no option --key' post app add web web/client.spki --key tls "${po[@]}"
+for round in first second; do
+    t "the client is registered and assigned a $round time" refused_text 0 certificate post app add web web/client.spki "${po[@]}"
+done
+t "it is shown" is "$(api 'app/show?client=web' | jq -r '.rows[0].keyring')" "$id"
+t "both passwords work" add web --key tls --officer-file "$(pin officer)" --pin-file "$(pin user)"
+t "a keyring with keys is left to its clients" refused_text 22 'only its clients can set passwords' change wrong initial user "$id"
+t "the refusal costs no attempt" unspent web
+t "the application is removed" refused_text 0 '"kept"' post app remove web "${po[@]}"
+t "a removed application is not listed" is "$(api app/list | jq -r '.rows[].name')" demo-client
+
+t "the shell adds an application" refused_text 0 '^typed  *typed' admin m1 shell <<END
+app add typed --key tls ${po[*]} ${co[*]}
+app list
+END
+t "the application from the shell signs" signs typed
+
+t "sshd runs" ssh_users_sshd $((BASE + 99)) alice
+admit() {
+    admin m1 account create alice operator "${po[@]}" && admin m1 account add-key alice "$(cat own/alice.pub)" "${po[@]}" &&
+        wait_ok 20 "her key" grep -q '^key ssh-ed25519 ' m1/ctl/people && ssh_users_users
+}
+t "an operator has an SSH key" admit
+t "she adds an application from her own machine" ssh_users_desk alice app add far --key tls "${po[@]}" "${co[@]}"
+t "it signs" signs far
+confined() { ./ssh alice@127.0.0.1 "$@" --po-pin-fd 0 <"$(pin po)"; }
+"$BUILD/ringkeep" client init new >/dev/null
+t "her shell on the member writes no files" refused_text 2 'on your own machine' confined app add web
+t "the SSH shell reads no files" refused_text 2 "give the client's public key" confined app add web "$DIR/new/client.spki"
+t "it registers a key in hex" confined app add web "$(hex <new/client.spki)"
+t "the SSH shell removes the application" confined app remove web
+e2e_finish

@@ -1,0 +1,22 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# Helpers for the tests of `ringkeep app`, which work in $DIR. Source it after e2e.sh.
+# shellcheck source=tests/lib/apply.sh
+. "${here:?}/tests/lib/apply.sh"
+cd "$DIR" || exit 1
+umask 022
+MODULE=$BUILD/libringkeep-pkcs11.so
+po=(--po-pin-file "$(pin po)") co=(--co-pin-file "$(pin co)")
+app() { admin m1 app "$@" </dev/null; }
+add() { app add "$@" "${po[@]}" "${co[@]}"; }
+as_app() { "$BUILD/ringkeep" --config "$1/ringkeep.conf" --pin-file "$1/pin" "${@:2}"; } # as_app DIRECTORY COMMAND...
+signs() { as_app "$1" sign "${2:-$1}" tls --in "$here/VERSION" --out "$1.sig"; }          # signs DIRECTORY [KEYRING]
+attempts() { admin m1 --json keyring roles "$1" | jq -r '[.rows[] | "\(.role)=\(.tries_left)"] | join(" ")'; }
+unspent() { is "$(attempts "$1")" 'krso=10 krco=10 cu=10'; }
+lines_of() { add "$@" --json | jq -er '.lines[]'; }
+# hello_verifies DIRECTORY KEYRING KEY: checks what the printed OpenSSL line wrote.
+hello_verifies() {
+    as_app "$1" key export-public "$2" "$3" --out public.pem &&
+        echo hello | openssl dgst -sha256 -verify public.pem -signature hello.sig
+}
+as_crypto_user() { RINGKEEP_CONF=$1 foreign python3 "$here/tests/lib/crypto_user.py" "$MODULE" "${@:2}"; }
