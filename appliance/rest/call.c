@@ -10,6 +10,7 @@
 #include "appliance/rest/form.h"
 #include "appliance/rest/internal.h"
 #include "base/file.h"
+#include "base/random.h"
 #include "proto/answer_json.h"
 #include "proto/stream.h"
 
@@ -65,7 +66,7 @@ struct rest_call *rest_call_start(struct rest *r,
     BUF_SCOPED frame = { 0 };
     char problem[FORM_PROBLEM_SIZE] = "";
     struct rest_call *c = NULL;
-    enum err e = form_frame(&v->command, text, &frame, problem);
+    enum err e = form_frame(&v->command, random_u64(random_system()), text, &frame, problem);
     if (e == ERR_OK) {
         e = open_call(r, v, buf_bytes(&frame), &c);
     }

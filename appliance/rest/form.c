@@ -20,6 +20,7 @@
 
 struct form {
     const struct answer_command *command;
+    uint64_t op;
     Ringkeep__AdminRequest request;
     Ringkeep__AdminArgument argument[ARGUMENTS], *arguments[ARGUMENTS];
     Ringkeep__AdminEnvelope envelope[ENVELOPES], *envelopes[ENVELOPES];
@@ -323,7 +324,7 @@ static enum err take_query(struct form *f, struct buf *text)
 static enum err finish(struct form *f, struct buf *out)
 {
     TRY(check_needed(f));
-    return message_append(out, FRAME_ADMIN, 1, &f->request, LIMIT_FRAME_ADMIN);
+    return message_append(out, FRAME_ADMIN, f->op, &f->request, LIMIT_FRAME_ADMIN);
 }
 
 static enum err read_body(struct form *f, struct buf *text, json_t **out)
@@ -349,12 +350,13 @@ static enum err read_body(struct form *f, struct buf *text, json_t **out)
 }
 
 enum err form_frame(const struct answer_command *v,
+                    uint64_t op,
                     struct buf *text,
                     struct buf *out,
                     char problem[FORM_PROBLEM_SIZE])
 {
     BUF_SCOPED bytes = { 0 };
-    struct form f = { .command = v, .bytes = &bytes, .problem = problem };
+    struct form f = { .command = v, .op = op, .bytes = &bytes, .problem = problem };
     json_t *object = NULL;
     problem[0] = '\0';
     TRY(open_form(&f, text->size));

@@ -9,8 +9,9 @@
 #define FORM_PROBLEM_SIZE 512u
 
 /* Appends the admin request frame to `out`. `text` is the body or query, as for rest_call_start. If
- * the input is invalid, `problem` describes why. */
+ * the input is invalid, `problem` describes why. `op` identifies the request in the logs. */
 enum err form_frame(const struct answer_command *v,
+                    uint64_t op,
                     struct buf *text,
                     struct buf *out,
                     char problem[FORM_PROBLEM_SIZE]) MUST_USE;

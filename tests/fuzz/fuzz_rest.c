@@ -37,7 +37,7 @@ static void check_round_trip(const struct answer_command *v,
     fuzz_must(text != NULL && buf_append(&body, bytes_of_text(text), 8 * BODY) == ERR_OK,
               "a request can be printed");
     free(text);
-    fuzz_must(form_frame(v, &body, &again, error_text) == ERR_OK &&
+    fuzz_must(form_frame(v, 1, &body, &again, error_text) == ERR_OK &&
                   bytes_equal(buf_bytes(&again), buf_bytes(frame)),
               "what is printed of a request is this request");
 }
@@ -57,7 +57,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (v.read_only && (text.size == 0 || text.data[text.size - 1] != '\0')) {
         return 0; /* the listener ends each query parameter with NUL */
     }
-    if (form_frame(&v, &text, &frame, error_text) != ERR_OK) {
+    if (form_frame(&v, 1, &text, &frame, error_text) != ERR_OK) {
         return 0;
     }
     fuzz_must(frame_parse(buf_bytes(&frame), LIMIT_FRAME_ADMIN, &f, &used) == ERR_OK &&

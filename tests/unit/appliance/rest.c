@@ -30,7 +30,7 @@ static enum err fill(const char *words,
     const struct answer_command v = command(words);
     cr_assert_eq(buf_append(&body, text, 65536), ERR_OK);
     buf_clear(frame);
-    return form_frame(&v, &body, frame, error);
+    return form_frame(&v, 1, &body, frame, error);
 }
 
 /* Parses a frame in the same way as the admin listener. */
