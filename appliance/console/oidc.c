@@ -161,6 +161,12 @@ static void redirect(struct console_task *t)
                                console_text(t->in, "flow")));
 }
 
+/* An endpoint may use plain HTTP only on loopback, and only if the issuer does. */
+static bool is_safe_endpoint(const char *url, const char *issuer)
+{
+    return console_is_safe_url(url) && strncmp(url, issuer, strlen("https")) == 0;
+}
+
 static void on_configuration(struct console_task *t, json_t *result)
 {
     static const char *const endpoints[] = { "authorization_endpoint", "token_endpoint",
@@ -176,8 +182,7 @@ static void on_configuration(struct console_task *t, json_t *result)
         return;
     }
     for (size_t i = 0; i < COUNT(endpoints); i++) {
-        const char *url = console_text(result, endpoints[i]);
-        if (!console_is_safe_url(url) || strncmp(url, issuer, strlen("https")) != 0) {
+        if (!is_safe_endpoint(console_text(result, endpoints[i]), issuer)) {
             console_fail(t, ERR_CONFIG, NULL,
                          "an endpoint of the OpenID provider is missing or does not use HTTPS: "
                          "check the provider");
@@ -222,12 +227,88 @@ static const char *check_claims(const struct console_task *t, const json_t *clai
     if (read_flow(t, &f) != ERR_OK || strcmp(console_text(claims, "nonce"), f.nonce) != 0) {
         return "it is for another sign-in";
     }
-    if (strcmp(s->claim, "email") == 0 &&
-        !json_is_true(json_object_get(claims, "email_verified"))) {
-        return "the provider has not verified the email address";
+    return console_text(claims, "sub")[0] == '\0' ? "it names no subject" : NULL;
+}
+
+static bool goes_by_email(const struct console_task *t)
+{
+    return strcmp(t->c->a->settings->console.claim, "email") == 0;
+}
+
+/* Signs in by the claims of the ID token or of UserInfo. The two are never mixed, because
+ * `email_verified` vouches only for the address beside it. Some providers send it as a string. */
+static void sign_in_as(struct console_task *t, const json_t *claims)
+{
+    const struct settings_console *s = &t->c->a->settings->console;
+    const char *subject = console_text(claims, s->claim);
+    const struct bytes identity[] = { bytes_of_text(ACCOUNT_OIDC_PREFIX), bytes_of_text(s->issuer),
+                                      bytes_of_text("#"), bytes_of_text(subject) };
+    char text[CONSOLE_PATH + 512];
+    uint8_t id[ACCOUNT_KEY_ID];
+    if (subject[0] == '\0') {
+        console_refuse_sign_in(t, "the OpenID provider did not send the claim that [console] "
+                                  "oidc_claim names: let it release that claim to this client");
+        return;
     }
-    return console_text(claims, s->claim)[0] == '\0' ? "it lacks the claim of [console] oidc_claim"
-                                                     : NULL;
+    if (goes_by_email(t) && !json_is_true(json_object_get(claims, "email_verified")) &&
+        strcmp(console_text(claims, "email_verified"), "true") != 0) {
+        console_refuse_sign_in(t, "the OpenID provider has not verified the email address: verify "
+                                  "it there, or set [console] oidc_claim = sub");
+        return;
+    }
+    digest_sha256(identity, COUNT(identity), id);
+    (void)snprintf(text, sizeof text,
+                   "this identity belongs to no account; an admin can run: ringkeep account "
+                   "add-key ACCOUNT '" ACCOUNT_OIDC_PREFIX "%s#%.255s'",
+                   s->issuer, strchr(subject, '\'') == NULL ? subject : "SUBJECT");
+    console_sign_in_by_key(t, CONSOLE_OIDC, id, text);
+}
+
+/* OpenID Connect Core 5.3.2: the response counts only if it has the ID token's subject. */
+static void on_user_info(struct console_task *t, json_t *result)
+{
+    if (!was_fetched(t, result, "UserInfo")) {
+        return;
+    }
+    if (json_equal(json_object_get(result, "sub"), json_object_get(t->held, "sub"))) {
+        sign_in_as(t, result);
+    } else {
+        console_refuse_sign_in(t, "the OpenID provider's UserInfo describes another person than "
+                                  "its ID token: check the provider");
+    }
+}
+
+static enum err user_info_request(const char *token, struct buf *out)
+{
+    if (token[0] == '\0' || text_has_control(bytes_of_text(token)) ||
+        strpbrk(token, "\"\\") != NULL) {
+        return ERR_MALFORMED; /* these characters could add an option to curl's configuration */
+    }
+    const struct part parts[] = { { "fail\nheader = \"Authorization: Bearer ", "" },
+                                  { token, "" },
+                                  { "\"\n", "" } };
+    return compose(out, parts, COUNT(parts));
+}
+
+/* Signs in by a valid ID token's claims, or asks UserInfo if a necessary one is missing. */
+static void complete_claims(struct console_task *t, json_t *claims)
+{
+    const struct settings_console *s = &t->c->a->settings->console;
+    const char *url = console_text(t->c->provider, "userinfo_endpoint");
+    const bool complete = json_object_get(claims, s->claim) != NULL &&
+                          (!goes_by_email(t) || json_object_get(claims, "email_verified") != NULL);
+    BUF_SCOPED options = { 0 };
+    if (complete || url[0] == '\0') {
+        sign_in_as(t, claims);
+    } else if (!is_safe_endpoint(url, s->issuer) ||
+               user_info_request(console_text(t->held, "access_token"), &options) != ERR_OK) {
+        console_refuse_sign_in(t, "the OpenID provider's UserInfo endpoint does not use HTTPS, or "
+                                  "its access token is malformed: check the provider");
+    } else {
+        json_decref(t->held);
+        t->held = json_incref(claims);
+        fetch(t, url, buf_bytes(&options), on_user_info);
+    }
 }
 
 static void on_keys(struct console_task *t, json_t *result)
@@ -236,8 +317,7 @@ static void on_keys(struct console_task *t, json_t *result)
     JWT_KEYS_SCOPED keys = { .count = 0 };
     json_auto_t *claims = NULL;
     const char *why = "it is malformed";
-    char text[CONSOLE_PATH + 512];
-    uint8_t id[ACCOUNT_KEY_ID];
+    char text[LIMIT_ERROR_TEXT];
     if (!was_fetched(t, result, "keys")) {
         return;
     }
@@ -251,15 +331,7 @@ static void on_keys(struct console_task *t, json_t *result)
         console_refuse_sign_in(t, text);
         return;
     }
-    const char *subject = console_text(claims, s->claim);
-    const struct bytes identity[] = { bytes_of_text(ACCOUNT_OIDC_PREFIX), bytes_of_text(s->issuer),
-                                      bytes_of_text("#"), bytes_of_text(subject) };
-    digest_sha256(identity, COUNT(identity), id);
-    (void)snprintf(text, sizeof text,
-                   "this identity belongs to no account; an admin can run: ringkeep account "
-                   "add-key ACCOUNT '" ACCOUNT_OIDC_PREFIX "%s#%.255s'",
-                   s->issuer, strchr(subject, '\'') == NULL ? subject : "SUBJECT");
-    console_sign_in_by_key(t, CONSOLE_OIDC, id, text);
+    complete_claims(t, claims);
 }
 
 /* The keys are fetched for each sign-in, so that rotation and withdrawal take effect at once. */

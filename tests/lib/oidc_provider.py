@@ -2,7 +2,8 @@
 """oidc_provider.py PORT PID [PEM]: an OpenID provider on loopback, for as long as process PID lives and at most an hour.
 
 It checks the client secret, the redirect URI and PKCE, and signs everybody in as user-1. A test may add `claims` (JSON) or
-`forge` to the authorization request to get a bad ID token. With a certificate and key in PEM, it uses HTTPS.
+`forge` to the authorization request to get a bad ID token, `userinfo` (JSON) for that endpoint's claims, `access_token` to choose
+that token, and `hold` to delay the token until GET /release. With a certificate and key in PEM, it uses HTTPS.
 """
 import base64
 import hashlib
@@ -22,7 +23,7 @@ from cryptography.hazmat.primitives.asymmetric import padding, rsa
 ISSUER = f"{'https' if sys.argv[3:] else 'http'}://127.0.0.1:{sys.argv[1]}"
 CLIENT = ["ringkeep", 's3cret: "+&']
 KEY = rsa.generate_private_key(65537, 2048)
-codes = {}
+codes, tokens, released = {}, {}, threading.Event()
 
 
 def encode(data):
@@ -51,7 +52,12 @@ class Provider(BaseHTTPRequestHandler):
         path, _, query = self.path.partition("?")
         if path == "/.well-known/openid-configuration":
             self.reply(200, {"issuer": ISSUER, "authorization_endpoint": f"{ISSUER}/authorize", "token_endpoint": f"{ISSUER}/token",
-                             "jwks_uri": f"{ISSUER}/keys"})
+                             "jwks_uri": f"{ISSUER}/keys", "userinfo_endpoint": f"{ISSUER}/userinfo"})
+        elif path == "/userinfo" and (request := tokens.get(self.headers["Authorization"])):
+            self.reply(200, {"sub": "user-1", **json.loads(request.get("userinfo", "{}"))})
+        elif path == "/release":
+            released.set()
+            self.reply(200, {})
         elif path == "/keys":
             self.reply(200, {"keys": [{"kty": "RSA", "e": "AQAB", "n": encode(KEY.public_key().public_numbers().n.to_bytes(256, "big"))}]})
         elif path == "/authorize":
@@ -71,7 +77,11 @@ class Provider(BaseHTTPRequestHandler):
               or encode(hashlib.sha256(form["code_verifier"].encode()).digest()) != request["code_challenge"]):
             self.reply(400, {"error": "invalid_grant"})
         else:
-            self.reply(200, {"token_type": "Bearer", "access_token": "unused", "id_token": id_token(request)})
+            token = request.get("access_token", secrets.token_hex(16) + "/+=")
+            tokens[f"Bearer {token}"] = request
+            if "hold" in request:
+                released.wait(60)
+            self.reply(200, {"token_type": "Bearer", "access_token": token, "id_token": id_token(request)})
 
 
 server = ThreadingHTTPServer(("127.0.0.1", int(sys.argv[1])), Provider)
