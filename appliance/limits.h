@@ -106,11 +106,13 @@
 #define LIMIT_CONSOLE_LINK_S 600u         /* lifetime of a sign-in link or OpenID sign-in */
 #define LIMIT_CONSOLE_IDLE_S 1800u        /* default idle timeout */
 #define LIMIT_CONSOLE_SESSION_S 28800u    /* default session lifetime */
-#define LIMIT_CONSOLE_BODY 16384u         /* bytes of a request */
+#define LIMIT_CONSOLE_BODY 16384u         /* bytes of a request before sign-in */
 #define LIMIT_CONSOLE_PAGE 500u           /* rows per page */
-#define LIMIT_CONSOLE_OFFSET 20000u       /* maximum row offset of a page */
+#define LIMIT_CONSOLE_OFFSET 70000u       /* maximum row offset of a page */
 #define LIMIT_CONSOLE_PROGRAMS 6u /* child processes for accounts, and as many for sign-ins */
 #define LIMIT_CONSOLE_PROGRAMS_OF_ONE 3u /* child processes per account or address */
+#define LIMIT_CONSOLE_WAITING 18u        /* requests that wait for one, in each of the two pools */
+#define LIMIT_CONSOLE_WAITING_OF_ONE 12u /* waiting requests per account or address */
 #define LIMIT_CONSOLE_OUTPUT 16777216u   /* bytes of output buffered per child process */
 #define LIMIT_CONSOLE_MS 240000u         /* timeout of one request */
 #define LIMIT_OIDC_S 10u                 /* timeout of a request to the OpenID provider */

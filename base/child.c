@@ -30,7 +30,11 @@ static bool add_actions(posix_spawn_file_actions_t *files, const struct child_op
     if (o->extra > 0 && posix_spawn_file_actions_adddup2(files, o->extra, CHILD_EXTRA_FD) != 0) {
         return false;
     }
-    const int last = o->extra > 0 ? CHILD_EXTRA_FD : STDERR_FILENO;
+    int last = o->extra > 0 ? CHILD_EXTRA_FD : STDERR_FILENO;
+    if (o->second_extra > CHILD_EXTRA_FD &&
+        posix_spawn_file_actions_adddup2(files, o->second_extra, ++last) != 0) {
+        return false;
+    }
     return !o->isolated ||
            (posix_spawn_file_actions_addopen(files, STDERR_FILENO, "/dev/null", O_WRONLY, 0) == 0 &&
             libc_spawn_close_from(files, last + 1) == 0);

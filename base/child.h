@@ -19,7 +19,8 @@ struct child_options {
     /* For the daemon: does not search PATH, unblocks all signals, discards standard error and
      * closes all other descriptors. */
     bool isolated;
-    int extra; /* if positive, a descriptor that the child gets as CHILD_EXTRA_FD */
+    int extra;        /* if positive, a descriptor that the child gets as CHILD_EXTRA_FD */
+    int second_extra; /* if above CHILD_EXTRA_FD, one that follows `extra` in the child */
 };
 
 /* Returns 0, or an errno value if the program could not be executed. */

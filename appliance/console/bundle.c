@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Registers a client whose key the browser made, and returns the other files of its directory. */
-#include <stdlib.h>
+#include <stdio.h>
 
 #include "appliance/console/internal.h"
 #include "proto/client_files.h"
 
 static enum err add_file(json_t *files, const char *name, int mode, struct bytes content)
 {
-    char *hex = malloc(2 * content.size + 1);
-    json_t *file = hex == NULL ? NULL
-                               : json_pack("{ss si ss}", "name", name, "mode", mode, "data",
-                                           hex_from(content, hex));
-    free(hex);
+    json_t *file =
+        json_pack("{ss si so}", "name", name, "mode", mode, "data", console_hex_of(content));
     return json_array_append_new(files, file) == 0 ? ERR_OK : ERR_NOMEM;
 }
 
@@ -40,15 +37,23 @@ static enum err add_pins(json_t *files, const json_t *from)
                     bytes_of(content, client_pins_encode(&pins, content)));
 }
 
-static enum err add_config(json_t *files, const json_t *from)
+static enum err add_config(json_t *files, const json_t *from, enum console_client_kind kind)
 {
     const json_t *members = json_object_get(from, "rows");
     BUF_SCOPED text = { 0 };
     uint8_t cluster_id[ID_SIZE];
-    char head[CLIENT_CONFIG_HEAD];
+    char head[CLIENT_CONFIG_HEAD], sections[3 * CLIENT_CONFIG_HEAD];
     TRY(hex_to(console_text(from, "cluster_id"), cluster_id, ID_SIZE));
     client_config_head(cluster_id, false, head);
-    TRY(buf_append(&text, bytes_of_text(head), LIMIT_FRAME_ADMIN));
+    const char *cluster = strstr(head, "\n[cluster]");
+    if (cluster == NULL) {
+        return ERR_MALFORMED;
+    }
+    /* Each console action is a new process. At one member, it sees what the last one wrote. */
+    (void)snprintf(sections, sizeof sections, "%.*s%s%s%s", (int)(cluster - head), head,
+                   kind == CONSOLE_APPLICATION ? "role = cu\n" : "", cluster,
+                   kind == CONSOLE_OWN_CLIENT ? "discovery = no\n" : "");
+    TRY(buf_append(&text, bytes_of_text(sections), LIMIT_FRAME_ADMIN));
     for (size_t i = 0; i < json_array_size(members); i++) {
         const char *address = console_text(json_array_get(members, i), "address");
         if (strchr(address, ':') == NULL || strpbrk(address, "\r\n# ") != NULL) {
@@ -61,19 +66,21 @@ static enum err add_config(json_t *files, const json_t *from)
     return add_file(files, "ringkeep.conf", 0644, buf_bytes(&text));
 }
 
-json_t *console_bundle(const json_t *registration)
+json_t *console_bundle(const json_t *registration, enum console_client_kind kind)
 {
     json_auto_t *files = json_array();
     const bool complete =
         add_certificate(files, "client.crt", registration, "certificate") == ERR_OK &&
         add_certificate(files, "ca.crt", registration, "ca") == ERR_OK &&
-        add_pins(files, registration) == ERR_OK && add_config(files, registration) == ERR_OK;
+        add_pins(files, registration) == ERR_OK && add_config(files, registration, kind) == ERR_OK;
     return complete ? json_incref(files) : NULL;
 }
 
 static void on_registered(struct console_task *t, json_t *result)
 {
-    if (json_object_set_new(result, "files", console_bundle(result)) != 0) {
+    const enum console_client_kind kind =
+        strcmp(t->command, "app add") == 0 ? CONSOLE_APPLICATION : CONSOLE_CLIENT;
+    if (json_object_set_new(result, "files", console_bundle(result, kind)) != 0) {
         console_fail(
             t, ERR_PROTOCOL, NULL,
             "the client is registered, but its files could not be made: repeat the action");
@@ -85,4 +92,9 @@ static void on_registered(struct console_task *t, json_t *result)
 void console_client(struct console_task *t)
 {
     console_call(t, "client register", json_incref(t->in), on_registered);
+}
+
+void console_app(struct console_task *t)
+{
+    console_call(t, "app add", json_incref(t->in), on_registered);
 }

@@ -99,7 +99,7 @@ static void admit(struct console *c,
     } else if (route->callers == ACCOUNTS && !rest_authenticate(c->rest, h, &v->who, &a)) {
         console_answer(r, &a);
     } else {
-        r->body_limit = LIMIT_CONSOLE_BODY;
+        r->body_limit = route->callers == ACCOUNTS ? LIMIT_REST_BODY : LIMIT_CONSOLE_BODY;
         v->route = route;
     }
 }

@@ -15,14 +15,6 @@
 
 #include "proto/wire.h"
 
-static json_t *hex_of(struct bytes b)
-{
-    char *hex = malloc(2 * b.size + 1);
-    json_t *text = hex == NULL ? NULL : json_string(hex_from(b, hex));
-    free(hex);
-    return text;
-}
-
 /* Describes the console's client as JSON. First generates its key, if missing or revoked. */
 static enum err describe(const struct appliance *a, const char *keyring, json_t **out)
 {
@@ -45,15 +37,15 @@ static enum err describe(const struct appliance *a, const char *keyring, json_t 
     const bool valid = known && !row->revoked &&
                        x509_cert_is_current(wire_bytes(row->cert), clock_wall_s(a->clock));
     *out = json_pack("{so so so sb}", "client", json_sprintf("console-%.56s", a->settings->name),
-                     "client_hash", hex_of(bytes_of(hash, sizeof hash)), "spki",
-                     hex_of(buf_bytes(&spki)), "registered", valid);
+                     "client_hash", console_hex_of(bytes_of(hash, sizeof hash)), "spki",
+                     console_hex_of(buf_bytes(&spki)), "registered", valid);
     if (keyring[0] == '\0') {
         return ERR_OK;
     }
     if (!admin_find_is_keyring(view, keyring, id)) {
         return ERR_NOTFOUND;
     }
-    console_put(*out, "keyring_id", hex_of(bytes_of(id, ID_SIZE)));
+    console_put(*out, "keyring_id", console_hex_of(bytes_of(id, ID_SIZE)));
     console_put(*out, "assigned", json_boolean(query_assigned(view, hash, id) == ERR_OK));
     return ERR_OK;
 }
@@ -126,11 +118,11 @@ enum err console_identity_refresh(const struct appliance *a, json_t *challenge)
     }
     settings_tls_path(a->settings, "ca.crt", path, sizeof path);
     TRY(x509_cert_read(path, &ca));
-    console_put(challenge, "certificate", hex_of(wire_bytes(row->cert)));
-    console_put(challenge, "ca", hex_of(buf_bytes(&ca)));
+    console_put(challenge, "certificate", console_hex_of(wire_bytes(row->cert)));
+    console_put(challenge, "ca", console_hex_of(buf_bytes(&ca)));
     console_put(challenge, "cluster_id", json_string(console_text(challenge, "cluster")));
     console_put(challenge, "rows", json_pack("[{ss}]", "address", a->settings->client));
-    json_auto_t *files = console_bundle(challenge);
+    json_auto_t *files = console_bundle(challenge, CONSOLE_OWN_CLIENT);
     for (size_t i = 0; i < json_array_size(files); i++) {
         TRY(update_file(a, json_array_get(files, i)));
     }

@@ -10,6 +10,7 @@
 #include "appliance/console_session/sessions.h"
 
 #define CONSOLE_PATH (SETTINGS_PATH + 64)
+#define CONSOLE_FILES 2u
 
 struct console {
     struct appliance *a;
@@ -46,6 +47,10 @@ struct console_task {
     const char *command;
     const struct Ringkeep__AdminReply *reply; /* valid only during the callback */
     bool may_fail; /* a failed command calls back with NULL, instead of ending the task */
+    /* The child process that waits for its turn. */
+    json_t *argv; /* NULL if none waits */
+    struct buf input;
+    int files[CONSOLE_FILES]; /* 0, or files in memory that become its descriptors 3 and 4 */
     /* The running child process. */
     pid_t pid; /* 0 if there is no child */
     int pipe;
@@ -73,12 +78,15 @@ void console_answer(struct http_request *r, struct rest_answer *a);
 const char *console_text(const json_t *object, const char *name);
 /* Decodes the object's hexadecimal field `name` and appends the bytes to `out`. */
 enum err console_hex(const json_t *object, const char *name, struct buf *out) MUST_USE;
+/* Returns the bytes as a hexadecimal string, or NULL. */
+json_t *console_hex_of(struct bytes b);
 /* Sets a field of the object, taking ownership of `value`. */
 void console_put(json_t *object, const char *name, json_t *value);
 
 /* -- program.c: child processes, without a shell. Calls consume `arguments`, a string array. -- */
 /* Runs `program` and calls `next` with its output parsed as JSON, or with NULL. The child's stdin
- * supplies `input` or, if that is empty, is an admin connection as t->who. */
+ * supplies `input` or, if that is empty, is an admin connection as t->who. If too many children are
+ * running, the task waits for its turn. */
 void console_run(struct console_task *t,
                  const char *program,
                  json_t *arguments,
@@ -90,6 +98,8 @@ void console_cli(struct console_task *t, json_t *arguments, struct bytes login, 
 bool console_cli_succeeded(struct console_task *t, json_t *result) MUST_USE;
 void console_cli_reply(struct console_task *t, json_t *result);
 void console_program_stop(struct console_task *t);
+/* Starts the waiting programs that the limits now admit, oldest first. This may end their tasks. */
+void console_programs_resume(struct console *c);
 
 /* -- address.c; any thread */
 /* Writes the URL at which browsers reach the console, with a trailing slash. */
@@ -101,6 +111,9 @@ bool console_is_safe_url(const char *url);
 
 /* -- files.c: sends a static file, or returns false if `path` names none -- */
 bool console_send_file(struct http_request *r, const char *path);
+
+/* -- lists.c: opens t->paging from the request, or fails the task and returns false -- */
+bool console_open_paging(struct console_task *t) MUST_USE;
 
 /* -- sign_in.c */
 bool console_identify(const struct console *c,
@@ -119,7 +132,8 @@ void console_oidc_finish(struct console_task *t);
 enum err console_oidc_secret(const struct settings_console *s, struct buf *out) MUST_USE;
 
 /* -- bundle.c: a client's files as [{name, mode, data}], from `client register`; or NULL -- */
-json_t *console_bundle(const json_t *registration);
+enum console_client_kind { CONSOLE_CLIENT, CONSOLE_APPLICATION, CONSOLE_OWN_CLIENT };
+json_t *console_bundle(const json_t *registration, enum console_client_kind kind);
 
 #define ROUTE(method, path, callers, handler) void handler(struct console_task *t);
 #include "appliance/console/routes.def"

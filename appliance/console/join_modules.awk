@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Joins ROOT/main.js and the ES modules that it imports into one, so that a browser needs one request.
-# Each module keeps its own scope. docs/internals/console.md lists the permitted forms; others fail the build.
+# Each module keeps its own scope. It may have named, `* as` and bare imports of relative paths, and `export` before one
+# function, const or class, each at the start of a line. Other forms fail the build.
 
 function fail(file, why) {
     print root "/" file ": " why >"/dev/stderr"

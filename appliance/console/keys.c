@@ -1,65 +1,67 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Actions that need a keyring's login. The browser keeps the ticket of `console login` and sends it
- * with each action, which runs one command of the table below as the console's client. */
+ * with each action, which runs one command of key_actions.def as the console's client. */
+#include <stdio.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
 #include "appliance/console/identity.h"
+#include "appliance/limits.h"
+#include "base/child.h"
+#include "base/file.h"
 #include "base/syserr.h"
 #include "proto/envelope.h"
 #include "sks/blob.h"
 
-#define OPTIONS 4u
-
-static void on_list(struct console_task *t, json_t *result)
+static void reply_page(struct console_task *t, json_t *result)
 {
-    if (console_cli_succeeded(t, result)) {
-        paging_add_all(&t->paging, json_object_get(result, "rows"));
-        console_reply(t, paging_result(&t->paging));
-    }
+    paging_add_all(&t->paging, json_object_get(result, "rows"));
+    console_reply(t, paging_result(&t->paging));
 }
 
-static void on_pem(struct console_task *t, json_t *result)
+/* Fills in the request's `labels`, an object whose names are object ids. */
+static void reply_labels(struct console_task *t, json_t *result)
+{
+    const json_t *rows = json_object_get(result, "rows");
+    json_t *labels = json_object_get(t->in, "labels");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        const char *id = console_text(row, "object");
+        if (json_object_get(labels, id) != NULL) {
+            console_put(labels, id, json_string(console_text(row, "label")));
+        }
+    }
+    console_reply(t, json_pack("{sO*}", "labels", labels));
+}
+
+static void reply_pem(struct console_task *t, json_t *result)
 {
     const char *request = console_text(result, "request");
-    if (console_cli_succeeded(t, result)) {
-        console_reply(t,
-                      json_pack("{ss}", "pem",
-                                request[0] != '\0' ? request : console_text(result, "public_key")));
+    console_reply(t, json_pack("{ss}", "pem",
+                               request[0] != '\0' ? request : console_text(result, "public_key")));
+}
+
+static void reply_file(struct console_task *t, json_t *result)
+{
+    BUF_SCOPED content = { 0 };
+    const int fd = t->files[CONSOLE_FILES - 1];
+    const enum err e =
+        lseek(fd, 0, SEEK_SET) == 0 ? buf_read(&content, fd, LIMIT_REST_BODY) : ERR_IO;
+    (void)result;
+    if (e == ERR_OK) {
+        console_reply(t, json_pack("{so}", "out", console_hex_of(buf_bytes(&content))));
+    } else {
+        console_fail(t, e, NULL, NULL);
     }
 }
 
-/* The browser supplies the values, so no option in this table may name a file or a program. */
 static const struct action {
-    const char *name, *group, *command;
-    unsigned arguments; /* positional arguments: 1 for the keyring, 2 to add the key's name */
-    console_cb done;
-    struct {
-        const char *field, *option;
-    } options[OPTIONS];
+    const char *name, *command, *arguments, *options, *files;
+    console_cb reply;
 } actions[] = {
-    { "list",
-      "key",
-      "list",
-      1,
-      on_list,
-      { { "linearizable", "linearizable" }, { "keys", "keys" } } },
-    { "show", "key", "show", 2, console_cli_reply, { { NULL, NULL } } },
-    { "create",
-      "key",
-      "create",
-      2,
-      console_cli_reply,
-      { { "type", "type" }, { "rotate_every", "rotate-every" } } },
-    { "rotate", "key", "rotate", 2, console_cli_reply, { { "version", "if-version" } } },
-    { "public", "key", "export-public", 2, on_pem, { { NULL, NULL } } },
-    { "csr", "cert", "request", 2, on_pem, { { "subject", "subject" }, { "san", "san" } } },
-    { "policy",
-      "policy",
-      "set",
-      0,
-      console_cli_reply,
-      { { "policy", "policy" },
-        { "value", "value" },
-        { "dry_run", "dry-run" },
-        { "word", "confirm" } } },
+#define ACTION(...) { __VA_ARGS__ },
+#include "appliance/console/key_actions.def"
+#undef ACTION
 };
 
 static const struct action *find_action(const char *name)
@@ -92,27 +94,105 @@ static bool add_option(json_t *arguments, const char *option, const json_t *valu
     return json_array_append_new(arguments, argument) == 0;
 }
 
+/* Takes the first entry off a list of key_actions.def. Returns false at its end. */
+static bool next_entry(const char **list, char out[LIMIT_NAME])
+{
+    const size_t size = strcspn(*list, " ");
+    (void)snprintf(out, LIMIT_NAME, "%.*s", (int)size, *list);
+    *list += size + strspn(*list + size, " ");
+    return size > 0;
+}
+
+static bool add_options(const struct console_task *t, const char *list, json_t *arguments)
+{
+    char field[LIMIT_NAME];
+    bool valid = true;
+    while (valid && next_entry(&list, field)) {
+        const char *equals = strchr(field, '='), *option = equals == NULL ? field : equals + 1;
+        field[strcspn(field, "=")] = '\0';
+        const json_t *value = json_object_get(t->in, field);
+        valid = json_is_array(value) || add_option(arguments, option, value);
+        for (size_t n = 0; n < json_array_size(value); n++) {
+            valid = valid && add_option(arguments, option, json_array_get(value, n));
+        }
+    }
+    return valid;
+}
+
 /* Builds the action's CLI arguments. Returns NULL if an input has the wrong type. */
 static json_t *command_line(const struct console_task *t, const struct action *a)
 {
-    static const char *const positional[] = { "keyring", "name" };
-    json_auto_t *arguments =
+    json_auto_t *all =
         json_pack("[o]", json_sprintf("--config=%s/console/ringkeep.conf", t->c->a->settings->tls));
-    json_auto_t *command = json_pack("[s s s]", "--", a->group, a->command);
-    const char *first = a->arguments == 0 ? "keyring" : "role";
-    bool valid = add_option(arguments, first, json_object_get(t->in, first));
-    for (size_t i = 0; i < OPTIONS && a->options[i].field != NULL; i++) {
-        const json_t *value = json_object_get(t->in, a->options[i].field);
-        valid =
-            valid && (json_is_array(value) || add_option(arguments, a->options[i].option, value));
-        for (size_t n = 0; n < json_array_size(value); n++) {
-            valid = valid && add_option(arguments, a->options[i].option, json_array_get(value, n));
+    struct action rest = *a;
+    char entry[LIMIT_NAME];
+    bool valid = add_options(t, a->options, all);
+    for (int fd = CHILD_EXTRA_FD; valid && next_entry(&rest.files, entry); fd++) {
+        valid = json_array_append_new(all, json_sprintf("--%s=/proc/self/fd/%d", entry, fd)) == 0;
+    }
+    valid = valid && json_array_append_new(all, json_string("--")) == 0;
+    while (valid && next_entry(&rest.command, entry)) {
+        valid = json_array_append_new(all, json_string(entry)) == 0;
+    }
+    while (valid && next_entry(&rest.arguments, entry)) {
+        valid = json_array_append(all, json_object_get(t->in, entry)) == 0;
+    }
+    return valid ? json_incref(all) : NULL;
+}
+
+/* Users' data reaches the command in memory, and never on a disk or in an argument. */
+static enum err open_files(struct console_task *t, const char *list)
+{
+    char field[LIMIT_NAME];
+    (void)json_object_del(t->in, "out");
+    for (size_t i = 0; i < CONSOLE_FILES && next_entry(&list, field); i++) {
+        BUF_SCOPED content = { 0 };
+        const json_t *value = json_object_get(t->in, field);
+        if ((value != NULL && !json_is_string(value)) ||
+            console_hex(t->in, field, &content) != ERR_OK) {
+            return ERR_USAGE;
         }
+        t->files[i] = memfd_create("console", MFD_CLOEXEC);
+        if (t->files[i] < 0 || fchmod(t->files[i], 0600) != 0) {
+            return syserr("create a file in memory");
+        }
+        TRY(file_write(t->files[i], buf_bytes(&content)));
     }
-    for (size_t i = 0; i < a->arguments && i < 2; i++) {
-        valid = valid && json_array_append(command, json_object_get(t->in, positional[i])) == 0;
+    return ERR_OK;
+}
+
+static bool takes_name(const struct action *a)
+{
+    return strstr(a->arguments, "name") != NULL;
+}
+
+/* Writes the action to the audit log: before it runs, and again with its `error` if it fails. */
+static void record(struct console_task *t, const struct action *a, json_t *error, console_cb next)
+{
+    console_call(t, "console keys",
+                 json_pack("{ss ss ss* sO*}", "keyring", console_text(t->in, "keyring"), "action",
+                           a->name, "name", takes_name(a) ? console_text(t->in, "name") : NULL,
+                           "error", error),
+                 next);
+}
+
+static void on_failure_recorded(struct console_task *t, json_t *result)
+{
+    (void)result;
+    console_cli_reply(t, t->held);
+}
+
+static void on_finished(struct console_task *t, json_t *result)
+{
+    const struct action *a = find_action(t->tail);
+    json_t *error = json_object_get(result, "code");
+    if (a != NULL && !t->succeeded && json_is_integer(error)) {
+        t->held = json_incref(result);
+        t->may_fail = true;
+        record(t, a, error, on_failure_recorded);
+    } else if (console_cli_succeeded(t, result) && a != NULL) {
+        a->reply(t, result);
     }
-    return valid && json_array_extend(arguments, command) == 0 ? json_incref(arguments) : NULL;
 }
 
 static void on_challenge(struct console_task *t, json_t *result)
@@ -128,7 +208,7 @@ static void on_challenge(struct console_task *t, json_t *result)
         console_fail(t, ERR_TICKET_EXPIRED, NULL,
                      "the ticket or its secret is missing: log in to the keyring");
     } else {
-        console_cli(t, command_line(t, a), buf_bytes(&login), a->done);
+        console_cli(t, command_line(t, a), buf_bytes(&login), on_finished);
     }
 }
 
@@ -142,20 +222,18 @@ void console_keys(struct console_task *t)
 {
     const struct action *a = find_action(t->tail);
     const char *keyring = console_text(t->in, "keyring"), *name = console_text(t->in, "name");
+    const enum err e = a == NULL ? ERR_NOTFOUND : open_files(t, a->files);
     if (a == NULL) {
         console_fail(t, ERR_NOTFOUND, NULL, "no such action");
+    } else if (e != ERR_OK) {
+        console_fail(t, e, NULL, e == ERR_USAGE ? "give the data in hexadecimal" : syserr_text(e));
     } else if (keyring[0] == '\0') {
         console_fail(t, ERR_USAGE, "keyring", "give the keyring's label");
-    } else if (a->arguments == 2 && name[0] == '\0') {
+    } else if (takes_name(a) && name[0] == '\0') {
         console_fail(t, ERR_USAGE, "name", "give the key's name");
-    } else if (paging_open(&t->paging, t->in) != ERR_OK) {
-        console_fail(t, ERR_USAGE, NULL, PAGING_USAGE);
-    } else {
-        /* Each action is a new process, which may reach a member that lags behind the last one. */
+    } else if (console_open_paging(t)) {
+        /* A list includes what applications have just written at other members. */
         console_put(t->in, "linearizable", json_true());
-        console_call(t, "console keys",
-                     json_pack("{ss ss ss*}", "keyring", keyring, "action", a->name, "name",
-                               a->arguments == 2 ? name : NULL),
-                     on_recorded);
+        record(t, a, NULL, on_recorded);
     }
 }

@@ -19,7 +19,7 @@ struct paging {
 };
 
 #define PAGING_USAGE                                                                               \
-    "search takes up to 255 bytes, order asc or desc, limit 1 to 500, and offset 0 to 20000; "     \
+    "search takes up to 255 bytes, order asc or desc, limit 1 to 500, and offset 0 to 70000; "     \
     "search or reverse the order to reach later rows"
 
 /* Moves search, sort, order, offset and limit from `in` to a zeroed *p. ERR_USAGE if invalid. */

@@ -36,6 +36,11 @@ void console_program_stop(struct console_task *t)
         (void)kill(t->pid, SIGKILL);
         reap(t);
     }
+    for (size_t i = 0; i < CONSOLE_FILES && t->files[i] > 0; i++) {
+        (void)close(t->files[i]);
+    }
+    json_decref(t->argv);
+    buf_drop(&t->input);
 }
 
 static void take_lines(struct console_task *t)
@@ -72,26 +77,29 @@ static void on_output(uv_poll_t *poll, int status, int events)
         reap(t);
         json_auto_t *result =
             json_loadb((const char *)t->output.data, t->output.size, JSON_ALLOW_NUL, NULL);
-        t->next(t, result);
+        struct console *c = t->c;
+        t->next(t, result); /* first, so that a sign-in keeps its turn for all its requests */
+        console_programs_resume(c);
     }
 }
 
-/* Whether the caller may start another child process. Limits apply in total and per account;
- * anonymous callers have a separate pool, limited per origin. */
-static bool within_child_limits(const struct console_task *t)
+/* Whether the caller may have another running or waiting child. Limits apply in total and per
+ * account; anonymous callers have a separate pool, limited per origin. */
+static bool within_limits(const struct console_task *t, bool waiting)
 {
     const bool anonymous = t->who.account[0] == '\0';
     unsigned all = 0, own = 0;
     for (const struct console_task *o = LIST_FIRST(&t->c->tasks); o != NULL;
          o = LIST_NEXT(o, link)) {
-        if (o->pid > 0 && (o->who.account[0] == '\0') == anonymous) {
+        if ((waiting ? o->argv != NULL : o->pid > 0) && (o->who.account[0] == '\0') == anonymous) {
             const int order = anonymous ? strcmp(o->who.origin, t->who.origin)
                                         : strcmp(o->who.account, t->who.account);
             all++;
             own += order == 0 ? 1 : 0;
         }
     }
-    return all < LIMIT_CONSOLE_PROGRAMS && own < LIMIT_CONSOLE_PROGRAMS_OF_ONE;
+    return waiting ? all < LIMIT_CONSOLE_WAITING && own < LIMIT_CONSOLE_WAITING_OF_ONE
+                   : all < LIMIT_CONSOLE_PROGRAMS && own < LIMIT_CONSOLE_PROGRAMS_OF_ONE;
 }
 
 static enum err open_input(const struct console_task *t, struct bytes input, int *out)
@@ -125,7 +133,9 @@ static int start(struct console_task *t, char *const argv[], bool admin, int in)
     const struct child_options child = { .argv = (const char *const *)argv,
                                          .environment = environment,
                                          .stdio = { in, ends[1], -1 },
-                                         .isolated = true };
+                                         .isolated = true,
+                                         .extra = t->files[0],
+                                         .second_extra = t->files[1] };
     const int error = child_start(&child, &pid);
     (void)close(ends[1]);
     if (error != 0) {
@@ -137,37 +147,83 @@ static int start(struct console_task *t, char *const argv[], bool admin, int in)
     return console_await(t, t->pipe, on_output) == ERR_OK ? 0 : ENOMEM;
 }
 
+static void refuse_as_busy(struct console_task *t)
+{
+    console_fail(t, ERR_BUSY, NULL,
+                 t->who.account[0] == '\0'
+                     ? "too many sign-ins are in progress: wait a moment, then sign in again"
+                     : "too many console actions are in progress: wait for them, then try again");
+}
+
+static void launch(struct console_task *t)
+{
+    json_auto_t *owned = t->argv;
+    BUF_SCOPED input = t->input;
+    char *argv[ARGUMENTS + 2] = { NULL }, text[CONSOLE_PATH + 160];
+    FD_SCOPED in = -1;
+    t->argv = NULL;
+    t->input = (struct buf){ 0 };
+    for (size_t i = 0; i <= ARGUMENTS; i++) {
+        argv[i] = wire_text(json_string_value(json_array_get(owned, i)));
+    }
+    if (open_input(t, buf_bytes(&input), &in) != ERR_OK) {
+        refuse_as_busy(t);
+        return;
+    }
+    buf_drop(&t->output);
+    const int error = start(t, argv, input.size == 0, in);
+    if (error != 0) {
+        (void)snprintf(text, sizeof text,
+                       "the member cannot run %s: %s; install it, and let the daemon's user run it",
+                       argv[0], strerror(error));
+        console_fail(t, ERR_CONFIG, NULL, text);
+    }
+}
+
+/* The list of tasks begins with the newest. */
+static struct console_task *next_in_turn(const struct console *c)
+{
+    struct console_task *oldest = NULL;
+    for (struct console_task *t = LIST_FIRST(&c->tasks); t != NULL; t = LIST_NEXT(t, link)) {
+        oldest = t->argv != NULL && within_limits(t, false) ? t : oldest;
+    }
+    return oldest;
+}
+
+void console_programs_resume(struct console *c)
+{
+    for (struct console_task *t = next_in_turn(c); t != NULL; t = next_in_turn(c)) {
+        launch(t);
+    }
+}
+
 void console_run(struct console_task *t,
                  const char *program,
                  json_t *arguments,
                  struct bytes input,
                  console_cb next)
 {
-    json_auto_t *owned = arguments;
-    char *argv[ARGUMENTS + 2] = { wire_text(program) }, text[CONSOLE_PATH + 160];
-    FD_SCOPED in = -1;
-    bool valid = owned != NULL && json_array_size(owned) <= ARGUMENTS;
-    for (size_t i = 0; valid && i < json_array_size(owned); i++) {
-        argv[i + 1] = wire_text(json_string_value(json_array_get(owned, i)));
-        valid = argv[i + 1] != NULL;
+    json_auto_t *argv = arguments;
+    const bool now = within_limits(t, false);
+    bool valid = json_array_size(argv) <= ARGUMENTS &&
+                 json_array_insert_new(argv, 0, json_string(program)) == 0;
+    for (size_t i = 0; valid && i < json_array_size(argv); i++) {
+        const json_t *argument = json_array_get(argv, i);
+        valid = json_is_string(argument) && json_string_length(argument) <= LIMIT_CONSOLE_BODY;
     }
     if (!valid) {
-        console_fail(t, ERR_USAGE, NULL, "there are too many values, or one is not a string");
-        return;
-    }
-    if (!within_child_limits(t) || open_input(t, input, &in) != ERR_OK) {
-        console_fail(t, ERR_BUSY, NULL,
-                     "too many console actions are in progress: wait for them, then try again");
-        return;
-    }
-    t->next = next;
-    buf_drop(&t->output);
-    const int error = start(t, argv, input.size == 0, in);
-    if (error != 0) {
-        (void)snprintf(text, sizeof text,
-                       "the member cannot run %s: %s; install it, and let the daemon's user run it",
-                       program, strerror(error));
-        console_fail(t, ERR_CONFIG, NULL, text);
+        console_fail(t, ERR_USAGE, NULL,
+                     "there are too many values, or one is too long or not a string");
+    } else if (!now && !within_limits(t, true)) {
+        refuse_as_busy(t);
+    } else if (buf_append(&t->input, input, input.size) != ERR_OK) {
+        console_fail(t, ERR_NOMEM, NULL, NULL);
+    } else {
+        t->argv = json_incref(argv);
+        t->next = next;
+        if (now) {
+            launch(t);
+        }
     }
 }
 

@@ -24,6 +24,14 @@ enum err console_hex(const json_t *object, const char *name, struct buf *out)
     return ERR_OK;
 }
 
+json_t *console_hex_of(struct bytes b)
+{
+    char *hex = malloc(2 * b.size + 1);
+    json_t *text = hex == NULL ? NULL : json_string(hex_from(b, hex));
+    free(hex);
+    return text;
+}
+
 void console_put(json_t *object, const char *name, json_t *value)
 {
     (void)json_object_set_new(object, name, value);
@@ -108,6 +116,9 @@ void console_expire(struct console *c, uint64_t now_ms)
                          "the member is stopping or took too long: repeat the action, or use the "
                          "command line");
         }
+    }
+    if (c != NULL) {
+        console_programs_resume(c);
     }
 }
 

@@ -8,6 +8,7 @@
 #include "appliance/command/keyring_login.h"
 #include "appliance/console/identity.h"
 #include "appliance/limits.h"
+#include "base/parse.h"
 
 static void put_next(struct admin_request *r, const char *url)
 {
@@ -143,9 +144,15 @@ void admin_console_sign_out(struct admin_request *r)
     only_record(r);
 }
 
+/* The console repeats this command with `error` if the action fails, so that the log shows that. */
 void admin_console_keys(struct admin_request *r)
 {
-    only_record(r);
+    const char *error = admin_argument(r, "error");
+    if (error != NULL && r->who->by_console) {
+        admin_finish(r, err_from_wire((unsigned)decimal_prefix(error, NULL)));
+    } else {
+        only_record(r);
+    }
 }
 
 static void on_login(struct admin_request *r)

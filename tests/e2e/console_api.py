@@ -9,6 +9,7 @@ import ssl
 import subprocess
 import sys
 import time
+from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait
 from pathlib import Path
 from urllib.parse import parse_qsl, urlencode, urlsplit
 
@@ -192,6 +193,38 @@ def oidc():
     refused(Browser().sign_in(**authorize(claims='{"sub": "mia"}')), 401, "add-key ACCOUNT 'oidc:", "an unknown identity is shown the add-key command")
 
 
+def one_address():
+    """The provider answers only once the member has refused somebody, so that the others are certain to have waited."""
+    people = ["ann", "ben", "cem", "dee"] * 4
+    for name in set(people):
+        cli("account", "create", name, "monitor", *PO)
+        cli("account", "add-key", name, f"oidc:http://127.0.0.1:{BASE + 1791}#{name}", *PO)
+    returns = [authorize(hold=1, claims=json.dumps({"sub": name})) for name in people]
+    with ThreadPoolExecutor(len(people)) as pool:
+        pending = [pool.submit(Browser().sign_in, **back) for back in returns]
+        first = wait(pending, return_when=FIRST_COMPLETED).done.pop().result()
+        Browser(1791).ask("/release")
+    answers = [one.result() for one in pending]
+    check(sum(a.get("account") == name for a, name in zip(answers, people)) == 15, "15 people behind one address sign in at once",
+          [a.get("text") for a in answers])
+    refused(first, 503, "too many sign-ins", "the 16th is told to wait")
+
+
+def user_info(provider):
+    mia, verified = {"email": "mia@example.com"}, {"email": "mia@example.com", "email_verified": True}
+
+    def sign_in(claims, info, **more):
+        return Browser().sign_in(**authorize(provider, claims=json.dumps(claims), userinfo=json.dumps(info), **more))
+    for claims, info in ((mia, verified), ({}, verified), (mia, {**mia, "email_verified": "true"})):
+        answer = sign_in(claims, info)
+        check(answer.get("account") == "mia", f"the ID token {claims} and UserInfo {info} sign in", answer)
+    for claims, info, words in ((mia, mia, "not verified"), (mia, {**mia, "email_verified": "false"}, "not verified"),
+                                ({**mia, "email_verified": False}, verified, "not verified"), (mia, {"email_verified": True}, "did not send"),
+                                (mia, {**verified, "email": "eve@example.com"}, "no account"), (mia, {**verified, "sub": "user-2"}, "another person")):
+        refused(sign_in(claims, info), 401, words, f"the ID token {claims} and UserInfo {info} are refused")
+    refused(sign_in(mia, verified, access_token='two"\nlines'), 401, "malformed", "an access token with a line break is refused")
+
+
 def oidc_tls():
     crt, key, both = DIR / "m1/provider.crt", DIR / "provider.key", DIR / "provider.pem"
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=id", "-addext", "subjectAltName=IP:127.0.0.1",
@@ -212,6 +245,7 @@ def oidc_tls():
     for verified in (True, False):
         answer = Browser().sign_in(**authorize(provider, claims=json.dumps({"email": "mia@example.com", "email_verified": verified})))
         check(answer["ok"] == verified, f"sign-in by email requires a verified address; verified: {verified}", answer)
+    user_info(provider)
     process.terminate()
 
 
@@ -238,6 +272,13 @@ def keys():
     request = x509.load_pem_x509_csr(act("csr", name=name, subject="/CN=a", san=["a.example", "b.example"])["pem"].encode())
     check(request.is_signature_valid and request.public_key().public_bytes(Encoding.PEM, SPKI).decode() == act("public", name=name)["pem"],
         "the CSR is valid and has the public key")
+    data = {"name": name, "in": b"a text to try\0".hex()}
+    signature = act("sign", **data)["out"]
+    request.public_key().verify(bytes.fromhex(signature), b"a text to try\0", ec.ECDSA(hashes.SHA256()))
+    check(act("verify", **data, signature=signature)["ok"], "a trial signature verifies here and elsewhere")
+    check(act("verify", name=name, signature=signature).get("error") == "SIGNATURE_INVALID", "it does not verify for another text")
+    refused(act("sign", name=name, **{"in": "ringkeepd.conf"}), 400, "hexadecimal", "data is never taken for a file name")
+    refused(act("config", name=name, min_decryption=3), 400, "latest version", "an impossible setting is refused")
     refused(act("list", ticket=login["ticket"][:-32] + "0" * 32), 409, "refused", "a forged ticket is refused")
     refused(act("list", ticket=""), 403, "log in", "a missing ticket is refused")
     login = root.log_in("demo", password("demo"), "krso")
@@ -308,10 +349,16 @@ def audit():
     for terms in (["console sign-in", "account=mia", "note=oidc", "from=127.0.0.1"], ["console sign-out"], ["console keys", "note=rotate"]):
         found = root.ask("/console/audit", {"terms": terms})
         check(found.get("total", 0) > 0 and found["rows"][0]["member"] == "m1", f"the audit log has {terms}", found)
+    row = root.ask("/console/audit", {"terms": ["login to a keyring", "result=PIN_INCORRECT", "keyring=demo"]})["rows"][0]
+    check([row.get(f) for f in ("keyring_label", "client_name", "refused", "reason")] == ["demo", "console-m1", True, "wrong password"],
+          "a record names its keyring, its client and why it was refused", row)
+    rows = root.ask("/console/audit", {"terms": ["note=action=config"]})["rows"]
+    check([r["result"] for r in rows] == ["USAGE", "OK"], "a key action is recorded when it starts, and again if it is refused", rows)
+    check(rows[0]["op"] != rows[1]["op"], "each request has its own operation id", rows)
     rows = root.ask("/console/audit", {"limit": 3})["rows"]
     check(len(rows) == 3 and rows[0]["n"] > rows[2]["n"], "the newest record comes first", rows)
     refused(root.ask("/console/audit", {"terms": ["--in=ringkeepd.conf"]}), 400, "no field", "a search term is never parsed as an option")
-    secrets = [root.sent["X-Ringkeep-Proof"], link(), "s3cret"]
+    secrets = [root.sent["X-Ringkeep-Proof"], link(), "s3cret", "text to try", b"text to try".hex()]
     check(not any(s in p.read_text() for s in secrets for p in [*DIR.glob("m1/log/*.log"), *DIR.glob("m1/audit/*.*")]), "no log has a secret")
 
 

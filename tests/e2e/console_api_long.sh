@@ -11,7 +11,7 @@ CONSOLE=1 t "three members are up" up
 t "a monitor account is created" admin m1 account create mia monitor --po-pin-file "$(pin po)"
 t "an OpenID provider is configured" console_oidc m1 mia
 clients_at m3
-check load settings oidc_tls certificate expiry
+check one_address load settings oidc_tls certificate expiry
 t "m3 stops" stop_member m3
 check degraded
 t "the cluster is filled to $KEYRINGS keyrings and $CLIENTS clients" console_fill $((KEYRINGS - 1)) $((CLIENTS - 2))
