@@ -142,6 +142,7 @@ def keys(page):
 
 
 def policies(page):
+    limit = rows("policy list", "number")[33]["value"]
     page.go("policies")
     page.form("Change keyrings")
     page.submit({"Value": "3000", "HSM SO password": password("so-m1")})
@@ -154,7 +155,7 @@ def policies(page):
     has("a destructive policy change's preview names the loss", page.text(), "zeroizes the core of m1", "2 other members", "Type “m1”")
     page.fill({"Value": "on"})
     same("an edit discards the preview", page.texts("[type=submit]"), ["Preview"])
-    sh('admin m1 policy set --policy 33=3500 --so-pin-file "$(pin so-m1)"')
+    sh('admin m1 policy set --policy "33=$1" --so-pin-file "$(pin so-m1)"', limit)
     objects = rows("keyring list", "label")["payments"]["objects"]
     page.go("keyring-policies/payments")
     page.form("Change rsa_pkcs")

@@ -15,7 +15,7 @@ def sessions(page):
     cli("console end all")
     link = page.sign_in("mona")
     check("a monitor is not offered the audit log", "Audit log" not in page.texts("nav a"))
-    for view in ("keyrings", "keyring/demo", "clients", "members", "policies", "backups", "rollover", "accounts"):
+    for view in ("applications", "application/demo-client", "keyrings", "keyring/demo", "clients", "members", "policies", "backups", "rollover", "accounts"):
         page.go(view)
         same(f"a monitor is offered no action in {view}", page.texts("main button:not(thead *)"), [])
     page.go("audit")
@@ -119,6 +119,20 @@ def lost_replies(page):
     same("a repeated rotation adds one version", json.loads(sh("user --json key show demo orders"))["latest_version"], 2)
 
 
+def interrupted_application(page):
+    sh('admin m1 policy set --policy force_change=0 --so-pin-file "$(pin so-m1)"')  # a role's state then does not show the progress
+    page.go("applications")
+    page.form("Add application", {"Name": "resumed", **PO, **CO})
+    for route in ("/keyring/create", "/app/password", "/app/user", "/app/password", "/console/app"):
+        page.fill(CO)
+        lose_reply(page, route)
+    page.finish()
+    sh('tar xf "$1" && install -m 600 "$2" officer.pin', page.downloaded("resumed.tar"), page.downloaded("resumed.officer.pin"))
+    run_as = '"$BUILD/ringkeep" --config resumed/ringkeep.conf'
+    has("adding an application resumes after each lost reply, and both passwords work",
+        sh(f"{run_as} key create resumed made --role krco --pin-file officer.pin >/dev/null && {run_as} key list resumed --pin-file resumed/pin"), "made")
+
+
 def member_dies(page):
     page.sign_in(member="m2")
     page.go("keyrings")
@@ -178,4 +192,5 @@ def failing_views(page):
         page.inspect(f"failing-{view.split('/')[0]}")
 
 
-run(sessions, openid_connect, certificate, keyboard, refused_passwords, lost_replies, member_dies, full_cluster, failing_views)
+run(sessions, openid_connect, certificate, keyboard, refused_passwords, lost_replies, interrupted_application, member_dies,
+    full_cluster, failing_views)

@@ -104,7 +104,7 @@ class Page(Browser):
         for label, text in fields.items():
             if "password" in label:
                 self.secrets.add(text)
-            if self.until(f"probe.focus('input, select', {json.dumps(label)})") == "select":
+            if self.until(f"probe.focus('input, select, textarea', {json.dumps(label)})") == "select":
                 self.value(f"probe.choose({json.dumps(text)})")
             else:
                 self.ask("Input.insertText", text=text)
@@ -126,7 +126,7 @@ class Page(Browser):
     def finish(self, fields=None):
         """Submits the form, requires success, and returns the result's text."""
         self.submit(fields)
-        if self.texts("fieldset"):
+        if self.texts("dialog fieldset"):
             raise RuntimeError(f"the form was refused: {self.errors()} {self.texts('[role=alert]')}")
         text = self.text()
         self.dismiss()

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Turns an Action (types.d.ts) into a form with its preview, confirmation, passwords and command line.
+import { adviceList } from "./advice.js";
 import { asFailure, may, run, session } from "./api.js";
 import { Dialog } from "./dialog.js";
 import { fill, focus, h, nodes } from "./dom.js";
@@ -7,7 +8,7 @@ import { Control } from "./field.js";
 import { commandLine, sentence } from "./format.js";
 import { live, reload } from "./live.js";
 import { passwordsOf } from "./passwords.js";
-import { bullets, button, copyable, notice, toast } from "./widgets.js";
+import { button, copyable, notice, toast } from "./widgets.js";
 
 const UNCERTAIN = ["NO_REPLY", "TIMEOUT", "UNKNOWN_OUTCOME", "CANCELLED", "NO_QUORUM"];
 const INVALID = "[aria-invalid=true]";
@@ -23,7 +24,7 @@ function lineOf(action, values) {
 }
 
 /** @param {Json} reply */
-export const advice = (reply) => [reply.warning && notice("warning", sentence(reply.warning)), reply.next_steps && bullets(reply.next_steps)];
+export const advice = (reply) => [reply.warning && notice("warning", sentence(reply.warning)), reply.next_steps && adviceList(reply.next_steps)];
 
 /** @param {string} name */
 const confirmation = (name) => new Control({
@@ -107,7 +108,8 @@ class Form {
     if (focus(this.fieldset, INVALID)) return;
     this.fieldset.disabled = true;
     this.progress("Working…");
-    const failure = await this.step((binding) => this.passwords.seal(typed, binding)).then(() => null, asFailure);
+    const failure = await this.step((binding, logins, generated) => this.passwords.seal({ ...typed, ...generated }, binding, logins))
+      .then(() => null, asFailure);
     this.fieldset.disabled = false;
     fill(this.outcome);
     if (failure) this.fail(failure);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Generates a client's private key and packs its directory as a tar file. The key is never sent to the member.
-import { fromHex, toHex, utf8 } from "./bytes.js";
+import { fromHex, toBase64, toHex, utf8 } from "./bytes.js";
 
 const BLOCK = 512;
 /** Offsets in a ustar header. */
@@ -8,7 +8,7 @@ const AT = { name: 0, mode: 100, uid: 108, gid: 116, size: 124, mtime: 136, chec
 
 export async function generateClientKey() {
   const pair = await crypto.subtle.generateKey({ name: "ECDSA", namedCurve: "P-256" }, true, ["sign"]);
-  const base64 = btoa(String.fromCharCode(...new Uint8Array(await crypto.subtle.exportKey("pkcs8", pair.privateKey))));
+  const base64 = toBase64(new Uint8Array(await crypto.subtle.exportKey("pkcs8", pair.privateKey)));
   return {
     spki: toHex(await crypto.subtle.exportKey("spki", pair.publicKey)),
     pem: `-----BEGIN PRIVATE KEY-----\n${base64.replace(/.{1,64}/g, "$&\n")}-----END PRIVATE KEY-----\n`,

@@ -6,7 +6,7 @@ import { time } from "./format.js";
 const WIDTH = 300;
 const HEIGHT = 80;
 const HOUR_S = 3600;
-const SPANS_S = [900, 1800]; // shorter time axes, for a cluster that started recently
+const SPANS_S = [600, 900, 1800]; // shorter time axes, for a cluster that started recently
 
 /**
  * @param {string} title @param {Json} load of /console/overview
@@ -26,7 +26,7 @@ export function chart(title, load, valueOf, format) {
   const step = WIDTH * load.step_s / span;
   const summary = samples.length > 0 ? `Peak ${format(peak)}` : "No data yet";
   const bars = samples.map(({ at, value }) => {
-    const height = Math.max(1.5, HEIGHT * value / (peak || 1));
+    const height = Math.max(value > 0 ? 2 : 0.5, HEIGHT * value / (peak || 1));
     return svg("rect", { x: WIDTH * (1 - (end - at) / span) - step, y: HEIGHT - height, width: 0.75 * step, height },
       svg("title", {}, `${time(at)}: ${format(value)}`));
   });

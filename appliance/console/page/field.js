@@ -6,7 +6,7 @@ import { debounced, fill, h } from "./dom.js";
 const SUGGESTIONS = 20;
 let serial = 0;
 
-/** @param {HTMLInputElement | HTMLSelectElement} input @param {[string, string]} source */
+/** @param {HTMLInputElement | HTMLSelectElement | HTMLTextAreaElement} input @param {[string, string]} source */
 function suggestions(input, [command, column]) {
   const options = h("datalist", { id: `${input.id}-options` });
   const search = debounced(() => input.isConnected && rowsOf(command)({ search: input.value, sort: column, limit: SUGGESTIONS }, false).then(
@@ -26,7 +26,7 @@ export class Control {
     this.field = field;
     this.input = field.choices
       ? h("select", common, Object.entries(field.choices).map(([value, text]) => h("option", { value, selected: value === field.value }, text)))
-      : h("input", { ...common, ...(field.type === "number" ? { inputmode: "numeric" } : { type: field.type }),
+      : h(field.type === "textarea" ? "textarea" : "input", { ...common, ...(field.type === "number" ? { inputmode: "numeric" } : { type: field.type }),
         value: field.value, autocomplete: "off", autocapitalize: "none", spellcheck: "false" });
     this.error = h("p", { id: `${id}-error`, class: "error", "aria-live": "polite" });
     this.element = h("div", { class: `field ${field.type || ""}`, input: () => this.report("") },
@@ -37,7 +37,7 @@ export class Control {
 
   get value() {
     if (this.field.type === "checkbox") return this.input.matches(":checked") ? "yes" : "";
-    return this.field.type === "password" ? this.input.value : this.input.value.trim();
+    return this.field.type === "password" || this.field.type === "textarea" ? this.input.value : this.input.value.trim();
   }
 
   /** @param {string} problem empty if there is none */

@@ -23,6 +23,12 @@ function checkNew(value) {
   return utf8(value).length < SHORTEST ? `Use at least ${SHORTEST} characters.` : tooLong(value);
 }
 
+/** @param {string} column @returns {Login[]} */
+const loginsOf = (column) => column.split(" ").filter(Boolean).map((entry) => {
+  const [purpose, role, act] = entry.split(":");
+  return { purpose, role: Number(role), act };
+});
+
 /** @param {Login} login @returns {Field[]} */
 function fieldsOf({ purpose, role, act }) {
   const owner = OWNERS[role];
@@ -53,16 +59,13 @@ export async function passwordRefusal({ command, keyring, role }) {
  * @property {string} refusal
  * @property {Field[]} fields
  * @property {Content} note
- * @property {(typed: Values, binding?: Binding) => Promise<Json[]>} seal
+ * @property {(typed: Values, binding?: Binding, logins?: string) => Promise<Json[]>} seal
  */
 
 /** @param {Action} action @returns {Promise<Passwords>} */
 export async function passwordsOf(action) {
   const column = action.logins === undefined ? String(session.commands[action.command].logins) : action.logins;
-  const logins = column.split(" ").filter(Boolean).map((entry) => {
-    const [purpose, role, act] = entry.split(":");
-    return { purpose, role: Number(role), act };
-  });
+  const logins = loginsOf(column);
   const refusal = column && await passwordRefusal(action);
   if (!column || refusal) return { refusal, fields: [], note: null, seal: () => Promise.resolve([]) };
 
@@ -79,10 +82,10 @@ export async function passwordsOf(action) {
       h("p", { class: "hint" }, `Sealed in this browser to the core of ${session.member}, with fingerprint `,
         h("code", { class: "fingerprint" }, await fingerprint(shown))),
     ],
-    async seal(typed, binding) {
+    async seal(typed, binding, wanted = column) {
       const bound = { secret: randomHex(32), ...binding }; // one secret for all envelopes, so that a login authorizes the others
       const sealed = [];
-      for (const login of logins) {
+      for (const login of loginsOf(wanted)) {
         const challenge = await read("challenge");
         if (identity(challenge) !== identity(shown)) {
           throw new Failure("IDENTITY", "The core has changed since this form was opened. No password was sent; open the form again.");

@@ -47,7 +47,7 @@ export async function fingerprint(challenge) {
  * @param {Json} challenge
  */
 async function loginKey(challenge) {
-  if (!challenge.login_key) throw new Failure("SEALED", "This member is sealed. Unseal it first: ringkeep cluster authorize");
+  if (!challenge.login_key) throw new Failure("SEALED", "This member is sealed. Unseal it first, in the overview.");
   const statement = fromHex(challenge.login_key);
   const signer = await crypto.subtle.importKey("raw", fromHex(challenge.id), ED25519, false, ["verify"]);
   const signed = concat(utf8("ringkeep/1/login-key"), fromHex(challenge.cluster), statement.slice(0, LOGIN_KEY_BODY));

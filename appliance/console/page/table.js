@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Tables, and lists that the member searches, sorts and pages.
 import { debounced, fill, h } from "./dom.js";
-import { count } from "./format.js";
+import { count, sentence } from "./format.js";
 import { live, reload } from "./live.js";
 import { button, notice } from "./widgets.js";
 
@@ -74,10 +74,10 @@ export function list(spec) {
   function render({ rows, total, as_of: asOf, warning }) {
     const text = total > 0 ? `${count(query.offset + 1)}–${count(query.offset + rows.length)} of ${count(total)}` : "No matches";
     if (range.textContent !== text) fill(range, text);
-    toolbar.hidden = total === 0 && !query.search;
+    toolbar.hidden = total <= (spec.fixed ? PAGE_ROWS : 0) && !query.search;
     return [
       asOf && notice("warning", `This list may be out of date: ${asOf}`),
-      warning && notice("warning", warning),
+      warning && notice("warning", sentence(warning)),
       table(query.search ? { ...spec, empty: `Nothing matches “${query.search}”.` } : spec, rows, head),
       pager(query.offset, total, show),
     ];

@@ -10,7 +10,7 @@ type Tone = "good" | "warning" | "critical" | "neutral";
 interface Field {
   name: string;
   label: string;
-  type?: "password" | "checkbox" | "number";
+  type?: "password" | "checkbox" | "number" | "textarea";
   value?: string;
   hint?: string;
   optional?: boolean;
@@ -39,8 +39,19 @@ interface Binding {
   secret?: string;
 }
 
-/** Seals the form's passwords with new challenges, and returns the `logins` of one request. */
-type Seal = (binding?: Binding) => Promise<Json[]>;
+/**
+ * Seals the form's passwords with new challenges, and returns the `logins` of one request. A form that sends several commands
+ * gives each one's `logins` column, and any passwords that it has generated, by field name.
+ */
+type Seal = (binding?: Binding, logins?: string, generated?: Values) => Promise<Json[]>;
+
+/** A login to a keyring. `call` runs a row of key_actions.def. */
+interface Keys {
+  keyring: string;
+  role: string;
+  call(action: string, args: Json): Promise<Json>;
+  logOut(): void;
+}
 
 interface Review {
   content: Content;

@@ -37,8 +37,8 @@ export function button(label, run, attributes = {}) {
   return h("button", { type: "button", ...attributes, click }, label);
 }
 
-/** @param {string} view @param {string} [name] */
-export const address = (view, name) => `#/${view}${name === undefined ? "" : `/${encodeURIComponent(name)}`}`;
+/** @param {string} view @param {string[]} names */
+export const address = (view, ...names) => ["#", view, ...names.map(encodeURIComponent)].join("/");
 
 /** @param {string} view @param {string} name */
 export const link = (view, name, text = name) => h("a", { href: address(view, name) }, text);
@@ -57,11 +57,11 @@ export const badge = (tone, text) => h("span", { class: `badge ${tone}` }, text)
 /** @param {Tone} tone @param {Content[]} content */
 export const notice = (tone, ...content) => h("div", { class: `notice ${tone}` }, content);
 
+/** @param {Content} text a second line of a table cell */
+export const below = (text) => text && h("span", { class: "hint below" }, text);
+
 /** @param {string} id */
 export const shortId = (id) => h("code", { title: id }, id.slice(0, 16));
-
-/** @param {string[]} texts messages of the member */
-export const bullets = (texts) => h("ul", {}, texts.map((text) => h("li", {}, sentence(text))));
 
 /**
  * Renders a list of names and values, omitting empty values.

@@ -7,19 +7,14 @@ import { fill, h } from "../dom.js";
 import { Control } from "../field.js";
 import { commandLine, sentence } from "../format.js";
 import { list } from "../table.js";
-import { badge, button, copyable, heading, replyProperties } from "../widgets.js";
+import { button, copyable, heading, replyProperties } from "../widgets.js";
+import { RECORD_COLUMNS, labelKeys } from "./audit_record.js";
 
 /** @type {Table} */
 const RECORDS = {
   name: "Audit records",
   empty: "No record matches.",
-  columns: [
-    { title: "Event", cell: ({ what, note }) => [what, h("span", { class: "hint below" }, note)] },
-    { title: "Result", cell: ({ result }) => result && badge(result === "OK" ? "good" : "critical", result) },
-    { title: "By", cell: ({ account, role }) => [account, role].filter(Boolean).join("\u00a0as\u00a0") },
-    { title: "Member", field: "member" },
-    { title: "Time (UTC)", cell: ({ time = "" }) => h("time", {}, time.replace("T", " ").replace("Z", "")) },
-  ],
+  columns: RECORD_COLUMNS,
   actions(row) {
     const title = `Details of record ${row.n} of ${row.member}`;
     return button("Details", () => new Dialog(title).show(replyProperties(row)), { "aria-label": title });
@@ -35,6 +30,7 @@ const termsOf = (text) => Array.from(text.match(/(?:"[^"]*"|\S)+/g) || [], (term
 export function auditView() {
   const input = new Control({ name: "terms", label: "Search terms", optional: true,
     hint: "Any text, or account=, keyring=, client=, member=, result=, after=DATE, before=DATE. Put phrases in double quotes." });
+  const labels = new Map();
   const results = h("div", { class: "stack" });
   const form = h("form", { class: "search", role: "search" }, input.element, h("button", { type: "submit", class: "primary" }, "Search"));
 
@@ -48,9 +44,15 @@ export function auditView() {
 
   function search() {
     const terms = termsOf(input.value);
-    fill(results,
-      list({ ...RECORDS, fixed: true, load: ({ offset, limit }) => post("/console/audit", { terms, offset, limit }).catch(blameTerms) }),
-      copyable("Command line", commandLine("audit search", terms, { all_members: true })));
+    const line = h("div");
+    /** @type {List["load"]} */
+    async function load({ offset, limit }) {
+      /** @type {Json} */
+      const page = await post("/console/audit", { terms, offset, limit }).catch(blameTerms);
+      fill(line, copyable("Command line", commandLine("audit search", terms, { all_members: true, decrypt_key: page.encrypted && "auditor.key" })));
+      return labelKeys(page, labels);
+    }
+    fill(results, list({ ...RECORDS, fixed: true, load }), line);
   }
 
   form.addEventListener("submit", (event) => {

@@ -28,6 +28,8 @@ const CREATE = {
   },
 };
 
+export const BACKUP_FORMS = [CREATE];
+
 /** @param {Json} row @returns {Action} */
 const save = ({ backup, bytes }) => ({
   title: `Download ${backup}`,
@@ -71,7 +73,7 @@ export const backupsView = () => [
     columns: [
       { title: "Backup", field: "backup" },
       { title: "Created", field: "time", cell: (row) => row.time && time(row.time) },
-      { title: "Kind", field: "kind", cell: ({ kind, majority }) => [kind, " ", majority === "no" && badge("warning", "made without quorum")] },
+      { title: "Kind", field: "kind", cell: ({ kind, majority }) => [kind, " ", majority === "no" && badge("warning", "made without a majority")] },
       { title: "Objects", field: "objects", numeric: true },
       { title: "Size", field: "bytes", numeric: true, cell: ({ bytes }) => size(bytes) },
     ],

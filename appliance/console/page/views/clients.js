@@ -20,14 +20,14 @@ export const CLIENT_COLUMNS = [
 const GROUP = { name: "group", label: "Affinity group", optional: true, suggest: ["affinity list", "group"], errors: ["NOTFOUND"] };
 
 /** @param {string} name @param {string} keyPem @param {Json[]} files */
-function deliver(name, keyPem, files) {
+export function deliver(name, keyPem, files) {
   const directory = fileName(name);
   const save = () => download(`${directory}.tar`, packBundle(directory, keyPem, files));
   save();
   return [
-    notice("warning", `${directory}.tar has the only copy of the client's private key. Check that it was saved before you close this.`),
+    notice("warning", h("p", {}, `${directory}.tar has the only copy of the client's private key. Check that it was saved before you close this.`),
+      button("Download again", save)),
     copyable("On the client's machine", `tar xf ${directory}.tar\nexport RINGKEEP_CONF=$PWD/${directory}/ringkeep.conf`),
-    h("p", {}, button("Download again", save)),
   ];
 }
 
@@ -47,7 +47,7 @@ async function register() {
 }
 
 /** @param {Json} reply */
-const revoked = (reply) => [
+export const revoked = (reply) => [
   notice(reply.confirmed < reply.members ? "warning" : "neutral", `${reply.confirmed} of ${reply.members} members confirmed the revocation.`),
   advice(reply),
 ];

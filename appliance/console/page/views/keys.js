@@ -1,35 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
 // A keyring's keys, after a login to it.
 import { actionButton, openAction, rowButton } from "../action.js";
-import { asFailure, may, post } from "../api.js";
-import { download, fill, focus, h } from "../dom.js";
-import { commandLine, fileName, plural, time } from "../format.js";
-import { USER_ROLES, logIn, openWithAccess } from "../keyring_login.js";
-import { ROLE } from "../seal.js";
+import { download, fill, h } from "../dom.js";
+import { fileName, plural, time } from "../format.js";
+import { keyLine, withLogin } from "../keyring_login.js";
 import { list } from "../table.js";
-import { badge, button, copyable, section, shortId } from "../widgets.js";
+import { address, badge, below, button, copyable, section, shortId } from "../widgets.js";
 import { keyringHeading } from "./keyring.js";
 
 /** Labels of the objects that accompany a named key. */
 const AUXILIARY = /^ringkeep\/|@\d+\/hmac$/;
 
-const TYPES = {
+export const TYPES = {
   "ec:P-256": "ECDSA P-256", "ec:P-384": "ECDSA P-384", ed25519: "Ed25519", "rsa:2048": "RSA 2048", "rsa:3072": "RSA 3072",
   "rsa:4096": "RSA 4096", "ml-dsa:65": "ML-DSA-65", "aes:256": "AES 256", chacha20: "ChaCha20", "hmac:256": "HMAC 256",
 };
 
 /** @param {Json} row */
-const typeOf = ({ type, bits }) => (bits && !/\d/.test(type) ? `${type} ${bits}` : type);
+export const typeOf = ({ type, bits }) => (bits && !/\d/.test(type) ? `${type} ${bits}` : type);
 
 /** @param {number | null} seconds */
 const day = (seconds) => (seconds ? time(seconds).slice(0, 10) : "");
 
-/** @param {string | false} text */
-const below = (text) => text && h("div", { class: "hint" }, text);
+/**
+ * Only a named key, which has a creation date, is sure to have a unique label.
+ * @param {string} keyring @param {Json} row
+ */
+function keyLink(keyring, row) {
+  const text = row.label || shortId(row.object);
+  return / key$/.test(row.class) ? h("a", { href: address("key", keyring, row.created && row.label || row.object) }, text) : text;
+}
 
-/** @type {Column[]} */
-const KEY_COLUMNS = [
-  { title: "Label", field: "label", cell: (row) => [row.label || shortId(row.object), below(row.certificates > 0 && plural(row.certificates, "certificate"))] },
+/** @param {string} keyring @returns {Column[]} */
+const keyColumns = (keyring) => [
+  { title: "Label", field: "label", cell: (row) => [keyLink(keyring, row), below(row.certificates > 0 && plural(row.certificates, "certificate"))] },
   { title: "Type", field: "type", cell: (row) => [typeOf(row), below(row.class)] },
   { title: "Versions", field: "latest_version", cell: ({ oldest_version: oldest, latest_version: latest, problem }) =>
     [oldest === latest ? String(latest || "–") : `${oldest}–${latest}`, problem && h("div", {}, badge("warning", problem))] },
@@ -46,26 +50,13 @@ const OBJECT_COLUMNS = [
   { title: "Object ID", field: "object", cell: ({ object }) => shortId(object) },
 ];
 
-/**
- * Credentials by keyring. They are never stored, so a reload logs out.
- * @type {Map<string, Json>}
- */
-const logins = new Map();
-
-export const forgetLogins = () => logins.clear();
-
-/** @typedef {{keyring: string, role: string, call: (operation: string, args: Json) => Promise<Json>}} Keys */
-
-/** @param {Keys} keys @param {string} command @param {string} key @param {Json} [options] */
-const line = ({ keyring, role }, command, key, options) => commandLine(command, [keyring, key], { ...options, role: role !== "krco" && role });
-
 /** @param {Keys} keys @returns {Action} */
 const create = (keys) => ({
   title: "Create key",
   label: "Create",
   command: "console keys",
   fields: [{ name: "name", label: "Name" }, { name: "type", label: "Type", choices: TYPES, errors: ["ALGORITHM", "ABILITY", "MECHANISM"] }],
-  line: ({ name, type }) => line(keys, "key create", name, { type }),
+  line: ({ name, type }) => keyLine(keys, "key create", name, { type }),
   send: (values) => keys.call("create", values),
 });
 
@@ -73,14 +64,14 @@ const create = (keys) => ({
  * Opens the rotation form. The request names the current version, so a retry does not rotate twice.
  * @param {Keys} keys @param {string} name
  */
-async function rotate(keys, name) {
+export async function rotate(keys, name) {
   const { latest_version: version = 1 } = await keys.call("show", { name });
   await openAction({
     title: `Rotate ${name}`,
     label: "Rotate",
     command: "console keys",
     about: `This adds version ${version + 1}. Earlier versions still decrypt and verify. Make a backup afterward.`,
-    line: () => line(keys, "key rotate", name),
+    line: () => keyLine(keys, "key rotate", name),
     send: () => keys.call("rotate", { name, version }),
   });
 }
@@ -95,7 +86,7 @@ function save(file, pem) {
 }
 
 /** @param {Keys} keys @param {Json} row */
-function downloads(keys, { label, object }) {
+export function downloads(keys, { label, object }) {
   const name = label || object;
   const file = fileName(name);
   return [
@@ -104,7 +95,7 @@ function downloads(keys, { label, object }) {
       label: "Public key",
       command: "console keys",
       about: `Downloads ${file}.pem.`,
-      line: () => line(keys, "key export-public", object, { out: `${file}.pem` }),
+      line: () => keyLine(keys, "key export-public", object, { out: `${file}.pem` }),
       send: () => keys.call("public", { name: object }),
       result: ({ pem }) => save(`${file}.pem`, pem),
     }),
@@ -116,7 +107,7 @@ function downloads(keys, { label, object }) {
         { name: "subject", label: "Subject", hint: "For example /O=Example/CN=example.com" },
         { name: "san", label: "Alternative names", optional: true, hint: "Host names or IP addresses, separated by commas." },
       ],
-      line: (values) => line(keys, "cert request", object, { ...csrFields(values), out: `${file}.csr` }),
+      line: (values) => keyLine(keys, "cert request", object, { ...csrFields(values), out: `${file}.csr` }),
       send: (values) => keys.call("csr", { ...csrFields(values), name: object }),
       result: ({ pem }) => save(`${file}.csr`, pem),
     }),
@@ -132,17 +123,8 @@ function actions(keys, row) {
   ];
 }
 
-/** @param {Json} login @param {() => void} logOut */
-function keyList(login, logOut) {
-  /** @type {Keys} */
-  const keys = {
-    keyring: login.keyring,
-    role: login.role,
-    call: (operation, args) => post(`/console/keys/${operation}`, { ...login, ...args }).catch((thrown) => {
-      if (["TICKET_EXPIRED", "LOGIN_REQUIRED"].includes(asFailure(thrown).error)) logOut();
-      throw thrown;
-    }),
-  };
+/** @param {Keys} keys */
+function keyList(keys) {
   const rows = h("div");
   const toggle = button("Show objects", () => show(!showsKeys));
   let showsKeys = true;
@@ -154,44 +136,14 @@ function keyList(login, logOut) {
       name: byKey ? "Keys" : "Objects",
       load: (query) => keys.call("list", { ...query, keys: byKey }),
       empty: "This keyring has no keys yet.",
-      columns: byKey ? KEY_COLUMNS : OBJECT_COLUMNS,
+      columns: byKey ? keyColumns(keys.keyring) : OBJECT_COLUMNS,
       actions: (row) => actions(keys, row),
     }));
   }
   show(true);
-  return section(`Logged in as ${keys.role.toUpperCase()}`, rows, toggle, button("Log out", logOut), keys.role !== "cu" && actionButton(create(keys), true));
+  return section(`Logged in as ${keys.role.toUpperCase()}`, rows, toggle, button("Log out", keys.logOut),
+    keys.role !== "cu" && actionButton(create(keys), true));
 }
-
-/** @param {string} keyring @param {() => void} after @returns {Action} */
-const enter = (keyring, after) => ({
-  title: `Log in to ${keyring}`,
-  label: "Log in",
-  command: "console login",
-  logins: `password:${ROLE.krco}:login`,
-  keyring,
-  fields: [{ name: "role", label: "Role", choices: USER_ROLES }],
-  line: ({ role }) => commandLine("key list", [keyring], { role }),
-  async send({ role }, seal) {
-    logins.set(keyring, await logIn(keyring, role, seal));
-    return {};
-  },
-  after,
-});
 
 /** @param {string} keyring */
-export function keysView(keyring) {
-  const body = h("div");
-  function logOut() {
-    logins.delete(keyring);
-    render();
-  }
-  function render() {
-    const login = logins.get(keyring);
-    fill(body, login ? keyList(login, logOut) : h("div", { class: "card empty stack" },
-      h("p", {}, "Keys require the keyring's password. The login lasts until you reload or close this tab."),
-      may("console login") && h("p", {}, button("Log in", () => openWithAccess(enter(keyring, render)), { class: "primary" }))));
-    if (body.isConnected) focus(document, "h1");
-  }
-  render();
-  return [keyringHeading(keyring, "keys"), body];
-}
+export const keysView = (keyring) => [keyringHeading(keyring, "keys"), withLogin(keyring, keyList)];

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// Inviting and removing members, and changing whether they vote.
+// Unsealing, inviting and removing members, and changing whether they vote.
 import { actionButton, advice, rowButton } from "../action.js";
 import { get } from "../api.js";
 import { h } from "../dom.js";
-import { duration, time } from "../format.js";
+import { commandLine, duration, time } from "../format.js";
 import { REFRESH_MS, live } from "../live.js";
 import { table } from "../table.js";
 import { badge, copyable, heading } from "../widgets.js";
@@ -43,13 +43,34 @@ const INVITE = {
   title: "Invite member",
   label: "Invite",
   command: "member invite",
-  about: "The new member needs this invite and the cluster's domain secret.",
+  about: "The new member needs this invite and the cluster secret.",
   repeat: "It is safe to repeat: an unused invite expires after a day.",
   result: (reply) => [copyable("Invite", reply.token), h("p", {}, `It works once, until ${time(reply.expires)}.`), advice(reply)],
 };
 
+/** @type {Action} */
+export const UNSEAL = {
+  title: "Unseal",
+  label: "Unseal",
+  command: "cluster authorize",
+  about: "A sealed member cannot use the cluster's keys. If the CO password changed while this member was down or sealed, give the previous one.",
+  line: () => commandLine("cluster unseal"),
+};
+
+/** @type {Action[]} */
+export const MEMBER_FORMS = [
+  UNSEAL,
+  INVITE,
+  { title: "Let both members vote", label: "Apply", command: "cluster pair",
+    about: "Every write is then stored on both disks, but writes stop when either member is down." },
+  { title: "Reset the cluster's time", label: "Reset", command: "cluster clock",
+    about: "This sets the cluster's time back to this member's clock. Correct the clocks of all members first." },
+];
+
 /** @param {Json} row */
-function actions({ name, role, alive }) {
+function actions(row) {
+  const { name, role, alive } = row;
+  if (row.self && row.state === "sealed") return rowButton(UNSEAL);
   const args = { member: name };
   const remove = { title: `Remove ${name}`, label: "Remove", args, confirm: name };
   if (alive !== "yes") return rowButton({ ...remove, command: "member delete", about: "It does not respond, so it cannot erase its keys." });

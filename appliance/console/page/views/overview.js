@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // The cluster's verdict, problems, load and members, and standing advice.
+import { actionButton } from "../action.js";
+import { adviceList } from "../advice.js";
 import { get, session } from "../api.js";
 import { chart } from "../chart.js";
 import { h } from "../dom.js";
 import { duration, rounded, sentence } from "../format.js";
 import { REFRESH_MS, live } from "../live.js";
-import { badge, bullets, heading, notice, properties, section } from "../widgets.js";
-import { memberTable } from "./members.js";
+import { badge, heading, notice, properties, section } from "../widgets.js";
+import { UNSEAL, memberTable } from "./members.js";
 
 /** @type {Record<string, Tone>} */
 const TONES = { HEALTHY: "good", DEGRADED: "warning", "NOT SET UP": "neutral" };
@@ -17,7 +19,7 @@ function problemList(problems, steps) {
   return h("div", { class: "card stack" },
     h("ul", { class: "problems" }, ordered.map(({ severity, text, detail }) => h("li", {},
       badge(severity, sentence(severity)), h("div", {}, h("p", {}, sentence(text)), h("p", { class: "hint" }, detail))))),
-    steps.length > 0 && [h("h3", {}, "What to do"), bullets(steps)]);
+    steps.length > 0 && [h("h3", {}, "What to do"), adviceList(steps)]);
 }
 
 /** @param {Json | null} load */
@@ -35,11 +37,12 @@ function graphs(load) {
 function render({ level, verdict, problems, steps, advice, members, status, load }) {
   return [
     h("div", { class: `verdict ${TONES[level] || "critical"}`, role: level === "HEALTHY" ? "status" : "alert" },
-      h("h2", {}, sentence(level.toLowerCase())), h("p", {}, verdict.replace(`${level}, `, ""))),
+      h("div", {}, h("h2", {}, sentence(level.toLowerCase())), h("p", {}, verdict.replace(`${level}, `, ""))),
+      status.state === "sealed" && actionButton(UNSEAL, true)),
     problems.length + steps.length > 0 && section("Problems", problemList(problems, steps)),
     section("Load of all members", graphs(load)),
     section("Members", memberTable(members)),
-    advice.length > 0 && section("Standing advice", h("div", { class: "card" }, bullets(advice))),
+    advice.length > 0 && section("Advice", h("div", { class: "card" }, adviceList(advice))),
     section("This member", h("div", { class: "card" }, properties({
       Cluster: status.label,
       Release: status.version,

@@ -99,7 +99,7 @@ const COLUMNS = [
 ];
 
 /** @param {string} keyring empty for the core */
-export function policiesView(keyring) {
+export function policiesView(keyring = "") {
   const allowed = keyring ? may("console login") && may("console keys") : may("policy set");
   const open = keyring ? openWithAccess : openAction;
   /** @param {Json} row */

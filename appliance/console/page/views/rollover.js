@@ -39,6 +39,8 @@ const END = {
   title: "End rollover", label: "End", command: "smk rollover end", about: "This erases the previous SMK from every core.", confirm: "previous SMK",
 };
 
+export const ROLLOVER_FORMS = [START, ABORT, END];
+
 /** @param {Json} status */
 function render(status) {
   const { phase } = status;

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+// Listing, showing and removing applications.
+import { actionButton, rowButton } from "../action.js";
+import { may, read, rowsOf } from "../api.js";
+import { h } from "../dom.js";
+import { live } from "../live.js";
+import { list } from "../table.js";
+import { address, button, heading, link, properties, section, shortId } from "../widgets.js";
+import { addApplication, shareKeyring } from "./application_add.js";
+import { revoked } from "./clients.js";
+
+/** @param {string} name @returns {Action} */
+const remove = (name) => ({ title: `Remove ${name}`, label: "Remove", command: "app remove", args: { client: name }, confirm: name, result: revoked });
+
+export const applicationsView = () => [
+  heading("Applications", "An application is a client together with the keyrings that it uses.",
+    may("app add") && button("Add to existing keyring", shareKeyring),
+    may("app add") && may("keyring create") && button("Add application", addApplication, { class: "primary" })),
+  list({
+    name: "Applications",
+    load: rowsOf("app list"),
+    empty: "There are no applications yet.",
+    columns: [
+      { title: "Name", field: "name", cell: ({ name }) => link("application", name) },
+      { title: "Keyrings", field: "keyrings" },
+      { title: "Certificate expires", field: "certificate_ends" },
+    ],
+    actions: ({ name }) => rowButton(remove(name)),
+  }),
+];
+
+/** @param {string} name */
+export const applicationView = (name) => [
+  heading(name, "Application", actionButton({ ...remove(name), after: () => location.assign(address("applications")) })),
+  live(() => read("app show", { client: name }), (app) => h("div", { class: "card" }, properties({
+    State: app.state, "Client ID": shortId(app.client), "Certificate expires": app.certificate_ends,
+  }))),
+  section("Keyrings", list({
+    name: "Keyrings",
+    load: rowsOf("app show", { client: name }),
+    empty: "No keyring is assigned to this application.",
+    columns: [
+      { title: "Keyring", field: "label", cell: ({ label }) => link(may("console keys") ? "keys" : "keyring", label) },
+      { title: "PKCS#11 slot", field: "slot", cell: ({ slot }) => String(slot) },
+      { title: "Objects", field: "objects", numeric: true },
+    ],
+  })),
+];

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+// One key: its attributes, settings and versions.
+import { actionButton } from "../action.js";
+import { fill, h } from "../dom.js";
+import { duration, time } from "../format.js";
+import { keyLine, withLogin } from "../keyring_login.js";
+import { live } from "../live.js";
+import { list } from "../table.js";
+import { badge, button, heading, link, properties, section, shortId } from "../widgets.js";
+import { trials } from "./key_trial.js";
+import { downloads, rotate, typeOf } from "./keys.js";
+
+const HOUR_S = 3600;
+const DAY_S = 86400;
+
+/** The settings of a key that has never been rotated or configured. */
+const UNSET = { rotate_period_s: 0, min_decryption_version: 1, min_encryption_version: 0 };
+
+/** @param {number} seconds */
+function period(seconds) {
+  if (seconds === 0) return "never";
+  return seconds % DAY_S === 0 ? `${seconds / DAY_S}d` : `${Math.round(seconds / HOUR_S)}h`;
+}
+
+/**
+ * Only edited fields are sent, so that the form does not undo somebody else's change.
+ * @param {Keys} keys @param {Json} key @returns {Action}
+ */
+function configure(keys, key) {
+  /** @type {Field[]} */
+  const fields = [
+    { name: "rotate_every", label: "Rotate every", value: period(key.rotate_period_s),
+      hint: "A gateway, or “ringkeep key rotate --if-due” on a timer, carries out the rotation.",
+      check: (value) => !/^(\d+[hd]|never|0)$/.test(value) && "Enter hours or days, such as 12h or 90d, or never." },
+    { name: "min_decryption", label: "Oldest version that decrypts and verifies", type: "number", value: String(key.min_decryption_version) },
+    { name: "min_encryption", label: "Oldest version that encrypts and signs", type: "number", value: String(key.min_encryption_version),
+      hint: "With 0, every version that decrypts may also encrypt." },
+    { name: "deletion", label: "Deletion", choices: { deny: "Denied", allow: "Allowed" }, value: key.deletion_allowed ? "allow" : "deny" },
+  ];
+  for (const field of fields.filter(({ type }) => type === "number")) {
+    field.check = (value) => Number(value) > key.latest_version && `The latest version is ${key.latest_version}.`;
+    field.errors = ["USAGE"];
+  }
+  /** @param {Json} values */
+  const edited = (values) => Object.fromEntries(fields.filter(({ name, value }) => values[name] !== value).map(({ name }) => [name, values[name]]));
+  return {
+    title: "Change settings",
+    label: "Change",
+    command: "console keys",
+    about: "The command line, the C API and the gateway obey these settings. A PKCS#11 application can use any version that exists.",
+    fields,
+    line: (values) => keyLine(keys, "key config", key.name, edited(values)),
+    send: (values) => keys.call("config", { name: key.name, ...edited(values) }),
+  };
+}
+
+/** @param {Json} key */
+const attributes = (key) => properties({
+  Type: `${typeOf({ type: key.algorithm, bits: key.bits })} ${key.class}`,
+  Usage: key.usage.join(", "),
+  Extractable: key.class !== "public key" && (key.extractable ? "yes" : "no"),
+  Origin: key.generated_here ? "generated in a core" : "imported or derived",
+  "Bound to module": key.module,
+  CKA_ID: key.id && h("code", {}, key.id),
+});
+
+/** @param {Json} key */
+const settings = (key) => properties({
+  Rotation: key.rotate_period_s > 0 ? `every ${duration(key.rotate_period_s * 1000)}` : "manual",
+  "Next rotation": key.next_rotation && time(key.next_rotation),
+  "Decrypts and verifies": `from version ${key.min_decryption_version}`,
+  "Encrypts and signs": `from version ${Math.max(key.min_encryption_version, key.min_decryption_version)}`,
+  Deletion: "deletion_allowed" in key && (key.deletion_allowed ? "allowed" : "denied"),
+});
+
+/** @param {Json} key @param {number} version */
+function stateOf(key, version) {
+  if (version === key.latest_version) return badge("good", "latest");
+  if (version < key.min_decryption_version) return badge("warning", "retired");
+  return badge("neutral", version < key.min_encryption_version ? "decrypts and verifies only" : "usable");
+}
+
+/** @param {Json} key @param {number} version */
+const labelOf = (key, version) => (version === 1 ? key.name : `${key.name}@${version}`);
+
+/** @param {Keys} keys @param {Json} key */
+const versions = (keys, key) => list({
+  name: "Versions",
+  fixed: true,
+  load: ({ offset, limit }) => Promise.resolve({ rows: [...key.versions].reverse().slice(offset, offset + limit), total: key.versions.length }),
+  empty: "This key has no version yet.",
+  columns: [
+    { title: "Version", field: "version" },
+    { title: "State", cell: ({ version }) => stateOf(key, version) },
+    { title: "PKCS#11 label", cell: ({ version }) => labelOf(key, version) },
+    { title: "Created", cell: ({ created }) => created && time(created) },
+    { title: "Object ID", cell: ({ object }) => shortId(object) },
+  ],
+  actions: ({ version, object }) => key.class === "private key" && downloads(keys, { label: labelOf(key, version), object }),
+});
+
+/**
+ * A key has a `name`, settings and versions only if its label is unique.
+ * @param {Keys} keys @param {Json} key
+ */
+function details(keys, key) {
+  const manages = keys.role !== "cu";
+  return [
+    h("div", { class: "columns" },
+      section("Attributes", h("div", { class: "card" }, attributes(key))),
+      key.name && section("Settings", h("div", { class: "card" }, settings(key)), manages && actionButton(configure(keys, key)))),
+    key.name && section("Versions", versions(keys, key), manages && button("Rotate", () => rotate(keys, key.name))),
+  ];
+}
+
+/** @param {string} keyring @param {string} name a label or an object ID */
+export function keyView(keyring, name) {
+  const head = heading(name, ["A key in the keyring ", link("keys", keyring)]);
+  return [head, withLogin(keyring, (keys) => {
+    const trial = h("div"); // outside the part that reloads, so that a ciphertext can be tried again after a rotation
+    return h("div", { class: "stack" }, live(() => keys.call("show", { name }), (key) => {
+      fill(head.getElementsByTagName("h1")[0], key.name || key.label || name);
+      if (!trial.hasChildNodes()) fill(trial, trials(keys, key));
+      return details(keys, { ...UNSET, ...key });
+    }), trial);
+  })];
+}

@@ -1,0 +1,154 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Everyday tasks on one member: applications, one key's page, reading the audit log, following advice and unsealing."""
+import base64
+import json
+
+from browser import wait
+from page import CO, DIR, MARKUP, PO, check, cli, confirm, has, password, rows, run, same, sh
+
+NAME, TEXT = "-a/b?c é <i>", f" première ligne\n{MARKUP} "
+
+
+def demo(command, *arguments):
+    return sh('client --json --pin-file "$(pin demo)" ' + command + ' "$@"', *arguments)
+
+
+def field(page, name):
+    return page.value(f"probe.all('[name={name}]')[0].value")
+
+
+def applications(page):
+    page.sign_in()
+    page.press("Applications")
+    page.form("Add application", {"First key": "tls", **PO, **CO})
+    for name in ("../web", "demo", "demo-client"):
+        page.submit({"Name": name})
+        same(f"the name {name} is refused, and nothing is created", (list(page.errors()), list(rows("keyring list", "label"))), (["Name"], ["demo"]))
+    page.submit({"Name": "web", "PO password": "not the PO's password"})
+    same("a wrong PO password is reported beside its field", list(page.errors()), ["PO password"])
+    page.inspect("form-application")
+    page.submit(PO)
+    page.inspect("form-application-done")
+    officer = page.downloaded("web.officer.pin").read_text()
+    sh('cp "$1" . && echo hello >FILE && PATH=$BUILD:$PATH && set -e\n' + "\n".join(page.texts("pre")), page.downloaded("web.tar"))
+    page.secrets |= {officer, (DIR / "web/pin").read_text()}
+    page.dismiss()
+    web = '"$BUILD/ringkeep" --config web/ringkeep.conf --pin-file web/pin'
+    same("the form's lines make a signature", sh(f"{web} key export-public web tls | openssl dgst -verify /dev/stdin -signature FILE.sig FILE"), "Verified OK")
+    has("the application cannot destroy its key", sh(f"! {web} --json key destroy web tls"), '"ROLE"')
+    check("the application lacks the officer's password", officer.encode() not in (DIR / "web.tar").read_bytes())
+    same("only the application keeps the keyring", list(rows("keyring clients web", "name")), ["web"])
+    page.form("Add to existing keyring")
+    page.submit({"Name": "web2", "Keyring": "demo", **PO})
+    has("a keyring without a Crypto User is refused", page.errors()["Keyring"], "no Crypto User")
+    page.finish({"Keyring": "web"})
+    has("a second application shares the keyring", sh(f'tar xf "$1" && {web.replace("web/", "web2/", 1)} key list web', page.downloaded("web2.tar")), "tls")
+    same("the applications are listed", page.texts("tbody th"), ["demo-client", "web", "web2"])
+    page.inspect("full-applications")
+    page.press("web2")
+    page.shows("PKCS#11 slot")
+    page.inspect("full-application")
+    page.act("Remove web2", {**confirm("web2"), **PO})
+    same("removing an application keeps its keys", (set(rows("app list", "name")), rows("keyring list", "label")["web"]["objects"]), ({"demo-client", "web"}, 2))
+
+
+def secret_key(page):
+    demo("--type aes:256 -- key create demo", NAME)
+    page.go("keys/demo")
+    page.form("Log in")
+    page.submit(PO)
+    page.finish({"Keyring password": password("demo")})
+    page.press(NAME)
+    page.fill({"Text to encrypt": TEXT})
+    page.press("Encrypt")
+    (DIR / "ciphertext").write_bytes(base64.b64decode(field(page, "ciphertext")))
+    demo("--in ciphertext --out plaintext decrypt demo")
+    same("the command line decrypts the page's ciphertext", (DIR / "plaintext").read_text(), TEXT)
+    page.act("Rotate")
+    page.press("Decrypt")
+    same("after a rotation, the page shows two versions and still decrypts", (page.texts("tbody th"), page.texts("pre")[0]), (["2", "1"], TEXT))
+    page.form("Change settings")
+    page.submit({"Rotate every": "soon", "Oldest version that decrypts and verifies": "3"})
+    same("invalid settings are reported beside their fields", len(page.errors()), 2)
+    page.inspect("form-key-settings")
+    demo("--deletion allow -- key config demo", NAME)
+    page.finish({"Rotate every": "90d", "Oldest version that decrypts and verifies": "2"})
+    key = json.loads(demo("-- key show demo", NAME))
+    same("only the edited settings change", (key["rotate_period_s"], key["min_decryption_version"], key["deletion_allowed"]), (90 * 86400, 2, True))
+    page.press("Decrypt")
+    check("a retired version no longer decrypts", page.texts(".badge") == ["latest", "retired"] and "version" in page.texts(".notice.critical")[0], page.text())
+    page.inspect("full-secret-key")
+    page.fill({"Ciphertext in base64": "bm9uc2Vuc2U="})
+    page.press("Decrypt")
+    has("another program's ciphertext is explained", page.text(), "The ciphertext was not written by")
+
+
+def signing_keys(page):
+    sh("make_key plain")
+    for kind in ("ed25519", "hmac:256", "rsa:2048"):
+        demo(f"key create demo {kind} --type {kind}")
+    for name in ("ed25519", "hmac:256", "rsa:2048", "plain"):
+        page.go("keys/demo")
+        page.press(name)
+        page.fill({"Text to sign": TEXT})
+        page.press("Sign")
+        page.press("Verify")
+        same(f"{name} signs and verifies", (page.texts("h1"), page.texts(".notice")), ([name], ["The signature is valid."]))
+    page.inspect("full-signing-key")
+    page.fill({"Text to sign": "another text"})
+    same("an edit withdraws the verdict", page.texts(".notice"), [])
+    page.press("Verify")
+    has("another text does not verify", page.texts(".notice.critical")[0], "does not match")
+    page.go("key/demo/missing")
+    has("a missing key is named", page.texts(".notice.critical")[0], "missing")
+
+
+def audit(page):
+    def search(terms):
+        return wait(terms, lambda: page.submit({"Search terms": terms}) or page.texts("tbody tr"))
+    page.go("audit")
+    page.inspect("full-audit-names")
+    has("a row names its keyring, key and client", search('"key rotated"')[0], "keyring demo", f"key {NAME}", "client console-m1")
+    has("a login reveals the label of an ordinary key", search('"key pair made" keyring=demo')[-1], "key plain", "client demo-client")
+    has("a refused key action reads as refused", search("note=action=decrypt result=KEY_VERSION")[0], "decrypt refused", f"key {NAME}")
+    sh('! "$BUILD/ringkeep" --config web/ringkeep.conf keyring passwd web --pin-file "$(pin demo)" --new-pin-file "$(pin co)"')
+    has("a change that the core refused reads as refused", search("client=web result=PIN_INCORRECT")[0],
+        "Password of a keyring not changed", "refused", "wrong password", "keyring web", "client web")
+    search("class=keymanage")
+    page.inspect("full-audit-keys")
+
+
+def advice(page):
+    sh("admin m1 backup key 1 ann --out shares --po-pin-file \"$(pin po)\"")
+    page.go("overview")
+    page.inspect("full-advice")
+    page.act("Create a backup")
+    same("advice opens the form that follows it", (len(rows("backup list", "backup")), page.value("location.hash")), (1, "#/backups"))
+
+
+def unseal(page):
+    sh('admin m1 account create mona monitor --po-pin-file "$(pin po)"; stop_member m1; start_member m1; wait_ok 60 m1 member_is m1 sealed')
+    page.sign_in("mona")
+    check("a monitor sees that the member is sealed, but no form", "is sealed" in page.text() and not page.texts("main button, main a"), page.text())
+    page.sign_in()
+    page.inspect("failing-sealed")
+    page.form("Unseal this member")
+    page.submit({"CO password": "not the CO's password"})
+    same("a wrong password leaves the member sealed", (list(page.errors()), cli("status")["state"]), (["CO password"], "sealed"))
+    page.dismiss()
+    page.act("Unseal", CO)
+    page.shows("Healthy")
+    has("the CO unseals the member, and its keys work", demo("--in plaintext sign demo plain"), "signature")
+
+
+def encrypted_audit(page):
+    cli("audit note", "before encryption")
+    sh('for command in "auditor init" "audit encryption on --out auditor.key"; do admin m1 $command --auditor-pin-file "$(pin demo)" || exit; done')
+    cli("audit note", "after encryption")
+    wait("an encrypted record", lambda: page.go("audit") or "are encrypted" in page.text())
+    check("the page shows the plain records, and says that others are encrypted", "before encryption" in page.text() and "after encryption" not in page.text())
+    page.inspect("full-audit-encrypted")
+    has("its command line reads them with the Auditor's key", sh('ringkeep() { admin m1 "$@"; }; ' + page.texts("pre")[0]), "after encryption")
+
+
+run(applications, secret_key, signing_keys, audit, advice, unseal, encrypted_audit)
