@@ -8,39 +8,15 @@ gateway() { "$BUILD/ringkeep-gateway" --config "$DIR/$1/gateway.conf" "${@:2}"; 
 gateway_pid() {
     local pid
     pid=$(cat "$DIR/$1/gateway.pid" 2>/dev/null) || return 1
-    grep -qzxF -- "$DIR/$1/gateway.conf" "/proc/$pid/cmdline" 2>/dev/null && printf '%s\n' "$pid"
+    grep -qzxF -e "$DIR/$1/gateway.conf" -e "$(realpath "$DIR/$1")/gateway.conf" "/proc/$pid/cmdline" 2>/dev/null &&
+        printf '%s\n' "$pid"
 }
 
-# Creates a CA and the gateway's certificate. The CA's key is then deleted, so it can certify nothing else.
-gateway_certify() (
-    local new=(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 825)
-    cd "$DIR/$1" && umask 077 &&
-        "${new[@]}" -subj "/CN=Ringkeep $1 CA" -addext keyUsage=critical,keyCertSign -keyout ca.key -out ca.crt &&
-        "${new[@]}" -subj /CN=localhost -CA ca.crt -CAkey ca.key -addext basicConstraints=CA:FALSE \
-            -addext subjectAltName=DNS:localhost,IP:127.0.0.1 -keyout tls.key -out tls.crt &&
-        rm ca.key
+gateway_configure() ( # gateway_configure NAME PORT: transit at PORT, monitoring at PORT + 1
+    install -d -m 700 "$DIR/$1" && cd "$DIR/$1" || return
+    [ -f gateway.conf ] || "$BUILD/ringkeep-gateway" --config gateway.conf setup --no-start --address "127.0.0.1:$2" \
+        --keyring demo --client ../client/ringkeep.conf --pin-file ../secrets/demo.pin >/dev/null
 )
-
-gateway_configure() { # gateway_configure NAME PORT: transit at PORT, monitoring at PORT + 1
-    local output
-    install -d -m 700 "$DIR/$1"
-    [ -s "$DIR/$1/tls.crt" ] || output=$(gateway_certify "$1" 2>&1) || fail "cannot create a certificate: $output"
-    [ -f "$DIR/$1/gateway.conf" ] || cat >"$DIR/$1/gateway.conf" <<EOF
-[gateway]
-client = ../client/ringkeep.conf
-access_log = access.log
-[transit]
-listen = 127.0.0.1:$2
-certificate = tls.crt
-key = tls.key
-[monitoring]
-listen = 127.0.0.1:$(($2 + 1))
-[mount]
-name = transit
-keyring = demo
-pin_file = ../secrets/demo.pin
-EOF
-}
 
 gateway_has_settled() { grep -q 'serving keyring' "$DIR/$1/gateway.log" || ! kill -0 "$2"; }
 gateway_start() {

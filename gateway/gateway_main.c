@@ -18,6 +18,8 @@
 #include "gateway/kms/kms.h"
 #include "gateway/limits.h"
 #include "gateway/services.h"
+#include "gateway/setup/application.h"
+#include "gateway/setup/setup.h"
 
 #define EXIT_USAGE 2
 #define STOP_POLL_MS 50u
@@ -40,13 +42,15 @@ struct process {
 
 static const char usage[] =
     "usage: ringkeep-gateway [--config FILE]\n"
-    "       ringkeep-gateway [--config FILE] check\n"
+    "       ringkeep-gateway [--config FILE] setup [OPTION ..]\n"
+    "       ringkeep-gateway [--config FILE] check [--quiet]\n"
     "       ringkeep-gateway [--config FILE] root-token [--ttl DURATION]\n"
     "       ringkeep-gateway [--config FILE] revoke-tokens\n"
     "       ringkeep-gateway [--config FILE] kmip-import KEYS.json [--owner CERTIFICATE]\n"
     "       ringkeep-gateway [--config FILE] kmip-assign ID|SUBJECT|unowned --owner CERTIFICATE\n\n"
-    "Serves Ringkeep's keyrings over the network. FILE defaults to "
-    "/etc/ringkeep-gateway/gateway.conf.\n"
+    "Serves Ringkeep's keyrings over the network. FILE defaults to " SERVICE_CONFIG ".\n"
+    "  setup          Create a keyring, a client, a certificate and FILE, and start the\n"
+    "                 gateway. It keeps what exists, so repeat it to resume\n"
     "  check          Check all that a start needs, log in to every mount, and list the\n"
     "                 registered KMIP keys that Get cannot return\n"
     "  root-token     Print a new transit token that may do everything. It expires after\n"
@@ -54,7 +58,18 @@ static const char usage[] =
     "  revoke-tokens  Revoke every token and secret id, for example after a restore\n"
     "  kmip-import    Import another KMIP server's objects with their identifiers and names\n"
     "  kmip-assign    Give the client with CERTIFICATE one KMIP object, all those of an earlier\n"
-    "                 SUBJECT, or all without an owner\n";
+    "                 SUBJECT, or all without an owner\n\n"
+    "Options of setup:\n"
+    "  --address HOST[:PORT]  Where applications reach the gateway (default: 127.0.0.1:8200)\n"
+    "  --monitoring IP:PORT   For health checks (default: the next port, on 127.0.0.1)\n"
+    "  --keyring LABEL        The keyring to create or use (default: transit)\n"
+    "  --pin-file FILE        The password of an existing keyring\n"
+    "  --name NAME            The name of the new client (default: gateway-HOSTNAME)\n"
+    "  --client FILE          Use the registered client with this ringkeep.conf instead\n"
+    "  --no-start             Only write the files\n"
+    "As for 'ringkeep app add': --member, --via, --socket, --pins, --secrets, --po-pin-file,\n"
+    "--co-pin-file and --policy.\n\n"
+    "Example: ringkeep-gateway setup --address gateway.example.com --member admin@m1\n";
 
 static void on_stopping(uv_timer_t *timer)
 {
@@ -183,7 +198,7 @@ static void wipe_and_free(void *memory)
     free(memory);
 }
 
-static enum err set_up(struct process *p, const char *path)
+static enum err prepare_process(void)
 {
     struct rlimit files;
     (void)prctl(PR_SET_DUMPABLE, 0);
@@ -197,8 +212,11 @@ static enum err set_up(struct process *p, const char *path)
         (void)setrlimit(RLIMIT_NOFILE, &files);
     }
     json_set_alloc_funcs(malloc, wipe_and_free);
-    log_init("gateway", LOG_LEVEL_INFO, false);
-    TRY(crypt_init());
+    return crypt_init();
+}
+
+static enum err open_mounts(struct process *p, const char *path)
+{
     TRY(gateway_config_read(path, &p->config));
     p->gateway.config = &p->config;
     p->gateway.config_path = path;
@@ -209,46 +227,127 @@ static enum err set_up(struct process *p, const char *path)
     return ERR_OK;
 }
 
-int main(int count, char **arguments)
+struct arguments {
+    const char *path, *command, *operand, *ttl, *owner;
+    uint64_t ttl_s;
+    bool quiet, has_setup_option;
+    struct setup_options setup;
+};
+
+static bool is(const struct arguments *a, const char *command)
 {
-    static const struct option options[] = {
-        { "config", required_argument, NULL, 'c' }, { "ttl", required_argument, NULL, 't' },
-        { "owner", required_argument, NULL, 'o' },  { "help", no_argument, NULL, 'h' },
-        { "version", no_argument, NULL, 'v' },      { 0 }
-    };
-    static struct process p;
-    const char *path = "/etc/ringkeep-gateway/gateway.conf", *ttl = NULL, *owner = NULL;
-    uint64_t ttl_s = LIMIT_GATEWAY_TOKEN_S;
-    for (int option; (option = getopt_long(count, arguments, "h", options, NULL)) != -1;) {
+    return strcmp(a->command, command) == 0;
+}
+
+static bool take_setup_option(struct setup_options *o, int option, const char *name)
+{
+    char *passed = NULL; /* needed until the process exits */
+    switch (option) {
+        case 'a': o->address = optarg; return true;
+        case 'm': o->monitoring = optarg; return true;
+        case 'k': o->keyring = optarg; return true;
+        case 'p': o->pin_file = optarg; return true;
+        case 'n': o->name = optarg; return true;
+        case 'l': o->client = optarg; return true;
+        case 's': o->no_start = true; return true;
+        case 'r': break;
+        default: return false;
+    }
+    if (o->passed_count == LIMIT_SETUP_ARGUMENTS ||
+        asprintf(&passed, "--%s=%s", name, optarg) < 0) {
+        return false;
+    }
+    o->passed[o->passed_count++] = passed;
+    return true;
+}
+
+static bool parse(int count, char **words, struct arguments *a)
+{
+#define VALUED(name, code)                                                                         \
+    {                                                                                              \
+        name, required_argument, NULL, code                                                        \
+    }
+    static const struct option options[] = { VALUED("config", 'c'),
+                                             VALUED("ttl", 't'),
+                                             VALUED("owner", 'o'),
+                                             VALUED("address", 'a'),
+                                             VALUED("monitoring", 'm'),
+                                             VALUED("keyring", 'k'),
+                                             VALUED("pin-file", 'p'),
+                                             VALUED("name", 'n'),
+                                             VALUED("client", 'l'),
+                                             VALUED("member", 'r'),
+                                             VALUED("via", 'r'),
+                                             VALUED("socket", 'r'),
+                                             VALUED("pins", 'r'),
+                                             VALUED("secrets", 'r'),
+                                             VALUED("po-pin-file", 'r'),
+                                             VALUED("co-pin-file", 'r'),
+                                             VALUED("policy", 'r'),
+                                             { "no-start", no_argument, NULL, 's' },
+                                             { "quiet", no_argument, NULL, 'q' },
+                                             { "help", no_argument, NULL, 'h' },
+                                             { "version", no_argument, NULL, 'v' },
+                                             { 0 } };
+    bool valid = true;
+    for (int option, row = 0;
+         valid && (option = getopt_long(count, words, "h", options, &row)) != -1;) {
         switch (option) {
-            case 'c': path = optarg; break;
-            case 't': ttl = optarg; break;
-            case 'o': owner = optarg; break;
-            case 'h': return fputs(usage, stdout) < 0;
-            case 'v': return puts("ringkeep-gateway " RINGKEEP_VERSION) < 0;
-            default: (void)fputs(usage, stderr); return EXIT_USAGE;
+            case 'c': a->path = optarg; break;
+            case 't': a->ttl = optarg; break;
+            case 'o': a->owner = optarg; break;
+            case 'q': a->quiet = true; break;
+            case 'h': exit(fputs(usage, stdout) < 0);
+            case 'v': exit(puts("ringkeep-gateway " RINGKEEP_VERSION) < 0);
+            default:
+                valid = a->has_setup_option =
+                    take_setup_option(&a->setup, option, options[row].name);
         }
     }
-    const char *command = optind + 1 == count ? arguments[optind] : "";
-    const bool issues = strcmp(command, "root-token") == 0, checks = strcmp(command, "check") == 0;
-    const bool revokes = strcmp(command, "revoke-tokens") == 0;
-    const bool imports = optind + 2 == count && strcmp(arguments[optind], "kmip-import") == 0;
-    const bool assigns = optind + 2 == count && strcmp(arguments[optind], "kmip-assign") == 0;
-    if ((optind < count && !issues && !checks && !revokes && !imports && !assigns) ||
-        (owner != NULL && !imports && !assigns) ||
-        (ttl != NULL && (!issues || !duration_parse(ttl, &ttl_s)))) {
+    a->command = optind < count ? words[optind] : "";
+    const bool kmip = is(a, "kmip-import") || is(a, "kmip-assign");
+    const bool plain = is(a, "setup") || is(a, "check") || is(a, "root-token") ||
+                       is(a, "revoke-tokens") || is(a, "app");
+    a->operand = kmip ? words[optind + 1] : NULL;
+    return valid &&
+           count - optind == (kmip    ? 2
+                              : plain ? 1
+                                      : 0) &&
+           (a->owner == NULL || kmip) && (!a->has_setup_option || is(a, "setup")) &&
+           (a->ttl == NULL || (is(a, "root-token") && duration_parse(a->ttl, &a->ttl_s)));
+}
+
+static enum err run(struct process *p, const struct arguments *a)
+{
+    if (is(a, "check") || is(a, "root-token") || is(a, "revoke-tokens") || is(a, "app")) {
+        TRY(setup_become_service(a->path));
+    }
+    TRY(prepare_process());
+    if (is(a, "setup")) {
+        (void)setvbuf(stdout, NULL, _IOLBF, 0);
+        TRY(setup_files(a->path, &a->setup, &p->config));
+        return a->setup.no_start ? ERR_OK : setup_start(a->path, &p->config);
+    }
+    TRY(open_mounts(p, a->path));
+    return is(a, "root-token")      ? print_root_token(&p->gateway, a->ttl_s)
+           : is(a, "kmip-import")   ? kmip_admin_import(&p->gateway, a->operand, a->owner)
+           : is(a, "kmip-assign")   ? kmip_admin_assign(&p->gateway, a->operand, a->owner)
+           : is(a, "revoke-tokens") ? revoke_tokens(&p->gateway)
+           : is(a, "app")           ? application_command(&p->gateway)
+           : is(a, "check")         ? check(p)
+                                    : serve(p);
+}
+
+int main(int count, char **words)
+{
+    static struct process p;
+    static struct arguments a = { .path = SERVICE_CONFIG, .ttl_s = LIMIT_GATEWAY_TOKEN_S };
+    if (!parse(count, words, &a)) {
         (void)fputs(usage, stderr);
         return EXIT_USAGE;
     }
-    enum err e = set_up(&p, path);
-    if (e == ERR_OK) {
-        e = issues    ? print_root_token(&p.gateway, ttl_s)
-            : imports ? kmip_admin_import(&p.gateway, arguments[optind + 1], owner)
-            : assigns ? kmip_admin_assign(&p.gateway, arguments[optind + 1], owner)
-            : revokes ? revoke_tokens(&p.gateway)
-            : checks  ? check(&p)
-                      : serve(&p);
-    }
+    log_init("gateway", a.quiet ? LOG_LEVEL_WARN : LOG_LEVEL_INFO, false);
+    const enum err e = run(&p, &a);
     if (e == ERR_NOMEM) {
         log_error("cannot start: out of memory or threads");
     }

@@ -49,6 +49,11 @@
 #define LIMIT_GATEWAY_TOKEN_S 3600u        /* default lease of a login */
 #define LIMIT_GATEWAY_TOKEN_MAX_S 2764800u /* default maximum lifetime: 32 days */
 
+/* `setup` and applications */
+#define LIMIT_SETUP_ARGUMENTS 32u /* passed on to `ringkeep` */
+#define LIMIT_SETUP_FILE 1048576u /* bytes of a CA file, or of a request from `ringkeep app` */
+#define LIMIT_SETUP_START_MS 60000u
+
 /* Login methods and their issuers */
 #define LIMIT_LOGIN_METHODS 256u
 #define LIMIT_ISSUER_REFRESH_MS 60000u /* a login fetches keys that are older */

@@ -25,6 +25,7 @@
 #include "base/crypt/x509_chain.h"
 #include "base/crypt/x509_spki.h"
 #include "base/file.h"
+#include "base/limits.h"
 #include "base/syserr.h"
 
 #define FILE_LIMIT 65536u
@@ -203,9 +204,16 @@ enum err x509_make_identity(const char *key_path, const char *cert_path, const c
     return make_identity(key_path, cert_path, name, NULL);
 }
 
-enum err x509_make_loopback_identity(const char *key_path, const char *cert_path)
+enum err x509_make_server_identity(const char *key_path, const char *cert_path, const char *host)
 {
-    return make_identity(key_path, cert_path, "localhost", "DNS:localhost,IP:127.0.0.1");
+    char hosts[LIMIT_ADDRESS + 64] = "DNS:localhost,IP:127.0.0.1";
+    const size_t used = strlen(hosts);
+    if (strcmp(host, "localhost") != 0 && strcmp(host, "127.0.0.1") != 0) {
+        const bool is_ip = strchr(host, ':') != NULL || host[strspn(host, "0123456789.")] == '\0';
+        (void)snprintf(hosts + used, sizeof hosts - used, ",%s:%s", is_ip ? "IP" : "DNS", host);
+    }
+    return make_identity(key_path, cert_path, strlen(host) <= ub_common_name ? host : "localhost",
+                         hosts);
 }
 
 enum err x509_key_spki(const char *key_path, struct buf *spki_der, uint8_t hash[X509_SPKI_HASH])

@@ -147,6 +147,7 @@ enum err cli_apply(struct cli *s);
 enum err cli_app_add(struct cli *s);
 enum err cli_app_password(struct cli *s);
 enum err cli_app_user(struct cli *s);
+enum err cli_app_transit(struct cli *s); /* any `app` command with --transit */
 enum err cli_dev(struct cli *s);
 enum err cli_init(struct cli *s);
 enum err cli_cluster_create(struct cli *s);

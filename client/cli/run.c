@@ -50,6 +50,9 @@ static enum err run_command(struct cli *s)
     if (s->options.help) {
         return cli_help(s);
     }
+    if (s->options.transit && option_is_own(s->command, "transit")) {
+        return cli_app_transit(s); /* it needs neither a member nor an account */
+    }
     TRY(rights_check(s));
     TRY(ped_check_options(s));
     const cli_command_cb run = s->command->run == NULL ? admin_command_run : s->command->run;

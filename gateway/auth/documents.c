@@ -156,6 +156,7 @@ enum err document_read(struct call *c)
     TRY(json_object_update(document, fixed) == 0 ? ERR_OK : ERR_NOMEM);
     (void)json_object_del(document, "role_id"); /* readable only at role-id, under its own ACL */
     (void)json_object_del(document, "instance");
+    (void)json_object_del(document, "application");
     (void)json_object_del(document, "token_reviewer_jwt");
     return call_data(c, json_incref(document));
 }

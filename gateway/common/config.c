@@ -5,13 +5,16 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
+#include "base/address.h"
 #include "base/bytes.h"
 #include "base/config.h"
 #include "base/log.h"
 #include "client/ringkeep.h"
 #include "gateway/limits.h"
 
+#define LOCALHOST "localhost:"
 #define MOUNT_KEYS 5u
 #define TEXT(in, name, field)                                                                      \
     {                                                                                              \
@@ -47,6 +50,7 @@ static enum err read_keys(const char *path, struct gateway_config *c)
         TEXT("gateway", "access_log", c->access_log),
         TEXT("monitoring", "listen", c->monitoring),
         TEXT("transit", "listen", c->transit.listen),
+        TEXT("transit", "url", c->transit.url),
         TEXT("transit", "certificate", c->transit.certificate),
         TEXT("transit", "key", c->transit.key),
         TEXT("transit", "auth_mount", c->transit.auth_mount),
@@ -131,6 +135,45 @@ bool gateway_is_within(const char *path, const char *prefix)
     return strncmp(path, prefix, size) == 0 && (path[size] == '/' || path[size] == '\0');
 }
 
+const char *gateway_numeric(const char *address, char out[LIMIT_ADDRESS])
+{
+    if (strncasecmp(address, LOCALHOST, strlen(LOCALHOST)) != 0) {
+        return address;
+    }
+    (void)snprintf(out, LIMIT_ADDRESS, "127.0.0.1:%s", address + strlen(LOCALHOST));
+    return out;
+}
+
+const char *gateway_beside(const char *file, const char *name, char out[PATH_MAX])
+{
+    const char *slash = strrchr(file, '/');
+    (void)snprintf(out, PATH_MAX, "%.*s%s", slash == NULL ? 0 : (int)(slash - file) + 1, file,
+                   name);
+    return out;
+}
+
+bool gateway_is_wildcard(const char *host)
+{
+    return strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
+}
+
+const char *gateway_url(const struct gateway_config *c, char out[GATEWAY_URL])
+{
+    char host[LIMIT_ADDRESS] = "";
+    unsigned port = 0;
+    if (c->transit.url[0] != '\0') {
+        const size_t size = strlen(c->transit.url);
+        memcpy(out, c->transit.url, size + 1);
+        out[out[size - 1] == '/' ? size - 1 : size] = '\0';
+    } else if (address_split(c->transit.listen, host, sizeof host, &port) == ERR_OK &&
+               gateway_is_wildcard(host) && gethostname(host, sizeof host - 1) == 0) {
+        (void)snprintf(out, GATEWAY_URL, "https://%s:%u", host, port);
+    } else {
+        (void)snprintf(out, GATEWAY_URL, "https://%s", c->transit.listen);
+    }
+    return out;
+}
+
 static bool has_mount(const struct gateway_config *c, const char *name)
 {
     for (size_t i = 0; i < c->mount_count; i++) {
@@ -189,6 +232,9 @@ static const char *problem_of(const struct gateway_config *c)
     }
     if (listens != (c->transit.certificate[0] != '\0') || listens != (c->transit.key[0] != '\0')) {
         return "[transit] needs listen, certificate and key";
+    }
+    if (c->transit.url[0] != '\0' && !bytes_start_with(bytes_of_text(c->transit.url), "https://")) {
+        return "[transit] url must begin with https://";
     }
     return has_mount(c, c->transit.auth_mount) ? NULL : "auth_mount is not the name of a mount";
 }

@@ -4,6 +4,7 @@
 #ifndef RINGKEEP_GATEWAY_COMMON_CONFIG_H
 #define RINGKEEP_GATEWAY_COMMON_CONFIG_H
 
+#include <limits.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -13,6 +14,9 @@
 
 #define GATEWAY_PATH 1024u
 #define GATEWAY_NAME 65u
+#define GATEWAY_URL (LIMIT_ADDRESS + 24u)
+#define GATEWAY_USUAL_MOUNT "transit" /* which Vault's clients assume */
+#define GATEWAY_CA_FILE "ca.crt"      /* beside the configuration: what applications must trust */
 
 struct gateway_mount_config {
     char name[GATEWAY_NAME], keyring[GATEWAY_NAME], role_name[8];
@@ -43,6 +47,7 @@ struct gateway_config {
     char monitoring[LIMIT_ADDRESS];
     struct {
         char listen[LIMIT_ADDRESS], certificate[GATEWAY_PATH], key[GATEWAY_PATH];
+        char url[GATEWAY_URL];              /* may be empty; see gateway_url */
         char auth_mount[GATEWAY_NAME];      /* the mount that stores tokens, policies and roles */
         char service_account[GATEWAY_PATH]; /* the directory of a pod's token and ca.crt */
         struct gateway_proxy_config proxies, forwarders;
@@ -61,6 +66,15 @@ bool gateway_is_name(const char *name);
 bool gateway_is_path(const char *path);
 /* Whether `path` is `prefix`, or continues it with a slash. */
 bool gateway_is_within(const char *path, const char *prefix);
+
+/* Composes the path of `name` in the directory of `file`, and returns `out`. */
+const char *gateway_beside(const char *file, const char *name, char out[PATH_MAX]);
+/* Returns the address, or `out` with 127.0.0.1 in place of localhost. */
+const char *gateway_numeric(const char *address, char out[LIMIT_ADDRESS]);
+/* Whether the host stands for all addresses of this machine. */
+bool gateway_is_wildcard(const char *host);
+/* Returns the URL at which applications reach the transit API. */
+const char *gateway_url(const struct gateway_config *c, char out[GATEWAY_URL]);
 
 /* Reads the file into `out`, which must be zeroed. Logs the cause of a failure. */
 enum err gateway_config_read(const char *path, struct gateway_config *out) MUST_USE;

@@ -2,11 +2,11 @@
 /* Sets up the listeners, for a start and for `check`. */
 #include "gateway/common/endpoint.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <libgen.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -20,7 +20,6 @@
 #include "base/syserr.h"
 #include "gateway/gateway.h"
 
-#define LOCALHOST "localhost:"
 #define CLAIM_TEXT 48u
 
 /* -- TLS and proxies -- */
@@ -185,20 +184,26 @@ static bool claim_path(const struct gateway *g, const char *path)
     return claim(g, name);
 }
 
+bool gateway_is_running(const struct gateway *g)
+{
+    const struct gateway_config *c = g->config;
+    const char *const addresses[] = { c->transit.listen, c->kmip.listen, c->monitoring };
+    char text[LIMIT_ADDRESS];
+    assert(g->checking);
+    for (size_t i = 0; i < sizeof addresses / sizeof addresses[0]; i++) {
+        if (strchr(addresses[i], ':') != NULL &&
+            claim_address(g, gateway_numeric(addresses[i], text))) {
+            return true;
+        }
+    }
+    return claim_path(g, c->kms.socket);
+}
+
 static enum err note_running(const char *address)
 {
     syserr_clear();
     log_info("a running gateway listens at %s, and must stop before this one starts", address);
     return ERR_OK;
-}
-
-static const char *numeric(const char *address, char out[LIMIT_ADDRESS])
-{
-    if (strncasecmp(address, LOCALHOST, strlen(LOCALHOST)) != 0) {
-        return address;
-    }
-    (void)snprintf(out, LIMIT_ADDRESS, "127.0.0.1:%s", address + strlen(LOCALHOST));
-    return out;
 }
 
 static bool covers(const char *host, const char *other)
@@ -211,8 +216,9 @@ static bool overlap(const char *one, const char *other)
 {
     char text[LIMIT_ADDRESS], host[2][LIMIT_ADDRESS];
     unsigned port[2];
-    return address_split(numeric(one, text), host[0], LIMIT_ADDRESS, &port[0]) == ERR_OK &&
-           address_split(numeric(other, text), host[1], LIMIT_ADDRESS, &port[1]) == ERR_OK &&
+    return address_split(gateway_numeric(one, text), host[0], LIMIT_ADDRESS, &port[0]) == ERR_OK &&
+           address_split(gateway_numeric(other, text), host[1], LIMIT_ADDRESS, &port[1]) ==
+               ERR_OK &&
            port[0] == port[1] && (covers(host[0], host[1]) || covers(host[1], host[0]));
 }
 
@@ -233,7 +239,7 @@ static enum err try_address(const struct gateway *g, const char *address)
 enum err gateway_listen(const struct gateway *g, const char *section, const char *address, int *fd)
 {
     char text[LIMIT_ADDRESS];
-    const char *at = numeric(address, text);
+    const char *at = gateway_numeric(address, text);
     *fd = -1;
     const enum err e = g->checking ? try_address(g, at) : net_listen(at, fd);
     if (e != ERR_OK) {

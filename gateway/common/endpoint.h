@@ -40,6 +40,8 @@ enum err gateway_listen_local(const struct gateway *g,
                               const char *section,
                               const char *path,
                               int *fd) MUST_USE;
+/* Whether a gateway with this configuration file listens. Requires g->checking. */
+bool gateway_is_running(const struct gateway *g);
 /* Tests whether the access log could be opened, without creating it. */
 enum err gateway_check_log(const char *path) MUST_USE;
 

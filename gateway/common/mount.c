@@ -69,12 +69,13 @@ enum err gateway_mount_open(struct gateway_mount *m, const struct gateway_mount_
 static enum err find_keyring(struct gateway_mount *m)
 {
     size_t count = 0, matches = 0;
-    struct ringkeep_slot *slots = calloc(LIMIT_KEYRINGS, sizeof(*slots));
+    struct ringkeep_slot *slots = calloc(LIMIT_ASSIGNMENTS_PER_CLIENT, sizeof(*slots));
     if (slots == NULL) {
         return ERR_NOMEM;
     }
-    const enum err e = (enum err)ringkeep_slots(m->client, slots, LIMIT_KEYRINGS, &count);
-    for (size_t i = 0; e == ERR_OK && i < count && i < LIMIT_KEYRINGS; i++) {
+    const enum err e =
+        (enum err)ringkeep_slots(m->client, slots, LIMIT_ASSIGNMENTS_PER_CLIENT, &count);
+    for (size_t i = 0; e == ERR_OK && i < count && i < LIMIT_ASSIGNMENTS_PER_CLIENT; i++) {
         if (strcmp(slots[i].label, m->config->keyring) == 0) {
             memcpy(m->keyring_id, slots[i].keyring_id, ID_SIZE);
             matches++;

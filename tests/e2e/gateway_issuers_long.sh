@@ -14,7 +14,9 @@ reconfigure() {
         gateway_stop "$1" && gateway_start "$1"
 }
 mkdir "$DIR"/{issuer,pod}
-t "the issuer has a CA of its own" gateway_certify issuer
+t "the issuer has a CA of its own" openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=issuer \
+    -addext subjectAltName=DNS:localhost,IP:127.0.0.1 -keyout "$DIR/issuer/tls.key" -out "$DIR/issuer/tls.crt"
+cp "$DIR"/issuer/{tls,ca}.crt
 for name in gateway gateway2; do t "$name has a nested mount and the test's service account" reconfigure $name; done
 [ "$e2e_failed" -eq 0 ] || e2e_finish
 RECIPE=$("$here/tests/lib/docs_block.py" 'vault_api auth/kubernetes/config') PYTHONPATH=$here/tests/lib checks issuers.py

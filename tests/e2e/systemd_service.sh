@@ -51,7 +51,7 @@ service_net
 page() { # page PREFIX: prints the command block in docs/operations that starts with PREFIX
     awk -v first="$1" '/^```sh/ { inside = 1; text = ""; next }
         /^```/ { if (inside && index(text, first) == 1) printf "%s", text; inside = 0 }
-        inside { text = text $0 "\n" }' "$here"/docs/operations/{install,accounts,restart-and-unseal}.md
+        inside { text = text $0 "\n" }' "$here"/docs/operations/{install,accounts,restart-and-unseal,gateway}.md
 }
 install_on() { # install_on MACHINE PACKAGE_SET
     on "$1" sh -c "cd /packages/$2 && $(page "apt-get install ./ringkeep_")" 2>&1
@@ -82,7 +82,7 @@ t "the installation guide's setup block has ten commands" ten
 type_line() { # type_line MACHINE LINE: runs LINE at a terminal and answers its prompts
     local fresh="second password"
     [[ $2 != *"keyring create"* ]] || fresh="first password"
-    "$here/tests/lib/typist.py" '\]: $=' "domain secret=$(cat "$DIR/domain" 2>/dev/null)" "Current keyring=first password" "New keyring=$fresh" \
+    "$here/tests/lib/typist.py" '\]: $=' "(domain|cluster) secret=$(cat "$DIR/domain" 2>/dev/null)" "Current keyring=first password" "New keyring=$fresh" \
         "keyring password=second password" "[Pp]assword=officers' password" "yes/no=yes" "alice@m1> =exit" -- \
         nsenter --target "$(machine_lead "$1")" --all --wdns=/root \
         env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root TERM=dumb DEBIAN_FRONTEND=noninteractive sh -c "$exports $2" | tee -a "$DIR/typed"
@@ -94,7 +94,7 @@ while read -r line; do
     line=${line%%  *#*}
     if [[ $line == *TOKEN* ]]; then
         token=$((token + 1))
-        sed -n '/^Domain secret/{n;n;s/^ *//p}' "$DIR/typed" >"$DIR/domain"
+        sed -n '/^\(Domain\|Cluster\) secret/{n;n;s/^ *//p}' "$DIR/typed" >"$DIR/domain"
         line=${line/TOKEN/$(grep -o 'rk1-[a-z0-9]*' "$DIR/typed" | sed -n "${token}p")}
     fi
     if [[ $line == export* ]]; then
@@ -133,6 +133,16 @@ if [ -n "${WHOLE:-}" ]; then
     t "ssh returns the exit code of the command" refused 5 on m2 ssh alice@m1 keyring roles nothing
     t "the SSH account cannot run /bin/sh" refused 2 on m2 ssh alice@m1 /bin/sh
 fi
+
+# -- the commands of gateway.md --
+exports=""
+on m1 sh -c 'echo "192.0.2.1 gateway.example.com" >>/etc/hosts'
+t "the gateway's package is installed" on m1 sh -c "cd /packages/1 && $(page "apt-get install ./ringkeep-gateway_")"
+for block in "ringkeep-gateway setup" "ringkeep app add shop --transit" "curl -sS -H @shop/header"; do types m1 "$block"; done
+t "the first transit application encrypts" grep vault:v1: "$DIR/typed"
+t "systemd runs the gateway, also after a reboot" on m1 sh -c 'systemctl is-active ringkeep-gateway && systemctl is-enabled ringkeep-gateway'
+t "a repeated gateway setup needs no password" on m1 sh -c 'ringkeep-gateway setup </dev/null'
+t "root's commands leave the gateway no file that it cannot read" prints_nothing on m1 find /var/lib/ringkeep-gateway ! -user ringkeep-gateway
 
 # -- an upgrade -----------------------------------------------------------------------------
 on m1 sh -c 'umask 077; printf "second password" >/root/pin'

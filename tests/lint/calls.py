@@ -67,7 +67,7 @@ client/cli client/cli/app client/cli/apply client/cli/command client/cli/key cli
 gateway/common
 gateway/api
 gateway/auth gateway/transit
-gateway/kmip gateway/kms gateway/server
+gateway/kmip gateway/kms gateway/server gateway/setup
 gateway
 """
 LEVEL = {name: level for level, line in enumerate(LAYERS.split("\n")) for name in line.split()}

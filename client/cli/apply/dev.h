@@ -11,7 +11,7 @@
 #define DEV_SECRETS "secrets"
 #define DEV_PIN "keyring.pin"
 #define DEV_CLIENT "client/ringkeep.conf"
-#define DEV_CERTIFICATE "gateway.crt"
+#define DEV_CERTIFICATE "ca.crt"
 #define DEV_TOKEN "gateway.token"
 
 enum dev_port {

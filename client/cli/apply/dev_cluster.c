@@ -15,7 +15,6 @@
 
 #include "base/child.h"
 #include "base/crypt/crypt.h"
-#include "base/crypt/x509.h"
 #include "base/file.h"
 #include "base/syserr.h"
 #include "client/cli/apply/apply.h"
@@ -237,39 +236,44 @@ static bool gateway_is_ready(const struct dev *d)
            recv(fd, reply, sizeof reply - 1, MSG_WAITALL) > 0 && strcmp(reply, "HTTP/1.1 200") == 0;
 }
 
-/* Fails until a new cluster has raised its version. */
-static bool issue_token(const struct dev *d)
+/* Runs a command of ringkeep-gateway, with its output in `output` or, if that is -1, in its log. */
+static bool run_gateway(const char *const *argv, int output)
 {
-    FILE_WRITER_SCOPED token = { .fd = -1 };
-    FD_SCOPED log = open("gateway.log", O_WRONLY | O_APPEND | O_CLOEXEC);
-    const char *const argv[] = { d->gateway, "--config", "gateway.conf", "root-token", "--ttl",
-                                 "0",        NULL };
+    FD_SCOPED log = open("gateway.log", O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+    const struct child_options child = { .argv = argv,
+                                         .stdio = { -1, output < 0 ? log : output, log } };
     pid_t pid = 0;
     int status = -1;
-    if (file_writer_open(&token, DEV_TOKEN, 0600, FILE_SOLE_WRITER) != ERR_OK) {
-        return false;
-    }
-    const struct child_options child = { .argv = argv, .stdio = { -1, token.fd, log } };
     sigset_t all, before; /* a signal waits, because the supervisor does not know this process */
     (void)sigfillset(&all);
     (void)sigprocmask(SIG_BLOCK, &all, &before);
     const bool ran = child_start(&child, &pid) == 0 && child_wait(pid, GATEWAY_MS, &status);
     (void)sigprocmask(SIG_SETMASK, &before, NULL);
-    return ran && status == 0 && file_writer_commit(&token) == ERR_OK;
+    return ran && status == 0;
+}
+
+/* Fails until a new cluster has raised its version. */
+static bool issue_token(const struct dev *d)
+{
+    FILE_WRITER_SCOPED token = { .fd = -1 };
+    const char *const argv[] = { d->gateway, "--config=gateway.conf", "root-token", "--ttl=0",
+                                 NULL };
+    return file_writer_open(&token, DEV_TOKEN, 0600, FILE_SOLE_WRITER) == ERR_OK &&
+           run_gateway(argv, token.fd) && file_writer_commit(&token) == ERR_OK;
 }
 
 static enum err start_gateway(struct dev *d)
 {
-    char text[512];
+    char address[32], monitoring[32];
     uint64_t since_ms = 0;
-    (void)snprintf(text, sizeof text,
-                   "[gateway]\nclient = " DEV_CLIENT "\naccess_log = access.log\n"
-                   "[transit]\nlisten = 127.0.0.1:%u\ncertificate = " DEV_CERTIFICATE "\n"
-                   "key = gateway.key\n[monitoring]\nlisten = 127.0.0.1:%u\n"
-                   "[mount]\nname = transit\nkeyring = " DEV_NAME "\npin_file = " DEV_PIN "\n",
-                   d->port[DEV_PORT_TRANSIT], d->port[DEV_PORT_MONITORING]);
-    TRY(file_replace("gateway.conf", bytes_of_text(text), 0600));
-    TRY(x509_make_loopback_identity("gateway.key", DEV_CERTIFICATE));
+    const char *const setup[] = { d->gateway,   "--config",   "gateway.conf", "setup",
+                                  "--no-start", "--address",  address,        "--monitoring",
+                                  monitoring,   "--keyring",  DEV_NAME,       "--client",
+                                  DEV_CLIENT,   "--pin-file", DEV_PIN,        NULL };
+    (void)snprintf(address, sizeof address, "127.0.0.1:%u", d->port[DEV_PORT_TRANSIT]);
+    (void)snprintf(monitoring, sizeof monitoring, "127.0.0.1:%u", d->port[DEV_PORT_MONITORING]);
+    (void)unlink("gateway.conf"); /* the ports may have changed */
+    TRY(run_gateway(setup, -1) ? ERR_OK : dev_fail(d, "the gateway was not set up"));
     scratch_start_next(&d->scratch);
     while (!gateway_is_ready(d) || !(exists(DEV_TOKEN) || issue_token(d))) {
         if (scratch_has_ended(&d->scratch, 0) || !step_pause(&since_ms, GATEWAY_MS)) {

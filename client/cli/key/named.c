@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/parse.h"
+#include "client/cli/key/named.h"
 #include "client/cli/key/show.h"
 #include "client/cli/key/template.h"
 #include "client/cli/key/version.h"
@@ -71,7 +72,7 @@ static enum err find_name(struct cli *s,
 }
 
 /* Accepts the transit API's type names, and those of `key generate`. */
-static enum err parse_type(struct cli *s, struct named_key *k, struct ringkeep_named_params *out)
+enum err key_named_type(struct cli *s, struct named_key *k, struct ringkeep_named_params *out)
 {
     BUF_SCOPED own = { 0 };
     BUF_SCOPED public_part = { 0 };
@@ -99,7 +100,7 @@ enum err cli_key_create(struct cli *s)
     struct ringkeep_named *key = NULL;
     uint8_t id[ID_SIZE];
     TRY(parse_period(s, &params.rotate_period_s));
-    TRY(parse_type(s, &described, &params));
+    TRY(key_named_type(s, &described, &params));
     TRY(key_use_keyring(s, &c, id));
     const int error = ringkeep_named_create(c, id, s->argument[1], &params, &key);
     if (error == ERR_EXISTS) {

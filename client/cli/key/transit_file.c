@@ -118,12 +118,17 @@ static enum err quote_long_numbers(struct bytes in, struct buf *out)
     return ERR_OK;
 }
 
+void transit_wipe_json(void)
+{
+    json_set_alloc_funcs(malloc, wipe_and_free);
+}
+
 static enum err parse(struct transit_file *f, struct bytes text, json_t **out)
 {
     BUF_SCOPED quoted = { 0 };
     json_error_t error;
     TRY(quote_long_numbers(text, &quoted));
-    json_set_alloc_funcs(malloc, wipe_and_free);
+    transit_wipe_json();
     *out = json_loadb((const char *)quoted.data, quoted.size, JSON_REJECT_DUPLICATES, &error);
     const bool repeats = *out == NULL && json_error_code(&error) == json_error_duplicate_key;
     bytes_wipe(error.text, sizeof error.text); /* it quotes the input */

@@ -23,4 +23,7 @@ enum err transit_file_read(struct buf *text, struct transit_file *f) MUST_USE;
 /* Adds the secrets of export/hmac-key to an export of the same key. */
 enum err transit_file_add_hmac(struct buf *text, struct transit_file *f) MUST_USE;
 
+/* From now on, JSON values are wiped when they are freed. */
+void transit_wipe_json(void);
+
 #endif

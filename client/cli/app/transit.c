@@ -1,0 +1,339 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The `app` commands with --transit. ringkeep-gateway changes the keyring
+ * (gateway/setup/application.h); this file writes the application's directory and the answer. */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base/child.h"
+#include "base/file.h"
+#include "base/syserr.h"
+#include "base/text.h"
+#include "client/cli/app/app.h"
+#include "client/cli/key/named.h"
+#include "client/cli/key/transit_file.h"
+
+#define MESSAGE_MAX 16777216u
+#define CREDENTIAL_MAX 1024u
+#define EXIT_MS 60000u /* for the program to exit after its reply */
+#define CREDENTIALS 3u
+
+/* The first tells whose directory it is, and the first CREDENTIALS are kept by a repeated command.
+ */
+static const char *const files[] = { "role-id", "secret-id", "token", "header",
+                                     "address", "ca.crt",    NULL };
+
+/* -- asking the gateway's program -- */
+
+static int send_part(const char *text, size_t size, void *fd)
+{
+    return send(*(const int *)fd, text, size, MSG_NOSIGNAL) == (ssize_t)size ? 0 : -1;
+}
+
+static enum err ask(struct cli *s, const json_t *request, json_t **reply)
+{
+    BUF_SCOPED text = { 0 };
+    char program[CLI_PATH];
+    const char *config = s->options.gateway;
+    const char *const argv[] = { program, "--quiet", config != NULL ? "--config" : "app",
+                                 config,  "app",     NULL };
+    int ends[2];
+    pid_t pid = 0;
+    TRY(cli_find_program(s, "ringkeep-gateway", program));
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) {
+        return syserr("create a socket pair");
+    }
+    FD_SCOPED fd = ends[0];
+    const struct child_options child = { .argv = argv, .stdio = { ends[1], ends[1], -1 } };
+    const int error = child_start(&child, &pid);
+    (void)close(ends[1]);
+    TRY(error == 0 ? ERR_OK : syserr_code(error, "run %s", program));
+    (void)json_dump_callback(request, send_part, &fd, JSON_COMPACT);
+    (void)shutdown(fd, SHUT_WR);
+    const enum err e = buf_read(&text, fd, MESSAGE_MAX);
+    (void)child_wait(pid, EXIT_MS, NULL);
+    *reply = e == ERR_OK ? json_loadb((const char *)text.data, text.size, 0, NULL) : NULL;
+    if (*reply == NULL) {
+        return cli_error(s, ERR_CONFIG,
+                         "cannot use the gateway's files; run this as root where 'ringkeep-gateway "
+                         "setup' has run, or name the configuration with --gateway");
+    }
+    const enum err refusal = (enum err)json_integer_value(json_object_get(*reply, "error"));
+    return refusal == ERR_OK ? ERR_OK : cli_error(s, refusal, "%s", step_text(*reply, "message"));
+}
+
+static enum err put_text(struct cli *s, json_t *object, const char *name, const char *text)
+{
+    return text == NULL || json_object_set_new(object, name, json_string(text)) == 0
+               ? ERR_OK
+               : cli_error(s, ERR_USAGE, "the %s is not UTF-8 text", name);
+}
+
+/* -- the directory -- */
+
+static const char *directory_of(const struct cli *s)
+{
+    return s->options.out != NULL ? s->options.out : s->argument[0];
+}
+
+static bool has_file(const struct cli *s, const char *name, char path[CLI_PATH])
+{
+    return apply_client_has(&(struct declared_client){ .directory = directory_of(s) }, name, path);
+}
+
+/* Whether the directory has only an application's files, or what an interrupted write has left. */
+static bool has_no_others(const struct cli *s)
+{
+    char path[CLI_PATH];
+    const size_t allowed = has_file(s, files[0], path) ? sizeof files / sizeof files[0] - 1 : 1;
+    DIR *directory = opendir(directory_of(s));
+    bool known = directory != NULL;
+    for (const struct dirent *f; known && (f = readdir(directory)) != NULL;) {
+        known = strcmp(f->d_name, ".") == 0 || strcmp(f->d_name, "..") == 0;
+        for (size_t i = 0; i < allowed; i++) {
+            known = known || bytes_start_with(bytes_of_text(f->d_name), files[i]);
+        }
+    }
+    if (directory != NULL) {
+        (void)closedir(directory);
+    }
+    return known;
+}
+
+static enum err read_directory(struct cli *s, json_t *held, bool *handed_over)
+{
+    char path[CLI_PATH];
+    struct stat st;
+    if (lstat(directory_of(s), &st) != 0) {
+        return ERR_OK;
+    }
+    if (!S_ISDIR(st.st_mode) || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0 || !has_no_others(s)) {
+        return cli_error(s, ERR_EXISTS,
+                         "%s holds other files, or others may write it; give --out a new directory",
+                         directory_of(s));
+    }
+    *handed_over = st.st_uid != geteuid();
+    for (size_t i = 0; i < CREDENTIALS; i++) {
+        BUF_SCOPED text = { 0 };
+        if (!has_file(s, files[i], path)) {
+            continue;
+        }
+        TRY(cli_file_text(s, path, CREDENTIAL_MAX, &text));
+        char *rest = (char *)text.data;
+        TRY(put_text(s, held, files[i], text_trim(strsep(&rest, "\n"))));
+    }
+    return ERR_OK;
+}
+
+static enum err write_directory(struct cli *s, const json_t *reply)
+{
+    json_t *content = json_object_get(reply, "files");
+    char path[CLI_PATH];
+    if (json_object_set(content, "address", json_object_get(reply, "address")) != 0 ||
+        json_object_set_new(content, "header",
+                            json_sprintf("X-Vault-Token: %s\n", step_text(content, "token"))) !=
+            0) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; files[i] != NULL; i++) {
+        const struct bytes text = bytes_of_text(step_text(content, files[i]));
+        (void)has_file(s, files[i], path);
+        TRY(text.size == 0 ? ERR_OK : file_replace(path, text, 0600));
+    }
+    return s->options.kubernetes == NULL
+               ? ERR_OK
+               : app_secret_write(s, s->argument[0], directory_of(s), files);
+}
+
+static enum err put_options(struct cli *s, json_t *request)
+{
+    const struct cli_options *o = &s->options;
+    struct named_key described = { .oldest = 0 };
+    struct ringkeep_named_params params = { 0 };
+    TRY(key_named_type(s, &described, &params));
+    TRY(put_text(s, request, "type", o->type != NULL ? described.shown.type : NULL));
+    TRY(json_object_set_new(request, "key_size", json_integer(params.key_size)) == 0 ? ERR_OK
+                                                                                     : ERR_NOMEM);
+    TRY(put_text(s, request, "keyring", o->keyring));
+    TRY(put_text(s, request, "key", o->key_count > 0 ? o->key[0] : NULL));
+    return put_text(s, request, "directory", directory_of(s));
+}
+
+static enum err add(struct cli *s, json_t *request, json_t **reply)
+{
+    const struct cli_options *o = &s->options;
+    const char *directory = directory_of(s);
+    struct app_owner owner = { 0 };
+    bool handed_over = false, created = false;
+    TRY(put_options(s, request));
+    TRY(o->owner == NULL ? ERR_OK : app_find_owner(s, &owner));
+    TRY(read_directory(s, json_object_get(request, "files"), &handed_over));
+    TRY(o->kubernetes == NULL ? ERR_OK : app_secret_check(s, directory, files));
+    /* Another user could redirect what is written to or copied from their directory. */
+    const bool writes = !o->dry_run && !handed_over;
+    TRY(json_object_set_new(request, "dry_run", json_boolean(!writes)) == 0 ? ERR_OK : ERR_NOMEM);
+    if (writes && (file_make_directory(directory, 0700, &created) != ERR_OK ||
+                   access(directory, W_OK) != 0)) {
+        return cli_error(s, ERR_USAGE, "cannot write in %s: %s; give another --out", directory,
+                         strerror(errno));
+    }
+    const enum err e = ask(s, request, reply);
+    if (e != ERR_OK && created) {
+        (void)rmdir(directory);
+    }
+    TRY(e);
+    if (handed_over && (json_array_size(json_object_get(*reply, "rows")) > 0 ||
+                        (o->kubernetes != NULL && access(o->kubernetes, F_OK) != 0))) {
+        return cli_error(s, ERR_EXISTS,
+                         "%s belongs to another user now; give --out a new directory", directory);
+    }
+    TRY(writes ? write_directory(s, *reply) : ERR_OK);
+    TRY(writes && o->owner != NULL ? app_hand_over(directory, &owner) : ERR_OK);
+    TRY(put_text(s, *reply, "secret", o->kubernetes));
+    return put_text(s, *reply, "directory", directory);
+}
+
+/* -- the answer -- */
+
+static void put_word(const struct cli *s, const char *before, const char *word, const char *after)
+{
+    (void)fputs(before, s->out);
+    app_put_word(s->out, word);
+    (void)fputs(after, s->out);
+}
+
+static void print_first_use(const struct cli *s, const json_t *reply)
+{
+    char ca[CLI_PATH];
+    const bool has_ca = has_file(s, "ca.crt", ca);
+    json_auto_t *url =
+        json_sprintf("%s/v1/%s/%s/%s", step_text(reply, "address"), step_text(reply, "mount"),
+                     step_text(reply, "operation"), step_text(reply, "key"));
+    put_word(s, "\n# Try the key:\ncurl -sS -H @", directory_of(s), "/header");
+    if (has_ca) {
+        put_word(s, " --cacert ", ca, "");
+    }
+    (void)fprintf(s->out, " -d '{\"%s\": \"aGVsbG8=\"}' \\\n",
+                  step_is(reply, "operation", "encrypt") ? "plaintext" : "input");
+    put_word(s, "  ", url != NULL ? json_string_value(url) : "", "\n");
+    put_word(s, "# For Vault's clients:\nexport VAULT_ADDR=", step_text(reply, "address"), "");
+    if (has_ca) {
+        put_word(s, " VAULT_CACERT=", ca, "");
+    }
+    put_word(s, " VAULT_TOKEN=\"$(cat ", directory_of(s), "/token)\"\n");
+}
+
+/* Prints stored text, of which the API's administrators control every byte. */
+static void print_field(const struct cli *s, const json_t *reply, const char *name)
+{
+    char *text = strdup(step_text(reply, name));
+    for (char *rest = text; rest != NULL && rest[0] != '\0'; name = "") {
+        char *line = strsep(&rest, "\n");
+        output_clean(line);
+        (void)fprintf(s->out, "%-10s %s\n", name, line);
+    }
+    free(text);
+}
+
+static void print_application(const struct cli *s, const json_t *reply)
+{
+    static const char *const fields[] = { "name",   "address", "mount",     "key",   "role",
+                                          "policy", "rules",   "directory", "secret" };
+    const json_t *tokens = json_object_get(reply, "tokens");
+    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
+        print_field(s, reply, fields[i]);
+    }
+    if (tokens != NULL) {
+        (void)fprintf(s->out, "%-10s %lld\n", "tokens", json_integer_value(tokens));
+    }
+}
+
+static enum err print_list(struct cli *s, const json_t *rows)
+{
+    static const char *const heads[] = { "NAME", "MOUNT", "KEY" }, *const fields[] = { "name",
+                                                                                       "mount",
+                                                                                       "key" };
+    const size_t columns = sizeof heads / sizeof heads[0],
+                 count = columns * (json_array_size(rows) + 1);
+    const char **cells = calloc(count, sizeof *cells);
+    if (cells == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < count; i++) {
+        cells[i] = i < columns
+                       ? heads[i]
+                       : step_text(json_array_get(rows, i / columns - 1), fields[i % columns]);
+    }
+    output_table(s, cells, columns, count / columns);
+    free((void *)cells);
+    return ERR_OK;
+}
+
+static void print_changes(const struct cli *s, const json_t *reply, bool adds)
+{
+    const json_t *rows = json_object_get(reply, "rows");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        (void)fprintf(s->out, "%s%s: %s\n", s->options.dry_run ? "would run " : "",
+                      step_text(row, "command"), step_text(row, "subject"));
+    }
+    if (s->options.dry_run) {
+        (void)fputs("nothing was changed (dry run)\n", s->out);
+    } else if (adds) {
+        (void)fputs(json_array_size(rows) == 0 ? "nothing to change\n\n" : "\n", s->out);
+        print_application(s, reply);
+        print_first_use(s, reply);
+    } else {
+        (void)fputs("The key is kept, because data may still need it.\n", s->out);
+    }
+}
+
+/* Refuses what would be ignored, above all an option that names some other cluster. */
+static enum err check_options(struct cli *s)
+{
+    const struct cli_options *o = &s->options;
+    if (s->seals || o->socket != NULL || o->via != NULL || o->member != NULL || o->config != NULL) {
+        return cli_error(s, ERR_USAGE,
+                         "--transit works through the gateway on this machine; omit 'seal', "
+                         "--socket, --via, --member and --config");
+    }
+    if (s->argument_count > 1 || o->key_count > 1 || o->role != NULL || o->officer_file != NULL ||
+        o->program != NULL || o->policy_count > 0 || o->policy_template != NULL) {
+        return cli_error(s, ERR_USAGE,
+                         "a transit application has one key, and no public key, --role, "
+                         "--officer-file, --program or keyring policy");
+    }
+    return ERR_OK;
+}
+
+enum err cli_app_transit(struct cli *s)
+{
+    const char *command = s->command->name + strlen("app ");
+    const bool adds = strcmp(command, "add") == 0;
+    TRY(check_options(s));
+    transit_wipe_json();
+    json_auto_t *reply = NULL;
+    json_auto_t *request =
+        json_pack("{ss sb s{}}", "command", command, "dry_run", s->options.dry_run, "files");
+    TRY(put_text(s, request, "name", s->argument_count > 0 ? s->argument[0] : NULL));
+    TRY(adds ? add(s, request, &reply) : ask(s, request, &reply));
+    (void)json_object_del(reply, "files");
+    const json_t *rows = json_object_get(reply, "rows");
+    const bool reads = s->command->effect == ANSWER_READS;
+    if (!reads) {
+        (void)json_object_set_new(reply, "changed",
+                                  json_boolean(json_array_size(rows) > 0 && !s->options.dry_run));
+    }
+    if (s->options.json) {
+        output_json(s, json_incref(reply));
+    } else if (!reads) {
+        print_changes(s, reply, adds);
+    } else if (strcmp(command, "list") == 0) {
+        return print_list(s, rows);
+    } else {
+        print_application(s, reply);
+    }
+    return ERR_OK;
+}

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* For commands that create a named key. */
+#ifndef RINGKEEP_CLIENT_CLI_KEY_NAMED_H
+#define RINGKEEP_CLIENT_CLI_KEY_NAMED_H
+
+#include "client/cli/cli.h"
+#include "client/named/key.h"
+
+/* Parses --type, or reports ERR_USAGE. k->shown.type gets its name in the transit API, and *out may
+ * point into *k. */
+enum err key_named_type(struct cli *s,
+                        struct named_key *k,
+                        struct ringkeep_named_params *out) MUST_USE;
+
+#endif

@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Starts a gateway through systemd or, without that, in the background. */
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <poll.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/address.h"
+#include "base/child.h"
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/syserr.h"
+#include "gateway/gateway.h"
+#include "gateway/setup/setup.h"
+#include "http/fetch.h"
+
+#define POLL_MS 100
+
+struct start {
+    struct gateway gateway; /* only its configuration */
+    bool service;
+    char program[PATH_MAX], log[PATH_MAX];
+    pid_t pid; /* of the gateway, if this process has started it */
+};
+
+bool setup_run(const char *const *argv)
+{
+    FD_SCOPED nothing = open("/dev/null", O_WRONLY | O_CLOEXEC);
+    const struct child_options child = { .argv = argv, .stdio = { -1, nothing, -1 } };
+    pid_t pid = 0;
+    int status = -1;
+    const int error = child_start(&child, &pid);
+    if (error != 0) {
+        log_error("cannot run %s: %s", argv[0], strerror(error));
+    }
+    /* The program may be waiting for a password. */
+    return error == 0 && child_wait(pid, CHILD_NO_TIMEOUT, &status) && status == 0;
+}
+
+enum err setup_become_service(const char *config_path)
+{
+    struct stat st;
+    const bool applies = geteuid() == 0 && strcmp(config_path, SERVICE_CONFIG) == 0;
+    const struct passwd *user = applies ? getpwnam(SERVICE_NAME) : NULL;
+    if (user == NULL || stat(SERVICE_STATE, &st) != 0 || st.st_uid != user->pw_uid) {
+        return ERR_OK;
+    }
+    const gid_t group = user->pw_gid;
+    if (setenv("HOME", user->pw_dir, 1) != 0 || initgroups(SERVICE_NAME, group) != 0 ||
+        setgid(group) != 0 || setuid(st.st_uid) != 0) {
+        log_error("cannot become the user " SERVICE_NAME ": %s", strerror(errno));
+        return ERR_REFUSED;
+    }
+    return ERR_OK;
+}
+
+static enum err spawn(struct start *x)
+{
+    const char *config = x->gateway.config_path;
+    char directory[PATH_MAX], full[2 * PATH_MAX], pid_file[PATH_MAX], text[24];
+    char *const no_variables[] = { NULL }; /* root's are not for the service */
+    if (realpath(gateway_beside(config, ".", full), directory) == NULL) {
+        return syserr("find %s", config);
+    }
+    (void)snprintf(full, sizeof full, "%s/%s", directory, basename(config));
+    (void)gateway_beside(x->service ? SERVICE_RUN "/" : config, "gateway.pid", pid_file);
+    FD_SCOPED nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    FD_SCOPED log = open(x->log, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+    TRY(log < 0 ? syserr("open %s", x->log) : ERR_OK);
+    const char *const argv[] = { "setsid", x->program, "--config", full, NULL };
+    const struct child_options child = { .argv = argv,
+                                         .environment = x->service ? no_variables : NULL,
+                                         .directory = "/",
+                                         .stdio = { nothing, log, log } };
+    (void)close_range(STDERR_FILENO + 1, ~0u, CLOSE_RANGE_CLOEXEC);
+    const int error = child_start(&child, &x->pid);
+    TRY(error != 0 ? syserr_code(error, "run setsid") : ERR_OK);
+    (void)snprintf(text, sizeof text, "%d\n", (int)x->pid);
+    TRY(file_replace(pid_file, bytes_of_text(text), 0644));
+    (void)printf("Started the gateway in the background; after a reboot, run setup again.\n"
+                 "Its process id is in %s, and its log is %s.\n",
+                 pid_file, x->log);
+    return ERR_OK;
+}
+
+/* Asks /ready if that listens on this machine's loopback address. Otherwise, listening must
+ * suffice. */
+static bool is_ready(const struct start *x)
+{
+    char address[LIMIT_ADDRESS], host[LIMIT_ADDRESS], url[LIMIT_ADDRESS + 16];
+    unsigned port = 0;
+    const char *at = gateway_numeric(x->gateway.config->monitoring, address);
+    if (address_split(at, host, sizeof host, &port) == ERR_OK && gateway_is_wildcard(host)) {
+        (void)snprintf(url, sizeof url, "http://localhost:%u/ready", port);
+    } else {
+        (void)snprintf(url, sizeof url, "http://%s/ready", at);
+    }
+    struct fetch f = { .url = url, .ca_pem = "", .bearer = "" };
+    if (!fetch_accepts_url(url) || access(FETCH_PROGRAM, X_OK) != 0) {
+        return gateway_is_running(&x->gateway);
+    }
+    json_decref(fetch_json(&f));
+    return f.status == 200;
+}
+
+static bool await_ready(const struct start *x)
+{
+    const uint64_t end_ms = clock_mono_ms(clock_system()) + LIMIT_SETUP_START_MS;
+    while (!is_ready(x)) {
+        if (clock_mono_ms(clock_system()) >= end_ms ||
+            (x->pid != 0 && waitpid(x->pid, NULL, WNOHANG) != 0)) {
+            return false;
+        }
+        (void)poll(NULL, 0, POLL_MS);
+    }
+    return true;
+}
+
+enum err setup_start(const char *config_path, const struct gateway_config *config)
+{
+    static const char *const reload[] = { "systemctl", "daemon-reload", NULL };
+    static const char *const enable[] = { "systemctl", "enable",     "--quiet",
+                                          "--now",     SERVICE_NAME, NULL };
+    struct start x = {
+        .gateway = { .config = config, .config_path = config_path, .checking = true },
+        .service = strcmp(config_path, SERVICE_CONFIG) == 0
+    };
+    const bool systemd = x.service && access("/run/systemd/system", F_OK) == 0;
+    char url[GATEWAY_URL];
+    (void)program_find_sibling(SERVICE_NAME, ".", x.program, sizeof x.program);
+    (void)gateway_beside(x.service ? SERVICE_LOGS "/" : config_path, "gateway.log", x.log);
+    if (!setup_run((const char *const[]){ x.program, "--config", config_path, "check", "--quiet",
+                                          NULL })) {
+        log_error("the gateway cannot serve; correct the problem above, and run setup again");
+        return ERR_REFUSED;
+    }
+    if (!systemd && !gateway_is_running(&x.gateway)) {
+        TRY(setup_become_service(config_path));
+        const enum err e = spawn(&x);
+        if (e != ERR_OK) {
+            log_error("%s", syserr_text(e));
+            return e;
+        }
+    }
+    if ((systemd && !(setup_run(reload) && setup_run(enable))) || !await_ready(&x)) {
+        log_error("the gateway does not serve; see %s, and run setup again",
+                  systemd ? "'journalctl -u " SERVICE_NAME "'" : x.log);
+        return ERR_UNREACHABLE;
+    }
+    if (config->transit.listen[0] == '\0') {
+        (void)puts("The gateway serves.");
+    } else {
+        (void)printf("The gateway serves at %s.\nAdd an application with: ringkeep app add NAME "
+                     "--transit%s\n",
+                     gateway_url(config, url), x.service ? "" : " --gateway CONFIGURATION");
+    }
+    return ERR_OK;
+}
