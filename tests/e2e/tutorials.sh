@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Runs the commands of the README's quick start and of both tutorials, taken from the pages, and
-# compares their output with what the pages show. A `sh` block holds commands, a `text` block after it
-# their output, and a `c` block a source file. SHOW=1 prints the real output, to update a page from.
+# Runs the commands of all tutorials, one after the other in one shell and on one cluster, and then those of the README's
+# quick start. A `sh` block holds commands, a `text` block after it their output, in which `...` matches anything, and a
+# `c` block a source file. SHOW=1 prints the real output, to update a page from.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 
@@ -12,7 +12,7 @@ mkdir -p "$tree/build"
 ln -s "$BUILD" "$tree/build/dev"
 ln -s "$DIR" "$tree/run"
 ln -s "$here/README.md" "$here/client" "$tree"
-export HOME=$tree
+export HOME=$tree no_proxy=127.0.0.1
 
 # Replaces the commands that would install, build or run for minutes, and adapts others to ASan.
 replace_commands() {
@@ -21,6 +21,7 @@ replace_commands() {
         case $1 in
             up) "$here/deploy/up.sh" && "$here/deploy/gateway.sh" ;;
             status | down) "$here/deploy/$1.sh" ;;
+            -f) MAKEFLAGS='' command make "$@" ;;
             *) grep -q "^$1:" "$here/Makefile" "$here"/{.,deploy,tests,bench}/*.mk ;;
         esac
     }
@@ -28,6 +29,7 @@ replace_commands() {
     ringkeep() { SHELL=$BASH script -qec "ringkeep ${*@Q} </dev/null 2>&3" /dev/null </dev/null 3>&2; }
     if [[ $BUILD == */asan ]]; then
         cc() { command cc -fsanitize=address,undefined "$@"; }
+        openssl() { foreign command openssl "$@"; }
         pkcs11-tool() { foreign command pkcs11-tool "$@"; }
     fi
 }
@@ -35,16 +37,17 @@ replace_commands() {
 # split_page PAGE DIRECTORY: writes the Nth block of commands to N.sh and its output to N.text. A C
 # block goes to the file that the text before it names.
 split_page() {
-    awk -v to="$2" -v tree="$tree" '
+    awk -v to="$2" -v tree="$tree" -v port=$((BASE + 1807)) '
         /^```/ && inside { inside = 0; next }
         /^```/ {
             inside = 1
             kind = substr($0, 4)
+            if (kind !~ /^(sh|text|c)$/) exit 1
             if (kind == "sh") n++
             file = kind == "c" ? tree "/" source : sprintf("%s/%02d.%s", to, n, kind)
             next
         }
-        inside { print >file; next }
+        inside { gsub(/:8300/, ":" port); print >file; next }
         match($0, /`run\/[a-z_]+\.c`/) { source = substr($0, RSTART + 1, RLENGTH - 2) }' "$1"
 }
 
@@ -58,7 +61,11 @@ stable() {
 # shows STEP: the output has every line that the page shows.
 shows() {
     [ -e "$1.text" ] || return 0
-    ! stable "$1.text" | grep -vxFf <(stable "$1.out") | sed 's/^/missing from the output: /' | grep .
+    local line code=0
+    while read -r line; do
+        stable "$1.out" | grep -qxP -- "\Q${line//.../\\E.*\\Q}\E" || { echo "missing from the output: $line" && code=1; }
+    done < <(stable "$1.text")
+    return "$code"
 }
 # The status follows a change with a delay, so a block that ends with it repeats that command.
 shows_in_time() {
@@ -68,12 +75,10 @@ shows_in_time() {
     shows "$1" || { [ "$last" = "admin status" ] && wait_ok 10 "the status on the page" again "$1"; } || shows "$1"
 }
 
-# follow PAGE: runs its blocks in one shell, as a reader does, and stops at the first failure.
-follow() (
+# follow PAGE: runs its blocks in this shell, as a reader does, and exits at the first failure.
+follow() {
     steps=$(mktemp -d "$DIR/steps.XXXXXX")
-    split_page "$here/$1" "$steps"
-    replace_commands
-    cd "$tree" || exit 1
+    split_page "$here/$1" "$steps" || { echo "not ok $1 has a block that this test cannot run" && exit 1; }
     for block in "$steps"/*.sh; do
         step=${block%.sh} failed=
         trap 'failed=$BASH_COMMAND' ERR
@@ -90,13 +95,25 @@ follow() (
         echo "not ok $1, block ${step##*/}"
         exit 1
     done
-)
+}
 
-# The first page creates the cluster, and each of the others restarts it.
-for page in ${PAGES:-docs/tutorials/first-cluster.md docs/tutorials/first-application.md README.md}; do
-    follow "$page"
-    # Not `follow || ...`: in a condition, the shell does not run the ERR trap.
+# follow_all PAGE...: follows the pages in a new shell. Not in a condition, where the shell does not run the ERR trap.
+follow_all() {
+    (
+        replace_commands
+        cd "$tree" || exit 1
+        for page; do follow "$page"; done
+    )
     # shellcheck disable=SC2181
     [ $? -eq 0 ] || e2e_failed=1
-done
+}
+
+mapfile -t pages < <(grep -o 'tutorials/[a-z-]*\.md' "$here/docs/index.md" | awk '!seen[$0]++ { print "docs/" $0 }')
+t "the index lists every tutorial" is "${#pages[@]}" "$(find "$here/docs/tutorials" -name '*.md' | wc -l)"
+follow_all "${pages[@]}"
+t "OpenSSL's engine accepts the first tutorial's PIN" foreign env RINGKEEP_CONF="$DIR/web/ringkeep.conf" \
+    PKCS11_MODULE_PATH="$BUILD/libringkeep-pkcs11.so" openssl dgst -sha256 -engine pkcs11 -keyform engine -out "$DIR/engine.sig" \
+    -sign "pkcs11:token=payments;object=invoices;type=private;pin-source=file:$(pin payments)" "$here/README.md" </dev/null
+t "make down stops the transit tutorial's gateway" refused_text 0 'stopping gateway2' "$here/deploy/down.sh"
+follow_all README.md
 e2e_finish
