@@ -225,7 +225,7 @@ static void check_log(struct report *r, const char *path)
  * unreadable. */
 static int check_slot(const char *path)
 {
-    static uint8_t data[1 << 21];
+    static uint8_t data[SMK_SLOT_MAX];
     uint8_t core_id[ID_SIZE];
     const int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0) {
@@ -236,7 +236,8 @@ static int check_slot(const char *path)
     if (n <= 0) {
         return n == 0 ? 0 : -2;
     }
-    return smk_slot_core_id(bytes_of(data, (size_t)n), core_id) == ERR_OK ? 1 : -1;
+    return smk_slot_core_id(smk_slot_of_file(bytes_of(data, (size_t)n)), core_id) == ERR_OK ? 1
+                                                                                            : -1;
 }
 
 /* Checks the framing of the core's two state files, which are written alternately. Only the core

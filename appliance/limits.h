@@ -93,8 +93,8 @@
 
 /* Monitoring (docs/operations/monitoring.md) */
 #define LIMIT_WEB_CONNECTIONS 64u
-#define LIMIT_WEB_MEMORY 33554432u /* bytes of large bodies and unsent responses */
-#define LIMIT_METRICS 16777216u    /* bytes of a response */
+#define LIMIT_WEB_MEMORY 67108864u /* bytes of large bodies and unsent responses */
+#define LIMIT_METRICS 33554432u    /* bytes of a response, with six series per keyring */
 #define LIMIT_METRICS_MS 250u      /* how long a response is cached */
 #define LIMIT_LIVE_MS 10000u       /* a loop stalled this long fails the liveness check */
 #define LIMIT_READY_STALE_S 300u   /* a member cut off for longer is not ready */

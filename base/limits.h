@@ -60,13 +60,14 @@
 #define LIMIT_MEMBERS 32u
 #define LIMIT_AFFINITY_GROUPS 64u
 #define LIMIT_VOTERS 9u
-#define LIMIT_KEYRINGS 3500u
+#define LIMIT_KEYRINGS 35000u
+#define LIMIT_FEW_KEYRINGS 3500u /* the same before command version 7 */
 #define LIMIT_PARTITION_MIN 1024u
 #define LIMIT_PARTITION 268435456u    /* bytes of a quota */
 #define LIMIT_PARTITION_RATE 1000000u /* operations per second */
 #define LIMIT_ARCHIVE 335544320u      /* bytes of a partition archive */
 #define LIMIT_CLIENTS 10000u
-#define LIMIT_ASSIGNMENTS_PER_CLIENT 3500u
+#define LIMIT_ASSIGNMENTS_PER_CLIENT 3500u /* released clients refuse a longer list */
 #define LIMIT_OBJECTS_PER_KEYRING 1000000u
 #define LIMIT_ADDRESS 260u      /* "host:port", including the NUL */
 #define LIMIT_SHORT_ADDRESS 64u /* the same before command version 7 */

@@ -137,9 +137,23 @@ static bool sets(const struct policy_changes *c, unsigned number, uint32_t value
     return false;
 }
 
+/* A core does not store a policy's default value, so that one is safe with every release. */
+static bool needs_many_keyrings(const struct policy_changes *c)
+{
+    for (unsigned i = 0; i < c->count; i++) {
+        const uint32_t value = c->row[i].value;
+        const bool stored = (c->row[i].number == POLICY_HSM_KEYRINGS && value < LIMIT_KEYRINGS) ||
+                            (c->row[i].number == POLICY_HSM_PARTITIONS && value <= LIMIT_KEYRINGS);
+        if (stored && value > LIMIT_FEW_KEYRINGS) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Checks what the core cannot know: that no member can be downgraded to a release that rejects
  * these values, and that decommissioning on tamper would not erase the only copy of the keys. */
-static enum err check_tamper_policies(const struct appliance *a, struct bytes encoded)
+static enum err check_with_cluster(const struct appliance *a, struct bytes encoded)
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
@@ -152,6 +166,9 @@ static enum err check_tamper_policies(const struct appliance *a, struct bytes en
          sets(&c, POLICY_HSM_REMOTE_PED, 0) || sets(&c, POLICY_HSM_M_OF_N, 0) ||
          sets(&c, POLICY_HSM_TAMPER_RECOVERY, 0)) &&
         cluster_version(a->cluster) < COMMAND_WITH_TAMPER) {
+        return ERR_RELEASE;
+    }
+    if (needs_many_keyrings(&c) && cluster_version(a->cluster) < COMMAND_WITH_MANY_KEYRINGS) {
         return ERR_RELEASE;
     }
     if (!erases) {
@@ -174,7 +191,7 @@ void admin_policy_set(struct admin_request *r)
                    "no policy given: use --policy 33=10, or --policy 33,37 --value 10,0");
         return;
     }
-    const enum err unsafe = check_tamper_policies(r->a, changes);
+    const enum err unsafe = check_with_cluster(r->a, changes);
     if (unsafe != ERR_OK) {
         admin_fail(r, unsafe, NULL);
         return;

@@ -151,8 +151,9 @@ static const char *write_text(const struct restore *x, enum err e)
                    ? "the disk is full, and nothing was restored: free up space, and restore again"
                    : "cannot write the data, and nothing was restored: restore again";
     }
-    return e == ERR_FULL     ? "a member's disk is full, and nothing was restored: find it with "
-                               "ringkeep status, free up space, and try again"
+    return e == ERR_FULL
+               ? "the cluster is at its keyring limit or a member's disk is full, and nothing was "
+                 "restored: see ringkeep status, delete a keyring or free up space, and try again"
            : e == ERR_EXISTS ? "the keyring already exists; if it is soft-deleted, recover it with "
                                "ringkeep keyring undelete"
                              : NULL;

@@ -5,6 +5,9 @@
 #include <string.h>
 
 #define SAME_PASSWORD "the new password must differ from the current one"
+#define KEYRINGS_FULL                                                                              \
+    "the cluster has its limit of 35,000 keyrings (3,500 until every member runs release 0.5.0): " \
+    "delete one; or a member's disk is full: see ringkeep status"
 
 static const struct {
     const char *command;
@@ -94,6 +97,15 @@ static const struct {
       "<label>)" },
     { "keyring rename", ERR_EXISTS, "another keyring has this label: choose a different one" },
     { "keyring assign", ERR_EXISTS, "the keyring is already assigned to this client" },
+    { "keyring assign", ERR_FULL,
+      "the client has its limit of 3,500 keyrings: unassign one, or register another client; or a "
+      "member's disk is full: see ringkeep status" },
+    { "keyring create", ERR_FULL, KEYRINGS_FULL },
+    { "keyring undelete", ERR_FULL, KEYRINGS_FULL },
+    { "partition create", ERR_FULL, KEYRINGS_FULL },
+    { "keyring delete", ERR_FULL,
+      "too many deleted keyrings are in their grace period: erase one with ringkeep keyring delete "
+      "KEYRING destroy; or a member's disk is full: see ringkeep status" },
     { "keyring unassign", ERR_NOTFOUND, "the keyring is not assigned to this client" },
     { "affinity create", ERR_EXISTS,
       "another affinity group has this name: see ringkeep affinity list" },

@@ -110,6 +110,15 @@ enum err admin_find_own_spki(const struct admin_request *r, uint8_t hash[32])
     return x509_key_spki(path, &spki, hash);
 }
 
+struct bytes admin_find_after(const struct admin_request *r, uint8_t *key, size_t size)
+{
+    const char *text = admin_argument(r, "after");
+    if (text == NULL || hex_to(text, key, size) != ERR_OK) {
+        memset(key, 0, size);
+    }
+    return bytes_of(key, size);
+}
+
 bool admin_find_page(struct admin_request *r, struct bytes key, bool *stop)
 {
     uint8_t after[64];

@@ -31,6 +31,8 @@ bool admin_find_affinity(struct admin_request *r,
 uint64_t admin_find_duration_s(const char *text, uint64_t max_s);
 /* SPKI hash of this member's own TLS key. */
 enum err admin_find_own_spki(const struct admin_request *r, uint8_t hash[32]) MUST_USE;
+/* Decodes the argument `after` into `key`, where a page's scan can begin. All zero without it. */
+struct bytes admin_find_after(const struct admin_request *r, uint8_t *key, size_t size);
 /* True if the row belongs on this page: it follows the argument `after` (a key in hex) and fits. If
  * the reply is full, returns false, sets *stop and adds `more`. */
 bool admin_find_page(struct admin_request *r, struct bytes key, bool *stop);

@@ -49,7 +49,8 @@ static void reply_summary(struct admin_request *r)
     const struct batch *b = r->state;
     admin_number(r, "made", b->made);
     if (b->error != ERR_OK) {
-        const char *advice = appliance_advice(b->error);
+        const char *advice = b->error == ERR_FULL ? admin_error_text("keyring create", ERR_FULL)
+                                                  : appliance_advice(b->error);
         admin_number(r, "error", b->error);
         admin_text(r, "trouble", advice != NULL ? advice : err_text(b->error));
     }

@@ -314,7 +314,7 @@ struct summary {
     const struct admin_request *r;
     char text[400];
     size_t used;
-    unsigned unnamed; /* names that did not fit */
+    unsigned named;
 };
 
 static enum err add_deleted(void *arg, struct bytes key, const Ringkeep__SoftDeletedRow *row)
@@ -322,10 +322,10 @@ static enum err add_deleted(void *arg, struct bytes key, const Ringkeep__SoftDel
     struct summary *s = arg;
     char left[DELETION_LEFT];
     (void)key;
-    if (s->unnamed > 0 || s->used + LIMIT_LABEL + DELETION_LEFT + 32 > sizeof s->text) {
-        s->unnamed++;
-        return ERR_OK;
+    if (s->used + LIMIT_LABEL + DELETION_LEFT + 32 > sizeof s->text) {
+        return ERR_NOTFOUND;
     }
+    s->named++;
     s->used += (size_t)snprintf(s->text + s->used, sizeof s->text - s->used, "%s%s (%s left)",
                                 s->used == 0 ? "" : ", ", row->keyring->label,
                                 admin_deletion_left(s->r, row->until_s, left));
@@ -341,8 +341,9 @@ void admin_deletion_status(struct admin_request *r)
         query_each_soft_deleted(view, bytes_of(NULL, 0), add_deleted, &s) != ERR_OK) {
         return;
     }
-    if (s.unnamed > 0) {
-        (void)snprintf(s.text + s.used, sizeof s.text - s.used, " and %u more", s.unnamed);
+    const unsigned unnamed = (unsigned)store_count(view, STORE_SOFT_DELETED) - s.named;
+    if (unnamed > 0) {
+        (void)snprintf(s.text + s.used, sizeof s.text - s.used, " and %u more", unnamed);
     }
     admin_text(r, "deleted_keyrings", s.text);
 }

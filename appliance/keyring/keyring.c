@@ -257,24 +257,14 @@ static const char *strict_text(uint32_t strict)
     return strict <= POLICY_STRICT_CONFIRM ? texts[strict] : "unknown";
 }
 
-static void put_login_state(struct admin_request *r, const Ringkeep__KeyringRow *row)
-{
-    STORE_VIEW_SCOPED *view = NULL;
-    char text[ROLES_LOCKOUT_TEXT] = "";
-    if (store_view_open(r->a->store, &view) == ERR_OK) {
-        (void)roles_describe_lockouts(view, row, clock_wall_s(r->a->clock), text);
-    }
-    admin_text(r, "logins", text[0] == '\0' ? "taken" : text);
-}
-
 /* Adds an upper bound on the objects missing from the search index; counting would be too slow. */
-static void put_unindexed(struct admin_request *r, const Ringkeep__KeyringRow *row)
+static void put_unindexed(struct admin_request *r,
+                          const struct store_view *view,
+                          const Ringkeep__KeyringRow *row)
 {
-    STORE_VIEW_SCOPED *view = NULL;
     uint64_t cursor = 0, count = row->object_count;
     unsigned backlog = 0;
-    if (store_view_open(r->a->store, &view) == ERR_OK &&
-        tags_cursor(view, row->keyring_id.data, &cursor) == ERR_OK &&
+    if (tags_cursor(view, row->keyring_id.data, &cursor) == ERR_OK &&
         tags_backlog(view, row->keyring_id.data, 1, &backlog) == ERR_OK) {
         const uint64_t above = backlog == 0 ? 0 : row->next_handle - 1 - cursor;
         count = above < count ? above : count;
@@ -288,13 +278,32 @@ struct listing {
     const struct store_view *view;
     uint8_t from[ID_SIZE]; /* soft-deleted keyrings from this id on are not listed yet */
     bool full;             /* the reply is full */
+    size_t size;           /* an upper bound on the bytes of its rows */
 };
 
-static void put_keyring(struct admin_request *r,
+#define ROW_SIZE 184u /* a packed row, without the texts of label, state and lockouts */
+#define PAGE_SIZE_MAX (LIMIT_FRAME_ADMIN - 1024u) /* leaves space for one more row */
+
+/* Rows that describe lockouts are long, so the frame may be full before the page is. */
+static bool is_on_page(struct listing *l, struct bytes key)
+{
+    if (l->size <= PAGE_SIZE_MAX) {
+        return admin_find_page(l->r, key, &l->full);
+    }
+    admin_number(l->r, "more", 1);
+    l->full = true;
+    return false;
+}
+
+static void put_keyring(struct listing *l,
                         struct bytes key,
                         const Ringkeep__KeyringRow *row,
                         const char *state)
 {
+    struct admin_request *r = l->r;
+    char lockouts[ROLES_LOCKOUT_TEXT];
+    const bool locked = roles_describe_lockouts(l->view, row, clock_wall_s(r->a->clock), lockouts);
+    l->size += ROW_SIZE + strlen(row->label) + strlen(state) + strlen(lockouts);
     admin_row_begin(r);
     admin_text(r, "label", row->label);
     admin_hex(r, "keyring", key);
@@ -303,8 +312,8 @@ static void put_keyring(struct admin_request *r,
     admin_number(r, "epoch", row->epoch);
     admin_text(r, "state", state);
     admin_text(r, "strict", strict_text(row->strict));
-    put_login_state(r, row);
-    put_unindexed(r, row);
+    admin_text(r, "logins", locked ? lockouts : "taken");
+    put_unindexed(r, l->view, row);
     admin_row_end(r);
 }
 
@@ -315,7 +324,7 @@ static enum err put_deleted(struct listing *l, struct bytes key, struct bytes va
     TRY(rows_unpack(STORE_SOFT_DELETED, value, &row));
     (void)snprintf(state, sizeof state, "deleted, can be taken back for %s",
                    admin_deletion_left(l->r, row->until_s, left));
-    put_keyring(l->r, key, row->keyring, state);
+    put_keyring(l, key, row->keyring, state);
     return ERR_OK;
 }
 
@@ -334,7 +343,7 @@ static enum err put_deleted_until(struct listing *l, struct bytes until)
         if (e == ERR_OK && until.size > 0 && memcmp(key.data, until.data, ID_SIZE) >= 0) {
             break;
         }
-        if (e == ERR_OK && admin_find_page(l->r, key, &l->full)) {
+        if (e == ERR_OK && is_on_page(l, key)) {
             e = put_deleted(l, key, value);
         }
     }
@@ -346,17 +355,18 @@ static enum err take_keyring(void *arg, struct bytes key, const Ringkeep__Keyrin
     struct listing *l = arg;
     TRY(put_deleted_until(l, key));
     memcpy(l->from, key.data, ID_SIZE);
-    if (l->full || !admin_find_page(l->r, key, &l->full)) {
+    if (l->full || !is_on_page(l, key)) {
         return l->full ? ERR_NOTFOUND : ERR_OK;
     }
-    put_keyring(l->r, key, row, row->active ? "active" : "first password not changed yet");
+    put_keyring(l, key, row, row->active ? "active" : "first password not changed yet");
     return ERR_OK;
 }
 
 static enum err take_keyrings(struct admin_request *r, const struct store_view *view)
 {
     struct listing l = { .r = r, .view = view };
-    TRY(query_each_keyring(view, bytes_of(NULL, 0), take_keyring, &l));
+    TRY(query_each_keyring_from(view, bytes_of(NULL, 0), admin_find_after(r, l.from, ID_SIZE),
+                                take_keyring, &l));
     return put_deleted_until(&l, bytes_of(NULL, 0));
 }
 

@@ -20,7 +20,7 @@ static enum err put_one(void *arg, struct bytes key, const Ringkeep__KeyringRow 
     const struct writer *x = arg;
     char labels[MONITORING_LABEL + 16], text[MONITORING_LABEL];
     (void)key;
-    if (!row->has_quota || (x->figure == RATE && !row->has_rate)) {
+    if (x->figure == RATE && !row->has_rate) {
         return ERR_OK;
     }
     const uint64_t value[] = { row->used, row->quota, row->rate,
@@ -37,7 +37,7 @@ static enum err put_all(struct writer *x)
     if (store_view_open(x->a->store, &view) != ERR_OK) {
         return ERR_OK;
     }
-    const enum err e = query_each_keyring(view, bytes_of(NULL, 0), put_one, x);
+    const enum err e = query_each_partition(view, bytes_of(NULL, 0), put_one, x);
     return e == ERR_CORRUPT ? ERR_OK : e;
 }
 

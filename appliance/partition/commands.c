@@ -103,7 +103,7 @@ static void put_partition(struct admin_request *r, const Ringkeep__KeyringRow *r
 static enum err put_row(void *arg, struct bytes key, const Ringkeep__KeyringRow *row)
 {
     bool full = false;
-    if (row->has_quota && admin_find_page(arg, key, &full)) {
+    if (admin_find_page(arg, key, &full)) {
         admin_row_begin(arg);
         put_partition(arg, row);
         admin_row_end(arg);
@@ -113,7 +113,8 @@ static enum err put_row(void *arg, struct bytes key, const Ringkeep__KeyringRow 
 
 static enum err put_rows(struct admin_request *r, const struct store_view *view)
 {
-    return query_each_keyring(view, bytes_of(NULL, 0), put_row, r);
+    uint8_t from[ID_SIZE];
+    return query_each_partition(view, admin_find_after(r, from, sizeof from), put_row, r);
 }
 
 static void list(struct admin_request *r)

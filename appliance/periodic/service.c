@@ -24,6 +24,7 @@
 #define RETRY_MS 1000u        /* delay before checking the same keyring again */
 #define REFUSED_MS 5000u      /* extra delay after a refused record, which is logged */
 #define SCAN_MS 60000u        /* scan interval; an unseal or new ticket keys cut it short */
+#define SCAN_ROWS 256u        /* keyrings read before other work gets a turn */
 #define LOGIN_KEY_VERSION 32u /* offset of the version in a login key statement */
 
 /* A scan of the keyrings for a lapsed role activation. It stops at the first such keyring. */
@@ -69,13 +70,19 @@ static void on_lapsed(void *arg, enum err e, const struct core_reply *reply)
     continue_scan(s);
 }
 
+static void on_turn(void *arg)
+{
+    static const struct core_reply none_lapsed;
+    on_lapsed(arg, ERR_OK, &none_lapsed);
+}
+
 /* Has the core check the next record that may hold an activation. ERR_NOTFOUND at the end. */
 static enum err ask_next(struct service *s)
 {
     STORE_VIEW_SCOPED *view = NULL;
     struct scan *scan = &s->scan;
     TRY(store_view_open(s->a->store, &view));
-    for (;; scan->cursor_size = ID_SIZE + 1) {
+    for (unsigned i = 0; i < SCAN_ROWS; i++, scan->cursor_size = ID_SIZE + 1) {
         ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
         struct bytes key, value;
         struct blob_record_header h;
@@ -91,6 +98,7 @@ static enum err ask_next(struct service *s)
             return core_call(s->a->core, &q, LIMIT_CALL_MS, on_lapsed, s);
         }
     }
+    return appliance_later(s->a, 0, on_turn, s);
 }
 
 static void continue_scan(struct service *s)

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #define BUCKETS 262144u /* about three rows per bucket when the cache is full */
-#define KEYRING_BUCKETS 256u
+#define KEYRING_BUCKETS 8192u
 
 struct ring; /* one keyring's rows */
 

@@ -25,7 +25,8 @@ struct counts_keyring {
     uint8_t id[ID_SIZE];
     counts_number answered[2]; /* [0] failed and [1] successful requests */
 };
-#define COUNTS_KEYRINGS 8192u /* hash slots; only the first LIMIT_KEYRINGS are counted */
+#define COUNTS_KEYRINGS 65536u /* hash slots; only the first LIMIT_KEYRINGS are counted */
+_Static_assert(COUNTS_KEYRINGS > LIMIT_KEYRINGS, "every search ends at a free slot");
 
 struct counts {
     counts_number request[COUNTS_KINDS][COUNTS_STRICT][ERR_COUNT];

@@ -8,7 +8,7 @@
 
 #include "base/log.h"
 
-#define BUCKETS 1024u
+#define BUCKETS 8192u
 
 struct node {
     struct session_keyring keyring; /* must be first, for sessions_user_handle's cast */

@@ -54,6 +54,8 @@ enum err apply_partition_limit(const struct apply *a,
                                struct Ringkeep__KeyringRow *row) MUST_USE;
 /* Checks that a keyring may be added with this label. ERR_EXISTS, ERR_FULL, ERR_MALFORMED. */
 enum err apply_keyrings_admit(const struct apply *a, const char *label) MUST_USE;
+/* Returns ERR_FULL if STORE_KEYRINGS or STORE_SOFT_DELETED is at this cluster version's limit. */
+enum err apply_keyrings_check_count(const struct apply *a, enum store_table table) MUST_USE;
 /* Removes a deleted keyring's assignments, and queues its objects for apply_keyrings_sweep. */
 enum err apply_keyrings_purge(struct apply *a, struct bytes keyring_id, bool keep_slots) MUST_USE;
 /* Records the client's slot for a keyring that is being destroyed, for a later restore. */

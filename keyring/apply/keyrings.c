@@ -89,13 +89,20 @@ static enum err check_absent(const struct apply *a, enum store_table table, stru
     return e == ERR_OK ? ERR_EXISTS : e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
+enum err apply_keyrings_check_count(const struct apply *a, enum store_table table)
+{
+    const bool many = a->cluster->cluster_version >= COMMAND_WITH_MANY_KEYRINGS;
+    return store_count(a->v, table) < (many ? LIMIT_KEYRINGS : LIMIT_FEW_KEYRINGS) ? ERR_OK
+                                                                                   : ERR_FULL;
+}
+
 enum err apply_keyrings_admit(const struct apply *a, const char *label)
 {
     if (!apply_text(label, LIMIT_LABEL)) {
         return ERR_MALFORMED;
     }
     TRY(check_absent(a, STORE_LABELS, bytes_of_text(label)));
-    return store_count(a->v, STORE_KEYRINGS) < LIMIT_KEYRINGS ? ERR_OK : ERR_FULL;
+    return apply_keyrings_check_count(a, STORE_KEYRINGS);
 }
 
 static enum err check_create(struct apply *a, const Ringkeep__KeyringPut *put)

@@ -64,7 +64,7 @@ static enum err check_profile(const struct apply *a,
     if (m->quota <= row->quota || (m->most_partitions == 0 && m->most_bytes == 0)) {
         return ERR_OK;
     }
-    TRY(query_each_keyring(a->v, bytes_of(NULL, 0), add_live, &sum));
+    TRY(query_each_partition(a->v, bytes_of(NULL, 0), add_live, &sum));
     TRY(query_each_soft_deleted(a->v, bytes_of(NULL, 0), add_deleted, &sum));
     if (!row->has_quota && m->most_partitions != 0 && sum.partitions >= m->most_partitions) {
         return ERR_PARTITION_COUNT;

@@ -259,9 +259,7 @@ enum err apply_keyring_restore(struct apply *a, const struct Ringkeep__Command *
     if (given->object_count != staged) {
         return ERR_NOTFOUND; /* staging expired or is incomplete */
     }
-    if (store_count(a->v, STORE_KEYRINGS) >= LIMIT_KEYRINGS) {
-        return ERR_FULL;
-    }
+    TRY(apply_keyrings_check_count(a, STORE_KEYRINGS));
     Ringkeep__ClusterRow cluster = *a->cluster;
     Ringkeep__KeyringRow row = *given;
     row.order = cluster.next_order++;

@@ -47,9 +47,7 @@ enum err apply_keyring_soft_delete(struct apply *a, const struct Ringkeep__Comma
     if (apply_grace_s(old) == 0) {
         return ERR_POLICY;
     }
-    if (store_count(a->v, STORE_SOFT_DELETED) >= LIMIT_KEYRINGS) {
-        return ERR_FULL;
-    }
+    TRY(apply_keyrings_check_count(a, STORE_SOFT_DELETED));
     TRY(read_failures(a, id, failed));
     row.keyring = old;
     row.until_s = a->stamp + apply_grace_s(old);

@@ -19,6 +19,8 @@
 #define COMMAND_WITH_ANNEX 6u
 /* The first version whose members' addresses may exceed LIMIT_SHORT_ADDRESS. */
 #define COMMAND_WITH_LONG_ADDRESSES 7u
+/* The first version with more than LIMIT_FEW_KEYRINGS keyrings. */
+#define COMMAND_WITH_MANY_KEYRINGS 7u
 
 /* Who requested a command. With `present`, it is a client's or administrator's write, which is
  * applied at most once per request id. Otherwise it is the cluster's own command, and only

@@ -266,12 +266,13 @@ enum err query_account_role(const struct store_view *v,
 static enum err open_rows(const struct store_view *v,
                           enum store_table table,
                           struct bytes prefix,
+                          struct bytes from,
                           struct store_cursor **out)
 {
     if (table == STORE_OBJECTS && prefix.size >= ID_SIZE) {
         TRY(rows_exist(v, STORE_KEYRINGS, bytes_of(prefix.data, ID_SIZE)));
     }
-    return store_cursor_open(v, table, prefix, bytes_of(NULL, 0), out);
+    return store_cursor_open(v, table, prefix, from, out);
 }
 
 static enum err next_row(struct store_cursor *c,
@@ -285,21 +286,58 @@ static enum err next_row(struct store_cursor *c,
 }
 
 #define RECORDS(id, name, backup, owner, sealed, word, type)                                       \
-    enum err query_each_##word(const struct store_view *v, struct bytes prefix,                    \
-                               query_each_##word##_cb cb, void *arg)                               \
+    enum err query_each_##word##_from(const struct store_view *v, struct bytes prefix,             \
+                                      struct bytes from, query_each_##word##_cb cb, void *arg)     \
     {                                                                                              \
         STORE_CURSOR_SCOPED *c = NULL;                                                             \
         struct bytes key;                                                                          \
-        enum err e = open_rows(v, STORE_##id, prefix, &c);                                         \
+        enum err e = open_rows(v, STORE_##id, prefix, from, &c);                                   \
         while (e == ERR_OK) {                                                                      \
             ROW_SCOPED Ringkeep__##type *row = NULL;                                               \
             e = next_row(c, STORE_##id, &key, &row);                                               \
             e = e == ERR_OK ? cb(arg, key, row) : e;                                               \
         }                                                                                          \
         return e == ERR_NOTFOUND ? ERR_OK : e;                                                     \
+    }                                                                                              \
+    enum err query_each_##word(const struct store_view *v, struct bytes prefix,                    \
+                               query_each_##word##_cb cb, void *arg)                               \
+    {                                                                                              \
+        return query_each_##word##_from(v, prefix, bytes_of(NULL, 0), cb, arg);                    \
     }
 #define RAW(...)
 #include "keyring/store/tables.def"
+
+static enum err visit_partition(struct bytes key,
+                                struct bytes value,
+                                query_each_keyring_cb cb,
+                                void *arg)
+{
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    uint64_t field = 0, number = 0;
+    for (struct bytes left = value; left.size > 0 && field != QUOTA_FIELD;) {
+        TRY(take_field(&left, &field, &number));
+    }
+    if (field != QUOTA_FIELD) {
+        return ERR_OK;
+    }
+    TRY(rows_unpack(STORE_KEYRINGS, value, &row));
+    return cb(arg, key, row);
+}
+
+enum err query_each_partition(const struct store_view *v,
+                              struct bytes from,
+                              query_each_keyring_cb cb,
+                              void *arg)
+{
+    STORE_CURSOR_SCOPED *c = NULL;
+    struct bytes key, value;
+    enum err e = store_cursor_open(v, STORE_KEYRINGS, bytes_of(NULL, 0), from, &c);
+    while (e == ERR_OK) {
+        e = store_cursor_next(c, &key, &value);
+        e = e == ERR_OK ? visit_partition(key, value, cb, arg) : e;
+    }
+    return e == ERR_NOTFOUND ? ERR_OK : e;
+}
 
 static enum err visit_object(const struct store_view *v,
                              const uint8_t keyring_id[ID_SIZE],

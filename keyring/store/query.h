@@ -81,14 +81,22 @@ enum err query_account_role(const struct store_view *v,
 /* query_each_keyring and its siblings call cb for each row whose key begins with `prefix`. With a
  * keyring id as the prefix, a deleted keyring's objects are skipped; without one, they may appear
  * until they are purged. cb returns ERR_OK to continue, or ERR_NOTFOUND to stop without an
- * error. */
+ * error. The _from forms skip the keys below `from`. */
 #define RECORDS(id, name, backup, owner, sealed, word, type)                                       \
     typedef enum err (*query_each_##word##_cb)(void *arg, struct bytes key,                        \
                                                const struct Ringkeep__##type *row);                \
     enum err query_each_##word(const struct store_view *v, struct bytes prefix,                    \
-                               query_each_##word##_cb cb, void *arg) MUST_USE;
+                               query_each_##word##_cb cb, void *arg) MUST_USE;                     \
+    enum err query_each_##word##_from(const struct store_view *v, struct bytes prefix,             \
+                                      struct bytes from, query_each_##word##_cb cb, void *arg)     \
+        MUST_USE;
 #define RAW(...)
 #include "keyring/store/tables.def"
+/* Visits the keyrings with a quota from the id `from` on, without unpacking the others. */
+enum err query_each_partition(const struct store_view *v,
+                              struct bytes from,
+                              query_each_keyring_cb cb,
+                              void *arg) MUST_USE;
 /* Visits up to `limit` objects of a keyring in handle order, starting after `after_handle`. */
 typedef enum err (*query_object_cb)(void *arg,
                                     const uint8_t object_id[ID_SIZE],

@@ -57,6 +57,15 @@ enum err smk_slot_seal(const uint8_t stk[CRYPT_KEY],
     return smk_slot_seal_with(stk, core_id, sequence, body, nonce, out);
 }
 
+struct bytes smk_slot_of_file(struct bytes file)
+{
+    if (file.size < SMK_SLOT_HEADER) {
+        return file;
+    }
+    const uint64_t total = (uint64_t)SMK_SLOT_OVERHEAD + get_u32(file.data + 32);
+    return total >= SMK_SLOT_LARGE && total < file.size ? bytes_of(file.data, (size_t)total) : file;
+}
+
 static enum err check_header(struct bytes slot)
 {
     TRY(blob_prefix_check(slot, SMK_SLOT_OVERHEAD, SMK_SLOT_MAX, BLOB_STATE));

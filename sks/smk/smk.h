@@ -112,6 +112,9 @@ bool smk_share_needed(bool stored_under_it, bool offboard_allowed, uint64_t reti
 #define SMK_SLOT_HEADER 64u
 #define SMK_SLOT_OVERHEAD (SMK_SLOT_HEADER + CRYPT_TAG)
 #define SMK_SLOT_MAX 8388608u
+#define SMK_SLOT_LARGE 32768u /* from this size on, a journal may follow the slot in its file */
+/* Returns a state file's content without its journal. */
+struct bytes smk_slot_of_file(struct bytes file);
 enum err smk_state_key(const uint8_t mtk[CRYPT_KEY],
                        const uint8_t core_id[ID_SIZE],
                        uint8_t out[CRYPT_KEY]) MUST_USE;

@@ -16,7 +16,7 @@ so() { admin "$1" policy set --so-pin-file "$(pin "so-$1")" "${@:2}"; }
 new_pin() { (umask 077 && head -c 12 /dev/urandom | base64 >"$DIR/secrets/$1"); }
 
 # -- HSM policies --
-t "the HSM policy list shows a policy's maximum" is "$(value_of most 33 admin m1 policy list)" 3500
+t "the HSM policy list shows a policy's maximum" is "$(value_of most 33 admin m1 policy list)" 35000
 t "the HSM policy list marks unsupported policies" is "$(value_of supported 56 admin m1 policy list)" "not supported"
 t "the HSM SO sets two policies at once" so m1 --policy 16,33 --value 1,1
 t "the HSM policy list shows the new value" is "$(value_of value 33 admin m1 policy list)" 1
@@ -26,9 +26,9 @@ t "policy 33 makes m1 refuse a second keyring" refused_text 1 "denied by HSM pol
 t "m2, whose policy 33 is unchanged, creates the keyring" create m2 second
 differs() { admin m2 --json status | json "[r['policies'] for r in d['rows'] if r['name'] == 'm1'][0]" | grep -qx differ; }
 t "status on m2 shows that m1's policies differ" wait_ok 10 "m1 to differ" differs
-t "policy 33 is reset on m1" so m1 --policy 33=3500
+t "policy 33 is reset on m1" so m1 --policy 33=35000
 t "an unsupported HSM policy is refused" refused_text 1 "not supported" so m1 --policy 56=1
-t "an out-of-range policy value is refused with the valid range" refused_text 1 "1..3500" so m1 --policy 33=0
+t "an out-of-range policy value is refused with the valid range" refused_text 1 "1..35000" so m1 --policy 33=0
 t "an unknown policy is refused" refused_text 2 "is not a policy" so m1 --policy noise=1
 t "policy set refuses a wrong HSM SO password" refused 4 admin m1 policy set --so-pin-file "$(pin po)" --policy 33=5
 dry_says() { so m3 --policy 15=1 --dry-run | tee /dev/stderr | grep -q "2 other members respond and hold the SMK"; }

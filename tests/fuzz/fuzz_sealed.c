@@ -133,6 +133,10 @@ static void state(struct bytes b)
     if (keymgr_state_decode(b, &s) == ERR_OK) {
         fuzz_must(keymgr_state_encode(&s, &back) == ERR_OK, "a state that decodes encodes");
     }
+    s.form = KEYMGR_FORM_2;
+    (void)!keymgr_entry_apply(b, 0, &s);
+    fuzz_must(smk_slot_of_file(b).size <= b.size, "a slot lies within its file");
+    keymgr_floors_clear(&s.floors);
 }
 
 static void set(struct bytes b)
@@ -428,6 +432,10 @@ static void seed_state(void)
     policy_set_initial(POLICY_OF_HSM, &s.policy);
     fuzz_must(keymgr_state_encode(&s, &body) == ERR_OK, "a state encodes");
     seed("state", STATE, secret_bytes(&body));
+    uint8_t entry[KEYMGR_ENTRY];
+    keymgr_entry_encode(&s, keymgr_floor_use(&s, id), 0, entry);
+    keymgr_floors_clear(&s.floors);
+    seed("journal", STATE, bytes_of(entry, sizeof entry));
 }
 
 static void seed_continuation(void)

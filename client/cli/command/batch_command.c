@@ -22,7 +22,7 @@
 
 #define PART 64u /* keyrings per request */
 #define ENVELOPES (PART + 1u)
-#define FILE_LIMIT ((size_t)1 << 20)
+#define FILE_LIMIT ((size_t)LIMIT_KEYRINGS * (LIMIT_PASSWORD + 2))
 #define EXTRAS 2u /* the arguments "identity" and "policies" */
 
 struct sealed {

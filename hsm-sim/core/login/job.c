@@ -153,7 +153,7 @@ enum err keymgr_count_begin(struct keymgr_job *job, struct keymgr_counter counte
     }
     counter.waited = *c->wait_until;
     count_one(k, c);
-    TRY(keymgr_store(k));
+    TRY(keymgr_store_counts(k, c->floor));
     (*c->in_flight)++;
     job->counter = counter;
     return ERR_OK;
@@ -173,7 +173,7 @@ static enum err settle_count(struct keymgr_job *job)
         *c.failures = *c.in_flight;
         *c.wait_until = 0;
     }
-    return keymgr_store(job->k);
+    return keymgr_store_counts(job->k, c.floor);
 }
 
 enum err keymgr_count_end(struct keymgr_job *job, const char *what, uint64_t *left)

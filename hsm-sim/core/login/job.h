@@ -18,7 +18,9 @@
 /* The effect of a full counter. LOCKS: no more attempts. DELAYS: one attempt after each, ever
  * longer, delay. PAUSES: no attempt for LIMIT_AUDITOR_LOCK_S, then the counter resets. */
 enum keymgr_full { KEYMGR_FULL_LOCKS, KEYMGR_FULL_DELAYS, KEYMGR_FULL_PAUSES };
+struct keymgr_floor;
 struct keymgr_counter {
+    const struct keymgr_floor *floor; /* holds the counter; NULL for an officer */
     uint8_t *failures, *in_flight;
     uint64_t *wait_until;
     unsigned max_failures;

@@ -2,6 +2,7 @@
 /* Creates and copies keyrings, and handles their logins and password changes. */
 #include "hsm-sim/core/login/keyring.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "hsm-sim/core/login/identity.h"
@@ -167,7 +168,8 @@ struct keymgr_counter keymgr_keyring_counter(struct keymgr *k,
                                              const struct record *r,
                                              const struct record_row *row)
 {
-    struct keymgr_floor *f = keymgr_floor_use(&k->state, r->owner_id);
+    struct keymgr_floor *f = keymgr_floor_find(&k->state, r->owner_id);
+    assert(f != NULL);
     const bool pair = r->identity_mode == KEYMGR_IDENTITY_SINGLE && row->role == RECORD_KRSO;
     const unsigned role = pair ? (unsigned)RECORD_KRCO : row->role;
     const unsigned at = role - RECORD_KRSO;
@@ -176,6 +178,7 @@ struct keymgr_counter keymgr_keyring_counter(struct keymgr *k,
     keymgr_policies_of(r, &policies);
     role_lockout_of(&policies, &lockout);
     return (struct keymgr_counter){
+        .floor = f,
         .failures = &f->failures[at],
         .in_flight = &f->in_flight[at],
         .wait_until = &f->wait_until[at],

@@ -6,6 +6,7 @@
 
 #include "hsm-sim/core/login/job.h"
 
+/* The keyring must have a floor, as it does after keymgr_record_see. */
 struct keymgr_counter keymgr_keyring_counter(struct keymgr *k,
                                              const struct record *r,
                                              const struct record_row *row);

@@ -38,6 +38,7 @@ enum err keymgr_keyring_roles(struct keymgr_call *call, struct keymgr_out *out)
     struct policy_set policies;
     struct role_lockout lockout;
     TRY(keymgr_record_open(call->k, call->request->section[CORE_IN(KEYRING_ROLES, record)], &r));
+    TRY(keymgr_floor_use(&call->k->state, r.owner_id) != NULL ? ERR_OK : ERR_NOMEM);
     uint8_t *at = keymgr_out_space(out, (size_t)r.row_count * CORE_ROLE_SIZE);
     for (unsigned i = 0; i < r.row_count; i++) {
         const struct core_role role = describe(call->k, &r, &r.row[i]);

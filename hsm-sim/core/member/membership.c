@@ -34,6 +34,8 @@ enum err keymgr_membership_signed_heartbeat(struct keymgr_call *call, struct key
                                             keymgr_out_space(out, MEMBERSHIP_SIGNED_HEARTBEAT));
 }
 
+#define CLUSTER_MANY_FLOORS 7u
+
 /* Enables newer state formats once the cluster version rules out a downgrade to a core that cannot
  * read them. */
 static enum err upgrade_formats(struct keymgr *k, uint64_t cluster_version)
@@ -42,6 +44,11 @@ static enum err upgrade_formats(struct keymgr *k, uint64_t cluster_version)
         audit_log_allow_shared(k->acts.log);
     }
     TRY(cluster_version >= PED_CLUSTER_VERSION ? ped_keep_voided(k) : ERR_OK);
+    if (cluster_version >= CLUSTER_MANY_FLOORS &&
+        keymgr_section_get(&k->state, KEYMGR_SECTION_MANY_FLOORS).size == 0) {
+        keymgr_section_set(&k->state, KEYMGR_SECTION_MANY_FLOORS, bytes_of("\1", 1));
+        TRY(keymgr_store(k));
+    }
     if (cluster_version < CLUSTER_2 || k->state.form != KEYMGR_FORM_1) {
         return ERR_OK;
     }

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Caches the keyrings' annexes. An entry has the same index as its keyring's floor, and begins with
- * the keyring's id, because floor entries are reused. */
+/* Caches the keyrings' annexes in their floors, within LIMIT_ANNEX_CACHE bytes. */
 #include "hsm-sim/core/state/annexes.h"
 
 #include <string.h>
@@ -8,19 +7,20 @@
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/state/memory.h"
 
-enum err keymgr_annex_keep(struct keymgr *k, const struct keymgr_floor *f, const struct record *r)
+enum err keymgr_annex_keep(struct keymgr *k, struct keymgr_floor *f, const struct record *r)
 {
-    struct secret *kept = &k->annex[f - k->state.floor];
+    struct keymgr_floors *t = &k->state.floors;
+    keymgr_floors_drop_annex(t, f);
     if (r->annex.size == 0) {
-        secret_drop(kept);
         return ERR_OK;
     }
-    if (kept->size != ID_SIZE + r->annex.size) {
-        secret_drop(kept);
-        TRY(secret_alloc(kept, ID_SIZE + r->annex.size));
+    while (t->annex_bytes + r->annex.size > LIMIT_ANNEX_CACHE) {
+        keymgr_floors_drop_annex(t, keymgr_floors_at(t, t->annex_turn));
+        t->annex_turn = (t->annex_turn + 1) % t->count;
     }
-    memcpy(kept->data, r->owner_id, ID_SIZE);
-    memcpy(kept->data + ID_SIZE, r->annex.data, r->annex.size);
+    TRY(secret_alloc(&f->annex, r->annex.size));
+    memcpy(f->annex.data, r->annex.data, r->annex.size);
+    t->annex_bytes += r->annex.size;
     return ERR_OK;
 }
 
@@ -34,17 +34,16 @@ enum err keymgr_annex_of(struct keymgr *k,
         return ERR_OK;
     }
     const struct keymgr_floor *f = keymgr_floor_find(&k->state, h->ticket.keyring_id);
-    const struct secret *kept = f == NULL ? NULL : &k->annex[f - k->state.floor];
-    if (kept != NULL && kept->size > ID_SIZE && id_equal(kept->data, h->ticket.keyring_id)) {
-        *out = annex_find(bytes_of(kept->data + ID_SIZE, kept->size - ID_SIZE), type);
+    if (f != NULL && f->annex.size > 0) {
+        *out = annex_find(secret_bytes(&f->annex), type);
     }
     return out->size > 0 ? ERR_OK : ERR_LOGIN_REQUIRED;
 }
 
 void keymgr_annexes_clear(struct keymgr *k)
 {
-    for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
-        secret_drop(&k->annex[i]);
+    for (unsigned i = 0; i < k->state.floors.count; i++) {
+        keymgr_floors_drop_annex(&k->state.floors, keymgr_floors_at(&k->state.floors, i));
     }
     for (unsigned i = 0; i < LIMIT_MODULE_CACHE; i++) { /* module code that the annexes refer to */
         secret_drop(&k->module_code[i]);

@@ -11,10 +11,10 @@
 struct keymgr;
 /* Caches the record's annex. `f` is the floor entry of the record's keyring. */
 enum err keymgr_annex_keep(struct keymgr *k,
-                           const struct keymgr_floor *f,
+                           struct keymgr_floor *f,
                            const struct record *r) MUST_USE;
 /* A section of the session's keyring, valid until the next record is seen; empty if it has none.
- * ERR_LOGIN_REQUIRED: the keyring's floor was evicted, and the session must be opened again. */
+ * ERR_LOGIN_REQUIRED: the annex was evicted, and the session must be opened again. */
 enum err keymgr_annex_of(struct keymgr *k,
                          const struct keymgr_handle *h,
                          enum annex_type type,

@@ -20,7 +20,8 @@ _Static_assert(LIMIT_GRANTS <= UINT16_MAX, "a place is two bytes");
 
 _Static_assert(LIMIT_GRANTS <= KEYMGR_SHARE_MAX && LIMIT_KEY_ATTEMPTS <= KEYMGR_SHARE_MAX,
                "shares");
-_Static_assert(LIMIT_KEY_ATTEMPTS > LIMIT_KEYRINGS, "a full table has a keyring with two rows");
+_Static_assert(LIMIT_KEY_ATTEMPTS > LIMIT_ASSIGNMENTS_PER_CLIENT,
+               "one client cannot exhaust the table");
 
 struct grant {
     uint8_t id[KEYMGR_GRANT_ID];
@@ -190,10 +191,12 @@ static struct attempts *eviction_candidate(struct keymgr_grants *g)
     return &g->attempts[keymgr_share_victim(share, LIMIT_KEY_ATTEMPTS)];
 }
 
-/* Frees a row without losing its count: the keyring's shared row takes the higher of the two. */
+/* Frees a row without losing its count: the keyring's shared row takes the higher of the two.
+ * Returns NULL if no keyring has two rows. */
 static struct attempts *merge_attempts(struct keymgr_grants *g, uint64_t now_ms)
 {
     struct attempts *t = eviction_candidate(g);
+    const struct attempts before = *t;
     struct attempts *others = find_attempts(g, t->keyring_id, all_others, now_ms);
     if (others == NULL) {
         memset(t->object_id, 0, ID_SIZE);
@@ -201,7 +204,8 @@ static struct attempts *merge_attempts(struct keymgr_grants *g, uint64_t now_ms)
         t = eviction_candidate(g);
     }
     if (t == others) {
-        return t; /* only with more keyrings than LIMIT_KEYRINGS allows */
+        *t = before;
+        return NULL;
     }
     others->count = t->count > others->count ? t->count : others->count;
     others->last_ms = t->last_ms > others->last_ms ? t->last_ms : others->last_ms;
@@ -217,6 +221,9 @@ static struct attempts *take_attempts(struct keymgr_grants *g,
         t = is_free(&g->attempts[i], now_ms) ? &g->attempts[i] : NULL;
     }
     t = t != NULL ? t : merge_attempts(g, now_ms);
+    if (t == NULL) {
+        return NULL;
+    }
     memset(t, 0, sizeof *t);
     memcpy(t->keyring_id, of->keyring_id, ID_SIZE);
     memcpy(t->object_id, of->object_id, ID_SIZE);
@@ -239,6 +246,9 @@ enum err keymgr_grants_try(struct keymgr_grants *g,
 {
     struct attempts *t = attempts_of(g, of, now_ms);
     t = t != NULL ? t : take_attempts(g, of, now_ms);
+    if (t == NULL) {
+        return ERR_BUSY; /* an attempt that cannot be counted is not made */
+    }
     if (t->count >= limit) {
         return ERR_PIN_LOCKED;
     }

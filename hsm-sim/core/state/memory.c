@@ -28,9 +28,8 @@ enum core_state keymgr_state_now(const struct keymgr *k)
     return k->authorized ? CORE_AUTHORIZED : (enum core_state)k->state.state;
 }
 
-enum err keymgr_store(struct keymgr *k)
+static enum err note_stored(struct keymgr *k, enum err e)
 {
-    enum err e = keymgr_slots_store(&k->slots, &k->state);
     k->stored_latest_s = k->state.latest_s;
     if (e != ERR_OK) {
         k->broken = true;
@@ -38,6 +37,16 @@ enum err keymgr_store(struct keymgr *k)
         keymgr_note(k, "state", "the core's state could not be written", e);
     }
     return e;
+}
+
+enum err keymgr_store(struct keymgr *k)
+{
+    return note_stored(k, keymgr_slots_store(&k->slots, &k->state));
+}
+
+enum err keymgr_store_counts(struct keymgr *k, const struct keymgr_floor *f)
+{
+    return note_stored(k, keymgr_slots_append(&k->slots, &k->state, f));
 }
 
 static void deauthorize(struct keymgr *k)
@@ -95,6 +104,7 @@ enum err keymgr_reset(struct keymgr *k, bool keep_policies)
     k->broken = k->broken || keymgr_events_end(k) != ERR_OK;
     end_all(k);
     bytes_wipe(k->challenge, sizeof k->challenge);
+    keymgr_floors_clear(&k->state.floors);
     bytes_wipe(&k->state, sizeof k->state);
     k->state.form = form;
     policy_set_initial(POLICY_OF_HSM, &k->state.policy);
@@ -151,7 +161,7 @@ enum err keymgr_leave(struct keymgr *k)
     bytes_wipe(s->renew_for, sizeof s->renew_for);
     record_wipe(&s->cluster_record);
     bytes_wipe(s->invite, sizeof s->invite);
-    bytes_wipe(s->floor, sizeof s->floor);
+    keymgr_floors_clear(&s->floors);
     keymgr_sections_leave(s);
     s->membership_size = 0;
     s->lk_version = 0;
@@ -267,6 +277,7 @@ void keymgr_memory_close(struct keymgr *k)
     keymgr_annexes_clear(k);
     drop_approvals(k);
     keymgr_proofs_close(k->proofs);
+    keymgr_floors_clear(&k->state.floors);
     struct secret memory = k->memory;
     secret_drop(&memory);
 }

@@ -77,7 +77,6 @@ struct keymgr {
     struct keymgr_grants *grants;
     struct keymgr_proofs *proofs;
     struct keymgr_challenge challenge[LIMIT_CHALLENGES];
-    struct secret annex[LIMIT_KEYRING_FLOORS]; /* cached keyring annexes (annexes.h) */
     struct secret
         module_code[LIMIT_MODULE_CACHE]; /* code cache (hsm-sim/core/keymgr/module_registry.c) */
     unsigned module_chunks;              /* chunks added to that cache so far */
@@ -95,6 +94,8 @@ void keymgr_memory_close(struct keymgr *k); /* wipes *k, too */
 enum core_state keymgr_state_now(const struct keymgr *k);
 /* Writes the state to disk. After a failure the key manager is permanently broken. */
 enum err keymgr_store(struct keymgr *k) MUST_USE;
+/* The same if only the officers' counters and the floor f have changed. f may be NULL. */
+enum err keymgr_store_counts(struct keymgr *k, const struct keymgr_floor *f) MUST_USE;
 /* Erases the core and generates a new id and identity keys. Overwrites both state slots. */
 enum err keymgr_reset(struct keymgr *k, bool keep_policies) MUST_USE;
 /* Zeroizes the cluster's keys and data, but keeps the HSM SO and the Auditor. Overwrites both state

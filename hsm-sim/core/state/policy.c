@@ -54,6 +54,11 @@ uint64_t keymgr_policies_hash(const struct keymgr *k)
     set.value[POLICY_HSM_REMOTE_PED] ^= 1;
     set.value[POLICY_HSM_M_OF_N] ^= 1;
     set.value[POLICY_HSM_BROWSER_PASSWORDS] ^= 1;
+    /* Likewise, the present and the earlier default of the keyring limit change places. */
+    uint32_t *keyrings = &set.value[POLICY_HSM_KEYRINGS];
+    if (*keyrings == LIMIT_KEYRINGS || *keyrings == LIMIT_FEW_KEYRINGS) {
+        *keyrings = LIMIT_KEYRINGS + LIMIT_FEW_KEYRINGS - *keyrings;
+    }
     policy_change_encode_set(&set, values);
     const struct bytes chunk = bytes_of(values, sizeof values);
     digest_sha256(&chunk, 1, hash);

@@ -103,6 +103,9 @@ enum err keymgr_record_see(struct keymgr *k, struct bytes sealed, struct record 
     uint8_t digest[DIGEST_SIZE];
     TRY(open_record(k, sealed, digest, out));
     struct keymgr_floor *f = keymgr_floor_use(&k->state, out->owner_id);
+    if (f == NULL) {
+        return ERR_NOMEM;
+    }
     TRY(keymgr_annex_keep(k, f, out));
     memcpy(f->smk_id, out->smk_id, ID_SIZE);
     if (f->share_count != 0 || out->share_count != 0) {
@@ -122,7 +125,7 @@ enum err keymgr_record_see(struct keymgr *k, struct bytes sealed, struct record 
     keymgr_handles_end_roles(k->handles, out->owner_id, is_still_valid, out);
     keymgr_handles_set_policies(k->handles, out->owner_id, keymgr_policies_bits(out),
                                 annex_types(&out->annex));
-    return keymgr_store(k);
+    return keymgr_store_counts(k, f);
 }
 
 enum err keymgr_record_seen(struct keymgr_call *call, struct keymgr_out *out)

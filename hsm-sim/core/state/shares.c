@@ -109,7 +109,8 @@ enum err keymgr_shares_follow(struct keymgr *k, const struct smk_set *next)
     if (smk_set_phase(&k->set) != ROLLOVER_RESEAL || holds(next, k->set.rollover)) {
         return ERR_OK;
     }
-    for (struct keymgr_floor *f = k->state.floor; f < k->state.floor + LIMIT_KEYRING_FLOORS; f++) {
+    for (unsigned i = 0; i < k->state.floors.count; i++) {
+        struct keymgr_floor *f = keymgr_floors_at(&k->state.floors, i);
         const bool served = !bytes_all_zero(bytes_of(f->smk_id, ID_SIZE));
         TRY(served && !id_equal(f->smk_id, k->smk_id) ? keep_previous(k, f) : ERR_OK);
     }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The core's persistent state: the body format, the two slots, floors and invitations.
+/* The core's persistent state: the formats of its body and journal entries, and invitations.
  * Key manager thread only.
  *
  * Version 3, that of release 1, lacks the renewal member id and the digests and salts in the
@@ -20,21 +20,22 @@
  * Cluster record:
  *   version u64, epoch u64, cuk_id 16, state u8, mode u8, policies u8
  *   {number u8, value u32}, rows u8 {112}; with HAS_ANNEX in that count, u32 size and the
- * annex */
+ * annex
+ * Journal entry:
+ *   u32 6, u32 index, failures of roles 1..4 (4), their wait_until u64 (4), latest time u64,
+ *   uses u64, a floor (zero: none) */
 #include "hsm-sim/core/state/state.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stddef.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/codec.h"
-#include "base/syserr.h"
 #include "hsm-sim/limits.h"
 
-#define BODY_MAX ((size_t)1024 * 1024)
+#define BODY_MAX (SMK_SLOT_MAX - SMK_SLOT_OVERHEAD)
 #define BODY_FIXED (16384u + LIMIT_ANNEX) /* all but the lists; write_reserve() asserts it */
+#define FORM_ENTRY 6u                     /* no keymgr_form may take this number */
 #define FLOOR_SIZE 140u
 #define INVITE_SIZE 26u
 #define SECTION_HEAD 5u
@@ -312,6 +313,43 @@ static void read_member(struct byte_reader *r, struct keymgr_state *out)
     r->bad = r->bad || keymgr_state_membership(out, &membership) != ERR_OK;
 }
 
+static void write_floor(struct byte_writer *w,
+                        const struct keymgr_state *s,
+                        const struct keymgr_floor *f)
+{
+    write_bytes(w, f->keyring_id, ID_SIZE);
+    write_u64(w, f->version);
+    write_u64(w, f->epoch);
+    write_u64(w, f->used);
+    write_bytes(w, f->failures, sizeof f->failures);
+    write_times(w, f->wait_until, KEYMGR_KEYRING_ROLES);
+    if (form_of(s) >= KEYMGR_FORM_2) {
+        write_bytes(w, f->digest, sizeof f->digest);
+        write_bytes(w, f->salt, sizeof f->salt);
+    }
+}
+
+static enum err read_floor(struct byte_reader *r, struct keymgr_state *out)
+{
+    uint8_t id[ID_SIZE] = { 0 };
+    read_bytes(r, id, ID_SIZE);
+    struct keymgr_floor *f = keymgr_floors_get(&out->floors, id, LIMIT_KEYRING_FLOORS);
+    if (f == NULL) {
+        return ERR_NOMEM;
+    }
+    f->version = read_u64(r);
+    f->epoch = read_u64(r);
+    f->used = read_u64(r);
+    read_bytes(r, f->failures, sizeof f->failures);
+    read_times(r, f->wait_until, KEYMGR_KEYRING_ROLES);
+    if (out->form >= KEYMGR_FORM_2) {
+        read_bytes(r, f->digest, sizeof f->digest);
+        read_bytes(r, f->salt, sizeof f->salt);
+    }
+    r->bad = r->bad || f->used == 0 || f->used > out->uses;
+    return ERR_OK;
+}
+
 static void write_lists(struct byte_writer *w, const struct keymgr_state *s)
 {
     uint8_t *count = write_reserve(w, 4);
@@ -327,28 +365,13 @@ static void write_lists(struct byte_writer *w, const struct keymgr_state *s)
         }
     }
     put_u32(count, n);
-    count = write_reserve(w, 4);
-    n = 0;
-    for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
-        const struct keymgr_floor *f = &s->floor[i];
-        if (f->used != 0) {
-            write_bytes(w, f->keyring_id, ID_SIZE);
-            write_u64(w, f->version);
-            write_u64(w, f->epoch);
-            write_u64(w, f->used);
-            write_bytes(w, f->failures, sizeof f->failures);
-            write_times(w, f->wait_until, KEYMGR_KEYRING_ROLES);
-            if (form_of(s) >= KEYMGR_FORM_2) {
-                write_bytes(w, f->digest, sizeof f->digest);
-                write_bytes(w, f->salt, sizeof f->salt);
-            }
-            n++;
-        }
+    write_u32(w, s->floors.count);
+    for (unsigned i = 0; i < s->floors.count; i++) {
+        write_floor(w, s, keymgr_floors_at(&s->floors, i));
     }
-    put_u32(count, n);
 }
 
-static void read_lists(struct byte_reader *r, struct keymgr_state *out)
+static enum err read_lists(struct byte_reader *r, struct keymgr_state *out)
 {
     uint32_t n = read_count(r, KEYMGR_INVITES);
     for (uint32_t i = 0; !r->bad && i < n; i++) {
@@ -361,28 +384,15 @@ static void read_lists(struct byte_reader *r, struct keymgr_state *out)
     }
     n = read_count(r, LIMIT_KEYRING_FLOORS);
     for (uint32_t i = 0; !r->bad && i < n; i++) {
-        struct keymgr_floor *f = &out->floor[i];
-        read_bytes(r, f->keyring_id, ID_SIZE);
-        f->version = read_u64(r);
-        f->epoch = read_u64(r);
-        f->used = read_u64(r);
-        read_bytes(r, f->failures, sizeof f->failures);
-        read_times(r, f->wait_until, KEYMGR_KEYRING_ROLES);
-        if (out->form >= KEYMGR_FORM_2) {
-            read_bytes(r, f->digest, sizeof f->digest);
-            read_bytes(r, f->salt, sizeof f->salt);
-        }
-        r->bad = r->bad || f->used == 0 || f->used > out->uses;
+        TRY(read_floor(r, out));
     }
+    return ERR_OK;
 }
 
 /* Bounds the size of this state's body, so that no more memory is locked and wiped than needed. */
 static size_t body_max_size(const struct keymgr_state *s)
 {
-    size_t size = BODY_FIXED;
-    for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
-        size += s->floor[i].used != 0 ? FLOOR_SIZE : 0;
-    }
+    size_t size = BODY_FIXED + (size_t)s->floors.count * FLOOR_SIZE;
     for (unsigned i = 0; i < KEYMGR_SECTIONS; i++) {
         size += SECTION_HEAD + s->sections.size[i];
     }
@@ -453,7 +463,8 @@ enum err keymgr_state_decode(struct bytes body, struct keymgr_state *out)
     if (ok && out->state >= CORE_MEMBER) {
         read_member(&r, out);
     }
-    read_lists(&r, out);
+    keymgr_floors_clear(&out->floors);
+    TRY(read_lists(&r, out));
     bytes_wipe(&out->sections, sizeof out->sections);
     if (form == KEYMGR_FORM_SECTIONS) {
         read_sections(&r, out);
@@ -461,153 +472,61 @@ enum err keymgr_state_decode(struct bytes body, struct keymgr_state *out)
     return ok && reader_done(&r) ? ERR_OK : ERR_CORRUPT;
 }
 
-/* -- slots ------------------------------------------------------------------ */
+/* -- journal entries -- */
 
-static enum err read_file(int fd, struct buf *out)
+void keymgr_entry_encode(const struct keymgr_state *s,
+                         const struct keymgr_floor *f,
+                         uint32_t index,
+                         uint8_t out[KEYMGR_ENTRY])
 {
-    uint8_t *at = NULL;
-    ssize_t got = 0;
-    do {
-        TRY(buf_reserve(out, 65536, SMK_SLOT_MAX, &at));
-        got = pread(fd, at, 65536, (off_t)out->size);
-        if (got < 0 && errno != EINTR) {
-            return syserr("read core/state.*");
-        }
-        out->size += got > 0 ? (size_t)got : 0;
-    } while (got != 0);
-    return ERR_OK;
-}
-
-static enum err write_file(int fd, struct bytes data)
-{
-    size_t done = 0;
-    while (done < data.size) {
-        ssize_t n = pwrite(fd, data.data + done, data.size - done, (off_t)done);
-        if (n < 0 && errno != EINTR) {
-            return syserr("write core/state.*");
-        }
-        done += n > 0 ? (size_t)n : 0;
+    struct byte_writer w = { out, KEYMGR_ENTRY };
+    write_u32(&w, FORM_ENTRY);
+    write_u32(&w, index);
+    write_bytes(&w, s->failures + 1, sizeof s->failures - 1);
+    write_times(&w, s->wait_until + 1, 4);
+    write_u64(&w, s->latest_s);
+    write_u64(&w, s->uses);
+    if (f != NULL) {
+        write_floor(&w, s, f);
+    } else {
+        write_zeros(&w, FLOOR_SIZE);
     }
-    const bool good = ftruncate(fd, (off_t)data.size) == 0 && fdatasync(fd) == 0;
-    return good ? ERR_OK : syserr("write core/state.*");
+    assert(w.left == 0);
 }
 
-/* Reads and unseals one slot file. Sets *empty if the file has no content. */
-static enum err open_slot(const struct keymgr_slots *slots,
-                          unsigned file,
-                          bool *empty,
-                          uint64_t *sequence,
-                          struct secret *body)
+enum err keymgr_entry_apply(struct bytes entry, uint32_t index, struct keymgr_state *s)
 {
-    BUF_SCOPED slot = { 0 };
-    uint8_t core_id[ID_SIZE];
-    uint8_t stk[CRYPT_KEY];
-    TRY(read_file(slots->fd[file], &slot));
-    *empty = slot.size == 0;
-    if (*empty) {
+    struct byte_reader r = reader_of(entry);
+    const uint32_t form = read_u32(&r), position = read_u32(&r);
+    if (entry.size != KEYMGR_ENTRY || form != FORM_ENTRY || position != index) {
         return ERR_NOTFOUND;
     }
-    TRY(smk_slot_core_id(buf_bytes(&slot), core_id));
-    TRY(smk_state_key(slots->mtk, core_id, stk));
-    enum err e = smk_slot_open(buf_bytes(&slot), stk, core_id, sequence, body);
-    bytes_wipe(stk, sizeof stk);
-    if (e == ERR_OK && smk_slot_file(*sequence) != file) {
-        secret_drop(body);
-        return ERR_CORRUPT;
+    read_bytes(&r, s->failures + 1, sizeof s->failures - 1);
+    read_times(&r, s->wait_until + 1, 4);
+    s->latest_s = read_u64(&r);
+    s->uses = read_u64(&r);
+    if (bytes_all_zero(bytes_of(r.at, r.left))) {
+        return ERR_OK;
     }
-    return e;
-}
-
-enum err keymgr_slots_load(struct keymgr_slots *slots, struct keymgr_state *out)
-{
-    SECRET_SCOPED first = { 0 };
-    SECRET_SCOPED second = { 0 };
-    struct secret *body[2] = { &first, &second };
-    uint64_t sequence[2] = { 0, 0 };
-    bool empty[2] = { false, false };
-    enum err e[2];
-    for (unsigned i = 0; i < 2; i++) {
-        e[i] = open_slot(slots, i, &empty[i], &sequence[i], body[i]);
-        if (e[i] == ERR_IO || e[i] == ERR_NOMEM || e[i] == ERR_CRYPTO) {
-            return e[i];
-        }
-    }
-    if (empty[0] && empty[1]) {
-        return ERR_NOTFOUND;
-    }
-    if (e[0] != ERR_OK && e[1] != ERR_OK) {
-        return ERR_CORRUPT;
-    }
-    unsigned best = e[0] != ERR_OK || (e[1] == ERR_OK && sequence[1] > sequence[0]) ? 1 : 0;
-    memset(out, 0, sizeof *out);
-    TRY(keymgr_state_decode(secret_bytes(body[best]), out));
-    slots->sequence = sequence[best];
-    return ERR_OK;
-}
-
-enum err keymgr_slots_store(struct keymgr_slots *slots, const struct keymgr_state *s)
-{
-    SECRET_SCOPED body = { 0 };
-    BUF_SCOPED slot = { 0 };
-    uint8_t stk[CRYPT_KEY];
-    const uint64_t sequence = slots->sequence + 1;
-    TRY(keymgr_state_encode(s, &body));
-    TRY(smk_state_key(slots->mtk, s->core_id, stk));
-    enum err e = smk_slot_seal(stk, s->core_id, sequence, secret_bytes(&body), &slot);
-    bytes_wipe(stk, sizeof stk);
-    TRY(e);
-    TRY(write_file(slots->fd[smk_slot_file(sequence)], buf_bytes(&slot)));
-    slots->sequence = sequence;
-    return ERR_OK;
+    TRY(read_floor(&r, s));
+    return reader_done(&r) ? ERR_OK : ERR_CORRUPT;
 }
 
 /* -- floors and invites ----------------------------------------------------- */
 
 struct keymgr_floor *keymgr_floor_find(struct keymgr_state *s, const uint8_t keyring_id[ID_SIZE])
 {
-    for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
-        struct keymgr_floor *f = &s->floor[i];
-        if (f->used != 0 && id_equal(f->keyring_id, keyring_id)) {
-            return f;
-        }
-    }
-    return NULL;
-}
-
-static bool floor_is_busy(const struct keymgr_floor *f)
-{
-    return !bytes_all_zero(bytes_of(f->in_flight, sizeof f->in_flight));
-}
-
-static bool is_worth_keeping(const struct keymgr_floor *f)
-{
-    return f->share_count != 0 || !bytes_all_zero(bytes_of(f->failures, sizeof f->failures));
-}
-
-/* Floors without failed logins or shares are evicted first, then the least recently used. There are
- * more floors than keyrings, so eviction happens only after keyrings have been deleted. */
-static bool evicts_before(const struct keymgr_floor *a, const struct keymgr_floor *b)
-{
-    const bool keep_a = is_worth_keeping(a), keep_b = is_worth_keeping(b);
-    return keep_a != keep_b ? keep_b : a->used < b->used;
+    return keymgr_floors_find(&s->floors, keyring_id);
 }
 
 struct keymgr_floor *keymgr_floor_use(struct keymgr_state *s, const uint8_t keyring_id[ID_SIZE])
 {
-    struct keymgr_floor *f = keymgr_floor_find(s, keyring_id);
-    for (unsigned i = 0; f == NULL && i < LIMIT_KEYRING_FLOORS; i++) {
-        f = s->floor[i].used == 0 ? &s->floor[i] : NULL;
+    const bool many = keymgr_section_get(s, KEYMGR_SECTION_MANY_FLOORS).size != 0;
+    struct keymgr_floor *f =
+        keymgr_floors_get(&s->floors, keyring_id, many ? LIMIT_KEYRING_FLOORS : LIMIT_FEW_FLOORS);
+    if (f != NULL) {
+        f->used = ++s->uses;
     }
-    if (f == NULL) {
-        for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
-            struct keymgr_floor *g = &s->floor[i];
-            f = !floor_is_busy(g) && (f == NULL || evicts_before(g, f)) ? g : f;
-        }
-        assert(f != NULL); /* LIMIT_SCRYPT_QUEUE bounds the busy ones */
-        memset(f, 0, sizeof *f);
-    }
-    memcpy(f->keyring_id, keyring_id, ID_SIZE);
-    f->used = ++s->uses;
     return f;
 }
 

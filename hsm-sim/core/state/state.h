@@ -2,11 +2,12 @@
 /* The core's persistent state and its two slots on disk (docs/internals/formats.md 1). The body has
  * this module's own format and is sealed under STK. Only the key manager includes this header.
  *
- * struct keymgr_state holds keys: keep it in secret memory and wipe it. No function here reads a
- * clock. One thread. */
+ * struct keymgr_state holds keys: keep it in secret memory. It starts as {0}; clear its floors
+ * before you wipe it. No function here reads a clock. One thread. */
 #ifndef RINGKEEP_HSM_SIM_CORE_STATE_STATE_H
 #define RINGKEEP_HSM_SIM_CORE_STATE_STATE_H
 
+#include "hsm-sim/core/state/floors.h"
 #include "hsm-sim/limits.h"
 #include "proto/core.h"
 #include "proto/policy.h"
@@ -15,31 +16,12 @@
 #include "sks/smk/smk.h"
 
 #define KEYMGR_INVITES 256u /* invites that a donor can remember until they expire */
-#define KEYMGR_KEYRING_ROLES 4u
-#define KEYMGR_SALT 8u
 
 /* Compares public keys. Never use it for secrets. */
 static inline bool keymgr_same_key(const uint8_t a[32], const uint8_t b[32])
 {
     return memory_equal(a, b, 32);
 }
-
-/* A keyring's floor: the newest record version that this core has seen, and its failure counts. */
-struct keymgr_floor {
-    uint8_t keyring_id[ID_SIZE];
-    uint64_t version, epoch;
-    uint8_t digest[32]; /* hash of that version of the record; zero if unknown */
-    uint64_t used;      /* sequence number of the last use; 0 if the entry is free */
-    uint8_t failures[KEYMGR_KEYRING_ROLES];    /* failed logins of KRSO, KRCO, LCO and CU */
-    uint8_t in_flight[KEYMGR_KEYRING_ROLES];   /* password checks in progress; not on disk */
-    uint64_t wait_until[KEYMGR_KEYRING_ROLES]; /* end of the lockout delay, in Unix seconds */
-    /* The first bytes of each row's salt, which tie the failures to a password; zero: unknown. */
-    uint8_t salt[KEYMGR_KEYRING_ROLES][KEYMGR_SALT];
-    /* The record's shares of other SMKs, which still seal some objects. Not on disk. */
-    uint8_t smk_id[ID_SIZE]; /* the SMK that sealed the record */
-    uint8_t share_count;
-    struct record_share share[SMK_SHARES];
-};
 
 /* An invite that was used here, or against which a joiner failed. */
 struct keymgr_invite {
@@ -91,7 +73,7 @@ struct keymgr_state {
     uint64_t latest_s;   /* latest time seen */
     uint64_t uses;       /* the counter behind keymgr_floor.used */
     struct keymgr_invite invite[KEYMGR_INVITES];
-    struct keymgr_floor floor[LIMIT_KEYRING_FLOORS];
+    struct keymgr_floors floors;
     struct keymgr_sections sections;
 };
 
@@ -106,9 +88,22 @@ void keymgr_sections_leave(struct keymgr_state *s);
 enum err keymgr_state_encode(const struct keymgr_state *s, struct secret *out) MUST_USE;
 enum err keymgr_state_decode(struct bytes body, struct keymgr_state *out) MUST_USE;
 
+/* A journal entry holds what a login changes: the officers' counters, the time, and one floor
+ * (none if f is NULL). It has no secret. `index` is its position in the journal. */
+#define KEYMGR_ENTRY 200u
+void keymgr_entry_encode(const struct keymgr_state *s,
+                         const struct keymgr_floor *f,
+                         uint32_t index,
+                         uint8_t out[KEYMGR_ENTRY]);
+/* ERR_NOTFOUND, and no change, if these bytes are not the entry with this index. */
+enum err keymgr_entry_apply(struct bytes entry, uint32_t index, struct keymgr_state *s) MUST_USE;
+
 struct keymgr_slots {
     int fd[2]; /* the two slot files; borrowed */
     uint64_t sequence;
+    size_t size;      /* of the current slot, without its journal */
+    uint32_t entries; /* in that journal */
+    bool mirrored;    /* the other slot differs only in what a journal entry holds */
     uint8_t mtk[CRYPT_KEY];
 };
 /* Loads the valid slot with the higher sequence number. ERR_NOTFOUND if both files are empty;
@@ -116,9 +111,14 @@ struct keymgr_slots {
 enum err keymgr_slots_load(struct keymgr_slots *slots, struct keymgr_state *out) MUST_USE;
 /* Writes the next slot and waits until it is on disk. */
 enum err keymgr_slots_store(struct keymgr_slots *slots, const struct keymgr_state *s) MUST_USE;
+/* Like keymgr_slots_store, for a change that a journal entry can hold. Its average cost does not
+ * grow with the number of floors. */
+enum err keymgr_slots_append(struct keymgr_slots *slots,
+                             const struct keymgr_state *s,
+                             const struct keymgr_floor *f) MUST_USE;
 
 struct keymgr_floor *keymgr_floor_find(struct keymgr_state *s, const uint8_t keyring_id[ID_SIZE]);
-/* Finds or creates the keyring's floor. A full table evicts an idle, least recently used floor. */
+/* Finds or creates the keyring's floor. Returns NULL if memory has run out. */
 struct keymgr_floor *keymgr_floor_use(struct keymgr_state *s, const uint8_t keyring_id[ID_SIZE]);
 struct keymgr_invite *keymgr_invite_find(struct keymgr_state *s, const uint8_t invite_id[ID_SIZE]);
 /* Finds or adds the invite, reusing an expired entry. Returns NULL if the table is full. */

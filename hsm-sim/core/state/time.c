@@ -61,8 +61,9 @@ enum err keymgr_time_accept(struct keymgr_call *call, struct keymgr_out *out)
     struct keymgr_state *s = &k->state;
     const uint64_t from = keymgr_now_s(k), to = clock_wall_s(k->clock);
     shift_deadlines(s->wait_until, sizeof s->wait_until / sizeof s->wait_until[0], from, to);
-    for (unsigned i = 0; i < LIMIT_KEYRING_FLOORS; i++) {
-        shift_deadlines(s->floor[i].wait_until, KEYMGR_KEYRING_ROLES, from, to);
+    for (unsigned i = 0; i < s->floors.count; i++) {
+        shift_deadlines(keymgr_floors_at(&s->floors, i)->wait_until, KEYMGR_KEYRING_ROLES, from,
+                        to);
     }
     keymgr_time_begin(k, to);
     /* Keyrings without auto-activation refuse tickets from before the start. */

@@ -57,15 +57,13 @@ enum err transport_seal(struct keymgr *k, struct control *m)
     return store_both(&k->slots, &k->state);
 }
 
-enum err transport_recover(struct keymgr_slots *slots, struct control *m)
+struct recovery {
+    struct keymgr_slots sealed;
+    struct keymgr_state state;
+};
+
+static enum err recover(struct keymgr_slots *slots, struct control *m, struct recovery *x)
 {
-    SECRET_SCOPED memory = { 0 };
-    struct {
-        struct keymgr_slots sealed;
-        struct keymgr_state state;
-    } *x = NULL;
-    TRY(secret_alloc(&memory, sizeof *x));
-    x = (void *)memory.data;
     x->sealed = *slots;
     TRY(derive(slots->mtk, m->text, x->sealed.mtk));
     const enum err e = keymgr_slots_load(&x->sealed, &x->state);
@@ -76,4 +74,14 @@ enum err transport_recover(struct keymgr_slots *slots, struct control *m)
     TRY(put_verification(x->sealed.mtk, &x->state, m));
     slots->sequence = x->sealed.sequence;
     return store_both(slots, &x->state);
+}
+
+enum err transport_recover(struct keymgr_slots *slots, struct control *m)
+{
+    SECRET_SCOPED memory = { 0 };
+    TRY(secret_alloc(&memory, sizeof(struct recovery)));
+    struct recovery *x = (void *)memory.data;
+    const enum err e = recover(slots, m, x);
+    keymgr_floors_clear(&x->state.floors);
+    return e;
 }

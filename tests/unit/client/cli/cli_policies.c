@@ -144,7 +144,7 @@ Test(cli_policies, every_invalid_template_line_is_reported)
                        "noise = 1\n"
                        "18\n"
                        "[other]\n";
-    static const char *const lines[] = { ":3: 33 = 0: the allowed range is 1..3500",
+    static const char *const lines[] = { ":3: 33 = 0: the allowed range is 1..35000",
                                          ":4: 56 = 1: not supported",
                                          ":7: raw_rsa = 2: the allowed range is 0..1",
                                          ":8: ",

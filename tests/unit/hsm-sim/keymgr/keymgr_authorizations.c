@@ -318,6 +318,22 @@ Test(keymgr_authorizations, overflowing_the_attempt_table_does_not_reset_a_failu
     keymgr_grants_close(g);
 }
 
+Test(keymgr_authorizations, more_keyrings_than_rows_cannot_reset_a_failure_count)
+{
+    struct keymgr_grants *g = NULL;
+    uint8_t keyring[16] = { 0 };
+    const struct keymgr_grant_of of = grant_of(mine, key), other = grant_of(keyring, key);
+    cr_assert_eq(keymgr_grants_open(&g), ERR_OK);
+    cr_assert_eq(keymgr_grants_try(g, &of, LIMIT, 1000), ERR_OK);
+    for (unsigned i = 1; i <= LIMIT_KEY_ATTEMPTS; i++) {
+        put_u32(keyring, 100000 + i);
+        cr_assert_eq(keymgr_grants_try(g, &other, LIMIT, 2000),
+                     i < LIMIT_KEY_ATTEMPTS ? ERR_OK : ERR_BUSY);
+    }
+    cr_expect_eq(guesses_left(g, &of, 3000), LIMIT - 1);
+    keymgr_grants_close(g);
+}
+
 Test(keymgr_authorizations, a_success_refunds_only_its_own_attempt_from_the_shared_count)
 {
     struct keymgr_grants *g = NULL;

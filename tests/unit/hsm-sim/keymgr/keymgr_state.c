@@ -4,6 +4,9 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+#include <fcntl.h>
 
 #include "base/crypt/digest.h"
 #include "hsm-sim/limits.h"
@@ -20,7 +23,29 @@ static struct record_row make_row(unsigned role)
     return row;
 }
 
-/* Builds a member's state with the given numbers of floors and invites. The caller frees it. */
+static void allow_many(struct keymgr_state *s)
+{
+    keymgr_section_set(s, KEYMGR_SECTION_MANY_FLOORS, bytes_of("\1", 1));
+}
+
+static void drop_state(struct keymgr_state *s)
+{
+    keymgr_floors_clear(&s->floors);
+    free(s);
+}
+
+static bool same_floors(const struct keymgr_state *a, const struct keymgr_state *b)
+{
+    bool same = a->floors.count == b->floors.count;
+    for (unsigned i = 0; same && i < a->floors.count; i++) {
+        const struct keymgr_floor *f = keymgr_floors_at(&a->floors, i);
+        const struct keymgr_floor *g = keymgr_floors_find(&b->floors, f->keyring_id);
+        same = g != NULL && memory_equal(f, g, offsetof(struct keymgr_floor, annex));
+    }
+    return same;
+}
+
+/* Builds a member's state with the given numbers of floors and invites. The caller drops it. */
 static struct keymgr_state *make_state(unsigned floors, unsigned invites)
 {
     struct keymgr_state *s = calloc(1, sizeof *s);
@@ -55,6 +80,9 @@ static struct keymgr_state *make_state(unsigned floors, unsigned invites)
     cr_assert_eq(
         membership_seal_with(&membership, &opener, nonce, s->membership, &s->membership_size),
         ERR_OK);
+    if (floors > LIMIT_FEW_FLOORS) {
+        allow_many(s);
+    }
     for (unsigned i = 0; i < floors; i++) {
         memset(id, 0, sizeof id);
         put_u32(id, i + 1);
@@ -81,15 +109,16 @@ static void round_trip(unsigned floors, unsigned invites)
     SECRET_SCOPED body = { 0 };
     cr_assert_eq(keymgr_state_encode(s, &body), ERR_OK);
     cr_assert_eq(keymgr_state_decode(secret_bytes(&body), back), ERR_OK);
-    cr_expect_arr_eq(s->floor, back->floor, sizeof s->floor);
+    cr_expect_eq(back->floors.count, floors);
+    cr_expect(same_floors(s, back));
     cr_expect_arr_eq(s->invite, back->invite, sizeof s->invite);
     cr_expect_arr_eq(s->membership, back->membership, sizeof s->membership);
     cr_expect_arr_eq(s->failures, back->failures, sizeof s->failures);
     cr_expect_eq(back->cluster_record.version, 3u);
     cr_expect_eq(back->cluster_record.policy[0].value, 1u);
     cr_expect_arr_eq(back->cluster_record.row[0].salt, s->cluster_record.row[0].salt, 32);
-    free(s);
-    free(back);
+    drop_state(s);
+    drop_state(back);
 }
 
 Test(keymgr_state, the_core_state_survives_an_encoding_round_trip)
@@ -110,19 +139,19 @@ Test(keymgr_state, a_release_1_state_decodes_and_reencodes_unchanged)
     SECRET_SCOPED again = { 0 };
     uint8_t hash[DIGEST_SIZE];
     char hex[2 * DIGEST_SIZE + 1];
-    memset(s->floor[0].digest, 9, DIGEST_SIZE);
+    memset(keymgr_floors_at(&s->floors, 0)->digest, 9, DIGEST_SIZE);
     s->form = KEYMGR_FORM_1;
     cr_assert_eq(keymgr_state_encode(s, &body), ERR_OK);
     const struct bytes written = secret_bytes(&body);
     digest_sha256(&written, 1, hash);
     cr_expect_str_eq(hex_from(bytes_of(hash, sizeof hash), hex), released);
     cr_assert_eq(keymgr_state_decode(written, back), ERR_OK);
-    cr_expect(bytes_all_zero(bytes_of(back->floor[0].digest, DIGEST_SIZE)));
-    cr_expect_eq(back->floor[1].version, 1u);
+    cr_expect(bytes_all_zero(bytes_of(keymgr_floors_at(&back->floors, 0)->digest, DIGEST_SIZE)));
+    cr_expect_eq(keymgr_floors_at(&back->floors, 1)->version, 1u);
     cr_assert_eq(keymgr_state_encode(back, &again), ERR_OK);
     cr_expect(bytes_equal(secret_bytes(&again), written), "a member can go back to its release");
-    free(s);
-    free(back);
+    drop_state(s);
+    drop_state(back);
 }
 
 Test(keymgr_state, optional_sections_change_the_state_format_only_while_they_exist)
@@ -150,7 +179,7 @@ Test(keymgr_state, optional_sections_change_the_state_format_only_while_they_exi
     keymgr_section_set(s, KEYMGR_SECTION_TAMPER, bytes_of(NULL, 0));
     cr_assert_eq(keymgr_state_encode(s, &after), ERR_OK);
     cr_expect(bytes_equal(secret_bytes(&before), secret_bytes(&after)));
-    free(s);
+    drop_state(s);
 }
 
 Test(keymgr_state, a_truncated_or_extended_state_is_refused)
@@ -163,6 +192,7 @@ Test(keymgr_state, a_truncated_or_extended_state_is_refused)
         /* Use a short copy, so that a sanitizer can detect reads past its end. */
         uint8_t *cut = malloc(size + 1);
         memcpy(cut, body.data, size);
+        keymgr_floors_clear(&back->floors);
         memset(back, 0, sizeof *back);
         cr_expect_eq(keymgr_state_decode(bytes_of(cut, size), back), ERR_CORRUPT, "%zu bytes",
                      size);
@@ -172,8 +202,8 @@ Test(keymgr_state, a_truncated_or_extended_state_is_refused)
     memcpy(more, body.data, body.size);
     cr_expect_eq(keymgr_state_decode(bytes_of(more, body.size + 1), back), ERR_CORRUPT);
     free(more);
-    free(s);
-    free(back);
+    drop_state(s);
+    drop_state(back);
 }
 
 Test(keymgr_state, decoding_a_corrupted_state_stays_within_bounds)
@@ -186,14 +216,15 @@ Test(keymgr_state, decoding_a_corrupted_state_stays_within_bounds)
     for (size_t at = 0; at < body.size; at++) {
         for (unsigned i = 0; i < sizeof wild; i++) {
             body.data[at] ^= wild[i];
+            keymgr_floors_clear(&back->floors);
             memset(back, 0, sizeof *back);
             const enum err e = keymgr_state_decode(secret_bytes(&body), back);
             cr_expect(e == ERR_OK || e == ERR_CORRUPT);
             body.data[at] ^= wild[i];
         }
     }
-    free(s);
-    free(back);
+    drop_state(s);
+    drop_state(back);
 }
 
 Test(keymgr_state, a_full_floor_table_evicts_the_oldest_idle_keyring_without_failures)
@@ -211,7 +242,7 @@ Test(keymgr_state, a_full_floor_table_evicts_the_oldest_idle_keyring_without_fai
     cr_expect_not_null(keymgr_floor_find(s, id), "its wrong passwords stay counted");
     put_u32(id, 11);
     cr_expect_null(keymgr_floor_find(s, id), "the oldest idle one without any went");
-    free(s);
+    drop_state(s);
 }
 
 Test(keymgr_state, spent_invites_are_kept_until_they_expire)
@@ -223,5 +254,165 @@ Test(keymgr_state, spent_invites_are_kept_until_they_expire)
     cr_expect_not_null(keymgr_invite_find(s, id));
     put_u32(memset(id, 0, sizeof id), 1);
     cr_expect_null(keymgr_invite_find(s, id), "it had expired");
-    free(s);
+    drop_state(s);
+}
+
+static struct keymgr_floor *use_floor(struct keymgr_state *s, unsigned number)
+{
+    uint8_t id[ID_SIZE] = { 0 };
+    put_u32(id, number);
+    return keymgr_floor_use(s, id);
+}
+
+Test(keymgr_state, before_version_7_the_table_outgrows_older_cores_only_to_keep_failures)
+{
+    struct keymgr_state *s = make_state(LIMIT_FEW_FLOORS, 0);
+    cr_assert_not_null(use_floor(s, 100000));
+    cr_expect_eq(s->floors.count, LIMIT_FEW_FLOORS);
+    for (unsigned i = 0; i < s->floors.count; i++) {
+        keymgr_floors_at(&s->floors, i)->failures[0] = 1;
+    }
+    cr_assert_not_null(use_floor(s, 100001));
+    cr_expect_eq(s->floors.count, LIMIT_FEW_FLOORS + 1);
+    drop_state(s);
+}
+
+/* -- the journal -- */
+
+enum { LARGE = 300, SECTOR = 512, SEALED = SMK_SLOT_OVERHEAD + KEYMGR_ENTRY };
+
+static struct keymgr_slots begin_journal(struct keymgr_state *s)
+{
+    struct keymgr_slots slots = { .fd = { memfd_create("0", MFD_ALLOW_SEALING),
+                                          memfd_create("1", MFD_ALLOW_SEALING) } };
+    allow_many(s);
+    cr_assert_eq(keymgr_slots_store(&slots, s), ERR_OK);
+    cr_assert_eq(keymgr_slots_append(&slots, s, NULL), ERR_OK);
+    cr_assert_eq(slots.sequence, 2, "both slots are written before a journal begins");
+    return slots;
+}
+
+static void fail_login(struct keymgr_slots *slots, struct keymgr_state *s, unsigned keyring)
+{
+    struct keymgr_floor *f = use_floor(s, keyring);
+    f->failures[0]++;
+    f->wait_until[0] = ++s->latest_s;
+    cr_assert_eq(keymgr_slots_append(slots, s, f), ERR_OK);
+}
+
+static struct keymgr_state *load(struct keymgr_slots slots)
+{
+    struct keymgr_state *s = calloc(1, sizeof *s);
+    cr_assert_eq(keymgr_slots_load(&slots, s), ERR_OK);
+    return s;
+}
+
+static void expect_stored(const struct keymgr_slots *slots, const struct keymgr_state *s)
+{
+    struct keymgr_state *back = load(*slots);
+    cr_expect(same_floors(s, back));
+    cr_expect_arr_eq(back->failures, s->failures, sizeof s->failures);
+    cr_expect_arr_eq(back->wait_until, s->wait_until, sizeof s->wait_until);
+    cr_expect_eq(back->latest_s, s->latest_s);
+    drop_state(back);
+}
+
+Test(keymgr_state, every_count_survives_a_restart_across_several_journals)
+{
+    struct keymgr_state *s = make_state(LARGE, 1);
+    struct keymgr_slots slots = begin_journal(s);
+    for (unsigned i = 0; i < 100; i++) {
+        fail_login(&slots, s, 1 + i * 7); /* known keyrings, then new ones */
+        expect_stored(&slots, s);
+        s->failures[RECORD_PO]++;
+        s->wait_until[RECORD_PO]++;
+        cr_assert_eq(keymgr_slots_append(&slots, s, NULL), ERR_OK);
+        expect_stored(&slots, s);
+    }
+    cr_expect_eq(slots.sequence, 4);
+    drop_state(s);
+}
+
+Test(keymgr_state, a_count_writes_one_sector_with_the_most_keyrings)
+{
+    struct keymgr_state *s = make_state(LIMIT_KEYRINGS, 0);
+    struct keymgr_slots slots = begin_journal(s);
+    fail_login(&slots, s, 1);
+    const off_t before = lseek(slots.fd[0], 0, SEEK_END);
+    fail_login(&slots, s, LIMIT_KEYRINGS);
+    cr_expect_eq(lseek(slots.fd[0], 0, SEEK_END) - before, SECTOR);
+    cr_expect_eq(slots.sequence, 2);
+    expect_stored(&slots, s);
+    drop_state(s);
+}
+
+Test(keymgr_state, there_is_no_journal_while_an_older_core_may_read_the_state)
+{
+    struct keymgr_state *s = make_state(LARGE, 0);
+    struct keymgr_slots slots = begin_journal(s);
+    keymgr_sections_leave(s);
+    fail_login(&slots, s, 1);
+    fail_login(&slots, s, 1);
+    cr_expect_eq(slots.sequence, 4);
+    drop_state(s);
+}
+
+Test(keymgr_state, a_damaged_or_torn_entry_loses_only_itself)
+{
+    struct keymgr_state *s = make_state(LARGE, 0);
+    struct keymgr_slots slots = begin_journal(s);
+    for (unsigned keyring = 1; keyring <= 4; keyring++) {
+        fail_login(&slots, s, keyring);
+    }
+    const off_t end = lseek(slots.fd[0], 0, SEEK_END);
+    cr_assert_eq(pwrite(slots.fd[0], "damaged!", 8, end - SECTOR - SECTOR - 40), 8);
+    cr_assert_eq(ftruncate(slots.fd[0], end - 1), 0);
+    cr_assert_eq(keymgr_slots_load(&slots, s), ERR_OK);
+    for (unsigned i = 0; i < 4; i++) {
+        cr_expect_eq(keymgr_floors_at(&s->floors, i)->failures[0], i % 2 == 0);
+    }
+    fail_login(&slots, s, 5);
+    expect_stored(&slots, s);
+    drop_state(s);
+}
+
+Test(keymgr_state, an_entry_from_another_position_or_journal_is_ignored)
+{
+    uint8_t entry[SEALED];
+    struct keymgr_state *s = make_state(LARGE, 0);
+    struct keymgr_slots slots = begin_journal(s);
+    fail_login(&slots, s, 1);
+    const off_t first = lseek(slots.fd[0], 0, SEEK_END) - SEALED;
+    cr_assert_eq(pread(slots.fd[0], entry, SEALED, first), SEALED);
+    fail_login(&slots, s, 1);
+    cr_assert_eq(pwrite(slots.fd[0], entry, SEALED, first + SECTOR + SECTOR), SEALED);
+    expect_stored(&slots, s);
+    cr_assert_eq(keymgr_slots_store(&slots, s), ERR_OK);
+    cr_assert_eq(keymgr_slots_store(&slots, s), ERR_OK);
+    cr_assert_eq(pwrite(slots.fd[0], entry, SEALED, first), SEALED); /* a crash before ftruncate */
+    expect_stored(&slots, s);
+    drop_state(s);
+}
+
+Test(keymgr_state, a_torn_slot_leaves_the_other_with_its_journal)
+{
+    struct keymgr_state *s = make_state(LARGE, 0);
+    struct keymgr_slots slots = begin_journal(s);
+    fail_login(&slots, s, 1);
+    cr_assert_eq(keymgr_slots_store(&slots, s), ERR_OK);
+    cr_assert_eq(ftruncate(slots.fd[1], SMK_SLOT_LARGE), 0);
+    expect_stored(&slots, s);
+    drop_state(s);
+}
+
+Test(keymgr_state, logins_are_counted_when_the_files_cannot_grow)
+{
+    struct keymgr_state *s = make_state(LARGE, 0);
+    struct keymgr_slots slots = begin_journal(s);
+    cr_assert_eq(fcntl(slots.fd[0], F_ADD_SEALS, F_SEAL_GROW), 0);
+    cr_assert_eq(fcntl(slots.fd[1], F_ADD_SEALS, F_SEAL_GROW), 0);
+    fail_login(&slots, s, 1);
+    fail_login(&slots, s, 2);
+    expect_stored(&slots, s);
+    drop_state(s);
 }

@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The table of floors: an array in chunks, with a chained hash index by keyring id. */
+#include "hsm-sim/core/state/floors.h"
+
+#include <assert.h>
+#include <string.h>
+
+_Static_assert(LIMIT_KEYRING_FLOORS > LIMIT_KEYRINGS && LIMIT_FEW_FLOORS > LIMIT_FEW_KEYRINGS,
+               "every keyring has a floor");
+_Static_assert(LIMIT_KEYRING_FLOORS % KEYMGR_FLOOR_CHUNK == 0, "the last chunk is complete");
+
+/* Mixes the whole id, because the caller of `keyring create` chooses it. */
+static size_t bucket_of(const uint8_t id[ID_SIZE])
+{
+    const uint64_t mixed = (get_u64(id) ^ get_u64(id + 8)) * UINT64_C(0x9e3779b97f4a7c15);
+    return (size_t)(mixed >> (64 - KEYMGR_FLOOR_HASH_BITS));
+}
+
+struct keymgr_floor *keymgr_floors_at(const struct keymgr_floors *t, unsigned index)
+{
+    assert(index < t->count);
+    struct keymgr_floor *chunk = (void *)t->chunk[index / KEYMGR_FLOOR_CHUNK].data;
+    return &chunk[index % KEYMGR_FLOOR_CHUNK];
+}
+
+struct keymgr_floor *keymgr_floors_find(const struct keymgr_floors *t, const uint8_t id[ID_SIZE])
+{
+    struct keymgr_floor *f = t->bucket[bucket_of(id)];
+    while (f != NULL && !id_equal(f->keyring_id, id)) {
+        f = f->next;
+    }
+    return f;
+}
+
+void keymgr_floors_drop_annex(struct keymgr_floors *t, struct keymgr_floor *f)
+{
+    t->annex_bytes -= f->annex.size;
+    secret_drop(&f->annex);
+}
+
+static bool floor_is_busy(const struct keymgr_floor *f)
+{
+    return !bytes_all_zero(bytes_of(f->in_flight, sizeof f->in_flight));
+}
+
+static bool is_worth_keeping(const struct keymgr_floor *f)
+{
+    return f->share_count != 0 || !bytes_all_zero(bytes_of(f->failures, sizeof f->failures));
+}
+
+/* Floors without failed logins or shares are evicted first, then the least recently used. There are
+ * more floors than keyrings, so eviction happens only after keyrings have been deleted. */
+static bool evicts_before(const struct keymgr_floor *a, const struct keymgr_floor *b)
+{
+    const bool keep_a = is_worth_keeping(a), keep_b = is_worth_keeping(b);
+    return keep_a != keep_b ? keep_b : a->used < b->used;
+}
+
+/* Empties a floor for reuse, or returns NULL if the table should grow instead. */
+static struct keymgr_floor *evict(struct keymgr_floors *t)
+{
+    struct keymgr_floor *f = NULL;
+    for (unsigned i = 0; i < t->count; i++) {
+        struct keymgr_floor *g = keymgr_floors_at(t, i);
+        f = !floor_is_busy(g) && (f == NULL || evicts_before(g, f)) ? g : f;
+    }
+    assert(f != NULL); /* LIMIT_SCRYPT_QUEUE bounds the busy ones */
+    if (is_worth_keeping(f) && t->count < LIMIT_KEYRING_FLOORS) {
+        return NULL;
+    }
+    struct keymgr_floor **link = &t->bucket[bucket_of(f->keyring_id)];
+    while (*link != f) {
+        link = &(*link)->next;
+    }
+    *link = f->next;
+    keymgr_floors_drop_annex(t, f);
+    bytes_wipe(f, sizeof *f);
+    return f;
+}
+
+static struct keymgr_floor *grow(struct keymgr_floors *t)
+{
+    struct secret *chunk = &t->chunk[t->count / KEYMGR_FLOOR_CHUNK];
+    if (chunk->data == NULL &&
+        secret_alloc(chunk, KEYMGR_FLOOR_CHUNK * sizeof(struct keymgr_floor)) != ERR_OK) {
+        return NULL;
+    }
+    t->count++;
+    return keymgr_floors_at(t, t->count - 1);
+}
+
+struct keymgr_floor *keymgr_floors_get(struct keymgr_floors *t,
+                                       const uint8_t id[ID_SIZE],
+                                       unsigned preferred)
+{
+    struct keymgr_floor *f = keymgr_floors_find(t, id);
+    if (f != NULL) {
+        return f;
+    }
+    assert(preferred <= LIMIT_KEYRING_FLOORS);
+    f = t->count >= preferred ? evict(t) : NULL;
+    f = f != NULL ? f : grow(t);
+    if (f != NULL) {
+        memcpy(f->keyring_id, id, ID_SIZE);
+        f->next = t->bucket[bucket_of(id)];
+        t->bucket[bucket_of(id)] = f;
+    }
+    return f;
+}
+
+void keymgr_floors_clear(struct keymgr_floors *t)
+{
+    for (unsigned i = 0; i < t->count; i++) {
+        keymgr_floors_drop_annex(t, keymgr_floors_at(t, i));
+    }
+    for (unsigned i = 0; i < sizeof t->chunk / sizeof t->chunk[0]; i++) {
+        secret_drop(&t->chunk[i]);
+    }
+    memset(t, 0, sizeof *t);
+}
