@@ -7,9 +7,10 @@
 ##   make bench-sks | bench-gateway | bench-ha | bench-stc | bench-module  one feature's figures
 ##   make bench-audit                the cost of the audit log
 ##   make bench-index [OBJECTS=1000000]  finding a key and listing keys in a large keyring
+##   make bench-keyrings [KEYRINGS=35000]  what ten times the keyrings cost
 ##   make join-scale | backup-scale [OBJECTS=896000]  a join or a backup of a large cluster
 ##   make bench-containers           a member in two containers beside a member in one
-##   make compose-bench              one to four members in containers, with a failover
+##   make compose-bench              one to four members with CPU limits, two affinity groups and a failover
 
 # The benchmark driver (bench/lib.sh), an ordinary client application.
 $(BUILD)/ringkeep-bench: $(BUILD)/bench/bench_main.o $(call A,bench) $(CLIENT_LIBS)
@@ -43,6 +44,10 @@ bench-index:
 	@deploy/install.sh build run bench
 	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/tests/standalone/store_filler $(BUILD)/tests/standalone/index_client
 	@OBJECTS=$(OBJECTS) bench/index_scale.sh
+bench-keyrings:
+	@deploy/install.sh build run bench
+	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/ringkeep-bench $(BUILD)/ringkeep-bench-p11 $(QUICK_CORE)
+	@bench/keyrings.sh
 FEATURE_BENCHES := $(addprefix bench-,sks gateway ha stc module containers)
 $(FEATURE_BENCHES): bench-%:
 	@deploy/install.sh build run bench $*
@@ -74,4 +79,4 @@ bench-plot:
 	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/ringkeep-bench $(BUILD)/ringkeep-bench-peers
 	@bench/plot.sh
 .PHONY: bench-quick bench-audit bench-index bench-build compose-bench join-scale backup-scale bench-peers bench-plot \
-  $(FEATURE_BENCHES)
+  bench-keyrings $(FEATURE_BENCHES)

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Compares the time of `keyring create --count KEYRINGS` with that of its password hashes alone on two threads. Each
-# keyring takes two hashes. The default fills the cluster, which already has one keyring.
+# keyring takes two hashes. With the one that exists, the default gives 3,500 keyrings.
 # shellcheck source=bench/lib.sh
 . "$(dirname "$0")/lib.sh"
 count=${KEYRINGS:-3499}

@@ -20,7 +20,8 @@ benchmark bench-ha KEYRINGS=4 KEYS=20
 benchmark bench-stc
 benchmark bench-module
 benchmark bench-containers
+benchmark bench-keyrings KEYRINGS=20
 benchmark join-scale OBJECTS=1000
 benchmark backup-scale OBJECTS=1000
-benchmark compose-bench SIZES=3 SECONDS_EACH=4 PAGE=
+benchmark compose-bench SIZES=4 SECONDS_EACH=4 PAGE=
 exit "$status"
