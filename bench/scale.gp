@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Draws bench/scale.svg. bench/compose.sh runs it:
-#   gnuplot -e "data='FILE'; title='MACHINE, DATE'; picture='bench/scale.svg'" bench/scale.gp
-# Columns of FILE: members; operations per second on this machine; the same on separate machines.
+#   gnuplot -e "data='FILE'; title='TITLE'; picture='bench/scale.svg'" bench/scale.gp
+# Columns of FILE: members; operations per second.
 set terminal svg size 700,380 font "sans,12" background "white"
 set output picture
 set title title noenhanced font "sans,12"
@@ -15,6 +15,5 @@ set xlabel "members"
 set ylabel "operations a second"
 set format y "%.0s%c"
 set yrange [0:*]
-set key top left samplen 1
-plot data using 2:xtic(1) lc rgb "#2060a0" title "on this machine, clients beside them", \
-     '' using 3 lc rgb "#a0c0e0" title "reckoned for machines of their own"
+unset key
+plot data using 2:xtic(1) lc rgb "#2060a0"

@@ -34,21 +34,21 @@ services:
   m1:
     <<: *member
     container_name: ${RINGKEEP_PROJECT:-ringkeep}-m1
-    command: [m1, m1]
+    command: [m1, m1, "${RINGKEEP_WORKERS:-auto}"]
     environment: {RINGKEEP_CLIENT_HOST: "${RINGKEEP_NET:-10.89.0}.11"}
     volumes: ["m1:/var/lib/ringkeep"]
     networks: {members: {ipv4_address: "${RINGKEEP_NET:-10.89.0}.11"}}
   m2:
     <<: *member
     container_name: ${RINGKEEP_PROJECT:-ringkeep}-m2
-    command: [m2, m2]
+    command: [m2, m2, "${RINGKEEP_WORKERS:-auto}"]
     environment: {RINGKEEP_CLIENT_HOST: "${RINGKEEP_NET:-10.89.0}.12"}
     volumes: ["m2:/var/lib/ringkeep"]
     networks: {members: {ipv4_address: "${RINGKEEP_NET:-10.89.0}.12"}}
   m3:
     <<: *member
     container_name: ${RINGKEEP_PROJECT:-ringkeep}-m3
-    command: [m3, m3]
+    command: [m3, m3, "${RINGKEEP_WORKERS:-auto}"]
     environment: {RINGKEEP_CLIENT_HOST: "${RINGKEEP_NET:-10.89.0}.13"}
     volumes: ["m3:/var/lib/ringkeep"]
     networks: {members: {ipv4_address: "${RINGKEEP_NET:-10.89.0}.13"}}
@@ -56,7 +56,7 @@ services:
     <<: *member
     profiles: [fourth]
     container_name: ${RINGKEEP_PROJECT:-ringkeep}-m4
-    command: [m4, m4]
+    command: [m4, m4, "${RINGKEEP_WORKERS:-auto}"]
     environment: {RINGKEEP_CLIENT_HOST: "${RINGKEEP_NET:-10.89.0}.14"}
     volumes: ["m4:/var/lib/ringkeep"]
     networks: {members: {ipv4_address: "${RINGKEEP_NET:-10.89.0}.14"}}
