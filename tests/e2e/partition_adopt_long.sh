@@ -18,7 +18,7 @@ fill_nss() {
         # shellcheck disable=SC2086
         certutil -S "${db[@]}" -z "$SOFTHSM2_CONF" -x -t ,, -n "nss-${k%% *}" -s "CN=${k%% *}" -k $k || return
     done
-    certutil -L "${db[@]}" -n nss-ec -r >"$DIR/cert"
+    certutil -M "${db[@]}" -n nss-rsa -t C,p,P && certutil -L "${db[@]}" -n nss-ec -r >"$DIR/cert"
 }
 fill_softhsm() {
     softhsm2-util --init-token --free --label old --pin the-tenant-password --so-pin the-first-password &&
@@ -63,10 +63,35 @@ nss() {
 }
 t "adopt copies NSS's objects, except for its trust records" refused_text 8 '^6 copied' nss
 t "a second adopt from NSS copies nothing" refused_text 8 '^0 copied, 6 already present' nss
+t "adopt reports a certificate's trust in NSS" refused_text 8 'trust is not copied: trusted CA for TLS servers, trusted peer for code signing, distrusted for email$' nss
+t "a certificate without trust has no such line" is "$(nss | grep -c 'trust is not copied')" 1
 for k in rsa ec; do
     certutil -L -d "sql:$DIR/nss" -n "nss-$k" -a | openssl x509 -pubkey -noout >"$DIR/public"
     id=$(nss | sed -n "s/.*certificate 'nss-$k' id //p") # NSS labels only the certificate
     t "NSS's $k key matches its certificate" signs_as demo "$id" "$DIR/public"
 done
 t "adopt leaves the source tokens unchanged" is "$(sources)" "$before"
+
+# -- HMAC keys and CKA_TRUSTED --
+sed -i /slots.mechanisms/d "$SOFTHSM2_CONF"
+fill_macs() {
+    softhsm2-util --init-token --free --label macs --pin the-tenant-password --so-pin the-first-password &&
+        python3 "$here/tests/e2e/partition_adopt.py" "$softhsm" macs "$(pin tenant)" "$(pin first)" "$DIR/cert"
+}
+macs() { adopt shop --source-token macs "$@"; }
+same_mac() { # same_mac LABEL HASH KEY_BYTES
+    as_user sign shop "$1" --mechanism "$2_HMAC" --in "$DIR/cert" --out "$DIR/$1.mac" &&
+        openssl dgst "-$2" -binary -hmac "$(printf "%0$3d" 0)" "$DIR/cert" | cmp - "$DIR/$1.mac"
+}
+t "a second token is filled with HMAC keys and a trusted certificate" fill_macs
+t "adopt copies the extractable HMAC keys" refused_text 8 '^6 copied, 0 already present, 3 cannot' macs
+t "adopt recognizes HMAC keys that it has copied" refused_text 8 '^0 copied, 6 already present' macs
+t "a generic secret gives OpenSSL's HMAC" same_mac generic SHA256 32
+t "a key for one hash gives OpenSSL's HMAC" same_mac sha512 SHA512 64
+t "a short key of an odd length gives OpenSSL's HMAC" same_mac odd SHA256 20
+t "a key longer than a block gives OpenSSL's HMAC" same_mac long SHA256 72
+t "adopt refuses a long key that the source pads" refused_text 8 "cannot move.*'padded'.*pads it" macs
+t "a key that only verifies still cannot sign" refused_text 1 'allow|permit' same_mac checker SHA256 32
+t "adopt names the HMAC key that is too short" refused_text 8 "'tiny'.*size" macs
+t "adopt reports CKA_TRUSTED" is "$(macs --json | json '[(r["label"], r["source_trust"]) for r in d["rows"] if r["source_trust"]]')" "[('anchor', 'CKA_TRUSTED')]"
 e2e_finish

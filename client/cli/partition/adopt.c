@@ -9,10 +9,13 @@
 
 static void adoption_drop(struct adoption *a)
 {
-    struct buf *all[] = { &a->handles,         &a->receiver.blob, &a->receiver.attributes,
-                          &a->wrapped_carrier, &a->parameter,     &a->claimed };
-    for (size_t i = 0; i < ADOPT_COUNT(all); i++) {
-        buf_drop(all[i]);
+    buf_drop(&a->handles);
+    buf_drop(&a->claimed);
+    for (struct adopt_route *r = a->route; r < a->route + ADOPT_COUNT(a->route); r++) {
+        buf_drop(&r->receiver.blob);
+        buf_drop(&r->receiver.attributes);
+        buf_drop(&r->wrapped_carrier);
+        buf_drop(&r->parameter);
     }
     if (a->p11 != NULL) {
         (void)a->p11->C_Finalize(NULL);
@@ -76,9 +79,9 @@ static bool on_candidate(void *arg, const struct ringkeep_object *found)
         x->error = compare_value(x, found);
     } else {
         /* Compare only the tail, because a source may return an EC point without its DER header. */
-        const uint32_t mark = o->type == CKK_AES   ? CKA_CHECK_VALUE
-                              : o->type == CKK_RSA ? CKA_MODULUS
-                                                   : CKA_EC_POINT;
+        const uint32_t mark = o->class == CKO_SECRET_KEY ? CKA_CHECK_VALUE
+                              : o->type == CKK_RSA       ? CKA_MODULUS
+                                                         : CKA_EC_POINT;
         const struct bytes has = value_of(found, mark);
         const struct bytes want =
             adopt_get(o->class == CKO_PUBLIC_KEY ? &o->template : &o->copy.attributes, mark);
@@ -111,7 +114,7 @@ static enum err store(struct search *x)
     struct template_entry entry;
     bool is_private = true;
     if (x->o->wrapped.size > 0) {
-        const struct ringkeep_unwrapping with = adopt_unwrapping(a, x->o, all, true);
+        const struct ringkeep_unwrapping with = adopt_unwrapping(x->o, all, true);
         return (enum err)ringkeep_unwrap_with(a->client, a->id, &with, claim, x);
     }
     TRY(template_get_bool(buf_bytes(all), CKA_PRIVATE, &is_private));
@@ -131,6 +134,7 @@ static enum err adopt_one(struct adoption *a, struct adopt_object *o)
     struct search x = { a, o, ERR_OK };
     a->why[0] = '\0';
     TRY(adopt_describe(a, o));
+    TRY(adopt_read_trust(a, o));
     TRY(o->class == CKO_PRIVATE_KEY || o->class == CKO_SECRET_KEY ? adopt_try_key(a, o) : ERR_OK);
     TRY(look_up(&x));
     TRY(o->present || a->s->options.dry_run ? ERR_OK : store(&x));
@@ -154,6 +158,7 @@ static void show(const struct adoption *a,
     const char *note = result == LEFT       ? a->why
                        : !o->narrowed       ? ""
                        : o->type == CKK_AES ? "the copy can only encrypt or decrypt"
+                       : adopt_is_hmac(o)   ? "the copy can only sign or verify"
                                             : "the copy cannot wrap or unwrap";
     const struct bytes name = adopt_get(&o->template, CKA_LABEL),
                        id = adopt_get(&o->template, CKA_ID);
@@ -164,14 +169,17 @@ static void show(const struct adoption *a,
     output_clean(label);
     (void)hex_from(bytes_of(id.data, id.size < 64 ? id.size : 64), hex);
     if (a->s->options.json) {
-        (void)json_array_append_new(rows, json_pack("{ssssso?ssss}", "result", results[result],
-                                                    "class", class, "label", json_string(label),
-                                                    "id", hex, "note", note));
+        (void)json_array_append_new(
+            rows, json_pack("{ssssso?ssssss}", "result", results[result], "class", class, "label",
+                            json_string(label), "id", hex, "note", note, "source_trust", o->trust));
         return;
     }
     progress_clear();
     (void)fprintf(a->s->out, "%-11s  %s '%s'%s%s%s%s\n", results[result], class, label,
                   id.size > 0 ? " id " : "", hex, note[0] != '\0' ? ": " : "", note);
+    if (o->trust[0] != '\0') {
+        (void)fprintf(a->s->out, "%-11s  its trust is not copied: %s\n", "", o->trust);
+    }
 }
 
 static enum err adopt_all(struct adoption *a, json_t *rows, int count[RESULTS])

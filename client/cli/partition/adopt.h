@@ -16,16 +16,21 @@
 struct adopt_key {
     struct buf blob, attributes;
 };
+/* The temporary keys that carry keys into the keyring. An unwrapping key accepts one type of secret
+ * key, so each HMAC key type has a route of its own. */
+struct adopt_route {
+    struct adopt_key receiver;
+    CK_OBJECT_HANDLE carrier;
+    struct buf wrapped_carrier, parameter; /* for CKM_RSA_AES_KEY_WRAP */
+};
 struct adoption {
     struct cli *s;
     struct ringkeep_client *client;
     uint8_t id[ID_SIZE];
     CK_FUNCTION_LIST *p11; /* set after C_Initialize succeeds */
     CK_SESSION_HANDLE session;
-    struct buf handles; /* handles of the source's token objects */
-    struct adopt_key receiver;
-    CK_OBJECT_HANDLE carrier;
-    struct buf wrapped_carrier, parameter; /* for CKM_RSA_AES_KEY_WRAP */
+    struct buf handles;                       /* handles of the source's token objects */
+    struct adopt_route route[HASH_COUNT + 1]; /* by the HMAC key's hash; the last for other keys */
     struct buf claimed;         /* ids of keyring objects already matched to a source object */
     char why[LIMIT_ERROR_TEXT]; /* why the current object cannot be copied */
 };
@@ -34,10 +39,18 @@ struct adopt_object {
     CK_ULONG class, type;
     struct buf template, wrapped;
     struct adopt_key copy;
-    bool narrowed; /* the copy lacks a usage of the original */
-    bool present;  /* the keyring already has the object */
+    struct adopt_route *route;
+    char trust[256]; /* the trust that the source gives a certificate or key, or "" */
+    bool narrowed;   /* the copy lacks a usage of the original */
+    bool present;    /* the keyring already has the object */
 };
 #define ADOPT_COUNT(array) (sizeof(array) / sizeof((array)[0]))
+
+static inline bool adopt_is_hmac(const struct adopt_object *o)
+{
+    return o->class == CKO_SECRET_KEY &&
+           (o->type == CKK_GENERIC_SECRET || hash_find(HASH_BY_KEY, o->type) != HASH_NONE);
+}
 
 /* -- the source (adopt_source.c) -- */
 /* Loads the library, logs in and lists the objects. Reports its errors. */
@@ -47,6 +60,7 @@ enum err adopt_refuse(struct adoption *a, const char *why) MUST_USE;
 enum err adopt_check(struct adoption *a, const char *what, CK_RV rv) MUST_USE;
 /* Read a source attribute. A missing one yields false, CK_UNAVAILABLE_INFORMATION or no entry. */
 bool adopt_flag(const struct adoption *a, CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type);
+CK_ULONG adopt_number(const struct adoption *a, CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type);
 enum err adopt_bytes(struct adoption *a,
                      CK_OBJECT_HANDLE object,
                      uint32_t type,
@@ -56,11 +70,15 @@ struct bytes adopt_get(const struct buf *list, uint32_t type);
 /* Reads the source object, and fills in o->class, o->type and o->template. */
 enum err adopt_describe(struct adoption *a, struct adopt_object *o) MUST_USE;
 
+/* -- trust (adopt_trust.c) -- */
+#define ADOPT_NSS_TRUST 0xce534353UL /* CKO_NSS_TRUST, the class of NSS's trust records */
+/* Fills in o->trust from CKA_TRUSTED, p11-kit's distrust flag and NSS's trust record. */
+enum err adopt_read_trust(struct adoption *a, struct adopt_object *o) MUST_USE;
+
 /* -- private and secret keys (adopt_keys.c) -- */
 /* Wraps the key, unwraps it as the session key o->copy, and tests that against the original. */
 enum err adopt_try_key(struct adoption *a, struct adopt_object *o) MUST_USE;
-struct ringkeep_unwrapping adopt_unwrapping(const struct adoption *a,
-                                            const struct adopt_object *o,
+struct ringkeep_unwrapping adopt_unwrapping(const struct adopt_object *o,
                                             const struct buf *template,
                                             bool token);
 

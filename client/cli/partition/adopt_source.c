@@ -166,9 +166,7 @@ bool adopt_flag(const struct adoption *a, CK_OBJECT_HANDLE object, CK_ATTRIBUTE_
     return read_flag(a, object, type, false);
 }
 
-static CK_ULONG adopt_number(const struct adoption *a,
-                             CK_OBJECT_HANDLE object,
-                             CK_ATTRIBUTE_TYPE type)
+CK_ULONG adopt_number(const struct adoption *a, CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type)
 {
     CK_ULONG value = 0;
     CK_ATTRIBUTE at = { type, &value, sizeof value };
@@ -216,9 +214,10 @@ enum {
     EC = 32,
     EDWARDS = 64,
     AES = 128,
+    HMAC = 256,
     PUBLIC = RSA_PUBLIC | EC_PUBLIC,
     PRIVATE = RSA | EC | EDWARDS,
-    KEY = PUBLIC | PRIVATE | AES
+    KEY = PUBLIC | PRIVATE | AES | HMAC
 };
 struct carried {
     uint32_t type;
@@ -236,7 +235,7 @@ static unsigned kind_of(const struct adopt_object *o)
         case CKO_CERTIFICATE: return CERT;
         case CKO_PUBLIC_KEY: return pair == RSA ? RSA_PUBLIC : pair != 0 ? EC_PUBLIC : 0;
         case CKO_PRIVATE_KEY: return pair;
-        case CKO_SECRET_KEY: return o->type == CKK_AES ? AES : 0;
+        case CKO_SECRET_KEY: return o->type == CKK_AES ? AES : adopt_is_hmac(o) ? HMAC : 0;
         default: return 0;
     }
 }
@@ -245,17 +244,21 @@ static unsigned kind_of(const struct adopt_object *o)
 static enum err describe_usages(struct adoption *a, struct adopt_object *o, unsigned kind)
 {
     static const struct carried usages[] = {
-        { CKA_SIGN, PRIVATE },      { CKA_VERIFY, PUBLIC },
-        { CKA_SIGN_RECOVER, RSA },  { CKA_VERIFY_RECOVER, RSA_PUBLIC },
-        { CKA_DECRYPT, RSA | AES }, { CKA_ENCRYPT, RSA_PUBLIC | AES },
-        { CKA_DERIVE, EC },         { CKA_WRAP, 0 },
+        { CKA_SIGN, PRIVATE | HMAC },
+        { CKA_VERIFY, PUBLIC | HMAC },
+        { CKA_SIGN_RECOVER, RSA },
+        { CKA_VERIFY_RECOVER, RSA_PUBLIC },
+        { CKA_DECRYPT, RSA | AES },
+        { CKA_ENCRYPT, RSA_PUBLIC | AES },
+        { CKA_DERIVE, EC },
+        { CKA_WRAP, 0 },
         { CKA_UNWRAP, 0 },
     };
     bool usable = (kind & PUBLIC) != 0;
     for (size_t i = 0; i < ADOPT_COUNT(usages); i++) {
         const bool on = adopt_flag(a, o->handle, usages[i].type);
         if ((usages[i].kinds & kind) == 0) {
-            o->narrowed = o->narrowed || (on && (kind & (AES | RSA | RSA_PUBLIC)) != 0);
+            o->narrowed = o->narrowed || (on && (kind & (AES | HMAC | RSA | RSA_PUBLIC)) != 0);
             continue;
         }
         TRY(template_put_bool(&o->template, usages[i].type, on));
@@ -266,6 +269,15 @@ static enum err describe_usages(struct adoption *a, struct adopt_object *o, unsi
     }
     TRY(template_put_u64(&o->template, CKA_KEY_TYPE, o->type));
     return usable ? ERR_OK : adopt_refuse(a, "an unwrapped key can have none of its usages");
+}
+
+static enum err describe_certificate(const struct adoption *a, struct adopt_object *o)
+{
+    const CK_ULONG category = adopt_number(a, o->handle, CKA_CERTIFICATE_CATEGORY);
+    TRY(template_put_u64(&o->template, CKA_CERTIFICATE_TYPE, o->type));
+    return category == CK_UNAVAILABLE_INFORMATION
+               ? ERR_OK
+               : template_put_u64(&o->template, CKA_CERTIFICATE_CATEGORY, category);
 }
 
 enum err adopt_describe(struct adoption *a, struct adopt_object *o)
@@ -292,9 +304,13 @@ enum err adopt_describe(struct adoption *a, struct adopt_object *o)
                            o->class == CKO_CERTIFICATE ? CKA_CERTIFICATE_TYPE : CKA_KEY_TYPE);
     const unsigned kind = kind_of(o);
     TRY(adopt_bytes(a, o->handle, CKA_LABEL, &o->template));
+    if (o->class == ADOPT_NSS_TRUST) {
+        return adopt_refuse(
+            a, "it is an NSS trust record; its certificate's row shows any trust that it gives");
+    }
     if (kind == 0) {
         return adopt_refuse(
-            a, "it is not an RSA, EC, Edwards or AES key, a certificate or a data object");
+            a, "it is not an RSA, EC, Edwards, AES or HMAC key, a certificate or a data object");
     }
     for (size_t i = 0; i < ADOPT_COUNT(values); i++) {
         TRY((values[i].kinds & kind) != 0 ? adopt_bytes(a, o->handle, values[i].type, &o->template)
@@ -305,8 +321,8 @@ enum err adopt_describe(struct adoption *a, struct adopt_object *o)
     }
     TRY(template_put_u64(&o->template, CKA_CLASS, o->class));
     TRY(template_put_bool(&o->template, CKA_PRIVATE,
-                          (kind & (PRIVATE | AES)) != 0 ||
+                          (kind & (PRIVATE | AES | HMAC)) != 0 ||
                               read_flag(a, o->handle, CKA_PRIVATE, true)));
-    TRY(kind == CERT ? template_put_u64(&o->template, CKA_CERTIFICATE_TYPE, o->type) : ERR_OK);
+    TRY(kind == CERT ? describe_certificate(a, o) : ERR_OK);
     return (kind & KEY) != 0 ? describe_usages(a, o, kind) : ERR_OK;
 }
