@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/text.h"
 
@@ -94,6 +95,18 @@ bool duration_parse(const char *text, uint64_t *out_s)
     }
     *out_s = (uint64_t)total;
     return true;
+}
+
+bool switch_parse(const char *text, bool *out)
+{
+    static const char *const words[] = { "off", "on", "no", "yes", "false", "true" };
+    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
+        if (strcasecmp(text, words[i]) == 0) {
+            *out = i % 2 == 1;
+            return true;
+        }
+    }
+    return false;
 }
 
 bool setting_split(char *line, char **key, char **value)

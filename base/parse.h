@@ -21,6 +21,9 @@ bool duration_parse_simple(const char *text, const char *units, uint64_t *out_s)
 /* Accepts seconds, or a sum such as 1.5h30m. The total must be 0, or 1 to UINT32_MAX seconds. */
 bool duration_parse(const char *text, uint64_t *out_s);
 
+/* Accepts on, yes, true, off, no and false, in any case. Sets *out only on success. */
+bool switch_parse(const char *text, bool *out);
+
 /* Splits a line in place at its first `=`, and trims both sides. Returns false if it has none. */
 bool setting_split(char *line, char **key, char **value);
 

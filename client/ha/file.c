@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads and writes the group file (docs/internals/ha-groups.md). */
+/* Reads and writes the group file (docs/reference/configuration.md). */
 #include "client/ha/file.h"
 
 #include <errno.h>
@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
+#include <sys/stat.h>
 
 #include "base/file.h"
 #include "base/parse.h"
@@ -28,24 +30,59 @@ bool ha_label_is_valid(const char *label)
     return size > 0 && size <= LIMIT_LABEL && label[size] == '\0';
 }
 
+/* Removes a comment from text that cannot contain '#' or ';', and trims the rest. */
+static char *cut_comment(char *text)
+{
+    text[strcspn(text, "#;")] = '\0';
+    return text_trim(text);
+}
+
+static char *next_word(char **rest)
+{
+    char *word = *rest, *end = word + strcspn(word, " \t");
+    *rest = *end == '\0' ? end : end + 1;
+    *end = '\0';
+    return word;
+}
+
+/* A keyring's label may contain '#' and ';', so a comment must follow a blank, and "ca #2" has
+ * none. "a # b" may be either, so text that fits a label is also kept as it was written. */
+static bool read_label(char *text, struct ha_keyring *k)
+{
+    const size_t size = strlen(text);
+    const bool fits = size <= LIMIT_LABEL;
+    memcpy(k->written, text, fits ? size : 0);
+    for (size_t i = strspn(text, " \t") + 1; i < size; i++) {
+        const bool numbered = text[i + 1] >= '0' && text[i + 1] <= '9';
+        if ((text[i] == '#' || text[i] == ';') && text_is_blank(text[i - 1]) && !numbered) {
+            text[i] = '\0';
+            break;
+        }
+    }
+    const char *label = text_trim(text);
+    if (label[0] == '\0' || strlen(label) > LIMIT_LABEL) {
+        return false;
+    }
+    memcpy(k->label, label, strlen(label));
+    return true;
+}
+
 /* The read_ functions return an error message, or NULL on success. */
 static const char *read_flag(const char *value, bool *out)
 {
-    *out = strcmp(value, "yes") == 0;
-    return *out || strcmp(value, "no") == 0 ? NULL : "expected yes or no";
+    return switch_parse(value, out) ? NULL : "expected yes or no";
 }
 
 static const char *read_member(char *value, bool standby, struct ha_definition *d)
 {
     struct ha_keyring k = { .standby = standby };
-    const char *cluster = strsep(&value, " ");
-    const char *keyring = strsep(&value, " ");
-    if (value == NULL || strlen(value) > LIMIT_LABEL ||
-        hex_to(cluster, k.cluster_id, ID_SIZE) != ERR_OK ||
+    const char *cluster = next_word(&value);
+    value = text_trim(value);
+    const char *keyring = next_word(&value);
+    if (!read_label(value, &k) || hex_to(cluster, k.cluster_id, ID_SIZE) != ERR_OK ||
         hex_to(keyring, k.id, ID_SIZE) != ERR_OK) {
         return "expected a cluster id, a keyring id and a label";
     }
-    memcpy(k.label, value, strlen(value));
     for (unsigned i = 0; i < d->count; i++) {
         if (memcmp(d->member[i].id, k.id, ID_SIZE) == 0) {
             return "the keyring is listed twice";
@@ -61,9 +98,12 @@ static const char *read_member(char *value, bool standby, struct ha_definition *
 static const char *read_section(char *line, struct ha_file *f, struct ha_definition **d)
 {
     char *label = NULL;
+    const bool closed = line[strlen(line) - 1] == ']';
     line[strlen(line) - 1] = '\0';
     const unsigned long number = decimal_prefix(line + 1, &label);
-    if (number >= LIMIT_HA_GROUPS || *label++ != ' ' || !ha_label_is_valid(label)) {
+    const bool separated = text_is_blank(*label);
+    label = text_trim(label);
+    if (!closed || !separated || number >= LIMIT_HA_GROUPS || !ha_label_is_valid(label)) {
         return "expected [NUMBER LABEL] with a number from 0 to 15";
     }
     for (unsigned i = 0; i < LIMIT_HA_GROUPS; i++) {
@@ -82,23 +122,25 @@ static const char *read_setting(char *line, struct ha_file *f, struct ha_definit
     if (!setting_split(line, &name, &value)) {
         return "expected NAME = VALUE";
     }
+    const bool standby = strcasecmp(name, "standby") == 0;
+    if (d != NULL && (standby || strcasecmp(name, "member") == 0)) {
+        return read_member(text_unquote(value), standby, d);
+    }
+    value = text_unquote(cut_comment(value));
     if (d == NULL) {
-        return strcmp(name, "only") == 0 ? read_flag(value, &f->only)
-                                         : "expected a group's section";
+        return strcasecmp(name, "only") == 0 ? read_flag(value, &f->only)
+                                             : "expected a group's section";
     }
-    if (strcmp(name, "member") == 0 || strcmp(name, "standby") == 0) {
-        return read_member(value, name[0] == 's', d);
-    }
-    if (strcmp(name, "secret") == 0) {
+    if (strcasecmp(name, "secret") == 0) {
         const bool good = d->secret.data == NULL && secret_alloc(&d->secret, HA_SECRET) == ERR_OK &&
                           hex_to(value, d->secret.data, HA_SECRET) == ERR_OK;
         return good ? NULL : "expected one secret of 64 hex digits";
     }
-    if (strcmp(name, "manual") == 0) {
+    if (strcasecmp(name, "manual") == 0) {
         return read_flag(value, &d->manual);
     }
-    return strcmp(name, "keep_password") == 0 ? read_flag(value, &d->keep_password)
-                                              : "unknown setting";
+    return strcasecmp(name, "keep_password") == 0 ? read_flag(value, &d->keep_password)
+                                                  : "unknown setting";
 }
 
 static enum err check_complete(const char *path, const struct ha_file *f)
@@ -124,17 +166,24 @@ enum err ha_file_parse(const char *path, struct buf *text, struct ha_file *out)
     char *rest = (char *)text->data;
     for (unsigned number = 1; rest != NULL; number++) {
         char *line = text_trim(strsep(&rest, "\n"));
-        if (line[0] == '\0' || line[0] == '#') {
+        if (line[0] == '\0' || line[0] == '#' || line[0] == ';') {
             continue;
         }
-        why = line[0] == '[' && line[strlen(line) - 1] == ']' ? read_section(line, out, &d)
-                                                              : read_setting(line, out, d);
+        why =
+            line[0] == '[' ? read_section(cut_comment(line), out, &d) : read_setting(line, out, d);
         if (why != NULL) {
             client_text_set("%s:%u: %s", path, number, why);
             return ERR_CONFIG;
         }
     }
     return check_complete(path, out);
+}
+
+bool ha_file_is_exposed(const char *config, char path[HA_PATH])
+{
+    struct stat info;
+    (void)snprintf(path, HA_PATH, "%s.ha", config);
+    return stat(path, &info) == 0 && (info.st_mode & (S_IROTH | S_IWOTH)) != 0;
 }
 
 enum err ha_file_read(const char *config, char path[HA_PATH], struct ha_file *out)
@@ -166,7 +215,8 @@ static enum err format_group(unsigned number, const struct ha_definition *d, str
     for (const struct ha_keyring *k = d->member; k < d->member + d->count && e == ERR_OK; k++) {
         (void)snprintf(line, sizeof line, "%s = %s %s %.32s\n", k->standby ? "standby" : "member",
                        hex_from(bytes_of(k->cluster_id, ID_SIZE), hex[0]),
-                       hex_from(bytes_of(k->id, ID_SIZE), hex[1]), k->label);
+                       hex_from(bytes_of(k->id, ID_SIZE), hex[1]),
+                       k->written[0] != '\0' ? k->written : k->label);
         e = buf_append(out, bytes_of_text(line), LIMIT_HA_FILE);
     }
     return e;

@@ -13,6 +13,7 @@
 struct ha_keyring {
     uint8_t cluster_id[ID_SIZE], id[ID_SIZE];
     char label[LIMIT_LABEL + 1];
+    char written[LIMIT_LABEL + 1]; /* the label with its comment, if together they may be a label */
     bool standby;
 };
 struct ha_definition {
@@ -33,6 +34,8 @@ bool ha_label_is_valid(const char *label);
  * missing file defines no groups. */
 enum err ha_file_parse(const char *path, struct buf *text, struct ha_file *out) MUST_USE;
 enum err ha_file_read(const char *config, char path[HA_PATH], struct ha_file *out) MUST_USE;
+/* Whether every user of the machine may read or write the file, which holds the groups' secrets. */
+bool ha_file_is_exposed(const char *config, char path[HA_PATH]);
 enum err ha_file_format(const struct ha_file *f, struct buf *out) MUST_USE;
 
 #endif

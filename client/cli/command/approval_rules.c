@@ -4,11 +4,38 @@
 #include <string.h>
 
 #include "admin.pb-c.h"
+#include "base/text.h"
 #include "client/cli/backup/backup.h"
 #include "client/base/limits.h"
 #include "proto/account.h"
 
 #define APPROVERS 2u /* index of the argument that lists the approvers */
+
+/* Returns the next line that is neither empty nor a comment, or "" at the end. */
+static const char *next_line(char **rest)
+{
+    while (*rest != NULL) {
+        const char *line = text_trim(strsep(rest, "\n"));
+        if (line[0] != '\0' && line[0] != '#') {
+            return line;
+        }
+    }
+    return "";
+}
+
+/* Whether the text holds another key, even after options or joined to a line without an end. */
+static bool has_other_key(const char *text, const struct account_ssh_key *key)
+{
+    struct account_ssh_key other;
+    const char *why = "";
+    for (; *text != '\0'; text++) {
+        if (account_ssh_key_parse(text, &other, &why) == ERR_OK &&
+            memcmp(other.id, key->id, sizeof other.id) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
 
 static enum err read_fingerprint(struct cli *s, const char *path, char out[ACCOUNT_KEY_TEXT])
 {
@@ -16,8 +43,18 @@ static enum err read_fingerprint(struct cli *s, const char *path, char out[ACCOU
     struct account_ssh_key key;
     const char *why = "";
     TRY(cli_file_text(s, path, LIMIT_SECRETS_FILE, &text));
-    if (account_ssh_key_parse((const char *)text.data, &key, &why) != ERR_OK) {
+    char *rest = (char *)text.data;
+    const char *line = next_line(&rest);
+    if (account_ssh_key_parse(line, &key, &why) != ERR_OK) {
         return cli_error(s, ERR_DATA_INVALID, "%s %s", path, why);
+    }
+    for (; line[0] != '\0'; line = next_line(&rest)) {
+        if (has_other_key(line, &key)) {
+            return cli_error(s, ERR_DATA_INVALID,
+                             "%s has several keys, but an approver has one: put each approver's "
+                             "key in its own file",
+                             path);
+        }
     }
     if (key.weak) {
         return cli_error(s, ERR_DATA_INVALID, "%s is an RSA key of less than 2048 bits", path);

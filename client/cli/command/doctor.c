@@ -19,6 +19,7 @@
 #include "client/link/pins.h"
 #include "client/link/internal.h"
 #include "client/login.h"
+#include "client/ha/file.h"
 #include "proto/role.h"
 
 #define DAY_S INT64_C(86400)
@@ -91,7 +92,7 @@ static bool check_readable(struct doctor *d, const char *what, const char *path)
     return true;
 }
 
-static void check_key_mode(struct doctor *d)
+static void check_file_modes(struct doctor *d)
 {
     struct stat info;
     if (stat(d->config.key, &info) == 0 && !file_is_private(&info)) {
@@ -99,6 +100,12 @@ static void check_key_mode(struct doctor *d)
                            "run chmod 600 on it; anyone who can read it can act as this client",
                            "%s is accessible to other users (mode %03o)", d->config.key,
                            (unsigned)info.st_mode & 0777u);
+    }
+    char path[HA_PATH];
+    if (ha_file_is_exposed(d->config.path, path)) {
+        doctor_add_finding(d, DOCTOR_WARN, ERR_OK, "HA groups",
+                           "run chmod 600 on it; its secrets authenticate deletions",
+                           "every user can access the group file %s", path);
     }
 }
 
@@ -206,7 +213,7 @@ static bool check_files(struct doctor *d)
     if (!good) {
         return false;
     }
-    check_key_mode(d);
+    check_file_modes(d);
     good = check_certificate(d, &own, c->certificate);
     good = check_certificate(d, &authority, c->ca) && good;
     check_pins(d);

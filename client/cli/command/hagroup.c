@@ -71,6 +71,12 @@ static enum err begin(struct cli *s, struct edit *x, bool named)
                          "another hagroup command is running; try again when it has ended");
     }
     TRY(result(x, ha_file_read(x->client->config.path, x->path, &x->file)));
+    if (ha_file_is_exposed(x->client->config.path, x->path)) {
+        (void)fprintf(s->err,
+                      "ringkeep: warning: every user can access the group secrets in %s; run chmod "
+                      "600 on it\n",
+                      x->path);
+    }
     x->d = named ? find_group(x, s->argument[0]) : x->file.group;
     if (x->d == NULL || (named && x->d->count == 0)) {
         (void)cli_error(s, ERR_NOTFOUND, "no HA group '%s'; see 'ringkeep hagroup list'",
@@ -105,18 +111,27 @@ static enum err save_and_confirm(struct edit *x)
 
 /* -- naming members: LABEL, LABEL@CLUSTER or the keyring's id -- */
 
-static bool is_named(const struct edit *x, const struct ha_keyring *k, const char *name)
+static bool is_named_by(const struct edit *x,
+                        const struct ha_keyring *k,
+                        const char *label,
+                        const char *name)
 {
     char text[LIMIT_NAME] = "";
     const struct ringkeep_client *c = x->client;
     do {
         if (memcmp(c->config.cluster_id, k->cluster_id, ID_SIZE) == 0) {
-            (void)snprintf(text, sizeof text, "%s@%u", k->label, c->index_of_cluster);
+            (void)snprintf(text, sizeof text, "%.32s@%u", label, c->index_of_cluster);
         }
         c = c->more;
     } while (c != NULL);
-    return strcmp(name, k->label) == 0 || strcmp(name, text) == 0 ||
+    return strcmp(name, label) == 0 || strcmp(name, text) == 0 ||
            strcmp(name, hex_from(bytes_of(k->id, ID_SIZE), text)) == 0;
+}
+
+static bool is_named(const struct edit *x, const struct ha_keyring *k, const char *name)
+{
+    return is_named_by(x, k, k->label, name) ||
+           (k->written[0] != '\0' && is_named_by(x, k, k->written, name));
 }
 
 static enum err check_unique(struct edit *x, const char *name, unsigned matches)

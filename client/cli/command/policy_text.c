@@ -73,13 +73,25 @@ static bool parse_policy(enum policy_scope scope, const char *text, uint32_t *nu
     return false;
 }
 
+/* Parses a number, or on or off for a policy that is a switch: "on" must not set a limit to 1. */
+static bool parse_value(enum policy_scope scope, uint32_t number, const char *text, uint32_t *out)
+{
+    const struct policy_row *row = policy_find(scope, number);
+    bool on = false;
+    if (row == NULL || row->max > 1 || !switch_parse(text, &on)) {
+        return parse_number(text, out);
+    }
+    *out = on ? 1 : 0;
+    return true;
+}
+
 bool policy_text_one(enum policy_scope scope, const char *text, struct policy_change *out)
 {
     char line[TEMPLATE_LINE], *name = NULL, *value = NULL;
     uint32_t number = 0;
     const bool valid = snprintf(line, sizeof(line), "%s", text) < (int)sizeof(line) &&
                        setting_split(line, &name, &value) && parse_policy(scope, name, &number) &&
-                       parse_number(value, &out->value);
+                       parse_value(scope, number, value, &out->value);
     out->number = (uint8_t)number;
     return valid;
 }
@@ -118,8 +130,10 @@ static enum err add_chunk(struct cli *s,
     if (!parse_policy(scope, chunk, &number)) {
         return cli_error(s, ERR_USAGE, "'%s' is not a policy: see 'ringkeep policy list'", chunk);
     }
-    if (!parse_number(given, &to)) {
-        return cli_error(s, ERR_USAGE, "policy %s: '%s' is not a number", chunk, given);
+    if (!parse_value(scope, number, given, &to)) {
+        return cli_error(s, ERR_USAGE,
+                         "policy %s: '%s' is not a number; only switches take on or off", chunk,
+                         given);
     }
     const enum err e = policy_change_add(out, number, to);
     return e == ERR_OK ? e : cli_error(s, ERR_USAGE, "policy %s is given twice: remove one", chunk);
@@ -202,7 +216,9 @@ static const char *parse_setting(const struct template_reader *t,
         return "no such policy in this section";
     }
     v->number = (uint8_t)number;
-    return parse_number(given, &v->to) ? NULL : "the value is not a number";
+    return parse_value(t->section, number, given, &v->to)
+               ? NULL
+               : "the value is not a number; only switches take on or off";
 }
 
 static void take_setting(struct template_reader *t, const char *text)
