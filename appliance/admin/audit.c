@@ -22,6 +22,10 @@ static void put_core(struct admin_request *r, const struct audit_export_status *
     admin_number(r, "room_bytes", f->core.size);
     admin_number(r, "full_percent", f->percent);
     admin_number(r, "lost", f->core.lost);
+    admin_text(r, "encryption", audit_key_mark(f->core.key_id) != 0 ? "on" : "off");
+    if (audit_key_mark(f->core.key_id) != 0) {
+        admin_hex(r, "key_id", bytes_of(f->core.key_id, AUDIT_KEY_ID));
+    }
 }
 
 void admin_audit_status(struct admin_request *r)
@@ -79,6 +83,7 @@ void admin_audit_put_next(struct admin_request *r)
         admin_text(r, "next", text);
     }
     admin_audit_put_classes(r);
+    admin_audit_put_encryption(r);
 }
 
 /* -- rotation -- */

@@ -3,11 +3,17 @@
 #ifndef RINGKEEP_APPLIANCE_ADMIN_AUDIT_H
 #define RINGKEEP_APPLIANCE_ADMIN_AUDIT_H
 
+#include <stdint.h>
+
 struct admin_request;
 /* Add the log's fill level to the status, and advice if the log needs attention. */
 void admin_audit_put(struct admin_request *r);
 void admin_audit_put_next(struct admin_request *r);
 /* Warns if members record different audit classes. */
 void admin_audit_put_classes(struct admin_request *r);
+/* Warns if members differ in whether they encrypt records, or in the key. */
+void admin_audit_put_encryption(struct admin_request *r);
+/* The audit_key_mark that this member reports to the others. */
+uint32_t admin_audit_key_mark(const struct admin_request *r);
 
 #endif

@@ -31,7 +31,7 @@ static unsigned find_differing(const struct admin_request *r, unsigned choice, c
 {
     struct cluster_member members[LIMIT_MEMBERS];
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
-    const unsigned ignored = (unsigned)AUDIT_HOLD | AUDIT_LOGMANAGE;
+    const unsigned ignored = (unsigned)AUDIT_HOLD | AUDIT_LOGMANAGE | AUDIT_KEY_MARK;
     unsigned found = 0;
     names[0] = '\0';
     for (unsigned i = 0; i < count; i++) {
@@ -181,7 +181,7 @@ static void on_chosen(struct admin_request *r, const struct core_reply *core)
     const struct classes *c = r->state;
     const char *reason = local_only_reason(r);
     (void)core;
-    core_port_set_audit_classes(r->a->port, c->choice | AUDIT_LOGMANAGE);
+    core_port_set_audit_classes(r->a->port, c->choice | AUDIT_LOGMANAGE | admin_audit_key_mark(r));
     if (r->a->audit != NULL) {
         audit_export_round(r->a->audit); /* so that `audit status` shows the new classes */
     }

@@ -20,6 +20,11 @@ static const struct {
     { "init", ERR_WRONG_STATE,
       "this core is already initialized: see ringkeep status, or erase it with ringkeep hsm "
       "zeroize" },
+    { "audit encryption", ERR_IDENTITY,
+      "an Auditor with another password turned encryption on: run the command at that Auditor's "
+      "member" },
+    { "audit encryption", ERR_DATA_INVALID,
+      "this is not a usable X25519 public key: create one with --out FILE" },
     { "approval approve", ERR_EXISTS,
       "this approver has already voted: each approver counts once, and a rejection is final" },
     { "ped present", ERR_EXISTS,

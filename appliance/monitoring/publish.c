@@ -80,6 +80,7 @@ static void report_audit(const struct appliance *a, struct monitoring_reported *
         out->audited = true;
         out->audit_percent = (int)f->percent;
         out->audit_records = f->core.records;
+        out->audit_encrypted = audit_key_mark(f->core.key_id) != 0;
     }
 }
 

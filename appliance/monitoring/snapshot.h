@@ -26,6 +26,7 @@ struct monitoring_reported {
     struct scrub scrub;
     bool audited; /* the audit fields below are valid */
     int audit_percent;
+    bool audit_encrypted;
     uint64_t audit_records;
     double smk_age_s, smk_phase, smk_keyrings, smk_objects;
     double backup_missing, backup_failing; /* NAN without a recovery key / a schedule */

@@ -284,7 +284,7 @@ static void on_status(void *arg, enum err e, const struct core_reply *reply)
     const unsigned before = f->percent;
     f->percent = (unsigned)(100 * (f->core.to - f->core.from) / f->core.size);
     warn(x, before);
-    core_port_set_audit_classes(x->a->port, f->core.choice);
+    core_port_set_audit_classes(x->a->port, f->core.choice | audit_key_mark(f->core.key_id));
     core_port_set_audit_blocks(x->a->port, f->core.blocks);
     e = check_file(x);
     e = e == ERR_OK && !has_space(x) ? syserr_code(ENOSPC, "keep [raft] disk_floor free") : e;

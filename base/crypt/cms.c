@@ -46,8 +46,17 @@ enum err cms_key_load(struct bytes file,
          (EVP_PKEY_is_a(key, "RSA") == 1 && EVP_PKEY_get_bits(key) >= RSA_MIN_BITS))) {
         return ERR_OK;
     }
-    cms_key_drop(out);
     return ERR_ALGORITHM;
+}
+
+bool cms_key_x25519(const struct keyfile_objects *k, uint8_t public_key[32], uint8_t *private_key)
+{
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    const EVP_PKEY *key = key_of(k);
+    size_t size = 32;
+    return key != NULL && EVP_PKEY_is_a(key, "X25519") == 1 &&
+           EVP_PKEY_get_raw_public_key(key, public_key, &size) == 1 &&
+           (private_key == NULL || EVP_PKEY_get_raw_private_key(key, private_key, &size) == 1);
 }
 
 /* Wraps a public key in a certificate, because OpenSSL accepts recipients only in that form. Only

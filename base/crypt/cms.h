@@ -11,13 +11,16 @@
 
 /* Loads a private key, or a certificate or public key to encrypt to. Returns ERR_DATA_INVALID if
  * the file contains no such key, ERR_ALGORITHM if the key is neither EC nor RSA of at least 2048
- * bits, and ERR_PIN_INCORRECT for a wrong password. */
+ * bits, and ERR_PIN_INCORRECT for a wrong password. The caller drops *out in any case. */
 enum err cms_key_load(struct bytes file,
                       bool is_private,
                       keyfile_password_cb ask,
                       void *arg,
                       struct keyfile_objects *out) MUST_USE;
 void cms_key_drop(struct keyfile_objects *key);
+/* Extracts an X25519 key, for which cms_key_load has returned ERR_ALGORITHM. private_key is NULL or
+ * has 32 bytes. Returns false for any other key. */
+bool cms_key_x25519(const struct keyfile_objects *k, uint8_t public_key[32], uint8_t *private_key);
 
 /* Encrypts a stream to a file in constant memory. Calls can fail with ERR_IO or ERR_CRYPTO. */
 struct cms_writer;

@@ -268,6 +268,7 @@ enum err cli_cert_sign(struct cli *s);
 enum err cli_key_encapsulate(struct cli *s);
 enum err cli_key_decapsulate(struct cli *s);
 enum err cli_sign(struct cli *s);
+enum err cli_audit_encryption(struct cli *s);
 enum err cli_audit_export(struct cli *s);
 enum err cli_audit_verify(struct cli *s);
 enum err cli_audit_search(struct cli *s);

@@ -11,7 +11,8 @@
 #include "base/limits.h"
 
 #define AUDIT_HASH 32u
-#define AUDIT_SHORT 4u /* bytes of each record's hash that its seal lists */
+#define AUDIT_KEY_ID 8u /* bytes that identify the Auditor's encryption key */
+#define AUDIT_SHORT 4u  /* bytes of each record's hash that its seal lists */
 
 /* -- classes and results that the Auditor selects, as a bit mask ----------------------- */
 enum audit_class {
@@ -145,7 +146,15 @@ struct audit_status {
     uint64_t size, from, to; /* capacity in bytes, and the offsets of the retained text */
     uint64_t records, lost;
     uint8_t log[ID_SIZE];
+    uint8_t key_id[AUDIT_KEY_ID]; /* the key that records are encrypted to, or zeros */
 };
+/* Members report their classes to each other with this mark in the upper 16 bits. It is 0 without
+ * encryption, and otherwise tells keys apart. */
+#define AUDIT_KEY_MARK 0xffff0000u
+static inline uint32_t audit_key_mark(const uint8_t key_id[AUDIT_KEY_ID])
+{
+    return get_u64(key_id) == 0 ? 0 : (get_u32(key_id) | 1u) << 16;
+}
 /* What a full log currently refuses. The values are those of HSM policy 59. */
 enum audit_blocks { AUDIT_BLOCKS_NOTHING, AUDIT_BLOCKS_CHANGES, AUDIT_BLOCKS_USE };
 #define AUDIT_STATUS 96u

@@ -88,6 +88,7 @@ void audit_status_encode(const struct audit_status *s, uint8_t out[AUDIT_STATUS]
     put_u64(out + 40, s->lost);
     memcpy(out + 48, s->log, ID_SIZE);
     put_u32(out + 64, s->blocks);
+    memcpy(out + 68, s->key_id, AUDIT_KEY_ID);
 }
 
 enum err audit_status_decode(struct bytes b, struct audit_status *out)
@@ -105,6 +106,7 @@ enum err audit_status_decode(struct bytes b, struct audit_status *out)
                                   .records = get_u64(b.data + 32),
                                   .lost = get_u64(b.data + 40) };
     memcpy(out->log, b.data + 48, ID_SIZE);
+    memcpy(out->key_id, b.data + 68, AUDIT_KEY_ID);
     return ERR_OK;
 }
 

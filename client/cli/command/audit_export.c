@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `audit export`: copies the log of one member or of all, in the clear or encrypted. */
 #include <errno.h>
+#include <jansson.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/file.h"
 #include "base/syserr.h"
 #include "client/cli/command/audit_source.h"
+#include "client/cli/internal.h"
 #include "client/cli/progress.h"
 #include "client/base/limits.h"
 
@@ -90,6 +92,10 @@ static enum err export_to(struct audit_source *from, const struct keyfile_object
     if (path != NULL && !usable) {
         (void)unlink(path);
     }
+    if (e == ERR_OK && path != NULL && s->options.json) {
+        output_json(s, json_pack("{sb so? sI}", "ok", 1, "file", json_string(path), "log_bytes",
+                                 (json_int_t)x.size));
+    }
     return e;
 }
 
@@ -104,8 +110,8 @@ enum err cli_audit_export(struct cli *s)
                          "audit export reads one source: give only one of a member's "
                          "name, --all-members and --in");
     }
-    TRY(o->encrypt_to != NULL ? audit_source_key(s, o->encrypt_to, false, &to) : ERR_OK);
-    const enum err e = export_to(&from, &to);
+    enum err e = o->encrypt_to != NULL ? audit_keys_recipient(s, &to) : ERR_OK;
+    e = e == ERR_OK ? export_to(&from, &to) : e;
     cms_key_drop(&to);
     return e;
 }

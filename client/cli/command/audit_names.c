@@ -124,7 +124,8 @@ static bool follows_login(struct audit_name *n, const json_t *record)
             (void)snprintf(n->creating, sizeof n->creating, "%s", op);
         }
     }
-    return op[0] != '\0' && strcmp(op, n->creating) == 0;
+    /* Releases before 0.5.0 gave every REST request the same op. */
+    return op[0] != '\0' && strcmp(op, "0000000000000001") != 0 && strcmp(op, n->creating) == 0;
 }
 
 enum err audit_name_learn(struct audit_name *n, const json_t *record)

@@ -2,6 +2,7 @@
 /* `audit prove`: writes the proof that a record is in a log, or that a log extends saved heads.
  * The proof ends at the newest head that the input reaches, and carries a consistency proof from
  * each older head, so that a holder of any of them can check it. */
+#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -248,6 +249,9 @@ enum err cli_audit_prove(struct cli *s)
         e = cli_file_write(s, s->options.out, buf_bytes(&p->out), 0644, false);
     } else if (e == ERR_OK) {
         (void)fwrite(p->out.data, 1, p->out.size, s->out);
+    }
+    if (e == ERR_OK && s->options.out != NULL && s->options.json) {
+        output_json(s, json_pack("{sb so?}", "ok", 1, "file", json_string(s->options.out)));
     }
     audit_order_close(p->order);
     audit_heads_drop(&p->heads[0]);

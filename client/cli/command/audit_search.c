@@ -61,6 +61,9 @@ struct searching {
     bool by_seal; /* results from files wait for the seal that names their member */
     struct unsealed waiting[LIMIT_AUDIT_UNSEALED];
     size_t waiting_count;
+    uint8_t plain[AUDIT_PLAIN];   /* the record that was decrypted last */
+    uint64_t unread, damaged;     /* encrypted records without a key, and those that it fails on */
+    char missing[AUDIT_KEY_TEXT]; /* the id of the last key that was needed but not given */
 };
 
 /* -- terms ------------------------------------------------------------------------------------ */
@@ -135,7 +138,7 @@ static bool matches(const struct term *t, const json_t *record, struct bytes lin
     return t->kind == TERM_MEMBER || (text[0] != '\0' && strcasestr(text, t->value) != NULL);
 }
 
-/* -- names ------------------------------------------------------------------------------------ */
+/* -- records ---------------------------------------------------------------------------------- */
 
 static json_t *parse_record(struct bytes line)
 {
@@ -143,6 +146,61 @@ static json_t *parse_record(struct bytes line)
                ? NULL
                : json_loadb((const char *)line.data, line.size, JSON_ALLOW_NUL, NULL);
 }
+
+/* Whether an encrypted record could match, as far as its number and time tell. */
+static bool may_match(const struct searching *x, struct bytes line)
+{
+    json_auto_t *record = parse_record(line);
+    for (size_t i = 0; record != NULL && i < x->terms; i++) {
+        const struct term *t = &x->term[i];
+        const bool in_clear = t->kind == TERM_AFTER || t->kind == TERM_BEFORE ||
+                              (t->kind == TERM_NUMBER && strcmp(t->field, "n") == 0);
+        if (in_clear && !matches(t, record, line)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Parses a record, after replacing an encrypted *line by its plaintext. Returns NULL for other
+ * lines, and counts the records that the search needs but cannot decrypt. */
+static json_t *read_record(struct searching *x, struct bytes *line)
+{
+    char id[AUDIT_KEY_TEXT];
+    const enum err e = audit_is_encrypted(*line, id)
+                           ? audit_keys_decrypt(&x->from->keys, id, line, x->plain)
+                           : ERR_OK;
+    if (e == ERR_OK) {
+        return parse_record(*line);
+    }
+    if (e != ERR_WRONG_KEY) {
+        x->damaged++;
+    } else if (may_match(x, *line)) {
+        x->unread++;
+        memcpy(x->missing, id, sizeof id);
+    }
+    return NULL;
+}
+
+/* Fails if records were skipped, so that an incomplete result is not taken for a complete one.
+ * `also` ends the message, because JSON shows only the last error. */
+static enum err report_unread(const struct searching *x, const char *also)
+{
+    if (x->damaged > 0) {
+        return cli_error(
+            x->s, ERR_DATA_INVALID,
+            "%llu of the encrypted records were modified or truncated: run ringkeep audit verify%s",
+            (unsigned long long)x->damaged, also);
+    }
+    return x->unread == 0
+               ? ERR_OK
+               : cli_error(x->s, ERR_WRONG_KEY,
+                           "%llu of the records are encrypted and were not searched: give the "
+                           "Auditor's key %s to ringkeep audit search with --decrypt-key%s",
+                           (unsigned long long)x->unread, x->missing, also);
+}
+
+/* -- names ------------------------------------------------------------------------------------ */
 
 static enum err learn(struct searching *x, const json_t *record)
 {
@@ -160,7 +218,7 @@ static enum err learn(struct searching *x, const json_t *record)
 
 static enum err learn_line(void *arg, struct bytes line, bool relayed)
 {
-    json_t *record = parse_record(line);
+    json_t *record = read_record(arg, &line);
     const enum err e = learn(arg, record);
     (void)relayed;
     json_decref(record);
@@ -212,7 +270,9 @@ static enum err resolve_names(struct searching *x)
         if (t->kind != TERM_NAME || t->name.ids > 0) {
             continue;
         }
-        if (!consists_of(t->value, HEX_DIGITS)) {
+        const bool is_hex = consists_of(t->value, HEX_DIGITS);
+        TRY(is_hex ? ERR_OK : report_unread(x, "")); /* the name may be in those records */
+        if (!is_hex) {
             return cli_error(x->s, ERR_NOTFOUND,
                              "audit search: neither a member nor this log "
                              "knows a %s named '%s': check ringkeep %s list, or give its id",
@@ -296,7 +356,8 @@ static void release(struct searching *x, const struct audit_seal *seal)
     x->waiting_count = kept;
 }
 
-static enum err found(struct searching *x, struct bytes line)
+/* `stored` is the line before decryption, which is what its seal covers. */
+static enum err found(struct searching *x, struct bytes line, struct bytes stored)
 {
     if (!x->by_seal) {
         print(x, line, x->from->member);
@@ -307,7 +368,7 @@ static enum err found(struct searching *x, struct bytes line)
     }
     struct unsealed *u = &x->waiting[x->waiting_count];
     *u = (struct unsealed){ .n = audit_record_number(line) };
-    audit_leaf(line, u->leaf);
+    audit_leaf(stored, u->leaf);
     TRY(buf_append(&u->line, line, line.size));
     x->waiting_count++;
     return ERR_OK;
@@ -321,14 +382,15 @@ static enum err search_line(void *arg, struct bytes line, bool relayed)
     if (x->waiting_count > 0 && audit_seal_read(line, &seal) == ERR_OK && !seal.mark) {
         release(x, &seal);
     }
-    json_t *record = parse_record(line);
+    const struct bytes stored = line;
+    json_t *record = read_record(x, &line);
     const enum err e = learn(x, record);
     bool all = record != NULL && e == ERR_OK;
     for (size_t i = 0; i < x->terms; i++) {
         all = all && matches(&x->term[i], record, line);
     }
     json_decref(record);
-    return all ? found(x, line) : e;
+    return all ? found(x, line, stored) : e;
 }
 
 static enum err search_input(void *arg)
@@ -345,13 +407,17 @@ static enum err search(struct searching *x)
     for (; x->terms < s->argument_count; x->terms++) {
         TRY(read_term(s, s->argument[x->terms], &x->term[x->terms]));
     }
+    TRY(audit_keys_load(s, &x->from->keys));
     TRY(resolve_member(x));
     TRY(resolve_names(x));
-    if (x->from->in == NULL && x->member == NULL && s->options.all_members) {
-        return audit_source_members(x->from, search_input, x);
-    }
+    x->unread = x->damaged = 0; /* resolving names may have read the input once already */
     x->from->member = x->member == NULL ? NULL : x->member->member;
-    return search_input(x);
+    const enum err e = x->from->in == NULL && x->member == NULL && s->options.all_members
+                           ? audit_source_members(x->from, search_input, x)
+                           : search_input(x);
+    const char *also = e == ERR_OK ? "" : "; also, not every member answered";
+    TRY(e == ERR_OK || e == ERR_UNREACHABLE ? report_unread(x, also) : ERR_OK);
+    return e;
 }
 
 enum err cli_audit_search(struct cli *s)

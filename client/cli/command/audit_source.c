@@ -22,29 +22,9 @@
 
 /* -- encrypted files -------------------------------------------------------------------------- */
 
-enum err audit_source_key(struct cli *s,
-                          const char *path,
-                          bool is_private,
-                          struct keyfile_objects *out)
-{
-    SECRET_SCOPED file = { 0 };
-    TRY(key_file_read(s, path, &file));
-    const enum err e = cms_key_load(secret_bytes(&file), is_private, key_file_password, s, out);
-    if (e == ERR_PIN_INCORRECT) {
-        return cli_error(s, e, "%s: wrong password for this key", path);
-    }
-    if (e == ERR_DATA_INVALID || e == ERR_ALGORITHM) {
-        return cli_error(s, ERR_DATA_INVALID,
-                         "%s has no usable %s: audit exports need RSA (2048 "
-                         "bits or more) or EC on a NIST curve",
-                         path, is_private ? "private key" : "certificate or public key");
-    }
-    return e;
-}
-
 void audit_source_drop(struct audit_source *from)
 {
-    cms_key_drop(&from->key);
+    audit_keys_drop(&from->keys);
 }
 
 struct relay {
@@ -69,16 +49,14 @@ static enum err decrypt(
     const size_t max_size =
         LIMIT_AUDIT_ENCRYPTED + LIMIT_AUDIT_ENCRYPTED / 8; /* allows for CMS framing */
     BUF_SCOPED message = { 0 };
-    if (s->options.decrypt_key == NULL) {
+    TRY(audit_keys_load(s, &from->keys));
+    if (from->keys.of_export.key == NULL) {
         return cli_error(s, ERR_USAGE, "%s is encrypted: give the private key with --decrypt-key",
                          path);
     }
-    if (from->key.key == NULL) {
-        TRY(audit_source_key(s, s->options.decrypt_key, true, &from->key));
-    }
     TRY(buf_append(&message, start, max_size));
     TRY(buf_read(&message, fd, max_size));
-    const enum err e = cms_decrypt(&from->key, &message, pass_on, to);
+    const enum err e = cms_decrypt(&from->keys.of_export, &message, pass_on, to);
     return e != ERR_BAD_TAG
                ? e
                : cli_error(

@@ -3,9 +3,7 @@
 #ifndef RINGKEEP_CLIENT_CLI_COMMAND_AUDIT_SOURCE_H
 #define RINGKEEP_CLIENT_CLI_COMMAND_AUDIT_SOURCE_H
 
-#include "base/crypt/cms.h"
-#include "client/cli/cli.h"
-#include "proto/audit/audit.h"
+#include "client/cli/command/audit_keys.h"
 
 struct audit_source {
     struct cli *s;
@@ -13,7 +11,7 @@ struct audit_source {
     const char *member;            /* NULL for the member that the command is connected to */
     char answered[LIMIT_NAME + 1]; /* the responding member's name, if it reports one */
     bool unread;                   /* the last failure was the member's, not the callback's */
-    struct keyfile_objects key;    /* the key of --decrypt-key, loaded on first use */
+    struct audit_keys keys;        /* loaded on first use */
 };
 void audit_source_drop(struct audit_source *from);
 #define AUDIT_SOURCE_SCOPED __attribute__((cleanup(audit_source_drop))) struct audit_source
@@ -32,11 +30,5 @@ enum err audit_source_each(struct audit_source *from, audit_line_cb cb, void *ar
 enum err audit_source_members(struct audit_source *from,
                               enum err (*cb)(void *arg),
                               void *arg) MUST_USE;
-
-/* Loads the key of --encrypt-to or --decrypt-key. */
-enum err audit_source_key(struct cli *s,
-                          const char *path,
-                          bool is_private,
-                          struct keyfile_objects *out) MUST_USE;
 
 #endif

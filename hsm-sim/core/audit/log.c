@@ -13,10 +13,16 @@
 
 #include "base/crypt/digest.h"
 #include "base/syserr.h"
+#include "proto/audit/cipher.h"
 
 #define BATCH ((size_t)LIMIT_AUDIT_BATCH * 512 + (size_t)2 * LIMIT_AUDIT_LINE) /* in bytes */
 #define RESERVE 16u      /* 1/16 of the ring is kept for logins and the log's own records */
 #define LAST_RESERVE 64u /* 1/64 of the ring is kept even from logins and refusals */
+
+/* Escaping takes up to 6 bytes for each byte of a note or account; the other fields take under
+ * 1024. */
+_Static_assert(6 * (LIMIT_AUDIT_TEXT + LIMIT_ACCOUNT) + 1024 <= AUDIT_PLAIN,
+               "every record can be encrypted");
 
 struct audit_log {
     struct secret memory; /* the allocation that holds this struct */
@@ -25,6 +31,8 @@ struct audit_log {
     uint8_t mtk[32];
     const uint8_t *identity;
     struct audit_slot slot;
+    uint8_t recipient[32];
+    struct audit_cipher cipher; /* lasts for one batch */
     bool settled;
     unsigned reserved;    /* records for which space is held */
     uint64_t lost_before; /* lost records already reported since the log was opened */
@@ -306,6 +314,7 @@ static enum err write_batch(struct audit_log *l, bool mark, uint64_t now_s)
     slot->to += l->used;
     l->used = 0;
     l->waiting = 0;
+    bytes_wipe(&l->cipher, sizeof l->cipher);
     l->settled = false;
     return store_slot(l);
 }
@@ -320,11 +329,19 @@ enum err audit_log_commit(struct audit_log *l, uint64_t now_s)
     return l->waiting > 0 ? write_batch(l, false, now_s) : ERR_OK;
 }
 
+static bool encrypts(const struct audit_log *l)
+{
+    return !bytes_all_zero(bytes_of(l->recipient, sizeof l->recipient));
+}
+
 static enum err put_record(struct audit_log *l, const struct audit_record *r)
 {
     char line[LIMIT_AUDIT_LINE];
     uint8_t leaf[AUDIT_HASH];
-    const size_t size = audit_record_line(r, l->slot.tree.count + 1, line);
+    size_t size = audit_record_line(r, l->slot.tree.count + 1, line);
+    if (encrypts(l) && audit_encrypt(&l->cipher, l->recipient, line, &size) != ERR_OK) {
+        return ERR_CRYPTO;
+    }
     if (l->waiting == LIMIT_AUDIT_BATCH ||
         l->used + size + 1 + LIMIT_AUDIT_LINE > sizeof l->batch) {
         TRY(write_batch(l, false, r->time_s));
@@ -443,6 +460,17 @@ unsigned audit_log_classes(const struct audit_log *l)
 void audit_log_set_classes(struct audit_log *l, unsigned choice)
 {
     l->slot.choice = choice;
+}
+
+const uint8_t *audit_log_recipient(const struct audit_log *l)
+{
+    return l->recipient;
+}
+
+void audit_log_set_recipient(struct audit_log *l, const uint8_t public_key[32])
+{
+    memcpy(l->recipient, public_key, sizeof l->recipient);
+    bytes_wipe(&l->cipher, sizeof l->cipher);
 }
 
 const struct audit_shared *audit_log_shared(const struct audit_log *l)
@@ -568,4 +596,7 @@ void audit_log_status(const struct audit_log *l, struct audit_status *out)
                                   .records = s->tree.count,
                                   .lost = l->lost_before + s->lost };
     memcpy(out->log, s->log, ID_SIZE);
+    if (encrypts(l)) {
+        audit_key_id(l->recipient, out->key_id);
+    }
 }

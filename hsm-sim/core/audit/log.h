@@ -32,6 +32,9 @@ enum err audit_log_begin(struct audit_log *l, const uint8_t core[ID_SIZE], uint6
 
 unsigned audit_log_classes(const struct audit_log *l);
 void audit_log_set_classes(struct audit_log *l, unsigned choice); /* stored by the next commit */
+/* The public key that new records are encrypted to, or 32 zeros. The log does not store it. */
+const uint8_t *audit_log_recipient(const struct audit_log *l);
+void audit_log_set_recipient(struct audit_log *l, const uint8_t public_key[32]);
 const struct audit_shared *audit_log_shared(const struct audit_log *l);
 /* Replaces the cluster-wide settings; no record may be pending. They stay in memory until
  * audit_log_allow_shared, because earlier releases cannot read the slot format that holds them. */

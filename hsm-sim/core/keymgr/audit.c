@@ -6,8 +6,11 @@
 #include "hsm-sim/core/login/session.h"
 #include "hsm-sim/core/state/events.h"
 #include "hsm-sim/core/state/answer.h"
+#include "hsm-sim/core/state/audit_encryption.h"
 #include "hsm-sim/core/state/memory.h"
+#include "hsm-sim/core/state/seen.h"
 #include "hsm-sim/core/state/time.h"
+#include "proto/audit/cipher.h"
 
 #define CHUNK 15000u /* maximum bytes of log text in one reply */
 
@@ -83,6 +86,45 @@ enum err keymgr_audit_choose(struct keymgr_call *call, struct keymgr_out *out)
     return ERR_OK;
 }
 
+/* Copies an optional id of exactly `size` bytes. An absent id becomes zeros. */
+static enum err take_id(struct bytes section, uint8_t *out, size_t size)
+{
+    if (section.size != 0 && section.size != size) {
+        return ERR_MALFORMED;
+    }
+    memset(out, 0, size);
+    if (section.size != 0) {
+        memcpy(out, section.data, size);
+    }
+    return ERR_OK;
+}
+
+/* A key that nothing can be encrypted to would stop every core that applies it. */
+static enum err check_recipient(const uint8_t public_key[32])
+{
+    struct audit_cipher trial;
+    const enum err e = audit_cipher_begin(&trial, public_key);
+    bytes_wipe(&trial, sizeof trial);
+    return e == ERR_OK ? ERR_OK : ERR_DATA_INVALID;
+}
+
+enum err keymgr_audit_encryption(struct keymgr_call *call, struct keymgr_out *out)
+{
+    const struct bytes *in = call->request->section;
+    const struct bytes given = in[CORE_IN(AUDIT_ENCRYPTION, public_key)];
+    RECORD_SCOPED edited = { 0 };
+    struct audit_log *log = NULL;
+    uint8_t public_key[32];
+    TRY(log_of(call->k, &log));
+    TRY(take_id(given, public_key, sizeof public_key));
+    TRY(given.size > 0 ? check_recipient(public_key) : ERR_OK);
+    TRY(keymgr_act_may(call->k, AUDIT_MANAGE));
+    TRY(keymgr_cluster_record_edit(call->k, in[CORE_IN(AUDIT_ENCRYPTION, cluster_record)],
+                                   &edited));
+    TRY(audit_encryption_issue(call->k, public_key, &edited.annex));
+    return keymgr_cluster_record_reply(call->k, &edited, out);
+}
+
 /* Application messages are rate-limited per client, and refused once the log is half full. */
 enum err keymgr_audit_note(struct keymgr_call *call, struct keymgr_out *out)
 {
@@ -105,19 +147,6 @@ enum err keymgr_audit_note(struct keymgr_call *call, struct keymgr_out *out)
         return ERR_AUDIT_FULL;
     }
     return keymgr_events_rate_limit(k, &call->act->record);
-}
-
-/* Copies an optional id of exactly `size` bytes. An absent id becomes zeros. */
-static enum err take_id(struct bytes section, uint8_t *out, size_t size)
-{
-    if (section.size != 0 && section.size != size) {
-        return ERR_MALFORMED;
-    }
-    memset(out, 0, size);
-    if (section.size != 0) {
-        memcpy(out, section.data, size);
-    }
-    return ERR_OK;
 }
 
 /* Parses an admin command. Its name is logged unescaped, so only safe characters are allowed. */

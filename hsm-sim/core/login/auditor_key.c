@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "hsm-sim/core/state/audit_encryption.h"
 #include "hsm-sim/core/state/memory.h"
 #include "sks/scrypt_cost.h"
 
@@ -47,5 +48,6 @@ enum err auditor_key_keep(struct keymgr_job *job, bool new_password)
     memcpy(shared.auditor_key, job->auditor_key, sizeof shared.auditor_key);
     const enum err e = audit_log_set_shared(k->acts.log, &shared);
     bytes_wipe(&shared, sizeof shared);
-    return keymgr_events_written(k, e);
+    TRY(keymgr_events_written(k, e));
+    return audit_encryption_reconsider(k);
 }

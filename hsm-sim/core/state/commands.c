@@ -24,6 +24,7 @@ static const struct rule {
 } rules[] = {
     { "audit rotate", AUDIT_LOGMANAGE, FREES_SPACE },
     { "audit classes", AUDIT_LOGMANAGE, USES_RESERVE },
+    { "audit encryption", AUDIT_LOGMANAGE, REFUSED },
     { "audit note", AUDIT_EXTERNAL, REFUSED },
     { "auditor init", AUDIT_LOGMANAGE, USES_RESERVE },
     { "auditor password", AUDIT_LOGMANAGE, REFUSED },

@@ -8,6 +8,7 @@
 #include "base/syserr.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/state/answer.h"
+#include "hsm-sim/core/state/audit_encryption.h"
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/time.h"
 
@@ -50,7 +51,9 @@ enum err keymgr_events_open(struct keymgr *k, int fd, size_t size)
 {
     const size_t own = (size_t)k->state.policy.value[POLICY_HSM_AUDIT_SIZE] << 20;
     TRY(audit_log_open(fd, size != 0 ? size : own, k->slots.mtk, &k->acts.log));
-    return keymgr_events_begin(k);
+    audit_encryption_resume(k);
+    TRY(keymgr_events_begin(k));
+    return audit_encryption_follow(k);
 }
 
 void keymgr_events_close(struct keymgr *k)
@@ -278,6 +281,7 @@ enum err keymgr_act_end(struct keymgr *k, struct keymgr_act *act, enum err e)
 {
     struct audit_record *r = &act->record;
     const struct audit_act *row = audit_act_of(act->command);
+    TRY(audit_encryption_follow(k)); /* many operations can bring a newer cluster record */
     if (k->acts.log == NULL || k->broken || act->silent ||
         (e == ERR_OK ? row == NULL || row->when == AUDIT_WHEN_REFUSED : !keymgr_is_refusal(e))) {
         return e;

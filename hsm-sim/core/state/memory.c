@@ -9,6 +9,7 @@
 #include "base/syserr.h"
 #include "hsm-sim/core/state/annexes.h"
 #include "hsm-sim/core/state/answer.h"
+#include "hsm-sim/core/state/audit_encryption.h"
 #include "hsm-sim/core/state/shares.h"
 #include "hsm-sim/core/state/ticket_keys.h"
 #include "hsm-sim/core/state/time.h"
@@ -232,6 +233,7 @@ enum err keymgr_become_member(struct keymgr *k, const struct keymgr_membership *
     }
     TRY(k->authorized ? keymgr_shares_follow(k, m->set) : ERR_OK);
     TRY(smk_set_seal(m->set, m->cuk, m->cluster_id, sealed));
+    audit_encryption_inherit(k, &m->cluster_record->annex);
     s->state = CORE_MEMBER;
     memmove(s->cluster_id, m->cluster_id, ID_SIZE);
     memmove(s->domain_id, m->domain_id, ID_SIZE);

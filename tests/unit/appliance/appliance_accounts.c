@@ -94,8 +94,9 @@ static const char *const read_only[] = {
     "keyring clients", "client keyrings", "audit status",     "audit heads",
     "backup list",     "backup progress", "ca rotate status", "smk rollover status"
 };
-static const char *const audits[] = { "auditor init",  "auditor password", "auditor status",
-                                      "audit classes", "audit rotate",     "audit read" };
+static const char *const audits[] = { "auditor init",    "auditor password", "auditor status",
+                                      "audit classes",   "audit rotate",     "audit read",
+                                      "audit encryption" };
 /* Commands denied to operators, because they expose, replace or delete keys, backups or modules. */
 static const char *const governs[] = {
     "backup key",         "backup delete",    "backup schedule",

@@ -224,3 +224,64 @@ Test(keymgr_audit_commands, the_old_audit_slot_format_is_kept_and_preserves_the_
     fixture_drop(&a);
     fixture_drop(&b);
 }
+
+/* -- encryption -- */
+
+static bool encrypts(struct fixture *c)
+{
+    const struct audit_status s = status_of(c);
+    return audit_key_mark(s.key_id) != 0;
+}
+
+/* Has the Auditor of `at` set encryption, and shows the new cluster record to both cores. */
+static enum err set_encryption(struct fixture *at,
+                               const char *password,
+                               bool on,
+                               struct fixture *other)
+{
+    static const uint8_t public_key[32] = { 9 };
+    static struct fixture_reply issued;
+    const struct bytes in[] = { bytes_of(NULL, 0), bytes_of(public_key, on ? 32 : 0) };
+    uint64_t auditor = 0;
+    cr_assert_eq(fixture_login_core(at, ROLE_AUDITOR, password, &auditor), ERR_OK);
+    fixture_ask(at, CORE_AUDIT_ENCRYPTION, auditor, 0, in, 2, &issued);
+    TRY(issued.error);
+    fixture_ask(at, CORE_CLUSTER_RECORD_SEEN, 0, 0, issued.section, 1, &reply);
+    TRY(reply.error);
+    fixture_ask(other, CORE_CLUSTER_RECORD_SEEN, 0, 0, issued.section, 1, &reply);
+    return reply.error;
+}
+
+Test(keymgr_audit_commands, an_auditor_with_another_password_neither_hides_nor_exposes_a_log)
+{
+    struct fixture a, b;
+    make_pair(&a, &b);
+    make_auditor(&b, "another-password");
+    cr_assert_eq(set_encryption(&b, "another-password", true, &a), ERR_OK);
+    cr_expect(encrypts(&b) && !encrypts(&a));
+    cr_expect_eq(count_in_log(&a, "encryption on\",\"result\":\"REFUSED"), 1);
+    cr_assert_eq(set_encryption(&a, AUDITOR, false, &b), ERR_OK);
+    cr_expect(encrypts(&b));
+    cr_assert_eq(fixture_own_password(&b, ROLE_AUDITOR, "another-password", AUDITOR, 0), ERR_OK);
+    cr_expect_not(encrypts(&b), "with the same password, it is the same Auditor");
+    fixture_drop(&a);
+    fixture_drop(&b);
+}
+
+Test(keymgr_audit_commands, neither_a_late_auditor_nor_a_new_log_file_ends_encryption)
+{
+    struct fixture a, b;
+    uint64_t so = 0;
+    make_pair(&a, &b);
+    cr_assert_eq(set_encryption(&a, AUDITOR, true, &b), ERR_OK);
+    make_auditor(&b, "another-password");
+    cr_expect_eq(set_encryption(&b, "another-password", false, &a), ERR_IDENTITY);
+    cr_assert_eq(fixture_restart(&b), ERR_OK); /* writes the pending refusal */
+    cr_assert_eq(ftruncate(b.audit_fd, 0), 0);
+    cr_assert_eq(fixture_restart(&b), ERR_OK);
+    cr_assert_eq(fixture_login_core(&b, ROLE_HSM_SO, FIXTURE_SO, &so), ERR_OK);
+    cr_expect_gt(count_in_log(&b, "\"encrypted\""), 0);
+    cr_expect_eq(count_in_log(&b, "\"what\""), 0);
+    fixture_drop(&a);
+    fixture_drop(&b);
+}

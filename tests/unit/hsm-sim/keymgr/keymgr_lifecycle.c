@@ -35,6 +35,7 @@ static const char *const samples[ANNEX_TYPES] = {
     [ANNEX_ROLLOVER] = "reserved 9",
     [ANNEX_CA] = "ca",
     [ANNEX_PARTITION] = "reserved 11",
+    [ANNEX_AUDIT_ENCRYPTION] = "audit encryption",
 };
 
 static struct bytes sealed(void)
