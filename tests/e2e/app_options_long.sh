@@ -107,5 +107,5 @@ if [ "$(id -u)" -eq 0 ]; then
 fi
 start_empty 1
 t "the member is emptied" wait_ok 20 "its core" member_is m1 uninitialised
-t "no cluster is created" refused_text 3 'does not serve a cluster' add lone
+t "no cluster is created" refused_text 7 'does not serve a cluster' add lone
 e2e_finish

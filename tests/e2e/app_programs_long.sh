@@ -17,23 +17,26 @@ cannot_destroy() {
         --login --pin "$(cat "$1/pin")" --delete-object --type privkey --label tls && unspent "$1"
 }
 
+are_gone() { ! ps -p "$1"; }
 serves() {
-    local port=$((BASE + 80)) version
+    local port=$((BASE + 80)) version workers
     lines_of web --key tls --program nginx --owner www-data >nginx.lines && sed '/^# Put/,$d' nginx.lines >nginx.sh || return
     cat >nginx.conf <<END
 $(sed -n '/^# Put/,/^# Add/p' nginx.lines)
 user www-data; worker_processes 2; pid $DIR/nginx.pid; events {}
-http { access_log off; server { listen 127.0.0.1:$port ssl; return 200 served;
+http { access_log off; $(printf "%s_temp_path $DIR/temp; " client_body proxy fastcgi uwsgi scgi)
+server { listen 127.0.0.1:$port ssl; return 200 served;
 $(sed -n '/^# Add/,$p' nginx.lines)
 } }
 END
     trap 'cat nginx.log; kill "$(cat nginx.pid)"' EXIT
     foreign bash -ec ". ./nginx.sh; nginx -c $DIR/nginx.conf -e $DIR/nginx.log" >>nginx.log 2>&1 && cannot_destroy web || return
     for version in 1.2 1.3; do
-        is "$(curl -sS --noproxy '*' -m 60 --tls-max "$version" --cacert web.pem --resolve "web:$port:127.0.0.1" "https://web:$port")" served || return
+        is "$(curl -sS --noproxy '*' -m 60 --tls-max "$version" --cacert web.pem --resolve "web:$port:127.0.0.1" "https://web:$port")" served &&
+            workers=$(pgrep -d, -P "$(cat nginx.pid)") && kill -HUP "$(cat nginx.pid)" && wait_ok 20 "a reload" are_gone "$workers" || return
     done
 }
-t "nginx serves TLS with a key that its password cannot destroy" serves
+t "nginx serves TLS, also after a reload, with a key that its password cannot destroy" serves
 
 logs_in() {
     local port=$((BASE + 81))

@@ -69,13 +69,15 @@ must("LoginUser", session, USER, officer, b"krco", rv=ANOTHER)
 assert call("DestroyObject", session, find(2)) != 0 and call("DestroyObject", session, find(3)) != 0
 must("SignInit", session, (c_ulong * 3)(0x1041), find(3))
 must("Sign", session, bytes(range(32)), ctypes.create_string_buffer(64), byref(c_ulong(64)))
-must("SetPIN", session, pin, b"another password")
 must("Logout", session)
-must("SetPIN", session, b"another password", pin)
 must("LoginUser", session, CU, officer, b"krco", rv=TYPE_INVALID)
 must("LoginUser", session, USER, officer, b"krco")
 must("Logout", session)
-if not is_group:
+if not is_group:  # a group's slot changes no role's password
+    must("SetPIN", session, pin, b"another password")
+    must("Login", session, USER, b"another password")
+    must("SetPIN", session, b"another password", pin)
+    must("Logout", session)
     must("Login", session, SO, officer)
     must("InitPIN", session, b"another password", rv=FUNCTION_FAILED)
 must("Finalize", None)
