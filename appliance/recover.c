@@ -4,6 +4,7 @@
 #include "appliance/recover.h"
 
 #include <errno.h>
+#include <jansson.h>
 #include <netdb.h>
 #include <poll.h>
 #include <stdarg.h>
@@ -23,6 +24,7 @@
 #include "base/utc.h"
 #include "keyring/store/store.h"
 #include "cluster/cluster.h"
+#include "proto/answer_json.h"
 #include "raft-glue/recover.h"
 
 #include <command.pb-c.h>
@@ -30,16 +32,29 @@
 enum { DONE = 0, REFUSED = 1, FAILED = 70 };
 #define CONFIRM_CODE_SIZE 17u /* 16 hex digits and a NUL */
 
+static json_t *answer; /* collects the report for --json; otherwise NULL */
+
 __attribute__((format(printf, 1, 2))) static void print(const char *format, ...)
 {
     va_list list;
     va_start(list, format);
-    (void)vfprintf(stdout, format, list);
+    if (answer == NULL) {
+        (void)vfprintf(stdout, format, list);
+    } else {
+        json_t *more = json_vsprintf(format, list);
+        const char *before = json_string_value(json_object_get(answer, "report"));
+        (void)json_object_set_new(answer, "report",
+                                  json_pack("s+", before, json_string_value(more)));
+        json_decref(more);
+    }
     va_end(list);
 }
 
 _Noreturn static void end(int code)
 {
+    if (answer != NULL && json_dumpf(answer, stdout, JSON_ENSURE_ASCII) == 0) {
+        (void)fputc('\n', stdout);
+    }
     (void)fflush(NULL);
     _exit(code);
 }
@@ -47,6 +62,8 @@ _Noreturn static void end(int code)
 _Noreturn static void give_up(int code, const char *text)
 {
     (void)fprintf(stderr, "error: %s\n", text);
+    (void)json_object_update_new(answer,
+                                 answer_json_failure(code == REFUSED ? ERR_REFUSED : ERR_IO, text));
     end(code);
 }
 
@@ -235,15 +252,17 @@ static void check_confirm_code(const char *confirm_code, const char *wanted)
     }
     print("Nothing was changed. To continue, repeat the command with the confirmation code %s\n",
           wanted);
+    (void)json_object_set_new(answer, "confirmation_code", json_string(wanted));
     end(DONE);
 }
 
-_Noreturn void recover_main(const struct settings *s, const char *confirm_code)
+_Noreturn void recover_main(const struct settings *s, const char *confirm_code, bool json)
 {
     static struct cluster_survivor remains; /* 6 KiB, kept off the stack */
     struct store *store = NULL;
     char text[512] = "", wanted[CONFIRM_CODE_SIZE];
     uint8_t recovery_epoch[ID_SIZE];
+    answer = json ? json_pack("{sb ss}", "ok", 1, "report", "") : NULL;
     become_owner(s->raft);
     if (is_running(s, NULL)) {
         give_up(REFUSED, "this member is running: stop it first");
@@ -267,7 +286,7 @@ _Noreturn void recover_main(const struct settings *s, const char *confirm_code)
     }
     print(
         "Done: a new recovery epoch with %s as its only voter. Start it and run ringkeep cluster "
-        "authorize.\n"
+        "unseal.\n"
         "Then run ringkeep member delete for each lost member, and join them again with empty "
         "cores and directories.\n"
         "All logins and activations have ended: run ringkeep role activate for each quorum role.\n"

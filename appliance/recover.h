@@ -8,7 +8,7 @@
 #include "appliance/task/settings.h"
 
 /* The working directory must be that of the configuration file. confirm_code may be NULL. Exits
- * with 0, 1 (refused) or 70 (failed). */
-_Noreturn void recover_main(const struct settings *settings, const char *confirm_code);
+ * with 0, 1 (refused) or 70 (failed). With `json`, the report is one JSON object. */
+_Noreturn void recover_main(const struct settings *settings, const char *confirm_code, bool json);
 
 #endif

@@ -504,11 +504,13 @@ int main(int argc, char **argv)
         return check_main(argv[2], argc == 4);
     }
     log_init("ringkeepd", LOG_LEVEL_INFO, false);
-    if (asks_for_recovery(argc, argv, &d)) {
+    const bool json = argc > 1 && strcmp(argv[argc - 1], "--json") == 0;
+    const int words = json ? argc - 1 : argc;
+    if (asks_for_recovery(words, argv, &d)) {
         if (read_settings(&d) != 0) {
             return EXIT_CONFIG;
         }
-        recover_main(&d.settings, argc == 5 ? argv[4] : NULL);
+        recover_main(&d.settings, words == 5 ? argv[4] : NULL, json);
     }
     int code = parse_arguments(argc, argv, &d);
     code = code != 0 ? code : read_settings(&d);

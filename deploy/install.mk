@@ -18,6 +18,8 @@ else
 P11_MODULES ?= $(PREFIX)/lib/pkcs11
 P11_CONFIGS ?= $(if $(filter /usr/local,$(PREFIX)),/etc,$(PREFIX)/etc)/pkcs11/modules
 endif
+# Debian's zsh searches site-functions only below /usr/local.
+ZSH_COMPLETIONS ?= $(PREFIX)/share/zsh/$(if $(and $(filter /usr,$(PREFIX)),$(wildcard /etc/debian_version)),vendor-completions,site-functions)
 # For applications and for the service manager.
 LIBDIR ?= $(PREFIX)/lib
 UNITS ?= $(PREFIX)/lib/systemd/system
@@ -41,6 +43,9 @@ install-client: client
 	install -d $(DESTDIR)$(PREFIX)/share/man/man1 $(DESTDIR)$(PREFIX)/share/bash-completion/completions
 	$(LINKED)/ringkeep manual >$(DESTDIR)$(PREFIX)/share/man/man1/ringkeep.1
 	$(LINKED)/ringkeep manual bash >$(DESTDIR)$(PREFIX)/share/bash-completion/completions/ringkeep
+	install -d $(DESTDIR)$(ZSH_COMPLETIONS) $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d
+	$(LINKED)/ringkeep manual zsh >$(DESTDIR)$(ZSH_COMPLETIONS)/_ringkeep
+	$(LINKED)/ringkeep manual fish >$(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d/ringkeep.fish
 	install -D -m 644 LICENSE $(DESTDIR)$(DOCS)/licenses/ringkeep
 	install -m 644 NOTICE $(DESTDIR)$(DOCS)
 	$(if $(PROTOBUF_LICENSE),install -m 644 $(PROTOBUF_LICENSE) $(DESTDIR)$(DOCS)/licenses/protobuf-c)

@@ -30,6 +30,7 @@ static const struct {
     const char *wire_name, *public_name;
 } renamed[] = { { "po lend", "po delegate" },
                 { "co lend", "co delegate" },
+                { "cluster authorize", "cluster unseal" },
                 { "cluster inherit", "cluster unseal-from-peer" } };
 
 #define COUNT(table) (sizeof(table) / sizeof((table)[0]))
@@ -159,9 +160,11 @@ bool answer_takes(const struct answer_command *v, const char *name, struct answe
 static const struct {
     const char *command, *key; /* key is the field by which the rows are sorted */
 } paged[] = {
-    { "objects", "handle" },         { "keyring list", "keyring" },    { "client list", "client" },
-    { "keyring clients", "client" }, { "client keyrings", "keyring" }, { "app list", "client" },
-    { "app show", "keyring" },
+    { "objects", "handle" },          { "keyring list", "keyring" },
+    { "client list", "client" },      { "keyring clients", "client" },
+    { "client keyrings", "keyring" }, { "partition list", "keyring" },
+    { "keyring show", "client" },     { "client show", "keyring" },
+    { "app list", "client" },         { "app show", "keyring" },
 };
 
 const char *answer_page_key(const char *command)

@@ -40,7 +40,7 @@ check:
 	@deploy/install.sh build run test lint
 	@SUITE=quick ANALYZERS=no tests/run/run.sh
 test-long: transit-clients kms-kmip-clients
-	@deploy/install.sh build run test fuzz clients $(FEATURES)
+	@deploy/install.sh build run test fuzz clients shells $(FEATURES)
 	@SUITE=long FULL=1 tests/run/run.sh
 release-check:
 	@tests/run/release_check.sh $(STAGE)

@@ -121,12 +121,7 @@ static void propose_next(struct admin_request *r)
 
 static void find(const struct store_view *view, struct item *i)
 {
-    ROW_SCOPED Ringkeep__ClientRow *row = NULL;
-    i->error = query_client_by_name(view, i->name, i->spki_hash);
-    if (i->error != ERR_OK && strlen(i->name) == (size_t)2 * X509_SPKI_HASH &&
-        hex_to(i->name, i->spki_hash, X509_SPKI_HASH) == ERR_OK) {
-        i->error = query_client(view, i->spki_hash, &row);
-    }
+    i->error = admin_find_is_client(view, i->name, i->spki_hash) ? ERR_OK : ERR_NOTFOUND;
 }
 
 static void assign_many(struct admin_request *r)

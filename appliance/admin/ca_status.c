@@ -72,9 +72,10 @@ static void put_phase(struct admin_request *r, const struct waiting *w)
         admin_text(r, "next",
                    "a rotation for cause ends all logins and activations: activate each quorum "
                    "role again with 'ringkeep role activate'");
-        admin_text(r, "next",
-                   "replace the passwords, domain secrets and masking keys that ringkeep ca rotate "
-                   "status lists, then run: ringkeep ca rotate end");
+        admin_text(
+            r, "next",
+            "replace the passwords, cloning secrets and masking keys that ringkeep ca rotate "
+            "status lists, then run: ringkeep ca rotate end");
     }
 }
 

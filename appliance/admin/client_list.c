@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Handles `client list`, `client keyrings`, `keyring clients`, `app list` and `app show`. There can
+/* Lists and shows clients, applications and their keyrings. There can
  * be LIMIT_CLIENTS clients, so each loop iteration reads only one chunk of them. Loop thread. */
 #include <stdio.h>
 #include <string.h>
 
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
+#include "appliance/keyring/keyring.h"
 #include "base/crypt/x509.h"
 #include "base/parse.h"
 #include "base/utc.h"
@@ -235,6 +236,24 @@ void admin_keyring_clients(struct admin_request *r)
     }
 }
 
+static void show_keyring(struct admin_request *r)
+{
+    struct walk *w = admin_state(r, sizeof *w, NULL);
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    if (w != NULL && admin_view(r, &view, NULL) && admin_find_keyring(r, view, w->keyring_id) &&
+        admin_require(r, query_keyring(view, w->keyring_id, &row))) {
+        (void)admin_put_keyring(r, view, bytes_of(w->keyring_id, ID_SIZE), row, NULL);
+        w->of_keyring = true;
+        begin_walk(r);
+    }
+}
+
+void admin_keyring_show(struct admin_request *r)
+{
+    admin_read_barrier(r, show_keyring);
+}
+
 /* -- a client's keyrings ------------------------------------------------------------------ */
 
 struct listing {
@@ -285,7 +304,7 @@ void admin_client_keyrings(struct admin_request *r)
     admin_read_barrier(r, list_keyrings);
 }
 
-static void show_application(struct admin_request *r)
+static void show_client(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClientRow *row = NULL;
@@ -303,5 +322,10 @@ static void show_application(struct admin_request *r)
 
 void admin_app_show(struct admin_request *r)
 {
-    admin_read_barrier(r, show_application);
+    admin_read_barrier(r, show_client);
+}
+
+void admin_client_show(struct admin_request *r)
+{
+    admin_read_barrier(r, show_client);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Handles the commands that bring a member into service: `challenge`, `init`, `cluster create`,
- * `cluster authorize` and `cluster unseal-from-peer`. Loop thread. */
+ * `cluster unseal` and `cluster unseal-from-peer`. Loop thread. */
 #include <string.h>
 
 #include "appliance/command/find.h"
@@ -165,7 +165,7 @@ static void on_policies(struct admin_request *r, const struct core_reply *core)
                      "cannot be reset. While the cluster holds no keys, you can start over without "
                      "loss and let the PO reset the CO: ringkeep policy set --policy 15=1");
     admin_text(r, "next",
-               "keep the domain secret, which every joining member needs; then run: ringkeep "
+               "keep the cluster secret, which every joining member needs; then run: ringkeep "
                "client register NAME --out DIR");
     admin_done(r);
 }

@@ -43,7 +43,7 @@ static void on_invite_put(struct admin_request *r, const struct outcome *outcome
     admin_number(r, "expires", i->expiry);
     admin_text(r, "next",
                "on the new member, run ringkeep init LABEL, then ringkeep member join TOKEN with "
-               "this token; it asks for the domain secret");
+               "this token; it asks for the cluster secret");
     admin_done(r);
 }
 
@@ -257,7 +257,7 @@ static void join_logged_in(struct admin_request *r)
                            &q.section[CORE_IN(JOIN_BEGIN, envelope)]);
     }
     if (e != ERR_OK) {
-        admin_fail(r, e, e == ERR_USAGE ? "the envelope of the domain secret is missing" : NULL);
+        admin_fail(r, e, e == ERR_USAGE ? "the envelope of the cluster secret is missing" : NULL);
         return;
     }
     memcpy(ids, j->token.cluster_id, ID_SIZE);

@@ -7,6 +7,7 @@
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/admin/rollover_status.h"
+#include "appliance/command/preview.h"
 #include "appliance/rollover/rollover.h"
 #include "appliance/state/sessions.h"
 #include "sks/blob.h"
@@ -282,4 +283,62 @@ void admin_rollover_abort(struct admin_request *r)
 void admin_rollover_end(struct admin_request *r)
 {
     admin_act(r, "po", ROLE_PO, propose_end);
+}
+
+/* -- dry runs --------------------------------------------------------------------------------- */
+
+void admin_rollover_start_preview(struct admin_request *r)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *c = NULL;
+    struct order o = { 0 };
+    char text[LIMIT_ERROR_TEXT];
+    const enum err e = choose_members(r, &o, text);
+    if (e != ERR_OK) {
+        admin_fail(r, e, text);
+    } else if (admin_view(r, &view, &c) &&
+               admin_require(r, rollover_of(c)->phase == ROLLOVER_IDLE ? ERR_OK : ERR_ROLLOVER)) {
+        admin_preview(
+            r, "replace the SMK and reseal every keyring%s",
+            admin_argument(r, "for_cause") != NULL ? ", and end all logins and activations" : "");
+    }
+}
+
+static enum err check_resealed(void *cluster, struct bytes key, const Ringkeep__KeyringRow *k)
+{
+    (void)key;
+    return rollover_is_current(cluster, wire_bytes(k->record)) ? ERR_OK : ERR_SMK_NEEDED;
+}
+
+/* Predicts the outcome of apply_smk_end. */
+static enum err may_finish(const struct store_view *view, Ringkeep__ClusterRow *c, bool aborts)
+{
+    const bool switched = rollover_of(c)->phase == ROLLOVER_RESEAL;
+    if (rollover_of(c)->phase == ROLLOVER_IDLE) {
+        return ERR_NO_ROLLOVER;
+    }
+    if (aborts) {
+        return switched ? ERR_SMK_SWITCHED : ERR_OK;
+    }
+    return switched && !c->restoring ? rollover_each_keyring(view, check_resealed, c)
+                                     : ERR_SMK_NEEDED;
+}
+
+static void preview_finish(struct admin_request *r, bool aborts, const char *effect)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__ClusterRow *c = NULL;
+    if (admin_view(r, &view, &c) && admin_require(r, may_finish(view, c, aborts))) {
+        admin_preview(r, "%s", effect);
+    }
+}
+
+void admin_rollover_abort_preview(struct admin_request *r)
+{
+    preview_finish(r, true, "discard the new SMK, which seals nothing yet");
+}
+
+void admin_rollover_end_preview(struct admin_request *r)
+{
+    preview_finish(r, false, "erase the previous SMK from every core");
 }

@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "appliance/admin/status.h"
+#include "appliance/command/find.h"
+#include "appliance/command/handlers.h"
 #include "appliance/periodic/service.h"
 #include "appliance/task/core_port.h"
 #include "base/crypt/tls.h"
@@ -141,7 +143,6 @@ static void put_member(struct admin_request *r,
     const struct cluster_member *m = &all[at];
     char votes[64], links[STATUS_NAMES], algorithms[32], restarting[LAUNCHER_REPORT_TEXT];
     static const char *const disks[] = { "enough room", "nearly full", "full: takes no entries" };
-    admin_row_begin(r);
     admin_text(r, "name", m->name);
     admin_hex(r, "id", bytes_of(m->member_id, ID_SIZE));
     admin_text(r, "role", role_text(m));
@@ -168,7 +169,6 @@ static void put_member(struct admin_request *r,
                : m->audit_blocks == AUDIT_BLOCKS_CHANGES ? "changes"
                                                          : "key use and changes");
     admin_text(r, "service", m->self || m->alive ? service_fault_text(m->service) : "unknown");
-    admin_row_end(r);
 }
 
 static void note_versions(struct status_tally *t,
@@ -211,15 +211,24 @@ static void note_problem(struct status_tally *t, const struct cluster_member *m)
     }
 }
 
+/* Fills in what the other members report in their heartbeats. */
+static void complete_self(const struct admin_request *r, struct cluster_member *m, uint32_t service)
+{
+    struct replica_status raft = { 0 };
+    const struct cluster_core *core = core_port_cluster(r->a->port);
+    cluster_replica_status(r->a->cluster, &raft);
+    m->service = service;
+    m->applied_index = raft.visible_index;
+    m->last_index = raft.last_index;
+    m->authorized = core->authorized(core->impl);
+}
+
 void status_put_members(struct admin_request *r, struct status_tally *t)
 {
     struct cluster_member members[LIMIT_MEMBERS];
-    struct replica_status raft = { 0 };
-    const struct cluster_core *core = core_port_cluster(r->a->port);
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
     *t = (struct status_tally){ .service = service_check(r->a) };
     note_versions(t, members, count);
-    cluster_replica_status(r->a->cluster, &raft);
     for (unsigned i = 0; i < count; i++) {
         struct cluster_member *m = &members[i];
         const bool voter = m->vote == REPLICA_VOTER;
@@ -233,11 +242,35 @@ void status_put_members(struct admin_request *r, struct status_tally *t)
         t->alive += alive ? 1 : 0;
         t->behind += alive && m->rollback == REPLICA_ROLLBACK_BEHIND ? 1 : 0;
         if (m->self) {
-            m->service = t->service;
-            m->applied_index = raft.visible_index;
-            m->last_index = raft.last_index;
+            complete_self(r, m, t->service);
             admin_text(r, "role", role_text(m));
         }
-        put_member(r, members, count, i, m->self ? core->authorized(core->impl) : m->authorized);
+        admin_row_begin(r);
+        put_member(r, members, count, i, m->authorized);
+        admin_row_end(r);
     }
+}
+
+static void show_member(struct admin_request *r)
+{
+    struct cluster_member wanted, members[LIMIT_MEMBERS];
+    if (!admin_find_member(r, &wanted)) {
+        return;
+    }
+    const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
+    for (unsigned i = 0; i < count; i++) {
+        if (members[i].self) {
+            complete_self(r, &members[i], service_check(r->a));
+        }
+        if (members[i].raft_id == wanted.raft_id) {
+            put_member(r, members, count, i, members[i].authorized);
+        }
+    }
+    admin_text(r, "peer", wanted.peer_address);
+    admin_done(r);
+}
+
+void admin_member_show(struct admin_request *r)
+{
+    admin_read_barrier(r, show_member);
 }

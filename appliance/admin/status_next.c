@@ -133,7 +133,7 @@ static void put_next_members(struct admin_request *r, const struct status_tally 
         { t->audit_full, "the audit log is full on ",
           ": run 'ringkeep status' there for the remedy" },
         { t->sealed, "unseal ",
-          " with 'ringkeep cluster authorize' there, unless a peer does so "
+          " with 'ringkeep cluster unseal' there, unless a peer does so "
           "within a few seconds" },
         { t->full, "free disk space on ", ": the disk is full and accepts no log entries" },
         { t->low, "free disk space on ", ": the disk is nearly full" },
@@ -337,7 +337,7 @@ void status_put_next(struct admin_request *r, const struct status_tally *t)
     if (appliance_state(r->a) != CORE_AUTHORIZED) {
         admin_text(r, "next",
                    "this member is sealed; unless an unsealed peer unseals it automatically, run: "
-                   "ringkeep cluster authorize");
+                   "ringkeep cluster unseal");
     }
     put_next_quorum(r, t);
     put_next_members(r, t);

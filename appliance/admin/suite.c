@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "appliance/command/handlers.h"
+#include "appliance/command/preview.h"
 #include "appliance/command/record_edit.h"
 #include "appliance/task/core_port.h"
 #include "keyring/store/rollover.h"
@@ -98,13 +99,30 @@ static void raise_suite(struct admin_request *r)
     admin_record_edit(r, NULL, &q, "raising the suite", on_raised);
 }
 
-void admin_cluster_suite(struct admin_request *r)
+static bool check_suite(struct admin_request *r)
 {
     const char *suite = admin_argument(r, "suite");
     if (suite == NULL || strcmp(suite, "2") != 0) {
         admin_fail(r, ERR_USAGE,
                    "the suite must be 2: a cluster starts with suite 1 and cannot return to it");
-        return;
+        return false;
     }
-    admin_act(r, "po", ROLE_PO, raise_suite);
+    return true;
+}
+
+void admin_cluster_suite(struct admin_request *r)
+{
+    if (check_suite(r)) {
+        admin_act(r, "po", ROLE_PO, raise_suite);
+    }
+}
+
+void admin_cluster_suite_preview(struct admin_request *r)
+{
+    if (check_suite(r) && check_members(r)) {
+        admin_preview(r, "switch to suite 2 permanently%s",
+                      admin_argument(r, "require") != NULL
+                          ? ", and lock out every client without OpenSSL 3.5"
+                          : "");
+    }
 }

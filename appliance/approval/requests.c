@@ -7,6 +7,7 @@
 
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
+#include "appliance/command/preview.h"
 #include "appliance/state/approval_tally.h"
 #include "base/crypt/sshsig.h"
 #include "base/log.h"
@@ -14,6 +15,7 @@
 
 #include <command.pb-c.h>
 
+#include "proto/short_id.h"
 #include "proto/wire.h"
 
 /* -- showing -- */
@@ -86,7 +88,7 @@ void admin_approval_list(struct admin_request *r)
 
 struct found {
     const char *id;
-    bool exists;
+    unsigned matches;
     uint8_t subject[DIGEST_SIZE];
     Ringkeep__ApprovalRow *row;
     struct tally tally;
@@ -103,11 +105,11 @@ static enum err match(void *arg, struct bytes key, const Ringkeep__ApprovalRow *
     struct found *f = arg;
     char id[APPROVAL_ID_TEXT];
     if (key.size == sizeof f->subject &&
-        strcasecmp(approval_id(wire_bytes(row->text), id), f->id) == 0) {
+        short_id_matches_request(f->id, approval_id(wire_bytes(row->text), id))) {
         memcpy(f->subject, key.data, key.size);
-        f->exists = true;
+        f->matches++;
     }
-    return f->exists ? ERR_NOTFOUND : ERR_OK;
+    return f->matches > 1 ? ERR_USAGE : ERR_OK;
 }
 
 static enum err read_request(const struct admin_request *r, struct found *f)
@@ -116,8 +118,8 @@ static enum err read_request(const struct admin_request *r, struct found *f)
     f->id = admin_argument(r, "request");
     TRY(f->id == NULL ? ERR_NOTFOUND : store_view_open(r->a->store, &view));
     TRY(query_each_approval(view, bytes_of(NULL, 0), match, f));
-    TRY(f->exists ? rows_get_approval(view, bytes_of(f->subject, sizeof f->subject), &f->row)
-                  : ERR_NOTFOUND);
+    TRY(f->matches == 1 ? rows_get_approval(view, bytes_of(f->subject, sizeof f->subject), &f->row)
+                        : ERR_NOTFOUND);
     return tally_read(r->a, f->row, &f->tally);
 }
 
@@ -129,7 +131,9 @@ static bool find_request(struct admin_request *r, struct found *f)
         admin_fail(r, e,
                    e == ERR_NOTFOUND ? "no request has this id; it may have expired or been used "
                                        "or canceled: see ringkeep approval list"
-                                     : NULL);
+                   : e == ERR_USAGE
+                       ? "the ids of several requests begin like this: give more digits"
+                       : NULL);
     }
     return e == ERR_OK;
 }
@@ -297,4 +301,14 @@ static void cancel(struct admin_request *r)
 void admin_approval_cancel(struct admin_request *r)
 {
     admin_act(r, "po", ROLE_PO, cancel);
+}
+
+void admin_approval_cancel_preview(struct admin_request *r)
+{
+    FOUND_SCOPED f = { 0 };
+    char id[APPROVAL_ID_TEXT];
+    if (find_request(r, &f)) {
+        admin_preview(r, "discard request %s and its votes",
+                      approval_id(wire_bytes(f.row->text), id));
+    }
 }

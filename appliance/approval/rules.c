@@ -270,6 +270,25 @@ static bool check_key(struct admin_request *r,
     return false;
 }
 
+/* Treats the key's name as a shortened object id, if it is one and no named key has that name. */
+static void expand_key(const struct store_view *view, struct approval_rule *rule)
+{
+    ROW_SCOPED Ringkeep__ObjectRow *named = NULL;
+    struct approval_target *t = &rule->target;
+    uint8_t id[ID_SIZE], record_id[ID_SIZE];
+    if (admin_find_short(view, STORE_OBJECTS, bytes_of(t->keyring_id, ID_SIZE), rule->key_name, id,
+                         ID_SIZE) != 1) {
+        return;
+    }
+    stored_record_id(bytes_of_text(stored_row(STORED_KEY_STATE)->space),
+                     bytes_of_text(rule->key_name), record_id);
+    if (query_object(view, t->keyring_id, record_id, &named) == ERR_NOTFOUND) {
+        memset(rule->key_name, 0, sizeof rule->key_name);
+        memset(&t->aliases, 0, sizeof t->aliases);
+        memcpy(t->object_id, id, ID_SIZE);
+    }
+}
+
 /* Resolves the rule's keyring and key, or fails the request and returns false. A removal accepts
  * any id, because a rule outlives its keyring and key. */
 static bool resolve_target(struct admin_request *r, struct approval_rule *rule)
@@ -277,13 +296,14 @@ static bool resolve_target(struct admin_request *r, struct approval_rule *rule)
     STORE_VIEW_SCOPED *view = NULL;
     struct approval_target *t = &rule->target;
     const char *keyring = admin_argument(r, "keyring");
-    if (keyring == NULL ||
-        (rule->count == 0 && hex_to(keyring, t->keyring_id, ID_SIZE) == ERR_OK)) {
+    if (keyring == NULL) {
         return true;
     }
-    if (!admin_view(r, &view, NULL) || !admin_find_keyring(r, view, t->keyring_id)) {
+    const bool any_id = rule->count == 0 && hex_to(keyring, t->keyring_id, ID_SIZE) == ERR_OK;
+    if (!admin_view(r, &view, NULL) || (!any_id && !admin_find_keyring(r, view, t->keyring_id))) {
         return false;
     }
+    expand_key(view, rule);
     return rule->count == 0 || !approval_id_is_set(t->object_id) || check_key(r, view, rule);
 }
 

@@ -268,9 +268,8 @@ static void check_restore(struct admin_request *r)
         return;
     }
     if (appliance_state(r->a) >= CORE_MEMBER) {
-        admin_fail(
-            r, ERR_WRONG_STATE,
-            "this core already has its SMK: if it is sealed, run ringkeep cluster authorize");
+        admin_fail(r, ERR_WRONG_STATE,
+                   "this core already has its SMK: if it is sealed, run ringkeep cluster unseal");
         return;
     }
     if (!cluster_is_member(r->a->cluster)) {

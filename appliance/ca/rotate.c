@@ -6,6 +6,7 @@
 
 #include "appliance/command/handlers.h"
 #include "appliance/ca/survey.h"
+#include "appliance/command/preview.h"
 #include "appliance/periodic/certificate.h"
 #include "appliance/rollover/rollover.h"
 
@@ -116,6 +117,12 @@ static void start(struct admin_request *r)
         admin_fail(r, ERR_WRONG_STATE,
                    "a stolen SMK would open the new CA's key too. First, and at most a day before, "
                    "run: ringkeep smk rollover start --for-cause");
+    } else if (r->dry_run) {
+        admin_preview(
+            r, "replace the CA and the login and ticket keys%s",
+            q.number == CA_FOR_CAUSE
+                ? ", end all logins, and lock out each client until it runs ringkeep client trust"
+                : "; the previous ones stay valid until the rotation ends");
     } else {
         admin_core(r, &q, "starting the rotation", on_authorized);
     }
@@ -124,6 +131,11 @@ static void start(struct admin_request *r)
 void admin_ca_start(struct admin_request *r)
 {
     admin_act(r, "po", ROLE_PO, start);
+}
+
+void admin_ca_start_preview(struct admin_request *r)
+{
+    start(r);
 }
 
 /* -- end -------------------------------------------------------------------------------------- */
@@ -176,6 +188,11 @@ static void on_surveyed(struct admin_request *r)
                    "no rotation of the CA is in progress: see ringkeep ca rotate status");
     } else if (admin_argument(r, "force") == NULL && is_early(r, text)) {
         admin_fail(r, ERR_WRONG_STATE, text);
+    } else if (r->dry_run) {
+        admin_preview(
+            r,
+            "retire the previous CA and keys; clients without the new CA: %u; exposed secrets: %u",
+            o->clients, o->secrets);
     } else {
         admin_core(r, &q, "ending the rotation", on_ended);
     }
@@ -189,4 +206,9 @@ static void end(struct admin_request *r)
 void admin_ca_end(struct admin_request *r)
 {
     admin_act(r, "po", ROLE_PO, end);
+}
+
+void admin_ca_end_preview(struct admin_request *r)
+{
+    end(r);
 }

@@ -71,7 +71,7 @@ static void add_secrets(struct admin_request *r, const struct core_reply *core)
     for (unsigned role = ROLE_PO; role <= ROLE_CU; role++) {
         if ((core->number >> role & 1) != 0) {
             (void)snprintf(what, sizeof what, "%s password", role_name(role));
-            (void)snprintf(how, sizeof how, "keyring passwd --role %s", role_name(role));
+            (void)snprintf(how, sizeof how, "keyring password --role %s", role_name(role));
             add_secret(r, what, role <= ROLE_CO ? what : how);
         }
     }

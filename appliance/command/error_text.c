@@ -42,7 +42,8 @@ static const struct {
       "the role is activated: use its challenge secret, or run ringkeep role deactivate first" },
     { "role activate", ERR_ROLE, "the KRSO cannot be activated: use ringkeep ped login" },
     { "role deactivate", ERR_PED_NOT_ENROLLED,
-      "the role has a password: to end its sessions, run ringkeep keyring passwd --end-sessions" },
+      "the role has a password: to end its sessions, run ringkeep keyring password "
+      "--end-sessions" },
     { "approval reject", ERR_EXISTS, "this approver has already rejected the request" },
     { "approval rule", ERR_FULL,
       "the cluster record has no space for this rule: remove one, or guard a whole keyring with a "
@@ -116,7 +117,7 @@ static const struct {
       "another affinity group has this name: see ringkeep affinity list" },
     { "affinity rename", ERR_EXISTS,
       "another affinity group has this name: see ringkeep affinity list" },
-    { "smk restore", ERR_KEY_AUTH, "the domain secret is wrong; nothing was changed" },
+    { "smk restore", ERR_KEY_AUTH, "the cluster secret is wrong; nothing was changed" },
     { "smk restore", ERR_PIN_INCORRECT,
       "this is not the password that the CO had when the backup was created; nothing was changed" },
     { "smk restore", ERR_EXISTS,

@@ -9,6 +9,7 @@
 #include "base/parse.h"
 #include "keyring/store/query.h"
 #include "proto/policy.h"
+#include "proto/short_id.h"
 
 static bool keyring_exists(const struct store_view *view, const uint8_t id[ID_SIZE])
 {
@@ -22,10 +23,65 @@ static bool client_exists(const struct store_view *view, const uint8_t spki_hash
     return query_client(view, spki_hash, &row) == ERR_OK;
 }
 
+unsigned admin_find_short(const struct store_view *view,
+                          enum store_table table,
+                          struct bytes scope,
+                          const char *text,
+                          uint8_t *id,
+                          size_t size)
+{
+    STORE_CURSOR_SCOPED *cursor = NULL;
+    uint8_t prefix[ID_SIZE + SHORT_ID_DIGITS / 2];
+    char digits[SHORT_ID_DIGITS + 1] = "";
+    struct bytes key, value;
+    unsigned count = 0;
+    if (!short_id_is(text, size) || scope.size > ID_SIZE) {
+        return 0;
+    }
+    if (scope.size > 0) {
+        memcpy(prefix, scope.data, scope.size);
+    }
+    memcpy(digits, text, SHORT_ID_DIGITS);
+    const struct bytes start = bytes_of(prefix, scope.size + SHORT_ID_DIGITS / 2);
+    if (hex_to(digits, prefix + scope.size, SHORT_ID_DIGITS / 2) != ERR_OK ||
+        store_cursor_open(view, table, start, start, &cursor) != ERR_OK) {
+        return 0;
+    }
+    while (count < 2 && store_cursor_next(cursor, &key, &value) == ERR_OK) {
+        if (key.size == scope.size + size &&
+            short_id_matches(text, bytes_of(key.data + scope.size, size))) {
+            memcpy(id, key.data + scope.size, size);
+            count++;
+        }
+    }
+    return count;
+}
+
+unsigned admin_find_short_keyring(const struct store_view *view,
+                                  const char *text,
+                                  uint8_t id[ID_SIZE])
+{
+    const struct bytes all = { NULL, 0 };
+    const unsigned live = admin_find_short(view, STORE_KEYRINGS, all, text, id, ID_SIZE);
+    return live + admin_find_short(view, STORE_SOFT_DELETED, all, text, id, ID_SIZE);
+}
+
 bool admin_find_is_keyring(const struct store_view *view, const char *text, uint8_t id[ID_SIZE])
 {
-    return text != NULL && (query_keyring_by_label(view, text, id) == ERR_OK ||
-                            (hex_to(text, id, ID_SIZE) == ERR_OK && keyring_exists(view, id)));
+    if (text == NULL) {
+        return false;
+    }
+    return query_keyring_by_label(view, text, id) == ERR_OK ||
+           ((hex_to(text, id, ID_SIZE) == ERR_OK ||
+             admin_find_short_keyring(view, text, id) == 1) &&
+            keyring_exists(view, id));
+}
+
+bool admin_find_is_client(const struct store_view *view, const char *text, uint8_t spki_hash[32])
+{
+    return query_client_by_name(view, text, spki_hash) == ERR_OK ||
+           (hex_to(text, spki_hash, 32) == ERR_OK && client_exists(view, spki_hash)) ||
+           admin_find_short(view, STORE_CLIENTS, bytes_of(NULL, 0), text, spki_hash, 32) == 1;
 }
 
 bool admin_find_keyring(struct admin_request *r, const struct store_view *view, uint8_t id[ID_SIZE])
@@ -37,6 +93,12 @@ bool admin_find_keyring(struct admin_request *r, const struct store_view *view, 
     }
     if (admin_find_is_keyring(view, text, id)) {
         return true;
+    }
+    if (admin_find_short_keyring(view, text, id) > 1) {
+        admin_fail(r, ERR_USAGE,
+                   "the ids of several keyrings begin like this: give more digits from ringkeep "
+                   "keyring list");
+        return false;
     }
     admin_fail(r, ERR_NOTFOUND, "no such keyring: see ringkeep keyring list");
     return false;
@@ -51,10 +113,7 @@ bool admin_find_client(struct admin_request *r,
         admin_fail(r, ERR_USAGE, "give the client's name or key hash");
         return false;
     }
-    if (query_client_by_name(view, text, spki_hash) == ERR_OK) {
-        return true;
-    }
-    if (hex_to(text, spki_hash, 32) == ERR_OK && client_exists(view, spki_hash)) {
+    if (admin_find_is_client(view, text, spki_hash)) {
         return true;
     }
     admin_fail(r, ERR_NOTFOUND, "no such client: see ringkeep client list");

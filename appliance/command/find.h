@@ -7,6 +7,21 @@
 #include "appliance/command/request.h"
 #include "keyring/store/query.h"
 
+/* Expands a shortened id of `size` bytes, which follows `scope` in the table's keys. Returns the
+ * number of matches, counted up to 2. `id` is valid if there is exactly one. */
+unsigned admin_find_short(const struct store_view *view,
+                          enum store_table table,
+                          struct bytes scope,
+                          const char *text,
+                          uint8_t *id,
+                          size_t size);
+/* The same among all keyrings, including the soft-deleted ones. */
+unsigned admin_find_short_keyring(const struct store_view *view,
+                                  const char *text,
+                                  uint8_t id[ID_SIZE]);
+/* Resolves a client's name or its complete or shortened key hash. Sends no error reply. */
+bool admin_find_is_client(const struct store_view *view, const char *text, uint8_t spki_hash[32]);
+
 /* Resolve the arguments `keyring` and `client`. On failure they send the error reply and return
  * false. */
 bool admin_find_is_keyring(const struct store_view *view,

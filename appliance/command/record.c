@@ -145,7 +145,7 @@ static void describe_ids(const struct admin_request *r, struct command_record *c
         memcpy(c->keyring, id, ID_SIZE);
     }
     take_hex(client, c->client, sizeof c->client);
-    if (client != NULL && query_client_by_name(view, client, id) == ERR_OK) {
+    if (client != NULL && admin_find_is_client(view, client, id)) {
         memcpy(c->client, id, sizeof c->client);
     }
     if (member != NULL) {

@@ -6,6 +6,7 @@
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/command/keyring_login.h"
+#include "appliance/command/preview.h"
 #include "appliance/console/identity.h"
 #include "appliance/limits.h"
 #include "base/parse.h"
@@ -111,7 +112,9 @@ void admin_console_end(struct admin_request *r)
     unsigned ended = 0;
     for (size_t i = 0; id != NULL && i < LIMIT_CONSOLE_SESSIONS; i++) {
         if (visible_at(r, i, &s) && (all || strcmp(s.id, id) == 0)) {
-            console_session_end(r->a, s.id);
+            if (!r->dry_run) {
+                console_session_end(r->a, s.id);
+            }
             ended++;
         }
     }
@@ -120,8 +123,17 @@ void admin_console_end(struct admin_request *r)
                    "no such session on this member: see ringkeep console sessions");
         return;
     }
+    if (r->dry_run) {
+        admin_preview(r, "end console sessions and unused links: %u", ended);
+        return;
+    }
     admin_number(r, "ended", ended);
     admin_done(r);
+}
+
+void admin_console_end_preview(struct admin_request *r)
+{
+    admin_console_end(r);
 }
 
 /* These commands exist for their permission check and their audit record. */

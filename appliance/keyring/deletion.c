@@ -73,10 +73,15 @@ static enum err find_soft_deleted(const struct admin_request *r,
                                   struct deletion *d)
 {
     struct search s = { .text = admin_argument(r, "keyring"), .found = d };
+    char hex[2 * ID_SIZE + 1];
     if (s.text == NULL) {
         return ERR_NOTFOUND;
     }
     TRY(query_each_soft_deleted(view, bytes_of(NULL, 0), match, &s));
+    if (s.count == 0 && admin_find_short_keyring(view, s.text, d->keyring_id) == 1) {
+        s.text = hex_from(bytes_of(d->keyring_id, ID_SIZE), hex);
+        TRY(query_each_soft_deleted(view, bytes_of(NULL, 0), match, &s));
+    }
     return s.count == 0 ? ERR_NOTFOUND : s.count > 1 ? ERR_USAGE : ERR_OK;
 }
 

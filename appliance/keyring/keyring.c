@@ -50,7 +50,7 @@ static void put_next_steps(struct admin_request *r)
     const bool dual = c->identity != KEYMGR_IDENTITY_SINGLE;
     (void)snprintf(text, sizeof text,
                    "run: ringkeep keyring assign '%s' CLIENT; then, as that client, change the "
-                   "initial password: ringkeep keyring passwd '%s'%s%s%s",
+                   "initial password: ringkeep keyring password '%s'%s%s%s",
                    label, label,
                    dual ? " --role krso; and create the KRCO: ringkeep role set '" : "",
                    dual ? label : "", dual ? "' krco" : "");
@@ -295,16 +295,17 @@ static bool is_on_page(struct listing *l, struct bytes key)
     return false;
 }
 
-static void put_keyring(struct listing *l,
-                        struct bytes key,
-                        const Ringkeep__KeyringRow *row,
-                        const char *state)
+size_t admin_put_keyring(struct admin_request *r,
+                         const struct store_view *view,
+                         struct bytes key,
+                         const Ringkeep__KeyringRow *row,
+                         const char *state)
 {
-    struct admin_request *r = l->r;
     char lockouts[ROLES_LOCKOUT_TEXT];
-    const bool locked = roles_describe_lockouts(l->view, row, clock_wall_s(r->a->clock), lockouts);
-    l->size += ROW_SIZE + strlen(row->label) + strlen(state) + strlen(lockouts);
-    admin_row_begin(r);
+    const bool locked = roles_describe_lockouts(view, row, clock_wall_s(r->a->clock), lockouts);
+    if (state == NULL) {
+        state = row->active ? "active" : "first password not changed yet";
+    }
     admin_text(r, "label", row->label);
     admin_hex(r, "keyring", key);
     admin_number(r, "objects", row->object_count);
@@ -313,8 +314,18 @@ static void put_keyring(struct listing *l,
     admin_text(r, "state", state);
     admin_text(r, "strict", strict_text(row->strict));
     admin_text(r, "logins", locked ? lockouts : "taken");
-    put_unindexed(r, l->view, row);
-    admin_row_end(r);
+    put_unindexed(r, view, row);
+    return ROW_SIZE + strlen(row->label) + strlen(state) + strlen(lockouts);
+}
+
+static void put_keyring(struct listing *l,
+                        struct bytes key,
+                        const Ringkeep__KeyringRow *row,
+                        const char *state)
+{
+    admin_row_begin(l->r);
+    l->size += admin_put_keyring(l->r, l->view, key, row, state);
+    admin_row_end(l->r);
 }
 
 static enum err put_deleted(struct listing *l, struct bytes key, struct bytes value)
@@ -358,7 +369,7 @@ static enum err take_keyring(void *arg, struct bytes key, const Ringkeep__Keyrin
     if (l->full || !is_on_page(l, key)) {
         return l->full ? ERR_NOTFOUND : ERR_OK;
     }
-    put_keyring(l, key, row, row->active ? "active" : "first password not changed yet");
+    put_keyring(l, key, row, NULL);
     return ERR_OK;
 }
 

@@ -28,4 +28,13 @@ void admin_keyring_fill(const struct admin_request *r,
 /* Whether the label has 1 to LIMIT_LABEL bytes and no control characters. */
 bool admin_keyring_is_label(const char *label);
 
+/* Adds the fields that `keyring list` has for a keyring. `state` is NULL unless it is deleted.
+ * Returns an upper bound on their size in a reply. */
+struct Ringkeep__KeyringRow;
+size_t admin_put_keyring(struct admin_request *r,
+                         const struct store_view *view,
+                         struct bytes key,
+                         const struct Ringkeep__KeyringRow *row,
+                         const char *state);
+
 #endif

@@ -6,6 +6,7 @@
 
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
+#include "appliance/command/preview.h"
 #include "appliance/keyring/keyring.h"
 #include "appliance/command/record_edit.h"
 #include "base/parse.h"
@@ -310,6 +311,17 @@ void admin_partition_migrate(struct admin_request *r)
 {
     if (admin_state(r, sizeof(struct partition), NULL) != NULL) {
         admin_act(r, "co", ROLE_CO, migrate);
+    }
+}
+
+void admin_partition_migrate_preview(struct admin_request *r)
+{
+    ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
+    uint8_t id[ID_SIZE];
+    if (find(r, id, &row)) {
+        admin_preview(
+            r, "turn partition %s permanently into a keyring, which has no quota; its objects stay",
+            row->label);
     }
 }
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "appliance/command/handlers.h"
+#include "appliance/command/preview.h"
 #include "appliance/command/request.h"
 #include "proto/ped/quorum.h"
 
@@ -115,4 +116,16 @@ void admin_ped_load(struct admin_request *r)
         return;
     }
     admin_core(r, &q, "loading the quorum file", admin_done_after_core);
+}
+
+static void preview_cancel(struct admin_request *r, const struct core_reply *core)
+{
+    (void)core;
+    admin_preview(r, "close request %s and discard its shares, if your account opened it",
+                  admin_argument(r, "request"));
+}
+
+void admin_ped_cancel_preview(struct admin_request *r)
+{
+    ask_about(r, CORE_PED_SHOW, bytes_of(NULL, 0), preview_cancel);
 }

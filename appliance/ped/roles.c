@@ -147,6 +147,23 @@ void admin_ped_remove_preview(struct admin_request *r)
     ask_holders(r, preview_removal);
 }
 
+static void preview_deactivation(struct admin_request *r, const struct core_reply *core)
+{
+    struct ped_quorum q = { 0 };
+    if (ped_quorum_decode(core->section[CORE_OUT(PED_HOLDERS, quorum)], &q) != ERR_OK) {
+        admin_fail(r, ERR_PED_NOT_ENROLLED, NULL);
+        return;
+    }
+    admin_preview(
+        r, "end the activation of role %s, if it has one, and with it all sessions of the keyring",
+        admin_argument(r, "role"));
+}
+
+void admin_role_deactivate_preview(struct admin_request *r)
+{
+    ask_holders(r, preview_deactivation);
+}
+
 /* -- changing how a role authenticates -- */
 
 static void send_change(struct admin_request *r)

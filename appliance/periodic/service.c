@@ -205,7 +205,7 @@ static enum service_fault unsealed_fault(struct service *s, const struct store_v
     return lacks_leader(a) ? SERVICE_LEADER : activation_fault(s);
 }
 
-/* Returns a sealed member's fault, or SERVICE_OK if `cluster authorize` is all that it needs. */
+/* Returns a sealed member's fault, or SERVICE_OK if `cluster unseal` is all that it needs. */
 static enum service_fault sealed_fault(const struct appliance *a, const struct store_view *view)
 {
     struct tamper_state tamper;

@@ -56,7 +56,7 @@ void tamper_state_read(const struct appliance *a,
         out->next =
             "the cluster knows a tamper event that this core has not cleared, so its disk may be "
             "an "
-            "older image and no peer unseals it; if you trust it, run: ringkeep cluster authorize";
+            "older image and no peer unseals it; if you trust it, run: ringkeep cluster unseal";
     }
     if (core->tampered != 0) {
         out->event.time_s = core->tamper_s;

@@ -76,7 +76,7 @@ struct advice {
 };
 
 static const struct advice advices[] = {
-    { ERR_SEALED, "the CO must run ringkeep cluster authorize on it" },
+    { ERR_SEALED, "the CO must run ringkeep cluster unseal on it" },
     { ERR_DAMAGED, "use another member until it has fetched their state (see ringkeep status)" },
     { ERR_DOUBT, "start the members that are down, or run ringkeep check on each member (see "
                  "ringkeep status)" },
@@ -93,7 +93,7 @@ static const struct advice advices[] = {
     { ERR_TICKET_LATE, "try again shortly, or use another member" },
     { ERR_TICKET_EXPIRED, "log in again" },
     { ERR_LOGIN_REQUIRED, "log in, or reopen the session with the ticket" },
-    { ERR_PIN_MUST_CHANGE, "run ringkeep keyring passwd" },
+    { ERR_PIN_MUST_CHANGE, "run ringkeep keyring password" },
     { ERR_PIN_LOCKED, "ringkeep keyring roles or ringkeep hsm roles shows who can reset it, if "
                       "resets are allowed" },
     { ERR_PIN_WAIT,

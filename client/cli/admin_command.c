@@ -40,8 +40,8 @@ static enum err collect_one(struct cli *s, const struct cli_ask *ask, struct sea
         x->password[i] = *ask->domain;
         return ERR_OK;
     }
-    /* Role 0 is the domain secret. A joining member enters the existing one, so it is not confirmed
-     * as a new password. */
+    /* Role 0 is the cluster secret. A joining member enters the existing one, so it is not
+     * confirmed as a new password. */
     const bool is_new = login->set && login->role != 0;
     TRY(password_get(s, login->purpose, password_name(login), is_new, &x->password[i]));
     return login->change ? password_get(s, "new", password_name(login), true, &x->fresh) : ERR_OK;

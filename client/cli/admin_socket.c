@@ -15,6 +15,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/random.h"
+#include "client/config.h"
 #include "proto/wire.h"
 #include "client/base/text.h"
 #include "client/cli/internal.h"
@@ -46,6 +47,22 @@ const char *admin_socket_path(const struct cli *s)
         return s->options.socket;
     }
     return access(paths[0], F_OK) != 0 && access(paths[1], F_OK) == 0 ? paths[1] : paths[0];
+}
+
+bool admin_socket_answers(const struct cli *s, bool preferred)
+{
+    const struct cli_options *o = &s->options;
+    char path[CLIENT_PATH], why[256];
+    if (s->confined || s->seals) {
+        return true;
+    }
+    if (o->socket != NULL || o->via != NULL || cli_stdin_is(CLIENT_STDIN_ADMIN)) {
+        return o->config == NULL || preferred;
+    }
+    const bool member = access(admin_socket_path(s), W_OK) == 0;
+    const bool client =
+        o->config != NULL || client_config_find(NULL, path, why, sizeof why) == ERR_OK;
+    return member == client ? preferred : member;
 }
 
 void cli_reply_drop(struct cli_reply *r)

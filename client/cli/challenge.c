@@ -55,9 +55,8 @@ enum err challenge_get(struct cli *s, struct cli_challenge *out)
 
 enum err challenge_too_early(struct cli *s)
 {
-    return cli_error(
-        s, ERR_SEALED,
-        "this member has no login key yet: authorize it first (ringkeep cluster authorize)");
+    return cli_error(s, ERR_SEALED,
+                     "this member has no login key yet: unseal it first (ringkeep cluster unseal)");
 }
 
 enum err challenge_login_key(struct cli *s, const struct cli_challenge *c, uint8_t out[32])
@@ -88,7 +87,7 @@ static void fill_context(const struct cli_challenge *c,
                          const uint8_t *keyring_id,
                          struct envelope_context *out)
 {
-    const uint8_t *kr = c->core.core_id; /* scope of the domain secret, HSM SO and Auditor */
+    const uint8_t *kr = c->core.core_id; /* scope of the cluster secret, HSM SO and Auditor */
     if (login->role == 3 || login->role == 4) {
         kr = c->cluster_id;
     } else if (login->role >= 5) {

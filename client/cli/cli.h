@@ -29,8 +29,18 @@ struct cli_command {
     const char *options; /* the command's own options, as local.def lists them */
     enum answer_effect effect;
     cli_command_cb run; /* NULL if the command goes to the daemon unchanged */
-    const char *alias;  /* the former name of a renamed command, else NULL */
 };
+/* Another name of a command (aliases.def). */
+struct command_alias {
+    const char *typed, *name;
+    bool former;
+};
+/* Returns alias n, or NULL past the end. */
+const struct command_alias *command_alias_at(size_t n);
+/* Returns the documented name for an alias, and any other text unchanged. */
+const char *command_current_name(const char *name);
+/* Returns the command with this name, or NULL. */
+const struct cli_command *command_named(const char *name);
 /* Returns command n, counting local.def before admin.def, or NULL past the end. */
 const struct cli_command *command_at(size_t n);
 /* The longest command that the words start with, or NULL. *used is its number of words. */
@@ -102,8 +112,9 @@ enum err options_parse(struct cli *s, int argc, char **argv) MUST_USE;
 enum err options_unknown(struct cli *s, const char *const *words, size_t count) MUST_USE;
 /* Accepts name, user@name or ssh://user@name:port, without characters special to a shell or ssh. */
 bool options_is_host(const char *text);
-/* Reports ERR_USAGE if the command has too few or too many arguments. */
-enum err options_count(struct cli *s) MUST_USE;
+/* Turns the options that stand for arguments into those arguments. Reports ERR_USAGE if the command
+ * then has too few or too many (arguments.c). */
+enum err arguments_resolve(struct cli *s) MUST_USE;
 /* -- which options a command takes (option_scope.c) ---------------------------------- */
 struct option_row {
     const char *name, *help;
@@ -177,6 +188,7 @@ enum err cli_policy_export(struct cli *s);
 enum err cli_role_set(struct cli *s);
 enum err cli_role_remove(struct cli *s);
 enum err cli_role_list(struct cli *s);
+enum err cli_keyring_roles(struct cli *s);
 enum err cli_role_activate(struct cli *s);
 enum err cli_ped_key_create(struct cli *s);
 enum err cli_ped_key_duplicate(struct cli *s);

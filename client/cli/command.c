@@ -9,7 +9,7 @@
 /* Not const: prepare() completes both tables on first use. */
 static struct cli_command local_commands[] = {
 #define LOCAL(name, handler, logins, help, arguments, example, does, options)                      \
-    { (name), (logins), (help), (arguments), (example), (options), ANSWER_##does, handler, NULL },
+    { (name), (logins), (help), (arguments), (example), (options), ANSWER_##does, handler },
 #define WRAP(name_, handler, options_) { .name = (name_), .options = (options_), .run = handler },
 #include "client/cli/local.def"
 #undef LOCAL
@@ -18,10 +18,17 @@ static struct cli_command local_commands[] = {
 
 static struct cli_command admin_commands[] = {
 #define ADMIN(command, handler, state, may, logins, help, arguments, example, does, ...)           \
-    { (command), (logins), (help), (arguments), (example), "", ANSWER_##does, NULL, NULL },
+    { (command), (logins), (help), (arguments), (example), "", ANSWER_##does, NULL },
 #include "proto/table/admin.def"
 };
 
+static const struct command_alias aliases[] = {
+#define FORMER(typed, name) { typed, name, true },
+#define FAMILIAR(typed, name) { typed, name, false },
+#include "client/cli/aliases.def"
+};
+
+#define ALIAS_COUNT (sizeof(aliases) / sizeof(aliases[0]))
 #define LOCAL_COUNT (sizeof(local_commands) / sizeof(local_commands[0]))
 #define ADMIN_COUNT (sizeof(admin_commands) / sizeof(admin_commands[0]))
 
@@ -44,10 +51,7 @@ static void prepare(void)
     }
     prepared = true;
     for (size_t i = 0; i < ADMIN_COUNT; i++) {
-        struct cli_command *v = &admin_commands[i];
-        const char *name = answer_public_name(v->name);
-        v->alias = strcmp(name, v->name) == 0 ? NULL : v->name;
-        v->name = name;
+        admin_commands[i].name = answer_public_name(admin_commands[i].name);
     }
     for (size_t i = 0; i < LOCAL_COUNT; i++) {
         struct cli_command *v = &local_commands[i];
@@ -72,7 +76,31 @@ const struct cli_command *command_at(size_t n)
 const struct cli_command *command_admin(const char *name)
 {
     prepare();
-    return find_admin(name);
+    return find_admin(answer_public_name(name));
+}
+
+const struct cli_command *command_named(const char *name)
+{
+    const struct cli_command *v = command_at(0);
+    for (size_t n = 1; v != NULL && strcmp(v->name, name) != 0; n++) {
+        v = command_at(n);
+    }
+    return v;
+}
+
+const struct command_alias *command_alias_at(size_t n)
+{
+    return n < ALIAS_COUNT ? &aliases[n] : NULL;
+}
+
+const char *command_current_name(const char *name)
+{
+    for (size_t i = 0; i < ALIAS_COUNT; i++) {
+        if (strcmp(aliases[i].typed, name) == 0) {
+            return aliases[i].name;
+        }
+    }
+    return name;
 }
 
 /* The number of words that match the name, or 0 if they name another command. */
@@ -97,10 +125,16 @@ const struct cli_command *command_find(const char *const *words, size_t count, s
     *used = 0;
     for (size_t n = 0; command_at(n) != NULL; n++) {
         const struct cli_command *v = command_at(n);
-        size_t taken = matches(v->name, words, count);
-        taken = taken == 0 && v->alias != NULL ? matches(v->alias, words, count) : taken;
+        const size_t taken = matches(v->name, words, count);
         if (taken > *used) {
             best = v;
+            *used = taken;
+        }
+    }
+    for (size_t i = 0; i < ALIAS_COUNT; i++) {
+        const size_t taken = matches(aliases[i].typed, words, count);
+        if (taken > *used) {
+            best = command_named(aliases[i].name);
             *used = taken;
         }
     }

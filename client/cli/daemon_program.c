@@ -116,11 +116,13 @@ enum err cli_cluster_recover(struct cli *s)
     /* Without the confirmation code, ringkeepd only reports the state, which serves as the dry
      * run. */
     const bool confirms = s->argument_count > 1 && !s->options.dry_run;
+    char *json = s->options.json ? argument("--json") : NULL;
     char *const argv[] = { argument("ringkeepd"),
                            argument("--config"),
                            argument(s->argument[0]),
                            argument("--recover"),
-                           confirms ? argument(s->argument[1]) : NULL,
+                           confirms ? argument(s->argument[1]) : json,
+                           confirms ? json : NULL,
                            NULL };
     return exec_program(s, argv);
 }

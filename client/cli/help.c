@@ -2,6 +2,7 @@
 /* The `help` command: the overview, a group's commands, and one command's usage. */
 #include "client/cli/help.h"
 
+#include <jansson.h>
 #include <string.h>
 
 #include "client/cli/internal.h"
@@ -33,7 +34,7 @@ static void show_overview(struct cli *s)
         put_heading(s, help_topic_at(n));
         put_entry(s, help_topic_at(n)->words, TOPIC_INDENT, help_topic_at(n)->text);
     }
-    (void)fputs("More: ringkeep help keyring, help key generate, help options, help all\n", s->out);
+    (void)fputs("More: ringkeep help keyring, help key create, help options, help all\n", s->out);
 }
 
 static void list_group(struct cli *s, const char *group, line_may_cb may, const void *arg)
@@ -151,6 +152,43 @@ static void show_command(struct cli *s, const struct cli_command *v)
     (void)fputs("\nFor common options and exit codes: ringkeep help options\n", s->out);
 }
 
+/* -- JSON -- */
+
+static json_t *option_json(const struct help_option *o)
+{
+    return json_pack("{ss ss ss}", "name", o->name, "usage", o->usage, "help", o->text);
+}
+
+static json_t *command_json(const struct cli_command *v)
+{
+    struct help_option option[HELP_OPTIONS];
+    const size_t count = help_options(v, option);
+    json_t *options = json_array();
+    for (size_t i = 0; i < count; i++) {
+        (void)json_array_append_new(options, option_json(&option[i]));
+    }
+    return json_pack("{ss ss ss ss so}", "command", v->name, "arguments", help_arguments(v), "help",
+                     v->help, "example", v->example, "options", options);
+}
+
+/* Describes the commands of a group, or all of them if it is NULL, and the common options. */
+static void show_json(struct cli *s, const char *group)
+{
+    json_t *rows = json_array(), *common = json_array();
+    size_t n = 0;
+    for (const struct cli_command *v; (v = help_next_command(group, &n)) != NULL;) {
+        (void)json_array_append_new(rows, command_json(v));
+    }
+    for (n = 0; option_at(n) != NULL; n++) {
+        struct help_option o;
+        if (option_at(n)->common) {
+            help_option_of(option_at(n), &o);
+            (void)json_array_append_new(common, option_json(&o));
+        }
+    }
+    output_json(s, json_pack("{sb so so}", "ok", 1, "rows", rows, "options", common));
+}
+
 bool help_is_page(const char *word)
 {
     return strcmp(word, "all") == 0 || strcmp(word, "options") == 0;
@@ -158,13 +196,21 @@ bool help_is_page(const char *word)
 
 enum err cli_help(struct cli *s)
 {
-    char group[LIMIT_NAME];
+    char group[LIMIT_NAME] = "";
     size_t used = 0;
     const struct cli_command *v = s->command->run != cli_help
                                       ? s->command /* invoked as COMMAND --help */
                                       : command_find(s->argument, s->argument_count, &used);
     const char *word = s->argument_count == 1 ? s->argument[0] : "";
-    if (v != NULL) {
+    const bool general = s->argument_count == 0 || help_is_page(word);
+    v = v == NULL ? NULL : command_named(command_current_name(v->name));
+    if (v == NULL && !general &&
+        help_group(s->argument, s->argument_count, group) != s->argument_count) {
+        return options_unknown(s, s->argument, s->argument_count);
+    }
+    if (s->options.json) {
+        show_json(s, v != NULL ? v->name : general ? NULL : group);
+    } else if (v != NULL) {
         show_command(s, v);
     } else if (s->argument_count == 0) {
         show_overview(s);
@@ -172,10 +218,8 @@ enum err cli_help(struct cli *s)
         help_list(s, NULL, NULL);
     } else if (strcmp(word, "options") == 0) {
         show_common_options(s);
-    } else if (help_group(s->argument, s->argument_count, group) == s->argument_count) {
-        show_group(s, group);
     } else {
-        return options_unknown(s, s->argument, s->argument_count);
+        show_group(s, group);
     }
     return ERR_OK;
 }

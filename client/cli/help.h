@@ -62,7 +62,17 @@ bool suggest_command(
     const char *const *words, size_t count, line_may_cb may, const void *arg, char out[LIMIT_NAME]);
 
 /* -- documents (manual_*.c) ------------------------------------------------------------------ */
-enum err manual_completion(struct cli *s) MUST_USE;
+enum err manual_bash(struct cli *s) MUST_USE;
+enum err manual_zsh(struct cli *s) MUST_USE;
+enum err manual_fish(struct cli *s) MUST_USE;
+enum err manual_operator(struct cli *s) MUST_USE;
 enum err manual_reference(struct cli *s) MUST_USE;
+
+/* -- completion (complete.c) ----------------------------------------------------------------- */
+/* The completion scripts run `ringkeep __complete LINE`, with the line up to the cursor. */
+#define COMPLETE_COMMAND "__complete"
+/* Prints the candidates for the line's last word, one per line. Returns false if the shell should
+ * offer file names instead. */
+bool complete_line(const char *line, FILE *out);
 
 #endif

@@ -142,6 +142,16 @@ static void add(struct listing *l, const char *name, const char *help)
     }
 }
 
+static bool is_listed(const struct listing *l, const char *name)
+{
+    for (size_t i = 0; i < l->count; i++) {
+        if (strcmp(l->option[i].name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void add_passwords(struct listing *l)
 {
     struct command_login login[CLI_LOGINS];
@@ -163,9 +173,11 @@ static void add_passwords(struct listing *l)
         fresh = login[i].change ? "FILE  New password" : fresh;
     }
     add(l, "new-pin-file", fresh);
-    add(l, "file-pin-file", NULL);
-    add(l, "target-pin-file", NULL);
-    add(l, "source-pin-file", NULL);
+    for (size_t i = 0; i < COUNT(meanings); i++) {
+        if (strstr(meanings[i].option, "-pin-file") != NULL && !is_listed(l, meanings[i].option)) {
+            add(l, meanings[i].option, NULL);
+        }
+    }
 }
 
 size_t help_options(const struct cli_command *v, struct help_option out[HELP_OPTIONS])

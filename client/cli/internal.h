@@ -63,6 +63,9 @@ static inline bool cli_reply_unsure(const struct cli_reply *r, enum err e)
     return r->sent && (r->reply == NULL || !err_is_refusal(e) || e == ERR_PROTOCOL);
 }
 const char *admin_socket_path(const struct cli *s);
+/* Whether a question that both a member and a client can answer goes to the member. Options decide
+ * first. If this machine has both a member and a client, or neither, `preferred` does. */
+bool admin_socket_answers(const struct cli *s, bool preferred);
 /* Connects to the local admin socket, ignoring --via. */
 enum err admin_socket_connect(struct cli *s, int *out) MUST_USE;
 /* Connects, sends the request and closes. Returns the reply's error, and prints the member's
@@ -189,7 +192,7 @@ struct cli_ask {
     size_t extra_count;
     const uint8_t *keyring_id; /* for logins of a keyring role */
     unsigned set_role;         /* overrides the role whose password is set; 0: no override */
-    const struct cli_password *domain; /* a generated domain secret, or NULL to ask */
+    const struct cli_password *domain; /* a generated cluster secret, or NULL to ask */
     bool new_core;                     /* skip the check of the pinned core, as for `init` */
     uint8_t *ts; /* if not NULL, receives the secret that opens sealed fields of the reply */
 };

@@ -133,19 +133,30 @@ static void list(char (*found)[LIMIT_NAME], size_t count, char *text, size_t tex
     }
 }
 
-/* Looks for a command whose former name starts with `first` and `prefix`. Stores its current second
- * word and returns 1, or returns 0. */
-static size_t find_renamed(
-    const char *first, const char *prefix, line_may_cb may, const void *arg, char out[LIMIT_NAME])
+/* Looks for an alias that consists of `first` and `second`; a former name may be abbreviated.
+ * Stores its second word and returns 1, or returns 0. */
+static size_t find_alias(
+    const char *first, const char *second, line_may_cb may, const void *arg, char out[LIMIT_NAME])
 {
-    for (size_t n = 0; command_at(n) != NULL; n++) {
-        const struct cli_command *v = command_at(n);
-        if (v->alias != NULL && may(arg, v->name) && word_of(v->alias, 1, first, out) &&
-            strncasecmp(out, prefix, strlen(prefix)) == 0) {
-            return word_of(v->name, 1, first, out) ? 1 : 0;
+    size_t n = 0;
+    for (const struct command_alias *a; (a = command_alias_at(n++)) != NULL;) {
+        const char *runs = command_named(a->typed) != NULL ? a->typed : a->name;
+        if (may(arg, runs) && word_of(a->typed, 1, first, out) &&
+            strncasecmp(out, second, a->former ? strlen(second) : LIMIT_NAME) == 0) {
+            return 1;
         }
     }
     return 0;
+}
+
+/* Returns true if the words need no expansion: they spell out an allowed command or its alias. */
+static bool is_spelled_out(const struct line_words *w, line_may_cb may, const void *arg)
+{
+    size_t used = 0;
+    const struct cli_command *v = command_find((const char *const *)w->word, w->count, &used);
+    /* A command of one word may be followed by an abbreviated subcommand, as in `console se`. */
+    return v != NULL && v->help[0] != '\0' && may(arg, v->name) &&
+           (used > 1 || strcmp(v->name, w->word[0]) != 0);
 }
 
 /* Returns true if the word alone is an allowed command. `console` is both a command and the first
@@ -164,6 +175,9 @@ enum err line_expand(
     struct line_words *w, line_may_cb may, const void *arg, char *text, size_t text_size)
 {
     char(*expanded)[LIMIT_NAME] = w->command, found[CANDIDATES][LIMIT_NAME];
+    if (is_spelled_out(w, may, arg)) {
+        return ERR_OK;
+    }
     for (unsigned position = 0; position < 2 && position < w->count; position++) {
         const size_t all = gather(position, expanded[0], "", may, arg, found, CANDIDATES);
         if (all == 0 && position == 1) {
@@ -172,7 +186,7 @@ enum err line_expand(
         size_t count =
             gather(position, expanded[0], w->word[position], may, arg, found, CANDIDATES);
         if (count == 0 && position == 1) {
-            count = find_renamed(expanded[0], w->word[1], may, arg, found[0]);
+            count = find_alias(expanded[0], w->word[1], may, arg, found[0]);
         }
         if (count == 0 && position == 1 && is_command(expanded[0], may, arg)) {
             return ERR_OK; /* the second word is its argument or option */

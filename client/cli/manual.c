@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The `manual` command, and the manual page, which is generated from the same tables as `help`. */
+#include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/cli/help.h"
@@ -102,23 +104,46 @@ static enum err write_page(struct cli *s)
     return ERR_OK;
 }
 
+/* With --json, a document that is not JSON itself becomes the field "text". */
+static enum err write_document(struct cli *s, cli_command_cb put_document)
+{
+    char *text = NULL;
+    size_t size = 0;
+    if (!s->options.json || put_document == manual_openapi) {
+        return put_document(s);
+    }
+    struct cli inner = { .out = open_memstream(&text, &size), .err = s->err };
+    if (inner.out == NULL) {
+        return ERR_NOMEM;
+    }
+    enum err e = put_document(&inner);
+    e = fclose(inner.out) == 0 ? e : ERR_NOMEM;
+    if (e == ERR_OK) {
+        output_json(s, json_pack("{sb ss}", "ok", 1, "text", text));
+    }
+    free(text);
+    return e;
+}
+
 enum err cli_manual(struct cli *s)
 {
     static const struct {
         const char *name;
         enum err (*write)(struct cli *s);
-    } kinds[] = { { "bash", manual_completion },
-                  { "cli", manual_reference },
-                  { "rest", manual_rest },
+    } kinds[] = { { "bash", manual_bash },      { "zsh", manual_zsh },
+                  { "fish", manual_fish },      { "operator", manual_operator },
+                  { "cli", manual_reference },  { "rest", manual_rest },
                   { "openapi", manual_openapi } };
     if (s->argument_count == 0) {
-        return write_page(s);
+        return write_document(s, write_page);
     }
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
         if (strcmp(s->argument[0], kinds[i].name) == 0) {
-            return kinds[i].write(s);
+            return write_document(s, kinds[i].write);
         }
     }
-    return cli_error(s, ERR_USAGE, "manual: unknown kind '%s': use bash, cli, rest or openapi",
-                     s->argument[0]);
+    return cli_error(
+        s, ERR_USAGE,
+        "manual: unknown kind '%s': use bash, zsh, fish, openapi, cli, rest or operator",
+        s->argument[0]);
 }

@@ -18,8 +18,14 @@ enum {
     OPTION_SOURCE = 2000 /* plus twice the purpose's index, plus 1 for a -pin-fd option */
 };
 
+static const struct option former[] = {
+#define FORMER_OPTION(typed, field, valued)                                                        \
+    { typed, (valued) ? required_argument : no_argument, NULL, OPTION_##field },
+#include "client/cli/aliases.def"
+};
+
 #define NAME_SIZE 40u
-#define ALIAS_COUNT 1u
+#define ALIAS_COUNT (sizeof(former) / sizeof(former[0]))
 #define SUGGESTIONS 3u
 #define PLAIN_COUNT ((size_t)(OPTION_END - OPTION_FIRST))
 #define TABLE_SIZE (PLAIN_COUNT + ALIAS_COUNT + (size_t)2 * CLI_SOURCES + 1)
@@ -87,7 +93,9 @@ static void make_table(struct table *t)
 #include "client/cli/options.def"
     add_purposes(t);
     /* Former names come last, and are never suggested. */
-    add(t, "reader", false, OPTION_non_voting);
+    for (size_t i = 0; i < ALIAS_COUNT; i++) {
+        add(t, former[i].name, former[i].has_arg == required_argument, former[i].val);
+    }
 }
 
 static enum err add_source(struct cli *s, const struct table *t, unsigned which, const char *value)
@@ -172,10 +180,31 @@ static enum err take_option(struct cli *s, const struct table *t, int option)
  * there, start a program or contact another host. */
 static bool is_confined(int option)
 {
+    if (option == OPTION_keyring || option == OPTION_key || option == OPTION_label) {
+        return false; /* see check_confined */
+    }
     if (option < OPTION_SOURCE) {
         return !option_at((size_t)(option - OPTION_FIRST - 1))->remote;
     }
     return (option - OPTION_SOURCE) % 2 == 0; /* -pin-fd is allowed, -pin-file is not */
+}
+
+static enum err refuse_confined(struct cli *s)
+{
+    return cli_error(s, ERR_USAGE,
+                     "options that name files, programs or hosts are not allowed in this "
+                     "shell: use 'ringkeep --member HOST' on your own machine");
+}
+
+/* An account's shell allows these options only where they have become arguments for the member.
+ * Elsewhere they can make a command open the machine's client configuration. `policy list` always
+ * asks the member in that shell. */
+static enum err check_confined(struct cli *s)
+{
+    const struct cli_options *o = &s->options;
+    const bool remains = (o->keyring != NULL && s->command->run != cli_policy_list) ||
+                         o->key_count > 0 || o->label != NULL;
+    return s->confined && remains ? refuse_confined(s) : ERR_OK;
 }
 
 /* Suggests the closest options. `given` is the argument that getopt_long did not accept. */
@@ -228,9 +257,7 @@ static enum err take_options(struct cli *s, const struct table *t, int argc, cha
             return refuse_option(s, t, optind > 0 && optind <= argc ? argv[optind - 1] : "");
         }
         if (s->confined && option != 'h' && is_confined(option)) {
-            return cli_error(s, ERR_USAGE,
-                             "options that name files, programs or hosts are not allowed in this "
-                             "shell: use 'ringkeep --member HOST' on your own machine");
+            return refuse_confined(s);
         }
         TRY(take_option(s, t, option == 'h' ? OPTION_help : option));
     }
@@ -246,29 +273,6 @@ static void accept_luna_version(int argc, char **argv)
         partition = partition || strcmp(argv[i], "partition") == 0;
         argv[i] = partition && strcmp(argv[i], "--version") == 0 ? option : argv[i];
     }
-}
-
-enum err options_count(struct cli *s)
-{
-    struct command_argument argument[CLI_ARGUMENTS];
-    size_t count = 0, required = 0;
-    const struct cli_command shown = { .arguments = help_arguments(s->command) };
-    if (command_arguments(&shown, argument, &count) != ERR_OK) {
-        return cli_error(s, ERR_CORRUPT, "the definition of command '%s' is invalid",
-                         s->command->name);
-    }
-    for (size_t i = 0; i < count; i++) {
-        required += argument[i].optional ? 0 : 1;
-    }
-    if (s->argument_count < required) {
-        return cli_error(s, ERR_USAGE, "%s: missing argument <%s>: see 'ringkeep help %s'",
-                         s->command->name, argument[s->argument_count].name, s->command->name);
-    }
-    if (s->argument_count > count && (count == 0 || !argument[count - 1].repeats)) {
-        return cli_error(s, ERR_USAGE, "%s: unexpected argument '%s': see 'ringkeep help %s'",
-                         s->command->name, s->argument[count], s->command->name);
-    }
-    return ERR_OK;
 }
 
 enum err options_unknown(struct cli *s, const char *const *words, size_t count)
@@ -367,6 +371,7 @@ enum err options_parse(struct cli *s, int argc, char **argv)
     if (s->options.help) {
         return ERR_OK;
     }
-    TRY(options_count(s));
+    TRY(arguments_resolve(s));
+    TRY(check_confined(s));
     return s->command->run == cli_seal ? ERR_OK : options_check(s); /* `seal` checks them later */
 }

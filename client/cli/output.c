@@ -216,6 +216,17 @@ static void fill_cell(const Ringkeep__AdminReply *reply,
     }
 }
 
+/* Returns the field's complete text if its cell has cut it, as with a long list of approvers. */
+static const char *uncut(const Ringkeep__AdminRow *row, const char *name, const char *cell)
+{
+    const Ringkeep__AdminField *f = strlen(cell) == CELL - 1 ? field_of(row, name) : NULL;
+    if (f == NULL || f->text == NULL) {
+        return cell;
+    }
+    output_clean(f->text);
+    return f->text;
+}
+
 /* -- lists on a terminal ------------------------------------------------------------------ */
 
 /* Fields whose names on the wire would make a poor header. */
@@ -260,7 +271,7 @@ static void arrange(char (*text)[CELL], const char **cells, size_t columns, size
         const bool vote = strcmp(text[i % columns], "vote") == 0;
         cells[i] = text[i][0] == '\0'                       ? "-"
                    : vote && strcmp(text[i], "reader") == 0 ? "non-voting"
-                                                            : text[i];
+                                                            : cells[i];
     }
     for (size_t i = 0; i < sizeof(sorted_by) / sizeof(sorted_by[0]); i++) {
         if (strcmp(text[0], sorted_by[i]) == 0) {
@@ -291,7 +302,9 @@ static enum err show_rows(struct cli *s, const Ringkeep__AdminReply *reply)
     enum err e = text == NULL || cells == NULL ? ERR_NOMEM : ERR_OK;
     for (size_t i = 0; e == ERR_OK && i < rows * columns; i++) {
         fill_cell(reply, head->fields[i % columns]->name, i / columns, text[i]);
-        cells[i] = text[i];
+        cells[i] = i < columns ? text[i]
+                               : uncut(reply->rows[i / columns - 1],
+                                       head->fields[i % columns]->name, text[i]);
     }
     if (e == ERR_OK && columns > 0 && output_is_terminal(s)) {
         arrange(text, cells, columns, rows);

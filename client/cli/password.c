@@ -25,7 +25,7 @@ void password_wipe(struct cli_password *p)
 const char *password_name(const struct command_login *login)
 {
     switch (login->role) {
-        case 0: return "domain secret";
+        case 0: return strcmp(login->purpose, "secret") == 0 ? "cloning secret" : "cluster secret";
         case 1: return "HSM SO password";
         case 2: return "Auditor password";
         case 3: return "PO password";
@@ -210,7 +210,7 @@ static enum err ask_new(struct cli *s,
                : cli_error(s, ERR_USAGE, "the two passwords do not match; run the command again");
 }
 
-/* Normalizes a new password or a domain secret, and refuses control and invisible characters. What
+/* Normalizes a new password or a cluster secret, and refuses control and invisible characters. What
  * is stored must not depend on a file's encoding or line endings. */
 static enum err normalize_text(struct cli *s, const char *what, struct cli_password *p)
 {
@@ -224,7 +224,7 @@ static enum err normalize_text(struct cli *s, const char *what, struct cli_passw
                            what);
 }
 
-/* A generated domain secret is words that people copy by hand. If the text is such words, in any
+/* A generated cluster secret is words that people copy by hand. If the text is such words, in any
  * letter case and with any blanks, hyphens or line breaks between them, it becomes the generated
  * form. Any other text is a secret of the user's own choice and stays as it is. Double quotes
  * keep the words exactly as written, for a cluster that was created with them in that form. */

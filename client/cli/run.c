@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/syserr.h"
+#include "client/cli/help.h"
 #include "client/cli/internal.h"
 #include "client/cli/ped/ped.h"
 #include "client/cli/progress.h"
@@ -90,6 +91,9 @@ int cli_run(struct cli *s, int argc, char **argv)
 int cli_main(int argc, char **argv, FILE *out, FILE *err)
 {
     struct cli s = { .out = out, .err = err };
+    if (argc == 3 && strcmp(argv[1], COMPLETE_COMMAND) == 0) {
+        return complete_line(argv[2], out) ? 0 : 1;
+    }
     const int code = cli_run(&s, argc, argv);
     admin_socket_end();
     return code;

@@ -18,7 +18,7 @@ static const struct secret_kind kinds[] = {
       "Change: 'ringkeep po password'. It cannot be reset if it is lost." },
     { "co", "CO password", "The cluster Crypto Officer unseals members and creates keyrings.",
       "Change: 'ringkeep co password'. Reset by the PO only with so_reset on." },
-    { "domain", "domain secret", "A new member needs it to join, in addition to its invite.",
+    { "domain", "cluster secret", "A new member needs it to join, in addition to its invite.",
       "It cannot be changed, reset or shown again." },
     { "auditor", "Auditor password", "The Auditor configures and rotates a member's audit log.",
       "Change: 'ringkeep auditor password'. It cannot be reset if it is lost." },

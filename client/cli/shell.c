@@ -142,6 +142,7 @@ static int run_words(struct shell_session *p, struct line_words *w)
     inner.options.socket = s->options.socket;
     inner.options.via = s->options.via;
     inner.options.pins = s->options.pins;
+    inner.options.json = s->options.json;
     return cli_run(&inner, (int)w->count + 1, argv);
 }
 

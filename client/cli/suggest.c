@@ -60,7 +60,11 @@ static unsigned command_distance(const char *const *words,
     const char *blank = strchr(name, ' ');
     *name_size = strcspn(name, " ");
     (void)snprintf(first, sizeof(first), "%.*s", (int)*name_size, name);
-    const unsigned alone = suggest_distance(words[0], first);
+    size_t n = 0;
+    /* A correct first word stays: `key rename` must not suggest a command for a whole keyring. */
+    const bool other_group =
+        strcmp(words[0], first) != 0 && help_next_command(words[0], &n) != NULL;
+    const unsigned alone = other_group ? SUGGEST_FAR : suggest_distance(words[0], first);
     if (blank == NULL || count < 2) {
         return alone;
     }
@@ -85,6 +89,15 @@ bool suggest_command(
         if (distance < best && (may == NULL || may(arg, v->name))) {
             best = distance;
             (void)snprintf(out, LIMIT_NAME, "%.*s", (int)size, v->name);
+        }
+    }
+    n = 0;
+    for (const struct command_alias *a; (a = command_alias_at(n++)) != NULL;) {
+        size_t size = 0;
+        const unsigned distance = command_distance(words, count, a->typed, &size);
+        if (distance < best && a->typed[size] == '\0' && (may == NULL || may(arg, a->name))) {
+            best = distance;
+            (void)snprintf(out, LIMIT_NAME, "%s", a->name);
         }
     }
     return best < SUGGEST_FAR;

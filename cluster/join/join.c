@@ -99,12 +99,12 @@ static void on_failed(void *arg, enum err e, const char *text, bool spent)
         next_address(j, e, text);
         return;
     }
-    /* The donor's core never reveals why it refused. The usual cause is a wrong domain secret. */
+    /* The donor's core never reveals why it refused. The usual cause is a wrong cluster secret. */
     (void)snprintf(
         full_text, sizeof full_text, "%s%s", text,
-        e == ERR_REFUSED
-            ? ": the domain secret (shown by cluster create) or the invite is wrong; five failures "
-              "invalidate an invite, then create another: ringkeep member invite"
+        e == ERR_REFUSED ? ": the cluster secret (shown by cluster create) or the invite is wrong; "
+                           "five failures "
+                           "invalidate an invite, then create another: ringkeep member invite"
         : spent ? "; the invite may be used up: create a new one with ringkeep member invite"
                 : "");
     finish(j, e, full_text);

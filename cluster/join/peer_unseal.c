@@ -53,7 +53,7 @@ static void on_failed(void *arg, enum err e, const char *text, bool spent)
     }
     if (!in->refused && !is_authorized(c)) {
         log_info("this member is still sealed and will retry; to unseal it now, run ringkeep "
-                 "cluster authorize");
+                 "cluster unseal");
     }
     in->refused = true; /* log only the first of consecutive failures */
     end(c, PAUSE_MS);

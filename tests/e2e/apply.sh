@@ -28,7 +28,7 @@ a directory that cannot be created|s,^directory.*,directory = a/b,|create the di
 EOF
 t "an unreachable member names the next step" refused_text 3 'm2 does not answer; start it' \
     edited 's/^wait.*/wait = 1/; s/^\[member m1/[member m2]\nsocket = none\n&/'
-all='init,cluster create,client register,keyring create,keyring assign,keyring passwd'
+all='init,cluster create,client register,keyring create,keyring assign,keyring password'
 t "a dry run lists the steps" runs "$all" apply --dry-run
 untouched() { member_is m1 uninitialised && [ ! -e "$DIR/client" ]; }
 t "neither the mistakes nor the dry run changed anything" untouched

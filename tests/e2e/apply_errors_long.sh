@@ -34,7 +34,7 @@ sed -i.good "s/^member = .*/member = 127.0.0.1:$((BASE + 1799))/" "$DIR/client/r
 t "an unreachable client port is reported after the steps so far" \
     refused_text 3 '"keyring assign".*"ok": false.*as a client from this machine' edited "$impatient" --json
 mv "$DIR/client/ringkeep.conf"{.good,}
-t "the next run finishes the keyring" runs 'keyring passwd' apply
+t "the next run finishes the keyring" runs 'keyring password' apply
 t "a keyring with two officers is created" admin m1 keyring create two --identity dual --co-pin-file "$(pin co)" \
     --password-pin-file "$(pin demo)"
 t "its password is left to them" refused_text 1 'has its own KRSO' edited 's/ demo$/ two/; s/ demo]/ two]/'

@@ -48,7 +48,7 @@ for m in m1 m2 m3; do start_member "$m"; done
 t "a dry run does not unseal" refused_text 7 'cannot compare a sealed cluster' apply --dry-run
 t "a wrong CO password stops the run" refused 4 edited s/co.pin$/wrong.pin/
 t "it was tried once in all" is "$(tries_left m1 co) $(tries_left m2 co) $(tries_left m3 co)" '9 10 10'
-t "one password unseals the cluster, and the schedule has survived" runs 'cluster authorize' apply
+t "one password unseals the cluster, and the schedule has survived" runs 'cluster unseal' apply
 t "a schedule in ringkeepd.conf takes precedence" refused_text 1 ringkeepd.conf admin m3 backup schedule 0
 
 cp -a "$DIR/m3/core" "$DIR/earlier"

@@ -50,8 +50,8 @@ token() { admin m1 --json member invite --po-pin-file "$(pin po)" | json 'd["tok
 token=$(token)
 join() { at_m2 member join "$token" --so-pin-file "$DIR/new.pin" --domain-pin-file "$1"; }
 printf 'word-word-word-word-word-word-word-word\n' >"$DIR/wrong" && chmod 600 "$DIR/wrong"
-t "a join with a wrong domain secret is refused with the reason" refused_text 1 'the domain secret .* or the invite is wrong' join "$DIR/wrong"
-t "the same invite then works with the right domain secret" join "$(pin domain)"
+t "a join with a wrong cluster secret is refused with the reason" refused_text 1 'the cluster secret .* or the invite is wrong' join "$DIR/wrong"
+t "the same invite then works with the right cluster secret" join "$(pin domain)"
 
 new_client() {
     ringkeep client init "$DIR/new" | tee "$DIR/output"

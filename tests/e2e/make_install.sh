@@ -17,6 +17,7 @@ is_there() {
         libexec/ringkeep/ringkeep-tamper lib/systemd/system/ringkeep-tamper@.service \
         bin/ringkeep-gateway lib/systemd/system/ringkeep-gateway.service \
         lib/libringkeep.so "$modules/libringkeep-pkcs11.so" include/ringkeep.h lib/pkgconfig/ringkeep.pc \
+        share/bash-completion/completions/ringkeep share/zsh/vendor-completions/_ringkeep share/fish/vendor_completions.d/ringkeep.fish \
         share/p11-kit/modules/ringkeep.module share/doc/ringkeep/examples/client.conf.example; do
         [ -e "$root/usr/$f" ] || { echo "no $f"; return 1; }
     done

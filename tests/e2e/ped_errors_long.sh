@@ -17,7 +17,7 @@ touch taken.pub
 t_output 6 "belongs to another key" ringkeep ped key create erin --out taken
 t_output 2 "protect takes passphrase" create --protect magic
 t_output 2 "token protects this key" create --protect token:cards/ped
-t_output 2 "cannot load --token-module" create --protect token:cards/ped --token-module "$DIR/none.so"
+t_output 2 "cannot load --module" create --protect token:cards/ped --token-module "$DIR/none.so"
 t_output 5 "no token has the label" create --protect token:none/ped --token-module "$SOFTHSM"
 t_output 5 "exactly one RSA private key" create --protect token:cards/none --token-module "$SOFTHSM"
 t "a 1024-bit RSA key is generated on the token" token_key short 1024

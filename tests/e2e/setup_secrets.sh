@@ -29,7 +29,7 @@ t "the secrets file has mode 600" is "$(stat -c %a "$file")" 600
 sed -n 's/^[a-z]* = //p' "$file" >"$DIR/values"
 t "the secrets file holds four different secrets" is "$(sort -u "$DIR/values" | wc -l)" 4
 t "setup displays none of the secrets" is "$(grep -cFf "$DIR/values" "$DIR/m1.typed")" 0
-t "setup ends by listing which secrets to keep" is "$(sed -n '/^Secrets to keep/,$p' "$DIR/m1.typed" | grep -cE '^  (HSM SO|PO|CO) password|^  domain secret')" 4
+t "setup ends by listing which secrets to keep" is "$(sed -n '/^Secrets to keep/,$p' "$DIR/m1.typed" | grep -cE '^  (HSM SO|PO|CO) password|^  cluster secret')" 4
 for name in utf16 bom stale damaged po.pin; do install -m 600 /dev/null "$DIR/$name"; done
 sed 's/$/\r/' "$file" | iconv -t UTF-16 >"$DIR/utf16"
 { printf '\xef\xbb\xbf' && sed 's/$/\r/' "$file"; } >"$DIR/bom"

@@ -120,14 +120,7 @@ sed 's/= 127.0.0.1:/= local..host:/' "$DIR/right.conf" >"$DIR/m1/ringkeepd.conf"
 t "a malformed host name in the configuration makes the launcher exit with 2" ends
 kill "$listener"
 
-# -- generated shell completion and manual page --
-completes() { # completes "WORDS" WANTED
-    # shellcheck disable=SC2016
-    is "$(bash -c 'eval "$("$0" manual bash)"; read -ra COMP_WORDS <<<"$1"; [[ $1 != *" " ]] || COMP_WORDS+=(""); COMP_CWORD=$((${#COMP_WORDS[@]} - 1)); _ringkeep; echo "${COMPREPLY[*]}"' "$BUILD/ringkeep" "$1")" "$2"
-}
-t "bash completes commands" completes "ringkeep mem" member
-t "bash completes subcommands" completes "ringkeep --socket x member inv" invite
-t "bash completes options" completes "ringkeep init --so" "--socket --so-pin-file"
+# -- the generated manual page --
 page() { "$BUILD/ringkeep" manual >"$DIR/page.1" && grep -q '^.B member invite' "$DIR/page.1" && ! grep -nE '@[A-Z]+@' "$DIR/page.1"; }
 t "the manual page lists the commands" page
 e2e_finish

@@ -52,7 +52,7 @@ for row in '.cluster. +po password' '.cluster. +co password' 'demo +krco passwor
     'deleted +domain europe +keyring undelete' 'deleted +masking key' 'deleted +krso password'; do
     t "the exposed secrets include $row" lists "$row"
 done
-t "status advises replacing the exposed secrets" status_has m2 'replace the passwords, domain secrets and masking keys'
+t "status advises replacing the exposed secrets" status_has m2 'replace the passwords, cloning secrets and masking keys'
 t "the rotation cannot end while exposed secrets remain" refused_text 1 'exposed secrets remain' rotate end
 t "a new keyring gets a domain and a masking key" furnish later fresh
 t "the new keyring's secrets are not listed as exposed" omits later

@@ -19,7 +19,7 @@ restore() { admin m1 smk restore "${1:-$one}" --so-pin-file "$(pin so-m1)" --dom
 
 # -- a local Backup HSM --
 t "status warns that there is no SMK backup" refused_text 0 'none: if every core loses' admin m1 status --verbose
-t "the SMK is backed up to a Backup HSM" refused_text 0 "requires the domain secret and the current CO password" backup "$one" --label monday
+t "the SMK is backed up to a Backup HSM" refused_text 0 "requires the cluster secret and the current CO password" backup "$one" --label monday
 heir_of() { python3 "$here/tests/lib/smk_backup.py" "$1" "$(pin domain)" "$(pin co)"; }
 t "the independent implementation reads the SMK backup" heir_of "$one"
 t "an existing SMK backup is not overwritten" refused_text 6 'already exists: choose another name' backup "$one"
@@ -85,7 +85,7 @@ t "smk restore refuses a modified backup" refused_text 1 'was modified after' re
 t "smk restore refuses a truncated backup" refused_text 1 'or is truncated' restore "$safe/cut"
 t "smk restore refuses another role's password" refused_text 4 'wrong password' admin m1 smk restore "$one" \
     --so-pin-file "$(pin co)" --domain-pin-file "$(pin domain)" --co-pin-file "$(pin co)"
-t "smk restore refuses a wrong domain secret" refused_text 4 'the domain secret is wrong; nothing was changed' restore "$one" "$(pin demo)"
+t "smk restore refuses a wrong cluster secret" refused_text 4 'the cluster secret is wrong; nothing was changed' restore "$one" "$(pin demo)"
 t "smk restore refuses a wrong CO password" refused_text 4 'the password that the CO had when the backup was created' restore "$one" "$(pin domain)" "$(pin demo)"
 t "status still suggests smk restore after the failed attempts" refused_text 0 'smk restore' admin m1 status
 t "the SMK is restored from the remote Backup HSM" restore backup@far:two

@@ -15,6 +15,30 @@ const struct cli_command *command_at(size_t n)
     return n < sizeof(commands) / sizeof(commands[0]) ? &commands[n] : NULL;
 }
 
+const struct command_alias *command_alias_at(size_t n)
+{
+    static const struct command_alias aliases[] = {
+        { "key ls", "key list", false }, { "keyring generate", "keyring create", true }
+    };
+    return n < sizeof(aliases) / sizeof(aliases[0]) ? &aliases[n] : NULL;
+}
+
+const struct cli_command *command_named(const char *name)
+{
+    size_t n = 0;
+    while (command_at(n) != NULL && strcmp(command_at(n)->name, name) != 0) {
+        n++;
+    }
+    return command_at(n);
+}
+
+/* Finds only commands of one word, so that all others are expanded. */
+const struct cli_command *command_find(const char *const *words, size_t count, size_t *used)
+{
+    *used = 1;
+    return count > 0 ? command_named(words[0]) : NULL;
+}
+
 static bool all(const void *arg, const char *command)
 {
     (void)arg;

@@ -3,6 +3,7 @@
  * form. */
 #include <errno.h>
 #include <fcntl.h>
+#include <jansson.h>
 #include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -170,21 +171,49 @@ static enum err fill_file(const char *path, struct bytes text)
     return good ? ERR_OK : ERR_IO;
 }
 
+/* Prints a share's row of the JSON answer, with either its file or its words. The row goes out at
+ * once, so that a later failure cannot lose it, and the words are never copied to the heap. */
+static void put_row(
+    struct cli *s, unsigned x, struct bytes holder, const char *path, const char *words)
+{
+    json_t *row =
+        json_pack("{si so? so*}", "share", (int)x, "holder",
+                  json_stringn((const char *)holder.data, holder.size), "file", json_string(path));
+    (void)fputs(s->rows_open ? ", {" : "{\"rows\": [{", s->out);
+    s->rows_open = true;
+    if (words != NULL) {
+        (void)fputs("\"words\": \"", s->out);
+        for (const char *at = words; *at != '\0'; at++) {
+            (void)fputc(*at == '\n' ? ' ' : *at, s->out);
+        }
+        (void)fputs("\", ", s->out);
+    }
+    (void)json_dumpf(row, s->out, JSON_ENSURE_ASCII | JSON_EMBED);
+    (void)fputc('}', s->out);
+    json_decref(row);
+}
+
 /* Writes a share to its file. Prints it instead without --out, or if writing fails. */
-static enum err put_share(struct cli *s, unsigned x, const char *text)
+static enum err put_share(
+    struct cli *s, unsigned x, struct bytes holder, const char *words, const char *text)
 {
     char path[PATH_MAX];
     enum err e = ERR_OK;
     if (s->options.out != NULL) {
         TRY(share_path(s, x, path)); /* make_files has already checked this path */
-        if (fill_file(path, bytes_of_text(text)) == ERR_OK) {
-            return ERR_OK;
-        }
+        e = fill_file(path, bytes_of_text(text));
+    }
+    if (e != ERR_OK) {
         e = cli_error(s, ERR_IO,
                       "%s: %s; share %u is shown instead, only once: write it down for its holder",
                       path, strerror(errno), x);
     }
-    (void)fprintf(s->out, "%s%s", x == 1 ? "" : "\n", text);
+    const bool saved = s->options.out != NULL && e == ERR_OK;
+    if (s->options.json) {
+        put_row(s, x, holder, saved ? path : NULL, saved ? NULL : words);
+    } else if (!saved) {
+        (void)fprintf(s->out, "%s%s", x == 1 ? "" : "\n", text);
+    }
     return e;
 }
 
@@ -205,7 +234,7 @@ static enum err issue_one(
         text, sizeof(text),
         "# Ringkeep recovery key, share %u of %zu, held by %.*s; %u open a backup%s.\n%s\n",
         share.x, g->count, (int)size, holder, g->needed, share.pin ? "; under a PIN" : "", words);
-    const enum err e = put_share(s, share.x, text);
+    const enum err e = put_share(s, share.x, bytes_of(holder, size), words, text);
     bytes_wipe(words, sizeof(words));
     bytes_wipe(text, sizeof(text));
     return e != ERR_OK ? e : pin_error;
@@ -221,6 +250,9 @@ static enum err issue_all(struct cli *s, const struct issued_shares *g)
         const enum err e = issue_one(s, g, i, holder, size);
         last_error = e != ERR_OK ? e : last_error;
         holder += size + (holder[size] == ',' ? 1 : 0);
+    }
+    if (s->options.json && last_error == ERR_OK) {
+        output_json(s, json_pack("{sb si}", "ok", 1, "need", (int)g->needed));
     }
     if (fflush(s->out) != 0 || ferror(s->out) != 0) {
         return cli_error(s, ERR_IO,

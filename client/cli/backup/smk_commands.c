@@ -31,7 +31,7 @@ enum err cli_smk_backup(struct cli *s)
     TRY(admin_command_ask(s, &ask, &r));
     const Ringkeep__AdminField *f = admin_socket_field(&r, "file");
     TRY(smk_location_put(s, &location, f == NULL ? bytes_of(NULL, 0) : wire_bytes(f->data)));
-    (void)fprintf(s->err, "ringkeep: restoring it requires the domain secret and the current CO "
+    (void)fprintf(s->err, "ringkeep: restoring it requires the cluster secret and the current CO "
                           "password: keep both, separately from the backup\n");
     if (s->options.json) {
         output_json(s, json_pack("{s:b,s:s}", "ok", 1, "backup", s->argument[0]));

@@ -99,8 +99,13 @@ enum err smk_slots_delete(struct cli *s, const char *directory, const char *name
             if (s->options.dry_run) {
                 return output_preview(s, "delete the SMK backup %s", path);
             }
-            return unlink(path) == 0 ? ERR_OK
-                                     : cli_error(s, ERR_REFUSED, "%s: %s", path, strerror(errno));
+            if (unlink(path) != 0) {
+                return cli_error(s, ERR_REFUSED, "%s: %s", path, strerror(errno));
+            }
+            if (s->options.json) {
+                client_use_ok(s);
+            }
+            return ERR_OK;
         }
     }
     return cli_error(s, ERR_NOTFOUND, "%s is not an SMK backup: see ringkeep smk list %s", path,

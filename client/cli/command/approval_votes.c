@@ -17,6 +17,7 @@
 #include "client/cli/backup/backup.h"
 #include "client/cli/key/hash.h"
 #include "proto/approval.h"
+#include "proto/short_id.h"
 
 #define ARMORED ((size_t)4 * LIMIT_SSH_SIGNATURE)
 #define NOT_STARTED 127
@@ -89,7 +90,7 @@ static enum err fetch(struct cli *s, struct cli_reply *r)
     TRY(crypt_init());
     TRY(admin_command_ask(s, &ask, r));
     const char *text = backup_field(r, "text");
-    bool intact = strcasecmp(approval_id(bytes_of_text(text), id), s->argument[0]) == 0;
+    bool intact = short_id_matches_request(s->argument[0], approval_id(bytes_of_text(text), id));
     for (const char *at = text; *at != '\0'; at++) {
         intact = intact && (*at == '\n' || (*at >= ' ' && *at <= '~'));
     }
@@ -97,6 +98,13 @@ static enum err fetch(struct cli *s, struct cli_reply *r)
         return cli_error(s, ERR_APPROVAL_INVALID,
                          "the member sent an altered request, which does not match its id: do not "
                          "trust this member");
+    }
+    /* The id is the hash that authenticates the text, and a member could forge a short one. */
+    if ((s->options.ssh_key != NULL || s->options.out != NULL) &&
+        strlen(s->argument[0]) < strlen(id)) {
+        return cli_error(s, ERR_USAGE,
+                         "signing requires the complete id, which proves that the text is "
+                         "unaltered: get it from the requester");
     }
     return s->options.in != NULL ? check_file(s, text) : ERR_OK;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs `cluster authorize`. With --watch it keeps running, and unseals the member whenever no peer
+/* Runs `cluster unseal`. With --watch it keeps running, and unseals the member whenever no peer
  * does. It is more careful than a person has to be: the CO's login lifts the cluster's tamper mark,
  * and each wrong password uses one of the CO's attempts. */
 #include <signal.h>
@@ -80,7 +80,7 @@ static enum err check_attempts(struct cli *s)
     }
     return cli_error(s, ERR_REFUSED,
                      "the CO has %u attempts left, which --watch does not use; correct the stored "
-                     "password, and run: ringkeep cluster authorize",
+                     "password, and run: ringkeep cluster unseal",
                      (unsigned)left);
 }
 
@@ -97,7 +97,7 @@ static enum err check_tamper(struct cli *s)
     if (strcmp(status_text(r.reply, "current"), "yes") != 0) {
         return cli_error(s, ERR_NO_QUORUM,
                          "waiting for a majority of the members; to unseal without one, run: "
-                         "ringkeep cluster authorize");
+                         "ringkeep cluster unseal");
     }
     return ERR_OK;
 }

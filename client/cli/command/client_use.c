@@ -13,6 +13,7 @@
 #include "client/route.h"
 #include "proto/client_files.h"
 #include "proto/role.h"
+#include "proto/short_id.h"
 
 enum err client_use_open(struct cli *s, struct ringkeep_client **out)
 {
@@ -77,10 +78,24 @@ enum err client_use_keyring(struct cli *s,
             found = true;
         }
     }
+    size_t shortened = 0;
+    for (size_t i = 0; slots != NULL && i < count && !found; i++) {
+        if (short_id_matches(name, bytes_of(slots[i].keyring_id, ID_SIZE))) {
+            memcpy(id, slots[i].keyring_id, ID_SIZE);
+            shortened++;
+        }
+    }
     free(slots);
-    return found ? ERR_OK
-                 : cli_error(s, ERR_NOTFOUND,
-                             "no keyring '%s' for this client; see 'ringkeep slots'", name);
+    if (shortened > 1) {
+        return cli_error(
+            s, ERR_USAGE,
+            "several of this client's keyrings have an id that begins with %s; give more digits",
+            name);
+    }
+    return found || shortened == 1
+               ? ERR_OK
+               : cli_error(s, ERR_NOTFOUND, "no keyring '%s' for this client; see 'ringkeep slots'",
+                           name);
 }
 
 enum err client_use_role(struct cli *s, unsigned otherwise, unsigned *role)

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `po delegate` and `co delegate`: print a delegation token, or write it to a file that can be
  * given in place of the officer's password. */
+#include <jansson.h>
+
 #include "admin.pb-c.h"
 #include "client/cli/internal.h"
 
@@ -28,7 +30,12 @@ enum err cli_delegate(struct cli *s)
         return cli_error(s, ERR_PROTOCOL, "the member's response lacks the delegation token");
     }
     TRY(cli_file_write(s, s->options.out, bytes_of_text(token->text), 0600, true));
-    (void)fprintf(s->out, "written  %s\nends     %s\n", s->options.out,
-                  ends == NULL || ends->text == NULL ? "" : ends->text);
+    const char *until = ends == NULL || ends->text == NULL ? "" : ends->text;
+    if (s->options.json) {
+        output_json(s, json_pack("{sb so? ss}", "ok", 1, "file", json_string(s->options.out),
+                                 "ends", until));
+    } else {
+        (void)fprintf(s->out, "written  %s\nends     %s\n", s->options.out, until);
+    }
     return ERR_OK;
 }

@@ -241,7 +241,7 @@ static void check_role(struct doctor *d,
             "%s is blocked for %llu s after failed logins", name, (unsigned long long)r->wait_s);
     } else if (r->must_change) {
         doctor_add_finding(d, DOCTOR_WARN, ERR_OK, slot->label,
-                           "change it: ringkeep keyring passwd",
+                           "change it: ringkeep keyring password",
                            "the password of %s must be changed before its first use", name);
     } else if (r->tried) {
         doctor_add_finding(d, DOCTOR_WARN, ERR_OK, slot->label,

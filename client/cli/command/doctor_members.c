@@ -143,7 +143,7 @@ static void take_hello(struct visit *v,
     check_version(d, address, reply);
     if (sealed) {
         doctor_add_finding(d, DOCTOR_WARN, ERR_SEALED, address,
-                           "on that member, run: ringkeep cluster authorize",
+                           "on that member, run: ringkeep cluster unseal",
                            "%.64s responds, but is not authorized to use keys", own->name);
         return;
     }

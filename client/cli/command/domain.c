@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The commands `domain new` and `domain add`. */
+/* The commands `domain create` and `domain add`. */
 #include <jansson.h>
 #include <string.h>
 
@@ -24,7 +24,7 @@ enum err cli_domain_new(struct cli *s)
     char hex[2 * ID_SIZE + 1];
     if (crypt_init() != ERR_OK || domain_secret_generate((char *)secret.data) != ERR_OK ||
         id_of(&secret, id) != ERR_OK) {
-        return cli_error(s, ERR_CRYPTO, "domain new: OpenSSL cannot generate the secret");
+        return cli_error(s, ERR_CRYPTO, "domain create: OpenSSL cannot generate the secret");
     }
     secret.data[secret.size++] = '\n';
     TRY(cli_file_write(s, s->argument[0], bytes_of(secret.data, secret.size), 0600, false));
@@ -48,7 +48,7 @@ static enum err read_secret(struct cli *s, struct cli_password *out, uint8_t id[
         return ped_replacement(s, "secret", out, id);
     }
     TRY(crypt_init());
-    TRY(password_get(s, "secret", "cloning domain's secret", false, &given));
+    TRY(password_get(s, "secret", "cloning secret", false, &given));
     out->data[password_text(bytes_of(given.data, given.size), out->data)] = 0;
     const char *text = text_trim((char *)out->data);
     out->size = strlen(text);
@@ -57,7 +57,7 @@ static enum err read_secret(struct cli *s, struct cli_password *out, uint8_t id[
                ? ERR_OK
                : cli_error(s, ERR_USAGE,
                            "domain add: the secret is mistyped or was not generated; use the file "
-                           "that ringkeep domain new wrote");
+                           "that ringkeep domain create wrote");
 }
 
 /* Callers need the id because the envelope of a keyring password is bound to it. */

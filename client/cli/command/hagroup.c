@@ -205,7 +205,7 @@ static enum err add_member(struct edit *x, const char *name)
 
 static const char other_password[] =
     "the group's passwords differ, or logins have failed there: "
-    "run ringkeep keyring passwd on that keyring, or log in to it once";
+    "run ringkeep keyring password on that keyring, or log in to it once";
 
 static enum err log_in(struct edit *x)
 {

@@ -75,6 +75,16 @@ static enum err ask_values(struct cli *s, const char *keyring, struct values *ou
     return s->options.keyring != NULL ? ask_client(s, out) : ask_admin(s, keyring, out);
 }
 
+/* Like ask_values, but --keyring also works for an administrator who is not a client. */
+static enum err read_values(struct cli *s, const char *keyring, struct values *out)
+{
+    if (s->options.keyring == NULL || !admin_socket_answers(s, false)) {
+        return ask_values(s, keyring, out);
+    }
+    memset(out, 0, sizeof(*out));
+    return ask_admin(s, s->options.keyring, out);
+}
+
 /* -- list ------------------------------------------------------------------------------------ */
 
 static const char *way_text(unsigned way)
@@ -170,7 +180,7 @@ static enum err list_table(struct cli *s, const struct values *v)
 enum err cli_policy_list(struct cli *s)
 {
     struct values v;
-    TRY(ask_values(s, s->argument_count > 0 ? s->argument[0] : NULL, &v));
+    TRY(read_values(s, s->argument_count > 0 ? s->argument[0] : NULL, &v));
     if (s->options.json) {
         list_json(s, &v);
         return ERR_OK;
@@ -182,7 +192,7 @@ enum err cli_policy_export(struct cli *s)
 {
     struct values v;
     BUF_SCOPED text = { 0 };
-    TRY(ask_values(s, NULL, &v));
+    TRY(read_values(s, NULL, &v));
     TRY(policy_text_export(&v.core, v.has_keyring ? &v.keyring : NULL, &text));
     TRY(cli_file_write(s, s->argument[0], buf_bytes(&text), 0644, false));
     if (s->options.json) {

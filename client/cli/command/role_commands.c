@@ -210,7 +210,7 @@ enum err cli_role_list(struct cli *s)
     TRY(client_use_keyring(s, c, s->argument[0], id));
     const enum err e = (enum err)ringkeep_roles(c, id, row, ROLE_ROWS, &count);
     if (e != ERR_OK) {
-        return client_use_fail(s, e, "role list");
+        return client_use_fail(s, e, s->command->name);
     }
     const bool terminal = !s->options.json && output_is_terminal(s);
     if (terminal) {
@@ -231,4 +231,9 @@ enum err cli_role_list(struct cli *s)
         json_decref(rows);
     }
     return ERR_OK;
+}
+
+enum err cli_keyring_roles(struct cli *s)
+{
+    return admin_socket_answers(s, true) ? admin_command_run(s) : cli_role_list(s);
 }

@@ -33,7 +33,7 @@ enum err cli_seal(struct cli *s)
     }
     inner.argument_count = s->argument_count - used;
     memmove(inner.argument, s->argument + used, inner.argument_count * sizeof(s->argument[0]));
-    TRY(options_count(&inner));
+    TRY(arguments_resolve(&inner));
     inner.seals = true;
     TRY(options_check(&inner));
     const enum err e =

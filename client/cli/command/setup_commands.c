@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Admin commands that need work in the CLI: init pins the new core, cluster create generates the
- * domain secret, member join and remove pass a flag, and keyring create generates the keyring's id,
- * because the initial password is sealed for that id. */
+ * cluster secret, member join and remove pass a flag, and keyring create generates the keyring's
+ * id, because the initial password is sealed for that id. */
 #include <string.h>
 #include <unistd.h>
 
@@ -87,11 +87,11 @@ enum err cli_init(struct cli *s)
 
 /* -- cluster create ------------------------------------------------------------------------ */
 
-/* Prints the generated domain secret. It cannot be shown again. */
+/* Prints the generated cluster secret. It cannot be shown again. */
 static void show_domain(struct cli *s, const struct cli_password *domain)
 {
     (void)fprintf(s->err,
-                  "Domain secret (shown only once; every new member needs it):\n\n    %.*s\n\n",
+                  "Cluster secret (shown only once; every new member needs it):\n\n    %.*s\n\n",
                   (int)domain->size, (const char *)domain->data);
 }
 
@@ -103,7 +103,7 @@ static enum err write_domain(struct cli *s, const struct cli_password *domain)
     return cli_file_write(s, s->options.domain_out, buf_bytes(&line), 0600, false);
 }
 
-/* Keeps or discards the generated domain secret when no success was reported. There is no other
+/* Keeps or discards the generated cluster secret when no success was reported. There is no other
  * copy, so it is kept if the cluster may exist despite a lost reply, or if REST will create it from
  * a sealed request. */
 static void keep_domain(struct cli *s, const struct cli_password *domain, bool unsure)
@@ -118,7 +118,7 @@ static void keep_domain(struct cli *s, const struct cli_password *domain, bool u
     if (unsure) {
         (void)fprintf(s->err,
                       "ringkeep: the cluster may have been created; check with 'ringkeep status'. "
-                      "If it exists, keep its domain secret%s%s. Otherwise discard the secret and "
+                      "If it exists, keep its cluster secret%s%s. Otherwise discard the secret and "
                       "create the cluster again\n",
                       file != NULL ? " in " : "", file != NULL ? file : "");
     }
@@ -130,16 +130,17 @@ static enum err get_domain(struct cli *s, struct cli_password *out, bool *made)
     TRY(password_is_given(s, "domain", &given));
     *made = !given;
     if (*made) {
-        return password_generate(s, "domain secret", out);
+        return password_generate(s, "cluster secret", out);
     }
     if (s->options.domain_out != NULL) {
-        return cli_error(s, ERR_USAGE,
-                         "--domain-out saves a generated domain secret, but one was supplied; omit "
-                         "--domain-out");
+        return cli_error(
+            s, ERR_USAGE,
+            "--domain-out saves a generated cluster secret, but one was supplied; omit "
+            "--domain-out");
     }
-    TRY(password_get(s, "domain", "domain secret", false, out));
+    TRY(password_get(s, "domain", "cluster secret", false, out));
     if (envelope_domain_secret_check(bytes_of(out->data, out->size)) != ERR_OK) {
-        return cli_error(s, ERR_PIN_LENGTH, "the domain secret must have at least %u bytes",
+        return cli_error(s, ERR_PIN_LENGTH, "the cluster secret must have at least %u bytes",
                          ENVELOPE_DOMAIN_SECRET_MIN);
     }
     return ERR_OK;

@@ -107,7 +107,7 @@ void setup_passwords_list(const struct setup *x)
         }
     }
     if (o->domain_out != NULL) {
-        (void)fprintf(out, "\nThe domain secret is in %s.\n", o->domain_out);
+        (void)fprintf(out, "\nThe cluster secret is in %s.\n", o->domain_out);
     }
     if (o->secrets_out != NULL) {
         (void)fprintf(out,

@@ -20,7 +20,7 @@ enum err cli_cluster_suite(struct cli *s)
     struct cli_ask ask = { .command = command_admin(s->command->name),
                            .argument = s->argument,
                            .argument_count = s->argument_count };
-    if (s->options.share_count > 0) {
+    if (s->options.share_count > 0 && !s->options.dry_run) {
         return with_shares(s);
     }
     if (s->options.require) {

@@ -51,9 +51,9 @@ static enum err read_passwords(struct cli *s, size_t prompts, struct passwords *
 static enum err read_needed(struct cli *s, size_t count, unsigned *out)
 {
     const size_t needed =
-        s->options.needed == NULL ? count : decimal_lenient_or(s->options.needed, count, 0);
-    if (s->options.needed != NULL && needed == 0) {
-        return cli_error(s, ERR_USAGE, "--needed must be from 1 to the number of passwords, %zu",
+        s->options.need == NULL ? count : decimal_lenient_or(s->options.need, count, 0);
+    if (s->options.need != NULL && needed == 0) {
+        return cli_error(s, ERR_USAGE, "--need must be from 1 to the number of passwords, %zu",
                          count);
     }
     *out = (unsigned)needed;
@@ -107,6 +107,11 @@ static enum err extract_selected(struct key_copy *k,
     }
     with.objects = keys;
     k->x.objects = with.count;
+    if (s->options.dry_run) {
+        return output_preview(s, "extract %zu object%s into %s%s", with.count,
+                              with.count == 1 ? "" : "s", s->options.out,
+                              s->options.destroy ? ", then destroy them in the keyring" : "");
+    }
     *size = sizeof blob;
     const int e = ringkeep_extract(k->x.from.client, k->x.from.keyring_id, &with, blob, size);
     if (e == ERR_BLOB_SIZE && !s->options.all_objects && v->item->kind == STORED_KEY_STATE) {
@@ -142,6 +147,9 @@ enum err cli_key_extract(struct cli *s)
     TRY(key_select_outgoing(s, &k.x, &v));
     TRY(extract_selected(&k, &v, (struct ringkeep_extraction){ NULL, 0, p.list, p.count, needed },
                          &size));
+    if (s->options.dry_run) {
+        return ERR_OK;
+    }
     TRY(s->options.destroy ? destroy_extracted(s, &k.x.from, &v) : ERR_OK);
     if (!key_copy_finish(
             &k, json_pack("{sbsisi}", "ok", 1, "objects", (int)k.x.objects, "bytes", (int)size))) {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `key generate`. It first looks for a key with the same label, to warn or, with --if-absent, to
- * return that key. The check is not atomic: two commands that run at once may both generate. */
+/* `key create --label`. It first looks for a key with the same label, to warn or, with --if-absent,
+ * to return that key. The check is not atomic: two commands that run at once may both generate. */
 #include <string.h>
 
 #include <p11-kit/pkcs11.h>
@@ -90,13 +90,13 @@ static enum err check_label(struct ringkeep_client *c,
     enum err e = if_absent ? (enum err)ringkeep_list(c, id, true, stop, NULL) : ERR_OK;
     e = e == ERR_OK ? each_with_label(c, id, note_object, x) : e;
     if (e != ERR_OK) { /* without --if-absent, the search only serves a warning */
-        return if_absent ? client_use_fail(s, e, "key generate") : ERR_OK;
+        return if_absent ? client_use_fail(s, e, s->command->name) : ERR_OK;
     }
     if (if_absent && x->differs && !x->usable) {
         return cli_error(s, ERR_EXISTS,
-                         "key generate: key '%s' exists with a different type, size or CKA_ID; see "
+                         "%s: key '%s' exists with a different type, size or CKA_ID; see "
                          "'ringkeep key list %s', or choose another label",
-                         label, s->argument[0]);
+                         s->command->name, label, s->argument[0]);
     }
     if (if_absent && x->usable) {
         (void)fprintf(s->err, "ringkeep: key '%s' already exists; no key was generated\n", label);
@@ -130,5 +130,5 @@ enum err cli_key_generate(struct cli *s)
                       "object id. --if-absent avoids duplicates\n",
                       s->options.label);
     }
-    return e == ERR_OK ? e : client_use_fail(s, e, "key generate");
+    return e == ERR_OK ? e : client_use_fail(s, e, s->command->name);
 }

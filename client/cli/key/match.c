@@ -13,6 +13,7 @@
 #include "client/cli/key/version.h"
 #include "client/base/limits.h"
 #include "proto/key/template.h"
+#include "proto/short_id.h"
 
 const char *key_class_name(uint64_t class)
 {
@@ -239,6 +240,12 @@ static bool take_if_displayed_label(void *arg, const struct ringkeep_object *o)
     return strcmp(m->name, label) != 0 || take_if_wanted(arg, o);
 }
 
+static bool take_if_short_id(void *arg, const struct ringkeep_object *o)
+{
+    const struct key_match *m = arg;
+    return !short_id_matches(m->name, bytes_of(o->object_id, ID_SIZE)) || take_object(arg, o);
+}
+
 struct lookup {
     struct ringkeep_client *c;
     const uint8_t *keyring_id;
@@ -334,6 +341,13 @@ static enum err key_match_find(struct cli *s,
     if (e == ERR_OK && m->count == 0 && m->or_public) {
         m->class[0] = CKO_PUBLIC_KEY;
         e = look_up(&l);
+    }
+    if (e == ERR_OK && m->count == 0 && short_id_is(m->name, ID_SIZE)) {
+        e = (enum err)ringkeep_list(c, id, false, take_if_short_id, m);
+        if (m->count > 1) {
+            return cli_error(s, ERR_USAGE, "several object ids begin with %s; give more digits",
+                             m->name);
+        }
     }
     e = e == ERR_OK ? m->error : e;
     if (e != ERR_OK) {

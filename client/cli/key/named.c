@@ -71,7 +71,7 @@ static enum err find_name(struct cli *s,
     return ERR_OK;
 }
 
-/* Accepts the transit API's type names, and those of `key generate`. */
+/* Accepts the transit API's type names, and those of plain keys. */
 enum err key_named_type(struct cli *s, struct named_key *k, struct ringkeep_named_params *out)
 {
     BUF_SCOPED own = { 0 };
@@ -88,11 +88,11 @@ enum err key_named_type(struct cli *s, struct named_key *k, struct ringkeep_name
     return strcmp(out->type, "other") != 0
                ? ERR_OK
                : cli_error(s, ERR_USAGE,
-                           "key create does not offer this type; use 'ringkeep key generate', "
-                           "whose keys can be rotated too");
+                           "key create does not offer this type with a name; give --label instead, "
+                           "because such keys can be rotated too");
 }
 
-enum err cli_key_create(struct cli *s)
+static enum err create_named(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
     struct named_key described = { .oldest = 0 };
@@ -110,6 +110,23 @@ enum err cli_key_create(struct cli *s)
             s->argument[1]);
     }
     return finish(s, error, key);
+}
+
+enum err cli_key_create(struct cli *s)
+{
+    const struct cli_options *o = &s->options;
+    const bool named = s->argument_count > 1, plain = o->label != NULL || o->id != NULL;
+    if (named == plain) {
+        return cli_error(s, ERR_USAGE,
+                         "key create takes either a name, for a named key with versions, or "
+                         "--label and --id, for a plain PKCS#11 key");
+    }
+    if (named ? o->usage != NULL || o->extractable || o->module != NULL : o->rotate_every != NULL) {
+        return cli_error(s, ERR_USAGE,
+                         "key create: --rotate-every applies only with a name, and --usage, "
+                         "--extractable and --module only with --label");
+    }
+    return named ? create_named(s) : cli_key_generate(s);
 }
 
 static enum err rotate_all(struct cli *s)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Templates for `key generate` from --type, --label and --id. */
+/* Templates for `key create` from --type, --label and --id. */
 #ifndef RINGKEEP_CLIENT_CLI_KEY_TEMPLATE_H
 #define RINGKEEP_CLIENT_CLI_KEY_TEMPLATE_H
 

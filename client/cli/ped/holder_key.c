@@ -23,16 +23,16 @@ static enum err get_factor(struct cli *s,
                                            [PED_FIDO2] = "FIDO2 PIN" };
     PASSWORD_SCOPED given = { .size = 0 };
     PASSWORD_SCOPED pin = { .size = 0 };
-    if (f->protection == PED_TOKEN && s->options.token_module == NULL) {
+    if (f->protection == PED_TOKEN && s->options.module == NULL) {
         return cli_error(s, ERR_USAGE,
-                         "a PKCS#11 token protects this key: add --token-module with its library");
+                         "a PKCS#11 token protects this key: add --module with its library");
     }
     TRY(password_get(s, purpose, prompts[f->protection],
                      purpose[0] != '\0' && f->protection == PED_PASSPHRASE, &given));
     pin.size = password_text(bytes_of(given.data, given.size), pin.data);
     pin.data[pin.size] = 0;
     TRY(secret_alloc(factor, CRYPT_KEY));
-    const struct ped_device d = { f->protection == PED_TOKEN ? s->options.token_module : device,
+    const struct ped_device d = { f->protection == PED_TOKEN ? s->options.module : device,
                                   (const char *)pin.data, f };
     switch (f->protection) {
         case PED_TOKEN: return ped_token_factor(s, &d, factor->data);

@@ -55,7 +55,7 @@ static enum err open_session(struct token *t)
         }
     }
     return cli_error(t->s, ERR_NOTFOUND,
-                     "no token has the label '%.*s': insert it, or check --token-module", size,
+                     "no token has the label '%.*s': insert it, or check --module", size,
                      t->file->label);
 }
 
@@ -132,7 +132,7 @@ enum err ped_token_factor(struct cli *s, const struct ped_device *d, uint8_t fac
     void *module = dlopen(d->path, RTLD_NOW | RTLD_LOCAL);
     void *symbol = module != NULL ? dlsym(module, "C_GetFunctionList") : NULL;
     if (symbol == NULL) {
-        return cli_error(s, ERR_USAGE, "cannot load --token-module: %s", dlerror());
+        return cli_error(s, ERR_USAGE, "cannot load --module: %s", dlerror());
     }
     memcpy((void *)&get, (const void *)&symbol, sizeof get);
     TRY(check(&t, "C_GetFunctionList", get(&t.p11)));

@@ -86,13 +86,14 @@ static const char *field(const Ringkeep__AdminReply *reply, const char *name)
 
 /* These lists are independent of admin.def, so that a wrong permission there fails the test. */
 static const char *const read_only[] = {
-    "partition list",  "partition show",  "status",           "challenge",
-    "whoami",          "member list",     "domain list",      "module list",
-    "module show",     "affinity list",   "client list",      "keyring list",
-    "policy list",     "keyring roles",   "hsm roles",        "tamper show",
-    "objects",         "account list",    "account keys",     "account roles",
-    "keyring clients", "client keyrings", "audit status",     "audit heads",
-    "backup list",     "backup progress", "ca rotate status", "smk rollover status"
+    "keyring show",    "client show",      "member show",        "partition list",
+    "partition show",  "status",           "challenge",          "whoami",
+    "member list",     "domain list",      "module list",        "module show",
+    "affinity list",   "client list",      "keyring list",       "policy list",
+    "keyring roles",   "hsm roles",        "tamper show",        "objects",
+    "account list",    "account keys",     "account roles",      "keyring clients",
+    "client keyrings", "audit status",     "audit heads",        "backup list",
+    "backup progress", "ca rotate status", "smk rollover status"
 };
 static const char *const audits[] = { "auditor init",    "auditor password", "auditor status",
                                       "audit classes",   "audit rotate",     "audit read",
@@ -708,6 +709,24 @@ Test(accounts, client_keyrings_skips_a_deleted_keyring_and_lists_the_rest, .time
     const Ringkeep__AdminReply *reply = ASK("client keyrings", "client", "web");
     cr_assert_eq(reply->n_rows, 1);
     cr_expect_str_eq(reply->rows[0]->fields[0]->text, "two");
+}
+
+Test(accounts, a_shortened_id_must_be_unique_also_among_deleted_keyrings, .timeout = 60)
+{
+    FIXTURE;
+    char id[21];
+    const Ringkeep__AdminReply *reply = ASK("client keyrings", "client", "web");
+    (void)snprintf(id, sizeof id, "%.20s", reply->rows[0]->fields[1]->text);
+    cr_expect_eq(ASK("keyring show", "keyring", id)->error, ERR_OK);
+    sample_no_request(&k->f.sample);
+    sample_keyring_put(&k->f.command, &k->f.sample, 2, "two", 1, 1);
+    fixture_apply_command(k);
+    cr_expect_eq(ASK("keyring show", "keyring", id)->error, ERR_USAGE);
+    sample_keyring_soft_delete(&k->f.command, &k->f.sample, 1);
+    fixture_apply_command(k);
+    reply = ASK("keyring delete", "keyring", id, "word", "destroy");
+    cr_assert_eq(reply->error, ERR_USAGE);
+    cr_expect_not_null(strstr(reply->text, "the ids of several keyrings begin like this"));
 }
 
 /* expiring certificates */

@@ -120,14 +120,14 @@ Test(admin, a_sealed_member_explains_how_to_authorize_it, .timeout = 60)
     cr_expect_str_eq(field_text(reply, "state"), "sealed");
     for (size_t i = 0; i < reply->n_fields; i++) {
         found = found || (strcmp(reply->fields[i]->name, "next") == 0 &&
-                          strstr(reply->fields[i]->text, "ringkeep cluster authorize") != NULL);
+                          strstr(reply->fields[i]->text, "ringkeep cluster unseal") != NULL);
     }
     cr_expect(found);
     begin(&a, "keyring create");
     add_argument(&a, "label", "x", none());
     reply = run(k, &a);
     cr_expect_eq(reply->error, ERR_SEALED);
-    cr_expect_not_null(strstr(reply->text, "authorize"));
+    cr_expect_not_null(strstr(reply->text, "cluster unseal"));
 }
 
 Test(admin, unknown_commands_and_missing_arguments_fail_before_any_login, .timeout = 60)

@@ -124,6 +124,22 @@ Test(shell_key,
     cr_expect_eq(f.object_count, OBJECTS - 5);
 }
 
+Test(shell_key,
+     a_shortened_id_must_be_unique_even_within_a_pair,
+     .init = open_cluster,
+     .fini = close_cluster,
+     .timeout = 60)
+{
+    f.object[1].object_id[0] = 0xa0;
+    f.object[1].object_id[8] = 0x10;
+    cr_expect_eq(run_key("destroy signing a000000000000000"), 2, "%s", captured_stderr);
+    cr_expect_not_null(strstr(captured_stderr, "several object ids begin with"), "%s",
+                       captured_stderr);
+    cr_expect_eq(f.object_count, OBJECTS);
+    cr_expect_eq(run_key("destroy signing a0000000000000001"), 0, "%s", captured_stderr);
+    cr_expect_eq(f.object_count, OBJECTS - 1);
+}
+
 /* An object that no core can unseal is not listed. The operator takes its id from the member's
  * log. */
 Test(shell_key,

@@ -135,7 +135,7 @@ Test(cli_line, help_and_version_need_no_daemon, .timeout = 60)
     cr_expect_eq(run("ringkeep --version"), 0);
     cr_expect_not_null(strstr(out_text, RINGKEEP_VERSION));
     cr_expect_eq(run("ringkeep help all"), 0);
-    cr_expect_not_null(strstr(out_text, "authorize"));
+    cr_expect_not_null(strstr(out_text, "unseal,"));
     cr_expect_null(strstr(out_text, "\n  challenge "), "not for people");
     cr_expect_eq(run("ringkeep --help"), 0);
     cr_expect_eq(run("ringkeep cluster create --help"), 0);

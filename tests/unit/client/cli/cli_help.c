@@ -45,6 +45,13 @@ Test(help, the_overview_is_one_screen_and_has_each_group_once)
     cr_expect_eq(listed, commands, "each first word belongs in one TOPIC of help.def");
 }
 
+static bool lists_option(const char *name, size_t size)
+{
+    char entry[HELP_USAGE];
+    (void)snprintf(entry, sizeof entry, "\n  --%.*s ", (int)size, name);
+    return shows(entry);
+}
+
 Test(help, a_command_shows_its_own_options_and_an_example)
 {
     char line[128];
@@ -53,6 +60,15 @@ Test(help, a_command_shows_its_own_options_and_an_example)
         (void)snprintf(line, sizeof line, "help %s", v->name);
         (void)run_screen(line);
         cr_expect(shows("Example:"), "%s", v->name);
+        for (size_t i = 0; option_at(i) != NULL; i++) {
+            const char *name = option_at(i)->name;
+            cr_expect(!option_is_own(v, name) || lists_option(name, strlen(name)), "%s: --%s",
+                      v->name, name);
+        }
+        for (const char *at = v->example; (at = strstr(at + 1, " --")) != NULL;) {
+            cr_expect(lists_option(at + 3, strcspn(at + 3, " ")) || strcmp(at, " --json") == 0,
+                      "%s:%s", v->name, at);
+        }
     }
     (void)run_screen("key generate --help");
     cr_expect(shows("--type TYPE") && shows("--pin-file FILE") && !shows("--out"), "%s", out_text);
@@ -85,13 +101,18 @@ static void expect_option(const char *commands, const char *name)
 static void expect_arguments(const char *command, const char *arguments)
 {
     struct command_argument real[CLI_ARGUMENTS], shown[CLI_ARGUMENTS];
-    const struct cli_command *v = command_admin(command), as_shown = { .arguments = arguments };
+    const struct cli_command *v = command_named(command), as_shown = { .arguments = arguments };
     size_t count = 0, shown_count = 0;
     cr_assert_not_null(v, "%s", command);
     cr_assert_eq(command_arguments(v, real, &count), ERR_OK);
     cr_assert_eq(command_arguments(&as_shown, shown, &shown_count), ERR_OK);
-    cr_assert_eq(count, shown_count, "%s", command);
-    for (size_t i = 0; i < count; i++) {
+    /* The handlers of these commands read an option in place of their last argument. */
+    size_t hidden = v->run == cli_delegate || v->run == cli_policy_list ? 1 : 0;
+#define MOVED(name, option, position)                                                              \
+    hidden += strcmp(name, command) == 0 && option_is_own(v, option) ? 1 : 0;
+#include "client/cli/aliases.def"
+    cr_assert_eq(count, shown_count + hidden, "%s", command);
+    for (size_t i = 0; i < shown_count; i++) {
         cr_expect_eq(real[i].optional, shown[i].optional, "%s", command);
     }
 }
@@ -130,13 +151,27 @@ Test(help, the_reference_is_current_and_short)
     cr_expect_leq(words, 35 * commands, "%u words for %u commands", words, commands);
 }
 
-/* Answers whoami for an account that may run only `member list`. */
+Test(help, the_accounts_page_lists_what_operators_are_denied)
+{
+    static char kept[sizeof out_text];
+    FILE *page = fopen("docs/operations/accounts.md", "r");
+    cr_assert_not_null(page);
+    read_back(page, kept, sizeof kept);
+    cr_assert_eq(run("manual operator"), 0);
+    cr_expect(shows("`restore`") && shows("`define-role`") && !shows("`list`"), "%s", out_text);
+    cr_expect_not_null(strstr(kept, out_text),
+                       "replace the table in docs/operations/accounts.md by:\n%s", out_text);
+}
+
+static const char *permitted = "member list";
+
+/* Answers whoami for an account that may run only one command. */
 static void answer_rights(const Ringkeep__AdminRequest *request, struct reply *r)
 {
     cr_expect_str_eq(request->command, "whoami");
     add_field(r, "account", "alice", 0);
     ringkeep__admin_row__init(&r->row[0]);
-    put(&r->cell[0][0], "may", "member list", 0);
+    put(&r->cell[0][0], "may", permitted, 0);
     r->cells[0][0] = &r->cell[0][0];
     r->row[0].fields = r->cells[0];
     r->row[0].n_fields = 1;
@@ -165,5 +200,21 @@ Test(help, the_shell_lists_and_suggests_only_what_the_account_may_use)
     cr_expect_not_null(strstr(captured_err, "; did you mean 'member list'?"), "%s", captured_err);
     cr_expect_eq(run_confined("keyring lsit"), 2);
     cr_expect_null(strstr(captured_err, "did you mean"), "%s", captured_err);
+    close_member();
+}
+
+Test(help, the_shell_of_an_account_never_acts_as_a_client)
+{
+    permitted = "policy set";
+    open_member(answer_rights);
+    cr_expect_eq(run_confined("policy set --keyring web --policy strict=1"), 2);
+    cr_expect_not_null(strstr(captured_err, "not allowed in this shell"), "%s", captured_err);
+    permitted = "keyring roles";
+    static const char *const lines[] = { "role list web", "key delete web tls", "doctor",
+                                         "keyring passwd web" };
+    for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
+        cr_expect_eq(run_confined(lines[i]), 2);
+        cr_expect_not_null(strstr(captured_err, LINE_UNKNOWN), "%s", captured_err);
+    }
     close_member();
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tries every option with every command, to check that no option is silently ignored. */
 #include <criterion/criterion.h>
+#include <regex.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -78,7 +79,11 @@ Test(options, an_inapplicable_option_fails_a_write_command_and_warns_on_a_read_c
         for (size_t i = 0; option_at(i) != NULL && v->run != cli_seal; i++) {
             const struct option_row *o = option_at(i);
             char more[80];
-            if (o->common || option_is_own(v, o->name)) {
+            /* cli_renamed.c tests --keyring where it can stand for the argument. */
+            const bool stands_in = strcmp(o->name, "keyring") == 0 &&
+                                   strstr(v->arguments, "<keyring>") != NULL &&
+                                   strchr(v->arguments, '[') != NULL;
+            if (o->common || option_is_own(v, o->name) || stands_in) {
                 continue;
             }
             (void)snprintf(more, sizeof more, "--%s%s", o->name, o->valued ? " 1" : "");
@@ -112,4 +117,24 @@ Test(options, every_command_that_destroys_has_a_dry_run)
             cr_expect(at == NULL || at[-1] != ' ' || v->effect == ANSWER_DESTROYS, "%s", v->name);
         }
     }
+}
+
+/* A command's name, description or options reveal a loss, whatever its row declares. */
+Test(options, every_command_that_ends_something_or_cannot_be_undone_has_a_dry_run)
+{
+    regex_t loss;
+    size_t n = 0;
+    cr_assert_eq(regcomp(&loss,
+                         "\\b(abort|cancel|deactivate|decommission|destroy|discard|end|erase|for-"
+                         "cause|force|permanently|retire|trim|undone|unload)( |$)",
+                         REG_EXTENDED | REG_ICASE | REG_NOSUB),
+                 0);
+    for (const struct cli_command *v; (v = next(&n)) != NULL;) {
+        char words[1024];
+        (void)snprintf(words, sizeof words, "%s %s %s", v->name, v->help, v->options);
+        if (v->effect != ANSWER_READS && regexec(&loss, words, 0, NULL, 0) == 0) {
+            cr_expect_eq(parse(v, "--dry-run"), ERR_OK, "%s", stderr_text);
+        }
+    }
+    regfree(&loss);
 }

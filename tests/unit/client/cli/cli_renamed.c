@@ -2,7 +2,7 @@
 /* Tests the renames in docs/reference/renamed.md: both names work, and members receive the old
  * one. */
 #include "client/cli/command/policy_text.h"
-#include "client/cli/line.h"
+#include "client/cli/help.h"
 #include "client/ringkeep.h"
 #include "tests/unit/client/cli/cli_member.h"
 
@@ -23,6 +23,7 @@ Test(renamed, a_member_receives_the_former_name)
     cr_expect_not_null(strstr(out_text, "\"state\": \"cluster inherit\""), "%s", out_text);
     cr_expect_eq(run("seal cluster unseal-from-peer"), 0, "%s", captured_err);
     cr_expect_eq(member.asked, 2, "seal sends nothing");
+    cr_expect_str_eq(answer_wire_name("cluster unseal"), "cluster authorize");
     close_member();
 }
 
@@ -50,6 +51,95 @@ Test(renamed, both_names_find_one_command_also_in_the_shell)
         cr_expect_str_eq(answer_wire_name(v->name), names[i / 2][0]);
         cr_expect_eq(line_expand(&w, all, NULL, error, sizeof error), ERR_OK, "%s", error);
         cr_expect_eq(command_find(words, w.count, &used), v);
+    }
+}
+
+Test(renamed, every_alias_works_in_the_shell_and_stays_out_of_the_reference)
+{
+    static char reference[sizeof out_text], renamed[sizeof out_text];
+    FILE *page = fopen("docs/reference/renamed.md", "r");
+    size_t n = 0;
+    cr_assert_not_null(page);
+    read_back(page, renamed, sizeof renamed);
+    cr_assert_eq(run("manual cli"), 0);
+    memcpy(reference, out_text, sizeof reference);
+    for (const struct command_alias *a; (a = command_alias_at(n++)) != NULL;) {
+        struct line_words w;
+        const char *why = NULL;
+        char line[256] = "";
+        size_t used = 0, at = 0;
+        cr_assert_eq(line_split(a->typed, &w, &why), ERR_OK);
+        cr_assert_eq(line_expand(&w, all, NULL, line, sizeof line), ERR_OK, "%s", line);
+        const struct cli_command *v = command_find((const char *const *)w.word, w.count, &used);
+        cr_assert_not_null(v, "%s", a->typed);
+        cr_expect_str_eq(command_current_name(v->name), a->name);
+        cr_expect_null(help_next_command(a->typed, &at), "%s is a command", a->typed);
+        cr_expect(!a->former ||
+                      (strstr(renamed, a->typed) != NULL && strstr(reference, a->typed) == NULL),
+                  "%s", a->typed);
+        (void)snprintf(line, sizeof line, "help %s", a->typed);
+        cr_expect_eq(run(line), 0);
+        (void)snprintf(line, sizeof line, "Usage: ringkeep %s ", a->name);
+        cr_expect_not_null(strstr(out_text, line), "%s", out_text);
+    }
+}
+
+/* Parses a line, and writes the command and the arguments that its handler would see. */
+static void resolve(const char *line, char out[256])
+{
+    struct cli s = { .out = stdout, .err = stderr };
+    struct line_words w;
+    const char *why = NULL;
+    (void)snprintf(out, 256, "ringkeep %.200s", line);
+    cr_assert_eq(line_split(out, &w, &why), ERR_OK);
+    cr_assert_eq(options_parse(&s, (int)w.count, w.word), ERR_OK, "%s", line);
+    FILE *words = fmemopen(out, 256, "w");
+    (void)fputs(s.command->name, words);
+    for (size_t i = 0; i < s.argument_count; i++) {
+        (void)fprintf(words, " %s", s.argument[i]);
+    }
+    (void)fclose(words);
+}
+
+Test(renamed, an_option_gives_the_same_arguments_as_the_released_form)
+{
+    static const char *const forms[][2] = {
+        { "approval rule key 1 a --key k --keyring web", "approval rule key 1 a web k" },
+        { "approval remove-rule key web --key k", "approval remove-rule key web k" },
+        { "co password --end-sessions", "co password end" },
+        { "domain new --out f", "domain create f" },
+        { "keyring undelete --keyring web --label w", "keyring undelete web w" },
+        { "ped holders krco --keyring web", "ped holders krco web" },
+        { "decrypt web --keyring web", "decrypt web" },
+    };
+    for (size_t i = 0; i < 2 * (sizeof forms / sizeof forms[0]); i++) {
+        char got[256];
+        resolve(forms[i / 2][i % 2], got);
+        cr_expect_str_eq(got, forms[i / 2][1]);
+    }
+}
+
+Test(renamed, every_required_keyring_may_be_an_option_and_every_optional_one_is)
+{
+    size_t n = 0;
+    for (const struct cli_command *v; (v = help_next_command(NULL, &n)) != NULL;) {
+        struct command_argument argument[CLI_ARGUMENTS];
+        char line[2][256], got[256];
+        size_t count = 0;
+        cr_expect_null(strstr(help_arguments(v), "[keyring]"), "%s", v->name);
+        cr_assert_eq(command_arguments(v, argument, &count), ERR_OK);
+        for (size_t form = 0; form < 2; form++) {
+            FILE *words = fmemopen(line[form], sizeof line[form], "w");
+            (void)fputs(v->name, words);
+            for (size_t i = 0; i < count; i++) {
+                const bool moves =
+                    form == 1 && !argument[i].optional && strcmp(argument[i].name, "keyring") == 0;
+                (void)fprintf(words, " %sa%zu", moves ? "--keyring " : "", i);
+            }
+            (void)fclose(words);
+        }
+        resolve(line[1], got);
+        cr_expect_str_eq(got, line[0]);
     }
 }
 

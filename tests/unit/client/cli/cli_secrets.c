@@ -245,7 +245,7 @@ Test(secrets, a_refused_command_keeps_a_share_written_by_a_concurrent_run)
     end();
 }
 
-/* -- the domain secret
+/* -- the cluster secret
  * ---------------------------------------------------------------------------------- */
 
 #define CREATE                                                                                     \
@@ -261,7 +261,7 @@ Test(secrets, the_domain_secret_is_kept_if_the_outcome_is_unknown)
         cr_expect_gt(strlen(content("domain")), 40);
         (void)unlink(in_directory("domain"));
         cr_expect_eq(ask(CREATE), 3);
-        cr_expect_not_null(strstr(captured_err, "Domain secret (shown only once"), "%s",
+        cr_expect_not_null(strstr(captured_err, "Cluster secret (shown only once"), "%s",
                            captured_err);
     }
     end();
@@ -273,7 +273,7 @@ Test(secrets, sealing_cluster_create_for_rest_outputs_the_domain_secret)
     cr_expect_eq(ask("seal " CREATE " --domain-out @/domain"), 0, "%s", captured_err);
     cr_expect_gt(strlen(content("domain")), 40);
     cr_expect_eq(ask("seal " CREATE), 0);
-    cr_expect_not_null(strstr(captured_err, "Domain secret (shown only once"), "%s", captured_err);
+    cr_expect_not_null(strstr(captured_err, "Cluster secret (shown only once"), "%s", captured_err);
     cr_expect_eq(made, 0);
     end();
 }
@@ -288,6 +288,6 @@ Test(secrets, the_domain_secret_is_discarded_if_no_cluster_was_created)
     cr_expect(!file_exists("domain"), "never asked");
     cr_expect_null(strstr(captured_err, "may have been created"), "%s", captured_err);
     cr_expect_eq(ask(CREATE), 4);
-    cr_expect_null(strstr(captured_err, "Domain secret"), "%s", captured_err);
+    cr_expect_null(strstr(captured_err, "Cluster secret"), "%s", captured_err);
     end();
 }
