@@ -77,6 +77,7 @@ check workarounds tests/lint/workarounds.py
 check libraft-fields tests/lint/libraft_fields.py
 check stored-strings tests/lint/stored_strings.py
 check paths tests/lint/paths.py
+check doc-size tests/lint/doc_size.sh
 check policy-page tests/lint/policy_page.py
 check error-page tests/lint/error_page.py
 check monitoring-files deploy/monitoring/make.py --check
