@@ -16,7 +16,7 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }}: Quorum is lost, so writes have stopped"
+          summary: "{{ $labels.instance }}: The majority is lost, so writes have stopped"
           runbook: troubleshooting.md#ringkeepnomajority
       - alert: RingkeepNoLeader
         expr: ringkeep_raft_has_leader < 1

@@ -26,7 +26,7 @@ tests:
         alertname: RingkeepNoMajority
         exp_alerts:
           - exp_labels: { severity: critical, job: ringkeep, instance: "m1:9410" }
-            exp_annotations: { summary: "m1:9410: Quorum is lost, so writes have stopped", runbook: "troubleshooting.md#ringkeepnomajority" }
+            exp_annotations: { summary: "m1:9410: The majority is lost, so writes have stopped", runbook: "troubleshooting.md#ringkeepnomajority" }
   - interval: 1m
     input_series:
       - series: 'ringkeep_raft_has_leader{job="ringkeep",instance="m1:9410"}'
