@@ -103,6 +103,8 @@ def check(path, method, operation):
     minimal = {n: v for n, v in every.items() if n in required or n == "logins"}
     if path == "/partition/resize":  # it needs either of its optional arguments
         minimal["size"] = every["size"]
+    if path == "/audit/encryption":  # only "on" takes a key
+        minimal["encryption"] = "off"
     assert not errors(schema, every), path
 
     def expect(good, what, answer):
