@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Benchmarks any PKCS#11 module with P-256 signatures (CKM_ECDSA, 32 bytes), using one key of the
- * token and one session per thread. Prints signatures per second, and the median and 99th
- * percentile latency in microseconds.
+/* Benchmarks any PKCS#11 module with one of the workloads in `works`, by default P-256 signatures
+ * (CKM_ECDSA, 32 bytes) with one key of the token. Prints cycles per second, and the median and
+ * 99th percentile latency in microseconds. With `once`, it only logs in and signs with the existing
+ * key labeled "bench".
  *
- *   ringkeep-bench-p11 MODULE LABEL PIN_FILE THREADS SECONDS */
+ *   ringkeep-bench-p11 MODULE LABEL PIN_FILE THREADS SECONDS [WORK]
+ *   ringkeep-bench-p11 MODULE LABEL PIN_FILE once */
 #include <dlfcn.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -24,6 +26,8 @@
 static CK_FUNCTION_LIST_PTR f;
 static CK_SLOT_ID slot;
 static CK_OBJECT_HANDLE public_key, private_key;
+static CK_BBOOL yes = CK_TRUE;
+static char pin[PIN], key_label[] = "bench";
 static atomic_bool stopping;
 static atomic_ulong done, failed;
 
@@ -38,18 +42,104 @@ static uint64_t now_us(void)
     return clock_system()->mono_ns(clock_system()->impl) / 1000;
 }
 
+static bool open_session(CK_SESSION_HANDLE *s)
+{
+    return f->C_OpenSession(slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, s) == CKR_OK;
+}
+
+static bool login(CK_SESSION_HANDLE s)
+{
+    return f->C_Login(s, CKU_USER, (CK_BYTE *)pin, strcspn(pin, "\n")) == CKR_OK;
+}
+
+static bool find_key(CK_SESSION_HANDLE s, CK_OBJECT_HANDLE *key)
+{
+    CK_OBJECT_CLASS class = CKO_PRIVATE_KEY;
+    CK_ATTRIBUTE list[] = { { CKA_CLASS, &class, sizeof(class) },
+                            { CKA_LABEL, key_label, strlen(key_label) } };
+    CK_ULONG count = 0;
+    return f->C_FindObjectsInit(s, list, 2) == CKR_OK &&
+           f->C_FindObjects(s, key, 1, &count) == CKR_OK && f->C_FindObjectsFinal(s) == CKR_OK &&
+           count == 1;
+}
+
+static bool sign_with(CK_SESSION_HANDLE s, CK_OBJECT_HANDLE key)
+{
+    CK_BYTE digest[32] = { 1 }, signature[64];
+    CK_MECHANISM m = { CKM_ECDSA, NULL, 0 };
+    CK_ULONG size = sizeof(signature);
+    return f->C_SignInit(s, &m, key) == CKR_OK &&
+           f->C_Sign(s, digest, sizeof(digest), signature, &size) == CKR_OK;
+}
+
+/* -- workloads; each gets its thread's session, or replaces it with one of its own -- */
+
+static bool sign(CK_SESSION_HANDLE s)
+{
+    return sign_with(s, private_key);
+}
+
+static bool find_sign(CK_SESSION_HANDLE s)
+{
+    CK_OBJECT_HANDLE key = 0;
+    return open_session(&s) && find_key(s, &key) && sign_with(s, key) &&
+           f->C_CloseSession(s) == CKR_OK;
+}
+
+static bool login_cycle(CK_SESSION_HANDLE s)
+{
+    CK_OBJECT_HANDLE key = 0;
+    return open_session(&s) && login(s) && find_key(s, &key) && sign_with(s, key) &&
+           f->C_Logout(s) == CKR_OK && f->C_CloseSession(s) == CKR_OK;
+}
+
+/* Generates an AES-256 session key, encrypts 1 KiB with it, and destroys it. */
+static bool session_key(CK_SESSION_HANDLE s)
+{
+    CK_BYTE iv[16] = { 0 }, plain[1024] = { 0 }, encrypted[sizeof(plain) + sizeof(iv)];
+    CK_ULONG key_size = 32, size = sizeof(encrypted);
+    CK_MECHANISM generate = { CKM_AES_KEY_GEN, NULL, 0 }, m = { CKM_AES_CBC_PAD, iv, sizeof(iv) };
+    CK_ATTRIBUTE list[] = { { CKA_VALUE_LEN, &key_size, sizeof(key_size) },
+                            { CKA_ENCRYPT, &yes, 1 } };
+    CK_OBJECT_HANDLE key = 0;
+    return f->C_GenerateKey(s, &generate, list, 2, &key) == CKR_OK &&
+           f->C_EncryptInit(s, &m, key) == CKR_OK &&
+           f->C_Encrypt(s, plain, sizeof(plain), encrypted, &size) == CKR_OK &&
+           size == sizeof(encrypted) && f->C_DestroyObject(s, key) == CKR_OK;
+}
+
+static const struct work {
+    const char *name;
+    bool (*cycle)(CK_SESSION_HANDLE s);
+    bool logs_in; /* needs a single thread, because all threads share the login */
+} works[] = {
+    { "sign", sign, false },
+    { "find_sign", find_sign, false },
+    { "session_key", session_key, false },
+    { "login_cycle", login_cycle, true },
+};
+static const struct work *work;
+
+static const struct work *find_work(const char *name)
+{
+    for (size_t i = 0; i < sizeof(works) / sizeof(works[0]); i++) {
+        if (strcmp(works[i].name, name) == 0) {
+            return &works[i];
+        }
+    }
+    return NULL;
+}
+
+/* -- measuring -- */
+
 static void *loop(void *arg)
 {
     struct looper *l = arg;
     CK_SESSION_HANDLE s = 0;
-    CK_BYTE digest[32] = { 1 }, signature[64];
-    CK_MECHANISM m = { CKM_ECDSA, NULL, 0 };
-    failed += f->C_OpenSession(slot, CKF_SERIAL_SESSION, NULL, NULL, &s) != CKR_OK;
+    failed += !open_session(&s);
     while (!stopping && failed == 0) {
-        CK_ULONG size = sizeof(signature);
         const uint64_t before = now_us();
-        const bool good = f->C_SignInit(s, &m, private_key) == CKR_OK &&
-                          f->C_Sign(s, digest, sizeof(digest), signature, &size) == CKR_OK;
+        const bool good = work->cycle(s);
         l->us[l->count++ % LATENCIES] = (uint32_t)(now_us() - before);
         done += good;
         failed += !good;
@@ -86,27 +176,27 @@ static bool find_slot(const char *label)
     return false;
 }
 
-static bool login(CK_SESSION_HANDLE s, const char *path)
+static bool read_pin(const char *path)
 {
-    char pin[PIN] = "";
     FILE *file = fopen(path, "r");
     const bool read = file != NULL && fgets(pin, sizeof(pin), file) != NULL;
     if (file != NULL) {
         (void)fclose(file);
     }
-    return read && f->C_Login(s, CKU_USER, (CK_BYTE *)pin, strcspn(pin, "\n")) == CKR_OK;
+    return read;
 }
 
 static bool make_key(CK_SESSION_HANDLE s)
 {
     static CK_BYTE p256[] = { 0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07 };
-    static CK_BBOOL yes = CK_TRUE;
     CK_MECHANISM m = { CKM_EC_KEY_PAIR_GEN, NULL, 0 };
     CK_ATTRIBUTE public_list[] = { { CKA_TOKEN, &yes, 1 },
                                    { CKA_EC_PARAMS, p256, sizeof(p256) },
                                    { CKA_VERIFY, &yes, 1 } };
-    CK_ATTRIBUTE private_list[] = { { CKA_TOKEN, &yes, 1 }, { CKA_SIGN, &yes, 1 } };
-    return f->C_GenerateKeyPair(s, &m, public_list, 3, private_list, 2, &public_key,
+    CK_ATTRIBUTE private_list[] = { { CKA_TOKEN, &yes, 1 },
+                                    { CKA_SIGN, &yes, 1 },
+                                    { CKA_LABEL, key_label, strlen(key_label) } };
+    return f->C_GenerateKeyPair(s, &m, public_list, 3, private_list, 3, &public_key,
                                 &private_key) == CKR_OK;
 }
 
@@ -158,24 +248,42 @@ static void measure(unsigned threads, unsigned seconds)
     }
 }
 
+static bool run(CK_SESSION_HANDLE s, unsigned threads, unsigned seconds)
+{
+    if (!make_key(s) || (work->logs_in && f->C_Logout(s) != CKR_OK)) {
+        return false;
+    }
+    measure(threads, seconds);
+    return (!work->logs_in || (login(s) && find_key(s, &private_key))) &&
+           f->C_DestroyObject(s, private_key) == CKR_OK &&
+           f->C_DestroyObject(s, public_key) == CKR_OK && failed == 0;
+}
+
 int main(int argc, char **argv)
 {
     CK_SESSION_HANDLE s = 0;
-    const unsigned threads = argc == 6 ? (unsigned)strtoul(argv[4], NULL, 10) : 0;
-    const unsigned seconds = argc == 6 ? (unsigned)strtoul(argv[5], NULL, 10) : 0;
-    if (threads == 0 || threads > MAX_COUNT || seconds == 0 || seconds > 60) {
-        (void)fprintf(stderr, "usage: ringkeep-bench-p11 MODULE LABEL PIN_FILE THREADS SECONDS\n");
+    const bool once = argc == 5 && strcmp(argv[4], "once") == 0, loops = argc == 6 || argc == 7;
+    const unsigned threads = loops ? (unsigned)strtoul(argv[4], NULL, 10) : 1;
+    const unsigned seconds = loops ? (unsigned)strtoul(argv[5], NULL, 10) : 1;
+    work = find_work(argc == 7 ? argv[6] : "sign");
+    if (!(once || loops) || work == NULL || threads == 0 ||
+        threads > (work->logs_in ? 1 : MAX_COUNT) || seconds == 0 || seconds > 60) {
+        (void)fprintf(stderr,
+                      "usage: ringkeep-bench-p11 MODULE LABEL PIN_FILE "
+                      "(once | THREADS SECONDS [sign|find_sign|session_key|login_cycle])\n");
         return 2;
     }
-    if (!load(argv[1]) || !find_slot(argv[2]) ||
-        f->C_OpenSession(slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &s) != CKR_OK ||
-        !login(s, argv[3]) || !make_key(s)) {
-        (void)fprintf(stderr, "ringkeep-bench-p11: no key in token %s of %s\n", argv[2], argv[1]);
+    if (!load(argv[1]) || !find_slot(argv[2]) || !read_pin(argv[3]) || !open_session(&s) ||
+        !login(s)) {
+        (void)fprintf(stderr, "ringkeep-bench-p11: cannot log in to token %s of %s\n", argv[2],
+                      argv[1]);
         return 1;
     }
-    measure(threads, seconds);
-    const bool clean =
-        f->C_DestroyObject(s, private_key) == CKR_OK && f->C_DestroyObject(s, public_key) == CKR_OK;
+    const bool good = once ? find_sign(s) : run(s, threads, seconds);
+    if (!good) {
+        (void)fprintf(stderr, "ringkeep-bench-p11: a call failed in token %s of %s\n", argv[2],
+                      argv[1]);
+    }
     (void)f->C_Finalize(NULL);
-    return failed == 0 && clean ? 0 : 1;
+    return good ? 0 : 1;
 }
