@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/log.h"
+#include "base/minimum.h"
 #include "client.pb-c.h"
 #include "client/base/text.h"
 #include "client/base/limits.h"
@@ -18,25 +19,20 @@
 
 /* -- one member --------------------------------------------------------------------------- */
 
-static uint64_t earlier(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 enum err client_try_await(struct client_call *call, struct client_try *t)
 {
     struct ringkeep_client *c = call->client;
     if (t->deadline_ms == 0) {
         const uint64_t timeout_ms =
-            earlier(client_pool_silence_ms(c, t->member, call->failed), call->request->request_ms);
-        t->deadline_ms = earlier(c->now_ms + timeout_ms, call->deadline_ms);
+            minimum(client_pool_silence_ms(c, t->member, call->failed), call->request->request_ms);
+        t->deadline_ms = minimum(c->now_ms + timeout_ms, call->deadline_ms);
     }
     if (c->now_ms >= t->deadline_ms) {
         client_text_set("%s: no %s in time", c->members[t->member].address,
                         t->slot.conn == NULL ? "connection" : "answer");
         return ERR_TIMEOUT;
     }
-    call->wake_ms = earlier(call->wake_ms, t->deadline_ms);
+    call->wake_ms = minimum(call->wake_ms, t->deadline_ms);
     return CLIENT_WAITS;
 }
 
@@ -191,7 +187,7 @@ static void fill(struct client_call *call, struct client_try *t, struct client_r
     r->sent++;
     t->sent_us = c->now_us;
     t->deadline_ms =
-        earlier(c->now_ms + (first ? r->request_ms : call->second_ms), call->deadline_ms);
+        minimum(c->now_ms + (first ? r->request_ms : call->second_ms), call->deadline_ms);
     if (first) {
         const uint64_t min_delay_ms = min_hedge_delay_ms(r);
         const uint64_t delay_ms = min_delay_ms == 0 ? 0 : client_pool_hedge_delay_ms(c, t->member);
@@ -290,7 +286,7 @@ static void advance_hedge(struct client_call *call)
     for (;;) {
         if (!two->begun &&
             (one->finished || call->client->now_ms < call->second_at_ms || !begin_second(call))) {
-            call->wake_ms = earlier(call->wake_ms, call->second_at_ms);
+            call->wake_ms = minimum(call->wake_ms, call->second_at_ms);
             return;
         }
         advance_if_active(call, &call->second);

@@ -14,6 +14,7 @@
 
 #include "base/file.h"
 #include "base/limits.h"
+#include "base/minimum.h"
 #include "base/parse.h"
 #include "hsm-sim/boundary/memory.h"
 
@@ -22,11 +23,6 @@
 #define HASH_MIB 128u /* scrypt with N = 2^17 */
 #define BASE_MIB 16u  /* the launcher and the key manager */
 #define WORKER_MIB 16u
-
-static uint64_t lower(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
 
 /* Returns a file's first or second number. "max" and "-1" are unlimited. */
 static uint64_t read_number(int directory, const char *name, bool second)
@@ -43,7 +39,7 @@ static uint64_t read_number(int directory, const char *name, bool second)
 static void add_quota(struct run_resources *r, uint64_t quota, uint64_t period)
 {
     if (quota != RUN_UNLIMITED && quota != 0 && period != 0) {
-        r->processors = lower(r->processors, (quota - 1) / period + 1);
+        r->processors = minimum(r->processors, (quota - 1) / period + 1);
     }
 }
 
@@ -57,9 +53,9 @@ static void add_group(struct run_resources *r, const char *path)
     add_quota(r, read_number(d, "cpu.max", false), read_number(d, "cpu.max", true));
     add_quota(r, read_number(d, "cpu.cfs_quota_us", false),
               read_number(d, "cpu.cfs_period_us", false));
-    r->memory = lower(r->memory, read_number(d, "memory.max", false));
-    r->memory = lower(r->memory, read_number(d, "memory.limit_in_bytes", false));
-    r->swap = lower(r->swap, read_number(d, "memory.swap.max", false));
+    r->memory = minimum(r->memory, read_number(d, "memory.max", false));
+    r->memory = minimum(r->memory, read_number(d, "memory.limit_in_bytes", false));
+    r->swap = minimum(r->swap, read_number(d, "memory.swap.max", false));
 }
 
 /* Takes a line "NUMBER:CONTROLLERS:GROUP". In a container, the mount point itself may be the group.
@@ -108,7 +104,7 @@ unsigned run_resources_workers(const struct run_resources *r)
     const uint64_t mib = r->memory >> 20, taken = BASE_MIB + hashes * HASH_MIB;
     const uint64_t fitting = mib > taken + WORKER_MIB ? (mib - taken) / WORKER_MIB : 1;
     const uint64_t wanted = r->processors == RUN_UNLIMITED ? DEFAULT_WORKERS : r->processors;
-    return (unsigned)lower(lower(wanted, fitting), LIMIT_WORKERS);
+    return (unsigned)minimum(minimum(wanted, fitting), LIMIT_WORKERS);
 }
 
 /* Asks the kernel, because CAP_IPC_LOCK has no effect in a user namespace. No page is touched. In
