@@ -12,9 +12,10 @@
 #include "client.pb-c.h"
 #include "proto/wire.h"
 #include "client/base/text.h"
+#include "client/link/hello.h"
 #include "client/link/lineage.h"
 #include "client/link/pins.h"
-#include "client/link/pool.h"
+#include "client/link/session.h"
 #include "client/route.h"
 #include "client/link/internal.h"
 #include "proto/envelope_purpose.h"
@@ -350,6 +351,7 @@ struct attempt {
     bool hybrid;          /* result of client_login_probe */
     bool outcome_unknown; /* an earlier attempt may have changed the password */
     bool logged_out;      /* the change ended the existing logins */
+    uint64_t serial;      /* of the new login; 0 until it has succeeded */
 };
 
 /* The secrets and buffers of one password exchange, grouped so that they are wiped together. */
@@ -405,7 +407,7 @@ static enum err seal_password(const struct client_call *call,
 }
 
 static enum err keep_ticket(struct ringkeep_client *c,
-                            const struct attempt *a,
+                            struct attempt *a,
                             struct bytes ticket,
                             const uint8_t *ts)
 {
@@ -415,7 +417,7 @@ static enum err keep_ticket(struct ringkeep_client *c,
     struct client_keyring *k = client_keyring_find(c, a->keyring_id, true);
     if (k != NULL) {
         client_login_forget(&k->login);
-        k->login.serial = ++c->next_serial;
+        a->serial = k->login.serial = ++c->next_serial;
         k->login.got_ms = clock_boot_ms(clock_system());
         k->login.refresh_at_ms = k->login.got_ms + CLIENT_REFRESH_MS;
         k->login.role = a->role;
@@ -436,7 +438,7 @@ enum err client_login_adopt(struct ringkeep_client *c,
                             unsigned role,
                             struct bytes login)
 {
-    const struct attempt a = { .keyring_id = keyring_id, .role = role };
+    struct attempt a = { .keyring_id = keyring_id, .role = role };
     if (login.size <= ENVELOPE_TS) {
         return ERR_MALFORMED;
     }
@@ -451,7 +453,7 @@ enum err client_login_adopt(struct ringkeep_client *c,
 /* Verifies that the reply comes from a core that opened the envelope and so knows its secret ts.
  * Only then are the keys pinned and the ticket kept. */
 static enum err take_reply(struct client_call *call,
-                           const struct attempt *a,
+                           struct attempt *a,
                            const struct client_challenge *ch,
                            const struct sealed *s,
                            const struct Ringkeep__Reply *reply)
@@ -491,9 +493,14 @@ static enum err exchange_password(struct client_call *call, struct attempt *a)
     m.has_min_index = m.min_index != 0;
     m.has_end_sessions = a->change && a->end_sessions;
     m.end_sessions = m.has_end_sessions;
+    /* An STC session needs a handshake that includes the ticket. */
+    m.has_open = m.open = !a->change && !call->client->config.stc &&
+                          call->first.conn->minor >= CLIENT_MINOR_OF_SHORTCUTS;
     TRY(client_call_exchange(call, a->change ? FRAME_PASSWORD : FRAME_LOGIN, &m, &arena, &reply));
     a->logged_out = reply->has_logged_out && reply->logged_out;
-    return take_reply(call, a, &ch, &s, reply);
+    const enum err e = take_reply(call, a, &ch, &s, reply);
+    client_session_adopt(call, a->keyring_id, a->serial, reply);
+    return e;
 }
 
 /* Logs in at one member. Retries once after ERR_IDENTITY, because the member list may have changed
@@ -719,8 +726,7 @@ int ringkeep_logout(struct ringkeep_client *c, const uint8_t keyring_id[16])
         client_login_forget(&k->login);
         client_catalogue_drop(k->catalogue);
         k->catalogue = NULL;
-        client_mux_retire(c, CLIENT_NO_MEMBER,
-                          keyring_id); /* closing the connections ends the sessions */
+        client_session_logout(c, keyring_id);
     }
     client_unlock(c);
     return was ? ERR_OK : ERR_LOGIN_REQUIRED;

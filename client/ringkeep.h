@@ -248,6 +248,7 @@ RINGKEEP_API int ringkeep_login(struct ringkeep_client *c,
                                 unsigned role,
                                 const void *password,
                                 size_t size);
+/* Wipes the ticket and ends its sessions. Waits up to 200 ms for the members to confirm that. */
 RINGKEEP_API int ringkeep_logout(struct ringkeep_client *c, const uint8_t keyring_id[16]);
 RINGKEEP_API int ringkeep_change_password(struct ringkeep_client *c,
                                           const uint8_t keyring_id[16],

@@ -8,7 +8,9 @@
 #include "client/login.h"
 #include "client/ops.h"
 #include "client/route.h"
+#include "client/link/hello.h"
 #include "client/link/internal.h"
+#include "client/link/session.h"
 #include "proto/envelope_purpose.h"
 
 /* A password that accompanies the message, sealed again for each attempt. */
@@ -182,6 +184,29 @@ static void take_bounds(const Ringkeep__Reply *reply, struct ringkeep_pin_bounds
     out->free = reply->quota > reply->used ? reply->quota - reply->used : 0;
 }
 
+/* Before a login, avoids opening a public session only for this request. */
+static enum err attempt_roles(struct client_call *call, void *arg)
+{
+    struct client_request *outer = call->request;
+    Ringkeep__Roles m = RINGKEEP__ROLES__INIT;
+    Ringkeep__KeyringRoles direct = RINGKEEP__KEYRING_ROLES__INIT;
+    struct client_request r = { CLIENT_REQUEST_AT(outer->keyring_id, ROLES, m) };
+    (void)arg;
+    if (call->first.conn->minor >= CLIENT_MINOR_OF_SHORTCUTS &&
+        client_session_serial(call->client, outer->keyring_id) == 0) {
+        direct.keyring_id = wire_array(outer->keyring_id, ID_SIZE);
+        r = (struct client_request){ .type = FRAME_KEYRING_ROLES,
+                                     .message = &direct,
+                                     .has_min_index = &direct.has_min_index,
+                                     .min_index = &direct.min_index };
+    }
+    const enum err e = client_call_ask(call, &r);
+    message_drop(&outer->arena);
+    outer->arena = r.arena;
+    outer->reply = r.reply;
+    return e;
+}
+
 int ringkeep_roles_bounds(struct ringkeep_client *c,
                           const uint8_t keyring_id[16],
                           struct ringkeep_role *out,
@@ -193,8 +218,9 @@ int ringkeep_roles_bounds(struct ringkeep_client *c,
     RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_ROLES, .out = out, .number = capacity,
                       .out_size = count, .second_out = bounds);
     c = client_route(c, keyring_id);
-    Ringkeep__Roles m = RINGKEEP__ROLES__INIT;
-    struct client_request r = { CLIENT_REQUEST_AT(keyring_id, ROLES, m), .timeout_ms = timeout_ms };
+    struct client_request r = { .keyring_id = keyring_id,
+                                .attempt = attempt_roles,
+                                .timeout_ms = timeout_ms };
     const enum err e = client_call_run(c, &r);
     if (e == ERR_OK) {
         take_bounds(r.reply, bounds);

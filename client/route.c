@@ -13,6 +13,7 @@
 #include "proto/wire.h"
 #include "client/base/limits.h"
 #include "client/link/call.h"
+#include "client/link/hello.h"
 #include "client/link/internal.h"
 
 /* -- one cluster ------------------------------------------------------------------------ */
@@ -21,6 +22,7 @@ struct slot_list {
     struct ringkeep_slot *slot; /* capacity: LIMIT_ASSIGNMENTS_PER_CLIENT */
     size_t count;
     bool more;
+    uint64_t begun_ms;
 };
 
 static bool slot_ok(const Ringkeep__SlotRow *row)
@@ -57,12 +59,16 @@ static enum err take_page(struct client_call *call,
 }
 
 /* Reads all pages of the slot list from one member. The last keyring id of each page is the cursor
- * for the next. */
+ * for the next. A new application's hello has already brought the first page. */
 static enum err attempt_slots(struct client_call *call, void *arg)
 {
     struct slot_list *t = arg;
+    MESSAGE_SCOPED *greeting = NULL;
+    const Ringkeep__Reply *first =
+        client_hello_slots(call->client, call->first.conn, t->begun_ms, &greeting);
     t->count = 0;
     t->more = true;
+    TRY(first != NULL ? take_page(call, first, t) : ERR_OK);
     while (t->more) {
         MESSAGE_SCOPED *arena = NULL;
         Ringkeep__Reply *reply = NULL;
@@ -91,7 +97,8 @@ static void cache_slots(struct ringkeep_client *c, struct slot_list *t)
 /* Refreshes one cluster's cached slot list. A timeout of 0 selects the usual call timeout. */
 static enum err refresh_slots(struct ringkeep_client *c, uint64_t timeout_ms)
 {
-    struct slot_list t = { .slot = calloc(LIMIT_ASSIGNMENTS_PER_CLIENT, sizeof(*t.slot)) };
+    struct slot_list t = { .slot = calloc(LIMIT_ASSIGNMENTS_PER_CLIENT, sizeof(*t.slot)),
+                           .begun_ms = client_now_ms() };
     if (t.slot == NULL) {
         return ERR_NOMEM;
     }

@@ -16,7 +16,9 @@
 
 #include "appliance/state/logins.h"
 #include "appliance/state/new_record.h"
+#include "appliance/request/open.h"
 #include "appliance/request/ops.h"
+#include "appliance/rollover/rollover.h"
 #include "keyring/store/query.h"
 #include "proto/envelope.h"
 #include "sks/blob.h"
@@ -50,6 +52,7 @@ struct login_op {
     struct command_origin put;
     struct buf ticket, login_reply;
     struct new_record record;
+    struct opening opening;
 };
 
 static void drop_login(void *state)
@@ -68,13 +71,14 @@ static void make_origin(const struct request *r, struct command_origin *out)
 
 /* -- replies -- */
 
-static void answer(struct request *r, enum err e)
+/* Replies to a successful login. `opened` tells whether the core has also opened a session. If not,
+ * the client opens one later, and learns the reason then. */
+static void succeed(struct request *r, enum err opened, const struct core_reply *core)
 {
     struct login_op *op = r->state;
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
-    logins_leave(r->a->logins, &op->turn);
-    if (!request_require(r, e)) {
-        return;
+    if (opened == ERR_OK) {
+        (void)!opening_end(r, &op->opening, core, &reply);
     }
     reply.has_login_reply = 1;
     reply.login_reply = wire_data(buf_bytes(&op->login_reply));
@@ -89,6 +93,33 @@ static void answer(struct request *r, enum err e)
         reply.ticket = wire_data(buf_bytes(&op->ticket));
     }
     request_reply(r, &reply);
+}
+
+/* Opens a session with the new ticket, under the same checks as OPEN. A tail call if ERR_OK. */
+static enum err open_session(struct request *r)
+{
+    struct login_op *op = r->state;
+    STORE_VIEW_SCOPED *view = NULL;
+    const uint64_t resolved_index = r->index;
+    TRY(op_view(r, op->turn.keyring_id, &view));
+    r->index = resolved_index;
+    TRY(rollover_serves(r->a, view) ? ERR_OK : ERR_LAGGING);
+    memcpy(op->opening.keyring_id, op->turn.keyring_id, ID_SIZE);
+    op->opening.ticket = buf_bytes(&op->ticket);
+    return opening_begin(r, view, &op->opening, succeed);
+}
+
+static void answer(struct request *r, enum err e)
+{
+    const Ringkeep__Login *m = r->message;
+    struct login_op *op = r->state;
+    logins_leave(r->a->logins, &op->turn);
+    if (!request_require(r, e)) {
+        return;
+    }
+    if (r->type != FRAME_LOGIN || !m->open || open_session(r) != ERR_OK) {
+        succeed(r, ERR_NOTFOUND, NULL);
+    }
 }
 
 /* Replies to every login of the round: `e` to the last one, and `earlier` to those before it. */

@@ -6,7 +6,7 @@
 
 #include "appliance/request/request.h"
 
-/* appliance/request/session.c and renew.c */
+/* appliance/request/session.c, open.c and renew.c */
 void op_hello(struct request *r);
 void op_slots(struct request *r);
 void op_challenge(struct request *r);
@@ -24,6 +24,7 @@ void op_role_set(struct request *r);
 void op_role_remove(struct request *r);
 void op_deactivate(struct request *r);
 void op_roles(struct request *r);
+void op_keyring_roles(struct request *r);
 void op_init_token(struct request *r);
 void op_trust(struct request *r);
 /* appliance/object/find.c */

@@ -5,6 +5,7 @@
 
 #include "appliance/state/new_record.h"
 #include "appliance/request/ops.h"
+#include "appliance/request/strict.h"
 #include "appliance/state/attempts.h"
 #include "base/crypt/digest.h"
 #include "proto/envelope.h"
@@ -263,4 +264,16 @@ void op_roles(struct request *r)
     const struct core_request q = { .command = CORE_KEYRING_ROLES,
                                     .section = { wire_bytes(row->record) } };
     request_core(r, &q, on_roles);
+}
+
+/* Lists the roles under the same conditions as a public session would. */
+void op_keyring_roles(struct request *r)
+{
+    const Ringkeep__KeyringRoles *m = r->message;
+    struct query_uses uses;
+    enum err e = wire_copy(m->keyring_id, r->session.keyring_id, ID_SIZE);
+    e = e == ERR_OK ? query_uses(r->view, r->session.keyring_id, &uses) : e;
+    if (request_require(r, e) && strict_view_passes(r, &uses)) {
+        op_roles(r);
+    }
 }

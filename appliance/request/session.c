@@ -1,24 +1,96 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Handles the client requests HELLO, SLOTS, CHALLENGE, OPEN, REFRESH, CLOSE and RANDOM. Loop
- * thread. */
+/* Handles the client requests HELLO, SLOTS, CHALLENGE, REFRESH, CLOSE and RANDOM. Loop thread. */
 #include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "appliance/request/ca.h"
 #include "appliance/request/ops.h"
-#include "appliance/rollover/rollover.h"
 #include "appliance/task/membership.h"
 #include "keyring/store/query.h"
 #include "proto/suite.h"
-#include "sks/blob.h"
 
 #include <client.pb-c.h>
 #include <command.pb-c.h>
 
 #include "proto/wire.h"
 
-#define MINOR_OF_FAILOVER 5u /* from this version on, clients fail over on ERR_PED_INACTIVE */
-#define FRESH_MS 1000u       /* how long a first hello waits for its barrier */
+#define FRESH_MS 1000u /* how long a first hello waits for its barrier */
+
+/* -- slots ------------------------------------------------------------------------- */
+
+/* As many rows as a frame holds (about 90 bytes each). */
+#define SLOT_ROWS 1400u
+#define HELLO_SLOT_ROWS 64u /* leaves space for the rest of the reply */
+
+struct slots {
+    const struct store_view *view;
+    struct bytes after; /* resume after this keyring id; empty for the first page */
+    unsigned count, limit;
+    bool more;
+    Ringkeep__SlotRow row[SLOT_ROWS];
+    Ringkeep__SlotRow *pointer[SLOT_ROWS];
+    uint8_t id[SLOT_ROWS][ID_SIZE];
+    char label[SLOT_ROWS][LIMIT_LABEL + 1];
+};
+
+static enum err take_slot(void *arg, struct bytes key, const Ringkeep__AssignmentRow *assignment)
+{
+    struct slots *s = arg;
+    ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
+    assert(key.size == X509_SPKI_HASH + ID_SIZE);
+    if (s->after.size == ID_SIZE &&
+        memcmp(key.data + X509_SPKI_HASH, s->after.data, ID_SIZE) <= 0) {
+        return ERR_OK;
+    }
+    if (s->count == s->limit) {
+        s->more = true;
+        return ERR_NOTFOUND;
+    }
+    const unsigned i = s->count;
+    memcpy(s->id[i], key.data + X509_SPKI_HASH, ID_SIZE);
+    if (query_keyring(s->view, s->id[i], &keyring) != ERR_OK) {
+        return ERR_OK;
+    }
+    (void)strncpy(s->label[i], keyring->label, LIMIT_LABEL); /* the last byte is already NUL */
+    ringkeep__slot_row__init(&s->row[i]);
+    s->row[i].slot = assignment->slot;
+    s->row[i].keyring_id = wire_array(s->id[i], ID_SIZE);
+    s->row[i].label = s->label[i];
+    s->row[i].active = keyring->active;
+    s->row[i].strict = keyring->strict != 0;
+    s->pointer[i] = &s->row[i];
+    s->count++;
+    return ERR_OK;
+}
+
+/* Adds a page of the client's slots to the reply, which then points into `s`. */
+static enum err put_slots(const struct request *r, struct slots *s, Ringkeep__Reply *reply)
+{
+    const struct bytes mine = bytes_of(r->client->spki_hash, X509_SPKI_HASH);
+    TRY(query_each_assignment(s->view, mine, take_slot, s));
+    reply->n_slots = s->count;
+    reply->slots = s->pointer;
+    reply->has_more = 1;
+    reply->more = s->more;
+    return ERR_OK;
+}
+
+void op_slots(struct request *r)
+{
+    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
+    struct slots *s = request_state(r, sizeof *s, NULL);
+    if (s == NULL) {
+        return;
+    }
+    const Ringkeep__Slots *slots = r->message;
+    s->view = r->view;
+    s->limit = SLOT_ROWS;
+    s->after = slots->has_after ? wire_bytes(slots->after) : bytes_of(NULL, 0);
+    if (request_require(r, put_slots(r, s, &reply))) {
+        request_reply(r, &reply);
+    }
+}
 
 /* -- hello ----------------------------------------------------------------------- */
 
@@ -72,6 +144,27 @@ static Ringkeep__AffinityRow *fill_affinity(struct request *r, Ringkeep__Map *ma
     return group;
 }
 
+/* Adds the first slots, if the hello has waited for them and a request for them would succeed. The
+ * caller frees the result after the reply. */
+static struct slots *fill_slots(struct request *r, Ringkeep__Reply *reply)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    if (!r->confirmed || r->client->ca_retired ||
+        appliance_state_check(r->a, CORE_MEMBER) != ERR_OK ||
+        store_view_open(r->a->store, &view) != ERR_OK || client_check(r->client, view) != ERR_OK) {
+        return NULL;
+    }
+    struct slots *s = calloc(1, sizeof *s);
+    if (s != NULL) {
+        const uint64_t index = store_view_index(view);
+        r->index = index > r->index ? index : r->index;
+        s->view = view;
+        s->limit = HELLO_SLOT_ROWS;
+        (void)put_slots(r, s, reply); /* without them, the client asks again */
+    }
+    return s;
+}
+
 static void answer_hello(struct request *r, Ringkeep__CaNews *news, Ringkeep__Lineage *trust)
 {
     struct cluster_member members[LIMIT_MEMBERS];
@@ -101,13 +194,27 @@ static void answer_hello(struct request *r, Ringkeep__CaNews *news, Ringkeep__Li
     reply.cluster_id = wire_array(id, sizeof id);
     reply.has_member_id = 1;
     reply.member_id = wire_array(member, sizeof member);
+    struct slots *slots = fill_slots(r, &reply);
     request_reply(r, &reply);
+    free(slots);
+}
+
+static void on_visible(struct request *r, enum err e, uint64_t index)
+{
+    (void)index;
+    r->confirmed = e == ERR_OK;
+    request_ca_hello(r, answer_hello);
 }
 
 static void on_fresh(struct request *r, enum err e, uint64_t index)
 {
-    r->index = e == ERR_OK ? index : r->index; /* without a quorum, use the local state */
-    request_ca_hello(r, answer_hello);
+    const Ringkeep__Hello *hello = r->message;
+    r->index = e == ERR_OK ? index : r->index; /* without a majority, use the local state */
+    if (e == ERR_OK && hello->slots) {
+        request_visible_within(r, index, LIMIT_HEDGE_MS, on_visible);
+    } else {
+        request_ca_hello(r, answer_hello);
+    }
 }
 
 /* An application that has seen no state yet starts after a barrier, so it sees an assignment or
@@ -130,73 +237,6 @@ void op_hello(struct request *r)
         return;
     }
     request_barrier(r, FRESH_MS, on_fresh);
-}
-
-/* -- slots ------------------------------------------------------------------------- */
-
-/* As many rows as a frame holds (about 90 bytes each). */
-#define SLOT_ROWS 1400u
-
-struct slots {
-    struct request *r;
-    struct bytes after; /* resume after this keyring id; empty for the first page */
-    unsigned count;
-    bool more;
-    Ringkeep__SlotRow row[SLOT_ROWS];
-    Ringkeep__SlotRow *pointer[SLOT_ROWS];
-    uint8_t id[SLOT_ROWS][ID_SIZE];
-    char label[SLOT_ROWS][LIMIT_LABEL + 1];
-};
-
-static enum err take_slot(void *arg, struct bytes key, const Ringkeep__AssignmentRow *assignment)
-{
-    struct slots *s = arg;
-    ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
-    assert(key.size == X509_SPKI_HASH + ID_SIZE);
-    if (s->after.size == ID_SIZE &&
-        memcmp(key.data + X509_SPKI_HASH, s->after.data, ID_SIZE) <= 0) {
-        return ERR_OK;
-    }
-    if (s->count == SLOT_ROWS) {
-        s->more = true;
-        return ERR_NOTFOUND;
-    }
-    const unsigned i = s->count;
-    memcpy(s->id[i], key.data + X509_SPKI_HASH, ID_SIZE);
-    if (query_keyring(s->r->view, s->id[i], &keyring) != ERR_OK) {
-        return ERR_OK;
-    }
-    (void)strncpy(s->label[i], keyring->label, LIMIT_LABEL); /* the last byte is already NUL */
-    ringkeep__slot_row__init(&s->row[i]);
-    s->row[i].slot = assignment->slot;
-    s->row[i].keyring_id = wire_array(s->id[i], ID_SIZE);
-    s->row[i].label = s->label[i];
-    s->row[i].active = keyring->active;
-    s->row[i].strict = keyring->strict != 0;
-    s->pointer[i] = &s->row[i];
-    s->count++;
-    return ERR_OK;
-}
-
-void op_slots(struct request *r)
-{
-    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
-    struct slots *s = request_state(r, sizeof *s, NULL);
-    if (s == NULL) {
-        return;
-    }
-    const Ringkeep__Slots *slots = r->message;
-    s->r = r;
-    s->after = slots->has_after ? wire_bytes(slots->after) : bytes_of(NULL, 0);
-    const struct bytes mine = bytes_of(r->client->spki_hash, X509_SPKI_HASH);
-    if (!request_require(r, query_each_assignment(r->view, mine, take_slot, s))) {
-        return;
-    }
-    reply.n_slots = s->count;
-    reply.slots = s->pointer;
-    reply.has_more = 1;
-    reply.more = s->more;
-    request_reply(r, &reply);
 }
 
 /* -- challenge ------------------------------------------------------------------------ */
@@ -271,135 +311,6 @@ void op_challenge(struct request *r)
         return;
     }
     ask_challenge(r, on_first_challenge);
-}
-
-/* -- open -------------------------------------------------------------------------------- */
-
-struct open_op {
-    bool barrier_done;
-    uint8_t keyring_id[ID_SIZE];
-    uint64_t version; /* version of the record sent to the core */
-};
-
-static void open_again(struct request *r);
-
-static void on_seen(struct request *r, enum err e, uint64_t index)
-{
-    (void)index;
-    if (e != ERR_OK) {
-        request_fail(r, ERR_TICKET_LATE);
-        return;
-    }
-    open_again(r);
-}
-
-/* For a keyring's first session, marks the record as synced: no worker can have older policies. */
-static void note_shown(struct request *r)
-{
-    const struct open_op *op = r->state;
-    struct session_keyring *k = sessions_keyring(r->a->sessions, op->keyring_id);
-    if (k != NULL && k->sessions == 1 && k->strict_sync.version == 0) {
-        k->strict_sync.version = op->version;
-    }
-}
-
-static void on_opened(struct request *r, enum err e, const struct core_reply *core)
-{
-    const Ringkeep__Open *open = r->message;
-    struct open_op *op = r->state;
-    Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
-    uint64_t id = 0;
-    unsigned role = ROLE_PUBLIC;
-    if (e == ERR_TICKET_LATE && !op->barrier_done) {
-        op->barrier_done = true;
-        request_await_confirmed(r, cluster_barrier, 0, on_seen);
-        return;
-    }
-    if (e == ERR_PED_INACTIVE && r->client->minor < MINOR_OF_FAILOVER) {
-        e = ERR_TICKET_EXPIRED;
-    }
-    if (e == ERR_OK && open->has_ticket) {
-        role = core->section[CORE_OUT(OPEN, role)].size == 1
-                   ? core->section[CORE_OUT(OPEN, role)].data[0]
-                   : ROLE_PUBLIC;
-        e = role == ROLE_PUBLIC || role >= ROLE_COUNT ? ERR_PROTOCOL : ERR_OK;
-    }
-    if (e == ERR_OK && !server_live(r->client->conn)) {
-        sessions_close_handle(r->a->sessions, core->number);
-        e = ERR_CANCELLED;
-    } else if (e == ERR_OK) {
-        e = sessions_add(r->a->sessions, &r->client->sessions, op->keyring_id, core->number, role,
-                         &id);
-    }
-    if (!request_require(r, e)) {
-        return;
-    }
-    note_shown(r);
-    if (core->section[CORE_OUT(OPEN, accept)].size > 0) {
-        r->client->sessions.rows[r->client->sessions.count - 1].stc = true; /* the new session */
-        reply.has_stc = 1;
-        reply.stc = wire_data(core->section[CORE_OUT(OPEN, accept)]);
-    }
-    reply.has_session = 1;
-    reply.session = id;
-    request_reply(r, &reply);
-}
-
-/* Has the core open the session with the record from `view`. May rerun after a barrier. */
-static void open_in(struct request *r, const struct store_view *view)
-{
-    const Ringkeep__Open *open = r->message;
-    struct open_op *op = r->state;
-    ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
-    if (!request_require(r, query_keyring(view, op->keyring_id, &keyring))) {
-        return;
-    }
-    const struct bytes spki = bytes_of(r->client->spki_hash, X509_SPKI_HASH);
-    op->version = keyring->version;
-    struct core_request q = { .command = CORE_OPEN_PUBLIC };
-    if (open->has_ticket) {
-        q.command = CORE_OPEN;
-        q.section[CORE_IN(OPEN, ticket)] = wire_bytes(open->ticket);
-        q.section[CORE_IN(OPEN, record)] = wire_bytes(keyring->record);
-        q.section[CORE_IN(OPEN, client)] = spki;
-        q.section[CORE_IN(OPEN, hello)] = wire_bytes(open->stc);
-        rollover_login(r->a, view, keyring, &q);
-    } else {
-        q.section[CORE_IN(OPEN_PUBLIC, record)] = wire_bytes(keyring->record);
-        q.section[CORE_IN(OPEN_PUBLIC, client)] = spki;
-    }
-    request_core(r, &q, on_opened);
-}
-
-static void open_again(struct request *r)
-{
-    const struct open_op *op = r->state;
-    STORE_VIEW_SCOPED *view = NULL;
-    if (!request_require(r, op_view(r, op->keyring_id, &view))) {
-        return;
-    }
-    open_in(r, view);
-}
-
-void op_open(struct request *r)
-{
-    const Ringkeep__Open *open = r->message;
-    if (open->has_ticket && open->ticket.len != BLOB_TICKET_SIZE) {
-        request_fail(r, ERR_MALFORMED);
-        return;
-    }
-    if (open->has_stc && cluster_version(r->a->cluster) < COMMAND_WITH_ANNEX) {
-        request_fail(r, ERR_RELEASE);
-        return;
-    }
-    struct open_op *op = request_state(r, sizeof *op, NULL);
-    if (op == NULL) {
-        return;
-    }
-    if (!request_require(r, wire_copy(open->keyring_id, op->keyring_id, ID_SIZE))) {
-        return;
-    }
-    open_in(r, r->view);
 }
 
 /* -- refresh, close, random ------------------------------------------------------------- */

@@ -99,6 +99,22 @@ static bool rate_passes(struct request *r, const struct query_uses *uses)
     return e == ERR_OK && wait_ms == 0;
 }
 
+bool strict_view_passes(struct request *r, const struct query_uses *uses)
+{
+    if (uses->strict == POLICY_STRICT_NONE) {
+        if (!is_fresh_enough(r, uses)) {
+            request_fail(r, ERR_STALE);
+            return false;
+        }
+        return true;
+    }
+    if (!r->confirmed && !cluster_may_use_keys(r->a->cluster, uses->strict, r->shown)) {
+        dispatch_confirm(r);
+        return false;
+    }
+    return true;
+}
+
 bool strict_passes(struct request *r, const struct store_view *view)
 {
     struct query_uses uses;
@@ -117,18 +133,8 @@ bool strict_passes(struct request *r, const struct store_view *view)
     if (uses.partition && !r->in_partition && !rate_passes(r, &uses)) {
         return false;
     }
-    if (uses.strict == POLICY_STRICT_NONE) {
-        if (!is_fresh_enough(r, &uses)) {
-            request_fail(r, ERR_STALE);
-            return false;
-        }
-        return true;
-    }
-    if (!r->confirmed && !cluster_may_use_keys(r->a->cluster, uses.strict, r->shown)) {
-        dispatch_confirm(r);
-        return false;
-    }
-    return core_passes(r, view);
+    return strict_view_passes(r, &uses) &&
+           (uses.strict == POLICY_STRICT_NONE || core_passes(r, view));
 }
 
 /* -- becoming strict ----------------------------------------------------------------- */

@@ -12,6 +12,8 @@
 /* Returns true if the request may proceed in this view. Otherwise it has failed or will be
  * dispatched again, and the caller must not touch it. */
 bool strict_passes(struct request *r, const struct store_view *view) MUST_USE;
+/* Like strict_passes, but only checks that the view is current enough for this keyring. */
+bool strict_view_passes(struct request *r, const struct query_uses *uses) MUST_USE;
 /* Notes the record version in the core's RECORD_SEEN reply for the session's keyring. */
 void strict_note_seen(struct request *r, const struct core_reply *core);
 /* Waits until every member has applied the command at `index`, which made the keyring strict. Calls

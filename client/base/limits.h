@@ -64,6 +64,7 @@
 #define LIMIT_SILENCE_MS 1000u      /* timeout for a member's host to acknowledge TCP data */
 #define LIMIT_PING_MS 200u          /* silence before a ping; the first pause between dials */
 #define LIMIT_PING_TIMEOUT_MS 1200u /* timeout of a ping, if another member can serve */
+#define LIMIT_LOGOUT_MS 200u        /* wait for a logout's confirmation before disconnecting */
 #define LIMIT_LOOKUP_MS 1000u       /* DNS timeout per server, if another member can serve */
 #define LIMIT_SLOT_EVENT_MS 5000u   /* polling interval of C_WaitForSlotEvent */
 #define LIMIT_HEDGE_WRITE_MS 2000u  /* delay before a write also goes to a second member */

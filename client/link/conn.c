@@ -528,7 +528,7 @@ struct client_session *client_conn_session(struct client_conn *c, const uint8_t 
     return NULL;
 }
 
-static bool is_needed(const struct client_conn *c, const struct client_session *s)
+bool client_conn_needs(const struct client_conn *c, const struct client_session *s)
 {
     bool needed = false;
     for (unsigned i = 0; i < LIMIT_REQUESTS_PER_CONNECTION && !needed; i++) {
@@ -542,7 +542,7 @@ struct client_session *client_conn_idle_session(struct client_conn *c)
     struct client_session *oldest = NULL;
     for (size_t i = 0; i < c->session_count; i++) {
         struct client_session *s = &c->sessions[i];
-        if ((oldest == NULL || s->used < oldest->used) && !is_needed(c, s)) {
+        if ((oldest == NULL || s->used < oldest->used) && !client_conn_needs(c, s)) {
             oldest = s;
         }
     }

@@ -146,6 +146,8 @@ void client_conn_abandon(struct client_conn *c); /* after fork: closes and sends
 
 struct client_session *client_conn_session(struct client_conn *c,
                                            const uint8_t keyring_id[ID_SIZE]);
+/* Whether a pending request uses the session. */
+bool client_conn_needs(const struct client_conn *c, const struct client_session *s);
 /* The least recently used session that no pending request needs, or NULL. */
 struct client_session *client_conn_idle_session(struct client_conn *c);
 /* Stores a session, replacing any other session for the same keyring. */

@@ -40,7 +40,25 @@ enum err client_hello_put(struct ringkeep_client *c, struct client_conn *conn)
 {
     Ringkeep__Hello hello;
     fill(c, &hello);
+    hello.has_slots = hello.slots = !hello.has_min_index;
     return client_mux_send(c, conn, FRAME_HELLO, &hello, &conn->greeting);
+}
+
+Ringkeep__Reply *client_hello_slots(struct ringkeep_client *c,
+                                    struct client_conn *conn,
+                                    uint64_t since_ms,
+                                    struct message_arena **arena)
+{
+    Ringkeep__Reply *reply = NULL;
+    client_lock(c);
+    if (conn->greeting.arena != NULL && conn->dialed_ms >= since_ms &&
+        conn->greeting.reply->index >= c->index) {
+        reply = conn->greeting.reply;
+        *arena = conn->greeting.arena;
+        conn->greeting.arena = NULL;
+    }
+    client_unlock(c);
+    return reply;
 }
 
 static void learn(struct ringkeep_client *c, struct client_conn *conn, const Ringkeep__Reply *reply)
@@ -53,7 +71,7 @@ static void learn(struct ringkeep_client *c, struct client_conn *conn, const Rin
     const uint64_t gone = reply->map == NULL ? 0 : client_pool_take_map(c, member, reply->map);
     for (unsigned i = 0; i < CLIENT_MEMBERS; i++) {
         if ((gone >> i & 1) != 0) {
-            client_mux_retire(c, i, NULL); /* the new map freed its table entry */
+            client_mux_retire(c, i); /* the new map freed its table entry */
         }
     }
 }

@@ -6,7 +6,8 @@
 
 #include "client/link/state.h"
 
-#define CLIENT_MINOR_OF_TRUST 5u /* first minor version with Hello.trust and Hello.ping */
+#define CLIENT_MINOR_OF_TRUST 5u     /* first minor version with Hello.trust and Hello.ping */
+#define CLIENT_MINOR_OF_SHORTCUTS 5u /* first minor version with Login.open and KeyringRoles */
 
 struct Ringkeep__Hello;
 
@@ -18,6 +19,12 @@ enum err client_hello_ping(struct ringkeep_client *c, struct client_conn *conn) 
 enum err client_hello_put(struct ringkeep_client *c, struct client_conn *conn) MUST_USE;
 /* Processes the hello reply. Returns ERR_IDENTITY and sets conn->why for a wrong cluster. */
 enum err client_hello_take(struct ringkeep_client *c, struct client_conn *conn) MUST_USE;
+/* Hands over the hello's reply if it has a page of slots that is as current as a request made at
+ * since_ms would return. Otherwise returns NULL. Takes the client's lock. */
+struct Ringkeep__Reply *client_hello_slots(struct ringkeep_client *c,
+                                           struct client_conn *conn,
+                                           uint64_t since_ms,
+                                           struct message_arena **arena);
 /* Sends another hello to get the newest map, without waiting for it. */
 enum err client_hello_ask(struct ringkeep_client *c, struct client_conn *conn) MUST_USE;
 

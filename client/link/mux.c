@@ -255,7 +255,9 @@ static enum err finish_hello(struct ringkeep_client *c, struct client_conn *conn
     conn->ready = true;
     c->members[conn->member].timeouts = 0;
     keep_session(c, conn);
-    message_drop(&conn->greeting.arena);
+    if (!conn->greeting.reply->has_more) { /* otherwise it stays for client_hello_slots */
+        message_drop(&conn->greeting.arena);
+    }
     client_pool_worked(c, conn->member);
     client_mux_notify_changed(c);
     return ERR_OK;
@@ -773,14 +775,16 @@ void client_mux_probe(struct ringkeep_client *c, unsigned member)
     }
 }
 
-void client_mux_retire(struct ringkeep_client *c, unsigned member, const uint8_t *keyring_id)
+void client_mux_retire(struct ringkeep_client *c, unsigned member)
 {
     for (struct client_conn *conn = c->mux.all; conn != NULL; conn = conn->next_all) {
-        const bool meant = member == CLIENT_MEMBERS || conn->member == member;
-        conn->retired =
-            conn->retired ||
-            (meant && (keyring_id == NULL || client_conn_session(conn, keyring_id) != NULL));
+        conn->retired = conn->retired || conn->member == member;
     }
+    client_mux_sweep(c);
+}
+
+void client_mux_sweep(struct ringkeep_client *c)
+{
     c->mux.needs_sweep = true;
     if (!c->mux.reading) {
         sweep_connections(c);

@@ -73,9 +73,10 @@ void client_mux_release(struct ringkeep_client *c, struct client_conn *conn);
 void client_mux_probe(struct ringkeep_client *c, unsigned member);
 /* Closes a connection after a protocol violation, failing all requests on it. */
 void client_mux_break(struct ringkeep_client *c, struct client_conn *conn, enum err e);
-/* Stops new calls on a member's connections, which close when their calls finish. With keyring_id,
- * affects only connections with a session of that keyring. CLIENT_MEMBERS means all members. */
-void client_mux_retire(struct ringkeep_client *c, unsigned member, const uint8_t *keyring_id);
+/* Stops new calls on a member's connections, which close when their calls finish. */
+void client_mux_retire(struct ringkeep_client *c, unsigned member);
+/* Closes the retired connections that no call uses, or has the reading thread do so. */
+void client_mux_sweep(struct ringkeep_client *c);
 void client_mux_notify_changed(
     struct ringkeep_client *c); /* wakes calls that lack a connection or session */
 

@@ -9,6 +9,7 @@
 #include "base/random.h"
 #include "client.pb-c.h"
 #include "proto/wire.h"
+#include "client/base/limits.h"
 #include "client/link/hedge.h"
 #include "client/stc/channel.h"
 
@@ -86,7 +87,7 @@ static enum err refresh(struct ringkeep_client *c,
     return client_mux_send_detached(c, conn, FRAME_REFRESH, &m, &late);
 }
 
-/* -- opening ------------------------------------------------------------------------ */
+/* -- closing ------------------------------------------------------------------------ */
 
 static Ringkeep__Close close_of(const struct client_session *s)
 {
@@ -94,6 +95,94 @@ static Ringkeep__Close close_of(const struct client_session *s)
     m.session = s->number;
     return m;
 }
+
+/* If the member refused to close a session, closing the connection ends it instead. */
+static enum err take_closed(struct ringkeep_client *c,
+                            struct client_conn *conn,
+                            const struct client_session *about,
+                            const Ringkeep__Reply *reply)
+{
+    (void)about;
+    if (reply->error != ERR_OK && reply->error != ERR_LOGIN_REQUIRED) {
+        conn->retired = c->mux.needs_sweep = true;
+    }
+    client_mux_notify_changed(c);
+    return ERR_OK;
+}
+
+static void send_close(struct ringkeep_client *c,
+                       struct client_conn *conn,
+                       const struct client_session *s)
+{
+    const Ringkeep__Close m = close_of(s);
+    const struct client_late late = { .take = take_closed, .about = *s };
+    if (client_mux_send_detached(c, conn, FRAME_CLOSE, &m, &late) != ERR_OK) {
+        conn->retired = c->mux.needs_sweep = true;
+    }
+}
+
+/* Removes the keyring's session, if any, from the connection's table and from the member. */
+static void drop_session(struct ringkeep_client *c,
+                         struct client_conn *conn,
+                         const uint8_t keyring_id[ID_SIZE])
+{
+    const struct client_session *s = client_conn_session(conn, keyring_id);
+    if (s != NULL && s->number != 0) {
+        send_close(c, conn, s);
+    }
+    client_conn_forget_session(conn, keyring_id);
+}
+
+/* Whether an outstanding reply leaves it open if the member holds a session of the keyring. */
+static bool is_unsettled(const struct client_conn *conn, const uint8_t keyring_id[ID_SIZE])
+{
+    for (unsigned i = 0; i < conn->late_count && !conn->broken && !conn->retired; i++) {
+        if (conn->late[i].take != NULL && id_equal(conn->late[i].about.keyring_id, keyring_id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static struct client_conn *find_unsettled(struct ringkeep_client *c,
+                                          const uint8_t keyring_id[ID_SIZE])
+{
+    struct client_conn *conn = c->mux.all;
+    while (conn != NULL && !is_unsettled(conn, keyring_id)) {
+        conn = conn->next_all;
+    }
+    return conn;
+}
+
+void client_session_logout(struct ringkeep_client *c, const uint8_t keyring_id[ID_SIZE])
+{
+    struct client_sleeper sleeper = { .event = -1, .starved = true };
+    struct client_conn *conn = NULL;
+    client_update_clock(c);
+    for (conn = c->mux.all; conn != NULL; conn = conn->next_all) {
+        const struct client_session *s = client_conn_session(conn, keyring_id);
+        if (s == NULL || s->serial == 0) {
+            continue;
+        }
+        if (s->number == 0 || client_conn_needs(conn, s) || conn->retired ||
+            conn->users + conn->late_count >= CLIENT_CONN_REQUESTS) {
+            conn->retired = true; /* lets the calls in flight finish first */
+        } else {
+            drop_session(c, conn, keyring_id);
+        }
+    }
+    const uint64_t until_ms = c->now_ms + LIMIT_LOGOUT_MS;
+    while ((conn = find_unsettled(c, keyring_id)) != NULL) {
+        if (c->now_ms >= until_ms || c->members[conn->member].failures > 0) {
+            conn->retired = true;
+        } else {
+            client_mux_wait(c, &sleeper, until_ms);
+        }
+    }
+    client_mux_sweep(c);
+}
+
+/* -- opening ------------------------------------------------------------------------ */
 
 /* Caches a newly opened session, or closes it if it is a duplicate or its login has ended. */
 static enum err take_session(struct ringkeep_client *c,
@@ -108,24 +197,56 @@ static enum err take_session(struct ringkeep_client *c,
     }
     s.number = reply->session;
     s.used = conn->request;
-    const Ringkeep__Close m = close_of(&s);
     const struct client_keyring *k = client_keyring_find(c, s.keyring_id, false);
     /* The STC handshake of an abandoned attempt cannot be completed. */
     const bool usable = !c->config.stc || s.serial == 0 || s.channel != NULL;
     const bool wanted = usable && (k == NULL ? 0 : k->login.serial) == s.serial &&
                         (have == NULL || have->number == 0);
     client_mux_notify_changed(c);
-    return wanted && client_conn_keep_session(conn, &s) == ERR_OK
-               ? ERR_OK
-               : client_mux_send_detached(c, conn, FRAME_CLOSE, &m, NULL);
+    if (!wanted || client_conn_keep_session(conn, &s) != ERR_OK) {
+        send_close(c, conn, &s);
+    }
+    return conn->broken ? ERR_UNREACHABLE : ERR_OK;
+}
+
+void client_session_adopt(struct client_call *call,
+                          const uint8_t keyring_id[ID_SIZE],
+                          uint64_t serial,
+                          const Ringkeep__Reply *reply)
+{
+    struct ringkeep_client *c = call->client;
+    struct client_conn *conn = call->first.conn;
+    struct client_session s = { .number = reply->session, .serial = serial };
+    if (reply->session == 0) {
+        return;
+    }
+    memcpy(s.keyring_id, keyring_id, ID_SIZE);
+    client_lock(c);
+    const struct client_session *have = client_conn_session(conn, keyring_id);
+    if (login_of(c, &s) == NULL || conn->session_count >= SESSIONS_KEPT) {
+        send_close(c, conn, &s);
+    } else {
+        if (have != NULL && have->serial != serial) {
+            drop_session(c, conn, keyring_id);
+        }
+        (void)take_session(c, conn, &s, reply);
+    }
+    client_mux_flush(c);
+    client_unlock(c);
 }
 
 void client_session_leave(struct ringkeep_client *c, struct client_try *t)
 {
     client_stc_release(&t->channel);
+    if (t->slot.conn != NULL && t->slot.type == FRAME_LOGIN && !t->slot.done) {
+        t->conn->retired = c->mux.needs_sweep = true; /* the login may yet open a session */
+    }
     if (t->slot.conn == NULL || t->slot.type != FRAME_OPEN) {
         client_mux_forget(c, &t->slot, NULL);
         return;
+    }
+    if (t->slot.reply != NULL) { /* it arrived, but the attempt did not take the session */
+        (void)take_session(c, t->conn, &t->session, t->slot.reply);
     }
     const struct client_late late = { .take = take_session, .about = t->session };
     const struct client_session *have = client_conn_session(t->conn, t->session.keyring_id);
@@ -177,13 +298,7 @@ static enum err request_session(struct client_call *call, struct client_try *t)
 {
     struct ringkeep_client *c = call->client;
     struct client_session old;
-    const struct client_session *have = client_conn_session(t->conn, t->session.keyring_id);
-    if (have != NULL) { /* left over from an earlier login */
-        const Ringkeep__Close m = close_of(have);
-        const bool open = have->number != 0;
-        client_conn_forget_session(t->conn, t->session.keyring_id);
-        TRY(open ? client_mux_send_detached(c, t->conn, FRAME_CLOSE, &m, NULL) : ERR_OK);
-    }
+    drop_session(c, t->conn, t->session.keyring_id); /* left over from an earlier login */
     if (evict_oldest(t->conn, &old)) {
         const Ringkeep__Close m = close_of(&old);
         return client_try_ask(call, t, FRAME_CLOSE, &m);
@@ -201,7 +316,7 @@ static enum err take_answer(struct client_call *call, struct client_try *t)
     }
     const bool answered = t->slot.done && t->slot.error == ERR_OK;
     if (answered && !opens) {
-        e = ERR_OK;
+        e = take_closed(c, t->conn, NULL, t->slot.reply);
     } else if (answered && e == ERR_OK && !t->slot.reply->has_session) {
         e = ERR_PROTOCOL;
         client_mux_break(c, t->conn, e);
@@ -209,7 +324,10 @@ static enum err take_answer(struct client_call *call, struct client_try *t)
         struct client_session opened = t->session;
         opened.channel = t->channel;
         e = t->channel != NULL ? client_stc_accept(c, t) : ERR_OK;
-        e = e == ERR_OK ? take_session(c, t->conn, &opened, t->slot.reply) : e;
+        if (e == ERR_OK) {
+            e = take_session(c, t->conn, &opened, t->slot.reply);
+            t->slot.reply = NULL;
+        }
     } else if (answered && t->session.serial != 0 &&
                (e == ERR_TICKET_EXPIRED || e == ERR_LOGIN_REQUIRED)) {
         void_ticket(c, &t->session);
@@ -274,10 +392,14 @@ bool client_session_again(struct client_call *call, enum err *e)
          (*e != ERR_STC_CHANNEL || t->conn->broken))) {
         return false;
     }
-    /* The member no longer holds the session: its core restarted, or dropped it. */
+    /* The member no longer holds the session: its core restarted, or dropped it. A public
+     * session that lacked a login gets the same error, but remains until it is closed. */
     const struct client_session *have = client_conn_session(t->conn, r->keyring_id);
     const bool known = have != NULL; /* otherwise it was evicted */
     if (known && have->number == t->session.number) {
+        if (have->serial != 0 || !client_conn_needs(t->conn, have)) {
+            send_close(c, t->conn, have);
+        }
         client_conn_forget_session(t->conn, r->keyring_id);
     }
     r->sent -= call->lost ? 0 : 1;

@@ -192,12 +192,12 @@ CK_RV p11_Logout(CK_SESSION_HANDLE session)
     P11_ENTER(s, session);
     p11_lock();
     const bool was = s->slot->logged_in;
-    s->slot->logged_in = false;
-    p11_objects_clear(s->slot, true);
-    p11_unlock();
     if (was) {
-        (void)ringkeep_logout(p11_client(), s->slot->info.keyring_id);
+        p11_slot_logout(s->slot);
+    } else {
+        p11_objects_clear(s->slot, true);
     }
+    p11_unlock();
     return was ? CKR_OK : CKR_USER_NOT_LOGGED_IN;
 }
 

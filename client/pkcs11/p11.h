@@ -51,10 +51,10 @@ struct p11_bounds {
 
 struct p11_slot {
     struct ringkeep_slot info;
-    bool logged_in, logging_in;
-    uint64_t login;           /* counts logins */
-    struct p11_pins pins;     /* cached from the cluster */
-    struct p11_bounds bounds; /* cached; valid if policies_known */
+    bool logged_in, logging_in; /* logging_in is also set during a logout */
+    uint64_t login;             /* counts logins */
+    struct p11_pins pins;       /* cached from the cluster */
+    struct p11_bounds bounds;   /* cached; valid if policies_known */
     bool policies_known;
     unsigned role;
     struct p11_object *objects; /* sorted by handle */
@@ -206,6 +206,8 @@ static inline void p11_session_left(struct p11_session **s)
 /* With the lock, which it releases meanwhile: fetches the PIN status, or returns the last known
  * one. */
 struct p11_pins p11_slot_pins(struct p11_slot *slot);
+/* Ends the slot's current login. Call with the lock, which is released meanwhile. */
+void p11_slot_logout(struct p11_slot *slot);
 /* Without the lock: converts the cluster's error for the application. Logs the slot out if its
  * login has ended. */
 CK_RV p11_session_rv(struct p11_session *s, int error);

@@ -103,19 +103,25 @@ void p11_sessions_end(struct p11_slot *slot)
     }
 }
 
-static void logout_if_idle(struct p11_slot *slot)
+void p11_slot_logout(struct p11_slot *slot)
 {
-    if (slot->sessions > 0 || !slot->logged_in) {
-        return;
-    }
     struct ringkeep_client *client = p11_client();
     slot->logged_in = false;
+    slot->logging_in = true; /* or this logout could end another thread's new login */
     p11_objects_clear(slot, true);
     p11_busy();
     p11_unlock();
     (void)ringkeep_logout(client, slot->info.keyring_id);
     p11_lock();
+    slot->logging_in = false;
     p11_idle();
+}
+
+static void logout_if_idle(struct p11_slot *slot)
+{
+    if (slot->sessions == 0 && slot->logged_in) {
+        p11_slot_logout(slot);
+    }
 }
 
 /* Like find, but waits until no other thread uses the session or C_Finalize begins. */

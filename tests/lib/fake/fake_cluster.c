@@ -89,6 +89,8 @@ static void on_hello(struct fake_member *m, struct answer *a)
     a->map.n_members = c->in_map;
     a->map.members = a->map_pointer;
     a->reply.map = &a->map;
+    a->reply.has_minor = c->minor != 0;
+    a->reply.minor = c->minor;
     set(&a->reply.has_cluster_id, &a->reply.cluster_id, c->cluster_id, ID_SIZE);
     set(&a->reply.has_member_id, &a->reply.member_id, m->member_id, ID_SIZE);
 }
@@ -134,6 +136,8 @@ static enum err on_login(struct fake_member *m,
     } else {
         random_fill(random_system(), c->ticket, sizeof(c->ticket));
         c->ticket_good = true;
+        a->reply.has_session = q->open;
+        a->reply.session = q->open ? ++c->next_session * 2 + 1 : 0;
         set(&a->reply.has_ticket, &a->reply.ticket, c->ticket, sizeof(c->ticket));
     }
     c->logins++;

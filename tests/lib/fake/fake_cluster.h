@@ -85,6 +85,7 @@ struct fake_cluster {
     bool ticket_good;
     bool release_1; /* cores sign no membership list and know only one password purpose */
     bool key_again; /* a password change invalidates earlier logins */
+    unsigned minor; /* the protocol version that members report */
     unsigned logins;
     uint64_t next_session;
     struct fake_object object[FAKE_OBJECTS];

@@ -146,7 +146,7 @@ Test(client_login, a_member_of_another_epoch_is_refused_while_the_cluster_serves
     struct client_sleeper sleeper = { .event = -1 };
     struct client_conn *conn = NULL;
     client_lock(c);
-    client_mux_retire(c, 1, NULL);
+    client_mux_retire(c, 1);
     cr_assert_eq(client_mux_take(c, 1, false, &conn), ERR_OK);
     while (!conn->ready && !conn->broken) {
         client_mux_wait(c, &sleeper, c->now_ms + 10);
