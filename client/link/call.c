@@ -284,7 +284,7 @@ static enum err give_up(struct client_call *call)
 {
     if (call->kept == ERR_SEALED && call->unanswered) {
         client_text_set("a member is sealed (not authorized), and others did not respond in time; "
-                        "start them, or have the CO run ringkeep cluster authorize on it");
+                        "start them, or have the CO run ringkeep cluster unseal on it");
     } else if (call->kept_cause) {
         client_text_set("%s", call->kept_text);
     } else if (call->kept_text != NULL && call->kept_text[0] != '\0') {
