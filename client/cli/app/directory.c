@@ -14,6 +14,8 @@
 #include "client/cli/app/app.h"
 #include "client/config.h"
 
+#define TEMPORARY ".ringkeep-" /* what base/file.h leaves if the process is killed */
+
 static const char *const files[] = { "pin",         "ringkeep.conf", "client.key",
                                      "client.crt",  "client.spki",   "ca.crt",
                                      "login.state", "java.cfg",      NULL };
@@ -42,6 +44,9 @@ static enum err check_entry(const void *arg, int directory, const char *name)
 {
     const struct app *app = arg;
     (void)directory;
+    if (strncmp(name, TEMPORARY, strlen(TEMPORARY)) == 0) {
+        return ERR_OK;
+    }
     for (const char *const *f = files; *f != NULL; f++) {
         if (strncmp(name, *f, strlen(*f)) == 0) {
             return ERR_OK;
