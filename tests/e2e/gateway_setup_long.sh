@@ -120,7 +120,8 @@ mv tls.key gateway2
 t "setup refuses a certificate for another name" refused_text 2 'not valid for localhost' setup gateway2 --address localhost --no-start
 t "an existing keyring needs its password" refused_text 1 pin-file setup "${second[@]}"
 t "a wrong keyring password is refused" refused 1 setup "${second[@]}" --pin-file "$(pin demo)"
-t "the second gateway is set up" setup "${second[@]}" --pin-file gateway/transit.pin
+t "the second gateway is set up through a relay" gateway "${second[@]}" setup --pin-file gateway/transit.pin \
+    --via "$BUILD/ringkeep --socket m1/ctl/admin.sock relay" --pins secrets/cores
 CA=gateway2/ca.crt PORT=$((port + 10)) t "the application works there" api shop transit/decrypt/shop "$sealed"
 
 # -- removing --

@@ -140,7 +140,7 @@ on m1 sh -c 'echo "192.0.2.1 gateway.example.com" >>/etc/hosts'
 t "the gateway's package is installed" on m1 sh -c "cd /packages/1 && $(page "apt-get install ./ringkeep-gateway_")"
 for block in "ringkeep-gateway setup" "ringkeep app add shop --transit" "curl -sS -H @shop/header"; do types m1 "$block"; done
 t "the first transit application encrypts" grep vault:v1: "$DIR/typed"
-t "systemd runs the gateway, also after a reboot" on m1 sh -c 'systemctl is-active ringkeep-gateway && systemctl is-enabled ringkeep-gateway'
+t "the gateway's service is active and enabled" on m1 sh -c 'systemctl is-active ringkeep-gateway && systemctl is-enabled ringkeep-gateway'
 t "a repeated gateway setup needs no password" on m1 sh -c 'ringkeep-gateway setup </dev/null'
 t "root's commands leave the gateway no file that it cannot read" prints_nothing on m1 find /var/lib/ringkeep-gateway ! -user ringkeep-gateway
 
