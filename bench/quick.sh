@@ -12,7 +12,7 @@
 . "$here/bench/stream.sh"
 # shellcheck source=bench/writes.sh
 . "$here/bench/writes.sh"
-[ -n "${FIGURES:-}" ] || SCENARIOS=${SCENARIOS-stream release busy login writes unbatched fairness threads}
+[ -n "${FIGURES:-}" ] || SCENARIOS=${SCENARIOS-applications stream release busy login writes unbatched fairness threads}
 FIGURES=${FIGURES:-$(works | cut -d" " -f1)}
 p11_goals=([1]=ratio:1.0 [4]=ratio:1.5 [16]=ratio:3.0)
 
@@ -24,8 +24,9 @@ for name in $FIGURES; do figure "$name"; done
 for scenario in ${SCENARIOS:-}; do
     case $scenario in
     stream | release | fairness | login | unbatched | threads) "${scenario}_figure" ;;
+    applications) BASE=$((BASE + 100)) "$here/bench/applications.sh" ;;
     busy) busy_figure 2 ratio:0.7; busy_figure 8 ratio:0.5 ;;
     writes) write_figures ;;
-    *) fail "unknown scenario '$scenario'; use stream, release, busy, login, writes, unbatched, fairness or threads, in this order" ;;
+    *) fail "unknown scenario '$scenario'; use applications, stream, release, busy, login, writes, unbatched, fairness or threads, in this order" ;;
     esac
 done
