@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Sets the passwords of a new application's keyring for REST and the console, which are not its
  * clients. The passwords arrive sealed, and the core checks them as it does a client's. Only an
- * empty keyring is served, so that an account cannot lock anybody out of keys. Loop thread. */
+ * unused keyring is served, so that an account cannot lock anybody out of keys. Loop thread. */
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/command/keyring_login.h"
@@ -63,6 +63,29 @@ static void open_session(struct admin_request *r)
 
 /* -- the login -- */
 
+struct client_search {
+    const struct store_view *view;
+    const uint8_t *keyring_id;
+};
+
+static enum err stop_if_assigned(void *arg, struct bytes key, const Ringkeep__ClientRow *row)
+{
+    const struct client_search *x = arg;
+    (void)row;
+    return query_assigned(x->view, key.data, x->keyring_id) == ERR_OK ? ERR_EXISTS : ERR_OK;
+}
+
+/* An empty keyring may still serve session keys or blobs. */
+static bool is_unused(const struct admin_request *r, const Ringkeep__KeyringRow *row)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    if (row->object_count > 0 || row->has_quota || store_view_open(r->a->store, &view) != ERR_OK) {
+        return false;
+    }
+    struct client_search x = { view, row->keyring_id.data };
+    return query_each_client(view, bytes_of(NULL, 0), stop_if_assigned, &x) == ERR_OK;
+}
+
 static void log_in(struct admin_request *r)
 {
     const struct admin_keyring_login *l = r->state;
@@ -70,9 +93,9 @@ static void log_in(struct admin_request *r)
     if (!read_keyring(r, &row)) {
         return;
     }
-    if (row->object_count > 0) {
+    if (!is_unused(r, row)) {
         admin_fail(r, ERR_REFUSED,
-                   "the keyring holds objects, so only its clients can set passwords: run ringkeep "
+                   "the keyring is in use, so only its clients can set passwords: run ringkeep "
                    "app add on the command line");
         return;
     }

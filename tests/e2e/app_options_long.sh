@@ -98,7 +98,18 @@ mounted() {
     grep -x '  name: ringkeep-my-pod' pod.yaml && is "$(stat -c %a pod.yaml)" 600 && signs mount My_Pod
 }
 t "a Secret holds all that a pod needs" mounted
+t "an application that shares a password gets a Secret" add api --keyring web --kubernetes api.yaml
+t "the other application does not replace it" refused_text 6 'is not a Secret with this' add web --kubernetes api.yaml
+printf -- '---\nkind: Deployment\n' >>pod.yaml
+t "an extended manifest is kept" refused_text 6 'or was edited' add My_Pod --kubernetes pod.yaml
+t "a client is registered by hand" admin m1 client register legacy --out legacy "${po[@]}"
+t "its role is not changed by default" refused_text 6 'a client that logs in as the KRCO' add legacy
 if [ "$(id -u)" -eq 0 ]; then
+    ln -s empty planted && chown -h nobody planted
+    for place in planted planted/ planted/below 'planted/ --transit'; do
+        read -ra words <<<"$place"
+        t "--out $place is not followed" refused_text 2 'is a symbolic link of another user' app add linked --owner nobody --out "${words[@]}"
+    done
     chown nobody web/pin
     t "an interrupted handover resumes" add web --owner nobody
     t "all files have the new owner" prints_nothing find web ! -user nobody

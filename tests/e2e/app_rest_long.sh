@@ -47,6 +47,7 @@ for round in first second; do
     t "the client is registered and assigned a $round time" refused_text 0 certificate post app add web web/client.spki "${po[@]}"
 done
 t "it is shown" is "$(api 'app/show?client=web' | jq -r '.rows[0].keyring')" "$id"
+t "an assigned keyring is left to its clients" refused_text 22 'only its clients can set passwords' change wrong initial user "$id"
 t "both passwords work" add web --key tls --officer-file "$(pin officer)" --pin-file "$(pin user)"
 t "a keyring with keys is left to its clients" refused_text 22 'only its clients can set passwords' change wrong initial user "$id"
 t "the refusal costs no attempt" unspent web

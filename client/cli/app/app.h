@@ -59,12 +59,19 @@ enum err app_directory_check(struct app *app) MUST_USE;
 /* Writes the role, the program's configuration and the Secret, and then obeys --owner. */
 enum err app_directory_finish(struct app *app) MUST_USE;
 enum err app_find_owner(struct cli *s, struct app_owner *out) MUST_USE; /* of --owner */
-enum err app_hand_over(const char *directory, const struct app_owner *owner) MUST_USE;
+/* Refuses a path that another user has redirected, whose target --owner would give away. */
+enum err app_check_links(struct cli *s, const char *path) MUST_USE;
+enum err app_hand_over(struct cli *s,
+                       const char *directory,
+                       const struct app_owner *owner) MUST_USE;
 
 /* -- secret.c: the file of --kubernetes. `files` ends with NULL, and its first is the password. --
  */
-/* Refuses an existing file unless it holds the same password: it may be another's last copy. */
-enum err app_secret_check(struct cli *s, const char *directory, const char *const *files) MUST_USE;
+/* Refuses an existing file unless it is this Secret alone: it may be a password's last copy. */
+enum err app_secret_check(struct cli *s,
+                          const char *name,
+                          const char *directory,
+                          const char *const *files) MUST_USE;
 /* Checks, and writes those of the directory's files that exist as the Secret ringkeep-NAME. */
 enum err app_secret_write(struct cli *s,
                           const char *name,

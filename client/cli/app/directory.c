@@ -24,12 +24,12 @@ static const char *const files[] = { "pin",         "ringkeep.conf", "client.key
 
 typedef enum err (*entry_cb)(const void *arg, int directory, const char *name);
 
-static enum err each_entry(const char *path, entry_cb visit, const void *arg)
+/* Takes the result of opendir, and closes it. */
+static enum err each_entry(DIR *directory, entry_cb visit, const void *arg)
 {
-    DIR *directory = opendir(path);
     enum err e = ERR_OK;
     if (directory == NULL) {
-        return syserr("open %s", path);
+        return syserr("open the application's directory");
     }
     for (const struct dirent *f; e == ERR_OK && (f = readdir(directory)) != NULL;) {
         const bool dots = strcmp(f->d_name, ".") == 0 || strcmp(f->d_name, "..") == 0;
@@ -66,6 +66,23 @@ static enum err give_entry(const void *arg, int directory, const char *name)
 }
 
 /* -- before the steps -- */
+
+enum err app_check_links(struct cli *s, const char *path)
+{
+    char part[CLI_PATH];
+    struct stat st;
+    (void)snprintf(part, sizeof part, "%s/", path);
+    for (char *end; (end = strrchr(part, '/')) != NULL;) {
+        *end = '\0';
+        if (lstat(part, &st) == 0 && S_ISLNK(st.st_mode) && st.st_uid != 0 &&
+            st.st_uid != geteuid()) {
+            return cli_error(s, ERR_USAGE,
+                             "%s is a symbolic link of another user; give --out the real path",
+                             part);
+        }
+    }
+    return ERR_OK;
+}
 
 /* Makes a path absolute. Its last component need not exist. */
 static enum err resolve(struct cli *s, const char *path, char out[APP_PATH])
@@ -132,6 +149,14 @@ static enum err read_role(struct app *app, const char *path)
                          "%s is set up for the role %s; omit --role, or add another application",
                          path, role_name(config.role));
     }
+    /* A running application would otherwise spend the CU's attempts with its KRCO password. */
+    if (!app->has_role_line && app->s->options.role == NULL && access(app->pin_file, F_OK) != 0 &&
+        options_source(&app->s->options, "") == NULL) {
+        return cli_error(app->s, ERR_EXISTS,
+                         "%s belongs to a client that logs in as the KRCO; give --role krco to "
+                         "keep that, or --role cu to change it",
+                         path);
+    }
     app->role = app->has_role_line ? config.role : app->role;
     return ERR_OK;
 }
@@ -157,11 +182,12 @@ static enum err check_existing(struct app *app, const struct stat *st)
     app->handed_over = st->st_uid != geteuid();
     const bool gives = o->owner != NULL && !app->handed_over;
     TRY(configured ? read_role(app, path) : ERR_OK);
-    TRY(configured && !gives ? ERR_OK : each_entry(app->directory, check_entry, app));
+    TRY(configured && !gives ? ERR_OK : each_entry(opendir(app->directory), check_entry, app));
     /* An interrupted handover leaves files that their new owner could not reach yet. */
     const struct app_owner self = { geteuid(), getegid() };
     const bool closed = (st->st_mode & (S_IRWXG | S_IRWXO)) == 0;
-    return gives && closed && !o->dry_run ? each_entry(app->directory, give_entry, &self) : ERR_OK;
+    return gives && closed && !o->dry_run ? each_entry(opendir(app->directory), give_entry, &self)
+                                          : ERR_OK;
 }
 
 static enum err check_officer_client(struct app *app)
@@ -178,6 +204,7 @@ enum err app_directory_check(struct app *app)
 {
     const struct cli_options *o = &app->s->options;
     struct stat st;
+    TRY(app_check_links(app->s, app->client[0].directory));
     TRY(resolve(app->s, app->client[0].directory, app->directory));
     app->client[0].directory = app->directory;
     (void)apply_client_has(app->client, "pin", app->pin_file);
@@ -189,7 +216,7 @@ enum err app_directory_check(struct app *app)
     TRY(lstat(app->directory, &st) != 0 ? ERR_OK : check_existing(app, &st));
     return o->kubernetes == NULL || app->handed_over
                ? ERR_OK
-               : app_secret_check(app->s, app->directory, files);
+               : app_secret_check(app->s, app->name, app->directory, files);
 }
 
 /* -- after the steps -- */
@@ -229,13 +256,14 @@ static enum err write_java(struct app *app)
 }
 
 /* The directory itself comes last, so that its owner shows whether the command has finished. */
-enum err app_hand_over(const char *directory, const struct app_owner *owner)
+enum err app_hand_over(struct cli *s, const char *directory, const struct app_owner *owner)
 {
+    TRY(app_check_links(s, directory)); /* again, because prompts may have taken minutes */
     FD_SCOPED fd = open(directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0 || fchmod(fd, 0700) != 0) {
         return syserr("chmod %s", directory);
     }
-    TRY(each_entry(directory, give_entry, owner));
+    TRY(each_entry(fdopendir(fcntl(fd, F_DUPFD_CLOEXEC, 0)), give_entry, owner));
     return give_entry(owner, fd, ".");
 }
 
@@ -247,5 +275,5 @@ enum err app_directory_finish(struct app *app)
     app->has_role_line = true;
     TRY(o->kubernetes == NULL ? ERR_OK
                               : app_secret_write(app->s, app->name, app->directory, files));
-    return o->owner == NULL ? ERR_OK : app_hand_over(app->directory, &app->owner);
+    return o->owner == NULL ? ERR_OK : app_hand_over(app->s, app->directory, &app->owner);
 }

@@ -32,7 +32,7 @@ static const struct {
                "export " CONFIG " PKCS11_MODULE_PATH=@M\n" CERTIFICATE
                "# Put @N.pem beside nginx.conf, and add at the top of that file:\n"
                "ssl_engine pkcs11;\n"
-      "env RINGKEEP_CONF;\n"
+               "env RINGKEEP_CONF;\n"
                "# Add to the server block:\n"
                "ssl_certificate @N.pem;\n"
                "ssl_certificate_key \"engine:pkcs11:@U\";" },

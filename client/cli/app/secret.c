@@ -32,20 +32,37 @@ static enum err append_file(struct cli *s, const char *directory, const char *na
     return append(out, "\"\n");
 }
 
-enum err app_secret_check(struct cli *s, const char *directory, const char *const *files)
+static enum err append_header(const char *name, struct buf *out)
 {
-    BUF_SCOPED old = { 0 }, line = { 0 };
+    TRY(append(out, "apiVersion: v1\nkind: Secret\nmetadata:\n  name: ringkeep-"));
+    for (const unsigned char *c = (const unsigned char *)name; *c != '\0'; c++) {
+        TRY(append(out, (const char[]){ (char)(isalnum(*c) ? tolower(*c) : '-'), '\0' }));
+    }
+    return append(out, "\ndata:\n");
+}
+
+enum err app_secret_check(struct cli *s,
+                          const char *name,
+                          const char *directory,
+                          const char *const *files)
+{
+    BUF_SCOPED old = { 0 }, start = { 0 };
     struct stat st;
     const char *path = s->options.kubernetes;
     if (lstat(path, &st) != 0) {
         return ERR_OK;
     }
     TRY(S_ISREG(st.st_mode) ? cli_file_read(s, path, SECRET_MAX, &old) : ERR_OK);
-    TRY(append_file(s, directory, files[0], &line));
-    return old.size > 0 && line.size > 0 && memmem(old.data, old.size, line.data, line.size) != NULL
+    TRY(append_header(name, &start));
+    const size_t header_size = start.size;
+    TRY(append_file(s, directory, files[0], &start));
+    return old.data != NULL && start.size > header_size && old.size >= start.size &&
+                   bytes_equal(bytes_of(old.data, start.size), buf_bytes(&start)) &&
+                   memmem(old.data, old.size, "\n---", 4) == NULL
                ? ERR_OK
                : cli_error(s, ERR_EXISTS,
-                           "%s is not a Secret with this application's password; give --kubernetes "
+                           "%s is not a Secret with this application's name and password, or was "
+                           "edited; give --kubernetes "
                            "a new file",
                            path);
 }
@@ -56,12 +73,8 @@ enum err app_secret_write(struct cli *s,
                           const char *const *files)
 {
     BUF_SCOPED text = { 0 };
-    TRY(app_secret_check(s, directory, files));
-    TRY(append(&text, "apiVersion: v1\nkind: Secret\nmetadata:\n  name: ringkeep-"));
-    for (const unsigned char *c = (const unsigned char *)name; *c != '\0'; c++) {
-        TRY(append(&text, (const char[]){ (char)(isalnum(*c) ? tolower(*c) : '-'), '\0' }));
-    }
-    TRY(append(&text, "\ndata:\n"));
+    TRY(app_secret_check(s, name, directory, files));
+    TRY(append_header(name, &text));
     for (; *files != NULL; files++) {
         TRY(append_file(s, directory, *files, &text));
     }

@@ -169,8 +169,9 @@ static enum err add(struct cli *s, json_t *request, json_t **reply)
     bool handed_over = false, created = false;
     TRY(put_options(s, request));
     TRY(o->owner == NULL ? ERR_OK : app_find_owner(s, &owner));
+    TRY(app_check_links(s, directory));
     TRY(read_directory(s, json_object_get(request, "files"), &handed_over));
-    TRY(o->kubernetes == NULL ? ERR_OK : app_secret_check(s, directory, files));
+    TRY(o->kubernetes == NULL ? ERR_OK : app_secret_check(s, s->argument[0], directory, files));
     /* Another user could redirect what is written to or copied from their directory. */
     const bool writes = !o->dry_run && !handed_over;
     TRY(json_object_set_new(request, "dry_run", json_boolean(!writes)) == 0 ? ERR_OK : ERR_NOMEM);
@@ -190,7 +191,7 @@ static enum err add(struct cli *s, json_t *request, json_t **reply)
                          "%s belongs to another user now; give --out a new directory", directory);
     }
     TRY(writes ? write_directory(s, *reply) : ERR_OK);
-    TRY(writes && o->owner != NULL ? app_hand_over(directory, &owner) : ERR_OK);
+    TRY(writes && o->owner != NULL ? app_hand_over(s, directory, &owner) : ERR_OK);
     TRY(put_text(s, *reply, "secret", o->kubernetes));
     return put_text(s, *reply, "directory", directory);
 }
