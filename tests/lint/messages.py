@@ -110,7 +110,7 @@ def of_member(path: Path) -> Iterator[Message]:
 
 
 def rows() -> Iterator[Row]:
-    text = Path(TABLE).read_text(encoding="utf-8")
+    text = "".join(p.read_text(encoding="utf-8") for p in sorted(Path(TABLE).parent.glob("cli_errors*.def")))
     for m in re.finditer(r"^(OFFLINE|HEARS|TYPES|TESTED|NEVER)\(", text, re.M):
         given = arguments(text, m.end())
         source, words = joined(given[0])[0], joined(given[1])[0]
