@@ -34,7 +34,7 @@ run() {
     for option in ${options[$name]}; do
         [[ -z ${file[$option]:-} || " ${words[*]} ${OMIT:-} " == *" --$option "* ]] || words+=("--$option" "${file[$option]}")
     done
-    case $name in apply | "policy set" | "keyring adopt" | "cluster recover") preview=ok ;; esac # these have their own reports
+    case $name in apply | "app add" | "policy set" | "keyring adopt" | "cluster recover") preview=ok ;; esac # these have their own reports
     [[ ${options[$name]} != *" dry-run "* ]] || t "$name --dry-run prints JSON" answers "$preview" "${words[@]}" --dry-run
     t "$name prints JSON" answers "${FIELD:-ok}" "${words[@]}"
 }
@@ -150,7 +150,7 @@ run "keyring delete" third destroy
 MORE="--keyring third" OMIT=--pin-file run "backup restore"
 run "backup create" --verbose
 run "backup delete" "$(field 'd["backup"]')"
-each "backup list" "backup key" "approval rule" "approval rules"
+each "backup list" "approval rule" "approval rules"
 t "a long list of approvers is not cut" refused_text 0 'carol=SHA256:.{43}$' admin m1 approval rules
 t "an invite now waits for approval" refused_text 1 approv po member invite
 run "approval list"
@@ -160,7 +160,8 @@ t "a vote is not signed for a shortened id" refused_text 2 "signing requires the
 run "approval approve" "$id" --ssh-key alice
 run "approval reject" "$id" --ssh-key bob
 run "approval cancel" "${id:0:16}"
-MORE="--share shares/share-1.txt --share shares/share-2.txt" run "approval remove-rule"
+MORE="--share share-1.txt --share share-2.txt" run "approval remove-rule"
+run "backup key"
 
 # -- key holders --
 t "three key holders have a token" token_holders alice bob carol
@@ -183,7 +184,8 @@ run "ped remove" krco --keyring web --new-pin-file new.pin
 each "auditor init" "auditor status" "audit status" "audit classes" "audit note" "audit rotate" "audit heads"
 cp answer heads.json
 run "audit export" --out audit.log
-each "audit export" "audit verify" "audit search" "audit prove"
+each "audit export" "audit verify" "audit prove"
+FIELD=what run "audit search" keyring=demo "what=keyring made" # it prints one object for each record
 each "audit encryption" "auditor password"
 
 # -- a second cluster --

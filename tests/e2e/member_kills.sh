@@ -41,7 +41,7 @@ t "all three members restart sealed" wait_ok 30 "sealed" sealed_all
 fails_not_authorized() {
     local out
     out=$(client key list demo --pin-file "$DIR/away/demo.pin" 2>&1)
-    [ $? -eq 7 ] && echo "$out" | grep -qE "ringkeep cluster (unseal|authorize)"
+    [ $? -eq 7 ] && echo "$out" | grep -qE "ringkeep cluster unseal"
 }
 t "a key operation on a sealed cluster fails as not authorized" fails_not_authorized
 still() { sleep 5; sealed_all; }

@@ -46,7 +46,7 @@ still_sealed() { sleep 6 && member_is m3 sealed; }
 t "m3 stays sealed without peers" still_sealed
 t "status of the sealed member suggests cluster unseal" status_has m3 "cluster unseal"
 t "status says that there is no majority" status_has m3 "no majority"
-not_authorized() { refused_text 7 "ringkeep cluster (unseal|authorize)" client key list demo --pin-file "$(pin demo)"; }
+not_authorized() { refused_text 7 "ringkeep cluster unseal" client key list demo --pin-file "$(pin demo)"; }
 t "the CLI exits with 7 at a sealed member and suggests unseal" not_authorized
 t "the application gets an error from the sealed member" asked sign '^error 19 '
 wrong_co() { refused_text 4 . admin m3 cluster authorize --co-pin-file "$(pin demo)" && member_is m3 sealed; }
