@@ -3,6 +3,7 @@
 # Runs the example of every command in the command table with --json, and requires success and exactly one JSON object.
 # A command with --dry-run runs that way first. It gets only the password options that its help lists. This script
 # supplies the order and the files; a command that it does not run fails the last check.
+export CORE=shipped # a drill starts the shipped core, which refuses the cheap password hashes of the test core
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/ped.sh
