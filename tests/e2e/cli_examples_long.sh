@@ -186,7 +186,7 @@ each "auditor init" "auditor status" "audit status" "audit classes" "audit note"
 cp answer heads.json
 run "audit export" --out audit.log
 each "audit export" "audit verify" "audit prove"
-FIELD=what run "audit search" keyring=demo "what=keyring made" # it prints one object for each record
+FIELD="what" run "audit search" keyring=demo "what=keyring made" # it prints one object for each record
 each "audit encryption" "auditor password"
 
 # -- a second cluster --

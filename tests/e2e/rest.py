@@ -79,7 +79,7 @@ def first_of(group, field):
 
 def questions(doc, jsonschema):
     """Calls every GET route and validates the response against its documented schema."""
-    known = {"keyring": "demo", "client": "demo-client", "account": "rita", "role": "po"}
+    known = {"member": "m1", "keyring": "demo", "client": "demo-client", "account": "rita", "role": "po"}
     special = {"/partition/show": {"keyring": "shop"}, "/module/show": {"name": "empty"}, "/ped/show": first_of("ped", "request"),
                "/approval/show": first_of("approval", "request"), "/backup/read": first_of("backup", "backup") | {"offset": 0}}
     for path, item in doc["paths"].items():
