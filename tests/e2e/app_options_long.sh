@@ -106,10 +106,10 @@ t "a client is registered by hand" admin m1 client register legacy --out legacy 
 t "its role is not changed by default" refused_text 6 'a client that logs in as the KRCO' add legacy
 if [ "$(id -u)" -eq 0 ]; then
     ln -s empty planted && chown -h nobody planted
-    for place in planted planted/ planted/below 'planted/ --transit'; do
-        read -ra words <<<"$place"
-        t "--out $place is not followed" refused_text 2 'is a symbolic link of another user' app add linked --owner nobody --out "${words[@]}"
+    for place in planted planted/ planted/below; do
+        t "--out $place is not followed" refused_text 2 'is a symbolic link of another user' app add linked --owner nobody --out "$place"
     done
+    t "nor for a transit application" refused_text 2 'is a symbolic link of another user' "$BUILD/ringkeep" app add linked --transit --owner nobody --out planted/
     chown nobody web/pin
     t "an interrupted handover resumes" add web --owner nobody
     t "all files have the new owner" prints_nothing find web ! -user nobody
