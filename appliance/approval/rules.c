@@ -5,6 +5,7 @@
 
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
+#include "appliance/task/membership.h"
 #include "appliance/command/preview.h"
 #include "appliance/command/record_edit.h"
 #include "base/crypt/base64.h"
@@ -335,6 +336,21 @@ static void change_rule(struct admin_request *r)
     admin_record_edit(r, NULL, &q, "changing the approval rule", on_changed);
 }
 
+static void on_membership(void *arg, enum err e, const struct core_reply *core)
+{
+    (void)e, (void)core; /* the core may already have a newer list */
+    change_rule(arg);
+}
+
+/* A rule is bound to the recovery key that the core knows. Without the newest membership list,
+ * that could be a key which was just replaced, and no shares would ever remove the rule. */
+static void update_membership(struct admin_request *r)
+{
+    if (!task_show_membership(&r->task, 0, on_membership)) {
+        change_rule(r);
+    }
+}
+
 static void begin_change(struct admin_request *r,
                          const struct approval_rule *rule,
                          const char *problem)
@@ -346,7 +362,7 @@ static void begin_change(struct admin_request *r,
     struct approval_rule *kept = admin_state(r, sizeof *kept, NULL);
     if (kept != NULL) {
         *kept = *rule;
-        admin_act(r, "po", ROLE_PO, change_rule);
+        admin_act(r, "po", ROLE_PO, update_membership);
     }
 }
 

@@ -35,8 +35,7 @@ static const char *core_unready(const struct appliance *a)
     if (cluster_is_damaged(a->cluster)) {
         return "this member's state is damaged and is being replaced";
     }
-    return appliance_state(a) == CORE_AUTHORIZED ? NULL
-                                                 : "not authorized: ringkeep cluster authorize";
+    return appliance_state(a) == CORE_AUTHORIZED ? NULL : "not authorized: ringkeep cluster unseal";
 }
 
 const char *monitoring_unready(const struct appliance *a)

@@ -9,21 +9,26 @@
 
 #include "proto/wire.h"
 
-bool task_update_membership(const struct task *t,
-                            const struct core_reply *challenge,
-                            core_reply_cb cb)
+bool task_show_membership(const struct task *t, uint64_t known_version, core_reply_cb cb)
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
-    struct envelope_identities presented;
-    const struct bytes identities = challenge->section[CORE_OUT(CHALLENGE, identities)];
-    if (envelope_identities_decode(identities, &presented) != ERR_OK ||
-        store_view_open(t->a->store, &view) != ERR_OK || query_cluster(view, &row) != ERR_OK ||
-        row->membership_version <= presented.membership_version) {
+    if (store_view_open(t->a->store, &view) != ERR_OK || query_cluster(view, &row) != ERR_OK ||
+        row->membership_version <= known_version) {
         return false;
     }
     /* The request has no origin, so the audit log attributes it to the member, not the client. */
     const struct core_request q = { .command = CORE_MEMBERSHIP_SEEN,
                                     .section = { wire_bytes(row->membership) } };
     return core_call(t->a->core, &q, task_remaining_ms(t), cb, t->owner) == ERR_OK;
+}
+
+bool task_update_membership(const struct task *t,
+                            const struct core_reply *challenge,
+                            core_reply_cb cb)
+{
+    struct envelope_identities presented;
+    const struct bytes identities = challenge->section[CORE_OUT(CHALLENGE, identities)];
+    return envelope_identities_decode(identities, &presented) == ERR_OK &&
+           task_show_membership(t, presented.membership_version, cb);
 }

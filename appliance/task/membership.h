@@ -13,5 +13,7 @@
 bool task_update_membership(const struct task *t,
                             const struct core_reply *challenge,
                             core_reply_cb cb) MUST_USE;
+/* The same for a core that is known to have at least this version. */
+bool task_show_membership(const struct task *t, uint64_t known_version, core_reply_cb cb) MUST_USE;
 
 #endif

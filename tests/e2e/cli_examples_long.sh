@@ -151,7 +151,7 @@ run "keyring delete" third destroy
 MORE="--keyring third" OMIT=--pin-file run "backup restore"
 run "backup create" --verbose
 run "backup delete" "$(field 'd["backup"]')"
-each "backup list" "approval rule" "approval rules"
+each "backup list" "backup key" "approval rule" "approval rules"
 t "a long list of approvers is not cut" refused_text 0 'carol=SHA256:.{43}$' admin m1 approval rules
 t "an invite now waits for approval" refused_text 1 approv po member invite
 run "approval list"
@@ -161,8 +161,7 @@ t "a vote is not signed for a shortened id" refused_text 2 "signing requires the
 run "approval approve" "$id" --ssh-key alice
 run "approval reject" "$id" --ssh-key bob
 run "approval cancel" "${id:0:16}"
-MORE="--share share-1.txt --share share-2.txt" run "approval remove-rule"
-run "backup key"
+MORE="--share shares/share-1.txt --share shares/share-2.txt" run "approval remove-rule"
 
 # -- key holders --
 t "three key holders have a token" token_holders alice bob carol
