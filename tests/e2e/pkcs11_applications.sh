@@ -75,15 +75,11 @@ block() {
     local text
     text=$("$here/tests/lib/docs_block.py" "$@") || return 1
     sed -e "s|/etc/ringkeep|$DIR/etc|g" -e "s|/usr/lib/[^ ]*/libringkeep-pkcs11.so|$module|" \
-        -e "s|/usr/lib/[^ ]*/engines-3|$(openssl version -e | cut -d'"' -f2)|" \
         -e "s|-accept 4433|-accept 127.0.0.1:$((BASE + 90))|" -e '/^apt-get /d' <<<"$text"
 }
-# Wrappers for the examples' manual steps: typing the first password, and connecting to the server.
+# Wrappers for the examples' commands; openssl's also connects to the server.
 cat >"$DIR/person.sh" <<END
-ringkeep() {
-    [ "\$2" != passwd ] || set -- "\$@" --pin-file "$(pin first)"
-    "$BUILD/ringkeep" "\$@"
-}
+ringkeep() { "$BUILD/ringkeep" "\$@"; }
 openssl() {
     [ "\$1" = s_server ] || { command openssl "\$@"; return; }
     timeout 60 openssl "\$@" -www -naccept 1 &
@@ -97,30 +93,28 @@ recipe() { # FIRST_LINE [TEXT]
     local lines
     lines=$(block "$@") && RINGKEEP_CONF=$web/ringkeep.conf MODULE=$module run_lines "$lines"
 }
-has_web() { "$BUILD/ringkeep" --config "$web/ringkeep.conf" slots | grep -qw web; }
 register() {
-    mkdir "$DIR/etc" && (umask 077 && echo first-password >"$(pin first)") &&
-        printf '[keyring]\n48 = 1\n' >"$DIR/policies" &&
-        admin m1 client register web --out "$web" --po-pin-file "$(pin po)" &&
-        admin m1 keyring create web --co-pin-file "$(pin co)" --password-pin-file "$(pin first)" \
-            --policy-template "$DIR/policies" &&
-        admin m1 keyring assign web web --po-pin-file "$(pin po)" &&
-        wait_ok 30 "the keyring" has_web
+    mkdir "$DIR/etc" && admin m1 app add web --role krco --out "$web" --officer-file "$(pin web)" --policy 48=1 \
+        --po-pin-file "$(pin po)" --co-pin-file "$(pin co)"
+}
+check_client() {
+    local lines
+    lines=$(block '$ export RINGKEEP_CONF=' 'client doctor') && run_lines "$(sed -n 's/^\$ //p' <<<"$lines")"
 }
 # This example also decrypts, so an RSA key replaces the key that the pkcs11-tool example generated.
 engine_recipe() {
     local use=("$BUILD/ringkeep" --config "$web/ringkeep.conf")
     "${use[@]}" key destroy web web --pin-file "$web/pin" &&
-        "${use[@]}" key import web "$DIR/rsa.key" --label web --pin-file "$web/pin" &&
-        block 'openssl_conf = init' engine_id >"$DIR/etc/openssl.cnf" && cd "$DIR/etc" &&
+        "${use[@]}" key import web "$DIR/rsa.key" --label tls --pin-file "$web/pin" &&
+        cd "$DIR/etc" &&
         echo text >data &&
         openssl pkeyutl -encrypt -inkey "$DIR/rsa.key" -in data -out secret \
             -pkeyopt rsa_padding_mode:oaep &&
-        recipe 'export OPENSSL_CONF=' '-engine pkcs11' &&
+        recipe 'export RINGKEEP_CONF=' 'pkeyutl -decrypt -engine' &&
         openssl dgst -sha256 -prverify "$DIR/rsa.key" -signature sig data
 }
 t "the client and keyring for the documented examples are created" register
-t "the documented client setup runs" recipe 'apt-get install ./ringkeep-client_' urandom
+t "the documented client setup runs" check_client
 t "the documented PIN file is short enough for libp11" test "$(wc -c <"$web/pin")" -le 31
 if [[ $BUILD == */asan ]]; then
     skip "the recipes of applications" "they do not run under AddressSanitizer"
