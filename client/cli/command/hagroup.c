@@ -289,6 +289,16 @@ enum err cli_hagroup_synchronize(struct cli *s)
 {
     EDIT_SCOPED x = { 0 };
     TRY(begin(s, &x, true));
+    if (s->options.dry_run) {
+        return output_preview(
+            s,
+            "copy the missing keys between the %u keyrings of group %s, and apply its destructions "
+            "to all%s",
+            x.d->count, x.d->label,
+            s->options.prune
+                ? "; then remove the tombstones, so that a restore can bring destroyed keys back"
+                : "");
+    }
     TRY(log_in(&x));
     return synchronize(&x);
 }
