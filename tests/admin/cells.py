@@ -84,8 +84,9 @@ def rest(who, verb, item):
 
 
 def run(who, command):
-    """Runs the command in a new session, so that it has no terminal to prompt at."""
+    """Runs the command in a new session, so that it has no terminal to prompt at, and in DIR, since `app add` writes files."""
     out = subprocess.run(command, capture_output=True, text=True, timeout=300, check=False, stdin=subprocess.DEVNULL, start_new_session=True,
+                         cwd=DIR,
                          env=os.environ | {"KEY": f"{DIR}/own/{who}", "SHARED": f"{DIR}/own/{who}.ssh", "PATH": f"{DIR}/desk:{os.environ['PATH']}"})
     last = out.stdout.splitlines()[-1:]
     return json.loads(last[0]).get("error", "OK") if last else "nothing"
