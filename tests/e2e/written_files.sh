@@ -33,6 +33,7 @@ t "a comment may be longer than a label" shown_as 'ca #2	# the keyring in the se
 for label in 'a#b' '#a' 'a;b'; do t "the label $label stays whole" shown_as "$label" "$label"; done
 group 'a # b'
 t "a label that looks like a comment still names its member" client hagroup remove g 'a # b@0' --dry-run
+t "synchronizing has a dry run" refused_text 0 "then remove the tombstones" client hagroup synchronize g --prune --dry-run
 t "the group file is rewritten" client hagroup only off
 t "rewriting keeps that label" grep -q ' a # b$' $ha
 t "a private group file gives no warning" no_match 'every user' <(client hagroup list 2>&1)
