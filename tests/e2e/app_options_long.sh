@@ -109,7 +109,7 @@ if [ "$(id -u)" -eq 0 ]; then
     for place in planted planted/ planted/below; do
         t "--out $place is not followed" refused_text 2 'is a symbolic link of another user' app add linked --owner nobody --out "$place"
     done
-    t "nor for a transit application" refused_text 2 'is a symbolic link of another user' "$BUILD/ringkeep" app add linked --transit --owner nobody --out planted/
+    t "a transit application does not follow the link" refused_text 2 'is a symbolic link of another user' "$BUILD/ringkeep" app add linked --transit --owner nobody --out planted/
     chown nobody web/pin
     t "an interrupted handover resumes" add web --owner nobody
     t "all files have the new owner" prints_nothing find web ! -user nobody

@@ -396,7 +396,7 @@ static void try_password(struct appliance_fixture *k,
     k->calls[CORE_LOGIN_CORE] = 0;
     k->calls[CORE_ROLE_PASSWORD] = 0;
     const unsigned proposals = k->proposals;
-    k->version = COMMAND_WITH_ANNEX;
+    k->version = COMMAND_VERSION;
     const enum err e = ask_admin(k, &a);
     k->version = 0;
     cr_expect_gt(
