@@ -37,24 +37,32 @@ static void drop_registration(void *state)
 
 /* -- the registration file's content ---------------------------------------------------- */
 
-static void put_members(struct admin_request *r)
+struct member_list {
+    struct admin_request *r;
+    char addresses[LIMIT_MEMBERS * LIMIT_ADDRESS];
+};
+
+static enum err put_member(void *arg, struct bytes key, const Ringkeep__MemberRow *row)
 {
-    struct cluster_member members[LIMIT_MEMBERS];
-    char all[LIMIT_MEMBERS * LIMIT_ADDRESS] = "";
-    size_t at = 0;
-    const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
-    for (unsigned i = 0; i < count; i++) {
-        const int n = snprintf(all + at, sizeof all - at, "%s%s", i > 0 ? " " : "",
-                               members[i].client_address);
-        at += n > 0 ? (size_t)n : 0;
-    }
-    admin_text(r, "members", all);
-    for (unsigned i = 0; i < count; i++) {
-        admin_row_begin(r);
-        admin_text(r, "name", members[i].name);
-        admin_text(r, "address", members[i].client_address);
-    }
-    admin_row_end(r);
+    struct member_list *l = arg;
+    const size_t at = strlen(l->addresses);
+    (void)key;
+    (void)snprintf(l->addresses + at, sizeof l->addresses - at, "%s%s", at > 0 ? " " : "",
+                   row->client_address);
+    admin_row_begin(l->r);
+    admin_text(l->r, "name", row->name);
+    admin_text(l->r, "address", row->client_address);
+    admin_row_end(l->r);
+    return ERR_OK;
+}
+
+/* Reads the store, because the list of cluster_members may still be empty in a new cluster. */
+static enum err put_members(struct admin_request *r, const struct store_view *view)
+{
+    struct member_list l = { .r = r };
+    TRY(query_each_member(view, bytes_of(NULL, 0), put_member, &l));
+    admin_text(r, "members", l.addresses);
+    return ERR_OK;
 }
 
 static void registered(struct admin_request *r)
@@ -76,8 +84,7 @@ static void registered(struct admin_request *r)
     admin_data(r, "login_key", buf_bytes(&g->login_key));
     admin_data(r, "identities", buf_bytes(&g->identities));
     admin_hex(r, "client", bytes_of(g->spki_hash, X509_SPKI_HASH));
-    put_members(r);
-    admin_done(r);
+    admin_finish(r, put_members(r, view));
 }
 
 static void on_put(struct admin_request *r, const struct outcome *outcome)
