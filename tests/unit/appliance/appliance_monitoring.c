@@ -291,7 +291,7 @@ Test(ready, the_readiness_check_names_what_is_missing, .timeout = 60)
     fixture.state = CORE_MEMBER;
     core_port_refresh(fixture.a.port, NULL, NULL);
     fixture_spin(&fixture);
-    cr_expect_not_null(strstr(monitoring_unready(&fixture.a), "ringkeep cluster authorize"));
+    cr_expect_not_null(strstr(monitoring_unready(&fixture.a), "ringkeep cluster unseal"));
 }
 
 /* -- settings --------------------------------------------------------------------------------- */
