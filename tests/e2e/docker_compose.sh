@@ -137,7 +137,7 @@ t "a member refuses the volume of another" refused_text 2 "holds the member 'm1'
 mv "$DIR/secrets" "$DIR/away"
 t "compose-up refuses existing volumes whose passwords are missing" refused_text 1 'compose-clean' "$deploy/compose/up.sh"
 mv "$DIR/away" "$DIR/secrets"
-t "compose-up authorizes the cluster after a full restart" output_has "cluster authorize: m1" "$deploy/compose/up.sh"
+t "compose-up authorizes the cluster after a full restart" output_has "cluster unseal: m1" "$deploy/compose/up.sh"
 t "the fourth member serves after the restart" output_has "m4 .*serving" "$deploy/compose/status.sh"
 lists() { "$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" key list demo --pin-file "$DIR/secrets/demo.pin" | grep -q demo-ca; }
 t "the keys survive the restart" lists
