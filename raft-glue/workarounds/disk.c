@@ -253,6 +253,7 @@ static void on_appended(struct raft_io_append *req, int status)
     f->in_append = false;
     free(a);
     workarounds_finish(f);
+    workarounds_repeat_heartbeat(f);
 }
 
 int workarounds_append(struct raft_io *io,

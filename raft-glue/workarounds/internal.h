@@ -44,6 +44,10 @@ void workarounds_elect_alone(struct workarounds *f);
  * would otherwise reject candidates forever. */
 void workarounds_forget_silent(struct workarounds *f);
 
+/* raft-glue/workarounds/heartbeat.c: call these for each AppendEntries, and after each write. */
+void workarounds_keep_heartbeat(struct workarounds *f, const struct raft_message *m);
+void workarounds_repeat_heartbeat(struct workarounds *f);
+
 /* raft-glue/workarounds/send.c: io->send for AppendEntries. */
 int workarounds_send_entries(struct workarounds *f,
                              struct raft_io_send *req,

@@ -276,6 +276,7 @@ static void receive(struct workarounds *f, struct raft_message *m)
     }
     f->in_recv = m->type == RAFT_IO_APPEND_ENTRIES || m->type == RAFT_IO_INSTALL_SNAPSHOT;
     if (m->type == RAFT_IO_APPEND_ENTRIES) {
+        workarounds_keep_heartbeat(f, m);
         workarounds_begin_reapply(f, &m->append_entries);
     }
     f->recv(&f->io, m);

@@ -2,6 +2,7 @@
 /* The libraft workarounds for snapshots (B9, B10; docs/internals/replication.md 5). Loop thread. */
 #include <stdlib.h>
 
+#include "base/minimum.h"
 #include "raft-glue/workarounds/internal.h"
 
 /* -- writing and reading snapshots -- */
@@ -152,7 +153,8 @@ bool workarounds_admit_snapshot(struct workarounds *f,
         workarounds_drop_snapshot(s);
         return false;
     }
-    f->bound = s->last_index;
+    /* libraft replies at once if it has the snapshot's entries, even before they are on disk. */
+    f->bound = minimum(s->last_index, libraft_last_stored(f->raft));
     return true;
 }
 

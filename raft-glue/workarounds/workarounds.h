@@ -100,6 +100,8 @@ struct workarounds {
     bool in_append, in_recv; /* in these callbacks, acknowledgments are capped at `bound` */
     raft_term bound_term;
     raft_index bound;
+    struct raft_append_entries heartbeat; /* to repeat after the writes in progress */
+    raft_id heartbeat_from;               /* its sender, or 0 if there is none */
 };
 
 /* Saves the raft_io in f->io and replaces its methods with the wrappers. */

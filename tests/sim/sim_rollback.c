@@ -312,6 +312,10 @@ static void take_news(struct sim_member *m, void *arg)
         if (p == ROLLBACK_DETECTED) {
             sim_trace("hears of m%u that it went back in time", n->from);
         }
+        if (p == ROLLBACK_DETECTED && n->known[i].id == m->raft_id && !m->rollback.back &&
+            !m->harmed) {
+            sim_violation("quarantine: m%u has lost nothing", m->slot);
+        }
     }
 }
 

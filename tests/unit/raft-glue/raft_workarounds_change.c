@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests the libraft workarounds for configuration changes (B12) and a sole voter (B22), using
- * raft_workarounds_fixture.h. */
+/* Tests the libraft workarounds for configuration changes (B12), a sole voter (B22) and messages
+ * that arrive during a write (B9, B24), using raft_workarounds_fixture.h. */
 #include "tests/unit/raft-glue/raft_workarounds_fixture.h"
 
 TestSuite(raft_workarounds_change, .timeout = 60);
@@ -77,4 +77,37 @@ Test(raft_workarounds_change, b22_a_restarted_sole_voter_starts_a_new_term)
     cr_assert_eq(s.votes, 1);
     tick(10);
     cr_assert_eq(s.raft.current_term, 2);
+}
+
+static void receive_commit_during_a_write(void)
+{
+    start(5);
+    receive_entries(OTHER, 2, 5, 1, 2, 2, 5);
+    receive_entries(OTHER, 2, 7, 2, 0, 0, 7);
+    cr_assert_eq(s.raft.commit_index, 5);
+}
+
+Test(raft_workarounds_change, b24_a_commit_that_arrives_during_the_write_counts_when_it_completes)
+{
+    receive_commit_during_a_write();
+    complete_appends();
+    cr_assert_eq(s.raft.commit_index, 7);
+}
+
+Test(raft_workarounds_change, the_heartbeat_of_a_lost_leader_is_not_repeated)
+{
+    receive_commit_during_a_write();
+    workarounds_lost(&s.workarounds, OTHER);
+    complete_appends();
+    cr_assert_eq(s.raft.follower_state.current_leader.id, 0);
+}
+
+Test(raft_workarounds_change, b9_a_snapshot_reply_does_not_acknowledge_unwritten_entries)
+{
+    start(5);
+    s.admit = true;
+    receive_entries(OTHER, 2, 5, 1, 3, 1, 5);
+    receive_snapshot(7, 2);
+    cr_expect_null(s.put);
+    cr_expect_eq(last_sent(RAFT_IO_APPEND_ENTRIES_RESULT)->append_entries_result.last_log_index, 5);
 }
