@@ -26,6 +26,7 @@ struct pager {
     bool linearizable;
     struct client_catalogue *into; /* receives the objects of the next page */
     uint64_t last;                 /* the last handle received, or 0 */
+    uint64_t generation;           /* of that object */
     bool more;
     uint64_t timeout_ms; /* 0 for the default */
     uint64_t serial;     /* the login and recovery epoch of the first page */
@@ -97,6 +98,7 @@ static enum err take_page(struct pager *p, const Ringkeep__Reply *reply)
         TRY(client_catalogue_object(reply->objects[i], &o));
         TRY(client_catalogue_add(p->into, &o));
         p->last = o.handle;
+        p->generation = reply->objects[i]->generation;
     }
     p->more = reply->more;
     return ERR_OK;
@@ -304,6 +306,21 @@ int ringkeep_find_object(struct ringkeep_client *c,
 {
     struct visitor v = { .cb = cb, .arg = arg, .wanted = { .object_id = object_id } };
     return object_id == NULL ? (int)ERR_USAGE : visit_matches(c, keyring_id, &v);
+}
+
+enum err client_generation(struct ringkeep_client *c,
+                           const uint8_t keyring_id[ID_SIZE],
+                           const uint8_t object_id[ID_SIZE],
+                           uint64_t *out)
+{
+    const struct ringkeep_filter filter = { .object_id = object_id };
+    struct pager p = { .keyring_id = keyring_id,
+                       .filter = &filter,
+                       .into = client_catalogue_make() };
+    const enum err e = read_page(c, &p);
+    client_catalogue_drop(p.into);
+    *out = p.generation;
+    return e == ERR_OK && p.last == 0 ? ERR_NOTFOUND : e;
 }
 
 static bool ignore(void *arg, const struct ringkeep_object *o)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The read barrier of client/search.c. Thread-safe. */
+/* The internal calls of client/search.c. Thread-safe. */
 #ifndef RINGKEEP_CLIENT_SEARCH_H
 #define RINGKEEP_CLIENT_SEARCH_H
 
@@ -11,5 +11,12 @@
 enum err client_catch_up(struct ringkeep_client *c,
                          const uint8_t keyring_id[ID_SIZE],
                          uint64_t timeout_ms) MUST_USE;
+
+/* Reads the generation of a stored object in a real keyring. It starts at 1 or, for an object that
+ * was cloned or restored individually, at the core's time in microseconds. */
+enum err client_generation(struct ringkeep_client *c,
+                           const uint8_t keyring_id[ID_SIZE],
+                           const uint8_t object_id[ID_SIZE],
+                           uint64_t *out) MUST_USE;
 
 #endif

@@ -8,8 +8,9 @@
  *
  *   `ha-destroyed`
  *       Name, with ids in hex: Object id, then 16 bytes of HMAC-SHA-256(secret, object id)
- *       Meaning: A tombstone. If its value is a fingerprint, it destroys only that key. With a
- *         wrong tag, the object is reported, and neither copied nor destroyed.
+ *       Value: An optional fingerprint, then the client's time (u64 Unix seconds); empty in 0.4.0
+ *       Meaning: A tombstone. With a fingerprint, it destroys only that key. With a wrong tag, the
+ *         object is reported, and neither copied nor destroyed.
  *   `ha-behind`
  *       Name, with ids in hex: Keyring id
  *       Meaning: A marker: that member missed a write. It is excluded unless a comparison finds
@@ -23,7 +24,8 @@
  *
  * A tombstone precedes the destruction, and counts only where the object is gone. A named key's
  * record has none: it ends with its versions. An object with a higher handle than its member's
- * tombstone was brought back, and is kept but not copied.
+ * tombstone was brought back, and is kept but not copied. So is one whose member has no tombstone,
+ * if its generation is later than the time in another member's.
  *
  * A handle derives from the object id; on a collision, the process takes the next free number. A
  * session object's blob is a list with one entry per member: u16 member bit, `HA`, u32 size
@@ -181,15 +183,19 @@ enum err ha_tombstone_delete(const struct ha_group *g,
 enum err ha_tombstone_find(const struct ha_group *g,
                            const struct ha_member *at,
                            const uint8_t *object_id) MUST_USE;
-/* Returns ERR_REFUSED if the member's tombstone for this id has another key's fingerprint. */
+/* Returns ERR_REFUSED if the member's tombstone for this id has another key's fingerprint.
+ * Lowers *destroyed_s to the tombstone's time, if it has one. */
 enum err ha_tombstone_check(const struct ha_group *g,
                             const struct ha_member *at,
                             const uint8_t *object_id,
-                            struct bytes attributes) MUST_USE;
-/* Returns ERR_REFUSED if the member stored this object after its own tombstone for it. */
+                            struct bytes attributes,
+                            uint64_t *destroyed_s) MUST_USE;
+/* Returns ERR_REFUSED if the member stored this object after its own tombstone for it or, if it has
+ * none, after destroyed_s. */
 enum err ha_tombstone_check_order(const struct ha_group *g,
                                   const struct ha_member *at,
-                                  const struct ringkeep_object *o) MUST_USE;
+                                  const struct ringkeep_object *o,
+                                  uint64_t destroyed_s) MUST_USE;
 /* Adds a row for each of the member's tombstones that has a valid HMAC. */
 enum err ha_tombstones_list(const struct ha_group *g,
                             const struct ha_member *at,

@@ -1,14 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A group's records in its keyrings: tombstones of destroyed objects, and markers that name members
  * which have missed a change. */
+#include "base/clock.h"
 #include "base/crypt/crypt.h"
 #include "base/crypt/digest.h"
+#include "base/minimum.h"
 #include "client/ha/group.h"
 #include "client/named/record.h"
+#include "client/search.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
 #define HEX_ID ((size_t)2 * ID_SIZE)
+#define TIME_SIZE 8u
 #define MARKER_ATTEMPTS 16u
 
 /* Builds a tombstone's name from the id and its HMAC. Returns "", an invalid name, on failure. */
@@ -65,15 +69,25 @@ enum ha_kind ha_kind_of(const struct ha_group *g,
     return parse_tombstone(g, name, id);
 }
 
+static enum err store_tombstone(const struct ha_group *g,
+                                const struct ha_member *at,
+                                const uint8_t *object_id,
+                                struct bytes value)
+{
+    char name[2 * HEX_ID + 1];
+    struct ringkeep_record r = { HA_TOMBSTONES, tombstone_name(g, object_id, name), 0 };
+    return (enum err)ringkeep_record_put(at->client, at->id, &r, value.data, value.size);
+}
+
 static enum err create_tombstone(const struct ha_group *g,
                                  const struct ha_member *at,
                                  const uint8_t *object_id,
                                  struct bytes fingerprint)
 {
-    char name[2 * HEX_ID + 1];
-    struct ringkeep_record r = { HA_TOMBSTONES, tombstone_name(g, object_id, name), 0 };
-    return (enum err)ringkeep_record_put(at->client, at->id, &r, fingerprint.data,
-                                         fingerprint.size);
+    uint8_t value[STORED_FINGERPRINT + TIME_SIZE];
+    memcpy(value, fingerprint.data, fingerprint.size);
+    put_u64(value + fingerprint.size, clock_wall_s(clock_system()));
+    return store_tombstone(g, at, object_id, bytes_of(value, fingerprint.size + TIME_SIZE));
 }
 
 enum err ha_tombstone_put(const struct ha_group *g,
@@ -89,12 +103,12 @@ enum err ha_tombstone_copy(const struct ha_group *g,
                            const struct ha_member *to,
                            const uint8_t *object_id)
 {
-    BUF_SCOPED fingerprint = { 0 };
+    BUF_SCOPED stored = { 0 };
     char name[2 * HEX_ID + 1];
     struct ringkeep_record r = { HA_TOMBSTONES, tombstone_name(g, object_id, name), 0 };
-    TRY(ha_record_read(from, &r, 0, &fingerprint));
-    const struct bytes value = fingerprint.size > 0 ? buf_bytes(&fingerprint) : bytes_of("", 0);
-    const enum err e = r.revision != 0 ? create_tombstone(g, to, object_id, value) : ERR_OK;
+    TRY(ha_record_read(from, &r, 0, &stored));
+    const struct bytes value = stored.size > 0 ? buf_bytes(&stored) : bytes_of("", 0);
+    const enum err e = r.revision != 0 ? store_tombstone(g, to, object_id, value) : ERR_OK;
     return e == ERR_CONFLICT ? ERR_OK : e;
 }
 
@@ -120,7 +134,8 @@ enum err ha_tombstone_find(const struct ha_group *g,
 enum err ha_tombstone_check(const struct ha_group *g,
                             const struct ha_member *at,
                             const uint8_t *object_id,
-                            struct bytes attributes)
+                            struct bytes attributes,
+                            uint64_t *destroyed_s)
 {
     BUF_SCOPED value = { 0 };
     char name[2 * HEX_ID + 1];
@@ -128,8 +143,12 @@ enum err ha_tombstone_check(const struct ha_group *g,
     struct ringkeep_record r = { HA_TOMBSTONES, tombstone_name(g, object_id, name), 0 };
     TRY(ha_record_read(at, &r, 0, &value));
     stored_fingerprint(attributes, fingerprint);
-    if (value.size == 0 ||
-        bytes_equal(buf_bytes(&value), bytes_of(fingerprint, sizeof fingerprint))) {
+    struct bytes destroyed = buf_bytes(&value);
+    if (destroyed.size == TIME_SIZE || destroyed.size == STORED_FINGERPRINT + TIME_SIZE) {
+        destroyed.size -= TIME_SIZE;
+        *destroyed_s = minimum(*destroyed_s, get_u64(destroyed.data + destroyed.size));
+    }
+    if (destroyed.size == 0 || bytes_equal(destroyed, bytes_of(fingerprint, sizeof fingerprint))) {
         return ERR_OK;
     }
     client_text_set("conflict: %s has destroyed a different key with this id; clone this one out "
@@ -140,15 +159,19 @@ enum err ha_tombstone_check(const struct ha_group *g,
 
 /* A record's revision is its handle. A keyring's handles only grow, and a restore of the entire
  * keyring or cluster keeps them. They order nothing across members, where a later destruction may
- * have followed, so such an object is kept but not copied. */
+ * have followed, so such an object is kept but not copied. Times come from different clocks, so
+ * they decide only where the handles cannot. */
 enum err ha_tombstone_check_order(const struct ha_group *g,
                                   const struct ha_member *at,
-                                  const struct ringkeep_object *o)
+                                  const struct ringkeep_object *o,
+                                  uint64_t destroyed_s)
 {
+    uint64_t stored_us = 0;
     char name[2 * HEX_ID + 1];
     struct ringkeep_record r = { HA_TOMBSTONES, tombstone_name(g, o->object_id, name), 0 };
     TRY(ha_record_read(at, &r, 0, NULL));
-    if (r.revision == 0 || o->handle < r.revision) {
+    TRY(r.revision == 0 ? client_generation(at->client, at->id, o->object_id, &stored_us) : ERR_OK);
+    if (r.revision == 0 ? stored_us / 1000000u <= destroyed_s : o->handle < r.revision) {
         return ERR_OK;
     }
     client_text_set("it was brought back after its destruction, and is kept; run 'ringkeep key "

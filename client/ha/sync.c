@@ -84,6 +84,7 @@ static enum err destroy_copy(struct ha_sync *s,
     BUF_SCOPED attributes = { 0 };
     const struct record_store store = { m->client, m->id };
     struct ringkeep_object o;
+    uint64_t destroyed_s = UINT64_MAX;
     if (stored_is_record(r->kind)) {
         return update_record(s, m, *r);
     }
@@ -93,9 +94,10 @@ static enum err destroy_copy(struct ha_sync *s,
         return ERR_REFUSED;
     }
     HA_EACH_OF (s->group, s->present & r->at[HA_TOMBSTONE], other) {
-        TRY(ha_tombstone_check(s->group, other, r->id, buf_bytes(&attributes)));
+        TRY(ha_tombstone_check(s->group, other, r->id, buf_bytes(&attributes), &destroyed_s));
     }
-    TRY(is_own_clone(s, m, r->id) ? ERR_OK : ha_tombstone_check_order(s->group, m, &o));
+    TRY(is_own_clone(s, m, r->id) ? ERR_OK
+                                  : ha_tombstone_check_order(s->group, m, &o, destroyed_s));
     TRY(ha_sync_check_deletion(s, m, r));
     return (enum err)ringkeep_destroy(m->client, m->id, r->id);
 }

@@ -30,6 +30,7 @@ t "agreement is confirmed from the checkpoint, without a full listing" keeps_che
 
 t "a key is generated through the group" as_user key generate both --label old
 t "a named key is created before the backup" as_user key create both named --type ec:P-256
+t "another named key is created before the backup" as_user key create both unmarked --type ec:P-256
 t "a recovery key is created" po m1 backup key 1 ann --out shares
 t "a backup is created" admin m1 backup create --out "$DIR/backup"
 t "the key is destroyed" as_user key destroy both old
@@ -52,6 +53,18 @@ for k in old named; do
     t "the members agree on the restored key $k" repairs
     t "the group signs with the restored key $k" signs $k
 done
+t "the other named key may be deleted" as_user key config both unmarked --deletion allow
+t "one member destroys it without a tombstone" plain key destroy two unmarked
+t "the other member destroys it with a tombstone" as_user key destroy one unmarked
+sleep 1.1 # a tombstone's time is in seconds
+t "it is restored at the member without a tombstone" admin m1 backup restore "$DIR/backup" --keyring two --key unmarked --share shares/share-1.txt \
+    --so-pin-file "$(pin so-m1)" --co-pin-file "$(pin co)" --pin-file "$HA_PIN"
+for run in first second; do
+    t "the $run synchronization keeps that key" refused_text 8 'brought back' as_user hagroup synchronize both
+done
+t "that key is cloned to the other member" clone two one unmarked
+t "the members agree on that key" repairs
+t "the group signs with that key" signs unmarked
 t "a key is destroyed at one member, bypassing the group" plain key destroy one new
 t "the missing key is detected from the member's change history" keeps_checkpoint differs 'one@0: 2 missing'
 t "synchronization copies the missing key back" repairs

@@ -5,6 +5,7 @@
 #ifndef RINGKEEP_TESTS_LIB_FAKE_HA_KEYRINGS_H
 #define RINGKEEP_TESTS_LIB_FAKE_HA_KEYRINGS_H
 
+#define client_generation fake_generation
 #define client_guards_read fake_guards_read
 #define client_history_position fake_history_position
 #define client_history_read fake_history_read
@@ -45,6 +46,7 @@ struct fake_object {
     uint64_t revision; /* 0 once the object is destroyed */
     const char *space; /* a record's namespace from stored.def, or NULL */
     uint64_t changed;  /* index of its last change */
+    uint64_t generation;
     struct buf attributes, value;
     enum err refusal; /* error for reading, cloning, changing or destroying it */
 };
@@ -211,6 +213,17 @@ enum err fake_record_find(const struct record_store *s,
     *out = fake_view(o);
     buf_clear(attributes);
     return buf_append(attributes, buf_bytes(&o->attributes), LIMIT_BLOB);
+}
+
+enum err fake_generation(struct ringkeep_client *c,
+                         const uint8_t keyring[ID_SIZE],
+                         const uint8_t id[ID_SIZE],
+                         uint64_t *out)
+{
+    struct fake_object *o = NULL;
+    TRY(fake_open(c, keyring, id, &o));
+    *out = o->generation;
+    return ERR_OK;
 }
 
 int fake_destroy(struct ringkeep_client *c, const uint8_t keyring[16], const uint8_t id[16])

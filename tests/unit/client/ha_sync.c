@@ -212,6 +212,30 @@ Test(ha_sync, a_key_that_was_brought_back_is_kept_and_serves_once_every_member_h
     cr_expect(holders(1) == ALL && report.refused == 0 && ha_behind(&group) == 0);
 }
 
+Test(ha_sync, without_a_tombstone_beside_it_a_restored_key_is_kept_and_an_older_clone_is_not)
+{
+    create(A | C, 1);
+    copy_at(C, 1)->generation = clock_wall_s(clock_system()) * 1000000u;
+    destroy(A, 1);
+    create(B, 1);
+    copy_at(B, 1)->generation = (clock_wall_s(clock_system()) + 1) * 1000000u;
+    for (unsigned run = 0; run < 3; run++) {
+        report.prune = run == 1;
+        keyring(A)->outage = run == 2 ? ERR_UNREACHABLE : ERR_OK; /* C's tombstone is a copy */
+        synchronize();
+        cr_expect(holders(1) == B && report.refused == 1 && tombstones(B) == 0);
+    }
+}
+
+Test(ha_sync, a_tombstone_without_a_time_destroys_a_clone)
+{
+    create(B, 1);
+    copy_at(B, 1)->generation = clock_wall_s(clock_system()) * 1000000u;
+    cr_assert_eq(store_tombstone(&group, member(A), id_of(1), bytes_of("", 0)), ERR_OK);
+    synchronize();
+    cr_expect_eq(holders(1), 0);
+}
+
 Test(ha_sync, a_key_that_is_older_than_the_tombstone_beside_it_is_destroyed)
 {
     create(ALL, 1);
