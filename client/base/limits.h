@@ -7,6 +7,7 @@
 #include "base/limits.h"
 
 /* Operations, names and accounts */
+#define LIMIT_APP_LOCK_MS 60000u     /* wait for another `app add` in the same directory */
 #define LIMIT_PROGRESS_MS 200u       /* interval between redraws of the CLI's progress line */
 #define LIMIT_SECRETS_FILE 65536u    /* bytes in the file of `ringkeep --secrets` */
 #define LIMIT_MODULE_SESSIONS 65536u /* PKCS#11 sessions per application */

@@ -10,6 +10,7 @@ t "a dry run needs no password" refused_text 0 'would run role set: cu of web' a
 t "a dry run writes nothing" test ! -e web -a ! -e web.officer.pin
 first() { add web --key tls >printed && sed -n '/^# Sign/,$p' printed >line.sh; }
 t "the first command adds the application" first
+t "its steps have the documented names" is "$(grep -cE '^(keyring password: web|key create: tls)$' printed)" 2
 t "the second, as printed, signs with OpenSSL" foreign bash -e line.sh
 t "the signature verifies" hello_verifies web web tls
 t "the secrets are private" is "$(stat -c %a web web/pin web.officer.pin | xargs)" '700 600 600'
@@ -30,4 +31,19 @@ t "a removed application is not listed" listed 'api:web demo-client:demo'
 t "its key stays, and serves the other application" signs api web
 t "its directory is not registered again" refused_text 1 'use a new directory and key' add web
 t "its name can be used again" add web --out web2 --pin-file web/pin
+# The first run waits for the PO's password, after it has found that the keyring does not exist.
+held_password() { wait_ok 60 "the second run" test -e proceed >&2 && cat "$(pin po)"; }
+app add early --keyring shared --key tls --po-pin-fd 8 "${co[@]}" 8< <(held_password) >early.log 2>&1 &
+early=$!
+is_locked() { ! flock -n . true; }
+t "a run locks the directory of the officer's file" wait_ok 10 "the lock" is_locked
+add late --keyring shared >late.log 2>&1 &
+late=$!
+t "a simultaneous run waits" wait_ok 10 "its note" grep 'waiting for another command' late.log
+touch proceed
+wait "$early" "$late"
+t "the first run's password works" signs early shared
+t "the second run asks for that password" grep 'which its applications share' late.log
+t "the second run saves no password of its own" test ! -e late/pin
+t "the simultaneous runs cost no attempt" unspent shared
 e2e_finish

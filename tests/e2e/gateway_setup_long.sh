@@ -81,6 +81,8 @@ api macs auth/token/revoke-self '{}'
 t "add does not undo a revocation" refused_text 6 'no longer valid' app add macs
 api root transit/keys/macs/config '{"deletion_allowed": true}' >/dev/null && api root transit/keys/macs '' -X DELETE
 t "add does not replace a deleted key" refused_text 5 'was deleted' app add macs --out macs2
+touch shop/.ringkeep-partial
+t "add tolerates the temporary file of a killed command" app add shop
 t "add writes a Secret" app add shop --kubernetes shop.yaml
 t "the Secret has the token" grep -F "  token: \"$(base64 -w0 shop/token)\"" shop.yaml
 

@@ -1,8 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `ringkeep app add`: turns its options into a declaration, and reports the result. */
 #include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <sys/file.h>
 
+#include "base/file.h"
 #include "base/text.h"
+#include "client/base/limits.h"
 #include "client/cli/app/app.h"
 #include "client/cli/command/policy_text.h"
 #include "client/cli/key/template.h"
@@ -158,6 +164,32 @@ static enum err run(struct app *app)
     return e == ERR_OK ? report(app) : e;
 }
 
+/* Two runs that both find no role would each save a password for it, and only one would be right.
+ * The lock is on the directory of the officer's file, since the file may not exist yet. A directory
+ * that cannot be locked does not stop the command. The caller closes *fd. */
+static enum err lock_passwords(const struct app *app, int *fd)
+{
+    char path[CLI_PATH];
+    uint64_t since_ms = 0;
+    (void)snprintf(path, sizeof path, "%s", app->officer.file);
+    *fd = open(dirname(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    while (*fd >= 0 && flock(*fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+        if (since_ms == 0) {
+            (void)fprintf(
+                app->s->err,
+                "ringkeep: note: waiting for another command to unlock the directory of %s\n",
+                app->officer.file);
+        }
+        if (!step_pause(&since_ms, LIMIT_APP_LOCK_MS)) {
+            return cli_error(app->s, ERR_EXISTS,
+                             "the directory of %s is still locked; let the other command finish, "
+                             "and repeat this one",
+                             app->officer.file);
+        }
+    }
+    return ERR_OK;
+}
+
 WIPE_FUNCTION(app_wipe, struct app)
 
 enum err cli_app_add(struct cli *s)
@@ -183,6 +215,9 @@ enum err cli_app_add(struct cli *s)
         .officer.file = o->officer_file != NULL ? o->officer_file : officer_file,
     };
     TRY(check_options(&app));
+    FD_SCOPED lock = -1;
+    /* `ringkeep-gateway setup` names a file in a directory that it has locked itself. */
+    TRY(o->dry_run || o->officer_file != NULL ? ERR_OK : lock_passwords(&app, &lock));
     TRY(app_directory_check(&app));
     return run(&app);
 }

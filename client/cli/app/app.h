@@ -6,6 +6,9 @@
 #ifndef RINGKEEP_CLIENT_CLI_APP_APP_H
 #define RINGKEEP_CLIENT_CLI_APP_APP_H
 
+#include <limits.h>
+#include <sys/stat.h>
+
 #include "client/cli/apply/step.h"
 #include "proto/role.h"
 
@@ -59,6 +62,13 @@ enum err app_directory_check(struct app *app) MUST_USE;
 /* Writes the role, the program's configuration and the Secret, and then obeys --owner. */
 enum err app_directory_finish(struct app *app) MUST_USE;
 enum err app_find_owner(struct cli *s, struct app_owner *out) MUST_USE; /* of --owner */
+/* Whether this is a directory that only its owner can write. */
+bool app_is_guarded(const struct stat *st);
+/* Returns ERR_EXISTS, and the name in `other`, for an entry that is not a temporary file and starts
+ * with none of the `known` names, which end with NULL. Prints nothing. */
+enum err app_check_entries(const char *directory,
+                           const char *const *known,
+                           char other[NAME_MAX + 1]) MUST_USE;
 /* Refuses a path that another user has redirected, whose target --owner would give away. */
 enum err app_check_links(struct cli *s, const char *path) MUST_USE;
 enum err app_hand_over(struct cli *s,

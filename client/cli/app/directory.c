@@ -39,22 +39,34 @@ static enum err each_entry(DIR *directory, entry_cb visit, const void *arg)
     return e;
 }
 
-/* The client library keeps further files, whose names extend these. */
+struct listing {
+    const char *const *known;
+    char *other;
+};
+
+/* The client library keeps further files, whose names extend the known ones. */
 static enum err check_entry(const void *arg, int directory, const char *name)
 {
-    const struct app *app = arg;
+    const struct listing *l = arg;
     (void)directory;
     if (strncmp(name, TEMPORARY, strlen(TEMPORARY)) == 0) {
         return ERR_OK;
     }
-    for (const char *const *f = files; *f != NULL; f++) {
+    for (const char *const *f = l->known; *f != NULL; f++) {
         if (strncmp(name, *f, strlen(*f)) == 0) {
             return ERR_OK;
         }
     }
-    return cli_error(app->s, ERR_EXISTS,
-                     "%s holds other files, such as %s; give --out a new directory", app->directory,
-                     name);
+    (void)snprintf(l->other, NAME_MAX + 1, "%s", name);
+    return ERR_EXISTS;
+}
+
+enum err app_check_entries(const char *directory,
+                           const char *const *known,
+                           char other[NAME_MAX + 1])
+{
+    other[0] = '\0';
+    return each_entry(opendir(directory), check_entry, &(struct listing){ known, other });
 }
 
 static enum err give_entry(const void *arg, int directory, const char *name)
@@ -168,21 +180,32 @@ static enum err refuse_shared(struct app *app, const char *path)
         "%s must be a directory that others cannot write; chmod 0700 it, or move it away", path);
 }
 
-static bool is_guarded(const struct stat *st)
+bool app_is_guarded(const struct stat *st)
 {
     return S_ISDIR(st->st_mode) && (st->st_mode & (S_IWGRP | S_IWOTH)) == 0;
+}
+
+static enum err refuse_others(struct app *app)
+{
+    char other[NAME_MAX + 1];
+    const enum err e = app_check_entries(app->directory, files, other);
+    return e != ERR_EXISTS
+               ? e
+               : cli_error(app->s, ERR_EXISTS,
+                           "%s holds other files, such as %s; give --out a new directory",
+                           app->directory, other);
 }
 
 static enum err check_existing(struct app *app, const struct stat *st)
 {
     char path[CLI_PATH];
     const struct cli_options *o = &app->s->options;
-    TRY(is_guarded(st) ? ERR_OK : refuse_shared(app, app->directory));
+    TRY(app_is_guarded(st) ? ERR_OK : refuse_shared(app, app->directory));
     const bool configured = apply_client_has(app->client, "ringkeep.conf", path);
     app->handed_over = st->st_uid != geteuid();
     const bool gives = o->owner != NULL && !app->handed_over;
     TRY(configured ? read_role(app, path) : ERR_OK);
-    TRY(configured && !gives ? ERR_OK : each_entry(opendir(app->directory), check_entry, app));
+    TRY(configured && !gives ? ERR_OK : refuse_others(app));
     /* An interrupted handover leaves files that their new owner could not reach yet. */
     const struct app_owner self = { geteuid(), getegid() };
     const bool closed = (st->st_mode & (S_IRWXG | S_IRWXO)) == 0;
@@ -195,7 +218,7 @@ static enum err check_officer_client(struct app *app)
     struct stat st;
     const char *path = app->client[1].directory;
     TRY(check_outside(app, path));
-    return lstat(path, &st) != 0 || (is_guarded(&st) && st.st_uid == geteuid())
+    return lstat(path, &st) != 0 || (app_is_guarded(&st) && st.st_uid == geteuid())
                ? ERR_OK
                : refuse_shared(app, path);
 }

@@ -80,7 +80,7 @@ static enum err set_role(struct app *app)
     if (!changes) {
         return ERR_OK;
     }
-    TRY(begin_as(app, &x, "keyring passwd", app->role, &initial));
+    TRY(begin_as(app, &x, "keyring password", app->role, &initial));
     step_secret(&x, "new", &app->user.value);
     return step_take(&x, "%s of %s", name, label);
 }
@@ -126,7 +126,7 @@ static enum err create_key(struct app *app, bool exists)
         return ERR_OK;
     }
     TRY(exists ? ERR_OK : app_passwords_need_officer(app));
-    TRY(begin_as(app, &x, "key generate", exists ? app->role : ROLE_KRCO,
+    TRY(begin_as(app, &x, "key create", exists ? app->role : ROLE_KRCO,
                  exists ? &app->user.value : &app->officer.value));
     x.cli.options.label = app->key;
     x.cli.options.type = app->s->options.type;

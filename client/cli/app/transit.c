@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The `app` commands with --transit. ringkeep-gateway changes the keyring
  * (gateway/setup/application.h); this file writes the application's directory and the answer. */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/socket.h>
@@ -83,33 +82,17 @@ static bool has_file(const struct cli *s, const char *name, char path[CLI_PATH])
     return apply_client_has(&(struct declared_client){ .directory = directory_of(s) }, name, path);
 }
 
-/* Whether the directory has only an application's files, or what an interrupted write has left. */
-static bool has_no_others(const struct cli *s)
-{
-    char path[CLI_PATH];
-    const size_t allowed = has_file(s, files[0], path) ? sizeof files / sizeof files[0] - 1 : 1;
-    DIR *directory = opendir(directory_of(s));
-    bool known = directory != NULL;
-    for (const struct dirent *f; known && (f = readdir(directory)) != NULL;) {
-        known = strcmp(f->d_name, ".") == 0 || strcmp(f->d_name, "..") == 0;
-        for (size_t i = 0; i < allowed; i++) {
-            known = known || bytes_start_with(bytes_of_text(f->d_name), files[i]);
-        }
-    }
-    if (directory != NULL) {
-        (void)closedir(directory);
-    }
-    return known;
-}
-
 static enum err read_directory(struct cli *s, json_t *held, bool *handed_over)
 {
-    char path[CLI_PATH];
+    char path[CLI_PATH], other[NAME_MAX + 1];
     struct stat st;
     if (lstat(directory_of(s), &st) != 0) {
         return ERR_OK;
     }
-    if (!S_ISDIR(st.st_mode) || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0 || !has_no_others(s)) {
+    /* Without the first file, only an interrupted write of it may have left something. */
+    const char *const first[] = { files[0], NULL };
+    const char *const *known = has_file(s, files[0], path) ? files : first;
+    if (!app_is_guarded(&st) || app_check_entries(directory_of(s), known, other) != ERR_OK) {
         return cli_error(s, ERR_EXISTS,
                          "%s holds other files, or others may write it; give --out a new directory",
                          directory_of(s));

@@ -183,7 +183,7 @@ static enum err set_password(struct keyring_work *w)
 {
     PASSWORD_SCOPED initial = { .size = 0 };
     struct step x;
-    step_begin(&x, w->a, w->a->serving, "keyring passwd", w->k->label, NULL);
+    step_begin(&x, w->a, w->a->serving, "keyring password", w->k->label, NULL);
     x.cli.options.role = "krco"; /* whatever role the client is configured for */
     TRY(prepare_login(w, &x, "krco"));
     TRY(give_initial(w, &x, "", &initial));

@@ -220,7 +220,7 @@ static enum err unseal(struct apply *a, const struct declared_member *m)
     TRY(m == a->serving ? ERR_OK : watch_unsealing(a, m, a->wait_ms / 2));
     TRY(m != a->serving && is_in(a, m, "sealed") ? check_tamper(a, m)
                                                  : ERR_OK); /* after the wait */
-    step_begin(&x, a, m, "cluster authorize", NULL, NULL);
+    step_begin(&x, a, m, "cluster unseal", NULL, NULL);
     TRY(is_in(a, m, "sealed") ? step_take(&x, "%s", m->name) : ERR_OK);
     return await_unsealed(a, m);
 }

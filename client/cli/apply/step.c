@@ -17,7 +17,7 @@
 #include "client/cli/command/policy_warning.h"
 #include "proto/role.h"
 
-#define CO_ATTEMPTS_SPARED 6 /* the fewest with which `cluster authorize --watch` still unseals */
+#define CO_ATTEMPTS_SPARED 6 /* the fewest with which `cluster unseal --watch` still unseals */
 #define PAUSE_MIN_MS 20u
 #define PAUSE_MAX_MS 500u
 
