@@ -418,9 +418,13 @@ void client_pool_record_latency(struct ringkeep_client *c, unsigned member, uint
 {
     struct client_member *m = &c->members[member];
     const uint64_t old = m->requests == 0 ? us : latency_of(c, m);
+    /* Replies that arrive together are one sample. Otherwise a single late batch would replace the
+     * mean, and the load would swing between equally fast members. */
+    if (m->requests++ > 0 && m->latency_at_ms == c->now_ms) {
+        return;
+    }
     m->latency_us = old - old / LATENCY_PART + us / LATENCY_PART;
     m->latency_at_ms = c->now_ms;
-    m->requests++;
     c->rated_ms = 0;
 }
 

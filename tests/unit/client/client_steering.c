@@ -42,6 +42,28 @@ Test(client_steering, short_calls_fill_one_member_before_the_next_is_used, .time
     close_all();
 }
 
+Test(client_steering, one_late_batch_does_not_reduce_a_members_share, .timeout = 60)
+{
+    unsigned turns[3] = { 0 };
+    open_all();
+    for (unsigned i = 0; i < 3; i++) {
+        client_pool_record_latency(c, i, 4000);
+    }
+    c->now_ms++;
+    for (unsigned i = 0; i < 64; i++) {
+        client_pool_record_latency(c, 0, 20000);
+    }
+    for (unsigned i = 0; i < 30; i++) {
+        uint64_t tried = 0;
+        turns[client_pool_choose(c, &tried)]++;
+    }
+    cr_assert(turns[0] == 10 && turns[1] == 10, "%u %u %u", turns[0], turns[1], turns[2]);
+    for (unsigned i = 0; i < 30; i++) {
+        client_pool_release(c, i % 3);
+    }
+    close_all();
+}
+
 Test(client_steering, the_member_with_the_fewest_requests_is_chosen, .timeout = 60)
 {
     uint64_t tried = 0;
