@@ -73,12 +73,12 @@
 #define LIMIT_CORE_ANSWER_MS 500u /* a core that takes longer counts as unavailable */
 
 /* SMK rollover (docs/internals/rollover.md) */
-#define LIMIT_ROLLOVER_RECORDS 16u   /* records being resealed at once */
-#define LIMIT_ROLLOVER_BATCHES 12u   /* in flight per member; one while clients are busy */
-#define LIMIT_ROLLOVER_SLOW_MS 250u  /* a slower batch reduces the number in flight */
-#define LIMIT_ROLLOVER_REST_MS 3000u /* between batches while clients are busy */
-#define LIMIT_ROLLOVER_SURVEY 4096u  /* with more keyrings, progress is counted less often */
-#define LIMIT_ROLLOVER_NAMES 8u      /* waiting keyrings that `status` names */
+#define LIMIT_ROLLOVER_RECORDS 16u    /* records being resealed at once */
+#define LIMIT_ROLLOVER_BATCHES 12u    /* in flight per member */
+#define LIMIT_ROLLOVER_SLOW_MS 250u   /* a slower batch reduces the number in flight */
+#define LIMIT_ROLLOVER_REST_MS 10000u /* between bursts while clients are busy */
+#define LIMIT_ROLLOVER_SURVEY 4096u   /* with more keyrings, progress is counted less often */
+#define LIMIT_ROLLOVER_NAMES 8u       /* waiting keyrings that `status` names */
 
 /* Backups (docs/internals/formats.md 10) */
 #define LIMIT_RESTORE_ROWS 196608u      /* row bytes per command; one row may exceed it */

@@ -49,10 +49,13 @@ left() { rollover status | awk '$1 == "objects_left" { left = $2 } END { print l
 base=$(signs | awk '{ print $3 }')
 begin
 until is_ready >/dev/null; do in_progress || break; SECONDS_EACH=5 signs; done >"$DIR/signs"
-before=$(left) resealing_began=$EPOCHREALTIME
-signs >>"$DIR/signs"
+# Resealing runs at full speed while the load generator creates its keys, so only the samples after that count.
+signs >>"$DIR/signs" &
+while kill -0 $! 2>/dev/null; do echo "$EPOCHREALTIME $(left)" && sleep 1; done >"$DIR/left"
+wait $!
+read -r before after resealing_s < <(tac "$DIR/left" | awk -v span=$((SECONDS_EACH - 1)) '
+    NR == 1 { end = $1; after = $2 } end - $1 <= span { before = $2; seconds = end - $1 } END { print before, after, seconds }')
 read -r rate lowest errors < <(awk 'NR == 1 || $3 < low { low = $3 } { errors += $6; last = $3 } END { print last, low, errors }' "$DIR/signs")
-after=$(left) resealing_s=$(since "$resealing_began")
 memory
 [ "$after" -gt 0 ] && [ "$after" -lt "$before" ] || fail "resealing did not last as long as the signing ($before, then $after left): raise OBJECTS"
 touch "$DIR/enough"

@@ -63,6 +63,9 @@ struct rollover {
     size_t passes;                                       /* at most ROLLOVER_ROWS */
     unsigned window; /* batches that may be under way, beyond the first */
     unsigned batches, since_mark, requests, opening;
+    unsigned burst;               /* batches begun since none was under way */
+    uint64_t burst_ms, rested_ms; /* the start of that burst, and the end of the last pause */
+    uint64_t busy_until_ms;
     bool clients_busy;
     uint64_t batch_ms, mark_index, next_mark_index, mark_ms;
     struct rollover_progress progress;

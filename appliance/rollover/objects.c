@@ -4,6 +4,7 @@
  * each starts at a random object id, and pauses when it runs into another's work. */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "appliance/rollover/internal.h"
 #include "appliance/state/sessions.h"
@@ -16,7 +17,7 @@
 
 #define SCAN 2048u          /* objects that one batch examines */
 #define MARK_OBJECTS 16384u /* objects between checks that all members keep up */
-#define REST 14u            /* ratio of pause to work while clients are busy */
+#define REST 4u             /* ratio of pause to work while clients are busy */
 
 /* -- beginning a pass ------------------------------------------------------------------------- */
 
@@ -90,14 +91,17 @@ struct batch {
     uint8_t blobs[LIMIT_ROLLOVER_BATCH];
 };
 
-/* Returns the pause after a batch, so that resealing takes about 1/REST of the time while clients
- * are busy. It scales with the member count, because each member applies the batches of all. */
-static uint64_t rest_after(const struct rollover *s, uint64_t batch_ms)
+/* While clients are busy, batches run in bursts with pauses between them. The batches of a burst
+ * share one store commit, which writes far fewer pages than a commit for each. The pause scales
+ * with the member count, because each member applies the batches of all. */
+static void end_burst(struct rollover *s)
 {
     struct cluster_member members[LIMIT_MEMBERS];
-    return s->clients_busy
-               ? batch_ms * REST * cluster_members(s->a->cluster, members, LIMIT_MEMBERS)
-               : 0;
+    const uint64_t now = rollover_now(s);
+    const uint64_t rest_ms =
+        (now - s->burst_ms) * REST * cluster_members(s->a->cluster, members, LIMIT_MEMBERS);
+    s->rested_ms = now + MIN(rest_ms, LIMIT_ROLLOVER_REST_MS);
+    s->burst = 0;
 }
 
 /* Ends a batch. The pass survives a transient failure, because its login may not come again. */
@@ -105,15 +109,14 @@ static void end_batch(struct batch *b, enum err e)
 {
     struct rollover_pass *p = b->pass;
     struct rollover *s = p->s;
-    const uint64_t now = rollover_now(s), rest_ms = rest_after(s, now - b->begun_ms);
     const bool again = e != ERR_OK && (err_class_of(e) == ERR_CLASS_RETRY || e == ERR_FULL);
-    s->batch_ms = now + (again                              ? LIMIT_RESEAL_RETRY_MS
-                         : rest_ms < LIMIT_ROLLOVER_REST_MS ? rest_ms
-                                                            : LIMIT_ROLLOVER_REST_MS);
+    s->batch_ms = rollover_now(s) + (again ? LIMIT_RESEAL_RETRY_MS : 0);
     p->failed = p->failed || again;
     p->done = p->done || (e != ERR_OK && !again);
     p->running--;
-    s->batches--;
+    if (--s->batches == 0) {
+        end_burst(s);
+    }
     rollover_pass_update(p);
     free(b);
 }
@@ -225,6 +228,7 @@ static void begin_batch(struct rollover_pass *p, const Ringkeep__KeyringRow *k)
     b->next_handle = k->next_handle;
     p->running++;
     s->batches++;
+    s->burst_ms = s->burst++ == 0 ? b->begun_ms : s->burst_ms;
     enum err e = fill(p, b);
     const struct core_request q = { .command = CORE_ROLLOVER_OBJECTS,
                                     .handle = p->handle,
@@ -278,13 +282,14 @@ void rollover_objects_round(struct rollover *s)
 {
     const uint64_t now = rollover_now(s);
     struct rollover_pass *next = rollover_pass_next(s);
-    if (next == NULL || s->batches > (s->clients_busy ? 0 : s->window) ||
+    if (next == NULL || (s->clients_busy ? s->burst : s->batches) > s->window ||
         s->opening >= LIMIT_ROLLOVER_BATCHES || !members_keep_up(s)) {
         return;
     }
-    if (now >= s->batch_ms) {
+    const uint64_t due_ms = MAX(s->batch_ms, s->clients_busy ? s->rested_ms : 0);
+    if (now >= due_ms) {
         advance(next);
         rollover_pass_update(next);
     }
-    rollover_soon(s, s->batch_ms > now ? s->batch_ms - now : 0);
+    rollover_soon(s, due_ms > now ? due_ms - now : 0);
 }

@@ -92,7 +92,11 @@ static void survey(struct rollover *s)
     const uint64_t done = s->progress.objects - s->progress.objects_left;
     const double rate = done > before ? 1000.0 * (double)(done - before) / (double)elapsed_ms : 0;
     s->rate = s->rate < 1 || elapsed_ms >= SURVEY_IDLE_MS ? rate : (3 * s->rate + rate) / 4;
-    s->clients_busy = s->requests > BUSY_PER_S * elapsed_ms / 1000;
+    /* Clients avoid a member that is resealing, so a short lull does not count as idle. */
+    if (s->requests > BUSY_PER_S * elapsed_ms / 1000) {
+        s->busy_until_ms = now + LIMIT_ROLLOVER_REST_MS;
+    }
+    s->clients_busy = now < s->busy_until_ms;
     s->requests = 0;
     s->surveyed_ms = now;
     const bool moves =
