@@ -565,6 +565,15 @@ static void on_tags(struct request *r, enum err e, const struct core_reply *core
     wait_for_turn(r);
 }
 
+static void ask_tags(struct request *r)
+{
+    const struct find_op *op = r->state;
+    const struct core_request q = { .command = CORE_SEARCH_TAGS,
+                                    .handle = r->session.handle,
+                                    .section = { op->filter.value } };
+    request_core(r, &q, on_tags);
+}
+
 static void on_trusted(struct request *r, enum err e, const struct core_reply *core)
 {
     struct find_op *op = r->state;
@@ -578,14 +587,15 @@ static void on_trusted(struct request *r, enum err e, const struct core_reply *c
     if (!request_require(r, e)) {
         return;
     }
-    if (op->filter.kind != FILTER_TEMPLATE) {
-        wait_for_turn(r);
-        return;
+    struct session *session = sessions_find(&r->client->sessions, r->session.id);
+    if (session != NULL && op->trusted.size == 0) {
+        session->no_trust_version = op->record_version;
     }
-    const struct core_request q = { .command = CORE_SEARCH_TAGS,
-                                    .handle = r->session.handle,
-                                    .section = { op->filter.value } };
-    request_core(r, &q, on_tags);
+    if (op->filter.kind == FILTER_TEMPLATE) {
+        ask_tags(r);
+    } else {
+        wait_for_turn(r);
+    }
 }
 
 /* Whether the client's cache is current, for both the objects and the keyring's record. */
@@ -617,6 +627,11 @@ static void ask_trusted(struct request *r, const Ringkeep__KeyringRow *row)
 {
     struct find_op *op = r->state;
     op->record_version = row->version;
+    /* Other searches must ask even so, because no other call would check their login. */
+    if (op->filter.kind == FILTER_TEMPLATE && r->session.no_trust_version == row->version) {
+        ask_tags(r);
+        return;
+    }
     const struct core_request q = { .command = CORE_TRUSTED_LIST,
                                     .handle = r->session.handle,
                                     .section = { wire_bytes(row->record) } };

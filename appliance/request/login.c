@@ -144,6 +144,11 @@ static void finish(struct request *r, enum err e)
 
 static void resolve(struct request *r);
 
+static void ignore_index(void *arg, enum err e, uint64_t index)
+{
+    (void)arg, (void)e, (void)index;
+}
+
 static void on_resolved(struct request *r, enum err e, const struct outcome *outcome)
 {
     const struct login_op *op = r->state;
@@ -154,6 +159,8 @@ static void on_resolved(struct request *r, enum err e, const struct outcome *out
         r->index = outcome->index;
     }
     if (e == ERR_OK) {
+        /* The client's next request will need this index, so the store starts its commit now. */
+        (void)!cluster_wait_visible(r->a->cluster, r->index, LIMIT_RESERVED_MS, ignore_index, NULL);
         finish_round(r, op->result, ERR_OK);
         return;
     }

@@ -257,8 +257,13 @@ static bool count_trusted(void *arg, const struct ringkeep_object *object)
 static int show_trusted(void)
 {
     char hex[33];
-    unsigned count = 0;
+    unsigned count = 0, by_template = 0;
+    BUF_SCOPED list = { 0 };
+    TRY(template_put_u64(&list, CKA_CLASS, CKO_SECRET_KEY));
+    TRY(ringkeep_find_matching(fixture.client, fixture.keyring_id, list.data, list.size,
+                               count_trusted, &by_template));
     TRY(ringkeep_find(fixture.client, fixture.keyring_id, count_trusted, &count));
+    TRY(count == by_template ? ERR_OK : ERR_LAGGING);
     printf("ok trusted %u, secret %s\n", count, hex_from(bytes_of(secret_id, 16), hex));
     return ERR_OK;
 }
