@@ -38,7 +38,10 @@ full=$DIR/m1/backup/filler
 half_way() { # FILE BYTES FILLER COMMAND...: fills the disk once FILE reaches BYTES
     python3 "$here/tests/lib/half_way.py" "$(daemon_pid m1)" "$1" "$2" "$3" "${LEFT:-0}" &
     local filler=$!
-    until [ -e "$3" ]; do sleep 0.05; done
+    if ! wait_ok 20 "the start of half_way.py" test -e "$3"; then
+        kill "$filler" 2>/dev/null
+        return 1
+    fi
     "${@:4}"
     local code=$?
     wait "$filler"

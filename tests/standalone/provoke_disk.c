@@ -305,6 +305,8 @@ static enum end b9_unreadable_snapshot(void)
 {
     char path[300];
     const unsigned leader = leave_one_behind(true);
+    /* Until the leader notices the death, it queues intact snapshots. Heartbeats displace them. */
+    raft_net_run(&net, 1000);
     find_file(leader, "snapshot-", true, path);
     flip_byte(path);
     const struct replica_status before = raft_net_status(&net, leader);
