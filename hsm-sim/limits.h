@@ -98,7 +98,7 @@
 #define LIMIT_CORE_WAITING 4096u         /* queued calls per client; 1/n if n clients wait */
 #define LIMIT_KEYGEN_WAITING 8u          /* queued long RSA key generations per client */
 #define LIMIT_CORE_AHEAD_US 1000u        /* client work in one worker's ring; the rest is queued */
-#define LIMIT_CORE_ALONE_US 10000u       /* ring work with a single client, to save wakeups */
+#define LIMIT_CORE_BATCHED_US 10000u     /* longer and unmeasured calls join no batch */
 #define LIMIT_CORE_MIDDLE_US 200u        /* calls from this cost on are medium, such as RSA */
 #define LIMIT_CORE_PAUSE_US 3000u        /* time to expect another short call from a client */
 #define LIMIT_CORE_RESERVE_PERIOD_MS 20u /* period in which a worker is partly reserved */

@@ -38,7 +38,7 @@ unsigned core_costs_class(const struct core_request *r)
 
 uint32_t core_costs_expect(const struct core_costs *c, unsigned class)
 {
-    return c->ns[class] != 0 ? c->ns[class] : UINT32_C(1000) * LIMIT_CORE_ALONE_US;
+    return c->ns[class] != 0 ? c->ns[class] : UINT32_C(1000) * LIMIT_CORE_BATCHED_US;
 }
 
 void core_costs_learn(struct core_costs *c, unsigned class, uint32_t ns)
@@ -48,7 +48,7 @@ void core_costs_learn(struct core_costs *c, unsigned class, uint32_t ns)
     c->ns[class] = before == 0 ? ns : (uint32_t)(before + step);
 }
 
-/* Bounds the reply of a derivation or EC key generation, or returns 0 for other requests. These
+/* Bounds the reply with a new secret key or EC pair, or returns 0 for other requests. These
  * should fit small slots, because a ring has too few large ones to fill a multi-buffer batch.
  * Template attributes return twice, sealed and in clear. A base key may hold a template too. */
 static size_t objects_size(const struct core_request *r)
@@ -56,6 +56,10 @@ static size_t objects_size(const struct core_request *r)
     if (r->command == CORE_DERIVE) {
         return SECRET_REPLY + 2 * (r->section[CORE_IN(DERIVE, blob)].size +
                                    r->section[CORE_IN(DERIVE, template)].size + r->sealed.size);
+    }
+    if (r->command == CORE_GENERATE_KEY) {
+        return SECRET_REPLY +
+               2 * (r->section[CORE_IN(GENERATE_KEY, template)].size + r->sealed.size);
     }
     if (r->command == CORE_GENERATE_PAIR && r->mechanism == CKM_EC_KEY_PAIR_GEN) {
         return EC_PAIR_REPLY +

@@ -37,20 +37,18 @@ static bool can_join_batch(const struct channel *l, const struct call *c)
 {
     const unsigned alike = c->batchable ? l->alike[c->class] : 0;
     const unsigned multibuf = ring_worker_multibuf(l->ring);
-    const bool brief = c->queued.cost_ns < UINT32_C(1000) * LIMIT_CORE_ALONE_US /
-                                               4; /* short even in a half-empty batch */
+    /* A brief call is short even in a half-empty batch. */
+    const bool brief = c->queued.cost_ns < UINT32_C(1000) * LIMIT_CORE_BATCHED_US / 4;
     const unsigned rounds =
         multibuf > 1 && brief && !fair_queue_shared(l->owner->fair_queue) ? 2 : 1;
     return alike > 0 && alike < rounds * multibuf &&
-           c->queued.cost_ns < UINT32_C(1000) * LIMIT_CORE_ALONE_US;
+           c->queued.cost_ns < UINT32_C(1000) * LIMIT_CORE_BATCHED_US;
 }
 
 /* Decides whether a worker accepts the call now. Client calls stay in the fair queue while the
  * worker has enough work, and must leave slots for the member's own calls. */
 bool core_channel_takes(const struct channel *l, const struct call *c)
 {
-    const bool shared = fair_queue_shared(l->owner->fair_queue);
-    const uint64_t ahead_us = shared ? LIMIT_CORE_AHEAD_US : LIMIT_CORE_ALONE_US;
     if (c->queued.kind >= FAIR_QUEUE_MODULE &&
         (l->modules >= LIMIT_MODULE_CALLS ||
          (c->is_large && l->large >= LIMIT_MODULE_LARGE_CALLS) ||
@@ -58,9 +56,10 @@ bool core_channel_takes(const struct channel *l, const struct call *c)
         return false;
     }
     return !l->broken && !l->ended &&
-           (c->own || ((l->load_ns < UINT64_C(1000) * ahead_us || can_join_batch(l, c)) &&
-                       l->in_flight < SLOTS_OF_CLIENTS &&
-                       (!c->is_large || l->large < LARGE_SLOTS_OF_CLIENTS)));
+           (c->own ||
+            ((l->load_ns < UINT64_C(1000) * LIMIT_CORE_AHEAD_US || can_join_batch(l, c)) &&
+             l->in_flight < SLOTS_OF_CLIENTS &&
+             (!c->is_large || l->large < LARGE_SLOTS_OF_CLIENTS)));
 }
 
 /* Slow key generations run one at a time. While clients share several workers, heavy calls must

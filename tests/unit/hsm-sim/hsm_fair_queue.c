@@ -191,7 +191,7 @@ Test(hsm_fair_queue, a_new_client_overtakes_the_backlog_of_another, TIMEOUT)
         cr_assert(work(0, 5 * MS, 1));
         run_loop();
     }
-    cr_expect_leq(b.served[1], 1 + LIMIT_CORE_ALONE_US / 5000, "%u were before it", b.served[1]);
+    cr_expect_leq(b.served[1], 2, "%u were before it", b.served[1]);
     close_bed(&b);
 }
 
@@ -263,7 +263,7 @@ Test(hsm_fair_queue, a_multibuffer_worker_receives_a_full_batch, TIMEOUT)
 Test(hsm_fair_queue, a_lone_client_also_queues_the_next_batch_if_calls_are_short, TIMEOUT)
 {
     cr_expect_eq(count_in_ring(8, MS / 10 * 9, 1), 16);
-    cr_expect_eq(count_in_ring(1, MS / 10 * 9, 1), 12, "10 ms of work");
+    cr_expect_eq(count_in_ring(1, MS / 10 * 9, 1), 2, "1 ms of work");
     cr_expect_eq(count_in_ring(8, 5 * MS, 1), 8, "whoever comes next would wait too long");
 }
 
