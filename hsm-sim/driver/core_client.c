@@ -106,7 +106,7 @@ static enum err call_make(struct core_rings *r,
     }
     c->batchable = request->command == CORE_SIGN || request->command == CORE_VERIFY ||
                    request->command == CORE_DERIVE || request->command == CORE_GENERATE_PAIR ||
-                   request->command == CORE_DECRYPT;
+                   request->command == CORE_GENERATE_KEY || request->command == CORE_DECRYPT;
     core_request_encode(request, c->request);
     *out = c;
     return ERR_OK;

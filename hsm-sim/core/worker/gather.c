@@ -30,8 +30,9 @@ static unsigned family_of(const struct core_request *r)
     if (!core_deaths_may_repeat(r)) {
         return 0; /* a batched request runs twice, so it must be repeatable */
     }
-    if (r->command == CORE_GENERATE_PAIR && r->mechanism == CKM_EC_KEY_PAIR_GEN) {
-        return CORE_GENERATE_PAIR << 8 | 1;
+    if (r->command == CORE_GENERATE_KEY ||
+        (r->command == CORE_GENERATE_PAIR && r->mechanism == CKM_EC_KEY_PAIR_GEN)) {
+        return r->command << 8 | 1;
     }
     const bool by_row = r->command == CORE_SIGN || r->command == CORE_VERIFY ||
                         r->command == CORE_DERIVE || r->command == CORE_DECRYPT;

@@ -62,6 +62,7 @@ struct worker_audit {
 #define WORKER_BATCH_REPLY ((size_t)4 * LIMIT_RING_SMALL)
 struct worker_batched {
     const struct core_request *request; /* borrowed */
+    bool postponed;                     /* a secret key, generated with the rest of the batch */
     bool answered;                      /* `reply` is final */
     struct core_reply reply;
 };

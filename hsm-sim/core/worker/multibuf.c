@@ -19,12 +19,19 @@ static bool may_share(struct worker *w, const struct core_request *r)
            policy_on(keys->session_info.policies, POLICY_SHARED_BATCHES);
 }
 
+/* Whether a new key's reply, which has each template twice, fits WORKER_BATCH_REPLY. */
+static bool is_small(const struct core_request *r)
+{
+    return core_request_size(r) <= LIMIT_RING_SMALL;
+}
+
 void worker_multibuf_begin(struct worker *w, unsigned job, const struct core_request *r)
 {
     w->origin = r->origin;
     w->job_index = job;
     w->batched[job].request = r;
     w->job = may_share(w, r) ? multibuf_job_at(w->multibuf, job) : NULL;
+    w->batched[job].postponed = w->job != NULL && r->command == CORE_GENERATE_KEY && is_small(r);
     if (w->job != NULL) {
         multibuf_job_begin(w->job);
     }
@@ -32,7 +39,7 @@ void worker_multibuf_begin(struct worker *w, unsigned job, const struct core_req
 
 bool worker_multibuf_waits(const struct worker *w)
 {
-    return w->job != NULL && multibuf_job_waits(w->job);
+    return w->job != NULL && (w->batched[w->job_index].postponed || multibuf_job_waits(w->job));
 }
 
 static uint8_t *reply_space(const struct worker *w, unsigned job)
@@ -40,20 +47,14 @@ static uint8_t *reply_space(const struct worker *w, unsigned job)
     return w->batch_replies.data + job * WORKER_BATCH_REPLY;
 }
 
-/* Whether this is a pair whose reply, which has each template twice, fits WORKER_BATCH_REPLY. */
-static bool is_small_pair(const struct core_request *r)
-{
-    return r->command == CORE_GENERATE_PAIR && core_request_size(r) <= LIMIT_RING_SMALL;
-}
-
 /* A new key is audited before its reply leaves, which takes a round trip to the key manager. To
- * share one, the pairs of a batch are completed here and their replies are held. */
-static void answer_pairs(struct worker *w, const bool pair[MULTIBUF_WIDTH])
+ * share one, the keys of a batch are completed here and their replies are held. */
+static void answer_keys(struct worker *w, const bool creates[MULTIBUF_WIDTH])
 {
     w->audit.defers = true;
     for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
         struct worker_batched *b = &w->batched[i];
-        if (pair[i]) {
+        if (creates[i]) {
             worker_multibuf_resume(w, i);
             worker_answer(w, b->request, reply_space(w, i), WORKER_BATCH_REPLY, &b->reply);
             b->answered = true;
@@ -61,7 +62,7 @@ static void answer_pairs(struct worker *w, const bool pair[MULTIBUF_WIDTH])
     }
     const enum err e = worker_uses_flush(w);
     for (unsigned i = 0; i < MULTIBUF_WIDTH && e != ERR_OK; i++) {
-        if (pair[i] && w->batched[i].reply.error == ERR_OK) {
+        if (creates[i] && w->batched[i].reply.error == ERR_OK) {
             w->batched[i].reply = (struct core_reply){ .error = e };
         }
     }
@@ -69,13 +70,16 @@ static void answer_pairs(struct worker *w, const bool pair[MULTIBUF_WIDTH])
 
 void worker_multibuf_compute(struct worker *w)
 {
-    bool pair[MULTIBUF_WIDTH];
+    bool creates[MULTIBUF_WIDTH];
     for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
-        pair[i] = multibuf_job_waits(multibuf_job_at(w->multibuf, i)) &&
-                  is_small_pair(w->batched[i].request);
+        struct worker_batched *b = &w->batched[i];
+        creates[i] =
+            b->postponed || (multibuf_job_waits(multibuf_job_at(w->multibuf, i)) &&
+                             b->request->command == CORE_GENERATE_PAIR && is_small(b->request));
+        b->postponed = false;
     }
     multibuf_compute(w->multibuf);
-    answer_pairs(w, pair);
+    answer_keys(w, creates);
 }
 
 void worker_multibuf_resume(struct worker *w, unsigned job)
@@ -119,6 +123,9 @@ static bool copy_result(const struct job *job, const struct core_request *r, str
 bool worker_multibuf_answer(struct worker *w, const struct core_request *r, struct answer *a)
 {
     const struct worker_batched *b = &w->batched[w->job_index];
+    if (w->job != NULL && b->postponed) {
+        return true;
+    }
     if (w->job == NULL || (!b->answered && !copy_result(w->job, r, a))) {
         return false;
     }

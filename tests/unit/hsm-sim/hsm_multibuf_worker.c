@@ -303,6 +303,36 @@ Test(hsm_multibuf_worker, new_pairs_share_one_audit_report_and_fail_with_it)
     cr_expect_eq(reply[0].error, ERR_AUDIT_FULL, "a single request is not deferred");
 }
 
+Test(hsm_multibuf_worker, new_secret_keys_share_one_audit_report_and_fail_with_it)
+{
+    BUF_SCOPED template = { 0 };
+    struct core_request r[MULTIBUF_WIDTH];
+    uint8_t id[MULTIBUF_WIDTH][ID_SIZE] = { 0 };
+    struct blob_header h;
+    fixture.audit = AUDIT_KEYMANAGE | AUDIT_SUCCESS;
+    worker_fixture_policy(&fixture, POLICY_SHARED_BATCHES, 1);
+    cr_assert_eq(template_put_u64(&template, CKA_VALUE_LEN, 32), ERR_OK);
+    for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
+        id[i][0] = (uint8_t)(i + 1);
+        r[i] = request(CORE_GENERATE_KEY, i == 3 ? CKM_ECDSA : CKM_AES_KEY_GEN, &template, none);
+        r[i].section[CORE_IN(GENERATE_KEY, object_id)] = bytes_of(id[i], ID_SIZE);
+        r[i].number = BLOB_TOKEN;
+    }
+    answer_all(r, MULTIBUF_WIDTH);
+    cr_expect(fixture.audit_reports == 1 && fixture.audit_rows == MULTIBUF_WIDTH - 1);
+    for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
+        cr_assert_eq(reply[i].error, i == 3 ? ERR_MECHANISM : ERR_OK);
+        cr_expect(i == 3 ||
+                  (blob_parse(reply[i].section[0], &h) == ERR_OK && id_equal(h.object_id, id[i])));
+    }
+    fixture.audit_error = ERR_AUDIT_FULL;
+    answer_all(r, 3);
+    for (unsigned i = 0; i < 3; i++) {
+        cr_expect(reply[i].error == ERR_AUDIT_FULL &&
+                  core_reply_size(&reply[i]) == CORE_REPLY_HEAD);
+    }
+}
+
 /* Computes an HMAC with a derived key, so that keys can be compared without reading them. */
 static void mac_of(struct bytes blob, uint8_t mac[32])
 {
