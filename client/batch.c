@@ -172,3 +172,40 @@ int ringkeep_operate_many(struct ringkeep_client *c,
     }
     return first_error(items, count);
 }
+
+struct generation {
+    ringkeep_object_cb cb;
+    void *arg;
+    int error;
+};
+
+static void on_generated(void *arg, const struct ringkeep_result *result)
+{
+    struct generation *g = arg;
+    if (result->error == ERR_OK) {
+        (void)g->cb(g->arg, &result->objects[0]);
+    } else if (g->error == ERR_OK) {
+        g->error = result->error;
+    }
+}
+
+enum err client_generate_many(struct ringkeep_client *c,
+                              const uint8_t keyring_id[ID_SIZE],
+                              const struct ringkeep_keygen_params *with,
+                              unsigned count,
+                              ringkeep_object_cb cb,
+                              void *arg)
+{
+    c = client_route(c, keyring_id);
+    struct client_batch *b = NULL;
+    struct generation g = { cb, arg, ERR_OK };
+    TRY(open_batch(c, keyring_id, &b));
+    for (unsigned i = 0; i < count && g.error == ERR_OK; i++) {
+        g.error = ringkeep_queue_generate(b->queue, with, on_generated, &g);
+    }
+    while (ringkeep_queue_pending(b->queue) > 0) {
+        (void)ringkeep_queue_poll(b->queue, BATCH_POLL_MS);
+    }
+    cache_batch(c, b);
+    return (enum err)g.error;
+}

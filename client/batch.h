@@ -1,9 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The queues that a client keeps between batches. */
+/* Batches of calls, and the queues that a client keeps between them. */
 #ifndef RINGKEEP_CLIENT_BATCH_H
 #define RINGKEEP_CLIENT_BATCH_H
 
 #include "client/link/state.h"
+
+/* Generates `count` secret keys, at most 256, in a real keyring, and passes each to cb. Returns the
+ * first error, although other keys may have been generated. */
+enum err client_generate_many(struct ringkeep_client *c,
+                              const uint8_t keyring_id[ID_SIZE],
+                              const struct ringkeep_keygen_params *with,
+                              unsigned count,
+                              ringkeep_object_cb cb,
+                              void *arg) MUST_USE;
 
 /* Closes the cached queues. Call it before the client's connections are closed. */
 void client_batches_close(struct ringkeep_client *c);

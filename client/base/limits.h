@@ -12,6 +12,8 @@
 #define LIMIT_SECRETS_FILE 65536u    /* bytes in the file of `ringkeep --secrets` */
 #define LIMIT_MODULE_SESSIONS 65536u /* PKCS#11 sessions per application */
 #define LIMIT_DIGEST_STATE 65536u    /* input bytes up to which a digest's state can be saved */
+#define LIMIT_SPARE_KEYS 32u     /* session keys that a PKCS#11 session generates in one batch */
+#define LIMIT_SPARE_PAUSE_MS 50u /* a longer pause between its calls drops the spare keys */
 #define LIMIT_SHELL_LINE 4096u
 
 /* The cluster */

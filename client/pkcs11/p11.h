@@ -138,7 +138,8 @@ struct p11_session {
     struct p11_work work[P11_OPERATIONS];
     uint64_t begun; /* number of operations started */
     struct p11_digest digest;
-    struct p11_session *next; /* next in the hash bucket */
+    struct p11_spares *spares; /* NULL until it generates a secret session key */
+    struct p11_session *next;  /* next in the hash bucket */
 };
 
 /* The client; NULL before C_Initialize and in a forked child. */
@@ -238,6 +239,7 @@ size_t p11_objects_first_local(const struct p11_slot *slot);
  * handle is unknown or its entry is outdated. */
 CK_RV p11_object_get(struct p11_session *s, CK_OBJECT_HANDLE handle, struct p11_object *copy);
 void p11_object_clear(struct p11_object *copy);
+CK_RV p11_object_fill(struct p11_object *o, const struct ringkeep_object *from);
 /* Callback that puts a new object into the struct p11_object `arg`, and not into the table. */
 bool p11_on_copy(void *arg, const struct ringkeep_object *object);
 
@@ -339,6 +341,9 @@ struct p11_made {
 };
 bool p11_on_made(void *arg, const struct ringkeep_object *object);
 CK_RV p11_made_result(const struct p11_made *m, int error, size_t wanted);
+/* object/spares.c: generates a secret key for p11_made_result, in batches if that pays. */
+int p11_generate_secret(struct p11_made *m, CK_MECHANISM_TYPE mechanism, struct bytes template);
+void p11_spares_drop(struct p11_session *s);
 /* Destroys an object. The caller holds the session, but not the lock. */
 CK_RV p11_destroy(struct p11_session *s, CK_OBJECT_HANDLE handle);
 /* Checks a key generation: the mechanism has no parameter, and the template has the required

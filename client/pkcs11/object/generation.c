@@ -59,11 +59,7 @@ static CK_RV generate_key(struct p11_session *s,
     rv = rv == CKR_OK ? p11_attr_key_to_tlv(attributes, count, NULL, &tlv) : rv;
     rv = rv == CKR_OK ? rv_from_err((int)p11_rule_narrow(&tlv)) : rv;
     if (rv == CKR_OK) {
-        rv = p11_made_result(&m,
-                             ringkeep_generate(p11_client(), s->slot->info.keyring_id,
-                                               mechanism->mechanism, tlv.data, tlv.size, NULL, 0,
-                                               m.token, p11_on_made, &m),
-                             1);
+        rv = p11_made_result(&m, p11_generate_secret(&m, mechanism->mechanism, buf_bytes(&tlv)), 1);
     }
     if (rv == CKR_OK) {
         *key = m.handles[0];

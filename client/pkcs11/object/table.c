@@ -163,7 +163,7 @@ static CK_RV make_space(struct p11_slot *slot, size_t at)
     return CKR_OK;
 }
 
-static CK_RV fill_object(struct p11_object *o, const struct ringkeep_object *from)
+CK_RV p11_object_fill(struct p11_object *o, const struct ringkeep_object *from)
 {
     buf_clear(&o->attributes);
     buf_clear(&o->blob);
@@ -195,7 +195,7 @@ static CK_RV store(struct p11_slot *slot,
         return CKR_OK; /* the cached version is newer */
     }
     slot->objects[at].seen = seen;
-    return fill_object(&slot->objects[at], object);
+    return p11_object_fill(&slot->objects[at], object);
 }
 
 CK_RV p11_object_store(struct p11_slot *slot,
@@ -217,7 +217,7 @@ CK_RV p11_object_refill(struct p11_slot *slot,
                         const struct ringkeep_object *object)
 {
     struct p11_object *o = p11_object_find(slot, handle);
-    return o == NULL ? CKR_OBJECT_HANDLE_INVALID : fill_object(o, object);
+    return o == NULL ? CKR_OBJECT_HANDLE_INVALID : p11_object_fill(o, object);
 }
 
 struct ringkeep_key p11_key_of(const struct p11_object *o)
@@ -417,5 +417,5 @@ CK_RV p11_object_get(struct p11_session *s, CK_OBJECT_HANDLE handle, struct p11_
 
 bool p11_on_copy(void *arg, const struct ringkeep_object *object)
 {
-    return fill_object(arg, object) == CKR_OK;
+    return p11_object_fill(arg, object) == CKR_OK;
 }
