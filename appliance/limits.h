@@ -30,6 +30,7 @@
 #define LIMIT_LOGIN_WAITING 256u               /* queued logins per member */
 #define LIMIT_LOGIN_ROUNDS 32u    /* keyring roles whose passwords are checked at once */
 #define LIMIT_LOGIN_ROUND_MS 500u /* how long queued logins may share a reservation */
+#define LIMIT_LOGIN_KEPT 256u     /* reservations kept between logins, per member */
 #define LIMIT_FIND_IN_FLIGHT 32u  /* concurrent core calls for the attributes of one FIND */
 #define LIMIT_FIND_SCAN 2048u     /* rows scanned per loop iteration */
 

@@ -132,6 +132,8 @@
 #define LIMIT_CLONE_S 30u
 #define LIMIT_LOGIN_AGE_S 30u
 #define LIMIT_RESERVATION_S 60u
+#define LIMIT_LOGIN_AGAIN_MS                                                                       \
+    50u /* an attempt stays counted this long for a frequent login's next */
 #define LIMIT_MAX_FAIL 10u
 #define LIMIT_REFUSALS_LOGGED 64u /* security log lines per worker or listener and second */
 #define LIMIT_DELAY_FIRST_S 2u    /* delay once the attempts are used up; doubles */

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "appliance/state/reservations.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
@@ -152,6 +153,7 @@ void admin_keyring_login(struct admin_request *r, unsigned role, admin_cb next)
     uint8_t member[ID_SIZE];
     l->role = role;
     l->next = next;
+    reservations_yield(r->a, l->keyring_id, role);
     l->start_ms = clock_boot_ms(r->a->clock);
     random_fill(r->a->random, l->attempt_id, ID_SIZE);
     memcpy(l->attempt_id, r->a->run, APPLIANCE_RUN);

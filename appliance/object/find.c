@@ -587,9 +587,9 @@ static void on_trusted(struct request *r, enum err e, const struct core_reply *c
     if (!request_require(r, e)) {
         return;
     }
-    struct session *session = sessions_find(&r->client->sessions, r->session.id);
-    if (session != NULL && op->trusted.size == 0) {
-        session->no_trust_version = op->record_version;
+    if (op->trusted.size == 0) {
+        memcpy(r->client->no_trust.keyring_id, r->session.keyring_id, ID_SIZE);
+        r->client->no_trust.version = op->record_version;
     }
     if (op->filter.kind == FILTER_TEMPLATE) {
         ask_tags(r);
@@ -628,7 +628,8 @@ static void ask_trusted(struct request *r, const Ringkeep__KeyringRow *row)
     struct find_op *op = r->state;
     op->record_version = row->version;
     /* Other searches must ask even so, because no other call would check their login. */
-    if (op->filter.kind == FILTER_TEMPLATE && r->session.no_trust_version == row->version) {
+    if (op->filter.kind == FILTER_TEMPLATE && r->client->no_trust.version == row->version &&
+        id_equal(r->client->no_trust.keyring_id, r->session.keyring_id)) {
         ask_tags(r);
         return;
     }

@@ -31,8 +31,13 @@ struct client {
         bool assigned, has_uses;
         struct query_uses uses;
     } viewed;
+    struct { /* the last keyring record in which the core found no trusted key */
+        uint8_t keyring_id[ID_SIZE];
+        uint64_t version;
+    } no_trust;
     struct session_table sessions;
-    uint64_t log_s; /* the second to which log_lines applies */
+    uint64_t login_again_ms; /* a login before this boot clock time closely follows the last */
+    uint64_t log_s;          /* the second to which log_lines applies */
     unsigned log_lines;
     uint64_t log_unreported; /* suppressed log lines not yet reported */
 };

@@ -10,12 +10,17 @@
  * A reservation covers one wrong comparison. While passwords are correct it stays unspent and
  * passes to the next waiting login of that role; this sequence is a round. The end of the round
  * resolves the reservation for all its logins. If a wrong password ends the round, that one is
- * first counted separately. Loop thread. */
+ * first counted separately.
+ *
+ * A connection that logs in again and again has its reservation kept between its logins
+ * (appliance/state/reservations.h). A read index then takes the place of both commands. Loop
+ * thread. */
 #include <assert.h>
 #include <string.h>
 
 #include "appliance/state/logins.h"
 #include "appliance/state/new_record.h"
+#include "appliance/state/reservations.h"
 #include "appliance/request/open.h"
 #include "appliance/request/ops.h"
 #include "appliance/rollover/rollover.h"
@@ -39,10 +44,9 @@ struct login_op {
     struct request *earlier; /* the round's previous login: correct, and awaiting its reply */
     bool change;             /* a password change, not a login */
     bool context;            /* a context-specific login, for one use of one key */
-    uint8_t attempt_id[ID_SIZE];
-    uint64_t start_ms; /* boot clock time when the reservation was requested */
-    uint64_t round_ms; /* boot clock time of the round's first comparison */
-    uint64_t reserved_index;
+    struct reservation reserved;
+    bool frequent;     /* it follows the connection's last successful login closely */
+    bool keeps;        /* a correct password leaves the reservation open */
     enum err result;   /* the result to report to the client */
     bool correct;      /* the core accepted the password */
     bool active;       /* after this change, the KRCO has set its own password */
@@ -66,7 +70,7 @@ static void drop_login(void *state)
 static void make_origin(const struct request *r, struct command_origin *out)
 {
     const struct login_op *op = r->state;
-    request_origin(r, op->attempt_id, op->reserved_index, out);
+    request_origin(r, op->reserved.attempt_id, op->reserved.index, out);
 }
 
 /* -- replies -- */
@@ -117,6 +121,7 @@ static void answer(struct request *r, enum err e)
     if (!request_require(r, e)) {
         return;
     }
+    r->client->login_again_ms = clock_boot_ms(r->a->clock) + LIMIT_LOGIN_AGAIN_MS;
     if (r->type != FRAME_LOGIN || !m->open || open_session(r) != ERR_OK) {
         succeed(r, ERR_NOTFOUND, NULL);
     }
@@ -175,7 +180,7 @@ static void resolve(struct request *r)
     Ringkeep__LoginResolve m = RINGKEEP__LOGIN_RESOLVE__INIT;
     m.keyring_id = wire_array(op->turn.keyring_id, ID_SIZE);
     m.role = op->turn.role;
-    m.attempt_id = wire_array(op->attempt_id, ID_SIZE);
+    m.attempt_id = wire_array(op->reserved.attempt_id, ID_SIZE);
     m.ok = op->correct || op->earlier != NULL;
     m.has_not_compared = op->not_compared && !m.ok;
     m.not_compared = m.has_not_compared;
@@ -265,22 +270,26 @@ static enum err keep_answer(struct login_op *op, const struct core_reply *core)
 
 static void compare_next(struct request *r);
 
-/* Passes the unspent reservation to the next waiting login. Returns false if the round must end. */
+/* Passes the unspent reservation to the next waiting login, or keeps it for a later one. Returns
+ * false if the round must end. */
 static bool pass_reservation(struct request *r)
 {
     struct login_op *op = r->state;
-    const bool late = clock_boot_ms(r->a->clock) - op->round_ms > LIMIT_LOGIN_ROUND_MS;
-    struct logins_turn *turn = op->change || late ? NULL : logins_next(r->a->logins, &op->turn);
-    if (turn == NULL) {
+    if (op->change || clock_boot_ms(r->a->clock) - op->reserved.round_ms > LIMIT_LOGIN_ROUND_MS) {
         return false;
+    }
+    struct logins_turn *turn = logins_next(r->a->logins, &op->turn);
+    if (turn == NULL) {
+        const bool kept = op->keeps && reservations_keep(r->a, &op->reserved) == ERR_OK;
+        if (kept) {
+            finish(r, ERR_OK);
+        }
+        return kept;
     }
     struct request *next = turn->arg;
     struct login_op *to = next->state;
     to->earlier = r;
-    to->start_ms = op->start_ms;
-    to->round_ms = op->round_ms;
-    to->reserved_index = op->reserved_index;
-    memcpy(to->attempt_id, op->attempt_id, ID_SIZE);
+    to->reserved = op->reserved;
     compare_next(next);
     return true;
 }
@@ -322,7 +331,7 @@ static enum err compare(struct request *r, const struct store_view *view)
     /* Renew the deadline, which queuing may have used up. Timing out on the core would count a
      * correct password as wrong. */
     task_extend(&r->task, COMPARE_MS);
-    put_u64(start, op->start_ms);
+    put_u64(start, op->reserved.start_ms);
     memcpy(q.request_id, m->request_id.data, ID_SIZE);
     q.section[CORE_IN(LOGIN, challenge)] = wire_bytes(m->challenge);
     q.section[CORE_IN(LOGIN, envelope)] = wire_bytes(m->envelope);
@@ -347,6 +356,9 @@ static void compare_under(struct request *r, enum err e)
         e = op_view(r, op->turn.keyring_id, &view);
     }
     if (e == ERR_OK) {
+        /* Later logins of a round arrived after its majority was shown, so they need a commit. */
+        op->keeps =
+            op->frequent && op->earlier == NULL && reservation_may_stay(r->a, view, &op->reserved);
         e = compare(r, view);
     }
     if (e != ERR_OK) {
@@ -364,7 +376,7 @@ static void on_reserved_visible(struct request *r, enum err e, uint64_t index)
 {
     struct login_op *op = r->state;
     (void)index;
-    op->round_ms = clock_boot_ms(r->a->clock);
+    op->reserved.round_ms = clock_boot_ms(r->a->clock);
     compare_under(r, e);
 }
 
@@ -375,9 +387,10 @@ static void reserve(struct request *r);
 static void reserve_again(struct request *r)
 {
     struct login_op *op = r->state;
-    random_fill(r->a->random, op->attempt_id, ID_SIZE);
-    memcpy(op->attempt_id, r->a->run, APPLIANCE_RUN);
-    op->start_ms = clock_boot_ms(r->a->clock);
+    reservations_yield(r->a, op->turn.keyring_id, op->turn.role);
+    random_fill(r->a->random, op->reserved.attempt_id, ID_SIZE);
+    memcpy(op->reserved.attempt_id, r->a->run, APPLIANCE_RUN);
+    op->reserved.start_ms = clock_boot_ms(r->a->clock);
     reserve(r);
 }
 
@@ -385,7 +398,7 @@ static void on_reserved(struct request *r, enum err e, const struct outcome *out
 {
     struct login_op *op = r->state;
     if (outcome != NULL && (e == ERR_OK || e == ERR_EXISTS)) {
-        op->reserved_index = outcome->index;
+        op->reserved.index = outcome->index;
         request_visible_within(r, outcome->index, LIMIT_RESERVED_MS, on_reserved_visible);
         return;
     }
@@ -412,18 +425,49 @@ static void reserve(struct request *r)
     cluster_member_id(r->a->cluster, member);
     m.keyring_id = wire_array(op->turn.keyring_id, ID_SIZE);
     m.role = op->turn.role;
-    m.attempt_id = wire_array(op->attempt_id, ID_SIZE);
+    m.attempt_id = wire_array(op->reserved.attempt_id, ID_SIZE);
     m.member_id = wire_array(member, ID_SIZE);
     request_propose(r, NULL, RINGKEEP__COMMAND__OP_LOGIN_RESERVE, &m, on_reserved);
+}
+
+/* -- a kept reservation -- */
+
+static bool may_use_kept(struct request *r)
+{
+    const struct login_op *op = r->state;
+    STORE_VIEW_SCOPED *view = NULL;
+    return clock_boot_ms(r->a->clock) - op->reserved.round_ms <=
+               LIMIT_LOGIN_ROUND_MS + LIMIT_RESERVED_MS &&
+           store_view_open(r->a->store, &view) == ERR_OK &&
+           reservation_may_stay(r->a, view, &op->reserved);
+}
+
+static void on_confirmed(struct request *r, enum err e, uint64_t index)
+{
+    const struct login_op *op = r->state;
+    (void)index;
+    if (e == ERR_OK && may_use_kept(r)) {
+        compare_under(r, ERR_OK);
+        return;
+    }
+    reservations_withdraw(r->a, &op->reserved);
+    reserve_again(r);
 }
 
 static void on_turn(void *arg, enum err e)
 {
     struct request *r = arg;
+    struct login_op *op = r->state;
     if (!request_require(r, e)) {
         return;
     }
-    reserve_again(r);
+    memcpy(op->reserved.keyring_id, op->turn.keyring_id, ID_SIZE);
+    op->reserved.role = op->turn.role;
+    if (!op->change && reservations_take(r->a, &op->reserved)) {
+        request_read_within(r, LIMIT_RESERVED_MS, on_confirmed);
+    } else {
+        reserve_again(r);
+    }
 }
 
 /* Refuses, before reserving, a KRCO login while the initial password is unchanged. A dual-identity
@@ -455,6 +499,7 @@ static enum err begin(struct request *r, struct login_op *op)
     memcpy(op->turn.client, r->client->spki_hash, X509_SPKI_HASH);
     op->turn.role = m->role;
     op->turn.joins = !op->change;
+    op->frequent = clock_boot_ms(r->a->clock) < r->client->login_again_ms;
     op->turn.deadline_ms = r->task.deadline_ms;
     op->turn.cb = on_turn;
     op->turn.arg = r;

@@ -301,6 +301,12 @@ void request_await_confirmed(struct request *r,
     task_await_confirmed(&r->task, confirm, min_index, UINT_MAX, on_index);
 }
 
+void request_read_within(struct request *r, unsigned timeout_ms, request_index_cb cb)
+{
+    r->index_cb = cb;
+    task_await_confirmed(&r->task, cluster_read_index, 0, timeout_ms, on_index);
+}
+
 void request_visible_within(struct request *r,
                             uint64_t index,
                             unsigned timeout_ms,

@@ -91,6 +91,8 @@ void request_await_confirmed(struct request *r,
                              task_confirm *confirm,
                              uint64_t min_index,
                              request_index_cb cb);
+/* Waits until a new read index is visible. timeout_ms applies to each of the two steps. */
+void request_read_within(struct request *r, unsigned timeout_ms, request_index_cb cb);
 void request_visible(struct request *r, uint64_t index, request_index_cb cb);
 void request_visible_within(struct request *r,
                             uint64_t index,

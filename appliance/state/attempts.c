@@ -9,19 +9,14 @@
 
 #include <command.pb-c.h>
 
-#include "proto/wire.h"
-
 /* Merges the role's replicated failure counter into *status, keeping the stricter values. */
 static enum err add_counter(const struct store_view *view,
                             const Ringkeep__KeyringRow *keyring,
                             uint64_t now_s,
                             struct roles_status *status)
 {
-    uint8_t id[ID_SIZE];
     ROW_SCOPED Ringkeep__LoginRow *row = NULL;
-    const bool pair = keyring->one_counter && status->role == ROLE_KRSO;
-    TRY(wire_copy(keyring->keyring_id, id, ID_SIZE));
-    const enum err e = query_login(view, id, pair ? (unsigned)ROLE_KRCO : status->role, &row);
+    const enum err e = query_login_of(view, keyring, status->role, &row);
     if (e != ERR_OK) {
         return e == ERR_NOTFOUND ? ERR_OK : e;
     }

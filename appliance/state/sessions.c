@@ -199,7 +199,7 @@ enum err sessions_add(struct sessions *s,
     return ERR_OK;
 }
 
-struct session *sessions_find(const struct session_table *table, uint64_t id)
+const struct session *sessions_find(const struct session_table *table, uint64_t id)
 {
     for (unsigned i = 0; i < table->count; i++) {
         if (table->rows[i].id == id) {

@@ -14,10 +14,9 @@
 struct session {
     uint64_t id, handle;
     uint8_t keyring_id[ID_SIZE];
-    bool login;                /* opened with a ticket */
-    bool stc;                  /* it has a Secure Trusted Channel */
-    unsigned role;             /* the ticket's role according to the core, or ROLE_PUBLIC */
-    uint64_t no_trust_version; /* of a record in which the core found no trusted key, or 0 */
+    bool login;    /* opened with a ticket */
+    bool stc;      /* it has a Secure Trusted Channel */
+    unsigned role; /* the ticket's role according to the core, or ROLE_PUBLIC */
 };
 /* Private objects are visible only to roles that can open them: the keyring's users, not its
  * KRSO. */
@@ -47,7 +46,7 @@ enum err sessions_add(struct sessions *s,
                       unsigned role,
                       uint64_t *id) MUST_USE;
 /* Returns the connection's session with this id, or NULL. It is valid until the table changes. */
-struct session *sessions_find(const struct session_table *table, uint64_t id);
+const struct session *sessions_find(const struct session_table *table, uint64_t id);
 void sessions_end(struct sessions *s, struct session_table *table, uint64_t id);
 void sessions_end_all(struct sessions *s, struct session_table *table);
 /* Closes a core handle without waiting for the reply. */

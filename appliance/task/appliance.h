@@ -22,6 +22,7 @@ struct core_port;
 struct sessions;
 struct catalogue;
 struct logins;
+struct kept_reservation;
 struct client_listener;
 struct admin_listener;
 struct periodic;
@@ -50,6 +51,7 @@ struct appliance {
     struct sessions *sessions;
     struct catalogue *catalogue;
     struct logins *logins;
+    struct kept_reservation *reservations; /* a list (appliance/state/reservations.h) */
     struct poison poison;
     struct client_listener *clients; /* NULL until opened */
     struct admin_listener *admins;

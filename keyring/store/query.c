@@ -11,6 +11,8 @@
 #include "keyring/store/rollover.h"
 #include "proto/account.h"
 #include "proto/key/pqc.h"
+#include "proto/role.h"
+#include "proto/wire.h"
 
 static struct bytes id_of(const uint8_t *id)
 {
@@ -207,6 +209,16 @@ enum err query_login(const struct store_view *v,
 {
     const struct rows_key key = rows_key_login(id_of(keyring_id), role);
     return rows_get_login(v, rows_key_bytes(&key), out);
+}
+
+enum err query_login_of(const struct store_view *v,
+                        const struct Ringkeep__KeyringRow *keyring,
+                        unsigned role,
+                        struct Ringkeep__LoginRow **out)
+{
+    uint8_t id[ID_SIZE];
+    TRY(wire_copy(keyring->keyring_id, id, ID_SIZE));
+    return query_login(v, id, keyring->one_counter && role == ROLE_KRSO ? ROLE_KRCO : role, out);
 }
 
 /* -- affinity groups ------------------------------------------------------------------- */

@@ -56,6 +56,12 @@ enum err query_login(const struct store_view *v,
                      const uint8_t keyring_id[ID_SIZE],
                      unsigned role,
                      struct Ringkeep__LoginRow **out) MUST_USE;
+/* Returns the counter that applies to the role. If KRSO and KRCO share a password, they share it.
+ */
+enum err query_login_of(const struct store_view *v,
+                        const struct Ringkeep__KeyringRow *keyring,
+                        unsigned role,
+                        struct Ringkeep__LoginRow **out) MUST_USE;
 /* Whether a state transfer's lease requires the log to be kept, at this wall time and with
  * `next_index` as the next entry. */
 enum err query_leased(const struct store_view *v,

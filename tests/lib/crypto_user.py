@@ -9,33 +9,11 @@ import sys
 from ctypes import byref, c_ulong
 from pathlib import Path
 
+from p11 import call, info, must, open_session
+
 SO, USER, CU, LCO = 0, 1, 0x80000008, 0x80000007
 FUNCTION_FAILED, PIN_INCORRECT, ALREADY, TYPE_INVALID, ANOTHER = 0x6, 0xA0, 0x100, 0x103, 0x104
 PIN_INITIALIZED, COUNT_LOW, PIN_FLAGS, RW_USER_FUNCTIONS = 0x8, 0x10000, 0xFF0008, 3
-POSITIONS = {"Initialize": 1, "Finalize": 2, "GetSlotList": 5, "GetTokenInfo": 7, "InitPIN": 11, "SetPIN": 12,
-             "OpenSession": 13, "GetSessionInfo": 16, "Login": 19, "Logout": 20, "DestroyObject": 23, "FindObjectsInit": 27,
-             "FindObjects": 28, "FindObjectsFinal": 29, "SignInit": 43, "Sign": 44, "LoginUser": 71}
-interface = ctypes.POINTER(ctypes.POINTER(ctypes.CFUNCTYPE(c_ulong)))()
-assert ctypes.CDLL(sys.argv[1]).C_GetInterface(b"PKCS 11", b"\3\0", byref(interface), c_ulong(0)) == 0
-
-
-def call(name: str, *arguments) -> int:
-    """Passes bytes as a pointer and a length."""
-    values = []
-    for a in arguments:
-        values += [a, c_ulong(len(a))] if isinstance(a, bytes) else [c_ulong(a) if isinstance(a, int) else a]
-    return interface[1][POSITIONS[name]](*values)
-
-
-def must(name: str, *arguments, rv: int = 0) -> None:
-    got = call(name, *arguments)
-    assert got == rv, f"C_{name} returned {got:#x}"
-
-
-def info(name: str, of) -> bytes:
-    out = ctypes.create_string_buffer(256)
-    must(name, of, out)
-    return out.raw
 
 
 def flags() -> int:
@@ -52,12 +30,9 @@ def find(object_class: int) -> c_ulong:
 
 
 pin, officer = (Path(p).read_bytes().strip() for p in sys.argv[3:5])
-slots, count, session = (c_ulong * 8)(), c_ulong(8), c_ulong()
+count = c_ulong()
 is_group = sys.argv[2].endswith("-ha")
-must("Initialize", None)
-must("GetSlotList", 1, slots, byref(count))
-slot = next(s for s in slots[:count.value] if info("GetTokenInfo", s)[:32].decode().strip() == sys.argv[2])
-must("OpenSession", slot, 6, None, None, byref(session))
+slot, session = open_session(sys.argv[2])
 must("Login", session, USER, officer, rv=PIN_INCORRECT)
 assert is_group or flags() == PIN_INITIALIZED | COUNT_LOW  # a group may ask another keyring than the one it tried
 must("Login", session, USER, pin)

@@ -5,6 +5,7 @@
  *   model                           code
  *   reserve, resolve, expire        keyring/apply/logins.c
  *   hand_on, count_wrong, give_up   appliance/request/login.c
+ *   keep, withdraw                  appliance/state/reservations.c
  *   is_first                        logins_enter, appliance/state/logins.c, and check_room
  *   begin, compare_*                keymgr_count_begin, keymgr_job_compare and keymgr_count_end,
  *                                   hsm-sim/core/login/job.c
@@ -41,6 +42,7 @@ bit proven[SLOTS];      /* an earlier login under this reservation succeeded */
 bit cut[2];             /* the member reaches no majority */
 byte failed;            /* the replicated count of failed logins */
 byte own[2], flying[2]; /* per core: attempts counted on disk, and checks in progress */
+bit ahead[2];           /* per core: the disk has one more attempt, counted in advance */
 byte guesses;           /* wrong passwords since the last success committed in time */
 byte core_guesses;      /* wrong passwords at core 0 since its last success */
 byte crashes = 1;
@@ -93,6 +95,7 @@ inline begin(i)
         :: own[member_of(i)] < limit ->
             own[member_of(i)] = own[member_of(i)] + !has(counted_after);
             flying[member_of(i)]++;
+            ahead[member_of(i)] = 0;
             slot[i] = counted
         :: else -> assert(world != trusted); slot[i] = refused
         fi
@@ -103,6 +106,7 @@ inline compare_right(i)
     d_step {
         slot[i] == counted && (open[i] || world == hostile || has(any_age)) ->
         flying[member_of(i)]--;
+        ahead[member_of(i)] = (own[member_of(i)] == 1 && flying[member_of(i)] == 0);
         own[member_of(i)] = (has(flight_forgotten) -> 0 : flying[member_of(i)]);
         core_guesses = (member_of(i) == 0 -> 0 : core_guesses);
         slot[i] = right
@@ -141,6 +145,19 @@ inline hand_on(i)
         proven[i] = 1
     }
 }
+/* Replies without a commit, and leaves the reservation to a later login. */
+inline keep(i)
+{
+    d_step { world != hostile && slot[i] == right && !proven[i] -> slot[i] = reserved }
+}
+inline withdraw(i)
+{
+    d_step { world != hostile && slot[i] == reserved && !proven[i] -> slot[i] = refused }
+}
+inline expire_advance(m)
+{
+    d_step { ahead[m] -> ahead[m] = 0 }
+}
 /* Counts a wrong password separately if earlier logins under its reservation succeeded. */
 inline count_wrong(i)
 {
@@ -172,6 +189,8 @@ inline die(m)
         crashes > 0 ->
         crashes--;
         flying[m] = 0;
+        own[m] = own[m] + ahead[m];
+        ahead[m] = 0;
         if
         :: m == 0 -> abandon(0); abandon(1)
         :: else
@@ -203,7 +222,8 @@ active proctype logins()
     do
     EACH(reserve) EACH(reserve_nothing) EACH(expire)
     EACH(begin) EACH(compare_right) EACH(compare_wrong) EACH(compare_nothing)
-    EACH(hand_on) EACH(count_wrong) EACH(resolve) EACH(give_up)
+    EACH(hand_on) EACH(keep) EACH(withdraw) EACH(count_wrong) EACH(resolve) EACH(give_up)
     :: die(0) :: die(1) :: cut_or_join(0) :: cut_or_join(1)
+    :: expire_advance(0) :: expire_advance(1)
     od
 }

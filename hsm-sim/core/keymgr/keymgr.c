@@ -167,6 +167,7 @@ void keymgr_answer(struct keymgr *k,
 void keymgr_tick(struct keymgr *k)
 {
     keymgr_runs_sweep(&k->runs, clock_boot_ms(k->clock));
+    keymgr_advance_expire(k, clock_boot_ms(k->clock));
     keymgr_events_tick(k);
     tamper_tick(k);
     ped_sweep(k, clock_boot_ms(k->clock));
@@ -174,7 +175,8 @@ void keymgr_tick(struct keymgr *k)
 
 unsigned keymgr_tick_timeout_ms(const struct keymgr *k, unsigned max_ms)
 {
-    return keymgr_events_timeout_ms(k, max_ms);
+    const bool sooner = k->advance.on_disk && max_ms > LIMIT_LOGIN_AGAIN_MS;
+    return keymgr_events_timeout_ms(k, sooner ? LIMIT_LOGIN_AGAIN_MS : max_ms);
 }
 
 bool keymgr_broken(const struct keymgr *k)

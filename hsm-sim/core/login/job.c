@@ -141,6 +141,41 @@ static void count_one(struct keymgr *k, const struct keymgr_counter *c)
     }
 }
 
+static bool is_last_correct(const struct keymgr *k, const struct keymgr_counter *c)
+{
+    return c->floor != NULL && k->advance.failures == c->failures &&
+           id_equal(k->advance.keyring_id, c->floor->keyring_id);
+}
+
+/* Puts the attempt that was just counted on disk, unless it is there in advance. */
+static enum err store_attempt(struct keymgr *k, const struct keymgr_counter *c)
+{
+    if (k->advance.on_disk && is_last_correct(k, c) && *c->failures == 1) {
+        k->advance.on_disk = false;
+        return ERR_OK;
+    }
+    return keymgr_store_counts(k, c->floor);
+}
+
+/* Clears the failures after a correct password. An attempt that stays on disk becomes a failure
+ * after a crash, so it must never be the one that fills the counter. */
+static enum err clear_count(struct keymgr *k, const struct keymgr_counter *c)
+{
+    const uint64_t now_ms = clock_boot_ms(k->clock);
+    const bool stays = is_last_correct(k, c) && now_ms < k->advance.until_ms && *c->failures == 1 &&
+                       *c->in_flight == 0 && c->max_failures > 1;
+    *c->failures = *c->in_flight;
+    *c->wait_until = 0;
+    TRY(stays ? ERR_OK : keymgr_store_counts(k, c->floor));
+    if (c->floor != NULL) {
+        k->advance = (struct keymgr_advance){ .failures = c->failures,
+                                              .until_ms = now_ms + LIMIT_LOGIN_AGAIN_MS,
+                                              .on_disk = stays };
+        memcpy(k->advance.keyring_id, c->floor->keyring_id, ID_SIZE);
+    }
+    return ERR_OK;
+}
+
 enum err keymgr_count_begin(struct keymgr_job *job, struct keymgr_counter counter, uint64_t *wait_s)
 {
     struct keymgr *k = job->k;
@@ -153,7 +188,7 @@ enum err keymgr_count_begin(struct keymgr_job *job, struct keymgr_counter counte
     }
     counter.waited = *c->wait_until;
     count_one(k, c);
-    TRY(keymgr_store_counts(k, c->floor));
+    TRY(store_attempt(k, c));
     (*c->in_flight)++;
     job->counter = counter;
     return ERR_OK;
@@ -164,15 +199,10 @@ static enum err settle_count(struct keymgr_job *job)
     struct keymgr_counter c = job->counter;
     assert(c.failures != NULL && *c.in_flight > 0);
     (*c.in_flight)--;
-    if (job->compared && !job->matched) {
-        return ERR_OK;
+    if (job->compared) {
+        return job->matched ? clear_count(job->k, &c) : ERR_OK;
     }
-    if (!job->compared) {
-        undo_count(&c);
-    } else {
-        *c.failures = *c.in_flight;
-        *c.wait_until = 0;
-    }
+    undo_count(&c);
     return keymgr_store_counts(job->k, c.floor);
 }
 

@@ -42,12 +42,29 @@ static enum err note_stored(struct keymgr *k, enum err e)
 
 enum err keymgr_store(struct keymgr *k)
 {
+    k->advance.on_disk = false;
     return note_stored(k, keymgr_slots_store(&k->slots, &k->state));
+}
+
+static enum err append(struct keymgr *k, const struct keymgr_floor *f)
+{
+    k->advance.on_disk = false;
+    return note_stored(k, keymgr_slots_append(&k->slots, &k->state, f));
 }
 
 enum err keymgr_store_counts(struct keymgr *k, const struct keymgr_floor *f)
 {
-    return note_stored(k, keymgr_slots_append(&k->slots, &k->state, f));
+    if (f == NULL || !id_equal(f->keyring_id, k->advance.keyring_id)) {
+        keymgr_advance_expire(k, UINT64_MAX);
+    }
+    return k->broken ? ERR_IO : append(k, f);
+}
+
+void keymgr_advance_expire(struct keymgr *k, uint64_t now_ms)
+{
+    if (k->advance.on_disk && now_ms >= k->advance.until_ms && !k->broken) {
+        (void)append(k, keymgr_floor_find(&k->state, k->advance.keyring_id));
+    }
 }
 
 static void deauthorize(struct keymgr *k)
@@ -272,6 +289,7 @@ enum err keymgr_memory_open(struct keymgr *k)
 
 void keymgr_memory_close(struct keymgr *k)
 {
+    keymgr_advance_expire(k, UINT64_MAX);
     ped_sweep(k, UINT64_MAX);
     keymgr_events_close(k);
     keymgr_handles_close(k->handles);

@@ -34,6 +34,15 @@ struct approval_grant {
     bool active, single_use;
 };
 
+/* The keyring role with the last correct password. While its logins follow each other closely, the
+ * attempt that each counted on disk is left there, and serves as the count of the next one. */
+struct keymgr_advance {
+    uint8_t keyring_id[ID_SIZE];
+    const uint8_t *failures; /* identifies the role's counter; never dereferenced */
+    uint64_t until_ms;       /* boot clock */
+    bool on_disk;            /* that counter is 0 in memory and 1 on disk */
+};
+
 struct keymgr {
     struct secret memory; /* the allocation that holds this struct */
     const struct clock *clock;
@@ -50,6 +59,7 @@ struct keymgr {
     uint64_t wipe_count;      /* incremented at each wipe, to invalidate running jobs */
     struct keymgr_events acts;
     struct keymgr_slots slots;
+    struct keymgr_advance advance;
     uint8_t id_pub[32], ak_pub[32];
     uint8_t kem_seed[HYBRID_SEED]; /* this core's ML-KEM key, which never leaves it */
     /* The following keys are set only while the core is authorized. */
@@ -96,6 +106,8 @@ enum core_state keymgr_state_now(const struct keymgr *k);
 enum err keymgr_store(struct keymgr *k) MUST_USE;
 /* The same if only the officers' counters and the floor f have changed. f may be NULL. */
 enum err keymgr_store_counts(struct keymgr *k, const struct keymgr_floor *f) MUST_USE;
+/* Takes an attempt that was counted in advance off the disk, if its time has passed. */
+void keymgr_advance_expire(struct keymgr *k, uint64_t now_ms);
 /* Erases the core and generates a new id and identity keys. Overwrites both state slots. */
 enum err keymgr_reset(struct keymgr *k, bool keep_policies) MUST_USE;
 /* Zeroizes the cluster's keys and data, but keeps the HSM SO and the Auditor. Overwrites both state

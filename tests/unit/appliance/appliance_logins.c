@@ -161,6 +161,101 @@ Test(appliance_logins, a_challenge_request_identifies_its_client_to_the_core)
     cr_expect_neq(k->challenge_number, 0, "0 means the admin socket");
 }
 
+/* -- frequent logins -- */
+
+static enum err log_in(struct appliance_fixture *k)
+{
+    send_login(k);
+    const Ringkeep__Reply *reply = fixture_receive(k, &ringkeep__reply__descriptor, 400);
+    cr_assert_not_null(reply);
+    return (enum err)reply->error;
+}
+
+static void keep_reservation(struct appliance_fixture *k)
+{
+    size_t pending = 0;
+    for (size_t i = 0; i < 2; i++) {
+        cr_assert_eq(log_in(k), ERR_OK);
+        cr_assert(failed(k, &pending) == 0 && pending == i, "only the second login keeps it");
+    }
+}
+
+static void await_no_reservation(struct appliance_fixture *k)
+{
+    size_t pending = 1;
+    while (failed(k, &pending) == 0 && pending > 0) {
+        uv_sleep(1);
+        fixture_spin(k);
+    }
+    cr_expect_eq(failed(k, &pending), 0);
+}
+
+Test(appliance_logins, frequent_logins_need_a_read_index_each_and_no_commit)
+{
+    FIXTURE;
+    size_t pending = 0;
+    keep_reservation(k);
+    const unsigned proposals = k->proposals, reads = k->reads;
+    for (unsigned i = 0; i < 10; i++) {
+        k->now_ms += LIMIT_LOGIN_ROUND_MS / 10 - 1;
+        cr_assert_eq(log_in(k), ERR_OK);
+    }
+    cr_expect(k->proposals == proposals && k->reads == reads + 10 && k->calls[CORE_LOGIN] == 12);
+    k->now_ms += LIMIT_LOGIN_AGAIN_MS - 1;
+    cr_expect_eq(log_in(k), ERR_OK);
+    cr_expect(failed(k, &pending) == 0 && pending == 0, "the round has a time limit");
+}
+
+Test(appliance_logins, an_unused_reservation_is_withdrawn_even_if_the_first_proposal_fails)
+{
+    FIXTURE;
+    keep_reservation(k);
+    k->refusals = 1;
+    k->propose_error = ERR_NOT_LEADER;
+    k->now_ms += LIMIT_LOGIN_AGAIN_MS;
+    await_no_reservation(k);
+    cr_expect_eq(k->refusals, 0);
+}
+
+Test(appliance_logins, guesses_after_frequent_logins_cannot_exceed_the_attempt_limit)
+{
+    FIXTURE;
+    size_t pending = 0;
+    keep_reservation(k);
+    k->answer[CORE_LOGIN] = ERR_PIN_INCORRECT;
+    cr_expect_eq(log_in(k), ERR_PIN_INCORRECT);
+    cr_expect(failed(k, &pending) == 1 && pending == 0);
+    send_together(k, 40);
+    (void)count_answers(k, 40, ERR_PIN_INCORRECT);
+    cr_expect_eq(k->calls[CORE_LOGIN] - 2, failed(k, &pending));
+    cr_expect_leq(k->calls[CORE_LOGIN] - 2, LIMIT_MAX_FAIL);
+}
+
+Test(appliance_logins, a_kept_reservation_allows_no_comparison_without_a_majority)
+{
+    FIXTURE;
+    keep_reservation(k);
+    k->read_error = ERR_NO_QUORUM;
+    k->refusals = 2; /* the withdrawal and the new reservation */
+    k->propose_error = ERR_WRONG_STATE;
+    cr_expect_neq(log_in(k), ERR_OK);
+    cr_expect_eq(k->calls[CORE_LOGIN], 2);
+    await_no_reservation(k);
+}
+
+Test(appliance_logins, a_frequent_login_clears_a_failure_at_another_member)
+{
+    FIXTURE;
+    size_t pending = 0;
+    keep_reservation(k);
+    sample_no_request(&k->f.sample);
+    sample_login_resolve(&k->f.command, &k->f.sample, 1, ROLE_KRCO, 9, false);
+    fixture_apply_command(k);
+    cr_assert_eq(failed(k, &pending), 1);
+    cr_expect_eq(log_in(k), ERR_OK);
+    cr_expect(failed(k, &pending) == 0 && pending == 0);
+}
+
 /* -- a key's own authorization data ------------------------------------------------------ */
 
 static uint32_t failed_at_key(struct appliance_fixture *k, bool *pending)

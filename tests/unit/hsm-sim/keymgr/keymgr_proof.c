@@ -2,8 +2,10 @@
 /* Checks that identical logins share one password comparison without making guessing cheaper. Also
  * tests passwords that contain invisible bytes. */
 #include <criterion/criterion.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/limits.h"
 #include "proto/policy.h"
 #include "tests/lib/fixture/keymgr.h"
@@ -104,6 +106,80 @@ Test(keymgr_proof, a_cached_login_expires_and_is_tied_to_the_record_version)
     cr_expect_eq(w.c.scrypts, before + 1, "another record");
     cr_assert_eq(fixture_password(&w.c, &w.kr, KRCO, OWN, "another-password", 0), ERR_OK);
     cr_expect_eq(fixture_login(&w.c, &w.kr, KRCO, OWN, w.ticket), ERR_PIN_INCORRECT);
+    fixture_drop(&w.c);
+}
+
+/* -- attempts that are counted in advance -- */
+
+/* The failures that the core would find after a crash. */
+static unsigned failures_on_disk(const struct world *w)
+{
+    struct keymgr_slots slots = w->c.keymgr->slots;
+    struct keymgr_state *s = calloc(1, sizeof *s);
+    cr_assert_eq(keymgr_slots_load(&slots, s), ERR_OK);
+    const unsigned failures = keymgr_floors_at(&s->floors, 0)->failures[KRCO - RECORD_KRSO];
+    keymgr_floors_clear(&s->floors);
+    free(s);
+    return failures;
+}
+
+static void log_in_twice(struct world *w)
+{
+    w->c.boot_ms += LIMIT_LOGIN_AGAIN_MS;
+    for (unsigned i = 0; i < 2; i++) {
+        cr_assert_eq(fixture_login(&w->c, &w->kr, KRCO, OWN, w->ticket), ERR_OK);
+        cr_assert_eq(failures_on_disk(w), i, "only the second login leaves its attempt");
+    }
+}
+
+Test(keymgr_proof, frequent_logins_share_one_attempt_on_disk_until_a_pause_or_a_stop)
+{
+    struct world w;
+    open_with(&w, OWN);
+    log_in_twice(&w);
+    const uint64_t writes = w.c.keymgr->slots.sequence;
+    for (unsigned i = 0; i < 20; i++) {
+        w.c.boot_ms += LIMIT_LOGIN_AGAIN_MS - 1;
+        cr_assert_eq(fixture_login(&w.c, &w.kr, KRCO, OWN, w.ticket), ERR_OK);
+    }
+    cr_expect(w.c.keymgr->slots.sequence == writes && attempts_left(&w) == LIMIT_MAX_FAIL);
+    cr_expect_leq(keymgr_tick_timeout_ms(w.c.keymgr, 60000), LIMIT_LOGIN_AGAIN_MS);
+    w.c.boot_ms += LIMIT_LOGIN_AGAIN_MS;
+    keymgr_tick(w.c.keymgr);
+    cr_expect_eq(failures_on_disk(&w), 0);
+    log_in_twice(&w);
+    cr_assert_eq(fixture_restart(&w.c), ERR_OK);
+    cr_expect_eq(failures_on_disk(&w), 0);
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_proof, wrong_passwords_after_frequent_logins_are_on_disk_and_stay_there)
+{
+    struct world w;
+    open_with(&w, OWN);
+    for (unsigned rewritten = 0; rewritten < 2; rewritten++) {
+        log_in_twice(&w);
+        cr_assert_eq(rewritten == 1 ? keymgr_store(w.c.keymgr) : ERR_OK, ERR_OK);
+        for (unsigned i = 1; i <= 3; i++) {
+            cr_assert_eq(fixture_login(&w.c, &w.kr, KRCO, "wrong-password", w.ticket),
+                         ERR_PIN_INCORRECT);
+            w.c.boot_ms += LIMIT_LOGIN_AGAIN_MS;
+            keymgr_tick(w.c.keymgr);
+            cr_expect_eq(failures_on_disk(&w), i);
+        }
+    }
+    fixture_drop(&w.c);
+}
+
+Test(keymgr_proof, a_crash_after_frequent_logins_cannot_take_the_only_attempt)
+{
+    struct world w;
+    open_with(&w, OWN);
+    fixture_must_policy(&w.c, &w.kr, POLICY_MAX_FAILED, 1);
+    for (unsigned i = 0; i < 3; i++) {
+        cr_assert_eq(fixture_login(&w.c, &w.kr, KRCO, OWN, w.ticket), ERR_OK);
+        cr_expect_eq(failures_on_disk(&w), 0);
+    }
     fixture_drop(&w.c);
 }
 
