@@ -4,11 +4,14 @@
  *   attacks pkcs11 WHERE MODULE PIN_FILE      (RINGKEEP_CONF selects the client)
  *   attacks frames WHERE CONF PIN_FILE
  *
- * WHERE describes the target member in the output. */
+ * WHERE describes the target member in the output. With PACED set, the rows run slowly enough for
+ * the members to log their refusals. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "base/limits.h"
 #include "tests/attacks/attacks.h"
 
 struct attack {
@@ -56,6 +59,18 @@ static const struct {
 #undef ROW
 };
 
+/* Starts a row in a new second of the logs' rate limit, unless the previous rows used little of it.
+ */
+static void pace(const struct attack *done)
+{
+    static unsigned calls;
+    calls += done->refusals + done->twins;
+    if (calls >= LIMIT_REFUSALS_LOGGED / 4 && getenv("PACED") != NULL) {
+        (void)sleep(1);
+        calls = 0;
+    }
+}
+
 /* Runs one attack. It fails unless it tried both a refused and a legitimate use. */
 static bool run_row(size_t i, const struct face *f, const char *where)
 {
@@ -71,6 +86,7 @@ static bool run_row(size_t i, const struct face *f, const char *where)
     printf("%s attack row %u %s (%s, %s)\n", a.failure[0] == 0 ? "ok" : "not ok", rows[i].number,
            rows[i].name, f->name, where);
     (void)fflush(stdout);
+    pace(&a);
     return a.failure[0] == 0;
 }
 

@@ -66,7 +66,8 @@ run_all() {
     fi
     kill -KILL "$(daemon_pid "$first")"
     wait_ok 20 "a leader after the first one's death" leader || echo "not ok attacks: no leader after a death"
-    faces "after a failover"
+    PACED=yes frames "after a failover"
+    module "after a failover"
     short || { "$here/deploy/down.sh" >/dev/null 2>&1; elsewhere; }
 }
 # Checks that the members' security logs contain every refusal code and the alarm for guessing.
