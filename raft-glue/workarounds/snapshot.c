@@ -153,8 +153,10 @@ bool workarounds_admit_snapshot(struct workarounds *f,
         workarounds_drop_snapshot(s);
         return false;
     }
-    /* libraft replies at once if it has the snapshot's entries, even before they are on disk. */
-    f->bound = minimum(s->last_index, libraft_last_stored(f->raft));
+    /* libraft replies at once if it has the snapshot's entries, even while they are being written.
+     */
+    f->bound =
+        minimum(s->last_index, f->appends != NULL ? libraft_last_stored(f->raft) : UINT64_MAX);
     return true;
 }
 
