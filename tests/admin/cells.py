@@ -48,7 +48,8 @@ ATTEMPTS = (r'keyring of another cluster asked for|"what":"(command: [^"]*|PED_L
 
 
 def value(verb):
-    return "0" * 300 if verb == "audit note" else "00"  # exceeds the 256-byte limit of a note
+    """Returns an argument that makes the command fail. A note has at most 256 bytes, and a schedule may have 0 hours."""
+    return {"audit note": "0" * 300, "backup schedule": "99999999"}.get(verb, "00")
 
 
 # -- interfaces: each returns the error name, or OK --
