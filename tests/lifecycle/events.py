@@ -394,14 +394,14 @@ def begin_rotation(w, options=""):
 
 def end_rotation(w):
     w.admin(f"ca rotate end --force {w.po}")  # --force skips the 12-hour wait
-    w.ca_started, w.offline_may_need_trust = None, True
+    w.ca_started, w.offline_may_need_trust = False, True
     w.back_up()
 
 
 @event(2, lambda w: not w.ca_started)
 def ca_start(w):
     begin_rotation(w)
-    w.ca_started = time.monotonic()
+    w.ca_started = True
     w.back_up()  # restoring an earlier CA would require registering every client again
     require("offline" in waiting_clients(w), "the offline client is not listed as waiting")
 
@@ -418,8 +418,9 @@ def ca_end(w):
         waiting = waiting_clients(w) & set(ONLINE_CLIENTS)
         w.repair_trust(waiting)
         require(not waiting, f"{sorted(waiting)} wait")
-    time.sleep(max(0, w.ca_started + TICKET_SWITCH_SECONDS - time.monotonic()))
     eventually("the online clients follow the rotation", check)
+    time.sleep(TICKET_SWITCH_SECONDS)  # a client counts this delay from when it learns of the rotation
+    check_applications(w)
     end_rotation(w)
 
 

@@ -41,7 +41,7 @@ class World:
         self.may_need_trust = set()  # the clients that have not run `client trust` since a recovery
         self.lapsed = set()  # the members that have lost the role activation of keyring `quorum`
         self.activation_ended = self.group_may_differ = False
-        self.ca_started = None
+        self.ca_started = False
         self.offline_may_need_trust, self.offline_needs_trust, self.offline_missed_rotations = False, False, 0
 
     def unique(self, prefix):
