@@ -10,6 +10,8 @@ replay 1 restore_cluster
 # Clients follow a CA rotation after most members have changed.
 replay 1 replace_two,ca_rotation
 replay 1 recover,ca_rotation
+# An activation after a recovery outlasts the CA rotation that was under way.
+replay 1 ca_start,recover,ca_end
 # An expelled member cannot replace the clients' membership list.
 replay 1 replace_two,join,remove,theft
 # Running clients learn new addresses.

@@ -62,8 +62,16 @@ enum err keymgr_first_tk_id(const struct keymgr *k, uint8_t out[ID_SIZE])
     TRY(smk_tk_id(k->set.tk, out));
     if (id_equal(out, r.tk_id[0]) || id_equal(out, r.tk_id[1])) {
         memcpy(out, r.first_tk_id, ID_SIZE);
+        return ERR_OK;
     }
-    return ERR_OK;
+    if (r.for_cause != 0 || !is_pending(k, &r)) {
+        return ERR_OK;
+    }
+    /* A recovery or restore has replaced the ticket key during the rotation, so the record does not
+     * name it. The id of its successor stays the same when the rotation ends. */
+    SMK_SET_SCOPED next = { .count = 0 };
+    TRY(ca_rotation_next_keys(&r, k->state.cluster_id, &k->set, &next));
+    return smk_tk_id(next.tk, out);
 }
 
 bool keymgr_ticket_key_continues(struct keymgr *k, const struct smk_set *set)
