@@ -345,7 +345,7 @@ bool request_again(struct request *r, enum err e, const struct outcome *outcome,
     if (!unknown || task_expired(&r->task)) {
         return false;
     }
-    request_later(r, REQUEST_RETRY_MS, cb);
+    request_later(r, TASK_RETRY_MS, cb);
     return true;
 }
 

@@ -11,7 +11,6 @@
 #include "appliance/task/task.h"
 #include "proto/frame.h"
 
-#define REQUEST_RETRY_MS 150u
 #define REQUEST_RESOLVE_MS 10000u /* time allowed to commit a password check's result */
 
 struct request;

@@ -15,8 +15,6 @@
 
 #include "proto/wire.h"
 
-#define RETRY_MS 150u
-
 struct roles_op {
     unsigned command; /* the core operation */
     unsigned role;
@@ -47,7 +45,8 @@ static void on_put(struct request *r, enum err e, const struct outcome *outcome)
     const bool lost = outcome == NULL && (e == ERR_UNKNOWN_OUTCOME || e == ERR_NOT_LEADER ||
                                           e == ERR_NO_QUORUM || e == ERR_TIMEOUT);
     if (lost && !task_expired(&r->task)) {
-        request_later(r, RETRY_MS, propose); /* the request id is unchanged, so it applies once */
+        request_later(r, TASK_RETRY_MS,
+                      propose); /* the request id is unchanged, so it applies once */
         return;
     }
     if (e != ERR_OK || outcome == NULL) {

@@ -16,7 +16,6 @@
 #include "proto/wire.h"
 
 #define ATTEMPTS_PER_KEPT 3u /* at most a third of a role's attempts stay reserved */
-#define RETRY_MS 150u
 
 struct kept_reservation {
     struct kept_reservation *next;
@@ -56,7 +55,7 @@ static void on_withdrawn(void *arg, enum err e, const struct outcome *outcome)
 {
     struct kept_reservation *k = arg;
     if (outcome != NULL || e == ERR_CANCELLED || task_expired(&k->task) ||
-        appliance_later(k->task.a, RETRY_MS, propose, k) != ERR_OK) {
+        appliance_later(k->task.a, TASK_RETRY_MS, propose, k) != ERR_OK) {
         free(k);
     }
 }

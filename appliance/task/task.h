@@ -12,6 +12,8 @@
 #include "keyring/apply/revocation.h"
 #include "keyring/store/command.h"
 
+#define TASK_RETRY_MS 150u /* the pause before a command is proposed again */
+
 struct task {
     struct appliance *a;
     void *owner;               /* the `arg` of all callbacks of tail calls */

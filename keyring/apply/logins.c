@@ -8,6 +8,7 @@
 #include "base/mutant.h"
 #include "command.pb-c.h"
 #include "keyring/limits.h"
+#include "keyring/store/query.h"
 #include "proto/role.h"
 
 #define ROLE_FIRST ROLE_KRSO /* lower roles log in to a single core, not to a keyring */
@@ -45,12 +46,6 @@ static void count_failure(struct counters *l, uint64_t stamp)
     }
 }
 
-/* Returns the role whose counter applies. If KRSO and KRCO share a password, it is the KRCO. */
-static uint32_t counter_of(const Ringkeep__KeyringRow *keyring, uint32_t role)
-{
-    return keyring->one_counter && role == ROLE_KRSO ? ROLE_KRCO : role;
-}
-
 static enum err load(struct apply *a,
                      const Ringkeep__KeyringRow *keyring,
                      uint32_t role,
@@ -58,7 +53,7 @@ static enum err load(struct apply *a,
 {
     l->max_fail = keyring->max_fail;
     l->delays = keyring->delay;
-    l->key = rows_key_login(wire_bytes(keyring->keyring_id), counter_of(keyring, role));
+    l->key = rows_key_login(wire_bytes(keyring->keyring_id), query_counter_role(keyring, role));
     const enum err e = rows_get_login(a->v, rows_key_bytes(&l->key), &l->stored);
     if (e != ERR_OK) {
         return e == ERR_NOTFOUND ? ERR_OK : e;

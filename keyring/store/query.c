@@ -211,6 +211,11 @@ enum err query_login(const struct store_view *v,
     return rows_get_login(v, rows_key_bytes(&key), out);
 }
 
+unsigned query_counter_role(const struct Ringkeep__KeyringRow *keyring, unsigned role)
+{
+    return keyring->one_counter && role == ROLE_KRSO ? ROLE_KRCO : role;
+}
+
 enum err query_login_of(const struct store_view *v,
                         const struct Ringkeep__KeyringRow *keyring,
                         unsigned role,
@@ -218,7 +223,7 @@ enum err query_login_of(const struct store_view *v,
 {
     uint8_t id[ID_SIZE];
     TRY(wire_copy(keyring->keyring_id, id, ID_SIZE));
-    return query_login(v, id, keyring->one_counter && role == ROLE_KRSO ? ROLE_KRCO : role, out);
+    return query_login(v, id, query_counter_role(keyring, role), out);
 }
 
 /* -- affinity groups ------------------------------------------------------------------- */

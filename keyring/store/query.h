@@ -56,8 +56,9 @@ enum err query_login(const struct store_view *v,
                      const uint8_t keyring_id[ID_SIZE],
                      unsigned role,
                      struct Ringkeep__LoginRow **out) MUST_USE;
-/* Returns the counter that applies to the role. If KRSO and KRCO share a password, they share it.
- */
+/* Returns the role whose counter applies. If KRSO and KRCO share a password, it is the KRCO. */
+unsigned query_counter_role(const struct Ringkeep__KeyringRow *keyring, unsigned role);
+/* Reads the counter that applies to the role. */
 enum err query_login_of(const struct store_view *v,
                         const struct Ringkeep__KeyringRow *keyring,
                         unsigned role,
