@@ -351,6 +351,7 @@ Test(raft_snapshots, a_lease_keeps_the_log_on_every_member_until_it_expires)
     raft_net_kill(&n, raft_net_leader(&n)); /* the next leader must honor the lease too */
     create_some(&n, 201, 250);
     cr_expect_leq(raft_net_status(&n, raft_net_leader(&n)).snapshot_index, from);
+    raft_net_settle(&n); /* a snapshot covers only what the store has committed */
     n.wall_s += LIMIT_LEASE_S + 1;
     uint64_t recent = last_of(&n);
     create_some(&n, 251, 260);
