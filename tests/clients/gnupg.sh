@@ -51,9 +51,11 @@ echo text >text
 signs() { within gpgsm --batch --yes --local-user user@example.org --detach-sign -o text.p7 text && within gpgsm --batch --verify text.p7 text; }
 t "gpgsm signs and verifies" signs
 by_openssl() { openssl cms -verify -binary -purpose any -inform DER -in text.p7 -content text -CAfile user.pem -certfile user.pem -out back && cmp back text; }
-# gpgsm drops the leading zero byte that one RSA signature in 256 has, so sign again after a failure.
-or_another() { by_openssl || { sleep 1 && signs && by_openssl; }; }
-t "openssl verifies gpgsm's signature" or_another
+# gpgsm encodes a card's signature as an integer, which gains a zero byte if its top bit is set. OpenSSL accepts only
+# the modulus's length, so the text is changed until its signature has that length.
+signs_in_256_bytes() { echo text >>text && signs && openssl asn1parse -inform DER -in text.p7 | grep 'OCTET STRING' | tail -n 1 | grep 'l= 256 '; }
+t "gpgsm makes a signature of the modulus's length" until_true signs_in_256_bytes
+t "openssl verifies gpgsm's signature" by_openssl
 decrypts() {
     openssl cms -encrypt -aes256 -binary -outform DER -in text -out text.enc user.pem && within gpgsm --batch --yes -d -o back text.enc && cmp back text
 }
