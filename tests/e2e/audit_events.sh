@@ -64,7 +64,7 @@ t "the gateway signs" api transit/sign/signer '{"input": "aGk="}'
 t "a second marker note is recorded" mark second-mark
 t "tidying tokens and signing leave no client audit record" is "$(between_marks | grep -c '"client"')" 0
 
-p11() { RINGKEEP_CONF=$DIR/client/ringkeep.conf PIN=$(<"$(pin demo)") pkcs11-tool --module "$BUILD/libringkeep-pkcs11.so" --token-label demo --login --pin env:PIN "$@"; }
+p11() { RINGKEEP_CONF=$DIR/client/ringkeep.conf PIN=$(<"$(pin demo)") foreign pkcs11-tool --module "$BUILD/libringkeep-pkcs11.so" --token-label demo --login --pin env:PIN "$@"; }
 disguised=(--type data --label ringkeep/gateway/token --application-label disguised)
 echo "a secret of more than sixteen bytes" >secret
 t "a secret is stored under a gateway token's label" p11 --write-object secret --private "${disguised[@]}"
