@@ -140,10 +140,10 @@ import socket, sys
 s = socket.create_connection(("127.0.0.1", int(sys.argv[1])), 5)
 s.sendall(b"in clear: " + open(sys.argv[2], "rb").read())
 s.close()' $((1793 + BASE)) "$DIR/planted"; }
-is_zero() { [ "$1" -eq 0 ]; }
+capture_ended_with() { cat "$DIR/capture.ready" && is "$1" 0; }
 kill -TERM "$capture"
 wait "$capture"
-t "the traffic capture dropped no packets" is_zero $?
+t "the traffic capture dropped no packets" capture_ended_with $?
 on_wire() { "$canary" streams "$needles" "$DIR/capture" >"$DIR/found"; }
 t "no secret on the wire while a member joined" on_wire
 went_by() { for port in "$@"; do grep -q "^ports .*\b$port\b" "$DIR/found" || { echo "nothing of port $port"; return 1; }; done; }
