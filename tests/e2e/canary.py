@@ -140,19 +140,19 @@ def do_cipher(path):
     return 0
 
 
-def readable(pid):
+def mappings(pid, access):
     for line in open(f"/proc/{pid}/maps"):
         span, mode, *rest = line.split()
         first, last = (int(x, 16) for x in span.split("-"))
-        if mode.startswith("r") and last - first <= LARGEST:
+        if mode.startswith(access) and last - first <= LARGEST:
             yield first, last, rest[-1] if len(rest) > 3 else "anonymous"
 
 
-def memory(pid, overlap):
-    """Yields (location, bytes) for all readable memory of the process, in overlapping chunks."""
+def memory(pid, overlap, access="r"):
+    """Yields (location, bytes) for all memory of the process with that access, in overlapping chunks."""
     read = 0
     with open(f"/proc/{pid}/mem", "rb", buffering=0) as mem:
-        for first, last, name in readable(pid):
+        for first, last, name in mappings(pid, access):
             at = first
             while at < last:
                 try:
@@ -189,7 +189,7 @@ def do_hold(paths):
 
 
 def do_smk(pid):
-    for _, data in memory(pid, 256):
+    for _, data in memory(pid, 256, "rw"):  # the program's read-only data has the marker too
         at = data.find(MARKER)
         while at >= 0:
             # struct smk_set: count (1 or 2), then the primary SMK.
