@@ -11,6 +11,9 @@ suite() { # suite BUILD GROUP...
     "$1/tests/conformance/conformance" "$1/libringkeep-pkcs11.so" demo "$(pin demo)" "${@:2}"
 }
 t "a cluster of three is up" up
+if openssl list -kem-algorithms | grep -q ML-KEM; then # the mechanism list must not grow while the suite runs
+    t "the members report their post-quantum algorithms" wait_ok 60 "the reports" members_report "ML-KEM ML-DSA SLH-DSA"
+fi
 suite "$BUILD" || e2e_failed=1
 vendor_functions() { sed -n 's/^CK_RV \(CA_[A-Za-z]*\)(.*/\1/p' "$here/client/ringkeep_pkcs11.h" | LC_ALL=C sort | tr '\n' ' '; }
 standard_functions() {

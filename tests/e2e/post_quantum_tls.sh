@@ -7,15 +7,9 @@
 export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 keys() { "$BUILD/tests/standalone/pqc_client" "$RINGKEEP_CONF" demo "$(pin demo)" "$@"; }
 t "a cluster of three is up" up
-has() { # has ALGORITHMS: every member's status lists these for all members
-    local m
-    for m in m1 m2 m3; do
-        [ "$(admin "$m" --json status | json '" ".join(sorted(set(r["post_quantum"] for r in d["rows"] if "post_quantum" in r)))')" = "$1" ] || return 1
-    done
-}
 refused() { [[ $(keys "$1") =~ ^error.*"not every member's OpenSSL" ]]; }
 if openssl list -kem-algorithms 2>/dev/null | grep -q ML-KEM-768; then
-    t "each member reports post-quantum support on all cores" wait_ok 60 "the members' word" has "ML-KEM ML-DSA SLH-DSA"
+    t "each member reports post-quantum support on all cores" wait_ok 60 "the members' word" members_report "ML-KEM ML-DSA SLH-DSA"
     t "ML-KEM agrees on a secret, and ML-DSA signs and verifies" keys ML-KEM-768 ML-DSA-44 ML-DSA-87
     t "the largest SLH-DSA signature arrives intact" keys SLH-DSA-SHA2-256f
     t "a slow SLH-DSA signature does not time out" keys SLH-DSA-SHAKE-128s
@@ -26,7 +20,7 @@ if openssl list -kem-algorithms 2>/dev/null | grep -q ML-KEM-768; then
     t "an ML-DSA key works at the restarted member" "$BUILD/tests/standalone/pqc_client" "$(at m2)" demo "$(pin demo)" "$id"
 else
     skip "keys of ML-KEM, ML-DSA and SLH-DSA" "this OpenSSL is older than 3.5"
-    t "each member reports no post-quantum support" has none
+    t "each member reports no post-quantum support" members_report none
     t "ML-DSA key generation is refused, and the error names OpenSSL" refused ML-DSA-65
 fi
 t "digests agree" digests_agree

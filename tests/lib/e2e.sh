@@ -53,6 +53,13 @@ flip_byte() {
     printf '%02x' $((old ^ 255)) | unhex | dd of="$1" bs=1 seek="$2" conv=notrunc status=none
 }
 client() { "$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" "$@"; }
+# members_report ALGORITHMS: every member's status lists these post-quantum algorithms for all members.
+members_report() {
+    local m
+    for m in $(members); do
+        [ "$(admin "$m" --json status | json '" ".join(sorted(set(r["post_quantum"] for r in d["rows"] if "post_quantum" in r)))')" = "$1" ] || return 1
+    done
+}
 # has_pinned HEX: the client's pinned membership list contains these bytes. A login pins a new list once two cores have
 # signed it, and a core learns of a new list only in its member's next periodic round.
 has_pinned() { hex <"$DIR/client/login.state" | grep -q "${1:?}"; }
