@@ -229,7 +229,7 @@ t "the rollover can end" prints "ready to end" admin m1 smk rollover status
 each "smk rollover end" "smk rollover schedule" "ca rotate start"
 MORE=--force run "ca rotate end"
 cannot "cluster clock" "nothing to set back" --po-pin-file po.pin
-if openssl list -kem-algorithms | grep -q ML-KEM; then
+if openssl_has_ml_kem; then
     RINGKEEP_CONF=$DIR/web3/ringkeep.conf
     run "client register" web3 --out web3
     run "keyring assign" web web3

@@ -14,7 +14,7 @@ for number in 1 3 two; do
     t "suite $number is refused" refused_text 2 'the suite must be 2' suite "$number"
 done
 t "cluster suite refuses a wrong PO password" refused 4 admin m1 cluster suite 2 --po-pin-file "$(pin co)"
-if openssl list -kem-algorithms | grep -q ML-KEM-768; then
+if openssl_has_ml_kem; then
     t "suite 2 is required" wait_ok 20 "the member's abilities" suite 2 --require
     t "status and client doctor show suite 2" shows 2
 else

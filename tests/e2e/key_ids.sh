@@ -59,7 +59,7 @@ t "a copy does not take the original's public key or certificate" gives ec:P-384
 t "the original is destroyed with its certificate" key destroy ec:P-384
 t "set-id reports a missing public key" refused_text 0 'no public key was found for this key' key set-id copy
 t "a certificate takes the id of an unwrapped key" gives copy 2 client cert import demo ec:P-384.crt --label copy --pin-file "$(pin demo)"
-if openssl list -kem-algorithms | grep -q ML-KEM; then
+if openssl_has_ml_kem; then
     t "an ML-KEM pair has its own id" gives kem 2 key generate --type ml-kem:512 --label kem
     t "an encapsulated key has its own id" gives sent 1 key encapsulate kem --out capsule --label sent
     t "a decapsulated key has its own id" gives received 1 key decapsulate kem --in capsule --label received

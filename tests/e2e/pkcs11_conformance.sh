@@ -11,7 +11,7 @@ suite() { # suite BUILD GROUP...
     "$1/tests/conformance/conformance" "$1/libringkeep-pkcs11.so" demo "$(pin demo)" "${@:2}"
 }
 t "a cluster of three is up" up
-if openssl list -kem-algorithms | grep -q ML-KEM; then # the mechanism list must not grow while the suite runs
+if openssl_has_ml_kem; then # the mechanism list must not grow while the suite runs
     t "the members report their post-quantum algorithms" wait_ok 60 "the reports" members_report "ML-KEM ML-DSA SLH-DSA"
 fi
 suite "$BUILD" || e2e_failed=1

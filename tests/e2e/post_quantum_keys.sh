@@ -32,7 +32,7 @@ t "an AES key is generated" make aes:256 secret
 none() { refused_text 5 "no object 'secret'" cert secret --in old.draft; }
 t "cert sign ignores secret keys" none
 
-if ! openssl list -kem-algorithms | grep -q ML-KEM; then
+if ! openssl_has_ml_kem; then
     t "ML-DSA key generation is refused if the member's OpenSSL lacks it" refused_text 1 'OpenSSL' make ml-dsa:65 ca
     t "the refusal of ML-KEM names the required OpenSSL version" refused_text 1 '3\.5 \(Debian 13\)' make ml-kem:768 kem
     printf '%064d' 1 >seed

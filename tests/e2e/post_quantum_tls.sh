@@ -8,7 +8,7 @@ export RINGKEEP_CONF=$DIR/client/ringkeep.conf
 keys() { "$BUILD/tests/standalone/pqc_client" "$RINGKEEP_CONF" demo "$(pin demo)" "$@"; }
 t "a cluster of three is up" up
 refused() { [[ $(keys "$1") =~ ^error.*"not every member's OpenSSL" ]]; }
-if openssl list -kem-algorithms 2>/dev/null | grep -q ML-KEM-768; then
+if openssl_has_ml_kem; then
     t "each member reports post-quantum support on all cores" wait_ok 60 "the members' word" members_report "ML-KEM ML-DSA SLH-DSA"
     t "ML-KEM agrees on a secret, and ML-DSA signs and verifies" keys ML-KEM-768 ML-DSA-44 ML-DSA-87
     t "the largest SLH-DSA signature arrives intact" keys SLH-DSA-SHA2-256f

@@ -34,7 +34,7 @@ t "a dual-identity keyring is created with policy 37 on" keyring two krso --iden
 "$programs/p11_roles" "$module" two "$(cat "$(pin demo)")" || e2e_failed=1
 t "keyring policy 51 is turned on" secure policy set --keyring two --policy 51=1
 "$programs/p11_roles" "$module" two "$(cat "$(pin demo)")" anew || e2e_failed=1
-if openssl list -kem-algorithms | grep -q ML-KEM; then
+if openssl_has_ml_kem; then
     t "an ML-KEM key is generated through STC" secure key generate demo --type ml-kem:768 --label kem
     t "ML-KEM encapsulation works through STC" secure key encapsulate demo kem --type aes:256 --label sent --out "$DIR/capsule"
     t "ML-KEM decapsulation works through STC" secure key decapsulate demo kem --type aes:256 --label received --in "$DIR/capsule"

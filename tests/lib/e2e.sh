@@ -53,6 +53,7 @@ flip_byte() {
     printf '%02x' $((old ^ 255)) | unhex | dd of="$1" bs=1 seek="$2" conv=notrunc status=none
 }
 client() { "$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" "$@"; }
+openssl_has_ml_kem() { openssl list -kem-algorithms | grep -q ML-KEM-768; }
 # members_report ALGORITHMS: every member's status lists these post-quantum algorithms for all members.
 members_report() {
     local m
