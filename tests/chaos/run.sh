@@ -42,6 +42,7 @@ end_run() {
     [ -z "$died" ] || exit 1
 }
 trap end_run EXIT
+trap 'trap "" TERM; exit 143' TERM # timeout(1) signals twice; the second signal must not interrupt end_run
 die() { echo "error: $*"; echo "seed $SEED"; exit 1; }
 
 spent() { printf '  %s: %d s\n' "$1" $((SECONDS - since)) && since=$SECONDS; }

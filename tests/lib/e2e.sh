@@ -42,6 +42,8 @@ e2e_end() {
     [ "$e2e_failed" -eq 0 ] || exit 1
 }
 trap e2e_end EXIT
+# timeout(1) signals the script and then its process group. The second signal must not interrupt the teardown.
+trap 'trap "" TERM; exit 143' TERM
 
 up() { MEMBERS=${MEMBERS:-3} "$here/deploy/up.sh"; }
 hex() { od -An -v -tx1 | tr -d ' \n'; }
