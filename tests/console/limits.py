@@ -93,6 +93,7 @@ def lose_reply(page, route, meanwhile=":"):
     """Submits the form, lets the member act, and resets the connection before the page has the reply."""
     since = len(page.seen)
     page.ask("Fetch.enable", patterns=[{"urlPattern": f"*{route}", "requestStage": "Response"}])
+    page.settle()  # without a round trip to the page, the key press can overtake the interception
     page.key("Enter")
     paused, = wait("the reply", lambda: page.events("Fetch.requestPaused", since))
     sh(meanwhile)
