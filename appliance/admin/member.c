@@ -347,6 +347,17 @@ static const char *vote_text(const struct cluster_member *m)
     return m->non_voting && m->vote == REPLICA_STANDBY ? "reader" : texts[m->vote];
 }
 
+/* Reads the store, because the cluster's copy of the members can lag behind the read barrier. A
+ * member that is still fetching its state has only that copy. */
+static bool may_vote(const struct admin_request *r, const struct cluster_member *m)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__MemberRow *row = NULL;
+    const bool stored = store_view_open(r->a->store, &view) == ERR_OK &&
+                        query_member(view, m->member_id, &row) == ERR_OK;
+    return stored ? !row->non_voting : !m->non_voting;
+}
+
 static void list_members(struct admin_request *r)
 {
     struct cluster_member members[LIMIT_MEMBERS];
@@ -360,6 +371,7 @@ static void list_members(struct admin_request *r)
         admin_text(r, "peer", m->peer_address);
         admin_text(r, "vote", vote_text(m));
         admin_text(r, "alive", m->self || m->alive ? "yes" : "no");
+        admin_text(r, "may_vote", may_vote(r, m) ? "yes" : "no");
     }
     admin_row_end(r);
     admin_done(r);

@@ -25,6 +25,10 @@ t "a second run changes nothing" runs '' apply
 t "three members vote" wait_ok 30 "three voters" voters m1 3
 t "a member is demoted" runs 'member demote' edited '/member m3/a voting = no'
 t "a member is promoted" runs 'member promote' edited '/member m3/a voting = yes'
+undoes_demotion() {
+    admin m1 member demote m3 --po-pin-file "$(pin po)" && runs 'member promote' edited '/member m3/a voting = yes'
+}
+for i in 1 2 3; do t "apply undoes a demotion that has not taken effect yet ($i)" undoes_demotion; done
 t "three members vote again" wait_ok 30 "three voters" voters m1 3
 t "an HSM policy is set on every core" runs 'policy set,policy set,policy set' edited '/^label/a policy = 33=50'
 sed -i '/^label/a policy = 33=50' "$DIR/wanted.conf"

@@ -68,6 +68,8 @@ t "the cluster has three voters again" wait_ok 60 "three voters" voters "$first"
 t "the non-voting member is promoted" po "$first" member promote m5
 t "the promoted fourth member becomes a standby" wait_ok 60 "votes" votes "$first" "m5 standby"
 t "m5 is made non-voting again" po "$first" member demote m5
+t "the member list shows the setting at once" is \
+    "$(admin "$first" --json member list | json '[r["name"] for r in d["rows"] if r["may_vote"] == "no"]')" "['m5']"
 t "the member list shows m5 as non-voting again" wait_ok 60 "votes" votes "$first" "m5 reader"
 
 # -- without a majority of the voters ---------------------------------------------------------------

@@ -276,13 +276,20 @@ static enum err join(struct apply *a, const struct declared_member *m)
     return await_unsealed(a, m);
 }
 
+/* `vote` lags behind a demotion or promotion, but earlier releases report nothing else. */
+static bool is_set_non_voting(const json_t *row)
+{
+    return step_is(row, "may_vote", "") ? step_is(row, "vote", "reader")
+                                        : step_is(row, "may_vote", "no");
+}
+
 static enum err set_voting(struct apply *a, const struct declared_member *m)
 {
     json_auto_t *members = NULL;
     struct step x;
     TRY(m->voting == NULL ? ERR_OK : apply_list(a, "member list", NULL, &members));
     const json_t *row = step_row(members, "name", m->name);
-    if (row == NULL || step_is(row, "vote", "reader") == is_non_voting(m)) {
+    if (row == NULL || is_set_non_voting(row) == is_non_voting(m)) {
         return ERR_OK;
     }
     step_begin(&x, a, a->serving, is_non_voting(m) ? "member demote" : "member promote", m->name,
