@@ -347,15 +347,20 @@ static const char *vote_text(const struct cluster_member *m)
     return m->non_voting && m->vote == REPLICA_STANDBY ? "reader" : texts[m->vote];
 }
 
-/* Reads the store, because the cluster's copy of the members can lag behind the read barrier. A
- * member that is still fetching its state has only that copy. */
-static bool may_vote(const struct admin_request *r, const struct cluster_member *m)
+/* The cluster's copy of the members can lag behind the read barrier, so this checks it against the
+ * store. Returns false if the store no longer has the member. */
+static bool read_current(const struct admin_request *r,
+                         const struct cluster_member *m,
+                         bool *may_vote)
 {
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__MemberRow *row = NULL;
-    const bool stored = store_view_open(r->a->store, &view) == ERR_OK &&
-                        query_member(view, m->member_id, &row) == ERR_OK;
-    return stored ? !row->non_voting : !m->non_voting;
+    enum err e = store_view_open(r->a->store, &view);
+    if (e == ERR_OK) {
+        e = query_member(view, m->member_id, &row);
+    }
+    *may_vote = e == ERR_OK ? !row->non_voting : !m->non_voting;
+    return e != ERR_NOTFOUND || m->self || m->from_welcome;
 }
 
 static void list_members(struct admin_request *r)
@@ -364,6 +369,10 @@ static void list_members(struct admin_request *r)
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
     for (unsigned i = 0; i < count; i++) {
         const struct cluster_member *m = &members[i];
+        bool may_vote = false;
+        if (!read_current(r, m, &may_vote)) {
+            continue;
+        }
         admin_row_begin(r);
         admin_text(r, "name", m->name);
         admin_hex(r, "id", bytes_of(m->member_id, ID_SIZE));
@@ -371,7 +380,7 @@ static void list_members(struct admin_request *r)
         admin_text(r, "peer", m->peer_address);
         admin_text(r, "vote", vote_text(m));
         admin_text(r, "alive", m->self || m->alive ? "yes" : "no");
-        admin_text(r, "may_vote", may_vote(r, m) ? "yes" : "no");
+        admin_text(r, "may_vote", may_vote ? "yes" : "no");
     }
     admin_row_end(r);
     admin_done(r);

@@ -101,16 +101,27 @@ static bool differs(const json_t *status, const char *field, const char *text)
            !step_is(status, field, text);
 }
 
+/* Uses `member list`, because `status` can still show a member that was just deleted. */
+static enum err check_unlisted(struct apply *a, const struct declared_member *m)
+{
+    json_auto_t *members = NULL;
+    TRY(step_read(a, a->serving, "member list", NULL, &members));
+    const json_t *row = step_row(members, "name", m->name);
+    if (row == NULL || step_is(row, "id", step_text(status_of(a, m), "core"))) {
+        return ERR_OK;
+    }
+    return cli_error(a->s, ERR_EXISTS,
+                     "member %s is empty, but the cluster still lists it; mount its data again "
+                     "or, if that is lost, run 'ringkeep member delete %s' on %s, and then "
+                     "apply again",
+                     m->name, m->name, a->serving->name);
+}
+
 static enum err check_membership(struct apply *a, const struct declared_member *m)
 {
     const json_t *cluster = status_of(a, a->serving), *own = status_of(a, m);
-    const json_t *row = step_row(cluster, "name", m->name);
-    if (is_new(a, m) && row != NULL && !step_is(row, "id", step_text(own, "core"))) {
-        return cli_error(a->s, ERR_EXISTS,
-                         "member %s is empty, but the cluster still lists it; mount its data again "
-                         "or, if that is lost, run 'ringkeep member delete %s' on %s, and then "
-                         "apply again",
-                         m->name, m->name, a->serving->name);
+    if (is_new(a, m) && step_row(cluster, "name", m->name) != NULL) {
+        TRY(check_unlisted(a, m));
     }
     if (differs(own, "cluster_id", step_text(cluster, "cluster_id"))) {
         return cli_error(a->s, ERR_CONFIG,
