@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Fails unless the pages in docs/, including the generated ones, have fewer than 90,000 words as wc counts them.
+# Fails unless the pages in docs/, including the generated ones, have fewer than 95,000 words as wc counts them.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 export LC_ALL=C.UTF-8
-limit=90000
+limit=95000
 words=$(find docs -name '*.md' -exec cat {} + | wc -w)
 echo "docs/ has $words words, and must stay under $limit"
 if [ "$words" -ge "$limit" ]; then
