@@ -248,13 +248,21 @@ bool err_is_refusal(enum err e);
 /* Converts a number from the wire. An unknown number becomes ERR_PROTOCOL. */
 enum err err_from_wire(unsigned number);
 
-/* Returns from the function if `expression` fails. Apart from the *_SCOPED cleanups, this is the
- * only macro that affects control flow. */
+/* Returns from the function if `expression` fails. Apart from the *_SCOPED cleanups, only this
+ * macro and REQUIRE affect control flow. */
 #define TRY(expression)                                                                            \
     do {                                                                                           \
         enum err try_err = (expression);                                                           \
         if (try_err != ERR_OK) {                                                                   \
             return try_err;                                                                        \
+        }                                                                                          \
+    } while (0)
+
+/* Returns `error` from the function unless `condition` holds. `error` is evaluated only then. */
+#define REQUIRE(condition, error)                                                                  \
+    do {                                                                                           \
+        if (!(condition)) {                                                                        \
+            return (error);                                                                        \
         }                                                                                          \
     } while (0)
 

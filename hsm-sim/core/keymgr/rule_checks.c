@@ -12,8 +12,8 @@
 #include "proto/table/core.def"
 #undef COMMAND
 
-#define REQUIRE(name, condition, advice) _Static_assert(condition, #name ": " advice);
-#define EXPLAINED(name, text) REQUIRE(name, sizeof(text) > 1, "give a text or a reason")
+#define RULE_CHECK(name, condition, advice) _Static_assert(condition, #name ": " advice);
+#define EXPLAINED(name, text) RULE_CHECK(name, sizeof(text) > 1, "give a text or a reason")
 
 /* -- audit rules -- */
 
@@ -29,8 +29,9 @@
 #define UNAUDITED AUDIT_ROW
 #define ACT(name, when, class, role, owner, client, object, note, text)                            \
     AUDIT_ROW(name, text)                                                                          \
-    REQUIRE(name, SUPPORTS_##when(name, object), "this operation does not support " #when)         \
-    REQUIRE(name, !in_worker_##name || has_session_##name, "workers record only within a session")
+    RULE_CHECK(name, SUPPORTS_##when(name, object), "this operation does not support " #when)      \
+    RULE_CHECK(name, !in_worker_##name || has_session_##name,                                      \
+               "workers record only within a session")
 #include "proto/table/audit.def"
 
 /* -- approval rules -- */
@@ -40,14 +41,14 @@
     EXPLAINED(name, text)
 #define KEYMGR_ROW(name, text)                                                                     \
     APPROVAL_ROW(name, text)                                                                       \
-    REQUIRE(name, !in_worker_##name, "move this row to key_uses.def")
+    RULE_CHECK(name, !in_worker_##name, "move this row to key_uses.def")
 #define GUARDED(name, operation, keyring, describe, text) KEYMGR_ROW(name, text)
 #define UNGUARDED KEYMGR_ROW
 #include "hsm-sim/core/approval/guarded.def"
 
 #define WORKER_ROW(name, text)                                                                     \
     APPROVAL_ROW(name, text)                                                                       \
-    REQUIRE(name, in_worker_##name, "move this row to guarded.def")
+    RULE_CHECK(name, in_worker_##name, "move this row to guarded.def")
 #define USE(name, text, ...) WORKER_ROW(name, text)
 #define FREE WORKER_ROW
 #define REFUSED WORKER_ROW
@@ -57,7 +58,8 @@
 /* -- completeness -- */
 
 #define COMMAND(number, name, ...)                                                                 \
-    REQUIRE(name, audit_rule_of_##name, "add a row to audit.def")                                  \
-    REQUIRE(name, approval_rule_of_##name, "add a row to guarded.def or key_uses.def")             \
-    REQUIRE(name, CORE_IN(name, no_section) == CORE_SECTIONS, "the request has too many sections")
+    RULE_CHECK(name, audit_rule_of_##name, "add a row to audit.def")                               \
+    RULE_CHECK(name, approval_rule_of_##name, "add a row to guarded.def or key_uses.def")          \
+    RULE_CHECK(name, CORE_IN(name, no_section) == CORE_SECTIONS,                                   \
+               "the request has too many sections")
 #include "proto/table/core.def"
