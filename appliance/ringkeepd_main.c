@@ -41,6 +41,7 @@
 #include "base/log.h"
 #include "base/crypt/x509.h"
 #include "base/parse.h"
+#include "base/repair.h"
 #include "base/syserr.h"
 
 #define EXIT_CONFIG 2
@@ -475,6 +476,7 @@ static int start(struct daemon *d, uv_loop_t *loop)
     if (uv_loop_init(loop) != 0 || uv_loop_init(&d->consensus) != 0) {
         return fail(EXIT_RESTART, "start", syserr("create an event loop"), NULL);
     }
+    repair_open(d->settings.store, d->a.clock);
     int code = open_store(d);
     code = code != 0 ? code : make_identity(d);
     if (code != 0) {

@@ -263,3 +263,14 @@ enum err file_erase(const char *path)
     return fsync(fd) == 0 && ftruncate(fd, 0) == 0 && fsync(fd) == 0 ? ERR_OK
                                                                      : syserr("erase %s", path);
 }
+
+enum err file_set_aside(const char *path)
+{
+    char aside[PATH_MAX];
+    REQUIRE(snprintf(aside, sizeof aside, "%s.damaged", path) < (int)sizeof aside, ERR_TOO_LARGE);
+    if (rename(path, aside) == 0) {
+        return file_sync_name(path);
+    }
+    REQUIRE(errno == ENOENT, syserr("rename %s", path));
+    return ERR_OK;
+}

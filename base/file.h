@@ -62,6 +62,10 @@ enum err file_replace(const char *path, struct bytes data, mode_t mode) MUST_USE
 /* Overwrites a file with zeros and leaves it empty. A missing file is not an error. */
 enum err file_erase(const char *path) MUST_USE;
 
+/* Durably renames a damaged file to PATH.damaged, which replaces an earlier file of that name. A
+ * missing file is not an error. */
+enum err file_set_aside(const char *path) MUST_USE;
+
 /* Makes creations, renames and removals in a directory durable. */
 enum err file_sync_directory(const char *directory) MUST_USE;
 /* Syncs the directory that contains `path`. */
