@@ -122,6 +122,8 @@
 #define LIMIT_LOAD_STEPS 60u
 #define LIMIT_LOAD_QUERY_MS 1500u /* wait for another member's counts */
 
+#define LIMIT_REPAIR_SHOWN_S 604800u /* how long `status` asks for a test of a repaired disk */
+
 /* REST (docs/reference/rest-api.md) */
 #define LIMIT_REST_PER_S 20u       /* requests per account */
 #define LIMIT_REST_BURST 200u      /* burst size after a pause */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The file holds the counts, the latest repairs and a checksum (docs/internals/formats.md). */
+/* The file holds the counts, the latest repairs and a checksum. */
 #include "base/repair.h"
 
 #include <errno.h>
@@ -17,7 +17,6 @@
 #define MAGIC "RKRH"
 #define MAGIC_SIZE 4u
 #define KINDS_MAX 64u /* in a file of any release */
-#define CHECKSUM_SIZE 8u
 #define FNV_OFFSET 0xcbf29ce484222325u
 #define FNV_PRIME 0x100000001b3u
 
@@ -42,7 +41,7 @@ const char *repair_name(enum repair_kind kind)
 /* -- the format -- */
 
 /* FNV-1a. It detects accidents only, and the file grants nothing. */
-static uint64_t checksum(struct bytes data)
+uint64_t repair_checksum(struct bytes data)
 {
     uint64_t sum = FNV_OFFSET;
     for (size_t i = 0; i < data.size; i++) {
@@ -71,7 +70,7 @@ size_t repair_encode(const struct repair_history *history, uint8_t *out)
         write_u32(&w, (uint32_t)length);
         write_bytes(&w, r->cause, length);
     }
-    write_u64(&w, checksum(bytes_of(out, REPAIR_FILE_MAX - w.left)));
+    write_u64(&w, repair_checksum(bytes_of(out, REPAIR_FILE_MAX - w.left)));
     return REPAIR_FILE_MAX - w.left;
 }
 
@@ -91,9 +90,9 @@ static void decode_repair(struct byte_reader *r, struct repair_history *out)
 enum err repair_decode(struct bytes file, struct repair_history *out)
 {
     *out = (struct repair_history){ 0 };
-    REQUIRE(file.size >= CHECKSUM_SIZE, ERR_CORRUPT);
-    const struct bytes body = bytes_of(file.data, file.size - CHECKSUM_SIZE);
-    REQUIRE(get_u64(file.data + body.size) == checksum(body), ERR_CORRUPT);
+    REQUIRE(file.size >= REPAIR_CHECKSUM, ERR_CORRUPT);
+    const struct bytes body = bytes_of(file.data, file.size - REPAIR_CHECKSUM);
+    REQUIRE(get_u64(file.data + body.size) == repair_checksum(body), ERR_CORRUPT);
     struct byte_reader r = reader_of(body);
     REQUIRE(bytes_equal(read_span(&r, MAGIC_SIZE), bytes_of(MAGIC, MAGIC_SIZE)), ERR_CORRUPT);
     out->total = read_u64(&r);
@@ -199,6 +198,17 @@ void repair_audited(uint64_t number)
     state.history.audited = number;
     (void)pthread_mutex_unlock(&state.lock);
     save();
+}
+
+uint64_t repair_last_s(void)
+{
+    uint64_t time_s = 0;
+    (void)pthread_mutex_lock(&state.lock);
+    if (state.history.count > 0) {
+        time_s = state.history.latest[state.history.count - 1].time_s;
+    }
+    (void)pthread_mutex_unlock(&state.lock);
+    return time_s;
 }
 
 void repair_get(struct repair_history *out)

@@ -12,6 +12,7 @@
 #define REPAIR_CAUSE 160u /* bytes of a cause, with its terminator */
 #define REPAIR_KEPT 16u   /* the latest repairs that are kept in full; all are counted */
 #define REPAIR_FILE_MAX 4096u
+#define REPAIR_CHECKSUM 8u /* bytes at the end of the file */
 
 enum repair_kind {
 #define REPAIR(kind, name) REPAIR_##kind,
@@ -46,6 +47,8 @@ void repair_note(enum repair_kind kind, const char *format, ...)
 void repair_audited(uint64_t number);
 /* Copies the history. Never waits for the disk. */
 void repair_get(struct repair_history *out);
+/* The time of the latest repair, or 0. Never waits for the disk. */
+uint64_t repair_last_s(void);
 const char *repair_name(enum repair_kind kind);
 
 /* Reads the history of a stopped member. ERR_NOTFOUND, ERR_CORRUPT, ERR_IO. */
@@ -53,5 +56,6 @@ enum err repair_read(const char *directory, struct repair_history *out) MUST_USE
 /* The file's format. `out` needs REPAIR_FILE_MAX bytes; returns the size. ERR_CORRUPT. */
 size_t repair_encode(const struct repair_history *history, uint8_t *out);
 enum err repair_decode(struct bytes file, struct repair_history *out) MUST_USE;
+uint64_t repair_checksum(struct bytes data);
 
 #endif

@@ -24,7 +24,9 @@ static const struct field fields[] = {
 
 static const struct {
     const char *one, *all;
-} lists[] = { { "next", "next_steps" }, { "damaged_row", "damaged_rows" } };
+} lists[] = { { "next", "next_steps" },
+              { "damaged_row", "damaged_rows" },
+              { "repair", "recent_repairs" } };
 
 static const struct {
     const char *wire_name, *public_name;

@@ -208,6 +208,7 @@ static void put_all(struct admin_request *r)
         status_put_members(r, &t);
     }
     admin_audit_put(r);
+    status_put_repairs(r);
     put_counters(r);
     admin_text(r, "restarting", launcher_restarting_text(launcher_report_read().restarting, text));
     put_reload(r);

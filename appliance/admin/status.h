@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The parts of the `status` command: status.c reports this member, status_members.c the member
- * table, and status_next.c the to-do list. Loop thread. */
+ * table, status_repairs.c the repairs, and status_next.c the to-do list. Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_ADMIN_STATUS_H
 #define RINGKEEP_APPLIANCE_ADMIN_STATUS_H
 
@@ -27,6 +27,10 @@ struct status_tally {
 void status_put_contact(struct admin_request *r, uint64_t ms);
 /* Adds a row for each member and fills the tally. */
 void status_put_members(struct admin_request *r, struct status_tally *t);
+/* Adds this member's count of repairs, and the latest ones, newest first. */
+void status_put_repairs(struct admin_request *r);
+/* Adds a field `next` for each member that has repaired itself within LIMIT_REPAIR_SHOWN_S. */
+void status_put_next_repairs(struct admin_request *r);
 /* Adds a field `next` for each thing to do, the most urgent first. A step that one command
  * resolves ends in "run: ringkeep ...", which the command line shows on a line of its own. */
 void status_put_next(struct admin_request *r, const struct status_tally *t);

@@ -355,6 +355,7 @@ void status_put_next(struct admin_request *r, const struct status_tally *t)
     if (r->who->by_console) {
         admin_text(r, "advice", "follows");
     }
+    status_put_next_repairs(r);
     put_next_tpm(r, (enum tpm_binding)launcher.tpm_binding);
     put_next_pair(r, t);
     put_next_version(r, t);

@@ -15,6 +15,7 @@
 #include "appliance/monitoring/internal.h"
 #include "base/crypt/x509.h"
 #include "base/parse.h"
+#include "base/repair.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
@@ -196,6 +197,15 @@ static void collect_backups(const struct monitoring *w, struct monitoring_seen *
     out->drill_opened = known.drill_s == 0 ? (double)NAN : (double)known.drill_opened;
 }
 
+static double repair_age_s(const struct appliance *a)
+{
+    const uint64_t last_s = repair_last_s();
+    if (last_s == 0) {
+        return (double)NAN;
+    }
+    return fmax(0, (double)clock_wall_s(a->clock) - (double)last_s);
+}
+
 void monitoring_collect(struct monitoring *w, struct monitoring_seen *out)
 {
     const struct settings *s = w->a->settings;
@@ -209,5 +219,6 @@ void monitoring_collect(struct monitoring *w, struct monitoring_seen *out)
     }
     out->server_left_s = certificate_left(w->a, "server.crt");
     out->ca_left_s = certificate_left(w->a, "ca.crt");
+    out->repair_s = repair_age_s(w->a);
     collect_backups(w, out);
 }

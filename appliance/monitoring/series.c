@@ -6,6 +6,7 @@
 #include "appliance/limits.h"
 #include "appliance/state/uses.h"
 #include "appliance/monitoring/internal.h"
+#include "base/repair.h"
 #include "keyring/store/query.h"
 #include "proto/frame.h"
 #include "proto/policy.h"
@@ -286,6 +287,21 @@ enum err monitoring_series_ending(const struct monitoring *w,
     (void)f;
     for (unsigned i = 0; i < e->count && i < MONITORING_ENDING; i++) {
         TRY(put_named(out, name, "client", e->row[i].name, e->row[i].left_s));
+    }
+    return ERR_OK;
+}
+
+enum err monitoring_series_repairs(const struct monitoring *w,
+                                   const struct monitoring_snapshot *f,
+                                   const char *name,
+                                   struct buf *out)
+{
+    struct repair_history history;
+    (void)w;
+    (void)f;
+    repair_get(&history);
+    for (enum repair_kind kind = 0; kind < REPAIR_KINDS; kind++) {
+        TRY(put_named(out, name, "kind", repair_name(kind), (double)history.of_kind[kind]));
     }
     return ERR_OK;
 }

@@ -11,6 +11,7 @@
 #include "appliance/periodic/export.h"
 #include "appliance/periodic/grace.h"
 #include "appliance/periodic/heads.h"
+#include "appliance/periodic/repairs.h"
 #include "appliance/periodic/resealer.h"
 #include "appliance/periodic/service.h"
 #include "appliance/rollover/rollover.h"
@@ -81,6 +82,7 @@ struct periodic {
     struct ssh_users_notes notes;
     struct expiry expiry;
     struct grace grace;
+    struct repair_audit repairs;
     int64_t clock_offset_s; /* wall clock minus boot clock, in the last round */
     bool core_was_ahead;
     bool ca_changed; /* the TLS files do not reflect the current CA stage yet */
@@ -614,6 +616,13 @@ static void watch_core(struct periodic *d)
     d->core_hung = hangs;
 }
 
+static void on_repair_audited(void *owner)
+{
+    struct periodic *d = owner;
+    d->held--;
+    (void)free_if_closed(d);
+}
+
 void periodic_run(struct periodic *d)
 {
     if (d->closing) {
@@ -629,6 +638,9 @@ void periodic_run(struct periodic *d)
     watch_core(d);
     if (d->a->clients != NULL) {
         client_listener_report_unreported(d->a->clients);
+    }
+    if (repair_audit_round(&d->repairs, d->a, on_repair_audited, d)) {
+        d->held++;
     }
     audit_export_round(d->a->audit);
     if (cluster_is_member(d->a->cluster)) {

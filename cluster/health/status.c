@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/repair.h"
 #include "cluster/health/internal.h"
 #include "keyring/store/query.h"
 #include "command.pb-c.h"
@@ -97,6 +98,8 @@ static void send_status(struct cluster *c)
     m.has_service = m.service != 0;
     m.restarting = own_restarting(c);
     m.has_restarting = m.restarting != 0;
+    m.repaired_s = repair_last_s();
+    m.has_repaired_s = m.repaired_s != 0;
     m.has_stale_s = 1;
     m.stale_s = contact_stale_s(&c->log->contact, c->o.clock);
     rollback_sync_fill_status(c, &m);
@@ -142,6 +145,7 @@ void status_heard(struct cluster *c, struct peer *p, const struct frame *f)
     p->authorized = m->authorized != 0;
     p->applied_index = m->applied_index;
     p->last_index = m->last_index;
+    p->repaired_s = m->repaired_s;
     memcpy(p->digest, m->digest.data, DIGEST_SIZE);
     p->policies = m->policies;
     p->audit_classes = m->audit_classes;
@@ -223,6 +227,7 @@ static void fill_peer(struct cluster *c, struct cluster_member *m)
     m->audit_classes = p->audit_classes;
     m->audit_blocks = p->audit_blocks;
     m->service = p->service;
+    m->repaired_s = p->repaired_s;
     m->stale_s = p->stale_s;
     m->space = p->space;
     if (m->rollback == REPLICA_ROLLBACK_NONE) {

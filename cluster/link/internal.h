@@ -109,7 +109,7 @@ struct peer {
     uint64_t next_request;
     /* The peer's last PeerStatus. */
     bool heard, authorized, differs;
-    uint64_t stale_s;
+    uint64_t stale_s, repaired_s;
     uint64_t heard_ms, applied_index, last_index;
     uint8_t digest[DIGEST_SIZE];
     bool damaged;                             /* its state is being replaced */

@@ -108,6 +108,7 @@ struct cluster_member {
     uint32_t audit_blocks;  /* enum audit_blocks */
     uint32_t service;       /* enum service_fault */
     uint32_t restarting;    /* as last reported: base/launcher_report.h */
+    uint64_t repaired_s;    /* when a peer last repaired itself (base/repair.h), or 0 */
     uint64_t stale_s;       /* age of its last quorum contact; UINT64_MAX if unknown */
     enum cluster_space space;
     /* The member's disk was rolled back, so it does not vote until it has stored this index or,

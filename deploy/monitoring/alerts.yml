@@ -151,6 +151,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: The member's copy of the state is damaged"
           runbook: troubleshooting.md#ringkeepstatedamaged
+      - alert: RingkeepRepaired
+        expr: ringkeep_repair_age_seconds < 86400
+        for: 0s
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: The member had to repair itself, so its disk may be failing"
+          runbook: troubleshooting.md#ringkeeprepaired
       - alert: RingkeepStale
         expr: ringkeep_state_stale_seconds > 3600
         for: 60s

@@ -253,6 +253,17 @@ tests:
             exp_annotations: { summary: "m1:9410: The member's copy of the state is damaged", runbook: "troubleshooting.md#ringkeepstatedamaged" }
   - interval: 1m
     input_series:
+      - series: 'ringkeep_repair_age_seconds{job="ringkeep",instance="m1:9410"}'
+        values: 86400x20 86399x200
+    alert_rule_test:
+      - { eval_time: 20m, alertname: RingkeepRepaired, exp_alerts: [] }
+      - eval_time: 22m
+        alertname: RingkeepRepaired
+        exp_alerts:
+          - exp_labels: { severity: warning, job: ringkeep, instance: "m1:9410" }
+            exp_annotations: { summary: "m1:9410: The member had to repair itself, so its disk may be failing", runbook: "troubleshooting.md#ringkeeprepaired" }
+  - interval: 1m
+    input_series:
       - series: 'ringkeep_state_stale_seconds{job="ringkeep",instance="m1:9410"}'
         values: 3600x20 3601x201
     alert_rule_test:
