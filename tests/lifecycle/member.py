@@ -56,8 +56,8 @@ class Member:
         self.admin(f"cluster authorize {co}")
         self.wait_unsealed()
 
-    def start(self):
-        self.process = spawn(self.name, f"ringkeep-run --dir {Path(self.name).resolve()} --bin {os.environ['BIN']} --workers 1", "start.log")
+    def start(self, log="start.log"):
+        self.process = spawn(self.name, f"ringkeep-run --dir {Path(self.name).resolve()} --bin {os.environ['BIN']} --workers 1", log)
 
     def stop(self, crash=False):
         """A crash gives the daemon no time to hand over."""

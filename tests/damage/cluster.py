@@ -1,0 +1,170 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Three members, and for each an application that prefers it and stays logged in through all trials."""
+import os
+import re
+import tempfile
+import urllib.request
+from pathlib import Path
+
+import faults
+from application import Application
+from commands import BASE, eventually, fields, new_password, require, run
+from files import FILES
+from member import SO, Member
+from workload import PIN, Workload
+
+PO, CO, DOMAIN = "--po-pin-file secrets/po.pin", "--co-pin-file secrets/co.pin", "--domain-pin-file secrets/domain.pin"
+SNAPSHOT_ENTRIES = 32
+TWO_DAYS = 2 * 86400
+
+
+class DamagedMember(Member):
+    def __init__(self, name, host, disk):
+        self.disk = disk and (name if disk == "all" else f"{name}/{disk}")
+        super().__init__(name, host)
+
+    def configure(self, host):
+        if self.disk:
+            faults.mount_disk(self.disk)
+        super().configure(host)
+        with open(f"{self}/ringkeepd.conf", "a") as config:
+            config.write(f"[raft]\nsnapshot_threshold = {SNAPSHOT_ENTRIES}\n[monitoring]\nlisten = {host}:{BASE + 1796}\n")
+
+    def is_running(self):
+        return self.process is not None and self.process.poll() is None
+
+    def check_status(self):
+        self.admin("status --check", record=False)
+
+    def metrics(self):
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        return opener.open(f"http://{self.host}:{BASE + 1796}/metrics", timeout=10).read().decode()
+
+    def log(self, name):
+        return Path(f"{self}/log/{name}.log").read_text(errors="replace")
+
+    def starts(self):
+        return len(re.findall(r" started (?:ringkeepd|keeper) ", self.log("run")))
+
+    def let_a_day_pass(self):
+        """A member that is damaged twice in a day stays down, but each trial stands for a day of its own."""
+        path = Path(f"{self}/store/LAST_DAMAGE")
+        if path.exists() and (found := re.fullmatch(rb"(\d+)\n", path.read_bytes())):
+            path.write_text(f"{max(int(found[1]) - TWO_DAYS, 1)}\n")
+
+
+class Cluster:
+    def __init__(self, disk):
+        self.disk, self.members, self.applications, self.older = disk, [], {}, {}
+        self.probe = self.workload = None
+
+    def set_up(self):
+        for name in ("so", "po", "co", "initial", "demo"):
+            new_password(name)
+        self.members = [DamagedMember(f"m{i}", f"127.0.1.{i}", self.disk) for i in (1, 2, 3)]
+        first = self.members[0]
+        first.admin(f"cluster create damage {SO} {PO} {CO} --domain-out secrets/domain.pin")
+        first.wait_unsealed()
+        for member in self.members[1:]:
+            self.join(member, first)
+        self.settle()
+        first.admin(f"backup key 1 alice --out shares {PO}")
+        for label in ("demo", "deleted"):
+            first.admin(f"keyring create {label} {CO} --password-pin-file secrets/initial.pin")
+        first.admin(f"keyring delete deleted delete {CO}")
+        self.register("operator")
+        run(f"ringkeep --config operator/ringkeep.conf keyring passwd demo --pin-file secrets/initial.pin --new-pin-file {PIN}")
+        self.start_applications()
+        self.workload = Workload(self.applications[first])
+        for member in self.members:
+            self.keep_older_copies(member)
+        self.workload.withdraw_keys(self.applications[first])
+
+    def register(self, name, options=""):
+        self.members[0].admin(f"client register {name} --out {name} {PO} {options}")
+        self.members[0].admin(f"keyring assign demo {name} {PO}")
+
+    def start_applications(self):
+        self.probe = Application("probe")
+        for member in self.members:
+            self.members[0].admin(f"affinity create near-{member} {PO}")
+            self.members[0].admin(f"affinity add near-{member} {member} {PO}")
+            self.register(f"at-{member}", f"--affinity near-{member}")
+        self.settle()
+        for member in self.members:
+            self.applications[member] = Application(f"at-{member}")
+            self.applications[member].open(f"at-{member}/ringkeep.conf", "demo", PIN)
+
+    def join(self, member, peer):
+        token = fields(peer.admin(f"--json member invite {PO}"))["token"]
+        member.admin(f"member join {token} {SO} {DOMAIN}")
+        member.wait_unsealed()
+
+    def keep_older_copies(self, member):
+        self.settle()
+        eventually(f"{member} makes a backup", lambda: member.admin("backup create"))
+        self.older[member] = {}
+        for file in FILES:
+            for path in file.paths(member.name):
+                self.older[member][file] = self.older[member][path] = path.read_bytes()
+
+    def older_copy(self, member, file, path):
+        """Segments and snapshots change their names, so any earlier file of the same kind stands in."""
+        return self.older[member].get(path) or self.older[member].setdefault(file, path.read_bytes())
+
+    def others(self, member):
+        return [m for m in self.members if m is not member]
+
+    def settle(self):
+        """Waits until every member reports that all are healthy."""
+        for member in self.members:
+            eventually(f"{member} reports a healthy cluster", member.check_status)
+
+    def in_role(self, role, random):
+        def find():
+            found = [row["name"] for row in self.members[0].query("status")["rows"] if row["role"] == role]
+            require(found, "there is none")
+            return random.choice(found)
+        name = eventually(f"a member is {role}", find)
+        return next(m for m in self.members if m.name == name)
+
+    def replace(self, member):
+        """The remedy for a file that only this member holds: docs/operations/damage.md."""
+        peer = self.others(member)[0]
+        member.stop()
+        peer.admin(f"member delete {member} {PO}")
+        run(f"mv {member}/core {member}/store {member}/raft {member}/tls {tempfile.mkdtemp(prefix='old-', dir='.')}")
+        member.start()
+        member.initialize()
+        self.join(member, peer)
+        peer.admin(f"affinity add near-{member} {member} {PO}")
+        self.keep_older_copies(member)
+
+    def check_alone(self, member):
+        """A new application that can reach no other member finds every key, and no destroyed one."""
+        config = Path("operator/alone.conf")
+        config.write_text(re.sub(r"(?m)^member = .*\n", "", Path("operator/ringkeep.conf").read_text()) + f"member = {member.endpoint}\n")
+        self.settle_index(member)
+        try:
+            self.probe.open(str(config), "demo", PIN, member.host)
+            self.workload.check_all(self.probe)
+        finally:
+            self.probe.close()
+
+    def settle_index(self, member):
+        latest = max(m.query("status")["committed"] for m in self.others(member))
+        eventually(f"{member} catches up", lambda: require(member.query("status")["applied"] >= latest, "it is behind"))
+
+    def close(self):
+        for application in [self.probe, *self.applications.values()]:
+            if application is not None:
+                application.process.kill()
+                application.process.wait()
+
+
+def allow_deaths(member):
+    """A process that maps a damaged file may die of it. Trials bound the restarts instead."""
+    log = Path(os.environ["RINGKEEP_DEATH_LOG"])
+    died = re.findall(rf"death of \S+ pid (\d+) by (SIG\w+) in {re.escape(str(Path(member.name).resolve()))}$", log.read_text(), re.M)
+    with open(log, "a") as out:
+        out.writelines(f"expected {pid} {signal}\n" for pid, signal in died)
