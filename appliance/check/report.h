@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The report of `ringkeep check`, and the parts that fill it: one for each of a member's
+ * directories. Fields are printed at once, problems at the end. */
+#ifndef RINGKEEP_APPLIANCE_CHECK_REPORT_H
+#define RINGKEEP_APPLIANCE_CHECK_REPORT_H
+
+#include "appliance/task/settings.h"
+#include "base/repair.h"
+
+/* The exit codes. */
+enum check_result {
+    CHECK_CONSISTENT = 0,
+    CHECK_DAMAGED = 1,
+    CHECK_INVALID = 2,
+    CHECK_UNREADABLE = 3,
+    CHECK_ABSENT = 5,
+};
+
+#define CHECK_PROBLEMS 64u /* listed; all are counted */
+#define CHECK_TEXT 640u
+
+/* The remedy for damage that needs no operator. */
+#define CHECK_START "start the member: it repairs this itself"
+
+struct check_report {
+    bool json;
+    bool begun; /* a field was written */
+    unsigned damages;
+    enum check_result worst; /* the first result that check_problem was given */
+    struct check_finding {
+        char text[CHECK_TEXT];
+        const char *remedy; /* NULL unless it is damage */
+    } problems[CHECK_PROBLEMS];
+    unsigned problem_count;
+    struct repair_history history;
+};
+
+void check_field(struct check_report *r, const char *name, const char *text);
+void check_number(struct check_report *r, const char *name, uint64_t value);
+/* Reports damage. `remedy` is CHECK_START or another constant that says what to do. */
+void check_damage(struct check_report *r, const char *remedy, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* Reports something that could not be checked or, with CHECK_CONSISTENT, a warning. */
+void check_problem(struct check_report *r, enum check_result result, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* Prints the result, the problems and the repair history. Returns the exit code. */
+int check_end(struct check_report *r);
+
+/* The parts. The paths in `s` are resolved, and `dir` is the member's directory. */
+void check_store(struct check_report *r, const struct settings *s);
+void check_log(struct check_report *r, const struct settings *s);
+void check_core(struct check_report *r, const char *dir);
+
+#endif
