@@ -61,6 +61,8 @@ def mount_disk(directory):
     Path(directory).mkdir(parents=True, exist_ok=True)
     run(f"mount -o loop,noinit_itable {image} {directory}")
     Path(directory, "lost+found").rmdir()
+    if "/" in directory:
+        run(f"install -d -m 700 -o {'ringkeep-core' if directory.endswith('/core') else 'ringkeep'} {directory}")
 
 
 @contextmanager
