@@ -12,13 +12,15 @@
 . "$here/tests/lib/blobs.sh"
 # shellcheck source=tests/lib/stc.sh
 . "$here/tests/lib/stc.sh"
+# shellcheck source=tests/lib/release_build.sh
+. "$here/tests/lib/release_build.sh"
+t "the client of release 0.4.0 is built" release_client 55745ca "$DIR"
 cd "$DIR" || exit 1
 t "a cluster starts" up
 is_current() { [ "$(admin m1 --json status | json 'd["cluster_version"]')" -ge 7 ]; }
 t "the cluster reaches command version 7" wait_ok 30 "version 7" is_current
 new_approver alice && new_approver bob && echo text >file && echo more >other
-xz -dc "$here/tests/vectors/release-55745ca/ringkeep.xz" >released && chmod +x released
-old() { ./released --config client/ringkeep.conf "$@" --pin-file "$(pin demo)"; }
+old() { ./ringkeep-then --config client/ringkeep.conf "$@" --pin-file "$(pin demo)"; }
 rule() { po m1 approval rule "$1" 2 alice.pub,bob.pub "${@:2}"; }
 rotated() { user key create demo "$1" && user key rotate demo "$1"; }
 use() { # use LABEL

@@ -20,7 +20,7 @@ step "the last release is built" release_build "$LAST_RELEASE" programs
 MEMBERS=3 step "the last release starts a cluster of three" old "$tree/deploy/up.sh"
 has_version_of() { # has_version_of SOURCES
     local m version
-    version=$(sed -n 's/^#define COMMAND_VERSION \([0-9]*\)u$/\1/p' "$1/keyring/store/store.h")
+    version=$(command_version "$1")
     for m in $(members); do is "$(member_field "$m" cluster_version)" "$version" || return 1; done
 }
 step "the cluster has the last release's version" wait_ok 30 "the cluster version" has_version_of "$tree"

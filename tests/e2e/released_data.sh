@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Tests compatibility with the data of each release (tests/vectors/release-*, recorded by
-# tests/run/record_release.sh). The data must open and the keys must work through both the released and the current
-# PKCS#11 module. Recordings from 4db5461 on also cover accounts, a deleted keyring, backups, an export, the audit
-# log and the command line. Those from 55745ca on add tests/lib/released_features.sh.
+# tests/run/record_release.sh). The data must open and the keys must work. Recordings from 4db5461 on also cover
+# accounts, a deleted keyring, backups, an export and the audit log. Later ones add tests/lib/released_features.sh.
+# FULL=1 also builds each release's PKCS#11 module and command line from the Git history, and uses them.
 # RELEASES is a pattern that selects commits. DAYS_LATER=n sets the clock to n days after each recording.
 CORE=shipped
 # shellcheck source=tests/lib/clock_shift.sh
@@ -12,11 +12,12 @@ CORE=shipped
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/released_features.sh
 . "$here/tests/lib/released_features.sh"
+# shellcheck source=tests/lib/release_build.sh
+. "$here/tests/lib/release_build.sh"
 command -v pkcs11-tool >/dev/null || { skip "released data" "no pkcs11-tool"; e2e_finish; exit; }
 
 lay() { # RELEASE: unpacks its cluster directories and restores their owners
-    tar -C "$DIR" -xJf "$1/data.tar.xz" && xz -dc "$1/module.so.xz" >"$DIR/module-then.so" || return 1
-    [ ! -e "$1/ringkeep.xz" ] || { xz -dc "$1/ringkeep.xz" >"$DIR/ringkeep-then" && chmod +x "$DIR/ringkeep-then"; } || return 1
+    tar -C "$DIR" -xJf "$1/data.tar.xz" || return 1
     chmod 711 "$DIR"
     local member
     for member in "$DIR/m1" "$DIR/other/m1"; do
@@ -106,7 +107,11 @@ old_command_line() {
 audit_files() {
     admin m1 audit verify --in "$made/audit.log" --heads "$made/heads.json" && admin m1 audit verify --in "$made/proof" --heads "$made/heads.json"
 }
-audit_goes_on() { admin m1 audit verify && admin m1 audit search note=released | grep released; }
+audit_goes_on() {
+    local key=()
+    [ ! -e "$made/audit.key" ] || key=(--decrypt-key "$made/audit.key")
+    admin m1 audit verify && admin m1 audit search note=released "${key[@]}" | grep released
+}
 import_keyring() {
     other start_member m1
     other wait_for 30 "the other member" member_is m1 sealed && other admin m1 cluster authorize --co-pin-file "$(other pin co)" &&
@@ -118,7 +123,7 @@ new_core() { rm -f "$DIR/secrets/cores" && admin m1 init m1 --so-pin-file "$(pin
 restore_smk() {
     admin m1 hsm zeroize zeroize --so-pin-file "$(pin so-m1)" && new_core &&
         admin m1 smk restore "$made/backup-hsm/one" --so-pin-file "$(pin so-m1)" --domain-pin-file "$(pin domain)" "${co[@]}" &&
-        wait_for 30 "a signature" signs_as_then demo "$(pin demo)"
+        retry_ok 30 "a signature" signs_as_then demo "$(pin demo)"
 }
 restore_backup() {
     stop_member m1 && rm -rf "$DIR"/m1/{store,raft,core,tls,audit,backup,log,ctl,run.pid}
@@ -142,7 +147,7 @@ since_4db5461() {
     t "$1: accounts keep their roles, keys and tokens" accounts
     within_days 3649 "$1: the account's token is accepted" account_token
     within_days 6 "$1: the deleted keyring can be recovered" admin m1 keyring undelete third "${co[@]}"
-    t "$1: its command line works with this member" old_command_line
+    [ -z "${FULL:-}" ] || t "$1: its command line works with this member" old_command_line
     t "$1: its audit export and proof verify" audit_files
     t "$1: its audit log continues" wait_ok 30 "a verified log" audit_goes_on
     within_days 6 "$1: its keyring export is imported" import_keyring
@@ -152,6 +157,7 @@ since_4db5461() {
 
 # -- from 55745ca on -----------------------------------------------------------------------------
 same_logs() { cd "$here/tests/vectors" && sha256sum --check "$1/logs.sha256"; }
+last_log() { awk 'END { print $2 }' "$here/tests/vectors/$1/logs.sha256"; }
 restore_named_key() {
     as_user key config demo files --deletion allow && as_user key destroy demo files &&
         admin m1 backup restore "$made/all.rkbackup" "${shares[@]}" --so-pin-file "$(pin so-m1)" "${co[@]}" \
@@ -159,7 +165,8 @@ restore_named_key() {
 }
 since_55745ca() {
     t "$1: its recorded Raft logs are unchanged" same_logs "$1"
-    t "$1: a released Raft log cannot be recorded again" refused_text 1 'log-v6 is released' "$here/tests/run/record_log.sh" "$DIR/log-v6"
+    t "$1: a released Raft log cannot be recorded again" refused_text 1 "$(last_log "$1") is released" \
+        "$here/tests/run/record_log.sh" "$DIR/$(last_log "$1")"
     t "$1: its named key rotates again, and every version decrypts" use_named_key
     t "$1: a gateway serves its keyring" start_gateway
     t "$1: its gateway tokens and AppRole keep their permissions" use_tokens
@@ -173,22 +180,32 @@ since_55745ca() {
     t "$1: its key holders activate the enrolled role" use_enrollment
 }
 
+# -- from 12be8a7 on -----------------------------------------------------------------------------
+since_12be8a7() {
+    t "$1: a restore returns its destroyed key, but not its revoked token" use_tombstones
+    gateway_stop gateway
+    t "$1: its encrypted audit records decrypt, and new ones are encrypted" use_audit_encryption
+}
+
 for release in "$here"/tests/vectors/release-${RELEASES:-*}; do
     name=$(basename "$release")
     rm -rf "${DIR:?}"/*
     t "$name: the recorded data is unpacked" lay "$release"
+    [ -z "${FULL:-}" ] || t "$name: its client is built" release_client "${name#release-}" "$DIR"
     go_back
     t "$name: ringkeep check passes on the recorded data" sound
     printf '[rest]\nlisten = 127.0.0.1:%s\n' $((8443 + BASE)) >>"$DIR/m1/ringkeepd.conf"
     start_member m1
     t "$name: this build starts sealed on the recorded data" wait_for 30 "the member" member_is m1 sealed
+    [ ! -e "$made/attempts" ] || t "$name: the failed login in its core's journal stays counted" use_journal
     t "$name: the CO password unseals the member" admin m1 cluster authorize --co-pin-file "$(pin co)"
     t "$name: the client has a valid certificate" in_date
     t "$name: every object is there" same_objects
-    t "$name: the keys work through the released PKCS#11 module" use "$DIR/module-then.so"
+    [ -z "${FULL:-}" ] || t "$name: the keys work through the released PKCS#11 module" use "$DIR/module-then.so"
     t "$name: the keys work through the current PKCS#11 module" use "$BUILD/libringkeep-pkcs11.so"
     [ ! -e "$made/blob" ] || since_55745ca "$name"
-    [ ! -e "$DIR/ringkeep-then" ] || since_4db5461 "$name"
+    [ ! -e "$made/audit.key" ] || since_12be8a7 "$name"
+    [ ! -e "$made/token.json" ] || since_4db5461 "$name"
     [ -z "${WITH_BACKUP:-}" ] || t "$name: a new backup restores working keys" restored "$BUILD/libringkeep-pkcs11.so"
     t "$name: the member stops cleanly" stop_member m1
     t "$name: ringkeep check still passes after use" sound

@@ -9,6 +9,9 @@
 . "$here/tests/lib/ca.sh"
 # shellcheck source=tests/lib/gateway.sh
 . "$here/tests/lib/gateway.sh"
+# shellcheck source=tests/lib/release_build.sh
+. "$here/tests/lib/release_build.sh"
+t "the client of release 0.2.0 is built" release_client 4db5461 "$DIR"
 clock_shift_begin && shifts=yes
 MEMBERS=1 t "a cluster of one is up" up
 t "a key is generated" new_key
@@ -20,16 +23,16 @@ t "a gateway starts" "$here/deploy/gateway.sh"
 transit() { curl -fsS -m 30 --cacert "$VAULT_CACERT" -H "X-Vault-Token: $VAULT_TOKEN" -d "$2" "$VAULT_ADDR/v1/transit/$1"; }
 encrypts() { transit encrypt/rotation '{"plaintext": "AA=="}'; }
 t "a transit key is created through the gateway" transit keys/rotation '{}'
-xz -dc "$here/tests/vectors/release-4db5461/ringkeep.xz" >released && chmod +x released && cp old/ca.crt first.crt
+cp old/ca.crt first.crt
 printf '[rest]\nlisten = 127.0.0.1:%d\n' $((BASE + 1807)) >>m1/ringkeepd.conf && kill -HUP "$(daemon_pid m1)"
 rest() { curl -sS -m 10 -o /dev/null --cacert "$1" "https://127.0.0.1:$((BASE + 1807))/api/v1/status"; }
 t "REST answers" wait_ok 20 "its listener" rest first.crt
 
 t "a rotation starts" rotate start
 for file in first.crt m1/tls/ca.crt; do t "REST is trusted with $file" rest $file; done
-CLI=./released t "the released client signs" signs old
-CLI=./released t "the released client renews its certificate" as old client renew
-CLI=./released t "the released client signs with its renewed certificate" signs old
+CLI=./ringkeep-then t "the released client signs" signs old
+CLI=./ringkeep-then t "the released client renews its certificate" as old client renew
+CLI=./ringkeep-then t "the released client signs with its renewed certificate" signs old
 t "the released client is still listed as lacking the new CA" lists 'old +client certificate'
 for c in old client; do t "the current CLI renews client $c" as $c client renew; done
 all_follow() { encrypts && ca_is clients_waiting 0; }
@@ -42,7 +45,7 @@ t "the REST certificate no longer chains to the old CA" refused 60 rest first.cr
 t "the REST certificate chains to the new CA" rest client/ca.crt
 t "the daemon restarts" restart_daemon m1
 t "the gateway reconnects" wait_ok 20 "a ciphertext" encrypts
-CLI=./released t "the released client signs" signs old
+CLI=./ringkeep-then t "the released client signs" signs old
 
 stop_member m1 && rm -rf m1/{store,raft,core,tls,audit,backup,ctl,run.pid} secrets/cores
 start_member m1

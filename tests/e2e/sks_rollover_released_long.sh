@@ -8,6 +8,9 @@ CORE=shipped
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/rollover.sh
 . "$here/tests/lib/rollover.sh"
+# shellcheck source=tests/lib/release_build.sh
+. "$here/tests/lib/release_build.sh"
+t "the client of release 0.2.0 is built" release_client 4db5461 "$DIR"
 release=$here/tests/vectors/release-4db5461 made=$DIR/made-with
 shares=(--share "$made/shares/share-1.txt" --share "$made/shares/share-3.txt")
 end_disk() {
@@ -23,7 +26,7 @@ if clock_shift_begin && mkdir "$DIR/m1" && mount -t tmpfs -o size=200m,mode=755 
     trap end_disk EXIT
 fi
 unpack() {
-    tar -C "$DIR" -xJf "$release/data.tar.xz" && xz -dc "$release/module.so.xz" >"$DIR/module-then.so" && chmod 711 "$DIR" || return 1
+    tar -C "$DIR" -xJf "$release/data.tar.xz" && chmod 711 "$DIR" || return 1
     printf '[raft]\ndisk_floor = 60000000\n' >>"$DIR/m1/ringkeepd.conf"
     [ "$(id -u)" -ne 0 ] || { chown -R ringkeep: "$DIR"/m1/*/ && chown -R ringkeep-core: "$DIR/m1/core"; }
 }

@@ -4,7 +4,7 @@
 # release, under RELEASE_ROOTS, where all checkouts share it. A user who cannot write there gets a cache in build/.
 # shellcheck source=deploy/debian.sh
 . "$repo/deploy/debian.sh"
-LAST_RELEASE=55745ca4 # 0.4.0
+LAST_RELEASE=12be8a73 # 0.5.0
 RELEASE_BUILDS=$(realpath -m "${RELEASE_ROOTS:-/var/cache/ringkeep}")/builds
 
 # release_tree COMMIT [DEBIAN_RELEASE]: prints the directory of the commit's sources, which it unpacks if necessary.
@@ -38,3 +38,15 @@ release_build() (
     done
     echo "$tree"
 )
+
+# release_client COMMIT DIRECTORY: copies the commit's command line and PKCS#11 module there, as ringkeep-then and
+# module-then.so.
+release_client() {
+    local tree
+    tree=$(release_tree "$1") || return
+    grep -qsx programs "$tree/build/targets" || release_build "$1" build/dev/ringkeep build/dev/libringkeep-pkcs11.so >/dev/null || return
+    install "$tree/build/dev/ringkeep" "$2/ringkeep-then" && install "$tree/build/dev/libringkeep-pkcs11.so" "$2/module-then.so"
+}
+
+# command_version SOURCES: prints the newest command version that these sources know.
+command_version() { sed -n 's/^#define COMMAND_VERSION \([0-9]*\)u$/\1/p' "$1/keyring/store/store.h"; }

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash disable=SC2154 # the caller sets here and made
-# Records and checks the stored data of the features that 0.4.0 introduced. tests/run/record_release.sh runs each
+# Records and checks the stored data of the features since 0.4.0. tests/run/record_release.sh runs each
 # record_* function with a release's programs and `set -e`, and tests/e2e/released_data.sh runs the matching use_*
 # function with this build. Nothing recorded may expire, so each run creates new gateway certificates.
 # shellcheck source=tests/lib/blobs.sh
@@ -150,3 +150,45 @@ use_enrollment() {
         with_holders "alice carol" role activate quorum krco --new-pin-file "$DIR/secrets/demo.pin" &&
         signs_as quorum enrolled "$made/enrolled.pem"
 }
+
+# -- from 0.5.0 on: the tombstones of a key and a token, both of which an earlier backup holds -----
+record_tombstones() {
+    as_root auth/token/create-orphan '{"policies": ["reader"], "no_expiry": true}' | reply_field auth client_token >"$made/late.token"
+    as_user key generate demo --type ec:P-256 --label late --id 06
+    as_user key export-public demo 06 --out "$made/late.pem"
+    admin m1 backup create --out "$made/early.rkbackup"
+    as_user key destroy demo 06
+    vault "$made/late.token" auth/token/revoke-self '{}'
+}
+restore_early() {
+    admin m1 backup restore "$made/early.rkbackup" --keyring demo --share "$made/shares/share-1.txt" --share "$made/shares/share-2.txt" \
+        --so-pin-file "$DIR/secrets/so-m1.pin" --co-pin-file "$DIR/secrets/co.pin" --pin-file "$DIR/secrets/demo.pin" "$@"
+}
+use_tombstones() {
+    refused 5 signs_as demo late "$made/late.pem" && restore_early --with-destroyed && signs_as demo late "$made/late.pem" &&
+        gateway_start gateway && refused_text 22 'error: 403' transit_decrypt "$made/late.token" && transit_decrypt "$made/reader.token"
+}
+
+# -- encrypted audit records, which follow readable ones in the same log --------------------------
+record_audit_encryption() { admin m1 audit encryption on --out "$made/audit.key" --auditor-pin-file "$DIR/secrets/auditor.pin"; }
+has_encrypted_note() { # has_encrypted_note TEXT [OPTION...]
+    refused_text 1 'are encrypted and were not searched' admin m1 audit search "note=$1" "${@:2}" &&
+        refused_text 0 "\"note\":\"$1\"" admin m1 audit search "note=$1" --decrypt-key "$made/audit.key" "${@:2}"
+}
+use_audit_encryption() {
+    has_encrypted_note released --in "$made/audit.log" && admin m1 audit note still-hidden &&
+        wait_ok 20 "the record" has_encrypted_note still-hidden && no_match -r -l still-hidden "$DIR/m1/audit"
+}
+
+# -- a core state that ends with a journal, whose last entry counts a wrong password ---------------
+record_many_keyrings() { # only a state of 32 KiB has a journal, and the core adds to it for each keyring that it sees
+    admin m1 keyring create many --count 240 --co-pin-file "$DIR/secrets/co.pin" --password-pin-file "$DIR/secrets/first.pin" >/dev/null
+    seq -f 'ped holders krco many-%.0f' 240 | admin m1 shell >/dev/null
+}
+attempts_left() { admin m1 hsm roles | awk '{ print $1, $3 }'; }
+record_journal() {
+    admin m1 audit rotate --auditor-pin-file "$DIR/secrets/auditor.pin"
+    if admin m1 audit rotate --auditor-pin-file "$DIR/secrets/first.pin"; then return 1; fi
+    attempts_left >"$made/attempts"
+}
+use_journal() { diff "$made/attempts" <(attempts_left); }

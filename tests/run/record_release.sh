@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Records a release's data for tests/e2e/released_data.sh: the directories of a one-member cluster with keys of every
 # type, output made with those keys, accounts, backups, a keyring export and the cluster that requested it, an audit
-# log, the PKCS#11 module, the CLI, and what tests/lib/released_features.sh adds. `record_release.sh COMMIT` builds that
+# log, and what tests/lib/released_features.sh adds. It records no program. `record_release.sh COMMIT` builds that
 # commit and creates tests/vectors/release-COMMIT. Afterwards, set LAST_RELEASE in tests/lib/release_build.sh. The
 # recorded passwords and keys protect nothing else.
 # shellcheck source=deploy/lib.sh
@@ -35,6 +35,8 @@ rk() { "$BUILD/ringkeep" --socket "$DIR/m1/ctl/admin.sock" --pins "$DIR/secrets/
 key() { "$BUILD/ringkeep" key generate demo --pin-file "$DIR/secrets/demo.pin" --type "$1" --label "$2" --id "$3"; }
 user() { pkcs11-tool --module "$module" --token-label demo --login --pin env:PIN "$@"; }
 
+has_its_version() { [ "$(member_field m1 cluster_version)" = "$(command_version "$repo")" ]; }
+wait_for 60 "the release's cluster version" has_its_version
 (umask 077 && echo password-of-the-auditor >"$DIR/secrets/auditor.pin")
 rk auditor init --auditor-pin-file "$DIR/secrets/auditor.pin"
 rk audit classes access,manage,keymanage,first,external,failure,success --auditor-pin-file "$DIR/secrets/auditor.pin"
@@ -66,9 +68,12 @@ rk keyring create second --identity dual "${co[@]}" --password-pin-file "$work/f
 rk keyring create third "${co[@]}" --password-pin-file "$work/first"
 rk keyring delete third delete "${co[@]}"
 
+rk backup key 2 alice,bob,carol --out "$made/shares" "${po[@]}"
+sleep 3 # until the core has signed a membership list with the recovery key
 record_named_key
 start_gateway
 record_tokens
+record_tombstones
 record_kmip
 gateway_stop gateway
 rm -r "$DIR/gateway"
@@ -78,6 +83,8 @@ record_archive
 record_module
 record_approval
 record_enrollment
+record_audit_encryption
+record_many_keyrings
 "$BUILD/ringkeep" key list demo --pin-file "$DIR/secrets/demo.pin" | awk '{print $1}' | sort >"$made/objects"
 
 # Accounts: a key, a token, a custom role and a delegation.
@@ -89,10 +96,9 @@ rk account create robot keyrings "${po[@]}"
 rk --json account add-token robot 3650 "${po[@]}" >"$made/token.json"
 
 # The files that users keep outside the cluster.
-rk backup key 2 alice,bob,carol --out "$made/shares" "${po[@]}"
 mkdir "$made/backup-hsm"
 rk smk backup "$made/backup-hsm/one" --label released "${po[@]}"
-sleep 3 # until the core has signed a membership list with the recovery key and the SMK backup
+sleep 3 # until the core has signed a membership list with the SMK backup
 "$BUILD/ringkeep" policy set --keyring demo --pin-file "$DIR/secrets/demo.pin" --policy private_cloning=1 --policy secret_cloning=1
 rk backup create --out "$made/all.rkbackup"
 DIR=$DIR/other BASE=$((BASE + 50)) "$repo/deploy/up.sh"
@@ -104,6 +110,7 @@ sleep 3 # until the note is exported
 rk audit export --out "$made/audit.log"
 rk --json audit heads >"$made/heads.json"
 rk audit prove 3 --out "$made/proof"
+record_journal
 date +%s >"$made/time"
 
 "$repo/deploy/down.sh"
@@ -111,9 +118,5 @@ DIR=$DIR/other "$repo/deploy/down.sh"
 rm -rf "$DIR"/{.,other}/m1/{ctl,start.log} "$DIR"/{.,other}/m1/log/*.log
 mkdir -p "$out"
 tar -C "$DIR" --sparse --owner=0 --group=0 -cf - . | xz -9e >"$out/data.tar.xz"
-strip -o "$work/module.so" "$module"
-xz -9e <"$work/module.so" >"$out/module.so.xz"
-strip -o "$work/ringkeep" "$BUILD/ringkeep"
-xz -9e <"$work/ringkeep" >"$out/ringkeep.xz"
 (cd "$repo/tests/vectors" && sha256sum log-v*) >"$out/logs.sha256"
 ls -l "$out"
