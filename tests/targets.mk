@@ -33,11 +33,12 @@
 ##   make dist-test [DIST_OPT=-O0]   the archives in bare roots, and builds on simulated platforms
 ##   make record-log                 record the golden log of the unreleased command version
 
+# For a selection of tests, run.sh installs what those use.
 test:
-	@deploy/install.sh build run test lint fuzz
+	@deploy/install.sh build run $(if $(ONLY),,test lint fuzz)
 	@tests/run/run.sh
 check:
-	@deploy/install.sh build run test lint
+	@deploy/install.sh build run
 	@SUITE=quick ANALYZERS=no tests/run/run.sh
 test-long: transit-clients kms-kmip-clients
 	@deploy/install.sh build run test fuzz clients shells $(FEATURES)

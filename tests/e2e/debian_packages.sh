@@ -9,7 +9,7 @@
 pool=$DIR/mirror/pool/main/t/thing
 deb=$pool/thing_2.0-1_amd64.deb
 mkdir -p "$pool" "$DIR/deploy" "$DIR/package/DEBIAN" "$DIR/package/usr/lib" "$DIR/bin"
-cp "$here"/deploy/{borrow,install,lib,debian}.sh "$DIR/deploy"
+cp "$here"/deploy/{borrow,install,lib,debian,no-services}.sh "$DIR/deploy"
 printf 'Package: thing\nVersion: 1:2.0-1\nArchitecture: amd64\nMaintainer: nobody <nobody@localhost>\nDescription: a thing\n' >"$DIR/package/DEBIAN/control"
 echo one >"$DIR/package/usr/lib/thing.a"
 pack() { dpkg-deb --root-owner-group -b "$DIR/package" "$deb" >/dev/null && sha256sum "$deb" | cut -d' ' -f1; }
@@ -45,6 +45,31 @@ case $release in 12) other=13 ;; *) release=13 other=12 ;; esac
 printf 'run everywhere\nrun here %s\nrun elsewhere %s\ntest more\n' "$release" "$other" >"$DIR/deploy/packages.txt"
 installs() { [ "$(PATH=$DIR/bin:$PATH "$DIR/deploy/install.sh" run | tee /dev/stderr)" = "installing with apt: everywhere here" ]; }
 t "install.sh installs only this Debian release's packages" installs
+
+# -- services, with mocks of apt, of a package's script and of the commands that it calls -------
+printf 'test/one server\ntest/two unused\nunit server ringkeep-test-server.service\n' >"$DIR/deploy/packages.txt"
+mock() { printf '#!/bin/sh\n%s\n' "$2" | install /dev/stdin "$DIR/bin/$1"; }
+for name in deb-systemd-helper deb-systemd-invoke invoke-rc.d update-rc.d systemctl; do mock "$name" "echo $name \"\$*\" >>$DIR/calls"; done
+mock sudo 'exec "$@"'
+mock dpkg-query '[ $# -eq 3 ] && echo "installed present"'
+mock postinst 'deb-systemd-helper enable "$1.service"; update-rc.d "$1" defaults; invoke-rc.d "$1" start
+deb-systemd-invoke restart "$1.service"; systemctl enable --now "$1"; systemctl daemon-reload'
+mock apt-get 'for word; do case $word in DPkg::Path=*) links=${word#*=} ;; esac; done
+[ -n "${links:-}" ] || exit 0
+for name in server dependency present; do DPKG_MAINTSCRIPT_PACKAGE=$name PATH=${links%%:*}:$PATH postinst "$name"; done'
+t "install.sh installs only the part that is asked for" is "$(PATH=$DIR/bin:$PATH "$DIR/deploy/install.sh" test/one)" "installing with apt: server"
+calls_for() { grep -E " $1([. ]|\$)" "$DIR/calls" | paste -sd ';'; }
+for name in server dependency; do
+    t "a new $name is recorded as disabled, and does not start" is "$(calls_for "$name")" \
+        "deb-systemd-helper update-state $name.service;deb-systemd-helper disable $name.service;update-rc.d $name defaults-disabled"
+done
+t "the script of a package that was there is not hindered" is "$(calls_for present)" "deb-systemd-helper enable present.service;\
+update-rc.d present defaults;invoke-rc.d present start;deb-systemd-invoke restart present.service;systemctl enable --now present"
+t "a network server is masked only while apt runs" is "$(sed -n '1p;$p' "$DIR/calls" | cut -d' ' -f2,3,5 | xargs)" \
+    "mask --runtime ringkeep-test-server.service unmask --runtime ringkeep-test-server.service"
+packages_of() { (cd "$here" && ANALYZERS=no tests/run/needs.py --packages "$@" | awk 'NR == FNR { needed[$1]; next } $1 in needed { print $2 }' - deploy/packages.txt); }
+t "make check installs no server and no analyzer" prints_no 'ssh|syslog|snmp|prometheus|tidy|cppcheck' packages_of lint smoke gateway_acl
+t "a test of SSH accounts gets the SSH server" refused_text 0 openssh-server packages_of ssh_accounts
 
 # -- documentation, installed from a tree of links as in `make deb` -----------------------------
 install_docs() {

@@ -3,7 +3,10 @@
 """Prints the make targets that the named tests need: needs.py BUILD NAME...
 
 A script needs the product, and every test program that it, or a script that it names, mentions.
+`needs.py --packages NAME...` prints the purposes of deploy/packages.txt that they need instead.
 """
+import functools
+import os
 import pathlib
 import re
 import sys
@@ -52,5 +55,48 @@ def needs_of(build: str, name: str) -> list[str]:
     return script_needs(build, pathlib.Path(f"tests/e2e/{name}.sh"))
 
 
+@functools.cache
+def python_files() -> dict[str, list[pathlib.Path]]:
+    by_name: dict[str, list[pathlib.Path]] = {}
+    for path in pathlib.Path("tests").rglob("*.py"):
+        by_name.setdefault(path.stem, []).append(path)
+    return by_name
+
+
+def all_text_of(source: pathlib.Path, seen: set[pathlib.Path]) -> str:
+    """Like text_of, but also follows the headers of tests, Python's imports, and Python files without a path."""
+    if source in seen or not source.is_file():
+        return ""
+    seen.add(source)
+    text = source.read_text()
+    if source.suffix in (".c", ".h"):
+        included = re.findall(r'#include "(tests/.*)"', text)
+        return " ".join(included) + "".join(all_text_of(pathlib.Path(header), seen) for header in included) + " "
+    text = re.sub(r"(?m)^\s*#.*", "", text)
+    named = [pathlib.Path(name.replace("../lib/", "tests/lib/")) for name in SCRIPT.findall(text)]
+    modules = re.findall(r"(\w+)\.py\b", text) + re.findall(r"\b(?:from|import) (\w+)", text)
+    modules += [f"{subject}_rules" for subject in re.findall(r"\brules (\w+)", text)]  # see tests/lib/kms_kmip.sh
+    named += [path for module in modules for path in python_files().get(module, [])]
+    return text + "".join(all_text_of(other, seen) for other in named)
+
+
+def purposes_of(name: str, patterns: set[str]) -> list[str]:
+    if name == "lint":
+        return ["lint/style", "test/."] if os.environ.get("ANALYZERS") == "no" else ["lint", "test/."]
+    sources = [*pathlib.Path("tests/unit").rglob(f"{name}.c"), pathlib.Path(f"tests/standalone/{name}.c"), pathlib.Path(f"tests/e2e/{name}.sh")]
+    text = "".join(all_text_of(source, set()) for source in sources) + " "
+    fuzz = ["fuzz"] if "MODE=fuzz" in text else []
+    return fuzz + [f"test/{pattern}" for pattern in patterns if re.search(pattern, text)]
+
+
+def main(first: str, names: list[str]) -> None:
+    if first == "--packages":
+        patterns = set(re.findall(r"(?m)^test/(\S+)", pathlib.Path("deploy/packages.txt").read_text()))
+        needed = {purpose for name in names for purpose in purposes_of(name, patterns)}
+    else:
+        needed = {target for name in names for target in needs_of(first, name)}
+    print("\n".join(sorted(needed)))
+
+
 if __name__ == "__main__":
-    print("\n".join(sorted({target for name in sys.argv[2:] for target in needs_of(sys.argv[1], name)})))
+    main(sys.argv[1], sys.argv[2:])

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Builds and runs the tests of SUITE (suites.sh) in MODE (dev, asan) and counts them. Last line:
-# N passed, N failed, N skipped. ONLY=a,b builds and runs only the tests whose
+# N passed, N failed, N skipped. ONLY=a,b installs, builds and runs only what is needed for the tests whose
 # name contains a or b. JOBS=n runs n tests at once (tests/run/parallel.sh).
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
@@ -138,9 +138,13 @@ if [ "${#all[@]}" -eq 0 ]; then
     exit 2
 fi
 
-echo "building the tests ($MODE)"
 targets=(tests-build)
-[ -z "$ONLY" ] && [ "$SUITE" != quick ] || mapfile -t targets < <(tests/run/needs.py "$BUILD" "${all[@]}")
+if [ -n "$ONLY" ] || [ "$SUITE" = quick ]; then
+    mapfile -t purposes < <(tests/run/needs.py --packages "${all[@]}")
+    deploy/install.sh "${purposes[@]}" || exit 1
+    mapfile -t targets < <(tests/run/needs.py "$BUILD" "${all[@]}")
+fi
+echo "building the tests ($MODE)"
 if ! PATH=$build_path make -s -j"$(nproc)" MODE="$MODE" "${targets[@]}" >"$out/build.log" 2>&1; then
     tail -n 40 "$out/build.log"
     echo "error: the build failed"
