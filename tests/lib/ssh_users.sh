@@ -42,6 +42,8 @@ ssh_users_sshd() { # PORT NAME...: generates a key for each NAME, and starts ssh
     ssh-keygen -q -t ed25519 -N '' -f "$DIR/own/host"
     for who; do ssh-keygen -q -t ed25519 -N '' -C "$who@desk" -f "$DIR/own/$who"; done
     { printf 'ListenAddress 127.0.0.1:%s\nHostKey %s\nPidFile %s\nUsePAM yes\n' "$port" "$DIR/own/host" "$DIR/sshd.pid"
+      # From OpenSSH 9.8, a few refused logins make sshd drop all connections from their address.
+      if /usr/sbin/sshd -T -f /dev/null -h "$DIR/own/host" | grep -q '^persourcepenalties '; then echo "PerSourcePenaltyExemptList 127.0.0.1"; fi
       echo "${SSHD_GLOBAL:-}"
       sed 's|/usr/libexec/|/run/libexec/|' "$here/deploy/package/ringkeep-people.sshd.conf"; } >"$DIR/own/sshd_config"
     cat >"$DIR/ssh" <<END
