@@ -7,6 +7,8 @@
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/lib/scale.sh
 . "$here/tests/lib/scale.sh"
+# shellcheck source=tests/lib/tally.sh
+. "$here/tests/lib/tally.sh"
 # shellcheck source=tests/lib/index.sh
 . "$here/tests/lib/index.sh"
 OBJECTS=${OBJECTS:-1000000} LISTED=${LISTED:-100000} RUNS=${RUNS:-15}

@@ -52,6 +52,19 @@ member_pid() {
     printf '%s\n' "$pid"
 }
 
+# Without root, a core may be unable to lock its memory, and then refuses a machine with swap. Pass this, unquoted, to
+# every launcher of a development or test cluster.
+SWAP_OPTION=
+if [ "$EUID" -ne 0 ] && [ "$(ulimit -l)" != unlimited ] && [ "$(ulimit -l)" -lt 393216 ]; then SWAP_OPTION=--allow-swap; fi
+export SWAP_OPTION
+
+# start_member m1 [MORE OPTIONS OF ringkeep-run]: starts a member's launcher in the background.
+start_member() {
+    local options=(--dir "$DIR/$1" --bin "$BIN" --workers "${WORKERS:-2}" --multi-buffer "${CORE_MULTIBUF:-yes}")
+    setsid "$repo/deploy/watch.sh" "$DIR/$1" "$(launcher)" "${options[@]}" $SWAP_OPTION "${@:2}" </dev/null >>"$DIR/$1/start.log" 2>&1 &
+    disown
+}
+
 # Prints the pid of a member's daemon, which is a child of its launcher.
 daemon_pid() {
     local run

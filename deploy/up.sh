@@ -11,14 +11,11 @@ BASE=${BASE:-0} # added to every port, so that two clusters can run side by side
 [ ! -e "$DIR/compose.env" ] || fail "$DIR holds a cluster of make compose-up; give another DIR"
 [[ $MEMBERS =~ ^[1-9]$ ]] || fail "MEMBERS is a number from 1 to 9, not '$MEMBERS'"
 
-swap=()
 if [ "$(id -u)" -eq 0 ]; then
     add_users
 else
-    limit=$(ulimit -l)
-    if [ "$limit" != unlimited ] && [ "$limit" -lt 393216 ]; then
-        swap=(--allow-swap)
-        echo "not root: you may lock only $limit KiB of memory, so keys may be written to swap; for real keys, use 'sudo make up'"
+    if [ -n "$SWAP_OPTION" ]; then
+        echo "not root: you may lock only $(ulimit -l) KiB of memory, so keys may be written to swap; for real keys, use 'sudo make up'"
     fi
     echo "not root: daemon and core share your uid, so the core is not isolated from the daemon"
 fi
@@ -47,18 +44,13 @@ add_console() { # add_console m1 1
     if pid=$(member_pid "$1"); then kill -HUP "$pid"; fi
 }
 
-start_member() {
-    member_pid "$1" >/dev/null && return 0
-    rm -f "$DIR/$1/run.pid"
-    setsid "$repo/deploy/watch.sh" "$DIR/$1" "$(launcher)" --dir "$DIR/$1" --bin "$BIN" --workers "${WORKERS:-2}" --multi-buffer "${CORE_MULTIBUF:-yes}" "${swap[@]}" </dev/null >>"$DIR/$1/start.log" 2>&1 &
-    disown
-}
-
 keep_size
 make_secrets "$MEMBERS"
 for i in $(seq 1 "$MEMBERS"); do
     write_config "m$i" "$i"
     [ "${CONSOLE:-0}" = 0 ] || add_console "m$i" "$i"
+    member_pid "m$i" >/dev/null && continue
+    rm -f "$DIR/m$i/run.pid"
     start_member "m$i"
 done
 serve

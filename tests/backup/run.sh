@@ -34,8 +34,8 @@ wait_for 60 "the admin socket of m1" admin m1 --json status
 step "the cluster is authorized after the bulk load" admin m1 cluster authorize --co-pin-file "$(pin co)"
 step "all members are authorized after the bulk load" wait_ok 60 "all authorized" all_authorized
 step "a 2-of-3 recovery key is created" admin m1 backup key 2 alice,bob,carol --out "$shares" --po-pin-file "$(pin po)"
-knows_key() { client key list demo --pin-file "$(pin demo)" && [ "$(stat -c %s "$DIR/client/login.state")" -eq 256 ]; }
-step "a client pins three members and the recovery key at login" wait_ok 30 "four rows" knows_key
+knows_key() { [ "$(stat -c %s "$DIR/client/login.state")" -eq 256 ]; }
+step "a client pins three members and the recovery key at login" repeat_until 30 "four rows" knows_key client key list demo --pin-file "$(pin demo)"
 
 # -- back up while keys are being created and the leader is killed --
 maker_begin
@@ -82,7 +82,7 @@ use_keys() {
     tool --sign --mechanism SHA256-RSA-PKCS --id 01 --input-file "$DIR/data" --output-file "$DIR/again" && cmp "$DIR/signature" "$DIR/again" &&
         tool --decrypt --mechanism RSA-PKCS --id 01 --input-file "$DIR/sealed" --output-file "$DIR/opened" && cmp "$DIR/opened" "$DIR/data"
 }
-step "the program signs and decrypts as before" wait_ok 30 "a signature" use_keys
+step "the program signs and decrypts as before" retry_ok 30 "a signature" use_keys
 all_there() {
     admin m1 --json objects demo | json '"\n".join(r["id"] for r in d["rows"])' | sort >"$DIR/have"
     [ -s "$DIR/before" ] && [ -z "$(comm -13 "$DIR/have" "$DIR/before")" ]

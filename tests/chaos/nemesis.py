@@ -128,7 +128,7 @@ class Cluster:
 
     def start(self, member):
         with open(f"{self.dir}/{member}/start.log", "ab") as log:
-            subprocess.Popen(self.inside(member) + [f"{self.build}/ringkeep-run", "--dir", f"{self.dir}/{member}", "--bin", self.bin, "--workers", "2"],
+            subprocess.Popen(self.inside(member) + [f"{self.build}/ringkeep-run", "--dir", f"{self.dir}/{member}", "--bin", self.bin, "--workers", "2", *os.environ["SWAP_OPTION"].split()],
                              stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
 
     # -- faults; each returns a function that undoes it --

@@ -6,12 +6,14 @@
 . "$(dirname "$0")/../../deploy/lib.sh"
 # shellcheck source=deploy/steps.sh
 . "$repo/deploy/steps.sh"
+# shellcheck source=tests/lib/tally.sh
+. "$repo/tests/lib/tally.sh"
 # shellcheck source=tests/chaos/members.sh
 . "$repo/tests/chaos/members.sh"
 find "${DIR:?}/$1" -mindepth 1 -delete # keep the directory, which may be a mount point
 rm -f "$DIR/secrets/cores" # the new core's name is pinned to the old core's key
 delete() { admin "$2" member delete "$1" --po-pin-file "$(pin po)"; }
-wait_for 30 "$1 to be deleted" delete "$1" "$2"
+retry_ok 30 "$1 to be deleted" delete "$1" "$2"
 begin_member "${1#m}" "${3:-}"
 wait_for 20 "the admin socket of $1" admin "$1" --json status
 join_member "$1" "$2"

@@ -120,7 +120,7 @@ done
 # The scan is retried, because a member killed during a login refuses that role's logins for LIMIT_RESERVATION_S.
 scan() { "$BUILD/tests/chaos/chaos_client" "$RINGKEEP_CONF" "$1" "$(pin "$1")" 0 1 scan >"$DIR/scan.$1" 2>"$DIR/scan.log" && grep -q '"op":"scanned".*"r":"ok"' "$DIR/scan.$1"; }
 for k in demo other; do
-    wait_ok 100 "the list of $k" scan "$k" || { cat "$DIR/scan.log" "$DIR/scan.$k"; echo "error: no list of $k"; failed=1; }
+    retry_ok 100 "the list of $k" scan "$k" || { cat "$DIR/scan.log" "$DIR/scan.$k"; echo "error: no list of $k"; failed=1; }
 done
 spent "after the faults"
 python3 "$chaos/check.py" "$DIR" c d || failed=1

@@ -53,8 +53,14 @@ t "gpgsm signs and verifies" signs
 by_openssl() { openssl cms -verify -binary -purpose any -inform DER -in text.p7 -content text -CAfile user.pem -certfile user.pem -out back && cmp back text; }
 # gpgsm encodes a card's signature as an integer, which gains a zero byte if its top bit is set. OpenSSL accepts only
 # the modulus's length, so the text is changed until its signature has that length.
-signs_in_256_bytes() { echo text >>text && signs && openssl asn1parse -inform DER -in text.p7 | grep 'OCTET STRING' | tail -n 1 | grep 'l= 256 '; }
-t "gpgsm makes a signature of the modulus's length" until_true signs_in_256_bytes
+signs_in_256_bytes() {
+    for _ in {1..40}; do
+        echo text >>text && signs || return
+        if openssl asn1parse -inform DER -in text.p7 | grep 'OCTET STRING' | tail -n 1 | grep 'l= 256 '; then return; fi
+    done
+    return 1
+}
+t "gpgsm makes a signature of the modulus's length" signs_in_256_bytes
 t "openssl verifies gpgsm's signature" by_openssl
 decrypts() {
     openssl cms -encrypt -aes256 -binary -outform DER -in text -out text.enc user.pem && within gpgsm --batch --yes -d -o back text.enc && cmp back text

@@ -11,7 +11,7 @@ for i in 1 2 3; do start_empty "$i"; done
 lossy="s|^socket = \(m.\)\(.*\)|via = python3 $here/tests/lib/lossy_relay.py $DIR/\1\2 reply $DIR/sent-\1"
 lossy+=" 'cluster create' 'member join' 'keyring create' 'keyring assign' init|"
 resumes() { # three losses in a row end a run
-    for _ in 1 2 3 4; do
+    for _ in 1 2 3 4; do # no retry: the relay loses the replies on purpose
         edited "$lossy" && return
         [ $? -eq 3 ] || return
     done
@@ -68,7 +68,7 @@ t "unsealing twice is harmless, as when a peer is quicker" admin m3 cluster auth
 start_empty 1
 t "an empty first member beside a living cluster names the next step" refused_text 6 'member delete m1' apply
 t "the empty member is untouched" member_is m1 uninitialised
-t "the lost member is deleted" wait_ok 30 "the deletion" admin m2 member delete m1 --po-pin-file "$(pin po)"
+t "the lost member is deleted" retry_ok 30 "the deletion" admin m2 member delete m1 --po-pin-file "$(pin po)"
 t "the empty member joins" runs 'init,member join,backup schedule' apply
 t "the key is still there" refused_text 0 first client key list demo --pin-file "$(pin demo)"
 

@@ -13,7 +13,7 @@ t "the cluster reaches command version 6" wait_ok 30 "version 6" has_annex
 new_approver alice && new_approver bob
 rule() { po m1 approval rule "$1" 2 alice.pub,bob.pub "${@:2}"; }
 clone() { user key clone users "$1" --to standby --target-pin-file "$(pin demo)"; }
-mkdir bin && cp "$BUILD/ringkeep" "$BUILD/ringkeep-run" bin && ln -s "$BIN"/ringkeep[d-]* bin 2>/dev/null
+drill_programs
 drill() { rm -f backup && admin m1 backup create --out backup && BUILD=$DIR/bin admin m1 backup drill backup --share shares/share-1.txt; }
 t "a recovery key is created" po m1 backup key 1 x --out shares
 t "a domain secret is generated" client domain new europe

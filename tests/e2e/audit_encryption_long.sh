@@ -60,7 +60,7 @@ t "the new member encrypts" hides m3 hidden-joined
 PIN=other t "its Auditor cannot turn encryption off" refused_text 4 'another password turned encryption on' encryption m3 off
 t "a key is generated" make_key key
 t "an SMK rollover starts" start --for-cause
-t "the key signs" wait_ok 10 "a signature" client sign demo key --in body --out signature "${krco[@]}"
+t "the key signs" retry_ok 10 "a signature" client sign demo key --in body --out signature "${krco[@]}"
 t "the rollover reaches its end" wait_ok 60 "resealing" field_is phase "ready to end"
 t "the rollover ends" end
 t "encryption survives the rollover" hides m2 hidden-rolled

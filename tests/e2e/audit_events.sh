@@ -20,7 +20,7 @@ small() {
         wait_ok 40 "the status" admin m1 audit status && is "$(audit_field room_bytes)" 1048576
 }
 t "HSM policy 60 sets a 1 MiB audit log" set_policy 60=1
-t "the new log size takes effect after a restart" wait_ok 60 "a small log" small
+t "the new log size takes effect after a restart" retry_ok 60 "a small log" small
 t "the member is authorized after the restart" admin m1 cluster authorize --co-pin-file "$(pin co)"
 t "a gateway is up" gateway_up gateway $((8200 + BASE))
 

@@ -26,8 +26,7 @@ printf 'a PIN for bob\n' >"$DIR/pin.bob" && chmod 600 "$DIR/pin.bob"
 t "a recovery key is made in three shares" refused_text 0 'give each share to its holder' admin m1 backup key 2 alice,bob,carol --out "$shares" --po-pin-file "$(pin po)"
 t "a new recovery key does not overwrite existing shares" refused_text 6 'give a new directory with --out' admin m1 backup key 2 alice,bob,carol --out "$shares" --po-pin-file "$(pin po)"
 t "the client signs before the backup" sign demo first
-heard() { sign demo first && has_pinned_recovery_key; }
-t "the client pins the recovery key" wait_ok 20 "the client to pin it" heard
+t "the client pins the recovery key" repeat_until 20 "the client to pin it" has_pinned_recovery_key sign demo first
 cp "$DIR/signature" "$DIR/before"
 ln -s one.rkbackup "$DIR/newest"
 t "a backup is written through a symbolic link" admin m1 backup create --out "$DIR/newest"
@@ -40,7 +39,7 @@ t "a failure to write the backup is reported" refused_text 1 'cannot write the b
 t "the backup verifies" admin m1 backup verify "$file"
 t "an independent implementation reads the backup" python3 "$here/tests/lib/backup.py" "$file" "$shares/share-1.txt" "$shares/share-3.txt"
 
-mkdir "$DIR/bin" && cp "$BUILD/ringkeep" "$BUILD/ringkeep-run" "$DIR/bin" && ln -s "$BIN"/ringkeep[d-]* "$DIR/bin" 2>/dev/null
+drill_programs
 drill() { BUILD=$DIR/bin admin m1 backup drill "$file" "$@"; }
 t "a drill restores the backup into a temporary member" drill --share "$shares/share-2.txt" --share "$shares/share-3.txt"
 drilled() { status last_drill | grep ": $1 objects opened\$"; }
@@ -129,7 +128,7 @@ rm "$DIR"/m1/backup/*.rkbackup
 t "refused restores leave the member empty" still_empty
 t "two shares restore the cluster, one in uppercase with CRLF" restore --share "$DIR/typed" --share "$shares/share-3.txt"
 t "the restored member is authorized" wait_ok 20 "m1 authorized" member_is m1 authorized
-t "the same client signs after the restore" wait_ok 20 "a signature" sign demo first
+t "the same client signs after the restore" retry_ok 20 "a signature" sign demo first
 t "a signature from before the restore verifies" verify demo first before
 t "the client generates a key after the restore" make_key after
 has_kim() { admin m1 account list | grep -w kim; }

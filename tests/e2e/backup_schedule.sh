@@ -96,6 +96,7 @@ unknown_job() { rest 'backup/progress?job_id=0123' | grep 'knows no job with thi
 t "an unknown job id is refused" unknown_job
 at_once() { # each command retries while another backup is in progress
     local n pids=()
+    # no retry: the refusal while another backup runs is the tested behavior, and any other failure ends the loop
     create() { until admin m1 backup create --out "$DIR/at-once-$1" 2>"$DIR/err-$1"; do grep -q 'in progress' "$DIR/err-$1" || return; done; }
     for n in 1 2 3 4; do create $n & pids+=($!); done
     for n in "${pids[@]}"; do wait "$n" || { cat "$DIR"/err-*; return 1; }; done
@@ -123,15 +124,14 @@ t "standard input cannot carry both the backup and a share" refused_text 2 'is a
 TMPDIR=$DIR/nowhere t "verify from standard input reports an unusable TMPDIR" refused_text 70 'cannot make a temporary copy of standard input' from_file verify -
 
 # -- the doctor after a full restore ------------------------------------------------------------
-pinned() { client key list demo --pin-file "$(pin demo)" && has_pinned_recovery_key; }
-t "one copy of the client learns the recovery key" wait_ok 20 "the client to pin it" pinned
+t "one copy of the client learns the recovery key" repeat_until 20 "the client to pin it" has_pinned_recovery_key client key list demo --pin-file "$(pin demo)"
 t "the member is stopped to be wiped" stop_member m1
 rm -rf "$DIR"/m1/{store,raft,core,tls,log,ctl,run.pid} "${backups:?}"/* "$DIR/secrets/cores"
 start_member m1
 t "the wiped member starts" wait_ok 20 "the admin socket of m1" admin m1 status
 t "the wiped member's core is initialized" admin m1 init m1 "${so[@]}"
 t "restore reads standard input" from_file restore - "${share[@]}" "${so[@]}"
-t "client doctor passes after the restore" wait_ok 30 "the doctor" client client doctor
+t "client doctor passes after the restore" retry_ok 30 "the doctor" client client doctor
 t "the client logs in after the restore" client key list demo --pin-file "$(pin demo)"
 unaware() { "$BUILD/ringkeep" --config "$DIR/unaware/ringkeep.conf" "$@"; }
 t "a client that never pinned the recovery key learns it from the membership history" unaware client doctor
@@ -149,8 +149,7 @@ t "registering the client again fixes its login" remedy
 # -- another cluster with the same directory ----------------------------------------------------
 t "the restored cluster makes its own scheduled backup" wait_ok 20 "a scheduled backup" count_is scheduled 1
 theirs=$(names scheduled)
-# A drill runs the programs next to the CLI, so give it the same core build that this cluster uses.
-mkdir "$DIR/bin" && cp "$BUILD/ringkeep" "$BUILD/ringkeep-run" "$DIR/bin" && ln -s "$BIN"/ringkeep[d-]* "$DIR/bin" 2>/dev/null
+drill_programs
 drill() { BUILD=$DIR/bin admin m1 backup drill "$theirs" "${share[@]}"; }
 t "a drill accepts a name from backup list" drill
 t "a drill run by root is recorded" status_has '^last_drill .*: well'

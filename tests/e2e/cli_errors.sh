@@ -153,7 +153,7 @@ cases <<'EOF'
 0|existing keys stay at risk|keyring passwd demo --pin-file $(pin demo) --new-pin-file $DIR/new.pin
 EOF
 last_try() {
-    for _ in $(seq 1 20); do
+    for _ in $(seq 1 20); do # no retry: each wrong password uses up an attempt
         admin m1 auditor status --auditor-pin-file "$DIR/new.pin" 2>&1 | grep -F '1 attempt left' && return
     done
 }

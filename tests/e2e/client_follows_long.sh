@@ -13,7 +13,7 @@ erase() { stop_member "$1" && rm -rf "$1"/{store,raft,core,tls,audit,backup,ctl,
 start_empty() { start_member "$1" 7>&- && wait_ok 20 "the admin socket" admin "$1" status; }
 # Joins a member, then waits for the periodic round in which the members sign the new membership list.
 add() { start_empty "$1" && join_member "$1" "$2" && nap 2; }
-delete() { wait_ok 30 "the deletion" admin "$2" member delete "$1" "${po[@]}"; }
+delete() { retry_ok 30 "the deletion" admin "$2" member delete "$1" "${po[@]}"; }
 replace() { wait_ok 30 "three voters" voters "$2" 3 && erase "$1" && delete "$1" "$2" && add "$1" "$2"; }
 restore() {
     erase m1 && erase m2 && erase m3 && start_empty m1 && init_core m1 &&
@@ -25,11 +25,10 @@ recover() {
     stop_member m1 && erase m2 && erase m3 || return 1
     code=$("$BUILD/ringkeep" cluster recover m1/ringkeepd.conf 2>&1 | grep -oE '\b[0-9a-f]{16}$' | tail -n 1)
     "$BUILD/ringkeep" cluster recover m1/ringkeepd.conf "$code" && start_member m1 7>&- &&
-        wait_ok 30 "the CO's login" admin m1 cluster authorize "${co[@]}"
+        retry_ok 30 "the CO's login" admin m1 cluster authorize "${co[@]}"
 }
 resumes() { local start=$SECONDS; app sign 0x101 && app login && app sign && [ $((SECONDS - start)) -le 10 ]; }
 write_some() { for n in $(seq 20); do make_key "lost$n" || return 1; done; }
-reports() { as "$1" slots && omits "$2"; }
 trusts() { as "$1" client trust "$(ca_field "$2")"; }
 
 t "a cluster of three is up" up
@@ -50,7 +49,7 @@ t "m2 is replaced" replace m2 m3
 t "a CA rotation starts" rotate start
 t "the members renew their certificates" members_renew m1 m2 m3
 t "the application keeps signing during the CA rotation" app_signs 70
-t "the offline client catches up with the CA rotation" wait_ok 15 "its report" reports offline offline
+t "the offline client catches up with the CA rotation" repeat_until 15 "its report" 'omits offline' as offline slots
 t "the CA rotation waits for no client" ca_reaches clients_waiting 0
 t "the CA rotation ends" rotate end --force
 nap 2
@@ -58,7 +57,7 @@ for c in client offline; do t "$c accepts the new login key" signs $c; done
 t "the application keeps its login across the CA rotation" app sign
 
 t "a second CA rotation starts" rotate start
-t "the offline client follows the second CA rotation" wait_ok 15 "its report" reports offline offline
+t "the offline client follows the second CA rotation" repeat_until 15 "its report" 'omits offline' as offline slots
 t "the cluster is recovered from m1 alone" recover
 t "the application logs in again after the recovery" resumes
 t "client trust is refused until the lost members are deleted" refused_text 4 'start or delete the members' trusts client trust_fingerprint

@@ -83,7 +83,7 @@ alone() {
 }
 t "m3 runs alone, authorized by its Crypto Officer" alone
 still() { asked m3 '^ok'; }
-t "the revoked client still signs at the isolated m3" wait_ok 60 "a signature" still
+t "the revoked client still signs at the isolated m3" retry_ok 60 "a signature" still
 start_member m1
 start_member m2
 no_more() { asked m3 '^error 52 '; }

@@ -80,7 +80,7 @@ t "a soft-deleted keyring's key cannot sign" no_use
 listed() { admin m1 keyring list | grep -E 'demo .*can be taken back for 7 days' && admin m1 status --verbose | grep -E '^deleted_keyrings +demo \(7 days left\)'; }
 t "keyring list and status show the remaining grace period" listed
 t "the keyring is undeleted" officer undelete demo
-t "the client signs again after the undelete" wait_ok 10 "a signature" use
+t "the client signs again after the undelete" retry_ok 10 "a signature" use
 t "the keyring is destroyed permanently" officer delete demo destroy
 t "a destroyed keyring cannot be undeleted" refused_text 5 'no such deleted keyring' officer undelete demo
 

@@ -103,7 +103,7 @@ start_member "$first"
 t "a leader is elected when $first returns" wait_ok 60 "a leader" leader
 t "the returning member is authorized" authorize "$first"
 t "the rolled-back member unseals from a peer" wait_ok 60 "authorized" member_is "$back" authorized
-t "the key acknowledged before the rollback survives" wait_ok 60 "the key" has_key only-two
+t "the key acknowledged before the rollback survives" retry_ok 60 "the key" has_key only-two
 t "$back has caught up" digests_agree
 level() { votes "$1" "$1" yes || votes "$1" "$1" "next term"; }
 t "the quarantine ends once the member has caught up" wait_ok 30 "level" level "$back"

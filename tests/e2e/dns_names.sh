@@ -78,7 +78,7 @@ t "the wrong server was tried first" grep -x 1803 "$DIR/decoys"
 only_two() {
     cp -r "$DIR/client" "$DIR/two" && rm -f "$DIR/two/login.state.members" &&
         sed -i '/one\.test/d' "$DIR/two/ringkeep.conf" &&
-        wait_ok 10 "slots" "$BUILD/ringkeep" --config "$DIR/two/ringkeep.conf" slots && grep -x 1802 "$DIR/decoys"
+        retry_ok 10 "slots" "$BUILD/ringkeep" --config "$DIR/two/ringkeep.conf" slots && grep -x 1802 "$DIR/decoys"
 }
 t "a client tries every address" only_two
 reached() { client client doctor | tee /dev/stderr | grep -E '^ok .*two.test:1802'; }

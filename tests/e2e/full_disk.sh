@@ -31,7 +31,7 @@ MEMBERS=1 t "a cluster is up" up
 t "the keyring is filled with $OBJECTS objects" fill_members demo "$OBJECTS"
 t "the member responds after the bulk load" wait_ok 20 "m1 answers" admin m1 status
 authorize() { member_is m1 authorized || admin m1 cluster authorize --co-pin-file "$(pin co)"; }
-t "the member is authorized after the bulk load" wait_ok 20 "m1 authorized" authorize
+t "the member is authorized after the bulk load" retry_ok 20 "m1 authorized" authorize
 t "a recovery key is created" admin m1 backup key 1 alice --out "$DIR/shares" --po-pin-file "$(pin po)"
 
 full=$DIR/m1/backup/filler
@@ -70,7 +70,7 @@ LEFT=50000000 # bytes left free: below disk_floor, but enough for writes in prog
 t "a keyring restore reports a data disk that fills up midway" refused_text 1 "a member's disk is full, and nothing was restored" half_way "$DIR/m1/raft/open-$((next + 1))" 1 "$DIR/m1/filler" back
 t "the failed restore leaves no keyring" gone
 rm -f "$DIR/m1/filler"
-t "the keyring is restored once space is free" wait_ok 30 "restored" back
+t "the keyring is restored once space is free" retry_ok 30 "restored" back
 
 # -- a full cluster restore --
 back_again() { admin m1 keyring list | grep -w "$OBJECTS"; }

@@ -26,12 +26,13 @@ wrong_password() {
     gateway_start gateway3 && wait_ok 10 "the refusal" grep 'wrong password' "$DIR/gateway3/gateway.log" &&
         encrypts 503 "$third" use && answers 503 "$third" "sys/health?strict=true" && sleep 3 || return 1
     is "$(cat "$DIR"/m*/log/ringkeepd.log | grep -c PIN_INCORRECT)" 1 && cp "$(pin cu)" "$(pin mounted)" &&
-        wait_ok 10 "the login" encrypts 200 "$third" use
+        retry_ok 10 "the login" encrypts 200 "$third" use
 }
 t "a wrong password is tried once, and a corrected one needs no restart" wrong_password
 t "a Crypto User's mount cannot rotate" answers 403 "$third" use/keys/aes256-gcm96/rotate -X PUT
 
 full_log() {
+    # no retry: it waits for the refusal
     ln -sf /dev/full "$DIR/gateway3/access.log" && kill -HUP "$(gateway_pid gateway3)" &&
         wait_ok 10 "refusals" encrypts 503 "$third" && rm "$DIR/gateway3/access.log" && kill -HUP "$(gateway_pid gateway3)" &&
         wait_ok 10 "the kept line" grep '"encrypt".*"status":200' "$DIR/gateway3/access.log" && encrypts 200 "$third"
@@ -48,5 +49,5 @@ checks stress.py keys_work_without_a_majority
 stop_member "${rest[1]}"
 t "the gateway's health check returns 503 when all members are down" wait_ok 30 "status 503" answers 503 "$VAULT_ADDR" sys/health
 t "the cluster returns" up
-t "the gateway recovers by itself" wait_ok 30 "an encryption" encrypts 200 "$VAULT_ADDR"
+t "the gateway recovers by itself" retry_ok 30 "an encryption" encrypts 200 "$VAULT_ADDR"
 e2e_finish

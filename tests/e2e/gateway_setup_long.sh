@@ -133,6 +133,7 @@ t "other applications still work" api both transit/encrypt/both "$hello"
 t "a new application does not get the key by accident" refused_text 6 'add --key shop' app add shop --out shop2
 t "it gets the key on request" app add shop --out shop2 --key shop
 t "the old data decrypts" refused_text 0 aGVsbG8= api shop2 transit/decrypt/shop "$sealed"
+# no retry: it waits for the refusal
 for who in shop login; do t "the old token of $who stays revoked" wait_ok 5 "the cache" denied $who transit/decrypt/shop "$sealed"; done
 cp shop2/role-id shop
 t "the old secret id stays invalid" refused_text 22 'invalid role or secret' log_in shop

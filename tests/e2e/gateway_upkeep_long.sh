@@ -26,7 +26,7 @@ new_password() {
         client keyring passwd demo --pin-file "$(pin demo)" --new-pin-file "$(pin new)" --end-sessions &&
         wait_ok 10 "the end of the login" grep 'wrong password' "$DIR/gateway/gateway.log" &&
         refused_text 22 503 vault_api transit/encrypt/app '{"plaintext": ""}' && mv "$(pin new)" "$(pin demo)" &&
-        wait_ok 10 "a new login" vault_api transit/encrypt/app '{"plaintext": ""}'
+        retry_ok 10 "a new login" vault_api transit/encrypt/app '{"plaintext": ""}'
 }
 t "a gateway whose sessions were ended logs in with the new password" new_password
 

@@ -57,8 +57,9 @@ t "CA_GetHAState reports the lost cluster without starting a thread" is "$(ha_st
 t "pkcs11-tool creates a key during the outage" pair late 02
 t "pkcs11-tool destroys a key during the outage" tool --delete-object --type secrkey --label doomed
 t "the cluster returns" start_cluster
-t "nginx's calls synchronize the returned cluster" wait_ok 15 "the new key" holds late
+t "nginx's calls synchronize the returned cluster" repeat_until 15 "the new key" 'grep -w late' as_user key list demo --linearizable
 t "the destroyed key is gone from both clusters" both lacks doomed
+# no retry: the command is a status check, which fails while the members differ
 t "all group members are up to date" wait_ok 15 "recovery" grouped hagroup list demo-ha --check
 t "the second cluster is killed" second kill_cluster
 t "pkcs11-tool signs in parts with the new key" tool --sign --id 02 -m ECDSA-SHA256 -f openssl -i "$here/LICENSE" -o "$DIR/sig"

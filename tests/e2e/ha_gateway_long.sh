@@ -52,7 +52,7 @@ t "six concurrent rotations yield version 7" is "$(second as_user --json key sho
 t "the group members agree after concurrent rotations" grouped hagroup list demo-ha --check
 t "synchronization notes that gateway tokens are not copied" refused_text 0 "ringkeep: note: the gateway's tokens, roles and policies stay in demo@0" grouped hagroup synchronize demo-ha
 t "a key is created on a real slot" second as_user key generate demo --label direct
-t "the gateways copy a key created on a real slot" wait_ok 10 "the copy" holds direct
+t "the gateways copy a key created on a real slot" repeat_until 10 "the copy" 'grep -w direct' as_user key list demo --linearizable
 t "a new version encrypts" encrypts 1 after
 t "the second cluster is lost" second kill_cluster
 for file in during after; do t "the first region decrypts the data from $file the outage" decrypts 0 $file; done

@@ -68,7 +68,7 @@ t "a second cluster is up" there inside MEMBERS=1 "$here/deploy/up.sh"
 t "a key is generated under suite 1" make_key before
 t "a recovery key is created under suite 1" as_po backup key 2 x,y,z --out shares
 t "a backup uses suite 1 by default" backup first 1
-t "suite 2 is enabled" wait_ok 10 "the member's abilities" suite
+t "suite 2 is enabled" retry_ok 10 "the member's abilities" suite
 t "status warns that backups still use suite 1" output_has 'backups still' admin m1 status
 t "doctor shows suite 2" output_has 'suite 2' client client doctor
 t "a key is imported under suite 2" import plain hybrid
@@ -115,7 +115,7 @@ mixed "a Debian 12 member cannot join" output_has 'suite 2 is required' old join
 stop_member m3
 t "a member with ML-KEM joins" join 2
 t "the SMK and the login keys are replaced" start --for-cause
-t "the key generated under suite 1 still signs" wait_ok 10 "a signature" plain sign demo before --mechanism ECDSA_SHA256 --in key.pem --out signature
+t "the key generated under suite 1 still signs" retry_ok 10 "a signature" plain sign demo before --mechanism ECDSA_SHA256 --in key.pem --out signature
 t "both members have the new SMK" finish
 t "a member unseals from its peer" restart m2 member_is m2 authorized
 t "the restarted member requires suite 2" is "$(member_field m2 suite_required)" yes
@@ -136,7 +136,7 @@ for keyring in demo second; do t "keyring $keyring allows cloning" plain policy 
 t "the target keyring allows cloning" there krso "${cloning[@]}"
 t "the source keyring joins the cloning domain" add_domain "$DIR/shared"
 t "the target keyring joins the cloning domain" there add_domain "$DIR/shared"
-t "an ML-DSA key is created" wait_ok 10 "the new member's abilities" plain key create demo named --type ml-dsa:65
+t "an ML-DSA key is created" retry_ok 10 "the new member's abilities" plain key create demo named --type ml-dsa:65
 t "downgrade: no export to suite 1" refused_text 1 'suite 2 is required' export_it request1
 t "downgrade: no clone to suite 1" refused_text 1 'suite 2 is required' clone
 t "the other cluster enables suite 2" there suite

@@ -15,7 +15,7 @@ for number in 1 3 two; do
 done
 t "cluster suite refuses a wrong PO password" refused 4 admin m1 cluster suite 2 --po-pin-file "$(pin co)"
 if openssl_has_ml_kem; then
-    t "suite 2 is required" wait_ok 20 "the member's abilities" suite 2 --require
+    t "suite 2 is required" retry_ok 20 "the member's abilities" suite 2 --require
     t "status and client doctor show suite 2" shows 2
 else
     t "suite 2 is refused, naming the member that lacks ML-KEM" refused_text 1 'member m1 has not reported ML-KEM' suite 2 --require

@@ -77,7 +77,7 @@ example() { # starts a member on loopback from the installed example configurati
     local run
     mkdir -p "$DIR/example"
     sed "s/192\.0\.2\.1:179/127.0.0.1:$((BASE / 10))/" "$DIR/own/share/doc/ringkeep/examples/ringkeepd.conf.example" >"$DIR/example/ringkeepd.conf"
-    "$DIR/own/libexec/ringkeep/ringkeep-run" --dir "$DIR/example" --bin "$DIR/own/libexec/ringkeep" &
+    "$DIR/own/libexec/ringkeep/ringkeep-run" --dir "$DIR/example" --bin "$DIR/own/libexec/ringkeep" $SWAP_OPTION &
     run=$!
     local socket=$DIR/example/admin.sock
     [ "$(id -u)" -ne 0 ] || socket=$DIR/example/ctl/admin.sock

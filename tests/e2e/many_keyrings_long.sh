@@ -34,7 +34,7 @@ has_no_journal() { ! has_journal; }
 t "its state stays readable for the previous release" has_no_journal
 t "the member stops" stop_member m1
 MEMBERS=1 t "it is upgraded" up
-t "the policy is now accepted" wait_ok 60 "the new cluster version" set_limit 3601
+t "the policy is now accepted" retry_ok 60 "the new cluster version" set_limit 3601
 t "the remaining keyrings are created" create $label --count 3600
 t "the policy refuses one more" refused_text 1 "policy 33" create extra
 t "a page of keyrings is deleted" delete_first_page

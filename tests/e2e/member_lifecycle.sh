@@ -72,7 +72,7 @@ now_at() { [ "$(field_of "$second" "$moved" address)" = "$(sed -n 's/^client = /
 t "a peer learns the member's new address" wait_ok 30 "the new address" now_at
 clients_at "$moved"
 at_new() { "$BUILD/ringkeep" --config "$(at "$moved")" key list demo --pin-file "$(pin demo)"; }
-t "a client is served at the new address" wait_ok 30 "served" at_new
+t "a client is served at the new address" retry_ok 30 "served" at_new
 
 # -- deleting a dead member --
 dead=$(await_role leader)

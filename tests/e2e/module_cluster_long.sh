@@ -61,8 +61,8 @@ t "the old leader returns" wait_ok 30 "all members to see $old" all_connected
 AS=at-$old t "the old leader refuses another block at the contested height" refuses '70 third'
 
 t "an SMK rollover starts" po smk rollover start "${officers[@]}"
-is_resealed() { call validator '71 a' && admin m1 smk rollover status | grep -q 'ready to end'; }
-t "the rollover reseals the module's code and state" wait_ok 30 "the rollover" is_resealed
+is_resealed() { admin m1 smk rollover status | grep -q 'ready to end'; }
+t "the rollover reseals the module's code and state" repeat_until 30 "the rollover" is_resealed call validator '71 a'
 t "the SMK rollover ends" po smk rollover end
 t "the module's state survives the rollover" refuses '71 b'
 t "the keyring is destroyed" admin m1 keyring delete demo destroy "${officers[@]}"

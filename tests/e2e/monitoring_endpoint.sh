@@ -39,19 +39,18 @@ t "the client uses m1" near_m1
 sign() { client sign demo watched --mechanism ECDSA_SHA256 --in "$0" --out "$DIR/signature" --pin-file "$(pin demo)"; }
 t "a key is made" client key generate demo --type ec:P-256 --label watched --pin-file "$(pin demo)"
 signs='ringkeep_requests_total{kind="sign",strict="none",result="ok"}'
-counted() { # retried, because the client may bypass a briefly slow member
-    sign || return 1
+counted() { # the client may bypass a briefly slow member, so it signs until this one has counted three
     sleep 0.3 # wait for the cached metrics to expire
     [ "$(value "$signs")" -ge 3 ] && [ "$(value 'ringkeep_keyring_requests_total{keyring="demo",result="ok"}')" -gt 3 ]
 }
-t "signatures are counted" wait_ok 40 "three" counted
+t "signatures are counted" repeat_until 40 "three" counted sign
 (umask 077 && echo not-the-password >"$DIR/wrong")
+wrong_login() { refused 4 client sign demo watched --mechanism ECDSA_SHA256 --in "$0" --out "$DIR/signature" --pin-file "$DIR/wrong"; }
 refused_login() {
-    ! client sign demo watched --mechanism ECDSA_SHA256 --in "$0" --out "$DIR/signature" --pin-file "$DIR/wrong" || return 1
     sleep 0.3
     [ "$(value ringkeep_logins_refused_total)" -ge 1 ]
 }
-t "a refused login is counted" wait_ok 40 "one" refused_login
+t "a refused login is counted" repeat_until 40 "one" refused_login wrong_login
 
 # -- bad HTTP --------------------------------------------------------------------------------
 before=$(daemon_pid m1)

@@ -74,10 +74,10 @@ t "a secret key is generated for the trust checks" asked "key ec" '^ok key'
 t "no key is trusted" trusted 0
 trusted 0 >/dev/null
 t "the KRSO marks the key as trusted" client key trust demo "$key" --pin-file "$(pin demo)"
-sees() { trusted "$1"; }
-t "CKA_TRUSTED reads true" wait_ok 30 "the record to be seen" sees 1
+count_trusted() { asked trusted '^ok trusted'; }
+t "CKA_TRUSTED reads true" repeat_until 30 "the record to be seen" "grep 'ok trusted 1,'" count_trusted
 t "the KRSO removes the key's trusted status" client key distrust demo "$key" --pin-file "$(pin demo)"
-t "CKA_TRUSTED reads false" wait_ok 30 "the record to be seen" sees 0
+t "CKA_TRUSTED reads false" repeat_until 30 "the record to be seen" "grep 'ok trusted 0,'" count_trusted
 exec 8>&- 7<&-
 
 # Generating a large RSA key may outlast the 5 s request and 20 s call timeouts, and must not block other clients.

@@ -43,8 +43,7 @@ restore() { admin m1 backup restore "$DIR/all.rkbackup" --keyring demo --share "
 t "an SMK rollover starts" start
 t "the named key rotates and decrypts during the rollover" works demo
 t "the SMK rollover ends" finish
-resealed() { user key show demo raced && field_is objects_left 0; }
-t "every object is resealed" wait_ok 20 "resealing" resealed
+t "every object is resealed" repeat_until 20 "resealing" 'field_is objects_left 0' user key show demo raced
 t "the named key rotates and decrypts after the rollover" works demo
 t "a recovery key is made" admin m1 backup key 1 alice --out "$DIR/shares" "${po[@]}"
 t "a backup is created" admin m1 backup create --out "$DIR/all.rkbackup"

@@ -28,7 +28,7 @@ t "m5 lists itself as non-voting" wait_ok 60 "votes" votes m5 "m5 reader" "m4 st
 clients_at m1 m2 m3 m4 m5
 t "a key is generated at the non-voting member" at_member m5 key generate demo --type ec:P-256 --label there
 sign() { echo text >"$DIR/text"; at_member "$1" sign demo there --mechanism ECDSA_SHA256 --in "$DIR/text" --out "$DIR/signature"; }
-t "the non-voting member signs" wait_ok 20 "a signature" sign m5
+t "the non-voting member signs" retry_ok 20 "a signature" sign m5
 t "the non-voting member serves a linearizable key list" at_member m5 key list demo --linearizable
 
 # -- refusals --
@@ -86,11 +86,11 @@ t "the non-voting member does not count toward a majority" refused_write
 t "without a majority, the non-voting member signs for a logged-in application" asked sign '^ok'
 start_member "$one"
 start_member "$two"
-t "writes resume when the voters return" wait_ok 90 "a write" serves m5 return
+t "writes resume when the voters return" retry_ok 90 "a write" serves m5 return
 
 # -- removing a compromised member --
 t "a restarted voter unseals from a peer" wait_ok 60 "authorized" member_is "$one" authorized
-t "a client logs in under the present login keys" wait_ok 30 "a login" serves "$one" inheritance
+t "a client logs in under the present login keys" retry_ok 30 "a login" serves "$one" inheritance
 before=$(member_field "$one" login_key_version)
 t "the running non-voting member is removed for cause" po "$one" member remove m5 --for-cause
 gone_from() { prints_no '"m5"' admin "$1" --json member list; }
@@ -104,7 +104,7 @@ renewed() { # every core has the same newer login key
     done
 }
 t "all cores have new ticket and login keys" wait_ok 60 "new keys" renewed
-t "a client that knew the old login keys logs in" wait_ok 30 "a login" serves "$one" renewal
+t "a client that knew the old login keys logs in" retry_ok 30 "a login" serves "$one" renewal
 t "the removed member is stopped" stop_member m5
 start_member m5
 t "the removed member is refused when it restarts" wait_ok 60 "refused" log_has "$one" 'the key belongs to no member'

@@ -27,8 +27,10 @@ t "the second wrong password is refused and reaches the limit" refused_text 4 'l
 in_pause() { wrong; "$@"; }
 shown() { admin m1 --json keyring roles two | json "[r['state'] == 'waits' and r['wait_s'] > $1 for r in d['rows'] if r['role'] == 'krco'][0]" | grep -x True; }
 t "login is delayed once the failure limit is reached" wait_ok 30 "a pause" refused_text 4 'the next attempt is delayed' wrong
+# no retry: the logins must fail
 t "keyring roles shows the login delay" wait_ok 30 "a pause" in_pause shown 0
 t "one more attempt is checked after the delay" wait_ok 30 "its end" refused_text 4 'login: wrong password' wrong
+# no retry: the logins must fail
 t "the login delay grows after another failure" wait_ok 30 "a longer pause" in_pause shown 2
 t "an attempt during the longer delay is refused" wait_ok 30 "a pause" refused_text 4 'the next attempt is delayed' wrong
 e2e_finish

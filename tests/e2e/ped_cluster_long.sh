@@ -8,7 +8,7 @@
 # shellcheck source=tests/lib/rollover.sh
 . "$here/tests/lib/rollover.sh"
 both() { quorum "alice bob" "$@"; }
-finish_rollover() { wait_ok 20 "a signature" signs && reaches phase "ready to end" && both smk rollover end --ped po; }
+finish_rollover() { signs && reaches phase "ready to end" && both smk rollover end --ped po; }
 # shellcheck disable=SC2120 # called through t
 signs() { ringkeep --config "${1:-$DIR/client/ringkeep.conf}" sign demo kept --in holder.pin --out signature --pin-file challenge.pin; }
 t "a cluster is up" up
@@ -76,12 +76,12 @@ t "the STC client signs with the challenge secret" signs secure/ringkeep.conf
 t "a domain secret is split among key holders" enroll domain --out domain.quorum
 t "the split domain is added to the keyring" both domain add demo europe --ped co --ped domain=domain.quorum --password-pin-file krso.pin
 t "a member restarts" restart m3 authorized
-t "auto-activation survives a restart" wait_ok 20 "a signature" signs "$(at m3)"
+t "auto-activation survives a restart" retry_ok 20 "a signature" signs "$(at m3)"
 
 t "all members reconnect to the restarted member" wait_ok 30 "the members" all_connected
 t "the PO and CO quorums start an SMK rollover" both smk rollover start --ped po --ped co
 t "the SMK rollover finishes" finish_rollover
-t "the activation survives the SMK rollover" wait_ok 20 "a signature" signs
+t "the activation survives the SMK rollover" signs
 t "the CO's quorum still authorizes after the rollover" both cluster authorize --ped co
 
 ca_deactivate() { # prints the return value

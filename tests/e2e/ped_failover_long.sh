@@ -10,7 +10,7 @@
 # shellcheck source=tests/lib/running.sh
 . "$here/tests/lib/running.sh"
 logs_in() { for _ in $(seq 12); do ringkeep --config "$1/ringkeep.conf" key list demo --pin-file "$(pin demo)" || return; done; }
-lapse() { machine "$1" tamper signal door && shows "$1" locked && wait_ok 20 "the clearing" as_so "$1" tamper clear && becomes "$1" authorized; }
+lapse() { machine "$1" tamper signal door && shows "$1" locked && retry_ok 20 "the clearing" as_so "$1" tamper clear && becomes "$1" authorized; }
 MEMBERS=2 t "a cluster of two is up" up
 clients_at m2
 balancer_start $((BASE + 1792)) $((BASE + 1802))

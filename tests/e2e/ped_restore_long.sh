@@ -50,7 +50,7 @@ t "the restored cluster's KRCO is enrolled but not activated" wait_ok 20 "the ro
 t "a client is registered" new_client second
 t "ped remove --dry-run needs no key holder" refused_text 0 'would replace the key holders of role krco' admin m1 ped remove krco demo --dry-run
 t "the holders return the role to a password" both ped remove krco demo --new-pin-file other.pin
-t "the restored key signs after a password login" wait_ok 20 "a signature" signs
+t "the restored key signs after a password login" retry_ok 20 "a signature" signs
 invite=$(both --json member invite --ped po 2>/dev/null | json 'd["token"]')
 AT=m2 t "the domain's holders let a member join" both member join "$invite" "${so[@]}" --ped domain=domain.quorum
 t "the PO's holders remove the new member" both member remove m2 --ped po

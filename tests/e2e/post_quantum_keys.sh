@@ -42,7 +42,7 @@ if ! openssl_has_ml_kem; then
 fi
 
 able() { make ml-dsa:65 ca; }
-t "an ML-DSA-65 key pair is generated" wait_ok 30 "the member has told what it can do" able
+t "an ML-DSA-65 key pair is generated" retry_ok 30 "the member has told what it can do" able
 t "an SLH-DSA key pair is generated" make slh-dsa:sha2-128f hash
 t "an ML-KEM-768 key pair is generated" make ml-kem:768 kem
 signs() { # LABEL FILE

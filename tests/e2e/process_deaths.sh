@@ -65,7 +65,7 @@ expect_death ABRT "$pid"
 test_with_crash() {
     bash -c '. "$0/tests/lib/e2e.sh"
         mkdir "$DIR/m1"
-        "$BUILD/ringkeep-run" --dir "$DIR/m1" --bin "$BIN" &
+        "$BUILD/ringkeep-run" --dir "$DIR/m1" --bin "$BIN" $SWAP_OPTION &
         wait_ok 10 "the launcher" member_pid m1
         builtin kill -ABRT $! && wait $!
         rm -r "$DIR/m1/log"

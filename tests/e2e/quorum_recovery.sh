@@ -74,7 +74,7 @@ t "the CO authorizes the recovered member" admin m3 cluster authorize --co-pin-f
 t "the recovered member is authorized" wait_ok 20 "authorized" member_is m3 authorized
 t "the revocation marker is removed after authorization" test ! -e "$DIR/m3/raft/renew"
 t "the security log records that earlier tickets are revoked" logs m3 'earlier tickets are revoked'
-t "the recovered member has its keys" wait_ok 60 "the key" has_key before
+t "the recovered member has its keys" retry_ok 60 "the key" has_key before
 lost() { prints_no '"lost"' client --json key list demo --pin-file "$(pin demo)"; }
 t "the key that never reached m3 is lost" lost
 t "keys can be generated after the recovery" retry_ok 60 "a key" make_key after

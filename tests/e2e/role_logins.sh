@@ -133,7 +133,7 @@ server_with_an_old_file() {
     grep -qE 'login: (wrong password|too many)' "$DIR/old"
 }
 t "ten logins with an outdated PIN file are refused" server_with_an_old_file
-t "the correct password is accepted after the delay" wait_ok 40 "the right password" client key list demo --pin-file "$(pin demo)"
+t "the correct password is accepted after the delay" retry_ok 40 "the right password" client key list demo --pin-file "$(pin demo)"
 t "a wrong password reports the remaining attempts or the delay" refused_text 4 'left for this role|logins are blocked' client key list demo --pin-file "$(pin wrong)"
 crlf() { (umask 077 && printf '\xef\xbb\xbf%s\r\n' "$(cat "$(pin demo)")" >"$DIR/crlf.pin"); client key list demo --pin-file "$DIR/crlf.pin"; }
 t "a byte order mark and CRLF in a PIN file are ignored" crlf

@@ -36,8 +36,8 @@ t "status no longer reports members on the old release" quiet
 t "key generation continues after the upgrade" maker_more 10
 maker_end
 t "no key creation failed during the upgrade" maker_succeeded
-indexed() { client key list demo --pin-file "$(pin demo)" >/dev/null && is "$(admin m1 --json keyring list | json 'd["rows"][0]["unindexed"]')" 0; }
-t "keys from before and during the update get into the search index" wait_ok 60 "the index" indexed
+indexed() { is "$(admin m1 --json keyring list | json 'd["rows"][0]["unindexed"]')" 0; }
+t "keys from before and during the update get into the search index" repeat_until 60 "the index" indexed client key list demo --pin-file "$(pin demo)"
 t "digests agree" digests_agree
 
 # -- the old release ------------------------------------------------------------------------

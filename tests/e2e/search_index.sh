@@ -23,7 +23,7 @@ MEMBERS=1 t "a cluster is up" up
 t "a second cluster is up" up_there
 
 # -- filtered and full searches agree ------------------------------------------------------------------
-agree() { wait_ok 30 "the index" is_indexed "$1" && index_client "$1" agree "$module"; }
+agree() { await_index "$1" && index_client "$1" agree "$module"; }
 t "a keyring with two objects is created" new_keyring two
 t "150 pairs are made" index_client demo fill 150
 t "new objects are indexed on creation" is "$(unindexed demo)" 0

@@ -110,7 +110,7 @@ t "the launcher sends READY=1 to the service manager" serves
 stops() { stop_member m1 && hears STOPPING=1; }
 t "the launcher sends STOPPING=1 to the service manager" stops
 ends() {
-    NOTIFY_SOCKET=$DIR/manager timeout 60 "$BUILD/ringkeep-run" --dir "$DIR/m1" --bin "$BIN" --mtk "$DIR/m1.mtk"
+    NOTIFY_SOCKET=$DIR/manager timeout 60 "$BUILD/ringkeep-run" --dir "$DIR/m1" --bin "$BIN" --mtk "$DIR/m1.mtk" $SWAP_OPTION
     is $? 2 && hears "STATUS=ringkeepd was not restarted: see its log"
 }
 cp "$DIR/m1/ringkeepd.conf" "$DIR/right.conf"

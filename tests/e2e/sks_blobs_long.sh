@@ -65,7 +65,7 @@ t "the restored copy opens the original's blobs" as_user key insert copy old
 
 t "the cluster's SMK rollover starts" admin m1 smk rollover start "${officers[@]}"
 t "a key from a blob signs during the SMK rollover" bob_signs
-t "the SMK rollover ends" wait_ok 20 "the end of the SMK rollover" admin m1 smk rollover end "${officers[@]}"
+t "the SMK rollover ends" retry_ok 20 "the end of the SMK rollover" admin m1 smk rollover end "${officers[@]}"
 t "a key from a blob signs after the SMK rollover" bob_signs
 t "a new login inserts an old blob after the SMK rollover" as_user key insert users old
 

@@ -20,8 +20,7 @@ t "every member renews its certificate" members_renew m1 m2 m3
 t "a renewed member certificate still chains to the old CA" openssl verify -trusted idle/ca.crt -untrusted m1/tls/server.crt m1/tls/server.crt
 t "the running application reports the new CA" ca_reaches clients_waiting 2
 t "the running application renews its certificate" is_renewed client client.crt
-follows() { as short slots && ca_is clients_waiting 1; }
-t "a short CLI command also adopts the new CA" wait_ok 20 "its report" follows
+t "a short CLI command also adopts the new CA" repeat_until 20 "its report" 'ca_is clients_waiting 1' as short slots
 t "status names the idle client" status_has m1 'clients without the new CA (1): idle'
 t "the rotation cannot end while a client lacks the new CA" refused_text 1 'clients without the new CA remain' rotate end
 # A login moves to the new ticket key LIMIT_CA_SPREAD_S after its client learns of it. Calls are 20 ms apart or more.

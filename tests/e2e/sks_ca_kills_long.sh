@@ -10,7 +10,6 @@
 . "$here/tests/lib/ca.sh"
 t "a cluster of three is up" up
 t "a key is generated" new_key
-follows() { signs client && ca_is clients_waiting 0; }
 same_key() { is "$(member_field "$1" login_key_version)" "$(member_field m1 login_key_version)"; }
 
 application_begin "$BUILD/libringkeep-pkcs11.so"
@@ -44,7 +43,7 @@ t "m4 stops" stop_member m4
 for kind in worker keeper daemon launcher; do
     t "m2 recovers when its $kind is killed as a rotation starts" interrupted $kind overlap start
     t "m2 renews its certificate after the kill" members_renew m2
-    t "the client adopts the new CA" wait_ok 20 "its report" follows
+    t "the client adopts the new CA" repeat_until 20 "its report" 'ca_is clients_waiting 0' signs client
     t "m2 recovers when its $kind is killed as a rotation ends" interrupted $kind ended end --force
     t "m2 has the new login key after the kill" wait_ok 30 "m2" same_key m2
 done

@@ -17,11 +17,11 @@ cp challenge.pin "$(pin demo)"
 application secure marker-of-the-rotation
 t "an application signs through STC" gives OK key label sign
 # The application moves its login to the next ticket key five seconds after the start.
-follows() { gives OK sign && [ $SECONDS -gt $((started + 7)) ] && cmp secure/ca.crt m1/tls/ca.crt; }
+follows() { [ $SECONDS -gt $((started + 7)) ] && cmp secure/ca.crt m1/tls/ca.crt; }
 for n in 1 2; do
     t "rotation $n starts" quorum "alice bob" ca rotate start --ped po
     started=$SECONDS
-    t "the application adopts the new CA" wait_ok 30 "its new CA" follows
+    t "the application adopts the new CA" repeat_until 30 "its new CA" follows gives OK sign
     t "the activated KRCO logs in during the rotation" client key list demo --pin-file challenge.pin
     t "rotation $n ends" quorum "alice bob" ca rotate end --force --ped po
     t "the activated KRCO logs in after the rotation" client key list demo --pin-file challenge.pin

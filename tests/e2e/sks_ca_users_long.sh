@@ -35,8 +35,7 @@ CLI=./ringkeep-then t "the released client renews its certificate" as old client
 CLI=./ringkeep-then t "the released client signs with its renewed certificate" signs old
 t "the released client is still listed as lacking the new CA" lists 'old +client certificate'
 for c in old client; do t "the current CLI renews client $c" as $c client renew; done
-all_follow() { encrypts && ca_is clients_waiting 0; }
-t "the gateway adopts the new CA automatically" wait_ok 20 "its report" all_follow
+t "the gateway adopts the new CA automatically" repeat_until 20 "its report" 'ca_is clients_waiting 0' encrypts
 t "the rotation cannot end while older tickets are valid" refused_text 1 'previous ticket key for another 7[0-9]{2} minutes' rotate end
 t "the SMK is replaced during the CA rotation" roll
 t "a backup is created during the CA rotation" admin m1 backup create --out during
@@ -44,15 +43,15 @@ t "the rotation ends" rotate end --force
 t "the REST certificate no longer chains to the old CA" refused 60 rest first.crt
 t "the REST certificate chains to the new CA" rest client/ca.crt
 t "the daemon restarts" restart_daemon m1
-t "the gateway reconnects" wait_ok 20 "a ciphertext" encrypts
+t "the gateway reconnects" retry_ok 20 "a ciphertext" encrypts
 CLI=./ringkeep-then t "the released client signs" signs old
 
 stop_member m1 && rm -rf m1/{store,raft,core,tls,audit,backup,ctl,run.pid} secrets/cores
 start_member m1
-t "an empty member is initialized" wait_ok 20 "the member" admin m1 init m1 --so-pin-file "$(pin so-m1)"
+t "an empty member is initialized" init_core m1
 t "the backup made during the rotation is restored" admin m1 backup restore during --share shares/share-1.txt --so-pin-file "$(pin so-m1)" "${co[@]}"
 t "the restored cluster is in the overlap phase" ca_is phase overlap
-t "a client signs" wait_ok 20 "a signature" signs old
+t "a client signs" retry_ok 20 "a signature" signs old
 if [ -n "${shifts:-}" ]; then
     clock_shift $((12 * 3600))
     t "after 12 hours the rotation ends without force" rotate end

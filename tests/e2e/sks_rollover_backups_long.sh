@@ -50,6 +50,7 @@ returns() { local said && echo "$1" >&"$calls" && read -r -t 60 said <&"$answers
 t "an application logs in" read -r -t 60 -u "$answers" _
 t "the application signs" returns sign 0x0
 t "rollover 5 is for cause" start --for-cause
+# no retry: it waits for the refusal
 t "starting a rollover for cause ends the application's login" wait_ok 10 "CKR_USER_NOT_LOGGED_IN" returns sign 0x101
 t "rollover 5 ends" finish
 t "the key handle is invalid after the login ended" returns sign 0x60
@@ -77,8 +78,9 @@ t "the officers set a rollover schedule" refused_text 0 'every 14h' rollover sch
 if [ -n "${shifts:-}" ]; then
     smk=$(field smk_id)
     clock_shift $((13 * 3600))
-    has_no_shares() { sleep 2 && backup later && is "$(second shares "$DIR/later")" "0 0 0 0 0"; }
-    t "after 12 hours no keyring record keeps a share for an old SMK" wait_ok 10 "the shares to go" has_no_shares
+    back_up_later() { sleep 2 && backup later; }
+    has_no_shares() { is "$(second shares "$DIR/later")" "0 0 0 0 0"; }
+    t "after 12 hours no keyring record keeps a share for an old SMK" repeat_until 10 "the shares to go" has_no_shares back_up_later
     t "the schedule is not due yet" field_is smk_id "$smk"
     clock_shift $((15 * 3600))
     has_rolled() { prints_no "$smk" field smk_id && field_is phase ended; }
@@ -111,6 +113,6 @@ for file in before distributing resealing after; do
         distributing) field_is phase aborted && t "$file: another rollover succeeds" roll ;;
         resealing) t "$file: the rollover continues" finish ;;
     esac
-    t "$file: the key signs" wait_ok 20 "a signature" sign unused key
+    t "$file: the key signs" retry_ok 20 "a signature" sign unused key
 done
 e2e_finish

@@ -75,7 +75,7 @@ start_member m3
 t "the CO unseals m3, which still has its old keys" retry_ok 20 "the CO's login" admin m3 cluster authorize "${co[@]}"
 t "m3 catches up" digests_agree
 t "m3 fetches the current SMK" wait_ok 30 "m3" has_smk m3
-t "a client signs at m3" wait_ok 20 "a signature" signs_at_m3
+t "a client signs at m3" retry_ok 20 "a signature" signs_at_m3
 
 smk=$(field smk_id) keymgr=$(pgrep -o -P "$(member_pid m3)" -f 'ringkeep-hsm keeper')
 t "a rollover starts" retry_ok 20 "the start" start

@@ -38,9 +38,9 @@ t "the release's data is unpacked" unpack
 start_member m1
 t "the member starts" wait_ok 30 "the member" member_is m1 sealed
 t "the CO unseals the member" admin m1 cluster authorize "${co[@]}"
-t "the recorded key signs" wait_ok 30 "a signature" signs_as_then
+t "the recorded key signs" retry_ok 30 "a signature" signs_as_then
 application_begin "$DIR/module-then.so"
-t "a rollover starts" wait_ok 30 "cluster version 6" start
+t "a rollover starts" retry_ok 30 "cluster version 6" start
 demo_waits() { rollover status | grep '^ *demo '; }
 if [ -n "${own_disk:-}" ]; then
     t "the cluster switches to the new SMK" wait_ok 20 "the switch" demo_waits

@@ -35,7 +35,7 @@ t "tamper clear refuses a wrong password" refused 4 admin m1 tamper clear --so-p
 t "the HSM SO clears the tamper event" refused_text 0 cleared as_so m1 tamper clear
 t "clearing the tamper event is audited" audited m1 "tamper event cleared"
 t "the CO unseals the cleared member" unseal m1
-t "the key signs again" wait_ok 10 "a signature" signs
+t "the key signs again" retry_ok 10 "a signature" signs
 
 mkdir "$DIR/forbids" && cp -a "$DIR"/m1/core "$DIR/forbids"
 t "the HSM SO allows decommissioning" as_so m1 policy set --policy 46=0
@@ -56,7 +56,7 @@ as_service() { # restarts m1 with its MTK on a separate medium and the systemd u
     local limit=()
     [ "$(id -u)" -ne 0 ] || limit=(setpriv --bounding-set "-all,+chown,+ipc_lock,+kill,+setgid,+setuid")
     stop_member m1 && mkdir -m 711 "$DIR/medium" && mv "$DIR/m1/core/mtk" "$DIR/medium" || return
-    setsid -f "${limit[@]}" "$BUILD/ringkeep-run" --dir "$DIR/m1" --bin "$BIN" --mtk "$DIR/medium/mtk" --log - </dev/null >"$DIR/service.log" 2>&1
+    setsid -f "${limit[@]}" "$BUILD/ringkeep-run" --dir "$DIR/m1" --bin "$BIN" --mtk "$DIR/medium/mtk" --log - $SWAP_OPTION </dev/null >"$DIR/service.log" 2>&1
     becomes m1 sealed || { cat "$DIR/service.log"; false; }
 }
 t "the member restarts with the service's limited capabilities" as_service

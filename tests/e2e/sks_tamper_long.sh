@@ -127,6 +127,6 @@ t "the cluster marks the decommissioned member" marked m2
 t "the decommissioned member restarts" restart m2
 t "the member is still decommissioned after a restart" shows m2 decommissioned
 t "the decommissioned member has neither state nor MTK" erased m2
-t "the cluster has lost no key" wait_ok 10 "a signature" signs
+t "the cluster has lost no key" retry_ok 10 "a signature" signs
 t "the members' data agree" digests_agree
 e2e_finish

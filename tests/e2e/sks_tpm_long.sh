@@ -25,7 +25,7 @@ with_fault() { # with_fault COMMAND_CODE RESPONSE_CODE COMMAND...
 }
 trap 'kill "$relay"; tpm_off; e2e_end' EXIT
 indexes() { is "$(tpm2_getcap handles-nv-index | wc -l)" "$1"; }
-serves() { restart m1 && becomes m1 sealed && unseal m1 && wait_ok 10 "a signature" signs; }
+serves() { restart m1 && becomes m1 sealed && unseal m1 && retry_ok 10 "a signature" signs; }
 fails_with() { stop_member m1 && : >"$DIR/m1/log/keeper.log" && start_member m1 && logs m1 "$1" keeper && logs m1 "not restarted" run && stop_member m1; }
 extend() { tpm2_pcrextend "$1:sha256=$(printf '%064d' 1)"; }
 

@@ -52,8 +52,7 @@ t "smk serve refuses a session without a Backup HSM command" refused_text 2 'thi
 # At login the client pins the SMK backup's public key, so that it will trust a core restored from that backup.
 t "a client signs" sign
 heir=$(heir_of "$DIR/far/two")
-heard() { sign && has_pinned "$heir"; }
-t "the client pins the key of the newest SMK backup" wait_ok 20 "the client to pin its heir" heard
+t "the client pins the key of the newest SMK backup" repeat_until 20 "the client to pin its heir" "has_pinned $heir" sign
 
 mkdir "$DIR/full"
 for i in {1..100}; do cp "$one" "$DIR/full/$i"; done
@@ -90,7 +89,7 @@ t "smk restore refuses a wrong CO password" refused_text 4 'the password that th
 t "status still suggests smk restore after the failed attempts" refused_text 0 'smk restore' admin m1 status
 t "the SMK is restored from the remote Backup HSM" restore backup@far:two
 t "the member is authorized" wait_ok 20 "m1 authorized" member_is m1 authorized
-t "the same client signs with its key after the restore" wait_ok 20 "a signature" sign
+t "the same client signs with its key after the restore" retry_ok 20 "a signature" sign
 
 # -- the restored cluster keeps working --
 t "m1 is stopped" stop_member m1
@@ -102,7 +101,7 @@ start_member m2
 t "m2 starts empty" wait_ok 20 "the admin socket of m2" admin m2 --json status
 t "m2 joins the restored cluster" join_member m2 m1
 t "the digests agree" eval 'rm -rf "$DIR/m3"; digests_agree'
-t "keys sign" wait_ok 20 "a signature" sign
+t "keys sign" sign
 t "a backup is deleted" "$BUILD/ringkeep" smk delete "$one"
 t "smk delete refuses a file that is not an SMK backup" refused_text 5 'not an SMK backup: see ringkeep smk list' "$BUILD/ringkeep" smk delete "$safe/cut"
 e2e_finish

@@ -157,7 +157,7 @@ t "all client certificates expire within three years" ending 1095 3
 hold alice
 kill -STOP "$(daemon_pid m1)"
 ended() { po m2 account delete alice || refused 5 po m2 account delete alice; } # an earlier attempt may have succeeded
-t "the account is deleted while m1 is frozen" wait_ok 60 "its end" ended
+t "the account is deleted while m1 is frozen" retry_ok 60 "its end" ended
 kill -CONT "$(daemon_pid m1)"
 gone() { [ "$(held alice member list >/dev/null 2>&1; echo $?)" -eq 4 ]; }
 t "m1 refuses the deleted account once it catches up" wait_ok 20 "a refusal" gone

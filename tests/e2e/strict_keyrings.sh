@@ -51,7 +51,7 @@ for m in m2 m3; do kill -STOP "$(daemon_pid "$m")"; done
 t "the strict keyring refuses to sign without a majority" asked sign '^error (13|17|18) '
 for m in m2 m3; do kill -CONT "$(daemon_pid "$m")"; done
 again() { asked sign '^ok'; }
-t "signing resumes when the majority returns" wait_ok 20 "a signature" again
+t "signing resumes when the majority returns" retry_ok 20 "a signature" again
 
 # -- turning strict mode off --
 t "the KRSO turns strict mode off" krso --policy strict=0

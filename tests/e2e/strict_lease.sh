@@ -70,7 +70,7 @@ runs_out() { asked sign '^error (13|17|18) '; }
 t "without a majority the lease expires" wait_ok 30 "no lease" runs_out
 for m in m2 m3; do kill -CONT "$(daemon_pid "$m")"; done
 again() { asked sign '^ok'; }
-t "signing resumes when the majority returns" wait_ok 60 "a signature" again
+t "signing resumes when the majority returns" retry_ok 60 "a signature" again
 t "the keyring switches from leases to confirming each use" retry_ok 60 "confirm" krso_ok --policy strict=2
 t "the KRSO turns strict mode off" krso_ok --policy strict=0
 t "digests agree" digests_agree
@@ -87,12 +87,12 @@ t "the member stores when a majority last confirmed its state" kept
 t "m2 stops" stop_member m2
 t "m3 stops" stop_member m3
 t "m1 restarts alone with a state confirmed 23 hours ago" confirmed 23
-t "after 23 hours without a majority, a logged-in application still signs" wait_ok 60 "a signature" again
+t "after 23 hours without a majority, a logged-in application still signs" retry_ok 60 "a signature" again
 t "m1 restarts alone with a state confirmed 25 hours ago" confirmed 25
 too_old() { asked sign '^error 81 '; }
 t "after 25 hours without a majority, signing is refused" wait_ok 60 "a refusal" too_old
 shows_age() { [ "$(admin m1 --json status | json "[r['stale_s'] for r in d['rows'] if r['name'] == 'm1'][0]")" -gt 86400 ]; }
 t "status shows that m1's state is more than a day old" shows_age
 start_member m2
-t "signing resumes once a majority confirms the state" wait_ok 120 "a signature" again
+t "signing resumes once a majority confirms the state" retry_ok 120 "a signature" again
 e2e_finish

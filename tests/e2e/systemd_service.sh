@@ -196,8 +196,7 @@ roll() {
 # loopback.
 forwards() { # forwards PROTOCOL PORT
     on m1 sh -c 'cat >/etc/rsyslog.d/ringkeep.conf' <"$here/deploy/package/rsyslog/$1.conf" && on m1 systemctl restart rsyslog || return 1
-    seen() { on m1 ringkeep cluster authorize --co-pin-file co >/dev/null; on m1 grep "class=.login" "/var/log/received-$2"; }
-    wait_ok 30 "a line" seen "$@"
+    repeat_until 30 "a line" "on m1 grep class=.login /var/log/received-$2" on m1 ringkeep cluster authorize --co-pin-file co
 }
 receiver() {
     on m1 apt-get install -y -qq --no-install-recommends rsyslog rsyslog-relp rsyslog-openssl && on m1 sh -c '

@@ -160,7 +160,7 @@ restores() {
     wait_ok 20 "its advice" grep -qs 'ringkeep-run --dir' "$DIR/advice" || return
     command=$(grep "ringkeep-run --dir .* --bin $BUILD\$" "$DIR/advice") || return
     # Use the test core that made the backup, because it hashes passwords differently from the shipped one.
-    env -C / PATH=/usr/bin:/bin setsid -f sh -c "exec $command --bin $BIN" </dev/null >/dev/null 2>&1
+    env -C / PATH=/usr/bin:/bin setsid -f sh -c "exec $command --bin $BIN $SWAP_OPTION" </dev/null >/dev/null 2>&1
     wait "$asks" || { cat "$DIR/advice"; return 1; }
     is "$(member_field m3 state)" authorized && is "$(member_field m3 cluster_id)" "$cluster_id"
 }

@@ -27,7 +27,7 @@ t "the CO unseals the member" officer cluster authorize
 t "the server certificate is issued again, and the CA is valid" wait_ok 20 "a valid chain" chain_holds
 t "status --check still fails because the core's time is ahead" refused_text 8 'clients cannot log in: .*ringkeep hsm clock' healthy
 t "hsm clock and cluster clock accept the corrected time" remedy
-t "a client with a certificate from the future signs" wait_ok 20 "a signature" signs
+t "a client with a certificate from the future signs" retry_ok 20 "a signature" signs
 t "status --check passes" wait_ok 20 "health" healthy
 advised() { client client doctor | grep -A1 'client.crt is dated .* Ringkeep accepts that' | grep 'client renew'; }
 t "doctor advises a renewal" advised
@@ -43,12 +43,11 @@ days 0
 t "the server certificate is valid after the clock is corrected" wait_ok 20 "a valid chain" chain_holds
 t "hsm clock and cluster clock succeed after the jump" remedy
 t "the clock jump did not purge the soft-deleted keyring" officer keyring undelete demo
-t "the undeleted keyring's key signs" wait_ok 20 "a signature" signs
+t "the undeleted keyring's key signs" signs
 
 # -- restored while the clock was ahead -----------------------------------------------------------
 t "a recovery key is made" admin m1 backup key 1 alice --out "$DIR/shares" --po-pin-file "$(pin po)"
-learns() { signs && has_pinned_recovery_key; }
-t "the client pins the recovery key" wait_ok 20 "the client to pin the recovery key" learns
+t "the client pins the recovery key" repeat_until 20 "the client to pin the recovery key" has_pinned_recovery_key signs
 t "a backup is made" admin m1 backup create --out "$DIR/one.rkbackup"
 stop_member m1 && rm -rf "$DIR"/m1/{store,raft,core,tls,backup,log,ctl,run.pid} "$DIR/secrets/cores"
 days 30 && start_member m1
@@ -58,7 +57,7 @@ t "the backup is restored with the clock 30 days ahead" admin m1 backup restore 
 wait_ok 30 "m1" member_is m1 authorized
 days 0
 t "hsm clock and cluster clock succeed after the restore" remedy
-t "the existing client accepts the login key from the future" wait_ok 30 "a signature" signs
+t "the existing client accepts the login key from the future" retry_ok 30 "a signature" signs
 t "status --check reports that older clients refuse the future-dated login key" wait_ok 20 "the report" refused_text 8 'clients cannot log in: the login key .* older than 0.3.0' healthy
 
 # -- made while the clock was far behind ----------------------------------------------------------
@@ -69,7 +68,7 @@ if [ -n "${FULL:-}" ]; then
     t "a key is generated with the clock behind" make_key k
     days 0
     t "the CA and client certificates are valid after the clock is corrected" wait_ok 20 "a valid chain" chain_holds "$DIR/client/client.crt"
-    t "the client signs" wait_ok 20 "a signature" signs
+    t "the client signs" retry_ok 20 "a signature" signs
 fi
 
 # -- a released cluster whose CA is not valid yet -------------------------------------------------
@@ -84,7 +83,7 @@ t "status --check reports that the CA certificate is not valid yet" refused_text
 t "the CO unseals the released cluster" officer cluster authorize
 t "the CA certificate is reissued with valid dates" wait_ok 20 "a valid chain" chain_holds
 t "hsm clock and cluster clock succeed on the released cluster" remedy
-t "the released cluster's client works with its old files" wait_ok 20 "a login" client key list demo --pin-file "$(pin demo)"
+t "the released cluster's client works with its old files" retry_ok 20 "a login" client key list demo --pin-file "$(pin demo)"
 t "a client is registered" admin m1 client register later --out "$DIR/later" --po-pin-file "$(pin po)"
 t "the new client gets a valid CA certificate" openssl verify -CAfile "$DIR/later/ca.crt" "$DIR/later/client.crt"
 e2e_finish

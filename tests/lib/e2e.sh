@@ -131,13 +131,11 @@ stop_member() {
     for _ in $(seq 1 600); do [ -e "/proc/$pid" ] || return 0; nap 0.1; done
     return 1
 }
-# start_member m1 [MORE OPTIONS OF ringkeep-run]
-start_member() {
-    local m=$1
-    shift
-    setsid "$here/deploy/watch.sh" "$DIR/$m" \
-        "$(launcher)" --dir "$DIR/$m" --bin "$BIN" --workers 2 --lanes "${CORE_MULTIBUF:-yes}" "$@" </dev/null >>"$DIR/$m/start.log" 2>&1 &
-    disown
+# drill_programs: fills $DIR/bin. A drill runs the programs beside its command line, and needs this cluster's core.
+drill_programs() {
+    mkdir "$DIR/bin" && cp "$BUILD/ringkeep" "$DIR/bin" &&
+        printf '#!/bin/sh\nexec "%s" "$@" %s\n' "$BUILD/ringkeep-run" "$SWAP_OPTION" | install /dev/stdin "$DIR/bin/ringkeep-run" || return
+    ln -s "$BIN"/ringkeep[d-]* "$DIR/bin" 2>/dev/null || true # the launcher is there already
 }
 # Runs a third-party program that loads the PKCS#11 module. Under ASan, this preloads the runtime and turns off leak
 # detection, because the program's leaks are not ours.

@@ -10,10 +10,10 @@ unindexed() { # unindexed KEYRING: prints how many of its objects are not indexe
     admin m1 --json keyring list |
         python3 -c 'import json,sys; print(*(r["unindexed"] for r in json.load(sys.stdin)["rows"] if r["label"] == sys.argv[1]))' "$1"
 }
+is_indexed() { [ "$(unindexed "$1")" = 0 ]; }
 # Background indexing needs a login to the keyring, so each check logs in first.
-is_indexed() {
-    "$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" key list "$1" --pin-file "$demo_pin" >/dev/null &&
-        [ "$(unindexed "$1")" = 0 ]
+await_index() {
+    repeat_until 30 "the index" "is_indexed $1" "$BUILD/ringkeep" --config "$DIR/client/ringkeep.conf" key list "$1" --pin-file "$demo_pin"
 }
 # new_keyring LABEL: creates an indexed keyring with demo's password and one key pair, label-of-key-0.
 new_keyring() {
@@ -21,7 +21,7 @@ new_keyring() {
     admin m1 keyring create "$1" --co-pin-file "$DIR/secrets/co.pin" --password-pin-file "$DIR/secrets/first.pin" &&
         admin m1 keyring assign "$1" demo-client --po-pin-file "$DIR/secrets/po.pin" &&
         "$BUILD/ringkeep" keyring passwd "$1" --pin-file "$DIR/secrets/first.pin" --new-pin-file "$demo_pin" &&
-        index_client "$1" fill 1 && wait_for 30 "the index of $1" is_indexed "$1"
+        index_client "$1" fill 1 && await_index "$1"
 }
 is_served() { "$BUILD/ringkeep" slots | grep -qw demo; }
 # grow KEYRING COUNT: adds indexed objects that no core can open.

@@ -14,8 +14,7 @@ write_conf() {
 run_member() {
     rm -f "$DIR/$1/run.pid"
     add_users
-    setsid "${repo:?}/deploy/watch.sh" "$DIR/$1" "$BUILD/ringkeep-run" --dir "$DIR/$1" --bin "$BIN" --workers "${WORKERS:-2}" </dev/null >>"$DIR/$1/start.log" 2>&1 &
-    disown
+    start_member "$1"
 }
 
 end_member() {

@@ -53,12 +53,27 @@ no_match() {
     grep "$@"
     [ $? -eq 1 ]
 }
+# wait_ok SECONDS WHAT CONDITION...: waits for a condition, never for an action to succeed (tests/lint/retries.py).
 wait_ok() { ( wait_for "$@" ); }
-# retry_ok SECONDS WHAT COMMAND...: like wait_ok, but for an action, whose first failure is reported as a retry.
+# retry_ok SECONDS WHAT COMMAND...: like wait_ok, but for an action that the product allows to fail at first. A failure
+# is reported as a retry, with the time that it lasted.
 retry_ok() {
-    local printed
+    local printed began=$SECONDS code=0
     printed=$("${@:3}" 2>&1) && return
-    retried "$2: ${printed##*$'\n'}"
-    wait_ok "$@"
+    wait_ok "$@" || code=$?
+    retried "$2, for $((SECONDS - began)) s: ${printed##*$'\n'}"
+    return "$code"
+}
+# repeat_until SECONDS WHAT CONDITION ACTION...: repeats an action, which must succeed every time, until it has had its
+# effect. CONDITION is a command line, and reads the action's output.
+repeat_until() {
+    local printed end=$((SECONDS + $1 * WAIT_FACTOR))
+    while printed=$("${@:4}" 2>&1); do
+        eval "$3" <<<"$printed" >/dev/null 2>&1 && return
+        [ "$SECONDS" -lt "$end" ] || { echo "timed out: $2: $printed"; return 1; }
+        nap 0.2
+    done
+    echo "${*:4} failed: $printed"
+    return 1
 }
 e2e_finish() { exit "$e2e_failed"; }

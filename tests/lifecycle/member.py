@@ -57,7 +57,7 @@ class Member:
         self.wait_unsealed()
 
     def start(self, log="start.log"):
-        self.process = spawn(self.name, f"ringkeep-run --dir {Path(self.name).resolve()} --bin {os.environ['BIN']} --workers 1", log)
+        self.process = spawn(self.name, f"ringkeep-run --dir {Path(self.name).resolve()} --bin {os.environ['BIN']} --workers 1 {os.environ['SWAP_OPTION']}", log)
 
     def stop(self, crash=False):
         """A crash gives the daemon no time to hand over."""

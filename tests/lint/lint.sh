@@ -77,6 +77,7 @@ check workarounds tests/lint/workarounds.py
 check libraft-fields tests/lint/libraft_fields.py
 check stored-strings tests/lint/stored_strings.py
 check executables tests/lint/executables.py
+check retries tests/lint/retries.py
 check paths tests/lint/paths.py
 check doc-size tests/lint/doc_size.sh
 check policy-page tests/lint/policy_page.py
