@@ -60,4 +60,8 @@ broken 40 hsm_mechanisms '*/gcm_parameters_are_checked' hsm-sim/core/mechanism/a
     'if (a->p.gcm_tag_bits < min_tag_bits ||' 'if (a->p.gcm_tag_bits < min_tag_bits / 96u ||'
 broken 41 kat_aes '*/ctr_counter_does_not_wrap' hsm-sim/core/mechanism/aes.c \
     '!mechanism_counter_lasts(&p, c->data.size)' 'false'
+broken 146 hsm_attacks_derived '*/row_146*' hsm-sim/core/worker/secrecy.c \
+    'REQUIRE(before != block ||' 'REQUIRE(before != block + 1 ||'
+broken 148 hsm_attacks_derived '*/row_148*' hsm-sim/core/worker/secrecy.c \
+    'if (only_extracts(act)) {' 'if (only_extracts(act) && template->size == 0) {'
 exit $failed

@@ -59,13 +59,51 @@ static void put_ecdh(const CK_MECHANISM *m, struct buf *out)
                                   bytes_of(p->pPublicData, p->ulPublicDataLen) }));
 }
 
+static void put_hkdf(const CK_MECHANISM *m, struct buf *out)
+{
+    const struct ck_hkdf_params *p = m->pParameter;
+    must(mechanism_hkdf_append(
+        out, &(struct mechanism_hkdf){ .extract = p->bExtract != CK_FALSE,
+                                       .expand = p->bExpand != CK_FALSE,
+                                       .hash = p->prfHashMechanism,
+                                       .info = bytes_of(p->pInfo, p->ulInfoLen) }));
+}
+
+/* The attacks use one layout: the previous block in feedback mode, the counter, a byte array. */
+static void put_kbkdf(const CK_MECHANISM *m, struct buf *out)
+{
+    const struct ck_sp800_108_feedback_kdf_params *with_iv = m->pParameter;
+    const struct ck_sp800_108_kdf_params *p = m->pParameter;
+    const struct ck_prf_data_param *last = &p->pDataParams[p->ulNumberOfDataParams - 1];
+    struct mechanism_kbkdf head = { .prf = p->prfType };
+    if (m->mechanism == CKM_SP800_108_FEEDBACK_KDF) {
+        head.iv = bytes_of(with_iv->pIV, with_iv->ulIVLen);
+    }
+    must(mechanism_kbkdf_append(out, &head));
+    if (m->mechanism == CKM_SP800_108_FEEDBACK_KDF) {
+        must(mechanism_chunk_append(
+            out, &(struct mechanism_chunk){ .kind = MECHANISM_CHUNK_ITERATION }));
+    }
+    must(mechanism_chunk_append(
+        out, &(struct mechanism_chunk){ .kind = MECHANISM_CHUNK_COUNTER, .bits = 32 }));
+    must(mechanism_chunk_append(
+        out, &(struct mechanism_chunk){ .kind = MECHANISM_CHUNK_BYTES,
+                                        .bytes = bytes_of(last->pValue, last->ulValueLen) }));
+}
+
 static const struct {
     CK_MECHANISM_TYPE type;
     void (*put)(const CK_MECHANISM *m, struct buf *out);
 } layouts[] = {
-    { CKM_RSA_PKCS_PSS, put_pss },   { CKM_SHA256_RSA_PKCS_PSS, put_pss },
-    { CKM_RSA_PKCS_OAEP, put_oaep }, { CKM_AES_GCM, put_gcm },
-    { CKM_AES_CTR, put_ctr },        { CKM_ECDH1_DERIVE, put_ecdh },
+    { CKM_RSA_PKCS_PSS, put_pss },
+    { CKM_SHA256_RSA_PKCS_PSS, put_pss },
+    { CKM_RSA_PKCS_OAEP, put_oaep },
+    { CKM_AES_GCM, put_gcm },
+    { CKM_AES_CTR, put_ctr },
+    { CKM_ECDH1_DERIVE, put_ecdh },
+    { CKM_HKDF_DERIVE, put_hkdf },
+    { CKM_SP800_108_COUNTER_KDF, put_kbkdf },
+    { CKM_SP800_108_FEEDBACK_KDF, put_kbkdf },
 };
 
 void raw_parameter(const CK_MECHANISM *m, struct buf *out)

@@ -114,6 +114,7 @@ void fastkey_digest_wipe(struct fastkey_digest *d);
 enum err fastkey_digest_begin(struct fastkey_digest *d, size_t size) MUST_USE;
 enum err fastkey_digest_add(struct fastkey_digest *d, struct bytes data) MUST_USE;
 enum err fastkey_digest_end(struct fastkey_digest *d, uint8_t *out) MUST_USE;
+uint64_t fastkey_digest_length(struct fastkey_digest *d); /* bytes added so far */
 void fastkey_digest_export(struct fastkey_digest *d, uint8_t out[FASTKEY_DIGEST_STATE]);
 /* ERR_BAD_CONTENT for a state that no input could produce. */
 enum err fastkey_digest_import(struct fastkey_digest *d,

@@ -189,6 +189,16 @@ enum err fastkey_digest_end(struct fastkey_digest *d, uint8_t *out)
     return good ? ERR_OK : ERR_CRYPTO;
 }
 
+uint64_t fastkey_digest_length(struct fastkey_digest *d)
+{
+    struct view v = { 0 };
+    assert(d->row != NULL);
+    d->row->see(d, &v);
+    const uint64_t length = v.bits[0] / 8;
+    bytes_wipe(&v, sizeof v);
+    return length;
+}
+
 /* -- exporting and importing the state -- */
 
 void fastkey_digest_export(struct fastkey_digest *d, uint8_t out[FASTKEY_DIGEST_STATE])

@@ -370,6 +370,8 @@ enum err object_begin(struct object *o, struct bytes id)
     TRY(apply_template(o));
     usage_complete(o);
     TRY(object_bounds_usage(o));
+    o->usage &= ~o->usage_withheld;
+    REQUIRE(o->usage != 0 || o->usage_withheld == 0, ERR_KEY_USAGE);
     TRY(flags_complete(o));
     if (o->not_after != 0 && o->not_before > o->not_after) {
         return ERR_TEMPLATE;

@@ -29,6 +29,7 @@ struct object {
     bool private;          /* CKA_PRIVATE: sealed under the keyring's own key */
     bool readable;
     uint32_t base_flags;
+    uint32_t usage_withheld; /* cleared whatever the template says; ERR_KEY_USAGE if none is left */
     uint32_t usage, usage_given, flags, flags_given;
     uint64_t not_before, not_after;
     uint16_t mech_count;

@@ -8,6 +8,7 @@
 #include "hsm-sim/core/worker/events.h"
 #include "hsm-sim/core/worker/policy.h"
 #include "hsm-sim/core/worker/internal.h"
+#include "hsm-sim/core/worker/secrecy.h"
 #include "proto/stored/destroys.h"
 #include "proto/envelope.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -109,6 +110,10 @@ static enum err begin_derived(struct key_use *use,
     if (op == MECH_DECAPSULATE) { /* the sender knows the secret, too */
         o->base_flags &= ~(uint32_t)(SEAL_ALWAYS_SENSITIVE | SEAL_NEVER_EXTRACTABLE);
     }
+    if (secrecy_is_computable(use)) { /* the key opens existing data, and protects no more */
+        o->usage_withheld = ~(uint32_t)(SEAL_DECRYPT | SEAL_VERIFY);
+        o->base_flags &= ~(uint32_t)(SEAL_ALWAYS_SENSITIVE | SEAL_NEVER_EXTRACTABLE);
+    }
     o->readable = o->kind == BLOB_SESSION &&
                   policy_on(use->keys->session_info.policies, POLICY_READABLE_DERIVED);
     return object_begin(o, r->section[CORE_IN(DERIVE, object_id)]);
@@ -141,6 +146,7 @@ static enum err derive(struct worker *w,
     TRY(worker_may_make(use.keys));
     TRY(derived_template(&use, op, r->section[CORE_IN(DERIVE, template)], &template));
     TRY(template_put_u64(&template, CKA_CLASS, class));
+    TRY(secrecy_restrict_derived(&use, &act, &template));
     TRY(begin_derived(&use, r, op, buf_bytes(&template), &o));
     object_info(&o, 0, &made);
     TRY(key_use_check(&use, &act));
@@ -224,8 +230,10 @@ enum err worker_copy(struct worker *w, const struct core_request *r, struct answ
     TRY(worker_may_make(use.keys));
     TRY(may_copy(&use));
     TRY(buf_append(&changed, use.opened.a, LIMIT_BLOB));
+    const uint32_t usage = use.info->usage;
     TRY(object_copy(r->section[CORE_IN(COPY, template)], id.data, kind == BLOB_TOKEN, &changed,
                     use.opened.has_info ? &use.opened.info : NULL));
+    TRY(secrecy_keep(&use, usage, true, &changed));
     TRY(seal_copy(&use, r, buf_bytes(&changed), a));
     return answer_copy(a, buf_bytes(&changed));
 }

@@ -8,6 +8,7 @@
 #include "base/crypt/digest.h"
 #include "hsm-sim/core/worker/policy.h"
 #include "hsm-sim/core/worker/internal.h"
+#include "hsm-sim/core/worker/secrecy.h"
 #include "sks/continuation.h"
 
 #define STATE_SCOPED __attribute__((cleanup(wipe_state))) struct state
@@ -107,6 +108,9 @@ static enum err cmac_part(struct worker *w, const struct core_request *r, struct
     call.data = r->section[CORE_IN(PART, data)];
     w->mech.cmac_prefix.size = 0;
     TRY(worker_part_resume(&use, &act, r->section[CORE_IN(PART, continuation)], &call));
+    if (act.op == MECH_SIGN && !call.continued) {
+        TRY(secrecy_check_cmac_start(&use, call.data));
+    }
     TRY(mech_cmac_add(&w->mech, &call));
     worker_part_fingerprint(&use, state.bytes);
     memcpy(state.bytes + ID_SIZE, &w->mech.cmac_prefix, sizeof w->mech.cmac_prefix);
@@ -236,8 +240,13 @@ static enum err may_digest(struct key_use *u, const struct core_request *r)
 
 /* Hashes everything in one call, for hashes such as SHA-3 whose state cannot be exported. */
 static enum err digest_one_shot(
-    struct worker *w, unsigned hash, struct bytes data, struct bytes key, struct answer *a)
+    struct worker *w, unsigned hash, struct bytes data, const struct key_use *use, struct answer *a)
 {
+    struct bytes key = { 0 };
+    if (use != NULL) {
+        TRY(secrecy_check_digest(use, hash, data.size));
+        key = use->info->material;
+    }
     EVP_MD_CTX *ctx = w->mech.md_ctx;
     const size_t size = hash_row(hash)->size;
     const bool good = EVP_DigestInit_ex2(ctx, w->mech.md[hash], NULL) == 1 &&
@@ -256,7 +265,7 @@ static enum err digest_part(struct worker *w,
                             const struct core_request *r,
                             const struct session_keys *keys,
                             unsigned hash,
-                            struct bytes key,
+                            const struct key_use *key,
                             struct answer *a)
 {
     struct fastkey_digest *d = w->mech.digest;
@@ -267,7 +276,10 @@ static enum err digest_part(struct worker *w,
             ? fastkey_digest_begin(d, size)
             : resume(w, keys, &c, size, r->section[CORE_IN(DIGEST, continuation)]));
     TRY(fastkey_digest_add(d, r->section[CORE_IN(DIGEST, data)]));
-    TRY(fastkey_digest_add(d, key));
+    if (key != NULL) {
+        TRY(secrecy_check_digest(key, hash, fastkey_digest_length(d)));
+        TRY(fastkey_digest_add(d, key->info->material));
+    }
     if (r->number == WORKER_DIGEST_ON) {
         return seal(w, keys, &c, a);
     }
@@ -280,7 +292,7 @@ enum err worker_digest(struct worker *w, const struct core_request *r, struct an
 {
     KEY_USE_SCOPED use = { 0 };
     struct session_keys *keys = NULL;
-    struct bytes key = { 0 };
+    const struct key_use *key = NULL;
     const unsigned hash = hash_find(HASH_BY_DIGEST, r->mechanism);
     if (r->number > WORKER_DIGEST_END || a->left < CONTINUATION_SIZE) {
         return ERR_USAGE;
@@ -292,7 +304,7 @@ enum err worker_digest(struct worker *w, const struct core_request *r, struct an
     if (r->section[CORE_IN(DIGEST, blob)].size != 0) {
         TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(DIGEST, blob)], SEAL_K));
         TRY(may_digest(&use, r));
-        key = use.info->material;
+        key = &use;
     }
     if (hash_continues(hash)) {
         return digest_part(w, r, keys, hash, key, a);

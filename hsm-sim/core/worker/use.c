@@ -10,6 +10,7 @@
 #include "hsm-sim/core/object/bounds.h"
 #include "hsm-sim/core/worker/policy.h"
 #include "hsm-sim/core/worker/internal.h"
+#include "hsm-sim/core/worker/secrecy.h"
 #include "proto/key/curve.h"
 #include "proto/key/inline_key.h"
 #include "proto/key/template.h"
@@ -329,6 +330,9 @@ static enum err operate(struct worker *w,
     call.signature = r->section[CORE_IN(VERIFY, signature)];
     call.out = a->at;
     call.capacity = a->left;
+    if (op == MECH_SIGN) {
+        TRY(secrecy_check_mac(&use, &call));
+    }
     const enum err e = key_use_run(&use, act.op, &call);
     TRY(is_padding_oracle && e == ERR_DATA_INVALID ? worker_guess_failed(&use, e) : e);
     if (act.op != MECH_VERIFY) {
@@ -408,8 +412,10 @@ enum err worker_set_attributes(struct worker *w, const struct core_request *r, s
     TRY(may_change(&use, worker_now_s(w, use.keys)));
     TRY(worker_auth_owner(&use, r->section[CORE_IN(SET_ATTRIBUTES, authorization)]));
     TRY(buf_append(&changed, use.opened.a, LIMIT_BLOB));
+    const uint32_t usage = use.info->usage;
     TRY(object_change(r->section[CORE_IN(SET_ATTRIBUTES, template)], &changed,
                       use.opened.has_info ? &use.opened.info : NULL));
+    TRY(secrecy_keep(&use, usage, false, &changed));
     TRY(note_changes(&use, &changed));
     before = use.opened.a.size + use.opened.info.material.size;
     use.opened.a = buf_bytes(&changed);

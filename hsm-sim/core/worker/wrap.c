@@ -10,6 +10,7 @@
 #include "hsm-sim/core/object/rules.h"
 #include "hsm-sim/core/worker/policy.h"
 #include "hsm-sim/core/worker/internal.h"
+#include "hsm-sim/core/worker/secrecy.h"
 #include "hsm-sim/core/object/wrapping.h"
 #include "proto/key/curve.h"
 #include "proto/key/mechanism.h"
@@ -334,7 +335,11 @@ static enum err decode_native(struct worker *w, struct bytes plain, struct arriv
     }
     memcpy(w->material.data, k.material.data, k.material.size);
     v->size = k.material.size;
-    return restrict_usage(&v->template, k.class, k.usage);
+    TRY(restrict_usage(&v->template, k.class, k.usage));
+    if (asymmetric) {
+        return ERR_OK;
+    }
+    return secrecy_keep_unwrapped(k.usage, &v->template);
 }
 
 /* Decrypts and decodes the key. The plaintext in w->scratch is wiped before this returns. */
