@@ -14,7 +14,7 @@ struct field {
 
 static const struct answer_command commands[] = {
 #define ADMIN(command, handler, state, may, logins, help, arguments, example, does, ...)           \
-    { command, logins, help, arguments, ANSWER_##does == ANSWER_READS, __VA_ARGS__ },
+    { command, ANSWER_LOGINS(logins), help, arguments, ANSWER_##does == ANSWER_READS, __VA_ARGS__ },
 #include "proto/table/admin.def"
 };
 static const struct field fields[] = {
@@ -148,6 +148,9 @@ bool answer_takes(const struct answer_command *v, const char *name, struct answe
     const char *list = v->arguments, *takes = v->takes;
     while (answer_argument(&list, out) == ERR_OK) {
         if (strcmp(out->name, name) == 0) {
+            struct answer_name field = { .type = ANSWER_SECRET };
+            take_meaning(name, strlen(name), &field);
+            out->type = field.type == ANSWER_SECRET ? ANSWER_SECRET : ANSWER_TEXT;
             return true;
         }
     }
@@ -189,15 +192,33 @@ const char *answer_list(const char *name)
     return NULL;
 }
 
-bool answer_purpose(const char **logins, char out[LIMIT_NAME])
+/* -- passwords -- */
+
+size_t answer_login_count(const struct answer_login *logins)
 {
-    const char *word = *logins + strspn(*logins, " ");
-    const size_t size = strcspn(word, ":");
-    if (size == 0 || size >= LIMIT_NAME) {
-        return false;
+    size_t count = 0;
+    while (logins[count].purpose != NULL) {
+        count++;
     }
-    memcpy(out, word, size);
-    out[size] = '\0';
-    *logins = word + strcspn(word, " ");
-    return true;
+    return count;
 }
+
+static const char *act_of(const struct answer_login *login)
+{
+    if (login->set) {
+        return "set";
+    }
+    return login->change ? "change" : "login";
+}
+
+const char *answer_logins_text(const struct answer_login *logins, char out[ANSWER_LOGINS_TEXT])
+{
+    out[0] = '\0';
+    for (const struct answer_login *l = logins; l->purpose != NULL; l++) {
+        const size_t used = strlen(out);
+        (void)snprintf(out + used, ANSWER_LOGINS_TEXT - used, "%s%s:%u:%s", used > 0 ? " " : "",
+                       l->purpose, l->role, act_of(l));
+    }
+    return out;
+}
+

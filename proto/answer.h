@@ -9,10 +9,12 @@
 
 #include "base/err.h"
 #include "base/limits.h"
+#include "proto/role.h"
 
 /* The types of the FIELD rows in admin_field.def. */
 enum answer_type {
     ANSWER_TEXT,
+    ANSWER_SECRET,
     ANSWER_NUMBER,
     ANSWER_TIME,
     ANSWER_HEX,
@@ -39,8 +41,26 @@ enum answer_effect { ANSWER_READS, ANSWER_ACTS, ANSWER_DESTROYS };
  * refuses the command, where it would otherwise ignore the argument dry_run and execute it. */
 #define ANSWER_DRY_RUN "dry-run "
 
+/* One password of a command. A list of them ends with a NULL purpose. */
+struct answer_login {
+    const char *purpose; /* names its envelope, and the option --PURPOSE-pin-file */
+    unsigned role;       /* 0 for a secret that belongs to no role */
+    bool set, change;    /* both false for a plain login (docs/internals/formats.md 3) */
+};
+#define ANSWER_LOGINS_MAX 4u
+/* The entries of the column `logins`, and the list that they form. */
+#define PIN_NONE
+#define PIN_LOGIN(purpose, role) { #purpose, ROLE_##role, false, false },
+#define PIN_SET(purpose, role) { #purpose, ROLE_##role, true, false },
+#define PIN_CHANGE(purpose, role) { #purpose, ROLE_##role, false, true },
+#define PIN_SECRET(purpose) { #purpose, 0, true, false },
+#define ANSWER_LOGINS(...)                                                                         \
+    ((const struct answer_login[ANSWER_LOGINS_MAX + 1]){ __VA_ARGS__{ NULL, 0, false, false } })
+
 struct answer_command {
-    const char *command, *logins, *help, *arguments; /* as in admin.def */
+    const char *command;
+    const struct answer_login *logins;
+    const char *help, *arguments; /* as in admin.def */
     bool read_only;                                  /* the command changes nothing */
     const char *takes, *gives, *rows;
 };
@@ -61,14 +81,17 @@ bool answer_next(const char **list, struct answer_name *out);
 /* Parses the next entry of an `arguments` list and advances *list. Returns ERR_NOTFOUND at the end,
  * and ERR_MALFORMED for bad syntax. */
 enum err answer_argument(const char **list, struct answer_name *out) MUST_USE;
-/* Looks up a command's positional or named argument by name. */
+/* Looks up a command's positional or named argument by name. A positional one that lacks a FIELD
+ * row counts as a secret. */
 bool answer_takes(const struct answer_command *v, const char *name, struct answer_name *out);
 /* Returns the row field that serves as the cursor `after`, or NULL if the command is not paged. */
 const char *answer_page_key(const char *command);
 /* Returns the name of the JSON array that collects a repeatable field, or NULL for other fields. */
 const char *answer_list(const char *name);
 
-/* Reads the purpose of the next password in `logins`. Returns false if there are no more. */
-bool answer_purpose(const char **logins, char out[LIMIT_NAME]);
+size_t answer_login_count(const struct answer_login *logins);
+/* Writes the list as the console's page reads it, such as "po:3:login co:4:set", and returns out. */
+#define ANSWER_LOGINS_TEXT 128u
+const char *answer_logins_text(const struct answer_login *logins, char out[ANSWER_LOGINS_TEXT]);
 
 #endif

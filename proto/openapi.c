@@ -49,6 +49,7 @@ static json_t *of_type(enum answer_type type)
         case ANSWER_VERDICTS: return of_list(of_reference("Verdict"));
         case ANSWER_KEYRINGS: return of_list(of_reference("NewKeyring"));
         case ANSWER_TEXT:
+case ANSWER_SECRET:
         case ANSWER_STEPS:
         default: return of_text(NULL);
     }
@@ -126,15 +127,15 @@ static void add_property(json_t *schema, const struct answer_name *n)
 }
 
 /* Adds the passwords, named by their purposes in admin.def. */
-static void add_logins(json_t *schema, const char *logins)
+static void add_logins(json_t *schema, const struct answer_login *logins)
 {
-    char purpose[LIMIT_NAME], text[256] = "passwords, sealed by 'ringkeep seal':";
-    if (logins[0] == '\0') {
+    char text[256] = "passwords, sealed by 'ringkeep seal':";
+    if (answer_login_count(logins) == 0) {
         return;
     }
-    while (answer_purpose(&logins, purpose)) {
+    for (const struct answer_login *l = logins; l->purpose != NULL; l++) {
         const size_t used = strlen(text);
-        (void)snprintf(text + used, sizeof text - used, " %s", purpose);
+        (void)snprintf(text + used, sizeof text - used, " %s", l->purpose);
     }
     json_t *list = of_list(of_reference("Login"));
     (void)json_object_set_new(list, "description", json_string(text));
@@ -148,7 +149,7 @@ static json_t *of_body(const struct answer_command *v)
     each_argument(v, schema, add_property);
     add_logins(schema, v->logins);
     struct answer_name dry_run; /* a dry run needs no password, so logins is then optional */
-    if (v->logins[0] != '\0' && !answer_takes(v, "dry_run", &dry_run)) {
+    if (answer_login_count(v->logins) > 0 && !answer_takes(v, "dry_run", &dry_run)) {
         (void)json_array_append_new(json_object_get(schema, "required"), json_string("logins"));
     }
     if (json_array_size(json_object_get(schema, "required")) == 0) {

@@ -25,40 +25,6 @@ static const struct {
     { "backup_schedule", "on", "the backup schedule does not work", false, true },
 };
 
-/* The problem for each `state` of the member that replied, other than "authorized". */
-static const struct {
-    const char *state, *problem;
-    bool not_set_up;
-} states[] = {
-    { "uninitialised", "this member is not initialized", true },
-    { "initialised", "this member belongs to no cluster", true },
-    { "removed", "this member was removed from the cluster", false },
-    { "core does not answer", "this member's core does not answer", false },
-    { "without SMK", "this member lacks the master key (SMK)", false },
-    { "restoring", "this member is restoring a backup", false },
-    { "damaged", "this member's data is damaged", false },
-    { "sealed", "this member is sealed", false },
-};
-
-/* Problems in a member's row. A field matches if it is not `ok` and starts with `value`, if given.
- * Only the first match counts, since an unreachable member's other fields are unknown. */
-static const struct {
-    const char *field, *ok, *value, *problem;
-} each[] = {
-    { "alive", "yes", NULL, "does not answer" },
-    { "state", "authorized", "sealed", "is sealed" },
-    { "state", "authorized", "damaged", "has damaged data" },
-    { "state", "authorized", NULL, "does not serve" },
-    { "disk", "enough room", "full", "has a full disk" },
-    { "disk", "enough room", NULL, "is low on disk space" },
-    { "copy", "sound", "damaged", "has damaged data" },
-    { "copy", "sound", "in doubt", "may have diverged: no majority agrees on the data" },
-    { "copy", "sound", NULL, "has diverged from the majority" },
-    { "votes", "yes", "no: quarantine", "is in quarantine after a disk rollback" },
-    { "audit_blocks", "nothing", "changes", "refuses changes: its audit log is full" },
-    { "audit_blocks", "nothing", NULL, "refuses key use and changes: its audit log is full" },
-};
-
 static const char *text_of(Ringkeep__AdminField *const *fields, size_t count, const char *name)
 {
     for (size_t i = 0; i < count; i++) {
@@ -96,24 +62,92 @@ static bool is_bad(const char *value, const char *ok)
 
 /* -- problems ------------------------------------------------------------------------------ */
 
-/* Describes the problem with the replying member's state, or returns NULL if it is unsealed. */
-static const char *state_problem(const Ringkeep__AdminReply *reply, bool *not_set_up)
+/* What a member's row says about it. */
+struct member {
+    enum state_member state;
+    enum state_disk disk;
+    enum state_copy copy;
+    enum state_votes votes;
+    enum state_blocks blocks;
+};
+
+static struct member member_of(const Ringkeep__AdminRow *row)
 {
-    const char *state = status_text(reply, "state");
-    *not_set_up = false;
-    for (size_t i = 0; i < COUNT(states); i++) {
-        if (strcmp(states[i].state, state) == 0) {
-            *not_set_up = states[i].not_set_up;
-            return states[i].problem;
+    return (struct member){ state_member_of(status_row_text(row, "state")),
+                            state_disk_of(status_row_text(row, "disk")),
+                            state_copy_of(status_row_text(row, "copy")),
+                            state_votes_of(status_row_text(row, "votes")),
+                            state_blocks_of(status_row_text(row, "audit_blocks")) };
+}
+
+static bool is_inconsistent(struct member m)
+{
+    return m.copy != STATE_COPY_ABSENT && m.copy != STATE_COPY_CONSISTENT;
+}
+
+static bool is_blocked(struct member m)
+{
+    return m.blocks != STATE_BLOCKS_ABSENT && m.blocks != STATE_BLOCKS_NOTHING;
+}
+
+static enum state_member own_state(const Ringkeep__AdminReply *reply)
+{
+    return state_member_of(status_text(reply, "state"));
+}
+
+/* Describes the problem with the replying member's state, or returns NULL if it is unsealed. */
+static const char *state_problem(const Ringkeep__AdminReply *reply)
+{
+    switch (own_state(reply)) {
+        case STATE_MEMBER_ABSENT:
+        case STATE_MEMBER_AUTHORIZED: return NULL;
+        case STATE_MEMBER_UNINITIALISED: return "this member is not initialized";
+        case STATE_MEMBER_INITIALISED: return "this member belongs to no cluster";
+        case STATE_MEMBER_REMOVED: return "this member was removed from the cluster";
+        case STATE_MEMBER_SILENT: return "this member's core does not answer";
+        case STATE_MEMBER_WITHOUT_SMK: return "this member lacks the master key (SMK)";
+        case STATE_MEMBER_RESTORING: return "this member is restoring a backup";
+        case STATE_MEMBER_DAMAGED: return "this member's data is damaged";
+        case STATE_MEMBER_SEALED: return "this member is sealed";
+        case STATE_MEMBER_UNREACHED:
+        case STATE_MEMBER_OTHER: break;
+    }
+    return "this member does not serve";
+}
+
+/* Returns only the first problem, since an unreachable member's other fields are unknown. */
+static const char *member_problem(const Ringkeep__AdminRow *row)
+{
+    const struct member m = member_of(row);
+    const struct {
+        bool applies;
+        const char *problem;
+    } each[] = {
+        { is_bad(status_row_text(row, "alive"), "yes"), "does not answer" },
+        { m.state == STATE_MEMBER_SEALED, "is sealed" },
+        { m.state == STATE_MEMBER_DAMAGED, "has damaged data" },
+        { m.state != STATE_MEMBER_ABSENT && m.state != STATE_MEMBER_AUTHORIZED, "does not serve" },
+        { m.disk == STATE_DISK_FULL, "has a full disk" },
+        { m.disk != STATE_DISK_ABSENT && m.disk != STATE_DISK_ENOUGH, "is low on disk space" },
+        { m.copy == STATE_COPY_DAMAGED, "has damaged data" },
+        { m.copy == STATE_COPY_NO_MAJORITY, "may have diverged: no majority agrees on the data" },
+        { is_inconsistent(m), "has diverged from the majority" },
+        { m.votes == STATE_VOTES_QUARANTINE, "is in quarantine after a disk rollback" },
+        { m.blocks == STATE_BLOCKS_CHANGES, "refuses changes: its audit log is full" },
+        { is_blocked(m), "refuses key use and changes: its audit log is full" },
+    };
+    for (size_t i = 0; i < COUNT(each); i++) {
+        if (each[i].applies) {
+            return each[i].problem;
         }
     }
-    return is_bad(state, "authorized") ? "this member does not serve" : NULL;
+    return NULL;
 }
 
 /* Whether the fields about the member that replied show that it serves nobody. */
 static bool is_stopped(const Ringkeep__AdminReply *reply)
 {
-    bool stopped = is_bad(status_text(reply, "state"), "authorized");
+    bool stopped = state_problem(reply) != NULL;
     for (size_t i = 0; i < COUNT(own); i++) {
         stopped |= own[i].stops_service && is_bad(status_text(reply, own[i].field), own[i].ok);
     }
@@ -122,11 +156,9 @@ static bool is_stopped(const Ringkeep__AdminReply *reply)
 
 static const char *row_problem(const Ringkeep__AdminReply *reply, const Ringkeep__AdminRow *row)
 {
-    for (size_t i = 0; i < COUNT(each); i++) {
-        if (is_bad(status_row_text(row, each[i].field), each[i].ok) &&
-            (each[i].value == NULL || status_row_is(row, each[i].field, each[i].value))) {
-            return each[i].problem;
-        }
+    const char *problem = member_problem(row);
+    if (problem != NULL) {
+        return problem;
     }
     const char *service = status_row_text(row, "service");
     const bool reported = status_is_self(reply, row) && is_stopped(reply);
@@ -144,8 +176,7 @@ static unsigned report(
 
 unsigned status_problems(void *arg, const Ringkeep__AdminReply *reply, status_problem_cb found)
 {
-    bool not_set_up = false;
-    const char *state = state_problem(reply, &not_set_up);
+    const char *state = state_problem(reply);
     unsigned count = report(arg, found, state, "", true);
     for (size_t i = 0; i < COUNT(own); i++) {
         const char *value = status_text(reply, own[i].field);
@@ -162,12 +193,12 @@ unsigned status_problems(void *arg, const Ringkeep__AdminReply *reply, status_pr
         const char *problem = row_problem(reply, row);
         char line[STATUS_LINE];
         const bool reported = state != NULL && status_is_self(reply, row) &&
-                              !status_row_is(row, "state", "authorized");
+                              member_of(row).state != STATE_MEMBER_AUTHORIZED;
         if (problem != NULL && !reported) {
             (void)snprintf(line, sizeof(line), "%.64s %s", status_row_text(row, "name"), problem);
             count += report(arg, found, line, "",
                             status_row_is(row, "alive", "yes") &&
-                                is_bad(status_row_text(row, "copy"), "sound"));
+                                is_inconsistent(member_of(row)));
         }
         const char *restarting = status_row_text(row, "restarting");
         if (is_bad(restarting, "no") && !status_is_self(reply, row)) {
@@ -183,12 +214,12 @@ unsigned status_problems(void *arg, const Ringkeep__AdminReply *reply, status_pr
 
 static bool is_unsealed(const Ringkeep__AdminRow *row)
 {
-    return status_row_is(row, "alive", "yes") && status_row_is(row, "state", "authorized");
+    return status_row_is(row, "alive", "yes") && member_of(row).state == STATE_MEMBER_AUTHORIZED;
 }
 
 bool status_serves(const Ringkeep__AdminReply *reply, const Ringkeep__AdminRow *row)
 {
-    return is_unsealed(row) && !status_row_is(row, "audit_blocks", "key use") &&
+    return is_unsealed(row) && member_of(row).blocks != STATE_BLOCKS_USE &&
            !status_row_is(row, "service", SERVICE_STOPPED) &&
            !(status_is_self(reply, row) && is_stopped(reply));
 }
@@ -205,19 +236,20 @@ static struct quorum count_members(const Ringkeep__AdminReply *reply)
     struct quorum q = { 0 };
     for (size_t i = 0; i < reply->n_rows; i++) {
         const Ringkeep__AdminRow *row = reply->rows[i];
-        const bool voter = strcmp(status_row_text(row, "votes"), "no") != 0;
+        const struct member m = member_of(row);
+const bool voter = m.votes != STATE_VOTES_NO;
         const bool works = status_row_is(row, "alive", "yes") &&
-                           !status_row_is(row, "votes", "no: quarantine") &&
-                           !status_row_is(row, "disk", "full");
+                           m.votes != STATE_VOTES_QUARANTINE &&
+                           m.disk != STATE_DISK_FULL;
         q.serving += status_serves(reply, row) ? 1 : 0;
         q.voters += voter ? 1 : 0;
         if (is_unsealed(row)) {
-            const bool full = is_bad(status_row_text(row, "audit_blocks"), "nothing");
+            const bool full = is_blocked(m);
             q.audit_full += full ? 1 : 0;
             q.accepting += full ? 0 : 1;
         }
         q.working += voter && works ? 1 : 0;
-        q.diverged = q.diverged || status_row_is(row, "copy", "in doubt");
+        q.diverged = q.diverged || m.copy == STATE_COPY_NO_MAJORITY;
     }
     return q;
 }
@@ -245,28 +277,36 @@ static bool describe_writes(const struct quorum *q, bool healthy, char *out, siz
     return true;
 }
 
-const char *status_verdict(const Ringkeep__AdminReply *reply, char out[STATUS_LINE])
+static enum state_health health_of(const struct quorum *q, bool healthy, bool writable)
 {
-    bool not_set_up = false;
+    if (healthy) {
+        return STATE_HEALTH_HEALTHY;
+    }
+    if (q->serving == 0) {
+        return STATE_HEALTH_UNAVAILABLE;
+    }
+    return writable ? STATE_HEALTH_DEGRADED : STATE_HEALTH_CRITICAL;
+}
+
+enum state_health status_verdict(const Ringkeep__AdminReply *reply, char out[STATUS_LINE])
+{
     char writes[64];
-    const char *state = state_problem(reply, &not_set_up), *label = status_text(reply, "label");
+    const enum state_member state = own_state(reply);
+    const char *problem = state_problem(reply), *label = status_text(reply, "label");
     const char *name = label[0] != '\0' ? label : status_text(reply, "name");
     const bool healthy = status_problems(NULL, reply, NULL) == 0;
     /* Report only this member if it has no member list, or was removed and has a stale one. */
-    if (state != NULL &&
-        (reply->n_rows == 0 || strcmp(status_text(reply, "state"), "removed") == 0)) {
-        const char *level = not_set_up ? "NOT SET UP" : "UNAVAILABLE";
-        (void)snprintf(out, STATUS_LINE, "%.64s: %s, %s", status_text(reply, "name"), level, state);
+    if (problem != NULL && (reply->n_rows == 0 || state == STATE_MEMBER_REMOVED)) {
+        const bool is_new = state == STATE_MEMBER_UNINITIALISED || state == STATE_MEMBER_INITIALISED;
+        const enum state_health level = is_new ? STATE_HEALTH_NOT_SET_UP : STATE_HEALTH_UNAVAILABLE;
+        (void)snprintf(out, STATUS_LINE, "%.64s: %s, %s", status_text(reply, "name"), state_health_text(level), problem);
         return level;
     }
     const struct quorum q = count_members(reply);
     const bool writable = describe_writes(&q, healthy, writes, sizeof(writes));
-    const char *level = healthy          ? "HEALTHY"
-                        : q.serving == 0 ? "UNAVAILABLE"
-                        : writable       ? "DEGRADED"
-                                         : "CRITICAL";
+    const enum state_health level = health_of(&q, healthy, writable);
     const bool with_writes = q.serving > 0 || !writable;
-    (void)snprintf(out, STATUS_LINE, "%.64s: %s, %u of %zu member%s serve%s%s%s", name, level,
+    (void)snprintf(out, STATUS_LINE, "%.64s: %s, %u of %zu member%s serve%s%s%s", name, state_health_text(level),
                    q.serving, reply->n_rows, reply->n_rows == 1 ? "" : "s",
                    q.serving == 1 ? "s" : "", with_writes ? "; " : "", with_writes ? writes : "");
     return level;

@@ -6,6 +6,8 @@
 
 #include <stdbool.h>
 
+#include "proto/state.h"
+
 struct Ringkeep__AdminReply;
 struct Ringkeep__AdminRow;
 
@@ -30,8 +32,7 @@ typedef void (*status_problem_cb)(void *arg,
 unsigned status_problems(void *arg,
                          const struct Ringkeep__AdminReply *reply,
                          status_problem_cb found);
-/* For example "demo: DEGRADED, 2 of 3 members serve; one more failure stops writes". Returns
- * the level, such as "DEGRADED". */
-const char *status_verdict(const struct Ringkeep__AdminReply *reply, char out[STATUS_LINE]);
+/* For example "demo: DEGRADED, 2 of 3 members serve; one more failure stops writes". */
+enum state_health status_verdict(const struct Ringkeep__AdminReply *reply, char out[STATUS_LINE]);
 
 #endif

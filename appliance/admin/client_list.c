@@ -14,6 +14,7 @@
 
 #include <command.pb-c.h>
 
+#include "proto/state.h"
 #include "proto/wire.h"
 
 #define CHUNK 256u
@@ -54,7 +55,7 @@ static void put_client(struct admin_request *r,
 {
     admin_text(r, "name", row->name);
     admin_hex(r, "client", key);
-    admin_text(r, "state", row->revoked ? "revoked" : "registered");
+    admin_text(r, "state", state_client_text(row->revoked ? STATE_CLIENT_REVOKED : STATE_CLIENT_REGISTERED));
     put_affinity(r, view, row);
 }
 

@@ -16,6 +16,7 @@
 
 #include <command.pb-c.h>
 
+#include "proto/state.h"
 #include "proto/wire.h"
 
 #define FINGERPRINT 12u
@@ -312,7 +313,7 @@ static void authorized(struct admin_request *r)
 {
     const struct cluster_core *core = core_port_cluster(r->a->port);
     const bool is_authorized = core->authorized(core->impl);
-    admin_text(r, "state", is_authorized ? "authorized" : "sealed");
+    admin_text(r, "state", state_member_text(is_authorized ? STATE_MEMBER_AUTHORIZED : STATE_MEMBER_SEALED));
     admin_put_fingerprint(r);
     if (is_authorized && r->a->periodic != NULL) {
         periodic_run(r->a->periodic);
@@ -338,7 +339,7 @@ void admin_peer_unseal(struct admin_request *r)
 {
     const struct cluster_core *core = core_port_cluster(r->a->port);
     const bool is_authorized = core->authorized(core->impl);
-    admin_text(r, "state", is_authorized ? "authorized" : "sealed");
+    admin_text(r, "state", state_member_text(is_authorized ? STATE_MEMBER_AUTHORIZED : STATE_MEMBER_SEALED));
     if (!is_authorized) {
         cluster_peer_unseal(r->a->cluster);
         admin_text(

@@ -24,31 +24,32 @@
 
 #include <command.pb-c.h>
 
+#include "proto/state.h"
 #include "proto/wire.h"
 
-static const char *state_text(const struct admin_request *r)
+static enum state_member member_state(const struct admin_request *r)
 {
     const enum core_state state = appliance_state(r->a);
     if (!core_port_answering(r->a->port)) {
-        return "core does not answer";
+        return STATE_MEMBER_SILENT;
     }
     if (state == CORE_UNINITIALISED) {
-        return "uninitialised";
+        return STATE_MEMBER_UNINITIALISED;
     }
     if (!cluster_is_member(r->a->cluster)) {
-        return "initialised";
+        return STATE_MEMBER_INITIALISED;
     }
     if (cluster_is_damaged(r->a->cluster)) {
-        return "damaged"; /* this member's store is being replaced */
+        return STATE_MEMBER_DAMAGED; /* this member's store is being replaced */
     }
     if (r->a->restoring) {
-        return "restoring";
+        return STATE_MEMBER_RESTORING;
     }
     if (state < CORE_MEMBER) {
-        return backups_smk_is_lost(r->a) ? "without SMK"
-                                         : "removed"; /* the core has no cluster keys */
+        return backups_smk_is_lost(r->a) ? STATE_MEMBER_WITHOUT_SMK
+                                         : STATE_MEMBER_REMOVED; /* the core has no cluster keys */
     }
-    return state == CORE_AUTHORIZED ? "authorized" : "sealed";
+    return state == CORE_AUTHORIZED ? STATE_MEMBER_AUTHORIZED : STATE_MEMBER_SEALED;
 }
 
 static void put_core(struct admin_request *r)
@@ -196,7 +197,7 @@ static void put_all(struct admin_request *r)
     char text[LAUNCHER_REPORT_TEXT];
     admin_text(r, "name", r->a->settings->name);
     admin_text(r, "version", RINGKEEP_VERSION);
-    admin_text(r, "state", state_text(r));
+    admin_text(r, "state", state_member_text(member_state(r)));
     put_core(r);
     admin_text(r, "strict_text", "by keyring, policy 52: see ringkeep keyring list");
     if (cluster_is_member(r->a->cluster)) {

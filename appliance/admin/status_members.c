@@ -13,30 +13,31 @@
 #include "base/launcher_report.h"
 #include "proto/audit/audit.h"
 #include "proto/key/pqc.h"
+#include "proto/state.h"
 
 #define DIGEST_SHOWN 8u
 
-static const char *role_text(const struct cluster_member *m)
+static enum state_raft raft_role(const struct cluster_member *m)
 {
-    static const char *const votes[] = {
-        [REPLICA_VOTER] = "follower", [REPLICA_STANDBY] = "standby", [REPLICA_SPARE] = "joining"
+    static const enum state_raft votes[] = {
+        [REPLICA_VOTER] = STATE_RAFT_FOLLOWER, [REPLICA_STANDBY] = STATE_RAFT_STANDBY, [REPLICA_SPARE] = STATE_RAFT_JOINING
     };
     if (m->non_voting && m->vote == REPLICA_STANDBY) {
-        return "reader";
+        return STATE_RAFT_NON_VOTING;
     }
-    return m->leader ? "leader" : votes[m->vote];
+    return m->leader ? STATE_RAFT_LEADER : votes[m->vote];
 }
 
 /* The state of a member that does not answer is unknown. */
-static const char *member_state_text(const struct cluster_member *m, bool authorized)
+static enum state_member member_state(const struct cluster_member *m, bool authorized)
 {
     if (!m->self && !m->alive) {
-        return "unknown";
+return STATE_MEMBER_UNREACHED;
+}
+if (m->damaged) {
+return STATE_MEMBER_DAMAGED;
     }
-    if (m->damaged) {
-        return "damaged";
-    }
-    return authorized || m->service == SERVICE_SMK ? "authorized" : "sealed";
+    return authorized || m->service == SERVICE_SMK ? STATE_MEMBER_AUTHORIZED : STATE_MEMBER_SEALED;
 }
 
 void status_put_contact(struct admin_request *r, uint64_t ms)
@@ -73,27 +74,27 @@ static const char *policies_text(const struct admin_request *r, const struct clu
 static const char *votes_text(const struct cluster_member *m, char *out, size_t size)
 {
     if (m->vote != REPLICA_VOTER) {
-        return "no";
+return state_votes_text(STATE_VOTES_NO);
     }
     if (m->rollback == REPLICA_ROLLBACK_BEHIND) {
-        (void)snprintf(out, size, "no: quarantine until entry %llu",
+        (void)snprintf(out, size, "%s until entry %llu", state_votes_text(STATE_VOTES_QUARANTINE),
                        (unsigned long long)m->rollback_until);
         return out;
     }
-    return m->rollback == REPLICA_ROLLBACK_CAUGHT_UP ? "from the next term on" : "yes";
+    return state_votes_text(m->rollback == REPLICA_ROLLBACK_CAUGHT_UP ? STATE_VOTES_SOON : STATE_VOTES_YES);
 }
 
 /* The member's copy of the replicated state, which is replaced if it differs from a majority's
  * (docs/internals/replication.md 22). */
-static const char *copy_text(const struct admin_request *r, const struct cluster_member *m)
+static enum state_copy copy_state(const struct admin_request *r, const struct cluster_member *m)
 {
     if (m->damaged) {
-        return "damaged: being replaced";
+        return STATE_COPY_DAMAGED;
     }
     if (m->differs) {
-        return "DIFFERS from the majority's";
+        return STATE_COPY_DIFFERS;
     }
-    return cluster_is_diverged(r->a->cluster) ? "in doubt" : "sound";
+    return cluster_is_diverged(r->a->cluster) ? STATE_COPY_NO_MAJORITY : STATE_COPY_CONSISTENT;
 }
 
 static void add_name(char names[STATUS_NAMES], const char *name, const char *more)
@@ -134,6 +135,14 @@ static const char *algorithms_text(const struct cluster_member *m, char *out, si
     return out[0] == '\0' ? "none" : out + 1;
 }
 
+static enum state_blocks blocks_state(const struct cluster_member *m)
+{
+    if (m->audit_blocks == AUDIT_BLOCKS_NOTHING) {
+        return STATE_BLOCKS_NOTHING;
+    }
+    return m->audit_blocks == AUDIT_BLOCKS_CHANGES ? STATE_BLOCKS_CHANGES : STATE_BLOCKS_USE;
+}
+
 static void put_member(struct admin_request *r,
                        const struct cluster_member *all,
                        unsigned count,
@@ -142,11 +151,11 @@ static void put_member(struct admin_request *r,
 {
     const struct cluster_member *m = &all[at];
     char votes[64], links[STATUS_NAMES], algorithms[32], restarting[LAUNCHER_REPORT_TEXT];
-    static const char *const disks[] = { "enough room", "nearly full", "full: takes no entries" };
+    static const enum state_disk disks[] = { STATE_DISK_ENOUGH, STATE_DISK_LOW, STATE_DISK_FULL };
     admin_text(r, "name", m->name);
     admin_hex(r, "id", bytes_of(m->member_id, ID_SIZE));
-    admin_text(r, "role", role_text(m));
-    admin_text(r, "state", member_state_text(m, authorized));
+    admin_text(r, "role", state_raft_text(raft_role(m)));
+    admin_text(r, "state", state_member_text(member_state(m, authorized)));
     admin_text(r, "alive", m->self || m->alive ? "yes" : "no");
     admin_number(r, "applied", m->applied_index);
     admin_number(r, "last", m->last_index);
@@ -154,9 +163,9 @@ static void put_member(struct admin_request *r,
     status_put_contact(r, m->self ? 0 : m->heard_ms_ago);
     admin_text(r, "policies", policies_text(r, m));
     put_stale(r, m->stale_s);
-    admin_text(r, "disk", disks[m->space]);
+    admin_text(r, "disk", state_disk_text(disks[m->space]));
     admin_text(r, "votes", votes_text(m, votes, sizeof votes));
-    admin_text(r, "copy", copy_text(r, m));
+    admin_text(r, "copy", state_copy_text(copy_state(r, m)));
     if (m->max_version != 0) {
         admin_number(r, "knows_version", m->max_version);
     }
@@ -165,9 +174,7 @@ static void put_member(struct admin_request *r,
     admin_text(r, "links", links_text(m, all, count, links));
     admin_text(r, "restarting", launcher_restarting_text(m->restarting, restarting));
     admin_text(r, "audit_blocks",
-               m->audit_blocks == AUDIT_BLOCKS_NOTHING   ? "nothing"
-               : m->audit_blocks == AUDIT_BLOCKS_CHANGES ? "changes"
-                                                         : "key use and changes");
+               state_blocks_text(blocks_state(m)));
     admin_text(r, "service", m->self || m->alive ? service_fault_text(m->service) : "unknown");
 }
 
@@ -243,7 +250,7 @@ void status_put_members(struct admin_request *r, struct status_tally *t)
         t->behind += alive && m->rollback == REPLICA_ROLLBACK_BEHIND ? 1 : 0;
         if (m->self) {
             complete_self(r, m, t->service);
-            admin_text(r, "role", role_text(m));
+            admin_text(r, "role", state_raft_text(raft_role(m)));
         }
         admin_row_begin(r);
         put_member(r, members, count, i, m->authorized);

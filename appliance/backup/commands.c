@@ -21,6 +21,7 @@
 
 #include <command.pb-c.h>
 
+#include "proto/state.h"
 #include "proto/wire.h"
 
 static bool require_backups(struct admin_request *r)
@@ -189,8 +190,13 @@ void admin_backup_progress(struct admin_request *r)
                    "many jobs have run since; see ringkeep backup list");
         return;
     }
-    const char *result = j.error == ERR_OK ? "done" : "failed";
-    admin_text(r, "state", j.busy ? "under way" : j.what[0] == '\0' ? "none" : result);
+    enum state_job state = j.error == ERR_OK ? STATE_JOB_DONE : STATE_JOB_FAILED;
+if (j.busy) {
+state = STATE_JOB_RUNNING;
+} else if (j.what[0] == '\0') {
+state = STATE_JOB_NONE;
+}
+admin_text(r, "state", state_job_text(state));
     admin_text(r, "job", j.what);
     admin_text(r, "job_id", j.id);
     admin_number(r, "done", j.done);

@@ -13,6 +13,7 @@
 #include "appliance/task/core_port.h"
 #include "keyring/store/query.h"
 #include "proto/backup/smk.h"
+#include "proto/state.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>
@@ -174,7 +175,8 @@ struct restoring {
 
 static void restored(struct admin_request *r)
 {
-    admin_text(r, "state", appliance_state(r->a) == CORE_AUTHORIZED ? "authorized" : "sealed");
+    const bool unsealed = appliance_state(r->a) == CORE_AUTHORIZED;
+admin_text(r, "state", state_member_text(unsealed ? STATE_MEMBER_AUTHORIZED : STATE_MEMBER_SEALED));
     admin_text(r, "next",
                "applications must log in again; run ringkeep client trust on a client "
                "if it has not logged in since the backup was created. Join the other members again "

@@ -8,6 +8,7 @@
 #include "appliance/backup/backup.h"
 #include "base/utc.h"
 #include "keyring/store/query.h"
+#include "proto/state.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>
@@ -144,11 +145,9 @@ static void put_cluster(struct admin_request *r)
     if (store_view_open(r->a->store, &view) != ERR_OK || query_cluster(view, &row) != ERR_OK) {
         return;
     }
-    admin_text(r, "recovery_key",
-               row->has_recovery
-                   ? "there is one"
-                   : "none: if all members are lost, so are all keys (ringkeep backup key)");
-    char text[DATE_TEXT];
+    char text[DATE_TEXT], none[128];
+(void)snprintf(none, sizeof none, "%s: if all members are lost, so are all keys (ringkeep backup key)", state_recovery_key_text(STATE_RECOVERY_KEY_NONE));
+admin_text(r, "recovery_key", row->has_recovery ? state_recovery_key_text(STATE_RECOVERY_KEY_EXISTS) : none);
     admin_text(r, "smk_backup", smk_backup_text(r->a->backups, row, text));
     if (backups_restore_interrupted(r->a)) {
         admin_text(
@@ -160,7 +159,7 @@ static void put_cluster(struct admin_request *r)
 
 static const char *drill_text(const struct backups_known *known, char out[DRILL_TEXT])
 {
-    const char *result = known->drill_succeeded ? ": well" : ": FAILED";
+    const char *result = state_drill_text(known->drill_succeeded ? STATE_DRILL_SUCCEEDED : STATE_DRILL_FAILED);
     if (known->drill_objects == 0) {
         return result; /* the drill opened no keyring */
     }
@@ -176,8 +175,8 @@ static void put_schedule(struct admin_request *r)
     const char *failure = backups_schedule_failure(r->a->backups);
     const uint64_t every_h = backups_every_h(r->a, r->a->backups);
     if (every_h != 0) {
-        (void)snprintf(text, sizeof text, "FAILING: %s", failure != NULL ? failure : "");
-        admin_text(r, "backup_schedule", failure != NULL ? text : "on");
+        (void)snprintf(text, sizeof text, "%s: %s", state_schedule_text(STATE_SCHEDULE_FAILING), failure != NULL ? failure : "");
+        admin_text(r, "backup_schedule", failure != NULL ? text : state_schedule_text(STATE_SCHEDULE_ON));
         admin_number(r, "backup_every_hours", every_h);
         admin_number(r, "backup_keep", backups_kept(r->a, r->a->backups));
     }

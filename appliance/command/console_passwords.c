@@ -3,8 +3,6 @@
  * the page sends before showing a password field, and checks a session's commands. */
 #include "appliance/command/console_passwords.h"
 
-#include <stdio.h>
-
 #include "appliance/command/find.h"
 #include "appliance/command/handlers.h"
 #include "appliance/task/core_port.h"
@@ -42,13 +40,23 @@ static void decide(struct admin_request *r, const char *reason, const char *text
     }
 }
 
+static bool takes_keyring_password(const struct admin_row *row)
+{
+    for (const struct answer_login *l = row->logins; l->purpose != NULL; l++) {
+        if (l->role >= ROLE_KRSO) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The keyring that the command logs in to, or NULL. */
 static Ringkeep__KeyringRow *keyring_of(const struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
     Ringkeep__KeyringRow *row = NULL;
     uint8_t id[ID_SIZE];
-    const bool found = strstr(command_of(r)->logins, "password:") != NULL &&
+    const bool found = takes_keyring_password(command_of(r)) &&
                        store_view_open(r->a->store, &view) == ERR_OK &&
                        admin_find_is_keyring(view, admin_argument(r, "keyring"), id) &&
                        query_keyring(view, id, &row) == ERR_OK;
@@ -57,14 +65,16 @@ static Ringkeep__KeyringRow *keyring_of(const struct admin_request *r)
 
 static bool logs_in(const struct admin_request *r, unsigned role)
 {
-    const char *logins = command_of(r)->logins, *named = admin_argument(r, "role");
-    char mark[16];
+    const char *named = admin_argument(r, "role");
     if (role >= ROLE_KRSO && named != NULL) {
         return role == role_find(named);
     }
-    (void)snprintf(mark, sizeof mark, ":%u:", role);
-    const char *found = strstr(logins, mark);
-    return found != NULL && strncmp(found + strlen(mark), "set", 3) != 0;
+    for (const struct answer_login *l = command_of(r)->logins; l->purpose != NULL; l++) {
+        if (l->role == role && !l->set) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static void check_next_role(struct admin_request *r);

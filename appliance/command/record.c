@@ -27,8 +27,6 @@
 /* These arguments come first in the note, so that long ones cannot push them out. */
 static const char *const objects[] = { "keyring", "client", "member", "account", "group",
                                        "backup",  "label",  "name",   "role" };
-/* An argument with one of these in its name is never recorded. */
-static const char *const secrets[] = { "token", "password", "secret", "share", "power" };
 /* Reply fields that are copied into the note, because they describe the result. */
 static const char *const results[] = { "id", "backup", "made", "assigned", "not_assigned" };
 
@@ -64,16 +62,6 @@ static bool is_object(const char *name)
     return false;
 }
 
-static bool is_secret(const char *name)
-{
-    for (size_t i = 0; i < COUNT(secrets); i++) {
-        if (strstr(name, secrets[i]) != NULL) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void append_policies(struct command_record *c, struct bytes data)
 {
     struct policy_changes changes;
@@ -85,7 +73,7 @@ static void append_policies(struct command_record *c, struct bytes data)
     }
 }
 
-/* Adds the arguments to the note, except undeclared ones, which might be misplaced secrets. */
+/* Adds the arguments to the note, except secrets and undeclared ones, which might be secrets. */
 static void describe_arguments(const struct admin_request *r, struct command_record *c)
 {
     const Ringkeep__AdminRequest *m = r->message;
@@ -97,13 +85,12 @@ static void describe_arguments(const struct admin_request *r, struct command_rec
     for (unsigned pass = 0; pass < 2; pass++) {
         for (size_t i = 0; i < m->n_arguments; i++) {
             const Ringkeep__AdminArgument *a = m->arguments[i];
-            if (is_object(a->name) != (pass == 0) || is_secret(a->name) ||
-                !answer_takes(&command, a->name, &declared)) {
+            if (is_object(a->name) != (pass == 0) || !answer_takes(&command, a->name, &declared) || declared.type == ANSWER_SECRET) {
                 continue;
             }
             if (a->text != NULL) {
                 append_argument(c, a->name, a->text);
-            } else if (strcmp(a->name, "changes") == 0 || strcmp(a->name, "policies") == 0) {
+            } else if (declared.type == ANSWER_POLICIES) {
                 append_policies(c, wire_bytes(a->data));
             }
         }

@@ -119,7 +119,7 @@ static void log_act(const struct admin_request *r, const char *class_name, enum 
 
 static bool needs_no_login(const struct admin_row *row)
 {
-    return row->logins[0] == '\0';
+    return answer_login_count(row->logins) == 0;
 }
 
 /* Returns the failed system call's message or NULL, and sets *e to ERR_FULL for a full disk. The

@@ -19,7 +19,7 @@ enum needs {
 #define DESTROYS false, true
 static const struct admin_row rows[] = {
 #define ADMIN(command, handler, state, may, logins, help, arguments, example, does, ...)           \
-    { command, (enum core_state)NEEDS_##state, ACCESS_##may, logins, help, does },
+    { command, (enum core_state)NEEDS_##state, ACCESS_##may, ANSWER_LOGINS(logins), help, does },
 #include "proto/table/admin.def"
 };
 

@@ -6,6 +6,7 @@
 #include "appliance/command/who.h"
 #include "appliance/task/appliance.h"
 #include "appliance/listener/server.h"
+#include "proto/answer.h"
 
 struct admin_request;
 
@@ -13,7 +14,8 @@ struct admin_row {
     const char *command;
     enum core_state state;
     unsigned may; /* built-in roles that may run it (appliance/command/access.h) */
-    const char *logins, *help;
+    const struct answer_login *logins;
+const char *help;
     bool read_only; /* it changes nothing */
     bool destroys;  /* it has a dry run */
 };

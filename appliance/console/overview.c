@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The console's overview page, built from the `status` and `cluster load` commands. */
 #include "appliance/console/internal.h"
+#include "proto/state.h"
 #include "proto/status.h"
 
 #include <admin.pb-c.h>
@@ -65,12 +66,12 @@ static void on_load(struct console_task *t, json_t *result)
 static void on_status(struct console_task *t, json_t *result)
 {
     char verdict[STATUS_LINE];
-    const char *level = status_verdict(t->reply, verdict);
-    struct problems p = { .list = json_array(), .outage = strcmp(level, "DEGRADED") != 0 };
+    const enum state_health level = status_verdict(t->reply, verdict);
+    struct problems p = { .list = json_array(), .outage = level != STATE_HEALTH_DEGRADED };
     json_t *members = json_object_get(result, "rows");
     (void)status_problems(&p, t->reply, add_problem);
     annotate(members, t->reply);
-    t->held = json_pack("{ss ss so sO sO}", "level", level, "verdict", verdict, "problems", p.list,
+    t->held = json_pack("{ss ss so sO sO}", "level", state_health_text(level), "verdict", verdict, "problems", p.list,
                         "members", members, "status", result);
     (void)json_object_del(result, "rows");
     put_steps(t->held, t->reply);

@@ -93,9 +93,10 @@ static json_t *describe(const struct appliance *a, const struct console_session 
     json_t *may = json_array(), *commands = json_object();
     for (size_t i = 0; i < count && answer_command(i, &v); i++) {
         if (root || access_role_may(view, account->role, &row[i])) {
-            (void)json_array_append_new(may, json_string(v.command));
+            char logins[ANSWER_LOGINS_TEXT];
+(void)json_array_append_new(may, json_string(v.command));
             console_put(commands, v.command,
-                        json_pack("{ss ss sb sb}", "logins", v.logins, "arguments", v.arguments,
+                        json_pack("{ss ss sb sb}", "logins", answer_logins_text(v.logins, logins), "arguments", v.arguments,
                                   "reads", v.read_only, "destroys", row[i].destroys));
         }
     }

@@ -14,6 +14,7 @@
 #include "keyring/store/query.h"
 #include "keyring/store/tags.h"
 #include "proto/policy.h"
+#include "proto/state.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>
@@ -304,7 +305,7 @@ size_t admin_put_keyring(struct admin_request *r,
     char lockouts[ROLES_LOCKOUT_TEXT];
     const bool locked = roles_describe_lockouts(view, row, clock_wall_s(r->a->clock), lockouts);
     if (state == NULL) {
-        state = row->active ? "active" : "first password not changed yet";
+        state = state_keyring_text(row->active ? STATE_KEYRING_ACTIVE : STATE_KEYRING_UNUSED);
     }
     admin_text(r, "label", row->label);
     admin_hex(r, "keyring", key);

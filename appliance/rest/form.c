@@ -188,6 +188,7 @@ static enum err add_value(struct form *f,
         case ANSWER_TIME:
         case ANSWER_EITHER: return add_number(f, name, value);
         case ANSWER_TEXT:
+case ANSWER_SECRET:
         case ANSWER_STEPS:
         case ANSWER_VALUES:
         case ANSWER_VERDICTS:
@@ -287,7 +288,7 @@ static enum err check_needed(struct form *f)
 static enum err take_member(struct form *f, const char *name, const json_t *value)
 {
     struct answer_name n;
-    if (f->command->logins[0] != '\0' && strcmp(name, "logins") == 0) {
+    if (answer_login_count(f->command->logins) > 0 && strcmp(name, "logins") == 0) {
         return add_logins(f, value);
     }
     return answer_takes(f->command, name, &n) ? add_value(f, name, value, n.type)

@@ -4,6 +4,7 @@
 
 #include "appliance/task/core_port.h"
 #include "keyring/store/query.h"
+#include "proto/state.h"
 
 #include <command.pb-c.h>
 
@@ -32,27 +33,27 @@ void tamper_state_read(const struct appliance *a,
                        struct tamper_state *out)
 {
     const struct core_status *core = core_port_status(a->port);
-    *out = (struct tamper_state){ .name = "none", .mark_s = view != NULL ? own_mark(a, view) : 0 };
+    *out = (struct tamper_state){ .name = state_tamper_text(STATE_TAMPER_NONE), .mark_s = view != NULL ? own_mark(a, view) : 0 };
     const bool held = control_load(CONTROL_HOLD, &out->event) == ERR_OK;
     if (held && out->event.op == CONTROL_DECOMMISSION) {
-        out->name = "decommissioned";
+        out->name = state_tamper_text(STATE_TAMPER_DECOMMISSIONED);
         out->next =
             "this member is decommissioned: remove it with 'ringkeep member delete' on another "
             "member; to use the machine again, empty its data directory and set it up";
     } else if (held) {
-        out->name = "transport";
+        out->name = state_tamper_text(STATE_TAMPER_TRANSPORT);
         out->next = "this member is in secure transport mode: use 'ringkeep stm recover' as root "
                     "on its machine";
     } else if (control_load(CONTROL_PENDING, &out->event) == ERR_OK) {
-        out->name = "pending";
+        out->name = state_tamper_text(STATE_TAMPER_PENDING);
         out->next = "a tamper event stopped the core; if it does not restart, read its log, "
                     "restore its MTK and restart the member";
     } else if (core->tampered != 0) {
-        out->name = "locked";
+        out->name = state_tamper_text(STATE_TAMPER_LOCKED);
         out->next = "a tamper event locked this member: see 'ringkeep tamper show', inspect the "
                     "machine, then run: ringkeep tamper clear";
     } else if (tamper_state_wanted(a, out) != 0) {
-        out->name = "marked";
+        out->name = state_tamper_text(STATE_TAMPER_MARKED);
         out->next =
             "the cluster knows a tamper event that this core has not cleared, so its disk may be "
             "an "

@@ -12,16 +12,16 @@
 #define ARGUMENTS (CLI_ARGUMENTS + CLI_EXTRAS + 1)
 
 struct sealed {
-    struct command_login login[CLI_LOGINS];
+    struct answer_login login[ANSWER_LOGINS_MAX];
     size_t count;
-    struct cli_password password[CLI_LOGINS];
+    struct cli_password password[ANSWER_LOGINS_MAX];
     struct cli_password fresh;   /* the new password; at most one per command */
     uint8_t ts[ENVELOPE_TS];     /* shared by all envelopes; ties new passwords to the login */
-    bool delegation[CLI_LOGINS]; /* a delegation token instead of a password */
-    uint8_t challenge[CLI_LOGINS][ID_SIZE];
-    uint8_t envelope[CLI_LOGINS][LIMIT_PIN_ENVELOPE];
-    Ringkeep__AdminEnvelope message[CLI_LOGINS];
-    Ringkeep__AdminEnvelope *pointer[CLI_LOGINS];
+    bool delegation[ANSWER_LOGINS_MAX]; /* a delegation token instead of a password */
+    uint8_t challenge[ANSWER_LOGINS_MAX][ID_SIZE];
+    uint8_t envelope[ANSWER_LOGINS_MAX][LIMIT_PIN_ENVELOPE];
+    Ringkeep__AdminEnvelope message[ANSWER_LOGINS_MAX];
+    Ringkeep__AdminEnvelope *pointer[ANSWER_LOGINS_MAX];
 };
 
 WIPE_FUNCTION(sealed_wipe, struct sealed)
@@ -29,7 +29,7 @@ WIPE_FUNCTION(sealed_wipe, struct sealed)
 
 static enum err collect_one(struct cli *s, const struct cli_ask *ask, struct sealed *x, size_t i)
 {
-    const struct command_login *login = &x->login[i];
+    const struct answer_login *login = &x->login[i];
     if (ask->change != NULL) {
         x->login[i].role = ask->change->role;
         x->password[i] = ask->change->present;
@@ -62,7 +62,7 @@ static enum err seal_one(struct cli *s, const struct cli_ask *ask, struct sealed
     CHALLENGE_SCOPED c = { 0 };
     static const Ringkeep__AdminEnvelope empty = RINGKEEP__ADMIN_ENVELOPE__INIT;
     x->message[i] = empty;
-    x->message[i].purpose = x->login[i].purpose;
+    x->message[i].purpose = wire_text(x->login[i].purpose);
     x->pointer[i] = &x->message[i];
     if (x->delegation[i]) {
         x->message[i].envelope = wire_array(x->envelope[i], DELEGATION_SIZE);
@@ -82,10 +82,8 @@ static enum err seal_one(struct cli *s, const struct cli_ask *ask, struct sealed
 
 static enum err collect_all(struct cli *s, const struct cli_ask *ask, struct sealed *x)
 {
-    if (command_logins(ask->command, x->login, &x->count) != ERR_OK) {
-        return cli_error(s, ERR_CORRUPT, "internal error: the table entry of '%s' is invalid",
-                         ask->command->name);
-    }
+    x->count = answer_login_count(ask->command->logins);
+    memcpy(x->login, ask->command->logins, x->count * sizeof x->login[0]);
     if (x->count == 0) {
         return ERR_OK;
     }

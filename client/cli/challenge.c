@@ -83,7 +83,7 @@ enum err challenge_login_key(struct cli *s, const struct cli_challenge *c, uint8
 }
 
 static void fill_context(const struct cli_challenge *c,
-                         const struct command_login *login,
+                         const struct answer_login *login,
                          const uint8_t *keyring_id,
                          struct envelope_context *out)
 {
@@ -100,7 +100,7 @@ static void fill_context(const struct cli_challenge *c,
     out->role = (uint8_t)login->role;
 }
 
-bool challenge_delegation(const struct command_login *login,
+bool challenge_delegation(const struct answer_login *login,
                           const struct cli_password *p,
                           uint8_t out[DELEGATION_SIZE],
                           uint8_t ts[ENVELOPE_TS])
@@ -144,7 +144,7 @@ static enum err choose_suite(struct cli *s,
 
 enum err challenge_seal(struct cli *s,
                         struct cli_challenge *c,
-                        const struct command_login *login,
+                        const struct answer_login *login,
                         const struct cli_password *p,
                         const struct cli_password *fresh,
                         const uint8_t ts[ENVELOPE_TS],

@@ -13,7 +13,6 @@
 #define CLI_ARGUMENTS 16u
 #define CLI_SOURCES 16u
 #define CLI_PURPOSE 16u
-#define CLI_LOGINS 4u
 #define CLI_LIST 64u /* times that an option may be given */
 
 /* -- commands (command.c) ----------------------------------------------------------------- */
@@ -22,7 +21,7 @@ typedef enum err (*cli_command_cb)(struct cli *s);
 
 struct cli_command {
     const char *name;      /* words separated by spaces */
-    const char *logins;    /* a list of "purpose:role:act" as in admin.def, or "" */
+    const struct answer_login *logins;
     const char *help;      /* empty if the command is hidden from users */
     const char *arguments; /* for example "<keyring> [label]" */
     const char *example;
@@ -48,15 +47,6 @@ const struct cli_command *command_find(const char *const *words, size_t count, s
 /* A row of admin.def by name, even if a local command shadows it. */
 const struct cli_command *command_admin(const char *name);
 
-struct command_login {
-    char purpose[CLI_PURPOSE];
-    unsigned role;
-    bool set, change; /* both false for a plain login */
-};
-/* Parses the command's `logins` column. ERR_MALFORMED means a mistake in the command table. */
-enum err command_logins(const struct cli_command *v,
-                        struct command_login out[CLI_LOGINS],
-                        size_t *count) MUST_USE;
 /* A positional argument of a command. command_arguments lists them in order. */
 struct command_argument {
     char name[LIMIT_NAME];

@@ -9,7 +9,7 @@
 /* Not const: prepare() completes both tables on first use. */
 static struct cli_command local_commands[] = {
 #define LOCAL(name, handler, logins, help, arguments, example, does, options)                      \
-    { (name), (logins), (help), (arguments), (example), (options), ANSWER_##does, handler },
+    { (name), ANSWER_LOGINS(logins), (help), (arguments), (example), (options), ANSWER_##does, handler },
 #define WRAP(name_, handler, options_) { .name = (name_), .options = (options_), .run = handler },
 #include "client/cli/local.def"
 #undef LOCAL
@@ -18,7 +18,7 @@ static struct cli_command local_commands[] = {
 
 static struct cli_command admin_commands[] = {
 #define ADMIN(command, handler, state, may, logins, help, arguments, example, does, ...)           \
-    { (command), (logins), (help), (arguments), (example), "", ANSWER_##does, NULL },
+    { (command), ANSWER_LOGINS(logins), (help), (arguments), (example), "", ANSWER_##does, NULL },
 #include "proto/table/admin.def"
 };
 
@@ -139,53 +139,6 @@ const struct cli_command *command_find(const char *const *words, size_t count, s
         }
     }
     return best;
-}
-
-/* Parses "purpose:role:act", which is `size` bytes long. */
-static enum err parse_login(const char *text, size_t size, struct command_login *out)
-{
-    char copy[64];
-    char *role = NULL, *act = NULL;
-    if (size >= sizeof(copy)) {
-        return ERR_MALFORMED;
-    }
-    memcpy(copy, text, size);
-    copy[size] = '\0';
-    role = strchr(copy, ':');
-    act = role == NULL ? NULL : strchr(role + 1, ':');
-    if (act == NULL || role == copy || (size_t)(role - copy) >= CLI_PURPOSE) {
-        return ERR_MALFORMED;
-    }
-    *role++ = '\0';
-    *act++ = '\0';
-    if (strlen(role) != 1 || role[0] < '0' || role[0] > '8') {
-        return ERR_MALFORMED;
-    }
-    memset(out, 0, sizeof(*out));
-    memcpy(out->purpose, copy, strlen(copy) + 1);
-    out->role = (unsigned)(role[0] - '0');
-    out->set = strcmp(act, "set") == 0;
-    out->change = strcmp(act, "change") == 0;
-    return out->set || out->change || strcmp(act, "login") == 0 ? ERR_OK : ERR_MALFORMED;
-}
-
-enum err command_logins(const struct cli_command *v,
-                        struct command_login out[CLI_LOGINS],
-                        size_t *count)
-{
-    const char *at = v->logins;
-    *count = 0;
-    while (*at != '\0') {
-        const size_t size = strcspn(at, " ");
-        if (*count == CLI_LOGINS) {
-            return ERR_MALFORMED;
-        }
-        TRY(parse_login(at, size, &out[*count]));
-        (*count)++;
-        at += size;
-        at += strspn(at, " ");
-    }
-    return ERR_OK;
 }
 
 enum err command_arguments(const struct cli_command *v,

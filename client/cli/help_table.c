@@ -154,14 +154,13 @@ static bool is_listed(const struct listing *l, const char *name)
 
 static void add_passwords(struct listing *l)
 {
-    struct command_login login[CLI_LOGINS];
+    const struct answer_login *login = l->command->logins;
     char name[HELP_USAGE], help[128];
-    size_t count = 0;
-    const char *fresh = NULL;
+    size_t count = answer_login_count(login);
+const char *fresh = NULL;
     add(l, "pin-file", NULL);
     /* Key holders stand in for the passwords of these commands; help.def has their options. */
-    if (strcmp(l->command->logins, "password:6:change") == 0 ||
-        command_logins(l->command, login, &count) != ERR_OK) {
+    if (count == 1 && login->role == ROLE_KRCO && login->change) {
         count = 0;
     }
     for (size_t i = 0; i < count; i++) {

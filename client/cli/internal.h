@@ -46,7 +46,7 @@ void password_hint(struct cli *s, enum err e);
  * without normalization. */
 void password_warn_exact(struct cli *s, const char *path, const struct cli_password *p);
 /* Returns the display name of a login's password, such as "HSM SO password". */
-const char *password_name(const struct command_login *login);
+const char *password_name(const struct answer_login *login);
 
 /* -- the admin socket (admin_socket.c) ---------------------------------------------------- */
 struct cli_reply {
@@ -156,7 +156,7 @@ enum err challenge_login_key(struct cli *s,
                              uint8_t out[32]) MUST_USE;
 /* Recognizes a delegation token given in place of an officer's password. Yields its bytes, and the
  * secret that seals any new passwords in the request. False: p is a password. */
-bool challenge_delegation(const struct command_login *login,
+bool challenge_delegation(const struct answer_login *login,
                           const struct cli_password *p,
                           uint8_t out[DELEGATION_SIZE],
                           uint8_t ts[ENVELOPE_TS]);
@@ -164,7 +164,7 @@ bool challenge_delegation(const struct command_login *login,
  * roles. */
 enum err challenge_seal(struct cli *s,
                         struct cli_challenge *c,
-                        const struct command_login *login,
+                        const struct answer_login *login,
                         const struct cli_password *p,
                         const struct cli_password *fresh,
                         const uint8_t ts[ENVELOPE_TS],

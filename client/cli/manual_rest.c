@@ -24,16 +24,15 @@ static void put_path(struct cli *s, const struct answer_command *v)
 
 static void put_parameters(struct cli *s, const struct answer_command *v)
 {
-    const char *list = v->arguments, *takes = v->takes, *logins = v->logins, *comma = "";
+    const char *list = v->arguments, *takes = v->takes, *comma = "";
     struct answer_name n;
-    char purpose[LIMIT_NAME];
     while (answer_argument(&list, &n) == ERR_OK || answer_next(&takes, &n)) {
         (void)fprintf(s->out, n.needed ? "%s**`%s`**" : "%s`%s`", comma, n.name);
         comma = ", ";
     }
     (void)fputc('|', s->out);
-    for (comma = ""; answer_purpose(&logins, purpose); comma = ", ") {
-        (void)fprintf(s->out, "%s%s", comma, purpose);
+    for (const struct answer_login *l = v->logins; l->purpose != NULL; l++) {
+(void)fprintf(s->out, "%s%s", l == v->logins ? "" : ", ", l->purpose);
     }
 }
 

@@ -67,19 +67,14 @@ static void add_purpose(struct table *t, const char *purpose)
 
 static void add_purposes(struct table *t)
 {
-    struct command_login login[CLI_LOGINS];
     add_purpose(t, "");
     add_purpose(t, "new");
     add_purpose(t, "file");
     add_purpose(t, "target");
     add_purpose(t, "source");
     for (size_t n = 0; command_at(n) != NULL; n++) {
-        size_t count = 0;
-        if (command_logins(command_at(n), login, &count) != ERR_OK) {
-            continue;
-        }
-        for (size_t i = 0; i < count; i++) {
-            add_purpose(t, login[i].purpose);
+        for (const struct answer_login *l = command_at(n)->logins; l->purpose != NULL; l++) {
+add_purpose(t, l->purpose);
         }
     }
 }

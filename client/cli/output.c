@@ -13,6 +13,7 @@
 
 #include "admin.pb-c.h"
 #include "base/utc.h"
+#include "proto/state.h"
 #include "proto/wire.h"
 #include "client/cli/internal.h"
 #include "client/cli/format.h"
@@ -270,7 +271,7 @@ static void arrange(char (*text)[CELL], const char **cells, size_t columns, size
     for (size_t i = columns; i < rows * columns; i++) {
         const bool vote = strcmp(text[i % columns], "vote") == 0;
         cells[i] = text[i][0] == '\0'                       ? "-"
-                   : vote && strcmp(text[i], "reader") == 0 ? "non-voting"
+                   : vote && state_raft_of(text[i]) == STATE_RAFT_NON_VOTING ? "non-voting"
                                                             : cells[i];
     }
     for (size_t i = 0; i < sizeof(sorted_by) / sizeof(sorted_by[0]); i++) {

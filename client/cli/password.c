@@ -22,7 +22,7 @@ void password_wipe(struct cli_password *p)
     bytes_wipe(p, sizeof(*p));
 }
 
-const char *password_name(const struct command_login *login)
+const char *password_name(const struct answer_login *login)
 {
     switch (login->role) {
         case 0: return strcmp(login->purpose, "secret") == 0 ? "cloning secret" : "cluster secret";

@@ -30,17 +30,13 @@ bool rights_have(const struct cli_reply *rights, const char *command)
 /* Returns true if the command needs a password that no -pin-file or -pin-fd option supplies. */
 static bool asks_for_password(const struct cli *s, const struct cli_command *row)
 {
-    struct command_login login[CLI_LOGINS];
-    size_t count = 0;
-    bool asks = false;
-    if (command_logins(row, login, &count) != ERR_OK) {
-        return false;
+    for (const struct answer_login *l = row->logins; l->purpose != NULL; l++) {
+        if (options_source(&s->options, l->purpose) == NULL ||
+            (l->change && options_source(&s->options, "new") == NULL)) {
+            return true;
+        }
     }
-    for (size_t i = 0; i < count; i++) {
-        asks = asks || options_source(&s->options, login[i].purpose) == NULL ||
-               (login[i].change && options_source(&s->options, "new") == NULL);
-    }
-    return asks;
+    return false;
 }
 
 /* Sends the command without passwords, so that the member names the required role and records the

@@ -8,9 +8,9 @@
 const struct cli_command *command_at(size_t n)
 {
     static const struct cli_command commands[] = {
-        { "status", "", "x", NULL },         { "keyring list", "", "x", NULL },
-        { "keyring create", "", "x", NULL }, { "key list", "", "x", NULL },
-        { "member list", "", "x", NULL },    { "hidden", "", "", NULL }
+        { .name = "status", .help = "x" },         { .name = "keyring list", .help = "x" },
+        { .name = "keyring create", .help = "x" }, { .name = "key list", .help = "x" },
+        { .name = "member list", .help = "x" },    { .name = "hidden", .help = "" }
     };
     return n < sizeof(commands) / sizeof(commands[0]) ? &commands[n] : NULL;
 }

@@ -12,7 +12,7 @@ class Command(NamedTuple):
 
 _TEXT = (Path(__file__).resolve().parents[2] / "proto/table/admin.def").read_text(encoding="utf-8")
 COMMANDS = {name: Command(may, summary == "")
-            for name, may, summary in re.findall(r'^ADMIN\("([^"]+)",\s+\w+,\s+\w+,\s+(\w+),\s+"[^"]*",\s+"([^"]*)"', _TEXT, re.M)}
+            for name, may, summary in re.findall(r'^ADMIN\("([^"]+)",\s+\w+,\s+\w+,\s+(\w+),\s+PIN_[^"]*"([^"]*)"', _TEXT, re.M)}
 assert len(COMMANDS) == _TEXT.count("\nADMIN("), "a row of admin.def was not understood"
 
 

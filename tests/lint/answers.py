@@ -10,7 +10,7 @@ TABLE = Path("proto/table/admin.def")
 FIELDS = Path("proto/table/admin_field.def")
 TEXT = r'"((?:[^"\\]|\\.)*)"'
 table = re.sub(r",\n +", ", ", re.sub(r'"\n +"', "", TABLE.read_text(encoding="utf-8") + FIELDS.read_text(encoding="utf-8")))
-rows = re.findall(rf'^ADMIN\({TEXT}, (?:\w+, )+{TEXT}, {TEXT}, {TEXT}, {TEXT}, (\w+), {TEXT}, {TEXT}, {TEXT}\)$', table, re.M)
+rows = re.findall(rf'^ADMIN\({TEXT}, \w+, \w+, \w+, (PIN_[^"]*), {TEXT}, {TEXT}, {TEXT}, (\w+), {TEXT}, {TEXT}, {TEXT}\)$', table, re.M)
 fields = re.findall(rf'^FIELD\((\w+), (\w+), {TEXT}\)$', table, re.M)
 sources = subprocess.run(["git", "ls-files", "-co", "--exclude-standard", "appliance/*.c"], capture_output=True, text=True, check=True).stdout.split()
 found = []
@@ -25,11 +25,12 @@ for command in set(re.findall(rf'^ADMIN\({TEXT}', table, re.M)) - {r[0] for r in
 for command, logins, _, _, _, does, takes, gives, _ in rows:
     if does == "DESTROYS" and not ("dry_run" in takes.split() and "would" in gives.split()):
         report(f"'{command}' has a dry run: it takes dry_run and gives would")
-    if does == "LOOKS" and logins != "":
+    if does == "READS" and logins != "PIN_NONE":
         report(f"'{command}' wants passwords, which a GET has no place for: ACTS")
 
 names, meanings = set(), set()
-for *_, takes, gives, of_rows in rows:
+for *_, arguments, _, _, takes, gives, of_rows in rows:
+    meanings |= set(re.findall(r"\w+", arguments))
     for word in f"{takes} {gives} {of_rows}".replace("!", "").split():
         meanings.add(word.split("=")[-1])
     names |= {word.split("=")[0] for word in f"{gives} {of_rows}".split()}

@@ -249,7 +249,7 @@ enum err step_check_attempts(struct apply *a,
                      role, owner, (unsigned)count);
 }
 
-static enum err check_secret(struct step *x, const struct command_login *login)
+static enum err check_secret(struct step *x, const struct answer_login *login)
 {
     PASSWORD_SCOPED p = { .size = 0 };
     bool given = false;
@@ -269,7 +269,7 @@ static enum err check_secret(struct step *x, const struct command_login *login)
     return ERR_OK;
 }
 
-static enum err ask_once(struct step *x, const struct command_login *login)
+static enum err ask_once(struct step *x, const struct answer_login *login)
 {
     struct apply *a = x->a;
     assert(login->role == ROLE_PO || login->role == ROLE_CO);
@@ -280,7 +280,7 @@ static enum err ask_once(struct step *x, const struct command_login *login)
                : password_get(a->s, login->purpose, password_name(login), false, p);
 }
 
-static enum err check_officer(struct step *x, const struct command_login *login)
+static enum err check_officer(struct step *x, const struct answer_login *login)
 {
     json_auto_t *roles = NULL;
     TRY(x->a->attended ? ask_once(x, login) : check_secret(x, login));
@@ -293,12 +293,11 @@ static enum err check_officer(struct step *x, const struct command_login *login)
 
 enum err step_check(struct step *x)
 {
-    struct command_login login[CLI_LOGINS];
-    size_t count = 0;
     const bool as_client = x->cli.options.config != NULL;
-    TRY(as_client ? ERR_OK : command_logins(x->cli.command, login, &count));
-    for (size_t i = 0; i < count; i++) {
-        TRY(login[i].role < ROLE_KRSO ? check_officer(x, &login[i]) : ERR_OK);
+    for (const struct answer_login *l = x->cli.command->logins; l->purpose != NULL; l++) {
+        if (!as_client && l->role < ROLE_KRSO) {
+            TRY(check_officer(x, l));
+        }
     }
     return ERR_OK;
 }

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/crypt/crypt.h"
+#include "proto/state.h"
 #include "proto/wire.h"
 
 #include <admin.pb-c.h>
@@ -61,7 +62,7 @@ enum err cli_request_seal(struct cli *s,
 {
     CHALLENGE_SCOPED c = { 0 };
     PASSWORD_SCOPED none = { .size = 0 };
-    const struct command_login login = { .role = role, .set = set };
+    const struct answer_login login = { .purpose = purpose, .role = role, .set = set };
     const size_t i = l->m.n_envelopes;
     Ringkeep__AdminEnvelope *e = &l->envelope[i];
     if (challenge_delegation(&login, p, l->sealed[i], l->ts)) {
@@ -139,7 +140,7 @@ enum err backup_follow(struct cli *s, int fd, struct cli_reply *r)
     cli_request_text(&l, "job_id", id[0] != '\0' ? id : NULL); /* older members have no job ids */
     for (;;) {
         TRY(admin_socket_ask_at(s, fd, &l.m, r));
-        const bool over = strcmp(backup_field(r, "state"), "under way") != 0;
+        const bool over = state_job_of(backup_field(r, "state")) != STATE_JOB_RUNNING;
         progress.total = admin_socket_number(r, "total");
         (void)progress_show(&progress, admin_socket_number(r, "done"));
         if (over) {

@@ -154,7 +154,7 @@ enum err cli_zeroize(struct cli *s)
     REPLY_SCOPED r = { 0 };
     struct cli_command read_only = *command_admin(s->command->name);
     const struct cli_ask ask = { .command = &read_only };
-    read_only.logins = "";
+    read_only.logins = ANSWER_LOGINS(PIN_NONE);
     if (s->options.dry_run) {
         return admin_command_run(s);
     }

@@ -11,6 +11,7 @@
 #include "client/cli/internal.h"
 #include "client/cli/ped/ped.h"
 #include "proto/role.h"
+#include "proto/state.h"
 #include "proto/status.h"
 
 #define POLL_S 2u
@@ -89,7 +90,7 @@ static enum err check_tamper(struct cli *s)
     REPLY_SCOPED r = { 0 };
     TRY(query(s, "tamper show", &r));
     const char *state = status_text(r.reply, "tamper");
-    if (strcmp(state, "none") != 0) {
+    if (state_tamper_of(state) != STATE_TAMPER_NONE) {
         return cli_error(s, ERR_TAMPERED, "not unsealing, because the tamper state is '%s': %s",
                          state, status_text(r.reply, "next"));
     }
@@ -139,8 +140,11 @@ static enum err poll_member(struct cli *s, struct unsealer *u)
     (void)snprintf(line, sizeof line, "%s", state);
     output_clean(line);
     (void)fprintf(s->err, "ringkeep: member state: %s\n", line);
-    if (strcmp(state, "sealed") != 0) {
-        return strcmp(state, "authorized") == 0 ? prepare(s, u) : ERR_OK;
+    if (state_member_of(state) == STATE_MEMBER_AUTHORIZED) {
+return prepare(s, u);
+}
+if (state_member_of(state) != STATE_MEMBER_SEALED) {
+return ERR_OK;
     }
     TRY(check_tamper(s));
     u->sealed_ms = since_ms != 0 ? since_ms : now_ms;

@@ -35,7 +35,7 @@ struct batch {
     unsigned count, first; /* total keyrings; 1-based number of the current request's first */
     unsigned made, existing;
     struct progress progress;
-    struct command_login co, set;
+    struct answer_login co, set;
     struct cli_password co_password, password;
     struct secret lines; /* the lines of --passwords, each NUL-terminated */
     const char *line;    /* the next keyring's password in `lines` */
@@ -139,7 +139,7 @@ static enum err next_password(struct batch *b)
 /* -- one request -- */
 
 static enum err seal(struct batch *b,
-                     const struct command_login *login,
+                     const struct answer_login *login,
                      const struct cli_password *p,
                      const uint8_t *keyring_id)
 {
@@ -170,7 +170,7 @@ static enum err seal_co(struct batch *b, const uint8_t token[DELEGATION_SIZE], b
     }
     memcpy(b->sealed[i].envelope, token, DELEGATION_SIZE);
     b->envelope[i] = empty;
-    b->envelope[i].purpose = b->co.purpose;
+    b->envelope[i].purpose = wire_text(b->co.purpose);
     b->envelope[i].envelope = wire_array(b->sealed[i].envelope, DELEGATION_SIZE);
     b->envelope_at[i] = &b->envelope[i];
     b->envelopes++;
@@ -254,11 +254,9 @@ static enum err ask_part(struct batch *b, unsigned count)
 static enum err prepare(struct batch *b)
 {
     struct cli *s = b->s;
-    struct command_login login[CLI_LOGINS];
-    struct policy_changes changes;
-    size_t count = 0;
+    const struct answer_login *login = command_admin("keyring batch")->logins;
+struct policy_changes changes;
     TRY(take_count(b));
-    TRY(command_logins(command_admin("keyring batch"), login, &count));
     b->co = login[0];
     b->set = login[1];
     if (s->options.identity != NULL && strcmp(s->options.identity, "dual") == 0) {

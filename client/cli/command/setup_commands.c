@@ -282,7 +282,7 @@ enum err cli_cluster_clock(struct cli *s)
     REPLY_SCOPED r = { 0 };
     struct cli_ask ask = ask_of(s);
     struct cli_command by_co = *ask.command;
-    by_co.logins = "co:4:login";
+    by_co.logins = ANSWER_LOGINS(PIN_LOGIN(co, CO));
     if (options_source(&s->options, "co") != NULL && options_source(&s->options, "po") == NULL) {
         ask.command = &by_co;
     }

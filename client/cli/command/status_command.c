@@ -50,20 +50,19 @@ static const char *state_text(const Ringkeep__AdminReply *reply, const Ringkeep_
     if (status_serves(reply, row)) {
         return "serving";
     }
-    return status_row_is(row, "state", "authorized") ? "not serving"
-                                                     : status_row_text(row, "state");
+    const char *state = status_row_text(row, "state");
+return state_member_of(state) == STATE_MEMBER_AUTHORIZED ? "not serving" : state;
 }
 
 static const char *data_text(const Ringkeep__AdminRow *row)
 {
-    static const char *const texts[][2] = { { "sound", "consistent" },
-                                            { "damaged", "damaged" },
-                                            { "DIFFERS", "diverged" },
-                                            { "in doubt", "diverged" } };
-    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
-        if (status_row_is(row, "copy", texts[i][0])) {
-            return texts[i][1];
-        }
+    switch (state_copy_of(status_row_text(row, "copy"))) {
+        case STATE_COPY_CONSISTENT: return "consistent";
+        case STATE_COPY_DAMAGED: return "damaged";
+        case STATE_COPY_DIFFERS:
+        case STATE_COPY_NO_MAJORITY: return "diverged";
+        case STATE_COPY_ABSENT:
+        case STATE_COPY_OTHER: break;
     }
     return "unknown";
 }
@@ -75,7 +74,7 @@ static void fill_member(const Ringkeep__AdminReply *reply,
     const char *role = status_row_text(row, "role");
     (void)snprintf(out[MEMBER], CELL, "%.*s%s", NAME_SHOWN, status_row_text(row, "name"),
                    status_is_self(reply, row) ? " (this)" : "");
-    (void)snprintf(out[ROLE], CELL, "%s", strcmp(role, "reader") == 0 ? "non-voting" : role);
+    (void)snprintf(out[ROLE], CELL, "%s", state_raft_of(role) == STATE_RAFT_NON_VOTING ? "non-voting" : role);
     (void)snprintf(out[STATE], CELL, "%s", state_text(reply, row));
     format_age(row, out[SEEN]);
     (void)snprintf(out[DATA], CELL, "%s", data_text(row));
@@ -141,12 +140,32 @@ static const char *or_none(const char *value)
     return strncmp(value, "none", 4) == 0 ? "none" : value;
 }
 
+static const char *schedule_text(const Ringkeep__AdminReply *reply)
+{
+    const enum state_schedule schedule = state_schedule_of(status_text(reply, "backup_schedule"));
+    if (schedule == STATE_SCHEDULE_ABSENT) {
+        return "off";
+    }
+    return schedule == STATE_SCHEDULE_ON ? "on" : "FAILING";
+}
+
+/* The field holds a time, the outcome, and perhaps the number of objects. */
+static void format_drill(const char *drill, char out[STATUS_LINE])
+{
+    const char *outcome = strstr(drill, ": ");
+    if (outcome != NULL && state_drill_of(outcome) == STATE_DRILL_SUCCEEDED) {
+        (void)snprintf(out, STATUS_LINE, "%.*s: succeeded%s", (int)(outcome - drill), drill,
+                       outcome + strlen(state_drill_text(STATE_DRILL_SUCCEEDED)));
+    } else {
+        (void)snprintf(out, STATUS_LINE, "%s", drill);
+    }
+}
+
 static void show_backups(struct cli *s, const Ringkeep__AdminReply *reply)
 {
     char text[STATUS_LINE];
     const char *last = or_none(status_text(reply, "last_backup"));
-    const char *schedule = status_text(reply, "backup_schedule");
-    const char *drill = status_text(reply, "last_drill"), *succeeded = strstr(drill, ": well");
+const enum state_recovery_key key = state_recovery_key_of(status_text(reply, "recovery_key"));
     const char *note = strstr(last, " (");
     if (last[0] == '\0') {
         return;
@@ -154,17 +173,12 @@ static void show_backups(struct cli *s, const Ringkeep__AdminReply *reply)
     (void)fputc('\n', s->out);
     (void)snprintf(text, sizeof(text), "%.*s on this member; schedule %s",
                    (int)(note == NULL ? strlen(last) : (size_t)(note - last)), last,
-                   schedule[0] == '\0'           ? "off"
-                   : strcmp(schedule, "on") == 0 ? "on"
-                                                 : "FAILING");
+                   schedule_text(reply));
     print_wrapped(s, "Last backup:", 15, text);
-    (void)snprintf(text, sizeof(text), "%.*s%s%s",
-                   (int)(succeeded == NULL ? strlen(drill) : (size_t)(succeeded - drill)), drill,
-                   succeeded == NULL ? "" : ": succeeded",
-                   succeeded == NULL ? "" : succeeded + strlen(": well"));
+    format_drill(status_text(reply, "last_drill"), text);
     print_wrapped(s, "Last drill:", 15, text);
     (void)snprintf(text, sizeof(text), "%s; separate SMK backup: %s",
-                   strcmp(or_none(status_text(reply, "recovery_key")), "none") == 0 ? "none"
+                   key == STATE_RECOVERY_KEY_NONE ? "none"
                                                                                     : "created",
                    or_none(status_text(reply, "smk_backup")));
     print_wrapped(s, "Recovery key:", 15, text);

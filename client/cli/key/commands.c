@@ -6,6 +6,7 @@
 #include <jansson.h>
 
 #include "client/cli/key/match.h"
+#include "proto/state.h"
 
 static void show_slots(struct cli *s, const struct ringkeep_slot *slots, size_t count)
 {
@@ -18,7 +19,7 @@ static void show_slots(struct cli *s, const struct ringkeep_slot *slots, size_t 
         output_clean(line);
         if (!s->options.json) {
             (void)fprintf(s->out, "%4llu  %s  %-32s %s\n", (unsigned long long)slot->slot, hex,
-                          line, slot->active ? "active" : "first password not changed yet");
+                          line, state_keyring_text(slot->active ? STATE_KEYRING_ACTIVE : STATE_KEYRING_UNUSED));
             continue;
         }
         json_t *row = json_object();

@@ -114,7 +114,7 @@ static enum err check_output_file(struct cli *s, unsigned role)
 static enum err get_current_password(struct cli *s, struct target *t)
 {
     static const char *const purposes[] = { "", "so", "auditor", "po", "co" };
-    const struct command_login login = { .role = t->change.role };
+    const struct answer_login login = { .purpose = "password", .role = t->change.role };
     const bool named = login.role <= ROLE_CO && options_source(&s->options, "") == NULL;
     return t->enrolled ? ped_credential_for(s, NULL, &t->change.present)
                        : password_get(s, named ? purposes[login.role] : "", password_name(&login),

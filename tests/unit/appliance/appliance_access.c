@@ -149,14 +149,12 @@ Test(access, every_client_request_admits_exactly_the_roles_in_ops_def, .timeout 
 
 /* -- the admin listener -- */
 
-/* Returns the first role in "purpose:role:action ..." whose password is checked, or 0 if none
- * is. */
-static unsigned first_login(const char *logins)
+/* The role of the first password that is checked, or 0. */
+static unsigned first_login(const struct answer_login *logins)
 {
-    for (const char *at = logins; *at != '\0'; at += strcspn(at, " "), at += strspn(at, " ")) {
-        const char *role = strchr(at, ':') + 1;
-        if (strncmp(role + 2, "set", 3) != 0) {
-            return (unsigned)(role[0] - '0');
+    for (const struct answer_login *l = logins; l->purpose != NULL; l++) {
+        if (!l->set) {
+            return l->role;
         }
     }
     return 0;
@@ -390,7 +388,8 @@ static void try_password(struct appliance_fixture *k,
     struct admin_ask a;
     make_group(k);
     set_core_state(k, need->state != 0 ? need->state : CORE_AUTHORIZED);
-    begin(&a, row->command, row->logins, need);
+    char logins[ANSWER_LOGINS_TEXT];
+begin(&a, row->command, answer_logins_text(row->logins, logins), need);
     k->right_role = role;
     k->calls[CORE_PED_CHANGE] = 0;
     k->calls[CORE_LOGIN_CORE] = 0;
@@ -402,7 +401,7 @@ static void try_password(struct appliance_fixture *k,
     cr_expect_gt(
         k->calls[CORE_LOGIN_CORE] + k->calls[CORE_ROLE_PASSWORD] + k->calls[CORE_PED_CHANGE], 0,
         "%s by %s never asked for a password: %s", row->command, role_name(role), err_name(e));
-    if (role == own && strcmp(row->logins, "po:3:login co:4:login") !=
+    if (role == own && strcmp(logins, "po:3:login co:4:login") !=
                            0) { /* one of two passwords is not enough */
         cr_expect_neq(e, ERR_PIN_INCORRECT, "%s by %s", row->command, role_name(role));
     } else {

@@ -46,13 +46,14 @@ Test(shell_table, every_command_definition_parses_and_is_found_by_name, .timeout
 {
     size_t rows = 0;
     for (; command_at(rows) != NULL; rows++) {
-        struct command_login login[CLI_LOGINS];
         struct command_argument argument[CLI_ARGUMENTS];
         size_t count = 0, used = 0;
         const struct cli_command *v = command_at(rows);
-        cr_expect_eq(command_logins(v, login, &count), ERR_OK, "%s", v->name);
+        const struct answer_login *login = v->logins;
+count = answer_login_count(login);
+cr_expect_leq(count, ANSWER_LOGINS_MAX, "%s", v->name);
         for (size_t i = 0; i < count; i++) {
-            cr_expect(login[i].role <= 8 && login[i].purpose[0] != '\0');
+            cr_expect(login[i].role <= 8 && login[i].purpose[0] != '\0' && strlen(login[i].purpose) < CLI_PURPOSE);
         }
         cr_expect_eq(command_arguments(v, argument, &count), ERR_OK, "%s", v->name);
         const char *words[3] = { NULL };
@@ -76,27 +77,16 @@ Test(shell_table, local_and_admin_commands_of_one_name_require_the_same_logins, 
     for (size_t n = 0; command_at(n) != NULL; n++) {
         const struct cli_command *v = command_at(n), *admin = command_admin(v->name);
         if (v->run != NULL && admin != NULL) {
-            cr_expect_str_eq(v->logins, admin->logins, "%s", v->name);
+            char own[ANSWER_LOGINS_TEXT], wrapped[ANSWER_LOGINS_TEXT];
+cr_expect_str_eq(answer_logins_text(v->logins, own), answer_logins_text(admin->logins, wrapped), "%s", v->name);
         }
     }
 }
 
 Test(shell_table, malformed_command_definitions_are_rejected, .timeout = 60)
 {
-    static const char *const broken[] = { "so",
-                                          "so:1",
-                                          "so:x:set",
-                                          "so:9:set",
-                                          "so:1:steal",
-                                          ":1:set",
-                                          "a:1:set b:1:set c:1:set d:1:set e:1:set" };
-    struct command_login login[CLI_LOGINS];
     struct command_argument argument[CLI_ARGUMENTS];
     size_t count = 0;
-    for (size_t i = 0; i < sizeof(broken) / sizeof(broken[0]); i++) {
-        const struct cli_command v = { .name = "x", .logins = broken[i] };
-        cr_expect_eq(command_logins(&v, login, &count), ERR_MALFORMED, "%s", broken[i]);
-    }
     const struct cli_command open = { .name = "x", .arguments = "<label" };
     cr_expect_eq(command_arguments(&open, argument, &count), ERR_MALFORMED);
     const struct cli_command good = { .name = "x", .arguments = "<a> <b> [c]" };

@@ -15,6 +15,7 @@
 
 #include "appliance/command/access.h"
 #include "hsm-sim/core/worker/worker.h"
+#include "proto/answer.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/policy.h"
@@ -441,15 +442,16 @@ static void add_roles(struct grants *all, const char *name, uint32_t roles)
     }
 }
 
-static void add_accounts(struct grants *all, const char *name, unsigned may, const char *logins)
+static void add_accounts(struct grants *all, const char *name, unsigned may, const struct answer_login *logins)
 {
+char text[ANSWER_LOGINS_TEXT];
     struct grant *g = add_grant(all, name);
     for (unsigned role = 0; role < ACCOUNT_ROLES; role++) {
         if ((may & 1u << role) != 0) {
             append_who(g, ", ", account_role_name((enum account_role)role));
         }
     }
-    append_who(g, " | ", logins[0] == '\0' ? "none" : logins);
+    append_who(g, " | ", logins->purpose == NULL ? "none" : answer_logins_text(logins, text));
 }
 
 /* Prints a row for each distinct `who`, in order of first appearance, and empties `all`. */
@@ -493,7 +495,7 @@ static char *make_tables(void)
 #undef OP
     put_table(out, "\n| Roles | Client requests |\n|---|---|\n", &all);
 #define ADMIN(command, handler, state, may, logins, ...)                                           \
-    add_accounts(&all, (command), ACCESS_##may, (logins));
+    add_accounts(&all, (command), ACCESS_##may, ANSWER_LOGINS(logins));
 #include "proto/table/admin.def"
     put_table(out, "\n| Account roles | Passwords | Admin commands |\n|---|---|---|\n", &all);
     (void)fclose(out);
