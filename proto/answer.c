@@ -221,4 +221,3 @@ const char *answer_logins_text(const struct answer_login *logins, char out[ANSWE
     }
     return out;
 }
-

@@ -61,7 +61,7 @@ struct answer_command {
     const char *command;
     const struct answer_login *logins;
     const char *help, *arguments; /* as in admin.def */
-    bool read_only;                                  /* the command changes nothing */
+    bool read_only;               /* the command changes nothing */
     const char *takes, *gives, *rows;
 };
 
@@ -90,7 +90,8 @@ const char *answer_page_key(const char *command);
 const char *answer_list(const char *name);
 
 size_t answer_login_count(const struct answer_login *logins);
-/* Writes the list as the console's page reads it, such as "po:3:login co:4:set", and returns out. */
+/* Writes the list as the console's page reads it, such as "po:3:login co:4:set", and returns out.
+ */
 #define ANSWER_LOGINS_TEXT 128u
 const char *answer_logins_text(const struct answer_login *logins, char out[ANSWER_LOGINS_TEXT]);
 

@@ -77,9 +77,9 @@ static json_t *of_data(const struct answer_name *name, struct bytes b)
         return of_verdicts(b);
     }
     if (name->type == ANSWER_TEXT || name->type == ANSWER_SECRET) {
-return json_stringn((const char *)b.data, b.size);
-}
-return of_hex(b);
+        return json_stringn((const char *)b.data, b.size);
+    }
+    return of_hex(b);
 }
 
 /* -- fields --------------------------------------------------------------------------------- */
@@ -185,7 +185,8 @@ static void add_argument(json_t *object,
 {
     struct answer_name name = { .type = ANSWER_TEXT };
     const struct bytes data = bytes_of(a->data.data, a->data.len);
-    if (!answer_takes(v, a->name, &name) || name.type == ANSWER_TEXT || name.type == ANSWER_SECRET || name.type == ANSWER_HEX) {
+    if (!answer_takes(v, a->name, &name) || name.type == ANSWER_TEXT ||
+        name.type == ANSWER_SECRET || name.type == ANSWER_HEX) {
         put(object, a->name, a->has_data ? of_hex(data) : json_string(a->text));
     } else if (name.type == ANSWER_KEYRINGS) {
         add_to_list(object, a->name, json_pack("{s:s, s:o}", "label", a->text, "id", of_hex(data)));

@@ -49,7 +49,7 @@ static json_t *of_type(enum answer_type type)
         case ANSWER_VERDICTS: return of_list(of_reference("Verdict"));
         case ANSWER_KEYRINGS: return of_list(of_reference("NewKeyring"));
         case ANSWER_TEXT:
-case ANSWER_SECRET:
+        case ANSWER_SECRET:
         case ANSWER_STEPS:
         default: return of_text(NULL);
     }

@@ -38,6 +38,7 @@ static unsigned find(const struct row *rows, size_t count, const char *text)
     }                                                                                              \
     enum state_##name state_##name##_of(const char *text)                                          \
     {                                                                                              \
-        return (enum state_##name)find(name##_rows, sizeof name##_rows / sizeof(struct row), text); \
+        return (enum state_##name)find(name##_rows, sizeof name##_rows / sizeof(struct row),       \
+                                       text);                                                      \
     }
 #include "proto/table/state.def"

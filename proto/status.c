@@ -197,8 +197,7 @@ unsigned status_problems(void *arg, const Ringkeep__AdminReply *reply, status_pr
         if (problem != NULL && !reported) {
             (void)snprintf(line, sizeof(line), "%.64s %s", status_row_text(row, "name"), problem);
             count += report(arg, found, line, "",
-                            status_row_is(row, "alive", "yes") &&
-                                is_inconsistent(member_of(row)));
+                            status_row_is(row, "alive", "yes") && is_inconsistent(member_of(row)));
         }
         const char *restarting = status_row_text(row, "restarting");
         if (is_bad(restarting, "no") && !status_is_self(reply, row)) {
@@ -237,10 +236,9 @@ static struct quorum count_members(const Ringkeep__AdminReply *reply)
     for (size_t i = 0; i < reply->n_rows; i++) {
         const Ringkeep__AdminRow *row = reply->rows[i];
         const struct member m = member_of(row);
-const bool voter = m.votes != STATE_VOTES_NO;
+        const bool voter = m.votes != STATE_VOTES_NO;
         const bool works = status_row_is(row, "alive", "yes") &&
-                           m.votes != STATE_VOTES_QUARANTINE &&
-                           m.disk != STATE_DISK_FULL;
+                           m.votes != STATE_VOTES_QUARANTINE && m.disk != STATE_DISK_FULL;
         q.serving += status_serves(reply, row) ? 1 : 0;
         q.voters += voter ? 1 : 0;
         if (is_unsealed(row)) {
@@ -297,17 +295,20 @@ enum state_health status_verdict(const Ringkeep__AdminReply *reply, char out[STA
     const bool healthy = status_problems(NULL, reply, NULL) == 0;
     /* Report only this member if it has no member list, or was removed and has a stale one. */
     if (problem != NULL && (reply->n_rows == 0 || state == STATE_MEMBER_REMOVED)) {
-        const bool is_new = state == STATE_MEMBER_UNINITIALISED || state == STATE_MEMBER_INITIALISED;
+        const bool is_new =
+            state == STATE_MEMBER_UNINITIALISED || state == STATE_MEMBER_INITIALISED;
         const enum state_health level = is_new ? STATE_HEALTH_NOT_SET_UP : STATE_HEALTH_UNAVAILABLE;
-        (void)snprintf(out, STATUS_LINE, "%.64s: %s, %s", status_text(reply, "name"), state_health_text(level), problem);
+        (void)snprintf(out, STATUS_LINE, "%.64s: %s, %s", status_text(reply, "name"),
+                       state_health_text(level), problem);
         return level;
     }
     const struct quorum q = count_members(reply);
     const bool writable = describe_writes(&q, healthy, writes, sizeof(writes));
     const enum state_health level = health_of(&q, healthy, writable);
     const bool with_writes = q.serving > 0 || !writable;
-    (void)snprintf(out, STATUS_LINE, "%.64s: %s, %u of %zu member%s serve%s%s%s", name, state_health_text(level),
-                   q.serving, reply->n_rows, reply->n_rows == 1 ? "" : "s",
-                   q.serving == 1 ? "s" : "", with_writes ? "; " : "", with_writes ? writes : "");
+    (void)snprintf(out, STATUS_LINE, "%.64s: %s, %u of %zu member%s serve%s%s%s", name,
+                   state_health_text(level), q.serving, reply->n_rows,
+                   reply->n_rows == 1 ? "" : "s", q.serving == 1 ? "s" : "",
+                   with_writes ? "; " : "", with_writes ? writes : "");
     return level;
 }

@@ -55,7 +55,8 @@ static void put_client(struct admin_request *r,
 {
     admin_text(r, "name", row->name);
     admin_hex(r, "client", key);
-    admin_text(r, "state", state_client_text(row->revoked ? STATE_CLIENT_REVOKED : STATE_CLIENT_REGISTERED));
+    admin_text(r, "state",
+               state_client_text(row->revoked ? STATE_CLIENT_REVOKED : STATE_CLIENT_REGISTERED));
     put_affinity(r, view, row);
 }
 

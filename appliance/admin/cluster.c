@@ -313,7 +313,8 @@ static void authorized(struct admin_request *r)
 {
     const struct cluster_core *core = core_port_cluster(r->a->port);
     const bool is_authorized = core->authorized(core->impl);
-    admin_text(r, "state", state_member_text(is_authorized ? STATE_MEMBER_AUTHORIZED : STATE_MEMBER_SEALED));
+    admin_text(r, "state",
+               state_member_text(is_authorized ? STATE_MEMBER_AUTHORIZED : STATE_MEMBER_SEALED));
     admin_put_fingerprint(r);
     if (is_authorized && r->a->periodic != NULL) {
         periodic_run(r->a->periodic);
@@ -339,7 +340,8 @@ void admin_peer_unseal(struct admin_request *r)
 {
     const struct cluster_core *core = core_port_cluster(r->a->port);
     const bool is_authorized = core->authorized(core->impl);
-    admin_text(r, "state", state_member_text(is_authorized ? STATE_MEMBER_AUTHORIZED : STATE_MEMBER_SEALED));
+    admin_text(r, "state",
+               state_member_text(is_authorized ? STATE_MEMBER_AUTHORIZED : STATE_MEMBER_SEALED));
     if (!is_authorized) {
         cluster_peer_unseal(r->a->cluster);
         admin_text(

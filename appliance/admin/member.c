@@ -193,7 +193,9 @@ static void put_joined(struct admin_request *r)
     admin_hex(r, "cluster_id", bytes_of(id, sizeof id));
     cluster_member_id(c, id);
     admin_hex(r, "member_id", bytes_of(id, sizeof id));
-    admin_text(r, "state", state_member_text(core->authorized(core->impl) ? STATE_MEMBER_AUTHORIZED : STATE_MEMBER_SEALED));
+    admin_text(r, "state",
+               state_member_text(core->authorized(core->impl) ? STATE_MEMBER_AUTHORIZED
+                                                              : STATE_MEMBER_SEALED));
     if (!cluster_has_state(c)) {
         struct cluster_transfer t;
         cluster_transfer_status(c, &t);
@@ -342,9 +344,11 @@ void admin_join(struct admin_request *r)
 
 static const char *vote_text(const struct cluster_member *m)
 {
-    static const enum state_raft votes[] = { [REPLICA_VOTER] = STATE_RAFT_VOTER, [REPLICA_STANDBY] = STATE_RAFT_STANDBY, [REPLICA_SPARE] = STATE_RAFT_JOINING };
-const bool stays_out = m->non_voting && m->vote == REPLICA_STANDBY;
-return state_raft_text(stays_out ? STATE_RAFT_NON_VOTING : votes[m->vote]);
+    static const enum state_raft votes[] = { [REPLICA_VOTER] = STATE_RAFT_VOTER,
+                                             [REPLICA_STANDBY] = STATE_RAFT_STANDBY,
+                                             [REPLICA_SPARE] = STATE_RAFT_JOINING };
+    const bool stays_out = m->non_voting && m->vote == REPLICA_STANDBY;
+    return state_raft_text(stays_out ? STATE_RAFT_NON_VOTING : votes[m->vote]);
 }
 
 /* The cluster's copy of the members can lag behind the read barrier, so this checks it against the

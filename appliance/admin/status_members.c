@@ -19,9 +19,9 @@
 
 static enum state_raft raft_role(const struct cluster_member *m)
 {
-    static const enum state_raft votes[] = {
-        [REPLICA_VOTER] = STATE_RAFT_FOLLOWER, [REPLICA_STANDBY] = STATE_RAFT_STANDBY, [REPLICA_SPARE] = STATE_RAFT_JOINING
-    };
+    static const enum state_raft votes[] = { [REPLICA_VOTER] = STATE_RAFT_FOLLOWER,
+                                             [REPLICA_STANDBY] = STATE_RAFT_STANDBY,
+                                             [REPLICA_SPARE] = STATE_RAFT_JOINING };
     if (m->non_voting && m->vote == REPLICA_STANDBY) {
         return STATE_RAFT_NON_VOTING;
     }
@@ -32,10 +32,10 @@ static enum state_raft raft_role(const struct cluster_member *m)
 static enum state_member member_state(const struct cluster_member *m, bool authorized)
 {
     if (!m->self && !m->alive) {
-return STATE_MEMBER_UNREACHED;
-}
-if (m->damaged) {
-return STATE_MEMBER_DAMAGED;
+        return STATE_MEMBER_UNREACHED;
+    }
+    if (m->damaged) {
+        return STATE_MEMBER_DAMAGED;
     }
     return authorized || m->service == SERVICE_SMK ? STATE_MEMBER_AUTHORIZED : STATE_MEMBER_SEALED;
 }
@@ -74,14 +74,15 @@ static const char *policies_text(const struct admin_request *r, const struct clu
 static const char *votes_text(const struct cluster_member *m, char *out, size_t size)
 {
     if (m->vote != REPLICA_VOTER) {
-return state_votes_text(STATE_VOTES_NO);
+        return state_votes_text(STATE_VOTES_NO);
     }
     if (m->rollback == REPLICA_ROLLBACK_BEHIND) {
         (void)snprintf(out, size, "%s until entry %llu", state_votes_text(STATE_VOTES_QUARANTINE),
                        (unsigned long long)m->rollback_until);
         return out;
     }
-    return state_votes_text(m->rollback == REPLICA_ROLLBACK_CAUGHT_UP ? STATE_VOTES_SOON : STATE_VOTES_YES);
+    return state_votes_text(m->rollback == REPLICA_ROLLBACK_CAUGHT_UP ? STATE_VOTES_SOON
+                                                                      : STATE_VOTES_YES);
 }
 
 /* The member's copy of the replicated state, which is replaced if it differs from a majority's
@@ -173,8 +174,7 @@ static void put_member(struct admin_request *r,
     admin_text(r, "post_quantum", algorithms_text(m, algorithms, sizeof algorithms));
     admin_text(r, "links", links_text(m, all, count, links));
     admin_text(r, "restarting", launcher_restarting_text(m->restarting, restarting));
-    admin_text(r, "audit_blocks",
-               state_blocks_text(blocks_state(m)));
+    admin_text(r, "audit_blocks", state_blocks_text(blocks_state(m)));
     admin_text(r, "service", m->self || m->alive ? service_fault_text(m->service) : "unknown");
 }
 

@@ -86,7 +86,8 @@ void admin_tamper_show(struct admin_request *r)
 
 static void on_cleared(struct admin_request *r, const struct core_reply *core)
 {
-    admin_text(r, "tamper", state_tamper_text(core->number != 0 ? STATE_TAMPER_CLEARED : STATE_TAMPER_NONE));
+    admin_text(r, "tamper",
+               state_tamper_text(core->number != 0 ? STATE_TAMPER_CLEARED : STATE_TAMPER_NONE));
     if (core->number != 0 && cluster_is_member(r->a->cluster)) {
         admin_text(r, "next",
                    "unless a peer unseals this member within a few seconds, run: ringkeep cluster "

@@ -191,12 +191,12 @@ void admin_backup_progress(struct admin_request *r)
         return;
     }
     enum state_job state = j.error == ERR_OK ? STATE_JOB_DONE : STATE_JOB_FAILED;
-if (j.busy) {
-state = STATE_JOB_RUNNING;
-} else if (j.what[0] == '\0') {
-state = STATE_JOB_NONE;
-}
-admin_text(r, "state", state_job_text(state));
+    if (j.busy) {
+        state = STATE_JOB_RUNNING;
+    } else if (j.what[0] == '\0') {
+        state = STATE_JOB_NONE;
+    }
+    admin_text(r, "state", state_job_text(state));
     admin_text(r, "job", j.what);
     admin_text(r, "job_id", j.id);
     admin_number(r, "done", j.done);

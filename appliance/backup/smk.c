@@ -176,7 +176,8 @@ struct restoring {
 static void restored(struct admin_request *r)
 {
     const bool unsealed = appliance_state(r->a) == CORE_AUTHORIZED;
-admin_text(r, "state", state_member_text(unsealed ? STATE_MEMBER_AUTHORIZED : STATE_MEMBER_SEALED));
+    admin_text(r, "state",
+               state_member_text(unsealed ? STATE_MEMBER_AUTHORIZED : STATE_MEMBER_SEALED));
     admin_text(r, "next",
                "applications must log in again; run ringkeep client trust on a client "
                "if it has not logged in since the backup was created. Join the other members again "

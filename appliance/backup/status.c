@@ -146,8 +146,11 @@ static void put_cluster(struct admin_request *r)
         return;
     }
     char text[DATE_TEXT], none[128];
-(void)snprintf(none, sizeof none, "%s: if all members are lost, so are all keys (ringkeep backup key)", state_recovery_key_text(STATE_RECOVERY_KEY_NONE));
-admin_text(r, "recovery_key", row->has_recovery ? state_recovery_key_text(STATE_RECOVERY_KEY_EXISTS) : none);
+    (void)snprintf(none, sizeof none,
+                   "%s: if all members are lost, so are all keys (ringkeep backup key)",
+                   state_recovery_key_text(STATE_RECOVERY_KEY_NONE));
+    admin_text(r, "recovery_key",
+               row->has_recovery ? state_recovery_key_text(STATE_RECOVERY_KEY_EXISTS) : none);
     admin_text(r, "smk_backup", smk_backup_text(r->a->backups, row, text));
     if (backups_restore_interrupted(r->a)) {
         admin_text(
@@ -159,7 +162,8 @@ admin_text(r, "recovery_key", row->has_recovery ? state_recovery_key_text(STATE_
 
 static const char *drill_text(const struct backups_known *known, char out[DRILL_TEXT])
 {
-    const char *result = state_drill_text(known->drill_succeeded ? STATE_DRILL_SUCCEEDED : STATE_DRILL_FAILED);
+    const char *result =
+        state_drill_text(known->drill_succeeded ? STATE_DRILL_SUCCEEDED : STATE_DRILL_FAILED);
     if (known->drill_objects == 0) {
         return result; /* the drill opened no keyring */
     }
@@ -175,8 +179,10 @@ static void put_schedule(struct admin_request *r)
     const char *failure = backups_schedule_failure(r->a->backups);
     const uint64_t every_h = backups_every_h(r->a, r->a->backups);
     if (every_h != 0) {
-        (void)snprintf(text, sizeof text, "%s: %s", state_schedule_text(STATE_SCHEDULE_FAILING), failure != NULL ? failure : "");
-        admin_text(r, "backup_schedule", failure != NULL ? text : state_schedule_text(STATE_SCHEDULE_ON));
+        (void)snprintf(text, sizeof text, "%s: %s", state_schedule_text(STATE_SCHEDULE_FAILING),
+                       failure != NULL ? failure : "");
+        admin_text(r, "backup_schedule",
+                   failure != NULL ? text : state_schedule_text(STATE_SCHEDULE_ON));
         admin_number(r, "backup_every_hours", every_h);
         admin_number(r, "backup_keep", backups_kept(r->a, r->a->backups));
     }

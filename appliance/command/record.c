@@ -85,7 +85,8 @@ static void describe_arguments(const struct admin_request *r, struct command_rec
     for (unsigned pass = 0; pass < 2; pass++) {
         for (size_t i = 0; i < m->n_arguments; i++) {
             const Ringkeep__AdminArgument *a = m->arguments[i];
-            if (is_object(a->name) != (pass == 0) || !answer_takes(&command, a->name, &declared) || declared.type == ANSWER_SECRET) {
+            if (is_object(a->name) != (pass == 0) || !answer_takes(&command, a->name, &declared) ||
+                declared.type == ANSWER_SECRET) {
                 continue;
             }
             if (a->text != NULL) {

@@ -15,7 +15,7 @@ struct admin_row {
     enum core_state state;
     unsigned may; /* built-in roles that may run it (appliance/command/access.h) */
     const struct answer_login *logins;
-const char *help;
+    const char *help;
     bool read_only; /* it changes nothing */
     bool destroys;  /* it has a dry run */
 };

@@ -71,8 +71,8 @@ static void on_status(struct console_task *t, json_t *result)
     json_t *members = json_object_get(result, "rows");
     (void)status_problems(&p, t->reply, add_problem);
     annotate(members, t->reply);
-    t->held = json_pack("{ss ss so sO sO}", "level", state_health_text(level), "verdict", verdict, "problems", p.list,
-                        "members", members, "status", result);
+    t->held = json_pack("{ss ss so sO sO}", "level", state_health_text(level), "verdict", verdict,
+                        "problems", p.list, "members", members, "status", result);
     (void)json_object_del(result, "rows");
     put_steps(t->held, t->reply);
     if (!console_may(t, "cluster load")) { /* a refusal would be audited at every refresh */

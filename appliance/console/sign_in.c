@@ -7,6 +7,7 @@
 #include "appliance/console/internal.h"
 #include "appliance/state/accounts.h"
 #include "keyring/store/query.h"
+#include "proto/key/key_type.h"
 
 #include <command.pb-c.h>
 
@@ -77,6 +78,22 @@ bool console_identify(const struct console *c,
            (certificate_of(c, r, key) && memcmp(key, out->who.key, sizeof key) == 0);
 }
 
+/* The key types that the page offers. */
+static json_t *key_menu(void)
+{
+    json_t *menu = json_array();
+    size_t count = 0;
+    const struct key_type_row *types = key_type_rows(&count);
+    for (const struct key_type_row *t = types; t < types + count; t++) {
+        if (t->title != NULL) {
+            (void)json_array_append_new(menu,
+                                        json_pack("{ss ss sb}", "type", t->plain_name, "title",
+                                                  t->title, "signs", key_type_is_pair(t)));
+        }
+    }
+    return menu;
+}
+
 /* Returns the session and its permitted commands as JSON, or NULL if the account is unreadable. */
 static json_t *describe(const struct appliance *a, const struct console_session *s)
 {
@@ -94,18 +111,19 @@ static json_t *describe(const struct appliance *a, const struct console_session 
     for (size_t i = 0; i < count && answer_command(i, &v); i++) {
         if (root || access_role_may(view, account->role, &row[i])) {
             char logins[ANSWER_LOGINS_TEXT];
-(void)json_array_append_new(may, json_string(v.command));
+            (void)json_array_append_new(may, json_string(v.command));
             console_put(commands, v.command,
-                        json_pack("{ss ss sb sb}", "logins", answer_logins_text(v.logins, logins), "arguments", v.arguments,
-                                  "reads", v.read_only, "destroys", row[i].destroys));
+                        json_pack("{ss ss sb sb}", "logins", answer_logins_text(v.logins, logins),
+                                  "arguments", v.arguments, "reads", v.read_only, "destroys",
+                                  row[i].destroys));
         }
     }
     const uint64_t expires_s = s->started_s + a->settings->console.session_s;
-    return json_pack("{sb ss ss ss ss ss sI sI so so}", "signed_in", true, "session", s->id,
+    return json_pack("{sb ss ss ss ss ss sI sI so so so}", "signed_in", true, "session", s->id,
                      "account", s->who.account, "role", root ? "all" : account->role, "member",
                      a->settings->name, "method", console_method_name(s->method), "expires",
                      (json_int_t)expires_s, "idle_s", (json_int_t)a->settings->console.idle_s,
-                     "may", may, "commands", commands);
+                     "may", may, "commands", commands, "key_types", key_menu());
 }
 
 void console_session(struct console_task *t)

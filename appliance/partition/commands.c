@@ -99,7 +99,8 @@ static void put_partition(struct admin_request *r, const Ringkeep__KeyringRow *r
     admin_number(r, "used_bytes", row->used);
     admin_number(r, "size_bytes", row->quota);
     admin_number(r, "rate", row->rate);
-    admin_text(r, "state", state_keyring_text(row->active ? STATE_KEYRING_ACTIVE : STATE_KEYRING_UNUSED));
+    admin_text(r, "state",
+               state_keyring_text(row->active ? STATE_KEYRING_ACTIVE : STATE_KEYRING_UNUSED));
 }
 
 static enum err put_row(void *arg, struct bytes key, const Ringkeep__KeyringRow *row)

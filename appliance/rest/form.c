@@ -188,7 +188,7 @@ static enum err add_value(struct form *f,
         case ANSWER_TIME:
         case ANSWER_EITHER: return add_number(f, name, value);
         case ANSWER_TEXT:
-case ANSWER_SECRET:
+        case ANSWER_SECRET:
         case ANSWER_STEPS:
         case ANSWER_VALUES:
         case ANSWER_VERDICTS:

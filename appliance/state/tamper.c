@@ -33,7 +33,8 @@ void tamper_state_read(const struct appliance *a,
                        struct tamper_state *out)
 {
     const struct core_status *core = core_port_status(a->port);
-    *out = (struct tamper_state){ .name = state_tamper_text(STATE_TAMPER_NONE), .mark_s = view != NULL ? own_mark(a, view) : 0 };
+    *out = (struct tamper_state){ .name = state_tamper_text(STATE_TAMPER_NONE),
+                                  .mark_s = view != NULL ? own_mark(a, view) : 0 };
     const bool held = control_load(CONTROL_HOLD, &out->event) == ERR_OK;
     if (held && out->event.op == CONTROL_DECOMMISSION) {
         out->name = state_tamper_text(STATE_TAMPER_DECOMMISSIONED);

@@ -15,8 +15,8 @@ struct sealed {
     struct answer_login login[ANSWER_LOGINS_MAX];
     size_t count;
     struct cli_password password[ANSWER_LOGINS_MAX];
-    struct cli_password fresh;   /* the new password; at most one per command */
-    uint8_t ts[ENVELOPE_TS];     /* shared by all envelopes; ties new passwords to the login */
+    struct cli_password fresh; /* the new password; at most one per command */
+    uint8_t ts[ENVELOPE_TS];   /* shared by all envelopes; ties new passwords to the login */
     bool delegation[ANSWER_LOGINS_MAX]; /* a delegation token instead of a password */
     uint8_t challenge[ANSWER_LOGINS_MAX][ID_SIZE];
     uint8_t envelope[ANSWER_LOGINS_MAX][LIMIT_PIN_ENVELOPE];

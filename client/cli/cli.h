@@ -20,7 +20,7 @@ struct cli;
 typedef enum err (*cli_command_cb)(struct cli *s);
 
 struct cli_command {
-    const char *name;      /* words separated by spaces */
+    const char *name; /* words separated by spaces */
     const struct answer_login *logins;
     const char *help;      /* empty if the command is hidden from users */
     const char *arguments; /* for example "<keyring> [label]" */

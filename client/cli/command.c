@@ -9,7 +9,8 @@
 /* Not const: prepare() completes both tables on first use. */
 static struct cli_command local_commands[] = {
 #define LOCAL(name, handler, logins, help, arguments, example, does, options)                      \
-    { (name), ANSWER_LOGINS(logins), (help), (arguments), (example), (options), ANSWER_##does, handler },
+    { (name),    ANSWER_LOGINS(logins), (help), (arguments), (example),                            \
+      (options), ANSWER_##does,         handler },
 #define WRAP(name_, handler, options_) { .name = (name_), .options = (options_), .run = handler },
 #include "client/cli/local.def"
 #undef LOCAL

@@ -157,7 +157,7 @@ static void add_passwords(struct listing *l)
     const struct answer_login *login = l->command->logins;
     char name[HELP_USAGE], help[128];
     size_t count = answer_login_count(login);
-const char *fresh = NULL;
+    const char *fresh = NULL;
     add(l, "pin-file", NULL);
     /* Key holders stand in for the passwords of these commands; help.def has their options. */
     if (count == 1 && login->role == ROLE_KRCO && login->change) {

@@ -32,7 +32,7 @@ static void put_parameters(struct cli *s, const struct answer_command *v)
     }
     (void)fputc('|', s->out);
     for (const struct answer_login *l = v->logins; l->purpose != NULL; l++) {
-(void)fprintf(s->out, "%s%s", l == v->logins ? "" : ", ", l->purpose);
+        (void)fprintf(s->out, "%s%s", l == v->logins ? "" : ", ", l->purpose);
     }
 }
 

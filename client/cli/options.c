@@ -74,7 +74,7 @@ static void add_purposes(struct table *t)
     add_purpose(t, "source");
     for (size_t n = 0; command_at(n) != NULL; n++) {
         for (const struct answer_login *l = command_at(n)->logins; l->purpose != NULL; l++) {
-add_purpose(t, l->purpose);
+            add_purpose(t, l->purpose);
         }
     }
 }

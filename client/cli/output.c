@@ -270,9 +270,9 @@ static void arrange(char (*text)[CELL], const char **cells, size_t columns, size
 {
     for (size_t i = columns; i < rows * columns; i++) {
         const bool vote = strcmp(text[i % columns], "vote") == 0;
-        cells[i] = text[i][0] == '\0'                       ? "-"
+        cells[i] = text[i][0] == '\0'                                        ? "-"
                    : vote && state_raft_of(text[i]) == STATE_RAFT_NON_VOTING ? "non-voting"
-                                                            : cells[i];
+                                                                             : cells[i];
     }
     for (size_t i = 0; i < sizeof(sorted_by) / sizeof(sorted_by[0]); i++) {
         if (strcmp(text[0], sorted_by[i]) == 0) {

@@ -7,6 +7,7 @@
 #include "client/named/import.h"
 #include "proto/key/change_times.h"
 #include "proto/key/curve.h"
+#include "proto/key/key_type.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/pqc.h"
@@ -16,41 +17,6 @@
 #define HMAC_SIZE_MAX 512u
 #define SEED_SIZE 32u
 #define ED25519_BASE_SIZE 64u /* Vault derives from the seed and the public key */
-
-static const struct type {
-    const char *name;
-    uint64_t key_type;
-    unsigned size; /* bytes of a secret, bits of RSA, or the number of a curve or parameter set */
-    bool encrypts, signs; /* every signing type is a key pair */
-} types[] = {
-    { "aes256-gcm96", CKK_AES, 32, true, false },
-    { "aes192-gcm96", CKK_AES, 24, true, false },
-    { "aes128-gcm96", CKK_AES, 16, true, false },
-    { "chacha20-poly1305", CKK_CHACHA20, 32, true, false },
-    { "hmac", CKK_GENERIC_SECRET, HMAC_SIZE, false, false },
-    { "ed25519", CKK_EC_EDWARDS, 0x0807, false, true },
-    { "ecdsa-p256", CKK_EC, 23, false, true },
-    { "ecdsa-p384", CKK_EC, 24, false, true },
-    { "ecdsa-p521", CKK_EC, 25, false, true },
-    { "ecdsa-secp256k1", CKK_EC, 22, false, true },
-    { "rsa-2048", CKK_RSA, 2048, true, true },
-    { "rsa-3072", CKK_RSA, 3072, true, true },
-    { "rsa-4096", CKK_RSA, 4096, true, true },
-    { "mldsa-44", CKK_ML_DSA, 1, false, true },
-    { "mldsa-65", CKK_ML_DSA, 2, false, true },
-    { "mldsa-87", CKK_ML_DSA, 3, false, true },
-};
-#define TYPES (sizeof types / sizeof types[0])
-
-static const struct type *type_named(const char *name)
-{
-    for (size_t i = 0; i < TYPES; i++) {
-        if (name == NULL || strcmp(name, types[i].name) == 0) {
-            return &types[i];
-        }
-    }
-    return NULL;
-}
 
 static bool is_set(struct bytes list, uint32_t attribute)
 {
@@ -67,33 +33,35 @@ static uint64_t family_of(struct bytes list)
 
 enum err named_set_type(struct named_key *k, const struct ringkeep_named_params *p)
 {
-    const struct type *t = type_named(p->type);
+    const struct key_type_row *t =
+        key_type_named(p->type != NULL ? p->type : KEY_TYPE_DEFAULT_NAMED);
     if (t == NULL) {
         client_text_set("unknown key type; use aes256-gcm96, chacha20-poly1305, hmac, ed25519, "
                         "ecdsa-p256, rsa-3072, mldsa-65 or another size of these");
         return ERR_USAGE;
     }
+    const bool pair = key_type_is_pair(t), encrypts = key_type_encrypts(t);
     const bool sized = t->key_type == CKK_GENERIC_SECRET && p->key_size != 0;
     if (sized && (p->key_size < HMAC_SIZE || p->key_size > HMAC_SIZE_MAX)) {
         client_text_set("an hmac key must have %u to %u bytes", HMAC_SIZE, HMAC_SIZE_MAX);
         return ERR_USAGE;
     }
     const bool derives_pairs = p->derived && t->key_type == CKK_EC_EDWARDS;
-    if (named_has(&k->shown, KEY_CONVERGENT) && (!p->derived || t->signs || t->size % 16 != 0)) {
+    if (named_has(&k->shown, KEY_CONVERGENT) && (!p->derived || pair || t->size % 16 != 0)) {
         client_text_set(
             "convergent_encryption requires a derived AES-128, AES-256 or ChaCha20 key");
         return ERR_USAGE;
     }
-    if (p->derived && !derives_pairs && (t->signs || !t->encrypts)) {
+    if (p->derived && !derives_pairs && (pair || !encrypts)) {
         client_text_set("only AES, ChaCha20 and Ed25519 keys can be derived");
         return ERR_USAGE;
     }
     (void)snprintf(k->shown.type, sizeof k->shown.type, "%s", t->name);
     k->shown.key_type = t->key_type;
     k->shown.derived = p->derived;
-    k->shown.encrypts = t->encrypts;
-    k->shown.signs = k->pair = t->signs;
-    k->key_size = t->signs ? 0 : sized ? p->key_size : t->size;
+    k->shown.encrypts = encrypts;
+    k->shown.signs = k->pair = pair;
+    k->key_size = pair ? 0 : sized ? p->key_size : t->size;
     if (derives_pairs) {
         k->traits |= KEY_DERIVES_PAIRS;
         k->pair = false;
@@ -116,12 +84,8 @@ void named_describe(struct named_key *k, struct bytes attributes)
                           : generator != NULL ? template_u64_or_zero(attributes, generator->needed)
                                               : 0;
     const bool generic = family == CKK_GENERIC_SECRET, signs = is_set(attributes, CKA_SIGN);
-    const char *name = "other";
-    for (size_t i = 0; i < TYPES; i++) {
-        if (types[i].key_type == family && (generic ? signs : types[i].size == size)) {
-            name = types[i].name;
-        }
-    }
+    const struct key_type_row *t = key_type_find(family, size);
+    const char *name = t != NULL && (signs || !generic) ? t->name : "other";
     (void)snprintf(k->shown.type, sizeof k->shown.type, "%s", name);
     k->pair = template_u64_or_zero(attributes, CKA_CLASS) == CKO_PRIVATE_KEY;
     k->key_size = (uint32_t)template_u64_or_zero(attributes, CKA_VALUE_LEN);
@@ -163,7 +127,7 @@ static enum err unwrapping_template(struct buf *out)
 static enum err first_template(const struct named_key *k, struct buf *out)
 {
     uint8_t params[CURVE_PARAMS_MAX];
-    const struct type *t = type_named(k->shown.type);
+    const struct key_type_row *t = key_type_named(k->shown.type);
     if (t == NULL) {
         return ERR_UNSUPPORTED;
     }

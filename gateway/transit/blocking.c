@@ -4,6 +4,7 @@
 #include "base/crypt/public_key.h"
 #include "client/link/internal.h"
 #include "gateway/transit/batch.h"
+#include "proto/key/key_type.h"
 #include "proto/key/pkcs11_numbers.h"
 
 #define RESULT_MORE 8192u /* upper bound on how much a result exceeds its input */
@@ -49,14 +50,27 @@ bool batch_must_block(const struct batch *b)
     return names_newer_version(b);
 }
 
+/* An encryption that creates its key may ask only for one of Vault's symmetric ciphers. */
+static void check_cipher(struct call *c)
+{
+    const char *ciphers[KEY_TYPES_MAX + 1] = { NULL };
+    size_t count = 0, used = 0;
+    const struct key_type_row *types = key_type_rows(&count);
+    for (const struct key_type_row *t = types; t < types + count; t++) {
+        if (t->vault_number != KEY_TYPE_NOT_IN_VAULT && key_type_encrypts(t) &&
+            !key_type_is_pair(t)) {
+            ciphers[used++] = t->name;
+        }
+    }
+    (void)fields_choice(&c->fields, FIELD_TYPE, ciphers);
+}
+
 static enum err update_key(struct batch *b)
 {
-    static const char *const ciphers[] = { "aes256-gcm96", "aes128-gcm96", "chacha20-poly1305",
-                                           NULL };
     static const struct ringkeep_named_settings unchanged;
     struct call *c = b->call;
     if (b->key == NULL) {
-        (void)fields_choice(&c->fields, FIELD_TYPE, ciphers);
+        check_cipher(c);
         TRY(transit_key_ensure(c, b->items[0].context.size > 0));
     } else if (lacks_hmac(b) && b->use == USE_HMAC) {
         TRY((enum err)ringkeep_named_configure(c->mount->client, c->mount->keyring_id,

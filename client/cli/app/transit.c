@@ -133,10 +133,9 @@ static enum err write_directory(struct cli *s, const json_t *reply)
 static enum err put_options(struct cli *s, json_t *request)
 {
     const struct cli_options *o = &s->options;
-    struct named_key described = { .oldest = 0 };
     struct ringkeep_named_params params = { 0 };
-    TRY(key_named_type(s, &described, &params));
-    TRY(put_text(s, request, "type", o->type != NULL ? described.shown.type : NULL));
+    TRY(key_named_type(s, &params));
+    TRY(put_text(s, request, "type", params.type));
     TRY(json_object_set_new(request, "key_size", json_integer(params.key_size)) == 0 ? ERR_OK
                                                                                      : ERR_NOMEM);
     TRY(put_text(s, request, "keyring", o->keyring));

@@ -141,10 +141,10 @@ static enum err poll_member(struct cli *s, struct unsealer *u)
     output_clean(line);
     (void)fprintf(s->err, "ringkeep: member state: %s\n", line);
     if (state_member_of(state) == STATE_MEMBER_AUTHORIZED) {
-return prepare(s, u);
-}
-if (state_member_of(state) != STATE_MEMBER_SEALED) {
-return ERR_OK;
+        return prepare(s, u);
+    }
+    if (state_member_of(state) != STATE_MEMBER_SEALED) {
+        return ERR_OK;
     }
     TRY(check_tamper(s));
     u->sealed_ms = since_ms != 0 ? since_ms : now_ms;

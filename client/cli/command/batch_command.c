@@ -255,7 +255,7 @@ static enum err prepare(struct batch *b)
 {
     struct cli *s = b->s;
     const struct answer_login *login = command_admin("keyring batch")->logins;
-struct policy_changes changes;
+    struct policy_changes changes;
     TRY(take_count(b));
     b->co = login[0];
     b->set = login[1];

@@ -51,7 +51,7 @@ static const char *state_text(const Ringkeep__AdminReply *reply, const Ringkeep_
         return "serving";
     }
     const char *state = status_row_text(row, "state");
-return state_member_of(state) == STATE_MEMBER_AUTHORIZED ? "not serving" : state;
+    return state_member_of(state) == STATE_MEMBER_AUTHORIZED ? "not serving" : state;
 }
 
 static const char *data_text(const Ringkeep__AdminRow *row)
@@ -74,7 +74,8 @@ static void fill_member(const Ringkeep__AdminReply *reply,
     const char *role = status_row_text(row, "role");
     (void)snprintf(out[MEMBER], CELL, "%.*s%s", NAME_SHOWN, status_row_text(row, "name"),
                    status_is_self(reply, row) ? " (this)" : "");
-    (void)snprintf(out[ROLE], CELL, "%s", state_raft_of(role) == STATE_RAFT_NON_VOTING ? "non-voting" : role);
+    (void)snprintf(out[ROLE], CELL, "%s",
+                   state_raft_of(role) == STATE_RAFT_NON_VOTING ? "non-voting" : role);
     (void)snprintf(out[STATE], CELL, "%s", state_text(reply, row));
     format_age(row, out[SEEN]);
     (void)snprintf(out[DATA], CELL, "%s", data_text(row));
@@ -165,7 +166,7 @@ static void show_backups(struct cli *s, const Ringkeep__AdminReply *reply)
 {
     char text[STATUS_LINE];
     const char *last = or_none(status_text(reply, "last_backup"));
-const enum state_recovery_key key = state_recovery_key_of(status_text(reply, "recovery_key"));
+    const enum state_recovery_key key = state_recovery_key_of(status_text(reply, "recovery_key"));
     const char *note = strstr(last, " (");
     if (last[0] == '\0') {
         return;
@@ -178,8 +179,7 @@ const enum state_recovery_key key = state_recovery_key_of(status_text(reply, "re
     format_drill(status_text(reply, "last_drill"), text);
     print_wrapped(s, "Last drill:", 15, text);
     (void)snprintf(text, sizeof(text), "%s; separate SMK backup: %s",
-                   key == STATE_RECOVERY_KEY_NONE ? "none"
-                                                                                    : "created",
+                   key == STATE_RECOVERY_KEY_NONE ? "none" : "created",
                    or_none(status_text(reply, "smk_backup")));
     print_wrapped(s, "Recovery key:", 15, text);
     if (*status_text(reply, "smk") != '\0') {

@@ -18,8 +18,9 @@ static void show_slots(struct cli *s, const struct ringkeep_slot *slots, size_t 
         (void)snprintf(line, sizeof(line), "%s", slot->label);
         output_clean(line);
         if (!s->options.json) {
-            (void)fprintf(s->out, "%4llu  %s  %-32s %s\n", (unsigned long long)slot->slot, hex,
-                          line, state_keyring_text(slot->active ? STATE_KEYRING_ACTIVE : STATE_KEYRING_UNUSED));
+            (void)fprintf(
+                s->out, "%4llu  %s  %-32s %s\n", (unsigned long long)slot->slot, hex, line,
+                state_keyring_text(slot->active ? STATE_KEYRING_ACTIVE : STATE_KEYRING_UNUSED));
             continue;
         }
         json_t *row = json_object();

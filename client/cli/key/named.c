@@ -8,6 +8,7 @@
 #include "client/cli/key/template.h"
 #include "client/cli/key/version.h"
 #include "client/named/key.h"
+#include "proto/key/key_type.h"
 #include "proto/key/pkcs11_numbers.h"
 
 static enum err parse_version(struct cli *s, const char *text, uint32_t *out)
@@ -71,36 +72,33 @@ static enum err find_name(struct cli *s,
     return ERR_OK;
 }
 
-/* Accepts the transit API's type names, and those of plain keys. */
-enum err key_named_type(struct cli *s, struct named_key *k, struct ringkeep_named_params *out)
+enum err key_named_type(struct cli *s, struct ringkeep_named_params *out)
 {
-    BUF_SCOPED own = { 0 };
-    BUF_SCOPED public_part = { 0 };
-    uint64_t mechanism = 0;
+    struct key_shape shape;
     out->type = s->options.type;
-    if (named_set_type(k, out) == ERR_OK) {
+    if (out->type == NULL || key_type_named(out->type) != NULL) {
         return ERR_OK;
     }
-    TRY(key_template_make(s, &mechanism, &own, &public_part));
-    named_describe(k, buf_bytes(public_part.size > 0 ? &public_part : &own));
-    out->type = k->shown.type;
-    out->key_size = k->key_size;
-    return strcmp(out->type, "other") != 0
-               ? ERR_OK
-               : cli_error(s, ERR_USAGE,
-                           "key create does not offer this type with a name; give --label instead, "
-                           "because such keys can be rotated too");
+    TRY(key_template_shape(s, &shape));
+    const struct key_type_row *t = key_type_find(shape.key_type, shape.size);
+    if (t == NULL) {
+        return cli_error(s, ERR_USAGE,
+                         "key create does not offer this type with a name; give --label instead, "
+                         "because such keys can be rotated too");
+    }
+    out->type = t->name;
+    out->key_size = key_type_is_pair(t) ? 0 : shape.size;
+    return ERR_OK;
 }
 
 static enum err create_named(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
-    struct named_key described = { .oldest = 0 };
     struct ringkeep_named_params params = { 0 };
     struct ringkeep_named *key = NULL;
     uint8_t id[ID_SIZE];
     TRY(parse_period(s, &params.rotate_period_s));
-    TRY(key_named_type(s, &described, &params));
+    TRY(key_named_type(s, &params));
     TRY(key_use_keyring(s, &c, id));
     const int error = ringkeep_named_create(c, id, s->argument[1], &params, &key);
     if (error == ERR_EXISTS) {

@@ -6,10 +6,8 @@
 #include "client/cli/cli.h"
 #include "client/named/key.h"
 
-/* Parses --type, or reports ERR_USAGE. k->shown.type gets its name in the transit API, and *out may
- * point into *k. */
-enum err key_named_type(struct cli *s,
-                        struct named_key *k,
-                        struct ringkeep_named_params *out) MUST_USE;
+/* Parses --type in either vocabulary of proto/table/key_type.def, or reports ERR_USAGE. out->type
+ * gets its name in the transit API, or NULL without the option. */
+enum err key_named_type(struct cli *s, struct ringkeep_named_params *out) MUST_USE;
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Builds the templates of new keys. The permitted uses follow from the type: RSA and EC keys sign,
- * RSA keys also decrypt, and AES keys encrypt. */
+/* Builds the templates of new keys. The permitted uses follow from the type
+ * (proto/table/key_type.def). */
 #include "client/cli/key/template.h"
 
 #include <assert.h>
@@ -10,6 +10,7 @@
 #include "client/cli/internal.h"
 #include "client/cli/key/type.h"
 #include "proto/key/curve.h"
+#include "proto/key/key_type.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/pqc.h"
@@ -52,33 +53,6 @@ static enum err put_head(struct cli *s, struct buf *list, uint64_t class, uint64
     return key_template_names(s, list);
 }
 
-/* Default usages by key type, for the private or secret key and for the public key. */
-static const struct {
-    uint64_t type;
-    uint32_t own[2], pub[2];
-} families[] = {
-    { CKK_RSA, { CKA_SIGN, CKA_DECRYPT }, { CKA_VERIFY, CKA_ENCRYPT } },
-    { CKK_EC, { CKA_SIGN }, { CKA_VERIFY } },
-    { CKK_EC_EDWARDS, { CKA_SIGN }, { CKA_VERIFY } },
-    { CKK_EC_MONTGOMERY, { CKA_DERIVE }, { CKA_DERIVE } },
-    { CKK_ML_KEM, { CKA_DECAPSULATE }, { CKA_ENCAPSULATE } },
-    { CKK_ML_DSA, { CKA_SIGN }, { CKA_VERIFY } },
-    { CKK_SLH_DSA, { CKA_SIGN }, { CKA_VERIFY } },
-    { CKK_AES, { CKA_ENCRYPT, CKA_DECRYPT }, { 0 } },
-    { CKK_CHACHA20, { CKA_ENCRYPT, CKA_DECRYPT }, { 0 } },
-    { CKK_GENERIC_SECRET, { CKA_SIGN, CKA_VERIFY }, { 0 } },
-};
-
-static size_t family_of(uint64_t type)
-{
-    size_t i = 0;
-    while (families[i].type != type) {
-        i++;
-        assert(i < sizeof(families) / sizeof(families[0]));
-    }
-    return i;
-}
-
 static enum err put_wrapping(struct cli *s, struct buf *list, uint64_t class, uint64_t type)
 {
     if (strcmp(s->options.usage, "wrap") != 0 || (type != CKK_AES && type != CKK_RSA) ||
@@ -93,13 +67,14 @@ static enum err put_wrapping(struct cli *s, struct buf *list, uint64_t class, ui
 
 enum err key_template_begin(struct cli *s, struct buf *list, uint64_t class, uint64_t type)
 {
-    const size_t family = family_of(type);
-    const uint32_t *uses = class == CKO_PUBLIC_KEY ? families[family].pub : families[family].own;
+    const struct key_family *family = key_family_find(type);
+    assert(family != NULL);
+    const uint32_t *uses = class == CKO_PUBLIC_KEY ? family->pub : family->own;
     TRY(put_head(s, list, class, type));
     if (s->options.usage != NULL) {
         return put_wrapping(s, list, class, type);
     }
-    for (size_t i = 0; i < 2 && uses[i] != 0; i++) {
+    for (size_t i = 0; i < KEY_FAMILY_USES && uses[i] != 0; i++) {
         TRY(template_put_bool(list, uses[i], true));
     }
     return ERR_OK;
@@ -107,77 +82,27 @@ enum err key_template_begin(struct cli *s, struct buf *list, uint64_t class, uin
 
 /* -- new keys ----------------------------------------------------------------------------- */
 
-static enum err make_rsa(
-    struct cli *s, unsigned long bits, uint64_t *mechanism, struct buf *own, struct buf *pub)
+/* Adds the size, curve or parameter set to the public key's template. */
+static enum err put_parameters(struct key_shape shape, struct buf *pub)
 {
     static const uint8_t exponent[] = { 1, 0, 1 };
-    *mechanism = mechanism_generator(CKK_RSA)->number;
-    TRY(key_template_begin(s, own, CKO_PRIVATE_KEY, CKK_RSA));
-    TRY(key_template_begin(s, pub, CKO_PUBLIC_KEY, CKK_RSA));
-    TRY(template_put_u64(pub, CKA_MODULUS_BITS, bits));
-    return template_put(pub, CKA_PUBLIC_EXPONENT, bytes_of(exponent, sizeof(exponent)));
-}
-
-static enum err make_ec(struct cli *s,
-                        const struct curve_row *curve,
-                        uint64_t *mechanism,
-                        struct buf *own,
-                        struct buf *pub)
-{
     uint8_t params[CURVE_PARAMS_MAX];
-    *mechanism = mechanism_generator(curve->key_type)->number;
-    TRY(key_template_begin(s, own, CKO_PRIVATE_KEY, curve->key_type));
-    TRY(key_template_begin(s, pub, CKO_PUBLIC_KEY, curve->key_type));
-    return template_put(pub, CKA_EC_PARAMS, bytes_of(params, curve_params(curve, params)));
-}
-
-static enum err make_pqc(
-    struct cli *s, const struct pqc_row *set, uint64_t *mechanism, struct buf *own, struct buf *pub)
-{
-    *mechanism = mechanism_generator(set->key_type)->number;
-    TRY(key_template_begin(s, own, CKO_PRIVATE_KEY, set->key_type));
-    TRY(key_template_begin(s, pub, CKO_PUBLIC_KEY, set->key_type));
-    return template_put_u64(pub, CKA_PARAMETER_SET, set->number);
-}
-
-/* Parses a secret key type. Returns its size in bytes, or 0 if the text names no such type. */
-static size_t secret_size(const char *text, uint64_t *type)
-{
-    const unsigned long aes = key_type_bits(text, "aes");
-    const bool chacha =
-        strcasecmp(text, "chacha20") == 0 || strcasecmp(text, "chacha20-poly1305") == 0;
-    *type = chacha ? CKK_CHACHA20 : aes > 0 ? CKK_AES : CKK_GENERIC_SECRET;
-    return (chacha ? 256 : aes > 0 ? aes : key_type_bits(text, "hmac")) / 8;
-}
-
-static enum err make_secret(
-    struct cli *s, uint64_t type, size_t size, uint64_t *mechanism, struct buf *own)
-{
-    *mechanism = mechanism_generator(type)->number;
-    TRY(key_template_begin(s, own, CKO_SECRET_KEY, type));
-    return template_put_u64(own, CKA_VALUE_LEN, size);
-}
-
-enum err key_template_make(struct cli *s,
-                           uint64_t *mechanism,
-                           struct buf *own,
-                           struct buf *public_part)
-{
-    const char *type = s->options.type == NULL ? "ec:P-256" : s->options.type;
-    const struct curve_row *curve = key_type_curve(type);
-    const struct pqc_row *set = key_type_pqc(type);
-    const unsigned long rsa = key_type_bits(type, "rsa");
-    uint64_t secret_type = 0;
-    const size_t secret = secret_size(type, &secret_type);
-    if (curve != NULL) {
-        return make_ec(s, curve, mechanism, own, public_part);
+    if (shape.key_type == CKK_RSA) {
+        TRY(template_put_u64(pub, CKA_MODULUS_BITS, shape.size));
+        return template_put(pub, CKA_PUBLIC_EXPONENT, bytes_of(exponent, sizeof(exponent)));
     }
-    if (set != NULL) {
-        return make_pqc(s, set, mechanism, own, public_part);
+    if (pqc_find(shape.key_type, shape.size) != NULL) {
+        return template_put_u64(pub, CKA_PARAMETER_SET, shape.size);
     }
-    if (rsa > 0 || secret > 0) {
-        return rsa > 0 ? make_rsa(s, rsa, mechanism, own, public_part)
-                       : make_secret(s, secret_type, secret, mechanism, own);
+    return template_put(pub, CKA_EC_PARAMS,
+                        bytes_of(params, curve_params(curve_find(shape.size), params)));
+}
+
+enum err key_template_shape(struct cli *s, struct key_shape *out)
+{
+    const char *type = s->options.type == NULL ? KEY_TYPE_DEFAULT_PLAIN : s->options.type;
+    if (key_type_parse(type, out)) {
+        return ERR_OK;
     }
     if (strncasecmp(type, "ec", 2) == 0) {
         return cli_error(
@@ -194,11 +119,31 @@ enum err key_template_make(struct cli *s,
                      type);
 }
 
+enum err key_template_make(struct cli *s,
+                           uint64_t *mechanism,
+                           struct buf *own,
+                           struct buf *public_part)
+{
+    struct key_shape shape;
+    TRY(key_template_shape(s, &shape));
+    *mechanism = mechanism_generator(shape.key_type)->number;
+    if (key_family_find(shape.key_type)->pub[0] == 0) {
+        TRY(key_template_begin(s, own, CKO_SECRET_KEY, shape.key_type));
+        return template_put_u64(own, CKA_VALUE_LEN, shape.size);
+    }
+    TRY(key_template_begin(s, own, CKO_PRIVATE_KEY, shape.key_type));
+    TRY(key_template_begin(s, public_part, CKO_PUBLIC_KEY, shape.key_type));
+    return put_parameters(shape, public_part);
+}
+
 enum err key_template_secret(struct cli *s, uint64_t *type, size_t *size)
 {
     const char *text = s->options.type;
-    *size = secret_size(text, type);
-    return *size > 0
+    struct key_shape shape;
+    const bool valid = key_type_parse_secret(text, &shape);
+    *type = shape.key_type;
+    *size = shape.size;
+    return valid
                ? ERR_OK
                : cli_error(
                      s, ERR_USAGE,

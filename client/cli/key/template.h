@@ -4,7 +4,10 @@
 #define RINGKEEP_CLIENT_CLI_KEY_TEMPLATE_H
 
 #include "client/cli/cli.h"
+#include "client/cli/key/type.h"
 
+/* Parses --type, or reports ERR_USAGE. */
+enum err key_template_shape(struct cli *s, struct key_shape *out) MUST_USE;
 /* Builds the generation templates; public_part stays empty for a secret key. Reports ERR_USAGE. */
 enum err key_template_make(struct cli *s,
                            uint64_t *mechanism,

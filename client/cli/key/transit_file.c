@@ -17,6 +17,10 @@
 #include "base/parse.h"
 #include "base/text.h"
 #include "client/base/limits.h"
+#include "proto/key/curve.h"
+#include "proto/key/key_type.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/pqc.h"
 
 #define MATERIAL_MAX 16384u
 #define SECRET_SIZE 32u /* of an HMAC secret or a seed, and the least of an hmac key */
@@ -26,30 +30,20 @@
 #define LONG_DIGITS 19u
 #define NS_PER_S 1000000000u
 #define CONVERGENT_SCHEME 3
+#define ED25519_SIZE 64u /* Vault stores the seed and the public key */
 
-enum family { SYMMETRIC, HMAC, ED25519, EC, RSA, ML_DSA };
-static const struct type {
-    const char *name;
-    unsigned number; /* in OpenBao's backups; Vault's differ from 10 on */
-    enum family family;
-    size_t size; /* bytes of the key, a coordinate or the modulus */
-} types[] = {
-    { "aes256-gcm96", 0, SYMMETRIC, 32 },
-    { "ecdsa-p256", 1, EC, 32 },
-    { "ed25519", 2, ED25519, 64 },
-    { "rsa-2048", 3, RSA, 256 },
-    { "rsa-4096", 4, RSA, 512 },
-    { "chacha20-poly1305", 5, SYMMETRIC, 32 },
-    { "ecdsa-p384", 6, EC, 48 },
-    { "ecdsa-p521", 7, EC, 66 },
-    { "aes128-gcm96", 8, SYMMETRIC, 16 },
-    { "rsa-3072", 9, RSA, 384 },
-    { "hmac", 10, HMAC, 0 },
-    { "mldsa-44", 12, ML_DSA, 32 },
-    { "mldsa-65", 13, ML_DSA, 32 },
-    { "mldsa-87", 14, ML_DSA, 32 },
-};
-#define TYPES (sizeof types / sizeof types[0])
+/* The bytes of a key, a seed, a coordinate or the modulus, or 0 if they vary. */
+static size_t material_size(const struct key_type_row *t)
+{
+    switch (t->key_type) {
+        case CKK_GENERIC_SECRET: return 0;
+        case CKK_RSA: return t->size / 8;
+        case CKK_EC: return curve_find(t->size)->private_size;
+        case CKK_EC_EDWARDS: return ED25519_SIZE;
+        case CKK_ML_DSA: return pqc_find(t->key_type, t->size)->private_size;
+        default: return t->size;
+    }
+}
 
 void transit_file_drop(struct transit_file *f)
 {
@@ -277,23 +271,21 @@ static enum err no_password(void *arg, uint8_t *out, size_t capacity, size_t *si
 
 /* Reads a key in base64, or for a key pair also in PEM or as base64 of DER. */
 static bool take_text(struct transit_file *f,
-                      const struct type *t,
+                      const struct key_type_row *t,
                       const json_t *value,
                       struct buf *out)
 {
     KEYFILE_SCOPED file = { .count = 0 };
-    char name[sizeof "ML-DSA-44"];
-    const bool decoded = take_base64(value, out), raw = decoded && out->size == t->size;
-    if (t->family == HMAC) {
+    const bool decoded = take_base64(value, out), raw = decoded && out->size == material_size(t);
+    if (t->key_type == CKK_GENERIC_SECRET) {
         return decoded && out->size >= SECRET_SIZE && out->size <= HMAC_SIZE_MAX;
     }
-    if (t->family == SYMMETRIC || (t->family == ED25519 && raw)) {
+    if (!key_type_is_pair(t) || (t->key_type == CKK_EC_EDWARDS && raw)) {
         return raw;
     }
-    (void)snprintf(name, sizeof name, "ML-DSA-%.2s", t->name + strlen(t->name) - 2);
     const enum err e =
-        t->family == ML_DSA && raw
-            ? x509_keyfile_seed(name, buf_bytes(out), &file)
+        t->key_type == CKK_ML_DSA && raw
+            ? x509_keyfile_seed(pqc_find(t->key_type, t->size)->name, buf_bytes(out), &file)
             : x509_keyfile_read(decoded ? buf_bytes(out) : bytes_of_text(text_of(value)),
                                 no_password, NULL, &file);
     if (e == ERR_ALGORITHM) {
@@ -322,10 +314,12 @@ static enum err refuse_version(struct transit_file *f, uint32_t version, const j
                         version, f->key.params.type);
 }
 
-static enum err find_type(struct transit_file *f, const char *name, const struct type **out)
+static enum err find_type(struct transit_file *f, const char *name, const struct key_type_row **out)
 {
-    for (*out = types; *out < types + TYPES; (*out)++) {
-        if (strcasecmp(name, (*out)->name) == 0) {
+    size_t count = 0;
+    const struct key_type_row *types = key_type_rows(&count);
+    for (*out = types; *out < types + count; (*out)++) {
+        if ((*out)->vault_number != KEY_TYPE_NOT_IN_VAULT && strcasecmp(name, (*out)->name) == 0) {
             f->key.params.type = (*out)->name;
             return ERR_OK;
         }
@@ -375,7 +369,7 @@ static enum err find_range(struct transit_file *f, json_t *keys, uint32_t *first
  * OpenBao writes soft_deleted. */
 static enum err find_backup_type(struct transit_file *f,
                                  const json_t *policy,
-                                 const struct type **out)
+                                 const struct key_type_row **out)
 {
     static const char *const unsupported[] = { "managed_key", "xchacha20-poly1305",
                                                "aes128-cmac", "aes256-cmac",
@@ -386,8 +380,10 @@ static enum err find_backup_type(struct transit_file *f,
         number_of(f, policy, "key_size", HMAC_SIZE_MAX) > 0) {
         return find_type(f, "hmac", out);
     }
-    for (size_t i = 0; i < TYPES; i++) {
-        if (types[i].number == number &&
+    size_t count = 0;
+    const struct key_type_row *types = key_type_rows(&count);
+    for (size_t i = 0; i < count; i++) {
+        if (types[i].vault_number == (int64_t)number &&
             (number < shared || json_object_get(policy, "soft_deleted") != NULL)) {
             return find_type(f, types[i].name, out);
         }
@@ -400,7 +396,9 @@ static enum err find_backup_type(struct transit_file *f,
                      out);
 }
 
-static enum err read_settings(struct transit_file *f, const json_t *policy, const struct type *t)
+static enum err read_settings(struct transit_file *f,
+                              const json_t *policy,
+                              const struct key_type_row *t)
 {
     struct named_import *k = &f->key;
     const char *prefix = text_of(json_object_get(policy, "version_template"));
@@ -420,7 +418,8 @@ static enum err read_settings(struct transit_file *f, const json_t *policy, cons
     }
     if (k->params.derived && number_of(f, policy, "kdf", 1) == 0 && f->why[0] == '\0') {
         k->traits |= KEY_COUNTER_KDF;
-        TRY(t->size == SECRET_SIZE ? ERR_OK : REFUSE(f, "kdf 0 cannot derive %s keys", t->name));
+        TRY(material_size(t) == SECRET_SIZE ? ERR_OK
+                                            : REFUSE(f, "kdf 0 cannot derive %s keys", t->name));
     }
     if (prefix[0] != '\0' && strcmp(prefix, "vault:v{{version}}:") != 0) {
         return REFUSE(f, "its version_template is not supported; only vault:vN: is");
@@ -457,7 +456,7 @@ static enum err read_scheme(struct transit_file *f,
 }
 
 static enum err read_entry(struct transit_file *f,
-                           const struct type *t,
+                           const struct key_type_row *t,
                            const json_t *entry,
                            uint32_t version,
                            struct named_material *out)
@@ -465,14 +464,15 @@ static enum err read_entry(struct transit_file *f,
     const json_t *hmac = json_object_get(entry, "hmac_key");
     out->created_s = number_of(f, entry, "creation_time", TIME_MAX_S);
     const bool valid =
-        t->family == RSA  ? take_rsa(json_object_get(entry, "rsa_key"), t->size, &out->key)
-        : t->family == EC ? take_ec(entry, t->size, &out->key)
-                          : take_text(f, t, json_object_get(entry, "key"), &out->key);
+        t->key_type == CKK_RSA
+            ? take_rsa(json_object_get(entry, "rsa_key"), material_size(t), &out->key)
+        : t->key_type == CKK_EC ? take_ec(entry, material_size(t), &out->key)
+                                : take_text(f, t, json_object_get(entry, "key"), &out->key);
     if (!valid || f->why[0] != '\0') {
         return refuse_version(f, version, entry);
     }
     const bool absent = hmac == NULL || json_is_null(hmac); /* in versions that predate HMACs */
-    return absent || t->family == HMAC ||
+    return absent || t->key_type == CKK_GENERIC_SECRET ||
                    (take_base64(hmac, &out->hmac) && out->hmac.size == SECRET_SIZE)
                ? ERR_OK
                : REFUSE(f, "the hmac_key of version %u is not 32 bytes in base64", version);
@@ -483,7 +483,7 @@ static enum err read_entry(struct transit_file *f,
 static enum err read_backup(struct transit_file *f, const json_t *policy, const json_t *archive)
 {
     json_t *keys = json_object_get(policy, "keys");
-    const struct type *t = NULL;
+    const struct key_type_row *t = NULL;
     uint32_t first = 0, highest = 0;
     const uint32_t last = (uint32_t)number_of(f, policy, "latest_version", VERSION_MAX);
     TRY(find_backup_type(f, policy, &t));
@@ -513,7 +513,7 @@ static enum err read_backup(struct transit_file *f, const json_t *policy, const 
 static enum err read_export(struct transit_file *f, const json_t *export)
 {
     json_t *keys = json_object_get(export, "keys");
-    const struct type *t = NULL;
+    const struct key_type_row *t = NULL;
     uint32_t first = 0, last = 0;
     TRY(find_range(f, keys, &first, &last));
     TRY(find_type(f, text_of(json_object_get(export, "type")), &t));

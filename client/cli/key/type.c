@@ -55,7 +55,7 @@ static const struct curve_row *curve_named(const char *text)
     return NULL;
 }
 
-const struct curve_row *key_type_curve(const char *text)
+static const struct curve_row *parse_curve(const char *text)
 {
     static const char *const prefixes[] = { "", "ec", "ecc", "ecdsa" };
     const struct curve_row *curve = NULL;
@@ -78,15 +78,46 @@ const struct pqc_row *key_type_pqc(const char *text)
     return NULL;
 }
 
-unsigned long key_type_bits(const char *text, const char *family)
+/* Returns the bits in "rsa:3072" or "AES256", or 0 for another family or an invalid size. */
+static unsigned parse_bits(const char *text, const char *family)
 {
     const char *rest = skip_prefix(text, family);
     if (rest == NULL || *rest == '\0') {
         return 0;
     }
-    const unsigned long bits =
-        decimal_lenient_or(rest + (strchr(SEPARATORS, *rest) != NULL), 65536, 0);
+    const unsigned bits =
+        (unsigned)decimal_lenient_or(rest + (strchr(SEPARATORS, *rest) != NULL), 65536, 0);
     return bits % 8 != 0 ? 0 : bits;
+}
+
+bool key_type_parse_secret(const char *text, struct key_shape *out)
+{
+    const unsigned aes = parse_bits(text, "aes");
+    if (strcasecmp(text, "chacha20") == 0 || strcasecmp(text, "chacha20-poly1305") == 0) {
+        *out = (struct key_shape){ CKK_CHACHA20, 32 };
+    } else if (aes > 0) {
+        *out = (struct key_shape){ CKK_AES, aes / 8 };
+    } else {
+        *out = (struct key_shape){ CKK_GENERIC_SECRET, parse_bits(text, "hmac") / 8 };
+    }
+    return out->size > 0;
+}
+
+bool key_type_parse(const char *text, struct key_shape *out)
+{
+    const struct curve_row *curve = parse_curve(text);
+    const struct pqc_row *set = key_type_pqc(text);
+    const unsigned rsa = parse_bits(text, "rsa");
+    if (curve != NULL) {
+        *out = (struct key_shape){ curve->key_type, curve->number };
+    } else if (set != NULL) {
+        *out = (struct key_shape){ set->key_type, set->number };
+    } else if (rsa > 0) {
+        *out = (struct key_shape){ CKK_RSA, rsa };
+    } else {
+        return key_type_parse_secret(text, out);
+    }
+    return true;
 }
 
 struct key_type key_type_of(struct bytes attributes)

@@ -6,13 +6,19 @@
 #include "proto/key/curve.h"
 #include "proto/key/pqc.h"
 
+/* A PKCS#11 key type, and a size as in proto/table/key_type.def. */
+struct key_shape {
+    uint64_t key_type;
+    unsigned size;
+};
+
 /* The parsers ignore letter case, and accept ':', '-', '_' or nothing between the parts. */
-/* Parses a curve name such as "ec:P-256", "p256", "prime256v1" or "ed25519", or returns NULL. */
-const struct curve_row *key_type_curve(const char *text);
+/* Parses any plain type, such as "ec:P-256", "prime256v1", "rsa:3072" or "AES256". */
+bool key_type_parse(const char *text, struct key_shape *out);
+/* Parses only the type of a secret key. */
+bool key_type_parse_secret(const char *text, struct key_shape *out);
 /* Parses a post-quantum parameter set such as "ml-dsa:65" or "ML-DSA-65", or returns NULL. */
 const struct pqc_row *key_type_pqc(const char *text);
-/* Returns the bits in "rsa:3072" or "AES256", or 0 for another family or an invalid size. */
-unsigned long key_type_bits(const char *text, const char *family);
 
 struct key_type {
     char name[24]; /* "RSA", "P-256", "ML-DSA-65"; "-" for an object that is not a key */

@@ -389,7 +389,7 @@ static void try_password(struct appliance_fixture *k,
     make_group(k);
     set_core_state(k, need->state != 0 ? need->state : CORE_AUTHORIZED);
     char logins[ANSWER_LOGINS_TEXT];
-begin(&a, row->command, answer_logins_text(row->logins, logins), need);
+    begin(&a, row->command, answer_logins_text(row->logins, logins), need);
     k->right_role = role;
     k->calls[CORE_PED_CHANGE] = 0;
     k->calls[CORE_LOGIN_CORE] = 0;
@@ -401,8 +401,8 @@ begin(&a, row->command, answer_logins_text(row->logins, logins), need);
     cr_expect_gt(
         k->calls[CORE_LOGIN_CORE] + k->calls[CORE_ROLE_PASSWORD] + k->calls[CORE_PED_CHANGE], 0,
         "%s by %s never asked for a password: %s", row->command, role_name(role), err_name(e));
-    if (role == own && strcmp(logins, "po:3:login co:4:login") !=
-                           0) { /* one of two passwords is not enough */
+    if (role == own &&
+        strcmp(logins, "po:3:login co:4:login") != 0) { /* one of two passwords is not enough */
         cr_expect_neq(e, ERR_PIN_INCORRECT, "%s by %s", row->command, role_name(role));
     } else {
         cr_expect_eq(e, ERR_PIN_INCORRECT, "%s by %s: %s", row->command, role_name(role),

@@ -5,8 +5,7 @@
 #include "proto/answer.h"
 #include "proto/state.h"
 
-Test(state, every_text_reads_as_its_own_value)
-{
+Test(state, every_text_reads_as_its_own_value){
 #define SET(name, prefix)                                                                          \
     {                                                                                              \
         __typeof__(state_##name##_of) *of = state_##name##_of;                                     \

@@ -10,7 +10,7 @@ import { admitConsole, logIn } from "../keyring_login.js";
 import { ROLE } from "../seal.js";
 import { button, copyable, notice } from "../widgets.js";
 import { deliver } from "./clients.js";
-import { TYPES } from "./keys.js";
+import { typeChoices } from "./keys.js";
 
 const PO = `po:${ROLE.po}:login`;
 const CO = `co:${ROLE.co}:login`;
@@ -25,10 +25,10 @@ const NAME = {
   check: (value) => !/^[A-Za-z0-9][\w.-]{0,31}$/.test(value) && "Use up to 32 letters, digits, dots, dashes and underscores, starting with a letter or digit.",
 };
 
-/** @type {Field[]} */
-const FIRST_KEY = [
+/** @returns {Field[]} */
+const firstKey = () => [
   { name: "key", label: "First key", optional: true, hint: "The label of a signing key to create." },
-  { name: "type", label: "Key type", choices: Object.fromEntries(Object.entries(TYPES).filter(([type]) => !/^(aes|chacha|hmac)/.test(type))) },
+  { name: "type", label: "Key type", choices: typeChoices(true) },
 ];
 
 /** @typedef {{keyring: string, label: string, changes: Values, initial: string, officer: string, userInitial: string, user: string}} Draft the new keyring */
@@ -122,7 +122,7 @@ export async function addApplication() {
     command: "app add",
     logins: `${PO} ${CO}`,
     about: "The application gets a keyring and a client of this name. It logs in as the Crypto User, who can use keys but not destroy them.",
-    fields: [NAME, ...(["console login", "client register", "keyring assign", "keyring unassign"].every(may) ? FIRST_KEY : [])],
+    fields: [NAME, ...(["console login", "client register", "keyring assign", "keyring unassign"].every(may) ? firstKey() : [])],
     repeat: "Repeat it from this form, which holds the new passwords. If you close it, remove the application and its empty keyring if they are listed.",
     line: ({ name, key, type }) => commandLine("app add", [name], { key, type: key && type }),
     async send(values, seal, progress) {

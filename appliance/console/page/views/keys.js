@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // A keyring's keys, after a login to it.
 import { actionButton, openAction, rowButton } from "../action.js";
+import { session } from "../api.js";
 import { download, fill, h } from "../dom.js";
 import { fileName, plural, time } from "../format.js";
 import { keyLine, withLogin } from "../keyring_login.js";
@@ -11,10 +12,12 @@ import { keyringHeading } from "./keyring.js";
 /** Labels of the objects that accompany a named key. */
 const AUXILIARY = /^ringkeep\/|@\d+\/hmac$/;
 
-export const TYPES = {
-  "ec:P-256": "ECDSA P-256", "ec:P-384": "ECDSA P-384", ed25519: "Ed25519", "rsa:2048": "RSA 2048", "rsa:3072": "RSA 3072",
-  "rsa:4096": "RSA 4096", "ml-dsa:65": "ML-DSA-65", "aes:256": "AES 256", chacha20: "ChaCha20", "hmac:256": "HMAC 256",
-};
+/** The menu of key types. @param {boolean} signingOnly @returns {Values} */
+export function typeChoices(signingOnly) {
+  /** @type {Json[]} */
+  const types = session.key_types;
+  return Object.fromEntries(types.filter(({ signs }) => signs || !signingOnly).map(({ type, title }) => [type, title]));
+}
 
 /** @param {Json} row */
 export const typeOf = ({ type, bits }) => (bits && !/\d/.test(type) ? `${type} ${bits}` : type);
@@ -55,7 +58,7 @@ const create = (keys) => ({
   title: "Create key",
   label: "Create",
   command: "console keys",
-  fields: [{ name: "name", label: "Name" }, { name: "type", label: "Type", choices: TYPES, errors: ["ALGORITHM", "ABILITY", "MECHANISM"] }],
+  fields: [{ name: "name", label: "Name" }, { name: "type", label: "Type", choices: typeChoices(false), errors: ["ALGORITHM", "ABILITY", "MECHANISM"] }],
   line: ({ name, type }) => keyLine(keys, "key create", name, { type }),
   send: (values) => keys.call("create", values),
 });

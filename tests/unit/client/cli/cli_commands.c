@@ -50,10 +50,11 @@ Test(shell_table, every_command_definition_parses_and_is_found_by_name, .timeout
         size_t count = 0, used = 0;
         const struct cli_command *v = command_at(rows);
         const struct answer_login *login = v->logins;
-count = answer_login_count(login);
-cr_expect_leq(count, ANSWER_LOGINS_MAX, "%s", v->name);
+        count = answer_login_count(login);
+        cr_expect_leq(count, ANSWER_LOGINS_MAX, "%s", v->name);
         for (size_t i = 0; i < count; i++) {
-            cr_expect(login[i].role <= 8 && login[i].purpose[0] != '\0' && strlen(login[i].purpose) < CLI_PURPOSE);
+            cr_expect(login[i].role <= 8 && login[i].purpose[0] != '\0' &&
+                      strlen(login[i].purpose) < CLI_PURPOSE);
         }
         cr_expect_eq(command_arguments(v, argument, &count), ERR_OK, "%s", v->name);
         const char *words[3] = { NULL };
@@ -78,7 +79,8 @@ Test(shell_table, local_and_admin_commands_of_one_name_require_the_same_logins, 
         const struct cli_command *v = command_at(n), *admin = command_admin(v->name);
         if (v->run != NULL && admin != NULL) {
             char own[ANSWER_LOGINS_TEXT], wrapped[ANSWER_LOGINS_TEXT];
-cr_expect_str_eq(answer_logins_text(v->logins, own), answer_logins_text(admin->logins, wrapped), "%s", v->name);
+            cr_expect_str_eq(answer_logins_text(v->logins, own),
+                             answer_logins_text(admin->logins, wrapped), "%s", v->name);
         }
     }
 }

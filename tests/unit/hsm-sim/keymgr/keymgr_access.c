@@ -442,9 +442,12 @@ static void add_roles(struct grants *all, const char *name, uint32_t roles)
     }
 }
 
-static void add_accounts(struct grants *all, const char *name, unsigned may, const struct answer_login *logins)
+static void add_accounts(struct grants *all,
+                         const char *name,
+                         unsigned may,
+                         const struct answer_login *logins)
 {
-char text[ANSWER_LOGINS_TEXT];
+    char text[ANSWER_LOGINS_TEXT];
     struct grant *g = add_grant(all, name);
     for (unsigned role = 0; role < ACCOUNT_ROLES; role++) {
         if ((may & 1u << role) != 0) {
