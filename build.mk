@@ -59,7 +59,7 @@ endef
 $(BUILD)/%.o: %.c $(BUILD)/compile.flags | $(MADE)
 	$(compile)
 # The client needs neither the borrowed libraries nor libuv, so it has its own archive of proto and base.
-COMMON_O := $(filter-out $(addprefix $(BUILD)/base/,executor.o mailbox.o reject.o),$(call objects,proto) $(call objects,base))
+COMMON_O := $(filter-out $(addprefix $(BUILD)/base/,executor.o mailbox.o reject.o stall.o),$(call objects,proto) $(call objects,base))
 CLIENT_O := $(COMMON_O) $(foreach f,client client/cli client/pkcs11,$(call objects,$(f))) $(BUILD)/client/cli/ringkeep_main.o
 $(CLIENT_O): $(BUILD)/%.o: %.c $(BUILD)/compile.flags | $(CLIENT_MADE)
 	$(compile)

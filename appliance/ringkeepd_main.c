@@ -7,6 +7,7 @@
  * (check.h), and exits.
  *
  * Exit codes: 0 orderly stop (SIGTERM, SIGINT); 2 configuration or usage error; 75 restart needed;
+ * 74 the same, during a stall of the disk, which the next daemon records;
  * 78 do not restart (the last message says what to do). */
 #include <limits.h>
 #include <signal.h>
@@ -32,6 +33,7 @@
 #include "appliance/state/logins.h"
 #include "appliance/recover.h"
 #include "appliance/reload.h"
+#include "appliance/stalls.h"
 #include "appliance/state/sessions.h"
 #include "appliance/state/uses.h"
 #include "appliance/web/web.h"
@@ -42,9 +44,11 @@
 #include "base/crypt/x509.h"
 #include "base/parse.h"
 #include "base/repair.h"
+#include "base/stall.h"
 #include "base/syserr.h"
 
 #define EXIT_CONFIG 2
+#define EXIT_STALLED 74
 #define EXIT_RESTART 75
 #define EXIT_STAY_DOWN 78
 #define FIRST_RING_FD 3
@@ -62,6 +66,7 @@ struct daemon {
     uv_signal_t term, interrupt, hangup;
     uv_timer_t leave;
     struct heartbeat heartbeat;
+    struct stalls stalls;
     uint64_t leave_until_ms;
     bool stopping;
 };
@@ -73,7 +78,7 @@ static void fatal(void *arg, const char *reason)
 {
     (void)arg;
     log_error("this member is stopping: %s", reason);
-    _exit(EXIT_RESTART);
+    _exit(stall_now() != STALL_NONE ? EXIT_STALLED : EXIT_RESTART);
 }
 
 /* Exits after a failure that a restart would not fix; the launcher leaves the member down. */
@@ -406,6 +411,8 @@ static enum err open_parts(struct daemon *d)
     struct appliance *a = &d->a;
     random_fill(a->random, a->run, sizeof a->run);
     TRY(executor_thread_open(&d->consensus, APPLIER_QUEUE, &d->applier));
+    executor_thread_watch(d->applier, STALL_STORE);
+    TRY(stalls_start(&d->stalls, a, &d->consensus));
     TRY(open_core(d));
     TRY(catalogue_open((size_t)LIMIT_CATALOGUE, &a->catalogue));
     TRY(sessions_open(a->core, a->random, a->catalogue, &a->sessions));

@@ -38,6 +38,7 @@ struct executor_thread {
     unsigned waiting; /* jobs in the list */
     unsigned limit;
     bool stopping;
+    enum stall_source watched;
 };
 
 static void list_init(struct list *l)
@@ -122,6 +123,17 @@ static void complete_now(void *impl, executor_done_cb done, void *arg)
     mailbox_put(&x->finished, &i->message);
 }
 
+static void run_job(const struct executor_thread *x, const struct item *i)
+{
+    if (x->watched == STALL_NONE) {
+        i->work(i->arg);
+        return;
+    }
+    stall_begin(x->watched);
+    i->work(i->arg);
+    stall_end(x->watched);
+}
+
 static void *run_jobs(void *arg)
 {
     struct executor_thread *x = arg;
@@ -138,7 +150,7 @@ static void *run_jobs(void *arg)
         if (i == NULL) {
             return NULL; /* stopping, and nothing is left */
         }
-        i->work(i->arg);
+        run_job(x, i);
         if (i->done != NULL) {
             mailbox_put(&x->finished, &i->message);
         } else {
@@ -195,6 +207,11 @@ enum err executor_thread_open(uv_loop_t *loop, unsigned limit, struct executor_t
 const struct executor *executor_thread_executor(struct executor_thread *x)
 {
     return &x->executor;
+}
+
+void executor_thread_watch(struct executor_thread *x, enum stall_source source)
+{
+    x->watched = source;
 }
 
 void executor_thread_close(struct executor_thread *x)

@@ -11,6 +11,7 @@
 #include "base/codec.h"
 #include "base/file.h"
 #include "base/log.h"
+#include "base/stall.h"
 #include "base/syserr.h"
 
 #define FILE_NAME "REPAIRS"
@@ -137,7 +138,9 @@ static void save(void)
     memcpy(path, state.path, sizeof path);
     (void)pthread_mutex_unlock(&state.lock);
     if (path[0] != '\0') {
+        stall_begin(STALL_HISTORY);
         const enum err e = file_replace(path, bytes_of(data, size), 0600);
+        stall_end(STALL_HISTORY);
         if (e != ERR_OK) {
             log_warn("cannot save the history of repairs: %s", syserr_text(e));
         }

@@ -4,6 +4,12 @@
 #ifndef RINGKEEP_HSM_SIM_EXIT_H
 #define RINGKEEP_HSM_SIM_EXIT_H
 
-enum hsm_exit { HSM_STOP = 0, HSM_CONFIG = 2, HSM_RESTART = 75, HSM_NO_RESTART = 78 };
+enum hsm_exit {
+    HSM_STOP = 0,
+    HSM_CONFIG = 2,
+    HSM_STALLED = 74,
+    HSM_RESTART = 75,
+    HSM_NO_RESTART = 78
+};
 
 #endif

@@ -18,6 +18,8 @@ const char *service_fault_text(uint32_t fault)
         [SERVICE_ACTIVATION] = (SERVICE_LIMITED "a role's activation has ended there"),
         [SERVICE_RECORD] = (SERVICE_LIMITED "its core refuses a keyring's record"),
         [SERVICE_STARTING] = (SERVICE_LIMITED "it is still checking its keyrings"),
+        [SERVICE_STALLED] = (SERVICE_LIMITED "its disk is not responding"),
+        [SERVICE_STOPPING] = (SERVICE_LIMITED "it is stopping, so it refuses logins"),
     };
     return fault < sizeof texts / sizeof texts[0] ? texts[fault]
                                                   : SERVICE_LIMITED "see its own status";

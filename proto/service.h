@@ -21,6 +21,8 @@ enum service_fault {
     SERVICE_ACTIVATION,
     SERVICE_RECORD,
     SERVICE_STARTING,
+    SERVICE_STALLED,
+    SERVICE_STOPPING,
 };
 
 /* The prefixes of a fault's text in `status`, for a complete and for a partial outage. */

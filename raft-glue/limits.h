@@ -4,6 +4,7 @@
 #define RINGKEEP_RAFT_GLUE_LIMITS_H
 
 #include "base/limits.h"
+#include "base/stall.h"
 
 /* Connections and queues */
 #define LIMIT_TERM_JUMP UINT64_C(4294967296) /* 136 years of one election per second */
@@ -32,7 +33,6 @@
 #define LIMIT_TRANSFER_RETRY_LAST_MS 60000u
 
 /* Times, milliseconds */
-#define LIMIT_DISK_LATE_MS 2500u /* a leader with a slower disk goes silent to be replaced */
 #define LIMIT_DISK_STALL_MS 10000u
 #define LIMIT_ROLLBACK_MS 1000u /* between writes of the rollback detection state */
 

@@ -182,6 +182,9 @@ bool proposals_committed(struct proposals *p, uint64_t index, uint64_t term)
 
 void proposals_outcome(struct proposals *p, uint64_t index, const struct outcome *outcome)
 {
+    if (index <= p->abandoned) {
+        return;
+    }
     const struct proposal q = *at(p, 0);
     assert(p->handed > 0 && q.index == index);
     p->first = (p->first + 1) % LIMIT_PROPOSALS;
@@ -199,6 +202,9 @@ void proposals_fail(struct proposals *p)
 
 void proposals_fail_all(struct proposals *p)
 {
+    if (p->handed > 0) {
+        p->abandoned = at(p, p->handed - 1)->index;
+    }
     for (unsigned left = count(p); left > 0; left--) {
         fail_last(p);
     }

@@ -22,6 +22,7 @@ struct proposals {
     unsigned first, handed, logged, waiting;
     unsigned batches;     /* batches appended but not yet committed */
     uint64_t appended_ms; /* when the last batch was appended */
+    uint64_t abandoned;   /* outcomes up to this index have no proposal waiting for them */
     size_t bytes;
 };
 
@@ -43,7 +44,7 @@ void proposals_outcome(struct proposals *p, uint64_t index, const struct outcome
 /* Fails the pending proposals after leadership is lost. Those in the log have an unknown outcome,
  * and those still waiting were never proposed. */
 void proposals_fail(struct proposals *p);
-/* Like proposals_fail, but includes those at the applier, for when it reports no more outcomes. */
+/* Like proposals_fail, but includes those at the applier, for when it is stuck or stalled. */
 void proposals_fail_all(struct proposals *p);
 
 #endif

@@ -605,6 +605,13 @@ enum err replica_remove(struct replica *r, uint64_t raft_id, replica_index_cb cb
     return begin_change(r, CHANGE_REMOVE, raft_id, RAFT_SPARE, cb, arg);
 }
 
+void replica_abandon_proposals(struct replica *r)
+{
+    if (r->started && !r->stopped && (r->role != REPLICA_LEADER || r->handover.busy)) {
+        proposals_fail_all(&r->proposals);
+    }
+}
+
 void replica_take_entries(struct replica *r, bool on)
 {
     r->full = !on;

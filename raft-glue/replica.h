@@ -165,6 +165,10 @@ enum err replica_hand_over(struct replica *r,
                            replica_index_cb cb,
                            void *arg) MUST_USE;
 
+/* Fails the pending proposals of a member that does not lead, or is handing over. Those that wait
+ * for a stalled applier would otherwise hold up their clients and the handover. */
+void replica_abandon_proposals(struct replica *r);
+
 /* While off, a follower drops entries but keeps its leader, and a leader returns ERR_FULL. */
 void replica_take_entries(struct replica *r, bool on);
 

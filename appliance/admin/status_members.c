@@ -37,7 +37,9 @@ static enum state_member member_state(const struct cluster_member *m, bool autho
     if (m->damaged) {
         return STATE_MEMBER_DAMAGED;
     }
-    return authorized || m->service == SERVICE_SMK ? STATE_MEMBER_AUTHORIZED : STATE_MEMBER_SEALED;
+    /* With these faults a peer denies being authorized, so that clients avoid it. */
+    const bool avoided = m->service == SERVICE_SMK || (!m->self && m->service == SERVICE_STALLED);
+    return authorized || avoided ? STATE_MEMBER_AUTHORIZED : STATE_MEMBER_SEALED;
 }
 
 void status_put_contact(struct admin_request *r, uint64_t ms)

@@ -289,6 +289,10 @@ static void put_next_service(struct admin_request *r, uint32_t fault)
                        "if this lasts, replace this member or restore the keyring",
                        service_lapsed(r->a, &role));
         admin_text(r, "next", text);
+    } else if (fault == SERVICE_STALLED) {
+        admin_text(r, "next",
+                   "this member's disk is not responding: check its volumes and the kernel's log; "
+                   "the member returns by itself when the disk does");
     } else if (fault == SERVICE_LOGIN_KEYS || fault == SERVICE_BEHIND || fault == SERVICE_LEADER) {
         admin_text(r, "next",
                    "this member is catching up with the others: keep a majority unsealed and "

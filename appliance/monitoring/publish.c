@@ -45,6 +45,9 @@ const char *monitoring_unready(const struct appliance *a)
     if (why != NULL) {
         return why;
     }
+    if (a->redirects) {
+        return "the disk is not responding";
+    }
     if (core_port_service(a->port) == SERVICE_SMK) {
         return "the core does not use the current SMK";
     }

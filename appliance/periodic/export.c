@@ -13,6 +13,7 @@
 #include "appliance/task/core_port.h"
 #include "appliance/task/task.h"
 #include "base/log.h"
+#include "base/stall.h"
 #include "base/syserr.h"
 
 #define BATCH_SIZE ((size_t)1024 * 1024) /* bytes collected before each write and sync */
@@ -165,8 +166,10 @@ static void on_released(void *arg, enum err e, const struct core_reply *reply)
 static void write_text(uv_work_t *work)
 {
     struct audit_export *x = work->data;
+    stall_begin(STALL_AUDIT);
     x->written = export_file_write(&x->file, x->snapshot.position, buf_bytes(&x->text));
     x->write_errno = errno;
+    stall_end(STALL_AUDIT);
 }
 
 static void on_written(uv_work_t *work, int status)

@@ -12,6 +12,7 @@
 #include "appliance/state/tamper.h"
 #include "appliance/task/core_port.h"
 #include "base/crypt/x509.h"
+#include "base/stall.h"
 #include "keyring/store/query.h"
 #include "proto/envelope.h"
 #include "sks/blob.h"
@@ -182,6 +183,9 @@ static enum service_fault unsealed_fault(struct service *s, const struct store_v
     const struct core_status *core = core_port_status(a->port);
     struct cluster_transfer transfer;
     uint64_t newest = 0;
+    if (core_port_hangs(a->port)) {
+        return SERVICE_STALLED; /* the core waits for nothing but its state and its audit ring */
+    }
     if (!rollover_serves(a, view)) {
         return SERVICE_SMK;
     }
@@ -224,6 +228,20 @@ static void on_timer(uv_timer_t *timer)
     (void)service_check(((const struct service *)timer->data)->a);
 }
 
+static enum service_fault find_fault(struct service *s,
+                                     const struct store_view *view,
+                                     bool unsealed)
+{
+    if (stall_now() != STALL_NONE) {
+        return SERVICE_STALLED; /* first, because the other checks use the disk */
+    }
+    if (!unsealed) {
+        return sealed_fault(s->a, view);
+    }
+    rollover_save_held(s->a);
+    return unsealed_fault(s, view);
+}
+
 enum service_fault service_check(const struct appliance *a)
 {
     STORE_VIEW_SCOPED *view = NULL;
@@ -232,12 +250,10 @@ enum service_fault service_check(const struct appliance *a)
         return SERVICE_OK;
     }
     const bool unsealed = core_port_answering(a->port) && appliance_state(a) == CORE_AUTHORIZED;
-    if (unsealed) {
-        rollover_save_held(a);
-    } else {
+    if (!unsealed) {
         s->scan.lk_version = 0;
     }
-    const enum service_fault fault = unsealed ? unsealed_fault(s, view) : sealed_fault(a, view);
+    const enum service_fault fault = find_fault(s, view, unsealed);
     core_port_set_service(a->port, fault);
     if (fault != SERVICE_OK || !unsealed) {
         (void)uv_timer_start(&s->timer, on_timer, RECHECK_MS, 0);

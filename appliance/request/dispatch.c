@@ -366,6 +366,10 @@ static enum err check(struct request *r, const struct frame *frame)
         return ERR_TOO_LARGE;
     }
     TRY(appliance_state_check(r->a, r->row->state));
+    if (r->a->redirects && r->row->deadline_ms == LIMIT_CALL_MS) { /* these may wait for the log */
+        r->advice = strdup("this member's disk is not responding: use another member");
+        return ERR_LAGGING;
+    }
     const uint64_t arrived_ms =
         r->task.deadline_ms - r->row->deadline_ms; /* avoids reading the clock again */
     if (r->row->roles != ROLES_ANYONE &&

@@ -80,6 +80,8 @@ struct appliance {
     void (*fetch_keys)(struct cluster *c, uint64_t raft_id);
     /* A restore of the whole cluster is unfinished, so this member serves nobody. */
     bool restoring;
+    /* The disk has stalled and another member serves, so logins and writes are refused. */
+    bool redirects;
     char reload_error[512]; /* why the last reload of the configuration failed; "" if it did not */
     /* Exits so that the daemon is restarted. NULL in tests. */
     void (*restart)(void *arg, const char *reason);

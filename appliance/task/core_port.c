@@ -10,6 +10,7 @@
 #include "appliance/limits.h"
 #include "base/clock.h"
 #include "base/launcher_report.h"
+#include "base/stall.h"
 
 struct waiter {
     core_port_cb cb;
@@ -249,10 +250,15 @@ static void on_status(void *arg, enum err e, const struct core_reply *reply)
     struct core_status status = { 0 };
     const bool was = core_port_answering(p);
     const uint32_t before = p->status.state;
+    const bool hung = p->hangs;
     p->asking = false;
     p->hangs = e == ERR_TIMEOUT;
     if (e == ERR_OK && reply != NULL) {
         e = core_status_decode(reply->section[CORE_OUT(STATUS, status)], &status);
+    }
+    /* A core that restarted would be sealed. */
+    if (e == ERR_OK && hung && before == CORE_AUTHORIZED && status.state == CORE_AUTHORIZED) {
+        stall_record("the core, which writes its state and audit ring, did not respond");
     }
     if (e == ERR_OK) {
         p->status = status;

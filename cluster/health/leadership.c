@@ -4,6 +4,7 @@
 #include <sys/statvfs.h>
 
 #include "base/log.h"
+#include "base/stall.h"
 #include "base/syserr.h"
 #include "cluster/health/internal.h"
 #include "proto/service.h"
@@ -18,18 +19,22 @@ bool leadership_core_is_healthy(const struct cluster *c)
     if (store_is_damaged(c->o.store)) {
         return false; /* a core cannot serve clients without a valid store */
     }
+    if (stall_now() != STALL_NONE) {
+        return false;
+    }
     if (core->service != NULL && core->service(core->impl) == SERVICE_SMK) {
         return false;
     }
     return core->healthy != NULL ? core->healthy(core->impl) : core->authorized(core->impl);
 }
 
-/* Whether a peer is alive and undamaged, has disk space, and has the given `authorized` state. */
+/* Whether a peer is alive and undamaged, has a working disk with space, and has the given
+ * `authorized` state. */
 static bool is_eligible(struct cluster *c, uint64_t raft_id, bool authorized)
 {
     const struct peer *p = peer_find(c, raft_id);
     return peer_is_alive(p) && p->authorized == authorized && !p->damaged && !p->differs &&
-           p->space == CLUSTER_SPACE_ENOUGH;
+           p->space == CLUSTER_SPACE_ENOUGH && p->service != SERVICE_STALLED;
 }
 
 /* Appends the eligible voters to `ids`, longest log first, and returns the new count. */
@@ -233,6 +238,15 @@ static const char *reason_to_step_down(const struct cluster *c,
                : NULL;
 }
 
+/* Even a sealed member leads better than one whose disk has stalled. */
+static void give_way(struct cluster *c, const struct replica_status *s)
+{
+    if (s->role == REPLICA_LEADER) {
+        (void)hand_over(c, true, "this member's disk is not responding");
+    }
+    replica_abandon_proposals(c->replica);
+}
+
 void leadership_tick(struct cluster *c, uint64_t now_ms)
 {
     struct leadership *w = &c->health->leadership;
@@ -245,6 +259,10 @@ void leadership_tick(struct cluster *c, uint64_t now_ms)
         return;
     }
     w->next_ms = now_ms + CHECK_MS;
+    if (stall_now() != STALL_NONE) {
+        give_way(c, &s);
+        return;
+    }
     check_disk_space(c);
     const char *why = s.role == REPLICA_LEADER ? reason_to_step_down(c, &s, now_ms) : NULL;
     if (why != NULL) {

@@ -6,8 +6,10 @@
 #include <string.h>
 
 #include "base/repair.h"
+#include "base/stall.h"
 #include "cluster/health/internal.h"
 #include "keyring/store/query.h"
+#include "proto/service.h"
 #include "command.pb-c.h"
 #include "peer.pb-c.h"
 
@@ -28,8 +30,12 @@ static uint32_t own_audit_blocks(const struct cluster *c)
     return c->o.core->audit_blocks == NULL ? 0 : c->o.core->audit_blocks(c->o.core->impl);
 }
 
+/* The clients' loop, which finds the other faults, may itself have stalled. */
 static uint32_t own_service(const struct cluster *c)
 {
+    if (stall_now() != STALL_NONE) {
+        return SERVICE_STALLED;
+    }
     return c->o.core->service == NULL ? 0 : c->o.core->service(c->o.core->impl);
 }
 

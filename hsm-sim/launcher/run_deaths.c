@@ -22,7 +22,8 @@ static struct {
 
 static bool is_orderly(int code)
 {
-    return code == HSM_STOP || code == HSM_CONFIG || code == HSM_RESTART || code == HSM_NO_RESTART;
+    return code == HSM_STOP || code == HSM_CONFIG || code == HSM_STALLED || code == HSM_RESTART ||
+           code == HSM_NO_RESTART;
 }
 
 void run_deaths_note(const char *name, pid_t pid, int status)

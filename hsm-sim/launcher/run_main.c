@@ -45,9 +45,10 @@
 
 struct child {
     char name[24];
-    pid_t pid; /* 0: not running */
-    bool down; /* will not be restarted */
-    bool core; /* key manager or worker */
+    pid_t pid;    /* 0: not running */
+    bool down;    /* will not be restarted */
+    bool core;    /* key manager or worker */
+    bool stalled; /* it last exited during a stall of its disk, and could not record that */
     uint64_t started_ms, next_start_ms, backoff_ms;
     struct run_log log;
     struct module_launcher modules; /* a worker's module processes */
@@ -181,6 +182,10 @@ static void choose_environment(unsigned index, char **variables)
     }
     if (is_keymgr(index) && run.setup.small) {
         *variables++ = small_variable;
+    }
+    if (run.child[index].stalled) {
+        static char stalled[] = "RINGKEEP_STALLED=1";
+        *variables++ = stalled;
     }
     if (run.child[index].core && run.unlocked) {
         *variables = unlocked_variable;
@@ -347,6 +352,7 @@ static bool on_exit_of(unsigned index, int status)
     if (daemon && code == 0) {
         return true;
     }
+    c->stalled = daemon && code == HSM_STALLED;
     c->down = code == HSM_CONFIG || code == HSM_NO_RESTART;
     back_off(c);
     if (!c->down) {

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/mutant.h"
+#include "base/stall.h"
 #include "raft-glue/limits.h"
 #include "raft-glue/workarounds/internal.h"
 
@@ -338,9 +339,11 @@ void workarounds_check_disk_stall(struct workarounds *f)
 {
     f->awake_ms = workarounds_awake_ms(f);
     f->tick_ms = workarounds_now_ms(f);
-    const bool put = f->put_original != NULL && f->awake_ms - f->put_since_ms > LIMIT_DISK_STALL_MS;
-    if ((put || oldest_write_ms(f) > LIMIT_DISK_STALL_MS) &&
-        workarounds_act(f, WORKAROUND_DISK_STALL)) {
+    const uint64_t put_ms = f->put_original != NULL ? f->awake_ms - f->put_since_ms : 0;
+    const uint64_t write_ms = oldest_write_ms(f);
+    const uint64_t age_ms = put_ms > write_ms ? put_ms : write_ms;
+    stall_report(STALL_LOG, age_ms > LIMIT_DISK_LATE_MS);
+    if (age_ms > LIMIT_DISK_STALL_MS && workarounds_act(f, WORKAROUND_DISK_STALL)) {
         workarounds_die(f, "raft: the disk is not responding");
     }
 }
