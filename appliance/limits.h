@@ -49,6 +49,11 @@
 #define LIMIT_USES_SHOWN 1000u      /* keys whose use counts appear in metrics */
 #define LIMIT_RESERVED_MS 1000u     /* wait for a login's reservation; then fail over */
 #define LIMIT_CLIENT_LINES 20u      /* security log lines per connection and second */
+#define LIMIT_LOGIN_COMMIT_MS 2000u /* the same for each command, while a leader is in contact */
+#define LIMIT_STOPPING_MS 5000u     /* for open login attempts to finish before an orderly stop */
+#define LIMIT_STOPPING_QUIET_MS                                                                    \
+    400u /* for others to hear of a stop, and their attempts to show                               \
+          */
 #define LIMIT_SIGNED_HEARTBEAT_S 600u
 #define LIMIT_CA_AFTER_SMK_S 86400u /* delay of CA rotation after an SMK rollover for cause */
 #define LIMIT_CA_ROWS 256u          /* clients, and secrets, in one `ca rotate status` */

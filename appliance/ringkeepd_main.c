@@ -35,6 +35,7 @@
 #include "appliance/reload.h"
 #include "appliance/stalls.h"
 #include "appliance/state/sessions.h"
+#include "appliance/state/stopping.h"
 #include "appliance/state/uses.h"
 #include "appliance/web/web.h"
 #include "base/crypt/crypt.h"
@@ -67,8 +68,7 @@ struct daemon {
     uv_timer_t leave;
     struct heartbeat heartbeat;
     struct stalls stalls;
-    uint64_t leave_until_ms;
-    bool stopping;
+    uint64_t leave_until_ms; /* 0 until the login attempts have finished */
 };
 
 /* -- failures and shutdown -- */
@@ -133,22 +133,29 @@ static void stop(struct daemon *d)
 static void on_leave(uv_timer_t *timer)
 {
     struct daemon *d = timer->data;
+    if (d->leave_until_ms == 0) {
+        if (!stopping_is_done(&d->a)) {
+            return;
+        }
+        cluster_leave(d->a.cluster);
+        d->leave_until_ms = clock_mono_ms(d->a.clock) + LIMIT_HAND_OVER_MS;
+        return;
+    }
     if (cluster_left(d->a.cluster) || clock_mono_ms(d->a.clock) >= d->leave_until_ms) {
         stop(d);
     }
 }
 
-/* Begins an orderly stop. A leader keeps serving while it hands over, up to LIMIT_HAND_OVER_MS. */
+/* Begins an orderly stop. Login attempts finish first. A leader then keeps serving while it hands
+ * over, up to LIMIT_HAND_OVER_MS. */
 static void on_stop(uv_signal_t *handle, int number)
 {
     struct daemon *d = handle->data;
-    if (d->stopping) {
+    if (d->a.stopping.begun) {
         return;
     }
-    d->stopping = true;
     log_info("stopping on signal %d", number);
-    cluster_leave(d->a.cluster);
-    d->leave_until_ms = clock_mono_ms(d->a.clock) + LIMIT_HAND_OVER_MS;
+    stopping_begin(&d->a);
     if (uv_timer_start(&d->leave, on_leave, 0, LEAVE_CHECK_MS) != 0) {
         stop(d);
     }
@@ -165,7 +172,7 @@ static void on_hangup(uv_signal_t *handle, int number)
     struct daemon *d = handle->data;
     const char *slash = strrchr(d->config, '/'), *file = slash == NULL ? d->config : slash + 1;
     (void)number;
-    if (d->stopping) {
+    if (d->a.stopping.begun) {
         return;
     }
     d->a.reload_error[0] = '\0';

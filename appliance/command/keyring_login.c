@@ -4,22 +4,21 @@
 
 #include <stdio.h>
 
-#include "appliance/state/reservations.h"
+#include "appliance/state/stopping.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
 
 #include "proto/wire.h"
 
-static void finish(void *arg, enum err e, const struct outcome *outcome)
+static void finish(struct admin_request *r, enum err e)
 {
-    struct admin_request *r = arg;
     const struct admin_keyring_login *l = r->state;
     static const char *const names[ROLE_COUNT] = {
         [ROLE_KRSO] = "KRSO", [ROLE_KRCO] = "KRCO", [ROLE_LCO] = "LCO", [ROLE_CU] = "CU"
     };
     char text[LIMIT_ERROR_TEXT];
-    (void)outcome;
+    r->a->attempts--;
     e = l->result != ERR_OK ? l->result : e;
     if (e == ERR_OK) {
         l->next(r);
@@ -39,18 +38,34 @@ static void finish(void *arg, enum err e, const struct outcome *outcome)
                    : text);
 }
 
+static void on_resolved(void *arg, enum err e, const struct outcome *outcome)
+{
+    struct admin_request *r = arg;
+    const struct admin_keyring_login *l = r->state;
+    if (outcome == NULL && l->spent) {
+        reservations_spend(r->a, &l->reserved, &l->resolve);
+    } else if (outcome == NULL) {
+        reservations_withdraw(r->a, &l->reserved);
+    }
+    finish(r, e);
+}
+
 static void resolve(struct admin_request *r, enum err result, bool compared)
 {
     struct admin_keyring_login *l = r->state;
     Ringkeep__LoginResolve m = RINGKEEP__LOGIN_RESOLVE__INIT;
     l->result = result;
+    l->spent = compared && !l->password_ok;
+    l->resolve = (struct command_origin){ .present = true, .base_index = l->reserved.index };
+    random_fill(r->a->random, l->resolve.request_id, ID_SIZE);
+    memcpy(l->resolve.request_hash, l->reserved.attempt_id, ID_SIZE);
     m.keyring_id = wire_array(l->keyring_id, ID_SIZE);
     m.role = l->role;
-    m.attempt_id = wire_array(l->attempt_id, ID_SIZE);
+    m.attempt_id = wire_array(l->reserved.attempt_id, ID_SIZE);
     m.ok = l->password_ok;
     m.has_not_compared = m.not_compared = !compared;
     task_extend(&r->task, LIMIT_CALL_MS);
-    task_propose(&r->task, NULL, RINGKEEP__COMMAND__OP_LOGIN_RESOLVE, &m, finish);
+    task_propose(&r->task, &l->resolve, RINGKEEP__COMMAND__OP_LOGIN_RESOLVE, &m, on_resolved);
 }
 
 void admin_keyring_login_drop(void *state)
@@ -122,10 +137,10 @@ static void compare(void *arg, enum err e, uint64_t index)
         q.command = CORE_PASSWORD;
         q.number |= row->has_kk_id && row->object_count == 0 ? KEYMGR_EMPTY : 0;
     }
-    put_u64(start, l->start_ms);
+    put_u64(start, l->reserved.start_ms);
     q.section[CORE_IN(LOGIN, record)] = wire_bytes(row->record);
     q.section[CORE_IN(LOGIN, client)] = bytes_of(l->client, sizeof l->client);
-    q.section[CORE_IN(LOGIN, request_id)] = bytes_of(l->attempt_id, ID_SIZE);
+    q.section[CORE_IN(LOGIN, request_id)] = bytes_of(l->reserved.attempt_id, ID_SIZE);
     q.section[CORE_IN(LOGIN, reserved_at)] = bytes_of(start, sizeof start);
     if (l->ask != NULL) {
         l->ask(r, &q, store_count(view, STORE_KEYRINGS));
@@ -137,11 +152,15 @@ static void compare(void *arg, enum err e, uint64_t index)
 static void on_reserved(void *arg, enum err e, const struct outcome *outcome)
 {
     struct admin_request *r = arg;
+    struct admin_keyring_login *l = r->state;
     if (outcome == NULL) { /* the reservation may have committed, so withdraw it */
-        resolve(r, e, false);
-    } else if (e != ERR_OK) {
-        finish(r, e, outcome);
+        l->reserved.uncertain = true;
+        reservations_withdraw(r->a, &l->reserved);
+    }
+    if (e != ERR_OK || outcome == NULL) {
+        finish(r, e);
     } else {
+        l->reserved.index = outcome->index;
         task_visible(&r->task, outcome->index, LIMIT_REQUEST_MS, compare);
     }
 }
@@ -153,14 +172,22 @@ void admin_keyring_login(struct admin_request *r, unsigned role, admin_cb next)
     uint8_t member[ID_SIZE];
     l->role = role;
     l->next = next;
+    r->a->attempts++;
+    const enum err e = stopping_check_attempt(r->a);
+    if (e != ERR_OK) {
+        finish(r, e);
+        return;
+    }
     reservations_yield(r->a, l->keyring_id, role);
-    l->start_ms = clock_boot_ms(r->a->clock);
-    random_fill(r->a->random, l->attempt_id, ID_SIZE);
-    memcpy(l->attempt_id, r->a->run, APPLIANCE_RUN);
+    l->reserved = (struct reservation){ .role = role };
+    memcpy(l->reserved.keyring_id, l->keyring_id, ID_SIZE);
+    l->reserved.start_ms = clock_boot_ms(r->a->clock);
+    random_fill(r->a->random, l->reserved.attempt_id, ID_SIZE);
+    memcpy(l->reserved.attempt_id, r->a->run, APPLIANCE_RUN);
     cluster_member_id(r->a->cluster, member);
     m.keyring_id = wire_array(l->keyring_id, ID_SIZE);
     m.role = role;
-    m.attempt_id = wire_array(l->attempt_id, ID_SIZE);
+    m.attempt_id = wire_array(l->reserved.attempt_id, ID_SIZE);
     m.member_id = wire_array(member, ID_SIZE);
     task_extend(&r->task, LIMIT_CALL_MS);
     task_propose(&r->task, NULL, RINGKEEP__COMMAND__OP_LOGIN_RESERVE, &m, on_reserved);

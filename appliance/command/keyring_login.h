@@ -7,6 +7,7 @@
 
 #include "appliance/command/request.h"
 #include "appliance/state/new_record.h"
+#include "appliance/state/reservations.h"
 #include "sks/blob.h"
 
 /* Must be the first member of r->state. The caller sets keyring_id. */
@@ -14,9 +15,10 @@ struct admin_keyring_login {
     uint8_t keyring_id[ID_SIZE];
     uint8_t client[32];               /* key hash of the client that may use the ticket, or zero */
     uint8_t ticket[BLOB_TICKET_SIZE]; /* set on success */
-    uint8_t attempt_id[ID_SIZE];
+    struct reservation reserved;
+    struct command_origin resolve;
+    bool spent; /* a wrong password may have been compared */
     unsigned role;
-    uint64_t start_ms;
     enum err result;
     admin_cb next;
     bool change;      /* change the password instead; needs admin_keyring_login_drop */

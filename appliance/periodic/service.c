@@ -232,8 +232,11 @@ static enum service_fault find_fault(struct service *s,
                                      const struct store_view *view,
                                      bool unsealed)
 {
+    if (s->a->stopping.begun) {
+        return SERVICE_STOPPING;
+    }
     if (stall_now() != STALL_NONE) {
-        return SERVICE_STALLED; /* first, because the other checks use the disk */
+        return SERVICE_STALLED; /* early, because the other checks use the disk */
     }
     if (!unsealed) {
         return sealed_fault(s->a, view);

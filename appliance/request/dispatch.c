@@ -12,6 +12,7 @@
 #include "appliance/request/security.h"
 #include "appliance/request/strict.h"
 #include "appliance/state/counts.h"
+#include "appliance/state/stopping.h"
 #include "keyring/store/query.h"
 
 #include <admin.pb-c.h>
@@ -356,6 +357,11 @@ static enum err check_standing(const struct appliance *a, struct client *c)
     return client_check(c, view);
 }
 
+/* Request types that reserve an attempt before the core compares a secret. */
+static const uint64_t attempt_types = UINT64_C(1) << FRAME_LOGIN | UINT64_C(1) << FRAME_PASSWORD |
+                                      UINT64_C(1) << FRAME_CONTEXT |
+                                      UINT64_C(1) << FRAME_KEY_AUTHORIZE;
+
 static enum err check(struct request *r, const struct frame *frame)
 {
     void *message = NULL;
@@ -369,6 +375,11 @@ static enum err check(struct request *r, const struct frame *frame)
     if (r->a->redirects && r->row->deadline_ms == LIMIT_CALL_MS) { /* these may wait for the log */
         r->advice = strdup("this member's disk is not responding: use another member");
         return ERR_LAGGING;
+    }
+    if ((attempt_types >> r->type & 1) != 0) {
+        TRY(stopping_check_attempt(r->a));
+        r->is_attempt = true;
+        r->a->attempts++;
     }
     const uint64_t arrived_ms =
         r->task.deadline_ms - r->row->deadline_ms; /* avoids reading the clock again */

@@ -5,7 +5,8 @@
  *
  * An uncertain attempt counts as a failure. A reservation resolves as failed unless the core
  * reports a correct password or that it refused before comparing. A login runs to completion even
- * if the client disconnects.
+ * if the client disconnects. If a command finds no majority in time, the client fails over, and the
+ * reservation is resolved in the background.
  *
  * A reservation covers one wrong comparison. While passwords are correct it stays unspent and
  * passes to the next waiting login of that role; this sequence is a round. The end of the round
@@ -21,6 +22,7 @@
 #include "appliance/state/logins.h"
 #include "appliance/state/new_record.h"
 #include "appliance/state/reservations.h"
+#include "appliance/state/stopping.h"
 #include "appliance/request/open.h"
 #include "appliance/request/ops.h"
 #include "appliance/rollover/rollover.h"
@@ -110,6 +112,7 @@ static enum err open_session(struct request *r)
     TRY(rollover_serves(r->a, view) ? ERR_OK : ERR_LAGGING);
     memcpy(op->opening.keyring_id, op->turn.keyring_id, ID_SIZE);
     op->opening.ticket = buf_bytes(&op->ticket);
+    task_extend(&r->task, LIMIT_REQUEST_MS);
     return opening_begin(r, view, &op->opening, succeed);
 }
 
@@ -145,6 +148,25 @@ static void finish(struct request *r, enum err e)
     finish_round(r, e, e);
 }
 
+/* -- waiting for a majority -- */
+
+/* Limits the wait for the next command, so that the client of a cut-off member fails over. */
+static void limit_wait(struct request *r)
+{
+    struct replica_status raft = { 0 };
+    cluster_replica_status(r->a->cluster, &raft);
+    const bool led = raft.leader_id != 0 && raft.contact_ms < LIMIT_RESERVED_MS;
+    const unsigned ms = led ? LIMIT_LOGIN_COMMIT_MS : LIMIT_RESERVED_MS;
+    r->task.deadline_ms = clock_mono_ms(r->a->clock) + ms;
+}
+
+/* Ends a round whose command has no outcome. The waiting logins would fare no better. */
+static void give_up(struct request *r, enum err e)
+{
+    logins_fail_waiting(r->a->logins, ERR_NO_QUORUM);
+    finish_round(r, e, ERR_NO_QUORUM);
+}
+
 /* -- resolve --------------------------------------------------------------------------- */
 
 static void resolve(struct request *r);
@@ -160,8 +182,19 @@ static void on_resolved(struct request *r, enum err e, const struct outcome *out
     if (request_again(r, e, outcome, resolve)) { /* a resend keeps its id, so it counts once */
         return;
     }
-    if (outcome != NULL) {
-        r->index = outcome->index;
+    if (outcome == NULL) {
+        /* A wrong password that followed correct ones has been counted by now. */
+        if (op->correct || op->not_compared || op->earlier != NULL) {
+            reservations_withdraw(r->a, &op->reserved);
+        } else {
+            reservations_spend(r->a, &op->reserved, &op->resolve);
+        }
+        give_up(r, op->result != ERR_OK ? op->result : ERR_NO_QUORUM);
+        return;
+    }
+    r->index = outcome->index;
+    if (op->reserved.uncertain) { /* a delayed copy of its proposal may reserve it again */
+        reservations_withdraw(r->a, &op->reserved);
     }
     if (e == ERR_OK) {
         /* The client's next request will need this index, so the store starts its commit now. */
@@ -169,9 +202,8 @@ static void on_resolved(struct request *r, enum err e, const struct outcome *out
         finish_round(r, op->result, ERR_OK);
         return;
     }
-    /* The resolution did not commit, or the reservation expired, so withhold all tickets. */
-    e = outcome != NULL ? ERR_TIMEOUT : ERR_NO_QUORUM;
-    finish_round(r, op->result != ERR_OK ? op->result : e, e);
+    /* The reservation has expired, so withhold all tickets. */
+    finish_round(r, op->result != ERR_OK ? op->result : ERR_TIMEOUT, ERR_TIMEOUT);
 }
 
 static void resolve(struct request *r)
@@ -197,11 +229,13 @@ static void on_counted(struct request *r, enum err e, const struct outcome *outc
     if (request_again(r, e, outcome, count_wrong)) {
         return;
     }
+    make_origin(r, &op->resolve);
     if (e != ERR_OK) {
-        finish_round(r, op->result, ERR_NO_QUORUM); /* the reservation will expire as a failure */
+        reservations_spend(r->a, &op->reserved, &op->resolve);
+        give_up(r, op->result);
         return;
     }
-    make_origin(r, &op->resolve);
+    limit_wait(r);
     resolve(r);
 }
 
@@ -221,7 +255,11 @@ static void begin_resolve(struct request *r, enum err result)
     struct login_op *op = r->state;
     op->result = result;
     make_origin(r, &op->resolve);
-    task_extend(&r->task, REQUEST_RESOLVE_MS);
+    if (op->change) { /* another member could not repeat a change that has committed */
+        task_extend(&r->task, REQUEST_RESOLVE_MS);
+    } else {
+        limit_wait(r);
+    }
     if (op->earlier != NULL && !op->correct && !op->not_compared) {
         count_wrong(r);
     } else {
@@ -275,7 +313,8 @@ static void compare_next(struct request *r);
 static bool pass_reservation(struct request *r)
 {
     struct login_op *op = r->state;
-    if (op->change || clock_boot_ms(r->a->clock) - op->reserved.round_ms > LIMIT_LOGIN_ROUND_MS) {
+    if (op->change || clock_boot_ms(r->a->clock) - op->reserved.round_ms > LIMIT_LOGIN_ROUND_MS ||
+        stopping_check_attempt(r->a) != ERR_OK) {
         return false;
     }
     struct logins_turn *turn = logins_next(r->a->logins, &op->turn);
@@ -387,20 +426,36 @@ static void reserve(struct request *r);
 static void reserve_again(struct request *r)
 {
     struct login_op *op = r->state;
+    const enum err e = stopping_check_attempt(r->a);
+    if (e != ERR_OK) {
+        logins_fail_waiting(r->a->logins, e);
+        finish(r, e);
+        return;
+    }
     reservations_yield(r->a, op->turn.keyring_id, op->turn.role);
     random_fill(r->a->random, op->reserved.attempt_id, ID_SIZE);
     memcpy(op->reserved.attempt_id, r->a->run, APPLIANCE_RUN);
     op->reserved.start_ms = clock_boot_ms(r->a->clock);
+    op->reserved.uncertain = false;
+    limit_wait(r);
     reserve(r);
 }
 
 static void on_reserved(struct request *r, enum err e, const struct outcome *outcome)
 {
     struct login_op *op = r->state;
+    if (outcome != NULL) {
+        r->task.deadline_ms = op->turn.deadline_ms; /* there is a majority */
+    } else if (e == ERR_UNKNOWN_OUTCOME || e == ERR_TIMEOUT) {
+        op->reserved.uncertain = true;
+    }
     if (outcome != NULL && (e == ERR_OK || e == ERR_EXISTS)) {
         op->reserved.index = outcome->index;
         request_visible_within(r, outcome->index, LIMIT_RESERVED_MS, on_reserved_visible);
         return;
+    }
+    if (outcome != NULL && op->reserved.uncertain) { /* the earlier proposal may still commit */
+        reservations_withdraw(r->a, &op->reserved);
     }
     /* If the outcome is unknown, resend the same attempt; ERR_EXISTS then means that it was
      * reserved. After ERR_BUSY it was not reserved, and the next attempt's timer starts again. */
@@ -408,13 +463,14 @@ static void on_reserved(struct request *r, enum err e, const struct outcome *out
                       outcome == NULL ? reserve : reserve_again)) {
         return;
     }
-    if (outcome == NULL && (e == ERR_UNKNOWN_OUTCOME || e == ERR_TIMEOUT)) {
-        /* The reservation may have committed. Cancel it, or it would count as a failure. */
-        op->not_compared = true;
-        begin_resolve(r, ERR_NO_QUORUM);
-        return;
+    if (outcome == NULL && op->reserved.uncertain) {
+        reservations_withdraw(r->a, &op->reserved);
+        give_up(r, ERR_NO_QUORUM);
+    } else if (e == ERR_NO_QUORUM || e == ERR_NOT_LEADER) {
+        give_up(r, ERR_NO_QUORUM);
+    } else {
+        finish(r, e);
     }
-    finish(r, e == ERR_NOT_LEADER ? ERR_NO_QUORUM : e);
 }
 
 static void reserve(struct request *r)

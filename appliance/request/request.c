@@ -65,6 +65,7 @@ static void note(struct request *r, enum err e)
 
 static void end(struct request *r)
 {
+    r->a->attempts -= r->is_attempt ? 1 : 0;
     if (r->state != NULL && r->state_drop != NULL) {
         r->state_drop(r->state);
     }

@@ -50,6 +50,7 @@ struct request {
     struct bytes sealed;      /* the core call that the client sealed for its secure channel */
     struct buf sealed_reply;
     uint64_t awaited;  /* log index that strict_everywhere waits for */
+    bool is_attempt;   /* included in appliance.attempts */
     bool counts_uses;  /* the keyring has policy 63 (count_uses) */
     bool in_partition; /* already charged to its partition's rate limit */
     uint32_t strict;   /* policy 52 of the session's keyring when the checks were made */

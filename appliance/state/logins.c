@@ -208,18 +208,28 @@ void logins_leave(struct logins *l, struct logins_turn *t)
     give_turns(l);
 }
 
-void logins_sweep(struct logins *l, uint64_t now_ms)
+static void fail_due(struct logins *l, uint64_t now_ms, enum err e)
 {
     struct logins_turn *at = l->first;
     while (at != NULL) {
         struct logins_turn *next = at->next;
         if (!at->holding && now_ms >= at->deadline_ms) {
             take_out(l, at);
-            at->cb(at->arg, ERR_TIMEOUT);
+            at->cb(at->arg, e);
             next = l->first; /* the callback may have changed the list */
         }
         at = next;
     }
+}
+
+void logins_sweep(struct logins *l, uint64_t now_ms)
+{
+    fail_due(l, now_ms, ERR_TIMEOUT);
+}
+
+void logins_fail_waiting(struct logins *l, enum err e)
+{
+    fail_due(l, UINT64_MAX, e);
 }
 
 unsigned logins_waiting(const struct logins *l)

@@ -13,7 +13,8 @@
 struct logins;
 struct logins_client;
 /* Called with ERR_OK when the login's turn begins; logins_leave ends it. Otherwise `e` is
- * ERR_TIMEOUT, or ERR_BUSY if a full queue evicted the login because its client had the most. */
+ * ERR_TIMEOUT, that of logins_fail_waiting, or ERR_BUSY if a full queue evicted the login because
+ * its client had the most. */
 typedef void (*logins_turn_cb)(void *arg, enum err e);
 struct logins_turn { /* owned by the caller, and must live until its turn ends */
     uint8_t keyring_id[ID_SIZE];
@@ -38,6 +39,7 @@ struct logins_turn *logins_next(struct logins *l, const struct logins_turn *t);
 void logins_leave(struct logins *l, struct logins_turn *t);
 /* Fails the waiting logins whose deadline has passed. */
 void logins_sweep(struct logins *l, uint64_t now_ms);
+void logins_fail_waiting(struct logins *l, enum err e);
 unsigned logins_waiting(const struct logins *l);
 
 #endif

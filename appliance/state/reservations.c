@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The list of kept reservations. An entry belongs to its timer, which cannot be canceled, or to its
- * withdrawal. Loop thread. */
+ * resolution. Loop thread. */
 #include "appliance/state/reservations.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,13 +17,28 @@
 #include "proto/wire.h"
 
 #define ATTEMPTS_PER_KEPT 3u /* at most a third of a role's attempts stay reserved */
+#define WATCH_MS 500u /* between checks for an uncertain reservation that has committed late */
+/* By then a reservation has expired, although its stamp is a little later than its request. */
+#define EXPIRED_MS (1000u * LIMIT_RESERVATION_S + LIMIT_REQUEST_MS)
 
 struct kept_reservation {
     struct kept_reservation *next;
     struct reservation v;
     uint64_t until_ms; /* boot clock */
     struct task task;
+    struct command_origin spent; /* present if it resolves as a failure */
 };
+
+static bool is_pending(const Ringkeep__LoginRow *row, const struct reservation *v)
+{
+    for (size_t i = 0; i < row->n_pending; i++) {
+        if (bytes_equal(wire_bytes(row->pending[i]->attempt_id),
+                        bytes_of(v->attempt_id, ID_SIZE))) {
+            return true;
+        }
+    }
+    return false;
+}
 
 bool reservation_may_stay(const struct appliance *a,
                           const struct store_view *view,
@@ -32,30 +48,58 @@ bool reservation_may_stay(const struct appliance *a,
     ROW_SCOPED Ringkeep__LoginRow *row = NULL;
     ROW_SCOPED Ringkeep__MemberRow *member = NULL;
     uint8_t member_id[ID_SIZE];
-    bool open = false;
     cluster_member_id(a->cluster, member_id);
     if (query_member(view, member_id, &member) != ERR_OK ||
         query_keyring(view, v->keyring_id, &keyring) != ERR_OK ||
         query_login_of(view, keyring, v->role, &row) != ERR_OK) {
         return false;
     }
-    for (size_t i = 0; i < row->n_pending; i++) {
-        open = open || bytes_equal(wire_bytes(row->pending[i]->attempt_id),
-                                   bytes_of(v->attempt_id, ID_SIZE));
-    }
-    return open && row->failed == 0 && row->n_pending * ATTEMPTS_PER_KEPT <= keyring->max_fail;
+    return is_pending(row, v) && row->failed == 0 &&
+           row->n_pending * ATTEMPTS_PER_KEPT <= keyring->max_fail;
 }
 
-/* -- withdrawing -- */
+/* -- resolving in the background -- */
 
 static void propose(void *arg);
 
-/* A withdrawal may be repeated. If none commits, the reservation expires as a failure. */
-static void on_withdrawn(void *arg, enum err e, const struct outcome *outcome)
+static bool is_visible(const struct appliance *a, const struct reservation *v)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
+    ROW_SCOPED Ringkeep__LoginRow *row = NULL;
+    return store_view_open(a->store, &view) == ERR_OK &&
+           query_keyring(view, v->keyring_id, &keyring) == ERR_OK &&
+           query_login_of(view, keyring, v->role, &row) == ERR_OK && is_pending(row, v);
+}
+
+/* Returns false if it is too late: the reservation has expired, and counted as a failure. */
+static bool repeat(struct kept_reservation *k, unsigned delay_ms, void (*cb)(void *arg))
+{
+    return clock_boot_ms(k->task.a->clock) - k->v.start_ms < EXPIRED_MS &&
+           appliance_later(k->task.a, delay_ms, cb, k) == ERR_OK;
+}
+
+/* A delayed proposal can commit after its own withdrawal, which must then be repeated. */
+static void watch(void *arg)
 {
     struct kept_reservation *k = arg;
-    if (outcome != NULL || e == ERR_CANCELLED || task_expired(&k->task) ||
-        appliance_later(k->task.a, TASK_RETRY_MS, propose, k) != ERR_OK) {
+    if (is_visible(k->task.a, &k->v)) {
+        k->task.a->attempts++;
+        propose(k);
+    } else if (!repeat(k, WATCH_MS, watch)) {
+        free(k);
+    }
+}
+
+static void on_resolved(void *arg, enum err e, const struct outcome *outcome)
+{
+    struct kept_reservation *k = arg;
+    if (outcome == NULL && e != ERR_CANCELLED && repeat(k, TASK_RETRY_MS, propose)) {
+        return;
+    }
+    k->task.a->attempts--;
+    const bool withdrawn = outcome != NULL && !k->spent.present;
+    if (!withdrawn || !k->v.uncertain || !repeat(k, WATCH_MS, watch)) {
         free(k);
     }
 }
@@ -67,8 +111,9 @@ static void propose(void *arg)
     m.keyring_id = wire_array(k->v.keyring_id, ID_SIZE);
     m.role = k->v.role;
     m.attempt_id = wire_array(k->v.attempt_id, ID_SIZE);
-    m.has_not_compared = m.not_compared = true;
-    task_propose(&k->task, NULL, RINGKEEP__COMMAND__OP_LOGIN_RESOLVE, &m, on_withdrawn);
+    m.has_not_compared = m.not_compared = !k->spent.present;
+    task_extend(&k->task, LIMIT_LOGIN_COMMIT_MS);
+    task_propose(&k->task, &k->spent, RINGKEEP__COMMAND__OP_LOGIN_RESOLVE, &m, on_resolved);
 }
 
 static struct kept_reservation *make(struct appliance *a, const struct reservation *v)
@@ -76,7 +121,7 @@ static struct kept_reservation *make(struct appliance *a, const struct reservati
     struct kept_reservation *k = calloc(1, sizeof *k);
     if (k != NULL) {
         k->v = *v;
-        task_begin(&k->task, a, 1000u * LIMIT_RESERVATION_S, k);
+        task_begin(&k->task, a, 0, k);
     }
     return k;
 }
@@ -85,6 +130,20 @@ void reservations_withdraw(struct appliance *a, const struct reservation *v)
 {
     struct kept_reservation *k = make(a, v);
     if (k != NULL) {
+        a->attempts++;
+        propose(k);
+    }
+}
+
+void reservations_spend(struct appliance *a,
+                        const struct reservation *v,
+                        const struct command_origin *origin)
+{
+    assert(origin->present);
+    struct kept_reservation *k = make(a, v);
+    if (k != NULL) {
+        k->spent = *origin;
+        a->attempts++;
         propose(k);
     }
 }
@@ -124,6 +183,7 @@ enum err reservations_keep(struct appliance *a, const struct reservation *v)
     k->until_ms = clock_boot_ms(a->clock) + LIMIT_LOGIN_AGAIN_MS;
     k->next = a->reservations;
     a->reservations = k;
+    a->attempts++;
     return ERR_OK;
 }
 
@@ -134,6 +194,7 @@ bool reservations_take(struct appliance *a, struct reservation *v)
         if (k->v.role == v->role && id_equal(k->v.keyring_id, v->keyring_id)) {
             *v = k->v;
             *link = k->next;
+            a->attempts--;
             return true;
         }
     }

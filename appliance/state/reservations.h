@@ -2,11 +2,13 @@
 /* Keeps the reservation that a correct password left unspent, for an application that logs in for
  * each operation. Its next login is then counted already, and needs no log write. A reservation
  * that no login takes within LIMIT_LOGIN_AGAIN_MS is withdrawn (docs/internals/replication.md 3).
+ * Also resolves, in the background, the reservations of logins that found no majority in time.
  * Loop thread. */
 #ifndef RINGKEEP_APPLIANCE_STATE_RESERVATIONS_H
 #define RINGKEEP_APPLIANCE_STATE_RESERVATIONS_H
 
 #include "appliance/task/appliance.h"
+#include "keyring/store/command.h"
 
 /* One login attempt in the replicated state. Times are on the boot clock. */
 struct reservation {
@@ -16,6 +18,7 @@ struct reservation {
     uint64_t start_ms; /* when it was requested */
     uint64_t round_ms; /* when the first password was compared under it */
     uint64_t index;    /* of its command */
+    bool uncertain;    /* a proposal of it had no known outcome, and may yet commit */
 };
 
 /* Whether a correct password may leave the reservation open: this view has it, the role has no
@@ -29,6 +32,11 @@ enum err reservations_keep(struct appliance *a, const struct reservation *v) MUS
 bool reservations_take(struct appliance *a, struct reservation *v);
 /* Resolves a reservation under which no wrong password was compared, without counting it. */
 void reservations_withdraw(struct appliance *a, const struct reservation *v);
+/* Resolves a reservation as a failure. If that was proposed before, pass the same origin, so that
+ * it counts once. */
+void reservations_spend(struct appliance *a,
+                        const struct reservation *v,
+                        const struct command_origin *origin);
 /* Withdraws the kept reservations that would block a new one for this role. */
 void reservations_yield(struct appliance *a, const uint8_t keyring_id[ID_SIZE], unsigned role);
 

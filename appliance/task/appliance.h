@@ -52,6 +52,11 @@ struct appliance {
     struct catalogue *catalogue;
     struct logins *logins;
     struct kept_reservation *reservations; /* a list (appliance/state/reservations.h) */
+    unsigned attempts; /* requests and reservations that an orderly stop waits for */
+    struct stopping {  /* see appliance/state/stopping.h */
+        bool begun;
+        uint64_t begun_ms, reserved_ms; /* reserved_ms: another member last had a reservation */
+    } stopping;
     struct poison poison;
     struct client_listener *clients; /* NULL until opened */
     struct admin_listener *admins;

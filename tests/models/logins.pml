@@ -5,7 +5,7 @@
  *   model                           code
  *   reserve, resolve, expire        keyring/apply/logins.c
  *   hand_on, count_wrong, give_up   appliance/request/login.c
- *   keep, withdraw                  appliance/state/reservations.c
+ *   keep, withdraw, settle          appliance/state/reservations.c
  *   is_first                        logins_enter, appliance/state/logins.c, and check_room
  *   begin, compare_*                keymgr_count_begin, keymgr_job_compare and keymgr_count_end,
  *                                   hsm-sim/core/login/job.c
@@ -24,6 +24,7 @@
 #define many_at_a_member 5  /* a member has several reservations for one role */
 #define counted_after 6     /* a core counts an attempt only after checking it */
 #define flight_forgotten 7  /* a success also clears the count of checks in progress */
+#define wrong_withdrawn 8   /* a wrong password is withdrawn if its result found no majority */
 
 #define SLOTS 3
 
@@ -38,6 +39,7 @@ mtype world;
 mtype slot[SLOTS] = idle;
 bit open[SLOTS];        /* the slot's reservation is pending in the replicated state */
 bit orphan[SLOTS];      /* the reservation was abandoned and can only expire */
+mtype owed[SLOTS];      /* its login gave up with this result, which the member still proposes */
 bit proven[SLOTS];      /* an earlier login under this reservation succeeded */
 bit cut[2];             /* the member reaches no majority */
 byte failed;            /* the replicated count of failed logins */
@@ -51,7 +53,7 @@ byte crashes = 1;
 #define member_of(i) (i == 2 && world != hostile -> 1 : 0)
 #define pending (open[0] + open[1] + open[2])
 #define is_over(i) (slot[i] == right || slot[i] == wrong || slot[i] == refused)
-#define is_free(i) (slot[i] == idle && !open[i])
+#define is_free(i) (slot[i] == idle && !open[i] && owed[i] == 0)
 #define is_first(i) (has(many_at_a_member) || i == 2 || is_free(1 - i))
 
 inline leave(i)
@@ -181,7 +183,27 @@ inline resolve(i)
 }
 inline give_up(i)
 {
-    d_step { is_over(i) && (world == hostile || cut[member_of(i)]) -> abandon(i) }
+    d_step {
+        is_over(i) && (world == hostile || cut[member_of(i)]) ->
+        owed[i] = (world == hostile -> 0 : (slot[i] == wrong -> wrong : refused));
+        abandon(i)
+    }
+}
+/* Resolves it in the background. No ticket was issued, so a correct password clears nothing. */
+inline settle(i)
+{
+    d_step {
+        owed[i] != 0 && !cut[member_of(i)] ->
+        if
+        :: owed[i] == wrong && !has(wrong_withdrawn) -> fail()
+        :: else
+        fi;
+        open[i] = 0; orphan[i] = 0; owed[i] = 0
+    }
+}
+inline forget(i)
+{
+    d_step { owed[i] != 0 -> owed[i] = 0 }
 }
 inline die(m)
 {
@@ -223,6 +245,7 @@ active proctype logins()
     EACH(reserve) EACH(reserve_nothing) EACH(expire)
     EACH(begin) EACH(compare_right) EACH(compare_wrong) EACH(compare_nothing)
     EACH(hand_on) EACH(keep) EACH(withdraw) EACH(count_wrong) EACH(resolve) EACH(give_up)
+    EACH(settle) EACH(forget)
     :: die(0) :: die(1) :: cut_or_join(0) :: cut_or_join(1)
     :: expire_advance(0) :: expire_advance(1)
     od

@@ -5,6 +5,7 @@
 
 #include "appliance/limits.h"
 #include "appliance/state/attempts.h"
+#include "appliance/state/stopping.h"
 #include "tests/lib/fixture/appliance.h"
 
 TestSuite(appliance_logins, .timeout = 60);
@@ -253,6 +254,107 @@ Test(appliance_logins, a_frequent_login_clears_a_failure_at_another_member)
     fixture_apply_command(k);
     cr_assert_eq(failed(k, &pending), 1);
     cr_expect_eq(log_in(k), ERR_OK);
+    cr_expect(failed(k, &pending) == 0 && pending == 0);
+}
+
+/* -- a lost majority, and an orderly stop -- */
+
+/* From now on proposals have no known outcome, and take effect only if `logged`. */
+static void lose_majority(struct appliance_fixture *k, bool logged)
+{
+    k->refusals = 100000;
+    k->propose_error = ERR_UNKNOWN_OUTCOME;
+    k->lose_answer = logged;
+}
+
+static enum err answer_after_the_wait(struct appliance_fixture *k)
+{
+    k->now_ms += LIMIT_LOGIN_COMMIT_MS;
+    const Ringkeep__Reply *reply = NULL;
+    while ((reply = fixture_receive(k, &ringkeep__reply__descriptor, 1)) == NULL) {
+        uv_sleep(1);
+    }
+    return (enum err)reply->error;
+}
+
+static void await_no_attempts(struct appliance_fixture *k)
+{
+    while (k->a.attempts > 0) {
+        uv_sleep(1);
+        fixture_spin(k);
+    }
+}
+
+Test(appliance_logins, logins_at_a_cut_off_member_fail_over_together_and_cost_nothing)
+{
+    FIXTURE;
+    size_t pending = 0;
+    lose_majority(k, true);
+    send_together(k, 3);
+    cr_assert(failed(k, &pending) == 0 && pending == 1);
+    k->lose_answer = false;
+    cr_expect_eq(answer_after_the_wait(k), ERR_NO_QUORUM);
+    cr_expect_eq(count_answers(k, 2, ERR_NO_QUORUM), 2);
+    k->refusals = 0;
+    await_no_attempts(k);
+    cr_expect(failed(k, &pending) == 0 && pending == 0 && k->calls[CORE_LOGIN] == 0);
+}
+
+/* Loses the majority between a comparison and its result, and returns the failures in the end. */
+static uint32_t failures_after_interruption(enum err verdict, bool logged)
+{
+    FIXTURE;
+    size_t pending = 0;
+    k->answer[CORE_LOGIN] = verdict;
+    send_together(k, 1);
+    lose_majority(k, logged);
+    cr_assert_null(fixture_receive(k, &ringkeep__reply__descriptor, 20));
+    cr_expect_eq(answer_after_the_wait(k), verdict == ERR_OK ? ERR_NO_QUORUM : verdict);
+    k->refusals = 0;
+    await_no_attempts(k);
+    const uint32_t failures = failed(k, &pending);
+    cr_expect_eq(pending, 0, "the role is not busy");
+    return failures;
+}
+
+Test(appliance_logins, an_interrupted_correct_login_costs_nothing)
+{
+    cr_expect_eq(failures_after_interruption(ERR_OK, false), 0);
+}
+
+Test(appliance_logins, an_interrupted_wrong_login_is_counted)
+{
+    cr_expect_eq(failures_after_interruption(ERR_PIN_INCORRECT, false), 1);
+}
+
+Test(appliance_logins, an_interrupted_wrong_login_is_not_counted_twice)
+{
+    cr_expect_eq(failures_after_interruption(ERR_PIN_INCORRECT, true), 1);
+}
+
+Test(appliance_logins, a_stop_finishes_the_login_in_progress_and_refuses_the_others)
+{
+    FIXTURE;
+    size_t pending = 0;
+    send_together(k, 3);
+    stopping_begin(&k->a);
+    cr_expect_not(stopping_is_done(&k->a));
+    cr_expect_eq(count_answers(k, 3, ERR_CANCELLED), 2);
+    cr_expect_eq(log_in(k), ERR_CANCELLED);
+    cr_expect(stopping_is_done(&k->a));
+    cr_expect(failed(k, &pending) == 0 && pending == 0 && k->calls[CORE_LOGIN] == 1);
+}
+
+Test(appliance_logins, a_stop_waits_for_a_kept_reservation)
+{
+    FIXTURE;
+    size_t pending = 0;
+    keep_reservation(k);
+    stopping_begin(&k->a);
+    cr_expect_not(stopping_is_done(&k->a));
+    k->now_ms += LIMIT_LOGIN_AGAIN_MS;
+    await_no_attempts(k);
+    cr_expect(stopping_is_done(&k->a));
     cr_expect(failed(k, &pending) == 0 && pending == 0);
 }
 
