@@ -25,6 +25,7 @@
 #include "keyring/store/store.h"
 #include "cluster/cluster.h"
 #include "proto/answer_json.h"
+#include "proto/epoch.h"
 #include "raft-glue/recover.h"
 
 #include <command.pb-c.h>
@@ -280,7 +281,8 @@ _Noreturn void recover_main(const struct settings *s, const char *confirm_code, 
     require_all_stopped(s, &remains);
     make_confirm_code(&remains, wanted);
     check_confirm_code(confirm_code, wanted);
-    random_fill(random_system(), recovery_epoch, sizeof recovery_epoch);
+    epoch_next(remains.recovery_epoch, clock_wall_s(clock_system()), random_system(),
+               recovery_epoch);
     if (cluster_recover(store, s->raft, recovery_epoch, text, sizeof text) != ERR_OK) {
         give_up(FAILED, text);
     }

@@ -11,6 +11,7 @@
 #include "appliance/periodic/periodic.h"
 #include "appliance/task/core_port.h"
 #include "keyring/store/query.h"
+#include "proto/epoch.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>
@@ -377,7 +378,12 @@ void restore_cluster_begin(struct restore *x)
     Ringkeep__ClusterInit m = RINGKEEP__CLUSTER_INIT__INIT;
     Ringkeep__ClusterRestored from = RINGKEEP__CLUSTER_RESTORED__INIT;
     Ringkeep__MemberRow member = RINGKEEP__MEMBER_ROW__INIT;
-    random_fill(a->random, x->recovery_epoch, ID_SIZE);
+    uint8_t previous[ID_SIZE];
+    if (wire_copy(old->recovery_epoch, previous, ID_SIZE) != ERR_OK) {
+        restore_end(x, ERR_CORRUPT, NULL);
+        return;
+    }
+    epoch_next(previous, clock_wall_s(a->clock), a->random, x->recovery_epoch);
     memcpy(x->member_id, core_port_status(a->port)->core_id, ID_SIZE);
     cluster_self_row(a->cluster, x->member_id, &member);
     from.next_order = old->next_order;

@@ -11,9 +11,11 @@
 #include "client/base/limits.h"
 #include "client/link/hello.h"
 #include "client/link/pool.h"
+#include "client/link/recovered.h"
 #include "client/link/session.h"
 #include "client/stc/channel.h"
 #include "proto/frame.h"
+#include "proto/wire.h"
 
 #define MAP_RETRY_MS 250u
 
@@ -112,6 +114,13 @@ enum err client_try_ask(struct client_call *call,
     if (slot->error != ERR_OK) {
         client_text_set("%s", t->conn->why);
         return log_result(call, t, slot->error);
+    }
+    const enum err e =
+        client_recovered_check(call->client, t->conn, wire_bytes(slot->reply->recovery_epoch));
+    if (e != ERR_OK) { /* the connection is older than the news of the recovery */
+        t->conn->retired = call->client->mux.needs_sweep = true;
+        client_text_set("%s", t->conn->why);
+        return log_result(call, t, e);
     }
     client_call_note(call->client, t->member, slot->reply);
     if (slot->reply->error == ERR_APPROVAL || slot->reply->error == ERR_APPROVAL_ELSEWHERE) {

@@ -10,6 +10,8 @@
 #include "client/link/call.h"
 #include "client/link/mux.h"
 #include "client/link/pool.h"
+#include "client/link/recovered.h"
+#include "proto/epoch.h"
 
 void client_hello_init(Ringkeep__Hello *hello)
 {
@@ -111,8 +113,8 @@ static bool epoch_serves(const struct ringkeep_client *c)
 }
 
 /* Adopts the reply's recovery epoch even if the hello was refused, because indexes of different
- * epochs cannot be compared. Epochs are unordered, so the client keeps its epoch while that still
- * serves its logins; otherwise an abandoned member could draw it away. */
+ * epochs cannot be compared. Unless the new one is known to replace it, the client keeps its epoch
+ * while that still serves its logins; otherwise an abandoned member could draw it away. */
 static enum err follow_epoch(struct ringkeep_client *c,
                              struct client_conn *conn,
                              const Ringkeep__Reply *reply)
@@ -122,7 +124,7 @@ static enum err follow_epoch(struct ringkeep_client *c,
         bytes_equal(epoch, bytes_of(c->recovery_epoch, ID_SIZE))) {
         return ERR_OK;
     }
-    if (c->epoch_has_login && epoch_serves(c)) {
+    if (c->epoch_has_login && !epoch_replaces(epoch.data, c->recovery_epoch) && epoch_serves(c)) {
         return ERR_LAGGING;
     }
     for (struct client_conn *old = c->mux.all; old != NULL; old = old->next_all) {
@@ -136,6 +138,15 @@ enum err client_hello_take(struct ringkeep_client *c, struct client_conn *conn)
 {
     const Ringkeep__Reply *reply = conn->greeting.reply;
     enum err e = conn->greeting.error;
+    if (e == ERR_OK && !is_other_cluster(c, reply)) {
+        /* A refusal does not name its cluster, so its epoch counts only if it is related. */
+        const struct bytes epoch = wire_bytes(reply->recovery_epoch);
+        const bool ours =
+            reply->has_cluster_id || (c->have_recovery_epoch && epoch.size == ID_SIZE &&
+                                      epoch_replaces(epoch.data, c->recovery_epoch));
+        client_recovered_learn(c, ours ? epoch : bytes_of(NULL, 0));
+        TRY(client_recovered_check(c, conn, epoch));
+    }
     e = e == ERR_OK ? follow_epoch(c, conn, reply) : e;
     e = e == ERR_OK ? err_from_wire(reply->error) : e;
     if (e != ERR_OK) {
@@ -153,6 +164,7 @@ static enum err on_map_reply(struct ringkeep_client *c,
                              const Ringkeep__Reply *reply)
 {
     (void)about;
+    TRY(client_recovered_check(c, conn, wire_bytes(reply->recovery_epoch)));
     return reply->error == ERR_OK ? take(c, conn, reply) : ERR_OK;
 }
 

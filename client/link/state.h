@@ -108,7 +108,9 @@ struct ringkeep_client {
     uint64_t lookups_at_ms; /* no optional name lookup before then */
     bool have_recovery_epoch, epoch_has_login;
     uint8_t recovery_epoch[ID_SIZE];
-    uint64_t index; /* highest log index seen in this recovery epoch */
+    bool have_recovered;
+    uint8_t recovered[ID_SIZE]; /* see client/link/recovered.h */
+    uint64_t index;             /* highest log index seen in this recovery epoch */
     unsigned writes;
     uint8_t id_start[2]; /* prefix shared by the ids of recent writes */
     struct buf spki;     /* the client's public key, loaded at the first STC handshake */

@@ -94,6 +94,8 @@ t "m3 refuses a member of the old recovery epoch and logs why" wait_ok 60 "refus
 t "the old member logs that it must join again" wait_ok 60 "told" log_has m1 'another recovery epoch: it must join again'
 stays_out() { sleep 3; reports_no_smk m1; }
 t "the old member does not get the SMK" stays_out
+saved_epoch() { hex <"$DIR/client/login.state.epoch" | grep "^$(member_field m3 incarnation)"; }
+t "the client has saved the new recovery epoch" saved_epoch
 t "m1 is stopped" stop_member m1
 rm -rf "$DIR/m1" && mv "$DIR/m1.wiped" "$DIR/m1"
 

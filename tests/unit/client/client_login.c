@@ -11,6 +11,7 @@
 #include "client/link/pins.h"
 #include "client/link/state.h"
 #include "client/link/internal.h"
+#include "proto/epoch.h"
 #include "proto/frame.h"
 #include "tests/lib/fake/fake_cluster.h"
 
@@ -133,6 +134,52 @@ Test(client_login, a_refused_hello_reveals_a_new_recovery_epoch, .timeout = 60)
     ringkeep_set_call_ms(c, 1000);
     cr_expect_eq(login_with(f.password), ERR_LAGGING);
     cr_expect_eq(c->index, 5);
+    close_all();
+}
+
+static void restart_in_epoch(const uint8_t epoch[ID_SIZE])
+{
+    fake_cluster_stop(&f, 0);
+    memcpy(f.recovery_epoch, epoch, ID_SIZE);
+    fake_cluster_start(&f, 0);
+}
+
+Test(client_login, a_client_never_returns_to_an_abandoned_epoch, .timeout = 60)
+{
+    uint8_t first[ID_SIZE], second[ID_SIZE], third[ID_SIZE], restored[ID_SIZE];
+    open_all(1);
+    memcpy(first, f.recovery_epoch, ID_SIZE);
+    epoch_next(first, 2000, random_system(), second);
+    epoch_next(second, 1000, random_system(), third); /* although the clock is behind */
+    epoch_next(first, 3000, random_system(), restored);
+    cr_assert_eq(login_with(f.password), ERR_OK);
+    restart_in_epoch(third);
+    cr_assert_eq(login_with(f.password), ERR_OK);
+    for (unsigned i = 0; i < 4; i++) {
+        restart_in_epoch(i % 2 == 0 ? first : second);
+        if (i >= 2) {
+            ringkeep_close(c);
+            open_client();
+        }
+        ringkeep_set_call_ms(c, 1000);
+        cr_expect_eq(login_with(f.password), ERR_IDENTITY, "case %u", i);
+    }
+    cr_expect_eq(fake_cluster_seen_all(&f, FRAME_LOGIN), 2);
+    restart_in_epoch(restored);
+    ringkeep_set_call_ms(c, LIMIT_CALL_MS);
+    cr_expect_eq(login_with(f.password), ERR_OK, "a later restore of an older backup is followed");
+    close_all();
+}
+
+Test(client_login, a_reply_from_an_abandoned_epoch_is_no_result, .timeout = 60)
+{
+    open_all(1);
+    cr_assert_eq(login_with(f.password), ERR_OK);
+    client_lock(c); /* as if another connection had just shown the recovery */
+    epoch_next(f.recovery_epoch, 1000, random_system(), c->recovered);
+    c->have_recovered = true;
+    client_unlock(c);
+    cr_expect_eq(login_with(f.password), ERR_IDENTITY);
     close_all();
 }
 
