@@ -6,9 +6,9 @@
 #include <fcntl.h>
 
 #include "base/file.h"
+#include "gateway/auth/claims.h"
 #include "gateway/auth/issuer.h"
 
-#define ACCOUNT_PREFIX "system:serviceaccount:"
 #define POD_DIRECTORY "/var/run/secrets/kubernetes.io/serviceaccount"
 #define API_AUDIENCE "https://kubernetes.default.svc"
 
@@ -140,35 +140,15 @@ static enum err refuse_claim(struct call *c, const char *claim)
 /* Checks the claims against the role, and returns the account as metadata. */
 static enum err check_claims(struct call *c, const struct login *l, json_t **details)
 {
-    const char *subject = text_of(l->claims, "sub");
     if (is_set(l->config, "issuer") && !flag_of(l->config, "disable_iss_validation") &&
         strcmp(text_of(l->config, "issuer"), text_of(l->claims, "iss")) != 0) {
         return call_fail(c, 400, "the JWT has another issuer (iss)");
     }
-    if (is_set(l->role, "audience") && !jwt_has_audience(l->claims, text_of(l->role, "audience"))) {
-        return refuse_claim(c, "aud");
+    const char *mismatch = claims_account_mismatch(l->role, l->claims);
+    if (mismatch != NULL) {
+        return refuse_claim(c, mismatch);
     }
-    if (!bytes_start_with(bytes_of_text(subject), ACCOUNT_PREFIX)) {
-        return refuse_claim(c, "sub");
-    }
-    const char *space = subject + strlen(ACCOUNT_PREFIX);
-    const size_t size = strcspn(space, ":");
-    if (space[size] != ':' ||
-        !any_glob_matches(json_object_get(l->role, "bound_service_account_namespaces"),
-                          bytes_of(space, size)) ||
-        !any_glob_matches(json_object_get(l->role, "bound_service_account_names"),
-                          bytes_of_text(space + size + 1))) {
-        return refuse_claim(c, "sub");
-    }
-    const json_t *account =
-        json_object_get(json_object_get(l->claims, "kubernetes.io"), "serviceaccount");
-    const char *uid = account != NULL
-                          ? text_of(account, "uid")
-                          : text_of(l->claims, "kubernetes.io/serviceaccount/service-account.uid");
-    *details = json_pack("{ss% ss ss ss}", "service_account_namespace", space, size,
-                         "service_account_name", space + size + 1, "service_account_uid", uid,
-                         "service_account_secret_name",
-                         text_of(l->claims, "kubernetes.io/serviceaccount/secret.name"));
+    *details = claims_account(l->claims);
     return ERR_OK;
 }
 

@@ -3,13 +3,8 @@
  * are, so revoking a tree is one write. */
 #include "base/clock.h"
 #include "gateway/auth/auth.h"
+#include "gateway/auth/lifetime.h"
 #include "gateway/limits.h"
-
-/* Returns the lower of two limits, where 0 means no limit. */
-static uint64_t min_limit(uint64_t a, uint64_t b)
-{
-    return a == 0 || (b != 0 && b < a) ? b : a;
-}
 
 enum err token_expiry(struct gateway_mount *m,
                       const json_t *record,
@@ -24,7 +19,7 @@ enum err token_expiry(struct gateway_mount *m,
         TRY(store_read(m, &(struct ringkeep_record){ SPACE_TOKEN, text_at(ancestors, i), 0 }, flags,
                        &ancestor));
         TRY(method_check(m, ancestor, flags));
-        *out_s = min_limit(*out_s, number_of(ancestor, "expires"));
+        *out_s = lifetime_shorter(*out_s, number_of(ancestor, "expires"));
     }
     return *out_s != 0 && *out_s <= clock_wall_s(clock_system()) ? ERR_NOTFOUND : ERR_OK;
 }
@@ -80,28 +75,9 @@ enum err token_load(struct gateway_mount *m, const char *accessor, struct cached
 
 /* -- issuing ---------------------------------------------------------------------------- */
 
-/* Sets the token's expiry. *lease_s holds the requested lease, and receives the granted one. */
-static enum err extend(json_t *record, uint64_t *lease_s)
-{
-    const uint64_t now = clock_wall_s(clock_system()), period = number_of(record, "period");
-    const uint64_t max_ttl = min_limit(number_of(record, "explicit_max_ttl"),
-                                       period != 0 ? 0 : number_of(record, "max_ttl"));
-    const uint64_t ttl = period != 0 ? period : *lease_s;
-    const uint64_t expires = min_limit(ttl == 0 ? 0 : now + ttl,
-                                       max_ttl == 0 ? 0 : number_of(record, "created") + max_ttl);
-    *lease_s = expires > now ? expires - now : 0;
-    return set_number(record, "expires", expires);
-}
-
 static enum err issue(struct gateway_mount *m, json_t *record, struct credential *out)
 {
-    uint64_t lease = number_of(record, "ttl");
-    TRY(set_number(record, "created", clock_wall_s(clock_system())));
-    TRY(extend(record, &lease));
-    TRY(set_number(record, "ttl", lease));
-    TRY(set_value(
-        record, "renewable",
-        json_boolean(lease != 0 && json_object_get(record, "renewable") != json_false())));
+    TRY(lifetime_begin(record, clock_wall_s(clock_system())));
     return credential_issue(m, SPACE_TOKEN, record, out);
 }
 
@@ -148,32 +124,6 @@ enum err token_issue_root(struct gateway_mount *m, uint64_t ttl_s, struct creden
     return issue(m, record, out);
 }
 
-static json_int_t duration_or(const json_t *role, const char *name, uint64_t otherwise)
-{
-    return (json_int_t)(number_of(role, name) != 0 ? number_of(role, name) : otherwise);
-}
-
-/* Gives a token the current limits of its role and method, and returns their default lease. An
- * explicit maximum is never raised. */
-static enum err apply_limits(json_t *record,
-                             const json_t *role,
-                             const json_t *method,
-                             uint64_t *lease_s)
-{
-    const json_t *tuning = json_object_get(method, "config");
-    const uint64_t max_ttl =
-        min_limit(number_of(role, "token_max_ttl"), number_of(tuning, "max_lease_ttl"));
-    const uint64_t period = number_of(role, "token_period");
-    *lease_s = (uint64_t)duration_or(
-        role, "token_ttl",
-        (uint64_t)duration_or(tuning, "default_lease_ttl", LIMIT_GATEWAY_TOKEN_S));
-    TRY(set_number(record, "max_ttl", max_ttl == 0 ? LIMIT_GATEWAY_TOKEN_MAX_S : max_ttl));
-    TRY(set_number(record, "period", period == 0 ? 0 : min_limit(period, max_ttl)));
-    return set_number(record, "explicit_max_ttl",
-                      min_limit(number_of(record, "explicit_max_ttl"),
-                                number_of(role, "token_explicit_max_ttl")));
-}
-
 enum err token_grant(
     struct call *c, const char *role_name, const json_t *role, const char *who, json_t *details)
 {
@@ -188,7 +138,7 @@ enum err token_grant(
                   role_name, "identity", who, "policies", policies);
     (void)json_object_update_missing(json_object_get(record, "meta"), details);
     TRY(method_bind(c, record));
-    TRY(apply_limits(record, role, c->method, &lease));
+    TRY(lifetime_follow_role(record, role, c->method, &lease));
     TRY(set_number(record, "ttl", lease));
     return issue_and_answer(c, record, !flag_of(role, "token_no_default_policy"));
 }
@@ -211,23 +161,6 @@ static enum err choose_policies(struct call *c, json_t *record, json_t *own)
         }
     }
     return ERR_OK;
-}
-
-static enum err choose_lifetime(struct call *c, json_t *record)
-{
-    const bool privileged = (c->capabilities & ACL_SUDO) != 0,
-               no_expiry = flag_of(record, "no_expiry");
-    const uint64_t ttl = number_of(record, "ttl"), period = number_of(record, "period");
-    if (!privileged && (no_expiry || period != 0 || flag_of(record, "no_parent"))) {
-        return call_fail(c, 400, "period, no_parent and no_expiry require root or sudo");
-    }
-    if (no_expiry) {
-        return ttl + period == 0 ? ERR_OK : call_fail(c, 400, "no_expiry excludes ttl and period");
-    }
-    TRY(set_number(record, "ttl", ttl == 0 ? LIMIT_GATEWAY_TOKEN_MAX_S : ttl));
-    return set_number(record, "max_ttl",
-                      privileged && ttl > LIMIT_GATEWAY_TOKEN_MAX_S ? ttl
-                                                                    : LIMIT_GATEWAY_TOKEN_MAX_S);
 }
 
 static enum err link_to_parent(struct call *c, json_t *record, const json_t *parent)
@@ -265,7 +198,11 @@ enum err token_create(struct call *c)
     TRY(settings_apply(c, settings, c->body, record));
     TRY(check_known(c, read_valid(c->api->store, &r, RINGKEEP_LINEARIZABLE, &parent, &expires)));
     TRY(choose_policies(c, record, json_object_get(parent, "policies")));
-    TRY(choose_lifetime(c, record));
+    const char *refusal = lifetime_refusal(record, privileged);
+    if (refusal != NULL) {
+        return call_fail(c, 400, "%s", refusal);
+    }
+    TRY(lifetime_choose(record, privileged));
     /* The prefix keeps a chosen name from passing for a login's in the access log. */
     const char *name = text_of(record, "display_name");
     TRY(set_value(record, "display_name",
@@ -304,19 +241,20 @@ enum err token_lookup(struct call *c)
     const uint64_t now = clock_wall_s(clock_system());
     TRY(select_token(c));
     TRY(check_known(c, find_valid(c->api->store, c->subject, &t, &expires)));
-    return call_data(
-        c,
-        json_pack("{ss ss ss sO sO? sb sb sI sI sI sI sI ss ss? si ss ss}", "id", selected_text(c),
-                  "accessor", c->subject, "display_name", text_of(t, "display_name"), "policies",
-                  json_object_get(t, "policies"), "meta", json_object_get(t, "meta"), "renewable",
-                  flag_of(t, "renewable"), "orphan", json_object_get(t, "ancestors") == NULL, "ttl",
-                  (json_int_t)(expires > now ? expires - now : 0), "creation_ttl",
-                  duration_or(t, "ttl", 0), "explicit_max_ttl",
-                  duration_or(t, "explicit_max_ttl", 0), "period", duration_or(t, "period", 0),
-                  "creation_time", (json_int_t)number_of(t, "created"), "issue_time",
-                  time_text(number_of(t, "created"), issued), "expire_time",
-                  expires == 0 ? NULL : time_text(expires, expiry), "num_uses", 0, "type",
-                  "service", "entity_id", ""));
+    return call_data(c, json_pack("{ss ss ss sO sO? sb sb sI sI sI sI sI ss ss? si ss ss}", "id",
+                                  selected_text(c), "accessor", c->subject, "display_name",
+                                  text_of(t, "display_name"), "policies",
+                                  json_object_get(t, "policies"), "meta",
+                                  json_object_get(t, "meta"), "renewable", flag_of(t, "renewable"),
+                                  "orphan", json_object_get(t, "ancestors") == NULL, "ttl",
+                                  (json_int_t)(expires > now ? expires - now : 0), "creation_ttl",
+                                  (json_int_t)number_of(t, "ttl"), "explicit_max_ttl",
+                                  (json_int_t)number_of(t, "explicit_max_ttl"), "period",
+                                  (json_int_t)number_of(t, "period"), "creation_time",
+                                  (json_int_t)number_of(t, "created"), "issue_time",
+                                  time_text(number_of(t, "created"), issued), "expire_time",
+                                  expires == 0 ? NULL : time_text(expires, expiry), "num_uses", 0,
+                                  "type", "service", "entity_id", ""));
 }
 
 static json_t *capabilities_at(const struct token *t, const char *path)
@@ -413,7 +351,7 @@ static enum err follow_role(struct call *c, json_t *record, uint64_t *lease_s)
                       text_at(granted, i));
         }
     }
-    return apply_limits(record, role, method, lease_s);
+    return lifetime_follow_role(record, role, method, lease_s);
 }
 
 static enum err renew_once(struct call *c)
@@ -438,9 +376,11 @@ static enum err renew_once(struct call *c)
     TRY(e == ERR_NOTFOUND
             ? call_fail(c, 400, "the token's role was deleted or has lost a policy: log in again")
             : e);
-    lease = (uint64_t)duration_or(request, "increment", lease);
+    if (number_of(request, "increment") != 0) {
+        lease = number_of(request, "increment");
+    }
     const uint64_t before = number_of(record, "expires");
-    TRY(extend(record, &lease));
+    TRY(lifetime_extend(record, clock_wall_s(clock_system()), &lease));
     if (lease == 0) {
         return call_fail(c, 400, "the token is past the max TTL: log in again");
     }

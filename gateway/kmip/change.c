@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Activate, Revoke, Destroy, and the operations that change attributes. */
 #include "gateway/kmip/create.h"
+#include "gateway/kmip/state.h"
 #include "gateway/kmip/unreadable.h"
 #include "proto/key/pkcs11_numbers.h"
-
-#define REASON_MAX 4096u /* bytes; fits in a record with the largest attribute list */
-
-enum { KEY_COMPROMISE = 2, CA_COMPROMISE };
 
 static enum err load_own(struct kmip_call *c, struct kmip_object *o)
 {
@@ -66,39 +63,6 @@ static void answer(struct kmip_call *c, const struct kmip_object *o, const struc
     kmip_attribute_put(&c->out, a);
 }
 
-static enum err activate(struct kmip_call *c, struct kmip_object *o)
-{
-    struct ttlv_writer *list = &o->list;
-    if (kmip_number(list, ATTR_STATE) != KMIP_PRE_ACTIVE) {
-        return KMIP_FAIL(c, KMIP_DENIED, "only a Pre-Active object can be activated");
-    }
-    kmip_set_number(list, ATTR_ACTIVATION, c->now_s);
-    return ERR_OK;
-}
-
-static enum err revoke_object(struct kmip_call *c, struct kmip_object *o)
-{
-    struct ttlv_writer *list = &o->list;
-    const struct ttlv reason = ttlv_find(c->in, TAG_REVOCATION_REASON);
-    const uint64_t code = ttlv_number_in(reason, TAG_REVOCATION_CODE);
-    const uint64_t since_s = ttlv_number_in(c->in, TAG_COMPROMISE_OCCURRENCE);
-    if (code == 0 || reason.value.size > REASON_MAX) {
-        return KMIP_FAIL(c, KMIP_INVALID_FIELD, "the Revocation Reason is missing or too long");
-    }
-    if (kmip_number(list, ATTR_STATE) == KMIP_COMPROMISED) {
-        return ERR_OK; /* keep the first compromise report */
-    }
-    if (code == KEY_COMPROMISE || code == CA_COMPROMISE) {
-        kmip_set_number(list, ATTR_COMPROMISE, c->now_s);
-        kmip_set_number(list, ATTR_OCCURRENCE,
-                        since_s != 0 ? since_s : kmip_number(list, ATTR_CREATED));
-    } else if (!kmip_passed(list, ATTR_DEACTIVATION, c->now_s)) {
-        kmip_set_number(list, ATTR_DEACTIVATION, c->now_s);
-    }
-    kmip_set(list, ATTR_REVOCATION, reason.value);
-    return ERR_OK;
-}
-
 static enum err add(struct kmip_call *c, struct kmip_object *o)
 {
     struct ttlv_writer *list = &o->list;
@@ -113,32 +77,13 @@ static enum err add(struct kmip_call *c, struct kmip_object *o)
     return ERR_OK;
 }
 
-/* Finds an attribute that may be changed. A past date may not, since that could reverse a state. */
-static enum err find_changeable(struct kmip_call *c,
-                                const struct ttlv_writer *list,
-                                const struct kmip_attribute *a,
-                                struct kmip_attribute *old)
-{
-    for (struct bytes rest = buf_bytes(&list->buf); kmip_attribute_next(&rest, old);) {
-        if (old->index != a->index || !bytes_equal(old->name, a->name)) {
-            continue;
-        }
-        if (old->kind != ATTR_CUSTOM && old->value.type == TTLV_DATE &&
-            kmip_passed(list, old->kind, c->now_s)) {
-            return KMIP_FAIL(c, KMIP_DENIED, "a date that has passed cannot be changed");
-        }
-        return kmip_attribute_check(c, old, KMIP_CHANGEABLE);
-    }
-    return KMIP_FAIL(c, KMIP_NOT_FOUND, "the object has no such attribute");
-}
-
 static enum err modify(struct kmip_call *c, struct kmip_object *o)
 {
     struct ttlv_writer *list = &o->list;
     const struct kmip_attribute a = kmip_attribute_of(ttlv_find(c->in, TAG_ATTRIBUTE));
     struct kmip_attribute old;
     TRY(kmip_attribute_check(c, &a, KMIP_CHANGEABLE));
-    TRY(find_changeable(c, list, &a, &old));
+    TRY(kmip_find_changeable(c, list, &a, &old));
     TRY(reserve(c, o, &a));
     kmip_attribute_remove(list, &a);
     kmip_attribute_put(list, &a);
@@ -151,7 +96,7 @@ static enum err remove_one(struct kmip_call *c, struct kmip_object *o)
     struct ttlv_writer *list = &o->list;
     const struct kmip_attribute a = kmip_attribute_of(c->in);
     struct kmip_attribute old;
-    TRY(find_changeable(c, list, &a, &old));
+    TRY(kmip_find_changeable(c, list, &a, &old));
     answer(c, o, &old);
     kmip_attribute_remove(list, &a);
     return ERR_OK;
@@ -159,12 +104,12 @@ static enum err remove_one(struct kmip_call *c, struct kmip_object *o)
 
 enum err kmip_activate(struct kmip_call *c)
 {
-    return change(c, activate);
+    return change(c, kmip_make_active);
 }
 
 enum err kmip_revoke(struct kmip_call *c)
 {
-    return change(c, revoke_object);
+    return change(c, kmip_make_revoked);
 }
 
 enum err kmip_add_attribute(struct kmip_call *c)
@@ -186,12 +131,6 @@ enum err kmip_destroy(struct kmip_call *c)
 {
     KMIP_OBJECT_SCOPED o = { 0 };
     TRY(load_own(c, &o));
-    if (o.versioned) {
-        return KMIP_FAIL(c, KMIP_DENIED,
-                         "the key is now a version of a named key: trim or delete that key");
-    }
-    if (kmip_number(&o.list, ATTR_STATE) == KMIP_ACTIVE) {
-        return KMIP_FAIL(c, KMIP_DENIED, "the object is Active: revoke it first");
-    }
+    TRY(kmip_may_destroy(c, &o));
     return kmip_erase(c, &o);
 }

@@ -11,6 +11,7 @@
 #include "base/crypt/digest.h"
 #include "client/link/internal.h"
 #include "client/link/virtual.h"
+#include "gateway/kmip/state.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/stored/key_state.h"
 

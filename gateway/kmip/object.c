@@ -10,6 +10,7 @@
 #include "base/parse.h"
 #include "client/named/key.h"
 #include "client/search.h"
+#include "gateway/kmip/state.h"
 #include "proto/key/curve.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -149,27 +150,6 @@ enum err kmip_may_export(struct kmip_call *c, const struct kmip_object *o)
                          pair ? "export_private_keys" : "export_keys");
     }
     return ERR_OK;
-}
-
-static unsigned state_of(const struct kmip_object *o, uint64_t now_s)
-{
-    if (kmip_value(&o->list, ATTR_COMPROMISE).tag != 0) {
-        return KMIP_COMPROMISED;
-    }
-    if (o->below_encryption || kmip_value(&o->list, ATTR_REVOCATION).tag != 0 ||
-        kmip_passed(&o->list, ATTR_DEACTIVATION, now_s)) {
-        return KMIP_DEACTIVATED;
-    }
-    /* The gateway that activated the object may have a clock that is ahead of ours. */
-    const uint64_t changed_s = kmip_number(&o->list, ATTR_CHANGED);
-    const bool active = o->revision == 0 || kmip_passed(&o->list, ATTR_ACTIVATION,
-                                                        changed_s > now_s ? changed_s : now_s);
-    return active ? KMIP_ACTIVE : KMIP_PRE_ACTIVE;
-}
-
-void kmip_update_state(struct kmip_object *o, uint64_t now_s)
-{
-    kmip_set_number(&o->list, ATTR_STATE, state_of(o, now_s));
 }
 
 /* -- named keys ---------------------------------------------------------------------------- */

@@ -100,7 +100,6 @@ struct bytes kmip_native(const struct kmip_object *o, uint32_t attribute);
 void kmip_describe(struct kmip_object *o);
 /* Adds a Link, or replaces the one of that type. */
 void kmip_link(struct kmip_object *o, unsigned type, const char *uid);
-void kmip_update_state(struct kmip_object *o, uint64_t now_s);
 /* Returns true if the object has Sensitive true or Extractable false. */
 bool kmip_is_guarded(const struct kmip_object *o);
 /* Fails unless both the gateway and the keyring allow handing out such a secret. */

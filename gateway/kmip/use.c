@@ -62,7 +62,7 @@ static bool suits(const struct kmip_object *o, unsigned usage)
     }
 }
 
-static enum err check_use(struct kmip_call *c, const struct kmip_object *o, unsigned usage)
+enum err kmip_may_use(struct kmip_call *c, const struct kmip_object *o, unsigned usage)
 {
     const uint64_t state = kmip_number(&o->list, ATTR_STATE);
     const struct ttlv mask = kmip_value(&o->list, ATTR_USAGE);
@@ -109,7 +109,7 @@ enum err kmip_use_begin(struct kmip_call *c, unsigned usage, struct kmip_use *u)
     if (kmip_number(&u->key.list, ATTR_STATE) == KMIP_PRE_ACTIVE) { /* the read may be stale */
         TRY(kmip_target(c, RINGKEEP_LINEARIZABLE, &u->key));
     }
-    TRY(check_use(c, &u->key, usage));
+    TRY(kmip_may_use(c, &u->key, usage));
     u->usage = usage;
     u->algorithm = kmip_number(&u->key.list, ATTR_ALGORITHM);
     u->algorithm = u->algorithm == KMIP_EC ? KMIP_ECDSA : u->algorithm;

@@ -20,6 +20,8 @@ struct kmip_use {
 void kmip_use_drop(struct kmip_use *u);
 #define KMIP_USE_SCOPED __attribute__((cleanup(kmip_use_drop))) struct kmip_use
 
+/* Checks that the object's type, state, dates and mask allow one bit of the usage mask. No I/O. */
+enum err kmip_may_use(struct kmip_call *c, const struct kmip_object *o, unsigned usage) MUST_USE;
 /* Loads the request's key and parameters, and checks that the key allows the usage now. */
 enum err kmip_use_begin(struct kmip_call *c, unsigned usage, struct kmip_use *u) MUST_USE;
 /* Runs the mechanism on u->input with u->parameter, and charges the key's Usage Limits. */

@@ -108,6 +108,37 @@ Test(gateway_acl, deny_overrides_earlier_and_later_grants_of_its_pattern)
     cr_expect_eq(granted("keys/web"), ACL_READ);
 }
 
+Test(gateway_acl, the_denials_of_a_policy_grant_nothing)
+{
+    struct acl_error error;
+    add_rule("keys/*", "read");
+    cr_assert_eq(acl_add_denials(&acl,
+                                 "path \"keys/ca\" { capabilities = [\"read\", \"deny\"] }"
+                                 "path \"keys/web\" { capabilities = [\"update\"] }"
+                                 "path \"sys/*\" { capabilities = [\"sudo\"] }",
+                                 &error),
+                 ERR_OK);
+    cr_expect_eq(granted("keys/ca"), ACL_DENY);
+    cr_expect_eq(granted("keys/web"), ACL_READ);
+    cr_expect_eq(granted("sys/policy"), 0);
+}
+
+Test(gateway_acl, a_more_specific_grant_overrides_a_wider_denial)
+{
+    add_rule("keys/*", "deny");
+    add_rule("keys/web", "read");
+    cr_expect_eq(granted("keys/web"), ACL_READ);
+    cr_expect_eq(granted("keys/web2"), ACL_DENY);
+}
+
+Test(gateway_acl, a_list_of_an_overlong_path_gets_no_capability)
+{
+    char path[2048] = "";
+    memset(path, 'a', sizeof path - 1);
+    add_rule("*", "list");
+    cr_expect_eq(acl_capabilities(&acl, path, true), 0);
+}
+
 Test(gateway_acl, a_list_matches_with_or_without_the_final_slash)
 {
     static const char *const patterns[] = { "keys", "keys/", "keys/*" };
