@@ -72,7 +72,9 @@ else
     touch swap
     wait "$core_job"
     t "the core gives up when swap is turned on" is $? 78
-    t "it names the opt-out" logged m2 "cannot lock memory.*--allow-swap" keeper
+    # The key manager and the worker both refuse to start, and the launcher gives up after the first of them.
+    refuser=$(grep 'not restarted, see its log' m2/log/run.log | tail -n 1 | grep -oE 'keeper|worker-0')
+    t "the log that the launcher points to names the opt-out" logged m2 "cannot lock memory.*--allow-swap" "${refuser:-none}"
     core --allow-swap &
     t "--allow-swap warns" logged m2 "keys may be written to swap"
     t "the daemon returns with the core" becomes m1 initialised
