@@ -6,6 +6,7 @@
 ##   make test [ONLY=a,b]            the test suite, or only the tests whose names contain a or b
 ##   make release-check [STAGE=x]    everything that CI omits, in stages; STAGE=list names them
 ##   make test-long [ONLY=a,b]       the long tests, which make test omits
+##   make compat-test [ONLY=a,b]     the last release's tutorials and scripts against these programs
 ##   make quick-start-test [RELEASE=13]  the README's quick start in a bare root of Debian 12 or 13
 ##   make kubernetes-test            the Helm chart, with its pods run by podman; needs root and Docker
 ##   make test-full                  the longer forms of the audit, DNS name and clock tests
@@ -45,6 +46,10 @@ test-long: transit-clients kms-kmip-clients
 	@SUITE=long FULL=1 tests/run/run.sh
 release-check:
 	@tests/run/release_check.sh $(STAGE)
+compat-test:
+	@deploy/install.sh build run $(if $(ONLY),,test clients shells $(FEATURES))
+	@$(MAKE) -s -j$$(nproc) programs $(QUICK_CORE)
+	@tests/compat/run.sh
 quick-start-test:
 	@tests/run/quick_start.sh $(RELEASE)
 test-full:
@@ -174,7 +179,7 @@ kubernetes-test:
 	@$(MAKE) -s -j$$(nproc) programs $(BUILD)/tests/standalone/p11_stays
 	@tests/kubernetes/render/build.sh
 	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/kubernetes/run.sh
-.PHONY: test check test-long release-check quick-start-test test-full gateway-test kms-kmip-clients transit-clients \
+.PHONY: compat-test test check test-long release-check quick-start-test test-full gateway-test kms-kmip-clients transit-clients \
   dist-test test-release test-arm64 test-busy sim record-log mutants workarounds models chaos soak lifecycle asan tsan \
   fuzz attacks clients conformance conformance32 oracles attacks-broken test-asan backup-test lint \
   service-test admin-test kubernetes-test $(FEATURE_TESTS)

@@ -15,7 +15,7 @@ from collections.abc import Iterator
 WORD = r"""(?:"[^"]*"|'[^']*'|\S+)"""
 WAIT = re.compile(rf"\b(?:(?:wait_ok|wait_for) {WORD} {WORD}|until_true|^\s*until|[{{;] until) (.*)")
 LOOP = re.compile(r"(?:^\s*|[{;] )(?:while|for (?:_|try|attempt) in) ")
-LEAVES_ON_SUCCESS = re.compile(r"(.*) && (?:return(?: 0)?|break)\s*(?:;|$)")
+LEAVES_ON_SUCCESS = re.compile(r"(?:.*; )?(.*) && (?:return(?: 0)?|break)\s*(?:;|$)")
 DEFINITION = re.compile(r"^(\s*)(\w+)\(\) [({](.*)")
 ACTION = re.compile(r"""pin-file|--login\b|\$\{(?:po|co|so|krco|officers)\[@\]\}|\b(?:stop_member|start_member|asked)\b"""
                     r"""|\b(?:backup create|key generate)\b|\b(?:en|de)crypt/|>&"?(?:\d\b(?<![12])|\$calls)""")
@@ -63,7 +63,7 @@ def acts(command: str, functions: dict[str, str], seen: set[str]) -> bool:
         return True
     unquoted = re.sub(r'"[^"$]*"', '""', command)
     # A function is called at the start of a command, or by a wrapper such as `other signs`.
-    starts = re.findall(r"(?:^|[;&|({\n]|\b(?:then|do|if|eval ')\s)\s*!?\s*(?:\w+=\S+ )*(\w+)(?: (\w+))?", unquoted)
+    starts = re.findall(r"(?:^|[;&|({\n])\s*(?:(?:then|do|else|if) |eval ')?!?\s*(?:\w+=\S+ )*(\w+)(?: (\w+))?", unquoted)
     called = {first for first, _ in starts} | {second for first, second in starts if WRAPPER.search(functions.get(first, ""))}
     called = (called & functions.keys()) - seen
     seen |= called

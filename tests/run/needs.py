@@ -38,12 +38,16 @@ def text_of(script: pathlib.Path, seen: set[pathlib.Path]) -> str:
     return text + "".join(text_of(other, seen) for other in named)
 
 
+def programs_in(text: str) -> list[str]:
+    """The test programs that a script's text mentions."""
+    words = set(re.findall(r"\w+", text))
+    standalone = [f"tests/standalone/{p.stem}" for p in pathlib.Path("tests/standalone").glob("*.c") if p.stem in words]
+    return standalone + [target for mention, targets in PROGRAMS.items() if mention in text for target in targets]
+
+
 def script_needs(build: str, script: pathlib.Path) -> list[str]:
     text = text_of(script, set())
-    words = set(re.findall(r"\w+", text))
-    needs = ["tests/quick/ringkeep-hsm"]
-    needs += [target for mention, targets in PROGRAMS.items() if mention in text for target in targets]
-    needs += [f"tests/standalone/{p.stem}" for p in pathlib.Path("tests/standalone").glob("*.c") if p.stem in words]
+    needs = ["tests/quick/ringkeep-hsm", *programs_in(text)]
     workarounds = ["workarounds-build"] if "tests/workarounds" in text else []
     return ["programs"] + workarounds + [f"{build}/{target}" for target in needs]
 

@@ -21,42 +21,15 @@ deadline_factor=${DEADLINE_FACTOR:-1}
 [ "$MODE" = dev ] || deadline_factor=$((deadline_factor * 2))
 # shellcheck source=tests/run/parallel.sh
 . tests/run/parallel.sh
+# shellcheck source=tests/run/one_test.sh
+. tests/run/one_test.sh
 
 # Prefer Debian's tools: some scripts start python3 a thousand times, and a version manager's python3 takes ten times
 # as long to start.
 build_path=$PATH
 PATH=/usr/bin:$PATH
 
-# -- running one test in a subshell, which writes NAME.log and NAME.result --
-
-# Sends each test's sanitizer reports to its own files. Any report fails the test, and the exit code is not enough to
-# tell, because a leak does not change Criterion's.
-sanitized() { # NAME
-    export ASAN_OPTIONS="log_path=$PWD/$out/san.$1:detect_leaks=1:abort_on_error=0"
-    export LSAN_OPTIONS="suppressions=$PWD/tests/run/lsan.supp:print_suppressions=0"
-}
-reports() { # NAME: appends the test's sanitizer reports to its log; fails if there are none
-    compgen -G "$out/san.$1.*" >/dev/null || return 1
-    { echo "not ok $1: a sanitizer's report"; cat "$out/san.$1".*; } >>"$out/$1.log"
-}
-# run_for SECONDS NAME COMMAND...: runs the command with a deadline, logs its output and returns its exit code.
-run_for() {
-    local seconds=$(($1 * deadline_factor)) name=$2 code
-    shift 2
-    sanitized "$name"
-    RINGKEEP_TEST_RETRIES=$PWD/$out/$name.retries timeout -k 10 "$seconds" "$@" >"$out/$name.log" 2>&1 </dev/null &
-    echo $! >"$out/$name.pid"
-    wait $!
-    code=$?
-    [ "$code" -ne 124 ] || echo "not ok $name: not done after $seconds s" >>"$out/$name.log"
-    return "$code"
-}
-# Writes a test's counts and processor time. Each test has its own subshell, so the time of that shell's children is
-# the test's. `times` must not run in a pipe or $(), which would start another shell.
-result() { # NAME PASSED FAILED SKIPPED
-    times >"$out/$1.times"
-    echo "$2 $3 $4 $(awk 'NR == 2 { split($1, u, /[ms]/); split($2, s, /[ms]/); printf "%.0f", 60 * (u[1] + s[1]) + u[2] + s[2] }' "$out/$1.times")" >"$out/$1.result"
-}
+# -- the kinds of tests --
 
 # Runs a Criterion program. The counts come from its JSON report, because its summary omits skipped tests.
 unit() { # NAME
@@ -69,19 +42,10 @@ unit() { # NAME
     result "$name" "$p" "$f" "$s"
 }
 
-# Runs a script or standalone program, and counts its "ok NAME", "not ok NAME" and "skip NAME: reason" lines.
+# Runs a script or standalone program.
 lines() { # NAME SECONDS COMMAND...
-    local name=$1 seconds=$2 log=$out/$1.log p f s code
-    shift 2
-    run_for "$seconds" "$name" "$@"
-    code=$?
-    reports "$name"
-    p=$(grep -c '^ok ' "$log")
-    f=$(grep -c '^not ok ' "$log")
-    s=$(grep -c '^skip ' "$log")
-    if [ "$code" -ne 0 ] && [ "$f" -eq 0 ]; then f=1; fi
-    if [ $((p + f + s)) -eq 0 ]; then f=1; fi
-    result "$name" "$p" "$f" "$s"
+    run_for "$2" "$1" "${@:3}"
+    count_lines "$1" $?
 }
 standalone() { # NAME: runs the program with the timeout and arguments of its .run file
     local seconds arguments
