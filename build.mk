@@ -60,7 +60,7 @@ $(BUILD)/%.o: %.c $(BUILD)/compile.flags | $(MADE)
 	$(compile)
 # The client needs neither the borrowed libraries nor libuv, so it has its own archive of proto and base.
 COMMON_O := $(filter-out $(addprefix $(BUILD)/base/,executor.o mailbox.o reject.o stall.o),$(call objects,proto) $(call objects,base))
-CLIENT_O := $(COMMON_O) $(foreach f,client client/cli client/pkcs11,$(call objects,$(f))) $(BUILD)/client/cli/ringkeep_main.o
+CLIENT_O := $(COMMON_O) $(foreach f,client client/cli client/pkcs11,$(call objects,$(f))) $(BUILD)/client/cli/main/ringkeep_main.o
 $(CLIENT_O): $(BUILD)/%.o: %.c $(BUILD)/compile.flags | $(CLIENT_MADE)
 	$(compile)
 $(eval $(call folder_rule,common,$(COMMON_O) $(GEN_O) $(BUILD)/link.flags))
@@ -117,7 +117,7 @@ $(LINKED)/ringkeep-module: $(addprefix $(BUILD)/hsm-sim/module/,module_main.o in
 	$(CC) $(LDFLAGS) -o $@ $^ -lwabt -l:libstdc++.a -lm $(LIBS_CORE)
 $(LINKED)/ringkeep-run: $(BUILD)/hsm-sim/launcher/run_main.o $(call A,hsm-sim base) | $(CRYPTO_MB_MADE)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,hsm-sim base)) $(LIBS_CORE)
-$(LINKED)/ringkeep: $(BUILD)/client/cli/ringkeep_main.o $(call A,client/cli client common)
+$(LINKED)/ringkeep: $(BUILD)/client/cli/main/ringkeep_main.o $(call A,client/cli client common)
 	$(CC) $(LDFLAGS) -o $@ $< $(call group,$(call A,client/cli client common)) $(LIBS_CLI)
 LIBS_GATEWAY := $(LIBS_CLIENT) $(LLHTTP) -lnghttp2 -luv -ljansson -lpthread
 $(LINKED)/ringkeep-gateway: $(BUILD)/gateway/gateway_main.o $(call A,gateway http) $(CLIENT_LIBS)

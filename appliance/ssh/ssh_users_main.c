@@ -2,7 +2,7 @@
 /* ringkeep-people creates local users from the list that the daemon writes (ssh_users.h). Root runs
  * it on each change (ringkeep-people.path). It writes two root-owned locations:
  * /var/lib/extrausers/passwd and /run/ringkeep-people/keys/NAME. Only the sshd snippet of release
- * 0.2.0 reads the second; the current one queries the member (client/cli/ssh_key.c).
+ * 0.2.0 reads the second; the current one queries the member (client/cli/main/ssh_key.c).
  *
  * Exit codes: 0 success, 1 read or write error, 2 usage error. */
 #include <dirent.h>

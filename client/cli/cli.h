@@ -90,7 +90,7 @@ struct cli {
     unsigned challenges; /* number of challenges used from --challenges */
     bool quiet;          /* suppresses error messages of an implicit request */
     const struct cli_reply *rights; /* the reply to whoami, if `shell` has fetched it */
-    bool confined;                  /* an account's login shell (client/cli/shell.c) */
+    bool confined;                  /* an account's login shell (client/cli/main/shell.c) */
     const char *line;               /* the line of `ringkeep-shell -c LINE`, or NULL */
     int code;                       /* exit code of what `shell` or `dev` ran last */
     char member_command[CLI_REACH]; /* the --via command built from --member */

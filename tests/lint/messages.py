@@ -79,7 +79,7 @@ def of_shell(path: Path) -> Iterator[Message]:
                 if call[1] == "fprintf" and not literal.startswith(("ringkeep: ", "problem: ")):
                     continue  # not an error message
                 if i == 0 or literal.count(" ") > 2:
-                    yield Message(source_name(path).removeprefix("cli/").removeprefix("command/"), line, literal)
+                    yield Message(source_name(path).removeprefix("cli/").removeprefix("command/").removeprefix("main/").removeprefix("setup/"), line, literal)
 
 
 def refusals_only(text: str) -> str:

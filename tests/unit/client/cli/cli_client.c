@@ -8,7 +8,7 @@
 #include "proto/wire.h"
 #include "client/cli/key/template.h"
 #include "client/cli/command/client_setup.h"
-#include "client/cli/command/setup.h"
+#include "client/cli/setup/setup.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "tests/lib/fake/fake_cluster.h"

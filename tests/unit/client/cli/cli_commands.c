@@ -9,7 +9,7 @@
 #include "proto/wire.h"
 #include "client/cli/key/template.h"
 #include "client/cli/command/client_setup.h"
-#include "client/cli/command/setup.h"
+#include "client/cli/setup/setup.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "tests/unit/client/cli/cli_run.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests `help` in the CLI and the shell, help.def, and the generated reference. */
-#include "client/cli/help.h"
+#include "client/cli/main/help.h"
 #include "tests/unit/client/cli/cli_member.h"
 
 TestSuite(help, .timeout = 120);
@@ -121,7 +121,7 @@ Test(help, help_def_matches_the_real_options_arguments_and_exit_codes)
 {
 #define MEANS(commands, option, help) expect_option(commands, option);
 #define ARGUMENTS(command, arguments) expect_arguments(command, arguments);
-#include "client/cli/help.def"
+#include "client/cli/main/help.def"
     for (unsigned e = 0; e < ERR_COUNT; e++) {
         size_t n = 0;
         while (help_exit_at(n) != NULL && help_exit_at(n)->code != cli_exit_code((enum err)e)) {

@@ -3,7 +3,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "client/cli/line.h"
+#include "client/cli/main/line.h"
 #include "client/base/limits.h"
 
 static struct line_words w;

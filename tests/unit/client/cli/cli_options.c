@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/line.h"
+#include "client/cli/main/line.h"
 #include "client/cli/cli.h"
 #include "client/base/limits.h"
 

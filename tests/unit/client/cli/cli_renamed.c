@@ -2,7 +2,7 @@
 /* Tests the renames in docs/reference/renamed.md: both names work, and members receive the old
  * one. */
 #include "client/cli/command/policy_text.h"
-#include "client/cli/help.h"
+#include "client/cli/main/help.h"
 #include "client/ringkeep.h"
 #include "tests/unit/client/cli/cli_member.h"
 

@@ -3,7 +3,7 @@
  * one list explains them. */
 #include <string.h>
 
-#include "client/cli/help.h"
+#include "client/cli/main/help.h"
 
 /* Whether the page explains the option below its command. What --in and --out mean follows from
  * the command's description. */

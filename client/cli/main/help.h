@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Describes commands for `help`, the shell, the manual page, the completion and the reference, so
  * that all of them say the same. */
-#ifndef RINGKEEP_CLIENT_CLI_HELP_H
-#define RINGKEEP_CLIENT_CLI_HELP_H
+#ifndef RINGKEEP_CLIENT_CLI_MAIN_HELP_H
+#define RINGKEEP_CLIENT_CLI_MAIN_HELP_H
 
-#include "client/cli/line.h"
+#include "client/cli/main/line.h"
 
 /* -- the tables (help_table.c) --------------------------------------------------------------- */
 struct help_topic {

@@ -3,7 +3,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "client/cli/help.h"
+#include "client/cli/main/help.h"
 
 #define WORD 40u /* longer than any name */
 

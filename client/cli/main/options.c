@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/parse.h"
-#include "client/cli/help.h"
+#include "client/cli/main/help.h"
 
 enum {
     OPTION_FIRST = 1000,

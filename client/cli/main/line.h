@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Splits a typed line into words, and expands and completes command names. There is no variable or
  * wildcard expansion. All state belongs to the caller. */
-#ifndef RINGKEEP_CLIENT_CLI_LINE_H
-#define RINGKEEP_CLIENT_CLI_LINE_H
+#ifndef RINGKEEP_CLIENT_CLI_MAIN_LINE_H
+#define RINGKEEP_CLIENT_CLI_MAIN_LINE_H
 
 #include "client/cli/cli.h"
 #include "client/base/limits.h"

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "client/cli/command/machine.h"
-#include "client/cli/command/setup.h"
+#include "client/cli/setup/setup.h"
 #include "client/cli/secrets_file.h"
 
 static struct cli_source *find(struct cli *s, const char *purpose)

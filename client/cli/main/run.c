@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/syserr.h"
-#include "client/cli/help.h"
+#include "client/cli/main/help.h"
 #include "client/cli/internal.h"
 #include "client/cli/ped/ped.h"
 #include "client/cli/progress.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The parts of `ringkeep setup`: its questions (setup_ask.c), installing and starting the member
  * (setup_install.c), and the passwords that its steps share (setup_passwords.c). */
-#ifndef RINGKEEP_CLIENT_CLI_COMMAND_SETUP_H
-#define RINGKEEP_CLIENT_CLI_COMMAND_SETUP_H
+#ifndef RINGKEEP_CLIENT_CLI_SETUP_SETUP_H
+#define RINGKEEP_CLIENT_CLI_SETUP_SETUP_H
 
 #include <limits.h>
 

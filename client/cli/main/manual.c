@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/help.h"
+#include "client/cli/main/help.h"
 #include "client/cli/internal.h"
 
 /* Escapes text for troff. */

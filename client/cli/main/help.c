@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The `help` command: the overview, a group's commands, and one command's usage. */
-#include "client/cli/help.h"
+#include "client/cli/main/help.h"
 
 #include <jansson.h>
 #include <string.h>

@@ -13,7 +13,7 @@
 #include "base/parse.h"
 #include "client/cli/command/machine.h"
 #include "client/cli/command/policy_text.h"
-#include "client/cli/command/setup.h"
+#include "client/cli/setup/setup.h"
 #include "proto/invite_policies.h"
 
 #define PORT 1792u

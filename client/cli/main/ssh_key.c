@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Answers sshd's question whether an account's key is valid, and finds the key of the current SSH
  * session. */
-#include "client/cli/ssh_key.h"
+#include "client/cli/main/ssh_key.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -20,7 +20,7 @@
 #include "client/base/text.h"
 #include "client/cli/internal.h"
 #include "client/cli/ped/ped.h"
-#include "client/cli/ssh_key.h"
+#include "client/cli/main/ssh_key.h"
 #include "proto/account.h"
 #include "proto/answer_json.h"
 #include "proto/client_files.h"

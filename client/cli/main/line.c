@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Splits a typed line into words, and expands and completes command names. */
-#include "client/cli/line.h"
+#include "client/cli/main/line.h"
 #include "client/base/limits.h"
 
 #include <string.h>

@@ -17,7 +17,7 @@
 #include "base/config.h"
 #include "base/file.h"
 #include "client/cli/command/machine.h"
-#include "client/cli/command/setup.h"
+#include "client/cli/setup/setup.h"
 
 #define SERVICE_CONFIG "/etc/ringkeep/ringkeepd.conf"
 #define START_MS 120000u

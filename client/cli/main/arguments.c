@@ -3,7 +3,7 @@
  * an optional one as --keyring, but --keyring works for both. */
 #include <string.h>
 
-#include "client/cli/help.h"
+#include "client/cli/main/help.h"
 
 static const struct move {
     const char *command, *option;

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/cli/help.h"
+#include "client/cli/main/help.h"
 #include "client/cli/internal.h"
 
 #define LOOKUP_S 3u /* the longest that a shell waits for names */

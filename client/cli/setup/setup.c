@@ -11,7 +11,7 @@
 #include "base/clock.h"
 #include "base/syserr.h"
 #include "client/cli/backup/backup.h"
-#include "client/cli/command/setup.h"
+#include "client/cli/setup/setup.h"
 #include "client/cli/format.h"
 #include "client/cli/secrets_file.h"
 

@@ -4,33 +4,33 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "client/cli/help.h"
+#include "client/cli/main/help.h"
 #include "client/cli/internal.h"
 
 #define COUNT(table) (sizeof(table) / sizeof((table)[0]))
 
 static const struct help_topic topics[] = {
 #define TOPIC(heading, words, text) { heading, words, text },
-#include "client/cli/help.def"
+#include "client/cli/main/help.def"
 };
 
 static const struct help_exit exits[] = {
 #define EXIT(code, text) { code, text },
-#include "client/cli/help.def"
+#include "client/cli/main/help.def"
 };
 
 static const struct {
     const char *command, *arguments;
 } shown_arguments[] = {
 #define ARGUMENTS(command, arguments) { command, arguments },
-#include "client/cli/help.def"
+#include "client/cli/main/help.def"
 };
 
 static const struct meaning {
     const char *commands, *option, *help;
 } meanings[] = {
 #define MEANS(commands, option, help) { commands, option, help },
-#include "client/cli/help.def"
+#include "client/cli/main/help.def"
 };
 
 const char help_passwords[] =

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The completion scripts. Each only passes the line to complete.c and quotes the candidates, which
  * include labels that other people chose. */
-#include "client/cli/help.h"
+#include "client/cli/main/help.h"
 
 enum err manual_bash(struct cli *s)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Validates an account's SSH key for sshd, and finds the key that authenticated the current session
  * (deploy/package/ringkeep-people.sshd.conf). */
-#ifndef RINGKEEP_CLIENT_CLI_SSH_KEY_H
-#define RINGKEEP_CLIENT_CLI_SSH_KEY_H
+#ifndef RINGKEEP_CLIENT_CLI_MAIN_SSH_KEY_H
+#define RINGKEEP_CLIENT_CLI_MAIN_SSH_KEY_H
 
 #include "client/cli/internal.h"
 

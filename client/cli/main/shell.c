@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "admin.pb-c.h"
-#include "client/cli/help.h"
+#include "client/cli/main/help.h"
 #include "client/cli/internal.h"
-#include "client/cli/ssh_key.h"
+#include "client/cli/main/ssh_key.h"
 #include "client/base/limits.h"
 
 #define HISTORY 500

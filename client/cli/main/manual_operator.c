@@ -2,7 +2,7 @@
 /* Generates the table in docs/operations/accounts.md of the commands that operators are denied. */
 #include <string.h>
 
-#include "client/cli/help.h"
+#include "client/cli/main/help.h"
 
 static const struct {
     const char *command, *may;
