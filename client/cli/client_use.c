@@ -60,6 +60,24 @@ static enum err all_slots(struct cli *s,
     return ERR_OK;
 }
 
+enum err client_use_labels(const char *config,
+                           void (*found)(void *arg, const char *label),
+                           void *arg)
+{
+    CLIENT_SCOPED *c = NULL;
+    const char *why = "";
+    size_t count = 0;
+    TRY((enum err)ringkeep_open(config, &c, &why));
+    struct ringkeep_slot *slots = calloc(LIMIT_ASSIGNMENTS_PER_CLIENT, sizeof(*slots));
+    REQUIRE(slots != NULL, ERR_NOMEM);
+    const enum err e = (enum err)ringkeep_slots(c, slots, LIMIT_ASSIGNMENTS_PER_CLIENT, &count);
+    for (size_t i = 0; e == ERR_OK && i < count && i < LIMIT_ASSIGNMENTS_PER_CLIENT; i++) {
+        found(arg, slots[i].label);
+    }
+    free(slots);
+    return e;
+}
+
 enum err client_use_keyring(struct cli *s,
                             struct ringkeep_client *c,
                             const char *name,
@@ -123,6 +141,19 @@ enum err client_use_ticket(struct ringkeep_client *c, const uint8_t id[ID_SIZE],
     return client_login_adopt(c, id, role, buf_bytes(&login));
 }
 
+enum err client_use_password(struct cli *s,
+                             struct ringkeep_client *c,
+                             const uint8_t id[ID_SIZE],
+                             unsigned role,
+                             const struct cli_password *p)
+{
+    const enum err e = (enum err)ringkeep_login(c, id, role, p->data, p->size);
+    if (e != ERR_OK) {
+        return attempts_fail(s, c, id, role, e, "login");
+    }
+    return ERR_OK;
+}
+
 enum err client_use_login(struct cli *s, struct ringkeep_client *c, const uint8_t id[ID_SIZE])
 {
     PASSWORD_SCOPED p = { .size = 0 };
@@ -132,6 +163,5 @@ enum err client_use_login(struct cli *s, struct ringkeep_client *c, const uint8_
         return client_use_ticket(c, id, role);
     }
     TRY(password_get(s, "", "keyring password", false, &p));
-    const enum err e = (enum err)ringkeep_login(c, id, role, p.data, p.size);
-    return e == ERR_OK ? e : attempts_fail(s, c, id, role, e, "login");
+    return client_use_password(s, c, id, role, &p);
 }

@@ -9,9 +9,11 @@
 /* Not const: prepare() completes both tables on first use. */
 static struct cli_command local_commands[] = {
 #define LOCAL(name, handler, logins, help, arguments, example, does, options)                      \
-    { (name),    ANSWER_LOGINS(logins), (help), (arguments), (example),                            \
-      (options), ANSWER_##does,         handler },
-#define WRAP(name_, handler, options_) { .name = (name_), .options = (options_), .run = handler },
+    {                                                                                              \
+        (name),    ANSWER_LOGINS(logins), (help), (arguments), (example),                          \
+        (options), ANSWER_##does,         true                                                     \
+    },
+#define WRAP(name_, handler, options_) { .name = (name_), .options = (options_), .local = true },
 #include "client/cli/local.def"
 #undef LOCAL
 #undef WRAP
@@ -19,7 +21,7 @@ static struct cli_command local_commands[] = {
 
 static struct cli_command admin_commands[] = {
 #define ADMIN(command, handler, state, may, logins, help, arguments, example, does, ...)           \
-    { (command), ANSWER_LOGINS(logins), (help), (arguments), (example), "", ANSWER_##does, NULL },
+    { (command), ANSWER_LOGINS(logins), (help), (arguments), (example), "", ANSWER_##does, false },
 #include "proto/table/admin.def"
 };
 
@@ -60,7 +62,7 @@ static void prepare(void)
         if (row != NULL) {
             *v = *row;
             v->options = wrap.options;
-            v->run = wrap.run;
+            v->local = true;
         }
     }
 }
@@ -78,6 +80,11 @@ const struct cli_command *command_admin(const char *name)
 {
     prepare();
     return find_admin(answer_public_name(name));
+}
+
+bool command_is(const struct cli_command *v, const char *name)
+{
+    return v != NULL && strcmp(v->name, name) == 0;
 }
 
 const struct cli_command *command_named(const char *name)

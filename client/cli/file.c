@@ -10,40 +10,18 @@
 
 #include "base/file.h"
 #include "base/parse.h"
-#include "base/text.h"
 #include "client/cli/internal.h"
 
 enum err cli_file_read(struct cli *s, const char *path, size_t limit, struct buf *out)
 {
-    const bool standard = strcmp(path, "-") == 0;
-    const int fd = standard ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        return cli_error(s, ERR_USAGE, "%s: %s", path, strerror(errno));
-    }
-    const enum err e = buf_read(out, fd, limit);
-    const int why = errno;
-    if (!standard) {
-        (void)close(fd);
-    }
-    if (e == ERR_TOO_LARGE) {
-        return cli_error(s, e, "%s: larger than %zu bytes", path, limit);
-    }
-    return e == ERR_OK ? e
-                       : cli_error(s, e == ERR_IO ? ERR_USAGE : e, "%s: %s", path,
-                                   e == ERR_IO ? strerror(why) : err_text(e));
+    struct failure f = { "" };
+    return cli_report(s, input_read_file(&f, path, limit, out), &f);
 }
 
 enum err cli_file_text(struct cli *s, const char *path, size_t limit, struct buf *out)
 {
-    const char *why = "";
-    TRY(cli_file_read(s, path, limit, out));
-    enum err e = text_clean(out, limit, &why);
-    if (e == ERR_OK && memchr(out->data, 0, out->size) != NULL) { /* a NUL would hide the rest */
-        why = "contains a zero byte: save it as plain text in UTF-8";
-        e = ERR_DATA_INVALID;
-    }
-    return e == ERR_OK ? e
-                       : cli_error(s, e, "%s: %s", path, e == ERR_DATA_INVALID ? why : err_text(e));
+    struct failure f = { "" };
+    return cli_report(s, input_read_text(&f, path, limit, out), &f);
 }
 
 _Static_assert(CLI_PATH == PATH_MAX, "internal.h");

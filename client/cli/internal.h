@@ -7,21 +7,8 @@
 #include <sys/types.h>
 
 #include "client/cli/cli.h"
-#include "proto/envelope.h"
-#include "proto/delegation.h"
-
-struct Ringkeep__AdminRequest;
-struct Ringkeep__AdminReply;
-struct Ringkeep__AdminField;
-struct message_arena;
 
 /* -- passwords (password.c) ------------------------------------------------------- */
-struct cli_password {
-    uint8_t data[LIMIT_PASSWORD + 2];
-    size_t size;
-};
-void password_wipe(struct cli_password *p);
-#define PASSWORD_SCOPED __attribute__((cleanup(password_wipe))) struct cli_password
 /* Reads from --PURPOSE-pin-file, --PURPOSE-pin-fd or the terminal, which prompts twice for a new
  * password. `what` names it in the prompt: "HSM SO password". */
 enum err password_get(struct cli *s,
@@ -45,123 +32,32 @@ void password_hint(struct cli *s, enum err e);
 /* Warns about probably unintended bytes, such as a byte-order mark, in a secret that is used
  * without normalization. */
 void password_warn_exact(struct cli *s, const char *path, const struct cli_password *p);
-/* Returns the display name of a login's password, such as "HSM SO password". */
-const char *password_name(const struct answer_login *login);
 
-/* -- the admin socket (admin_socket.c) ---------------------------------------------------- */
-struct cli_reply {
-    struct message_arena *arena;
-    struct Ringkeep__AdminReply *reply;
-    bool sent; /* the complete request was sent */
-};
-void cli_reply_drop(struct cli_reply *r);
-#define REPLY_SCOPED __attribute__((cleanup(cli_reply_drop))) struct cli_reply
-/* Whether a command that failed with e may have taken effect anyway: its reply was lost, or reports
- * a problem other than a refusal. */
-static inline bool cli_reply_unsure(const struct cli_reply *r, enum err e)
-{
-    return r->sent && (r->reply == NULL || !err_is_refusal(e) || e == ERR_PROTOCOL);
-}
+/* -- the member that the command line names (member.c) ------------------------------------ */
+/* For calls of client/cli/admin/admin.h. Its notices go to standard error. */
+struct admin_link cli_link(struct cli *s);
 const char *admin_socket_path(const struct cli *s);
 /* Whether a question that both a member and a client can answer goes to the member. Options decide
  * first. If this machine has both a member and a client, or neither, `preferred` does. */
 bool admin_socket_answers(const struct cli *s, bool preferred);
-/* Connects to the local admin socket, ignoring --via. */
-enum err admin_socket_connect(struct cli *s, int *out) MUST_USE;
-/* Connects, sends the request and closes. Returns the reply's error, and prints the member's
- * message to stderr. r must be {0} or an earlier reply, which is freed. */
+/* Calls admin_link_ask, and reports its failure. Under `seal` it prints the command's own request
+ * instead, and returns ERR_CANCELLED. */
 enum err admin_socket_ask(struct cli *s,
                           const struct Ringkeep__AdminRequest *request,
                           struct cli_reply *r) MUST_USE;
-/* Returns the reply's error, and prints the member's reason for a refusal. */
-enum err admin_socket_evaluate(struct cli *s,
-                               const struct Ringkeep__AdminRequest *request,
-                               const struct cli_reply *r) MUST_USE;
-/* Returns true if this process runs as the Unix user of a Ringkeep account. */
-bool admin_socket_is_account(void);
-/* Ends the --via command, which is otherwise kept for the next request. */
-void admin_socket_end(void);
-/* admin_socket_hold opens a connection for several requests, and admin_socket_ask_at sends one over
- * it. Close it with admin_relay_close. */
-struct admin_relay;
+/* Each of these calls its counterpart in admin.h on that member, and reports its failure. */
 enum err admin_socket_hold(struct cli *s, struct admin_relay *out) MUST_USE;
 enum err admin_socket_ask_at(struct cli *s,
                              int fd,
                              const struct Ringkeep__AdminRequest *request,
                              struct cli_reply *r) MUST_USE;
-/* Returns the reply's field of this name, or NULL. */
-const struct Ringkeep__AdminField *admin_socket_field(const struct cli_reply *r, const char *name);
-uint64_t admin_socket_number(const struct cli_reply *r, const char *name); /* 0 if missing */
-/* Reports that the reply lacks this field. Returns ERR_PROTOCOL. */
 enum err admin_socket_lacks(struct cli *s, const char *name) MUST_USE;
-/* Reads a bytes field of exactly size bytes, or reports ERR_PROTOCOL. */
 enum err admin_socket_bytes(
     struct cli *s, const struct cli_reply *r, const char *name, uint8_t *out, size_t size) MUST_USE;
-
-/* -- an account's permissions (rights.c) -------------------------------------------------- */
-/* Sends `whoami`, whose reply lists the commands that the account may run. */
-enum err rights_fetch(struct cli *s, struct cli_reply *out) MUST_USE;
-/* Returns true if the reply from rights_fetch lists the command. */
-bool rights_have(const struct cli_reply *rights, const char *command);
-/* Call before prompting for a password. Reports ERR_ROLE with the member's message if the account
- * may not run the command. Skips the check for root on the local socket, and for commands without a
- * password, which the member refuses itself. */
-enum err rights_check(struct cli *s) MUST_USE;
-
-/* -- remote access (admin_relay.c) -------------------------------------------------------- */
-struct admin_relay {
-    int fd;
-    pid_t command; /* the --via process, or 0 for a direct connection */
-};
-/* Starts the command of --via. */
-enum err admin_relay_open(struct cli *s, struct admin_relay *out) MUST_USE;
-/* Closes the connection, and kills the --via command unless it exits within two seconds. */
-void admin_relay_close(struct admin_relay *r);
-
-/* -- cores (known_cores.c) ----------------------------------------------------------- */
-/* A core's id, its public identity key, and the public key AK to which passwords are sealed. */
-struct known_core {
-    uint8_t core_id[ID_SIZE], id_pub[32], ak_pub[32];
-};
-/* Checks the core against the one pinned for this socket, and reports ERR_IDENTITY on a mismatch.
- * An unknown core is pinned, with a notice. */
 enum err known_cores_check(struct cli *s, const struct known_core *core) MUST_USE;
-/* Pins the core for this socket, replacing any earlier pin, as is needed after `init`. */
 enum err known_cores_replace(struct cli *s, const struct known_core *core) MUST_USE;
-/* Reports whether suite 2 is pinned for this core. With `pin`, pins it for later commands. */
-enum err known_cores_suite(struct cli *s,
-                           const struct known_core *core,
-                           bool pin,
-                           bool *pinned) MUST_USE;
-/* Looks up a pinned core's identity key by core id, under any socket. */
-bool known_cores_has(const struct cli *s, const uint8_t core_id[ID_SIZE], uint8_t id_pub[32]);
-
-/* -- envelopes (challenge.c) ----------------------------------------------------------- */
-struct cli_challenge {
-    struct known_core core;
-    uint8_t challenge[ID_SIZE];
-    uint8_t cluster_id[ID_SIZE]; /* all zero if the member has no cluster yet */
-    struct buf login_key, identities, suite_offer;
-    size_t envelope_size; /* set by challenge_seal */
-};
-void cli_challenge_drop(struct cli_challenge *c);
-#define CHALLENGE_SCOPED __attribute__((cleanup(cli_challenge_drop))) struct cli_challenge
+bool known_cores_has(struct cli *s, const uint8_t core_id[ID_SIZE], uint8_t id_pub[32]);
 enum err challenge_get(struct cli *s, struct cli_challenge *out) MUST_USE;
-/* Reports that the member has no login key yet. Returns ERR_SEALED. */
-enum err challenge_too_early(struct cli *s) MUST_USE;
-/* Returns the cluster's login key, after verifying that the challenge's core or another pinned core
- * has signed it. */
-enum err challenge_login_key(struct cli *s,
-                             const struct cli_challenge *c,
-                             uint8_t out[32]) MUST_USE;
-/* Recognizes a delegation token given in place of an officer's password. Yields its bytes, and the
- * secret that seals any new passwords in the request. False: p is a password. */
-bool challenge_delegation(const struct answer_login *login,
-                          const struct cli_password *p,
-                          uint8_t out[DELEGATION_SIZE],
-                          uint8_t ts[ENVELOPE_TS]);
-/* Seals one of a command's passwords, together with `fresh` for a change. keyring_id is for keyring
- * roles. */
 enum err challenge_seal(struct cli *s,
                         struct cli_challenge *c,
                         const struct answer_login *login,
@@ -171,13 +67,17 @@ enum err challenge_seal(struct cli *s,
                         const uint8_t *keyring_id,
                         uint8_t out[LIMIT_PIN_ENVELOPE]) MUST_USE;
 
+/* -- an account's permissions (main/rights.c) -------------------------------------------- */
+/* Sends `whoami`, whose reply lists the commands that the account may run. */
+enum err rights_fetch(struct cli *s, struct cli_reply *out) MUST_USE;
+/* Returns true if the reply from rights_fetch lists the command. */
+bool rights_have(const struct cli_reply *rights, const char *command);
+/* Call before prompting for a password. Reports ERR_ROLE with the member's message if the account
+ * may not run the command. Skips the check for root on the local socket, and for commands without a
+ * password, which the member refuses itself. */
+enum err rights_check(struct cli *s) MUST_USE;
+
 /* -- daemon commands (admin_command.c) ---------------------------------------------------- */
-#define CLI_EXTRAS 8u
-struct cli_extra {
-    const char *name; /* a request argument in addition to the positional ones */
-    struct bytes data;
-    const char *text; /* sent instead of `data` unless NULL */
-};
 /* A password change whose role and passwords the command has already chosen. */
 struct cli_change {
     unsigned role;
@@ -196,6 +96,8 @@ struct cli_ask {
     bool new_core;                     /* skip the check of the pinned core, as for `init` */
     uint8_t *ts; /* if not NULL, receives the secret that opens sealed fields of the reply */
 };
+/* Returns the call that `ask` describes, without passwords. It points into *ask. */
+struct admin_call admin_command_call(const struct cli *s, const struct cli_ask *ask);
 /* Collects the command's passwords, seals each to the core, and sends the request. */
 enum err admin_command_ask(struct cli *s, const struct cli_ask *ask, struct cli_reply *r) MUST_USE;
 /* Sends the request without any password. */
@@ -208,17 +110,11 @@ enum err cli_ssh_sign(struct cli *s,
                       const char *name_space,
                       struct bytes message,
                       struct buf *signature) MUST_USE;
-/* Sends the command unchanged and prints its reply. */
-enum err admin_command_run(struct cli *s) MUST_USE;
 
-/* -- for REST (seal.c) ------------------------------------------------------------------- */
-/* Prints a request as JSON. Returns ERR_CANCELLED to end the command. */
-enum err seal_print(struct cli *s, const struct Ringkeep__AdminRequest *request) MUST_USE;
-/* These print the REST reference and the OpenAPI document for `manual` (manual_rest.c). */
+/* -- for REST (main/manual_rest.c) ------------------------------------------------------ */
+/* These print the REST reference and the OpenAPI document for `manual`. */
 enum err manual_rest(struct cli *s) MUST_USE;
 enum err manual_openapi(struct cli *s) MUST_USE;
-/* Reads the next unused challenge from the file of --challenges. */
-enum err seal_challenge(struct cli *s, struct cli_challenge *out) MUST_USE;
 
 /* -- after a join (join_progress.c) ------------------------------------------------------- */
 /* Waits for the state transfer. r holds the join's reply, and is updated when the transfer ends.
@@ -249,8 +145,6 @@ void output_step(struct cli *s, const char *text);
  * text starts at `indent`, on a new line if the cursor is past it. (wrap.c) */
 #define OUTPUT_WIDTH 80u
 void output_wrapped(FILE *out, size_t column, size_t indent, const char *text);
-/* Replaces each control character with '?'. */
-void output_clean(char *text);
 
 /* -- the client library (client_use.c) ---------------------------------------------------- */
 struct ringkeep_client;
@@ -262,6 +156,17 @@ enum err client_use_keyring(struct cli *s,
                             struct ringkeep_client *c,
                             const char *name,
                             uint8_t id[ID_SIZE]) MUST_USE;
+/* Passes the label of each keyring of the client with this configuration to `found`. Reports
+ * nothing. */
+enum err client_use_labels(const char *config,
+                           void (*found)(void *arg, const char *label),
+                           void *arg) MUST_USE;
+/* Logs in with a password, and after a wrong one reports the attempts that are left. */
+enum err client_use_password(struct cli *s,
+                             struct ringkeep_client *c,
+                             const uint8_t id[ID_SIZE],
+                             unsigned role,
+                             const struct cli_password *p) MUST_USE;
 /* The role of --role, or `otherwise` without it. Reports ERR_USAGE. */
 enum err client_use_role(struct cli *s, unsigned otherwise, unsigned *role) MUST_USE;
 void client_use_ok(struct cli *s);
@@ -296,7 +201,9 @@ enum err cli_file_target(struct cli *s,
                          const char *path,
                          char target[CLI_PATH],
                          int *into) MUST_USE;
-/* The absolute path of another Ringkeep program: beside this one, in libexec, or on PATH. */
+/* The absolute path of another Ringkeep program: beside this one, in libexec, or on PATH. The
+ * second form reports its absence. */
+bool cli_has_program(const char *name, char out[CLI_PATH]);
 enum err cli_find_program(struct cli *s, const char *name, char out[CLI_PATH]) MUST_USE;
 enum err cli_file_directory(struct cli *s,
                             const char *path) MUST_USE; /* creates it with mode 0700 */

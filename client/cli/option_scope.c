@@ -2,6 +2,7 @@
 /* Checks the given options against those that the command declares in local.def, so that no
  * command ignores one silently. */
 #include <string.h>
+#include <assert.h>
 
 #include "client/cli/cli.h"
 
@@ -95,4 +96,34 @@ enum err options_check(struct cli *s)
         TRY(check_one(s, rows[n].name));
     }
     return ERR_OK;
+}
+
+bool options_is_host(const char *text)
+{
+    static const char good[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.:@/_-%";
+    return text[0] != '\0' && text[0] != '-' && text[strspn(text, good)] == '\0' &&
+           strlen(text) <= 255;
+}
+
+const struct cli_source *options_source(const struct cli_options *o, const char *purpose)
+{
+    for (size_t i = 0; i < o->source_count; i++) {
+        if (strcmp(o->source[i].purpose, purpose) == 0) {
+            return &o->source[i];
+        }
+    }
+    return NULL;
+}
+
+void options_set_source(struct cli_options *o,
+                        const char *purpose,
+                        const char *file,
+                        const struct cli_password *known)
+{
+    const struct cli_source *given = options_source(o, purpose);
+    const size_t at = given != NULL ? (size_t)(given - o->source) : o->source_count++;
+    assert(at < CLI_SOURCES);
+    o->source[at] = (struct cli_source){ .file = file, .fd = -1, .known = known };
+    (void)snprintf(o->source[at].purpose, sizeof o->source[at].purpose, "%s", purpose);
 }

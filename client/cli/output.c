@@ -27,15 +27,6 @@
 /* Fields in seconds since 1970 that are displayed as dates. */
 static const char *const times[] = { "expires", "since", "time" };
 
-void output_clean(char *text)
-{
-    for (char *at = text; *at != '\0'; at++) {
-        if ((unsigned char)*at < ' ' || *at == 0x7f) {
-            *at = '?';
-        }
-    }
-}
-
 /* -- JSON ---------------------------------------------------------------------------- */
 
 void output_json(struct cli *s, json_t *object)
@@ -290,7 +281,7 @@ static bool is_empty_list(const struct cli *s, const Ringkeep__AdminReply *reply
 {
     struct answer_command v;
     return reply->n_rows == 0 && answer_find(answer_wire_name(s->command->name), ' ', &v) &&
-           v.read_only && v.rows[0] != '\0' && s->command->run != cli_status;
+           v.read_only && v.rows[0] != '\0' && !command_is(s->command, "status");
 }
 
 static enum err show_rows(struct cli *s, const Ringkeep__AdminReply *reply)

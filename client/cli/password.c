@@ -12,34 +12,16 @@
 #include "base/crypt/crypt.h"
 #include "base/file.h"
 #include "client/cli/internal.h"
-#include "client/cli/ped/ped.h"
+#include "client/cli/quorum.h"
 #include "client/cli/secrets_file.h"
 #include "proto/envelope.h"
 #include "proto/password.h"
-
-void password_wipe(struct cli_password *p)
-{
-    bytes_wipe(p, sizeof(*p));
-}
-
-const char *password_name(const struct answer_login *login)
-{
-    switch (login->role) {
-        case 0: return strcmp(login->purpose, "secret") == 0 ? "cloning secret" : "cluster secret";
-        case 1: return "HSM SO password";
-        case 2: return "Auditor password";
-        case 3: return "PO password";
-        case 4: return "CO password";
-        case 5: return "KRSO password";
-        default: return "keyring password";
-    }
-}
 
 /* -- likely mistakes in a file ---------------------------------------------------------- */
 
 static void report_oddity(struct cli *s, const char *name, const char *oddity)
 {
-    if (oddity != NULL && !s->quiet) {
+    if (oddity != NULL) {
         (void)fprintf(s->err, "ringkeep: note: %s %s, which counts as part of the password\n", name,
                       oddity);
     }
@@ -55,7 +37,7 @@ static struct {
 void password_hint(struct cli *s, enum err e)
 {
     report_oddity(s, suspect.name, e == ERR_PIN_INCORRECT ? suspect.oddity : NULL);
-    if (e == ERR_PIN_INCORRECT && suspect.from_secrets && !s->quiet) {
+    if (e == ERR_PIN_INCORRECT && suspect.from_secrets) {
         (void)fprintf(s->err, "ringkeep: note: if a password has changed, update its line in the "
                               "secrets file before you try again\n");
     }
@@ -286,6 +268,10 @@ static enum err obtain(
 {
     const struct cli_source *source = options_source(&s->options, purpose);
     char text[96];
+    if (source != NULL && source->known != NULL) {
+        *out = *source->known;
+        return ERR_OK;
+    }
     if (source != NULL && source->file != NULL) {
         return password_read_file(s, source->file, out);
     }
@@ -310,7 +296,8 @@ enum err password_get(
     struct cli *s, const char *purpose, const char *what, bool is_new, struct cli_password *out)
 {
     const struct cli_source *source = options_source(&s->options, purpose);
-    if (ped_replaces(s, purpose)) {
+    const bool known = source != NULL && source->known != NULL;
+    if (!known && ped_replaces(s, purpose)) {
         return ped_replacement(s, purpose, out, NULL);
     }
     TRY(obtain(s, purpose, what, is_new, out));
@@ -321,7 +308,7 @@ enum err password_get(
                          what);
     }
     const bool domain = strcmp(purpose, "domain") == 0;
-    if (domain) {
+    if (domain && !known) { /* a second pass would undo the effect of quotes */
         normalize_domain(out);
     }
     TRY(is_new || domain ? normalize_text(s, what, out) : ERR_OK);

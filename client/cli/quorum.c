@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "admin.pb-c.h"
-#include "client/cli/ped/ped.h"
+#include "client/cli/quorum.h"
 #include "client/base/limits.h"
 
 #define ID_TEXT (2 * ID_SIZE + 1)
@@ -243,20 +243,20 @@ bool ped_repeats(struct cli *s, enum err *e)
 void ped_finish(struct cli *s, enum err e)
 {
     REPLY_SCOPED r = { 0 };
-    struct cli auxiliary = *s;
-    auxiliary.quiet = true;
+    struct admin_link link = cli_link(s);
+    const struct admin_call list_all = { .command = "ped list" };
     const bool closes =
         requester.credential.size > 0 &&
-        (s->options.ped_credential == NULL || (e == ERR_OK && s->command->run != cli_seal));
-    const size_t rows = closes && list(&auxiliary, &r) == ERR_OK ? r.reply->n_rows : 0;
+        (s->options.ped_credential == NULL || (e == ERR_OK && !command_is(s->command, "seal")));
+    const size_t rows = closes && admin_call(&link, &list_all, &r) == ERR_OK ? r.reply->n_rows : 0;
     for (size_t i = 0; i < rows; i++) {
         REPLY_SCOPED closed = { 0 };
         struct tally p;
         const char *id = p.id;
-        const struct cli_ask ask = { .command = command_admin("ped cancel"),
-                                     .argument = &id,
-                                     .argument_count = 1 };
-        if (read_row(r.reply->rows[i], &p) && ped_query(&auxiliary, &ask, &closed) != ERR_OK) {
+        const struct admin_call cancel = { .command = "ped cancel",
+                                           .argument = &id,
+                                           .argument_count = 1 };
+        if (read_row(r.reply->rows[i], &p) && admin_call(&link, &cancel, &closed) != ERR_OK) {
             break;
         }
     }

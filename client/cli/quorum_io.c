@@ -4,13 +4,13 @@
 
 #include "admin.pb-c.h"
 #include "proto/wire.h"
-#include "client/cli/ped/ped.h"
+#include "client/cli/quorum.h"
 
 enum err ped_query(struct cli *s, const struct cli_ask *ask, struct cli_reply *r)
 {
-    struct cli auxiliary = *s;
-    auxiliary.seals = false;
-    return admin_command_send(&auxiliary, ask, r);
+    struct admin_link link = cli_link(s);
+    const struct admin_call call = admin_command_call(s, ask);
+    return cli_report(s, admin_call(&link, &call, r), &link.failure);
 }
 
 struct bytes ped_reply_data(const struct cli_reply *r, const char *name)

@@ -3,6 +3,7 @@
 """Checks that calls between directories only go down the layers, and that the core links exactly the files of its
 list. Calls are read from the object files in build/dev, so a local declaration cannot hide one. Exits with 3 if those
 files are missing."""
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -13,7 +14,7 @@ BUILD = Path("build/dev")
 CORE_MAIN, CORE_LIST = "hsm-sim/core/hsm_main.c", "hsm-sim/core/files.txt"
 # The lowest layer comes first. Directories on one line may not call each other, which rules out cycles,
 # except in these libraries.
-PEERS_MAY_CALL = ("proto/", "sks/", "client/")
+PEERS_MAY_CALL = re.compile("proto/|sks/|client/(?!cli/)")
 LAYERS = """
 base
 base/crypt
@@ -57,13 +58,20 @@ appliance/ca
 appliance/admin_listener
 appliance/monitoring appliance/rest
 appliance/console
-appliance/web
+appliance/check appliance/web
 appliance appliance/snmp
 client/base
 client/link client/stc
 client client/ha client/named
 client/pkcs11 client/pkcs11/object client/pkcs11/operation
-client/cli client/cli/app client/cli/apply client/cli/command client/cli/key client/cli/backup client/cli/module client/cli/partition client/cli/ped
+client/cli/admin
+client/cli
+client/cli/key client/cli/ped
+client/cli/backup
+client/cli/command client/cli/partition
+client/cli/apply
+client/cli/app client/cli/module client/cli/setup
+client/cli/main
 gateway/common
 gateway/api
 gateway/auth gateway/transit
@@ -71,6 +79,14 @@ gateway/kmip gateway/kms gateway/server gateway/setup
 gateway
 """
 LEVEL = {name: level for level, line in enumerate(LAYERS.split("\n")) for name in line.split()}
+
+# Library functions that some files may not call: a pattern of the files, the functions, and the reason.
+FORBIDDEN = (
+    ("client/cli/admin/", "v?f?printf|f?puts|f?putc|putchar|fwrite|stdout|stderr|readpassphrase",
+     "this layer neither prints nor prompts"),
+    (r"client/cli/(?!main/|app/lines\.c)", "pipe2?|open_memstream",
+     "a command shares functions with another, and does not feed it or read its output"),
+)
 
 
 def symbols(sources: list[str]) -> tuple[dict[str, str], list[tuple[str, str]]]:
@@ -103,9 +119,14 @@ def layer_problems(defined: dict[str, str], wanted: list[tuple[str, str]]) -> li
         descent = LEVEL[directory(source)] - LEVEL[directory(target)]
         if not may_include(source, target.removesuffix(".c") + ".h"):
             found.append(f"{source}: may not use {name} of {target}")
-        elif descent < 0 or (descent == 0 and not source.startswith(PEERS_MAY_CALL)):
+        elif descent < 0 or (descent == 0 and not PEERS_MAY_CALL.match(source)):
             found.append(f"{source}: uses {name} of {target}, which is not in a lower layer")
     return found
+
+
+def forbidden_calls(wanted: list[tuple[str, str]]) -> list[str]:
+    return [f"{source}: uses {name}, but {reason}" for files, functions, reason in FORBIDDEN for source, name in wanted
+            if re.match(files, source) and re.fullmatch(f"(__)?({functions})(_chk)?", name)]
 
 
 def core_problems(defined: dict[str, str], wanted: list[tuple[str, str]]) -> list[str]:
@@ -135,7 +156,7 @@ def main() -> int:
         return 3
     found = [f"{d}/: add it to LAYERS" for d in sorted(set(map(directory, sources)) - LEVEL.keys())]
     defined, wanted = symbols(sources)
-    found = (found or layer_problems(defined, wanted)) + core_problems(defined, wanted)
+    found = (found or layer_problems(defined, wanted)) + forbidden_calls(wanted) + core_problems(defined, wanted)
     print("\n".join(found))
     return 1 if found else 0
 

@@ -7,7 +7,7 @@
 
 #include "admin.pb-c.h"
 #include "proto/wire.h"
-#include "client/cli/internal.h"
+#include "client/cli/admin/admin.h"
 #include "proto/envelope_purpose.h"
 #include "proto/role.h"
 #include "proto/suite.h"
@@ -29,20 +29,20 @@ static enum err copy_field(const struct cli_reply *r,
     return f == NULL || !f->has_data ? ERR_OK : buf_append(out, wire_bytes(f->data), limit);
 }
 
-enum err challenge_get(struct cli *s, struct cli_challenge *out)
+enum err admin_challenge_get(struct admin_link *link, struct cli_challenge *out)
 {
     REPLY_SCOPED r = { 0 };
     Ringkeep__AdminRequest request = RINGKEEP__ADMIN_REQUEST__INIT;
     static char command[] = "challenge";
-    if (s->options.challenges != NULL) {
-        return seal_challenge(s, out);
+    if (link->challenges != NULL) {
+        return admin_challenge_read(link, out);
     }
     request.command = command;
-    TRY(admin_socket_ask(s, &request, &r));
-    TRY(admin_socket_bytes(s, &r, "challenge", out->challenge, ID_SIZE));
-    TRY(admin_socket_bytes(s, &r, "ak", out->core.ak_pub, 32));
-    TRY(admin_socket_bytes(s, &r, "id", out->core.id_pub, 32));
-    TRY(admin_socket_bytes(s, &r, "core", out->core.core_id, ID_SIZE));
+    TRY(admin_link_ask(link, &request, &r));
+    TRY(admin_reply_bytes(&link->failure, &r, "challenge", out->challenge, ID_SIZE));
+    TRY(admin_reply_bytes(&link->failure, &r, "ak", out->core.ak_pub, 32));
+    TRY(admin_reply_bytes(&link->failure, &r, "id", out->core.id_pub, 32));
+    TRY(admin_reply_bytes(&link->failure, &r, "core", out->core.core_id, ID_SIZE));
     memset(out->cluster_id, 0, ID_SIZE);
     const Ringkeep__AdminField *cluster = admin_socket_field(&r, "cluster");
     if (cluster != NULL && cluster->has_data && cluster->data.len == ID_SIZE) {
@@ -53,30 +53,33 @@ enum err challenge_get(struct cli *s, struct cli_challenge *out)
     return copy_field(&r, "identities", ENVELOPE_IDENTITIES_MAX, &out->identities);
 }
 
-enum err challenge_too_early(struct cli *s)
+enum err admin_challenge_too_early(struct admin_link *link)
 {
-    return cli_error(s, ERR_SEALED,
-                     "this member has no login key yet: unseal it first (ringkeep cluster unseal)");
+    return failure_set(
+        &link->failure, ERR_SEALED,
+        "this member has no login key yet: unseal it first (ringkeep cluster unseal)");
 }
 
-enum err challenge_login_key(struct cli *s, const struct cli_challenge *c, uint8_t out[32])
+enum err admin_challenge_login_key(struct admin_link *link,
+                                   const struct cli_challenge *c,
+                                   uint8_t out[32])
 {
     struct envelope_login_key l;
     uint8_t id_pub[32];
     if (envelope_login_key_parse(buf_bytes(&c->login_key), &l) != ERR_OK) {
-        return challenge_too_early(s);
+        return admin_challenge_too_early(link);
     }
     bool known = memcmp(l.member_id, c->core.core_id, ID_SIZE) == 0;
     if (known) {
         memcpy(id_pub, c->core.id_pub, sizeof(id_pub));
     } else {
-        known = known_cores_has(s, l.member_id, id_pub);
+        known = admin_cores_has(link, l.member_id, id_pub);
     }
     if (!known ||
         envelope_login_key_verify(buf_bytes(&c->login_key), c->cluster_id, id_pub) != ERR_OK) {
-        return cli_error(s, ERR_IDENTITY,
-                         "the member's login key is not signed by a known core: to pin the other "
-                         "cores, first run a command with a password on each other member");
+        return failure_set(&link->failure, ERR_IDENTITY,
+                           "the member's login key is not signed by a known core: to pin the other "
+                           "cores, first run a command with a password on each other member");
     }
     memcpy(out, l.lk_pub, 32);
     return ERR_OK;
@@ -115,7 +118,7 @@ bool challenge_delegation(const struct answer_login *login,
 /* Decides whether the envelope uses the hybrid suite 2, and refuses a downgrade. A core outside any
  * cluster gets suite 2 if it offers it, because it may be about to join or restore such a cluster.
  * `cluster suite` never sends recovery shares (role 0) in suite 1. */
-static enum err choose_suite(struct cli *s,
+static enum err choose_suite(struct admin_link *link,
                              const struct cli_challenge *c,
                              unsigned role,
                              struct suite_offer *offer,
@@ -124,32 +127,33 @@ static enum err choose_suite(struct cli *s,
     const struct bytes given = buf_bytes(&c->suite_offer);
     const bool valid = suite_offer_read_signed(given, c->core.id_pub, offer) == ERR_OK;
     const unsigned level = suite_offer_level(given);
-    const bool raises = s->command != NULL && strcmp(s->command->name, "cluster suite") == 0;
+    const bool raises = link->raises_suite;
     const bool early = raises || bytes_all_zero(bytes_of(c->cluster_id, ID_SIZE));
     *hybrid = false;
     if (hybrid_available()) {
-        TRY(known_cores_suite(s, &c->core, valid && level != SUITE_CLASSICAL, hybrid));
+        TRY(admin_cores_suite(link, &c->core, valid && level != SUITE_CLASSICAL, hybrid));
         *hybrid = *hybrid || level != SUITE_CLASSICAL || (early && given.size > 0);
     }
     if (*hybrid && !valid) {
-        return cli_error(s, ERR_DOWNGRADE, "%s", err_text(ERR_DOWNGRADE));
+        return failure_set(&link->failure, ERR_DOWNGRADE, "%s", err_text(ERR_DOWNGRADE));
     }
     if (!*hybrid && (level == SUITE_REQUIRED || (raises && role == 0))) {
-        return cli_error(s, ERR_SUITE,
-                         "suite 2 is required, so no secret was sent: use OpenSSL 3.5 (Debian 13) "
-                         "on this host and on the member");
+        return failure_set(
+            &link->failure, ERR_SUITE,
+            "suite 2 is required, so no secret was sent: use OpenSSL 3.5 (Debian 13) "
+            "on this host and on the member");
     }
     return ERR_OK;
 }
 
-enum err challenge_seal(struct cli *s,
-                        struct cli_challenge *c,
-                        const struct answer_login *login,
-                        const struct cli_password *p,
-                        const struct cli_password *fresh,
-                        const uint8_t ts[ENVELOPE_TS],
-                        const uint8_t *keyring_id,
-                        uint8_t out[LIMIT_PIN_ENVELOPE])
+enum err admin_challenge_seal(struct admin_link *link,
+                              struct cli_challenge *c,
+                              const struct answer_login *login,
+                              const struct cli_password *p,
+                              const struct cli_password *fresh,
+                              const uint8_t ts[ENVELOPE_TS],
+                              const uint8_t *keyring_id,
+                              uint8_t out[LIMIT_PIN_ENVELOPE])
 {
     struct envelope_context context;
     struct envelope_pin pin = { 0 };
@@ -157,16 +161,17 @@ enum err challenge_seal(struct cli *s,
     const struct bytes none = { NULL, 0 }, secret = bytes_of(p->data, p->size);
     const struct bytes next = bytes_of(fresh->data, fresh->size);
     if (login->role >= 5) {
-        TRY(challenge_login_key(s, c, recipient));
+        TRY(admin_challenge_login_key(link, c, recipient));
         if (keyring_id == NULL) {
-            return cli_error(s, ERR_USAGE, "no keyring given for the %s", password_name(login));
+            return failure_set(&link->failure, ERR_USAGE, "no keyring given for the %s",
+                               password_name(login));
         }
     } else {
         memcpy(recipient, c->core.ak_pub, sizeof(recipient));
     }
     struct suite_offer offer;
     bool hybrid = false;
-    TRY(choose_suite(s, c, login->role, &offer, &hybrid));
+    TRY(choose_suite(link, c, login->role, &offer, &hybrid));
     c->envelope_size = envelope_pin_size(hybrid);
     fill_context(c, login, keyring_id, &context);
     envelope_pin_context(&context, packed);
@@ -181,7 +186,8 @@ enum err challenge_seal(struct cli *s,
                                  packed, &pin, out);
     }
     envelope_pin_wipe(&pin);
-    return e == ERR_OK ? e
-                       : cli_error(s, e, "%s: cannot seal it to this member's core: %s",
-                                   password_name(login), err_text(e));
+    return e == ERR_OK
+               ? e
+               : failure_set(&link->failure, e, "%s: cannot seal it to this member's core: %s",
+                             password_name(login), err_text(e));
 }

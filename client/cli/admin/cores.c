@@ -3,13 +3,17 @@
  * member whose keys have changed is refused. The file has one line per member: core id, identity
  * key, AK, and the socket path or --via command. */
 #include <limits.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/crypt/digest.h"
-#include "client/cli/internal.h"
-#include "client/cli/format.h"
+#include "base/file.h"
+#include "client/cli/admin/admin.h"
 
 #define FILE_LIMIT ((size_t)1048576)
 #define LINE_LIMIT (PATH_MAX + 256u)
@@ -25,29 +29,77 @@ struct entry {
     char socket[PATH_MAX];
 };
 
-static enum err file_path(struct cli *s, char out[PATH_MAX], bool make_directory)
+__attribute__((format(printf, 2, 3))) static void notice(const struct admin_link *link,
+                                                         const char *format,
+                                                         ...)
+{
+    char text[2 * LINE_LIMIT];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    if (link->notice != NULL) {
+        link->notice(link->notice_arg, text);
+    }
+}
+
+static enum err make_directory(struct admin_link *link, const char *path)
+{
+    if (file_make_directory(path, 0700, NULL) != ERR_OK) {
+        return failure_set(&link->failure, ERR_IO, "%s: %s", path, strerror(errno));
+    }
+    return ERR_OK;
+}
+
+/* Follows a symbolic link, and never replaces a device such as /dev/null. */
+static enum err replace_file(const char *path, struct bytes content)
+{
+    char target[PATH_MAX];
+    struct stat at;
+    if (lstat(path, &at) != 0 || S_ISREG(at.st_mode)) {
+        return file_save(path, content, 0600, FILE_UNNAMED);
+    }
+    FD_SCOPED fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOCTTY, 0600);
+    REQUIRE(fd >= 0 && fstat(fd, &at) == 0, ERR_IO);
+    if (!S_ISREG(at.st_mode)) {
+        return file_write(fd, content);
+    }
+    REQUIRE(realpath(path, target) != NULL, ERR_IO);
+    return file_save(target, content, 0600, FILE_UNNAMED);
+}
+
+static enum err save(struct admin_link *link, const char *path, struct bytes content)
+{
+    if (replace_file(path, content) != ERR_OK) {
+        return failure_set(&link->failure, ERR_IO, "%s: %s", path, strerror(errno));
+    }
+    return ERR_OK;
+}
+
+static enum err file_path(struct admin_link *link, char out[PATH_MAX], bool creates)
 {
     const char *user_directory = secure_getenv("HOME");
-    if (s->confined) {
+    if (link->confined) {
         (void)snprintf(out, PATH_MAX, "%s", CORES_OF_ROOT);
         return ERR_OK;
     }
-    if (s->options.pins != NULL) {
-        const int n = snprintf(out, PATH_MAX, "%s", s->options.pins);
+    if (link->pins != NULL) {
+        const int n = snprintf(out, PATH_MAX, "%s", link->pins);
         return n > 0 && n < PATH_MAX
                    ? ERR_OK
-                   : cli_error(s, ERR_USAGE, "--pins: the path is empty or too long: name a file");
+                   : failure_set(&link->failure, ERR_USAGE,
+                                 "--pins: the path is empty or too long: name a file");
     }
     if (user_directory == NULL || strlen(user_directory) > PATH_MAX - 64) {
-        return cli_error(s, ERR_USAGE, "no home directory: give --pins FILE");
+        return failure_set(&link->failure, ERR_USAGE, "no home directory: give --pins FILE");
     }
     (void)snprintf(out, PATH_MAX, "%.*s/.config", PATH_MAX - 64, user_directory);
-    if (make_directory) {
-        TRY(cli_file_directory(s, out));
+    if (creates) {
+        TRY(make_directory(link, out));
     }
     (void)snprintf(out, PATH_MAX, "%.*s/.config/ringkeep", PATH_MAX - 64, user_directory);
-    if (make_directory) {
-        TRY(cli_file_directory(s, out));
+    if (creates) {
+        TRY(make_directory(link, out));
     }
     (void)snprintf(out, PATH_MAX, "%.*s/.config/ringkeep/cores", PATH_MAX - 64, user_directory);
     return ERR_OK;
@@ -55,20 +107,22 @@ static enum err file_path(struct cli *s, char out[PATH_MAX], bool make_directory
 
 /* Builds the name under which the core is pinned: the canonical socket path, or the --via command.
  * With --challenges it uses the core's id, because that file may come from any member. */
-static void socket_name(const struct cli *s, const struct known_core *core, char out[PATH_MAX])
+static void socket_name(const struct admin_link *link,
+                        const struct known_core *core,
+                        char out[PATH_MAX])
 {
-    if (s->options.challenges != NULL) {
+    if (link->challenges != NULL) {
         char hex[HEX_CORE + 1];
         (void)snprintf(out, PATH_MAX, "REST of core %s",
                        hex_from(bytes_of(core->core_id, ID_SIZE), hex));
         return;
     }
-    if (s->options.via != NULL) {
-        (void)snprintf(out, PATH_MAX, "%s", s->options.via);
+    if (link->via != NULL) {
+        (void)snprintf(out, PATH_MAX, "%s", link->via);
         output_clean(out); /* a newline would split the entry */
         return;
     }
-    const char *path = admin_socket_path(s);
+    const char *path = admin_link_path(link->socket);
     if (realpath(path, out) == NULL) {
         (void)snprintf(out, PATH_MAX, "%s", path);
     }
@@ -95,14 +149,15 @@ static bool parse_line(const char *line, struct entry *out)
  * skipping it could ignore a pin. */
 typedef bool (*entry_cb)(void *arg, const struct entry *e, const char *line);
 
-static enum err each_entry(struct cli *s, const char *path, entry_cb cb, void *arg)
+static enum err each_entry(struct admin_link *link, const char *path, entry_cb cb, void *arg)
 {
     BUF_SCOPED content = { 0 };
     struct entry e;
     if (access(path, F_OK) != 0) {
         return ERR_OK;
     }
-    TRY(cli_file_text(s, path, FILE_LIMIT, &content)); /* tolerates CRLF and byte-order marks */
+    TRY(input_read_text(&link->failure, path, FILE_LIMIT,
+                        &content)); /* tolerates CRLF and byte-order marks */
     char *rest = (char *)content.data;
     unsigned number = 0;
     while (rest != NULL) {
@@ -112,9 +167,9 @@ static enum err each_entry(struct cli *s, const char *path, entry_cb cb, void *a
             continue;
         }
         if (!parse_line(line, &e)) {
-            return cli_error(s, ERR_CONFIG,
-                             "%s: line %u is not a valid core entry; repair or remove it", path,
-                             number);
+            return failure_set(&link->failure, ERR_CONFIG,
+                               "%s: line %u is not a valid core entry; repair or remove it", path,
+                               number);
         }
         if (!cb(arg, &e, line)) {
             return ERR_OK;
@@ -161,43 +216,49 @@ static bool copy_entry(void *arg, const struct entry *e, const char *line)
     return w->error == ERR_OK;
 }
 
-static enum err put_entry(struct cli *s, const struct known_core *core, const char *socket)
+static enum err put_entry(struct admin_link *link,
+                          const struct known_core *core,
+                          const char *socket)
 {
     BUF_SCOPED content = { 0 };
     char path[PATH_MAX];
     char hex_core[HEX_CORE + 1], hex_id[HEX_KEY + 1], hex_ak[HEX_KEY + 1], line[LINE_LIMIT];
-    TRY(file_path(s, path, true));
+    TRY(file_path(link, path, true));
     struct rewrite w = { socket, &content, ERR_OK };
-    TRY(each_entry(s, path, copy_entry, &w));
+    TRY(each_entry(link, path, copy_entry, &w));
     TRY(w.error);
     (void)snprintf(line, sizeof(line), "%s %s %s %s\n",
                    hex_from(bytes_of(core->core_id, ID_SIZE), hex_core),
                    hex_from(bytes_of(core->id_pub, 32), hex_id),
                    hex_from(bytes_of(core->ak_pub, 32), hex_ak), socket);
     TRY(buf_append(&content, bytes_of_text(line), FILE_LIMIT));
-    return cli_file_write(s, path, buf_bytes(&content), 0600, true);
+    return save(link, path, buf_bytes(&content));
 }
 
-enum err known_cores_replace(struct cli *s, const struct known_core *core)
+enum err admin_cores_replace(struct admin_link *link, const struct known_core *core)
 {
     char socket[PATH_MAX];
-    socket_name(s, core, socket);
-    return put_entry(s, core, socket);
+    socket_name(link, core, socket);
+    return put_entry(link, core, socket);
 }
 
 /* The pin is one more line of the same form, so older releases still read the file. */
-enum err known_cores_suite(struct cli *s, const struct known_core *core, bool pin, bool *pinned)
+enum err admin_cores_suite(struct admin_link *link,
+                           const struct known_core *core,
+                           bool pin,
+                           bool *pinned)
 {
     char path[PATH_MAX], hex[HEX_CORE + 1], name[sizeof hex + 16];
     struct search x = { .socket = name };
     (void)snprintf(name, sizeof name, "suite 2 of core %s",
                    hex_from(bytes_of(core->core_id, ID_SIZE), hex));
-    TRY(file_path(s, path, false));
-    TRY(each_entry(s, path, match_entry, &x));
+    TRY(file_path(link, path, false));
+    TRY(each_entry(link, path, match_entry, &x));
     *pinned = x.found;
     /* A read-only file must not stop commands that worked before. */
-    return pin && !x.found && !s->confined && access(path, W_OK) == 0 ? put_entry(s, core, name)
-                                                                      : ERR_OK;
+    return pin && !x.found && !link->confined && access(path, W_OK) == 0
+               ? put_entry(link, core, name)
+               : ERR_OK;
 }
 
 void format_fingerprint(const uint8_t id_pub[32], char out[FINGERPRINT_TEXT])
@@ -211,56 +272,51 @@ void format_fingerprint(const uint8_t id_pub[32], char out[FINGERPRINT_TEXT])
                    hex_from(bytes_of(id_pub, FINGERPRINT_KEY), hex));
 }
 
-enum err known_cores_check(struct cli *s, const struct known_core *core)
+enum err admin_cores_check(struct admin_link *link, const struct known_core *core)
 {
     char path[PATH_MAX], socket[PATH_MAX], fingerprint[FINGERPRINT_TEXT];
     struct search x = { 0 };
-    TRY(file_path(s, path, false));
-    socket_name(s, core, socket);
+    TRY(file_path(link, path, false));
+    socket_name(link, core, socket);
     x.core_id = core->core_id;
-    x.socket = s->confined ? NULL : socket; /* accounts use a different socket than root */
-    TRY(each_entry(s, path, match_entry, &x));
-    if (!x.found && s->confined && access(path, F_OK) == 0) {
-        return cli_error(
-            s, ERR_IDENTITY,
+    x.socket = link->confined ? NULL : socket; /* accounts use a different socket than root */
+    TRY(each_entry(link, path, match_entry, &x));
+    if (!x.found && link->confined && access(path, F_OK) == 0) {
+        return failure_set(
+            &link->failure, ERR_IDENTITY,
             "this member's core is not among those that root listed in %s; no password was sent",
             path);
     }
-    if (!x.found && s->confined) {
+    if (!x.found && link->confined) {
         format_fingerprint(core->id_pub, fingerprint);
-        (void)fprintf(
-            s->err,
-            "ringkeep: note: root has not pinned this member's core in %s; its fingerprint is %s\n",
-            path, fingerprint);
+        notice(link, "root has not pinned this member's core in %s; its fingerprint is %s", path,
+               fingerprint);
         return ERR_OK;
     }
     if (!x.found) {
         format_fingerprint(core->id_pub, fingerprint);
-        (void)fprintf(
-            s->err,
-            "ringkeep: note: first contact with the core behind %s; fingerprint %s saved in %s\n",
-            socket, fingerprint, path);
-        return known_cores_replace(s, core);
+        notice(link, "first contact with the core behind %s; fingerprint %s saved in %s", socket,
+               fingerprint, path);
+        return admin_cores_replace(link, core);
     }
     const struct known_core *k = &x.entry.core;
     if (memcmp(k->core_id, core->core_id, ID_SIZE) == 0 &&
         memcmp(k->id_pub, core->id_pub, 32) == 0 && memcmp(k->ak_pub, core->ak_pub, 32) == 0) {
         return ERR_OK;
     }
-    return cli_error(s, ERR_IDENTITY,
-                     "the identity of the core behind %s has changed; no password was sent. If it "
-                     "was reinitialized, remove its line from %s; otherwise it may be an impostor",
-                     socket, path);
+    return failure_set(
+        &link->failure, ERR_IDENTITY,
+        "the identity of the core behind %s has changed; no password was sent. If it "
+        "was reinitialized, remove its line from %s; otherwise it may be an impostor",
+        socket, path);
 }
 
-bool known_cores_has(const struct cli *s, const uint8_t core_id[ID_SIZE], uint8_t id_pub[32])
+bool admin_cores_has(struct admin_link *link, const uint8_t core_id[ID_SIZE], uint8_t id_pub[32])
 {
-    struct cli quiet = *s;
     char path[PATH_MAX];
-    struct search x = { 0 };
-    x.core_id = core_id;
-    if (file_path(&quiet, path, false) != ERR_OK ||
-        each_entry(&quiet, path, match_entry, &x) != ERR_OK || !x.found) {
+    struct search x = { .core_id = core_id };
+    if (file_path(link, path, false) != ERR_OK ||
+        each_entry(link, path, match_entry, &x) != ERR_OK || !x.found) {
         return false;
     }
     memcpy(id_pub, x.entry.core.id_pub, 32);

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The CLI's end of the admin socket: sends one framed request and reads one framed reply. */
+/* Connects to a member's admin socket, directly or through a command, and exchanges one framed
+ * request for one framed reply. */
 #include <arpa/inet.h>
 #include <assert.h>
 #include <errno.h>
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -12,15 +14,13 @@
 
 #include "admin.pb-c.h"
 #include "base/clock.h"
+#include "base/child.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/random.h"
-#include "client/config.h"
 #include "proto/wire.h"
 #include "client/base/text.h"
-#include "client/cli/internal.h"
-#include "client/cli/ped/ped.h"
-#include "client/cli/main/ssh_key.h"
+#include "client/cli/admin/admin.h"
 #include "proto/account.h"
 #include "proto/answer_json.h"
 #include "proto/client_files.h"
@@ -28,90 +28,77 @@
 
 #define ANSWER_MS 90000u /* long enough for three scrypt runs and a join */
 #define CHUNK 16384u
+#define END_MS 2000u /* time for the `via` command to exit after its input is closed */
 
 bool admin_socket_is_account(void)
 {
     return getuid() >= ACCOUNT_UID_FIRST && getuid() < ACCOUNT_UID_FIRST + LIMIT_ACCOUNT_NUMBERS;
 }
 
-/* Returns the path of --socket, or else the default: the system service's socket, unless only the
- * one in /var/lib/ringkeep exists. Accounts use a different socket than root. */
-const char *admin_socket_path(const struct cli *s)
+bool cli_stdin_is(const char *what)
+{
+    const char *value = secure_getenv(CLIENT_STDIN);
+    return value != NULL && strcmp(value, what) == 0;
+}
+
+/* The default is the system service's socket, unless only the one in /var/lib/ringkeep exists.
+ * Accounts use a different socket than root. */
+const char *admin_link_path(const char *socket)
 {
     static const char *const defaults[2][2] = {
         { "/run/ringkeep/admin.sock", "/var/lib/ringkeep/ctl/admin.sock" },
         { "/run/ringkeep/people.sock", "/var/lib/ringkeep/ctl/people.sock" },
     };
     const char *const *paths = defaults[admin_socket_is_account() ? 1 : 0];
-    if (s->options.socket != NULL) {
-        return s->options.socket;
+    if (socket != NULL) {
+        return socket;
     }
     return access(paths[0], F_OK) != 0 && access(paths[1], F_OK) == 0 ? paths[1] : paths[0];
 }
 
-bool admin_socket_answers(const struct cli *s, bool preferred)
-{
-    const struct cli_options *o = &s->options;
-    char path[CLIENT_PATH], why[256];
-    if (s->confined || s->seals) {
-        return true;
-    }
-    if (o->socket != NULL || o->via != NULL || cli_stdin_is(CLIENT_STDIN_ADMIN)) {
-        return o->config == NULL || preferred;
-    }
-    const bool member = access(admin_socket_path(s), W_OK) == 0;
-    const bool client =
-        o->config != NULL || client_config_find(NULL, path, why, sizeof why) == ERR_OK;
-    return member == client ? preferred : member;
-}
-
-void cli_reply_drop(struct cli_reply *r)
-{
-    message_drop(&r->arena);
-    r->reply = NULL;
-}
-
 /* Tells the member the SSH client's address and key, as sshd reported them. These frames begin an
  * account's connection, have request number 0 and get no reply. */
-static enum err send_origin(struct cli *s, int fd);
+static enum err send_origin(struct admin_link *link, int fd);
 
-enum err admin_socket_connect(struct cli *s, int *out)
+static enum err connect_socket(struct admin_link *link, int *out)
 {
     struct sockaddr_un address = { .sun_family = AF_UNIX };
-    const char *path = admin_socket_path(s);
+    const char *path = admin_link_path(link->socket);
     if (cli_stdin_is(CLIENT_STDIN_ADMIN)) {
         *out = dup(STDIN_FILENO);
-        return *out >= 0 ? ERR_OK : cli_error(s, ERR_IO, "standard input: %s", strerror(errno));
+        return *out >= 0
+                   ? ERR_OK
+                   : failure_set(&link->failure, ERR_IO, "standard input: %s", strerror(errno));
     }
     if (strlen(path) >= sizeof(address.sun_path)) {
-        return cli_error(s, ERR_USAGE,
-                         "the socket path is too long (the limit is %zu bytes): %.200s",
-                         sizeof(address.sun_path) - 1, path);
+        return failure_set(&link->failure, ERR_USAGE,
+                           "the socket path is too long (the limit is %zu bytes): %.200s",
+                           sizeof(address.sun_path) - 1, path);
     }
     memcpy(address.sun_path, path, strlen(path) + 1);
     const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0 || connect(fd, (const struct sockaddr *)&address, sizeof(address)) != 0) {
         const int why = errno;
         file_close(&fd);
-        return cli_error(
-            s, ERR_UNREACHABLE,
+        return failure_set(
+            &link->failure, ERR_UNREACHABLE,
             "%s: %s; check that ringkeepd is running and that you may access its socket", path,
             strerror(why));
     }
     *out = fd;
-    return admin_socket_is_account() ? send_origin(s, fd) : ERR_OK;
+    return admin_socket_is_account() ? send_origin(link, fd) : ERR_OK;
 }
 
-static enum err report_closed(struct cli *s)
+static enum err report_closed(struct admin_link *link)
 {
-    return cli_error(s, ERR_UNREACHABLE, "%s closed the connection without a response: %s",
-                     s->options.via != NULL ? "--via" : "the member",
-                     s->options.via != NULL
-                         ? "check that COMMAND runs 'ringkeep relay' on the member"
-                         : "see its log");
+    return failure_set(&link->failure, ERR_UNREACHABLE,
+                       "%s closed the connection without a response: %s",
+                       link->via != NULL ? "--via" : "the member",
+                       link->via != NULL ? "check that COMMAND runs 'ringkeep relay' on the member"
+                                         : "see its log");
 }
 
-static enum err send_all(struct cli *s, int fd, struct bytes data)
+static enum err send_all(struct admin_link *link, int fd, struct bytes data)
 {
     while (data.size > 0) {
         const ssize_t n = send(fd, data.data, data.size, MSG_NOSIGNAL);
@@ -119,14 +106,14 @@ static enum err send_all(struct cli *s, int fd, struct bytes data)
             data.data += n;
             data.size -= (size_t)n;
         } else if (errno != EINTR) {
-            return report_closed(s);
+            return report_closed(link);
         }
     }
     return ERR_OK;
 }
 
 /* Sends one "origin" frame. Older members expect exactly one argument per frame. */
-static enum err send_origin_field(struct cli *s, int fd, char *name, char *text)
+static enum err send_origin_field(struct admin_link *link, int fd, char *name, char *text)
 {
     static char command[] = "origin";
     Ringkeep__AdminRequest request = RINGKEEP__ADMIN_REQUEST__INIT;
@@ -138,10 +125,39 @@ static enum err send_origin_field(struct cli *s, int fd, char *name, char *text)
     request.n_arguments = 1;
     request.arguments = arguments;
     TRY(message_append(&out, FRAME_ADMIN, 0, &request, LIMIT_FRAME_ADMIN));
-    return send_all(s, fd, buf_bytes(&out));
+    return send_all(link, fd, buf_bytes(&out));
 }
 
-static enum err send_origin(struct cli *s, int fd)
+static void read_key(const char *path, char out[LIMIT_ACCOUNT_KEY + 1])
+{
+    static const char method[] = "publickey ";
+    char line[sizeof(method) + LIMIT_ACCOUNT_KEY + 1];
+    FILE *file = fopen(path, "re");
+    while (file != NULL && out[0] == '\0' && fgets(line, sizeof(line), file) != NULL) {
+        if (strncmp(line, method, sizeof(method) - 1) == 0) {
+            const char *key = line + sizeof(method) - 1;
+            (void)snprintf(out, LIMIT_ACCOUNT_KEY + 1, "%.*s", (int)strcspn(key, "\n"), key);
+        }
+    }
+    if (file != NULL) {
+        (void)fclose(file);
+    }
+}
+
+/* Copies the SSH session's key as "TYPE BASE64", or "" if no key was used. Returns false if sshd's
+ * ExposeAuthInfo is off. */
+static bool ssh_key_of_session(char out[LIMIT_ACCOUNT_KEY + 1])
+{
+    static char key[LIMIT_ACCOUNT_KEY + 1]; /* cached, because the file in /tmp may vanish */
+    const char *path = secure_getenv("SSH_USER_AUTH");
+    if (path != NULL && key[0] == '\0') {
+        read_key(path, key);
+    }
+    memcpy(out, key, sizeof(key));
+    return path != NULL;
+}
+
+static enum err send_origin(struct admin_link *link, int fd)
 {
     static char address_name[] = "address", key_name[] = "key";
     char from[INET6_ADDRSTRLEN] = "", key[LIMIT_ACCOUNT_KEY + 1];
@@ -149,21 +165,24 @@ static enum err send_origin(struct cli *s, int fd)
     (void)snprintf(from, sizeof(from), "%.*s",
                    connection == NULL ? 0 : (int)strcspn(connection, " "),
                    connection == NULL ? "" : connection);
-    TRY(send_origin_field(s, fd, address_name, from));
-    return ssh_key_of_session(key) ? send_origin_field(s, fd, key_name, key) : ERR_OK;
+    TRY(send_origin_field(link, fd, address_name, from));
+    return ssh_key_of_session(key) ? send_origin_field(link, fd, key_name, key) : ERR_OK;
 }
 
 /* Waits for more bytes. */
-static enum err receive_more(struct cli *s, int fd, uint64_t deadline_ms, struct frames *in)
+static enum err receive_more(struct admin_link *link,
+                             int fd,
+                             uint64_t deadline_ms,
+                             struct frames *in)
 {
     for (;;) {
         const uint64_t now = clock_mono_ms(clock_system());
         struct pollfd p = { fd, POLLIN, 0 };
         uint8_t *at = NULL;
         if (now >= deadline_ms || poll(&p, 1, (int)(deadline_ms - now)) == 0) {
-            return cli_error(s, ERR_TIMEOUT,
-                             "timed out waiting for the member; see ringkeep status before you "
-                             "repeat the command");
+            return failure_set(&link->failure, ERR_TIMEOUT,
+                               "timed out waiting for the member; see ringkeep status before you "
+                               "repeat the command");
         }
         TRY(frames_reserve(in, CHUNK, &at));
         const ssize_t n = recv(fd, at, CHUNK, MSG_DONTWAIT);
@@ -172,20 +191,20 @@ static enum err receive_more(struct cli *s, int fd, uint64_t deadline_ms, struct
             return ERR_OK;
         }
         if (n == 0 || (errno != EINTR && errno != EAGAIN)) {
-            return report_closed(s);
+            return report_closed(link);
         }
     }
 }
 
 static enum err receive_reply(
-    struct cli *s, int fd, uint64_t number, struct frames *in, struct cli_reply *r)
+    struct admin_link *link, int fd, uint64_t number, struct frames *in, struct cli_reply *r)
 {
     const uint64_t deadline = clock_mono_ms(clock_system()) + ANSWER_MS;
     struct frame f = { 0 };
     void *message = NULL;
     enum err e = ERR_NOTFOUND;
     while (e == ERR_NOTFOUND) {
-        TRY(receive_more(s, fd, deadline, in));
+        TRY(receive_more(link, fd, deadline, in));
         e = frames_next(in, &f);
     }
     if (e == ERR_OK && (f.type != (FRAME_ADMIN | FRAME_REPLY) || f.request != number)) {
@@ -196,8 +215,8 @@ static enum err receive_reply(
                                    &message);
     }
     if (e != ERR_OK) {
-        return cli_error(
-            s, ERR_PROTOCOL,
+        return failure_set(
+            &link->failure, ERR_PROTOCOL,
             "invalid response from the member: %s; check that this is a member's admin socket",
             err_text(e));
     }
@@ -205,7 +224,7 @@ static enum err receive_reply(
     return ERR_OK;
 }
 
-static enum err ask_listener(struct cli *s,
+static enum err ask_listener(struct admin_link *link,
                              int fd,
                              const struct Ringkeep__AdminRequest *request,
                              struct cli_reply *r)
@@ -214,11 +233,12 @@ static enum err ask_listener(struct cli *s,
     struct frames in = { .limit = LIMIT_FRAME_ADMIN };
     const uint64_t number = random_u64(random_system());
     if (message_append(&out, FRAME_ADMIN, number, request, LIMIT_FRAME_ADMIN) != ERR_OK) {
-        return cli_error(s, ERR_TOO_LARGE, "the request is too large: give shorter arguments");
+        return failure_set(&link->failure, ERR_TOO_LARGE,
+                           "the request is too large: give shorter arguments");
     }
-    TRY(send_all(s, fd, buf_bytes(&out)));
+    TRY(send_all(link, fd, buf_bytes(&out)));
     r->sent = true;
-    const enum err e = receive_reply(s, fd, number, &in, r);
+    const enum err e = receive_reply(link, fd, number, &in, r);
     frames_drop(&in);
     assert(e != ERR_OK || r->reply != NULL);
     const enum err result = e == ERR_OK ? err_from_wire(r->reply->error) : e;
@@ -227,118 +247,118 @@ static enum err ask_listener(struct cli *s,
     return e;
 }
 
-enum err admin_socket_hold(struct cli *s, struct admin_relay *out)
+/* -- connections -- */
+
+static enum err make_pair(struct admin_link *link, int out[2])
 {
-    *out = (struct admin_relay){ -1, 0 };
-    return s->options.via != NULL ? admin_relay_open(s, out) : admin_socket_connect(s, &out->fd);
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, out) != 0) {
+        return failure_set(&link->failure, ERR_IO, "--via: %s", strerror(errno));
+    }
+    return ERR_OK;
 }
 
-/* The cached --via connection. A command with a password sends several requests, and starting ssh
- * for each would be slow. */
-static struct admin_relay via_connection = { -1, 0 };
+static enum err start_via(struct admin_link *link, struct admin_relay *out)
+{
+    int pair[2] = { -1, -1 };
+    TRY(make_pair(link, pair));
+    const char *const argv[] = { "/bin/sh", "-c", link->via, "sh", NULL };
+    const struct child_options child = { .argv = argv, .stdio = { pair[1], pair[1], -1 } };
+    pid_t pid = 0;
+    const int error = child_start(&child, &pid);
+    (void)close(pair[1]);
+    if (error != 0) {
+        (void)close(pair[0]);
+        return failure_set(&link->failure, ERR_IO, "--via: %s", strerror(error));
+    }
+    *out = (struct admin_relay){ pair[0], pid };
+    return ERR_OK;
+}
+
+void admin_relay_close(struct admin_relay *r)
+{
+    (void)close(r->fd);
+    if (r->command > 0) {
+        (void)child_wait(r->command, END_MS, NULL);
+    }
+    *r = (struct admin_relay){ -1, 0 };
+}
+
+enum err admin_link_open(struct admin_link *link, struct admin_relay *out)
+{
+    *out = (struct admin_relay){ -1, 0 };
+    link->failure.text[0] = '\0';
+    if (link->via != NULL) {
+        return start_via(link, out);
+    }
+    return connect_socket(link, &out->fd);
+}
+
+/* A command with a password sends several requests, and starting ssh for each would be slow. */
+static struct {
+    struct admin_relay relay;
+    char *via; /* the command behind it; owned */
+} kept = { { -1, 0 }, NULL };
 
 void admin_socket_end(void)
 {
-    if (via_connection.fd >= 0) {
-        admin_relay_close(&via_connection);
+    if (kept.relay.fd >= 0) {
+        admin_relay_close(&kept.relay);
     }
+    free(kept.via);
+    kept.via = NULL;
 }
 
-static enum err open_listener(struct cli *s, struct admin_relay *listener)
+static enum err keep_via(struct admin_link *link)
 {
-    if (s->options.via == NULL) {
-        return admin_socket_hold(s, listener);
+    struct pollfd ended = { kept.relay.fd, POLLIN, 0 }; /* a busy member closes idle connections */
+    if (kept.relay.fd >= 0 && strcmp(kept.via, link->via) == 0 && poll(&ended, 1, 0) <= 0) {
+        return ERR_OK;
     }
-    struct pollfd ended = { via_connection.fd, POLLIN, 0 };
-    if (via_connection.fd >= 0 &&
-        poll(&ended, 1, 0) > 0) { /* a busy member closes idle connections */
-        admin_socket_end();
-    }
-    if (via_connection.fd < 0) {
-        TRY(admin_socket_hold(s, &via_connection));
-    }
-    *listener = via_connection;
-    return ERR_OK;
+    admin_socket_end();
+    kept.via = strdup(link->via);
+    REQUIRE(kept.via != NULL, ERR_NOMEM);
+    return admin_link_open(link, &kept.relay);
 }
 
-enum err admin_socket_evaluate(struct cli *s,
-                               const struct Ringkeep__AdminRequest *request,
-                               const struct cli_reply *r)
+enum err admin_link_ask_at(struct admin_link *link,
+                           int fd,
+                           const Ringkeep__AdminRequest *request,
+                           struct cli_reply *r)
 {
-    assert(r->reply != NULL);
+    cli_reply_drop(r);
+    link->failure.text[0] = '\0';
+    TRY(ask_listener(link, fd, request, r));
     const enum err e = err_from_wire(r->reply->error);
-    if (ped_expects(e)) {
-        return e;
-    }
     if (e != ERR_OK) {
-        const char *sentence = answer_error_text(e, r->reply->text);
-        return cli_error(s, e, "%s: %s", answer_public_name(request->command), sentence);
+        return failure_set(&link->failure, e, "%s: %s", answer_public_name(request->command),
+                           answer_error_text(e, r->reply->text));
     }
     return ERR_OK;
 }
 
-enum err admin_socket_ask_at(struct cli *s,
-                             int fd,
-                             const struct Ringkeep__AdminRequest *request,
+static enum err ask_directly(struct admin_link *link,
+                             const Ringkeep__AdminRequest *request,
                              struct cli_reply *r)
 {
-    cli_reply_drop(r);
-    TRY(ask_listener(s, fd, request, r));
-    return admin_socket_evaluate(s, request, r);
+    struct admin_relay connection;
+    TRY(admin_link_open(link, &connection));
+    const enum err e = admin_link_ask_at(link, connection.fd, request, r);
+    admin_relay_close(&connection);
+    return e;
 }
 
-enum err admin_socket_ask(struct cli *s,
-                          const struct Ringkeep__AdminRequest *request,
-                          struct cli_reply *r)
+enum err admin_link_ask(struct admin_link *link,
+                        const Ringkeep__AdminRequest *request,
+                        struct cli_reply *r)
 {
-    struct admin_relay listener = { -1, 0 };
     cli_reply_drop(r);
-    if (s->seals && (request->n_envelopes > 0 ||
-                     strcmp(request->command, answer_wire_name(s->command->name)) == 0)) {
-        return seal_print(s, request);
+    if (link->via == NULL) {
+        return ask_directly(link, request, r);
     }
-    TRY(open_listener(s, &listener));
-    const enum err asked = ask_listener(s, listener.fd, request, r);
-    if (s->options.via == NULL) {
-        admin_relay_close(&listener);
-    } else if (asked != ERR_OK) {
+    TRY(keep_via(link));
+    const enum err e = admin_link_ask_at(link, kept.relay.fd, request, r);
+    if (r->reply == NULL) {
         admin_socket_end();
     }
-    TRY(asked);
-    return admin_socket_evaluate(s, request, r);
-}
-
-const struct Ringkeep__AdminField *admin_socket_field(const struct cli_reply *r, const char *name)
-{
-    for (size_t i = 0; r->reply != NULL && i < r->reply->n_fields; i++) {
-        if (strcmp(r->reply->fields[i]->name, name) == 0) {
-            return r->reply->fields[i];
-        }
-    }
-    return NULL;
-}
-
-uint64_t admin_socket_number(const struct cli_reply *r, const char *name)
-{
-    const Ringkeep__AdminField *f = admin_socket_field(r, name);
-    return f == NULL ? 0 : f->number;
-}
-
-enum err admin_socket_lacks(struct cli *s, const char *name)
-{
-    return cli_error(
-        s, ERR_PROTOCOL,
-        "the member's response lacks '%s': check that it runs the same release as this command",
-        name);
-}
-
-enum err admin_socket_bytes(
-    struct cli *s, const struct cli_reply *r, const char *name, uint8_t *out, size_t size)
-{
-    const Ringkeep__AdminField *f = admin_socket_field(r, name);
-    if (f == NULL || !f->has_data || f->data.len != size) {
-        return admin_socket_lacks(s, name);
-    }
-    memcpy(out, f->data.data, size);
-    return ERR_OK;
+    return e;
 }

@@ -5,6 +5,7 @@
 
 #include "client/cli/app/app.h"
 #include "client/cli/attempts.h"
+#include "client/cli/key/generate.h"
 #include "client/ringkeep.h"
 #include "proto/key/template.h"
 
@@ -16,7 +17,7 @@ static enum err survey(struct app *app)
     TRY(step_read(a, a->serving, "status", NULL, &a->status[0]));
     (void)snprintf(app->member_name, sizeof app->member_name, "%s",
                    step_text(a->status[0], "name"));
-    a->gave_up = !step_is(a->status[0], "state", "authorized");
+    a->gave_up = step_state(a, a->serving) != STATE_MEMBER_AUTHORIZED;
     return a->gave_up ? cli_error(app->s, ERR_SEALED,
                                   "member %s does not serve a cluster (state: %s); 'ringkeep "
                                   "status' names the next step",
@@ -27,15 +28,16 @@ static enum err survey(struct app *app)
 /* Leaves *roles as it is if the keyring does not exist. */
 static enum err read_roles(struct app *app, json_t **roles)
 {
-    struct step x;
-    step_begin(&x, &app->apply, NULL, "keyring roles", app->keyring.label, NULL);
-    x.cli.quiet = true;
-    const enum err e = step_run(&x, roles);
-    x.cli.quiet = false;
-    return e == ERR_OK || e == ERR_NOTFOUND ? ERR_OK : step_run(&x, roles); /* to report it */
+    struct failure f;
+    const enum err e =
+        step_query(&app->apply, NULL, "keyring roles", app->keyring.label, roles, &f);
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return cli_report(app->s, e, &f);
 }
 
-/* Begins a client's command on the keyring, logged in as the officer or as the application. */
+/* Begins a client's step on the keyring, logged in as the officer or as the application. */
 static enum err begin_as(struct app *app,
                          struct step *x,
                          const char *command,
@@ -46,13 +48,31 @@ static enum err begin_as(struct app *app,
     step_begin(x, &app->apply, NULL, command, app->keyring.label, NULL);
     x->cli.options.config = app->config;
     x->cli.options.role = role_name(role);
-    x->silent = true;
+    x->as_client = true;
     step_secret(x, "", p);
     TRY(read_roles(app, &roles));
     return step_check_attempts(&app->apply, roles, role_name(role), app->keyring.label);
 }
 
 /* -- the role -- */
+
+static enum err create_role(struct step *x)
+{
+    CLIENT_SCOPED *c = NULL;
+    PASSWORD_SCOPED initial = { .size = 0 };
+    struct cli *s = &x->cli;
+    const unsigned *role = x->arg;
+    uint8_t id[ID_SIZE];
+    TRY(client_use_open(s, &c));
+    TRY(client_use_keyring(s, c, s->argument[0], id));
+    TRY(client_use_login(s, c, id));
+    TRY(password_get(s, "new", "initial password of the role", true, &initial));
+    const enum err e = (enum err)ringkeep_set_role(c, id, *role, initial.data, initial.size, 0);
+    if (e != ERR_OK) {
+        return client_use_fail(s, e, "role set");
+    }
+    return ERR_OK;
+}
 
 static enum err set_role(struct app *app)
 {
@@ -67,7 +87,8 @@ static enum err set_role(struct app *app)
     step_derive_initial(&initial);
     if (row == NULL) {
         TRY(begin_as(app, &x, "role set", ROLE_KRCO, &app->officer.value));
-        x.cli.argument[x.cli.argument_count++] = name;
+        x.run = create_role;
+        x.arg = &app->role;
         step_secret(&x, "new", changes ? &initial : &app->user.value);
         TRY(step_take(&x, "%s of %s", name, label));
     } else if (changes && !app->user.saved) {
@@ -82,6 +103,8 @@ static enum err set_role(struct app *app)
     }
     TRY(begin_as(app, &x, "keyring password", app->role, &initial));
     step_secret(&x, "new", &app->user.value);
+    x.run = apply_change_password;
+    x.arg = &app->role;
     return step_take(&x, "%s of %s", name, label);
 }
 
@@ -118,7 +141,12 @@ static enum err try_login(struct app *app, bool *has_key)
     return e == ERR_OK ? e : client_use_fail(&x.cli, e, "key list");
 }
 
-/* For an existing key, the command only compares the type, which needs no officer. */
+static enum err generate(struct step *x)
+{
+    return key_generate(&x->cli, &(struct key_generation){ .each = NULL });
+}
+
+/* For an existing key, this only compares the type, which needs no officer. */
 static enum err create_key(struct app *app, bool exists)
 {
     struct step x;
@@ -131,8 +159,9 @@ static enum err create_key(struct app *app, bool exists)
     x.cli.options.label = app->key;
     x.cli.options.type = app->s->options.type;
     x.cli.options.if_absent = true;
+    x.run = generate;
     if (exists) {
-        return step_run(&x, NULL);
+        return generate(&x);
     }
     TRY(step_take(&x, "%s%s", app->key, app->apply.planning ? ", unless it exists" : ""));
     return app->apply.planning ? ERR_OK : apply_await_members(&app->apply);

@@ -27,8 +27,7 @@ static enum err converge_cluster(struct apply *a)
     a->planning = dry_run;
     TRY(apply_survey(a));
     TRY(apply_unseal(a));
-    if (a->serving != NULL &&
-        !step_is(a->status[a->serving - a->d->members], "state", "authorized")) {
+    if (a->serving != NULL && step_state(a, a->serving) != STATE_MEMBER_AUTHORIZED) {
         return cli_error(a->s, ERR_SEALED,
                          "a dry run cannot compare a sealed cluster; run 'ringkeep cluster "
                          "unseal' first");

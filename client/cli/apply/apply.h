@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Brings a cluster to a declared state by running ordinary commands. Each step reads the state and
- * changes only what differs, so a repeated call resumes. Nothing is deleted. */
+/* Brings a cluster to a declared state with the operations of ordinary commands. Each step reads
+ * the state and changes only what differs, so a repeated call resumes. Nothing is deleted. */
 #ifndef RINGKEEP_CLIENT_CLI_APPLY_APPLY_H
 #define RINGKEEP_CLIENT_CLI_APPLY_APPLY_H
 

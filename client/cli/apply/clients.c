@@ -8,6 +8,7 @@
 #include "base/crypt/x509.h"
 #include "base/crypt/x509_keyfile.h"
 #include "client/cli/apply/step.h"
+#include "client/cli/command/operations.h"
 #include "client/config.h"
 
 #define SPKI_MAX 1024u
@@ -108,6 +109,11 @@ static bool has_files(const struct declared_client *c)
             apply_client_has(c, "ca.crt", path) && apply_client_has(c, "login.state", path));
 }
 
+static bool is_revoked(const json_t *row)
+{
+    return state_client_of(step_text(row, "state")) == STATE_CLIENT_REVOKED;
+}
+
 /* A person may use a revoked client's name again. A file may not, because that would undo the
  * revocation unattended. */
 static const json_t *find_name(const struct apply *a, const json_t *list, const char *name)
@@ -115,7 +121,7 @@ static const json_t *find_name(const struct apply *a, const json_t *list, const 
     const json_t *rows = json_object_get(list, "rows");
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
-        if (step_is(row, "name", name) && !(a->attended && step_is(row, "state", "revoked"))) {
+        if (step_is(row, "name", name) && !(a->attended && is_revoked(row))) {
             return row;
         }
     }
@@ -133,7 +139,7 @@ static enum err check_registration(struct apply *a,
                          c->name, step_text(own, "name"));
     }
     const json_t *row = own != NULL ? own : find_name(a, list, c->name);
-    if (step_is(row, "state", "revoked")) {
+    if (is_revoked(row)) {
         return cli_error(
             a->s, ERR_REFUSED,
             a->attended
@@ -148,12 +154,18 @@ static enum err check_registration(struct apply *a,
                                   c->name);
 }
 
+static enum err send_registration(struct step *x)
+{
+    REPLY_SCOPED r = { 0 };
+    return operation_register(&x->cli, x->arg, &r);
+}
+
 static enum err register_client(struct apply *a, const struct declared_client *c, json_t *list)
 {
     BUF_SCOPED spki = { 0 };
     struct step x;
     uint8_t hash[X509_SPKI_HASH];
-    char id[2 * X509_SPKI_HASH + 1], hex[2 * SPKI_MAX + 1];
+    char id[2 * X509_SPKI_HASH + 1];
     TRY(read_key(a->s, c, &spki));
     x509_spki_hash(buf_bytes(&spki), hash);
     const json_t *own = step_row(list, "client", hex_from(bytes_of(hash, sizeof hash), id));
@@ -166,10 +178,13 @@ static enum err register_client(struct apply *a, const struct declared_client *c
         (void)json_array_append_new(json_object_get(list, "rows"),
                                     json_pack("{ss,ss}", "client", id, "name", c->name));
     }
-    step_begin(&x, a, a->serving, "client register", c->name,
-               c->public_key != NULL ? hex_from(buf_bytes(&spki), hex) : NULL);
-    x.cli.options.out = c->directory;
-    x.silent = true; /* it would advise assigning a keyring */
+    struct client_registration registration = { .name = c->name,
+                                                .generates = c->public_key == NULL,
+                                                .spki = buf_bytes(&spki),
+                                                .directory = c->directory };
+    step_begin(&x, a, a->serving, "client register", c->name, NULL);
+    x.run = send_registration;
+    x.arg = &registration;
     return step_take(&x, "%s", c->name);
 }
 

@@ -105,10 +105,8 @@ enum err dev_open(struct dev *d)
 {
     FD_SCOPED lock = -1; /* the supervisor inherits it */
     char launcher[CLI_PATH], copy[CLI_PATH], programs[CLI_PATH + 16];
-    struct cli quiet = *d->s;
-    quiet.quiet = true;
     TRY(cli_find_program(d->s, "ringkeep-run", launcher));
-    if (cli_find_program(&quiet, "ringkeep-gateway", d->gateway) != ERR_OK) {
+    if (!cli_has_program("ringkeep-gateway", d->gateway)) {
         d->gateway[0] = '\0';
         (void)fputs("ringkeep: note: ringkeep-gateway is not installed, so there is no gateway\n",
                     d->s->err);
@@ -197,7 +195,9 @@ static enum err choose_ports(struct dev *d)
 
 static enum err set_up_cluster(struct dev *d)
 {
-    struct cli s = { .command = d->s->command, .options.pins = "cores", .err = d->s->err };
+    struct cli s = {
+        .command = d->s->command, .options.pins = "cores", .out = d->s->out, .err = d->s->err
+    };
     struct declared_member member = { .name = DEV_NAME, .socket = DEV_SOCKET };
     struct declared_keyring keyring = { .label = DEV_NAME, .pin_file = DEV_PIN };
     struct declared_client client = { .name = DEV_NAME, .directory = "client" };

@@ -2,8 +2,8 @@
 /* The steps for a keyring: create it, assign it, replace its initial password and set its policies.
  * Only a client of the keyring can take the last two. */
 #include "client/cli/apply/step.h"
+#include "client/cli/command/operations.h"
 
-#define UNUSED_STATE "first password not changed yet" /* a `state` in `keyring list` */
 #define REPORT_MS 3000u /* members report their applied index once a second */
 
 struct keyring_work {
@@ -61,6 +61,16 @@ static enum err give_initial(struct keyring_work *w,
     return ERR_OK;
 }
 
+static enum err send_creation(struct step *x)
+{
+    REPLY_SCOPED r = { 0 };
+    uint8_t id[ID_SIZE], encoded[LIMIT_POLICY_CHANGES];
+    struct cli_ask ask = x->ask;
+    operation_add_keyring_id(id, &ask);
+    operation_add_policies(&x->cli, POLICY_OF_KEYRING, &x->changes, encoded, &ask);
+    return admin_command_ask(&x->cli, &ask, &r);
+}
+
 static enum err create(struct keyring_work *w)
 {
     PASSWORD_SCOPED initial = { .size = 0 };
@@ -75,6 +85,7 @@ static enum err create(struct keyring_work *w)
     step_begin(&x, w->a, w->a->serving, "keyring create", k->label, NULL);
     TRY(step_policies(&x, k->label, false, &k->policies.values));
     TRY(give_initial(w, &x, "password", &initial));
+    x.run = send_creation;
     return step_take(&x, "%s%s%s", k->label, x.policies[0] != '\0' ? " with " : "", x.policies);
 }
 
@@ -136,16 +147,23 @@ enum err apply_await_members(struct apply *a)
     return ERR_OK;
 }
 
+struct slot_search {
+    const char *label;
+    bool found;
+};
+
+static void note_slot(void *arg, const char *label)
+{
+    struct slot_search *search = arg;
+    search->found = search->found || strcmp(label, search->label) == 0;
+}
+
 enum err apply_await_slot(struct apply *a, const char *config, const char *label)
 {
-    json_auto_t *slots = NULL;
-    struct step x;
+    struct slot_search search = { .label = label };
     uint64_t since_ms = 0;
     TRY(apply_await_members(a));
-    step_begin(&x, a, a->serving, "slots", NULL, NULL);
-    x.cli.options.config = config;
-    x.cli.quiet = true;
-    while (step_run(&x, &slots) != ERR_OK || step_row(slots, "label", label) == NULL) {
+    while (client_use_labels(config, note_slot, &search) != ERR_OK || !search.found) {
         if (!step_pause(&since_ms, a->wait_ms)) {
             a->gave_up = true;
             return cli_error(a->s, ERR_UNREACHABLE,
@@ -176,7 +194,24 @@ static enum err prepare_login(struct keyring_work *w, struct step *x, const char
     }
     TRY(step_check_attempts(a, roles, role, label));
     x->cli.options.config = w->config;
+    x->as_client = true;
     return a->planning ? ERR_OK : apply_await_slot(a, w->config, label);
+}
+
+enum err apply_change_password(struct step *x)
+{
+    CLIENT_SCOPED *c = NULL;
+    PASSWORD_SCOPED present = { .size = 0 };
+    PASSWORD_SCOPED next = { .size = 0 };
+    struct cli *s = &x->cli;
+    const struct role_change change = { s->argument[0], *(const unsigned *)x->arg, &present,
+                                        &next };
+    uint8_t id[ID_SIZE];
+    TRY(client_use_open(s, &c));
+    TRY(client_use_keyring(s, c, change.keyring, id));
+    TRY(password_get(s, "", "Current keyring password", false, &present));
+    TRY(password_get(s, "new", "keyring password", true, &next));
+    return operation_change_password(s, c, id, &change);
 }
 
 static enum err set_password(struct keyring_work *w)
@@ -184,11 +219,18 @@ static enum err set_password(struct keyring_work *w)
     PASSWORD_SCOPED initial = { .size = 0 };
     struct step x;
     step_begin(&x, w->a, w->a->serving, "keyring password", w->k->label, NULL);
-    x.cli.options.role = "krco"; /* whatever role the client is configured for */
+    x.run = apply_change_password;
+    x.arg = &(unsigned){ ROLE_KRCO }; /* whatever role the client is configured for */
     TRY(prepare_login(w, &x, "krco"));
     TRY(give_initial(w, &x, "", &initial));
     step_password(&x, "new", w->k->pin_file);
     return step_take(&x, "%s", w->k->label);
+}
+
+static enum err send_policies(struct step *x)
+{
+    const struct keyring_work *w = x->arg;
+    return operation_set_policies(&x->cli, w->k->label, &x->changes);
 }
 
 static enum err set_policies(struct keyring_work *w)
@@ -200,7 +242,8 @@ static enum err set_policies(struct keyring_work *w)
         return ERR_OK;
     }
     TRY(prepare_login(w, &x, "krso"));
-    x.cli.options.keyring = w->k->label;
+    x.run = send_policies;
+    x.arg = w;
     step_password(&x, "", w->k->pin_file);
     return step_take(&x, "keyring %s with %s", w->k->label, x.policies);
 }
@@ -213,8 +256,9 @@ static const json_t *find_live(const json_t *list, const char *label)
     const json_t *rows = json_object_get(list, "rows");
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
+        const enum state_keyring state = state_keyring_of(step_text(row, "state"));
         if (step_is(row, "label", label) &&
-            (step_is(row, "state", "active") || step_is(row, "state", UNUSED_STATE))) {
+            (state == STATE_KEYRING_ACTIVE || state == STATE_KEYRING_UNUSED)) {
             return row;
         }
     }
@@ -231,8 +275,8 @@ static enum err apply_keyring(struct apply *a, const struct declared_keyring *k,
                          "with 'ringkeep keyring undelete'",
                          k->label);
     }
-    w.needs_change =
-        w.existed ? !step_is(row, "state", "active") : a->hsm.value[POLICY_HSM_FORCE_CHANGE] != 0;
+    w.needs_change = w.existed ? state_keyring_of(step_text(row, "state")) == STATE_KEYRING_UNUSED
+                               : a->hsm.value[POLICY_HSM_FORCE_CHANGE] != 0;
     TRY(w.existed ? ERR_OK : create(&w));
     TRY(assign_all(&w));
     TRY(k->pin_file == NULL || !w.needs_change ? ERR_OK : set_password(&w));

@@ -2,8 +2,8 @@
 /* The steps for members: survey them, create or unseal the cluster, and join the new ones. */
 #include "base/parse.h"
 #include "client/cli/apply/step.h"
-
-#define SILENT "core does not answer" /* a value of the field `state` in `status` */
+#include "client/cli/command/operations.h"
+#include "proto/status.h"
 
 typedef enum err (*member_step)(struct apply *a, const struct declared_member *m);
 
@@ -20,14 +20,14 @@ static const json_t *status_of(const struct apply *a, const struct declared_memb
     return a->status[m - a->d->members];
 }
 
-static bool is_in(const struct apply *a, const struct declared_member *m, const char *state)
+static bool is_in(const struct apply *a, const struct declared_member *m, enum state_member state)
 {
-    return step_is(status_of(a, m), "state", state);
+    return step_state(a, m) == state;
 }
 
 static bool is_new(const struct apply *a, const struct declared_member *m)
 {
-    return is_in(a, m, "uninitialised") || is_in(a, m, "initialised");
+    return is_in(a, m, STATE_MEMBER_UNINITIALISED) || is_in(a, m, STATE_MEMBER_INITIALISED);
 }
 
 static bool is_non_voting(const struct declared_member *m)
@@ -38,26 +38,22 @@ static bool is_non_voting(const struct declared_member *m)
 /* Waits until the member's core answers, and stores its status. */
 static enum err read_status(struct apply *a, const struct declared_member *m)
 {
-    struct step x;
+    struct failure f;
     uint64_t since_ms = 0;
-    step_begin(&x, a, m, "status", NULL, NULL);
-    x.cli.quiet = true;
-    for (;;) {
-        const enum err e = step_run(&x, &a->status[m - a->d->members]);
-        if (e == ERR_OK && !is_in(a, m, SILENT)) {
+    enum err e = ERR_OK;
+    do {
+        e = step_query(a, m, "status", NULL, &a->status[m - a->d->members], &f);
+        if (e == ERR_OK && !is_in(a, m, STATE_MEMBER_SILENT)) {
             return ERR_OK;
         }
-        if (!x.cli.quiet) {
-            a->gave_up = true;
-            return cli_error(
-                a->s, e == ERR_OK ? ERR_UNREACHABLE : e,
-                "member %s does not answer; start it or correct its socket or via, "
-                "and run apply again. If it is lost, remove its section and the label of [cluster]",
-                m->name);
-        }
-        /* The last attempt reports the cause. */
-        x.cli.quiet = (e == ERR_OK || step_is_transient(e)) && step_pause(&since_ms, a->wait_ms);
-    }
+    } while ((e == ERR_OK || step_is_transient(e)) && step_pause(&since_ms, a->wait_ms));
+    a->gave_up = true;
+    e = cli_report(a->s, e, &f);
+    return cli_error(
+        a->s, e == ERR_OK ? ERR_UNREACHABLE : e,
+        "member %s does not answer; start it or correct its socket or via, "
+        "and run apply again. If it is lost, remove its section and the label of [cluster]",
+        m->name);
 }
 
 /* -- the survey -- */
@@ -67,10 +63,10 @@ static unsigned rank(const struct apply *a, const struct declared_member *m)
     if (m == NULL || is_new(a, m)) {
         return 0;
     }
-    if (!is_in(a, m, "authorized")) {
-        return is_in(a, m, "sealed") ? 2 : 1;
+    if (!is_in(a, m, STATE_MEMBER_AUTHORIZED)) {
+        return is_in(a, m, STATE_MEMBER_SEALED) ? 2 : 1;
     }
-    return step_is(status_of(a, m), "role", "leader") ? 4 : 3;
+    return state_raft_of(step_text(status_of(a, m), "role")) == STATE_RAFT_LEADER ? 4 : 3;
 }
 
 static enum err survey_member(struct apply *a, const struct declared_member *m)
@@ -83,8 +79,8 @@ static enum err survey_member(struct apply *a, const struct declared_member *m)
                          m->name, step_text(status, "name"));
     }
     /* A zeroized core reports itself as uninitialized, although the cluster's data remains. */
-    if (is_in(a, m, "removed") || is_in(a, m, "without SMK") ||
-        (is_in(a, m, "uninitialised") && !step_is(status, "cluster_id", ""))) {
+    if (is_in(a, m, STATE_MEMBER_REMOVED) || is_in(a, m, STATE_MEMBER_WITHOUT_SMK) ||
+        (is_in(a, m, STATE_MEMBER_UNINITIALISED) && !step_is(status, "cluster_id", ""))) {
         return cli_error(a->s, ERR_REFUSED,
                          "member %s has a cluster's data, but its core is not in that cluster "
                          "(state: %s); 'ringkeep status' on it names the next step",
@@ -173,7 +169,8 @@ enum err apply_survey(struct apply *a)
 static enum err watch_unsealing(struct apply *a, const struct declared_member *m, uint64_t limit_ms)
 {
     uint64_t since_ms = 0;
-    while (!a->planning && !is_in(a, m, "authorized") && step_pause(&since_ms, limit_ms)) {
+    while (!a->planning && !is_in(a, m, STATE_MEMBER_AUTHORIZED) &&
+           step_pause(&since_ms, limit_ms)) {
         TRY(read_status(a, m));
     }
     return ERR_OK;
@@ -182,7 +179,7 @@ static enum err watch_unsealing(struct apply *a, const struct declared_member *m
 static enum err await_unsealed(struct apply *a, const struct declared_member *m)
 {
     TRY(watch_unsealing(a, m, a->wait_ms));
-    if (a->planning || is_in(a, m, "authorized")) {
+    if (a->planning || is_in(a, m, STATE_MEMBER_AUTHORIZED)) {
         return ERR_OK;
     }
     a->gave_up = true;
@@ -198,12 +195,12 @@ static enum err check_tamper(struct apply *a, const struct declared_member *m)
 {
     json_auto_t *reply = NULL;
     uint64_t since_ms = 0;
-    if (step_is(status_of(a, m), "tamper", "")) {
+    if (state_tamper_of(step_text(status_of(a, m), "tamper")) == STATE_TAMPER_ABSENT) {
         return ERR_OK; /* a release without tamper events */
     }
     do {
         TRY(step_read(a, m, "tamper show", NULL, &reply));
-        if (!step_is(reply, "tamper", "none")) {
+        if (state_tamper_of(step_text(reply, "tamper")) != STATE_TAMPER_NONE) {
             return cli_error(a->s, ERR_REFUSED,
                              "member %s stays sealed after a tamper event (state: %s); see "
                              "'ringkeep tamper show' on it",
@@ -224,15 +221,15 @@ static enum err check_tamper(struct apply *a, const struct declared_member *m)
 static enum err unseal(struct apply *a, const struct declared_member *m)
 {
     struct step x;
-    if (is_new(a, m) || is_in(a, m, "authorized")) {
+    if (is_new(a, m) || is_in(a, m, STATE_MEMBER_AUTHORIZED)) {
         return ERR_OK;
     }
-    TRY(is_in(a, m, "sealed") ? check_tamper(a, m) : ERR_OK);
+    TRY(is_in(a, m, STATE_MEMBER_SEALED) ? check_tamper(a, m) : ERR_OK);
     TRY(m == a->serving ? ERR_OK : watch_unsealing(a, m, a->wait_ms / 2));
-    TRY(m != a->serving && is_in(a, m, "sealed") ? check_tamper(a, m)
-                                                 : ERR_OK); /* after the wait */
+    TRY(m != a->serving && is_in(a, m, STATE_MEMBER_SEALED) ? check_tamper(a, m)
+                                                            : ERR_OK); /* after the wait */
     step_begin(&x, a, m, "cluster unseal", NULL, NULL);
-    TRY(is_in(a, m, "sealed") ? step_take(&x, "%s", m->name) : ERR_OK);
+    TRY(is_in(a, m, STATE_MEMBER_SEALED) ? step_take(&x, "%s", m->name) : ERR_OK);
     return await_unsealed(a, m);
 }
 
@@ -243,16 +240,31 @@ static enum err unseal_other(struct apply *a, const struct declared_member *m)
 
 /* -- cores and membership -- */
 
-static enum err prepare_core(struct apply *a, const struct declared_member *m)
+static enum err initialize(struct step *x)
+{
+    REPLY_SCOPED r = { 0 };
+    uint8_t encoded[LIMIT_POLICY_CHANGES];
+    struct cli_ask ask = x->ask;
+    operation_add_policies(&x->cli, POLICY_OF_HSM, &x->changes, encoded, &ask);
+    return operation_init(&x->cli, ask, &r);
+}
+
+static enum err set_core_policies(struct step *x)
+{
+    return operation_set_policies(&x->cli, NULL, &x->changes);
+}
+
+enum err apply_core(struct apply *a, const struct declared_member *m)
 {
     struct step x;
     char label[LIMIT_LABEL + 1];
-    const bool exists = !is_in(a, m, "uninitialised");
+    const bool exists = !is_in(a, m, STATE_MEMBER_UNINITIALISED);
     if (exists && a->d->policies.values.count == 0 && a->d->keyring_count == 0) {
         return ERR_OK; /* no step depends on its policies */
     }
     (void)snprintf(label, sizeof label, "%s", m->name);
     step_begin(&x, a, m, exists ? "policy set" : "init", exists ? NULL : label, NULL);
+    x.run = exists ? set_core_policies : initialize;
     TRY(step_policies(&x, NULL, exists, &a->d->policies.values));
     if (x.policies[0] != '\0') {
         return step_take(&x, "%s with %s", m->name, x.policies);
@@ -260,38 +272,62 @@ static enum err prepare_core(struct apply *a, const struct declared_member *m)
     return exists ? ERR_OK : step_take(&x, "%s", m->name);
 }
 
+static enum err create_cluster(struct step *x)
+{
+    REPLY_SCOPED r = { 0 };
+    return operation_create_cluster(&x->cli, x->ask, &r);
+}
+
 /* Only the first member ever creates the cluster, so that concurrent runs cannot create two. */
-static enum err create_cluster(struct apply *a)
+enum err apply_create_cluster(struct apply *a)
 {
     struct step x;
     const struct declared_member *first = a->d->members;
     step_begin(&x, a, first, "cluster create", a->d->label, NULL);
+    x.run = create_cluster;
     TRY(step_take(&x, "%s on %s", a->d->label, first->name));
     a->serving = a->planning ? NULL : first;
-    return await_unsealed(a, first);
+    return ERR_OK;
+}
+
+static enum err send_join(struct step *x)
+{
+    REPLY_SCOPED r = { 0 };
+    return operation_join(&x->cli, x->ask, is_non_voting(x->at), &r);
+}
+
+enum err apply_join(struct apply *a, const struct declared_member *m, const char *token)
+{
+    struct step x;
+    step_begin(&x, a, m, "member join", token, NULL);
+    x.run = send_join;
+    return step_take(&x, "%s", m->name);
 }
 
 static enum err join(struct apply *a, const struct declared_member *m)
 {
-    json_auto_t *invite = NULL;
+    REPLY_SCOPED invite = { 0 };
     struct step x;
+    const char *token = "";
     if (!is_new(a, m) || (a->serving == NULL && m == a->d->members)) {
         return ERR_OK;
     }
     step_begin(&x, a, a->serving, "member invite", NULL, NULL);
     TRY(step_check(&x));
-    TRY(a->planning ? ERR_OK : step_run(&x, &invite));
-    step_begin(&x, a, m, "member join", step_text(invite, "token"), NULL);
-    x.cli.options.non_voting = is_non_voting(m);
-    TRY(step_take(&x, "%s", m->name));
+    if (!a->planning) {
+        TRY(admin_command_ask(&x.cli, &x.ask, &invite));
+        token = status_text(invite.reply, "token");
+    }
+    TRY(apply_join(a, m, token));
     return await_unsealed(a, m);
 }
 
 /* `vote` lags behind a demotion or promotion, but earlier releases report nothing else. */
 static bool is_set_non_voting(const json_t *row)
 {
-    return step_is(row, "may_vote", "") ? step_is(row, "vote", "reader")
-                                        : step_is(row, "may_vote", "no");
+    return step_is(row, "may_vote", "")
+               ? state_raft_of(step_text(row, "vote")) == STATE_RAFT_NON_VOTING
+               : step_is(row, "may_vote", "no");
 }
 
 static enum err set_voting(struct apply *a, const struct declared_member *m)
@@ -326,7 +362,7 @@ static enum err set_schedule(struct apply *a, const struct declared_member *m)
                          m->name, (unsigned long long)kept, d->backup_every_hours, d->backup_keep);
     }
     if (!a->planning && m == a->serving && wanted != 0 &&
-        strncmp(step_text(status, "recovery_key"), "none", 4) == 0) {
+        state_recovery_key_of(step_text(status, "recovery_key")) == STATE_RECOVERY_KEY_NONE) {
         (void)fputs("ringkeep: note: backups fail until you run 'ringkeep backup key'\n",
                     a->s->err);
     }
@@ -342,8 +378,11 @@ enum err apply_unseal(struct apply *a)
 
 enum err apply_members(struct apply *a)
 {
-    TRY(each_member(a, prepare_core));
-    TRY(a->serving == NULL ? create_cluster(a) : ERR_OK);
+    TRY(each_member(a, apply_core));
+    if (a->serving == NULL) {
+        TRY(apply_create_cluster(a));
+        TRY(await_unsealed(a, a->d->members));
+    }
     TRY(each_member(a, join));
     TRY(a->d->backup_every_hours == NULL ? ERR_OK : each_member(a, set_schedule));
     return each_member(a, set_voting);

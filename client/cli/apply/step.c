@@ -1,20 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs ordinary commands inside this process on behalf of a declaration, and reads their JSON. */
+/* Reads the state of a declaration's members, and checks, announces and takes single steps. */
 #include "client/cli/apply/step.h"
 
 #include <assert.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <stdarg.h>
-#include <stdlib.h>
-#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/crypt/digest.h"
-#include "base/file.h"
-#include "base/syserr.h"
+#include "client/cli/command/operations.h"
 #include "client/cli/command/policy_text.h"
 #include "client/cli/command/policy_warning.h"
+#include "proto/answer_json.h"
 #include "proto/role.h"
 
 #define CO_ATTEMPTS_SPARED 6 /* the fewest with which `cluster unseal --watch` still unseals */
@@ -43,6 +40,11 @@ const json_t *step_row(const json_t *reply, const char *field, const char *text)
     return NULL;
 }
 
+enum state_member step_state(const struct apply *a, const struct declared_member *m)
+{
+    return state_member_of(step_text(a->status[m - a->d->members], "state"));
+}
+
 bool step_is_transient(enum err e)
 {
     return cli_exit_code(e) == cli_exit_code(ERR_UNREACHABLE);
@@ -60,31 +62,18 @@ bool step_pause(uint64_t *since_ms, uint64_t limit_ms)
     return true;
 }
 
-/* -- running a command -- */
-
-static void add_source(struct step *x,
-                       const char *purpose,
-                       const char *file,
-                       const struct cli_password *p)
-{
-    struct cli_options *o = &x->cli.options;
-    assert(o->source_count < CLI_SOURCES);
-    x->secret[o->source_count] = p;
-    struct cli_source *source = &o->source[o->source_count++];
-    *source = (struct cli_source){ .file = file, .fd = -1 };
-    (void)snprintf(source->purpose, sizeof source->purpose, "%s", purpose);
-}
+/* -- preparing a step, and reading -- */
 
 void step_password(struct step *x, const char *purpose, const char *file)
 {
     if (file != NULL) {
-        add_source(x, purpose, file, NULL);
+        options_set_source(&x->cli.options, purpose, file, NULL);
     }
 }
 
 void step_secret(struct step *x, const char *purpose, const struct cli_password *p)
 {
-    add_source(x, purpose, NULL, p);
+    options_set_source(&x->cli.options, purpose, NULL, p);
 }
 
 void step_derive_initial(struct cli_password *p)
@@ -98,6 +87,20 @@ void step_derive_initial(struct cli_password *p)
     }
 }
 
+static struct cli aimed_at(const struct apply *a, const struct declared_member *m)
+{
+    struct cli s = *a->s;
+    if (m->socket != NULL || m->via != NULL) {
+        s.options.socket = m->socket;
+        s.options.via = m->via;
+    }
+    if (s.options.secrets == NULL) {
+        s.options.secrets = a->d->secrets;
+    }
+    s.options.yes = true;
+    return s;
+}
+
 void step_begin(struct step *x,
                 struct apply *a,
                 const struct declared_member *at,
@@ -106,103 +109,45 @@ void step_begin(struct step *x,
                 const char *second)
 {
     const struct declaration *d = a->d;
-    const struct cli_options *given = &a->s->options;
-    struct cli_options *o = &x->cli.options;
-    char name[LIMIT_NAME], *rest = name;
-    size_t used = 0;
     at = at == NULL ? d->members : at;
-    *x = (struct step){ .a = a,
-                        .at = at,
-                        .cli = { .argument = { first, second }, .err = a->s->err } };
-    x->cli.argument_count = first == NULL ? 0 : second == NULL ? 1 : 2;
-    (void)snprintf(name, sizeof name, "%s", command);
-    (void)strsep(&rest, " ");
-    x->cli.command = command_find((const char *const[]){ name, rest }, rest == NULL ? 1 : 2, &used);
+    *x = (struct step){ .a = a, .at = at, .cli = aimed_at(a, at) };
+    x->cli.command = command_named(command);
     assert(x->cli.command != NULL);
-    const bool declared = at->socket != NULL || at->via != NULL;
-    o->socket = declared ? at->socket : given->socket;
-    o->via = declared ? at->via : given->via;
-    o->pins = given->pins;
-    o->secrets = given->secrets != NULL ? given->secrets : d->secrets;
-    o->json = o->yes = true;
+    x->cli.argument[0] = first;
+    x->cli.argument[1] = second;
+    x->cli.argument_count = 0;
+    while (x->cli.argument_count < 2 && x->cli.argument[x->cli.argument_count] != NULL) {
+        x->cli.argument_count++;
+    }
+    x->ask = (struct cli_ask){ .command = command_admin(command),
+                               .argument = x->cli.argument,
+                               .argument_count = x->cli.argument_count };
     step_password(x, "so", at->so_pin_file != NULL ? at->so_pin_file : d->so_pin_file);
     step_password(x, "po", d->po_pin_file);
     step_password(x, "co", d->co_pin_file);
     step_password(x, "domain", d->domain_pin_file);
 }
 
-struct capture {
-    FILE *stream;
-    char *text;
-    size_t size;
-};
-
-static void capture_drop(struct capture *c)
+enum err step_query(struct apply *a,
+                    const struct declared_member *at,
+                    const char *command,
+                    const char *argument,
+                    json_t **reply,
+                    struct failure *f)
 {
-    if (c->stream != NULL) {
-        (void)fclose(c->stream);
-        bytes_wipe(c->text, c->size); /* it may be an invite */
-        free(c->text);
-    }
-}
-#define CAPTURE_SCOPED __attribute__((cleanup(capture_drop))) struct capture
-
-static enum err pipe_secret(const struct cli_password *p, int *out)
-{
-    int ends[2];
-    if (pipe2(ends, O_CLOEXEC) != 0) {
-        return syserr("create a pipe");
-    }
-    FD_SCOPED writer = ends[1];
-    *out = ends[0];
-    TRY(file_write(writer, bytes_of(p->data, p->size)));
-    return file_write(writer, bytes_of_text("\n")); /* which the reader drops */
-}
-
-static enum err run_with_secrets(const struct step *x, struct cli *inner)
-{
-    struct cli_source *source = inner->options.source;
-    const size_t count = inner->options.source_count;
-    enum err e = ERR_OK;
-    for (size_t i = 0; i < count && e == ERR_OK; i++) {
-        e = x->secret[i] == NULL ? ERR_OK : pipe_secret(x->secret[i], &source[i].fd);
-    }
-    if (e == ERR_OK) {
-        e = (inner->command->run != NULL ? inner->command->run : admin_command_run)(inner);
-    }
-    for (size_t i = 0; i < count; i++) {
-        file_close(&source[i].fd);
-    }
-    return e;
-}
-
-enum err step_run(struct step *x, json_t **reply)
-{
-    CAPTURE_SCOPED out = { 0 }, notes = { 0 };
-    struct cli inner = x->cli;
-    out.stream = open_memstream(&out.text, &out.size);
-    notes.stream = open_memstream(&notes.text, &notes.size);
-    if (out.stream == NULL || notes.stream == NULL) {
-        return ERR_NOMEM;
-    }
-    if (x->a->connected != x->at) {
-        admin_socket_end();
-        x->a->connected = x->at;
-    }
-    inner.out = out.stream;
-    inner.err = x->silent ? notes.stream : inner.err;
-    const enum err e = run_with_secrets(x, &inner);
-    if (fflush(out.stream) != 0 || fflush(notes.stream) != 0) {
-        return ERR_NOMEM;
-    }
-    if (e != ERR_OK) {
-        (void)fputs(notes.text, x->cli.err);
-    } else if (reply != NULL) {
-        json_decref(*reply);
-        *reply = json_loadb(out.text, out.size, 0, NULL);
-        return *reply != NULL ? ERR_OK : admin_socket_lacks(&x->cli, "ok");
-    }
-    return e;
+    REPLY_SCOPED r = { 0 };
+    struct cli s = aimed_at(a, at == NULL ? a->d->members : at);
+    struct admin_link link = cli_link(&s);
+    const struct admin_call call = { .command = command,
+                                     .argument = &argument,
+                                     .argument_count = argument == NULL ? 0 : 1 };
+    const enum err e = admin_call_pages(&link, &call, &r);
+    *f = link.failure;
+    TRY(e);
+    json_decref(*reply);
+    *reply = answer_json(command, r.reply);
+    REQUIRE(*reply != NULL, ERR_NOMEM);
+    return ERR_OK;
 }
 
 enum err step_read(struct apply *a,
@@ -211,9 +156,8 @@ enum err step_read(struct apply *a,
                    const char *argument,
                    json_t **reply)
 {
-    struct step x;
-    step_begin(&x, a, at, command, argument, NULL);
-    return step_run(&x, reply);
+    struct failure f;
+    return cli_report(a->s, step_query(a, at, command, argument, reply, &f), &f);
 }
 
 enum err apply_list(struct apply *a, const char *command, const char *argument, json_t **reply)
@@ -293,13 +237,25 @@ static enum err check_officer(struct step *x, const struct answer_login *login)
 
 enum err step_check(struct step *x)
 {
-    const bool as_client = x->cli.options.config != NULL;
+    if (x->as_client || x->a->unchecked) {
+        return ERR_OK;
+    }
     for (const struct answer_login *l = x->cli.command->logins; l->purpose != NULL; l++) {
-        if (!as_client && l->role < ROLE_KRSO) {
-            TRY(check_officer(x, l));
+        if (l->role >= ROLE_KRSO) {
+            continue;
         }
+        TRY(check_officer(x, l));
     }
     return ERR_OK;
+}
+
+static enum err make_change(struct step *x)
+{
+    REPLY_SCOPED r = { 0 };
+    if (x->run != NULL) {
+        return x->run(x);
+    }
+    return admin_command_ask(&x->cli, &x->ask, &r);
 }
 
 enum err step_take(struct step *x, const char *format, ...)
@@ -320,7 +276,9 @@ enum err step_take(struct step *x, const char *format, ...)
         (void)fprintf(a->progress, "%s%s: %s\n", a->planning ? "would run " : "", command, subject);
         (void)fflush(a->progress);
     }
-    TRY(a->planning ? ERR_OK : step_run(x, NULL));
+    if (!a->planning) {
+        TRY(make_change(x));
+    }
     a->taken++;
     (void)json_array_append_new(a->changes,
                                 json_pack("{ss,ss}", "command", command, "subject", subject));
@@ -328,20 +286,6 @@ enum err step_take(struct step *x, const char *format, ...)
 }
 
 /* -- policies -- */
-
-static enum err read_policies(struct step *x, const char *keyring, struct policy_set *out)
-{
-    json_auto_t *reply = NULL;
-    TRY(step_read(x->a, x->at, "policy list", keyring, &reply));
-    const json_t *rows = json_object_get(reply, "rows");
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        const json_t *row = json_array_get(rows, i);
-        const size_t number = (size_t)json_integer_value(json_object_get(row, "number"));
-        assert(number < POLICY_NUMBERS); /* it comes from this program's table */
-        out->value[number] = (uint32_t)json_integer_value(json_object_get(row, "value"));
-    }
-    return ERR_OK;
-}
 
 static enum err add_verdict(struct step *x,
                             const char *keyring,
@@ -363,8 +307,7 @@ static enum err add_verdict(struct step *x,
     }
     (void)snprintf(x->policies + used, sizeof x->policies - used, "%s%s=%u", used > 0 ? "," : "",
                    name, v->to);
-    x->cli.options.policy[0] = x->policies;
-    x->cli.options.policy_count = 1;
+    x->changes.row[x->changes.count++] = (struct policy_change){ v->number, v->to };
     return ERR_OK;
 }
 
@@ -379,8 +322,14 @@ enum err step_policies(struct step *x,
     struct policy_changes differing = { .count = 0 };
     struct policy_verdicts v;
     struct policy_set now, after;
+    if (a->unchecked) {
+        x->changes = *wanted;
+        return ERR_OK;
+    }
     policy_set_initial(scope, &now);
-    TRY(exists ? read_policies(x, keyring, &now) : ERR_OK);
+    if (exists) {
+        TRY(operation_read_policies(&x->cli, keyring, &now));
+    }
     for (unsigned i = 0; i < wanted->count; i++) {
         if (!exists || now.value[wanted->row[i].number] != wanted->row[i].value) {
             differing.row[differing.count++] = wanted->row[i];

@@ -7,6 +7,7 @@
 #include <jansson.h>
 
 #include "client/cli/apply/declaration.h"
+#include "proto/state.h"
 
 struct apply {
     struct cli *s;
@@ -17,13 +18,15 @@ struct apply {
     bool gave_up; /* a wait has expired, so another attempt is pointless */
     size_t planned, taken;
     uint64_t wait_ms;
-    json_t *status[LIMIT_MEMBERS];           /* of each declared member */
-    const struct declared_member *serving;   /* takes the cluster's commands; NULL: no cluster */
-    const struct declared_member *connected; /* the cached --via connection leads here */
-    struct policy_set hsm;                   /* the serving core's policies, once applied */
+    json_t *status[LIMIT_MEMBERS];         /* of each declared member */
+    const struct declared_member *serving; /* takes the cluster's commands; NULL: no cluster */
+    struct policy_set hsm;                 /* the serving core's policies, once applied */
     /* The command line describes the state, not a file. The PO's and CO's passwords then come from
      * its options or a prompt, once each, and the one declared member stands for all. */
     bool attended;
+    /* `setup` has read all passwords, and leaves every check of them and of policies to the core.
+     */
+    bool unchecked;
     struct cli_password po, co;
 };
 
@@ -31,13 +34,16 @@ struct apply {
 enum err apply_run(struct apply *a, enum err (*converge)(struct apply *a)) MUST_USE;
 
 #define STEP_POLICIES (POLICY_NUMBERS * (LIMIT_NAME + 12u))
-/* One command. Between step_begin and running it, the caller may set options in `cli`. */
+/* One change. Between step_begin and step_take, the caller may add to `ask` or set `run`. */
 struct step {
     struct apply *a;
     const struct declared_member *at;
-    struct cli cli;
-    bool silent; /* drop the command's notes; cli.quiet also drops its error */
-    const struct cli_password *secret[CLI_SOURCES]; /* by source; see step_secret */
+    struct cli cli;     /* the command line, aimed at that member and with the declared passwords */
+    struct cli_ask ask; /* the admin request, if there is one */
+    enum err (*run)(struct step *x); /* makes the change; if NULL, `ask` is sent */
+    void *arg;
+    bool as_client;                /* a keyring role logs in through cli.options.config */
+    struct policy_changes changes; /* those of step_policies, and their text */
     char policies[STEP_POLICIES];
 };
 /* `command` is a name from the command tables. The arguments may be NULL. */
@@ -54,15 +60,20 @@ void step_secret(struct step *x, const char *purpose, const struct cli_password 
 /* Turns a role's password into the initial one that precedes it, so that an interrupted run can
  * resume without having stored that. */
 void step_derive_initial(struct cli_password *p);
-/* Runs the command. If `reply` is not NULL, its JSON answer replaces *reply. */
-enum err step_run(struct step *x, json_t **reply) MUST_USE;
 /* Checks the officers' passwords that the command needs. Unless planning, it also refuses to use a
  * role's last attempt. */
 enum err step_check(struct step *x) MUST_USE;
-/* Checks, announces and runs a command that changes something. The format gives its subject. */
+/* Checks, announces and makes the change. The format gives its subject. */
 enum err step_take(struct step *x, const char *format, ...) MUST_USE
     __attribute__((format(printf, 2, 3)));
-/* Runs a command that only reads. */
+/* Sends an admin command that only reads. The fields and rows of its reply replace *reply. */
+enum err step_query(struct apply *a,
+                    const struct declared_member *at,
+                    const char *command,
+                    const char *argument,
+                    json_t **reply,
+                    struct failure *f) MUST_USE;
+/* The same, but it reports the failure. */
 enum err step_read(struct apply *a,
                    const struct declared_member *at,
                    const char *command,
@@ -74,8 +85,8 @@ enum err step_check_attempts(struct apply *a,
                              const char *role,
                              const char *owner) MUST_USE;
 
-/* Gives x the --policy option with the wanted values that differ, if there are any. They are those
- * of the keyring or, with NULL, of the core. Refuses invalid changes and, if the core or keyring
+/* Gives x the wanted policy values that differ, if there are any. They are those of the
+ * keyring or, with NULL, of the core. Refuses invalid changes and, if the core or keyring
  * exists, destructive ones. */
 enum err step_policies(struct step *x,
                        const char *keyring,
@@ -92,15 +103,25 @@ bool step_is(const json_t *object, const char *field, const char *text);
 /* The first of a reply's rows in which the field has this text, or NULL. */
 const json_t *step_row(const json_t *reply, const char *field, const char *text);
 
+/* The member's state in its latest status. */
+enum state_member step_state(const struct apply *a, const struct declared_member *m);
+
 /* -- the steps, in order -- */
 /* Waits for every member's status, and refuses members that do not fit together. */
 enum err apply_survey(struct apply *a) MUST_USE;
 enum err apply_unseal(struct apply *a) MUST_USE;
 /* Creates the cluster, joins members, and sets their policies and backup schedules. */
 enum err apply_members(struct apply *a) MUST_USE;
+/* Its parts, for `setup`. The first initializes a core, or sets its policies. */
+enum err apply_core(struct apply *a, const struct declared_member *m) MUST_USE;
+enum err apply_create_cluster(struct apply *a) MUST_USE;
+enum err apply_join(struct apply *a, const struct declared_member *m, const char *token) MUST_USE;
 enum err apply_clients(struct apply *a) MUST_USE;
 enum err apply_keyrings(struct apply *a) MUST_USE; /* with assignments, passwords and policies */
 
+/* Changes the password of a keyring role from that of purpose "" to that of "new". x->arg points to
+ * the role. It is a `run` for the step `keyring password`. */
+enum err apply_change_password(struct step *x) MUST_USE;
 /* Waits until the members have what the serving one has applied, because a client may ask any. */
 enum err apply_await_members(struct apply *a) MUST_USE;
 /* Waits until the client with this configuration sees the keyring. */

@@ -99,8 +99,10 @@ struct backup_keyring {
     const char *keys;             /* -- the values of --key, one per line, or NULL -- */
     char warning[256];
 };
-/* The id of the live keyring that --keyring names. */
-enum err backup_find_keyring(struct cli *s, uint8_t id[ID_SIZE]) MUST_USE;
+/* Looks up the id of a live keyring. */
+enum err backup_find_keyring(struct admin_link *link,
+                             const char *keyring,
+                             uint8_t id[ID_SIZE]) MUST_USE;
 /* Arguments of backup_open, which uploads the file, has the core open it, and waits for the job
  * that `kind` names. `so` is the HSM SO password, or NULL to prompt for it. `message` receives the
  * member's final message. */
@@ -122,6 +124,7 @@ enum err backup_follow(struct cli *s, int fd, struct cli_reply *r) MUST_USE;
 const char *backup_field(const struct cli_reply *r, const char *name);
 
 /* -- the temporary member of a drill: drill_member.c -------------------------------------- */
+#define DRILL_MEMBER "drill"
 struct drill {
     char dir[PATH_MAX], socket[PATH_MAX + 32];
     struct scratch scratch;

@@ -99,11 +99,10 @@ static enum err delete_member_copy(struct cli *s, int fd, const char *name)
 {
     REPLY_SCOPED r = { 0 };
     struct cli_request l;
-    struct cli quiet_cli = *s;
-    quiet_cli.quiet = true;
+    struct admin_link link = cli_link(s);
     TRY(cli_request_begin(s, &l, "backup delete"));
     cli_request_text(&l, "backup", name);
-    const enum err e = admin_socket_ask_at(&quiet_cli, fd, &l.m, &r);
+    const enum err e = admin_link_ask_at(&link, fd, &l.m, &r);
     if (e == ERR_ROLE) {
         (void)fprintf(s->err,
                       "ringkeep: %s also remains in the member's backup directory: your account "
@@ -112,7 +111,7 @@ static enum err delete_member_copy(struct cli *s, int fd, const char *name)
         return ERR_OK;
     }
     return r.reply != NULL
-               ? admin_socket_evaluate(s, &l.m, &r)
+               ? cli_report(s, e, &link.failure)
                : cli_error(s, e,
                            "the file is written, but the member did not respond, so %s may remain "
                            "in its backup directory: ringkeep backup delete %s",
@@ -179,7 +178,7 @@ static void format_holders(const struct backup_share_manifest *share_manifest,
 
 /* Describes whether the core that signed the backup is pinned. A valid signature alone proves
  * little, because the file itself names the key. */
-static const char *signer(const struct cli *s, const struct backup_head *h)
+static const char *signer(struct cli *s, const struct backup_head *h)
 {
     uint8_t id_pub[32];
     if (!known_cores_has(s, h->core_id, id_pub)) {
@@ -249,15 +248,14 @@ static enum err restore_keyring(struct cli *s, struct backup_opening o, char *me
     PASSWORD_SCOPED so = { .size = 0 };
     BUF_SCOPED keys = { 0 };
     const struct cli_options *options = &s->options;
-    struct cli quiet = *s;
-    quiet.quiet = true;
+    struct admin_link link = cli_link(s);
     TRY(join_keys(options, &keys));
     TRY(password_get(s, "so", "HSM SO password", false, &so));
     TRY(password_get(s, "co", "CO password", false, &o.keyring->co));
     o.so = &so;
     o.keyring->keys = (const char *)keys.data;
     const bool live = (keys.size > 0 || options->label != NULL || options->with_destroyed) &&
-                      backup_find_keyring(&quiet, o.keyring->id) == ERR_OK;
+                      backup_find_keyring(&link, options->keyring, o.keyring->id) == ERR_OK;
     const bool terminal = isatty(STDIN_FILENO) == 1;
     if (live && (options_source(options, "") != NULL || (terminal && keys.size > 0))) {
         TRY(ask_krco(s, o.keyring));

@@ -44,13 +44,13 @@ static enum err initialise(struct cli *s, struct cli_password *so)
 
 /* -- testing the restored objects -- */
 
-enum err backup_find_keyring(struct cli *s, uint8_t id[ID_SIZE])
+enum err backup_find_keyring(struct admin_link *link, const char *keyring, uint8_t id[ID_SIZE])
 {
     REPLY_SCOPED r = { 0 };
-    struct cli_request l;
-    TRY(cli_request_begin(s, &l, "keyring roles"));
-    cli_request_text(&l, "keyring", s->options.keyring);
-    TRY(admin_socket_ask(s, &l.m, &r));
+    const struct admin_call call = { .command = "keyring roles",
+                                     .argument = &keyring,
+                                     .argument_count = 1 };
+    TRY(admin_call(link, &call, &r));
     return hex_to(backup_field(&r, "keyring"), id, ID_SIZE);
 }
 
@@ -86,7 +86,8 @@ static enum err ask_to_open(struct cli *s, int fd, struct result *x)
     uint8_t id[ID_SIZE];
     TRY(cli_request_begin(s, &l, "backup try"));
     if (s->options.keyring != NULL && !x->needs_holders) {
-        TRY(backup_find_keyring(s, id));
+        struct admin_link link = cli_link(s);
+        TRY(cli_report(s, backup_find_keyring(&link, s->options.keyring, id), &link.failure));
         l.new_core = true;
         l.keyring_id = id;
         cli_request_text(&l, "keyring", s->options.keyring);
@@ -142,9 +143,8 @@ static enum err record_drill(struct cli *s, const struct result *x, bool ok)
     cli_request_text(&l, "opened", opened);
     cli_request_text(&l, "objects", objects);
     cli_request_data(&l, "cluster_id", bytes_of(x->cluster_id, ID_SIZE));
-    struct cli silent = *s;
-    silent.quiet = true;
-    const enum err e = admin_socket_ask(&silent, &l.m, &r);
+    struct admin_link link = cli_link(s);
+    const enum err e = admin_link_ask(&link, &l.m, &r);
     if (e != ERR_OK) {
         char why[256];
         (void)snprintf(why, sizeof(why), "%s",

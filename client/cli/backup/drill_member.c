@@ -44,7 +44,7 @@ enum err drill_begin(struct cli *s, struct drill *d)
     (void)snprintf(path, sizeof path, "%s/ringkeepd.conf", d->dir);
     const enum err e = chmod(d->dir, 0711) != 0
                            ? syserr("chmod %s", d->dir)
-                           : scratch_member(s, &d->scratch, path, "drill", port);
+                           : scratch_member(s, &d->scratch, path, DRILL_MEMBER, port);
     if (e != ERR_OK) {
         drill_end(d);
     }

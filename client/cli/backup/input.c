@@ -87,22 +87,23 @@ static enum err copy_from_member(struct cli *s, struct backup_input *in)
     REPLY_SCOPED r = { 0 };
     struct admin_relay listener;
     struct cli_request l;
-    struct cli silent = *s;
-    silent.quiet = true;
+    struct admin_link link = cli_link(s);
     TRY(cli_request_begin(s, &l, "backup read"));
     cli_request_text(&l, "backup", in->name);
     cli_request_text(&l, "offset", "0");
-    if (admin_socket_hold(&silent, &listener) != ERR_OK) {
+    if (admin_link_open(&link, &listener) != ERR_OK) {
         return cli_error(s, ERR_USAGE,
                          "%s: %s, and no member is reachable to look for a backup of this name",
                          in->name, strerror(ENOENT));
     }
-    enum err e = admin_socket_ask_at(&silent, listener.fd, &l.m, &r);
+    enum err e = admin_link_ask_at(&link, listener.fd, &l.m, &r);
     if (e == ERR_NOTFOUND) {
         e = cli_error(s, ERR_USAGE,
                       "%s: %s, and the member has no backup of this name: see ringkeep backup list",
                       in->name, strerror(ENOENT));
-    } else { /* backup_fetch repeats and reports any other error */
+    } else if (e != ERR_OK) {
+        e = cli_report(s, e, &link.failure);
+    } else {
         e = open_temporary(s, in);
         e = e == ERR_OK ? backup_fetch(s, listener.fd, in->name, in->fd) : e;
     }

@@ -81,13 +81,12 @@ static enum err ask_remote(struct cli *s,
                            struct bytes file,
                            struct buf *out)
 {
-    struct cli remote = *s;
     struct admin_relay ssh;
     BUF_SCOPED answer = { 0 };
     char command[CLI_REACH + LIMIT_SMK_NAME];
     (void)snprintf(command, sizeof(command), "exec ssh -T %s %s %s", p->host, action, p->name);
-    remote.options.via = command;
-    TRY(admin_relay_open(&remote, &ssh));
+    struct admin_link link = { .via = command };
+    TRY(cli_report(s, admin_link_open(&link, &ssh), &link.failure));
     const size_t max_size = strcmp(action, ARCHIVE_GET) == 0 ? LIMIT_ARCHIVE + OK_SIZE : SMK_ANSWER;
     const enum err e = exchange(ssh.fd, file, max_size, &answer);
     admin_relay_close(&ssh);

@@ -68,13 +68,14 @@ void audit_heads_drop(struct audit_known_heads **heads)
     *heads = NULL;
 }
 
-enum err audit_heads_ask(struct cli *s, bool refresh, struct audit_known_heads **out)
+enum err audit_heads_call(struct admin_link *link, bool refresh, struct audit_known_heads **out)
 {
+    static const struct cli_extra stored = { .name = "stored", .text = "yes" };
     REPLY_SCOPED r = { 0 };
-    const struct cli_ask ask = { .command = command_admin("audit heads"),
-                                 .extra = { { "stored", { NULL, 0 }, "yes" } },
-                                 .extra_count = refresh ? 0 : 1 };
-    TRY(admin_command_ask(s, &ask, &r));
+    const struct admin_call call = { .command = "audit heads",
+                                     .extra = &stored,
+                                     .extra_count = refresh ? 0 : 1 };
+    TRY(admin_call(link, &call, &r));
     *out = calloc(1, sizeof **out);
     if (*out == NULL) {
         return ERR_NOMEM;
@@ -87,6 +88,12 @@ enum err audit_heads_ask(struct cli *s, bool refresh, struct audit_known_heads *
         }
     }
     return ERR_OK;
+}
+
+enum err audit_heads_ask(struct cli *s, bool refresh, struct audit_known_heads **out)
+{
+    struct admin_link link = cli_link(s);
+    return cli_report(s, audit_heads_call(&link, refresh, out), &link.failure);
 }
 
 static bool take_rows(const json_t *rows, struct audit_known_heads *out)

@@ -24,6 +24,10 @@ void audit_heads_drop(struct audit_known_heads **heads);
 
 /* Fetches the heads from the member. With `refresh`, all members first publish their newest
  * heads. */
+enum err audit_heads_call(struct admin_link *link,
+                          bool refresh,
+                          struct audit_known_heads **out) MUST_USE;
+/* The same, but it reports the failure. */
 enum err audit_heads_ask(struct cli *s, bool refresh, struct audit_known_heads **out) MUST_USE;
 /* Reads the heads from the file of --heads or, without that option, from the member. */
 enum err audit_heads_read(struct cli *s, bool refresh, struct audit_known_heads **out) MUST_USE;

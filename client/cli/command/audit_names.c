@@ -45,43 +45,20 @@ static enum err add_id(struct audit_name *n, const char *id)
 
 /* -- asking the member -- */
 
-static enum err read_page(const Ringkeep__AdminReply *page, struct audit_name *n, const char **last)
-{
-    for (size_t i = 0; i < page->n_rows; i++) {
-        *last = status_row_text(page->rows[i], n->field);
-        TRY(strcmp(status_row_text(page->rows[i], name_field(n)), n->name) == 0 ? add_id(n, *last)
-                                                                                : ERR_OK);
-    }
-    return ERR_OK;
-}
-
-static enum err read_list(struct cli *s, struct audit_name *n)
-{
-    char after[AUDIT_ID_TEXT] = "";
-    for (bool more = true; more;) {
-        REPLY_SCOPED r = { 0 };
-        const char *last = after;
-        const struct cli_ask ask = { .command = command_admin(is_keyring(n) ? "keyring list"
-                                                                            : "client list"),
-                                     .extra = { { "after", { NULL, 0 }, after } },
-                                     .extra_count = after[0] == '\0' ? 0 : 1 };
-        TRY(admin_command_ask(s, &ask, &r));
-        TRY(read_page(r.reply, n, &last));
-        more = admin_socket_field(&r, "more") != NULL && strcmp(last, after) > 0;
-        if (more) {
-            (void)snprintf(after, sizeof after, "%s", last);
-        }
-    }
-    return ERR_OK;
-}
-
 enum err audit_name_ask(struct cli *s, struct audit_name *n)
 {
-    const bool quiet = s->quiet;
-    s->quiet = true;
-    const enum err e = read_list(s, n);
-    s->quiet = quiet;
-    return e;
+    REPLY_SCOPED r = { 0 };
+    struct admin_link link = cli_link(s);
+    const struct admin_call call = { .command = is_keyring(n) ? "keyring list" : "client list" };
+    TRY(admin_call_pages(&link, &call, &r));
+    for (size_t i = 0; i < r.reply->n_rows; i++) {
+        const Ringkeep__AdminRow *row = r.reply->rows[i];
+        if (strcmp(status_row_text(row, name_field(n)), n->name) != 0) {
+            continue;
+        }
+        TRY(add_id(n, status_row_text(row, n->field)));
+    }
+    return ERR_OK;
 }
 
 /* -- searching the log -- */

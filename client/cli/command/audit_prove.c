@@ -181,13 +181,11 @@ static enum err read_heads(struct cli *s, struct proving *p)
     if (s->options.heads != NULL) {
         return audit_heads_read(s, false, &p->heads[0]);
     }
-    const bool quiet = s->quiet;
-    s->quiet = true;
-    if (audit_heads_ask(s, false, &p->heads[0]) == ERR_OK &&
-        audit_heads_ask(s, true, &p->heads[1]) != ERR_OK) {
+    struct admin_link link = cli_link(s);
+    if (audit_heads_call(&link, false, &p->heads[0]) == ERR_OK &&
+        audit_heads_call(&link, true, &p->heads[1]) != ERR_OK) {
         audit_heads_drop(&p->heads[1]);
     }
-    s->quiet = quiet;
     return ERR_OK;
 }
 

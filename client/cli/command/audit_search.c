@@ -231,6 +231,12 @@ static enum err learn_input(void *arg)
     return audit_source_each(x->from, learn_line, x);
 }
 
+static enum err learn_members(void *arg)
+{
+    struct searching *x = arg;
+    return audit_source_members(x->from, learn_input, x);
+}
+
 /* Makes an extra pass over the input before the search, to resolve names that the member does not
  * know. */
 static enum err learn_from_log(struct searching *x)
@@ -245,10 +251,8 @@ static enum err learn_from_log(struct searching *x)
     if (in != NULL || (!s->options.all_members && x->member == NULL)) {
         return learn_input(x);
     }
-    const bool quiet = s->quiet;
-    s->quiet = true; /* the search itself names members that do not answer */
-    const enum err e = audit_source_members(x->from, learn_input, x);
-    s->quiet = quiet;
+    struct failure unused; /* the search itself names members that do not answer */
+    const enum err e = cli_attempt(s, learn_members, x, &unused);
     return x->from->unread ? ERR_OK : e;
 }
 

@@ -9,7 +9,7 @@
 #include "admin.pb-c.h"
 #include "base/clock.h"
 #include "client/cli/internal.h"
-#include "client/cli/ped/ped.h"
+#include "client/cli/quorum.h"
 #include "proto/role.h"
 #include "proto/state.h"
 #include "proto/status.h"

@@ -14,6 +14,7 @@
 #include "base/crypt/x509.h"
 #include "base/syserr.h"
 #include "base/text.h"
+#include "client/cli/command/operations.h"
 #include "proto/wire.h"
 #include "client/config.h"
 #include "client/link/memory.h"
@@ -137,11 +138,12 @@ static enum err write_pins(struct cli *s, const struct cli_challenge *c, const c
 {
     struct envelope_pinned pins;
     uint8_t content[CLIENT_PINS_MAX], lk_pub[32];
-    TRY(challenge_login_key(s, c, lk_pub));
+    struct admin_link link = cli_link(s);
+    TRY(cli_report(s, admin_challenge_login_key(&link, c, lk_pub), &link.failure));
     const enum err e =
         client_pins_first(buf_bytes(&c->login_key), buf_bytes(&c->identities), &pins);
     if (e != ERR_OK) {
-        return challenge_too_early(s);
+        return cli_report(s, admin_challenge_too_early(&link), &link.failure);
     }
     /* Pin suite 2 only once it is required, because until then the client may run a release that
      * cannot read this pin. */
@@ -306,35 +308,47 @@ static enum err read_spki(struct cli *s, const char *named, struct buf *out)
     return cli_file_read(s, named, SPKI_LIMIT, out);
 }
 
+enum err operation_register(struct cli *s, const struct client_registration *c, struct cli_reply *r)
+{
+    BUF_SCOPED generated = { 0 };
+    struct cli_ask ask = { .command = command_admin("client register"),
+                           .argument = &c->name,
+                           .argument_count = 1,
+                           .extra = { { "spki", c->spki, NULL },
+                                      { .name = "affinity", .text = c->affinity } },
+                           .extra_count = c->affinity != NULL ? 2 : 1 };
+    if (c->generates) {
+        TRY(make_key(s, c->directory, c->name, &generated));
+        ask.extra[0].data = buf_bytes(&generated);
+    }
+    TRY(admin_command_ask(s, &ask, r));
+    if (c->directory != NULL) {
+        TRY(write_directory(s, c->directory, r));
+    }
+    return ERR_OK;
+}
+
 enum err cli_client_register(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
     BUF_SCOPED spki = { 0 };
-    struct cli_ask ask = { 0 };
     const char *directory = s->options.out;
-    if (s->argument_count < 2 && directory == NULL) {
+    struct client_registration c = { .name = s->argument[0],
+                                     .generates = s->argument_count < 2,
+                                     .directory = directory,
+                                     .affinity = s->options.affinity };
+    if (c.generates && directory == NULL) {
         return cli_error(s, ERR_USAGE,
                          "give --out DIR to generate the client's key here, or give its spki file");
     }
-    TRY(check_name(s, s->argument[0]));
-    if (s->argument_count >= 2) {
+    TRY(check_name(s, c.name));
+    if (!c.generates) {
         TRY(read_spki(s, s->argument[1], &spki));
-    } else {
-        TRY(make_key(s, directory, s->argument[0], &spki));
+        c.spki = buf_bytes(&spki);
     }
-    ask.command = command_admin("client register");
-    ask.argument = s->argument;
-    ask.argument_count = 1;
-    ask.extra[0] = (struct cli_extra){ "spki", buf_bytes(&spki), NULL };
-    ask.extra_count = 1;
-    if (s->options.affinity != NULL) {
-        ask.extra[ask.extra_count++] =
-            (struct cli_extra){ .name = "affinity", .text = s->options.affinity };
-    }
-    TRY(admin_command_ask(s, &ask, &r));
-    if (directory != NULL) {
-        TRY(write_directory(s, directory, &r));
-        TRY(s->options.stc ? cli_stc_set_up(s, directory) : ERR_OK);
+    TRY(operation_register(s, &c, &r));
+    if (directory != NULL && s->options.stc) {
+        TRY(cli_stc_set_up(s, directory));
     }
     if (directory != NULL && s->options.keyring == NULL) {
         (void)fprintf(s->err,

@@ -28,21 +28,31 @@ static bool is_in(const char *directory, size_t size, const char *name, char out
            snprintf(out, PATH_MAX, "%s/%s", real, name) < PATH_MAX && access(out, F_OK) == 0;
 }
 
-enum err cli_find_program(struct cli *s, const char *name, char out[CLI_PATH])
+bool cli_has_program(const char *name, char out[CLI_PATH])
 {
-    char own[PATH_MAX] = "this executable's directory", libexec[PATH_MAX + 32];
+    char own[PATH_MAX] = "", libexec[PATH_MAX + 32];
     (void)program_directory(own);
     (void)snprintf(libexec, sizeof(libexec), "%s/../libexec/ringkeep", own);
     if (is_in(own, strlen(own), name, out) || is_in(libexec, strlen(libexec), name, out)) {
-        return ERR_OK;
+        return true;
     }
     for (const char *at = getenv("PATH"); at != NULL && *at != '\0'; at += strspn(at, ":")) {
         const size_t entry = strcspn(at, ":");
         if (is_in(at, entry, name, out)) {
-            return ERR_OK;
+            return true;
         }
         at += entry;
     }
+    return false;
+}
+
+enum err cli_find_program(struct cli *s, const char *name, char out[CLI_PATH])
+{
+    char own[PATH_MAX] = "this executable's directory";
+    if (cli_has_program(name, out)) {
+        return ERR_OK;
+    }
+    (void)program_directory(own);
     return cli_error(s, ERR_NOTFOUND,
                      "cannot find %s in %s, in ../libexec/ringkeep relative to it, or in PATH: "
                      "install it, or run the ringkeep command installed with it",
@@ -65,14 +75,13 @@ static char *argument(const char *text)
 }
 
 /* Tells a client's configuration from a member's by its [client] and [cluster] sections. */
-static bool is_client_config(const struct cli *s, const char *path)
+static bool is_client_config(const char *path)
 {
     BUF_SCOPED text = { 0 };
-    struct cli quiet = *s;
+    struct failure unread;
     struct stat st;
-    quiet.quiet = true;
     if (stat(path, &st) != 0 || !S_ISREG(st.st_mode) || strlen(path) >= CLIENT_PATH ||
-        cli_file_text(&quiet, path, CONFIG_SIZE, &text) != ERR_OK) {
+        input_read_text(&unread, path, CONFIG_SIZE, &text) != ERR_OK) {
         return false;
     }
     for (char *rest = (char *)text.data; rest != NULL;) {
@@ -103,7 +112,7 @@ static enum err check_client_config(struct cli *s, const char *path)
 
 enum err cli_check(struct cli *s)
 {
-    if (is_client_config(s, s->argument[0])) {
+    if (is_client_config(s->argument[0])) {
         return check_client_config(s, s->argument[0]);
     }
     char *const argv[] = { argument("ringkeepd"), argument("--check"), argument(s->argument[0]),

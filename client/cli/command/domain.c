@@ -6,7 +6,7 @@
 #include "admin.pb-c.h"
 #include "base/text.h"
 #include "client/cli/internal.h"
-#include "client/cli/ped/ped.h"
+#include "client/cli/quorum.h"
 #include "proto/domain_secret.h"
 #include "proto/password.h"
 

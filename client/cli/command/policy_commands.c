@@ -7,10 +7,10 @@
 
 #include "admin.pb-c.h"
 #include "proto/wire.h"
+#include "client/cli/command/operations.h"
 #include "client/ringkeep.h"
 #include "client/cli/command/policy_text.h"
 #include "client/cli/command/policy_warning.h"
-#include "client/cli/attempts.h"
 #include "proto/client_files.h"
 #include "proto/role.h"
 
@@ -24,30 +24,55 @@ struct values {
     bool has_keyring;
 };
 
-static enum err take_set(struct cli *s,
+static enum err take_set(struct failure *f,
                          const struct cli_reply *r,
                          const char *name,
                          struct policy_set *out)
 {
     uint8_t bytes[POLICY_VALUES];
-    TRY(admin_socket_bytes(s, r, name, bytes, sizeof(bytes)));
+    TRY(admin_reply_bytes(f, r, name, bytes, sizeof(bytes)));
     return policy_change_decode_set(bytes_of(bytes, sizeof(bytes)), out);
+}
+
+static enum err take_values(struct failure *f,
+                            const struct cli_reply *r,
+                            bool has_keyring,
+                            struct values *out)
+{
+    TRY(take_set(f, r, "core", &out->core));
+    out->has_keyring = has_keyring;
+    if (has_keyring) {
+        TRY(take_set(f, r, "keyring", &out->keyring));
+        TRY(take_set(f, r, "effective", &out->effective));
+    }
+    return ERR_OK;
 }
 
 static enum err ask_admin(struct cli *s, const char *keyring, struct values *out)
 {
     REPLY_SCOPED r = { 0 };
-    struct cli_ask ask = { 0 };
-    ask.command = command_admin("policy list");
-    ask.argument = &keyring;
-    ask.argument_count = keyring == NULL ? 0 : 1;
+    struct failure f = { "" };
+    const struct cli_ask ask = { .command = command_admin("policy list"),
+                                 .argument = &keyring,
+                                 .argument_count = keyring == NULL ? 0 : 1 };
     TRY(admin_command_ask(s, &ask, &r));
-    TRY(take_set(s, &r, "core", &out->core));
-    out->has_keyring = keyring != NULL;
-    if (out->has_keyring) {
-        TRY(take_set(s, &r, "keyring", &out->keyring));
-        TRY(take_set(s, &r, "effective", &out->effective));
-    }
+    return cli_report(s, take_values(&f, &r, keyring != NULL, out), &f);
+}
+
+/* Reads the core's policies for a check that can do without them. */
+static bool knows_core(struct cli *s, struct values *out)
+{
+    REPLY_SCOPED r = { 0 };
+    struct admin_link link = cli_link(s);
+    return admin_call(&link, &(struct admin_call){ .command = "policy list" }, &r) == ERR_OK &&
+           take_values(&link.failure, &r, false, out) == ERR_OK;
+}
+
+enum err operation_read_policies(struct cli *s, const char *keyring, struct policy_set *out)
+{
+    struct values v = { .has_keyring = false };
+    TRY(ask_admin(s, keyring, &v));
+    *out = v.has_keyring ? v.keyring : v.core;
     return ERR_OK;
 }
 
@@ -215,6 +240,7 @@ struct setting {
     enum policy_scope scope;
     struct policy_changes changes;
     /* These fields are used only for keyring policies. */
+    const char *keyring;
     struct ringkeep_client *client;
     uint8_t keyring_id[ID_SIZE];
 };
@@ -300,8 +326,6 @@ static enum err confirm_core(struct cli *s, const struct policy_changes *c)
     struct values now = { .has_keyring = false };
     struct policy_set after;
     struct policy_verdicts v;
-    struct cli quiet_cli = *s;
-    quiet_cli.quiet = true;
     for (unsigned i = 0; i < c->count; i++) {
         now.core.value[c->row[i].number] = c->row[i].value == 0 ? 1 : 0;
     }
@@ -309,7 +333,7 @@ static enum err confirm_core(struct cli *s, const struct policy_changes *c)
         !policy_warning_applies(POLICY_OF_HSM, &v)) {
         return ERR_OK; /* the core reports invalid changes */
     }
-    const bool known = !s->seals && ask_admin(&quiet_cli, NULL, &now) == ERR_OK;
+    const bool known = !s->seals && knows_core(s, &now);
     TRY(policy_change_evaluate(POLICY_OF_HSM, c, &now.core, NULL, &v, &after));
     return policy_warning_confirm(
         s, POLICY_OF_HSM, &v, known && policy_change_destroys(&v) && s->options.confirm != NULL);
@@ -364,9 +388,7 @@ enum err policy_commands_check_initial(struct cli *s, const struct policy_change
     struct policy_set initial, after;
     struct values v = { .has_keyring = false };
     policy_set_initial(POLICY_OF_KEYRING, &initial);
-    struct cli quiet_cli = *s;
-    quiet_cli.quiet = true;
-    if (ask_admin(&quiet_cli, NULL, &v) != ERR_OK) {
+    if (!knows_core(s, &v)) {
         return ERR_OK; /* the account may lack `policy list`; the core checks anyway */
     }
     const enum err e =
@@ -442,48 +464,64 @@ static void show(struct cli *s, const struct setting *x, const struct evaluation
     (void)fprintf(s->out, s->options.dry_run ? "nothing was changed (dry run)\n" : "ok\n");
 }
 
-static enum err set_all(struct cli *s, struct setting *x)
-{
-    struct evaluation j = { .done = false };
-    TRY(x->scope == POLICY_OF_HSM ? evaluate_core(s, x, &j) : evaluate_keyring(s, x, &j));
-    TRY(report_refusals(s, x, &j));
-    if (!j.done && !s->options.dry_run) {
-        return cli_error(s, ERR_CONFIRM,
-                         "this change destroys keys: review it with --dry-run, then pass the "
-                         "confirmation code with --confirm");
-    }
-    show(s, x, &j);
-    return ERR_OK;
-}
-
-static enum err set_keyring(struct cli *s, struct setting *x)
+static enum err evaluate_as_krso(struct cli *s, struct setting *x, struct evaluation *out)
 {
     CLIENT_SCOPED *c = NULL;
     PASSWORD_SCOPED p = { .size = 0 };
     TRY(client_use_open(s, &c));
-    TRY(client_use_keyring(s, c, s->options.keyring, x->keyring_id));
+    TRY(client_use_keyring(s, c, x->keyring, x->keyring_id));
     if (cli_stdin_is(CLIENT_STDIN_TICKET)) {
-        x->client = c;
         TRY(client_use_ticket(c, x->keyring_id, ROLE_KRSO));
-        return set_all(s, x);
-    }
-    TRY(password_get(s, "", "KRSO password", false, &p));
-    const enum err e =
-        (enum err)ringkeep_login(c, x->keyring_id, RINGKEEP_ROLE_KRSO, p.data, p.size);
-    if (e != ERR_OK) {
-        return attempts_fail(s, c, x->keyring_id, RINGKEEP_ROLE_KRSO, e, "login");
+    } else {
+        TRY(password_get(s, "", "KRSO password", false, &p));
+        TRY(client_use_password(s, c, x->keyring_id, ROLE_KRSO, &p));
     }
     x->client = c;
-    return set_all(s, x);
+    return evaluate_keyring(s, x, out);
+}
+
+static enum err set_all(struct cli *s, struct setting *x, struct evaluation *j)
+{
+    if (x->scope == POLICY_OF_HSM) {
+        TRY(evaluate_core(s, x, j));
+    } else {
+        TRY(evaluate_as_krso(s, x, j));
+    }
+    TRY(report_refusals(s, x, j));
+    if (!j->done && !s->options.dry_run) {
+        return cli_error(s, ERR_CONFIRM,
+                         "this change destroys keys: review it with --dry-run, then pass the "
+                         "confirmation code with --confirm");
+    }
+    return ERR_OK;
+}
+
+static struct setting setting_of(const char *keyring)
+{
+    return (struct setting){ .scope = keyring == NULL ? POLICY_OF_HSM : POLICY_OF_KEYRING,
+                             .keyring = keyring };
+}
+
+enum err operation_set_policies(struct cli *s,
+                                const char *keyring,
+                                const struct policy_changes *changes)
+{
+    struct setting x = setting_of(keyring);
+    struct evaluation j = { .done = false };
+    x.changes = *changes;
+    return set_all(s, &x, &j);
 }
 
 enum err cli_policy_set(struct cli *s)
 {
-    struct setting x = { .scope = s->options.keyring == NULL ? POLICY_OF_HSM : POLICY_OF_KEYRING };
+    struct setting x = setting_of(s->options.keyring);
+    struct evaluation j = { .done = false };
     if (s->options.policy_template != NULL || s->options.profile != NULL) {
         TRY(policy_text_given(s, x.scope, &x.changes));
     } else {
         TRY(policy_text_options(s, x.scope, &x.changes));
     }
-    return x.scope == POLICY_OF_HSM ? set_all(s, &x) : set_keyring(s, &x);
+    TRY(set_all(s, &x, &j));
+    show(s, &x, &j);
+    return ERR_OK;
 }

@@ -6,6 +6,7 @@
 #include <jansson.h>
 
 #include "client/ringkeep.h"
+#include "client/cli/command/operations.h"
 #include "client/route.h"
 #include "client/cli/internal.h"
 #include "client/cli/attempts.h"
@@ -52,6 +53,26 @@ static bool is_empty(struct ringkeep_client *c,
            ringkeep_list(c, id, false, note_object, &found) == ERR_OK && !found;
 }
 
+enum err operation_change_password(struct cli *s,
+                                   struct ringkeep_client *c,
+                                   const uint8_t id[ID_SIZE],
+                                   const struct role_change *change)
+{
+    const struct cli_password *present = change->present, *next = change->next;
+    const enum err e = (enum err)ringkeep_change_password(
+        c, id, change->role, present->data, present->size, next->data, next->size, flags_of(s));
+    if (e == ERR_REFUSED) {
+        return cli_error(s, e,
+                         "cannot change the password of keyring %s: the new password must differ "
+                         "from the current one",
+                         change->keyring);
+    }
+    if (e != ERR_OK) {
+        return attempts_fail(s, c, id, change->role, e, "password");
+    }
+    return ERR_OK;
+}
+
 enum err cli_keyring_passwd(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
@@ -66,17 +87,8 @@ enum err cli_keyring_passwd(struct cli *s)
     TRY(password_get(s, "", "Current keyring password", false, &before));
     TRY(password_get(s, "new", "keyring password", true, &after));
     const bool unused = is_unused(c, id);
-    const enum err e = (enum err)ringkeep_change_password(c, id, role, before.data, before.size,
-                                                          after.data, after.size, flags_of(s));
-    if (e == ERR_REFUSED) {
-        return cli_error(s, e,
-                         "cannot change the password of keyring %s: the new password must differ "
-                         "from the current one",
-                         s->argument[0]);
-    }
-    if (e != ERR_OK) {
-        return attempts_fail(s, c, id, role, e, "password");
-    }
+    TRY(operation_change_password(s, c, id,
+                                  &(struct role_change){ s->argument[0], role, &before, &after }));
     if (!unused && !is_empty(c, id, role, &after)) {
         (void)fprintf(s->err, "ringkeep: note: existing keys stay at risk from anyone who has both "
                               "the old password and a copy of the cluster's data; if that password "
@@ -95,8 +107,7 @@ static enum err login_above(struct cli *s,
     PASSWORD_SCOPED p = { .size = 0 };
     const unsigned above = role == ROLE_KRCO ? ROLE_KRSO : ROLE_KRCO;
     TRY(password_get(s, "", above == ROLE_KRSO ? "KRSO password" : "KRCO password", false, &p));
-    const enum err e = (enum err)ringkeep_login(c, id, above, p.data, p.size);
-    return e == ERR_OK ? e : attempts_fail(s, c, id, above, e, "login");
+    return client_use_password(s, c, id, above, &p);
 }
 
 static enum err take_role(struct cli *s, unsigned min_role, unsigned *role)

@@ -7,6 +7,7 @@
 
 #include "admin.pb-c.h"
 #include "base/random.h"
+#include "client/cli/command/operations.h"
 #include "client/cli/internal.h"
 #include "client/cli/command/policy_text.h"
 #include "client/cli/command/policy_warning.h"
@@ -21,8 +22,20 @@ static struct cli_ask ask_of(const struct cli *s)
     return ask;
 }
 
-/* Adds the initial policies of a new core or keyring to the request, and warns of one-way
- * values. */
+void operation_add_policies(struct cli *s,
+                            enum policy_scope scope,
+                            const struct policy_changes *changes,
+                            uint8_t encoded[LIMIT_POLICY_CHANGES],
+                            struct cli_ask *ask)
+{
+    if (changes->count > 0) {
+        policy_warning_initial(s, scope, changes);
+        const struct bytes data = bytes_of(encoded, policy_change_encode(changes, encoded));
+        ask->extra[ask->extra_count++] = (struct cli_extra){ "policies", data, NULL };
+    }
+}
+
+/* Adds the initial policies that the command line gives. */
 static enum err add_template(struct cli *s,
                              enum policy_scope scope,
                              uint8_t out[LIMIT_POLICY_CHANGES],
@@ -30,13 +43,10 @@ static enum err add_template(struct cli *s,
 {
     struct policy_changes changes;
     TRY(policy_text_given(s, scope, &changes));
-    if (changes.count == 0) {
-        return ERR_OK;
+    if (scope == POLICY_OF_KEYRING && changes.count > 0) {
+        TRY(policy_commands_check_initial(s, &changes));
     }
-    TRY(scope == POLICY_OF_KEYRING ? policy_commands_check_initial(s, &changes) : ERR_OK);
-    policy_warning_initial(s, scope, &changes);
-    const struct bytes encoded = bytes_of(out, policy_change_encode(&changes, out));
-    ask->extra[ask->extra_count++] = (struct cli_extra){ "policies", encoded, NULL };
+    operation_add_policies(s, scope, &changes, out, ask);
     return ERR_OK;
 }
 
@@ -63,17 +73,13 @@ static void pin_for_authorize_service(const struct cli *s, const struct known_co
     }
 }
 
-enum err cli_init(struct cli *s)
+enum err operation_init(struct cli *s, struct cli_ask ask, struct cli_reply *r)
 {
-    REPLY_SCOPED r = { 0 };
     CHALLENGE_SCOPED before = { 0 };
     CHALLENGE_SCOPED after = { 0 };
-    struct cli_ask ask = ask_of(s);
-    uint8_t policies[LIMIT_POLICY_CHANGES];
     ask.new_core = true;
-    TRY(add_template(s, POLICY_OF_HSM, policies, &ask));
     TRY(challenge_get(s, &before));
-    TRY(admin_command_ask(s, &ask, &r));
+    TRY(admin_command_ask(s, &ask, r));
     TRY(challenge_get(s, &after));
     if (memcmp(before.core.ak_pub, after.core.ak_pub, 32) != 0) {
         return cli_error(
@@ -82,6 +88,16 @@ enum err cli_init(struct cli *s)
     }
     TRY(known_cores_replace(s, &after.core));
     pin_for_authorize_service(s, &after.core);
+    return ERR_OK;
+}
+
+enum err cli_init(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    struct cli_ask ask = ask_of(s);
+    uint8_t policies[LIMIT_POLICY_CHANGES];
+    TRY(add_template(s, POLICY_OF_HSM, policies, &ask));
+    TRY(operation_init(s, ask, &r));
     return output_reply(s, &r);
 }
 
@@ -146,61 +162,71 @@ static enum err get_domain(struct cli *s, struct cli_password *out, bool *made)
     return ERR_OK;
 }
 
-enum err cli_cluster_create(struct cli *s)
+enum err operation_create_cluster(struct cli *s, struct cli_ask ask, struct cli_reply *r)
 {
-    REPLY_SCOPED r = { 0 };
     PASSWORD_SCOPED domain = { .size = 0 };
-    struct cli_ask ask = ask_of(s);
     bool made = false;
     TRY(get_domain(s, &domain, &made));
     if (made && s->options.domain_out != NULL) {
         TRY(write_domain(s, &domain)); /* first, so that a full disk cannot lose the secret */
     }
     ask.domain = &domain;
-    const enum err e = admin_command_ask(s, &ask, &r);
+    const enum err e = admin_command_ask(s, &ask, r);
     if (e != ERR_OK) {
         if (made) {
-            keep_domain(s, &domain, cli_reply_unsure(&r, e));
+            keep_domain(s, &domain, cli_reply_unsure(r, e));
         }
         return e;
     }
     if (made && s->options.domain_out == NULL) {
         show_domain(s, &domain);
     }
+    return ERR_OK;
+}
+
+enum err cli_cluster_create(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    TRY(operation_create_cluster(s, ask_of(s), &r));
     return output_reply(s, &r);
 }
 
 /* -- member join, member remove ----------------------------------------------------------- */
 
 /* Sends the command, with the extra argument `name` if `flag` is set. */
-static enum err ask_with(struct cli *s, bool flag, const char *name, struct cli_reply *r)
+static enum err ask_with(
+    struct cli *s, struct cli_ask ask, bool flag, const char *name, struct cli_reply *r)
 {
-    struct cli_ask ask = ask_of(s);
     if (flag) {
         ask.extra[ask.extra_count++] = (struct cli_extra){ .name = name, .text = "yes" };
     }
     return admin_command_ask(s, &ask, r);
 }
 
-enum err cli_member_join(struct cli *s)
+enum err operation_join(struct cli *s, struct cli_ask ask, bool non_voting, struct cli_reply *r)
 {
-    REPLY_SCOPED r = { 0 };
-    TRY(ask_with(s, s->options.non_voting, "reader", &r));
+    TRY(ask_with(s, ask, non_voting, "reader", r));
     /* Print the warning now, because setup prints no reply and join_follow_transfer may replace
      * this one. */
-    const Ringkeep__AdminField *warning = admin_socket_field(&r, "warning");
+    const Ringkeep__AdminField *warning = admin_socket_field(r, "warning");
     if (warning != NULL && warning->text != NULL) {
         output_clean(warning->text);
         (void)fprintf(s->err, "ringkeep: %s\n", warning->text);
     }
-    TRY(join_follow_transfer(s, &r));
+    return join_follow_transfer(s, r);
+}
+
+enum err cli_member_join(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    TRY(operation_join(s, ask_of(s), s->options.non_voting, &r));
     return output_reply(s, &r);
 }
 
 enum err cli_member_remove(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
-    TRY(ask_with(s, s->options.for_cause, "for_cause", &r));
+    TRY(ask_with(s, ask_of(s), s->options.for_cause, "for_cause", &r));
     return output_reply(s, &r);
 }
 
@@ -223,6 +249,14 @@ enum err cli_rotation(struct cli *s)
 }
 
 /* -- keyring create -------------------------------------------------------------------------- */
+
+void operation_add_keyring_id(uint8_t id[ID_SIZE], struct cli_ask *ask)
+{
+    random_fill(random_system(), id, ID_SIZE);
+    ask->keyring_id = id;
+    ask->extra[ask->extra_count++] =
+        (struct cli_extra){ "keyring_id", bytes_of(id, ID_SIZE), NULL };
+}
 
 static void add_limits(const struct cli *s, struct cli_ask *ask)
 {
@@ -254,10 +288,7 @@ enum err cli_keyring_create(struct cli *s)
     if (s->options.count != NULL) {
         return cli_keyring_many(s);
     }
-    random_fill(random_system(), id, sizeof(id));
-    ask.keyring_id = id;
-    ask.extra[0] = (struct cli_extra){ "keyring_id", bytes_of(id, sizeof(id)), NULL };
-    ask.extra_count = 1;
+    operation_add_keyring_id(id, &ask);
     if (option_is_own(s->command, "size") && s->options.size == NULL) {
         return cli_error(s, ERR_USAGE, "a partition requires a size, such as --size 512K");
     }

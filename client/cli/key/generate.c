@@ -6,6 +6,7 @@
 #include <p11-kit/pkcs11.h>
 
 #include "client/base/key_id.h"
+#include "client/cli/key/generate.h"
 #include "client/cli/key/match.h"
 #include "client/cli/key/template.h"
 #include "client/cli/key/type.h"
@@ -17,7 +18,7 @@ struct label_check {
     bool taken;          /* some key has the label */
     bool usable;         /* a private or secret key with the label matches --type and --id */
     bool differs;        /* a private or secret key with the label does not match them */
-    struct key_listing listing;
+    struct key_generation *g;
 };
 
 static uint64_t class_of(const struct ringkeep_object *o)
@@ -56,10 +57,16 @@ static bool note_object(void *arg, const struct ringkeep_object *o)
     return true;
 }
 
+static bool pass_on(void *arg, const struct ringkeep_object *o)
+{
+    const struct key_generation *g = arg;
+    return g->each == NULL || g->each(g->arg, o);
+}
+
 static bool list_object(void *arg, const struct ringkeep_object *o)
 {
     struct label_check *x = arg;
-    return !is_key(o) || !agrees(x, o) || key_listing_object(&x->listing, o);
+    return !is_key(o) || !agrees(x, o) || pass_on(x->g, o);
 }
 
 static bool stop(void *arg, const struct ringkeep_object *o)
@@ -98,37 +105,54 @@ static enum err check_label(struct ringkeep_client *c,
                          "'ringkeep key list %s', or choose another label",
                          s->command->name, label, s->argument[0]);
     }
-    if (if_absent && x->usable) {
-        (void)fprintf(s->err, "ringkeep: key '%s' already exists; no key was generated\n", label);
-    }
     return ERR_OK;
 }
 
-enum err cli_key_generate(struct cli *s)
+enum err key_generate(struct cli *s, struct key_generation *g)
 {
     CLIENT_SCOPED *c = NULL;
     BUF_SCOPED private = { 0 };
     BUF_SCOPED public = { 0 };
     uint8_t id[ID_SIZE];
     uint64_t mechanism = 0;
-    struct label_check x = { .s = s, .listing = { .s = s } };
+    struct label_check x = { .s = s, .g = g };
+    enum err e = ERR_OK;
     TRY(key_template_make(s, &mechanism, &private, &public));
     TRY(key_use_keyring(s, &c, id));
     x.wanted = buf_bytes(public.size > 0 ? &public : &private);
-    TRY(s->options.label != NULL ? check_label(c, id, &x) : ERR_OK);
-    const bool reuses = s->options.if_absent && x.usable;
-    TRY(reuses ? ERR_OK : client_key_id_default(&private, &public));
-    x.listing.rows = s->options.json ? json_array() : NULL;
-    const enum err e = reuses ? each_with_label(c, id, list_object, &x)
-                              : (enum err)ringkeep_generate(c, id, mechanism, private.data,
-                                                            private.size, public.data, public.size,
-                                                            true, key_listing_object, &x.listing);
-    key_listing_end(&x.listing, e == ERR_OK);
-    if (e == ERR_OK && x.taken && !reuses) {
+    if (s->options.label != NULL) {
+        TRY(check_label(c, id, &x));
+    }
+    g->reused = s->options.if_absent && x.usable;
+    g->shares_label = x.taken && !g->reused;
+    if (g->reused) {
+        e = each_with_label(c, id, list_object, &x);
+    } else {
+        TRY(client_key_id_default(&private, &public));
+        e = (enum err)ringkeep_generate(c, id, mechanism, private.data, private.size, public.data,
+                                        public.size, true, pass_on, g);
+    }
+    if (e != ERR_OK) {
+        return client_use_fail(s, e, s->command->name);
+    }
+    return ERR_OK;
+}
+
+enum err cli_key_generate(struct cli *s)
+{
+    struct key_listing listing = { .s = s, .rows = s->options.json ? json_array() : NULL };
+    struct key_generation g = { .each = key_listing_object, .arg = &listing };
+    const enum err e = key_generate(s, &g);
+    if (g.reused) {
+        (void)fprintf(s->err, "ringkeep: key '%s' already exists; no key was generated\n",
+                      s->options.label);
+    }
+    key_listing_end(&listing, e == ERR_OK);
+    if (e == ERR_OK && g.shares_label) {
         (void)fprintf(s->err,
                       "ringkeep: warning: another key already has the label '%s'; select them by "
                       "object id. --if-absent avoids duplicates\n",
                       s->options.label);
     }
-    return e == ERR_OK ? e : client_use_fail(s, e, s->command->name);
+    return e;
 }

@@ -253,7 +253,7 @@ static enum err output_signature(struct cli *s, struct bytes signature)
     (void)hex_from(signature, hex);
     if (s->options.json) {
         output_json(s, json_pack("{sbss}", "ok", 1,
-                                 s->command->run == cli_hmac ? "hmac" : "signature", hex));
+                                 command_is(s->command, "hmac") ? "hmac" : "signature", hex));
     } else {
         (void)fprintf(s->out, "%s\n", hex);
     }

@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Completes a command line for bash, zsh and fish: commands, options, and the names of keyrings,
  * clients and members. It never asks for a password and never starts --via or --member. */
-#include <jansson.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "admin.pb-c.h"
 #include "client/cli/main/help.h"
 #include "client/cli/internal.h"
+#include "proto/status.h"
 
 #define LOOKUP_S 3u /* the longest that a shell waits for names */
 
@@ -117,44 +118,45 @@ static void give_up(int number)
     _exit(0);
 }
 
-/* Runs a listing command, and returns its JSON answer or NULL. */
-static json_t *fetch(const struct completion *c, const char *command)
+static void start_deadline(void)
 {
-    char *text = NULL;
-    size_t size = 0;
-    struct cli s = c->s;
-    s.command = command_named(command);
-    s.out = s.command == NULL ? NULL : open_memstream(&text, &size);
-    if (s.out == NULL) {
-        return NULL;
-    }
     (void)signal(SIGALRM, give_up);
     (void)alarm(LOOKUP_S);
-    const enum err e = s.command->run != NULL ? s.command->run(&s) : admin_command_run(&s);
-    (void)alarm(0);
-    json_t *answer = fclose(s.out) == 0 && e == ERR_OK ? json_loadb(text, size, 0, NULL) : NULL;
-    free(text);
-    return answer;
 }
 
-static void offer_names(const struct completion *c, const char *command, const char *field)
+static void offer_name(void *arg, const char *name)
 {
-    const bool remote = c->s.options.via != NULL && command_admin(command) != NULL;
-    json_t *answer = remote ? NULL : fetch(c, command);
-    const json_t *rows = json_object_get(answer, "rows");
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        const char *name = json_string_value(json_object_get(json_array_get(rows, i), field));
-        if (name != NULL) {
-            offer(c, name, strlen(name));
-        }
+    if (name[0] != '\0') {
+        offer(arg, name, strlen(name));
     }
-    json_decref(answer);
 }
 
-static void offer_keyrings(const struct completion *c)
+/* Offers a field of each row of an admin list. A failure only means that there are no names. */
+static void offer_names(struct completion *c, const char *command, const char *field)
+{
+    REPLY_SCOPED r = { 0 };
+    struct admin_link link = cli_link(&c->s);
+    if (link.via != NULL) {
+        return;
+    }
+    start_deadline();
+    const enum err e = admin_call_pages(&link, &(struct admin_call){ .command = command }, &r);
+    (void)alarm(0);
+    for (size_t i = 0; e == ERR_OK && i < r.reply->n_rows; i++) {
+        offer_name(c, status_row_text(r.reply->rows[i], field));
+    }
+}
+
+static void offer_keyrings(struct completion *c)
 {
     const bool administers = c->s.command != NULL && command_admin(c->s.command->name) != NULL;
-    offer_names(c, admin_socket_answers(&c->s, administers) ? "keyring list" : "slots", "label");
+    if (admin_socket_answers(&c->s, administers)) {
+        offer_names(c, "keyring list", "label");
+        return;
+    }
+    start_deadline();
+    (void)!client_use_labels(c->s.options.config, offer_name, c);
+    (void)alarm(0);
 }
 
 /* -- candidates from the tables -- */
@@ -202,7 +204,7 @@ static bool offer_commands(const struct completion *c)
     return found;
 }
 
-static bool offer_argument(const struct completion *c, size_t position)
+static bool offer_argument(struct completion *c, size_t position)
 {
     struct command_argument argument[CLI_ARGUMENTS];
     const struct cli_command shown = { .arguments = help_arguments(c->s.command) };
@@ -232,8 +234,7 @@ static bool offer_argument(const struct completion *c, size_t position)
 bool complete_line(const char *line, FILE *out)
 {
     struct line_words w;
-    struct completion c = { .s = {
-                                .out = out, .err = stderr, .quiet = true, .options.json = true } };
+    struct completion c = { .s = { .out = out, .err = stderr } };
     size_t used = 0;
     if (!split(line, &w)) {
         return false;
@@ -248,7 +249,7 @@ bool complete_line(const char *line, FILE *out)
         c.value_at = strcspn(c.typed, "=") + 1;
     }
     if (c.pending != NULL) {
-        const bool clones = c.s.command != NULL && c.s.command->run == cli_key_clone;
+        const bool clones = command_is(c.s.command, "key clone");
         if (!is_option(c.pending, "keyring") && !(clones && is_option(c.pending, "to"))) {
             return false;
         }

@@ -198,7 +198,7 @@ enum err cli_help(struct cli *s)
 {
     char group[LIMIT_NAME] = "";
     size_t used = 0;
-    const struct cli_command *v = s->command->run != cli_help
+    const struct cli_command *v = !command_is(s->command, "help")
                                       ? s->command /* invoked as COMMAND --help */
                                       : command_find(s->argument, s->argument_count, &used);
     const char *word = s->argument_count == 1 ? s->argument[0] : "";

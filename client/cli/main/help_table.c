@@ -168,7 +168,7 @@ static void add_passwords(struct listing *l)
         (void)snprintf(help, sizeof(help), "FILE  %s%s",
                        login[i].set && login[i].role != 0 ? "New " : "", password_name(&login[i]));
         /* `module load` fills its role 0 envelope itself, so that has no option. */
-        add(l, name, login[i].role == 0 && l->command->run == cli_module_load ? NULL : help);
+        add(l, name, login[i].role == 0 && command_is(l->command, "module load") ? NULL : help);
         fresh = login[i].change ? "FILE  New password" : fresh;
     }
     add(l, "new-pin-file", fresh);

@@ -118,16 +118,6 @@ static enum err add_source(struct cli *s, const struct table *t, unsigned which,
     return ERR_OK;
 }
 
-const struct cli_source *options_source(const struct cli_options *o, const char *purpose)
-{
-    for (size_t i = 0; i < o->source_count; i++) {
-        if (strcmp(o->source[i].purpose, purpose) == 0) {
-            return &o->source[i];
-        }
-    }
-    return NULL;
-}
-
 static enum err add_to(struct cli *s, const char *name, const char *list[CLI_LIST], size_t *count)
 {
     if (*count == CLI_LIST) {
@@ -197,7 +187,7 @@ static enum err refuse_confined(struct cli *s)
 static enum err check_confined(struct cli *s)
 {
     const struct cli_options *o = &s->options;
-    const bool remains = (o->keyring != NULL && s->command->run != cli_policy_list) ||
+    const bool remains = (o->keyring != NULL && !command_is(s->command, "policy list")) ||
                          o->key_count > 0 || o->label != NULL;
     return s->confined && remains ? refuse_confined(s) : ERR_OK;
 }
@@ -297,14 +287,6 @@ enum err options_unknown(struct cli *s, const char *const *words, size_t count)
     return cli_error(s, ERR_USAGE, "unknown command '%s': see 'ringkeep help'", words[0]);
 }
 
-bool options_is_host(const char *text)
-{
-    static const char good[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.:@/_-%";
-    return text[0] != '\0' && text[0] != '-' && text[strspn(text, good)] == '\0' &&
-           strlen(text) <= 255;
-}
-
 /* Turns --member into --via. A shell runs that command, so the host is validated first. */
 static enum err member_to_via(struct cli *s)
 {
@@ -356,7 +338,7 @@ enum err options_parse(struct cli *s, int argc, char **argv)
     }
     s->words = rest + used;
     s->word_count = words - used;
-    if (s->word_count > CLI_ARGUMENTS && s->command->run != cli_dev) {
+    if (s->word_count > CLI_ARGUMENTS && !command_is(s->command, "dev")) {
         return cli_error(s, ERR_USAGE, "too many arguments: see 'ringkeep help %s'",
                          s->command->name);
     }
@@ -368,5 +350,6 @@ enum err options_parse(struct cli *s, int argc, char **argv)
     }
     TRY(arguments_resolve(s));
     TRY(check_confined(s));
-    return s->command->run == cli_seal ? ERR_OK : options_check(s); /* `seal` checks them later */
+    return command_is(s->command, "seal") ? ERR_OK
+                                          : options_check(s); /* `seal` checks them later */
 }

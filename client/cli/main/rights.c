@@ -7,12 +7,12 @@
 #include "client/cli/internal.h"
 #include "proto/answer.h"
 
+static const struct admin_call whoami = { .command = "whoami" };
+
 enum err rights_fetch(struct cli *s, struct cli_reply *out)
 {
-    static char command[] = "whoami";
-    Ringkeep__AdminRequest request = RINGKEEP__ADMIN_REQUEST__INIT;
-    request.command = command;
-    return admin_socket_ask(s, &request, out);
+    struct admin_link link = cli_link(s);
+    return cli_report(s, admin_call(&link, &whoami, out), &link.failure);
 }
 
 bool rights_have(const struct cli_reply *rights, const char *command)
@@ -42,38 +42,29 @@ static bool asks_for_password(const struct cli *s, const struct cli_command *row
 /* Sends the command without passwords, so that the member names the required role and records the
  * attempt. The undeclared argument `probe` keeps the command from running if the right was granted
  * in the meantime. Only ERR_ROLE counts as a refusal. */
-static enum err probe_permission(struct cli *s,
-                                 struct cli *quiet_cli,
-                                 const struct cli_command *row)
+static enum err probe_permission(struct cli *s, const struct cli_command *row)
 {
-    static char probe[] = "probe";
+    static const struct cli_extra probe = { .name = "probe", .text = "probe" };
     REPLY_SCOPED r = { 0 };
-    Ringkeep__AdminRequest request = RINGKEEP__ADMIN_REQUEST__INIT;
-    Ringkeep__AdminArgument argument[CLI_ARGUMENTS + 1], *pointer[CLI_ARGUMENTS + 1];
-    struct answer_name name[CLI_ARGUMENTS];
+    struct admin_link link = cli_link(s);
+    struct admin_call call = {
+        .command = row->name, .argument = s->argument, .extra = &probe, .extra_count = 1
+    };
+    struct answer_name name;
     const char *declared = row->arguments;
-    size_t count = 0;
-    while (count < s->argument_count && answer_argument(&declared, &name[count]) == ERR_OK) {
-        count++;
+    while (call.argument_count < s->argument_count && answer_argument(&declared, &name) == ERR_OK) {
+        call.argument_count++;
     }
-    for (size_t i = 0; i <= count; i++) {
-        ringkeep__admin_argument__init(&argument[i]);
-        argument[i].name = i < count ? name[i].name : probe;
-        argument[i].text = i < count ? (char *)(uintptr_t)s->argument[i] : probe;
-        pointer[i] = &argument[i];
+    if (admin_call(&link, &call, &r) == ERR_ROLE) {
+        return cli_report(s, ERR_ROLE, &link.failure);
     }
-    request.command = (char *)(uintptr_t)answer_wire_name(row->name);
-    request.n_arguments = count + 1;
-    request.arguments = pointer;
-    return admin_socket_ask(quiet_cli, &request, &r) == ERR_ROLE
-               ? admin_socket_evaluate(s, &request, &r)
-               : ERR_OK;
+    return ERR_OK;
 }
 
 enum err rights_check(struct cli *s)
 {
     REPLY_SCOPED asked = { 0 };
-    struct cli quiet_cli = *s;
+    struct admin_link link = cli_link(s);
     const struct cli_reply *rights = s->rights != NULL ? s->rights : &asked;
     const struct cli_command *row = command_admin(s->command->name);
     const bool is_root = s->options.via == NULL && !admin_socket_is_account();
@@ -82,9 +73,8 @@ enum err rights_check(struct cli *s)
         !asks_for_password(s, row)) {
         return ERR_OK;
     }
-    quiet_cli.quiet = true;
-    if (s->rights == NULL && rights_fetch(&quiet_cli, &asked) != ERR_OK) {
+    if (s->rights == NULL && admin_call(&link, &whoami, &asked) != ERR_OK) {
         return ERR_OK; /* an older release, or an error that the command will report */
     }
-    return rights_have(rights, row->name) ? ERR_OK : probe_permission(s, &quiet_cli, row);
+    return rights_have(rights, row->name) ? ERR_OK : probe_permission(s, row);
 }

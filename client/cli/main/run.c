@@ -1,46 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Runs one command line: parses it, calls the command, and maps the result to an exit code. */
 #include <errno.h>
-#include <stdarg.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/syserr.h"
 #include "client/cli/main/help.h"
 #include "client/cli/internal.h"
-#include "client/cli/ped/ped.h"
-#include "client/cli/progress.h"
-#include "proto/client_files.h"
-
-static char last_error[4096];
-
-enum err cli_error(struct cli *s, enum err e, const char *format, ...)
-{
-    va_list arguments;
-    e = e == ERR_IO && syserr_is_full(errno) ? ERR_FULL
-                                             : e; /* a full disk is not an internal error */
-    if (s->quiet) {
-        return e;
-    }
-    va_start(arguments, format);
-    (void)vsnprintf(last_error, sizeof(last_error), format, arguments);
-    va_end(arguments);
-    output_clean(last_error);
-    progress_clear();
-    (void)fprintf(s->err, "ringkeep: %s\n", last_error);
-    return e;
-}
-
-const char *cli_last_error(void)
-{
-    return last_error;
-}
-
-bool cli_stdin_is(const char *what)
-{
-    const char *value = secure_getenv(CLIENT_STDIN);
-    return value != NULL && strcmp(value, what) == 0;
-}
+#include "client/cli/quorum.h"
 
 static enum err run_command(struct cli *s)
 {
@@ -56,10 +22,9 @@ static enum err run_command(struct cli *s)
     }
     TRY(rights_check(s));
     TRY(ped_check_options(s));
-    const cli_command_cb run = s->command->run == NULL ? admin_command_run : s->command->run;
-    enum err e = run(s);
+    enum err e = cli_dispatch(s);
     while (ped_repeats(s, &e)) { /* rerun once the key holders have answered */
-        e = run(s);
+        e = cli_dispatch(s);
     }
     ped_finish(s, e);
     return e;
@@ -67,12 +32,12 @@ static enum err run_command(struct cli *s)
 
 int cli_run(struct cli *s, int argc, char **argv)
 {
-    last_error[0] = '\0';
+    cli_forget_error();
     enum err e = options_parse(s, argc, argv);
     if (e == ERR_OK) {
         e = run_command(s);
     }
-    if (e != ERR_OK && last_error[0] == '\0') {
+    if (e != ERR_OK && cli_last_error()[0] == '\0') {
         e = cli_error(s, e, "%s", syserr_text(e));
     }
     password_hint(s, e);

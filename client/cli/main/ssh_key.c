@@ -37,30 +37,3 @@ enum err ssh_key_authorize(struct cli *s, const char *type, const char *base64)
     }
     return ERR_OK;
 }
-
-static void read_key(const char *path, char out[LIMIT_ACCOUNT_KEY + 1])
-{
-    static const char method[] = "publickey ";
-    char line[sizeof(method) + LIMIT_ACCOUNT_KEY + 1];
-    FILE *file = fopen(path, "re");
-    while (file != NULL && out[0] == '\0' && fgets(line, sizeof(line), file) != NULL) {
-        if (strncmp(line, method, sizeof(method) - 1) == 0) {
-            const char *key = line + sizeof(method) - 1;
-            (void)snprintf(out, LIMIT_ACCOUNT_KEY + 1, "%.*s", (int)strcspn(key, "\n"), key);
-        }
-    }
-    if (file != NULL) {
-        (void)fclose(file);
-    }
-}
-
-bool ssh_key_of_session(char out[LIMIT_ACCOUNT_KEY + 1])
-{
-    static char key[LIMIT_ACCOUNT_KEY + 1]; /* cached, because the file in /tmp may vanish */
-    const char *path = secure_getenv("SSH_USER_AUTH");
-    if (path != NULL && key[0] == '\0') {
-        read_key(path, key);
-    }
-    memcpy(out, key, sizeof(key));
-    return path != NULL;
-}

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Validates an account's SSH key for sshd, and finds the key that authenticated the current session
- * (deploy/package/ringkeep-people.sshd.conf). */
+/* Validates an account's SSH key for sshd (deploy/package/ringkeep-people.sshd.conf). */
 #ifndef RINGKEEP_CLIENT_CLI_MAIN_SSH_KEY_H
 #define RINGKEEP_CLIENT_CLI_MAIN_SSH_KEY_H
 
@@ -9,9 +8,5 @@
 /* sshd's AuthorizedKeysCommand, run as the account's user. Prints an authorized_keys line if the
  * member confirms that the account has this key now, and nothing otherwise. */
 enum err ssh_key_authorize(struct cli *s, const char *type, const char *base64) MUST_USE;
-
-/* Copies the session's key as "TYPE BASE64", or "" if no key was used. Returns false if sshd's
- * ExposeAuthInfo is off. */
-bool ssh_key_of_session(char out[LIMIT_ACCOUNT_KEY + 1]);
 
 #endif

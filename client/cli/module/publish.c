@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "client/cli/internal.h"
 #include "client/base/limits.h"
+#include "client/cli/module/module.h"
 #include "proto/account.h"
 #include "proto/module.h"
 
@@ -62,31 +63,37 @@ static enum err make_manifest(struct cli *s, struct bytes code, struct module_ma
     return take_number(s, "--memory", s->options.memory, LIMIT_MODULE_MIB_MAX, m->memory_mib);
 }
 
-enum err cli_module_sign(struct cli *s)
+enum err module_sign_code(struct cli *s, struct bytes code, struct buf *file)
 {
-    BUF_SCOPED code = { 0 };
     BUF_SCOPED armored = { 0 };
     BUF_SCOPED signature = { 0 };
-    BUF_SCOPED file = { 0 };
     struct module_manifest m = { 0 };
     struct module_file checked;
-    if (s->options.in == NULL || s->options.out == NULL || s->options.ssh_key == NULL) {
-        return cli_error(s, ERR_USAGE,
-                         "module sign requires --in FILE.wasm, --out FILE and --ssh-key FILE");
-    }
-    TRY(read_module(s, LIMIT_MODULE_CODE, &code));
-    TRY(make_manifest(s, buf_bytes(&code), &m));
+    TRY(make_manifest(s, code, &m));
     TRY(cli_ssh_sign(s, MODULE_NAMESPACE, bytes_of(&m, sizeof m), &armored));
     TRY(sshsig_decode((const char *)armored.data, &signature, armored.size));
-    TRY(buf_append(&file, bytes_of(&m, sizeof m), LIMIT_MODULE_FILE));
-    TRY(buf_append(&file, buf_bytes(&code), LIMIT_MODULE_FILE));
-    TRY(buf_append(&file, buf_bytes(&signature), LIMIT_MODULE_FILE));
-    if (module_file_verify(buf_bytes(&file), &checked) != NULL) {
+    TRY(buf_append(file, bytes_of(&m, sizeof m), LIMIT_MODULE_FILE));
+    TRY(buf_append(file, code, LIMIT_MODULE_FILE));
+    TRY(buf_append(file, buf_bytes(&signature), LIMIT_MODULE_FILE));
+    if (module_file_verify(buf_bytes(file), &checked) != NULL) {
         return cli_error(
             s, ERR_KEY_TYPE,
             "%s cannot sign modules: use an Ed25519, ECDSA or RSA key, not a certificate",
             s->options.ssh_key);
     }
+    return ERR_OK;
+}
+
+enum err cli_module_sign(struct cli *s)
+{
+    BUF_SCOPED code = { 0 };
+    BUF_SCOPED file = { 0 };
+    if (s->options.in == NULL || s->options.out == NULL || s->options.ssh_key == NULL) {
+        return cli_error(s, ERR_USAGE,
+                         "module sign requires --in FILE.wasm, --out FILE and --ssh-key FILE");
+    }
+    TRY(read_module(s, LIMIT_MODULE_CODE, &code));
+    TRY(module_sign_code(s, buf_bytes(&code), &file));
     TRY(cli_file_write(s, s->options.out, buf_bytes(&file), 0644, true));
     client_use_ok(s);
     return ERR_OK;
@@ -113,20 +120,12 @@ static enum err check_publisher(struct cli *s, const struct module_entry *entry)
                             signer);
 }
 
-enum err cli_module_load(struct cli *s)
+enum err module_load_signed(struct cli *s, struct bytes encoded, struct cli_reply *r)
 {
-    BUF_SCOPED encoded = { 0 };
-    REPLY_SCOPED r = { 0 };
     struct cli_password consent = { .size = MODULE_CONSENT };
     struct module_file file;
     uint8_t id[ID_SIZE] = { 0 };
-    if (s->options.in == NULL || s->options.publisher == NULL) {
-        return cli_error(s, ERR_USAGE,
-                         "module load requires --in FILE and --publisher FILE; from another "
-                         "machine, add --member HOST");
-    }
-    TRY(read_module(s, LIMIT_MODULE_FILE, &encoded));
-    const char *why = module_file_verify(buf_bytes(&encoded), &file);
+    const char *why = module_file_verify(encoded, &file);
     if (why != NULL) {
         return cli_error(s, ERR_MODULE_INVALID, "%s was not loaded: %s", s->options.in, why);
     }
@@ -136,10 +135,23 @@ enum err cli_module_load(struct cli *s)
     const struct cli_ask ask = { .command = s->command,
                                  .argument = s->argument,
                                  .argument_count = s->argument_count,
-                                 .extra = { { .name = "file", .data = buf_bytes(&encoded) } },
+                                 .extra = { { .name = "file", .data = encoded } },
                                  .extra_count = 1,
                                  .keyring_id = id,
                                  .domain = &consent };
-    TRY(admin_command_ask(s, &ask, &r));
+    return admin_command_ask(s, &ask, r);
+}
+
+enum err cli_module_load(struct cli *s)
+{
+    BUF_SCOPED encoded = { 0 };
+    REPLY_SCOPED r = { 0 };
+    if (s->options.in == NULL || s->options.publisher == NULL) {
+        return cli_error(s, ERR_USAGE,
+                         "module load requires --in FILE and --publisher FILE; from another "
+                         "machine, add --member HOST");
+    }
+    TRY(read_module(s, LIMIT_MODULE_FILE, &encoded));
+    TRY(module_load_signed(s, buf_bytes(&encoded), &r));
     return output_reply(s, &r);
 }

@@ -1,127 +1,161 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `module test` starts a temporary member like a restore drill's, sets it up with ordinary
- * commands, and calls the module once for each input. */
-#include <fcntl.h>
+/* `module test` starts a temporary member like a restore drill's, declares a cluster with one
+ * keyring on it, and calls the module once for each input. */
 #include <jansson.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "admin.pb-c.h"
 #include "base/child.h"
-#include "client/cli/backup/backup.h"
+#include "base/syserr.h"
 #include "client/base/limits.h"
+#include "client/cli/apply/apply.h"
+#include "client/cli/backup/backup.h"
+#include "client/cli/key/generate.h"
+#include "client/cli/module/module.h"
+#include "client/cli/secrets_file.h"
 
-#define MAX_ARGS 24u
-#define ADMIN "--socket", "ctl/admin.sock", "--pins", "cores"
-#define CLIENT "--config", "client/ringkeep.conf"
-#define SO "--so-pin-file", "so"
-#define PO "--po-pin-file", "po"
-#define CO "--co-pin-file", "co"
-#define USER CLIENT, "--pin-file", "user"
-#define SELF "/proc/self/exe"
+#define NAME "test" /* of the cluster, keyring, client and module */
+#define KEY "key"
+#define TRIAL_PATH (PATH_MAX + 32)
 
-static enum err put_file(struct cli *s,
-                         const struct drill *d,
-                         const char *name,
-                         struct bytes content)
+struct trial {
+    struct drill drill;
+    struct cli cli; /* a command line for the temporary member and its client */
+    char pins[TRIAL_PATH], secrets[TRIAL_PATH], pin[TRIAL_PATH], client[TRIAL_PATH];
+    char config[TRIAL_PATH], signer[TRIAL_PATH], publisher[TRIAL_PATH];
+    struct buf code, input;
+    struct secret output;
+};
+
+static const char *in_directory(const struct trial *t, const char *name, char out[TRIAL_PATH])
 {
-    char path[PATH_MAX + 32];
-    (void)snprintf(path, sizeof path, "%s/%s", d->dir, name);
-    return cli_file_write(s, path, content, 0600, true);
+    (void)snprintf(out, TRIAL_PATH, "%s/%s", t->drill.dir, name);
+    return out;
 }
 
-static enum err copy_in(
-    struct cli *s, const struct drill *d, const char *from, const char *name, size_t max_size)
+static void describe(const struct cli *s, struct trial *t)
 {
-    BUF_SCOPED content = { 0 };
-    TRY(cli_file_read(s, from, max_size, &content));
-    return put_file(s, d, name, buf_bytes(&content));
+    t->cli =
+        (struct cli){ .command = s->command,
+                      .out = s->out,
+                      .err = s->err,
+                      .options = { .socket = t->drill.socket,
+                                   .pins = in_directory(t, "cores", t->pins),
+                                   .secrets = in_directory(t, "secrets", t->secrets),
+                                   .config = in_directory(t, "client/ringkeep.conf", t->config),
+                                   .ssh_key = in_directory(t, "publisher", t->signer),
+                                   .publisher = in_directory(t, "publisher.pub", t->publisher),
+                                   .in = "test.wasm",
+                                   .fuel = s->options.fuel,
+                                   .memory = s->options.memory,
+                                   .type = s->options.type,
+                                   .label = KEY,
+                                   .module = NAME } };
+    (void)in_directory(t, "client", t->client);
+    options_set_source(&t->cli.options, "", in_directory(t, "pin", t->pin), NULL);
+    options_set_source(&t->cli.options, "password", t->pin, NULL);
 }
 
-/* Runs a command in the member's directory. *output receives stdout and stderr as a string. */
-static bool run(const struct drill *d, const char *const *argv, struct buf *output)
+/* Names the operation that follows, for its messages, and gives it NAME and up to two more
+ * arguments. */
+static struct cli *as(struct trial *t, const char *command, const char *second, const char *third)
 {
-    int pipe_fds[2], status = 1;
-    if (pipe2(pipe_fds, O_CLOEXEC) != 0) {
-        return false;
+    const char *const arguments[] = { NAME, second, third, NULL };
+    t->cli.command = command_named(command);
+    for (t->cli.argument_count = 0; arguments[t->cli.argument_count] != NULL;
+         t->cli.argument_count++) {
+        t->cli.argument[t->cli.argument_count] = arguments[t->cli.argument_count];
     }
-    const struct child_options child = { .argv = argv,
-                                         .directory = d->dir,
-                                         .stdio = { -1, pipe_fds[1], pipe_fds[1] } };
+    return &t->cli;
+}
+
+static enum err make_secrets(struct trial *t)
+{
+    static const char *const purposes[] = { "so", "po", "co", "domain" };
+    PASSWORD_SCOPED p = { .size = 0 };
+    const char *const argv[] = { "ssh-keygen", "-q", "-t",      "ed25519", "-N",
+                                 "",           "-f", t->signer, NULL };
+    const struct child_options keygen = { .argv = argv, .stdio = { -1, -1, -1 } };
     pid_t pid = 0;
-    const int error = child_start(&child, &pid);
-    if (error != 0) {
-        (void)dprintf(pipe_fds[1], "%s: %s\n", argv[0], strerror(error));
+    int status = 1;
+    const int error = child_start(&keygen, &pid);
+    if (error != 0 || !child_wait(pid, CHILD_NO_TIMEOUT, &status) || status != 0) {
+        return cli_error(&t->cli, ERR_REFUSED, "%s: %s", argv[0],
+                         error != 0 ? strerror(error) : "it failed");
     }
-    (void)close(pipe_fds[1]);
-    const enum err e = buf_read(output, pipe_fds[0], LIMIT_DATA);
-    (void)close(pipe_fds[0]);
-    if (output->size > 0) {
-        output->data[output->size - 1] = '\0'; /* replaces the final newline */
-    }
-    return error == 0 && child_wait(pid, CHILD_NO_TIMEOUT, &status) && status == 0 && e == ERR_OK;
+    TRY(secrets_file_create(&t->cli, t->secrets, NAME, purposes,
+                            sizeof purposes / sizeof purposes[0]));
+    TRY(password_generate(&t->cli, "temporary password", &p));
+    return cli_file_write(&t->cli, t->pin, bytes_of(p.data, p.size), 0600, true);
 }
 
-static const char *text_of(const struct buf *output)
+static enum err make_cluster(struct trial *t)
 {
-    static const char prefix[] = "ringkeep: ";
-    const char *text = output->size > 0 ? (const char *)output->data : "";
-    return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : text;
-}
-
-static enum err set_up(struct cli *s, struct drill *d)
-{
-    static const char *const passwords[] = { "so", "po", "co", "first", "user" };
-    const struct cli_options *o = &s->options;
-    char fuel[16], memory[16];
-    (void)snprintf(fuel, sizeof fuel, "%u", LIMIT_MODULE_FUEL);
-    (void)snprintf(memory, sizeof memory, "%u", LIMIT_MODULE_MIB);
-    const char *const steps[][MAX_ARGS] = {
-        { "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", "publisher" },
-        { SELF, "module", "sign", "test", "1", "--in", "test.wasm", "--out", "test.rkm",
-          "--ssh-key", "publisher", "--fuel", o->fuel != NULL ? o->fuel : fuel, "--memory",
-          o->memory != NULL ? o->memory : memory },
-        { SELF, ADMIN, "init", "test", "--policy", "50=1", SO },
-        { SELF, ADMIN, "cluster", "create", "test", "--domain-out", "domain", SO, PO, CO },
-        { SELF, ADMIN, "keyring", "create", "test", "--password-pin-file", "first", CO },
-        { SELF, ADMIN, "client", "register", "test", "--out", "client", PO },
-        { SELF, ADMIN, "keyring", "assign", "test", "test", PO },
-        { SELF, CLIENT, "keyring", "passwd", "test", "--pin-file", "first", "--new-pin-file",
-          "user" },
-        { SELF, ADMIN, "module", "load", "test", "--in", "test.rkm", "--publisher", "publisher.pub",
-          "--password-pin-file", "user", PO },
-        { SELF, USER, "key", "generate", "test", "--label", "key", "--module", "test", "--type",
-          o->type != NULL ? o->type : "ec:P-256" },
+    struct declared_member member = { .name = DRILL_MEMBER };
+    struct declared_keyring keyring = { .label = NAME, .pin_file = t->pin };
+    struct declared_client client = { .name = NAME, .directory = t->client };
+    struct declared_assignment assignment = { .keyring = NAME, .client = &client };
+    const struct declaration wanted = {
+        .label = NAME,
+        .policies.values = { .count = 1, .row = { { POLICY_HSM_MODULES, 1 } } },
+        .members = &member,
+        .member_count = 1,
+        .keyrings = &keyring,
+        .keyring_count = 1,
+        .clients = &client,
+        .client_count = 1,
+        .assignments = &assignment,
+        .assignment_count = 1,
     };
-    TRY(copy_in(s, d, s->argument[0], "test.wasm", LIMIT_MODULE_CODE));
-    for (size_t i = 0; i < sizeof passwords / sizeof passwords[0]; i++) {
-        PASSWORD_SCOPED p = { .size = 0 };
-        TRY(password_generate(s, "temporary password", &p));
-        TRY(put_file(s, d, passwords[i], bytes_of(p.data, p.size)));
-    }
-    TRY(drill_start(s, d));
-    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
-        BUF_SCOPED output = { 0 };
-        if (!run(d, steps[i], &output)) {
-            return cli_error(s, ERR_REFUSED, "module test: %s", text_of(&output));
-        }
-    }
-    return ERR_OK;
+    return apply_declaration(&t->cli, &wanted, NULL, NULL);
 }
 
-static enum err call_each(struct cli *s, const struct drill *d, json_t *rows)
+static enum err install(void *arg)
 {
-    static const char *const call[MAX_ARGS] = { SELF,   USER,  "module", "call", "test",
-                                                "test", "key", "--in",   "input" };
+    BUF_SCOPED file = { 0 };
+    REPLY_SCOPED r = { 0 };
+    struct trial *t = arg;
+    TRY(make_secrets(t));
+    TRY(module_sign_code(as(t, "module sign", "1", NULL), buf_bytes(&t->code), &file));
+    TRY(make_cluster(t));
+    TRY(module_load_signed(as(t, "module load", NULL, NULL), buf_bytes(&file), &r));
+    return key_generate(as(t, "key generate", NULL, NULL),
+                        &(struct key_generation){ .each = NULL });
+}
+
+static enum err call_module(void *arg)
+{
+    struct trial *t = arg;
+    secret_drop(&t->output);
+    return module_call_hex(as(t, "module call", NAME, KEY), buf_bytes(&t->input), &t->output);
+}
+
+static const char *text_of(enum err e, const struct failure *f)
+{
+    return f->text[0] != '\0' ? f->text : syserr_text(e);
+}
+
+static enum err run_trial(struct cli *s, struct trial *t, json_t *rows)
+{
+    struct failure f;
+    describe(s, t);
+    TRY(cli_file_read(s, s->argument[0], LIMIT_MODULE_CODE, &t->code));
+    TRY(drill_start(s, &t->drill));
+    enum err e = cli_attempt(&t->cli, install, t, &f);
+    if (e != ERR_OK) {
+        return cli_error(s, ERR_REFUSED, "module test: %s", text_of(e, &f));
+    }
     for (size_t i = 1; i < s->argument_count; i++) {
-        BUF_SCOPED output = { 0 };
-        TRY(copy_in(s, d, s->argument[i], "input", LIMIT_MODULE_DATA));
-        const bool ok = run(d, call, &output);
+        buf_clear(&t->input);
+        TRY(cli_file_read(s, s->argument[i], LIMIT_MODULE_DATA, &t->input));
+        e = cli_attempt(&t->cli, call_module, t, &f);
+        const bool ok = e == ERR_OK;
+        const char *text = ok ? (const char *)t->output.data : text_of(e, &f);
         s->problem = s->problem || !ok;
-        (void)json_array_append_new(
-            rows, json_pack("{sbss}", "ok", ok, ok ? "output" : "error", text_of(&output)));
+        (void)json_array_append_new(rows,
+                                    json_pack("{sbss}", "ok", ok, ok ? "output" : "error", text));
         if (!s->options.json) {
-            (void)fprintf(s->out, "%s: %s\n", s->argument[i], text_of(&output));
+            (void)fprintf(s->out, "%s: %s\n", s->argument[i], text);
         }
     }
     return ERR_OK;
@@ -129,17 +163,19 @@ static enum err call_each(struct cli *s, const struct drill *d, json_t *rows)
 
 enum err cli_module_test(struct cli *s)
 {
-    struct drill d;
-    TRY(drill_begin(s, &d));
-    json_t *rows = json_array();
-    enum err e = set_up(s, &d);
-    e = e == ERR_OK ? call_each(s, &d, rows) : e;
-    drill_end(&d);
-    if (e == ERR_OK && s->options.json) {
+    struct trial t = { .pins = "" };
+    TRY(drill_begin(s, &t.drill));
+    json_auto_t *rows = json_array();
+    const enum err e = run_trial(s, &t, rows);
+    drill_end(&t.drill);
+    buf_drop(&t.code);
+    buf_drop(&t.input);
+    secret_drop(&t.output);
+    TRY(e);
+    if (s->options.json) {
         output_json(s, json_pack("{sbsO}", "ok", 1, "rows", rows));
-    } else if (e == ERR_OK && s->argument_count == 1) {
+    } else if (s->argument_count == 1) {
         client_use_ok(s);
     }
-    json_decref(rows);
-    return e;
+    return ERR_OK;
 }

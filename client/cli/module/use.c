@@ -5,6 +5,7 @@
 
 #include "client/cli/key/match.h"
 #include "client/cli/key/owner.h"
+#include "client/cli/module/module.h"
 #include "client/cli/staged_file.h"
 #include "client/ringkeep_module.h"
 #include "proto/module.h"
@@ -52,48 +53,72 @@ static enum err target_open(struct cli *s, struct target *t)
     return count > 0 ? key_owner_authorize(s, t->client, t->keyring_id, &t->first) : ERR_OK;
 }
 
-static enum err show(struct cli *s, struct bytes output)
+/* `output` has LIMIT_MODULE_DATA bytes, of which the module fills *size. */
+static enum err invoke(
+    struct cli *s, struct target *t, struct bytes input, struct secret *output, size_t *size)
 {
-    SECRET_SCOPED hex = { 0 };
-    TRY(secret_alloc(&hex, 2 * output.size + 1));
-    const char *text = hex_from(output, (char *)hex.data);
-    if (s->options.json) {
-        output_json(s, json_pack("{sbss}", "ok", 1, "output", text));
-    } else {
-        (void)fprintf(s->out, "%s\n", text);
+    const struct ringkeep_module_request request = { .module = s->argument[1],
+                                                     .input = input.data,
+                                                     .input_size = input.size,
+                                                     .key_ids = t->key_ids,
+                                                     .key_count = s->argument_count - FIRST_KEY,
+                                                     .authorization = t->first.key.authorization,
+                                                     .output_max = LIMIT_MODULE_DATA };
+    *size = LIMIT_MODULE_DATA;
+    TRY(secret_alloc(output, *size));
+    const enum err e =
+        (enum err)ringkeep_module_call(t->client, t->keyring_id, &request, output->data, size);
+    if (e != ERR_OK) {
+        return fail(s, e);
+    }
+    return ERR_OK;
+}
+
+enum err module_call_hex(struct cli *s, struct bytes input, struct secret *hex)
+{
+    TARGET_SCOPED t = { 0 };
+    SECRET_SCOPED output = { 0 };
+    size_t size = 0;
+    TRY(target_open(s, &t));
+    TRY(invoke(s, &t, input, &output, &size));
+    TRY(secret_alloc(hex, 2 * size + 1));
+    (void)hex_from(bytes_of(output.data, size), (char *)hex->data);
+    return ERR_OK;
+}
+
+static enum err call_into_file(struct cli *s, struct bytes input)
+{
+    TARGET_SCOPED t = { 0 };
+    SECRET_SCOPED output = { 0 };
+    STAGED_SCOPED file = { .writer.fd = -1 };
+    size_t size = 0;
+    TRY(target_open(s, &t));
+    /* Open the output first, so that a bad path fails before the module changes its state. */
+    TRY(staged_open(s, s->options.out, &file));
+    TRY(invoke(s, &t, input, &output, &size));
+    TRY(staged_write(s, &file, bytes_of(output.data, size)));
+    TRY(staged_commit(s, &file));
+    if (!file.direct || s->options.json) {
+        client_use_ok(s);
     }
     return ERR_OK;
 }
 
 enum err cli_module_call(struct cli *s)
 {
-    TARGET_SCOPED t = { 0 };
     BUF_SCOPED input = { 0 };
-    SECRET_SCOPED output = { 0 };
-    STAGED_SCOPED file = { .writer.fd = -1 };
-    size_t size = LIMIT_MODULE_DATA;
-    TRY(s->options.in != NULL ? cli_file_read(s, s->options.in, LIMIT_MODULE_DATA, &input)
-                              : ERR_OK);
-    TRY(secret_alloc(&output, size));
-    TRY(target_open(s, &t));
-    /* Open the output first, so that a bad path fails before the module changes its state. */
-    TRY(s->options.out != NULL ? staged_open(s, s->options.out, &file) : ERR_OK);
-    const struct ringkeep_module_request request = { .module = s->argument[1],
-                                                     .input = input.data,
-                                                     .input_size = input.size,
-                                                     .key_ids = t.key_ids,
-                                                     .key_count = s->argument_count - FIRST_KEY,
-                                                     .authorization = t.first.key.authorization,
-                                                     .output_max = size };
-    const enum err e =
-        (enum err)ringkeep_module_call(t.client, t.keyring_id, &request, output.data, &size);
-    if (e != ERR_OK || s->options.out == NULL) {
-        return e != ERR_OK ? fail(s, e) : show(s, bytes_of(output.data, size));
+    SECRET_SCOPED hex = { 0 };
+    if (s->options.in != NULL) {
+        TRY(cli_file_read(s, s->options.in, LIMIT_MODULE_DATA, &input));
     }
-    TRY(staged_write(s, &file, bytes_of(output.data, size)));
-    TRY(staged_commit(s, &file));
-    if (!file.direct || s->options.json) {
-        client_use_ok(s);
+    if (s->options.out != NULL) {
+        return call_into_file(s, buf_bytes(&input));
+    }
+    TRY(module_call_hex(s, buf_bytes(&input), &hex));
+    if (s->options.json) {
+        output_json(s, json_pack("{sbss}", "ok", 1, "output", (const char *)hex.data));
+    } else {
+        (void)fprintf(s->out, "%s\n", (const char *)hex.data);
     }
     return ERR_OK;
 }

@@ -4,48 +4,11 @@
 #ifndef RINGKEEP_CLIENT_CLI_PED_PED_H
 #define RINGKEEP_CLIENT_CLI_PED_PED_H
 
-#include "client/cli/internal.h"
+#include "client/cli/quorum.h"
 #include "proto/ped/key_file.h"
-
-/* -- the requester (requester.c) -- */
-
-/* Checks --ped before the command runs. */
-enum err ped_check_options(struct cli *s) MUST_USE;
-/* Whether --ped replaces the password for this purpose, such as "po" or "domain". */
-bool ped_replaces(const struct cli *s, const char *purpose);
-/* Gets the credential that replaces a password. owner_id (optional) gets a quorum file's owner. */
-enum err ped_replacement(struct cli *s,
-                         const char *purpose,
-                         struct cli_password *out,
-                         uint8_t *owner_id) MUST_USE;
-/* Gets this command's credential, bound to the planned or loaded quorum `q` unless it is NULL. */
-enum err ped_credential_for(struct cli *s,
-                            const struct ped_quorum *q,
-                            struct cli_password *out) MUST_USE;
-/* Whether ped_repeats will handle this result, so that it must not be reported as an error. */
-bool ped_expects(enum err e);
-/* Waits for the key holders if *e is ERR_PED_PENDING. Returns true to resend the command. */
-bool ped_repeats(struct cli *s, enum err *e);
-/* Closes the command's requests, and wipes its credential. */
-void ped_finish(struct cli *s, enum err e);
 
 /* In a restore drill, asks the KRCO's key holders to enable a temporary password for --keyring. */
 enum err ped_drill_login(struct cli *s, const struct cli_password *password) MUST_USE;
-
-/* -- shared by the commands (common.c) -- */
-
-/* Sends an auxiliary request, even under `ringkeep seal`, which does not send the main request. */
-enum err ped_query(struct cli *s, const struct cli_ask *ask, struct cli_reply *r) MUST_USE;
-/* Returns a binary field of the reply, or empty bytes if the field is missing. */
-struct bytes ped_reply_data(const struct cli_reply *r, const char *name);
-/* Prints a reply. Its binary fields and its "text" field appear only with --json. */
-enum err ped_output(struct cli *s, struct cli_reply *r) MUST_USE;
-enum err ped_read_file(struct cli *s, const char *path, const char *kind, struct buf *out) MUST_USE;
-/* Encodes and writes a PED file of this kind. Never replaces an existing file. */
-enum err ped_write_file(struct cli *s,
-                        const char *path,
-                        const char *kind,
-                        struct bytes content) MUST_USE;
 
 /* -- holder keys (holder_key.c, token.c, fido2.c) -- */
 

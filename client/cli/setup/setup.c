@@ -1,75 +1,34 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `ringkeep setup`: turns an installed machine into a cluster member. It runs the ordinary commands
- * in order, and skips the steps that an earlier run has completed. */
-#include <poll.h>
+/* `ringkeep setup`: turns an installed machine into a cluster member. It declares that one member,
+ * and takes those steps of `apply` that an earlier run has not completed. */
 #include <string.h>
 #include <sys/stat.h>
 
 #include <jansson.h>
 
 #include "admin.pb-c.h"
-#include "base/clock.h"
-#include "base/syserr.h"
+#include "client/cli/apply/step.h"
 #include "client/cli/backup/backup.h"
+#include "client/cli/command/policy_text.h"
 #include "client/cli/setup/setup.h"
 #include "client/cli/format.h"
 #include "client/cli/secrets_file.h"
 
-#define WAIT_MS 30000u
-#define SILENT "core does not answer" /* a value of the field `state` in `status` */
-#define POLL_MS 200
-
-/* Runs another CLI command without showing its output. */
-static enum err run_command(struct cli *s,
-                            const char *first,
-                            const char *second,
-                            const char *argument)
-{
-    const char *const words[] = { first, second };
-    struct cli inner = *s;
-    size_t used = 0;
-    inner.command = command_find(words, second == NULL ? 1 : 2, &used);
-    inner.argument[0] = argument;
-    inner.argument_count = 1;
-    inner.out = fopen("/dev/null", "we");
-    if (inner.out == NULL) {
-        return syserr("open /dev/null");
-    }
-    setup_passwords_rewind(s);
-    const enum err e = inner.command->run(&inner);
-    (void)fclose(inner.out);
-    return e;
-}
-
-static enum err read_state(struct cli *s, char out[32])
-{
-    REPLY_SCOPED r = { 0 };
-    Ringkeep__AdminRequest request = RINGKEEP__ADMIN_REQUEST__INIT;
-    static char command[] = "status";
-    request.command = command;
-    TRY(admin_socket_ask(s, &request, &r));
-    const Ringkeep__AdminField *f = admin_socket_field(&r, "state");
-    (void)snprintf(out, 32, "%s", f == NULL || f->text == NULL ? "" : f->text);
-    return ERR_OK;
-}
-
 /* Waits until the member enters the state `wanted` or, with `leaves`, until it leaves that
  * state. */
-static enum err wait_state(struct cli *s, const char *wanted, bool leaves, char state[32])
+static enum err wait_state(struct apply *a, enum state_member wanted, bool leaves)
 {
-    const uint64_t end = clock_mono_ms(clock_system()) + WAIT_MS;
-    TRY(read_state(s, state));
-    while ((strcmp(state, wanted) == 0) == leaves) {
-        if (clock_mono_ms(clock_system()) >= end) {
-            return cli_error(s, ERR_TIMEOUT,
-                             "setup: timed out while the member is in state '%s'; check 'ringkeep "
-                             "status' and the member's log, then run setup again",
-                             state);
+    uint64_t since_ms = 0;
+    do {
+        TRY(step_read(a, NULL, "status", NULL, &a->status[0]));
+        if ((step_state(a, a->d->members) == wanted) != leaves) {
+            return ERR_OK;
         }
-        (void)poll(NULL, 0, POLL_MS);
-        TRY(read_state(s, state));
-    }
-    return ERR_OK;
+    } while (step_pause(&since_ms, a->wait_ms));
+    return cli_error(a->s, ERR_TIMEOUT,
+                     "setup: timed out while the member is in state '%s'; check 'ringkeep "
+                     "status' and the member's log, then run setup again",
+                     step_text(a->status[0], "state"));
 }
 
 /* -- invites ---------------------------------------------------------------------------------- */
@@ -78,7 +37,6 @@ static enum err invite(struct cli *s, json_t *tokens)
 {
     REPLY_SCOPED r = { 0 };
     struct cli_ask ask = { .command = command_admin("member invite") };
-    setup_passwords_rewind(s);
     TRY(admin_command_ask(s, &ask, &r));
     const Ringkeep__AdminField *f = admin_socket_field(&r, "token");
     if (f == NULL || f->text == NULL) {
@@ -134,18 +92,30 @@ static enum err report(struct setup *x)
 
 /* -- the sequence of steps -- */
 
-static enum err enter_cluster(struct setup *x)
+static enum err send_backup(struct step *x)
 {
-    struct cli *s = x->s;
-    if (s->options.restore != NULL) {
-        TRY(run_command(s, "backup", "restore", s->options.restore));
-        (void)fputs("ringkeep: " BACKUP_REVOCATIONS_UNKNOWN "\n", s->err);
-        (void)fputs("ringkeep: a rotation can reuse version numbers that are newer than the file\n",
-                    s->err);
-        return ERR_OK;
-    }
-    return x->token != NULL ? run_command(s, "member", "join", x->token)
-                            : run_command(s, "cluster", "create", x->cluster);
+    PASSWORD_SCOPED shares = { .size = 0 };
+    BACKUP_INPUT_SCOPED in = { .fd = -1 };
+    struct backup_file_info b;
+    struct cli *s = &x->cli;
+    char message[BACKUP_TEXT] = "";
+    const struct backup_opening o = { .input = &in, .kind = "cluster", .shares = &shares };
+    TRY(backup_input_open(s, s->options.restore, &in));
+    TRY(backup_inspect(s, &in, &b));
+    TRY(backup_shares(s, &b, &shares));
+    return backup_open(s, &o, message, sizeof message);
+}
+
+static enum err restore(struct apply *a)
+{
+    struct step x;
+    step_begin(&x, a, NULL, "backup restore", a->s->options.restore, NULL);
+    x.run = send_backup;
+    TRY(step_take(&x, "%s", a->s->options.restore));
+    (void)fputs("ringkeep: " BACKUP_REVOCATIONS_UNKNOWN "\n", a->s->err);
+    (void)fputs("ringkeep: a rotation can reuse version numbers that are newer than the file\n",
+                a->s->err);
+    return ERR_OK;
 }
 
 /* Validates --restore and its backup before setup writes anything. */
@@ -170,23 +140,52 @@ static enum err check_restore(struct cli *s)
     return backup_inspect(s, &in, &b);
 }
 
-static enum err make_member(struct setup *x)
+struct enrollment {
+    struct apply apply; /* first, because its callback converts the pointer */
+    struct declaration wanted;
+    struct setup *x;
+};
+
+static enum err converge(struct apply *a)
 {
-    struct cli *s = x->s;
-    char state[32];
-    TRY(wait_state(s, SILENT, true, state));
-    const bool new_core = strcmp(state, "uninitialised") == 0;
-    if (!new_core && strcmp(state, "initialised") != 0) {
-        return cli_error(s, ERR_EXISTS,
+    struct enrollment *e = (struct enrollment *)a;
+    struct setup *x = e->x;
+    const struct declared_member *m = a->d->members;
+    a->gave_up = true; /* the user decides whether to run setup again */
+    TRY(wait_state(a, STATE_MEMBER_SILENT, true));
+    const bool new_core = step_state(a, m) == STATE_MEMBER_UNINITIALISED;
+    if (!new_core && step_state(a, m) != STATE_MEMBER_INITIALISED) {
+        return cli_error(a->s, ERR_EXISTS,
                          "setup: this machine's member belongs to a cluster already (state: %s); "
                          "see 'ringkeep status'",
-                         state);
+                         step_text(a->status[0], "state"));
     }
     TRY(setup_check_config(x));
     TRY(setup_passwords_take(x, new_core));
-    TRY(new_core ? run_command(s, "init", NULL, x->name) : ERR_OK);
-    TRY(enter_cluster(x));
-    TRY(wait_state(s, "authorized", false, state));
+    if (new_core) {
+        TRY(policy_text_given(a->s, POLICY_OF_HSM, &e->wanted.policies.values));
+        TRY(apply_core(a, m));
+    }
+    if (a->s->options.restore != NULL) {
+        TRY(restore(a));
+    } else if (x->token != NULL) {
+        TRY(apply_join(a, m, x->token));
+    } else {
+        TRY(apply_create_cluster(a));
+    }
+    return wait_state(a, STATE_MEMBER_AUTHORIZED, false);
+}
+
+static enum err make_member(struct setup *x)
+{
+    struct declared_member member = { .name = x->name,
+                                      .voting = x->s->options.non_voting ? "no" : NULL };
+    struct enrollment e = {
+        .apply = { .s = x->s, .d = &e.wanted, .unchecked = true },
+        .wanted = { .label = x->cluster, .members = &member, .member_count = 1 },
+        .x = x
+    };
+    TRY(apply_run(&e.apply, converge));
     return report(x);
 }
 
@@ -243,7 +242,7 @@ enum err cli_setup(struct cli *s)
     TRY(x.token != NULL ? setup_join_policies(&x) : ERR_OK);
     TRY(setup_install(&x));
     const enum err e = make_member(&x);
-    setup_passwords_wipe(s);
+    setup_passwords_wipe(&x);
     if (e != ERR_OK && s->options.secrets_out != NULL && s->options.secrets != NULL) {
         (void)fprintf(s->err,
                       "ringkeep: keep %s, because its secrets may be in use already; to resume, "

@@ -8,6 +8,8 @@
 
 #include "client/cli/internal.h"
 
+#define SETUP_PASSWORDS 3u /* the HSM SO's, and the PO's and CO's or the cluster secret */
+
 struct setup {
     struct cli *s;
     char name[LIMIT_LABEL + 1], host[LIMIT_ADDRESS], cluster[LIMIT_LABEL + 1];
@@ -15,6 +17,8 @@ struct setup {
     bool tpm;           /* keep the MTK in the TPM */
     unsigned port, invites;
     const char *token; /* the invite, or NULL to create or restore a cluster */
+    struct cli_password password[SETUP_PASSWORDS];
+    size_t password_count;
 };
 
 /* Fills in *x from the options, and asks at the terminal for the rest. */
@@ -33,7 +37,6 @@ enum err setup_check_config(struct setup *x) MUST_USE;
 enum err setup_passwords_take(struct setup *x, bool new_core) MUST_USE;
 /* Lists which secrets the user must keep, without their values. */
 void setup_passwords_list(const struct setup *x);
-void setup_passwords_rewind(const struct cli *s);
-void setup_passwords_wipe(struct cli *s);
+void setup_passwords_wipe(struct setup *x);
 
 #endif

@@ -1,25 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The secrets of `ringkeep setup`: generates them or explains and prompts for them, and lists them
- * at the end. Each is read once and kept in a memory file, which the steps read as a descriptor. */
-#include <fcntl.h>
+ * at the end. Each is read once for all steps. */
 #include <string.h>
-#include <sys/mman.h>
+#include <assert.h>
 #include <unistd.h>
 
 #include "client/cli/command/machine.h"
 #include "client/cli/setup/setup.h"
 #include "client/cli/secrets_file.h"
-
-static struct cli_source *find(struct cli *s, const char *purpose)
-{
-    for (size_t i = 0; i < s->options.source_count; i++) {
-        if (strcmp(s->options.source[i].purpose, purpose) == 0) {
-            return &s->options.source[i];
-        }
-    }
-    return s->options.source_count < CLI_SOURCES ? &s->options.source[s->options.source_count++]
-                                                 : NULL;
-}
 
 static void describe(FILE *out, const char *purpose)
 {
@@ -27,9 +15,11 @@ static void describe(FILE *out, const char *purpose)
     (void)fprintf(out, "  %s\n    %s\n    %s\n", kind->name, kind->use, kind->replacement);
 }
 
-static enum err take(struct cli *s, const char *purpose, bool is_new)
+static enum err take(struct setup *x, const char *purpose, bool is_new)
 {
-    PASSWORD_SCOPED p = { .size = 0 };
+    struct cli *s = x->s;
+    assert(x->password_count < SETUP_PASSWORDS);
+    struct cli_password *p = &x->password[x->password_count++];
     const char *what = secret_kind_of(purpose)->name;
     bool given = false;
     TRY(password_is_given(s, purpose, &given));
@@ -37,15 +27,8 @@ static enum err take(struct cli *s, const char *purpose, bool is_new)
         (void)fputc('\n', s->err);
         describe(s->err, purpose);
     }
-    TRY(password_get(s, purpose, what, is_new, &p));
-    struct cli_source *source = find(s, purpose);
-    const int fd = memfd_create("password", MFD_CLOEXEC);
-    if (source == NULL || fd < 0 || write(fd, p.data, p.size) != (ssize_t)p.size) {
-        return cli_error(s, ERR_NOMEM, "setup: out of memory for the %s", what);
-    }
-    (void)snprintf(source->purpose, sizeof(source->purpose), "%s", purpose);
-    source->file = NULL;
-    source->fd = fd;
+    TRY(password_get(s, purpose, what, is_new, p));
+    options_set_source(&s->options, purpose, NULL, p);
     return ERR_OK;
 }
 
@@ -71,15 +54,15 @@ enum err setup_passwords_take(struct setup *x, bool new_core)
 {
     struct cli *s = x->s;
     TRY(s->options.secrets_out != NULL ? generate(x, new_core) : ERR_OK);
-    TRY(take(s, "so", new_core));
+    TRY(take(x, "so", new_core));
     if (x->token != NULL) {
-        return take(s, "domain", false);
+        return take(x, "domain", false);
     }
     const bool is_new = s->options.restore == NULL; /* a restore keeps the backup's passwords */
     if (is_new || x->invites > 0) {
-        TRY(take(s, "po", is_new));
+        TRY(take(x, "po", is_new));
     }
-    return take(s, "co", is_new);
+    return take(x, "co", is_new);
 }
 
 void setup_passwords_list(const struct setup *x)
@@ -119,23 +102,8 @@ void setup_passwords_list(const struct setup *x)
     }
 }
 
-void setup_passwords_rewind(const struct cli *s)
+void setup_passwords_wipe(struct setup *x)
 {
-    for (size_t i = 0; i < s->options.source_count; i++) {
-        (void)lseek(s->options.source[i].fd, 0, SEEK_SET);
-    }
-}
-
-void setup_passwords_wipe(struct cli *s)
-{
-    static const char zero[LIMIT_PASSWORD];
-    setup_passwords_rewind(s);
-    for (size_t i = 0; i < s->options.source_count; i++) {
-        const int fd = s->options.source[i].fd;
-        /* Wipe only memory files, which support seals. Other descriptors belong to the caller. */
-        if (s->options.source[i].file == NULL && fcntl(fd, F_GET_SEALS) >= 0) {
-            (void)!write(fd, zero, sizeof(zero));
-            (void)close(fd);
-        }
-    }
+    bytes_wipe(x->password, sizeof x->password);
+    x->s->options.source_count = 0;
 }

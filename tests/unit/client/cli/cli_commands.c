@@ -77,7 +77,7 @@ Test(shell_table, local_and_admin_commands_of_one_name_require_the_same_logins, 
 {
     for (size_t n = 0; command_at(n) != NULL; n++) {
         const struct cli_command *v = command_at(n), *admin = command_admin(v->name);
-        if (v->run != NULL && admin != NULL) {
+        if (v->local && admin != NULL) {
             char own[ANSWER_LOGINS_TEXT], wrapped[ANSWER_LOGINS_TEXT];
             cr_expect_str_eq(answer_logins_text(v->logins, own),
                              answer_logins_text(admin->logins, wrapped), "%s", v->name);
@@ -178,7 +178,7 @@ Test(cli_password,
         struct cli_password p;
         write_file("domain", rows[i].file, 0600);
         s.options.source[s.options.source_count++] =
-            (struct cli_source){ "domain", in_directory("domain"), -1 };
+            (struct cli_source){ "domain", in_directory("domain"), -1, NULL };
         cr_assert_eq(password_get(&s, "domain", "domain secret", false, &p), ERR_OK, "row %zu", i);
         cr_expect(bytes_equal(bytes_of(p.data, p.size), bytes_of_text(rows[i].secret)), "row %zu",
                   i);

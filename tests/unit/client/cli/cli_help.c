@@ -107,7 +107,10 @@ static void expect_arguments(const char *command, const char *arguments)
     cr_assert_eq(command_arguments(v, real, &count), ERR_OK);
     cr_assert_eq(command_arguments(&as_shown, shown, &shown_count), ERR_OK);
     /* The handlers of these commands read an option in place of their last argument. */
-    size_t hidden = v->run == cli_delegate || v->run == cli_policy_list ? 1 : 0;
+    size_t hidden =
+        command_is(v, "po delegate") || command_is(v, "co delegate") || command_is(v, "policy list")
+            ? 1
+            : 0;
 #define MOVED(name, option, position)                                                              \
     hidden += strcmp(name, command) == 0 && option_is_own(v, option) ? 1 : 0;
 #include "client/cli/aliases.def"

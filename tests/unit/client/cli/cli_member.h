@@ -145,7 +145,7 @@ static void read_back(FILE *f, char *to, size_t size)
     (void)fclose(f);
 }
 
-static int run(const char *line)
+static inline int run(const char *line)
 {
     char copy[512], *argv[32] = { NULL }, *rest = copy;
     int argc = 0;

@@ -76,7 +76,7 @@ Test(options, an_inapplicable_option_fails_a_write_command_and_warns_on_a_read_c
 {
     size_t n = 0;
     for (const struct cli_command *v; (v = next(&n)) != NULL;) {
-        for (size_t i = 0; option_at(i) != NULL && v->run != cli_seal; i++) {
+        for (size_t i = 0; option_at(i) != NULL && !command_is(v, "seal"); i++) {
             const struct option_row *o = option_at(i);
             char more[80];
             /* cli_renamed.c tests --keyring where it can stand for the argument. */

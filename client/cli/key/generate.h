@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Generates a plain key, for `key create --label` and for commands that need a first key. */
+#ifndef RINGKEEP_CLIENT_CLI_KEY_GENERATE_H
+#define RINGKEEP_CLIENT_CLI_KEY_GENERATE_H
+
+#include "client/cli/cli.h"
+#include "client/ringkeep.h"
+
+struct key_generation {
+    ringkeep_object_cb each; /* receives the key's objects, unless it is NULL */
+    void *arg;
+    bool reused;       /* result: --if-absent found the key */
+    bool shares_label; /* result: another key has the new key's label */
+};
+/* Logs in to the keyring of the first argument, and generates the key that the options describe.
+ * Reports errors, and prints nothing else. */
+enum err key_generate(struct cli *s, struct key_generation *g) MUST_USE;
+
+#endif
