@@ -185,7 +185,7 @@ unsigned status_problems(void *arg, const Ringkeep__AdminReply *reply, status_pr
                             own[i].stops_service);
         }
     }
-    if (strcmp(status_text(reply, "scrub"), "DAMAGED") == 0) {
+    if (state_scrub_of(status_text(reply, "scrub")) == STATE_SCRUB_DAMAGED) {
         count += report(arg, found, "scrubbing found damage in this member's store", "", true);
     }
     for (size_t i = 0; i < reply->n_rows; i++) {

@@ -14,6 +14,7 @@
 #include "base/parse.h"
 #include "base/syserr.h"
 #include "proto/audit/audit.h"
+#include "proto/state.h"
 #include "sks/blob.h"
 
 #include <command.pb-c.h>
@@ -196,7 +197,7 @@ static void begin_row(struct admin_request *r,
                       const uint8_t identity[32])
 {
     admin_row_begin(r);
-    admin_text(r, "member", m == NULL ? "(removed)" : m->name);
+    admin_text(r, "member", m == NULL ? state_log_text(STATE_LOG_OF_REMOVED) : m->name);
     admin_hex(r, "core", bytes_of(core, ID_SIZE));
     admin_hex(r, "identity", bytes_of(identity, 32));
 }
@@ -227,13 +228,13 @@ static void put_member(struct admin_request *r,
     struct audit_seal s;
     begin_row(r, m, core->member_id, core->id_pub);
     if (m->has_audit_seal && audit_seal_read(wire_bytes(m->audit_seal), &s) == ERR_OK) {
-        put_head(r, &s, "goes on");
+        put_head(r, &s, state_log_text(STATE_LOG_OPEN));
     }
     put_freshness(r, core->member_id);
     admin_row_end(r);
     if (m->has_audit_ended && audit_seal_read(wire_bytes(m->audit_ended), &s) == ERR_OK) {
         begin_row(r, m, core->member_id, core->id_pub);
-        put_head(r, &s, "ended");
+        put_head(r, &s, state_log_text(STATE_LOG_ENDED));
         admin_row_end(r);
     }
 }
@@ -251,7 +252,7 @@ static void put_kept(struct admin_request *r,
     memcpy(s.time, k->time, sizeof k->time);
     memcpy(name, k->member, sizeof k->member);
     begin_row(r, removed ? NULL : m, k->core, k->identity);
-    put_head(r, &s, "ended");
+    put_head(r, &s, state_log_text(STATE_LOG_ENDED));
     if (removed) {
         admin_text(r, "former_name", name);
     }

@@ -150,7 +150,9 @@ static void put_scrub(struct admin_request *r)
     const bool damaged = last.differs || last.damaged > 0 || last.error != ERR_OK;
     admin_number(r, "scrubbed", last.passes);
     admin_number(r, "scrubbed_rows", last.rows);
-    admin_text(r, "scrub", damaged ? "DAMAGED" : last.passes > 0 ? "sound" : "not yet through");
+    const enum state_scrub undamaged =
+        last.passes > 0 ? STATE_SCRUB_CONSISTENT : STATE_SCRUB_UNFINISHED;
+    admin_text(r, "scrub", state_scrub_text(damaged ? STATE_SCRUB_DAMAGED : undamaged));
     for (unsigned i = 0; i < last.damaged && i < LIMIT_SCRUB_ROWS; i++) {
         scrub_row_text(&last.row[i], text, sizeof text);
         admin_text(r, "damaged_row", text);

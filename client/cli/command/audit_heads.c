@@ -9,6 +9,7 @@
 
 #include "admin.pb-c.h"
 #include "client/cli/internal.h"
+#include "proto/state.h"
 
 #define HEADS_FILE 1048576u
 
@@ -36,8 +37,8 @@ static bool take_text(struct audit_known_head *h, const char *name, const char *
         (void)snprintf(h->sealed, sizeof h->sealed, "%s", text);
         output_clean(h->sealed);
     }
-    h->removed = h->removed || (is_member && strcmp(text, "(removed)") == 0);
-    h->ended = h->ended || (strcmp(name, "state") == 0 && strcmp(text, "ended") == 0);
+    h->removed = h->removed || (is_member && state_log_of(text) == STATE_LOG_OF_REMOVED);
+    h->ended = h->ended || (strcmp(name, "state") == 0 && state_log_of(text) == STATE_LOG_ENDED);
     h->refreshed = h->refreshed || (strcmp(name, "refreshed") == 0 && strcmp(text, "yes") == 0);
     return true;
 }
