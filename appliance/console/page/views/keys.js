@@ -12,7 +12,10 @@ import { keyringHeading } from "./keyring.js";
 /** Labels of the objects that accompany a named key. */
 const AUXILIARY = /^ringkeep\/|@\d+\/hmac$/;
 
-/** The menu of key types. @param {boolean} signingOnly @returns {Values} */
+/**
+ * The menu of key types.
+ * @param {boolean} signingOnly @returns {Values}
+ */
 export function typeChoices(signingOnly) {
   /** @type {Json[]} */
   const types = session.key_types;
