@@ -1,36 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decides what a restore writes into a live keyring, before anything is written. It compares the
- * backup's keys with the live ones, and selects complete keys or versions. No I/O; one thread at a
- * time. */
+/* Plans a restore into a live keyring, before anything is written. It resolves the names of --key,
+ * and leaves every decision to proto/stored/plan.h. No I/O; one thread at a time. */
 #ifndef RINGKEEP_APPLIANCE_BACKUP_PLAN_H
 #define RINGKEEP_APPLIANCE_BACKUP_PLAN_H
 
 #include "appliance/backup/report.h"
-#include "proto/backup/conflict.h"
-#include "proto/stored/inventory.h"
+#include "proto/stored/plan.h"
 
-/* A named key's settings record, which is written after the key's versions. */
-struct plan_settings {
-    struct plan_settings *next;
-    struct bytes blob;     /* borrowed: the record that the core reseals */
-    struct buf value;      /* the new settings; if empty, nothing is written */
-    uint64_t replaces;     /* the live record's handle, or 0 */
-    bool is_copy, renames; /* for a conflict copy; renames: `blob` still has the original name */
-    struct restore_conflict conflict;
-    char copy_name[STORED_NAME_MAX + 1];
-    enum err refusal; /* why the copy cannot be stored */
-};
-
-/* The plan's data for the inventory item at the same index. */
+/* The restore's data for the inventory item at the same index. The item's revision is its live
+ * handle, or 0 if the live keyring lacks this exact blob. */
 struct plan_object {
-    uint8_t tag[ID_SIZE]; /* keyed hash of the value, from RESTORE_INSPECT */
-    bool damaged;         /* the core cannot open it */
-    uint64_t handle;      /* live handle, or 0 if the live keyring lacks this exact blob */
-    struct buf blob;      /* kept only for a key's record */
-    uint64_t names;       /* a bit for each --key name that selects this object */
-    bool write;
-    uint64_t replaces;
-    struct plan_settings *copy; /* the conflict copy that it belongs to, or NULL */
+    struct buf blob;              /* kept only for a record that can be merged */
+    uint64_t names;               /* a bit for each --key name that selects this object */
+    const struct copy_step *step; /* its STORE or RENAME, or NULL */
 };
 struct plan_side {
     struct inventory inventory;
@@ -40,15 +22,10 @@ struct plan_side {
 struct restore_plan {
     char *names; /* owned --key names, one per line; NULL selects every destroyed object */
     struct plan_side backup;
-    struct plan_side live; /* only the objects whose blobs the backup lacks */
-    struct buf new_labels; /* sorted pointers to the labels of keys that the backup lacks */
-    struct plan_settings *settings;
+    struct plan_side live; /* the caller adds only the objects whose blobs the backup lacks */
+    struct copy_plan copy;
     uint64_t effective;   /* a bit for each name that selects something to restore */
     uint64_t credentials; /* number of revoked credentials left out */
-    bool has_copies;
-    struct restore_report problems, notes; /* a problem fails the command */
-    bool (*was_destroyed)(const void *arg, const uint8_t id[ID_SIZE]);
-    const void *arg;
 };
 void restore_plan_drop(struct restore_plan *p);
 
@@ -61,8 +38,12 @@ struct plan_inspected {
 enum err restore_plan_add(const struct restore_plan *p,
                           struct plan_side *side,
                           const struct plan_inspected *o) MUST_USE;
-/* Decides what to write. Call after inventory_group on the backup's inventory. */
+/* Makes p->copy. Call after inventory_group on the backup's inventory. */
 enum err restore_plan_make(struct restore_plan *p) MUST_USE;
+/* Words the plan's reports, once it is carried out. A problem fails the command. */
+void restore_plan_report(const struct restore_plan *p,
+                         struct restore_report *problems,
+                         struct restore_report *notes);
 static inline struct plan_object *plan_object_of(const struct plan_side *side,
                                                  const struct inventory_item *item)
 {

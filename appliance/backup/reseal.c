@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Restores keys into a live keyring under the KRCO's login. The core first describes the objects of
- * the backup and of the keyring, from which plan.c selects. Each object is then written in its own
- * command, and the keys' records follow, so repeating an interrupted restore completes it. Loop
- * thread. */
+ * the backup and of the keyring, from which the plan is made. Each object is then written in its
+ * own command, and the merged records follow, so repeating an interrupted restore completes it.
+ * Loop thread. */
 #include "appliance/backup/restore.h"
 
 #include <stdio.h>
@@ -137,16 +137,15 @@ static enum err find_changed(struct restore *x)
         }
         TRY(e);
         const struct inventory_item *item = inventory_find(&p->backup.inventory, x->reseal.id);
-        if (item == NULL || plan_object_of(&p->backup, item)->handle != row->handle) {
+        if (item == NULL || item->revision != row->handle) {
             x->reseal.handle = row->handle;
             return take_blob(x, wire_bytes(row->blob));
         }
     }
-    p->was_destroyed = was_destroyed;
-    p->arg = x;
+    p->copy.was_destroyed = was_destroyed;
+    p->copy.arg = x;
     TRY(restore_plan_make(p));
-    x->reseal.pass = p->has_copies ? PASS_TRY_COPIES : PASS_OBJECTS;
-    x->reseal.settings = p->settings;
+    x->reseal.pass = p->copy.aliases != NULL ? PASS_TRY_COPIES : PASS_OBJECTS;
     return ERR_OK;
 }
 
@@ -259,87 +258,98 @@ static void on_tried(void *arg, enum err e, const struct core_reply *reply)
     const struct plan_side *backup = &x->plan.backup;
     (void)reply;
     if (e == ERR_KEY_GUARDED || e == ERR_KEY_BOUND || e == ERR_PROHIBITED) {
-        plan_object_of(backup, inventory_find(&backup->inventory, x->reseal.id))->copy->refusal = e;
+        const struct inventory_item *item = inventory_find(&backup->inventory, x->reseal.id);
+        plan_object_of(backup, item)->step->alias->refusal = e;
         e = ERR_OK;
     }
     advance(x, e);
 }
 
-static enum err reseal_row(struct restore *x,
-                           const Ringkeep__RestoredRow *row,
-                           const struct inventory_item *item)
+static struct bytes name_conflict(struct restore *x, const struct copy_alias *a)
 {
-    const struct plan_object *o = plan_object_of(&x->plan.backup, item);
-    struct core_request q = { .command = CORE_RESTORE_OBJECT };
-    TRY(restore_load_row(x, row));
-    x->reseal.handle = o->replaces;
-    if (o->copy != NULL) {
-        q.command = CORE_RESTORE_CONFLICT;
-        q.number = (uint64_t)item->version * KEY_PARTS + item->part;
-        q.section[CORE_IN(RESTORE_CONFLICT, conflict)] =
-            bytes_of(&o->copy->conflict, sizeof o->copy->conflict);
+    struct restore_conflict *c = &x->reseal.conflict;
+    *c = (struct restore_conflict){ .has_fingerprint = a->different != NULL };
+    memcpy(c->instance, a->instance, ID_SIZE);
+    memcpy(c->name, a->head->name, strnlen(a->head->name, STORED_NAME_MAX));
+    if (a->different != NULL) {
+        memcpy(c->fingerprint, a->different->fingerprint, STORED_FINGERPRINT);
     }
+    return bytes_of(c, sizeof *c);
+}
+
+/* Has the core reseal the current blob. Without an alias it keeps its id. */
+static enum err reseal_step(struct restore *x, const struct copy_step *s)
+{
+    struct core_request q = { .command = CORE_RESTORE_OBJECT };
+    const struct inventory_item *part = s->subject != NULL ? s->subject : s->item;
+    if (s->alias != NULL) {
+        q.command = CORE_RESTORE_CONFLICT;
+        q.number = (uint64_t)part->version * KEY_PARTS + part->part;
+        q.section[CORE_IN(RESTORE_CONFLICT, conflict)] = name_conflict(x, s->alias);
+    }
+    x->reseal.handle = s->own != NULL ? s->own->revision : 0;
     return restore_ask(x, q, x->reseal.pass == PASS_TRY_COPIES ? on_tried : on_resealed);
 }
 
-static enum err reseal_settings(struct restore *x, const struct plan_settings *s)
+/* The core takes new settings only for a record of the same key: the live one, or the backup's. */
+static enum err reseal_settings(struct restore *x, const struct copy_step *s)
 {
     struct core_request q = { .command = CORE_RESTORE_SETTINGS };
-    q.section[CORE_IN(RESTORE_SETTINGS, conflict)] =
-        bytes_of(&s->conflict, s->renames ? sizeof s->conflict : 0);
+    const struct restore_plan *p = &x->plan;
     q.section[CORE_IN(RESTORE_SETTINGS, value)] = buf_bytes(&s->value);
-    x->reseal.handle = s->replaces;
-    x->reseal.failed = 0;
-    TRY(take_blob(x, s->blob));
+    x->reseal.handle = 0;
+    if (s->own != NULL) {
+        x->reseal.handle = s->own->revision;
+        TRY(take_blob(x, buf_bytes(&plan_object_of(&p->live, s->own)->blob)));
+        return restore_ask(x, q, on_resealed);
+    }
+    if (s->alias != NULL) {
+        q.section[CORE_IN(RESTORE_SETTINGS, conflict)] = name_conflict(x, s->alias);
+    }
+    TRY(take_blob(x, buf_bytes(&plan_object_of(&p->backup, s->item)->blob)));
     return restore_ask(x, q, on_resealed);
+}
+
+static enum err reseal_record(struct restore *x, const struct copy_step *s)
+{
+    const struct plan_side *side = s->from_target ? &x->plan.live : &x->plan.backup;
+    x->reseal.failed = 0;
+    if ((s->own != NULL ? s->own : s->item)->kind == STORED_KEY_STATE) {
+        return reseal_settings(x, s);
+    }
+    TRY(take_blob(x, buf_bytes(&plan_object_of(side, s->item)->blob)));
+    return reseal_step(x, s);
 }
 
 /* -- the result -------------------------------------------------------------------------------- */
 
-static void report_copies(struct restore_plan *p)
-{
-    for (const struct plan_settings *s = p->settings; s != NULL; s = s->next) {
-        if (s->is_copy && s->refusal == ERR_OK) {
-            restore_report_add(&p->problems,
-                               "conflict: key '%s' differs from the backup's and is unchanged, and "
-                               "the backup's versions are now key '%s'",
-                               s->conflict.name, s->copy_name);
-        } else if (s->is_copy) {
-            restore_report_add(&p->problems,
-                               "conflict: left out key '%s', which differs from the live key and "
-                               "cannot be renamed (%s): remove any approval rule, and restore a "
-                               "copy of the keyring with --label and --with-destroyed",
-                               s->conflict.name, err_text(s->refusal));
-        }
-    }
-}
-
 static void on_visible(void *arg, enum err e, uint64_t index)
 {
     struct restore *x = arg;
-    struct restore_plan *p = &x->plan;
+    const struct restore_plan *p = &x->plan;
+    struct restore_report problems = { .size = 0 }, notes = { .size = 0 };
     char text[BACKUP_TEXT];
     (void)e; /* the writes are committed, even if not yet visible here */
     (void)index;
-    report_copies(p);
+    restore_plan_report(p, &problems, &notes);
     if (p->credentials > 0) {
-        restore_report_add(&p->notes, RESTORE_REVOKED_TEXT, (unsigned long long)p->credentials);
+        restore_report_add(&notes, RESTORE_REVOKED_TEXT, (unsigned long long)p->credentials);
     }
     (void)snprintf(text, sizeof text, "destroyed objects restored into keyring %s: %llu%s%s",
-                   x->label, (unsigned long long)x->reseal.restored, p->problems.text,
-                   p->notes.text);
-    restore_end(x, p->problems.text[0] != '\0' ? ERR_CONFLICT : ERR_OK, text);
+                   x->label, (unsigned long long)x->reseal.restored, problems.text, notes.text);
+    restore_end(x, problems.text[0] != '\0' ? ERR_CONFLICT : ERR_OK, text);
 }
 
 /* -- the passes -------------------------------------------------------------------------------- */
 
-static enum err next_settings(struct restore *x)
+static enum err next_record(struct restore *x)
 {
-    while (x->reseal.settings != NULL) {
-        const struct plan_settings *s = x->reseal.settings;
-        x->reseal.settings = s->next;
-        if (s->value.size > 0 && s->refusal == ERR_OK) {
-            return reseal_settings(x, s);
+    const struct buf *steps = &x->plan.copy.steps;
+    while (x->reseal.step < steps->size / sizeof(struct copy_step)) {
+        const struct copy_step *s =
+            (const struct copy_step *)(void *)steps->data + x->reseal.step++;
+        if (s->action == COPY_MERGE && !copy_step_is_refused(s)) {
+            return reseal_record(x, s);
         }
     }
     if (cluster_wait_visible(x->b->a->cluster, x->last_index, LIMIT_CALL_MS, on_visible, x) !=
@@ -361,11 +371,13 @@ static enum err next_row(struct restore *x)
         if (item == NULL) {
             return ERR_DATA_INVALID;
         }
-        const struct plan_object *o = plan_object_of(&x->plan.backup, item);
-        if (o->write &&
-            (o->copy != NULL ? o->copy->refusal == ERR_OK : x->reseal.pass == PASS_OBJECTS)) {
-            return reseal_row(x, row, item);
+        const struct copy_step *s = plan_object_of(&x->plan.backup, item)->step;
+        if (s == NULL || copy_step_is_refused(s) ||
+            (s->alias == NULL && x->reseal.pass != PASS_OBJECTS)) {
+            continue;
         }
+        TRY(restore_load_row(x, row));
+        return reseal_step(x, s);
     }
     restore_batch_ready(x);
     return ERR_OK;
@@ -376,7 +388,7 @@ static void advance(struct restore *x, enum err e)
     if (e == ERR_OK && x->reseal.pass == PASS_READ_LIVE) {
         e = backup_job_post(x->b, run_find_changed, on_changed, x);
     } else if (e == ERR_OK) {
-        e = x->reseal.pass == PASS_SETTINGS ? next_settings(x) : next_row(x);
+        e = x->reseal.pass == PASS_RECORDS ? next_record(x) : next_row(x);
     }
     if (e != ERR_OK) {
         restore_object_failed(x, e);

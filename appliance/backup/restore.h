@@ -8,6 +8,7 @@
 #include "appliance/backup/plan.h"
 #include "keyring/store/export.h"
 #include "keyring/store/rows.h"
+#include "proto/backup/conflict.h"
 
 struct Ringkeep__ClusterRow;
 struct Ringkeep__KeyringRow;
@@ -44,26 +45,21 @@ struct restore_consent {
 };
 
 /* The steps of RESTORE_KEYS, in order. Only the last two write. */
-enum restore_pass {
-    PASS_READ_BACKUP,
-    PASS_READ_LIVE,
-    PASS_TRY_COPIES,
-    PASS_OBJECTS,
-    PASS_SETTINGS
-};
+enum restore_pass { PASS_READ_BACKUP, PASS_READ_LIVE, PASS_TRY_COPIES, PASS_OBJECTS, PASS_RECORDS };
 
 /* The state of passing objects through the core for resealing (reseal.c, copy.c). */
 struct restore_reseal {
     enum restore_pass pass;
-    size_t at;                      /* index of the current row in the batch */
-    struct rows_key cursor;         /* position of restore_next_live */
-    struct plan_settings *settings; /* the next key record to write */
+    size_t at;              /* index of the current row in the batch */
+    struct rows_key cursor; /* position of restore_next_live */
+    size_t step;            /* index of the plan's next step that may write a record */
     /* The current object. */
     uint8_t id[ID_SIZE];
     struct buf blob;
     uint64_t handle; /* handle of the live object that is read or replaced, or 0 */
     uint32_t failed;
     uint64_t restored;
+    struct restore_conflict conflict;
 };
 
 /* Why a restored keyring or copy lacks an object of the file. */

@@ -3,7 +3,7 @@
  * and the others receive the result. A revision is a handle and the number of its member. */
 #include "client/ha/group.h"
 #include "client/ringkeep_blobs.h"
-#include "proto/stored/key_state.h"
+#include "proto/stored/plan.h"
 
 #define MEMBER_SHIFT 48u
 #define COPY_ATTEMPTS 16u
@@ -176,15 +176,6 @@ static enum err check_key(const struct access *a)
 
 /* -- writing -- */
 
-/* Whether replacing `own` would lose a key or a version that was just made through a real slot. */
-static bool loses_key(struct bytes own, struct bytes incoming)
-{
-    struct key_state a, b;
-    return key_state_decode(own, &a) == ERR_OK && key_state_decode(incoming, &b) == ERR_OK &&
-           key_state_is_usable(&a) &&
-           (memcmp(a.instance, b.instance, ID_SIZE) != 0 || a.latest > b.latest);
-}
-
 /* Copies the primary's record to m. Reading m first makes concurrent writers converge. */
 static enum err copy_once(const struct access *a, const struct ha_member *m)
 {
@@ -196,8 +187,12 @@ static enum err copy_once(const struct access *a, const struct ha_member *m)
     if (source.revision == 0) {
         return ERR_OK;
     }
-    if (a->kind == STORED_KEY_STATE && loses_key(buf_bytes(&own), buf_bytes(&value))) {
-        return refuse_conflict(a);
+    if (copy_overwrite_loses(a->kind, buf_bytes(&value), buf_bytes(&own))) {
+        /* It was changed through a real slot. A later KMIP stage spreads by synchronization. */
+        if (a->kind == STORED_KEY_STATE) {
+            return refuse_conflict(a);
+        }
+        return ERR_OK;
     }
     return (enum err)ringkeep_record_put(m->client, m->id, &target, value.data, value.size);
 }

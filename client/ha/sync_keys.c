@@ -68,6 +68,7 @@ struct key_copy {
     struct ha_sync *sync;
     struct ha_member *target;
     const char *name;
+    bool joined; /* two members have equal keys with different object ids */
     enum err error;
 };
 
@@ -111,6 +112,7 @@ static enum err copy_key(struct key_copy *x, const struct ha_member *source)
         }
     }
     TRY(named_copy(&copy, &v));
+    x->joined = x->joined || copy.joined;
     x->sync->report->copied += copy.added;
     x->sync->report->changed += copy.changed;
     return ERR_OK;
@@ -127,12 +129,24 @@ static enum err spread_key(struct key_copy *x, const struct ha_member *source)
     return x->error;
 }
 
+static enum err exchange_key(struct key_copy *x)
+{
+    HA_EACH_OF (x->sync->group, x->sync->present, source) {
+        TRY(spread_key(x, source));
+    }
+    return ERR_OK;
+}
+
+/* Among equal keys, the first exchange gives one of them every version, and the second gives its
+ * object ids to the others. */
 static bool on_name(void *arg, const struct ringkeep_record *record)
 {
     struct key_copy *x = arg;
     x->name = record->name;
-    HA_EACH_OF (x->sync->group, x->sync->present, source) {
-        x->error = x->error == ERR_OK ? spread_key(x, source) : x->error;
+    x->joined = false;
+    x->error = exchange_key(x);
+    if (x->error == ERR_OK && x->joined) {
+        x->error = exchange_key(x);
     }
     return x->error == ERR_OK;
 }

@@ -3,8 +3,7 @@
 #include <sys/param.h>
 
 #include "client/ha/group.h"
-#include "proto/stored/kmip_state.h"
-#include "proto/stored/merge.h"
+#include "proto/stored/plan.h"
 
 /* Removes and returns the last member of *set. Writes go from first to last, so reading backward
  * keeps a write in progress from making the first member look outdated. */
@@ -127,17 +126,19 @@ static unsigned holders_of(struct ha_group *g, const struct ha_copies *x, struct
     return equal;
 }
 
-/* Marks outdated copies of a record. KMIP states are ordered; otherwise the markers decide. */
+/* Marks outdated copies of a record. If its kind has no order, the markers decide. */
 static void judge_record(struct ha_group *g, const struct ha_copies *x, struct ha_difference *r)
 {
     const unsigned unmarked = x->holders & ~ha_marked(g);
     struct bytes best = buf_bytes(&x->of[x->preferred]);
-    HA_EACH_OF (g, r->kind == STORED_KMIP_STATE ? x->holders : 0, m) {
-        best = kmip_state_compare(copy_of(x, m->bit), best) > 0 ? copy_of(x, m->bit) : best;
+    bool related = true;
+    HA_EACH_OF (g, x->holders, m) {
+        const enum copy_order order = copy_order_of(r->kind, copy_of(x, m->bit), best);
+        best = order == COPY_NEWER ? copy_of(x, m->bit) : best;
+        related = related && order != COPY_UNRELATED;
     }
     const unsigned others = x->holders & ~holders_of(g, x, best);
-    const bool ordered =
-        r->kind == STORED_KMIP_STATE || (unmarked != 0 && (others & unmarked) == 0);
+    const bool ordered = related || (unmarked != 0 && (others & unmarked) == 0);
     set_outdated(r, others, ordered ? HA_DIFFERS : HA_CONFLICT);
 }
 
@@ -157,35 +158,30 @@ static enum err is_deleted_key(struct ha_group *g,
     return ERR_OK;
 }
 
-static enum err judge_settings(struct ha_group *g,
-                               const struct key_state *k,
-                               unsigned usable,
-                               struct ha_difference *r)
+static void judge_settings(struct ha_group *g,
+                           const struct ha_copies *x,
+                           const struct key_state *k,
+                           unsigned usable,
+                           struct ha_difference *r)
 {
     unsigned newest = (unsigned)__builtin_ctz(usable);
     HA_EACH_OF (g, usable, m) {
-        const struct key_state *own = &k[ha_index(m)];
-        const bool same = memcmp(own->instance, k[newest].instance, ID_SIZE) == 0;
-        set_outdated(r, same ? 0 : m->bit, HA_CONFLICT);
-        newest = same && own->latest > k[newest].latest ? ha_index(m) : newest;
-        BUF_SCOPED before = { 0 };
-        TRY(key_state_merge(own, own, STORED_SYNCHRONIZE, &before));
+        const struct bytes own = copy_of(x, m->bit);
+        if (copy_order_of(r->kind, copy_of(x, usable), own) == COPY_UNRELATED) {
+            set_outdated(r, m->bit, HA_CONFLICT);
+        } else if (k[ha_index(m)].latest > k[newest].latest) {
+            newest = ha_index(m);
+        }
         HA_EACH_OF (g, usable & ~m->bit, other) {
-            BUF_SCOPED after = { 0 };
-            const enum err e =
-                key_state_merge(own, &k[ha_index(other)], STORED_SYNCHRONIZE, &after);
-            set_outdated(r,
-                         e != ERR_CONFLICT && !bytes_equal(buf_bytes(&before), buf_bytes(&after))
-                             ? m->bit
-                             : 0,
-                         HA_DIFFERS);
+            if (copy_order_of(r->kind, copy_of(x, other->bit), own) == COPY_NEWER) {
+                set_outdated(r, m->bit, HA_DIFFERS);
+            }
         }
     }
-    if ((usable & ~(unsigned)r->avoid) ==
-        0) { /* all are outdated, so use the member with the newest version */
+    /* If all are outdated, the group uses the member with the newest version. */
+    if ((usable & ~(unsigned)r->avoid) == 0) {
         r->avoid &= (uint16_t) ~(1u << newest);
     }
-    return ERR_OK;
 }
 
 /* Compares the records of a named key. With HA_DESTROYED, `avoid` marks those of a deleted key. */
@@ -212,7 +208,10 @@ static enum err judge_key(struct ha_group *g,
     if ((r->flags & HA_CONFLICT) != 0) {
         r->flags = HA_CONFLICT; /* an unreadable record must not be deleted */
     }
-    return usable == 0 || r->flags != 0 ? ERR_OK : judge_settings(g, k, usable, r);
+    if (usable != 0 && r->flags == 0) {
+        judge_settings(g, x, k, usable, r);
+    }
+    return ERR_OK;
 }
 
 enum err ha_verdict(struct ha_group *g, unsigned present, struct ha_difference *r)

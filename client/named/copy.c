@@ -1,63 +1,49 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Applies the table of stored kinds to each incoming item. */
+/* Carries out the plan of a copy (proto/stored/plan.h). Objects are stored before the records that
+ * refer to them, so an interrupted run leaves every key usable. */
 #include "client/named/copy.h"
 
+#include <stdlib.h>
 #include <sys/param.h>
 
 #include "base/limits.h"
-#include "client/ringkeep_blobs.h"
-#include "client/named/plan.h"
-#include "proto/stored/kmip_state.h"
+#include "base/random.h"
+#include "client/named/target.h"
+#include "client/transfer.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
 
-#define MERGE_ATTEMPTS 8u
+#define ATTEMPTS 8u /* plans of one copy, while other writers change the target's records */
 
-static enum stored_action action_of(const struct named_copy *x, const struct inventory_item *item)
+static void mark_selection(const struct named_copy *x, struct inventory *v)
 {
-    return stored_row(item->kind)->action[x->operation];
+    for (struct inventory_item *item = v->item; item < v->item + v->count; item++) {
+        const bool excluded =
+            x->excludes != NULL && !stored_is_record(item->kind) && x->excludes(x->arg, item->id);
+        item->marks = !named_is_selected(item) || excluded ? INVENTORY_UNSELECTED : 0u;
+        item->marks |= (item->tag & NAMED_GUARDED) != 0 ? INVENTORY_GUARDED : 0u;
+    }
 }
 
-/* -- items that cannot be copied -- */
-
-static void report_guarded(struct named_copy *x, const struct inventory_item *item)
+static void report(struct named_copy *x, const struct copy_plan *p)
 {
-    char hex[2 * ID_SIZE + 1];
-    plan_report(x, true, "left out key '%.255s' (%s): it is %s, so only a cluster backup holds it",
-                item->name, hex_from(bytes_of(item->id, ID_SIZE), hex),
-                item->kind == STORED_BOUND_KEY ? "bound to a module"
-                                               : "guarded by an approval rule");
+    COPY_EACH_STEP (p, s) {
+        if (s->action == COPY_REPORT) {
+            named_report_step(x, s);
+        }
+    }
 }
 
-static void filter(struct named_copy *x, struct inventory *v, uint64_t mark)
+enum err named_copy_filter(struct named_copy *x, struct inventory *v)
 {
-    size_t omitted[STORED_KINDS] = { 0 };
+    COPY_PLAN_SCOPED p = { .operation = x->operation, .source = v };
+    mark_selection(x, v);
+    TRY(copy_plan_filter(&p));
+    report(x, &p);
     for (size_t i = 0; i < v->count; i++) {
-        struct inventory_item *item = &v->item[i];
-        const enum stored_action action = action_of(x, item);
-        item->tag &= ~(uint64_t)PLAN_MARKS;
-        if (!named_is_selected(item) || action == STORED_DO_SKIP ||
-            (x->excludes != NULL && !stored_is_record(item->kind) &&
-             x->excludes(x->arg, item->id))) {
-            item->tag |= mark;
-        } else if ((item->tag & NAMED_GUARDED) != 0) {
-            report_guarded(x, item);
-            item->tag |= mark;
-        } else if (action == STORED_DO_REPORT) {
-            omitted[item->kind]++;
-            item->tag |= mark;
-        }
+        v->item[i].tag |= copy_includes(&v->item[i]) ? 0u : NAMED_IGNORED;
     }
-    for (unsigned kind = 0; kind < STORED_KINDS; kind++) {
-        if (omitted[kind] > 0) {
-            plan_report(x, stored_row(kind)->owner != STORED_OWNER_GATEWAY,
-                        "left out %zu %s%s; create new ones in the target", omitted[kind],
-                        stored_row(kind)->noun, omitted[kind] == 1 ? "" : "s");
-        }
-    }
-}
-
-void named_copy_filter(struct named_copy *x, struct inventory *v)
-{
-    filter(x, v, NAMED_IGNORED);
+    return ERR_OK;
 }
 
 enum err named_send_unguarded(struct named_copy *x,
@@ -74,14 +60,15 @@ enum err named_send_unguarded(struct named_copy *x,
             keys[i].object_id = ids.data + i * ID_SIZE;
         }
         const enum err e = send(arg, keys, batch, &sent);
-        TRY(e == ERR_KEY_GUARDED ? ERR_OK : e);
+        REQUIRE(e == ERR_OK || e == ERR_KEY_GUARDED, e);
         if (e == ERR_OK) {
             batch = MIN(2 * batch, LIMIT_CONTAINER_OBJECTS);
         } else if (batch > 1) {
             batch /= 2;
         } else {
             struct inventory_item *item = inventory_find(v, ids.data);
-            report_guarded(x, item);
+            named_report_step(
+                x, &(struct copy_step){ .report = COPY_GUARDED, .item = item, .problem = true });
             item->tag |= NAMED_GUARDED | NAMED_IGNORED;
             sent = 1;
         }
@@ -90,138 +77,73 @@ enum err named_send_unguarded(struct named_copy *x,
     return ERR_OK;
 }
 
-/* -- single items -- */
+/* -- objects -- */
 
-/* Reports a label that another key in the target has. Both keys are kept, under their own ids. */
-static enum err check_label(const struct plan *p, const struct inventory_item *item)
+/* Steps that go into the target together. */
+struct batch {
+    struct buf steps; /* of struct copy_step, which do not own their values */
+    struct buf items, renames;
+};
+static void batch_drop(struct batch *b)
 {
-    char hex[2 * ID_SIZE + 1];
-    bool taken = false;
-    TRY(item->kind == STORED_KEY && item->version == 0
-            ? plan_label_taken(p, item->name, item->id, &taken)
-            : ERR_OK);
-    if (taken) {
-        plan_report(p->x, true,
-                    "conflict: the target has another key with the label '%s'; select the incoming "
-                    "key by its "
-                    "object id %s, or relabel one of them",
-                    item->name, hex_from(bytes_of(item->id, ID_SIZE), hex));
-    }
-    return ERR_OK;
+    buf_drop(&b->steps);
+    buf_drop(&b->items);
+    buf_drop(&b->renames);
+}
+#define BATCH_SCOPED __attribute__((cleanup(batch_drop))) struct batch
+
+static enum err batch_add(struct batch *b, const struct copy_step *s)
+{
+    return buf_append(&b->steps, bytes_of(s, sizeof *s), sizeof *s * LIMIT_OBJECTS_PER_KEYRING);
 }
 
-/* Whether this is a KMIP record whose object is not being copied. */
-static bool is_orphan(const struct plan *p, const struct inventory_item *item)
+static int by_item(const void *a, const void *b)
 {
-    uint8_t id[ID_SIZE];
-    if (!inventory_subject(item, id)) {
-        return false;
-    }
-    const struct inventory_item *subject = inventory_find(p->v, id);
-    return subject == NULL || !plan_includes(subject);
+    const struct copy_step *x = a, *y = b;
+    return (x->item > y->item) - (x->item < y->item);
 }
 
-static enum err plan_item(const struct plan *p, struct inventory_item *item)
+static enum err clone_items(struct named_copy *x,
+                            struct inventory_item *const *items,
+                            const struct key_rename *renames,
+                            size_t count)
 {
-    struct named_copy *x = p->x;
-    const char *noun = stored_row(item->kind)->noun;
-    const enum stored_action action = action_of(x, item);
-    enum plan_presence presence = PLAN_ABSENT;
-    char hex[2 * ID_SIZE + 1];
-    TRY(item->kind == STORED_KEY_STATE ? ERR_OK : plan_compare(p, item->id, item, &presence));
-    if (presence == PLAN_DIFFERENT) {
-        plan_report(x, true,
-                    "conflict: left out %s '%.255s', because a different object has its id %s in "
-                    "the target; "
-                    "copy it into another keyring",
-                    noun, item->name, hex_from(bytes_of(item->id, ID_SIZE), hex));
+    BUF_SCOPED keys = { 0 };
+    const struct ringkeep_keyring from = { x->from.client, x->from.keyring_id },
+                                  to = { x->to.client, x->to.keyring_id };
+    for (size_t i = 0; i < count; i++) {
+        const struct ringkeep_key key = { .object_id = items[i]->id };
+        TRY(buf_append(&keys, bytes_of(&key, sizeof key), count * sizeof key));
+    }
+    if (renames != NULL) {
+        return client_clone_renamed(&from, &to, (const void *)keys.data, renames, count);
+    }
+    return (enum err)ringkeep_clone(&from, &to, (const void *)keys.data, count, x->stored, x->arg);
+}
+
+static enum err batch_send(struct named_copy *x, struct batch *b)
+{
+    struct copy_step *steps = (void *)b->steps.data;
+    const size_t count = b->steps.size / sizeof *steps;
+    if (count == 0) {
         return ERR_OK;
     }
-    if (action == STORED_DO_SEED && presence == PLAN_ABSENT && !p->target_is_empty) {
-        plan_report(
-            x, false,
-            "left out %s '%s', which the target may have revoked; create it there if it is needed",
-            noun, item->name);
-        return ERR_OK;
-    }
-    x->objects++;
-    if (item->kind == STORED_KEY_STATE || (presence == PLAN_SAME && stored_is_record(item->kind))) {
-        item->tag |= action != STORED_DO_COPY ? PLAN_MERGE : 0u;
-    } else if (presence == PLAN_ABSENT) {
-        item->tag |= PLAN_SEND | PLAN_NEW;
-        x->added++;
-        return check_label(p, item);
-    } else if (x->operation != STORED_SYNCHRONIZE) {
-        item->tag |= PLAN_SEND; /* send anyway, so the cores check domain and policies */
-    }
-    return ERR_OK;
-}
-
-static bool is_kmip_name(const struct inventory_item *item)
-{
-    return item->kind == STORED_KMIP_NAME || item->kind == STORED_KMIP_PUBLIC_NAME;
-}
-
-/* Sets *out if the target's KMIP name record may be replaced, because its object was destroyed or
- * has given the name up. */
-static enum err is_free_name(const struct plan *p,
-                             const struct inventory_item *item,
-                             struct bytes own,
-                             bool *out)
-{
-    BUF_SCOPED state = { 0 };
-    enum plan_presence owner = PLAN_SAME;
-    char hex[2 * ID_SIZE + 1];
-    if (!is_kmip_name(item) || own.size != ID_SIZE) {
-        return ERR_OK;
-    }
-    struct ringkeep_record record = { stored_row(STORED_KMIP_STATE)->space, hex_from(own, hex), 0 };
-    TRY(plan_compare(p, own.data, item, &owner));
-    TRY(plan_read(p, &record, &state));
-    *out = owner == PLAN_ABSENT ||
-           (record.revision != 0 &&
-            !kmip_state_claims(kmip_state_attributes(buf_bytes(&state)), item->name));
-    return ERR_OK;
-}
-
-static enum err merge_record(const struct plan *p, struct inventory_item *item)
-{
-    BUF_SCOPED own = { 0 };
-    const struct stored_row *row = stored_row(item->kind);
-    struct ringkeep_record record = { item->space, item->name, 0 };
-    bool replaces = false;
-    TRY(plan_value(p, item));
-    TRY(plan_read(p, &record, &own));
-    if (record.revision == 0 || bytes_equal(buf_bytes(&own), buf_bytes(&item->value))) {
-        return ERR_OK;
-    }
-    TRY(is_free_name(p, item, buf_bytes(&own), &replaces));
-    if (item->kind == STORED_KMIP_STATE) {
-        const int order = kmip_state_compare(buf_bytes(&item->value), buf_bytes(&own));
-        replaces = order > 0 || (order == 0 && p->x->operation != STORED_ARCHIVE);
-        if (!replaces && p->x->operation == STORED_SYNCHRONIZE) {
-            return ERR_OK;
+    qsort(steps, count, sizeof *steps, by_item);
+    for (size_t i = 0; i < count; i++) {
+        struct key_rename rename;
+        TRY(buf_append(&b->items, bytes_of((const void *)&steps[i].item, sizeof(void *)),
+                       count * sizeof(void *)));
+        if (steps[i].action != COPY_RENAME) {
+            continue;
         }
+        copy_step_rename(&steps[i], &rename);
+        TRY(buf_append(&b->renames, bytes_of(&rename, sizeof rename), count * sizeof rename));
     }
-    if (replaces) {
-        return plan_write(p, &record, buf_bytes(&item->value));
+    if (x->carry != NULL) {
+        return x->carry(x, (const void *)b->items.data, (const void *)b->renames.data, count);
     }
-    const bool problem = row->owner != STORED_OWNER_GATEWAY && item->kind != STORED_KMIP_STATE;
-    plan_report(p->x, problem, "%sleft out %s '%s': the target keeps its own, which differs",
-                problem ? "conflict: " : "", row->noun, item->name);
-    return ERR_OK;
+    return clone_items(x, (const void *)b->items.data, (const void *)b->renames.data, count);
 }
-
-static enum err merge_item(const struct plan *p, struct inventory_item *item)
-{
-    enum err e = ERR_CONFLICT;
-    for (unsigned i = 0; i < MERGE_ATTEMPTS && e == ERR_CONFLICT; i++) {
-        e = item->kind == STORED_KEY_STATE ? plan_merge_key(p, item) : merge_record(p, item);
-    }
-    return e == ERR_NOTFOUND ? ERR_OK : e; /* the record was deleted meanwhile */
-}
-
-/* -- all items -- */
 
 static enum err clone_batch(void *arg,
                             const struct ringkeep_key *objects,
@@ -236,79 +158,139 @@ static enum err clone_batch(void *arg,
     return ERR_OK;
 }
 
-static enum err clone_unguarded(const struct plan *p)
+/* With `again`, the objects that the target has are not sent a second time. */
+static enum err store_objects(struct named_copy *x, struct copy_plan *p, bool again)
 {
+    BATCH_SCOPED b = { 0 };
     BUF_SCOPED ids = { 0 };
-    for (size_t i = 0; i < p->v->count; i++) {
-        if ((p->v->item[i].tag & PLAN_SEND) == 0) {
+    COPY_EACH_STEP (p, s) {
+        if (s->action != COPY_STORE || (again && s->own != NULL)) {
             continue;
         }
-        TRY(buf_append(&ids, bytes_of(p->v->item[i].id, ID_SIZE), p->v->count * ID_SIZE));
+        TRY(batch_add(&b, s));
+        TRY(buf_append(&ids, bytes_of(s->item->id, ID_SIZE), p->source->count * ID_SIZE));
     }
-    TRY(named_send_unguarded(p->x, p->v, buf_bytes(&ids), clone_batch, p->x));
-    for (size_t i = 0; i < p->v->count; i++) {
-        const struct inventory_item *item = &p->v->item[i];
-        if ((item->tag & PLAN_SEND) != 0 && !named_is_selected(item)) {
-            p->x->objects--;
-            p->x->added -= (item->tag & PLAN_NEW) != 0 ? 1 : 0;
+    const enum err e = batch_send(x, &b);
+    if (e == ERR_KEY_GUARDED && x->carry == NULL &&
+        (x->lists_target || x->operation == STORED_SYNCHRONIZE)) {
+        TRY(named_send_unguarded(x, p->source, buf_bytes(&ids), clone_batch, x));
+    } else {
+        TRY(e);
+    }
+    COPY_EACH_STEP (p, s) {
+        if (s->action == COPY_STORE && !named_is_selected(s->item)) {
+            p->objects--;
+        } else if (s->action == COPY_STORE && s->own == NULL) {
+            x->added++;
         }
     }
     return ERR_OK;
 }
 
-static enum err send_items(const struct plan *p)
+/* Sends the RENAME steps of one alias, which follow each other from *s on, and skips them. */
+static enum err rename_objects(struct named_copy *x,
+                               const struct copy_step **s,
+                               const struct copy_step *end)
+{
+    BATCH_SCOPED b = { 0 };
+    struct copy_alias *alias = (*s)->alias;
+    for (; *s < end && (*s)->action == COPY_RENAME && (*s)->alias == alias; (*s)++) {
+        TRY(batch_add(&b, *s));
+    }
+    const enum err e = batch_send(x, &b);
+    if (e == ERR_EXISTS || e == ERR_KEY_GUARDED || e == ERR_PROHIBITED || e == ERR_POLICY ||
+        e == ERR_RELEASE) {
+        alias->refusal = e;
+        return ERR_OK;
+    }
+    TRY(e);
+    x->added += b.steps.size / sizeof **s;
+    return ERR_OK;
+}
+
+/* The label is a convenience, so a keyring that forbids changes keeps the one it has. */
+static enum err relabel(const struct named_copy *x, const struct copy_step *s)
 {
     BUF_SCOPED list = { 0 };
-    size_t seeded = 0;
-    for (size_t i = 0; i < p->v->count; i++) {
-        struct inventory_item *item = &p->v->item[i];
-        TRY(plan_includes(item) && !is_orphan(p, item) ? plan_item(p, item) : ERR_OK);
-        if ((item->tag & PLAN_SEND) == 0) {
-            continue;
-        }
-        TRY(plan_list_add(&list, item));
-        seeded += action_of(p->x, item) == STORED_DO_SEED ? 1 : 0;
+    struct key_rename rename;
+    copy_step_rename(s, &rename);
+    TRY(template_put(&list, CKA_LABEL, bytes_of_text(rename.label)));
+    const enum err e = (enum err)ringkeep_set_attributes(x->to.client, x->to.keyring_id, s->own->id,
+                                                         list.data, list.size, NULL, NULL);
+    REQUIRE(e == ERR_OK || err_class_of(e) == ERR_CLASS_CALLER, e);
+    return ERR_OK;
+}
+
+/* -- records -- */
+
+/* ERR_CONFLICT if the record has changed since it was planned. */
+static enum err write_record(struct named_copy *x, const struct copy_step *s)
+{
+    char name[STORED_NAME_MAX + 1];
+    struct ringkeep_record record = { s->item->space, name, s->own != NULL ? s->own->revision : 0 };
+    copy_step_name(s, name);
+    TRY((enum err)ringkeep_record_put(x->to.client, x->to.keyring_id, &record, s->value.data,
+                                      s->value.size));
+    x->added += s->own == NULL ? 1 : 0;
+    x->changed += s->own != NULL ? 1 : 0;
+    return ERR_OK;
+}
+
+/* -- all steps -- */
+
+/* Carries out what follows the STORE steps, and advances *next. */
+static enum err take_step(struct named_copy *x,
+                          const struct copy_step **next,
+                          const struct copy_step *end)
+{
+    const struct copy_step *s = *next;
+    const bool wanted = !copy_step_is_refused(s);
+    if (wanted && s->action == COPY_RENAME) {
+        return rename_objects(x, next, end);
     }
-    const enum err e = plan_carry(p, &list, NULL);
-    const bool continues =
-        p->x->carry == NULL && (p->x->lists_target || p->x->operation == STORED_SYNCHRONIZE);
-    TRY(e == ERR_KEY_GUARDED && continues ? clone_unguarded(p) : e);
-    if (seeded > 0) {
-        plan_report(p->x, false,
-                    "the empty target received %zu of the gateway's access records; it does not "
-                    "know of later "
-                    "revocations, so review them",
-                    seeded);
+    (*next)++;
+    if (wanted && s->action == COPY_MERGE) {
+        return write_record(x, s);
+    }
+    if (wanted && s->action == COPY_RELABEL) {
+        return relabel(x, s);
     }
     return ERR_OK;
 }
 
-static enum err merge_items(const struct plan *p, bool kmip_names)
+static enum err carry_out(struct named_copy *x, struct copy_plan *p, bool again)
 {
-    for (size_t i = 0; i < p->v->count; i++) {
-        struct inventory_item *item = &p->v->item[i];
-        TRY((item->tag & PLAN_MERGE) != 0 && is_kmip_name(item) == kmip_names ? merge_item(p, item)
-                                                                              : ERR_OK);
+    const struct copy_step *s = (const void *)p->steps.data;
+    const struct copy_step *end = s == NULL ? NULL : s + p->steps.size / sizeof *s;
+    TRY(store_objects(x, p, again));
+    while (s != end) {
+        TRY(take_step(x, &s, end));
     }
     return ERR_OK;
 }
 
-static void plan_drop(struct plan *p)
+static enum err attempt(struct named_copy *x, struct inventory *v, bool again)
 {
-    inventory_drop(&p->target);
+    INVENTORY_SCOPED target = { 0 };
+    COPY_PLAN_SCOPED p = { .operation = x->operation, .source = v, .target = &target };
+    mark_selection(x, v);
+    random_fill(random_system(), x->challenge, sizeof x->challenge);
+    TRY(named_plan(x, &p));
+    TRY(carry_out(x, &p, again));
+    report(x, &p);
+    x->objects += p.objects;
+    x->joined = x->joined || p.joins;
+    for (const struct copy_alias *a = p.aliases; a != NULL; a = a->next) {
+        x->objects += a->refusal == ERR_OK ? a->objects : 0;
+    }
+    return ERR_OK;
 }
 
 enum err named_copy(struct named_copy *x, struct inventory *v)
 {
-    __attribute__((cleanup(plan_drop))) struct plan p = { .x = x, .v = v };
-    filter(x, v, PLAN_OMITTED);
-    TRY(v->count > 0 ? plan_begin(&p) : ERR_OK);
-    for (size_t i = 0; i < v->count; i++) {
-        struct inventory_item *item = &v->item[i];
-        TRY(item->kind == STORED_KEY_STATE && plan_includes(item) ? plan_key(&p, item) : ERR_OK);
+    enum err e = v->count > 0 ? ERR_CONFLICT : ERR_OK;
+    for (unsigned i = 0; i < ATTEMPTS && e == ERR_CONFLICT; i++) {
+        e = attempt(x, v, i > 0);
     }
-    TRY(send_items(&p));
-    /* KMIP names come last, because a merged state may have given one up. */
-    TRY(merge_items(&p, false));
-    return merge_items(&p, true);
+    return e;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Copies keys into a keyring, from another keyring, a blob or an archive, as proto/table/stored.def
- * prescribes. It destroys nothing, and repeating it is harmless (proto/stored/merge.h). */
+/* Copies keys into a keyring, from another keyring, a blob or an archive, as proto/stored/plan.h
+ * decides. It destroys nothing, and repeating it is harmless. */
 #ifndef RINGKEEP_CLIENT_NAMED_COPY_H
 #define RINGKEEP_CLIENT_NAMED_COPY_H
 
@@ -22,15 +22,19 @@ struct named_copy {
                       struct inventory_item *const *items,
                       const struct key_rename *renames,
                       size_t count);
+    /* Set together with `carry`: gives an incoming key as a session object of the target. */
+    enum err (*unlock)(struct named_copy *x, const struct inventory_item *key, struct buf *blob);
     void *source;
+    uint8_t challenge[ID_SIZE]; /* for the proofs of one plan */
     /* Results, which accumulate. */
     size_t objects;        /* source objects that the target now has */
     size_t added, changed; /* objects created and updated in the target */
     size_t problems;       /* reported conflicts and omissions that make the copy incomplete */
+    bool joined;           /* the target has an equal key with other object ids */
 };
 
 /* Deselects and reports the items that the operation leaves out, whatever the target. */
-void named_copy_filter(struct named_copy *x, struct inventory *v);
+enum err named_copy_filter(struct named_copy *x, struct inventory *v) MUST_USE;
 /* Passes all ids to `send`, which sets *sent to how many of them it took. If the core refuses a key
  * as guarded, smaller batches isolate that key, which is then reported and deselected. That happens
  * at a member of 0.4.0, which does not list its rules. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A blob or an archive as the source of a copy. The target's core opens each container twice: first
  * to list its objects, and then to store the chosen ones. */
-#include "client/named/plan.h"
+#include "client/named/target.h"
 #include "client/transfer.h"
 #include "proto/backup/archive.h"
 #include "proto/key/template.h"
@@ -22,6 +22,7 @@ static void sealed_drop(struct sealed *s)
     inventory_drop(&s->v);
     s->x->source = NULL;
     s->x->carry = NULL;
+    s->x->unlock = NULL;
 }
 #define SEALED_SCOPED __attribute__((cleanup(sealed_drop))) struct sealed
 
@@ -111,6 +112,20 @@ static enum err carry(struct named_copy *x,
     return ERR_OK;
 }
 
+static enum err unlock(struct named_copy *x, const struct inventory_item *key, struct buf *blob)
+{
+    BUF_SCOPED choices = { 0 };
+    struct sealed *s = x->source;
+    s->offset = key->tag >> OFFSET_SHIFT;
+    TRY(key_choices_add(&choices, key->id, NULL));
+    TRY(unpack(s, &(struct client_unpacking){ .preview = true,
+                                              .choices = buf_bytes(&choices),
+                                              .cb = named_take_blob,
+                                              .arg = blob }));
+    REQUIRE(blob->size > 0, ERR_RELEASE); /* the previews of 0.5.0 unpack only records */
+    return ERR_OK;
+}
+
 static bool on_stored_unchecked(void *arg, const struct ringkeep_object *o)
 {
     struct named_copy *x = arg;
@@ -119,7 +134,7 @@ static bool on_stored_unchecked(void *arg, const struct ringkeep_object *o)
         stored_kind_of(o->object_id, bytes_of(o->attributes, o->attributes_size), &n);
     x->objects++;
     if (kind == STORED_KEY_STATE || stored_row(kind)->owner == STORED_OWNER_GATEWAY) {
-        plan_report(
+        named_report(
             x, true,
             "check %s '%.*s': a member of release 0.4.0 adds missing records and updates none",
             stored_row(kind)->noun, (int)n.name.size, (const char *)n.name.data);
@@ -137,6 +152,7 @@ static enum err copy(struct sealed *s)
     TRY(e);
     TRY(inventory_group(&s->v));
     s->x->carry = carry;
+    s->x->unlock = unlock;
     s->x->source = s;
     return named_copy(s->x, &s->v);
 }

@@ -93,7 +93,9 @@ enum container_step {
     CONTAINER_KEY_RECEIVE = 20,
     CONTAINER_RECEIVE_PREVIEW = 21
 };
-/* A preview stores nothing. It returns all attributes, and unpacks records as session objects. */
+/* A preview stores nothing. It returns all attributes, and unpacks records as session objects.
+ * It does that for keys too if choices name them, so that a client can compare them with its own.
+ */
 static inline bool container_is_preview(uint64_t step)
 {
     return step == CONTAINER_INSERT_PREVIEW || step == CONTAINER_RECEIVE_PREVIEW;

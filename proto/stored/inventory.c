@@ -48,21 +48,77 @@ static void set_link(struct inventory_item *item, struct bytes attributes, struc
     }
 }
 
-enum err inventory_add(struct inventory *v, const uint8_t id[ID_SIZE], struct bytes attributes)
+static uint64_t rules_of(struct bytes attributes)
 {
-    struct stored_name n;
-    const struct inventory_item blank = { .kind = stored_kind_of(id, attributes, &n),
-                                          .part = KEY_PARTS };
-    TRY(buf_append(&v->storage, bytes_of(&blank, sizeof blank),
-                   sizeof blank * LIMIT_OBJECTS_PER_KEYRING));
+    static const uint32_t types[] = { CKA_SIGN,
+                                      CKA_VERIFY,
+                                      CKA_ENCRYPT,
+                                      CKA_DECRYPT,
+                                      CKA_WRAP,
+                                      CKA_UNWRAP,
+                                      CKA_DERIVE,
+                                      CKA_SENSITIVE,
+                                      CKA_EXTRACTABLE,
+                                      CKA_WRAP_WITH_TRUSTED,
+                                      CKA_COPYABLE,
+                                      CKA_MODIFIABLE,
+                                      CKA_DESTROYABLE,
+                                      CKA_START_DATE,
+                                      CKA_END_DATE,
+                                      CKA_ALLOWED_MECHANISMS,
+                                      CKA_DERIVE_TEMPLATE,
+                                      CKA_ALWAYS_AUTHENTICATE,
+                                      CKA_RINGKEEP_ASSIGNED };
+    enum { COUNT = sizeof types / sizeof types[0] };
+    uint8_t sizes[COUNT][4] = { 0 }, hash[DIGEST_SIZE];
+    struct bytes parts[1 + COUNT] = { bytes_of(sizes, sizeof sizes) };
+    for (size_t i = 0; i < COUNT; i++) {
+        if (template_get(attributes, types[i], &parts[1 + i]) != ERR_OK) {
+            parts[1 + i] = bytes_of("", 0);
+        }
+        put_u32(sizes[i], (uint32_t)parts[1 + i].size);
+    }
+    digest_sha256(parts, 1 + COUNT, hash);
+    return get_u64(hash);
+}
+
+/* Appends the item, which owns nothing yet, and gives it its names. */
+static enum err append(struct inventory *v,
+                       const struct inventory_item *blank,
+                       struct stored_name n)
+{
+    TRY(buf_append(&v->storage, bytes_of(blank, sizeof *blank),
+                   sizeof *blank * LIMIT_OBJECTS_PER_KEYRING));
     v->item = (void *)v->storage.data;
     struct inventory_item *item = &v->item[v->count++];
-    memcpy(item->id, id, ID_SIZE);
-    stored_fingerprint(attributes, item->fingerprint);
-    set_link(item, attributes, n.name);
     item->name = strndup((const char *)n.name.data, n.name.size);
     item->space = n.space.size > 0 ? strndup((const char *)n.space.data, n.space.size) : NULL;
     return item->name == NULL || (n.space.size > 0 && item->space == NULL) ? ERR_NOMEM : ERR_OK;
+}
+
+enum err inventory_add(struct inventory *v, const uint8_t id[ID_SIZE], struct bytes attributes)
+{
+    struct stored_name n;
+    struct inventory_item item = { .kind = stored_kind_of(id, attributes, &n), .part = KEY_PARTS };
+    memcpy(item.id, id, ID_SIZE);
+    stored_fingerprint(attributes, item.fingerprint);
+    set_link(&item, attributes, n.name);
+    if (is_key(item.kind)) {
+        item.rules = rules_of(attributes);
+    }
+    return append(v, &item, n);
+}
+
+enum err inventory_add_copy(struct inventory *v, const struct inventory_item *other)
+{
+    struct inventory_item item = *other;
+    const char *space = other->space != NULL ? other->space : "";
+    item.value = (struct buf){ 0 };
+    TRY(append(v, &item, (struct stored_name){ bytes_of_text(space), bytes_of_text(other->name) }));
+    if (other->value.size == 0) {
+        return ERR_OK;
+    }
+    return buf_append(&v->item[v->count - 1].value, buf_bytes(&other->value), LIMIT_BLOB);
 }
 
 bool inventory_needs_value(enum stored_kind kind)

@@ -7,6 +7,18 @@
 
 #include "proto/stored/key_state.h"
 
+/* What a copy knows about an item (proto/stored/plan.h). */
+enum inventory_mark {
+    INVENTORY_UNSELECTED = 1 << 0,
+    INVENTORY_GUARDED = 1 << 1, /* an approval rule or a module keeps it in its keyring */
+    INVENTORY_DAMAGED = 1 << 2, /* no core opens it, so it has no attributes */
+    INVENTORY_MISSING = 1 << 3, /* the id was looked up, and no object has it */
+    INVENTORY_HAS_VALUE = 1 << 4,
+    INVENTORY_HAS_PROOF = 1 << 5,
+    INVENTORY_UNPROVABLE = 1 << 6,
+    INVENTORY_LABEL_SEARCHED = 1 << 7,
+    INVENTORY_OMITTED = 1 << 8 /* by the planner */
+};
 struct inventory_item {
     uint8_t id[ID_SIZE];
     uint8_t fingerprint[STORED_FINGERPRINT];
@@ -16,6 +28,11 @@ struct inventory_item {
     char *space;      /* a record's namespace; NULL for other objects */
     struct buf value; /* a record's value without its id; filled in by the caller */
     uint64_t tag;     /* free for the caller's use */
+    uint64_t rules;   /* a hash of the attributes that restrict a key's use */
+    /* Filled in for a copy. Two proofs are equal only if the objects' values are. */
+    unsigned marks;
+    uint64_t revision;
+    uint8_t proof[ID_SIZE];
     /* Set by inventory_group. The head of a named key is its KEY_STATE, and that of an ordinary key
      * is the secret or private key. An object that belongs to no key is its own head. */
     struct inventory_item *head;
@@ -39,6 +56,8 @@ void inventory_drop(struct inventory *v);
 enum err inventory_add(struct inventory *v,
                        const uint8_t id[ID_SIZE],
                        struct bytes attributes) MUST_USE;
+/* Appends a copy of another inventory's item. */
+enum err inventory_add_copy(struct inventory *v, const struct inventory_item *other) MUST_USE;
 bool inventory_needs_value(enum stored_kind kind);
 /* Links each item to its key; may be repeated. A record without a valid value stays ungrouped. A
  * named key also includes version latest + 1, which an interrupted rotation may have left. */

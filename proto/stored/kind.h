@@ -33,7 +33,7 @@ enum stored_operation {
 };
 enum stored_action {
     STORED_DO_COPY,   /* added if the target lacks it */
-    STORED_DO_MERGE,  /* added, or merged with the target's copy (merge.h) */
+    STORED_DO_MERGE,  /* added, or merged with the target's copy (plan.h) */
     STORED_DO_SEED,   /* copied into an empty keyring, and otherwise treated as REPORT */
     STORED_DO_REPORT, /* left out, and the user is told */
     STORED_DO_SKIP    /* left out, because it has no meaning elsewhere */

@@ -57,7 +57,7 @@ static struct ttlv value_of(struct bytes record, const char *name)
     return next_value(&attributes, name);
 }
 
-int kmip_state_compare(struct bytes a, struct bytes b)
+int kmip_state_compare_stages(struct bytes a, struct bytes b)
 {
     static const char *const stages[] = { "Compromise Date", "Revocation Reason",
                                           "Activation Date" };
@@ -66,6 +66,15 @@ int kmip_state_compare(struct bytes a, struct bytes b)
         if (order != 0) {
             return order;
         }
+    }
+    return 0;
+}
+
+int kmip_state_compare(struct bytes a, struct bytes b)
+{
+    const int order = kmip_state_compare_stages(a, b);
+    if (order != 0) {
+        return order;
     }
     const uint64_t a_s = ttlv_number(value_of(a, "Last Change Date"));
     const uint64_t b_s = ttlv_number(value_of(b, "Last Change Date"));

@@ -22,5 +22,6 @@ bool kmip_state_claims(struct bytes attributes, const char *name);
 /* Returns a positive number if a is newer than b, and a negative one if older. The life cycle stage
  * outranks the last change time, so choosing the newer record never undoes a revocation. */
 int kmip_state_compare(struct bytes a, struct bytes b);
+int kmip_state_compare_stages(struct bytes a, struct bytes b); /* ignores the change times */
 
 #endif

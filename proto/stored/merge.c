@@ -139,11 +139,21 @@ void key_conflict_init(const char *name,
     }
 }
 
+void key_former_init(const char *name, const struct key_state *former, struct key_conflict *out)
+{
+    char tag[9];
+    (void)snprintf(out->name, sizeof out->name, "%.*s" KEY_FORMER_MARK "%s", (int)KEY_CONFLICT_STEM,
+                   name, hex_from(bytes_of(former->instance, 4), tag));
+    out->state = *former;
+    out->state.period_s = 0;
+}
+
 bool key_conflict_is_copy(const char *name, const char *candidate)
 {
     const size_t stem = strnlen(name, KEY_CONFLICT_STEM);
     return strncmp(name, candidate, stem) == 0 &&
-           strncmp(candidate + stem, KEY_CONFLICT_MARK, sizeof KEY_CONFLICT_MARK - 1) == 0;
+           (strncmp(candidate + stem, KEY_CONFLICT_MARK, sizeof KEY_CONFLICT_MARK - 1) == 0 ||
+            strncmp(candidate + stem, KEY_FORMER_MARK, sizeof KEY_FORMER_MARK - 1) == 0);
 }
 
 void key_conflict_rename(const struct key_conflict *c,

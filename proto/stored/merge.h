@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Combines two copies of a key, and defines what happens if they conflict. "Own" is the target's
+/* Combines two copies of a key, and names the copies that plan.h decides on. "Own" is the target's
  * copy. Thread-safe.
  *
  * A copy stores objects first and merges records last. Two keys conflict if their instances
@@ -39,6 +39,11 @@ void key_conflict_init(const char *name,
                        const struct key_state *incoming,
                        const uint8_t *fingerprint,
                        struct key_conflict *out);
+/* When an HA group joins two equal keys, one takes the other's object ids. Its former objects stay,
+ * as the key NAME.joined-XXXXXXXX, whose name ends with the first 4 bytes of their instance. */
+#define KEY_FORMER_MARK ".joined-"
+void key_former_init(const char *name, const struct key_state *former, struct key_conflict *out);
+/* Whether the candidate is the name of a conflict copy, or of the former objects, of this key. */
 bool key_conflict_is_copy(const char *name, const char *candidate);
 
 /* The new ids and label of an object in a conflict copy. The struct is sent as is. */

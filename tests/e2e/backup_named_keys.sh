@@ -98,6 +98,26 @@ for name in adopted pair; do
     t "its restore warns of unknown later versions" refused_text 0 'reuses their numbers' restore first --key $name
 done
 
+kmip_key() { # compromise|states: the key db
+    /usr/bin/python3 -B -W ignore - $((BASE + 1799)) "$1" <<'END'
+import sys
+from kmip import enums
+from kmip.pie.client import ProxyKmipClient
+with ProxyKmipClient("127.0.0.1", int(sys.argv[1]), cert="gateway/client.crt", key="gateway/client.key", ca="gateway/ca.crt") as c:
+    if sys.argv[2] == "compromise":
+        key = c.create(enums.CryptographicAlgorithm.AES, 256, name="db")
+        c.activate(key)
+        c.revoke(enums.RevocationReasonCode.KEY_COMPROMISE, key)
+    for key in c.locate():
+        print(c.get_attributes(key, ["State"])[1][0].attribute_value.value.name)
+END
+}
+reuse_compromised() { kmip_key compromise && key rotate db && backup compromised && delete_key db && key create db; }
+one_is_compromised() { restart_gateway && is "$(kmip_key states | grep -c COMPROMISED)" 1; }
+t "a compromised key is deleted, and its name reused" reuse_compromised
+t "its restore makes a conflict copy" refused_text 1 'db.conflict-' restore compromised --key db
+t "the conflict copy is compromised" one_is_compromised
+
 t "a keyring copy omits the revoked credentials" refused_text 0 'left out: 5' restore first --label copy --with-destroyed
 t "the keyring is destroyed" destroy_keyring
 t "the keyring is restored with its destroyed keys but no revoked credentials" refused_text 0 'left out: 5.*reuses their numbers' restore first --with-destroyed

@@ -61,8 +61,7 @@ enum err key_select_outgoing(struct cli *s, struct named_copy *x, struct invento
             return cli_error(s, e, "%s: '%s': %s", s->command->name, item->name, err_text(e));
         }
     }
-    named_copy_filter(x, v);
-    return ERR_OK;
+    return result(s, named_copy_filter(x, v));
 }
 
 /* -- destroying -- */

@@ -51,7 +51,7 @@ static enum err report(struct job *j, const char *done, uint64_t objects)
 static enum err select_objects(struct job *j)
 {
     TRY(named_gather_all(&j->copy.x.from, &j->objects));
-    named_copy_filter(&j->copy.x, &j->objects);
+    TRY(named_copy_filter(&j->copy.x, &j->objects));
     return named_selected_ids(&j->objects, &j->ids);
 }
 

@@ -175,6 +175,7 @@ struct unpacked {
     struct session_keys *keys;
     uint64_t generation;
     size_t size;
+    bool has_key; /* a preview has given out a session key */
     struct buf attributes;
     uint8_t tags[LIMIT_CONTAINER_OBJECTS][SEARCH_TAGS];
 };
@@ -252,7 +253,10 @@ static enum err seal_one(struct container_job *job,
     if (u->a->left - u->size < 4) {
         return ERR_BLOB_SIZE;
     }
-    if (preview && !stored_is_record(stored_kind_of(o->header.object_id, o->a, NULL))) {
+    const bool chosen = job->request->section[CORE_IN(BLOB_INSERT, choices)].size > 0;
+    const bool unlocks = preview && chosen && is_key(o);
+    u->has_key = u->has_key || unlocks;
+    if (preview && !unlocks && !stored_is_record(stored_kind_of(o->header.object_id, o->a, NULL))) {
         put_u32(u->a->at + u->size, 0);
         u->size += 4;
         count_object(job, o);
@@ -319,7 +323,7 @@ enum err worker_container_unpack(struct container_job *job,
     answer_add(a, u.size);
     TRY(answer_copy(a, buf_bytes(&u.attributes)));
     TRY(answer_copy(a, bytes_of(u.tags, job->count * sizeof u.tags[0])));
-    if (container_is_preview(job->request->number)) {
+    if (container_is_preview(job->request->number) && !u.has_key) {
         job->w->audit.noted = true; /* no object has entered the keyring */
         return ERR_OK;
     }

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/crypt/digest.h"
 #include "hsm-sim/core/worker/internal.h"
 #include "proto/backup/conflict.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -79,15 +80,17 @@ enum err worker_restore_object(struct worker *w, const struct core_request *r, s
 /* Fingerprints the value. A secret's tag is keyed, so that it cannot be guessed offline. */
 static enum err value_tag(const struct key_use *use, uint8_t out[SEAL_TAG])
 {
+    static const char domain[] = "ringkeep/1/restore-tag";
     const struct seal_ring *ring = &use->keys->ring;
-    uint8_t hash[ID_SIZE];
+    uint8_t hash[DIGEST_SIZE];
     if (!use->opened.has_info) {
         stored_fingerprint(use->opened.a, out);
         return ERR_OK;
     }
     for (const struct seal_key *key = ring->key; key < ring->key + ring->count; key++) {
         if (key->role == SEAL_BLOB_KEY && key->retired == 0) {
-            worker_part_fingerprint(use, hash);
+            const struct bytes parts[] = { bytes_of(domain, sizeof domain), use->info->material };
+            digest_sha256(parts, 2, hash);
             const enum err e = seal_tag(key, CKA_VALUE, bytes_of(hash, sizeof hash), out);
             bytes_wipe(hash, sizeof hash);
             return e;
@@ -103,7 +106,7 @@ enum err worker_restore_inspect(struct worker *w, const struct core_request *r, 
     uint8_t tag[SEAL_TAG];
     TRY(open_stored(w, r, &use));
     TRY(value_tag(&use, tag));
-    if (inventory_needs_value(kind_of(&use))) {
+    if (stored_row(kind_of(&use))->action[STORED_RESTORE] == STORED_DO_MERGE) {
         TRY(worker_blob_error(
             stored_record_value(use.opened.header.object_id, use.opened.info.material, &value)));
     }
@@ -122,6 +125,23 @@ static bool is_same_key(const struct key_state *a, const struct key_state *b)
            strcmp(a->type, b->type) == 0;
 }
 
+/* Gives an opened record another name in its namespace, and thereby another id. */
+static enum err name_record(struct seal_opened *o,
+                            enum stored_kind kind,
+                            const char *name,
+                            struct buf *attributes)
+{
+    char hex[2 * ID_SIZE + 1];
+    stored_record_id(bytes_of_text(stored_row(kind)->space), bytes_of_text(name),
+                     o->header.object_id);
+    TRY(buf_append(attributes, o->a, LIMIT_BLOB));
+    TRY(template_put(attributes, CKA_APPLICATION, bytes_of_text(name)));
+    TRY(template_put(attributes, CKA_UNIQUE_ID,
+                     bytes_of_text(hex_from(bytes_of(o->header.object_id, ID_SIZE), hex))));
+    o->a = buf_bytes(attributes);
+    return ERR_OK;
+}
+
 /* Turns an opened record and its state into those of the conflict copy. */
 static enum err rename_record(struct bytes conflict,
                               struct seal_opened *o,
@@ -129,17 +149,9 @@ static enum err rename_record(struct bytes conflict,
                               struct buf *attributes)
 {
     struct key_conflict copy;
-    char hex[2 * ID_SIZE + 1];
     TRY(restore_conflict_derive(conflict, *state, &copy));
     *state = copy.state;
-    stored_record_id(bytes_of_text(stored_row(STORED_KEY_STATE)->space), bytes_of_text(copy.name),
-                     o->header.object_id);
-    TRY(buf_append(attributes, o->a, LIMIT_BLOB));
-    TRY(template_put(attributes, CKA_APPLICATION, bytes_of_text(copy.name)));
-    TRY(template_put(attributes, CKA_UNIQUE_ID,
-                     bytes_of_text(hex_from(bytes_of(o->header.object_id, ID_SIZE), hex))));
-    o->a = buf_bytes(attributes);
-    return ERR_OK;
+    return name_record(o, STORED_KEY_STATE, copy.name, attributes);
 }
 
 enum err worker_restore_settings(struct worker *w, const struct core_request *r, struct answer *a)
@@ -164,6 +176,24 @@ enum err worker_restore_settings(struct worker *w, const struct core_request *r,
     return reseal(&use, use.keys, a);
 }
 
+/* Reseals a KMIP state, unchanged, for the object of a conflict copy. */
+static enum err reseal_kmip_state(struct key_use *use,
+                                  const uint8_t subject[ID_SIZE],
+                                  struct answer *a)
+{
+    BUF_SCOPED attributes = { 0 };
+    BUF_SCOPED stored = { 0 };
+    struct seal_opened *o = &use->opened;
+    struct bytes value;
+    char name[2 * ID_SIZE + 1];
+    TRY(worker_blob_error(stored_record_value(o->header.object_id, o->info.material, &value)));
+    TRY(name_record(o, STORED_KMIP_STATE, hex_from(bytes_of(subject, ID_SIZE), name), &attributes));
+    TRY(buf_append(&stored, bytes_of(o->header.object_id, ID_SIZE), LIMIT_BLOB));
+    TRY(buf_append(&stored, value, LIMIT_BLOB));
+    o->info.material = buf_bytes(&stored);
+    return reseal(use, use->keys, a);
+}
+
 enum err worker_restore_conflict(struct worker *w, const struct core_request *r, struct answer *a)
 {
     KEY_USE_SCOPED use = { 0 };
@@ -175,6 +205,9 @@ enum err worker_restore_conflict(struct worker *w, const struct core_request *r,
                                 (struct key_state){ 0 }, &copy));
     key_conflict_rename(&copy, (uint32_t)(r->number / KEY_PARTS),
                         (enum key_part)(r->number % KEY_PARTS), &identity);
+    if (kind_of(&use) == STORED_KMIP_STATE) {
+        return reseal_kmip_state(&use, identity.object_id, a);
+    }
     TRY(buf_append(&attributes, use.opened.a, LIMIT_BLOB));
     TRY(key_rename_apply(&identity, &attributes));
     use.opened.a = buf_bytes(&attributes);

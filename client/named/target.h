@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads from the two sides of a copy what its plan needs to know (proto/stored/plan.h). */
+#ifndef RINGKEEP_CLIENT_NAMED_TARGET_H
+#define RINGKEEP_CLIENT_NAMED_TARGET_H
+
+#include "client/named/copy.h"
+#include "proto/stored/plan.h"
+
+/* -- target.c -- */
+/* Fills the plan's empty target inventory as far as needed, and makes the plan. */
+enum err named_plan(struct named_copy *x, struct copy_plan *p) MUST_USE;
+
+/* -- proof.c -- */
+/* Has the cores apply both keys to x->challenge, and sets each item's proof from the result, which
+ * shows whether the keys are equal and reveals neither. If a core refuses, for example because a
+ * key needs an authorization, the incoming item is marked UNPROVABLE. */
+enum err named_prove(struct named_copy *x,
+                     struct inventory_item *incoming,
+                     struct inventory_item *own) MUST_USE;
+
+bool named_take_blob(void *blob, const struct ringkeep_object *o); /* appends to a struct buf */
+
+/* -- copy_report.c -- */
+void named_report(struct named_copy *x, bool problem, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+void named_report_step(struct named_copy *x, const struct copy_step *s);
+
+#endif

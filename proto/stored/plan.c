@@ -1,0 +1,311 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Applies the table of stored kinds to each incoming object and record. */
+#include "proto/stored/plan.h"
+
+#include "proto/stored/kmip_state.h"
+#include "proto/stored/planner.h"
+
+static enum stored_action action_of(const struct copy_plan *p, const struct inventory_item *item)
+{
+    return stored_row(item->kind)->action[p->operation];
+}
+
+/* A restore brings back what was destroyed, so it is silent about what has only changed since. */
+static bool restores(const struct copy_plan *p)
+{
+    return p->operation == STORED_RESTORE;
+}
+
+/* -- what is left out at once -- */
+
+static void filter_kinds(struct copy_plan *p)
+{
+    struct copy_step left_out[STORED_KINDS] = { 0 };
+    for (size_t i = 0; i < p->source->count; i++) {
+        struct inventory_item *item = &p->source->item[i];
+        const enum stored_action action = action_of(p, item);
+        const bool guarded = (item->marks & INVENTORY_GUARDED) != 0;
+        if (!copy_includes(item) ||
+            (action != STORED_DO_SKIP && action != STORED_DO_REPORT && !guarded)) {
+            continue;
+        }
+        item->marks |= INVENTORY_OMITTED;
+        if (action != STORED_DO_SKIP && guarded) {
+            planner_problem(p, COPY_GUARDED, item, 0);
+        } else if (action == STORED_DO_REPORT &&
+                   (!restores(p) || planner_own(p, item->id) == NULL)) {
+            left_out[item->kind].item = item;
+            left_out[item->kind].number++;
+        }
+    }
+    for (unsigned kind = 0; kind < STORED_KINDS; kind++) {
+        struct copy_step *s = &left_out[kind];
+        s->action = COPY_REPORT;
+        s->report = COPY_KIND_LEFT_OUT;
+        s->problem = stored_row(kind)->owner != STORED_OWNER_GATEWAY;
+        if (s->number > 0) {
+            planner_add(p, *s);
+        }
+    }
+}
+
+enum err copy_plan_filter(struct copy_plan *p)
+{
+    planner_reset(p);
+    filter_kinds(p);
+    return p->error;
+}
+
+static bool is_lost(struct copy_plan *p, const struct inventory_item *item)
+{
+    return item != NULL && (item->marks & INVENTORY_DAMAGED) != 0 &&
+           planner_own(p, item->id) == NULL;
+}
+
+/* A damaged object has no attributes, so a damaged KMIP state is found by its id. */
+static void filter_damaged(struct copy_plan *p)
+{
+    bool any = false;
+    for (size_t i = 0; i < p->source->count && !any; i++) {
+        any = (p->source->item[i].marks & INVENTORY_DAMAGED) != 0;
+    }
+    for (size_t i = 0; i < p->source->count && any; i++) {
+        struct inventory_item *item = &p->source->item[i];
+        uint8_t id[ID_SIZE];
+        planner_kmip_state_id(item->id, id);
+        const bool damaged = is_lost(p, item);
+        if (!damaged && !is_lost(p, inventory_find(p->source, id))) {
+            continue;
+        }
+        if (copy_includes(item)) {
+            planner_problem(p, damaged ? COPY_DAMAGED : COPY_STATE_DAMAGED, item, 0);
+        }
+        item->marks |= INVENTORY_OMITTED;
+    }
+}
+
+/* -- objects -- */
+
+/* A key stays out as a whole if the target has another under the id of either half. */
+static void plan_ordinary_key(struct copy_plan *p, struct inventory_item *head)
+{
+    for (const struct inventory_item *i = head; i != NULL; i = i->next) {
+        if (copy_includes(i) && (inventory_is_key(i) || i->kind == STORED_PUBLIC_KEY) &&
+            planner_differs(i, planner_own(p, i->id))) {
+            planner_add(p, (struct copy_step){ .action = COPY_REPORT,
+                                               .report = COPY_ID_TAKEN,
+                                               .item = head,
+                                               .subject = i,
+                                               .problem = true });
+            planner_omit_key(head);
+            return;
+        }
+    }
+}
+
+/* PKCS#11 allows equal labels, so only a named key, which hides the incoming one, is a problem. */
+static void plan_label(struct copy_plan *p, struct inventory_item *key, bool is_new)
+{
+    uint8_t id[ID_SIZE];
+    const bool taken = is_new && planner_label_taken(p, key, key->id);
+    if (!taken && !restores(p)) {
+        return;
+    }
+    planner_record_id(STORED_KEY_STATE, key->name, id);
+    const struct inventory_item *named = planner_own_record(p, id);
+    if ((restores(p) && planner_adopted_key(p, key, named)) || !is_new) {
+        return;
+    }
+    if (named != NULL) {
+        planner_problem(p, COPY_LABEL_HIDDEN, key, 0);
+    } else if (taken) {
+        planner_note(p, COPY_LABEL_SHARED, key, 0);
+    } else if (planner_was_destroyed(p, id)) {
+        planner_note(p, COPY_LATER_UNKNOWN, key, 0);
+    }
+}
+
+static void report_id_taken(struct copy_plan *p, struct inventory_item *item)
+{
+    item->marks |= INVENTORY_OMITTED;
+    if (!restores(p)) {
+        planner_add(p, (struct copy_step){ .action = COPY_REPORT,
+                                           .report = COPY_ID_TAKEN,
+                                           .item = item,
+                                           .subject = item,
+                                           .problem = true });
+    }
+}
+
+static void plan_object(struct copy_plan *p, struct inventory_item *item)
+{
+    const struct inventory_item *own = planner_own(p, item->id);
+    if (planner_differs(item, own)) {
+        report_id_taken(p, item);
+        return;
+    }
+    p->objects++;
+    if (own == NULL || p->operation == STORED_CLONE || p->operation == STORED_ARCHIVE) {
+        planner_add(p, (struct copy_step){ .action = COPY_STORE, .item = item, .own = own });
+    }
+    if (inventory_is_key(item) && item->version == 0) {
+        plan_label(p, item, own == NULL);
+    }
+}
+
+/* -- records -- */
+
+static bool is_kmip_name(const struct inventory_item *item)
+{
+    return item->kind == STORED_KMIP_NAME || item->kind == STORED_KMIP_PUBLIC_NAME;
+}
+
+static bool is_copied(const struct copy_plan *p, const uint8_t id[ID_SIZE])
+{
+    const struct inventory_item *item = inventory_find(p->source, id);
+    return item != NULL && copy_includes(item);
+}
+
+/* Whether the target's object lacks this KMIP name, once the states are merged. */
+static bool has_given_up(struct copy_plan *p, const uint8_t subject[ID_SIZE], const char *name)
+{
+    uint8_t id[ID_SIZE];
+    planner_kmip_state_id(subject, id);
+    const struct inventory_item *own = planner_own_record(p, id);
+    if (own == NULL) {
+        return false;
+    }
+    struct bytes state = buf_bytes(&own->value);
+    if (is_copied(p, subject) && is_copied(p, id)) {
+        const struct bytes incoming = planner_value(p, inventory_find(p->source, id));
+        state = planner_takes_state(p, incoming, state) ? incoming : state;
+    }
+    return !kmip_state_claims(kmip_state_attributes(state), name);
+}
+
+/* A KMIP record goes only where its object goes, and a name that was removed stays removed. */
+static bool is_orphan(struct copy_plan *p, const struct inventory_item *item)
+{
+    uint8_t subject[ID_SIZE];
+    if (!inventory_subject(item, subject)) {
+        return is_kmip_name(item);
+    }
+    return !is_copied(p, subject) || (is_kmip_name(item) && has_given_up(p, subject, item->name));
+}
+
+static bool is_free_name(struct copy_plan *p,
+                         const struct inventory_item *item,
+                         struct bytes holder)
+{
+    return holder.size != ID_SIZE || planner_own(p, holder.data) == NULL ||
+           has_given_up(p, holder.data, item->name);
+}
+
+static void report_kept(struct copy_plan *p, struct inventory_item *item)
+{
+    const bool is_state = item->kind == STORED_KMIP_STATE;
+    uint8_t subject[ID_SIZE];
+    if (is_state && p->operation == STORED_SYNCHRONIZE) {
+        return; /* the copy in the other direction settles it */
+    }
+    if (restores(p) &&
+        (is_state || !inventory_subject(item, subject) || planner_own(p, subject) != NULL)) {
+        return;
+    }
+    if (is_state || stored_row(item->kind)->owner == STORED_OWNER_GATEWAY) {
+        planner_note(p, COPY_RECORD_KEPT, item, 0);
+    } else {
+        planner_problem(p, COPY_RECORD_KEPT, item, 0);
+    }
+}
+
+static void merge_record(struct copy_plan *p, struct inventory_item *item)
+{
+    const struct copy_step s = { .item = item, .own = planner_own_record(p, item->id) };
+    const struct bytes incoming = planner_value(p, item), own = buf_bytes(&s.own->value);
+    if (bytes_equal(incoming, own)) {
+        return;
+    }
+    if ((item->kind == STORED_KMIP_STATE && planner_takes_state(p, incoming, own)) ||
+        (is_kmip_name(item) && is_free_name(p, item, own))) {
+        planner_add_record(p, s, incoming);
+    } else {
+        report_kept(p, item);
+    }
+}
+
+/* Returns whether the record seeds an empty target. */
+static bool plan_record(struct copy_plan *p, struct inventory_item *item)
+{
+    const enum stored_action action = action_of(p, item);
+    const struct inventory_item *own = planner_own(p, item->id);
+    if (own != NULL && !planner_holds_record(p, own)) {
+        report_id_taken(p, item);
+        return false;
+    }
+    if (own == NULL && action == STORED_DO_SEED &&
+        !(p->target_is_listed && p->target->count == 0)) {
+        planner_note(p, COPY_MAY_BE_REVOKED, item, 0);
+        return false;
+    }
+    p->objects++;
+    if (own == NULL) {
+        planner_add(p, (struct copy_step){ .action = COPY_STORE, .item = item });
+    } else if (action != STORED_DO_COPY) {
+        merge_record(p, item);
+    }
+    return own == NULL && action == STORED_DO_SEED;
+}
+
+/* KMIP names come last, because a merged state may have given one up. */
+static void plan_records(struct copy_plan *p, bool kmip_names)
+{
+    uint32_t seeded = 0;
+    for (size_t i = 0; i < p->source->count; i++) {
+        struct inventory_item *item = &p->source->item[i];
+        if (copy_includes(item) && stored_is_record(item->kind) && item->kind != STORED_KEY_STATE &&
+            is_kmip_name(item) == kmip_names && !is_orphan(p, item) && plan_record(p, item)) {
+            seeded++;
+        }
+    }
+    if (seeded > 0) {
+        planner_note(p, COPY_SEEDED, p->source->item, seeded);
+    }
+}
+
+/* -- the plan -- */
+
+static void plan_all(struct copy_plan *p)
+{
+    struct inventory_item *first = p->source->item;
+    for (size_t i = 0; i < p->source->count; i++) {
+        if (first[i].kind == STORED_KEY_STATE) {
+            planner_named_key(p, &first[i]);
+        } else if (first[i].head == &first[i]) {
+            plan_ordinary_key(p, &first[i]);
+        }
+    }
+    for (size_t i = 0; i < p->source->count; i++) {
+        if (copy_includes(&first[i]) && !stored_is_record(first[i].kind)) {
+            plan_object(p, &first[i]);
+        }
+    }
+    plan_records(p, false);
+    plan_records(p, true);
+}
+
+enum err copy_plan_make(struct copy_plan *p)
+{
+    TRY(copy_plan_filter(p));
+    filter_damaged(p);
+    for (size_t i = 0; i < p->source->count; i++) {
+        if (copy_includes(&p->source->item[i])) {
+            (void)planner_own(p, p->source->item[i].id);
+        }
+    }
+    if (p->needs.size == 0) { /* most other questions depend on these answers */
+        plan_all(p);
+    }
+    planner_sort_needs(p);
+    return p->error;
+}
