@@ -5,7 +5,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from commands import RECOVERY_SECONDS, Failure, eventually, note, require
+from commands import Failure, RECOVERY_SECONDS, eventually, note, require, retrying
 from model import ENCODED
 from world import ANCHOR, FIXED_PIN, GROUP, OPERATOR, copy_of_client
 
@@ -50,7 +50,7 @@ def check_applications(w):
 
     def in_time(name, check, *arguments):
         began = time.monotonic()
-        eventually(f"the running {name} works", lambda: check(*arguments), RECOVERY_SECONDS)
+        retrying(f"the running {name} works", lambda: check(*arguments))
         seconds = time.monotonic() - began
         require(seconds <= RECOVERY_SECONDS, f"the running {name} works only after {seconds:.1f} s")
 
@@ -85,8 +85,8 @@ def check_members(w):
     """The verdict is HEALTHY exactly if no member is absent, and each member then serves without the others' help."""
     for member in w.serving:
         eventually(f"{member} reports the cluster's health", lambda: member.admin("status --check", codes=(8 if w.absent else 0,), record=False))
-        eventually(f"{member} serves", lambda: check_keyring(w, member), RECOVERY_SECONDS)
-        eventually(f"{member} has the activation", lambda: check_activation(w, member), RECOVERY_SECONDS)
+        retrying(f"{member} serves", lambda: check_keyring(w, member))
+        retrying(f"{member} has the activation", lambda: check_activation(w, member))
 
 
 def check_group(w):
@@ -141,7 +141,7 @@ def check_all(w):
     w.settle()
     if w.lapsed & set(w.serving):
         check_lapsed_activation(w)
-    eventually("a new process works", lambda: check_keyring(w), RECOVERY_SECONDS)
+    retrying("a new process works", lambda: check_keyring(w))
     check_members(w)
     check_group(w)
     check_offline_client(w)

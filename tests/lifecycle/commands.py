@@ -65,6 +65,20 @@ def eventually(what, check, seconds=PROCEDURE_SECONDS):
         pause = min(1.5 * pause, 0.5)
 
 
+def retrying(what, action):
+    """Like eventually, for an action that may fail while the cluster recovers. Reports a retry as tests/lib/tally.sh does."""
+    began = time.monotonic()
+    try:
+        return action()
+    except Failure as failure:
+        cause = str(failure).partition("\n")[0]
+    try:
+        return eventually(what, action, RECOVERY_SECONDS)
+    finally:
+        with open(os.environ.get("RINGKEEP_TEST_RETRIES", "/dev/stderr"), "a") as retries:
+            print(f"retry {what}, for {time.monotonic() - began:.0f} s: {cause}", file=retries)
+
+
 def new_password(name):
     """Returns the file of a new password. Such files never change, so the model can refer to earlier ones."""
     path = Path(f"secrets/{name}.pin")

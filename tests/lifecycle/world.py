@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from application import Application
-from commands import RECOVERY_SECONDS, eventually, fields, new_password, note, require, run
+from commands import eventually, fields, new_password, note, require, retrying, run
 from gateway import Gateway
 from member import SO, Member
 from model import AesVersion, State
@@ -169,7 +169,7 @@ class World:
         def use():
             with self.new_login() as token:
                 return kind(name, number, token, self.gateway)
-        self.versions.append(eventually(f"version {number} of {name} is usable", use, RECOVERY_SECONDS))
+        self.versions.append(retrying(f"version {number} of {name} is usable", use))
         self.state.versions |= {self.versions[-1]}
 
     def create_key(self, kind):
