@@ -187,6 +187,11 @@ static void show(const struct cluster_survivor *r)
     print("member %s, last entry %llu of term %llu, applied up to %llu\n", r->name,
           (unsigned long long)r->last.index, (unsigned long long)r->last.term,
           (unsigned long long)r->applied_index);
+    if (r->log_damage[0] != '\0') {
+        print("its log is damaged (%s). Its store passes the check, so a new log is built from the "
+              "store and the intact entries that follow it. Later entries are lost.\n",
+              r->log_damage);
+    }
     show_time(r->rollback_path);
     for (unsigned i = 0; i < r->others; i++) {
         show_other(r, &r->other[i]);
@@ -194,8 +199,9 @@ static void show(const struct cluster_survivor *r)
     }
     print("%s. Writes that the others acknowledged after their last contact with this member are "
           "lost.\n",
-          more ? "acknowledged writes after this member's last entry may be lost"
-               : "this member has every entry that it knows of");
+          more || r->log_damage[0] != '\0'
+              ? "acknowledged writes after this member's last entry may be lost"
+              : "this member has every entry that it knows of");
     if (r->pending) {
         print("this member was already recovered and has not been leader since.\n");
     }
@@ -264,7 +270,7 @@ _Noreturn void recover_main(const struct settings *s, const char *confirm_code, 
     char text[512] = "", wanted[CONFIRM_CODE_SIZE];
     uint8_t recovery_epoch[ID_SIZE];
     answer = json ? json_pack("{sb ss}", "ok", 1, "report", "") : NULL;
-    become_owner(s->raft);
+    become_owner(access(s->raft, F_OK) == 0 ? s->raft : s->store);
     if (is_running(s, NULL)) {
         give_up(REFUSED, "this member is running: stop it first");
     }

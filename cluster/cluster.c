@@ -55,6 +55,8 @@ static void on_tick(uv_timer_t *timer)
     join_tick(c, now_ms);
     if (!c->stopped && c->replica != NULL) {
         rollback_sync_tick(c);
+        rejoin_tick(c, now_ms);
+        log_scrub_tick(c, now_ms);
         recover_tick(c, now_ms);
         transfer_tick(c, now_ms);
         membership_tick(c, now_ms);

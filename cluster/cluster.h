@@ -78,6 +78,7 @@ struct cluster_survivor {
     struct rollback_point last; /* last entry of the Raft log */
     uint64_t applied_index;     /* last index applied to the store */
     bool pending;               /* an earlier recovery awaits the member's start */
+    char log_damage[160];       /* why a new log is built from the store, or empty */
     unsigned others;
     struct cluster_other {
         char name[LIMIT_NAME + 1], peer_address[LIMIT_ADDRESS];

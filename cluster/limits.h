@@ -31,6 +31,15 @@
 #define LIMIT_SETTLING 4096u    /* strict commands waiting for acknowledgments */
 #define LIMIT_CONTACT_MS 60000u /* between a member's checks of its state's age */
 
+/* A damaged Raft log (docs/internals/replication.md 27) */
+#define LIMIT_LOG_SCRUB_MS 5000u      /* shortest pause between two passes over the log */
+#define LIMIT_LOG_SCRUB_SHARE 200u    /* the pause is this many times as long as the pass */
+#define LIMIT_LOG_SCRUB_AGAIN_MS 500u /* the pause after a finding */
+#define LIMIT_LOG_SCRUB_FINDINGS 3u   /* in a row, before the member acts */
+#define LIMIT_REJOIN_CALL_MS 2000u    /* for the leader to confirm its term */
+#define LIMIT_REJOIN_QUIET_MS 5000u   /* before a waiting member logs why */
+#define LIMIT_REJOIN_REMIND_MS 60000u
+
 /* Times, milliseconds */
 #define LIMIT_LOOKUP_MS 15000u /* enough for the resolver to skip two dead name servers */
 #define LIMIT_JOIN_SKEW_S 5u

@@ -6,9 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/file.h"
 #include "base/syserr.h"
 #include "cluster/cluster.h"
 #include "cluster/join/internal.h"
+#include "raft-glue/log_rebuild.h"
+#include "raft-glue/log_repair.h"
 #include "raft-glue/recover.h"
 
 static void add_other(struct cluster_survivor *out,
@@ -25,43 +28,112 @@ static void add_other(struct cluster_survivor *out,
     }
 }
 
-/* Lists the other members and their last known log positions. The temporary struct cluster is never
- * opened; it exists only because rollback_sync_load needs one. */
-static enum err list_others(struct store *store,
-                            const char *raft_dir,
-                            const struct local_state *self,
-                            struct cluster_survivor *out)
-{
-    struct cluster *c = calloc(1, sizeof *c);
-    struct rollback rollback = { 0 };
-    if (c == NULL) {
-        return ERR_NOMEM;
-    }
-    c->self = *self;
-    (void)snprintf(c->raft_dir, sizeof c->raft_dir, "%s", raft_dir);
-    const struct bytes saved = rollback_sync_load(c);
-    if (saved.size > 0 && rollback_decode(saved, &rollback) != ERR_OK) {
-        rollback = (struct rollback){ 0 };
-    }
-    (void)snprintf(out->rollback_path, sizeof out->rollback_path, "%s", c->rollback_sync.path);
-    const enum err e = directory_load(store, self->member_id, &c->directory);
-    for (unsigned i = 0; e == ERR_OK && i < c->directory.count; i++) {
-        const struct directory_row *row = &c->directory.row[i];
-        if (row->raft_id != self->raft_id) {
-            add_other(out, row, &rollback);
-            continue;
-        }
-        (void)snprintf(out->name, sizeof out->name, "%s", row->name);
-        (void)snprintf(out->peer_address, sizeof out->peer_address, "%s", row->peer_address);
-    }
-    uv_mutex_destroy(&c->rollback_sync.mutex);
-    free(c);
-    return e;
-}
-
 static enum err fail_with(char *text, size_t text_size, enum err e, const char *reason)
 {
     (void)snprintf(text, text_size, "%s", reason);
+    return e;
+}
+
+/* -- reading the member's files -- */
+
+struct remains {
+    struct cluster c; /* never opened; holds what start_log_examine needs */
+    struct log_examination log;
+    const struct directory_row *own;
+    uint8_t stored_epoch[ID_SIZE];
+    uint64_t applied_index;
+};
+
+static void remains_free(struct remains **r)
+{
+    if (*r != NULL && (*r)->c.rollback_sync.has_mutex) {
+        uv_mutex_destroy(&(*r)->c.rollback_sync.mutex);
+    }
+    free(*r);
+}
+#define REMAINS_SCOPED __attribute__((cleanup(remains_free))) struct remains
+
+static enum err read_store(struct remains *r, char *text, size_t text_size)
+{
+    STORE_VIEW_SCOPED *view = NULL;
+    struct cluster *c = &r->c;
+    enum err e = local_state_load(c->o.store, &c->self);
+    if (e != ERR_OK) {
+        return fail_with(text, text_size, e, "this member belongs to no cluster");
+    }
+    e = recover_stored_epoch(c->o.store, r->stored_epoch);
+    if (e != ERR_OK) {
+        return fail_with(text, text_size, e,
+                         "its store holds no cluster yet: recover another member");
+    }
+    e = directory_load(c->o.store, c->self.member_id, &c->directory);
+    r->own = directory_by_raft_id(&c->directory, c->self.raft_id);
+    if (e != ERR_OK || r->own == NULL) {
+        return fail_with(text, text_size, e != ERR_OK ? e : ERR_REFUSED,
+                         "this member was removed, or has not received its own member record");
+    }
+    TRY(store_view_open(c->o.store, &view));
+    r->applied_index = store_view_index(view);
+    return ERR_OK;
+}
+
+/* A new log rests on the store alone, which must therefore be sound. */
+static enum err check_store(const struct remains *r, char *text, size_t text_size)
+{
+    char problem[CLUSTER_TEXT] = "it is marked as damaged";
+    if (r->log.verdict.store_behind) {
+        return fail_with(
+            text, text_size, ERR_CORRUPT,
+            "its store is behind its log: recover another member, or restore a backup");
+    }
+    if (r->log.verdict.rejoins && (store_is_damaged(r->c.o.store) ||
+                                   store_check(r->c.o.store, problem, sizeof problem) != ERR_OK)) {
+        (void)snprintf(text, text_size,
+                       "its log is damaged, and so is its store (%s): recover another member, or "
+                       "restore a backup",
+                       problem);
+        return ERR_CORRUPT;
+    }
+    return ERR_OK;
+}
+
+static enum err remains_read(
+    struct store *store, const char *raft_dir, struct remains **out, char *text, size_t text_size)
+{
+    struct remains *r = *out = calloc(1, sizeof *r);
+    if (r == NULL) {
+        return fail_with(text, text_size, ERR_NOMEM, "out of memory");
+    }
+    r->c.o.store = store;
+    (void)snprintf(r->c.raft_dir, sizeof r->c.raft_dir, "%s", raft_dir);
+    TRY(read_store(r, text, text_size));
+    enum err e = file_make_directory(raft_dir, 0700, NULL);
+    if (e == ERR_OK) {
+        e = start_log_examine(&r->c, &r->c.directory, &r->log);
+    }
+    if (e != ERR_OK) {
+        (void)snprintf(text, text_size, "raft: %s", syserr_text(e));
+        return e;
+    }
+    return check_store(r, text, text_size);
+}
+
+/* -- inspecting -- */
+
+/* Describes the log that log_rebuild would write. */
+static enum err inspect_damaged(const struct remains *r, struct cluster_survivor *out)
+{
+    const struct log_verdict *v = &r->log.verdict;
+    const char *cause = v->log_lost ? v->log_cause : v->vote_cause;
+    struct log_salvage salvage = { 0 };
+    (void)snprintf(out->log_damage, sizeof out->log_damage, "%s",
+                   cause[0] != '\0' ? cause : "its repair has not finished");
+    const enum err e = log_salvage(r->c.raft_dir, r->applied_index, &salvage);
+    buf_drop(&salvage.batches);
+    out->last = salvage.last;
+    if (out->last.term == 0) {
+        out->last.term = r->log.check.facts.end.term; /* a lower bound */
+    }
     return e;
 }
 
@@ -71,28 +143,53 @@ enum err cluster_inspect(struct store *store,
                          char *text,
                          size_t text_size)
 {
-    STORE_VIEW_SCOPED *view = NULL;
-    struct local_state self;
+    REMAINS_SCOPED *r = NULL;
     memset(out, 0, sizeof *out);
-    enum err e = local_state_load(store, &self);
-    if (e != ERR_OK) {
-        return fail_with(text, text_size, e, "this member belongs to no cluster");
+    TRY(remains_read(store, raft_dir, &r, text, text_size));
+    const struct cluster *c = &r->c;
+    memcpy(out->cluster_id, c->self.cluster_id, ID_SIZE);
+    memcpy(out->recovery_epoch, r->stored_epoch, ID_SIZE);
+    out->pending = memcmp(r->stored_epoch, c->self.recovery_epoch, ID_SIZE) != 0;
+    out->applied_index = r->applied_index;
+    out->last = r->log.check.facts.end;
+    (void)snprintf(out->name, sizeof out->name, "%s", r->own->name);
+    (void)snprintf(out->peer_address, sizeof out->peer_address, "%s", r->own->peer_address);
+    (void)snprintf(out->rollback_path, sizeof out->rollback_path, "%s", c->rollback_sync.path);
+    for (unsigned i = 0; i < c->directory.count; i++) {
+        if (&c->directory.row[i] != r->own) {
+            add_other(out, &c->directory.row[i], &r->log.past);
+        }
     }
-    memcpy(out->cluster_id, self.cluster_id, ID_SIZE);
-    e = recover_stored_epoch(store, out->recovery_epoch);
-    if (e != ERR_OK) {
-        return fail_with(text, text_size, e,
-                         "its store holds no cluster yet: recover another member");
+    if (!r->log.verdict.rejoins && out->last.index == 0) {
+        return fail_with(text, text_size, ERR_NOTFOUND,
+                         "it has received no log yet: recover another member");
     }
-    out->pending = memcmp(out->recovery_epoch, self.recovery_epoch, ID_SIZE) != 0;
-    e = list_others(store, raft_dir, &self, out);
-    if (e != ERR_OK || out->name[0] == '\0') {
-        return fail_with(text, text_size, e != ERR_OK ? e : ERR_REFUSED,
-                         "this member was removed, or has not received its own member record");
+    const enum err e = r->log.verdict.rejoins ? inspect_damaged(r, out) : ERR_OK;
+    (void)snprintf(text, text_size, "raft: %s", syserr_text(e));
+    return e;
+}
+
+/* -- recovering -- */
+
+static enum err rewrite_log(const struct remains *r, char *text, size_t text_size)
+{
+    const struct cluster *c = &r->c;
+    const struct log_verdict *v = &r->log.verdict;
+    struct log_rebuild plan = {
+        .manifest = { .index = r->applied_index, .state_index = r->applied_index },
+        .raft_id = c->self.raft_id,
+        .address = r->own->peer_address,
+        .term = v->value.term,
+    };
+    memcpy(plan.manifest.cluster_id, c->self.cluster_id, ID_SIZE);
+    memcpy(plan.manifest.recovery_epoch, r->stored_epoch, ID_SIZE);
+    const enum err e =
+        v->rejoins ? log_rebuild(c->raft_dir, &plan) : log_repair(c->raft_dir, &r->log.check, v);
+    if (e != ERR_OK || v->rejoins) {
+        (void)snprintf(text, text_size, "raft: %s", syserr_text(e));
+        return e;
     }
-    TRY(store_view_open(store, &view));
-    out->applied_index = store_view_index(view);
-    return recover_inspect_log(raft_dir, store_view_logged(view), &out->last, text, text_size);
+    return recover_alone(c->raft_dir, plan.raft_id, plan.address, text, text_size);
 }
 
 /* Write the renewal marker first: it names the new recovery epoch and has no effect without it.
@@ -104,28 +201,22 @@ enum err cluster_recover(struct store *store,
                          char *text,
                          size_t text_size)
 {
-    struct directory *d = calloc(1, sizeof *d);
-    struct local_state self;
-    if (d == NULL) {
-        return fail_with(text, text_size, ERR_NOMEM, "out of memory");
-    }
-    enum err e = local_state_load(store, &self);
-    if (e == ERR_OK) {
-        e = directory_load(store, self.member_id, d);
-    }
-    const struct directory_row *row = e == ERR_OK ? directory_by_raft_id(d, self.raft_id) : NULL;
-    if (row == NULL) {
-        free(d);
-        return fail_with(text, text_size, ERR_CORRUPT, "cannot read its own member record");
-    }
+    REMAINS_SCOPED *r = NULL;
+    TRY(remains_read(store, raft_dir, &r, text, text_size));
+    struct local_state self = r->c.self;
     memcpy(self.recovery_epoch, recovery_epoch, ID_SIZE);
-    e = renew_mark(raft_dir, recovery_epoch);
-    e = e == ERR_OK ? local_state_save(store, &self, bytes_of(NULL, 0)) : e;
-    (void)snprintf(text, text_size, "store: cannot save this member's identity: %s",
-                   syserr_text(e));
+    enum err e = renew_mark(raft_dir, recovery_epoch);
     if (e == ERR_OK) {
-        e = recover_alone(raft_dir, self.raft_id, row->peer_address, text, text_size);
+        e = local_state_save(store, &self, bytes_of(NULL, 0));
     }
-    free(d);
-    return e;
+    if (e != ERR_OK) {
+        (void)snprintf(text, text_size, "store: cannot save this member's identity: %s",
+                       syserr_text(e));
+        return e;
+    }
+    TRY(rewrite_log(r, text, text_size));
+    r->c.self = self;
+    r->c.rollback_sync.kept_size = 0; /* the positions of the old epoch do not describe this log */
+    rollback_sync_rewrite(&r->c);
+    return ERR_OK;
 }

@@ -30,7 +30,9 @@ struct replica {
     struct replica_options options;
     char address[LIMIT_ADDRESS], raft_dir[STORE_DIR];
     struct transport transport;
-    struct workarounds workarounds; /* holds the raft_io */
+    struct workarounds workarounds;                      /* holds the raft_io */
+    int (*set_term)(struct raft_io *io, raft_term term); /* the workarounds' own methods */
+    int (*set_vote)(struct raft_io *io, raft_id id);
     struct raft_fsm fsm;
     struct raft raft;
     struct applier *applier; /* NULL until replica_start */

@@ -8,6 +8,8 @@
 
 /* Connections and queues */
 #define LIMIT_TERM_JUMP UINT64_C(4294967296) /* 136 years of one election per second */
+#define LIMIT_TERM_STEP 1024u                /* above the last term that another file vouches for */
+#define LIMIT_LOG_FILES 4096u                /* segments and snapshots in the log's directory */
 #define LIMIT_PROPOSAL_BATCH 1024u
 #define LIMIT_PROPOSAL_BATCH_SIZE 1048576u /* bytes per Raft append or message */
 #define LIMIT_RAFT_BATCHES 8u              /* batches appended but not yet committed */

@@ -1,356 +1,347 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks the files of an offline Raft log for damage, without modifying them. */
+/* Checks the files of a Raft log for damage, without modifying them. */
 #include "raft-glue/log_check.h"
 
-#include <dirent.h>
-#include <fcntl.h>
 #include <raft.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
-#include "base/parse.h"
-#include "base/syserr.h"
+#include "raft-glue/log_directory.h"
+#include "raft-glue/log_segment.h"
 #include "raft-glue/workarounds/manifest.h"
-#include "raft-glue/workarounds/payload.h"
 
-enum {
-    FORMAT = 1,
-    BATCH_HEAD = 16,
-    ENTRY_HEAD = 16,
-    METADATA = 32,
-    META_HEAD = 32,
-    MAX_SEGMENTS = 4096
-};
-
-struct segment {
-    char name[64];
-    bool open;
-    uint64_t from; /* first index, or the sequence number of an open segment */
-};
+enum { PREAMBLE = 16 /* bytes that libraft reads wherever a batch may begin */ };
 
 struct reading {
     const char *dir;
+    const struct log_check_options *options;
     struct log_check *out;
-    struct segment *segment; /* array of MAX_SEGMENTS */
-    unsigned count;
-    uint64_t next;                    /* index of the next entry; 0: not known */
-    struct replica_manifest manifest; /* of the first snapshot that was read */
+    struct log_files files;
+    const struct log_file *snapshot;  /* the newest one's metadata, or NULL */
+    struct replica_manifest manifest; /* the newest snapshot's; zero unless it is intact */
+    const struct log_file *segment;   /* the one being read */
+    uint64_t next;                    /* index of the next entry */
+    bool torn, renumbered;            /* of the segments so far */
 };
 
-/* -- helpers -- */
+/* -- findings -- */
 
 static void add_problem(struct log_check *out, const char *file, const char *what, uint64_t at)
 {
     if (out->problems < LIMIT_CHECK_PROBLEMS) {
         struct log_problem *t = &out->problem[out->problems];
         (void)snprintf(t->file, sizeof(t->file), "%s", file);
-        (void)snprintf(t->what, sizeof(t->what), "%s (at %llu)", what, (unsigned long long)at);
+        (void)snprintf(t->what, sizeof(t->what), "%.68s (at %llu)", what, (unsigned long long)at);
     }
     out->problems++;
 }
 
-/* Continues libraft's CRC-32 from `crc`: polynomial 0x04c11db7, high bit first, no inversion. */
-static uint32_t crc_of(struct bytes b, uint32_t crc)
+/* Adds a problem that makes the log unusable. */
+static void add_damage(struct log_check *out, const char *file, const char *what, uint64_t at)
 {
-    static const uint32_t polynomial = 0x04c11db7u;
-    for (size_t i = 0; i < b.size; i++) {
-        crc ^= (uint32_t)b.data[i] << 24;
-        for (unsigned bit = 0; bit < 8; bit++) {
-            crc = (crc << 1) ^ ((crc & 0x80000000u) != 0 ? polynomial : 0);
-        }
+    if (out->facts.damage[0] == '\0') {
+        (void)snprintf(out->facts.damage, LOG_CAUSE, "%.79s: %.68s", file, what);
     }
-    return crc;
+    add_problem(out, file, what, at);
 }
 
-/* Maps a file until unmap_file. The size is 0 if the file is empty or unreadable. */
-static struct bytes map_file(const char *dir, const char *name)
+/* Reads a file. One that is gone or damaged is returned as ERR_OK with *readable false. */
+static enum err read_file(const struct reading *r,
+                          const char *name,
+                          bool skip_unused,
+                          struct log_content *out,
+                          bool *readable)
 {
-    char path[512];
-    struct stat st;
-    (void)snprintf(path, sizeof(path), "%s/%s", dir, name);
-    const int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        return bytes_of(NULL, 0);
-    }
-    void *at = MAP_FAILED;
-    const size_t size = fstat(fd, &st) == 0 ? (size_t)st.st_size : 0;
-    if (size > 0) {
-        at = mmap(NULL, size, PROT_READ, MAP_PRIVATE, fd, 0);
-    }
-    (void)close(fd);
-    return at == MAP_FAILED ? bytes_of(NULL, 0) : bytes_of(at, size);
+    const enum err e = log_content_read(r->dir, name, skip_unused, out);
+    REQUIRE(e != ERR_NOTFOUND || r->options->live_index == 0, ERR_BUSY);
+    *readable = e == ERR_OK;
+    return e == ERR_NOTFOUND || e == ERR_CORRUPT ? ERR_OK : e;
 }
 
-static void unmap_file(struct bytes file)
+/* -- term and vote -- */
+
+static enum err read_vote(const struct reading *r, const char *name, struct log_vote_file *out)
 {
-    if (file.size > 0) {
-        (void)munmap((void *)(uintptr_t)file.data, file.size);
+    LOG_CONTENT_SCOPED file = { 0 };
+    const enum err e = log_content_read(r->dir, name, false, &file);
+    if (e == ERR_NOTFOUND || (e == ERR_OK && file.size == 0)) {
+        out->state = LOG_VOTE_ABSENT; /* a crash can leave a new file empty */
+        return ERR_OK;
     }
+    REQUIRE(e == ERR_OK || e == ERR_CORRUPT, e);
+    struct byte_reader in = reader_of(bytes_of(file.data, file.size));
+    const uint64_t format = read_u64(&in);
+    out->version = read_u64(&in);
+    out->value.term = read_u64(&in);
+    out->value.vote = read_u64(&in);
+    const bool valid = e == ERR_OK && reader_done(&in) && format == LOG_FORMAT && out->version != 0;
+    out->state = valid ? LOG_VOTE_READ : LOG_VOTE_MALFORMED;
+    return ERR_OK;
 }
 
-static struct bytes part(struct bytes file, size_t at, size_t size)
-{
-    return bytes_of(file.data + at, size);
-}
-
-/* Parses a decimal number that `end` must follow. Skips `end` too, unless it is the final NUL. */
-static bool read_number(const char **at, char end, uint64_t *out)
-{
-    char *stop = NULL;
-    if (**at < '0' || **at > '9') {
-        return false;
-    }
-    *out = decimal_prefix(*at, &stop);
-    const bool valid = *stop == end;
-    *at = valid && end != '\0' ? stop + 1 : stop;
-    return valid;
-}
-
-/* -- entries --------------------------------------------------------------------------------- */
-
-/* Commands and barriers carry their index (B6, B19). */
-static bool index_is_right(unsigned type, struct bytes data, uint64_t index)
-{
-    struct bytes command;
-    if (type == RAFT_COMMAND) {
-        return payload_read(data, index, &command) == ERR_OK;
-    }
-    return type == RAFT_CHANGE ||
-           (type == RAFT_BARRIER && data.size == 8 && get_u64(data.data) == index);
-}
-
-/* Returns the size of the batch at `at`, or 0 if there is no valid batch. */
-static size_t batch_size(struct bytes file, size_t at, size_t *head)
-{
-    const size_t left = file.size - at;
-    if (left < BATCH_HEAD) {
-        return 0;
-    }
-    const uint64_t count = get_u64(file.data + at + 8);
-    if (count == 0 || count > (left - BATCH_HEAD) / ENTRY_HEAD) {
-        return 0;
-    }
-    *head = BATCH_HEAD + (size_t)count * ENTRY_HEAD;
-    uint64_t size = *head;
-    for (size_t e = at + BATCH_HEAD; e < at + *head; e += ENTRY_HEAD) {
-        size += get_u32(file.data + e + 12);
-    }
-    return size <= left ? (size_t)size : 0;
-}
-
-static void check_entries(
-    struct reading *r, const char *name, struct bytes file, size_t at, size_t head)
-{
-    size_t data = at + head;
-    for (size_t e = at + BATCH_HEAD; e < at + head; e += ENTRY_HEAD) {
-        const uint32_t size = get_u32(file.data + e + 12);
-        if (r->next != 0 && !index_is_right(file.data[e + 8], part(file, data, size), r->next)) {
-            add_problem(r->out, name, "an entry contains a different index", r->next);
-        }
-        data += size;
-        r->out->entries++;
-        r->out->first = r->out->first == 0 ? r->next : r->out->first;
-        r->out->last = r->next;
-        r->next += r->next != 0 ? 1 : 0;
-    }
-}
-
-static bool is_zero_from(struct bytes file, size_t at)
-{
-    return bytes_all_zero(part(file, at, file.size - at));
-}
-
-/* Checks what follows the last batch. An open segment ends in zeros. */
-static void check_end(struct reading *r, const struct segment *s, struct bytes file, size_t at)
-{
-    if (at == file.size) {
-        return;
-    }
-    if (!s->open) {
-        add_problem(r->out, s->name, "data after the last batch", at);
-    } else if (!is_zero_from(file, at)) {
-        add_problem(r->out, s->name, "data after an empty batch; truncated at the next start", at);
-    }
-}
-
-static void check_segment(struct reading *r, const struct segment *s, struct bytes file)
-{
-    size_t at = 8, head = 0, size = 0;
-    const bool fresh = s->open && (file.size < 8 || get_u64(file.data) == 0);
-    if (fresh) {
-        if (!bytes_all_zero(file)) {
-            add_problem(r->out, s->name, "content without a format number", 0);
-        }
-        return; /* a preallocated, unused segment */
-    }
-    if (file.size < 8 || get_u64(file.data) != FORMAT) {
-        add_problem(r->out, s->name, "not a segment of format 1", 0);
-        return;
-    }
-    while ((size = batch_size(file, at, &head)) != 0) {
-        const uint8_t *b = file.data + at;
-        if (get_u32(b) != crc_of(part(file, at + 8, head - 8), 0)) {
-            add_problem(r->out, s->name, "a batch header does not match its checksum", at);
-            return; /* the header's lengths cannot be trusted */
-        }
-        if (get_u32(b + 4) != crc_of(part(file, at + head, size - head), 0)) {
-            add_problem(r->out, s->name, "a batch's data does not match its checksum", at);
-        }
-        check_entries(r, s->name, file, at, head);
-        at += size;
-    }
-    check_end(r, s, file, at);
-}
-
-/* -- snapshots and metadata ------------------------------------------------------------------- */
-
-static void check_snapshot(struct reading *r, const char *meta)
-{
-    char name[64];
-    uint64_t term = 0, index = 0;
-    struct replica_manifest m;
-    const char *at = meta + strlen("snapshot-");
-    if (!read_number(&at, '-', &term) || !read_number(&at, '-', &index)) {
-        add_problem(r->out, meta, "invalid snapshot name", 0);
-        return;
-    }
-    (void)snprintf(name, sizeof(name), "%.*s", (int)(strlen(meta) - strlen(".meta")), meta);
-    const struct bytes head = map_file(r->dir, meta);
-    const struct bytes data = map_file(r->dir, name);
-    if (head.size < META_HEAD || get_u64(head.data) != FORMAT ||
-        get_u64(head.data + 8) != crc_of(part(head, 16, head.size - 16), 0)) {
-        add_problem(r->out, meta, "does not match its checksum", 0);
-    }
-    if (manifest_read(data, &m) != ERR_OK || m.index != index) {
-        add_problem(r->out, name, "not a Ringkeep manifest", 0);
-    } else if (r->manifest.index == 0) {
-        r->manifest = m;
-    } else if (memcmp(m.cluster_id, r->manifest.cluster_id, ID_SIZE) != 0 ||
-               memcmp(m.recovery_epoch, r->manifest.recovery_epoch, ID_SIZE) != 0) {
-        add_problem(r->out, name, "its cluster or recovery epoch differs from the other snapshot's",
-                    index);
-    }
-    r->out->snapshots++;
-    r->out->snapshot = index > r->out->snapshot ? index : r->out->snapshot;
-    unmap_file(head);
-    unmap_file(data);
-}
-
-/* Uses the newer of the two metadata files. One may be torn, since they are written alternately. */
-static void check_metadata(struct reading *r)
+static enum err read_votes(const struct reading *r)
 {
     static const char *const names[] = { "metadata1", "metadata2" };
     uint64_t version = 0;
     for (unsigned i = 0; i < 2; i++) {
-        const struct bytes file = map_file(r->dir, names[i]);
-        if (file.size == METADATA && get_u64(file.data) == FORMAT &&
-            get_u64(file.data + 8) > version) {
-            version = get_u64(file.data + 8);
-            r->out->term = get_u64(file.data + 16);
+        struct log_vote_file *file = &r->out->facts.vote[i];
+        TRY(read_vote(r, names[i], file));
+        if (file->state == LOG_VOTE_READ && file->version > version) {
+            version = file->version;
+            r->out->term = file->value.term;
         }
-        unmap_file(file);
     }
-    if (version == 0) {
-        add_problem(r->out, "metadata1, metadata2", "neither holds a term", 0);
+    return ERR_OK;
+}
+
+/* -- snapshots -- */
+
+static bool meta_is_intact(struct bytes file)
+{
+    struct byte_reader in = reader_of(file);
+    const uint64_t format = read_u64(&in);
+    const uint64_t sum = read_u64(&in);
+    const struct bytes covered = bytes_of(in.at, in.left);
+    (void)read_u64(&in); /* the configuration's index */
+    const uint64_t size = read_u64(&in);
+    return !in.bad && format == LOG_FORMAT && size != 0 && size == in.left &&
+           sum == log_checksum(covered);
+}
+
+/* Epochs are random, so the one before a recovery shares few bytes with the one after it. */
+static bool epoch_is_altered(const uint8_t a[ID_SIZE], const uint8_t b[ID_SIZE])
+{
+    unsigned equal = 0;
+    for (unsigned i = 0; i < ID_SIZE; i++) {
+        equal += a[i] == b[i] ? 1 : 0;
+    }
+    return equal >= ID_SIZE / 2 && equal < ID_SIZE;
+}
+
+/* A manifest has no checksum, so it is compared with its name and the newest manifest. Its state
+ * index is compared with the entries later. */
+static const char *fault_of_manifest(const struct reading *r,
+                                     const struct log_file *meta,
+                                     struct bytes data,
+                                     struct replica_manifest *m)
+{
+    const uint8_t *cluster_id = r->options->cluster_id;
+    const bool has_newer = r->manifest.index != 0;
+    if (manifest_read(data, m) != ERR_OK || m->index != meta->number[1]) {
+        return "not a Ringkeep manifest";
+    }
+    if (cluster_id == NULL && has_newer) {
+        cluster_id = r->manifest.cluster_id;
+    }
+    if (cluster_id != NULL && memcmp(m->cluster_id, cluster_id, ID_SIZE) != 0) {
+        return "names another cluster";
+    }
+    if (has_newer && epoch_is_altered(m->recovery_epoch, r->manifest.recovery_epoch)) {
+        return "its recovery epoch differs from the other snapshot's";
+    }
+    return NULL;
+}
+
+/* Call for the newest snapshot first. libraft loads only that one. */
+static enum err check_snapshot(struct reading *r, const struct log_file *meta)
+{
+    LOG_CONTENT_SCOPED head = { 0 };
+    LOG_CONTENT_SCOPED data = { 0 };
+    struct replica_manifest m = { 0 };
+    char name[LOG_FILE_NAME] = "";
+    bool has_head = false, has_data = false;
+    (void)snprintf(name, sizeof name, "%.*s", (int)(strlen(meta->name) - strlen(".meta")),
+                   meta->name);
+    if (!log_has(r->dir, name)) {
+        return ERR_OK; /* a crash leaves this, and libraft removes it */
+    }
+    TRY(read_file(r, meta->name, false, &head, &has_head));
+    TRY(read_file(r, name, false, &data, &has_data));
+    const char *file = name;
+    const char *fault = fault_of_manifest(r, meta, bytes_of(data.data, data.size), &m);
+    if (!has_head || !meta_is_intact(bytes_of(head.data, head.size))) {
+        file = meta->name;
+        fault = "does not match its checksum";
+    }
+    r->out->snapshots++;
+    if (r->snapshot == NULL) {
+        r->snapshot = meta;
+        r->out->snapshot = meta->number[1];
+    }
+    if (fault == NULL && r->snapshot == meta) {
+        r->manifest = m;
+    } else if (r->snapshot == meta) {
+        add_damage(r->out, file, fault, 0);
+    } else if (fault != NULL) {
+        add_problem(r->out, file, fault, 0);
+        memcpy(r->out->spare_snapshot, name, sizeof name);
+    }
+    return ERR_OK;
+}
+
+/* -- segments -- */
+
+static void on_entry(void *arg, const struct log_entry *entry)
+{
+    struct reading *r = arg;
+    struct log_check *out = r->out;
+    const uint64_t index = r->next++;
+    if (entry->type != RAFT_CHANGE && log_entry_index(entry) != index && !r->renumbered) {
+        r->renumbered = true;
+        add_damage(out, r->segment->name, "an entry contains a different index", index);
+    }
+    if (entry->type == RAFT_COMMAND && index > r->manifest.state_index &&
+        index <= r->manifest.index) {
+        add_damage(out, r->snapshot->name, "its manifest omits a command", index);
+        r->manifest.state_index = r->manifest.index;
+    }
+    out->entries++;
+    out->first = out->first == 0 ? index : out->first;
+    out->last = index;
+    if (out->facts.damage[0] == '\0' && index >= out->snapshot) {
+        out->facts.end = (struct rollback_point){ entry->term, index };
     }
 }
 
-/* -- the directory --------------------------------------------------------------------- */
-
-static void classify_file(struct reading *r, const char *name)
+static void note_end(struct reading *r, const struct log_segment *s, size_t size)
 {
-    struct segment s = { .open = false };
-    uint64_t to = 0;
-    const size_t size = strlen(name);
-    (void)snprintf(s.name, sizeof(s.name), "%.63s", name);
-    if (size > 5 && strncmp(name, "snapshot-", 9) == 0 && strcmp(name + size - 5, ".meta") == 0) {
-        check_snapshot(r, name);
+    const struct log_file *f = r->segment;
+    const bool is_closed = f->kind == LOG_CLOSED;
+    if (r->torn && (s->used != 0 || s->end != LOG_END_CLEAN)) {
+        add_damage(r->out, f->name, "follows a segment whose end is missing", 0);
+    } else if (s->end == LOG_END_DAMAGED) {
+        add_damage(r->out, f->name, s->what, s->used);
+    } else if (s->end == LOG_END_TORN) {
+        r->torn = true;
+        add_problem(r->out, f->name, "its last write is incomplete; truncated at the next start",
+                    s->used);
+    } else if (is_closed && r->next != f->number[1] + 1) {
+        add_damage(r->out, f->name, "does not hold the entries that its name states", r->next);
+    }
+    /* libraft frees memory twice if it runs into the end of an open segment. */
+    const size_t left = size - s->used;
+    const bool is_short = left > 0 && left < PREAMBLE + (s->used == 0 ? sizeof(uint64_t) : 0);
+    if (!is_closed && (s->end == LOG_END_TORN || (is_short && r->out->cut[0] == '\0'))) {
+        memcpy(r->out->cut, f->name, sizeof f->name);
+        r->out->cut_at = s->used;
+    }
+}
+
+static enum err check_segment(struct reading *r, const struct log_file *f)
+{
+    LOG_CONTENT_SCOPED file = { 0 };
+    struct log_segment s;
+    const bool open = f->kind == LOG_OPEN;
+    const uint64_t live = r->options->live_index;
+    bool readable = false;
+    if (open && live != 0 && r->next > live) {
+        return ERR_OK;
+    }
+    TRY(read_file(r, f->name, open && live != 0, &file, &readable));
+    r->segment = f;
+    r->out->segments++;
+    if (!readable) {
+        add_damage(r->out, f->name, "cannot be read", 0);
+        return ERR_OK;
+    }
+    if (!open) {
+        r->next = f->number[0];
+    }
+    log_segment_read(bytes_of(file.data, file.size), open, on_entry, r, &s);
+    if (!open || live == 0 || r->next <= live) {
+        note_end(r, &s, file.size);
+    }
+    return ERR_OK;
+}
+
+/* Finds the segments that libraft loads: the open ones, and before them the last closed ones that
+ * have no gap. A crash while a snapshot is installed can leave others. */
+static void select_segments(struct reading *r, unsigned *from, unsigned *to)
+{
+    const struct log_file *file = r->files.file;
+    unsigned closed = 0;
+    for (*to = 0; *to < r->files.count && file[*to].kind <= LOG_OPEN; ++*to) {
+        closed += file[*to].kind == LOG_CLOSED ? 1 : 0;
+    }
+    *from = closed > 0 ? closed - 1 : 0;
+    if (closed == 0) {
         return;
     }
-    s.open = strncmp(name, "open-", 5) == 0;
-    const char *at = s.open ? name + 5 : name;
-    const bool known = s.open ? read_number(&at, '\0', &s.from)
-                              : read_number(&at, '-', &s.from) && read_number(&at, '\0', &to);
-    if (!known) {
-        return; /* not part of the log */
+    if (closed == *to && file[*from].number[1] < r->out->snapshot) {
+        *from = *to;
+        return;
     }
-    if (r->count < MAX_SEGMENTS) {
-        r->segment[r->count++] = s;
+    while (*from > 0 && file[*from - 1].number[1] + 1 == file[*from].number[0]) {
+        --*from;
+    }
+    const bool overlaps = *from > 0 && file[*from - 1].number[1] >= file[*from].number[0];
+    if (overlaps || file[*from].number[0] > r->out->snapshot + 1) {
+        add_damage(r->out, file[*from].name, "does not follow the previous segment or snapshot",
+                   file[*from].number[0]);
     }
 }
 
-static int by_log_order(const void *a, const void *b)
+static enum err check_segments(struct reading *r)
 {
-    const struct segment *x = a, *y = b;
-    if (x->open != y->open) {
-        return x->open ? 1 : -1;
+    struct log_check *out = r->out;
+    unsigned from = 0, to = 0;
+    if (r->snapshot != NULL) {
+        out->facts.end = (struct rollback_point){ r->snapshot->number[0], out->snapshot };
+        out->facts.snapshot_needs = r->manifest.state_index;
     }
-    return x->from < y->from ? -1 : x->from > y->from;
+    r->next = out->snapshot + 1;
+    select_segments(r, &from, &to);
+    for (unsigned i = from; i < to; i++) {
+        TRY(check_segment(r, &r->files.file[i]));
+    }
+    if (r->snapshot != NULL && r->next <= out->snapshot) {
+        add_damage(out, r->snapshot->name, "the entries end before this snapshot", r->next - 1);
+    }
+    return ERR_OK;
 }
 
-static void check_segments(struct reading *r)
+/* -- the directory -- */
+
+static enum err check_files(struct reading *r)
 {
-    qsort(r->segment, r->count, sizeof(*r->segment), by_log_order);
-    /* Without a closed segment, the log begins at 1 or after the snapshot. */
-    r->next = r->out->snapshot == 0 ? 1 : r->out->snapshot + 1;
-    for (unsigned i = 0; i < r->count; i++) {
-        const struct segment *s = &r->segment[i];
-        const struct bytes file = map_file(r->dir, s->name);
-        if (!s->open) {
-            if (r->out->entries > 0 && s->from != r->next) {
-                add_problem(r->out, s->name, "does not follow the previous segment", s->from);
-            }
-            r->next = s->from;
+    if (log_has(r->dir, LOG_MOVING)) {
+        add_damage(r->out, LOG_MOVING, "a damaged log is partly set aside", 0);
+    }
+    r->out->facts.repairing = log_has(r->dir, LOG_REPAIRING);
+    TRY(log_files_list(r->dir, &r->files));
+    TRY(read_votes(r));
+    for (unsigned i = r->files.count; i > 0; i--) {
+        if (r->files.file[i - 1].kind != LOG_SNAPSHOT_META) {
+            continue;
         }
-        check_segment(r, s, file);
-        r->out->segments++;
-        unmap_file(file);
+        TRY(check_snapshot(r, &r->files.file[i - 1]));
     }
+    return check_segments(r);
 }
 
-bool log_is_truncated(const char *dir, uint64_t index)
+enum err log_check_with(const char *dir,
+                        const struct log_check_options *options,
+                        struct log_check *out)
 {
-    DIR *d = opendir(dir);
-    bool cut = d != NULL;
-    const struct dirent *entry = NULL;
-    while (cut && (entry = readdir(d)) != NULL) {
-        uint64_t first = 0, last = 0;
-        const char *at = entry->d_name;
-        const bool closed = read_number(&at, '-', &first) && read_number(&at, '\0', &last);
-        cut = !closed || last < index;
-    }
-    if (d != NULL) {
-        (void)closedir(d);
-    }
-    return cut;
+    struct reading r = { .dir = dir, .options = options, .out = out };
+    *out = (struct log_check){ 0 };
+    const enum err e = check_files(&r);
+    log_files_free(&r.files);
+    return e;
 }
 
 enum err log_check(const char *dir, struct log_check *out)
 {
-    struct reading r = { .dir = dir, .out = out };
-    *out = (struct log_check){ 0 };
-    DIR *d = opendir(dir);
-    r.segment = calloc(MAX_SEGMENTS, sizeof(*r.segment));
-    if (d == NULL || r.segment == NULL) {
-        if (d != NULL) {
-            (void)closedir(d);
-        }
-        free(r.segment);
-        return syserr("read the directory %s", dir);
+    static const struct log_check_options none = { 0 };
+    return log_check_with(dir, &none, out);
+}
+
+bool log_is_truncated(const char *dir, uint64_t index)
+{
+    LOG_FILES_SCOPED files = { 0 };
+    bool cut = log_files_list(dir, &files) == ERR_OK;
+    for (unsigned i = 0; cut && i < files.count; i++) {
+        cut = files.file[i].kind != LOG_CLOSED || files.file[i].number[1] < index;
     }
-    const struct dirent *entry = NULL;
-    while ((entry = readdir(d)) != NULL) {
-        classify_file(&r, entry->d_name);
-    }
-    (void)closedir(d);
-    if (r.count + out->snapshots > 0) {
-        check_metadata(&r);
-    }
-    check_segments(&r);
-    free(r.segment);
-    return ERR_OK;
+    return cut;
 }

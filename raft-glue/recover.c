@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Recovers from quorum loss: inspects a stopped member's Raft log, and appends a configuration in
- * which that member is the only voter. */
+/* Recovers from quorum loss: appends a configuration to a stopped member's Raft log, in which that
+ * member is the only voter. */
 #include "raft-glue/recover.h"
 
 #include <raft.h>
@@ -32,39 +32,6 @@ static enum err open_log(const char *raft_dir, char *text, size_t text_size)
         return ERR_IO;
     }
     return ERR_OK;
-}
-
-enum err recover_inspect_log(const char *raft_dir,
-                             uint64_t logged,
-                             struct rollback_point *last,
-                             char *text,
-                             size_t text_size)
-{
-    struct raft_snapshot *snapshot = NULL;
-    struct raft_entry *entries = NULL;
-    raft_term term = 0;
-    raft_id vote = 0;
-    raft_index start = 0;
-    size_t count = 0;
-    TRY(open_log(raft_dir, text, text_size));
-    if (io.load(&io, &term, &vote, &snapshot, &start, &entries, &count) != 0) {
-        (void)snprintf(text, text_size, "raft: %s: %s", raft_dir, io.errmsg);
-        return ERR_CORRUPT;
-    }
-    *last = (struct rollback_point){ 0, 0 };
-    if (count > 0) {
-        *last = (struct rollback_point){ entries[count - 1].term, start + count - 1 };
-    } else if (snapshot != NULL) {
-        *last = (struct rollback_point){ snapshot->term, snapshot->index };
-    }
-    if (last->index < logged) {
-        (void)snprintf(text, text_size,
-                       "the log ends at %llu but the store has applied %llu: the log lost "
-                       "entries; recover another member",
-                       (unsigned long long)last->index, (unsigned long long)logged);
-        return ERR_CORRUPT;
-    }
-    return last->index > 0 ? ERR_OK : ERR_NOTFOUND;
 }
 
 bool recover_has_more(struct rollback_point a, struct rollback_point b)

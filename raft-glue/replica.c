@@ -402,7 +402,11 @@ enum err replica_start(struct replica *r, char *text, size_t text_size)
         (void)snprintf(text, text_size, "store: %s", syserr_text(e));
         return e;
     }
-    const int rc = raft_start(&r->raft);
+    if (r->options.rejoins) {
+        r->workarounds.store_index = 0; /* the log is refilled from its start */
+        workarounds_rejoin(&r->workarounds);
+    }
+    const int rc = workarounds_start(&r->workarounds);
     if (rc != 0) {
         const bool has_reason = r->workarounds.text[0] != '\0';
         (void)snprintf(text, text_size, "%s",
@@ -675,7 +679,7 @@ void replica_status(const struct replica *r, struct replica_status *out)
     raft_leader(raft, &leader, &address);
     out->role = role_of(raft);
     out->leader_ready = out->role == REPLICA_LEADER && r->workarounds.leader_ready;
-    out->term = libraft_term(raft);
+    out->term = workarounds_is_asking(&r->workarounds) ? 0 : libraft_term(raft);
     out->last_index = raft_last_index(raft);
     out->commit_index = libraft_commit_index(raft);
     out->applied_index = applier_applied(r->applier);
@@ -691,6 +695,8 @@ void replica_status(const struct replica *r, struct replica_status *out)
     out->log_bytes = r->snapshots.size.bytes;
     out->fetches = r->snapshots.fetches;
     out->fetching = r->snapshots.fetching;
+    out->writes_snapshot = r->workarounds.put_original != NULL;
+    out->truncates = r->workarounds.truncating;
     out->held = applier_is_held(r->applier);
     out->stuck_index = r->stuck_index;
 }

@@ -93,6 +93,7 @@ struct replica_options {
     void (*keep_rollback)(void *arg, struct bytes rollback, bool now);
     uint64_t run;          /* unique to each process; 0: taken from the clock */
     struct bytes rollback; /* the saved state, borrowed; empty if there is none */
+    bool rejoins;          /* the member has lost its log or its vote (log_verdict.h) */
     void *event_arg;
 };
 
@@ -206,6 +207,7 @@ struct replica_status {
     uint64_t log_bytes;      /* total payload size of the log's entries */
     uint64_t fetches;        /* state fetches started by this process */
     bool fetching;
+    bool writes_snapshot, truncates; /* libraft may be removing files */
     bool held; /* applying is suspended because the store is damaged (replica_repair) */
     /* The index of a command that hit a damaged row, or 0. Nothing more is applied, and a leader
      * accepts no proposals and should transfer leadership. A restart retries the command. */
@@ -239,6 +241,19 @@ enum replica_rollback {
 enum replica_rollback replica_rollback(const struct replica *r,
                                        uint64_t raft_id,
                                        struct rollback_point *until);
+/* Saves the rollback detection state now. */
+void replica_keep_rollback(struct replica *r);
+/* Writes the term and the vote to both of libraft's files again. */
+void replica_rewrite_vote(struct replica *r);
+
+/* A member that has lost its log or its vote takes no part in Raft, and reports term 0, until a
+ * leader has confirmed its term (docs/internals/replication.md 27). Returns whether it waits for
+ * that. *leader is then the last member that claimed to lead, or 0. */
+bool replica_is_asking(const struct replica *r, uint64_t *leader);
+/* Passes a read index that was requested while asking, and the term that its leader reported
+ * afterward. Returns false if they cannot be used now. */
+bool replica_confirm(struct replica *r, uint64_t term, uint64_t read_index);
+
 unsigned replica_servers(const struct replica *r, struct replica_server *out, unsigned capacity);
 
 #endif

@@ -5,6 +5,36 @@
 #include "raft-glue/internal.h"
 #include "raft-glue/limits.h"
 
+static void save(struct replica *r, bool now);
+
+/* libraft's files have no checksum, so each term and vote is also saved here before any message can
+ * reveal it (log_verdict.c). */
+static int copy_vote(struct workarounds *f, int rc)
+{
+    struct replica *r = f->arg;
+    const struct rollback_claim vote = { .term = f->vote_term, .vote = f->voted_for };
+    struct rollback_row *self = rollback_row(&f->rollback, r->options.raft_id);
+    if (self != NULL) {
+        rollback_note(&f->rollback, self, &vote);
+        save(r, true);
+    }
+    return rc;
+}
+
+static int set_term(struct raft_io *io, raft_term term)
+{
+    struct workarounds *f = (struct workarounds *)(void *)io;
+    const struct replica *r = f->arg;
+    return copy_vote(f, r->set_term(io, term));
+}
+
+static int set_vote(struct raft_io *io, raft_id id)
+{
+    struct workarounds *f = (struct workarounds *)(void *)io;
+    const struct replica *r = f->arg;
+    return copy_vote(f, r->set_vote(io, id));
+}
+
 /* Unreadable rollback detection state offers no protection, but is no reason to stop serving. */
 void replica_load_rollback(struct replica *r)
 {
@@ -14,6 +44,10 @@ void replica_load_rollback(struct replica *r)
             "cannot read the rollback detection records of the other members; discarding them");
     }
     r->workarounds.run = r->options.run != 0 ? r->options.run : clock_mono_ms(r->options.clock) + 1;
+    r->set_term = r->workarounds.io.set_term;
+    r->set_vote = r->workarounds.io.set_vote;
+    r->workarounds.io.set_term = set_term;
+    r->workarounds.io.set_vote = set_vote;
 }
 
 static void save(struct replica *r, bool now)
@@ -47,24 +81,34 @@ static void prune(struct replica *r)
     }
 }
 
+static void update_self(struct replica *r)
+{
+    struct rollback *p = &r->workarounds.rollback;
+    struct rollback_claim self;
+    workarounds_claim(&r->workarounds, &self);
+    struct rollback_row *row = rollback_row(p, r->options.raft_id);
+    if (row != NULL) {
+        rollback_update_self(p, row, &self);
+        if (rollback_end_quarantine(p, row)) {
+            log_info("this member has caught up after its rollback, and votes again");
+            save(r, true); /* or a restart would make it rejoin, although the others count on it */
+        }
+    }
+}
+
 void replica_step_rollback(struct replica *r)
 {
     const uint64_t now = clock_mono_ms(r->options.clock);
-    struct rollback_claim self;
-    struct rollback_row *row = NULL;
+    const struct rollback_row *self = rollback_find(&r->workarounds.rollback, r->options.raft_id);
+    if (self != NULL && self->quarantined) {
+        update_self(r);
+    }
     if (now < r->rollback_ms) {
         return;
     }
     r->rollback_ms = now + LIMIT_ROLLBACK_MS;
     prune(r);
-    workarounds_claim(&r->workarounds, &self);
-    row = rollback_row(&r->workarounds.rollback, r->options.raft_id);
-    if (row != NULL) {
-        rollback_update_self(&r->workarounds.rollback, row, &self);
-        if (rollback_end_quarantine(&r->workarounds.rollback, row)) {
-            log_info("this member has caught up after its rollback, and votes again");
-        }
-    }
+    update_self(r);
     if (r->workarounds.rollback.dirty) {
         save(r, false);
     }
@@ -109,6 +153,21 @@ enum rollback_event replica_heard(struct replica *r,
     return event;
 }
 
+/* With more than two voters, the reporter may not know all that this member has forgotten. */
+static enum rollback_event hear_of_self(struct replica *r,
+                                        const struct rollback_claim *highest,
+                                        uint64_t from)
+{
+    struct rollback_point until;
+    const unsigned voters = libraft_voters(&r->raft);
+    const bool knew = replica_rollback(r, r->options.raft_id, &until) == REPLICA_ROLLBACK_BEHIND;
+    const enum rollback_event event = workarounds_reported(&r->workarounds, highest, from);
+    if (event == ROLLBACK_DETECTED && !knew && voters != 1 && voters != 2) {
+        workarounds_rejoin(&r->workarounds);
+    }
+    return event;
+}
+
 enum rollback_event replica_reported(struct replica *r,
                                      uint64_t from,
                                      uint64_t raft_id,
@@ -119,7 +178,7 @@ enum rollback_event replica_reported(struct replica *r,
         return ROLLBACK_NOTHING;
     }
     if (raft_id == r->options.raft_id) {
-        return workarounds_reported(&r->workarounds, highest, from);
+        return hear_of_self(r, highest, from);
     }
     struct rollback_row *row = rollback_row(p, raft_id);
     if (row != NULL) {
@@ -140,4 +199,29 @@ enum replica_rollback replica_rollback(const struct replica *r,
     }
     *until = row->until;
     return rollback_has_caught_up(row) ? REPLICA_ROLLBACK_CAUGHT_UP : REPLICA_ROLLBACK_BEHIND;
+}
+
+void replica_keep_rollback(struct replica *r)
+{
+    update_self(r);
+    save(r, true);
+}
+
+void replica_rewrite_vote(struct replica *r)
+{
+    for (unsigned file = 0; file < 2; file++) {
+        (void)r->set_vote(&r->workarounds.io, libraft_voted_for(&r->raft)); /* a failure is fatal */
+    }
+}
+
+bool replica_is_asking(const struct replica *r, uint64_t *leader)
+{
+    *leader = r->workarounds.leader_heard;
+    return is_running(r) && workarounds_is_asking(&r->workarounds);
+}
+
+bool replica_confirm(struct replica *r, uint64_t term, uint64_t read_index)
+{
+    return is_running(r) && workarounds_accepts_term(&r->workarounds, term) &&
+           workarounds_confirm(&r->workarounds, term, read_index);
 }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/log.h"
 #include "command.pb-c.h"
@@ -336,17 +337,18 @@ bool snapshots_admit(void *arg, const struct raft_install_snapshot *install, raf
 
 bool snapshots_match_store(void *arg, const struct raft_buffer *buf, char *text, size_t text_size)
 {
-    const struct replica *r = arg;
+    struct replica *r = arg;
     struct replica_manifest m;
     if (manifest_read(bytes_of(buf->base, buf->len), &m) != ERR_OK) {
         (void)snprintf(text, text_size, "the Raft snapshot is not a Ringkeep manifest");
         return false;
     }
     const uint64_t have = applier_visible(r->applier);
-    if (have < m.state_index) {
+    r->snapshots.needs = m.state_index;
+    if (have < m.state_index && !applier_is_held(r->applier)) {
         (void)snprintf(text, text_size,
                        "the store ends at %llu but the log's snapshot needs %llu: the store is "
-                       "behind the log; remove this member and let it join again under a new id",
+                       "behind the log",
                        (unsigned long long)have, (unsigned long long)m.state_index);
         return false;
     }
@@ -379,6 +381,9 @@ static void on_adopted(void *arg, enum err e)
 
 void replica_fetched(struct replica *r, enum err e, struct store_staged *staged)
 {
+    if (e == ERR_OK && store_stage_index(staged) < r->snapshots.needs) {
+        e = ERR_LAGGING;
+    }
     if (e != ERR_OK || r->stopped || r->stuck_index != 0 ||
         libraft_state(&r->raft) == RAFT_LEADER) {
         store_stage_drop(staged);
@@ -408,7 +413,7 @@ enum err replica_repair(struct replica *r,
     }
     TRY(store_view_open(r->options.store, &v));
     memcpy(m.cluster_id, cluster_id, ID_SIZE);
-    m.index = m.state_index = store_view_index(v);
+    m.index = m.state_index = MAX(store_view_index(v), r->snapshots.needs);
     fetch(r, &m, source_raft_id);
     return ERR_OK;
 }

@@ -35,6 +35,7 @@ struct snapshots {
     bool barrier_done;       /* the snapshot barrier completed in this event */
     bool held;               /* the leader holds back its proposals */
     bool fetching;           /* the owner is fetching another member's state */
+    uint64_t needs;          /* state index of the snapshot that was last loaded or installed */
     uint64_t fetch_at_ms, fetches;
     unsigned pause_ms; /* backoff after a failed fetch */
 };

@@ -41,7 +41,7 @@ LIBS_TEST := $(LIBRAFT) -llmdb -lprotobuf-c -lssl -lcrypto -luv $(LLHTTP) -lnght
 # lld links the many test programs much faster than GNU ld. Debian 12's mold can hang, so it is not used.
 LIBS_TEST += $(if $(shell command -v ld.lld),-fuse-ld=lld)
 # lld 14 does not extract an archive member that only __real_ symbols refer to.
-$(BUILD)/tests/unit/raft_log_files: private LIBS_TEST += -fuse-ld=bfd
+$(BUILD)/tests/unit/raft_log_files $(BUILD)/tests/unit/log_verdict: private LIBS_TEST += -fuse-ld=bfd
 # The code under test is optimized. The tests are not, which halves their compile time.
 ifeq ($(MODE),dev)
 $(addprefix $(BUILD)/tests/,unit/%.o attacks/%.o conformance/%.o): CFLAGS_EXTRA := -O0 -U_FORTIFY_SOURCE
@@ -75,7 +75,7 @@ $(BUILD)/tests/standalone/fault_hook: $(BUILD)/tests/standalone/fault_hook.o $(f
 
 # The simulator's objects with seeded bugs (base/mutant.h). A file without any is compiled only once, for
 # the product. If a header has one, every file may be affected.
-SEEDABLE := $(call sources,raft-glue) $(call sources,keyring) $(addprefix cluster/link/,directory.c local_state.c greet.c internal.c) $(addprefix cluster/log/,answer.c forward.c reads.c use_lease.c visible.c)
+SEEDABLE := $(call sources,raft-glue) $(call sources,keyring) $(addprefix cluster/link/,directory.c local_state.c greet.c internal.c) $(addprefix cluster/log/,answer.c forward.c reads.c rejoin.c use_lease.c visible.c)
 SEEDED := $(if $(shell grep -rli --include='*.h' mutant raft-glue keyring cluster proto),$(SEEDABLE),$(shell grep -li mutant $(SEEDABLE)))
 seeded_objects = $(patsubst %.c,$(BUILD)/sim/%.o,$(filter $(SEEDED),$(1))) $(patsubst %.c,$(BUILD)/%.o,$(filter-out $(SEEDED),$(1)))
 
@@ -144,6 +144,10 @@ FUZZ_LIB := $(BUILD)/tests/fuzz/fuzz.o $(BUILD)/tests/fuzz/keymgr_world.o
 $(BUILD)/tests/fuzz/fuzz_%: $(BUILD)/tests/fuzz/fuzz_%.o $(FUZZ_LIB) $(TEST_LIB) $(ALL_LIBS)
 	$(CC) $(filter-out -fsanitize=%,$(LDFLAGS)) -fsanitize=fuzzer,address,undefined -o $@ $< $(FUZZ_LIB) \
 	  $(call group,$(TEST_LIB) $(ALL_LIBS)) $(LIBS_TEST)
+LOG_SEGMENT_O := $(addprefix $(BUILD)/raft-glue/,log_segment.o log_files.o workarounds/payload.o)
+$(BUILD)/tests/fuzz/fuzz_log_segment: $(LOG_SEGMENT_O)
+$(BUILD)/tests/fuzz/fuzz_log_segment: private ALL_LIBS += $(LOG_SEGMENT_O)
+$(BUILD)/tests/fuzz/fuzz_log_segment: private LIBS_TEST += -fuse-ld=bfd
 .PHONY: fuzz-build
 fuzz-build: $(FUZZ)
 # The simulator: raft-glue, keyring and some of cluster with seeded bugs in them, none switched on.

@@ -2,28 +2,72 @@
 /* Checks a stopped member's Raft log, term, vote and snapshots. */
 #include "appliance/check/report.h"
 #include "base/syserr.h"
+#include "cluster/link/past.h"
 #include "raft-glue/log_check.h"
 
-#define REMEDY "remove this member and join it again under a new id"
+#define REPLACE                                                                                    \
+    "start the member: it replaces its log from the others; if no majority of them is left, or "   \
+    "it "                                                                                          \
+    "is the only member, run ringkeep cluster recover with its configuration file"
+
+static void print_log(struct check_report *r, const struct log_check *c)
+{
+    const char *remedy = c->facts.damage[0] != '\0' ? REPLACE : CHECK_START;
+    check_number(r, "term", c->term);
+    check_number(r, "snapshots", c->snapshots);
+    check_number(r, "snapshot", c->snapshot);
+    check_number(r, "segments", c->segments);
+    check_number(r, "log_first", c->first);
+    check_number(r, "log_last", c->last);
+    check_number(r, "log_entries", c->entries);
+    for (unsigned i = 0; i < c->problems && i < LIMIT_CHECK_PROBLEMS; i++) {
+        check_damage(r, remedy, "raft: %s: %s", c->problem[i].file, c->problem[i].what);
+    }
+    if (c->problems > LIMIT_CHECK_PROBLEMS) {
+        check_damage(r, remedy, "raft: %u problems in total", c->problems);
+    }
+}
+
+/* Reports what the next start would find by comparing the files with each other. */
+static void print_verdict(struct check_report *r,
+                          const struct log_facts *facts,
+                          const struct log_witnesses *witnesses,
+                          const struct cluster_past *past)
+{
+    struct log_verdict v;
+    log_verdict(facts, witnesses, &v);
+    if (v.log_lost && facts->damage[0] == '\0') {
+        check_damage(r, REPLACE, "raft: %s", v.log_cause);
+    }
+    if (v.vote != LOG_VOTE_SOUND) {
+        check_damage(r, v.vote == LOG_VOTE_LOST ? REPLACE : CHECK_START, "raft: %s", v.vote_cause);
+    }
+    if (v.rejoins && !v.log_lost && v.vote != LOG_VOTE_LOST) {
+        check_damage(r, REPLACE, "raft: the repair of the log has not finished");
+    }
+    if (past->fault != NULL) {
+        check_damage(r, CHECK_START, "raft: past: %s", past->fault);
+    } else if (!past->exists && v.value.term != 0 && !v.rejoins) {
+        check_damage(r, CHECK_START, "raft: past: the file is missing");
+    }
+}
 
 void check_log(struct check_report *r, const struct settings *s)
 {
     static struct log_check c;
-    if (log_check(s->raft, &c) != ERR_OK) {
-        check_problem(r, CHECK_ABSENT, "raft: %s", syserr_text(ERR_IO));
+    struct cluster_past past;
+    struct log_check_options options = { 0 };
+    struct log_witnesses witnesses = { 0 };
+    cluster_read_past(s->raft, &past);
+    if (past.self.raft_id != 0) {
+        options.cluster_id = past.cluster_id;
+        witnesses.self = &past.self;
+    }
+    const enum err e = log_check_with(s->raft, &options, &c);
+    if (e != ERR_OK) {
+        check_problem(r, CHECK_ABSENT, "raft: %s", syserr_text(e));
         return;
     }
-    check_number(r, "term", c.term);
-    check_number(r, "snapshots", c.snapshots);
-    check_number(r, "snapshot", c.snapshot);
-    check_number(r, "segments", c.segments);
-    check_number(r, "log_first", c.first);
-    check_number(r, "log_last", c.last);
-    check_number(r, "log_entries", c.entries);
-    for (unsigned i = 0; i < c.problems && i < LIMIT_CHECK_PROBLEMS; i++) {
-        check_damage(r, REMEDY, "raft: %s: %s", c.problem[i].file, c.problem[i].what);
-    }
-    if (c.problems > LIMIT_CHECK_PROBLEMS) {
-        check_damage(r, REMEDY, "raft: %u problems in total", c.problems);
-    }
+    print_log(r, &c);
+    print_verdict(r, &c.facts, &witnesses, &past);
 }

@@ -4,6 +4,7 @@
 #ifndef RINGKEEP_CLUSTER_HEALTH_INTERNAL_H
 #define RINGKEEP_CLUSTER_HEALTH_INTERNAL_H
 
+#include "cluster/health/log_scrub.h"
 #include "cluster/log/internal.h"
 #include "keyring/store/scrub.h"
 
@@ -143,6 +144,7 @@ void moving_heard(struct cluster *c, const struct peer *p);
 void moving_apply_overrides(struct cluster *c, struct directory *rows); /* applies the overrides */
 
 struct health_state {
+    struct log_scrub log_scrub;
     struct compare compare;
     struct scrubbing scrubbing;
     struct leadership leadership;

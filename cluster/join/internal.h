@@ -6,6 +6,7 @@
 #define RINGKEEP_CLUSTER_JOIN_INTERNAL_H
 
 #include "cluster/transfer/internal.h"
+#include "raft-glue/log_check.h"
 
 /* -- starting Raft: start.c -- */
 
@@ -19,6 +20,21 @@ enum err start_replica(struct cluster *c,
                        struct bytes seeds,
                        char *text,
                        size_t text_size) MUST_USE;
+
+/* -- checking the log first: start_log.c -- */
+
+struct log_examination {
+    struct rollback past;
+    struct log_check check;
+    struct log_verdict verdict;
+};
+/* Changes nothing. Uses only c's store, identity and raft_dir. */
+enum err start_log_examine(struct cluster *c,
+                           const struct directory *members,
+                           struct log_examination *out) MUST_USE;
+/* Leaves a log that libraft can load, and sets *rejoins for replica_options. ERR_CORRUPT: only an
+ * operator can help, as `text` explains. */
+enum err start_log_repair(struct cluster *c, bool *rejoins, char *text, size_t text_size) MUST_USE;
 
 /* -- cloning the SMK: donor.c, clone_joiner.c -- */
 

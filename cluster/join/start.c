@@ -61,7 +61,7 @@ static void on_fetch(void *arg, uint64_t source_raft_id, const struct replica_ma
     fetch_begin(arg, source_raft_id, m);
 }
 
-static enum err open_replica(struct cluster *c, struct replica **out)
+static enum err open_replica(struct cluster *c, bool rejoins, struct replica **out)
 {
     const struct replica_options o = { .loop = c->o.loop,
                                        .raft_dir = c->raft_dir,
@@ -87,6 +87,7 @@ static enum err open_replica(struct cluster *c, struct replica **out)
                                        .keep_rollback = rollback_sync_save,
                                        .rollback = rollback_sync_load(c),
                                        .run = random_u64(c->o.random),
+                                       .rejoins = rejoins,
                                        .event_arg = c };
     return replica_open(&o, out);
 }
@@ -95,7 +96,11 @@ enum err start_replica(
     struct cluster *c, bool first, bool save, struct bytes seeds, char *text, size_t text_size)
 {
     struct replica *r = NULL;
-    enum err e = open_replica(c, &r);
+    bool rejoins = false;
+    if (c->has_local_state) {
+        TRY(start_log_repair(c, &rejoins, text, text_size));
+    }
+    enum err e = open_replica(c, rejoins, &r);
     (void)snprintf(text, text_size, "raft: %s: cannot be opened: %s", c->raft_dir, syserr_text(e));
     if (e == ERR_OK && first) {
         e = replica_bootstrap(r);

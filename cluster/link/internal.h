@@ -75,9 +75,9 @@ struct rollback_sync {
     uv_mutex_t mutex;  /* guards the file and `written` */
     uint64_t written;  /* the highest sequence number that this process has written */
     bool has_mutex, writing;
-    size_t waiting; /* bytes in `next` not yet being written */
-    uint8_t next[ROLLBACK_ENCODED], kept[ROLLBACK_ENCODED];
-    size_t kept_size; /* bytes loaded into `kept` at startup */
+    size_t waiting;                 /* bytes in `kept` not yet being written */
+    uint8_t kept[ROLLBACK_ENCODED]; /* the data that was last loaded or saved */
+    size_t kept_size;
 };
 /* Returns the data that an earlier process saved for c->self in c->raft_dir, or empty if there is
  * none. The result is borrowed. */
@@ -85,6 +85,11 @@ struct bytes rollback_sync_load(struct cluster *c);
 /* Implements replica_options.keep_rollback: saves the rollback detection data. */
 void rollback_sync_save(void *cluster, struct bytes rollback, bool now);
 void rollback_sync_tick(struct cluster *c);
+/* Reads the file again, and describes its damage or returns NULL. A missing file counts if it is
+ * `expected`. Call rollback_sync_load first. Any thread. */
+const char *rollback_sync_fault(struct cluster *c, bool expected);
+/* Replaces a damaged file with one that holds its last intact data. */
+void rollback_sync_rewrite(struct cluster *c);
 
 /* -- links to the other members: peer.c ---------------------------------------------- */
 

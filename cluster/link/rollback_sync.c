@@ -4,6 +4,7 @@
  * rolled back (docs/internals/replication.md 12). The replica acts on the result. Loop thread. */
 
 #include "base/log.h"
+#include "base/repair.h"
 #include "cluster/link/internal.h"
 #include "peer.pb-c.h"
 
@@ -123,13 +124,19 @@ static void handle_report(struct cluster *c,
         return;
     }
     get(known, &highest);
+    const bool knew =
+        rollback_sync_quarantine(c, c->self.raft_id, &until) == REPLICA_ROLLBACK_BEHIND;
     if (replica_reported(c->replica, from->raft_id, known->raft_id, &highest) ==
         ROLLBACK_DETECTED) {
-        (void)rollback_sync_quarantine(c, c->self.raft_id, &until);
         log_error("rollback detected on this member: %s has seen it with entry %llu in term %llu; "
                   "it accepts entries, and votes again in a later term once it has caught up; "
                   "check whether its disk was restored or is faulty",
-                  from->name, (unsigned long long)until, (unsigned long long)highest.term);
+                  from->name, (unsigned long long)highest.stored.index,
+                  (unsigned long long)highest.term);
+        if (!knew) {
+            repair_note(REPAIR_LOG, "raft: the log or vote is older than %s has seen it",
+                        from->name);
+        }
     }
 }
 
@@ -150,6 +157,13 @@ void rollback_sync_status(struct cluster *c, struct peer *from, const void *stat
         if (directory_by_raft_id(&c->directory, s->known[i]->raft_id) != NULL) {
             handle_report(c, &from->row, s->known[i]);
         }
+    }
+    uint64_t until = 0;
+    if (s->quarantine == REPLICA_ROLLBACK_BEHIND && from->rollback != REPLICA_ROLLBACK_BEHIND &&
+        rollback_sync_quarantine(c, from->row.raft_id, &until) == REPLICA_ROLLBACK_NONE) {
+        log_warn("rollback detected on member %s: it reports the loss of its log or vote, and does "
+                 "not vote until it has caught up; check its disk",
+                 from->row.name);
     }
     from->rollback = s->quarantine > REPLICA_ROLLBACK_CAUGHT_UP
                          ? REPLICA_ROLLBACK_NONE

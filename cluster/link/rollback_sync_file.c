@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Persists the members' known log positions in a file beside the log. The file has two slots, so
  * that a torn write leaves the previous one intact. It is written on the applier thread, or
- * synchronously on the loop when the write must come first (withholding a vote, truncating the
- * log). A file from another recovery epoch or member is ignored.
+ * synchronously on the loop when the write must come first (a term or vote, a quarantine,
+ * truncating the log). A file from another recovery epoch or member is ignored.
  *
  * Slot: "RKPAST01", sequence u64, cluster id 16, recovery epoch 16, Raft id u64, size u64, the
  * rows, zero padding. The last 32 bytes are the SHA-256 of the rest. */
@@ -18,6 +18,7 @@
 #include "base/log.h"
 #include "base/syserr.h"
 #include "cluster/link/internal.h"
+#include "cluster/link/past.h"
 
 enum { HEAD = 8 + 8 + ID_SIZE + ID_SIZE + 8 + 8, BODY = ROLLBACK_SYNC_SLOT - DIGEST_SIZE };
 _Static_assert(HEAD + ROLLBACK_ENCODED <= BODY, "the rows fit a slot");
@@ -61,13 +62,18 @@ static void fill(const struct cluster *c,
     checksum(slot, slot + BODY);
 }
 
+static bool is_intact(const uint8_t slot[ROLLBACK_SYNC_SLOT])
+{
+    uint8_t sum[DIGEST_SIZE];
+    checksum(slot, sum);
+    return memcmp(sum, slot + BODY, sizeof sum) == 0;
+}
+
 static bool is_ours(const struct cluster *c, const uint8_t slot[ROLLBACK_SYNC_SLOT])
 {
-    uint8_t sum[DIGEST_SIZE], head[HEAD] = { 0 };
-    checksum(slot, sum);
+    uint8_t head[HEAD] = { 0 };
     fill_head(c, get_u64(slot + 8), head);
-    return memcmp(sum, slot + BODY, sizeof sum) == 0 && memcmp(head, slot, 56) == 0 &&
-           get_u64(slot + 56) <= ROLLBACK_ENCODED;
+    return is_intact(slot) && memcmp(head, slot, 56) == 0 && get_u64(slot + 56) <= ROLLBACK_ENCODED;
 }
 
 /* -- reading -- */
@@ -82,46 +88,114 @@ static void take_newer(struct cluster *c, const uint8_t slot[ROLLBACK_SYNC_SLOT]
     }
 }
 
+/* Reads both slots, with zeros for what is missing. Returns the number of bytes read, or -1. */
+static ssize_t read_slots(const char *path, uint8_t slots[2 * ROLLBACK_SYNC_SLOT])
+{
+    memset(slots, 0, 2 * (size_t)ROLLBACK_SYNC_SLOT);
+    FD_SCOPED fd = open(path, O_RDONLY | O_CLOEXEC);
+    return fd < 0 ? -1 : pread(fd, slots, 2 * (size_t)ROLLBACK_SYNC_SLOT, 0);
+}
+
 struct bytes rollback_sync_load(struct cluster *c)
 {
-    static _Thread_local uint8_t slots[2 * ROLLBACK_SYNC_SLOT];
+    uint8_t slots[2 * ROLLBACK_SYNC_SLOT];
     struct rollback_sync *k = &c->rollback_sync;
     (void)snprintf(k->path, sizeof k->path, "%s/past", c->raft_dir);
     k->has_mutex = k->has_mutex || uv_mutex_init(&k->mutex) == 0;
     k->kept_size = 0;
-    const int fd = open(k->path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        return bytes_of(NULL, 0);
-    }
-    const ssize_t got = pread(fd, slots, sizeof slots, 0);
-    (void)close(fd);
-    if (got == (ssize_t)sizeof slots) {
-        take_newer(c, slots);
-        take_newer(c, slots + ROLLBACK_SYNC_SLOT);
-    }
+    k->sequence = 0;
+    (void)read_slots(k->path, slots);
+    take_newer(c, slots);
+    take_newer(c, slots + ROLLBACK_SYNC_SLOT);
     return bytes_of(k->kept, k->kept_size);
+}
+
+/* Release 0.5.0 leaves the first slot empty until its second write. */
+static const char *fault_of(const uint8_t slots[2 * ROLLBACK_SYNC_SLOT], uint64_t written)
+{
+    const uint8_t *second = slots + ROLLBACK_SYNC_SLOT;
+    const bool is_new =
+        bytes_all_zero(bytes_of(slots, ROLLBACK_SYNC_SLOT)) && get_u64(second + 8) == 1;
+    if (!is_intact(second) || (!is_intact(slots) && !is_new)) {
+        return "a slot does not match its checksum";
+    }
+    const bool is_old = get_u64(slots + 8) < written && get_u64(second + 8) < written;
+    return is_old ? "the file is older than its last write" : NULL;
+}
+
+const char *rollback_sync_fault(struct cluster *c, bool expected)
+{
+    uint8_t slots[2 * ROLLBACK_SYNC_SLOT];
+    struct rollback_sync *k = &c->rollback_sync;
+    uv_mutex_lock(&k->mutex);
+    const ssize_t got = read_slots(k->path, slots);
+    const int code = errno;
+    const uint64_t written = k->written;
+    uv_mutex_unlock(&k->mutex);
+    if (got < 0 && code == ENOENT) {
+        return expected ? "the file is missing" : NULL;
+    }
+    if (got < 0) {
+        return code == EIO ? "the file cannot be read" : NULL;
+    }
+    return fault_of(slots, written);
+}
+
+void cluster_read_past(const char *raft_dir, struct cluster_past *out)
+{
+    uint8_t slots[2 * ROLLBACK_SYNC_SLOT];
+    char path[PATH_MAX];
+    const uint8_t *newest = NULL;
+    struct rollback table;
+    *out = (struct cluster_past){ 0 };
+    (void)snprintf(path, sizeof path, "%s/past", raft_dir);
+    if (read_slots(path, slots) < 0) {
+        return;
+    }
+    out->exists = true;
+    out->fault = fault_of(slots, 0);
+    for (const uint8_t *slot = slots; slot < slots + sizeof slots; slot += ROLLBACK_SYNC_SLOT) {
+        if (is_intact(slot) && (newest == NULL || get_u64(slot + 8) > get_u64(newest + 8))) {
+            newest = slot;
+        }
+    }
+    if (newest == NULL || get_u64(newest + 56) > ROLLBACK_ENCODED ||
+        rollback_decode(bytes_of(newest + HEAD, get_u64(newest + 56)), &table) != ERR_OK) {
+        return;
+    }
+    const struct rollback_row *self = rollback_find(&table, get_u64(newest + 48));
+    if (self != NULL) {
+        memcpy(out->cluster_id, newest + 16, ID_SIZE);
+        out->self = *self;
+    }
 }
 
 /* -- writing -- */
 
-/* Writes and syncs one slot. Both are allocated at creation, so that a full disk cannot fail later
- * writes. */
+/* Creates the file with this slot in both places, so that a full disk cannot fail later writes. */
+static enum err create(const char *path, const uint8_t slot[ROLLBACK_SYNC_SLOT])
+{
+    uint8_t slots[2 * ROLLBACK_SYNC_SLOT];
+    memcpy(slots, slot, ROLLBACK_SYNC_SLOT);
+    memcpy(slots + ROLLBACK_SYNC_SLOT, slot, ROLLBACK_SYNC_SLOT);
+    return file_replace(path, bytes_of(slots, sizeof slots), 0600);
+}
+
+/* Writes and syncs one slot. */
 static enum err write_slot(const char *path,
                            uint64_t sequence,
                            const uint8_t slot[ROLLBACK_SYNC_SLOT])
 {
     const off_t at = (off_t)(sequence & 1) * (off_t)ROLLBACK_SYNC_SLOT;
-    const bool fresh = access(path, F_OK) != 0;
-    const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    FD_SCOPED fd = open(path, O_WRONLY | O_CLOEXEC);
     if (fd < 0) {
-        return syserr("open %s", path);
+        return errno == ENOENT ? create(path, slot) : syserr("open %s", path);
     }
-    errno = fresh ? posix_fallocate(fd, 0, 2 * (off_t)ROLLBACK_SYNC_SLOT) : 0;
-    bool good = errno == 0;
-    good = good && pwrite(fd, slot, ROLLBACK_SYNC_SLOT, at) == (ssize_t)ROLLBACK_SYNC_SLOT &&
-           fdatasync(fd) == 0;
-    (void)close(fd);
-    return !good ? syserr("write %s", path) : fresh ? file_sync_name(path) : ERR_OK;
+    if (pwrite(fd, slot, ROLLBACK_SYNC_SLOT, at) != (ssize_t)ROLLBACK_SYNC_SLOT ||
+        fdatasync(fd) != 0) {
+        return syserr("write %s", path);
+    }
+    return ERR_OK;
 }
 
 /* Writes the slot unless a newer one is on disk: the loop may overtake the applier's queued job. */
@@ -172,7 +246,7 @@ void rollback_sync_tick(struct cluster *c)
         return;
     }
     *j = (struct job){ .c = c, .sequence = k->sequence + 1 };
-    fill(c, j->sequence, bytes_of(k->next, k->waiting), j->slot);
+    fill(c, j->sequence, bytes_of(k->kept, k->waiting), j->slot);
     if (executor_post(c->o.applier, on_work, on_done, j) != ERR_OK) {
         free(j);
         return; /* the next tick retries */
@@ -188,8 +262,9 @@ void rollback_sync_save(void *cluster, struct bytes rollback, bool now)
     struct cluster *c = cluster;
     struct rollback_sync *k = &c->rollback_sync;
     uint8_t slot[ROLLBACK_SYNC_SLOT];
+    memcpy(k->kept, rollback.data, rollback.size);
+    k->kept_size = rollback.size;
     if (!now) {
-        memcpy(k->next, rollback.data, rollback.size);
         k->waiting = rollback.size;
         return;
     }
@@ -200,4 +275,18 @@ void rollback_sync_save(void *cluster, struct bytes rollback, bool now)
         log_error("%s", syserr_text(ERR_IO));
         c->o.fatal(c->o.arg, "cannot write this member's rollback detection record");
     }
+}
+
+void rollback_sync_rewrite(struct cluster *c)
+{
+    struct rollback_sync *k = &c->rollback_sync;
+    uint8_t slot[ROLLBACK_SYNC_SLOT];
+    fill(c, ++k->sequence, bytes_of(k->kept, k->kept_size), slot);
+    uv_mutex_lock(&k->mutex);
+    if (create(k->path, slot) == ERR_OK) {
+        k->written = k->sequence;
+    } else {
+        log_warn("%s", syserr_text(ERR_IO));
+    }
+    uv_mutex_unlock(&k->mutex);
 }

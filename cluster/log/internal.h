@@ -115,7 +115,17 @@ void leasing_stop(struct cluster *c);
 /* Records when a member that may hold a lease leaves or becomes non-voting. */
 void leasing_sync(struct cluster *c, const struct directory *before, const struct directory *now);
 
+/* -- after the loss of the log or the vote: rejoin.c -- */
+
+struct rejoin {
+    bool busy;
+    uint64_t leader, index; /* the member that is being asked, and its read index */
+    uint64_t explain_ms;    /* when the wait is logged next, or 0 */
+};
+void rejoin_tick(struct cluster *c, uint64_t now_ms);
+
 struct log_state {
+    struct rejoin rejoin;
     struct forward forward;
     struct visible visible;
     struct shared_reads reads;

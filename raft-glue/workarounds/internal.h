@@ -103,7 +103,19 @@ bool workarounds_asks_for_vote(struct workarounds *f, const struct raft_message 
 bool workarounds_hold_campaign(struct workarounds *f);
 void workarounds_note_sender(struct workarounds *f, const struct raft_message *m);
 void workarounds_note_truncation(struct workarounds *f, raft_index from);
+void workarounds_note_install(struct workarounds *f, const struct raft_snapshot *s);
 void workarounds_forget_match(struct workarounds *f, const struct raft_message *m);
 void workarounds_raise_term(struct workarounds *f);
+void workarounds_save_rollback(struct workarounds *f);
+
+/* raft-glue/workarounds/rejoin.c */
+/* Whether this member must ignore the message, because it does not know its term yet. */
+bool workarounds_ignores(struct workarounds *f, const struct raft_message *m);
+/* Call when a reply from this server has ended this member's leadership. */
+void workarounds_deposed_by(struct workarounds *f, raft_id id);
+/* B25: for each vote request, for each vote, and before each tick. */
+bool workarounds_admit_pre_vote(struct workarounds *f, const struct raft_message *m);
+bool workarounds_is_old_pre_vote(struct workarounds *f, const struct raft_request_vote_result *v);
+void workarounds_pre_vote_again(struct workarounds *f);
 
 #endif

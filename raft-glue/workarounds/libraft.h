@@ -40,6 +40,10 @@ GETTER(bool,
 /* These fields share a union, so each is valid only in the state that it names. */
 GETTER(raft_id, libraft_follower_leader, r->follower_state.current_leader.id)
 GETTER(bool, libraft_candidate_in_pre_vote, r->candidate_state.in_pre_vote)
+GETTER(bool,
+       libraft_candidate_timed_out,
+       r->io->time(r->io) - r->election_timer_start >=
+           r->candidate_state.randomized_election_timeout)
 GETTER(raft_id, libraft_leader_promotee, r->leader_state.promotee_id)
 #undef GETTER
 
@@ -193,6 +197,27 @@ static inline void libraft_forget_leader(struct raft *r)
     raft_free(r->follower_state.current_leader.address);
     r->follower_state.current_leader.address = NULL;
     r->follower_state.current_leader.id = 0;
+}
+
+/* Follower only. The term must already be on disk. */
+static inline void libraft_adopt_term(struct raft *r, raft_term term)
+{
+    r->current_term = term;
+    r->voted_for = 0;
+    libraft_forget_leader(r);
+}
+
+/* B25, candidate only, directly before the tick that starts its next election. */
+static inline void libraft_return_to_pre_vote(struct raft *r)
+{
+    r->candidate_state.in_pre_vote = r->pre_vote;
+    r->candidate_state.disrupt_leader = false;
+}
+
+/* C27: only around raft_start. */
+static inline void libraft_set_id(struct raft *r, raft_id id)
+{
+    r->id = id;
 }
 
 /* Follower only. */

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Enforces the quarantine of members whose disk was rolled back (docs/internals/replication.md 12).
  * rollback.c makes the decisions, and this file applies them to libraft. Loop thread. */
+#include <sys/param.h>
+
 #include "raft-glue/limits.h"
 #include "raft-glue/workarounds/internal.h"
 
@@ -32,7 +34,7 @@ void workarounds_claim(struct workarounds *f, struct rollback_claim *out)
     }
 }
 
-static void save(struct workarounds *f)
+void workarounds_save_rollback(struct workarounds *f)
 {
     if (f->keep_rollback != NULL) {
         f->keep_rollback(f->arg);
@@ -62,7 +64,7 @@ void workarounds_check_own_rollback(struct workarounds *f)
     workarounds_claim(f, &now);
     rollback_update_self(&f->rollback, self, &now);
     if (rollback_reported(&f->rollback, self, &highest) == ROLLBACK_DETECTED) {
-        save(f);
+        workarounds_save_rollback(f);
     }
 }
 
@@ -76,7 +78,7 @@ enum rollback_event workarounds_reported(struct workarounds *f,
     }
     const enum rollback_event event = rollback_reported(&f->rollback, self, highest);
     if (event == ROLLBACK_DETECTED) {
-        save(f);
+        workarounds_save_rollback(f);
     }
     if (highest->term > libraft_term(f->raft)) {
         f->raise_to = highest->term;
@@ -116,7 +118,17 @@ void workarounds_note_truncation(struct workarounds *f, raft_index from)
     const struct rollback_claim cut = { .truncation = { libraft_term(f->raft), from } };
     if (self != NULL) {
         rollback_note(&f->rollback, self, &cut);
-        save(f);
+        workarounds_save_rollback(f);
+    }
+}
+
+/* A snapshot replaces the whole log. If the log ended in a later term than the snapshot, with
+ * entries that were never committed, that would look like a loss. */
+void workarounds_note_install(struct workarounds *f, const struct raft_snapshot *s)
+{
+    const struct rollback_row *self = self_of(f);
+    if (self != NULL && s->term < MAX(self->highest.stored.term, f->stored.term)) {
+        workarounds_note_truncation(f, MIN(s->index, f->stored.index) + 1);
     }
 }
 

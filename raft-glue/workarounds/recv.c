@@ -174,7 +174,7 @@ bool workarounds_hold_installing(struct workarounds *f)
 static bool admit_vote(struct workarounds *f, struct raft_message *m)
 {
     struct raft_request_vote *v = &m->request_vote;
-    if (candidate_is_not_sender(f, m)) {
+    if (candidate_is_not_sender(f, m) || !workarounds_admit_pre_vote(f, m)) {
         return false;
     }
     workarounds_filter_vote_request(f, v);
@@ -201,7 +201,8 @@ static bool writes_term_or_vote(const struct raft *r, const struct raft_message 
     switch (m->type) {
         case RAFT_IO_APPEND_ENTRIES: return m->append_entries.term > now;
         case RAFT_IO_APPEND_ENTRIES_RESULT: return m->append_entries_result.term > now;
-        case RAFT_IO_REQUEST_VOTE: return !m->request_vote.pre_vote && m->request_vote.term >= now;
+        case RAFT_IO_REQUEST_VOTE:
+            return m->request_vote.term >= now + (m->request_vote.pre_vote ? 2 : 0);
         case RAFT_IO_REQUEST_VOTE_RESULT: return m->request_vote_result.term > now;
         case RAFT_IO_INSTALL_SNAPSHOT: return m->install_snapshot.term > now;
         default: return false;
@@ -230,7 +231,7 @@ static void drop(struct raft_message *m)
 /* Returns false if the message was dropped. */
 static bool admit(struct workarounds *f, struct raft_message *m)
 {
-    if (would_block_on_disk(f, m)) {
+    if (workarounds_ignores(f, m) || would_block_on_disk(f, m)) {
         drop(m);
         return false;
     }
@@ -241,7 +242,9 @@ static bool admit(struct workarounds *f, struct raft_message *m)
             hold_early_ack(f, &m->append_entries_result);
             return true;
         case RAFT_IO_REQUEST_VOTE: return admit_vote(f, m);
-        case RAFT_IO_REQUEST_VOTE_RESULT: return workarounds_counts_vote(f, m);
+        case RAFT_IO_REQUEST_VOTE_RESULT:
+            return !workarounds_is_old_pre_vote(f, &m->request_vote_result) &&
+                   workarounds_counts_vote(f, m);
         case RAFT_IO_INSTALL_SNAPSHOT:
             return workarounds_admit_snapshot(f, &m->install_snapshot, m->server_id);
         case RAFT_IO_TIMEOUT_NOW: return admit_timeout_now(f);
@@ -294,8 +297,13 @@ void workarounds_receive(struct raft_io *io, struct raft_message *m)
     const bool entries = m->type == RAFT_IO_APPEND_ENTRIES;
     const raft_term term = entries ? m->append_entries.term : 0;
     workarounds_note_sender(f, m);
+    const bool may_depose =
+        m->type == RAFT_IO_APPEND_ENTRIES_RESULT && libraft_state(f->raft) == RAFT_LEADER;
     if (admit(f, m)) {
         receive(f, m);
+    }
+    if (may_depose) {
+        workarounds_deposed_by(f, m->server_id);
     }
     if (entries && term == libraft_term(f->raft)) {
         f->contact_ms = workarounds_now_ms(f);

@@ -171,6 +171,26 @@ enum rollback_event rollback_reported(struct rollback *p,
     return changed ? ROLLBACK_DETECTED : ROLLBACK_NOTHING;
 }
 
+void rollback_begin_asking(struct rollback *p, struct rollback_row *self)
+{
+    self->quarantined = true;
+    self->until = (struct rollback_point){ UINT64_MAX, self->highest.stored.index + 1 };
+    self->return_term = UINT64_MAX;
+    p->dirty = true;
+}
+
+bool rollback_is_asking(const struct rollback_row *self)
+{
+    return self != NULL && self->quarantined && self->return_term == UINT64_MAX;
+}
+
+void rollback_end_asking(struct rollback *p, struct rollback_row *self, struct rollback_point until)
+{
+    self->until = until;
+    self->return_term = until.term;
+    p->dirty = true;
+}
+
 /* -- encoding -- */
 
 enum { NUMBERS = 12 };

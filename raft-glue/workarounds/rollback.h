@@ -78,6 +78,14 @@ enum rollback_event rollback_reported(struct rollback *p,
                                       struct rollback_row *self,
                                       const struct rollback_claim *highest);
 
+/* A member that has lost its log or its vote first asks the others what it must reach (rejoin.c).
+ * Until then its row names a term that nobody reaches. `self` may be NULL in rollback_is_asking. */
+void rollback_begin_asking(struct rollback *p, struct rollback_row *self);
+bool rollback_is_asking(const struct rollback_row *self);
+void rollback_end_asking(struct rollback *p,
+                         struct rollback_row *self,
+                         struct rollback_point until);
+
 /* The maximum size of the encoded table. The encoding omits each row's `last`. */
 #define ROLLBACK_ENCODED (8u + LIMIT_MEMBERS * 12u * 8u)
 size_t rollback_encode(const struct rollback *p, uint8_t out[ROLLBACK_ENCODED]);

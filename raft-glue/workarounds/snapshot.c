@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The libraft workarounds for snapshots (B9, B10; docs/internals/replication.md 5). Loop thread. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/minimum.h"
 #include "raft-glue/workarounds/internal.h"
@@ -15,6 +16,14 @@ void workarounds_move_snapshot(struct workarounds *f, raft_index index)
         workarounds_die(f, "raft: a snapshot would end outside the log");
     }
     libraft_set_snapshot_end(f->raft, index, e->term);
+}
+
+static void keep_manifest(struct workarounds *f, const struct raft_snapshot *s)
+{
+    if (s->n_bufs == 1 && s->bufs[0].len == sizeof f->manifest) {
+        memcpy(f->manifest, s->bufs[0].base, sizeof f->manifest);
+        f->manifest_index = s->index;
+    }
 }
 
 /* B9: libraft would acknowledge a snapshot that could not be written. */
@@ -48,7 +57,9 @@ int workarounds_put_snapshot(struct raft_io *io,
     }
     if (trailing == 0) {
         f->next_index = snapshot->index + 1;
+        workarounds_note_install(f, snapshot);
     }
+    keep_manifest(f, snapshot);
     f->put.data = f;
     f->put_original = req;
     f->put_cb = cb;
@@ -75,11 +86,28 @@ static void check_read(struct workarounds *f, int status)
     }
 }
 
+/* A manifest has no checksum, so the one in memory is sent. If the snapshot's files are gone,
+ * libraft reports success and returns uninitialized memory. Returns false in that case. */
+static bool restore_manifest(const struct workarounds *f, struct raft_snapshot *s)
+{
+    if (f->manifest_index == 0) {
+        return true;
+    }
+    if (s->index == 0 || s->index > f->manifest_index || s->n_bufs != 1 ||
+        s->bufs[0].len != sizeof f->manifest) {
+        return false;
+    }
+    if (s->index == f->manifest_index) {
+        memcpy(s->bufs[0].base, f->manifest, sizeof f->manifest);
+    }
+    return true;
+}
+
 static void on_get(struct raft_io_snapshot_get *req, struct raft_snapshot *snapshot, int status)
 {
     struct get *g = req->data;
     struct workarounds *f = g->workarounds;
-    check_read(f, status);
+    check_read(f, status == 0 && !restore_manifest(f, snapshot) ? RAFT_CORRUPT : status);
     g->cb(g->original, snapshot, status);
     free(g);
     workarounds_finish(f);
@@ -112,6 +140,7 @@ bool workarounds_check_snapshot(struct workarounds *f, const struct raft_snapsho
         workarounds_die(f, "raft: no memory for a configuration");
     }
     f->committed_index = s->configuration_index;
+    keep_manifest(f, s);
     return true;
 }
 

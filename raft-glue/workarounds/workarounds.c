@@ -3,7 +3,7 @@
  * barrier. Loop thread; owned by the replica.
  *
  * Each workaround is a small function whose comment names the fault that it prevents;
- * docs/internals/libraft-workarounds.md lists B1 to B23 and C5 to C25. Messages, appends and sends
+ * docs/internals/libraft-workarounds.md lists B1 to B25 and C5 to C27. Messages, appends and sends
  * keep libraft's order. The only added queue holds sends that were accepted and then dropped, and
  * is drained at the end of the same event.
  *
@@ -14,7 +14,8 @@
  *   snapshot.c    snapshots
  *   change.c      configurations
  *   leader.c      a leader that is gone
- *   quarantine.c  rolled-back members */
+ *   quarantine.c  rolled-back members
+ *   rejoin.c      a member that has lost its log or vote */
 #include "raft-glue/workarounds/internal.h"
 
 #include <assert.h>
@@ -206,7 +207,10 @@ static void on_tick(struct raft_io *io)
         libraft_state(f->raft) != RAFT_LEADER && f->abstains; /* its tick could start an election */
     if (!abstains && !has_tail_in_flight(f) && !workarounds_hold_installing(f) &&
         !workarounds_hold_campaign(f)) {
+        workarounds_pre_vote_again(f);
         f->tick(io);
+    } else if (abstains) {
+        workarounds_forget_silent(f); /* or it would refuse every candidate */
     }
     workarounds_finish(f);
 }

@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "raft-glue/limits.h"
 #include "raft-glue/workarounds/libraft.h"
+#include "raft-glue/workarounds/manifest.h"
 #include "raft-glue/workarounds/rollback.h"
 
 enum workaround {
@@ -67,6 +68,7 @@ struct workarounds {
     uint64_t contact_ms;              /* time of the leader's last AppendEntries, or 0 */
     uint64_t truncations;             /* log truncations since startup */
     bool leader_ready;                /* the leader's barrier of this term is applied */
+    raft_id leader_heard;             /* the last leader that was ignored while asking, or 0 */
     uint64_t fired[WORKAROUND_COUNT]; /* how often each workaround has acted */
 
     /* Private. */
@@ -91,6 +93,8 @@ struct workarounds {
     struct raft_io_snapshot_put *put_original;
     raft_io_snapshot_put_cb put_cb;
     uint64_t put_since_ms;
+    uint8_t manifest[MANIFEST_SIZE]; /* of the newest snapshot, which ends at manifest_index */
+    raft_index manifest_index;
     bool truncating;              /* a truncation on disk is in progress */
     raft_index truncated_at;      /* truncation point until the next append; else 0 */
     raft_index reapplied;         /* entry reapplied to trigger a snapshot, or 0 */
@@ -106,6 +110,8 @@ struct workarounds {
 
 /* Saves the raft_io in f->io and replaces its methods with the wrappers. */
 void workarounds_wrap(struct workarounds *f);
+/* Calls raft_start, and returns its result. */
+int workarounds_start(struct workarounds *f);
 /* Call once after raft_start, to check for a rollback and an uncommitted configuration. */
 void workarounds_started(struct workarounds *f);
 /* Sends a leader's heartbeats immediately, to spread its commit index. Call it outside libraft. */
@@ -124,6 +130,11 @@ void workarounds_claim(struct workarounds *f, struct rollback_claim *out);
 enum rollback_event workarounds_reported(struct workarounds *f,
                                          const struct rollback_claim *highest,
                                          raft_id from);
+/* For a member that has lost its log or its vote (rejoin.c). Call these outside libraft.
+ * workarounds_rejoin makes it ignore all messages until workarounds_confirm returns true. */
+void workarounds_rejoin(struct workarounds *f);
+bool workarounds_is_asking(const struct workarounds *f);
+bool workarounds_confirm(struct workarounds *f, raft_term term, raft_index committed);
 bool workarounds_accepts_term(struct workarounds *f,
                               raft_term term); /* B23: rejects implausible jumps */
 

@@ -4,7 +4,10 @@
 checksums remain valid. Prints what it changed.
   entry DIR           changes a byte in the middle of the most recently created object
   term DIR TERM VOTE  sets the term and this member's vote in it
-  snapshot DIR INDEX  sets the index that the newest snapshot requires the store to have reached"""
+  snapshot DIR INDEX  sets the index that the newest snapshot requires the store to have reached
+These damage the last segment instead:
+  cut DIR             shortens the file so that it ends inside its last batch
+  tear DIR            adds half a batch, as a crash during a write does"""
 import pathlib
 import struct
 import sys
@@ -76,5 +79,25 @@ def edit_snapshot(directory, index):
     print(f"{path.name}: up to {index}")
 
 
+def last_batch(directory):
+    path = segments(directory)[-1]
+    data = path.read_bytes()
+    at, _, end = list(batches(data))[-1]
+    return path, data, at, end
+
+
+def cut(directory):
+    path, data, _, end = last_batch(directory)
+    path.write_bytes(data[:end - 4])
+    print(f"{path.name}: cut at {end - 4}")
+
+
+def tear(directory):
+    path, data, at, end = last_batch(directory)
+    half = data[at:(at + end) // 2]
+    path.write_bytes(data[:end] + half + data[end + len(half):])
+    print(f"{path.name}: torn after {end}")
+
+
 action, where, numbers = sys.argv[1], pathlib.Path(sys.argv[2]), [int(n, 0) for n in sys.argv[3:]]
-{"entry": edit_entry, "term": edit_term, "snapshot": edit_snapshot}[action](where, *numbers)
+{"entry": edit_entry, "term": edit_term, "snapshot": edit_snapshot, "cut": cut, "tear": tear}[action](where, *numbers)

@@ -4,7 +4,7 @@
 # access could. The log has no MAC, so detection relies on the other members (attack 66).
 # Edited sealed data fails to open, but Raft's files have only checksums. A changed entry causes divergence and a
 # state transfer, and a lowered term or vote causes rollback quarantine. An implausible term, or a snapshot newer than
-# the store, does not load. The same edit on a majority, or a sole member, is undetected.
+# the store, is repaired. The same edit on a majority, or a sole member, is undetected.
 # shellcheck source=tests/lib/e2e.sh
 . "$(dirname "$0")/../lib/e2e.sh"
 # shellcheck source=tests/lib/scale.sh
@@ -14,10 +14,8 @@ for i in 1 2 3; do write_conf "m$i" "$i" "$(printf 'snapshot_threshold = 50\nsna
 t "a cluster of three is up" up
 
 is_level() { wait_ok 90 "$bad" member_is "$bad" authorized && digests_agree; }
-aside() { rm -rf "${DIR:?}/kept" && cp -a "$DIR/$bad" "$DIR/kept"; }
-put_back() { rm -rf "${DIR:?}/$bad" && mv "$DIR/kept" "$DIR/$bad"; }
-# starts_not TEXT: starts $bad, which must log TEXT and must not become authorized.
-starts_not() { start_member "$bad"; wait_ok 60 "its refusal" log_has "$bad" "$1" && ! member_is "$bad" authorized; }
+# repairs TEXT: starts $bad, which must log TEXT and then agree with the others.
+repairs() { start_member "$bad"; wait_ok 60 "its finding" log_has "$bad" "$1" && is_level; }
 
 keys_until_snapshot() { for _ in $(seq 1 60); do make_key filler || return 1; [ "$(member_field "$bad" snapshot)" -gt 0 ] && return 0; done; return 1; }
 bad=$(await_role follower)
@@ -61,19 +59,13 @@ found_out() {
 t "the rolled-back term is detected" found_out
 t "the rolled-back member serves again and agrees with the others" is_level
 t "$bad is stopped" stop_member "$bad"
-aside
 t "the term of $bad is set to the maximum" "$edit" term "$DIR/$bad/raft" 0xffffffffffffffff 0
-t "a member with an implausibly high term refuses to start" starts_not 'is implausibly high'
-t "$bad is stopped after the refusal" stop_member "$bad"
-t "the unedited disk of $bad is restored" put_back
+t "an implausibly high term is detected and repaired" repairs 'is implausibly high'
+t "the implausible term has not spread" test "$(member_field "$bad" term)" -lt 1000
 
 # -- the snapshot ---------------------------------------------------------------------------
-aside
+t "$bad is stopped again" stop_member "$bad"
 t "the snapshot's index is raised beyond the store" "$edit" snapshot "$DIR/$bad/raft" 1000000
-t "a member with an edited snapshot refuses to start" starts_not 'not a Ringkeep manifest\|is behind the log'
-t "$bad is stopped after the second refusal" stop_member "$bad"
-t "the unedited disk of $bad is restored again" put_back
-start_member "$bad"
-t "$bad serves again, and all digests agree" is_level
+t "an edited snapshot is detected and repaired" repairs 'not a Ringkeep manifest'
 t "keys are made" make_key after
 e2e_finish

@@ -23,6 +23,7 @@ ban "name the section: CORE_IN or CORE_OUT (proto/core.h)" '[.>]section\[\d+\]' 
 renames=(
     ':!appliance/backup/make.c'            # holds a lock on its partial file, and learns the final name last
     ':!appliance/backup/partial_restore.c' # the name of a marker records the state of a restore
+    ':!raft-glue/log_repair.c'             # moves a damaged Raft log aside
     ':!client/cli/command/client_setup.c'  # moves an old configuration aside
     ':!hsm-sim/core/keymgr/process.c'           # moves a damaged audit log aside
 )

@@ -54,11 +54,12 @@ static const struct {
     { MUTANT_alone, 1, { WORKAROUND_ALONE } },
     { MUTANT_stale_commit, 2, { WORKAROUND_COMMIT_BOUND, WORKAROUND_PART_COMMIT } },
     { MUTANT_not_durable, 1, { WORKAROUND_DURABLE } },
-    { MUTANT_quarantine, 2, { WORKAROUND_BACK_VOTE, WORKAROUND_BACK_COUNT } },
-    { MUTANT_back_vote, 1, { WORKAROUND_BACK_VOTE } },
+    { MUTANT_quarantine, 3, { WORKAROUND_BACK_VOTE, WORKAROUND_BACK_COUNT, WORKAROUND_REJOIN } },
+    { MUTANT_back_vote, 2, { WORKAROUND_BACK_VOTE, WORKAROUND_REJOIN } },
     { MUTANT_back_count, 1, { WORKAROUND_BACK_COUNT } },
     { MUTANT_back_term, 1, { WORKAROUND_BACK_TERM } },
     { MUTANT_back_match, 1, { WORKAROUND_BACK_MATCH } },
+    { MUTANT_rejoin, 1, { WORKAROUND_REJOIN } },
 };
 
 bool mutant_takes_out(unsigned workaround)

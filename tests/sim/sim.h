@@ -17,6 +17,8 @@
  *   knows nothing of leases or terms.
  * - Disks roll back only where docs/internals/replication.md 12 applies: a member that remembers
  *   is met first.
+ * - Each start goes through the product's verdict on the log (sim_damage.c). No damage may lose an
+ *   acknowledged write, and the cluster may wait only if no majority is sound.
  *
  * Seeds change meaning with the simulator, so keep findings as unit tests. The simulator does
  * not cover libraft's loader and disk writes, TLS, threads, listeners, power failure under LMDB,
@@ -35,6 +37,7 @@
 #include <uv.h>
 
 #include "raft-glue/internal.h"
+#include "raft-glue/log_verdict.h"
 #include "raft-glue/workarounds/manifest.h"
 
 enum {
@@ -96,6 +99,8 @@ struct sim_snapshot {
 
 struct sim_disk {
     uint64_t term, vote, first, last; /* entries first..last are durable */
+    struct log_vote_file votes[2];    /* the two files from which a start reads term and vote */
+    bool repairing;                   /* raft/repairing exists */
     struct sim_snapshot snapshot;
     struct sim_entry entries[SIM_INDEXES];
     struct sim_write *writes, **writes_end; /* queue of writes that are not durable yet */
@@ -154,7 +159,7 @@ struct sim_member {
     bool exists;    /* has a data directory */
     bool up;        /* is running */
     bool refused;   /* refuses to start and must be replaced */
-    bool harmed;    /* its disk was damaged, so it may refuse to start */
+    bool harmed;    /* its disk was damaged, and the repair has not finished */
     bool going;     /* its deletion from the membership list was proposed */
     bool leaving;   /* removed from Raft, and about to be switched off */
     uint64_t paused_until;
@@ -256,6 +261,8 @@ void sim_member_account(void); /* sums the workaround counters of the running me
 /* These copy the store's current file, and replace it while m is down. */
 void sim_store_read(struct sim_member *m, struct sim_image *out);
 void sim_store_write(struct sim_member *m, const struct sim_image *i);
+void sim_store_empty(
+    struct sim_member *m); /* replaces the store with an empty one while m is down */
 uint64_t sim_boot_us(const struct sim_member *m);
 void sim_clock_jump(struct sim_member *m, uint64_t us);
 void sim_clock_freeze(struct sim_member *m, uint64_t until);
@@ -270,6 +277,7 @@ void sim_io_open(struct sim_member *m, struct raft_io *io);
 void sim_disk_crash(struct sim_member *m);
 /* May truncate or corrupt the log of a crashed member, which must detect this at its next start. */
 void sim_disk_harm(struct sim_member *m);
+void sim_disk_vote(struct sim_disk *d, uint64_t term, uint64_t vote); /* writes the older file */
 void sim_disk_alone(struct sim_member *m); /* appends a configuration with m as the only voter */
 struct rollback_point sim_disk_end(const struct sim_disk *d); /* term and index of the last entry */
 void sim_disk_begin(struct sim_member *m);                    /* writes the cluster's initial log */
@@ -367,6 +375,8 @@ void sim_rollback_keep(void *arg,
                        bool now); /* the replica's callback that stores rollback data */
 bool sim_rollback_is_intact(const struct sim_member *m); /* not in quarantine */
 void sim_rollback_hurt(struct sim_member *v);
+/* Makes a minority of followers stop storing entries for a while, so that commits depend on v. */
+void sim_rollback_hold_back(const struct sim_member *v, uint64_t ms);
 uint64_t sim_rollback_away_ms(const struct sim_member *m); /* additional downtime */
 void sim_rollback_return(struct sim_member *m); /* applies a pending rollback before m starts */
 /* Returns true if the two have exchanged hellos; otherwise starts the exchange. */
@@ -375,6 +385,17 @@ void sim_rollback_boot(struct sim_member *m);
 void sim_rollback_create(struct sim_member *m);
 void sim_rollback_start(void);
 void sim_rollback_heal(void);
+
+/* sim_damage.c: damage that a member detects and repairs. */
+bool sim_damage_on(void);
+void sim_damage_hurt(struct sim_member *v);
+void sim_damage_create(struct sim_member *m);
+void sim_damage_return(struct sim_member *m); /* applies pending damage before m starts */
+/* Judges and repairs m's disk, with its store open. Returns replica_options.rejoins. */
+bool sim_damage_examine(struct sim_member *m);
+void sim_damage_tick(struct sim_member *m);
+bool sim_damage_excuses(void); /* whether the cluster may wait, since no majority is sound */
+bool sim_damage_is_repaired(const struct sim_member *m);
 
 /* Whether this seed runs SMK rollovers (sim_rollover.c). Its members start on the newest
  * release. */

@@ -186,7 +186,9 @@ enum err peer_call(struct cluster *c,
 {
     struct sim_member *from = sim_member_of(c->self.raft_id);
     struct sim_member *to = sim_member_of(raft_id);
-    if (to == NULL || !to->up || !is_listed(c, raft_id) || sim_net_is_cut(from, to) ||
+    /* A member that has lost its store knows its peers from its identity file. */
+    const bool known = is_listed(c, raft_id) || (from->harmed && !c->directory.complete);
+    if (to == NULL || !to->up || !known || sim_net_is_cut(from, to) ||
         !sim_rollback_met(from, to) || !sim_cluster_admits(from, to)) {
         return ERR_UNREACHABLE;
     }
@@ -271,4 +273,5 @@ void sim_cluster_tick(struct sim_member *m)
     cluster_refresh(c);
     expire(m, now_ms);
     reads_tick(c, now_ms);
+    rejoin_tick(c, now_ms);
 }

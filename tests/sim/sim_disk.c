@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "command.pb-c.h"
 #include "tests/lib/command_samples.h"
@@ -142,7 +143,7 @@ void sim_disk_begin(struct sim_member *m)
     }
     (void)raft_configuration_encode(&c, &b);
     append_fixed(d, RAFT_CHANGE, b.base, b.len);
-    d->term = 1;
+    sim_disk_vote(d, 1, 0);
     sample_begin(&s);
     sample_init(&command, &s, (1u << sim.members) - 1);
     append_command(d, &command);
@@ -271,11 +272,18 @@ void sim_disk_install(struct sim_member *m,
     }
 }
 
+void sim_disk_vote(struct sim_disk *d, uint64_t term, uint64_t vote)
+{
+    const uint64_t version = 1 + MAX(d->votes[0].version, d->votes[1].version);
+    d->votes[1 - version % 2] = (struct log_vote_file){ LOG_VOTE_READ, version, { term, vote } };
+    d->term = term;
+    d->vote = vote;
+}
+
 static int io_set_term(struct raft_io *io, raft_term term)
 {
     sim_death_point();
-    member_of(io)->disk.term = term;
-    member_of(io)->disk.vote = 0;
+    sim_disk_vote(&member_of(io)->disk, term, 0);
     sim_death_point();
     return 0;
 }
@@ -283,7 +291,7 @@ static int io_set_term(struct raft_io *io, raft_term term)
 static int io_set_vote(struct raft_io *io, raft_id id)
 {
     sim_death_point();
-    member_of(io)->disk.vote = id;
+    sim_disk_vote(&member_of(io)->disk, member_of(io)->disk.term, id);
     sim_death_point();
     return 0;
 }
@@ -381,6 +389,7 @@ static void on_tick(struct sim_member *m, void *arg)
     sim_after(period * 1000000u / (uint64_t)(1000000 + m->time.rate_ppm), 't', m, on_tick, NULL);
     m->tick(&m->replica->workarounds.io);
     sim_cluster_tick(m);
+    sim_damage_tick(m);
 }
 
 static int io_start(struct raft_io *io, unsigned ms, raft_io_tick_cb tick, raft_io_recv_cb recv)

@@ -354,6 +354,14 @@ static void make_store_dir(struct sim_member *m)
     }
 }
 
+void sim_store_empty(struct sim_member *m)
+{
+    m->life++;
+    make_store_dir(m);
+    m->image_count = m->image_have = 0;
+    m->committed = m->copied = 0;
+}
+
 /* creating, starting and crashing members */
 
 void sim_member_create(struct sim_member *m, unsigned slot)
@@ -383,6 +391,7 @@ void sim_member_create(struct sim_member *m, unsigned slot)
     m->committed = m->copied = 0;
     m->replica = NULL;
     sim_rollback_create(m);
+    sim_damage_create(m);
     make_store_dir(m);
 }
 
@@ -443,6 +452,7 @@ static void open_replica(struct sim_member *m)
     m->random = (struct random_source){ fill_random, m };
     m->io = (struct replica_io){ open_io, m, &m->random };
     m->loop.data = m;
+    const bool rejoins = sim_damage_examine(m);
     const bool snapshots = (sim.mix >> FAULT_SNAPSHOT & 1u) != 0;
     const struct replica_options o = { .loop = &m->loop,
                                        .raft_dir = m->dir,
@@ -463,8 +473,8 @@ static void open_replica(struct sim_member *m)
                                        .on_applied = sim_cluster_applied,
                                        .ask_term = sim_cluster_ask_term,
                                        .on_fetch = sim_snapshot_fetch,
-                                       .keep_rollback =
-                                           sim_rollback_on() ? sim_rollback_keep : NULL,
+                                       .keep_rollback = sim_rollback_keep,
+                                       .rejoins = rejoins,
                                        .rollback =
                                            bytes_of(m->rollback.kept.data, m->rollback.kept.size),
                                        .run = m->life,
@@ -475,14 +485,15 @@ static void open_replica(struct sim_member *m)
     }
 }
 
-/* Handles a member that refuses to start, which is a violation unless its disk was damaged. */
+/* Handles a log that does not load, which is a violation unless the disk was damaged. In the
+ * product log_check finds a renumbered tail first, so the next start treats the log as damaged. */
 static void refuse(struct sim_member *m, const char *text)
 {
     sim_trace("refuses to start: %s", text);
-    if (!m->harmed) {
-        sim_violation("member %u, unharmed, does not start: %s", m->slot, text);
+    if (!m->harmed || strstr(text, "different index") == NULL) {
+        sim_violation("member %u does not start: %s", m->slot, text);
     }
-    m->refused = true;
+    m->disk.corrupt = true;
     sim_member_crash(m);
 }
 
@@ -505,9 +516,6 @@ static void boot(struct sim_member *m, void *arg)
     open_store(m);
     m->directory = current_of(m);
     open_replica(m);
-    if (m->disk.corrupt) {
-        m->harmed = true;
-    }
     if (replica_start(m->replica, text, sizeof(text)) != ERR_OK) {
         refuse(m, text);
     }
@@ -529,6 +537,7 @@ static void on_restart(struct sim_member *none, void *arg)
 {
     (void)none;
     sim_rollback_return(arg);
+    sim_damage_return(arg);
     sim_member_boot(arg);
 }
 
@@ -557,7 +566,7 @@ void sim_member_crash(struct sim_member *m)
         add_workarounds(m);
         close_store(m);
         sim_disk_crash(m);
-        if (sim_strikes(FAULT_STORE_BACK, 400)) {
+        if (!m->harmed && sim_strikes(FAULT_STORE_BACK, 400)) {
             revert_store(m);
         }
         if (sim_nemesis_may_lose(m)) {

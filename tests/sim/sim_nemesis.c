@@ -526,6 +526,7 @@ static void on_step(struct sim_member *none, void *arg)
         hurt_clocks(v);
         hurt_process(v);
         sim_rollback_hurt(v);
+        sim_damage_hurt(v);
     }
     const uint64_t pause_ms =
         sim_with_probability(300) ? sim_random_between(10, 300) : sim_random_between(50, 1500);

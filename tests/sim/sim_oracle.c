@@ -261,7 +261,7 @@ bool sim_oracle_converged(void)
         if (s->role == RAFT_SPARE || m == NULL || m->refused) {
             continue;
         }
-        if (!m->up || m->seen_visible < history.end) {
+        if (!m->up || m->seen_visible < history.end || !sim_damage_is_repaired(m)) {
             return false;
         }
     }

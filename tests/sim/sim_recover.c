@@ -118,6 +118,7 @@ static void recover(struct sim_member *a, struct sim_member *b)
     best->recovery_epoch = 2;
     best->refused = false;
     sim_disk_alone(best);
+    best->rollback.kept.size = 0; /* raft/past belongs to the old recovery epoch */
     sim_member_boot(best);
     sim_after(AGAIN_MS * SIM_MS, 'e', NULL, on_check, NULL);
     sim_after(sim_random_between(500, 4000) * SIM_MS, 'e', NULL, on_return, other);

@@ -15,6 +15,8 @@ enum { IMAGES = 3, AWAY_MS = 2000, LAG_MS = 6000 };
 
 struct image { /* a copy of a member's entire disk */
     uint64_t term, vote, first, last, copied;
+    struct log_vote_file votes[2];
+    bool repairing;
     struct sim_snapshot snapshot;
     struct sim_entry *entries;
     struct sim_image store;
@@ -33,6 +35,13 @@ static bool asked[SIM_SLOTS][SIM_SLOTS]; /* a hello is under way */
 bool sim_rollback_on(void)
 {
     return (sim.mix >> FAULT_OLD_IMAGE & 1u) != 0;
+}
+
+/* The exchange takes time, so only seeds that need it have it. Half of the seeds with damage go
+ * without, since a repair must be safe even if no other member remembers anything. */
+static bool gossips(void)
+{
+    return sim_rollback_on() || (sim_damage_on() && sim.seed % 2 == 0);
 }
 
 /* -- the rollback detection file -- */
@@ -90,7 +99,8 @@ bool sim_rollback_is_intact(const struct sim_member *m)
 {
     const struct rollback_claim now = claim_of(&m->disk);
     return !m->rollback.back || (!rollback_before(now.stored, m->rollback.lost.stored) &&
-                                 now.term > m->rollback.lost.term && !m->rollback.unreported);
+                                 now.term > m->rollback.lost.term && !m->rollback.unreported &&
+                                 sim_damage_is_repaired(m));
 }
 
 /* Returns what a rollback would make m forget, including what it still lacks from an earlier
@@ -130,6 +140,8 @@ static void take_image(struct sim_member *m)
     const size_t count = (size_t)(d->last + 1 - d->first);
     i->term = d->term;
     i->vote = d->vote;
+    memcpy(i->votes, d->votes, sizeof d->votes);
+    i->repairing = d->repairing;
     i->first = d->first;
     i->last = d->last;
     i->copied = m->copied;
@@ -164,6 +176,8 @@ static bool put_back_image(struct sim_member *m)
     const struct image *i = &images[m->slot].at[(taken - which) % IMAGES];
     d->term = i->term;
     d->vote = i->vote;
+    memcpy(d->votes, i->votes, sizeof d->votes);
+    d->repairing = i->repairing;
     d->first = i->first;
     d->last = i->last;
     d->snapshot = i->snapshot;
@@ -231,8 +245,7 @@ static void on_catch_up(struct sim_member *none, void *arg)
     catch_up();
 }
 
-/* Makes a minority of followers stop storing entries, so that commits depend on the victim v. */
-static void hold_back(const struct sim_member *v)
+void sim_rollback_hold_back(const struct sim_member *v, uint64_t ms)
 {
     unsigned left = sim.members / 2;
     const unsigned from = (unsigned)sim_random_between(0, SIM_SLOTS - 1);
@@ -243,7 +256,7 @@ static void hold_back(const struct sim_member *v)
             left--;
         }
     }
-    sim_after(LAG_MS * SIM_MS, 'i', NULL, on_catch_up, NULL);
+    sim_after(ms * SIM_MS, 'i', NULL, on_catch_up, NULL);
 }
 
 static void on_fall(struct sim_member *none, void *arg)
@@ -263,7 +276,7 @@ void sim_rollback_hurt(struct sim_member *v)
         return;
     }
     if (sim_with_probability(700)) {
-        hold_back(v);
+        sim_rollback_hold_back(v, LAG_MS);
     }
     sim_after(sim_random_between(300, 2500) * SIM_MS, 'i', NULL, on_fall, v);
 }
@@ -376,8 +389,8 @@ static void on_hello(struct sim_member *none, void *arg)
 
 bool sim_rollback_met(const struct sim_member *from, const struct sim_member *to)
 {
-    if (!sim_rollback_on() || (greeted[from->slot][to->slot] == to->life &&
-                               greeted[to->slot][from->slot] == from->life)) {
+    if (!gossips() || (greeted[from->slot][to->slot] == to->life &&
+                       greeted[to->slot][from->slot] == from->life)) {
         return true;
     }
     if (!asked[from->slot][to->slot]) {
@@ -432,7 +445,7 @@ static void on_gossip(struct sim_member *m, void *arg)
 
 void sim_rollback_boot(struct sim_member *m)
 {
-    if (sim_rollback_on()) {
+    if (gossips()) {
         sim_after(sim_random_between(1, LIMIT_ROLLBACK_MS) * SIM_MS, 'g', m, on_gossip, NULL);
     }
 }

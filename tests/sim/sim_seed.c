@@ -35,7 +35,8 @@ static uint64_t generate_mix(void)
 static uint64_t exclude_conflicts(uint64_t mix, unsigned members)
 {
     static const enum sim_fault never[] = { FAULT_MEMBERS,   FAULT_OLD_IMAGE, FAULT_LOST_END,
-                                            FAULT_LOST_TAIL, FAULT_BIT_FLIP,  FAULT_RENUMBER };
+                                            FAULT_LOST_TAIL, FAULT_BIT_FLIP,  FAULT_RENUMBER,
+                                            FAULT_DAMAGE };
     const uint64_t recover = (uint64_t)1 << FAULT_RECOVER;
     if (members != 3 || (mix & recover) == 0) {
         return mix & ~recover;
@@ -73,6 +74,10 @@ static void end(void)
     char text[120] = "";
     sim_clients_close();
     sim_run(sim.now + END_S * (uint64_t)SIM_S, sim_oracle_converged);
+    if (!sim_oracle_converged() && sim_damage_excuses()) {
+        sim_trace("waits, since no majority is sound");
+        return;
+    }
     if (!sim_oracle_converged()) {
         for (unsigned i = 0; sim.verbose && i < SIM_SLOTS; i++) {
             sim_member_show(&sim.member[i]);

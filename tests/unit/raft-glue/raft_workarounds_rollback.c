@@ -31,16 +31,21 @@ static void report(const struct rollback_claim *highest)
     (void)workarounds_reported(&s.workarounds, highest, OTHER);
 }
 
-/* Delivers a vote request from a candidate whose log ends at index 100 of term 1. */
-static void request_vote(raft_id from, raft_term term)
+/* Delivers a vote request from a candidate whose log ends at index 100 of `last_term`. */
+static void request_vote_after(raft_id from, raft_term term, raft_term last_term)
 {
     struct raft_message m = { .type = RAFT_IO_REQUEST_VOTE };
     m.request_vote = (struct raft_request_vote){ .term = term,
                                                  .candidate_id = from,
                                                  .last_log_index = 100,
-                                                 .last_log_term = 1,
+                                                 .last_log_term = last_term,
                                                  .disrupt_leader = true };
     receive(&m, from);
+}
+
+static void request_vote(raft_id from, raft_term term)
+{
+    request_vote_after(from, term, 1);
 }
 
 static void mark_rolled_back(raft_id id)
@@ -286,4 +291,78 @@ Test(raft_workarounds_rollback, a_leader_is_not_assumed_to_have_voted_for_itself
     cr_assert_not_null(other);
     cr_expect_eq(other->highest.term, 2);
     cr_expect_eq(other->highest.vote, 0);
+}
+
+/* -- a member that lost its log or vote -- */
+
+Test(raft_workarounds_rollback, c27_a_member_that_lost_its_log_ignores_all_until_it_is_confirmed)
+{
+    start_kept(5);
+    workarounds_rejoin(&s.workarounds);
+    receive_entries(OTHER, 4, 5, 1, 2, 4, 0);
+    request_vote(THIRD, 5);
+    tick(5000);
+    cr_expect_eq(s.sent_count, 0);
+    cr_expect_eq(s.append_count, 0);
+    cr_assert_eq(s.workarounds.leader_heard, OTHER);
+    cr_assert(workarounds_confirm(&s.workarounds, 4, 5));
+    cr_expect_eq(s.term, 5, "it may have voted in the term after the confirmed one");
+    receive_entries(OTHER, 4, 5, 1, 2, 4, 0);
+    cr_expect_eq(s.append_count, 0, "the confirmed leader is deposed");
+}
+
+Test(raft_workarounds_rollback, c27_it_votes_only_after_storing_an_entry_of_a_later_leader)
+{
+    start_kept(5);
+    workarounds_rejoin(&s.workarounds);
+    cr_assert(workarounds_confirm(&s.workarounds, 4, 5));
+    receive_entries(OTHER, 6, 5, 1, 2, 4, 0); /* the new leader sends entries of term 4 */
+    complete_appends();
+    request_vote_after(THIRD, 7, 6);
+    cr_expect_eq(s.votes, 0);
+    receive_entries(OTHER, 8, 7, 4, 1, 6, 0);
+    complete_appends();
+    request_vote_after(THIRD, 9, 6);
+    cr_expect_eq(s.votes, 1);
+}
+
+Test(raft_workarounds_rollback, a_leader_that_a_quarantined_member_deposes_campaigns_at_once)
+{
+    struct raft_message m = { .type = RAFT_IO_APPEND_ENTRIES_RESULT };
+    start_kept(5);
+    become_leader();
+    complete_appends();
+    mark_rolled_back(THIRD);
+    m.append_entries_result.term = 9;
+    m.append_entries_result.rejected = 6;
+    receive(&m, THIRD);
+    cr_assert_eq(s.raft.state, RAFT_FOLLOWER);
+    tick(1);
+    cr_expect_eq(s.raft.state, RAFT_CANDIDATE);
+}
+
+Test(raft_workarounds_rollback, b25_a_pre_vote_is_granted_only_in_the_term_before_it)
+{
+    start_kept(5);
+    ask_for_vote(OTHER, 7, true, 5);
+    cr_expect(last_sent(RAFT_IO_REQUEST_VOTE_RESULT)->request_vote_result.vote_granted);
+    cr_expect_eq(s.term, 6);
+}
+
+Test(raft_workarounds_rollback, b25_a_failed_election_is_followed_by_a_new_pre_vote)
+{
+    struct raft_message old = { .type = RAFT_IO_REQUEST_VOTE_RESULT };
+    start_kept(5);
+    tick(250);
+    receive_vote(OTHER, true);
+    const raft_term term = s.raft.current_term;
+    tick_through(2000);
+    cr_expect_eq(s.raft.current_term, term);
+    old.request_vote_result.term = term;
+    old.request_vote_result.vote_granted = true;
+    old.request_vote_result.pre_vote = raft_tribool_true;
+    receive(&old, THIRD);
+    cr_expect_eq(s.raft.current_term, term, "a pre-vote for the failed election does not count");
+    receive_vote(THIRD, true);
+    cr_expect_eq(s.raft.current_term, term + 1);
 }
