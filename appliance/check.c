@@ -16,6 +16,7 @@
 #include "base/address.h"
 #include "base/file.h"
 #include "base/syserr.h"
+#include "cluster/store_verdict.h"
 
 /* The service's directory; its ringkeepd.conf is a link to the file in /etc. */
 #define SERVICE_DIRECTORY "/var/lib/ringkeep"
@@ -121,6 +122,7 @@ static void check_history(struct check_report *r, const struct settings *s)
 static void check_directory(struct check_report *r, const char *dir)
 {
     static struct settings s = { .store = "store", .raft = "raft", .tls = "tls" };
+    static struct store_verdict verdict;
     char file[PATH_MAX];
     resolve(dir, s.store);
     resolve(dir, s.raft);
@@ -129,9 +131,10 @@ static void check_directory(struct check_report *r, const char *dir)
     if (access(file, F_OK) == 0) {
         check_settings(r, dir, file, &s);
     }
-    check_store(r, &s);
+    check_store(r, &s, &verdict);
     check_log(r, &s);
     check_core(r, dir);
+    check_tls(r, &s, &verdict);
     check_history(r, &s);
 }
 

@@ -37,16 +37,18 @@
 #include "appliance/state/sessions.h"
 #include "appliance/state/stopping.h"
 #include "appliance/state/uses.h"
+#include "appliance/store_watch.h"
+#include "appliance/tls_files.h"
 #include "appliance/web/web.h"
 #include "base/crypt/crypt.h"
 #include "base/executor_thread.h"
 #include "base/file.h"
 #include "base/log.h"
-#include "base/crypt/x509.h"
 #include "base/parse.h"
 #include "base/repair.h"
 #include "base/stall.h"
 #include "base/syserr.h"
+#include "cluster/store_repair.h"
 
 #define EXIT_CONFIG 2
 #define EXIT_STALLED 74
@@ -61,6 +63,7 @@ struct daemon {
     const char *config;
     unsigned workers;
     struct settings settings;
+    struct store_verdict verdict;
     struct appliance a;
     uv_loop_t consensus;
     struct executor_thread *applier;
@@ -308,32 +311,49 @@ static int start_log(const struct settings *s)
 
 static int open_store(struct daemon *d)
 {
+    const struct identity_dirs dirs = { d->settings.store, d->settings.raft };
+    char text[768] = "";
+    store_watch_signals(d->settings.store);
     enum err e = backups_clear_partial_restore(&d->settings);
     if (e != ERR_OK) {
         return fail(code_of(e), "store", e,
                     "cannot remove the partial data of an interrupted restore");
     }
-    e = store_open(d->settings.store, &d->a.store);
+    e = store_repair_open(dirs, clock_wall_s(d->a.clock), &d->verdict, &d->a.store, text,
+                          sizeof text);
     if (e == ERR_OK) {
         return 0;
     }
+    if (text[0] != '\0') {
+        log_error("this member is stopping and will not be restarted: its store is damaged: %s",
+                  text);
+        return EXIT_STAY_DOWN;
+    }
     return fail(code_of(e), "store", e,
-                e == ERR_VERSION   ? "install a newer release here (make install)"
-                : e == ERR_CORRUPT ? "move store/ and raft/ away and join again with a new invite"
-                                   : "cannot be opened");
+                e == ERR_VERSION ? "install a newer release here (make install)"
+                                 : "cannot be opened");
 }
 
-static int make_identity(const struct daemon *d)
+static int repair_tls_files(const struct daemon *d)
 {
-    char key[SETTINGS_PATH + 64], cert[SETTINGS_PATH + 64];
-    settings_tls_path(&d->settings, "member.key", key, sizeof key);
-    settings_tls_path(&d->settings, "member.crt", cert, sizeof cert);
-    const int open = check_key(key);
-    if (open != 0) {
-        return open;
+    const struct store_verdict *v = &d->verdict;
+    const struct tls_owner owner = { .pinned = v->member ? v->id.spki_hash : NULL,
+                                     .alone = !store_verdict_has_others(v) };
+    for (unsigned file = TLS_MEMBER_KEY; file <= TLS_MEMBER_SPARE; file++) {
+        char key[SETTINGS_PATH + 64];
+        settings_tls_path(&d->settings, tls_file_name(file), key, sizeof key);
+        const int open = check_key(key);
+        if (open != 0) {
+            return open;
+        }
     }
-    const enum err e = x509_make_identity(key, cert, d->settings.name);
-    return e == ERR_OK ? 0 : fail(EXIT_RESTART, "tls/member.key", e, NULL);
+    const enum err e = tls_files_repair(&d->settings, &owner);
+    if (e == ERR_CORRUPT) {
+        log_error("this member is stopping and will not be restarted: tls/member.key and its "
+                  "spare are lost: " STORE_REMEDY_KEY);
+        return EXIT_STAY_DOWN;
+    }
+    return e == ERR_OK ? 0 : fail(EXIT_RESTART, "tls", e, NULL);
 }
 
 /* Opens the core's ring buffers, which the launcher passes as descriptors from 3 on. */
@@ -425,6 +445,7 @@ static enum err open_parts(struct daemon *d)
     TRY(sessions_open(a->core, a->random, a->catalogue, &a->sessions));
     TRY(logins_open(&a->logins));
     TRY(uses_open(a->random, &a->uses));
+    TRY(store_watch_start(a->store, a->loop, &d->consensus, fatal));
     TRY(open_cluster(d));
     core_port_hold(a->port, cluster_needs_renewal(a->cluster));
     TRY(client_listener_open(a, &a->clients));
@@ -492,7 +513,7 @@ static int start(struct daemon *d, uv_loop_t *loop)
     }
     repair_open(d->settings.store, d->a.clock);
     int code = open_store(d);
-    code = code != 0 ? code : make_identity(d);
+    code = code != 0 ? code : repair_tls_files(d);
     if (code != 0) {
         return code;
     }

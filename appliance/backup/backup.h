@@ -54,4 +54,11 @@ void backups_put_next(struct admin_request *r);  /* adds backup advice to `statu
  * keys. The SMK may then be restored from a Backup HSM. */
 bool backups_smk_is_lost(const struct appliance *a);
 
+/* Reads the file that `backup schedule` writes. ERR_NOTFOUND; other errors set `error`. */
+enum err backup_schedule_read(const struct settings *s,
+                              uint64_t *every_h,
+                              uint64_t *keep,
+                              char *error,
+                              size_t error_size) MUST_USE;
+
 #endif

@@ -23,6 +23,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/syserr.h"
+#include "cluster/link/identity.h"
 #include "keyring/store/directory.h"
 #include "keyring/store/query.h"
 
@@ -243,6 +244,7 @@ enum err backups_clear_partial_restore(const struct settings *s)
         return ERR_OK;
     }
     TRY(empty_log(s));
+    TRY(identity_forget((struct identity_dirs){ s->store, s->raft }));
     TRY(store_directory_clear(s->store));
     log_warn("backup: removed the partial data of an interrupted restore; run the restore again");
     return drop(s, MARKER_REMOVING);

@@ -28,16 +28,23 @@ uint64_t backups_kept(const struct appliance *a, const struct backups *b)
                : b->schedule.keep;
 }
 
+enum err backup_schedule_read(
+    const struct settings *s, uint64_t *every_h, uint64_t *keep, char *error, size_t error_size)
+{
+    char path[SETTINGS_PATH + 64];
+    const struct config_key keys[] = {
+        { "backup", "every_hours", CONFIG_NUMBER, every_h, 0, 0, HOURS_MAX, NULL },
+        { "backup", "keep", CONFIG_NUMBER, keep, 0, 1, LIMIT_BACKUPS, NULL },
+    };
+    settings_tls_path(s, FILE_NAME, path, sizeof path);
+    return config_read(path, keys, 2, error, error_size);
+}
+
 void backup_schedule_load(struct backups *b)
 {
-    char path[SETTINGS_PATH + 64], error[2 * SETTINGS_PATH];
+    char error[2 * SETTINGS_PATH];
     uint64_t every_h = 0, keep = 0;
-    const struct config_key keys[] = {
-        { "backup", "every_hours", CONFIG_NUMBER, &every_h, 0, 0, HOURS_MAX, NULL },
-        { "backup", "keep", CONFIG_NUMBER, &keep, 0, 1, LIMIT_BACKUPS, NULL },
-    };
-    settings_tls_path(b->a->settings, FILE_NAME, path, sizeof path);
-    const enum err e = config_read(path, keys, 2, error, sizeof error);
+    const enum err e = backup_schedule_read(b->a->settings, &every_h, &keep, error, sizeof error);
     if (e == ERR_OK) {
         b->schedule.every_h = every_h;
         b->schedule.keep = keep;

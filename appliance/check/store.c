@@ -1,103 +1,124 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks a stopped member's store. A separate process reads it, because a file with corrupt pages
- * can crash its reader. */
+/* Checks the files in a stopped member's store/, and says what its next start would do. */
 #include <fcntl.h>
 #include <stdio.h>
-#include <sys/wait.h>
-#include <unistd.h>
+#include <string.h>
 
 #include "appliance/check/report.h"
+#include "base/file.h"
 #include "base/syserr.h"
+#include "cluster/store_verdict.h"
 #include "keyring/store/scan.h"
 
-struct store_result {
-    enum err error;
-    char cause[SYSERR_TEXT];
-    struct store_scan scan;
-};
-
-static void show_rows(struct check_report *r, const struct scrub *g)
+static const char *remedy_of(const struct store_verdict *v)
 {
-    char text[2 * STORE_KEY_MAX + 32];
-    for (unsigned i = 0; i < g->damaged && i < LIMIT_SCRUB_ROWS; i++) {
-        scrub_row_text(&g->row[i], text, sizeof text);
-        check_damage(r, CHECK_START, "store: damaged row: %s", text);
+    if (v->action != STORE_STAY_DOWN && store_verdict_has_others(v)) {
+        return CHECK_START;
     }
-    if (g->damaged > LIMIT_SCRUB_ROWS) {
-        check_damage(r, CHECK_START, "store: %llu damaged rows in total",
-                     (unsigned long long)g->damaged);
-    }
+    return store_verdict_remedy(v);
 }
 
-static void print_scan(struct check_report *r, const struct store_scan *s)
+/* Returns whether it reported damage. */
+static bool show_rows(struct check_report *r, const char *remedy, const struct store_scan *s)
 {
-    char hex[2 * DIGEST_SIZE + 1];
+    const struct scrub *g = &s->found;
+    const unsigned before = r->damages;
+    char text[2 * STORE_KEY_MAX + 32];
     check_number(r, "applied", s->index);
-    check_field(r, "digest", hex_from(bytes_of(s->digest, DIGEST_SIZE), hex));
+    check_field(r, "digest", hex_from(bytes_of(s->digest, DIGEST_SIZE), text));
     check_number(r, "keyrings", s->keyrings);
     check_number(r, "objects", s->objects);
-    check_number(r, "rows", s->found.rows);
-    if (s->marked) {
-        check_damage(
-            r, CHECK_START,
-            "store: marked as damaged; the member fetches another member's state at its next "
-            "start");
+    check_number(r, "rows", g->rows);
+    if (g->error != ERR_OK) {
+        check_damage(r, remedy, "store: unreadable pages: %s", err_text(g->error));
     }
-    if (s->found.error != ERR_OK) {
-        check_damage(r, CHECK_START, "store: unreadable pages: %s", err_text(s->found.error));
+    if (g->differs) {
+        check_damage(r, remedy, "store: the digest of the rows does not match the stored digest");
     }
-    if (s->found.differs) {
-        check_damage(r, CHECK_START,
-                     "store: the digest of the rows does not match the stored digest");
+    for (unsigned i = 0; i < g->damaged && i < LIMIT_SCRUB_ROWS; i++) {
+        scrub_row_text(&g->row[i], text, sizeof text);
+        check_damage(r, remedy, "store: damaged row: %s", text);
     }
-    show_rows(r, &s->found);
+    if (g->damaged > LIMIT_SCRUB_ROWS) {
+        check_damage(r, remedy, "store: %llu damaged rows in total",
+                     (unsigned long long)g->damaged);
+    }
     if (s->relations[0] != '\0') {
-        check_damage(r, CHECK_START, "store: %s", s->relations);
+        check_damage(r, remedy, "store: %s", s->relations);
+    }
+    return r->damages > before;
+}
+
+static void show_corrections(struct check_report *r, const struct store_verdict *v)
+{
+    if (v->misnamed) {
+        check_damage(r, CHECK_START, "store: CURRENT does not name the sound store in %u",
+                     v->number);
+    }
+    if (v->wrong_row) {
+        check_damage(r, CHECK_START, "store: its record of this member's identity is wrong");
+    }
+    if (v->marked && !v->misnamed) {
+        check_damage(r, CHECK_START, "store: marked as damaged");
     }
 }
 
-/* Scans the store in a child process. Returns false if the child died or could not start. */
-static bool scan_in_child(const char *dir, struct store_result *out)
+static void show_copies(struct check_report *r, const struct store_verdict *v)
 {
-    int fd[2], status = 0;
-    if (pipe2(fd, O_CLOEXEC) != 0) {
-        return false;
+    for (unsigned i = 0; i < IDENTITY_COPIES; i++) {
+        const char *directory = i == 0 ? "store" : "raft";
+        if (v->copies[i] == IDENTITY_DAMAGED) {
+            check_damage(r, CHECK_START, "%s: identity is damaged", directory);
+        } else if (v->copies[i] == IDENTITY_MISSING && v->known) {
+            check_damage(r, CHECK_START, "%s: identity is missing", directory);
+        }
     }
-    const pid_t pid = fork();
-    if (pid == 0) {
-        out->error = store_scan(dir, &out->scan);
-        (void)snprintf(out->cause, sizeof out->cause, "%s", syserr_text(out->error));
-        const bool reported = write(fd[1], out, sizeof *out) == (ssize_t)sizeof *out;
-        _exit(reported ? 0 : 1);
-    }
-    (void)close(fd[1]);
-    size_t got = 0;
-    ssize_t n = 0;
-    while (pid > 0 && got < sizeof *out &&
-           (n = read(fd[0], (char *)out + got, sizeof *out - got)) > 0) {
-        got += (size_t)n;
-    }
-    (void)close(fd[0]);
-    return pid > 0 && waitpid(pid, &status, 0) == pid && got == sizeof *out;
 }
 
-void check_store(struct check_report *r, const struct settings *settings)
+static void show_store(struct check_report *r, const char *dir, const struct store_verdict *v)
 {
-    const char *path = settings->store;
-    static struct store_result s;
-    if (!scan_in_child(path, &s)) {
+    static struct store_scan scan;
+    const bool rows = store_scan(dir, &scan) == ERR_OK && show_rows(r, remedy_of(v), &scan);
+    if (v->action == STORE_USE) {
+        show_corrections(r, v);
+    } else if (v->marked && v->action == STORE_REPLACE) {
         check_damage(r, CHECK_START,
-                     "store: its page structure is corrupt: the process that read it crashed");
-    } else if (s.error == ERR_NOTFOUND) {
-        check_problem(r, CHECK_ABSENT, "store: %s contains no store", path);
-    } else if (s.error == ERR_CORRUPT || s.error == ERR_VERSION) {
-        check_damage(r, CHECK_START, "store: cannot be opened: %s", err_text(s.error));
-    } else if (s.error != ERR_OK) {
-        check_problem(r, CHECK_UNREADABLE, "store: cannot be opened: %s", s.cause);
-    } else if (s.scan.in_use) {
+                     "store: marked as damaged; the member fetches another member's state at its "
+                     "next start");
+    } else if (!rows) {
+        check_damage(r, remedy_of(v), "store: %s", v->cause);
+    }
+}
+
+void check_time_file(struct check_report *r, const char *dir, const char *name)
+{
+    char path[PATH_MAX], text[32] = "";
+    size_t size = 0;
+    (void)snprintf(path, sizeof path, "%s/%s", dir, name);
+    FD_SCOPED fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd >= 0 && (file_read(fd, text, sizeof text - 1, &size) != ERR_OK || size < 2 ||
+                    strspn(text, "0123456789") != size - 1)) {
+        check_problem(r, CHECK_CONSISTENT, "warning: %s holds no time; the member does without it",
+                      path);
+    }
+}
+
+void check_store(struct check_report *r, const struct settings *s, struct store_verdict *v)
+{
+    const struct identity_dirs dirs = { s->store, s->raft };
+    const enum err e = store_verdict(dirs, true, v);
+    if (e == ERR_BUSY) {
         check_problem(r, CHECK_UNREADABLE,
                       "store: in use by another process: stop the member first");
+    } else if (e == ERR_VERSION) {
+        check_damage(r, "install a newer release", "store: cannot be opened: %s", err_text(e));
+    } else if (e != ERR_OK) {
+        check_problem(r, CHECK_UNREADABLE, "store: cannot be opened: %s", syserr_text(e));
+    } else if (v->action == STORE_NEW) {
+        check_problem(r, CHECK_ABSENT, "store: %s contains no store", s->store);
     } else {
-        print_scan(r, &s.scan);
+        show_store(r, s->store, v);
+        show_copies(r, v);
+        check_time_file(r, s->store, "LAST_DAMAGE");
     }
 }

@@ -9,6 +9,7 @@
 
 #include "appliance/periodic/ca_files.h"
 #include "appliance/client_listener/listener.h"
+#include "appliance/tls_files.h"
 #include "base/crypt/x509_chain.h"
 #include "base/log.h"
 #include "base/crypt/x509.h"
@@ -20,6 +21,7 @@
 #include "proto/wire.h"
 
 #define TLS_PATH (SETTINGS_PATH + 64)
+#define EXAMINE_MS 30000u /* the least time between two tests of the files */
 
 static void tls_path(const struct certificate *c, const char *name, char out[TLS_PATH])
 {
@@ -227,6 +229,30 @@ static void proceed(struct certificate *c, bool with_ca)
     finish(c, e);
 }
 
+/* The daemon has tested the files at its start, and has been using member.key since. */
+static void repair_files(struct certificate *c)
+{
+    Ringkeep__MemberRow self = RINGKEEP__MEMBER_ROW__INIT;
+    const uint8_t no_id[ID_SIZE] = { 0 };
+    const uint64_t now_ms = clock_mono_ms(c->a->clock);
+    const bool first = c->examine_ms == 0;
+    if (now_ms < c->examine_ms) {
+        return;
+    }
+    c->examine_ms = now_ms + EXAMINE_MS;
+    if (first) {
+        return;
+    }
+    cluster_self_row(c->a->cluster, no_id, &self);
+    const struct tls_owner owner = { .pinned = self.spki_hash.data, .running = true };
+    const enum err e = tls_files_repair(c->a->settings, &owner);
+    if (e == ERR_CORRUPT) {
+        log_error("tls/member.key and its spare are lost: put it back before the next start");
+    } else if (e != ERR_OK) {
+        log_error("cannot repair the TLS files: %s", syserr_text(e));
+    }
+}
+
 void certificate_renew(struct certificate *c, certificate_cb cb, void *arg)
 {
     if (c->asking) {
@@ -238,5 +264,6 @@ void certificate_renew(struct certificate *c, certificate_cb cb, void *arg)
     c->asking = true;
     c->cb = cb;
     c->arg = arg;
+    repair_files(c);
     proceed(c, true);
 }

@@ -13,6 +13,7 @@ typedef void (*certificate_cb)(void *arg, enum err e);
 struct certificate {
     struct appliance *a;
     bool asking;
+    uint64_t examine_ms; /* when the files are next tested for damage; 0 at first */
     certificate_cb cb;
     void *arg;
     /* Set when the owner shuts down. A pending core reply then only calls this function. */

@@ -234,6 +234,40 @@ enum err x509_key_spki(const char *key_path, struct buf *spki_der, uint8_t hash[
     return ERR_OK;
 }
 
+enum err x509_key_check(const char *path, uint8_t hash[X509_SPKI_HASH])
+{
+    TRY(crypt_init());
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    PKEY_SCOPED *key = NULL;
+    DER_SCOPED *der = NULL;
+    TRY(read_key(path, &key));
+    EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_pkey(crypt_ossl_library(), key, NULL);
+    REQUIRE(context != NULL, ERR_NOMEM);
+    const bool paired = EVP_PKEY_pairwise_check(context) == 1;
+    EVP_PKEY_CTX_free(context);
+    const int size = i2d_PUBKEY(key, &der);
+    REQUIRE(paired && size > 0, ERR_CORRUPT);
+    x509_spki_hash(bytes_of(der, (size_t)size), hash);
+    return ERR_OK;
+}
+
+enum err x509_key_compare(const char *path, const char *copy)
+{
+    SECRET_SCOPED one = { 0 }, other = { 0 };
+    TRY(read_file(path, &one));
+    TRY(read_file(copy, &other));
+    REQUIRE(bytes_equal(bytes_of(one.data, one.size), bytes_of(other.data, other.size)),
+            ERR_CORRUPT);
+    return ERR_OK;
+}
+
+enum err x509_key_copy(const char *from, const char *to)
+{
+    SECRET_SCOPED text = { 0 };
+    TRY(read_file(from, &text));
+    return file_replace(to, bytes_of(text.data, text.size), 0600);
+}
+
 enum err x509_cert_write(const char *path, struct bytes der)
 {
     TRY(crypt_init());

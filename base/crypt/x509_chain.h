@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks how certificates are related and writes chain files. Defined in x509.c; thread-safe. */
+/* Checks keys and how certificates are related, and writes chain files and copies of keys. Defined
+ * in x509.c; thread-safe. */
 #ifndef RINGKEEP_BASE_CRYPT_X509_CHAIN_H
 #define RINGKEEP_BASE_CRYPT_X509_CHAIN_H
 
@@ -18,5 +19,12 @@ enum err x509_chain_write(const char *path,
 /* Reads when a PEM file's first certificate expires, and when the earliest of all does, as Unix
  * times. Both are unchanged if the file has no certificate. */
 void x509_chain_expiry(const char *path, int64_t *first_s, int64_t *earliest_s);
+
+/* Reads a key and tests that its two halves belong together. ERR_NOTFOUND, ERR_IO, ERR_NOMEM; any
+ * other error means damage. */
+enum err x509_key_check(const char *path, uint8_t hash[X509_SPKI_HASH]) MUST_USE;
+/* ERR_CORRUPT: the two files differ. */
+enum err x509_key_compare(const char *path, const char *copy) MUST_USE;
+enum err x509_key_copy(const char *from, const char *to) MUST_USE;
 
 #endif

@@ -91,7 +91,9 @@ enum err directory_load(struct store *store, const uint8_t self_id[ID_SIZE], str
     const bool others = out->count > (out->complete ? 1u : 0u);
     if (damaged ? others : out->complete) {
         const enum err e = add_cluster(view, out);
-        return damaged ? ERR_OK : e; /* one peer is enough to fetch a new state from */
+        REQUIRE(damaged, e);
+        out->membership_version = 0; /* the rows may not be those of any version */
+        return ERR_OK;               /* one peer is enough to fetch a new state from */
     }
     memset(out, 0, sizeof *out);
     return load_seeds(view, out);

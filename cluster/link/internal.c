@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "cluster/link/identity_sync.h"
 #include "command.pb-c.h"
 #include "peer.pb-c.h"
 
@@ -87,6 +88,9 @@ void cluster_refresh(struct cluster *c)
         return;
     }
     c->stale = false;
+    if (!directory_equal(&fresh, &c->directory) && !identity_follow(c, &fresh)) {
+        return;
+    }
     c->listed_index = listed;
     c->events->on_rows(c, &fresh);
 }

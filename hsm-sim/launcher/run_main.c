@@ -559,6 +559,9 @@ static void start_due(void)
     for (unsigned i = 0; i < run.count; i++) {
         const struct child *c = &run.child[i];
         bool worker = c->core && i != KEYMGR;
+        if (!c->core && !c->down) {
+            run_setup_restore_directories(&run.setup);
+        }
         if (c->pid != 0 || c->down || c->next_start_ms > now_ms() ||
             (c->core ? run.tamper.hold != 0 : !may_start_daemon())) {
             continue;

@@ -384,6 +384,18 @@ static void make_directories(const struct run_setup *s)
     }
 }
 
+void run_setup_restore_directories(const struct run_setup *s)
+{
+    static const char *const names[] = { "store", "raft", "tls" };
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        struct stat st;
+        if (lstat(names[i], &st) != 0 && file_make_directory(names[i], 0700, NULL) == ERR_OK &&
+            s->isolated) {
+            (void)!lchown(names[i], s->uid[0], s->gid[0]);
+        }
+    }
+}
+
 void run_setup(struct run_setup *s, int argc, char **argv)
 {
     (void)snprintf(s->user, sizeof s->user, "ringkeep");

@@ -29,6 +29,9 @@ struct run_setup {
 };
 /* Parses the arguments, changes to the member's directory and creates its subdirectories. */
 void run_setup(struct run_setup *s, int argc, char **argv);
+/* Creates store/, raft/ and tls/ again if they were deleted, which the daemon's user may not do.
+ * After a failure the daemon reports the missing directory. */
+void run_setup_restore_directories(const struct run_setup *s);
 /* Opens a log file in s->log for appending. The _try variant returns -1 and sets errno instead of
  * exiting. */
 int run_setup_log(const struct run_setup *s, const char *name);

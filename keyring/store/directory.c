@@ -90,19 +90,33 @@ enum err store_directory_set_current(const char *dir, unsigned number)
 
 #define MARK_NAME "DAMAGED"       /* in the numbered directory, and removed with it */
 #define MARKED_NAME "LAST_DAMAGE" /* in the parent directory, so it outlives the state */
+#define CHECK_NAME "SUSPECT"
+
+static const char *const set_aside_names[] = { "damaged.1", "damaged.2" };
+
+enum err store_directory_note_damage(const char *dir, uint64_t now_s)
+{
+    char path[STORE_PATH], text[32];
+    TRY(path_of(path, dir, MARKED_NAME));
+    (void)snprintf(text, sizeof(text), "%llu\n", (unsigned long long)now_s);
+    return file_replace(path, bytes_of_text(text), 0600);
+}
 
 enum err store_directory_mark(const char *dir, unsigned number, uint64_t now_s, const char *why)
 {
-    char path[STORE_PATH], directory[STORE_PATH], text[256];
-    TRY(path_of(path, dir, MARKED_NAME));
-    (void)snprintf(text, sizeof(text), "%llu\n", (unsigned long long)now_s);
-    TRY(write_durably(path, text));
+    char path[STORE_PATH], text[256];
     TRY(store_directory_path(dir, number, MARK_NAME, path));
     (void)snprintf(text, sizeof(text), "%llu %s\n", (unsigned long long)now_s, why);
     TRY(write_durably(path, text));
-    TRY(store_directory_path(dir, number, NULL, directory));
-    TRY(file_sync_directory(directory));
-    return file_sync_directory(dir);
+    return file_sync_name(path);
+}
+
+enum err store_directory_unmark(const char *dir, unsigned number)
+{
+    char path[STORE_PATH];
+    TRY(store_directory_path(dir, number, MARK_NAME, path));
+    REQUIRE(unlink(path) == 0, syserr("remove %s", path));
+    return file_sync_name(path);
 }
 
 bool store_directory_is_marked(const char *dir, unsigned number)
@@ -127,7 +141,63 @@ uint64_t store_directory_marked_s(const char *dir)
     return n > 0 ? decimal_prefix(text, NULL) : 0;
 }
 
+/* The file is not synced: if a power failure loses it, the damage asks again. */
+void store_directory_request_check(const char *dir)
+{
+    FD_SCOPED at = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    FD_SCOPED fd = openat(at, CHECK_NAME, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    (void)fd;
+}
+
+bool store_directory_check_is_requested(const char *dir)
+{
+    char path[STORE_PATH];
+    return path_of(path, dir, CHECK_NAME) == ERR_OK && access(path, F_OK) == 0;
+}
+
+void store_directory_checked(const char *dir)
+{
+    char path[STORE_PATH];
+    if (path_of(path, dir, CHECK_NAME) == ERR_OK) {
+        (void)unlink(path);
+    }
+}
+
 /* -- opening and creating -- */
+
+static enum err add_number(struct store_directories *list, unsigned number)
+{
+    REQUIRE(list->count < STORE_DIRECTORIES, ERR_TOO_LARGE);
+    unsigned at = list->count++;
+    for (; at > 0 && list->number[at - 1] < number; at--) {
+        list->number[at] = list->number[at - 1];
+    }
+    list->number[at] = number;
+    return ERR_OK;
+}
+
+enum err store_directory_list(const char *dir, struct store_directories *out)
+{
+    DIR *d = opendir(dir);
+    const struct dirent *entry = NULL;
+    enum err e = ERR_OK;
+    *out = (struct store_directories){ 0 };
+    if (d == NULL) {
+        return errno == ENOENT ? ERR_OK : syserr("read the directory %s", dir);
+    }
+    while (e == ERR_OK && (entry = readdir(d)) != NULL) {
+        char path[STORE_PATH];
+        struct stat st;
+        unsigned number = 0;
+        if (parse_number(entry->d_name, "", &number) &&
+            store_directory_path(dir, number, "data.mdb", path) == ERR_OK &&
+            (stat(path, &st) == 0 || (errno != ENOENT && errno != ENOTDIR))) {
+            e = add_number(out, number);
+        }
+    }
+    (void)closedir(d);
+    return e;
+}
 
 /* The original layout kept its file directly in dir. The file is linked, named in CURRENT and only
  * then unlinked, so that it is found again after a crash. Sets *out if there was one. */
@@ -159,6 +229,9 @@ enum err store_directory_begin(const char *dir, unsigned *number, bool *named)
     if (found != ERR_NOTFOUND) {
         return found;
     }
+    struct store_directories list;
+    TRY(store_directory_list(dir, &list));
+    REQUIRE(list.count == 0 || list.number[0] == FIRST_NUMBER, ERR_CORRUPT);
     *number = FIRST_NUMBER;
     TRY(move_first_layout(dir, named));
     if (*named) {
@@ -180,13 +253,45 @@ enum err store_directory_make(const char *dir, unsigned number)
 
 /* -- removal --------------------------------------------------------------------------- */
 
-void store_directory_remove(const char *dir, unsigned number)
+static void remove_store(const char *directory)
 {
-    static const char *const names[] = { "data.mdb", "lock.mdb", MARK_NAME, NULL };
+    static const char *const names[] = { "data.mdb", "lock.mdb", MARK_NAME };
     char path[STORE_PATH];
     for (unsigned i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        if (store_directory_path(dir, number, names[i], path) == ERR_OK) {
-            (void)(names[i] != NULL ? unlink(path) : rmdir(path));
+        if (path_of(path, directory, names[i]) == ERR_OK) {
+            (void)unlink(path);
+        }
+    }
+    (void)rmdir(directory);
+}
+
+void store_directory_remove(const char *dir, unsigned number)
+{
+    char path[STORE_PATH];
+    if (store_directory_path(dir, number, NULL, path) == ERR_OK) {
+        remove_store(path);
+    }
+}
+
+enum err store_directory_set_aside(const char *dir, unsigned number)
+{
+    char from[STORE_PATH], to[STORE_PATH];
+    TRY(store_directory_path(dir, number, NULL, from));
+    TRY(path_of(to, dir, set_aside_names[0]));
+    if (access(to, F_OK) == 0) {
+        TRY(path_of(to, dir, set_aside_names[1]));
+        remove_store(to);
+    }
+    REQUIRE(rename(from, to) == 0, syserr("rename %s to %s", from, to));
+    return file_sync_directory(dir);
+}
+
+void store_directory_drop_set_aside(const char *dir)
+{
+    char path[STORE_PATH];
+    for (unsigned i = 0; i < sizeof set_aside_names / sizeof set_aside_names[0]; i++) {
+        if (path_of(path, dir, set_aside_names[i]) == ERR_OK) {
+            remove_store(path);
         }
     }
 }

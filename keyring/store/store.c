@@ -20,8 +20,8 @@
 #include "keyring/limits.h"
 #include "keyring/store/query.h"
 #include "keyring/store/directory.h"
+#include "keyring/store/pages.h"
 
-#define MAP_SIZE ((size_t)1 << 40)
 #define READERS_MAX 1024u
 #define STATE_SIZE (8u + 8u + DIGEST_SIZE) /* applied index, timestamp, digest */
 
@@ -46,6 +46,8 @@ enum err store_err(int code)
         { MDB_PAGE_NOTFOUND, ERR_CORRUPT },
         { MDB_INVALID, ERR_CORRUPT },
         { MDB_INCOMPATIBLE, ERR_CORRUPT },
+        { MDB_CURSOR_FULL, ERR_CORRUPT },
+        { MDB_PAGE_FULL, ERR_CORRUPT },
         { MDB_VERSION_MISMATCH, ERR_VERSION },
         { MDB_READERS_FULL, ERR_BUSY },
         { ENOMEM, ERR_NOMEM },
@@ -168,7 +170,7 @@ static enum err open_first(struct store_env *v)
 static enum err open_env(struct store_env *v, const char *path, const struct store_test *test)
 {
     int dead = 0;
-    const size_t map = test->map_size != 0 ? test->map_size : MAP_SIZE;
+    const size_t map = test->map_size != 0 ? test->map_size : STORE_MAP_SIZE;
     const unsigned flags = MDB_NOTLS | (test->no_sync ? MDB_NOSYNC : 0u);
     TRY(store_err(mdb_env_create(&v->env)));
     TRY(store_err(mdb_env_set_mapsize(v->env, map)));
@@ -349,7 +351,10 @@ size_t store_size(struct store *s, size_t *quota)
 enum err store_mark_damaged(struct store *s, uint64_t now_s, const char *why)
 {
     struct store_env *v = store_env_use(s);
-    const enum err e = store_directory_mark(s->dir, v->number, now_s, why);
+    enum err e = store_directory_note_damage(s->dir, now_s);
+    if (e == ERR_OK) {
+        e = store_directory_mark(s->dir, v->number, now_s, why);
+    }
     (void)pthread_mutex_lock(&s->lock);
     v->damaged = true;
     (void)pthread_mutex_unlock(&s->lock);
@@ -408,6 +413,26 @@ static enum err write_state(struct store_view *v)
 
 /* -- the writer -------------------------------------------------------------------- */
 
+/* LMDB numbers transactions from its lock file. If that is damaged, a commit could overwrite the
+ * newest state. Opening the store again rebuilds the file. */
+static enum err check_lock_file(const struct store_view *v)
+{
+    MDB_envinfo info;
+    (void)mdb_env_info(v->env->env, &info); /* fails only for a NULL environment */
+    REQUIRE(mdb_txn_id(v->txn) == info.me_last_txnid + 1, ERR_CORRUPT);
+    return ERR_OK;
+}
+
+/* A writer that fails ends the process. If damage is the cause, the next start must look for it. */
+static enum err writer_result(const struct store *s, enum err e)
+{
+    if (e != ERR_CORRUPT && e != ERR_NOTFOUND) {
+        return e;
+    }
+    store_directory_request_check(s->dir);
+    return ERR_CORRUPT;
+}
+
 enum err store_begin(struct store *s, struct store_txn **out)
 {
     struct store_txn *t = calloc(1, sizeof(*t));
@@ -419,11 +444,14 @@ enum err store_begin(struct store *s, struct store_txn **out)
     t->view.env = store_env_use(s);
     enum err e = store_err(mdb_txn_begin(t->view.env->env, NULL, 0, &t->view.txn));
     if (e == ERR_OK) {
+        e = check_lock_file(&t->view);
+    }
+    if (e == ERR_OK) {
         e = read_state(&t->view);
     }
     if (e != ERR_OK) {
         store_abort(&t);
-        return e == ERR_NOTFOUND ? ERR_CORRUPT : e;
+        return writer_result(s, e);
     }
     *out = t;
     return ERR_OK;
@@ -433,6 +461,7 @@ enum err store_commit(struct store_txn **t)
 {
     struct store_txn *txn = *t;
     assert(txn != NULL);
+    const struct store *s = txn->view.store;
     const bool apart = mutant(index_apart) && txn->view.index % 3 == 0;
     enum err e = txn->broken && !mutant(local_failure) ? ERR_IO : ERR_OK;
     if (e == ERR_OK && txn->dirty && !apart) {
@@ -441,13 +470,13 @@ enum err store_commit(struct store_txn **t)
     }
     if (e != ERR_OK) {
         store_abort(t);
-        return e;
+        return writer_result(s, e);
     }
     e = store_err(mdb_txn_commit(txn->view.txn)); /* frees the LMDB transaction even on failure */
     store_env_release(txn->view.env);
     free(txn);
     *t = NULL;
-    return e;
+    return writer_result(s, e);
 }
 
 void store_abort(struct store_txn **t)

@@ -24,6 +24,8 @@ FILES = [
     File("store_current", "store/CURRENT"),
     File("store_last_damage", "store/LAST_DAMAGE", after_repair=True),
     File("store_repairs", "store/REPAIRS", after_repair=True),
+    File("store_identity", "store/identity"),
+    File("raft_identity", "raft/identity"),
     File("raft_open_segment", "raft/open-*"),
     File("raft_closed_segment", "raft/[0-9]*-*[0-9]"),
     File("raft_vote", "raft/metadata[12]"),
@@ -35,7 +37,8 @@ FILES = [
     File("tls_confirmed", "tls/confirmed"),
     File("tls_grace", "tls/grace"),
     File("tls_member_certificate", "tls/member.crt"),
-    File("tls_member_key", "tls/member.key", local=True),
+    File("tls_member_key", "tls/member.key"),
+    File("tls_member_spare_key", "tls/member-spare.key"),
     File("tls_server_certificate", "tls/server*.crt"),
     File("tls_server_key", "tls/server.key"),
     File("core_state", "core/state.[01]"),
@@ -45,7 +48,7 @@ FILES = [
     File("backup", "backup/*.rkbackup"),
 ]
 # What a member's directory holds besides its data: the operator's configuration, logs, and what repairs set aside.
-NOT_DATA = ["ringkeepd.conf", "run.*", "*.log", "ctl/*", "*damaged*", "raft/repairing/*", "core/core.hold", "core/*.lock"]
+NOT_DATA = ["ringkeepd.conf", "run.*", "*.log", "ctl/*", "*damaged*", "store/SUSPECT", "raft/repairing/*", "core/core.hold", "core/*.lock"]
 
 DAMAGES = ["flipped_bit", "zeroed_page", "truncation", "deletion", "older_copy"]
 # These strike a whole disk, so they apply to each directory of FILES on a disk of its own, and to all on one disk.

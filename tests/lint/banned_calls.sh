@@ -21,6 +21,7 @@ ban "no clock or chance in the replicated state" '\b(time|clock_gettime|gettimeo
 ban "time comes from clock.h" '\b(clock_gettime|gettimeofday|uv_now|uv_hrtime)\s*\(' raft-glue cluster appliance
 ban "name the section: CORE_IN or CORE_OUT (proto/core.h)" '[.>]section\[\d+\]' "${product[@]}"
 renames=(
+    ':!keyring/store/directory.c'          # moves a damaged store's directory aside
     ':!appliance/backup/make.c'            # holds a lock on its partial file, and learns the final name last
     ':!appliance/backup/partial_restore.c' # the name of a marker records the state of a restore
     ':!raft-glue/log_repair.c'             # moves a damaged Raft log aside
@@ -40,7 +41,6 @@ ban "format times with utc_format (base/utc.h)" '\bstrftime\(' "${product[@]}" '
 forks=(
     ':!hsm-sim/*child.c'                 # the launcher drops privileges before exec
     ':!hsm-sim/*/probe.c'                # test hooks that check the sandbox
-    ':!appliance/*check.c'               # contains a crash of the store reader, without exec
     ':!client/cli/scratch.c'             # needs a supervisor and a parent death signal
     ':!client/cli/apply/dev.c'           # needs a parent death signal, and restores the user's signals
 )

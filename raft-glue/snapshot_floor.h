@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tells from a stopped member's snapshots how far its store must reach. Any thread. */
+#ifndef RINGKEEP_RAFT_GLUE_SNAPSHOT_FLOOR_H
+#define RINGKEEP_RAFT_GLUE_SNAPSHOT_FLOOR_H
+
+#include <stdint.h>
+
+/* Returns the highest store index that an intact snapshot in `dir` requires, or 0. */
+uint64_t snapshot_floor(const char *dir);
+
+#endif

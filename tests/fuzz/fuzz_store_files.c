@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Fuzzes the readers of a store's pages and of the identity file. */
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/codec.h"
+#include "base/file.h"
+#include "cluster/link/identity.h"
+#include "keyring/store/pages.h"
+#include "tests/fuzz/fuzz.h"
+
+#define PAGE 512u
+
+/* The checksum is added here, since the fuzzer would never find it. */
+static void fuzz_identity(struct bytes content)
+{
+    static uint8_t file[IDENTITY_FILE_MAX], again[IDENTITY_FILE_MAX];
+    static struct identity id;
+    if (content.size > sizeof file - DIGEST_SIZE) {
+        return;
+    }
+    bytes_copy(file, content);
+    digest_sha256(&content, 1, file + content.size);
+    const struct bytes whole = bytes_of(file, content.size + DIGEST_SIZE);
+    if (identity_decode(whole, &id) == ERR_OK) {
+        fuzz_must(bytes_equal(bytes_of(again, identity_encode(&id, again)), whole),
+                  "an identity has one encoding");
+    }
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct store_pages pages;
+    FD_SCOPED fd = memfd_create("store", MFD_CLOEXEC);
+    fuzz_must(fd >= 0 && file_write(fd, bytes_of(data, size)) == ERR_OK, "the file is written");
+    const enum err e = store_pages_check(fd, true, &pages);
+    fuzz_must(e != ERR_CORRUPT || pages.problem[0] != '\0', "damage is described");
+    fuzz_must(e != ERR_OK || store_pages_check(fd, false, &pages) == ERR_OK,
+              "a partial check passes what a full one does");
+    fuzz_identity(bytes_of(data, size));
+    return 0;
+}
+
+/* A tree of one leaf with one row or, with a root of 0, an empty one. */
+static void write_tree(struct byte_writer *w, uint32_t flags, uint64_t root)
+{
+    write_u32(w, PAGE);
+    write_u32(w, flags | (uint32_t)(root != 0) << 16);
+    write_zeros(w, 24);
+    write_u64(w, root != 0);
+    write_u64(w, root != 0 ? root : UINT64_MAX);
+}
+
+/* Returns the writer for the data of the leaf's only row. */
+static struct byte_writer write_leaf(uint8_t *file, size_t page, uint32_t flags)
+{
+    struct byte_writer w = writer_of(file + page * PAGE, PAGE);
+    write_u64(&w, page);
+    write_u32(&w, 2u << 16);
+    write_u32(&w, 18 | (PAGE - 60) << 16);
+    write_u32(&w, PAGE - 60);
+    write_zeros(&w, w.left - 60);
+    write_u32(&w, 48);
+    write_u32(&w, flags | 4u << 16);
+    write_bytes(&w, "meta", 4);
+    return w;
+}
+
+void fuzz_seeds(void)
+{
+    static uint8_t file[IDENTITY_FILE_MAX], store[4 * PAGE];
+    static const struct identity id = { .self.raft_id = 1,
+                                        .members = { .count = 2, .row[0].name = "m1" } };
+    fuzz_seed("identity", bytes_of(file, identity_encode(&id, file) - DIGEST_SIZE));
+    for (size_t page = 0; page < 2; page++) {
+        struct byte_writer w = writer_of(store + page * PAGE, PAGE);
+        write_u64(&w, page);
+        write_u64(&w, 8u << 16);
+        write_u32(&w, 0xBEEFC0DEu);
+        write_u32(&w, 1);
+        write_zeros(&w, 16);
+        write_tree(&w, 8, 0);
+        write_tree(&w, 0, 2);
+        write_u64(&w, 3);
+        write_u64(&w, page);
+    }
+    struct byte_writer table = write_leaf(store, 2, 2);
+    write_tree(&table, 0, 3);
+    (void)write_leaf(store, 3, 0);
+    fuzz_seed("one-table", bytes_of(store, sizeof store));
+}
