@@ -63,6 +63,9 @@ static enum err evaluate_page(struct pager *p, const struct client_request *r)
     if (p->filter != NULL && !reply->has_changed_index) {
         return ERR_UNSUPPORTED;
     }
+    if (p->filter != NULL && p->filter->must_open && reply->n_gone > 0) {
+        return ERR_CORRUPT;
+    }
     if (reply->has_recovery_epoch && reply->recovery_epoch.len == ID_SIZE) {
         memcpy(recovery_epoch, reply->recovery_epoch.data, ID_SIZE);
     }

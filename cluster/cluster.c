@@ -183,7 +183,12 @@ enum err cluster_open(const struct cluster_options *options, struct cluster **ou
 enum err cluster_start(struct cluster *c, char *text, size_t text_size)
 {
     assert(!c->started && !c->stopped);
-    enum err e = listener_open(&c->listeners->peer, c, false, c->peer_bind);
+    enum err e = scrubbing_start(c);
+    if (e != ERR_OK) {
+        (void)snprintf(text, text_size, "cannot scrub the store: %s", err_text(e));
+        return e;
+    }
+    e = listener_open(&c->listeners->peer, c, false, c->peer_bind);
     if (e != ERR_OK) {
         (void)snprintf(text, text_size, "peer listener: cannot listen at %s", c->peer_bind);
         return e;

@@ -190,7 +190,7 @@ bool cluster_is_confirmed(const struct cluster *c)
 
 bool cluster_is_damaged(const struct cluster *c)
 {
-    return store_is_damaged(c->o.store);
+    return store_is_damaged(c->o.store) || atomic_load(&c->health->scrubbing.withheld);
 }
 
 bool cluster_is_diverged(const struct cluster *c)

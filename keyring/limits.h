@@ -17,6 +17,9 @@
 /* Connections and queues */
 #define LIMIT_CHANGES 65536u /* changes per keyring that a member keeps for searches */
 
+/* The store */
+#define LIMIT_FINGERPRINT_JOURNAL 65536u /* changes for which earlier views stay verified */
+
 /* Quorum approval (docs/operations/approvals.md) */
 #define LIMIT_APPROVALS 256u          /* open requests in a cluster */
 #define LIMIT_APPROVALS_PER_OWNER 32u /* open requests per client, or of all administrators */

@@ -93,6 +93,11 @@ static void announce_smk(struct make *m)
 
 static void finish(struct make *m, enum err e, const char *text)
 {
+    if (e == ERR_CORRUPT) {
+        text = "this member's store is damaged, so nothing was written: use another member, or "
+               "repeat this once ringkeep status shows the member repaired; without another "
+               "member, restore the latest backup";
+    }
     if (e == ERR_OK && m->first_of_smk) {
         announce_smk(m);
     }
@@ -181,6 +186,8 @@ static enum err take_row(void *arg, unsigned table, struct bytes key, struct byt
 
 static enum err write_all(struct make *m)
 {
+    REQUIRE(!store_is_damaged(m->b->a->store), ERR_CORRUPT);
+    TRY(scrub_check_view(m->view));
     m->plain = malloc(LIMIT_BACKUP_CHUNK);
     m->sealed = malloc(LIMIT_BACKUP_CHUNK + BACKUP_CHUNK_OVERHEAD);
     m->hash = digest_begin();

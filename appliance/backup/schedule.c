@@ -66,7 +66,8 @@ static bool may_retry(const struct backups *b)
 bool backup_schedule_is_due(const struct backups *b)
 {
     return is_overdue(b) && !backup_job_waits(b) && !b->a->restoring && may_retry(b) &&
-           appliance_state(b->a) == CORE_AUTHORIZED && cluster_is_member(b->a->cluster);
+           appliance_state(b->a) == CORE_AUTHORIZED && cluster_is_member(b->a->cluster) &&
+           !store_is_damaged(b->a->store); /* the backup follows the repair */
 }
 
 void backup_schedule_run(struct backups *b)

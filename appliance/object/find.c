@@ -33,7 +33,7 @@ struct find_row {
     uint8_t object_id[ID_SIZE];
     uint64_t handle, generation, stamp;
     uint64_t changed; /* log index of the change, when listing changes */
-    bool is_private, known, gone;
+    bool is_private, known, gone, unreadable;
     struct buf attributes;
 };
 struct find_op {
@@ -169,8 +169,9 @@ static void answer(struct request *r)
     for (unsigned i = 0; i < op->count; i++) {
         const struct find_row *row = &op->row[i];
         if (row->gone) {
-            /* Report the object as destroyed, or the client would keep its stale copy. */
-            if (op->by_change) {
+            /* Report the object as destroyed, or the client would keep its stale copy. A look-up
+             * by id learns that the object exists although it is not listed. */
+            if (op->by_change || (row->unreadable && op->filter.kind == FILTER_OBJECT_ID)) {
                 add_gone(op, row->handle, row->object_id);
             }
             continue;
@@ -238,27 +239,37 @@ static enum err keep(struct request *r, struct find_row *row, struct bytes attri
     return cached == ERR_NOMEM || cached == ERR_TOO_LARGE ? ERR_OK : cached;
 }
 
+/* Skips an object that the core cannot open, so that it does not hide the others. A verified row is
+ * the same on every member. A row of a damaged store may be intact on another one. */
+static enum err skip_unreadable(struct request *r, struct find_row *row)
+{
+    struct find_op *op = r->state;
+    char hex[2 * ID_SIZE + 1];
+    struct cluster_member members[LIMIT_MEMBERS];
+    const bool damaged = scrub_reads_are_unchecked(r->a->store);
+    REQUIRE(!damaged || cluster_members(r->a->cluster, members, LIMIT_MEMBERS) == 1, ERR_DAMAGED);
+    if (op->unreadable++ == 0) { /* log once per page, to avoid a flood */
+        security_log(r, "stored object cannot be opened", ERR_REFUSED);
+        log_warn("object %s cannot be opened and is skipped: %s",
+                 hex_from(bytes_of(row->object_id, ID_SIZE), hex),
+                 damaged ? "the store is damaged, so restore the latest backup"
+                         : "remove it with ringkeep key destroy");
+    }
+    row->gone = row->unreadable = true;
+    return ERR_OK;
+}
+
 static void on_attributes(void *arg, enum err e, const struct core_reply *reply)
 {
     struct asked at = *(struct asked *)arg;
     struct find_op *op = at.r->state;
     struct find_row *row = &op->row[at.i];
-    char hex[2 * ID_SIZE + 1];
     free(arg);
     op->in_flight--;
     if (e == ERR_OK && reply != NULL) {
         e = keep(at.r, row, reply->section[CORE_OUT(ATTRIBUTES, attributes)]);
     } else if (e == ERR_REFUSED) {
-        /* Skip an object that cannot be opened, so that it does not hide the others. The core
-         * reports every fault in a blob as ERR_REFUSED. */
-        if (op->unreadable++ == 0) { /* log once per page, to avoid a flood */
-            security_log(at.r, "stored object cannot be opened", e);
-            log_warn(
-                "object %s cannot be opened and is skipped: remove it with ringkeep key destroy",
-                hex_from(bytes_of(row->object_id, ID_SIZE), hex));
-        }
-        row->gone = true;
-        e = ERR_OK;
+        e = skip_unreadable(at.r, row); /* the core reports every fault in a blob so */
     }
     if (e != ERR_OK && op->error == ERR_OK) {
         op->error = e;

@@ -225,7 +225,8 @@ static void begin_batch(struct resealer *s,
 
 static bool may_begin(const struct resealer *s)
 {
-    return !s->busy && cluster_version(s->a->cluster) >= COMMAND_WITH_TAGS;
+    return !s->busy && !cluster_is_damaged(s->a->cluster) &&
+           cluster_version(s->a->cluster) >= COMMAND_WITH_TAGS;
 }
 
 struct choice {

@@ -414,7 +414,12 @@ void dispatch_request(struct appliance *a,
     r->task.origin.operation = frame->request;
     memcpy(r->task.origin.address, c->address, sizeof c->address);
     server_hold(c->conn);
-    if (check_standing(a, c) != ERR_OK || (c->ca_retired && r->type != FRAME_HELLO)) {
+    const enum err standing = check_standing(a, c);
+    if (standing == ERR_CORRUPT) {
+        request_fail(r, standing);
+        return;
+    }
+    if (standing != ERR_OK || (c->ca_retired && r->type != FRAME_HELLO)) {
         refuse_identity(r);
         return;
     }

@@ -49,8 +49,9 @@ static enum err take_slot(void *arg, struct bytes key, const Ringkeep__Assignmen
     }
     const unsigned i = s->count;
     memcpy(s->id[i], key.data + X509_SPKI_HASH, ID_SIZE);
-    if (query_keyring(s->view, s->id[i], &keyring) != ERR_OK) {
-        return ERR_OK;
+    const enum err e = query_keyring(s->view, s->id[i], &keyring);
+    if (e != ERR_OK) {
+        return e == ERR_NOTFOUND ? ERR_OK : e; /* a deleted keyring keeps its assignments */
     }
     (void)strncpy(s->label[i], keyring->label, LIMIT_LABEL); /* the last byte is already NUL */
     ringkeep__slot_row__init(&s->row[i]);
@@ -242,15 +243,18 @@ void op_hello(struct request *r)
 /* -- challenge ------------------------------------------------------------------------ */
 
 /* Adds the successor list, signed by the recovery key, so that clients trust a restored cluster. */
-static void put_successors(const struct request *r,
-                           Ringkeep__ClusterRow **row,
-                           Ringkeep__Reply *reply)
+static enum err put_successors(const struct request *r,
+                               Ringkeep__ClusterRow **row,
+                               Ringkeep__Reply *reply)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    if (store_view_open(r->a->store, &view) == ERR_OK && query_cluster(view, row) == ERR_OK) {
+    TRY(store_view_open(r->a->store, &view));
+    const enum err e = query_cluster(view, row);
+    if (e == ERR_OK) {
         reply->has_successors = (*row)->has_successors;
         reply->successors = (*row)->successors;
     }
+    return e == ERR_NOTFOUND ? ERR_OK : e;
 }
 
 static void on_challenge(struct request *r, enum err e, const struct core_reply *core)
@@ -277,8 +281,9 @@ static void on_challenge(struct request *r, enum err e, const struct core_reply 
     reply.has_data = core->section[CORE_OUT(CHALLENGE, signature)].size >
                      0; /* the core's signature of the identities */
     reply.data = wire_data(core->section[CORE_OUT(CHALLENGE, signature)]);
-    put_successors(r, &row, &reply);
-    request_reply(r, &reply);
+    if (request_require(r, put_successors(r, &row, &reply))) {
+        request_reply(r, &reply);
+    }
 }
 
 static void ask_challenge(struct request *r, request_core_cb cb)

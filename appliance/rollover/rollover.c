@@ -135,6 +135,9 @@ static void on_timer(uv_timer_t *timer)
         s->phases.has_next = s->phases.lacks_key = false;
         return;
     }
+    if (cluster_is_damaged(s->a->cluster)) {
+        return;
+    }
     if (store_view_open(s->a->store, &view) != ERR_OK || query_cluster(view, &c) != ERR_OK ||
         c->rollover == NULL) {
         return;

@@ -84,19 +84,46 @@ static bool take_found(void *arg, const struct ringkeep_object *o)
     return true;
 }
 
+static enum err find(const struct record_store *s,
+                     const struct ringkeep_filter *filter,
+                     struct buf *attributes,
+                     struct ringkeep_object *out)
+{
+    struct finding f = { attributes, out, ERR_NOTFOUND };
+    *out = (struct ringkeep_object){ .handle = 0 };
+    TRY((enum err)ringkeep_find_filtered(s->client, s->keyring_id, filter, take_found, &f));
+    TRY(check_login(s));
+    return f.error;
+}
+
 enum err record_find(const struct record_store *s,
                      const uint8_t id[ID_SIZE],
                      unsigned flags,
                      struct buf *attributes,
                      struct ringkeep_object *out)
 {
-    struct finding f = { attributes, out, ERR_NOTFOUND };
     const struct ringkeep_filter filter = { .object_id = id,
                                             .linearizable = (flags & RINGKEEP_LINEARIZABLE) != 0 };
-    *out = (struct ringkeep_object){ .handle = 0 };
-    TRY((enum err)ringkeep_find_filtered(s->client, s->keyring_id, &filter, take_found, &f));
-    TRY(check_login(s));
-    return f.error;
+    return find(s, &filter, attributes, out);
+}
+
+/* A record that cannot be opened is not absent, or the restrictions that it holds would lapse. */
+static enum err find_record(const struct record_store *s,
+                            const uint8_t id[ID_SIZE],
+                            unsigned flags,
+                            struct buf *attributes,
+                            struct ringkeep_object *out)
+{
+    char hex[2 * ID_SIZE + 1];
+    const struct ringkeep_filter filter = { .object_id = id,
+                                            .linearizable = (flags & RINGKEEP_LINEARIZABLE) != 0,
+                                            .must_open = true };
+    const enum err e = find(s, &filter, attributes, out);
+    if (e == ERR_CORRUPT) {
+        client_text_set("the settings or record in object %s cannot be read: see the member's log",
+                        hex_from(bytes_of(id, ID_SIZE), hex));
+    }
+    return e;
 }
 
 /* The stored value starts with the record's id, so one record cannot pass for another. */
@@ -134,7 +161,7 @@ int ringkeep_record_get(struct ringkeep_client *c,
     TRY(id_of(record, id));
     RETURN_IF_VIRTUAL(c, keyring_id, VIRTUAL_RECORD_GET, .record = record, .number = flags,
                       .out = value);
-    TRY(record_find(&s, id, flags, &attributes, &o));
+    TRY(find_record(&s, id, flags, &attributes, &o));
     if (!o.is_private) {
         return ERR_NOTFOUND; /* not a record: even a CU can create a public object with this id */
     }

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/repair.h"
 #include "base/syserr.h"
 #include "cluster/health/internal.h"
 #include "cluster/limits.h"
@@ -123,20 +124,23 @@ static bool others_suffice(struct cluster *c, uint64_t applied)
     return consistent > 0 && consistent * 2 >= voters;
 }
 
-bool compare_exit_damaged(struct cluster *c, uint64_t applied, const char *why)
+bool compare_was_damaged_lately(const struct cluster *c)
 {
-    char text[CLUSTER_TEXT];
     const uint64_t now_s = clock_wall_s(c->o.clock);
     const uint64_t before_s = store_damaged_s(c->o.store);
-    if (!others_suffice(c, applied)) {
-        return false;
-    }
-    const enum err e = store_mark_damaged(c->o.store, now_s, why);
+    return (now_s > before_s ? now_s - before_s : before_s - now_s) < LIMIT_REPEATED_DAMAGE_S;
+}
+
+void compare_give_up_state(struct cluster *c, const char *why)
+{
+    char text[CLUSTER_TEXT];
+    const bool again = compare_was_damaged_lately(c);
+    const enum err e = store_mark_damaged(c->o.store, clock_wall_s(c->o.clock), why);
     if (e != ERR_OK) {
         log_error("cannot mark the state as damaged: %s", syserr_text(e));
     }
-    const uint64_t apart_s = now_s > before_s ? now_s - before_s : before_s - now_s;
-    if (c->o.stay_down != NULL && (e != ERR_OK || apart_s < LIMIT_REPEATED_DAMAGE_S)) {
+    repair_note(REPAIR_STORE, "%s", why);
+    if (c->o.stay_down != NULL && (e != ERR_OK || again)) {
         (void)snprintf(text, sizeof text,
                        "%s; it was damaged before: test this machine's memory and disk, then "
                        "start the member again",
@@ -145,6 +149,14 @@ bool compare_exit_damaged(struct cluster *c, uint64_t applied, const char *why)
     }
     (void)snprintf(text, sizeof text, "%s; it will restart and fetch another member's state", why);
     c->o.fatal(c->o.arg, text);
+}
+
+bool compare_exit_damaged(struct cluster *c, uint64_t applied, const char *why)
+{
+    if (!others_suffice(c, applied)) {
+        return false;
+    }
+    compare_give_up_state(c, why);
     return true;
 }
 

@@ -4,6 +4,8 @@
 #ifndef RINGKEEP_CLUSTER_HEALTH_INTERNAL_H
 #define RINGKEEP_CLUSTER_HEALTH_INTERNAL_H
 
+#include <stdatomic.h>
+
 #include "cluster/health/log_scrub.h"
 #include "cluster/log/internal.h"
 #include "keyring/store/scrub.h"
@@ -25,15 +27,25 @@ void compare_tick(struct cluster *c, uint64_t now_ms);
  * members cannot continue without it. Only members that have applied the command at `applied`
  * count; 0 counts all. */
 bool compare_exit_damaged(struct cluster *c, uint64_t applied, const char *why);
+/* Marks the state as damaged and exits, whether or not the others can continue. */
+void compare_give_up_state(struct cluster *c, const char *why);
+bool compare_was_damaged_lately(const struct cluster *c); /* then it stays down after giving up */
 
 /* -- background store verification: scrubbing.c -- */
 
 struct scrubbing {
-    bool busy; /* the applier thread owns `now` and `ended` */
-    bool ended;
-    uint64_t next_ms, evaluate_ms; /* when to read the next chunk, and to reassess damage */
-    struct scrub now, last;        /* the current pass, and the last completed one */
+    bool busy; /* the applier thread owns `now`, `ended` and `restart` */
+    bool ended, restart;
+    bool urgent;          /* the current pass follows a suspicion, and runs without pauses */
+    atomic_bool withheld; /* reads may be wrong, and another member can serve; any thread */
+    unsigned suspicions;  /* scrub_suspicions when the last urgent pass began */
+    uint64_t reported;    /* the last pass whose damage was logged */
+    uint64_t started_ms;
+    uint64_t next_ms, urgent_ms; /* earliest times of the next chunk, and the next urgent pass */
+    struct scrub now, last;      /* the current pass, and the last completed one */
 };
+/* Scrubs the whole store, before Raft starts. Damage is not an error: the ticks act on it. */
+enum err scrubbing_start(struct cluster *c) MUST_USE;
 void scrubbing_tick(struct cluster *c, uint64_t now_ms);
 void scrubbing_status(const struct cluster *c, struct scrub *now, struct scrub *last);
 

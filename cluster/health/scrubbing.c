@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Verifies the store in the background, one chunk every LIMIT_SCRUB_MS on the applier thread
- * (keyring/store/scrub.h). Damage is logged and shown in the status, and stops this member if the
- * others can continue without it. Loop thread, except for read_chunk. */
+/* Verifies the store: completely at startup, and then one chunk every LIMIT_SCRUB_MS on the applier
+ * thread (keyring/store/scrub.h). After a read has met damage, a pass runs without pauses. Damage
+ * is logged and shown in the status, and stops this member if the others can continue without it.
+ * Loop thread, except for read_chunk. */
 #include <stdio.h>
 
 #include "base/log.h"
@@ -11,8 +12,12 @@
 static void read_chunk(void *arg, struct store_txn *open)
 {
     struct cluster *c = arg;
-    scrub_chunk(c->o.store, open, LIMIT_SCRUB_CHUNK, &c->health->scrubbing.now,
-                &c->health->scrubbing.ended);
+    struct scrubbing *s = &c->health->scrubbing;
+    if (s->restart) {
+        scrub_restart(c->o.store);
+        s->restart = false;
+    }
+    scrub_chunk(c->o.store, open, LIMIT_SCRUB_CHUNK, &s->now, &s->ended);
 }
 
 static void log_damaged_rows(const struct scrub *g)
@@ -22,22 +27,56 @@ static void log_damaged_rows(const struct scrub *g)
         scrub_row_text(&g->row[i], text, sizeof text);
         log_error("damaged row in the store: %s", text);
     }
+    if (g->error != ERR_OK && g->at.table < STORE_TABLES) {
+        scrub_row_text(&g->at, text, sizeof text);
+        log_error("the store cannot be read after this row: %s", text);
+    }
 }
 
-static bool is_damaged(const struct scrub *g)
+/* Raft's configuration counts too, because the damage may hide the members' rows. */
+static bool has_peers(struct cluster *c)
 {
-    return g->differs || g->damaged > 0 || g->error == ERR_CORRUPT;
+    struct replica_server server[LIMIT_MEMBERS];
+    return c->peer_count > 0 || replica_servers(c->replica, server, LIMIT_MEMBERS) > 1;
 }
 
-/* Exits if the last pass found damage. Retried each second until the others can continue alone. */
-static void evaluate(struct cluster *c, bool first)
+static bool is_sound(const struct peer *p)
 {
-    const struct scrub *g = &c->health->scrubbing.last;
+    return peer_is_alive(p) && p->authorized && !p->damaged && !p->differs;
+}
+
+static bool has_sound_peer(const struct cluster *c)
+{
+    for (unsigned i = 0; i < c->peer_count; i++) {
+        if (is_sound(c->peers[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A damaged member row can keep a healthy peer out of reach forever. A member that started damaged
+ * therefore settles for the leader alone in the end, unless it would then have to stay down. Only
+ * the leader is certain to reach this member's index without its vote. */
+static bool has_waited_enough(struct cluster *c, uint64_t leader_id)
+{
+    return scrub_reads_are_unchecked(c->o.store) && is_sound(peer_find(c, leader_id)) &&
+           cluster_now_ms(c) - c->health->scrubbing.started_ms >= LIMIT_SCRUB_QUORUM_MS &&
+           !compare_was_damaged_lately(c);
+}
+
+/* Exits if the last pass found damage. Retried at each tick until the others can continue alone. */
+static void evaluate(struct cluster *c)
+{
+    struct scrubbing *s = &c->health->scrubbing;
+    const struct scrub *g = &s->last;
     char why[CLUSTER_TEXT];
-    if (!is_damaged(g) || store_is_damaged(c->o.store)) {
+    struct replica_status raft;
+    if (!scrub_found_damage(g) || store_is_damaged(c->o.store)) {
         return;
     }
-    c->health->scrubbing.evaluate_ms = cluster_now_ms(c) + LIMIT_SCRUB_EVALUATE_MS;
+    const bool first = s->reported != g->passes;
+    s->reported = g->passes;
     if (first) {
         log_damaged_rows(g);
     }
@@ -45,9 +84,28 @@ static void evaluate(struct cluster *c, bool first)
                    (unsigned long long)g->damaged,
                    g->differs ? ", the digest of the rows does not match the stored digest" : "",
                    g->error != ERR_OK ? ", pages cannot be read" : "");
-    if (!compare_exit_damaged(c, 0, why) && first) {
-        log_error("%s; it keeps serving until the other members have a quorum without it", why);
+    cluster_raft_status(c, &raft);
+    if (raft.stuck_index != 0 || compare_exit_damaged(c, 0, why)) {
+        return;
     }
+    if (has_waited_enough(c, raft.leader_id)) {
+        compare_give_up_state(c, why);
+        return;
+    }
+    if (!first) {
+        return;
+    }
+    if (has_peers(c)) {
+        log_error(
+            "%s; it keeps serving until the other members have a quorum without it, but sends "
+            "clients to a sound member where it may be wrong",
+            why);
+        return;
+    }
+    log_error("%s; it has no other member to fetch a state from, and keeps serving what it can "
+              "read: restore the latest backup",
+              why);
+    scrub_accept_damage(c->o.store);
 }
 
 /* Handles a command that hit a damaged row. The state is discarded only if the others have applied
@@ -60,44 +118,103 @@ static void evaluate_stuck(struct cluster *c)
     if (s.stuck_index == 0 || store_is_damaged(c->o.store)) {
         return;
     }
-    c->health->scrubbing.evaluate_ms = cluster_now_ms(c) + LIMIT_SCRUB_EVALUATE_MS;
     (void)snprintf(why, sizeof why, "the command at index %llu read a damaged row of its state",
                    (unsigned long long)s.stuck_index);
     (void)compare_exit_damaged(c, s.stuck_index, why);
 }
 
+/* A store that was already damaged at startup has no fingerprints, so any answer may be wrong.
+ * Clients are refused while another member serves, or may not have been heard yet. */
+static void update_withheld(struct cluster *c, uint64_t now_ms)
+{
+    struct scrubbing *s = &c->health->scrubbing;
+    const bool unheard = now_ms - s->started_ms < LIMIT_SCRUB_PEERS_MS || c->peer_count == 0;
+    const bool others = has_sound_peer(c) || (unheard && has_peers(c));
+    atomic_store(&s->withheld, others && scrub_reads_are_unchecked(c->o.store));
+}
+
+static void read_next(struct cluster *c, uint64_t now_ms);
+
 static void on_read(void *arg)
 {
     struct cluster *c = arg;
     struct scrubbing *s = &c->health->scrubbing;
+    const uint64_t now_ms = cluster_now_ms(c);
     s->busy = false;
     if (s->ended) {
         s->last = s->now;
-        s->next_ms = cluster_now_ms(c) + (uint64_t)LIMIT_SCRUB_PAUSE_S * 1000;
-        if (!c->stopped) {
-            evaluate(c, true);
-        }
+        s->next_ms = now_ms + (uint64_t)LIMIT_SCRUB_PAUSE_S * 1000;
+        s->urgent_ms = s->urgent ? now_ms + LIMIT_SCRUB_URGENT_MS : s->urgent_ms;
+        s->urgent = false;
+    }
+    if (!c->stopped && s->ended) {
+        evaluate(c);
+    } else if (!c->stopped && s->urgent) {
+        read_next(c, now_ms);
     }
     cluster_release(c);
 }
 
-void scrubbing_tick(struct cluster *c, uint64_t now_ms)
+static void read_next(struct cluster *c, uint64_t now_ms)
 {
     struct scrubbing *s = &c->health->scrubbing;
-    const bool soon = c->health->compare.divergence_since_ms != 0; /* diverged: do not pause */
-    if (now_ms >= s->evaluate_ms) {
-        evaluate(c, false);
-        evaluate_stuck(c);
-    }
-    if (s->busy || store_is_damaged(c->o.store) || (now_ms < s->next_ms && !soon)) {
-        return;
-    }
     cluster_hold(c);
     s->busy = true;
     s->next_ms = now_ms + LIMIT_SCRUB_MS;
     if (replica_visit(c->replica, read_chunk, on_read, c) != ERR_OK) {
         s->busy = false;
         cluster_release(c);
+    }
+}
+
+/* Starts a new pass, since the current one may have passed the row before it was damaged. */
+static void follow_suspicion(struct cluster *c, uint64_t now_ms)
+{
+    struct scrubbing *s = &c->health->scrubbing;
+    const unsigned suspicions = scrub_suspicions(c->o.store);
+    if (suspicions == s->suspicions || s->urgent || now_ms < s->urgent_ms ||
+        scrub_found_damage(&s->last)) {
+        return;
+    }
+    log_warn("a read of the store met damage and was refused: scrubbing the store now");
+    s->suspicions = suspicions;
+    s->urgent = s->restart = true;
+}
+
+enum err scrubbing_start(struct cluster *c)
+{
+    struct scrubbing *s = &c->health->scrubbing;
+    struct scrub first;
+    if (store_is_damaged(c->o.store)) {
+        return ERR_OK;
+    }
+    TRY(scrub_first(c->o.store, &first));
+    s->started_ms = cluster_now_ms(c);
+    if (first.rows > 0 || scrub_found_damage(&first)) {
+        s->last = first;
+        s->next_ms = s->started_ms + (uint64_t)LIMIT_SCRUB_PAUSE_S * 1000;
+    }
+    atomic_store(&s->withheld, c->has_local_state && scrub_found_damage(&first));
+    return ERR_OK;
+}
+
+void scrubbing_tick(struct cluster *c, uint64_t now_ms)
+{
+    struct scrubbing *s = &c->health->scrubbing;
+    const bool soon = c->health->compare.divergence_since_ms != 0; /* diverged: do not pause */
+    evaluate(c);
+    evaluate_stuck(c);
+    update_withheld(c, now_ms);
+    if (store_is_damaged(c->o.store)) {
+        s->suspicions = scrub_suspicions(c->o.store); /* they do not concern the next state */
+        return;
+    }
+    if (s->busy) {
+        return;
+    }
+    follow_suspicion(c, now_ms);
+    if (now_ms >= s->next_ms || soon || s->urgent) {
+        read_next(c, now_ms);
     }
 }
 

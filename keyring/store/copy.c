@@ -16,6 +16,7 @@
 
 #include "base/log.h"
 #include "base/syserr.h"
+#include "keyring/store/fingerprint.h"
 
 const char store_copied_key[] = "local.copied";
 static const char local_prefix[] = "local.";
@@ -97,12 +98,13 @@ enum err store_file_view(struct store *s, const char *path, bool all, struct sto
     return store_env_view(v, out);
 }
 
-/* Reads the index and digest from the copy itself. */
+/* Verifies the copy, and reads its index and digest. */
 static enum err read_copy(struct store *s, struct store_copy *c)
 {
     STORE_VIEW_SCOPED *view = NULL;
     struct stat st;
-    TRY(store_file_view(s, c->path, false, &view));
+    TRY(store_file_view(s, c->path, true, &view));
+    TRY(scrub_check_view(view));
     c->index = store_view_index(view);
     store_view_digest(view, c->digest);
     if (stat(c->path, &st) != 0) {
@@ -131,7 +133,7 @@ enum err store_copy_make(struct store *s, struct store_copy *out)
     }
     if (e != ERR_OK) {
         (void)unlink(c.path);
-        return e;
+        return e == ERR_CORRUPT ? store_suspect(s) : e;
     }
     *out = c;
     return ERR_OK;
@@ -216,7 +218,11 @@ enum err store_stage_check(struct store_staged *g, char *text, size_t text_size)
     g->env->refs++; /* this reference passes to the view */
     (void)pthread_mutex_unlock(&g->store->lock);
     TRY(store_env_view(g->env, &view));
+    struct fingerprint_set *set = NULL;
+    const enum err built = fingerprint_build(view, &set);
+    atomic_store(&g->env->fingerprints, set); /* a store that fails the check is never read */
     TRY(store_check_view(view, text, text_size));
+    TRY(built);
     g->index = store_view_index(view);
     return ERR_OK;
 }

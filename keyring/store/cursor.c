@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads, writes and iterates over the store's rows. A put or delete in a replicated table updates
- * the digest in the same transaction (docs/internals/replication.md 22). Any thread may read
- * through its own view; only the applier's thread writes. */
+ * the digest in the same transaction (docs/internals/replication.md 22). Every result, also "not
+ * found", is checked against the view's fingerprints. Any thread may read through its own view;
+ * only the applier's thread writes. */
 #include "keyring/store/internal.h"
 
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#include "keyring/store/fingerprint.h"
 
 static const struct {
     const char *name;
@@ -21,9 +24,11 @@ static const struct {
 static uint8_t empty_key[1] = { 0 };
 
 struct store_cursor {
+    const struct store_view *view;
     MDB_cursor *cursor;
     enum store_table table;
     bool started;
+    bool positioned; /* LMDB's cursor is at `last` */
     uint8_t prefix[STORE_KEY_MAX], from[STORE_KEY_MAX];
     size_t prefix_size, from_size;
     uint8_t last[STORE_KEY_MAX]; /* last key returned; a delete may move LMDB's cursor */
@@ -58,18 +63,124 @@ MDB_val store_key_in(struct bytes key)
     return key.size == 0 ? value_in(bytes_of(empty_key, sizeof(empty_key))) : value_in(key);
 }
 
+struct bytes store_key_stored(struct bytes key)
+{
+    return value_out(store_key_in(key));
+}
+
 static struct bytes store_key_out(enum store_table table, MDB_val key)
 {
     return bytes_of(key.mv_data, table == STORE_CLUSTER ? 0 : key.mv_size);
+}
+
+/* -- verified moves ---------------------------------------------------------------- */
+
+/* A row as LMDB stores it. An empty key means that there is none. */
+struct row {
+    struct bytes key, value;
+};
+
+/* Converts the result of a read. Only damage makes LMDB fail with a code of its own here. */
+static enum err read_result(const struct store_view *v, int code)
+{
+    REQUIRE(code >= 0 || code == MDB_NOTFOUND, store_suspect(v->store));
+    return store_err(code);
+}
+
+/* Moves LMDB's cursor. `from` is the key that MDB_SET_RANGE seeks. */
+static enum err move(const struct store_view *v,
+                     MDB_cursor *cursor,
+                     MDB_cursor_op op,
+                     struct bytes from,
+                     struct row *out)
+{
+    MDB_val key = value_in(from), value = { 0 };
+    const int code = mdb_cursor_get(cursor, &key, &value, op);
+    *out = (struct row){ 0 };
+    if (code == MDB_NOTFOUND) {
+        return ERR_OK;
+    }
+    TRY(read_result(v, code));
+    REQUIRE(key.mv_size > 0 && key.mv_size <= STORE_KEY_MAX && value.mv_size <= LIMIT_COMMAND,
+            store_suspect(v->store));
+    *out = (struct row){ value_out(key), value_out(value) };
+    return ERR_OK;
+}
+
+/* Finds the first row with key >= from. With fingerprints, it also finds the row before that, and
+ * checks that nothing is missing between the two. The cursor's position is then unspecified. */
+static enum err seek(const struct store_view *v,
+                     enum store_table table,
+                     MDB_cursor *cursor,
+                     struct bytes from,
+                     struct row *before,
+                     struct row *at)
+{
+    *before = (struct row){ 0 };
+    TRY(move(v, cursor, from.size > 0 ? MDB_SET_RANGE : MDB_FIRST, from, at));
+    REQUIRE(at->key.size == 0 || store_compare_keys(at->key, from) >= 0, store_suspect(v->store));
+    if (v->fingerprints == NULL || table == STORE_META) {
+        return ERR_OK;
+    }
+    if (from.size > 0) {
+        TRY(move(v, cursor, at->key.size > 0 ? MDB_PREV : MDB_LAST, from, before));
+        REQUIRE(store_compare_keys(before->key, from) < 0, store_suspect(v->store));
+    }
+    return fingerprint_check_gap(v, table, before->key, at->key);
+}
+
+static void close_cursor(MDB_cursor **cursor)
+{
+    if (*cursor != NULL) {
+        mdb_cursor_close(*cursor);
+    }
+}
+
+/* Fills in the keys before and after r->key, which is expected to exist or to be absent. */
+static enum err find_neighbors(const struct store_view *v, struct fingerprint_row *r, bool exists)
+{
+    __attribute__((cleanup(close_cursor))) MDB_cursor *cursor = NULL;
+    struct row before, after;
+    TRY(read_result(v, mdb_cursor_open(v->txn, v->env->tables[r->table], &cursor)));
+    TRY(seek(v, r->table, cursor, r->key, &before, &after));
+    REQUIRE(bytes_equal(after.key, r->key) == exists, store_suspect(v->store));
+    if (exists) {
+        TRY(move(v, cursor, MDB_SET_RANGE, r->key, &after));
+        TRY(move(v, cursor, MDB_NEXT, r->key, &after));
+    }
+    r->before = before.key;
+    r->after = after.key;
+    return ERR_OK;
+}
+
+/* Checks the result of a lookup. `value` is NULL if LMDB did not find the key. */
+static enum err check_lookup(const struct store_view *v,
+                             enum store_table table,
+                             struct bytes key,
+                             const MDB_val *value)
+{
+    struct fingerprint_row absent = { .table = table, .key = key };
+    REQUIRE(value == NULL || value->mv_size <= LIMIT_COMMAND, store_suspect(v->store));
+    if (v->fingerprints == NULL || table == STORE_META) {
+        return ERR_OK;
+    }
+    if (value != NULL) {
+        return fingerprint_check_row(v, table, key, value_out(*value));
+    }
+    if (fingerprint_may_exist(v, table, key)) {
+        TRY(find_neighbors(v, &absent, false));
+    }
+    return ERR_OK;
 }
 
 /* -- reading ----------------------------------------------------------------------- */
 
 static enum err open_cached_cursor(const struct store_view *v, enum store_table table)
 {
-    return v->cursors[table] != NULL
-               ? ERR_OK
-               : store_err(mdb_cursor_open(v->txn, v->env->tables[table], &v->cursors[table]));
+    if (v->cursors[table] != NULL) {
+        return ERR_OK;
+    }
+    return read_result(v, mdb_cursor_open(v->txn, v->env->tables[table], &v->cursors[table]));
 }
 
 enum err store_get(const struct store_view *v,
@@ -83,12 +194,18 @@ enum err store_get(const struct store_view *v,
     if (v->env->absent[table]) {
         return ERR_NOTFOUND;
     }
+    int code = MDB_SUCCESS;
     if (v->cursors != NULL) {
         TRY(open_cached_cursor(v, table));
-        TRY(store_err(mdb_cursor_get(v->cursors[table], &k, &value, MDB_SET)));
+        code = mdb_cursor_get(v->cursors[table], &k, &value, MDB_SET);
     } else {
-        TRY(store_err(mdb_get(v->txn, v->env->tables[table], &k, &value)));
+        code = mdb_get(v->txn, v->env->tables[table], &k, &value);
     }
+    if (code == MDB_NOTFOUND) {
+        TRY(check_lookup(v, table, store_key_stored(key), NULL));
+    }
+    TRY(read_result(v, code));
+    TRY(check_lookup(v, table, store_key_stored(key), &value));
     *out = value_out(value);
     return ERR_OK;
 }
@@ -99,8 +216,9 @@ uint64_t store_count(const struct store_view *v, enum store_table table)
     if (v->env->absent[table]) {
         return 0;
     }
-    const int code = mdb_stat(v->txn, v->env->tables[table], &stat);
-    assert(code == MDB_SUCCESS); /* fails only for a bad handle */
+    if (read_result(v, mdb_stat(v->txn, v->env->tables[table], &stat)) != ERR_OK) {
+        return 0; /* an earlier read met a damaged page, and all further ones fail too */
+    }
     return stat.ms_entries;
 }
 
@@ -118,12 +236,13 @@ enum err store_cursor_open(const struct store_view *v,
     if (c == NULL) {
         return ERR_NOMEM;
     }
+    c->view = v;
     c->table = table;
     c->prefix_size = prefix.size;
     bytes_copy(c->prefix, prefix);
     c->from_size = from.size;
     bytes_copy(c->from, from);
-    const enum err e = store_err(mdb_cursor_open(v->txn, v->env->tables[table], &c->cursor));
+    const enum err e = read_result(v, mdb_cursor_open(v->txn, v->env->tables[table], &c->cursor));
     if (e != ERR_OK) {
         free(c);
         return e;
@@ -140,44 +259,62 @@ int store_compare_keys(struct bytes a, struct bytes b)
     return order != 0 ? order : (a.size > b.size) - (a.size < b.size);
 }
 
-static enum err move_first(struct store_cursor *c, MDB_val *key, MDB_val *value)
+static enum err move_first(struct store_cursor *c, struct row *out)
 {
     const struct bytes prefix = bytes_of(c->prefix, c->prefix_size);
     const struct bytes from = bytes_of(c->from, c->from_size);
     const struct bytes start = store_compare_keys(from, prefix) > 0 ? from : prefix;
-    c->started = true;
-    if (start.size == 0) {
-        return store_err(mdb_cursor_get(c->cursor, key, value, MDB_FIRST));
-    }
-    *key = store_key_in(start);
-    return store_err(mdb_cursor_get(c->cursor, key, value, MDB_SET_RANGE));
+    struct row before;
+    return seek(c->view, c->table, c->cursor, start, &before, out);
 }
 
-/* Seeks to the first key after the last one returned, which works even if that row was deleted. */
-static enum err move_next(struct store_cursor *c, MDB_val *key, MDB_val *value)
+/* Finds the first key after the last one returned, which works even if that row was deleted. */
+static enum err move_next(struct store_cursor *c, struct row *out)
 {
-    *key = value_in(bytes_of(c->last, c->last_size));
-    TRY(store_err(mdb_cursor_get(c->cursor, key, value, MDB_SET_RANGE)));
-    if (bytes_equal(value_out(*key), bytes_of(c->last, c->last_size))) {
-        TRY(store_err(mdb_cursor_get(c->cursor, key, value, MDB_NEXT)));
+    const struct store_view *v = c->view;
+    const struct bytes last = bytes_of(c->last, c->last_size);
+    struct row before;
+    if (!c->positioned) {
+        TRY(move(v, c->cursor, MDB_SET_RANGE, last, out));
+        if (!bytes_equal(out->key, last)) {
+            return seek(v, c->table, c->cursor, last, &before, out);
+        }
+    }
+    TRY(move(v, c->cursor, MDB_NEXT, last, out));
+    REQUIRE(out->key.size == 0 || store_compare_keys(out->key, last) > 0, store_suspect(v->store));
+    c->positioned = v->cursors == NULL;
+    if (v->fingerprints != NULL && c->table != STORE_META) {
+        TRY(fingerprint_check_gap(v, c->table, last, out->key));
     }
     return ERR_OK;
 }
 
+static enum err next_row(struct store_cursor *c, struct row *out)
+{
+    if (c->started) {
+        TRY(move_next(c, out));
+    } else {
+        TRY(move_first(c, out));
+    }
+    REQUIRE(out->key.size > 0 && out->key.size >= c->prefix_size, ERR_NOTFOUND);
+    REQUIRE(memcmp(out->key.data, c->prefix, c->prefix_size) == 0, ERR_NOTFOUND);
+    const MDB_val value = value_in(out->value);
+    return check_lookup(c->view, c->table, out->key, &value);
+}
+
 enum err store_cursor_next(struct store_cursor *c, struct bytes *key, struct bytes *value)
 {
-    MDB_val k, v;
-    TRY(c->started ? move_next(c, &k, &v) : move_first(c, &k, &v));
-    if (k.mv_size > STORE_KEY_MAX) {
-        return ERR_CORRUPT;
+    struct row row;
+    const enum err e = next_row(c, &row);
+    if (e != ERR_OK) {
+        c->positioned = false;
+        return e;
     }
-    if (k.mv_size < c->prefix_size || memcmp(k.mv_data, c->prefix, c->prefix_size) != 0) {
-        return ERR_NOTFOUND;
-    }
-    memcpy(c->last, k.mv_data, k.mv_size);
-    c->last_size = k.mv_size;
-    *key = store_key_out(c->table, k);
-    *value = value_out(v);
+    c->started = true;
+    bytes_copy(c->last, row.key);
+    c->last_size = row.key.size;
+    *key = store_key_out(c->table, value_in(row.key));
+    *value = row.value;
     return ERR_OK;
 }
 
@@ -241,16 +378,50 @@ enum err store_txn_get(const struct store_txn *t,
     return store_get(&t->view, table, key, out);
 }
 
-/* Subtracts the row's current value from the digest. Returns ERR_NOTFOUND if the row is absent. */
-static enum err subtract(struct store_txn *t, enum store_table table, struct bytes key)
+/* Accounts for a row that enters or leaves the state, in the digest or in the local sum. */
+static void account(
+    struct store_txn *t, bool added, enum store_table table, struct bytes key, struct bytes value)
 {
+    store_sums_change(t->view.digest, &t->view.local_sum, added, table, key, value);
+    store_scrub_note(t->view.store, added, table, key, value);
+}
+
+/* Updates the fingerprints for a put, and subtracts the row's current value, if it has one. */
+static enum err prepare_put(struct store_txn *t,
+                            enum store_table table,
+                            struct bytes key,
+                            struct bytes value)
+{
+    const struct store_view *v = &t->view;
+    struct fingerprint_row row = { .table = table, .key = store_key_stored(key), .value = value };
     struct bytes old;
-    TRY(store_get(&t->view, table, key, &old));
-    if (store_table_replicated(table)) {
-        digest_sum_sub(t->view.digest, store_table_name(table), key, old);
-        store_scrub_note(t->view.store, false, table, key, old);
+    const enum err e = store_get(v, table, key, &old);
+    REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
+    if (e == ERR_OK) {
+        account(t, false, table, key, old);
     }
-    return ERR_OK;
+    if (v->fingerprints == NULL) {
+        return ERR_OK;
+    }
+    if (e == ERR_OK) {
+        return fingerprint_replace(v, table, row.key, old, value);
+    }
+    TRY(find_neighbors(v, &row, false));
+    return fingerprint_insert(v, &row);
+}
+
+static enum err prepare_delete(struct store_txn *t,
+                               enum store_table table,
+                               struct bytes key,
+                               struct bytes old)
+{
+    struct fingerprint_row row = { .table = table, .key = store_key_stored(key), .value = old };
+    account(t, false, table, key, old);
+    if (t->view.fingerprints == NULL) {
+        return ERR_OK;
+    }
+    TRY(find_neighbors(&t->view, &row, true));
+    return fingerprint_delete(&t->view, &row);
 }
 
 static enum err write_row(struct store_txn *t,
@@ -275,17 +446,15 @@ enum err store_txn_put(struct store_txn *t,
 {
     assert(table != STORE_META && table < STORE_TABLES);
     assert((key.size > 0 || table == STORE_CLUSTER) && key.size <= STORE_KEY_MAX);
-    enum err e = store_table_replicated(table) ? subtract(t, table, key) : ERR_OK;
-    if (e == ERR_OK || e == ERR_NOTFOUND) {
+    assert(value.size <= LIMIT_COMMAND);
+    enum err e = prepare_put(t, table, key, value);
+    if (e == ERR_OK) {
         e = write_row(t, table, key, value);
     }
     if (e != ERR_OK) {
         return break_txn(t, e);
     }
-    if (store_table_replicated(table)) {
-        digest_sum_add(t->view.digest, store_table_name(table), key, value);
-        store_scrub_note(t->view.store, true, table, key, value);
-    }
+    account(t, true, table, key, value);
     t->writes++;
     t->dirty = true;
     return ERR_OK;
@@ -309,8 +478,12 @@ enum err store_txn_delete(struct store_txn *t, enum store_table table, struct by
     assert(table != STORE_META && table < STORE_TABLES && key.size <= STORE_KEY_MAX);
     bytes_copy(copy, key);
     const struct bytes own = bytes_of(copy, key.size);
-    TRY(subtract(t, table, own));
-    const enum err e = delete_row(t, table);
+    struct bytes old;
+    TRY(store_get(&t->view, table, own, &old));
+    enum err e = prepare_delete(t, table, own, old);
+    if (e == ERR_OK) {
+        e = delete_row(t, table);
+    }
     if (e != ERR_OK) {
         return break_txn(t, e);
     }

@@ -5,7 +5,9 @@
 
 #include <lmdb.h>
 #include <pthread.h>
+#include <stdatomic.h>
 
+#include "keyring/store/fingerprint_set.h"
 #include "keyring/store/scrub.h"
 #include "keyring/store/store.h"
 #include "keyring/store/directory.h"
@@ -21,6 +23,8 @@ struct store_env {
     uint64_t changes_since;    /* index from which STORE_CHANGES is complete */
     uint64_t copied;           /* index at which it was copied from a member; 0: never */
     unsigned refs;             /* reference count; guarded by the store's lock */
+    struct fingerprint_set *_Atomic fingerprints; /* owned; NULL until the rows are verified */
+    atomic_bool unchecked;                        /* see scrub_reads_are_unchecked */
 };
 
 struct store {
@@ -30,12 +34,13 @@ struct store {
     struct store_test options;
     uint64_t window; /* indexes whose outcomes are remembered */
     uint64_t mark_every;
-    uint64_t tombstones;  /* capacity of each table of tombstones */
-    uint64_t changes;     /* maximum rows per keyring in STORE_CHANGES */
-    uint32_t max_version; /* highest supported command version */
-    struct scrub scrub;   /* used only on the writer's thread */
-    unsigned fail_in;     /* for tests: writes until an injected failure */
-    unsigned crash_at;    /* for tests: the step at which store_adopt exits */
+    uint64_t tombstones;    /* capacity of each table of tombstones */
+    uint64_t changes;       /* maximum rows per keyring in STORE_CHANGES */
+    uint32_t max_version;   /* highest supported command version */
+    struct scrub scrub;     /* used only on the writer's thread */
+    atomic_uint suspicions; /* see scrub_suspicions */
+    unsigned fail_in;       /* for tests: writes until an injected failure */
+    unsigned crash_at;      /* for tests: the step at which store_adopt exits */
 };
 
 enum err store_file_view(struct store *s,
@@ -61,6 +66,11 @@ struct store_view {
     MDB_cursor **cursors; /* the writer's cached cursors; NULL in a reader's view */
     uint64_t index, stamp;
     uint8_t digest[DIGEST_SIZE];
+    uint64_t local_sum;                   /* the writer's; see state_copy.h */
+    struct fingerprint_set *fingerprints; /* borrowed; NULL: reads are not verified */
+    struct fingerprint state;             /* of index, stamp and digest when the view opened */
+    bool has_keyring;                     /* a reader has seen that `keyring` exists (query.c) */
+    uint8_t keyring[ID_SIZE];
 };
 
 struct store_txn {
@@ -77,7 +87,17 @@ struct store_txn {
 enum err store_err(int code);
 /* LMDB refuses empty keys, so the single row of STORE_CLUSTER is stored under one zero byte. */
 MDB_val store_key_in(struct bytes key);
-/* Notify the scrub (scrub.c). Call store_scrub_note when a row enters or leaves the digest, and
+struct bytes store_key_stored(struct bytes key); /* the same, as bytes */
+/* Counts a read that has met damage, so that a scrub starts, and returns ERR_CORRUPT. */
+enum err store_suspect(struct store *s);
+/* Adds or subtracts a row: in the digest if its table is replicated, otherwise in the local sum. */
+void store_sums_change(uint8_t digest[DIGEST_SIZE],
+                       uint64_t *local_sum,
+                       bool added,
+                       enum store_table table,
+                       struct bytes key,
+                       struct bytes value);
+/* Notify the scrub (scrub.c). Call store_scrub_note when a row enters or leaves the state, and
  * store_scrub_forget when the state is replaced or a transaction is aborted. */
 void store_scrub_note(
     struct store *s, bool added, enum store_table table, struct bytes key, struct bytes value);

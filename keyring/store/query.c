@@ -8,6 +8,7 @@
 
 #include "base/limits.h"
 #include "command.pb-c.h"
+#include "keyring/store/internal.h"
 #include "keyring/store/rollover.h"
 #include "proto/account.h"
 #include "proto/key/pqc.h"
@@ -17,6 +18,25 @@
 static struct bytes id_of(const uint8_t *id)
 {
     return bytes_of(id, ID_SIZE);
+}
+
+/* A view belongs to one thread at a time. The writer's changes, so it remembers nothing. */
+static void remember_keyring(const struct store_view *v, const uint8_t keyring_id[ID_SIZE])
+{
+    struct store_view *own = (struct store_view *)(uintptr_t)v;
+    own->has_keyring = v->cursors == NULL;
+    memcpy(own->keyring, keyring_id, ID_SIZE);
+}
+
+/* Checks that a keyring exists. Each use of a key asks, so a snapshot remembers the last answer. */
+static enum err keyring_exists(const struct store_view *v, const uint8_t keyring_id[ID_SIZE])
+{
+    if (v->has_keyring && memcmp(v->keyring, keyring_id, ID_SIZE) == 0) {
+        return ERR_OK;
+    }
+    TRY(rows_exist(v, STORE_KEYRINGS, id_of(keyring_id)));
+    remember_keyring(v, keyring_id);
+    return ERR_OK;
 }
 
 enum err query_cluster(const struct store_view *v, struct Ringkeep__ClusterRow **out)
@@ -94,6 +114,7 @@ enum err query_uses(const struct store_view *v,
     uint64_t field = 0, value = 0;
     *out = (struct query_uses){ .max_stale_h = LIMIT_MAX_STALE_H };
     TRY(store_get(v, STORE_KEYRINGS, id_of(keyring_id), &row));
+    remember_keyring(v, keyring_id);
     while (row.size > 0) {
         TRY(take_field(&row, &field, &value));
         out->strict = field == STRICT_FIELD ? (uint32_t)value : out->strict;
@@ -170,7 +191,7 @@ enum err query_object(const struct store_view *v,
                       struct Ringkeep__ObjectRow **out)
 {
     /* A deleted keyring's objects are purged gradually, but must not be visible. */
-    TRY(rows_exist(v, STORE_KEYRINGS, id_of(keyring_id)));
+    TRY(keyring_exists(v, keyring_id));
     const struct rows_key key = rows_key_pair(id_of(keyring_id), id_of(object_id));
     return rows_get_object(v, rows_key_bytes(&key), out);
 }
@@ -385,7 +406,7 @@ enum err query_objects_by_handle(const struct store_view *v,
     STORE_CURSOR_SCOPED *c = NULL;
     struct bytes key, object_id;
     enum err e = ERR_OK;
-    TRY(rows_exist(v, STORE_KEYRINGS, id_of(keyring_id)));
+    TRY(keyring_exists(v, keyring_id));
     if (after_handle == UINT64_MAX) {
         return ERR_OK;
     }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Scrubs a live store: rereads its rows incrementally and verifies them against the digest. The
  * writer (keyring/store/cursor.c) calls store_scrub_note for each row that enters or leaves the
- * digest. */
+ * state. */
 #include "keyring/store/scrub.h"
 
 #include <stdio.h>
@@ -9,8 +9,11 @@
 
 #include "command.pb-c.h"
 #include "keyring/store/rows.h"
-#include "keyring/store/internal.h"
+#include "keyring/store/fingerprint.h"
+#include "keyring/store/state_copy.h"
 #include "sks/blob.h"
+
+#define SMALLEST_PAGE 4096u
 
 /* -- checking a row -- */
 
@@ -82,6 +85,23 @@ void scrub_row_text(const struct scrub_row *r, char *text, size_t text_size)
 
 /* -- tracking writes during a pass -- */
 
+void store_sums_change(uint8_t digest[DIGEST_SIZE],
+                       uint64_t *local_sum,
+                       bool added,
+                       enum store_table table,
+                       struct bytes key,
+                       struct bytes value)
+{
+    if (!store_table_replicated(table)) {
+        const uint64_t hash = fingerprint_hash_row(table, key, value);
+        *local_sum = added ? *local_sum + hash : *local_sum - hash;
+    } else if (added) {
+        digest_sum_add(digest, store_table_name(table), key, value);
+    } else {
+        digest_sum_sub(digest, store_table_name(table), key, value);
+    }
+}
+
 void store_scrub_note(
     struct store *s, bool added, enum store_table table, struct bytes key, struct bytes value)
 {
@@ -92,11 +112,8 @@ void store_scrub_note(
     if (!g->in_progress || !already_read) {
         return;
     }
-    if (added) {
-        digest_sum_add(g->sum, store_table_name(table), key, value);
-    } else {
-        digest_sum_sub(g->sum, store_table_name(table), key, value);
-    }
+    store_sums_change(g->sum, &g->local_sum, added, table, key, value);
+    g->present = added ? g->present + 1 : g->present - 1;
 }
 
 void store_scrub_forget(struct store *s)
@@ -126,38 +143,69 @@ static void read_row(struct scrub *g, struct bytes key, struct bytes value)
     g->at.key_size = key.size;
     g->rows++;
     g->bytes += key.size + value.size;
-    if (store_table_replicated(g->at.table)) {
-        digest_sum_add(g->sum, store_table_name(g->at.table), key, value);
-    }
+    g->present++;
+    store_sums_change(g->sum, &g->local_sum, true, g->at.table, key, value);
     if (scrub_check_row(g->at.table, key, value) != ERR_OK) {
         note_damage(g);
     }
+}
+
+/* Checks that a search from the root finds a row that the scan has found. */
+static enum err check_route(const struct store_view *v, enum store_table table, struct bytes key)
+{
+    struct bytes value;
+    if (key.data == NULL) {
+        return ERR_OK;
+    }
+    const enum err e = store_get(v, table, key, &value);
+    return e == ERR_NOTFOUND ? ERR_CORRUPT : e;
+}
+
+/* A scan ignores the keys of branch pages, so the first and last row of each page are looked up. */
+static enum err check_page_break(const struct store_view *v,
+                                 enum store_table table,
+                                 struct bytes previous,
+                                 struct bytes key)
+{
+    if ((uintptr_t)key.data / SMALLEST_PAGE == (uintptr_t)previous.data / SMALLEST_PAGE) {
+        return ERR_OK;
+    }
+    TRY(check_route(v, table, previous));
+    return check_route(v, table, key);
 }
 
 /* Reads this table's rows after the last one read. ERR_NOTFOUND at the end of the table. */
 static enum err read_table(struct scrub *g, const struct store_view *v, uint64_t until)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
-    struct bytes key, value;
+    struct bytes key, value, previous = { 0 };
     const struct scrub_row from = g->at;
     const struct bytes last = bytes_of(from.key, from.key_size);
-    TRY(store_cursor_open(v, g->at.table, bytes_of(NULL, 0), last, &cursor));
-    while (g->bytes < until) {
-        TRY(store_cursor_next(cursor, &key, &value));
+    enum err e = store_cursor_open(v, from.table, bytes_of(NULL, 0), last, &cursor);
+    while (e == ERR_OK && g->bytes < until &&
+           (e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
+        TRY(check_page_break(v, from.table, previous, key));
+        previous = key;
         const bool again = g->begun && bytes_equal(key, last);
         if (!again) {
             g->begun = true;
             read_row(g, key, value);
         }
     }
-    return ERR_OK;
+    TRY(check_route(v, from.table, previous));
+    return e;
 }
 
+/* Only the stored sums judge the rows, so the fingerprints are not consulted. Nothing is written
+ * during a chunk, so even the writer's view is read like a reader's. */
 static enum err read_some(struct scrub *g, const struct store_view *v, size_t bytes)
 {
     const uint64_t until = g->bytes + bytes;
+    struct store_view plain = *v;
+    plain.fingerprints = NULL;
+    plain.cursors = NULL;
     while (g->at.table < STORE_TABLES) {
-        const enum err e = read_table(g, v, until);
+        const enum err e = read_table(g, &plain, until);
         if (e != ERR_NOTFOUND) {
             return e;
         }
@@ -167,12 +215,27 @@ static enum err read_some(struct scrub *g, const struct store_view *v, size_t by
     return ERR_NOTFOUND;
 }
 
+static bool sums_agree(const struct scrub *g, const struct store_view *v)
+{
+    uint64_t count = 0;
+    for (unsigned table = STORE_META + 1; table < STORE_TABLES; table++) {
+        count += store_count(v, table);
+    }
+    return memcmp(g->sum, v->digest, DIGEST_SIZE) == 0 && count == g->present &&
+           state_copy_agrees(v, g->local_sum);
+}
+
 static void end(struct scrub *g, const struct store_view *v, enum err e)
 {
     g->in_progress = false;
     g->passes++;
     g->error = e == ERR_NOTFOUND ? ERR_OK : e;
-    g->differs = e == ERR_NOTFOUND && memcmp(g->sum, v->digest, DIGEST_SIZE) != 0;
+    g->differs = e == ERR_NOTFOUND && !sums_agree(g, v);
+}
+
+bool scrub_found_damage(const struct scrub *g)
+{
+    return g->differs || g->damaged > 0 || g->error == ERR_CORRUPT;
 }
 
 void scrub_walk(const struct store_view *v, struct scrub *out)
@@ -182,24 +245,92 @@ void scrub_walk(const struct store_view *v, struct scrub *out)
     end(out, v, read_some(out, v, SIZE_MAX / 2));
 }
 
+enum err scrub_check_view(const struct store_view *v)
+{
+    struct scrub g;
+    scrub_walk(v, &g);
+    REQUIRE(!scrub_found_damage(&g), store_suspect(v->store));
+    return g.error;
+}
+
 void scrub_chunk(struct store *s, struct store_txn *t, size_t bytes, struct scrub *out, bool *ended)
 {
     STORE_VIEW_SCOPED *own = NULL;
     struct scrub *g = &s->scrub;
-    const struct store_view *v = t != NULL ? &t->view : NULL;
-    *ended = false;
-    if (v == NULL && store_view_open(s, &own) == ERR_OK) {
-        v = own;
+    enum err e = ERR_OK;
+    if (t == NULL) {
+        e = store_view_open(s, &own);
     }
-    if (v != NULL) {
-        if (!g->in_progress) {
-            begin(g);
-        }
-        const enum err e = read_some(g, v, bytes);
-        if (e != ERR_OK && e != ERR_NOMEM) {
-            end(g, v, e);
-            *ended = true;
-        }
+    const struct store_view *v = t != NULL ? &t->view : own;
+    if (!g->in_progress) {
+        begin(g);
+    }
+    if (e == ERR_OK) {
+        e = read_some(g, v, bytes);
+    }
+    *ended = e != ERR_OK && e != ERR_NOMEM && e != ERR_BUSY;
+    if (*ended) {
+        end(g, v, e);
     }
     *out = *g;
+}
+
+void scrub_restart(struct store *s)
+{
+    store_scrub_forget(s);
+}
+
+/* -- trusting the store -- */
+
+/* The fingerprints are taken first, so that the scrub vouches for what they describe. */
+enum err scrub_first(struct store *s, struct scrub *out)
+{
+    STORE_VIEW_SCOPED *v = NULL;
+    struct fingerprint_set *set = NULL;
+    TRY(store_view_open(s, &v));
+    enum err e = ERR_OK;
+    if (atomic_load(&v->env->fingerprints) == NULL) {
+        e = fingerprint_build(v, &set);
+        REQUIRE(e == ERR_OK || e == ERR_CORRUPT, e);
+    }
+    scrub_walk(v, out);
+    out->passes = ++s->scrub.passes;
+    if (out->error == ERR_OK) {
+        out->error = e;
+    }
+    if (scrub_found_damage(out) || out->error != ERR_OK) {
+        fingerprint_set_close(set);
+        scrub_accept_damage(s);
+        return out->error == ERR_CORRUPT ? ERR_OK : out->error;
+    }
+    if (set != NULL) {
+        atomic_store(&v->env->fingerprints, set);
+    }
+    return ERR_OK;
+}
+
+void scrub_accept_damage(struct store *s)
+{
+    struct store_env *env = store_env_use(s);
+    atomic_store(&env->unchecked, true);
+    store_env_release(env);
+}
+
+bool scrub_reads_are_unchecked(struct store *s)
+{
+    struct store_env *env = store_env_use(s);
+    const bool unchecked = atomic_load(&env->unchecked);
+    store_env_release(env);
+    return unchecked;
+}
+
+enum err store_suspect(struct store *s)
+{
+    atomic_fetch_add(&s->suspicions, 1u);
+    return ERR_CORRUPT;
+}
+
+unsigned scrub_suspicions(const struct store *s)
+{
+    return atomic_load(&s->suspicions);
 }

@@ -18,7 +18,9 @@
 #include "base/mutant.h"
 #include "base/syserr.h"
 #include "keyring/limits.h"
+#include "keyring/store/fingerprint.h"
 #include "keyring/store/query.h"
+#include "keyring/store/state_copy.h"
 #include "keyring/store/directory.h"
 #include "keyring/store/pages.h"
 
@@ -158,6 +160,9 @@ static enum err open_first(struct store_env *v)
         e = read_copied(v, txn);
     }
     if (e == ERR_OK) {
+        e = state_copy_restore(v, txn);
+    }
+    if (e == ERR_OK) {
         e = open_changes(v, txn);
     }
     if (e != ERR_OK) {
@@ -237,6 +242,7 @@ void store_env_release(struct store_env *v)
     if (v->env != NULL) {
         mdb_env_close(v->env);
     }
+    fingerprint_set_close(v->fingerprints);
     free(v);
 }
 
@@ -387,17 +393,14 @@ static enum err read_state(struct store_view *v)
         v->index = 0;
         v->stamp = 0;
         memset(v->digest, 0, sizeof(v->digest));
-        return ERR_OK;
+        return fingerprint_begin(v);
     }
-    TRY(e);
-    if (value.mv_size != STATE_SIZE) {
-        return ERR_CORRUPT;
-    }
+    REQUIRE(e == ERR_OK && value.mv_size == STATE_SIZE, store_suspect(v->store));
     const uint8_t *at = value.mv_data;
     v->index = get_u64(at);
     v->stamp = get_u64(at + 8);
     memcpy(v->digest, at + 16, DIGEST_SIZE);
-    return ERR_OK;
+    return fingerprint_begin(v);
 }
 
 static enum err write_state(struct store_view *v)
@@ -408,7 +411,9 @@ static enum err write_state(struct store_view *v)
     memcpy(state + 16, v->digest, DIGEST_SIZE);
     MDB_val key = store_key_in(bytes_of_text(state_key));
     MDB_val value = { sizeof(state), state };
-    return store_err(mdb_put(v->txn, v->env->tables[STORE_META], &key, &value, 0));
+    TRY(store_err(mdb_put(v->txn, v->env->tables[STORE_META], &key, &value, 0)));
+    TRY(state_copy_write(v));
+    return fingerprint_commit(v);
 }
 
 /* -- the writer -------------------------------------------------------------------- */
@@ -448,6 +453,9 @@ enum err store_begin(struct store *s, struct store_txn **out)
     }
     if (e == ERR_OK) {
         e = read_state(&t->view);
+    }
+    if (e == ERR_OK) {
+        e = state_copy_begin(&t->view);
     }
     if (e != ERR_OK) {
         store_abort(&t);

@@ -510,7 +510,7 @@ Test(cluster_transfer, no_state_is_discarded_when_every_member_fails_a_command)
         struct at at = { .k = &k, .i = i };
         cr_assert(cluster_fixture_until(&k, is_stuck, &at, 20000));
     }
-    cluster_fixture_run(&k, 3 * LIMIT_SCRUB_EVALUATE_MS);
+    cluster_fixture_run(&k, 3000);
     for (unsigned i = 0; i < 3; i++) {
         cr_expect_not(store_is_damaged(k.member[i].store));
         cr_expect(cluster_fixture_has_client(&k, i, 3), "it can still be read");

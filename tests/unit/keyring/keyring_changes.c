@@ -140,6 +140,7 @@ static void write_as_an_older_release(const struct keyring_fixture *f)
     cr_assert_eq(value.mv_size, sizeof state);
     memcpy(state, value.mv_data, sizeof state);
     put_u64(state, get_u64(state) + 1); /* advances the index without recording changes */
+    put_u64(state + 8, get_u64(state + 8) + 1);
     value.mv_data = state;
     cr_assert_eq(mdb_put(txn, meta, &key, &value, 0), 0);
     cr_assert_eq(mdb_txn_commit(txn), 0);
