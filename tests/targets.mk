@@ -28,6 +28,7 @@
 ##   make chaos [SECONDS=60] [SEED=x]  real processes under kills, partitions, bad disks and clocks
 ##   make soak [WRITES=1000000] [RACES=100000] [SEEDS=100000]  the same for hours
 ##   make lifecycle [SEED=x] [SEEDS=4] [EVENTS=10]  random procedures while applications keep running
+##   make damage [ONLY=a,b] [SEED=x]  damage to every file of one member, under a running application
 ##   make backup-test [OBJECTS=20000]  backup and restore while daemons are killed
 ##   make admin-test                 every role with every command; Ansible
 ##   make service-test [RELEASE=13]  the packages on three machines with systemd
@@ -118,6 +119,10 @@ lifecycle:
 	@deploy/install.sh build run test
 	@$(MAKE) -s -j$$(nproc) programs $(QUICK_CORE)
 	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/lifecycle/run.sh
+damage:
+	@deploy/install.sh build run test damage
+	@$(MAKE) -s -j$$(nproc) programs $(QUICK_CORE)
+	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/damage/run.sh
 export WRITES RACES SEEDS
 asan:
 	@deploy/install.sh build run test
@@ -180,6 +185,6 @@ kubernetes-test:
 	@tests/kubernetes/render/build.sh
 	@RINGKEEP_TEST_BUILD=$(CURDIR)/$(BUILD) tests/kubernetes/run.sh
 .PHONY: compat-test test check test-long release-check quick-start-test test-full gateway-test kms-kmip-clients transit-clients \
-  dist-test test-release test-arm64 test-busy sim record-log mutants workarounds models chaos soak lifecycle asan tsan \
+  dist-test test-release test-arm64 test-busy sim record-log mutants workarounds models chaos soak lifecycle damage asan tsan \
   fuzz attacks clients conformance conformance32 oracles attacks-broken test-asan backup-test lint \
   service-test admin-test kubernetes-test $(FEATURE_TESTS)

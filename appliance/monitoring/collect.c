@@ -201,7 +201,7 @@ static double repair_age_s(const struct appliance *a)
 {
     const uint64_t last_s = repair_last_s();
     if (last_s == 0) {
-        return (double)NAN;
+        return (double)INFINITY;
     }
     return fmax(0, (double)clock_wall_s(a->clock) - (double)last_s);
 }

@@ -42,7 +42,7 @@ struct monitoring_seen {
     uint64_t store_size, store_limit, disk_free;
     double server_left_s, ca_left_s; /* time until the certificate expires; NAN if missing */
     uint64_t ending;                 /* client certificates expiring within LIMIT_EXPIRING_DAYS */
-    double repair_s;                 /* time since the last repair; NAN without one */
+    double repair_s;                 /* time since the last repair; INFINITY without one */
     double cpu_s;
     uint64_t memory, files, files_limit;
     double backup_s, drill_s, drill_succeeded, drill_opened; /* NAN if never run */

@@ -102,7 +102,7 @@ class Cluster:
 
     def keep_older_copies(self, member):
         self.settle()
-        eventually(f"{member} makes a backup", lambda: member.admin("backup create"))
+        member.admin("backup create")
         self.older[member] = {}
         for file in FILES:
             for path in file.paths(member.name):

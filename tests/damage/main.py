@@ -107,7 +107,7 @@ class Trial:
         self.outcome = f"repaired: {kind}"
         require(any("test this member's disk" in step for step in status["next_steps"]), "the status asks for no test of the disk")
         metrics = self.member.metrics()
-        require(re.search(rf'(?m)^ringkeep_repairs_total{{kind="{kind}"}} [1-9]', metrics) and "\nringkeep_repair_age_seconds " in metrics,
+        require(re.search(rf'(?m)^ringkeep_repairs_total{{kind="{kind}"}} [1-9]', metrics) and re.search(r"(?m)^ringkeep_repair_age_seconds \d", metrics),
                 "the metrics lack the repair")
         eventually("the audit log records the repair", lambda: require(
             any(f"kind={kind} found={found}".encode() in path.read_bytes() for path in Path(f"{self.member}/audit").glob("*.log")), "it does not"))
