@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "appliance/object/ref.h"
+#include "appliance/state/reservations.h"
 #include "proto/envelope.h"
 
 #include <client.pb-c.h>
@@ -15,9 +16,10 @@
 #include "proto/wire.h"
 
 struct authorize_op {
-    uint8_t object_id[ID_SIZE], attempt_id[ID_SIZE];
-    uint64_t reserved_index, failed;
-    enum err result; /* the result to report to the client */
+    struct reservation reserved;
+    uint64_t failed;
+    uint64_t deadline_ms; /* the request's, which applies while there is a majority */
+    enum err result;      /* the result to report to the client */
     bool correct, not_compared;
     struct command_origin resolve;
     uint8_t authorization[ID_SIZE];
@@ -47,6 +49,10 @@ static void on_resolved(struct request *r, enum err e, const struct outcome *out
     }
     if (outcome != NULL) {
         r->index = outcome->index;
+    } else if (op->correct || op->not_compared) {
+        reservations_withdraw(r->a, &op->reserved);
+    } else {
+        reservations_spend(r->a, &op->reserved, &op->resolve);
     }
     if (e == ERR_OK || op->result != ERR_OK) {
         finish(r, op->result);
@@ -61,8 +67,8 @@ static void resolve(struct request *r)
     const struct authorize_op *op = r->state;
     Ringkeep__KeyResolve m = RINGKEEP__KEY_RESOLVE__INIT;
     m.keyring_id = wire_array(r->session.keyring_id, ID_SIZE);
-    m.object_id = wire_array(op->object_id, ID_SIZE);
-    m.attempt_id = wire_array(op->attempt_id, ID_SIZE);
+    m.object_id = wire_array(op->reserved.object_id, ID_SIZE);
+    m.attempt_id = wire_array(op->reserved.attempt_id, ID_SIZE);
     m.ok = op->correct;
     m.has_not_compared = op->not_compared;
     m.not_compared = op->not_compared;
@@ -73,8 +79,8 @@ static void begin_resolve(struct request *r, enum err result)
 {
     struct authorize_op *op = r->state;
     op->result = result;
-    request_origin(r, op->attempt_id, op->reserved_index, &op->resolve);
-    task_extend(&r->task, REQUEST_RESOLVE_MS);
+    request_origin(r, op->reserved.attempt_id, op->reserved.index, &op->resolve);
+    request_limit_wait(r);
     resolve(r);
 }
 
@@ -99,7 +105,7 @@ static enum err compare(struct request *r)
     const Ringkeep__KeyAuthorize *m = r->message;
     const struct authorize_op *op = r->state;
     OP_REF_SCOPED key = { 0 };
-    TRY(op_ref_stored(r, bytes_of(op->object_id, ID_SIZE), &key));
+    TRY(op_ref_stored(r, bytes_of(op->reserved.object_id, ID_SIZE), &key));
     const struct core_request q = { .command = CORE_KEY_AUTH,
                                     .handle = r->session.handle,
                                     .number = ENVELOPE_KEY_USE,
@@ -130,17 +136,34 @@ static void on_visible(struct request *r, enum err e, uint64_t index)
 
 static void reserve(struct request *r);
 
+static void begin_reserve(struct request *r)
+{
+    struct authorize_op *op = r->state;
+    op->reserved.start_ms = clock_boot_ms(r->a->clock);
+    request_limit_wait(r);
+    reserve(r);
+}
+
 static void on_reserved(struct request *r, enum err e, const struct outcome *outcome)
 {
     struct authorize_op *op = r->state;
+    if (outcome != NULL) {
+        r->task.deadline_ms = op->deadline_ms;
+    } else if (e == ERR_UNKNOWN_OUTCOME || e == ERR_TIMEOUT) {
+        op->reserved.uncertain = true;
+    }
     if (outcome != NULL && (e == ERR_OK || e == ERR_EXISTS)) {
-        op->reserved_index = outcome->index;
+        op->reserved.index = outcome->index;
         op->failed = outcome->number;
         request_visible_within(r, outcome->index, LIMIT_RESERVED_MS, on_visible);
         return;
     }
-    if (request_again(r, e, e == ERR_BUSY ? NULL : outcome, reserve)) { /* resend this attempt */
+    if (request_again(r, e, e == ERR_BUSY ? NULL : outcome,
+                      outcome == NULL ? reserve : begin_reserve)) { /* resend this attempt */
         return;
+    }
+    if (op->reserved.uncertain) {
+        reservations_withdraw(r->a, &op->reserved);
     }
     request_fail(r, e == ERR_UNKNOWN_OUTCOME || e == ERR_NOT_LEADER ? ERR_NO_QUORUM : e);
 }
@@ -152,8 +175,8 @@ static void reserve(struct request *r)
     uint8_t member[ID_SIZE];
     cluster_member_id(r->a->cluster, member);
     m.keyring_id = wire_array(r->session.keyring_id, ID_SIZE);
-    m.object_id = wire_array(op->object_id, ID_SIZE);
-    m.attempt_id = wire_array(op->attempt_id, ID_SIZE);
+    m.object_id = wire_array(op->reserved.object_id, ID_SIZE);
+    m.attempt_id = wire_array(op->reserved.attempt_id, ID_SIZE);
     m.member_id = wire_array(member, ID_SIZE);
     request_propose(r, NULL, RINGKEEP__COMMAND__OP_KEY_RESERVE, &m, on_reserved);
 }
@@ -171,7 +194,7 @@ void op_key_authorize(struct request *r)
     if (op == NULL) {
         return;
     }
-    enum err e = wire_copy(m->object_id, op->object_id, sizeof op->object_id);
+    enum err e = wire_copy(m->object_id, op->reserved.object_id, sizeof op->reserved.object_id);
     if (e == ERR_OK &&
         (m->challenge.len != ID_SIZE || m->envelope.len < ENVELOPE_IMPORT_OVERHEAD)) {
         e = ERR_MALFORMED;
@@ -180,8 +203,10 @@ void op_key_authorize(struct request *r)
     if (!request_require(r, e)) {
         return;
     }
-    random_fill(r->a->random, op->attempt_id, ID_SIZE);
-    reserve(r);
+    random_fill(r->a->random, op->reserved.attempt_id, ID_SIZE);
+    memcpy(op->reserved.keyring_id, r->session.keyring_id, ID_SIZE);
+    op->deadline_ms = r->task.deadline_ms;
+    begin_reserve(r);
 }
 
 /* -- release ------------------------------------------------------------------------------ */

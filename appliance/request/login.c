@@ -150,16 +150,6 @@ static void finish(struct request *r, enum err e)
 
 /* -- waiting for a majority -- */
 
-/* Limits the wait for the next command, so that the client of a cut-off member fails over. */
-static void limit_wait(struct request *r)
-{
-    struct replica_status raft = { 0 };
-    cluster_replica_status(r->a->cluster, &raft);
-    const bool led = raft.leader_id != 0 && raft.contact_ms < LIMIT_RESERVED_MS;
-    const unsigned ms = led ? LIMIT_LOGIN_COMMIT_MS : LIMIT_RESERVED_MS;
-    r->task.deadline_ms = clock_mono_ms(r->a->clock) + ms;
-}
-
 /* Ends a round whose command has no outcome. The waiting logins would fare no better. */
 static void give_up(struct request *r, enum err e)
 {
@@ -235,7 +225,7 @@ static void on_counted(struct request *r, enum err e, const struct outcome *outc
         give_up(r, op->result);
         return;
     }
-    limit_wait(r);
+    request_limit_wait(r);
     resolve(r);
 }
 
@@ -258,7 +248,7 @@ static void begin_resolve(struct request *r, enum err result)
     if (op->change) { /* another member could not repeat a change that has committed */
         task_extend(&r->task, REQUEST_RESOLVE_MS);
     } else {
-        limit_wait(r);
+        request_limit_wait(r);
     }
     if (op->earlier != NULL && !op->correct && !op->not_compared) {
         count_wrong(r);
@@ -437,7 +427,7 @@ static void reserve_again(struct request *r)
     memcpy(op->reserved.attempt_id, r->a->run, APPLIANCE_RUN);
     op->reserved.start_ms = clock_boot_ms(r->a->clock);
     op->reserved.uncertain = false;
-    limit_wait(r);
+    request_limit_wait(r);
     reserve(r);
 }
 

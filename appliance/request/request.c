@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "appliance/limits.h"
 #include "appliance/state/approval_obtain.h"
 #include "appliance/request/dispatch.h"
 #include "appliance/request/security.h"
@@ -348,6 +349,15 @@ bool request_again(struct request *r, enum err e, const struct outcome *outcome,
     }
     request_later(r, TASK_RETRY_MS, cb);
     return true;
+}
+
+void request_limit_wait(struct request *r)
+{
+    struct replica_status raft = { 0 };
+    cluster_replica_status(r->a->cluster, &raft);
+    const bool led = raft.leader_id != 0 && raft.contact_ms < LIMIT_RESERVED_MS;
+    const unsigned ms = led ? LIMIT_LOGIN_COMMIT_MS : LIMIT_RESERVED_MS;
+    r->task.deadline_ms = clock_mono_ms(r->a->clock) + ms;
 }
 
 bool request_not_compared(const struct request *r, enum err e, const struct core_reply *core)

@@ -105,6 +105,8 @@ void request_later(struct request *r, unsigned delay_ms, request_cb cb);
 bool request_again(struct request *r, enum err e, const struct outcome *outcome, request_cb cb);
 /* True if the core refused before comparing, or never got the request, so no attempt is counted. */
 bool request_not_compared(const struct request *r, enum err e, const struct core_reply *core);
+/* Sets a short deadline for the next command, so that the client of a cut-off member fails over. */
+void request_limit_wait(struct request *r);
 /* Builds the origin, with a new request id, of a command that follows a reserved attempt. */
 void request_origin(const struct request *r,
                     const uint8_t attempt_id[ID_SIZE],

@@ -99,20 +99,34 @@ static void on_resolved(void *arg, enum err e, const struct outcome *outcome)
     }
     k->task.a->attempts--;
     const bool withdrawn = outcome != NULL && !k->spent.present;
-    if (!withdrawn || !k->v.uncertain || !repeat(k, WATCH_MS, watch)) {
+    if (!withdrawn || k->v.role == 0 || !k->v.uncertain || !repeat(k, WATCH_MS, watch)) {
         free(k);
     }
+}
+
+static void propose_for_key(struct kept_reservation *k)
+{
+    Ringkeep__KeyResolve m = RINGKEEP__KEY_RESOLVE__INIT;
+    m.keyring_id = wire_array(k->v.keyring_id, ID_SIZE);
+    m.object_id = wire_array(k->v.object_id, ID_SIZE);
+    m.attempt_id = wire_array(k->v.attempt_id, ID_SIZE);
+    m.has_not_compared = m.not_compared = !k->spent.present;
+    task_propose(&k->task, &k->spent, RINGKEEP__COMMAND__OP_KEY_RESOLVE, &m, on_resolved);
 }
 
 static void propose(void *arg)
 {
     struct kept_reservation *k = arg;
+    task_extend(&k->task, LIMIT_LOGIN_COMMIT_MS);
+    if (k->v.role == 0) {
+        propose_for_key(k);
+        return;
+    }
     Ringkeep__LoginResolve m = RINGKEEP__LOGIN_RESOLVE__INIT;
     m.keyring_id = wire_array(k->v.keyring_id, ID_SIZE);
     m.role = k->v.role;
     m.attempt_id = wire_array(k->v.attempt_id, ID_SIZE);
     m.has_not_compared = m.not_compared = !k->spent.present;
-    task_extend(&k->task, LIMIT_LOGIN_COMMIT_MS);
     task_propose(&k->task, &k->spent, RINGKEEP__COMMAND__OP_LOGIN_RESOLVE, &m, on_resolved);
 }
 

@@ -13,7 +13,8 @@
 /* One login attempt in the replicated state. Times are on the boot clock. */
 struct reservation {
     uint8_t keyring_id[ID_SIZE];
-    unsigned role;
+    unsigned role;              /* 0: the attempt is at a key's own authorization data */
+    uint8_t object_id[ID_SIZE]; /* that key */
     uint8_t attempt_id[ID_SIZE];
     uint64_t start_ms; /* when it was requested */
     uint64_t round_ms; /* when the first password was compared under it */

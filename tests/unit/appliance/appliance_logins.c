@@ -400,6 +400,15 @@ Test(appliance_logins, a_key_authorization_at_a_busy_core_is_not_counted_as_fail
     k->answer[CORE_KEY_AUTH] = ERR_PIN_INCORRECT;
     cr_expect_eq(fixture_ask(k, FRAME_KEY_AUTHORIZE, &m)->error, ERR_PIN_INCORRECT);
     cr_expect_eq(failed_at_key(k, &pending), 1, "wrong authorization data is counted");
+    lose_majority(k, true);
+    fixture_send(k, FRAME_KEY_AUTHORIZE, &m);
+    cr_assert_null(fixture_receive(k, &ringkeep__reply__descriptor, 20));
+    cr_assert(failed_at_key(k, &pending) == 1 && pending);
+    k->lose_answer = false;
+    cr_expect_eq(answer_after_the_wait(k), ERR_NO_QUORUM);
+    k->refusals = 0;
+    await_no_attempts(k);
+    cr_expect(failed_at_key(k, &pending) == 1 && !pending, "nor does a lost majority count");
 }
 
 /* -- fairness between clients -- */
