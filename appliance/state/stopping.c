@@ -15,6 +15,7 @@ struct census {
     struct cluster_member member[LIMIT_MEMBERS];
     unsigned count;
     unsigned voters, alive, staying; /* all voters, the live ones, and those not stopping either */
+    bool has_stop;                   /* a voter is stopping, or has stopped in an orderly way */
     bool has_company;                /* another member is alive */
 };
 
@@ -22,7 +23,7 @@ static void take_census(const struct appliance *a, struct census *c)
 {
     c->count = cluster_members(a->cluster, c->member, LIMIT_MEMBERS);
     c->voters = c->alive = c->staying = 0;
-    c->has_company = false;
+    c->has_stop = c->has_company = false;
     for (unsigned i = 0; i < c->count; i++) {
         const struct cluster_member *m = &c->member[i];
         const bool stops = m->self ? a->stopping.begun : m->service == SERVICE_STOPPING;
@@ -31,6 +32,7 @@ static void take_census(const struct appliance *a, struct census *c)
         c->voters += votes ? 1 : 0;
         c->alive += votes && alive ? 1 : 0;
         c->staying += votes && alive && !stops ? 1 : 0;
+        c->has_stop = c->has_stop || (votes && stops);
         c->has_company = c->has_company || (alive && !m->self);
     }
 }
@@ -45,7 +47,8 @@ enum err stopping_check_attempt(const struct appliance *a)
     struct census c;
     REQUIRE(!a->stopping.begun, ERR_CANCELLED);
     take_census(a, &c);
-    REQUIRE(c.staying == c.alive || is_majority(&c, c.staying), ERR_NO_QUORUM);
+    /* A leader outlasts its majority, and would log a reservation that commits after a restart. */
+    REQUIRE(!c.has_stop || is_majority(&c, c.staying), ERR_NO_QUORUM);
     return ERR_OK;
 }
 

@@ -12,7 +12,7 @@ void stopping_begin(struct appliance *a);
 /* Whether the member may leave now. Call it repeatedly; it is true after LIMIT_STOPPING_MS. */
 bool stopping_is_done(struct appliance *a);
 /* Whether a new attempt may begin. ERR_CANCELLED: this member is stopping. ERR_NO_QUORUM: others
- * are, and no majority will remain. */
+ * are stopping or have stopped, and no majority remains. */
 enum err stopping_check_attempt(const struct appliance *a) MUST_USE;
 
 #endif

@@ -220,6 +220,7 @@ static void fill_peer(struct cluster *c, struct cluster_member *m)
     if (p == NULL || !p->heard) {
         if (p != NULL && p->heard_ms != 0) { /* it reported earlier, but has disconnected */
             m->heard_ms_ago = cluster_now_ms(c) - p->heard_ms;
+            m->service = p->service == SERVICE_STOPPING ? SERVICE_STOPPING : SERVICE_OK;
         }
         return;
     }

@@ -11,7 +11,7 @@ t "the first failure locks a role" krso --policy 20=1 --policy 50=0
 in_turn() { local m; for m in m1 m2 m3; do stop_member "$m" || return; done; }
 at_once() { kill -TERM "$(member_pid m1)" "$(member_pid m2)" "$(member_pid m3)" && in_turn; }
 restart_under_logins() { # restart_under_logins HOW
-    local m applications=()
+    local m code=0 applications=()
     for m in m1 m2 m3; do
         : >"$DIR/logins-$m"
         (
@@ -20,9 +20,10 @@ restart_under_logins() { # restart_under_logins HOW
         ) < <(until [ -e "$DIR/$1" ] || [ ! -d "$DIR" ]; do sleep 0.2; done 2>/dev/null) >"$DIR/logins-$m" 2>&1 &
         applications+=($!)
     done
-    for m in m1 m2 m3; do wait_ok 20 "a login at $m" grep -qx 0x0 "$DIR/logins-$m" || return; done
-    "$1" || return
+    for m in m1 m2 m3; do wait_ok 5 "a login at $m" grep -qx 0x0 "$DIR/logins-$m" || code=1; done
+    "$1" || code=1
     touch "$DIR/$1"
+    [ "$code" -eq 0 ] || return 1
     for m in m1 m2 m3; do start_member "$m"; done
     wait_ok 30 "a leader" leader && admin m1 cluster authorize --co-pin-file "$(pin co)" &&
         wait_ok 30 "all members" all_connected || return
