@@ -54,7 +54,7 @@ size_t control_encode(const struct control *m, uint8_t out[CONTROL_MAX])
 enum err control_decode(struct bytes b, struct control *out)
 {
     if (b.size < CONTROL_HEAD || b.size > CONTROL_MAX || b.data[0] != FORMAT ||
-        b.data[1] < CONTROL_TAMPER || b.data[1] > CONTROL_MTK_MOVED || get_u16(b.data + 2) > 1) {
+        b.data[1] < CONTROL_TAMPER || b.data[1] > CONTROL_FILE || get_u16(b.data + 2) > 1) {
         return ERR_MALFORMED;
     }
     for (size_t i = CONTROL_HEAD; i < b.size; i++) {
@@ -89,6 +89,57 @@ enum err control_receive(int fd, unsigned wait_ms, struct control *out)
     const enum err e =
         size > 0 ? control_decode(bytes_of(frame, (size_t)size), out) : ERR_UNREACHABLE;
     bytes_wipe(frame, sizeof frame);
+    return e;
+}
+
+struct packet {
+    uint8_t frame[CONTROL_MAX + 1];
+    _Alignas(struct cmsghdr) uint8_t rights[CMSG_SPACE(sizeof(int))];
+    struct iovec part;
+    struct msghdr message;
+};
+
+static void packet_init(struct packet *p)
+{
+    memset(p, 0, sizeof *p);
+    p->part = (struct iovec){ p->frame, sizeof p->frame };
+    p->message.msg_iov = &p->part;
+    p->message.msg_iovlen = 1;
+    p->message.msg_control = p->rights;
+    p->message.msg_controllen = sizeof p->rights;
+}
+
+enum err control_send_file(int fd, const struct control *m, int file)
+{
+    struct packet p;
+    const struct cmsghdr head = { .cmsg_len = CMSG_LEN(sizeof file),
+                                  .cmsg_level = SOL_SOCKET,
+                                  .cmsg_type = SCM_RIGHTS };
+    packet_init(&p);
+    p.part.iov_len = control_encode(m, p.frame);
+    memcpy(p.rights, &head, sizeof head);
+    memcpy(p.rights + CMSG_LEN(0), &file, sizeof file);
+    const bool sent = sendmsg(fd, &p.message, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0;
+    bytes_wipe(&p, sizeof p);
+    return sent ? ERR_OK : ERR_UNREACHABLE;
+}
+
+enum err control_receive_file(int fd, struct control *out, int *file)
+{
+    struct packet p;
+    struct cmsghdr head;
+    packet_init(&p);
+    *file = -1;
+    const ssize_t size = recvmsg(fd, &p.message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
+    if (size <= 0) {
+        return size < 0 && errno == EAGAIN ? ERR_TIMEOUT : ERR_UNREACHABLE;
+    }
+    memcpy(&head, p.rights, sizeof head);
+    if (head.cmsg_type == SCM_RIGHTS && head.cmsg_len == CMSG_LEN(sizeof *file)) {
+        memcpy(file, p.rights + CMSG_LEN(0), sizeof *file);
+    }
+    const enum err e = control_decode(bytes_of(p.frame, (size_t)size), out);
+    bytes_wipe(&p, sizeof p);
     return e;
 }
 

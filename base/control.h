@@ -10,7 +10,7 @@
  *   `tamper.pending`
  *       An event's message. No worker starts until a new key manager confirms it.
  *   `core.hold`
- *       A transport or decommission message without text. The core is not started.
+ *       A transport message without text, or a decommission message. The core is not started.
  *   `tpm.pending`
  *       The last move of the MTK, for the audit log
  *   `mtk.tpm`
@@ -39,7 +39,10 @@ enum control_op {
     CONTROL_DECOMMISSION = 2, /* also the reply to a TAMPER that has erased the core */
     CONTROL_TRANSPORT = 3,    /* text: the transport string; in the reply, the verification */
     CONTROL_RECOVER = 4,      /* text: as for CONTROL_TRANSPORT */
-    CONTROL_MTK_MOVED = 5     /* text: the MTK's new location */
+    CONTROL_MTK_MOVED = 5,    /* text: the MTK's new location */
+    /* The key manager sends these unasked. See base/core_damage.h. */
+    CONTROL_FAULT = 6, /* tag: the enum core_fault for which it exits; no reply */
+    CONTROL_FILE = 7   /* tag: the enum core_file that it needs; the reply has a descriptor */
 };
 
 struct control {
@@ -61,6 +64,10 @@ enum err control_decode(struct bytes b, struct control *out) MUST_USE;
 /* These use a SOCK_SEQPACKET socket. ERR_UNREACHABLE if closed; ERR_TIMEOUT, ERR_MALFORMED. */
 enum err control_send(int fd, const struct control *m) MUST_USE;
 enum err control_receive(int fd, unsigned wait_ms, struct control *out) MUST_USE;
+/* The same with a descriptor. control_receive_file does not wait, and sets *file to a descriptor
+ * that the caller closes, or to -1. */
+enum err control_send_file(int fd, const struct control *m, int file) MUST_USE;
+enum err control_receive_file(int fd, struct control *out, int *file) MUST_USE;
 
 enum err control_save(const char *path, const struct control *m) MUST_USE;
 /* ERR_NOTFOUND: there is no such file. */

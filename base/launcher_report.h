@@ -17,6 +17,8 @@ enum launcher_process { LAUNCHER_DAEMON = 1, LAUNCHER_KEYMGR, LAUNCHER_WORKER, L
 struct launcher_report {
     uint32_t restarting;  /* from launcher_restarting; 0: no process keeps restarting */
     uint32_t tpm_binding; /* enum tpm_binding */
+    uint32_t core_fault;  /* enum core_fault: the damage that has stopped the core */
+    uint32_t own_mtk;     /* 1 if the core was last started with core/mtk */
 };
 
 /* Reads the file in the working directory. Without one, all fields are zero. */

@@ -115,6 +115,10 @@
 #define LIMIT_ROLLOVER_DRAFT_MS 300000u /* a new SMK is kept this long awaiting the commit */
 #define LIMIT_ROLLOVER_SKIPPED 1024u    /* aborted rollovers that a starting core may have missed */
 
+/* Reading back the core's own files */
+#define LIMIT_CORE_SCRUB_MS 2000u /* the shortest pause */
+#define LIMIT_CORE_SCRUB_RATE 64u /* bytes of state that add a millisecond to it */
+
 /* Backups (docs/internals/formats.md 10) */
 #define LIMIT_RESTORE_S 3600u /* how long the core keeps an opened backup */
 

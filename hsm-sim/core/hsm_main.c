@@ -106,6 +106,9 @@ int main(int argc, char **argv)
         strcmp(argv[2], "--workers") == 0) {
         return hsm_keymgr_run((unsigned)number, isolated, control ? argv[5] : NULL);
     }
+    if (argc == 3 && strcmp(argv[1], "check") == 0) {
+        return hsm_keymgr_check(argv[2]);
+    }
     const bool multibuf = argc == 6 && strcmp(argv[4], "--lanes") == 0;
     if (strcmp(what, "worker") == 0 && (argc == 4 || multibuf) && number >= 0 &&
         strcmp(argv[2], "--index") == 0) {
@@ -113,7 +116,8 @@ int main(int argc, char **argv)
     }
     (void)fprintf(stderr,
                   "usage: ringkeep-hsm %s --workers N [--control HOW] [--isolated]\n"
-                  "       ringkeep-hsm worker --index I [--lanes given|yes|no]\n",
+                  "       ringkeep-hsm worker --index I [--lanes given|yes|no]\n"
+                  "       ringkeep-hsm check DIR\n",
                   "keeper");
     return HSM_CONFIG;
 }

@@ -32,6 +32,7 @@ void run_health_open(bool after_crash, uint64_t now_s)
     if (after_crash) {
         run_health_count(LAUNCHER_ITSELF, OWN_ROW, 0, now_s);
     }
+    run_health_set_fault(CORE_FAULT_NONE);
     run_health_set_binding(TPM_BOUND);
     run_health_publish(now_s);
 }
@@ -51,8 +52,21 @@ void run_health_set_binding(enum tpm_binding binding)
     changed = true;
 }
 
+void run_health_set_fault(uint32_t fault)
+{
+    health.report.core_fault = fault;
+    changed = true;
+}
+
+void run_health_set_own_mtk(bool own)
+{
+    health.report.own_mtk = own;
+    changed = true;
+}
+
 void run_health_set_core(struct launcher_report report)
 {
+    run_health_set_fault(report.core_fault);
     core_restarting = report.restarting;
     run_health_set_binding((enum tpm_binding)report.tpm_binding);
 }
@@ -77,10 +91,24 @@ static uint32_t find_restarting(uint64_t now_s)
     return found != NULL ? found->last : core_restarting;
 }
 
+/* Compares the file with what it should hold, once in each second. */
+static bool is_damaged(uint64_t now_s)
+{
+    static uint64_t compared_s;
+    uint8_t stored[sizeof health];
+    if (now_s == compared_s) {
+        return false;
+    }
+    compared_s = now_s;
+    FD_SCOPED fd = open(LAUNCHER_REPORT_FILE, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    return fd < 0 || read(fd, stored, sizeof stored) != (ssize_t)sizeof stored ||
+           !memory_equal(stored, &health, sizeof stored);
+}
+
 void run_health_publish(uint64_t now_s)
 {
     const uint32_t restarting = find_restarting(now_s);
-    if (changed || restarting != health.report.restarting) {
+    if (changed || restarting != health.report.restarting || is_damaged(now_s)) {
         FD_SCOPED fd =
             open(LAUNCHER_REPORT_FILE, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0644);
         health.report.restarting = restarting;

@@ -4,6 +4,7 @@
 #ifndef RINGKEEP_HSM_SIM_LAUNCHER_RUN_HEALTH_H
 #define RINGKEEP_HSM_SIM_LAUNCHER_RUN_HEALTH_H
 
+#include "base/core_damage.h"
 #include "base/launcher_report.h"
 #include "base/tpm.h"
 
@@ -14,10 +15,12 @@ void run_health_open(bool after_crash, uint64_t now_s);
  * `status` is from waitpid. */
 void run_health_count(enum launcher_process process, unsigned child, int status, uint64_t now_s);
 void run_health_set_binding(enum tpm_binding binding);
+void run_health_set_fault(uint32_t fault); /* enum core_fault */
+void run_health_set_own_mtk(bool own);
 /* Includes the report of the core's own launcher. */
 void run_health_set_core(struct launcher_report report);
 struct launcher_report run_health_report(void);
-/* Writes the report if it has changed. After a failure, the next call tries again. */
+/* Writes the report if it has changed or is damaged. After a failure, the next call tries again. */
 void run_health_publish(uint64_t now_s);
 
 #endif

@@ -3,9 +3,11 @@
  * before the launcher does anything else. */
 #include "hsm-sim/launcher/run_tamper.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/fsuid.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -17,6 +19,10 @@
 #include "base/tpm.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/launcher/run_health.h"
+
+/* The text of a decommissioned member's hold. The operation alone is one bit from that of a member
+ * in transport, whose MTK must not be erased. */
+#define DECOMMISSIONED "decommissioned"
 
 static void close_fd(int *fd)
 {
@@ -37,14 +43,62 @@ static void report(const struct run_tamper *t, enum err e)
     }
 }
 
+/* The service's root cannot open the core's files, so it does that as the core's user. */
+static void begin_as_core(const struct run_setup *s)
+{
+    if (s->isolated) {
+        (void)setfsgid(s->gid[1]);
+        (void)setfsuid(s->uid[1]);
+    }
+}
+
+static void end_as_core(void)
+{
+    (void)setfsuid(geteuid());
+    (void)setfsgid(getegid());
+}
+
+/* Opens a file for the key manager, whose own was deleted or replaced. */
+static enum err give_file(const struct run_tamper *t, const struct control *m)
+{
+    REQUIRE(m->tag < CORE_FILES, ERR_MALFORMED);
+    const char *path = core_file_path((enum core_file)m->tag);
+    begin_as_core(t->setup);
+    FD_SCOPED fd = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_NOCTTY | O_CLOEXEC, 0600);
+    const enum err e = fd < 0 ? syserr("open %s", path) : file_sync_name(path);
+    end_as_core();
+    TRY(e);
+    if (m->tag == CORE_FILE_STATE_0) {
+        (void)flock(fd, LOCK_EX | LOCK_NB); /* the key manager's lock on its state */
+    }
+    return control_send_file(t->channel, m, fd);
+}
+
+/* Handles a message that the key manager has sent unasked. Returns false for a reply. */
+static bool take_unasked(struct run_tamper *t, const struct control *m)
+{
+    if (m->op == CONTROL_FAULT) {
+        run_health_set_fault(m->tag);
+    } else if (m->op == CONTROL_FILE) {
+        const enum err e = give_file(t, m);
+        if (e != t->file_error) { /* the request repeats until it succeeds */
+            report(t, e);
+        }
+        t->file_error = e;
+    }
+    return m->op == CONTROL_FAULT || m->op == CONTROL_FILE;
+}
+
 /* Sends m to the key manager and replaces it by the reply. Skips stale replies. */
 static enum err call_keymgr(struct run_tamper *t, struct control *m)
 {
     m->tag = ++t->tag;
     TRY(control_send(t->channel, m));
+    CONTROL_SCOPED reply = { .op = 0 };
     do {
-        TRY(control_receive(t->channel, LIMIT_CONTROL_CORE_MS, m));
-    } while (m->tag != t->tag);
+        TRY(control_receive(t->channel, LIMIT_CONTROL_CORE_MS, &reply));
+    } while (take_unasked(t, &reply) || reply.tag != t->tag);
+    *m = reply;
     return m->error;
 }
 
@@ -56,17 +110,14 @@ static void end_core(struct run_tamper *t)
 
 /* -- decommissioning -------------------------------------------------------------------------- */
 
-/* Erases the state and MTK files as the core's user, since the service's root cannot open them. */
+/* Erases the state and MTK files. */
 static enum err erase_files(const struct run_setup *s)
 {
     const char *option = strchr(s->mtk, '=');
     const char *const paths[] = { "core/state.0", "core/state.1", "core/mtk",
                                   option != NULL ? option + 1 : NULL, NULL };
     enum err result = ERR_OK;
-    if (s->isolated) {
-        (void)setfsgid(s->gid[1]);
-        (void)setfsuid(s->uid[1]);
-    }
+    begin_as_core(s);
     for (size_t i = 0; paths[i] != NULL; i++) {
         const enum err e = file_erase(paths[i]);
         result = e != ERR_OK ? e : result;
@@ -75,8 +126,7 @@ static enum err erase_files(const struct run_setup *s)
     if (option != NULL && stat(option + 1, &st) != 0) { /* the MTK's medium was removed */
         result = syserr("erase %s", option + 1);
     }
-    (void)setfsuid(geteuid());
-    (void)setfsgid(getegid());
+    end_as_core();
     return result;
 }
 
@@ -98,7 +148,9 @@ static enum err erase_mtk(const struct run_setup *s)
 /* Completes a decommissioning after the key manager has erased its state. */
 static enum err finish_decommission(struct run_tamper *t, uint64_t time_s)
 {
-    const struct control hold = { .op = CONTROL_DECOMMISSION, .time_s = time_s };
+    const struct control hold = { .op = CONTROL_DECOMMISSION,
+                                  .time_s = time_s,
+                                  .text = DECOMMISSIONED };
     t->hold = hold.op;
     report(t, control_save(CONTROL_HOLD, &hold));
     t->pending.op = 0;
@@ -169,14 +221,39 @@ static enum err on_tamper(struct run_tamper *t, struct control *m)
     return e == ERR_OK ? ERR_OK : saved;
 }
 
-static void deliver_pending(struct run_tamper *t)
+static void deliver_note(struct run_tamper *t)
 {
-    struct control m;
-    if (control_load(CONTROL_NOTE, &m) == ERR_OK && m.op == CONTROL_MTK_MOVED &&
-        call_keymgr(t, &m) == ERR_OK) {
+    struct control m = { .op = 0 };
+    if (control_load(CONTROL_NOTE, &m) == ERR_NOTFOUND) {
+        return;
+    }
+    if (m.op != CONTROL_MTK_MOVED) {
+        m = (struct control){ .op = CONTROL_MTK_MOVED, .text = CONTROL_NOTE " was damaged" };
+    }
+    if (call_keymgr(t, &m) == ERR_OK) {
         remove_durably(CONTROL_NOTE);
     }
-    m = t->pending;
+}
+
+/* An event that no core has confirmed must survive a restart, even if its file is lost now. */
+static void keep_pending(struct run_tamper *t)
+{
+    struct control m;
+    const uint64_t now_s = clock_wall_s(clock_system());
+    if (t->pending.op == 0 || now_s == t->kept_s) {
+        return;
+    }
+    t->kept_s = now_s;
+    if (control_load(CONTROL_PENDING, &m) != ERR_OK &&
+        control_save(CONTROL_PENDING, &t->pending) == ERR_OK) {
+        t->hooks.write_log("rewrote the damaged or missing", CONTROL_PENDING, 0);
+    }
+}
+
+static void deliver_pending(struct run_tamper *t)
+{
+    deliver_note(t);
+    struct control m = t->pending;
     const enum err e = m.op != 0 ? call_keymgr(t, &m) : ERR_NOTFOUND;
     t->greeted = e != ERR_TIMEOUT;
     if (e == ERR_OK && m.op == CONTROL_DECOMMISSION) {
@@ -259,6 +336,10 @@ void run_tamper_serve(struct run_tamper *t)
     if (!t->greeted && t->channel >= 0) {
         deliver_pending(t);
     }
+    if (t->channel >= 0 && control_receive(t->channel, 0, &m) == ERR_OK) {
+        (void)take_unasked(t, &m);
+    }
+    keep_pending(t);
     FD_SCOPED fd = accept4(t->listener, NULL, NULL, SOCK_CLOEXEC);
     if (fd < 0 || getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0 ||
         (peer.uid != 0 && peer.uid != geteuid()) ||
@@ -275,6 +356,42 @@ void run_tamper_serve(struct run_tamper *t)
     report(t, control_send(fd, &m));
 }
 
+static bool state_is_erased(const struct run_setup *s)
+{
+    bool erased = true;
+    begin_as_core(s);
+    for (enum core_file file = CORE_FILE_STATE_0; file <= CORE_FILE_STATE_1; file++) {
+        struct stat st;
+        if (stat(core_file_path(file), &st) == 0 ? st.st_size > 0 : errno != ENOENT) {
+            erased = false;
+        }
+    }
+    end_as_core();
+    return erased;
+}
+
+/* Damage must never turn a hold into an erasure, so one that is in doubt counts as transport. */
+static void load_hold(struct run_tamper *t)
+{
+    struct control hold = { .time_s = clock_wall_s(clock_system()) };
+    if (control_load(CONTROL_HOLD, &hold) == ERR_NOTFOUND) {
+        return;
+    }
+    const bool retired = strcmp(hold.text, DECOMMISSIONED) == 0 ||
+                         (hold.op != CONTROL_TRANSPORT && state_is_erased(t->setup));
+    t->hold = retired ? CONTROL_DECOMMISSION : CONTROL_TRANSPORT;
+    if (hold.op != t->hold) {
+        hold.op = t->hold;
+        t->hooks.write_log("rewriting the damaged", CONTROL_HOLD, 0);
+        report(t, control_save(CONTROL_HOLD, &hold));
+    }
+    t->hooks.write_log("the core is not started: it is",
+                       retired ? "decommissioned" : "in secure transport mode", 0);
+    if (retired) {
+        report(t, erase_mtk(t->setup));
+    }
+}
+
 /* Listens before reading CONTROL_PENDING, so that no event is missed: `tamper signal` writes that
  * file itself only while it cannot connect. */
 void run_tamper_open(struct run_tamper *t,
@@ -282,7 +399,6 @@ void run_tamper_open(struct run_tamper *t,
                      const struct run_tamper_hooks *hooks)
 {
     const struct sockaddr_un address = { .sun_family = AF_UNIX, .sun_path = CONTROL_SOCKET };
-    struct control hold = { .op = CONTROL_TRANSPORT }; /* safe default if the file is damaged */
     *t = (struct run_tamper){ .setup = s, .hooks = *hooks, .channel = -1, .given = { -1, -1 } };
     t->listener = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     (void)unlink(CONTROL_SOCKET);
@@ -295,14 +411,7 @@ void run_tamper_open(struct run_tamper *t,
         (struct control){ .time_s = clock_wall_s(clock_system()), .text = "unreadable event" };
     t->pending.op = control_load(CONTROL_PENDING, &t->pending) != ERR_NOTFOUND ? CONTROL_TAMPER : 0;
     t->pending.dry_run = false;
-    if (control_load(CONTROL_HOLD, &hold) == ERR_NOTFOUND) {
-        return;
-    }
-    const bool retired = hold.op == CONTROL_DECOMMISSION;
-    t->hold = retired ? CONTROL_DECOMMISSION : CONTROL_TRANSPORT;
-    hooks->write_log("the core is not started: it is",
-                     retired ? "decommissioned" : "in secure transport mode", 0);
-    report(t, retired ? erase_mtk(s) : ERR_OK);
+    load_hold(t);
 }
 
 /* A weak binding is only reported: the TPM has the only copy of the MTK. */
@@ -317,20 +426,29 @@ static void check_binding(const struct run_tamper *t, const struct tpm_index *in
     }
 }
 
-enum err run_tamper_before_start(struct run_tamper *t, bool *transient)
+/* ERR_NOTFOUND: the MTK is not in a TPM. */
+static enum err fetch_mtk(struct run_tamper *t, bool *transient)
 {
     struct tpm_index index;
+    TRY(tpm_index_load(TPM_FILE, &index));
+    const enum err e = tpm_fetch(&index, &t->given[1]);
+    *transient = tpm_failure_is_transient();
+    REQUIRE(e != ERR_NOTFOUND, ERR_IO);
+    TRY(e);
+    check_binding(t, &index);
+    return ERR_OK;
+}
+
+enum err run_tamper_before_start(struct run_tamper *t, bool *transient)
+{
     int pair[2];
     *transient = false;
     close_fd(&t->channel);
-    const enum err e = tpm_index_load(TPM_FILE, &index);
-    if (e != ERR_NOTFOUND) {
-        TRY(e);
-        const enum err fetched = tpm_fetch(&index, &t->given[1]);
-        *transient = tpm_failure_is_transient();
-        TRY(fetched);
-        check_binding(t, &index);
-    }
+    const enum err e = fetch_mtk(t, transient);
+    const bool failed = e != ERR_OK && e != ERR_NOTFOUND;
+    run_health_set_fault(failed && !*transient ? CORE_FAULT_TPM : CORE_FAULT_NONE);
+    run_health_set_own_mtk(e == ERR_NOTFOUND && t->setup->mtk[0] == 0);
+    REQUIRE(!failed, e);
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0) {
         run_setup_refuse("cannot create", "a socket pair");
     }

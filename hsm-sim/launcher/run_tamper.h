@@ -25,6 +25,8 @@ struct run_tamper {
     uint32_t tag;
     uint8_t hold;           /* the operation that keeps the core down (CONTROL_HOLD), or 0 */
     struct control pending; /* undelivered event, or op 0; it keeps workers from starting */
+    uint64_t kept_s;        /* when the file of that event was last checked */
+    enum err file_error;    /* the result of the last CONTROL_FILE */
     bool restarted;         /* the next key manager is not the first */
     bool unaudited; /* the next key manager only serves a decommissioning, without its log */
     bool greeted;   /* the present key manager has been told what is pending */

@@ -26,7 +26,6 @@ renames=(
     ':!appliance/backup/partial_restore.c' # the name of a marker records the state of a restore
     ':!raft-glue/log_repair.c'             # moves a damaged Raft log aside
     ':!client/cli/command/client_setup.c'  # moves an old configuration aside
-    ':!hsm-sim/core/keymgr/process.c'           # moves a damaged audit log aside
 )
 ban "write files with file_save or file_writer_open (base/file.h)" '\b(rename(at2?)?|linkat|uv_fs_rename)\(' "${product[@]}" ':!base/file.c' "${renames[@]}"
 ban "a new directory's parent needs a sync: file_make_directory" '\b(mkdir(at)?|uv_fs_mkdir)\(' "${product[@]}" ':!base/file.c'

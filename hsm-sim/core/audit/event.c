@@ -135,8 +135,10 @@ void audit_event_apply(const struct audit_event *event,
                        char text[AUDIT_EVENT_TEXT],
                        struct audit_record *r)
 {
-    r->note_size = strnlen(event->note, sizeof event->note);
-    memcpy(r->note, event->note, r->note_size);
+    if (event->note[0] != '\0') {
+        r->note_size = strnlen(event->note, sizeof event->note);
+        memcpy(r->note, event->note, r->note_size);
+    }
     if (event->change != AUDIT_CHANGE_NONE) {
         r->class = audit_event_class(event);
         r->what = text_of(event, text);

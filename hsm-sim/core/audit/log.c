@@ -16,6 +16,7 @@
 #include "proto/audit/cipher.h"
 
 #define BATCH ((size_t)LIMIT_AUDIT_BATCH * 512 + (size_t)2 * LIMIT_AUDIT_LINE) /* in bytes */
+#define RING_UNIT 65536u /* a ring whose size is no multiple of this was truncated */
 #define RESERVE 16u      /* 1/16 of the ring is kept for logins and the log's own records */
 #define LAST_RESERVE 64u /* 1/64 of the ring is kept even from logins and refusals */
 
@@ -34,6 +35,7 @@ struct audit_log {
     uint8_t recipient[32];
     struct audit_cipher cipher; /* lasts for one batch */
     bool settled;
+    bool damaged;         /* the file had damage when it was opened */
     unsigned reserved;    /* records for which space is held */
     uint64_t lost_before; /* lost records already reported since the log was opened */
     unsigned waiting;     /* records in the batch */
@@ -108,26 +110,70 @@ static bool batch_is_complete(const struct audit_log *l, const struct audit_slot
     return memory_equal(hash, s->last_hash, sizeof hash);
 }
 
-/* Loads the newest valid slot. Returns ERR_NOTFOUND if both slots are empty. */
+/* ERR_NOTFOUND: the slot is zero or beyond the end of the file. ERR_CORRUPT, ERR_IO. */
+static enum err read_slot(const struct audit_log *l, unsigned index, struct audit_slot *out)
+{
+    uint8_t sealed[AUDIT_SLOT] = { 0 };
+    if (pread(l->fd, sealed, sizeof sealed, (off_t)index * AUDIT_SLOT) < 0) {
+        return syserr("read core/audit");
+    }
+    REQUIRE(!bytes_all_zero(bytes_of(sealed, sizeof sealed)), ERR_NOTFOUND);
+    const enum err e = audit_slot_open(sealed, l->mtk, out);
+    return e == ERR_OK || e == ERR_NOMEM || e == ERR_CRYPTO ? e : ERR_CORRUPT;
+}
+
+static bool has_text(const struct audit_log *l)
+{
+    uint8_t first = 0;
+    return pread(l->fd, &first, 1, AUDIT_SLOTS) == 1 && first != 0;
+}
+
+/* The result of loading if neither slot opens. */
+static enum err explain_no_slot(const struct audit_log *l, const enum err e[2])
+{
+    REQUIRE(e[0] != ERR_IO && e[1] != ERR_IO, ERR_IO);
+    return e[0] == ERR_NOTFOUND && e[1] == ERR_NOTFOUND && !has_text(l) ? ERR_NOTFOUND
+                                                                        : ERR_CORRUPT;
+}
+
+/* Loads the newest slot that a crash has not interrupted. Damage to its last batch or to the other
+ * slot does not end the log, because the slot has all that the next seal needs. */
 static enum err load(struct audit_log *l)
 {
-    uint8_t sealed[AUDIT_SLOT];
-    unsigned empty = 0;
-    struct secret buffer = { 0 };
-    TRY(secret_alloc(&buffer, sizeof(struct audit_slot)));
+    SECRET_SCOPED buffer = { 0 };
+    enum err e[2];
+    TRY(secret_alloc(&buffer, 2 * sizeof(struct audit_slot)));
     struct audit_slot *s = (void *)buffer.data;
-    enum err e = ERR_OK;
-    for (unsigned i = 0; i < 2 && e == ERR_OK; i++) {
-        e = transfer(l->fd, false, sealed, sizeof sealed, (uint64_t)i * AUDIT_SLOT);
-        empty += e == ERR_OK && bytes_all_zero(bytes_of(sealed, sizeof sealed)) ? 1 : 0;
-        if (e == ERR_OK && audit_slot_open(sealed, l->mtk, s) == ERR_OK &&
-            s->sequence > l->slot.sequence && batch_is_complete(l, s)) {
-            l->slot = *s;
-        }
+    for (unsigned i = 0; i < 2; i++) {
+        e[i] = read_slot(l, i, &s[i]);
+        REQUIRE(e[i] != ERR_NOMEM && e[i] != ERR_CRYPTO, e[i]);
     }
-    secret_drop(&buffer);
-    TRY(e);
-    return l->slot.sequence > 0 ? ERR_OK : empty == 2 ? ERR_NOTFOUND : ERR_CORRUPT;
+    REQUIRE(e[0] == ERR_OK || e[1] == ERR_OK, explain_no_slot(l, e));
+    const bool both = e[0] == ERR_OK && e[1] == ERR_OK;
+    unsigned at = e[0] != ERR_OK || (both && s[1].sequence > s[0].sequence);
+    if (both && s[0].to != s[1].to && !batch_is_complete(l, &s[at])) {
+        at = 1 - at;
+    }
+    const bool complete = batch_is_complete(l, &s[at]);
+    REQUIRE((complete || s[at].sequence > 1) && s[at].to - s[at].from <= l->size, ERR_CORRUPT);
+    l->slot = s[at];
+    l->damaged = l->damaged || !complete || (!both && l->slot.sequence > 1);
+    return ERR_OK;
+}
+
+/* Loads the log without changing the file. A truncated ring is assumed to have had `size` bytes. */
+static enum err examine(struct audit_log *l, size_t size)
+{
+    struct stat st;
+    if (fstat(l->fd, &st) != 0) {
+        return syserr("access core/audit");
+    }
+    l->size = st.st_size > (off_t)AUDIT_SLOTS ? (uint64_t)st.st_size - AUDIT_SLOTS : 0;
+    if (l->size != size && (l->size < 2 * BATCH || l->size % RING_UNIT != 0)) {
+        l->size = size;
+        l->damaged = true;
+    }
+    return load(l);
 }
 
 /* Allocates the entire file at once, so that a full disk cannot affect it later. */
@@ -163,16 +209,17 @@ static enum err clear_file(struct audit_log *l, size_t size)
 
 static enum err open_file(struct audit_log *l, size_t size)
 {
-    struct stat st;
-    if (fstat(l->fd, &st) != 0) {
-        return syserr("access core/audit");
-    }
-    if (st.st_size <= (off_t)AUDIT_SLOTS) {
+    const enum err e = examine(l, size);
+    if (e == ERR_NOTFOUND) {
+        l->damaged = false;
         return clear_file(l, size);
     }
-    l->size = (uint64_t)st.st_size - AUDIT_SLOTS;
-    const enum err e = load(l);
-    return e == ERR_OK ? resize(l, size) : e == ERR_NOTFOUND ? clear_file(l, size) : e;
+    TRY(e);
+    if (l->damaged) {
+        TRY(allocate_file(l, (size_t)l->size));
+        TRY(audit_log_restore(l));
+    }
+    return resize(l, size);
 }
 
 static enum err make(int fd, const uint8_t mtk[32], struct audit_log **out)
@@ -190,18 +237,12 @@ static enum err make(int fd, const uint8_t mtk[32], struct audit_log **out)
 enum err audit_log_check(int fd, const uint8_t mtk[32])
 {
     struct audit_log *l = NULL;
-    struct stat st;
-    if (fstat(fd, &st) != 0) {
-        return syserr("access core/audit");
-    }
-    if (st.st_size <= (off_t)AUDIT_SLOTS) {
-        return ERR_OK;
-    }
     TRY(make(fd, mtk, &l));
-    l->size = (uint64_t)st.st_size - AUDIT_SLOTS;
-    const enum err e = load(l);
+    const enum err e = examine(l, SIZE_MAX);
+    const bool damaged = l->damaged;
     audit_log_close(l);
-    return e;
+    TRY(e);
+    return damaged ? ERR_DAMAGED : ERR_OK;
 }
 
 enum err audit_log_open(int fd, size_t size, const uint8_t mtk[32], struct audit_log **out)
@@ -224,6 +265,70 @@ void audit_log_close(struct audit_log *l)
         struct secret memory = l->memory;
         secret_drop(&memory);
     }
+}
+
+/* -- repair -- */
+
+bool audit_log_was_damaged(const struct audit_log *l)
+{
+    return l->damaged;
+}
+
+bool audit_log_is_intact(const struct audit_log *l)
+{
+    SECRET_SCOPED buffer = { 0 };
+    if (secret_alloc(&buffer, sizeof(struct audit_slot)) != ERR_OK) {
+        return true;
+    }
+    struct audit_slot *s = (void *)buffer.data;
+    for (unsigned age = 0; age < 2 && age < l->slot.sequence; age++) {
+        const uint64_t sequence = l->slot.sequence - age;
+        const enum err e = read_slot(l, (unsigned)(sequence & 1), s);
+        /* After a crash, the other slot may be one that was interrupted. */
+        if (e != ERR_NOMEM && (e != ERR_OK || s->sequence < sequence)) {
+            return false;
+        }
+    }
+    return lseek(l->fd, 0, SEEK_END) == (off_t)(AUDIT_SLOTS + l->size) &&
+           batch_is_complete(l, &l->slot);
+}
+
+/* Writes zeros up to the ring's size, because the sandbox allows no posix_fallocate. */
+static enum err restore_size(const struct audit_log *l)
+{
+    uint8_t zeros[AUDIT_SLOT] = { 0 };
+    const off_t end = (off_t)(AUDIT_SLOTS + l->size);
+    off_t at = lseek(l->fd, 0, SEEK_END);
+    for (; at >= 0 && at < end; at += (off_t)sizeof zeros) {
+        const size_t size = end - at < (off_t)sizeof zeros ? (size_t)(end - at) : sizeof zeros;
+        TRY(transfer(l->fd, true, zeros, size, (uint64_t)at));
+    }
+    return ftruncate(l->fd, end) == 0 ? ERR_OK : syserr("truncate core/audit");
+}
+
+enum err audit_log_restore(struct audit_log *l)
+{
+    struct audit_slot *s = &l->slot;
+    assert(l->waiting == 0);
+    TRY(restore_size(l));
+    if (!batch_is_complete(l, s)) {
+        s->last_size = 0;
+    }
+    TRY(store_slot(l));
+    return store_slot(l);
+}
+
+enum err audit_log_move(struct audit_log *l, int fd)
+{
+    uint8_t chunk[AUDIT_SLOT];
+    for (uint64_t at = 0; at < AUDIT_SLOTS + l->size; at += sizeof chunk) {
+        if (transfer(l->fd, false, chunk, sizeof chunk, at) != ERR_OK) {
+            memset(chunk, 0, sizeof chunk);
+        }
+        TRY(transfer(fd, true, chunk, sizeof chunk, at));
+    }
+    l->fd = fd;
+    return ERR_OK;
 }
 
 /* -- batches ----------------------------------------------------------------------------------- */
@@ -339,7 +444,8 @@ static enum err put_record(struct audit_log *l, const struct audit_record *r)
     char line[LIMIT_AUDIT_LINE];
     uint8_t leaf[AUDIT_HASH];
     size_t size = audit_record_line(r, l->slot.tree.count + 1, line);
-    if (encrypts(l) && audit_encrypt(&l->cipher, l->recipient, line, &size) != ERR_OK) {
+    if (encrypts(l) && !r->readable &&
+        audit_encrypt(&l->cipher, l->recipient, line, &size) != ERR_OK) {
         return ERR_CRYPTO;
     }
     if (l->waiting == LIMIT_AUDIT_BATCH ||
@@ -412,6 +518,11 @@ enum err audit_log_settle(struct audit_log *l)
 }
 
 /* Starting and configuring a log */
+
+bool audit_log_is_begun(const struct audit_log *l)
+{
+    return l->slot.sequence > 0;
+}
 
 bool audit_log_belongs_to(const struct audit_log *l, const uint8_t core[ID_SIZE])
 {
@@ -548,7 +659,7 @@ static enum err read_seal(const struct audit_log *l, uint8_t line[LIMIT_AUDIT_LI
     const struct audit_slot *s = &l->slot;
     uint8_t text[2 * LIMIT_AUDIT_LINE];
     const size_t tail = s->last_size < sizeof text ? s->last_size : sizeof text;
-    if (tail == 0) {
+    if (tail == 0 || !batch_is_complete(l, s)) {
         return ERR_BUSY; /* no seal is readable until the next batch is written */
     }
     TRY(transfer_text(l, false, text, tail, s->to - tail));

@@ -21,8 +21,19 @@ enum err audit_log_open(int fd,
                         const uint8_t mtk[32],
                         struct audit_log **out) MUST_USE;
 void audit_log_close(struct audit_log *l); /* wipes its keys; accepts NULL */
-/* Checks the file without changing it. ERR_CORRUPT as above. */
+/* Checks the file without changing it. ERR_CORRUPT as above. ERR_NOTFOUND: it holds no log.
+ * ERR_DAMAGED: it has damage that audit_log_open repairs. */
 enum err audit_log_check(int fd, const uint8_t mtk[32]) MUST_USE;
+/* Whether audit_log_open has repaired the file. */
+bool audit_log_was_damaged(const struct audit_log *l);
+/* Reads back the file's size, its slots and the last batch. */
+bool audit_log_is_intact(const struct audit_log *l);
+/* Restores the size and both slots from memory, but no damaged text. No record may be pending. */
+enum err audit_log_restore(struct audit_log *l) MUST_USE;
+/* Copies the file to fd, which is borrowed, and continues there. Call audit_log_restore next. */
+enum err audit_log_move(struct audit_log *l, int fd) MUST_USE;
+/* False if the file holds no log yet. */
+bool audit_log_is_begun(const struct audit_log *l);
 /* False if no log has been started, or if it belongs to another core. */
 bool audit_log_belongs_to(const struct audit_log *l, const uint8_t core[ID_SIZE]);
 /* Sets the core's signing key, which stays borrowed. */

@@ -35,6 +35,7 @@ struct audit_record {
     unsigned class;
     const char *what;
     enum audit_priority priority;
+    bool readable; /* never encrypted, because a verifier needs it */
     enum err result;
     unsigned role;
     uint32_t times; /* number of occurrences, if several are combined */

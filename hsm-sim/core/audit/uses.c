@@ -5,6 +5,8 @@
 
 #include <string.h>
 
+#define SESSION_NOTE "session key"
+
 _Static_assert(LIMIT_AUDIT_BATCH *AUDIT_USE + CORE_REQUEST_HEAD + CORE_FRAME_HEAD <
                    LIMIT_KEYMGR_FRAME,
                "all of them fit a frame");
@@ -38,7 +40,7 @@ uint64_t audit_first_use_hash(const struct audit_use *u)
 static bool is_same(const struct audit_use *a, const struct audit_use *b)
 {
     return a->command == b->command && a->role == b->role && a->first == b->first &&
-           a->result == b->result && a->mechanism == b->mechanism &&
+           a->session == b->session && a->result == b->result && a->mechanism == b->mechanism &&
            memory_equal(a->address, b->address, sizeof a->address) &&
            memory_equal(a->client, b->client, sizeof a->client) &&
            id_equal(a->keyring, b->keyring) && id_equal(a->object, b->object);
@@ -96,6 +98,7 @@ void audit_use_encode(const struct audit_use *u, uint8_t out[AUDIT_USE])
     out[3] = u->first;
     put_u32(out + 4, u->result);
     put_u32(out + 8, u->times);
+    out[12] = u->session;
     put_u64(out + 16, u->mechanism);
     put_u64(out + 24, u->operation);
     memcpy(out + 32, u->address, 16);
@@ -109,6 +112,7 @@ void audit_use_decode(const uint8_t in[AUDIT_USE], struct audit_use *out)
     *out = (struct audit_use){ .command = get_u16(in),
                                .role = in[2],
                                .first = in[3],
+                               .session = in[12] != 0,
                                .result = get_u32(in + 4),
                                .times = get_u32(in + 8),
                                .mechanism = get_u64(in + 16),
@@ -139,5 +143,9 @@ bool audit_use_record(const struct audit_use *u, uint64_t now_s, struct audit_re
     memcpy(out->client, u->client, 32);
     memcpy(out->keyring, u->keyring, ID_SIZE);
     memcpy(out->object, u->object, ID_SIZE);
+    if (u->session) {
+        out->note_size = strlen(SESSION_NOTE);
+        memcpy(out->note, SESSION_NOTE, out->note_size);
+    }
     return true;
 }

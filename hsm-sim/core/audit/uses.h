@@ -10,6 +10,7 @@
 struct audit_use {
     uint16_t command;
     uint8_t role, first; /* first: this client's first known use of this key */
+    bool session;        /* it concerns session keys, which share records */
     uint32_t result, times;
     uint64_t mechanism, operation; /* operation: id of the first use in this row */
     uint8_t address[16], client[32], keyring[ID_SIZE], object[ID_SIZE];

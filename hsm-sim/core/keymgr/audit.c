@@ -28,6 +28,8 @@ enum err keymgr_audit_status(struct keymgr_call *call, struct keymgr_out *out)
     audit_log_status(log, &s);
     s.blocks = s.full != 0 ? call->k->state.policy.value[POLICY_HSM_AUDIT_FULL] : 0;
     audit_status_encode(&s, keymgr_out_space(out, AUDIT_STATUS));
+    call->k->repairs &= ~(unsigned)call->request->number;
+    out->number = call->k->repairs;
     return ERR_OK;
 }
 

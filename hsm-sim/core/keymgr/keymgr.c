@@ -206,6 +206,7 @@ enum err keymgr_open(struct keymgr_options *options, struct keymgr **out)
     k->abilities = options->abilities;
     memcpy(k->slots.fd, options->state_fd, sizeof k->slots.fd);
     memcpy(k->slots.mtk, mtk.data, CRYPT_KEY);
+    k->slots.repaired = options->repaired;
     enum err e = keymgr_memory_open(k);
     e = e == ERR_OK && options->audit_fd != 0
             ? keymgr_events_open(k, options->audit_fd, options->audit_size)

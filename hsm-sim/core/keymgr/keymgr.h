@@ -36,6 +36,7 @@ struct keymgr_options {
     struct secret mtk; /* keymgr_open takes ownership */
     int audit_fd;      /* the audit log's file; borrowed. 0: none, in tests */
     size_t audit_size; /* 0: from HSM policy 60 (audit log size) */
+    unsigned repaired; /* enum core_repair: what the caller has repaired in the state files */
     bool mtk_in_state, isolated, locked;
     bool unhealthy;     /* the self-test failed */
     unsigned abilities; /* enum pqc_ability */

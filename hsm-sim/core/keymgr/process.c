@@ -6,16 +6,12 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -24,174 +20,36 @@
 #include "base/log.h"
 #include "base/syserr.h"
 #include "hsm-sim/boundary/memory.h"
-#include "hsm-sim/core/audit/log.h"
 #include "hsm-sim/core/sandbox/sandbox.h"
 #include "hsm-sim/exit.h"
+#include "hsm-sim/core/keymgr/files.h"
 #include "hsm-sim/core/keymgr/keymgr.h"
 #include "hsm-sim/core/keymgr/scrypt.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/mechanism/selftest.h"
+#include "hsm-sim/core/state/repairs.h"
 #include "hsm-sim/core/state/state.h"
 #include "hsm-sim/core/tamper/tamper.h"
 
 #define FIRST_FD 3
-#define TICK_MS 5000
 #define HEAD CORE_FRAME_HEAD
 
-static int log_failure(int code, const char *what, const char *which)
-{
-    log_error("%s%s%s", what, which[0] != 0 ? ": " : "", which);
-    return code;
-}
-
-/* -- files ------------------------------------------------------------------ */
-
-struct files {
-    int state_fd[2], audit_fd;
-    struct secret mtk;
-    bool in_state;
-    bool unaudited;
-    int control_fd, tpm_fd; /* -1 if not passed */
-    const char *control;    /* see process.h */
-    bool first, recovers;
+/* How the launcher has started this process. */
+struct start {
+    struct keymgr_files files;
+    int control_fd;      /* -1 if not passed */
+    const char *control; /* see process.h */
+    bool first, recovers, unaudited;
+    unsigned repaired; /* enum core_repair: by a recovery from secure transport mode */
 };
-
-static int open_state(struct files *f)
-{
-    static const char *const names[2] = { "core/state.0", "core/state.1" };
-    for (unsigned i = 0; i < 2; i++) {
-        f->state_fd[i] = open(names[i], O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-        if (f->state_fd[i] < 0) {
-            return log_failure(HSM_NO_RESTART, strerror(errno), names[i]);
-        }
-    }
-    if (flock(f->state_fd[0], LOCK_EX | LOCK_NB) != 0) {
-        return log_failure(HSM_RESTART, "another key manager is using this state", names[0]);
-    }
-    return HSM_STOP;
-}
-
-static bool state_exists(const struct files *f)
-{
-    struct stat st[2];
-    return fstat(f->state_fd[0], &st[0]) != 0 || fstat(f->state_fd[1], &st[1]) != 0 ||
-           st[0].st_size > 0 || st[1].st_size > 0;
-}
-
-static enum err write_key(int fd, const char *path, const struct secret *mtk)
-{
-    if (file_write(fd, secret_bytes(mtk)) != ERR_OK || fsync(fd) != 0) {
-        return syserr("write %s", path);
-    }
-    return ERR_OK;
-}
-
-/* Returns true for an empty MTK file, which `ringkeep setup` creates where the core cannot. */
-static bool is_prepared(int fd)
-{
-    struct stat st;
-    return fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_size == 0;
-}
-
-static int make_key(struct files *f, const char *path, bool prepared)
-{
-    const int how = prepared ? 0 : O_CREAT | O_EXCL;
-    int fd = open(path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC | how, 0600);
-    if (fd < 0) {
-        return log_failure(HSM_NO_RESTART, strerror(errno), path);
-    }
-    enum err e = crypt_random(f->mtk.data, f->mtk.size);
-    e = e == ERR_OK ? write_key(fd, path, &f->mtk) : e;
-    (void)close(fd);
-    if (e != ERR_OK) {
-        (void)!(prepared ? truncate(path, 0) : unlink(path));
-        return log_failure(HSM_NO_RESTART, "the master tamper key could not be written",
-                           syserr_text(e));
-    }
-    (void)!file_sync_directory("core"); /* the MTK file must survive a crash, like the state */
-    return HSM_STOP;
-}
-
-static int read_key(struct files *f, int fd, const char *path)
-{
-    struct stat st;
-    uint8_t more = 0;
-    ssize_t got = read(fd, f->mtk.data, f->mtk.size);
-    const bool exact_size = got == (ssize_t)f->mtk.size && read(fd, &more, 1) == 0;
-    if (!exact_size || bytes_all_zero(secret_bytes(&f->mtk))) {
-        return log_failure(HSM_NO_RESTART, "invalid master tamper key: it must have 32 bytes",
-                           path);
-    }
-    if (fstat(fd, &st) == 0 && !file_is_private(&st)) {
-        log_warn("the master tamper key can be read by others: chmod 600 %s", path);
-    }
-    return HSM_STOP;
-}
-
-/* Loads the MTK from the TPM, from $RINGKEEP_MTK, or else from core/mtk, which STATUS reports as a
- * warning. Creates one only if no state exists, so that a state is never overwritten. */
-static int open_key(struct files *f)
-{
-    const char *path = getenv("RINGKEEP_MTK");
-    f->in_state = path == NULL || path[0] == 0;
-    path = f->in_state ? "core/mtk" : path;
-    if (secret_alloc(&f->mtk, CRYPT_KEY) != ERR_OK) {
-        return log_failure(HSM_RESTART, "out of memory", "");
-    }
-    if (f->tpm_fd >= 0) {
-        FD_SCOPED from = f->tpm_fd;
-        f->in_state = false;
-        return read_key(f, from, "the TPM");
-    }
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
-    const bool prepared = is_prepared(fd) && !state_exists(f);
-    if (fd >= 0) {
-        int code = prepared ? make_key(f, path, true) : read_key(f, fd, path);
-        (void)close(fd);
-        return code;
-    }
-    if (errno != ENOENT) {
-        return log_failure(HSM_NO_RESTART, strerror(errno), path);
-    }
-    if (state_exists(f)) {
-        return log_failure(
-            HSM_NO_RESTART,
-            "the master tamper key is missing, but the core has state: restore the key, or "
-            "abandon the core by moving core/state.0 and core/state.1 away",
-            path);
-    }
-    return make_key(f, path, false);
-}
-
-#define AUDIT "core/audit"
-
-/* Opens the audit log. A corrupt log is renamed for later analysis, and a new one is started. */
-static int open_audit(struct files *f)
-{
-    for (unsigned attempts = 0; attempts < 2; attempts++) {
-        f->audit_fd = open(AUDIT, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-        if (f->audit_fd < 0) {
-            return log_failure(HSM_NO_RESTART, strerror(errno), AUDIT);
-        }
-        if (audit_log_check(f->audit_fd, f->mtk.data) != ERR_CORRUPT) {
-            return HSM_STOP;
-        }
-        (void)close(f->audit_fd);
-        log_error(
-            "the audit log is damaged, or was moved here from another core: it is kept as " AUDIT
-            ".damaged, and a new log starts");
-        if (rename(AUDIT, AUDIT ".damaged") != 0) {
-            return log_failure(HSM_NO_RESTART, strerror(errno), AUDIT);
-        }
-    }
-    return log_failure(HSM_NO_RESTART, "cannot create the audit log", AUDIT);
-}
 
 /* -- the loop --------------------------------------------------------------- */
 
 struct loop {
     struct keymgr *keymgr;
     struct keymgr_scrypt *scrypt;
+    struct keymgr_files *files;
+    uint64_t scrub_ms; /* when the files are next read back; boot clock */
     unsigned workers, open_sockets;
     struct pollfd poll[LIMIT_WORKERS + 3]; /* sockets, scrypt, signals, the launcher */
     uint8_t frame[LIMIT_KEYMGR_FRAME + 1];
@@ -262,11 +120,27 @@ static void on_socket(struct loop *l, struct pollfd *p)
     }
 }
 
+/* Continues in the file that the launcher has opened in place of a deleted or replaced one. */
+static void take_file(struct loop *l, uint32_t file, int *fd)
+{
+    if (file >= CORE_FILES || *fd < 0 || keymgr_broken(l->keymgr) ||
+        !keymgr_file_is_unlinked(l->files, (enum core_file)file)) {
+        return;
+    }
+    const int given = *fd;
+    (void)!keymgr_move_file(l->keymgr, (enum core_file)file, given);
+    *fd = l->files->fd[file];
+    l->files->fd[file] = given;
+}
+
 static void on_control(struct loop *l, struct pollfd *p)
 {
     CONTROL_SCOPED m = { .op = 0 };
-    enum err e = control_receive(p->fd, 0, &m);
-    if (e == ERR_OK) {
+    FD_SCOPED fd = -1;
+    enum err e = control_receive_file(p->fd, &m, &fd);
+    if (e == ERR_OK && m.op == CONTROL_FILE) {
+        take_file(l, m.tag, &fd);
+    } else if (e == ERR_OK) {
         tamper_answer(l->keymgr, &m);
         e = control_send(p->fd, &m);
     }
@@ -275,14 +149,31 @@ static void on_control(struct loop *l, struct pollfd *p)
     }
 }
 
+/* The sandbox opens no file, so the launcher is asked for those that have lost their names. A large
+ * state is read less often, so that it delays no more logins than a small one. */
+static void scrub(struct loop *l)
+{
+    const uint64_t began_ms = clock_boot_ms(clock_system());
+    for (enum core_file file = 0; file < CORE_FILES; file++) {
+        if (keymgr_file_is_unlinked(l->files, file)) {
+            const struct control m = { .op = CONTROL_FILE, .tag = file };
+            (void)!control_send(l->poll[l->workers + 2].fd, &m);
+        }
+    }
+    (void)!keymgr_scrub(l->keymgr);
+    l->scrub_ms =
+        began_ms + LIMIT_CORE_SCRUB_MS + keymgr_scrub_bytes(l->keymgr) / LIMIT_CORE_SCRUB_RATE;
+}
+
 static int run_loop(struct loop *l)
 {
     struct pollfd *scrypt = &l->poll[l->workers];
     struct pollfd *signals = &l->poll[l->workers + 1];
     while (l->open_sockets > 0 && !keymgr_broken(l->keymgr)) {
-        if (poll(l->poll, l->workers + 3, (int)keymgr_tick_timeout_ms(l->keymgr, TICK_MS)) < 0 &&
+        if (poll(l->poll, l->workers + 3,
+                 (int)keymgr_tick_timeout_ms(l->keymgr, LIMIT_CORE_SCRUB_MS)) < 0 &&
             errno != EINTR) {
-            return log_failure(HSM_RESTART, "poll", strerror(errno));
+            return keymgr_log_failure(HSM_RESTART, "poll", strerror(errno));
         }
         if ((signals->revents & POLLIN) != 0) {
             break;
@@ -300,7 +191,11 @@ static int run_loop(struct loop *l)
             }
         }
         keymgr_tick(l->keymgr);
+        if (clock_boot_ms(clock_system()) >= l->scrub_ms) {
+            scrub(l);
+        }
     }
+    (void)!keymgr_scrub(l->keymgr); /* the last chance to repair from memory */
     return keymgr_broken(l->keymgr) ? HSM_RESTART : HSM_STOP;
 }
 
@@ -321,7 +216,7 @@ static int open_loop(struct loop *l, unsigned workers)
     int signals = open_signals();
     const unsigned threads = getenv(MEMORY_SMALL) != NULL ? 1 : LIMIT_SCRYPT_THREADS;
     if (signals < 0 || keymgr_scrypt_open(threads, &l->scrypt) != ERR_OK) {
-        return log_failure(HSM_RESTART, "cannot start threads", strerror(errno));
+        return keymgr_log_failure(HSM_RESTART, "cannot start threads", strerror(errno));
     }
     l->workers = workers;
     l->open_sockets = workers;
@@ -346,15 +241,20 @@ static unsigned spoiled_row(void)
     return SELFTEST_NONE;
 }
 
-static int open_keymgr(struct loop *l, struct files *f, bool isolated)
+static int open_keymgr(struct loop *l, struct start *f, bool isolated)
 {
     unsigned abilities = 0;
+    const int code = keymgr_files_open_audit(&f->files, !f->unaudited);
+    if (code != HSM_STOP) {
+        return code;
+    }
     const bool healthy = selftest_alone(spoiled_row(), &abilities) == ERR_OK;
     struct keymgr_options options = {
-        .state_fd = { f->state_fd[0], f->state_fd[1] },
-        .audit_fd = f->audit_fd,
-        .mtk = secret_take(&f->mtk),
-        .mtk_in_state = f->in_state,
+        .state_fd = { f->files.fd[0], f->files.fd[1] },
+        .audit_fd = f->files.fd[CORE_FILE_AUDIT],
+        .mtk = secret_take(&f->files.mtk),
+        .mtk_in_state = f->files.in_state,
+        .repaired = f->repaired,
         .isolated = isolated,
         .locked = sandbox_locked(),
         .unhealthy = !healthy,
@@ -364,23 +264,22 @@ static int open_keymgr(struct loop *l, struct files *f, bool isolated)
     };
     enum err e = keymgr_open(&options, &l->keymgr);
     if (e == ERR_CORRUPT) {
-        return log_failure(
+        return keymgr_log_failure(
             HSM_NO_RESTART,
-            "cannot decrypt the core's state: it is damaged, or the master tamper key is wrong",
-            "");
+            "cannot read the core's state: if a newer release wrote it, install that release", "");
     }
     return e == ERR_OK ? HSM_STOP
-                       : log_failure(HSM_RESTART, "cannot start the core", syserr_text(e));
+                       : keymgr_log_failure(HSM_RESTART, "cannot start the core", syserr_text(e));
 }
 
 /* Parses the --control argument. Returns the first descriptor that the launcher did not pass. */
-static int find_descriptors(struct files *f, unsigned workers)
+static int find_descriptors(struct start *f, unsigned workers)
 {
     const char *how = f->control;
     int next = FIRST_FD + (int)workers;
     if (how != NULL) {
         f->control_fd = next++;
-        f->tpm_fd = strstr(how, ",tpm") != NULL ? next++ : -1;
+        f->files.tpm_fd = strstr(how, ",tpm") != NULL ? next++ : -1;
         f->first = strstr(how, "first") != NULL;
         f->unaudited = strstr(how, "unaudited") != NULL;
         f->recovers = strstr(how, "recover") != NULL;
@@ -389,15 +288,16 @@ static int find_descriptors(struct files *f, unsigned workers)
 }
 
 /* The launcher's first message has the transport string, without which the state does not open. */
-static int recover_keymgr(struct loop *l, struct files *f, bool isolated)
+static int recover_keymgr(struct loop *l, struct start *f, bool isolated)
 {
     CONTROL_SCOPED m = { .op = 0 };
-    struct keymgr_slots slots = { .fd = { f->state_fd[0], f->state_fd[1] } };
+    struct keymgr_slots slots = { .fd = { f->files.fd[0], f->files.fd[1] } };
     if (control_receive(f->control_fd, LIMIT_CONTROL_CORE_MS, &m) != ERR_OK) {
-        return log_failure(HSM_RESTART, "the launcher sent no transport string", "");
+        return keymgr_log_failure(HSM_RESTART, "the launcher sent no transport string", "");
     }
-    memcpy(slots.mtk, f->mtk.data, CRYPT_KEY);
+    memcpy(slots.mtk, f->files.mtk.data, CRYPT_KEY);
     enum err e = transport_recover(&slots, &m);
+    f->repaired = slots.repaired;
     bytes_wipe(&slots, sizeof slots);
     if (e == ERR_OK) {
         e = open_keymgr(l, f, isolated) == HSM_STOP ? tamper_audit_recovery(l->keymgr, m.text)
@@ -405,32 +305,31 @@ static int recover_keymgr(struct loop *l, struct files *f, bool isolated)
     }
     m.error = e;
     if (control_send(f->control_fd, &m) != ERR_OK || e != ERR_OK) {
-        return log_failure(HSM_RESTART, "cannot recover from secure transport mode",
-                           syserr_text(e));
+        return keymgr_log_failure(HSM_RESTART, "cannot recover from secure transport mode",
+                                  syserr_text(e));
     }
     return HSM_STOP;
 }
 
-static int start(struct loop *l, struct files *f, unsigned workers, bool isolated)
+static int start(struct loop *l, struct start *f, unsigned workers, bool isolated)
 {
     char why[512] = "";
     if (sandbox_begin(find_descriptors(f, workers)) != ERR_OK) {
-        return log_failure(HSM_NO_RESTART, "the sandbox cannot be prepared", "");
+        return keymgr_log_failure(HSM_NO_RESTART, "the sandbox cannot be prepared", "");
     }
     if (sandbox_lock(MEMORY_KEYMGR, why, sizeof why) != ERR_OK) {
-        return log_failure(HSM_NO_RESTART, why, "");
+        return keymgr_log_failure(HSM_NO_RESTART, why, "");
     }
-    int code = open_state(f);
-    code = code == HSM_STOP ? open_key(f) : code;
-    code = code == HSM_STOP && !f->unaudited ? open_audit(f) : code;
+    l->files = &f->files;
+    int code = keymgr_files_open(&f->files);
     code = code == HSM_STOP ? open_loop(l, workers) : code;
     l->poll[workers + 2] = (struct pollfd){ .fd = f->control_fd, .events = POLLIN };
     code = code == HSM_STOP ? (f->recovers ? recover_keymgr : open_keymgr)(l, f, isolated) : code;
     if (code == HSM_STOP && f->first && tamper_member_started(l->keymgr) != ERR_OK) {
-        code = log_failure(HSM_RESTART, "cannot clear the tamper event", "");
+        code = keymgr_log_failure(HSM_RESTART, "cannot clear the tamper event", "");
     }
     if (code == HSM_STOP && sandbox_seal() != ERR_OK) {
-        code = log_failure(HSM_NO_RESTART, "the sandbox cannot be sealed", "");
+        code = keymgr_log_failure(HSM_NO_RESTART, "the sandbox cannot be sealed", "");
     }
     return code;
 }
@@ -440,8 +339,8 @@ static int serve_decommission(const struct loop *l, int fd)
 {
     CONTROL_SCOPED m = { .op = 0 };
     if (control_receive(fd, LIMIT_CONTROL_CORE_MS, &m) != ERR_OK || m.op != CONTROL_DECOMMISSION) {
-        return log_failure(HSM_RESTART, "the launcher sent no request to decommission the core",
-                           "");
+        return keymgr_log_failure(HSM_RESTART,
+                                  "the launcher sent no request to decommission the core", "");
     }
     tamper_answer(l->keymgr, &m);
     return control_send(fd, &m) == ERR_OK ? HSM_STOP : HSM_RESTART;
@@ -450,24 +349,29 @@ static int serve_decommission(const struct loop *l, int fd)
 int hsm_keymgr_run(unsigned workers, bool isolated, const char *control)
 {
     static struct loop loop;
-    struct files files = {
-        .state_fd = { -1, -1 }, .control_fd = -1, .tpm_fd = -1, .control = control
-    };
+    static struct start how;
+    how = (struct start){ .files = { .fd = { -1, -1 }, .tpm_fd = -1 },
+                          .control_fd = -1,
+                          .control = control };
     log_init("keeper", LOG_LEVEL_INFO, false);
-    int code = start(&loop, &files, workers, isolated);
-    if (code == HSM_STOP && files.unaudited) {
-        code = serve_decommission(&loop, files.control_fd);
+    int code = start(&loop, &how, workers, isolated);
+    if (code == HSM_STOP && how.unaudited) {
+        code = serve_decommission(&loop, how.control_fd);
     } else if (code == HSM_STOP) {
         log_info("key manager ready: %u workers, memory %s, uid %s", workers,
                  sandbox_locked() ? "locked" : "not locked",
                  isolated ? "its own" : "shared with the daemon");
-        if (files.in_state) {
+        if (how.files.in_state) {
             log_warn(
                 "the master tamper key is stored next to the state: a stolen disk exposes both");
         }
         code = run_loop(&loop);
     }
-    secret_drop(&files.mtk);
+    if (how.files.fault != CORE_FAULT_NONE) {
+        const struct control m = { .op = CONTROL_FAULT, .tag = how.files.fault };
+        (void)!control_send(how.control_fd, &m);
+    }
+    secret_drop(&how.files.mtk);
     keymgr_scrypt_close(loop.scrypt);
     keymgr_close(loop.keymgr);
     return code;

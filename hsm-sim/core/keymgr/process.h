@@ -13,5 +13,9 @@
  * (base/control.h). With ",tpm" appended, the one after it is a pipe that holds the MTK.
  * "unaudited" opens no audit log, and serves only one request to decommission the core. */
 int hsm_keymgr_run(unsigned workers, bool isolated, const char *control);
+/* Checks the files of a stopped member's core without changing them, with the MTK in core/mtk or
+ * $RINGKEEP_MTK. Prints its enum core_fault and the mask of enum core_repair that a start would
+ * make. Returns HSM_NO_RESTART, and prints nothing, if the files cannot be read. */
+int hsm_keymgr_check(const char *directory);
 
 #endif

@@ -136,7 +136,6 @@ static enum err store_core_role(struct keymgr_job *job, const struct ped_quorum 
         return e;
     }
     keymgr_handles_end_admin(k->handles, UINT32_C(1) << job->role);
-    TRY(keymgr_store(k)); /* overwrites the other slot, which still has the old password */
     return keymgr_store(k);
 }
 

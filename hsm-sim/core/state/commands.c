@@ -8,6 +8,7 @@
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/time.h"
+#include "proto/audit/retention.h"
 
 /* How a command is treated while the audit log is full. */
 enum when_full {
@@ -23,6 +24,7 @@ static const struct rule {
     enum when_full when_full;
 } rules[] = {
     { "audit rotate", AUDIT_LOGMANAGE, FREES_SPACE },
+    { AUDIT_RETENTION_COMMAND, AUDIT_LOGMANAGE, USES_RESERVE },
     { "audit classes", AUDIT_LOGMANAGE, USES_RESERVE },
     { "audit encryption", AUDIT_LOGMANAGE, REFUSED },
     { "audit note", AUDIT_EXTERNAL, REFUSED },
@@ -45,6 +47,11 @@ static const struct rule *rule_of(const struct keymgr_command *c)
         }
     }
     return &other;
+}
+
+static bool is_retention(const struct keymgr_command *c)
+{
+    return strcmp(c->name, AUDIT_RETENTION_COMMAND) == 0;
 }
 
 /* Returns the index of the running command with this id, or all->count if there is none. */
@@ -74,6 +81,7 @@ static enum err record(struct keymgr *k, const struct keymgr_command *c, enum au
     r.what = what;
     r.class = rule_of(c)->class;
     r.priority = p;
+    r.readable = is_retention(c);
     r.time_s = keymgr_now_s(k);
     return keymgr_events_add(k, &r);
 }
@@ -122,6 +130,8 @@ enum err keymgr_commands_finish(struct keymgr *k, const struct keymgr_command *c
     if (!is_chosen(k, c, committed)) {
         return ERR_OK;
     }
+    /* Retention reports a deletion beforehand, and must not go on without its record. */
+    REQUIRE(!is_retention(c) || audit_log_has_space(k->acts.log, AUDIT_RECOVERY), ERR_AUDIT_FULL);
     /* Failed attempts must not use up the space that the recovery commands need. */
     const bool reserved = admitted && rule_of(c)->when_full == REFUSED;
     TRY(record(k, c, changed || reserved ? AUDIT_RECOVERY : AUDIT_ATTEMPT));

@@ -10,6 +10,7 @@
 #include "hsm-sim/core/state/answer.h"
 #include "hsm-sim/core/state/audit_encryption.h"
 #include "hsm-sim/core/state/memory.h"
+#include "hsm-sim/core/state/repairs.h"
 #include "hsm-sim/core/state/time.h"
 
 /* A worker with pending uses reports every second, so one that is silent this long has died. */
@@ -51,16 +52,21 @@ enum err keymgr_events_open(struct keymgr *k, int fd, size_t size)
 {
     const size_t own = (size_t)k->state.policy.value[POLICY_HSM_AUDIT_SIZE] << 20;
     TRY(audit_log_open(fd, size != 0 ? size : own, k->slots.mtk, &k->acts.log));
+    unsigned repairs = audit_log_was_damaged(k->acts.log) ? CORE_REPAIR_AUDIT : 0;
+    if (!audit_log_is_begun(k->acts.log) && keymgr_state_has_log(&k->state)) {
+        repairs = CORE_REPAIR_AUDIT_LOST;
+    }
     audit_encryption_resume(k);
     TRY(keymgr_events_begin(k));
-    return audit_encryption_follow(k);
+    TRY(audit_encryption_follow(k));
+    return keymgr_repairs_report(k, repairs);
 }
 
 void keymgr_events_close(struct keymgr *k)
 {
     if (k->acts.log != NULL && !k->broken) {
-        k->broken =
-            keymgr_commands_expire(k, UINT64_MAX) != ERR_OK || keymgr_events_commit(k) != ERR_OK;
+        k->broken = keymgr_commands_expire(k, UINT64_MAX) != ERR_OK ||
+                    keymgr_events_commit(k) != ERR_OK || audit_log_settle(k->acts.log) != ERR_OK;
     }
     audit_log_close(k->acts.log);
     k->acts.log = NULL;
@@ -91,9 +97,9 @@ enum err keymgr_events_add(struct keymgr *k, const struct audit_record *r)
     return mark_broken_on_error(k, audit_log_add(k->acts.log, r));
 }
 
-static enum err add_refusals(struct keymgr *k)
+static enum err add_counted(struct keymgr *k)
 {
-    struct audit_uses *u = &k->acts.refused;
+    struct audit_uses *u = &k->acts.counted;
     struct audit_record r;
     const uint64_t now = keymgr_now_s(k);
     for (unsigned i = 0; i < u->count; i++) {
@@ -105,7 +111,7 @@ static enum err add_refusals(struct keymgr *k)
 
 enum err keymgr_events_commit(struct keymgr *k)
 {
-    TRY(add_refusals(k));
+    TRY(add_counted(k));
     return mark_broken_on_error(k, audit_log_commit(k->acts.log, keymgr_now_s(k)));
 }
 
@@ -132,7 +138,7 @@ void keymgr_events_tick(struct keymgr *k)
     if (keymgr_commands_expire(k, now_ms) != ERR_OK) {
         return;
     }
-    if (a->refused.count > 0 || audit_log_has_pending(a->log)) {
+    if (a->counted.count > 0 || audit_log_has_pending(a->log)) {
         k->broken = keymgr_events_commit(k) != ERR_OK;
         a->since_ms = now_ms;
     } else if (!audit_log_is_settled(a->log)) {
@@ -146,7 +152,7 @@ void keymgr_events_tick(struct keymgr *k)
 unsigned keymgr_events_timeout_ms(const struct keymgr *k, unsigned max_ms)
 {
     const struct keymgr_events *a = &k->acts;
-    const bool waits = a->log != NULL && (a->refused.count > 0 || audit_log_has_pending(a->log) ||
+    const bool waits = a->log != NULL && (a->counted.count > 0 || audit_log_has_pending(a->log) ||
                                           !audit_log_is_settled(a->log));
     return waits && max_ms > LIMIT_AUDIT_MS ? LIMIT_AUDIT_MS : max_ms;
 }
@@ -250,6 +256,15 @@ enum err keymgr_act_may(const struct keymgr *k, unsigned class)
                                                                             : ERR_OK;
 }
 
+static enum err count(struct keymgr *k, const struct audit_use *use)
+{
+    if (audit_uses_add(&k->acts.counted, use) == ERR_FULL) {
+        TRY(add_counted(k));
+        return audit_uses_add(&k->acts.counted, use);
+    }
+    return ERR_OK;
+}
+
 /* Counts a refusal, so that identical refusals within a second share one record. */
 static enum err count_refusal(struct keymgr *k, const struct keymgr_act *act, enum err e)
 {
@@ -263,11 +278,7 @@ static enum err count_refusal(struct keymgr *k, const struct keymgr_act *act, en
     memcpy(use.client, r->client, 32);
     memcpy(use.keyring, r->keyring, ID_SIZE);
     memcpy(use.object, r->object, ID_SIZE);
-    if (audit_uses_add(&k->acts.refused, &use) == ERR_FULL) {
-        TRY(add_refusals(k));
-        return audit_uses_add(&k->acts.refused, &use);
-    }
-    return ERR_OK;
+    return count(k, &use);
 }
 
 bool keymgr_events_chosen(const struct keymgr *k, unsigned class, enum err result)
@@ -319,7 +330,9 @@ enum err keymgr_events_restart(struct keymgr *k)
 {
     TRY(keymgr_act_own(k, AUDIT_LOGMANAGE,
                        "log ended: the other members know more of it, its file was put back"));
-    return mark_broken_on_error(k, audit_log_begin(k->acts.log, k->state.core_id, keymgr_now_s(k)));
+    TRY(mark_broken_on_error(k, audit_log_begin(k->acts.log, k->state.core_id, keymgr_now_s(k))));
+    k->repairs |= CORE_REPAIR_AUDIT_OLDER; /* the old log's last record describes it */
+    return ERR_OK;
 }
 
 enum err keymgr_events_rate_limit(struct keymgr *k, const struct audit_record *r)
@@ -360,6 +373,23 @@ static bool is_known(struct keymgr *k, const struct audit_use *use)
     return known;
 }
 
+static enum err add_use(struct keymgr *k,
+                        const struct audit_use *use,
+                        const struct audit_event *event,
+                        uint64_t now_s)
+{
+    struct audit_record r;
+    char text[AUDIT_EVENT_TEXT];
+    if ((use->first != 0 && is_known(k, use)) || !audit_use_record(use, now_s, &r)) {
+        return ERR_OK;
+    }
+    if (use->session) {
+        return count(k, use);
+    }
+    audit_event_apply(event, text, &r);
+    return keymgr_events_add(k, &r);
+}
+
 enum err keymgr_events_uses(struct keymgr *k,
                             struct bytes rows,
                             const struct audit_event *event,
@@ -370,14 +400,8 @@ enum err keymgr_events_uses(struct keymgr *k,
     note_worker_report(k, run, has_pending);
     for (size_t at = 0; at + AUDIT_USE <= rows.size; at += AUDIT_USE) {
         struct audit_use use;
-        struct audit_record r;
-        char text[AUDIT_EVENT_TEXT];
         audit_use_decode(rows.data + at, &use);
-        if ((use.first != 0 && is_known(k, &use)) || !audit_use_record(&use, now, &r)) {
-            continue;
-        }
-        audit_event_apply(event, text, &r);
-        TRY(keymgr_events_add(k, &r));
+        TRY(add_use(k, &use, event, now));
     }
     return ERR_OK;
 }

@@ -23,8 +23,8 @@ struct keymgr_act {
 struct keymgr_events {
     struct audit_log *log;
     int fd;
-    uint64_t since_ms; /* when the oldest uncommitted record was added; boot clock */
-    struct audit_uses refused;
+    uint64_t since_ms;         /* when the oldest uncommitted record was added; boot clock */
+    struct audit_uses counted; /* refusals, and the events of session keys */
     struct keymgr_commands commands;
     /* Workers that hold unreported uses, and when each last reported. */
     struct {

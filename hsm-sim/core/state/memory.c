@@ -136,7 +136,6 @@ enum err keymgr_reset(struct keymgr *k, bool keep_policies)
     TRY(crypt_random(k->state.ak_private, sizeof k->state.ak_private));
     TRY(derive_own_keys(k));
     TRY(keymgr_store(k));
-    TRY(keymgr_store(k));
     return k->broken ? ERR_OK : keymgr_events_begin(k);
 }
 
@@ -186,7 +185,6 @@ enum err keymgr_leave(struct keymgr *k)
     s->state = CORE_INITIALISED;
     drop_attempts(s);
     k->wipe_count++;
-    TRY(keymgr_store(k));
     TRY(keymgr_store(k));
     return keymgr_events_leave(k);
 }
@@ -263,7 +261,6 @@ enum err keymgr_become_member(struct keymgr *k, const struct keymgr_membership *
         s->lk_version = m->set->lk_version;
     }
     TRY(keymgr_store(k));
-    TRY(m->set->generation != 0 ? keymgr_store(k) : ERR_OK); /* the other slot has older keys */
     return keymgr_authorize(k, m->cuk, m->set);
 }
 
@@ -280,6 +277,9 @@ enum err keymgr_memory_open(struct keymgr *k)
         return keymgr_reset(k, false);
     }
     TRY(e);
+    if (!k->slots.mirrored) {
+        TRY(keymgr_slots_store(&k->slots, &k->state));
+    }
     const uint64_t last_alive_s = k->state.latest_s;
     keymgr_time_begin(k, k->state.latest_s);
     k->started_s = keymgr_now_s(k);

@@ -57,6 +57,7 @@ struct keymgr {
     uint64_t started_s;       /* when this key manager started */
     uint64_t abandoned_s;     /* the latest time from which CLOCK_ACCEPT has gone back */
     uint64_t wipe_count;      /* incremented at each wipe, to invalidate running jobs */
+    unsigned repairs;         /* enum core_repair: those that the daemon has not confirmed */
     struct keymgr_events acts;
     struct keymgr_slots slots;
     struct keymgr_advance advance;
@@ -102,7 +103,7 @@ enum err keymgr_memory_open(struct keymgr *k) MUST_USE;
 void keymgr_memory_close(struct keymgr *k); /* wipes *k, too */
 
 enum core_state keymgr_state_now(const struct keymgr *k);
-/* Writes the state to disk. After a failure the key manager is permanently broken. */
+/* Writes the state to both files. After a failure the key manager is permanently broken. */
 enum err keymgr_store(struct keymgr *k) MUST_USE;
 /* The same if only the officers' counters and the floor f have changed. f may be NULL. */
 enum err keymgr_store_counts(struct keymgr *k, const struct keymgr_floor *f) MUST_USE;

@@ -77,6 +77,12 @@ struct keymgr_state {
     struct keymgr_sections sections;
 };
 
+/* Whether the core must have begun an audit log. One of release 1 may have none. */
+static inline bool keymgr_state_has_log(const struct keymgr_state *s)
+{
+    return s->state != CORE_UNINITIALISED && s->form != KEYMGR_FORM_1;
+}
+
 /* Returns the section, or no bytes if it is absent. Valid until the section is set again. */
 struct bytes keymgr_section_get(const struct keymgr_state *s, enum keymgr_section which);
 /* Changes memory only. The content must fit sections.def; empty content removes the section. */
@@ -101,15 +107,23 @@ enum err keymgr_entry_apply(struct bytes entry, uint32_t index, struct keymgr_st
 struct keymgr_slots {
     int fd[2]; /* the two slot files; borrowed */
     uint64_t sequence;
-    size_t size;      /* of the current slot, without its journal */
-    uint32_t entries; /* in that journal */
-    bool mirrored;    /* the other slot differs only in what a journal entry holds */
+    size_t size;          /* of the current slot, without its journal */
+    uint32_t entries;     /* in that journal */
+    bool mirrored;        /* both files hold the same slot and journal */
+    uint8_t chain[2][32]; /* a hash of each file's journal */
+    /* Bit i stands for fd[i]. A store moves the bits of `damaged` to `repaired`. */
+    unsigned damaged, repaired;
     uint8_t mtk[CRYPT_KEY];
 };
-/* Loads the valid slot with the higher sequence number. ERR_NOTFOUND if both files are empty;
- * ERR_CORRUPT if neither opens, as happens under the wrong MTK. */
+/* Loads the valid slot with the higher sequence number, and sets `damaged` and `mirrored`.
+ * ERR_NOTFOUND if both files are empty; ERR_CORRUPT if neither opens, as under the wrong MTK. If
+ * `out` is NULL, nothing is decoded. */
 enum err keymgr_slots_load(struct keymgr_slots *slots, struct keymgr_state *out) MUST_USE;
-/* Writes the next slot and waits until it is on disk. */
+/* Tells whether a slot opens, with the same errors, but reads no journal. */
+enum err keymgr_slots_check(const struct keymgr_slots *slots) MUST_USE;
+/* Reads both files back, and adds those that differ from what was written to `damaged`. */
+void keymgr_slots_scrub(struct keymgr_slots *slots);
+/* Writes the state to both files, and waits until it is on disk. */
 enum err keymgr_slots_store(struct keymgr_slots *slots, const struct keymgr_state *s) MUST_USE;
 /* Like keymgr_slots_store, for a change that a journal entry can hold. Its average cost does not
  * grow with the number of floors. */

@@ -104,7 +104,7 @@ enum err keymgr_ticket_keys_settle(struct keymgr *k)
     TRY(ca_rotation_next_keys(&r, k->state.cluster_id, &k->set, &next));
     TRY(keymgr_become_member(k, &m));
     keymgr_note(k, "rollover", "previous ticket and login keys erased", ERR_OK);
-    return keymgr_store(k); /* overwrites the old keys in the other slot */
+    return ERR_OK;
 }
 
 bool keymgr_login_key_is_new(const struct keymgr *k)

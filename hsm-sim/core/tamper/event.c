@@ -29,8 +29,6 @@ static enum err store_event(struct keymgr *k, bool locked, uint64_t time_s, cons
     put_u64(event + 1, time_s);
     memcpy(event + HEAD, reason, size);
     keymgr_section_set(&k->state, KEYMGR_SECTION_TAMPER, bytes_of(event, HEAD + size));
-    /* Writes both slots, since otherwise damage to the newer one would undo the event. */
-    TRY(keymgr_store(k));
     return keymgr_store(k);
 }
 

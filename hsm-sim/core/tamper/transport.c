@@ -39,12 +39,6 @@ static enum err put_verification(const uint8_t key[CRYPT_KEY],
     return ERR_OK;
 }
 
-static enum err store_both(struct keymgr_slots *slots, const struct keymgr_state *s)
-{
-    TRY(keymgr_slots_store(slots, s));
-    return keymgr_slots_store(slots, s);
-}
-
 enum err transport_seal(struct keymgr *k, struct control *m)
 {
     SECRET_SCOPED key = { 0 };
@@ -54,7 +48,8 @@ enum err transport_seal(struct keymgr *k, struct control *m)
     k->broken = true;
     TRY(put_verification(key.data, &k->state, m));
     memcpy(k->slots.mtk, key.data, CRYPT_KEY);
-    return store_both(&k->slots, &k->state);
+    k->slots.mirrored = false; /* neither file opens under this key yet */
+    return keymgr_slots_store(&k->slots, &k->state);
 }
 
 struct recovery {
@@ -73,7 +68,9 @@ static enum err recover(struct keymgr_slots *slots, struct control *m, struct re
     TRY(e);
     TRY(put_verification(x->sealed.mtk, &x->state, m));
     slots->sequence = x->sealed.sequence;
-    return store_both(slots, &x->state);
+    slots->damaged = x->sealed.damaged;
+    slots->mirrored = false;
+    return keymgr_slots_store(slots, &x->state);
 }
 
 enum err transport_recover(struct keymgr_slots *slots, struct control *m)

@@ -66,6 +66,54 @@ static void fill(const struct core_request *r,
     }
 }
 
+static bool is_session_blob(struct bytes blob)
+{
+    struct blob_header header;
+    return blob_parse(blob, &header) == ERR_OK && header.kind == BLOB_SESSION;
+}
+
+/* Whether a successful request has made, exported or ended a session key. If so, *other is the key
+ * that it used for that, if any. */
+static bool is_of_session_key(const struct core_request *r, struct bytes *other)
+{
+    *other = bytes_of(NULL, 0);
+    switch (r->command) {
+        case CORE_GENERATE_KEY:
+        case CORE_GENERATE_PAIR:
+        case CORE_IMPORT:
+        case CORE_CREATE_PUBLIC: return r->number == BLOB_SESSION;
+        case CORE_UNWRAP: *other = r->section[CORE_IN(UNWRAP, blob)]; break;
+        case CORE_COPY: *other = r->section[CORE_IN(COPY, blob)]; break;
+        case CORE_DERIVE: *other = r->section[CORE_IN(DERIVE, blob)]; break;
+        case CORE_ENCAPSULATE: *other = r->section[CORE_IN(ENCAPSULATE, blob)]; break;
+        case CORE_DECAPSULATE: *other = r->section[CORE_IN(DECAPSULATE, blob)]; break;
+        case CORE_WRAP:
+            *other = r->section[CORE_IN(WRAP, blob)];
+            return is_session_blob(r->section[CORE_IN(WRAP, key)]);
+        case CORE_REVEAL:
+        case CORE_SET_ATTRIBUTES:
+        case CORE_DESTROY_CHECK:
+            return is_session_blob(r->section[audit_act_of(r->command)->object]);
+        default: return false;
+    }
+    return r->number == BLOB_SESSION;
+}
+
+/* A session key's id means nothing once its session ends, so its events omit the id, and can share
+ * a record. They name the lasting key that was used, if there is one. */
+static void omit_session_key(const struct core_request *r, struct audit_use *use)
+{
+    struct bytes other;
+    use->session = is_of_session_key(r, &other);
+    if (!use->session) {
+        return;
+    }
+    memset(use->object, 0, ID_SIZE);
+    if (!is_session_blob(other)) {
+        audit_object_of(other, use->object);
+    }
+}
+
 /* Whether the Auditor's selection covers this use, either by its class or as a key's first use. */
 static bool is_chosen(struct worker *w, unsigned choice, unsigned class, struct audit_use *use)
 {
@@ -137,6 +185,9 @@ static enum err note(struct worker *w, const struct core_request *r, enum err e)
     fill(r, act, &keys->session_info, e, &use);
     if (e != ERR_OK && !bytes_all_zero(bytes_of(w->audit.object, ID_SIZE))) {
         memcpy(use.object, w->audit.object, ID_SIZE);
+    }
+    if (e == ERR_OK && !described) {
+        omit_session_key(r, &use);
     }
     if (!is_chosen(w, keys->session_info.audit, class, &use)) {
         return ERR_OK;

@@ -26,15 +26,17 @@ static void recover_from(unsigned in_transport)
 {
     static const uint8_t event[] = { 1, 7, 0, 0, 0, 0, 0, 0, 0, 'l', 'i', 'd' };
     static struct keymgr_state s;
-    struct keymgr_slots slots = { .fd = { memfd_create("0", 0), memfd_create("1", 0) } };
+    struct keymgr_slots slots = { 0 };
     struct control right = { .text = STRING }, again = right, wrong = right;
     wrong.text[31] = 'e';
     policy_set_initial(POLICY_OF_HSM, &s.policy);
     keymgr_section_set(&s, KEYMGR_SECTION_TAMPER, bytes_of(event, sizeof event));
     for (unsigned i = 0; i < 2; i++) {
-        memset(slots.mtk, 1, CRYPT_KEY);
-        cr_assert((in_transport >> i & 1) == 0 || hex_to(KEY, slots.mtk, CRYPT_KEY) == ERR_OK);
-        cr_assert_eq(keymgr_slots_store(&slots, &s), ERR_OK);
+        struct keymgr_slots both = { .fd = { memfd_create("0", 0), memfd_create("1", 0) } };
+        memset(both.mtk, 1, CRYPT_KEY);
+        cr_assert((in_transport >> i & 1) == 0 || hex_to(KEY, both.mtk, CRYPT_KEY) == ERR_OK);
+        cr_assert_eq(keymgr_slots_store(&both, &s), ERR_OK);
+        slots.fd[1 - i] = both.fd[1 - i];
     }
     memset(slots.mtk, 1, CRYPT_KEY);
     cr_expect_eq(transport_recover(&slots, &wrong),

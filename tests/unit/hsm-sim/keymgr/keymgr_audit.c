@@ -234,6 +234,8 @@ Test(keymgr_audit, a_forked_log_is_detected_at_the_fork)
     cr_assert_eq(fixture_login_core(&c, ROLE_HSM_SO, FIXTURE_SO, &handle), ERR_OK);
     read_log(&c, &before);
     const uint64_t fork = number_of(&before, find(&before, "login to the core", 0));
+    keymgr_close(c.keymgr);
+    c.keymgr = NULL;
     copy_file(image, c.audit_fd);
     c.wall_s += 60;
     cr_assert_eq(fixture_restart(&c), ERR_OK);

@@ -287,7 +287,6 @@ static struct keymgr_slots begin_journal(struct keymgr_state *s)
                                           memfd_create("1", MFD_ALLOW_SEALING) } };
     allow_many(s);
     cr_assert_eq(keymgr_slots_store(&slots, s), ERR_OK);
-    cr_assert_eq(keymgr_slots_append(&slots, s, NULL), ERR_OK);
     cr_assert_eq(slots.sequence, 2, "both slots are written before a journal begins");
     return slots;
 }
@@ -329,7 +328,7 @@ Test(keymgr_state, every_count_survives_a_restart_across_several_journals)
         cr_assert_eq(keymgr_slots_append(&slots, s, NULL), ERR_OK);
         expect_stored(&slots, s);
     }
-    cr_expect_eq(slots.sequence, 4);
+    cr_expect_eq(slots.sequence, 6);
     drop_state(s);
 }
 
@@ -353,11 +352,11 @@ Test(keymgr_state, there_is_no_journal_while_an_older_core_may_read_the_state)
     keymgr_sections_leave(s);
     fail_login(&slots, s, 1);
     fail_login(&slots, s, 1);
-    cr_expect_eq(slots.sequence, 4);
+    cr_expect_eq(slots.sequence, 6);
     drop_state(s);
 }
 
-Test(keymgr_state, a_damaged_or_torn_entry_loses_only_itself)
+Test(keymgr_state, an_entry_that_both_files_have_lost_loses_only_itself)
 {
     struct keymgr_state *s = make_state(LARGE, 0);
     struct keymgr_slots slots = begin_journal(s);
@@ -365,14 +364,57 @@ Test(keymgr_state, a_damaged_or_torn_entry_loses_only_itself)
         fail_login(&slots, s, keyring);
     }
     const off_t end = lseek(slots.fd[0], 0, SEEK_END);
-    cr_assert_eq(pwrite(slots.fd[0], "damaged!", 8, end - SECTOR - SECTOR - 40), 8);
-    cr_assert_eq(ftruncate(slots.fd[0], end - 1), 0);
+    for (unsigned i = 0; i < 2; i++) {
+        cr_assert_eq(pwrite(slots.fd[i], "damaged!", 8, end - SECTOR - SECTOR - 40), 8);
+        cr_assert_eq(ftruncate(slots.fd[i], end - 1), 0);
+    }
     cr_assert_eq(keymgr_slots_load(&slots, s), ERR_OK);
+    cr_expect_eq(slots.damaged, 3);
     for (unsigned i = 0; i < 4; i++) {
         cr_expect_eq(keymgr_floors_at(&s->floors, i)->failures[0], i % 2 == 0);
     }
     fail_login(&slots, s, 5);
     expect_stored(&slots, s);
+    drop_state(s);
+}
+
+Test(keymgr_state, damage_to_one_journal_or_its_slot_loses_no_count)
+{
+    static const uint8_t page[4096];
+    for (unsigned trial = 0; trial < 8; trial++) {
+        struct keymgr_state *s = make_state(LARGE, 0);
+        struct keymgr_slots slots = begin_journal(s);
+        const int fd = slots.fd[trial % 2];
+        for (unsigned keyring = 1; keyring <= 20; keyring++) {
+            fail_login(&slots, s, keyring);
+        }
+        const off_t end = lseek(fd, 0, SEEK_END);
+        const off_t at[] = { 0, end - 9000, end - 20 };
+        if (trial / 2 < 3) {
+            cr_assert_gt(pwrite(fd, page, trial / 2 == 2 ? 8 : sizeof page, at[trial / 2]), 0);
+        } else {
+            cr_assert_eq(ftruncate(fd, end - (off_t)5 * SECTOR), 0);
+        }
+        expect_stored(&slots, s);
+        keymgr_slots_scrub(&slots);
+        cr_expect_eq(slots.damaged, 1u << trial % 2, "running, trial %u", trial);
+        cr_assert_eq(keymgr_slots_load(&slots, s), ERR_OK);
+        cr_expect_eq(slots.damaged, 1u << trial % 2, "stopped, trial %u", trial);
+        drop_state(s);
+    }
+}
+
+Test(keymgr_state, a_crash_between_the_two_journals_is_no_damage)
+{
+    struct keymgr_state *s = make_state(LARGE, 0);
+    struct keymgr_slots slots = begin_journal(s);
+    fail_login(&slots, s, 1);
+    const off_t end = lseek(slots.fd[1], 0, SEEK_END);
+    fail_login(&slots, s, 2);
+    cr_assert_eq(ftruncate(slots.fd[1], end), 0);
+    expect_stored(&slots, s);
+    cr_assert_eq(keymgr_slots_load(&slots, s), ERR_OK);
+    cr_expect(slots.damaged == 0 && !slots.mirrored);
     drop_state(s);
 }
 

@@ -54,15 +54,13 @@ static enum err ask(unsigned worker, const struct core_request *q, struct core_r
     return reply->error;
 }
 
-/* Generates an HMAC key in w.blob[which]. Every byte of its id is which + 1. */
-static void make_key(unsigned which)
+/* Generates an HMAC key in w.blob[which % 2]. Every byte of its id is which + 1. */
+static enum err generate(unsigned which, unsigned kind)
 {
     BUF_SCOPED t = { 0 };
     uint8_t id[ID_SIZE], number[8], yes = 1;
     struct core_reply reply;
-    struct core_request q = { .command = CORE_GENERATE_KEY,
-                              .handle = w.handle,
-                              .number = BLOB_TOKEN };
+    struct core_request q = { .command = CORE_GENERATE_KEY, .handle = w.handle, .number = kind };
     memset(id, (int)which + 1, sizeof id);
     put_u64(number, CKO_SECRET_KEY);
     cr_assert_eq(template_put(&t, CKA_CLASS, bytes_of(number, 8)), ERR_OK);
@@ -74,9 +72,15 @@ static void make_key(unsigned which)
     q.mechanism = CKM_GENERIC_SECRET_KEY_GEN;
     q.section[0] = buf_bytes(&t);
     q.section[1] = bytes_of(id, sizeof id);
-    cr_assert_eq(ask(0, &q, &reply), ERR_OK, "%s", err_name(reply.error));
-    w.size[which] = reply.section[0].size;
-    memcpy(w.blob[which], reply.section[0].data, w.size[which]);
+    TRY(ask(0, &q, &reply));
+    w.size[which % 2] = reply.section[0].size;
+    memcpy(w.blob[which % 2], reply.section[0].data, reply.section[0].size);
+    return ERR_OK;
+}
+
+static void make_key(unsigned which)
+{
+    cr_assert_eq(generate(which, BLOB_TOKEN), ERR_OK);
 }
 
 static void sign(unsigned worker, unsigned key, unsigned times)
@@ -174,6 +178,25 @@ Test(keymgr_uses, a_worker_reports_a_key_generation_before_it_replies)
     keymgr_tick(w.c.keymgr);
     cr_expect_eq(count("\"what\":\"key made\",\"result\":\"OK\",\"role\":\"krco\""), 2,
                  "the worker was not asked again");
+    close_world();
+}
+
+Test(keymgr_uses, session_keys_share_records_and_token_keys_do_not)
+{
+    struct core_reply reply;
+    open_world(AUDIT_KEYMANAGE | BOTH);
+    wait_a_second();
+    for (unsigned i = 0; i < 200; i++) {
+        cr_assert_eq(generate(2 * i, BLOB_SESSION), ERR_OK);
+        const struct core_request q = { .command = CORE_DESTROY_CHECK,
+                                        .handle = w.handle,
+                                        .section = { bytes_of(w.blob[0], w.size[0]) } };
+        cr_assert_eq(ask(1, &q, &reply), ERR_OK);
+    }
+    wait_a_second();
+    cr_expect_eq(count("\"what\":\"key made\""), 3, "two token keys, and all session keys");
+    cr_expect_eq(count("\"what\":\"key destroyed\""), 1);
+    cr_expect_eq(count("\"times\":200,\"note\":\"session key\""), 2);
     close_world();
 }
 
