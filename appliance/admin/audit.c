@@ -7,6 +7,7 @@
 #include "appliance/command/handlers.h"
 #include "appliance/command/request.h"
 #include "appliance/periodic/export.h"
+#include "appliance/periodic/export_space.h"
 #include "proto/audit/audit.h"
 
 /* -- status -- */
@@ -28,6 +29,24 @@ static void put_core(struct admin_request *r, const struct audit_export_status *
     }
 }
 
+static void put_space(struct admin_request *r, const struct audit_export_status *f)
+{
+    char text[320] = "off";
+    if (f->space_left != EXPORT_UNKNOWN) {
+        admin_number(r, "space_left_bytes", f->space_left);
+    }
+    if (f->days_left != EXPORT_UNKNOWN) {
+        admin_number(r, "space_left_days", f->days_left);
+    }
+    if (f->obstacle[0] != '\0') {
+        (void)snprintf(text, sizeof text, "waits: %s", f->obstacle);
+    } else if (r->a->settings->audit_keep_days != 0) {
+        (void)snprintf(text, sizeof text, "deletes archived files after %llu days",
+                       (unsigned long long)r->a->settings->audit_keep_days);
+    }
+    admin_text(r, "retention", text);
+}
+
 void admin_audit_status(struct admin_request *r)
 {
     const struct audit_export_status *f =
@@ -39,6 +58,7 @@ void admin_audit_status(struct admin_request *r)
     }
     put_core(r, f);
     admin_text(r, "file", f->file);
+    put_space(r, f);
     if (f->interrupted[0] != '\0') {
         admin_text(r, "interrupted", f->interrupted);
     }
@@ -58,6 +78,36 @@ void admin_audit_put(struct admin_request *r)
     }
 }
 
+/* The rate is unknown after a restart, so little space is a reason to warn, too. */
+static void put_next_space(struct admin_request *r, const struct audit_export_status *f)
+{
+    char when[96] = "has run out, so their export has stopped", text[512];
+    if (f->days_left >= AUDIT_EXPORT_WARN_DAYS && f->space_left >= r->a->settings->disk_floor) {
+        return;
+    }
+    if (f->space_left > 0 && f->days_left < AUDIT_EXPORT_WARN_DAYS) {
+        (void)snprintf(when, sizeof when, "runs out within %llu day%s at the current rate",
+                       (unsigned long long)f->days_left + 1, f->days_left == 0 ? "" : "s");
+    } else if (f->space_left > 0) {
+        (void)snprintf(when, sizeof when, "is down to %llu MiB",
+                       (unsigned long long)f->space_left >> 20);
+    }
+    (void)snprintf(text, sizeof text,
+                   "the space for audit files %s: enlarge the disk, or archive and remove the "
+                   "oldest files in %.200s; [audit] keep_days removes archived ones automatically",
+                   when, r->a->settings->audit);
+    admin_text(r, "next", text);
+}
+
+static void put_next_retention(struct admin_request *r, const struct audit_export_status *f)
+{
+    char text[320];
+    if (f->obstacle[0] != '\0') {
+        (void)snprintf(text, sizeof text, "audit retention waits: %s", f->obstacle);
+        admin_text(r, "next", text);
+    }
+}
+
 void admin_audit_put_next(struct admin_request *r)
 {
     const struct audit_export_status *f =
@@ -72,10 +122,14 @@ void admin_audit_put_next(struct admin_request *r)
                            ? "the Auditor is holding it; to release it, run: ringkeep audit rotate"
                            : "it cannot be exported; free space in the audit directory");
         admin_text(r, "next", text);
-    } else if (f != NULL && f->known && f->problem != ERR_OK) {
+    } else if (f != NULL && f->known && f->problem != ERR_OK && f->space_left > 0) {
         admin_text(
             r, "next",
             "the audit log is not being exported; for the cause, run: ringkeep audit status");
+    }
+    if (f != NULL && f->known) {
+        put_next_space(r, f);
+        put_next_retention(r, f);
     }
     if (f != NULL && f->known && f->core.lost > 0) {
         (void)snprintf(text, sizeof text, "%llu audit records were lost because the log was full",

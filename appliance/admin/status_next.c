@@ -16,6 +16,7 @@
 #include "appliance/state/attempts.h"
 #include "appliance/state/tamper.h"
 #include "appliance/task/core_port.h"
+#include "base/core_damage.h"
 #include "base/launcher_report.h"
 #include "base/tpm.h"
 #include "keyring/store/query.h"
@@ -329,6 +330,10 @@ void status_put_next(struct admin_request *r, const struct status_tally *t)
     struct tamper_state tamper;
     const struct launcher_report launcher = launcher_report_read();
     put_next_restarting(r, launcher.restarting);
+    if (core_fault_text(launcher.core_fault) != NULL && !core_port_answering(r->a->port)) {
+        admin_text(r, "next", core_fault_text(launcher.core_fault));
+        return;
+    }
     tamper_state_now(r->a, &tamper);
     const char *only = tamper.next != NULL ? tamper.next : step_before_cluster(r->a);
     if (only != NULL) {

@@ -7,12 +7,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/statvfs.h>
 
 #include "appliance/periodic/export_files.h"
+#include "appliance/periodic/export_retention.h"
+#include "appliance/periodic/export_space.h"
 #include "appliance/task/core_port.h"
 #include "appliance/task/task.h"
+#include "base/core_damage.h"
 #include "base/log.h"
+#include "base/repair.h"
 #include "base/stall.h"
 #include "base/syserr.h"
 
@@ -27,6 +30,9 @@ struct audit_export {
     bool diverged;        /* the last file that was resumed is not a copy of the core's log */
     bool report;          /* the next AUDIT_MARK must record an interruption */
     uint64_t next_at;     /* log offset of the next file, or 0 if undecided */
+    unsigned repairs;     /* the core's repairs that are noted, but not yet confirmed to it */
+    struct export_growth growth;
+    struct export_retention *retention;
     bool busy, closing, rotate, started;
     struct buf text;
     uv_work_t work;
@@ -58,6 +64,7 @@ static void note_interruption(struct audit_export *x, const char *cause)
                    "%s: %s; records that the core had released exist only in copies of it", now,
                    cause);
     log_warn("audit export to %s: %s", x->a->settings->audit, cause);
+    repair_note(REPAIR_AUDIT_LOG, "audit export: %s", cause);
     x->report = true;
 }
 
@@ -146,6 +153,15 @@ static uint64_t end_of(const struct audit_export *x)
     return x->next_at != 0 ? x->next_at : x->snapshot.core.to;
 }
 
+/* The Raft log and the store have priority over the export. */
+static enum err check_space(struct audit_export *x)
+{
+    x->snapshot.space_left = export_space_left(x->a->settings);
+    REQUIRE(x->snapshot.space_left > 0,
+            syserr_code(ENOSPC, "leave the space that [raft] disk_floor reserves"));
+    return ERR_OK;
+}
+
 static void on_released(void *arg, enum err e, const struct core_reply *reply)
 {
     struct audit_export *x = arg;
@@ -155,7 +171,10 @@ static void on_released(void *arg, enum err e, const struct core_reply *reply)
     x->snapshot.sealed_size = x->snapshot.position >= end_of(x)
                                   ? x->snapshot.position - x->file.begins
                                   : x->snapshot.sealed_size;
-    const enum err begun = ends ? begin_file(x, x->next_at) : ERR_OK;
+    enum err begun = ends ? begin_file(x, x->next_at) : ERR_OK;
+    if (begun == ERR_OK && x->snapshot.position < end_of(x)) {
+        begun = check_space(x);
+    }
     if (begun != ERR_OK || x->closing || x->snapshot.position >= end_of(x)) {
         end_round(x, begun);
     } else {
@@ -254,12 +273,16 @@ static bool is_due(const struct audit_export *x)
                                                 s->audit_rotate_hours * 3600));
 }
 
-/* Keeps disk_floor free, because the Raft log and the store have priority over the export. */
-static bool has_space(const struct audit_export *x)
+/* A core keeps reporting a repair until the next request confirms it. */
+static void note_repairs(struct audit_export *x, unsigned repairs)
 {
-    struct statvfs v;
-    return statvfs(x->a->settings->audit, &v) != 0 ||
-           (uint64_t)v.f_bavail * v.f_frsize > x->a->settings->disk_floor;
+    if (core_state_repair_text(repairs) != NULL) {
+        repair_note(REPAIR_CORE_STATE, "%s", core_state_repair_text(repairs));
+    }
+    if (core_audit_repair_text(repairs) != NULL) {
+        repair_note(REPAIR_AUDIT_LOG, "%s", core_audit_repair_text(repairs));
+    }
+    x->repairs = repairs;
 }
 
 /* Logs a warning when the core's log usage rises past the warning or the alarm threshold. */
@@ -284,13 +307,19 @@ static void on_status(void *arg, enum err e, const struct core_reply *reply)
         end_round(x, ERR_OK); /* an unresponsive core is reported elsewhere */
         return;
     }
+    note_repairs(x, (unsigned)reply->number);
     const unsigned before = f->percent;
     f->percent = (unsigned)(100 * (f->core.to - f->core.from) / f->core.size);
     warn(x, before);
     core_port_set_audit_classes(x->a->port, f->core.choice | audit_key_mark(f->core.key_id));
     core_port_set_audit_blocks(x->a->port, f->core.blocks);
     e = check_file(x);
-    e = e == ERR_OK && !has_space(x) ? syserr_code(ENOSPC, "keep [raft] disk_floor free") : e;
+    if (e == ERR_OK) {
+        e = check_space(x);
+    }
+    f->days_left =
+        export_days_left(&x->growth, clock_mono_ms(x->a->clock) / 1000, f->core.to, f->space_left);
+    export_retention_round(x->retention, f->file);
     if (e != ERR_OK) {
         end_round(x, e);
     } else if (is_due(x) && call_core(x, CORE_AUDIT_MARK, x->report ? 1 : 0, on_marked)) {
@@ -305,7 +334,7 @@ static void on_status(void *arg, enum err e, const struct core_reply *reply)
 void audit_export_round(struct audit_export *x)
 {
     if (!x->busy && !x->closing) {
-        x->busy = call_core(x, CORE_AUDIT_STATUS, 0, on_status);
+        x->busy = call_core(x, CORE_AUDIT_STATUS, x->repairs, on_status);
     }
 }
 
@@ -327,6 +356,12 @@ enum err audit_export_open(struct appliance *a, struct audit_export **out)
     if (x == NULL) {
         return ERR_NOMEM;
     }
+    if (export_retention_open(a, &x->retention) != ERR_OK) {
+        free(x);
+        return ERR_NOMEM;
+    }
+    x->snapshot.obstacle = export_retention_obstacle(x->retention);
+    x->snapshot.space_left = x->snapshot.days_left = EXPORT_UNKNOWN;
     x->a = a;
     x->file.fd = -1;
     task_begin(&x->task, a, LIMIT_REQUEST_MS, x);
@@ -342,6 +377,7 @@ void audit_export_close(struct audit_export *x)
     x->closing = true;
     if (!x->busy) {
         export_file_close(&x->file);
+        export_retention_close(x->retention);
         buf_drop(&x->text);
         free(x);
     }

@@ -20,13 +20,17 @@ void audit_export_rotate(struct audit_export *x);
 /* Warning and alarm thresholds, in percent of the core's log capacity. */
 #define AUDIT_EXPORT_WARN 75u
 #define AUDIT_EXPORT_ALARM 90u
+/* The status warns once the space for files lasts fewer days than this. */
+#define AUDIT_EXPORT_WARN_DAYS 30u
 struct audit_export_status {
     bool known; /* the core answered the last status request */
     struct audit_status core;
-    unsigned percent;     /* used share of the core's log capacity */
-    uint64_t position;    /* log offset up to which records are exported */
-    uint64_t sealed_size; /* readable prefix of `file`, which ends with a seal */
-    enum err problem;     /* why the last round failed, or ERR_OK */
+    unsigned percent;               /* used share of the core's log capacity */
+    uint64_t position;              /* log offset up to which records are exported */
+    uint64_t sealed_size;           /* readable prefix of `file`, which ends with a seal */
+    enum err problem;               /* why the last round failed, or ERR_OK */
+    uint64_t space_left, days_left; /* see export_space.h */
+    const char *obstacle;           /* see export_retention.h */
     char file[SETTINGS_PATH + 80];
     char interrupted[288]; /* time and cause of the last loss of a file, or empty */
 };

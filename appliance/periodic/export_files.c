@@ -201,10 +201,8 @@ static enum err compare(const struct export_file *f, uint64_t at, struct bytes t
     uint8_t chunk[LIMIT_AUDIT_LINE];
     for (size_t done = 0; done < text.size;) {
         const size_t size = text.size - done < sizeof chunk ? text.size - done : sizeof chunk;
-        if (pread(f->fd, chunk, size, (off_t)(at + done)) != (ssize_t)size) {
-            return ERR_IO;
-        }
-        if (memcmp(chunk, text.data + done, size) != 0) {
+        if (pread(f->fd, chunk, size, (off_t)(at + done)) != (ssize_t)size ||
+            memcmp(chunk, text.data + done, size) != 0) {
             return ERR_CORRUPT;
         }
         done += size;

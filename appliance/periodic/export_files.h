@@ -27,7 +27,8 @@ enum err export_file_resume(struct export_file *f,
 /* False if the file was moved, deleted, replaced, truncated or extended by someone else. */
 bool export_file_is_intact(const struct export_file *f);
 /* Appends and syncs the log text at `offset`, verifying any part that the file already has. Returns
- * ERR_CORRUPT if that part differs, ERR_NOTFOUND if the file is not intact, or ERR_IO. */
+ * ERR_CORRUPT if that part differs or is unreadable, ERR_NOTFOUND if the file is not intact, or
+ * ERR_IO. */
 enum err export_file_write(struct export_file *f, uint64_t offset, struct bytes text) MUST_USE;
 void export_file_close(struct export_file *f);
 

@@ -267,6 +267,7 @@ static size_t name_keys(struct settings *s, struct config_key out[MAX_KEYS])
         { "audit", "rotate_size", CONFIG_NUMBER, &s->audit_rotate_size, 0, 65536, UINT64_MAX / 4,
           NULL },
         { "audit", "rotate_hours", CONFIG_NUMBER, &s->audit_rotate_hours, 0, 1, 87600, NULL },
+        { "audit", "keep_days", CONFIG_NUMBER, &s->audit_keep_days, 0, 0, 36500, NULL },
         TEXT("monitoring", "listen", monitoring_listen),
         TEXT("monitoring", "token", monitoring_token),
         TEXT("monitoring", "clients", monitoring_clients),

@@ -40,6 +40,7 @@ struct settings {
     struct settings_console console;
     char audit[SETTINGS_PATH]; /* directory of the exported audit log */
     uint64_t audit_rotate_size, audit_rotate_hours;
+    uint64_t audit_keep_days; /* 0: retention is off */
     char backup_directory[SETTINGS_PATH];
     uint64_t backup_every_h, backup_keep; /* an interval of 0 disables scheduled backups */
 };

@@ -43,7 +43,7 @@ members:
   maintenance: false # keep the pods, but stop the daemons, for `ringkeep check` and `ringkeep cluster recover`
   # Kubernetes does not let these change after the installation. An empty class is the cluster's default.
   volumes:
-    data: {size: 10Gi, storageClass: ""}
+    data: {size: 10Gi, storageClass: ""} # also holds the audit files; to limit them, set [audit] keep_days in `config`
     mtk: {size: 1Gi, storageClass: ""} # the key that seals the core's state; exclude it from snapshots
     backup: {size: 10Gi, storageClass: ""}
   # The requests add up to 256 MiB, which is enough for a small cluster. The core's CPU limit sets its worker count.

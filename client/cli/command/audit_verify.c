@@ -2,10 +2,12 @@
 /* `audit verify`: checks logs or a proof, compares each with its head, and says how far the heads
  * vouch for it. It needs no core: the cores' public keys and the heads are enough. */
 #include <jansson.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "client/cli/internal.h"
+#include "client/cli/command/audit_deleted.h"
 #include "client/cli/command/audit_heads.h"
 #include "client/cli/command/audit_source.h"
 #include "proto/audit/order.h"
@@ -18,6 +20,8 @@ struct verified {
     struct audit_span span;
     bool is_proof;
     const struct audit_known_head *head; /* the highest head that it agrees with, or NULL */
+    uint64_t deleted_to;                 /* the last record that retention has deleted, or 0 */
+    uint64_t vanished; /* the last absent record that retention has passed over, or 0 */
 };
 
 struct verifying {
@@ -29,6 +33,7 @@ struct verifying {
     const struct audit_seal *wanted; /* a proof's seal to look for in the input, or NULL */
     bool wanted_seen;
     struct buf verified; /* an array of struct verified */
+    struct buf deleted;  /* an array of struct audit_range */
     uint64_t repeated;
     char failure[512]; /* the message of the first failure */
 };
@@ -94,7 +99,7 @@ static enum err on_ordered(void *arg, const struct audit_check *run, struct byte
     struct verifying *v = arg;
     const struct audit_seal *seal = &run->last, *wanted = v->wanted;
     if (audit_record_number(line) != 0) {
-        return ERR_OK;
+        return audit_deleted_note(&v->deleted, line);
     }
     if (wanted != NULL && wanted->count == seal->count &&
         memcmp(wanted->log, seal->log, ID_SIZE) == 0) {
@@ -149,6 +154,24 @@ static const struct audit_known_head *best_head(const struct verifying *v,
     return best;
 }
 
+/* Once retention is at work, a member's log must begin where the last deletion ended. Files may be
+ * any part of a log. */
+static enum err explain_beginning(struct verifying *v, struct verified *f)
+{
+    char what[160];
+    f->deleted_to = audit_deleted_of(&v->deleted, f->span.log, &f->vanished).last;
+    if (v->from->in != NULL || f->vanished > f->span.before) {
+        f->vanished = 0;
+    }
+    if (v->from->in != NULL || f->deleted_to == 0 || f->deleted_to >= f->span.before) {
+        return ERR_OK;
+    }
+    (void)snprintf(what, sizeof what,
+                   "records %llu to %llu are missing, and retention did not delete them",
+                   N(f->deleted_to + 1), N(f->span.before));
+    return fail(v, f->deleted_to + 1, what, f->span.core);
+}
+
 static enum err evaluate_log(struct verifying *v, const struct audit_span *span)
 {
     char what[160];
@@ -167,7 +190,8 @@ static enum err evaluate_log(struct verifying *v, const struct audit_span *span)
                         h->core);
         }
     }
-    const struct verified found = { *span, false, best_head(v, span->log) };
+    struct verified found = { .span = *span, .head = best_head(v, span->log) };
+    TRY(explain_beginning(v, &found));
     return add(v, &found);
 }
 
@@ -210,6 +234,7 @@ static enum err tie_by_member(struct verifying *v, const struct audit_seal *seal
     const enum err e = read_input(&inner);
     v->s->quiet = quiet;
     audit_order_close(inner.order);
+    buf_drop(&inner.deleted);
     for (size_t i = 0; e == ERR_OK && inner.wanted_seen && i < v->heads->count; i++) {
         v->seen[i] = v->seen[i] || inner.seen[i];
     }
@@ -313,7 +338,8 @@ static bool is_vouched(const struct verified *f)
     if (f->is_proof) {
         return f->head != NULL && (f->span.before == f->span.count || vouched_to(f) >= last_of(f));
     }
-    return f->head != NULL && vouched_to(f) == last_of(f) && (f->head->refreshed || f->head->ended);
+    return f->head != NULL && vouched_to(f) == last_of(f) && f->vanished == 0 &&
+           (f->head->refreshed || f->head->ended);
 }
 
 static const char *member_of(const struct verifying *v, const struct verified *f)
@@ -346,7 +372,7 @@ static void print_coverage(FILE *out, const struct verified *f)
         (void)fputs("; later records have only the core's signature, and truncation there would "
                     "not be detected",
                     out);
-    } else if (!is_vouched(f)) {
+    } else if (!is_vouched(f) && f->vanished == 0) {
         (void)fputs("; the member did not confirm that this is its newest head, so later records "
                     "may be missing",
                     out);
@@ -354,20 +380,41 @@ static void print_coverage(FILE *out, const struct verified *f)
     (void)fputc('\n', out);
 }
 
+static void print_beginning(FILE *out, const struct verified *f)
+{
+    if (f->is_proof || f->span.before == 0) {
+        return;
+    }
+    if (f->vanished != 0) {
+        (void)fprintf(out,
+                      "  retention deleted records %llu to %llu, but NOT those just before them, "
+                      "which are missing\n",
+                      N(f->vanished + 1), N(f->deleted_to));
+    } else if (f->deleted_to >= f->span.before) {
+        (void)fprintf(out, "  retention deleted the records up to %llu\n", N(f->span.before));
+    } else {
+        (void)fprintf(out,
+                      "  the records up to %llu are not in the input, and no record of retention "
+                      "accounts for them\n",
+                      N(f->span.before));
+    }
+}
+
 static json_t *log_json(const struct verifying *v, const struct verified *f)
 {
     char core[2 * ID_SIZE + 1], log[2 * ID_SIZE + 1];
-    return json_pack("{ss ss ss sI sI ss sI ss? sb}", "member", member_of(v, f), "core",
+    return json_pack("{ss ss ss sI sI ss sI ss? sb sI}", "member", member_of(v, f), "core",
                      hex_from(bytes_of(f->span.core, ID_SIZE), core), "log",
                      hex_from(bytes_of(f->span.log, ID_SIZE), log), "first",
                      (json_int_t)f->span.before + 1, "last", (json_int_t)last_of(f), "sealed",
                      f->span.time, "vouched_to", (json_int_t)vouched_to(f), "vouched_at",
-                     f->head == NULL ? NULL : f->head->sealed, "vouched", is_vouched(f));
+                     f->head == NULL ? NULL : f->head->sealed, "vouched", is_vouched(f),
+                     "deleted_to", (json_int_t)f->deleted_to);
 }
 
 /* Lists the logs that have a head but are not in the input: earlier logs of the cores that were
  * verified and, with --all-members, those of all cores. */
-static void list_absent(const struct verifying *v,
+static void list_absent(struct verifying *v,
                         const struct verified *all,
                         size_t count,
                         json_t *absent)
@@ -384,14 +431,17 @@ static void list_absent(const struct verifying *v,
             continue;
         }
         (void)hex_from(bytes_of(h->log, ID_SIZE), log);
-        (void)json_array_append_new(absent, json_pack("{ss ss sI}", "member", h->member, "log", log,
-                                                      "records", (json_int_t)h->count));
+        uint64_t gap = 0;
+        const uint64_t deleted_to = audit_deleted_of(&v->deleted, h->log, &gap).last;
+        (void)json_array_append_new(absent, json_pack("{ss ss sI sI}", "member", h->member, "log",
+                                                      log, "records", (json_int_t)h->count,
+                                                      "deleted_to", (json_int_t)deleted_to));
         if (!v->s->options.json) {
             (void)fprintf(v->s->out,
                           "%s, log %.8s: NOT verified, it is not in the input (%llu "
-                          "records%s)\n",
-                          h->member, log, N(h->count),
-                          h->removed ? ", the member was removed" : "");
+                          "records%s%s)\n",
+                          h->member, log, N(h->count), h->removed ? ", the member was removed" : "",
+                          deleted_to > 0 && deleted_to >= h->count ? ", deleted by retention" : "");
         }
     }
 }
@@ -411,7 +461,19 @@ static void print_total(FILE *out, uint64_t records, const struct verified *last
     }
 }
 
-static void report(const struct verifying *v, const struct verified *all, size_t count)
+/* Names the files that were verified, so that the output can serve as a receipt for retention. A
+ * proof is no copy of the log. */
+static json_t *input_json(const struct verifying *v)
+{
+    char path[PATH_MAX];
+    const struct verified *first = (const void *)v->verified.data;
+    if (v->from->in == NULL || first->is_proof) {
+        return NULL;
+    }
+    return json_string(realpath(v->from->in, path) != NULL ? path : v->from->in);
+}
+
+static void report(struct verifying *v, const struct verified *all, size_t count)
 {
     struct cli *s = v->s;
     const struct verified *last = all;
@@ -433,15 +495,17 @@ static void report(const struct verifying *v, const struct verified *all, size_t
         (void)fprintf(s->out, "%s, log %.8s: ", member_of(v, &all[i]),
                       hex_from(bytes_of(all[i].span.log, ID_SIZE), id));
         print_coverage(s->out, &all[i]);
+        print_beginning(s->out, &all[i]);
     }
     list_absent(v, all, count, absent);
     s->problem = s->options.check && !vouched;
     if (s->options.json) {
-        output_json(s, json_pack("{sb sI sI ss ss sb sI sO sO}", "ok", 1, "records",
+        output_json(s, json_pack("{sb sI sI ss ss sb sI sO sO so?}", "ok", 1, "records",
                                  (json_int_t)records, "last", (json_int_t)last->span.count, "core",
                                  hex_from(bytes_of(last->span.core, ID_SIZE), id), "sealed",
                                  last->span.time, "vouched", vouched, "repeated",
-                                 (json_int_t)v->repeated, "logs", logs, "absent", absent));
+                                 (json_int_t)v->repeated, "logs", logs, "absent", absent, "input",
+                                 input_json(v)));
     } else if (v->repeated > 0) {
         (void)fprintf(s->out, "%llu repeated lines were counted once\n", N(v->repeated));
     }
@@ -476,5 +540,6 @@ enum err cli_audit_verify(struct cli *s)
         report(&v, (const struct verified *)(const void *)v.verified.data, count);
     }
     buf_drop(&v.verified);
+    buf_drop(&v.deleted);
     return e;
 }

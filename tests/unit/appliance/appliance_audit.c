@@ -6,6 +6,7 @@
 #include "tests/lib/fixture/appliance.h"
 
 #include "appliance/periodic/export_files.h"
+#include "appliance/periodic/export_space.h"
 
 #define FIXTURE                                                                                    \
     APPLIANCE_FIXTURE_SCOPED fixture;                                                              \
@@ -122,4 +123,18 @@ Test(export_files, export_resumes_by_log_offset_not_by_timestamp, .fini = remove
     export_file_close(&first);
     export_file_close(&second);
     export_file_close(&f);
+}
+
+Test(export_space, the_forecast_follows_the_rate_of_the_last_day)
+{
+    struct export_growth g = { 0 };
+    uint64_t offset = 5000, days = 0;
+    cr_expect_eq(export_days_left(&g, 0, offset, 48000), EXPORT_UNKNOWN);
+    for (uint64_t hour = 1; hour <= 96; hour++) {
+        offset += hour <= 48 ? 100 : 1000;
+        days = export_days_left(&g, hour * 3600, offset, 48000);
+        cr_expect(hour > 48 || days == 20, "hour %u", (unsigned)hour);
+    }
+    cr_expect_eq(days, 2);
+    cr_expect_eq(export_days_left(&g, 400000, 0, 48000), EXPORT_UNKNOWN, "a new audit log");
 }
