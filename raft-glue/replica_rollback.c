@@ -161,6 +161,9 @@ static enum rollback_event hear_of_self(struct replica *r,
     struct rollback_point until;
     const unsigned voters = libraft_voters(&r->raft);
     const bool knew = replica_rollback(r, r->options.raft_id, &until) == REPLICA_ROLLBACK_BEHIND;
+    if (knew && until.term > highest->stored.term && highest->term <= libraft_term(&r->raft)) {
+        return ROLLBACK_NOTHING; /* the repair covers it, and must not wait for yet another term */
+    }
     const enum rollback_event event = workarounds_reported(&r->workarounds, highest, from);
     if (event == ROLLBACK_DETECTED && !knew && voters != 1 && voters != 2) {
         workarounds_rejoin(&r->workarounds);
