@@ -132,7 +132,7 @@ static void check_directory(struct check_report *r, const char *dir)
         check_settings(r, dir, file, &s);
     }
     check_store(r, &s, &verdict);
-    check_log(r, &s);
+    check_log(r, &s, &verdict);
     check_core(r, dir);
     check_tls(r, &s, &verdict);
     check_history(r, &s);

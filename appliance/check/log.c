@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Checks a stopped member's Raft log, term, vote and snapshots. */
+#include <errno.h>
+#include <unistd.h>
+
 #include "appliance/check/report.h"
 #include "base/syserr.h"
 #include "cluster/link/past.h"
+#include "cluster/store_verdict.h"
 #include "raft-glue/log_check.h"
 
 #define REPLACE                                                                                    \
@@ -52,12 +56,20 @@ static void print_verdict(struct check_report *r,
     }
 }
 
-void check_log(struct check_report *r, const struct settings *s)
+void check_log(struct check_report *r, const struct settings *s, const struct store_verdict *v)
 {
     static struct log_check c;
     struct cluster_past past;
     struct log_check_options options = { 0 };
     struct log_witnesses witnesses = { 0 };
+    if (v->member && access(s->raft, F_OK) != 0 && errno == ENOENT) {
+        check_damage(r, REPLACE, "raft: the log is missing");
+        return;
+    }
+    if (v->member) {
+        witnesses.store_index = v->id.index;
+        witnesses.store_damaged = v->action != STORE_USE;
+    }
     cluster_read_past(s->raft, &past);
     if (past.self.raft_id != 0) {
         options.cluster_id = past.cluster_id;

@@ -32,8 +32,10 @@ t "m2 is stopped" stop_member m2
 flip_byte "$DIR/m2/raft/metadata1" 19
 t "check names the term" checks m2 'raft: metadata1, metadata2'
 rm -r "$DIR/m2/raft"
+t "check names the missing log" checks m2 'the log is missing'
+rm -r "$DIR"/m2/store/[0-9]* # one copy of the identity is left
 start_member m2
-t "m2 replaces its missing directory" repairs m2 'the log is missing'
+t "m2 replaces both its log and its store" repairs m2 'the log is missing'
 
 running=$(await_role leader)
 rm "$DIR/$running"/raft/open-*
