@@ -9,7 +9,7 @@ from pathlib import Path
 import faults
 from application import Application
 from commands import BASE, eventually, fields, new_password, require, run
-from files import FILES
+from files import FILES, content
 from member import SO, Member
 from workload import PIN, Workload
 
@@ -106,11 +106,11 @@ class Cluster:
         self.older[member] = {}
         for file in FILES:
             for path in file.paths(member.name):
-                self.older[member][file] = self.older[member][path] = path.read_bytes()
+                self.older[member][file] = self.older[member][path] = content(path)
 
     def older_copy(self, member, file, path):
         """Segments and snapshots change their names, so any earlier file of the same kind stands in."""
-        return self.older[member].get(path) or self.older[member].setdefault(file, path.read_bytes())
+        return self.older[member].get(path) or self.older[member].setdefault(file, content(path))
 
     def others(self, member):
         return [m for m in self.members if m is not member]

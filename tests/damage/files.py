@@ -4,6 +4,17 @@ from dataclasses import dataclass
 from fnmatch import fnmatch
 from pathlib import Path
 
+HEAD = 65536  # a file with data has some within these bytes
+
+
+def content(path, size=-1):
+    """A running member renames and removes segments and snapshots, which then count as empty."""
+    try:
+        with open(path, "rb") as file:
+            return file.read(size)
+    except FileNotFoundError:
+        return b""
+
 
 @dataclass(frozen=True)
 class File:
@@ -15,7 +26,7 @@ class File:
 
     def paths(self, directory):
         """Leaves out files that hold only zeros, such as the segments that libraft prepares."""
-        return [p for p in sorted(Path(directory).glob(self.pattern)) if p.is_file() and p.read_bytes().strip(b"\0")]
+        return [path for path in sorted(Path(directory).glob(self.pattern)) if content(path, HEAD).strip(b"\0")]
 
 
 FILES = [

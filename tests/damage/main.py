@@ -43,9 +43,15 @@ class Trial:
         self.member = eventually(f"a {self.role} has the file", choose)
 
     def damage(self):
-        path = self.random.choice(self.file.paths(self.member.name))
-        older = self.cluster.older_copy(self.member, self.file, path)
-        note(f"{path}: {getattr(faults, self.fault)(path, self.random, older)}")
+        def attempt():
+            paths = self.file.paths(self.member.name)
+            require(paths, "there is none")
+            path = self.random.choice(paths)
+            try:
+                return f"{path}: {getattr(faults, self.fault)(path, self.random, self.cluster.older_copy(self.member, self.file, path))}"
+            except FileNotFoundError:
+                raise Failure("the member has just renamed it") from None
+        note(eventually(f"{self.member} has a file {self.file.pattern}", attempt))
 
     def stop(self):
         """A leader crashes, because it would hand over before an orderly stop."""
