@@ -153,7 +153,7 @@ class Cluster:
 
     def settle_index(self, member):
         latest = max(m.query("status")["committed"] for m in self.others(member))
-        eventually(f"{member} catches up", lambda: require(member.query("status")["applied"] >= latest, "it is behind"))
+        eventually(f"{member} catches up", lambda: require(member.query("status")["visible"] >= latest, "it is behind"))
 
     def close(self):
         for application in [self.probe, *self.applications.values()]:
