@@ -91,7 +91,6 @@ struct cli {
     bool problem;            /* the command ran but found a problem: CLI_PROBLEM */
     bool seals, sealed;      /* `seal` will print, or has printed, the request */
     unsigned challenges;     /* number of challenges used from --challenges */
-    bool quiet;              /* drops errors while `audit verify` reads another log */
     struct failure *attempt; /* receives errors during cli_attempt */
     const struct cli_reply *rights; /* the reply to whoami, if `shell` has fetched it */
     bool confined;                  /* an account's login shell (main/shell.c) */

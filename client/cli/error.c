@@ -8,9 +8,6 @@ static struct failure last;
 enum err cli_error(struct cli *s, enum err e, const char *format, ...)
 {
     va_list arguments;
-    if (s->quiet) {
-        return e;
-    }
     va_start(arguments, format);
     e = failure_set_list(s->attempt != NULL ? s->attempt : &last, e, format, arguments);
     va_end(arguments);

@@ -39,8 +39,8 @@ static void draw(const struct progress *p, uint64_t done)
 bool progress_show(struct progress *p, uint64_t done)
 {
     const int saved = errno; /* the caller may be about to report it */
-    const bool shows = p->s->attempt == NULL && !p->s->quiet &&
-                       (visible.terminal != NULL || isatty(fileno(p->s->err)) == 1);
+    const bool shows =
+        p->s->attempt == NULL && (visible.terminal != NULL || isatty(fileno(p->s->err)) == 1);
     const uint64_t now_ms = shows ? clock_mono_ms(clock_system()) : 0;
     if (shows && (p->drawn_ms == 0 || now_ms - p->drawn_ms >= LIMIT_PROGRESS_MS)) {
         p->drawn_ms = now_ms;

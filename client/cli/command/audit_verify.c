@@ -139,6 +139,11 @@ static enum err read_input(struct verifying *v)
                                                 : e;
 }
 
+static enum err read_other(void *arg)
+{
+    return read_input(arg);
+}
+
 /* -- logs against heads ----------------------------------------------------------------------- */
 
 static const struct audit_known_head *best_head(const struct verifying *v,
@@ -229,10 +234,8 @@ static enum err tie_by_member(struct verifying *v, const struct audit_seal *seal
     if (h == NULL || h->removed) {
         return ERR_OK;
     }
-    const bool quiet = v->s->quiet;
-    v->s->quiet = true;
-    const enum err e = read_input(&inner);
-    v->s->quiet = quiet;
+    struct failure unused;
+    const enum err e = cli_attempt(v->s, read_other, &inner, &unused);
     audit_order_close(inner.order);
     buf_drop(&inner.deleted);
     for (size_t i = 0; e == ERR_OK && inner.wanted_seen && i < v->heads->count; i++) {
