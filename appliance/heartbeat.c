@@ -29,7 +29,9 @@ static enum err start_timer(
     struct heartbeat *h, uv_loop_t *loop, uv_timer_t *timer, uv_timer_cb cb, uint64_t every_ms)
 {
     int code = uv_timer_init(loop, timer);
-    code = code != 0 ? code : uv_timer_start(timer, cb, 0, every_ms);
+    if (code == 0) {
+        code = uv_timer_start(timer, cb, 0, every_ms);
+    }
     if (code != 0) {
         return syserr_code(code, "start the heartbeat timer");
     }
@@ -46,7 +48,10 @@ enum err heartbeat_start(struct heartbeat *h, uv_loop_t *serving, uv_loop_t *con
         return ERR_OK;
     }
     const unsigned long fd = decimal_prefix(given, &end);
-    const unsigned long every_ms = *end == ':' ? decimal_prefix(end + 1, &end) : 0;
+    unsigned long every_ms = 0;
+    if (*end == ':') {
+        every_ms = decimal_prefix(end + 1, &end);
+    }
     if (fd > INT_MAX || every_ms < 2 || *end != '\0') {
         return ERR_CONFIG;
     }

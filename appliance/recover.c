@@ -269,7 +269,11 @@ _Noreturn void recover_main(const struct settings *s, const char *confirm_code, 
     struct store *store = NULL;
     char text[512] = "", wanted[CONFIRM_CODE_SIZE];
     uint8_t recovery_epoch[ID_SIZE];
-    answer = json ? json_pack("{sb ss}", "ok", 1, "report", "") : NULL;
+    if (json) {
+        answer = json_pack("{sb ss}", "ok", 1, "report", "");
+    } else {
+        answer = NULL;
+    }
     become_owner(access(s->raft, F_OK) == 0 ? s->raft : s->store);
     if (is_running(s, NULL)) {
         give_up(REFUSED, "this member is running: stop it first");

@@ -57,7 +57,9 @@ void reload_settings(struct appliance *a, struct settings *now, const char *path
     char text[512] = "";
     enum log_level level = LOG_LEVEL_INFO;
     enum err e = settings_read(path, &next, text, sizeof text);
-    e = e == ERR_OK ? web_check(&next, text, sizeof text) : e;
+    if (e == ERR_OK) {
+        e = web_check(&next, text, sizeof text);
+    }
     if (e != ERR_OK) {
         (void)snprintf(a->reload_error, sizeof a->reload_error, "%s", text);
         log_error("configuration: %s; keeping the previous settings", text);

@@ -115,7 +115,10 @@ static int code_of(enum err e)
     if (e == ERR_CONFIG) {
         return EXIT_CONFIG;
     }
-    return e == ERR_CORRUPT || e == ERR_VERSION ? EXIT_STAY_DOWN : EXIT_RESTART;
+    if (e == ERR_CORRUPT || e == ERR_VERSION) {
+        return EXIT_STAY_DOWN;
+    }
+    return EXIT_RESTART;
 }
 
 static void stop(struct daemon *d)
@@ -166,7 +169,10 @@ static void on_stop(uv_signal_t *handle, int number)
 
 static int check_writers(const char *path)
 {
-    return check_is_world_writable(path) ? fail(EXIT_CONFIG, path, ERR_CONFIG, CHECK_WRITABLE) : 0;
+    if (!check_is_world_writable(path)) {
+        return 0;
+    }
+    return fail(EXIT_CONFIG, path, ERR_CONFIG, CHECK_WRITABLE);
 }
 
 /* Reloads the configuration file by its base name, since the daemon runs in its directory. */
@@ -203,7 +209,9 @@ static bool asks_for_recovery(int argc, char **argv, struct daemon *d)
 {
     const bool asks = (argc == 4 || argc == 5) && strcmp(argv[1], "--config") == 0 &&
                       strcmp(argv[3], "--recover") == 0;
-    d->config = asks ? argv[2] : d->config;
+    if (asks) {
+        d->config = argv[2];
+    }
     return asks;
 }
 
@@ -254,9 +262,10 @@ static int check_key(const char *path)
     if (!S_ISREG(s.st_mode)) {
         return fail(EXIT_CONFIG, path, ERR_CONFIG, "the key must be a file, not a link");
     }
-    return file_is_private(&s) ? 0
-                               : fail(EXIT_CONFIG, path, ERR_CONFIG,
-                                      "other users can read this key: run chmod 600");
+    if (file_is_private(&s)) {
+        return 0;
+    }
+    return fail(EXIT_CONFIG, path, ERR_CONFIG, "other users can read this key: run chmod 600");
 }
 
 /* Reads the configuration file and enters its directory, to which its paths are relative. */
@@ -281,9 +290,10 @@ static int read_settings(struct daemon *d)
     }
     memcpy(directory, d->config, size);
     directory[size] = '\0';
-    return chdir(directory) == 0
-               ? check_writers(".")
-               : fail(EXIT_CONFIG, "configuration", syserr("enter %s", directory), NULL);
+    if (chdir(directory) == 0) {
+        return check_writers(".");
+    }
+    return fail(EXIT_CONFIG, "configuration", syserr("enter %s", directory), NULL);
 }
 
 static int make_directories(const struct settings *s)
@@ -353,7 +363,10 @@ static int repair_tls_files(const struct daemon *d)
                   "spare are lost: " STORE_REMEDY_KEY);
         return EXIT_STAY_DOWN;
     }
-    return e == ERR_OK ? 0 : fail(EXIT_RESTART, "tls", e, NULL);
+    if (e == ERR_OK) {
+        return 0;
+    }
+    return fail(EXIT_RESTART, "tls", e, NULL);
 }
 
 /* Opens the core's ring buffers, which the launcher passes as descriptors from 3 on. */
@@ -468,9 +481,10 @@ static int start_cluster(struct daemon *d)
         return fail(EXIT_RESTART, "timers", began, NULL);
     }
     const enum err web_error = web_open(&d->a, &d->a.web, text, sizeof text);
-    return web_error == ERR_OK ? 0
-                               : fail(web_error == ERR_CONFIG ? EXIT_CONFIG : EXIT_RESTART, "watch",
-                                      web_error, text);
+    if (web_error == ERR_OK) {
+        return 0;
+    }
+    return fail(web_error == ERR_CONFIG ? EXIT_CONFIG : EXIT_RESTART, "watch", web_error, text);
 }
 
 static int watch_signals(struct daemon *d)
@@ -486,7 +500,9 @@ static int watch_signals(struct daemon *d)
         handles[i]->data = d;
         const uv_signal_cb handler = numbers[i] == SIGHUP ? on_hangup : on_stop;
         code = uv_signal_init(d->a.loop, handles[i]);
-        code = code != 0 ? code : uv_signal_start(handles[i], handler, numbers[i]);
+        if (code == 0) {
+            code = uv_signal_start(handles[i], handler, numbers[i]);
+        }
         if (code != 0) {
             return fail(EXIT_RESTART, "signals", syserr_code(code, "handle signal %d", numbers[i]),
                         NULL);
@@ -513,17 +529,24 @@ static int start(struct daemon *d, uv_loop_t *loop)
     }
     repair_open(d->settings.store, d->a.clock);
     int code = open_store(d);
-    code = code != 0 ? code : repair_tls_files(d);
+    if (code == 0) {
+        code = repair_tls_files(d);
+    }
     if (code != 0) {
         return code;
     }
     e = heartbeat_start(&d->heartbeat, loop, &d->consensus);
-    e = e == ERR_OK ? open_parts(d) : e;
+    if (e == ERR_OK) {
+        e = open_parts(d);
+    }
     if (e != ERR_OK) {
         return fail(code_of(e), "start", e, NULL);
     }
     code = watch_signals(d);
-    return code != 0 ? code : start_cluster(d);
+    if (code != 0) {
+        return code;
+    }
+    return start_cluster(d);
 }
 
 static bool wants_check(int argc, char **argv)
@@ -550,10 +573,18 @@ int main(int argc, char **argv)
         recover_main(&d.settings, words == 5 ? argv[4] : NULL, json);
     }
     int code = parse_arguments(argc, argv, &d);
-    code = code != 0 ? code : read_settings(&d);
-    code = code != 0 ? code : start_log(&d.settings);
-    code = code != 0 ? code : make_directories(&d.settings);
-    code = code != 0 ? code : start(&d, &loop);
+    if (code == 0) {
+        code = read_settings(&d);
+    }
+    if (code == 0) {
+        code = start_log(&d.settings);
+    }
+    if (code == 0) {
+        code = make_directories(&d.settings);
+    }
+    if (code == 0) {
+        code = start(&d, &loop);
+    }
     if (code != 0) {
         return code;
     }

@@ -53,7 +53,10 @@ static enum tls_file_state state_of(enum err e)
     if (e == ERR_NOTFOUND) {
         return TLS_FILE_ABSENT;
     }
-    return e == ERR_NOMEM || (e == ERR_IO && errno != EIO) ? TLS_FILE_UNREADABLE : TLS_FILE_DAMAGED;
+    if (e == ERR_NOMEM || (e == ERR_IO && errno != EIO)) {
+        return TLS_FILE_UNREADABLE;
+    }
+    return TLS_FILE_DAMAGED;
 }
 
 static void require_present(enum tls_file_state *state, bool needed)
@@ -90,7 +93,8 @@ static enum err check_self_signed(const struct settings *s,
 {
     BUF_SCOPED der = { 0 };
     TRY(read_cert(s, file, key_hash, &der));
-    return x509_cert_signed_by(buf_bytes(&der), buf_bytes(&der)) ? ERR_OK : ERR_CORRUPT;
+    REQUIRE(x509_cert_signed_by(buf_bytes(&der), buf_bytes(&der)), ERR_CORRUPT);
+    return ERR_OK;
 }
 
 /* Finds out whether the spare can stand in for a member.key that is not the pinned one. */
@@ -150,7 +154,8 @@ static enum err check_server_cert(const struct settings *s,
         return ERR_OK;
     }
     TRY(read_cert(s, TLS_CA, NULL, &ca));
-    return x509_cert_signed_by(buf_bytes(&der), buf_bytes(&ca)) ? ERR_OK : ERR_CORRUPT;
+    REQUIRE(x509_cert_signed_by(buf_bytes(&der), buf_bytes(&ca)), ERR_CORRUPT);
+    return ERR_OK;
 }
 
 /* A file that was set aside stays missing until the core is unsealed, and counts only once. */
@@ -173,7 +178,10 @@ static void examine_server(const struct settings *s,
     state[TLS_CA] = state_of(check_self_signed(s, TLS_CA, NULL));
     state[TLS_CA_CLIENTS] = state_of(check_self_signed(s, TLS_CA_CLIENTS, NULL));
     state[TLS_SERVER_KEY] = state_of(x509_key_check(path_of(s, TLS_SERVER_KEY, &p), hash));
-    const uint8_t *key_hash = state[TLS_SERVER_KEY] == TLS_FILE_SOUND ? hash : NULL;
+    const uint8_t *key_hash = NULL;
+    if (state[TLS_SERVER_KEY] == TLS_FILE_SOUND) {
+        key_hash = hash;
+    }
     state[TLS_SERVER_SELF] = state_of(check_self_signed(s, TLS_SERVER_SELF, key_hash));
     state[TLS_SERVER_CERT] = state_of(check_server_cert(s, owner, key_hash, out));
     state[TLS_SERVER_PREVIOUS] = state_of(read_cert(s, TLS_SERVER_PREVIOUS, key_hash, &previous));

@@ -128,7 +128,9 @@ enum err buf_read(struct buf *b, int fd, size_t limit)
         if (n < 0 && errno != EINTR) {
             return syserr("read descriptor %d", fd);
         }
-        b->size += n > 0 ? (size_t)n : 0;
+        if (n > 0) {
+            b->size += (size_t)n;
+        }
         if (b->size > limit) {
             return ERR_TOO_LARGE;
         }

@@ -43,7 +43,10 @@ static bool add_actions(posix_spawn_file_actions_t *files, const struct child_op
 int child_start(const struct child_options *options, pid_t *pid)
 {
     char *const *argv = (char *const *)(uintptr_t)options->argv; /* exec does not write */
-    char *const *environment = options->environment != NULL ? options->environment : environ;
+    char *const *environment = environ;
+    if (options->environment != NULL) {
+        environment = options->environment;
+    }
     posix_spawn_file_actions_t files;
     posix_spawnattr_t unblock;
     sigset_t none;
@@ -54,8 +57,11 @@ int child_start(const struct child_options *options, pid_t *pid)
     (void)posix_spawnattr_setsigmask(&unblock, &none);
     (void)posix_spawnattr_setflags(&unblock, POSIX_SPAWN_SETSIGMASK);
     if (add_actions(&files, options)) {
-        error = options->isolated ? posix_spawn(pid, argv[0], &files, &unblock, argv, environment)
-                                  : posix_spawnp(pid, argv[0], &files, NULL, argv, environment);
+        if (options->isolated) {
+            error = posix_spawn(pid, argv[0], &files, &unblock, argv, environment);
+        } else {
+            error = posix_spawnp(pid, argv[0], &files, NULL, argv, environment);
+        }
     }
     (void)posix_spawn_file_actions_destroy(&files);
     (void)posix_spawnattr_destroy(&unblock);

@@ -56,19 +56,28 @@ static inline void read_bytes(struct byte_reader *r, void *out, size_t size)
 static inline uint8_t read_u8(struct byte_reader *r)
 {
     const struct bytes span = read_span(r, 1);
-    return span.size > 0 ? span.data[0] : 0;
+    if (span.size > 0) {
+        return span.data[0];
+    }
+    return 0;
 }
 
 static inline uint32_t read_u32(struct byte_reader *r)
 {
     const struct bytes span = read_span(r, 4);
-    return span.size > 0 ? get_u32(span.data) : 0;
+    if (span.size > 0) {
+        return get_u32(span.data);
+    }
+    return 0;
 }
 
 static inline uint64_t read_u64(struct byte_reader *r)
 {
     const struct bytes span = read_span(r, 8);
-    return span.size > 0 ? get_u64(span.data) : 0;
+    if (span.size > 0) {
+        return get_u64(span.data);
+    }
+    return 0;
 }
 
 static inline uint32_t read_be32(struct byte_reader *r)

@@ -59,8 +59,14 @@ static char *after_quotes(char *text)
             value++;
         } while (text_is_blank(*value));
     }
-    char *end = *value == '"' ? strchr(value + 1, '"') : NULL;
-    return end == NULL ? text : end + 1;
+    char *end = NULL;
+    if (*value == '"') {
+        end = strchr(value + 1, '"');
+    }
+    if (end == NULL) {
+        return text;
+    }
+    return end + 1;
 }
 
 /* `#` starts a comment at the beginning of a line or after a blank. */
@@ -82,7 +88,10 @@ static bool same_section(const char *row, const char *section)
 /* A renamed section is still accepted under its former name. */
 static const char *current_section(const char *name)
 {
-    return strcasecmp(name, "watch") == 0 ? "monitoring" : name;
+    if (strcasecmp(name, "watch") == 0) {
+        return "monitoring";
+    }
+    return name;
 }
 
 static enum err set_number(struct reader *r, const struct config_key *k, const char *value)
@@ -156,7 +165,10 @@ static bool names_a_file(const struct reader *r, const char *value)
 {
     char path[PATH_MAX];
     const char *slash = strrchr(r->path, '/');
-    const int directory = value[0] == '/' || slash == NULL ? 0 : (int)(slash - r->path) + 1;
+    int directory = 0;
+    if (value[0] != '/' && slash != NULL) {
+        directory = (int)(slash - r->path) + 1;
+    }
     const int n = snprintf(path, sizeof(path), "%.*s%s", directory, r->path, value);
     return n > 0 && (size_t)n < sizeof(path) && access(path, F_OK) == 0;
 }
@@ -180,7 +192,10 @@ static const char *plain_value(const struct reader *r, char *value)
 static enum err pass_line(struct reader *r, const char *key, const char *value)
 {
     const char *problem = r->cb(r->arg, r->line, key, value);
-    return problem == NULL ? ERR_OK : refuse(r, "%s", problem);
+    if (problem == NULL) {
+        return ERR_OK;
+    }
+    return refuse(r, "%s", problem);
 }
 
 static enum err read_pair(struct reader *r, char *text)
@@ -245,7 +260,10 @@ static enum err read_one(struct reader *r, char *line, size_t size)
     if (*text == '\0' || *text == ';') {
         return ERR_OK;
     }
-    return *text == '[' ? read_section(r, text_cut_semicolon(text)) : read_pair(r, text);
+    if (*text == '[') {
+        return read_section(r, text_cut_semicolon(text));
+    }
+    return read_pair(r, text);
 }
 
 static enum err read_lines(struct reader *r, struct buf *text)
@@ -253,7 +271,9 @@ static enum err read_lines(struct reader *r, struct buf *text)
     char *line = (char *)text->data, *last = line + text->size;
     while (line < last) {
         char *end = memchr(line, '\n', (size_t)(last - line));
-        end = end == NULL ? last : end;
+        if (end == NULL) {
+            end = last;
+        }
         *end = '\0'; /* in bounds, because text_clean appends a NUL */
         r->line++;
         TRY(read_one(r, line, (size_t)(end - line)));
@@ -268,11 +288,17 @@ static enum err read_file(struct reader *r, int fd)
     const char *why = "";
     enum err e = buf_read(&text, fd, FILE_MAX_SIZE);
     const int code = errno;
-    e = e == ERR_OK ? text_clean(&text, FILE_MAX_SIZE, &why) : e;
+    if (e == ERR_OK) {
+        e = text_clean(&text, FILE_MAX_SIZE, &why);
+    }
     if (e == ERR_OK) {
         return read_lines(r, &text);
     }
-    why = e == ERR_IO ? strerror(code) : (e == ERR_DATA_INVALID ? why : err_text(e));
+    if (e == ERR_IO) {
+        why = strerror(code);
+    } else if (e != ERR_DATA_INVALID) {
+        why = err_text(e);
+    }
     (void)snprintf(r->error, r->error_size, "%s: %s", r->path, why);
     return ERR_CONFIG;
 }
@@ -286,7 +312,10 @@ static enum err read_path(struct reader *r, char *error, size_t error_size)
     if (fd < 0) {
         const int code = errno;
         (void)snprintf(error, error_size, "%s: cannot be opened: %s", r->path, strerror(code));
-        return code == ENOENT ? ERR_NOTFOUND : ERR_CONFIG;
+        if (code == ENOENT) {
+            return ERR_NOTFOUND;
+        }
+        return ERR_CONFIG;
     }
     const enum err e = read_file(r, fd);
     (void)close(fd);

@@ -58,7 +58,7 @@ enum err control_decode(struct bytes b, struct control *out)
         return ERR_MALFORMED;
     }
     for (size_t i = CONTROL_HEAD; i < b.size; i++) {
-        TRY(is_printable(b.data[i]) ? ERR_OK : ERR_MALFORMED);
+        REQUIRE(is_printable(b.data[i]), ERR_MALFORMED);
     }
     *out = (struct control){ .op = b.data[1],
                              .dry_run = b.data[2] != 0,
@@ -75,7 +75,8 @@ enum err control_send(int fd, const struct control *m)
     const size_t size = control_encode(m, frame);
     const bool sent = send(fd, frame, size, MSG_DONTWAIT | MSG_NOSIGNAL) == (ssize_t)size;
     bytes_wipe(frame, sizeof frame);
-    return sent ? ERR_OK : ERR_UNREACHABLE;
+    REQUIRE(sent, ERR_UNREACHABLE);
+    return ERR_OK;
 }
 
 enum err control_receive(int fd, unsigned wait_ms, struct control *out)
@@ -86,8 +87,10 @@ enum err control_receive(int fd, unsigned wait_ms, struct control *out)
         return ERR_TIMEOUT;
     }
     const ssize_t size = recv(fd, frame, sizeof frame, MSG_DONTWAIT);
-    const enum err e =
-        size > 0 ? control_decode(bytes_of(frame, (size_t)size), out) : ERR_UNREACHABLE;
+    enum err e = ERR_UNREACHABLE;
+    if (size > 0) {
+        e = control_decode(bytes_of(frame, (size_t)size), out);
+    }
     bytes_wipe(frame, sizeof frame);
     return e;
 }
@@ -121,7 +124,8 @@ enum err control_send_file(int fd, const struct control *m, int file)
     memcpy(p.rights + CMSG_LEN(0), &file, sizeof file);
     const bool sent = sendmsg(fd, &p.message, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0;
     bytes_wipe(&p, sizeof p);
-    return sent ? ERR_OK : ERR_UNREACHABLE;
+    REQUIRE(sent, ERR_UNREACHABLE);
+    return ERR_OK;
 }
 
 enum err control_receive_file(int fd, struct control *out, int *file)
@@ -132,7 +136,10 @@ enum err control_receive_file(int fd, struct control *out, int *file)
     *file = -1;
     const ssize_t size = recvmsg(fd, &p.message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
     if (size <= 0) {
-        return size < 0 && errno == EAGAIN ? ERR_TIMEOUT : ERR_UNREACHABLE;
+        if (size < 0 && errno == EAGAIN) {
+            return ERR_TIMEOUT;
+        }
+        return ERR_UNREACHABLE;
     }
     memcpy(&head, p.rights, sizeof head);
     if (head.cmsg_type == SCM_RIGHTS && head.cmsg_len == CMSG_LEN(sizeof *file)) {
@@ -148,7 +155,8 @@ enum err control_save(const char *path, const struct control *m)
 {
     uint8_t frame[CONTROL_MAX];
     TRY(file_replace(path, bytes_of(frame, control_encode(m, frame)), 0644));
-    return chmod(path, 0644) == 0 ? ERR_OK : syserr("chmod %s", path);
+    REQUIRE(chmod(path, 0644) == 0, syserr("chmod %s", path));
+    return ERR_OK;
 }
 
 enum err control_load(const char *path, struct control *out)
@@ -157,7 +165,10 @@ enum err control_load(const char *path, struct control *out)
     size_t size = 0;
     FD_SCOPED fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0) {
-        return errno == ENOENT ? ERR_NOTFOUND : syserr("open %s", path);
+        if (errno == ENOENT) {
+            return ERR_NOTFOUND;
+        }
+        return syserr("open %s", path);
     }
     TRY(file_read(fd, frame, sizeof frame, &size));
     return control_decode(bytes_of(frame, size), out);

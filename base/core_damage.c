@@ -55,5 +55,8 @@ const char *core_fault_text(uint32_t fault)
                            "If you can undo the cause in keeper.log, restart the member. " REJOIN
                            "; move mtk.tpm away too",
     };
-    return fault < CORE_FAULTS ? texts[fault] : NULL;
+    if (fault >= CORE_FAULTS) {
+        return NULL;
+    }
+    return texts[fault];
 }

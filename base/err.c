@@ -26,31 +26,46 @@ static const struct row *row_of(enum err e)
 {
     const unsigned number = (unsigned)e;
     const size_t given = sizeof(rows) / sizeof(rows[0]);
-    return number < given && rows[number].name != NULL ? &rows[number] : NULL;
+    if (number < given && rows[number].name != NULL) {
+        return &rows[number];
+    }
+    return NULL;
 }
 
 const char *err_text(enum err e)
 {
     const struct row *row = row_of(e);
-    return row == NULL ? "unknown error" : row->text;
+    if (row == NULL) {
+        return "unknown error";
+    }
+    return row->text;
 }
 
 const char *err_name(enum err e)
 {
     const struct row *row = row_of(e);
-    return row == NULL ? "UNKNOWN" : row->name;
+    if (row == NULL) {
+        return "UNKNOWN";
+    }
+    return row->name;
 }
 
 enum err_class err_class_of(enum err e)
 {
     const struct row *row = row_of(e);
-    return row == NULL ? ERR_CLASS_CALLER : row->class_of;
+    if (row == NULL) {
+        return ERR_CLASS_CALLER;
+    }
+    return row->class_of;
 }
 
 enum err_failover err_failover_of(enum err e)
 {
     const struct row *row = row_of(e);
-    return row == NULL ? FAILOVER_STOP : row->failover;
+    if (row == NULL) {
+        return FAILOVER_STOP;
+    }
+    return row->failover;
 }
 
 bool err_is_refusal(enum err e)
@@ -65,5 +80,6 @@ enum err err_from_wire(unsigned number)
     if (number == ERR_IO) {
         syserr_clear();
     }
-    return row_of((enum err)number) != NULL ? (enum err)number : ERR_PROTOCOL;
+    REQUIRE(row_of((enum err)number) != NULL, ERR_PROTOCOL);
+    return (enum err)number;
 }

@@ -54,7 +54,10 @@ static bool goes_before(enum fair_queue_kind kind,
     if (module && a->working_of[kind] != b->working_of[kind]) {
         return a->working_of[kind] < b->working_of[kind];
     }
-    return kind == FAIR_QUEUE_SLOW ? a->slow_turn < b->slow_turn : a->served_ns < b->served_ns;
+    if (kind == FAIR_QUEUE_SLOW) {
+        return a->slow_turn < b->slow_turn;
+    }
+    return a->served_ns < b->served_ns;
 }
 
 static void heap_set(struct fair_queue *t,
@@ -245,7 +248,10 @@ static bool has_its_share(const struct fair_queue *t,
 {
     const bool own = c->share == FAIR_QUEUE_OWN;
     const unsigned sharing = own ? 1 : t->busy + (c->waiting == 0 ? 1 : 0);
-    const unsigned slow_sharing = own ? 1 : t->slow_busy + (c->slow_waiting == 0 ? 1 : 0);
+    unsigned slow_sharing = 1;
+    if (!own) {
+        slow_sharing = t->slow_busy + (c->slow_waiting == 0 ? 1 : 0);
+    }
     return (c->waiting > 0 && c->waiting >= t->bounds.waiting / sharing) ||
            (kind == FAIR_QUEUE_SLOW && c->slow_waiting > 0 &&
             c->slow_waiting >= t->bounds.slow / slow_sharing);
@@ -254,9 +260,13 @@ static bool has_its_share(const struct fair_queue *t,
 static void note_wait(struct fair_queue *t, struct fair_queue_client *c, enum fair_queue_kind kind)
 {
     t->waiting++;
-    t->busy += c->waiting++ == 0 && c->share != FAIR_QUEUE_OWN ? 1 : 0;
+    if (c->waiting++ == 0 && c->share != FAIR_QUEUE_OWN) {
+        t->busy++;
+    }
     if (kind == FAIR_QUEUE_SLOW) {
-        t->slow_busy += c->slow_waiting++ == 0 && c->share != FAIR_QUEUE_OWN ? 1 : 0;
+        if (c->slow_waiting++ == 0 && c->share != FAIR_QUEUE_OWN) {
+            t->slow_busy++;
+        }
     }
 }
 
@@ -268,9 +278,13 @@ static void end_wait(struct fair_queue *t, struct fair_queue_client *c, enum fai
         heap_remove(t, kind, c);
     }
     t->waiting--;
-    t->busy -= --c->waiting == 0 && c->share != FAIR_QUEUE_OWN ? 1 : 0;
+    if (--c->waiting == 0 && c->share != FAIR_QUEUE_OWN) {
+        t->busy--;
+    }
     if (kind == FAIR_QUEUE_SLOW) {
-        t->slow_busy -= --c->slow_waiting == 0 && c->share != FAIR_QUEUE_OWN ? 1 : 0;
+        if (--c->slow_waiting == 0 && c->share != FAIR_QUEUE_OWN) {
+            t->slow_busy--;
+        }
     }
 }
 
@@ -321,9 +335,13 @@ void fair_queue_take(struct fair_queue *t, struct fair_queue_call *call)
     end_wait(t, c, call->kind);
     c->working++;
     c->working_of[call->kind]++;
-    c->slow_turn = call->kind == FAIR_QUEUE_SLOW ? ++t->slow_turn : c->slow_turn;
+    if (call->kind == FAIR_QUEUE_SLOW) {
+        c->slow_turn = ++t->slow_turn;
+    }
     if (c->share != FAIR_QUEUE_OWN) {
-        t->now_ns = c->served_ns > t->now_ns ? c->served_ns : t->now_ns;
+        if (c->served_ns > t->now_ns) {
+            t->now_ns = c->served_ns;
+        }
         c->served_ns += call->cost_ns;
     }
     reorder(t, c);

@@ -39,7 +39,9 @@ enum err file_read(int fd, void *out, size_t size, size_t *got)
         if (n < 0 && errno != EINTR) {
             return syserr("read descriptor %d", fd);
         }
-        *got += n > 0 ? (size_t)n : 0;
+        if (n > 0) {
+            *got += (size_t)n;
+        }
     }
     return ERR_OK;
 }
@@ -51,7 +53,9 @@ enum err file_write(int fd, struct bytes data)
         if (n < 0 && errno != EINTR) {
             return syserr("write to descriptor %d", fd);
         }
-        data = n > 0 ? bytes_of(data.data + n, data.size - (size_t)n) : data;
+        if (n > 0) {
+            data = bytes_of(data.data + n, data.size - (size_t)n);
+        }
     }
     return ERR_OK;
 }
@@ -61,14 +65,22 @@ enum err file_write(int fd, struct bytes data)
 enum err file_sync_directory(const char *directory)
 {
     FD_SCOPED fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return fd >= 0 && fsync(fd) == 0 ? ERR_OK : syserr("sync the directory %s", directory);
+    REQUIRE(fd >= 0 && fsync(fd) == 0, syserr("sync the directory %s", directory));
+    return ERR_OK;
 }
 
 enum err file_sync_name(const char *path)
 {
     char directory[PATH_MAX];
     const char *slash = strrchr(path, '/');
-    const size_t size = slash == NULL ? 0 : slash == path ? 1 : (size_t)(slash - path);
+    size_t size = 0;
+    if (slash != NULL) {
+        if (slash == path) {
+            size = 1;
+        } else {
+            size = (size_t)(slash - path);
+        }
+    }
     if (size >= sizeof directory) {
         errno = ENAMETOOLONG;
         return ERR_TOO_LARGE;
@@ -96,7 +108,8 @@ static bool sync_entry(int fd, const char *path)
 
 enum err file_sync(int fd, const char *path)
 {
-    return sync_content(fd) && sync_entry(fd, path) ? ERR_OK : syserr("sync %s", path);
+    REQUIRE(sync_content(fd) && sync_entry(fd, path), syserr("sync %s", path));
+    return ERR_OK;
 }
 
 enum err file_make_directory(const char *path, mode_t mode, bool *created)
@@ -107,7 +120,8 @@ enum err file_make_directory(const char *path, mode_t mode, bool *created)
         *created = is_new;
     }
     if (!is_new) {
-        return errno == EEXIST ? ERR_OK : syserr("create %s", path);
+        REQUIRE(errno == EEXIST, syserr("create %s", path));
+        return ERR_OK;
     }
     (void)snprintf(parent, sizeof parent, "%s/../", path); /* the path may end in a slash */
     FD_SCOPED fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -128,7 +142,10 @@ enum err file_make_directory(const char *path, mode_t mode, bool *created)
 static int directory_size(const char *path)
 {
     const char *slash = strrchr(path, '/');
-    return slash == NULL ? 0 : (int)(slash - path) + 1;
+    if (slash == NULL) {
+        return 0;
+    }
+    return (int)(slash - path) + 1;
 }
 
 static void choose_name(struct file_writer *w)
@@ -156,9 +173,10 @@ static int open_unnamed(const char *path, mode_t mode)
 {
     char directory[PATH_MAX];
     (void)snprintf(directory, sizeof directory, "%.*s.", directory_size(path), path);
-    return access("/proc/self/fd", X_OK) == 0
-               ? open(directory, O_TMPFILE | O_WRONLY | O_CLOEXEC, mode)
-               : -1;
+    if (access("/proc/self/fd", X_OK) == 0) {
+        return open(directory, O_TMPFILE | O_WRONLY | O_CLOEXEC, mode);
+    }
+    return -1;
 }
 
 static enum err link_unnamed(struct file_writer *w)
@@ -166,8 +184,10 @@ static enum err link_unnamed(struct file_writer *w)
     char self[32];
     (void)snprintf(self, sizeof self, "/proc/self/fd/%d", w->fd);
     choose_name(w);
-    return linkat(AT_FDCWD, self, AT_FDCWD, w->temporary, AT_SYMLINK_FOLLOW) == 0 ? ERR_OK
-                                                                                  : fail_naming(w);
+    if (linkat(AT_FDCWD, self, AT_FDCWD, w->temporary, AT_SYMLINK_FOLLOW) == 0) {
+        return ERR_OK;
+    }
+    return fail_naming(w);
 }
 
 enum err file_writer_open(struct file_writer *w, const char *path, mode_t mode, unsigned options)
@@ -181,12 +201,19 @@ enum err file_writer_open(struct file_writer *w, const char *path, mode_t mode, 
     if ((options & FILE_EXCLUSIVE) != 0 && lstat(path, &st) == 0) {
         return syserr_code(EEXIST, "write %s", path);
     }
-    w->fd = (options & FILE_UNNAMED) != 0 ? open_unnamed(path, mode) : -1;
+    if ((options & FILE_UNNAMED) != 0) {
+        w->fd = open_unnamed(path, mode);
+    } else {
+        w->fd = -1;
+    }
     if (w->fd < 0) {
         choose_name(w);
         w->fd = open(w->temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
     }
-    return w->fd >= 0 ? ERR_OK : fail_naming(w);
+    if (w->fd >= 0) {
+        return ERR_OK;
+    }
+    return fail_naming(w);
 }
 
 /* Without a sync, a network file system reports write errors only when a descriptor is closed. */
@@ -253,15 +280,16 @@ enum err file_erase(const char *path)
     struct stat st;
     FD_SCOPED fd = open(path, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0 || fstat(fd, &st) != 0) {
-        return errno == ENOENT ? ERR_OK : syserr("erase %s", path);
+        REQUIRE(errno == ENOENT, syserr("erase %s", path));
+        return ERR_OK;
     }
     for (size_t left = (size_t)st.st_size; left > 0;) {
         const size_t size = left < sizeof zeros ? left : sizeof zeros;
         TRY(file_write(fd, bytes_of(zeros, size)));
         left -= size;
     }
-    return fsync(fd) == 0 && ftruncate(fd, 0) == 0 && fsync(fd) == 0 ? ERR_OK
-                                                                     : syserr("erase %s", path);
+    REQUIRE(fsync(fd) == 0 && ftruncate(fd, 0) == 0 && fsync(fd) == 0, syserr("erase %s", path));
+    return ERR_OK;
 }
 
 enum err file_set_aside(const char *path)

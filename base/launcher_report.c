@@ -32,7 +32,10 @@ const char *launcher_restarting_text(uint32_t restarting, char out[LAUNCHER_REPO
     const uint32_t process = restarting >> 16;
     const int status = (uint16_t)restarting;
     const char *name = names[process <= LAUNCHER_ITSELF ? process : 0];
-    const char *signal_name = WIFSIGNALED(status) ? libc_signal_name(WTERMSIG(status)) : NULL;
+    const char *signal_name = NULL;
+    if (WIFSIGNALED(status)) {
+        signal_name = libc_signal_name(WTERMSIG(status));
+    }
     if (signal_name != NULL) {
         (void)snprintf(out, LAUNCHER_REPORT_TEXT, "%s (SIG%.16s)", name, signal_name);
     } else if (WEXITSTATUS(status) != 0) {

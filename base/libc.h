@@ -35,7 +35,10 @@ static inline const char *libc_error_text(int number, char *buffer, size_t capac
 #ifdef __GLIBC__
     return strerror_r(number, buffer, capacity);
 #else
-    return strerror_r(number, buffer, capacity) == 0 ? buffer : "Unknown error";
+    if (strerror_r(number, buffer, capacity) == 0) {
+        return buffer;
+    }
+    return "Unknown error";
 #endif
 }
 

@@ -114,7 +114,9 @@ static void emit(struct line *l, bool in_value)
 {
     if (l->full) {
         l->full = false;
-        l->size = l->size > LINE_SIZE - 16 ? LINE_SIZE - 16 : l->size;
+        if (l->size > LINE_SIZE - 16) {
+            l->size = LINE_SIZE - 16;
+        }
         memcpy(l->text + l->size, CUT, sizeof(CUT) - 1);
         l->size += sizeof(CUT) - 1;
         if (log_json || in_value) {
@@ -131,7 +133,9 @@ static void emit(struct line *l, bool in_value)
         if (n < 0 && errno != EINTR) {
             return;
         }
-        done += n > 0 ? (size_t)n : 0;
+        if (n > 0) {
+            done += (size_t)n;
+        }
     }
 }
 

@@ -36,7 +36,10 @@ bool decimal_parse(const char *text, uint64_t max, uint64_t *out)
 uint64_t decimal_or(const char *text, uint64_t max, uint64_t invalid)
 {
     uint64_t number = 0;
-    return decimal_parse(text, max, &number) ? number : invalid;
+    if (decimal_parse(text, max, &number)) {
+        return number;
+    }
+    return invalid;
 }
 
 uint64_t decimal_prefix(const char *text, char **rest)
@@ -48,7 +51,10 @@ uint64_t decimal_lenient_or(const char *text, uint64_t max, uint64_t invalid)
 {
     char *rest = NULL;
     const uint64_t number = decimal_prefix(text, &rest);
-    return rest != text && *rest == '\0' && number <= max ? number : invalid;
+    if (rest != text && *rest == '\0' && number <= max) {
+        return number;
+    }
+    return invalid;
 }
 
 static unsigned unit_seconds(char unit)
@@ -83,7 +89,10 @@ bool duration_parse(const char *text, uint64_t *out_s)
         if (end == at || end != at + strspn(at, "0123456789.") || (*end == '\0' && at != text)) {
             return false;
         }
-        const unsigned unit_s = *end == '\0' ? 1 : unit_seconds(*end);
+        unsigned unit_s = 1;
+        if (*end != '\0') {
+            unit_s = unit_seconds(*end);
+        }
         if (unit_s == 0) {
             return false;
         }

@@ -27,7 +27,10 @@ static void make_page(void)
 pid_t process_id(void)
 {
     (void)pthread_once(&once, make_page);
-    pid_t id = known != NULL ? atomic_load_explicit(known, memory_order_relaxed) : 0;
+    pid_t id = 0;
+    if (known != NULL) {
+        id = atomic_load_explicit(known, memory_order_relaxed);
+    }
     if (id == 0) {
         id = getpid();
         if (known != NULL) {

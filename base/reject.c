@@ -47,8 +47,12 @@ void turn_away(struct turn_away *t)
         t->another = true;
         return;
     }
-    const int bad = t->listener->type == UV_TCP ? uv_tcp_init(loop, &t->io.tcp)
-                                                : uv_pipe_init(loop, &t->io.pipe, 0);
+    int bad;
+    if (t->listener->type == UV_TCP) {
+        bad = uv_tcp_init(loop, &t->io.tcp);
+    } else {
+        bad = uv_pipe_init(loop, &t->io.pipe, 0);
+    }
     if (bad == 0) { /* always true: neither call allocates */
         t->closing = true;
         t->io.handle.data = t;

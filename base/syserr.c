@@ -53,7 +53,10 @@ const char *syserr_text(enum err e)
 {
     const bool known = e == ERR_IO && last.pending;
     last.pending = false;
-    return known ? last.text : err_text(e);
+    if (known) {
+        return last.text;
+    }
+    return err_text(e);
 }
 
 void syserr_clear(void)
@@ -68,5 +71,8 @@ bool syserr_is_full(int code)
 
 enum err syserr_classify(enum err e)
 {
-    return e == ERR_IO && last.pending && syserr_is_full(last.code) ? ERR_FULL : e;
+    if (e == ERR_IO && last.pending && syserr_is_full(last.code)) {
+        return ERR_FULL;
+    }
+    return e;
 }

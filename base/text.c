@@ -45,7 +45,16 @@ static enum encoding find_encoding(const struct buf *text, size_t *mark)
 static size_t put_utf8(uint32_t c, uint8_t out[4])
 {
     static const uint8_t lead[] = { 0, 0, 0xc0, 0xe0, 0xf0 };
-    const size_t size = c < 0x80 ? 1 : (c < 0x800 ? 2 : (c < 0x10000 ? 3 : 4));
+    size_t size = 1;
+    if (c >= 0x80) {
+        if (c < 0x800) {
+            size = 2;
+        } else if (c < 0x10000) {
+            size = 3;
+        } else {
+            size = 4;
+        }
+    }
     for (size_t i = size; i-- > 0; c >>= 6) {
         out[i] = (uint8_t)(i == 0 ? lead[size] | c : 0x80 | (c & 0x3f));
     }
@@ -64,7 +73,10 @@ static bool next_utf16(struct bytes *rest, bool big, uint32_t *out)
     size_t used = 2;
     *out = first;
     if (first >= 0xd800 && first < 0xe000) {
-        const uint32_t second = rest->size < 4 ? 0 : unit_at(rest->data + 2, big);
+        uint32_t second = 0;
+        if (rest->size >= 4) {
+            second = unit_at(rest->data + 2, big);
+        }
         if (first >= 0xdc00 || second < 0xdc00 || second >= 0xe000) {
             return false;
         }
@@ -141,8 +153,12 @@ char *text_trim(char *text)
     size_t size = strlen(text), before = 0;
     while (size != before) {
         before = size;
-        size -= size > 0 && text_is_blank(text[size - 1]) ? 1 : 0;
-        size -= size > 1 && memcmp(text + size - 2, nbsp, 2) == 0 ? 2 : 0;
+        if (size > 0 && text_is_blank(text[size - 1])) {
+            size--;
+        }
+        if (size > 1 && memcmp(text + size - 2, nbsp, 2) == 0) {
+            size -= 2;
+        }
     }
     text[size] = '\0';
     while (text_is_blank(*text) || strncmp(text, nbsp, 2) == 0) {
@@ -153,7 +169,10 @@ char *text_trim(char *text)
 
 char *text_cut_semicolon(char *text)
 {
-    char *closing = *text == '"' || *text == '\'' ? strchr(text + 1, *text) : NULL;
+    char *closing = NULL;
+    if (*text == '"' || *text == '\'') {
+        closing = strchr(text + 1, *text);
+    }
     for (char *at = closing == NULL ? text : closing + 1; *at != '\0'; at++) {
         const bool first = at == text || at - 1 == closing;
         if (*at == ';' && (first || text_is_blank(at[-1]) || text_is_blank(at[1]) || at[1] == 0)) {

@@ -54,7 +54,8 @@ enum err tpm_index_parse(struct bytes text, struct tpm_index *out)
                               out->pcrs, out->tcti, &end) == 3 &&
                        (size_t)end == text.size && strlen(out->index) == 10 &&
                        strncmp(out->index, "0x01", 4) == 0 && tpm_pcrs_valid(out->pcrs);
-    return valid ? ERR_OK : ERR_MALFORMED;
+    REQUIRE(valid, ERR_MALFORMED);
+    return ERR_OK;
 }
 
 enum err tpm_index_load(const char *path, struct tpm_index *out)
@@ -63,12 +64,15 @@ enum err tpm_index_load(const char *path, struct tpm_index *out)
     size_t size = 0;
     FD_SCOPED fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0) {
-        return errno == ENOENT ? ERR_NOTFOUND : syserr("open %s", path);
+        if (errno == ENOENT) {
+            return ERR_NOTFOUND;
+        }
+        return syserr("open %s", path);
     }
     TRY(file_read(fd, text, sizeof text, &size));
-    return tpm_index_parse(bytes_of(text, size), out) == ERR_OK
-               ? ERR_OK
-               : syserr_code(0, "use %s: it must have one line, INDEX PCRS TCTI", path);
+    REQUIRE(tpm_index_parse(bytes_of(text, size), out) == ERR_OK,
+            syserr_code(0, "use %s: it must have one line, INDEX PCRS TCTI", path));
+    return ERR_OK;
 }
 
 enum err tpm_index_save(const char *path, const struct tpm_index *t)
@@ -124,7 +128,12 @@ static enum err run(
                                          .stdio = { in < 0 ? errors : in, out < 0 ? errors : out,
                                                     errors } };
     pid_t pid = 0;
-    const int error = errors < 0 ? errno : child_start(&child, &pid);
+    int error;
+    if (errors < 0) {
+        error = errno;
+    } else {
+        error = child_start(&child, &pid);
+    }
     if (errors < 0 || error == EAGAIN || error == ENOMEM) {
         return syserr_code(error, "start %s", argv[0]);
     }
@@ -136,8 +145,8 @@ static enum err run(
         return syserr_code(0, "run %s: install tpm2-tools", argv[0]);
     }
     (void)!pread(errors, output, sizeof output - 1, 0);
-    return status == 0 ? ERR_OK
-                       : syserr_code(0, "%s TPM index %s: %s", doing, t->index, explain(output));
+    REQUIRE(status == 0, syserr_code(0, "%s TPM index %s: %s", doing, t->index, explain(output)));
+    return ERR_OK;
 }
 
 bool tpm_failure_is_transient(void)
@@ -187,7 +196,11 @@ static enum err binding_of_pcr(const struct tpm_index *t, unsigned pcr, enum tpm
     }
     /* An initial value repeats one byte, except that PCR 0 ends in the startup locality. */
     const bool initial = memcmp(value, value + 1, sizeof value - 2) == 0;
-    *out = initial || pcr == PCR_DEBUG || pcr == PCR_APPLICATION ? TPM_UNMEASURED : TPM_BOUND;
+    if (initial || pcr == PCR_DEBUG || pcr == PCR_APPLICATION) {
+        *out = TPM_UNMEASURED;
+    } else {
+        *out = TPM_BOUND;
+    }
     return ERR_OK;
 }
 
@@ -197,7 +210,9 @@ enum err tpm_binding(const struct tpm_index *t, enum tpm_binding *out)
     for (const char *at = t->pcrs; *at != '\0' && *out != TPM_NO_BANK; at += strspn(at, ",")) {
         enum tpm_binding one = TPM_NO_BANK;
         TRY(binding_of_pcr(t, (unsigned)decimal_prefix(at, NULL), &one));
-        *out = one == TPM_UNMEASURED ? *out : one;
+        if (one != TPM_UNMEASURED) {
+            *out = one;
+        }
         at += strcspn(at, ",");
     }
     return ERR_OK;
@@ -296,13 +311,20 @@ static enum err erase_leftover(const char *path, const struct tpm_index *enrolle
     struct tpm_index t;
     const enum err loaded = tpm_index_load(path, &t);
     if (loaded != ERR_OK) {
-        return loaded == ERR_NOTFOUND ? ERR_OK : loaded;
+        if (loaded == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return loaded;
     }
-    const enum err e = strcmp(t.index, enrolled->index) != 0 ? tpm_erase(&t) : ERR_OK;
+    enum err e = ERR_OK;
+    if (strcmp(t.index, enrolled->index) != 0) {
+        e = tpm_erase(&t);
+    }
     if (e != ERR_OK && last_cause != CAUSE_NO_INDEX) {
         return e;
     }
-    return unlink(path) == 0 ? file_sync_name(path) : syserr("remove %s", path);
+    REQUIRE(unlink(path) == 0, syserr("remove %s", path));
+    return file_sync_name(path);
 }
 
 enum err tpm_erase_leftovers(const char *directory)
@@ -310,7 +332,9 @@ enum err tpm_erase_leftovers(const char *directory)
     char path[PATH_MAX];
     struct tpm_index enrolled = { .index = "" };
     const enum err e = tpm_index_load(path_of(directory, TPM_FILE, path), &enrolled);
-    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
     TRY(erase_leftover(path_of(directory, TPM_FILE_NEXT, path), &enrolled));
     return erase_leftover(path_of(directory, TPM_FILE_PREVIOUS, path), &enrolled);
 }

@@ -46,7 +46,10 @@ static const struct bytes none;
  * ciphertext may fit one request once its tag is removed. */
 static size_t chunk_size(const struct stream *x)
 {
-    return x->data.size > LIMIT_DATA ? LIMIT_DATA : LIMIT_DATA / 2;
+    if (x->data.size > LIMIT_DATA) {
+        return LIMIT_DATA;
+    }
+    return LIMIT_DATA / 2;
 }
 
 static size_t chunk_count(const struct stream *x)
@@ -129,8 +132,22 @@ static enum err take_chunk(struct stream *x, struct segment *s, uint8_t *state, 
 {
     const bool last = ends_message(x, s);
     const size_t size = chunk_at(x, s->done).size;
-    const size_t head = !last ? LIMIT_CONTINUATION : x->encrypts ? 0 : CRYPT_KEY;
-    const size_t tail = !x->encrypts ? CRYPT_TAG : last ? x->trailer_size : 0;
+    size_t head = LIMIT_CONTINUATION;
+    if (last) {
+        if (x->encrypts) {
+            head = 0;
+        } else {
+            head = CRYPT_KEY;
+        }
+    }
+    size_t tail = CRYPT_TAG;
+    if (x->encrypts) {
+        if (last) {
+            tail = x->trailer_size;
+        } else {
+            tail = 0;
+        }
+    }
     if (answer.size != head + size + tail) {
         return ERR_PROTOCOL;
     }
@@ -150,7 +167,9 @@ static enum err next_chunk(void *arg,
     struct stream *x = arg;
     struct segment *s = &x->segment[i];
     uint8_t *state = x->state + (size_t)i * LIMIT_CONTINUATION;
-    TRY(reply == NULL ? ERR_OK : take_chunk(x, s, state, wire_bytes(reply->data)));
+    if (reply != NULL) {
+        TRY(take_chunk(x, s, state, wire_bytes(reply->data)));
+    }
     if (s->done == s->end) {
         return ERR_OK;
     }
@@ -168,7 +187,8 @@ static enum err fetch_exactly(const struct stream *x,
 {
     size_t got = size;
     const enum err e = client_ops_fetch(x->client, r, out, &got);
-    return got == size ? e : ERR_PROTOCOL;
+    REQUIRE(got == size, ERR_PROTOCOL);
+    return e;
 }
 
 static enum err send_segments(struct stream *x)
@@ -182,14 +202,17 @@ static enum err send_segments(struct stream *x)
     }
     const size_t states = (size_t)x->count * LIMIT_CONTINUATION;
     put_u64(x->header + LENGTH_FIELD, x->segment[0].end);
-    TRY(build(x, x->segment, NULL, bytes_of(digest, commits ? sizeof digest : 0),
+    const size_t digest_size = commits ? sizeof digest : 0;
+    TRY(build(x, x->segment, NULL, bytes_of(digest, digest_size),
               bytes_of(x->header, LENGTH_FIELD + sizeof(uint64_t)), &r));
     TRY(fetch_exactly(x, &r, x->state, states));
     TRY(client_chains_run(x->client, x->count, next_chunk, x));
     TRY(build(x, x->segment, x->state,
               bytes_of(x->state + LIMIT_CONTINUATION, states - LIMIT_CONTINUATION), x->tag, &r));
-    return x->encrypts ? fetch_exactly(x, &r, x->out + x->data.size, x->trailer_size)
-                       : fetch_exactly(x, &r, x->chunk_key, sizeof x->chunk_key);
+    if (x->encrypts) {
+        return fetch_exactly(x, &r, x->out + x->data.size, x->trailer_size);
+    }
+    return fetch_exactly(x, &r, x->chunk_key, sizeof x->chunk_key);
 }
 
 static enum err send_all(struct stream *x)
@@ -246,7 +269,9 @@ static enum err decrypt(struct stream *x)
     }
     TRY(buf_reserve(&tags, chunk_count(x) * CRYPT_TAG, SIZE_MAX, &x->chunk_tags));
     enum err e = send_all(x);
-    e = e == ERR_OK ? open_chunks(x) : e;
+    if (e == ERR_OK) {
+        e = open_chunks(x);
+    }
     bytes_wipe(x->chunk_key, sizeof x->chunk_key);
     if (e != ERR_OK) {
         bytes_wipe(x->out, x->data.size);
@@ -260,7 +285,9 @@ static enum err take_tag(struct stream *x, struct mechanism_gcm p, struct buf *p
 {
     x->data.size -= x->trailer_size;
     x->tag = bytes_of(x->data.data + x->data.size, p.gcm_tag_bits / 8u);
-    p.iv = x->core_iv ? bytes_of(x->tag.data + x->tag.size, CORE_IV) : p.iv;
+    if (x->core_iv) {
+        p.iv = bytes_of(x->tag.data + x->tag.size, CORE_IV);
+    }
     TRY(mechanism_gcm_append(parameter, &p));
     x->parameter = buf_bytes(parameter);
     return ERR_OK;
@@ -288,7 +315,9 @@ enum err client_aead_stream(struct ringkeep_client *c,
     }
     x.core_iv = use->mechanism == CKM_AES_GCM && p.iv.size == 0;
     x.trailer_size = p.gcm_tag_bits / 8u + (x.core_iv ? CORE_IV : 0);
-    TRY(x.encrypts ? ERR_OK : take_tag(&x, p, &parameter));
+    if (!x.encrypts) {
+        TRY(take_tag(&x, p, &parameter));
+    }
     if (x.data.size > LIMIT_DATA_STREAM) {
         return ERR_DATA_LENGTH;
     }
@@ -296,5 +325,8 @@ enum err client_aead_stream(struct ringkeep_client *c,
     if (out == NULL || capacity < *size) {
         return ERR_TOO_LARGE;
     }
-    return x.encrypts ? send_all(&x) : decrypt(&x);
+    if (x.encrypts) {
+        return send_all(&x);
+    }
+    return decrypt(&x);
 }

@@ -53,7 +53,9 @@ static enum err change_masking_key(struct ringkeep_client *c,
 
 int ringkeep_masking_rollover(struct ringkeep_client *c, const uint8_t keyring_id[16], bool start)
 {
-    TRY(start ? change_masking_key(c, keyring_id, CONTAINER_KEY_CREATE) : ERR_OK);
+    if (start) {
+        TRY(change_masking_key(c, keyring_id, CONTAINER_KEY_CREATE));
+    }
     const enum err e = change_masking_key(
         c, keyring_id, start ? CONTAINER_ROLLOVER_START : CONTAINER_ROLLOVER_END);
     if (e == ERR_MASKING_STATE) {
@@ -148,7 +150,10 @@ static enum err extract(struct ringkeep_client *c,
     if (with->count == 0 || t.objects < with->count) {
         client_text_set("a blob holds 1 to %u objects in at most 64 KiB; select %s",
                         LIMIT_CONTAINER_OBJECTS, with->count == 0 ? "at least one" : "fewer");
-        return with->count == 0 ? ERR_USAGE : ERR_BLOB_SIZE;
+        if (with->count == 0) {
+            return ERR_USAGE;
+        }
+        return ERR_BLOB_SIZE;
     }
     TRY(run_with_passwords(&t, &p, CONTAINER_PASSWORDS_SET, no_id));
     if (container_parse(client_transfer_result(&t), &h) != ERR_OK || h.count != with->count ||
@@ -192,8 +197,12 @@ enum err client_insert(struct ringkeep_client *c,
                         (unsigned)h.needed, (unsigned)h.shares, p.count);
         return ERR_BLOB_PASSWORDS;
     }
-    const enum container_step step = how->preview ? CONTAINER_INSERT_PREVIEW : CONTAINER_INSERT;
-    TRY(client_transfer_begin(&t, c, keyring_id, key_only ? CONTAINER_UNLOCK : step, blob));
+    enum container_step step = CONTAINER_INSERT;
+    if (how->preview) {
+        step = CONTAINER_INSERT_PREVIEW;
+    }
+    const unsigned first_step = key_only ? CONTAINER_UNLOCK : step;
+    TRY(client_transfer_begin(&t, c, keyring_id, first_step, blob));
     client_transfer_choose(&t, how->choices);
     if (!how->preview && (with->flags & (RINGKEEP_SESSION_KEY | RINGKEEP_READ_ONLY)) == 0) {
         client_transfer_writes(&t);

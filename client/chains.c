@@ -56,10 +56,18 @@ static enum err advance(struct run *r, uint64_t *wake_ms)
         struct chain *x = &r->chains[i];
         enum err e = ERR_OK;
         while (e == ERR_OK && !x->ended) {
-            e = x->in_flight ? step(x) : begin_next(r, i);
+            if (x->in_flight) {
+                e = step(x);
+            } else {
+                e = begin_next(r, i);
+            }
         }
-        TRY(e == CLIENT_WAITS ? ERR_OK : e);
-        *wake_ms = x->in_flight && x->call.wake_ms < *wake_ms ? x->call.wake_ms : *wake_ms;
+        if (e != CLIENT_WAITS) {
+            TRY(e);
+        }
+        if (x->in_flight && x->call.wake_ms < *wake_ms) {
+            *wake_ms = x->call.wake_ms;
+        }
     }
     return ERR_OK;
 }

@@ -44,8 +44,8 @@ static void describe(enum err e, char out[LIMIT_ERROR_TEXT])
 static enum err ask_source(struct round *x)
 {
     struct container_header h;
-    TRY(client_transfer_begin(&x->source, x->from.client, x->from.id,
-                              x->objects != NULL ? CONTAINER_SEND : CONTAINER_KEY_SEND,
+    const unsigned step = x->objects != NULL ? CONTAINER_SEND : CONTAINER_KEY_SEND;
+    TRY(client_transfer_begin(&x->source, x->from.client, x->from.id, step,
                               client_transfer_result(&x->target)));
     client_transfer_since(&x->source, x->source_index);
     TRY(client_transfer_objects(&x->source, x->objects, x->count));
@@ -73,8 +73,8 @@ static enum err attempt(struct client_call *call, void *arg)
         describe(x->source_error, x->source_text);
         return ERR_OK;
     }
-    TRY(client_transfer_begin(&x->target, x->to.client, x->to.id,
-                              x->objects != NULL ? CONTAINER_RECEIVE : CONTAINER_KEY_RECEIVE,
+    const unsigned step = x->objects != NULL ? CONTAINER_RECEIVE : CONTAINER_KEY_RECEIVE;
+    TRY(client_transfer_begin(&x->target, x->to.client, x->to.id, step,
                               client_transfer_result(&x->source)));
     client_transfer_since(&x->target, x->target_index);
     client_transfer_writes(&x->target);
@@ -103,8 +103,14 @@ static void explain_looser_policy(const struct round *x)
     uint64_t from = 0, to = 0;
     char name[LIMIT_NAME];
     const bool known = read_policies(&x->from, &from) && read_policies(&x->to, &to);
-    const struct policy_row *row = known ? policy_looser(from, to) : NULL;
-    const struct policy_row *back = known && x->objects == NULL ? policy_looser(to, from) : NULL;
+    const struct policy_row *row = NULL;
+    if (known) {
+        row = policy_looser(from, to);
+    }
+    const struct policy_row *back = NULL;
+    if (known && x->objects == NULL) {
+        back = policy_looser(to, from);
+    }
     if (row != NULL) {
         policy_name(row, name);
         client_text_set("the target is more permissive than the source in keyring policy %u (%s); "

@@ -45,18 +45,32 @@ static const char *make_absolute(const char *path, const char *start, char out[C
     if (path[0] == '/' || path[0] == '\0') {
         return path;
     }
-    const char *directory = access(path, F_OK) == 0 ? getcwd(here, sizeof(here)) : start;
-    return readable_in(directory, path, out) ? out : path;
+    const char *directory;
+    if (access(path, F_OK) == 0) {
+        directory = getcwd(here, sizeof(here));
+    } else {
+        directory = start;
+    }
+    if (readable_in(directory, path, out)) {
+        return out;
+    }
+    return path;
 }
 
 enum err client_config_find(const char *path, char out[CLIENT_PATH], char *error, size_t error_size)
 {
-    const char *named = path != NULL ? path : secure_getenv("RINGKEEP_CONF");
+    const char *named = path;
+    if (path == NULL) {
+        named = secure_getenv("RINGKEEP_CONF");
+    }
     const char *user_directory = secure_getenv("HOME");
     char candidate[CLIENT_PATH];
     if (named != NULL) {
         /* chdir() leaves PWD as it was in the shell that set RINGKEEP_CONF. */
-        const char *start = path == NULL ? secure_getenv("PWD") : NULL;
+        const char *start = NULL;
+        if (path == NULL) {
+            start = secure_getenv("PWD");
+        }
         return take_path(make_absolute(named, start, candidate), out, error, error_size);
     }
     if (user_directory != NULL) {
@@ -77,7 +91,10 @@ enum err client_config_find(const char *path, char out[CLIENT_PATH], char *error
 static size_t directory_size(const char *path)
 {
     const char *slash = strrchr(path, '/');
-    return slash == NULL ? 0 : (size_t)(slash - path) + 1;
+    if (slash == NULL) {
+        return 0;
+    }
+    return (size_t)(slash - path) + 1;
 }
 
 /* Resolves *value, as read from the file, against the file's directory. */
@@ -202,7 +219,8 @@ static enum err set_default(char value[CLIENT_PATH], const char *directory, cons
     }
     const int n =
         snprintf(value, CLIENT_PATH, "%s%s%s", directory, directory[0] == '\0' ? "" : "/", name);
-    return n > 0 && (size_t)n < CLIENT_PATH ? ERR_OK : ERR_CONFIG;
+    REQUIRE(n > 0 && (size_t)n < CLIENT_PATH, ERR_CONFIG);
+    return ERR_OK;
 }
 
 static enum err set_defaults(struct section *s)
@@ -254,7 +272,9 @@ static enum err take_section(struct section *s, const char *path, char *error, s
 static enum err take_role(const char *name, struct client_config *c, char *error, size_t error_size)
 {
     for (unsigned role = ROLE_KRCO; role <= ROLE_CU; role++) {
-        c->role = strcasecmp(name, role_name(role)) == 0 ? role : c->role;
+        if (strcasecmp(name, role_name(role)) == 0) {
+            c->role = role;
+        }
     }
     if (c->role == 0 && name[0] != '\0') {
         (void)snprintf(error, error_size, "%s: role must be cu, lco or krco", c->path);
@@ -280,7 +300,9 @@ static enum err find_section(struct file *f,
     TRY(take_role(f->role, &s->config, error, error_size));
     *out = s->config;
     for (unsigned i = 0; i < LIMIT_CLUSTERS; i++) {
-        out->clusters |= is_configured(&f->cluster[i], i) ? 1u << i : 0;
+        if (is_configured(&f->cluster[i], i)) {
+            out->clusters |= 1u << i;
+        }
     }
     return ERR_OK;
 }

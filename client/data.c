@@ -134,6 +134,8 @@ int ringkeep_parameter_signing(struct ringkeep_data *out,
 {
     const struct mechanism_signing p = { hedge, bytes_of(context, context_size) };
     buf_clear(buf_of(out));
-    return context_size <= PQC_CONTEXT_MAX ? (int)mechanism_signing_append(buf_of(out), &p)
-                                           : (int)ERR_MECHANISM_PARAM;
+    if (context_size <= PQC_CONTEXT_MAX) {
+        return (int)mechanism_signing_append(buf_of(out), &p);
+    }
+    return (int)ERR_MECHANISM_PARAM;
 }

@@ -32,8 +32,11 @@ static enum err take_objects(const Ringkeep__Reply *reply, struct finding *f)
     for (size_t i = 0; i < reply->n_objects; i++) {
         struct ringkeep_object o;
         TRY(client_catalogue_object(reply->objects[i], &o));
-        TRY(f->incremental ? client_changes_put(&f->changes, &o)
-                           : client_catalogue_add(f->fresh, &o));
+        if (f->incremental) {
+            TRY(client_changes_put(&f->changes, &o));
+        } else {
+            TRY(client_catalogue_add(f->fresh, &o));
+        }
     }
     return ERR_OK;
 }
@@ -53,14 +56,18 @@ static enum err take_page(const Ringkeep__Reply *reply, struct finding *f, bool 
     }
     TRY(take_objects(reply, f));
     if (!f->incremental) {
-        return *more && reply->n_objects == 0 ? ERR_PROTOCOL : ERR_OK;
+        if (*more && reply->n_objects == 0) {
+            return ERR_PROTOCOL;
+        }
+        return ERR_OK;
     }
     for (size_t i = 0; i < reply->n_gone; i++) {
         TRY(client_changes_gone(&f->changes, reply->gone[i]));
     }
     const bool stalled = *more && reply->changes_until <= f->until;
     f->until = reply->changes_until;
-    return stalled ? ERR_PROTOCOL : ERR_OK;
+    REQUIRE(!stalled, ERR_PROTOCOL);
+    return ERR_OK;
 }
 
 /* Fills in the request for the next page, from the cached list and the pages received so far. */
@@ -103,7 +110,12 @@ static enum err make_fresh(struct finding *f, uint64_t serial)
 static bool is_invalidated(const struct finding *f, const struct client_request *r)
 {
     const Ringkeep__Reply *reply = r->reply;
-    const struct client_catalogue *known = f->fresh->count > 0 ? f->fresh : f->cached;
+    const struct client_catalogue *known;
+    if (f->fresh->count > 0) {
+        known = f->fresh;
+    } else {
+        known = f->cached;
+    }
     return r->serial != f->fresh->serial ||
            (known != NULL && reply->has_recovery_epoch &&
             !bytes_equal(wire_bytes(reply->recovery_epoch),
@@ -129,7 +141,11 @@ static enum err read_page(struct client_call *call,
     if (r->reply->has_unchanged && r->reply->unchanged) {
         f->unchanged = m->has_known_index;
         *more = false;
-        e = f->unchanged ? ERR_OK : ERR_PROTOCOL;
+        if (f->unchanged) {
+            e = ERR_OK;
+        } else {
+            e = ERR_PROTOCOL;
+        }
     } else {
         e = take_page(r->reply, f, more);
     }
@@ -189,7 +205,10 @@ static struct client_catalogue *share_cached(struct ringkeep_client *c,
 {
     client_lock(c);
     const struct client_keyring *k = client_keyring_find(c, keyring_id, false);
-    struct client_catalogue *cached = k == NULL ? NULL : client_catalogue_share(k->catalogue);
+    struct client_catalogue *cached = NULL;
+    if (k != NULL) {
+        cached = client_catalogue_share(k->catalogue);
+    }
     client_unlock(c);
     return cached;
 }
@@ -226,7 +245,11 @@ static enum err find(struct ringkeep_client *c,
     if (e == ERR_OK && !f.unchanged) {
         keep_catalogue(c, keyring_id, f.fresh);
     }
-    *out = e == ERR_OK ? client_catalogue_share(f.unchanged ? f.cached : f.fresh) : NULL;
+    if (e == ERR_OK) {
+        *out = client_catalogue_share(f.unchanged ? f.cached : f.fresh);
+    } else {
+        *out = NULL;
+    }
     client_changes_drop(&f.changes);
     client_catalogue_drop(f.cached);
     client_catalogue_drop(f.fresh);

@@ -31,7 +31,8 @@ void client_guards_drop(struct client_guards *g)
 static enum err check_member(struct client_call *call, void *arg)
 {
     (void)arg;
-    return call->first.conn->minor >= MINOR_OF_GUARDS ? ERR_OK : ERR_UNSUPPORTED;
+    REQUIRE(call->first.conn->minor >= MINOR_OF_GUARDS, ERR_UNSUPPORTED);
+    return ERR_OK;
 }
 
 enum err client_guards_read(struct ringkeep_client *c,
@@ -49,9 +50,14 @@ enum err client_guards_read(struct ringkeep_client *c,
         return (enum err)VIRTUAL_CALL(c, keyring_id, VIRTUAL_GUARDS, .out = out);
     }
     enum err e = client_call_run(client_route(c, keyring_id), &r);
-    e = e == ERR_OK ? buf_append(&out->rules, wire_bytes(r.reply->data), LIMIT_ANNEX_SECTION) : e;
+    if (e == ERR_OK) {
+        e = buf_append(&out->rules, wire_bytes(r.reply->data), LIMIT_ANNEX_SECTION);
+    }
     message_drop(&r.arena);
-    return e == ERR_UNSUPPORTED ? ERR_OK : e;
+    if (e == ERR_UNSUPPORTED) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static bool find_key_rule(const struct client_guards *g,
@@ -162,7 +168,10 @@ static enum err list_cloned(struct plan *p)
     for (size_t at = 0; at < p->intent->ids.size; at += ID_SIZE) {
         TRY(add_entry(p, &rule, p->intent->ids.data + at));
     }
-    return p->intent->masking_key ? add_entry(p, &rule, masking_key) : ERR_OK;
+    if (!p->intent->masking_key) {
+        return ERR_OK;
+    }
+    return add_entry(p, &rule, masking_key);
 }
 
 static int compare_entries(const void *a, const void *b)
@@ -182,7 +191,7 @@ static enum err send_ids(struct client_call *call, void *arg)
     if (p->error == ERR_APPROVAL && call->kept == ERR_APPROVAL_ELSEWHERE) {
         return ERR_EXISTS; /* this rule has approved, but the command cannot run yet */
     }
-    TRY(check_member(call, NULL) == ERR_OK ? ERR_OK : ERR_APPROVAL_ELSEWHERE);
+    REQUIRE(check_member(call, NULL) == ERR_OK, ERR_APPROVAL_ELSEWHERE);
     for (size_t at = 0; at < p->ids.size; at += LIMIT_APPROVAL_CHUNK) {
         Ringkeep__ApprovalGrant m = RINGKEEP__APPROVAL_GRANT__INIT;
         struct client_request r = { CLIENT_REQUEST(p->grant->keyring_id, APPROVAL_GRANT, m) };
@@ -209,7 +218,9 @@ static enum err ask_rule(struct plan *p, const struct entry **next, const struct
     memcpy(p->head.rule, (*next)->rule, sizeof p->head.rule);
     for (; *next < end && get_u64((*next)->rule) == get_u64(p->head.rule); ++*next) {
         const bool repeated = ids.size > 0 && compare_entries(*next - 1, *next) == 0;
-        TRY(repeated ? ERR_OK : buf_append(&ids, bytes_of((*next)->id, ID_SIZE), p->entries->size));
+        if (!repeated) {
+            TRY(buf_append(&ids, bytes_of((*next)->id, ID_SIZE), p->entries->size));
+        }
     }
     p->ids = buf_bytes(&ids);
     m.head = wire_array(&p->head, sizeof p->head);
@@ -232,7 +243,9 @@ static enum err ask_rules(struct plan *p, enum approval_step step)
     p->head.step = (uint8_t)step;
     while (next < end) {
         const enum err e = ask_rule(p, &next, end);
-        TRY((e == ERR_APPROVAL || e == ERR_EXISTS) && step == APPROVAL_STEP_CHECK ? ERR_OK : e);
+        if ((e != ERR_APPROVAL && e != ERR_EXISTS) || step != APPROVAL_STEP_CHECK) {
+            TRY(e);
+        }
         if (e == ERR_APPROVAL) {
             (void)snprintf(text, sizeof text, "%.400s%s", client_text_get(),
                            p->error != ERR_OK
@@ -265,20 +278,31 @@ enum err client_grant_begin(struct client_grant *g,
                       .entries = &entries,
                       .head.action = (uint8_t)intent->action };
     memcpy(g->keyring_id, keyring_id, ID_SIZE);
-    TRY(intent->guards == NULL ? client_guards_read(c, keyring_id, &guards) : ERR_OK);
-    TRY(intent->action == APPROVAL_TO_CLONE ? list_cloned(&p) : list_keys(&p));
+    if (intent->guards == NULL) {
+        TRY(client_guards_read(c, keyring_id, &guards));
+    }
+    if (intent->action == APPROVAL_TO_CLONE) {
+        TRY(list_cloned(&p));
+    } else {
+        TRY(list_keys(&p));
+    }
     if (entries.size == 0) {
         return ERR_OK;
     }
-    TRY(client_approval_can_pin() ? ERR_OK : ERR_BUSY);
+    REQUIRE(client_approval_can_pin(), ERR_BUSY);
     qsort(entries.data, entries.size / sizeof(struct entry), sizeof(struct entry), compare_entries);
     g->number = random_u64(random_system());
     put_u64(p.head.number, g->number);
     /* Check all rules first, so that no approval is consumed while another is missing. */
     const bool one_rule =
         get_u64(entries.data) == get_u64(entries.data + entries.size - sizeof(struct entry));
-    enum err e = one_rule ? ERR_OK : ask_rules(&p, APPROVAL_STEP_CHECK);
-    e = e == ERR_OK ? ask_rules(&p, APPROVAL_STEP_START) : e;
+    enum err e = ERR_OK;
+    if (!one_rule) {
+        e = ask_rules(&p, APPROVAL_STEP_CHECK);
+    }
+    if (e == ERR_OK) {
+        e = ask_rules(&p, APPROVAL_STEP_START);
+    }
     if (e != ERR_OK) {
         client_grant_end(g);
     }

@@ -23,9 +23,10 @@ static enum err take_changes(struct page *p, const Ringkeep__Reply *reply)
 {
     const struct client_history *h = p->history;
     const bool has_ids = reply->gone_ids.len == reply->n_gone * ID_SIZE;
-    TRY(reply->has_changes_until ? ERR_OK : ERR_TOO_OLD);
+    REQUIRE(reply->has_changes_until, ERR_TOO_OLD);
     for (size_t i = 0; i < reply->n_gone; i++) {
-        TRY(h->destroyed(h->arg, has_ids ? reply->gone_ids.data + i * ID_SIZE : NULL));
+        const uint8_t *id = has_ids ? reply->gone_ids.data + i * ID_SIZE : NULL;
+        TRY(h->destroyed(h->arg, id));
     }
     for (size_t i = 0; i < reply->n_objects; i++) {
         struct ringkeep_object o;
@@ -34,7 +35,10 @@ static enum err take_changes(struct page *p, const Ringkeep__Reply *reply)
     }
     p->position.index = reply->changes_until;
     p->more = reply->more;
-    return p->more && reply->changes_until <= p->message.changes_after ? ERR_PROTOCOL : ERR_OK;
+    if (p->more && reply->changes_until <= p->message.changes_after) {
+        return ERR_PROTOCOL;
+    }
+    return ERR_OK;
 }
 
 static enum err attempt(struct client_call *call, void *arg)
@@ -51,7 +55,11 @@ static enum err attempt(struct client_call *call, void *arg)
         }
         p->position.index = r.reply->index;
         p->position.record = r.reply->record_version;
-        p->result = m.has_changes_after ? take_changes(p, r.reply) : ERR_OK;
+        if (m.has_changes_after) {
+            p->result = take_changes(p, r.reply);
+        } else {
+            p->result = ERR_OK;
+        }
     }
     message_drop(&r.arena);
     return e;

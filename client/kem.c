@@ -64,9 +64,15 @@ static enum err encapsulate(struct ringkeep_client *c,
     m.template_ = wire_array(list.data, list.size);
     m.object_id = wire_array(ids.object, ID_SIZE);
     enum err e = client_call_run(c, &r);
-    e = e == ERR_OK ? client_ops_copy_data(r.reply, out, out_size) : e;
-    e = e == ERR_OK && *out_size == 0 ? ERR_PROTOCOL : e;
-    e = e == ERR_OK ? client_ops_deliver_objects(r.reply, 1, ids.object, cb, arg) : e;
+    if (e == ERR_OK) {
+        e = client_ops_copy_data(r.reply, out, out_size);
+    }
+    if (e == ERR_OK && *out_size == 0) {
+        e = ERR_PROTOCOL;
+    }
+    if (e == ERR_OK) {
+        e = client_ops_deliver_objects(r.reply, 1, ids.object, cb, arg);
+    }
     message_drop(&r.arena);
     return e;
 }
@@ -85,8 +91,12 @@ static enum err encapsulate_stored(struct ringkeep_client *c,
     BUF_SCOPED changes = { 0 };
     struct session_secret m = { .error = ERR_OK };
     enum err e = encapsulate(c, keyring_id, with, list, out, out_size, on_secret, &m);
-    e = e == ERR_OK ? m.error : e;
-    e = e == ERR_OK ? template_put_bool(&changes, CKA_TOKEN, true) : e;
+    if (e == ERR_OK) {
+        e = m.error;
+    }
+    if (e == ERR_OK) {
+        e = template_put_bool(&changes, CKA_TOKEN, true);
+    }
     if (e == ERR_OK) {
         const struct ringkeep_key key = { .blob = m.blob.data, .blob_size = m.blob.size };
         e = (enum err)ringkeep_copy(c, keyring_id, &key, changes.data, changes.size, true, cb, arg);

@@ -264,7 +264,8 @@ static enum err open_value(struct ringkeep_client *c,
     TRY(copy_ticket_secret(c, r->keyring_id, r->serial, ts));
     const enum err e = envelope_reveal_open(sealed, ts, request_id, out);
     bytes_wipe(ts, sizeof(ts));
-    return e == ERR_OK ? ERR_OK : ERR_IDENTITY;
+    REQUIRE(e == ERR_OK, ERR_IDENTITY);
+    return ERR_OK;
 }
 
 int ringkeep_reveal(struct ringkeep_client *c,
@@ -287,7 +288,9 @@ int ringkeep_reveal(struct ringkeep_client *c,
     m.request_id = wire_array(request_id, ID_SIZE);
     m.authorization = authorization_of(key, &m.has_authorization);
     enum err e = client_call_run(c, &r);
-    e = e == ERR_OK ? open_value(c, &r, request_id, out, out_size) : e;
+    if (e == ERR_OK) {
+        e = open_value(c, &r, request_id, out, out_size);
+    }
     message_drop(&r.arena);
     return (int)e;
 }

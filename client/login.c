@@ -210,7 +210,9 @@ static enum err choose_key(struct client_call *call,
     for (size_t at = 0; e == ERR_WRONG_STATE && at + sizeof second <= published.size;
          at += sizeof second) {
         more = bytes_of(published.data + at, sizeof second);
-        e = envelope_accept_two(pins, cluster, l, more, i, login, now, out) == ERR_OK ? ERR_OK : e;
+        if (envelope_accept_two(pins, cluster, l, more, i, login, now, out) == ERR_OK) {
+            e = ERR_OK;
+        }
     }
     while (e == ERR_WRONG_STATE && client_now_ms() < call->deadline_ms) {
         const enum err asked = ask_second(call, keyring_id, &tried, second);
@@ -221,9 +223,13 @@ static enum err choose_key(struct client_call *call,
             more = bytes_of(second, sizeof(second));
             e = envelope_accept_two(pins, cluster, l, more, i, login, now, out);
         }
-        e = e == ERR_REFUSED || e == ERR_BAD_TAG ? ERR_WRONG_STATE : e; /* try the next member */
+        /* try the next member */
+        if (e == ERR_REFUSED || e == ERR_BAD_TAG) {
+            e = ERR_WRONG_STATE;
+        }
     }
-    return e == ERR_WRONG_STATE ? ERR_REFUSED : e;
+    REQUIRE(e != ERR_WRONG_STATE, ERR_REFUSED);
+    return e;
 }
 
 /* Runs choose_key for a login, and advances *pins along the membership history if the cluster has
@@ -241,7 +247,10 @@ static enum err follow_to_key(struct client_call *call,
     TRY(envelope_login_key_parse(wire_bytes(reply->login_key), &l));
     struct history_walk w = { .anchor = *pins, .new_key = l.lk_version != pins->lk_version };
     const bool same = !w.new_key && is_pinned_list(pins, wire_bytes(reply->identities));
-    const enum err fetched = same ? ERR_NOTFOUND : client_lineage_fetch(call, &arena, &hello);
+    enum err fetched = ERR_NOTFOUND;
+    if (!same) {
+        fetched = client_lineage_fetch(call, &arena, &hello);
+    }
     if (fetched != ERR_NOTFOUND) {
         TRY(fetched);
         published = wire_bytes(hello->trust->login_keys);
@@ -290,15 +299,16 @@ static enum err choose_suite(unsigned pinned,
     out->hybrid = false;
     out->offer.level = SUITE_CLASSICAL;
     if (probe_private == NULL) {
-        return pinned == SUITE_REQUIRED ? ERR_SUITE : ERR_OK;
+        REQUIRE(pinned != SUITE_REQUIRED, ERR_SUITE);
+        return ERR_OK;
     }
     if (pinned == SUITE_CLASSICAL && suite_offer_level(offer) == SUITE_CLASSICAL) {
         return ERR_OK;
     }
     out->hybrid = true;
-    return suite_offer_read_tagged(offer, out->key.lk_pub, probe_private, &out->offer) == ERR_OK
-               ? ERR_OK
-               : ERR_DOWNGRADE;
+    REQUIRE(suite_offer_read_tagged(offer, out->key.lk_pub, probe_private, &out->offer) == ERR_OK,
+            ERR_DOWNGRADE);
+    return ERR_OK;
 }
 
 enum err client_login_challenge(struct client_call *call,
@@ -317,7 +327,8 @@ enum err client_login_challenge(struct client_call *call,
         TRY(crypt_random(probe_private.data, sizeof probe));
         TRY(x25519_public(probe_private.data, probe));
     }
-    TRY(ask_challenge(call, keyring_id, probe_private.data != NULL ? probe : NULL, &arena, &reply));
+    const uint8_t *own_probe = probe_private.data != NULL ? probe : NULL;
+    TRY(ask_challenge(call, keyring_id, own_probe, &arena, &reply));
     take_successors(call->client, reply, &pins);
     client_lock(call->client);
     const bool rotated = call->client->trust.rotated; /* if so, logins outlast their login key */
@@ -401,7 +412,9 @@ static enum err seal_password(const struct client_call *call,
             client_text_set("stc = yes requires release 0.4.0 or later on every member");
             return ERR_RELEASE;
         }
-        s->pin.command = a->object_id == NULL ? (uint8_t)ENVELOPE_ENTER_STC : s->pin.command;
+        if (a->object_id == NULL) {
+            s->pin.command = (uint8_t)ENVELOPE_ENTER_STC;
+        }
     }
     return envelope_pin_seal_to(client_challenge_key(ch), packed, &s->pin, s->envelope);
 }
@@ -472,7 +485,10 @@ static enum err take_reply(struct client_call *call,
         return ERR_IDENTITY;
     }
     set_pins(call->client, ch, &pins);
-    return a->change ? ERR_OK : keep_ticket(call->client, a, wire_bytes(reply->ticket), s->pin.ts);
+    if (a->change) {
+        return ERR_OK;
+    }
+    return keep_ticket(call->client, a, wire_bytes(reply->ticket), s->pin.ts);
 }
 
 static enum err exchange_password(struct client_call *call, struct attempt *a)
@@ -496,7 +512,8 @@ static enum err exchange_password(struct client_call *call, struct attempt *a)
     /* An STC session needs a handshake that includes the ticket. */
     m.has_open = m.open = !a->change && !call->client->config.stc &&
                           call->first.conn->minor >= CLIENT_MINOR_OF_SHORTCUTS;
-    TRY(client_call_exchange(call, a->change ? FRAME_PASSWORD : FRAME_LOGIN, &m, &arena, &reply));
+    const unsigned frame = a->change ? FRAME_PASSWORD : FRAME_LOGIN;
+    TRY(client_call_exchange(call, frame, &m, &arena, &reply));
     a->logged_out = reply->has_logged_out && reply->logged_out;
     const enum err e = take_reply(call, a, &ch, &s, reply);
     client_session_adopt(call, a->keyring_id, a->serial, reply);
@@ -508,7 +525,10 @@ static enum err exchange_password(struct client_call *call, struct attempt *a)
 static enum err attempt_login(struct client_call *call, void *arg)
 {
     const enum err e = exchange_password(call, arg);
-    return e == ERR_IDENTITY ? exchange_password(call, arg) : e;
+    if (e != ERR_IDENTITY) {
+        return e;
+    }
+    return exchange_password(call, arg);
 }
 
 static enum err attempt_probe(struct client_call *call, void *arg)
@@ -593,11 +613,10 @@ static enum err take_context(struct ringkeep_client *c,
     if (!reply->has_login_reply || !reply->has_data || reply->data.len != ID_SIZE) {
         return ERR_PROTOCOL;
     }
-    TRY(envelope_login_reply_open(wire_bytes(reply->login_reply), x->sealed.pin.ts,
-                                  x->sealed.request_id, &x->challenge.key,
-                                  buf_bytes(&x->challenge.identities), &pins) == ERR_OK
-            ? ERR_OK
-            : ERR_IDENTITY);
+    REQUIRE(envelope_login_reply_open(wire_bytes(reply->login_reply), x->sealed.pin.ts,
+                                      x->sealed.request_id, &x->challenge.key,
+                                      buf_bytes(&x->challenge.identities), &pins) == ERR_OK,
+            ERR_IDENTITY);
     set_pins(c, &x->challenge, &pins);
     memcpy(authorization, reply->data.data, ID_SIZE);
     return ERR_OK;
@@ -629,8 +648,13 @@ int ringkeep_context_login(struct ringkeep_client *c,
     m.has_session = 1;
     m.has_object_id = 1;
     m.object_id = wire_array(object_id, ID_SIZE);
-    enum err e = x.attempt.role == 0 ? ERR_LOGIN_REQUIRED : client_call_run(c, &r);
-    e = e == ERR_OK ? take_context(c, &x, r.reply, authorization) : e;
+    enum err e = ERR_LOGIN_REQUIRED;
+    if (x.attempt.role != 0) {
+        e = client_call_run(c, &r);
+    }
+    if (e == ERR_OK) {
+        e = take_context(c, &x, r.reply, authorization);
+    }
     message_drop(&r.arena);
     return (int)e;
 }
@@ -671,7 +695,10 @@ int ringkeep_login(struct ringkeep_client *c,
                          .role = role,
                          .password = bytes_of(password, size) };
     struct client_request r = { .attempt = attempt_login, .arg = &a };
-    return size_ok(size) ? (int)client_call_run(c, &r) : ERR_PIN_LENGTH;
+    if (!size_ok(size)) {
+        return ERR_PIN_LENGTH;
+    }
+    return (int)client_call_run(c, &r);
 }
 
 /* Logs in again if a password change ended the caller's login unasked. That happens when an empty
@@ -729,7 +756,10 @@ int ringkeep_logout(struct ringkeep_client *c, const uint8_t keyring_id[16])
         client_session_logout(c, keyring_id);
     }
     client_unlock(c);
-    return was ? ERR_OK : ERR_LOGIN_REQUIRED;
+    if (was) {
+        return ERR_OK;
+    }
+    return ERR_LOGIN_REQUIRED;
 }
 
 unsigned ringkeep_login_role(struct ringkeep_client *c, const uint8_t keyring_id[16])

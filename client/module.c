@@ -35,7 +35,11 @@ enum err client_module_request(const struct ringkeep_module_request *with,
     m->name = wire_array(name.data, name.size);
     m->input = wire_array(with->input, with->input_size);
     m->key_ids = wire_array(with->key_ids, with->key_count * ID_SIZE);
-    m->output_max = with->output_max > 0 ? (uint32_t)with->output_max : LIMIT_MODULE_SMALL;
+    if (with->output_max > 0) {
+        m->output_max = (uint32_t)with->output_max;
+    } else {
+        m->output_max = LIMIT_MODULE_SMALL;
+    }
     m->has_authorization = with->authorization != NULL;
     m->authorization = wire_array(with->authorization, m->has_authorization ? ID_SIZE : 0);
     *r = (struct client_request){ CLIENT_REQUEST_AT(r->keyring_id, MODULE_CALL, *m),
@@ -52,7 +56,10 @@ enum err client_module_verdict(const struct Ringkeep__Reply *reply)
     }
     (void)snprintf(text, sizeof text, "%.*s", (int)reason.size - 1, (const char *)reason.data + 1);
     client_text_set_foreign(text);
-    return reason.data[0] == ERR_MODULE_REFUSED ? ERR_MODULE_REFUSED : ERR_MODULE_FAILED;
+    if (reason.data[0] == ERR_MODULE_REFUSED) {
+        return ERR_MODULE_REFUSED;
+    }
+    return ERR_MODULE_FAILED;
 }
 
 int ringkeep_module_call(struct ringkeep_client *c,
@@ -65,10 +72,16 @@ int ringkeep_module_call(struct ringkeep_client *c,
     struct client_request r = { .keyring_id = keyring_id };
     size_t size = out != NULL && out_size != NULL ? *out_size : 0;
     TRY(client_module_request(request, &m, &r));
-    m.output_max = size < m.output_max ? (uint32_t)size : m.output_max;
+    if (size < m.output_max) {
+        m.output_max = (uint32_t)size;
+    }
     enum err e = client_call_run(client_route(c, keyring_id), &r);
-    e = e == ERR_OK ? client_module_verdict(r.reply) : e;
-    e = e == ERR_OK ? client_ops_copy_data(r.reply, out, &size) : e;
+    if (e == ERR_OK) {
+        e = client_module_verdict(r.reply);
+    }
+    if (e == ERR_OK) {
+        e = client_ops_copy_data(r.reply, out, &size);
+    }
     if (e == ERR_OK && out_size != NULL) {
         *out_size = size;
     }

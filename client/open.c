@@ -74,7 +74,8 @@ static enum err load_identity(struct ringkeep_client *c)
         (void)snprintf(open_text, sizeof(open_text),
                        "the certificate, key and CA of %s cannot be used: check that they match",
                        f->path);
-        return e == ERR_NOMEM ? e : ERR_CONFIG;
+        REQUIRE(e == ERR_NOMEM, ERR_CONFIG);
+        return e;
     }
     return ERR_OK;
 }
@@ -107,10 +108,12 @@ enum err client_open_cluster(const char *config_path, unsigned index, struct rin
     client_update_clock(c);
     client_budget_init(&c->budget, c->now_ms);
     enum err e = client_mux_init(c);
-    e = e == ERR_OK
-            ? client_config_read(config_path, index, &c->config, open_text, sizeof(open_text))
-            : e;
-    e = e == ERR_OK ? load_identity(c) : e;
+    if (e == ERR_OK) {
+        e = client_config_read(config_path, index, &c->config, open_text, sizeof(open_text));
+    }
+    if (e == ERR_OK) {
+        e = load_identity(c);
+    }
     if (e != ERR_OK) {
         client_state_free(c);
         return e;
@@ -127,13 +130,16 @@ static enum err open_other_clusters(const char *config_path, struct ringkeep_cli
 {
     struct ringkeep_client **at = &c->more;
     for (unsigned i = 1; i < LIMIT_CLUSTERS; i++) {
-        const enum err e = (c->config.clusters >> i & 1) != 0
-                               ? client_open_cluster(config_path, i, at)
-                               : ERR_NOTFOUND;
+        enum err e = ERR_NOTFOUND;
+        if ((c->config.clusters >> i & 1) != 0) {
+            e = client_open_cluster(config_path, i, at);
+        }
         if (e != ERR_OK && e != ERR_NOTFOUND) {
             return e;
         }
-        at = e == ERR_OK ? &(*at)->more : at;
+        if (e == ERR_OK) {
+            at = &(*at)->more;
+        }
     }
     const enum err e = ha_open(c, client_open_cluster);
     (void)snprintf(open_text, sizeof(open_text), "%s", e == ERR_OK ? "" : client_text_get());
@@ -183,7 +189,10 @@ void ringkeep_close(struct ringkeep_client *c)
 
 const char *ringkeep_error_text(int error)
 {
-    return error < 0 || error >= ERR_COUNT ? "unknown error" : err_text((enum err)error);
+    if (error < 0 || error >= ERR_COUNT) {
+        return "unknown error";
+    }
+    return err_text((enum err)error);
 }
 
 const char *ringkeep_last_text(void)

@@ -103,7 +103,9 @@ enum err client_ops_make(struct ringkeep_client *c,
                          void *arg)
 {
     enum err e = client_call_run(c, r);
-    e = e == ERR_OK ? client_ops_deliver_objects(r->reply, wanted, first_id, cb, arg) : e;
+    if (e == ERR_OK) {
+        e = client_ops_deliver_objects(r->reply, wanted, first_id, cb, arg);
+    }
     message_drop(&r->arena);
     return e;
 }
@@ -247,7 +249,11 @@ int ringkeep_import_with(struct ringkeep_client *c,
     m.object_id = wire_array(ids.object, ID_SIZE);
     m.token = with->token;
     m.write = r.write;
-    r.min_timeout_ms = slow_import(im.template_list, im.material.size) ? LIMIT_KEYGEN_TOTAL_MS : 0;
+    if (slow_import(im.template_list, im.material.size)) {
+        r.min_timeout_ms = LIMIT_KEYGEN_TOTAL_MS;
+    } else {
+        r.min_timeout_ms = 0;
+    }
     const enum err e = client_ops_make(c, &r, 1, ids.object, cb, arg);
     buf_drop(&im.envelope);
     return (int)e;
@@ -404,7 +410,9 @@ enum err client_ops_fetch(struct ringkeep_client *c,
                           size_t *out_size)
 {
     enum err e = client_call_run(c, r);
-    e = e == ERR_OK ? client_ops_copy_data(r->reply, out, out_size) : e;
+    if (e == ERR_OK) {
+        e = client_ops_copy_data(r->reply, out, out_size);
+    }
     message_drop(&r->arena);
     return e;
 }
@@ -480,7 +488,9 @@ int ringkeep_operate_with(struct ringkeep_client *c,
     Ringkeep__KeyRef ref;
     struct client_request r = { .keyring_id = keyring_id };
     size_t nothing = 0;
-    out_size = out_size == NULL ? &nothing : out_size;
+    if (out_size == NULL) {
+        out_size = &nothing;
+    }
     TRY(client_ops_operate(with, &ref, &m, &r));
     return (int)client_ops_fetch(c, &r, out, out_size);
 }
@@ -540,7 +550,10 @@ static const uint8_t *any_login(struct ringkeep_client *c)
         k = k->next;
     }
     client_unlock(c);
-    return k != NULL ? k->id : NULL;
+    if (k == NULL) {
+        return NULL;
+    }
+    return k->id;
 }
 
 /* Chooses the HA group that serves random bytes, preferring one with a login. Returns NULL if only
@@ -552,17 +565,26 @@ static const uint8_t *random_group(struct ringkeep_client *c)
             return c->groups->slot[i].keyring_id;
         }
     }
-    return any_login(c) != NULL ? NULL : c->groups->slot[0].keyring_id;
+    if (any_login(c) != NULL) {
+        return NULL;
+    }
+    return c->groups->slot[0].keyring_id;
 }
 
 int ringkeep_random(struct ringkeep_client *c, void *out, size_t size)
 {
-    const uint8_t *group = c->groups != NULL ? random_group(c) : NULL;
+    const uint8_t *group = NULL;
+    if (c->groups != NULL) {
+        group = random_group(c);
+    }
     if (group != NULL) {
         return VIRTUAL_CALL(c, group, VIRTUAL_RANDOM, .out = out, .number = size);
     }
     uint8_t *at = out;
-    const uint8_t *keyring_id = c->config.stc ? any_login(c) : NULL;
+    const uint8_t *keyring_id = NULL;
+    if (c->config.stc) {
+        keyring_id = any_login(c);
+    }
     if (c->config.stc && keyring_id == NULL) {
         return crypt_random(out, size); /* without a channel, a daemon could read or forge them */
     }
@@ -590,7 +612,11 @@ static enum err attempt_renew(struct client_call *call, void *arg)
     struct client_request r = { .type = FRAME_RENEW, .message = &m, .repeatable = true };
     enum err e = client_call_ask(call, &r);
     if (e == ERR_OK && (!r.reply->has_data || r.reply->data.len > *x->size)) {
-        e = r.reply->has_data ? ERR_TOO_LARGE : ERR_PROTOCOL;
+        if (r.reply->has_data) {
+            e = ERR_TOO_LARGE;
+        } else {
+            e = ERR_PROTOCOL;
+        }
     } else if (e == ERR_OK) {
         memcpy(x->out, r.reply->data.data, r.reply->data.len);
         *x->size = r.reply->data.len;

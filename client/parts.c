@@ -128,7 +128,10 @@ static enum err send_digest(struct ringkeep_client *c,
     m->has_continuation = state->size > 0;
     m->continuation = wire_array(state->state, state->size);
     r.repeatable = !m->has_authorization;
-    return m->end ? client_ops_fetch(c, &r, out, out_size) : take_state(c, &r, state);
+    if (m->end) {
+        return client_ops_fetch(c, &r, out, out_size);
+    }
+    return take_state(c, &r, state);
 }
 
 /* NOLINTNEXTLINE(readability-function-size): what one digest takes */

@@ -86,7 +86,9 @@ static enum err read_reply(struct queue_entry *p, struct ringkeep_result *out)
 {
     const struct Ringkeep__Reply *reply = p->request.reply;
     const bool generates = p->request.type == FRAME_GENERATE;
-    TRY(p->request.type == FRAME_MODULE_CALL ? client_module_verdict(reply) : ERR_OK);
+    if (p->request.type == FRAME_MODULE_CALL) {
+        TRY(client_module_verdict(reply));
+    }
     if (generates || p->request.type == FRAME_DERIVE) {
         const size_t wanted = generates && p->generate.has_public_template ? 2 : 1;
         p->made_count = 0;
@@ -214,8 +216,10 @@ static void step(struct ringkeep_queue *q, struct queue_entry *p)
 /* Starts as many calls as the connections can take. The others stay queued. */
 static void begin_fresh(struct ringkeep_queue *q)
 {
-    const uint64_t avoid =
-        q->members < CLIENT_MEMBERS ? client_pool_beyond(q->client, q->members) : 0;
+    uint64_t avoid = 0;
+    if (q->members < CLIENT_MEMBERS) {
+        avoid = client_pool_beyond(q->client, q->members);
+    }
     while (q->fresh.first != NULL) {
         if (q->newest != NULL && q->newest->begun && q->newest->call.waiter.starved &&
             q->newest->call.first.conn == NULL) {

@@ -35,7 +35,8 @@ static enum err copy_ticket_secret(struct ringkeep_client *c,
         memcpy(ts, k->login.ts, ENVELOPE_TS);
     }
     client_unlock(c);
-    return in ? ERR_OK : ERR_LOGIN_REQUIRED;
+    REQUIRE(in, ERR_LOGIN_REQUIRED);
+    return ERR_OK;
 }
 
 static enum err fill_pin(struct ringkeep_client *c,

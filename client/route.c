@@ -68,7 +68,9 @@ static enum err attempt_slots(struct client_call *call, void *arg)
         client_hello_slots(call->client, call->first.conn, t->begun_ms, &greeting);
     t->count = 0;
     t->more = true;
-    TRY(first != NULL ? take_page(call, first, t) : ERR_OK);
+    if (first != NULL) {
+        TRY(take_page(call, first, t));
+    }
     while (t->more) {
         MESSAGE_SCOPED *arena = NULL;
         Ringkeep__Reply *reply = NULL;
@@ -155,10 +157,15 @@ static int list(struct ringkeep_client *c,
     bool any = hidden;
     size_t all = 0;
     for (; c != NULL && !hidden; c = c->more) {
-        const uint64_t timeout_ms = knows_slots(c) ? LIMIT_READ_BARRIER_MS : LIMIT_CONNECT_MS;
+        uint64_t timeout_ms = LIMIT_CONNECT_MS;
+        if (knows_slots(c)) {
+            timeout_ms = LIMIT_READ_BARRIER_MS;
+        }
         const enum err one = refresh_slots(c, again || several ? timeout_ms : 0);
         any = any || one == ERR_OK || (several && knows_slots(c));
-        e = e == ERR_OK ? one : e;
+        if (e == ERR_OK) {
+            e = one;
+        }
         append_slots(c, out, capacity, &all);
     }
     if (!any) {
@@ -224,5 +231,8 @@ struct ringkeep_client *client_route(struct ringkeep_client *c, const uint8_t ke
 
 unsigned client_user_role(const struct ringkeep_client *c)
 {
-    return c->config.role != 0 ? c->config.role : RINGKEEP_ROLE_KRCO;
+    if (c->config.role == 0) {
+        return RINGKEEP_ROLE_KRCO;
+    }
+    return c->config.role;
 }

@@ -75,9 +75,9 @@ static enum err evaluate_page(struct pager *p, const struct client_request *r)
         p->into->changed = reply->changed_index;
         p->into->record = reply->record_version;
     }
-    return p->serial != r->serial                                    ? ERR_LOGIN_REQUIRED
-           : memcmp(p->recovery_epoch, recovery_epoch, ID_SIZE) != 0 ? ERR_INCARNATION
-                                                                     : ERR_OK;
+    REQUIRE(p->serial == r->serial, ERR_LOGIN_REQUIRED);
+    REQUIRE(memcmp(p->recovery_epoch, recovery_epoch, ID_SIZE) == 0, ERR_INCARNATION);
+    return ERR_OK;
 }
 
 /* Validates the entire page before any object is stored, because another member may have to send
@@ -130,7 +130,9 @@ static enum err attempt_page(struct client_call *call, void *arg)
     }
     if (e == ERR_OK) {
         p->verdict = evaluate_page(p, &r);
-        p->verdict = p->verdict == ERR_OK ? take_page(p, r.reply) : p->verdict;
+        if (p->verdict == ERR_OK) {
+            p->verdict = take_page(p, r.reply);
+        }
     }
     message_drop(&r.arena);
     return e;
@@ -221,10 +223,12 @@ static enum err read_matches(struct ringkeep_client *c, struct pager *p, size_t 
             /* Fall back to the cached list, which can restart after a change of login or recovery
              * epoch. */
             const bool moved = p->verdict == ERR_LOGIN_REQUIRED || p->verdict == ERR_INCARNATION;
-            return moved ? ERR_UNSUPPORTED : e;
+            REQUIRE(!moved, ERR_UNSUPPORTED);
+            return e;
         }
     } while (p->more && p->into->count < max_count);
-    return p->more ? ERR_UNSUPPORTED : ERR_OK;
+    REQUIRE(!p->more, ERR_UNSUPPORTED);
+    return ERR_OK;
 }
 
 int ringkeep_look_up(struct ringkeep_client *c,
@@ -238,21 +242,29 @@ int ringkeep_look_up(struct ringkeep_client *c,
     size_t max_count = LIMIT_OBJECTS_PER_KEYRING;
     if (filter->object_id == NULL && filter->handle == 0) {
         enum err e = search_template(bytes_of(sent.attributes, sent.attributes_size), &indexed);
-        e = e == ERR_OK && indexed.size == 0 ? ERR_UNSUPPORTED : e;
+        if (e == ERR_OK && indexed.size == 0) {
+            e = ERR_UNSUPPORTED;
+        }
         if (e != ERR_OK) {
             return (int)e;
         }
         sent.attributes = indexed.data;
         sent.attributes_size = indexed.size;
         /* Limit broad searches, because repeating them is cheaper with the cached list. */
-        max_count = search_names_a_key(buf_bytes(&indexed)) ? max_count : LIMIT_SEARCH_LOCAL;
+        if (!search_names_a_key(buf_bytes(&indexed))) {
+            max_count = LIMIT_SEARCH_LOCAL;
+        }
     }
     struct pager p = { .keyring_id = keyring_id,
                        .filter = &sent,
                        .linearizable = sent.linearizable,
                        .into = client_catalogue_make() };
     const enum err e = read_matches(c, &p, max_count);
-    *out = e == ERR_OK ? client_catalogue_share(p.into) : NULL;
+    if (e == ERR_OK) {
+        *out = client_catalogue_share(p.into);
+    } else {
+        *out = NULL;
+    }
     client_catalogue_drop(p.into);
     return (int)e;
 }
@@ -308,7 +320,10 @@ int ringkeep_find_object(struct ringkeep_client *c,
                          void *arg)
 {
     struct visitor v = { .cb = cb, .arg = arg, .wanted = { .object_id = object_id } };
-    return object_id == NULL ? (int)ERR_USAGE : visit_matches(c, keyring_id, &v);
+    if (object_id == NULL) {
+        return (int)ERR_USAGE;
+    }
+    return visit_matches(c, keyring_id, &v);
 }
 
 enum err client_generation(struct ringkeep_client *c,
@@ -323,7 +338,10 @@ enum err client_generation(struct ringkeep_client *c,
     const enum err e = read_page(c, &p);
     client_catalogue_drop(p.into);
     *out = p.generation;
-    return e == ERR_OK && p.last == 0 ? ERR_NOTFOUND : e;
+    if (e == ERR_OK && p.last == 0) {
+        return ERR_NOTFOUND;
+    }
+    return e;
 }
 
 static bool ignore(void *arg, const struct ringkeep_object *o)
@@ -342,9 +360,13 @@ enum err client_catch_up(struct ringkeep_client *c,
                        .linearizable = true,
                        .timeout_ms = timeout_ms,
                        .into = client_catalogue_make() };
-    const enum err e = client_is_virtual(c, keyring_id) ? ERR_UNSUPPORTED : read_page(c, &p);
+    enum err e = ERR_UNSUPPORTED;
+    if (!client_is_virtual(c, keyring_id)) {
+        e = read_page(c, &p);
+    }
     client_catalogue_drop(p.into);
-    return e == ERR_UNSUPPORTED
-               ? (enum err)ringkeep_find_filtered(c, keyring_id, &nothing, ignore, NULL)
-               : e;
+    if (e != ERR_UNSUPPORTED) {
+        return e;
+    }
+    return (enum err)ringkeep_find_filtered(c, keyring_id, &nothing, ignore, NULL);
 }

@@ -93,7 +93,8 @@ static enum err send_chunk(struct ringkeep_client *c,
         m.signature = wire_array(offset, sizeof offset);
     }
     const enum err e = client_ops_fetch(c, &r, out + at, &got);
-    return got == size ? e : ERR_PROTOCOL;
+    REQUIRE(got == size, ERR_PROTOCOL);
+    return e;
 }
 
 static enum err stateless(struct ringkeep_client *c,
@@ -111,9 +112,14 @@ static enum err stateless(struct ringkeep_client *c,
         /* For ciphertext stealing, XTS needs the last complete block in the same chunk as a partial
          * one. */
         const size_t left = use->data_size - at;
-        const size_t chunk = left <= LIMIT_DATA          ? left
-                             : left < LIMIT_DATA + BLOCK ? LIMIT_DATA - BLOCK
-                                                         : LIMIT_DATA;
+        size_t chunk = left;
+        if (left > LIMIT_DATA) {
+            if (left < LIMIT_DATA + BLOCK) {
+                chunk = LIMIT_DATA - BLOCK;
+            } else {
+                chunk = LIMIT_DATA;
+            }
+        }
         TRY(send_chunk(c, keyring_id, use, at, chunk, out));
         at += chunk;
     }
@@ -133,7 +139,10 @@ static int in_parts(struct ringkeep_client *c,
     end.data_size = 0;
     const int error = ringkeep_part(c, keyring_id, use->operation, &use->key, use->mechanism,
                                     use->data, use->data_size, &state);
-    return error != 0 ? error : ringkeep_finish(c, keyring_id, &end, &state, out, size);
+    if (error != 0) {
+        return error;
+    }
+    return ringkeep_finish(c, keyring_id, &end, &state, out, size);
 }
 
 static int run(struct ringkeep_client *c,
@@ -149,8 +158,12 @@ static int run(struct ringkeep_client *c,
     }
     c = client_route(c, keyring_id);
     const bool tagged = use->mechanism == CKM_AES_GCM || use->mechanism == CKM_AES_CCM;
-    const enum err e = tagged ? client_aead_stream(c, keyring_id, use, out, size)
-                              : stateless(c, keyring_id, use, out, size);
+    enum err e;
+    if (tagged) {
+        e = client_aead_stream(c, keyring_id, use, out, size);
+    } else {
+        e = stateless(c, keyring_id, use, out, size);
+    }
     return (int)client_stream_explain(use->mechanism, e);
 }
 
@@ -169,7 +182,9 @@ int client_stream(struct ringkeep_client *c,
     BUF_SCOPED copy = { 0 };
     struct ringkeep_use with = *use;
     size_t nothing = 0;
-    size = size == NULL ? &nothing : size;
+    if (size == NULL) {
+        size = &nothing;
+    }
     if (is_cipher(use) &&
         use->data_size > mechanism_max_stream(use->mechanism, use->operation == RINGKEEP_DECRYPT)) {
         return ERR_DATA_LENGTH;

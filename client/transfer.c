@@ -177,8 +177,11 @@ static bool on_stored(void *arg, const struct ringkeep_object *object)
     uint8_t sent[STORED_FINGERPRINT], stored[STORED_FINGERPRINT];
     stored_fingerprint(bytes_of(d->sent->attributes, d->sent->attributes_size), sent);
     stored_fingerprint(bytes_of(object->attributes, object->attributes_size), stored);
-    d->error =
-        is_version(d->sent) && memcmp(sent, stored, sizeof sent) != 0 ? ERR_CONFLICT : ERR_OK;
+    if (is_version(d->sent) && memcmp(sent, stored, sizeof sent) != 0) {
+        d->error = ERR_CONFLICT;
+    } else {
+        d->error = ERR_OK;
+    }
     if (d->error == ERR_OK) {
         deliver(d, object);
     }
@@ -234,7 +237,9 @@ enum err client_transfer_deliver(const struct client_transfer *t,
 {
     const Ringkeep__Reply *reply = t->request.reply;
     struct bytes list = client_transfer_result(t), a;
-    count = t->chosen > 0 ? t->chosen : count;
+    if (t->chosen > 0) {
+        count = t->chosen;
+    }
     for (size_t i = 0; i < count; i++) {
         struct ringkeep_object o;
         struct delivery d = { cb, arg, &o, ERR_NOTFOUND };
@@ -248,7 +253,9 @@ enum err client_transfer_deliver(const struct client_transfer *t,
             deliver(&d, &o);
             continue;
         }
-        TRY(*cb != NULL || is_version(&o) ? deliver_stored(t, &d) : ERR_OK);
+        if (*cb != NULL || is_version(&o)) {
+            TRY(deliver_stored(t, &d));
+        }
     }
     return ERR_OK;
 }

@@ -18,7 +18,7 @@ static enum err report_rows(const struct Ringkeep__Reply *reply,
             return ERR_PROTOCOL;
         }
         memcpy(use.object_id, row->object_id.data, ID_SIZE);
-        TRY(cb(arg, &use) ? ERR_OK : ERR_NOMEM);
+        REQUIRE(cb(arg, &use), ERR_NOMEM);
     }
     return ERR_OK;
 }
@@ -53,7 +53,9 @@ static uint64_t all_members(struct ringkeep_client *c)
     client_lock(c);
     for (unsigned i = 0; i < c->member_end; i++) {
         const struct client_member *m = &c->members[i];
-        set |= m->used && (m->mapped || !c->have_map) ? UINT64_C(1) << i : 0;
+        if (m->used && (m->mapped || !c->have_map)) {
+            set |= UINT64_C(1) << i;
+        }
     }
     client_unlock(c);
     return set;
@@ -72,7 +74,9 @@ int ringkeep_uses(struct ringkeep_client *c,
         if (e == ERR_POLICY || e == ERR_NOMEM || err_class_of(e) == ERR_CLASS_LOGIN) {
             return (int)e;
         }
-        *silent += e == ERR_OK ? 0 : 1;
+        if (e != ERR_OK) {
+            (*silent)++;
+        }
     }
     return ERR_OK;
 }

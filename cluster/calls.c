@@ -137,8 +137,10 @@ static enum err begin_barrier(struct call *k)
 
 enum err cluster_barrier(struct cluster *c, unsigned timeout_ms, replica_index_cb cb, void *arg)
 {
-    return outside_is_caller(c) ? send_index(c, begin_barrier, 0, timeout_ms, cb, arg)
-                                : forward_barrier(c, timeout_ms, cb, arg);
+    if (outside_is_caller(c)) {
+        return send_index(c, begin_barrier, 0, timeout_ms, cb, arg);
+    }
+    return forward_barrier(c, timeout_ms, cb, arg);
 }
 
 static enum err begin_read(struct call *k)
@@ -148,8 +150,10 @@ static enum err begin_read(struct call *k)
 
 enum err cluster_read_index(struct cluster *c, unsigned timeout_ms, replica_index_cb cb, void *arg)
 {
-    return outside_is_caller(c) ? send_index(c, begin_read, 0, timeout_ms, cb, arg)
-                                : reads_index(c, timeout_ms, cb, arg);
+    if (outside_is_caller(c)) {
+        return send_index(c, begin_read, 0, timeout_ms, cb, arg);
+    }
+    return reads_index(c, timeout_ms, cb, arg);
 }
 
 static enum err begin_visible(struct call *k)
@@ -164,8 +168,10 @@ enum err cluster_wait_visible(
         return visible_wait(c, index, timeout_ms, cb, arg);
     }
     const uint64_t visible = known_now(c)->replica.visible_index;
-    return index <= visible ? send_index(c, NULL, visible, 0, cb, arg)
-                            : send_index(c, begin_visible, index, timeout_ms, cb, arg);
+    if (index <= visible) {
+        return send_index(c, NULL, visible, 0, cb, arg);
+    }
+    return send_index(c, begin_visible, index, timeout_ms, cb, arg);
 }
 
 static enum err begin_settle(struct call *k)
@@ -175,8 +181,10 @@ static enum err begin_settle(struct call *k)
 
 enum err cluster_settle(struct cluster *c, uint64_t index, replica_index_cb cb, void *arg)
 {
-    return outside_is_caller(c) ? send_index(c, begin_settle, index, 0, cb, arg)
-                                : leasing_settle(c, index, cb, arg);
+    if (outside_is_caller(c)) {
+        return send_index(c, begin_settle, index, 0, cb, arg);
+    }
+    return leasing_settle(c, index, cb, arg);
 }
 
 /* -- the lease for strict keyrings -- */
@@ -280,8 +288,10 @@ enum err cluster_create(struct cluster *c,
     struct start_args b = { .begin = begin_create,
                             .member_id = member_id,
                             .cluster_init = cluster_init };
-    return outside_is_caller(c) ? begin(c, &b, cb, arg)
-                                : create_begin(c, member_id, cluster_init, cb, arg);
+    if (outside_is_caller(c)) {
+        return begin(c, &b, cb, arg);
+    }
+    return create_begin(c, member_id, cluster_init, cb, arg);
 }
 
 static enum err begin_join(const struct start_args *b)
@@ -295,7 +305,10 @@ enum err cluster_join(struct cluster *c,
                       void *arg)
 {
     struct start_args b = { .begin = begin_join, .joining = joining };
-    return outside_is_caller(c) ? begin(c, &b, cb, arg) : join_begin(c, joining, cb, arg);
+    if (outside_is_caller(c)) {
+        return begin(c, &b, cb, arg);
+    }
+    return join_begin(c, joining, cb, arg);
 }
 
 static enum err begin_retire(const struct start_args *b)
@@ -307,8 +320,10 @@ enum err cluster_retire(
     struct cluster *c, uint64_t raft_id, struct bytes membership, cluster_done_cb cb, void *arg)
 {
     struct start_args b = { .begin = begin_retire, .raft_id = raft_id, .membership = membership };
-    return outside_is_caller(c) ? begin(c, &b, cb, arg)
-                                : retire_request(c, raft_id, membership, cb, arg);
+    if (outside_is_caller(c)) {
+        return begin(c, &b, cb, arg);
+    }
+    return retire_request(c, raft_id, membership, cb, arg);
 }
 
 /* -- synchronous calls -- */

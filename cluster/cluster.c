@@ -140,7 +140,10 @@ static enum err open_self(struct cluster *c)
     while (c->self.raft_id == 0) {
         c->self.raft_id = random_u64(c->o.random);
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 enum err cluster_open(const struct cluster_options *options, struct cluster **out)
@@ -177,7 +180,10 @@ enum err cluster_open(const struct cluster_options *options, struct cluster **ou
     forward_init(c);
     reads_init_cluster(c);
     *out = c;
-    return c->o.callers != NULL ? outside_open(c) : ERR_OK;
+    if (c->o.callers == NULL) {
+        return ERR_OK;
+    }
+    return outside_open(c);
 }
 
 enum err cluster_start(struct cluster *c, char *text, size_t text_size)
@@ -212,7 +218,10 @@ enum err cluster_start(struct cluster *c, char *text, size_t text_size)
     c->started = true;
     peer_unseal_later(c);
     cluster_tick_now(c);
-    return c->outside != NULL ? outside_start(c) : ERR_OK;
+    if (c->outside == NULL) {
+        return ERR_OK;
+    }
+    return outside_start(c);
 }
 
 static void stop(struct cluster *c)

@@ -33,7 +33,12 @@ static void unlist(struct guest *g)
 static void report_closed(const struct guest *g, struct link *l, enum err e, const char *why)
 {
     char hex[CLUSTER_HEX];
-    const char *who = g->known ? cluster_hex(g->row.member_id, hex) : link_address(l);
+    const char *who;
+    if (g->known) {
+        who = cluster_hex(g->row.member_id, hex);
+    } else {
+        who = link_address(l);
+    }
     if (e != ERR_OK && e != ERR_UNREACHABLE && e != ERR_CANCELLED) {
         log_security(listener_class(g->listener), who, why, err_name(e));
     }
@@ -41,11 +46,20 @@ static void report_closed(const struct guest *g, struct link *l, enum err e, con
 
 static void note_presence(struct guest *g, int change)
 {
-    struct peer *p = g->greeted && !g->listener->join ? peer_find(g->c, g->row.raft_id) : NULL;
+    struct peer *p = NULL;
+    if (g->greeted && !g->listener->join) {
+        p = peer_find(g->c, g->row.raft_id);
+    }
     if (p == NULL) {
         return;
     }
-    p->incoming = change > 0 ? p->incoming + 1 : p->incoming > 0 ? p->incoming - 1 : 0;
+    if (change > 0) {
+        p->incoming = p->incoming + 1;
+    } else if (p->incoming > 0) {
+        p->incoming = p->incoming - 1;
+    } else {
+        p->incoming = 0;
+    }
     if (p->incoming == 0) {
         p->heard = false; /* the peer counts as down until its next status */
         status_check_map(g->c);
@@ -176,7 +190,10 @@ static void on_ready(void *arg, struct link *l)
     }
     cluster_refresh(c);
     const bool has_key = link_peer_hash(l, hash) == ERR_OK;
-    const struct directory_row *row = has_key ? directory_by_hash(&c->directory, hash) : NULL;
+    const struct directory_row *row = NULL;
+    if (has_key) {
+        row = directory_by_hash(&c->directory, hash);
+    }
     if (row == NULL || row->raft_id == c->self.raft_id) {
         link_end(l, ERR_IDENTITY, "the key belongs to no member");
         return;
@@ -232,7 +249,10 @@ static void on_connection(uv_stream_t *listener, int status)
 {
     struct listener *d = listener->data;
     struct cluster *c = d->c;
-    const unsigned limit = d->join ? LIMIT_JOIN_CONNECTIONS : LIMIT_PEER_CONNECTIONS;
+    unsigned limit = LIMIT_PEER_CONNECTIONS;
+    if (d->join) {
+        limit = LIMIT_JOIN_CONNECTIONS;
+    }
     if (status != 0 || c->stopped) {
         return;
     }
@@ -273,7 +293,9 @@ enum err listener_open(struct listener *d, struct cluster *c, bool join, const c
     d->open = true;
     cluster_hold(c);
     code = uv_tcp_bind(&d->tcp, (const struct sockaddr *)&at, 0);
-    code = code != 0 ? code : uv_listen((uv_stream_t *)&d->tcp, BACKLOG, on_connection);
+    if (code == 0) {
+        code = uv_listen((uv_stream_t *)&d->tcp, BACKLOG, on_connection);
+    }
     if (code != 0) {
         listener_close(d);
         return syserr_code(code, "listen at %s", address);
@@ -297,8 +319,10 @@ void listener_close(struct listener *d)
 void listener_sync(struct listener *d)
 {
     for (struct guest *g = LIST_FIRST(&d->guests); g != NULL; g = LIST_NEXT(g, listed)) {
-        const struct directory_row *row =
-            g->known ? directory_by_hash(&d->c->directory, g->row.spki_hash) : NULL;
+        const struct directory_row *row = NULL;
+        if (g->known) {
+            row = directory_by_hash(&d->c->directory, g->row.spki_hash);
+        }
         if (g->known && row == NULL) {
             link_close(g->link, ERR_CANCELLED, "no longer a member");
         }

@@ -186,7 +186,11 @@ static void on_answer(void *arg, enum err e, uint64_t number, const struct bytes
 {
     struct proxied_request *q = arg;
     const enum err copied = copy_sections(q, sections, CORE_SECTIONS);
-    q->error = e == ERR_OK ? copied : e;
+    if (e == ERR_OK) {
+        q->error = copied;
+    } else {
+        q->error = e;
+    }
     q->number = number;
     q->message.open = deliver_answer;
     if (q->c->outside->running) {
@@ -355,8 +359,12 @@ enum err outside_open(struct cluster *c)
     TRY(mailbox_open(&o->in, c->o.loop));
     TRY(mailbox_open(&o->out, callers));
     int code = uv_prepare_init(c->o.loop, &o->prepare);
-    code = code != 0 ? code : uv_check_init(callers, &o->check);
-    code = code != 0 ? code : uv_timer_init(callers, &o->wakeup);
+    if (code == 0) {
+        code = uv_check_init(callers, &o->check);
+    }
+    if (code == 0) {
+        code = uv_timer_init(callers, &o->wakeup);
+    }
     if (code != 0) {
         return syserr_code(code, "set up the cluster's event loop");
     }

@@ -65,9 +65,17 @@ static void serve(struct message *l)
 {
     struct query *q = (struct query *)(void *)l;
     struct outside *outside = q->c->outside;
-    const struct cluster_options *o = outside != NULL ? &outside->caller_options : &q->c->o;
-    q->error = o->on_query == NULL ? ERR_UNSUPPORTED
-                                   : o->on_query(o->arg, buf_bytes(&q->query), &q->answer);
+    const struct cluster_options *o;
+    if (outside != NULL) {
+        o = &outside->caller_options;
+    } else {
+        o = &q->c->o;
+    }
+    if (o->on_query == NULL) {
+        q->error = ERR_UNSUPPORTED;
+    } else {
+        q->error = o->on_query(o->arg, buf_bytes(&q->query), &q->answer);
+    }
     q->mail.open = send_answer;
     if (outside != NULL && outside->running) {
         mailbox_put(&outside->in, &q->mail);
@@ -85,8 +93,10 @@ void query_frame(struct guest *g, const struct frame *f)
         return;
     }
     const Ringkeep__PeerQuery *m = message;
-    struct query *q =
-        g->holds < LIMIT_PROPOSALS ? query_new(g->c, bytes_of(m->query.data, m->query.len)) : NULL;
+    struct query *q = NULL;
+    if (g->holds < LIMIT_PROPOSALS) {
+        q = query_new(g->c, bytes_of(m->query.data, m->query.len));
+    }
     if (q == NULL) {
         cluster_answer(g->link, f->type, f->request, ERR_BUSY, NULL);
         return;
@@ -126,7 +136,11 @@ static void on_reply(void *arg, enum err e, const void *reply)
 {
     struct query *q = arg;
     const Ringkeep__PeerReply *r = reply;
-    e = e == ERR_OK ? err_from_wire(r->error) : ERR_UNREACHABLE;
+    if (e == ERR_OK) {
+        e = err_from_wire(r->error);
+    } else {
+        e = ERR_UNREACHABLE;
+    }
     if (e == ERR_OK) {
         e = buf_append(&q->answer, bytes_of(r->answer.data, r->answer.len), LIMIT_FRAME_PEER);
     }
@@ -138,7 +152,10 @@ static enum err send_query(struct query *q)
     Ringkeep__PeerQuery m = RINGKEEP__PEER_QUERY__INIT;
     const uint32_t peer_version = peer_max_version(q->c, q->raft_id);
     if (peer_version < QUERY_SINCE) { /* an older member would close the link */
-        return peer_version == 0 ? ERR_UNREACHABLE : ERR_RELEASE;
+        if (peer_version == 0) {
+            return ERR_UNREACHABLE;
+        }
+        return ERR_RELEASE;
     }
     m.query = (ProtobufCBinaryData){ q->query.size, q->query.data };
     return peer_call(q->c, q->raft_id, FRAME_PEER_QUERY, &m, q->timeout_ms, on_reply, q);

@@ -164,7 +164,10 @@ enum err cluster_inspect(struct store *store,
         return fail_with(text, text_size, ERR_NOTFOUND,
                          "it has received no log yet: recover another member");
     }
-    const enum err e = r->log.verdict.rejoins ? inspect_damaged(r, out) : ERR_OK;
+    enum err e = ERR_OK;
+    if (r->log.verdict.rejoins) {
+        e = inspect_damaged(r, out);
+    }
     (void)snprintf(text, text_size, "raft: %s", syserr_text(e));
     return e;
 }
@@ -183,8 +186,12 @@ static enum err rewrite_log(const struct remains *r, char *text, size_t text_siz
     };
     memcpy(plan.manifest.cluster_id, c->self.cluster_id, ID_SIZE);
     memcpy(plan.manifest.recovery_epoch, r->stored_epoch, ID_SIZE);
-    const enum err e =
-        v->rejoins ? log_rebuild(c->raft_dir, &plan) : log_repair(c->raft_dir, &r->log.check, v);
+    enum err e;
+    if (v->rejoins) {
+        e = log_rebuild(c->raft_dir, &plan);
+    } else {
+        e = log_repair(c->raft_dir, &r->log.check, v);
+    }
     if (e != ERR_OK || v->rejoins) {
         (void)snprintf(text, text_size, "raft: %s", syserr_text(e));
         return e;

@@ -104,7 +104,12 @@ static enum err compare_identity(struct trial *t, const struct store_view *view)
     const enum err loaded = local_state_load(t->store, &stored.self);
     REQUIRE(loaded != ERR_NOMEM, loaded);
     REQUIRE(loaded != ERR_NOTFOUND || stored.index > 0, damaged(t, "it is empty"));
-    const struct local_state *self = loaded == ERR_OK ? &stored.self : &v->id.self;
+    const struct local_state *self;
+    if (loaded == ERR_OK) {
+        self = &stored.self;
+    } else {
+        self = &v->id.self;
+    }
     const enum err listed = directory_load(t->store, self->member_id, &stored.members);
     REQUIRE(listed != ERR_NOMEM, listed);
     const bool differs = loaded != ERR_OK || listed != ERR_OK ||
@@ -116,7 +121,10 @@ static enum err compare_identity(struct trial *t, const struct store_view *view)
         return ERR_OK;
     }
     REQUIRE(!differs || !t->flawed, ERR_CORRUPT);
-    return differs ? choose_identity(t, view, &stored) : ERR_OK;
+    if (!differs) {
+        return ERR_OK;
+    }
+    return choose_identity(t, view, &stored);
 }
 
 /* Without the file, the store alone tells whether this is a member, and of which key. */
@@ -150,7 +158,10 @@ static enum err check_rows(struct trial *t, const struct store_view *view)
     }
     const enum err e = damaged(t, "it has damaged rows");
     /* A store with sound pages crashes nothing. If it is the only one, it serves what it can. */
-    return can_fetch(t->v) || t->v->wrong_mark || t->v->stores.count > 1 ? e : ERR_OK;
+    if (can_fetch(t->v) || t->v->wrong_mark || t->v->stores.count > 1) {
+        return e;
+    }
+    return ERR_OK;
 }
 
 /* A release that raises the format says so in the identity file. Without that, a higher number is
@@ -191,7 +202,10 @@ static enum err check_content(struct trial *t)
     if (t->full) {
         TRY(check_rows(t, view));
     }
-    return v->known ? compare_identity(t, view) : read_identity(t);
+    if (v->known) {
+        return compare_identity(t, view);
+    }
+    return read_identity(t);
 }
 
 static enum err check_once(struct trial *t)

@@ -75,7 +75,10 @@ static void on_stopping(uv_timer_t *timer)
 {
     const struct process *p = timer->data;
     const struct gateway *g = &p->gateway;
-    const unsigned sending = g->server == NULL ? 0 : net_connections(http_listener(g->server));
+    unsigned sending = 0;
+    if (g->server != NULL) {
+        sending = net_connections(http_listener(g->server));
+    }
     const unsigned jobs = gateway_pool_pending(g->work) + gateway_pool_pending(g->bulk) +
                           gateway_pool_pending(g->kms) + gateway_pool_pending(g->kmip);
     if (g->active + sending + jobs == 0 || clock_mono_ms(clock_system()) >= p->stop_at_ms) {
@@ -153,12 +156,17 @@ static enum err check(struct process *p)
                  "for tokens, policies and roles; set it, preferably to a mount used only for them",
                  p->config.transit.auth_mount);
     }
-    TRY(g->transit_endpoint.expired || g->kmip_endpoint.expired ? ERR_CONFIG : ERR_OK);
+    if (g->transit_endpoint.expired || g->kmip_endpoint.expired) {
+        return ERR_CONFIG;
+    }
     for (size_t i = 0; i < g->mount_count; i++) {
         TRY(gateway_mount_check(&g->mounts[i]));
     }
     const struct gateway_mount *m = gateway_mount_find(g, g->config->kmip.mount);
-    return m == NULL ? ERR_OK : kmip_unreadable_warn(m->client, m->keyring_id);
+    if (m == NULL) {
+        return ERR_OK;
+    }
+    return kmip_unreadable_warn(m->client, m->keyring_id);
 }
 
 static enum err print_root_token(struct gateway *g, uint64_t ttl_s)
@@ -172,7 +180,8 @@ static enum err print_root_token(struct gateway *g, uint64_t ttl_s)
         return e;
     }
     log_info("issued a root token with the accessor %s", token.accessor);
-    return puts(token.text) >= 0 && fflush(stdout) == 0 ? ERR_OK : ERR_IO;
+    REQUIRE(puts(token.text) >= 0 && fflush(stdout) == 0, ERR_IO);
+    return ERR_OK;
 }
 
 static enum err revoke_tokens(struct gateway *g)
@@ -326,16 +335,31 @@ static enum err run(struct process *p, const struct arguments *a)
     if (is(a, "setup")) {
         (void)setvbuf(stdout, NULL, _IOLBF, 0);
         TRY(setup_files(a->path, &a->setup, &p->config));
-        return a->setup.no_start ? ERR_OK : setup_start(a->path, &p->config);
+        if (a->setup.no_start) {
+            return ERR_OK;
+        }
+        return setup_start(a->path, &p->config);
     }
     TRY(open_mounts(p, a->path));
-    return is(a, "root-token")      ? print_root_token(&p->gateway, a->ttl_s)
-           : is(a, "kmip-import")   ? kmip_admin_import(&p->gateway, a->operand, a->owner)
-           : is(a, "kmip-assign")   ? kmip_admin_assign(&p->gateway, a->operand, a->owner)
-           : is(a, "revoke-tokens") ? revoke_tokens(&p->gateway)
-           : is(a, "app")           ? application_command(&p->gateway)
-           : is(a, "check")         ? check(p)
-                                    : serve(p);
+    if (is(a, "root-token")) {
+        return print_root_token(&p->gateway, a->ttl_s);
+    }
+    if (is(a, "kmip-import")) {
+        return kmip_admin_import(&p->gateway, a->operand, a->owner);
+    }
+    if (is(a, "kmip-assign")) {
+        return kmip_admin_assign(&p->gateway, a->operand, a->owner);
+    }
+    if (is(a, "revoke-tokens")) {
+        return revoke_tokens(&p->gateway);
+    }
+    if (is(a, "app")) {
+        return application_command(&p->gateway);
+    }
+    if (is(a, "check")) {
+        return check(p);
+    }
+    return serve(p);
 }
 
 int main(int count, char **words)

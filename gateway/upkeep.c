@@ -75,8 +75,11 @@ static void warn_unreadable(void *arg)
 static void refresh_index(void *arg)
 {
     struct task *t = arg;
-    t->pause_ms =
-        t->mount->healthy ? kmip_admin_refresh(t->gateway, t->mount) : LIMIT_GATEWAY_CHECK_MS;
+    if (t->mount->healthy) {
+        t->pause_ms = kmip_admin_refresh(t->gateway, t->mount);
+    } else {
+        t->pause_ms = LIMIT_GATEWAY_CHECK_MS;
+    }
 }
 
 static void on_due(uv_timer_t *timer);

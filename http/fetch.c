@@ -23,8 +23,10 @@ json_t *fetch_arguments(const char *ca_path, unsigned timeout_s)
         json_pack("[s s s s s s s o s s]", "--disable", "--globoff", "--silent", "--show-error",
                   "--stderr", "-", "--max-time", json_sprintf("%u", timeout_s), "--config", "-");
     json_auto_t *trust = json_pack("[s s s s]", "--cacert", ca_path, "--capath", "/nonexistent");
-    return ca_path[0] == '\0' || json_array_extend(arguments, trust) == 0 ? json_incref(arguments)
-                                                                          : NULL;
+    if (ca_path[0] == '\0' || json_array_extend(arguments, trust) == 0) {
+        return json_incref(arguments);
+    }
+    return NULL;
 }
 
 bool fetch_accepts_url(const char *url)
@@ -50,9 +52,11 @@ static enum err add_option(struct buf *out, const char *start, struct bytes valu
 {
     TRY(buf_append(out, bytes_of_text(start), LIMIT_FETCH_BODY));
     for (size_t i = 0; i < value.size; i++) {
-        TRY(value.data[i] < ' ' ? ERR_MALFORMED : ERR_OK); /* JSON text never has these */
+        REQUIRE(value.data[i] >= ' ', ERR_MALFORMED); /* JSON text never has these */
         const bool escaped = value.data[i] == '"' || value.data[i] == '\\';
-        TRY(escaped ? buf_append(out, bytes_of_text("\\"), LIMIT_FETCH_BODY) : ERR_OK);
+        if (escaped) {
+            TRY(buf_append(out, bytes_of_text("\\"), LIMIT_FETCH_BODY));
+        }
         TRY(buf_append(out, bytes_of(value.data + i, 1), LIMIT_FETCH_BODY));
     }
     return buf_append(out, bytes_of_text("\"\n"), LIMIT_FETCH_BODY);
@@ -60,7 +64,10 @@ static enum err add_option(struct buf *out, const char *start, struct bytes valu
 
 static int collect(const char *text, size_t size, void *out)
 {
-    return buf_append(out, bytes_of(text, size), LIMIT_FETCH_BODY) == ERR_OK ? 0 : -1;
+    if (buf_append(out, bytes_of(text, size), LIMIT_FETCH_BODY) == ERR_OK) {
+        return 0;
+    }
+    return -1;
 }
 
 static enum err write_options(const struct fetch *f, struct buf *out)
@@ -74,7 +81,7 @@ static enum err write_options(const struct fetch *f, struct buf *out)
     if (f->body == NULL) {
         return ERR_OK;
     }
-    TRY(json_dump_callback(f->body, collect, &body, JSON_COMPACT) == 0 ? ERR_OK : ERR_NOMEM);
+    REQUIRE(json_dump_callback(f->body, collect, &body, JSON_COMPACT) == 0, ERR_NOMEM);
     TRY(add_option(out, "header \"", bytes_of_text("Content-Type: application/json")));
     return add_option(out, "data-raw \"", buf_bytes(&body));
 }
@@ -143,8 +150,10 @@ json_t *fetch_parse(struct fetch *f, struct bytes output, bool succeeded)
         return NULL;
     }
     json_auto_t *result = json_loadb((const char *)output.data, size, JSON_REJECT_DUPLICATES, NULL);
-    return json_is_object(result) ? json_incref(result)
-                                  : fail(f, "the response is not a JSON object", "");
+    if (json_is_object(result)) {
+        return json_incref(result);
+    }
+    return fail(f, "the response is not a JSON object", "");
 }
 
 json_t *fetch_json(struct fetch *f)
@@ -168,6 +177,8 @@ json_t *fetch_json(struct fetch *f)
     }
     const enum err e = buf_read(&output, from, LIMIT_FETCH_BODY);
     (void)child_wait(pid, e == ERR_OK ? LIMIT_FETCH_S * 1000u : 0, &status);
-    return e == ERR_TOO_LARGE ? fail(f, "the response is too large", "")
-                              : fetch_parse(f, buf_bytes(&output), e == ERR_OK && status == 0);
+    if (e == ERR_TOO_LARGE) {
+        return fail(f, "the response is too large", "");
+    }
+    return fetch_parse(f, buf_bytes(&output), e == ERR_OK && status == 0);
 }

@@ -17,7 +17,12 @@ const char *http_header_next(const struct http_request *r, const char *name, con
     }
     const char *head = (const char *)m->head.data, *end = head + m->head.size;
     const size_t wanted = strlen(name);
-    const char *at = previous == NULL ? head + m->fields : previous + strlen(previous) + 1;
+    const char *at;
+    if (previous == NULL) {
+        at = head + m->fields;
+    } else {
+        at = previous + strlen(previous) + 1;
+    }
     while (at < end) {
         const size_t size = strlen(at);
         const char *value = at + size + 1;
@@ -67,7 +72,8 @@ enum err http_query_next(const char **at, char *out, size_t size)
     const char *text = *at + strspn(*at, "&");
     const size_t length = strcspn(text, "&");
     *at = text + length;
-    return length == 0 ? ERR_NOTFOUND : decode(text, length, ' ', out, size);
+    REQUIRE(length != 0, ERR_NOTFOUND);
+    return decode(text, length, ' ', out, size);
 }
 
 bool http_query(const struct http_request *r, const char *name, char *out, size_t size)
@@ -169,7 +175,10 @@ void http_check_head(struct http_message *m)
         http_reject(m, 501, chunked);
     }
     (void)unique_header(m, "authorization", "the request has two Authorization headers");
-    const char *expect = is_http_1_0 ? NULL : http_header(&m->r, "expect");
+    const char *expect = NULL;
+    if (!is_http_1_0) {
+        expect = http_header(&m->r, "expect");
+    }
     m->expects_continue = expect != NULL && expect[0] != '\0';
     if (m->expects_continue && strcasecmp(expect, "100-continue") != 0) {
         http_reject(m, 417, "the only supported Expect is 100-continue");

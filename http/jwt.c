@@ -60,7 +60,8 @@ void jwt_keys_drop(struct jwt_keys *keys)
 static enum err check_space(const struct jwt_keys *keys, const char **why)
 {
     *why = "there are too many keys";
-    return keys->count < LIMIT_JWT_KEYS ? ERR_OK : ERR_FULL;
+    REQUIRE(keys->count < LIMIT_JWT_KEYS, ERR_FULL);
+    return ERR_OK;
 }
 
 enum err jwt_keys_add_pem(struct jwt_keys *keys, struct bytes pem, const char **why)
@@ -119,7 +120,8 @@ enum err jwt_keys_add_jwks(struct jwt_keys *keys, struct bytes text, const char 
         x509_keyfile_drop_public(&parts);
     }
     *why = "the key set must be JSON with an RSA, EC or Ed25519 signing key in 'keys'";
-    return keys->count > before ? ERR_OK : ERR_DATA_INVALID;
+    REQUIRE(keys->count > before, ERR_DATA_INVALID);
+    return ERR_OK;
 }
 
 /* -- tokens ----------------------------------------------------------------------------- */
@@ -185,7 +187,10 @@ static const char *claims_problem(const json_t *claims, const char *issuer, doub
         !has_begun(json_object_get(claims, "iat"), now)) {
         return "the JWT is not valid yet: check the clocks";
     }
-    return issuer == NULL || has(claims, "iss", issuer) ? NULL : "the JWT has another issuer (iss)";
+    if (issuer == NULL || has(claims, "iss", issuer)) {
+        return NULL;
+    }
+    return "the JWT has another issuer (iss)";
 }
 
 enum err jwt_verify(const struct jwt_keys *keys,
@@ -236,7 +241,10 @@ json_t *jwt_peek(const char *token, enum jwt_part part)
         text_has_control(bytes_of_text(token))) {
         return NULL;
     }
-    return part == JWT_HEADER ? decode_part(token, first) : decode_part(first + 1, last);
+    if (part == JWT_HEADER) {
+        return decode_part(token, first);
+    }
+    return decode_part(first + 1, last);
 }
 
 bool jwt_is_algorithm(const char *name)

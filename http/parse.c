@@ -43,15 +43,20 @@ static void drop_body(struct http_message *m)
 static bool reserve(struct http_message *m, size_t capacity)
 {
     const struct http_budget *b = m->budget;
-    const size_t more =
-        capacity > LIMIT_HTTP_SMALL ? capacity * (1 + b->body_copies) - m->charged : 0;
+    size_t more = 0;
+    if (capacity > LIMIT_HTTP_SMALL) {
+        more = capacity * (1 + b->body_copies) - m->charged;
+    }
     const bool fits = more == 0 || (b->used + more + b->reserved <= b->limit &&
                                     b->of_share[m->share] + more <= b->limit / 2);
     if (fits && m->r.account != NULL && *m->r.account + more > b->limit / 2) {
         http_reject(m, 503, "this caller has too many large requests in progress: retry shortly");
         return false;
     }
-    uint8_t *body = fits ? malloc(capacity + 1) : NULL;
+    uint8_t *body = NULL;
+    if (fits) {
+        body = malloc(capacity + 1);
+    }
     if (body == NULL) {
         http_reject(m, 503, NO_MEMORY);
         return false;
@@ -83,8 +88,16 @@ static int on_chunk(llhttp_t *p)
         return -1;
     }
     const size_t need = m->r.body_size + (size_t)p->content_length;
-    const size_t twice = m->capacity < m->r.body_limit / 2 ? m->capacity * 2 : m->r.body_limit;
-    return need <= m->capacity || reserve(m, need > twice ? need : twice) ? 0 : -1;
+    size_t twice;
+    if (m->capacity < m->r.body_limit / 2) {
+        twice = m->capacity * 2;
+    } else {
+        twice = m->r.body_limit;
+    }
+    if (need <= m->capacity || reserve(m, need > twice ? need : twice)) {
+        return 0;
+    }
+    return -1;
 }
 
 static int on_body(llhttp_t *p, const char *at, size_t size)
@@ -145,7 +158,9 @@ static int on_text_end(llhttp_t *p)
     if (on_text(p, "", 1) != 0) {
         return -1;
     }
-    m->fields = m->fields == 0 ? m->head.size : m->fields;
+    if (m->fields == 0) {
+        m->fields = m->head.size;
+    }
     return 0;
 }
 
@@ -186,7 +201,9 @@ static void begin_head(struct http_message *m)
     };
     uint8_t *at = NULL;
     for (unsigned i = HTTP_METHOD_GET; i < sizeof names / sizeof names[0]; i++) {
-        m->r.method = strcmp(m->method, names[i]) == 0 ? (enum http_method)i : m->r.method;
+        if (strcmp(m->method, names[i]) == 0) {
+            m->r.method = (enum http_method)i;
+        }
     }
     m->stage = HTTP_IN_HEAD;
     llhttp_init(&m->parser, HTTP_REQUEST, &callbacks);
@@ -219,7 +236,10 @@ static const char *cause(llhttp_errno_t e)
         e == HPE_INVALID_TRANSFER_ENCODING) {
         return "send either one decimal Content-Length or Transfer-Encoding: chunked";
     }
-    return e == HPE_INVALID_CHUNK_SIZE ? "malformed chunk size" : "malformed HTTP/1.1 request";
+    if (e == HPE_INVALID_CHUNK_SIZE) {
+        return "malformed chunk size";
+    }
+    return "malformed HTTP/1.1 request";
 }
 
 size_t http_parse(struct http_message *m, struct bytes data)

@@ -22,7 +22,10 @@ static unsigned parse_ip(const char *text, uint8_t out[NET_ADDRESS])
     if (inet_pton(AF_INET, text, out + sizeof mapped) == 1) {
         return 32;
     }
-    return inet_pton(AF_INET6, text, out) == 1 ? 128 : 0;
+    if (inet_pton(AF_INET6, text, out) == 1) {
+        return 128;
+    }
+    return 0;
 }
 
 /* Copies a list's next entry, or "" if that is too long. Returns false at the end. */
@@ -75,13 +78,18 @@ static enum err parse_v1(struct bytes data, size_t *size, uint8_t client[NET_ADD
     uint64_t port = 0;
     const uint8_t *end = memmem(data.data, data.size < V1_MAX ? data.size : V1_MAX, "\r\n", 2);
     if (end == NULL) {
-        return data.size < V1_MAX ? ERR_OK : ERR_MALFORMED;
+        REQUIRE(data.size < V1_MAX, ERR_MALFORMED);
+        return ERR_OK;
     }
     *size = (size_t)(end - data.data) + 2;
     memcpy(line, data.data, *size - 2);
-    TRY(strlen(line) == *size - 2 ? ERR_OK : ERR_MALFORMED);
+    REQUIRE(strlen(line) == *size - 2, ERR_MALFORMED);
     for (size_t i = 0; i < PARTS; i++) {
-        part[i] = rest == NULL ? "" : strsep(&rest, " ");
+        if (rest == NULL) {
+            part[i] = "";
+        } else {
+            part[i] = strsep(&rest, " ");
+        }
     }
     if (strcmp(part[FAMILY], "UNKNOWN") == 0) {
         return ERR_OK;
@@ -104,7 +112,14 @@ static enum err parse_v2(struct bytes data, size_t *size, uint8_t client[NET_ADD
     }
     const unsigned command = data.data[12], transport = command == V2_PROXY ? data.data[13] : 0;
     const size_t total = V2_FIXED + ((size_t)data.data[14] << 8 | data.data[15]);
-    const size_t width = transport == V2_TCP4 ? 4 : transport == V2_TCP6 ? NET_ADDRESS : 0;
+    size_t width = 4;
+    if (transport != V2_TCP4) {
+        if (transport == V2_TCP6) {
+            width = NET_ADDRESS;
+        } else {
+            width = 0;
+        }
+    }
     if ((command != V2_LOCAL && command != V2_PROXY) || transport >> 4 > 3 ||
         (transport & 15) > 2 || total > LIMIT_PROXY_HEADER ||
         (width > 0 && total < V2_FIXED + 2 * (width + sizeof(uint16_t)))) {
@@ -130,7 +145,8 @@ enum err proxy_header_parse(struct bytes data, size_t *size, uint8_t client[NET_
     if (data.size == 0 || may_start_with(data, v2, sizeof v2 - 1)) {
         return parse_v2(data, size, client);
     }
-    return may_start_with(data, v1, sizeof v1 - 1) ? parse_v1(data, size, client) : ERR_MALFORMED;
+    REQUIRE(may_start_with(data, v1, sizeof v1 - 1), ERR_MALFORMED);
+    return parse_v1(data, size, client);
 }
 
 /* Some proxies add the client's port, or put an IPv6 address in brackets. */

@@ -215,7 +215,9 @@ void http_reply(struct http_request *r, const struct http_response *response)
         c->message = NULL;
         send_response(m, response, keep_alive);
         const size_t unsent = net_unsent(stream);
-        c->share = c->charged == 0 ? m->share : c->share;
+        if (c->charged == 0) {
+            c->share = m->share;
+        }
         charge_unsent(stream, unsent);
         if (keep_alive) {
             net_deadline(stream, unsent == 0 ? o->idle_ms
@@ -245,7 +247,10 @@ static void refuse(struct http_message *m)
 struct tls_conn *http_tls(const struct http_request *r)
 {
     const struct http_message *m = (const void *)r;
-    return m->stream == NULL ? NULL : net_tls(m->stream);
+    if (m->stream == NULL) {
+        return NULL;
+    }
+    return net_tls(m->stream);
 }
 
 static struct http_message *new_message(struct net_stream *stream)
@@ -262,7 +267,11 @@ static struct http_message *new_message(struct net_stream *stream)
                                 .budget = &s->budget,
                                 .share = net_share(stream) };
     memcpy(m->r.address, net_address(stream), NET_ADDRESS);
-    m->r.user = s->o.user_size == 0 ? NULL : memset(m->user, 0, s->o.user_size);
+    if (s->o.user_size == 0) {
+        m->r.user = NULL;
+    } else {
+        m->r.user = memset(m->user, 0, s->o.user_size);
+    }
     s->references++;
     net_deadline(stream, s->o.transfer_ms);
     return m;
@@ -285,7 +294,9 @@ static void await_body(struct http_message *m)
 
 static void admit_body(struct http_message *m)
 {
-    m->budget = m->r.anonymous ? &m->server->anonymous : m->budget;
+    if (m->r.anonymous) {
+        m->budget = &m->server->anonymous;
+    }
     http_admit_body(m);
 }
 
@@ -373,7 +384,11 @@ static size_t on_data(struct net_stream *stream, struct bytes data)
         while (blank < data.size && (data.data[blank] == '\r' || data.data[blank] == '\n')) {
             blank++;
         }
-        c->message = blank == data.size ? NULL : new_message(stream);
+        if (blank == data.size) {
+            c->message = NULL;
+        } else {
+            c->message = new_message(stream);
+        }
     }
     if (c->message == NULL) {
         return data.size;

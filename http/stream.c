@@ -57,7 +57,10 @@ static size_t send_some(struct net_stream *s, struct bytes data)
     if (n < 0 && errno != EAGAIN && errno != EINTR) {
         net_close(s);
     }
-    return n < 0 ? 0 : (size_t)n;
+    if (n < 0) {
+        return 0;
+    }
+    return (size_t)n;
 }
 
 static void put(struct net_stream *s, struct bytes data)
@@ -65,7 +68,10 @@ static void put(struct net_stream *s, struct bytes data)
     if (s->closing || data.size == 0) {
         return;
     }
-    const size_t sent = net_unsent(s) > 0 ? 0 : send_some(s, data);
+    size_t sent = 0;
+    if (net_unsent(s) <= 0) {
+        sent = send_some(s, data);
+    }
     const struct bytes rest = bytes_of(data.data + sent, data.size - sent);
     if (rest.size > 0 && buf_append(&s->out, rest, LIMIT_HTTP_UNSENT) != ERR_OK) {
         net_close(s);
@@ -163,7 +169,10 @@ static void deliver(struct net_stream *s, size_t size)
 {
     uint8_t *input = s->listener->input;
     const bool now = size > 0 && takes_input(s) && s->held.size == 0;
-    const size_t used = now ? s->listener->o.data(s, bytes_of(input, size)) : 0;
+    size_t used = 0;
+    if (now) {
+        used = s->listener->o.data(s, bytes_of(input, size));
+    }
     const struct bytes rest = bytes_of(input + used, size - used);
     if (rest.size > 0 && buf_append(&s->held, rest, (size_t)3 * NET_RECORD) != ERR_OK) {
         net_close(s);
@@ -237,7 +246,12 @@ static bool receive(struct net_stream *s)
         bytes_wipe(s->listener->input, (size_t)n);
         return true;
     }
-    const size_t size = s->awaits_proxy ? take_proxy_header(s, (size_t)n) : (size_t)n;
+    size_t size;
+    if (s->awaits_proxy) {
+        size = take_proxy_header(s, (size_t)n);
+    } else {
+        size = (size_t)n;
+    }
     if (size == 0) {
         return false;
     }

@@ -18,7 +18,10 @@ static const char *const role_names[ACCOUNT_ROLES] = { [ACCOUNT_ADMIN] = "admin"
 
 const char *account_role_name(enum account_role role)
 {
-    return role < ACCOUNT_ROLES ? role_names[role] : "";
+    if (role >= ACCOUNT_ROLES) {
+        return "";
+    }
+    return role_names[role];
 }
 
 enum account_role account_role_find(const char *name)

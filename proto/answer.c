@@ -108,7 +108,9 @@ bool answer_next(const char **list, struct answer_name *out)
 {
     const char *word = *list + strspn(*list, " ");
     const bool needed = *word == '!';
-    word += needed ? 1 : 0;
+    if (needed) {
+        word++;
+    }
     const size_t size = strcspn(word, " "), name = strcspn(word, " =");
     if (size == 0 || name >= sizeof out->name) {
         return false;

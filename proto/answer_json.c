@@ -30,7 +30,10 @@ static json_t *of_hex(struct bytes b)
 static json_t *of_values(const char *name, struct bytes b)
 {
     struct policy_set set;
-    const enum policy_scope scope = strcmp(name, "core") == 0 ? POLICY_OF_HSM : POLICY_OF_KEYRING;
+    enum policy_scope scope = POLICY_OF_KEYRING;
+    if (strcmp(name, "core") == 0) {
+        scope = POLICY_OF_HSM;
+    }
     if (policy_change_decode_set(b, &set) != ERR_OK) {
         return json_null();
     }
@@ -105,7 +108,10 @@ static json_t *of_field(const char *list, const Ringkeep__AdminField *f)
         const struct answer_name name = name_of(list, f->name);
         return of_data(&name, bytes_of(f->data.data, f->data.len));
     }
-    return f->text == NULL ? json_null() : json_string(f->text);
+    if (f->text == NULL) {
+        return json_null();
+    }
+    return json_string(f->text);
 }
 
 /* Sets a field and takes ownership of value. NULL, which invalid UTF-8 causes, becomes "?". */
@@ -238,5 +244,8 @@ json_t *answer_json_failure(enum err e, const char *text)
 
 const char *answer_error_text(enum err e, const char *text)
 {
-    return text == NULL || text[0] == '\0' ? err_text(e) : text;
+    if (text == NULL || text[0] == '\0') {
+        return err_text(e);
+    }
+    return text;
 }

@@ -38,7 +38,10 @@ static const struct approval_operation_row *find_operation(unsigned number)
 const char *approval_operation_name(unsigned number)
 {
     const struct approval_operation_row *row = find_operation(number);
-    return row == NULL ? "" : row->name;
+    if (row == NULL) {
+        return "";
+    }
+    return row->name;
 }
 
 char *approval_id(struct bytes text, char out[APPROVAL_ID_TEXT])
@@ -122,7 +125,8 @@ static enum err decode_approver(struct byte_reader *in, struct approval_rule *r)
         valid = valid && strcmp(r->approver[i].name, a->name) != 0;
     }
     r->count++;
-    return valid ? ERR_OK : ERR_MALFORMED;
+    REQUIRE(valid, ERR_MALFORMED);
+    return ERR_OK;
 }
 
 enum err approval_rule_next(struct bytes *list, struct approval_rule *out)
@@ -177,8 +181,10 @@ static enum match match(const struct approval_rule *rule, const struct approval_
     if (named && id_equal(id, t->aliases.version)) {
         return MATCH_VERSION;
     }
-    return id_equal(id, t->object_id) || id_equal(id, t->aliases.inherited) ? MATCH_OBJECT
-                                                                            : MATCH_NONE;
+    if (id_equal(id, t->object_id) || id_equal(id, t->aliases.inherited)) {
+        return MATCH_OBJECT;
+    }
+    return MATCH_NONE;
 }
 
 enum err approval_rule_find(struct bytes list,
@@ -195,5 +201,6 @@ enum err approval_rule_find(struct bytes list,
             *out = rule;
         }
     }
-    return best != MATCH_NONE ? ERR_OK : ERR_NOTFOUND;
+    REQUIRE(best != MATCH_NONE, ERR_NOTFOUND);
+    return ERR_OK;
 }

@@ -137,7 +137,10 @@ enum approval_action {
 };
 static inline uint8_t approval_operation_of(unsigned action)
 {
-    return action == APPROVAL_TO_CLONE ? APPROVAL_CLONE : APPROVAL_KEY;
+    if (action == APPROVAL_TO_CLONE) {
+        return APPROVAL_CLONE;
+    }
+    return APPROVAL_KEY;
 }
 enum approval_step {
     APPROVAL_STEP_LIST,   /* sends the first object ids, ascending; zero is the masking key */

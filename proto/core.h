@@ -101,7 +101,10 @@ static inline uint32_t core_max_stale(uint64_t number)
 static inline uint32_t core_grace_days(uint64_t number)
 {
     const uint32_t encoded = (uint32_t)(number >> 32 & 0xff);
-    return encoded == 0 ? LIMIT_GRACE_DAYS : encoded - 1;
+    if (encoded == 0) {
+        return LIMIT_GRACE_DAYS;
+    }
+    return encoded - 1;
 }
 /* -- values of `number` in requests and replies -- */
 /* A keyring's identity mode, passed as KEYRING_CREATE's number and fixed from then on. With SINGLE,
@@ -310,7 +313,10 @@ const struct core_command_row *core_command_find(unsigned command);
 static inline unsigned core_command_stc(unsigned command)
 {
     const struct core_command_row *row = core_command_find(command);
-    return row != NULL ? row->stc : (unsigned)CORE_STC_SEALED;
+    if (row != NULL) {
+        return row->stc;
+    }
+    return (unsigned)CORE_STC_SEALED;
 }
 /* Checks that a session of this role may call the operation, which must not be ROLES_ANYONE. Fails
  * with ERR_LOGIN_REQUIRED or ERR_ROLE. */
@@ -319,7 +325,10 @@ static inline enum err core_command_may(const struct core_command_row *row, unsi
     if ((row->roles & UINT32_C(1) << role) != 0) {
         return ERR_OK;
     }
-    return role == ROLE_PUBLIC ? ERR_LOGIN_REQUIRED : ERR_ROLE;
+    if (role == ROLE_PUBLIC) {
+        return ERR_LOGIN_REQUIRED;
+    }
+    return ERR_ROLE;
 }
 /* Whether every section is within the row's limits. */
 bool core_command_fits(const struct core_command_row *row, const struct core_request *r);

@@ -76,7 +76,8 @@ enum err encrypted_begin(struct encrypted_stream *s,
     if (seals) {
         memcpy(h->check, check.data, check.size);
     }
-    return secret_equal(check, bytes_of(h->check, ENCRYPTED_CHECK)) ? ERR_OK : ERR_BAD_TAG;
+    REQUIRE(secret_equal(check, bytes_of(h->check, ENCRYPTED_CHECK)), ERR_BAD_TAG);
+    return ERR_OK;
 }
 
 static void next_iv(struct encrypted_stream *s, size_t plain_size, uint8_t iv[IV_SIZE])

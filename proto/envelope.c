@@ -199,7 +199,8 @@ enum err envelope_pin_check_set(const struct envelope_pin *p, const uint8_t tick
         return ERR_OK;
     }
     const bool same = secret_equal(bytes_of(p->ts, ENVELOPE_TS), bytes_of(ticket_ts, ENVELOPE_TS));
-    return same ? ERR_OK : ERR_REFUSED;
+    REQUIRE(same, ERR_REFUSED);
+    return ERR_OK;
 }
 
 /* ---- Import envelope ---- */

@@ -191,7 +191,9 @@ bool envelope_needs_two_signers(const struct envelope_pinned *pinned)
 {
     unsigned members = 0;
     for (unsigned n = 0; n < pinned->identities.count; n++) {
-        members += envelope_is_recovery(pinned->identities.row[n].member_id) ? 0 : 1;
+        if (!envelope_is_recovery(pinned->identities.row[n].member_id)) {
+            members++;
+        }
     }
     return pinned->two_signers || members >= TWO_SIGNERS_FROM;
 }
@@ -211,9 +213,9 @@ enum err envelope_successors_take(struct envelope_pinned *pinned,
     enum err e = ERR_REFUSED;
     for (unsigned n = 0; e != ERR_OK && n < pinned->identities.count; n++) {
         const uint8_t *id = pinned->identities.row[n].member_id;
-        e = envelope_is_recovery(id)
-                ? envelope_identities_signed(pinned, cluster_id, i, id, signature)
-                : e;
+        if (envelope_is_recovery(id)) {
+            e = envelope_identities_signed(pinned, cluster_id, i, id, signature);
+        }
     }
     if (e != ERR_OK || list.membership_version <= pinned->identities.membership_version) {
         return ERR_REFUSED;
@@ -314,7 +316,8 @@ static enum err check_second(const struct envelope_pinned *pinned,
     const bool same =
         l.lk_version == first->lk_version && memory_equal(l.lk_pub, first->lk_pub, 32);
     const bool other_signer = !id_equal(l.member_id, first->member_id);
-    return same && other_signer ? ERR_OK : ERR_REFUSED;
+    REQUIRE(same && other_signer, ERR_REFUSED);
+    return ERR_OK;
 }
 
 enum err envelope_accept_two(const struct envelope_pinned *pinned,

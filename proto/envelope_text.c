@@ -27,8 +27,14 @@ static const char vowels[] = "aiou";
 /* Index of c in an alphabet of n letters, or -1. */
 static int alphabet_index(const char *alphabet, size_t n, char c)
 {
-    const char *at = c == '\0' ? NULL : memchr(alphabet, c, n);
-    return at == NULL ? -1 : (int)(at - alphabet);
+    const char *at = NULL;
+    if (c != '\0') {
+        at = memchr(alphabet, c, n);
+    }
+    if (at == NULL) {
+        return -1;
+    }
+    return (int)(at - alphabet);
 }
 
 /* ---- Base32 ---- */
@@ -89,7 +95,10 @@ void envelope_token_wipe(struct envelope_token *t)
 /* Whether text is "host:port" in printable ASCII without spaces, with a port of 1..65535. */
 static bool is_valid_address(const char *text, size_t size)
 {
-    const char *colon = size == 0 ? NULL : memrchr(text, ':', size);
+    const char *colon = NULL;
+    if (size != 0) {
+        colon = memrchr(text, ':', size);
+    }
     unsigned port = 0;
     if (colon == NULL || colon == text || size >= LIMIT_ADDRESS) {
         return false;
@@ -187,13 +196,15 @@ enum err envelope_token_encode(const struct envelope_token *t, char out[ENVELOPE
         base32_encode(plain, size + encode_policies(t, plain + size), out + TOKEN_PREFIX_SIZE);
     }
     bytes_wipe(plain, sizeof(plain));
-    return addresses > 0 ? ERR_OK : ERR_TOKEN;
+    REQUIRE(addresses > 0, ERR_TOKEN);
+    return ERR_OK;
 }
 
 static enum err decode_policies(const uint8_t *at, size_t left, struct envelope_token *t)
 {
     if (!t->has_policies) {
-        return left == 0 ? ERR_OK : ERR_TOKEN;
+        REQUIRE(left == 0, ERR_TOKEN);
+        return ERR_OK;
     }
     if (left < 1 || left - 1 != at[0] * POLICY_CHANGE || !are_valid_policies(at + 1, left - 1)) {
         return ERR_TOKEN;
@@ -210,7 +221,12 @@ static enum err decode_addresses(const uint8_t *at, size_t left, struct envelope
         if (left - used < 2) {
             return ERR_TOKEN;
         }
-        const size_t size = at[used] < TOKEN_LONG ? at[used] : TOKEN_LONG + at[used + 1];
+        size_t size;
+        if (at[used] < TOKEN_LONG) {
+            size = at[used];
+        } else {
+            size = TOKEN_LONG + at[used + 1];
+        }
         used += encoded_size(size);
         if (used > left || used > TOKEN_ADDRESS_BYTES ||
             !is_valid_address((const char *)at + used - size, size)) {
@@ -319,6 +335,6 @@ enum err envelope_domain_secret(char out[ENVELOPE_DOMAIN_TEXT])
 
 enum err envelope_domain_secret_check(struct bytes text)
 {
-    return text.size >= ENVELOPE_DOMAIN_SECRET_MIN && text.size <= LIMIT_PASSWORD ? ERR_OK
-                                                                                  : ERR_PIN_LENGTH;
+    REQUIRE(text.size >= ENVELOPE_DOMAIN_SECRET_MIN && text.size <= LIMIT_PASSWORD, ERR_PIN_LENGTH);
+    return ERR_OK;
 }

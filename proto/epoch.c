@@ -37,7 +37,10 @@ void epoch_next(const uint8_t previous[ID_SIZE],
 {
     uint8_t check[DIGEST_SIZE];
     const struct descent from = descent_of(previous);
-    const uint64_t began_s = now_s > from.began_s ? now_s : (uint64_t)from.began_s + 1;
+    uint64_t began_s = now_s;
+    if (now_s <= from.began_s) {
+        began_s = (uint64_t)from.began_s + 1;
+    }
     random_fill(random, out, AT_ORIGIN);
     put_u32(out + AT_ORIGIN, from.origin);
     put_u32(out + AT_TIME, began_s < UINT32_MAX ? (uint32_t)began_s : UINT32_MAX);

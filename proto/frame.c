@@ -186,7 +186,10 @@ static bool has_unknown(const ProtobufCMessage *message)
     bool unknown = message->n_unknown_fields > 0;
     for (unsigned i = 0; i < d->n_fields && !unknown; i++) {
         const ProtobufCFieldDescriptor *f = &d->fields[i];
-        const size_t count = f->type == PROTOBUF_C_TYPE_MESSAGE ? count_values(message, f) : 0;
+        size_t count = 0;
+        if (f->type == PROTOBUF_C_TYPE_MESSAGE) {
+            count = count_values(message, f);
+        }
         for (size_t k = 0; k < count && !unknown; k++) {
             unknown = has_unknown(sub_at(message, f, k));
         }
@@ -201,10 +204,14 @@ unsigned message_top_field(const void *message)
     for (unsigned i = 0; i < d->n_fields; i++) {
         const ProtobufCFieldDescriptor *f = &d->fields[i];
         const size_t count = count_values(message, f);
-        top = count > 0 && f->id > top ? f->id : top;
+        if (count > 0 && f->id > top) {
+            top = f->id;
+        }
         for (size_t k = 0; f->type == PROTOBUF_C_TYPE_MESSAGE && k < count; k++) {
             const unsigned sub = message_top_field(sub_at(message, f, k));
-            top = sub > top ? sub : top;
+            if (sub > top) {
+                top = sub;
+            }
         }
     }
     return top;
@@ -247,7 +254,8 @@ static enum err unpack(const void *descriptor,
         e = unpack_into(descriptor, payload, allow_unknown, capacity, arena, out);
     }
     /* A message that does not fit the largest arena cannot be valid. */
-    return e == ERR_NOMEM ? ERR_MALFORMED : e;
+    REQUIRE(e != ERR_NOMEM, ERR_MALFORMED);
+    return e;
 }
 
 enum err message_unpack(const void *descriptor,

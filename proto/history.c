@@ -68,12 +68,12 @@ enum err history_add(struct bytes history,
     }
     struct entry e = last_entry(history);
     if (e.list.membership_version == list.membership_version) {
-        TRY(bytes_equal(e.i, i) ? ERR_OK : ERR_REFUSED);
+        REQUIRE(bytes_equal(e.i, i), ERR_REFUSED);
         signers = e.signers;
         history.size -= HEAD + i.size + signers.size;
     }
     while (history.size + HEAD + i.size + signers.size + SIGNER > HISTORY_MAX) {
-        TRY(next_entry(&history, &e) ? ERR_OK : ERR_MALFORMED);
+        REQUIRE(next_entry(&history, &e), ERR_MALFORMED);
     }
     put_u32(head, (uint32_t)i.size);
     head[HEAD - 1] = (uint8_t)(signers.size / SIGNER + 1);

@@ -69,7 +69,10 @@ const char *module_manifest_verify(struct bytes manifest,
                        within(m->fuel, LIMIT_MODULE_FUEL_MAX) &&
                        within(m->memory_mib, LIMIT_MODULE_MIB_MAX) &&
                        within(m->size, LIMIT_MODULE_CODE);
-    return valid ? NULL : "its name, version or limits are out of range";
+    if (valid) {
+        return NULL;
+    }
+    return "its name, version or limits are out of range";
 }
 
 const char *module_file_verify(struct bytes file, struct module_file *out)
@@ -94,9 +97,10 @@ const char *module_file_verify(struct bytes file, struct module_file *out)
         return why;
     }
     digest_sha256(&out->code, 1, hash);
-    return memcmp(hash, out->entry.manifest.hash, sizeof hash) == 0
-               ? NULL
-               : "its code was altered after signing";
+    if (memcmp(hash, out->entry.manifest.hash, sizeof hash) == 0) {
+        return NULL;
+    }
+    return "its code was altered after signing";
 }
 
 const char *module_publisher(const struct module_entry *e, char out[MODULE_PUBLISHER])

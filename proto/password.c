@@ -42,7 +42,10 @@ static void put_character(struct writer *w, uint32_t c)
 
 static uint32_t unit(const uint8_t *at, bool big)
 {
-    return big ? (uint32_t)at[0] << 8 | at[1] : (uint32_t)at[1] << 8 | at[0];
+    if (big) {
+        return (uint32_t)at[0] << 8 | at[1];
+    }
+    return (uint32_t)at[1] << 8 | at[0];
 }
 
 /* Converts UTF-16 without its byte order mark to UTF-8. An unpaired surrogate sets w->bad. */
@@ -51,7 +54,10 @@ static void put_utf16(struct writer *w, struct bytes in, bool big)
     for (size_t i = 0; i + 1 < in.size; i += 2) {
         uint32_t c = unit(in.data + i, big);
         if (c >= 0xd800 && c < 0xe000) {
-            const uint32_t low = i + 3 < in.size ? unit(in.data + i + 2, big) : 0;
+            uint32_t low = 0;
+            if (i + 3 < in.size) {
+                low = unit(in.data + i + 2, big);
+            }
             w->bad = w->bad || c >= 0xdc00 || low < 0xdc00 || low >= 0xe000;
             c = 0x10000 + ((c - 0xd800) << 10) + (low & 0x3ff);
             i += 2;
@@ -89,7 +95,10 @@ size_t password_text(struct bytes given, uint8_t out[LIMIT_PASSWORD])
     while (w.size > 0 && ends_line(out[w.size - 1])) {
         w.size--;
     }
-    return w.bad ? 0 : w.size;
+    if (w.bad) {
+        return 0;
+    }
+    return w.size;
 }
 
 /* Whether the text starts with a control character, or with an invisible one that pasted text may

@@ -42,7 +42,12 @@ static const struct {
 
 void policy_name(const struct policy_row *row, char out[LIMIT_NAME])
 {
-    const char *name = strncmp(row->name, "HSM_", 4) == 0 ? row->name + 4 : row->name;
+    const char *name;
+    if (strncmp(row->name, "HSM_", 4) == 0) {
+        name = row->name + 4;
+    } else {
+        name = row->name;
+    }
     size_t i = 0;
     for (; name[i] != '\0' && i + 1 < LIMIT_NAME; i++) {
         out[i] = (char)tolower((unsigned char)name[i]);
@@ -98,7 +103,10 @@ const struct policy_row *policy_find(enum policy_scope scope, unsigned number)
 uint32_t policy_first(const struct policy_row *row)
 {
     const bool delays = row->scope == POLICY_OF_KEYRING && row->number == POLICY_DELAY_LOCKOUT;
-    return delays ? 1 : row->initial;
+    if (delays) {
+        return 1;
+    }
+    return row->initial;
 }
 
 void policy_set_initial(enum policy_scope scope, struct policy_set *out)
@@ -285,13 +293,19 @@ enum err policy_change_evaluate(enum policy_scope scope,
     *after = *now;
     for (unsigned i = 0; i < c->count; i++) {
         const enum err e = evaluate_one(scope, &c->row[i], now, hsm, &out->row[out->count++]);
-        first = first == ERR_OK ? e : first;
+        if (first == ERR_OK) {
+            first = e;
+        }
         if (e == ERR_OK) {
             after->value[c->row[i].number] = c->row[i].value;
         }
     }
-    const enum err e = scope == POLICY_OF_KEYRING ? evaluate_lengths(out, after) : ERR_OK;
-    return first == ERR_OK ? e : first;
+    enum err e = ERR_OK;
+    if (scope == POLICY_OF_KEYRING) {
+        e = evaluate_lengths(out, after);
+    }
+    TRY(first);
+    return e;
 }
 
 bool policy_change_destroys(const struct policy_verdicts *v)

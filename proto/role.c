@@ -17,7 +17,10 @@ static const char *const names[ROLE_COUNT] = {
 
 const char *role_name(unsigned role)
 {
-    return role < ROLE_COUNT ? names[role] : NULL;
+    if (role >= ROLE_COUNT) {
+        return NULL;
+    }
+    return names[role];
 }
 
 unsigned role_find(const char *name)
@@ -34,12 +37,19 @@ void role_lockout_of(const struct policy_set *keyring, struct role_lockout *out)
     const uint32_t *value = keyring->value;
     out->delays = value[POLICY_DELAY_LOCKOUT] != 0 || value[POLICY_IGNORE_FAILED] != 0;
     /* With ignore_failed (policy 15) nothing counts toward a lockout, so delays begin at once. */
-    out->max_failures = value[POLICY_IGNORE_FAILED] != 0 ? 1 : value[POLICY_MAX_FAILED];
+    if (value[POLICY_IGNORE_FAILED] != 0) {
+        out->max_failures = 1;
+    } else {
+        out->max_failures = value[POLICY_MAX_FAILED];
+    }
 }
 
 uint64_t role_delay_s(uint64_t over)
 {
     const uint64_t doublings = over < 16 ? over : 16;
     const uint64_t pause = (uint64_t)LIMIT_DELAY_FIRST_S << doublings;
-    return pause < LIMIT_DELAY_LAST_S ? pause : LIMIT_DELAY_LAST_S;
+    if (pause < LIMIT_DELAY_LAST_S) {
+        return pause;
+    }
+    return LIMIT_DELAY_LAST_S;
 }

@@ -21,6 +21,8 @@ const char *service_fault_text(uint32_t fault)
         [SERVICE_STALLED] = (SERVICE_LIMITED "its disk is not responding"),
         [SERVICE_STOPPING] = (SERVICE_LIMITED "it is stopping, so it refuses logins"),
     };
-    return fault < sizeof texts / sizeof texts[0] ? texts[fault]
-                                                  : SERVICE_LIMITED "see its own status";
+    if (fault < sizeof texts / sizeof texts[0]) {
+        return texts[fault];
+    }
+    return SERVICE_LIMITED "see its own status";
 }

@@ -162,7 +162,10 @@ static const char *row_problem(const Ringkeep__AdminReply *reply, const Ringkeep
     }
     const char *service = status_row_text(row, "service");
     const bool reported = status_is_self(reply, row) && is_stopped(reply);
-    return is_bad(service, "ok") && !reported ? service : NULL;
+    if (is_bad(service, "ok") && !reported) {
+        return service;
+    }
+    return NULL;
 }
 
 static unsigned report(
@@ -239,14 +242,24 @@ static struct quorum count_members(const Ringkeep__AdminReply *reply)
         const bool voter = m.votes != STATE_VOTES_NO;
         const bool works = status_row_is(row, "alive", "yes") &&
                            m.votes != STATE_VOTES_QUARANTINE && m.disk != STATE_DISK_FULL;
-        q.serving += status_serves(reply, row) ? 1 : 0;
-        q.voters += voter ? 1 : 0;
+        if (status_serves(reply, row)) {
+            q.serving++;
+        }
+        if (voter) {
+            q.voters++;
+        }
         if (is_unsealed(row)) {
             const bool full = is_blocked(m);
-            q.audit_full += full ? 1 : 0;
-            q.accepting += full ? 0 : 1;
+            if (full) {
+                q.audit_full++;
+            }
+            if (!full) {
+                q.accepting++;
+            }
         }
-        q.working += voter && works ? 1 : 0;
+        if (voter && works) {
+            q.working++;
+        }
         q.diverged = q.diverged || m.copy == STATE_COPY_NO_MAJORITY;
     }
     return q;
@@ -283,7 +296,10 @@ static enum state_health health_of(const struct quorum *q, bool healthy, bool wr
     if (q->serving == 0) {
         return STATE_HEALTH_UNAVAILABLE;
     }
-    return writable ? STATE_HEALTH_DEGRADED : STATE_HEALTH_CRITICAL;
+    if (writable) {
+        return STATE_HEALTH_DEGRADED;
+    }
+    return STATE_HEALTH_CRITICAL;
 }
 
 enum state_health status_verdict(const Ringkeep__AdminReply *reply, char out[STATUS_LINE])
@@ -291,13 +307,19 @@ enum state_health status_verdict(const Ringkeep__AdminReply *reply, char out[STA
     char writes[64];
     const enum state_member state = own_state(reply);
     const char *problem = state_problem(reply), *label = status_text(reply, "label");
-    const char *name = label[0] != '\0' ? label : status_text(reply, "name");
+    const char *name = label;
+    if (label[0] == '\0') {
+        name = status_text(reply, "name");
+    }
     const bool healthy = status_problems(NULL, reply, NULL) == 0;
     /* Report only this member if it has no member list, or was removed and has a stale one. */
     if (problem != NULL && (reply->n_rows == 0 || state == STATE_MEMBER_REMOVED)) {
         const bool is_new =
             state == STATE_MEMBER_UNINITIALISED || state == STATE_MEMBER_INITIALISED;
-        const enum state_health level = is_new ? STATE_HEALTH_NOT_SET_UP : STATE_HEALTH_UNAVAILABLE;
+        enum state_health level = STATE_HEALTH_UNAVAILABLE;
+        if (is_new) {
+            level = STATE_HEALTH_NOT_SET_UP;
+        }
         (void)snprintf(out, STATUS_LINE, "%.64s: %s, %s", status_text(reply, "name"),
                        state_health_text(level), problem);
         return level;

@@ -11,8 +11,16 @@ static size_t buffer_limit(const struct frames *f)
 
 struct bytes frames_rest(const struct frames *f)
 {
-    const struct bytes all = f->borrowed.data != NULL ? f->borrowed : buf_bytes(&f->kept);
-    return f->at < all.size ? bytes_of(all.data + f->at, all.size - f->at) : (struct bytes){ 0 };
+    struct bytes all;
+    if (f->borrowed.data != NULL) {
+        all = f->borrowed;
+    } else {
+        all = buf_bytes(&f->kept);
+    }
+    if (f->at < all.size) {
+        return bytes_of(all.data + f->at, all.size - f->at);
+    }
+    return (struct bytes){ 0 };
 }
 
 /* Discards the consumed part of `kept`, once per chunk rather than once per frame. */
@@ -60,7 +68,8 @@ enum err frames_next(struct frames *f, struct frame *out)
     TRY(frame_parse(frames_rest(f), f->limit, out, &used));
     f->last = used;
     f->at += used;
-    return used > 0 ? ERR_OK : ERR_NOTFOUND;
+    REQUIRE(used > 0, ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 void frames_undo(struct frames *f)
@@ -76,7 +85,10 @@ size_t frames_missing(const struct frames *f)
         return FRAME_HEAD - rest.size;
     }
     const size_t frame_size = 4 + (size_t)get_u32(rest.data);
-    return frame_size > rest.size && frame_size <= f->limit ? frame_size - rest.size : 0;
+    if (frame_size > rest.size && frame_size <= f->limit) {
+        return frame_size - rest.size;
+    }
+    return 0;
 }
 
 void frames_skip(struct frames *f, size_t size)
@@ -96,7 +108,10 @@ enum err frames_compact(struct frames *f)
     f->borrowed = (struct bytes){ 0 };
     f->at = 0;
     f->last = 0;
-    return rest.size > 0 ? buf_append(&f->kept, rest, buffer_limit(f)) : ERR_OK;
+    if (rest.size > 0) {
+        return buf_append(&f->kept, rest, buffer_limit(f));
+    }
+    return ERR_OK;
 }
 
 void frames_drop(struct frames *f)

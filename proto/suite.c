@@ -29,7 +29,10 @@ static enum err decode(struct bytes in, struct suite_offer *out)
 
 unsigned suite_offer_level(struct bytes in)
 {
-    return in.size == LIMIT_KEM_OFFER ? in.data[0] : (unsigned)SUITE_CLASSICAL;
+    if (in.size == LIMIT_KEM_OFFER) {
+        return in.data[0];
+    }
+    return (unsigned)SUITE_CLASSICAL;
 }
 
 enum err suite_offer_sign(struct suite_offer *o, const uint8_t id_private[32])
@@ -64,6 +67,6 @@ enum err suite_offer_read_tagged(struct bytes in,
     TRY(decode(in, out));
     const struct hybrid_use use = { "suite-offer", text_of(out, text) };
     TRY(hybrid_send((struct hybrid_public){ lk_pub, NULL }, probe_private, &use, probe, tag));
-    return secret_equal(bytes_of(tag, sizeof tag), bytes_of(out->proof, sizeof tag)) ? ERR_OK
-                                                                                     : ERR_BAD_TAG;
+    REQUIRE(secret_equal(bytes_of(tag, sizeof tag), bytes_of(out->proof, sizeof tag)), ERR_BAD_TAG);
+    return ERR_OK;
 }

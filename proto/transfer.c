@@ -31,5 +31,8 @@ static const struct transfer_step steps[] = {
 
 const struct transfer_step *transfer_step_find(unsigned step)
 {
-    return step < sizeof steps / sizeof steps[0] && steps[step].frame != 0 ? &steps[step] : NULL;
+    if (step < sizeof steps / sizeof steps[0] && steps[step].frame != 0) {
+        return &steps[step];
+    }
+    return NULL;
 }

@@ -53,7 +53,10 @@ static void stop_on_damage(struct applier *a, const struct applier_item *i)
 
 static void apply_item(struct applier *a, struct applier_item *i)
 {
-    enum err e = a->txn == NULL ? store_begin(a->options.store, &a->txn) : ERR_OK;
+    enum err e = ERR_OK;
+    if (a->txn == NULL) {
+        e = store_begin(a->options.store, &a->txn);
+    }
     if (e != ERR_OK) {
         die(a, "cannot begin a transaction", i->index, e);
     }
@@ -134,7 +137,9 @@ static void run_visit(void *arg)
 /* Never lowers the index, since an adopted state may be ahead of the entries being applied. */
 static void raise_to(uint64_t *index, uint64_t min)
 {
-    *index = *index < min ? min : *index;
+    if (*index < min) {
+        *index = min;
+    }
 }
 
 static void become_visible(struct applier *a, uint64_t index)
@@ -386,7 +391,9 @@ enum err applier_add(struct applier *a, uint64_t index, struct bytes command, bo
     i->size = command.size;
     bytes_copy(i->command, command);
     a->added = index;
-    a->awaited = mine ? index : a->awaited;
+    if (mine) {
+        a->awaited = index;
+    }
     *a->end = i;
     a->end = &i->next;
     a->count++;

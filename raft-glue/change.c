@@ -71,14 +71,18 @@ static int begin_assign(struct change *c, struct raft *raft)
     if (s == NULL) {
         return RAFT_NOTFOUND;
     }
-    return s->role == c->role ? already_done(c)
-                              : raft_assign(raft, &c->req, c->id, c->role, on_change);
+    if (s->role == c->role) {
+        return already_done(c);
+    }
+    return raft_assign(raft, &c->req, c->id, c->role, on_change);
 }
 
 static int begin_remove(struct change *c, struct raft *raft)
 {
-    return libraft_server(raft, c->id) == NULL ? RAFT_NOTFOUND
-                                               : raft_remove(raft, &c->req, c->id, on_change);
+    if (libraft_server(raft, c->id) == NULL) {
+        return RAFT_NOTFOUND;
+    }
+    return raft_remove(raft, &c->req, c->id, on_change);
 }
 
 static enum err check_limits(const struct change *c, const struct raft *raft)

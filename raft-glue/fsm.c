@@ -17,7 +17,12 @@ static int apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void **res
     const uint64_t index = raft_last_applied(&r->raft) + 1;
     struct bytes command;
     *result = NULL;
-    const uint64_t carried = mutant_workaround(WORKAROUND_INDEX_APPLY) ? get_u64(buf->base) : index;
+    uint64_t carried;
+    if (mutant_workaround(WORKAROUND_INDEX_APPLY)) {
+        carried = get_u64(buf->base);
+    } else {
+        carried = index;
+    }
     if (payload_read(bytes_of(buf->base, buf->len), carried, &command) != ERR_OK) {
         (void)workarounds_act(&r->workarounds, WORKAROUND_INDEX_APPLY);
         char reason[96];

@@ -55,7 +55,10 @@ static enum err read_file(const struct reading *r,
     const enum err e = log_content_read(r->dir, name, skip_unused, out);
     REQUIRE(e != ERR_NOTFOUND || r->options->live_index == 0, ERR_BUSY);
     *readable = e == ERR_OK;
-    return e == ERR_NOTFOUND || e == ERR_CORRUPT ? ERR_OK : e;
+    if (e == ERR_NOTFOUND || e == ERR_CORRUPT) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 /* -- term and vote -- */
@@ -113,7 +116,9 @@ static bool epoch_is_altered(const uint8_t a[ID_SIZE], const uint8_t b[ID_SIZE])
 {
     unsigned equal = 0;
     for (unsigned i = 0; i < ID_SIZE; i++) {
-        equal += a[i] == b[i] ? 1 : 0;
+        if (a[i] == b[i]) {
+            equal++;
+        }
     }
     return equal >= ID_SIZE / 2 && equal < ID_SIZE;
 }
@@ -196,7 +201,9 @@ static void on_entry(void *arg, const struct log_entry *entry)
         r->manifest.state_index = r->manifest.index;
     }
     out->entries++;
-    out->first = out->first == 0 ? index : out->first;
+    if (out->first == 0) {
+        out->first = index;
+    }
     out->last = index;
     if (out->facts.damage[0] == '\0' && index >= out->snapshot) {
         out->facts.end = (struct rollback_point){ entry->term, index };
@@ -261,7 +268,9 @@ static void select_segments(struct reading *r, unsigned *from, unsigned *to)
     const struct log_file *file = r->files.file;
     unsigned closed = 0;
     for (*to = 0; *to < r->files.count && file[*to].kind <= LOG_OPEN; ++*to) {
-        closed += file[*to].kind == LOG_CLOSED ? 1 : 0;
+        if (file[*to].kind == LOG_CLOSED) {
+            closed++;
+        }
     }
     *from = closed > 0 ? closed - 1 : 0;
     if (closed == 0) {

@@ -21,7 +21,8 @@
 
 enum err log_path(char out[PATH_MAX], const char *dir, const char *name)
 {
-    return snprintf(out, PATH_MAX, "%s/%s", dir, name) < PATH_MAX ? ERR_OK : ERR_TOO_LARGE;
+    REQUIRE(snprintf(out, PATH_MAX, "%s/%s", dir, name) < PATH_MAX, ERR_TOO_LARGE);
+    return ERR_OK;
 }
 
 bool log_has(const char *dir, const char *name)
@@ -68,11 +69,17 @@ static int by_age(const void *a, const void *b)
 {
     const struct log_file *x = a, *y = b;
     if (x->kind != y->kind) {
-        return x->kind < y->kind ? -1 : 1;
+        if (x->kind >= y->kind) {
+            return 1;
+        }
+        return -1;
     }
     for (unsigned i = 0; i < 3; i++) {
         if (x->number[i] != y->number[i]) {
-            return x->number[i] < y->number[i] ? -1 : 1;
+            if (x->number[i] >= y->number[i]) {
+                return 1;
+            }
+            return -1;
         }
     }
     return 0;
@@ -120,7 +127,10 @@ static enum err failure(const char *path)
         return ERR_NOTFOUND;
     }
     const bool damaged = errno == EIO || errno == EBADMSG || errno == EUCLEAN;
-    return damaged ? ERR_CORRUPT : syserr("read %s", path);
+    if (damaged) {
+        return ERR_CORRUPT;
+    }
+    return syserr("read %s", path);
 }
 
 static enum err read_chunks(int fd, size_t size, bool skip_unused, struct log_content *out)

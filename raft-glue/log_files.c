@@ -32,7 +32,9 @@ static int fill(int fd, off_t at, off_t end)
         if (n < 0 && errno != EINTR) {
             return -errno;
         }
-        at += n > 0 ? n : 0;
+        if (n > 0) {
+            at += n;
+        }
     }
     return 0;
 }
@@ -45,7 +47,10 @@ static int fill_directly(int fd, off_t at, off_t end)
         return -EINVAL;
     }
     const int filled = fill(fd, at, end);
-    return fcntl(fd, F_SETFL, flags) == 0 ? filled : -errno;
+    if (fcntl(fd, F_SETFL, flags) == 0) {
+        return filled;
+    }
+    return -errno;
 }
 
 /* libraft preallocates each file. A write to a block that was never written cannot be done without
@@ -54,8 +59,14 @@ static int fill_directly(int fd, off_t at, off_t end)
 int __wrap_UvOsFallocate(int fd, off_t offset, off_t size)
 {
     const int reserved = __real_UvOsFallocate(fd, offset, size);
-    const int filled = reserved == 0 ? fill_directly(fd, offset, offset + size) : reserved;
-    return reserved == 0 && filled == -EINVAL ? fill(fd, offset, offset + size) : filled;
+    int filled = reserved;
+    if (reserved == 0) {
+        filled = fill_directly(fd, offset, offset + size);
+    }
+    if (reserved == 0 && filled == -EINVAL) {
+        return fill(fd, offset, offset + size);
+    }
+    return filled;
 }
 
 /* -- checksums ------------------------------------------------------------------------- */

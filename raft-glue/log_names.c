@@ -17,7 +17,12 @@ static const char *const patterns[] = {
 static bool matches(const char *pattern, const char *name)
 {
     for (; *pattern != '\0'; pattern++) {
-        const size_t size = *pattern == '#' ? strspn(name, "0123456789") : *pattern == *name;
+        size_t size;
+        if (*pattern == '#') {
+            size = strspn(name, "0123456789");
+        } else {
+            size = *pattern == *name;
+        }
         if (size == 0) {
             return false;
         }
@@ -49,5 +54,6 @@ enum err log_find_file(const char *dir, char name[LOG_NAME_SIZE])
     const bool found = entry != NULL;
     (void)snprintf(name, LOG_NAME_SIZE, "%s", found ? entry->d_name : "");
     (void)closedir(d);
-    return found ? ERR_OK : ERR_NOTFOUND;
+    REQUIRE(found, ERR_NOTFOUND);
+    return ERR_OK;
 }

@@ -39,7 +39,11 @@ static void on_entry(void *arg, const struct log_entry *entry)
     uint8_t barrier[sizeof(uint64_t)];
     uint64_t index = 0;
     if (entry != NULL) {
-        index = entry->type == RAFT_CHANGE ? s->next : log_entry_index(entry);
+        if (entry->type == RAFT_CHANGE) {
+            index = s->next;
+        } else {
+            index = log_entry_index(entry);
+        }
     }
     s->next = index != 0 ? index + 1 : 0;
     if (index == 0 || s->error != ERR_OK) {

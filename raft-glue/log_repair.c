@@ -81,7 +81,10 @@ static enum err set_aside(const char *dir)
 
 enum err log_repair_finish(const char *dir)
 {
-    return log_has(dir, LOG_REPAIRING) ? retire(dir, LOG_REPAIRING) : ERR_OK;
+    if (!log_has(dir, LOG_REPAIRING)) {
+        return ERR_OK;
+    }
+    return retire(dir, LOG_REPAIRING);
 }
 
 enum err log_repair_spare_snapshot(const char *dir, const struct log_check *check)

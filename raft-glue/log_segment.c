@@ -175,7 +175,11 @@ void log_segment_salvage(struct bytes file, log_entry_cb visit, void *arg)
         if (b.state == CUT_SHORT) {
             return;
         }
-        at = b.state == NO_HEADER ? find_batch(file, at + WORD) : b.end;
+        if (b.state == NO_HEADER) {
+            at = find_batch(file, at + WORD);
+        } else {
+            at = b.end;
+        }
     }
 }
 
@@ -185,9 +189,15 @@ uint64_t log_entry_index(const struct log_entry *entry)
     struct bytes command;
     const uint64_t index = read_u64(&r);
     if (entry->type == RAFT_COMMAND) {
-        return payload_read(entry->data, index, &command) == ERR_OK ? index : 0;
+        if (payload_read(entry->data, index, &command) == ERR_OK) {
+            return index;
+        }
+        return 0;
     }
-    return entry->type == RAFT_BARRIER && reader_done(&r) ? index : 0;
+    if (entry->type == RAFT_BARRIER && reader_done(&r)) {
+        return index;
+    }
+    return 0;
 }
 
 void log_batch_write(struct byte_writer *w, const struct log_entry *entry)

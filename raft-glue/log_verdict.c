@@ -29,8 +29,18 @@ struct votes {
 static struct votes read_votes(const struct log_vote_file file[2])
 {
     static const struct log_vote_file none = { .state = LOG_VOTE_ABSENT };
-    const struct log_vote_file *odd = file[0].state == LOG_VOTE_READ ? &file[0] : &none;
-    const struct log_vote_file *even = file[1].state == LOG_VOTE_READ ? &file[1] : &none;
+    const struct log_vote_file *odd;
+    if (file[0].state == LOG_VOTE_READ) {
+        odd = &file[0];
+    } else {
+        odd = &none;
+    }
+    const struct log_vote_file *even;
+    if (file[1].state == LOG_VOTE_READ) {
+        even = &file[1];
+    } else {
+        even = &none;
+    }
     const struct log_vote_file *newer = odd->version > even->version ? odd : even;
     const struct log_vote_file *older = newer == odd ? even : odd;
     struct votes v = { .older = older->value, .newer = newer->value, .lowest = newer->value };
@@ -60,7 +70,10 @@ static const char *fault_of(const struct votes *v, struct log_vote copy, uint64_
     const bool other_vote =
         v->newer.term == copy.term && copy.vote != 0 && v->newer.vote != copy.vote;
     const bool skips_copy = is_earlier(v->older, copy) && is_earlier(copy, v->newer);
-    return other_vote || skips_copy ? "the term or vote differs from its checksummed copy" : NULL;
+    if (other_vote || skips_copy) {
+        return "the term or vote differs from its checksummed copy";
+    }
+    return NULL;
 }
 
 static void judge_vote(const struct log_facts *facts,

@@ -29,7 +29,8 @@ static unsigned count(const struct proposals *p)
 enum err proposals_open(struct proposals *p)
 {
     *p = (struct proposals){ .ring = calloc(LIMIT_PROPOSALS, sizeof(struct proposal)) };
-    return p->ring == NULL ? ERR_NOMEM : ERR_OK;
+    REQUIRE(p->ring != NULL, ERR_NOMEM);
+    return ERR_OK;
 }
 
 void proposals_close(struct proposals *p)

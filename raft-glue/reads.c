@@ -24,8 +24,12 @@ enum err reads_ask(struct reads *r, replica_index_cb cb, void *arg)
     if (r->queued.count + r->in_flight.count >= LIMIT_INDEX_WAITERS) {
         return ERR_BUSY;
     }
-    struct waiters *round =
-        mutant(join_round) && r->in_flight.count > 0 ? &r->in_flight : &r->queued;
+    struct waiters *round;
+    if (mutant(join_round) && r->in_flight.count > 0) {
+        round = &r->in_flight;
+    } else {
+        round = &r->queued;
+    }
     return waiters_add(round, 0, UINT64_MAX, cb, arg);
 }
 
@@ -75,7 +79,9 @@ static bool is_confirmed(const struct reads *r)
 {
     unsigned reported = 0;
     for (unsigned i = 0; i < r->voters; i++) {
-        reported += r->reported[i] ? 1 : 0;
+        if (r->reported[i]) {
+            reported++;
+        }
     }
     return reported > r->voters / 2 || mutant(leader_alone);
 }
@@ -134,7 +140,11 @@ static void on_barrier(struct raft_barrier *req, int status)
 {
     struct barriers_shared *s = req->data;
     struct barriers *b = s->barriers;
-    s->error = status == 0 ? ERR_OK : ERR_NOT_LEADER;
+    if (status == 0) {
+        s->error = ERR_OK;
+    } else {
+        s->error = ERR_NOT_LEADER;
+    }
     *b->done_end = s;
     b->done_end = &s->next;
 }
@@ -156,7 +166,8 @@ enum err barriers_submit(struct barriers *b, struct raft *raft)
     if (rc != 0) {
         free(s);
         waiters_finish(&b->queued, rc == RAFT_NOTLEADER ? ERR_NOT_LEADER : ERR_NOMEM, 0);
-        return rc == RAFT_NOTLEADER || rc == RAFT_NOMEM ? ERR_OK : ERR_IO;
+        REQUIRE(rc == RAFT_NOTLEADER || rc == RAFT_NOMEM, ERR_IO);
+        return ERR_OK;
     }
     if (mutant(barrier_at_append)) {
         waiters_finish(&b->queued, ERR_OK, s->index);

@@ -36,7 +36,10 @@ static enum err open_log(const char *raft_dir, char *text, size_t text_size)
 
 bool recover_has_more(struct rollback_point a, struct rollback_point b)
 {
-    return mutant(by_index) ? a.index > b.index : rollback_before(b, a);
+    if (mutant(by_index)) {
+        return a.index > b.index;
+    }
+    return rollback_before(b, a);
 }
 
 enum err recover_alone(
@@ -51,5 +54,6 @@ enum err recover_alone(
     const int rc = io.recover(&io, &alone);
     raft_configuration_close(&alone);
     (void)snprintf(text, text_size, "raft: %s: %s", raft_dir, io.errmsg);
-    return rc == 0 ? ERR_OK : ERR_IO;
+    REQUIRE(rc == 0, ERR_IO);
+    return ERR_OK;
 }

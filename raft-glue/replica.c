@@ -239,8 +239,12 @@ static int io_random(struct raft_io *io, int low, int high)
 {
     const struct workarounds *f = (const struct workarounds *)(const void *)io;
     const struct replica *r = f->arg;
-    const struct random_source *random =
-        r->options.io != NULL ? r->options.io->random : random_system();
+    const struct random_source *random;
+    if (r->options.io != NULL) {
+        random = r->options.io->random;
+    } else {
+        random = random_system();
+    }
     const uint64_t span = high > low ? (uint64_t)(high - low) : 1;
     return low + (int)(random_u64(random) % span);
 }
@@ -280,8 +284,11 @@ static enum err open_raft(struct replica *r)
 {
     const struct replica_options *o = &r->options;
     struct raft_io *io = &r->workarounds.io;
-    TRY(o->io != NULL ? o->io->open(o->io->impl, io)
-                      : transport_open_io(&r->transport, o->raft_dir, o->election_ms / 2, io));
+    if (o->io != NULL) {
+        TRY(o->io->open(o->io->impl, io));
+    } else {
+        TRY(transport_open_io(&r->transport, o->raft_dir, o->election_ms / 2, io));
+    }
     set_workarounds(r);
     replica_load_rollback(r);
     fsm_init(r);
@@ -355,7 +362,8 @@ enum err replica_bootstrap(struct replica *r)
     if (rc != 0) {
         log_error("raft: bootstrap: %s", raft_errmsg(&r->raft));
     }
-    return rc == 0 ? ERR_OK : ERR_IO;
+    REQUIRE(rc == 0, ERR_IO);
+    return ERR_OK;
 }
 
 static enum err stored_index(struct replica *r, uint64_t *out, uint64_t *logged)
@@ -411,7 +419,10 @@ enum err replica_start(struct replica *r, char *text, size_t text_size)
         const bool has_reason = r->workarounds.text[0] != '\0';
         (void)snprintf(text, text_size, "%s",
                        has_reason ? r->workarounds.text : raft_errmsg(&r->raft));
-        return rc == RAFT_CORRUPT ? ERR_CORRUPT : ERR_IO;
+        if (rc == RAFT_CORRUPT) {
+            return ERR_CORRUPT;
+        }
+        return ERR_IO;
     }
     r->started = true;
     snapshots_measure(r);
@@ -439,9 +450,9 @@ static enum err check_leader(const struct replica *r)
     }
     const bool leads =
         r->started && libraft_state(&r->raft) == RAFT_LEADER && !libraft_is_transferring(&r->raft);
-    return leads && r->workarounds.leader_ready && !r->handover.busy && r->stuck_index == 0
-               ? ERR_OK
-               : ERR_NOT_LEADER;
+    REQUIRE(leads && r->workarounds.leader_ready && !r->handover.busy && r->stuck_index == 0,
+            ERR_NOT_LEADER);
+    return ERR_OK;
 }
 
 /* Refuses commands that grow the store once three quarters of its map are in use, because the map
@@ -450,7 +461,8 @@ static enum err check_quota(const struct replica *r, struct bytes command)
 {
     size_t quota = 0;
     const size_t size = store_size(r->options.store, &quota);
-    return size < quota || !command_grows(command) ? ERR_OK : ERR_FULL;
+    REQUIRE(size < quota || !command_grows(command), ERR_FULL);
+    return ERR_OK;
 }
 
 /* Checks that every member supports this command. The store is read only if the command is newer
@@ -463,7 +475,8 @@ static enum err check_version(struct replica *r, uint32_t needed, struct bytes c
     }
     TRY(store_view_open(r->options.store, &view));
     TRY(query_version(view, &r->version));
-    return needed <= r->version || command_creates_cluster(command) ? ERR_OK : ERR_RELEASE;
+    REQUIRE(needed <= r->version || command_creates_cluster(command), ERR_RELEASE);
+    return ERR_OK;
 }
 
 static uint64_t log_entries(const struct replica *r)
@@ -479,7 +492,10 @@ enum err replica_propose(struct replica *r, struct bytes command, replica_outcom
     }
     TRY(r->refusal);
     if (is_overloaded(r)) {
-        return r->full ? ERR_FULL : ERR_BUSY;
+        if (r->full) {
+            return ERR_FULL;
+        }
+        return ERR_BUSY;
     }
     TRY(check_quota(r, command));
     const uint64_t now = clock_wall_s(r->options.clock);
@@ -565,7 +581,10 @@ static enum replica_vote vote_of(int role)
     if (role == RAFT_VOTER) {
         return REPLICA_VOTER;
     }
-    return role == RAFT_STANDBY ? REPLICA_STANDBY : REPLICA_SPARE;
+    if (role == RAFT_STANDBY) {
+        return REPLICA_STANDBY;
+    }
+    return REPLICA_SPARE;
 }
 
 static enum err begin_change(
@@ -626,7 +645,8 @@ enum err replica_visit(struct replica *r,
                        void (*done)(void *arg),
                        void *arg)
 {
-    return r->started && !r->stopped ? applier_visit(r->applier, work, done, arg) : ERR_CANCELLED;
+    REQUIRE(r->started && !r->stopped, ERR_CANCELLED);
+    return applier_visit(r->applier, work, done, arg);
 }
 
 void replica_refuse(struct replica *r, enum err e)
@@ -664,7 +684,10 @@ static uint64_t contact_age(const struct replica *r)
     }
     const uint64_t now = clock_mono_ms(r->options.clock);
     const uint64_t last = r->workarounds.contact_ms;
-    return last == 0 || last > now ? UINT64_MAX : now - last;
+    if (last == 0 || last > now) {
+        return UINT64_MAX;
+    }
+    return now - last;
 }
 
 void replica_status(const struct replica *r, struct replica_status *out)
@@ -679,7 +702,11 @@ void replica_status(const struct replica *r, struct replica_status *out)
     raft_leader(raft, &leader, &address);
     out->role = role_of(raft);
     out->leader_ready = out->role == REPLICA_LEADER && r->workarounds.leader_ready;
-    out->term = workarounds_is_asking(&r->workarounds) ? 0 : libraft_term(raft);
+    if (workarounds_is_asking(&r->workarounds)) {
+        out->term = 0;
+    } else {
+        out->term = libraft_term(raft);
+    }
     out->last_index = raft_last_index(raft);
     out->commit_index = libraft_commit_index(raft);
     out->applied_index = applier_applied(r->applier);
@@ -689,7 +716,11 @@ void replica_status(const struct replica *r, struct replica_status *out)
     out->proposals = r->proposals.handed + r->proposals.logged + r->proposals.waiting;
     out->servers = libraft_server_count(raft);
     const struct raft_entry *last = workarounds_entry(raft, out->last_index);
-    out->last_term = last != NULL ? last->term : libraft_snapshot_term(raft);
+    if (last != NULL) {
+        out->last_term = last->term;
+    } else {
+        out->last_term = libraft_snapshot_term(raft);
+    }
     out->snapshot_index = libraft_snapshot_index(raft);
     out->log_entries = log_entries(r);
     out->log_bytes = r->snapshots.size.bytes;

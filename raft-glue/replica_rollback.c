@@ -43,7 +43,11 @@ void replica_load_rollback(struct replica *r)
         log_error(
             "cannot read the rollback detection records of the other members; discarding them");
     }
-    r->workarounds.run = r->options.run != 0 ? r->options.run : clock_mono_ms(r->options.clock) + 1;
+    if (r->options.run != 0) {
+        r->workarounds.run = r->options.run;
+    } else {
+        r->workarounds.run = clock_mono_ms(r->options.clock) + 1;
+    }
     r->set_term = r->workarounds.io.set_term;
     r->set_vote = r->workarounds.io.set_vote;
     r->workarounds.io.set_term = set_term;
@@ -142,7 +146,10 @@ enum rollback_event replica_heard(struct replica *r,
                                   const struct rollback_claim *claim)
 {
     struct rollback *p = &r->workarounds.rollback;
-    struct rollback_row *row = is_running(r) ? rollback_row(p, raft_id) : NULL;
+    struct rollback_row *row = NULL;
+    if (is_running(r)) {
+        row = rollback_row(p, raft_id);
+    }
     if (row == NULL || !workarounds_accepts_term(&r->workarounds, claim->term)) {
         return ROLLBACK_NOTHING;
     }
@@ -201,7 +208,10 @@ enum replica_rollback replica_rollback(const struct replica *r,
         return REPLICA_ROLLBACK_NONE;
     }
     *until = row->until;
-    return rollback_has_caught_up(row) ? REPLICA_ROLLBACK_CAUGHT_UP : REPLICA_ROLLBACK_BEHIND;
+    if (rollback_has_caught_up(row)) {
+        return REPLICA_ROLLBACK_CAUGHT_UP;
+    }
+    return REPLICA_ROLLBACK_BEHIND;
 }
 
 void replica_keep_rollback(struct replica *r)

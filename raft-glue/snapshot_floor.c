@@ -42,7 +42,9 @@ uint64_t snapshot_floor(const char *dir)
     }
     while ((entry = readdir(d)) != NULL) {
         const uint64_t index = floor_of(dirfd(d), entry->d_name);
-        highest = index > highest ? index : highest;
+        if (index > highest) {
+            highest = index;
+        }
     }
     (void)closedir(d);
     return highest;

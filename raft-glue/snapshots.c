@@ -29,10 +29,18 @@ void snapshots_init(struct replica *r)
 {
     const unsigned threshold = r->options.snapshot_threshold;
     const unsigned trailing = r->options.snapshot_trailing;
-    r->snapshots.threshold = threshold != 0 ? threshold : LIMIT_SNAPSHOT_THRESHOLD;
+    if (threshold != 0) {
+        r->snapshots.threshold = threshold;
+    } else {
+        r->snapshots.threshold = LIMIT_SNAPSHOT_THRESHOLD;
+    }
     raft_set_snapshot_threshold(&r->raft, r->snapshots.threshold);
     r->snapshots.trailing = trailing != 0 ? trailing : LIMIT_SNAPSHOT_TRAILING;
-    r->snapshots.log_bytes = r->options.log_bytes != 0 ? r->options.log_bytes : LIMIT_LOG_BYTES;
+    if (r->options.log_bytes != 0) {
+        r->snapshots.log_bytes = r->options.log_bytes;
+    } else {
+        r->snapshots.log_bytes = LIMIT_LOG_BYTES;
+    }
     raft_set_install_snapshot_timeout(&r->raft, LIMIT_INSTALL_SNAPSHOT_MS);
 }
 
@@ -41,7 +49,10 @@ void snapshots_init(struct replica *r)
 static size_t size_of(const struct raft *raft, raft_index index)
 {
     const struct raft_entry *e = workarounds_entry(raft, index);
-    return e != NULL ? e->buf.len : 0;
+    if (e == NULL) {
+        return 0;
+    }
+    return e->buf.len;
 }
 
 /* Returns an entry's size, inflated for an SMK rollover's batches so that they are compacted
@@ -133,7 +144,9 @@ static bool is_leased(const struct replica *r, const struct store_view *v)
         return false;
     }
     uint64_t now_s = clock_wall_s(r->options.clock);
-    now_s = now_s > store_view_stamp(v) ? now_s : store_view_stamp(v);
+    if (now_s <= store_view_stamp(v)) {
+        now_s = store_view_stamp(v);
+    }
     const uint64_t next = raft_last_applied((struct raft *)(uintptr_t)&r->raft) + 1;
     return query_leased(v, now_s, next, &leased) != ERR_OK || leased;
 }
@@ -224,7 +237,10 @@ enum workarounds_due snapshots_due(void *arg)
     if (now_ms(r) < s->overdue_ms && !is_too_heavy(r)) {
         return WORKAROUNDS_NOT_DUE;
     }
-    return applier_is_durable(r->applier) ? WORKAROUNDS_READY : WORKAROUNDS_DRAINING;
+    if (applier_is_durable(r->applier)) {
+        return WORKAROUNDS_READY;
+    }
+    return WORKAROUNDS_DRAINING;
 }
 
 static void on_barrier(struct raft_barrier *req, int status)
@@ -361,10 +377,15 @@ static void end_fetch(struct replica *r, bool failed)
 {
     struct snapshots *s = &r->snapshots;
     s->fetching = false;
-    s->pause_ms = !failed                                          ? 0
-                  : s->pause_ms == 0                               ? LIMIT_TRANSFER_RETRY_MS
-                  : s->pause_ms < LIMIT_TRANSFER_RETRY_LAST_MS / 2 ? s->pause_ms * 2
-                                                                   : LIMIT_TRANSFER_RETRY_LAST_MS;
+    if (!failed) {
+        s->pause_ms = 0;
+    } else if (s->pause_ms == 0) {
+        s->pause_ms = LIMIT_TRANSFER_RETRY_MS;
+    } else if (s->pause_ms < LIMIT_TRANSFER_RETRY_LAST_MS / 2) {
+        s->pause_ms = s->pause_ms * 2;
+    } else {
+        s->pause_ms = LIMIT_TRANSFER_RETRY_LAST_MS;
+    }
     s->fetch_at_ms = now_ms(r) + s->pause_ms;
 }
 

@@ -59,14 +59,20 @@ static int listen_for_peers(struct raft_uv_transport *raft, raft_uv_accept_cb cb
 {
     struct transport *t = raft->impl;
     t->accept = cb;
-    return t->streams->listen(t->streams->impl, on_accepted, t) == ERR_OK ? 0 : RAFT_IOERR;
+    if (t->streams->listen(t->streams->impl, on_accepted, t) == ERR_OK) {
+        return 0;
+    }
+    return RAFT_IOERR;
 }
 
 static void on_connected(void *arg, enum err e, int fd)
 {
     const struct dial d = *(struct dial *)arg;
     free(arg);
-    struct uv_stream_s *stream = e == ERR_OK ? make_stream(d.transport->loop, fd) : NULL;
+    struct uv_stream_s *stream = NULL;
+    if (e == ERR_OK) {
+        stream = make_stream(d.transport->loop, fd);
+    }
     d.cb(d.req, stream, stream != NULL ? 0 : RAFT_NOCONNECTION);
 }
 

@@ -49,7 +49,9 @@ uint64_t waiters_lowest(const struct waiters *w)
 {
     uint64_t lowest = 0;
     for (const struct waiter *x = w->first; x != NULL; x = x->next) {
-        lowest = lowest == 0 || x->index < lowest ? x->index : lowest;
+        if (lowest == 0 || x->index < lowest) {
+            lowest = x->index;
+        }
     }
     return lowest;
 }
@@ -58,7 +60,9 @@ uint64_t waiters_next_deadline(const struct waiters *w)
 {
     uint64_t next = UINT64_MAX;
     for (const struct waiter *x = w->first; x != NULL; x = x->next) {
-        next = x->deadline_ms < next ? x->deadline_ms : next;
+        if (x->deadline_ms < next) {
+            next = x->deadline_ms;
+        }
     }
     return next;
 }

@@ -60,7 +60,10 @@ struct bytes annex_get(const struct annex *a, enum annex_type type)
 
 static size_t space_of(struct bytes content)
 {
-    return content.size == 0 ? 0 : ANNEX_HEAD + content.size;
+    if (content.size == 0) {
+        return 0;
+    }
+    return ANNEX_HEAD + content.size;
 }
 
 void annex_remove(struct annex *a, enum annex_type type)

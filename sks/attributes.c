@@ -40,7 +40,10 @@ static enum form form_of(uint32_t type)
 {
     for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++) {
         if (type <= forms[i].last) {
-            return type >= forms[i].first ? forms[i].form : FORM_RAW;
+            if (type < forms[i].first) {
+                return FORM_RAW;
+            }
+            return forms[i].form;
         }
     }
     return FORM_RAW;
@@ -51,8 +54,10 @@ static enum form form_of(uint32_t type)
 
 uint32_t attributes_usage_type(unsigned bit)
 {
-    return bit < FIRST_USAGES ? ATTRIBUTES_ENCRYPT + bit
-                              : ATTRIBUTES_ENCAPSULATE + (bit - FIRST_USAGES);
+    if (bit < FIRST_USAGES) {
+        return ATTRIBUTES_ENCRYPT + bit;
+    }
+    return ATTRIBUTES_ENCAPSULATE + (bit - FIRST_USAGES);
 }
 
 unsigned attributes_usage_bit(uint32_t type)
@@ -134,7 +139,8 @@ static enum err check_list(struct bytes list, bool value_allowed, bool nested)
         }
         before = e.type;
     }
-    return at == list.size ? ERR_OK : ERR_BAD_CONTENT;
+    REQUIRE(at == list.size, ERR_BAD_CONTENT);
+    return ERR_OK;
 }
 
 enum err attributes_check(struct bytes list, bool value_allowed)

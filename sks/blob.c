@@ -46,7 +46,8 @@ enum err blob_prefix_check(struct bytes input, size_t min, size_t max, unsigned 
     if (input.data[4] != kind) {
         return ERR_UNSUPPORTED;
     }
-    return zero(input.data + 5, 3) ? ERR_OK : ERR_MALFORMED;
+    REQUIRE(zero(input.data + 5, 3), ERR_MALFORMED);
+    return ERR_OK;
 }
 
 /* ---- Object blob ---- */
@@ -54,7 +55,12 @@ enum err blob_prefix_check(struct bytes input, size_t min, size_t max, unsigned 
 enum err blob_header_check(const struct blob_header *h)
 {
     const bool keyed = h->kind == BLOB_TOKEN || h->kind == BLOB_SESSION || h->kind == BLOB_OFFBOARD;
-    const bool k_fits = h->kind == BLOB_PUBLIC ? h->len_k == 0 : h->len_k >= BLOB_K_MIN;
+    bool k_fits;
+    if (h->kind == BLOB_PUBLIC) {
+        k_fits = h->len_k == 0;
+    } else {
+        k_fits = h->len_k >= BLOB_K_MIN;
+    }
     const uint64_t total = (uint64_t)BLOB_OVERHEAD + h->len_a + h->len_k;
     if (h->kind < BLOB_TOKEN || h->kind > BLOB_SYSTEM) {
         return ERR_UNSUPPORTED;
@@ -246,7 +252,10 @@ void blob_membership_row(struct bytes membership, unsigned i, struct blob_member
 bool blob_membership_find(struct bytes list, struct bytes id, struct blob_membership_row *out)
 {
     struct blob_membership_header h;
-    const unsigned count = blob_membership_parse(list, &h) == ERR_OK ? h.count : 0;
+    unsigned count = 0;
+    if (blob_membership_parse(list, &h) == ERR_OK) {
+        count = h.count;
+    }
     for (unsigned i = 0; i < count; i++) {
         blob_membership_row(list, i, out);
         if (bytes_equal(bytes_of(out->member_id, ID_SIZE), id)) {
@@ -298,5 +307,8 @@ enum err blob_take(struct bytes *rest, size_t extra, struct bytes *out)
 const uint8_t *blob_smk_id(struct bytes sealed)
 {
     static const uint8_t none[ID_SIZE];
-    return sealed.size >= BLOB_PREFIX + ID_SIZE ? sealed.data + BLOB_PREFIX : none;
+    if (sealed.size < BLOB_PREFIX + ID_SIZE) {
+        return none;
+    }
+    return sealed.data + BLOB_PREFIX;
 }

@@ -18,13 +18,15 @@ enum err ca_rotation_decode(struct bytes section, struct ca_rotation *out)
 {
     memset(out, 0, sizeof *out);
     if (section.size != sizeof *out) {
-        return section.size == 0 ? ERR_OK : ERR_BAD_CONTENT;
+        REQUIRE(section.size == 0, ERR_BAD_CONTENT);
+        return ERR_OK;
     }
     memcpy(out, section.data, sizeof *out);
     const unsigned open = out->for_cause != 0 ? CA_FOR_CAUSE : CA_OVERLAP;
     const bool valid = get_u32(out->generation) != 0 && out->for_cause <= 1 &&
                        (out->phase == CA_IDLE || out->phase == open);
-    return valid ? ERR_OK : ERR_BAD_CONTENT;
+    REQUIRE(valid, ERR_BAD_CONTENT);
+    return ERR_OK;
 }
 
 enum err ca_rotation_next_keys(const struct ca_rotation *r,

@@ -100,7 +100,8 @@ static enum err check_mac(const uint8_t key[32],
 {
     uint8_t made[MAC];
     TRY(mac(key, th, sig, made));
-    return secret_equal(bytes_of(made, MAC), bytes_of(given, MAC)) ? ERR_OK : ERR_BAD_TAG;
+    REQUIRE(secret_equal(bytes_of(made, MAC), bytes_of(given, MAC)), ERR_BAD_TAG);
+    return ERR_OK;
 }
 
 static enum err ack(const struct clone_run *r, uint8_t out[CLONE_M4])
@@ -138,7 +139,10 @@ static enum err agree(struct clone_run *r, const uint8_t e_other[32], uint8_t ou
 
 static const char *m1_label(const struct clone_params *p)
 {
-    return p->hybrid ? "ringkeep/2/clone M1" : "ringkeep/1/clone M1";
+    if (p->hybrid) {
+        return "ringkeep/2/clone M1";
+    }
+    return "ringkeep/1/clone M1";
 }
 
 static bool m1_fits(struct bytes m1)
@@ -309,7 +313,8 @@ static enum err donor_rules(struct clone_run *r,
     }
     if (p->purpose == CLONE_JOIN) {
         r->step = CLONE_ALLOWED;
-        return is_new(membership, p) ? ERR_OK : ERR_REFUSED;
+        REQUIRE(is_new(membership, p), ERR_REFUSED);
+        return ERR_OK;
     }
     if (!is_active(membership, p->joiner_id, p->joiner_id_pub)) {
         return ERR_REFUSED;
@@ -405,7 +410,8 @@ static enum err donor_m4(const struct clone_run *r, struct bytes m4)
         return ERR_MALFORMED;
     }
     TRY(ack(r, made));
-    return secret_equal(bytes_of(made, CLONE_M4), m4) ? ERR_OK : ERR_BAD_TAG;
+    REQUIRE(secret_equal(bytes_of(made, CLONE_M4), m4), ERR_BAD_TAG);
+    return ERR_OK;
 }
 
 enum err clone_donor_check_m4(struct clone_donor *d, struct bytes m4)
@@ -578,7 +584,10 @@ enum err clone_joiner_take_m3(struct clone_joiner *j,
 
 enum err clone_joiner_make_m4(struct clone_joiner *j, uint8_t m4[CLONE_M4])
 {
-    const enum err e = j->run.step == CLONE_TAKEN ? ack(&j->run, m4) : ERR_WRONG_STATE;
+    enum err e = ERR_WRONG_STATE;
+    if (j->run.step == CLONE_TAKEN) {
+        e = ack(&j->run, m4);
+    }
     run_wipe(&j->run);
     return e;
 }

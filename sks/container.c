@@ -114,8 +114,8 @@ static enum err unlock(const struct container_key *key,
         }
     }
     /* A wrong password leaves x zero, and a repeated one repeats it. */
-    return shamir_join(s.share, h->needed, s.secret) == ERR_OK ? body_key(key, &s, out)
-                                                               : ERR_BLOB_PASSWORDS;
+    REQUIRE(shamir_join(s.share, h->needed, s.secret) == ERR_OK, ERR_BLOB_PASSWORDS);
+    return body_key(key, &s, out);
 }
 
 /* -- the seal -- */
@@ -128,7 +128,9 @@ enum err container_seal(const struct container_key *key,
                         size_t capacity)
 {
     KEY_SCOPED(once);
-    TRY(passwords == NULL ? ERR_OK : container_passwords_check(passwords));
+    if (passwords != NULL) {
+        TRY(container_passwords_check(passwords));
+    }
     memcpy(h->key_id, key->id, ID_SIZE);
     h->needed = (uint8_t)(passwords == NULL ? 0 : passwords->needed);
     h->shares = (uint8_t)(passwords == NULL ? 0 : passwords->count);
@@ -164,7 +166,8 @@ enum err container_open(const struct container_key *key,
         TRY(unlock(key, passwords, h, sealed.data, once));
         e = xaes_unseal_once(once, h->nonce, front, text, tag, body);
     }
-    return e == ERR_BAD_TAG ? ERR_BLOB_INVALID : e;
+    REQUIRE(e != ERR_BAD_TAG, ERR_BLOB_INVALID);
+    return e;
 }
 
 /* -- the body -- */
@@ -181,8 +184,10 @@ enum err container_put(const struct seal_opened *object, uint8_t *body, size_t *
     put_u32(at + AT_LEN_A, (uint32_t)object->a.size);
     put_u32(at + AT_LEN_K, (uint32_t)len_k);
     memcpy(a, object->a.data, object->a.size);
-    return object->has_info ? seal_k_encode(&object->info, a + object->a.size, len_k, &len_k)
-                            : ERR_OK;
+    if (!object->has_info) {
+        return ERR_OK;
+    }
+    return seal_k_encode(&object->info, a + object->a.size, len_k, &len_k);
 }
 
 enum err container_next(struct bytes *body, struct seal_opened *out)
@@ -204,7 +209,7 @@ enum err container_next(struct bytes *body, struct seal_opened *out)
                                  .has_info = keyed };
     memcpy(out->header.object_id, at, ID_SIZE);
     *body = bytes_of(a + len_a + len_k, left - len_a - len_k);
-    return !keyed || seal_k_decode(bytes_of(a + len_a, len_k), &out->info) == ERR_OK
-               ? ERR_OK
-               : ERR_BLOB_INVALID;
+    REQUIRE(!keyed || seal_k_decode(bytes_of(a + len_a, len_k), &out->info) == ERR_OK,
+            ERR_BLOB_INVALID);
+    return ERR_OK;
 }

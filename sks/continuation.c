@@ -100,7 +100,8 @@ static enum err compare(const struct continuation *c, const struct continuation 
     }
     const bool same = c->operation == wanted->operation && c->mechanism == wanted->mechanism &&
                       id_equal(c->object_id, wanted->object_id);
-    return same ? ERR_OK : ERR_REFUSED;
+    REQUIRE(same, ERR_REFUSED);
+    return ERR_OK;
 }
 
 enum err continuation_open(struct xaes *ck,

@@ -17,7 +17,8 @@ enum { AT_ISSUED = 8, AT_EXPIRES = 16, AT_ACCOUNT = 24, AT_SALT = 56 };
 static enum err check_content(const struct delegation *l)
 {
     const bool officer = l->role == RECORD_PO || l->role == RECORD_CO;
-    return officer && l->issued < l->expires && l->account[0] != 0 ? ERR_OK : ERR_BAD_CONTENT;
+    REQUIRE(officer && l->issued < l->expires && l->account[0] != 0, ERR_BAD_CONTENT);
+    return ERR_OK;
 }
 
 enum err delegation_seal_with(const struct delegation *l,
@@ -56,7 +57,8 @@ static enum err decode(const uint8_t plain[DELEGATION_SEALED], struct delegation
     l->expires = get_u64(plain + AT_EXPIRES);
     memcpy(l->account, plain + AT_ACCOUNT, sizeof l->account);
     memcpy(l->salt, plain + AT_SALT, sizeof l->salt);
-    return bytes_all_zero(bytes_of(plain + 1, 7)) ? check_content(l) : ERR_BAD_CONTENT;
+    REQUIRE(bytes_all_zero(bytes_of(plain + 1, 7)), ERR_BAD_CONTENT);
+    return check_content(l);
 }
 
 enum err delegation_open(struct bytes sealed,

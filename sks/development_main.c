@@ -7,5 +7,8 @@
 
 uint8_t scrypt_cost(uint8_t log_n)
 {
-    return log_n < RECORD_LOGN_KEYRING ? log_n : RECORD_LOGN_KEYRING;
+    if (log_n < RECORD_LOGN_KEYRING) {
+        return log_n;
+    }
+    return RECORD_LOGN_KEYRING;
 }

@@ -67,8 +67,10 @@ bool domain_transfer_is_hybrid(const struct domain_transfer *t)
 
 struct bytes domain_transfer_front(const struct domain_transfer *t)
 {
-    return domain_transfer_is_hybrid(t) ? bytes_of(t, sizeof t->lead + sizeof t->head)
-                                        : bytes_of(t->head, sizeof t->head);
+    if (domain_transfer_is_hybrid(t)) {
+        return bytes_of(t, sizeof t->lead + sizeof t->head);
+    }
+    return bytes_of(t->head, sizeof t->head);
 }
 
 static enum err offer_mac(const struct domain *d,
@@ -99,7 +101,8 @@ enum err domain_offer_read(struct bytes encoded, struct domain_offer *offer)
     if (encoded.size > DOMAIN_OFFER_HEAD + LIMIT_KEM_PUBLIC) {
         offer->kem = encoded.data + DOMAIN_OFFER_HEAD;
     }
-    return encoded.size <= domain_offer_size(offer, LIMIT_DOMAINS) ? ERR_OK : ERR_MALFORMED;
+    REQUIRE(encoded.size <= domain_offer_size(offer, LIMIT_DOMAINS), ERR_MALFORMED);
+    return ERR_OK;
 }
 
 uint64_t domain_transfer_policies(const struct domain_transfer *t)
@@ -169,8 +172,11 @@ static enum err agree(const struct domain *d, struct hybrid_private own, struct 
     const uint8_t *other = t->head + DOMAIN_OFFER_HEAD;
     memcpy(share, t->lead + HYBRID_MARK, LIMIT_KEM_CIPHERTEXT);
     memcpy(share + LIMIT_KEM_CIPHERTEXT, other, 32);
-    TRY(domain_transfer_is_hybrid(t) ? hybrid_receive(own, share, &cloning, shared)
-                                     : x25519_shared(own.x25519, other, shared));
+    if (domain_transfer_is_hybrid(t)) {
+        TRY(hybrid_receive(own, share, &cloning, shared));
+    } else {
+        TRY(x25519_shared(own.x25519, other, shared));
+    }
     return derive(d, shared, t);
 }
 
@@ -209,7 +215,8 @@ enum err domain_transfer_parse(struct bytes transfer,
     memcpy(t->lead, transfer.data, lead);
     memcpy(t->head, transfer.data + lead, sizeof t->head);
     memcpy(t->domain_id, h->key_id, ID_SIZE);
-    return h->purpose == purpose ? ERR_OK : ERR_BLOB_INVALID;
+    REQUIRE(h->purpose == purpose, ERR_BLOB_INVALID);
+    return ERR_OK;
 }
 
 enum err domain_receive(const struct domains *d,
@@ -220,9 +227,10 @@ enum err domain_receive(const struct domains *d,
     read_head(t->head, offer);
     for (unsigned i = 0; i < d->count; i++) {
         if (id_equal(d->domain[i].id, t->domain_id)) {
-            return container_is_archive(bytes_of(t->head, sizeof t->head))
-                       ? archive_key(&d->domain[i], t)
-                       : agree(&d->domain[i], own, t);
+            if (container_is_archive(bytes_of(t->head, sizeof t->head))) {
+                return archive_key(&d->domain[i], t);
+            }
+            return agree(&d->domain[i], own, t);
         }
     }
     return ERR_DOMAIN;

@@ -73,7 +73,10 @@ static enum err decode_shares(struct byte_reader *in, struct record *r)
 static enum err decode_trusted(struct byte_reader *in, struct record *r)
 {
     const uint8_t count = read_u8(in);
-    const unsigned max_count = r->kind == BLOB_CLUSTER_RECORD ? 0 : RECORD_TRUSTED;
+    unsigned max_count = RECORD_TRUSTED;
+    if (r->kind == BLOB_CLUSTER_RECORD) {
+        max_count = 0;
+    }
     if (in->bad || count > max_count) {
         return ERR_BAD_CONTENT;
     }
@@ -133,8 +136,8 @@ static enum err decode_body(struct bytes body, bool has_annex, struct record *r)
     TRY(decode_shares(&in, r));
     TRY(decode_trusted(&in, r));
     TRY(decode_rows(&in, r));
-    return has_annex == (in.left > 0) ? annex_decode(bytes_of(in.at, in.left), &r->annex)
-                                      : ERR_BAD_CONTENT;
+    REQUIRE(has_annex == (in.left > 0), ERR_BAD_CONTENT);
+    return annex_decode(bytes_of(in.at, in.left), &r->annex);
 }
 
 /* ---- Encoding ---- */
@@ -172,7 +175,8 @@ static enum err check_own(const struct record *r, struct bytes body)
 {
     RECORD_SCOPED back = { .kind = r->kind };
     memcpy(back.smk_id, r->smk_id, ID_SIZE);
-    return r->version == 0 ? ERR_BAD_CONTENT : decode_body(body, r->annex.size > 0, &back);
+    REQUIRE(r->version != 0, ERR_BAD_CONTENT);
+    return decode_body(body, r->annex.size > 0, &back);
 }
 
 static bool counts_fit(const struct record *r)
@@ -275,7 +279,8 @@ enum err record_open(struct bytes sealed,
 
 enum err record_floor_check(const struct record *r, uint64_t floor_version, uint64_t floor_epoch)
 {
-    return r->version >= floor_version && r->epoch >= floor_epoch ? ERR_OK : ERR_REFUSED;
+    REQUIRE(r->version >= floor_version && r->epoch >= floor_epoch, ERR_REFUSED);
+    return ERR_OK;
 }
 
 /* ---- Editing ---- */
@@ -283,7 +288,10 @@ enum err record_floor_check(const struct record *r, uint64_t floor_version, uint
 struct record_row *record_row_find(struct record *r, unsigned role)
 {
     const struct record_row *row = record_row_of(r, role);
-    return row == NULL ? NULL : &r->row[row - r->row];
+    if (row == NULL) {
+        return NULL;
+    }
+    return &r->row[row - r->row];
 }
 
 const struct record_row *record_row_of(const struct record *r, unsigned role)

@@ -130,7 +130,8 @@ enum err record_row_compare(const struct record_row *row,
     TRY(make_check(owner_id, row->role, dk, check));
     const bool same = secret_equal(bytes_of(check, 16), bytes_of(row->check, 16));
     bytes_wipe(check, sizeof(check));
-    return same ? ERR_OK : ERR_PIN_INCORRECT;
+    REQUIRE(same, ERR_PIN_INCORRECT);
+    return ERR_OK;
 }
 
 enum err record_row_unwrap(const struct record_row *row,
@@ -188,7 +189,10 @@ enum err record_row_rewrap(struct record_row *row,
     if (record_row_compare(row, owner_id, dk) != ERR_OK) {
         return ERR_LOGIN_REQUIRED;
     }
-    return (row->flags & RECORD_NO_WRAP) != 0 ? ERR_OK : make_wrap(row, owner_id, kk_id, dk, kk);
+    if ((row->flags & RECORD_NO_WRAP) != 0) {
+        return ERR_OK;
+    }
+    return make_wrap(row, owner_id, kk_id, dk, kk);
 }
 
 enum err record_row_set_with(struct record_row *row,
@@ -227,5 +231,6 @@ enum err record_row_set(struct record_row *row,
 enum err record_row_command_check(const struct record_row *row, unsigned command)
 {
     const bool sets_password = command == COMMAND_CHANGE || command == COMMAND_SET;
-    return (row->flags & RECORD_MUST_CHANGE) == 0 || sets_password ? ERR_OK : ERR_REFUSED;
+    REQUIRE((row->flags & RECORD_MUST_CHANGE) == 0 || sets_password, ERR_REFUSED);
+    return ERR_OK;
 }

@@ -95,5 +95,6 @@ enum err shamir_join(const struct shamir_share *share,
             secret[i] ^= multiply(share[n].y[i], weight);
         }
     }
-    return count > 0 ? ERR_OK : ERR_MALFORMED;
+    REQUIRE(count > 0, ERR_MALFORMED);
+    return ERR_OK;
 }

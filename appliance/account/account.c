@@ -268,7 +268,10 @@ static void put_token(struct admin_request *r)
 void admin_account_add_token(struct admin_request *r)
 {
     const char *text = admin_argument(r, "days");
-    const unsigned long days = text == NULL ? DEFAULT_DAYS : decimal_or(text, MAX_DAYS, 0);
+    unsigned long days = DEFAULT_DAYS;
+    if (text != NULL) {
+        days = decimal_or(text, MAX_DAYS, 0);
+    }
     struct new_credential *p = admin_state(r, sizeof *p, NULL);
     if (p == NULL || !is_name(r, "account")) {
         return;
@@ -411,7 +414,8 @@ void admin_account_delete_role(struct admin_request *r)
 static enum err refuse_holder(void *role, struct bytes key, const Ringkeep__AccountRow *row)
 {
     (void)key;
-    return strcmp(row->role, role) == 0 ? ERR_REFUSED : ERR_OK;
+    REQUIRE(strcmp(row->role, role) != 0, ERR_REFUSED);
+    return ERR_OK;
 }
 
 void admin_account_delete_role_preview(struct admin_request *r)
@@ -423,7 +427,9 @@ void admin_account_delete_role_preview(struct admin_request *r)
         return;
     }
     enum err e = query_each_account(view, bytes_of(NULL, 0), refuse_holder, wire_text(role));
-    e = e == ERR_OK ? query_account_role(view, role, &row) : e;
+    if (e == ERR_OK) {
+        e = query_account_role(view, role, &row);
+    }
     if (!admin_require(r, e)) {
         return;
     }

@@ -123,7 +123,10 @@ static void list_keys(struct admin_request *r)
     if (!admin_view(r, &view, NULL)) {
         return;
     }
-    const enum err e = name == NULL ? ERR_NOTFOUND : query_account(view, name, &row);
+    enum err e = ERR_NOTFOUND;
+    if (name != NULL) {
+        e = query_account(view, name, &row);
+    }
     if (e != ERR_OK) {
         admin_fail(r, e, e == ERR_NOTFOUND ? "no such account: see ringkeep account list" : NULL);
         return;

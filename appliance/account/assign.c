@@ -71,8 +71,12 @@ static void reply_summary(struct admin_request *r)
     unsigned done = 0, existing = 0, named = 0;
     for (unsigned i = 0; i < m->count; i++) {
         const enum err e = m->item[i].error;
-        done += e == ERR_OK ? 1 : 0;
-        existing += e == ERR_EXISTS ? 1 : 0;
+        if (e == ERR_OK) {
+            done++;
+        }
+        if (e == ERR_EXISTS) {
+            existing++;
+        }
         if (e != ERR_OK && e != ERR_EXISTS && named++ < MAX_LISTED) {
             admin_row_begin(r);
             admin_text(r, "client", m->item[i].name);
@@ -93,7 +97,13 @@ static void on_many(void *arg, enum err e, const struct outcome *outcome)
 {
     struct item *i = arg;
     struct many *m = i->r->state;
-    i->error = e != ERR_OK ? e : outcome == NULL ? ERR_UNKNOWN_OUTCOME : outcome->error;
+    if (e != ERR_OK) {
+        i->error = e;
+    } else if (outcome == NULL) {
+        i->error = ERR_UNKNOWN_OUTCOME;
+    } else {
+        i->error = outcome->error;
+    }
     if (outcome != NULL && outcome->index > m->index) {
         m->index = outcome->index;
     }
@@ -111,7 +121,9 @@ static void propose_next(struct admin_request *r)
             fill(m, i, &message);
             i->error =
                 task_send(&r->task, NULL, RINGKEEP__COMMAND__OP_ASSIGN, &message, on_many, i);
-            m->running += i->error == ERR_OK ? 1 : 0;
+            if (i->error == ERR_OK) {
+                m->running++;
+            }
         }
     }
     if (m->running == 0) {
@@ -121,7 +133,11 @@ static void propose_next(struct admin_request *r)
 
 static void find(const struct store_view *view, struct item *i)
 {
-    i->error = admin_find_is_client(view, i->name, i->spki_hash) ? ERR_OK : ERR_NOTFOUND;
+    if (admin_find_is_client(view, i->name, i->spki_hash)) {
+        i->error = ERR_OK;
+    } else {
+        i->error = ERR_NOTFOUND;
+    }
 }
 
 static void assign_many(struct admin_request *r)

@@ -15,7 +15,10 @@
 /* Parses a lifetime such as "8h"; NULL gives the default. Returns 0 if invalid or too long. */
 static uint64_t seconds_of(const char *text)
 {
-    return text == NULL ? DEFAULT_LIFETIME_S : admin_find_duration_s(text, LIMIT_DELEGATE_S);
+    if (text == NULL) {
+        return DEFAULT_LIFETIME_S;
+    }
+    return admin_find_duration_s(text, LIMIT_DELEGATE_S);
 }
 
 static void on_delegation(struct admin_request *r, const struct core_reply *core)

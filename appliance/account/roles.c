@@ -29,7 +29,10 @@ static const char *role_state(const struct core_role *r)
     if (r->wait_s > 0) {
         return "waits";
     }
-    return (r->flags & CORE_ROLE_MUST_CHANGE) != 0 ? "must change its password" : "ready";
+    if ((r->flags & CORE_ROLE_MUST_CHANGE) != 0) {
+        return "must change its password";
+    }
+    return "ready";
 }
 
 static const char *role_warning(const struct core_role *r)
@@ -81,10 +84,16 @@ void admin_hsm_roles(struct admin_request *r)
 
 static void put_role_status(struct admin_request *r, const struct roles_status *fact)
 {
-    const char *state = fact->locked        ? "locked"
-                        : fact->wait_s > 0  ? "waits"
-                        : fact->must_change ? "must change its password"
-                                            : "ready";
+    const char *state = "locked";
+    if (!fact->locked) {
+        if (fact->wait_s > 0) {
+            state = "waits";
+        } else if (fact->must_change) {
+            state = "must change its password";
+        } else {
+            state = "ready";
+        }
+    }
     admin_row_begin(r);
     admin_text(r, "role", role_name(fact->role));
     admin_text(r, "state", state);

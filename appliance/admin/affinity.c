@@ -212,7 +212,10 @@ static enum err count_chunk(struct counting *c, const struct store_view *view)
             break;
         }
         TRY(rows_unpack(STORE_CLIENTS, value, &row));
-        uint64_t *count = row->has_affinity && !row->revoked ? count_of(c, row->affinity) : NULL;
+        uint64_t *count = NULL;
+        if (row->has_affinity && !row->revoked) {
+            count = count_of(c, row->affinity);
+        }
         if (count != NULL) {
             ++*count;
         }
@@ -234,7 +237,9 @@ static void put_members(struct listing *l, const Ringkeep__AffinityRow *group)
         }
         const int n = snprintf(text + at, sizeof text - at, "%s%s%s", at > 0 ? " " : "",
                                member->name, m->standby ? "(standby)" : "");
-        at += n > 0 ? (size_t)n : 0;
+        if (n > 0) {
+            at += (size_t)n;
+        }
     }
     admin_text(l->r, "members", text);
 }

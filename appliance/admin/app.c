@@ -72,7 +72,8 @@ static enum err stop_if_assigned(void *arg, struct bytes key, const Ringkeep__Cl
 {
     const struct client_search *x = arg;
     (void)row;
-    return query_assigned(x->view, key.data, x->keyring_id) == ERR_OK ? ERR_EXISTS : ERR_OK;
+    REQUIRE(query_assigned(x->view, key.data, x->keyring_id) != ERR_OK, ERR_EXISTS);
+    return ERR_OK;
 }
 
 /* An empty keyring may still serve session keys or blobs. */
@@ -115,7 +116,10 @@ static void begin(struct admin_request *r, unsigned role, bool change)
 void admin_app_password(struct admin_request *r)
 {
     const char *name = admin_argument(r, "role");
-    const unsigned role = name == NULL ? ROLE_COUNT : role_find(name);
+    unsigned role = ROLE_COUNT;
+    if (name != NULL) {
+        role = role_find(name);
+    }
     if (role != ROLE_KRCO && role != ROLE_CU) {
         admin_fail(r, ERR_USAGE, "give the role krco or cu");
         return;

@@ -49,8 +49,10 @@ static void put_space(struct admin_request *r, const struct audit_export_status 
 
 void admin_audit_status(struct admin_request *r)
 {
-    const struct audit_export_status *f =
-        r->a->audit == NULL ? NULL : audit_export_status(r->a->audit);
+    const struct audit_export_status *f = NULL;
+    if (r->a->audit != NULL) {
+        f = audit_export_status(r->a->audit);
+    }
     if (f == NULL || !f->known) {
         admin_fail(r, ERR_BUSY,
                    "the core has not reported its audit log status yet: try again in a second");
@@ -71,8 +73,10 @@ void admin_audit_status(struct admin_request *r)
 
 void admin_audit_put(struct admin_request *r)
 {
-    const struct audit_export_status *f =
-        r->a->audit == NULL ? NULL : audit_export_status(r->a->audit);
+    const struct audit_export_status *f = NULL;
+    if (r->a->audit != NULL) {
+        f = audit_export_status(r->a->audit);
+    }
     if (f != NULL && f->known) {
         admin_number(r, "audit_log_percent", f->percent);
     }
@@ -110,8 +114,10 @@ static void put_next_retention(struct admin_request *r, const struct audit_expor
 
 void admin_audit_put_next(struct admin_request *r)
 {
-    const struct audit_export_status *f =
-        r->a->audit == NULL ? NULL : audit_export_status(r->a->audit);
+    const struct audit_export_status *f = NULL;
+    if (r->a->audit != NULL) {
+        f = audit_export_status(r->a->audit);
+    }
     char text[256];
     if (f != NULL && f->known && f->percent >= AUDIT_EXPORT_WARN) {
         (void)snprintf(text, sizeof text,
@@ -174,7 +180,10 @@ void admin_audit_rotate(struct admin_request *r)
 void admin_audit_note(struct admin_request *r)
 {
     const char *text = admin_argument(r, "text");
-    const struct bytes note = text == NULL ? bytes_of(NULL, 0) : bytes_of_text(text);
+    struct bytes note = bytes_of(NULL, 0);
+    if (text != NULL) {
+        note = bytes_of_text(text);
+    }
     if (note.size == 0 || note.size > LIMIT_AUDIT_TEXT) {
         admin_fail(r, ERR_DATA_LENGTH, "a note must have 1 to 256 bytes");
         return;

@@ -33,7 +33,13 @@ uint32_t admin_audit_key_mark(const struct admin_request *r)
 /* Returns the member's classes and key mark, or 0 if they are unknown. */
 static uint32_t classes_of(const struct admin_request *r, const struct cluster_member *m)
 {
-    return m->self ? own_classes(r) : m->alive ? m->audit_classes : 0;
+    if (m->self) {
+        return own_classes(r);
+    }
+    if (!m->alive) {
+        return 0;
+    }
+    return m->audit_classes;
 }
 
 /* Finds a live member whose key mark is another. */
@@ -134,7 +140,10 @@ static const struct encryption *prepare(struct admin_request *r)
         audit_key_id(x->public_key, x->key_id);
     }
     const bool supported = cluster_version(r->a->cluster) >= AUDIT_ENCRYPTION_VERSION;
-    return admin_require(r, supported ? ERR_OK : ERR_RELEASE) ? x : NULL;
+    if (admin_require(r, supported ? ERR_OK : ERR_RELEASE)) {
+        return x;
+    }
+    return NULL;
 }
 
 void admin_audit_encryption(struct admin_request *r)

@@ -69,9 +69,11 @@ static void on_polled(void *arg, enum err e, struct bytes packed)
     const Ringkeep__AuditAnswer *answer = message;
     if (e == ERR_OK && answer->pending) {
         p->ticket = answer->ticket;
-        e = clock_mono_ms(f->r->a->clock) >= f->deadline_ms
-                ? ERR_TIMEOUT
-                : appliance_later(f->r->a, POLL_MS, poll_member, p);
+        if (clock_mono_ms(f->r->a->clock) >= f->deadline_ms) {
+            e = ERR_TIMEOUT;
+        } else {
+            e = appliance_later(f->r->a, POLL_MS, poll_member, p);
+        }
         if (e == ERR_OK) {
             return;
         }
@@ -93,7 +95,10 @@ static void poll_member(void *arg)
 
 static uint64_t address_of(const struct cluster_member *m)
 {
-    return m->self ? 0 : m->raft_id;
+    if (m->self) {
+        return 0;
+    }
+    return m->raft_id;
 }
 
 static void refresh(struct admin_request *r,
@@ -131,8 +136,10 @@ static const char *read_error_text(enum err e)
     if (e == ERR_IO) {
         return "cannot read an audit log file";
     }
-    return e == ERR_RELEASE ? "its release serves the audit log only locally: read it there"
-                            : "not responding: start it, or read its files with --in";
+    if (e == ERR_RELEASE) {
+        return "its release serves the audit log only locally: read it there";
+    }
+    return "not responding: start it, or read its files with --in";
 }
 
 static void on_chunk(void *arg, enum err e, struct bytes packed)
@@ -165,7 +172,11 @@ static void read_chunk(struct admin_request *r)
     const char *offset = admin_argument(r, "offset");
     q.file = (char *)(uintptr_t)admin_argument(r, "file"); /* packing only reads it */
     q.has_offset = 1;
-    q.offset = offset == NULL ? 0 : decimal_prefix(offset, NULL);
+    if (offset == NULL) {
+        q.offset = 0;
+    } else {
+        q.offset = decimal_prefix(offset, NULL);
+    }
     audit_query_send(r->a, address_of(r->state), &q, on_chunk, r);
 }
 

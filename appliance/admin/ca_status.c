@@ -35,7 +35,10 @@ uint64_t admin_ca_overlap_left_s(const struct appliance *a, const Ringkeep__Clus
 {
     const uint64_t now = clock_wall_s(a->clock);
     const uint64_t until = ca_of(c)->started_s + (uint64_t)LIMIT_TICKET_S;
-    return ca_of(c)->phase == CA_OVERLAP && now < until ? until - now : 0;
+    if (ca_of(c)->phase == CA_OVERLAP && now < until) {
+        return until - now;
+    }
+    return 0;
 }
 
 static enum err add_client(void *arg, struct bytes key, const Ringkeep__ClientRow *client)

@@ -64,7 +64,10 @@ static int64_t remaining_s(const struct admin_request *r, const Ringkeep__Client
 {
     int64_t left_s = 0;
     const uint64_t now_s = clock_wall_s(r->a->clock);
-    return x509_cert_peek_remaining_s(wire_bytes(row->cert), now_s, &left_s) == ERR_OK ? left_s : 0;
+    if (x509_cert_peek_remaining_s(wire_bytes(row->cert), now_s, &left_s) == ERR_OK) {
+        return left_s;
+    }
+    return 0;
 }
 
 static bool is_shown(struct admin_request *r,
@@ -91,7 +94,8 @@ static enum err take_client(struct admin_request *r,
     bool stop = false;
     int64_t left_s = 0;
     if (!is_shown(r, view, key, row, &left_s) || !admin_find_page(r, key, &stop)) {
-        return stop ? ERR_NOTFOUND : ERR_OK;
+        REQUIRE(!stop, ERR_NOTFOUND);
+        return ERR_OK;
     }
     admin_row_begin(r);
     put_client(r, view, key, row);
@@ -116,11 +120,15 @@ static enum err summarize(void *arg, struct bytes key, const Ringkeep__Assignmen
     (void)row;
     const enum err e = query_keyring(s->view, key.data + X509_SPKI_HASH, &keyring);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     (void)snprintf(s->text + used, sizeof s->text - used, "%s",
                    used == 0 ? keyring->label : " and others");
-    return used == 0 ? ERR_OK : ERR_NOTFOUND;
+    REQUIRE(used == 0, ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 static enum err take_application(struct admin_request *r,
@@ -132,7 +140,8 @@ static enum err take_application(struct admin_request *r,
     bool stop = false;
     TRY(query_each_assignment(view, key, summarize, &keyrings));
     if (keyrings.text[0] == '\0' || !admin_find_page(r, key, &stop)) {
-        return stop ? ERR_NOTFOUND : ERR_OK;
+        REQUIRE(!stop, ERR_NOTFOUND);
+        return ERR_OK;
     }
     admin_row_begin(r);
     admin_text(r, "name", row->name);
@@ -161,7 +170,11 @@ static enum err take_chunk(struct admin_request *r, const struct store_view *vie
             break;
         }
         TRY(rows_unpack(STORE_CLIENTS, value, &row));
-        TRY((w->applications ? take_application : take_client)(r, view, key, row));
+        if (w->applications) {
+            TRY(take_application(r, view, key, row));
+        } else {
+            TRY(take_client(r, view, key, row));
+        }
     }
     return ERR_OK;
 }
@@ -197,7 +210,10 @@ static void begin_walk(struct admin_request *r)
 void admin_client_list(struct admin_request *r)
 {
     const char *text = admin_argument(r, "ending");
-    const unsigned long days = text == NULL ? 0 : decimal_or(text, 36500, 0);
+    unsigned long days = 0;
+    if (text != NULL) {
+        days = decimal_or(text, 36500, 0);
+    }
     struct walk *w = admin_state(r, sizeof *w, NULL);
     if (w == NULL) {
         return;
@@ -271,11 +287,16 @@ static enum err take_assignment(void *arg, struct bytes key, const Ringkeep__Ass
     ROW_SCOPED Ringkeep__KeyringRow *keyring = NULL;
     bool stop = false;
     if (!admin_find_page(l->r, id, &stop)) {
-        return stop ? ERR_NOTFOUND : ERR_OK;
+        REQUIRE(!stop, ERR_NOTFOUND);
+        return ERR_OK;
     }
     const enum err e = query_keyring(l->view, id.data, &keyring);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e; /* a deleted keyring keeps its assignments */
+        /* a deleted keyring keeps its assignments */
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     admin_row_begin(l->r);
     admin_text(l->r, "label", keyring->label);

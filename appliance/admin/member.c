@@ -411,9 +411,10 @@ void admin_member_address(struct admin_request *r)
                    "restart it, and it informs the other members");
         return;
     }
-    const enum err e = r->a->find_at == NULL || address == NULL
-                           ? ERR_UNSUPPORTED
-                           : r->a->find_at(r->a->cluster, m.raft_id, address);
+    enum err e = ERR_UNSUPPORTED;
+    if (r->a->find_at != NULL && address != NULL) {
+        e = r->a->find_at(r->a->cluster, m.raft_id, address);
+    }
     if (e != ERR_OK) {
         admin_fail(r, e,
                    e == ERR_CONFIG ? "the address must be host:port, as in [member] peer of that "

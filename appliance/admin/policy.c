@@ -39,7 +39,9 @@ static void list_policies(struct admin_request *r)
         if (e == ERR_OK && !admin_find_keyring(r, view, id)) {
             return;
         }
-        e = e == ERR_OK ? query_keyring(view, id, &row) : e;
+        if (e == ERR_OK) {
+            e = query_keyring(view, id, &row);
+        }
         if (!admin_require(r, e)) {
             return;
         }
@@ -66,7 +68,9 @@ static void put_loss(struct admin_request *r)
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
     unsigned others = 0;
     for (unsigned i = 0; i < count; i++) {
-        others += !members[i].self && members[i].alive && members[i].authorized ? 1 : 0;
+        if (!members[i].self && members[i].alive && members[i].authorized) {
+            others++;
+        }
     }
     admin_number(r, "others_with_smk", others);
 }
@@ -176,8 +180,8 @@ static enum err check_with_cluster(const struct appliance *a, struct bytes encod
     }
     TRY(store_view_open(a->store, &view));
     TRY(query_cluster(view, &row));
-    return store_count(view, STORE_MEMBERS) > 1 || backups_exist(a->backups, row) ? ERR_OK
-                                                                                  : ERR_ONLY_COPY;
+    REQUIRE(store_count(view, STORE_MEMBERS) > 1 || backups_exist(a->backups, row), ERR_ONLY_COPY);
+    return ERR_OK;
 }
 
 void admin_policy_set(struct admin_request *r)

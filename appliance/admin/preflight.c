@@ -31,8 +31,12 @@ bool admin_preflight(struct admin_request *r, uint64_t free_bytes)
         return true; /* a unit test's member, which has no log on disk */
     }
     enum err e = check_writable(s->raft, free_bytes);
-    e = e == ERR_OK ? check_writable(s->store, free_bytes) : e;
-    e = e == ERR_OK ? log_find_file(s->raft, name) : e;
+    if (e == ERR_OK) {
+        e = check_writable(s->store, free_bytes);
+    }
+    if (e == ERR_OK) {
+        e = log_find_file(s->raft, name);
+    }
     if (e == ERR_OK) {
         (void)snprintf(text, sizeof text,
                        "%s/%s belongs to an earlier Raft log: move that log away, then try again",
@@ -40,7 +44,10 @@ bool admin_preflight(struct admin_request *r, uint64_t free_bytes)
         admin_fail(r, ERR_EXISTS, text);
     } else if (e != ERR_NOTFOUND) {
         /* Avoid ERR_IO, which would leave the caller unsure whether the cluster was created. */
-        const enum err refusal = syserr_classify(e) == ERR_FULL ? ERR_FULL : ERR_REFUSED;
+        enum err refusal = ERR_REFUSED;
+        if (syserr_classify(e) == ERR_FULL) {
+            refusal = ERR_FULL;
+        }
         admin_fail(r, refusal, syserr_text(e));
     }
     return e == ERR_NOTFOUND;

@@ -46,7 +46,10 @@ static bool has_removed_members(const struct appliance *a)
         return false;
     }
     const struct bytes list = bytes_of(cluster->membership.data, cluster->membership.len);
-    const unsigned count = blob_membership_parse(list, &head) == ERR_OK ? head.count : 0;
+    unsigned count = 0;
+    if (blob_membership_parse(list, &head) == ERR_OK) {
+        count = head.count;
+    }
     for (unsigned i = 0; i < count && row.state != BLOB_MEMBERSHIP_REMOVED; i++) {
         blob_membership_row(list, i, &row);
     }
@@ -100,7 +103,9 @@ static void put_next_name(struct admin_request *r)
     bool taken = false;
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
     for (unsigned i = 0; i < count; i++) {
-        known = members[i].self ? members[i].name : known;
+        if (members[i].self) {
+            known = members[i].name;
+        }
         taken = taken || (!members[i].self && strcmp(members[i].name, name) == 0);
     }
     if (strcmp(known, name) != 0) {
@@ -132,7 +137,10 @@ void admin_access_put_next(struct admin_request *r)
 {
     char text[TEXT];
     const char *own = r->a->settings->rest_certificate;
-    const char *problem = own[0] == '\0' ? NULL : service_certificate_problem(r->a, own);
+    const char *problem = NULL;
+    if (own[0] != '\0') {
+        problem = service_certificate_problem(r->a, own);
+    }
     if (tls_problem(r->a, text)) {
         admin_text(r, "next", text);
     }

@@ -45,7 +45,10 @@ static const char *done_text(const struct removal *m)
     if (m->orderly) {
         return "removed from the cluster";
     }
-    return m->for_cause ? "removed from the cluster for cause" : "deleted from the cluster";
+    if (m->for_cause) {
+        return "removed from the cluster for cause";
+    }
+    return "deleted from the cluster";
 }
 
 /* Returns the follow-up advice. A core that was not erased keeps its secrets permanently. */
@@ -64,24 +67,25 @@ static const char *next_text(const struct removal *m)
                "the PO, the CO and the keyrings used there, "
                "end their sessions, and replace the keys that must stay secret";
     }
-    return m->renews
-               ? "every listener now rejects it, and the cores generate new ticket and login keys "
-                 "within seconds: its copies of those keys become useless, and all existing logins "
-                 "and activations end. Its copy of the SMK still decrypts everything stored so "
-                 "far, including the "
-                 "keys of keyrings that were used there. Stop the machine, run ringkeep smk "
-                 "rollover start --for-cause and "
-                 "ringkeep ca rotate start --for-cause, change the passwords of "
-                 "the PO, the CO and the keyrings used there, and replace the keys that must stay "
-                 "secret. Run ringkeep client trust on a client that does not trust the new login "
-                 "key"
-               : "every listener now rejects it, and it cannot obtain the SMK again. Its copy of "
-                 "the SMK and its tickets still decrypt everything stored so far, including the "
-                 "keys of keyrings that were used there. Not every member runs this release, so "
-                 "the ticket and login keys that it knows stay in use. Stop the machine, change "
-                 "the passwords of the PO, the CO and the keyrings used there, end their sessions, "
-                 "and replace the keys that must stay secret. The cluster's SMK does not change: "
-                 "keep later backups and member disks away from whoever holds that copy";
+    if (m->renews) {
+        return "every listener now rejects it, and the cores generate new ticket and login keys "
+               "within seconds: its copies of those keys become useless, and all existing logins "
+               "and activations end. Its copy of the SMK still decrypts everything stored so "
+               "far, including the "
+               "keys of keyrings that were used there. Stop the machine, run ringkeep smk "
+               "rollover start --for-cause and "
+               "ringkeep ca rotate start --for-cause, change the passwords of "
+               "the PO, the CO and the keyrings used there, and replace the keys that must stay "
+               "secret. Run ringkeep client trust on a client that does not trust the new login "
+               "key";
+    }
+    return "every listener now rejects it, and it cannot obtain the SMK again. Its copy of "
+           "the SMK and its tickets still decrypt everything stored so far, including the "
+           "keys of keyrings that were used there. Not every member runs this release, so "
+           "the ticket and login keys that it knows stay in use. Stop the machine, change "
+           "the passwords of the PO, the CO and the keyrings used there, end their sessions, "
+           "and replace the keys that must stay secret. The cluster's SMK does not change: "
+           "keep later backups and member disks away from whoever holds that copy";
 }
 
 static void reply_removed(struct admin_request *r)
@@ -187,8 +191,12 @@ static bool costs_majority(const struct admin_request *r, const struct cluster_m
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
     for (unsigned i = 0; i < count; i++) {
         if (members[i].vote == REPLICA_VOTER && members[i].raft_id != leaving->raft_id) {
-            up += members[i].alive ? 1 : 0;
-            down += members[i].alive ? 0 : 1;
+            if (members[i].alive) {
+                up++;
+            }
+            if (!members[i].alive) {
+                down++;
+            }
         }
     }
     return leaving->vote == REPLICA_VOTER && down > 0 && down == up;

@@ -40,10 +40,16 @@ static enum err hours_of(const struct store_view *view, struct bytes keyring_id,
         e = rows_get_soft_deleted(view, keyring_id, &soft_deleted);
     }
     if (e == ERR_OK && soft_deleted != NULL) {
-        *out = soft_deleted->keyring->has_max_stale ? soft_deleted->keyring->max_stale
-                                                    : LIMIT_MAX_STALE_H;
+        if (soft_deleted->keyring->has_max_stale) {
+            *out = soft_deleted->keyring->max_stale;
+        } else {
+            *out = LIMIT_MAX_STALE_H;
+        }
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static enum err take_keyring(void *arg, struct bytes key, const Ringkeep__AssignmentRow *assignment)
@@ -52,7 +58,9 @@ static enum err take_keyring(void *arg, struct bytes key, const Ringkeep__Assign
     uint32_t hours = 0;
     (void)assignment;
     TRY(hours_of(v->view, bytes_of(key.data + X509_SPKI_HASH, ID_SIZE), &hours));
-    v->max_stale_h = hours > v->max_stale_h ? hours : v->max_stale_h;
+    if (hours > v->max_stale_h) {
+        v->max_stale_h = hours;
+    }
     return ERR_OK;
 }
 
@@ -88,7 +96,9 @@ static void answer(struct admin_request *r, const struct cluster_member *members
     unsigned confirmed = 0;
     for (unsigned i = 0; i < count; i++) {
         const bool has_it = members[i].applied_index >= v->index;
-        confirmed += has_it ? 1 : 0;
+        if (has_it) {
+            confirmed++;
+        }
         admin_row_begin(r);
         admin_text(r, "member", members[i].name);
         admin_text(r, "revocation", has_it ? "confirmed" : "not confirmed");

@@ -135,7 +135,9 @@ static size_t count_name(const char *list, const char *name)
     size_t count = 0;
     while (list != NULL && *list != '\0') {
         const size_t size = strcspn(list, ",");
-        count += name == NULL || bytes_equal(bytes_of(list, size), bytes_of_text(name)) ? 1 : 0;
+        if (name == NULL || bytes_equal(bytes_of(list, size), bytes_of_text(name))) {
+            count++;
+        }
         list += size + (list[size] == ',' ? 1 : 0);
     }
     return count;
@@ -238,7 +240,10 @@ static void schedule(struct admin_request *r)
 void admin_rollover_schedule(struct admin_request *r)
 {
     const char *text = admin_argument(r, "interval");
-    const uint64_t every_s = text != NULL ? admin_find_duration_s(text, LIMIT_ROLLOVER_EVERY_S) : 0;
+    uint64_t every_s = 0;
+    if (text != NULL) {
+        every_s = admin_find_duration_s(text, LIMIT_ROLLOVER_EVERY_S);
+    }
     if (every_s == 0 && (text == NULL || strcmp(text, "off") != 0)) {
         admin_fail(r, ERR_USAGE, "give an interval of at most 3650d, such as 90d or 12h, or off");
         return;
@@ -307,7 +312,8 @@ void admin_rollover_start_preview(struct admin_request *r)
 static enum err check_resealed(void *cluster, struct bytes key, const Ringkeep__KeyringRow *k)
 {
     (void)key;
-    return rollover_is_current(cluster, wire_bytes(k->record)) ? ERR_OK : ERR_SMK_NEEDED;
+    REQUIRE(rollover_is_current(cluster, wire_bytes(k->record)), ERR_SMK_NEEDED);
+    return ERR_OK;
 }
 
 /* Predicts the outcome of apply_smk_end. */
@@ -318,10 +324,11 @@ static enum err may_finish(const struct store_view *view, Ringkeep__ClusterRow *
         return ERR_NO_ROLLOVER;
     }
     if (aborts) {
-        return switched ? ERR_SMK_SWITCHED : ERR_OK;
+        REQUIRE(!switched, ERR_SMK_SWITCHED);
+        return ERR_OK;
     }
-    return switched && !c->restoring ? rollover_each_keyring(view, check_resealed, c)
-                                     : ERR_SMK_NEEDED;
+    REQUIRE(switched && !c->restoring, ERR_SMK_NEEDED);
+    return rollover_each_keyring(view, check_resealed, c);
 }
 
 static void preview_finish(struct admin_request *r, bool aborts, const char *effect)

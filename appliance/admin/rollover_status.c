@@ -47,12 +47,21 @@ static void add_name(struct names *n, const char *name)
 static const char *phase_text(const struct report *x)
 {
     if (x->state->phase == ROLLOVER_IDLE) {
-        return x->state->aborted ? "aborted" : x->state->has_previous ? "ended" : "none";
+        if (x->state->aborted) {
+            return "aborted";
+        }
+        if (x->state->has_previous) {
+            return "ended";
+        }
+        return "none";
     }
     if (x->state->phase == ROLLOVER_DISTRIBUTE) {
         return "distributing";
     }
-    return x->progress.records_left > 0 ? "resealing" : "ready to end";
+    if (x->progress.records_left > 0) {
+        return "resealing";
+    }
+    return "ready to end";
 }
 
 static enum err put_keyring(void *arg, struct bytes key, const Ringkeep__KeyringRow *k)
@@ -219,7 +228,10 @@ static enum err read_progress(struct report *x)
         return ERR_OK;
     }
     TRY(rollover_progress(x->r->a, x->view, x->cluster, &x->progress));
-    return x->progress.waiting > 0 ? rollover_each_keyring(x->view, put_keyring, x) : ERR_OK;
+    if (x->progress.waiting > 0) {
+        return rollover_each_keyring(x->view, put_keyring, x);
+    }
+    return ERR_OK;
 }
 
 static enum err put(struct admin_request *r, bool lists)

@@ -46,10 +46,16 @@ static enum state_member member_state(const struct admin_request *r)
         return STATE_MEMBER_RESTORING;
     }
     if (state < CORE_MEMBER) {
-        return backups_smk_is_lost(r->a) ? STATE_MEMBER_WITHOUT_SMK
-                                         : STATE_MEMBER_REMOVED; /* the core has no cluster keys */
+        /* the core has no cluster keys */
+        if (backups_smk_is_lost(r->a)) {
+            return STATE_MEMBER_WITHOUT_SMK;
+        }
+        return STATE_MEMBER_REMOVED;
     }
-    return state == CORE_AUTHORIZED ? STATE_MEMBER_AUTHORIZED : STATE_MEMBER_SEALED;
+    if (state == CORE_AUTHORIZED) {
+        return STATE_MEMBER_AUTHORIZED;
+    }
+    return STATE_MEMBER_SEALED;
 }
 
 static void put_core(struct admin_request *r)
@@ -65,7 +71,10 @@ static void put_core(struct admin_request *r)
     admin_text(r, "isolated", s->isolated != 0 ? "yes" : "core not isolated");
     admin_put_suite(r);
     admin_text(r, "memory", s->locked != 0 ? "locked" : "not locked");
-    const char *mtk_location = access(TPM_FILE, F_OK) == 0 ? "in the TPM" : "elsewhere";
+    const char *mtk_location = "elsewhere";
+    if (access(TPM_FILE, F_OK) == 0) {
+        mtk_location = "in the TPM";
+    }
     admin_text(r, "mtk", s->mtk_in_state != 0 ? "in the core's own directory" : mtk_location);
     admin_hex(r, "core", bytes_of(s->core_id, ID_SIZE));
     if (s->state != CORE_UNINITIALISED) {
@@ -150,8 +159,10 @@ static void put_scrub(struct admin_request *r)
     const bool damaged = last.differs || last.damaged > 0 || last.error != ERR_OK;
     admin_number(r, "scrubbed", last.passes);
     admin_number(r, "scrubbed_rows", last.rows);
-    const enum state_scrub undamaged =
-        last.passes > 0 ? STATE_SCRUB_CONSISTENT : STATE_SCRUB_UNFINISHED;
+    enum state_scrub undamaged = STATE_SCRUB_UNFINISHED;
+    if (last.passes > 0) {
+        undamaged = STATE_SCRUB_CONSISTENT;
+    }
     admin_text(r, "scrub", state_scrub_text(damaged ? STATE_SCRUB_DAMAGED : undamaged));
     for (unsigned i = 0; i < last.damaged && i < LIMIT_SCRUB_ROWS; i++) {
         scrub_row_text(&last.row[i], text, sizeof text);

@@ -25,7 +25,10 @@ static enum state_raft raft_role(const struct cluster_member *m)
     if (m->non_voting && m->vote == REPLICA_STANDBY) {
         return STATE_RAFT_NON_VOTING;
     }
-    return m->leader ? STATE_RAFT_LEADER : votes[m->vote];
+    if (m->leader) {
+        return STATE_RAFT_LEADER;
+    }
+    return votes[m->vote];
 }
 
 /* The state of a member that does not answer is unknown. */
@@ -39,7 +42,10 @@ static enum state_member member_state(const struct cluster_member *m, bool autho
     }
     /* With these faults a peer denies being authorized, so that clients avoid it. */
     const bool avoided = m->service == SERVICE_SMK || (!m->self && m->service == SERVICE_STALLED);
-    return authorized || avoided ? STATE_MEMBER_AUTHORIZED : STATE_MEMBER_SEALED;
+    if (authorized || avoided) {
+        return STATE_MEMBER_AUTHORIZED;
+    }
+    return STATE_MEMBER_SEALED;
 }
 
 void status_put_contact(struct admin_request *r, uint64_t ms)
@@ -97,7 +103,10 @@ static enum state_copy copy_state(const struct admin_request *r, const struct cl
     if (m->differs) {
         return STATE_COPY_DIFFERS;
     }
-    return cluster_is_diverged(r->a->cluster) ? STATE_COPY_NO_MAJORITY : STATE_COPY_CONSISTENT;
+    if (cluster_is_diverged(r->a->cluster)) {
+        return STATE_COPY_NO_MAJORITY;
+    }
+    return STATE_COPY_CONSISTENT;
 }
 
 static void add_name(char names[STATUS_NAMES], const char *name, const char *more)
@@ -116,7 +125,9 @@ static const char *links_text(const struct cluster_member *m,
     bool differ = false;
     out[0] = '\0';
     for (unsigned i = 0; i < count; i++) {
-        first = first == 0 ? m->groups[i] : first;
+        if (first == 0) {
+            first = m->groups[i];
+        }
         differ = differ || (m->groups[i] != 0 && m->groups[i] != first);
     }
     for (unsigned i = 0; differ && i < count; i++) {
@@ -126,7 +137,13 @@ static const char *links_text(const struct cluster_member *m,
             add_name(out, all[i].name, group);
         }
     }
-    return differ ? out : first == 0 ? "none" : tls_group_name(first);
+    if (differ) {
+        return out;
+    }
+    if (first == 0) {
+        return "none";
+    }
+    return tls_group_name(first);
 }
 
 /* The post-quantum algorithms that the member's OpenSSL provides. */
@@ -135,7 +152,10 @@ static const char *algorithms_text(const struct cluster_member *m, char *out, si
     (void)snprintf(out, size, "%s%s%s", (m->abilities & PQC_ML_KEM) != 0 ? " ML-KEM" : "",
                    (m->abilities & PQC_ML_DSA) != 0 ? " ML-DSA" : "",
                    (m->abilities & PQC_SLH_DSA) != 0 ? " SLH-DSA" : "");
-    return out[0] == '\0' ? "none" : out + 1;
+    if (out[0] == '\0') {
+        return "none";
+    }
+    return out + 1;
 }
 
 static enum state_blocks blocks_state(const struct cluster_member *m)
@@ -143,7 +163,10 @@ static enum state_blocks blocks_state(const struct cluster_member *m)
     if (m->audit_blocks == AUDIT_BLOCKS_NOTHING) {
         return STATE_BLOCKS_NOTHING;
     }
-    return m->audit_blocks == AUDIT_BLOCKS_CHANGES ? STATE_BLOCKS_CHANGES : STATE_BLOCKS_USE;
+    if (m->audit_blocks == AUDIT_BLOCKS_CHANGES) {
+        return STATE_BLOCKS_CHANGES;
+    }
+    return STATE_BLOCKS_USE;
 }
 
 static void put_member(struct admin_request *r,
@@ -185,7 +208,9 @@ static void note_versions(struct status_tally *t,
                           unsigned count)
 {
     for (unsigned i = 0; i < count; i++) {
-        t->newest = members[i].max_version > t->newest ? members[i].max_version : t->newest;
+        if (members[i].max_version > t->newest) {
+            t->newest = members[i].max_version;
+        }
     }
     for (unsigned i = 0; i < count; i++) {
         const struct cluster_member *m = &members[i];
@@ -242,14 +267,22 @@ void status_put_members(struct admin_request *r, struct status_tally *t)
         struct cluster_member *m = &members[i];
         const bool voter = m->vote == REPLICA_VOTER;
         const bool alive = voter && (m->self || m->alive);
-        t->voters += voter ? 1 : 0;
-        t->standbys += !voter && !m->non_voting ? 1 : 0;
+        if (voter) {
+            t->voters++;
+        }
+        if (!voter && !m->non_voting) {
+            t->standbys++;
+        }
         note_problem(t, m);
         if (voter) {
             memcpy(t->voter, m->name, sizeof t->voter);
         }
-        t->alive += alive ? 1 : 0;
-        t->behind += alive && m->rollback == REPLICA_ROLLBACK_BEHIND ? 1 : 0;
+        if (alive) {
+            t->alive++;
+        }
+        if (alive && m->rollback == REPLICA_ROLLBACK_BEHIND) {
+            t->behind++;
+        }
         if (m->self) {
             complete_self(r, m, t->service);
             admin_text(r, "role", state_raft_text(raft_role(m)));

@@ -173,7 +173,10 @@ static void put_next_clock(struct admin_request *r)
 static void put_next_expiry(struct admin_request *r)
 {
     char text[LIMIT_NAME + 256];
-    const struct expiry_found *f = r->a->periodic == NULL ? NULL : periodic_expiry(r->a->periodic);
+    const struct expiry_found *f = NULL;
+    if (r->a->periodic != NULL) {
+        f = periodic_expiry(r->a->periodic);
+    }
     if (f == NULL || f->clients == 0) {
         return;
     }
@@ -335,7 +338,12 @@ void status_put_next(struct admin_request *r, const struct status_tally *t)
         return;
     }
     tamper_state_now(r->a, &tamper);
-    const char *only = tamper.next != NULL ? tamper.next : step_before_cluster(r->a);
+    const char *only;
+    if (tamper.next != NULL) {
+        only = tamper.next;
+    } else {
+        only = step_before_cluster(r->a);
+    }
     if (only != NULL) {
         admin_text(r, "next", only);
         return;

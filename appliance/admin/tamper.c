@@ -43,7 +43,9 @@ static void show(struct admin_request *r)
     if (cluster_is_member(r->a->cluster)) {
         admin_text(r, "current", cluster_is_confirmed(r->a->cluster) ? "yes" : "no");
         e = store_view_open(r->a->store, &view);
-        e = e == ERR_OK ? query_each_member(view, bytes_of(NULL, 0), put_marked, r) : e;
+        if (e == ERR_OK) {
+            e = query_each_member(view, bytes_of(NULL, 0), put_marked, r);
+        }
     }
     admin_finish(r, e);
 }

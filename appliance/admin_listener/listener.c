@@ -46,7 +46,10 @@ struct pending_conn {
 
 static struct server *server_of(const struct admin_listener *d, const struct admin_who *who)
 {
-    return who->kind == ADMIN_HTTPS ? d->https : d->accounts;
+    if (who->kind == ADMIN_HTTPS) {
+        return d->https;
+    }
+    return d->accounts;
 }
 
 /* Attaches the caller's identity to a connection. A refused connection takes no slot: it stays for
@@ -61,7 +64,10 @@ static enum err admit(struct admin_listener *d,
     }
     *slot = (struct slot){ .who = *who, .used = ++d->uses };
     server_set_user(conn, slot);
-    return who->refusal != NULL ? ERR_OK : server_authenticate(conn);
+    if (who->refusal != NULL) {
+        return ERR_OK;
+    }
+    return server_authenticate(conn);
 }
 
 /* Accepts a connection on root's socket, whose peer credentials the server has already checked. */
@@ -88,7 +94,9 @@ static enum err find_user(const struct admin_listener *d,
     }
     TRY(store_view_open(d->a->store, &view));
     const enum err e = accounts_by_uid(view, uid, who->account);
-    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
     who->number = uid - ACCOUNT_UID_FIRST;
     if (e == ERR_NOTFOUND || !ssh_users_is_user(who->account, uid, gid)) {
         (void)snprintf(who->account, sizeof who->account, "#%u", uid);
@@ -108,8 +116,9 @@ static enum err on_account(void *arg, struct server_conn *conn)
     } else {
         TRY(find_user(d, conn, &who));
     }
-    TRY(who.refusal != NULL ? ERR_OK
-                            : slots_evict_if_needed(server_of(d, &who), d->a->store, &who));
+    if (who.refusal == NULL) {
+        TRY(slots_evict_if_needed(server_of(d, &who), d->a->store, &who));
+    }
     return admit(d, conn, &who);
 }
 
@@ -315,9 +324,15 @@ enum err admin_listener_open(struct appliance *a, const char *path, struct admin
     }
     d->parts = 1;
     enum err e = open_server(d, true, &d->root);
-    e = e == ERR_OK ? open_server(d, false, &d->accounts) : e;
-    e = e == ERR_OK ? open_server(d, false, &d->https) : e;
-    e = e == ERR_OK && path != NULL ? listen_local(d, path) : e;
+    if (e == ERR_OK) {
+        e = open_server(d, false, &d->accounts);
+    }
+    if (e == ERR_OK) {
+        e = open_server(d, false, &d->https);
+    }
+    if (e == ERR_OK && path != NULL) {
+        e = listen_local(d, path);
+    }
     if (e != ERR_OK) {
         admin_listener_close(d);
         return e;

@@ -35,7 +35,9 @@ static unsigned share_of(const struct census *c, const char *account)
     unsigned share = 0;
     for (unsigned i = 0; i < c->count; i++) {
         const struct slot *slot = server_user(c->conn[i]);
-        share += strcmp(slot->who.account, account) == 0 ? 1 : 0;
+        if (strcmp(slot->who.account, account) == 0) {
+            share++;
+        }
     }
     return share;
 }
@@ -49,7 +51,10 @@ static bool evicts_before(const struct candidate *a, const struct candidate *b)
     if (a->idle != b->idle) {
         return a->idle;
     }
-    return a->share != b->share ? a->share > b->share : a->used < b->used;
+    if (a->share != b->share) {
+        return a->share > b->share;
+    }
+    return a->used < b->used;
 }
 
 /* Returns the connection to evict, or NULL. An account at its limit replaces only its own. A valid,
@@ -89,8 +94,10 @@ enum err slots_evict_if_needed(struct server *server,
         return ERR_OK;
     }
     /* HTTPS connections are never idle, so an account at its limit may not replace one. */
-    struct server_conn *conn =
-        has_share && who->kind == ADMIN_HTTPS ? NULL : choose_victim(&c, store, who->account);
+    struct server_conn *conn = NULL;
+    if (!has_share || who->kind != ADMIN_HTTPS) {
+        conn = choose_victim(&c, store, who->account);
+    }
     if (conn == NULL) {
         log_security("admin", who->account,
                      has_share ? "too many connections of one account" : "too many connections",

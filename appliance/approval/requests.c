@@ -27,7 +27,12 @@ static const char *line_of(const Ringkeep__ApprovalRow *row,
 {
     const uint8_t *found = memmem(row->text.data, row->text.len, start, strlen(start));
     size_t size = 0;
-    size_t at = found == NULL ? row->text.len : (size_t)(found - row->text.data) + strlen(start);
+    size_t at;
+    if (found == NULL) {
+        at = row->text.len;
+    } else {
+        at = (size_t)(found - row->text.data) + strlen(start);
+    }
     while (at < row->text.len && size < LIMIT_NAME && row->text.data[at] >= ' ' &&
            row->text.data[at] <= '~') {
         out[size++] = (char)row->text.data[at++];
@@ -109,17 +114,19 @@ static enum err match(void *arg, struct bytes key, const Ringkeep__ApprovalRow *
         memcpy(f->subject, key.data, key.size);
         f->matches++;
     }
-    return f->matches > 1 ? ERR_USAGE : ERR_OK;
+    REQUIRE(f->matches <= 1, ERR_USAGE);
+    return ERR_OK;
 }
 
 static enum err read_request(const struct admin_request *r, struct found *f)
 {
     STORE_VIEW_SCOPED *view = NULL;
     f->id = admin_argument(r, "request");
-    TRY(f->id == NULL ? ERR_NOTFOUND : store_view_open(r->a->store, &view));
+    REQUIRE(f->id != NULL, ERR_NOTFOUND);
+    TRY(store_view_open(r->a->store, &view));
     TRY(query_each_approval(view, bytes_of(NULL, 0), match, f));
-    TRY(f->matches == 1 ? rows_get_approval(view, bytes_of(f->subject, sizeof f->subject), &f->row)
-                        : ERR_NOTFOUND);
+    REQUIRE(f->matches == 1, ERR_NOTFOUND);
+    TRY(rows_get_approval(view, bytes_of(f->subject, sizeof f->subject), &f->row));
     return tally_read(r->a, f->row, &f->tally);
 }
 
@@ -210,10 +217,11 @@ static const char *signature_problem(enum err e)
     if (e == ERR_KEY_AUTH) {
         return "the FIDO key signed without being touched: use a key that requires a touch";
     }
-    return e == ERR_KEY_TYPE
-               ? "this kind of SSH key is not supported: sign with an Ed25519, ECDSA or RSA key, "
-                 "not a certificate"
-               : "this is not an SSH signature: give the output of 'ssh-keygen -Y sign'";
+    if (e != ERR_KEY_TYPE) {
+        return "this is not an SSH signature: give the output of 'ssh-keygen -Y sign'";
+    }
+    return "this kind of SSH key is not supported: sign with an Ed25519, ECDSA or RSA key, "
+           "not a certificate";
 }
 
 /* Verifies that an approver signed the request, and fills in `vote`. Otherwise fails r. */

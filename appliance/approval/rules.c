@@ -45,7 +45,11 @@ static void put_target(struct admin_request *r, const struct approval_rule *rule
     if (approval_id_is_set(t->keyring_id)) {
         const bool exists = store_view_open(r->a->store, &view) == ERR_OK &&
                             query_keyring(view, t->keyring_id, &row) == ERR_OK;
-        keyring = exists ? row->label : hex_from(bytes_of(t->keyring_id, ID_SIZE), hex);
+        if (exists) {
+            keyring = row->label;
+        } else {
+            keyring = hex_from(bytes_of(t->keyring_id, ID_SIZE), hex);
+        }
     }
     admin_text(r, "operation", approval_operation_name(t->operation));
     admin_text(r, "keyring", keyring);
@@ -164,7 +168,9 @@ static const char *parse_operation(const struct admin_request *r,
     for (size_t i = 0; i < count; i++) {
         const size_t at = strlen(text);
         (void)snprintf(text + at, LIMIT_ERROR_TEXT - at, " %s", rows[i].name);
-        row = name != NULL && strcmp(name, rows[i].name) == 0 ? &rows[i] : row;
+        if (name != NULL && strcmp(name, rows[i].name) == 0) {
+            row = &rows[i];
+        }
     }
     if (row == NULL) {
         return text;
@@ -174,12 +180,18 @@ static const char *parse_operation(const struct admin_request *r,
         return "this operation concerns the whole cluster: leave out the keyring";
     }
     if (row->scope != APPROVAL_OF_KEY) {
-        return key != NULL ? "only the operation 'key' takes a key" : NULL;
+        if (key != NULL) {
+            return "only the operation 'key' takes a key";
+        }
+        return NULL;
     }
     if (!keyring) {
         return "name the keyring whose keys are to be guarded";
     }
-    return key != NULL ? parse_key(key, rule) : NULL;
+    if (key == NULL) {
+        return NULL;
+    }
+    return parse_key(key, rule);
 }
 
 /* Parses an approver given as NAME=SHA256:FINGERPRINT. */
@@ -224,8 +236,11 @@ static const char *parse_quorum(const struct admin_request *r, struct approval_r
         return "the number of approvals must be between 1 and the number of approvers";
     }
     rule->need = (uint8_t)number;
-    rule->life_s = life == NULL ? LIMIT_APPROVAL_DEFAULT_S
-                                : (uint32_t)admin_find_duration_s(life, LIMIT_APPROVAL_S);
+    if (life == NULL) {
+        rule->life_s = LIMIT_APPROVAL_DEFAULT_S;
+    } else {
+        rule->life_s = (uint32_t)admin_find_duration_s(life, LIMIT_APPROVAL_S);
+    }
     if (rule->life_s == 0) {
         return "give the lifetime of requests as in 30m, 8h or 2d; at most 7d";
     }
@@ -234,9 +249,10 @@ static const char *parse_quorum(const struct admin_request *r, struct approval_r
     checked.target =
         (struct approval_target){ .operation = APPROVAL_INVITE }; /* a placeholder target */
     struct bytes list = bytes_of(encoded, approval_rule_encode(&checked, encoded));
-    return approval_rule_next(&list, &checked) == ERR_OK
-               ? NULL
-               : "two approvers have the same name or the same key";
+    if (approval_rule_next(&list, &checked) == ERR_OK) {
+        return NULL;
+    }
+    return "two approvers have the same name or the same key";
 }
 
 /* -- changing -- */

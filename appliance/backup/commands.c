@@ -37,7 +37,10 @@ static bool require_backups(struct admin_request *r)
 static uint64_t number_of(const struct admin_request *r, const char *name)
 {
     const char *text = admin_argument(r, name);
-    return text == NULL ? UINT64_MAX : decimal_or(text, UINT64_MAX, UINT64_MAX);
+    if (text == NULL) {
+        return UINT64_MAX;
+    }
+    return decimal_or(text, UINT64_MAX, UINT64_MAX);
 }
 
 /* -- backup key --------------------------------------------------------------------------- */
@@ -125,10 +128,10 @@ static enum err read_holders(struct key_state *k, const char *names)
         k->count++;
         names = names[size] == '\0' ? NULL : names + size + 1;
     }
-    return names == NULL && k->needed >= 1 && k->needed <= LIMIT_SHARES_NEEDED &&
-                   k->needed <= k->count
-               ? ERR_OK
-               : ERR_USAGE;
+    REQUIRE(names == NULL && k->needed >= 1 && k->needed <= LIMIT_SHARES_NEEDED &&
+                k->needed <= k->count,
+            ERR_USAGE);
+    return ERR_OK;
 }
 
 void admin_backup_key(struct admin_request *r)
@@ -234,7 +237,10 @@ static void drop_job(void *state)
 /* Allocates the request's job state. Returns NULL if the request has failed. */
 static struct job *begin_job(struct admin_request *r)
 {
-    struct job *x = require_backups(r) ? admin_state(r, sizeof *x, drop_job) : NULL;
+    struct job *x = NULL;
+    if (require_backups(r)) {
+        x = admin_state(r, sizeof *x, drop_job);
+    }
     if (x != NULL) {
         x->r = r;
     }
@@ -276,7 +282,10 @@ static const char *kind_of(const struct backup_file *f, const struct backup_owne
     if (owner->known && !backup_is_own(&f->head, owner)) {
         return "other cluster";
     }
-    return backup_is_scheduled(f, owner) ? "scheduled" : "kept";
+    if (backup_is_scheduled(f, owner)) {
+        return "scheduled";
+    }
+    return "kept";
 }
 
 static void on_listed(void *arg)
@@ -325,12 +334,20 @@ static void run_read(void *arg)
 {
     struct job *x = arg;
     x->chunk = malloc(LIMIT_BACKUP_READ);
-    const int fd = x->chunk == NULL ? -1 : open(x->path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-    const ssize_t n = fd < 0 || x->offset > INT64_MAX
-                          ? -1
-                          : pread(fd, x->chunk, LIMIT_BACKUP_READ, (off_t)x->offset);
+    int fd = -1;
+    if (x->chunk != NULL) {
+        fd = open(x->path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    }
+    ssize_t n = -1;
+    if (fd >= 0 && x->offset <= INT64_MAX) {
+        n = pread(fd, x->chunk, LIMIT_BACKUP_READ, (off_t)x->offset);
+    }
     file_close(&fd);
-    x->error = n < 0 ? ERR_NOTFOUND : ERR_OK;
+    if (n < 0) {
+        x->error = ERR_NOTFOUND;
+    } else {
+        x->error = ERR_OK;
+    }
     x->count = n < 0 ? 0 : (size_t)n;
 }
 
@@ -389,7 +406,13 @@ static void run_delete(void *arg)
         return;
     }
     const int why = unlink(x->path) == 0 ? 0 : errno;
-    x->error = why == 0 ? ERR_OK : why == ENOENT ? ERR_NOTFOUND : ERR_REFUSED;
+    if (why == 0) {
+        x->error = ERR_OK;
+    } else if (why == ENOENT) {
+        x->error = ERR_NOTFOUND;
+    } else {
+        x->error = ERR_REFUSED;
+    }
     (void)snprintf(x->text, sizeof x->text, "cannot delete %.180s: %s", x->path, strerror(why));
     backups_scan(x->r->a, &x->known);
 }
@@ -412,7 +435,13 @@ void admin_backup_delete(struct admin_request *r)
 static void run_preview(void *arg)
 {
     struct job *x = arg;
-    x->error = access(x->path, F_OK) != 0 ? ERR_NOTFOUND : is_forbidden(x) ? ERR_REFUSED : ERR_OK;
+    if (access(x->path, F_OK) != 0) {
+        x->error = ERR_NOTFOUND;
+    } else if (is_forbidden(x)) {
+        x->error = ERR_REFUSED;
+    } else {
+        x->error = ERR_OK;
+    }
 }
 
 static void on_previewed(void *arg)

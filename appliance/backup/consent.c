@@ -107,7 +107,7 @@ static enum err take_copy(struct admin_request *r, const struct core_reply *core
 {
     Ringkeep__KeyringRow *row = NULL;
     struct restore *x = restore_of(r);
-    TRY(core->section[CORE_OUT(KEYRING_COPY, kk_id)].size == ID_SIZE ? ERR_OK : ERR_PROTOCOL);
+    REQUIRE(core->section[CORE_OUT(KEYRING_COPY, kk_id)].size == ID_SIZE, ERR_PROTOCOL);
     TRY(read_live(x, &row));
     row->next_handle = x->keyring->next_handle;
     rows_drop(x->keyring);

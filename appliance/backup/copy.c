@@ -65,7 +65,9 @@ static enum err replace_current(struct restore *x, struct bytes blob)
 static void on_copied(void *arg, enum err e, const struct core_reply *reply)
 {
     struct restore *x = arg;
-    e = e == ERR_OK ? replace_current(x, reply->section[CORE_OUT(RESTORE_OBJECT, blob)]) : e;
+    if (e == ERR_OK) {
+        e = replace_current(x, reply->section[CORE_OUT(RESTORE_OBJECT, blob)]);
+    }
     x->reseal.at++;
     advance(x, e);
 }
@@ -96,8 +98,9 @@ static enum err copy_unless_revoked(struct restore *x, struct bytes attributes)
 
 static void on_attributes(void *arg, enum err e, const struct core_reply *reply)
 {
-    e = e == ERR_OK ? copy_unless_revoked(arg, reply->section[CORE_OUT(ATTRIBUTES, attributes)])
-                    : e;
+    if (e == ERR_OK) {
+        e = copy_unless_revoked(arg, reply->section[CORE_OUT(ATTRIBUTES, attributes)]);
+    }
     if (e != ERR_OK) {
         restore_object_failed(arg, e);
     }
@@ -109,8 +112,10 @@ static enum err begin_object(struct restore *x)
     const struct core_request q = { .command = CORE_ATTRIBUTES };
     TRY(restore_load_row(x, current(x)));
     TRY(restore_find_live(x, current(x), &live));
-    return live != NULL && live->handle == x->reseal.handle ? copy_current(x)
-                                                            : restore_ask(x, q, on_attributes);
+    if (live != NULL && live->handle == x->reseal.handle) {
+        return copy_current(x);
+    }
+    return restore_ask(x, q, on_attributes);
 }
 
 static void advance(struct restore *x, enum err e)
@@ -119,7 +124,9 @@ static void advance(struct restore *x, enum err e)
         restore_batch_ready(x);
         return;
     }
-    e = e == ERR_OK ? begin_object(x) : e;
+    if (e == ERR_OK) {
+        e = begin_object(x);
+    }
     if (e != ERR_OK) {
         restore_object_failed(x, e);
     }

@@ -47,7 +47,11 @@ static enum err load_object(const struct store_view *view,
     TRY(tombstones_find(view, tombstones_object(key), &index));
     t->cancelled = index.returned && index.position == rows_get_be64(t->stamp);
     t->unclassified = value.size != TOMBSTONE_VALUE || value.data[0] == DESTROYS_DAMAGED;
-    t->handle = t->unclassified ? UINT64_MAX : get_u64(value.data + 1);
+    if (t->unclassified) {
+        t->handle = UINT64_MAX;
+    } else {
+        t->handle = get_u64(value.data + 1);
+    }
     return ERR_OK;
 }
 
@@ -73,12 +77,18 @@ static enum err load_table(struct restore *x, const struct store_view *view, enu
     while (e == ERR_OK && (e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
         struct tombstone *t = &x->destroyed[x->destroyed_count];
         if (parse(x, key, t)) {
-            e = table == STORE_DESTROYED ? load_object(view, key, value, t)
-                                         : load_credential(x, value, t);
+            if (table == STORE_DESTROYED) {
+                e = load_object(view, key, value, t);
+            } else {
+                e = load_credential(x, value, t);
+            }
             x->destroyed_count++;
         }
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 enum err restore_destroyed_load(struct restore *x)
@@ -172,12 +182,19 @@ enum restore_omission restore_omission_of(const struct restore *x,
     if (!x->with_destroyed && !newer && restore_is_destroyed(x, h.object_id)) {
         return OMIT_DESTROYED;
     }
-    return x->kind != RESTORE_COPY && may_be_revoked(x, &h) ? OMIT_UNCERTAIN : OMIT_NOTHING;
+    if (x->kind != RESTORE_COPY && may_be_revoked(x, &h)) {
+        return OMIT_UNCERTAIN;
+    }
+    return OMIT_NOTHING;
 }
 
 bool restore_destroyed_at(const struct restore *x, const uint8_t object_id[ID_SIZE], uint64_t *out)
 {
     const struct tombstone *t = find(x, OF_OBJECT, object_id);
-    *out = t != NULL ? rows_get_be64(t->stamp) : 0;
+    if (t != NULL) {
+        *out = rows_get_be64(t->stamp);
+    } else {
+        *out = 0;
+    }
     return t != NULL;
 }

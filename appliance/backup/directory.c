@@ -147,7 +147,10 @@ void backup_each(const struct settings *s,
         struct backup_file f = { .size = 0 };
         (void)snprintf(f.name, sizeof f.name, "%.63s", found[i]->d_name);
         free(found[i]);
-        const int fd = more ? open_head(s, &f) : -1;
+        int fd = -1;
+        if (more) {
+            fd = open_head(s, &f);
+        }
         if (fd >= 0) {
             (void)close(fd);
             more = visit(arg, &f);
@@ -223,7 +226,8 @@ enum err backup_drill_write(const struct appliance *a, const struct backups_know
     (void)snprintf(text, sizeof text, "%llu %d\n%llu %llu\n", (unsigned long long)drill->drill_s,
                    drill->drill_succeeded ? 1 : 0, (unsigned long long)drill->drill_opened,
                    (unsigned long long)drill->drill_objects);
-    return file_replace(path, bytes_of_text(text), 0600) == ERR_OK ? ERR_OK : ERR_REFUSED;
+    REQUIRE(file_replace(path, bytes_of_text(text), 0600) == ERR_OK, ERR_REFUSED);
+    return ERR_OK;
 }
 
 static bool read_drill(const char *path, struct backups_known *out)
@@ -234,11 +238,23 @@ static bool read_drill(const char *path, struct backups_known *out)
         return false;
     }
     char *rest = fgets(line, sizeof line, f);
-    out->drill_s = rest == NULL ? 0 : decimal_prefix(line, &rest);
+    if (rest == NULL) {
+        out->drill_s = 0;
+    } else {
+        out->drill_s = decimal_prefix(line, &rest);
+    }
     out->drill_succeeded = rest != NULL && strcmp(rest, " 1\n") == 0;
     rest = fgets(line, sizeof line, f);
-    out->drill_opened = rest == NULL ? 0 : decimal_prefix(line, &rest);
-    out->drill_objects = rest == NULL ? 0 : decimal_prefix(rest, NULL);
+    if (rest == NULL) {
+        out->drill_opened = 0;
+    } else {
+        out->drill_opened = decimal_prefix(line, &rest);
+    }
+    if (rest == NULL) {
+        out->drill_objects = 0;
+    } else {
+        out->drill_objects = decimal_prefix(rest, NULL);
+    }
     (void)fclose(f);
     return true;
 }
@@ -264,8 +280,12 @@ static bool note_backup(void *arg, struct backup_file *f)
     } else {
         const bool scheduled = at > k->scheduled_s && backup_is_scheduled(f, &v->owner);
         if ((scheduled || at > k->last_s) && backup_file_verify(v->s, f)) {
-            k->last_s = at > k->last_s ? at : k->last_s;
-            k->scheduled_s = scheduled ? at : k->scheduled_s;
+            if (at > k->last_s) {
+                k->last_s = at;
+            }
+            if (scheduled) {
+                k->scheduled_s = at;
+            }
         }
     }
     return true;

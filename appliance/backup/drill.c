@@ -144,8 +144,9 @@ static enum err find_object(struct trial *t,
         struct blob_header h;
         memcpy(from, t->keyring_id, ID_SIZE);
         memcpy(from + ID_SIZE, t->object_id, ID_SIZE);
+        const size_t from_size = t->in_keyring ? sizeof from : ID_SIZE;
         TRY(store_seek(view, STORE_OBJECTS, bytes_of(t->keyring_id, ID_SIZE),
-                       bytes_of(from, t->in_keyring ? sizeof from : ID_SIZE), &key, &value));
+                       bytes_of(from, from_size), &key, &value));
         memcpy(t->object_id, key.data + ID_SIZE, ID_SIZE);
         t->in_keyring = true;
         TRY(rows_unpack(STORE_OBJECTS, value, out));
@@ -163,8 +164,12 @@ static void next_object(struct trial *t)
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
     enum err e = backup_job_stopped(t->b);
-    e = e == ERR_OK ? store_view_open(t->b->a->store, &view) : e;
-    e = e == ERR_OK ? find_object(t, view, &row) : e;
+    if (e == ERR_OK) {
+        e = store_view_open(t->b->a->store, &view);
+    }
+    if (e == ERR_OK) {
+        e = find_object(t, view, &row);
+    }
     if (e == ERR_NOTFOUND) {
         sessions_close_handle(t->b->a->sessions, t->handle);
         next_keyring(t);
@@ -211,8 +216,8 @@ static enum err find_keyring(struct trial *t, const struct store_view *view, str
     struct bytes key;
     uint8_t from[ID_SIZE + 1] = { 0 };
     memcpy(from, t->keyring_id, ID_SIZE);
-    TRY(store_seek(view, t->table, none, t->begun ? bytes_of(from, sizeof from) : none, &key,
-                   value));
+    const struct bytes start = t->begun ? bytes_of(from, sizeof from) : none;
+    TRY(store_seek(view, t->table, none, start, &key, value));
     memcpy(t->keyring_id, key.data, ID_SIZE);
     t->begun = true;
     return ERR_OK;

@@ -103,7 +103,8 @@ enum err backup_job_post(struct backups *b,
                          void *arg) MUST_USE;
 static inline enum err backup_job_stopped(const struct backups *b)
 {
-    return atomic_load(&b->stop) ? ERR_CANCELLED : ERR_OK;
+    REQUIRE(!atomic_load(&b->stop), ERR_CANCELLED);
+    return ERR_OK;
 }
 /* Like backup_job_post, on the directory thread, so that no client waits for a slow disk or a lost
  * mount. The loop thread touches the directory only at startup and shutdown, and to close files

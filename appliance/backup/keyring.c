@@ -50,7 +50,10 @@ static enum rank rank_of(const struct restore *x, const Ringkeep__KeyringRow *k,
     if (strcmp(name, k->label) == 0) {
         return deleted ? RANK_DELETED : RANK_LABEL;
     }
-    return is_named_live(x, k) ? RANK_RENAMED : RANK_NONE;
+    if (is_named_live(x, k)) {
+        return RANK_RENAMED;
+    }
+    return RANK_NONE;
 }
 
 enum err restore_keyring_choose(struct restore *x, const struct backup_row *row)
@@ -64,7 +67,10 @@ enum err restore_keyring_choose(struct restore *x, const struct backup_row *row)
     } else if (row->table == EXPORT_KEYRING) {
         TRY(rows_unpack(STORE_KEYRINGS, row->value, &k));
     }
-    const unsigned rank = k != NULL ? rank_of(x, k, soft_deleted != NULL) : RANK_NONE;
+    unsigned rank = RANK_NONE;
+    if (k != NULL) {
+        rank = rank_of(x, k, soft_deleted != NULL);
+    }
     if (rank > x->rank) {
         rows_drop(x->keyring);
         x->keyring = k;
@@ -86,7 +92,10 @@ enum err restore_keyring_choose(struct restore *x, const struct backup_row *row)
 static const char *label_of(const struct restore *x)
 {
     const char *label = admin_argument(x->request, "label");
-    return label != NULL ? label : x->keyring->label;
+    if (label != NULL) {
+        return label;
+    }
+    return x->keyring->label;
 }
 
 /* -- a keyring that was destroyed -------------------------------------------------------------- */
@@ -99,7 +108,9 @@ static void on_record(struct admin_request *r, const struct core_reply *core)
                "work again and removed roles are back. Review them: ringkeep keyring roles. "
                "Restore any later key versions before you rotate");
     enum err e = restore_take_record(x, core->section[CORE_OUT(KEYRING_RESTORE, record)]);
-    e = e == ERR_OK ? restore_feed(x, label_of(x)) : e;
+    if (e == ERR_OK) {
+        e = restore_feed(x, label_of(x));
+    }
     if (e != ERR_OK) {
         admin_fail(r, e, NULL);
     }
@@ -225,13 +236,16 @@ static enum err take_names(struct restore *x, const char *names)
 {
     unsigned count = 1;
     for (const char *at = names; *at != '\0'; at++) {
-        count += *at == '\n' ? 1 : 0;
+        if (*at == '\n') {
+            count++;
+        }
     }
     if (count > LIMIT_RESTORE_NAMES || admin_argument(x->request, "label") != NULL) {
         return refuse(x, ERR_USAGE, "--key names at most 64 keys, and cannot be used with --label");
     }
     x->plan.names = strdup(names);
-    return x->plan.names != NULL ? ERR_OK : ERR_NOMEM;
+    REQUIRE(x->plan.names != NULL, ERR_NOMEM);
+    return ERR_OK;
 }
 
 static enum err check_label(struct restore *x, const struct store_view *view)
@@ -245,7 +259,10 @@ static enum err check_label(struct restore *x, const struct store_view *view)
         return refuse(x, ERR_EXISTS,
                       "another keyring has this label: choose an unused one with --label");
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 /* Checks the request against the cluster, and sets *next to the step that restores the keyring. */
@@ -254,22 +271,30 @@ static enum err decide(struct restore *x, void (**next)(struct restore *x))
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__KeyringRow *live = NULL;
     const char *names = admin_argument(x->request, "keys");
-    TRY(names != NULL ? take_names(x, names) : ERR_OK);
+    if (names != NULL) {
+        TRY(take_names(x, names));
+    }
     TRY(store_view_open(x->b->a->store, &view));
     enum err e = query_keyring(view, x->keyring->keyring_id.data, &live);
     if (e == ERR_OK) {
         *next = open_shares;
-        TRY(admin_argument(x->request, "label") != NULL ? check_label(x, view) : ERR_OK);
+        if (admin_argument(x->request, "label") != NULL) {
+            TRY(check_label(x, view));
+        }
         return check_live(x, live);
     }
-    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
     if (names != NULL) {
         return refuse(x, ERR_NOTFOUND,
                       "--key adds keys to a live keyring, but this keyring was deleted: restore it "
                       "without --key first");
     }
     e = rows_exist(view, STORE_SOFT_DELETED, wire_bytes(x->keyring->keyring_id));
-    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
     *next = e == ERR_OK ? undelete : restore_record;
     return check_label(x, view);
 }

@@ -128,9 +128,10 @@ static enum err set_error(struct make *m, enum err e, const char *text)
 
 static enum err fail_writing(struct make *m)
 {
-    return syserr_is_full(errno)
-               ? set_error(m, ERR_FULL, "the backup disk is full: free up space")
-               : set_error(m, ERR_REFUSED, syserr_text(syserr("write %s", m->part)));
+    if (syserr_is_full(errno)) {
+        return set_error(m, ERR_FULL, "the backup disk is full: free up space");
+    }
+    return set_error(m, ERR_REFUSED, syserr_text(syserr("write %s", m->part)));
 }
 
 static enum err put(struct make *m, struct bytes data)
@@ -156,7 +157,9 @@ static enum err flush(struct make *m, bool last)
 static enum err append(struct make *m, struct bytes data)
 {
     while (data.size > 0) {
-        TRY(m->used == LIMIT_BACKUP_CHUNK ? flush(m, false) : ERR_OK);
+        if (m->used == LIMIT_BACKUP_CHUNK) {
+            TRY(flush(m, false));
+        }
         const size_t available = LIMIT_BACKUP_CHUNK - m->used;
         const size_t n = data.size < available ? data.size : available;
         memcpy(m->plain + m->used, data.data, n);
@@ -179,7 +182,9 @@ static enum err take_row(void *arg, unsigned table, struct bytes key, struct byt
         }
     }
     m->end.rows++;
-    m->end.objects += table == EXPORT_OBJECT ? 1 : 0;
+    if (table == EXPORT_OBJECT) {
+        m->end.objects++;
+    }
     atomic_fetch_add(&m->b->done, 1u);
     return ERR_OK;
 }
@@ -200,8 +205,11 @@ static enum err write_all(struct make *m)
         return fail_writing(m);
     }
     TRY(put(m, buf_bytes(&m->front)));
-    TRY(m->head.migration ? export_keyring(m->view, m->keyring_id, take_row, m)
-                          : export_rows(m->view, take_row, m));
+    if (m->head.migration) {
+        TRY(export_keyring(m->view, m->keyring_id, take_row, m));
+    } else {
+        TRY(export_rows(m->view, take_row, m));
+    }
     TRY(flush(m, true));
     digest_end(m->hash, m->end.hash);
     digest_end(m->rows, m->end.digest);
@@ -267,7 +275,9 @@ static void on_complete(void *arg)
     if (m->error == ERR_OK && !m->head.migration) {
         m->b->made = true;
         m->b->known.last_s = m->head.time;
-        m->b->known.scheduled_s = m->scheduled ? m->head.time : m->b->known.scheduled_s;
+        if (m->scheduled) {
+            m->b->known.scheduled_s = m->head.time;
+        }
     }
     finish(m, m->error, m->text[0] != '\0' ? m->text : NULL);
 }
@@ -300,7 +310,12 @@ static void on_written(void *arg)
                                     .section = { bytes_of(m->head.backup_id, ID_SIZE),
                                                  bytes_of(m->trailer, BACKUP_END_FIELDS) } };
     task_extend(&m->b->task, LIMIT_REQUEST_MS);
-    const enum err e = m->error == ERR_OK ? task_ask(&m->b->task, &q, on_signed, m) : m->error;
+    enum err e;
+    if (m->error == ERR_OK) {
+        e = task_ask(&m->b->task, &q, on_signed, m);
+    } else {
+        e = m->error;
+    }
     if (e != ERR_OK) {
         finish(m, e, m->text[0] != '\0' ? m->text : NULL);
     }
@@ -317,7 +332,9 @@ static enum err begin_writing(struct make *m, struct bytes front)
 static void on_front(void *arg, enum err e, const struct core_reply *reply)
 {
     struct make *m = arg;
-    e = e == ERR_OK ? begin_writing(m, reply->section[CORE_OUT(BACKUP_BEGIN, front)]) : e;
+    if (e == ERR_OK) {
+        e = begin_writing(m, reply->section[CORE_OUT(BACKUP_BEGIN, front)]);
+    }
     if (e == ERR_POLICY) {
         finish(m, e,
                "exporting the SMK is denied by HSM policy 7 (cloning) or 16 (network_replication)");
@@ -393,8 +410,18 @@ static void on_current(void *arg, enum err confirmation, uint64_t index)
     struct make *m = arg;
     (void)index;
     m->unconfirmed = confirmation != ERR_OK;
-    const enum err e = m->error == ERR_OK ? prepare(m) : m->error;
-    const char *text = m->text[0] != '\0' ? m->text : err_text(e);
+    enum err e;
+    if (m->error == ERR_OK) {
+        e = prepare(m);
+    } else {
+        e = m->error;
+    }
+    const char *text;
+    if (m->text[0] != '\0') {
+        text = m->text;
+    } else {
+        text = err_text(e);
+    }
     if (m->begun != NULL) {
         m->begun(m->begun_arg, e, text);
     }
@@ -406,10 +433,12 @@ static void on_current(void *arg, enum err confirmation, uint64_t index)
 static void on_read_index(void *arg, enum err e, uint64_t index)
 {
     const struct make *m = arg;
-    e = e == ERR_OK ? backup_job_stopped(m->b) : e;
-    e = e == ERR_OK
-            ? cluster_wait_visible(m->b->a->cluster, index, LIMIT_READ_BARRIER_MS, on_current, arg)
-            : e;
+    if (e == ERR_OK) {
+        e = backup_job_stopped(m->b);
+    }
+    if (e == ERR_OK) {
+        e = cluster_wait_visible(m->b->a->cluster, index, LIMIT_READ_BARRIER_MS, on_current, arg);
+    }
     if (e != ERR_OK) {
         on_current(arg, e, 0);
     }
@@ -419,10 +448,15 @@ static void on_read_index(void *arg, enum err e, uint64_t index)
 static void on_space(void *arg)
 {
     const struct make *m = arg;
-    enum err e = m->error == ERR_OK ? backup_job_stopped(m->b) : m->error;
-    e = e == ERR_OK
-            ? cluster_read_index(m->b->a->cluster, LIMIT_READ_BARRIER_MS, on_read_index, arg)
-            : e;
+    enum err e;
+    if (m->error == ERR_OK) {
+        e = backup_job_stopped(m->b);
+    } else {
+        e = m->error;
+    }
+    if (e == ERR_OK) {
+        e = cluster_read_index(m->b->a->cluster, LIMIT_READ_BARRIER_MS, on_read_index, arg);
+    }
     if (e != ERR_OK) {
         on_current(arg, e, 0);
     }

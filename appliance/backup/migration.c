@@ -58,10 +58,10 @@ static void on_sealed(struct admin_request *r, const struct core_reply *core)
 {
     struct backups *b = r->a->backups; /* NULL during shutdown */
     struct export *x = r->state;
-    const enum err e = b == NULL
-                           ? ERR_CANCELLED
-                           : backup_make_migration(b, &x->migration,
-                                                   core->section[CORE_OUT(MIGRATION_SEAL, front)]);
+    enum err e = ERR_CANCELLED;
+    if (b != NULL) {
+        e = backup_make_migration(b, &x->migration, core->section[CORE_OUT(MIGRATION_SEAL, front)]);
+    }
     if (e != ERR_OK) {
         admin_fail(r, e,
                    e == ERR_BUSY ? "a backup or restore is in progress: see ringkeep backup list"
@@ -89,7 +89,9 @@ static void seal_keyring(struct admin_request *r)
         return;
     }
     enum err e = query_keyring(h->view, h->keyring_id, &row);
-    e = e == ERR_OK ? make_key(h) : e;
+    if (e == ERR_OK) {
+        e = make_key(h);
+    }
     if (!admin_require(r, e)) {
         return;
     }
@@ -120,7 +122,10 @@ static void on_space(void *arg)
 {
     struct export *x = arg;
     const struct backups *b = x->r->a->backups; /* NULL during shutdown */
-    const enum err stopped = b == NULL ? ERR_CANCELLED : backup_job_stopped(b);
+    enum err stopped = ERR_CANCELLED;
+    if (b != NULL) {
+        stopped = backup_job_stopped(b);
+    }
     const enum err e = stopped != ERR_OK ? stopped : x->error;
     if (e != ERR_OK) {
         admin_fail(x->r, e, x->text[0] != '\0' ? x->text : NULL);
@@ -195,16 +200,18 @@ static const char *open_text(enum err e)
 static void on_open(void *arg, enum err e, const struct core_reply *reply)
 {
     struct restore *x = restore_of(arg);
-    e = e == ERR_OK && reply->section[CORE_OUT(MIGRATION_OPEN, rows_key)].size != CRYPT_KEY
-            ? ERR_PROTOCOL
-            : e;
+    if (e == ERR_OK && reply->section[CORE_OUT(MIGRATION_OPEN, rows_key)].size != CRYPT_KEY) {
+        e = ERR_PROTOCOL;
+    }
     if (e != ERR_OK) {
         restore_fail(x, e, open_text(e));
         return;
     }
     x->run = reply->number;
     e = secret_copy(&x->key, reply->section[CORE_OUT(MIGRATION_OPEN, rows_key)]);
-    e = e == ERR_OK ? restore_scan(x) : e;
+    if (e == ERR_OK) {
+        e = restore_scan(x);
+    }
     if (e != ERR_OK) {
         restore_fail(x, e, NULL);
     }
@@ -257,8 +264,9 @@ static enum err check_free(struct restore *x, const char *label)
     uint8_t id[ID_SIZE];
     TRY(store_view_open(x->b->a->store, &view));
     enum err e = rows_exist(view, STORE_KEYRINGS, wire_bytes(x->keyring->keyring_id));
-    e = e == ERR_NOTFOUND ? rows_exist(view, STORE_SOFT_DELETED, wire_bytes(x->keyring->keyring_id))
-                          : e;
+    if (e == ERR_NOTFOUND) {
+        e = rows_exist(view, STORE_SOFT_DELETED, wire_bytes(x->keyring->keyring_id));
+    }
     if (e == ERR_OK) {
         (void)snprintf(
             x->text, sizeof x->text,
@@ -272,7 +280,10 @@ static enum err check_free(struct restore *x, const char *label)
                        "another keyring has this label: choose an unused one with --label");
         return ERR_EXISTS;
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 void restore_migration_begin(struct restore *x)
@@ -280,7 +291,9 @@ void restore_migration_begin(struct restore *x)
     const char *given = admin_argument(x->request, "label");
     const char *label = given != NULL ? given : x->keyring->label;
     enum err e = check_free(x, label);
-    e = e == ERR_OK ? restore_feed(x, label) : e;
+    if (e == ERR_OK) {
+        e = restore_feed(x, label);
+    }
     if (e != ERR_OK) {
         restore_fail(x, e, NULL);
     }
@@ -289,7 +302,9 @@ void restore_migration_begin(struct restore *x)
 static void on_taken(void *arg, enum err e, const struct core_reply *reply)
 {
     struct restore *x = arg;
-    e = e == ERR_OK ? restore_take_record(x, reply->section[CORE_OUT(MIGRATION_TAKE, record)]) : e;
+    if (e == ERR_OK) {
+        e = restore_take_record(x, reply->section[CORE_OUT(MIGRATION_TAKE, record)]);
+    }
     if (e != ERR_OK) {
         restore_end(x, e, "the core rejected the keyring: see its log, and create a new request");
         return;

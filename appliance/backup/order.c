@@ -15,7 +15,10 @@
 static const char *epoch_in(const char *name)
 {
     const char *tag = strstr(name, BACKUP_SCHEDULED);
-    return tag == NULL ? NULL : tag + strlen(BACKUP_SCHEDULED);
+    if (tag == NULL) {
+        return NULL;
+    }
+    return tag + strlen(BACKUP_SCHEDULED);
 }
 
 static bool has_usable_date(const struct backup_head *h, uint64_t now_s)

@@ -61,14 +61,16 @@ static enum err move(const struct settings *s, enum marker from, enum marker to)
     char old[BACKUP_PATH], new[BACKUP_PATH];
     path_of(s, names[from], old);
     path_of(s, names[to], new);
-    return rename(old, new) == 0 ? file_sync_directory(s->store) : syserr("rename %s", old);
+    REQUIRE(rename(old, new) == 0, syserr("rename %s", old));
+    return file_sync_directory(s->store);
 }
 
 static enum err drop(const struct settings *s, enum marker mark)
 {
     char path[BACKUP_PATH];
     path_of(s, names[mark], path);
-    return unlink(path) == 0 ? file_sync_directory(s->store) : syserr("remove %s", path);
+    REQUIRE(unlink(path) == 0, syserr("remove %s", path));
+    return file_sync_directory(s->store);
 }
 
 /* -- during a restore -- */
@@ -82,7 +84,8 @@ static enum err check_empty(const struct appliance *a)
     const enum err e = query_cluster(view, &row);
     const bool empty = e == ERR_NOTFOUND && store_view_index(view) == 0 &&
                        log_find_file(a->settings->raft, name) != ERR_OK;
-    return empty ? ERR_OK : ERR_EXISTS;
+    REQUIRE(empty, ERR_EXISTS);
+    return ERR_OK;
 }
 
 static enum err write_mark(const struct settings *s, const uint8_t recovery_epoch[ID_SIZE])
@@ -179,9 +182,13 @@ static enum err read_mark(const struct settings *s, uint8_t recovery_epoch[ID_SI
     char path[BACKUP_PATH], text[MARK_TEXT] = "";
     path_of(s, names[MARKER_ROWS], path);
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
-    const ssize_t n = fd < 0 ? -1 : read(fd, text, sizeof text - 1);
+    ssize_t n = -1;
+    if (fd >= 0) {
+        n = read(fd, text, sizeof text - 1);
+    }
     (void)(fd < 0 ? 0 : close(fd));
-    return n < 0 ? syserr("read %s", path) : hex_to(text, recovery_epoch, ID_SIZE);
+    REQUIRE(n >= 0, syserr("read %s", path));
+    return hex_to(text, recovery_epoch, ID_SIZE);
 }
 
 /* Returns ERR_NOTFOUND if the store belongs to another recovery epoch than the marker. A store
@@ -193,11 +200,14 @@ static enum err compare(struct store *store, const uint8_t recovery_epoch[ID_SIZ
     TRY(store_view_open(store, &view));
     const enum err e = query_cluster(view, &row);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
-    return bytes_equal(wire_bytes(row->recovery_epoch), bytes_of(recovery_epoch, ID_SIZE))
-               ? ERR_OK
-               : ERR_NOTFOUND;
+    REQUIRE(bytes_equal(wire_bytes(row->recovery_epoch), bytes_of(recovery_epoch, ID_SIZE)),
+            ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 static enum err check_mark(const struct settings *s)
@@ -206,8 +216,9 @@ static enum err check_mark(const struct settings *s)
     uint8_t recovery_epoch[ID_SIZE];
     const enum err read = read_mark(s, recovery_epoch);
     if (read != ERR_OK) {
-        return read == ERR_IO ? read
-                              : ERR_NOTFOUND; /* a torn marker, so the restore wrote nothing else */
+        /* a torn marker, so the restore wrote nothing else */
+        REQUIRE(read == ERR_IO, ERR_NOTFOUND);
+        return read;
     }
     TRY(store_open(s->store, &store));
     const enum err e = compare(store, recovery_epoch);

@@ -101,7 +101,9 @@ enum err restore_plan_make(struct restore_plan *p)
     TRY(complete_live(p));
     restore_select_keys(p);
     for (struct inventory_item *item = backup->item; item < backup->item + backup->count; item++) {
-        item->marks |= plan_object_of(&p->backup, item)->names == 0 ? INVENTORY_UNSELECTED : 0u;
+        if (plan_object_of(&p->backup, item)->names == 0) {
+            item->marks |= INVENTORY_UNSELECTED;
+        }
     }
     p->copy.operation = STORED_RESTORE;
     p->copy.source = backup;

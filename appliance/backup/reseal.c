@@ -44,7 +44,10 @@ enum err restore_find_live(const struct restore *x,
     STORE_VIEW_SCOPED *view = NULL;
     TRY(store_view_open(x->b->a->store, &view));
     const enum err e = rows_get_object(view, wire_bytes(row->key), out);
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 enum err restore_next_live(struct restore *x, struct Ringkeep__ObjectRow **out)
@@ -55,7 +58,7 @@ enum err restore_next_live(struct restore *x, struct Ringkeep__ObjectRow **out)
     TRY(store_view_open(x->b->a->store, &view));
     TRY(store_seek(view, STORE_OBJECTS, bytes_of(x->source_id, ID_SIZE),
                    rows_key_bytes(&x->reseal.cursor), &key, &value));
-    TRY(key.size == 2 * (size_t)ID_SIZE ? ERR_OK : ERR_CORRUPT);
+    REQUIRE(key.size == 2 * (size_t)ID_SIZE, ERR_CORRUPT);
     memcpy(x->reseal.id, key.data + ID_SIZE, ID_SIZE);
     x->reseal.cursor = rows_key_pair(key, bytes_of("", 1)); /* sorts right after the key */
     return rows_unpack(STORE_OBJECTS, value, out);
@@ -86,7 +89,12 @@ void restore_object_failed(struct restore *x, enum err e)
 static void on_inspected(void *arg, enum err e, const struct core_reply *reply)
 {
     struct restore *x = arg;
-    struct plan_side *side = x->reseal.pass == PASS_READ_BACKUP ? &x->plan.backup : &x->plan.live;
+    struct plan_side *side;
+    if (x->reseal.pass == PASS_READ_BACKUP) {
+        side = &x->plan.backup;
+    } else {
+        side = &x->plan.live;
+    }
     struct plan_inspected o = { .id = x->reseal.id,
                                 .handle = x->reseal.handle,
                                 .blob = buf_bytes(&x->reseal.blob) };
@@ -128,7 +136,9 @@ static bool was_destroyed(const void *arg, const uint8_t id[ID_SIZE])
 static enum err find_changed(struct restore *x)
 {
     struct restore_plan *p = &x->plan;
-    TRY(x->reseal.cursor.size == 0 ? inventory_group(&p->backup.inventory) : ERR_OK);
+    if (x->reseal.cursor.size == 0) {
+        TRY(inventory_group(&p->backup.inventory));
+    }
     for (;;) {
         ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
         const enum err e = restore_next_live(x, &row);
@@ -160,7 +170,12 @@ static void on_changed(void *arg)
     struct restore *x = arg;
     struct bytes name;
     if (x->error != ERR_OK || x->reseal.pass == PASS_READ_LIVE) {
-        const enum err e = x->error == ERR_OK ? inspect(x) : x->error;
+        enum err e;
+        if (x->error == ERR_OK) {
+            e = inspect(x);
+        } else {
+            e = x->error;
+        }
         if (e != ERR_OK) {
             restore_end(x, e, NULL);
         }
@@ -192,10 +207,16 @@ static void on_written(void *arg, enum err e, const struct outcome *outcome)
     }
     if (e ==
         ERR_EXISTS) { /* written by our own attempt whose reply was lost, or by another writer */
-        e = x->lost > 0 ? ERR_OK : ERR_CONFLICT;
+        if (x->lost > 0) {
+            e = ERR_OK;
+        } else {
+            e = ERR_CONFLICT;
+        }
     }
     x->lost = 0;
-    x->reseal.restored += e == ERR_OK && x->reseal.handle == 0 ? 1 : 0;
+    if (e == ERR_OK && x->reseal.handle == 0) {
+        x->reseal.restored++;
+    }
     advance(x, e);
 }
 
@@ -230,8 +251,12 @@ static void write_object(void *arg)
     object.object_id = wire_array(x->reseal.id, ID_SIZE);
     object.blob = wire_data(buf_bytes(&x->reseal.blob));
     task_extend(&x->b->task, LIMIT_CALL_MS);
-    const enum err e =
-        x->reseal.handle != 0 ? propose_replacement(x, &object) : propose_restore(x, &object);
+    enum err e;
+    if (x->reseal.handle != 0) {
+        e = propose_replacement(x, &object);
+    } else {
+        e = propose_restore(x, &object);
+    }
     if (e != ERR_OK && !restore_retry_write(x, e, write_object)) {
         restore_object_failed(x, e);
     }
@@ -241,8 +266,12 @@ static void on_resealed(void *arg, enum err e, const struct core_reply *reply)
 {
     struct restore *x = arg;
     struct blob_header h;
-    e = e == ERR_OK ? take_blob(x, reply->section[CORE_OUT(RESTORE_OBJECT, blob)]) : e;
-    e = e == ERR_OK ? blob_parse(buf_bytes(&x->reseal.blob), &h) : e;
+    if (e == ERR_OK) {
+        e = take_blob(x, reply->section[CORE_OUT(RESTORE_OBJECT, blob)]);
+    }
+    if (e == ERR_OK) {
+        e = blob_parse(buf_bytes(&x->reseal.blob), &h);
+    }
     if (e != ERR_OK) {
         restore_object_failed(x, e);
         return;
@@ -312,7 +341,12 @@ static enum err reseal_settings(struct restore *x, const struct copy_step *s)
 
 static enum err reseal_record(struct restore *x, const struct copy_step *s)
 {
-    const struct plan_side *side = s->from_target ? &x->plan.live : &x->plan.backup;
+    const struct plan_side *side;
+    if (s->from_target) {
+        side = &x->plan.live;
+    } else {
+        side = &x->plan.backup;
+    }
     x->reseal.failed = 0;
     if ((s->own != NULL ? s->own : s->item)->kind == STORED_KEY_STATE) {
         return reseal_settings(x, s);
@@ -388,7 +422,11 @@ static void advance(struct restore *x, enum err e)
     if (e == ERR_OK && x->reseal.pass == PASS_READ_LIVE) {
         e = backup_job_post(x->b, run_find_changed, on_changed, x);
     } else if (e == ERR_OK) {
-        e = x->reseal.pass == PASS_RECORDS ? next_record(x) : next_row(x);
+        if (x->reseal.pass == PASS_RECORDS) {
+            e = next_record(x);
+        } else {
+            e = next_row(x);
+        }
     }
     if (e != ERR_OK) {
         restore_object_failed(x, e);

@@ -119,12 +119,17 @@ static enum err note_row(struct restore *x, const struct backup_row *row)
     if (row->table == EXPORT_REVOKED && row->key.size >= sizeof(uint64_t)) {
         x->last_revocation = rows_get_be64(row->key.data);
     }
-    x->keyrings += row->table == EXPORT_KEYRING ? 1 : 0;
-    if (x->kind == RESTORE_MIGRATION && x->keyring == NULL) {
-        return row->table == EXPORT_KEYRING ? rows_unpack(STORE_KEYRINGS, row->value, &x->keyring)
-                                            : ERR_DATA_INVALID;
+    if (row->table == EXPORT_KEYRING) {
+        x->keyrings++;
     }
-    return x->kind == RESTORE_KEYRING ? restore_keyring_choose(x, row) : ERR_OK;
+    if (x->kind == RESTORE_MIGRATION && x->keyring == NULL) {
+        REQUIRE(row->table == EXPORT_KEYRING, ERR_DATA_INVALID);
+        return rows_unpack(STORE_KEYRINGS, row->value, &x->keyring);
+    }
+    if (x->kind != RESTORE_KEYRING) {
+        return ERR_OK;
+    }
+    return restore_keyring_choose(x, row);
 }
 
 static enum err scan(struct restore *x)
@@ -134,7 +139,7 @@ static enum err scan(struct restore *x)
     enum err e = backup_rows_open(x->path, x->key.data, &x->rows, &why);
     while (e == ERR_OK && (e = backup_rows_next(x->rows, &row, &why)) == ERR_OK) {
         TRY(backup_job_stopped(x->b));
-        TRY(note_row(x, &row) == ERR_OK ? ERR_OK : ERR_DATA_INVALID);
+        REQUIRE(note_row(x, &row) == ERR_OK, ERR_DATA_INVALID);
         atomic_fetch_add(&x->b->done, 1u);
     }
     backup_rows_close(x->rows);
@@ -146,7 +151,10 @@ static enum err scan(struct restore *x)
     (void)snprintf(x->text, sizeof x->text, "the %s was rejected: %s",
                    x->kind == RESTORE_MIGRATION ? "keyring" : "backup",
                    why != NULL ? why : "it was modified");
-    return e == ERR_NOTFOUND || e == ERR_OK ? ERR_DATA_INVALID : e;
+    if (e == ERR_NOTFOUND || e == ERR_OK) {
+        return ERR_DATA_INVALID;
+    }
+    return e;
 }
 
 static void run_scan(void *arg)
@@ -233,13 +241,17 @@ static void on_open(void *arg, enum err e, const struct core_reply *reply)
         return;
     }
     x->run = reply->number;
-    e = reply->section[CORE_OUT(RESTORE_OPEN, rows_key)].size == CRYPT_KEY
-            ? secret_copy(&x->key, reply->section[CORE_OUT(RESTORE_OPEN, rows_key)])
-            : ERR_PROTOCOL;
+    if (reply->section[CORE_OUT(RESTORE_OPEN, rows_key)].size == CRYPT_KEY) {
+        e = secret_copy(&x->key, reply->section[CORE_OUT(RESTORE_OPEN, rows_key)]);
+    } else {
+        e = ERR_PROTOCOL;
+    }
     for (unsigned i = 0; i < RESTORE_PARTS && e == ERR_OK; i++) {
         e = buf_append(&x->part[i], reply->section[i + 1], LIMIT_KEYMGR_FRAME);
     }
-    e = e == ERR_OK ? restore_scan(x) : e;
+    if (e == ERR_OK) {
+        e = restore_scan(x);
+    }
     if (e != ERR_OK) {
         restore_fail(x, e, NULL);
     }
@@ -257,7 +269,9 @@ static void logged_in(struct admin_request *r)
                                            [4] = bytes_of(spki, sizeof spki) } };
     enum err e = admin_envelope(r, "shares", &q.section[CORE_IN(RESTORE_OPEN, challenge)],
                                 &q.section[CORE_IN(RESTORE_OPEN, envelope)]);
-    e = e == ERR_OK ? admin_find_own_spki(r, spki) : e;
+    if (e == ERR_OK) {
+        e = admin_find_own_spki(r, spki);
+    }
     if (!admin_require(r, e)) {
         return;
     }
@@ -270,17 +284,31 @@ static void logged_in(struct admin_request *r)
 static enum err read_ends(struct restore *x)
 {
     const int fd = open(x->path, O_RDONLY | O_CLOEXEC);
-    const ssize_t n = fd < 0 ? -1 : read(fd, x->front, sizeof x->front);
-    enum err e = n > 0 ? backup_head_parse(bytes_of(x->front, (size_t)n), &x->head) : ERR_NOTFOUND;
+    ssize_t n = -1;
+    if (fd >= 0) {
+        n = read(fd, x->front, sizeof x->front);
+    }
+    enum err e = ERR_NOTFOUND;
+    if (n > 0) {
+        e = backup_head_parse(bytes_of(x->front, (size_t)n), &x->head);
+    }
     const size_t size = BACKUP_HEAD + (size_t)x->head.share_manifest_size + x->head.box_size;
-    e = e == ERR_OK && (size_t)n < size ? ERR_MALFORMED : e;
-    e = e == ERR_OK && !x->head.migration
-            ? backup_share_manifest_parse(
-                  bytes_of(x->front + BACKUP_HEAD, x->head.share_manifest_size), &x->share_manifest)
-            : e;
-    e = e == ERR_OK ? backup_read_end(fd, x->end) : e;
+    if (e == ERR_OK && (size_t)n < size) {
+        e = ERR_MALFORMED;
+    }
+    if (e == ERR_OK && !x->head.migration) {
+        e = backup_share_manifest_parse(
+            bytes_of(x->front + BACKUP_HEAD, x->head.share_manifest_size), &x->share_manifest);
+    }
+    if (e == ERR_OK) {
+        e = backup_read_end(fd, x->end);
+    }
     x->front_size = size;
-    x->size = fd < 0 ? 0 : (uint64_t)lseek(fd, 0, SEEK_END);
+    if (fd < 0) {
+        x->size = 0;
+    } else {
+        x->size = (uint64_t)lseek(fd, 0, SEEK_END);
+    }
     file_close(&fd);
     return e;
 }
@@ -395,7 +423,9 @@ static void refreshed(struct admin_request *r)
     struct restore *x = restore_of(r);
     const char *kind = admin_argument(r, "kind");
     for (unsigned i = 0; kind != NULL && i < 3; i++) {
-        x->kind = strcmp(kind, kinds[i]) == 0 ? (enum restore_kind)i : x->kind;
+        if (strcmp(kind, kinds[i]) == 0) {
+            x->kind = (enum restore_kind)i;
+        }
     }
     restore_read_ends(x, begin_login);
 }
@@ -407,7 +437,10 @@ struct restore *restore_begin(struct admin_request *r, const char *what)
     if (h == NULL) {
         return NULL;
     }
-    const enum err e = b == NULL ? ERR_UNSUPPORTED : backup_job_begin(b, what);
+    enum err e = ERR_UNSUPPORTED;
+    if (b != NULL) {
+        e = backup_job_begin(b, what);
+    }
     if (e != ERR_OK) {
         admin_fail(r, e,
                    e == ERR_BUSY

@@ -84,9 +84,15 @@ static void add(struct batch *b, const struct backup_row *row)
 
 static enum err read_row(struct restore *x, struct backup_row *row, const char **why)
 {
-    const enum err e = x->file_ended ? ERR_NOTFOUND : backup_rows_next(x->rows, row, why);
+    enum err e = ERR_NOTFOUND;
+    if (!x->file_ended) {
+        e = backup_rows_next(x->rows, row, why);
+    }
     x->file_ended = e == ERR_NOTFOUND;
-    return x->file_ended && x->kind == RESTORE_COPY ? restore_copy_next_code(x, row) : e;
+    if (x->file_ended && x->kind == RESTORE_COPY) {
+        return restore_copy_next_code(x, row);
+    }
+    return e;
 }
 
 static enum err fill(struct restore *x)
@@ -95,8 +101,12 @@ static enum err fill(struct restore *x)
     struct backup_row row;
     const char *why = NULL;
     b->count = b->used = 0;
-    TRY(x->kind != RESTORE_CLUSTER && x->destroyed == NULL ? restore_destroyed_load(x) : ERR_OK);
-    TRY(x->rows == NULL ? backup_rows_open(x->path, x->key.data, &x->rows, &why) : ERR_OK);
+    if (x->kind != RESTORE_CLUSTER && x->destroyed == NULL) {
+        TRY(restore_destroyed_load(x));
+    }
+    if (x->rows == NULL) {
+        TRY(backup_rows_open(x->path, x->key.data, &x->rows, &why));
+    }
     while (b->count < ROWS && b->used < BYTES) {
         const enum err e = read_row(x, &row, &why);
         if (e == ERR_NOTFOUND) {
@@ -111,7 +121,8 @@ static enum err fill(struct restore *x)
         if (x->file_ended || is_wanted(x, &row)) {
             add(b, &row);
         }
-        TRY(x->error == ERR_CORRUPT ? ERR_DATA_INVALID : x->error);
+        REQUIRE(x->error != ERR_CORRUPT, ERR_DATA_INVALID);
+        TRY(x->error);
     }
     return backup_job_stopped(x->b);
 }
@@ -140,7 +151,9 @@ static void next_batch(struct restore *x)
 bool restore_retry_write(struct restore *x, enum err e, void (*cb)(void *))
 {
     const bool lost = e == ERR_UNKNOWN_OUTCOME || e == ERR_NOT_LEADER || e == ERR_NO_QUORUM;
-    x->lost += lost ? 1 : 0;
+    if (lost) {
+        x->lost++;
+    }
     return (e == ERR_BUSY || (lost && x->lost <= MAX_RETRIES)) &&
            backup_job_stopped(x->b) == ERR_OK && appliance_later(x->b->a, BUSY_MS, cb, x) == ERR_OK;
 }
@@ -148,22 +161,28 @@ bool restore_retry_write(struct restore *x, enum err e, void (*cb)(void *))
 static const char *write_text(const struct restore *x, enum err e)
 {
     if (x->kind == RESTORE_CLUSTER) {
-        return e == ERR_FULL
-                   ? "the disk is full, and nothing was restored: free up space, and restore again"
-                   : "cannot write the data, and nothing was restored: restore again";
+        if (e == ERR_FULL) {
+            return "the disk is full, and nothing was restored: free up space, and restore again";
+        }
+        return "cannot write the data, and nothing was restored: restore again";
     }
-    return e == ERR_FULL
-               ? "the cluster is at its keyring limit or a member's disk is full, and nothing was "
-                 "restored: see ringkeep status, delete a keyring or free up space, and try again"
-           : e == ERR_EXISTS ? "the keyring already exists; if it is soft-deleted, recover it with "
-                               "ringkeep keyring undelete"
-                             : NULL;
+    if (e == ERR_FULL) {
+        return "the cluster is at its keyring limit or a member's disk is full, and nothing was "
+               "restored: see ringkeep status, delete a keyring or free up space, and try again";
+    }
+    if (e != ERR_EXISTS) {
+        return NULL;
+    }
+    return "the keyring already exists; if it is soft-deleted, recover it with "
+           "ringkeep keyring undelete";
 }
 
 static void on_written(void *arg, enum err e, const struct outcome *outcome)
 {
     struct restore *x = arg;
-    e = e == ERR_OK ? outcome->error : e;
+    if (e == ERR_OK) {
+        e = outcome->error;
+    }
     if (restore_retry_write(x, e, restore_batch_ready)) {
         return;
     }
@@ -213,7 +232,12 @@ void restore_batch_ready(void *restore)
         }
         return;
     }
-    const enum err e = x->error == ERR_OK ? propose(x) : x->error;
+    enum err e;
+    if (x->error == ERR_OK) {
+        e = propose(x);
+    } else {
+        e = x->error;
+    }
     if (e != ERR_OK && !(x->error == ERR_OK && restore_retry_write(x, e, restore_batch_ready))) {
         restore_end(x, e, x->error == ERR_OK ? write_text(x, e) : NULL);
     }
@@ -233,7 +257,10 @@ static void on_filled(void *arg)
 
 struct Ringkeep__RestoredRow *restore_batch_row(struct restore *x, size_t i)
 {
-    return i < x->batch->count ? &x->batch->row[i] : NULL;
+    if (i >= x->batch->count) {
+        return NULL;
+    }
+    return &x->batch->row[i];
 }
 
 void restore_batch_remove(struct restore *x, size_t i)
@@ -326,8 +353,8 @@ static enum err compare(struct restore *x)
     const enum err e = export_rows(view, add_row, &c);
     digest_end(c.digest, digest);
     TRY(e);
-    return c.rows == end.rows && memcmp(digest, end.digest, sizeof digest) == 0 ? ERR_OK
-                                                                                : ERR_BAD_CONTENT;
+    REQUIRE(c.rows == end.rows && memcmp(digest, end.digest, sizeof digest) == 0, ERR_BAD_CONTENT);
+    return ERR_OK;
 }
 
 static void run_compare(void *arg)
@@ -341,8 +368,15 @@ static void on_compared(void *arg)
     struct restore *x = arg;
     const struct core_request q = { .command = CORE_RESTORE, .number = x->run };
     task_extend(&x->b->task, LIMIT_REQUEST_MS);
-    enum err e = x->error == ERR_OK ? partial_restore_complete(x->b) : x->error;
-    e = e == ERR_OK ? task_ask(&x->b->task, &q, on_member, x) : e;
+    enum err e;
+    if (x->error == ERR_OK) {
+        e = partial_restore_complete(x->b);
+    } else {
+        e = x->error;
+    }
+    if (e == ERR_OK) {
+        e = task_ask(&x->b->task, &q, on_member, x);
+    }
     if (e != ERR_OK) {
         restore_end(
             x, e,
@@ -354,7 +388,9 @@ static void on_visible(void *arg, enum err e, uint64_t index)
 {
     struct restore *x = arg;
     (void)index;
-    e = e == ERR_OK ? backup_job_post(x->b, run_compare, on_compared, x) : e;
+    if (e == ERR_OK) {
+        e = backup_job_post(x->b, run_compare, on_compared, x);
+    }
     if (e != ERR_OK) {
         restore_end(x, e, NULL);
     }
@@ -363,7 +399,9 @@ static void on_visible(void *arg, enum err e, uint64_t index)
 static void on_created(void *arg, enum err e, const char *text)
 {
     struct restore *x = arg;
-    e = e == ERR_OK ? begin_feeding(x) : e;
+    if (e == ERR_OK) {
+        e = begin_feeding(x);
+    }
     if (e != ERR_OK) {
         restore_end(x, e, text);
         return;
@@ -408,7 +446,9 @@ void restore_cluster_begin(struct restore *x)
     m.label = old->label;
     m.restored = &from;
     enum err e = partial_restore_begin(x->b, x->recovery_epoch);
-    e = e == ERR_OK ? cluster_create(a->cluster, x->member_id, &m, on_created, x) : e;
+    if (e == ERR_OK) {
+        e = cluster_create(a->cluster, x->member_id, &m, on_created, x);
+    }
     if (e != ERR_OK) {
         on_created(
             x, e,
@@ -476,15 +516,21 @@ static void on_found(void *arg, enum err e, uint64_t index)
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     (void)index;
-    e = e == ERR_OK ? store_view_open(x->b->a->store, &view) : e;
-    e = e == ERR_OK ? query_keyring(view, x->keyring->keyring_id.data, &row) : e;
+    if (e == ERR_OK) {
+        e = store_view_open(x->b->a->store, &view);
+    }
+    if (e == ERR_OK) {
+        e = query_keyring(view, x->keyring->keyring_id.data, &row);
+    }
     report_restored(x, e == ERR_OK && row->version == x->keyring->version ? ERR_OK : ERR_EXISTS);
 }
 
 static void on_restored(void *arg, enum err e, const struct outcome *outcome)
 {
     struct restore *x = arg;
-    e = e == ERR_OK ? outcome->error : e;
+    if (e == ERR_OK) {
+        e = outcome->error;
+    }
     if (restore_retry_write(x, e, restore_put_keyring) ||
         (e == ERR_EXISTS && x->lost > 0 &&
          cluster_wait_visible(x->b->a->cluster, outcome->index, LIMIT_CALL_MS, on_found, x) ==

@@ -44,7 +44,10 @@ static int highest_index_first(const void *left, const void *right)
 {
     const struct backup_file *a = left, *b = right;
     if (a->head.index != b->head.index) {
-        return a->head.index > b->head.index ? -1 : 1;
+        if (a->head.index <= b->head.index) {
+            return 1;
+        }
+        return -1;
     }
     return strcmp(b->name, a->name);
 }
@@ -139,9 +142,10 @@ static bool is_part(const char *name, const char *stem)
 static int is_temporary(const struct dirent *entry)
 {
     const char *name = entry->d_name;
-    return backup_is_migration(name) || is_part(name, BACKUP_UPLOAD) || is_part(name, BACKUP_PART)
-               ? 1
-               : 0;
+    if (backup_is_migration(name) || is_part(name, BACKUP_UPLOAD) || is_part(name, BACKUP_PART)) {
+        return 1;
+    }
+    return 0;
 }
 
 /* Deletes a temporary file, unless a daemon may be using it or another cluster exported it. */

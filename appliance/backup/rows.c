@@ -53,8 +53,12 @@ enum err backup_rows_open(const char *path,
     memcpy(r->key, key, CRYPT_KEY);
     r->digest = digest_begin();
     r->fd = open(path, O_RDONLY | O_CLOEXEC);
-    const enum err e = r->fd >= 0 ? backup_reader_open(r->fd, &r->file, why)
-                                  : with_reason(why, ERR_IO, "it cannot be read");
+    enum err e;
+    if (r->fd >= 0) {
+        e = backup_reader_open(r->fd, &r->file, why);
+    } else {
+        e = with_reason(why, ERR_IO, "it cannot be read");
+    }
     if (e != ERR_OK) {
         backup_rows_close(r);
         return e;
@@ -100,8 +104,8 @@ static enum err ensure_buffered(struct backup_rows *r, size_t size, const char *
 {
     while (r->plain.size - r->at < size) {
         if (r->ended) {
-            return r->plain.size == r->at ? ERR_NOTFOUND
-                                          : with_reason(why, ERR_DATA_INVALID, CHANGED);
+            REQUIRE(r->plain.size != r->at, ERR_NOTFOUND);
+            return with_reason(why, ERR_DATA_INVALID, CHANGED);
         }
         TRY(open_chunk(r, why));
     }
@@ -116,7 +120,8 @@ static enum err check_end(struct backup_rows *r, const char **why)
     bool last = false;
     const enum err e = backup_reader_next(r->file, &sealed, &last, why);
     if (e != ERR_NOTFOUND) {
-        return e == ERR_OK ? with_reason(why, ERR_DATA_INVALID, CHANGED) : e;
+        TRY(e);
+        return with_reason(why, ERR_DATA_INVALID, CHANGED);
     }
     const struct backup_end *end = backup_reader_end(r->file);
     digest_end(r->digest, digest);
@@ -124,14 +129,18 @@ static enum err check_end(struct backup_rows *r, const char **why)
     const bool same =
         end->rows == r->rows && end->objects == r->objects &&
         bytes_equal(bytes_of(digest, sizeof digest), bytes_of(end->digest, sizeof digest));
-    return same ? ERR_NOTFOUND : with_reason(why, ERR_DATA_INVALID, CHANGED);
+    REQUIRE(!same, ERR_NOTFOUND);
+    return with_reason(why, ERR_DATA_INVALID, CHANGED);
 }
 
 enum err backup_rows_next(struct backup_rows *r, struct backup_row *out, const char **why)
 {
     const enum err e = ensure_buffered(r, BACKUP_ROW_HEAD, why);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? check_end(r, why) : e;
+        if (e != ERR_NOTFOUND) {
+            return e;
+        }
+        return check_end(r, why);
     }
     const uint8_t *head = r->plain.data + r->at;
     const size_t key = head[1], value = get_u32(head + 2);
@@ -141,7 +150,10 @@ enum err backup_rows_next(struct backup_rows *r, struct backup_row *out, const c
     const size_t size = BACKUP_ROW_HEAD + key + value;
     const enum err rest = ensure_buffered(r, size, why);
     if (rest != ERR_OK) {
-        return rest == ERR_NOTFOUND ? with_reason(why, ERR_DATA_INVALID, CHANGED) : rest;
+        if (rest != ERR_NOTFOUND) {
+            return rest;
+        }
+        return with_reason(why, ERR_DATA_INVALID, CHANGED);
     }
     const uint8_t *at = r->plain.data + r->at;
     if (r->rows > 0) {
@@ -152,6 +164,8 @@ enum err backup_rows_next(struct backup_rows *r, struct backup_row *out, const c
     out->value = bytes_of(at + BACKUP_ROW_HEAD + key, value);
     r->at += size;
     r->rows++;
-    r->objects += out->table == EXPORT_OBJECT ? 1 : 0;
+    if (out->table == EXPORT_OBJECT) {
+        r->objects++;
+    }
     return ERR_OK;
 }

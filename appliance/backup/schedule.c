@@ -107,9 +107,10 @@ const char *backups_schedule_failure(const struct backups *b)
     if (!p->overdue || late_ms < LIMIT_BACKUP_LATE_S * UINT64_C(1000)) {
         return NULL;
     }
-    return appliance_state(b->a) != CORE_AUTHORIZED
-               ? "a backup is overdue, and this member is not authorized"
-               : "a backup is overdue: another job is running, or the backup directory hangs";
+    if (appliance_state(b->a) != CORE_AUTHORIZED) {
+        return "a backup is overdue, and this member is not authorized";
+    }
+    return "a backup is overdue: another job is running, or the backup directory hangs";
 }
 
 /* -- whether the cluster has a backup -------------------------------------------------------- */

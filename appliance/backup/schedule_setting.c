@@ -17,15 +17,18 @@
 
 uint64_t backups_every_h(const struct appliance *a, const struct backups *b)
 {
-    return a->settings->backup_every_h != 0 || b == NULL ? a->settings->backup_every_h
-                                                         : b->schedule.every_h;
+    if (a->settings->backup_every_h != 0 || b == NULL) {
+        return a->settings->backup_every_h;
+    }
+    return b->schedule.every_h;
 }
 
 uint64_t backups_kept(const struct appliance *a, const struct backups *b)
 {
-    return a->settings->backup_every_h != 0 || b == NULL || b->schedule.keep == 0
-               ? a->settings->backup_keep
-               : b->schedule.keep;
+    if (a->settings->backup_every_h != 0 || b == NULL || b->schedule.keep == 0) {
+        return a->settings->backup_keep;
+    }
+    return b->schedule.keep;
 }
 
 enum err backup_schedule_read(

@@ -71,8 +71,10 @@ static void select_subjects(const struct plan_side *side)
     for (size_t i = 0; i < side->inventory.count; i++) {
         uint8_t id[ID_SIZE];
         const struct inventory_item *record = &side->inventory.item[i];
-        const struct inventory_item *subject =
-            inventory_subject(record, id) ? inventory_find(&side->inventory, id) : NULL;
+        const struct inventory_item *subject = NULL;
+        if (inventory_subject(record, id)) {
+            subject = inventory_find(&side->inventory, id);
+        }
         if (subject != NULL) {
             plan_object_of(side, subject)->names |= plan_object_of(side, record)->names;
             plan_object_of(side, record)->names = plan_object_of(side, subject)->names;
@@ -89,10 +91,10 @@ static void select_members(const struct plan_side *side, const struct inventory_
     const bool named = head->kind == STORED_KEY_STATE &&
                        key_state_decode(buf_bytes(&head->value), &state) == ERR_OK;
     for (const struct inventory_item *i = head->next; i != NULL; i = i->next) {
-        const struct inventory_item *key =
-            named && key_part_id(&state, i->version, KEY_PART_KEY, id)
-                ? inventory_find(&side->inventory, id)
-                : NULL;
+        const struct inventory_item *key = NULL;
+        if (named && key_part_id(&state, i->version, KEY_PART_KEY, id)) {
+            key = inventory_find(&side->inventory, id);
+        }
         plan_object_of(side, i)->names |= plan_object_of(side, head)->names |
                                           (key != NULL ? plan_object_of(side, key)->names : 0);
     }

@@ -90,7 +90,9 @@ static enum err find_own(void *arg, struct bytes key, const Ringkeep__MemberRow 
 {
     uint64_t *raft_id = arg;
     (void)key;
-    *raft_id = m->raft_id == *raft_id ? 0 : *raft_id;
+    if (m->raft_id == *raft_id) {
+        *raft_id = 0;
+    }
     return ERR_OK;
 }
 
@@ -126,10 +128,11 @@ static const char *check_other_members(const struct appliance *a, char out[256])
             return out;
         }
     }
-    return leads || count < 2
-               ? NULL
-               : "no other member responds, and this one alone has no quorum: if the others are "
-                 "lost, stop this one and run ringkeep cluster recover first";
+    if (leads || count < 2) {
+        return NULL;
+    }
+    return "no other member responds, and this one alone has no quorum: if the others are "
+           "lost, stop this one and run ringkeep cluster recover first";
 }
 
 /* Returns why this file cannot be restored here, or NULL. These checks need no password. */
@@ -161,9 +164,10 @@ static const char *check_file(const struct appliance *a,
         return "this member's data is encrypted under a different SMK than the one in the file: "
                "use an SMK backup from after the last rollover, or restore a full backup";
     }
-    return backups_smk_is_lost(a)
-               ? NULL
-               : "this member was removed from the cluster, so its data cannot be used";
+    if (backups_smk_is_lost(a)) {
+        return NULL;
+    }
+    return "this member was removed from the cluster, so its data cannot be used";
 }
 
 /* -- smk restore -------------------------------------------------------------------------- */
@@ -244,10 +248,13 @@ static void open_file(struct admin_request *r)
     }
     enum err e = admin_envelope(r, "domain", &q.section[CORE_IN(SMK_OPEN, domain_challenge)],
                                 &q.section[CORE_IN(SMK_OPEN, domain_envelope)]);
-    e = e == ERR_OK ? admin_envelope(r, "co", &q.section[CORE_IN(SMK_OPEN, co_challenge)],
-                                     &q.section[CORE_IN(SMK_OPEN, co_envelope)])
-                    : e;
-    e = e == ERR_OK ? admin_find_own_spki(r, spki) : e;
+    if (e == ERR_OK) {
+        e = admin_envelope(r, "co", &q.section[CORE_IN(SMK_OPEN, co_challenge)],
+                           &q.section[CORE_IN(SMK_OPEN, co_envelope)]);
+    }
+    if (e == ERR_OK) {
+        e = admin_find_own_spki(r, spki);
+    }
     if (e != ERR_OK || !admin_argument_data(r, "file", &q.section[CORE_IN(SMK_OPEN, file)])) {
         admin_fail(r, e != ERR_OK ? e : ERR_USAGE,
                    e == ERR_USAGE ? "a password envelope is missing" : NULL);
@@ -286,7 +293,9 @@ static void check_restore(struct admin_request *r)
     }
     (void)admin_argument_data(r, "file", &file);
     const char *obstacle = check_file(r->a, row, file);
-    obstacle = obstacle != NULL ? obstacle : check_other_members(r->a, text);
+    if (obstacle == NULL) {
+        obstacle = check_other_members(r->a, text);
+    }
     if (obstacle != NULL) {
         admin_fail(r, ERR_REFUSED, obstacle);
         return;

@@ -53,9 +53,11 @@ static const char *smk_backup_text(const struct backups *b,
     if (at != 0) {
         return date_of(at, "", out);
     }
-    return backups_exist(b, cluster) ? "none separately: full backups contain it"
-                                     : "none: if every core loses the SMK, all keys are lost "
-                                       "(ringkeep smk backup)";
+    if (backups_exist(b, cluster)) {
+        return "none separately: full backups contain it";
+    }
+    return "none: if every core loses the SMK, all keys are lost "
+           "(ringkeep smk backup)";
 }
 
 static void put_next_dates(struct admin_request *r)

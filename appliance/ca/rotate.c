@@ -50,7 +50,10 @@ static void propose(struct admin_request *r, struct bytes record, Ringkeep__CaCh
 
 static enum ca_phase phase_wanted(const struct admin_request *r)
 {
-    return admin_argument(r, "for_cause") != NULL ? CA_FOR_CAUSE : CA_OVERLAP;
+    if (admin_argument(r, "for_cause") != NULL) {
+        return CA_FOR_CAUSE;
+    }
+    return CA_OVERLAP;
 }
 
 static void on_replaced(struct admin_request *r, const struct core_reply *core)
@@ -71,11 +74,16 @@ static void on_replaced(struct admin_request *r, const struct core_reply *core)
     row.phase = phase_wanted(r);
     row.started_s = clock_wall_s(r->a->clock);
     row.smk_created_s = row.started_s - rollover_smk_age_s(r->a, c);
-    row.smk_generation =
-        row.phase == CA_FOR_CAUSE ? rollover_of(c)->generation : row.smk_generation;
+    if (row.phase == CA_FOR_CAUSE) {
+        row.smk_generation = rollover_of(c)->generation;
+    }
     row.link = wire_data(core->section[CORE_OUT(CA_REPLACE, link)]);
     row.earlier = earlier;
-    row.n_earlier = row.n_earlier < LIMIT_CA_EARLIER ? row.n_earlier + 1 : LIMIT_CA_EARLIER;
+    if (row.n_earlier < LIMIT_CA_EARLIER) {
+        row.n_earlier = row.n_earlier + 1;
+    } else {
+        row.n_earlier = LIMIT_CA_EARLIER;
+    }
     change.row = &row;
     change.blob = wire_data(core->section[CORE_OUT(CA_REPLACE, blob)]);
     change.certificate = wire_data(core->section[CORE_OUT(CA_REPLACE, certificate)]);

@@ -26,12 +26,20 @@ static void drop_order(void *state)
 struct ca_order *ca_order_read(struct admin_request *r)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    struct ca_order *o = r->state != NULL ? r->state : admin_state(r, sizeof *o, drop_order);
+    struct ca_order *o;
+    if (r->state != NULL) {
+        o = r->state;
+    } else {
+        o = admin_state(r, sizeof *o, drop_order);
+    }
     if (o == NULL) {
         return NULL;
     }
     drop_order(o);
-    return admin_view(r, &view, &o->cluster) ? o : NULL;
+    if (admin_view(r, &view, &o->cluster)) {
+        return o;
+    }
+    return NULL;
 }
 
 static void put_row(struct admin_request *r, const char *name, const char *what, const char *how)
@@ -95,7 +103,9 @@ static enum err next_keyring(struct admin_request *r, struct rollover_keyring *k
         o->keyrings.size -= ID_SIZE;
         const enum err e =
             rollover_keyring_get(view, bytes_of(o->keyrings.data + o->keyrings.size, ID_SIZE), k);
-        TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+        if (e != ERR_NOTFOUND) {
+            TRY(e);
+        }
     }
     return ERR_OK;
 }

@@ -43,14 +43,20 @@ static enum slot check_frame(const char *path)
     uint8_t core_id[ID_SIZE];
     FD_SCOPED fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0) {
-        return access(path, F_OK) == 0 ? SLOT_UNREADABLE : SLOT_EMPTY;
+        if (access(path, F_OK) == 0) {
+            return SLOT_UNREADABLE;
+        }
+        return SLOT_EMPTY;
     }
     const ssize_t n = read(fd, data, sizeof data);
     if (n <= 0) {
         return n == 0 ? SLOT_EMPTY : SLOT_UNREADABLE;
     }
     const struct bytes slot = smk_slot_of_file(bytes_of(data, (size_t)n));
-    return smk_slot_core_id(slot, core_id) == ERR_OK ? SLOT_INTACT : SLOT_DAMAGED;
+    if (smk_slot_core_id(slot, core_id) == ERR_OK) {
+        return SLOT_INTACT;
+    }
+    return SLOT_DAMAGED;
 }
 
 /* Runs `ringkeep-hsm check`. Returns false if that cannot open the files. */

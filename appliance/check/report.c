@@ -154,5 +154,8 @@ int check_end(struct check_report *r)
     } else {
         end_text(r);
     }
-    return fflush(stdout) == 0 ? (int)result : CHECK_UNREADABLE;
+    if (fflush(stdout) != 0) {
+        return CHECK_UNREADABLE;
+    }
+    return (int)result;
 }

@@ -18,7 +18,10 @@ static const char *remedy_of(const struct tls_owner *owner,
     if (file > TLS_MEMBER_SPARE || !f->key_is_lost) {
         return CHECK_START;
     }
-    return owner->alone ? REMEDY_ALONE : STORE_REMEDY_KEY;
+    if (owner->alone) {
+        return REMEDY_ALONE;
+    }
+    return STORE_REMEDY_KEY;
 }
 
 static void check_schedule(struct check_report *r, const struct settings *s)

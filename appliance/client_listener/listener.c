@@ -96,7 +96,10 @@ static unsigned max_connections(void)
         return max;
     }
     const unsigned all = (unsigned)files.rlim_cur;
-    return all > 2 * LIMIT_OWN_FILES ? all - LIMIT_OWN_FILES : all / 2;
+    if (all > 2 * LIMIT_OWN_FILES) {
+        return all - LIMIT_OWN_FILES;
+    }
+    return all / 2;
 }
 
 enum err client_listener_open(struct appliance *a, struct client_listener **out)

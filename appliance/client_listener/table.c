@@ -29,7 +29,10 @@ static const struct op_row rows[DISPATCH_TYPES] = {
 
 const struct op_row *dispatch_find(unsigned type)
 {
-    return type < DISPATCH_TYPES && rows[type].handler != NULL ? &rows[type] : NULL;
+    if (type < DISPATCH_TYPES && rows[type].handler != NULL) {
+        return &rows[type];
+    }
+    return NULL;
 }
 
 static void unknown_type(const struct appliance *a, struct client *c, const struct frame *frame)

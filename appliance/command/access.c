@@ -106,7 +106,8 @@ static enum err find_account(const struct store_view *view,
             text, text_size,
             "account %s does not exist: an admin can create it with ringkeep account create",
             who->account);
-        return e == ERR_NOTFOUND ? ERR_IDENTITY : e;
+        REQUIRE(e != ERR_NOTFOUND, ERR_IDENTITY);
+        return e;
     }
     if (ssh && ((*out)->number != who->number ||
                 !accounts_has_ssh_key(*out, who->has_key ? who->key : NULL))) {

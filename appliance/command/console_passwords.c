@@ -21,9 +21,18 @@ static bool is_query(const struct admin_request *r)
 
 static const struct admin_row *command_of(const struct admin_request *r)
 {
-    const char *name = is_query(r) ? admin_argument(r, "command") : NULL;
-    const struct admin_row *row = name == NULL ? NULL : admin_listener_find(name);
-    return row == NULL ? r->row : row;
+    const char *name = NULL;
+    if (is_query(r)) {
+        name = admin_argument(r, "command");
+    }
+    const struct admin_row *row = NULL;
+    if (name != NULL) {
+        row = admin_listener_find(name);
+    }
+    if (row != NULL) {
+        return row;
+    }
+    return r->row;
 }
 
 /* Reports or enforces the decision. An empty `reason` means that passwords are allowed. */

@@ -156,7 +156,9 @@ bool admin_find_last_voter(const struct admin_request *r, const struct cluster_m
     const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
     unsigned others = 0;
     for (unsigned i = 0; i < count; i++) {
-        others += members[i].non_voting || members[i].raft_id == m->raft_id ? 0 : 1;
+        if (!members[i].non_voting && members[i].raft_id != m->raft_id) {
+            others++;
+        }
     }
     return others == 0;
 }
@@ -209,7 +211,10 @@ void admin_find_rows(struct admin_request *r, admin_walk walk)
 uint64_t admin_find_duration_s(const char *text, uint64_t max_s)
 {
     uint64_t seconds = 0;
-    return duration_parse_simple(text, "mhd", &seconds) && seconds <= max_s ? seconds : 0;
+    if (duration_parse_simple(text, "mhd", &seconds) && seconds <= max_s) {
+        return seconds;
+    }
+    return 0;
 }
 
 bool admin_find_resets(const struct core_reply *policies)

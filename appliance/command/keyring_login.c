@@ -19,7 +19,9 @@ static void finish(struct admin_request *r, enum err e)
     };
     char text[LIMIT_ERROR_TEXT];
     r->a->attempts--;
-    e = l->result != ERR_OK ? l->result : e;
+    if (l->result != ERR_OK) {
+        e = l->result;
+    }
     if (e == ERR_OK) {
         l->next(r);
         return;
@@ -110,7 +112,9 @@ static void on_compared(void *arg, enum err e, const struct core_reply *core)
     if (e == ERR_OK && core != NULL) {
         e = wire_copy(wire_data(core->section[CORE_OUT(LOGIN, ticket)]), l->ticket,
                       sizeof l->ticket);
-        e = e == ERR_OK && l->take != NULL ? l->take(r, core) : e;
+        if (e == ERR_OK && l->take != NULL) {
+            e = l->take(r, core);
+        }
     }
     resolve(r, e, compared);
 }
@@ -124,18 +128,25 @@ static void compare(void *arg, enum err e, uint64_t index)
     struct core_request q = { .command = CORE_LOGIN, .number = l->role };
     uint8_t start[8];
     (void)index;
-    e = e == ERR_OK ? store_view_open(r->a->store, &view) : e;
-    e = e == ERR_OK ? query_keyring(view, l->keyring_id, &row) : e;
-    e = e == ERR_OK ? admin_envelope(r, "password", &q.section[CORE_IN(LOGIN, challenge)],
-                                     &q.section[CORE_IN(LOGIN, envelope)])
-                    : e;
+    if (e == ERR_OK) {
+        e = store_view_open(r->a->store, &view);
+    }
+    if (e == ERR_OK) {
+        e = query_keyring(view, l->keyring_id, &row);
+    }
+    if (e == ERR_OK) {
+        e = admin_envelope(r, "password", &q.section[CORE_IN(LOGIN, challenge)],
+                           &q.section[CORE_IN(LOGIN, envelope)]);
+    }
     if (e != ERR_OK) {
         resolve(r, e, false);
         return;
     }
     if (l->change) {
         q.command = CORE_PASSWORD;
-        q.number |= row->has_kk_id && row->object_count == 0 ? KEYMGR_EMPTY : 0;
+        if (row->has_kk_id && row->object_count == 0) {
+            q.number |= KEYMGR_EMPTY;
+        }
     }
     put_u64(start, l->reserved.start_ms);
     q.section[CORE_IN(LOGIN, record)] = wire_bytes(row->record);

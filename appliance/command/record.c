@@ -149,7 +149,9 @@ static void describe(struct admin_request *r)
     }
     c->task = r->task;
     c->command = r->row->command;
-    c->flags |= r->dry_run ? AUDIT_COMMAND_DRY_RUN : 0u;
+    if (r->dry_run) {
+        c->flags |= AUDIT_COMMAND_DRY_RUN;
+    }
     random_fill(r->a->random, c->id, sizeof c->id);
     describe_arguments(r, c);
     describe_ids(r, c);
@@ -238,7 +240,9 @@ static void on_recorded(void *arg, enum err e, const struct core_reply *reply)
 {
     struct command_record *c = arg;
     (void)reply;
-    e = e == ERR_UNSUPPORTED ? ERR_OK : e;
+    if (e == ERR_UNSUPPORTED) {
+        e = ERR_OK;
+    }
     if (e != ERR_OK && e != ERR_CANCELLED && c->admitted && !task_expired(&c->task) &&
         appliance_later(c->task.a, LIMIT_AUDIT_RETRY_MS, send_outcome, c) == ERR_OK) {
         return;

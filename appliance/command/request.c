@@ -153,9 +153,16 @@ static void on_failure_recorded(void *arg, enum err recorded)
 void admin_fail(struct admin_request *r, enum err e, const char *text)
 {
     char sentence[LIMIT_ERROR_TEXT];
-    const char *cause = e == ERR_IO ? explain_io(&e) : NULL;
-    text = cause != NULL && (text == NULL || e == ERR_FULL) ? cause : text;
-    text = text != NULL ? text : admin_error_text(r->row->command, e);
+    const char *cause = NULL;
+    if (e == ERR_IO) {
+        cause = explain_io(&e);
+    }
+    if (cause != NULL && (text == NULL || e == ERR_FULL)) {
+        text = cause;
+    }
+    if (text == NULL) {
+        text = admin_error_text(r->row->command, e);
+    }
     assert(e != ERR_OK);
     r->error = e;
     r->advice = strdup(text != NULL ? text : explain(r->doing, e, sentence));
@@ -351,7 +358,10 @@ static const Ringkeep__AdminArgument *find(const struct admin_request *r, const 
 const char *admin_argument(const struct admin_request *r, const char *name)
 {
     const Ringkeep__AdminArgument *a = find(r, name);
-    return a == NULL ? NULL : a->text;
+    if (a == NULL) {
+        return NULL;
+    }
+    return a->text;
 }
 
 bool admin_argument_data(const struct admin_request *r, const char *name, struct bytes *out)
@@ -409,13 +419,18 @@ static const char *mismatch_text(const struct admin_request *r, const char **adv
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     const bool sealed = r->role >= ROLE_PO && core_port_status(r->a->port)->state == CORE_MEMBER;
-    *advice = sealed ? ". If it was changed while this member was down or sealed, give the "
-                       "previous password once, or let a peer unseal it"
-                     : "";
+    if (sealed) {
+        *advice = ". If it was changed while this member was down or sealed, give the "
+                  "previous password once, or let a peer unseal it";
+    } else {
+        *advice = "";
+    }
     const bool changed = sealed && store_view_open(r->a->store, &view) == ERR_OK &&
                          query_cluster(view, &row) == ERR_OK && row->cluster_record_version > 1;
-    return changed ? "this member had another password when it was last unsealed"
-                   : err_text(ERR_PIN_INCORRECT);
+    if (changed) {
+        return "this member had another password when it was last unsealed";
+    }
+    return err_text(ERR_PIN_INCORRECT);
 }
 
 static void fail_password(struct admin_request *r, enum err e, uint64_t number)
@@ -442,7 +457,9 @@ static void on_approval(void *arg, enum err e, const char *text)
     struct admin_request *r = arg;
     SECRET_SCOPED asked = secret_take(&r->saved_request);
     struct core_request q = { 0 };
-    e = e == ERR_OK ? core_request_decode(secret_bytes(&asked), &q) : e;
+    if (e == ERR_OK) {
+        e = core_request_decode(secret_bytes(&asked), &q);
+    }
     if (e != ERR_OK) {
         admin_fail(r, e, text);
         return;
@@ -457,7 +474,10 @@ static void on_core(void *arg, enum err e, const struct core_reply *reply)
         approval_obtain(&r->task, reply->number, bytes_of("", 0), on_approval);
         return;
     }
-    e = e == ERR_APPROVAL ? ERR_APPROVAL_USED : e; /* an identical command used it first */
+    /* an identical command used it first */
+    if (e == ERR_APPROVAL) {
+        e = ERR_APPROVAL_USED;
+    }
     if ((e == ERR_PIN_INCORRECT || e == ERR_PIN_WAIT) && reply != NULL && r->role != 0) {
         fail_password(r, e, reply->number);
         return;
@@ -531,7 +551,10 @@ static enum err open_view(const struct admin_request *r,
                           Ringkeep__ClusterRow **row)
 {
     TRY(store_view_open(r->a->store, view));
-    return row == NULL ? ERR_OK : query_cluster(*view, row);
+    if (row == NULL) {
+        return ERR_OK;
+    }
+    return query_cluster(*view, row);
 }
 
 bool admin_view(struct admin_request *r, struct store_view **view, Ringkeep__ClusterRow **row)

@@ -42,8 +42,10 @@ static const char *problem_of(const struct settings_console *s)
         return "listen has no TLS and must be on loopback, such as 127.0.0.1:1790; other machines "
                "use [rest] listen";
     }
-    const char *path =
-        console_is_safe_url(s->url) ? strchr(s->url + strlen(HTTPS), '/') : "invalid";
+    const char *path = "invalid";
+    if (console_is_safe_url(s->url)) {
+        path = strchr(s->url + strlen(HTTPS), '/');
+    }
     if (s->url[0] != '\0' && path != NULL && strcmp(path, "/") != 0) {
         return "url must be an HTTPS address without a path, such as https://m1.example.com:8443";
     }

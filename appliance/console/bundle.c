@@ -9,7 +9,8 @@ static enum err add_file(json_t *files, const char *name, int mode, struct bytes
 {
     json_t *file =
         json_pack("{ss si so}", "name", name, "mode", mode, "data", console_hex_of(content));
-    return json_array_append_new(files, file) == 0 ? ERR_OK : ERR_NOMEM;
+    REQUIRE(json_array_append_new(files, file) == 0, ERR_NOMEM);
+    return ERR_OK;
 }
 
 static enum err add_certificate(json_t *files,
@@ -73,13 +74,18 @@ json_t *console_bundle(const json_t *registration, enum console_client_kind kind
         add_certificate(files, "client.crt", registration, "certificate") == ERR_OK &&
         add_certificate(files, "ca.crt", registration, "ca") == ERR_OK &&
         add_pins(files, registration) == ERR_OK && add_config(files, registration, kind) == ERR_OK;
-    return complete ? json_incref(files) : NULL;
+    if (!complete) {
+        return NULL;
+    }
+    return json_incref(files);
 }
 
 static void on_registered(struct console_task *t, json_t *result)
 {
-    const enum console_client_kind kind =
-        strcmp(t->command, "app add") == 0 ? CONSOLE_APPLICATION : CONSOLE_CLIENT;
+    enum console_client_kind kind = CONSOLE_CLIENT;
+    if (strcmp(t->command, "app add") == 0) {
+        kind = CONSOLE_APPLICATION;
+    }
     if (json_object_set_new(result, "files", console_bundle(result, kind)) != 0) {
         console_fail(
             t, ERR_PROTOCOL, NULL,

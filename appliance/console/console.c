@@ -27,8 +27,12 @@ enum err console_open(struct appliance *a, struct rest *rest, uv_loop_t *loop, s
     }
     *c = (struct console){ .a = a, .rest = rest, .loop = loop };
     enum err e = secret_alloc(&c->flow_key, CRYPT_KEY);
-    e = e == ERR_OK ? crypt_random(c->flow_key.data, c->flow_key.size) : e;
-    e = e == ERR_OK ? console_sessions_open(a) : e;
+    if (e == ERR_OK) {
+        e = crypt_random(c->flow_key.data, c->flow_key.size);
+    }
+    if (e == ERR_OK) {
+        e = console_sessions_open(a);
+    }
     if (e != ERR_OK) {
         console_close(c);
         return e;
@@ -99,7 +103,11 @@ static void admit(struct console *c,
     } else if (route->callers == ACCOUNTS && !rest_authenticate(c->rest, h, &v->who, &a)) {
         console_answer(r, &a);
     } else {
-        r->body_limit = route->callers == ACCOUNTS ? LIMIT_REST_BODY : LIMIT_CONSOLE_BODY;
+        if (route->callers == ACCOUNTS) {
+            r->body_limit = LIMIT_REST_BODY;
+        } else {
+            r->body_limit = LIMIT_CONSOLE_BODY;
+        }
         v->route = route;
     }
 }
@@ -157,7 +165,10 @@ static json_t *read_query(const char *query)
             return NULL;
         }
     }
-    return e == ERR_NOTFOUND ? json_incref(object) : NULL;
+    if (e != ERR_NOTFOUND) {
+        return NULL;
+    }
+    return json_incref(object);
 }
 
 void console_request(struct console *c, struct http_request *r)
@@ -177,9 +188,11 @@ void console_request(struct console *c, struct http_request *r)
     if (r->method != HTTP_METHOD_POST) {
         t->in = read_query(r->query);
     } else {
-        t->in = r->body_size == 0
-                    ? json_object()
-                    : json_loadb((const char *)r->body, r->body_size, JSON_REJECT_DUPLICATES, NULL);
+        if (r->body_size == 0) {
+            t->in = json_object();
+        } else {
+            t->in = json_loadb((const char *)r->body, r->body_size, JSON_REJECT_DUPLICATES, NULL);
+        }
     }
     if (json_is_object(t->in)) {
         v->route->handler(t);

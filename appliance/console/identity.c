@@ -126,5 +126,6 @@ enum err console_identity_refresh(const struct appliance *a, json_t *challenge)
     for (size_t i = 0; i < json_array_size(files); i++) {
         TRY(update_file(a, json_array_get(files, i)));
     }
-    return files == NULL ? ERR_SEALED : ERR_OK;
+    REQUIRE(files != NULL, ERR_SEALED);
+    return ERR_OK;
 }

@@ -45,8 +45,10 @@ static void reply_file(struct console_task *t, json_t *result)
 {
     BUF_SCOPED content = { 0 };
     const int fd = t->files[CONSOLE_FILES - 1];
-    const enum err e =
-        lseek(fd, 0, SEEK_SET) == 0 ? buf_read(&content, fd, LIMIT_REST_BODY) : ERR_IO;
+    enum err e = ERR_IO;
+    if (lseek(fd, 0, SEEK_SET) == 0) {
+        e = buf_read(&content, fd, LIMIT_REST_BODY);
+    }
     (void)result;
     if (e == ERR_OK) {
         console_reply(t, json_pack("{so}", "out", console_hex_of(buf_bytes(&content))));
@@ -137,7 +139,10 @@ static json_t *command_line(const struct console_task *t, const struct action *a
     while (valid && next_entry(&rest.arguments, entry)) {
         valid = json_array_append(all, json_object_get(t->in, entry)) == 0;
     }
-    return valid ? json_incref(all) : NULL;
+    if (!valid) {
+        return NULL;
+    }
+    return json_incref(all);
 }
 
 /* Users' data reaches the command in memory, and never on a disk or in an argument. */
@@ -199,7 +204,10 @@ static void on_challenge(struct console_task *t, json_t *result)
 {
     const struct action *a = find_action(t->tail);
     BUF_SCOPED login = { 0 };
-    const enum err e = a == NULL ? ERR_NOTFOUND : console_identity_refresh(t->c->a, result);
+    enum err e = ERR_NOTFOUND;
+    if (a != NULL) {
+        e = console_identity_refresh(t->c->a, result);
+    }
     if (e != ERR_OK) {
         console_fail(t, e, NULL, e == ERR_ROLE ? CONSOLE_UNASSIGNED : syserr_text(e));
     } else if (console_hex(t->in, "secret", &login) != ERR_OK ||
@@ -222,7 +230,10 @@ void console_keys(struct console_task *t)
 {
     const struct action *a = find_action(t->tail);
     const char *keyring = console_text(t->in, "keyring"), *name = console_text(t->in, "name");
-    const enum err e = a == NULL ? ERR_NOTFOUND : open_files(t, a->files);
+    enum err e = ERR_NOTFOUND;
+    if (a != NULL) {
+        e = open_files(t, a->files);
+    }
     if (a == NULL) {
         console_fail(t, ERR_NOTFOUND, NULL, "no such action");
     } else if (e != ERR_OK) {

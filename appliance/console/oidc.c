@@ -39,8 +39,8 @@ static enum err read_flow(const struct console_task *t, struct flow *out)
         TRY(crypt_hmac_sha256(secret_bytes(&t->c->flow_key), bytes_of(input, sizeof input), mac));
         (void)base64url_from(bytes_of(mac, sizeof mac), values[i]);
     }
-    return clock_wall_s(t->c->a->clock) - get_u64(input) <= LIMIT_CONSOLE_LINK_S ? ERR_OK
-                                                                                 : ERR_TIMEOUT;
+    REQUIRE(clock_wall_s(t->c->a->clock) - get_u64(input) <= LIMIT_CONSOLE_LINK_S, ERR_TIMEOUT);
+    return ERR_OK;
 }
 
 enum err console_oidc_secret(const struct settings_console *s, struct buf *out)
@@ -61,7 +61,8 @@ enum err console_oidc_secret(const struct settings_console *s, struct buf *out)
     while (out->size > 0 && isspace(out->data[out->size - 1])) {
         out->data[--out->size] = '\0';
     }
-    return out->size > 0 ? ERR_OK : ERR_CONFIG;
+    REQUIRE(out->size > 0, ERR_CONFIG);
+    return ERR_OK;
 }
 
 /* -- requests to the provider ------------------------------------------------------------------ */
@@ -76,7 +77,8 @@ static enum err append_escaped(struct buf *out, const char *text)
         char escaped[4];
         (void)snprintf(escaped, sizeof escaped, "%%%02X", *at);
         const bool plain = isalnum(*at) || strchr("-._~", *at) != NULL;
-        TRY(buf_append(out, plain ? bytes_of(at, 1) : bytes_of(escaped, 3), MAX_TEXT_SIZE));
+        const struct bytes encoded = plain ? bytes_of(at, 1) : bytes_of(escaped, 3);
+        TRY(buf_append(out, encoded, MAX_TEXT_SIZE));
     }
     return ERR_OK;
 }
@@ -105,8 +107,10 @@ static bool was_fetched(struct console_task *t, const json_t *result, const char
 {
     char text[LIMIT_ERROR_TEXT];
     const char *output = (const char *)t->output.data;
-    const char *cause =
-        strncmp(output, "curl: ", strlen("curl: ")) == 0 ? output : "the response is not JSON";
+    const char *cause = "the response is not JSON";
+    if (strncmp(output, "curl: ", strlen("curl: ")) == 0) {
+        cause = output;
+    }
     if (t->succeeded && json_is_object(result)) {
         return true;
     }
@@ -227,7 +231,10 @@ static const char *check_claims(const struct console_task *t, const json_t *clai
     if (read_flow(t, &f) != ERR_OK || strcmp(console_text(claims, "nonce"), f.nonce) != 0) {
         return "it is for another sign-in";
     }
-    return console_text(claims, "sub")[0] == '\0' ? "it names no subject" : NULL;
+    if (console_text(claims, "sub")[0] == '\0') {
+        return "it names no subject";
+    }
+    return NULL;
 }
 
 static bool goes_by_email(const struct console_task *t)
@@ -325,7 +332,9 @@ static void on_keys(struct console_task *t, json_t *result)
         jwt_keys_add_jwks(&keys, buf_bytes(&t->output), &why) == ERR_OK &&
         jwt_verify(&keys, bytes_of_text(console_text(t->held, "id_token")), s->issuer,
                    clock_wall_s(t->c->a->clock), &claims, &why) == ERR_OK;
-    why = verified ? check_claims(t, claims) : why;
+    if (verified) {
+        why = check_claims(t, claims);
+    }
     if (!verified || why != NULL) {
         (void)snprintf(text, sizeof text, "the ID token is refused: %s", why);
         console_refuse_sign_in(t, text);

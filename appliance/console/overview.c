@@ -44,7 +44,9 @@ static void annotate(const json_t *members, const Ringkeep__AdminReply *reply)
     for (size_t i = 0; i < reply->n_rows; i++) {
         const json_int_t applied =
             json_integer_value(json_object_get(json_array_get(members, i), "applied"));
-        newest = applied > newest ? applied : newest;
+        if (applied > newest) {
+            newest = applied;
+        }
     }
     for (size_t i = 0; i < reply->n_rows; i++) {
         json_t *member = json_array_get(members, i);

@@ -33,15 +33,19 @@ static enum err take_text(json_t *in, const char *name, char *out, size_t size)
         length = snprintf(out, size, "%s", json_string_value(value));
     }
     (void)json_object_del(in, name);
-    return length >= 0 && (size_t)length < size ? ERR_OK : ERR_USAGE;
+    REQUIRE(length >= 0 && (size_t)length < size, ERR_USAGE);
+    return ERR_OK;
 }
 
 static enum err take_number(json_t *in, const char *name, size_t max, size_t *out)
 {
     char text[8] = "";
     TRY(take_text(in, name, text, sizeof text));
-    *out = text[0] == '\0' ? *out : decimal_prefix(text, NULL);
-    return text[strspn(text, DIGITS)] == '\0' && *out <= max ? ERR_OK : ERR_USAGE;
+    if (text[0] != '\0') {
+        *out = decimal_prefix(text, NULL);
+    }
+    REQUIRE(text[strspn(text, DIGITS)] == '\0' && *out <= max, ERR_USAGE);
+    return ERR_OK;
 }
 
 enum err paging_open(struct paging *p, json_t *in)
@@ -59,7 +63,8 @@ enum err paging_open(struct paging *p, json_t *in)
     }
     p->capacity = 2 * (p->offset + p->limit);
     p->kept = calloc(p->capacity, sizeof *p->kept);
-    return p->kept == NULL ? ERR_NOMEM : ERR_OK;
+    REQUIRE(p->kept != NULL, ERR_NOMEM);
+    return ERR_OK;
 }
 
 static bool contains(const char *text, const char *search)
@@ -89,7 +94,10 @@ static int compare_text(const char *a, const char *b)
         const size_t in_a = strspn(a, DIGITS), in_b = strspn(b, DIGITS);
         const bool numbers = in_a > 0 && in_b > 0;
         if (numbers && in_a != in_b) {
-            return in_a < in_b ? -1 : 1;
+            if (in_a >= in_b) {
+                return 1;
+            }
+            return -1;
         }
         const size_t size = numbers ? in_a : 1;
         const int order = strncasecmp(a, b, size);
@@ -117,7 +125,10 @@ static int ascending(const void *one, const void *other)
 {
     const struct paging_row *a = one, *b = other;
     const int order = compare_values(a->key, b->key);
-    return order != 0 ? order : (a->position > b->position) - (a->position < b->position);
+    if (order != 0) {
+        return order;
+    }
+    return (a->position > b->position) - (a->position < b->position);
 }
 
 static int descending(const void *one, const void *other)

@@ -92,14 +92,22 @@ static bool within_limits(const struct console_task *t, bool waiting)
     for (const struct console_task *o = LIST_FIRST(&t->c->tasks); o != NULL;
          o = LIST_NEXT(o, link)) {
         if ((waiting ? o->argv != NULL : o->pid > 0) && (o->who.account[0] == '\0') == anonymous) {
-            const int order = anonymous ? strcmp(o->who.origin, t->who.origin)
-                                        : strcmp(o->who.account, t->who.account);
+            int order;
+            if (anonymous) {
+                order = strcmp(o->who.origin, t->who.origin);
+            } else {
+                order = strcmp(o->who.account, t->who.account);
+            }
             all++;
-            own += order == 0 ? 1 : 0;
+            if (order == 0) {
+                own++;
+            }
         }
     }
-    return waiting ? all < LIMIT_CONSOLE_WAITING && own < LIMIT_CONSOLE_WAITING_OF_ONE
-                   : all < LIMIT_CONSOLE_PROGRAMS && own < LIMIT_CONSOLE_PROGRAMS_OF_ONE;
+    if (waiting) {
+        return all < LIMIT_CONSOLE_WAITING && own < LIMIT_CONSOLE_WAITING_OF_ONE;
+    }
+    return all < LIMIT_CONSOLE_PROGRAMS && own < LIMIT_CONSOLE_PROGRAMS_OF_ONE;
 }
 
 static enum err open_input(const struct console_task *t, struct bytes input, int *out)
@@ -114,7 +122,8 @@ static enum err open_input(const struct console_task *t, struct bytes input, int
     const ssize_t sent = send(pair[1], input.data, input.size, MSG_DONTWAIT | MSG_NOSIGNAL);
     (void)close(pair[1]);
     *out = pair[0];
-    return sent == (ssize_t)input.size ? ERR_OK : ERR_BUSY;
+    REQUIRE(sent == (ssize_t)input.size, ERR_BUSY);
+    return ERR_OK;
 }
 
 static int start(struct console_task *t, char *const argv[], bool admin, int in)
@@ -144,7 +153,10 @@ static int start(struct console_task *t, char *const argv[], bool admin, int in)
     }
     t->pid = pid;
     t->pipe = ends[0];
-    return console_await(t, t->pipe, on_output) == ERR_OK ? 0 : ENOMEM;
+    if (console_await(t, t->pipe, on_output) == ERR_OK) {
+        return 0;
+    }
+    return ENOMEM;
 }
 
 static void refuse_as_busy(struct console_task *t)
@@ -185,7 +197,9 @@ static struct console_task *next_in_turn(const struct console *c)
 {
     struct console_task *oldest = NULL;
     for (struct console_task *t = LIST_FIRST(&c->tasks); t != NULL; t = LIST_NEXT(t, link)) {
-        oldest = t->argv != NULL && within_limits(t, false) ? t : oldest;
+        if (t->argv != NULL && within_limits(t, false)) {
+            oldest = t;
+        }
     }
     return oldest;
 }
@@ -249,7 +263,10 @@ bool console_cli_succeeded(struct console_task *t, json_t *result)
         return false;
     }
     rest_refuse(e, console_text(result, "text"), &a);
-    a.status = a.status == 401 ? 403 : a.status; /* 401 would sign the browser out */
+    /* 401 would sign the browser out */
+    if (a.status == 401) {
+        a.status = 403;
+    }
     console_send(t, &a);
     return false;
 }

@@ -27,7 +27,10 @@ enum err console_hex(const json_t *object, const char *name, struct buf *out)
 json_t *console_hex_of(struct bytes b)
 {
     char *hex = malloc(2 * b.size + 1);
-    json_t *text = hex == NULL ? NULL : json_string(hex_from(b, hex));
+    json_t *text = NULL;
+    if (hex != NULL) {
+        text = json_string(hex_from(b, hex));
+    }
     free(hex);
     return text;
 }
@@ -51,7 +54,8 @@ enum err console_await(struct console_task *t, int fd, uv_poll_cb cb)
     }
     poll->data = t;
     t->poll = poll;
-    return uv_poll_start(poll, UV_READABLE, cb) == 0 ? ERR_OK : ERR_NOMEM;
+    REQUIRE(uv_poll_start(poll, UV_READABLE, cb) == 0, ERR_NOMEM);
+    return ERR_OK;
 }
 
 void console_stop_waiting(struct console_task *t)
@@ -66,7 +70,10 @@ void console_stop_waiting(struct console_task *t)
 
 void console_answer(struct http_request *r, struct rest_answer *a)
 {
-    const char *headers = a->status == 401 ? "www-authenticate: Bearer\r\n" : a->headers;
+    const char *headers = "www-authenticate: Bearer\r\n";
+    if (a->status != 401) {
+        headers = a->headers;
+    }
     http_reply(r, &(struct http_response){ a->status, a->type, headers, buf_bytes(&a->text) });
     buf_drop(&a->text);
 }
@@ -174,7 +181,10 @@ static void on_reply(uv_poll_t *poll, int status, int events)
 
 static int append(const char *text, size_t size, void *out)
 {
-    return buf_append(out, bytes_of(text, size), LIMIT_REST_BODY) == ERR_OK ? 0 : -1;
+    if (buf_append(out, bytes_of(text, size), LIMIT_REST_BODY) == ERR_OK) {
+        return 0;
+    }
+    return -1;
 }
 
 void console_call(struct console_task *t, const char *command, json_t *arguments, console_cb next)

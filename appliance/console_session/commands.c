@@ -198,7 +198,10 @@ static void log_in(struct admin_request *r)
 static void begin_login(struct admin_request *r, bool change)
 {
     const char *name = admin_argument(r, "role");
-    const unsigned role = name == NULL ? ROLE_COUNT : role_find(name);
+    unsigned role = ROLE_COUNT;
+    if (name != NULL) {
+        role = role_find(name);
+    }
     if (!r->who->browser || role < ROLE_KRSO || role > ROLE_CU) {
         admin_fail(r, ERR_USAGE,
                    "this requires a console session and the role krso, krco, lco or cu");

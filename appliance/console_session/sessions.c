@@ -27,8 +27,8 @@ const char *console_method_name(enum console_method method)
 enum err console_sessions_open(struct appliance *a)
 {
     a->browsers = calloc(1, sizeof *a->browsers);
-    return a->browsers != NULL && pthread_mutex_init(&a->browsers->lock, NULL) == 0 ? ERR_OK
-                                                                                    : ERR_NOMEM;
+    REQUIRE(a->browsers != NULL && pthread_mutex_init(&a->browsers->lock, NULL) == 0, ERR_NOMEM);
+    return ERR_OK;
 }
 
 void console_sessions_close(struct appliance *a)
@@ -80,7 +80,8 @@ static enum err account_number(const struct appliance *a,
                 (!key->has_end_s || key->end_s > clock_wall_s(a->clock));
     }
     *out = row->number;
-    return valid ? ERR_OK : ERR_NOTFOUND;
+    REQUIRE(valid, ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 static bool has_account(const struct appliance *a, const struct console_session *s)
@@ -100,12 +101,18 @@ static struct console_session *choose_slot(const struct appliance *a, const char
     unsigned count = 0;
     for (size_t i = 0; i < LIMIT_CONSOLE_SESSIONS; i++) {
         struct console_session *s = &a->browsers->slot[i];
-        oldest = s->used_ms < oldest->used_ms ? s : oldest;
+        if (s->used_ms < oldest->used_ms) {
+            oldest = s;
+        }
         if (!is_current(a, s)) {
-            vacant = vacant == NULL ? s : vacant;
+            if (vacant == NULL) {
+                vacant = s;
+            }
         } else if (strcmp(s->who.account, account) == 0) {
             count++;
-            own = own == NULL || s->used_ms < own->used_ms ? s : own;
+            if (own == NULL || s->used_ms < own->used_ms) {
+                own = s;
+            }
         }
     }
     if (vacant != NULL && count < LIMIT_CONSOLE_SESSIONS_OF_ONE) {
@@ -150,7 +157,9 @@ bool console_session_find(const struct appliance *a,
         found = secret_equal(bytes_of(hash, sizeof hash), bytes_of(s->hash, sizeof hash)) &&
                 is_current(a, s) && (s->method == CONSOLE_UNUSED_LINK) == (use == CONSOLE_REDEEM);
         if (found) {
-            s->used_ms = use == CONSOLE_TOUCH ? clock_boot_ms(a->clock) : s->used_ms;
+            if (use == CONSOLE_TOUCH) {
+                s->used_ms = clock_boot_ms(a->clock);
+            }
             *out = *s;
         }
         if (found && use == CONSOLE_REDEEM) {

@@ -49,8 +49,12 @@ static void reply_summary(struct admin_request *r)
     const struct batch *b = r->state;
     admin_number(r, "made", b->made);
     if (b->error != ERR_OK) {
-        const char *advice = b->error == ERR_FULL ? admin_error_text("keyring create", ERR_FULL)
-                                                  : appliance_advice(b->error);
+        const char *advice;
+        if (b->error == ERR_FULL) {
+            advice = admin_error_text("keyring create", ERR_FULL);
+        } else {
+            advice = appliance_advice(b->error);
+        }
         admin_number(r, "error", b->error);
         admin_text(r, "trouble", advice != NULL ? advice : err_text(b->error));
     }
@@ -84,12 +88,18 @@ static void on_put(void *arg, enum err e, const struct outcome *outcome)
     struct item *i = arg;
     struct batch *b = i->r->state;
     if (e == ERR_OK) {
-        e = outcome == NULL ? ERR_UNKNOWN_OUTCOME : outcome->error;
+        if (outcome == NULL) {
+            e = ERR_UNKNOWN_OUTCOME;
+        } else {
+            e = outcome->error;
+        }
     }
     if (e == ERR_OK) {
         i->state = ITEM_CREATED;
         b->made++;
-        b->index = outcome->index > b->index ? outcome->index : b->index;
+        if (outcome->index > b->index) {
+            b->index = outcome->index;
+        }
     }
     ended(i, e);
 }
@@ -112,7 +122,11 @@ static void on_record(void *arg, enum err e, const struct core_reply *core)
 {
     struct item *i = arg;
     if (e == ERR_OK) {
-        e = core == NULL ? ERR_PROTOCOL : propose(i, core);
+        if (core == NULL) {
+            e = ERR_PROTOCOL;
+        } else {
+            e = propose(i, core);
+        }
     }
     if (e != ERR_OK) {
         ended(i, e);
@@ -144,7 +158,9 @@ static void create_next(struct admin_request *r)
         struct item *i = &b->item[b->next++];
         if (i->state == ITEM_PENDING) {
             b->error = begin(i);
-            b->running += b->error == ERR_OK ? 1 : 0;
+            if (b->error == ERR_OK) {
+                b->running++;
+            }
         }
     }
     if (b->running > 0) {

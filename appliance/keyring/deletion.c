@@ -64,7 +64,8 @@ static enum err match(void *arg, struct bytes key, const Ringkeep__SoftDeletedRo
     (void)snprintf(s->found->label, sizeof s->found->label, "%s", row->keyring->label);
     s->found->objects = row->keyring->object_count;
     s->found->soft_deleted = true;
-    return same ? ERR_NOTFOUND : ERR_OK;
+    REQUIRE(!same, ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 /* Finds a soft-deleted keyring by label or id. Returns ERR_USAGE if the label is ambiguous. */
@@ -82,7 +83,9 @@ static enum err find_soft_deleted(const struct admin_request *r,
         s.text = hex_from(bytes_of(d->keyring_id, ID_SIZE), hex);
         TRY(query_each_soft_deleted(view, bytes_of(NULL, 0), match, &s));
     }
-    return s.count == 0 ? ERR_NOTFOUND : s.count > 1 ? ERR_USAGE : ERR_OK;
+    REQUIRE(s.count != 0, ERR_NOTFOUND);
+    REQUIRE(s.count <= 1, ERR_USAGE);
+    return ERR_OK;
 }
 
 #define SEVERAL                                                                                    \
@@ -96,7 +99,10 @@ static uint32_t days_of(const struct admin_request *r, const Ringkeep__KeyringRo
     if (cluster_version(r->a->cluster) < COMMAND_WITH_SOFT_DELETED) {
         return 0;
     }
-    return row->has_grace_days ? row->grace_days : LIMIT_GRACE_DAYS;
+    if (!row->has_grace_days) {
+        return LIMIT_GRACE_DAYS;
+    }
+    return row->grace_days;
 }
 
 static bool has_confirmation(const struct admin_request *r, const char *wanted)
@@ -115,8 +121,10 @@ static bool find_target(struct admin_request *r, struct deletion *d)
         return false;
     }
     const bool live = admin_find_is_keyring(view, admin_argument(r, "keyring"), d->keyring_id);
-    enum err e = live || !has_confirmation(r, DESTROY_CONFIRM) ? ERR_NOTFOUND
-                                                               : find_soft_deleted(r, view, d);
+    enum err e = ERR_NOTFOUND;
+    if (!live && has_confirmation(r, DESTROY_CONFIRM)) {
+        e = find_soft_deleted(r, view, d);
+    }
     if (e == ERR_OK) {
         return true;
     }
@@ -132,7 +140,11 @@ static bool find_target(struct admin_request *r, struct deletion *d)
         return false;
     }
     d->objects = row->object_count;
-    d->days = has_confirmation(r, DESTROY_CONFIRM) ? 0 : days_of(r, row);
+    if (has_confirmation(r, DESTROY_CONFIRM)) {
+        d->days = 0;
+    } else {
+        d->days = days_of(r, row);
+    }
     return true;
 }
 

@@ -28,18 +28,21 @@
 static const char *reset_warning(const struct admin_creation *c, bool resets)
 {
     if (c->identity == KEYMGR_IDENTITY_SINGLE) {
-        return resets
-                   ? "a forgotten password of this keyring cannot be reset, and its keys would be "
-                     "lost. For a KRSO who can reset it, create the keyring with --identity dual"
-                   : "a forgotten password of this keyring cannot be reset, and its keys would be "
-                     "lost. A KRSO who can reset it requires --identity dual, on a core whose HSM "
-                     "policy 15 (so_reset) was turned on before it became a member";
+        if (resets) {
+            return "a forgotten password of this keyring cannot be reset, and its keys would be "
+                   "lost. For a KRSO who can reset it, create the keyring with --identity dual";
+        }
+        return "a forgotten password of this keyring cannot be reset, and its keys would be "
+               "lost. A KRSO who can reset it requires --identity dual, on a core whose HSM "
+               "policy 15 (so_reset) was turned on before it became a member";
     }
-    return resets ? "HSM policy 15 (so_reset) is on: the KRSO can reset a forgotten KRCO password; "
-                    "the KRSO's password cannot be reset"
-                  : "HSM policy 15 (so_reset) is off on this core, and so permanently for this "
-                    "keyring: a forgotten KRCO or KRSO password cannot be reset. The KRSO can "
-                    "reset the KRCO only if the policy is turned on before a core becomes a member";
+    if (resets) {
+        return "HSM policy 15 (so_reset) is on: the KRSO can reset a forgotten KRCO password; "
+               "the KRSO's password cannot be reset";
+    }
+    return "HSM policy 15 (so_reset) is off on this core, and so permanently for this "
+           "keyring: a forgotten KRCO or KRSO password cannot be reset. The KRSO can "
+           "reset the KRCO only if the policy is turned on before a core becomes a member";
 }
 
 /* Adds the next steps. In a dual-identity keyring the KRSO logs in first and creates the KRCO. */
@@ -160,8 +163,11 @@ static bool take_id(struct admin_request *r, struct admin_creation *c)
 bool admin_keyring_identity(const struct admin_request *r, unsigned *identity)
 {
     const char *text = admin_argument(r, "identity");
-    *identity =
-        text != NULL && strcmp(text, "dual") == 0 ? KEYMGR_IDENTITY_DUAL : KEYMGR_IDENTITY_SINGLE;
+    if (text != NULL && strcmp(text, "dual") == 0) {
+        *identity = KEYMGR_IDENTITY_DUAL;
+    } else {
+        *identity = KEYMGR_IDENTITY_SINGLE;
+    }
     return text == NULL || strcmp(text, "single") == 0 || strcmp(text, "dual") == 0;
 }
 
@@ -255,7 +261,10 @@ static const char *strict_text(uint32_t strict)
     static const char *const texts[] = { [POLICY_STRICT_NONE] = "none",
                                          [POLICY_STRICT_LEASE] = "lease",
                                          [POLICY_STRICT_CONFIRM] = "confirm" };
-    return strict <= POLICY_STRICT_CONFIRM ? texts[strict] : "unknown";
+    if (strict > POLICY_STRICT_CONFIRM) {
+        return "unknown";
+    }
+    return texts[strict];
 }
 
 /* Adds an upper bound on the objects missing from the search index; counting would be too slow. */
@@ -268,7 +277,9 @@ static void put_unindexed(struct admin_request *r,
     if (tags_cursor(view, row->keyring_id.data, &cursor) == ERR_OK &&
         tags_backlog(view, row->keyring_id.data, 1, &backlog) == ERR_OK) {
         const uint64_t above = backlog == 0 ? 0 : row->next_handle - 1 - cursor;
-        count = above < count ? above : count;
+        if (above < count) {
+            count = above;
+        }
     }
     admin_number(r, "unindexed", count);
 }
@@ -345,7 +356,10 @@ static enum err put_deleted_until(struct listing *l, struct bytes until)
 {
     STORE_CURSOR_SCOPED *cursor = NULL;
     struct bytes key, value;
-    enum err e = store_count(l->view, STORE_SOFT_DELETED) == 0 ? ERR_NOTFOUND : ERR_OK;
+    enum err e = ERR_OK;
+    if (store_count(l->view, STORE_SOFT_DELETED) == 0) {
+        e = ERR_NOTFOUND;
+    }
     if (e == ERR_OK) {
         e = store_cursor_open(l->view, STORE_SOFT_DELETED, bytes_of(NULL, 0),
                               bytes_of(l->from, ID_SIZE), &cursor);
@@ -359,7 +373,10 @@ static enum err put_deleted_until(struct listing *l, struct bytes until)
             e = put_deleted(l, key, value);
         }
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static enum err take_keyring(void *arg, struct bytes key, const Ringkeep__KeyringRow *row)
@@ -368,7 +385,8 @@ static enum err take_keyring(void *arg, struct bytes key, const Ringkeep__Keyrin
     TRY(put_deleted_until(l, key));
     memcpy(l->from, key.data, ID_SIZE);
     if (l->full || !is_on_page(l, key)) {
-        return l->full ? ERR_NOTFOUND : ERR_OK;
+        REQUIRE(!l->full, ERR_NOTFOUND);
+        return ERR_OK;
     }
     put_keyring(l, key, row, NULL);
     return ERR_OK;
@@ -412,7 +430,10 @@ static struct pair *find_pair(struct admin_request *r)
     if (!admin_find_keyring(r, view, p->keyring_id)) {
         return NULL;
     }
-    return admin_find_client(r, view, p->spki_hash) ? p : NULL;
+    if (admin_find_client(r, view, p->spki_hash)) {
+        return p;
+    }
+    return NULL;
 }
 
 static void pair_done(struct admin_request *r)
@@ -484,7 +505,10 @@ void admin_objects(struct admin_request *r)
     STORE_VIEW_SCOPED *view = NULL;
     struct page page = { r, 0 };
     const char *after = admin_argument(r, "after"); /* handle of the last row shown */
-    const uint64_t from = after == NULL ? 0 : decimal_prefix(after, NULL);
+    uint64_t from = 0;
+    if (after != NULL) {
+        from = decimal_prefix(after, NULL);
+    }
     if (!admin_view(r, &view, NULL) || !admin_find_keyring(r, view, id)) {
         return;
     }

@@ -91,16 +91,18 @@ enum err server_authenticate(struct server_conn *c)
 static const char *timeout_reason(const struct server_conn *c, uint64_t now)
 {
     if (c->slot == SLOT_UNKNOWN) {
-        return now - c->since_ms > LIMIT_HANDSHAKE_MS
-                   ? "the connection did not authenticate in time"
-                   : NULL;
+        if (now - c->since_ms > LIMIT_HANDSHAKE_MS) {
+            return "the connection did not authenticate in time";
+        }
+        return NULL;
     }
     if (c->partial_ms != 0 && now - c->partial_ms > LIMIT_FRAME_MS) {
         return "timed out on an incomplete frame";
     }
-    return c->writing && now - c->sending_ms > LIMIT_FRAME_MS
-               ? "the client is not reading its replies"
-               : NULL;
+    if (c->writing && now - c->sending_ms > LIMIT_FRAME_MS) {
+        return "the client is not reading its replies";
+    }
+    return NULL;
 }
 
 void server_sweep(struct server *s)

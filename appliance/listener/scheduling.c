@@ -53,9 +53,11 @@ bool server_quota_take(struct server_conn *c)
     struct server *s = c->server;
     struct server_share *share = c->share != NULL ? c->share : &c->alone;
     unsigned quota = LIMIT_TURN_REQUESTS / (s->shared > 0 ? s->shared : 1);
-    quota = quota > LIMIT_TURN_SHARE       ? LIMIT_TURN_SHARE
-            : quota < LIMIT_TURN_MIN_SHARE ? LIMIT_TURN_MIN_SHARE
-                                           : quota;
+    if (quota > LIMIT_TURN_SHARE) {
+        quota = LIMIT_TURN_SHARE;
+    } else if (quota < LIMIT_TURN_MIN_SHARE) {
+        quota = LIMIT_TURN_MIN_SHARE;
+    }
     if (share->turn != s->turn) {
         share->turn = s->turn;
         share->taken = 0;

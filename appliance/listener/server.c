@@ -126,8 +126,12 @@ static struct server_conn *make_conn(struct server *s, bool pipe)
     c->server = s;
     c->in.limit = LIMIT_FRAME_UNAUTHENTICATED;
     c->since_ms = clock_mono_ms(s->o.clock);
-    const int bad =
-        pipe ? uv_pipe_init(s->o.loop, &c->io.pipe, 0) : uv_tcp_init(s->o.loop, &c->io.tcp);
+    int bad;
+    if (pipe) {
+        bad = uv_pipe_init(s->o.loop, &c->io.pipe, 0);
+    } else {
+        bad = uv_tcp_init(s->o.loop, &c->io.tcp);
+    }
     if (bad != 0) {
         free(c);
         return NULL;
@@ -289,7 +293,10 @@ static enum err listening(struct server *s, int bound, const char *address)
     s->handles++;
     s->listening = true;
     const int backlog = 511;
-    const int code = bound != 0 ? bound : uv_listen(&s->listener.stream, backlog, on_connection);
+    int code = bound;
+    if (bound == 0) {
+        code = uv_listen(&s->listener.stream, backlog, on_connection);
+    }
     if (code != 0) {
         uv_close(&s->listener.handle, on_failed_closed);
         return syserr_code(code, "listen at %s", address);
@@ -344,7 +351,8 @@ enum err server_listen_local(struct server *s, const char *path)
     (void)umask(before);
     TRY(listening(s, bound, path));
     memcpy(s->path, path, strlen(path) + 1); /* the length was checked above */
-    return chmod(path, mode) == 0 ? ERR_OK : syserr("set the mode of %s", path);
+    REQUIRE(chmod(path, mode) == 0, syserr("set the mode of %s", path));
+    return ERR_OK;
 }
 
 void server_drop_all(struct server *s)
@@ -418,12 +426,14 @@ bool server_live(const struct server_conn *c)
 
 enum err server_peer_certificate(struct server_conn *c, struct buf *der)
 {
-    return c->tls == NULL ? ERR_IDENTITY : tls_peer_certificate(c->tls, der);
+    REQUIRE(c->tls != NULL, ERR_IDENTITY);
+    return tls_peer_certificate(c->tls, der);
 }
 
 enum err server_peer_spki(struct server_conn *c, uint8_t out[X509_SPKI_HASH])
 {
-    return c->tls == NULL ? ERR_IDENTITY : tls_peer_spki_hash(c->tls, out);
+    REQUIRE(c->tls != NULL, ERR_IDENTITY);
+    return tls_peer_spki_hash(c->tls, out);
 }
 
 void server_address(const struct sockaddr_storage *from, uint8_t out[16])

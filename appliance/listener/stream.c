@@ -34,7 +34,9 @@ static enum err take_frames(struct server_conn *c)
     if (c->server->o.on_frames_end != NULL) {
         c->server->o.on_frames_end(c);
     }
-    e = e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        e = ERR_OK;
+    }
     if (e != ERR_OK || c->closing) {
         frames_drop(&c->in);
         return e;
@@ -67,7 +69,9 @@ static enum err take_clear(struct server_conn *c)
     size_t got = 1;
     while (got > 0 && !closed && !c->closing && !c->ending && tls_has_buffered_input(c->tls)) {
         enum err e = decrypt(c, &got, &closed);
-        e = e == ERR_OK && got > 0 ? take_plain(c, bytes_of(clear, got)) : e;
+        if (e == ERR_OK && got > 0) {
+            e = take_plain(c, bytes_of(clear, got));
+        }
         bytes_wipe(clear, got);
         TRY(e);
     }
@@ -90,7 +94,10 @@ static enum err take_cipher(struct server_conn *c, struct bytes chunk)
         }
         server_became_ready(c);
     }
-    return c->closing ? ERR_OK : take_clear(c);
+    if (c->closing) {
+        return ERR_OK;
+    }
+    return take_clear(c);
 }
 
 /* Records when a partial frame began to arrive, so that server_sweep can time it out. */
@@ -122,7 +129,12 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
         return;
     }
     const struct bytes chunk = bytes_of(buf->base, (size_t)got);
-    const enum err e = c->tls != NULL ? take_cipher(c, chunk) : take_plain(c, chunk);
+    enum err e;
+    if (c->tls != NULL) {
+        e = take_cipher(c, chunk);
+    } else {
+        e = take_plain(c, chunk);
+    }
     if (c->tls == NULL) {
         bytes_wipe(buf->base, (size_t)got);
     }

@@ -42,7 +42,12 @@ static void call_core(struct admin_request *r, unsigned command, admin_core_cb c
     static const uint8_t no_client[32];
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
-    struct module_op *op = r->state != NULL ? r->state : admin_state(r, sizeof *op, op_drop);
+    struct module_op *op;
+    if (r->state != NULL) {
+        op = r->state;
+    } else {
+        op = admin_state(r, sizeof *op, op_drop);
+    }
     if (op == NULL || !admin_view(r, &view, NULL) ||
         !admin_find_keyring(r, view, op->login.keyring_id)) {
         return;

@@ -42,7 +42,9 @@ static enum err note_locked(void *arg, struct bytes key, const Ringkeep__LoginRo
         return ERR_OK;
     }
     memcpy(l->last, key.data, ID_SIZE);
-    l->count += roles_describe_lockouts(l->view, row, l->now_s, text) ? 1 : 0;
+    if (roles_describe_lockouts(l->view, row, l->now_s, text)) {
+        l->count++;
+    }
     return ERR_OK;
 }
 
@@ -74,7 +76,10 @@ static void end_walk(struct monitoring_walk *k)
 
 const struct monitoring_ending *monitoring_ending(const struct monitoring_walk *k)
 {
-    return k->complete ? &k->last : &k->now;
+    if (k->complete) {
+        return &k->last;
+    }
+    return &k->now;
 }
 
 /* Scans the next LIMIT_EXPIRING_ROWS clients. At 20 us each, all 10,000 would take too long. */
@@ -119,7 +124,11 @@ static void collect_store(struct monitoring *w, struct monitoring_seen *out)
     out->deleted = store_count(view, STORE_SOFT_DELETED);
     out->objects = store_count(view, STORE_OBJECTS);
     out->clients = store_count(view, STORE_NAMES);
-    out->clock_ahead_s = store_view_stamp(view) > l.now_s ? store_view_stamp(view) - l.now_s : 0;
+    if (store_view_stamp(view) > l.now_s) {
+        out->clock_ahead_s = store_view_stamp(view) - l.now_s;
+    } else {
+        out->clock_ahead_s = 0;
+    }
     walk_clients(&w->walk, view, l.now_s);
     out->ending = monitoring_ending(&w->walk)->count;
 }
@@ -147,7 +156,9 @@ static uint64_t open_files(void)
         return 0;
     }
     for (const struct dirent *d = readdir(directory); d != NULL; d = readdir(directory)) {
-        count += d->d_name[0] != '.' ? 1 : 0;
+        if (d->d_name[0] != '.') {
+            count++;
+        }
     }
     (void)closedir(directory);
     return count - 1; /* excludes the descriptor that opendir used */
@@ -163,8 +174,14 @@ static uint64_t memory(void)
     }
     const ssize_t size = read(fd, text, sizeof text - 1);
     (void)close(fd);
-    const char *second = size > 0 ? strchr(text, ' ') : NULL;
-    return second == NULL ? 0 : decimal_prefix(second, NULL) * (uint64_t)sysconf(_SC_PAGESIZE);
+    const char *second = NULL;
+    if (size > 0) {
+        second = strchr(text, ' ');
+    }
+    if (second == NULL) {
+        return 0;
+    }
+    return decimal_prefix(second, NULL) * (uint64_t)sysconf(_SC_PAGESIZE);
 }
 
 static double seconds(struct timeval t)
@@ -192,9 +209,21 @@ static void collect_backups(const struct monitoring *w, struct monitoring_seen *
     const bool expected = backups_every_h(w->a, w->a->backups) != 0 || known.future_dated;
     const double none = expected ? (double)INFINITY : (double)NAN;
     out->backup_s = known.last_s == 0 ? none : now_s - (double)known.last_s;
-    out->drill_s = known.drill_s == 0 ? (double)NAN : now_s - (double)known.drill_s;
-    out->drill_succeeded = known.drill_s == 0 ? (double)NAN : known.drill_succeeded;
-    out->drill_opened = known.drill_s == 0 ? (double)NAN : (double)known.drill_opened;
+    if (known.drill_s == 0) {
+        out->drill_s = (double)NAN;
+    } else {
+        out->drill_s = now_s - (double)known.drill_s;
+    }
+    if (known.drill_s == 0) {
+        out->drill_succeeded = (double)NAN;
+    } else {
+        out->drill_succeeded = known.drill_succeeded;
+    }
+    if (known.drill_s == 0) {
+        out->drill_opened = (double)NAN;
+    } else {
+        out->drill_opened = (double)known.drill_opened;
+    }
 }
 
 static double repair_age_s(const struct appliance *a)

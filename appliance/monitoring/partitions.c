@@ -38,7 +38,10 @@ static enum err put_all(struct writer *x)
         return ERR_OK;
     }
     const enum err e = query_each_partition(view, bytes_of(NULL, 0), put_one, x);
-    return e == ERR_CORRUPT ? ERR_OK : e;
+    if (e == ERR_CORRUPT) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 #define WRITER(word, figure)                                                                       \

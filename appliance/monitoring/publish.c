@@ -35,7 +35,10 @@ static const char *core_unready(const struct appliance *a)
     if (cluster_is_damaged(a->cluster)) {
         return "this member's state is damaged and is being replaced";
     }
-    return appliance_state(a) == CORE_AUTHORIZED ? NULL : "not authorized: ringkeep cluster unseal";
+    if (appliance_state(a) == CORE_AUTHORIZED) {
+        return NULL;
+    }
+    return "not authorized: ringkeep cluster unseal";
 }
 
 const char *monitoring_unready(const struct appliance *a)
@@ -58,9 +61,10 @@ const char *monitoring_unready(const struct appliance *a)
     if (raft.leader_id == 0) {
         return "no leader is known";
     }
-    return cluster_stale_s(a->cluster) <= LIMIT_READY_STALE_S
-               ? NULL
-               : "no quorum has confirmed this member's state recently";
+    if (cluster_stale_s(a->cluster) <= LIMIT_READY_STALE_S) {
+        return NULL;
+    }
+    return "no quorum has confirmed this member's state recently";
 }
 
 static void report_cluster(const struct appliance *a, struct monitoring_reported *out)
@@ -77,7 +81,10 @@ static void report_cluster(const struct appliance *a, struct monitoring_reported
 
 static void report_audit(const struct appliance *a, struct monitoring_reported *out)
 {
-    const struct audit_export_status *f = a->audit == NULL ? NULL : audit_export_status(a->audit);
+    const struct audit_export_status *f = NULL;
+    if (a->audit != NULL) {
+        f = audit_export_status(a->audit);
+    }
     if (f != NULL && f->known) {
         out->audited = true;
         out->audit_percent = (int)f->percent;
@@ -93,8 +100,16 @@ static void report_smk(const struct appliance *a, struct monitoring_reported *ou
     const struct rollover_progress progress = rollover_recent(a);
     const bool known =
         store_view_open(a->store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK;
-    out->smk_age_s = known ? (double)rollover_smk_age_s(a, row) : (double)NAN;
-    out->smk_phase = known ? (double)rollover_of(row)->phase : (double)NAN;
+    if (known) {
+        out->smk_age_s = (double)rollover_smk_age_s(a, row);
+    } else {
+        out->smk_age_s = (double)NAN;
+    }
+    if (known) {
+        out->smk_phase = (double)rollover_of(row)->phase;
+    } else {
+        out->smk_phase = (double)NAN;
+    }
     out->smk_keyrings = progress.waiting;
     out->smk_objects = (double)progress.objects_left;
 }
@@ -128,7 +143,11 @@ void monitoring_report(const struct appliance *a, struct monitoring_reported *ou
     if (a->rings != NULL) {
         out->rings = core_rings_stats(a->rings);
     }
-    out->connections = a->clients == NULL ? 0 : client_listener_connections(a->clients);
+    if (a->clients == NULL) {
+        out->connections = 0;
+    } else {
+        out->connections = client_listener_connections(a->clients);
+    }
     out->sessions = sessions_count(a->sessions);
     out->logins_waiting = logins_waiting(a->logins);
     out->catalogue = catalogue_size(a->catalogue);
@@ -161,7 +180,9 @@ unsigned monitoring_silent(const struct monitoring_reported *t)
 {
     unsigned silent = 0;
     for (unsigned i = 0; i < t->members; i++) {
-        silent += monitoring_is_silent(&t->member[i]) ? 1 : 0;
+        if (monitoring_is_silent(&t->member[i])) {
+            silent++;
+        }
     }
     return silent;
 }
@@ -170,7 +191,9 @@ unsigned monitoring_others_restarting(const struct monitoring_reported *t)
 {
     unsigned count = 0;
     for (unsigned i = 0; i < t->members; i++) {
-        count += !t->member[i].self && t->member[i].restarting != 0 ? 1 : 0;
+        if (!t->member[i].self && t->member[i].restarting != 0) {
+            count++;
+        }
     }
     return count;
 }
@@ -184,7 +207,9 @@ unsigned monitoring_voters(const struct monitoring_reported *t)
 {
     unsigned voters = 0;
     for (unsigned i = 0; i < t->members; i++) {
-        voters += votes(&t->member[i]) ? 1 : 0;
+        if (votes(&t->member[i])) {
+            voters++;
+        }
     }
     return voters;
 }
@@ -195,8 +220,9 @@ int monitoring_spare(const struct monitoring_reported *t)
     int available = 0;
     for (unsigned i = 0; i < t->members; i++) {
         const struct cluster_member *m = &t->member[i];
-        available +=
-            votes(m) && !monitoring_is_silent(m) && m->rollback != REPLICA_ROLLBACK_BEHIND ? 1 : 0;
+        if (votes(m) && !monitoring_is_silent(m) && m->rollback != REPLICA_ROLLBACK_BEHIND) {
+            available++;
+        }
     }
     return available - (int)(monitoring_voters(t) / 2 + 1);
 }

@@ -29,7 +29,10 @@ static const char *lower(const char *name, char out[32])
 
 static enum err put_count(struct buf *out, const char *name, const char *labels, uint64_t count)
 {
-    return count == 0 ? ERR_OK : monitoring_sample(out, name, labels, (double)count);
+    if (count == 0) {
+        return ERR_OK;
+    }
+    return monitoring_sample(out, name, labels, (double)count);
 }
 
 /* -- requests ----------------------------------------------------------------------------- */
@@ -72,7 +75,9 @@ enum err monitoring_series_requests(const struct monitoring *w,
     for (unsigned i = 0; i < CELLS; i++) {
         const struct cell cell = cell_of(i);
         const bool any = counts_answered(w->a->counts, cell.kind, cell.strict) > 0;
-        TRY(any ? put_results(w->a->counts, &cell, name, out) : ERR_OK);
+        if (any) {
+            TRY(put_results(w->a->counts, &cell, name, out));
+        }
     }
     return ERR_OK;
 }
@@ -112,8 +117,9 @@ enum err monitoring_series_durations(const struct monitoring *w,
     for (unsigned i = 0; i < CELLS; i++) {
         const struct cell cell = cell_of(i);
         const bool any = counts_answered(w->a->counts, cell.kind, cell.strict) > 0;
-        TRY(any ? put_times(&w->a->counts->times[cell.kind][cell.strict], cell.labels, name, out)
-                : ERR_OK);
+        if (any) {
+            TRY(put_times(&w->a->counts->times[cell.kind][cell.strict], cell.labels, name, out));
+        }
     }
     return ERR_OK;
 }
@@ -159,7 +165,10 @@ static enum err put_used(const struct store_view *view,
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     const bool exists = atomic_load_explicit(&k->used, memory_order_acquire) &&
                         query_keyring(view, k->id, &row) == ERR_OK;
-    return exists ? put_keyring(k, row->label, name, out) : ERR_OK;
+    if (!exists) {
+        return ERR_OK;
+    }
+    return put_keyring(k, row->label, name, out);
 }
 
 enum err monitoring_series_keyrings(const struct monitoring *w,
@@ -214,9 +223,10 @@ static enum err put_uses(const struct monitoring *w, const char *name, bool last
         } else if (at == 0) {
             break;
         }
-        TRY(at < count ? put_use(view, &use[at], name,
-                                 (double)(last ? use[at].last_s : use[at].count), out)
-                       : ERR_OK);
+        if (at < count) {
+            const double value = (double)(last ? use[at].last_s : use[at].count);
+            TRY(put_use(view, &use[at], name, value, out));
+        }
     }
     return ERR_OK;
 }
@@ -259,7 +269,8 @@ enum err monitoring_series_members_alive(const struct monitoring *w,
     (void)w;
     for (unsigned i = 0; i < f->reported.members; i++) {
         const struct cluster_member *m = &f->reported.member[i];
-        TRY(put_named(out, name, "member", m->name, monitoring_is_silent(m) ? 0 : 1));
+        const double alive = monitoring_is_silent(m) ? 0 : 1;
+        TRY(put_named(out, name, "member", m->name, alive));
     }
     return ERR_OK;
 }
@@ -272,8 +283,9 @@ enum err monitoring_series_members_applied(const struct monitoring *w,
     (void)w;
     for (unsigned i = 0; i < f->reported.members; i++) {
         const struct cluster_member *m = &f->reported.member[i];
-        TRY(put_named(out, name, "member", m->name,
-                      (double)(m->self ? f->reported.raft.visible_index : m->applied_index)));
+        const double applied =
+            (double)(m->self ? f->reported.raft.visible_index : m->applied_index);
+        TRY(put_named(out, name, "member", m->name, applied));
     }
     return ERR_OK;
 }

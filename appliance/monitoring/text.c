@@ -13,19 +13,26 @@
 /* Returns NAN, which omits the metric, if the value is unavailable. A zero could raise an alert. */
 static double monitoring_if(bool available, int value)
 {
-    return available ? (double)value : (double)NAN;
+    if (available) {
+        return (double)value;
+    }
+    return (double)NAN;
 }
 
 static double monitoring_age(uint64_t s)
 {
-    return s == UINT64_MAX ? (double)INFINITY : (double)s;
+    if (s == UINT64_MAX) {
+        return (double)INFINITY;
+    }
+    return (double)s;
 }
 
 static uint64_t monitoring_lag(const struct monitoring_reported *t)
 {
-    return t->raft.commit_index > t->raft.visible_index
-               ? t->raft.commit_index - t->raft.visible_index
-               : 0;
+    if (!(t->raft.commit_index > t->raft.visible_index)) {
+        return 0;
+    }
+    return t->raft.commit_index - t->raft.visible_index;
 }
 
 static bool monitoring_is_wrong(const struct monitoring_reported *t)
@@ -38,14 +45,18 @@ static bool monitoring_is_wrong(const struct monitoring_reported *t)
 static unsigned monitoring_shortage(const struct monitoring_reported *t)
 {
     const struct cluster_member *self = monitoring_self(t);
-    return self == NULL ? 0 : (unsigned)self->space;
+    if (self == NULL) {
+        return 0;
+    }
+    return (unsigned)self->space;
 }
 
 /* -- formatting lines -- */
 
 static enum err put(struct buf *out, const char *text, int size)
 {
-    return size < 0 ? ERR_TOO_LARGE : buf_append(out, bytes_of(text, (size_t)size), LIMIT_METRICS);
+    REQUIRE(!(size < 0), ERR_TOO_LARGE);
+    return buf_append(out, bytes_of(text, (size_t)size), LIMIT_METRICS);
 }
 
 /* Formats a sample value. Integers are written in full, without a fraction or exponent. */
@@ -101,7 +112,10 @@ static size_t utf8_length(const unsigned char *at)
                               ((at[0] == 0xe0 || at[0] == 0xf0) && at[1] < kinds[i].min_second);
         const bool beyond =
             (at[0] == 0xed && at[1] >= 0xa0) || at[0] > 0xf4 || (at[0] == 0xf4 && at[1] >= 0x90);
-        return overlong || beyond ? 0 : kinds[i].size;
+        if (overlong || beyond) {
+            return 0;
+        }
+        return kinds[i].size;
     }
     return 0;
 }
@@ -182,7 +196,9 @@ enum err monitoring_text(struct monitoring *w, const struct monitoring_snapshot 
         TRY(head(out, rows[i].name, rows[i].type, rows[i].help));
         const size_t headed = out->size;
         TRY(rows[i].write(w, f, rows[i].name, out));
-        out->size = out->size == headed ? before : out->size;
+        if (out->size == headed) {
+            out->size = before;
+        }
     }
     return ERR_OK;
 }

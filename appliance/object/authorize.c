@@ -125,7 +125,9 @@ static void on_visible(struct request *r, enum err e, uint64_t index)
         e = op_view(r, r->session.keyring_id, &view);
     }
     r->view = view;
-    e = e == ERR_OK ? compare(r) : e;
+    if (e == ERR_OK) {
+        e = compare(r);
+    }
     if (e != ERR_OK) {
         op->not_compared = true;
         begin_resolve(r, e);
@@ -199,7 +201,9 @@ void op_key_authorize(struct request *r)
         (m->challenge.len != ID_SIZE || m->envelope.len < ENVELOPE_IMPORT_OVERHEAD)) {
         e = ERR_MALFORMED;
     }
-    e = e == ERR_OK ? op_ref_stored(r, wire_bytes(m->object_id), &key) : e;
+    if (e == ERR_OK) {
+        e = op_ref_stored(r, wire_bytes(m->object_id), &key);
+    }
     if (!request_require(r, e)) {
         return;
     }

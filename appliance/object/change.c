@@ -29,7 +29,11 @@ static void on_resealed(struct request *r, enum err e, const struct core_reply *
         e = op_create_take(op, core);
     }
     if (e == ERR_OK) {
-        e = blob_parse(buf_bytes(&op->object[0].blob), &h) == ERR_OK ? ERR_OK : ERR_PROTOCOL;
+        if (blob_parse(buf_bytes(&op->object[0].blob), &h) == ERR_OK) {
+            e = ERR_OK;
+        } else {
+            e = ERR_PROTOCOL;
+        }
     }
     if (!request_require(r, e)) {
         return;
@@ -79,8 +83,13 @@ static void change_session_object(struct request *r, struct create_op *op, struc
     struct blob_header h;
     ref.has_blob = 1;
     ref.blob = m->blob;
-    enum err e = m->has_object_id || m->write != NULL ? ERR_MALFORMED : op_ref_open(r, &ref, &key);
-    e = e == ERR_OK ? blob_parse(key.blob, &h) : e;
+    enum err e = ERR_MALFORMED;
+    if (!m->has_object_id && m->write == NULL) {
+        e = op_ref_open(r, &ref, &key);
+    }
+    if (e == ERR_OK) {
+        e = blob_parse(key.blob, &h);
+    }
     if (!request_require(r, e)) {
         return;
     }
@@ -193,10 +202,10 @@ void op_destroy(struct request *r)
 {
     const Ringkeep__Destroy *m = r->message;
     ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
-    const enum err found =
-        m->object_id.len == ID_SIZE
-            ? query_object(r->view, r->session.keyring_id, m->object_id.data, &row)
-            : ERR_MALFORMED;
+    enum err found = ERR_MALFORMED;
+    if (m->object_id.len == ID_SIZE) {
+        found = query_object(r->view, r->session.keyring_id, m->object_id.data, &row);
+    }
     if (found == ERR_NOTFOUND &&
         !r->confirmed) { /* this member may lag, and an existing object needs the core's check */
         dispatch_confirm(r);
@@ -210,8 +219,11 @@ void op_destroy(struct request *r)
     enum err e = wire_copy(m->object_id, op->object_id, ID_SIZE);
     if (e == ERR_OK) {
         /* Refuse module ids here: the core cannot check a state object still being created. */
-        e = module_owns_id(op->object_id) ? ERR_PROHIBITED
-                                          : op_create_origin(r, m->write, &chunk, 1, &op->origin);
+        if (module_owns_id(op->object_id)) {
+            e = ERR_PROHIBITED;
+        } else {
+            e = op_create_origin(r, m->write, &chunk, 1, &op->origin);
+        }
     }
     if (!request_require(r, e)) {
         return;

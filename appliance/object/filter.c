@@ -41,8 +41,14 @@ enum err find_filter_parse(const struct request *r, struct find_filter *out)
     }
     out->kind = m->has_object_id ? FILTER_OBJECT_ID : FILTER_TEMPLATE;
     out->value = wire_bytes(m->has_object_id ? m->object_id : m->template_);
-    const bool valid = m->has_object_id ? out->value.size == ID_SIZE : is_searchable(out->value);
-    return valid ? ERR_OK : ERR_MALFORMED;
+    bool valid;
+    if (m->has_object_id) {
+        valid = out->value.size == ID_SIZE;
+    } else {
+        valid = is_searchable(out->value);
+    }
+    REQUIRE(valid, ERR_MALFORMED);
+    return ERR_OK;
 }
 
 /* Untagged objects are candidates in every search. With many of them the client is better served
@@ -97,5 +103,6 @@ enum err find_filter_next(const struct find_filter *f,
     }
     TRY(handle_of(f, view, keyring_id, &out->handle));
     out->candidate = true;
-    return out->handle > after ? ERR_OK : ERR_NOTFOUND;
+    REQUIRE(out->handle > after, ERR_NOTFOUND);
+    return ERR_OK;
 }

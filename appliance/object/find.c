@@ -88,7 +88,10 @@ static bool is_trusted(const struct find_op *op, const uint8_t object_id[ID_SIZE
 static enum err mark_row(const struct find_op *op, struct find_row *row)
 {
     const bool trusted = row->known && is_trusted(op, row->object_id);
-    return trusted ? template_put_bool(&row->attributes, CKA_TRUSTED, true) : ERR_OK;
+    if (!trusted) {
+        return ERR_OK;
+    }
+    return template_put_bool(&row->attributes, CKA_TRUSTED, true);
 }
 
 static enum err mark_trusted(struct find_op *op)
@@ -227,7 +230,9 @@ static uint64_t stamp_of(const struct blob_header *h)
 static enum err keep(struct request *r, struct find_row *row, struct bytes attributes)
 {
     TRY(buf_append(&row->attributes, attributes, LIMIT_BLOB));
-    TRY(r->session.stc ? ERR_OK : template_shorten(&row->attributes));
+    if (!r->session.stc) {
+        TRY(template_shorten(&row->attributes));
+    }
     attributes = buf_bytes(&row->attributes);
     row->known = true;
     if (((const Ringkeep__Find *)r->message)->uncached || r->session.stc) {
@@ -236,7 +241,10 @@ static enum err keep(struct request *r, struct find_row *row, struct bytes attri
     /* Failing to cache the attributes only slows the next search, so it is not an error. */
     const enum err cached = catalogue_put(r->a->catalogue, r->session.keyring_id, row->object_id,
                                           row->stamp, attributes, clock_mono_ms(r->a->clock));
-    return cached == ERR_NOMEM || cached == ERR_TOO_LARGE ? ERR_OK : cached;
+    if (cached == ERR_NOMEM || cached == ERR_TOO_LARGE) {
+        return ERR_OK;
+    }
+    return cached;
 }
 
 /* Skips an object that the core cannot open, so that it does not hide the others. A verified row is
@@ -291,7 +299,10 @@ static enum err ask_row(struct request *r, const struct store_view *view, unsign
     }
     TRY(e);
     struct asked *asked = malloc(sizeof *asked);
-    enum err result = asked == NULL ? ERR_NOMEM : blob_parse(wire_bytes(object->blob), &h);
+    enum err result = ERR_NOMEM;
+    if (asked != NULL) {
+        result = blob_parse(wire_bytes(object->blob), &h);
+    }
     if (result == ERR_OK) {
         row->generation = h.generation;
         row->stamp = stamp_of(&h);
@@ -319,11 +330,20 @@ static enum err ask_rows(struct request *r)
     }
     enum err e = store_view_open(r->a->store, &view);
     while (e == ERR_OK && op->next < op->count && op->in_flight < LIMIT_FIND_IN_FLIGHT) {
-        e = op->row[op->next].known ? ERR_OK : ask_row(r, view, op->next);
-        op->next += e == ERR_OK ? 1 : 0;
+        if (op->row[op->next].known) {
+            e = ERR_OK;
+        } else {
+            e = ask_row(r, view, op->next);
+        }
+        if (e == ERR_OK) {
+            op->next++;
+        }
     }
     /* ERR_BUSY means that the core's ring is full. The next reply resumes the requests. */
-    return e == ERR_BUSY && op->in_flight > 0 ? ERR_OK : e;
+    if (e == ERR_BUSY && op->in_flight > 0) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static void ask_more(struct request *r)
@@ -383,7 +403,8 @@ static enum err count_row(struct request *r)
     op->scanned++;
     const bool over = op->scanned >= LIMIT_FIND_SCAN || searches_slice_expired(r->client->searches);
     op->paused = over && !op->full;
-    return over ? ERR_NOTFOUND : ERR_OK;
+    REQUIRE(!over, ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 static enum err take_row(void *arg,
@@ -417,7 +438,10 @@ static enum err take_changed(struct request *r, const struct change *c)
     ROW_SCOPED Ringkeep__ObjectRow *object = NULL;
     enum err e = query_object(op->view, r->session.keyring_id, c->object_id, &object);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     e = blob_parse(wire_bytes(object->blob), &h);
     if (e == ERR_OK && h.generation == c->generation) {
@@ -478,9 +502,9 @@ static enum err scan_candidates(struct request *r, const struct store_view *view
     struct tags_step step;
     while (!op->full && !op->paused) {
         TRY(find_filter_next(&op->filter, view, keyring_id, op->last, &step));
-        TRY(step.candidate
-                ? query_objects_by_handle(view, keyring_id, step.handle - 1, 1, take_row, r)
-                : ERR_OK);
+        if (step.candidate) {
+            TRY(query_objects_by_handle(view, keyring_id, step.handle - 1, 1, take_row, r));
+        }
         if (op->full || op->last >= step.handle) {
             continue; /* take_row has already handled this step */
         }
@@ -514,7 +538,9 @@ static void scan_chunk(struct request *r, const struct store_view *view)
     enum err e = ERR_TOO_OLD;
     op->scanned = 0;
     op->paused = false;
-    op->index = op->index == 0 ? store_view_index(view) : op->index;
+    if (op->index == 0) {
+        op->index = store_view_index(view);
+    }
     if (op->by_change) {
         e = scan_changes(r, view);
     }
@@ -559,7 +585,9 @@ static void ask_again(struct request *r)
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     enum err e = op_view(r, r->session.keyring_id, &view);
-    e = e == ERR_OK ? query_keyring(view, r->session.keyring_id, &row) : e;
+    if (e == ERR_OK) {
+        e = query_keyring(view, r->session.keyring_id, &row);
+    }
     if (!request_require(r, e)) {
         return;
     }
@@ -569,7 +597,9 @@ static void ask_again(struct request *r)
 static void on_tags(struct request *r, enum err e, const struct core_reply *core)
 {
     struct find_op *op = r->state;
-    e = e == ERR_OK ? find_filter_take_tags(&op->filter, core) : e;
+    if (e == ERR_OK) {
+        e = find_filter_take_tags(&op->filter, core);
+    }
     if (!request_require(r, e)) {
         return;
     }
@@ -657,7 +687,9 @@ void op_find(struct request *r)
     struct find_filter filter = { .kind = FILTER_NONE };
     bool indexed = true;
     enum err e = find_filter_parse(r, &filter);
-    e = e == ERR_OK ? query_keyring(r->view, r->session.keyring_id, &row) : e;
+    if (e == ERR_OK) {
+        e = query_keyring(r->view, r->session.keyring_id, &row);
+    }
     if (e == ERR_OK && filter.kind == FILTER_TEMPLATE) {
         e = find_filter_indexed(r, &indexed);
     }

@@ -126,7 +126,9 @@ void transfer_insert(struct request *r, enum err e, const struct core_reply *cor
     if (e == ERR_OK && request_state(r, sizeof(struct insertion), drop) == NULL) {
         return;
     }
-    e = e == ERR_OK ? insert(r, core) : e;
+    if (e == ERR_OK) {
+        e = insert(r, core);
+    }
     if (e != ERR_OK) {
         request_fail(r, e);
     }

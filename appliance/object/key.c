@@ -53,15 +53,27 @@ static unsigned needs_of(const struct core_request *q)
     if (q->command == CORE_GENERATE_PAIR) {
         return mechanism_needs(q->mechanism);
     }
-    const size_t at = bare ? CORE_IN(GENERATE_KEY, template) : CORE_IN(DERIVE, template);
-    return template_get_u64(q->section[at], CKA_KEY_TYPE, &type) == ERR_OK ? pqc_needs(type) : 0;
+    size_t at;
+    if (bare) {
+        at = CORE_IN(GENERATE_KEY, template);
+    } else {
+        at = CORE_IN(DERIVE, template);
+    }
+    if (template_get_u64(q->section[at], CKA_KEY_TYPE, &type) != ERR_OK) {
+        return 0;
+    }
+    return pqc_needs(type);
 }
 
 /* Members of an earlier release could not use a ChaCha20 key. */
 static bool is_too_new(const struct request *r, const struct core_request *q)
 {
-    const size_t at =
-        q->command == CORE_IMPORT ? CORE_IN(IMPORT, template) : CORE_IN(DERIVE, template);
+    size_t at;
+    if (q->command == CORE_IMPORT) {
+        at = CORE_IN(IMPORT, template);
+    } else {
+        at = CORE_IN(DERIVE, template);
+    }
     uint64_t type = 0;
     return cluster_version(r->a->cluster) < COMMAND_WITH_CONDITIONS &&
            (q->mechanism == CKM_CHACHA20_KEY_GEN ||
@@ -85,7 +97,10 @@ static void make(struct request *r, const struct core_request *q, bool token)
     if (token && op_create_remembered(r)) {
         return;
     }
-    const enum err e = is_too_new(r, q) ? ERR_RELEASE : op_create_check_abilities(r, needs_of(q));
+    enum err e = ERR_RELEASE;
+    if (!is_too_new(r, q)) {
+        e = op_create_check_abilities(r, needs_of(q));
+    }
     if (!request_require(r, e)) {
         return;
     }
@@ -98,7 +113,8 @@ static void make(struct request *r, const struct core_request *q, bool token)
 
 static enum err check_write(bool token, const void *write)
 {
-    return token == (write != NULL) ? ERR_OK : ERR_MALFORMED;
+    REQUIRE(token == (write != NULL), ERR_MALFORMED);
+    return ERR_OK;
 }
 
 /* -- generate ---------------------------------------------------------------------------- */
@@ -198,7 +214,9 @@ static void on_replaced_visible(struct request *r, enum err e, uint64_t index)
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
     (void)index;
-    e = e == ERR_OK ? op_view(r, r->session.keyring_id, &view) : e;
+    if (e == ERR_OK) {
+        e = op_view(r, r->session.keyring_id, &view);
+    }
     if (!request_require(r, e)) {
         return;
     }
@@ -270,7 +288,10 @@ struct from_key {
 
 static struct bytes ref_bytes(const Ringkeep__KeyRef *key)
 {
-    return key->has_blob ? wire_bytes(key->blob) : wire_bytes(key->object_id);
+    if (key->has_blob) {
+        return wire_bytes(key->blob);
+    }
+    return wire_bytes(key->object_id);
 }
 
 static enum err parse_from(struct request *r, const struct from_key *f, struct create_op *op)
@@ -305,7 +326,9 @@ static void make_from(struct request *r, const struct from_key *f, struct core_r
         return;
     }
     enum err e = parse_from(r, f, op);
-    e = e == ERR_OK ? op_ref_open(r, f->key, &key) : e;
+    if (e == ERR_OK) {
+        e = op_ref_open(r, f->key, &key);
+    }
     if (!request_require(r, e)) {
         return;
     }

@@ -108,7 +108,10 @@ static enum err find_state(const struct request *r,
 {
     const struct call_op *op = r->state;
     const enum err e = query_object(view, r->session.keyring_id, op->state_id, out);
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static void on_confirmed(struct request *r, enum err e, uint64_t index)
@@ -116,8 +119,12 @@ static void on_confirmed(struct request *r, enum err e, uint64_t index)
     const struct call_op *op = r->state;
     STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
-    e = e == ERR_OK ? store_view_open(r->a->store, &view) : e;
-    e = e == ERR_OK ? find_state(r, view, &row) : e;
+    if (e == ERR_OK) {
+        e = store_view_open(r->a->store, &view);
+    }
+    if (e == ERR_OK) {
+        e = find_state(r, view, &row);
+    }
     if (e == ERR_OK && op->revision == (row != NULL ? row->handle : 0)) {
         release(r, buf_bytes(&op->output), buf_bytes(&op->reason));
     } else {
@@ -244,8 +251,16 @@ void op_module_call(struct request *r)
     if (!transfer_core_is_current(r)) { /* the keyring's record determines the module version */
         return;
     }
-    struct call_op *op = r->state != NULL ? r->state : request_state(r, sizeof *op, call_drop);
-    const enum err e = op != NULL ? call_core(r, op) : ERR_OK;
+    struct call_op *op;
+    if (r->state != NULL) {
+        op = r->state;
+    } else {
+        op = request_state(r, sizeof *op, call_drop);
+    }
+    enum err e = ERR_OK;
+    if (op != NULL) {
+        e = call_core(r, op);
+    }
     if (e != ERR_OK) {
         request_fail(r, e);
     }

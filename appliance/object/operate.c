@@ -75,7 +75,9 @@ void op_operate(struct request *r)
         /* Only encrypt and decrypt skip this check: they reuse `signature` for multi-part data. */
         e = ERR_MALFORMED;
     }
-    e = e == ERR_OK ? op_ref_open(r, m->key, &key) : e;
+    if (e == ERR_OK) {
+        e = op_ref_open(r, m->key, &key);
+    }
     if (!request_require(r, e)) {
         return;
     }
@@ -121,7 +123,9 @@ void op_reveal(struct request *r)
                               .handle = r->session.handle,
                               .number = m->type };
     enum err e = wire_copy(m->request_id, q.request_id, sizeof q.request_id);
-    e = e == ERR_OK ? op_ref_open(r, m->key, &key) : e;
+    if (e == ERR_OK) {
+        e = op_ref_open(r, m->key, &key);
+    }
     if (!request_require(r, e)) {
         return;
     }

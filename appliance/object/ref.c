@@ -32,13 +32,20 @@ static enum err open_supplied(const struct request *r, struct bytes blob, struct
     if (container_is(blob) &&
         ((r->type >= FRAME_SIGN && r->type <= FRAME_DECRYPT) || r->type == FRAME_PART)) {
         out->blob = blob;
-        return session_sees_private(&r->session) ? ERR_OK
-               : r->session.login                ? ERR_ROLE
-                                                 : ERR_LOGIN_REQUIRED;
+        if (session_sees_private(&r->session)) {
+            return ERR_OK;
+        }
+        if (r->session.login) {
+            return ERR_ROLE;
+        }
+        return ERR_LOGIN_REQUIRED;
     }
     TRY(blob_parse(blob, &h));
     if (!session_sees_private(&r->session)) {
-        return r->session.login ? ERR_ROLE : ERR_LOGIN_REQUIRED;
+        if (r->session.login) {
+            return ERR_ROLE;
+        }
+        return ERR_LOGIN_REQUIRED;
     }
     if (h.kind != BLOB_SESSION || memcmp(h.keyring_id, r->session.keyring_id, ID_SIZE) != 0) {
         return ERR_REFUSED;
@@ -58,7 +65,8 @@ enum err op_ref_stored(const struct request *r, struct bytes id, struct op_ref *
     if (blob_parse(out->blob, &h) != ERR_OK) {
         return ERR_CORRUPT;
     }
-    return h.kind == BLOB_PUBLIC || session_sees_private(&r->session) ? ERR_OK : ERR_NOTFOUND;
+    REQUIRE(h.kind == BLOB_PUBLIC || session_sees_private(&r->session), ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 enum err op_ref_open(const struct request *r, const void *key, struct op_ref *out)
@@ -67,6 +75,8 @@ enum err op_ref_open(const struct request *r, const void *key, struct op_ref *ou
     if (ref->has_blob == ref->has_object_id) {
         return ERR_MALFORMED;
     }
-    return ref->has_blob ? open_supplied(r, wire_bytes(ref->blob), out)
-                         : op_ref_stored(r, wire_bytes(ref->object_id), out);
+    if (ref->has_blob) {
+        return open_supplied(r, wire_bytes(ref->blob), out);
+    }
+    return op_ref_stored(r, wire_bytes(ref->object_id), out);
 }

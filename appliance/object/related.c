@@ -43,10 +43,13 @@ static enum err ask_inherit(struct request *r, const uint8_t *source_id, request
     if (record->handle != condition.handle) {
         return ERR_NOTFOUND; /* proposing yields a conflict, or an earlier attempt's outcome */
     }
-    const enum err e = source_id != NULL
-                           ? query_object(view, r->session.keyring_id, source_id, &source)
-                           : ERR_NOTFOUND;
-    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    enum err e = ERR_NOTFOUND;
+    if (source_id != NULL) {
+        e = query_object(view, r->session.keyring_id, source_id, &source);
+    }
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
     const struct core_request q = {
         .command = CORE_KEY_INHERIT,
         .handle = r->session.handle,
@@ -74,7 +77,11 @@ static void on_source_id(struct request *r, enum err e, const struct core_reply 
 {
     if (e == ERR_OK) {
         const struct bytes id = core->section[CORE_OUT(KEY_INHERIT, source_id)];
-        e = id.size == ID_SIZE ? ask_inherit(r, id.data, on_inherited) : ERR_NOTFOUND;
+        if (id.size == ID_SIZE) {
+            e = ask_inherit(r, id.data, on_inherited);
+        } else {
+            e = ERR_NOTFOUND;
+        }
     }
     proceed(r, e);
 }
@@ -104,11 +111,11 @@ static enum err find_candidate(struct request *r, const struct store_view *view)
         struct tags_query one = op->search.tags;
         struct tags_step step = { 0 };
         one.count[op->search.attribute == SEARCH_LABEL ? SEARCH_ID : SEARCH_LABEL] = 0;
-        TRY(op->search.steps++ < LIMIT_RELATED_STEPS ? ERR_OK : ERR_BUSY);
-        const enum err e =
-            one.count[op->search.attribute] == 0
-                ? ERR_NOTFOUND
-                : tags_next(view, r->session.keyring_id, &one, op->search.after, &step);
+        REQUIRE(op->search.steps++ < LIMIT_RELATED_STEPS, ERR_BUSY);
+        enum err e = ERR_NOTFOUND;
+        if (one.count[op->search.attribute] != 0) {
+            e = tags_next(view, r->session.keyring_id, &one, op->search.after, &step);
+        }
         op->search.after = e == ERR_OK ? step.handle : 0;
         if (e == ERR_NOTFOUND) {
             op->search.attribute++;
@@ -160,7 +167,11 @@ static void on_tags(struct request *r, enum err e, const struct core_reply *core
     for (unsigned i = SEARCH_LABEL; i <= SEARCH_ID && e == ERR_OK; i++) {
         const struct bytes tags =
             core->section[CORE_OUT(PUBLIC_CHECK, label_tags) + i - SEARCH_LABEL];
-        e = tags.size <= sizeof op->search.tags.tag[i] ? ERR_OK : ERR_PROTOCOL;
+        if (tags.size <= sizeof op->search.tags.tag[i]) {
+            e = ERR_OK;
+        } else {
+            e = ERR_PROTOCOL;
+        }
         if (e == ERR_OK && tags.size > 0) {
             memcpy(op->search.tags.tag[i], tags.data, tags.size);
             op->search.tags.count[i] = (unsigned)(tags.size / SEARCH_TAG);

@@ -62,7 +62,8 @@ static enum err gather(const struct request *r, struct buf *blobs)
         TRY(op_ref_open(r, m->objects[i], &ref));
         TRY(blob_parse(ref.blob, &h));
         if (!container_load_add(&load, h.len_a, h.len_k)) {
-            return m->step == CONTAINER_SEND && i > 0 ? ERR_OK : ERR_BLOB_SIZE;
+            REQUIRE(m->step == CONTAINER_SEND && i > 0, ERR_BLOB_SIZE);
+            return ERR_OK;
         }
         TRY(container_list_add(blobs, ref.blob));
     }
@@ -76,7 +77,10 @@ static void call_core(struct request *r, const struct transfer_step *step)
     struct core_request q = { .command = step->command,
                               .handle = r->session.handle,
                               .number = m->step };
-    const enum err e = step->effect == TRANSFER_PACKS ? gather(r, &blobs) : ERR_OK;
+    enum err e = ERR_OK;
+    if (step->effect == TRANSFER_PACKS) {
+        e = gather(r, &blobs);
+    }
     if (!request_require(r, e)) {
         return;
     }

@@ -30,7 +30,10 @@ static bool read_number(const char *text, const char *units, uint64_t max, uint6
 {
     char *end = NULL;
     *out = decimal_prefix(text, &end);
-    const char *unit = *end == '\0' ? NULL : strchr(units, toupper((unsigned char)*end));
+    const char *unit = NULL;
+    if (*end != '\0') {
+        unit = strchr(units, toupper((unsigned char)*end));
+    }
     if (isdigit((unsigned char)text[0]) == 0 || *out > max) {
         return false;
     }
@@ -75,7 +78,9 @@ static bool find(struct admin_request *r, uint8_t id[ID_SIZE], Ringkeep__Keyring
         return false;
     }
     enum err e = query_keyring(view, id, row);
-    e = e == ERR_OK && !(*row)->has_quota ? ERR_NOT_PARTITION : e;
+    if (e == ERR_OK && !(*row)->has_quota) {
+        e = ERR_NOT_PARTITION;
+    }
     return admin_require(r, e);
 }
 
@@ -111,7 +116,8 @@ static enum err put_row(void *arg, struct bytes key, const Ringkeep__KeyringRow 
         put_partition(arg, row);
         admin_row_end(arg);
     }
-    return full ? ERR_NOTFOUND : ERR_OK;
+    REQUIRE(!full, ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 static enum err put_rows(struct admin_request *r, const struct store_view *view)
@@ -176,7 +182,9 @@ static enum err add_defaults(struct partition *p, const struct policy_set *hsm)
             continue;
         }
         const enum err e = policy_change_add(&p->changes, d->number, d->value);
-        TRY(e == ERR_EXISTS ? ERR_OK : e);
+        if (e != ERR_EXISTS) {
+            TRY(e);
+        }
     }
     p->keyring.policies = bytes_of(p->policies, policy_change_encode(&p->changes, p->policies));
     return ERR_OK;
@@ -187,7 +195,9 @@ static void create(struct admin_request *r, const struct core_reply *core)
     struct partition *p = r->state;
     struct policy_set hsm;
     enum err e = take_profile(p, core, &hsm);
-    e = e == ERR_OK ? add_defaults(p, &hsm) : e;
+    if (e == ERR_OK) {
+        e = add_defaults(p, &hsm);
+    }
     if (!admin_require(r, e)) {
         return;
     }

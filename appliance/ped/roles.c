@@ -175,9 +175,15 @@ static void send_change(struct admin_request *r)
         return;
     }
     if (keyring != NULL) {
-        q.number |= keyring->has_kk_id && keyring->object_count == 0 ? KEYMGR_EMPTY : 0;
+        if (keyring->has_kk_id && keyring->object_count == 0) {
+            q.number |= KEYMGR_EMPTY;
+        }
         q.section[CORE_IN(PED_CHANGE, label)] = bytes_of_text(keyring->label);
-        r->unlocks = keyring->one_counter && t->role == ROLE_KRSO ? ROLE_KRCO : t->role;
+        if (keyring->one_counter && t->role == ROLE_KRSO) {
+            r->unlocks = ROLE_KRCO;
+        } else {
+            r->unlocks = t->role;
+        }
     } else {
         r->role = t->role; /* for the warning after a wrong password */
     }

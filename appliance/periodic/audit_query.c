@@ -54,8 +54,14 @@ static enum err find_file(const struct appliance *a,
 /* Returns how much of a file may be read. The file being written is served up to its last seal. */
 static uint64_t readable_size(const struct appliance *a, const char *path)
 {
-    const struct audit_export_status *f = a->audit == NULL ? NULL : audit_export_status(a->audit);
-    return f != NULL && strcmp(f->file, path) == 0 ? f->sealed_size : UINT64_MAX;
+    const struct audit_export_status *f = NULL;
+    if (a->audit != NULL) {
+        f = audit_export_status(a->audit);
+    }
+    if (f != NULL && strcmp(f->file, path) == 0) {
+        return f->sealed_size;
+    }
+    return UINT64_MAX;
 }
 
 static enum err serve_read(const struct appliance *a,
@@ -74,7 +80,10 @@ static enum err serve_read(const struct appliance *a,
     const uint64_t readable = readable_size(a, path),
                    left = readable > q->offset ? readable - q->offset : 0;
     const ssize_t size = pread(fd, chunk, left < CHUNK ? (size_t)left : CHUNK, (off_t)q->offset);
-    const enum err e = size < 0 ? syserr("read %s", path) : ERR_OK;
+    enum err e = ERR_OK;
+    if (size < 0) {
+        e = syserr("read %s", path);
+    }
     (void)close(fd);
     TRY(e);
     answer.file = size > 0 ? name : next;
@@ -92,9 +101,16 @@ static enum err serve_refresh(struct appliance *a, const Ringkeep__AuditQuery *q
         return ERR_BUSY;
     }
     answer.has_ticket = answer.has_pending = 1;
-    answer.ticket = q->ticket != 0 ? q->ticket : audit_heads_refresh(a->heads);
+    if (q->ticket != 0) {
+        answer.ticket = q->ticket;
+    } else {
+        answer.ticket = audit_heads_refresh(a->heads);
+    }
     answer.pending = !audit_heads_refreshed(a->heads, answer.ticket, &result);
-    return answer.pending || result == ERR_OK ? pack(&answer.base, out) : result;
+    if (answer.pending || result == ERR_OK) {
+        return pack(&answer.base, out);
+    }
+    return result;
 }
 
 enum err audit_query_serve(void *appliance, struct bytes query, struct buf *answer)
@@ -106,7 +122,10 @@ enum err audit_query_serve(void *appliance, struct bytes query, struct buf *answ
     if (q->load) {
         return load_encode(((const struct appliance *)appliance)->counts, answer);
     }
-    return q->refresh ? serve_refresh(appliance, q, answer) : serve_read(appliance, q, answer);
+    if (q->refresh) {
+        return serve_refresh(appliance, q, answer);
+    }
+    return serve_read(appliance, q, answer);
 }
 
 void audit_query_send(struct appliance *a,

@@ -63,10 +63,12 @@ static enum err write_all(const struct appliance *a,
         all[age] = ca_certificate(c, age);
     }
     TRY(x509_chain_write(path_of(a, "ca-clients.crt", &p), all, 1 + LIMIT_CA_EARLIER, changed));
-    TRY(x509_chain_write(path_of(a, "ca.crt", &p), all, ca_of(c)->phase == CA_OVERLAP ? 2 : 1,
-                         changed));
-    return server.size > 0 ? x509_chain_write(path_of(a, "server.crt", &p), chain, 2, changed)
-                           : ERR_OK;
+    const unsigned trusted = ca_of(c)->phase == CA_OVERLAP ? 2 : 1;
+    TRY(x509_chain_write(path_of(a, "ca.crt", &p), all, trusted, changed));
+    if (server.size > 0) {
+        return x509_chain_write(path_of(a, "server.crt", &p), chain, 2, changed);
+    }
+    return ERR_OK;
 }
 
 enum err ca_files_write(const struct appliance *a, const Ringkeep__ClusterRow *c, bool *renew)

@@ -70,7 +70,10 @@ static enum err write_ca(const struct certificate *c, const Ringkeep__ClusterRow
     }
     TRY(x509_cert_write(path, stored));
     const bool open = c->a->clients != NULL && client_listener_listening(c->a->clients);
-    return open ? client_listener_reload(c->a->clients) : ERR_OK;
+    if (!open) {
+        return ERR_OK;
+    }
+    return client_listener_reload(c->a->clients);
 }
 
 enum err certificate_ca(const struct appliance *a, struct bytes stored, struct buf *out)
@@ -205,13 +208,19 @@ static enum err begin(struct certificate *c, bool with_ca, bool *waits)
     TRY(query_cluster(view, &row));
     TRY(settings_names(c->a->settings, &names, NULL, 0));
     TRY(ca_files_write(c->a, row, &rotated));
-    TRY(with_ca && row->ca == NULL ? write_ca(c, row, &stale_ca) : ERR_OK);
+    if (with_ca && row->ca == NULL) {
+        TRY(write_ca(c, row, &stale_ca));
+    }
     if (!stale_ca && !rotated && !is_needed(c, &names)) {
         c->a->ca_stage = ca_stage(row);
         return ERR_OK;
     }
     TRY(appliance_state_check(c->a, CORE_AUTHORIZED));
-    TRY(stale_ca ? sign_ca(c, row) : issue(c, row, names.list));
+    if (stale_ca) {
+        TRY(sign_ca(c, row));
+    } else {
+        TRY(issue(c, row, names.list));
+    }
     *waits = true;
     return ERR_OK;
 }

@@ -105,7 +105,11 @@ static enum err start(struct audit_export *x)
         return ERR_OK;
     }
     (void)snprintf(x->snapshot.file, sizeof x->snapshot.file, "%s", x->file.path);
-    x->snapshot.position = core->from > x->file.begins ? core->from : x->file.begins;
+    if (core->from > x->file.begins) {
+        x->snapshot.position = core->from;
+    } else {
+        x->snapshot.position = x->file.begins;
+    }
     x->snapshot.sealed_size = x->snapshot.position - x->file.begins;
     x->next_at = 0;
     x->started = true;
@@ -120,7 +124,10 @@ static enum err check_file(struct audit_export *x)
     if (x->started && in_range && !export_file_is_intact(&x->file)) {
         return replace_file(x);
     }
-    return x->started && in_range && memcmp(x->log, f->core.log, ID_SIZE) == 0 ? ERR_OK : start(x);
+    if (x->started && in_range && memcmp(x->log, f->core.log, ID_SIZE) == 0) {
+        return ERR_OK;
+    }
+    return start(x);
 }
 
 /* -- a round ------------------------------------------------------------------------------ */
@@ -150,7 +157,10 @@ static bool call_core(struct audit_export *x, unsigned command, uint64_t number,
 /* Returns the log offset at which writing to the current file stops in this round. */
 static uint64_t end_of(const struct audit_export *x)
 {
-    return x->next_at != 0 ? x->next_at : x->snapshot.core.to;
+    if (x->next_at != 0) {
+        return x->next_at;
+    }
+    return x->snapshot.core.to;
 }
 
 /* The Raft log and the store have priority over the export. */
@@ -168,10 +178,13 @@ static void on_released(void *arg, enum err e, const struct core_reply *reply)
     (void)e; /* the Auditor may hold the log; otherwise a later release covers these records */
     (void)reply;
     const bool ends = x->next_at != 0 && x->snapshot.position == x->next_at;
-    x->snapshot.sealed_size = x->snapshot.position >= end_of(x)
-                                  ? x->snapshot.position - x->file.begins
-                                  : x->snapshot.sealed_size;
-    enum err begun = ends ? begin_file(x, x->next_at) : ERR_OK;
+    if (x->snapshot.position >= end_of(x)) {
+        x->snapshot.sealed_size = x->snapshot.position - x->file.begins;
+    }
+    enum err begun = ERR_OK;
+    if (ends) {
+        begun = begin_file(x, x->next_at);
+    }
     if (begun == ERR_OK && x->snapshot.position < end_of(x)) {
         begun = check_space(x);
     }
@@ -221,8 +234,14 @@ static void on_chunk(void *arg, enum err e, const struct core_reply *reply)
     if (e == ERR_OK) {
         const uint64_t left = end_of(x) - x->snapshot.position - x->text.size;
         struct bytes chunk = reply->section[CORE_OUT(AUDIT_READ, text)];
-        chunk.size = chunk.size < left ? chunk.size : (size_t)left;
-        e = chunk.size == 0 ? ERR_PROTOCOL : buf_append(&x->text, chunk, 2 * BATCH_SIZE);
+        if (chunk.size >= left) {
+            chunk.size = (size_t)left;
+        }
+        if (chunk.size == 0) {
+            e = ERR_PROTOCOL;
+        } else {
+            e = buf_append(&x->text, chunk, 2 * BATCH_SIZE);
+        }
     }
     if (e != ERR_OK || x->closing) {
         x->started = x->started && e != ERR_NOTFOUND;
@@ -300,8 +319,9 @@ static void on_status(void *arg, enum err e, const struct core_reply *reply)
 {
     struct audit_export *x = arg;
     struct audit_export_status *f = &x->snapshot;
-    e = e == ERR_OK ? audit_status_decode(reply->section[CORE_OUT(AUDIT_STATUS, status)], &f->core)
-                    : e;
+    if (e == ERR_OK) {
+        e = audit_status_decode(reply->section[CORE_OUT(AUDIT_STATUS, status)], &f->core);
+    }
     f->known = e == ERR_OK;
     if (e != ERR_OK || x->closing) {
         end_round(x, ERR_OK); /* an unresponsive core is reported elsewhere */

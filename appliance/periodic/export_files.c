@@ -44,7 +44,9 @@ enum err audit_export_list(const char *directory, char ***names, size_t *count)
         if (more != NULL) {
             list = more;
             list[n] = strdup(entry->d_name);
-            n += list[n] != NULL ? 1 : 0;
+            if (list[n] != NULL) {
+                n++;
+            }
         }
     }
     (void)closedir(dir);
@@ -161,7 +163,10 @@ static enum match open_match(struct export_file *f, const struct audit_status *c
     if (f->size == 0 || ends_in_log(f, core->log)) {
         return MATCH_LOG;
     }
-    return end <= core->to ? MATCH_OFFSETS : MATCH_NONE;
+    if (end <= core->to) {
+        return MATCH_OFFSETS;
+    }
+    return MATCH_NONE;
 }
 
 enum err export_file_resume(struct export_file *f,
@@ -200,7 +205,12 @@ static enum err compare(const struct export_file *f, uint64_t at, struct bytes t
 {
     uint8_t chunk[LIMIT_AUDIT_LINE];
     for (size_t done = 0; done < text.size;) {
-        const size_t size = text.size - done < sizeof chunk ? text.size - done : sizeof chunk;
+        size_t size;
+        if (text.size - done < sizeof chunk) {
+            size = text.size - done;
+        } else {
+            size = sizeof chunk;
+        }
         if (pread(f->fd, chunk, size, (off_t)(at + done)) != (ssize_t)size ||
             memcmp(chunk, text.data + done, size) != 0) {
             return ERR_CORRUPT;
@@ -223,11 +233,16 @@ enum err export_file_write(struct export_file *f, uint64_t offset, struct bytes 
         if (n < 0 && errno != EINTR) {
             return ERR_IO;
         }
-        done += n > 0 ? (size_t)n : 0;
-        f->size += n > 0 ? (uint64_t)n : 0;
+        if (n > 0) {
+            done += (size_t)n;
+        }
+        if (n > 0) {
+            f->size += (uint64_t)n;
+        }
     }
     if (fdatasync(f->fd) != 0) {
         return ERR_IO;
     }
-    return export_file_is_intact(f) ? ERR_OK : ERR_NOTFOUND;
+    REQUIRE(export_file_is_intact(f), ERR_NOTFOUND);
+    return ERR_OK;
 }

@@ -92,8 +92,14 @@ static bool starts_with_mark(const struct entry *e)
     uint8_t start[LIMIT_AUDIT_LINE];
     struct audit_seal seal;
     FD_SCOPED fd = open(e->path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-    const ssize_t size = fd < 0 ? -1 : read(fd, start, sizeof start);
-    const uint8_t *end = size > 0 ? memchr(start, '\n', (size_t)size) : NULL;
+    ssize_t size = -1;
+    if (fd >= 0) {
+        size = read(fd, start, sizeof start);
+    }
+    const uint8_t *end = NULL;
+    if (size > 0) {
+        end = memchr(start, '\n', (size_t)size);
+    }
     return end != NULL &&
            audit_seal_read(bytes_of(start, (size_t)(end - start)), &seal) == ERR_OK && seal.mark;
 }

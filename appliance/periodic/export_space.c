@@ -32,7 +32,10 @@ uint64_t export_space_left(const struct settings *s)
         reserve = 2 * s->disk_floor + s->disk_floor / 2;
     }
     const uint64_t available = (uint64_t)disk.f_bavail * disk.f_frsize;
-    return available > reserve ? available - reserve : 0;
+    if (available <= reserve) {
+        return 0;
+    }
+    return available - reserve;
 }
 
 uint64_t export_days_left(struct export_growth *g, uint64_t now_s, uint64_t offset, uint64_t left)

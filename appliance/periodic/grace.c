@@ -76,7 +76,10 @@ static uint64_t seen_ms(struct merge *m, const struct grace_entry *e)
         const struct grace_entry *old = &m->old->entry[m->next];
         const int order = memcmp(old->keyring_id, e->keyring_id, ID_SIZE);
         if (order >= 0) {
-            return order == 0 && e->until_s <= old->until_s ? old->seen_ms + m->passed_ms : 0;
+            if (order == 0 && e->until_s <= old->until_s) {
+                return old->seen_ms + m->passed_ms;
+            }
+            return 0;
         }
     }
     return 0;

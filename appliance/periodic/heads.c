@@ -81,7 +81,9 @@ static void published(struct audit_heads *h, enum err e)
 
 static void on_put(void *arg, enum err e, const struct outcome *outcome)
 {
-    e = e == ERR_OK && outcome != NULL ? outcome->error : e;
+    if (e == ERR_OK && outcome != NULL) {
+        e = outcome->error;
+    }
     if (e != ERR_OK) {
         log_debug("cannot publish the audit log head: %s", err_text(e));
     }
@@ -146,7 +148,8 @@ void audit_heads_round(struct audit_heads *h, const struct store_view *view)
 static enum err read_known_now(const struct audit_heads *h, struct audit_seal *out)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    TRY(h->closing ? ERR_CANCELLED : store_view_open(h->a->store, &view));
+    REQUIRE(!h->closing, ERR_CANCELLED);
+    TRY(store_view_open(h->a->store, &view));
     return read_known(h, view, out);
 }
 
@@ -156,9 +159,12 @@ static void on_status(void *arg, enum err e, const struct core_reply *reply)
     struct audit_heads *h = arg;
     struct audit_status status;
     struct audit_seal known;
-    e = e == ERR_OK ? audit_status_decode(reply->section[CORE_OUT(AUDIT_STATUS, status)], &status)
-                    : e;
-    e = e == ERR_OK ? read_known_now(h, &known) : e;
+    if (e == ERR_OK) {
+        e = audit_status_decode(reply->section[CORE_OUT(AUDIT_STATUS, status)], &status);
+    }
+    if (e == ERR_OK) {
+        e = read_known_now(h, &known);
+    }
     if (e == ERR_OK &&
         (known.count != status.records || memcmp(known.log, status.log, ID_SIZE) != 0)) {
         e = ask_head(h, &known);
@@ -214,7 +220,12 @@ static bool is_flushed(const struct audit_heads *h)
 
 bool audit_heads_refreshed(struct audit_heads *h, uint64_t ticket, enum err *result)
 {
-    *result = ticket > h->wanted ? ERR_CANCELLED : h->result; /* a ticket from before a restart */
+    /* a ticket from before a restart */
+    if (ticket > h->wanted) {
+        *result = ERR_CANCELLED;
+    } else {
+        *result = h->result;
+    }
     if (ticket > h->finished) {
         return ticket > h->wanted;
     }

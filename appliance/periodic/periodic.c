@@ -140,7 +140,11 @@ static void on_published(void *arg, enum err e, const struct outcome *outcome)
     }
     const bool failed = e != ERR_OK || outcome->error != ERR_OK;
     if (failed) {
-        q->due_ms = q->unpublished ? now_ms(d) + (uint64_t)RETRY_S * 1000 : 0;
+        if (q->unpublished) {
+            q->due_ms = now_ms(d) + (uint64_t)RETRY_S * 1000;
+        } else {
+            q->due_ms = 0;
+        }
     }
     q->unpublished = failed;
 }
@@ -153,7 +157,9 @@ static enum err publish(struct periodic *d,
     d->held++;
     const enum err e =
         task_send(renewed_task(d), NULL, field, message, on_published, &d->question[n]);
-    d->held -= e != ERR_OK ? 1 : 0;
+    if (e != ERR_OK) {
+        d->held--;
+    }
     return e;
 }
 
@@ -187,7 +193,8 @@ static enum err put_identities(struct periodic *d, const struct core_reply *core
     m.has_identities = m.has_signature = 1;
     m.identities = wire_data(core->section[CORE_OUT(CHALLENGE, identities)]);
     m.signature = wire_data(core->section[CORE_OUT(CHALLENGE, signature)]);
-    return m.signature.len > 0 ? propose(d, RINGKEEP__COMMAND__OP_LOGIN_KEY_PUT, &m) : ERR_SEALED;
+    REQUIRE(m.signature.len > 0, ERR_SEALED);
+    return propose(d, RINGKEEP__COMMAND__OP_LOGIN_KEY_PUT, &m);
 }
 
 /* `put` replicates what the core has signed. It is NULL for requests that only inform the core. */
@@ -220,7 +227,9 @@ static void on_answer(void *arg, enum err e, const struct core_reply *reply)
         return;
     }
     if (row->put != NULL) {
-        e = e == ERR_OK ? row->put(d, reply) : e;
+        if (e == ERR_OK) {
+            e = row->put(d, reply);
+        }
         q->due_ms = now_ms(d) + (e == ERR_OK ? row->every_s : RETRY_S) * 1000;
     } else if (e == ERR_OK) {
         q->reported = reply->number;
@@ -230,7 +239,9 @@ static void on_answer(void *arg, enum err e, const struct core_reply *reply)
         }
     } else {
         q->due_ms = now_ms(d) + (uint64_t)RETRY_S * 1000;
-        d->version_reported = row->command == CORE_MEMBERSHIP_SEEN ? 0 : d->version_reported;
+        if (row->command == CORE_MEMBERSHIP_SEEN) {
+            d->version_reported = 0;
+        }
         log_warn("the core rejected the replicated %s: %s", row->what, err_text(e));
     }
 }
@@ -499,7 +510,8 @@ static enum err take_orphans(void *arg, struct bytes key, const Ringkeep__LoginR
             x->count++;
         }
     }
-    return x->count < EXPIRE_BATCH ? ERR_OK : ERR_FULL;
+    REQUIRE(x->count < EXPIRE_BATCH, ERR_FULL);
+    return ERR_OK;
 }
 
 /* Resolves orphaned reservations, which would otherwise block their role for LIMIT_RESERVATION_S.

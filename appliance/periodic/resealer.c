@@ -94,7 +94,13 @@ static void on_visible(void *arg, enum err e, uint64_t index)
 static void on_committed(void *arg, enum err e, const struct outcome *outcome)
 {
     struct resealer *s = arg;
-    e = e != ERR_OK ? e : outcome == NULL ? ERR_UNKNOWN_OUTCOME : outcome->error;
+    if (e == ERR_OK) {
+        if (outcome == NULL) {
+            e = ERR_UNKNOWN_OUTCOME;
+        } else {
+            e = outcome->error;
+        }
+    }
     if (e != ERR_OK || s->closing) {
         end_batch(s, e);
         return;
@@ -160,7 +166,11 @@ static enum err ask_item(struct resealer *s, const struct store_view *view, stru
     struct blob_header h;
     const enum err e = query_object(view, s->keyring_id, i->object_id, &row);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e; /* skip an object destroyed meanwhile */
+        /* skip an object destroyed meanwhile */
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     TRY(blob_parse(wire_bytes(row->blob), &h));
     i->generation = h.generation;
@@ -178,9 +188,15 @@ static enum err ask_items(struct resealer *s)
     enum err e = store_view_open(s->a->store, &view);
     while (e == ERR_OK && s->next < s->count && s->in_flight < LIMIT_RESEAL_IN_FLIGHT) {
         e = ask_item(s, view, &s->item[s->next]);
-        s->next += e == ERR_OK ? 1 : 0;
+        if (e == ERR_OK) {
+            s->next++;
+        }
     }
-    return e == ERR_BUSY && s->in_flight > 0 ? ERR_OK : e; /* the next reply frees a ring slot */
+    /* the next reply frees a ring slot */
+    if (e == ERR_BUSY && s->in_flight > 0) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static void ask_more(struct resealer *s)
@@ -191,7 +207,10 @@ static void ask_more(struct resealer *s)
     if (s->in_flight > 0) {
         return;
     }
-    const enum err e = s->closing ? ERR_CANCELLED : propose(s);
+    enum err e = ERR_CANCELLED;
+    if (!s->closing) {
+        e = propose(s);
+    }
     if (e != ERR_OK) {
         end_batch(s, e);
     }
@@ -207,7 +226,8 @@ static enum err add_item(void *arg, const uint8_t object_id[ID_SIZE], uint64_t h
         *i = (struct item){ .resealer = s, .handle = handle };
         memcpy(i->object_id, object_id, ID_SIZE);
     }
-    return s->count < LIMIT_RESEAL_BATCH ? ERR_OK : ERR_NOTFOUND;
+    REQUIRE(s->count < LIMIT_RESEAL_BATCH, ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 static void begin_batch(struct resealer *s,

@@ -62,7 +62,9 @@ static void on_lapsed(void *arg, enum err e, const struct core_reply *reply)
     }
     if (e != ERR_OK || reply->number != 0) {
         s->scan.result = e == ERR_OK ? SERVICE_ACTIVATION : SERVICE_RECORD;
-        s->scan.due_ms += e == ERR_OK ? 0 : REFUSED_MS;
+        if (e != ERR_OK) {
+            s->scan.due_ms += REFUSED_MS;
+        }
         s->role = e == ERR_OK ? (unsigned)reply->number : 0;
         memcpy(s->lapsed, s->asked, sizeof s->lapsed);
         return;
@@ -142,7 +144,10 @@ const char *service_certificate_problem(const struct appliance *a, const char *p
         x509_cert_remaining_s(buf_bytes(&der), now_s, &left_s) != ERR_OK) {
         return NULL;
     }
-    return left_s <= 0 ? "has expired" : "is not valid yet";
+    if (left_s <= 0) {
+        return "has expired";
+    }
+    return "is not valid yet";
 }
 
 static bool is_invalid(const struct appliance *a, const char *file)
@@ -158,7 +163,9 @@ static enum err note_login_key(void *arg, struct bytes key, const Ringkeep__Memb
     (void)key;
     if (m->login_key.len == ENVELOPE_LOGIN_KEY) {
         const uint64_t version = get_u64(m->login_key.data + LOGIN_KEY_VERSION);
-        *newest = version > *newest ? version : *newest;
+        if (version > *newest) {
+            *newest = version;
+        }
     }
     return ERR_OK;
 }
@@ -170,7 +177,10 @@ static bool lacks_leader(const struct appliance *a)
     struct replica_status raft = { 0 };
     cluster_replica_status(a->cluster, &raft);
     bool lacks = raft.leader_id == 0;
-    const unsigned count = lacks ? cluster_members(a->cluster, members, LIMIT_MEMBERS) : 0;
+    unsigned count = 0;
+    if (lacks) {
+        count = cluster_members(a->cluster, members, LIMIT_MEMBERS);
+    }
     for (unsigned i = 0; i < count; i++) {
         lacks = lacks && members[i].alive;
     }
@@ -206,7 +216,10 @@ static enum service_fault unsealed_fault(struct service *s, const struct store_v
     if (transfer.fetching || cluster_stale_s(a->cluster) > LIMIT_READY_STALE_S) {
         return SERVICE_BEHIND;
     }
-    return lacks_leader(a) ? SERVICE_LEADER : activation_fault(s);
+    if (lacks_leader(a)) {
+        return SERVICE_LEADER;
+    }
+    return activation_fault(s);
 }
 
 /* Returns a sealed member's fault, or SERVICE_OK if `cluster unseal` is all that it needs. */
@@ -218,9 +231,10 @@ static enum service_fault sealed_fault(const struct appliance *a, const struct s
         return SERVICE_TAMPER;
     }
     const struct core_status *core = core_port_status(a->port);
-    return core_port_answering(a->port) && core->unhealthy == 0 && core->state >= CORE_MEMBER
-               ? SERVICE_OK
-               : SERVICE_CORE;
+    if (core_port_answering(a->port) && core->unhealthy == 0 && core->state >= CORE_MEMBER) {
+        return SERVICE_OK;
+    }
+    return SERVICE_CORE;
 }
 
 static void on_timer(uv_timer_t *timer)

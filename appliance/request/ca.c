@@ -43,7 +43,10 @@ static enum err read_rows(const struct request *r, struct rows *x)
 static struct rows *open_rows(struct request *r)
 {
     struct rows *x = request_state(r, sizeof *x, drop_rows);
-    const enum err e = x != NULL ? read_rows(r, x) : ERR_OK;
+    enum err e = ERR_OK;
+    if (x != NULL) {
+        e = read_rows(r, x);
+    }
     if (!request_require(r, e)) {
         return NULL;
     }
@@ -56,7 +59,10 @@ enum err request_ca_admit(struct client *c, const struct store_view *view)
     BUF_SCOPED der = { 0 };
     const enum err e = query_cluster(view, &row);
     if (e != ERR_OK || row->ca == NULL) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     TRY(server_peer_certificate(c->conn, &der));
     if (x509_cert_signed_by(buf_bytes(&der), ca_certificate(row, 0))) {

@@ -15,7 +15,11 @@ enum err client_check(struct client *c, const struct store_view *view)
     }
     enum err e = query_client(view, c->spki_hash, &client);
     if (e == ERR_OK) {
-        e = client->revoked ? ERR_IDENTITY : ERR_OK;
+        if (client->revoked) {
+            e = ERR_IDENTITY;
+        } else {
+            e = ERR_OK;
+        }
         (void)snprintf(c->name, sizeof c->name, "%s", client->name);
     } else if (e == ERR_NOTFOUND) {
         e = ERR_IDENTITY;

@@ -15,12 +15,22 @@
 /* NULL unless the request is a write that may have a condition. */
 static const Ringkeep__Write *write_of(const struct request *r)
 {
-    return r->type == FRAME_GENERATE        ? ((const Ringkeep__Generate *)r->message)->write
-           : r->type == FRAME_IMPORT        ? ((const Ringkeep__Import *)r->message)->write
-           : r->type == FRAME_UNWRAP        ? ((const Ringkeep__Unwrap *)r->message)->write
-           : r->type == FRAME_CREATE_PUBLIC ? ((const Ringkeep__CreatePublic *)r->message)->write
-           : r->type == FRAME_DESTROY       ? ((const Ringkeep__Destroy *)r->message)->write
-                                            : NULL;
+    if (r->type == FRAME_GENERATE) {
+        return ((const Ringkeep__Generate *)r->message)->write;
+    }
+    if (r->type == FRAME_IMPORT) {
+        return ((const Ringkeep__Import *)r->message)->write;
+    }
+    if (r->type == FRAME_UNWRAP) {
+        return ((const Ringkeep__Unwrap *)r->message)->write;
+    }
+    if (r->type == FRAME_CREATE_PUBLIC) {
+        return ((const Ringkeep__CreatePublic *)r->message)->write;
+    }
+    if (r->type != FRAME_DESTROY) {
+        return NULL;
+    }
+    return ((const Ringkeep__Destroy *)r->message)->write;
 }
 
 enum err op_condition_check(const struct request *r, const struct Ringkeep__Write *w)
@@ -33,11 +43,11 @@ enum err op_condition_check(const struct request *r, const struct Ringkeep__Writ
     }
     if (r->type == FRAME_UNWRAP || r->type == FRAME_CREATE_PUBLIC) { /* these never replace */
         const struct create_op *op = r->state;
-        TRY(r->session.role == ROLE_CU ? ERR_ROLE : ERR_OK);
-        TRY(id_equal(w->condition->object_id.data, op->object[0].object_id) ? ERR_MALFORMED
-                                                                            : ERR_OK);
+        REQUIRE(r->session.role != ROLE_CU, ERR_ROLE);
+        REQUIRE(!id_equal(w->condition->object_id.data, op->object[0].object_id), ERR_MALFORMED);
     }
-    return cluster_version(r->a->cluster) >= COMMAND_WITH_CONDITIONS ? ERR_OK : ERR_RELEASE;
+    REQUIRE(cluster_version(r->a->cluster) >= COMMAND_WITH_CONDITIONS, ERR_RELEASE);
+    return ERR_OK;
 }
 
 struct Ringkeep__ObjectCondition *op_condition_of(const struct request *r,
@@ -68,8 +78,10 @@ struct bytes op_condition_replaced(const struct request *r, struct Ringkeep__Obj
     }
     /* Both versions must fit one core request. Records do; other objects need no old blob. */
     const bool fits = m->template_.len + m->envelope.len <= LIMIT_IMPORT_MATERIAL;
-    return exists && fits && (*row)->handle == condition.handle ? wire_bytes((*row)->blob)
-                                                                : bytes_of("?", 1);
+    if (exists && fits && (*row)->handle == condition.handle) {
+        return wire_bytes((*row)->blob);
+    }
+    return bytes_of("?", 1);
 }
 
 static void on_checked(struct request *r, enum err e, const struct core_reply *core)
@@ -115,7 +127,9 @@ static enum err check_replaced(struct request *r)
 static void on_visible(struct request *r, enum err e, uint64_t index)
 {
     (void)index;
-    e = e == ERR_OK ? check_replaced(r) : e;
+    if (e == ERR_OK) {
+        e = check_replaced(r);
+    }
     if (e != ERR_OK) {
         request_fail(r, e);
     }

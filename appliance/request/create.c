@@ -41,14 +41,18 @@ enum err op_create_check_abilities(struct request *r, unsigned needs)
     }
     TRY(store_view_open(r->a->store, &view));
     TRY(query_abilities(view, &all));
-    return (needs & ~all) == 0 ? ERR_OK : ERR_ABILITY;
+    REQUIRE((needs & ~all) == 0, ERR_ABILITY);
+    return ERR_OK;
 }
 
 /* Returns the post-quantum algorithms that a core needs to use a key with these attributes. */
 static unsigned needs_of(struct bytes attributes)
 {
     uint64_t type = 0;
-    return attributes_find_u64(attributes, ATTRIBUTES_KEY_TYPE, &type) ? pqc_needs(type) : 0;
+    if (!attributes_find_u64(attributes, ATTRIBUTES_KEY_TYPE, &type)) {
+        return 0;
+    }
+    return pqc_needs(type);
 }
 
 enum err op_create_origin(struct request *r,
@@ -140,8 +144,12 @@ static void answer(struct request *r, bool with_blobs)
 void op_create_session_reply(struct request *r, enum err e, const struct core_reply *core)
 {
     struct create_op *op = r->state;
-    e = e == ERR_OK ? op_create_take(op, core) : e;
-    e = e == ERR_OK ? op_create_check_abilities(r, op->needs) : e;
+    if (e == ERR_OK) {
+        e = op_create_take(op, core);
+    }
+    if (e == ERR_OK) {
+        e = op_create_check_abilities(r, op->needs);
+    }
     if (e == ERR_OK && r->type == FRAME_ENCAPSULATE) {
         e = buf_append(&op->ciphertext, core->section[CORE_OUT(ENCAPSULATE, ciphertext)],
                        LIMIT_ENCAPSULATED);
@@ -204,7 +212,9 @@ static enum err load(const struct request *r,
     }
     TRY(e);
     const struct bytes stored = wire_bytes(row->blob);
-    o->handle = o->handle != 0 ? o->handle : row->handle;
+    if (o->handle == 0) {
+        o->handle = row->handle;
+    }
     enum err result = blob_parse(stored, &h) == ERR_OK ? ERR_OK : ERR_CORRUPT;
     if (result == ERR_OK) {
         o->generation = h.generation;

@@ -12,7 +12,9 @@ static void on_current(struct request *r, enum err e, uint64_t index)
     const struct core_request q = { .command = CORE_PED_DEACTIVATE, .number = m->role };
     (void)index;
     STORE_VIEW_SCOPED *view = NULL;
-    e = e == ERR_OK ? op_view(r, r->session.keyring_id, &view) : e;
+    if (e == ERR_OK) {
+        e = op_view(r, r->session.keyring_id, &view);
+    }
     if (!request_require(r, e)) {
         return;
     }

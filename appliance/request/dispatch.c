@@ -32,8 +32,10 @@ static const ProtobufCMessageDescriptor *const descriptors[] = {
 static const void *field(const struct request *r, const char *name, ProtobufCType type)
 {
     const ProtobufCMessage *m = r->message;
-    const ProtobufCFieldDescriptor *f =
-        m == NULL ? NULL : protobuf_c_message_descriptor_get_field_by_name(m->descriptor, name);
+    const ProtobufCFieldDescriptor *f = NULL;
+    if (m != NULL) {
+        f = protobuf_c_message_descriptor_get_field_by_name(m->descriptor, name);
+    }
     if (f == NULL || f->type != type) {
         return NULL;
     }
@@ -105,7 +107,10 @@ static uint64_t required_index(const struct request *r)
     uint64_t index = 0;
     const bool changes =
         r->type == FRAME_SET_ATTRIBUTES || r->type == FRAME_DESTROY || r->type == FRAME_KEY_ASSIGN;
-    const Ringkeep__Write *write = changes ? write_of(r) : NULL;
+    const Ringkeep__Write *write = NULL;
+    if (changes) {
+        write = write_of(r);
+    }
     if (write != NULL) {
         return write->base_index;
     }
@@ -123,14 +128,20 @@ static enum err check_session(struct request *r)
     if (is_open && !(named && r->type == FRAME_RANDOM)) { /* RANDOM may use a secure channel */
         return ERR_OK;
     }
-    const struct session *s = named ? sessions_find(&r->client->sessions, id) : NULL;
+    const struct session *s = NULL;
+    if (named) {
+        s = sessions_find(&r->client->sessions, id);
+    }
     if (s == NULL) {
         return ERR_LOGIN_REQUIRED;
     }
     /* The core checks the role for every operation. This applies the same table to work that the
      * daemon does itself, such as a destroy. */
     if (!is_open && (r->row->roles & UINT32_C(1) << s->role) == 0) {
-        return s->login ? ERR_ROLE : ERR_LOGIN_REQUIRED;
+        if (s->login) {
+            return ERR_ROLE;
+        }
+        return ERR_LOGIN_REQUIRED;
     }
     r->session = *s;
     if (s->stc) {
@@ -221,7 +232,10 @@ static enum err check_view(struct request *r, const struct store_view *view)
     TRY(client_check(r->client, view));
     TRY(server_authenticate(r->client->conn));
     /* A client may close its session even if the keyring was deleted or unassigned. */
-    return r->type == FRAME_CLOSE ? ERR_OK : check_keyring(r, view);
+    if (r->type == FRAME_CLOSE) {
+        return ERR_OK;
+    }
+    return check_keyring(r, view);
 }
 
 /* Runs the access checks and the handler in the same view, so both see the same state. */
@@ -259,7 +273,11 @@ static void on_fresh(struct request *r, enum err e, uint64_t index)
     STORE_VIEW_SCOPED *view = NULL;
     (void)index;
     if (e == ERR_OK) { /* during shutdown, a wait can outlive the listener */
-        e = r->a->clients == NULL ? ERR_CANCELLED : open_view(r->a, &r->shown, &view);
+        if (r->a->clients == NULL) {
+            e = ERR_CANCELLED;
+        } else {
+            e = open_view(r->a, &r->shown, &view);
+        }
     }
     if (!request_require(r, e)) {
         return;
@@ -294,7 +312,10 @@ static const uint64_t hedged_types = UINT64_C(1) << FRAME_SIGN | UINT64_C(1) << 
  * must fail quickly, so that its client can try another member. */
 static unsigned max_lag_ms(const struct request *r)
 {
-    return (hedged_types >> r->type & 1) != 0 ? UINT_MAX : LIMIT_HEDGE_LAST_MS;
+    if ((hedged_types >> r->type & 1) != 0) {
+        return UINT_MAX;
+    }
+    return LIMIT_HEDGE_LAST_MS;
 }
 
 static void on_caught_up(struct request *r, enum err e, uint64_t index)
@@ -320,7 +341,10 @@ static void run(struct request *r)
 {
     const uint64_t min_index = required_index(r);
     struct client *c = r->client;
-    const enum err e = c->view != NULL ? ERR_OK : open_view(r->a, &c->shown, &c->view);
+    enum err e = ERR_OK;
+    if (c->view == NULL) {
+        e = open_view(r->a, &c->shown, &c->view);
+    }
     if (!request_require(r, e)) {
         return;
     }
@@ -388,8 +412,11 @@ static enum err check(struct request *r, const struct frame *frame)
         return ERR_QUARANTINED;
     }
     /* A hello may have unknown fields, so that newer clients can connect. */
-    TRY((r->type == FRAME_HELLO ? message_unpack_lenient : message_unpack)(
-        descriptors[r->type], frame->payload, &r->arena, &message));
+    if (r->type == FRAME_HELLO) {
+        TRY(message_unpack_lenient(descriptors[r->type], frame->payload, &r->arena, &message));
+    } else {
+        TRY(message_unpack(descriptors[r->type], frame->payload, &r->arena, &message));
+    }
     r->message = message;
     return check_session(r);
 }

@@ -109,7 +109,7 @@ static enum err open_session(struct request *r)
     const uint64_t resolved_index = r->index;
     TRY(op_view(r, op->turn.keyring_id, &view));
     r->index = resolved_index;
-    TRY(rollover_serves(r->a, view) ? ERR_OK : ERR_LAGGING);
+    REQUIRE(rollover_serves(r->a, view), ERR_LAGGING);
     memcpy(op->opening.keyring_id, op->turn.keyring_id, ID_SIZE);
     op->opening.ticket = buf_bytes(&op->ticket);
     task_extend(&r->task, LIMIT_REQUEST_MS);
@@ -292,7 +292,12 @@ static enum err keep_answer(struct login_op *op, const struct core_reply *core)
     } else {
         TRY(buf_append(&op->ticket, core->section[CORE_OUT(LOGIN, ticket)], BLOB_TICKET_SIZE));
     }
-    const size_t at = op->change ? CORE_OUT(PASSWORD, login_reply) : CORE_OUT(LOGIN, login_reply);
+    size_t at;
+    if (op->change) {
+        at = CORE_OUT(PASSWORD, login_reply);
+    } else {
+        at = CORE_OUT(LOGIN, login_reply);
+    }
     return buf_append(&op->login_reply, core->section[at], ENVELOPE_LOGIN_REPLY);
 }
 
@@ -353,9 +358,13 @@ static enum err compare(struct request *r, const struct store_view *view)
                               .number = op->turn.role };
     TRY(query_keyring(view, op->turn.keyring_id, &keyring));
     if (op->change) {
-        q.number |= m->end_sessions ? KEYMGR_END_SESSIONS : 0;
+        if (m->end_sessions) {
+            q.number |= KEYMGR_END_SESSIONS;
+        }
         /* Rekey only with a kk_id, which lets the applier catch a concurrently created object. */
-        q.number |= keyring->has_kk_id && keyring->object_count == 0 ? KEYMGR_EMPTY : 0;
+        if (keyring->has_kk_id && keyring->object_count == 0) {
+            q.number |= KEYMGR_EMPTY;
+        }
     }
     /* Renew the deadline, which queuing may have used up. Timing out on the core would count a
      * correct password as wrong. */
@@ -526,7 +535,8 @@ static enum err check_role(const struct request *r, const struct login_op *op)
     }
     TRY(query_keyring(r->view, op->turn.keyring_id, &row));
     const bool active = row->active || !row->one_counter;
-    return active || op->change || op->turn.role != ROLE_KRCO ? ERR_OK : ERR_PIN_MUST_CHANGE;
+    REQUIRE(active || op->change || op->turn.role != ROLE_KRCO, ERR_PIN_MUST_CHANGE);
+    return ERR_OK;
 }
 
 static enum err begin(struct request *r, struct login_op *op)

@@ -58,7 +58,9 @@ enum err opening_end(struct request *r,
     if (o->ticket.size > 0) {
         const struct bytes named = core->section[CORE_OUT(OPEN, role)];
         role = named.size == 1 ? named.data[0] : ROLE_PUBLIC;
-        TRY(role == ROLE_PUBLIC || role >= ROLE_COUNT ? ERR_PROTOCOL : ERR_OK);
+        if (role == ROLE_PUBLIC || role >= ROLE_COUNT) {
+            return ERR_PROTOCOL;
+        }
     }
     if (!server_live(r->client->conn)) {
         sessions_close_handle(r->a->sessions, core->number);
@@ -106,8 +108,14 @@ static void on_seen(struct request *r, enum err e, uint64_t index)
     struct open_op *op = r->state;
     STORE_VIEW_SCOPED *view = NULL;
     (void)index;
-    e = e == ERR_OK ? op_view(r, op->opening.keyring_id, &view) : ERR_TICKET_LATE;
-    e = e == ERR_OK ? opening_begin(r, view, &op->opening, on_opened) : e;
+    if (e == ERR_OK) {
+        e = op_view(r, op->opening.keyring_id, &view);
+    } else {
+        e = ERR_TICKET_LATE;
+    }
+    if (e == ERR_OK) {
+        e = opening_begin(r, view, &op->opening, on_opened);
+    }
     if (e != ERR_OK) {
         request_fail(r, e);
     }
@@ -131,7 +139,9 @@ void op_open(struct request *r)
     op->opening.ticket = wire_bytes(open->ticket);
     op->opening.stc = wire_bytes(open->stc);
     enum err e = wire_copy(open->keyring_id, op->opening.keyring_id, ID_SIZE);
-    e = e == ERR_OK ? opening_begin(r, r->view, &op->opening, on_opened) : e;
+    if (e == ERR_OK) {
+        e = opening_begin(r, r->view, &op->opening, on_opened);
+    }
     if (e != ERR_OK) {
         request_fail(r, e);
     }

@@ -173,7 +173,7 @@ static enum err take_verdicts(struct policy_op *op, const struct core_reply *cor
     op->number = core->number;
     op->confirmation_size = core->section[CORE_OUT(POLICY_KEYRING, confirmation)].size;
     if (op->confirmation_size > 0) {
-        TRY(op->confirmation_size == POLICY_CONFIRM_CODE ? ERR_OK : ERR_PROTOCOL);
+        REQUIRE(op->confirmation_size == POLICY_CONFIRM_CODE, ERR_PROTOCOL);
         memcpy(op->confirmation, core->section[CORE_OUT(POLICY_KEYRING, confirmation)].data,
                op->confirmation_size);
     }
@@ -185,7 +185,9 @@ static void on_evaluated(struct request *r, enum err e, const struct core_reply 
 {
     const Ringkeep__PolicySet *m = r->message;
     struct policy_op *op = r->state;
-    e = e == ERR_OK ? take_verdicts(op, core) : e;
+    if (e == ERR_OK) {
+        e = take_verdicts(op, core);
+    }
     if (e == ERR_OK && !m->dry_run) {
         e = new_record_take(&op->record, core, 2);
     }
@@ -230,7 +232,8 @@ static enum err parse(struct request *r, struct policy_op *op)
     if (m->dry_run) {
         return ERR_OK;
     }
-    return m->write == NULL ? ERR_MALFORMED : op_create_origin(r, m->write, chunks, 1, &op->origin);
+    REQUIRE(m->write != NULL, ERR_MALFORMED);
+    return op_create_origin(r, m->write, chunks, 1, &op->origin);
 }
 
 void op_policy_set(struct request *r)
@@ -247,7 +250,9 @@ void op_policy_set(struct request *r)
         request_settle_remembered(r, &known, on_put);
         return;
     }
-    e = e == ERR_OK ? query_keyring(r->view, r->session.keyring_id, &row) : e;
+    if (e == ERR_OK) {
+        e = query_keyring(r->view, r->session.keyring_id, &row);
+    }
     if (!request_require(r, e)) {
         return;
     }

@@ -53,7 +53,9 @@ static void on_put(struct request *r, enum err e, const struct outcome *outcome)
 static void on_edited(struct request *r, enum err e, const struct core_reply *core)
 {
     Ringkeep__KeyringPut m = RINGKEEP__KEYRING_PUT__INIT;
-    e = e == ERR_OK ? record_edit_take(r->edit, core) : e;
+    if (e == ERR_OK) {
+        e = record_edit_take(r->edit, core);
+    }
     if (e != ERR_OK || r->edit->record.sealed.size == 0) {
         finish_with(r, e, core);
         return;
@@ -73,9 +75,13 @@ void request_record_edit(struct request *r,
     put_u32(what, q->command);
     put_u64(what + 4, q->number);
     const struct bytes chunk = bytes_of(what, sizeof what);
-    enum err e = write == NULL ? ERR_MALFORMED
-                               : record_edit_begin(r->a, r->session.keyring_id, &filled, &r->edit);
-    e = e == ERR_OK ? op_create_origin(r, write, &chunk, 1, &r->edit->origin) : e;
+    enum err e = ERR_MALFORMED;
+    if (write != NULL) {
+        e = record_edit_begin(r->a, r->session.keyring_id, &filled, &r->edit);
+    }
+    if (e == ERR_OK) {
+        e = op_create_origin(r, write, &chunk, 1, &r->edit->origin);
+    }
     if (e != ERR_OK) {
         record_edit_free(&r->edit);
         cb(r, e, NULL);

@@ -77,7 +77,9 @@ void op_renew(struct request *r)
         return;
     }
     enum err e = query_client(r->view, r->client->spki_hash, &row);
-    e = e == ERR_OK ? query_cluster(r->view, &cluster) : e;
+    if (e == ERR_OK) {
+        e = query_cluster(r->view, &cluster);
+    }
     if (!request_require(r, e)) {
         return;
     }

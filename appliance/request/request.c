@@ -30,8 +30,12 @@
 static void note_worker_death(struct request *r)
 {
     struct appliance *a = r->a;
-    const uint64_t number =
-        a->rings != NULL ? core_rings_stats(a->rings).worker_deaths : a->poison.deaths;
+    uint64_t number;
+    if (a->rings != NULL) {
+        number = core_rings_stats(a->rings).worker_deaths;
+    } else {
+        number = a->poison.deaths;
+    }
     poison_note(&a->poison, r->client->spki_hash, number, clock_mono_ms(r->a->clock));
 }
 
@@ -66,7 +70,9 @@ static void note(struct request *r, enum err e)
 
 static void end(struct request *r)
 {
-    r->a->attempts -= r->is_attempt ? 1 : 0;
+    if (r->is_attempt) {
+        r->a->attempts--;
+    }
     if (r->state != NULL && r->state_drop != NULL) {
         r->state_drop(r->state);
     }
@@ -107,7 +113,10 @@ static void fill(struct request *r, Ringkeep__Reply *reply)
 static enum err compatible_error(const struct client *c, enum err e)
 {
     if (c->minor < MINOR_WITH_APPROVALS && e >= ERR_PED_PENDING && e <= ERR_PED_SCOPE) {
-        return e == ERR_PED_INACTIVE ? ERR_PIN_LOCKED : ERR_REFUSED;
+        if (e == ERR_PED_INACTIVE) {
+            return ERR_PIN_LOCKED;
+        }
+        return ERR_REFUSED;
     }
     if (c->minor < MINOR_WITH_APPROVALS && e >= ERR_APPROVAL && e <= ERR_APPROVAL_ELSEWHERE) {
         return ERR_POLICY;
@@ -118,7 +127,10 @@ static enum err compatible_error(const struct client *c, enum err e)
     if (c->minor < MINOR_WITH_APPROVALS && e == ERR_SUITE) {
         return ERR_POLICY;
     }
-    return c->minor < 2 && (e == ERR_ALGORITHM || e == ERR_ABILITY) ? ERR_MECHANISM : e;
+    if (c->minor < 2 && (e == ERR_ALGORITHM || e == ERR_ABILITY)) {
+        return ERR_MECHANISM;
+    }
+    return e;
 }
 
 static enum err send_failure(struct request *r, enum err e)
@@ -214,7 +226,11 @@ static void on_approval(void *arg, enum err e, const char *text)
     struct request *r = arg;
     const struct core_reply reply = { .error = e == ERR_OK ? ERR_APPROVAL_ELSEWHERE : e };
     free(r->advice);
-    r->advice = text != NULL ? strdup(text) : NULL;
+    if (text != NULL) {
+        r->advice = strdup(text);
+    } else {
+        r->advice = NULL;
+    }
     r->core_cb(r, reply.error, &reply);
 }
 
@@ -231,7 +247,9 @@ static void on_core(void *arg, enum err e, const struct core_reply *reply)
     }
     if (reply != NULL && reply->sealed.size > 0) {
         buf_clear(&r->sealed_reply);
-        e = buf_append(&r->sealed_reply, reply->sealed, LIMIT_RING_LARGE) == ERR_OK ? e : ERR_NOMEM;
+        if (buf_append(&r->sealed_reply, reply->sealed, LIMIT_RING_LARGE) != ERR_OK) {
+            e = ERR_NOMEM;
+        }
     }
     r->denial = e == ERR_POLICY && reply != NULL ? reply->number : 0;
     note_lost_handle(r, e);

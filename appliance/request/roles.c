@@ -225,8 +225,14 @@ static void on_roles(struct request *r, enum err e, const struct core_reply *cor
     STORE_VIEW_SCOPED *view = NULL;
     struct list l = { .count = 0 };
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
-    const uint32_t pin_min = e == ERR_OK ? core_pin_min(core->number) : 0;
-    const uint32_t pin_max = e == ERR_OK ? core_pin_max(core->number) : 0;
+    uint32_t pin_min = 0;
+    if (e == ERR_OK) {
+        pin_min = core_pin_min(core->number);
+    }
+    uint32_t pin_max = 0;
+    if (e == ERR_OK) {
+        pin_max = core_pin_max(core->number);
+    }
     if (e == ERR_OK) {
         e = op_view(r, r->session.keyring_id, &view);
     }
@@ -271,7 +277,9 @@ void op_keyring_roles(struct request *r)
     const Ringkeep__KeyringRoles *m = r->message;
     struct query_uses uses;
     enum err e = wire_copy(m->keyring_id, r->session.keyring_id, ID_SIZE);
-    e = e == ERR_OK ? query_uses(r->view, r->session.keyring_id, &uses) : e;
+    if (e == ERR_OK) {
+        e = query_uses(r->view, r->session.keyring_id, &uses);
+    }
     if (request_require(r, e) && strict_view_passes(r, &uses)) {
         op_roles(r);
     }

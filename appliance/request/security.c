@@ -53,7 +53,9 @@ static void find_keys(const struct request *r, char out[KEYS_TEXT])
     for (unsigned i = 0; i < sizeof fields / sizeof fields[0]; i++) {
         if (dispatch_bytes(r, fields[i], &id) && id.size == ID_SIZE) {
             out[used] = ' ';
-            used += used > 0 ? 1 : 0;
+            if (used > 0) {
+                used++;
+            }
             (void)hex_from(id, out + used);
             used += 2 * (size_t)ID_SIZE;
         }

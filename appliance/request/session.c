@@ -51,7 +51,11 @@ static enum err take_slot(void *arg, struct bytes key, const Ringkeep__Assignmen
     memcpy(s->id[i], key.data + X509_SPKI_HASH, ID_SIZE);
     const enum err e = query_keyring(s->view, s->id[i], &keyring);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e; /* a deleted keyring keeps its assignments */
+        /* a deleted keyring keeps its assignments */
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     (void)strncpy(s->label[i], keyring->label, LIMIT_LABEL); /* the last byte is already NUL */
     ringkeep__slot_row__init(&s->row[i]);
@@ -120,7 +124,10 @@ static Ringkeep__AffinityRow *find_affinity(struct request *r, const struct stor
     if (query_client(view, r->client->spki_hash, &client) != ERR_OK || !client->has_affinity) {
         return NULL;
     }
-    return query_affinity(view, client->affinity, &group) == ERR_OK ? group : NULL;
+    if (query_affinity(view, client->affinity, &group) == ERR_OK) {
+        return group;
+    }
+    return NULL;
 }
 
 /* Marks the client's own affinity group in the map. Listing all groups would not fit a frame. */
@@ -158,7 +165,9 @@ static struct slots *fill_slots(struct request *r, Ringkeep__Reply *reply)
     struct slots *s = calloc(1, sizeof *s);
     if (s != NULL) {
         const uint64_t index = store_view_index(view);
-        r->index = index > r->index ? index : r->index;
+        if (index > r->index) {
+            r->index = index;
+        }
         s->view = view;
         s->limit = HELLO_SLOT_ROWS;
         (void)put_slots(r, s, reply); /* without them, the client asks again */
@@ -210,7 +219,10 @@ static void on_visible(struct request *r, enum err e, uint64_t index)
 static void on_fresh(struct request *r, enum err e, uint64_t index)
 {
     const Ringkeep__Hello *hello = r->message;
-    r->index = e == ERR_OK ? index : r->index; /* without a majority, use the local state */
+    /* without a majority, use the local state */
+    if (e == ERR_OK) {
+        r->index = index;
+    }
     if (e == ERR_OK && hello->slots) {
         request_visible_within(r, index, LIMIT_HEDGE_MS, on_visible);
     } else {
@@ -254,7 +266,10 @@ static enum err put_successors(const struct request *r,
         reply->has_successors = (*row)->has_successors;
         reply->successors = (*row)->successors;
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static void on_challenge(struct request *r, enum err e, const struct core_reply *core)

@@ -33,7 +33,8 @@ static enum err connect_and_send(struct rest_call *c,
 {
     TRY(admin_listener_connect(c->r->a->admins, who, &c->fd));
     const ssize_t n = send(c->fd, frame.data, frame.size, MSG_NOSIGNAL | MSG_DONTWAIT);
-    return n == (ssize_t)frame.size ? ERR_OK : ERR_BUSY;
+    REQUIRE(n == (ssize_t)frame.size, ERR_BUSY);
+    return ERR_OK;
 }
 
 static enum err open_call(struct rest *r,
@@ -49,7 +50,9 @@ static enum err open_call(struct rest *r,
         .r = r, .command = v->command, .fd = -1, .in = { .limit = LIMIT_FRAME_ADMIN }
     };
     enum err e = quota_begin(&r->quotas, v->who.account, &c->quota);
-    e = e == ERR_OK ? connect_and_send(c, &v->who, frame) : e;
+    if (e == ERR_OK) {
+        e = connect_and_send(c, &v->who, frame);
+    }
     if (e != ERR_OK) {
         rest_call_close(c);
         return e;
@@ -112,9 +115,9 @@ enum err rest_call_reply(struct rest_call *c,
     if (e == ERR_NOTFOUND) {
         return e;
     }
-    e = e == ERR_OK
-            ? message_unpack_lenient(&ringkeep__admin_reply__descriptor, f.payload, arena, &message)
-            : e;
+    if (e == ERR_OK) {
+        e = message_unpack_lenient(&ringkeep__admin_reply__descriptor, f.payload, arena, &message);
+    }
     if (e != ERR_OK) {
         rest_refuse(e,
                     "the member ended the request without a response: check whether it took effect "

@@ -93,7 +93,10 @@ static enum err take_hex(struct form *f,
                          ProtobufCBinaryData *out)
 {
     const size_t size = text == NULL ? 0 : strlen(text) / 2;
-    uint8_t *at = text == NULL || 2 * size != strlen(text) ? NULL : take_space(f, size);
+    uint8_t *at = NULL;
+    if (text != NULL && 2 * size == strlen(text)) {
+        at = take_space(f, size);
+    }
     if (at == NULL || hex_to(text, at, size) != ERR_OK) {
         return usage_error(f, "'%.64s' must be a string of hexadecimal digits, two per byte", name);
     }
@@ -149,8 +152,10 @@ static enum err add_keyrings(struct form *f, const char *name, const json_t *val
         f->argument[f->request.n_arguments - 1].text = wire_text(label);
         more = i + 1 < json_array_size(value);
     }
-    return !more ? ERR_OK
-                 : usage_error(f, "'%.64s' must be a list of objects with label and id", name);
+    if (!more) {
+        return ERR_OK;
+    }
+    return usage_error(f, "'%.64s' must be a list of objects with label and id", name);
 }
 
 /* Adds a number as text, which handlers expect. Strings are accepted too, for older callers. */
@@ -180,7 +185,10 @@ static enum err add_value(struct form *f,
             if (!json_is_boolean(value)) {
                 return usage_error(f, "'%.64s' must be true or false", name);
             }
-            return json_is_true(value) ? add_text(f, name, "yes") : ERR_OK;
+            if (!json_is_true(value)) {
+                return ERR_OK;
+            }
+            return add_text(f, name, "yes");
         case ANSWER_HEX: return add_hex(f, name, text);
         case ANSWER_POLICIES: return add_policies(f, name, value);
         case ANSWER_KEYRINGS: return add_keyrings(f, name, value);
@@ -193,8 +201,10 @@ static enum err add_value(struct form *f,
         case ANSWER_VALUES:
         case ANSWER_VERDICTS:
         default:
-            return text != NULL ? add_text(f, name, text)
-                                : usage_error(f, "'%.64s' must be a string", name);
+            if (text != NULL) {
+                return add_text(f, name, text);
+            }
+            return usage_error(f, "'%.64s' must be a string", name);
     }
 }
 
@@ -203,7 +213,10 @@ static enum err add_value(struct form *f,
 /* Parses a delegation token, as `po delegate` prints it, in place of the officer's password. */
 static enum err take_delegation(struct form *f, const char *text, ProtobufCBinaryData *out)
 {
-    uint8_t *at = text == NULL ? NULL : take_space(f, DELEGATION_SIZE);
+    uint8_t *at = NULL;
+    if (text != NULL) {
+        at = take_space(f, DELEGATION_SIZE);
+    }
     if (at == NULL || !delegation_from_text(bytes_of_text(text), at)) {
         return usage_error(
             f, "'lent' must be a delegation token (rkl_..) from 'ringkeep po delegate' or "
@@ -291,8 +304,10 @@ static enum err take_member(struct form *f, const char *name, const json_t *valu
     if (answer_login_count(f->command->logins) > 0 && strcmp(name, "logins") == 0) {
         return add_logins(f, value);
     }
-    return answer_takes(f->command, name, &n) ? add_value(f, name, value, n.type)
-                                              : unknown(f, name);
+    if (answer_takes(f->command, name, &n)) {
+        return add_value(f, name, value, n.type);
+    }
+    return unknown(f, name);
 }
 
 static enum err take_object(struct form *f, json_t *object)
@@ -334,7 +349,8 @@ static enum err read_body(struct form *f, struct buf *text, json_t **out)
     json_error_t error;
     if (text->size == 0) {
         *out = json_object(); /* a command without parameters */
-        return *out == NULL ? ERR_NOMEM : ERR_OK;
+        REQUIRE(*out != NULL, ERR_NOMEM);
+        return ERR_OK;
     }
     const enum err e = text_clean(text, 2 * text->size + 4, &why);
     if (e != ERR_OK) {
@@ -345,9 +361,10 @@ static enum err read_body(struct form *f, struct buf *text, json_t **out)
     if (*out == NULL) {
         return usage_error(f, "the body is not valid JSON: %s, in line %d", error.text, error.line);
     }
-    return json_is_object(*out)
-               ? ERR_OK
-               : usage_error(f, "the body must be a JSON object: {\"label\": \"a\"}");
+    if (json_is_object(*out)) {
+        return ERR_OK;
+    }
+    return usage_error(f, "the body must be a JSON object: {\"label\": \"a\"}");
 }
 
 enum err form_frame(const struct answer_command *v,
@@ -366,8 +383,12 @@ enum err form_frame(const struct answer_command *v,
         return finish(&f, out);
     }
     enum err e = read_body(&f, text, &object);
-    e = e == ERR_OK ? take_object(&f, object) : e;
-    e = e == ERR_OK ? finish(&f, out) : e;
+    if (e == ERR_OK) {
+        e = take_object(&f, object);
+    }
+    if (e == ERR_OK) {
+        e = finish(&f, out);
+    }
     json_decref(object);
     return e;
 }

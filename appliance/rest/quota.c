@@ -34,7 +34,11 @@ enum err quota_take(struct quotas *s, const char *account, uint64_t now_ms)
         return ERR_BUSY;
     }
     const double refill = (double)(now_ms - one->last_ms) * LIMIT_REST_PER_S / 1000;
-    one->left = one->left + refill < LIMIT_REST_BURST ? one->left + refill : LIMIT_REST_BURST;
+    if (one->left + refill < LIMIT_REST_BURST) {
+        one->left = one->left + refill;
+    } else {
+        one->left = LIMIT_REST_BURST;
+    }
     one->last_ms = now_ms;
     if (one->left < 1) {
         return ERR_BUSY;

@@ -43,12 +43,19 @@ unsigned reply_status(enum err e)
             return rows[i].status;
         }
     }
-    return err_class_of(e) == ERR_CLASS_RETRY ? 503 : 409; /* Service Unavailable, or Conflict */
+    /* Service Unavailable, or Conflict */
+    if (err_class_of(e) == ERR_CLASS_RETRY) {
+        return 503;
+    }
+    return 409;
 }
 
 void reply_json(unsigned status, json_t *object, struct rest_answer *out)
 {
-    char *text = object == NULL ? NULL : json_dumps(object, JSON_ENSURE_ASCII);
+    char *text = NULL;
+    if (object != NULL) {
+        text = json_dumps(object, JSON_ENSURE_ASCII);
+    }
     json_decref(object);
     *out = (struct rest_answer){ .status = status, .type = JSON };
     if (text == NULL || buf_append(&out->text, bytes_of_text(text), LIMIT_METRICS) != ERR_OK ||

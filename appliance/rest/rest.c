@@ -125,7 +125,9 @@ bool rest_authenticate(struct rest *r,
     if (e != ERR_OK) {
         rest_refuse(e, e == ERR_BUSY ? "too many requests from this account: wait a second" : NULL,
                     out);
-        out->status = e == ERR_BUSY ? 429 : out->status;
+        if (e == ERR_BUSY) {
+            out->status = 429;
+        }
         return false;
     }
     return true;

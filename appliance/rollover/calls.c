@@ -47,7 +47,9 @@ bool rollover_resumes(struct rollover *s)
 
 enum err rollover_note(struct rollover *s, enum err e, const struct outcome *outcome)
 {
-    e = e == ERR_OK && outcome != NULL ? outcome->error : e;
+    if (e == ERR_OK && outcome != NULL) {
+        e = outcome->error;
+    }
     const bool overtaken = e == ERR_LAGGING || e == ERR_NO_ROLLOVER || e == ERR_NOTFOUND ||
                            e == ERR_BUSY || err_class_of(e) == ERR_CLASS_LOGIN;
     if (e == ERR_OK || overtaken) {

@@ -44,7 +44,7 @@ enum err rollover_check_held(const struct settings *s, const struct Ringkeep__Cl
         return ERR_NOTFOUND;
     }
     const uint8_t *needed = rollover_smk(c);
-    return memcmp(ids[0], needed, ID_SIZE) == 0 || memcmp(ids[1], needed, ID_SIZE) == 0
-               ? ERR_OK
-               : ERR_WRONG_KEY;
+    REQUIRE(memcmp(ids[0], needed, ID_SIZE) == 0 || memcmp(ids[1], needed, ID_SIZE) == 0,
+            ERR_WRONG_KEY);
+    return ERR_OK;
 }

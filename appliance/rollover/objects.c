@@ -43,8 +43,12 @@ static void on_opened(void *arg, enum err e, const struct core_reply *reply)
 static void open_pass(struct rollover_pass *p, const struct core_request *q)
 {
     p->used = rollover_ask(p->s, q, on_opened, p) == ERR_OK;
-    p->running += p->used ? 1 : 0;
-    p->s->opening += p->used ? 1 : 0;
+    if (p->used) {
+        p->running++;
+    }
+    if (p->used) {
+        p->s->opening++;
+    }
 }
 
 void rollover_login(const struct appliance *a,
@@ -71,7 +75,10 @@ void rollover_objects_consider(struct rollover *s, const Ringkeep__KeyringRow *k
         return;
     }
     const struct session_keyring *open = sessions_keyring(s->a->sessions, k->keyring_id.data);
-    const uint64_t handle = open != NULL ? sessions_user_handle(open) : 0;
+    uint64_t handle = 0;
+    if (open != NULL) {
+        handle = sessions_user_handle(open);
+    }
     if (handle == 0 && (!s->leads || census->public_left == 0)) {
         return;
     }
@@ -126,7 +133,9 @@ static void end_batch(struct batch *b, enum err e)
 static void adapt_window(struct rollover *s, uint64_t batch_ms)
 {
     if (batch_ms > LIMIT_ROLLOVER_SLOW_MS) {
-        s->window -= s->window > 0 ? 1 : 0;
+        if (s->window > 0) {
+            s->window--;
+        }
     } else if (s->batches > s->window && s->window + 1 < LIMIT_ROLLOVER_BATCHES) {
         s->window++;
     }
@@ -171,8 +180,11 @@ static void on_resealed(void *arg, enum err e, const struct core_reply *reply)
         m.keyring_id = wire_array(b->pass->keyring_id, ID_SIZE);
         m.objects = wire_data(reply->section[CORE_OUT(ROLLOVER_OBJECTS, objects)]);
         m.next_handle = b->next_handle;
-        e = b->count > 0 ? rollover_send(s, RINGKEEP__COMMAND__OP_SMK_OBJECTS, &m, on_committed, b)
-                         : ERR_OK;
+        if (b->count > 0) {
+            e = rollover_send(s, RINGKEEP__COMMAND__OP_SMK_OBJECTS, &m, on_committed, b);
+        } else {
+            e = ERR_OK;
+        }
     }
     if (e != ERR_OK || b->count == 0) {
         end_batch(b, rollover_note(s, e, NULL));
@@ -207,7 +219,10 @@ static enum err fill(struct rollover_pass *p, struct batch *b)
         const enum err e =
             rollover_each_object(p->s->view, p->keyring_id, p->cursor, take_object, b);
         if (e != ERR_OK) {
-            return e == ERR_FULL ? ERR_OK : e;
+            if (e == ERR_FULL) {
+                return ERR_OK;
+            }
+            return e;
         }
         p->done = p->wrapped;
         p->wrapped = true;
@@ -228,13 +243,17 @@ static void begin_batch(struct rollover_pass *p, const Ringkeep__KeyringRow *k)
     b->next_handle = k->next_handle;
     p->running++;
     s->batches++;
-    s->burst_ms = s->burst++ == 0 ? b->begun_ms : s->burst_ms;
+    if (s->burst++ == 0) {
+        s->burst_ms = b->begun_ms;
+    }
     enum err e = fill(p, b);
     const struct core_request q = { .command = CORE_ROLLOVER_OBJECTS,
                                     .handle = p->handle,
                                     .section = { bytes_of(s->current, ID_SIZE),
                                                  bytes_of(b->blobs, b->size) } };
-    e = e == ERR_OK && b->count > 0 ? rollover_ask(s, &q, on_resealed, b) : e;
+    if (e == ERR_OK && b->count > 0) {
+        e = rollover_ask(s, &q, on_resealed, b);
+    }
     if (e != ERR_OK || b->count == 0) {
         end_batch(b, rollover_note(s, e, NULL));
     }
@@ -246,8 +265,10 @@ static void begin_batch(struct rollover_pass *p, const Ringkeep__KeyringRow *k)
 static bool members_keep_up(struct rollover *s)
 {
     struct cluster_member members[LIMIT_MEMBERS];
-    const unsigned count =
-        rollover_now(s) < s->mark_ms ? cluster_members(s->a->cluster, members, LIMIT_MEMBERS) : 0;
+    unsigned count = 0;
+    if (rollover_now(s) < s->mark_ms) {
+        count = cluster_members(s->a->cluster, members, LIMIT_MEMBERS);
+    }
     for (unsigned i = 0; i < count; i++) {
         if (members[i].alive && members[i].applied_index < s->mark_index) {
             return false;

@@ -40,7 +40,9 @@ void rollover_pass_update(struct rollover_pass *p)
         sessions_close_handle(p->s->a->sessions, p->handle);
     }
     const uint64_t now = rollover_now(p->s);
-    p->expires_ms = p->damaged ? now + LIMIT_RESEAL_CHECK_MS : p->expires_ms;
+    if (p->damaged) {
+        p->expires_ms = now + LIMIT_RESEAL_CHECK_MS;
+    }
     p->owns_handle = p->damaged = false;
     p->used = now < p->expires_ms;
 }
@@ -75,7 +77,10 @@ struct rollover_pass *rollover_pass_add(struct rollover *s,
 {
     const size_t bucket = get_u64(keyring_id + ID_SIZE - 8) % ROLLOVER_BUCKETS; /* ids are random */
     const bool needed = supersede(LIST_FIRST(&s->bucket[bucket]), keyring_id, public_only);
-    struct rollover_pass *p = needed && s->passes < ROLLOVER_ROWS ? malloc(sizeof *p) : NULL;
+    struct rollover_pass *p = NULL;
+    if (needed && s->passes < ROLLOVER_ROWS) {
+        p = malloc(sizeof *p);
+    }
     if (p == NULL) {
         return NULL;
     }

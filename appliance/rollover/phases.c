@@ -46,7 +46,9 @@ static void on_seen(void *arg, enum err e, const struct core_reply *reply)
     }
     const struct bytes primary = reply->section[CORE_OUT(ROLLOVER_SEEN, smk_id)];
     const struct bytes confirmation = reply->section[CORE_OUT(ROLLOVER_SEEN, confirmation)];
-    p->held_ms = p->has_next ? p->held_ms : rollover_now(s);
+    if (!p->has_next) {
+        p->held_ms = rollover_now(s);
+    }
     p->has_next = confirmation.size == ROLLOVER_CONFIRMATION;
     p->lacks_key = !p->has_next && !bytes_equal(primary, bytes_of(p->next, ID_SIZE));
     if (p->has_next) {
@@ -55,7 +57,9 @@ static void on_seen(void *arg, enum err e, const struct core_reply *reply)
     if (!bytes_equal(primary, bytes_of(core_port_status(s->a->port)->smk_id, ID_SIZE))) {
         core_port_refresh(s->a->port, NULL, NULL);
     }
-    p->ask_ms += p->lacks_key ? 0 : ASK_IDLE_MS;
+    if (!p->lacks_key) {
+        p->ask_ms += ASK_IDLE_MS;
+    }
 }
 
 static void sync_core(struct rollover *s, const Ringkeep__RolloverRow *r)

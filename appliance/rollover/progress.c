@@ -22,11 +22,21 @@ void rollover_progress_add(struct rollover_progress *p,
     const Ringkeep__KeyringCensus *census = rollover_census(c, k);
     const bool counted = census != NULL && !census->has_cursor;
     p->keyrings++;
-    p->records_left += rollover_is_current(c, wire_bytes(k->record)) ? 0 : 1;
-    p->waiting += rollover_keyring_waits(c, k) ? 1 : 0;
+    if (!rollover_is_current(c, wire_bytes(k->record))) {
+        p->records_left++;
+    }
+    if (rollover_keyring_waits(c, k)) {
+        p->waiting++;
+    }
     p->objects += counted ? census->total : k->object_count;
-    p->objects_left += counted ? rollover_left(census) : k->object_count;
-    p->public_left += counted ? census->public_left : 0;
+    if (counted) {
+        p->objects_left += rollover_left(census);
+    } else {
+        p->objects_left += k->object_count;
+    }
+    if (counted) {
+        p->public_left += census->public_left;
+    }
 }
 
 struct tally {
@@ -50,7 +60,9 @@ enum err rollover_progress(const struct appliance *a,
     const struct rollover *s = a->rollover;
     struct tally t = { out, c };
     *out = (struct rollover_progress){ .error = s != NULL ? s->error : ERR_OK };
-    TRY(rollover_of(c)->has_previous ? rollover_each_keyring(view, add, &t) : ERR_OK);
+    if (rollover_of(c)->has_previous) {
+        TRY(rollover_each_keyring(view, add, &t));
+    }
     if (s != NULL && s->rate >= 1 && out->objects_left > 0) {
         out->seconds_left = 1 + (uint64_t)((double)out->objects_left / s->rate);
     }
@@ -59,7 +71,10 @@ enum err rollover_progress(const struct appliance *a,
 
 struct rollover_progress rollover_recent(const struct appliance *a)
 {
-    return a->rollover != NULL ? a->rollover->progress : (struct rollover_progress){ 0 };
+    if (a->rollover != NULL) {
+        return a->rollover->progress;
+    }
+    return (struct rollover_progress){ 0 };
 }
 
 /* The first SMK has no switch time, so its age is that of the first CA, derived from its expiry. */
@@ -71,7 +86,14 @@ uint64_t rollover_smk_age_s(const struct appliance *a, const Ringkeep__ClusterRo
         age_s = (int64_t)now - (int64_t)c->ca->smk_created_s;
     } else if (switched_s == 0) {
         const enum err e = x509_cert_remaining_s(wire_bytes(c->ca_cert), now, &left_s);
-        age_s = e == ERR_OK ? INT64_C(86400) * LIMIT_CERT_CA_DAYS - left_s : 0;
+        if (e == ERR_OK) {
+            age_s = INT64_C(86400) * LIMIT_CERT_CA_DAYS - left_s;
+        } else {
+            age_s = 0;
+        }
     }
-    return age_s > 0 ? (uint64_t)age_s : 0;
+    if (age_s > 0) {
+        return (uint64_t)age_s;
+    }
+    return 0;
 }

@@ -26,8 +26,11 @@ static void on_counted(void *arg, enum err e, const struct outcome *outcome)
     struct rollover *s = arg;
     if (rollover_resumes(s)) {
         s->census.running--;
-        s->census.next +=
-            rollover_note(s, e, outcome) == ERR_OK ? (size_t)outcome->number : s->census.count;
+        if (rollover_note(s, e, outcome) == ERR_OK) {
+            s->census.next += (size_t)outcome->number;
+        } else {
+            s->census.next += s->census.count;
+        }
     }
 }
 
@@ -76,7 +79,9 @@ static void on_resealed(void *arg, enum err e, const struct core_reply *reply)
         m.review_s = reply->number;
         e = rollover_send(c.s, RINGKEEP__COMMAND__OP_SMK_RECORD, &m, on_stored, c.s);
     }
-    c.s->records.running -= rollover_note(c.s, e, NULL) == ERR_OK ? 0 : 1;
+    if (rollover_note(c.s, e, NULL) != ERR_OK) {
+        c.s->records.running--;
+    }
 }
 
 static enum err reseal(struct rollover *s, const uint8_t keyring_id[ID_SIZE])
@@ -116,6 +121,8 @@ void rollover_records_round(struct rollover *s)
         count_next(s);
     }
     while (has_next(s, q, LIMIT_ROLLOVER_RECORDS)) {
-        q->running += rollover_note(s, reseal(s, q->id[q->next++]), NULL) == ERR_OK ? 1 : 0;
+        if (rollover_note(s, reseal(s, q->id[q->next++]), NULL) == ERR_OK) {
+            q->running++;
+        }
     }
 }

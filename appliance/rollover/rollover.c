@@ -90,8 +90,15 @@ static void survey(struct rollover *s)
     s->progress = (struct rollover_progress){ 0 };
     (void)rollover_note(s, rollover_each_keyring(s->view, survey_keyring, &x), NULL);
     const uint64_t done = s->progress.objects - s->progress.objects_left;
-    const double rate = done > before ? 1000.0 * (double)(done - before) / (double)elapsed_ms : 0;
-    s->rate = s->rate < 1 || elapsed_ms >= SURVEY_IDLE_MS ? rate : (3 * s->rate + rate) / 4;
+    double rate = 0;
+    if (done > before) {
+        rate = 1000.0 * (double)(done - before) / (double)elapsed_ms;
+    }
+    if (s->rate < 1 || elapsed_ms >= SURVEY_IDLE_MS) {
+        s->rate = rate;
+    } else {
+        s->rate = (3 * s->rate + rate) / 4;
+    }
     /* Clients avoid a member that is resealing, so a short lull does not count as idle. */
     if (s->requests > BUSY_PER_S * elapsed_ms / 1000) {
         s->busy_until_ms = now + LIMIT_ROLLOVER_REST_MS;
@@ -110,7 +117,9 @@ static void run_round(struct rollover *s)
     struct replica_status raft = { 0 };
     cluster_replica_status(s->a->cluster, &raft);
     s->leads = raft.role == REPLICA_LEADER && raft.leader_ready;
-    s->error = rollover_now(s) < s->error_ms + ERROR_MS ? s->error : ERR_OK;
+    if (!(rollover_now(s) < s->error_ms + ERROR_MS)) {
+        s->error = ERR_OK;
+    }
     note_cluster(s, s->cluster);
     if (s->rolled && core_has_current_smk(s)) {
         if (rollover_now(s) >= s->survey_ms) {

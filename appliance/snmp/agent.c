@@ -41,7 +41,14 @@ static int on_value(netsnmp_mib_handler *handler,
         return snmp_set_var_typed_value(request->requestvb, ASN_INTEGER, &value, sizeof value);
     }
     const double max = 18446744073709549568.0; /* the largest double below 2^64 */
-    const uint64_t clamped = v->value >= max ? UINT64_MAX : v->value <= 0 ? 0 : (uint64_t)v->value;
+    uint64_t clamped = UINT64_MAX;
+    if (!(v->value >= max)) {
+        if (v->value <= 0) {
+            clamped = 0;
+        } else {
+            clamped = (uint64_t)v->value;
+        }
+    }
     const struct counter64 value = { clamped >> 32, clamped & UINT32_MAX };
     return snmp_set_var_typed_value(request->requestvb, ASN_COUNTER64, &value, sizeof value);
 }
@@ -71,7 +78,10 @@ static netsnmp_table_data_set *register_table(const char *table_name, oid number
     }
     netsnmp_handler_registration *r = netsnmp_create_handler_registration(
         table_name, NULL, name, OID_LENGTH(name), HANDLER_CAN_RONLY);
-    return r != NULL && netsnmp_register_table_data_set(r, t, NULL) == SNMPERR_SUCCESS ? t : NULL;
+    if (r != NULL && netsnmp_register_table_data_set(r, t, NULL) == SNMPERR_SUCCESS) {
+        return t;
+    }
+    return NULL;
 }
 
 static netsnmp_table_row *add_row(netsnmp_table_data_set *t, const char *name)

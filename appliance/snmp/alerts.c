@@ -56,10 +56,15 @@ static double risen(struct rule *r, double value, uint64_t now_ms)
     if (r->minutes == 0 || now_ms - r->minute_ms >= MINUTE_MS) {
         r->minute[r->next] = value;
         r->next = (r->next + 1) % MINUTES;
-        r->minutes += r->minutes < MINUTES ? 1 : 0;
+        if (r->minutes < MINUTES) {
+            r->minutes++;
+        }
         r->minute_ms = now_ms;
     }
-    return value < before ? value : value - before;
+    if (value < before) {
+        return value;
+    }
+    return value - before;
 }
 
 static bool holds(struct rule *r, double value, uint64_t now_ms)
@@ -67,7 +72,10 @@ static bool holds(struct rule *r, double value, uint64_t now_ms)
     if (r->test == RISES) {
         return risen(r, value, now_ms) > r->bound;
     }
-    return r->test == ABOVE ? value > r->bound : value < r->bound;
+    if (r->test == ABOVE) {
+        return value > r->bound;
+    }
+    return value < r->bound;
 }
 
 /* An alert keeps its state while its metric is unknown. */
@@ -81,7 +89,11 @@ void snmp_alerts_check(const struct snmp_numbers *n,
             continue;
         }
         const bool active = holds(&rules[i], value, now_ms);
-        rules[i].since_ms = !active ? 0 : rules[i].since_ms == 0 ? now_ms : rules[i].since_ms;
+        if (!active) {
+            rules[i].since_ms = 0;
+        } else if (rules[i].since_ms == 0) {
+            rules[i].since_ms = now_ms;
+        }
         const bool raised = active && now_ms - rules[i].since_ms >= rules[i].lasts_ms;
         if (raised != alerts[i].raised) {
             alerts[i].raised = raised;

@@ -15,8 +15,10 @@
 
 static size_t on_data(char *data, size_t size, size_t count, void *arg)
 {
-    return buf_append(arg, bytes_of(data, size * count), LIMIT_METRICS) == ERR_OK ? size * count
-                                                                                  : 0;
+    if (buf_append(arg, bytes_of(data, size * count), LIMIT_METRICS) != ERR_OK) {
+        return 0;
+    }
+    return size * count;
 }
 
 /* Builds the Authorization header from the token file. Returns NULL if the file is unreadable. */
@@ -24,7 +26,10 @@ static struct curl_slist *token_header(const char *path)
 {
     char line[sizeof TOKEN_HEADER + 512] = TOKEN_HEADER;
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
-    const ssize_t size = fd < 0 ? -1 : read(fd, line + sizeof TOKEN_HEADER - 1, 511);
+    ssize_t size = -1;
+    if (fd >= 0) {
+        size = read(fd, line + sizeof TOKEN_HEADER - 1, 511);
+    }
     if (size <= 0) {
         (void)syserr_code(size < 0 ? errno : ENODATA, "read the token file %s", path);
     }
@@ -32,7 +37,10 @@ static struct curl_slist *token_header(const char *path)
         (void)close(fd);
     }
     line[strcspn(line, "\r\n")] = '\0';
-    struct curl_slist *header = size <= 0 ? NULL : curl_slist_append(NULL, line);
+    struct curl_slist *header = NULL;
+    if (size > 0) {
+        header = curl_slist_append(NULL, line);
+    }
     bytes_wipe(line, sizeof line);
     return header;
 }
@@ -58,7 +66,10 @@ static void set_options(CURL *curl, const struct snmp_source *s, struct buf *out
 enum err snmp_fetch(const struct snmp_source *s, struct buf *out, char *text, size_t text_size)
 {
     CURL *curl = curl_easy_init();
-    struct curl_slist *header = s->token == NULL ? NULL : token_header(s->token);
+    struct curl_slist *header = NULL;
+    if (s->token != NULL) {
+        header = token_header(s->token);
+    }
     if (curl == NULL || (s->token != NULL && header == NULL)) {
         (void)snprintf(text, text_size, "%s",
                        curl == NULL ? "cannot initialize libcurl" : syserr_text(ERR_IO));

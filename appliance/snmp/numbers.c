@@ -92,7 +92,9 @@ void snmp_numbers_read(struct snmp_numbers *n, const char *text)
     snmp_numbers_forget(n);
     n->up = true;
     for (const char *line = text; line != NULL && *line != '\0'; line = strchr(line, '\n')) {
-        line += *line == '\n' ? 1 : 0;
+        if (*line == '\n') {
+            line++;
+        }
         if (*line != '#') {
             read_line(n, line);
         }

@@ -94,7 +94,10 @@ int main(int argc, char **argv)
     BUF_SCOPED page = { 0 };
     log_init("ringkeep-snmp", LOG_LEVEL_INFO, false);
     const bool valid = parse(argc, argv, &o);
-    const unsigned every_s = o.every == NULL ? EVERY_S : seconds(o.every);
+    unsigned every_s = EVERY_S;
+    if (o.every != NULL) {
+        every_s = seconds(o.every);
+    }
     if (!valid || every_s == 0) {
         log_error("usage: ringkeep-snmp [--url " URL
                   "] [--ca FILE] [--certificate FILE --key FILE] [--token FILE] [--agentx SOCKET] "

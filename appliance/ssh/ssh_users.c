@@ -77,8 +77,8 @@ static enum err take_line(struct ssh_users *p, char *line)
     if (strncmp(line, account, sizeof account - 1) == 0) {
         return take_account(p, line + sizeof account - 1);
     }
-    return strncmp(line, key, sizeof key - 1) == 0 ? take_key(p, line + sizeof key - 1)
-                                                   : ERR_DATA_INVALID;
+    REQUIRE(strncmp(line, key, sizeof key - 1) == 0, ERR_DATA_INVALID);
+    return take_key(p, line + sizeof key - 1);
 }
 
 /* Copies the next line without its newline. False if it is too long, unterminated or has a NUL. */
@@ -108,7 +108,11 @@ enum err ssh_users_read(struct bytes text, struct ssh_users *p, unsigned *line)
     text = bytes_of(text.data + sizeof head - 1, text.size - (sizeof head - 1));
     while (text.size > 0 && e == ERR_OK) {
         (*line)++;
-        e = next_line(&text, copy) ? take_line(p, copy) : ERR_DATA_INVALID;
+        if (next_line(&text, copy)) {
+            e = take_line(p, copy);
+        } else {
+            e = ERR_DATA_INVALID;
+        }
     }
     if (e != ERR_OK) {
         ssh_users_drop(p);
@@ -122,7 +126,11 @@ enum err ssh_users_read(struct bytes text, struct ssh_users *p, unsigned *line)
 static bool is_ours(const uint8_t *line, size_t size)
 {
     const uint8_t *at = memchr(line, ':', size), *end = line + size;
-    at = at == NULL ? NULL : memchr(at + 1, ':', (size_t)(end - at - 1));
+    if (at == NULL) {
+        at = NULL;
+    } else {
+        at = memchr(at + 1, ':', (size_t)(end - at - 1));
+    }
     static const char comment[] = ":" SSH_USERS_COMMENT ":";
     unsigned long uid = 0;
     for (at = at == NULL ? end : at + 1; at < end && *at >= '0' && *at <= '9' && uid < UINT32_MAX;
@@ -147,7 +155,9 @@ static enum err copy_others(struct bytes before, struct buf *out)
 {
     while (before.size > 0) {
         const struct bytes line = first_line(before, &before);
-        TRY(is_ours(line.data, line.size) ? ERR_OK : put_line(out, line));
+        if (!is_ours(line.data, line.size)) {
+            TRY(put_line(out, line));
+        }
     }
     return ERR_OK;
 }

@@ -37,12 +37,17 @@ static int read_file(const char *path, struct buf *out)
     struct stat st;
     const int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
     if (fd < 0) {
-        return errno == ENOENT ? 0 : fail("cannot read", path);
+        if (errno == ENOENT) {
+            return 0;
+        }
+        return fail("cannot read", path);
     }
     errno = EINVAL;
     const bool plain = fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_nlink == 1;
-    const int code =
-        plain && buf_read(out, fd, LIMIT_SSH_USERS_FILE) == ERR_OK ? 0 : fail("cannot read", path);
+    int code = 0;
+    if (!plain || buf_read(out, fd, LIMIT_SSH_USERS_FILE) != ERR_OK) {
+        code = fail("cannot read", path);
+    }
     (void)close(fd);
     return code;
 }
@@ -51,7 +56,10 @@ static int write_file(const char *directory, const char *name, struct bytes cont
 {
     char path[PATH_MAX];
     (void)snprintf(path, sizeof path, "%s/%s", directory, name);
-    return file_save(path, content, 0644, FILE_UNNAMED) == ERR_OK ? 0 : fail("cannot write", name);
+    if (file_save(path, content, 0644, FILE_UNNAMED) == ERR_OK) {
+        return 0;
+    }
+    return fail("cannot write", name);
 }
 
 /* -- conflicts with existing users -- */

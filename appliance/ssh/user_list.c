@@ -36,7 +36,9 @@ static enum err put_account(void *arg, struct bytes name, const Ringkeep__Accoun
     TRY(put_line(out, "account %.*s %u\n", (int)name.size, (const char *)name.data, row->number));
     for (size_t i = 0; i < row->n_keys; i++) {
         const bool ssh = row->keys[i]->kind == ACCOUNT_SSH && row->keys[i]->text != NULL;
-        TRY(ssh ? put_line(out, "key %s\n", row->keys[i]->text) : ERR_OK);
+        if (ssh) {
+            TRY(put_line(out, "key %s\n", row->keys[i]->text));
+        }
     }
     return ERR_OK;
 }

@@ -44,7 +44,8 @@ static enum err find(const struct store_view *view, struct wanted *w)
 {
     w->account[0] = '\0';
     TRY(query_each_account(view, bytes_of(NULL, 0), match_account, w));
-    return w->account[0] != '\0' ? ERR_OK : ERR_NOTFOUND;
+    REQUIRE(w->account[0] != '\0', ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 enum err accounts_by_key(const struct store_view *view,
@@ -64,8 +65,10 @@ enum err accounts_by_uid(const struct store_view *view,
                          char account[LIMIT_ACCOUNT + 1])
 {
     struct wanted w = { .number = uid - ACCOUNT_UID_FIRST, .account = account };
-    return uid < ACCOUNT_UID_FIRST || w.number >= LIMIT_ACCOUNT_NUMBERS ? ERR_NOTFOUND
-                                                                        : find(view, &w);
+    if (uid < ACCOUNT_UID_FIRST || w.number >= LIMIT_ACCOUNT_NUMBERS) {
+        return ERR_NOTFOUND;
+    }
+    return find(view, &w);
 }
 
 _Static_assert(DIGEST_SIZE == LIMIT_ACCOUNT, "a hash takes the place of the name");
@@ -75,7 +78,9 @@ enum err accounts_holder(const struct store_view *view,
                          uint8_t holder[LIMIT_ACCOUNT])
 {
     ROW_SCOPED Ringkeep__AccountRow *row = NULL;
-    TRY(strcmp(account, "root") == 0 ? ERR_OK : query_account(view, account, &row));
+    if (strcmp(account, "root") != 0) {
+        TRY(query_account(view, account, &row));
+    }
     memset(holder, 0, LIMIT_ACCOUNT);
     if (row == NULL || !row->has_instance) {
         memcpy(holder, account, strnlen(account, LIMIT_ACCOUNT));

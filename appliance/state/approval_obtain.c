@@ -196,7 +196,9 @@ static void on_current(void *arg, enum err e, uint64_t index)
     struct obtain *o = arg;
     struct tally t;
     (void)index;
-    e = e == ERR_OK ? read_request(o, &t) : e;
+    if (e == ERR_OK) {
+        e = read_request(o, &t);
+    }
     if (e == ERR_OK) {
         decide(o, &t);
     } else if (e == ERR_NOTFOUND) {
@@ -223,7 +225,9 @@ static enum err take_offer(struct obtain *o, const struct core_reply *core)
 static void on_offer(void *arg, enum err e, const struct core_reply *core)
 {
     struct obtain *o = arg;
-    e = e == ERR_OK ? take_offer(o, core) : e;
+    if (e == ERR_OK) {
+        e = take_offer(o, core);
+    }
     if (e != ERR_OK) {
         finish(o, e, NULL);
         return;

@@ -18,14 +18,25 @@ static enum err add_counter(const struct store_view *view,
     ROW_SCOPED Ringkeep__LoginRow *row = NULL;
     const enum err e = query_login_of(view, keyring, status->role, &row);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     const size_t counted = row->failed + row->n_pending;
-    const uint64_t wait = row->wait_until_s > now_s ? row->wait_until_s - now_s : 0;
-    const size_t left = counted < keyring->max_fail ? keyring->max_fail - counted : 0;
+    uint64_t wait = 0;
+    if (row->wait_until_s > now_s) {
+        wait = row->wait_until_s - now_s;
+    }
+    size_t left = 0;
+    if (counted < keyring->max_fail) {
+        left = keyring->max_fail - counted;
+    }
     status->tried = row->failed > 0;
     status->tries_left = MIN(status->tries_left, (unsigned)left);
-    status->wait_s = wait > status->wait_s ? wait : status->wait_s;
+    if (wait > status->wait_s) {
+        status->wait_s = wait;
+    }
     status->locked = status->locked || (row->failed >= keyring->max_fail && !keyring->delay);
     return ERR_OK;
 }
@@ -66,9 +77,10 @@ static const char *reset_advice(const Ringkeep__KeyringRow *keyring, unsigned ro
     if (role >= ROLE_LCO) {
         return "the KRCO can reset it: ringkeep role set";
     }
-    return role == ROLE_KRCO && !keyring->one_counter
-               ? "its KRSO may be able to reset it: see ringkeep keyring roles"
-               : "it cannot be reset";
+    if (role == ROLE_KRCO && !keyring->one_counter) {
+        return "its KRSO may be able to reset it: see ringkeep keyring roles";
+    }
+    return "it cannot be reset";
 }
 
 static void put_lockout(const Ringkeep__KeyringRow *keyring,

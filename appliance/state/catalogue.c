@@ -222,7 +222,10 @@ void catalogue_drop_object(struct catalogue *c,
                            const uint8_t object_id[ID_SIZE])
 {
     struct ring *ring = *ring_find(c, keyring_id);
-    struct row **at = ring == NULL ? NULL : row_find(c, ring, object_id);
+    struct row **at = NULL;
+    if (ring != NULL) {
+        at = row_find(c, ring, object_id);
+    }
     if (at != NULL && *at != NULL) {
         drop_row(c, at);
     }

@@ -72,7 +72,10 @@ static void add_keyring(struct counts *c, const uint8_t id[ID_SIZE], bool succee
 
 uint64_t counts_begin(const struct appliance *a)
 {
-    return a->counts == NULL ? 0 : a->clock->mono_ns(a->clock->impl);
+    if (a->counts == NULL) {
+        return 0;
+    }
+    return a->clock->mono_ns(a->clock->impl);
 }
 
 void counts_request(const struct appliance *a, const struct counted *r)

@@ -94,7 +94,9 @@ static void take_out(struct logins *l, struct logins_turn *t)
     if (l->end == &t->next) {
         l->end = at;
     }
-    l->waiting -= t->holding ? 0 : 1;
+    if (!t->holding) {
+        l->waiting--;
+    }
     t->next = NULL;
     leave_client(l, t->who);
 }
@@ -204,7 +206,9 @@ void logins_leave(struct logins *l, struct logins_turn *t)
     assert(t->holding);
     take_out(l, t);
     t->holding = false;
-    l->rounds -= held(l, t) ? 0 : 1;
+    if (!held(l, t)) {
+        l->rounds--;
+    }
     give_turns(l);
 }
 

@@ -188,7 +188,7 @@ enum err reservations_keep(struct appliance *a, const struct reservation *v)
     for (const struct kept_reservation *k = a->reservations; k != NULL; k = k->next) {
         count++;
     }
-    TRY(count < LIMIT_LOGIN_KEPT ? ERR_OK : ERR_FULL);
+    REQUIRE(count < LIMIT_LOGIN_KEPT, ERR_FULL);
     struct kept_reservation *k = make(a, v);
     if (k == NULL || appliance_later(a, LIMIT_LOGIN_AGAIN_MS, on_timer, k) != ERR_OK) {
         free(k);

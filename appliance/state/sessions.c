@@ -36,13 +36,19 @@ static struct node **find(struct sessions *s, const uint8_t keyring_id[ID_SIZE])
 struct session_keyring *sessions_keyring(struct sessions *s, const uint8_t keyring_id[ID_SIZE])
 {
     struct node **at = find(s, keyring_id);
-    return *at == NULL ? NULL : &(*at)->keyring;
+    if (*at == NULL) {
+        return NULL;
+    }
+    return &(*at)->keyring;
 }
 
 uint64_t sessions_user_handle(const struct session_keyring *k)
 {
     const struct node *n = (const struct node *)k;
-    return n->user_count == 0 ? 0 : n->users[n->user_count - 1];
+    if (n->user_count == 0) {
+        return 0;
+    }
+    return n->users[n->user_count - 1];
 }
 
 static enum err add_user(struct node *n, uint64_t handle)
@@ -95,7 +101,9 @@ static enum err enter(struct sessions *s, const struct session *row)
         return ERR_NOMEM;
     }
     (*at)->keyring.sessions++;
-    (*at)->keyring.logins += row->login ? 1 : 0;
+    if (row->login) {
+        (*at)->keyring.logins++;
+    }
     s->count++;
     return ERR_OK;
 }
@@ -106,7 +114,9 @@ static void leave(struct sessions *s, const struct session *row)
     struct node *n = *at;
     assert(n != NULL && n->keyring.sessions > 0 && (!row->login || n->keyring.logins > 0));
     n->keyring.sessions--;
-    n->keyring.logins -= row->login ? 1 : 0;
+    if (row->login) {
+        n->keyring.logins--;
+    }
     s->count--;
     if (session_sees_private(row)) {
         remove_user(n, row->handle);

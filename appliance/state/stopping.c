@@ -26,12 +26,23 @@ static void take_census(const struct appliance *a, struct census *c)
     c->has_stop = c->has_company = false;
     for (unsigned i = 0; i < c->count; i++) {
         const struct cluster_member *m = &c->member[i];
-        const bool stops = m->self ? a->stopping.begun : m->service == SERVICE_STOPPING;
+        bool stops;
+        if (m->self) {
+            stops = a->stopping.begun;
+        } else {
+            stops = m->service == SERVICE_STOPPING;
+        }
         const bool votes = m->vote == REPLICA_VOTER;
         const bool alive = m->self || m->alive;
-        c->voters += votes ? 1 : 0;
-        c->alive += votes && alive ? 1 : 0;
-        c->staying += votes && alive && !stops ? 1 : 0;
+        if (votes) {
+            c->voters++;
+        }
+        if (votes && alive) {
+            c->alive++;
+        }
+        if (votes && alive && !stops) {
+            c->staying++;
+        }
         c->has_stop = c->has_stop || (votes && stops);
         c->has_company = c->has_company || (alive && !m->self);
     }

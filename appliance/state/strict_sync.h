@@ -29,12 +29,18 @@ static inline enum strict_sync_step strict_sync_check(const struct strict_sync *
                                                       uint64_t now_ms,
                                                       uint64_t *wait_ms)
 {
-    const uint64_t due_ms = s->ms == 0 || mutant(old_copy) ? 0 : s->ms + LIMIT_KEY_CHECK_MS;
+    uint64_t due_ms = 0;
+    if (s->ms != 0 && !mutant(old_copy)) {
+        due_ms = s->ms + LIMIT_KEY_CHECK_MS;
+    }
     if (s->version < version && !mutant(core_unreported)) {
         return STRICT_SYNC_REPORT;
     }
     *wait_ms = now_ms < due_ms ? due_ms - now_ms : 0;
-    return now_ms < due_ms ? STRICT_SYNC_WAIT : STRICT_SYNC_PASSES;
+    if (now_ms < due_ms) {
+        return STRICT_SYNC_WAIT;
+    }
+    return STRICT_SYNC_PASSES;
 }
 
 #endif

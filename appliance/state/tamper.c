@@ -13,7 +13,10 @@ static uint64_t own_mark(const struct appliance *a, const struct store_view *vie
     ROW_SCOPED Ringkeep__MemberRow *row = NULL;
     uint8_t id[ID_SIZE];
     cluster_member_id(a->cluster, id);
-    return query_member(view, id, &row) == ERR_OK ? row->tamper_s : 0;
+    if (query_member(view, id, &row) != ERR_OK) {
+        return 0;
+    }
+    return row->tamper_s;
 }
 
 /* The mark is lifted only if the core cleared that same event, or the CO unsealed it. A disk image
@@ -22,10 +25,16 @@ uint64_t tamper_state_wanted(const struct appliance *a, const struct tamper_stat
 {
     const struct cluster_core *core = core_port_cluster(a->port);
     if (t->event.time_s != 0) {
-        return t->mark_s != 0 ? t->mark_s : t->event.time_s;
+        if (t->mark_s != 0) {
+            return t->mark_s;
+        }
+        return t->event.time_s;
     }
     const bool cleared = core_port_status(a->port)->tamper_s == t->mark_s;
-    return cleared || core->healthy(core->impl) ? 0 : t->mark_s;
+    if (cleared || core->healthy(core->impl)) {
+        return 0;
+    }
+    return t->mark_s;
 }
 
 void tamper_state_read(const struct appliance *a,

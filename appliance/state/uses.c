@@ -44,7 +44,9 @@ static struct use *find(struct uses *u,
             memcmp(set[i].keyring_id, keyring_id, ID_SIZE) == 0) {
             return &set[i];
         }
-        oldest = set[i].last_s < oldest->last_s ? &set[i] : oldest;
+        if (set[i].last_s < oldest->last_s) {
+            oldest = &set[i];
+        }
     }
     *oldest = (struct use){ 0 };
     return oldest;

@@ -10,7 +10,10 @@
 static enum core_state state_of(const struct appliance *a)
 {
     if (!core_port_answering(a->port)) {
-        return cluster_is_member(a->cluster) ? CORE_MEMBER : CORE_UNINITIALISED;
+        if (cluster_is_member(a->cluster)) {
+            return CORE_MEMBER;
+        }
+        return CORE_UNINITIALISED;
     }
     return (enum core_state)core_port_status(a->port)->state;
 }
@@ -19,14 +22,20 @@ enum core_state appliance_state(const struct appliance *a)
 {
     assert(a->port != NULL);
     const enum core_state state = state_of(a);
-    return state > CORE_INITIALISED && a->restoring ? CORE_INITIALISED : state;
+    if (state > CORE_INITIALISED && a->restoring) {
+        return CORE_INITIALISED;
+    }
+    return state;
 }
 
 enum err appliance_state_check(const struct appliance *a, enum core_state required)
 {
     const enum core_state state = appliance_state(a);
     if (required >= CORE_MEMBER && !cluster_is_member(a->cluster)) {
-        return state == CORE_UNINITIALISED ? ERR_UNINITIALISED : ERR_WRONG_STATE;
+        if (state == CORE_UNINITIALISED) {
+            return ERR_UNINITIALISED;
+        }
+        return ERR_WRONG_STATE;
     }
     if (required >= CORE_MEMBER && cluster_is_damaged(a->cluster)) {
         return ERR_DAMAGED;
@@ -34,8 +43,10 @@ enum err appliance_state_check(const struct appliance *a, enum core_state requir
     if (state >= required) {
         return ERR_OK;
     }
-    return required == CORE_AUTHORIZED && state >= CORE_INITIALISED ? ERR_SEALED
-                                                                    : ERR_UNINITIALISED;
+    if (required == CORE_AUTHORIZED && state >= CORE_INITIALISED) {
+        return ERR_SEALED;
+    }
+    return ERR_UNINITIALISED;
 }
 
 struct later {

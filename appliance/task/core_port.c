@@ -98,19 +98,28 @@ static bool is_healthy(void *impl)
 static uint64_t policies_of(void *impl)
 {
     const struct core_port *p = impl;
-    return core_port_answering(p) ? p->status.policies : 0;
+    if (!core_port_answering(p)) {
+        return 0;
+    }
+    return p->status.policies;
 }
 
 static uint32_t abilities_of(void *impl)
 {
     const struct core_port *p = impl;
-    return core_port_answering(p) ? p->abilities : UINT32_MAX;
+    if (!core_port_answering(p)) {
+        return UINT32_MAX;
+    }
+    return p->abilities;
 }
 
 static uint32_t audit_classes_of(void *impl)
 {
     const struct core_port *p = impl;
-    return core_port_answering(p) ? p->audit_classes : 0;
+    if (!core_port_answering(p)) {
+        return 0;
+    }
+    return p->audit_classes;
 }
 
 static uint32_t audit_blocks_of(void *impl)
@@ -262,9 +271,11 @@ static void on_status(void *arg, enum err e, const struct core_reply *reply)
     }
     if (e == ERR_OK) {
         p->status = status;
-        p->abilities = reply->section[CORE_OUT(STATUS, abilities)].size == 4
-                           ? get_u32(reply->section[CORE_OUT(STATUS, abilities)].data)
-                           : 0;
+        if (reply->section[CORE_OUT(STATUS, abilities)].size == 4) {
+            p->abilities = get_u32(reply->section[CORE_OUT(STATUS, abilities)].data);
+        } else {
+            p->abilities = 0;
+        }
         if (p->holds && status.state == CORE_AUTHORIZED) {
             p->status.state = CORE_MEMBER;
         }

@@ -15,7 +15,9 @@ static size_t find(const struct rates *t, uint64_t order)
         if (t->row[at].order == order) {
             return at;
         }
-        idle = t->row[at].next_ns < t->row[idle].next_ns ? at : idle;
+        if (t->row[at].next_ns < t->row[idle].next_ns) {
+            idle = at;
+        }
     }
     return idle;
 }
@@ -28,13 +30,21 @@ enum err rates_take(
         r->count = r->next_ns = 0;
         r->order = order;
     }
-    const uint64_t start_ns = per_s != 0 && r->next_ns > now_ms * MS ? r->next_ns : now_ms * MS;
+    uint64_t start_ns;
+    if (per_s != 0 && r->next_ns > now_ms * MS) {
+        start_ns = r->next_ns;
+    } else {
+        start_ns = now_ms * MS;
+    }
     const uint64_t ahead_ms = start_ns / MS - now_ms;
     if (ahead_ms > LIMIT_PARTITION_WAIT_MS) {
         return ERR_BUSY;
     }
-    *wait_ms =
-        ahead_ms > LIMIT_PARTITION_BURST_MS ? (unsigned)ahead_ms - LIMIT_PARTITION_BURST_MS : 0;
+    if (ahead_ms > LIMIT_PARTITION_BURST_MS) {
+        *wait_ms = (unsigned)ahead_ms - LIMIT_PARTITION_BURST_MS;
+    } else {
+        *wait_ms = 0;
+    }
     r->next_ns = start_ns + (per_s != 0 ? 1000 * MS / per_s : 0);
     r->count++;
     return ERR_OK;

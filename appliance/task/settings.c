@@ -122,7 +122,10 @@ bool settings_is_local(const char *address)
     if (address_split(address, host, sizeof host, &port) != ERR_OK) {
         return false;
     }
-    return inet_pton(AF_INET, host, binary) == 1 ? binary[0] == 127 : strcmp(host, "::1") == 0;
+    if (inet_pton(AF_INET, host, binary) == 1) {
+        return binary[0] == 127;
+    }
+    return strcmp(host, "::1") == 0;
 }
 
 /* Whether a listen address is valid: an IP address with a port, or empty for no listener. */
@@ -141,7 +144,9 @@ static enum err add_name(struct settings_names *n, const char *host)
 {
     const bool ip = address_is_ip(host);
     size_t size = strcspn(host, "%");
-    size -= size > 0 && host[size - 1] == '.' ? 1 : 0;
+    if (size > 0 && host[size - 1] == '.') {
+        size--;
+    }
     for (unsigned i = 0; i < n->count; i++) {
         if (strlen(n->host[i]) == size && strncasecmp(n->host[i], host, size) == 0) {
             return ERR_OK;

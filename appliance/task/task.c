@@ -14,13 +14,18 @@ void task_begin(struct task *t, struct appliance *a, unsigned ms, void *owner)
 void task_extend(struct task *t, unsigned ms)
 {
     const uint64_t until = clock_mono_ms(t->a->clock) + ms;
-    t->deadline_ms = t->deadline_ms < until ? until : t->deadline_ms;
+    if (t->deadline_ms < until) {
+        t->deadline_ms = until;
+    }
 }
 
 unsigned task_remaining_ms(const struct task *t)
 {
     const uint64_t now = clock_mono_ms(t->a->clock);
-    return now + 1 < t->deadline_ms ? (unsigned)(t->deadline_ms - now) : 1;
+    if (now + 1 >= t->deadline_ms) {
+        return 1;
+    }
+    return (unsigned)(t->deadline_ms - now);
 }
 
 bool task_expired(const struct task *t)
@@ -31,7 +36,10 @@ bool task_expired(const struct task *t)
 static unsigned within(const struct task *t, unsigned timeout_ms)
 {
     const unsigned left_ms = task_remaining_ms(t);
-    return left_ms < timeout_ms ? left_ms : timeout_ms;
+    if (left_ms < timeout_ms) {
+        return left_ms;
+    }
+    return timeout_ms;
 }
 
 /* -- calling the core -- */

@@ -60,8 +60,10 @@ static bool is_first_failure(struct web_endpoint *p)
 static enum err load(struct web_endpoint *p, const char *cert, const char *key)
 {
     const struct settings *s = p->w->a->settings;
-    const enum tls_trust readers =
-        s->monitoring_clients[0] != '\0' ? TLS_TRUST_CA : TLS_TRUST_ANONYMOUS;
+    enum tls_trust readers = TLS_TRUST_ANONYMOUS;
+    if (s->monitoring_clients[0] != '\0') {
+        readers = TLS_TRUST_CA;
+    }
     const struct tls_options o = { .server = true,
                                    .trust = p->site == WEB_REST ? TLS_TRUST_NONE : readers,
                                    .cert_path = cert,
@@ -94,12 +96,16 @@ static enum err refresh(struct web_endpoint *p, bool reload)
     struct stat st;
     reload = reload || p->tls == NULL;
     if (s->rest_certificate[0] != '\0') {
-        return reload ? load(p, s->rest_certificate, s->rest_key) : ERR_OK;
+        if (!reload) {
+            return ERR_OK;
+        }
+        return load(p, s->rest_certificate, s->rest_key);
     }
     settings_tls_path(s, "server.crt", cert, sizeof cert);
     settings_tls_path(s, "server.key", key, sizeof key);
     if (stat(cert, &st) != 0) {
-        return reload && p->tls != NULL ? load(p, cert, key) : ERR_NOTFOUND;
+        REQUIRE(reload && p->tls != NULL, ERR_NOTFOUND);
+        return load(p, cert, key);
     }
     reload = reload || memcmp(&st.st_mtim, &p->loaded, sizeof p->loaded) != 0;
     p->loaded = st.st_mtim;
@@ -150,7 +156,9 @@ void web_maintain(struct web_endpoint *p, bool reload)
         return;
     }
     enum err e = net_listen(address, &fd);
-    e = e == ERR_OK ? web_serve(p, fd) : e;
+    if (e == ERR_OK) {
+        e = web_serve(p, fd);
+    }
     if (e == ERR_OK) {
         p->failure_logged = false;
         log_info("%s listener open address=%s", names[p->site], address);

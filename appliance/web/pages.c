@@ -36,7 +36,10 @@ void web_text_release(struct web_text *t)
 struct web_text *web_text_new(void)
 {
     struct web_text *t = calloc(1, sizeof *t);
-    return t == NULL ? NULL : web_text_hold(t);
+    if (t == NULL) {
+        return NULL;
+    }
+    return web_text_hold(t);
 }
 
 static enum err answer_text(struct web_answer *out, unsigned status, const char *text)
@@ -46,7 +49,9 @@ static enum err answer_text(struct web_answer *out, unsigned status, const char 
         return ERR_NOMEM;
     }
     enum err e = buf_append(&t->data, bytes_of_text(text), LIMIT_METRICS);
-    e = e == ERR_OK ? buf_append(&t->data, bytes_of_text("\n"), LIMIT_METRICS) : e;
+    if (e == ERR_OK) {
+        e = buf_append(&t->data, bytes_of_text("\n"), LIMIT_METRICS);
+    }
     if (e != ERR_OK) {
         web_text_release(t);
         return e;
@@ -70,13 +75,18 @@ enum err web_token(const struct settings *s, struct secret *out)
         return ERR_CONFIG;
     }
     enum err e = buf_read(&text, fd, TOKEN_FILE);
-    e = e == ERR_IO ? syserr("read %s", s->monitoring_token) : e;
-    TRY(e == ERR_OK ? text_clean(&text, TOKEN_FILE, &why) : e);
+    if (e == ERR_IO) {
+        e = syserr("read %s", s->monitoring_token);
+    }
+    TRY(e);
+    TRY(text_clean(&text, TOKEN_FILE, &why));
     while (text.size > 0 && strchr("\r\n \t", text.data[text.size - 1]) != NULL) {
         text.size--;
     }
-    return text.size == 0 || text.size > MAX_TOKEN_SIZE ? ERR_CONFIG
-                                                        : secret_copy(out, buf_bytes(&text));
+    if (text.size == 0 || text.size > MAX_TOKEN_SIZE) {
+        return ERR_CONFIG;
+    }
+    return secret_copy(out, buf_bytes(&text));
 }
 
 /* Checks the bearer token, if one is configured. The file is read each time, so that changing the
@@ -118,8 +128,10 @@ static enum err answer_ready(struct web *w, struct web_answer *out)
     if (t->reported_ms == 0) {
         return answer_text(out, 503, "the daemon is starting");
     }
-    return t->unready[0] == '\0' ? answer_text(out, 200, "ready")
-                                 : answer_text(out, 503, t->unready);
+    if (t->unready[0] == '\0') {
+        return answer_text(out, 200, "ready");
+    }
+    return answer_text(out, 503, t->unready);
 }
 
 static enum err answer_metrics(struct web *w, struct web_answer *out)

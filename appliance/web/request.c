@@ -142,7 +142,10 @@ static void send_page(struct web *w, struct http_request *r, const char *path, b
 {
     /* HAProxy checks health with OPTIONS unless told otherwise. */
     const bool options = r->method == HTTP_METHOD_OPTIONS && web_is_open(path);
-    const char *allow = web_is_open(path) ? "allow: GET, HEAD, OPTIONS\r\n" : REST_ALLOW_GET;
+    const char *allow = REST_ALLOW_GET;
+    if (web_is_open(path)) {
+        allow = "allow: GET, HEAD, OPTIONS\r\n";
+    }
     const struct web_request q = { reads(r) || options, path, header(r, "authorization"),
                                    authenticated };
     struct web_answer a = { 0 };
@@ -153,7 +156,9 @@ static void send_page(struct web *w, struct http_request *r, const char *path, b
         return;
     }
     const char *headers = a.status == 401 ? CHALLENGE : NULL;
-    headers = options || a.status == 405 ? allow : headers;
+    if (options || a.status == 405) {
+        headers = allow;
+    }
     http_reply(r, &(struct http_response){ a.status, a.type, headers, buf_bytes(&a.text->data) });
     web_text_release(a.text);
 }
@@ -219,7 +224,10 @@ static enum err decode_query(const char *query, struct buf *out)
     while ((e = http_query_next(&query, one, sizeof one)) == ERR_OK) {
         TRY(buf_append(out, bytes_of(one, strlen(one) + 1), LIMIT_HTTP_HEAD));
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 void web_on_rest(void *arg, struct http_request *r)
@@ -232,9 +240,12 @@ void web_on_rest(void *arg, struct http_request *r)
         console_request(w->console, r);
         return;
     }
-    const enum err e = reads(r)
-                           ? decode_query(r->query, &text)
-                           : buf_append(&text, bytes_of(r->body, r->body_size), LIMIT_REST_BODY);
+    enum err e;
+    if (reads(r)) {
+        e = decode_query(r->query, &text);
+    } else {
+        e = buf_append(&text, bytes_of(r->body, r->body_size), LIMIT_REST_BODY);
+    }
     if (e == ERR_OK) {
         call = rest_call_start(w->rest, r->user, &text, &a);
     } else {

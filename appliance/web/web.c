@@ -124,7 +124,10 @@ static enum err check_certificate(const struct settings *s, char *text, size_t t
 enum err web_check(const struct settings *s, char *text, size_t text_size)
 {
     SECRET_SCOPED token = { 0 };
-    const enum err e = s->monitoring_token[0] == '\0' ? ERR_OK : web_token(s, &token);
+    enum err e = ERR_OK;
+    if (s->monitoring_token[0] != '\0') {
+        e = web_token(s, &token);
+    }
     if (e == ERR_IO) {
         (void)snprintf(text, text_size, "[monitoring] token: %s", syserr_text(e));
         return ERR_CONFIG;
@@ -137,7 +140,10 @@ enum err web_check(const struct settings *s, char *text, size_t text_size)
         return ERR_CONFIG;
     }
     TRY(console_check(&s->console, text, text_size));
-    return s->rest_certificate[0] == '\0' ? ERR_OK : check_certificate(s, text, text_size);
+    if (s->rest_certificate[0] == '\0') {
+        return ERR_OK;
+    }
+    return check_certificate(s, text, text_size);
 }
 
 enum err web_open(struct appliance *a, struct web **out, char *text, size_t text_size)
@@ -162,11 +168,16 @@ enum err web_open(struct appliance *a, struct web **out, char *text, size_t text
     (void)uv_async_init(&w->loop, &w->stop, on_stop); /* cannot fail: the loop's eventfd exists */
     (void)uv_async_init(&w->loop, &w->renew, on_renew);
     enum err e = monitoring_open(a, &w->monitoring);
-    e = e == ERR_OK && rest ? rest_open(a, &w->rest) : e;
-    e = e == ERR_OK && rest ? console_open(a, w->rest, &w->loop, &w->console) : e;
+    if (e == ERR_OK && rest) {
+        e = rest_open(a, &w->rest);
+    }
+    if (e == ERR_OK && rest) {
+        e = console_open(a, w->rest, &w->loop, &w->console);
+    }
     if (e != ERR_OK || start(w) != 0) {
         drop(w);
-        return e == ERR_OK ? ERR_NOMEM : e;
+        TRY(e);
+        return ERR_NOMEM;
     }
     *out = w;
     return ERR_OK;

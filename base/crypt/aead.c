@@ -54,7 +54,8 @@ enum err aead_key(struct aead *a, const uint8_t key[CRYPT_KEY])
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     memcpy(a->key, key, CRYPT_KEY);
     a->keyed = EVP_CipherInit_ex2(a->ctx, NULL, key, NULL, 1, NULL) == 1;
-    return a->keyed ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(a->keyed, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 static bool run(

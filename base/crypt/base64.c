@@ -104,7 +104,8 @@ enum err base64_to(const char *text, size_t size, struct buf *out, size_t limit)
     while (pad < 2 && pad < size && text[size - 1 - pad] == '=') {
         pad++;
     }
-    return size % 4 != 0 ? ERR_MALFORMED : decode(standard, bytes_of(text, size - pad), out, limit);
+    REQUIRE(size % 4 == 0, ERR_MALFORMED);
+    return decode(standard, bytes_of(text, size - pad), out, limit);
 }
 
 enum err base64url_to(const char *text, size_t size, struct buf *out, size_t limit)

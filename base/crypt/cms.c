@@ -28,7 +28,10 @@ void cms_key_drop(struct keyfile_objects *key)
 
 static EVP_PKEY *key_of(const struct keyfile_objects *k)
 {
-    return k->certificate != NULL ? X509_get0_pubkey(k->certificate) : k->key;
+    if (k->certificate != NULL) {
+        return X509_get0_pubkey(k->certificate);
+    }
+    return k->key;
 }
 
 enum err cms_key_load(struct bytes file,
@@ -95,12 +98,20 @@ struct cms_writer {
 
 static bool add_recipient(CMS_ContentInfo *cms, const struct keyfile_objects *to)
 {
-    CERT_SCOPED *wrapper = to->certificate == NULL ? wrap_in_certificate(to->key) : NULL;
+    CERT_SCOPED *wrapper = NULL;
+    if (to->certificate == NULL) {
+        wrapper = wrap_in_certificate(to->key);
+    }
     X509 *certificate = to->certificate != NULL ? to->certificate : wrapper;
     const unsigned flags = CMS_KEY_PARAM | (wrapper != NULL ? CMS_USE_KEYID : 0);
-    CMS_RecipientInfo *info =
-        certificate == NULL ? NULL : CMS_add1_recipient_cert(cms, certificate, flags);
-    EVP_PKEY_CTX *ctx = info == NULL ? NULL : CMS_RecipientInfo_get0_pkey_ctx(info);
+    CMS_RecipientInfo *info = NULL;
+    if (certificate != NULL) {
+        info = CMS_add1_recipient_cert(cms, certificate, flags);
+    }
+    EVP_PKEY_CTX *ctx = NULL;
+    if (info != NULL) {
+        ctx = CMS_RecipientInfo_get0_pkey_ctx(info);
+    }
     if (ctx == NULL) {
         return false;
     }
@@ -138,13 +149,15 @@ enum err cms_writer_put(struct cms_writer *w, struct bytes plain)
     size_t written = 0;
     const bool done =
         plain.size == 0 || BIO_write_ex(w->stream, plain.data, plain.size, &written) == 1;
-    return done && written == plain.size ? ERR_OK : ERR_IO;
+    REQUIRE(done && written == plain.size, ERR_IO);
+    return ERR_OK;
 }
 
 enum err cms_writer_finish(struct cms_writer *w)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
-    return BIO_flush(w->stream) == 1 ? ERR_OK : ERR_IO;
+    REQUIRE(BIO_flush(w->stream) == 1, ERR_IO);
+    return ERR_OK;
 }
 
 void cms_writer_close(struct cms_writer *w)
@@ -188,5 +201,8 @@ enum err cms_decrypt(const struct keyfile_objects *key,
         return ERR_BAD_TAG;
     }
     const long size = BIO_get_mem_data(plain, &text);
-    return size > 0 ? cb(arg, bytes_of(text, (size_t)size)) : ERR_OK;
+    if (size > 0) {
+        return cb(arg, bytes_of(text, (size_t)size));
+    }
+    return ERR_OK;
 }

@@ -70,8 +70,10 @@ static enum err fetch_all(struct fetched *f)
     OSSL_PARAM params[] = { text_param(OSSL_MAC_PARAM_DIGEST, "SHA256"),
                             OSSL_PARAM_construct_end() };
     f->library = OSSL_LIB_CTX_new();
-    const OSSL_PROVIDER *provider =
-        f->library == NULL ? NULL : OSSL_PROVIDER_load(f->library, "default");
+    const OSSL_PROVIDER *provider = NULL;
+    if (f->library != NULL) {
+        provider = OSSL_PROVIDER_load(f->library, "default");
+    }
     if (provider == NULL) {
         return ERR_CRYPTO;
     }
@@ -81,7 +83,11 @@ static enum err fetch_all(struct fetched *f)
     f->hmac = EVP_MAC_fetch(f->library, "HMAC", NULL);
     f->hkdf = EVP_KDF_fetch(f->library, "HKDF", NULL);
     f->scrypt = EVP_KDF_fetch(f->library, "SCRYPT", NULL);
-    f->hmac_sha256 = f->hmac == NULL ? NULL : EVP_MAC_CTX_new(f->hmac);
+    if (f->hmac == NULL) {
+        f->hmac_sha256 = NULL;
+    } else {
+        f->hmac_sha256 = EVP_MAC_CTX_new(f->hmac);
+    }
     if (f->ecb == NULL || f->sha256 == NULL || f->hkdf == NULL || f->scrypt == NULL ||
         f->hmac_sha256 == NULL) {
         return ERR_CRYPTO;
@@ -209,7 +215,8 @@ enum err crypt_hmac_sha256(struct bytes key, struct bytes data, uint8_t out[32])
     TRY(from_ossl(EVP_MAC_init(ctx, input_pointer(key), key.size, NULL)));
     TRY(from_ossl(EVP_MAC_update(ctx, input_pointer(data), data.size)));
     TRY(from_ossl(EVP_MAC_final(ctx, out, &got, 32)));
-    return got == 32 ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(got == 32, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 /* Computes K1 of XAES-256-GCM (C2SP), which is the first CMAC subkey. */
@@ -226,7 +233,8 @@ static enum err make_k1(struct xaes *x)
     const uint8_t top = (uint8_t) - (l[0] >> 7); /* no branch on the secret */
     x->k1[15] ^= top & 0x87;
     bytes_wipe(l, sizeof(l));
-    return n == 16 ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(n == 16, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 static enum err set_up(struct xaes *x, const uint8_t key[CRYPT_KEY])
@@ -289,7 +297,8 @@ enum err xaes_derive(struct xaes *x, const uint8_t nonce[CRYPT_NONCE], struct xa
     const int rc = EVP_EncryptUpdate(x->ecb, out->kx, &n, blocks, sizeof(blocks));
     memcpy(out->iv, nonce + 12, 12);
     bytes_wipe(blocks, sizeof(blocks));
-    return rc == 1 && n == 32 ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(rc == 1 && n == 32, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 enum err xaes_seal(struct xaes *x,
@@ -405,14 +414,16 @@ enum err x25519_shared(const uint8_t priv[32], const uint8_t pub[32], uint8_t ou
         return ERR_CRYPTO;
     }
     PKEY_CTX_SCOPED *ctx = EVP_PKEY_CTX_new_from_pkey(ossl.library, own, NULL);
-    TRY(from_ossl(ctx == NULL ? 0 : EVP_PKEY_derive_init(ctx)));
+    const int begun = ctx == NULL ? 0 : EVP_PKEY_derive_init(ctx);
+    TRY(from_ossl(begun));
     TRY(from_ossl(EVP_PKEY_derive_set_peer(ctx, peer)));
     /* OpenSSL fails for a point of small order, which would give an all-zero secret. */
     if (EVP_PKEY_derive(ctx, out, &size) != 1 || bytes_all_zero(bytes_of(out, 32))) {
         bytes_wipe(out, 32);
         return ERR_REFUSED;
     }
-    return size == 32 ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(size == 32, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 enum err ed25519_public(const uint8_t priv[32], uint8_t pub[32])
@@ -432,7 +443,8 @@ enum err ed25519_sign(const uint8_t priv[32], struct bytes message, uint8_t sig[
     }
     TRY(from_ossl(EVP_DigestSignInit_ex(ctx, NULL, NULL, ossl.library, NULL, key, NULL)));
     TRY(from_ossl(EVP_DigestSign(ctx, sig, &size, input_pointer(message), message.size)));
-    return size == 64 ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(size == 64, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 enum err ed25519_verify(const uint8_t pub[32], struct bytes message, const uint8_t sig[64])
@@ -446,7 +458,8 @@ enum err ed25519_verify(const uint8_t pub[32], struct bytes message, const uint8
     }
     TRY(from_ossl(EVP_DigestVerifyInit_ex(ctx, NULL, NULL, ossl.library, NULL, key, NULL)));
     const int rc = EVP_DigestVerify(ctx, sig, 64, input_pointer(message), message.size);
-    return rc == 1 ? ERR_OK : ERR_BAD_TAG;
+    REQUIRE(rc == 1, ERR_BAD_TAG);
+    return ERR_OK;
 }
 
 enum err crypt_scrypt(

@@ -17,8 +17,14 @@
 void *crypt_ossl_mark(void)
 {
     crypt_gate_enter();
-    ERR_STATE *queue = ERR_peek_error() == 0 ? NULL : ERR_get_state();
-    ERR_STATE *saved = queue == NULL ? NULL : malloc(sizeof(*saved));
+    ERR_STATE *queue = NULL;
+    if (ERR_peek_error() != 0) {
+        queue = ERR_get_state();
+    }
+    ERR_STATE *saved = NULL;
+    if (queue != NULL) {
+        saved = malloc(sizeof(*saved));
+    }
     if (saved != NULL) { /* if out of memory, the application's errors are lost */
         *saved = *queue;
         memset(queue, 0, sizeof(*queue));
@@ -31,7 +37,10 @@ static void restore_queue(void **mark)
     if (ERR_peek_error() != 0) {
         ERR_clear_error();
     }
-    ERR_STATE *queue = *mark == NULL ? NULL : ERR_get_state();
+    ERR_STATE *queue = NULL;
+    if (*mark != NULL) {
+        queue = ERR_get_state();
+    }
     if (queue == NULL) {
         return;
     }

@@ -44,7 +44,8 @@ static enum err load(struct bytes key, EVP_PKEY **out)
         return ERR_SUITE;
     }
     const int selection = is_seed ? EVP_PKEY_KEYPAIR : EVP_PKEY_PUBLIC_KEY;
-    return EVP_PKEY_fromdata(ctx, out, selection, params) == 1 ? ERR_OK : ERR_REFUSED;
+    REQUIRE(EVP_PKEY_fromdata(ctx, out, selection, params) == 1, ERR_REFUSED);
+    return ERR_OK;
 }
 
 static enum err expand(const uint8_t *seed, EVP_PKEY **key, uint8_t pub[LIMIT_KEM_PUBLIC])
@@ -52,7 +53,8 @@ static enum err expand(const uint8_t *seed, EVP_PKEY **key, uint8_t pub[LIMIT_KE
     size_t size = 0;
     TRY(load(bytes_of(seed, HYBRID_SEED), key));
     const int done = EVP_PKEY_get_octet_string_param(*key, "pub", pub, LIMIT_KEM_PUBLIC, &size);
-    return done == 1 && size == LIMIT_KEM_PUBLIC ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(done == 1 && size == LIMIT_KEM_PUBLIC, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 enum err hybrid_kem_public(const uint8_t seed[HYBRID_SEED], uint8_t out[LIMIT_KEM_PUBLIC])
@@ -78,7 +80,8 @@ static enum err encapsulate(const uint8_t *pub, uint8_t *ciphertext, uint8_t sec
     PKEY_CTX_SCOPED *ctx = EVP_PKEY_CTX_new_from_pkey(crypt_ossl_library(), key, NULL);
     const bool done = ctx != NULL && EVP_PKEY_encapsulate_init(ctx, params) == 1 &&
                       EVP_PKEY_encapsulate(ctx, ciphertext, &size, secret, &secret_size) == 1;
-    return done && size == LIMIT_KEM_CIPHERTEXT && secret_size == 32 ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(done && size == LIMIT_KEM_CIPHERTEXT && secret_size == 32, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 static enum err decapsulate(const uint8_t *seed,
@@ -94,7 +97,8 @@ static enum err decapsulate(const uint8_t *seed,
     const bool done =
         ctx != NULL && EVP_PKEY_decapsulate_init(ctx, NULL) == 1 &&
         EVP_PKEY_decapsulate(ctx, secret, &size, ciphertext, LIMIT_KEM_CIPHERTEXT) == 1;
-    return done && size == 32 ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(done && size == 32, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 /* -- combining the two shared secrets -- */
@@ -128,9 +132,12 @@ enum err hybrid_send(struct hybrid_public to,
                      uint8_t key[CRYPT_KEY])
 {
     SECRETS_SCOPED s = { 0 };
-    TRY(x25519_public(ephemeral, to.kem != NULL ? share + LIMIT_KEM_CIPHERTEXT : share));
+    uint8_t *classical_share = to.kem != NULL ? share + LIMIT_KEM_CIPHERTEXT : share;
+    TRY(x25519_public(ephemeral, classical_share));
     TRY(x25519_shared(ephemeral, to.x25519, s.x25519));
-    TRY(to.kem != NULL ? encapsulate(to.kem, share, s.kem) : ERR_OK);
+    if (to.kem != NULL) {
+        TRY(encapsulate(to.kem, share, s.kem));
+    }
     return combine(&s, share, to, use, key);
 }
 
@@ -143,8 +150,11 @@ enum err hybrid_receive(struct hybrid_private own,
     uint8_t x25519[32], kem[LIMIT_KEM_PUBLIC];
     const bool hybrid = own.seed != NULL;
     TRY(x25519_public(own.x25519, x25519));
-    TRY(x25519_shared(own.x25519, hybrid ? share + LIMIT_KEM_CIPHERTEXT : share, s.x25519));
-    TRY(hybrid ? decapsulate(own.seed, share, kem, s.kem) : ERR_OK);
+    const uint8_t *classical_share = hybrid ? share + LIMIT_KEM_CIPHERTEXT : share;
+    TRY(x25519_shared(own.x25519, classical_share, s.x25519));
+    if (hybrid) {
+        TRY(decapsulate(own.seed, share, kem, s.kem));
+    }
     return combine(&s, share, (struct hybrid_public){ x25519, hybrid ? kem : NULL }, use, key);
 }
 

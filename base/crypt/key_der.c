@@ -23,9 +23,9 @@ void key_der_drop(struct key_der *k)
 
 static enum err take_parts(struct key_der *k, bool is_private)
 {
-    return k->key != NULL && (EVP_PKEY_is_a(k->key, "RSA") || EVP_PKEY_is_a(k->key, "EC"))
-               ? keyparts_key(k->key, is_private, &k->parts)
-               : ERR_DATA_INVALID;
+    REQUIRE(k->key != NULL && (EVP_PKEY_is_a(k->key, "RSA") || EVP_PKEY_is_a(k->key, "EC")),
+            ERR_DATA_INVALID);
+    return keyparts_key(k->key, is_private, &k->parts);
 }
 
 enum err key_der_read(struct bytes der, enum keyfile_kind kind, struct key_der *out)
@@ -39,12 +39,18 @@ enum err key_der_read(struct bytes der, enum keyfile_kind kind, struct key_der *
     }
     if (kind == KEYFILE_CERTIFICATE) {
         CERT_SCOPED *certificate = d2i_X509(NULL, &at, size);
-        out->key = certificate == NULL ? NULL : X509_get_pubkey(certificate);
+        if (certificate == NULL) {
+            out->key = NULL;
+        } else {
+            out->key = X509_get_pubkey(certificate);
+        }
     } else if (kind == KEYFILE_PRIVATE) {
         out->key = d2i_AutoPrivateKey_ex(NULL, &at, size, crypt_ossl_library(), NULL);
     } else {
         out->key = d2i_PUBKEY_ex(NULL, &at, size, crypt_ossl_library(), NULL);
-        out->key = out->key != NULL ? out->key : d2i_PublicKey(EVP_PKEY_RSA, NULL, &der.data, size);
+        if (out->key == NULL) {
+            out->key = d2i_PublicKey(EVP_PKEY_RSA, NULL, &der.data, size);
+        }
     }
     return take_parts(out, kind == KEYFILE_PRIVATE);
 }
@@ -74,12 +80,16 @@ enum err key_der_from_rsa(const struct bytes *numbers, size_t count, struct key_
                BN_bin2bn(numbers[i].data, (int)numbers[i].size, n) != NULL &&
                OSSL_PARAM_BLD_push_BN(builder, names[i], n) == 1;
     }
-    PARAMS_SCOPED *params = good ? OSSL_PARAM_BLD_to_param(builder) : NULL;
+    PARAMS_SCOPED *params = NULL;
+    if (good) {
+        params = OSSL_PARAM_BLD_to_param(builder);
+    }
     BN_CTX_end(pool);
     good = params != NULL && EVP_PKEY_fromdata_init(context) == 1 &&
            EVP_PKEY_fromdata(context, &out->key,
                              is_private ? EVP_PKEY_KEYPAIR : EVP_PKEY_PUBLIC_KEY, params) == 1;
-    return good ? take_parts(out, is_private) : ERR_DATA_INVALID;
+    REQUIRE(good, ERR_DATA_INVALID);
+    return take_parts(out, is_private);
 }
 
 enum err key_der_from_public(const struct keyfile_public *parts, struct key_der *out)
@@ -96,9 +106,13 @@ enum err key_der_generate(bool rsa, unsigned bits, struct key_der *out)
     TRY(crypt_init());
     char curve[16];
     (void)snprintf(curve, sizeof curve, "P-%u", bits);
-    out->key = rsa ? EVP_PKEY_Q_keygen(crypt_ossl_library(), NULL, "RSA", (size_t)bits)
-                   : EVP_PKEY_Q_keygen(crypt_ossl_library(), NULL, "EC", curve);
-    return out->key == NULL ? ERR_CRYPTO : take_parts(out, true);
+    if (rsa) {
+        out->key = EVP_PKEY_Q_keygen(crypt_ossl_library(), NULL, "RSA", (size_t)bits);
+    } else {
+        out->key = EVP_PKEY_Q_keygen(crypt_ossl_library(), NULL, "EC", curve);
+    }
+    REQUIRE(out->key != NULL, ERR_CRYPTO);
+    return take_parts(out, true);
 }
 
 unsigned key_der_bits(const struct key_der *k)
@@ -109,7 +123,10 @@ unsigned key_der_bits(const struct key_der *k)
 static int write_pkcs8(const EVP_PKEY *key, uint8_t **der)
 {
     PKCS8_PRIV_KEY_INFO *info = EVP_PKEY2PKCS8(key);
-    const int size = info == NULL ? 0 : i2d_PKCS8_PRIV_KEY_INFO(info, der);
+    int size = 0;
+    if (info != NULL) {
+        size = i2d_PKCS8_PRIV_KEY_INFO(info, der);
+    }
     PKCS8_PRIV_KEY_INFO_free(info);
     return size;
 }

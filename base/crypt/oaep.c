@@ -17,7 +17,10 @@ static EVP_PKEY *public_key(struct bytes modulus, struct bytes exponent)
     const bool pushed = n != NULL && e != NULL && build != NULL &&
                         OSSL_PARAM_BLD_push_BN(build, OSSL_PKEY_PARAM_RSA_N, n) == 1 &&
                         OSSL_PARAM_BLD_push_BN(build, OSSL_PKEY_PARAM_RSA_E, e) == 1;
-    OSSL_PARAM *parts = pushed ? OSSL_PARAM_BLD_to_param(build) : NULL;
+    OSSL_PARAM *parts = NULL;
+    if (pushed) {
+        parts = OSSL_PARAM_BLD_to_param(build);
+    }
     if (parts != NULL && ctx != NULL && EVP_PKEY_fromdata_init(ctx) == 1) {
         (void)EVP_PKEY_fromdata(ctx, &key, EVP_PKEY_PUBLIC_KEY, parts);
     }
@@ -32,13 +35,20 @@ static EVP_PKEY *public_key(struct bytes modulus, struct bytes exponent)
 enum err oaep_encrypt(
     struct bytes modulus, struct bytes exponent, struct bytes plain, uint8_t *out, size_t *size)
 {
-    EVP_PKEY *key = modulus.size <= *size ? public_key(modulus, exponent) : NULL;
-    EVP_PKEY_CTX *ctx = key != NULL ? EVP_PKEY_CTX_new_from_pkey(NULL, key, NULL) : NULL;
+    EVP_PKEY *key = NULL;
+    if (modulus.size <= *size) {
+        key = public_key(modulus, exponent);
+    }
+    EVP_PKEY_CTX *ctx = NULL;
+    if (key != NULL) {
+        ctx = EVP_PKEY_CTX_new_from_pkey(NULL, key, NULL);
+    }
     const bool done = ctx != NULL && EVP_PKEY_get_bits(key) >= 2048 &&
                       EVP_PKEY_encrypt_init(ctx) == 1 &&
                       EVP_PKEY_CTX_set_rsa_padding(ctx, RSA_PKCS1_OAEP_PADDING) == 1 &&
                       EVP_PKEY_encrypt(ctx, out, size, plain.data, plain.size) == 1;
     EVP_PKEY_CTX_free(ctx);
     EVP_PKEY_free(key);
-    return done ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(done, ERR_CRYPTO);
+    return ERR_OK;
 }

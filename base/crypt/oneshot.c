@@ -80,7 +80,8 @@ enum err oneshot_init(const struct ossl_provider_st *provider)
     }
     OSSL_PROVIDER_unquery_operation(provider, OSSL_OP_CIPHER, all);
     provider_context = OSSL_PROVIDER_get0_provider_ctx(provider);
-    return found ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(found, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 static enum err run_in(
@@ -102,9 +103,11 @@ static enum err run_in(
         return ERR_CRYPTO;
     }
     if (seal) {
-        return c->final(ctx, rest, &n, 0) == 1 && c->get(ctx, tag) == 1 ? ERR_OK : ERR_CRYPTO;
+        REQUIRE(c->final(ctx, rest, &n, 0) == 1 && c->get(ctx, tag) == 1, ERR_CRYPTO);
+        return ERR_OK;
     }
-    return c->set(ctx, tag) == 1 && c->final(ctx, rest, &n, 0) == 1 ? ERR_OK : ERR_BAD_TAG;
+    REQUIRE(c->set(ctx, tag) == 1 && c->final(ctx, rest, &n, 0) == 1, ERR_BAD_TAG);
+    return ERR_OK;
 }
 
 static enum err run(

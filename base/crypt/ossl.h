@@ -23,7 +23,8 @@ void crypt_ossl_unmark(void **mark);
 
 static inline enum err from_ossl(int rc)
 {
-    return rc == 1 ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(rc == 1, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 /* Makes an encrypted key fail to load, where OpenSSL would prompt on the terminal. */

@@ -25,7 +25,10 @@ static BIO *reader(struct bytes text)
 
 static X509 *next_certificate(BIO *bio)
 {
-    return bio == NULL ? NULL : PEM_read_bio_X509(bio, NULL, NULL, no_password);
+    if (bio == NULL) {
+        return NULL;
+    }
+    return PEM_read_bio_X509(bio, NULL, NULL, no_password);
 }
 
 static enum err adopt(EVP_PKEY *key, struct public_key **out)
@@ -46,7 +49,8 @@ enum err public_key_from_parts(const struct keyfile_public *parts, struct public
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     EVP_PKEY *key = NULL;
     TRY(crypt_init());
-    return keyparts_public(parts, &key) == ERR_OK ? adopt(key, out) : ERR_DATA_INVALID;
+    REQUIRE(keyparts_public(parts, &key) == ERR_OK, ERR_DATA_INVALID);
+    return adopt(key, out);
 }
 
 enum err public_key_from_pem(struct bytes pem, struct public_key **out)
@@ -203,5 +207,6 @@ enum err public_verify_client(
     X509_STORE_CTX_free(ctx);
     X509_STORE_free(trusted);
     sk_X509_pop_free(sent, X509_free);
-    return good ? ERR_OK : ERR_IDENTITY;
+    REQUIRE(good, ERR_IDENTITY);
+    return ERR_OK;
 }

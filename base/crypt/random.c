@@ -21,9 +21,10 @@ struct fresh {
 static enum err generate_fresh(struct fresh *f)
 {
     random_fill(random_system(), f->kernel, sizeof(f->kernel));
-    return clock_gettime(CLOCK_REALTIME, &f->now) == 0 && clock_gettime(CLOCK_BOOTTIME, &f->up) == 0
-               ? ERR_OK
-               : ERR_IO;
+    REQUIRE(clock_gettime(CLOCK_REALTIME, &f->now) == 0 &&
+                clock_gettime(CLOCK_BOOTTIME, &f->up) == 0,
+            ERR_IO);
+    return ERR_OK;
 }
 
 /* The additional input is mixed into the generator's state before it produces output (SP
@@ -32,25 +33,32 @@ static enum err generate(EVP_RAND_CTX *from, void *out, size_t size)
 {
     struct fresh f = { 0 };
     TRY(generate_fresh(&f));
-    const int rc =
-        from == NULL ? 0 : EVP_RAND_generate(from, out, size, 0, 0, (const uint8_t *)&f, sizeof(f));
+    int rc = 0;
+    if (from != NULL) {
+        rc = EVP_RAND_generate(from, out, size, 0, 0, (const uint8_t *)&f, sizeof(f));
+    }
     bytes_wipe(&f, sizeof(f));
-    return rc == 1 ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(rc == 1, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 enum err crypt_random(void *out, size_t size)
 {
     TRY(crypt_init());
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
-    return size == 0 ? ERR_OK : generate(RAND_get0_private(crypt_ossl_library()), out, size);
+    if (size == 0) {
+        return ERR_OK;
+    }
+    return generate(RAND_get0_private(crypt_ossl_library()), out, size);
 }
 
 enum err crypt_stir(struct ossl_lib_ctx_st *library, enum crypt_use use)
 {
     uint8_t generated[16];
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
-    TRY(generate(use == CRYPT_FOR_KEYS ? RAND_get0_private(library) : RAND_get0_public(library),
-                 generated, sizeof(generated)));
+    EVP_RAND_CTX *source =
+        use == CRYPT_FOR_KEYS ? RAND_get0_private(library) : RAND_get0_public(library);
+    TRY(generate(source, generated, sizeof(generated)));
     bytes_wipe(generated, sizeof(generated));
     return ERR_OK;
 }

@@ -49,7 +49,10 @@ bool ecdsa_from_der(struct bytes der, size_t half, uint8_t *out)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     const uint8_t *at = der.data;
-    ECDSA_SIG *signature = der.size == 0 ? NULL : d2i_ECDSA_SIG(NULL, &at, (long)der.size);
+    ECDSA_SIG *signature = NULL;
+    if (der.size != 0) {
+        signature = d2i_ECDSA_SIG(NULL, &at, (long)der.size);
+    }
     const bool good = signature != NULL && at == der.data + der.size &&
                       BN_bn2binpad(ECDSA_SIG_get0_r(signature), out, (int)half) == (int)half &&
                       BN_bn2binpad(ECDSA_SIG_get0_s(signature), out + half, (int)half) == (int)half;
@@ -94,7 +97,8 @@ static enum err rsa_public_operation(struct bytes n, struct bytes e, struct byte
     }
     const bool done = BN_mod_exp(k.s, k.s, k.e, k.n, k.ctx) == 1 &&
                       BN_bn2binpad(k.s, out, (int)n.size) == (int)n.size;
-    return done ? ERR_OK : ERR_NOMEM;
+    REQUIRE(done, ERR_NOMEM);
+    return ERR_OK;
 }
 
 /* Checks the padding 00 01 ff.. 00 (RFC 8017, 9.2) and moves the data to the block's start. */
@@ -128,5 +132,8 @@ enum err crypt_rsa_recover(struct bytes modulus,
     }
     TRY(rsa_public_operation(modulus, exponent, signature, out));
     *size = modulus.size;
-    return pkcs1 ? remove_padding(out, size) : ERR_OK;
+    if (!pkcs1) {
+        return ERR_OK;
+    }
+    return remove_padding(out, size);
 }

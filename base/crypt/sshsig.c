@@ -29,7 +29,10 @@ static struct bytes take_number(struct byte_reader *r)
 {
     const struct bytes b = read_be_string(r);
     r->bad = r->bad || b.size == 0 || b.data[0] >= 0x80;
-    return b.size > 1 && b.data[0] == 0 ? bytes_of(b.data + 1, b.size - 1) : b;
+    if (b.size > 1 && b.data[0] == 0) {
+        return bytes_of(b.data + 1, b.size - 1);
+    }
+    return b;
 }
 
 static bool is(struct bytes b, const char *text)
@@ -116,7 +119,8 @@ static enum err parse(struct bytes signature, struct parsed *p)
         p->application = read_be_string(&key);
         p->trailer = read_span(&value, FIDO_TRAILER);
     }
-    return reader_done(&key) && reader_done(&value) ? ERR_OK : ERR_MALFORMED;
+    REQUIRE(reader_done(&key) && reader_done(&value), ERR_MALFORMED);
+    return ERR_OK;
 }
 
 static bool verify_with(const char *type,
@@ -190,7 +194,10 @@ static bool verify(const struct parsed *p, struct bytes data)
         return p->public.size == 32 && p->value.size == 64 &&
                ed25519_verify(p->public.data, data, p->value.data) == ERR_OK;
     }
-    return p->algorithm->family == FAMILY_RSA ? verify_rsa(p, data) : verify_ecdsa(p, data);
+    if (p->algorithm->family == FAMILY_RSA) {
+        return verify_rsa(p, data);
+    }
+    return verify_ecdsa(p, data);
 }
 
 /* -- the signed data -- */
@@ -198,7 +205,10 @@ static bool verify(const struct parsed *p, struct bytes data)
 static enum err signed_data(const struct parsed *p, struct bytes message, struct buf *out)
 {
     uint8_t hash[DIGEST_KIND_SIZE];
-    const enum digest_kind kind = is(p->hash, "sha256") ? DIGEST_SHA256 : DIGEST_SHA512;
+    enum digest_kind kind = DIGEST_SHA512;
+    if (is(p->hash, "sha256")) {
+        kind = DIGEST_SHA256;
+    }
     struct digest_run *d = digest_run_begin(kind);
     digest_run_add(d, message);
     digest_run_end(d, hash);
@@ -246,9 +256,10 @@ enum err sshsig_decode(const char *text, struct buf *out, size_t limit)
     const char *armor = strstr(text, begin);
     for (const char *at = armor != NULL ? armor + strlen(begin) : text; *at != '\0' && *at != '-';
          at++) {
-        TRY(strchr(blank, *at) != NULL ? ERR_OK
-                                       : buf_append(&digits, bytes_of(at, 1), BASE64_SIZE(limit)));
+        if (strchr(blank, *at) == NULL) {
+            TRY(buf_append(&digits, bytes_of(at, 1), BASE64_SIZE(limit)));
+        }
     }
-    return digits.size == 0 ? ERR_MALFORMED
-                            : base64_to((const char *)digits.data, digits.size, out, limit);
+    REQUIRE(digits.size != 0, ERR_MALFORMED);
+    return base64_to((const char *)digits.data, digits.size, out, limit);
 }

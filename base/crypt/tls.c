@@ -124,10 +124,10 @@ static enum err set_resumption(SSL_CTX *ctx, const struct tls_options *o)
     }
     (void)SSL_CTX_set_timeout(ctx, LIMIT_RESUME_S);
     if (o->server) {
-        return SSL_CTX_set_num_tickets(ctx, 1) == 1 &&
-                       SSL_CTX_set_session_id_context(ctx, context, sizeof(context) - 1) == 1
-                   ? ERR_OK
-                   : ERR_CRYPTO;
+        REQUIRE(SSL_CTX_set_num_tickets(ctx, 1) == 1 &&
+                    SSL_CTX_set_session_id_context(ctx, context, sizeof(context) - 1) == 1,
+                ERR_CRYPTO);
+        return ERR_OK;
     }
     SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_CLIENT | SSL_SESS_CACHE_NO_INTERNAL);
     SSL_CTX_sess_set_new_cb(ctx, on_session);
@@ -145,13 +145,14 @@ static enum err set_trust(SSL_CTX *ctx, const struct tls_options *o)
         case TLS_TRUST_CA:
             assert(o->ca_path != NULL);
             SSL_CTX_set_verify(ctx, require_certificate, o->any_purpose ? NULL : check_purpose);
-            return SSL_CTX_load_verify_file(ctx, o->ca_path) == 1 ? ERR_OK : ERR_CONFIG;
+            REQUIRE(SSL_CTX_load_verify_file(ctx, o->ca_path) == 1, ERR_CONFIG);
+            return ERR_OK;
         case TLS_TRUST_NONE:
             /* Request a certificate, so that a peer that has one presents it. */
             SSL_CTX_set_cert_verify_callback(ctx, accept_any, NULL);
             SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER, NULL);
             return ERR_OK;
-        case TLS_TRUST_ANONYMOUS: return o->server ? ERR_OK : ERR_CONFIG;
+        case TLS_TRUST_ANONYMOUS: REQUIRE(o->server, ERR_CONFIG); return ERR_OK;
         default: abort();
     }
 }
@@ -160,7 +161,8 @@ static enum err set_identity(SSL_CTX *ctx, const struct tls_options *o)
 {
     assert((o->cert_path == NULL) == (o->key_path == NULL));
     if (o->cert_path == NULL) {
-        return o->server ? ERR_CONFIG : ERR_OK;
+        REQUIRE(!o->server, ERR_CONFIG);
+        return ERR_OK;
     }
     if (SSL_CTX_use_certificate_chain_file(ctx, o->cert_path) != 1 ||
         SSL_CTX_use_PrivateKey_file(ctx, o->key_path, SSL_FILETYPE_PEM) != 1 ||
@@ -191,13 +193,21 @@ enum err tls_context_open(const struct tls_options *options, struct tls_context 
 {
     TRY(crypt_init());
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
-    const SSL_METHOD *method = options->server ? TLS_server_method() : TLS_client_method();
+    const SSL_METHOD *method;
+    if (options->server) {
+        method = TLS_server_method();
+    } else {
+        method = TLS_client_method();
+    }
     struct tls_context *c = calloc(1, sizeof(*c));
     if (c == NULL) {
         return ERR_NOMEM;
     }
     c->ssl_ctx = SSL_CTX_new_ex(crypt_ossl_library(), NULL, method);
-    const enum err e = c->ssl_ctx == NULL ? ERR_CRYPTO : set_up(c->ssl_ctx, options);
+    enum err e = ERR_CRYPTO;
+    if (c->ssl_ctx != NULL) {
+        e = set_up(c->ssl_ctx, options);
+    }
     if (e != ERR_OK) {
         tls_context_close(c);
         return e;
@@ -260,7 +270,10 @@ static enum err open_conn(SSL_CTX *ctx, bool resumable, struct tls_conn **out)
         return ERR_NOMEM;
     }
     c->ssl = SSL_new(ctx);
-    const enum err e = c->ssl == NULL ? ERR_NOMEM : connect_bios(c);
+    enum err e = ERR_NOMEM;
+    if (c->ssl != NULL) {
+        e = connect_bios(c);
+    }
     if (e != ERR_OK) {
         tls_conn_close(c);
         return e;
@@ -348,9 +361,10 @@ static const struct {
 unsigned tls_group(struct tls_conn *c)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
-    const char *name = SSL_is_init_finished(c->ssl) != 1
-                           ? NULL
-                           : SSL_group_to_name(c->ssl, (int)SSL_get_negotiated_group(c->ssl));
+    const char *name = NULL;
+    if (SSL_is_init_finished(c->ssl) == 1) {
+        name = SSL_group_to_name(c->ssl, (int)SSL_get_negotiated_group(c->ssl));
+    }
     for (size_t i = 0; name != NULL && i < sizeof(groups) / sizeof(groups[0]); i++) {
         if (strcasecmp(name, groups[i].library) == 0) {
             return groups[i].number;
@@ -373,7 +387,10 @@ static enum err fail_connection(struct tls_conn *c, const char *why)
 {
     const long verdict = SSL_get_verify_result(c->ssl);
     const char *text = ERR_reason_error_string(ERR_peek_last_error());
-    const char *second = verdict == X509_V_OK ? "" : X509_verify_cert_error_string(verdict);
+    const char *second = "";
+    if (verdict != X509_V_OK) {
+        second = X509_verify_cert_error_string(verdict);
+    }
     (void)snprintf(c->reason, sizeof(c->reason), "%s: %s%s%s", why,
                    text == NULL ? "no reason given" : text, *second == '\0' ? "" : ": ", second);
     c->broken = true;
@@ -382,7 +399,8 @@ static enum err fail_connection(struct tls_conn *c, const char *why)
 
 static enum err check_usable(const struct tls_conn *c)
 {
-    return c->broken ? ERR_TLS : ERR_OK;
+    REQUIRE(!c->broken, ERR_TLS);
+    return ERR_OK;
 }
 
 enum err tls_feed(struct tls_conn *c, struct bytes cipher)
@@ -439,7 +457,10 @@ enum err tls_read(struct tls_conn *c, void *out, size_t size, size_t *got, bool 
         return ERR_WRONG_STATE;
     }
     const int rc = SSL_read_ex(c->ssl, out, size, &n);
-    const int why = rc == 1 ? SSL_ERROR_NONE : SSL_get_error(c->ssl, rc);
+    int why = SSL_ERROR_NONE;
+    if (rc != 1) {
+        why = SSL_get_error(c->ssl, rc);
+    }
     if (why != SSL_ERROR_NONE && why != SSL_ERROR_WANT_READ && why != SSL_ERROR_ZERO_RETURN) {
         return fail_connection(c, "read");
     }
@@ -520,7 +541,10 @@ enum err tls_peer_spki_hash(struct tls_conn *c, uint8_t out[X509_SPKI_HASH])
 bool tls_peer_is_current(struct tls_conn *c, uint64_t now_s)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
-    const X509 *cert = c->checked ? SSL_get0_peer_certificate(c->ssl) : NULL;
+    const X509 *cert = NULL;
+    if (c->checked) {
+        cert = SSL_get0_peer_certificate(c->ssl);
+    }
     return cert != NULL && ASN1_TIME_cmp_time_t(X509_get0_notAfter(cert), (time_t)now_s) >= 0;
 }
 
@@ -528,14 +552,19 @@ static enum err append_certificate(const X509 *cert, struct buf *out)
 {
     DER_SCOPED *der = NULL;
     const int size = i2d_X509(cert, &der);
-    return size <= 0 ? ERR_CRYPTO : buf_append(out, bytes_of(der, (size_t)size), MAX_UNREAD_INPUT);
+    REQUIRE(size > 0, ERR_CRYPTO);
+    return buf_append(out, bytes_of(der, (size_t)size), MAX_UNREAD_INPUT);
 }
 
 enum err tls_peer_certificate(struct tls_conn *c, struct buf *der)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
-    const X509 *cert = c->checked ? SSL_get0_peer_certificate(c->ssl) : NULL;
-    return cert == NULL ? ERR_IDENTITY : append_certificate(cert, der);
+    const X509 *cert = NULL;
+    if (c->checked) {
+        cert = SSL_get0_peer_certificate(c->ssl);
+    }
+    REQUIRE(cert != NULL, ERR_IDENTITY);
+    return append_certificate(cert, der);
 }
 
 enum err tls_peer_chain(struct tls_conn *c, struct buf *der)
@@ -551,5 +580,8 @@ enum err tls_peer_chain(struct tls_conn *c, struct buf *der)
 
 const char *tls_reason(struct tls_conn *c)
 {
-    return c->reason[0] == '\0' ? "no failure" : c->reason;
+    if (c->reason[0] == '\0') {
+        return "no failure";
+    }
+    return c->reason;
 }

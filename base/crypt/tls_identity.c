@@ -11,7 +11,8 @@ enum err tls_identity_spki(const struct evp_pkey_st *key, struct buf *out)
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     DER_SCOPED *der = NULL;
     const int size = i2d_PUBKEY(key, &der);
-    return size > 0 ? buf_append(out, bytes_of(der, (size_t)size), TLS_IDENTITY_MAX) : ERR_CRYPTO;
+    REQUIRE(size > 0, ERR_CRYPTO);
+    return buf_append(out, bytes_of(der, (size_t)size), TLS_IDENTITY_MAX);
 }
 
 enum err tls_identity_sign(struct evp_pkey_st *key, struct bytes message, struct buf *out)
@@ -39,5 +40,6 @@ enum err tls_identity_verify(struct bytes spki, struct bytes message, struct byt
         key != NULL && ctx != NULL &&
         EVP_DigestVerifyInit_ex(ctx, NULL, NULL, crypt_ossl_library(), NULL, key, NULL) == 1 &&
         EVP_DigestVerify(ctx, signature.data, signature.size, message.data, message.size) == 1;
-    return valid ? ERR_OK : ERR_BAD_TAG;
+    REQUIRE(valid, ERR_BAD_TAG);
+    return ERR_OK;
 }

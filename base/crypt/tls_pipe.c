@@ -84,7 +84,10 @@ static void create_method(void)
 struct bio_st *tls_pipe_bio(struct tls_pipe *p)
 {
     (void)pthread_once(&once, create_method);
-    BIO *bio = method == NULL ? NULL : BIO_new(method);
+    BIO *bio = NULL;
+    if (method != NULL) {
+        bio = BIO_new(method);
+    }
     if (bio != NULL) {
         BIO_set_data(bio, p);
         BIO_set_init(bio, 1);

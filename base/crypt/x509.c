@@ -38,7 +38,10 @@ static enum err read_file(const char *path, struct secret *out)
     SECRET_SCOPED contents = { 0 };
     FD_SCOPED fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        return errno == ENOENT ? ERR_NOTFOUND : syserr("open %s", path);
+        if (errno == ENOENT) {
+            return ERR_NOTFOUND;
+        }
+        return syserr("open %s", path);
     }
     TRY(secret_alloc(&contents, FILE_LIMIT + 1));
     size_t size = 0;
@@ -116,7 +119,10 @@ static enum err parse_cert(struct bytes der, X509 **out)
 static enum err add_extension(X509 *cert, int nid, const char *value)
 {
     X509_EXTENSION *extension = X509V3_EXT_conf_nid(NULL, NULL, nid, value);
-    const int rc = extension == NULL ? 0 : X509_add_ext(cert, extension, -1);
+    int rc = 0;
+    if (extension != NULL) {
+        rc = X509_add_ext(cert, extension, -1);
+    }
     X509_EXTENSION_free(extension);
     return from_ossl(rc);
 }
@@ -129,7 +135,8 @@ static enum err set_serial(X509 *cert)
     BIGNUM *number = BN_bin2bn(serial, sizeof(serial), NULL);
     const bool set = number != NULL && BN_to_ASN1_INTEGER(number, X509_get_serialNumber(cert));
     BN_free(number);
-    return set ? ERR_OK : ERR_NOMEM;
+    REQUIRE(set, ERR_NOMEM);
+    return ERR_OK;
 }
 
 static enum err fill_cert(X509 *cert, EVP_PKEY *key, const char *name, const char *hosts)
@@ -146,8 +153,11 @@ static enum err fill_cert(X509 *cert, EVP_PKEY *key, const char *name, const cha
     TRY(from_ossl(X509_set_pubkey(cert, key)));
     TRY(add_extension(cert, NID_basic_constraints, "critical,CA:FALSE"));
     TRY(add_extension(cert, NID_key_usage, "critical,digitalSignature"));
-    TRY(hosts == NULL ? ERR_OK : add_extension(cert, NID_subject_alt_name, hosts));
-    return X509_sign(cert, key, crypt_ossl_sha256()) > 0 ? ERR_OK : ERR_CRYPTO;
+    if (hosts != NULL) {
+        TRY(add_extension(cert, NID_subject_alt_name, hosts));
+    }
+    REQUIRE(X509_sign(cert, key, crypt_ossl_sha256()) > 0, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 static enum err make_cert(const char *path, EVP_PKEY *key, const char *name, const char *hosts)
@@ -167,7 +177,8 @@ static enum err check_pair(struct bytes der, const EVP_PKEY *key)
 {
     CERT_SCOPED *cert = NULL;
     TRY(parse_cert(der, &cert));
-    return X509_check_private_key(cert, key) == 1 ? ERR_OK : ERR_CONFIG;
+    REQUIRE(X509_check_private_key(cert, key) == 1, ERR_CONFIG);
+    return ERR_OK;
 }
 
 void x509_spki_hash(struct bytes spki_der, uint8_t out[X509_SPKI_HASH])
@@ -275,7 +286,7 @@ enum err x509_cert_write(const char *path, struct bytes der)
     CERT_SCOPED *cert = NULL;
     BIO_SCOPED *bio = BIO_new(BIO_s_mem());
     TRY(parse_cert(der, &cert));
-    TRY(from_ossl(bio == NULL ? 0 : PEM_write_bio_X509(bio, cert)));
+    TRY(from_ossl(bio != NULL && PEM_write_bio_X509(bio, cert) == 1));
     return write_bio(path, bio, 0644);
 }
 
@@ -287,7 +298,7 @@ enum err x509_cert_pem(struct bytes der, struct buf *pem)
     BIO_SCOPED *bio = BIO_new(BIO_s_mem());
     char *text = NULL;
     TRY(parse_cert(der, &cert));
-    TRY(from_ossl(bio == NULL ? 0 : PEM_write_bio_X509(bio, cert)));
+    TRY(from_ossl(bio != NULL && PEM_write_bio_X509(bio, cert) == 1));
     const size_t size = (size_t)BIO_get_mem_data(bio, &text);
     return buf_append(pem, bytes_of(text, size), pem->size + size);
 }
@@ -337,7 +348,10 @@ unsigned x509_cert_name_count(struct bytes der)
         return 0;
     }
     GENERAL_NAMES *names = X509_get_ext_d2i(cert, NID_subject_alt_name, NULL, NULL);
-    const unsigned count = names == NULL ? 0 : (unsigned)sk_GENERAL_NAME_num(names);
+    unsigned count = 0;
+    if (names != NULL) {
+        count = (unsigned)sk_GENERAL_NAME_num(names);
+    }
     GENERAL_NAMES_free(names);
     return count;
 }
@@ -371,7 +385,8 @@ enum err x509_cert_peek_remaining_s(struct bytes der, uint64_t now_s, int64_t *o
     /* Enters the certificate and its body; skips version, serial number, algorithm and issuer;
      * enters the validity; skips notBefore. */
     static const bool enters[] = { true, true, false, false, false, false, true, false };
-    TRY(der.size == 0 ? ERR_MALFORMED : crypt_init());
+    REQUIRE(der.size != 0, ERR_MALFORMED);
+    TRY(crypt_init());
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     const uint8_t *at = der.data, *end = der.data + der.size;
     struct tm date = { 0 };
@@ -381,7 +396,9 @@ enum err x509_cert_peek_remaining_s(struct bytes der, uint64_t now_s, int64_t *o
         if ((ASN1_get_object(&at, &size, &tag, &tag_class, end - at) & 0x80) != 0) {
             return x509_cert_remaining_s(der, now_s, out);
         }
-        at += enters[i] ? 0 : size;
+        if (!enters[i]) {
+            at += size;
+        }
     }
     ASN1_TIME *not_after = d2i_ASN1_TIME(NULL, &at, end - at);
     const bool valid = not_after != NULL && ASN1_TIME_to_tm(not_after, &date) == 1;
@@ -415,7 +432,8 @@ enum err x509_cert_spki(struct bytes der, struct buf *out)
     DER_SCOPED *spki = NULL;
     TRY(parse_cert(der, &cert));
     const int size = i2d_X509_PUBKEY(X509_get_X509_PUBKEY(cert), &spki);
-    return size <= 0 ? ERR_CRYPTO : buf_append(out, bytes_of(spki, (size_t)size), FILE_LIMIT);
+    REQUIRE(size > 0, ERR_CRYPTO);
+    return buf_append(out, bytes_of(spki, (size_t)size), FILE_LIMIT);
 }
 
 enum err x509_cert_spki_hash(struct bytes der, uint8_t hash[X509_SPKI_HASH])
@@ -463,7 +481,7 @@ enum err x509_chain_write(const char *path, const struct bytes *der, size_t coun
     BIO_SCOPED *bio = BIO_new(BIO_s_mem());
     SECRET_SCOPED old = { 0 };
     char *text = NULL;
-    TRY(bio != NULL ? ERR_OK : ERR_NOMEM);
+    REQUIRE(bio != NULL, ERR_NOMEM);
     for (size_t i = 0; i < count; i++) {
         CERT_SCOPED *cert = NULL;
         if (der[i].size == 0) {
@@ -494,7 +512,11 @@ void x509_chain_expiry(const char *path, int64_t *first_s, int64_t *earliest_s)
             return;
         }
         const int64_t end_s = timegm(&end);
-        *first_s = first ? end_s : *first_s;
-        *earliest_s = first || end_s < *earliest_s ? end_s : *earliest_s;
+        if (first) {
+            *first_s = end_s;
+        }
+        if (first || end_s < *earliest_s) {
+            *earliest_s = end_s;
+        }
     }
 }

@@ -130,7 +130,10 @@ static bool has_pqc_oid(struct bytes der)
 {
     static const uint8_t arc[] = { 0x06, 0x09, 0x60, 0x86, 0x48, 0x01, 0x65, 0x03, 0x04 };
     const uint8_t *at = memmem(der.data, der.size, arc, sizeof(arc));
-    const size_t left = at == NULL ? 0 : der.size - (size_t)(at - der.data) - sizeof(arc);
+    size_t left = 0;
+    if (at != NULL) {
+        left = der.size - (size_t)(at - der.data) - sizeof(arc);
+    }
     return left >= 2 &&
            ((at[sizeof(arc)] == 3 && at[sizeof(arc) + 1] >= 17) || at[sizeof(arc)] == 4);
 }
@@ -219,7 +222,8 @@ static enum err reader_open(struct reader *r, struct bytes file, struct password
         return ERR_CRYPTO;
     }
     r->store = OSSL_STORE_attach(r->bio, "file", NULL, NULL, r->ui, a, NULL, NULL, NULL);
-    return r->store == NULL ? ERR_CRYPTO : ERR_OK;
+    REQUIRE(r->store != NULL, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 static enum err take_info(OSSL_STORE_INFO *info, struct keyfile *f)
@@ -253,7 +257,11 @@ static enum err take_all(const struct reader *r, struct keyfile *f)
             }
             continue;
         }
-        e = f->count == KEYFILE_ITEMS ? ERR_TOO_LARGE : take_info(info, f);
+        if (f->count == KEYFILE_ITEMS) {
+            e = ERR_TOO_LARGE;
+        } else {
+            e = take_info(info, f);
+        }
         OSSL_STORE_INFO_free(info);
     }
     return e;
@@ -311,7 +319,10 @@ static enum err read_by_openssl(struct bytes file, struct password_prompt *a, st
             "has a key without its seed, which is required: openssl genpkey includes it");
     }
     TRY(e);
-    return f->count == 0 || (a->asked && a->error != ERR_OK) ? explain(&r, a, file, f) : ERR_OK;
+    if (f->count == 0 || (a->asked && a->error != ERR_OK)) {
+        return explain(&r, a, file, f);
+    }
+    return ERR_OK;
 }
 
 /* -- reading a file -------------------------------------------------------------------- */
@@ -334,7 +345,11 @@ static void take_object(const OSSL_STORE_INFO *info, bool is_private, struct key
 {
     const int type = OSSL_STORE_INFO_get_type(info);
     if (out->key == NULL && type == (is_private ? OSSL_STORE_INFO_PKEY : OSSL_STORE_INFO_PUBKEY)) {
-        out->key = is_private ? OSSL_STORE_INFO_get1_PKEY(info) : OSSL_STORE_INFO_get1_PUBKEY(info);
+        if (is_private) {
+            out->key = OSSL_STORE_INFO_get1_PKEY(info);
+        } else {
+            out->key = OSSL_STORE_INFO_get1_PUBKEY(info);
+        }
     } else if (out->certificate == NULL && !is_private && type == OSSL_STORE_INFO_CERT) {
         out->certificate = OSSL_STORE_INFO_get1_CERT(info);
     }
@@ -350,7 +365,8 @@ enum err x509_keyfile_objects(struct bytes file,
     struct password_prompt a = { .ask = ask, .arg = arg };
     READER_SCOPED r = { 0 };
     *out = (struct keyfile_objects){ NULL, NULL };
-    TRY(file.size == 0 ? ERR_DATA_INVALID : clean_pem(&file, &text));
+    REQUIRE(file.size != 0, ERR_DATA_INVALID);
+    TRY(clean_pem(&file, &text));
     TRY(reader_open(&r, file, &a));
     while (OSSL_STORE_eof(r.store) != 1) {
         OSSL_STORE_INFO *info = OSSL_STORE_load(r.store);
@@ -365,7 +381,9 @@ enum err x509_keyfile_objects(struct bytes file,
     if (out->key != NULL || out->certificate != NULL) {
         return ERR_OK;
     }
-    return !a.asked ? ERR_DATA_INVALID : a.error != ERR_OK ? a.error : ERR_PIN_INCORRECT;
+    REQUIRE(a.asked, ERR_DATA_INVALID);
+    REQUIRE(a.error != ERR_OK, ERR_PIN_INCORRECT);
+    return a.error;
 }
 
 enum err x509_keyfile_read(struct bytes file, keyfile_password_cb ask, void *arg, struct keyfile *f)
@@ -380,9 +398,12 @@ enum err x509_keyfile_read(struct bytes file, keyfile_password_cb ask, void *arg
         return ERR_DATA_INVALID;
     }
     TRY(clean_pem(&file, &text));
-    const enum err e = has(file, "-----BEGIN OPENSSH PRIVATE KEY-----")
-                           ? keyparts_openssh(file, f)
-                           : read_by_openssl(file, &a, f);
+    enum err e;
+    if (has(file, "-----BEGIN OPENSSH PRIVATE KEY-----")) {
+        e = keyparts_openssh(file, f);
+    } else {
+        e = read_by_openssl(file, &a, f);
+    }
     bytes_wipe(a.password, sizeof(a.password));
     return e;
 }

@@ -31,7 +31,8 @@ static enum err build(const char *kind, OSSL_PARAM_BLD *parts, int selection, EV
     PKEY_CTX_SCOPED *context = EVP_PKEY_CTX_new_from_name(crypt_ossl_library(), kind, NULL);
     const bool good = params != NULL && context != NULL && EVP_PKEY_fromdata_init(context) == 1 &&
                       EVP_PKEY_fromdata(context, out, selection, params) == 1;
-    return good ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(good, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 /* -- Edwards and Montgomery keys, which are raw byte strings -- */
@@ -49,7 +50,10 @@ static enum err put_oid(int nid, struct buf *out)
 {
     uint8_t der[32], *at = der;
     const ASN1_OBJECT *oid = OBJ_nid2obj(nid);
-    const int size = oid == NULL || nid == NID_undef ? 0 : i2d_ASN1_OBJECT(oid, NULL);
+    int size = 0;
+    if (oid != NULL && nid != NID_undef) {
+        size = i2d_ASN1_OBJECT(oid, NULL);
+    }
     if (size <= 0 || size > (int)sizeof(der)) {
         return ERR_CURVE;
     }
@@ -78,8 +82,8 @@ static enum err take_raw_key(EVP_PKEY *key, bool private, int nid, struct keyfil
     }
     TRY(secret_alloc(&out->material, private_size + size));
     memcpy(out->material.data + private_size, at, size);
-    return EVP_PKEY_get_raw_private_key(key, out->material.data, &private_size) == 1 ? ERR_OK
-                                                                                     : ERR_CRYPTO;
+    REQUIRE(EVP_PKEY_get_raw_private_key(key, out->material.data, &private_size) == 1, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 /* -- ML-KEM, ML-DSA, SLH-DSA: OpenSSL has them since 3.5 -------------------------------------- */
@@ -100,9 +104,12 @@ static enum err take_seed(EVP_PKEY *key, const char *name, struct bytes public, 
     SECRET_SCOPED buffer = { 0 };
     size_t size = RAW_MAX;
     TRY(secret_alloc(&buffer, RAW_MAX));
-    const int got = strncmp(name, "SLH-", 4) == 0
-                        ? EVP_PKEY_get_raw_private_key(key, buffer.data, &size)
-                        : EVP_PKEY_get_octet_string_param(key, SEED, buffer.data, RAW_MAX, &size);
+    int got;
+    if (strncmp(name, "SLH-", 4) == 0) {
+        got = EVP_PKEY_get_raw_private_key(key, buffer.data, &size);
+    } else {
+        got = EVP_PKEY_get_octet_string_param(key, SEED, buffer.data, RAW_MAX, &size);
+    }
     if (got != 1) {
         return ERR_DATA_INVALID;
     }
@@ -125,7 +132,10 @@ static enum err take_pqc_key(EVP_PKEY *key,
         return ERR_CRYPTO;
     }
     out->pub.point.size = size;
-    return private ? take_seed(key, name, buf_bytes(&out->pub.point), &out->material) : ERR_OK;
+    if (!private) {
+        return ERR_OK;
+    }
+    return take_seed(key, name, buf_bytes(&out->pub.point), &out->material);
 }
 
 enum err keyparts_seeded(const char *name, struct bytes seed, struct keyfile_item *out)
@@ -142,7 +152,8 @@ enum err keyparts_seeded(const char *name, struct bytes seed, struct keyfile_ite
         }
         (void)!build(name, parts, EVP_PKEY_KEYPAIR, &key);
     }
-    return key == NULL ? ERR_ALGORITHM : keyparts_key(key, true, out);
+    REQUIRE(key != NULL, ERR_ALGORITHM);
+    return keyparts_key(key, true, out);
 }
 
 /* Whether params is a post-quantum OID under NIST's arc, even one that this OpenSSL lacks. */
@@ -167,7 +178,8 @@ static enum err write_pqc_public(const struct keyfile_public *key, BIO *bio)
     }
     const bool good = set && PEM_write_bio_X509_PUBKEY(bio, info) == 1;
     X509_PUBKEY_free(info);
-    return good ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(good, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 /* -- RSA and EC keys -- */
@@ -179,7 +191,8 @@ static enum err take_number(EVP_PKEY *key, const char *name, uint8_t *out, size_
     if (EVP_PKEY_get_bn_param(key, name, &n) != 1) {
         return ERR_DATA_INVALID;
     }
-    return BN_bn2binpad(n, out, (int)size) == (int)size ? ERR_OK : ERR_KEY_SIZE;
+    REQUIRE(BN_bn2binpad(n, out, (int)size) == (int)size, ERR_KEY_SIZE);
+    return ERR_OK;
 }
 
 static enum err take_unpadded_number(EVP_PKEY *key, const char *name, struct buf *out)
@@ -256,7 +269,8 @@ static enum err take_parts(EVP_PKEY *key, bool private, struct keyfile_item *out
         }
     }
     const char *name = EVP_PKEY_get0_type_name(key);
-    return is_pqc_name(name) ? take_pqc_key(key, private, name, out) : ERR_KEY_TYPE;
+    REQUIRE(is_pqc_name(name), ERR_KEY_TYPE);
+    return take_pqc_key(key, private, name, out);
 }
 
 /* Sets the key's id to the SHA-1 of its public point, or of its PKCS#1 encoding for RSA. */
@@ -289,8 +303,10 @@ enum err keyparts_key(EVP_PKEY *key, bool private, struct keyfile_item *out)
 
 static enum err put_der(int size, unsigned char *der, struct buf *out)
 {
-    const enum err e =
-        size <= 0 ? ERR_CRYPTO : buf_append(out, bytes_of(der, (size_t)size), PART_MAX);
+    enum err e = ERR_CRYPTO;
+    if (size > 0) {
+        e = buf_append(out, bytes_of(der, (size_t)size), PART_MAX);
+    }
     OPENSSL_free(der);
     return e;
 }
@@ -327,16 +343,26 @@ static bool push(OSSL_PARAM_BLD *parts, const char *name, const BIGNUM *n)
 static BIGNUM *number_of(struct bytes b)
 {
     BIGNUM *n = BN_secure_new();
-    return n == NULL ? NULL : BN_bin2bn(b.data, (int)b.size, n);
+    if (n == NULL) {
+        return NULL;
+    }
+    return BN_bin2bn(b.data, (int)b.size, n);
 }
 
 static const char *curve_name(struct bytes params, int *nid)
 {
     const unsigned char *at = params.data;
     ASN1_OBJECT *oid = d2i_ASN1_OBJECT(NULL, &at, (long)params.size);
-    *nid = oid == NULL ? NID_undef : OBJ_obj2nid(oid);
+    if (oid == NULL) {
+        *nid = NID_undef;
+    } else {
+        *nid = OBJ_obj2nid(oid);
+    }
     ASN1_OBJECT_free(oid);
-    return *nid == NID_undef ? NULL : OBJ_nid2sn(*nid);
+    if (*nid == NID_undef) {
+        return NULL;
+    }
+    return OBJ_nid2sn(*nid);
 }
 
 enum err keyparts_public(const struct keyfile_public *key, EVP_PKEY **out)
@@ -349,26 +375,27 @@ enum err keyparts_public(const struct keyfile_public *key, EVP_PKEY **out)
         return ERR_NOMEM;
     }
     if (key->modulus.size > 0) {
-        return push(parts, OSSL_PKEY_PARAM_RSA_N, n) && push(parts, OSSL_PKEY_PARAM_RSA_E, e)
-                   ? build("RSA", parts, EVP_PKEY_PUBLIC_KEY, out)
-                   : ERR_CRYPTO;
+        REQUIRE(push(parts, OSSL_PKEY_PARAM_RSA_N, n) && push(parts, OSSL_PKEY_PARAM_RSA_E, e),
+                ERR_CRYPTO);
+        return build("RSA", parts, EVP_PKEY_PUBLIC_KEY, out);
     }
     const char *name = curve_name(buf_bytes(&key->params), &nid);
     for (size_t i = 0; i < RAW_KEY_TYPES; i++) {
         if (raw_key_types[i].nid == nid) {
             *out = EVP_PKEY_new_raw_public_key_ex(crypt_ossl_library(), raw_key_types[i].name, NULL,
                                                   key->point.data, key->point.size);
-            return *out == NULL ? ERR_CRYPTO : ERR_OK;
+            REQUIRE(*out != NULL, ERR_CRYPTO);
+            return ERR_OK;
         }
     }
     if (name == NULL) {
         return ERR_CURVE;
     }
-    return OSSL_PARAM_BLD_push_utf8_string(parts, OSSL_PKEY_PARAM_GROUP_NAME, name, 0) == 1 &&
-                   OSSL_PARAM_BLD_push_octet_string(parts, OSSL_PKEY_PARAM_PUB_KEY, key->point.data,
-                                                    key->point.size) == 1
-               ? build("EC", parts, EVP_PKEY_PUBLIC_KEY, out)
-               : ERR_CRYPTO;
+    REQUIRE(OSSL_PARAM_BLD_push_utf8_string(parts, OSSL_PKEY_PARAM_GROUP_NAME, name, 0) == 1 &&
+                OSSL_PARAM_BLD_push_octet_string(parts, OSSL_PKEY_PARAM_PUB_KEY, key->point.data,
+                                                 key->point.size) == 1,
+            ERR_CRYPTO);
+    return build("EC", parts, EVP_PKEY_PUBLIC_KEY, out);
 }
 
 enum err x509_keyfile_public_pem(const struct keyfile_public *key, struct buf *out)
@@ -385,7 +412,7 @@ enum err x509_keyfile_public_pem(const struct keyfile_public *key, struct buf *o
         TRY(write_pqc_public(key, bio));
     } else {
         TRY(keyparts_public(key, &pkey));
-        TRY(PEM_write_bio_PUBKEY(bio, pkey) == 1 ? ERR_OK : ERR_CRYPTO);
+        REQUIRE(PEM_write_bio_PUBKEY(bio, pkey) == 1, ERR_CRYPTO);
     }
     const long size = BIO_get_mem_data(bio, &text);
     return buf_append(out, bytes_of(text, (size_t)size), PART_MAX);
@@ -424,15 +451,15 @@ static enum err build_ssh_rsa(struct bytes rest, EVP_PKEY **out)
                       BN_sub(less, p, BN_value_one()) == 1 && BN_mod(dp, d, less, context) == 1 &&
                       BN_sub(less, q, BN_value_one()) == 1 && BN_mod(dq, d, less, context) == 1;
     BN_CTX_free(context);
-    return good && push(parts, OSSL_PKEY_PARAM_RSA_N, n) && push(parts, OSSL_PKEY_PARAM_RSA_E, e) &&
-                   push(parts, OSSL_PKEY_PARAM_RSA_D, d) &&
-                   push(parts, OSSL_PKEY_PARAM_RSA_FACTOR1, p) &&
-                   push(parts, OSSL_PKEY_PARAM_RSA_FACTOR2, q) &&
-                   push(parts, OSSL_PKEY_PARAM_RSA_EXPONENT1, dp) &&
-                   push(parts, OSSL_PKEY_PARAM_RSA_EXPONENT2, dq) &&
-                   push(parts, OSSL_PKEY_PARAM_RSA_COEFFICIENT1, qi)
-               ? build("RSA", parts, EVP_PKEY_KEYPAIR, out)
-               : ERR_CRYPTO;
+    REQUIRE(good && push(parts, OSSL_PKEY_PARAM_RSA_N, n) &&
+                push(parts, OSSL_PKEY_PARAM_RSA_E, e) && push(parts, OSSL_PKEY_PARAM_RSA_D, d) &&
+                push(parts, OSSL_PKEY_PARAM_RSA_FACTOR1, p) &&
+                push(parts, OSSL_PKEY_PARAM_RSA_FACTOR2, q) &&
+                push(parts, OSSL_PKEY_PARAM_RSA_EXPONENT1, dp) &&
+                push(parts, OSSL_PKEY_PARAM_RSA_EXPONENT2, dq) &&
+                push(parts, OSSL_PKEY_PARAM_RSA_COEFFICIENT1, qi),
+            ERR_CRYPTO);
+    return build("RSA", parts, EVP_PKEY_KEYPAIR, out);
 }
 
 /* Builds an ECDSA key from OpenSSH's fields: curve name, public point and private scalar. */
@@ -451,13 +478,13 @@ static enum err build_ssh_ecdsa(struct bytes rest, EVP_PKEY **out)
     BN_SCOPED *d = number_of(part[2]);
     for (size_t i = 0; i < sizeof(curves) / sizeof(curves[0]); i++) {
         if (bytes_equal(part[0], bytes_of_text(curves[i].ssh))) {
-            return OSSL_PARAM_BLD_push_utf8_string(parts, OSSL_PKEY_PARAM_GROUP_NAME,
-                                                   curves[i].name, 0) == 1 &&
-                           OSSL_PARAM_BLD_push_octet_string(parts, OSSL_PKEY_PARAM_PUB_KEY,
-                                                            part[1].data, part[1].size) == 1 &&
-                           push(parts, OSSL_PKEY_PARAM_PRIV_KEY, d)
-                       ? build("EC", parts, EVP_PKEY_KEYPAIR, out)
-                       : ERR_CRYPTO;
+            REQUIRE(OSSL_PARAM_BLD_push_utf8_string(parts, OSSL_PKEY_PARAM_GROUP_NAME,
+                                                    curves[i].name, 0) == 1 &&
+                        OSSL_PARAM_BLD_push_octet_string(parts, OSSL_PKEY_PARAM_PUB_KEY,
+                                                         part[1].data, part[1].size) == 1 &&
+                        push(parts, OSSL_PKEY_PARAM_PRIV_KEY, d),
+                    ERR_CRYPTO);
+            return build("EC", parts, EVP_PKEY_KEYPAIR, out);
         }
     }
     return ERR_CURVE;
@@ -478,7 +505,8 @@ static enum err build_ssh_ed25519(struct bytes rest, EVP_PKEY **out)
     }
     const bool same =
         memcmp(public, part[0].data, 32) == 0 && memcmp(public, part[1].data + 32, 32) == 0;
-    return same ? ERR_OK : ERR_DATA_INVALID;
+    REQUIRE(same, ERR_DATA_INVALID);
+    return ERR_OK;
 }
 
 static enum err build_ssh(struct bytes private, EVP_PKEY **out)
@@ -497,8 +525,8 @@ static enum err build_ssh(struct bytes private, EVP_PKEY **out)
     if (bytes_equal(type, bytes_of_text("ssh-ed25519"))) {
         return build_ssh_ed25519(rest, out);
     }
-    return type.size > 6 && memcmp(type.data, "ecdsa-", 6) == 0 ? build_ssh_ecdsa(rest, out)
-                                                                : ERR_KEY_TYPE;
+    REQUIRE(type.size > 6 && memcmp(type.data, "ecdsa-", 6) == 0, ERR_KEY_TYPE);
+    return build_ssh_ecdsa(rest, out);
 }
 
 static enum err decode_pem(struct bytes text, struct secret *out)
@@ -521,8 +549,11 @@ static enum err decode_pem(struct bytes text, struct secret *out)
     const bool good = EVP_DecodeUpdate(context, out->data, &got, from, (int)(to - from)) >= 0 &&
                       EVP_DecodeFinal(context, out->data + got, &end) == 1;
     EVP_ENCODE_CTX_free(context);
-    out->size = good ? (size_t)(got + end) : out->size;
-    return good ? ERR_OK : ERR_DATA_INVALID;
+    if (good) {
+        out->size = (size_t)(got + end);
+    }
+    REQUIRE(good, ERR_DATA_INVALID);
+    return ERR_OK;
 }
 
 enum err keyparts_openssh(struct bytes text, struct keyfile *f)

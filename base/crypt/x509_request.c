@@ -42,12 +42,16 @@ static bool take_field(const char **at, char stop, char out[FIELD_MAX])
     size_t size = 0, kept = 0;
     for (; *p != '\0' && *p != stop; p++) {
         const bool escaped = *p == '\\';
-        p += escaped ? 1 : 0;
+        if (escaped) {
+            p++;
+        }
         if ((unsigned char)*p < ' ' || size + 1 == FIELD_MAX) {
             return false;
         }
         out[size++] = *p;
-        kept = escaped || *p != ' ' ? size : kept;
+        if (escaped || *p != ' ') {
+            kept = size;
+        }
     }
     out[kept] = '\0';
     *at = *p == '\0' ? p : p + 1;
@@ -68,9 +72,13 @@ enum err x509_request_subject(const char *text, struct buf *out)
                X509_NAME_add_entry_by_txt(name, type, MBSTRING_UTF8, (const uint8_t *)value, -1,
                                           slashes ? -1 : 0, 0) == 1;
     }
-    const int size = good ? i2d_X509_NAME(name, &der) : 0;
+    int size = 0;
+    if (good) {
+        size = i2d_X509_NAME(name, &der);
+    }
     X509_NAME_free(name);
-    return size > 0 ? append(out, bytes_of(der, (size_t)size)) : ERR_DATA_INVALID;
+    REQUIRE(size > 0, ERR_DATA_INVALID);
+    return append(out, bytes_of(der, (size_t)size));
 }
 
 /* Accepts only printable ASCII without commas, so that a list is not taken for a single name. */
@@ -102,9 +110,13 @@ enum err x509_request_alt_name(const char *text, struct buf *out)
             name = a2i_GENERAL_NAME(NULL, NULL, NULL, kinds[i].type, text + skip, 0);
         }
     }
-    const int size = name != NULL ? i2d_GENERAL_NAME(name, &der) : 0;
+    int size = 0;
+    if (name != NULL) {
+        size = i2d_GENERAL_NAME(name, &der);
+    }
     GENERAL_NAME_free(name);
-    return size > 0 ? append(out, bytes_of(der, (size_t)size)) : ERR_DATA_INVALID;
+    REQUIRE(size > 0, ERR_DATA_INVALID);
+    return append(out, bytes_of(der, (size_t)size));
 }
 
 /* Builds an extensionRequest attribute that holds subjectAltName, innermost value first. */
@@ -136,7 +148,9 @@ enum err x509_request_body(struct bytes subject,
         PEM_bytes_read_bio(&key, &size, NULL, PEM_STRING_PUBLIC, bio, NULL, NULL) != 1) {
         return ERR_CRYPTO;
     }
-    TRY(alt_names.size > 0 ? request_extension(alt_names, &attributes) : ERR_OK);
+    if (alt_names.size > 0) {
+        TRY(request_extension(alt_names, &attributes));
+    }
     TRY(enclose(&attributes, 0, bytes_of(NULL, 0)));
     TRY(append(out, subject));
     TRY(append(out, bytes_of(key, (size_t)size)));

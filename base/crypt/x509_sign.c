@@ -18,8 +18,10 @@ static X509 *read_certificate(struct bytes file)
     if (bio == NULL || file.size == 0) {
         return NULL;
     }
-    return at[0] == 0x30 ? d2i_X509(NULL, &at, (long)file.size)
-                         : PEM_read_bio_X509(bio, NULL, NULL, NULL);
+    if (at[0] == 0x30) {
+        return d2i_X509(NULL, &at, (long)file.size);
+    }
+    return PEM_read_bio_X509(bio, NULL, NULL, NULL);
 }
 
 static bool set_algorithm(const X509_ALGOR *to, struct bytes der)
@@ -40,8 +42,10 @@ static bool set_algorithm(const X509_ALGOR *to, struct bytes der)
 
 static enum err append_der(int size, unsigned char *der, struct buf *out)
 {
-    const enum err e =
-        size <= 0 ? ERR_CRYPTO : buf_append(out, bytes_of(der, (size_t)size), X509_SIGN_FILE);
+    enum err e = ERR_CRYPTO;
+    if (size > 0) {
+        e = buf_append(out, bytes_of(der, (size_t)size), X509_SIGN_FILE);
+    }
     OPENSSL_free(der);
     return e;
 }
@@ -79,7 +83,10 @@ enum err x509_sign_end(struct bytes draft, struct bytes signature, struct buf *p
     char *text = NULL;
     CERT_SCOPED *cert = read_certificate(draft);
     if (cert == NULL || bio == NULL) {
-        return cert == NULL ? ERR_DATA_INVALID : ERR_NOMEM;
+        if (cert == NULL) {
+            return ERR_DATA_INVALID;
+        }
+        return ERR_NOMEM;
     }
     X509_get0_signature(&field, &unused, cert);
     ASN1_BIT_STRING *to = (ASN1_BIT_STRING *)(uintptr_t)field;

@@ -28,7 +28,9 @@ void client_budget_request(struct client_budget *b)
 bool client_budget_hedge(struct client_budget *b)
 {
     const bool enough = b->hedges >= ONE_TOKEN;
-    b->hedges -= enough ? ONE_TOKEN : 0;
+    if (enough) {
+        b->hedges -= ONE_TOKEN;
+    }
     return enough;
 }
 
@@ -38,6 +40,8 @@ bool client_budget_retry(struct client_budget *b, uint64_t now_ms)
     add(&b->retries, passed * LIMIT_RETRY_PER_S * ONE_TOKEN / 1000, LIMIT_RETRY_BURST * ONE_TOKEN);
     b->filled_ms = now_ms;
     const bool enough = b->retries >= ONE_TOKEN;
-    b->retries -= enough ? ONE_TOKEN : 0;
+    if (enough) {
+        b->retries -= ONE_TOKEN;
+    }
     return enough;
 }

@@ -9,7 +9,10 @@
 struct bytes client_key_id(struct bytes list)
 {
     struct bytes id = { NULL, 0 };
-    return template_get(list, CKA_ID, &id) == ERR_OK ? id : bytes_of(NULL, 0);
+    if (template_get(list, CKA_ID, &id) == ERR_OK) {
+        return id;
+    }
+    return bytes_of(NULL, 0);
 }
 
 enum err client_key_id_default(struct buf *own, struct buf *public_part)
@@ -20,7 +23,8 @@ enum err client_key_id_default(struct buf *own, struct buf *public_part)
     }
     random_fill(random_system(), id, sizeof id);
     TRY(template_put(own, CKA_ID, bytes_of(id, sizeof id)));
-    return public_part != NULL && public_part->size > 0
-               ? template_put(public_part, CKA_ID, bytes_of(id, sizeof id))
-               : ERR_OK;
+    if (public_part != NULL && public_part->size > 0) {
+        return template_put(public_part, CKA_ID, bytes_of(id, sizeof id));
+    }
+    return ERR_OK;
 }

@@ -11,8 +11,10 @@
 static enum err copy_attribute(struct bytes list, uint32_t type, struct buf *out)
 {
     struct bytes value = { NULL, 0 };
-    return template_get(list, type, &value) == ERR_OK ? buf_append(out, value, LIMIT_TEMPLATE)
-                                                      : ERR_OK;
+    if (template_get(list, type, &value) != ERR_OK) {
+        return ERR_OK;
+    }
+    return buf_append(out, value, LIMIT_TEMPLATE);
 }
 
 /* For a post-quantum key, copies the DER-encoded OID of its parameter set and its public value. */
@@ -25,8 +27,8 @@ static enum err copy_post_quantum(struct bytes list, struct keyfile_public *key)
     }
     const struct pqc_row *row = pqc_find(type, set);
     const uint8_t head[] = { 6, PQC_OID };
-    TRY(row == NULL ? ERR_KEY_TYPE
-                    : buf_append(&key->params, bytes_of(head, sizeof(head)), LIMIT_TEMPLATE));
+    REQUIRE(row != NULL, ERR_KEY_TYPE);
+    TRY(buf_append(&key->params, bytes_of(head, sizeof(head)), LIMIT_TEMPLATE));
     TRY(buf_append(&key->params, bytes_of(row->oid, PQC_OID), LIMIT_TEMPLATE));
     return copy_attribute(list, CKA_VALUE, &key->point);
 }

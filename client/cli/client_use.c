@@ -55,7 +55,9 @@ static enum err all_slots(struct cli *s,
         free(slots);
         return client_use_fail(s, e, "slots");
     }
-    *count = *count < LIMIT_ASSIGNMENTS_PER_CLIENT ? *count : LIMIT_ASSIGNMENTS_PER_CLIENT;
+    if (*count >= LIMIT_ASSIGNMENTS_PER_CLIENT) {
+        *count = LIMIT_ASSIGNMENTS_PER_CLIENT;
+    }
     *out = slots;
     return ERR_OK;
 }
@@ -110,19 +112,23 @@ enum err client_use_keyring(struct cli *s,
             "several of this client's keyrings have an id that begins with %s; give more digits",
             name);
     }
-    return found || shortened == 1
-               ? ERR_OK
-               : cli_error(s, ERR_NOTFOUND, "no keyring '%s' for this client; see 'ringkeep slots'",
-                           name);
+    REQUIRE(
+        found || shortened == 1,
+        cli_error(s, ERR_NOTFOUND, "no keyring '%s' for this client; see 'ringkeep slots'", name));
+    return ERR_OK;
 }
 
 enum err client_use_role(struct cli *s, unsigned otherwise, unsigned *role)
 {
     const char *name = s->options.role;
-    *role = name == NULL ? otherwise : role_find(name);
-    return *role >= ROLE_KRSO && *role <= ROLE_CU
-               ? ERR_OK
-               : cli_error(s, ERR_USAGE, "'%s': a keyring has krso, krco, lco, cu", name);
+    if (name == NULL) {
+        *role = otherwise;
+    } else {
+        *role = role_find(name);
+    }
+    REQUIRE(*role >= ROLE_KRSO && *role <= ROLE_CU,
+            cli_error(s, ERR_USAGE, "'%s': a keyring has krso, krco, lco, cu", name));
+    return ERR_OK;
 }
 
 void client_use_ok(struct cli *s)

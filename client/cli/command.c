@@ -73,7 +73,10 @@ const struct cli_command *command_at(size_t n)
     if (n < LOCAL_COUNT) {
         return &local_commands[n];
     }
-    return n - LOCAL_COUNT < ADMIN_COUNT ? &admin_commands[n - LOCAL_COUNT] : NULL;
+    if (n - LOCAL_COUNT >= ADMIN_COUNT) {
+        return NULL;
+    }
+    return &admin_commands[n - LOCAL_COUNT];
 }
 
 const struct cli_command *command_admin(const char *name)
@@ -98,7 +101,10 @@ const struct cli_command *command_named(const char *name)
 
 const struct command_alias *command_alias_at(size_t n)
 {
-    return n < ALIAS_COUNT ? &aliases[n] : NULL;
+    if (n >= ALIAS_COUNT) {
+        return NULL;
+    }
+    return &aliases[n];
 }
 
 const char *command_current_name(const char *name)
@@ -165,5 +171,8 @@ enum err command_arguments(const struct cli_command *v,
         out[*count].repeats = name.repeats;
         out[(*count)++].optional = !name.needed;
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }

@@ -55,9 +55,10 @@ static int descriptor_of(const char *path)
             return -1;
         }
         if (strcmp(directory, own) == 0) {
-            return name[0] != '\0' && name[strspn(name, "0123456789")] == '\0'
-                       ? (int)decimal_prefix(name, NULL)
-                       : -1;
+            if (name[0] != '\0' && name[strspn(name, "0123456789")] == '\0') {
+                return (int)decimal_prefix(name, NULL);
+            }
+            return -1;
         }
         const ssize_t n = readlink(at, next, sizeof(next) - 1);
         if (n <= 0 || (next[0] != '/' && (size_t)size + (size_t)n >= sizeof(at))) {
@@ -75,8 +76,10 @@ static int open_into(struct cli *s, const char *path, const struct stat *at)
 {
     const int named = descriptor_of(path);
     if (!is_output(s, at)) {
-        return named >= 0 ? fcntl(named, F_DUPFD_CLOEXEC, 0)
-                          : open(path, O_WRONLY | O_CLOEXEC | O_NOCTTY);
+        if (named >= 0) {
+            return fcntl(named, F_DUPFD_CLOEXEC, 0);
+        }
+        return open(path, O_WRONLY | O_CLOEXEC | O_NOCTTY);
     }
     (void)fflush(s->out);
     const int fd = fcntl(fileno(s->out), F_DUPFD_CLOEXEC, 0);
@@ -108,7 +111,8 @@ enum err cli_file_target(struct cli *s, const char *path, char target[CLI_PATH],
         *into = open_into(s, path, &at);
         good = *into >= 0;
     }
-    return good ? ERR_OK : cli_error(s, ERR_IO, "%s: %s", path, strerror(errno));
+    REQUIRE(good, cli_error(s, ERR_IO, "%s: %s", path, strerror(errno)));
+    return ERR_OK;
 }
 
 /* -- writing -------------------------------------------------------------------------------- */
@@ -118,9 +122,14 @@ static enum err replace_file(struct cli *s, const char *path, struct bytes conte
     char target[CLI_PATH];
     FD_SCOPED into = -1;
     TRY(cli_file_target(s, path, target, &into));
-    const enum err e =
-        into >= 0 ? file_write(into, content) : file_save(target, content, mode, FILE_UNNAMED);
-    return e == ERR_OK ? e : cli_error(s, ERR_IO, "%s: %s", path, strerror(errno));
+    enum err e;
+    if (into >= 0) {
+        e = file_write(into, content);
+    } else {
+        e = file_save(target, content, mode, FILE_UNNAMED);
+    }
+    REQUIRE(e == ERR_OK, cli_error(s, ERR_IO, "%s: %s", path, strerror(errno)));
+    return e;
 }
 
 enum err cli_file_write(
@@ -132,10 +141,10 @@ enum err cli_file_write(
     if (strlen(path) >= PATH_MAX) {
         return cli_error(s, ERR_USAGE, "the path is too long: %.200s", path);
     }
-    return file_save(path, content, mode, FILE_EXCLUSIVE | FILE_UNNAMED) == ERR_OK
-               ? ERR_OK
-               : cli_error(s, errno == EEXIST ? ERR_EXISTS : ERR_IO, "%s: %s", path,
-                           strerror(errno));
+    if (file_save(path, content, mode, FILE_EXCLUSIVE | FILE_UNNAMED) == ERR_OK) {
+        return ERR_OK;
+    }
+    return cli_error(s, errno == EEXIST ? ERR_EXISTS : ERR_IO, "%s: %s", path, strerror(errno));
 }
 
 enum err cli_file_directory(struct cli *s, const char *path)

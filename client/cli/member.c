@@ -69,7 +69,10 @@ static enum err print_request(struct cli *s, const Ringkeep__AdminRequest *reque
     json_t *object = answer_json_request(request);
     s->sealed = object != NULL;
     output_json(s, object);
-    return s->sealed ? ERR_CANCELLED : ERR_NOMEM;
+    if (s->sealed) {
+        return ERR_CANCELLED;
+    }
+    return ERR_NOMEM;
 }
 
 enum err admin_socket_ask(struct cli *s, const Ringkeep__AdminRequest *request, struct cli_reply *r)

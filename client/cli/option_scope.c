@@ -20,7 +20,10 @@ static const struct option_row rows[] = {
 
 const struct option_row *option_at(size_t n)
 {
-    return n < ROWS ? &rows[n] : NULL;
+    if (n >= ROWS) {
+        return NULL;
+    }
+    return &rows[n];
 }
 
 static bool is_word(const char *name, const char *word, size_t size)
@@ -70,10 +73,10 @@ static enum err check_one(struct cli *s, const char *name)
     const char *rest = find_declared(v, name);
     if (rest != NULL && rest[0] == '>') {
         const size_t size = strcspn(rest + 1, " ");
-        return is_given(&s->options, rest + 1, size)
-                   ? ERR_OK
-                   : cli_error(s, ERR_USAGE, "%s: --%s requires --%.*s; nothing was changed",
-                               v->name, name, (int)size, rest + 1);
+        REQUIRE(is_given(&s->options, rest + 1, size),
+                cli_error(s, ERR_USAGE, "%s: --%s requires --%.*s; nothing was changed", v->name,
+                          name, (int)size, rest + 1));
+        return ERR_OK;
     }
     if (option_is_own(v, name) || (s->seals && strcmp(name, "challenges") == 0)) {
         return ERR_OK;
@@ -122,7 +125,12 @@ void options_set_source(struct cli_options *o,
                         const struct cli_password *known)
 {
     const struct cli_source *given = options_source(o, purpose);
-    const size_t at = given != NULL ? (size_t)(given - o->source) : o->source_count++;
+    size_t at;
+    if (given != NULL) {
+        at = (size_t)(given - o->source);
+    } else {
+        at = o->source_count++;
+    }
     assert(at < CLI_SOURCES);
     o->source[at] = (struct cli_source){ .file = file, .fd = -1, .known = known };
     (void)snprintf(o->source[at].purpose, sizeof o->source[at].purpose, "%s", purpose);

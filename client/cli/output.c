@@ -86,7 +86,9 @@ void output_table(struct cli *s, const char *const *cells, size_t columns, size_
     assert(columns <= COLUMNS);
     for (size_t i = 0; i < rows * columns; i++) {
         const size_t size = cells[i] == NULL ? 0 : strlen(cells[i]);
-        width[i % columns] = size > width[i % columns] ? size : width[i % columns];
+        if (size > width[i % columns]) {
+            width[i % columns] = size;
+        }
     }
     for (size_t r = 0; r < rows; r++) {
         for (size_t c = 0; c < columns; c++) {
@@ -142,8 +144,18 @@ void output_step(struct cli *s, const char *text)
         (void)fprintf(s->out, "%s\n", text);
         return;
     }
-    char *resolved = o->via != NULL ? NULL : realpath(o->socket, NULL);
-    const char *how = o->via != NULL ? o->via : resolved != NULL ? resolved : o->socket;
+    char *resolved = NULL;
+    if (o->via == NULL) {
+        resolved = realpath(o->socket, NULL);
+    }
+    const char *how;
+    if (o->via != NULL) {
+        how = o->via;
+    } else if (resolved != NULL) {
+        how = resolved;
+    } else {
+        how = o->socket;
+    }
     at += sizeof(run) - 1;
     (void)fprintf(s->out, "%.*s%s '%s' %s\n", (int)(at - text), text,
                   o->via != NULL ? "--via" : "--socket", how, at);
@@ -155,7 +167,9 @@ static void show_fields(struct cli *s, const Ringkeep__AdminReply *reply)
     size_t width = 0;
     for (size_t i = 0; i < reply->n_fields; i++) {
         const size_t size = strlen(reply->fields[i]->name);
-        width = size > width ? size : width;
+        if (size > width) {
+            width = size;
+        }
     }
     for (size_t i = 0; i < reply->n_fields; i++) {
         const Ringkeep__AdminField *f = reply->fields[i];
@@ -189,7 +203,9 @@ static const Ringkeep__AdminRow *head_of(const Ringkeep__AdminReply *reply)
 {
     const Ringkeep__AdminRow *head = reply->rows[0];
     for (size_t i = 1; i < reply->n_rows; i++) {
-        head = reply->rows[i]->n_fields > head->n_fields ? reply->rows[i] : head;
+        if (reply->rows[i]->n_fields > head->n_fields) {
+            head = reply->rows[i];
+        }
     }
     return head;
 }
@@ -199,7 +215,10 @@ static void fill_cell(const Ringkeep__AdminReply *reply,
                       size_t row,
                       char out[CELL])
 {
-    const Ringkeep__AdminField *f = row == 0 ? NULL : field_of(reply->rows[row - 1], name);
+    const Ringkeep__AdminField *f = NULL;
+    if (row != 0) {
+        f = field_of(reply->rows[row - 1], name);
+    }
     if (f != NULL) {
         cell_of(f, out);
     } else {
@@ -211,7 +230,10 @@ static void fill_cell(const Ringkeep__AdminReply *reply,
 /* Returns the field's complete text if its cell has cut it, as with a long list of approvers. */
 static const char *uncut(const Ringkeep__AdminRow *row, const char *name, const char *cell)
 {
-    const Ringkeep__AdminField *f = strlen(cell) == CELL - 1 ? field_of(row, name) : NULL;
+    const Ringkeep__AdminField *f = NULL;
+    if (strlen(cell) == CELL - 1) {
+        f = field_of(row, name);
+    }
     if (f == NULL || f->text == NULL) {
         return cell;
     }
@@ -261,9 +283,11 @@ static void arrange(char (*text)[CELL], const char **cells, size_t columns, size
 {
     for (size_t i = columns; i < rows * columns; i++) {
         const bool vote = strcmp(text[i % columns], "vote") == 0;
-        cells[i] = text[i][0] == '\0'                                        ? "-"
-                   : vote && state_raft_of(text[i]) == STATE_RAFT_NON_VOTING ? "non-voting"
-                                                                             : cells[i];
+        if (text[i][0] == '\0') {
+            cells[i] = "-";
+        } else if (vote && state_raft_of(text[i]) == STATE_RAFT_NON_VOTING) {
+            cells[i] = "non-voting";
+        }
     }
     for (size_t i = 0; i < sizeof(sorted_by) / sizeof(sorted_by[0]); i++) {
         if (strcmp(text[0], sorted_by[i]) == 0) {
@@ -294,9 +318,12 @@ static enum err show_rows(struct cli *s, const Ringkeep__AdminReply *reply)
     enum err e = text == NULL || cells == NULL ? ERR_NOMEM : ERR_OK;
     for (size_t i = 0; e == ERR_OK && i < rows * columns; i++) {
         fill_cell(reply, head->fields[i % columns]->name, i / columns, text[i]);
-        cells[i] = i < columns ? text[i]
-                               : uncut(reply->rows[i / columns - 1],
-                                       head->fields[i % columns]->name, text[i]);
+        if (i < columns) {
+            cells[i] = text[i];
+        } else {
+            cells[i] =
+                uncut(reply->rows[i / columns - 1], head->fields[i % columns]->name, text[i]);
+        }
     }
     if (e == ERR_OK && columns > 0 && output_is_terminal(s)) {
         arrange(text, cells, columns, rows);

@@ -135,9 +135,9 @@ static enum err check_file(struct cli *s, int fd, const char *path)
 enum err password_open_file(struct cli *s, const char *path, int *fd)
 {
     *fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
-    return *fd < 0
-               ? cli_error(s, ERR_USAGE, "cannot open password file %s: %s", path, strerror(errno))
-               : check_file(s, *fd, path);
+    REQUIRE(*fd >= 0,
+            cli_error(s, ERR_USAGE, "cannot open password file %s: %s", path, strerror(errno)));
+    return check_file(s, *fd, path);
 }
 
 enum err password_read_file(struct cli *s, const char *path, struct cli_password *out)
@@ -170,9 +170,9 @@ static enum err ask(struct cli *s,
                          "cannot prompt for a password without a terminal; use --%s%spin-file FILE",
                          purpose, dash);
     }
-    return good ? ERR_OK
-                : cli_error(s, ERR_PIN_LENGTH, "the password must have 1 to %u bytes",
-                            LIMIT_PASSWORD);
+    REQUIRE(good,
+            cli_error(s, ERR_PIN_LENGTH, "the password must have 1 to %u bytes", LIMIT_PASSWORD));
+    return ERR_OK;
 }
 
 static enum err ask_new(struct cli *s,
@@ -187,9 +187,9 @@ static enum err ask_new(struct cli *s,
     (void)snprintf(prompt, sizeof(prompt), "New %s again: ", what);
     TRY(ask(s, purpose, prompt, &again));
     const struct bytes a = bytes_of(out->data, out->size), b = bytes_of(again.data, again.size);
-    return secret_equal(a, b)
-               ? ERR_OK
-               : cli_error(s, ERR_USAGE, "the two passwords do not match; run the command again");
+    REQUIRE(secret_equal(a, b),
+            cli_error(s, ERR_USAGE, "the two passwords do not match; run the command again"));
+    return ERR_OK;
 }
 
 /* Normalizes a new password or a cluster secret, and refuses control and invisible characters. What
@@ -198,12 +198,12 @@ static enum err normalize_text(struct cli *s, const char *what, struct cli_passw
 {
     PASSWORD_SCOPED given = *p;
     p->size = password_text(bytes_of(given.data, given.size), p->data);
-    return password_check(bytes_of(p->data, p->size)) == ERR_OK
-               ? ERR_OK
-               : cli_error(s, ERR_REFUSED,
-                           "the %s has a control character or an invisible character; retype it "
-                           "instead of pasting it",
-                           what);
+    REQUIRE(password_check(bytes_of(p->data, p->size)) == ERR_OK,
+            cli_error(s, ERR_REFUSED,
+                      "the %s has a control character or an invisible character; retype it "
+                      "instead of pasting it",
+                      what));
+    return ERR_OK;
 }
 
 /* A generated cluster secret is words that people copy by hand. If the text is such words, in any
@@ -256,7 +256,9 @@ enum err password_is_given(struct cli *s, const char *purpose, bool *given)
 {
     PASSWORD_SCOPED p = { .size = 0 };
     *given = options_source(&s->options, purpose) != NULL || ped_replaces(s, purpose);
-    TRY(*given ? ERR_OK : secrets_file_get(s, purpose, &p));
+    if (!*given) {
+        TRY(secrets_file_get(s, purpose, &p));
+    }
     *given = *given || p.size > 0;
     return ERR_OK;
 }
@@ -283,13 +285,18 @@ static enum err obtain(
     const bool resets =
         is_new && s->options.secrets != NULL && strcmp(s->command->name, "co reset") == 0;
     out->size = 0;
-    TRY(resets ? ERR_OK : secrets_file_get(s, purpose, out));
+    if (!resets) {
+        TRY(secrets_file_get(s, purpose, out));
+    }
     if (out->size > 0) {
         suspect.from_secrets = true;
         return ERR_OK;
     }
     (void)snprintf(text, sizeof(text), "%s: ", what);
-    return is_new ? ask_new(s, purpose, what, out) : ask(s, purpose, text, out);
+    if (is_new) {
+        return ask_new(s, purpose, what, out);
+    }
+    return ask(s, purpose, text, out);
 }
 
 enum err password_get(
@@ -311,7 +318,9 @@ enum err password_get(
     if (domain && !known) { /* a second pass would undo the effect of quotes */
         normalize_domain(out);
     }
-    TRY(is_new || domain ? normalize_text(s, what, out) : ERR_OK);
+    if (is_new || domain) {
+        TRY(normalize_text(s, what, out));
+    }
     if ((is_new || domain) && source != NULL && source->file != NULL) {
         report_oddity(s, source->file, password_oddity(bytes_of(out->data, out->size)));
     }

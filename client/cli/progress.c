@@ -41,7 +41,10 @@ bool progress_show(struct progress *p, uint64_t done)
     const int saved = errno; /* the caller may be about to report it */
     const bool shows =
         p->s->attempt == NULL && (visible.terminal != NULL || isatty(fileno(p->s->err)) == 1);
-    const uint64_t now_ms = shows ? clock_mono_ms(clock_system()) : 0;
+    uint64_t now_ms = 0;
+    if (shows) {
+        now_ms = clock_mono_ms(clock_system());
+    }
     if (shows && (p->drawn_ms == 0 || now_ms - p->drawn_ms >= LIMIT_PROGRESS_MS)) {
         p->drawn_ms = now_ms;
         draw(p, done);
@@ -72,5 +75,8 @@ void progress_end(struct progress *p)
 uint64_t progress_file_size(int fd)
 {
     struct stat st;
-    return fstat(fd, &st) == 0 && S_ISREG(st.st_mode) ? (uint64_t)st.st_size : 0;
+    if (fstat(fd, &st) == 0 && S_ISREG(st.st_mode)) {
+        return (uint64_t)st.st_size;
+    }
+    return 0;
 }

@@ -22,10 +22,17 @@ static struct {
 /* Returns what follows ROLE in "ROLE" or "ROLE=FILE", or NULL if ROLE is not `purpose`. */
 static const char *match(const char *option, const char *purpose)
 {
-    purpose = strcmp(purpose, "secret") == 0 ? "domain" : purpose;
-    option += strncmp(option, "hsm-so", 6) == 0 ? 4 : 0;
+    if (strcmp(purpose, "secret") == 0) {
+        purpose = "domain";
+    }
+    if (strncmp(option, "hsm-so", 6) == 0) {
+        option += 4;
+    }
     const size_t size = strcspn(option, "=");
-    return size == strlen(purpose) && strncmp(option, purpose, size) == 0 ? option + size : NULL;
+    if (size == strlen(purpose) && strncmp(option, purpose, size) == 0) {
+        return option + size;
+    }
+    return NULL;
 }
 
 static const char *find_option(const struct cli *s, const char *purpose)
@@ -71,10 +78,9 @@ static enum err load_credential(struct cli *s, struct ped_credential *c)
     PASSWORD_SCOPED text = { .size = PED_CREDENTIAL_TEXT };
     if (path != NULL && access(path, F_OK) == 0) {
         TRY(password_read_file(s, path, &text));
-        return ped_credential_parse(bytes_of(text.data, text.size), c)
-                   ? ERR_OK
-                   : cli_error(s, ERR_USAGE, "%s is not a quorum credential: name a new file",
-                               path);
+        REQUIRE(ped_credential_parse(bytes_of(text.data, text.size), c),
+                cli_error(s, ERR_USAGE, "%s is not a quorum credential: name a new file", path));
+        return ERR_OK;
     }
     if (path == NULL && s->seals) {
         return cli_error(s, ERR_USAGE,
@@ -83,8 +89,10 @@ static enum err load_credential(struct cli *s, struct ped_credential *c)
     }
     TRY(crypt_random(c->secret, sizeof c->secret));
     ped_credential_text(c, (char *)text.data);
-    return path == NULL ? ERR_OK
-                        : cli_file_write(s, path, bytes_of(text.data, text.size), 0600, false);
+    if (path == NULL) {
+        return ERR_OK;
+    }
+    return cli_file_write(s, path, bytes_of(text.data, text.size), 0600, false);
 }
 
 enum err ped_credential_for(struct cli *s, const struct ped_quorum *q, struct cli_password *out)
@@ -158,8 +166,12 @@ static bool read_row(const Ringkeep__AdminRow *row, struct tally *out)
             hex_to(f->text, id, sizeof id) == ERR_OK) {
             (void)hex_from(bytes_of(id, sizeof id), out->id);
         }
-        out->presented = strcmp(f->name, "presented") == 0 ? f->number : out->presented;
-        out->need = strcmp(f->name, "need") == 0 ? f->number : out->need;
+        if (strcmp(f->name, "presented") == 0) {
+            out->presented = f->number;
+        }
+        if (strcmp(f->name, "need") == 0) {
+            out->need = f->number;
+        }
     }
     return strncmp(out->id, requester.prefix, sizeof requester.prefix - 1) == 0;
 }
@@ -183,11 +195,11 @@ static enum err refresh(struct cli *s, struct tally *p)
             return ERR_OK;
         }
     }
-    return p->id[0] == '\0' ? ERR_OK
-                            : cli_error(s, ERR_PED_EXPIRED,
+    REQUIRE(p->id[0] == '\0', cli_error(s, ERR_PED_EXPIRED,
                                         "request %s expired or was closed with %u of %u shares; "
                                         "nothing was changed: run the command again",
-                                        p->id, (unsigned)p->presented, (unsigned)p->need);
+                                        p->id, (unsigned)p->presented, (unsigned)p->need));
+    return ERR_OK;
 }
 
 static enum err await(struct cli *s)
@@ -213,13 +225,16 @@ static enum err await(struct cli *s)
         const uint64_t before = p.presented;
         (void)poll(NULL, 0, (int)pause_ms);
         waited_ms += pause_ms;
-        pause_ms += pause_ms < LIMIT_PED_POLL_MS ? 50 : 0;
+        if (pause_ms < LIMIT_PED_POLL_MS) {
+            pause_ms += 50;
+        }
         TRY(refresh(s, &p));
         if (p.presented != before) {
             (void)fprintf(s->err, "%u of %u shares\n", (unsigned)p.presented, (unsigned)p.need);
         }
     }
-    return p.presented < p.need ? ERR_PED_EXPIRED : ERR_OK;
+    REQUIRE(p.presented >= p.need, ERR_PED_EXPIRED);
+    return ERR_OK;
 }
 
 bool ped_expects(enum err e)
@@ -248,7 +263,10 @@ void ped_finish(struct cli *s, enum err e)
     const bool closes =
         requester.credential.size > 0 &&
         (s->options.ped_credential == NULL || (e == ERR_OK && !command_is(s->command, "seal")));
-    const size_t rows = closes && admin_call(&link, &list_all, &r) == ERR_OK ? r.reply->n_rows : 0;
+    size_t rows = 0;
+    if (closes && admin_call(&link, &list_all, &r) == ERR_OK) {
+        rows = r.reply->n_rows;
+    }
     for (size_t i = 0; i < rows; i++) {
         REPLY_SCOPED closed = { 0 };
         struct tally p;

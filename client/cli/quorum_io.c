@@ -16,7 +16,10 @@ enum err ped_query(struct cli *s, const struct cli_ask *ask, struct cli_reply *r
 struct bytes ped_reply_data(const struct cli_reply *r, const char *name)
 {
     const Ringkeep__AdminField *f = admin_socket_field(r, name);
-    return f != NULL && f->has_data ? wire_bytes(f->data) : bytes_of(NULL, 0);
+    if (f != NULL && f->has_data) {
+        return wire_bytes(f->data);
+    }
+    return bytes_of(NULL, 0);
 }
 
 enum err ped_output(struct cli *s, struct cli_reply *r)
@@ -47,7 +50,10 @@ enum err ped_read_file(struct cli *s, const char *path, const char *kind, struct
         return cli_error(s, ERR_USAGE, "%s is another kind of file: give one that begins with %s",
                          path, kind);
     }
-    return e == ERR_OK ? e : cli_error(s, e, "%s is damaged or incomplete: copy it again", path);
+    if (e == ERR_OK) {
+        return e;
+    }
+    return cli_error(s, e, "%s is damaged or incomplete: copy it again", path);
 }
 
 enum err ped_write_file(struct cli *s, const char *path, const char *kind, struct bytes content)

@@ -101,8 +101,10 @@ enum err scratch_begin(struct cli *s,
     sigset_t all;
     (void)fflush(NULL);
     (void)signal(SIGCHLD, SIG_DFL); /* if it is ignored, there is no exit status to wait for */
-    const pid_t pid =
-        socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, control) == 0 ? fork() : -1;
+    pid_t pid = -1;
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, control) == 0) {
+        pid = fork();
+    }
     if (pid == 0) {
         (void)sigfillset(
             &all); /* a signal to every process of a job must not prevent cleaning up */

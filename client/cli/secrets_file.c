@@ -50,7 +50,11 @@ static enum err read_text(struct cli *s, const char *path, struct buf *text)
         return ERR_OK;
     }
     if (e != ERR_OK && e != ERR_DATA_INVALID) {
-        why = e == ERR_IO ? strerror(errno) : err_text(e);
+        if (e == ERR_IO) {
+            why = strerror(errno);
+        } else {
+            why = err_text(e);
+        }
     }
     return cli_error(s, ERR_USAGE, "cannot read secrets file %s: %s", path, why);
 }
@@ -63,8 +67,10 @@ static const char *parse_line(char *line, const char *value[KINDS])
         return NULL;
     }
     char *name = NULL, *secret = NULL;
-    const struct secret_kind *kind =
-        setting_split(line, &name, &secret) ? secret_kind_of(name) : NULL;
+    const struct secret_kind *kind = NULL;
+    if (setting_split(line, &name, &secret)) {
+        kind = secret_kind_of(name);
+    }
     if (kind == NULL) {
         return "expected NAME = VALUE, where NAME is so, po, co, domain or auditor";
     }
@@ -72,8 +78,10 @@ static const char *parse_line(char *line, const char *value[KINDS])
         return "an earlier line has the same name; remove one of them";
     }
     value[kind - kinds] = secret;
-    return secret[0] == '\0' || strlen(secret) > LIMIT_PASSWORD ? "the value is empty or too long"
-                                                                : NULL;
+    if (secret[0] == '\0' || strlen(secret) > LIMIT_PASSWORD) {
+        return "the value is empty or too long";
+    }
+    return NULL;
 }
 
 enum err secrets_file_get(struct cli *s, const char *purpose, struct cli_password *out)
@@ -133,7 +141,8 @@ enum err secrets_file_create(
                               NULL }));
     for (size_t i = 0; i < count; i++) {
         const struct secret_kind *kind = secret_kind_of(purposes[i]);
-        TRY(kind == NULL ? ERR_USAGE : append_secret(s, &text, kind));
+        REQUIRE(kind != NULL, ERR_USAGE);
+        TRY(append_secret(s, &text, kind));
     }
     return cli_file_write(s, path, buf_bytes(&text), 0600, false);
 }

@@ -18,23 +18,33 @@ enum err staged_open(struct cli *s, const char *path, struct staged_file *f)
     if (f->direct) {
         f->writer.fd = fcntl(fileno(s->out), F_DUPFD_CLOEXEC, 0);
         s->out = s->err; /* messages must not mix with the data */
-        return f->writer.fd >= 0 ? ERR_OK : fail(s, f);
+        if (f->writer.fd >= 0) {
+            return ERR_OK;
+        }
+        return fail(s, f);
     }
     TRY(cli_file_target(s, path, f->target, &f->writer.fd));
     f->direct = f->writer.fd >= 0;
-    return f->direct || file_writer_open(&f->writer, f->target, 0600, FILE_UNNAMED) == ERR_OK
-               ? ERR_OK
-               : fail(s, f);
+    if (f->direct || file_writer_open(&f->writer, f->target, 0600, FILE_UNNAMED) == ERR_OK) {
+        return ERR_OK;
+    }
+    return fail(s, f);
 }
 
 enum err staged_write(struct cli *s, const struct staged_file *f, struct bytes data)
 {
-    return file_write(f->writer.fd, data) == ERR_OK ? ERR_OK : fail(s, f);
+    if (file_write(f->writer.fd, data) == ERR_OK) {
+        return ERR_OK;
+    }
+    return fail(s, f);
 }
 
 enum err staged_commit(struct cli *s, struct staged_file *f)
 {
-    return f->direct || file_writer_commit(&f->writer) == ERR_OK ? ERR_OK : fail(s, f);
+    if (f->direct || file_writer_commit(&f->writer) == ERR_OK) {
+        return ERR_OK;
+    }
+    return fail(s, f);
 }
 
 void staged_drop(struct staged_file *f)

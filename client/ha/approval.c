@@ -24,7 +24,9 @@ enum err ha_guards_read(struct ha_group *g, struct client_guards *out)
     enum err e = ERR_OK;
     client_lock(g->root);
     HA_EACH (g, m) {
-        e = e == ERR_OK ? add_rules(buf_bytes(&m->guards.rules), out) : e;
+        if (e == ERR_OK) {
+            e = add_rules(buf_bytes(&m->guards.rules), out);
+        }
     }
     client_unlock(g->root);
     return e;
@@ -41,7 +43,11 @@ enum err ha_grant_begin(struct ha_group *g,
     if (intent->action == APPROVAL_TO_ENCRYPT_FILE) {
         const struct ringkeep_key key = { .object_id = intent->ids.data };
         const struct ha_member *m = ha_choose(g, ha_avoid(g, &key), HA_BALANCED);
-        members &= m != NULL ? m->bit : 0;
+        if (m != NULL) {
+            members &= m->bit;
+        } else {
+            members &= 0;
+        }
     }
     grant->members = calloc(g->count, sizeof *grant->members);
     if (grant->members == NULL) {

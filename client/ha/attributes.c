@@ -47,7 +47,10 @@ static const struct {
 static struct bytes value_of(struct bytes list, uint32_t type)
 {
     struct bytes value;
-    return template_get(list, type, &value) == ERR_OK ? value : bytes_of("", 0);
+    if (template_get(list, type, &value) == ERR_OK) {
+        return value;
+    }
+    return bytes_of("", 0);
 }
 
 uint64_t ha_attributes_digest(struct bytes attributes)
@@ -75,10 +78,15 @@ static struct bytes winner_of(const struct ha_copies *x, size_t rule, struct byt
         if (template_get(other, type, &value) != ERR_OK) {
             continue;
         }
-        const bool wins = merge_rules[rule].winner == LATER_WINS
-                              ? change_times_get(other, type) > change_times_get(best, type)
-                              : bytes_all_zero(value) == (merge_rules[rule].winner == FALSE_WINS);
-        best = wins ? other : best;
+        bool wins;
+        if (merge_rules[rule].winner == LATER_WINS) {
+            wins = change_times_get(other, type) > change_times_get(best, type);
+        } else {
+            wins = bytes_all_zero(value) == (merge_rules[rule].winner == FALSE_WINS);
+        }
+        if (wins) {
+            best = other;
+        }
     }
     return best;
 }
@@ -96,7 +104,9 @@ enum err ha_attributes_missed(const struct ha_copies *x,
             winner_of(x, i, restricts ? own : buf_bytes(&x->of[x->preferred]));
         const struct bytes value = value_of(winner, merge_rules[i].type);
         const bool differs = !bytes_equal(value, value_of(own, merge_rules[i].type));
-        TRY(differs ? template_put(changes, merge_rules[i].type, value) : ERR_OK);
+        if (differs) {
+            TRY(template_put(changes, merge_rules[i].type, value));
+        }
         *weaker = *weaker || (differs && restricts);
     }
     return ERR_OK;

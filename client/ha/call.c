@@ -24,5 +24,8 @@ enum err ha_call(struct ha_group *g, const struct virtual_call *call)
     if (call->record != NULL) {
         return ha_record_call(g, call);
     }
-    return call->op >= VIRTUAL_GENERATE ? ha_write(g, call, NULL) : ha_serve(g, call, &by);
+    if (call->op >= VIRTUAL_GENERATE) {
+        return ha_write(g, call, NULL);
+    }
+    return ha_serve(g, call, &by);
 }

@@ -31,15 +31,13 @@ enum err ha_checkpoint_load(struct ha_group *g, unsigned members, struct ha_base
         struct ringkeep_record r = { HA_MARKERS, CHECKPOINT, 0 };
         struct buf *value = first.size == 0 ? &first : &other;
         TRY(ha_record_read(m, &r, 0, value));
-        TRY(value->size > sizeof tag && bytes_equal(buf_bytes(&first), buf_bytes(value))
-                ? ERR_OK
-                : ERR_NOTFOUND);
+        REQUIRE(value->size > sizeof tag && bytes_equal(buf_bytes(&first), buf_bytes(value)),
+                ERR_NOTFOUND);
     }
     const struct bytes body = bytes_of(first.data, first.size - sizeof tag);
     TRY(checkpoint_tag(g, body, tag));
-    TRY(secret_equal(bytes_of(tag, sizeof tag), bytes_of(body.data + body.size, sizeof tag))
-            ? ERR_OK
-            : ERR_BAD_TAG);
+    REQUIRE(secret_equal(bytes_of(tag, sizeof tag), bytes_of(body.data + body.size, sizeof tag)),
+            ERR_BAD_TAG);
     return ha_baseline_decode(body, out);
 }
 

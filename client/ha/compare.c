@@ -69,22 +69,27 @@ static enum err read_member(struct comparison *c, const struct ha_member *m)
     c->reading = m->bit;
     if (c->listed) {
         TRY(client_history_position(&h, position));
-        TRY(is_alone(c)
-                ? ERR_OK
-                : (enum err)ringkeep_list(m->client, m->id, h.linearizable, take_listed, c));
+        if (!is_alone(c)) {
+            TRY((enum err)ringkeep_list(m->client, m->id, h.linearizable, take_listed, c));
+        }
     } else {
         TRY(client_history_read(&h, position));
     }
     ha_baseline_merge(c->baseline);
     /* A member that lost the login has returned only its public objects. */
-    return ringkeep_logged_in(m->client, m->id) ? c->error : ERR_LOGIN_REQUIRED;
+    REQUIRE(ringkeep_logged_in(m->client, m->id), ERR_LOGIN_REQUIRED);
+    return c->error;
 }
 
 static enum err read_members(struct comparison *c)
 {
     HA_EACH_OF (c->group, c->present, m) {
         const enum err e = read_member(c, m);
-        TRY(e == ERR_TOO_OLD ? e : ha_result(c->group, m, e));
+        if (e == ERR_TOO_OLD) {
+            TRY(e);
+        } else {
+            TRY(ha_result(c->group, m, e));
+        }
     }
     return ERR_OK;
 }
@@ -95,8 +100,10 @@ static bool needs_look_up(const struct comparison *c, const struct ha_difference
         return true;
     }
     if ((r->flags & HA_CARRIED) != 0) { /* tombstones or markers may have changed since */
-        return c->depth == HA_LINEARIZABLE ? (r->flags & (HA_DESTROYED | HA_CONFLICT)) != 0
-                                           : (r->flags & HA_DESTROYED) != 0 && c->saw_destruction;
+        if (c->depth == HA_LINEARIZABLE) {
+            return (r->flags & (HA_DESTROYED | HA_CONFLICT)) != 0;
+        }
+        return (r->flags & HA_DESTROYED) != 0 && c->saw_destruction;
     }
     return !c->listed &&
            (r->seen != c->present || (r->at[HA_OBJECT] != 0 && r->at[HA_OBJECT] != c->present));
@@ -112,13 +119,17 @@ static enum err read_changes(struct comparison *c)
     for (size_t i = 0; i < ha_row_count(b); i++) {
         ha_rows(b)[i].flags |= HA_CARRIED;
     }
-    TRY(known ? read_members(c) : ERR_TOO_OLD);
+    REQUIRE(known, ERR_TOO_OLD);
+    TRY(read_members(c));
     bool exact = !b->partial;
     for (size_t i = 0; i < ha_row_count(b); i++) {
-        look_ups += needs_look_up(c, &ha_rows(b)[i]) ? 1 : 0;
+        if (needs_look_up(c, &ha_rows(b)[i])) {
+            look_ups++;
+        }
         exact = exact && ha_rows(b)[i].at[HA_FORGED] == 0; /* only listing finds forgeries */
     }
-    return look_ups <= LIMIT_HA_LOOK_UPS && (exact || c->depth < HA_EXACT) ? ERR_OK : ERR_TOO_OLD;
+    REQUIRE(look_ups <= LIMIT_HA_LOOK_UPS && (exact || c->depth < HA_EXACT), ERR_TOO_OLD);
+    return ERR_OK;
 }
 
 static enum err compare_members(struct comparison *c)
@@ -128,7 +139,9 @@ static enum err compare_members(struct comparison *c)
     enum err e = read_changes(c);
     if (e == ERR_TOO_OLD) {
         /* Start over with a full listing. A lone member keeps its known differences. */
-        b->rows.size = is_alone(c) ? b->rows.size : 0;
+        if (!is_alone(c)) {
+            b->rows.size = 0;
+        }
         b->partial = false;
         c->listed = true;
         (void)client_set_group_timeout(c->depth < HA_EXACT ? LIMIT_REQUEST_MS : LIMIT_CALL_MS);
@@ -137,8 +150,12 @@ static enum err compare_members(struct comparison *c)
     TRY(e);
     for (size_t i = 0; i < ha_row_count(b); i++) {
         struct ha_difference *r = &ha_rows(b)[i];
-        TRY(needs_look_up(c, r) ? ha_verdict_look_up(c->group, c->present, r) : ERR_OK);
-        TRY((r->flags & HA_CARRIED) == 0 ? ha_verdict(c->group, c->present, r) : ERR_OK);
+        if (needs_look_up(c, r)) {
+            TRY(ha_verdict_look_up(c->group, c->present, r));
+        }
+        if ((r->flags & HA_CARRIED) == 0) {
+            TRY(ha_verdict(c->group, c->present, r));
+        }
         if (r->behind != 0 || (r->flags & HA_STORED_FLAGS) != 0) {
             ha_rows(b)[kept++] = *r;
         }
@@ -172,7 +189,9 @@ static enum err publish(struct ha_group *g, const struct ha_baseline *b, uint64_
         const struct ha_difference *r = &ha_rows(b)[i];
         stale |= r->behind;
         avoided |= r->avoid;
-        lasting += (r->flags & HA_CARRIED) != 0 && (r->behind & b->members) != 0 ? 1 : 0;
+        if ((r->flags & HA_CARRIED) != 0 && (r->behind & b->members) != 0) {
+            lasting++;
+        }
     }
     HA_EACH_OF (g, ~b->members, m) {
         unverified |= m->ahead_of;
@@ -218,7 +237,9 @@ struct ha_difference ha_difference_of(struct ha_group *g, const uint8_t id[ID_SI
     if (g->stale != 0) {
         client_lock(g->root);
         const struct ha_difference *found = ha_baseline_find(&g->baseline, id);
-        row = found != NULL ? *found : row;
+        if (found != NULL) {
+            row = *found;
+        }
         client_unlock(g->root);
     }
     return row;

@@ -70,9 +70,10 @@ void ha_baseline_merge(struct ha_baseline *b)
 
 struct ha_difference *ha_baseline_find(const struct ha_baseline *b, const uint8_t id[ID_SIZE])
 {
-    return b->rows.size == 0 ? NULL
-                             : bsearch(id, ha_rows(b), ha_row_count(b),
-                                       sizeof(struct ha_difference), compare_ids);
+    if (b->rows.size == 0) {
+        return NULL;
+    }
+    return bsearch(id, ha_rows(b), ha_row_count(b), sizeof(struct ha_difference), compare_ids);
 }
 
 enum err ha_baseline_encode(const struct ha_baseline *b, struct buf *out)
@@ -93,7 +94,13 @@ enum err ha_baseline_encode(const struct ha_baseline *b, struct buf *out)
         for (size_t j = 0; j < sizeof sets / sizeof sets[0]; j++) {
             put_u16(row + ID_SIZE + 2 * j, sets[j]);
         }
-        row[26] = r->kind == STORED_KEY_STATE ? 2 : stored_is_record(r->kind) ? 1 : 0;
+        if (r->kind == STORED_KEY_STATE) {
+            row[26] = 2;
+        } else if (stored_is_record(r->kind)) {
+            row[26] = 1;
+        } else {
+            row[26] = 0;
+        }
         row[27] = r->flags & HA_STORED_FLAGS;
         TRY(buf_append(out, bytes_of(row, sizeof row), RINGKEEP_RECORD_MAX));
     }

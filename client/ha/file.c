@@ -70,7 +70,10 @@ static bool read_label(char *text, struct ha_keyring *k)
 /* The read_ functions return an error message, or NULL on success. */
 static const char *read_flag(const char *value, bool *out)
 {
-    return switch_parse(value, out) ? NULL : "expected yes or no";
+    if (switch_parse(value, out)) {
+        return NULL;
+    }
+    return "expected yes or no";
 }
 
 static const char *read_member(char *value, bool standby, struct ha_definition *d)
@@ -128,19 +131,26 @@ static const char *read_setting(char *line, struct ha_file *f, struct ha_definit
     }
     value = text_unquote(cut_comment(value));
     if (d == NULL) {
-        return strcasecmp(name, "only") == 0 ? read_flag(value, &f->only)
-                                             : "expected a group's section";
+        if (strcasecmp(name, "only") != 0) {
+            return "expected a group's section";
+        }
+        return read_flag(value, &f->only);
     }
     if (strcasecmp(name, "secret") == 0) {
         const bool good = d->secret.data == NULL && secret_alloc(&d->secret, HA_SECRET) == ERR_OK &&
                           hex_to(value, d->secret.data, HA_SECRET) == ERR_OK;
-        return good ? NULL : "expected one secret of 64 hex digits";
+        if (good) {
+            return NULL;
+        }
+        return "expected one secret of 64 hex digits";
     }
     if (strcasecmp(name, "manual") == 0) {
         return read_flag(value, &d->manual);
     }
-    return strcasecmp(name, "keep_password") == 0 ? read_flag(value, &d->keep_password)
-                                                  : "unknown setting";
+    if (strcasecmp(name, "keep_password") != 0) {
+        return "unknown setting";
+    }
+    return read_flag(value, &d->keep_password);
 }
 
 static enum err check_complete(const char *path, const struct ha_file *f)
@@ -169,8 +179,11 @@ enum err ha_file_parse(const char *path, struct buf *text, struct ha_file *out)
         if (line[0] == '\0' || line[0] == '#' || line[0] == ';') {
             continue;
         }
-        why =
-            line[0] == '[' ? read_section(cut_comment(line), out, &d) : read_setting(line, out, d);
+        if (line[0] == '[') {
+            why = read_section(cut_comment(line), out, &d);
+        } else {
+            why = read_setting(line, out, d);
+        }
         if (why != NULL) {
             client_text_set("%s:%u: %s", path, number, why);
             return ERR_CONFIG;
@@ -194,7 +207,10 @@ enum err ha_file_read(const char *config, char path[HA_PATH], struct ha_file *ou
     if (fd < 0 && errno == ENOENT) {
         return ERR_OK;
     }
-    const enum err e = fd < 0 ? ERR_IO : buf_read(&text, fd, LIMIT_HA_FILE);
+    enum err e = ERR_IO;
+    if (fd >= 0) {
+        e = buf_read(&text, fd, LIMIT_HA_FILE);
+    }
     if (e != ERR_OK) {
         client_text_set("%s: %s; the application's user must be able to read this group file", path,
                         e == ERR_IO ? client_text_errno(errno) : err_text(e));
@@ -224,9 +240,12 @@ static enum err format_group(unsigned number, const struct ha_definition *d, str
 
 enum err ha_file_format(const struct ha_file *f, struct buf *out)
 {
-    TRY(buf_append(out, bytes_of_text(f->only ? "only = yes\n" : "only = no\n"), LIMIT_HA_FILE));
+    const char *only = f->only ? "only = yes\n" : "only = no\n";
+    TRY(buf_append(out, bytes_of_text(only), LIMIT_HA_FILE));
     for (unsigned i = 0; i < LIMIT_HA_GROUPS; i++) {
-        TRY(f->group[i].label[0] == '\0' ? ERR_OK : format_group(i, &f->group[i], out));
+        if (f->group[i].label[0] != '\0') {
+            TRY(format_group(i, &f->group[i], out));
+        }
     }
     return ERR_OK;
 }

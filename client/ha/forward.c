@@ -15,9 +15,10 @@ static int operate(const struct ha_member *m,
 {
     struct ringkeep_use with = *(const struct ringkeep_use *)v->with;
     with.key = *key;
-    return v->op == VIRTUAL_OPERATE
-               ? ringkeep_operate_with(m->client, m->id, &with, v->out, v->out_size)
-               : ringkeep_finish(m->client, m->id, &with, v->parts, v->out, v->out_size);
+    if (v->op == VIRTUAL_OPERATE) {
+        return ringkeep_operate_with(m->client, m->id, &with, v->out, v->out_size);
+    }
+    return ringkeep_finish(m->client, m->id, &with, v->parts, v->out, v->out_size);
 }
 
 static int wrap(const struct ha_member *m,
@@ -26,9 +27,10 @@ static int wrap(const struct ha_member *m,
 {
     struct ringkeep_wrapping with = *(const struct ringkeep_wrapping *)v->with;
     with.by = *key;
-    return ha_key_at(v->other, m->bit, &with.key)
-               ? ringkeep_wrap_with(m->client, m->id, &with, v->out, v->out_size)
-               : (int)ERR_NOTFOUND;
+    if (ha_key_at(v->other, m->bit, &with.key)) {
+        return ringkeep_wrap_with(m->client, m->id, &with, v->out, v->out_size);
+    }
+    return (int)ERR_NOTFOUND;
 }
 
 static int unwrap(const struct ha_member *m,
@@ -47,9 +49,10 @@ static int derive(const struct ha_member *m,
 {
     struct ringkeep_derivation with = *(const struct ringkeep_derivation *)v->with;
     with.base = *key;
-    return v->op == VIRTUAL_DERIVE
-               ? ringkeep_derive_with(m->client, m->id, &with, v->cb, v->arg)
-               : ringkeep_encapsulate(m->client, m->id, &with, v->out, v->out_size, v->cb, v->arg);
+    if (v->op == VIRTUAL_DERIVE) {
+        return ringkeep_derive_with(m->client, m->id, &with, v->cb, v->arg);
+    }
+    return ringkeep_encapsulate(m->client, m->id, &with, v->out, v->out_size, v->cb, v->arg);
 }
 
 /* Destroys an object at one member. v->number counts the members that have already done so. v->out
@@ -60,7 +63,10 @@ static enum err destroy(struct ha_group *g, const struct ha_member *m, const str
     struct ha_destruction d = { .group = g, .at = m, .object_id = v->key->object_id };
     bool *recorded = v->out;
     enum err e = ha_destruction_begin(&d);
-    TRY(e == ERR_FULL ? ERR_OK : e); /* a full keyring must still allow destruction */
+    /* a full keyring must still allow destruction */
+    if (e != ERR_FULL) {
+        TRY(e);
+    }
     HA_EACH_OF (g, e == ERR_FULL && v->number == 0 ? ~m->bit : 0, other) {
         if (ha_ping(other, LIMIT_CONNECT_MS) != ERR_OK ||
             !ringkeep_logged_in(other->client, other->id)) {
@@ -71,9 +77,14 @@ static enum err destroy(struct ha_group *g, const struct ha_member *m, const str
             return ERR_FULL;
         }
     }
-    e = v->record != NULL ? record_destroy(&store, v->record, d.object_id)
-                          : (enum err)ringkeep_destroy_key(m->client, m->id, v->key);
-    e = e == ERR_NOTFOUND && v->number > 0 ? ERR_OK : e;
+    if (v->record != NULL) {
+        e = record_destroy(&store, v->record, d.object_id);
+    } else {
+        e = (enum err)ringkeep_destroy_key(m->client, m->id, v->key);
+    }
+    if (e == ERR_NOTFOUND && v->number > 0) {
+        e = ERR_OK;
+    }
     const enum err stored = ha_destruction_end(&d, e);
     *recorded = *recorded || (e == ERR_OK && stored == ERR_OK);
     return e;
@@ -89,17 +100,19 @@ static enum err access_record(const struct ha_member *m, const struct virtual_ca
         return record_create(&store, v->record, v->with, v->key->object_id);
     }
     if (v->op == VIRTUAL_RECORD_DESTROY) {
-        return v->key != NULL ? record_destroy(&store, v->record, v->key->object_id)
-                              : (enum err)ringkeep_record_delete(m->client, m->id, v->record);
+        if (v->key != NULL) {
+            return record_destroy(&store, v->record, v->key->object_id);
+        }
+        return (enum err)ringkeep_record_delete(m->client, m->id, v->record);
     }
     if (v->op == VIRTUAL_RECORD_PUT) {
         return (enum err)ringkeep_record_put(m->client, m->id, v->record, v->data.data,
                                              v->data.size);
     }
-    return v->op == VIRTUAL_RECORD_LIST
-               ? record_names_read(&store, (unsigned)v->number, v->out)
-               : (enum err)ringkeep_record_get(m->client, m->id, v->record, (unsigned)v->number,
-                                               v->out);
+    if (v->op == VIRTUAL_RECORD_LIST) {
+        return record_names_read(&store, (unsigned)v->number, v->out);
+    }
+    return (enum err)ringkeep_record_get(m->client, m->id, v->record, (unsigned)v->number, v->out);
 }
 
 static int dispatch(struct ha_group *g,
@@ -132,8 +145,10 @@ static int dispatch(struct ha_group *g,
         case VIRTUAL_CONTEXT_LOGIN:
             return ringkeep_context_login(c, id, v->with, data, size, v->out);
         case VIRTUAL_CHECK:
-            return v->with != NULL ? ringkeep_look_up(c, id, v->with, v->out)
-                                   : client_find_all(c, id, v->linearizable, v->out);
+            if (v->with != NULL) {
+                return ringkeep_look_up(c, id, v->with, v->out);
+            }
+            return client_find_all(c, id, v->linearizable, v->out);
         case VIRTUAL_GENERATE: return ringkeep_generate_with(c, id, v->with, v->cb, v->arg);
         case VIRTUAL_IMPORT: return ringkeep_import_with(c, id, v->with, v->cb, v->arg);
         case VIRTUAL_CREATE_PUBLIC: return ringkeep_create_public(c, id, data, size, v->cb, v->arg);
@@ -162,7 +177,8 @@ static int dispatch(struct ha_group *g,
 enum err ha_forward(struct ha_group *g, const struct ha_member *m, const struct virtual_call *call)
 {
     struct ringkeep_key key = { 0 };
-    return ha_key_at(call->key, m->bit, &key) ? (enum err)dispatch(g, m, call, &key) : ERR_NOTFOUND;
+    REQUIRE(ha_key_at(call->key, m->bit, &key), ERR_NOTFOUND);
+    return (enum err)dispatch(g, m, call, &key);
 }
 
 bool ha_is_slow(const struct virtual_call *call)
@@ -193,7 +209,9 @@ enum err ha_attempt(struct ha_group *g,
         return ERR_LOGIN_REQUIRED;
     }
     const bool slow = ha_is_slow(call);
-    TRY(slow ? ha_ping(m, ms) : ERR_OK);
+    if (slow) {
+        TRY(ha_ping(m, ms));
+    }
     const uint64_t before = client_set_group_timeout(slow ? LIMIT_CALL_MS : ms);
     m->busy++;
     const enum err e = ha_forward(g, m, call);
@@ -224,8 +242,10 @@ static unsigned excluded_members(struct ha_group *g, const struct virtual_call *
     const struct ha_difference r = ha_difference_of(g, call->key->object_id);
     const unsigned holders = r.at[HA_OBJECT] & ~(unsigned)r.avoid,
                    current = holders & ~(unsigned)r.behind;
-    return r.behind == 0 || (holders & ha_reachable(g)) == 0 ? r.avoid
-                                                             : ~(current != 0 ? current : holders);
+    if (r.behind == 0 || (holders & ha_reachable(g)) == 0) {
+        return r.avoid;
+    }
+    return ~(current != 0 ? current : holders);
 }
 
 static enum ha_choice choice_for(const struct virtual_call *call)
@@ -289,8 +309,12 @@ static enum err one_round(struct ha_group *g,
         } else if (ha_may_succeed_elsewhere(e) && !(e == ERR_NOTFOUND && is_gone(g, m, call))) {
             answer = e;
         } else {
-            m->error = e == ERR_OK ? 0 : m->error;
-            m->uses += e == ERR_OK && call->op <= VIRTUAL_FINISH ? 1 : 0;
+            if (e == ERR_OK) {
+                m->error = 0;
+            }
+            if (e == ERR_OK && call->op <= VIRTUAL_FINISH) {
+                m->uses++;
+            }
             *by = m;
             return e;
         }
@@ -300,17 +324,23 @@ static enum err one_round(struct ha_group *g,
     } else if (excluded != 0 && answer == ERR_OK) {
         client_text_set("the available members have an outdated or less guarded copy of this key; "
                         "see ringkeep hagroup list");
-        e = err_class_of(e) == ERR_CLASS_LOGIN && ha_login_role(g) != 0 ? ERR_UNREACHABLE : e;
+        if (err_class_of(e) == ERR_CLASS_LOGIN && ha_login_role(g) != 0) {
+            e = ERR_UNREACHABLE;
+        }
     }
     *again = answer == ERR_OK ? transient : late;
-    return answer != ERR_OK ? answer : e;
+    TRY(answer);
+    return e;
 }
 
 enum err ha_serve(struct ha_group *g, const struct virtual_call *call, struct ha_member **by)
 {
     bool again = false;
     enum err e = one_round(g, call, LIMIT_HA_SILENCE_MS, by, &again);
-    const uint64_t until_ms = again ? client_now_ms() + g->root->call_ms : 0;
+    uint64_t until_ms = 0;
+    if (again) {
+        until_ms = client_now_ms() + g->root->call_ms;
+    }
     while (again && client_now_ms() < until_ms) {
         (void)poll(NULL, 0, PAUSE_MS);
         ha_maintain(g);

@@ -99,7 +99,10 @@ static inline struct ha_member *ha_next(struct ha_group *g,
                                         const struct ha_member *after)
 {
     set &= g->all & (after != NULL ? ~(2 * after->bit - 1) : ~0u);
-    return set != 0 ? &g->member[__builtin_ctz(set)] : NULL;
+    if (set == 0) {
+        return NULL;
+    }
+    return &g->member[__builtin_ctz(set)];
 }
 static inline unsigned ha_index(const struct ha_member *m)
 {

@@ -12,7 +12,8 @@ enum err ha_logout(struct ha_group *g)
         m->ahead_of = 0;
     }
     g->stale = g->avoided = 0;
-    return was ? ERR_OK : ERR_LOGIN_REQUIRED;
+    REQUIRE(was, ERR_LOGIN_REQUIRED);
+    return ERR_OK;
 }
 
 unsigned ha_login_role(struct ha_group *g)
@@ -33,7 +34,9 @@ static enum err check_one(struct ha_group *g, struct ha_member *m, uint64_t ms, 
     if (!ha_is_user(g)) {
         return ERR_OK;
     }
-    TRY(ringkeep_logged_in(m->client, m->id) ? ERR_OK : ha_password_relogin(g, m, ms));
+    if (!ringkeep_logged_in(m->client, m->id)) {
+        TRY(ha_password_relogin(g, m, ms));
+    }
     const uint64_t before = client_set_group_timeout(ms);
     enum err e = ha_markers_read(g, m, &markers);
     if (e == ERR_OK && (depth > HA_PROBE || m->error != 0)) {
@@ -65,7 +68,9 @@ enum err ha_check(struct ha_group *g, unsigned members, uint64_t ms, enum ha_dep
         e = ha_compare(g, present, depth, &baseline);
     }
     HA_EACH_OF (g, returned, m) {
-        m->error = m->error == (int)ERR_LAGGING ? 0 : m->error;
+        if (m->error == (int)ERR_LAGGING) {
+            m->error = 0;
+        }
     }
     return e;
 }
@@ -87,8 +92,10 @@ enum err ha_login(struct ha_group *g, unsigned role, struct bytes password)
     g->role = role;
     g->rules_changed = true;
     e = ha_check(g, ha_reachable(g), LIMIT_CONNECT_MS, HA_ROUTINE);
-    g->check_at_ms = e != ERR_OK || (ha_reachable(g) & ha_marked(g)) != 0
-                         ? 0
-                         : client_now_ms() + LIMIT_HA_CHECK_MS;
+    if (e != ERR_OK || (ha_reachable(g) & ha_marked(g)) != 0) {
+        g->check_at_ms = 0;
+    } else {
+        g->check_at_ms = client_now_ms() + LIMIT_HA_CHECK_MS;
+    }
     return ERR_OK;
 }

@@ -48,9 +48,10 @@ static enum ha_kind parse_tombstone(const struct ha_group *g, const char *name, 
     if (hex_to(genuine, id, ID_SIZE) != ERR_OK) {
         return HA_LOCAL;
     }
-    return secret_equal(bytes_of_text(name), bytes_of_text(tombstone_name(g, id, genuine)))
-               ? HA_TOMBSTONE
-               : HA_FORGED;
+    if (secret_equal(bytes_of_text(name), bytes_of_text(tombstone_name(g, id, genuine)))) {
+        return HA_TOMBSTONE;
+    }
+    return HA_FORGED;
 }
 
 enum ha_kind ha_kind_of(const struct ha_group *g,
@@ -95,7 +96,10 @@ enum err ha_tombstone_put(const struct ha_group *g,
                           const uint8_t *object_id)
 {
     const enum err e = create_tombstone(g, at, object_id, bytes_of("", 0));
-    return e == ERR_CONFLICT ? ERR_OK : e;
+    if (e == ERR_CONFLICT) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 enum err ha_tombstone_copy(const struct ha_group *g,
@@ -107,9 +111,20 @@ enum err ha_tombstone_copy(const struct ha_group *g,
     char name[2 * HEX_ID + 1];
     struct ringkeep_record r = { HA_TOMBSTONES, tombstone_name(g, object_id, name), 0 };
     TRY(ha_record_read(from, &r, 0, &stored));
-    const struct bytes value = stored.size > 0 ? buf_bytes(&stored) : bytes_of("", 0);
-    const enum err e = r.revision != 0 ? store_tombstone(g, to, object_id, value) : ERR_OK;
-    return e == ERR_CONFLICT ? ERR_OK : e;
+    struct bytes value;
+    if (stored.size > 0) {
+        value = buf_bytes(&stored);
+    } else {
+        value = bytes_of("", 0);
+    }
+    enum err e = ERR_OK;
+    if (r.revision != 0) {
+        e = store_tombstone(g, to, object_id, value);
+    }
+    if (e == ERR_CONFLICT) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 enum err ha_tombstone_delete(const struct ha_group *g,
@@ -119,7 +134,10 @@ enum err ha_tombstone_delete(const struct ha_group *g,
     char name[2 * HEX_ID + 1];
     const struct ringkeep_record r = { HA_TOMBSTONES, tombstone_name(g, object_id, name), 0 };
     const enum err e = (enum err)ringkeep_record_delete(at->client, at->id, &r);
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 enum err ha_tombstone_find(const struct ha_group *g,
@@ -170,7 +188,9 @@ enum err ha_tombstone_check_order(const struct ha_group *g,
     char name[2 * HEX_ID + 1];
     struct ringkeep_record r = { HA_TOMBSTONES, tombstone_name(g, o->object_id, name), 0 };
     TRY(ha_record_read(at, &r, 0, NULL));
-    TRY(r.revision == 0 ? client_generation(at->client, at->id, o->object_id, &stored_us) : ERR_OK);
+    if (r.revision == 0) {
+        TRY(client_generation(at->client, at->id, o->object_id, &stored_us));
+    }
     if (r.revision == 0 ? stored_us / 1000000u <= destroyed_s : o->handle < r.revision) {
         return ERR_OK;
     }
@@ -189,9 +209,11 @@ static bool on_tombstone(void *arg, const struct ringkeep_record *record)
 {
     struct tombstones *t = arg;
     struct ha_difference row = { 0 };
-    t->error = parse_tombstone(t->group, record->name, row.id) == HA_TOMBSTONE
-                   ? ha_baseline_add(t->rows, &row)
-                   : ERR_OK;
+    if (parse_tombstone(t->group, record->name, row.id) == HA_TOMBSTONE) {
+        t->error = ha_baseline_add(t->rows, &row);
+    } else {
+        t->error = ERR_OK;
+    }
     return t->error == ERR_OK;
 }
 
@@ -214,7 +236,10 @@ enum err ha_destruction_begin(struct ha_destruction *d)
     uint8_t id[ID_SIZE], fingerprint[STORED_FINGERPRINT];
     enum err e = record_find(&store, d->object_id, RINGKEEP_LINEARIZABLE, &attributes, &o);
     if (e != ERR_OK) { /* without the object, a tombstone would take effect at once */
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     const enum stored_kind kind = stored_kind_of(o.object_id, buf_bytes(&attributes), NULL);
     d->exempt = ha_kind_of(d->group, &o, id) != HA_OBJECT || kind == STORED_KEY_STATE;
@@ -227,14 +252,20 @@ enum err ha_destruction_begin(struct ha_destruction *d)
                                                    ? sizeof fingerprint
                                                    : 0));
     d->created = e == ERR_OK;
-    return e == ERR_CONFLICT ? ERR_OK : e;
+    if (e == ERR_CONFLICT) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 enum err ha_destruction_end(struct ha_destruction *d, enum err outcome)
 {
     BUF_SCOPED attributes = { 0 };
     if (outcome == ERR_OK) {
-        return d->exempt || d->created ? ERR_OK : ha_tombstone_put(d->group, d->at, d->object_id);
+        if (d->exempt || d->created) {
+            return ERR_OK;
+        }
+        return ha_tombstone_put(d->group, d->at, d->object_id);
     }
     /* Remove the tombstone after a refusal. A leftover one is harmless while the object exists. */
     const struct ha_text text = ha_text_save();
@@ -265,7 +296,9 @@ static enum err renew_marker(const struct ha_member *at, const struct ha_member 
 enum err ha_markers_put(struct ha_group *g, struct ha_member *at, unsigned behind)
 {
     HA_EACH (g, m) {
-        TRY((behind & m->bit) != 0 ? renew_marker(at, m) : ERR_OK);
+        if ((behind & m->bit) != 0) {
+            TRY(renew_marker(at, m));
+        }
     }
     at->ahead_of |= behind;
     g->verified &= ~behind;
@@ -289,7 +322,10 @@ enum err ha_markers_read(struct ha_group *g, struct ha_member *at, struct ha_mar
 {
     *out = (struct ha_markers){ .group = g };
     /* Require a quorum from a marked member, so that no call waits for a repair that must fail. */
-    const unsigned flags = (ha_marked(g) & at->bit) != 0 ? RINGKEEP_LINEARIZABLE : 0;
+    unsigned flags = 0;
+    if ((ha_marked(g) & at->bit) != 0) {
+        flags = RINGKEEP_LINEARIZABLE;
+    }
     const unsigned before = at->ahead_of;
     TRY((enum err)ringkeep_record_list(at->client, at->id, HA_MARKERS, flags, on_marker, out));
     at->ahead_of |= out->behind;
@@ -303,10 +339,13 @@ enum err ha_markers_clear(struct ha_member *at, const struct ha_markers *seen, u
     HA_EACH (seen->group, m) {
         const struct ringkeep_record r = { HA_MARKERS, hex_from(bytes_of(m->id, ID_SIZE), name),
                                            seen->revision[m - seen->group->member] };
-        const enum err e = (members & seen->behind & m->bit) != 0
-                               ? (enum err)ringkeep_record_delete(at->client, at->id, &r)
-                               : ERR_OK;
-        TRY(e == ERR_CONFLICT || e == ERR_NOTFOUND ? ERR_OK : e);
+        enum err e = ERR_OK;
+        if ((members & seen->behind & m->bit) != 0) {
+            e = (enum err)ringkeep_record_delete(at->client, at->id, &r);
+        }
+        if (e != ERR_CONFLICT && e != ERR_NOTFOUND) {
+            TRY(e);
+        }
     }
     struct ha_markers now;
     return ha_markers_read(seen->group, at, &now);

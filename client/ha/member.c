@@ -41,7 +41,10 @@ enum err ha_blame(const struct ha_member *m, enum err e, const char *remark)
 enum err ha_result(struct ha_group *g, struct ha_member *m, enum err e)
 {
     (void)ha_failed(g, m, e);
-    return e == ERR_OK ? e : ha_blame(m, e, "");
+    if (e == ERR_OK) {
+        return e;
+    }
+    return ha_blame(m, e, "");
 }
 
 struct ha_text ha_text_save(void)
@@ -96,14 +99,19 @@ enum err ha_record_read(const struct ha_member *m,
     }
     const enum err e =
         (enum err)ringkeep_record_get(m->client, m->id, r, flags, (struct ringkeep_data *)value);
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 unsigned ha_reachable(struct ha_group *g)
 {
     unsigned reachable = 0;
     HA_EACH (g, m) {
-        reachable |= m->error == 0 ? m->bit : 0;
+        if (m->error == 0) {
+            reachable |= m->bit;
+        }
     }
     return reachable;
 }
@@ -138,7 +146,10 @@ struct ha_member *ha_choose(struct ha_group *g, unsigned skip, enum ha_choice ch
     struct ha_member *best = NULL;
     unsigned min = UINT_MAX;
     const unsigned marked = ha_marked(g) & ~g->verified;
-    skip |= marked == g->all ? 0 : marked; /* all are marked after a split, so skip none */
+    /* all are marked after a split, so skip none */
+    if (marked != g->all) {
+        skip |= marked;
+    }
     HA_EACH (g, m) {
         const unsigned cost = cost_of(g, m, choice);
         if ((skip & m->bit) == 0 && cost < min && m->error != (int)ERR_REFUSED) {

@@ -87,8 +87,10 @@ static enum err grow_handle_table(struct ha_group *g)
         return ERR_OK;
     }
     const size_t capacity = g->handle_capacity == 0 ? 64 : 2 * g->handle_capacity;
-    struct ha_handle *table =
-        g->handle_count < LIMIT_HA_HANDLES ? calloc(capacity, sizeof *table) : NULL;
+    struct ha_handle *table = NULL;
+    if (g->handle_count < LIMIT_HA_HANDLES) {
+        table = calloc(capacity, sizeof *table);
+    }
     if (table == NULL) {
         return ERR_NOMEM;
     }

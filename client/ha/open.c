@@ -92,7 +92,10 @@ static int on_call(struct ringkeep_client *c, const uint8_t *id, const struct vi
 {
     struct ha_group *g = ha_find(c, id);
     if (call->op == VIRTUAL_LOGIN_ROLE) {
-        return g == NULL ? 0 : (int)ha_login_role(g);
+        if (g == NULL) {
+            return 0;
+        }
+        return (int)ha_login_role(g);
     }
     return (int)(g == NULL ? ERR_NOTFOUND : ha_call(g, call));
 }
@@ -101,7 +104,8 @@ static enum err on_queue(
     struct ringkeep_client *c, const uint8_t *id, unsigned depth, int epoll, struct ha_queue **out)
 {
     struct ha_group *g = ha_find(c, id);
-    return g == NULL ? ERR_NOTFOUND : ha_queue_open(g, depth, epoll, out);
+    REQUIRE(g != NULL, ERR_NOTFOUND);
+    return ha_queue_open(g, depth, epoll, out);
 }
 
 /* Destroys an object through a member's real slot, even if its tombstone cannot be stored. */
@@ -115,10 +119,10 @@ static enum err destroy_in_member(const struct ha_group *g,
     (void)!ha_destruction_begin(&d);
     const enum err e = client_call_run_discard(client_route(g->root, m->id), r);
     const enum err stored = ha_destruction_end(&d, e);
-    return stored == ERR_OK
-               ? e
-               : ha_blame(m, stored,
-                          "; the object has no tombstone: destroy it through its group too");
+    if (stored == ERR_OK) {
+        return e;
+    }
+    return ha_blame(m, stored, "; the object has no tombstone: destroy it through its group too");
 }
 
 static enum err on_destroy(struct ringkeep_client *c,

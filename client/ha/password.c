@@ -27,7 +27,9 @@ static enum err read_attempts(const struct ha_member *m,
     TRY(ha_policies(m, ms, &policies));
     const uint64_t before = client_set_group_timeout(ms);
     enum err e = (enum err)ringkeep_roles(m->client, m->id, roles, ROLES_MAX, &count);
-    e = e == ERR_OK ? client_history_position(&h, &position) : e;
+    if (e == ERR_OK) {
+        e = client_history_position(&h, &position);
+    }
     (void)client_set_group_timeout(before);
     out->record = position.record;
     for (size_t i = 0; i < count && i < ROLES_MAX; i++) {
@@ -37,7 +39,10 @@ static enum err read_attempts(const struct ha_member *m,
             out->failed = max > out->left ? max - out->left : 1;
         }
     }
-    return e == ERR_TIMEOUT || e == ERR_UNREACHABLE ? e : ERR_OK;
+    if (e == ERR_TIMEOUT || e == ERR_UNREACHABLE) {
+        return e;
+    }
+    return ERR_OK;
 }
 
 /* Whether this member can afford to try a password that another member has accepted. */
@@ -63,7 +68,9 @@ static struct ha_member *with_fewest_failures(struct ha_group *g,
 {
     struct ha_member *best = &g->member[__builtin_ctz(members)];
     HA_EACH_OF (g, members, m) {
-        best = a[ha_index(m)].failed < a[ha_index(best)].failed ? m : best;
+        if (a[ha_index(m)].failed < a[ha_index(best)].failed) {
+            best = m;
+        }
     }
     return best;
 }
@@ -79,7 +86,9 @@ enum err ha_password_present(struct ha_group *g, unsigned role, struct bytes pas
         e = read_attempts(m, role, ms, &all[ha_index(m)]);
         m->error = (int)(e == ERR_OK ? ERR_PIN_INCORRECT : e);
         m->rejected_at = 0;
-        waiting |= e == ERR_OK ? m->bit : 0;
+        if (e == ERR_OK) {
+            waiting |= m->bit;
+        }
     }
     while (waiting != 0) {
         struct ha_member *m = with_fewest_failures(g, waiting, all);
@@ -92,13 +101,21 @@ enum err ha_password_present(struct ha_group *g, unsigned role, struct bytes pas
             e = present(m, role, password, a);
             m->error = (int)e;
             accepted = accepted || e == ERR_OK;
-            rejecter = e == ERR_PIN_INCORRECT ? a : rejecter;
+            if (e == ERR_PIN_INCORRECT) {
+                rejecter = a;
+            }
         }
     }
     HA_EACH (g, m) { /* after a failed login, members still serve public objects */
-        m->error = !accepted && m->error == (int)ERR_PIN_INCORRECT ? 0 : m->error;
+        if (!accepted && m->error == (int)ERR_PIN_INCORRECT) {
+            m->error = 0;
+        }
     }
-    return accepted ? ERR_OK : rejecter != NULL ? ERR_PIN_INCORRECT : e;
+    if (accepted) {
+        return ERR_OK;
+    }
+    REQUIRE(rejecter == NULL, ERR_PIN_INCORRECT);
+    return e;
 }
 
 enum err ha_password_keep(struct ha_group *g, struct bytes password)
@@ -110,7 +127,11 @@ enum err ha_password_keep(struct ha_group *g, struct bytes password)
             m->rejected_at = 0;
         }
         secret_drop(&g->password);
-        e = password.size > 0 ? secret_copy(&g->password, password) : ERR_OK;
+        if (password.size > 0) {
+            e = secret_copy(&g->password, password);
+        } else {
+            e = ERR_OK;
+        }
     }
     client_unlock(g->root);
     return e;
@@ -126,8 +147,10 @@ static enum err present_kept(struct ha_group *g, struct ha_member *m, uint64_t m
         return ERR_PIN_INCORRECT;
     }
     client_lock(g->root);
-    enum err e = g->password.size == 0 ? ERR_LOGIN_REQUIRED
-                                       : secret_copy(&password, secret_bytes(&g->password));
+    enum err e = ERR_LOGIN_REQUIRED;
+    if (g->password.size != 0) {
+        e = secret_copy(&password, secret_bytes(&g->password));
+    }
     client_unlock(g->root);
     TRY(e);
     e = present(m, role, secret_bytes(&password), &a);
@@ -140,7 +163,7 @@ static enum err present_kept(struct ha_group *g, struct ha_member *m, uint64_t m
 enum err ha_password_relogin(struct ha_group *g, struct ha_member *m, uint64_t ms)
 {
     /* One thread at a time: several attempts with an outdated password would lock the role. */
-    TRY(atomic_exchange(&m->logging_in, true) ? ERR_LOGIN_REQUIRED : ERR_OK);
+    REQUIRE(!atomic_exchange(&m->logging_in, true), ERR_LOGIN_REQUIRED);
     const enum err e = present_kept(g, m, ms);
     m->logging_in = false;
     return e;

@@ -87,7 +87,10 @@ static void run_now(struct entry *x)
     BUF_SCOPED output = { 0 };
     uint8_t *at = NULL;
     size_t size = x->op == VIRTUAL_OPERATE ? OUTPUT_MAX : 0;
-    enum err e = size > 0 ? buf_reserve(&output, size, size, &at) : ERR_OK;
+    enum err e = ERR_OK;
+    if (size > 0) {
+        e = buf_reserve(&output, size, size, &at);
+    }
     struct virtual_call call = { .op = x->op,
                                  .with = &x->with,
                                  .out = at,
@@ -102,7 +105,9 @@ static void run_now(struct entry *x)
     } else {
         call.token = x->with.generate.token;
     }
-    e = e == ERR_OK ? ha_call(x->queue->group, &call) : e;
+    if (e == ERR_OK) {
+        e = ha_call(x->queue->group, &call);
+    }
     output.size = e == ERR_OK ? size : 0;
     finish(x, &(struct ringkeep_result){ (int)(e == ERR_OK ? made.error : e), at, output.size,
                                          made.object, made.count });
@@ -142,7 +147,9 @@ static void choose_member(struct ha_queue *q)
     (void)client_set_group_timeout(before);
     q->member = best;
     q->silent_ms = 0;
-    best->busy += q->real != NULL ? 1 : 0;
+    if (q->real != NULL) {
+        best->busy++;
+    }
     if (q->watched) {
         ha_queue_watch(q);
     }
@@ -191,7 +198,10 @@ enum err ha_queue_submit(
 {
     struct entry *x = q->free;
     if (q->closing || x == NULL) {
-        return q->closing ? ERR_CANCELLED : ERR_BUSY;
+        if (q->closing) {
+            return ERR_CANCELLED;
+        }
+        return ERR_BUSY;
     }
     q->free = x->next;
     q->pending++;

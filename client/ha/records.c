@@ -95,8 +95,12 @@ static enum err update_primary(struct access *a)
 {
     struct ha_group *g = a->group;
     struct ringkeep_ha_sync report = { 0 };
-    TRY(is_primary_current(a) ? ERR_OK : ha_check(g, 0, LIMIT_CONNECT_MS, HA_LINEARIZABLE));
-    TRY(is_primary_current(a) || g->definition->manual ? ERR_OK : ha_synchronize(g, &report));
+    if (!is_primary_current(a)) {
+        TRY(ha_check(g, 0, LIMIT_CONNECT_MS, HA_LINEARIZABLE));
+    }
+    if (!is_primary_current(a) && !g->definition->manual) {
+        TRY(ha_synchronize(g, &report));
+    }
     if (!is_primary_current(a)) {
         client_text_set(
             "the members of the group differ; run 'ringkeep hagroup synchronize' first");
@@ -121,7 +125,9 @@ static enum err check_unguarded(struct ha_group *g, const struct ha_member *m, c
 {
     BUF_SCOPED attributes = { 0 };
     const enum err e = ha_fetch(m, id, &attributes);
-    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
     client_lock(g->root);
     const bool guarded = client_guard_of(&m->guards, id, buf_bytes(&attributes), NULL);
     client_unlock(g->root);
@@ -131,7 +137,8 @@ static enum err check_unguarded(struct ha_group *g, const struct ha_member *m, c
             "lift the rule for the rotation, or create a new key",
             m->name);
     }
-    return guarded ? ERR_KEY_GUARDED : ERR_OK;
+    REQUIRE(!guarded, ERR_KEY_GUARDED);
+    return ERR_OK;
 }
 
 static bool has_conflict(struct ha_group *g, const struct key_state *k)
@@ -160,13 +167,17 @@ static enum err check_key(const struct access *a)
     struct ringkeep_record record = a->record;
     struct key_state k;
     uint8_t id[ID_SIZE];
-    TRY((ha_difference_of(g, a->id).flags & HA_CONFLICT) != 0
-            ? refuse_conflict(a)
-            : ha_record_read(a->primary, &record, 0, &value));
+    if ((ha_difference_of(g, a->id).flags & HA_CONFLICT) != 0) {
+        TRY(refuse_conflict(a));
+    } else {
+        TRY(ha_record_read(a->primary, &record, 0, &value));
+    }
     if (key_state_decode(buf_bytes(&value), &k) != ERR_OK || k.latest == 0) {
         return ERR_OK;
     }
-    TRY(g->avoided != 0 && has_conflict(g, &k) ? refuse_conflict(a) : ERR_OK);
+    if (g->avoided != 0 && has_conflict(g, &k)) {
+        TRY(refuse_conflict(a));
+    }
     (void)key_part_id(&k, k.latest, KEY_PART_KEY, id);
     HA_EACH_OF (g, adds_object(a) && g->count > 1 ? g->all : 0, m) {
         TRY(check_unguarded(g, m, id));
@@ -219,7 +230,8 @@ static enum err put(struct access *a)
     const enum err e = ha_markers_put(g, a->primary, g->all & ~done);
     ha_difference_refresh(g, a->id);
     ha_text_restore(&text);
-    return e == ERR_OK && text.text[0] == '\0' ? ERR_OK : ERR_UNKNOWN_OUTCOME;
+    REQUIRE(e == ERR_OK && text.text[0] == '\0', ERR_UNKNOWN_OUTCOME);
+    return ERR_OK;
 }
 
 /* Creates a version and clones it to every member, before any record refers to it. After an
@@ -229,12 +241,15 @@ static enum err generate(struct access *a)
     const bool pair = !id_equal(a->call.key->object_id, a->call.other->object_id);
     const struct ringkeep_key keys[] = { *a->call.key, *a->call.other };
     const enum err e = ha_attempt(a->group, a->primary, &a->call, LIMIT_CONNECT_MS);
-    TRY(e == ERR_EXISTS ? ERR_OK : e);
+    if (e != ERR_EXISTS) {
+        TRY(e);
+    }
     HA_EACH_OF (a->group, ~a->primary->bit, m) {
         const struct ringkeep_keyring from = { a->primary->client, a->primary->id },
                                       to = { m->client, m->id };
+        const size_t key_count = pair ? 2 : 1;
         TRY(ha_result(a->group, m,
-                      (enum err)ringkeep_clone(&from, &to, keys, pair ? 2 : 1, NULL, NULL)));
+                      (enum err)ringkeep_clone(&from, &to, keys, key_count, NULL, NULL)));
     }
     return e;
 }
@@ -253,18 +268,25 @@ static enum err destroy(struct access *a)
     }
     TRY(ha_record_read(a->primary, &now, RINGKEEP_LINEARIZABLE, NULL));
     call.record = NULL;
-    return a->record.revision == 0 || now.revision == a->record.revision
-               ? ha_write(a->group, &call, NULL)
-               : ERR_CONFLICT;
+    REQUIRE(a->record.revision == 0 || now.revision == a->record.revision, ERR_CONFLICT);
+    return ha_write(a->group, &call, NULL);
 }
 
 static enum err change(struct access *a)
 {
     TRY(ha_check_writer(a->group));
     TRY(choose_primary(a));
-    TRY(a->kind == STORED_KEY_STATE ? check_key(a) : ERR_OK);
+    if (a->kind == STORED_KEY_STATE) {
+        TRY(check_key(a));
+    }
     TRY(update_primary(a));
-    return a->call.op == VIRTUAL_RECORD_PUT ? put(a) : adds_object(a) ? generate(a) : destroy(a);
+    if (a->call.op == VIRTUAL_RECORD_PUT) {
+        return put(a);
+    }
+    if (adds_object(a)) {
+        return generate(a);
+    }
+    return destroy(a);
 }
 
 enum err ha_record_call(struct ha_group *g, const struct virtual_call *call)
@@ -283,7 +305,11 @@ enum err ha_record_call(struct ha_group *g, const struct virtual_call *call)
     }
     stored_record_id(bytes_of_text(a.record.space), bytes_of_text(a.record.name), a.id);
     a.call.key = call->key != NULL ? call->key : &key;
-    TRY(call->op == VIRTUAL_RECORD_GET ? get(&a) : change(&a));
+    if (call->op == VIRTUAL_RECORD_GET) {
+        TRY(get(&a));
+    } else {
+        TRY(change(&a));
+    }
     call->record->revision = a.record.revision;
     return ERR_OK;
 }

@@ -19,7 +19,9 @@ static enum err report_refusal(struct ha_sync *s,
                    client_text_states_cause(e) ? client_text_get() : err_text(e));
     memcpy(o.object_id, id, ID_SIZE);
     s->report->refused++;
-    s->full |= e == ERR_FULL ? m->bit : 0;
+    if (e == ERR_FULL) {
+        s->full |= m->bit;
+    }
     if (s->report->on_refused != NULL) {
         s->report->on_refused(s->report->arg, m->name, &o, why);
     }
@@ -54,7 +56,7 @@ enum err ha_refuse_key(struct ha_sync *s, struct ha_member *m, const char *name,
     if (name != NULL) {
         stored_record_id(bytes_of_text(RECORD_SPACE_KEYS), bytes_of_text(name), id);
     }
-    TRY(template_put(&attributes, CKA_LABEL,
-                     bytes_of_text(name != NULL ? name : stored_row(STORED_MASKING_KEY)->noun)));
+    const char *label = name != NULL ? name : stored_row(STORED_MASKING_KEY)->noun;
+    TRY(template_put(&attributes, CKA_LABEL, bytes_of_text(label)));
     return report_refusal(s, m, id, &attributes, e);
 }

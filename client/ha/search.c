@@ -42,11 +42,17 @@ static bool take_found(void *arg, const struct ringkeep_object *real)
     struct search *s = arg;
     struct ringkeep_object o = *real;
     uint8_t id[ID_SIZE];
-    const bool visible =
-        s->with_records ? ha_kind_of(s->group, real, id) == HA_OBJECT : !ha_is_record(real);
+    bool visible;
+    if (s->with_records) {
+        visible = ha_kind_of(s->group, real, id) == HA_OBJECT;
+    } else {
+        visible = !ha_is_record(real);
+    }
     if (visible && ha_search_source(s->group, o.object_id, s->server, s->sources) == s->reading) {
         s->error = ha_handle_of(s->group, o.object_id, &o.handle);
-        s->error = s->error == ERR_OK ? client_changes_put(&s->changes, &o) : s->error;
+        if (s->error == ERR_OK) {
+            s->error = client_changes_put(&s->changes, &o);
+        }
     }
     return s->error == ERR_OK;
 }
@@ -70,7 +76,11 @@ static enum err translate(struct search *s,
         k->changed += s->found[ha_index(m)]->changed;
     }
     const enum err e = client_catalogue_apply(&empty, &s->changes, k);
-    *out = e == ERR_OK ? client_catalogue_share(k) : NULL;
+    if (e == ERR_OK) {
+        *out = client_catalogue_share(k);
+    } else {
+        *out = NULL;
+    }
     client_catalogue_drop(k);
     return e;
 }
@@ -81,7 +91,11 @@ static enum err translate_cached(struct search *s,
 {
     struct ha_group *g = s->group;
     client_lock(g->root);
-    *out = g->real == real ? client_catalogue_share(g->translated) : NULL;
+    if (g->real == real) {
+        *out = client_catalogue_share(g->translated);
+    } else {
+        *out = NULL;
+    }
     client_unlock(g->root);
     if (*out != NULL) {
         return ERR_OK;
@@ -105,7 +119,7 @@ enum err ha_search(struct ha_group *g, const struct virtual_call *call)
     uint8_t id[ID_SIZE];
     const struct ringkeep_filter *filter = call->with, by_id = { .object_id = id };
     if (filter != NULL && filter->handle != 0) {
-        TRY(ha_handle_find(g, filter->handle, id) ? ERR_OK : ERR_UNSUPPORTED);
+        REQUIRE(ha_handle_find(g, filter->handle, id), ERR_UNSUPPORTED);
         real.with = &by_id;
     }
     real.out = (void *)&found;
@@ -117,9 +131,15 @@ enum err ha_search(struct ha_group *g, const struct virtual_call *call)
     HA_EACH_OF (g, stale ? ha_reachable(g) & ~by->bit : 0, m) {
         real.out = (void *)&s.found[ha_index(m)];
         const enum err e = ha_attempt(g, m, &real, LIMIT_HA_COMPARE_MS);
-        TRY(ha_failed(g, m, e) ? ERR_OK : e);
-        s.sources |= e == ERR_OK ? m->bit : 0;
+        if (!ha_failed(g, m, e)) {
+            TRY(e);
+        }
+        if (e == ERR_OK) {
+            s.sources |= m->bit;
+        }
     }
-    return filter == NULL && !stale && !s.with_records ? translate_cached(&s, found, call->out)
-                                                       : translate(&s, found, call->out);
+    if (filter == NULL && !stale && !s.with_records) {
+        return translate_cached(&s, found, call->out);
+    }
+    return translate(&s, found, call->out);
 }

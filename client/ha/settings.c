@@ -24,7 +24,9 @@ static unsigned count_permissive(const struct ringkeep_policies *p)
     for (size_t i = 0; i < sizeof use_policies / sizeof use_policies[0]; i++) {
         const bool on_permits =
             policy_find(POLICY_OF_KEYRING, use_policies[i])->looser == POLICY_UP;
-        count += (p->effective[use_policies[i]] != 0) == on_permits ? 1 : 0;
+        if ((p->effective[use_policies[i]] != 0) == on_permits) {
+            count++;
+        }
     }
     return count;
 }
@@ -70,7 +72,9 @@ static void set_rules(struct ha_group *g, struct ha_member *m, struct buf *rules
         m->knows_rules = g->rules_changed = true;
         HA_EACH (g, own) {
             HA_EACH_OF (g, ~own->bit, other) {
-                unguarded |= lacks_key_rule(&own->guards, &other->guards) ? own->bit : 0;
+                if (lacks_key_rule(&own->guards, &other->guards)) {
+                    unguarded |= own->bit;
+                }
             }
         }
         g->unguarded = unguarded;
@@ -86,7 +90,7 @@ enum err ha_settings_read(struct ha_group *g,
     CLIENT_GUARDS_SCOPED guards = { 0 };
     m->permissive = count_permissive(p);
     TRY(client_guards_read(m->client, m->id, &guards));
-    TRY(ringkeep_logged_in(m->client, m->id) ? ERR_OK : ERR_LOGIN_REQUIRED);
+    REQUIRE(ringkeep_logged_in(m->client, m->id), ERR_LOGIN_REQUIRED);
     set_rules(g, m, &guards.rules);
     return ERR_OK;
 }
@@ -109,9 +113,10 @@ static enum err share_rules(struct ha_group *g,
         return ERR_OK;
     }
     client_lock(g->root);
-    const enum err e = lacks_key_rule(&at->guards, &of->guards)
-                           ? buf_append(&wanted, buf_bytes(&of->guards.rules), RINGKEEP_RECORD_MAX)
-                           : ERR_OK;
+    enum err e = ERR_OK;
+    if (lacks_key_rule(&at->guards, &of->guards)) {
+        e = buf_append(&wanted, buf_bytes(&of->guards.rules), RINGKEEP_RECORD_MAX);
+    }
     client_unlock(g->root);
     if (e != ERR_OK || bytes_equal(buf_bytes(&stored), buf_bytes(&wanted))) {
         return e;
@@ -149,8 +154,14 @@ static unsigned weaker_members(struct ha_group *g, const uint8_t *id, struct byt
     client_lock(g->root);
     HA_EACH (g, m) {
         const unsigned own = strictness(m, id, attributes);
-        weaker |= own > max ? m->bit - 1 : own < max ? m->bit : 0;
-        max = own > max ? own : max;
+        if (own > max) {
+            weaker |= m->bit - 1;
+        } else if (own < max) {
+            weaker |= m->bit;
+        }
+        if (own > max) {
+            max = own;
+        }
     }
     client_unlock(g->root);
     return weaker;
@@ -223,10 +234,14 @@ static void report_missing(const struct settings *own,
     struct bytes list = buf_bytes(&other->guards.rules);
     struct approval_rule r;
     while (list.size > 0 && approval_rule_next(&list, &r) == ERR_OK) {
-        const char *key = r.key_name[0] != '\0' ? r.key_name
-                          : approval_id_is_set(r.target.object_id)
-                              ? hex_from(bytes_of(r.target.object_id, ID_SIZE), hex)
-                              : "";
+        const char *key;
+        if (r.key_name[0] != '\0') {
+            key = r.key_name;
+        } else if (approval_id_is_set(r.target.object_id)) {
+            key = hex_from(bytes_of(r.target.object_id, ID_SIZE), hex);
+        } else {
+            key = "";
+        }
         if (!has_rule(buf_bytes(&own->guards.rules), &r)) {
             (void)snprintf(text, sizeof text,
                            "%s lacks the approval rule '%s%s%s' (%u of %u) that %s has", own->name,
@@ -266,7 +281,8 @@ enum err ha_settings_differences(struct ha_group *g, ha_text_cb cb, void *arg)
     SETTINGS_SCOPED first = { 0 };
     HA_EACH_OF (g, ha_reachable(g), m) {
         SETTINGS_SCOPED own = { 0 };
-        TRY(ha_result(g, m, read_settings(m, first.name == NULL ? &first : &own)));
+        struct settings *into = first.name == NULL ? &first : &own;
+        TRY(ha_result(g, m, read_settings(m, into)));
         if (own.name != NULL) {
             report_missing(&first, &own, cb, arg);
             report_missing(&own, &first, cb, arg);

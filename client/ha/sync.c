@@ -27,7 +27,8 @@ static enum err check_no_version_left(struct ha_sync *s,
     BUF_SCOPED value = { 0 };
     struct key_state k;
     TRY(ha_record_read(m, &record, 0, &value));
-    TRY(record.revision != 0 ? key_state_decode(buf_bytes(&value), &k) : ERR_NOTFOUND);
+    REQUIRE(record.revision != 0, ERR_NOTFOUND);
+    TRY(key_state_decode(buf_bytes(&value), &k));
     for (uint32_t version = k.latest; version > 0 && version >= k.min_available; version--) {
         struct ha_difference part = { .kind = STORED_KEY };
         (void)key_part_id(&k, version, KEY_PART_KEY, part.id);
@@ -49,23 +50,23 @@ static enum err update_record(struct ha_sync *s, const struct ha_member *m, stru
     char label[RINGKEEP_NAME_MAX + 1] = "", name[RINGKEEP_NAME_MAX + 1] = "";
     struct ringkeep_object o;
     TRY(record_find(&store, r.id, 0, &attributes, &o));
-    TRY(record_name_of(&o, CKA_LABEL, label) && record_name_of(&o, CKA_APPLICATION, name)
-            ? ERR_OK
-            : ERR_BAD_CONTENT);
+    REQUIRE(record_name_of(&o, CKA_LABEL, label) && record_name_of(&o, CKA_APPLICATION, name),
+            ERR_BAD_CONTENT);
     struct ringkeep_record own = { label + strlen(STORED_LABEL_PREFIX), name, o.handle },
                            other = own;
     const unsigned expected = r.flags & HA_STORED_FLAGS;
     TRY(ha_verdict_look_up(s->group, s->present, &r));
     TRY(ha_verdict(s->group, s->present, &r));
-    TRY((r.avoid & m->bit) != 0 && r.flags == expected ? ERR_OK : ERR_CONFLICT);
+    REQUIRE((r.avoid & m->bit) != 0 && r.flags == expected, ERR_CONFLICT);
     if (expected == HA_DESTROYED) {
-        TRY(r.kind == STORED_KEY_STATE ? check_no_version_left(s, m, own) : ERR_OK);
+        if (r.kind == STORED_KEY_STATE) {
+            TRY(check_no_version_left(s, m, own));
+        }
         return (enum err)ringkeep_record_delete(m->client, m->id, &own);
     }
     TRY(ha_record_read(&s->group->member[__builtin_ctz(source_of(s, &r))], &other, 0, &value));
-    TRY(other.revision != 0
-            ? (enum err)ringkeep_record_put(m->client, m->id, &own, value.data, value.size)
-            : ERR_NOTFOUND);
+    REQUIRE(other.revision != 0, ERR_NOTFOUND);
+    TRY((enum err)ringkeep_record_put(m->client, m->id, &own, value.data, value.size));
     s->report->changed++;
     return ERR_OK;
 }
@@ -96,8 +97,9 @@ static enum err destroy_copy(struct ha_sync *s,
     HA_EACH_OF (s->group, s->present & r->at[HA_TOMBSTONE], other) {
         TRY(ha_tombstone_check(s->group, other, r->id, buf_bytes(&attributes), &destroyed_s));
     }
-    TRY(is_own_clone(s, m, r->id) ? ERR_OK
-                                  : ha_tombstone_check_order(s->group, m, &o, destroyed_s));
+    if (!is_own_clone(s, m, r->id)) {
+        TRY(ha_tombstone_check_order(s->group, m, &o, destroyed_s));
+    }
     TRY(ha_sync_check_deletion(s, m, r));
     return (enum err)ringkeep_destroy(m->client, m->id, r->id);
 }
@@ -108,7 +110,9 @@ static enum err apply_tombstone(struct ha_sync *s, const struct ha_difference *r
     unsigned refused = 0;
     HA_EACH_OF (s->group, s->present & r->avoid, m) {
         const enum err e = destroy_copy(s, m, r);
-        s->report->destroyed += e == ERR_OK && r->kind != STORED_KEY_STATE ? 1 : 0;
+        if (e == ERR_OK && r->kind != STORED_KEY_STATE) {
+            s->report->destroyed++;
+        }
         if (e == ERR_OK || e == ERR_NOTFOUND) {
             continue;
         }
@@ -125,7 +129,10 @@ static enum err apply_tombstone(struct ha_sync *s, const struct ha_difference *r
     HA_EACH_OF (s->group, s->present & targets & ~sources, m) {
         const enum err e =
             ha_tombstone_copy(s->group, &s->group->member[__builtin_ctz(sources)], m, r->id);
-        TRY(e == ERR_FULL ? ERR_OK : e); /* another member has the tombstone */
+        /* another member has the tombstone */
+        if (e != ERR_FULL) {
+            TRY(e);
+        }
     }
     return ERR_OK;
 }
@@ -138,15 +145,18 @@ static enum err reconcile(struct ha_sync *s,
     BUF_SCOPED changes = { 0 };
     bool weaker = false, assigned = false;
     TRY(ha_copies_read(s->group, s->present, r, &copies));
-    TRY((copies.holders & m->bit) != 0
-            ? ha_attributes_missed(&copies, ha_index(m), &changes, &weaker)
-            : ERR_NOTFOUND);
+    REQUIRE((copies.holders & m->bit) != 0, ERR_NOTFOUND);
+    TRY(ha_attributes_missed(&copies, ha_index(m), &changes, &weaker));
     (void)!template_get_bool(buf_bytes(&changes), CKA_RINGKEEP_ASSIGNED, &assigned);
-    TRY(assigned ? template_remove(&changes, CKA_RINGKEEP_ASSIGNED) : ERR_OK);
+    if (assigned) {
+        TRY(template_remove(&changes, CKA_RINGKEEP_ASSIGNED));
+    }
     if (changes.size > 0) {
         const enum err e = (enum err)ringkeep_set_attributes(m->client, m->id, r->id, changes.data,
                                                              changes.size, NULL, NULL);
-        s->unsafe |= e != ERR_OK ? m->bit : 0;
+        if (e != ERR_OK) {
+            s->unsafe |= m->bit;
+        }
         TRY(e);
         s->report->changed++;
     }
@@ -154,7 +164,8 @@ static enum err reconcile(struct ha_sync *s,
         client_text_set("another member's copy has authorization data; run 'ringkeep key assign' "
                         "on this keyring too");
     }
-    return assigned ? ERR_REFUSED : ERR_OK;
+    REQUIRE(!assigned, ERR_REFUSED);
+    return ERR_OK;
 }
 
 static enum err update_copy(struct ha_sync *s,
@@ -189,8 +200,9 @@ static enum err apply_tombstones(struct ha_sync *s, bool key_records)
     for (size_t i = 0; i < ha_row_count(&s->found); i++) {
         const struct ha_difference *r = &ha_rows(&s->found)[i];
         const bool pending = (r->flags & (HA_DESTROYED | HA_HANDLED)) == HA_DESTROYED;
-        TRY(pending && (r->kind == STORED_KEY_STATE) == key_records ? apply_tombstone(s, r)
-                                                                    : ERR_OK);
+        if (pending && (r->kind == STORED_KEY_STATE) == key_records) {
+            TRY(apply_tombstone(s, r));
+        }
     }
     return ERR_OK;
 }
@@ -207,7 +219,9 @@ static enum err update_copies(struct ha_sync *s, struct ha_member *m)
     for (size_t i = 0; i < ha_row_count(&s->found); i++) {
         const struct ha_difference *r = &ha_rows(&s->found)[i];
         const bool held = (r->flags & HA_DESTROYED) == 0 && (r->at[HA_OBJECT] & m->bit) != 0;
-        TRY(held ? ha_refuse_object(s, m, m, r->id, update_copy(s, m, r)) : ERR_OK);
+        if (held) {
+            TRY(ha_refuse_object(s, m, m, r->id, update_copy(s, m, r)));
+        }
     }
     return ERR_OK;
 }
@@ -222,7 +236,9 @@ static enum err clone_batch(struct ha_sync *s,
 {
     const struct ringkeep_keyring from = { source->client, source->id }, to = { m->client, m->id };
     for (size_t at = 0, step = count; at < count;) {
-        step = step < count - at ? step : count - at;
+        if (step >= count - at) {
+            step = count - at;
+        }
         const enum err e = (enum err)ringkeep_clone(&from, &to, s->batch + at, step, NULL, NULL);
         if (e == ERR_OK) {
             s->report->copied += step;
@@ -252,7 +268,9 @@ static enum err fill_from(struct ha_sync *s,
             (r->at[HA_OBJECT] & m->bit) == 0 && source_of(s, r) == source->bit) {
             s->batch[count++].object_id = r->id;
         }
-        TRY(count == LIMIT_HA_BATCH ? clone_batch(s, source, m, count) : ERR_OK);
+        if (count == LIMIT_HA_BATCH) {
+            TRY(clone_batch(s, source, m, count));
+        }
         count %= LIMIT_HA_BATCH;
     }
     return clone_batch(s, source, m, count);
@@ -314,9 +332,10 @@ static enum err second_pass(struct ha_sync *s)
     }
     TRY(destroy_copies(s));
     TRY(ha_sync_keys(s));
-    return ha_row_count(&s->found) > 0
-               ? ha_compare(s->group, s->present, HA_LINEARIZABLE, &s->found)
-               : ERR_OK;
+    if (ha_row_count(&s->found) > 0) {
+        return ha_compare(s->group, s->present, HA_LINEARIZABLE, &s->found);
+    }
+    return ERR_OK;
 }
 
 static enum err run(struct ha_sync *s)
@@ -324,8 +343,11 @@ static enum err run(struct ha_sync *s)
     (void)ha_check(s->group, s->group->all, LIMIT_CONNECT_MS, HA_PROBE);
     s->present = ha_reachable(s->group);
     s->report->absent = (unsigned)__builtin_popcount(s->group->all & ~s->present);
-    TRY(s->present == 0 ? ERR_UNREACHABLE : each_present(s, read_markers));
-    TRY(s->report->prune ? each_present(s, list_prunable) : ERR_OK);
+    REQUIRE(s->present != 0, ERR_UNREACHABLE);
+    TRY(each_present(s, read_markers));
+    if (s->report->prune) {
+        TRY(each_present(s, list_prunable));
+    }
     TRY(ha_compare(s->group, s->present, HA_LINEARIZABLE, &s->found));
     if (ha_row_count(&s->found) > 0) {
         TRY(destroy_copies(s));
@@ -342,7 +364,10 @@ enum err ha_synchronize(struct ha_group *g, struct ringkeep_ha_sync *report)
 {
     if (g->role != RINGKEEP_ROLE_KRCO) {
         client_text_set("only the KRCO can synchronize an HA group; log in as the KRCO");
-        return g->role == 0 ? ERR_LOGIN_REQUIRED : ERR_ROLE;
+        if (g->role == 0) {
+            return ERR_LOGIN_REQUIRED;
+        }
+        return ERR_ROLE;
     }
     struct ha_sync *s = calloc(1, sizeof *s);
     if (s == NULL) {

@@ -20,7 +20,8 @@ static enum err read_name(const struct ha_member *holder,
     (void)snprintf(out, STORED_NAME_MAX + 1, "%.*s", (int)label.name.size,
                    (const char *)label.name.data);
     *version = label.version == 0 ? 1 : label.version;
-    return out[0] == '\0' ? ERR_NOTFOUND : ERR_OK;
+    REQUIRE(out[0] != '\0', ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 static bool protects(struct bytes value, uint32_t version, const uint8_t *object_id)
@@ -48,7 +49,10 @@ enum err ha_sync_check_deletion(struct ha_sync *s,
     uint32_t version = 0;
     const enum err e = read_name(holder, r->id, name, &version);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     HA_EACH_OF (s->group, s->present & (r->at[HA_TOMBSTONE] | holder->bit), m) {
         TRY(ha_record_read(m, &record, 0, &value));
@@ -76,8 +80,9 @@ static void on_problem(void *arg, const char *text)
 {
     struct key_copy *x = arg;
     client_text_set("%s", text);
-    x->error =
-        x->error == ERR_OK ? ha_refuse_key(x->sync, x->target, x->name, ERR_REFUSED) : x->error;
+    if (x->error == ERR_OK) {
+        x->error = ha_refuse_key(x->sync, x->target, x->name, ERR_REFUSED);
+    }
 }
 
 static bool has_tombstone(void *arg, const uint8_t id[ID_SIZE])
@@ -124,7 +129,9 @@ static enum err spread_key(struct key_copy *x, const struct ha_member *source)
     HA_EACH_OF (s->group, s->present & ~source->bit, m) {
         x->target = m;
         const enum err e = copy_key(x, source);
-        TRY(e == ERR_NOTFOUND ? ERR_OK : ha_refuse_key(s, m, x->name, e));
+        if (e != ERR_NOTFOUND) {
+            TRY(ha_refuse_key(s, m, x->name, e));
+        }
     }
     return x->error;
 }
@@ -159,8 +166,12 @@ static enum err collect_names(struct ha_sync *s,
         char name[STORED_NAME_MAX + 1];
         uint32_t version = 0;
         const enum err e = read_name(m, r->id, name, &version);
-        TRY(e == ERR_NOTFOUND ? ERR_OK : ha_result(s->group, m, e));
-        TRY(e == ERR_NOTFOUND || record_names_add(names, name, 0) ? ERR_OK : names->error);
+        if (e != ERR_NOTFOUND) {
+            TRY(ha_result(s->group, m, e));
+        }
+        if (e != ERR_NOTFOUND && !record_names_add(names, name, 0)) {
+            TRY(names->error);
+        }
     }
     return ERR_OK;
 }
@@ -171,9 +182,15 @@ enum err ha_sync_keys(struct ha_sync *s)
     struct key_copy x = { .sync = s };
     for (size_t i = 0; i < ha_row_count(&s->found); i++) {
         const struct ha_difference *r = &ha_rows(&s->found)[i];
-        const bool concerned =
-            stored_is_record(r->kind) ? r->kind == STORED_KEY_STATE : (r->flags & HA_CONFLICT) != 0;
-        TRY(concerned && (r->flags & HA_HANDLED) == 0 ? collect_names(s, r, &names) : ERR_OK);
+        bool concerned;
+        if (stored_is_record(r->kind)) {
+            concerned = r->kind == STORED_KEY_STATE;
+        } else {
+            concerned = (r->flags & HA_CONFLICT) != 0;
+        }
+        if (concerned && (r->flags & HA_HANDLED) == 0) {
+            TRY(collect_names(s, r, &names));
+        }
     }
     TRY(record_names_each(&names, on_name, &x));
     return x.error;
@@ -187,8 +204,13 @@ static enum err read_masking(struct ha_group *g,
                              struct ringkeep_masking_status *out)
 {
     const enum err e = (enum err)ringkeep_masking_status(m->client, m->id, out);
-    out->keys = e == ERR_OK ? out->keys : 0;
-    return ha_failed(g, m, e) ? ha_blame(m, e, "") : ERR_OK;
+    if (e != ERR_OK) {
+        out->keys = 0;
+    }
+    if (!ha_failed(g, m, e)) {
+        return ERR_OK;
+    }
+    return ha_blame(m, e, "");
 }
 
 enum err ha_lacks_masking_key(struct ha_group *g,
@@ -198,7 +220,9 @@ enum err ha_lacks_masking_key(struct ha_group *g,
 {
     struct ringkeep_masking_status own = { 0 }, other = { 0 };
     TRY(read_masking(g, source, &other));
-    TRY(other.keys > 0 ? read_masking(g, m, &own) : ERR_OK);
+    if (other.keys > 0) {
+        TRY(read_masking(g, m, &own));
+    }
     *out = false;
     for (unsigned i = 0; i < other.keys && !*out; i++) {
         *out = true;
@@ -220,13 +244,17 @@ enum err ha_sync_masking_key(struct ha_sync *s, struct ha_member *m)
             continue;
         }
         enum err e = (enum err)ringkeep_clone_masking_key(&from, &to);
-        TRY(e == ERR_OK ? ha_lacks_masking_key(s->group, m, source, &lacks) : ERR_OK);
+        if (e == ERR_OK) {
+            TRY(ha_lacks_masking_key(s->group, m, source, &lacks));
+        }
         if (e == ERR_OK && lacks) {
             client_text_set("it lacks the previous masking key of %s; end the rollover there",
                             source->name);
             e = ERR_REFUSED;
         }
-        s->report->copied += e == ERR_OK ? 1 : 0;
+        if (e == ERR_OK) {
+            s->report->copied++;
+        }
         TRY(ha_refuse_key(s, m, NULL, e));
     }
     return ERR_OK;

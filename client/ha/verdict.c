@@ -30,16 +30,26 @@ enum err ha_copies_read(struct ha_group *g,
         struct ha_member *m = take_last(g, &left);
         const struct record_store store = { m->client, m->id };
         struct buf *copy = &out->of[ha_index(m)];
-        const enum err e = stored_is_record(r->kind)
-                               ? record_read_value(&store, r->id, bytes_of(NULL, 0), copy)
-                               : ha_fetch(m, r->id, copy);
+        enum err e;
+        if (stored_is_record(r->kind)) {
+            e = record_read_value(&store, r->id, bytes_of(NULL, 0), copy);
+        } else {
+            e = ha_fetch(m, r->id, copy);
+        }
         /* A damaged record counts as empty, and must not stop the comparison. */
-        TRY(e == ERR_NOTFOUND || e == ERR_BAD_CONTENT ? ERR_OK : ha_result(g, m, e));
-        out->holders |= e != ERR_NOTFOUND ? m->bit : 0;
+        if (e != ERR_NOTFOUND && e != ERR_BAD_CONTENT) {
+            TRY(ha_result(g, m, e));
+        }
+        if (e != ERR_NOTFOUND) {
+            out->holders |= m->bit;
+        }
     }
     const unsigned unmarked = out->holders & ~ha_marked(g);
-    out->preferred =
-        out->holders == 0 ? 0 : (unsigned)__builtin_ctz(unmarked != 0 ? unmarked : out->holders);
+    if (out->holders == 0) {
+        out->preferred = 0;
+    } else {
+        out->preferred = (unsigned)__builtin_ctz(unmarked != 0 ? unmarked : out->holders);
+    }
     return ERR_OK;
 }
 
@@ -50,14 +60,19 @@ static enum err look_up_at(struct ha_group *g, const struct ha_member *m, struct
     struct ringkeep_object o;
     uint8_t id[ID_SIZE];
     enum err e = record_find(&store, r->id, 0, &attributes, &o);
-    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
     if (e == ERR_OK && ha_kind_of(g, &o, id) == HA_OBJECT) {
         r->at[HA_OBJECT] |= (uint16_t)m->bit;
         r->kind = (uint8_t)stored_kind_of(r->id, buf_bytes(&attributes), NULL);
     }
     e = ha_tombstone_find(g, m, r->id);
     r->at[HA_TOMBSTONE] |= (uint16_t)(e == ERR_OK ? m->bit : 0);
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 enum err ha_verdict_look_up(struct ha_group *g, unsigned present, struct ha_difference *r)
@@ -121,7 +136,9 @@ static unsigned holders_of(struct ha_group *g, const struct ha_copies *x, struct
 {
     unsigned equal = 0;
     HA_EACH_OF (g, x->holders, m) {
-        equal |= bytes_equal(value, copy_of(x, m->bit)) ? m->bit : 0;
+        if (bytes_equal(value, copy_of(x, m->bit))) {
+            equal |= m->bit;
+        }
     }
     return equal;
 }
@@ -134,7 +151,9 @@ static void judge_record(struct ha_group *g, const struct ha_copies *x, struct h
     bool related = true;
     HA_EACH_OF (g, x->holders, m) {
         const enum copy_order order = copy_order_of(r->kind, copy_of(x, m->bit), best);
-        best = order == COPY_NEWER ? copy_of(x, m->bit) : best;
+        if (order == COPY_NEWER) {
+            best = copy_of(x, m->bit);
+        }
         related = related && order != COPY_UNRELATED;
     }
     const unsigned others = x->holders & ~holders_of(g, x, best);
@@ -201,8 +220,12 @@ static enum err judge_key(struct ha_group *g,
         }
         TRY(is_deleted_key(g, present, own, &deleted));
         set_outdated(r, deleted ? m->bit : 0, HA_DESTROYED);
-        usable |= !deleted && key_state_is_usable(own) ? m->bit : 0;
-        unfinished |= own->latest == 0 || (own->flags & KEY_IMPORTING) != 0 ? m->bit : 0;
+        if (!deleted && key_state_is_usable(own)) {
+            usable |= m->bit;
+        }
+        if (own->latest == 0 || (own->flags & KEY_IMPORTING) != 0) {
+            unfinished |= m->bit;
+        }
     }
     r->behind = usable == 0 ? r->avoid : (uint16_t)(r->behind | unfinished);
     if ((r->flags & HA_CONFLICT) != 0) {
@@ -223,8 +246,11 @@ enum err ha_verdict(struct ha_group *g, unsigned present, struct ha_difference *
     r->behind = r->avoid = 0;
     if (is_destroyed(r)) {
         r->behind = r->avoid = (uint16_t)holders;
-        r->flags =
-            holders != 0 || (present & ~(unsigned)r->at[HA_TOMBSTONE]) != 0 ? HA_DESTROYED : 0;
+        if (holders != 0 || (present & ~(unsigned)r->at[HA_TOMBSTONE]) != 0) {
+            r->flags = HA_DESTROYED;
+        } else {
+            r->flags = 0;
+        }
         return ERR_OK;
     }
     r->behind = (uint16_t)(holders != 0 ? present & ~holders : 0);

@@ -28,8 +28,9 @@ static enum err finish_at(struct write *w, const struct ha_member *m, const stru
 {
     TRY(x->error);
     for (unsigned i = 0; i < x->count; i++) {
-        TRY(x->blob[i].size > 0 ? ha_blob_add(&w->blob[i], m->bit, buf_bytes(&x->blob[i]))
-                                : ERR_OK);
+        if (x->blob[i].size > 0) {
+            TRY(ha_blob_add(&w->blob[i], m->bit, buf_bytes(&x->blob[i])));
+        }
     }
     w->done |= m->bit;
     return ERR_OK;
@@ -44,7 +45,9 @@ static enum err repeat_at(struct write *w, const struct ha_member *m)
         call.record = NULL;
         call.number = (uint64_t)__builtin_popcount(w->done | w->first->bit);
         const enum err e = ha_forward(w->group, m, &call);
-        TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+        if (e != ERR_NOTFOUND) {
+            TRY(e);
+        }
         return finish_at(w, m, &copies);
     }
     const struct ringkeep_keyring from = { w->first->client, w->first->id },
@@ -56,8 +59,8 @@ static enum err repeat_at(struct write *w, const struct ha_member *m)
         const struct ringkeep_object *o = &w->made.object[n];
         keys[n] = (struct ringkeep_key){ o->object_id, o->blob, o->blob_size, NULL };
     }
-    TRY((enum err)ringkeep_clone(&from, &to, keys, n, w->call.token ? NULL : ha_objects_keep,
-                                 &copies));
+    ringkeep_object_cb keep = w->call.token ? NULL : ha_objects_keep;
+    TRY((enum err)ringkeep_clone(&from, &to, keys, n, keep, &copies));
     return finish_at(w, m, &copies);
 }
 
@@ -67,7 +70,10 @@ static enum err replicate(struct write *w, char text[LIMIT_ERROR_TEXT])
     struct ha_group *g = w->group;
     enum err refusal = ERR_OK;
     HA_EACH (g, m) {
-        const uint64_t probe_ms = m->error == 0 ? LIMIT_CONNECT_MS : LIMIT_HA_SILENCE_MS;
+        uint64_t probe_ms = LIMIT_HA_SILENCE_MS;
+        if (m->error == 0) {
+            probe_ms = LIMIT_CONNECT_MS;
+        }
         if (m != w->first && w->call.token) {
             (void)ha_check(g, m->bit, probe_ms, HA_PROBE);
         }
@@ -76,7 +82,12 @@ static enum err replicate(struct write *w, char text[LIMIT_ERROR_TEXT])
         }
         const uint64_t before =
             client_set_group_timeout(w->call.token ? LIMIT_CALL_MS : LIMIT_CONNECT_MS);
-        const enum err e = m == w->first ? finish_at(w, m, &w->made) : repeat_at(w, m);
+        enum err e;
+        if (m == w->first) {
+            e = finish_at(w, m, &w->made);
+        } else {
+            e = repeat_at(w, m);
+        }
         (void)client_set_group_timeout(before);
         if (e != ERR_OK && !ha_failed(g, m, e)) {
             refusal = ha_blame(m, e, "");
@@ -123,13 +134,15 @@ static enum err replicate_stored(struct write *w)
     if (w->call.op == VIRTUAL_DESTROY && !w->has_tombstone && w->done != w->group->all) {
         client_text_set("no member could store the tombstone, so the object may return; destroy it "
                         "again when every member is reachable");
-        return e == ERR_OK ? ERR_UNKNOWN_OUTCOME : e;
+        TRY(e);
+        return ERR_UNKNOWN_OUTCOME;
     }
     if (marked && e == ERR_OK) {
         return ERR_OK;
     }
     client_text_set("%s; the members differ: run ringkeep hagroup synchronize", text);
-    return e == ERR_OK ? ERR_UNKNOWN_OUTCOME : e;
+    TRY(e);
+    return ERR_UNKNOWN_OUTCOME;
 }
 
 /* Clones a session object if the role is KRCO. It stays usable at whichever members have it. */
@@ -140,7 +153,11 @@ static enum err replicate_session(struct write *w)
         return finish_at(w, w->first, &w->made);
     }
     const enum err e = replicate(w, text);
-    return w->done != 0 ? ERR_OK : e != ERR_OK ? e : ERR_NOMEM;
+    if (w->done != 0) {
+        return ERR_OK;
+    }
+    TRY(e);
+    return ERR_NOMEM;
 }
 
 static enum err deliver(struct write *w, const struct virtual_call *call)
@@ -150,7 +167,9 @@ static enum err deliver(struct write *w, const struct virtual_call *call)
         struct ringkeep_object o = w->made.object[i];
         o.blob = w->blob[i].data;
         o.blob_size = w->blob[i].size;
-        TRY(call->token ? ha_handle_of(w->group, o.object_id, &o.handle) : ERR_OK);
+        if (call->token) {
+            TRY(ha_handle_of(w->group, o.object_id, &o.handle));
+        }
         going = call->cb(call->arg, &o);
     }
     return ERR_OK;
@@ -163,20 +182,32 @@ enum err ha_check_writer(const struct ha_group *g)
     }
     client_text_set(
         "only the KRCO can change the stored objects of an HA group; log in as the KRCO");
-    return g->role == 0 ? ERR_LOGIN_REQUIRED : ERR_ROLE;
+    if (g->role == 0) {
+        return ERR_LOGIN_REQUIRED;
+    }
+    return ERR_ROLE;
 }
 
 enum err ha_write(struct ha_group *g, const struct virtual_call *call, struct ha_member *first)
 {
     __attribute__((
         cleanup(write_drop))) struct write w = { .group = g, .call = *call, .first = first };
-    TRY(call->token ? ha_check_writer(g) : ERR_OK);
+    if (call->token) {
+        TRY(ha_check_writer(g));
+    }
     w.call.cb = ha_objects_keep;
     w.call.arg = &w.made;
     w.call.out = call->op == VIRTUAL_DESTROY ? &w.has_tombstone : call->out;
-    TRY(first != NULL ? ha_attempt(g, first, &w.call, LIMIT_CONNECT_MS)
-                      : ha_serve(g, &w.call, &w.first));
-    TRY(call->token ? replicate_stored(&w) : replicate_session(&w));
+    if (first != NULL) {
+        TRY(ha_attempt(g, first, &w.call, LIMIT_CONNECT_MS));
+    } else {
+        TRY(ha_serve(g, &w.call, &w.first));
+    }
+    if (call->token) {
+        TRY(replicate_stored(&w));
+    } else {
+        TRY(replicate_session(&w));
+    }
     if (call->token && call->op >= VIRTUAL_CHANGE) {
         ha_difference_refresh(g, call->key->object_id);
     }

@@ -195,7 +195,10 @@ static bool is_lasting(enum err e)
 static bool pause_call(struct client_call *call)
 {
     struct ringkeep_client *c = call->client;
-    const uint64_t left = c->now_ms < call->deadline_ms ? call->deadline_ms - c->now_ms : 0;
+    uint64_t left = 0;
+    if (c->now_ms < call->deadline_ms) {
+        left = call->deadline_ms - c->now_ms;
+    }
     const bool gone = c->in_group && group_timeout_ms > 0 && call->kept == ERR_UNREACHABLE;
     const bool refused = is_lasting(call->kept) && call->pause_ms == MAX_PAUSE_MS;
     if (gone || refused || !call->retryable || left < (uint64_t)2 * MIN_PAUSE_MS) {
@@ -203,7 +206,11 @@ static bool pause_call(struct client_call *call)
     }
     const uint64_t ms = call->pause_ms < left / 2 ? call->pause_ms : left / 2;
     call->retry_at_ms = c->now_ms + ms + random_u64(random_system()) % (ms / 4 + 1);
-    call->pause_ms = 2 * call->pause_ms < MAX_PAUSE_MS ? 2 * call->pause_ms : MAX_PAUSE_MS;
+    if (2 * call->pause_ms < MAX_PAUSE_MS) {
+        call->pause_ms = 2 * call->pause_ms;
+    } else {
+        call->pause_ms = MAX_PAUSE_MS;
+    }
     call->tried = call->request->excluded;
     call->retryable = false;
     call->redials = 0;
@@ -248,7 +255,9 @@ static void keep_error(struct client_call *call, enum err e)
     if (e == ERR_SEALED && (is_lasting(call->kept) || call->kept == ERR_NO_QUORUM)) {
         return;
     }
-    call->kept = is_transport(e) && !is_transport(call->kept) ? call->kept : e;
+    if (!is_transport(e) || is_transport(call->kept)) {
+        call->kept = e;
+    }
     if (!is_transport(e) && call->kept_text != NULL) {
         (void)snprintf(call->kept_text, KEPT_TEXT, "%s", client_text_get());
         call->kept_cause = client_text_states_cause(e);
@@ -268,13 +277,17 @@ static bool end_attempt(struct client_call *call, enum err e)
     if (!again && !client_call_is_retryable(e)) {
         return true;
     }
-    call->tried = again ? call->request->excluded : call->tried;
+    if (again) {
+        call->tried = call->request->excluded;
+    }
     /* A configured endpoint of a former member is not worth another round. */
     const bool former = is_transport(e) && call->client->have_map &&
                         call->client->config.discovery && !call->client->members[member].mapped;
     call->retryable = call->retryable || again || (is_transient(e) && !former);
     keep_error(call, e);
-    call->failed += again || needs_other_member(e) ? 0 : 1;
+    if (!again && !needs_other_member(e)) {
+        call->failed++;
+    }
     call->client->counters.failovers++;
     client_debug("member %u: %s", member, err_text(e));
     return false;
@@ -326,13 +339,18 @@ static enum err choose_member(struct client_call *call)
 enum err client_call_step(struct client_call *call)
 {
     for (;;) {
-        TRY(call->first.begun ? ERR_OK : choose_member(call));
+        if (!call->first.begun) {
+            TRY(choose_member(call));
+        }
         const enum err e = attempt(call);
         if (e == CLIENT_WAITS) {
             return e;
         }
         if (end_attempt(call, e)) { /* despite ERR_FULL, an earlier attempt may have succeeded */
-            return e == ERR_FULL && call->outcome_unknown ? ERR_UNKNOWN_OUTCOME : e;
+            if (e == ERR_FULL && call->outcome_unknown) {
+                return ERR_UNKNOWN_OUTCOME;
+            }
+            return e;
         }
     }
 }
@@ -352,8 +370,15 @@ void client_call_begin(struct client_call *call,
                        struct ringkeep_client *c,
                        struct client_request *r)
 {
-    uint64_t call_ms = c->call_ms > r->min_timeout_ms ? c->call_ms : r->min_timeout_ms;
-    call_ms = r->timeout_ms > 0 ? r->timeout_ms : call_ms;
+    uint64_t call_ms;
+    if (c->call_ms > r->min_timeout_ms) {
+        call_ms = c->call_ms;
+    } else {
+        call_ms = r->min_timeout_ms;
+    }
+    if (r->timeout_ms > 0) {
+        call_ms = r->timeout_ms;
+    }
     if (c->in_group && group_timeout_ms > 0 && r->min_timeout_ms == 0) {
         call_ms = group_timeout_ms;
     }
@@ -369,7 +394,9 @@ void client_call_begin(struct client_call *call,
     call->packed = call->retryable = call->epoch_changed = call->lost = call->outcome_unknown =
         false;
     call->kept = ERR_UNREACHABLE;
-    r->request_ms = r->request_ms == 0 ? call_ms : r->request_ms;
+    if (r->request_ms == 0) {
+        r->request_ms = call_ms;
+    }
     c->counters.calls++;
 }
 
@@ -444,7 +471,9 @@ enum err client_call_ask(struct client_call *call, struct client_request *r)
     client_lock(call->client);
     client_update_clock(call->client);
     call->request = r;
-    r->request_ms = r->request_ms == 0 ? outer->request_ms : r->request_ms;
+    if (r->request_ms == 0) {
+        r->request_ms = outer->request_ms;
+    }
     const enum err e = drive(call, ask_member);
     client_hedge_clear(call);
     call->request = outer;
@@ -495,7 +524,11 @@ enum err client_call_other(struct client_call *call, uint64_t *tried, struct cli
                                           .member = member,
                                           .deadline_ms = last ? call->deadline_ms
                                                               : c->now_ms + LIMIT_HEDGE_LAST_MS };
-        e = out->first.begun ? drive(out, connect_first) : ERR_NOTFOUND;
+        if (out->first.begun) {
+            e = drive(out, connect_first);
+        } else {
+            e = ERR_NOTFOUND;
+        }
         if (e != ERR_OK && out->first.begun) {
             client_call_evaluate_member(c, member, e);
             client_try_end(out, &out->first);

@@ -216,7 +216,10 @@ static int by_handle(const void *a, const void *b)
 {
     const struct client_change *x = a, *y = b;
     const int order = (x->handle > y->handle) - (x->handle < y->handle);
-    return order != 0 ? order : (x->order > y->order) - (x->order < y->order);
+    if (order != 0) {
+        return order;
+    }
+    return (x->order > y->order) - (x->order < y->order);
 }
 
 /* Sorts the changes by handle, and keeps only the latest change of each object. */
@@ -266,7 +269,9 @@ static enum err merge_page(const struct client_page *p,
     while (e == ERR_OK && (i < p->count || from < to)) {
         const uint64_t here = i < p->count ? p->rows[i].handle : UINT64_MAX;
         if (from < to && c->rows[from].handle <= here) {
-            i += c->rows[from].handle == here ? 1 : 0;
+            if (c->rows[from].handle == here) {
+                i++;
+            }
             e = add_changed(c, &c->rows[from++], out);
         } else {
             e = add_row(p, i++, out);
@@ -289,8 +294,11 @@ enum err client_catalogue_apply(const struct client_catalogue *before,
                (last || c->rows[to].handle < before->pages[i + 1]->rows[0].handle)) {
             to++;
         }
-        TRY(from == to ? share_page(out, before->pages[i])
-                       : merge_page(before->pages[i], c, from, to, out));
+        if (from == to) {
+            TRY(share_page(out, before->pages[i]));
+        } else {
+            TRY(merge_page(before->pages[i], c, from, to, out));
+        }
         from = to;
     }
     return merge_page(&none, c, from, c->count, out);
@@ -322,7 +330,10 @@ static bool at_end(const struct cursor *p)
 static struct ringkeep_object object_at(const struct cursor *p)
 {
     const struct ringkeep_object none = { 0 };
-    return at_end(p) ? none : object_of(p->k->pages[p->page], p->row);
+    if (at_end(p)) {
+        return none;
+    }
+    return object_of(p->k->pages[p->page], p->row);
 }
 
 static void step(struct cursor *p)

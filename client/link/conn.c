@@ -41,7 +41,10 @@ static uint32_t wanted_events(struct client_conn *c)
     if (c->phase == CLIENT_CONN_DIALING) {
         return EPOLLOUT;
     }
-    return tls_pending(c->tls).size > 0 || c->wire.size > 0 ? EPOLLIN | EPOLLOUT : EPOLLIN;
+    if (tls_pending(c->tls).size > 0 || c->wire.size > 0) {
+        return EPOLLIN | EPOLLOUT;
+    }
+    return EPOLLIN;
 }
 
 static enum err wait_for(struct client_conn *c, uint64_t deadline_ms)
@@ -112,7 +115,12 @@ static enum err dial_next(struct client_conn *c)
 {
     while (has_next(c)) {
         const union client_address *a = &c->host.address[c->dial_next++];
-        const socklen_t size = a->any.sa_family == AF_INET ? sizeof a->v4 : sizeof a->v6;
+        socklen_t size;
+        if (a->any.sa_family == AF_INET) {
+            size = sizeof a->v4;
+        } else {
+            size = sizeof a->v6;
+        }
         c->fd = socket(a->any.sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
         if (c->fd < 0) {
             continue;
@@ -251,9 +259,9 @@ static enum err pull_once(struct client_conn *c, bool *more)
     if (read_ahead.size > 0) {
         return tls_feed(c->tls, bytes_of(read_ahead.chunk, (size_t)read_ahead.size));
     }
-    return read_ahead.size < 0 && (read_ahead.error == EAGAIN || read_ahead.error == EINTR)
-               ? ERR_OK
-               : ERR_UNREACHABLE;
+    REQUIRE(read_ahead.size < 0 && (read_ahead.error == EAGAIN || read_ahead.error == EINTR),
+            ERR_UNREACHABLE);
+    return ERR_OK;
 }
 
 enum err client_conn_pull(struct client_conn *c)
@@ -279,7 +287,9 @@ static enum err read_record(struct client_conn *c)
     TRY(frames_reserve(&c->in, READ_CHUNK, &at));
     TRY(tls_read(c->tls, at, READ_CHUNK, &got, &closed));
     frames_commit(&c->in, got);
-    return closed ? ERR_UNREACHABLE : (got > 0 ? ERR_OK : ERR_NOTFOUND);
+    REQUIRE(!closed, ERR_UNREACHABLE);
+    REQUIRE(got > 0, ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 enum err client_conn_frame(struct client_conn *c, struct frame *out)
@@ -288,7 +298,10 @@ enum err client_conn_frame(struct client_conn *c, struct frame *out)
     while (e == ERR_NOTFOUND) {
         e = read_record(c);
         if (e != ERR_OK) {
-            return e == ERR_NOTFOUND ? e : break_on_error(c, e);
+            if (e == ERR_NOTFOUND) {
+                return e;
+            }
+            return break_on_error(c, e);
         }
         e = frames_next(&c->in, out);
     }
@@ -327,7 +340,8 @@ static enum err receive_reply(struct client_conn *c,
     const enum err e =
         message_unpack_lenient(&ringkeep__reply__descriptor, f.payload, arena, &message);
     if (e != ERR_OK) {
-        return e == ERR_MALFORMED ? ERR_PROTOCOL : e;
+        REQUIRE(e != ERR_MALFORMED, ERR_PROTOCOL);
+        return e;
     }
     *out = message;
     return ERR_OK;
@@ -343,8 +357,12 @@ enum err client_conn_exchange(struct client_conn *c,
     assert(!c->broken && *arena == NULL);
     TRY(message_append(&c->out, type, ++c->request, message, LIMIT_FRAME_CLIENT));
     enum err e = write_out(c);
-    e = e == ERR_OK ? push_some(c) : e;
-    e = e == ERR_OK ? receive_reply(c, type, deadline_ms, arena, out) : e;
+    if (e == ERR_OK) {
+        e = push_some(c);
+    }
+    if (e == ERR_OK) {
+        e = receive_reply(c, type, deadline_ms, arena, out);
+    }
     frames_drop(&c->in); /* wipes: replies may carry plaintext */
     if (e == ERR_TLS) {
         client_text_set("TLS: %s", tls_reason(c->tls));
@@ -400,16 +418,23 @@ static enum err handshake(struct client_conn *c)
     }
     (void)snprintf(c->why, sizeof(c->why), "%s: the connection closed during the TLS handshake",
                    c->address);
-    return pulled != ERR_OK ? pulled : pushed;
+    TRY(pulled);
+    return pushed;
 }
 
 enum err client_conn_advance(struct client_conn *c)
 {
-    enum err e = c->phase == CLIENT_CONN_DIALING ? dialed(c) : ERR_OK;
+    enum err e = ERR_OK;
+    if (c->phase == CLIENT_CONN_DIALING) {
+        e = dialed(c);
+    }
     if (e == ERR_OK && c->phase == CLIENT_CONN_HANDSHAKING) {
         e = handshake(c);
     }
-    return e == ERR_OK ? e : break_on_error(c, try_next(c, e));
+    if (e == ERR_OK) {
+        return e;
+    }
+    return break_on_error(c, try_next(c, e));
 }
 
 enum err client_conn_expire(struct client_conn *c)
@@ -444,7 +469,11 @@ enum err client_conn_open(struct tls_context *tls,
         /* The lookup, and addresses that failed, do not count against the caller's deadline. */
         const uint64_t last_ms = deadline_ms + (c->dialed_ms - begun_ms);
         e = wait_for(c, has_next(c) ? c->ready_by_ms : last_ms);
-        e = e == ERR_OK ? client_conn_advance(c) : e == ERR_TIMEOUT ? client_conn_expire(c) : e;
+        if (e == ERR_OK) {
+            e = client_conn_advance(c);
+        } else if (e == ERR_TIMEOUT) {
+            e = client_conn_expire(c);
+        }
     }
     if (e != ERR_OK) {
         client_text_set("%s", c->why);
@@ -562,7 +591,10 @@ enum err client_conn_keep_session(struct client_conn *c, const struct client_ses
         return ERR_FULL;
     }
     if (c->session_count == c->session_capacity) {
-        const size_t capacity = c->session_capacity == 0 ? 4 : 2 * c->session_capacity;
+        size_t capacity = 4;
+        if (c->session_capacity != 0) {
+            capacity = 2 * c->session_capacity;
+        }
         struct client_session *more = realloc(c->sessions, capacity * sizeof(*more));
         if (more == NULL) {
             return ERR_NOMEM;

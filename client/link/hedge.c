@@ -106,7 +106,9 @@ enum err client_try_ask(struct client_call *call,
         slot->waiter = &call->waiter;
         slot->session = t->session.number;
         TRY(client_mux_send(call->client, t->conn, type, message, slot));
-        call->op = call->op == 0 ? slot->number : call->op;
+        if (call->op == 0) {
+            call->op = slot->number;
+        }
     }
     if (!slot->done) {
         return log_result(call, t, client_try_await(call, t));
@@ -154,7 +156,13 @@ static uint64_t min_hedge_delay_ms(const struct client_request *r)
     if (r->prepare != NULL || r->min_timeout_ms > 0) {
         return 0; /* the request is prepared for one core, or is slow at every member */
     }
-    return r->write != NULL ? LIMIT_HEDGE_WRITE_MS : (r->repeatable ? LIMIT_HEDGE_MS : 0);
+    if (r->write != NULL) {
+        return LIMIT_HEDGE_WRITE_MS;
+    }
+    if (r->repeatable) {
+        return LIMIT_HEDGE_MS;
+    }
+    return 0;
 }
 
 /* A write keeps its first base index unless the recovery epoch changed. The new history contains
@@ -199,9 +207,16 @@ static void fill(struct client_call *call, struct client_try *t, struct client_r
         minimum(c->now_ms + (first ? r->request_ms : call->second_ms), call->deadline_ms);
     if (first) {
         const uint64_t min_delay_ms = min_hedge_delay_ms(r);
-        const uint64_t delay_ms = min_delay_ms == 0 ? 0 : client_pool_hedge_delay_ms(c, t->member);
+        uint64_t delay_ms = 0;
+        if (min_delay_ms != 0) {
+            delay_ms = client_pool_hedge_delay_ms(c, t->member);
+        }
         call->second_ms = delay_ms < min_delay_ms ? min_delay_ms : delay_ms;
-        call->second_at_ms = min_delay_ms == 0 ? UINT64_MAX : c->now_ms + call->second_ms;
+        if (min_delay_ms == 0) {
+            call->second_at_ms = UINT64_MAX;
+        } else {
+            call->second_at_ms = c->now_ms + call->second_ms;
+        }
         call->hedge_tried = 1ull << t->member | call->avoid | r->excluded;
         call->rounds = 0;
     }
@@ -212,7 +227,9 @@ static enum err advance(struct client_call *call, struct client_try *t)
     struct client_request *r = call->request;
     if (!t->sent) {
         TRY(client_try_connect(call, t));
-        TRY(r->keyring_id == NULL ? ERR_OK : client_session_enter(call, t));
+        if (r->keyring_id != NULL) {
+            TRY(client_session_enter(call, t));
+        }
         TRY(prepare(call, r));
         if (r->type == 0) {
             return ERR_OK;
@@ -220,9 +237,12 @@ static enum err advance(struct client_call *call, struct client_try *t)
         fill(call, t, r);
     }
     /* A refresh carries only a sealed ticket, and never uses the channel. */
-    const enum err e = call->client->config.stc && r->keyring_id != NULL && r->type != FRAME_REFRESH
-                           ? client_stc_ask(call, t)
-                           : client_try_ask(call, t, r->type, r->message);
+    enum err e;
+    if (call->client->config.stc && r->keyring_id != NULL && r->type != FRAME_REFRESH) {
+        e = client_stc_ask(call, t);
+    } else {
+        e = client_try_ask(call, t, r->type, r->message);
+    }
     t->sent = t->slot.conn != NULL;
     return e;
 }
@@ -250,7 +270,9 @@ static bool is_final(const struct client_try *t)
 static bool may_hedge(struct ringkeep_client *c)
 {
     const bool may = client_budget_hedge(&c->budget);
-    c->counters.hedges += may ? 1 : 0;
+    if (may) {
+        c->counters.hedges++;
+    }
     return may;
 }
 
@@ -375,7 +397,10 @@ enum err client_hedge_step(struct client_call *call)
     }
     const bool late = one->finished && !one->slot.done; /* the request timed out */
     const bool over = one->finished && (!two->begun || two->finished);
-    return final || late || over || is_final(two) ? take_winner(call) : CLIENT_WAITS;
+    if (final || late || over || is_final(two)) {
+        return take_winner(call);
+    }
+    return CLIENT_WAITS;
 }
 
 void client_hedge_clear(struct client_call *call)

@@ -70,7 +70,10 @@ static void learn(struct ringkeep_client *c, struct client_conn *conn, const Rin
         memcpy(conn->member_id, reply->member_id.data, ID_SIZE);
         client_pool_identify(c, member, conn->member_id);
     }
-    const uint64_t gone = reply->map == NULL ? 0 : client_pool_take_map(c, member, reply->map);
+    uint64_t gone = 0;
+    if (reply->map != NULL) {
+        gone = client_pool_take_map(c, member, reply->map);
+    }
     for (unsigned i = 0; i < CLIENT_MEMBERS; i++) {
         if ((gone >> i & 1) != 0) {
             client_mux_retire(c, i); /* the new map freed its table entry */
@@ -97,7 +100,10 @@ static enum err take(struct ringkeep_client *c,
     conn->minor = reply->has_minor ? reply->minor : 0;
     client_call_note(c, conn->member, reply);
     learn(c, conn, reply);
-    return reply->ca != NULL ? client_trust_follow(c, conn, reply) : ERR_OK;
+    if (reply->ca == NULL) {
+        return ERR_OK;
+    }
+    return client_trust_follow(c, conn, reply);
 }
 
 static bool epoch_serves(const struct ringkeep_client *c)
@@ -147,8 +153,12 @@ enum err client_hello_take(struct ringkeep_client *c, struct client_conn *conn)
         client_recovered_learn(c, ours ? epoch : bytes_of(NULL, 0));
         TRY(client_recovered_check(c, conn, epoch));
     }
-    e = e == ERR_OK ? follow_epoch(c, conn, reply) : e;
-    e = e == ERR_OK ? err_from_wire(reply->error) : e;
+    if (e == ERR_OK) {
+        e = follow_epoch(c, conn, reply);
+    }
+    if (e == ERR_OK) {
+        e = err_from_wire(reply->error);
+    }
     if (e != ERR_OK) {
         (void)snprintf(conn->why, sizeof(conn->why), "%s: %s", conn->address, err_text(e));
         return e;
@@ -165,7 +175,10 @@ static enum err on_map_reply(struct ringkeep_client *c,
 {
     (void)about;
     TRY(client_recovered_check(c, conn, wire_bytes(reply->recovery_epoch)));
-    return reply->error == ERR_OK ? take(c, conn, reply) : ERR_OK;
+    if (reply->error != ERR_OK) {
+        return ERR_OK;
+    }
+    return take(c, conn, reply);
 }
 
 enum err client_hello_ask(struct ringkeep_client *c, struct client_conn *conn)

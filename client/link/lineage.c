@@ -18,7 +18,8 @@ enum err client_lineage_fetch(struct client_call *call,
     client_hello_init(&m);
     m.has_trust = m.trust = 1;
     TRY(client_call_exchange(call, FRAME_HELLO, &m, arena, out));
-    return (*out)->trust != NULL ? ERR_OK : ERR_NOTFOUND;
+    REQUIRE((*out)->trust != NULL, ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 void client_lineage_follow(const struct ringkeep_client *c,
@@ -89,5 +90,8 @@ enum err client_lineage_check(struct client_call *call, bool *stranded)
     Ringkeep__Reply *hello = NULL;
     const enum err e = client_lineage_fetch(call, &arena, &hello);
     *stranded = e == ERR_OK && !client_lineage_holds(call->client, hello, true);
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }

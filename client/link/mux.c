@@ -16,6 +16,7 @@
 #include "client/base/limits.h"
 #include "client/link/hello.h"
 #include "client/link/pool.h"
+#include "client/link/resume.h"
 #include "client/link/silence.h"
 
 #define MAX_EVENTS 64
@@ -35,7 +36,8 @@ _Static_assert(REQUEST_SLOTS == 64, "a connection's places are one u64");
 enum err client_mux_init(struct ringkeep_client *c)
 {
     c->mux.epoll = epoll_create1(EPOLL_CLOEXEC);
-    return c->mux.epoll < 0 ? ERR_NOMEM : ERR_OK;
+    REQUIRE(c->mux.epoll >= 0, ERR_NOMEM);
+    return ERR_OK;
 }
 
 void client_mux_drop(struct ringkeep_client *c)
@@ -116,7 +118,9 @@ void client_waiter_acknowledge(struct client_waiter *w)
         at = &(*at)->next;
     }
     *at = w->next;
-    w->sleeper->notified_end = w->next == NULL ? at : w->sleeper->notified_end;
+    if (w->next == NULL) {
+        w->sleeper->notified_end = at;
+    }
     w->notified = false;
 }
 
@@ -225,7 +229,10 @@ static enum err take_frame(struct ringkeep_client *c,
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
     const unsigned at = f->request % REQUEST_SLOTS;
-    struct client_slot *slot = (conn->in_flight >> at & 1) != 0 ? conn->waiting[at] : NULL;
+    struct client_slot *slot = NULL;
+    if ((conn->in_flight >> at & 1) != 0) {
+        slot = conn->waiting[at];
+    }
     __builtin_prefetch(slot, 1);
     conn->heard_ms = c->now_ms;
     const enum err e =
@@ -243,8 +250,6 @@ static enum err take_frame(struct ringkeep_client *c,
     return ERR_OK;
 }
 
-static void keep_session(struct ringkeep_client *c, struct client_conn *conn);
-
 /* Processes the hello reply once it has arrived, and makes the connection available to calls. */
 static enum err finish_hello(struct ringkeep_client *c, struct client_conn *conn)
 {
@@ -254,7 +259,7 @@ static enum err finish_hello(struct ringkeep_client *c, struct client_conn *conn
     TRY(client_hello_take(c, conn));
     conn->ready = true;
     c->members[conn->member].timeouts = 0;
-    keep_session(c, conn);
+    client_resume_keep(c, conn);
     if (!conn->greeting.reply->has_more) { /* otherwise it stays for client_hello_slots */
         message_drop(&conn->greeting.arena);
     }
@@ -272,10 +277,16 @@ static bool take_next(struct ringkeep_client *c, struct client_conn *conn)
         return false;
     }
     enum err e = client_conn_frame(conn, &f);
-    e = e == ERR_OK ? take_frame(c, conn, &f) : e;
-    e = e == ERR_OK ? finish_hello(c, conn) : e;
+    if (e == ERR_OK) {
+        e = take_frame(c, conn, &f);
+    }
+    if (e == ERR_OK) {
+        e = finish_hello(c, conn);
+    }
     conn->unread = e == ERR_OK;
-    e = e == ERR_NOTFOUND ? conn->read_error : e;
+    if (e == ERR_NOTFOUND) {
+        e = conn->read_error;
+    }
     if (e == ERR_IDENTITY) {
         fail_all(c, conn, e); /* client/link/hello.c has set conn->why */
     } else if (e != ERR_OK) {
@@ -291,7 +302,9 @@ static void deliver_replies(struct ringkeep_client *c, const struct client_sleep
     struct client_conn *conn = c->mux.all;
     c->mux.reading = true;
     while (conn != NULL && !(s->one_by_one && s->woken && c->mux.sleepers == NULL)) {
-        conn = take_next(c, conn) ? conn : conn->next_all;
+        if (!take_next(c, conn)) {
+            conn = conn->next_all;
+        }
     }
     c->mux.reading = false;
     c->mux.unread = conn != NULL;
@@ -316,7 +329,9 @@ static void push(struct ringkeep_client *c, struct client_conn *conn)
     } while (e == ERR_OK && conn->out.size > 0 && conn->wire.size == 0 && !conn->broken);
     conn->sending = false;
     if (!conn->broken) {
-        e = e == ERR_OK ? client_conn_watch(conn, c->mux.epoll) : e;
+        if (e == ERR_OK) {
+            e = client_conn_watch(conn, c->mux.epoll);
+        }
         if (e != ERR_OK) {
             end_conn(c, conn, e);
         }
@@ -372,7 +387,9 @@ static void expire(struct ringkeep_client *c, struct client_conn *conn)
         c->members[conn->member].timeouts = conn->timeouts + 1;
     }
     enum err e = client_conn_expire(conn);
-    e = e == ERR_OK ? client_conn_watch(conn, c->mux.epoll) : e;
+    if (e == ERR_OK) {
+        e = client_conn_watch(conn, c->mux.epoll);
+    }
     if (e != ERR_OK) {
         fail_all(c, conn, e);
     }
@@ -518,9 +535,13 @@ void client_mux_wait(struct ringkeep_client *c, struct client_sleeper *s, uint64
             client_mux_flush(c);
         }
         if (!s->woken) {
-            c->mux.holding += holds ? 1 : 0;
+            if (holds) {
+                c->mux.holding++;
+            }
             wait_once(c, s, holds ? send_by_ms : until_ms);
-            c->mux.holding -= holds ? 1 : 0;
+            if (holds) {
+                c->mux.holding--;
+            }
         }
     } while (!s->woken && c->now_ms < until_ms);
     if (!c->mux.reading && c->mux.sleepers != NULL) {
@@ -550,7 +571,9 @@ static enum err append(struct ringkeep_client *c,
     TRY(message_append(&conn->out, type, number, message, LIMIT_FRAME_CLIENT));
     conn->request = number;
     c->mux.unsent++;
-    conn->heard_ms = conn->in_flight == 0 && conn->late_count == 0 ? c->now_ms : conn->heard_ms;
+    if (conn->in_flight == 0 && conn->late_count == 0) {
+        conn->heard_ms = c->now_ms;
+    }
     return ERR_OK;
 }
 
@@ -610,30 +633,8 @@ enum err client_mux_send_detached(struct ringkeep_client *c,
 {
     TRY(append(c, conn, type, message, 0));
     expect_late_reply(c, conn, conn->request, late);
-    return conn->broken ? ERR_UNREACHABLE : ERR_OK;
-}
-
-/* -- TLS session resumption -- */
-
-static void keep_session(struct ringkeep_client *c, struct client_conn *conn)
-{
-    struct client_resume *r = &c->mux.resume[conn->member];
-    struct tls_session *fresh = tls_conn_session(conn->tls);
-    if (fresh != NULL) {
-        tls_session_drop(r->session);
-        r->session = fresh;
-        r->trust = conn->trust;
-        memcpy(r->address, conn->address, sizeof(r->address));
-    }
-    c->mux.resumed += tls_conn_resumed(conn->tls) ? 1 : 0;
-}
-
-static void resume(struct ringkeep_client *c, struct client_conn *conn)
-{
-    const struct client_resume *r = &c->mux.resume[conn->member];
-    if (r->session != NULL && r->trust == conn->trust && strcmp(r->address, conn->address) == 0) {
-        tls_conn_resume(conn->tls, r->session);
-    }
+    REQUIRE(!conn->broken, ERR_UNREACHABLE);
+    return ERR_OK;
 }
 
 /* -- connections -------------------------------------------------------------------------- */
@@ -670,9 +671,11 @@ static enum err dial(struct ringkeep_client *c, unsigned member, struct client_c
         conn->member = member;
         conn->timeouts = c->members[member].timeouts;
         conn->trust = swaps;
-        resume(c, conn);
+        client_resume_offer(c, conn);
         e = client_hello_put(c, conn);
-        e = e == ERR_OK ? client_conn_watch(conn, c->mux.epoll) : e;
+        if (e == ERR_OK) {
+            e = client_conn_watch(conn, c->mux.epoll);
+        }
     }
     if (e != ERR_OK) {
         client_conn_close(conn, false);

@@ -36,7 +36,10 @@ enum err client_pins_load(const char *path, struct envelope_pinned *out)
     memset(out, 0, sizeof *out);
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        return errno == ENOENT ? ERR_NOTFOUND : syserr("open %s", path);
+        if (errno == ENOENT) {
+            return ERR_NOTFOUND;
+        }
+        return syserr("open %s", path);
     }
     enum err e = fstat(fd, &info) == 0 ? ERR_OK : ERR_IO;
     if (e == ERR_OK &&
@@ -46,7 +49,9 @@ enum err client_pins_load(const char *path, struct envelope_pinned *out)
     if (e == ERR_OK) {
         e = file_read(fd, content, sizeof(content), &size);
     }
-    e = e == ERR_IO ? syserr("read %s", path) : e;
+    if (e == ERR_IO) {
+        e = syserr("read %s", path);
+    }
     (void)close(fd);
     TRY(e);
     return client_pins_decode(bytes_of(content, size), out);
@@ -60,7 +65,9 @@ bool client_pins_older(const struct envelope_pinned *a, const struct envelope_pi
 
 void client_pins_raise(struct envelope_pinned *p, uint8_t suite)
 {
-    p->suite = suite > p->suite ? suite : p->suite;
+    if (suite > p->suite) {
+        p->suite = suite;
+    }
 }
 
 enum err client_pins_save(const char *path, const struct envelope_pinned *p)

@@ -76,7 +76,9 @@ static struct client_member *add_member(struct ringkeep_client *c, const char *a
             m->tie_breaker = random_u64(random_system());
             (void)snprintf(m->address, sizeof(m->address), "%s", address);
             c->rated_ms = 0;
-            c->member_end = i < c->member_end ? c->member_end : i + 1;
+            if (i >= c->member_end) {
+                c->member_end = i + 1;
+            }
             return m;
         }
     }
@@ -96,7 +98,10 @@ static bool drop_unlisted(struct client_member *m)
 static void remember(void *arg, const char *address)
 {
     struct ringkeep_client *c = arg;
-    struct client_member *m = find_address(c, address) == NULL ? add_member(c, address) : NULL;
+    struct client_member *m = NULL;
+    if (find_address(c, address) == NULL) {
+        m = add_member(c, address);
+    }
     if (m != NULL) {
         m->remembered = true;
     }
@@ -222,7 +227,10 @@ uint64_t client_pool_take_map(struct ringkeep_client *c,
 static uint64_t latency_of(const struct ringkeep_client *c, const struct client_member *m)
 {
     const uint64_t halvings = (c->now_ms - m->latency_at_ms) / FADE_MS;
-    return halvings > 31 ? 0 : m->latency_us >> halvings;
+    if (halvings > 31) {
+        return 0;
+    }
+    return m->latency_us >> halvings;
 }
 
 static bool is_candidate(const struct client_member *m)
@@ -236,11 +244,18 @@ static uint64_t baseline_latency(const struct ringkeep_client *c)
     uint64_t best = UINT64_MAX;
     for (unsigned i = 0; i < c->member_end; i++) {
         const struct client_member *m = &c->members[i];
-        const uint64_t latency =
-            is_candidate(m) && m->latency_us > 0 ? latency_of(c, m) : UINT64_MAX;
-        best = latency < best ? latency : best;
+        uint64_t latency = UINT64_MAX;
+        if (is_candidate(m) && m->latency_us > 0) {
+            latency = latency_of(c, m);
+        }
+        if (latency < best) {
+            best = latency;
+        }
     }
-    return best == UINT64_MAX || best < EVEN_US ? EVEN_US : best;
+    if (best == UINT64_MAX || best < EVEN_US) {
+        return EVEN_US;
+    }
+    return best;
 }
 
 /* Returns a member's priority class; lower is better. In order of importance, it prefers members
@@ -248,7 +263,10 @@ static uint64_t baseline_latency(const struct ringkeep_client *c)
  * are not standbys. */
 static uint64_t class_of(const struct ringkeep_client *c, const struct client_member *m)
 {
-    const uint64_t backoff = m->failures > 0 || m->backoff_until_ms > c->now_ms ? 1 : 0;
+    uint64_t backoff = 0;
+    if (m->failures > 0 || m->backoff_until_ms > c->now_ms) {
+        backoff = 1;
+    }
     const uint64_t outside = c->have_map && !m->mapped ? 1 : 0;
     const uint64_t sealed = m->authorized ? 0 : 1;
     const uint64_t standby = m->standby ? 1 : 0;
@@ -263,9 +281,19 @@ static void rate(struct ringkeep_client *c)
     for (unsigned i = 0; i < c->member_end; i++) {
         struct client_member *m = &c->members[i];
         const uint64_t times = latency_of(c, m) / even_us;
-        m->weight = times <= 1 ? 1 : (times < MAX_WEIGHT ? times : MAX_WEIGHT);
+        if (times <= 1) {
+            m->weight = 1;
+        } else if (times < MAX_WEIGHT) {
+            m->weight = times;
+        } else {
+            m->weight = MAX_WEIGHT;
+        }
         m->together = latency_of(c, m) <= EVEN_US ? TOGETHER : 1;
-        m->rank = is_candidate(m) ? class_of(c, m) << 42 : UINT64_MAX;
+        if (is_candidate(m)) {
+            m->rank = class_of(c, m) << 42;
+        } else {
+            m->rank = UINT64_MAX;
+        }
     }
     c->rated_ms = c->now_ms;
 }
@@ -331,9 +359,15 @@ unsigned client_pool_due(struct ringkeep_client *c)
 
 unsigned client_pool_spare(struct ringkeep_client *c)
 {
-    const unsigned first = c->spare_wanted ? choose(c, 0, false) : CLIENT_NO_MEMBER;
+    unsigned first = CLIENT_NO_MEMBER;
+    if (c->spare_wanted) {
+        first = choose(c, 0, false);
+    }
     c->spare_wanted = false;
-    return first == CLIENT_NO_MEMBER ? first : choose(c, 1ull << first, false);
+    if (first == CLIENT_NO_MEMBER) {
+        return first;
+    }
+    return choose(c, 1ull << first, false);
 }
 
 bool client_pool_has_other(struct ringkeep_client *c, uint64_t tried)
@@ -369,8 +403,12 @@ void client_pool_failed(struct ringkeep_client *c, unsigned member)
         backoff *= 2;
     }
     c->rated_ms = 0;
-    c->down_count += m->failures == 0 ? 1 : 0;
-    m->failures += m->failures < 16 ? 1 : 0;
+    if (m->failures == 0) {
+        c->down_count++;
+    }
+    if (m->failures < 16) {
+        m->failures++;
+    }
     m->failed_at_ms = c->now_ms;
     m->backoff_until_ms = c->now_ms + (backoff < MAX_BACKOFF_MS ? backoff : MAX_BACKOFF_MS);
 }
@@ -385,8 +423,10 @@ enum client_lookup client_pool_lookup(struct ringkeep_client *c, unsigned member
         return LOOKUP_FULL;
     }
     const bool moved = m->mapped && m->authorized && m->failures >= MOVED_FAILURES;
-    return (m->host.count == 0 || moved) && c->now_ms >= c->lookups_at_ms ? LOOKUP_BRIEF
-                                                                          : LOOKUP_CACHED;
+    if ((m->host.count == 0 || moved) && c->now_ms >= c->lookups_at_ms) {
+        return LOOKUP_BRIEF;
+    }
+    return LOOKUP_CACHED;
 }
 
 void client_pool_looked_up(struct ringkeep_client *c, uint64_t took_ms)
@@ -400,7 +440,9 @@ void client_pool_worked(struct ringkeep_client *c, unsigned member)
 {
     struct client_member *m = &c->members[member];
     if (m->failures > 0 || m->backoff_until_ms > 0) {
-        c->down_count -= m->failures > 0 ? 1 : 0;
+        if (m->failures > 0) {
+            c->down_count--;
+        }
         m->failures = 0;
         m->backoff_until_ms = 0;
         c->rated_ms = 0;
@@ -417,7 +459,10 @@ void client_pool_hold(struct ringkeep_client *c, unsigned member)
 void client_pool_record_latency(struct ringkeep_client *c, unsigned member, uint64_t us)
 {
     struct client_member *m = &c->members[member];
-    const uint64_t old = m->requests == 0 ? us : latency_of(c, m);
+    uint64_t old = us;
+    if (m->requests != 0) {
+        old = latency_of(c, m);
+    }
     /* Replies that arrive together are one sample. Otherwise a single late batch would replace the
      * mean, and the load would swing between equally fast members. */
     if (m->requests++ > 0 && m->latency_at_ms == c->now_ms) {
@@ -431,9 +476,13 @@ void client_pool_record_latency(struct ringkeep_client *c, unsigned member, uint
 uint64_t client_pool_hedge_delay_ms(const struct ringkeep_client *c, unsigned member)
 {
     const uint64_t usual_ms = HEDGE_TIMES * latency_of(c, &c->members[member]) / 1000;
-    return usual_ms < LIMIT_HEDGE_MS
-               ? LIMIT_HEDGE_MS
-               : (usual_ms > LIMIT_HEDGE_LAST_MS ? LIMIT_HEDGE_LAST_MS : usual_ms);
+    if (usual_ms < LIMIT_HEDGE_MS) {
+        return LIMIT_HEDGE_MS;
+    }
+    if (usual_ms > LIMIT_HEDGE_LAST_MS) {
+        return LIMIT_HEDGE_LAST_MS;
+    }
+    return usual_ms;
 }
 
 /* -- member status for display ------------------------------------------------------------ */

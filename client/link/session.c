@@ -32,7 +32,10 @@ uint64_t client_session_serial(struct ringkeep_client *c, const uint8_t keyring_
 static struct client_login *login_of(struct ringkeep_client *c, const struct client_session *s)
 {
     struct client_keyring *k = client_keyring_find(c, s->keyring_id, false);
-    return k != NULL && s->serial != 0 && k->login.serial == s->serial ? &k->login : NULL;
+    if (k != NULL && s->serial != 0 && k->login.serial == s->serial) {
+        return &k->login;
+    }
+    return NULL;
 }
 
 static void void_ticket(struct ringkeep_client *c, const struct client_session *s)
@@ -206,7 +209,8 @@ static enum err take_session(struct ringkeep_client *c,
     if (!wanted || client_conn_keep_session(conn, &s) != ERR_OK) {
         send_close(c, conn, &s);
     }
-    return conn->broken ? ERR_UNREACHABLE : ERR_OK;
+    REQUIRE(!conn->broken, ERR_UNREACHABLE);
+    return ERR_OK;
 }
 
 void client_session_adopt(struct client_call *call,
@@ -264,8 +268,11 @@ static enum err open_session(struct client_call *call,
     Ringkeep__Open m = RINGKEEP__OPEN__INIT;
     m.keyring_id = wire_array(t->session.keyring_id, ID_SIZE);
     m.has_ticket = login != NULL;
-    m.ticket =
-        login == NULL ? wire_array(NULL, 0) : wire_array(login->ticket.data, login->ticket.size);
+    if (login == NULL) {
+        m.ticket = wire_array(NULL, 0);
+    } else {
+        m.ticket = wire_array(login->ticket.data, login->ticket.size);
+    }
     m.min_index = call->client->index;
     m.has_min_index = m.min_index != 0;
     if (login != NULL && call->client->config.stc) {
@@ -283,8 +290,10 @@ static enum err open_session(struct client_call *call,
 /* If the cache is full, evicts the least recently used idle session into *old and returns true. */
 static bool evict_oldest(struct client_conn *conn, struct client_session *old)
 {
-    const struct client_session *s =
-        conn->session_count < SESSIONS_KEPT ? NULL : client_conn_idle_session(conn);
+    const struct client_session *s = NULL;
+    if (conn->session_count >= SESSIONS_KEPT) {
+        s = client_conn_idle_session(conn);
+    }
     if (s != NULL) {
         *old = *s;
         client_conn_forget_session(conn, old->keyring_id);
@@ -323,7 +332,11 @@ static enum err take_answer(struct client_call *call, struct client_try *t)
     } else if (answered && e == ERR_OK) {
         struct client_session opened = t->session;
         opened.channel = t->channel;
-        e = t->channel != NULL ? client_stc_accept(c, t) : ERR_OK;
+        if (t->channel != NULL) {
+            e = client_stc_accept(c, t);
+        } else {
+            e = ERR_OK;
+        }
         if (e == ERR_OK) {
             e = take_session(c, t->conn, &opened, t->slot.reply);
             t->slot.reply = NULL;
@@ -345,7 +358,9 @@ enum err client_session_enter(struct client_call *call, struct client_try *t)
     struct ringkeep_client *c = call->client;
     const uint8_t *keyring_id = call->request->keyring_id;
     for (;;) {
-        TRY(t->slot.conn == NULL ? ERR_OK : take_answer(call, t));
+        if (t->slot.conn != NULL) {
+            TRY(take_answer(call, t));
+        }
         struct client_keyring *k = client_keyring_find(c, keyring_id, false);
         const uint64_t serial = k == NULL ? 0 : k->login.serial;
         struct client_session *s = client_conn_session(t->conn, keyring_id);
@@ -353,7 +368,10 @@ enum err client_session_enter(struct client_call *call, struct client_try *t)
             s->used = t->conn->request;
             t->session = *s;
             t->session.channel = NULL;
-            return serial == 0 ? ERR_OK : refresh(c, t->conn, s, &k->login);
+            if (serial == 0) {
+                return ERR_OK;
+            }
+            return refresh(c, t->conn, s, &k->login);
         }
         if (s != NULL && s->serial == serial) { /* another call is opening the session */
             client_waiter_set_starved(&call->waiter);
@@ -402,7 +420,9 @@ bool client_session_again(struct client_call *call, enum err *e)
         }
         client_conn_forget_session(t->conn, r->keyring_id);
     }
-    r->sent -= call->lost ? 0 : 1;
+    if (!call->lost) {
+        r->sent--;
+    }
     const bool again = !t->retried && (!t->fresh || !known);
     t->retried = true;
     if (!again && *e == ERR_TICKET_EXPIRED) {

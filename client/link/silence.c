@@ -25,7 +25,9 @@ static struct siblings siblings_of(const struct ringkeep_client *c, const struct
     for (const struct client_conn *o = c->mux.all; o != NULL; o = o->next_all) {
         if (o->member == conn->member && !o->broken && !o->retired) {
             s.count++;
-            s.dialed_ms = o->dialed_ms > s.dialed_ms ? o->dialed_ms : s.dialed_ms;
+            if (o->dialed_ms > s.dialed_ms) {
+                s.dialed_ms = o->dialed_ms;
+            }
             s.overtaken = s.overtaken || (o->ready && o->dialed_ms > since_ms);
         }
     }
@@ -38,7 +40,9 @@ static uint64_t dial_pause_ms(const struct ringkeep_client *c, unsigned member)
 {
     unsigned count = 2 * c->members[member].timeouts;
     for (const struct client_conn *o = c->mux.all; o != NULL; o = o->next_all) {
-        count += !o->ready && !o->broken && o->phase != CLIENT_CONN_DIALING ? 1 : 0;
+        if (!o->ready && !o->broken && o->phase != CLIENT_CONN_DIALING) {
+            count++;
+        }
     }
     const unsigned doublings = count > 0 ? count - 1 : 0;
     return LIMIT_PING_MS << (doublings < MAX_DOUBLINGS ? doublings : MAX_DOUBLINGS);
@@ -78,7 +82,12 @@ static bool check(struct ringkeep_client *c, struct client_conn *conn)
     /* After the handshake, a first hello may be waiting for the leader. */
     const bool greeting = !conn->ready && conn->phase == CLIENT_CONN_OPEN &&
                           c->now_ms < conn->dialed_ms + LIMIT_PING_TIMEOUT_MS;
-    const uint64_t last_ms = s.dialed_ms > conn->pinged_ms ? s.dialed_ms : conn->pinged_ms;
+    uint64_t last_ms;
+    if (s.dialed_ms > conn->pinged_ms) {
+        last_ms = s.dialed_ms;
+    } else {
+        last_ms = conn->pinged_ms;
+    }
     return !greeting && s.count < MAX_CONNS &&
            c->now_ms >= last_ms + dial_pause_ms(c, conn->member) &&
            c->now_ms >= c->members[conn->member].failed_at_ms + LIMIT_PING_MS;

@@ -61,7 +61,7 @@ static enum err reload(struct ringkeep_client *c)
     }
     TRY(x509_cert_read(c->config.certificate, &own));
     TRY(x509_cert_spki_hash(buf_bytes(&own), hash));
-    TRY(memcmp(hash, c->spki_hash, sizeof hash) == 0 ? ERR_OK : ERR_IDENTITY);
+    REQUIRE(memcmp(hash, c->spki_hash, sizeof hash) == 0, ERR_IDENTITY);
     TRY(tls_context_open(&options, &context));
     tls_context_close(c->trust.next);
     c->trust.next = context;
@@ -83,7 +83,10 @@ struct tls_context *client_trust_context(struct ringkeep_client *c)
         t->next = NULL;
         t->swaps++;
     }
-    return t->current != NULL ? t->current : c->tls;
+    if (t->current != NULL) {
+        return t->current;
+    }
+    return c->tls;
 }
 
 void client_trust_note(struct client_trust *t, const char *why)
@@ -114,9 +117,8 @@ static enum err store_ca(const struct client_config *f, const Ringkeep__CaNews *
         }
         return ERR_OK;
     }
-    return x509_cert_links(wire_bytes(news->link), both[1], both[0])
-               ? x509_chain_write(f->ca, both, 2, &changed)
-               : ERR_IDENTITY;
+    REQUIRE(x509_cert_links(wire_bytes(news->link), both[1], both[0]), ERR_IDENTITY);
+    return x509_chain_write(f->ca, both, 2, &changed);
 }
 
 /* Saves the new CA and client certificate. A lock on the key file excludes other processes. */
@@ -144,7 +146,9 @@ static void refresh_soon(struct ringkeep_client *c)
 {
     const uint64_t at_ms = clock_boot_ms(clock_system()) + UINT64_C(1000) * LIMIT_CA_SPREAD_S;
     for (struct client_keyring *k = c->keyrings; k != NULL; k = k->next) {
-        k->login.refresh_at_ms = k->login.refresh_at_ms < at_ms ? k->login.refresh_at_ms : at_ms;
+        if (k->login.refresh_at_ms >= at_ms) {
+            k->login.refresh_at_ms = at_ms;
+        }
     }
 }
 
@@ -157,11 +161,18 @@ static enum err report(struct ringkeep_client *c,
 {
     Ringkeep__Renew m = RINGKEEP__RENEW__INIT;
     const bool installed = hello->ca->installed;
-    const bool ready = hello->trust != NULL ? client_lineage_holds(c, hello, !installed)
-                                            : installed || conn->minor < CLIENT_MINOR_OF_TRUST;
+    bool ready;
+    if (hello->trust != NULL) {
+        ready = client_lineage_holds(c, hello, !installed);
+    } else {
+        ready = installed || conn->minor < CLIENT_MINOR_OF_TRUST;
+    }
     m.has_installed = 1;
     m.installed = wire_array(certificate.data, ready ? certificate.size : 0);
-    return ready != installed ? client_mux_send_detached(c, conn, FRAME_RENEW, &m, NULL) : ERR_OK;
+    if (ready == installed) {
+        return ERR_OK;
+    }
+    return client_mux_send_detached(c, conn, FRAME_RENEW, &m, NULL);
 }
 
 enum err client_trust_follow(struct ringkeep_client *c,
@@ -176,7 +187,9 @@ enum err client_trust_follow(struct ringkeep_client *c,
     c->trust.overlap = news->link.len > 0;
     c->trust.rotated = true;
     enum err e = store(&c->config, news, &own);
-    e = e == ERR_OK ? reload(c) : e;
+    if (e == ERR_OK) {
+        e = reload(c);
+    }
     if (e != ERR_OK) {
         client_debug("cannot follow the rotation of the CA: %s", syserr_text(e));
     }
@@ -184,8 +197,14 @@ enum err client_trust_follow(struct ringkeep_client *c,
         (void)snprintf(conn->why, sizeof conn->why,
                        "this client's certificate is from a retired CA; as the owner of its "
                        "directory, run: ringkeep client trust FINGERPRINT");
-        return e == ERR_OK ? ERR_UNREACHABLE
-                           : ERR_IDENTITY; /* if renewed, reconnecting will work */
+        /* if renewed, reconnecting will work */
+        if (e == ERR_OK) {
+            return ERR_UNREACHABLE;
+        }
+        return ERR_IDENTITY;
     }
-    return e == ERR_OK ? report(c, conn, hello, buf_bytes(&own)) : ERR_OK;
+    if (e != ERR_OK) {
+        return ERR_OK;
+    }
+    return report(c, conn, hello, buf_bytes(&own));
 }

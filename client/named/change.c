@@ -56,9 +56,12 @@ static enum err repeat(struct change *x, step_cb step, struct ringkeep_named **o
     random_fill(random_system(), x->instance, ID_SIZE);
     for (unsigned i = 0; i < LIMIT_NAMED_ATTEMPTS; i++) {
         enum err e = named_load(&x->store, x->name, RINGKEEP_LINEARIZABLE, &k);
-        e = e == ERR_OK || e == ERR_NOTFOUND ? step(x, &k) : e;
+        if (e == ERR_OK || e == ERR_NOTFOUND) {
+            e = step(x, &k);
+        }
         if (e != ERR_CONFLICT) {
-            return e == ERR_OK ? named_move_to_heap(&k, out) : e;
+            TRY(e);
+            return named_move_to_heap(&k, out);
         }
         back_off();
     }
@@ -111,7 +114,8 @@ static enum err check_settings(const struct ringkeep_named_settings *s, uint32_t
     if (problem != NULL) {
         client_text_set("%s", problem);
     }
-    return problem == NULL ? ERR_OK : ERR_USAGE;
+    REQUIRE(problem == NULL, ERR_USAGE);
+    return ERR_OK;
 }
 
 /* -- destroying ------------------------------------------------------------------------------ */
@@ -120,7 +124,8 @@ static enum err check_settings(const struct ringkeep_named_settings *s, uint32_t
 static enum err prepare_destruction(struct change *x, uint32_t last, struct inventory *v)
 {
     const enum err e = named_gather_versions(&x->store, x->name, 1, last, v);
-    TRY(e == ERR_NOTFOUND ? ERR_CONFLICT : e);
+    REQUIRE(e != ERR_NOTFOUND, ERR_CONFLICT);
+    TRY(e);
     return named_destroy_prepare(&x->store, v, &x->grant);
 }
 
@@ -129,9 +134,11 @@ static enum err prepare_destruction(struct change *x, uint32_t last, struct inve
 static enum err destroy_item(void *arg, const struct inventory_item *item)
 {
     struct change *x = arg;
-    TRY(x->guard.revision != 0
-            ? record_destroy(&x->store, &x->guard, item->id)
-            : (enum err)ringkeep_destroy(x->store.client, x->store.keyring_id, item->id));
+    if (x->guard.revision != 0) {
+        TRY(record_destroy(&x->store, &x->guard, item->id));
+    } else {
+        TRY((enum err)ringkeep_destroy(x->store.client, x->store.keyring_id, item->id));
+    }
     x->destroyed++;
     return ERR_OK;
 }
@@ -164,7 +171,8 @@ static enum err delete_step(struct change *x, struct named_key *k)
         return ERR_OK; /* another caller completed the deletion */
     }
     if (!named_is_usable(k)) {
-        return k->shown.revision == 0 ? ERR_NOTFOUND : purge(x, k);
+        REQUIRE(k->shown.revision != 0, ERR_NOTFOUND);
+        return purge(x, k);
     }
     if (!k->shown.settings.deletion_allowed) {
         client_text_set(
@@ -195,7 +203,9 @@ static enum err begin_version(const struct change *x, struct named_key *k)
 
 static enum err commit_version(const struct change *x, struct named_key *k)
 {
-    TRY(k->lacks_hmac ? named_generate_hmac(&x->store, k, 1) : ERR_OK);
+    if (k->lacks_hmac) {
+        TRY(named_generate_hmac(&x->store, k, 1));
+    }
     k->lacks_hmac = false;
     TRY(named_generate_hmac(&x->store, k, k->shown.latest_version));
     return save(x, k);
@@ -228,7 +238,9 @@ static enum err reserve_name(const struct change *x, struct named_key *k)
     k->shown.settings.rotate_period_s = x->params->rotate_period_s;
     k->traits = x->traits;
     TRY(check_settings(&k->shown.settings, k->shown.latest_version));
-    TRY(x->params->rotate_period_s != 0 ? check_rotates(k) : ERR_OK);
+    if (x->params->rotate_period_s != 0) {
+        TRY(check_rotates(k));
+    }
     TRY(named_set_type(k, x->params));
     return save(x, k);
 }
@@ -247,11 +259,14 @@ static enum err create_step(struct change *x, struct named_key *k)
         return ERR_CONFLICT;
     }
     if (k->shown.latest_version == 0) {
-        TRY(k->shown.revision == 0 ? reserve_name(x, k) : ERR_OK);
+        if (k->shown.revision == 0) {
+            TRY(reserve_name(x, k));
+        }
         TRY(undo(x, k, purge, begin_version(x, k)));
         TRY(undo(x, k, purge, commit_version(x, k)));
     }
-    return memcmp(k->instance, x->instance, ID_SIZE) == 0 ? ERR_OK : ERR_EXISTS;
+    REQUIRE(memcmp(k->instance, x->instance, ID_SIZE) == 0, ERR_EXISTS);
+    return ERR_OK;
 }
 
 int ringkeep_named_create(struct ringkeep_client *c,
@@ -280,9 +295,10 @@ enum err named_create(const struct record_store *s,
 static enum err withdraw_adoption(struct change *x, struct named_key *k)
 {
     const struct ringkeep_record record = named_record(k);
-    return x->adopted_revision == record.revision
-               ? (enum err)ringkeep_record_delete(x->store.client, x->store.keyring_id, &record)
-               : ERR_OK;
+    if (x->adopted_revision != record.revision) {
+        return ERR_OK;
+    }
+    return (enum err)ringkeep_record_delete(x->store.client, x->store.keyring_id, &record);
 }
 
 static enum err begin_adoption(struct change *x, struct named_key *k)
@@ -322,8 +338,9 @@ static enum err rotate_step(struct change *x, struct named_key *k)
     TRY(check_rotates(k));
     TRY(begin_adoption(x, k));
     const enum err e = begin_version(x, k);
-    TRY(undo(x, k, withdraw_adoption,
-             e == ERR_WRONG_STATE && k->shown.imported ? finish_other_version(x, k) : e));
+    const enum err result =
+        e == ERR_WRONG_STATE && k->shown.imported ? finish_other_version(x, k) : e;
+    TRY(undo(x, k, withdraw_adoption, result));
     TRY(commit_version(x, k));
     x->committed = true;
     return ERR_OK;
@@ -352,8 +369,12 @@ static bool rotate_if_due(void *arg, const struct ringkeep_record *record)
     struct schedule *s = arg;
     struct change x = { .store = s->store, .name = record->name, .flags = RINGKEEP_NAMED_IF_DUE };
     enum err e = named_load(&s->store, record->name, 0, &k);
-    e = e == ERR_OK && is_due(&k) ? run(&x, rotate_step, NULL) : e;
-    s->rotated += x.committed ? 1 : 0;
+    if (e == ERR_OK && is_due(&k)) {
+        e = run(&x, rotate_step, NULL);
+    }
+    if (x.committed) {
+        s->rotated++;
+    }
     if (e != ERR_OK && e != ERR_NOTFOUND && s->error == ERR_OK) {
         s->error = e;
         (void)snprintf(s->text, sizeof s->text, "key '%.128s': %.360s", record->name,
@@ -374,7 +395,10 @@ int ringkeep_named_rotate_due(struct ringkeep_client *c,
     if (s.error != ERR_OK) {
         client_text_set("%s", s.text);
     }
-    return error != 0 ? error : (int)s.error;
+    if (error != 0) {
+        return error;
+    }
+    return (int)s.error;
 }
 
 /* -- importing ------------------------------------------------------------------------------- */
@@ -425,10 +449,15 @@ static enum err import_step(struct change *x, struct named_key *k)
     }
     k->shown.settings = im->settings;
     k->shown.imported = true;
-    k->oldest = im->settings.min_available_version == 0 ? 1 : im->settings.min_available_version;
+    if (im->settings.min_available_version == 0) {
+        k->oldest = 1;
+    } else {
+        k->oldest = im->settings.min_available_version;
+    }
     k->shown.latest_version = k->oldest - 1;
     for (const struct named_material *m = im->versions; m < im->versions + im->count; m++) {
-        TRY(named_add_version(k, m->created_s != 0 ? m->created_s : now_s()));
+        const uint64_t created_s = m->created_s != 0 ? m->created_s : now_s();
+        TRY(named_add_version(k, created_s));
     }
     TRY(reserve_name(x, k));
     x->committed = true;
@@ -464,13 +493,18 @@ static enum err import_version_step(struct change *x, struct named_key *k)
     }
     TRY(begin_adoption(x, k));
     TRY(named_add_version(k, now_s()));
-    const enum err e = x->stored_version != 0
-                           ? ERR_EXISTS
-                           : store_key(x, k, k->shown.latest_version, x->import->versions);
+    enum err e = ERR_EXISTS;
+    if (x->stored_version == 0) {
+        e = store_key(x, k, k->shown.latest_version, x->import->versions);
+    }
     if (x->stored_version != 0) {
         memcpy(x->instance, k->instance, ID_SIZE);
     }
-    TRY(e == ERR_EXISTS ? finish_other_version(x, k) : undo(x, k, withdraw_adoption, e));
+    if (e == ERR_EXISTS) {
+        TRY(finish_other_version(x, k));
+    } else {
+        TRY(undo(x, k, withdraw_adoption, e));
+    }
     return commit_version(x, k);
 }
 
@@ -488,8 +522,11 @@ static enum err merge(const struct change *x, struct ringkeep_named_settings *to
 {
     const struct ringkeep_named_settings *from = x->settings;
     if ((x->flags & RINGKEEP_SET_MIN_DECRYPTION) != 0) {
-        to->min_decryption_version =
-            from->min_decryption_version == 0 ? 1 : from->min_decryption_version;
+        if (from->min_decryption_version == 0) {
+            to->min_decryption_version = 1;
+        } else {
+            to->min_decryption_version = from->min_decryption_version;
+        }
     }
     if ((x->flags & RINGKEEP_SET_MIN_ENCRYPTION) != 0) {
         to->min_encryption_version = from->min_encryption_version;
@@ -514,7 +551,10 @@ static enum err withdraw_trim(struct change *x, struct named_key *k)
 {
     k->shown.settings = x->previous;
     k->configured = x->previous_configured;
-    return x->destroyed == 0 ? save(x, k) : ERR_OK;
+    if (x->destroyed != 0) {
+        return ERR_OK;
+    }
+    return save(x, k);
 }
 
 /* Destroys the versions below min_available_version, then records that they are gone. */
@@ -525,19 +565,28 @@ static enum err finish_trim(struct change *x, struct named_key *k, const struct 
     buf_consume(&k->created, sizeof(uint64_t) * (keep - k->oldest));
     k->oldest = keep;
     const enum err e = save(x, k);
-    return e == ERR_CONFLICT ? ERR_OK : e; /* the next trim updates the record */
+    /* the next trim updates the record */
+    if (e == ERR_CONFLICT) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static enum err configure_step(struct change *x, struct named_key *k)
 {
     INVENTORY_SCOPED v = { 0 };
     struct ringkeep_named_settings wanted = k->shown.settings;
-    TRY(named_is_usable(k) ? merge(x, &wanted) : ERR_NOTFOUND);
+    REQUIRE(named_is_usable(k), ERR_NOTFOUND);
+    TRY(merge(x, &wanted));
     TRY(check_settings(&wanted, k->shown.latest_version));
-    TRY(wanted.rotate_period_s != 0 ? check_rotates(k) : ERR_OK);
+    if (wanted.rotate_period_s != 0) {
+        TRY(check_rotates(k));
+    }
     const bool trims =
         (x->flags & RINGKEEP_SET_MIN_AVAILABLE) != 0 && wanted.min_available_version > k->oldest;
-    TRY(trims ? prepare_destruction(x, wanted.min_available_version - 1, &v) : ERR_OK);
+    if (trims) {
+        TRY(prepare_destruction(x, wanted.min_available_version - 1, &v));
+    }
     TRY(adopt(x, k));
     if (x->flags == 0) {
         return ERR_OK;
@@ -545,9 +594,16 @@ static enum err configure_step(struct change *x, struct named_key *k)
     x->previous = k->shown.settings;
     x->previous_configured = k->configured;
     k->shown.settings = wanted;
-    k->configured = k->configured < now_s() ? now_s() : k->configured + 1;
+    if (k->configured < now_s()) {
+        k->configured = now_s();
+    } else {
+        k->configured = k->configured + 1;
+    }
     TRY(save(x, k));
-    return trims ? finish_trim(x, k, &v) : ERR_OK;
+    if (!trims) {
+        return ERR_OK;
+    }
+    return finish_trim(x, k, &v);
 }
 
 int ringkeep_named_configure(struct ringkeep_client *c,

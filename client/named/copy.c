@@ -20,8 +20,14 @@ static void mark_selection(const struct named_copy *x, struct inventory *v)
     for (struct inventory_item *item = v->item; item < v->item + v->count; item++) {
         const bool excluded =
             x->excludes != NULL && !stored_is_record(item->kind) && x->excludes(x->arg, item->id);
-        item->marks = !named_is_selected(item) || excluded ? INVENTORY_UNSELECTED : 0u;
-        item->marks |= (item->tag & NAMED_GUARDED) != 0 ? INVENTORY_GUARDED : 0u;
+        if (!named_is_selected(item) || excluded) {
+            item->marks = INVENTORY_UNSELECTED;
+        } else {
+            item->marks = 0u;
+        }
+        if ((item->tag & NAMED_GUARDED) != 0) {
+            item->marks |= INVENTORY_GUARDED;
+        }
     }
 }
 
@@ -41,7 +47,9 @@ enum err named_copy_filter(struct named_copy *x, struct inventory *v)
     TRY(copy_plan_filter(&p));
     report(x, &p);
     for (size_t i = 0; i < v->count; i++) {
-        v->item[i].tag |= copy_includes(&v->item[i]) ? 0u : NAMED_IGNORED;
+        if (!copy_includes(&v->item[i])) {
+            v->item[i].tag |= NAMED_IGNORED;
+        }
     }
     return ERR_OK;
 }
@@ -231,8 +239,12 @@ static enum err write_record(struct named_copy *x, const struct copy_step *s)
     copy_step_name(s, name);
     TRY((enum err)ringkeep_record_put(x->to.client, x->to.keyring_id, &record, s->value.data,
                                       s->value.size));
-    x->added += s->own == NULL ? 1 : 0;
-    x->changed += s->own != NULL ? 1 : 0;
+    if (s->own == NULL) {
+        x->added++;
+    }
+    if (s->own != NULL) {
+        x->changed++;
+    }
     return ERR_OK;
 }
 
@@ -261,7 +273,10 @@ static enum err take_step(struct named_copy *x,
 static enum err carry_out(struct named_copy *x, struct copy_plan *p, bool again)
 {
     const struct copy_step *s = (const void *)p->steps.data;
-    const struct copy_step *end = s == NULL ? NULL : s + p->steps.size / sizeof *s;
+    const struct copy_step *end = NULL;
+    if (s != NULL) {
+        end = s + p->steps.size / sizeof *s;
+    }
     TRY(store_objects(x, p, again));
     while (s != end) {
         TRY(take_step(x, &s, end));
@@ -281,7 +296,9 @@ static enum err attempt(struct named_copy *x, struct inventory *v, bool again)
     x->objects += p.objects;
     x->joined = x->joined || p.joins;
     for (const struct copy_alias *a = p.aliases; a != NULL; a = a->next) {
-        x->objects += a->refusal == ERR_OK ? a->objects : 0;
+        if (a->refusal == ERR_OK) {
+            x->objects += a->objects;
+        }
     }
     return ERR_OK;
 }

@@ -14,7 +14,9 @@ void named_report(struct named_copy *x, bool problem, const char *format, ...)
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    x->problems += problem ? 1 : 0;
+    if (problem) {
+        x->problems++;
+    }
     if (x->report != NULL) {
         x->report(x->arg, text);
     }
@@ -47,7 +49,12 @@ static void report_alias(struct named_copy *x, const struct copy_alias *a)
 
 static void report_left_out(struct named_copy *x, const struct copy_step *s)
 {
-    const struct inventory_item *item = s->report == COPY_ID_TAKEN ? s->subject : s->item;
+    const struct inventory_item *item;
+    if (s->report == COPY_ID_TAKEN) {
+        item = s->subject;
+    } else {
+        item = s->item;
+    }
     const char *noun = stored_row(item->kind)->noun;
     char id[2 * ID_SIZE + 1];
     (void)hex_from(bytes_of(item->id, ID_SIZE), id);

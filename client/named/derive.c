@@ -22,12 +22,16 @@ static bool take_derived(void *arg, const struct ringkeep_object *o)
 static enum err derived_template(const struct named_key *k, bool nonce_key, struct buf *out)
 {
     uint8_t params[CURVE_PARAMS_MAX];
-    TRY(template_put_u64(out, CKA_KEY_TYPE, nonce_key ? CKK_GENERIC_SECRET : k->shown.key_type));
+    const uint64_t key_type = nonce_key ? CKK_GENERIC_SECRET : k->shown.key_type;
+    TRY(template_put_u64(out, CKA_KEY_TYPE, key_type));
     if (named_has(&k->shown, KEY_DERIVES_PAIRS)) {
         return template_put(out, CKA_EC_PARAMS,
                             bytes_of(params, curve_params(curve_find(ED25519), params)));
     }
-    return nonce_key ? ERR_OK : template_put_u64(out, CKA_VALUE_LEN, k->key_size);
+    if (nonce_key) {
+        return ERR_OK;
+    }
+    return template_put_u64(out, CKA_VALUE_LEN, k->key_size);
 }
 
 enum err named_derive(struct ringkeep_client *c,
@@ -52,8 +56,11 @@ enum err named_derive(struct ringkeep_client *c,
     }
     TRY((enum err)ringkeep_named_select(key, d.version, RINGKEEP_DECRYPT, &v));
     TRY(derived_template(k, d.nonce_key, &list));
-    TRY(standard ? mechanism_hkdf_append(&parameter, &hkdf)
-                 : mechanism_transit_append(&parameter, &transit));
+    if (standard) {
+        TRY(mechanism_hkdf_append(&parameter, &hkdf));
+    } else {
+        TRY(mechanism_transit_append(&parameter, &transit));
+    }
     const struct ringkeep_derivation with = { .base = { .object_id = v.key_id },
                                               .mechanism = standard ? CKM_HKDF_DERIVE
                                                                     : CKM_RINGKEEP_TRANSIT_DERIVE,
@@ -63,7 +70,8 @@ enum err named_derive(struct ringkeep_client *c,
                                               .template_size = list.size };
     d.blob->size = 0;
     TRY((enum err)ringkeep_derive_with(c, k->keyring_id, &with, take_derived, &d));
-    return d.blob->size > 0 ? ERR_OK : ERR_NOMEM;
+    REQUIRE(d.blob->size > 0, ERR_NOMEM);
+    return ERR_OK;
 }
 
 int ringkeep_named_derive(struct ringkeep_client *c,

@@ -17,7 +17,10 @@ static enum err check_allowed(struct bytes name, struct bytes value)
     struct key_state k;
     const enum err e = key_state_decode(value, &k);
     if (e != ERR_OK || !key_state_is_usable(&k) || (k.flags & KEY_DELETION_ALLOWED) != 0) {
-        return e == ERR_BAD_CONTENT ? ERR_OK : e;
+        if (e == ERR_BAD_CONTENT) {
+            return ERR_OK;
+        }
+        return e;
     }
     client_text_set("key '%.*s' is protected from deletion, so nothing was destroyed; first run "
                     "'ringkeep key config' with --deletion allow",
@@ -59,11 +62,17 @@ static bool check_owner(void *arg, const struct ringkeep_record *listed)
     struct key_state k;
     enum err e = (enum err)ringkeep_record_get(x->store->client, x->store->keyring_id, &record, 0,
                                                (struct ringkeep_data *)&value);
-    e = e == ERR_OK ? key_state_decode(buf_bytes(&value), &k) : e;
+    if (e == ERR_OK) {
+        e = key_state_decode(buf_bytes(&value), &k);
+    }
     if (e == ERR_OK && owns_ungrouped(&k, x->v)) {
         e = check_allowed(bytes_of_text(record.name), buf_bytes(&value));
     }
-    x->error = e == ERR_NOTFOUND || e == ERR_BAD_CONTENT ? ERR_OK : e;
+    if (e == ERR_NOTFOUND || e == ERR_BAD_CONTENT) {
+        x->error = ERR_OK;
+    } else {
+        x->error = e;
+    }
     return x->error == ERR_OK;
 }
 
@@ -88,12 +97,15 @@ enum err named_check_deletions(const struct record_store *s, const struct invent
         if (!is_target(item)) {
             continue;
         }
-        TRY(head->kind == STORED_KEY_STATE
-                ? check_allowed(bytes_of_text(head->name), buf_bytes(&head->value))
-                : ERR_OK);
+        if (head->kind == STORED_KEY_STATE) {
+            TRY(check_allowed(bytes_of_text(head->name), buf_bytes(&head->value)));
+        }
         ungrouped = ungrouped || is_ungrouped(item);
     }
-    return ungrouped ? check_owners(s, v) : ERR_OK;
+    if (!ungrouped) {
+        return ERR_OK;
+    }
+    return check_owners(s, v);
 }
 
 enum err named_check_destroyable(struct inventory *v)
@@ -130,7 +142,10 @@ enum err named_destroy_prepare(const struct record_store *s,
         TRY(buf_append(&ids, bytes_of(v->item[i].id, ID_SIZE), v->count * ID_SIZE));
     }
     const struct client_intent intent = { .action = APPROVAL_TO_DESTROY, .ids = buf_bytes(&ids) };
-    return ids.size == 0 ? ERR_OK : client_grant_begin(grant, s->client, s->keyring_id, &intent);
+    if (ids.size == 0) {
+        return ERR_OK;
+    }
+    return client_grant_begin(grant, s->client, s->keyring_id, &intent);
 }
 
 /* Order of destruction. Keys without authorization data go first, as an LCO is refused those. */
@@ -146,12 +161,18 @@ enum phase {
 static enum phase phase_of(const struct inventory_item *item)
 {
     if (inventory_is_key(item)) {
-        return (item->tag & NAMED_ASSIGNED) != 0 ? PHASE_ASSIGNED_KEYS : PHASE_KEYS;
+        if ((item->tag & NAMED_ASSIGNED) != 0) {
+            return PHASE_ASSIGNED_KEYS;
+        }
+        return PHASE_KEYS;
     }
     if (item->kind == STORED_KEY_STATE && item->value.size > 0) {
         return PHASE_KEY_STATES;
     }
-    return stored_is_record(item->kind) ? PHASE_RECORDS : PHASE_OBJECTS;
+    if (stored_is_record(item->kind)) {
+        return PHASE_RECORDS;
+    }
+    return PHASE_OBJECTS;
 }
 
 static enum err delete_unchanged(const struct record_store *s, const struct inventory_item *item)
@@ -160,9 +181,8 @@ static enum err delete_unchanged(const struct record_store *s, const struct inve
     struct ringkeep_record record = { item->space, item->name, 0 };
     TRY((enum err)ringkeep_record_get(s->client, s->keyring_id, &record, 0,
                                       (struct ringkeep_data *)&value));
-    return bytes_equal(buf_bytes(&value), buf_bytes(&item->value))
-               ? (enum err)ringkeep_record_delete(s->client, s->keyring_id, &record)
-               : ERR_CONFLICT;
+    REQUIRE(bytes_equal(buf_bytes(&value), buf_bytes(&item->value)), ERR_CONFLICT);
+    return (enum err)ringkeep_record_delete(s->client, s->keyring_id, &record);
 }
 
 enum err named_destroy_items(const struct record_store *s,
@@ -176,8 +196,12 @@ enum err named_destroy_items(const struct record_store *s,
             if (!is_target(item) || phase_of(item) != phase) {
                 continue;
             }
-            const enum err e =
-                phase == PHASE_KEY_STATES ? delete_unchanged(s, item) : destroy(arg, item);
+            enum err e;
+            if (phase == PHASE_KEY_STATES) {
+                e = delete_unchanged(s, item);
+            } else {
+                e = destroy(arg, item);
+            }
             if (e != ERR_OK && e != ERR_NOTFOUND) {
                 return e;
             }

@@ -52,15 +52,23 @@ static bool on_listed(void *arg, const struct ringkeep_object *o)
 
 static enum err unless_absent(enum err e)
 {
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 /* A record that was deleted since it was listed is ignored. */
 static enum err read_value(const struct record_store *s, struct inventory_item *item)
 {
     const enum err e = record_read_value(s, item->id, bytes_of(NULL, 0), &item->value);
-    item->tag |= e == ERR_NOTFOUND ? NAMED_IGNORED : 0u;
-    return e == ERR_BAD_CONTENT ? ERR_OK : unless_absent(e);
+    if (e == ERR_NOTFOUND) {
+        item->tag |= NAMED_IGNORED;
+    }
+    if (e == ERR_BAD_CONTENT) {
+        return ERR_OK;
+    }
+    return unless_absent(e);
 }
 
 static enum err list_all(struct gathering *g)
@@ -82,7 +90,9 @@ enum err named_gather_all(const struct record_store *s, struct inventory *v)
     TRY(client_guards_read(s->client, s->keyring_id, &g.guards));
     TRY(list_all(&g));
     for (size_t i = 0; i < v->count; i++) {
-        TRY(inventory_needs_value(v->item[i].kind) ? read_value(s, &v->item[i]) : ERR_OK);
+        if (inventory_needs_value(v->item[i].kind)) {
+            TRY(read_value(s, &v->item[i]));
+        }
     }
     return inventory_group(v);
 }
@@ -101,9 +111,8 @@ static enum err fetch_record(struct gathering *g, enum stored_kind kind, struct 
     uint8_t id[ID_SIZE];
     stored_record_id(bytes_of_text(stored_row(kind)->space), name, id);
     TRY(find(g, id));
-    TRY(stored_kind_of(id, buf_bytes(&g->attributes), NULL) == kind
-            ? add(g, id, buf_bytes(&g->attributes))
-            : ERR_NOTFOUND);
+    REQUIRE(stored_kind_of(id, buf_bytes(&g->attributes), NULL) == kind, ERR_NOTFOUND);
+    TRY(add(g, id, buf_bytes(&g->attributes)));
     return read_value(g->store, last_item(g));
 }
 
@@ -141,8 +150,11 @@ enum err named_gather_objects(const struct record_store *s, struct bytes ids, st
         buf_clear(&g.attributes);
         TRY(unless_absent(find(&g, id)));
         TRY(add(&g, id, buf_bytes(&g.attributes)));
-        TRY(stored_is_record(last_item(&g)->kind) ? read_value(s, last_item(&g))
-                                                  : unless_absent(fetch_kmip(&g, id)));
+        if (stored_is_record(last_item(&g)->kind)) {
+            TRY(read_value(s, last_item(&g)));
+        } else {
+            TRY(unless_absent(fetch_kmip(&g, id)));
+        }
     }
     return inventory_group(v);
 }
@@ -178,10 +190,16 @@ static enum err fetch_part(struct gathering *g,
                            enum key_part part)
 {
     uint8_t *id = g->part[part];
-    TRY(key_part_id(k, version, part, id) ? find(g, id) : ERR_NOTFOUND);
+    REQUIRE(key_part_id(k, version, part, id), ERR_NOTFOUND);
+    TRY(find(g, id));
     TRY(add(g, id, buf_bytes(&g->attributes)));
-    TRY(part == KEY_PART_KEY && (k->flags & KEY_IS_PAIR) != 0 ? fetch_certificates(g) : ERR_OK);
-    return part == KEY_PART_HMAC ? ERR_OK : fetch_kmip(g, id);
+    if (part == KEY_PART_KEY && (k->flags & KEY_IS_PAIR) != 0) {
+        TRY(fetch_certificates(g));
+    }
+    if (part == KEY_PART_HMAC) {
+        return ERR_OK;
+    }
+    return fetch_kmip(g, id);
 }
 
 static enum err fetch_version(struct gathering *g, const struct key_state *k, uint32_t version)
@@ -201,8 +219,8 @@ enum err named_gather_versions(const struct record_store *s,
     GATHERING_SCOPED g = { .store = s, .v = v };
     struct key_state k;
     TRY(fetch_record(&g, STORED_KEY_STATE, bytes_of_text(name)));
-    TRY(named_is_selected(v->item) ? key_state_decode(buf_bytes(&v->item->value), &k)
-                                   : ERR_NOTFOUND);
+    REQUIRE(named_is_selected(v->item), ERR_NOTFOUND);
+    TRY(key_state_decode(buf_bytes(&v->item->value), &k));
     TRY(client_guards_read(s->client, s->keyring_id, &g.guards));
     v->item->tag |= NAMED_CONTEXT;
     last = MIN(last, k.latest + 1);
@@ -225,7 +243,8 @@ enum err named_gather_key(const struct record_store *s,
                           struct inventory *v)
 {
     struct key_state k;
-    TRY(named_gather_versions(s, name, version, version == 0 ? UINT32_MAX : version, v));
+    const uint32_t last = version == 0 ? UINT32_MAX : version;
+    TRY(named_gather_versions(s, name, version, last, v));
     TRY(key_state_decode(buf_bytes(&v->item->value), &k));
     if (!key_state_is_usable(&k)) {
         return ERR_NOTFOUND;

@@ -28,7 +28,10 @@ static bool is_set(struct bytes list, uint32_t attribute)
 static uint64_t family_of(struct bytes list)
 {
     const uint64_t type = template_u64_or_zero(list, CKA_KEY_TYPE);
-    return hash_find(HASH_BY_KEY, type) == HASH_NONE ? type : CKK_GENERIC_SECRET;
+    if (hash_find(HASH_BY_KEY, type) == HASH_NONE) {
+        return type;
+    }
+    return CKK_GENERIC_SECRET;
 }
 
 enum err named_set_type(struct named_key *k, const struct ringkeep_named_params *p)
@@ -61,7 +64,13 @@ enum err named_set_type(struct named_key *k, const struct ringkeep_named_params 
     k->shown.derived = p->derived;
     k->shown.encrypts = encrypts;
     k->shown.signs = k->pair = pair;
-    k->key_size = pair ? 0 : sized ? p->key_size : t->size;
+    if (pair) {
+        k->key_size = 0;
+    } else if (sized) {
+        k->key_size = p->key_size;
+    } else {
+        k->key_size = t->size;
+    }
     if (derives_pairs) {
         k->traits |= KEY_DERIVES_PAIRS;
         k->pair = false;
@@ -76,13 +85,20 @@ enum err named_set_type(struct named_key *k, const struct ringkeep_named_params 
 void named_describe(struct named_key *k, struct bytes attributes)
 {
     struct bytes params = { 0 };
-    const struct curve_row *curve =
-        template_get(attributes, CKA_EC_PARAMS, &params) == ERR_OK ? curve_of_params(params) : NULL;
+    const struct curve_row *curve = NULL;
+    if (template_get(attributes, CKA_EC_PARAMS, &params) == ERR_OK) {
+        curve = curve_of_params(params);
+    }
     const uint64_t family = family_of(attributes);
     const struct mechanism_row *generator = mechanism_generator(family);
-    const uint64_t size = curve != NULL       ? curve->number
-                          : generator != NULL ? template_u64_or_zero(attributes, generator->needed)
-                                              : 0;
+    uint64_t size;
+    if (curve != NULL) {
+        size = curve->number;
+    } else if (generator != NULL) {
+        size = template_u64_or_zero(attributes, generator->needed);
+    } else {
+        size = 0;
+    }
     const bool generic = family == CKK_GENERIC_SECRET, signs = is_set(attributes, CKA_SIGN);
     const struct key_type_row *t = key_type_find(family, size);
     const char *name = t != NULL && (signs || !generic) ? t->name : "other";
@@ -132,11 +148,17 @@ static enum err first_template(const struct named_key *k, struct buf *out)
         return ERR_UNSUPPORTED;
     }
     if (!k->pair) {
-        return k->shown.derived ? base_template(k, out)
-                                : secret_template(t->key_type, k->key_size, out);
+        if (k->shown.derived) {
+            return base_template(k, out);
+        }
+        return secret_template(t->key_type, k->key_size, out);
     }
     TRY(template_put_u64(out, CKA_KEY_TYPE, t->key_type));
-    TRY(k->shown.signs ? template_put_bool(out, CKA_SIGN, true) : unwrapping_template(out));
+    if (k->shown.signs) {
+        TRY(template_put_bool(out, CKA_SIGN, true));
+    } else {
+        TRY(unwrapping_template(out));
+    }
     TRY(template_put_bool(out, CKA_DECRYPT, k->shown.encrypts));
     if (t->key_type == CKK_RSA || t->key_type == CKK_ML_DSA) {
         return template_put_u64(out, t->key_type == CKK_RSA ? CKA_MODULUS_BITS : CKA_PARAMETER_SET,
@@ -195,7 +217,9 @@ static enum err public_template_of(struct bytes own, struct buf *out)
     for (size_t i = 0; i < sizeof pairs / sizeof pairs[0]; i++) {
         struct bytes value;
         const bool present = template_get(own, pairs[i][0], &value) == ERR_OK;
-        TRY(present ? template_put(out, pairs[i][1], value) : ERR_OK);
+        if (present) {
+            TRY(template_put(out, pairs[i][1], value));
+        }
     }
     return ERR_OK;
 }
@@ -213,11 +237,21 @@ static enum err next_templates(const struct record_store *s,
         TRY((enum err)ringkeep_record_get(s->client, s->keyring_id, &record, 0, NULL));
         client_text_set("version %u of the key was destroyed: restore it from a backup",
                         before.version);
-        return record.revision == k->shown.revision ? ERR_KEY_VERSION : ERR_CONFLICT;
+        if (record.revision == k->shown.revision) {
+            return ERR_KEY_VERSION;
+        }
+        return ERR_CONFLICT;
     }
     TRY(e);
-    e = before.has_public ? inherit(s, before.public_id, public_part) : ERR_OK;
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (before.has_public) {
+        e = inherit(s, before.public_id, public_part);
+    } else {
+        e = ERR_OK;
+    }
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 /* -- generating ------------------------------------------------------------------------------ */
@@ -272,7 +306,9 @@ static enum err generate(const struct record_store *s,
         return e;
     }
     e = record_find(s, id, RINGKEEP_LINEARIZABLE, &found, &o);
-    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
     if (e == ERR_OK && o.is_private && is_set(buf_bytes(&found), CKA_LOCAL) &&
         family_of(buf_bytes(&found)) == family_of(own) && has_guards_of(buf_bytes(&found), own)) {
         return ERR_OK;
@@ -292,14 +328,18 @@ static enum err templates(const struct record_store *s,
     char label[KEY_LABEL_SIZE];
     const struct ringkeep_named_version v = named_version(k, version);
     key_part_label(k->shown.name, version, KEY_PART_KEY, label);
-    TRY(version == 1 || named_has(&k->shown, KEY_IMPORTING)
-            ? first_template(k, own)
-            : next_templates(s, k, version, own, public_part));
+    if (version == 1 || named_has(&k->shown, KEY_IMPORTING)) {
+        TRY(first_template(k, own));
+    } else {
+        TRY(next_templates(s, k, version, own, public_part));
+    }
     TRY(put_names(own, label, v.key_id));
     if (!k->pair) {
         return ERR_OK;
     }
-    TRY(public_part->size == 0 ? public_template_of(buf_bytes(own), public_part) : ERR_OK);
+    if (public_part->size == 0) {
+        TRY(public_template_of(buf_bytes(own), public_part));
+    }
     return put_names(public_part, label, v.key_id);
 }
 
@@ -340,10 +380,14 @@ static enum err import_templates(const struct record_store *s,
                                  struct buf *public_part)
 {
     TRY(templates(s, k, version, own, public_part));
-    TRY(template_put_u64(own, CKA_CLASS, k->pair ? CKO_PRIVATE_KEY : CKO_SECRET_KEY));
+    const uint64_t class = k->pair ? CKO_PRIVATE_KEY : CKO_SECRET_KEY;
+    TRY(template_put_u64(own, CKA_CLASS, class));
     TRY(template_put_bool(own, CKA_SENSITIVE, true));
     TRY(template_put_bool(own, CKA_EXTRACTABLE, false));
-    return strcmp(k->shown.type, "hmac") == 0 ? template_remove(own, CKA_VALUE_LEN) : ERR_OK;
+    if (strcmp(k->shown.type, "hmac") != 0) {
+        return ERR_OK;
+    }
+    return template_remove(own, CKA_VALUE_LEN);
 }
 
 /* Completes the template from the stored private key's attributes, and stores the public key. */
@@ -358,14 +402,17 @@ static enum err store_public(const struct record_store *s,
     const struct ringkeep_record guard = named_record(k);
     for (size_t i = 0; i < sizeof shared / sizeof shared[0]; i++) {
         struct bytes value;
-        TRY(template_get(private_key, shared[i], &value) == ERR_OK
-                ? template_put(list, shared[i], value)
-                : ERR_OK);
+        if (template_get(private_key, shared[i], &value) == ERR_OK) {
+            TRY(template_put(list, shared[i], value));
+        }
     }
     TRY(template_put_u64(list, CKA_CLASS, CKO_PUBLIC_KEY));
     const enum err e =
         record_create(s, &guard, &(struct record_object){ .list = buf_bytes(list) }, v->public_id);
-    return e == ERR_EXISTS ? named_check_public(s, v) : e;
+    if (e != ERR_EXISTS) {
+        return e;
+    }
+    return named_check_public(s, v);
 }
 
 enum err named_store_key(const struct record_store *s,
@@ -395,11 +442,16 @@ enum err named_store_key(const struct record_store *s,
     TRY(record_create(s, &guard, &object, v.key_id));
     *stored = true;
     const enum err e = record_find(s, v.key_id, 0, &own, &o);
-    TRY(e == ERR_NOTFOUND ? ERR_CONFLICT : e); /* another caller is removing the key */
+    /* another caller is removing the key */
+    REQUIRE(e != ERR_NOTFOUND, ERR_CONFLICT);
+    TRY(e);
     if (named_has(&k->shown, KEY_IMPORTING)) {
         k->key_size = (uint32_t)template_u64_or_zero(buf_bytes(&own), CKA_VALUE_LEN);
     }
-    return k->pair ? store_public(s, k, &v, buf_bytes(&own), &public_part) : ERR_OK;
+    if (!k->pair) {
+        return ERR_OK;
+    }
+    return store_public(s, k, &v, buf_bytes(&own), &public_part);
 }
 
 /* Whether a stored key has the template's type, size, usages and restrictions. */
@@ -424,11 +476,18 @@ enum err named_accept_key(const struct record_store *s, const struct named_key *
     const struct ringkeep_named_version v = named_version(k, version);
     TRY(import_templates(s, k, version, &own, &public_part));
     const enum err e = record_find(s, v.key_id, RINGKEEP_LINEARIZABLE, &found, &o);
-    TRY(e == ERR_NOTFOUND ? refuse_occupied(v.public_id) : e);
+    if (e == ERR_NOTFOUND) {
+        TRY(refuse_occupied(v.public_id));
+    } else {
+        TRY(e);
+    }
     if (!o.is_private || !has_all_of(buf_bytes(&found), buf_bytes(&own))) {
         return refuse_occupied(v.key_id);
     }
-    return k->pair ? store_public(s, k, &v, buf_bytes(&found), &public_part) : ERR_OK;
+    if (!k->pair) {
+        return ERR_OK;
+    }
+    return store_public(s, k, &v, buf_bytes(&found), &public_part);
 }
 
 enum err named_store_hmac(const struct record_store *s,

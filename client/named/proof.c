@@ -41,7 +41,11 @@ static enum err choose(uint64_t type,
                        struct ringkeep_use *use,
                        struct buf *parameter)
 {
-    use->operation = type == CKK_AES || type == CKK_CHACHA20 ? RINGKEEP_ENCRYPT : RINGKEEP_SIGN;
+    if (type == CKK_AES || type == CKK_CHACHA20) {
+        use->operation = RINGKEEP_ENCRYPT;
+    } else {
+        use->operation = RINGKEEP_SIGN;
+    }
     switch (type) {
         case CKK_AES: use->mechanism = CKM_AES_ECB; return ERR_OK;
         case CKK_GENERIC_SECRET: use->mechanism = CKM_SHA256_HMAC; return ERR_OK;

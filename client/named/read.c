@@ -76,8 +76,10 @@ enum err named_check_public(const struct record_store *s, const struct ringkeep_
     BUF_SCOPED other = { 0 };
     struct ringkeep_object o;
     TRY(record_find(s, v->key_id, 0, &own, &o));
-    TRY(o.is_private ? record_find(s, v->public_id, 0, &other, &o) : ERR_BAD_CONTENT);
-    return named_is_pair(buf_bytes(&own), buf_bytes(&other)) ? ERR_OK : ERR_BAD_CONTENT;
+    REQUIRE(o.is_private, ERR_BAD_CONTENT);
+    TRY(record_find(s, v->public_id, 0, &other, &o));
+    REQUIRE(named_is_pair(buf_bytes(&own), buf_bytes(&other)), ERR_BAD_CONTENT);
+    return ERR_OK;
 }
 
 /* Any user can store a public key under any label, so it must agree with the private key. The
@@ -112,14 +114,20 @@ static enum err load_labeled(const struct record_store *s, struct named_key *k)
 {
     BUF_SCOPED attributes = { 0 };
     struct labeled l = { .k = k, .attributes = &attributes };
-    TRY(named_label_stem(k->shown.name) > 0 ? ERR_NOTFOUND : each_labeled(s, take_key, &l));
+    if (named_label_stem(k->shown.name) > 0) {
+        return ERR_NOTFOUND;
+    }
+    TRY(each_labeled(s, take_key, &l));
     if (l.keys > 1) {
         client_text_set("%u keys have this label: relabel or destroy all but one", l.keys);
         return ERR_USAGE;
     }
-    TRY(l.keys == 0 ? ERR_NOTFOUND : named_add_version(k, 0));
+    REQUIRE(l.keys != 0, ERR_NOTFOUND);
+    TRY(named_add_version(k, 0));
     named_describe(k, buf_bytes(&attributes));
-    TRY(k->pair ? each_labeled(s, take_public, &l) : ERR_OK);
+    if (k->pair) {
+        TRY(each_labeled(s, take_public, &l));
+    }
     struct bytes set; /* several post-quantum matches may be different keys, so use none */
     if (l.public_keys > 1 &&
         template_get(buf_bytes(&attributes), CKA_PARAMETER_SET, &set) == ERR_OK) {
@@ -158,7 +166,10 @@ enum err named_load(const struct record_store *s,
     }
     TRY(load_labeled(s, k));
     e = load_record(s, name, 0, k); /* the label may belong to a named key created just now */
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 enum err named_move_to_heap(struct named_key *k, struct ringkeep_named **out)

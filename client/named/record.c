@@ -65,7 +65,9 @@ static enum err space_template(const char *space, struct buf *out)
 static enum err check_login(const struct record_store *s)
 {
     const unsigned role = ringkeep_login_role(s->client, s->keyring_id);
-    return role == 0 ? ERR_LOGIN_REQUIRED : role == RINGKEEP_ROLE_KRSO ? ERR_ROLE : ERR_OK;
+    REQUIRE(role != 0, ERR_LOGIN_REQUIRED);
+    REQUIRE(role != RINGKEEP_ROLE_KRSO, ERR_ROLE);
+    return ERR_OK;
 }
 
 struct finding {
@@ -165,7 +167,9 @@ int ringkeep_record_get(struct ringkeep_client *c,
     if (!o.is_private) {
         return ERR_NOTFOUND; /* not a record: even a CU can create a public object with this id */
     }
-    TRY(value == NULL ? ERR_OK : record_read_value(&s, id, bytes_of(NULL, 0), (struct buf *)value));
+    if (value != NULL) {
+        TRY(record_read_value(&s, id, bytes_of(NULL, 0), (struct buf *)value));
+    }
     record->revision = o.handle;
     return ERR_OK;
 }
@@ -262,8 +266,10 @@ enum err record_destroy(const struct record_store *s,
     }
     m.object_id = wire_array(id, ID_SIZE);
     m.write = &g.write;
-    return s->client->groups != NULL ? s->client->groups->destroy(s->client, &r, id)
-                                     : client_call_run_discard(g.client, &r);
+    if (s->client->groups != NULL) {
+        return s->client->groups->destroy(s->client, &r, id);
+    }
+    return client_call_run_discard(g.client, &r);
 }
 
 enum err record_evict(const struct record_store *s, const uint8_t id[ID_SIZE])
@@ -283,7 +289,11 @@ enum err record_evict(const struct record_store *s, const uint8_t id[ID_SIZE])
     m.object_id = g.condition.object_id;
     m.write = &g.write;
     const enum err e = client_call_run_discard(g.client, &r);
-    return e == ERR_CONFLICT ? ERR_OK : e; /* another caller evicted it first */
+    /* another caller evicted it first */
+    if (e == ERR_CONFLICT) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 struct put_request {
@@ -362,8 +372,10 @@ int ringkeep_record_delete(struct ringkeep_client *c,
         return (int)write_virtual(&s, *record,
                                   (struct virtual_call){ .op = VIRTUAL_RECORD_DESTROY });
     }
-    return record->revision == 0 ? ringkeep_destroy(c, keyring_id, id)
-                                 : (int)record_destroy(&s, record, id);
+    if (record->revision == 0) {
+        return ringkeep_destroy(c, keyring_id, id);
+    }
+    return (int)record_destroy(&s, record, id);
 }
 
 /* -- keys from elsewhere --------------------------------------------------------------------- */
@@ -375,7 +387,10 @@ static enum err prepare_creation(struct client_call *call, void *arg)
         client_text_set("importing a named key needs release 0.5.0: upgrade every member");
         return ERR_RELEASE;
     }
-    return arg != NULL ? seal_value(call, arg) : ERR_OK;
+    if (arg == NULL) {
+        return ERR_OK;
+    }
+    return seal_value(call, arg);
 }
 
 static enum err run_creation(struct guarded *g, struct client_request r)
@@ -397,7 +412,11 @@ static enum err create_imported(const struct record_store *s,
     p.message.object_id = wire_array(g->ids.object, ID_SIZE);
     p.message.token = true;
     p.message.write = &g->write;
-    r.min_timeout_ms = slow_import(o->list, o->material.size) ? LIMIT_KEYGEN_TOTAL_MS : 0;
+    if (slow_import(o->list, o->material.size)) {
+        r.min_timeout_ms = LIMIT_KEYGEN_TOTAL_MS;
+    } else {
+        r.min_timeout_ms = 0;
+    }
     return run_creation(g, r);
 }
 
@@ -408,8 +427,8 @@ static enum err create_unwrapped(const struct record_store *s,
     Ringkeep__Unwrap m = RINGKEEP__UNWRAP__INIT;
     Ringkeep__KeyRef key = RINGKEEP__KEY_REF__INIT;
     struct client_request r = { CLIENT_REQUEST(s->keyring_id, UNWRAP, m) };
-    TRY(o->material.size > LIMIT_WRAPPED ? ERR_WRAPPED_KEY
-                                         : client_ops_ref(&o->wrapping->by, &key));
+    REQUIRE(o->material.size <= LIMIT_WRAPPED, ERR_WRAPPED_KEY);
+    TRY(client_ops_ref(&o->wrapping->by, &key));
     m.key = &key;
     m.mechanism = o->wrapping->mechanism;
     m.has_parameter = true;
@@ -419,7 +438,11 @@ static enum err create_unwrapped(const struct record_store *s,
     m.object_id = wire_array(g->ids.object, ID_SIZE);
     m.token = true;
     m.write = &g->write;
-    r.min_timeout_ms = slow_unwrap(o->list, o->material.size) ? LIMIT_KEYGEN_TOTAL_MS : 0;
+    if (slow_unwrap(o->list, o->material.size)) {
+        r.min_timeout_ms = LIMIT_KEYGEN_TOTAL_MS;
+    } else {
+        r.min_timeout_ms = 0;
+    }
     return run_creation(g, r);
 }
 
@@ -511,7 +534,11 @@ bool record_names_add(struct record_names *n, const char *name, uint64_t revisio
     row.name = strdup(name);
     memcpy(at, &row, sizeof row);
     n->rows.size += sizeof row;
-    n->error = row.name == NULL ? ERR_NOMEM : ERR_OK;
+    if (row.name == NULL) {
+        n->error = ERR_NOMEM;
+    } else {
+        n->error = ERR_OK;
+    }
     return n->error == ERR_OK;
 }
 
@@ -529,7 +556,8 @@ static bool take_name(void *arg, const struct ringkeep_object *o)
 enum err record_names_read(const struct record_store *s, unsigned flags, struct record_names *n)
 {
     BUF_SCOPED list = { 0 };
-    TRY(fits(n->space, STORED_SPACE_MAX) ? space_template(n->space, &list) : ERR_USAGE);
+    REQUIRE(fits(n->space, STORED_SPACE_MAX), ERR_USAGE);
+    TRY(space_template(n->space, &list));
     if (client_is_virtual(s->client, s->keyring_id)) {
         struct ringkeep_record all = { .space = n->space };
         return (enum err)VIRTUAL_CALL(s->client, s->keyring_id, VIRTUAL_RECORD_LIST, .record = &all,
@@ -547,7 +575,10 @@ static int by_name_newest_first(const void *a, const void *b)
 {
     const struct ringkeep_record *x = a, *y = b;
     const int order = strcmp(x->name, y->name);
-    return order != 0 ? order : (x->revision < y->revision) - (x->revision > y->revision);
+    if (order != 0) {
+        return order;
+    }
+    return (x->revision < y->revision) - (x->revision > y->revision);
 }
 
 enum err record_names_each(struct record_names *n, ringkeep_record_cb cb, void *arg)

@@ -35,12 +35,13 @@ static enum err unpack(const struct sealed *s, const struct client_unpacking *ho
         return client_insert(to->client, to->keyring_id, s->blob, how);
     }
     struct bytes rest = bytes_of(s->transfers.data + s->offset, s->transfers.size - s->offset), one;
-    TRY(container_list_next(&rest, &one) ? archive_transfer(one, &h) : ERR_BLOB_INVALID);
+    REQUIRE(container_list_next(&rest, &one), ERR_BLOB_INVALID);
+    TRY(archive_transfer(one, &h));
     if (h.purpose != CONTAINER_CLONED) {
         return ERR_OK;
     }
-    TRY(client_transfer_begin(&t, to->client, to->keyring_id,
-                              how->preview ? CONTAINER_RECEIVE_PREVIEW : CONTAINER_RECEIVE, one));
+    const unsigned step = how->preview ? CONTAINER_RECEIVE_PREVIEW : CONTAINER_RECEIVE;
+    TRY(client_transfer_begin(&t, to->client, to->keyring_id, step, one));
     if (!how->preview) {
         client_transfer_writes(&t);
     }
@@ -54,7 +55,9 @@ static enum err unpack_all(struct sealed *s, const struct client_unpacking *how)
 {
     struct bytes rest = s->transfers, one;
     s->offset = 0;
-    TRY(s->blob != NULL ? unpack(s, how) : ERR_OK);
+    if (s->blob != NULL) {
+        TRY(unpack(s, how));
+    }
     for (; s->error == ERR_OK && container_list_next(&rest, &one);
          s->offset = s->transfers.size - rest.size) {
         TRY(unpack(s, how));
@@ -77,7 +80,10 @@ static enum err add_previewed(struct sealed *s, const struct ringkeep_object *o)
     }
     const enum err e =
         record_read_value(&s->x->to, item->id, bytes_of(o->blob, o->blob_size), &item->value);
-    return e == ERR_BAD_CONTENT ? ERR_OK : e;
+    if (e == ERR_BAD_CONTENT) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static bool on_previewed(void *arg, const struct ringkeep_object *o)
@@ -94,10 +100,14 @@ static enum err carry(struct named_copy *x,
 {
     BUF_SCOPED choices = { 0 };
     struct sealed *s = x->source;
-    const size_t batch = renames != NULL ? CONTAINER_RENAMES : LIMIT_CONTAINER_OBJECTS;
+    size_t batch = LIMIT_CONTAINER_OBJECTS;
+    if (renames != NULL) {
+        batch = CONTAINER_RENAMES;
+    }
     for (size_t i = 0, chosen = 0; i < count; i++) {
         s->offset = items[i]->tag >> OFFSET_SHIFT;
-        TRY(key_choices_add(&choices, items[i]->id, renames != NULL ? &renames[i] : NULL));
+        const struct key_rename *new_name = renames != NULL ? &renames[i] : NULL;
+        TRY(key_choices_add(&choices, items[i]->id, new_name));
         if (++chosen < batch && i + 1 < count && items[i + 1]->tag >> OFFSET_SHIFT == s->offset) {
             continue;
         }

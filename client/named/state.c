@@ -43,7 +43,9 @@ struct key_state named_state(const struct named_key *k)
 {
     struct key_state state = state_of_settings(&k->shown.settings, k->shown.latest_version);
     for (unsigned i = 0; i < FLAGS; i++) {
-        state.flags |= *(const bool *)((const char *)k + flag_at[i]) ? 1u << i : 0;
+        if (*(const bool *)((const char *)k + flag_at[i])) {
+            state.flags |= 1u << i;
+        }
     }
     state.flags |= k->traits;
     state.key_type = (uint32_t)k->shown.key_type;
@@ -134,7 +136,10 @@ enum err named_add_version(struct named_key *k, uint64_t created_s)
 uint64_t named_rotate_at(const struct named_key *k)
 {
     const uint64_t period = k->shown.settings.rotate_period_s;
-    return period == 0 ? 0 : k->rotated_s + period;
+    if (period == 0) {
+        return 0;
+    }
+    return k->rotated_s + period;
 }
 
 size_t named_label_stem(const char *label)
@@ -144,8 +149,10 @@ size_t named_label_stem(const char *label)
         return 0;
     }
     const char *rest = at + 1 + strspn(at + 1, "0123456789");
-    return rest > at + 1 && (*rest == '\0' || strcmp(rest, "/hmac") == 0) ? (size_t)(at - label)
-                                                                          : 0;
+    if (rest > at + 1 && (*rest == '\0' || strcmp(rest, "/hmac") == 0)) {
+        return (size_t)(at - label);
+    }
+    return 0;
 }
 
 int ringkeep_named_select(const struct ringkeep_named *key,
@@ -156,8 +163,15 @@ int ringkeep_named_select(const struct ringkeep_named *key,
     const bool produces = operation == RINGKEEP_ENCRYPT || operation == RINGKEEP_SIGN;
     const struct ringkeep_named_settings *s = &key->settings;
     const bool own = produces && s->min_encryption_version != 0;
-    const uint32_t min_version = own ? s->min_encryption_version : s->min_decryption_version;
-    version = version == 0 ? key->latest_version : version;
+    uint32_t min_version;
+    if (own) {
+        min_version = s->min_encryption_version;
+    } else {
+        min_version = s->min_decryption_version;
+    }
+    if (version == 0) {
+        version = key->latest_version;
+    }
     if (version > key->latest_version) {
         client_text_set("the key has no version %u; its latest is %u", version,
                         key->latest_version);

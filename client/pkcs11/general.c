@@ -20,18 +20,27 @@ static CK_RV check_arguments(const CK_C_INITIALIZE_ARGS *a)
     }
     const int given = (a->CreateMutex != NULL) + (a->DestroyMutex != NULL) +
                       (a->LockMutex != NULL) + (a->UnlockMutex != NULL);
-    return given != 0 && given != 4 ? CKR_ARGUMENTS_BAD : CKR_OK;
+    if (given != 0 && given != 4) {
+        return CKR_ARGUMENTS_BAD;
+    }
+    return CKR_OK;
 }
 
 CK_RV p11_Initialize(CK_VOID_PTR arguments)
 {
     P11_TRY(arguments == NULL ? CKR_OK : check_arguments(arguments));
-    return p11_guard_wanted(arguments) ? p11_guard_start(arguments) : p11_start();
+    if (p11_guard_wanted(arguments)) {
+        return p11_guard_start(arguments);
+    }
+    return p11_start();
 }
 
 CK_RV p11_Finalize(CK_VOID_PTR reserved)
 {
-    return reserved != NULL ? CKR_ARGUMENTS_BAD : p11_stop();
+    if (reserved != NULL) {
+        return CKR_ARGUMENTS_BAD;
+    }
+    return p11_stop();
 }
 
 CK_RV p11_info(CK_INFO_PTR info, CK_BYTE major, CK_BYTE minor)
@@ -63,7 +72,10 @@ CK_RV p11_not_offered(CK_SESSION_HANDLE session)
 static CK_RV not_parallel(CK_SESSION_HANDLE session)
 {
     const CK_RV rv = p11_not_offered(session);
-    return rv == CKR_FUNCTION_NOT_SUPPORTED ? CKR_FUNCTION_NOT_PARALLEL : rv;
+    if (rv == CKR_FUNCTION_NOT_SUPPORTED) {
+        return CKR_FUNCTION_NOT_PARALLEL;
+    }
+    return rv;
 }
 
 CK_RV p11_GetFunctionStatus(CK_SESSION_HANDLE session)
@@ -81,7 +93,10 @@ CK_RV p11_CancelFunction(CK_SESSION_HANDLE session)
 CK_RV p11_SeedRandom(CK_SESSION_HANDLE session, CK_BYTE_PTR seed, CK_ULONG size)
 {
     P11_ENTER(s, session);
-    return seed == NULL && size > 0 ? CKR_ARGUMENTS_BAD : CKR_RANDOM_SEED_NOT_SUPPORTED;
+    if (seed == NULL && size > 0) {
+        return CKR_ARGUMENTS_BAD;
+    }
+    return CKR_RANDOM_SEED_NOT_SUPPORTED;
 }
 
 CK_RV p11_GenerateRandom(CK_SESSION_HANDLE session, CK_BYTE_PTR out, CK_ULONG size)

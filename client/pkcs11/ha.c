@@ -29,11 +29,15 @@ CK_RV p11_GetHAState(CK_SLOT_ID slot, CK_HA_STATUS *state)
         const struct ringkeep_ha_member *m = &group.member[i];
         (void)hex_from(bytes_of(m->keyring_id, ID_SIZE / 2),
                        (char *)state->memberList[i].memberSerial);
-        state->memberList[i].memberStatus = m->error == (int)ERR_LOGIN_REQUIRED
-                                                ? CKR_USER_NOT_LOGGED_IN
-                                            : m->error != 0 ? CKR_TOKEN_NOT_PRESENT
-                                            : m->behind     ? CKR_DEVICE_ERROR
-                                                            : CKR_OK;
+        if (m->error == (int)ERR_LOGIN_REQUIRED) {
+            state->memberList[i].memberStatus = CKR_USER_NOT_LOGGED_IN;
+        } else if (m->error != 0) {
+            state->memberList[i].memberStatus = CKR_TOKEN_NOT_PRESENT;
+        } else if (m->behind) {
+            state->memberList[i].memberStatus = CKR_DEVICE_ERROR;
+        } else {
+            state->memberList[i].memberStatus = CKR_OK;
+        }
     }
     return CKR_OK;
 }

@@ -55,9 +55,10 @@ static CK_FLAGS failed_login_flags(unsigned role)
     if (role == role_of(CKU_USER)) {
         return CKF_USER_PIN_LOCKED | CKF_USER_PIN_FINAL_TRY | CKF_USER_PIN_COUNT_LOW;
     }
-    return role == RINGKEEP_ROLE_KRSO
-               ? CKF_SO_PIN_LOCKED | CKF_SO_PIN_FINAL_TRY | CKF_SO_PIN_COUNT_LOW
-               : 0;
+    if (role != RINGKEEP_ROLE_KRSO) {
+        return 0;
+    }
+    return CKF_SO_PIN_LOCKED | CKF_SO_PIN_FINAL_TRY | CKF_SO_PIN_COUNT_LOW;
 }
 
 /* Fetches the PIN status from the cluster, and returns false on failure. Call with the lock, which
@@ -75,9 +76,11 @@ static bool fetch_pins(const struct p11_slot *slot, struct p11_pins *out)
     p11_lock();
     p11_idle();
     for (size_t i = 0; error == 0 && i < count && i < ROWS; i++) {
-        out->flags |= row[i].role == user                 ? user_flags(&row[i])
-                      : row[i].role == RINGKEEP_ROLE_KRSO ? so_flags(&row[i])
-                                                          : 0;
+        if (row[i].role == user) {
+            out->flags |= user_flags(&row[i]);
+        } else if (row[i].role == RINGKEEP_ROLE_KRSO) {
+            out->flags |= so_flags(&row[i]);
+        }
     }
     return error == 0;
 }
@@ -99,7 +102,10 @@ struct p11_pins p11_slot_pins(struct p11_slot *slot)
             *until_ms = clock_boot_ms(clock_system()) + LIMIT_SLOT_EVENT_MS;
         }
     }
-    return slot->pins.known ? slot->pins : fallback;
+    if (!slot->pins.known) {
+        return fallback;
+    }
+    return slot->pins;
 }
 
 /* -- login -------------------------------------------------------------------- */
@@ -131,12 +137,15 @@ static CK_RV login_allowed(const struct p11_session *s, unsigned role)
         return CKR_USER_TYPE_INVALID;
     }
     if (s->slot->logged_in) {
-        return s->slot->role == role ? CKR_USER_ALREADY_LOGGED_IN
-                                     : CKR_USER_ANOTHER_ALREADY_LOGGED_IN;
+        if (s->slot->role == role) {
+            return CKR_USER_ALREADY_LOGGED_IN;
+        }
+        return CKR_USER_ANOTHER_ALREADY_LOGGED_IN;
     }
-    return role == RINGKEEP_ROLE_KRSO && s->slot->sessions > s->slot->rw_sessions
-               ? CKR_SESSION_READ_ONLY_EXISTS
-               : CKR_OK;
+    if (role == RINGKEEP_ROLE_KRSO && s->slot->sessions > s->slot->rw_sessions) {
+        return CKR_SESSION_READ_ONLY_EXISTS;
+    }
+    return CKR_OK;
 }
 
 /* Serializes logins to a slot. Of several concurrent threads only one may log in, because a second
@@ -173,18 +182,26 @@ static CK_RV login(struct p11_session *s, unsigned role, const void *pin, CK_ULO
     P11_TRY(login_begin(s, role));
     if (pin == NULL || size == 0 || size > LIMIT_PASSWORD) {
         login_end(s, role, false);
-        return pin == NULL ? CKR_ARGUMENTS_BAD : CKR_PIN_INCORRECT;
+        if (pin == NULL) {
+            return CKR_ARGUMENTS_BAD;
+        }
+        return CKR_PIN_INCORRECT;
     }
     const int e = ringkeep_login(p11_client(), s->slot->info.keyring_id, role, pin, size);
     login_end(s, role, e == 0);
-    return e == (int)ERR_NOTFOUND ? CKR_USER_PIN_NOT_INITIALIZED : rv_from_err(e);
+    if (e == (int)ERR_NOTFOUND) {
+        return CKR_USER_PIN_NOT_INITIALIZED;
+    }
+    return rv_from_err(e);
 }
 
 CK_RV p11_Login(CK_SESSION_HANDLE session, CK_USER_TYPE user, CK_UTF8CHAR_PTR pin, CK_ULONG size)
 {
     P11_ENTER(s, session);
-    return user == CKU_CONTEXT_SPECIFIC ? p11_context_login(s, pin, size)
-                                        : login(s, role_of(user), pin, size);
+    if (user == CKU_CONTEXT_SPECIFIC) {
+        return p11_context_login(s, pin, size);
+    }
+    return login(s, role_of(user), pin, size);
 }
 
 CK_RV p11_Logout(CK_SESSION_HANDLE session)
@@ -198,7 +215,10 @@ CK_RV p11_Logout(CK_SESSION_HANDLE session)
         p11_objects_clear(s->slot, true);
     }
     p11_unlock();
-    return was ? CKR_OK : CKR_USER_NOT_LOGGED_IN;
+    if (!was) {
+        return CKR_USER_NOT_LOGGED_IN;
+    }
+    return CKR_OK;
 }
 
 /* -- users by name -------------------------------------------------------------------- */
@@ -208,7 +228,10 @@ static unsigned role_named(CK_USER_TYPE user, struct bytes name)
 {
     for (unsigned role = ROLE_KRSO; role <= ROLE_CU; role++) {
         if (bytes_equal(name, bytes_of_text(role_name(role)))) {
-            return role == role_of(user) || (user == CKU_USER && role != ROLE_KRSO) ? role : 0;
+            if (role == role_of(user) || (user == CKU_USER && role != ROLE_KRSO)) {
+                return role;
+            }
+            return 0;
         }
     }
     return 0;
@@ -225,8 +248,10 @@ CK_RV p11_LoginUser(CK_SESSION_HANDLE session,
         return p11_Login(session, user, pin, size);
     }
     P11_ENTER(s, session);
-    return name == NULL ? CKR_ARGUMENTS_BAD
-                        : login(s, role_named(user, bytes_of(name, name_size)), pin, size);
+    if (name == NULL) {
+        return CKR_ARGUMENTS_BAD;
+    }
+    return login(s, role_named(user, bytes_of(name, name_size)), pin, size);
 }
 
 /* -- PINs ------------------------------------------------------------------------- */
@@ -234,7 +259,10 @@ CK_RV p11_LoginUser(CK_SESSION_HANDLE session,
 /* Returns the logged-in role, or that of CKU_USER in a public session. */
 static unsigned current_role(const struct p11_session *s)
 {
-    return s->slot->logged_in ? s->slot->role : role_of(CKU_USER);
+    if (s->slot->logged_in) {
+        return s->slot->role;
+    }
+    return role_of(CKU_USER);
 }
 
 /* Validates a new PIN locally, so that an invalid one costs no attempt at the old PIN. */
@@ -244,7 +272,13 @@ static CK_RV check_new_pin(struct bytes pin)
     const size_t size = password_text(pin, text);
     const bool valid = password_check(bytes_of(text, size)) == ERR_OK;
     bytes_wipe(text, sizeof(text));
-    return size < LIMIT_PASSWORD_MIN ? CKR_PIN_LEN_RANGE : valid ? CKR_OK : CKR_PIN_INVALID;
+    if (size < LIMIT_PASSWORD_MIN) {
+        return CKR_PIN_LEN_RANGE;
+    }
+    if (!valid) {
+        return CKR_PIN_INVALID;
+    }
+    return CKR_OK;
 }
 
 static CK_RV set_pin(struct p11_session *s, struct bytes before, struct bytes after)
@@ -301,7 +335,10 @@ static CK_RV init_pin(struct p11_session *s, struct bytes pin)
     const int e = ringkeep_set_role(p11_client(), s->slot->info.keyring_id, RINGKEEP_ROLE_KRCO,
                                     pin.data, pin.size, 0);
     /* The core refuses if the keyring has a single identity or HSM policy 15 forbids a reset. */
-    return e == (int)ERR_REFUSED ? CKR_FUNCTION_FAILED : p11_session_rv(s, e);
+    if (e == (int)ERR_REFUSED) {
+        return CKR_FUNCTION_FAILED;
+    }
+    return p11_session_rv(s, e);
 }
 
 CK_RV p11_InitPIN(CK_SESSION_HANDLE session, CK_UTF8CHAR_PTR pin, CK_ULONG size)
@@ -317,7 +354,10 @@ static CK_RV find_token(CK_SLOT_ID id, bool require_no_sessions, uint8_t keyring
 {
     p11_lock();
     CK_RV rv = p11_refresh_slots();
-    const struct p11_slot *slot = rv == CKR_OK ? p11_slot_find(id) : NULL;
+    const struct p11_slot *slot = NULL;
+    if (rv == CKR_OK) {
+        slot = p11_slot_find(id);
+    }
     if (rv == CKR_OK && slot == NULL) {
         rv = CKR_SLOT_ID_INVALID;
     } else if (rv == CKR_OK && slot->sessions > 0 && require_no_sessions) {

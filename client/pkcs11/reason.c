@@ -74,8 +74,10 @@ static const char *wrong_form(const struct p11_rule *rule, const CK_ATTRIBUTE *a
     if (rule->form == P11_BOOL && (a->ulValueLen != 1 || *(const CK_BBOOL *)a->pValue > 1)) {
         return "it must be one byte, 0 or 1";
     }
-    return rule->form == P11_U64 && a->ulValueLen != sizeof(CK_ULONG) ? "it must be a CK_ULONG"
-                                                                      : NULL;
+    if (rule->form == P11_U64 && a->ulValueLen != sizeof(CK_ULONG)) {
+        return "it must be a CK_ULONG";
+    }
+    return NULL;
 }
 
 static const char *wrong_usage(const struct inspection *l, CK_ATTRIBUTE_TYPE type)
@@ -95,7 +97,10 @@ static const char *wrong_usage(const struct inspection *l, CK_ATTRIBUTE_TYPE typ
 
 static bool derives(const CK_MECHANISM *m)
 {
-    const struct mechanism_row *row = m == NULL ? NULL : mechanism_find(m->mechanism);
+    const struct mechanism_row *row = NULL;
+    if (m != NULL) {
+        row = mechanism_find(m->mechanism);
+    }
     return row != NULL && (row->flags & (CKF_DERIVE | CKF_DECAPSULATE)) != 0;
 }
 
@@ -111,9 +116,10 @@ static const char *wrong_value(const struct inspection *l, const CK_ATTRIBUTE *a
                "keyring policy readable_derived=1";
     }
     const char *rule = p11_key_check_one(&t, a).rule;
-    const struct curve_row *curve = a->type == CKA_EC_PARAMS && a->pValue != NULL
-                                        ? curve_of_params(bytes_of(a->pValue, a->ulValueLen))
-                                        : NULL;
+    const struct curve_row *curve = NULL;
+    if (a->type == CKA_EC_PARAMS && a->pValue != NULL) {
+        curve = curve_of_params(bytes_of(a->pValue, a->ulValueLen));
+    }
     if (rule == NULL && l->rv == CKR_ACTION_PROHIBITED && curve != NULL &&
         curve->key_type != CKK_EC_EDWARDS && strncmp(curve->name, "P-", 2) != 0) {
         return "FIPS mode allows only P-256, P-384, P-521, Ed25519 and Ed448";
@@ -131,7 +137,10 @@ static const char *violated_rule(const struct inspection *l, const CK_ATTRIBUTE 
         return wrong_value(l, a);
     }
     if (rule == NULL) {
-        return p11_material_attribute(a->type) ? NULL : "this attribute is not supported";
+        if (p11_material_attribute(a->type)) {
+            return NULL;
+        }
+        return "this attribute is not supported";
     }
     if (l->class_bit != 0 && (rule->classes & l->class_bit) == 0) {
         return "objects of this class do not have it";
@@ -143,8 +152,14 @@ static const char *violated_rule(const struct inspection *l, const CK_ATTRIBUTE 
         return "it cannot be set in a template";
     }
     const char *form = wrong_form(rule, a);
-    const char *usage = form != NULL ? form : wrong_usage(l, a->type);
-    return usage != NULL ? usage : wrong_value(l, a);
+    const char *usage = form;
+    if (form == NULL) {
+        usage = wrong_usage(l, a->type);
+    }
+    if (usage != NULL) {
+        return usage;
+    }
+    return wrong_value(l, a);
 }
 
 /* -- values -------------------------------------------------------------------------------- */
@@ -188,7 +203,10 @@ static void report_list(const char *function, const struct inspection *l)
     char value[VALUE], number[32];
     for (CK_ULONG i = 0; l->list != NULL && i < l->count && i < LIMIT_ATTRIBUTES; i++) {
         const CK_ATTRIBUTE *a = &l->list[i];
-        const char *rule = l->call->fills ? NULL : violated_rule(l, a);
+        const char *rule = NULL;
+        if (!l->call->fills) {
+            rule = violated_rule(l, a);
+        }
         const bool unavailable = l->call->fills && a->ulValueLen == CK_UNAVAILABLE_INFORMATION;
         if (l->call->fills) {
             (void)snprintf(value, sizeof(value), unavailable ? "not shown" : "told");
@@ -207,14 +225,21 @@ static unsigned class_of(const struct p11_call *call)
         return 0; /* a data object, with the CKA_VALUE_LEN of a key */
     }
     CK_OBJECT_CLASS number = call->class_of;
-    const CK_ATTRIBUTE *a = call->list == NULL || call->fills
-                                ? NULL
-                                : p11_attr_find(call->list, call->count, CKA_CLASS);
+    const CK_ATTRIBUTE *a = NULL;
+    if (call->list != NULL && !call->fills) {
+        a = p11_attr_find(call->list, call->count, CKA_CLASS);
+    }
     if (number == 0 && a != NULL && a->pValue != NULL && a->ulValueLen == sizeof(number)) {
         memcpy(&number, a->pValue, sizeof(number));
-        return number < 32 ? 1u << number : 0;
+        if (number >= 32) {
+            return 0;
+        }
+        return 1u << number;
     }
-    return number == 0 ? 0 : 1u << number;
+    if (number == 0) {
+        return 0;
+    }
+    return 1u << number;
 }
 
 void p11_explain_templates(const char *function, CK_RV rv, const struct p11_call *call)

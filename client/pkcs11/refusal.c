@@ -93,18 +93,25 @@ static void report_mechanism(const char *function, CK_RV rv, const CK_MECHANISM 
                      m->mechanism);
         return;
     }
-    const char *rule = rv != CKR_MECHANISM_INVALID ? ""
-                       : mechanism_needs(row->number) != 0
-                           ? "; not valid for this function or key, or a member's OpenSSL is older "
-                             "than 3.5 (Debian 13)"
-                           : "; not valid for this function or key, or denied by a keyring policy";
+    const char *rule = "";
+    if (rv == CKR_MECHANISM_INVALID) {
+        if (mechanism_needs(row->number) != 0) {
+            rule = "; not valid for this function or key, or a member's OpenSSL is older "
+                   "than 3.5 (Debian 13)";
+        } else {
+            rule = "; not valid for this function or key, or denied by a keyring policy";
+        }
+    }
     client_debug("%s: %s, parameter of %lu bytes; for keys of %u to %u%s", function, row->name,
                  m->ulParameterLen, (unsigned)row->minimum, (unsigned)row->maximum, rule);
 }
 
 static void report_pin(const char *function, struct bytes pin)
 {
-    const char *oddity = pin.size <= LIMIT_PASSWORD ? password_oddity(pin) : NULL;
+    const char *oddity = NULL;
+    if (pin.size <= LIMIT_PASSWORD) {
+        oddity = password_oddity(pin);
+    }
     if (oddity != NULL) {
         client_debug("%s: the PIN %s, which counts as part of it", function, oddity);
     }
@@ -120,7 +127,10 @@ CK_RV p11_report_refusal(const char *function, CK_RV rv, const struct p11_call *
     if (!client_debugs()) {
         return rv;
     }
-    const char *text = reason == 0 ? "" : ringkeep_last_text();
+    const char *text = "";
+    if (reason != 0) {
+        text = ringkeep_last_text();
+    }
     client_debug("%s: %s (0x%lx)%s%s%s%s", function, name_of(rv), rv, reason == 0 ? "" : ": ",
                  reason == 0 ? "" : ringkeep_error_text(reason), text[0] == '\0' ? "" : ": ", text);
     if (broken_rule != NULL) {

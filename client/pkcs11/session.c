@@ -73,7 +73,9 @@ static CK_RV p11_session_open(struct p11_slot *slot, CK_FLAGS flags, CK_SESSION_
     *chain_of(s->handle) = s;
     sessions.count++;
     slot->sessions++;
-    slot->rw_sessions += (flags & CKF_RW_SESSION) != 0 ? 1 : 0;
+    if ((flags & CKF_RW_SESSION) != 0) {
+        slot->rw_sessions++;
+    }
     *out = s->handle;
     return CKR_OK;
 }
@@ -85,7 +87,9 @@ static void end_session(struct p11_session **link)
     *link = s->next;
     sessions.count--;
     s->slot->sessions--;
-    s->slot->rw_sessions -= (s->flags & CKF_RW_SESSION) != 0 ? 1 : 0;
+    if ((s->flags & CKF_RW_SESSION) != 0) {
+        s->slot->rw_sessions--;
+    }
     p11_objects_end_session(s->slot, s->handle);
     drop_session(s);
 }
@@ -133,9 +137,13 @@ static struct p11_session **find_idle(CK_SESSION_HANDLE handle, CK_RV *rv)
         p11_wait();
         link = find(handle);
     }
-    *rv = !p11_running()  ? CKR_CRYPTOKI_NOT_INITIALIZED
-          : *link == NULL ? CKR_SESSION_HANDLE_INVALID
-                          : CKR_OK;
+    if (!p11_running()) {
+        *rv = CKR_CRYPTOKI_NOT_INITIALIZED;
+    } else if (*link == NULL) {
+        *rv = CKR_SESSION_HANDLE_INVALID;
+    } else {
+        *rv = CKR_OK;
+    }
     return link;
 }
 
@@ -186,14 +194,19 @@ static CK_RV p11_session_close_all(CK_SLOT_ID id)
         logout_if_idle(slot);
     }
     p11_idle();
-    return s == NULL ? CKR_OK : rv;
+    if (s != NULL) {
+        return rv;
+    }
+    return CKR_OK;
 }
 
 struct p11_session *p11_enter(CK_SESSION_HANDLE handle, CK_RV *rv)
 {
     p11_lock();
     struct p11_session *s = *find_idle(handle, rv);
-    s = *rv == CKR_OK ? s : NULL;
+    if (*rv != CKR_OK) {
+        s = NULL;
+    }
     if (s != NULL) {
         s->busy = true;
         s->login = s->slot->login;
@@ -207,7 +220,10 @@ void p11_leave(struct p11_session *s)
 {
     p11_lock();
     s->busy = false;
-    struct p11_session **link = s->slot->gone ? find(s->handle) : NULL;
+    struct p11_session **link = NULL;
+    if (s->slot->gone) {
+        link = find(s->handle);
+    }
     if (link != NULL && *link != NULL) {
         end_session(link);
     }
@@ -228,8 +244,11 @@ CK_RV p11_OpenSession(CK_SLOT_ID id,
     (void)notify;
     CK_RV rv = p11_token_begin(id, session, &slot);
     P11_TRY(rv);
-    rv = (flags & CKF_SERIAL_SESSION) == 0 ? CKR_SESSION_PARALLEL_NOT_SUPPORTED
-                                           : p11_session_open(slot, flags, session);
+    if ((flags & CKF_SERIAL_SESSION) == 0) {
+        rv = CKR_SESSION_PARALLEL_NOT_SUPPORTED;
+    } else {
+        rv = p11_session_open(slot, flags, session);
+    }
     p11_unlock();
     return rv;
 }
@@ -255,12 +274,18 @@ static CK_STATE session_state(const struct p11_session *s)
 {
     const bool rw = (s->flags & CKF_RW_SESSION) != 0;
     if (!s->slot->logged_in) {
-        return rw ? CKS_RW_PUBLIC_SESSION : CKS_RO_PUBLIC_SESSION;
+        if (rw) {
+            return CKS_RW_PUBLIC_SESSION;
+        }
+        return CKS_RO_PUBLIC_SESSION;
     }
     if (s->slot->role == RINGKEEP_ROLE_KRSO) {
         return CKS_RW_SO_FUNCTIONS;
     }
-    return rw ? CKS_RW_USER_FUNCTIONS : CKS_RO_USER_FUNCTIONS;
+    if (rw) {
+        return CKS_RW_USER_FUNCTIONS;
+    }
+    return CKS_RO_USER_FUNCTIONS;
 }
 
 CK_RV p11_GetSessionInfo(CK_SESSION_HANDLE session, CK_SESSION_INFO_PTR info)

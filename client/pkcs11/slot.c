@@ -19,7 +19,10 @@ CK_RV p11_GetSlotList(CK_BBOOL present, CK_SLOT_ID_PTR list, CK_ULONG_PTR count)
 {
     size_t have = 0;
     if (count == NULL) {
-        return p11_running() ? CKR_ARGUMENTS_BAD : CKR_CRYPTOKI_NOT_INITIALIZED;
+        if (p11_running()) {
+            return CKR_ARGUMENTS_BAD;
+        }
+        return CKR_CRYPTOKI_NOT_INITIALIZED;
     }
     if (list == NULL) { /* the standard rescans the slots at a length query */
         p11_lock();
@@ -38,7 +41,11 @@ CK_RV p11_GetSlotList(CK_BBOOL present, CK_SLOT_ID_PTR list, CK_ULONG_PTR count)
         }
         have++;
     }
-    rv = list != NULL && *count < have ? CKR_BUFFER_TOO_SMALL : CKR_OK;
+    if (list != NULL && *count < have) {
+        rv = CKR_BUFFER_TOO_SMALL;
+    } else {
+        rv = CKR_OK;
+    }
     *count = have;
     p11_unlock();
     return rv;
@@ -48,7 +55,10 @@ CK_RV p11_GetSlotList(CK_BBOOL present, CK_SLOT_ID_PTR list, CK_ULONG_PTR count)
 static CK_RV begin_slot(CK_SLOT_ID id, const void *argument, struct p11_slot **out)
 {
     if (argument == NULL) {
-        return p11_running() ? CKR_ARGUMENTS_BAD : CKR_CRYPTOKI_NOT_INITIALIZED;
+        if (p11_running()) {
+            return CKR_ARGUMENTS_BAD;
+        }
+        return CKR_CRYPTOKI_NOT_INITIALIZED;
     }
     P11_TRY(p11_slots_begin());
     *out = p11_slot_find(id);
@@ -127,7 +137,10 @@ CK_RV p11_GetMechanismList(CK_SLOT_ID id, CK_MECHANISM_TYPE_PTR list, CK_ULONG_P
     if (list != NULL && fits) {
         memcpy(list, all, have * sizeof(all[0]));
     }
-    return fits ? CKR_OK : CKR_BUFFER_TOO_SMALL;
+    if (!fits) {
+        return CKR_BUFFER_TOO_SMALL;
+    }
+    return CKR_OK;
 }
 
 CK_RV p11_GetMechanismInfo(CK_SLOT_ID id, CK_MECHANISM_TYPE type, CK_MECHANISM_INFO_PTR info)
@@ -135,7 +148,11 @@ CK_RV p11_GetMechanismInfo(CK_SLOT_ID id, CK_MECHANISM_TYPE type, CK_MECHANISM_I
     struct p11_slot *slot = NULL;
     CK_RV rv = p11_token_begin(id, info, &slot);
     P11_TRY(rv);
-    rv = p11_mechanism_info(type, p11_slot_bounds(slot), info) ? CKR_OK : CKR_MECHANISM_INVALID;
+    if (p11_mechanism_info(type, p11_slot_bounds(slot), info)) {
+        rv = CKR_OK;
+    } else {
+        rv = CKR_MECHANISM_INVALID;
+    }
     p11_unlock();
     return rv;
 }
@@ -155,7 +172,10 @@ static CK_RV poll_event(CK_SLOT_ID *slot)
         s->changed = false;
         *slot = s->info.slot;
     }
-    return rv == CKR_OK && !changed ? CKR_NO_EVENT : rv;
+    if (rv == CKR_OK && !changed) {
+        return CKR_NO_EVENT;
+    }
+    return rv;
 }
 
 /* Polls the cluster every few seconds, because the module has no thread to receive events. */
@@ -178,7 +198,9 @@ CK_RV p11_WaitForSlotEvent(CK_FLAGS flags, CK_SLOT_ID_PTR slot, CK_VOID_PTR rese
            !p11_wait_for_end(LIMIT_SLOT_EVENT_MS / 1000)) {
         rv = poll_event(&found);
     }
-    rv = p11_running() ? rv : CKR_CRYPTOKI_NOT_INITIALIZED;
+    if (!p11_running()) {
+        rv = CKR_CRYPTOKI_NOT_INITIALIZED;
+    }
     p11_idle();
     p11_unlock();
     if (rv == CKR_OK) {

@@ -112,7 +112,10 @@ bool p11_running(void)
 
 struct ringkeep_client *p11_client(void)
 {
-    return is_owner() ? state.client : NULL;
+    if (!is_owner()) {
+        return NULL;
+    }
+    return state.client;
 }
 
 static void drop_slots(void)
@@ -331,13 +334,22 @@ CK_RV p11_refresh_slots(void)
     p11_unlock();
     struct ringkeep_slot *slots = calloc(P11_SLOTS, sizeof(*slots));
     size_t count = 0;
-    const int error = slots == NULL ? (int)ERR_NOMEM
-                      : again       ? ringkeep_slots_again(client, slots, P11_SLOTS, &count)
-                                    : ringkeep_slots(client, slots, P11_SLOTS, &count);
+    int error;
+    if (slots == NULL) {
+        error = (int)ERR_NOMEM;
+    } else if (again) {
+        error = ringkeep_slots_again(client, slots, P11_SLOTS, &count);
+    } else {
+        error = ringkeep_slots(client, slots, P11_SLOTS, &count);
+    }
     p11_lock();
     p11_idle();
-    CK_RV rv =
-        error == 0 ? merge_slots(slots, count < P11_SLOTS ? count : P11_SLOTS) : rv_from_err(error);
+    CK_RV rv;
+    if (error == 0) {
+        rv = merge_slots(slots, count < P11_SLOTS ? count : P11_SLOTS);
+    } else {
+        rv = rv_from_err(error);
+    }
     free(slots);
     if (error != 0 && state.slot_count > 0) {
         state.slots_known = true; /* use the cached slots; their numbers never change */

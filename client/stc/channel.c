@@ -65,14 +65,19 @@ enum err client_stc_hello(struct ringkeep_client *c,
 {
     struct secret memory = { 0 };
     struct evp_pkey_st *key = tls_context_key(c->tls);
-    TRY(c->spki.size > 0 ? ERR_OK : tls_identity_spki(key, &c->spki));
+    if (c->spki.size <= 0) {
+        TRY(tls_identity_spki(key, &c->spki));
+    }
     TRY(secret_alloc(&memory, sizeof(struct client_channel)));
     struct client_channel *ch = (void *)memory.data;
     ch->memory = memory;
     client_stc_release(&t->channel);
     t->channel = client_stc_share(ch);
-    ch->handshake.suite =
-        c->pins.suite != SUITE_CLASSICAL && hybrid_available() ? STC_HYBRID : STC_X25519;
+    if (c->pins.suite != SUITE_CLASSICAL && hybrid_available()) {
+        ch->handshake.suite = STC_HYBRID;
+    } else {
+        ch->handshake.suite = STC_X25519;
+    }
     memcpy(ch->handshake.ts, login->ts, ENVELOPE_TS);
     TRY(crypt_random(ch->handshake.seed, STC_SEED));
     TRY(aead_open(&ch->requests));
@@ -91,7 +96,11 @@ enum err client_stc_accept(struct ringkeep_client *c, struct client_try *t)
     struct stc_keys *keys = (void *)memory.data;
     const enum err e = stc_accept_check(&ch->handshake, wire_bytes(t->slot.reply->stc), keys);
     bytes_wipe(&ch->handshake, sizeof ch->handshake);
-    TRY(e == ERR_OK ? aead_key(ch->requests, keys->request) : reject_reply(c, t));
+    if (e == ERR_OK) {
+        TRY(aead_key(ch->requests, keys->request));
+    } else {
+        TRY(reject_reply(c, t));
+    }
     return aead_key(ch->replies, keys->reply);
 }
 
@@ -101,7 +110,10 @@ enum err client_stc_accept(struct ringkeep_client *c, struct client_try *t)
 static struct stc_known *known_of(struct ringkeep_client *c, const struct client_try *t)
 {
     struct client_keyring *k = client_keyring_find(c, t->session.keyring_id, false);
-    return k != NULL && k->login.serial == t->session.serial ? &k->login.known : NULL;
+    if (k != NULL && k->login.serial == t->session.serial) {
+        return &k->login.known;
+    }
+    return NULL;
 }
 
 static void set_field(void *message, size_t field, size_t has, struct bytes value)
@@ -153,7 +165,8 @@ static enum err send_request(struct client_call *call, struct client_try *t)
     if (row->plan != NULL && t->session.serial != 0) {
         return send_sealed(call, t, row);
     }
-    return row->is_public ? client_try_ask(call, t, r->type, r->message) : ERR_LOGIN_REQUIRED;
+    REQUIRE(row->is_public, ERR_LOGIN_REQUIRED);
+    return client_try_ask(call, t, r->type, r->message);
 }
 
 /* -- replies -------------------------------------------------------------------------------- */
@@ -194,7 +207,9 @@ static enum err edit_listed(Ringkeep__ObjectInfo *info, struct bytes attributes)
     BUF_SCOPED list = { 0 };
     TRY(buf_append(&list, attributes, LIMIT_BLOB));
     TRY(template_shorten(&list));
-    TRY(info->trusted ? template_put_bool(&list, CKA_TRUSTED, true) : ERR_OK);
+    if (info->trusted) {
+        TRY(template_put_bool(&list, CKA_TRUSTED, true));
+    }
     assert(list.size <= info->attributes.len);
     memcpy(info->attributes.data, list.data, list.size);
     info->attributes.len = list.size;
@@ -210,9 +225,10 @@ static enum err take_object(const struct client_try *t,
                         info->attributes.len, &o));
     info->generation = o.generation;
     info->is_private = o.is_private;
-    TRY(known != NULL ? stc_known_add(known, info->object_id.data, info->handle, o.generation,
-                                      !t->expected.lists && t->slot.reply->has_stc)
-                      : ERR_OK);
+    if (known != NULL) {
+        TRY(stc_known_add(known, info->object_id.data, info->handle, o.generation,
+                          !t->expected.lists && t->slot.reply->has_stc));
+    }
     if (t->expected.lists && (info->trusted || o.attributes.size > LIMIT_TEMPLATE)) {
         return edit_listed(info, o.attributes);
     }
@@ -230,10 +246,12 @@ static enum err take_unpacked(const Ringkeep__Reply *reply, struct stc_known *kn
             return ERR_BAD_CONTENT;
         }
         const uint64_t generation = get_u64(item.data + CONTAINER_RECEIPT_GENERATION);
-        TRY(known != NULL && handle != 0 ? stc_known_add(known, item.data, handle, generation, true)
-                                         : ERR_OK);
+        if (known != NULL && handle != 0) {
+            TRY(stc_known_add(known, item.data, handle, generation, true));
+        }
     }
-    return reply->has_stc ? ERR_OK : ERR_BAD_TAG;
+    REQUIRE(reply->has_stc, ERR_BAD_TAG);
+    return ERR_OK;
 }
 
 static enum err take_objects(struct client_call *call, const struct client_try *t)
@@ -241,7 +259,10 @@ static enum err take_objects(struct client_call *call, const struct client_try *
     const struct stc_expected *x = &t->expected;
     const Ringkeep__Reply *reply = t->slot.reply;
     const bool writes = call->request->write != NULL;
-    struct stc_known *known = x->lists || writes ? known_of(call->client, t) : NULL;
+    struct stc_known *known = NULL;
+    if (x->lists || writes) {
+        known = known_of(call->client, t);
+    }
     if (x->unpacks) {
         return take_unpacked(reply, known_of(call->client, t));
     }
@@ -255,7 +276,9 @@ static enum err take_objects(struct client_call *call, const struct client_try *
             return ERR_BAD_CONTENT;
         }
         const bool destroyed_since = writes && info->attributes.len == 0;
-        TRY(destroyed_since ? ERR_OK : take_object(t, known, info));
+        if (!destroyed_since) {
+            TRY(take_object(t, known, info));
+        }
     }
     return ERR_OK;
 }
@@ -283,15 +306,22 @@ static enum err take_reply(struct client_call *call, const struct client_try *t,
         return outer;
     }
     const bool optional = t->expected.lists || (r->write != NULL && r->sent > 1);
-    enum err e = reply->has_stc || !optional
-                     ? stc_reply_open(t->channel->replies, &t->expected.head, reply->stc.data,
-                                      reply->stc.len, &inner)
-                     : ERR_OK;
+    enum err e = ERR_OK;
+    if (reply->has_stc || !optional) {
+        e = stc_reply_open(t->channel->replies, &t->expected.head, reply->stc.data, reply->stc.len,
+                           &inner);
+    }
     if (e == ERR_OK && inner.error != ERR_OK) {
         return core_error(&inner, outer);
     }
-    e = e == ERR_OK && !from_core ? take_fields(&t->expected, &inner.out, reply) : ERR_BAD_TAG;
-    e = e == ERR_OK ? take_objects(call, t) : e;
+    if (e == ERR_OK && !from_core) {
+        e = take_fields(&t->expected, &inner.out, reply);
+    } else {
+        e = ERR_BAD_TAG;
+    }
+    if (e == ERR_OK) {
+        e = take_objects(call, t);
+    }
     if (e == ERR_OK || e == ERR_NOMEM) {
         return e;
     }
@@ -322,7 +352,11 @@ enum err client_stc_ask(struct client_call *call, struct client_try *t)
     }
     const enum err e = client_try_ask(call, t, t->slot.type, NULL);
     if (t->channel == NULL) {
-        return e == ERR_OK ? take_public(call, t) : e;
+        TRY(e);
+        return take_public(call, t);
     }
-    return t->slot.done && t->slot.error == ERR_OK ? take_reply(call, t, e) : e;
+    if (t->slot.done && t->slot.error == ERR_OK) {
+        return take_reply(call, t, e);
+    }
+    return e;
 }

@@ -21,7 +21,10 @@ void stc_known_drop(struct stc_known *k)
 
 static struct stc_known_row *find(const struct stc_known *k, const uint8_t *id, uint64_t handle)
 {
-    const uint64_t key = handle != 0 ? handle : get_u64(id) ^ get_u64(id + 8);
+    uint64_t key = handle;
+    if (handle == 0) {
+        key = get_u64(id) ^ get_u64(id + 8);
+    }
     for (size_t at = (size_t)(key * UINT64_C(0x9e3779b97f4a7c15) >> 32);; at++) {
         struct stc_known_row *row = &k->rows[at & (k->capacity - 1)];
         if (row->generation == 0 ||
@@ -51,7 +54,10 @@ static enum err grow(struct stc_known *k)
 
 uint64_t stc_known_generation(const struct stc_known *k, const uint8_t id[ID_SIZE])
 {
-    return k->count == 0 ? 0 : find(k, id, 0)->generation;
+    if (k->count == 0) {
+        return 0;
+    }
+    return find(k, id, 0)->generation;
 }
 
 static struct stc_known_row *put(struct stc_known *k, const uint8_t *id, uint64_t handle)
@@ -61,7 +67,9 @@ static struct stc_known_row *put(struct stc_known *k, const uint8_t *id, uint64_
         *row = (struct stc_known_row){ .handle = handle, .generation = 1 };
         memcpy(row->id, id, ID_SIZE);
         k->count++;
-        k->objects += handle == 0 ? 1 : 0;
+        if (handle == 0) {
+            k->objects++;
+        }
     }
     return row;
 }
@@ -77,7 +85,9 @@ enum err stc_known_add(struct stc_known *k,
     if (k->objects >= LIMIT_STC_OBJECTS) {
         stc_known_drop(k);
     }
-    TRY(4 * (k->count + 2) > 3 * k->capacity ? grow(k) : ERR_OK);
+    if (4 * (k->count + 2) > 3 * k->capacity) {
+        TRY(grow(k));
+    }
     const struct stc_known_row *by_handle = find(k, id, handle);
     if (by_handle->generation != 0 && memcmp(by_handle->id, id, ID_SIZE) != 0) {
         return ERR_STC_CHANNEL;
@@ -87,6 +97,8 @@ enum err stc_known_add(struct stc_known *k,
         (void)put(k, id, handle);
     }
     struct stc_known_row *row = put(k, id, 0);
-    row->generation = generation > (is_new ? 0 : row->generation) ? generation : row->generation;
+    if (generation > (is_new ? 0 : row->generation)) {
+        row->generation = generation;
+    }
     return ERR_OK;
 }

@@ -456,5 +456,8 @@ static const struct stc_row rows[FRAME_ADMIN] = {
 const struct stc_row *stc_row_of(unsigned frame_type)
 {
     const struct stc_row *row = &rows[frame_type < FRAME_ADMIN ? frame_type : 0];
-    return row->plan != NULL || row->is_public ? row : NULL;
+    if (row->plan != NULL || row->is_public) {
+        return row;
+    }
+    return NULL;
 }

@@ -14,7 +14,9 @@ static void on_reported(void *arg, enum err e, const struct outcome *outcome)
 {
     struct cluster *c = arg;
     c->health->abilities.busy = false;
-    e = e == ERR_OK ? outcome->error : e;
+    if (e == ERR_OK) {
+        e = outcome->error;
+    }
     if (e != ERR_OK && !c->stopped) {
         log_debug("cannot announce this core's algorithms yet: %s", err_text(e));
     }

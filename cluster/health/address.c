@@ -48,7 +48,9 @@ static void on_announced(void *arg, enum err e, const struct outcome *outcome)
 {
     struct cluster *c = arg;
     c->health->moving.busy = false;
-    e = e == ERR_OK ? outcome->error : e;
+    if (e == ERR_OK) {
+        e = outcome->error;
+    }
     if (e == ERR_OK) {
         log_info("announced this member's new addresses: %s for members, %s for clients",
                  c->peer_address, c->client_address);
@@ -184,7 +186,9 @@ static enum err set_override(struct cluster *c, uint64_t raft_id, const char *pe
     TRY(stored_address(c, raft_id, stored));
     for (unsigned i = 0; i < LIMIT_MEMBERS && m->overrides[n].raft_id != raft_id; i++) {
         const uint64_t owner = m->overrides[i].raft_id;
-        n = owner == raft_id || directory_by_raft_id(&c->directory, owner) == NULL ? i : n;
+        if (owner == raft_id || directory_by_raft_id(&c->directory, owner) == NULL) {
+            n = i;
+        }
     }
     m->overrides[n].raft_id = raft_id;
     memcpy(m->overrides[n].stored, stored, LIMIT_ADDRESS);

@@ -59,8 +59,12 @@ static void count_all(struct cluster *c, const struct store_mark *own, struct ta
     *t = (struct tally){ 0 };
     for (unsigned i = 0; i < n; i++) {
         const bool self = server[i].raft_id == c->self.raft_id;
-        const uint8_t *reported =
-            self ? own->digest : digest_of(peer_find(c, server[i].raft_id), own->index);
+        const uint8_t *reported;
+        if (self) {
+            reported = own->digest;
+        } else {
+            reported = digest_of(peer_find(c, server[i].raft_id), own->index);
+        }
         if (server[i].vote != REPLICA_VOTER) {
             continue;
         }
@@ -92,7 +96,9 @@ static void evaluate(struct cluster *c, const struct store_mark *own, struct ver
     count_all(c, own, &t);
     const uint8_t *majority = majority_of(&t);
     if (majority == NULL) {
-        v->divergence_at = t.count > 1 ? own->index : v->divergence_at;
+        if (t.count > 1) {
+            v->divergence_at = own->index;
+        }
         return;
     }
     if (memcmp(own->digest, majority, DIGEST_SIZE) != 0) {
@@ -117,9 +123,13 @@ static bool others_suffice(struct cluster *c, uint64_t applied)
     for (unsigned i = 0; i < n; i++) {
         const struct peer *p = peer_find(c, server[i].raft_id);
         const bool votes = server[i].vote == REPLICA_VOTER;
-        voters += votes ? 1 : 0;
+        if (votes) {
+            voters++;
+        }
         const bool healthy = peer_is_alive(p) && !p->damaged && !p->differs;
-        consistent += votes && healthy && p->applied_index >= applied ? 1 : 0;
+        if (votes && healthy && p->applied_index >= applied) {
+            consistent++;
+        }
     }
     return consistent > 0 && consistent * 2 >= voters;
 }
@@ -271,8 +281,10 @@ void compare_tick(struct cluster *c, uint64_t now_ms)
     }
     c->health->compare.next_ms = now_ms + REPAIR_CHECK_MS;
     const struct peer *p = find_source(c);
-    const enum err e =
-        p != NULL ? replica_repair(c->replica, p->row.raft_id, c->self.cluster_id) : ERR_BUSY;
+    enum err e = ERR_BUSY;
+    if (p != NULL) {
+        e = replica_repair(c->replica, p->row.raft_id, c->self.cluster_id);
+    }
     if (e != ERR_OK && e != ERR_BUSY) {
         log_warn("the damaged state cannot be replaced: %s", syserr_text(e));
     }

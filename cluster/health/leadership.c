@@ -25,7 +25,10 @@ bool leadership_core_is_healthy(const struct cluster *c)
     if (core->service != NULL && core->service(core->impl) == SERVICE_SMK) {
         return false;
     }
-    return core->healthy != NULL ? core->healthy(core->impl) : core->authorized(core->impl);
+    if (core->healthy != NULL) {
+        return core->healthy(core->impl);
+    }
+    return core->authorized(core->impl);
 }
 
 /* Whether a peer is alive and undamaged, has a working disk with space, and has the given
@@ -99,7 +102,9 @@ static enum err hand_over(struct cluster *c, bool any, const char *why)
 {
     uint64_t ids[LIMIT_MEMBERS];
     unsigned count = find_targets(c, true, ids, 0);
-    count = any ? find_targets(c, false, ids, count) : count;
+    if (any) {
+        count = find_targets(c, false, ids, count);
+    }
     return hand_over_to(c, ids, count, why);
 }
 
@@ -150,8 +155,12 @@ static enum err min_free_space(const struct cluster *c, uint64_t *free_bytes, co
             return syserr("read the free space of %s", dirs[i]);
         }
         const uint64_t available = (uint64_t)st.f_bavail * st.f_frsize;
-        *dir = available < *free_bytes ? dirs[i] : *dir;
-        *free_bytes = available < *free_bytes ? available : *free_bytes;
+        if (available < *free_bytes) {
+            *dir = dirs[i];
+        }
+        if (available < *free_bytes) {
+            *free_bytes = available;
+        }
     }
     return ERR_OK;
 }
@@ -159,7 +168,10 @@ static enum err min_free_space(const struct cluster *c, uint64_t *free_bytes, co
 /* Classifies free space. To avoid flapping, recovering requires an extra eighth of the floor. */
 static enum cluster_space evaluate_space(const struct cluster *c, uint64_t free_bytes)
 {
-    const uint64_t floor = c->o.disk_floor != 0 ? c->o.disk_floor : LIMIT_DISK_FLOOR;
+    uint64_t floor = LIMIT_DISK_FLOOR;
+    if (c->o.disk_floor != 0) {
+        floor = c->o.disk_floor;
+    }
     const uint64_t low =
         2 * floor + (c->health->leadership.space >= CLUSTER_SPACE_LOW ? floor / 8 : 0);
     const uint64_t minimum =
@@ -167,7 +179,10 @@ static enum cluster_space evaluate_space(const struct cluster *c, uint64_t free_
     if (free_bytes < minimum) {
         return CLUSTER_SPACE_SHORT;
     }
-    return free_bytes < low ? CLUSTER_SPACE_LOW : CLUSTER_SPACE_ENOUGH;
+    if (free_bytes < low) {
+        return CLUSTER_SPACE_LOW;
+    }
+    return CLUSTER_SPACE_ENOUGH;
 }
 
 static void check_disk_space(struct cluster *c)
@@ -198,16 +213,21 @@ bool leadership_clock_fits(void *cluster, uint64_t wall_s)
     struct cluster *c = cluster;
     struct replica_server server[LIMIT_MEMBERS];
     const uint64_t now_ms = cluster_now_ms(c);
-    const unsigned n = c->replica == NULL ? 0 : replica_servers(c->replica, server, LIMIT_MEMBERS);
+    unsigned n = 0;
+    if (c->replica != NULL) {
+        n = replica_servers(c->replica, server, LIMIT_MEMBERS);
+    }
     unsigned voters = 0, behind = 0;
     for (unsigned i = 0; i < n; i++) {
         const struct peer *p = peer_find(c, server[i].raft_id);
         const bool votes = server[i].vote == REPLICA_VOTER;
-        voters += votes ? 1 : 0;
-        behind += votes && p != NULL && p->heard &&
-                          wall_s > p->wall_s + (now_ms - p->heard_ms) / 1000 + LIMIT_CLOCK_AHEAD_S
-                      ? 1
-                      : 0;
+        if (votes) {
+            voters++;
+        }
+        if (votes && p != NULL && p->heard &&
+            wall_s > p->wall_s + (now_ms - p->heard_ms) / 1000 + LIMIT_CLOCK_AHEAD_S) {
+            behind++;
+        }
     }
     return behind * 2 <= voters;
 }
@@ -233,9 +253,10 @@ static const char *reason_to_step_down(const struct cluster *c,
     if (!leadership_clock_fits((void *)(uintptr_t)c, clock_wall_s(c->o.clock))) {
         return "this member's clock is ahead of the others'";
     }
-    return now_ms - c->health->leadership.healthy_ms > LIMIT_CORE_AWAY_MS
-               ? "this member's core is unavailable"
-               : NULL;
+    if (now_ms - c->health->leadership.healthy_ms > LIMIT_CORE_AWAY_MS) {
+        return "this member's core is unavailable";
+    }
+    return NULL;
 }
 
 /* Even a sealed member leads better than one whose disk has stalled. */
@@ -264,7 +285,10 @@ void leadership_tick(struct cluster *c, uint64_t now_ms)
         return;
     }
     check_disk_space(c);
-    const char *why = s.role == REPLICA_LEADER ? reason_to_step_down(c, &s, now_ms) : NULL;
+    const char *why = NULL;
+    if (s.role == REPLICA_LEADER) {
+        why = reason_to_step_down(c, &s, now_ms);
+    }
     if (why != NULL) {
         (void)hand_over(c, false, why);
     }

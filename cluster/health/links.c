@@ -7,7 +7,10 @@
 /* Returns the TLS key exchange group of our link to this member, or 0 if the link is down. */
 static unsigned own_group(struct cluster *c, uint64_t raft_id)
 {
-    return peer_is_up(c, raft_id) ? link_group(peer_find(c, raft_id)->link) : 0;
+    if (!peer_is_up(c, raft_id)) {
+        return 0;
+    }
+    return link_group(peer_find(c, raft_id)->link);
 }
 
 void links_fill_status(struct cluster *c, void *status)

@@ -170,7 +170,9 @@ static bool has_turn(const struct cluster *c)
 {
     uint64_t before = 0;
     for (unsigned i = 0; i < c->directory.count; i++) {
-        before += c->directory.row[i].raft_id < c->self.raft_id ? 1 : 0;
+        if (c->directory.row[i].raft_id < c->self.raft_id) {
+            before++;
+        }
     }
     const uint64_t second = clock_wall_s(c->o.clock) % (2 * (uint64_t)MAX(c->directory.count, 1u));
     return second == 2 * before;

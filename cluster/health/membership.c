@@ -32,7 +32,11 @@ static void on_changed(void *arg, enum err e, uint64_t index)
     struct membership *m = &c->health->membership;
     (void)index;
     m->busy = false;
-    m->next_ms = e == ERR_OK ? 0 : cluster_now_ms(c) + RETRY_MS;
+    if (e == ERR_OK) {
+        m->next_ms = 0;
+    } else {
+        m->next_ms = cluster_now_ms(c) + RETRY_MS;
+    }
     if (e != ERR_OK && !c->stopped) {
         log_info("membership: a change did not complete: %s", err_text(e));
     }
@@ -65,7 +69,9 @@ static unsigned count_wanted(const struct cluster *c, bool leaving)
     for (unsigned i = 0; i < c->directory.count; i++) {
         const struct directory_row *row = &c->directory.row[i];
         const bool is_leaving = leaving && row->raft_id == c->self.raft_id;
-        members += row->non_voting || is_leaving ? 0 : 1;
+        if (!row->non_voting && !is_leaving) {
+            members++;
+        }
     }
     if (members == 2 && c->directory.pair) {
         return 2;
@@ -86,8 +92,12 @@ static void read_plan(struct cluster *c, const struct replica_status *s, struct 
         const bool is_leaving =
             (p->leaving && raft_id == c->self.raft_id) || is_non_voting(c, raft_id);
         const bool votes = p->server[i].vote == REPLICA_VOTER;
-        p->voting += votes ? 1 : 0;
-        p->voters += votes && !is_leaving ? 1 : 0;
+        if (votes) {
+            p->voting++;
+        }
+        if (votes && !is_leaving) {
+            p->voters++;
+        }
     }
 }
 
@@ -103,13 +113,18 @@ static const struct replica_server *standby_to_promote(struct cluster *c, const 
     unsigned ready = 0;
     for (unsigned i = 0; i < p->count; i++) {
         if (has_caught_up(c, p, &p->server[i]) && !is_non_voting(c, p->server[i].raft_id)) {
-            first = first != NULL ? first : &p->server[i];
+            if (first == NULL) {
+                first = &p->server[i];
+            }
             ready++;
         }
     }
     /* Promote only when enough standbys are ready. Going from one voter to three passes through two
      * voters, which tolerate no failure. */
-    return p->voters + ready >= p->wanted ? first : NULL;
+    if (p->voters + ready >= p->wanted) {
+        return first;
+    }
+    return NULL;
 }
 
 /* Chooses another voter to demote to standby, preferring one that is unreachable. */
@@ -221,7 +236,10 @@ static enum err change_one(struct cluster *c, const struct plan *p)
     if (e == ERR_NOTFOUND) {
         e = remove_extra(c, p);
     }
-    return e == ERR_NOTFOUND ? balance(c, p) : e;
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    return balance(c, p);
 }
 
 /* Whether the store has all commits from before this term. Older rows could lack a member. */
@@ -261,7 +279,10 @@ void membership_tick(struct cluster *c, uint64_t now_ms)
 bool membership_is_settled(const struct cluster *c)
 {
     struct replica_server server[LIMIT_MEMBERS];
-    const unsigned n = c->replica == NULL ? 0 : replica_servers(c->replica, server, LIMIT_MEMBERS);
+    unsigned n = 0;
+    if (c->replica != NULL) {
+        n = replica_servers(c->replica, server, LIMIT_MEMBERS);
+    }
     bool settled = n == c->directory.count;
     for (unsigned i = 0; i < n; i++) {
         settled = settled && server[i].vote != REPLICA_SPARE &&

@@ -15,7 +15,9 @@ static uint32_t common_version(struct cluster *c)
     uint32_t lowest = UINT32_MAX;
     for (unsigned i = 0; i < c->directory.count; i++) {
         const uint32_t supported = peer_max_version(c, c->directory.row[i].raft_id);
-        lowest = supported < lowest ? supported : lowest;
+        if (supported < lowest) {
+            lowest = supported;
+        }
     }
     return lowest;
 }
@@ -24,7 +26,9 @@ static void on_raised(void *arg, enum err e, const struct outcome *outcome)
 {
     struct cluster *c = arg;
     c->health->raising.busy = false;
-    e = e == ERR_OK ? outcome->error : e;
+    if (e == ERR_OK) {
+        e = outcome->error;
+    }
     if (e == ERR_OK) {
         log_info("all members are upgraded: the cluster version is now %llu",
                  (unsigned long long)outcome->number);

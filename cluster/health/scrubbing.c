@@ -144,7 +144,9 @@ static void on_read(void *arg)
     if (s->ended) {
         s->last = s->now;
         s->next_ms = now_ms + (uint64_t)LIMIT_SCRUB_PAUSE_S * 1000;
-        s->urgent_ms = s->urgent ? now_ms + LIMIT_SCRUB_URGENT_MS : s->urgent_ms;
+        if (s->urgent) {
+            s->urgent_ms = now_ms + LIMIT_SCRUB_URGENT_MS;
+        }
         s->urgent = false;
     }
     if (!c->stopped && s->ended) {

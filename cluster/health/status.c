@@ -17,17 +17,26 @@
 
 static uint64_t own_policies(const struct cluster *c)
 {
-    return c->o.core->policies == NULL ? 0 : c->o.core->policies(c->o.core->impl);
+    if (c->o.core->policies == NULL) {
+        return 0;
+    }
+    return c->o.core->policies(c->o.core->impl);
 }
 
 static uint32_t own_audit_classes(const struct cluster *c)
 {
-    return c->o.core->audit_classes == NULL ? 0 : c->o.core->audit_classes(c->o.core->impl);
+    if (c->o.core->audit_classes == NULL) {
+        return 0;
+    }
+    return c->o.core->audit_classes(c->o.core->impl);
 }
 
 static uint32_t own_audit_blocks(const struct cluster *c)
 {
-    return c->o.core->audit_blocks == NULL ? 0 : c->o.core->audit_blocks(c->o.core->impl);
+    if (c->o.core->audit_blocks == NULL) {
+        return 0;
+    }
+    return c->o.core->audit_blocks(c->o.core->impl);
 }
 
 /* The clients' loop, which finds the other faults, may itself have stalled. */
@@ -36,12 +45,18 @@ static uint32_t own_service(const struct cluster *c)
     if (stall_now() != STALL_NONE) {
         return SERVICE_STALLED;
     }
-    return c->o.core->service == NULL ? 0 : c->o.core->service(c->o.core->impl);
+    if (c->o.core->service == NULL) {
+        return 0;
+    }
+    return c->o.core->service(c->o.core->impl);
 }
 
 static uint32_t own_restarting(const struct cluster *c)
 {
-    return c->o.core->restarting == NULL ? 0 : c->o.core->restarting(c->o.core->impl);
+    if (c->o.core->restarting == NULL) {
+        return 0;
+    }
+    return c->o.core->restarting(c->o.core->impl);
 }
 
 /* -- sending our status -- */
@@ -161,7 +176,11 @@ void status_heard(struct cluster *c, struct peer *p, const struct frame *f)
     p->stale_s = m->has_stale_s ? m->stale_s : UINT64_MAX;
     p->wall_s = m->wall_s;
     rollback_sync_status(c, p, m);
-    p->space = m->space > CLUSTER_SPACE_SHORT ? CLUSTER_SPACE_SHORT : (enum cluster_space)m->space;
+    if (m->space > CLUSTER_SPACE_SHORT) {
+        p->space = CLUSTER_SPACE_SHORT;
+    } else {
+        p->space = (enum cluster_space)m->space;
+    }
     read_marks(p, m);
     links_heard(p, m);
     moving_heard(c, p);
@@ -249,8 +268,10 @@ unsigned status_members(struct cluster *c, struct cluster_member *out, unsigned 
 {
     struct replica_server servers[LIMIT_MEMBERS];
     struct replica_status s;
-    const unsigned count =
-        c->replica == NULL ? 0 : replica_servers(c->replica, servers, LIMIT_MEMBERS);
+    unsigned count = 0;
+    if (c->replica != NULL) {
+        count = replica_servers(c->replica, servers, LIMIT_MEMBERS);
+    }
     unsigned n = 0;
     cluster_raft_status(c, &s);
     for (; n < c->directory.count && n < capacity; n++) {

@@ -35,7 +35,8 @@ static enum err check_skew(struct cluster *c, uint64_t wall_s, const char **text
     const uint64_t skew = now > wall_s ? now - wall_s : wall_s - now;
     *text =
         "the joiner's clock differs by more than 5 s: check time synchronization on both machines";
-    return skew > LIMIT_JOIN_SKEW_S ? ERR_CLOCK : ERR_OK;
+    REQUIRE(skew <= LIMIT_JOIN_SKEW_S, ERR_CLOCK);
+    return ERR_OK;
 }
 
 static enum err check_free(struct cluster *c, const struct directory_row *row, const char **text)
@@ -56,7 +57,8 @@ static enum err check_free(struct cluster *c, const struct directory_row *row, c
     const bool exists = directory_by_member(dir, row->member_id) != NULL ||
                         directory_by_raft_id(dir, row->raft_id) != NULL ||
                         directory_by_hash(dir, row->spki_hash) != NULL;
-    return exists ? ERR_EXISTS : ERR_OK;
+    REQUIRE(!exists, ERR_EXISTS);
+    return ERR_OK;
 }
 
 const char admit_too_old[] = "the cluster requires a newer release: install that release on the "
@@ -122,7 +124,8 @@ static enum err check_peer_unseal(const struct applicant *a, const char **text)
     *text = "the request does not belong to the member on this connection";
     const bool own = in_request(a, CLONE_REQUEST_JOINER, a->member.member_id, ID_SIZE) &&
                      in_request(a, CLONE_REQUEST_SPKI, a->member.spki_hash, X509_SPKI_HASH);
-    return own ? ERR_OK : ERR_IDENTITY;
+    REQUIRE(own, ERR_IDENTITY);
+    return ERR_OK;
 }
 
 enum err admit_check(struct cluster *c,
@@ -153,7 +156,10 @@ enum err admit_check(struct cluster *c,
     if (!c->o.core->authorized(c->o.core->impl)) {
         return ERR_SEALED;
     }
-    return a->join ? check_join(c, l, b, a, text) : check_peer_unseal(a, text);
+    if (a->join) {
+        return check_join(c, l, b, a, text);
+    }
+    return check_peer_unseal(a, text);
 }
 
 /* registering a new member */

@@ -100,7 +100,12 @@ static void on_m2(void *arg, enum err e, uint64_t number, const struct bytes *se
 static void log_fingerprint(struct bytes fingerprint)
 {
     char text[64];
-    const size_t size = fingerprint.size < sizeof text ? fingerprint.size : sizeof text - 1;
+    size_t size;
+    if (fingerprint.size < sizeof text) {
+        size = fingerprint.size;
+    } else {
+        size = sizeof text - 1;
+    }
     if (size > 0) {
         memcpy(text, fingerprint.data, size);
         text[size] = '\0';

@@ -72,7 +72,9 @@ static void on_visible(void *arg, enum err e, uint64_t index)
 static void on_outcome(void *arg, enum err e, const struct outcome *outcome)
 {
     struct create *k = arg;
-    e = e == ERR_OK ? outcome->error : e;
+    if (e == ERR_OK) {
+        e = outcome->error;
+    }
     if (e == ERR_OK) {
         e = visible_wait(k->c, outcome->index, LIMIT_REQUEST_MS, on_visible, k);
     }

@@ -179,13 +179,15 @@ static enum err read_rows(struct donor *d, struct known_rows *k)
     TRY(query_cluster(view, &k->cluster));
     if (d->who.join) {
         const enum err e = query_invite(view, d->who.request + CLONE_REQUEST_INVITE, &k->invite);
-        return e == ERR_NOTFOUND ? ERR_TOKEN : e;
+        REQUIRE(e != ERR_NOTFOUND, ERR_TOKEN);
+        return e;
     }
     const enum err e = query_member(view, d->who.member.member_id, &k->member);
     if (e == ERR_OK && k->member->tamper_s != 0) {
         return ERR_TAMPERED;
     }
-    return e == ERR_NOTFOUND ? ERR_IDENTITY : e;
+    REQUIRE(e != ERR_NOTFOUND, ERR_IDENTITY);
+    return e;
 }
 
 static enum err request_m1(struct donor *d, const struct known_rows *k)
@@ -214,7 +216,9 @@ static void on_visible(void *arg, enum err e, uint64_t index)
     if (!resume(d)) {
         return;
     }
-    e = e == ERR_OK ? read_rows(d, &k) : e;
+    if (e == ERR_OK) {
+        e = read_rows(d, &k);
+    }
     if (e == ERR_OK && k.invite != NULL && k.invite->spent) {
         e = ERR_TOKEN;
     }
@@ -295,7 +299,9 @@ static void on_spent(void *arg, enum err e, const struct outcome *outcome)
     if (!resume(d)) {
         return;
     }
-    e = e == ERR_OK ? outcome->error : e;
+    if (e == ERR_OK) {
+        e = outcome->error;
+    }
     if (e != ERR_OK) {
         refuse(d, e, "the invite could not be marked as used: create a new one");
         return;
@@ -316,7 +322,12 @@ static void spend_invite(struct donor *d)
 static void log_fingerprint(const struct donor *d, struct bytes fingerprint)
 {
     char text[64];
-    const size_t size = fingerprint.size < sizeof text ? fingerprint.size : sizeof text - 1;
+    size_t size;
+    if (fingerprint.size < sizeof text) {
+        size = fingerprint.size;
+    } else {
+        size = sizeof text - 1;
+    }
     bytes_copy(text, bytes_of(fingerprint.data, size));
     text[size] = '\0';
     log_info("%s of %s: fingerprint %s", class_of(d), d->who.member.name, text);
@@ -361,7 +372,9 @@ static void on_row_visible(void *arg, enum err e, uint64_t index)
 static void on_listed(void *arg, enum err e, const struct outcome *outcome)
 {
     struct donor *d = arg;
-    e = e == ERR_OK ? outcome->error : e;
+    if (e == ERR_OK) {
+        e = outcome->error;
+    }
     if (e != ERR_OK) {
         d->busy = false;
         refuse(d, e,
@@ -454,8 +467,8 @@ static enum err read_step(struct donor *d, const struct frame *f, enum donor_ste
     }
     memcpy(d->message, m->message.data, m->message.len);
     d->message_size = m->message.len;
-    return cluster_now_ms(d->c) - d->begun_ms > LIMIT_CLONE_S * (uint64_t)1000 ? ERR_TIMEOUT
-                                                                               : ERR_OK;
+    REQUIRE(cluster_now_ms(d->c) - d->begun_ms <= LIMIT_CLONE_S * (uint64_t)1000, ERR_TIMEOUT);
+    return ERR_OK;
 }
 
 static void on_m2(struct donor *d, const struct frame *f)

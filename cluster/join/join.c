@@ -232,7 +232,9 @@ static void on_closed(void *arg, struct link *l, enum err e, const char *why)
     struct join *j = arg;
     (void)l;
     j->link = NULL;
-    e = e == ERR_OK ? ERR_UNREACHABLE : e;
+    if (e == ERR_OK) {
+        e = ERR_UNREACHABLE;
+    }
     if (j->ended) {
         drop(j);
     } else if (j->joiner != NULL) {

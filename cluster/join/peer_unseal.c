@@ -172,8 +172,10 @@ static enum err begin_in_core(struct cluster *c)
     ROW_SCOPED Ringkeep__ClusterRow *row = NULL;
     const bool found =
         store_view_open(c->o.store, &view) == ERR_OK && query_cluster(view, &row) == ERR_OK;
-    const struct bytes history =
-        found ? bytes_of(row->history.data, row->history.len) : bytes_of(NULL, 0);
+    struct bytes history = bytes_of(NULL, 0);
+    if (found) {
+        history = bytes_of(row->history.data, row->history.len);
+    }
     return c->o.core->ask(c->o.core->impl, CORE_PEER_UNSEAL_BEGIN, 0, 0, &history, 1, on_request,
                           c);
 }

@@ -24,7 +24,8 @@ enum err recover_stored_epoch(struct store *store, uint8_t out[ID_SIZE])
     if (valid) {
         memcpy(out, row->recovery_epoch.data, ID_SIZE);
     }
-    return valid ? ERR_OK : ERR_CORRUPT;
+    REQUIRE(valid, ERR_CORRUPT);
+    return ERR_OK;
 }
 
 void recover_start(struct cluster *c)
@@ -42,7 +43,9 @@ static void on_outcome(void *arg, enum err e, const struct outcome *outcome)
 {
     struct cluster *c = arg;
     char hex[CLUSTER_HEX];
-    e = e == ERR_OK ? outcome->error : e;
+    if (e == ERR_OK) {
+        e = outcome->error;
+    }
     c->join->recovery.busy = false;
     if (e == ERR_OK || e == ERR_EXISTS) {
         c->join->recovery.pending = false;

@@ -43,5 +43,6 @@ enum err renew_done(const char *raft_dir)
 {
     char path[CLUSTER_PATH + 16];
     path_of(raft_dir, "renew", path);
-    return unlink(path) == 0 || errno == ENOENT ? file_sync_name(path) : syserr("remove %s", path);
+    REQUIRE(unlink(path) == 0 || errno == ENOENT, syserr("remove %s", path));
+    return file_sync_name(path);
 }

@@ -18,7 +18,8 @@ enum err start_is_fresh(struct cluster *c)
     if (e == ERR_IO) {
         return e;
     }
-    return e == ERR_NOTFOUND && !c->has_local_state ? ERR_OK : ERR_EXISTS;
+    REQUIRE(e == ERR_NOTFOUND && !c->has_local_state, ERR_EXISTS);
+    return ERR_OK;
 }
 
 /* -- replica events -- */

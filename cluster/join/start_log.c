@@ -27,7 +27,9 @@ enum err start_log_examine(struct cluster *c,
     const struct log_check_options options = { .cluster_id = c->self.cluster_id };
     struct log_witnesses witnesses = { 0 };
     for (unsigned i = 0; i < members->count; i++) {
-        witnesses.members += members->row[i].non_voting ? 0 : 1;
+        if (!members->row[i].non_voting) {
+            witnesses.members++;
+        }
     }
     const struct bytes saved = rollback_sync_load(c);
     if (rollback_decode(saved, &out->past) != ERR_OK) {
@@ -90,7 +92,10 @@ static enum err carry_out(struct cluster *c, const struct log_examination *x)
 {
     TRY(log_repair(c->raft_dir, &x->check, &x->verdict));
     note_repairs(c, x);
-    return x->verdict.store_behind ? replace_store(c, x) : ERR_OK;
+    if (!x->verdict.store_behind) {
+        return ERR_OK;
+    }
+    return replace_store(c, x);
 }
 
 /* Returns the members, or none if this member is not among them. Valid until the next call. */

@@ -9,7 +9,12 @@
 bool store_damage_repeats(
     uint64_t before_s, uint64_t now_s, const char *cause, char *text, size_t text_size)
 {
-    const uint64_t apart_s = now_s > before_s ? now_s - before_s : before_s - now_s;
+    uint64_t apart_s;
+    if (now_s > before_s) {
+        apart_s = now_s - before_s;
+    } else {
+        apart_s = before_s - now_s;
+    }
     if (apart_s >= LIMIT_REPEATED_DAMAGE_S) {
         return false;
     }

@@ -60,7 +60,10 @@ static enum err load_seeds(const struct store_view *view, struct directory *d)
     void *message = NULL;
     const enum err e = local_state_seeds(view, &packed);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     TRY(message_unpack_lenient(&ringkeep__join_welcome__descriptor, packed, &arena, &message));
     const Ringkeep__JoinWelcome *w = message;

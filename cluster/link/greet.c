@@ -147,7 +147,10 @@ static enum err handle_reply(struct greeting *g, const struct frame *f, char *wh
         return with_reason(why, err_from_wire(r->error),
                            r->text != NULL ? r->text : "refused the hello");
     }
-    return g->hello_received ? ERR_OK : with_reason(why, ERR_PROTOCOL, "no hello before the reply");
+    if (g->hello_received) {
+        return ERR_OK;
+    }
+    return with_reason(why, ERR_PROTOCOL, "no hello before the reply");
 }
 
 /* Handles one frame from the accepting side. Sets *done on the reply, which ends the exchange. */

@@ -136,7 +136,8 @@ bool identity_equal(const struct identity *a, const struct identity *b)
 static enum err path_of(struct identity_dirs dirs, unsigned copy, char out[PATH_MAX])
 {
     const int n = snprintf(out, PATH_MAX, "%s/" FILE_NAME, copy == 0 ? dirs.store : dirs.raft);
-    return n < PATH_MAX ? ERR_OK : ERR_TOO_LARGE;
+    REQUIRE(n < PATH_MAX, ERR_TOO_LARGE);
+    return ERR_OK;
 }
 
 static enum err load_copy(struct identity_dirs dirs, unsigned copy, struct identity *out)
@@ -155,9 +156,15 @@ static enum err load_copy(struct identity_dirs dirs, unsigned copy, struct ident
 static enum identity_copy state_of(enum err e, bool current)
 {
     if (e == ERR_OK) {
-        return current ? IDENTITY_CURRENT : IDENTITY_OLDER;
+        if (current) {
+            return IDENTITY_CURRENT;
+        }
+        return IDENTITY_OLDER;
     }
-    return e == ERR_NOTFOUND ? IDENTITY_MISSING : IDENTITY_DAMAGED;
+    if (e == ERR_NOTFOUND) {
+        return IDENTITY_MISSING;
+    }
+    return IDENTITY_DAMAGED;
 }
 
 /* If the copies are of different members, the log's counts: a store can be replaced. */

@@ -122,7 +122,10 @@ static void on_switched(uv_handle_t *handle)
 
 static bool has_next_address(const struct link *l)
 {
-    const struct lookup_result *r = l->lookup == NULL ? NULL : lookup_result(l->lookup);
+    const struct lookup_result *r = NULL;
+    if (l->lookup != NULL) {
+        r = lookup_result(l->lookup);
+    }
     return !l->ready && link_is_open(l) && r != NULL && l->next_address < r->count;
 }
 
@@ -201,7 +204,10 @@ static void on_written(uv_write_t *write, int status)
 /* Encrypts and wipes the buffered plaintext. Returns false if the link is closing. */
 static bool encrypt_buffered(struct link *l)
 {
-    const enum err e = l->gathered.size > 0 ? tls_write(l->tls, buf_bytes(&l->gathered)) : ERR_OK;
+    enum err e = ERR_OK;
+    if (l->gathered.size > 0) {
+        e = tls_write(l->tls, buf_bytes(&l->gathered));
+    }
     bytes_wipe(l->gathered.data, l->gathered.size);
     buf_clear(&l->gathered);
     if (l->gathered.capacity > KEEP_BUFFER) {
@@ -320,7 +326,10 @@ static enum err deliver_frames(struct link *l)
         l->handlers->on_data(l->arg, l, rest);
         frames_skip(&l->in, rest.size);
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static enum err read_plaintext(struct link *l)
@@ -366,7 +375,10 @@ static enum err feed_ciphertext(struct link *l, struct bytes chunk)
         link_set_deadline(l, 0);
         l->handlers->on_ready(l->arg, l);
     }
-    return link_is_open(l) ? read_plaintext(l) : ERR_OK;
+    if (!link_is_open(l)) {
+        return ERR_OK;
+    }
+    return read_plaintext(l);
 }
 
 static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *out)
@@ -533,9 +545,14 @@ enum err link_parse_address(const char *address, struct sockaddr_storage *out)
     memcpy(host, address + (six ? 1 : 0), size);
     host[size] = '\0';
     *out = (struct sockaddr_storage){ 0 };
-    const int rc = six ? uv_ip6_addr(host, (int)port, (struct sockaddr_in6 *)out)
-                       : uv_ip4_addr(host, (int)port, (struct sockaddr_in *)out);
-    return rc == 0 ? ERR_OK : ERR_CONFIG;
+    int rc;
+    if (six) {
+        rc = uv_ip6_addr(host, (int)port, (struct sockaddr_in6 *)out);
+    } else {
+        rc = uv_ip4_addr(host, (int)port, (struct sockaddr_in *)out);
+    }
+    REQUIRE(rc == 0, ERR_CONFIG);
+    return ERR_OK;
 }
 
 static void dial_next(struct link *l)
@@ -577,7 +594,8 @@ static enum err resolve(struct link *l, const char *address)
     l->resolved.data = l;
     l->handles++;
     const int started = uv_poll_start(&l->resolved, UV_READABLE, on_resolved);
-    return started == 0 ? ERR_OK : syserr_code(started, "wait for the lookup of %s", address);
+    REQUIRE(started == 0, syserr_code(started, "wait for the lookup of %s", address));
+    return ERR_OK;
 }
 
 enum err link_connect(const struct link_options *o, const char *address, struct link **out)

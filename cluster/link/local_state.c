@@ -36,7 +36,8 @@ static enum err decode(struct bytes b, struct local_state *f)
     memcpy(f->member_id, b.data + AT(2), ID_SIZE);
     memcpy(f->data_uuid, b.data + AT(3), ID_SIZE);
     f->raft_id = get_u64(b.data + AT(4));
-    return f->raft_id != 0 ? ERR_OK : ERR_CORRUPT;
+    REQUIRE(f->raft_id != 0, ERR_CORRUPT);
+    return ERR_OK;
 }
 
 static enum err visit_row(struct bytes key, struct bytes value, query_each_member_cb cb, void *arg)
@@ -93,7 +94,10 @@ static enum err put_both(struct store_txn *t,
     uint8_t value[STATE_SIZE];
     encode(local_state, value);
     TRY(store_txn_local_put(t, STATE_NAME, bytes_of(value, sizeof value)));
-    return seeds.size == 0 ? ERR_OK : store_txn_local_put(t, SEEDS_NAME, seeds);
+    if (seeds.size == 0) {
+        return ERR_OK;
+    }
+    return store_txn_local_put(t, SEEDS_NAME, seeds);
 }
 
 enum err local_state_save(struct store *store,

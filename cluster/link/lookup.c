@@ -94,7 +94,12 @@ enum err lookup_start(const char *address, struct lookup **out)
     (void)snprintf(l->port, sizeof l->port, "%hu", (unsigned short)port);
     atomic_init(&l->references, 2);
     l->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    const enum err e = l->fd < 0 ? syserr("start the lookup of %s", address) : start_thread(l);
+    enum err e;
+    if (l->fd < 0) {
+        e = syserr("start the lookup of %s", address);
+    } else {
+        e = start_thread(l);
+    }
     if (e != ERR_OK) {
         file_close(&l->fd);
         free(l);
@@ -111,5 +116,8 @@ int lookup_fd(const struct lookup *l)
 
 const struct lookup_result *lookup_result(const struct lookup *l)
 {
-    return atomic_load(&l->done) ? &l->result : NULL;
+    if (!atomic_load(&l->done)) {
+        return NULL;
+    }
+    return &l->result;
 }

@@ -125,7 +125,10 @@ uint32_t peer_max_version(struct cluster *c, uint64_t raft_id)
     if (raft_id == c->self.raft_id) {
         return store_max_version(c->o.store);
     }
-    return is_up(p) && peer_is_alive(p) ? p->greeting.max_version : 0;
+    if (is_up(p) && peer_is_alive(p)) {
+        return p->greeting.max_version;
+    }
+    return 0;
 }
 
 enum err peer_call(struct cluster *c,
@@ -249,7 +252,11 @@ static void on_closed(void *arg, struct link *l, enum err e, const char *why)
     p->link = NULL;
     p->up = false;
     p->retry_at_ms = cluster_now_ms(p->c) + p->backoff_ms + jitter;
-    p->backoff_ms = p->backoff_ms * 2 > BACKOFF_MAX_MS ? BACKOFF_MAX_MS : p->backoff_ms * 2;
+    if (p->backoff_ms * 2 > BACKOFF_MAX_MS) {
+        p->backoff_ms = BACKOFF_MAX_MS;
+    } else {
+        p->backoff_ms = p->backoff_ms * 2;
+    }
     fail_calls(p, ERR_UNKNOWN_OUTCOME);
     if (p->gone) {
         drop_peer(p);
@@ -313,7 +320,11 @@ static void add(struct cluster *c, const struct directory_row *row)
     p->row = *row;
     p->backoff_ms = BACKOFF_FIRST_MS;
     /* A joiner delays its first dial, because its row may not have reached the others yet. */
-    p->retry_at_ms = c->phase == CLUSTER_JOINING ? cluster_now_ms(c) + JOINER_DIAL_DELAY_MS : 0;
+    if (c->phase == CLUSTER_JOINING) {
+        p->retry_at_ms = cluster_now_ms(c) + JOINER_DIAL_DELAY_MS;
+    } else {
+        p->retry_at_ms = 0;
+    }
     calls_clear(p);
     c->peers[c->peer_count++] = p;
     cluster_hold(c);

@@ -165,17 +165,21 @@ void rollback_sync_status(struct cluster *c, struct peer *from, const void *stat
                  "not vote until it has caught up; check its disk",
                  from->row.name);
     }
-    from->rollback = s->quarantine > REPLICA_ROLLBACK_CAUGHT_UP
-                         ? REPLICA_ROLLBACK_NONE
-                         : (enum replica_rollback)s->quarantine;
+    if (s->quarantine > REPLICA_ROLLBACK_CAUGHT_UP) {
+        from->rollback = REPLICA_ROLLBACK_NONE;
+    } else {
+        from->rollback = (enum replica_rollback)s->quarantine;
+    }
     from->rollback_until = s->until_index;
 }
 
 enum replica_rollback rollback_sync_quarantine(struct cluster *c, uint64_t raft_id, uint64_t *until)
 {
     struct rollback_point point = { 0, 0 };
-    const enum replica_rollback rollback =
-        c->replica == NULL ? REPLICA_ROLLBACK_NONE : replica_rollback(c->replica, raft_id, &point);
+    enum replica_rollback rollback = REPLICA_ROLLBACK_NONE;
+    if (c->replica != NULL) {
+        rollback = replica_rollback(c->replica, raft_id, &point);
+    }
     *until = point.index;
     return rollback;
 }

@@ -93,7 +93,10 @@ static ssize_t read_slots(const char *path, uint8_t slots[2 * ROLLBACK_SYNC_SLOT
 {
     memset(slots, 0, 2 * (size_t)ROLLBACK_SYNC_SLOT);
     FD_SCOPED fd = open(path, O_RDONLY | O_CLOEXEC);
-    return fd < 0 ? -1 : pread(fd, slots, 2 * (size_t)ROLLBACK_SYNC_SLOT, 0);
+    if (fd < 0) {
+        return -1;
+    }
+    return pread(fd, slots, 2 * (size_t)ROLLBACK_SYNC_SLOT, 0);
 }
 
 struct bytes rollback_sync_load(struct cluster *c)
@@ -120,7 +123,10 @@ static const char *fault_of(const uint8_t slots[2 * ROLLBACK_SYNC_SLOT], uint64_
         return "a slot does not match its checksum";
     }
     const bool is_old = get_u64(slots + 8) < written && get_u64(second + 8) < written;
-    return is_old ? "the file is older than its last write" : NULL;
+    if (is_old) {
+        return "the file is older than its last write";
+    }
+    return NULL;
 }
 
 const char *rollback_sync_fault(struct cluster *c, bool expected)
@@ -136,7 +142,10 @@ const char *rollback_sync_fault(struct cluster *c, bool expected)
         return expected ? "the file is missing" : NULL;
     }
     if (got < 0) {
-        return code == EIO ? "the file cannot be read" : NULL;
+        if (code == EIO) {
+            return "the file cannot be read";
+        }
+        return NULL;
     }
     return fault_of(slots, written);
 }
@@ -189,7 +198,8 @@ static enum err write_slot(const char *path,
     const off_t at = (off_t)(sequence & 1) * (off_t)ROLLBACK_SYNC_SLOT;
     FD_SCOPED fd = open(path, O_WRONLY | O_CLOEXEC);
     if (fd < 0) {
-        return errno == ENOENT ? create(path, slot) : syserr("open %s", path);
+        REQUIRE(errno == ENOENT, syserr("open %s", path));
+        return create(path, slot);
     }
     if (pwrite(fd, slot, ROLLBACK_SYNC_SLOT, at) != (ssize_t)ROLLBACK_SYNC_SLOT ||
         fdatasync(fd) != 0) {
@@ -208,7 +218,9 @@ static enum err write_locked(struct cluster *c,
     uv_mutex_lock(&k->mutex);
     if (sequence > k->written) {
         e = write_slot(k->path, sequence, slot);
-        k->written = e == ERR_OK ? sequence : k->written;
+        if (e == ERR_OK) {
+            k->written = sequence;
+        }
     }
     uv_mutex_unlock(&k->mutex);
     return e;

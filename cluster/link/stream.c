@@ -112,8 +112,10 @@ static void on_pipe_read(uv_stream_t *pipe, ssize_t got, const uv_buf_t *buf)
     if (got == 0) {
         return;
     }
-    const enum err e =
-        s->outward ? link_write(s->link, bytes_of(buf->base, (size_t)got)) : ERR_PROTOCOL;
+    enum err e = ERR_PROTOCOL;
+    if (s->outward) {
+        e = link_write(s->link, bytes_of(buf->base, (size_t)got));
+    }
     if (e != ERR_OK) {
         end(s, ERR_CANCELLED, "cannot send Raft data");
         return;
@@ -316,7 +318,10 @@ static enum err start_connecting(
     cluster_refresh(c);
     const struct directory_row *row = directory_by_raft_id(&c->directory, raft_id);
     if (row == NULL || owner->count >= LIMIT_PEER_CONNECTIONS) {
-        return row == NULL ? ERR_NOTFOUND : ERR_FULL;
+        if (row == NULL) {
+            return ERR_NOTFOUND;
+        }
+        return ERR_FULL;
     }
     struct stream *s = create_stream(owner, row, true);
     if (s == NULL) {

@@ -77,12 +77,16 @@ static enum err make_socket(const char *address, struct sockaddr_storage *at, in
 {
     TRY(link_parse_address(address, at));
     *fd = socket(at->ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    return *fd >= 0 ? ERR_OK : syserr("create a socket for %s", address);
+    REQUIRE(*fd >= 0, syserr("create a socket for %s", address));
+    return ERR_OK;
 }
 
 static socklen_t size_of(const struct sockaddr_storage *at)
 {
-    return at->ss_family == AF_INET6 ? sizeof(struct sockaddr_in6) : sizeof(struct sockaddr_in);
+    if (at->ss_family == AF_INET6) {
+        return sizeof(struct sockaddr_in6);
+    }
+    return sizeof(struct sockaddr_in);
 }
 
 static enum err connect_within(int fd, const struct sockaddr_storage *at, const _Atomic bool *stop)
@@ -96,8 +100,9 @@ static enum err connect_within(int fd, const struct sockaddr_storage *at, const 
         return ERR_UNREACHABLE;
     }
     TRY(wait_for(fd, POLLOUT, stop, LIMIT_CONNECT_MS));
-    return getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size) == 0 && error == 0 ? ERR_OK
-                                                                                  : ERR_UNREACHABLE;
+    REQUIRE(getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size) == 0 && error == 0,
+            ERR_UNREACHABLE);
+    return ERR_OK;
 }
 
 enum err wire_next_port(const char *address, char out[LIMIT_ADDRESS])
@@ -109,7 +114,8 @@ enum err wire_next_port(const char *address, char out[LIMIT_ADDRESS])
     const unsigned long port = decimal_prefix(colon + 1, NULL);
     const int n =
         snprintf(out, LIMIT_ADDRESS, "%.*s:%lu", (int)(colon - address), address, port + 1);
-    return port > 0 && port < 65535 && n > 0 && n < (int)LIMIT_ADDRESS ? ERR_OK : ERR_CONFIG;
+    REQUIRE(port > 0 && port < 65535 && n > 0 && n < (int)LIMIT_ADDRESS, ERR_CONFIG);
+    return ERR_OK;
 }
 
 enum err wire_resolve(const char *address, const _Atomic bool *stop, struct lookup_result *out)
@@ -127,15 +133,20 @@ enum err wire_resolve(const char *address, const _Atomic bool *stop, struct look
         *out = *found;
     }
     lookup_close(l);
-    return e == ERR_OK && out->count == 0 ? ERR_UNREACHABLE : e;
+    if (e == ERR_OK && out->count == 0) {
+        return ERR_UNREACHABLE;
+    }
+    return e;
 }
 
 enum err wire_connect(const struct sockaddr_storage *at, const _Atomic bool *stop, int *fd)
 {
     const int sock = socket(at->ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (sock < 0) {
-        return errno == EAFNOSUPPORT ? ERR_UNREACHABLE
-                                     : syserr("create a socket for a state transfer");
+        if (errno == EAFNOSUPPORT) {
+            return ERR_UNREACHABLE;
+        }
+        return syserr("create a socket for a state transfer");
     }
     const enum err e = connect_within(sock, at, stop);
     if (e != ERR_OK) {
@@ -175,8 +186,8 @@ static enum err send_some(struct wire *w, struct bytes pending)
         tls_sent(w->tls, (size_t)n);
         return ERR_OK;
     }
-    return n < 0 && must_wait() ? wait_for(w->fd, POLLOUT, w->stop, LIMIT_TRANSFER_MS)
-                                : ERR_UNREACHABLE;
+    REQUIRE(n < 0 && must_wait(), ERR_UNREACHABLE);
+    return wait_for(w->fd, POLLOUT, w->stop, LIMIT_TRANSFER_MS);
 }
 
 static enum err flush(struct wire *w)
@@ -245,9 +256,10 @@ enum err wire_open(int fd,
     w->in.limit = LIMIT_FRAME_UNAUTHENTICATED;
     set_options(fd);
     const int flags = fcntl(fd, F_GETFL);
-    enum err e = flags >= 0 && fcntl(fd, F_SETFL, flags | O_NONBLOCK) == 0
-                     ? ERR_OK
-                     : syserr("make a state transfer socket non-blocking");
+    enum err e = ERR_OK;
+    if (flags < 0 || fcntl(fd, F_SETFL, flags | O_NONBLOCK) != 0) {
+        e = syserr("make a state transfer socket non-blocking");
+    }
     if (e == ERR_OK) {
         e = tls_conn_open(tls, &w->tls);
     }
@@ -298,7 +310,8 @@ static enum err receive_some(struct wire *w, uint8_t *out, size_t size, size_t *
     if (*got > 0) {
         return ERR_OK;
     }
-    return closed ? ERR_UNREACHABLE : read_socket(w);
+    REQUIRE(!closed, ERR_UNREACHABLE);
+    return read_socket(w);
 }
 
 enum err wire_receive(struct wire *w, void *out, size_t size)

@@ -81,7 +81,10 @@ static enum err begin(struct cluster *c, struct peer_request *a, const struct fr
 
 void answer_log(struct guest *g, const struct frame *f)
 {
-    struct peer_request *a = g->served < LIMIT_PROPOSALS ? malloc(sizeof *a) : NULL;
+    struct peer_request *a = NULL;
+    if (g->served < LIMIT_PROPOSALS) {
+        a = malloc(sizeof *a);
+    }
     enum err e = ERR_BUSY;
     if (a != NULL) {
         *a = (struct peer_request){ g, f->type, f->request };
@@ -102,7 +105,11 @@ void answer_term(struct guest *g, const struct frame *f)
     Ringkeep__PeerReply r = RINGKEEP__PEER_REPLY__INIT;
     struct replica_status s;
     cluster_raft_status(g->c, &s);
-    r.error = s.term == 0 ? ERR_WRONG_STATE : ERR_OK;
+    if (s.term == 0) {
+        r.error = ERR_WRONG_STATE;
+    } else {
+        r.error = ERR_OK;
+    }
     r.has_term = 1;
     r.term = s.term;
     cluster_reply(g->link, f->type, f->request, &r);

@@ -96,5 +96,8 @@ uint64_t contact_stale_s(const struct contact *t, const struct clock *clock)
     if (t->wall_s == 0) {
         return UINT64_MAX;
     }
-    return wall_s > t->wall_s ? wall_s - t->wall_s : 0;
+    if (wall_s <= t->wall_s) {
+        return 0;
+    }
+    return wall_s - t->wall_s;
 }

@@ -53,7 +53,9 @@ static void drop(struct proposal *p)
 static void report(struct proposal *p, enum err e, const struct outcome *outcome, uint64_t index)
 {
     assert(!p->ended);
-    e = e != ERR_OK && p->maybe_logged ? ERR_UNKNOWN_OUTCOME : e;
+    if (e != ERR_OK && p->maybe_logged) {
+        e = ERR_UNKNOWN_OUTCOME;
+    }
     p->ended = true;
     unlist(p);
     if (p->barrier) {
@@ -146,24 +148,30 @@ static enum err try_local(struct proposal *p)
     if (p->read) {
         return replica_read_index(r, on_own_index, p);
     }
-    return p->barrier ? replica_barrier(r, on_own_index, p)
-                      : replica_propose(r, buf_bytes(&p->command), on_own_outcome, p);
+    if (p->barrier) {
+        return replica_barrier(r, on_own_index, p);
+    }
+    return replica_propose(r, buf_bytes(&p->command), on_own_outcome, p);
 }
 
 static enum err try_leader(struct proposal *p, uint64_t leader, uint64_t now_ms)
 {
     Ringkeep__PeerPropose propose = RINGKEEP__PEER_PROPOSE__INIT;
     Ringkeep__PeerBarrier barrier = RINGKEEP__PEER_BARRIER__INIT;
-    const unsigned left = p->deadline_ms > now_ms ? (unsigned)(p->deadline_ms - now_ms) : 1;
+    unsigned left = 1;
+    if (p->deadline_ms > now_ms) {
+        left = (unsigned)(p->deadline_ms - now_ms);
+    }
     if (p->read) {
         Ringkeep__PeerReadIndex read = RINGKEEP__PEER_READ_INDEX__INIT;
         return peer_call(p->c, leader, FRAME_PEER_READ_INDEX, &read, left, on_leader_reply, p);
     }
     propose.command.data = p->command.data;
     propose.command.len = p->command.size;
-    return p->barrier
-               ? peer_call(p->c, leader, FRAME_PEER_BARRIER, &barrier, left, on_leader_reply, p)
-               : peer_call(p->c, leader, FRAME_PEER_PROPOSE, &propose, left, on_leader_reply, p);
+    if (p->barrier) {
+        return peer_call(p->c, leader, FRAME_PEER_BARRIER, &barrier, left, on_leader_reply, p);
+    }
+    return peer_call(p->c, leader, FRAME_PEER_PROPOSE, &propose, left, on_leader_reply, p);
 }
 
 /* Makes one attempt, locally or at the leader. Callers retry errors that satisfy was_not_logged. */
@@ -177,7 +185,11 @@ static enum err try_once(struct proposal *p)
         return ERR_WRONG_STATE;
     }
     if (s.role == REPLICA_LEADER) {
-        e = s.leader_ready ? try_local(p) : ERR_NOT_LEADER;
+        if (s.leader_ready) {
+            e = try_local(p);
+        } else {
+            e = ERR_NOT_LEADER;
+        }
     } else if (s.leader_id != 0 && s.leader_id != c->self.raft_id) {
         e = try_leader(p, s.leader_id, cluster_now_ms(c));
     }
@@ -188,7 +200,10 @@ static enum err try_once(struct proposal *p)
 /* Returns the error for a proposal that is abandoned before it has a result. */
 static enum err abandon_error(const struct proposal *p)
 {
-    return !p->barrier && p->sent ? ERR_UNKNOWN_OUTCOME : ERR_NO_QUORUM;
+    if (!p->barrier && p->sent) {
+        return ERR_UNKNOWN_OUTCOME;
+    }
+    return ERR_NO_QUORUM;
 }
 
 static void step(struct proposal *p, uint64_t now_ms)

@@ -75,7 +75,10 @@ static void on_timer(uv_timer_t *timer)
 enum err reads_index(struct cluster *c, unsigned timeout_ms, replica_index_cb cb, void *arg)
 {
     if (c->stopped || c->replica == NULL) {
-        return c->stopped ? ERR_CANCELLED : ERR_WRONG_STATE;
+        if (c->stopped) {
+            return ERR_CANCELLED;
+        }
+        return ERR_WRONG_STATE;
     }
     TRY(waiters_add(&c->log->reads.asking, 0, cluster_now_ms(c) + timeout_ms, cb, arg));
     arm(c);

@@ -14,7 +14,10 @@
 
 static uint64_t boot_ms(const struct cluster *c)
 {
-    return mutant(turn_clock) ? mutant_turn_ms() : clock_boot_ms(c->o.clock);
+    if (mutant(turn_clock)) {
+        return mutant_turn_ms();
+    }
+    return clock_boot_ms(c->o.clock);
 }
 
 static bool is_non_voting(const struct cluster *c)
@@ -32,7 +35,12 @@ static void finish_renewal(struct cluster *c, enum err e)
     if (e == ERR_OK) {
         c->stale = true; /* reload, so that is_non_voting sees a removal before this index */
         cluster_refresh(c);
-        const uint64_t from_ms = mutant(stamp_at_receipt) ? boot_ms(c) : l->asked_ms;
+        uint64_t from_ms;
+        if (mutant(stamp_at_receipt)) {
+            from_ms = boot_ms(c);
+        } else {
+            from_ms = l->asked_ms;
+        }
         use_lease_grant(&l->lease, from_ms, l->index);
         l->renewals++;
     }
@@ -89,7 +97,9 @@ bool leasing_covers(struct cluster *c, unsigned strict, uint64_t view_index)
     if (use_lease_is_due(&c->log->leasing.lease, boot_ms(c))) {
         leasing_renew(c);
     }
-    view_index = mutant(lease_unseen) ? UINT64_MAX : view_index;
+    if (mutant(lease_unseen)) {
+        view_index = UINT64_MAX;
+    }
     return use_lease_covers(&c->log->leasing.lease, boot_ms(c), view_index) || mutant_leads();
 }
 
@@ -223,9 +233,15 @@ static void on_visible_locally(void *arg, enum err e, uint64_t index)
 enum err leasing_settle(struct cluster *c, uint64_t index, replica_index_cb cb, void *arg)
 {
     struct leasing *l = &c->log->leasing;
-    const uint64_t wait_ms = mutant_seen(index) ? 0 : use_lease_wait_ms();
+    uint64_t wait_ms = 0;
+    if (!mutant_seen(index)) {
+        wait_ms = use_lease_wait_ms();
+    }
     if (c->stopped || l->settling >= LIMIT_SETTLING) {
-        return c->stopped ? ERR_CANCELLED : ERR_BUSY;
+        if (c->stopped) {
+            return ERR_CANCELLED;
+        }
+        return ERR_BUSY;
     }
     struct settling *s = calloc(1, sizeof *s);
     if (s == NULL) {

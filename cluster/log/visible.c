@@ -61,7 +61,10 @@ enum err visible_wait(
     struct cluster *c, uint64_t index, unsigned timeout_ms, replica_index_cb cb, void *arg)
 {
     if (c->stopped || c->replica == NULL) {
-        return c->stopped ? ERR_CANCELLED : ERR_WRONG_STATE;
+        if (c->stopped) {
+            return ERR_CANCELLED;
+        }
+        return ERR_WRONG_STATE;
     }
     struct later *l = calloc(1, sizeof *l);
     if (l == NULL) {

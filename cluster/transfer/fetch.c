@@ -80,9 +80,10 @@ static enum err open_file(struct fetch *f, uint64_t size)
     }
     f->fd = open(store_stage_path(f->staged), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     f->sha = digest_begin();
-    return f->fd >= 0 ? ERR_OK
-                      : set_error(f, ERR_IO,
-                                  syserr_text(syserr("create %s", store_stage_path(f->staged))));
+    if (f->fd >= 0) {
+        return ERR_OK;
+    }
+    return set_error(f, ERR_IO, syserr_text(syserr("create %s", store_stage_path(f->staged))));
 }
 
 static enum err write_chunk(struct fetch *f, struct bytes data)
@@ -201,7 +202,10 @@ static enum err receive_chunks(struct fetch *f, uint8_t *chunk)
         }
         if (kind != TRANSFER_DATA) {
             (void)snprintf(f->text, sizeof f->text, "%.*s", (int)size, (const char *)chunk);
-            return kind == TRANSFER_GIVEN_UP ? ERR_FULL : ERR_PROTOCOL;
+            if (kind == TRANSFER_GIVEN_UP) {
+                return ERR_FULL;
+            }
+            return ERR_PROTOCOL;
         }
         TRY(write_chunk(f, bytes_of(chunk, size)));
         log_progress(f);
@@ -283,14 +287,17 @@ static enum err fetch_all(struct fetch *f)
         if (!is_retryable(e)) {
             return e;
         }
-        left = atomic_load(&f->received) > before ? ATTEMPTS : left;
+        if (atomic_load(&f->received) > before) {
+            left = ATTEMPTS;
+        }
         /* No data has arrived yet, so give up and let another source be tried. */
         if (f->staged == NULL && e != ERR_BUSY) {
             return e;
         }
         pause_a_while(f);
     }
-    return atomic_load(&f->stop) ? ERR_CANCELLED : e;
+    REQUIRE(!atomic_load(&f->stop), ERR_CANCELLED);
+    return e;
 }
 
 static void run(void *arg)

@@ -16,7 +16,10 @@
 
 static unsigned lease_s(const struct cluster *c)
 {
-    return c->o.lease_s != 0 ? c->o.lease_s : LIMIT_LEASE_S;
+    if (c->o.lease_s == 0) {
+        return LIMIT_LEASE_S;
+    }
+    return c->o.lease_s;
 }
 
 static void drop(struct lease *l)
@@ -58,7 +61,9 @@ static bool may_go_without(const struct lease *l, enum err e)
 static void grant(struct lease *l, uint64_t index)
 {
     l->first = false;
-    l->from_index = l->from_index == 0 ? index : l->from_index;
+    if (l->from_index == 0) {
+        l->from_index = index;
+    }
     l->on.granted(l->on.arg, ERR_OK, index);
 }
 
@@ -92,7 +97,9 @@ static void on_outcome(void *arg, enum err e, const struct outcome *o)
     const enum err refusal = e == ERR_OK ? o->error : e;
     l->asking = false;
     l->renew_ms = cluster_now_ms(c) + (refusal == ERR_OK ? lease_s(c) * 1000 / 3 : RETRY_MS);
-    l->until_index = refusal == ERR_OK ? o->number : l->until_index;
+    if (refusal == ERR_OK) {
+        l->until_index = o->number;
+    }
     const bool wanted = !c->stopped && l->raft_id != 0;
     if (wanted && l->first) {
         answer_first(l, e, o);
@@ -105,8 +112,10 @@ static void on_outcome(void *arg, enum err e, const struct outcome *o)
 
 static enum err request_lease(struct lease *l)
 {
-    const uint64_t entries =
-        l->c->o.lease_entries != 0 ? l->c->o.lease_entries : LIMIT_LEASE_ENTRIES;
+    uint64_t entries = LIMIT_LEASE_ENTRIES;
+    if (l->c->o.lease_entries != 0) {
+        entries = l->c->o.lease_entries;
+    }
     l->asking = true;
     l->asked_ms = cluster_now_ms(l->c);
     cluster_hold(l->c);
@@ -128,7 +137,9 @@ static struct lease *find(struct transfer_state *t, uint64_t raft_id)
         if (l->raft_id == raft_id) {
             return l;
         }
-        unused = l->raft_id == 0 && !l->asking ? l : unused;
+        if (l->raft_id == 0 && !l->asking) {
+            unused = l;
+        }
     }
     return unused;
 }
@@ -146,7 +157,9 @@ enum err lease_take(struct cluster *c,
     memcpy(l->member_id, target->member_id, ID_SIZE);
     l->c = c;
     l->raft_id = target->raft_id;
-    l->since_ms = fresh ? cluster_now_ms(c) : l->since_ms;
+    if (fresh) {
+        l->since_ms = cluster_now_ms(c);
+    }
     l->until_ms = l->served_ms = 0;
     l->on = *callbacks;
     l->first = true;

@@ -136,10 +136,11 @@ static enum err check_open(struct serve *s, char *why)
     if (e != ERR_OK) {
         return serve_set_error(s, e, why);
     }
-    return c->health->leadership.space == CLUSTER_SPACE_ENOUGH || !another_has_space(s)
-               ? ERR_OK
-               : serve_set_error(s, ERR_FULL,
-                                 "the source's disk is nearly full, another member's is not");
+    if (c->health->leadership.space == CLUSTER_SPACE_ENOUGH || !another_has_space(s)) {
+        return ERR_OK;
+    }
+    return serve_set_error(s, ERR_FULL,
+                           "the source's disk is nearly full, another member's is not");
 }
 
 void transfer_permission_decide(void *serve)
@@ -162,8 +163,11 @@ void transfer_permission_decide(void *serve)
     if (e == ERR_OK) {
         take_kept_copy(s);
         e = lease_take(c, &s->target, &on, &s->lease);
-        e = e == ERR_OK ? ERR_OK
-                        : serve_set_error(s, e, "cannot retain the log for this transfer now");
+        if (e == ERR_OK) {
+            e = ERR_OK;
+        } else {
+            e = serve_set_error(s, e, "cannot retain the log for this transfer now");
+        }
     }
     if (e != ERR_OK) {
         answer(s, e);

@@ -68,7 +68,8 @@ static enum err hash_file(struct serve *s, const char *path)
     digest_end(d, s->sha256);
     free(chunk);
     file_close(&fd);
-    return n == 0 ? ERR_OK : syserr("read %s", path);
+    REQUIRE(n == 0, syserr("read %s", path));
+    return ERR_OK;
 }
 
 void serve_drop_copy(struct serve *s)
@@ -120,14 +121,20 @@ static enum err send_chunk(struct serve *s, uint32_t kind, struct bytes data)
 static uint64_t rate_of(const struct serve *s)
 {
     const uint64_t rate = s->c->o.transfer_rate;
-    return rate != 0 ? rate : (uint64_t)LIMIT_TRANSFER_RATE;
+    if (rate != 0) {
+        return rate;
+    }
+    return (uint64_t)LIMIT_TRANSFER_RATE;
 }
 
 /* Sizes chunks to at most 0.1 s of data, so that a low rate does not make the target time out. */
 static size_t chunk_size(const struct serve *s)
 {
     const uint64_t size = rate_of(s) / 10 + 1;
-    return size < LIMIT_TRANSFER_CHUNK ? (size_t)size : LIMIT_TRANSFER_CHUNK;
+    if (size >= LIMIT_TRANSFER_CHUNK) {
+        return LIMIT_TRANSFER_CHUNK;
+    }
+    return (size_t)size;
 }
 
 /* Sleeps until `sent` bytes are within the configured rate, or until the transfer is stopped. */
@@ -149,12 +156,19 @@ static enum err stream(struct serve *s, int fd, uint64_t offset)
     enum err e = chunk != NULL ? ERR_OK : ERR_NOMEM;
     while (e == ERR_OK && offset < s->copy.size) {
         const ssize_t n = pread(fd, chunk, chunk_size(s), (off_t)offset);
-        e = n > 0 ? send_chunk(s, TRANSFER_DATA, bytes_of(chunk, (size_t)n))
-                  : syserr("read %s", s->copy.path);
-        offset += n > 0 ? (uint64_t)n : 0;
+        if (n > 0) {
+            e = send_chunk(s, TRANSFER_DATA, bytes_of(chunk, (size_t)n));
+        } else {
+            e = syserr("read %s", s->copy.path);
+        }
+        if (n > 0) {
+            offset += (uint64_t)n;
+        }
         atomic_store(&s->sent, offset);
         throttle(s, since, offset - first);
-        e = e == ERR_OK && atomic_load(&s->stop) ? ERR_CANCELLED : e;
+        if (e == ERR_OK && atomic_load(&s->stop)) {
+            e = ERR_CANCELLED;
+        }
     }
     free(chunk);
     return e;
@@ -198,7 +212,10 @@ static uint64_t offset_for(const struct serve *s)
     const Ringkeep__TransferOpen *o = s->open;
     const bool same = o->has_sha256 && o->has_offset && o->sha256.len == sizeof s->sha256 &&
                       memcmp(o->sha256.data, s->sha256, sizeof s->sha256) == 0;
-    return same && o->offset <= s->copy.size ? o->offset : 0;
+    if (same && o->offset <= s->copy.size) {
+        return o->offset;
+    }
+    return 0;
 }
 
 static enum err serve_open(struct serve *s)
@@ -208,7 +225,8 @@ static enum err serve_open(struct serve *s)
         e = make_copy(s);
     }
     if (e != ERR_OK) {
-        return offer(s, e, 0) == ERR_OK ? e : ERR_UNREACHABLE;
+        REQUIRE(offer(s, e, 0) == ERR_OK, ERR_UNREACHABLE);
+        return e;
     }
     const uint64_t offset = offset_for(s);
     atomic_store(&s->size, s->copy.size);

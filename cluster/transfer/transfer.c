@@ -106,7 +106,10 @@ static bool evict_unauthenticated(struct cluster *c)
 static void assign_slot(struct cluster *c, int fd)
 {
     struct transfer_state *t = c->transfer;
-    struct serve *s = c->phase == CLUSTER_MEMBER ? idle_serve(c) : NULL;
+    struct serve *s = NULL;
+    if (c->phase == CLUSTER_MEMBER) {
+        s = idle_serve(c);
+    }
     if (s != NULL && begin(s, fd) == ERR_OK) {
         return;
     }
@@ -168,7 +171,9 @@ enum err transfer_open(struct cluster *c)
     }
     TRY(wire_listen(address, &t->listener));
     int code = uv_poll_init(c->o.loop, &t->poll, t->listener);
-    code = code != 0 ? code : uv_poll_start(&t->poll, UV_READABLE, on_connection);
+    if (code == 0) {
+        code = uv_poll_start(&t->poll, UV_READABLE, on_connection);
+    }
     if (code != 0) {
         return syserr_code(code, "poll the listener at %s", address);
     }
@@ -233,7 +238,9 @@ static unsigned count_served(const struct cluster *c)
     unsigned n = 0;
     for (unsigned i = 0; i < LIMIT_TRANSFERS && c->transfer->serve[i] != NULL; i++) {
         const struct serve *s = c->transfer->serve[i];
-        n += s->busy && atomic_load(&s->size) > 0 ? 1u : 0u;
+        if (s->busy && atomic_load(&s->size) > 0) {
+            n++;
+        }
     }
     return n;
 }

@@ -112,8 +112,8 @@ static enum err begin_read(struct cache_entry *entry, uint64_t share)
 {
     struct cache *c = entry->cache;
     if (entry->read.serial == 0) {
-        TRY(gateway_pool_post(entry->value == NULL ? c->first_pool : c->refresh_pool, share,
-                              run_read, on_read, entry));
+        struct gateway_pool *pool = entry->value == NULL ? c->first_pool : c->refresh_pool;
+        TRY(gateway_pool_post(pool, share, run_read, on_read, entry));
         entry->read.serial = ++c->serial;
         entry->read.outdated = false;
     }
@@ -125,7 +125,11 @@ static void look_up(struct cache *c, const char *name, struct cache_waiter *w)
     struct cache_entry **slot = slot_of(c, name), *entry = *slot;
     if (entry == NULL) {
         const size_t size = strlen(name) + 1;
-        entry = size > RINGKEEP_NAME_MAX + 1 ? NULL : calloc(1, sizeof(*entry) + size);
+        if (size > RINGKEEP_NAME_MAX + 1) {
+            entry = NULL;
+        } else {
+            entry = calloc(1, sizeof(*entry) + size);
+        }
         if (entry == NULL) {
             w->done(w, ERR_NOMEM, NULL);
             return;
@@ -137,8 +141,10 @@ static void look_up(struct cache *c, const char *name, struct cache_waiter *w)
     }
     const uint64_t age = clock_boot_ms(clock_system()) - entry->read_ms;
     const bool usable = entry->value != NULL && !entry->invalid && age < LIMIT_GATEWAY_STALE_MS;
-    const enum err e =
-        usable && age < LIMIT_GATEWAY_STALE_MS / 2 ? ERR_OK : begin_read(entry, w->share);
+    enum err e = ERR_OK;
+    if (!usable || age >= LIMIT_GATEWAY_STALE_MS / 2) {
+        e = begin_read(entry, w->share);
+    }
     if (usable) {
         deliver(w, ERR_OK, entry->value);
     } else if (e != ERR_OK) {
@@ -179,8 +185,10 @@ void cache_invalidate(struct cache *c, const char *name)
 void cache_sweep(struct cache *c)
 {
     const uint64_t now = clock_boot_ms(clock_system());
-    const uint64_t idle_ms =
-        c->count > LIMIT_GATEWAY_CACHE / 2 ? LIMIT_GATEWAY_STALE_MS : LIMIT_GATEWAY_UPKEEP_MS;
+    uint64_t idle_ms = LIMIT_GATEWAY_UPKEEP_MS;
+    if (c->count > LIMIT_GATEWAY_CACHE / 2) {
+        idle_ms = LIMIT_GATEWAY_STALE_MS;
+    }
     for (size_t i = 0; i < CACHE_BUCKETS; i++) {
         for (struct cache_entry **slot = &c->buckets[i]; *slot != NULL;) {
             if ((*slot)->read.serial == 0 && now - (*slot)->read_ms > idle_ms) {

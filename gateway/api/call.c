@@ -36,7 +36,9 @@ void call_warn(struct call *c, const char *format, ...)
     va_start(arguments, format);
     json_auto_t *text = json_vsprintf(format, arguments);
     va_end(arguments);
-    c->warnings = c->warnings == NULL ? json_array() : c->warnings;
+    if (c->warnings == NULL) {
+        c->warnings = json_array();
+    }
     if (!list_has(c->warnings, text_or_empty(text))) {
         (void)json_array_append(c->warnings, text);
     }
@@ -59,7 +61,10 @@ unsigned call_status_of(enum err e)
     }
     const bool transient = e == ERR_CONFLICT || e == ERR_WORKER_DIED || e == ERR_NOT_EVERYWHERE ||
                            e == ERR_LOG_FULL || e == ERR_INCARNATION || e == ERR_IDENTITY;
-    return err_class_of(e) == ERR_CLASS_CALLER && !transient ? 400 : 503;
+    if (err_class_of(e) == ERR_CLASS_CALLER && !transient) {
+        return 400;
+    }
+    return 503;
 }
 
 void call_conclude(struct call *c, enum err e, const char *detail)
@@ -79,9 +84,11 @@ void call_conclude(struct call *c, enum err e, const char *detail)
 enum err call_check_fields(struct call *c)
 {
     const struct fields *f = &c->fields;
-    return f->problem == NULL ? ERR_OK
-                              : call_fail(c, f->problem == fields_no_memory ? 503 : 400, "%s %s",
-                                          f->subject, f->problem);
+    if (f->problem == NULL) {
+        return ERR_OK;
+    }
+    return call_fail(c, f->problem == fields_no_memory ? 503 : 400, "%s %s", f->subject,
+                     f->problem);
 }
 
 void call_begin_data(struct call *c)
@@ -113,7 +120,7 @@ enum err call_flat_data(struct call *c, json_t *data)
 {
     TRY(call_data(c, data));
     json_auto_t *all = json_loadb((const char *)c->out.text.data, c->out.text.size, 0, NULL);
-    TRY(json_object_update_missing(all, json_object_get(all, "data")) == 0 ? ERR_OK : ERR_NOMEM);
+    REQUIRE(json_object_update_missing(all, json_object_get(all, "data")) == 0, ERR_NOMEM);
     restart(c, 200);
     writer_json(&c->out, json_incref(all));
     return ERR_OK;
@@ -173,7 +180,10 @@ enum err call_list(struct call *c, const json_t *names)
     writer_text(&c->out, "]}");
     call_end_data(c);
     free(sorted);
-    return count == 0 ? call_not_found(c) : ERR_OK;
+    if (count != 0) {
+        return ERR_OK;
+    }
+    return call_not_found(c);
 }
 
 static size_t *account_of(const struct call *c)
@@ -231,7 +241,9 @@ void call_finish(struct call *c)
     if (c->out.failed || !http_reserve(c->request, c->out.text.size)) {
         (void)call_fail(c, 503, "there is not enough memory for the response");
     }
-    c->status = c->status == 0 ? 204 : c->status;
+    if (c->status == 0) {
+        c->status = 204;
+    }
     if (c->route == NULL || (c->route->flags & ROUTE_PROBE) == 0) {
         log_call(c);
     }

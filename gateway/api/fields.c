@@ -31,7 +31,9 @@ struct scanner {
 static bool take(struct scanner *s, uint8_t c)
 {
     const bool found = s->at < s->end && *s->at == c;
-    s->at += found ? 1 : 0;
+    if (found) {
+        s->at++;
+    }
     return found;
 }
 
@@ -51,7 +53,9 @@ static bool take_word(struct scanner *s, const char *word)
 {
     const size_t size = strlen(word);
     const bool found = (size_t)(s->end - s->at) >= size && memcmp(s->at, word, size) == 0;
-    s->at += found ? size : 0;
+    if (found) {
+        s->at += size;
+    }
     return found;
 }
 
@@ -90,7 +94,13 @@ static size_t chunk_size(const uint8_t *text, size_t size)
     size_t at = 0;
     while (at < size && at < CHUNK + 2 * ESCAPE &&
            (at < CHUNK || continues_character(text + at, size - at))) {
-        at += text[at] != '\\' ? 1 : at + 1 < size && text[at + 1] == 'u' ? ESCAPE : 2;
+        if (text[at] != '\\') {
+            at++;
+        } else if (at + 1 < size && text[at + 1] == 'u') {
+            at += ESCAPE;
+        } else {
+            at += 2;
+        }
     }
     return at < size ? at : size;
 }
@@ -151,7 +161,10 @@ static struct bytes unquote(struct bytes quoted, struct buf *holder)
         return bytes_of(quoted.data + 1, quoted.size - 2);
     }
     allocate_exactly(holder, quoted.size);
-    return decode_string(quoted, holder) ? buf_bytes(holder) : bytes_of(NULL, 0);
+    if (decode_string(quoted, holder)) {
+        return buf_bytes(holder);
+    }
+    return bytes_of(NULL, 0);
 }
 
 static bool store_field(struct fields *out, struct bytes quoted, struct bytes value)
@@ -226,8 +239,12 @@ bool fields_parse(struct bytes text, struct fields *out)
     *out = (struct fields){ 0 };
     errno = 0;
     (void)take_word(&s, "\xef\xbb\xbf");
-    const bool good =
-        take_mark(&s, '{') ? take_object(&s, 0, out) : s.at == s.end || take_word(&s, "null");
+    bool good;
+    if (take_mark(&s, '{')) {
+        good = take_object(&s, 0, out);
+    } else {
+        good = s.at == s.end || take_word(&s, "null");
+    }
     skip_space(&s);
     if (!good || s.at != s.end) {
         *out =
@@ -245,7 +262,10 @@ size_t fields_count(struct bytes array)
         return 0;
     }
     struct scanner s = { array.data, array.data + array.size };
-    return take(&s, '[') && take_array(&s, 0, &count) ? count : 0;
+    if (take(&s, '[') && take_array(&s, 0, &count)) {
+        return count;
+    }
+    return 0;
 }
 
 bool fields_next(struct bytes *array, struct fields *out)
@@ -300,7 +320,9 @@ const char *fields_word(struct fields *f, enum field which, char out[FIELD_WORD]
     if (value.size == 0) {
         return out;
     }
-    value = value.data[0] == '"' ? unquote(value, &holder) : value;
+    if (value.data[0] == '"') {
+        value = unquote(value, &holder);
+    }
     if (value.data == NULL || value.size >= FIELD_WORD ||
         memchr(value.data, 0, value.size) != NULL) {
         fields_refuse(f, which, value.data == NULL ? fields_no_memory : "has an unsupported value");
@@ -375,8 +397,10 @@ static enum err decode_base64(struct bytes text, bool url, struct buf *out)
             at[joined.size++] = text.data[i];
         }
     }
-    return joined.size == 0 ? ERR_OK
-                            : decode((const char *)at, joined.size, out, LIMIT_GATEWAY_BODY);
+    if (joined.size == 0) {
+        return ERR_OK;
+    }
+    return decode((const char *)at, joined.size, out, LIMIT_GATEWAY_BODY);
 }
 
 static struct bytes string_of(struct fields *f, enum field which, struct buf *holder)

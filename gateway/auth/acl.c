@@ -32,7 +32,10 @@ const char *acl_capability_name(unsigned bit)
 {
     static const char *const names[] = { "create", "read",  "update", "delete",
                                          "list",   "patch", "sudo",   "deny" };
-    return bit < sizeof(names) / sizeof(names[0]) ? names[bit] : NULL;
+    if (!(bit < sizeof(names) / sizeof(names[0]))) {
+        return NULL;
+    }
+    return names[bit];
 }
 
 static bool is_pattern(struct bytes p)
@@ -53,7 +56,10 @@ static const char *skip(const char *at)
 {
     for (;;) {
         at += strspn(at, " \t\r\n");
-        const char *end = strncmp(at, "/*", 2) == 0 ? strstr(at + 2, "*/") : NULL;
+        const char *end = NULL;
+        if (strncmp(at, "/*", 2) == 0) {
+            end = strstr(at + 2, "*/");
+        }
         if (end != NULL) {
             at = end + 2;
         } else if (at[0] == '#' || strncmp(at, "//", 2) == 0) {
@@ -66,21 +72,28 @@ static const char *skip(const char *at)
 
 static enum err require(struct parser *p, bool condition, const char *why)
 {
-    p->why = condition ? p->why : why;
-    return condition ? ERR_OK : ERR_MALFORMED;
+    if (!condition) {
+        p->why = why;
+    }
+    REQUIRE(condition, ERR_MALFORMED);
+    return ERR_OK;
 }
 
 static char peek(struct parser *p)
 {
     p->at = skip(p->at);
-    p->last = *p->at == '\0' ? p->last : p->at;
+    if (*p->at != '\0') {
+        p->last = p->at;
+    }
     return *p->at;
 }
 
 static bool take(struct parser *p, char sign)
 {
     const bool found = peek(p) == sign;
-    p->at += found ? 1 : 0;
+    if (found) {
+        p->at++;
+    }
     return found;
 }
 
@@ -96,7 +109,9 @@ static bool is(const struct parser *p, const char *text)
 
 static void keep(struct parser *p, struct bytes text)
 {
-    text.size = text.size < sizeof(p->text) ? text.size : 0;
+    if (!(text.size < sizeof(p->text))) {
+        text.size = 0;
+    }
     bytes_copy(p->text, text);
     p->text[text.size] = '\0';
 }
@@ -163,11 +178,18 @@ static enum err read_capability(struct parser *p)
 static enum err read_level(struct parser *p)
 {
     TRY(read_value(p));
-    const unsigned set = is(p, "deny")    ? ACL_DENY
-                         : is(p, "read")  ? ACL_READ | ACL_LIST
-                         : is(p, "write") ? WRITES
-                         : is(p, "sudo")  ? WRITES | ACL_SUDO
-                                          : 0;
+    unsigned set = ACL_DENY;
+    if (!is(p, "deny")) {
+        if (is(p, "read")) {
+            set = ACL_READ | ACL_LIST;
+        } else if (is(p, "write")) {
+            set = WRITES;
+        } else if (is(p, "sudo")) {
+            set = WRITES | ACL_SUDO;
+        } else {
+            set = 0;
+        }
+    }
     p->set |= set;
     return require(p, set != 0, "policy must be read, write, sudo or deny");
 }
@@ -180,7 +202,10 @@ static enum err read_rule_member(struct parser *p)
                 "a rule supports only capabilities, policy and comment"));
     TRY(require(p, take_assignment(p), "expected = (in JSON, a colon)"));
     if (!is(p, "capabilities")) {
-        return is(p, "policy") ? read_level(p) : read_value(p);
+        if (is(p, "policy")) {
+            return read_level(p);
+        }
+        return read_value(p);
     }
     TRY(require(p, !p->listed, "the rule has capabilities twice"));
     p->listed = true;
@@ -208,7 +233,10 @@ static enum err read_path(struct parser *p)
                 "a path may have + as a segment and * at its end, but no spaces or templates"));
     memcpy(p->pattern, pattern, strlen(pattern) + 1);
     (void)take_assignment(p);
-    return peek(p) == '[' ? read_list(p, read_rule) : read_rule(p);
+    if (peek(p) == '[') {
+        return read_list(p, read_rule);
+    }
+    return read_rule(p);
 }
 
 static enum err read_paths(struct parser *p)
@@ -225,14 +253,20 @@ static enum err read_policy_member(struct parser *p)
     if (is(p, "name")) {
         return read_value(p);
     }
-    return peek(p) == '['   ? read_list(p, read_paths)
-           : peek(p) == '{' ? read_paths(p)
-                            : read_path(p);
+    if (peek(p) == '[') {
+        return read_list(p, read_paths);
+    }
+    if (peek(p) == '{') {
+        return read_paths(p);
+    }
+    return read_path(p);
 }
 
 static enum err read_policy(struct parser *p)
 {
-    p->at += bytes_start_with(bytes_of_text(p->at), BOM) ? strlen(BOM) : 0;
+    if (bytes_start_with(bytes_of_text(p->at), BOM)) {
+        p->at += strlen(BOM);
+    }
     if (peek(p) == '{') {
         TRY(read_object(p, read_policy_member));
         return require(p, peek(p) == '\0', "expected nothing after the final }");
@@ -254,7 +288,9 @@ static enum err add(struct acl *acl, const char *policy, bool only_denials, stru
     const enum err e = read_policy(&p);
     *error = (struct acl_error){ p.why, 1 };
     for (const char *at = policy; e != ERR_OK && at < p.last; at++) {
-        error->line += at[0] == '\n' || (at[0] == '\r' && at[1] != '\n') ? 1u : 0u;
+        if (at[0] == '\n' || (at[0] == '\r' && at[1] != '\n')) {
+            error->line++;
+        }
     }
     return e;
 }
@@ -290,7 +326,9 @@ static uint64_t rank(const char *pattern)
     const size_t size = strlen(pattern), literal = strcspn(pattern, "+*");
     uint64_t segments = 0;
     for (const char *at = pattern; *at != '\0'; at++) {
-        segments += *at == '+' ? 1u : 0u;
+        if (*at == '+') {
+            segments++;
+        }
     }
     return (uint64_t)(literal == size ? PATH_TEXT : literal) << 48 |
            (uint64_t)(pattern[size - 1] != '*') << 32 | (PATH_TEXT - segments) << 16 | size;
@@ -314,7 +352,10 @@ unsigned acl_capabilities(const struct acl *acl, const char *path, bool lists)
         if (!matches(pattern, path, lists) || (best != NULL && rank(pattern) < rank(best))) {
             continue;
         }
-        const int order = best == NULL || rank(pattern) > rank(best) ? 1 : strcmp(pattern, best);
+        int order = 1;
+        if (best != NULL && !(rank(pattern) > rank(best))) {
+            order = strcmp(pattern, best);
+        }
         if (order >= 0) {
             set = order == 0 ? set | granted : granted;
             best = pattern;

@@ -10,9 +10,10 @@ static enum err ensure_id(json_t *role, const char *name)
     uint8_t id[ID_SIZE];
     char hex[2 * ID_SIZE + 1];
     random_fill(random_system(), id, sizeof(id));
-    return text_of(role, name)[0] != '\0'
-               ? ERR_OK
-               : set_value(role, name, json_string(hex_from(bytes_of(id, ID_SIZE), hex)));
+    if (text_of(role, name)[0] != '\0') {
+        return ERR_OK;
+    }
+    return set_value(role, name, json_string(hex_from(bytes_of(id, ID_SIZE), hex)));
 }
 
 enum err approle_check(struct call *c, json_t *role)
@@ -33,13 +34,17 @@ enum err approle_role_of(struct gateway_mount *m, const json_t *secret, json_t *
     TRY(document_name(secret, text_of(secret, "role"), name));
     TRY(store_read(m, &(struct ringkeep_record){ document_space(DOCUMENT_APPROLE), name, 0 },
                    RINGKEEP_LINEARIZABLE, role));
-    return belongs_to(secret, *role) && !credential_has_expired(secret) ? ERR_OK : ERR_NOTFOUND;
+    REQUIRE(belongs_to(secret, *role) && !credential_has_expired(secret), ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 static enum err role_in_path(struct call *c, json_t **role)
 {
     const enum err e = document_get(c, DOCUMENT_APPROLE, c->argument[0], role);
-    return e == ERR_NOTFOUND ? call_fail(c, 404, "role %s does not exist", c->argument[0]) : e;
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    return call_fail(c, 404, "role %s does not exist", c->argument[0]);
 }
 
 enum err approle_role_id(struct call *c)
@@ -65,9 +70,10 @@ static enum err choose_limit(
 {
     const uint64_t wanted = number_of(request, name);
     *out = (json_int_t)(wanted == 0 ? limit : wanted);
-    return limit != 0 && wanted > limit
-               ? call_fail(c, 400, "%s exceeds the role's secret_id_%s", name, name)
-               : ERR_OK;
+    if (limit != 0 && wanted > limit) {
+        return call_fail(c, 400, "%s exceeds the role's secret_id_%s", name, name);
+    }
+    return ERR_OK;
 }
 
 static enum err read_metadata(struct call *c, const char *text, json_t **out)
@@ -78,8 +84,10 @@ static enum err read_metadata(struct call *c, const char *text, json_t **out)
     for (void *at = json_object_iter(*out); at != NULL; at = json_object_iter_next(*out, at)) {
         valid = valid && json_string_value(json_object_iter_value(at)) != NULL;
     }
-    return valid ? ERR_OK
-                 : call_fail(c, 400, "metadata must be the text of a JSON object of strings");
+    if (valid) {
+        return ERR_OK;
+    }
+    return call_fail(c, 400, "metadata must be the text of a JSON object of strings");
 }
 
 enum err approle_secret_create(struct call *c)
@@ -120,7 +128,8 @@ static enum err find_secret(struct call *c,
     json_auto_t *secret = NULL;
     TRY(store_read(c->api->store, &(struct ringkeep_record){ SPACE_SECRET_ID, accessor, 0 }, flags,
                    &secret));
-    return belongs_to(secret, role) ? ERR_OK : ERR_NOTFOUND;
+    REQUIRE(belongs_to(secret, role), ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 enum err approle_secret_list(struct call *c)
@@ -131,7 +140,9 @@ enum err approle_secret_list(struct call *c)
     TRY(store_names(c->api->store, SPACE_SECRET_ID, names));
     for (size_t i = json_array_size(names); i-- > 0;) {
         const enum err e = find_secret(c, role, text_at(names, i), 0);
-        TRY(e == ERR_NOTFOUND && json_array_remove(names, i) == 0 ? ERR_OK : e);
+        if (e != ERR_NOTFOUND || json_array_remove(names, i) != 0) {
+            TRY(e);
+        }
     }
     return call_list(c, names);
 }
@@ -142,16 +153,21 @@ enum err approle_secret_read(struct call *c)
     json_auto_t *role = NULL;
     json_auto_t *secret = NULL;
     char created[TIME_TEXT], expiry[TIME_TEXT];
-    TRY(credential_select(c, by == BY_ACCESSOR ? "secret_id_accessor" : "secret_id", by));
+    const char *field = by == BY_ACCESSOR ? "secret_id_accessor" : "secret_id";
+    TRY(credential_select(c, field, by));
     TRY(role_in_path(c, &role));
     const enum err e =
         store_read(c->api->store, &(struct ringkeep_record){ SPACE_SECRET_ID, c->subject, 0 },
                    RINGKEEP_LINEARIZABLE, &secret);
-    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
     if (e == ERR_NOTFOUND || !belongs_to(secret, role) || credential_has_expired(secret)) {
         /* Terraform recognizes an expired secret id by these words. */
-        return by == BY_ACCESSOR ? call_fail(c, 404, "failed to find accessor entry %s", c->subject)
-                                 : ERR_OK;
+        if (by != BY_ACCESSOR) {
+            return ERR_OK;
+        }
+        return call_fail(c, 404, "failed to find accessor entry %s", c->subject);
     }
     const uint64_t expires = number_of(secret, "expires");
     json_t *metadata = json_object_get(secret, "meta");
@@ -169,10 +185,15 @@ enum err approle_secret_destroy(struct call *c)
 {
     const enum credential_naming by = (enum credential_naming)c->route->variant;
     json_auto_t *role = NULL;
-    TRY(credential_select(c, by == BY_ACCESSOR ? "secret_id_accessor" : "secret_id", by));
+    const char *field = by == BY_ACCESSOR ? "secret_id_accessor" : "secret_id";
+    TRY(credential_select(c, field, by));
     TRY(role_in_path(c, &role));
     const enum err e = find_secret(c, role, c->subject, RINGKEEP_LINEARIZABLE);
-    TRY(e == ERR_NOTFOUND ? call_fail(c, 400, "role %s has no such secret id", c->argument[0]) : e);
+    if (e == ERR_NOTFOUND) {
+        TRY(call_fail(c, 400, "role %s has no such secret id", c->argument[0]));
+    } else {
+        TRY(e);
+    }
     return store_delete(c->api->store, SPACE_SECRET_ID, c->subject);
 }
 
@@ -205,8 +226,12 @@ static enum err log_in_once(struct call *c)
 
 enum err approle_login(struct call *c)
 {
-    const enum err e = credential_select(c, "secret_id", BY_SECRET) == ERR_OK
-                           ? store_retry(c, log_in_once)
-                           : ERR_NOTFOUND;
-    return e == ERR_NOTFOUND ? call_fail(c, 400, "invalid role or secret ID") : e;
+    enum err e = ERR_NOTFOUND;
+    if (credential_select(c, "secret_id", BY_SECRET) == ERR_OK) {
+        e = store_retry(c, log_in_once);
+    }
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    return call_fail(c, 400, "invalid role or secret ID");
 }

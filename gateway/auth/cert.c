@@ -24,9 +24,10 @@ struct matching {
 enum err cert_check(struct call *c, json_t *role)
 {
     const char *pem = text_of(role, "certificate");
-    return public_has_certificate(bytes_of_text(pem)) && strstr(pem, "PRIVATE KEY") == NULL
-               ? ERR_OK
-               : call_fail(c, 400, "certificate must contain PEM certificates, and no private key");
+    if (public_has_certificate(bytes_of_text(pem)) && strstr(pem, "PRIVATE KEY") == NULL) {
+        return ERR_OK;
+    }
+    return call_fail(c, 400, "certificate must contain PEM certificates, and no private key");
 }
 
 static void on_name(void *arg, enum public_name kind, struct bytes name)
@@ -51,13 +52,19 @@ static enum err try_role(struct call *c, const char *name)
     for (size_t i = 0; i < CONSTRAINTS; i++) {
         good = good && (m.met[i] || json_array_size(json_object_get(role, constraints[i])) == 0);
     }
-    return good ? token_grant(c, name, role, m.who, NULL) : ERR_NOTFOUND;
+    REQUIRE(good, ERR_NOTFOUND);
+    return token_grant(c, name, role, m.who, NULL);
 }
 
 enum err cert_login(struct call *c)
 {
     const char *name = text_of(c->body, "name");
-    json_auto_t *names = name[0] == '\0' ? json_array() : json_pack("[s]", name);
+    json_auto_t *names;
+    if (name[0] == '\0') {
+        names = json_array();
+    } else {
+        names = json_pack("[s]", name);
+    }
     enum err e = ERR_NOTFOUND;
     if (c->certificates.size == 0) {
         return call_fail(c, 400, "a TLS client certificate is required");
@@ -71,8 +78,8 @@ enum err cert_login(struct call *c)
     for (size_t i = 0; i < json_array_size(names) && e == ERR_NOTFOUND; i++) {
         e = try_role(c, text_at(names, i));
     }
-    return e == ERR_NOTFOUND
-               ? call_fail(c, 400,
-                           "no role accepts this certificate's issuer, dates, purpose and names")
-               : e;
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    return call_fail(c, 400, "no role accepts this certificate's issuer, dates, purpose and names");
 }

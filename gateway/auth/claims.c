@@ -56,7 +56,10 @@ const char *claims_mismatch(const json_t *role, const json_t *claims)
             return json_object_iter_key(at);
         }
     }
-    return subject[0] == '\0' || strcmp(subject, text_of(claims, "sub")) == 0 ? NULL : "sub";
+    if (subject[0] == '\0' || strcmp(subject, text_of(claims, "sub")) == 0) {
+        return NULL;
+    }
+    return "sub";
 }
 
 json_t *claims_map(const json_t *role, const json_t *claims)

@@ -119,15 +119,18 @@ const char *document_space(unsigned kind)
 
 static const char *name_of(const struct call *c)
 {
-    return c->argument[0][0] == '\0' ? CONFIG_NAME : c->argument[0];
+    if (c->argument[0][0] == '\0') {
+        return CONFIG_NAME;
+    }
+    return c->argument[0];
 }
 
 enum err document_name(const json_t *owner, const char *name, char out[RECORD_NAME])
 {
-    return snprintf(out, RECORD_NAME, "%s%s", text_of(owner, "scope"), name) < (int)RECORD_NAME &&
-                   gateway_is_name(name)
-               ? ERR_OK
-               : ERR_NOTFOUND;
+    REQUIRE(snprintf(out, RECORD_NAME, "%s%s", text_of(owner, "scope"), name) < (int)RECORD_NAME &&
+                gateway_is_name(name),
+            ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 enum err document_get(struct call *c, unsigned kind, const char *name, json_t **out)
@@ -149,11 +152,17 @@ enum err document_read(struct call *c)
     const unsigned kind = c->route->variant;
     json_auto_t *document = NULL;
     json_auto_t *fixed = json_loads(kinds[kind].fixed, 0, NULL);
-    TRY(kind == DOCUMENT_POLICY ? policies_select(c) : ERR_OK);
+    if (kind == DOCUMENT_POLICY) {
+        TRY(policies_select(c));
+    }
     const enum err e = document_get(c, kind, name_of(c), &document);
-    TRY(e == ERR_NOTFOUND ? call_not_found(c) : e);
+    if (e == ERR_NOTFOUND) {
+        TRY(call_not_found(c));
+    } else {
+        TRY(e);
+    }
     TRY(settings_complete(kinds[kind].settings, document));
-    TRY(json_object_update(document, fixed) == 0 ? ERR_OK : ERR_NOMEM);
+    REQUIRE(json_object_update(document, fixed) == 0, ERR_NOMEM);
     (void)json_object_del(document, "role_id"); /* readable only at role-id, under its own ACL */
     (void)json_object_del(document, "instance");
     (void)json_object_del(document, "application");
@@ -172,7 +181,9 @@ static enum err write_once(struct call *c)
     json_auto_t *resolved = NULL;
     json_auto_t *document = json_object();
     const enum err e = store_read(c->api->store, &record, RINGKEEP_LINEARIZABLE, &document);
-    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
     if (kind >= DOCUMENT_JWT_CONFIG) {
         (void)json_object_clear(document);
     }
@@ -181,8 +192,11 @@ static enum err write_once(struct call *c)
         TRY(set_value(document, "name", json_string(name_of(c))));
     }
     const json_t *policies = json_object_get(document, "token_policies");
-    TRY(list_has(policies, "root") ? call_fail(c, 400, "a login cannot grant the root policy")
-                                   : policies_resolve(c, policies, &resolved));
+    if (list_has(policies, "root")) {
+        TRY(call_fail(c, 400, "a login cannot grant the root policy"));
+    } else {
+        TRY(policies_resolve(c, policies, &resolved));
+    }
     TRY(kinds[kind].check(c, document));
     return store_write(c->api->store, &record, document);
 }
@@ -195,13 +209,17 @@ enum err document_write(struct call *c)
 static enum err delete_one(struct call *c, const char *space, const char *name)
 {
     char full[RECORD_NAME];
-    return document_name(c->method, name, full) == ERR_OK ? store_delete(c->api->store, space, full)
-                                                          : ERR_OK;
+    if (document_name(c->method, name, full) != ERR_OK) {
+        return ERR_OK;
+    }
+    return store_delete(c->api->store, space, full);
 }
 
 enum err document_delete(struct call *c)
 {
-    TRY(c->route->variant == DOCUMENT_POLICY ? policies_check_deletion(c) : ERR_OK);
+    if (c->route->variant == DOCUMENT_POLICY) {
+        TRY(policies_check_deletion(c));
+    }
     return delete_one(c, kinds[c->route->variant].space, name_of(c));
 }
 
@@ -220,7 +238,9 @@ enum err document_delete_all(struct call *c)
     const char *type = text_of(c->method, "type");
     for (unsigned kind = 0; kind < DOCUMENT_KINDS; kind++) {
         const bool own = kinds[kind].method != NULL && strcmp(kinds[kind].method, type) == 0;
-        TRY(own ? delete_kind(c, kind) : ERR_OK);
+        if (own) {
+            TRY(delete_kind(c, kind));
+        }
     }
     return delete_one(c, SPACE_ISSUER_KEYS, type);
 }
@@ -230,10 +250,11 @@ enum err document_list(struct call *c)
     json_auto_t *names = json_array();
     TRY(document_names(c, c->route->variant, names));
     if (c->route->variant == DOCUMENT_POLICY) {
-        TRY(json_array_append_new(names, json_string("root")) == 0 ? ERR_OK : ERR_NOMEM);
+        REQUIRE(json_array_append_new(names, json_string("root")) == 0, ERR_NOMEM);
         policies_report_collisions(c, names);
     }
-    return c->route->capability == ACL_LIST
-               ? call_list(c, names)
-               : call_data(c, json_pack("{sO sO}", "keys", names, "policies", names));
+    if (c->route->capability == ACL_LIST) {
+        return call_list(c, names);
+    }
+    return call_data(c, json_pack("{sO sO}", "keys", names, "policies", names));
 }

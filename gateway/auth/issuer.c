@@ -14,24 +14,29 @@
 enum err issuer_config(struct call *c, unsigned kind, json_t **out)
 {
     const enum err e = document_get(c, kind, CONFIG_NAME, out);
-    return e == ERR_NOTFOUND
-               ? call_fail(c, 400, "auth/%s/config has not been written", c->login_path)
-               : e;
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    return call_fail(c, 400, "auth/%s/config has not been written", c->login_path);
 }
 
 enum err issuer_role(struct call *c, const char *name, json_t **out)
 {
     const enum err e = document_get(c, c->route->variant, name, out);
-    return e == ERR_NOTFOUND ? call_fail(c, 400, "role '%.64s' does not exist", name) : e;
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    return call_fail(c, 400, "role '%.64s' does not exist", name);
 }
 
 enum err issuer_check_ca(struct call *c, const json_t *config, const char *field)
 {
     const char *pem = text_of(config, field);
-    return pem[0] == '\0' || (public_has_certificate(bytes_of_text(pem)) &&
-                              strstr(pem, "PRIVATE KEY") == NULL)
-               ? ERR_OK
-               : call_fail(c, 400, "%s must contain PEM certificates, and no private key", field);
+    if (pem[0] == '\0' ||
+        (public_has_certificate(bytes_of_text(pem)) && strstr(pem, "PRIVATE KEY") == NULL)) {
+        return ERR_OK;
+    }
+    return call_fail(c, 400, "%s must contain PEM certificates, and no private key", field);
 }
 
 enum err issuer_given_keys(struct call *c,
@@ -42,11 +47,17 @@ enum err issuer_given_keys(struct call *c,
     const char *why = "";
     const json_t *pems = json_object_get(config, pem_field);
     const struct bytes set = bytes_of_text(text_of(config, "jwks"));
-    enum err e = set.size == 0 ? ERR_OK : jwt_keys_add_jwks(keys, set, &why);
+    enum err e = ERR_OK;
+    if (set.size != 0) {
+        e = jwt_keys_add_jwks(keys, set, &why);
+    }
     for (size_t i = 0; e == ERR_OK && i < json_array_size(pems); i++) {
         e = jwt_keys_add_pem(keys, bytes_of_text(text_at(pems, i)), &why);
     }
-    return e == ERR_OK ? ERR_OK : call_fail(c, 400, "%s", why);
+    if (e == ERR_OK) {
+        return ERR_OK;
+    }
+    return call_fail(c, 400, "%s", why);
 }
 
 /* -- pacing ----------------------------------------------------------------------------- */
@@ -86,8 +97,9 @@ static struct endpoint *find_endpoint(const char source[SOURCE_TEXT])
         if (strcmp(e->source, source) == 0) {
             return e;
         }
-        oldest =
-            e->running == 0 && (oldest->running > 0 || e->due_ms < oldest->due_ms) ? e : oldest;
+        if (e->running == 0 && (oldest->running > 0 || e->due_ms < oldest->due_ms)) {
+            oldest = e;
+        }
     }
     *oldest = (struct endpoint){ .running = 0 };
     memcpy(oldest->source, source, SOURCE_TEXT);
@@ -129,7 +141,9 @@ static void end_request(
     const uint64_t now = clock_boot_ms(clock_system());
     (void)pthread_mutex_lock(&lock);
     const bool logs = problem[0] != '\0' && now >= e->quiet_until_ms;
-    e->quiet_until_ms = logs ? now + LIMIT_ISSUER_REFRESH_MS : e->quiet_until_ms;
+    if (logs) {
+        e->quiet_until_ms = now + LIMIT_ISSUER_REFRESH_MS;
+    }
     e->running--;
     e->completed++;
     e->failing = failing;
@@ -185,9 +199,16 @@ static enum err load(struct call *c, const struct issuer *from, struct key_set *
     const bool usable =
         strcmp(text_of(stored, "source"), s->source) == 0 && !is_older(stored, LIMIT_ISSUER_KEEP_S);
     json_decref(s->value);
-    s->value = usable ? json_incref(stored) : NULL;
+    if (usable) {
+        s->value = json_incref(stored);
+    } else {
+        s->value = NULL;
+    }
     s->revision = r.revision;
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static enum err fail(struct key_set *s, const char *problem)
@@ -200,7 +221,10 @@ static enum err get(const struct issuer *from, const char *url, struct key_set *
 {
     struct fetch f = { .url = url, .ca_pem = from->ca_pem, .bearer = from->bearer };
     *out = fetch_json(&f);
-    return *out == NULL ? fail(s, f.problem) : ERR_OK;
+    if (*out != NULL) {
+        return ERR_OK;
+    }
+    return fail(s, f.problem);
 }
 
 /* Returns an issuer's URL without the well-known path or a final slash. */
@@ -219,9 +243,10 @@ static enum err discover(const struct issuer *from, struct key_set *s, json_t **
     if (!bytes_equal(base, base_of(text_of(*provider, "issuer")))) {
         return fail(s, "the discovery document names another issuer: use that URL, or jwks_url");
     }
-    return strncmp(text_of(*provider, "jwks_uri"), from->url, strlen("https")) == 0
-               ? ERR_OK
-               : fail(s, "the discovery document's jwks_uri is missing or has another scheme");
+    if (strncmp(text_of(*provider, "jwks_uri"), from->url, strlen("https")) == 0) {
+        return ERR_OK;
+    }
+    return fail(s, "the discovery document's jwks_uri is missing or has another scheme");
 }
 
 /* Keeps only the public numbers, since certificate chains would not fit into a record. */
@@ -231,17 +256,23 @@ static enum err add_key(const json_t *published, json_t *keys)
     json_auto_t *key = json_object();
     for (size_t i = 0; members[i] != NULL; i++) {
         json_t *value = json_object_get(published, members[i]);
-        TRY(value == NULL ? ERR_OK : set_value(key, members[i], json_incref(value)));
+        if (value != NULL) {
+            TRY(set_value(key, members[i], json_incref(value)));
+        }
     }
-    return json_array_append(keys, key) == 0 ? ERR_OK : ERR_NOMEM;
+    REQUIRE(json_array_append(keys, key) == 0, ERR_NOMEM);
+    return ERR_OK;
 }
 
 static enum err download(const struct issuer *from, struct key_set *s, json_t **out)
 {
     json_auto_t *provider = NULL;
     json_auto_t *response = NULL;
-    TRY(from->discovers ? discover(from, s, &provider) : ERR_OK);
-    TRY(get(from, from->discovers ? text_of(provider, "jwks_uri") : from->url, s, &response));
+    if (from->discovers) {
+        TRY(discover(from, s, &provider));
+    }
+    const char *url = from->discovers ? text_of(provider, "jwks_uri") : from->url;
+    TRY(get(from, url, s, &response));
     const json_t *published = json_object_get(response, "keys");
     if (!json_is_array(published) || json_array_size(published) > LIMIT_JWT_KEYS) {
         return fail(s, "the response is not a key set, or has too many keys");
@@ -251,7 +282,8 @@ static enum err download(const struct issuer *from, struct key_set *s, json_t **
     for (size_t i = 0; i < json_array_size(published); i++) {
         TRY(add_key(json_array_get(published, i), json_object_get(*out, "keys")));
     }
-    return *out == NULL ? ERR_NOMEM : ERR_OK;
+    REQUIRE(*out != NULL, ERR_NOMEM);
+    return ERR_OK;
 }
 
 static enum err save(struct call *c, struct key_set *s, json_t *fresh)
@@ -277,14 +309,23 @@ static enum err refresh(struct call *c,
 {
     json_auto_t *fresh = NULL;
     source_of(c, from->url, from->ca_pem, s->source);
-    struct endpoint *endpoint = from->down ? NULL : begin_request(s->source, reason);
+    struct endpoint *endpoint = NULL;
+    if (!from->down) {
+        endpoint = begin_request(s->source, reason);
+    }
     const enum err loaded = load(c, from, s);
     if (endpoint == NULL) {
         return loaded;
     }
     s->requested = true;
-    const enum err e = loaded == ERR_OK ? download(from, s, &fresh) : loaded;
-    const enum err saved = e == ERR_OK ? save(c, s, fresh) : ERR_OK;
+    enum err e = loaded;
+    if (loaded == ERR_OK) {
+        e = download(from, s, &fresh);
+    }
+    enum err saved = ERR_OK;
+    if (e == ERR_OK) {
+        saved = save(c, s, fresh);
+    }
     if (saved != ERR_OK && saved != ERR_CONFLICT) { /* in a conflict, another gateway stored them */
         log_warn("auth/%s: cannot store the issuer's keys: %s", c->login_path, err_text(saved));
     }
@@ -313,7 +354,8 @@ enum err issuer_fetch(struct call *c, const struct issuer *from, bool required)
         e = fail(&s, "the key set has no RSA, EC or Ed25519 signing key");
     }
     if (e != ERR_UNREACHABLE) {
-        return e == ERR_OK ? save(c, &s, fresh) : e;
+        TRY(e);
+        return save(c, &s, fresh);
     }
     if (required) {
         return call_fail(c, 400, "cannot get the keys from %s: %s",
@@ -358,9 +400,10 @@ enum err issuer_verify(struct call *c,
     KEY_SET_SCOPED s = { .value = NULL };
     const char *why = "";
     if (given->count > 0) {
-        return verify(given, from->name, token, claims, &why) == ERR_OK
-                   ? ERR_OK
-                   : call_fail(c, 400, "%s", why);
+        if (verify(given, from->name, token, claims, &why) == ERR_OK) {
+            return ERR_OK;
+        }
+        return call_fail(c, 400, "%s", why);
     }
     TRY(refresh(c, from, &s, FOR_AGE));
     enum err e = verify_fetched(s.value, from->name, token, claims, &why);
@@ -371,5 +414,8 @@ enum err issuer_verify(struct call *c,
     if (e == ERR_SIGNATURE_INVALID && s.value == NULL) {
         return call_fail(c, 503, "cannot get the issuer's keys; the gateway's log has the cause");
     }
-    return e == ERR_OK ? ERR_OK : call_fail(c, 400, "%s", why);
+    if (e == ERR_OK) {
+        return ERR_OK;
+    }
+    return call_fail(c, 400, "%s", why);
 }

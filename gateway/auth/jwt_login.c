@@ -34,10 +34,11 @@ enum err jwt_check_config(struct call *c, json_t *config)
     }
     TRY(issuer_check_ca(c, config, "jwks_ca_pem"));
     TRY(issuer_check_ca(c, config, "oidc_discovery_ca_pem"));
-    return keys.count > 0 ? ERR_OK
-                          : issuer_fetch(c, &from,
-                                         !flag_of(config, "skip_jwks_validation") ||
-                                             !fetch_accepts_url(from.url));
+    if (keys.count > 0) {
+        return ERR_OK;
+    }
+    return issuer_fetch(c, &from,
+                        !flag_of(config, "skip_jwks_validation") || !fetch_accepts_url(from.url));
 }
 
 enum err jwt_check_role(struct call *c, json_t *role)
@@ -45,10 +46,10 @@ enum err jwt_check_role(struct call *c, json_t *role)
     const size_t bounds = json_array_size(json_object_get(role, "bound_audiences")) +
                           json_object_size(json_object_get(role, "bound_claims")) +
                           strlen(text_of(role, "bound_subject"));
-    return bounds > 0 && text_of(role, "user_claim")[0] != '\0'
-               ? ERR_OK
-               : call_fail(
-                     c, 400,
+    if (bounds > 0 && text_of(role, "user_claim")[0] != '\0') {
+        return ERR_OK;
+    }
+    return call_fail(c, 400,
                      "a role needs user_claim, and bound_audiences, bound_subject or bound_claims");
 }
 
@@ -74,8 +75,12 @@ enum err jwt_login(struct call *c)
     json_auto_t *claims = NULL;
     TRY(issuer_config(c, DOCUMENT_JWT_CONFIG, &config));
     TRY(verify(c, config, &claims));
-    const char *name =
-        is_set(c->body, "role") ? text_of(c->body, "role") : text_of(config, "default_role");
+    const char *name;
+    if (is_set(c->body, "role")) {
+        name = text_of(c->body, "role");
+    } else {
+        name = text_of(config, "default_role");
+    }
     TRY(issuer_role(c, name, &role));
     const char *user_claim = text_of(role, "user_claim"), *mismatch = claims_mismatch(role, claims);
     const char *who = json_string_value(claims_at(claims, user_claim));

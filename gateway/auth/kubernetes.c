@@ -57,7 +57,8 @@ static enum err field_or_file(
     char path[PATH_MAX];
     if (is_set(config, field) || flag_of(config, "disable_local_ca_jwt")) {
         *out = trimmed(bytes_of_text(text_of(config, field)));
-        return *out == NULL ? ERR_NOMEM : ERR_OK;
+        REQUIRE(*out != NULL, ERR_NOMEM);
+        return ERR_OK;
     }
     (void)snprintf(path, sizeof(path), "%s/%s", directory[0] == '\0' ? POD_DIRECTORY : directory,
                    file);
@@ -65,11 +66,13 @@ static enum err field_or_file(
     if (fd < 0 ? errno == ENOENT : buf_read(&content, fd, LIMIT_FETCH_BODY) == ERR_OK) {
         *out = trimmed(buf_bytes(&content));
     }
-    return *out != NULL ? ERR_OK
-                        : call_fail(c, 503,
-                                    "the gateway cannot read its service account's %s: make it "
-                                    "readable, or set %s",
-                                    file, field);
+    if (*out != NULL) {
+        return ERR_OK;
+    }
+    return call_fail(c, 503,
+                     "the gateway cannot read its service account's %s: make it "
+                     "readable, or set %s",
+                     file, field);
 }
 
 static enum err prepare(struct call *c, struct login *l)
@@ -121,12 +124,13 @@ enum err kubernetes_check_config(struct call *c, json_t *config)
 
 enum err kubernetes_check_role(struct call *c, json_t *role)
 {
-    return json_array_size(json_object_get(role, "bound_service_account_names")) > 0 &&
-                   json_array_size(json_object_get(role, "bound_service_account_namespaces")) > 0
-               ? ERR_OK
-               : call_fail(c, 400,
-                           "a role needs bound_service_account_names and "
-                           "bound_service_account_namespaces");
+    if (json_array_size(json_object_get(role, "bound_service_account_names")) > 0 &&
+        json_array_size(json_object_get(role, "bound_service_account_namespaces")) > 0) {
+        return ERR_OK;
+    }
+    return call_fail(c, 400,
+                     "a role needs bound_service_account_names and "
+                     "bound_service_account_namespaces");
 }
 
 /* -- logging in ------------------------------------------------------------------------- */
@@ -155,14 +159,21 @@ static enum err check_claims(struct call *c, const struct login *l, json_t **det
 /* As in Vault, a review asks for the role's audience, or else for the token's own. */
 static json_t *audiences_of(const struct login *l)
 {
-    json_t *value = is_set(l->role, "audience") ? json_object_get(l->role, "audience")
-                                                : json_object_get(l->claims, "aud");
+    json_t *value;
+    if (is_set(l->role, "audience")) {
+        value = json_object_get(l->role, "audience");
+    } else {
+        value = json_object_get(l->claims, "aud");
+    }
     for (size_t i = 0; i < json_array_size(value); i++) {
         if (text_at(value, i)[0] == '\0') {
             return json_array();
         }
     }
-    return json_is_array(value) ? json_incref(value) : json_pack("[s*]", json_string_value(value));
+    if (json_is_array(value)) {
+        return json_incref(value);
+    }
+    return json_pack("[s*]", json_string_value(value));
 }
 
 static enum err refuse_token(struct call *c)
@@ -188,11 +199,14 @@ static enum err check_review(struct call *c,
         return refuse_token(c);
     }
     /* Given keys must match too. The review has judged the dates, which a Secret's token lacks. */
-    const enum err e =
-        l->given.count == 0
-            ? ERR_OK
-            : jwt_verify(&l->given, bytes_of_text(text_or_empty(l->token)), NULL, 0, &claims, &why);
-    return e == ERR_OK || e == ERR_REFUSED ? ERR_OK : call_fail(c, 400, "%s", why);
+    enum err e = ERR_OK;
+    if (l->given.count != 0) {
+        e = jwt_verify(&l->given, bytes_of_text(text_or_empty(l->token)), NULL, 0, &claims, &why);
+    }
+    if (e == ERR_OK || e == ERR_REFUSED) {
+        return ERR_OK;
+    }
+    return call_fail(c, 400, "%s", why);
 }
 
 /* Unless the role names an audience, the token must be for the API server. Its audience is the
@@ -201,11 +215,12 @@ static enum err check_with_keys(struct call *c, const struct login *l, const str
 {
     json_auto_t *claims = NULL;
     TRY(issuer_verify(c, from, &l->given, text_or_empty(l->token), &claims));
-    return is_set(l->role, "audience") || jwt_has_audience(claims, text_of(claims, "iss")) ||
-                   jwt_has_audience(claims, API_AUDIENCE) ||
-                   jwt_has_audience(claims, API_AUDIENCE ".cluster.local")
-               ? ERR_OK
-               : refuse_claim(c, "aud");
+    if (is_set(l->role, "audience") || jwt_has_audience(claims, text_of(claims, "iss")) ||
+        jwt_has_audience(claims, API_AUDIENCE) ||
+        jwt_has_audience(claims, API_AUDIENCE ".cluster.local")) {
+        return ERR_OK;
+    }
+    return refuse_claim(c, "aud");
 }
 
 static enum err authenticate(struct call *c, const struct login *l)
@@ -224,7 +239,7 @@ static enum err authenticate(struct call *c, const struct login *l)
     json_auto_t *request =
         json_pack("{ss ss s{sO sO}}", "apiVersion", "authentication.k8s.io/v1", "kind",
                   "TokenReview", "spec", "token", l->token, "audiences", audiences);
-    TRY(request == NULL ? ERR_NOMEM : ERR_OK);
+    REQUIRE(request != NULL, ERR_NOMEM);
     struct fetch f = {
         .url = text_or_empty(url), .ca_pem = from.ca_pem, .bearer = from.bearer, .body = request
     };
@@ -244,10 +259,12 @@ static enum err authenticate(struct call *c, const struct login *l)
         return call_fail(
             c, 503, "the Kubernetes API did not review the token; the gateway's log has the cause");
     }
-    return has_reviewer ? call_fail(c, 403,
-                                    "permission denied: the reviewer's token has expired, or lacks "
-                                    "the role system:auth-delegator")
-                        : refuse_token(c);
+    if (has_reviewer) {
+        return call_fail(c, 403,
+                         "permission denied: the reviewer's token has expired, or lacks "
+                         "the role system:auth-delegator");
+    }
+    return refuse_token(c);
 }
 
 enum err kubernetes_login(struct call *c)

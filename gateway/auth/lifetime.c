@@ -12,7 +12,10 @@ static uint64_t given_or(uint64_t given_s, uint64_t otherwise_s)
 
 uint64_t lifetime_shorter(uint64_t a_s, uint64_t b_s)
 {
-    return a_s == 0 || (b_s != 0 && b_s < a_s) ? b_s : a_s;
+    if (a_s == 0 || (b_s != 0 && b_s < a_s)) {
+        return b_s;
+    }
+    return a_s;
 }
 
 const char *lifetime_refusal(const json_t *record, bool privileged)

@@ -80,7 +80,8 @@ static enum err load(
         return e;
     }
     out->value = json_pack("{ss s{}}", "type", kind == MOUNT_LOGIN ? path : "transit", "config");
-    return out->value == NULL ? ERR_NOMEM : ERR_OK;
+    REQUIRE(out->value != NULL, ERR_NOMEM);
+    return ERR_OK;
 }
 
 enum err method_get(struct gateway_mount *m, const char *path, unsigned flags, json_t **out)
@@ -106,8 +107,8 @@ enum err method_check(struct gateway_mount *m, const json_t *credential, unsigne
     if (is_set(credential, "scope")) {
         TRY(method_get(m, text_of(credential, "method"), flags, &method));
     }
-    return strcmp(text_of(credential, "scope"), text_of(method, "scope")) == 0 ? ERR_OK
-                                                                               : ERR_NOTFOUND;
+    REQUIRE(strcmp(text_of(credential, "scope"), text_of(method, "scope")) == 0, ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 static enum err load_requested(struct call *c, struct entry *out)
@@ -124,10 +125,11 @@ static enum err load_existing(struct call *c, struct entry *out)
     const enum err e = load_requested(c, out);
     const bool below_auth = gateway_is_within(c->request->path, API_PREFIX "sys/auth");
     /* Terraform recognizes a missing mount by these words. */
-    return e == ERR_NOTFOUND
-               ? call_fail(c, 400, "No %s at %s/",
-                           below_auth ? "auth engine" : "secret engine mount", c->argument[0])
-               : e;
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    return call_fail(c, 400, "No %s at %s/", below_auth ? "auth engine" : "secret engine mount",
+                     c->argument[0]);
 }
 
 /* -- reading ---------------------------------------------------------------------------- */
@@ -142,9 +144,9 @@ static enum err describe(const struct call *c, const struct entry *e)
 {
     const uint64_t hash =
         credential_share(is_set(e->value, "scope") ? text_of(e->value, "scope") : e->name);
+    const char *prefix = c->route->variant == MOUNT_LOGIN ? "auth_" : "";
     TRY(set_value(e->value, "accessor",
-                  json_sprintf("%s%s_%08x", c->route->variant == MOUNT_LOGIN ? "auth_" : "",
-                               text_of(e->value, "type"), (unsigned)hash)));
+                  json_sprintf("%s%s_%08x", prefix, text_of(e->value, "type"), (unsigned)hash)));
     (void)json_object_del(e->value, "scope");
     return complete(e->value);
 }
@@ -155,7 +157,10 @@ static enum err add_to_list(struct call *c, const char *path, unsigned flags, js
     char key[RECORD_NAME + 1];
     const enum err e = load(c->api->store, c->route->variant, path, flags, &entry);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     TRY(describe(c, &entry));
     (void)snprintf(key, sizeof(key), "%s/", path);
@@ -191,7 +196,10 @@ enum err mounts_list(struct call *c)
 {
     enum err (*list)(struct call *, unsigned) =
         c->route->variant == MOUNT_TRANSIT ? list_transit : list_methods;
-    return list(c, RINGKEEP_LINEARIZABLE) == ERR_OK ? ERR_OK : list(c, 0);
+    if (list(c, RINGKEEP_LINEARIZABLE) == ERR_OK) {
+        return ERR_OK;
+    }
+    return list(c, 0);
 }
 
 enum err mounts_read(struct call *c)
@@ -221,7 +229,9 @@ static enum err apply_tuning(struct call *c, json_t *given, json_t *mount)
         json_pack("{sO* sO*}", "description", json_object_get(given, "description"), "options",
                   json_object_get(given, "options"));
     json_t *tuning = json_object_get(mount, "config");
-    TRY(outer == NULL || (rest == NULL && given != NULL) ? ERR_NOMEM : ERR_OK);
+    if (outer == NULL || (rest == NULL && given != NULL)) {
+        return ERR_NOMEM;
+    }
     (void)json_object_del(rest, "description");
     (void)json_object_del(rest, "options");
     TRY(settings_apply(c, mount_settings, outer, mount));
@@ -231,16 +241,18 @@ static enum err apply_tuning(struct call *c, json_t *given, json_t *mount)
     if (ttl + max_ttl != 0 && strcmp(text_of(mount, "type"), "token") == 0) {
         return call_fail(c, 400, "auth/token has fixed lease times: give each token a ttl instead");
     }
-    return max_ttl != 0 && ttl > max_ttl
-               ? call_fail(c, 400, "default_lease_ttl exceeds max_lease_ttl")
-               : ERR_OK;
+    if (max_ttl != 0 && ttl > max_ttl) {
+        return call_fail(c, 400, "default_lease_ttl exceeds max_lease_ttl");
+    }
+    return ERR_OK;
 }
 
 static enum err require_sudo(struct call *c)
 {
-    return (c->capabilities & ACL_SUDO) != 0
-               ? ERR_OK
-               : call_fail(c, 403, "permission denied: changing a login method requires sudo");
+    if ((c->capabilities & ACL_SUDO) != 0) {
+        return ERR_OK;
+    }
+    return call_fail(c, 403, "permission denied: changing a login method requires sudo");
 }
 
 /* Writes only what is new or changed, so that a setup script also runs on a `cu` mount. */
@@ -314,11 +326,17 @@ static enum err enable_once(struct call *c)
         return call_fail(c, 400, "path is already in use at %s/, by a method of type %s",
                          c->argument[0], text_of(entry.value, "type"));
     }
-    TRY(e == ERR_NOTFOUND ? new_method(c, type, &entry.value) : e);
+    if (e == ERR_NOTFOUND) {
+        TRY(new_method(c, type, &entry.value));
+    } else {
+        TRY(e);
+    }
     /* Restrictions are in `config`, so unknown fields outside it are ignored. */
     for (const struct setting *s = mount_settings; s->name != NULL; s++) {
         json_t *value = json_object_get(c->body, s->name);
-        TRY(value == NULL ? ERR_OK : set_value(settings, s->name, json_incref(value)));
+        if (value != NULL) {
+            TRY(set_value(settings, s->name, json_incref(value)));
+        }
     }
     return update(c, &entry, settings, json_object_get(c->body, "config"));
 }
@@ -333,7 +351,7 @@ static enum err release_transit(struct call *c)
 {
     const struct gateway_mount *m = gateway_mount_find(c->api->gateway, c->argument[0]);
     json_auto_t *keys = json_array();
-    TRY(m->opened ? ERR_OK : ERR_UNREACHABLE);
+    REQUIRE(m->opened, ERR_UNREACHABLE);
     TRY((enum err)ringkeep_named_list(m->client, m->keyring_id, RINGKEEP_NAMED_LABELS,
                                       call_collect_name, keys));
     if (json_array_size(keys) > 0) {
@@ -353,7 +371,10 @@ static enum err release_method(struct call *c, json_t *method)
     }
     c->method = json_incref(method);
     TRY(document_delete_all(c));
-    return is_set(method, "scope") ? ERR_OK : token_revoke_logins(c->api->store, c->argument[0]);
+    if (is_set(method, "scope")) {
+        return ERR_OK;
+    }
+    return token_revoke_logins(c->api->store, c->argument[0]);
 }
 
 /* The record goes last, so that an interrupted request can be repeated. */
@@ -365,8 +386,15 @@ enum err mounts_disable(struct call *c)
     }
     const enum err e = load_requested(c, &entry);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
-    TRY(c->route->variant == MOUNT_TRANSIT ? release_transit(c) : release_method(c, entry.value));
+    if (c->route->variant == MOUNT_TRANSIT) {
+        TRY(release_transit(c));
+    } else {
+        TRY(release_method(c, entry.value));
+    }
     return store_delete(c->api->store, SPACE_MOUNT, entry.name);
 }

@@ -101,11 +101,18 @@ enum err policies_resolve(struct call *c, const json_t *names, json_t **out)
     /* Logins and renewals are frequent, and do not list all policies only to report collisions. */
     const bool frequent = (c->route->flags & (ROUTE_PUBLIC | ROUTE_ANY_TOKEN)) != 0;
     const bool lists = json_array_size(names) > 0 && !(frequent && all_exist(c->api->store, names));
-    TRY(lists ? store_names(c->api->store, SPACE_POLICY, stored) : ERR_OK);
+    if (lists) {
+        TRY(store_names(c->api->store, SPACE_POLICY, stored));
+    }
     *out = json_array();
     for (size_t i = 0; i < json_array_size(names); i++) {
-        const char *name = lists ? resolve(c, stored, text_at(names, i)) : text_at(names, i);
-        TRY(json_array_append_new(*out, json_string(name)) == 0 ? ERR_OK : ERR_NOMEM);
+        const char *name;
+        if (lists) {
+            name = resolve(c, stored, text_at(names, i));
+        } else {
+            name = text_at(names, i);
+        }
+        REQUIRE(json_array_append_new(*out, json_string(name)) == 0, ERR_NOMEM);
     }
     return ERR_OK;
 }
@@ -120,7 +127,8 @@ static enum err add_rules(struct gateway_mount *m,
     const enum err e =
         store_read(m, &(struct ringkeep_record){ SPACE_POLICY, name, 0 }, 0, &policy);
     /* ERR_BAD_CONTENT means that a public object has the name, which must not disable tokens. */
-    TRY(e == ERR_BAD_CONTENT ? ERR_NOTFOUND : e);
+    REQUIRE(e != ERR_BAD_CONTENT, ERR_NOTFOUND);
+    TRY(e);
     return (only_denials ? acl_add_denials : acl_add)(acl, text_of(policy, "policy"), &error);
 }
 
@@ -128,14 +136,23 @@ enum err policies_load(struct gateway_mount *m, const char *name, struct acl *ac
 {
     enum err e = add_rules(m, name, false, acl);
     if (e != ERR_NOTFOUND || is_built_in(name)) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     json_auto_t *stored = json_array();
     TRY(store_names_below(m, SPACE_POLICY, "", 0, stored));
     for (size_t i = 0; i < json_array_size(stored); i++) {
         const char *other = text_at(stored, i);
-        e = strcasecmp(other, name) == 0 ? add_rules(m, other, true, acl) : ERR_OK;
-        TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+        if (strcasecmp(other, name) == 0) {
+            e = add_rules(m, other, true, acl);
+        } else {
+            e = ERR_OK;
+        }
+        if (e != ERR_NOTFOUND) {
+            TRY(e);
+        }
     }
     return ERR_OK;
 }
@@ -163,7 +180,10 @@ enum err policies_check(struct call *c, json_t *document)
     if (s.others > 0) {
         warn_of_collision(c, name, s.other);
     }
-    return empty ? call_fail(c, 400, "invalid policy: it has no rule") : ERR_OK;
+    if (!empty) {
+        return ERR_OK;
+    }
+    return call_fail(c, 400, "invalid policy: it has no rule");
 }
 
 enum err policies_select(struct call *c)
@@ -173,7 +193,7 @@ enum err policies_select(struct call *c)
     const char *name = resolve(c, stored, c->argument[0]),
                *asked = c->request->path + strlen(API_PREFIX);
     json_auto_t *path = json_sprintf("%.*s%s", (int)(strlen(asked) - strlen(name)), asked, name);
-    TRY(path == NULL ? ERR_NOMEM : ERR_OK);
+    REQUIRE(path != NULL, ERR_NOMEM);
     if (c->token->root ||
         (acl_capabilities(&c->token->acl, text_or_empty(path), false) & ACL_READ) != 0) {
         memmove(c->argument[0], name, strlen(name));

@@ -18,7 +18,8 @@ bool any_glob_matches(const json_t *patterns, struct bytes text)
 
 enum err set_value(json_t *object, const char *name, json_t *value)
 {
-    return json_object_set_new(object, name, value) == 0 ? ERR_OK : ERR_NOMEM;
+    REQUIRE(json_object_set_new(object, name, value) == 0, ERR_NOMEM);
+    return ERR_OK;
 }
 
 enum err set_number(json_t *object, const char *name, uint64_t number)
@@ -70,7 +71,10 @@ static json_t *list_from(json_t *value)
         }
     }
     if (!json_is_string(value)) {
-        return json_is_array(value) ? json_copy(value) : NULL;
+        if (!json_is_array(value)) {
+            return NULL;
+        }
+        return json_copy(value);
     }
     json_auto_t *list = json_array();
     char *copy = strdup(text_or_empty(value)), *rest = copy;
@@ -80,7 +84,10 @@ static json_t *list_from(json_t *value)
         good = element[0] == '\0' || json_array_append_new(list, json_string(element)) == 0;
     }
     free(copy);
-    return good ? json_incref(list) : NULL;
+    if (!good) {
+        return NULL;
+    }
+    return json_incref(list);
 }
 
 static json_t *convert(const struct setting *s, json_t *value)
@@ -91,14 +98,37 @@ static json_t *convert(const struct setting *s, json_t *value)
     uint32_t number = 0;
     bool flag = false;
     switch (s->kind) {
-        case SETTING_TEXT: return json_is_string(value) ? json_incref(value) : NULL;
-        case SETTING_FLAG: return flag_parse(word, &flag) ? json_boolean(flag) : NULL;
-        case SETTING_NUMBER: return number_parse(word, &number) ? json_integer(number) : NULL;
+        case SETTING_TEXT:
+            if (!json_is_string(value)) {
+                return NULL;
+            }
+            return json_incref(value);
+        case SETTING_FLAG:
+            if (!flag_parse(word, &flag)) {
+                return NULL;
+            }
+            return json_boolean(flag);
+        case SETTING_NUMBER:
+            if (!number_parse(word, &number)) {
+                return NULL;
+            }
+            return json_integer(number);
         case SETTING_DURATION:
-            return duration_parse(word, &seconds) ? json_integer((json_int_t)seconds) : NULL;
+            if (!duration_parse(word, &seconds)) {
+                return NULL;
+            }
+            return json_integer((json_int_t)seconds);
         case SETTING_LIST: return list_from(value);
-        case SETTING_MAP: return json_is_object(value) ? json_incref(value) : NULL;
-        case SETTING_CHOICE: return is_among(word, s->other) ? json_incref(value) : NULL;
+        case SETTING_MAP:
+            if (!json_is_object(value)) {
+                return NULL;
+            }
+            return json_incref(value);
+        case SETTING_CHOICE:
+            if (!is_among(word, s->other)) {
+                return NULL;
+            }
+            return json_incref(value);
         default: return NULL;
     }
 }
@@ -126,13 +156,19 @@ static enum err apply(
         s++;
     }
     if (s->name == NULL) {
-        return empty ? ERR_OK : call_fail(c, 400, "the field '%.64s' is not supported", name);
+        if (empty) {
+            return ERR_OK;
+        }
+        return call_fail(c, 400, "the field '%.64s' is not supported", name);
     }
     if (is_absent(s, value)) {
         return ERR_OK;
     }
     json_auto_t *converted = convert(s, value);
-    json_t *newer = strcmp(s->name, name) == 0 ? NULL : json_object_get(given, s->name);
+    json_t *newer = NULL;
+    if (strcmp(s->name, name) != 0) {
+        newer = json_object_get(given, s->name);
+    }
     if (!is_absent(s, newer)) {
         json_auto_t *used = convert(s, newer);
         if (!json_equal(used, converted)) {
@@ -179,8 +215,12 @@ enum err settings_complete(const struct setting *table, json_t *document)
         json_t *value = json_object_get(document, s->name);
         const bool renamed =
             s->kind != SETTING_CHOICE && s->other != NULL && strcmp(s->name, "name") != 0;
-        TRY(value == NULL ? set_value(document, s->name, default_of(s)) : ERR_OK);
-        TRY(value != NULL && renamed ? set_value(document, s->other, json_incref(value)) : ERR_OK);
+        if (value == NULL) {
+            TRY(set_value(document, s->name, default_of(s)));
+        }
+        if (value != NULL && renamed) {
+            TRY(set_value(document, s->other, json_incref(value)));
+        }
     }
     return ERR_OK;
 }

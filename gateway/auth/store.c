@@ -19,7 +19,7 @@ enum err store_read(struct gateway_mount *m,
                     json_t **out)
 {
     __attribute__((cleanup(ringkeep_data_free))) struct ringkeep_data value = { 0 };
-    TRY(gateway_is_path(r->name) ? ERR_OK : ERR_NOTFOUND);
+    REQUIRE(gateway_is_path(r->name), ERR_NOTFOUND);
     TRY((enum err)ringkeep_record_get(m->client, m->keyring_id, r, flags, &value));
     json_auto_t *stored = json_loadb((const char *)value.data, value.size, 0, NULL);
     /* A later release's document may have restrictions that this one would overlook. */
@@ -35,10 +35,11 @@ enum err store_read(struct gateway_mount *m,
 /* Format 2 keeps gateways of 0.4.0 from using a document whose restrictions they would overlook. */
 static unsigned format_of(const json_t *value)
 {
-    return is_set(value, "scope") || is_set(value, "jwt_supported_algs") ||
-                   is_set(value, "token_reviewer_jwt") || is_set(value, "kubernetes_ca_cert")
-               ? 2
-               : 1;
+    if (is_set(value, "scope") || is_set(value, "jwt_supported_algs") ||
+        is_set(value, "token_reviewer_jwt") || is_set(value, "kubernetes_ca_cert")) {
+        return 2;
+    }
+    return 1;
 }
 
 enum err store_write(struct gateway_mount *m, struct ringkeep_record *r, json_t *value)
@@ -46,9 +47,10 @@ enum err store_write(struct gateway_mount *m, struct ringkeep_record *r, json_t 
     struct writer w = { 0 };
     TRY(set_number(value, "format", format_of(value)));
     writer_json(&w, json_incref(value));
-    const int e = w.failed
-                      ? ERR_NOMEM
-                      : ringkeep_record_put(m->client, m->keyring_id, r, w.text.data, w.text.size);
+    int e = ERR_NOMEM;
+    if (!w.failed) {
+        e = ringkeep_record_put(m->client, m->keyring_id, r, w.text.data, w.text.size);
+    }
     buf_drop(&w.text);
     return (enum err)e;
 }
@@ -59,8 +61,13 @@ enum err store_delete(struct gateway_mount *m, const char *space, const char *na
     /* A lagging member must not turn a revocation into "nothing to delete". */
     int e = ringkeep_record_get(m->client, m->keyring_id, &r, RINGKEEP_LINEARIZABLE, NULL);
     r.revision = 0;
-    e = e == ERR_OK ? ringkeep_record_delete(m->client, m->keyring_id, &r) : e;
-    return e == ERR_NOTFOUND ? ERR_OK : (enum err)e;
+    if (e == ERR_OK) {
+        e = ringkeep_record_delete(m->client, m->keyring_id, &r);
+    }
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return (enum err)e;
 }
 
 struct listing {
@@ -85,7 +92,8 @@ enum err store_names_below(
 {
     struct listing l = { prefix, names, false };
     TRY((enum err)ringkeep_record_list(m->client, m->keyring_id, space, flags, collect, &l));
-    return l.failed ? ERR_NOMEM : ERR_OK;
+    REQUIRE(!l.failed, ERR_NOMEM);
+    return ERR_OK;
 }
 
 enum err store_names(struct gateway_mount *m, const char *space, json_t *names)
@@ -167,7 +175,7 @@ enum err credential_issue(struct gateway_mount *m,
     if (text_of(record, "owner")[0] == '\0') {
         TRY(set_value(record, "owner", json_string(out->accessor)));
     }
-    TRY(issued[slot_of(record)] < LIMIT_GATEWAY_CREDENTIALS ? ERR_OK : ERR_FULL);
+    REQUIRE(issued[slot_of(record)] < LIMIT_GATEWAY_CREDENTIALS, ERR_FULL);
     TRY(store_write(m, &(struct ringkeep_record){ space, out->accessor, 0 }, record));
     issued[slot_of(record)]++;
     return ERR_OK;
@@ -175,7 +183,12 @@ enum err credential_issue(struct gateway_mount *m,
 
 enum err credential_select(struct call *c, const char *field, enum credential_naming by)
 {
-    const char *text = by == BY_SELF ? c->token_text : text_of(c->body, field);
+    const char *text;
+    if (by == BY_SELF) {
+        text = c->token_text;
+    } else {
+        text = text_of(c->body, field);
+    }
     uint8_t hash[DIGEST_SIZE];
     if (by == BY_ACCESSOR ? hex_to(text, hash, ID_SIZE) != ERR_OK : !credential_has_form(text)) {
         return call_fail(c, 400, "%s is missing or invalid", field);
@@ -221,9 +234,12 @@ static enum err tidy_one(struct gateway_mount *m, struct ringkeep_record r, unsi
     json_auto_t *role = NULL;
     uint64_t expires = 0;
     TRY(store_read(m, &r, 0, &record));
-    const enum err e = strcmp(r.space, SPACE_TOKEN) == 0
-                           ? token_expiry(m, record, RINGKEEP_LINEARIZABLE, &expires)
-                           : approle_role_of(m, record, &role);
+    enum err e;
+    if (strcmp(r.space, SPACE_TOKEN) == 0) {
+        e = token_expiry(m, record, RINGKEEP_LINEARIZABLE, &expires);
+    } else {
+        e = approle_role_of(m, record, &role);
+    }
     if (e == ERR_NOTFOUND) { /* conditional, so a concurrent renewal wins */
         return (enum err)ringkeep_record_delete(m->client, m->keyring_id, &r);
     }
@@ -238,9 +254,9 @@ static enum err tidy_space(struct gateway_mount *m, const char *space, unsigned 
     for (size_t i = 0; i < json_array_size(names); i++) {
         const enum err e =
             tidy_one(m, (struct ringkeep_record){ space, text_at(names, i), 0 }, counts);
-        TRY(e == ERR_NOTFOUND || e == ERR_CONFLICT || e == ERR_VERSION || e == ERR_BAD_CONTENT
-                ? ERR_OK
-                : e);
+        if (e != ERR_NOTFOUND && e != ERR_CONFLICT && e != ERR_VERSION && e != ERR_BAD_CONTENT) {
+            TRY(e);
+        }
     }
     return ERR_OK;
 }

@@ -21,7 +21,10 @@ enum err token_expiry(struct gateway_mount *m,
         TRY(method_check(m, ancestor, flags));
         *out_s = lifetime_shorter(*out_s, number_of(ancestor, "expires"));
     }
-    return *out_s != 0 && *out_s <= clock_wall_s(clock_system()) ? ERR_NOTFOUND : ERR_OK;
+    if (*out_s != 0 && *out_s <= clock_wall_s(clock_system())) {
+        return ERR_NOTFOUND;
+    }
+    return ERR_OK;
 }
 
 static enum err read_valid(struct gateway_mount *m,
@@ -42,7 +45,10 @@ static enum err find_valid(struct gateway_mount *m,
 {
     struct ringkeep_record r = { SPACE_TOKEN, accessor, 0 };
     const enum err e = read_valid(m, &r, 0, out, expires_s);
-    return e == ERR_NOTFOUND ? read_valid(m, &r, RINGKEEP_LINEARIZABLE, out, expires_s) : e;
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    return read_valid(m, &r, RINGKEEP_LINEARIZABLE, out, expires_s);
 }
 
 static void drop_token(struct cached *value)
@@ -104,10 +110,13 @@ static enum err issue_and_answer(struct call *c, json_t *record, bool with_defau
         return ERR_NOMEM;
     }
     const enum err e = issue(c->api->store, record, &token);
-    TRY(e == ERR_FULL ? call_fail(c, 429,
-                                  "the role, parent or keyring has too many tokens: reuse them, or "
-                                  "shorten their TTL")
-                      : e);
+    if (e == ERR_FULL) {
+        TRY(call_fail(c, 429,
+                      "the role, parent or keyring has too many tokens: reuse them, or "
+                      "shorten their TTL"));
+    } else {
+        TRY(e);
+    }
     memcpy(c->subject, token.accessor, ACCESSOR_TEXT);
     (void)snprintf(c->subject_name, sizeof(c->subject_name), "%s", text_of(record, "display_name"));
     if (json_object_get(record, "ancestors") != NULL && c->token->expires_s != 0) {
@@ -170,14 +179,17 @@ static enum err link_to_parent(struct call *c, json_t *record, const json_t *par
         return call_fail(c, 400, "a token has at most %u ancestors", LIMIT_GATEWAY_ANCESTORS);
     }
     TRY(set_value(record, "ancestors", json_pack("[s]", c->token->accessor)));
-    return older == NULL || json_array_extend(json_object_get(record, "ancestors"), older) == 0
-               ? ERR_OK
-               : ERR_NOMEM;
+    REQUIRE(older == NULL || json_array_extend(json_object_get(record, "ancestors"), older) == 0,
+            ERR_NOMEM);
+    return ERR_OK;
 }
 
 static enum err check_known(struct call *c, enum err e)
 {
-    return e == ERR_NOTFOUND ? call_fail(c, 403, "permission denied: bad token") : e;
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    return call_fail(c, 403, "permission denied: bad token");
 }
 
 enum err token_create(struct call *c)
@@ -205,8 +217,8 @@ enum err token_create(struct call *c)
     TRY(lifetime_choose(record, privileged));
     /* The prefix keeps a chosen name from passing for a login's in the access log. */
     const char *name = text_of(record, "display_name");
-    TRY(set_value(record, "display_name",
-                  name[0] == '\0' ? json_string("token") : json_sprintf("token-%s", name)));
+    json_t *display_name = name[0] == '\0' ? json_string("token") : json_sprintf("token-%s", name);
+    TRY(set_value(record, "display_name", display_name));
     if (c->route->variant == 0 && !flag_of(record, "no_parent")) {
         TRY(link_to_parent(c, record, parent));
     }
@@ -230,7 +242,10 @@ static enum err select_token(struct call *c)
 
 static const char *selected_text(const struct call *c)
 {
-    return c->route->variant == BY_SELF ? c->token_text : text_of(c->body, "token");
+    if (c->route->variant == BY_SELF) {
+        return c->token_text;
+    }
+    return text_of(c->body, "token");
 }
 
 enum err token_lookup(struct call *c)
@@ -259,7 +274,9 @@ enum err token_lookup(struct call *c)
 
 static json_t *capabilities_at(const struct token *t, const char *path)
 {
-    path += path[0] == '/' ? 1 : 0;
+    if (path[0] == '/') {
+        path++;
+    }
     const unsigned set =
         acl_capabilities(&t->acl, path, path[0] != '\0' && path[strlen(path) - 1] == '/');
     if (t->root || set == 0) {
@@ -320,7 +337,10 @@ enum err token_capabilities(struct call *c)
 static const char *login_path_of(const json_t *record)
 {
     const char *type = strchr(text_of(record, "role_space"), '/');
-    return is_set(record, "method") || type == NULL ? text_of(record, "method") : type + 1;
+    if (is_set(record, "method") || type == NULL) {
+        return text_of(record, "method");
+    }
+    return type + 1;
 }
 
 /* Applies the role as it is now. Returns ERR_NOTFOUND if it is gone or has lost a policy. */
@@ -342,8 +362,7 @@ static enum err follow_role(struct call *c, json_t *record, uint64_t *lease_s)
         const char *policy = text_at(held, i);
         const bool implied =
             strcmp(policy, "default") == 0 && !flag_of(role, "token_no_default_policy");
-        TRY(implied || list_has(granted, policy) || list_has(resolved, policy) ? ERR_OK
-                                                                               : ERR_NOTFOUND);
+        REQUIRE(implied || list_has(granted, policy) || list_has(resolved, policy), ERR_NOTFOUND);
     }
     for (size_t i = 0; i < json_array_size(granted); i++) {
         if (!list_has(held, text_at(granted, i)) && !list_has(held, text_at(resolved, i))) {
@@ -372,10 +391,15 @@ static enum err renew_once(struct call *c)
         return call_fail(c, 400, "lease is not renewable");
     }
     uint64_t lease = number_of(record, "ttl");
-    const enum err e = is_set(record, "role_space") ? follow_role(c, record, &lease) : ERR_OK;
-    TRY(e == ERR_NOTFOUND
-            ? call_fail(c, 400, "the token's role was deleted or has lost a policy: log in again")
-            : e);
+    enum err e = ERR_OK;
+    if (is_set(record, "role_space")) {
+        e = follow_role(c, record, &lease);
+    }
+    if (e == ERR_NOTFOUND) {
+        TRY(call_fail(c, 400, "the token's role was deleted or has lost a policy: log in again"));
+    } else {
+        TRY(e);
+    }
     if (number_of(request, "increment") != 0) {
         lease = number_of(request, "increment");
     }
@@ -410,8 +434,12 @@ enum err token_revoke_logins(struct gateway_mount *m, const char *type)
         json_auto_t *record = NULL;
         struct ringkeep_record r = { SPACE_TOKEN, text_at(names, i), 0 };
         const enum err e = store_read(m, &r, 0, &record);
-        TRY(e == ERR_NOTFOUND || e == ERR_BAD_CONTENT ? ERR_OK : e);
-        TRY(strcmp(login_path_of(record), type) == 0 ? store_delete(m, r.space, r.name) : ERR_OK);
+        if (e != ERR_NOTFOUND && e != ERR_BAD_CONTENT) {
+            TRY(e);
+        }
+        if (strcmp(login_path_of(record), type) == 0) {
+            TRY(store_delete(m, r.space, r.name));
+        }
     }
     return ERR_OK;
 }

@@ -33,9 +33,12 @@ struct access_log {
 
 void access_log_reopen(struct access_log *l)
 {
-    const int fd = l->path[0] == '\0'
-                       ? fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0)
-                       : open(l->path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+    int fd;
+    if (l->path[0] == '\0') {
+        fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
+    } else {
+        fd = open(l->path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+    }
     if (fd < 0) {
         log_error("cannot open the access log %s: %s", l->path, strerror(errno));
         return;

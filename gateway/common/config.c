@@ -236,7 +236,10 @@ static const char *problem_of(const struct gateway_config *c)
     if (c->transit.url[0] != '\0' && !bytes_start_with(bytes_of_text(c->transit.url), "https://")) {
         return "[transit] url must begin with https://";
     }
-    return has_mount(c, c->transit.auth_mount) ? NULL : "auth_mount is not the name of a mount";
+    if (has_mount(c, c->transit.auth_mount)) {
+        return NULL;
+    }
+    return "auth_mount is not the name of a mount";
 }
 
 enum err gateway_config_read(const char *path, struct gateway_config *out)
@@ -246,7 +249,10 @@ enum err gateway_config_read(const char *path, struct gateway_config *out)
     TRY(read_keys(path, out));
     for (size_t i = 0; i < LIMIT_GATEWAY_MOUNTS; i++) {
         struct gateway_mount_config *m = &out->mounts[i];
-        const char *problem = bytes_all_zero(bytes_of(m, sizeof(*m))) ? NULL : add_mount(out, m);
+        const char *problem = NULL;
+        if (!bytes_all_zero(bytes_of(m, sizeof(*m)))) {
+            problem = add_mount(out, m);
+        }
         if (problem != NULL) {
             log_error("%s: mount %zu ('%s') %s", path, i + 1, m->name, problem);
             return ERR_CONFIG;

@@ -27,10 +27,11 @@
 static uint64_t stamp_of(const char *path)
 {
     struct stat st;
-    return path == NULL || stat(path, &st) != 0
-               ? 1
-               : (uint64_t)st.st_ctim.tv_sec * 1000000000u + (uint64_t)st.st_ctim.tv_nsec +
-                     (uint64_t)st.st_size;
+    if (path == NULL || stat(path, &st) != 0) {
+        return 1;
+    }
+    return (uint64_t)st.st_ctim.tv_sec * 1000000000u + (uint64_t)st.st_ctim.tv_nsec +
+           (uint64_t)st.st_size;
 }
 
 static void load(struct gateway_endpoint *p, bool is_retry)
@@ -126,7 +127,8 @@ enum err gateway_endpoint_open(struct gateway_endpoint *p,
     p->peers.refused = on_refused;
     TRY(read_proxies(p->section, "proxy_protocol_from", proxies, &p->peers.proxies));
     TRY(read_proxies(p->section, "forwarded_for_from", forwarders, &p->peers.forwarders));
-    return gateway_endpoint_tls(p) == NULL ? ERR_CONFIG : ERR_OK;
+    REQUIRE(gateway_endpoint_tls(p) != NULL, ERR_CONFIG);
+    return ERR_OK;
 }
 
 /* -- addresses -- */
@@ -232,8 +234,10 @@ static enum err try_address(const struct gateway *g, const char *address)
         return syserr_code(0, "listen at %s: another section uses the same port", address);
     }
     const enum err e = net_listen(address, &fd);
-    return e == ERR_IO && errno == EADDRINUSE && claim_address(g, address) ? note_running(address)
-                                                                           : e;
+    if (e == ERR_IO && errno == EADDRINUSE && claim_address(g, address)) {
+        return note_running(address);
+    }
+    return e;
 }
 
 enum err gateway_listen(const struct gateway *g, const char *section, const char *address, int *fd)
@@ -241,7 +245,12 @@ enum err gateway_listen(const struct gateway *g, const char *section, const char
     char text[LIMIT_ADDRESS];
     const char *at = gateway_numeric(address, text);
     *fd = -1;
-    const enum err e = g->checking ? try_address(g, at) : net_listen(at, fd);
+    enum err e;
+    if (g->checking) {
+        e = try_address(g, at);
+    } else {
+        e = net_listen(at, fd);
+    }
     if (e != ERR_OK) {
         log_error("[%s] listen = %s: %s", section, address,
                   e == ERR_CONFIG ? "expected IP:PORT or localhost:PORT" : syserr_text(e));
@@ -272,12 +281,12 @@ static enum err listen_local(const struct gateway *g, const char *path, int *out
                        connect(probe, (struct sockaddr *)&to, sizeof to) != 0 &&
                        errno == ECONNREFUSED;
     if (g->checking && exists && !stale) {
-        return claim_path(g, path) ? note_running(path)
-                                   : syserr_code(EADDRINUSE, "listen at %s", path);
+        REQUIRE(claim_path(g, path), syserr_code(EADDRINUSE, "listen at %s", path));
+        return note_running(path);
     }
     if (g->checking) {
-        return (stale || errno == ENOENT) && may_create(path) ? ERR_OK
-                                                              : syserr("listen at %s", path);
+        REQUIRE((stale || errno == ENOENT) && may_create(path), syserr("listen at %s", path));
+        return ERR_OK;
     }
     if (stale) {
         (void)unlink(path);

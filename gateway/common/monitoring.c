@@ -192,7 +192,9 @@ static void on_request(void *arg, struct http_request *r)
         response.status = 404;
         writer_text(&w, "use /metrics, /live, /ready or /health\n");
     }
-    response.status = w.failed ? 503 : response.status;
+    if (w.failed) {
+        response.status = 503;
+    }
     response.body = buf_bytes(&w.text);
     http_reply(r, &response);
     buf_drop(&w.text);
@@ -209,7 +211,9 @@ static enum err open_monitoring(struct gateway *g, void **out)
         return ERR_OK;
     }
     TRY(gateway_listen(g, "monitoring", g->config->monitoring, &options.fd));
-    TRY(g->checking ? ERR_OK : http_open(g->loop, &options, &server));
+    if (!g->checking) {
+        TRY(http_open(g->loop, &options, &server));
+    }
     *out = server;
     return ERR_OK;
 }

@@ -115,7 +115,8 @@ static enum err read_policies(struct gateway_mount *m)
     m->renewable = policies.effective[POLICY_ACTIVATION] != 0;
     m->fips = policies.effective[POLICY_NON_FIPS] == 0;
     m->signs_sha1 = policies.effective[POLICY_SHA1_SIGN] != 0 && !m->fips;
-    return ringkeep_logged_in(m->client, m->keyring_id) ? ERR_OK : ERR_LOGIN_REQUIRED;
+    REQUIRE(ringkeep_logged_in(m->client, m->keyring_id), ERR_LOGIN_REQUIRED);
+    return ERR_OK;
 }
 
 /* Checks an HA group on this thread, so that an unresponsive cluster cannot block the event
@@ -158,10 +159,14 @@ static void read_certificate(struct gateway_mount *m)
     } else {
         HA_EACH (g, member) {
             const int64_t member_s = client_probe_certificate(member->client, member->id);
-            end_s = member_s < end_s ? member_s : end_s;
+            if (member_s < end_s) {
+                end_s = member_s;
+            }
         }
     }
-    m->certificate_s = end_s == INT64_MAX ? m->certificate_s : end_s;
+    if (end_s != INT64_MAX) {
+        m->certificate_s = end_s;
+    }
 }
 
 static enum err connect_mount(struct gateway_mount *m)

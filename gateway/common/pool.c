@@ -46,7 +46,9 @@ static unsigned running(const struct gateway_pool *p, uint64_t share)
 {
     unsigned count = 0;
     for (const struct worker *w = p->workers; w < p->workers + LIMIT_GATEWAY_THREADS; w++) {
-        count += w->job != NULL && w->job->share == share ? 1u : 0u;
+        if (w->job != NULL && w->job->share == share) {
+            count++;
+        }
     }
     return count;
 }
@@ -118,7 +120,9 @@ enum err gateway_pool_post(
     struct job **end = &p->waiting;
     unsigned own = 0;
     for (; *end != NULL; end = &(*end)->next) {
-        own += (*end)->share == share ? 1u : 0u;
+        if ((*end)->share == share) {
+            own++;
+        }
     }
     if (p->pending + own >= LIMIT_GATEWAY_JOBS) { /* a share gets half of the unused capacity */
         return ERR_BUSY;
@@ -136,5 +140,8 @@ enum err gateway_pool_post(
 
 unsigned gateway_pool_pending(const struct gateway_pool *p)
 {
-    return p == NULL ? 0 : p->pending;
+    if (p == NULL) {
+        return 0;
+    }
+    return p->pending;
 }

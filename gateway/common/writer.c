@@ -24,7 +24,10 @@ char *writer_reserve(struct writer *w, size_t size)
 {
     uint8_t *at = NULL;
     w->failed = w->failed || buf_reserve(&w->text, size, LIMIT_GATEWAY_RESPONSE, &at) != ERR_OK;
-    return w->failed ? NULL : (char *)at;
+    if (w->failed) {
+        return NULL;
+    }
+    return (char *)at;
 }
 
 void writer_bytes(struct writer *w, struct bytes raw)
@@ -66,7 +69,10 @@ void writer_string(struct writer *w, const char *text)
     while (is_plain(at[plain])) {
         plain++;
     }
-    json_t *value = at[plain] == '\0' ? NULL : json_string(text);
+    json_t *value = NULL;
+    if (at[plain] != '\0') {
+        value = json_string(text);
+    }
     if (value != NULL) {
         writer_json(w, value);
         return;

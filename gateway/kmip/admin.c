@@ -22,10 +22,15 @@
 static enum err read_file(struct kmip_call *c, const char *path, struct buf *out)
 {
     FD_SCOPED fd = strcmp(path, "-") == 0 ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC);
-    const enum err e = fd < 0 ? ERR_IO : buf_read(out, fd, LIMIT_KMIP_IMPORT);
-    return e == ERR_OK ? e
-                       : KMIP_FAIL(c, KMIP_INVALID_FIELD, "cannot read %s: %s", path,
-                                   e == ERR_IO ? strerror(errno) : err_text(e));
+    enum err e = ERR_IO;
+    if (fd >= 0) {
+        e = buf_read(out, fd, LIMIT_KMIP_IMPORT);
+    }
+    if (e == ERR_OK) {
+        return e;
+    }
+    return KMIP_FAIL(c, KMIP_INVALID_FIELD, "cannot read %s: %s", path,
+                     e == ERR_IO ? strerror(errno) : err_text(e));
 }
 
 static enum err no_password(void *arg, uint8_t *out, size_t capacity, size_t *size)
@@ -70,7 +75,9 @@ static enum err begin(struct gateway *g,
         return KMIP_FAIL(c, KMIP_INVALID_FIELD,
                          "add --owner with the certificate of the client that uses the objects");
     }
-    TRY(certificate == NULL ? ERR_OK : read_owner(c, certificate));
+    if (certificate != NULL) {
+        TRY(read_owner(c, certificate));
+    }
     TRY(gateway_mount_check(m));
     set_up(g, m, c);
     return kmip_catch_up(c, true);
@@ -125,7 +132,8 @@ static enum err read_entries(struct kmip_call *c, const char *path, struct impor
     }
     im->items = calloc(count, sizeof *im->items);
     im->count = im->items == NULL ? 0 : count;
-    return im->items == NULL ? ERR_NOMEM : ERR_OK;
+    REQUIRE(im->items != NULL, ERR_NOMEM);
+    return ERR_OK;
 }
 
 static enum err add_unique(struct kmip_call *c, json_t *set, const char *what, const char *text)
@@ -133,7 +141,8 @@ static enum err add_unique(struct kmip_call *c, json_t *set, const char *what, c
     if (json_object_get(set, text) != NULL) {
         return KMIP_FAIL(c, KMIP_INVALID_FIELD, "the file has the %s '%s' twice", what, text);
     }
-    return json_object_set_new_nocheck(set, text, json_true()) == 0 ? ERR_OK : ERR_NOMEM;
+    REQUIRE(json_object_set_new_nocheck(set, text, json_true()) == 0, ERR_NOMEM);
+    return ERR_OK;
 }
 
 /* Fails unless the stored object has the value of the draft, of which `trial` is a session copy. */
@@ -160,7 +169,10 @@ static enum err check_same(struct kmip_call *c,
         return KMIP_FAIL(c, KMIP_DENIED,
                          "it is already stored with another owner: run kmip-assign");
     }
-    return same ? ERR_OK : KMIP_FAIL(c, KMIP_INVALID_FIELD, "another object has this identifier");
+    if (same) {
+        return ERR_OK;
+    }
+    return KMIP_FAIL(c, KMIP_INVALID_FIELD, "another object has this identifier");
 }
 
 static enum err check_item(struct kmip_call *c, struct import *im, struct item *item)
@@ -178,8 +190,14 @@ static enum err check_item(struct kmip_call *c, struct import *im, struct item *
                                   d->material.data, d->material.size, false, kmip_take, &trial));
     const enum err e = kmip_by_uid(c, d->object.uid, 0, &stored);
     item->present = e == ERR_OK;
-    TRY(item->present ? check_same(c, d, &trial, &stored) : e == ERR_NOTFOUND ? ERR_OK : e);
-    TRY(item->present ? kmip_load(c, stored.id, 0, &d->object) : ERR_OK);
+    if (item->present) {
+        TRY(check_same(c, d, &trial, &stored));
+    } else if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
+    if (item->present) {
+        TRY(kmip_load(c, stored.id, 0, &d->object));
+    }
     struct bytes rest = buf_bytes(&d->object.list.buf);
     for (struct kmip_attribute a; kmip_attribute_next(&rest, &a);) {
         if (!kmip_unique_name(&a, name)) {
@@ -241,8 +259,12 @@ enum err kmip_admin_import(struct gateway *g, const char *path, const char *cert
     };
     struct kmip_call c = { .current = c.outcomes };
     enum err e = begin(g, certificate, g->config->kmip.isolate_clients, &c);
-    e = e == ERR_OK ? read_entries(&c, path, &im) : e;
-    e = e == ERR_OK ? import_items(&c, &im) : e;
+    if (e == ERR_OK) {
+        e = read_entries(&c, path, &im);
+    }
+    if (e == ERR_OK) {
+        e = import_items(&c, &im);
+    }
     if (e != ERR_OK) {
         give_up(&c, &im, e);
         return e;
@@ -266,9 +288,10 @@ static enum err take_owned(void *arg, const struct kmip_object *o, uint64_t orde
 {
     const struct owned *s = arg;
     (void)order;
-    return o->revision != 0 && bytes_equal(kmip_value(&o->list, ATTR_OWNER).value, s->owner)
-               ? buf_append(s->ids, bytes_of(o->id, ID_SIZE), LIMIT_KMIP_INDEX)
-               : ERR_OK;
+    if (o->revision != 0 && bytes_equal(kmip_value(&o->list, ATTR_OWNER).value, s->owner)) {
+        return buf_append(s->ids, bytes_of(o->id, ID_SIZE), LIMIT_KMIP_INDEX);
+    }
+    return ERR_OK;
 }
 
 static enum err find_owned(struct kmip_call *c, const char *owner, struct buf *ids)
@@ -288,11 +311,19 @@ static enum err assign(struct kmip_call *c, const char *which)
     KMIP_OBJECT_SCOPED o = { 0 };
     BUF_SCOPED ids = { 0 };
     const bool unowned = strcmp(which, "unowned") == 0;
-    const enum err e = unowned ? ERR_NOTFOUND : kmip_by_uid(c, which, 0, &o);
-    TRY(e == ERR_OK         ? buf_append(&ids, bytes_of(o.id, ID_SIZE), ID_SIZE)
-        : e == ERR_NOTFOUND ? ERR_OK
-                            : e);
-    TRY(ids.size == 0 && which[0] != '\0' ? find_owned(c, unowned ? "" : which, &ids) : ERR_OK);
+    enum err e = ERR_NOTFOUND;
+    if (!unowned) {
+        e = kmip_by_uid(c, which, 0, &o);
+    }
+    if (e == ERR_OK) {
+        TRY(buf_append(&ids, bytes_of(o.id, ID_SIZE), ID_SIZE));
+    } else if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
+    if (ids.size == 0 && which[0] != '\0') {
+        const char *owner = unowned ? "" : which;
+        TRY(find_owned(c, owner, &ids));
+    }
     if (ids.size == 0 && !unowned) {
         return KMIP_FAIL(c, KMIP_NOT_FOUND, "no object has the identifier or owner '%s'", which);
     }
@@ -308,7 +339,9 @@ enum err kmip_admin_assign(struct gateway *g, const char *which, const char *cer
 {
     struct kmip_call c = { .current = c.outcomes };
     enum err e = begin(g, certificate, true, &c);
-    e = e == ERR_OK ? assign(&c, which) : e;
+    if (e == ERR_OK) {
+        e = assign(&c, which);
+    }
     if (e != ERR_OK) {
         kmip_explain_error(&c, e);
         log_error("%s", c.text);
@@ -337,6 +370,8 @@ unsigned kmip_admin_refresh(const struct gateway *g, const struct gateway_mount 
     struct kmip_call c = { .current = c.outcomes };
     set_up(g, m, &c);
     const enum err e = kmip_index_each(&c, bytes_of(NULL, 0), NULL, NULL);
-    return e == ERR_OK && !client_is_virtual(c.client, c.keyring) ? LIMIT_GATEWAY_CHECK_MS
-                                                                  : LIMIT_GATEWAY_UPKEEP_MS;
+    if (e == ERR_OK && !client_is_virtual(c.client, c.keyring)) {
+        return LIMIT_GATEWAY_CHECK_MS;
+    }
+    return LIMIT_GATEWAY_UPKEEP_MS;
 }

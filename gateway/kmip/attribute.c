@@ -128,7 +128,9 @@ enum err kmip_attribute_add(struct kmip_call *c, struct ttlv_writer *list, struc
     size_t count = 0;
     a->index = 0;
     for (struct kmip_attribute b; kmip_attribute_next(&rest, &b); count++) {
-        a->index = bytes_equal(a->name, b.name) && b.index >= a->index ? b.index + 1 : a->index;
+        if (bytes_equal(a->name, b.name) && b.index >= a->index) {
+            a->index = b.index + 1;
+        }
     }
     if (a->index > 0 && (a->rules & KMIP_MULTIPLE) == 0) {
         return KMIP_FAIL(c, KMIP_ILLEGAL_OPERATION, "the attribute '%s' is already set",
@@ -178,7 +180,9 @@ void kmip_set_fields(struct ttlv_writer *list,
                      enum kmip_kind kind,
                      const struct ttlv_writer *fields)
 {
-    list->error = fields->error == ERR_OK ? list->error : fields->error;
+    if (fields->error != ERR_OK) {
+        list->error = fields->error;
+    }
     kmip_set(list, kind, buf_bytes(&fields->buf));
 }
 

@@ -134,7 +134,9 @@ static enum err discover(struct kmip_call *c)
 {
     unsigned common = c->in.value.size == 0 ? ~0u : 0;
     for (struct ttlv t; ttlv_next(&c->in.value, &t);) {
-        common |= is_supported(t) ? 1u << ttlv_number_in(t, TAG_MINOR) : 0;
+        if (is_supported(t)) {
+            common |= 1u << ttlv_number_in(t, TAG_MINOR);
+        }
     }
     for (unsigned minor = NEWEST + 1; minor-- > 0;) {
         if ((common >> minor & 1u) != 0) {
@@ -237,7 +239,9 @@ static enum err run_item(struct kmip_call *c, struct ttlv header, struct ttlv it
         ttlv_number_in(header, TAG_BATCH_COUNT) > 1) {
         return KMIP_FAIL(c, KMIP_NO_FEATURE, "a batch cannot be undone: use Stop or Continue");
     }
-    TRY(o->fields[0] == 0 ? ERR_OK : kmip_only(c, c->in, o->fields));
+    if (o->fields[0] != 0) {
+        TRY(kmip_only(c, c->in, o->fields));
+    }
     return o->run(c);
 }
 
@@ -258,7 +262,9 @@ static bool answer_item(struct kmip_call *c,
         e = KMIP_FAIL(c, KMIP_RESPONSE_TOO_LARGE, "the response is too large");
     }
     kmip_explain_error(c, e);
-    c->current->reason = e == ERR_OK ? KMIP_SUCCESS : c->current->reason;
+    if (e == ERR_OK) {
+        c->current->reason = KMIP_SUCCESS;
+    }
     const size_t begin = ttlv_begin(w, TAG_BATCH_ITEM);
     ttlv_copy(w, ttlv_find(item, TAG_OPERATION));
     ttlv_copy(w, id);
@@ -291,7 +297,10 @@ static const char *defect_of(struct ttlv header, struct bytes items)
     if (count == 0 || count != ttlv_number_in(header, TAG_BATCH_COUNT)) {
         return "the Batch Count is wrong";
     }
-    return count > LIMIT_KMIP_BATCH ? "the batch has too many items: split it" : NULL;
+    if (count > LIMIT_KMIP_BATCH) {
+        return "the batch has too many items: split it";
+    }
+    return NULL;
 }
 
 bool kmip_respond(struct kmip_call *c, struct bytes request, struct ttlv_writer *out)
@@ -302,8 +311,11 @@ bool kmip_respond(struct kmip_call *c, struct bytes request, struct ttlv_writer 
                        message.tag == TAG_REQUEST && ttlv_next(&message.value, &header);
     const struct ttlv version = ttlv_find(header, TAG_VERSION);
     const char *defect = defect_of(header, message.value);
-    c->minor =
-        !valid || is_supported(version) ? (unsigned)ttlv_number_in(version, TAG_MINOR) : NEWEST;
+    if (!valid || is_supported(version)) {
+        c->minor = (unsigned)ttlv_number_in(version, TAG_MINOR);
+    } else {
+        c->minor = NEWEST;
+    }
     if (defect != NULL) {
         if (c->refusal == KMIP_SUCCESS) {
             c->refusal = KMIP_INVALID_MESSAGE;

@@ -51,7 +51,8 @@ static enum err reserve(struct kmip_call *c, struct kmip_object *o, const struct
     }
     TRY(kmip_check_name(c, name, o));
     kmip_set(&o->list, ATTR_NEXT_NAME, a->value.value);
-    TRY(o->list.buf.size > LIMIT_KMIP_VALUE ? ERR_TOO_LARGE : kmip_save(c, o));
+    REQUIRE(o->list.buf.size <= LIMIT_KMIP_VALUE, ERR_TOO_LARGE);
+    TRY(kmip_save(c, o));
     kmip_unset(&o->list, ATTR_NEXT_NAME);
     return kmip_claim(c, name, o, o);
 }
@@ -88,7 +89,8 @@ static enum err modify(struct kmip_call *c, struct kmip_object *o)
     kmip_attribute_remove(list, &a);
     kmip_attribute_put(list, &a);
     answer(c, o, &a);
-    return list->buf.size > LIMIT_KMIP_VALUE ? ERR_TOO_LARGE : ERR_OK;
+    REQUIRE(list->buf.size <= LIMIT_KMIP_VALUE, ERR_TOO_LARGE);
+    return ERR_OK;
 }
 
 static enum err remove_one(struct kmip_call *c, struct kmip_object *o)

@@ -89,10 +89,17 @@ static enum err choose_aes(struct kmip_call *c, struct cipher *x)
     if (x->iv.size != BLOCK) {
         return KMIP_FAIL(c, KMIP_INVALID_FIELD, "the IV must have %u bytes", BLOCK);
     }
-    x->mechanism = mode == MODE_CTR ? CKM_AES_CTR : pads ? CKM_AES_CBC_PAD : CKM_AES_CBC;
-    return mode == MODE_CTR
-               ? (enum err)ringkeep_parameter_ctr(&x->use->parameter, 8 * BLOCK, x->iv.data)
-               : buf_append((struct buf *)&x->use->parameter, x->iv, BLOCK);
+    if (mode == MODE_CTR) {
+        x->mechanism = CKM_AES_CTR;
+    } else if (pads) {
+        x->mechanism = CKM_AES_CBC_PAD;
+    } else {
+        x->mechanism = CKM_AES_CBC;
+    }
+    if (mode == MODE_CTR) {
+        return (enum err)ringkeep_parameter_ctr(&x->use->parameter, 8 * BLOCK, x->iv.data);
+    }
+    return buf_append((struct buf *)&x->use->parameter, x->iv, BLOCK);
 }
 
 static enum err choose(struct kmip_call *c, struct cipher *x)
@@ -103,7 +110,11 @@ static enum err choose(struct kmip_call *c, struct cipher *x)
         return KMIP_FAIL(c, KMIP_INVALID_FIELD,
                          "the algorithm must be AES or RSA, and that of the key");
     }
-    TRY(algorithm == KMIP_AES ? choose_aes(c, x) : choose_rsa(c, x));
+    if (algorithm == KMIP_AES) {
+        TRY(choose_aes(c, x));
+    } else {
+        TRY(choose_rsa(c, x));
+    }
     if (x->tag_size == 0 && (x->tag.size > 0 || ttlv_find(c->in, TAG_AAD).value.size > 0)) {
         return KMIP_FAIL(c, KMIP_INVALID_FIELD, "only GCM takes additional data or a tag");
     }
@@ -155,8 +166,11 @@ static enum err unpad(struct buf *text)
     for (size_t i = 1; valid && i <= size; i++) {
         valid = text->data[text->size - i] == size;
     }
-    text->size -= valid ? size : 0;
-    return valid ? ERR_OK : ERR_DATA_INVALID;
+    if (valid) {
+        text->size -= size;
+    }
+    REQUIRE(valid, ERR_DATA_INVALID);
+    return ERR_OK;
 }
 
 static enum err run(struct kmip_call *c, bool encrypts)
@@ -166,13 +180,18 @@ static enum err run(struct kmip_call *c, bool encrypts)
                         .encrypts = encrypts,
                         .iv = ttlv_find(c->in, TAG_IV).value,
                         .tag = ttlv_find(c->in, TAG_AEAD_TAG).value };
-    TRY(kmip_use_begin(c, encrypts ? KMIP_ENCRYPTS : KMIP_DECRYPTS, &u));
+    const unsigned use = encrypts ? KMIP_ENCRYPTS : KMIP_DECRYPTS;
+    TRY(kmip_use_begin(c, use, &u));
     TRY(choose(c, &x));
     TRY(buf_append(&u.input, ttlv_find(c->in, TAG_DATA).value, LIMIT_KMIP_REQUEST));
     TRY(buf_append(&u.input, x.tag, LIMIT_KMIP_REQUEST));
-    TRY(x.pads && encrypts ? pad(&u.input) : ERR_OK);
+    if (x.pads && encrypts) {
+        TRY(pad(&u.input));
+    }
     TRY(kmip_use_run(c, &u, x.mechanism, bytes_of(NULL, 0)));
-    TRY(x.pads && !encrypts ? unpad(&u.output) : ERR_OK);
+    if (x.pads && !encrypts) {
+        TRY(unpad(&u.output));
+    }
     return put_result(c, &x);
 }
 

@@ -60,7 +60,9 @@ static void set_label(struct kmip_call *c,
 {
     BUF_SCOPED list = { 0 };
     enum err e = template_put(&list, CKA_ID, bytes_of(first->id, ID_SIZE));
-    e = e == ERR_OK && name != NULL ? template_put(&list, CKA_LABEL, bytes_of_text(name)) : e;
+    if (e == ERR_OK && name != NULL) {
+        e = template_put(&list, CKA_LABEL, bytes_of_text(name));
+    }
     if (e == ERR_OK) {
         e = (enum err)ringkeep_set_attributes(c->client, c->keyring, o->id, list.data, list.size,
                                               kmip_take, o);
@@ -119,7 +121,10 @@ static enum err end_pending(struct kmip_call *c, struct kmip_object *o)
 
 enum err kmip_settle(struct kmip_call *c, struct kmip_object *o)
 {
-    return kmip_value(&o->list, ATTR_PENDING).tag == 0 ? ERR_OK : kmip_update(c, o, end_pending);
+    if (kmip_value(&o->list, ATTR_PENDING).tag == 0) {
+        return ERR_OK;
+    }
+    return kmip_update(c, o, end_pending);
 }
 
 /* Rolls back only after a definite refusal. Otherwise another client may already use the key. */
@@ -168,10 +173,19 @@ static uint64_t symmetric_type(const struct kmip_object *o)
     const uint64_t algorithm = kmip_number(&o->list, ATTR_ALGORITHM),
                    bits = kmip_number(&o->list, ATTR_LENGTH);
     if (algorithm == KMIP_AES) {
-        return bits == 128 || bits == 192 || bits == 256 ? CKK_AES : bits == 512 ? CKK_AES_XTS : 0;
+        if (bits == 128 || bits == 192 || bits == 256) {
+            return CKK_AES;
+        }
+        if (bits == 512) {
+            return CKK_AES_XTS;
+        }
+        return 0;
     }
     const bool hmac = algorithm >= KMIP_HMAC_SHA1 && algorithm <= KMIP_HMAC_SHA512;
-    return hmac && bits % 8 == 0 && bits >= 128 && bits <= 4096 ? CKK_GENERIC_SECRET : 0;
+    if (hmac && bits % 8 == 0 && bits >= 128 && bits <= 4096) {
+        return CKK_GENERIC_SECRET;
+    }
+    return 0;
 }
 
 static bool is_readable(const struct kmip_call *c, const struct kmip_object *o)
@@ -184,7 +198,9 @@ static enum err symmetric_template(struct kmip_call *c,
                                    struct buf *out)
 {
     const bool readable = is_readable(c, o);
-    TRY(readable ? kmip_may_export(c, o) : ERR_OK);
+    if (readable) {
+        TRY(kmip_may_export(c, o));
+    }
     TRY(template_put_u64(out, CKA_CLASS, CKO_SECRET_KEY));
     TRY(template_put_u64(out, CKA_KEY_TYPE, symmetric_type(o)));
     TRY(client_key_id_default(out, NULL));
@@ -195,15 +211,19 @@ static enum err symmetric_template(struct kmip_call *c,
 static enum err generate(struct kmip_call *c, uint64_t type, struct kmip_object *o)
 {
     BUF_SCOPED list = { 0 };
-    const struct mechanism_row *row =
-        symmetric_type(o) == 0 ? NULL : mechanism_generator(symmetric_type(o));
+    const struct mechanism_row *row = NULL;
+    if (symmetric_type(o) != 0) {
+        row = mechanism_generator(symmetric_type(o));
+    }
     if (type != KMIP_SYMMETRIC || row == NULL) {
         return KMIP_FAIL(
             c, KMIP_INVALID_FIELD,
             "the object must be a Symmetric Key: AES of 128, 192, 256 or 512 bits, or HMAC "
             "of 128 to 4096");
     }
-    TRY(is_readable(c, o) ? ERR_OK : kmip_unreadable_may_create(c, o));
+    if (!is_readable(c, o)) {
+        TRY(kmip_unreadable_may_create(c, o));
+    }
     TRY(symmetric_template(c, o, &list));
     TRY(template_put_u64(&list, CKA_VALUE_LEN, kmip_number(&o->list, ATTR_LENGTH) / 8));
     TRY((enum err)ringkeep_generate(c->client, c->keyring, row->number, list.data, list.size, NULL,
@@ -269,7 +289,9 @@ static enum err inherit(struct kmip_call *c, const struct kmip_object *old, stru
         if ((a.rules & KMIP_MULTIPLE) == 0) {
             kmip_unset(&o->list, a.kind);
         }
-        TRY(kmip_contains(&o->list, &a) ? ERR_OK : kmip_attribute_add(c, &o->list, &a));
+        if (!kmip_contains(&o->list, &a)) {
+            TRY(kmip_attribute_add(c, &o->list, &a));
+        }
     }
     kmip_link(o, KMIP_TO_REPLACED, old->uid);
     return o->list.error;
@@ -281,15 +303,23 @@ static enum err take_over(struct kmip_call *c, const struct kmip_object *old, st
     char name[RINGKEEP_NAME_MAX + 1];
     struct bytes rest = buf_bytes(&old->list.buf);
     bool moved = o->revision != 0;
-    enum err e = moved ? ERR_OK : save_new(c, o);
-    e = e == ERR_OK ? kmip_claim_all(c, o, old) : e;
+    enum err e = ERR_OK;
+    if (!moved) {
+        e = save_new(c, o);
+    }
+    if (e == ERR_OK) {
+        e = kmip_claim_all(c, o, old);
+    }
     for (struct kmip_attribute a; e == ERR_OK && kmip_attribute_next(&rest, &a);) {
         if (kmip_unique_name(&a, name)) {
             e = kmip_claim(c, name, o, old);
             moved = moved || e == ERR_OK;
         }
     }
-    return e == ERR_OK || moved ? e : roll_back(c, o, e);
+    if (e == ERR_OK || moved) {
+        return e;
+    }
+    return roll_back(c, o, e);
 }
 
 /* Loads the key to which an interrupted ReKey has moved a name, or leaves *o empty. */
@@ -306,7 +336,9 @@ static enum err find_replacement(struct kmip_call *c,
         kmip_attribute_make(ATTR_OWNER, kmip_value(&old->list, ATTR_OWNER).value);
     for (char name[KMIP_STATE_CLAIM]; kmip_state_next_claim(&rest, name);) {
         const enum err e = kmip_by_name(c, name, false, 0, o);
-        TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+        if (e != ERR_NOTFOUND) {
+            TRY(e);
+        }
         if (e == ERR_OK && !id_equal(o->id, old->id) && kmip_contains(&o->list, &link) &&
             kmip_contains(&o->list, &owner)) {
             return ERR_OK;
@@ -381,11 +413,13 @@ static enum err put_usages(const struct kmip_object *o, bool is_public, struct b
 {
     const uint64_t mask = kmip_number(&o->list, ATTR_USAGE);
     if ((mask & (is_public ? KMIP_VERIFIES : KMIP_SIGNS)) != 0) {
-        TRY(template_put_bool(out, is_public ? CKA_VERIFY : CKA_SIGN, true));
+        const uint32_t usage = is_public ? CKA_VERIFY : CKA_SIGN;
+        TRY(template_put_bool(out, usage, true));
     }
     if ((mask & (is_public ? KMIP_ENCRYPTS : KMIP_DECRYPTS)) != 0 &&
         kmip_number(&o->list, ATTR_ALGORITHM) == KMIP_RSA) {
-        TRY(template_put_bool(out, is_public ? CKA_ENCRYPT : CKA_DECRYPT, true));
+        const uint32_t usage = is_public ? CKA_ENCRYPT : CKA_DECRYPT;
+        TRY(template_put_bool(out, usage, true));
     }
     return template_put_bool(out, CKA_PRIVATE, true);
 }
@@ -432,11 +466,16 @@ static enum err generate_readable(struct kmip_call *c,
     BUF_SCOPED list = { 0 };
     BUF_SCOPED blob = { 0 };
     struct bytes params = { 0 };
-    const struct curve_row *curve =
-        template_get(buf_bytes(&own->list), CKA_EC_PARAMS, &params) == ERR_OK
-            ? curve_of_params(params)
-            : NULL;
-    const uint64_t bits = curve != NULL ? curve->bits : kmip_number(&own->object.list, ATTR_LENGTH);
+    const struct curve_row *curve = NULL;
+    if (template_get(buf_bytes(&own->list), CKA_EC_PARAMS, &params) == ERR_OK) {
+        curve = curve_of_params(params);
+    }
+    uint64_t bits;
+    if (curve != NULL) {
+        bits = curve->bits;
+    } else {
+        bits = kmip_number(&own->object.list, ATTR_LENGTH);
+    }
     if (curve == NULL && (bits < RSA_MIN_BITS || bits > LIMIT_KMIP_RSA_BITS || bits % 8 != 0)) {
         return KMIP_FAIL(c, KMIP_INVALID_FIELD, "a readable RSA key has %u to %u bits",
                          RSA_MIN_BITS, LIMIT_KMIP_RSA_BITS);
@@ -451,7 +490,10 @@ static enum err generate_readable(struct kmip_call *c,
     TRY(prepare_half(c, &key, other));
     TRY(kmip_draft_store(c, own));
     const enum err e = kmip_draft_store(c, other);
-    return e == ERR_OK ? e : roll_back(c, &own->object, e);
+    if (e == ERR_OK) {
+        return e;
+    }
+    return roll_back(c, &own->object, e);
 }
 
 enum err kmip_create_pair(struct kmip_call *c)
@@ -460,18 +502,22 @@ enum err kmip_create_pair(struct kmip_call *c)
     KMIP_DRAFT_SCOPED other = { 0 };
     struct kmip_object *halves[] = { &own.object, &other.object };
     for (size_t i = 0; i < 2; i++) {
-        TRY(take_template(c, i == 0 ? TAG_PRIVATE_TEMPLATE : TAG_PUBLIC_TEMPLATE, halves[i]));
+        const uint32_t tag = i == 0 ? TAG_PRIVATE_TEMPLATE : TAG_PUBLIC_TEMPLATE;
+        TRY(take_template(c, tag, halves[i]));
         TRY(take_template(c, TAG_COMMON_TEMPLATE, halves[i]));
-        TRY(put_size(c, halves[i], i == 0 ? &own.list : &other.list));
+        struct buf *list = i == 0 ? &own.list : &other.list;
+        TRY(put_size(c, halves[i], list));
         kmip_set_number(&halves[i]->list, ATTR_TYPE, i == 0 ? KMIP_PRIVATE : KMIP_PUBLIC);
         mark_generated(c, halves[i]);
     }
     if (!bytes_equal(buf_bytes(&own.list), buf_bytes(&other.list))) {
         return KMIP_FAIL(c, KMIP_INVALID_FIELD, "the two keys differ in algorithm or length");
     }
-    TRY(c->config->export_private_keys && !kmip_is_guarded(halves[0])
-            ? generate_readable(c, &own, &other)
-            : generate_in_core(c, &own, &other));
+    if (c->config->export_private_keys && !kmip_is_guarded(halves[0])) {
+        TRY(generate_readable(c, &own, &other));
+    } else {
+        TRY(generate_in_core(c, &own, &other));
+    }
     kmip_link(halves[0], KMIP_TO_PUBLIC, halves[1]->uid);
     kmip_link(halves[1], KMIP_TO_PRIVATE, halves[0]->uid);
     ttlv_put_text(&c->out, TAG_PRIVATE_ID, halves[0]->uid);
@@ -508,7 +554,9 @@ static enum err value_template(struct kmip_call *c,
                          "such an object must be extractable, not sensitive, and at most %u bytes",
                          LIMIT_KMIP_VALUE);
     }
-    TRY(type == KMIP_PUBLIC || type == KMIP_CERTIFICATE ? ERR_OK : kmip_may_export(c, o));
+    if (type != KMIP_PUBLIC && type != KMIP_CERTIFICATE) {
+        TRY(kmip_may_export(c, o));
+    }
     TRY(template_put_u64(out, CKA_CLASS, CKO_DATA));
     TRY(template_put(out, CKA_APPLICATION, bytes_of_text(KMIP_APPLICATION)));
     TRY(template_put_bool(out, CKA_MODIFIABLE, false));
@@ -522,7 +570,8 @@ static enum err prepare_private(struct kmip_call *c, struct bytes fields, struct
     TRY(kmip_unreadable_may_register(c, &d->object));
     TRY(kmip_parse_key(c, KMIP_PRIVATE, fields, &key));
     TRY(take_field(c, &d->object, ATTR_LENGTH, key_der_bits(&key)));
-    TRY(take_field(c, &d->object, ATTR_ALGORITHM, key.parts.pub.modulus.size > 0 ? KMIP_RSA : 0));
+    const uint32_t algorithm = key.parts.pub.modulus.size > 0 ? KMIP_RSA : 0;
+    TRY(take_field(c, &d->object, ATTR_ALGORITHM, algorithm));
     TRY(kmip_key_template(&key, &d->list));
     TRY(put_usages(&d->object, false, &d->list));
     TRY(client_key_id_default(&d->list, NULL));
@@ -563,8 +612,11 @@ enum err kmip_draft_prepare(struct kmip_call *c, struct ttlv object, struct kmip
         TRY(kmip_only(c, ttlv_find(block, TAG_KEY_VALUE),
                       (const uint32_t[]){ TAG_KEY_MATERIAL, 0 }));
         TRY(take_field(c, o, ATTR_LENGTH, 8 * value.value.size));
-        TRY(is_readable(c, o) ? kmip_unreadable_check_rules(c, o)
-                              : kmip_unreadable_may_register(c, o));
+        if (is_readable(c, o)) {
+            TRY(kmip_unreadable_check_rules(c, o));
+        } else {
+            TRY(kmip_unreadable_may_register(c, o));
+        }
         TRY(symmetric_template(c, o, &d->list));
         return buf_append(&d->material, value.value, LIMIT_KMIP_VALUE);
     }

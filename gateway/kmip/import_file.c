@@ -29,9 +29,10 @@ static enum err decode_ttlv(struct kmip_call *c,
                             struct buf *out)
 {
     TRY(decode_hex(c, field, text, out));
-    return ttlv_check(buf_bytes(out))
-               ? ERR_OK
-               : KMIP_FAIL(c, KMIP_INVALID_FIELD, "\"%s\" is not valid TTLV", field);
+    if (ttlv_check(buf_bytes(out))) {
+        return ERR_OK;
+    }
+    return KMIP_FAIL(c, KMIP_INVALID_FIELD, "\"%s\" is not valid TTLV", field);
 }
 
 /* Returns a word's position counted from 1, or 0. The list ends with NULL. */
@@ -119,12 +120,14 @@ static enum err take_texts(struct kmip_call *c,
         struct kmip_attribute a = kmip_attribute_make(
             kind, kind == ATTR_NAME ? buf_bytes(&name.buf) : bytes_of_text(text));
         TRY(kmip_attribute_check(c, &a, KMIP_AT_CREATION));
-        TRY(kmip_contains(&o->list, &a) ? ERR_OK : kmip_attribute_add(c, &o->list, &a));
+        if (!kmip_contains(&o->list, &a)) {
+            TRY(kmip_attribute_add(c, &o->list, &a));
+        }
     }
-    return texts == NULL || (json_is_array(texts) && i == json_array_size(texts))
-               ? ERR_OK
-               : KMIP_FAIL(c, KMIP_INVALID_FIELD,
-                           "\"names\" and \"groups\" must be lists of strings");
+    if (texts == NULL || (json_is_array(texts) && i == json_array_size(texts))) {
+        return ERR_OK;
+    }
+    return KMIP_FAIL(c, KMIP_INVALID_FIELD, "\"names\" and \"groups\" must be lists of strings");
 }
 
 /* State follows from the dates here, and not every server keeps them. */
@@ -133,12 +136,22 @@ static enum err take_state(struct kmip_call *c, const char *word, struct kmip_ob
     static const char *const states[] = { "pre-active", "active", "deactivated", "compromised",
                                           NULL };
     const struct ttlv given = kmip_value(&o->list, ATTR_STATE);
-    const uint64_t state = word != NULL     ? position_of(word, states)
-                           : given.tag != 0 ? ttlv_number(given)
-                                            : KMIP_ACTIVE;
-    const enum kmip_kind date = state == KMIP_ACTIVE        ? ATTR_ACTIVATION
-                                : state == KMIP_DEACTIVATED ? ATTR_DEACTIVATION
-                                                            : ATTR_COMPROMISE;
+    uint64_t state;
+    if (word != NULL) {
+        state = position_of(word, states);
+    } else if (given.tag != 0) {
+        state = ttlv_number(given);
+    } else {
+        state = KMIP_ACTIVE;
+    }
+    enum kmip_kind date = ATTR_ACTIVATION;
+    if (state != KMIP_ACTIVE) {
+        if (state == KMIP_DEACTIVATED) {
+            date = ATTR_DEACTIVATION;
+        } else {
+            date = ATTR_COMPROMISE;
+        }
+    }
     if (state == 0 || state > KMIP_COMPROMISED) {
         return KMIP_FAIL(c, KMIP_INVALID_FIELD,
                          "the state must be pre-active, active, deactivated or compromised");
@@ -174,11 +187,16 @@ enum err kmip_import_entry(struct kmip_call *c,
         return KMIP_FAIL(c, KMIP_INVALID_FIELD, "give either \"key\" or \"object\"");
     }
     kmip_set(&o->list, ATTR_IMPORTED_ID, bytes_of_text(id));
-    TRY(attributes == NULL ? ERR_OK : take_attributes(c, attributes, o, dropped));
+    if (attributes != NULL) {
+        TRY(take_attributes(c, attributes, o, dropped));
+    }
     TRY(take_texts(c, names, ATTR_NAME, o));
     TRY(take_texts(c, groups, ATTR_GROUP, o));
-    TRY(key != NULL ? take_key(c, algorithm, key, o, object)
-                    : decode_ttlv(c, "object", encoded, &object->buf));
+    if (key != NULL) {
+        TRY(take_key(c, algorithm, key, o, object));
+    } else {
+        TRY(decode_ttlv(c, "object", encoded, &object->buf));
+    }
     if (ttlv_head(object->buf.data).value.size + TTLV_HEAD != object->buf.size) {
         return KMIP_FAIL(c, KMIP_INVALID_FIELD, "\"object\" must be one structure");
     }

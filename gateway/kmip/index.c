@@ -56,9 +56,20 @@ static struct {
 static void *allocate(size_t size)
 {
     const bool fits = table.size + size <= LIMIT_KMIP_INDEX;
-    void *memory = fits ? calloc(1, size) : NULL;
-    table.error = memory != NULL ? table.error : fits ? ERR_NOMEM : ERR_FULL;
-    table.size += memory != NULL ? size : 0;
+    void *memory = NULL;
+    if (fits) {
+        memory = calloc(1, size);
+    }
+    if (memory == NULL) {
+        if (fits) {
+            table.error = ERR_NOMEM;
+        } else {
+            table.error = ERR_FULL;
+        }
+    }
+    if (memory != NULL) {
+        table.size += size;
+    }
     return memory;
 }
 
@@ -102,7 +113,10 @@ static void post(void *arg, struct bucket *b)
 {
     struct entry *e = arg;
     const struct posting *first = LIST_FIRST(&b->postings);
-    struct posting *p = first != NULL && first->entry == e ? NULL : allocate(sizeof *p);
+    struct posting *p = NULL;
+    if (first == NULL || first->entry != e) {
+        p = allocate(sizeof *p);
+    }
     if (p != NULL) {
         *p = (struct posting){ .next = e->postings, .entry = e, .bucket = b };
         e->postings = p;
@@ -210,7 +224,10 @@ static bool on_change(void *arg, const struct ringkeep_object *o)
     if (kind == STORED_KMIP_STATE && hex_to(name, id, ID_SIZE) == ERR_OK) {
         invalidate(find_entry(id));
     }
-    struct entry *e = kind == STORED_KEY_STATE || is_candidate(o) ? add_entry(o->object_id) : NULL;
+    struct entry *e = NULL;
+    if (kind == STORED_KEY_STATE || is_candidate(o)) {
+        e = add_entry(o->object_id);
+    }
     if (e != NULL) {
         invalidate(e);
         e->handle = *(const bool *)arg ? o->handle : 0;
@@ -232,7 +249,10 @@ static void on_gone(void *arg, uint64_t handle)
 static bool on_state(void *arg, const struct ringkeep_record *record)
 {
     uint8_t id[ID_SIZE];
-    struct entry *e = hex_to(record->name, id, ID_SIZE) == ERR_OK ? find_entry(id) : NULL;
+    struct entry *e = NULL;
+    if (hex_to(record->name, id, ID_SIZE) == ERR_OK) {
+        e = find_entry(id);
+    }
     (void)arg;
     invalidate(e != NULL && e->revision != record->revision ? e : NULL);
     return true;
@@ -270,9 +290,11 @@ static enum err follow(struct kmip_call *c)
 {
     struct client_catalogue *now = NULL;
     const bool group = client_is_virtual(c->client, c->keyring);
-    TRY((enum err)(group ? VIRTUAL_CALL(c->client, c->keyring, VIRTUAL_CHECK, .with_records = true,
+    const enum err checked =
+        (enum err)(group ? VIRTUAL_CALL(c->client, c->keyring, VIRTUAL_CHECK, .with_records = true,
                                         .out = (void *)&now)
-                         : ringkeep_check(c->client, c->keyring, &now)));
+                         : ringkeep_check(c->client, c->keyring, &now));
+    TRY(checked);
     if (!ringkeep_logged_in(c->client, c->keyring) || (!group && now->serial == 0)) {
         ringkeep_check_end(now);
         return ERR_LOGIN_REQUIRED;
@@ -308,7 +330,9 @@ static enum err load(struct kmip_call *c, struct entry *e)
         table.size += e->object.list.buf.capacity;
     } else {
         kmip_object_drop(&e->object);
-        TRY(error == ERR_NOTFOUND ? ERR_OK : error);
+        if (error != ERR_NOTFOUND) {
+            TRY(error);
+        }
     }
     if (!bytes_all_zero(bytes_of(e->settings, ID_SIZE))) {
         post(e, &table.labels[slot_of(e->settings)]);
@@ -322,7 +346,9 @@ static enum err update(struct kmip_call *c)
     TRY(follow(c));
     while (table.stale != NULL && table.error == ERR_OK) {
         struct entry *e = table.stale;
-        TRY(e->handle == 0 || e->is_settings ? ERR_OK : load(c, e));
+        if (e->handle != 0 && !e->is_settings) {
+            TRY(load(c, e));
+        }
         table.stale = e->next_stale;
         e->stale = false;
         if (e->handle == 0) {
@@ -331,11 +357,12 @@ static enum err update(struct kmip_call *c)
             free(e);
         }
     }
-    return table.error == ERR_FULL
-               ? KMIP_FAIL(c, KMIP_GENERAL_FAILURE,
-                           "the keyring's attributes exceed the index of %u MiB: locate by Name",
-                           LIMIT_KMIP_INDEX >> 20)
-               : table.error;
+    if (table.error == ERR_FULL) {
+        return KMIP_FAIL(c, KMIP_GENERAL_FAILURE,
+                         "the keyring's attributes exceed the index of %u MiB: locate by Name",
+                         LIMIT_KMIP_INDEX >> 20);
+    }
+    return table.error;
 }
 
 /* -- searching ----------------------------------------------------------------------------- */
@@ -343,7 +370,9 @@ static enum err update(struct kmip_call *c)
 static void keep_smallest(void *arg, struct bucket *b)
 {
     struct bucket **best = arg;
-    *best = b->count < (*best)->count ? b : *best;
+    if (b->count < (*best)->count) {
+        *best = b;
+    }
 }
 
 static bool is_range(struct bytes filters, const struct kmip_attribute *a)
@@ -351,7 +380,9 @@ static bool is_range(struct bytes filters, const struct kmip_attribute *a)
     unsigned count = 0;
     for (struct kmip_attribute b;
          a->value.type == TTLV_DATE && kmip_attribute_next(&filters, &b);) {
-        count += bytes_equal(a->name, b.name) ? 1 : 0;
+        if (bytes_equal(a->name, b.name)) {
+            count++;
+        }
     }
     return count > 1;
 }

@@ -49,8 +49,10 @@ static bool value_matches(struct bytes filters,
         return (ttlv_number(wanted) & ~ttlv_number(has->value)) == 0;
     }
     if (wanted.type != TTLV_STRUCTURE) {
-        return wanted.type == TTLV_DATE ? in_range(filters, has)
-                                        : bytes_equal(wanted.value, has->value.value);
+        if (wanted.type == TTLV_DATE) {
+            return in_range(filters, has);
+        }
+        return bytes_equal(wanted.value, has->value.value);
     }
     for (struct ttlv t; ttlv_next(&wanted.value, &t);) {
         const struct ttlv own = ttlv_find(has->value, t.tag);
@@ -77,25 +79,41 @@ static enum err keep_if_matching(void *arg, const struct kmip_object *o, uint64_
         }
     }
     memcpy(m.uid, o->uid, KMIP_UID);
-    return matches ? buf_append(&s->found, bytes_of(&m, sizeof m), LIMIT_KMIP_INDEX) : ERR_OK;
+    if (!matches) {
+        return ERR_OK;
+    }
+    return buf_append(&s->found, bytes_of(&m, sizeof m), LIMIT_KMIP_INDEX);
 }
 
 /* An object that has yet to claim its names may lose them, and is then destroyed. */
 static enum err keep_if_settled(void *arg, const struct kmip_object *o, uint64_t order)
 {
-    return kmip_value(&o->list, ATTR_PENDING).tag == 0 ? keep_if_matching(arg, o, order) : ERR_OK;
+    if (kmip_value(&o->list, ATTR_PENDING).tag != 0) {
+        return ERR_OK;
+    }
+    return keep_if_matching(arg, o, order);
 }
 
 static enum err search_name(struct kmip_call *c, const char *name, struct search *s)
 {
     KMIP_OBJECT_SCOPED o = { 0 };
     enum err e = kmip_by_name(c, name, false, 0, &o);
-    TRY(e == ERR_OK ? keep_if_matching(s, &o, 1) : e == ERR_NOTFOUND ? ERR_OK : e);
+    if (e == ERR_OK) {
+        TRY(keep_if_matching(s, &o, 1));
+    } else if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
     if (s->found.size > 0 && kmip_number(&o.list, ATTR_TYPE) != KMIP_PRIVATE) {
         return ERR_OK;
     }
     e = kmip_by_name(c, name, true, 0, &o);
-    return e == ERR_OK ? keep_if_matching(s, &o, 0) : e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_OK) {
+        return keep_if_matching(s, &o, 0);
+    }
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static enum err search_owned(struct kmip_call *c, const char *owner, struct search *s)
@@ -131,10 +149,12 @@ static enum err search(struct kmip_call *c, struct search *s)
         return ERR_OK;
     }
     TRY(search_owned(c, "", s));
-    return s->found.size == 0 ? ERR_OK
-                              : KMIP_FAIL(c, KMIP_DENIED,
-                                          "[kmip] isolate_clients is set, and a matching object "
-                                          "has no owner: run ringkeep-gateway kmip-assign");
+    if (s->found.size == 0) {
+        return ERR_OK;
+    }
+    return KMIP_FAIL(c, KMIP_DENIED,
+                     "[kmip] isolate_clients is set, and a matching object "
+                     "has no owner: run ringkeep-gateway kmip-assign");
 }
 
 /* Some clients put the attributes in a template, which the standard does not provide for. */
@@ -153,9 +173,10 @@ static enum err take_filters(struct kmip_call *c, struct ttlv_writer *filters)
             ttlv_copy(filters, t);
         }
     }
-    return kmip_value(filters, ATTR_DIGEST).tag == 0
-               ? ERR_OK
-               : KMIP_FAIL(c, KMIP_NO_FEATURE, "Locate cannot search by Digest");
+    if (kmip_value(filters, ATTR_DIGEST).tag == 0) {
+        return ERR_OK;
+    }
+    return KMIP_FAIL(c, KMIP_NO_FEATURE, "Locate cannot search by Digest");
 }
 
 static int newest_first(const void *a, const void *b)
@@ -171,7 +192,9 @@ enum err kmip_locate(struct kmip_call *c)
                    max_items = ttlv_number_in(c->in, TAG_MAXIMUM_ITEMS);
     size_t count = 0;
     TRY(take_filters(c, &s.filters));
-    TRY(storage == 0 || (storage & ONLINE) != 0 ? search(c, &s) : ERR_OK);
+    if (storage == 0 || (storage & ONLINE) != 0) {
+        TRY(search(c, &s));
+    }
     struct match *found = (void *)s.found.data;
     const size_t total = s.found.size / sizeof *found;
     if (total > 1) {

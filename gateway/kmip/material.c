@@ -25,10 +25,16 @@ struct ttlv kmip_material(struct bytes fields)
     const struct ttlv block = field(fields, TAG_KEY_BLOCK),
                       opaque = field(fields, TAG_OPAQUE_VALUE);
     if (block.tag == 0) {
-        return opaque.tag != 0 ? opaque : field(fields, TAG_CERTIFICATE_VALUE);
+        if (opaque.tag != 0) {
+            return opaque;
+        }
+        return field(fields, TAG_CERTIFICATE_VALUE);
     }
     const struct ttlv material = ttlv_find(ttlv_find(block, TAG_KEY_VALUE), TAG_KEY_MATERIAL);
-    return kmip_format(fields) == KMIP_TRANSPARENT ? ttlv_find(material, TAG_KEY) : material;
+    if (kmip_format(fields) != KMIP_TRANSPARENT) {
+        return material;
+    }
+    return ttlv_find(material, TAG_KEY);
 }
 
 static const uint32_t rsa_tags[KEY_DER_RSA_NUMBERS] = {
@@ -42,22 +48,30 @@ enum err kmip_parse_key(struct kmip_call *c,
                         struct key_der *out)
 {
     const struct ttlv material = kmip_material(fields);
-    const enum keyfile_kind kind = type == KMIP_PRIVATE  ? KEYFILE_PRIVATE
-                                   : type == KMIP_PUBLIC ? KEYFILE_PUBLIC
-                                                         : KEYFILE_CERTIFICATE;
+    enum keyfile_kind kind = KEYFILE_PRIVATE;
+    if (type != KMIP_PRIVATE) {
+        if (type == KMIP_PUBLIC) {
+            kind = KEYFILE_PUBLIC;
+        } else {
+            kind = KEYFILE_CERTIFICATE;
+        }
+    }
     struct bytes numbers[KEY_DER_RSA_NUMBERS];
     for (size_t i = 0; i < KEY_DER_RSA_NUMBERS; i++) {
         numbers[i] = ttlv_find(material, rsa_tags[i]).value;
     }
-    const enum err e =
-        material.type == TTLV_STRUCTURE
-            ? key_der_from_rsa(numbers, type == KMIP_PRIVATE ? KEY_DER_RSA_NUMBERS : 2, out)
-            : key_der_read(material.value, kind, out);
-    return e == ERR_OK || e == ERR_NOMEM
-               ? e
-               : KMIP_FAIL(c, KMIP_NO_FORMAT,
-                           "the object must hold an RSA or EC key in DER, or a transparent RSA key "
-                           "with all its fields");
+    enum err e;
+    if (material.type == TTLV_STRUCTURE) {
+        e = key_der_from_rsa(numbers, type == KMIP_PRIVATE ? KEY_DER_RSA_NUMBERS : 2, out);
+    } else {
+        e = key_der_read(material.value, kind, out);
+    }
+    if (e == ERR_OK || e == ERR_NOMEM) {
+        return e;
+    }
+    return KMIP_FAIL(c, KMIP_NO_FORMAT,
+                     "the object must hold an RSA or EC key in DER, or a transparent RSA key "
+                     "with all its fields");
 }
 
 void kmip_put_block(struct ttlv_writer *w,
@@ -97,9 +111,9 @@ static enum err put_rsa_numbers(const struct keyfile_item *k,
 {
     const size_t size = k->pub.modulus.size, half = (size + 1) / 2;
     TRY(put_big(w, TAG_MODULUS, buf_bytes(&k->pub.modulus)));
-    TRY(is_private
-            ? put_big(w, TAG_PRIVATE_EXPONENT, bytes_of(k->material.data + size + RSA_E, size))
-            : ERR_OK);
+    if (is_private) {
+        TRY(put_big(w, TAG_PRIVATE_EXPONENT, bytes_of(k->material.data + size + RSA_E, size)));
+    }
     TRY(put_big(w, TAG_PUBLIC_EXPONENT, buf_bytes(&k->pub.exponent)));
     for (size_t i = 3, at = 2 * size + RSA_E; is_private && i < KEY_DER_RSA_NUMBERS;
          i++, at += half) {
@@ -125,13 +139,21 @@ enum err kmip_put_key(struct kmip_call *c,
                is_private = kmip_number(&o->list, ATTR_TYPE) == KMIP_PRIVATE;
     const uint64_t general = is_private ? KMIP_PKCS8 : KMIP_X509;
     const bool transparent = rsa && format == (is_private ? KMIP_RSA_PRIVATE : KMIP_RSA_PUBLIC);
-    format = format != 0 ? format : rsa ? KMIP_PKCS1 : general;
+    if (format == 0) {
+        if (rsa) {
+            format = KMIP_PKCS1;
+        } else {
+            format = general;
+        }
+    }
     if (transparent) {
         TRY(put_rsa_numbers(&k->parts, is_private, &material));
     } else if (format == general) {
-        TRY(key_der_write(k, is_private ? KEY_DER_PKCS8 : KEY_DER_SPKI, &material.buf));
+        const enum key_der_form form = is_private ? KEY_DER_PKCS8 : KEY_DER_SPKI;
+        TRY(key_der_write(k, form, &material.buf));
     } else if (rsa ? format == KMIP_PKCS1 : is_private && format == KMIP_SEC1) {
-        TRY(key_der_write(k, is_private ? KEY_DER_PRIVATE : KEY_DER_RSA_PUBLIC, &material.buf));
+        const enum key_der_form form = is_private ? KEY_DER_PRIVATE : KEY_DER_RSA_PUBLIC;
+        TRY(key_der_write(k, form, &material.buf));
     } else {
         return wrong_format(c);
     }
@@ -145,15 +167,25 @@ enum err kmip_key_template(const struct key_der *k, struct buf *out)
 {
     const struct keyfile_public *pub = &k->parts.pub;
     const bool is_private = k->parts.kind == KEYFILE_PRIVATE, rsa = pub->modulus.size > 0;
-    TRY(template_put_u64(out, CKA_CLASS, is_private ? CKO_PRIVATE_KEY : CKO_PUBLIC_KEY));
-    TRY(template_put_u64(out, CKA_KEY_TYPE, rsa ? CKK_RSA : CKK_EC));
+    const uint64_t class = is_private ? CKO_PRIVATE_KEY : CKO_PUBLIC_KEY;
+    TRY(template_put_u64(out, CKA_CLASS, class));
+    const uint64_t key_type = rsa ? CKK_RSA : CKK_EC;
+    TRY(template_put_u64(out, CKA_KEY_TYPE, key_type));
     TRY(template_put_bool(out, CKA_PRIVATE, true));
     if (!rsa) {
         TRY(template_put(out, CKA_EC_PARAMS, buf_bytes(&pub->params)));
-        return is_private ? ERR_OK : template_put(out, CKA_EC_POINT, buf_bytes(&pub->point));
+        if (is_private) {
+            return ERR_OK;
+        }
+        return template_put(out, CKA_EC_POINT, buf_bytes(&pub->point));
     }
-    TRY(is_private ? ERR_OK : template_put(out, CKA_MODULUS, buf_bytes(&pub->modulus)));
-    return is_private ? ERR_OK : template_put(out, CKA_PUBLIC_EXPONENT, buf_bytes(&pub->exponent));
+    if (!is_private) {
+        TRY(template_put(out, CKA_MODULUS, buf_bytes(&pub->modulus)));
+    }
+    if (is_private) {
+        return ERR_OK;
+    }
+    return template_put(out, CKA_PUBLIC_EXPONENT, buf_bytes(&pub->exponent));
 }
 
 /* -- stored values ------------------------------------------------------------------------- */
@@ -194,7 +226,8 @@ static enum err reveal(struct kmip_call *c,
     TRY((enum err)ringkeep_reveal(
         c->client, c->keyring, &(struct ringkeep_key){ .object_id = o->id }, memory->data, &size));
     *out = bytes_of(memory->data, size);
-    return o->class != CKO_DATA || ttlv_check(*out) ? ERR_OK : ERR_BAD_CONTENT;
+    REQUIRE(o->class != CKO_DATA || ttlv_check(*out), ERR_BAD_CONTENT);
+    return ERR_OK;
 }
 
 enum err kmip_read_key(struct kmip_call *c, const struct kmip_object *o, struct key_der *out)
@@ -227,13 +260,19 @@ enum err kmip_fields(struct kmip_call *c,
     if (o->class != CKO_DATA) {
         kmip_put_block(out, o, format == 0 ? KMIP_RAW : format,
                        (struct ttlv){ 0, TTLV_BYTES, value });
-        return format <= KMIP_RAW || format == KMIP_TRANSPARENT ? out->error : wrong_format(c);
+        if (format <= KMIP_RAW || format == KMIP_TRANSPARENT) {
+            return out->error;
+        }
+        return wrong_format(c);
     }
     if (format == 0 || kmip_format(value) == 0 || format == kmip_format(value)) {
         return buf_append(&out->buf, value, LIMIT_KMIP_RESPONSE);
     }
-    TRY(type == KMIP_PUBLIC || type == KMIP_PRIVATE ? kmip_parse_key(c, type, value, &key)
-                                                    : wrong_format(c));
+    if (type == KMIP_PUBLIC || type == KMIP_PRIVATE) {
+        TRY(kmip_parse_key(c, type, value, &key));
+    } else {
+        TRY(wrong_format(c));
+    }
     return kmip_put_key(c, o, &key, format, out);
 }
 
@@ -254,5 +293,6 @@ enum err kmip_session_key(struct kmip_call *c,
     }
     TRY((enum err)ringkeep_import(c->client, c->keyring, list.data, list.size, material.data,
                                   material.size, false, take_blob, blob));
-    return blob->size > 0 ? ERR_OK : ERR_NOMEM;
+    REQUIRE(blob->size > 0, ERR_NOMEM);
+    return ERR_OK;
 }

@@ -35,7 +35,10 @@ uint32_t kmip_tag_of_type(uint64_t type)
         [KMIP_PUBLIC] = TAG_PUBLIC_KEY,       [KMIP_PRIVATE] = TAG_PRIVATE_KEY,
         [KMIP_SECRET] = TAG_SECRET_DATA,      [KMIP_OPAQUE] = TAG_OPAQUE_OBJECT,
     };
-    return type <= KMIP_OPAQUE ? tags[type] : 0;
+    if (type > KMIP_OPAQUE) {
+        return 0;
+    }
+    return tags[type];
 }
 
 /* -- attributes ---------------------------------------------------------------------------- */
@@ -43,15 +46,20 @@ uint32_t kmip_tag_of_type(uint64_t type)
 struct bytes kmip_native(const struct kmip_object *o, uint32_t attribute)
 {
     struct bytes value;
-    return template_get(buf_bytes(&o->native), attribute, &value) == ERR_OK ? value
-                                                                            : bytes_of("", 0);
+    if (template_get(buf_bytes(&o->native), attribute, &value) == ERR_OK) {
+        return value;
+    }
+    return bytes_of("", 0);
 }
 
 /* Returns a numeric or boolean PKCS#11 attribute, or 0 if it is absent. */
 static uint64_t native_number(const struct kmip_object *o, uint32_t attribute)
 {
     const struct bytes value = kmip_native(o, attribute);
-    return value.size == 8 ? get_u64(value.data) : value.size == 1 && value.data[0] != 0;
+    if (value.size == 8) {
+        return get_u64(value.data);
+    }
+    return value.size == 1 && value.data[0] != 0;
 }
 
 bool kmip_take(void *arg, const struct ringkeep_object *found)
@@ -122,9 +130,13 @@ void kmip_link(struct kmip_object *o, unsigned type, const char *uid)
             link.index = a.index;
             break;
         }
-        link.index = a.kind == ATTR_LINK && a.index >= link.index ? a.index + 1 : link.index;
+        if (a.kind == ATTR_LINK && a.index >= link.index) {
+            link.index = a.index + 1;
+        }
     }
-    o->list.error = fields.error == ERR_OK ? o->list.error : fields.error;
+    if (fields.error != ERR_OK) {
+        o->list.error = fields.error;
+    }
     kmip_attribute_remove(&o->list, &link);
     kmip_attribute_put(&o->list, &link);
 }
@@ -141,8 +153,15 @@ enum err kmip_may_export(struct kmip_call *c, const struct kmip_object *o)
     struct ringkeep_policies policies = { 0 };
     const bool pair = kmip_number(&o->list, ATTR_TYPE) == KMIP_PRIVATE &&
                       kmip_value(&o->list, ATTR_GENERATOR).tag != 0;
-    const bool enabled = pair ? c->config->export_private_keys : c->config->export_keys;
-    TRY(enabled ? (enum err)ringkeep_policies(c->client, c->keyring, &policies) : ERR_OK);
+    bool enabled;
+    if (pair) {
+        enabled = c->config->export_private_keys;
+    } else {
+        enabled = c->config->export_keys;
+    }
+    if (enabled) {
+        TRY((enum err)ringkeep_policies(c->client, c->keyring, &policies));
+    }
     if (policies.effective[POLICY_READABLE_DERIVED] == 0) {
         return KMIP_FAIL(c, KMIP_DENIED,
                          "readable keys and secrets require both [kmip] %s and a keyring "
@@ -168,7 +187,10 @@ static enum err find_version(struct kmip_call *c,
     char name[RINGKEEP_NAME_MAX + 1] = "", *end = name;
     struct ringkeep_named *key = NULL;
     const size_t stem = named_label_stem(label);
-    const unsigned long number = stem == 0 ? 1 : decimal_prefix(label + stem + 1, &end);
+    unsigned long number = 1;
+    if (stem != 0) {
+        number = decimal_prefix(label + stem + 1, &end);
+    }
     if (*end != '\0' || number == 0 ||
         !kmip_text(bytes_of(label, stem == 0 ? strlen(label) : stem), name)) {
         return ERR_NOTFOUND;
@@ -181,7 +203,8 @@ static enum err find_version(struct kmip_call *c,
     v->below_decryption =
         ringkeep_named_select(key, (uint32_t)number, RINGKEEP_DECRYPT, &v->ids) != 0;
     ringkeep_named_free(key);
-    return exists ? ERR_OK : ERR_NOTFOUND;
+    REQUIRE(exists, ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 /* Adds what a named key records about this version. Returns ERR_NOTFOUND for other objects. */
@@ -197,7 +220,9 @@ static enum err apply_version(struct kmip_call *c, unsigned flags, struct kmip_o
         return ERR_NOTFOUND;
     }
     const enum err e = find_version(c, label, flags, &v);
-    TRY(e == ERR_USAGE ? ERR_NOTFOUND : e); /* several keys have the label */
+    /* several keys have the label */
+    REQUIRE(e != ERR_USAGE, ERR_NOTFOUND);
+    TRY(e);
     if (!v.below_decryption &&
         memcmp(o->id, is_public ? v.ids.public_id : v.ids.key_id, ID_SIZE) != 0) {
         return ERR_NOTFOUND;
@@ -228,7 +253,11 @@ enum err kmip_catch_up(struct kmip_call *c, bool insist)
         return ERR_NO_QUORUM;
     }
     const enum err e = client_catch_up(c->client, c->keyring, insist ? 0 : LIMIT_KMIP_MAJORITY_MS);
-    retry_at_ms = e == ERR_OK ? 0 : clock_mono_ms(clock_system()) + LIMIT_KMIP_MINORITY_MS;
+    if (e == ERR_OK) {
+        retry_at_ms = 0;
+    } else {
+        retry_at_ms = clock_mono_ms(clock_system()) + LIMIT_KMIP_MINORITY_MS;
+    }
     return e;
 }
 
@@ -260,16 +289,25 @@ enum err kmip_load(struct kmip_call *c,
 {
     kmip_object_drop(o);
     enum err e = load_record(c, id, flags & RINGKEEP_LINEARIZABLE, o);
-    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
     TRY((enum err)ringkeep_find_object(c->client, c->keyring, id, kmip_take, o));
     TRY(o->list.error);
     if (o->uid[0] == '\0' || (o->revision != 0 && native_number(o, CKA_PRIVATE) == 0)) {
-        return ringkeep_logged_in(c->client, c->keyring) ? ERR_NOTFOUND : ERR_LOGIN_REQUIRED;
+        if (ringkeep_logged_in(c->client, c->keyring)) {
+            return ERR_NOTFOUND;
+        }
+        return ERR_LOGIN_REQUIRED;
     }
-    e = flags == KMIP_UNVERSIONED && o->revision != 0
-            ? ERR_OK
-            : apply_version(c, flags & RINGKEEP_LINEARIZABLE, o);
-    TRY(e == ERR_NOTFOUND && o->revision != 0 ? ERR_OK : e);
+    if (flags == KMIP_UNVERSIONED && o->revision != 0) {
+        e = ERR_OK;
+    } else {
+        e = apply_version(c, flags & RINGKEEP_LINEARIZABLE, o);
+    }
+    if (e != ERR_NOTFOUND || o->revision == 0) {
+        TRY(e);
+    }
     kmip_describe(o);
     const struct bytes imported = kmip_value(&o->list, ATTR_IMPORTED_ID).value;
     if (imported.size > 0) {
@@ -314,9 +352,13 @@ enum err kmip_target(struct kmip_call *c, unsigned flags, struct kmip_object *o)
             e = kmip_by_uid(c, text, RINGKEEP_LINEARIZABLE, o);
         }
     }
-    TRY(e == ERR_OK ? check_owner(c, o) : ERR_OK);
-    return e == ERR_NOTFOUND ? KMIP_FAIL(c, KMIP_NOT_FOUND, "no object has this Unique Identifier")
-                             : e;
+    if (e == ERR_OK) {
+        TRY(check_owner(c, o));
+    }
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    return KMIP_FAIL(c, KMIP_NOT_FOUND, "no object has this Unique Identifier");
 }
 
 enum err kmip_save(struct kmip_call *c, struct kmip_object *o)
@@ -341,13 +383,17 @@ enum err kmip_update(struct kmip_call *c, struct kmip_object *o, kmip_edit *edit
     enum err e = ERR_CONFLICT;
     memcpy(id, o->id, ID_SIZE);
     for (unsigned i = 0; i < LIMIT_KMIP_ATTEMPTS && e == ERR_CONFLICT; i++) {
-        TRY(i == 0 ? ERR_OK : kmip_load(c, id, RINGKEEP_LINEARIZABLE, o));
+        if (i != 0) {
+            TRY(kmip_load(c, id, RINGKEEP_LINEARIZABLE, o));
+        }
         if (o->revision == 0) {
             return KMIP_FAIL(c, KMIP_DENIED,
                              "the key was not created through KMIP: manage it with ringkeep key");
         }
         e = edit(c, o);
-        e = e == ERR_OK ? kmip_save(c, o) : e;
+        if (e == ERR_OK) {
+            e = kmip_save(c, o);
+        }
     }
     return e;
 }
@@ -390,15 +436,18 @@ static enum err load_owner(struct kmip_call *c,
     uint8_t id[ID_SIZE];
     TRY(read_owner(c, name, flags, id));
     TRY(kmip_load(c, id, flags, o));
-    return kmip_state_claims(buf_bytes(&o->list.buf), name->name) ? ERR_OK : ERR_NOTFOUND;
+    REQUIRE(kmip_state_claims(buf_bytes(&o->list.buf), name->name), ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 enum err kmip_by_uid(struct kmip_call *c, const char *uid, unsigned flags, struct kmip_object *o)
 {
     char name[KMIP_STATE_CLAIM];
     uint8_t id[ID_SIZE];
-    const enum err e =
-        hex_to(uid, id, ID_SIZE) == ERR_OK ? kmip_load(c, id, flags, o) : ERR_NOTFOUND;
+    enum err e = ERR_NOTFOUND;
+    if (hex_to(uid, id, ID_SIZE) == ERR_OK) {
+        e = kmip_load(c, id, flags, o);
+    }
     if (e != ERR_NOTFOUND || strlen(uid) > LIMIT_KMIP_ID) {
         return e;
     }
@@ -421,9 +470,10 @@ enum err kmip_by_name(
         return KMIP_FAIL(c, KMIP_DENIED, "'%s' is below the key's minimum decryption version",
                          name);
     }
-    return is_public && !v.ids.has_public
-               ? ERR_NOTFOUND
-               : kmip_load(c, is_public ? v.ids.public_id : v.ids.key_id, flags, o);
+    if (is_public && !v.ids.has_public) {
+        return ERR_NOTFOUND;
+    }
+    return kmip_load(c, is_public ? v.ids.public_id : v.ids.key_id, flags, o);
 }
 
 /* Finds the key that holds a name through its label. A renamed key's label holds nothing. */
@@ -438,10 +488,11 @@ static enum err load_labeled(struct kmip_call *c,
     const bool ordinary =
         key->revision == 0 && ringkeep_named_select(key, 1, RINGKEEP_DECRYPT, &v) == 0;
     ringkeep_named_free(key);
-    TRY(ordinary ? kmip_load(c, v.key_id, 0, o) : ERR_USAGE);
-    return o->revision == 0 || (!is_public && kmip_state_claims(buf_bytes(&o->list.buf), name))
-               ? ERR_OK
-               : ERR_NOTFOUND;
+    REQUIRE(ordinary, ERR_USAGE);
+    TRY(kmip_load(c, v.key_id, 0, o));
+    REQUIRE(o->revision == 0 || (!is_public && kmip_state_claims(buf_bytes(&o->list.buf), name)),
+            ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 /* Reads a claim's revision, and fails unless the name is free or belongs to `o` or `from`. */
@@ -452,12 +503,17 @@ static enum err check_claim(struct kmip_call *c,
 {
     KMIP_OBJECT_SCOPED owner = { 0 };
     enum err e = load_owner(c, claim, RINGKEEP_LINEARIZABLE, &owner);
-    e = e == ERR_NOTFOUND ? load_labeled(c, claim->name, is_public_key(o), &owner) : e;
+    if (e == ERR_NOTFOUND) {
+        e = load_labeled(c, claim->name, is_public_key(o), &owner);
+    }
     if (e == ERR_USAGE ||
         (e == ERR_OK && !id_equal(owner.id, o->id) && !id_equal(owner.id, from->id))) {
         return KMIP_FAIL(c, KMIP_INVALID_FIELD, "another object has the name '%s'", claim->name);
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 /* Rewrites even the object's own claim, so that a concurrent release or takeover of it fails. */
@@ -477,10 +533,11 @@ static enum err write_claim(struct kmip_call *c,
 
 static enum err check_unreserved(struct kmip_call *c, const char *name)
 {
-    return named_label_stem(name) == 0
-               ? ERR_OK
-               : KMIP_FAIL(c, KMIP_INVALID_FIELD,
-                           "names that end in @ and a number are reserved for versions");
+    if (named_label_stem(name) == 0) {
+        return ERR_OK;
+    }
+    return KMIP_FAIL(c, KMIP_INVALID_FIELD,
+                     "names that end in @ and a number are reserved for versions");
 }
 
 enum err kmip_check_name(struct kmip_call *c, const char *name, const struct kmip_object *o)
@@ -515,7 +572,9 @@ enum err kmip_claim_all(struct kmip_call *c,
         const bool own =
             kmip_unique_name(&a, name) &&
             (replaced == NULL || !kmip_state_claims(buf_bytes(&replaced->list.buf), name));
-        TRY(own ? kmip_claim(c, name, o, o) : ERR_OK);
+        if (own) {
+            TRY(kmip_claim(c, name, o, o));
+        }
     }
     return ERR_OK;
 }

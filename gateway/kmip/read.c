@@ -77,7 +77,10 @@ static enum err add_digest(struct kmip_call *c, struct kmip_object *o, bool with
     uint8_t hash[DIGEST_SIZE];
     const enum err e = kmip_check_readable(c, o);
     if (e != ERR_OK) {
-        return e == ERR_REFUSED ? ERR_OK : e;
+        if (e == ERR_REFUSED) {
+            return ERR_OK;
+        }
+        return e;
     }
     if (with_value) {
         TRY(kmip_fields(c, o, 0, &fields));
@@ -121,7 +124,8 @@ enum err kmip_get_attributes(struct kmip_call *c)
     KMIP_OBJECT_SCOPED o = { 0 };
     const bool all = ttlv_find(c->in, TAG_ATTRIBUTE_NAME).tag == 0,
                complete = c->config->all_attributes;
-    TRY(c->in.value.size > LIMIT_KMIP_VALUE ? ERR_TOO_LARGE : kmip_target(c, 0, &o));
+    REQUIRE(c->in.value.size <= LIMIT_KMIP_VALUE, ERR_TOO_LARGE);
+    TRY(kmip_target(c, 0, &o));
     if (all ? complete : has_name(c->in.value, bytes_of_text("Digest"))) {
         TRY(add_digest(c, &o, true));
     }

@@ -48,7 +48,9 @@ static struct bytes digest_of(unsigned hash, struct bytes data, uint8_t out[DIGE
 /* Fills in an absent parameter. Returns false if it is present with another value. */
 static bool imply(uint64_t *parameter, uint64_t value)
 {
-    *parameter = *parameter == 0 ? value : *parameter;
+    if (*parameter == 0) {
+        *parameter = value;
+    }
     return *parameter == value;
 }
 
@@ -69,7 +71,13 @@ static enum err choose_scheme(struct kmip_call *c, const struct kmip_use *u, str
         good = rsa && imply(&hash, KMIP_SHA3_224 + 1 + named - RSA_WITH_SHA3_256);
     }
     s->hash = kmip_hash_of(hash);
-    s->scheme = !rsa ? PUBLIC_ECDSA : padding == KMIP_PAD_PSS ? PUBLIC_PSS : PUBLIC_PKCS1;
+    if (!rsa) {
+        s->scheme = PUBLIC_ECDSA;
+    } else if (padding == KMIP_PAD_PSS) {
+        s->scheme = PUBLIC_PSS;
+    } else {
+        s->scheme = PUBLIC_PKCS1;
+    }
     good = good && (rsa ? padding == KMIP_PAD_PSS || imply(&padding, KMIP_PAD_PKCS1)
                         : u->algorithm == KMIP_ECDSA && padding <= KMIP_PAD_NONE);
     if (!good || s->hash == HASH_NONE ||
@@ -85,7 +93,12 @@ static enum err choose_pss(struct kmip_call *c, struct kmip_use *u, struct signi
 {
     const struct ttlv salt = ttlv_find(u->how, TAG_SALT_LENGTH);
     const uint64_t given = ttlv_number_in(u->how, TAG_MASK_HASH);
-    const unsigned mask = given == 0 ? s->hash : kmip_hash_of(given);
+    unsigned mask;
+    if (given == 0) {
+        mask = s->hash;
+    } else {
+        mask = kmip_hash_of(given);
+    }
     if (mask == HASH_NONE || ttlv_number_in(u->how, TAG_MASK_GENERATOR) > 1) {
         return KMIP_FAIL(c, KMIP_INVALID_FIELD, "PSS requires MGF1 with SHA-1, SHA-2 or SHA-3");
     }
@@ -101,10 +114,10 @@ static enum err check_sha1(struct kmip_call *c)
 {
     struct ringkeep_policies policies;
     TRY((enum err)ringkeep_policies(c->client, c->keyring, &policies));
-    return policies.effective[POLICY_SHA1_SIGN] != 0 && policies.effective[POLICY_NON_FIPS] != 0
-               ? ERR_OK
-               : KMIP_FAIL(
-                     c, KMIP_DENIED,
+    if (policies.effective[POLICY_SHA1_SIGN] != 0 && policies.effective[POLICY_NON_FIPS] != 0) {
+        return ERR_OK;
+    }
+    return KMIP_FAIL(c, KMIP_DENIED,
                      "signing with SHA-1 requires the keyring policy sha1_sign, outside FIPS mode");
 }
 
@@ -121,7 +134,9 @@ static enum err prepare(struct kmip_call *c, unsigned usage, struct kmip_use *u,
         return KMIP_FAIL(c, KMIP_INVALID_FIELD, "send either Data, or Digested Data of %zu bytes",
                          hash->size);
     }
-    TRY(s->scheme == PUBLIC_PSS ? choose_pss(c, u, s) : ERR_OK);
+    if (s->scheme == PUBLIC_PSS) {
+        TRY(choose_pss(c, u, s));
+    }
     if (s->mechanism == CKM_RSA_PKCS) {
         TRY(buf_append(&u->input, bytes_of(hash->prefix, hash->prefix_size), LIMIT_KMIP_REQUEST));
     }
@@ -134,7 +149,9 @@ enum err kmip_sign(struct kmip_call *c)
     struct signing s = { 0 };
     uint8_t der[ECDSA_DER_MAX];
     TRY(prepare(c, KMIP_SIGNS, &u, &s));
-    TRY(s.digested && s.hash == HASH_SHA1 ? check_sha1(c) : ERR_OK);
+    if (s.digested && s.hash == HASH_SHA1) {
+        TRY(check_sha1(c));
+    }
     TRY(kmip_use_run(c, &u, s.mechanism, bytes_of(NULL, 0)));
     const struct bytes raw = buf_bytes(&u.output);
     ttlv_put(&c->out, TAG_SIGNATURE, TTLV_BYTES,
@@ -144,7 +161,9 @@ enum err kmip_sign(struct kmip_call *c)
 
 static enum err put_validity(struct kmip_call *c, enum err e)
 {
-    TRY(e == ERR_SIGNATURE_INVALID || e == ERR_SIGNATURE_LENGTH ? ERR_OK : e);
+    if (e != ERR_SIGNATURE_INVALID && e != ERR_SIGNATURE_LENGTH) {
+        TRY(e);
+    }
     ttlv_put_number(&c->out, TAG_VALIDITY, e == ERR_OK ? VALID : INVALID);
     return ERR_OK;
 }
@@ -162,7 +181,8 @@ static enum err verify_any_salt(const struct kmip_use *u,
         public_key_verify(key, PUBLIC_PSS, hash_row(s->hash)->name,
                           s->digested ? input : digest_of(s->hash, input, digest), signature);
     public_key_close(key);
-    return valid ? ERR_OK : ERR_SIGNATURE_INVALID;
+    REQUIRE(valid, ERR_SIGNATURE_INVALID);
+    return ERR_OK;
 }
 
 enum err kmip_verify(struct kmip_call *c)
@@ -172,7 +192,9 @@ enum err kmip_verify(struct kmip_call *c)
     uint8_t raw[ECDSA_DER_MAX];
     struct bytes signature = ttlv_find(c->in, TAG_SIGNATURE).value;
     TRY(prepare(c, KMIP_VERIFIES, &u, &s));
-    TRY(u.parsed.key == NULL ? kmip_read_key(c, &u.key, &u.parsed) : ERR_OK);
+    if (u.parsed.key == NULL) {
+        TRY(kmip_read_key(c, &u.key, &u.parsed));
+    }
     const size_t half = u.parsed.parts.pub.point.size / 2;
     if (s.scheme == PUBLIC_ECDSA) {
         signature = bytes_of(
@@ -202,7 +224,9 @@ static enum err run_hmac(struct kmip_call *c, unsigned usage, struct kmip_use *u
                          "with the Hashing Algorithm");
     }
     const struct hash_row *hash = hash_row(kmip_hash_of(number));
-    TRY(usage == KMIP_VERIFIES_MAC && mac.size != hash->size ? ERR_SIGNATURE_LENGTH : ERR_OK);
+    if (usage == KMIP_VERIFIES_MAC && mac.size != hash->size) {
+        return ERR_SIGNATURE_LENGTH;
+    }
     TRY(buf_append(&u->input, ttlv_find(c->in, TAG_DATA).value, LIMIT_KMIP_REQUEST));
     return kmip_use_run(c, u, hash->number[HASH_BY_HMAC], mac);
 }

@@ -43,8 +43,10 @@ static enum err refuse(struct kmip_call *c)
 
 enum err kmip_unreadable_may_create(struct kmip_call *c, const struct kmip_object *o)
 {
-    return c->config->accept_unreadable || has_consent(o) || !asks_for_export(o) ? ERR_OK
-                                                                                 : refuse(c);
+    if (c->config->accept_unreadable || has_consent(o) || !asks_for_export(o)) {
+        return ERR_OK;
+    }
+    return refuse(c);
 }
 
 enum err kmip_unreadable_may_register(struct kmip_call *c, struct kmip_object *o)
@@ -73,7 +75,9 @@ enum err kmip_unreadable_check_rules(struct kmip_call *c, const struct kmip_obje
     const struct ttlv name = ttlv_find(kmip_value(&o->list, ATTR_NAME), TAG_NAME_VALUE);
     TRY(client_guards_read(c->client, c->keyring, &guards));
     TRY(template_put_u64(&list, CKA_CLASS, CKO_SECRET_KEY));
-    TRY(name.tag == 0 ? ERR_OK : template_put(&list, CKA_LABEL, name.value));
+    if (name.tag != 0) {
+        TRY(template_put(&list, CKA_LABEL, name.value));
+    }
     if (client_guard_of(&guards, o->id, buf_bytes(&list), NULL)) {
         return KMIP_FAIL(c, KMIP_DENIED,
                          "an approval rule would keep Get from returning this key: use a keyring "
@@ -92,12 +96,13 @@ bool kmip_unreadable_is_at_risk(const struct kmip_object *o)
 
 enum err kmip_unreadable_explain(struct kmip_call *c, const struct kmip_object *o)
 {
-    return kmip_unreadable_is_at_risk(o)
-               ? KMIP_FAIL(c, KMIP_DENIED,
-                           "the key was registered as sensitive, and no setting makes it "
-                           "readable. Do not stop a client that still holds it: first "
-                           "give it a new key, with " REMEDY)
-               : ERR_OK;
+    if (!kmip_unreadable_is_at_risk(o)) {
+        return ERR_OK;
+    }
+    return KMIP_FAIL(c, KMIP_DENIED,
+                     "the key was registered as sensitive, and no setting makes it "
+                     "readable. Do not stop a client that still holds it: first "
+                     "give it a new key, with " REMEDY);
 }
 
 struct search {
@@ -110,9 +115,12 @@ static bool take_imported(void *arg, const struct ringkeep_object *o)
     struct search *s = arg;
     bool local = false;
     (void)!template_get_bool(bytes_of(o->attributes, o->attributes_size), CKA_LOCAL, &local);
-    s->error = local ? ERR_OK
-                     : buf_append(s->ids, bytes_of(o->object_id, ID_SIZE),
-                                  (size_t)LIMIT_OBJECTS_PER_KEYRING * ID_SIZE);
+    if (local) {
+        s->error = ERR_OK;
+    } else {
+        s->error = buf_append(s->ids, bytes_of(o->object_id, ID_SIZE),
+                              (size_t)LIMIT_OBJECTS_PER_KEYRING * ID_SIZE);
+    }
     return s->error == ERR_OK;
 }
 
@@ -124,7 +132,8 @@ static enum err find_candidates(const struct kmip_call *c, struct buf *ids)
     TRY(template_put_bool(&list, CKA_SENSITIVE, true));
     TRY((enum err)ringkeep_find_matching(c->client, c->keyring, list.data, list.size, take_imported,
                                          &s));
-    return ringkeep_logged_in(c->client, c->keyring) ? s.error : ERR_LOGIN_REQUIRED;
+    REQUIRE(ringkeep_logged_in(c->client, c->keyring), ERR_LOGIN_REQUIRED);
+    return s.error;
 }
 
 static enum err warn_of_each(struct ringkeep_client *client, const uint8_t *keyring)
@@ -140,7 +149,10 @@ static enum err warn_of_each(struct ringkeep_client *client, const uint8_t *keyr
     for (size_t at = 0; at < ids.size; at += ID_SIZE) {
         char name[RINGKEEP_NAME_MAX + 1];
         const enum err e = kmip_load(&c, ids.data + at, 0, &o);
-        TRY(err_class_of(e) == ERR_CLASS_CALLER ? ERR_OK : e); /* skip a bad record and continue */
+        /* skip a bad record and continue */
+        if (err_class_of(e) != ERR_CLASS_CALLER) {
+            TRY(e);
+        }
         if (e == ERR_OK && kmip_unreadable_is_at_risk(&o)) {
             const struct ttlv text = ttlv_find(kmip_value(&o.list, ATTR_NAME), TAG_NAME_VALUE);
             log_warn("kmip: Get cannot return the registered key %s '%s'", o.uid,

@@ -38,7 +38,10 @@ unsigned kmip_hash_of(uint64_t algorithm)
         [KMIP_SHA1] = HASH_SHA1,         HASH_SHA224,   HASH_SHA256,   HASH_SHA384,  HASH_SHA512,
         [KMIP_SHA3_224] = HASH_SHA3_224, HASH_SHA3_256, HASH_SHA3_384, HASH_SHA3_512
     };
-    return algorithm < sizeof hashes ? hashes[algorithm] : HASH_NONE;
+    if (algorithm >= sizeof hashes) {
+        return HASH_NONE;
+    }
+    return hashes[algorithm];
 }
 
 void kmip_use_drop(struct kmip_use *u)
@@ -112,13 +115,17 @@ enum err kmip_use_begin(struct kmip_call *c, unsigned usage, struct kmip_use *u)
     TRY(kmip_may_use(c, &u->key, usage));
     u->usage = usage;
     u->algorithm = kmip_number(&u->key.list, ATTR_ALGORITHM);
-    u->algorithm = u->algorithm == KMIP_EC ? KMIP_ECDSA : u->algorithm;
+    if (u->algorithm == KMIP_EC) {
+        u->algorithm = KMIP_ECDSA;
+    }
     if (u->key.class == CKO_DATA) {
         TRY(kmip_read_key(c, &u->key, &u->parsed));
         u->algorithm = u->parsed.parts.pub.modulus.size > 0 ? KMIP_RSA : KMIP_ECDSA;
     }
     u->how = ttlv_find(c->in, TAG_PARAMETERS);
-    u->how = u->how.value.size > 0 ? u->how : kmip_value(&u->key.list, ATTR_PARAMETERS);
+    if (u->how.value.size <= 0) {
+        u->how = kmip_value(&u->key.list, ATTR_PARAMETERS);
+    }
     ttlv_put_text(&c->out, TAG_ID, u->key.uid);
     return kmip_only(c, u->how, fields);
 }
@@ -134,11 +141,13 @@ static enum err load_session_key(struct kmip_call *c, const struct kmip_use *u, 
         TRY(kmip_key_template(&u->parsed, &list));
     } else if (u->algorithm == KMIP_AES && (u->usage & KMIP_MACS) != 0) {
         const enum err e = kmip_check_readable(c, &u->key);
-        TRY(e == ERR_REFUSED
-                ? KMIP_FAIL(
-                      c, KMIP_DENIED,
-                      "an AES key that Get does not return cannot make an HMAC: use an HMAC key")
-                : e);
+        if (e == ERR_REFUSED) {
+            TRY(KMIP_FAIL(
+                c, KMIP_DENIED,
+                "an AES key that Get does not return cannot make an HMAC: use an HMAC key"));
+        } else {
+            TRY(e);
+        }
         TRY(kmip_fields(c, &u->key, 0, &fields));
         material = kmip_material(buf_bytes(&fields.buf)).value;
         TRY(template_put_u64(&list, CKA_CLASS, CKO_SECRET_KEY));
@@ -154,10 +163,11 @@ static enum err charge(struct kmip_call *c, struct kmip_object *o)
 {
     const struct ttlv limits = kmip_value(&o->list, ATTR_LIMITS);
     const uint64_t left = ttlv_number_in(limits, TAG_LIMIT_COUNT);
-    const uint64_t cost =
-        ttlv_number_in(limits, TAG_LIMIT_UNIT) == UNIT_BYTE
-            ? ttlv_find(c->in, TAG_DATA).value.size + ttlv_find(c->in, TAG_DIGESTED_DATA).value.size
-            : 1;
+    uint64_t cost = 1;
+    if (ttlv_number_in(limits, TAG_LIMIT_UNIT) == UNIT_BYTE) {
+        cost =
+            ttlv_find(c->in, TAG_DATA).value.size + ttlv_find(c->in, TAG_DIGESTED_DATA).value.size;
+    }
     if ((int64_t)cost > (int64_t)left) {
         return KMIP_FAIL(c, KMIP_DENIED,
                          "the request exceeds what is left of the key's Usage Limits");
@@ -189,7 +199,8 @@ enum err kmip_use_run(struct kmip_call *c,
                                       .signature_size = signature.size };
     TRY((enum err)ringkeep_operate_with(c->client, c->keyring, &use, out, &size));
     u->output.size = size;
-    return (u->usage & PROTECTS) != 0 && kmip_value(&u->key.list, ATTR_LIMITS).tag != 0
-               ? kmip_update(c, &u->key, charge)
-               : ERR_OK;
+    if ((u->usage & PROTECTS) != 0 && kmip_value(&u->key.list, ATTR_LIMITS).tag != 0) {
+        return kmip_update(c, &u->key, charge);
+    }
+    return ERR_OK;
 }

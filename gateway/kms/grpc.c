@@ -69,7 +69,9 @@ static void flush(struct net_stream *stream)
         return;
     }
     for (const struct call *k = LIST_FIRST(&c->calls); k != NULL; k = LIST_NEXT(k, link)) {
-        end_ms = k->stage == RECEIVING && k->end_ms < end_ms ? k->end_ms : end_ms;
+        if (k->stage == RECEIVING && k->end_ms < end_ms) {
+            end_ms = k->end_ms;
+        }
     }
     net_deadline(stream, end_ms > now_ms ? end_ms - now_ms : 1);
 }
@@ -91,7 +93,9 @@ static ssize_t read_response(nghttp2_session *session,
     struct buf *data = source->ptr;
     const nghttp2_nv status = field("grpc-status", "0");
     (void)arg;
-    size = size < data->size ? size : data->size;
+    if (size >= data->size) {
+        size = data->size;
+    }
     memcpy(out, data->data, size);
     buf_consume(data, size);
     if (data->size == 0) {
@@ -161,7 +165,10 @@ void grpc_reply(struct grpc_call *call, enum grpc_status status, struct bytes da
 static struct call *receiving(nghttp2_session *session, int32_t id)
 {
     struct call *k = nghttp2_session_get_stream_user_data(session, id);
-    return k != NULL && k->stage == RECEIVING ? k : NULL;
+    if (k != NULL && k->stage == RECEIVING) {
+        return k;
+    }
+    return NULL;
 }
 
 static int on_begin(nghttp2_session *session, const nghttp2_frame *frame, void *arg)
@@ -269,7 +276,11 @@ static bool open_session(struct net_stream *stream, nghttp2_session **out)
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_chunk);
     nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame);
     nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_end);
-    *out = nghttp2_session_server_new(&session, callbacks, stream) == 0 ? session : NULL;
+    if (nghttp2_session_server_new(&session, callbacks, stream) == 0) {
+        *out = session;
+    } else {
+        *out = NULL;
+    }
     nghttp2_session_callbacks_del(callbacks);
     return *out != NULL && nghttp2_submit_settings(*out, NGHTTP2_FLAG_NONE, &max_streams, 1) == 0;
 }

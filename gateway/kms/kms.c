@@ -65,10 +65,15 @@ static enum err load_key(struct job *j, unsigned flags)
     j->key = NULL;
     const enum err e = (enum err)ringkeep_named_get(m->client, m->keyring_id,
                                                     j->kms->g->config->kms.key, flags, &j->key);
-    TRY(e == ERR_NOTFOUND ? fail(j, e, "no such key: create it, or correct [kms] key") : e);
-    return j->key->key_type == CKK_AES && !j->key->derived
-               ? ERR_OK
-               : fail(j, ERR_KEY_TYPE, "[kms] key must be an AES key that is not derived");
+    if (e == ERR_NOTFOUND) {
+        TRY(fail(j, e, "no such key: create it, or correct [kms] key"));
+    } else {
+        TRY(e);
+    }
+    if (j->key->key_type == CKK_AES && !j->key->derived) {
+        return ERR_OK;
+    }
+    return fail(j, ERR_KEY_TYPE, "[kms] key must be an AES key that is not derived");
 }
 
 static enum err select_version(struct job *j, uint32_t version, enum ringkeep_operation operation)
@@ -83,8 +88,8 @@ static enum err gcm(struct job *j, const uint8_t *nonce, struct bytes data)
 {
     const struct gateway_mount *m = j->kms->mount;
     __attribute__((cleanup(ringkeep_data_free))) struct ringkeep_data parameter = { 0 };
-    TRY((enum err)ringkeep_parameter_gcm(&parameter, nonce, nonce == NULL ? 0 : NONCE, NULL, 0,
-                                         8 * TAG));
+    const size_t nonce_size = nonce == NULL ? 0 : NONCE;
+    TRY((enum err)ringkeep_parameter_gcm(&parameter, nonce, nonce_size, NULL, 0, 8 * TAG));
     const struct ringkeep_use use = { .operation =
                                           nonce == NULL ? RINGKEEP_ENCRYPT : RINGKEEP_DECRYPT,
                                       .key = { .object_id = j->version.key_id },
@@ -95,7 +100,8 @@ static enum err gcm(struct job *j, const uint8_t *nonce, struct bytes data)
                                       .data_size = data.size };
     j->size = sizeof j->data;
     TRY((enum err)ringkeep_operate_with(m->client, m->keyring_id, &use, j->data, &j->size));
-    return nonce != NULL || j->size == data.size + TAG + NONCE ? ERR_OK : ERR_PROTOCOL;
+    REQUIRE(nonce != NULL || j->size == data.size + TAG + NONCE, ERR_PROTOCOL);
+    return ERR_OK;
 }
 
 /* Reports a healthy status only after a test encryption and decryption. */
@@ -155,7 +161,8 @@ enum err kms_parse_ciphertext(struct bytes text, uint32_t *version, struct buf *
     }
     *version = (uint32_t)number;
     TRY(base64_to((const char *)text.data + at + 1, text.size - at - 1, out, LIMIT_KMS_MESSAGE));
-    return out->size >= NONCE + TAG && out->size <= SEALED ? ERR_OK : ERR_MALFORMED;
+    REQUIRE(out->size >= NONCE + TAG && out->size <= SEALED, ERR_MALFORMED);
+    return ERR_OK;
 }
 
 struct decryption {
@@ -180,7 +187,9 @@ static enum err decrypt(struct job *j, uint32_t version, struct bytes sealed)
     const struct bytes key_id = bytes_of(j->request->key_id.data, j->request->key_id.len);
     struct decryption d = { j, sealed, ERR_OK };
     const bool exists = version <= j->key->latest_version;
-    TRY(exists ? select_version(j, version, RINGKEEP_DECRYPT) : ERR_OK);
+    if (exists) {
+        TRY(select_version(j, version, RINGKEEP_DECRYPT));
+    }
     const bool same_id = exists && bytes_equal(key_id, bytes_of_text(j->key_id));
     if (same_id && (decrypt_with(&d, &j->version) ||
                     (d.error != ERR_BAD_TAG && d.error != ERR_DATA_INVALID))) {
@@ -202,7 +211,9 @@ static enum err run_decrypt(struct job *j)
     if (kms_parse_ciphertext(bytes_of(q->data.data, q->data.len), &version, &sealed) != ERR_OK) {
         return fail(j, ERR_MALFORMED, "the ciphertext was not made by this plugin");
     }
-    TRY(version > j->key->latest_version ? load_key(j, RINGKEEP_LINEARIZABLE) : ERR_OK);
+    if (version > j->key->latest_version) {
+        TRY(load_key(j, RINGKEEP_LINEARIZABLE));
+    }
     TRY(decrypt(j, version, buf_bytes(&sealed)));
     out.data = (ProtobufCBinaryData){ j->size, j->data };
     return message_pack(&j->response, &out, LIMIT_KMS_MESSAGE);
@@ -221,10 +232,21 @@ static const struct method {
 static void work(void *arg)
 {
     struct job *j = arg;
-    j->error = j->call->abandoned ? ERR_TIMEOUT : load_key(j, 0);
-    j->error = j->error == ERR_OK ? j->method->run(j) : j->error;
+    if (j->call->abandoned) {
+        j->error = ERR_TIMEOUT;
+    } else {
+        j->error = load_key(j, 0);
+    }
+    if (j->error == ERR_OK) {
+        j->error = j->method->run(j);
+    }
     if (j->error != ERR_OK) {
-        const char *why = j->why != NULL ? j->why : ringkeep_last_text();
+        const char *why;
+        if (j->why != NULL) {
+            why = j->why;
+        } else {
+            why = ringkeep_last_text();
+        }
         (void)snprintf(j->text, sizeof j->text, "key %.255s: %.240s", j->kms->g->config->kms.key,
                        why[0] != '\0' ? why : err_text(j->error));
         j->why = j->text;
@@ -243,8 +265,10 @@ static enum grpc_status status_of(enum err e)
         case ERR_NOTFOUND: return GRPC_NOT_FOUND;
         case ERR_UNSUPPORTED: return GRPC_UNIMPLEMENTED;
         default:
-            return err_class_of(e) == ERR_CLASS_CALLER ? GRPC_FAILED_PRECONDITION
-                                                       : GRPC_UNAVAILABLE;
+            if (err_class_of(e) == ERR_CLASS_CALLER) {
+                return GRPC_FAILED_PRECONDITION;
+            }
+            return GRPC_UNAVAILABLE;
     }
 }
 

@@ -154,7 +154,10 @@ static bool matches(struct call *c, const struct route *route, const char *path)
 {
     size_t count = 0;
     c->argument[0][0] = c->argument[1][0] = '\0';
-    const size_t type_size = c->login_path[0] == '\0' ? 0 : strcspn(route->pattern, "/");
+    size_t type_size = 0;
+    if (c->login_path[0] != '\0') {
+        type_size = strcspn(route->pattern, "/");
+    }
     for (const char *at = route->pattern + type_size; *at != '\0'; at++) {
         if (*at == '#') {
             return take_nested(path, at + 1, c->argument[0]);
@@ -181,13 +184,18 @@ static unsigned capability_of(const struct http_request *r)
         return ACL_UPDATE;
     }
     if (r->method == HTTP_METHOD_GET || r->method == HTTP_METHOD_HEAD) {
-        return http_query(r, "list", text, sizeof(text)) && flag_parse(text, &lists) && lists
-                   ? ACL_LIST
-                   : ACL_READ;
+        if (http_query(r, "list", text, sizeof(text)) && flag_parse(text, &lists) && lists) {
+            return ACL_LIST;
+        }
+        return ACL_READ;
     }
-    return r->method == HTTP_METHOD_LIST     ? ACL_LIST
-           : r->method == HTTP_METHOD_DELETE ? ACL_DELETE
-                                             : 0;
+    if (r->method == HTTP_METHOD_LIST) {
+        return ACL_LIST;
+    }
+    if (r->method == HTTP_METHOD_DELETE) {
+        return ACL_DELETE;
+    }
+    return 0;
 }
 
 static enum err refuse_method(struct call *c, unsigned allowed)
@@ -218,10 +226,12 @@ static enum err select_route(struct call *c,
             return ERR_OK;
         }
     }
-    return allowed != 0 ? refuse_method(c, allowed)
-                        : call_fail(c, 404,
-                                    "unsupported path, or a name with other characters than "
-                                    "letters, digits, '_', '.' and '-'");
+    if (allowed != 0) {
+        return refuse_method(c, allowed);
+    }
+    return call_fail(c, 404,
+                     "unsupported path, or a name with other characters than "
+                     "letters, digits, '_', '.' and '-'");
 }
 
 static enum err select_login_route(struct call *c, const char *type)
@@ -271,10 +281,12 @@ enum err route_resolve(struct call *c)
         return ERR_OK;
     }
     const enum err e = method_get(c->api->store, c->login_path, RINGKEEP_LINEARIZABLE, &c->method);
-    TRY(e == ERR_NOTFOUND
-            ? call_fail(c, 404, "no handler for route: no login method is enabled at auth/%s",
-                        c->login_path)
-            : e);
+    if (e == ERR_NOTFOUND) {
+        TRY(call_fail(c, 404, "no handler for route: no login method is enabled at auth/%s",
+                      c->login_path));
+    } else {
+        TRY(e);
+    }
     return select_login_route(c, text_of(c->method, "type"));
 }
 

@@ -15,11 +15,15 @@ static enum err parse_body(struct call *c)
         return call_check_fields(c);
     }
     const char *object = strchr((const char *)r->body, '{');
-    c->body = object == NULL ? json_object() : json_loads(object, JSON_REJECT_DUPLICATES, NULL);
-    return c->body != NULL
-               ? ERR_OK
-               : call_fail(
-                     c, 400,
+    if (object == NULL) {
+        c->body = json_object();
+    } else {
+        c->body = json_loads(object, JSON_REJECT_DUPLICATES, NULL);
+    }
+    if (c->body != NULL) {
+        return ERR_OK;
+    }
+    return call_fail(c, 400,
                      "the body repeats a field, or has a NUL character or a number out of range");
 }
 
@@ -28,7 +32,9 @@ static void run_handler(void *arg)
     struct call *c = arg;
     if (parse_body(c) == ERR_OK) {
         enum err e = route_resolve(c);
-        e = e == ERR_OK ? c->route->handler(c) : e;
+        if (e == ERR_OK) {
+            e = c->route->handler(c);
+        }
         /* Error details name members and policies, so unauthenticated callers do not get them. */
         call_conclude(c, e, c->token == NULL ? "" : ringkeep_last_text());
     }
@@ -101,9 +107,11 @@ static enum err authorize(struct call *c)
     const char *path = c->request->path + strlen(API_PREFIX);
     const unsigned sufficient =
         route->capability | ((route->flags & ROUTE_CREATES) != 0 ? ACL_CREATE : 0);
-    c->capabilities = c->token->root
-                          ? ACL_ALL
-                          : acl_capabilities(&c->token->acl, path, route->capability == ACL_LIST);
+    if (c->token->root) {
+        c->capabilities = ACL_ALL;
+    } else {
+        c->capabilities = acl_capabilities(&c->token->acl, path, route->capability == ACL_LIST);
+    }
     if ((c->capabilities & ACL_DENY) != 0 ||
         ((c->capabilities & sufficient) == 0 && (route->flags & ROUTE_ANY_TOKEN) == 0)) {
         return call_fail(c, 403, "permission denied: the token's policies do not allow this at %s",
@@ -225,7 +233,11 @@ static struct call *begin_call(struct api *api, struct http_request *r)
     c->api = api;
     c->request = r;
     /* Until the token is known, fair scheduling goes by IPv4 address or IPv6 /64 network. */
-    c->waiter.share = get_u64(r->address) != 0 ? get_u64(r->address) : get_u64(r->address + 8);
+    if (get_u64(r->address) != 0) {
+        c->waiter.share = get_u64(r->address);
+    } else {
+        c->waiter.share = get_u64(r->address + 8);
+    }
     api->gateway->active++;
     assign_id(c);
     return c;
@@ -253,7 +265,10 @@ static void on_refuse(void *arg, struct http_request *r, unsigned status, const 
 /* Checks the token and its policies before a large body gets any memory. */
 static void on_head(void *arg, struct http_request *r)
 {
-    struct call *c = r->may_be_large ? begin_call(arg, r) : NULL;
+    struct call *c = NULL;
+    if (r->may_be_large) {
+        c = begin_call(arg, r);
+    }
     if (c != NULL) {
         c->head_only = true;
         http_hold(r);

@@ -51,7 +51,10 @@ static enum err find(const struct application *a, const char *space, const char 
 {
     const enum err e = store_read(a->store, &(struct ringkeep_record){ space, name, 0 },
                                   RINGKEEP_LINEARIZABLE, out);
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static const char *setting_of(const json_t *role, const char *name)
@@ -66,7 +69,8 @@ static enum err describe(struct application *a)
         json_pack("{ss ss ss ss ss ss}", "name", a->name, "address", gateway_url(a->g->config, url),
                   "mount", setting_of(a->role, "mount"), "key", setting_of(a->role, "key"),
                   "policy", a->policy, "role", a->name);
-    return json_object_update(a->reply, fields) == 0 ? ERR_OK : ERR_NOMEM;
+    REQUIRE(json_object_update(a->reply, fields) == 0, ERR_NOMEM);
+    return ERR_OK;
 }
 
 /* Collects the accessors of the role's tokens; with `policy`, only of those that have it. */
@@ -78,7 +82,9 @@ static enum err find_tokens(const struct application *a, const char *policy, jso
         json_auto_t *token = NULL;
         struct ringkeep_record r = { SPACE_TOKEN, text_at(names, i), 0 };
         const enum err e = store_read(a->store, &r, 0, &token);
-        TRY(e == ERR_NOTFOUND || e == ERR_BAD_CONTENT ? ERR_OK : e);
+        if (e != ERR_NOTFOUND && e != ERR_BAD_CONTENT) {
+            TRY(e);
+        }
         if (strcmp(text_of(token, "owner"), a->owner) == 0 && !credential_has_expired(token) &&
             (policy == NULL || list_has(json_object_get(token, "policies"), policy)) &&
             json_array_append(out, json_array_get(names, i)) != 0) {
@@ -94,8 +100,9 @@ static enum err revoke_tokens(struct application *a, const char *policy)
     TRY(find_tokens(a, policy, tokens));
     for (size_t i = 0; i < json_array_size(tokens); i++) {
         const char *accessor = text_at(tokens, i);
-        TRY(step(a, "token revoke", accessor) ? store_delete(a->store, SPACE_TOKEN, accessor)
-                                              : ERR_OK);
+        if (step(a, "token revoke", accessor)) {
+            TRY(store_delete(a->store, SPACE_TOKEN, accessor));
+        }
     }
     return ERR_OK;
 }
@@ -135,13 +142,14 @@ static enum err check_credential(struct application *a,
     }
     credential_hash(text, hash, accessor);
     TRY(find(a, space, accessor, &record));
-    return credential_matches(record, text) && !credential_has_expired(record) &&
-                   strcmp(text_of(record, "owner"), owner) == 0
-               ? ERR_OK
-               : refuse(a, ERR_EXISTS,
-                        "the directory's file '%s' is no longer valid; to get a new one, delete it "
-                        "and repeat the command",
-                        file);
+    if (credential_matches(record, text) && !credential_has_expired(record) &&
+        strcmp(text_of(record, "owner"), owner) == 0) {
+        return ERR_OK;
+    }
+    return refuse(a, ERR_EXISTS,
+                  "the directory's file '%s' is no longer valid; to get a new one, delete it "
+                  "and repeat the command",
+                  file);
 }
 
 static enum err check_files(struct application *a)
@@ -179,7 +187,8 @@ static enum err read_ca(struct application *a)
     FD_SCOPED fd =
         open(gateway_beside(a->g->config_path, GATEWAY_CA_FILE, path), O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        return errno == ENOENT ? ERR_OK : syserr("open %s", path);
+        REQUIRE(errno == ENOENT, syserr("open %s", path));
+        return ERR_OK;
     }
     if (buf_read(&text, fd, LIMIT_SETUP_FILE) != ERR_OK ||
         text_clean(&text, LIMIT_SETUP_FILE, &why) != ERR_OK ||
@@ -201,7 +210,10 @@ static enum err create_role(struct application *a, const char *mount, const char
     a->role = json_pack("{ss s[s] sb s{ss ss}}", "name", a->name, "token_policies", a->policy,
                         "token_no_default_policy", 1, "application", "mount", mount, "key", key);
     TRY(approle_check(NULL, a->role));
-    return step(a, "role create", a->name) ? store_write(a->store, &r, a->role) : ERR_OK;
+    if (!step(a, "role create", a->name)) {
+        return ERR_OK;
+    }
+    return store_write(a->store, &r, a->role);
 }
 
 static enum err create_key(struct application *a,
@@ -213,20 +225,25 @@ static enum err create_key(struct application *a,
         .type = json_string_value(json_object_get(a->request, "type")),
         .key_size = (unsigned)number_of(a->request, "key_size")
     };
-    const enum err e =
-        step(a, "key create", name)
-            ? (enum err)ringkeep_named_create(m->client, m->keyring_id, name, &params, out)
-            : ERR_OK;
-    return e == ERR_OK ? ERR_OK
-                       : refuse(a, e, "cannot create the key %s: %s %s", name, err_text(e),
-                                ringkeep_last_text());
+    enum err e = ERR_OK;
+    if (step(a, "key create", name)) {
+        e = (enum err)ringkeep_named_create(m->client, m->keyring_id, name, &params, out);
+    }
+    if (e == ERR_OK) {
+        return ERR_OK;
+    }
+    return refuse(a, e, "cannot create the key %s: %s %s", name, err_text(e), ringkeep_last_text());
 }
 
 static const char *use_of(const struct ringkeep_named *key)
 {
-    return key->encrypts                                  ? "encrypt"
-           : key->signs && strcmp(key->type, "hmac") != 0 ? "sign"
-                                                          : "hmac";
+    if (key->encrypts) {
+        return "encrypt";
+    }
+    if (key->signs && strcmp(key->type, "hmac") != 0) {
+        return "sign";
+    }
+    return "hmac";
 }
 
 /* Allows using the key, but not creating, rotating, configuring or deleting it. */
@@ -258,9 +275,11 @@ static enum err create_policy(struct application *a, const struct ringkeep_named
                           rules[i].capability);
         }
     }
-    json_auto_t *policy = w.failed ? NULL
-                                   : json_pack("{ss ss%}", "name", a->policy, "policy",
-                                               (const char *)w.text.data, w.text.size);
+    json_auto_t *policy = NULL;
+    if (!w.failed) {
+        policy = json_pack("{ss ss%}", "name", a->policy, "policy", (const char *)w.text.data,
+                           w.text.size);
+    }
     buf_drop(&w.text);
     return store_write(a->store, &(struct ringkeep_record){ SPACE_POLICY, a->policy, 0 }, policy);
 }
@@ -300,29 +319,47 @@ static enum err complete(struct application *a, struct gateway_mount *m, const c
     }
     enum err e =
         (enum err)ringkeep_named_get(m->client, m->keyring_id, name, RINGKEEP_LINEARIZABLE, &key);
-    TRY(e == ERR_OK ? check_key(a, key) : e == ERR_NOTFOUND ? ERR_OK : e);
+    if (e == ERR_OK) {
+        TRY(check_key(a, key));
+    } else if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
     if (key == NULL && policy != NULL) { /* a new key would hide the loss */
         return refuse(a, ERR_NOTFOUND,
                       "the key %s was deleted; restore it, or remove the application first", name);
     }
-    TRY(is_new ? create_role(a, m->config->name, name) : ERR_OK);
-    e = key == NULL ? create_key(a, m, &key) : ERR_OK;
+    if (is_new) {
+        TRY(create_role(a, m->config->name, name));
+    }
+    if (key == NULL) {
+        e = create_key(a, m, &key);
+    } else {
+        e = ERR_OK;
+    }
     if (e != ERR_OK && is_new && call_status_of(e) != 503) { /* the key was refused for certain */
         TRY(store_delete(a->store, document_space(DOCUMENT_APPROLE), a->name));
     }
     TRY(e);
-    TRY(policy == NULL && step(a, "policy create", a->policy) && key != NULL ? create_policy(a, key)
-                                                                             : ERR_OK);
-    TRY(key == NULL ? ERR_OK : set_value(a->reply, "operation", json_string(use_of(key))));
+    if (policy == NULL && step(a, "policy create", a->policy) && key != NULL) {
+        TRY(create_policy(a, key));
+    }
+    if (key != NULL) {
+        TRY(set_value(a->reply, "operation", json_string(use_of(key))));
+    }
     return issue_credentials(a);
 }
 
 static enum err add(struct application *a)
 {
     const char *mount = setting_of(a->role, "mount"), *had = setting_of(a->role, "key");
-    const char *key = is_set(a->request, "key") ? text_of(a->request, "key")
-                      : a->role != NULL         ? had
-                                                : a->name;
+    const char *key;
+    if (is_set(a->request, "key")) {
+        key = text_of(a->request, "key");
+    } else if (a->role != NULL) {
+        key = had;
+    } else {
+        key = a->name;
+    }
     struct gateway_mount *m = choose_mount(a);
     if (m == NULL) {
         return refuse(a, ERR_USAGE, "give --keyring with a keyring that %s mounts",
@@ -386,8 +423,9 @@ static enum err show(struct application *a)
 static enum err remove_all(struct application *a)
 {
     TRY(describe(a));
-    TRY(step(a, "policy delete", a->policy) ? store_delete(a->store, SPACE_POLICY, a->policy)
-                                            : ERR_OK);
+    if (step(a, "policy delete", a->policy)) {
+        TRY(store_delete(a->store, SPACE_POLICY, a->policy));
+    }
     TRY(revoke_tokens(a, NULL));
     if (!step(a, "role delete", a->name)) {
         return ERR_OK;
@@ -428,9 +466,11 @@ static enum err run(struct application *a, const char *command)
                       "there is no transit application %s; see 'ringkeep app list --transit'",
                       a->name);
     }
-    return strcmp(command, "show") == 0     ? show(a)
-           : strcmp(command, "remove") == 0 ? remove_all(a)
-                                            : ERR_USAGE;
+    if (strcmp(command, "show") == 0) {
+        return show(a);
+    }
+    REQUIRE(strcmp(command, "remove") == 0, ERR_USAGE);
+    return remove_all(a);
 }
 
 enum err application_command(struct gateway *g)
@@ -459,7 +499,11 @@ enum err application_command(struct gateway *g)
     writer_json(&w, e == ERR_OK ? json_incref(reply)
                                 : json_pack("{si ss}", "error", (int)e, "message",
                                             text_of(reply, "message")));
-    e = w.failed ? ERR_NOMEM : file_write(STDOUT_FILENO, buf_bytes(&w.text));
+    if (w.failed) {
+        e = ERR_NOMEM;
+    } else {
+        e = file_write(STDOUT_FILENO, buf_bytes(&w.text));
+    }
     buf_drop(&w.text);
     return e;
 }

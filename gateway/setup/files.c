@@ -79,12 +79,15 @@ static enum err check_ports(const struct plan *p)
     FD_SCOPED monitoring = -1;
     enum err e = net_listen(gateway_numeric(p->listen, text), &transit);
     const char *option = e == ERR_OK ? "--monitoring" : "--address";
-    e = e == ERR_OK ? net_listen(gateway_numeric(p->monitoring, text), &monitoring) : e;
+    if (e == ERR_OK) {
+        e = net_listen(gateway_numeric(p->monitoring, text), &monitoring);
+    }
     if (e != ERR_OK) {
         log_error("%s; give another %s", e == ERR_CONFIG ? "expected IP:PORT" : syserr_text(e),
                   option);
     }
-    return e == ERR_OK ? ERR_OK : ERR_CONFIG;
+    REQUIRE(e == ERR_OK, ERR_CONFIG);
+    return ERR_OK;
 }
 
 static enum err check_value(const char *value, size_t capacity)
@@ -117,7 +120,9 @@ static enum err choose_paths(struct plan *p)
         log_error("--client names a registered client, so give --pin-file and omit --name");
         return ERR_CONFIG;
     }
-    TRY(o->pin_file == NULL ? ERR_OK : refer_to(p, o->pin_file, p->pin_file));
+    if (o->pin_file != NULL) {
+        TRY(refer_to(p, o->pin_file, p->pin_file));
+    }
     if (o->client != NULL) {
         return refer_to(p, o->client, p->client);
     }
@@ -178,9 +183,9 @@ static enum err share(const struct plan *p, const char *name, mode_t mode)
     if (!p->service || (fd < 0 && (errno == ENOENT || errno == ELOOP))) {
         return ERR_OK;
     }
-    return fd >= 0 && fchown(fd, 0, p->group) == 0 && fchmod(fd, mode) == 0
-               ? ERR_OK
-               : syserr("let the service read %s", path);
+    REQUIRE(fd >= 0 && fchown(fd, 0, p->group) == 0 && fchmod(fd, mode) == 0,
+            syserr("let the service read %s", path));
+    return ERR_OK;
 }
 
 static enum err give_directories(const struct plan *p)
@@ -200,7 +205,8 @@ static enum err give_directories(const struct plan *p)
 static enum err read_file(const char *path, struct buf *out)
 {
     FD_SCOPED fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    return fd < 0 ? syserr("open %s", path) : buf_read(out, fd, LIMIT_SETUP_FILE);
+    REQUIRE(!(fd < 0), syserr("open %s", path));
+    return buf_read(out, fd, LIMIT_SETUP_FILE);
 }
 
 /* Never replaces another password, which may be the only copy. */
@@ -232,7 +238,9 @@ static enum err make_certificate(const struct plan *p)
         return ERR_CONFIG;
     }
     const enum err e = x509_make_server_identity(key, certificate, p->host);
-    TRY(e == ERR_IO ? e : ERR_OK);
+    if (e == ERR_IO) {
+        TRY(e);
+    }
     if (e != ERR_OK || x509_cert_read(certificate, &der) != ERR_OK) {
         log_error("%s and %s must be a PEM certificate and its unencrypted key, in UTF-8",
                   certificate, key);
@@ -244,9 +252,10 @@ static enum err make_certificate(const struct plan *p)
                   certificate, p->host);
         return ERR_CONFIG;
     }
-    return !has_ca && x509_cert_signed_by(buf_bytes(&der), buf_bytes(&der))
-               ? x509_cert_write(ca, buf_bytes(&der))
-               : ERR_OK;
+    if (!has_ca && x509_cert_signed_by(buf_bytes(&der), buf_bytes(&der))) {
+        return x509_cert_write(ca, buf_bytes(&der));
+    }
+    return ERR_OK;
 }
 
 static enum err add_client(const struct plan *p)
@@ -275,7 +284,9 @@ static enum err add_client(const struct plan *p)
         count++;
     }
     memcpy((void *)(argv + count), (const void *)o->passed, o->passed_count * sizeof *argv);
-    TRY(p->service ? file_make_directory(SERVICE_STATE, 0700, NULL) : ERR_OK);
+    if (p->service) {
+        TRY(file_make_directory(SERVICE_STATE, 0700, NULL));
+    }
     const bool had_copy = exists(gateway_beside(state, "client/pin", copy));
     const bool added = setup_run(argv);
     if (!had_copy) {
@@ -288,7 +299,9 @@ static enum err add_client(const struct plan *p)
                   p->keyring, argv[3]);
         return ERR_REFUSED;
     }
-    TRY(o->pin_file == NULL ? ERR_OK : copy_password(o->pin_file, pin));
+    if (o->pin_file != NULL) {
+        TRY(copy_password(o->pin_file, pin));
+    }
     (void)printf("The client '%s' uses the keyring '%s'.\nKeep a copy of the keyring's password, "
                  "which is in %s. Without it, the keys are lost.\n",
                  argv[3], p->keyring, pin);
@@ -319,8 +332,10 @@ static enum err write_config(const struct plan *p)
     writer_text(&w, "\n[mount]\nname = " GATEWAY_USUAL_MOUNT "\n");
     write_setting(&w, "keyring", p->keyring);
     write_setting(&w, "pin_file", p->pin_file);
-    const enum err e =
-        w.failed ? ERR_NOMEM : file_replace(p->config_path, buf_bytes(&w.text), 0644);
+    enum err e = ERR_NOMEM;
+    if (!w.failed) {
+        e = file_replace(p->config_path, buf_bytes(&w.text), 0644);
+    }
     buf_drop(&w.text);
     return e;
 }
@@ -330,7 +345,9 @@ static enum err create(struct plan *p)
     char directory[PATH_MAX];
     TRY(check_value(p->keyring, GATEWAY_NAME));
     TRY(choose_paths(p));
-    TRY(p->o->no_start ? ERR_OK : check_ports(p));
+    if (!p->o->no_start) {
+        TRY(check_ports(p));
+    }
     if (gateway_beside(p->config_path, "", directory)[0] != '\0') {
         TRY(file_make_directory(directory, 0700, NULL));
     }
@@ -339,7 +356,9 @@ static enum err create(struct plan *p)
         return syserr("lock %s against another setup", directory);
     }
     TRY(make_certificate(p));
-    TRY(p->o->client != NULL ? ERR_OK : add_client(p));
+    if (p->o->client == NULL) {
+        TRY(add_client(p));
+    }
     TRY(share(p, "tls.key", 0640));
     TRY(share(p, PIN_FILE, 0640));
     TRY(share(p, "tls.crt", 0644));
@@ -354,7 +373,9 @@ static enum err prepare(struct plan *p, struct gateway_config *out)
 {
     TRY(check_value(p->config_path, GATEWAY_PATH));
     TRY(choose_addresses(p));
-    TRY(p->service ? find_user(p) : ERR_OK);
+    if (p->service) {
+        TRY(find_user(p));
+    }
     if (exists(p->config_path)) {
         (void)printf("Keeping %s with its client and password.\n", p->config_path);
     } else {
@@ -362,7 +383,10 @@ static enum err prepare(struct plan *p, struct gateway_config *out)
     }
     TRY(gateway_config_read(p->config_path, out));
     TRY(compare(p, out));
-    return p->service ? give_directories(p) : ERR_OK;
+    if (!p->service) {
+        return ERR_OK;
+    }
+    return give_directories(p);
 }
 
 enum err setup_files(const char *config_path,

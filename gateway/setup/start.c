@@ -47,7 +47,10 @@ enum err setup_become_service(const char *config_path)
 {
     struct stat st;
     const bool applies = geteuid() == 0 && strcmp(config_path, SERVICE_CONFIG) == 0;
-    const struct passwd *user = applies ? getpwnam(SERVICE_NAME) : NULL;
+    const struct passwd *user = NULL;
+    if (applies) {
+        user = getpwnam(SERVICE_NAME);
+    }
     if (user == NULL || stat(SERVICE_STATE, &st) != 0 || st.st_uid != user->pw_uid) {
         return ERR_OK;
     }
@@ -72,7 +75,7 @@ static enum err spawn(struct start *x)
     (void)gateway_beside(x->service ? SERVICE_RUN "/" : config, "gateway.pid", pid_file);
     FD_SCOPED nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
     FD_SCOPED log = open(x->log, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
-    TRY(log < 0 ? syserr("open %s", x->log) : ERR_OK);
+    REQUIRE(log >= 0, syserr("open %s", x->log));
     const char *const argv[] = { "setsid", x->program, "--config", full, NULL };
     const struct child_options child = { .argv = argv,
                                          .environment = x->service ? no_variables : NULL,
@@ -80,7 +83,7 @@ static enum err spawn(struct start *x)
                                          .stdio = { nothing, log, log } };
     (void)close_range(STDERR_FILENO + 1, ~0u, CLOSE_RANGE_CLOEXEC);
     const int error = child_start(&child, &x->pid);
-    TRY(error != 0 ? syserr_code(error, "run setsid") : ERR_OK);
+    REQUIRE(error == 0, syserr_code(error, "run setsid"));
     (void)snprintf(text, sizeof text, "%d\n", (int)x->pid);
     TRY(file_replace(pid_file, bytes_of_text(text), 0644));
     (void)printf("Started the gateway in the background; after a reboot, run setup again.\n"

@@ -72,13 +72,16 @@ static enum err start(struct batch *b)
 {
     const bool large =
         b->use == USE_SIGN && b->key != NULL && b->key->named->key_type == CKK_ML_DSA;
-    TRY(b->call->status == 0 ? ERR_OK : ERR_REFUSED);
-    TRY(call_charge(b->call, b->count * (large ? ML_DSA_MEMORY : ITEM_MEMORY)));
+    REQUIRE(b->call->status == 0, ERR_REFUSED);
+    const size_t memory = b->count * (large ? ML_DSA_MEMORY : ITEM_MEMORY);
+    TRY(call_charge(b->call, memory));
     if (b->key != NULL) {
         TRY(batch_check_key(b));
     }
-    return batch_must_block(b) ? post(b, batch_run_blocking, on_done)
-                               : scheduler_add(b->call->served->scheduler, b);
+    if (batch_must_block(b)) {
+        return post(b, batch_run_blocking, on_done);
+    }
+    return scheduler_add(b->call->served->scheduler, b);
 }
 
 static void on_read(void *arg)
@@ -101,7 +104,9 @@ static enum err accept_key(struct batch *b, enum err found)
         return call_fail(
             c, 403, "permission denied: using an existing key requires the capability 'update'");
     }
-    TRY(found == ERR_NOTFOUND ? ERR_OK : found);
+    if (found != ERR_NOTFOUND) {
+        TRY(found);
+    }
     if (c->request->body_size > LIMIT_GATEWAY_INLINE_BODY) {
         return post(b, read_request, on_read);
     }

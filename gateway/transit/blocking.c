@@ -94,10 +94,10 @@ static enum err verify_locally(struct item *item, struct reused *r)
         r->public_key = key;
         r->version = item->version.version;
     }
-    return public_key_verify(r->public_key, PUBLIC_PSS, item->batch->hash->name,
-                             buf_bytes(&item->data), buf_bytes(&item->signature))
-               ? ERR_OK
-               : ERR_SIGNATURE_INVALID;
+    REQUIRE(public_key_verify(r->public_key, PUBLIC_PSS, item->batch->hash->name,
+                              buf_bytes(&item->data), buf_bytes(&item->signature)),
+            ERR_SIGNATURE_INVALID);
+    return ERR_OK;
 }
 
 static enum err call_core(
@@ -128,7 +128,9 @@ static enum err converge(struct item *item, struct reused *r)
     uint8_t mac[DIGEST_SIZE];
     size_t size = sizeof(mac);
     d.nonce_key = true;
-    TRY(r->nonce_key.size > 0 ? ERR_OK : named_derive(m->client, item->batch->key->named, d));
+    if (r->nonce_key.size <= 0) {
+        TRY(named_derive(m->client, item->batch->key->named, d));
+    }
     const struct ringkeep_use use = { .operation = RINGKEEP_SIGN,
                                       .key = { .blob = r->nonce_key.data,
                                                .blob_size = r->nonce_key.size },
@@ -156,9 +158,10 @@ static enum err derive(struct item *item, struct reused *r)
     if (r->derived_public.point.size == sizeof(item->public_key)) {
         bytes_copy(item->public_key, buf_bytes(&r->derived_public.point));
     }
-    return item->use.operation == RINGKEEP_ENCRYPT && named_has(b->key->named, KEY_CONVERGENT)
-               ? converge(item, r)
-               : ERR_OK;
+    if (item->use.operation == RINGKEEP_ENCRYPT && named_has(b->key->named, KEY_CONVERGENT)) {
+        return converge(item, r);
+    }
+    return ERR_OK;
 }
 
 static enum err operate(struct item *item, struct reused *r, struct buf *result)

@@ -79,7 +79,11 @@ enum err batch_read_options(struct batch *b)
     if (b->listed && b->use < USE_SIGN && fields_has(f, FIELD_ASSOCIATED_DATA)) {
         return call_fail(c, 400, "associated_data belongs in each item of batch_input");
     }
-    b->count = b->listed ? fields_count(f->value[FIELD_BATCH_INPUT]) : 1;
+    if (b->listed) {
+        b->count = fields_count(f->value[FIELD_BATCH_INPUT]);
+    } else {
+        b->count = 1;
+    }
     if (b->count == 0 || b->count > LIMIT_GATEWAY_BATCH) {
         return call_fail(c, 400, "batch_input must be a list of 1 to %u objects",
                          LIMIT_GATEWAY_BATCH);
@@ -91,11 +95,16 @@ static void read_item(struct item *item, struct fields *f, uint32_t version)
 {
     const struct batch *b = item->batch;
     const struct bytes reference = f->value[FIELD_REFERENCE];
-    item->reference =
-        reference.size > 0 && reference.data[0] == '"' ? reference : bytes_of("\"\"", 2);
-    item->wanted_version = b->use == USE_DECRYPT || b->use == USE_VERIFY
-                               ? 0
-                               : fields_number(f, FIELD_KEY_VERSION, version);
+    if (reference.size > 0 && reference.data[0] == '"') {
+        item->reference = reference;
+    } else {
+        item->reference = bytes_of("\"\"", 2);
+    }
+    if (b->use == USE_DECRYPT || b->use == USE_VERIFY) {
+        item->wanted_version = 0;
+    } else {
+        item->wanted_version = fields_number(f, FIELD_KEY_VERSION, version);
+    }
     item->is_hmac = b->use == USE_HMAC || (b->use == USE_VERIFY && fields_has(f, FIELD_HMAC));
     item->pkcs1 = reads_pkcs1(f, b->use);
     check_unsupported(f, b->use);
@@ -103,7 +112,10 @@ static void read_item(struct item *item, struct fields *f, uint32_t version)
         allocate_exactly(&item->data, f->value[FIELD_CIPHERTEXT].size / 4 * 3 + DATA_MORE);
         item->given_version = fields_versioned(f, FIELD_CIPHERTEXT, false, &item->data);
     } else if (b->data_key_size == 0) {
-        const enum field input = b->use == USE_ENCRYPT ? FIELD_PLAINTEXT : FIELD_INPUT;
+        enum field input = FIELD_INPUT;
+        if (b->use == USE_ENCRYPT) {
+            input = FIELD_PLAINTEXT;
+        }
         if (f->value[input].size == 0) {
             fields_refuse(f, input, "is missing");
         }
@@ -125,7 +137,11 @@ static void read_item(struct item *item, struct fields *f, uint32_t version)
     }
     item->subject = f->subject;
     item->problem = f->problem;
-    item->error = f->problem == NULL ? ERR_OK : ERR_MALFORMED;
+    if (f->problem == NULL) {
+        item->error = ERR_OK;
+    } else {
+        item->error = ERR_MALFORMED;
+    }
 }
 
 enum err batch_read_items(struct batch *b)
@@ -139,13 +155,12 @@ enum err batch_read_items(struct batch *b)
     }
     for (size_t i = 0; i < b->count; i++) {
         if (b->listed && !fields_next(&rest, &inner)) {
-            return inner.problem == fields_no_memory
-                       ? ERR_NOMEM
-                       : call_fail(b->call, 400, "item %zu of batch_input is not an object", i + 1);
+            REQUIRE(inner.problem != fields_no_memory, ERR_NOMEM);
+            return call_fail(b->call, 400, "item %zu of batch_input is not an object", i + 1);
         }
         b->items[i].batch = b;
         read_item(&b->items[i], b->listed ? &inner : outer, version);
-        TRY(b->items[i].problem == fields_no_memory ? ERR_NOMEM : ERR_OK);
+        REQUIRE(b->items[i].problem != fields_no_memory, ERR_NOMEM);
     }
     return call_check_fields(b->call);
 }
@@ -222,7 +237,9 @@ void batch_write(struct batch *b)
     }
     for (size_t i = 0; i < b->count; i++) {
         size += BASE64_SIZE(b->items[i].data.size) + b->items[i].reference.size + ITEM_TEXT;
-        failures += b->items[i].error != ERR_OK ? 1u : 0u;
+        if (b->items[i].error != ERR_OK) {
+            failures++;
+        }
     }
     allocate_exactly(&w->text, size);
     call_begin_data(c);

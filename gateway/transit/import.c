@@ -24,12 +24,13 @@ static enum err find_wrapping_key(struct call *c, struct ringkeep_named_version 
     TRY(record_find(&store, out->key_id, 0, &attributes, &o));
     (void)!template_get_bool(buf_bytes(&attributes), CKA_UNWRAP, &unwraps);
     (void)!template_get(buf_bytes(&attributes), CKA_UNWRAP_TEMPLATE, &list);
-    return unwraps && template_u64_or_zero(list, CKA_KEY_TYPE) == CKK_RINGKEEP_ANY &&
-                   strcmp(key->type, "rsa-4096") == 0
-               ? ERR_OK
-               : call_fail(c, 400,
-                           "the key labeled " NAMED_WRAPPING_KEY
-                           " was not generated for imports: relabel or destroy it");
+    if (unwraps && template_u64_or_zero(list, CKA_KEY_TYPE) == CKK_RINGKEEP_ANY &&
+        strcmp(key->type, "rsa-4096") == 0) {
+        return ERR_OK;
+    }
+    return call_fail(c, 400,
+                     "the key labeled " NAMED_WRAPPING_KEY
+                     " was not generated for imports: relabel or destroy it");
 }
 
 enum err transit_wrapping_key(struct call *c)
@@ -42,7 +43,9 @@ enum err transit_wrapping_key(struct call *c)
     if (e == ERR_NOTFOUND) {
         e = (enum err)ringkeep_named_create(c->mount->client, c->mount->keyring_id,
                                             NAMED_WRAPPING_KEY, &params, NULL);
-        e = e == ERR_OK || e == ERR_EXISTS ? find_wrapping_key(c, &version) : e;
+        if (e == ERR_OK || e == ERR_EXISTS) {
+            e = find_wrapping_key(c, &version);
+        }
     }
     TRY(e);
     TRY(transit_public_key(c->mount, &version, &parts));
@@ -102,7 +105,11 @@ static enum err read_arrival(struct call *c, struct arrival *a)
     }
     TRY(call_check_fields(c));
     const enum err e = find_wrapping_key(c, &a->by);
-    TRY(e == ERR_NOTFOUND ? call_fail(c, 400, "wrap the key for this mount's wrapping_key") : e);
+    if (e == ERR_NOTFOUND) {
+        TRY(call_fail(c, 400, "wrap the key for this mount's wrapping_key"));
+    } else {
+        TRY(e);
+    }
     TRY(mechanism_oaep_append(&a->oaep, &oaep));
     TRY(mechanism_rsa_aes_append(
         &a->parameter, &(struct mechanism_rsa_aes){ TEMPORARY_BITS, buf_bytes(&a->oaep) }));
@@ -127,7 +134,10 @@ static enum err explain(struct call *c, enum err e)
         return call_fail(c, 400, "key %s already exists: use import_version, or another name",
                          c->argument[0]);
     }
-    return e == ERR_NOTFOUND ? call_fail(c, 400, "key not found: %s", c->argument[0]) : e;
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    return call_fail(c, 400, "key not found: %s", c->argument[0]);
 }
 
 enum err transit_import(struct call *c)

@@ -64,9 +64,10 @@ static enum err prepare_oaep(struct item *item)
     }
     if (item->pkcs1) {
         item->use.mechanism = CKM_RSA_PKCS;
-        return item->batch->key->named->imported
-                   ? ERR_OK
-                   : refuse(item, "padding_scheme", "pkcs1v15 is supported only for imported keys");
+        if (item->batch->key->named->imported) {
+            return ERR_OK;
+        }
+        return refuse(item, "padding_scheme", "pkcs1v15 is supported only for imported keys");
     }
     item->use.mechanism = CKM_RSA_PKCS_OAEP;
     return (enum err)ringkeep_parameter_oaep(&item->parameter, CKM_SHA256, CKG_MGF1_SHA256, NULL,
@@ -161,9 +162,14 @@ static enum err prepare_rsa(struct item *item)
     const struct hash_row *hash = b->hash;
     const size_t longest = (b->key->bits + 6) / 8 - 2 - hash->size;
     const size_t automatic = b->call->mount->fips ? hash->size : longest;
-    const size_t salt = b->salt == SALT_AUTO   ? automatic
-                        : b->salt == SALT_HASH ? hash->size
-                                               : b->salt;
+    size_t salt = automatic;
+    if (b->salt != SALT_AUTO) {
+        if (b->salt == SALT_HASH) {
+            salt = hash->size;
+        } else {
+            salt = b->salt;
+        }
+    }
     TRY(hash_input(item, !b->pss));
     item->use.mechanism = b->pss ? CKM_RSA_PKCS_PSS : CKM_RSA_PKCS;
     if (!b->pss) {
@@ -189,7 +195,10 @@ static enum err prepare_ecdsa(struct item *item)
         }
         TRY(replace(&item->signature, bytes_of(raw, half), bytes_of(raw + half, half)));
     }
-    return b->unhashed ? ERR_OK : hash_input(item, false);
+    if (b->unhashed) {
+        return ERR_OK;
+    }
+    return hash_input(item, false);
 }
 
 static bool is_sha1_info(const struct buf *input)
@@ -208,9 +217,10 @@ static enum err prepare_signature(struct item *item)
         if (type == CKK_ML_DSA && b->prehashed) {
             return refuse(item, "prehashed", "is not supported with ML-DSA");
         }
-        return item->data.size > LIMIT_DATA
-                   ? refuse(item, "input", "is limited to 64 KiB for this key type")
-                   : ERR_OK;
+        if (item->data.size <= LIMIT_DATA) {
+            return ERR_OK;
+        }
+        return refuse(item, "input", "is limited to 64 KiB for this key type");
     }
     if (b->unhashed && !item->is_hmac) {
         if (!b->prehashed || b->pss) {
@@ -221,7 +231,10 @@ static enum err prepare_signature(struct item *item)
             return refuse(item, "sha1", "signatures require keyring policy 55 (sha1_sign)");
         }
         item->use.mechanism = CKM_RSA_PKCS;
-        return type == CKK_EC ? prepare_ecdsa(item) : ERR_OK;
+        if (type != CKK_EC) {
+            return ERR_OK;
+        }
+        return prepare_ecdsa(item);
     }
     if (b->hash == NULL) {
         return refuse(item, "the hash algorithm", "is not supported: use a name such as sha2-256");
@@ -232,11 +245,16 @@ static enum err prepare_signature(struct item *item)
         if (item->data.size > LIMIT_DATA && !mechanism_continues(item->use.mechanism)) {
             return refuse(item, "input", "is limited to 64 KiB for an HMAC with SHA-3");
         }
-        return item->version.has_hmac ? ERR_OK : refuse(item, "the key", "has no HMAC secret yet");
+        if (item->version.has_hmac) {
+            return ERR_OK;
+        }
+        return refuse(item, "the key", "has no HMAC secret yet");
     }
-    return type == CKK_RSA  ? prepare_rsa(item)
-           : type == CKK_EC ? prepare_ecdsa(item)
-                            : ERR_KEY_TYPE;
+    if (type == CKK_RSA) {
+        return prepare_rsa(item);
+    }
+    REQUIRE(type == CKK_EC, ERR_KEY_TYPE);
+    return prepare_ecdsa(item);
 }
 
 /* -- an item's calls -------------------------------------------------------------------- */
@@ -245,10 +263,15 @@ static enum ringkeep_operation next_operation(const struct item *item)
 {
     const enum transit_use use = item->batch->use;
     if (use >= USE_SIGN) {
-        return use == USE_VERIFY ? RINGKEEP_VERIFY : RINGKEEP_SIGN;
+        if (use == USE_VERIFY) {
+            return RINGKEEP_VERIFY;
+        }
+        return RINGKEEP_SIGN;
     }
-    return use == USE_DECRYPT || (use == USE_REWRAP && !item->decrypted) ? RINGKEEP_DECRYPT
-                                                                         : RINGKEEP_ENCRYPT;
+    if (use == USE_DECRYPT || (use == USE_REWRAP && !item->decrypted)) {
+        return RINGKEEP_DECRYPT;
+    }
+    return RINGKEEP_ENCRYPT;
 }
 
 static enum err prepare(struct item *item)
@@ -256,7 +279,12 @@ static enum err prepare(struct item *item)
     const struct ringkeep_named *key = item->batch->key->named;
     const enum ringkeep_operation operation = next_operation(item);
     const bool produces = operation == RINGKEEP_SIGN || operation == RINGKEEP_ENCRYPT;
-    const uint32_t version = produces ? item->wanted_version : item->given_version;
+    uint32_t version;
+    if (produces) {
+        version = item->wanted_version;
+    } else {
+        version = item->given_version;
+    }
     TRY(item->error);
     TRY(item->batch->unavailable);
     if (ringkeep_named_select(key, version, operation, &item->version) != RINGKEEP_OK) {
@@ -274,7 +302,10 @@ static enum err prepare(struct item *item)
     if (item->batch->use >= USE_SIGN) {
         return prepare_signature(item);
     }
-    return key->key_type == CKK_RSA ? prepare_oaep(item) : prepare_aead(item);
+    if (key->key_type == CKK_RSA) {
+        return prepare_oaep(item);
+    }
+    return prepare_aead(item);
 }
 
 bool item_prepare(struct item *item)
@@ -312,7 +343,7 @@ static enum err keep_result(struct item *item, struct bytes result)
     }
     if (item->use.mechanism == CKM_ECDSA && !item->batch->jws) {
         result = bytes_of(der, ecdsa_to_der(result, der));
-        TRY(result.size > 0 ? ERR_OK : ERR_PROTOCOL);
+        REQUIRE(result.size > 0, ERR_PROTOCOL);
     }
     return replace(&item->data, result, bytes_of(NULL, 0));
 }
@@ -322,7 +353,9 @@ bool item_complete(struct item *item, enum err e, struct bytes result)
     const enum ringkeep_operation operation = item->use.operation;
     if (operation == RINGKEEP_VERIFY) {
         item->valid = e == ERR_OK;
-        e = e == ERR_SIGNATURE_INVALID || e == ERR_SIGNATURE_LENGTH ? ERR_OK : e;
+        if (e == ERR_SIGNATURE_INVALID || e == ERR_SIGNATURE_LENGTH) {
+            e = ERR_OK;
+        }
     } else if (e == ERR_OK) {
         e = keep_result(item, result);
     } else if (operation == RINGKEEP_DECRYPT && (e == ERR_BAD_TAG || e == ERR_DATA_INVALID)) {

@@ -30,7 +30,8 @@ enum err transit_public_key(struct gateway_mount *m,
     if (r.error == ERR_OK && out->modulus.size + out->point.size == 0 && version->has_public) {
         const struct record_store store = { m->client, m->keyring_id };
         const enum err e = named_check_public(&store, version);
-        TRY(e == ERR_BAD_CONTENT ? ERR_NOTFOUND : e);
+        REQUIRE(e != ERR_BAD_CONTENT, ERR_NOTFOUND);
+        TRY(e);
         TRY((enum err)ringkeep_find_object(m->client, m->keyring_id, version->public_id,
                                            read_public, &r));
     }
@@ -46,7 +47,10 @@ enum err transit_derive(struct gateway_mount *m,
     d.attributes = key->signs ? &attributes : NULL;
     x509_keyfile_drop_public(public_key);
     TRY(named_derive(m->client, key, d));
-    return key->signs ? client_public_key(buf_bytes(&attributes), public_key) : ERR_OK;
+    if (!key->signs) {
+        return ERR_OK;
+    }
+    return client_public_key(buf_bytes(&attributes), public_key);
 }
 
 enum err transit_key_get(struct gateway_mount *m,
@@ -69,7 +73,9 @@ enum err transit_key_get(struct gateway_mount *m,
         const struct record_store store = { m->client, m->keyring_id };
         const enum err e = named_check_public(&store, &latest);
         key->lost_public = e == ERR_BAD_CONTENT || e == ERR_NOTFOUND;
-        TRY(key->lost_public ? ERR_OK : e);
+        if (!key->lost_public) {
+            TRY(e);
+        }
     }
     const struct curve_row *curve = curve_of_params(buf_bytes(&parts.params));
     key->bits = curve != NULL ? curve->bits : 8 * parts.modulus.size;
@@ -105,7 +111,9 @@ static enum err write_public(struct writer *w,
                              enum public_format format)
 {
     BUF_SCOPED pem = { 0 };
-    TRY(format == PUBLIC_RAW ? ERR_OK : x509_keyfile_public_pem(key, &pem));
+    if (format != PUBLIC_RAW) {
+        TRY(x509_keyfile_public_pem(key, &pem));
+    }
     if (format == PUBLIC_PEM) {
         writer_json(w, json_stringn((const char *)pem.data, pem.size));
         return ERR_OK;
@@ -151,17 +159,25 @@ static enum err write_pair(struct call *c,
 {
     PUBLIC_PARTS_SCOPED parts = { 0 };
     char created[TIME_TEXT];
-    const enum err e = key->derived ? derived_public(c, key, version->version, &parts)
-                                    : transit_public_key(c->mount, version, &parts);
-    TRY(e == ERR_NOTFOUND ? ERR_OK : e); /* list the other versions if PKCS#11 destroyed this one */
-    const struct curve_row *curve =
-        key->key_type == CKK_EC ? curve_of_params(buf_bytes(&parts.params)) : NULL;
+    enum err e;
+    if (key->derived) {
+        e = derived_public(c, key, version->version, &parts);
+    } else {
+        e = transit_public_key(c->mount, version, &parts);
+    }
+    /* list the other versions if PKCS#11 destroyed this one */
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
+    const struct curve_row *curve = NULL;
+    if (key->key_type == CKK_EC) {
+        curve = curve_of_params(buf_bytes(&parts.params));
+    }
     writer_format(&c->out, "{\"creation_time\":\"%s\",\"name\":\"%s\",\"public_key\":",
                   time_text(version->created_s, created), curve != NULL ? curve->name : key->type);
-    TRY(write_public(&c->out, &parts,
-                     parts.modulus.size > 0 || (curve != NULL && parts.point.size > 0)
-                         ? PUBLIC_PEM
-                         : PUBLIC_RAW));
+    const enum public_format format =
+        parts.modulus.size > 0 || (curve != NULL && parts.point.size > 0) ? PUBLIC_PEM : PUBLIC_RAW;
+    TRY(write_public(&c->out, &parts, format));
     writer_text(&c->out, "}");
     return ERR_OK;
 }
@@ -239,7 +255,10 @@ enum err transit_key_missing(struct call *c)
 
 static enum err check_found(struct call *c, int e)
 {
-    return e == ERR_NOTFOUND ? call_fail(c, 400, "key not found: %s", c->argument[0]) : (enum err)e;
+    if (e == ERR_NOTFOUND) {
+        return call_fail(c, 400, "key not found: %s", c->argument[0]);
+    }
+    return (enum err)e;
 }
 
 enum err transit_refuse(struct call *c)
@@ -281,7 +300,11 @@ enum err transit_key_read(struct call *c)
     NAMED_SCOPED *key = NULL;
     const int e =
         ringkeep_named_get(c->mount->client, c->mount->keyring_id, c->argument[0], 0, &key);
-    TRY(e == ERR_NOTFOUND ? call_not_found(c) : (enum err)e);
+    if (e == ERR_NOTFOUND) {
+        TRY(call_not_found(c));
+    } else {
+        TRY((enum err)e);
+    }
     return describe(c, key);
 }
 
@@ -301,7 +324,10 @@ enum err transit_key_ensure(struct call *c, bool derived)
     transit_check_unsupported(f);
     TRY(call_check_fields(c));
     const enum err e = named_create(&store, c->argument[0], &params, traits);
-    return e == ERR_EXISTS ? ERR_OK : e;
+    if (e == ERR_EXISTS) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 enum err transit_key_create(struct call *c)
@@ -379,13 +405,25 @@ static enum err read_format(struct call *c, uint64_t type, enum public_format *o
     char word[FIELD_WORD];
     const bool has_raw = type != CKK_RSA && type != CKK_EC;
     const bool given = http_query(c->request, "format", word, sizeof(word)) && word[0] != '\0';
-    const char *name = given ? word : has_raw ? "raw" : "pem";
-    *out = strcmp(name, "pem") == 0   ? PUBLIC_PEM
-           : strcmp(name, "der") == 0 ? PUBLIC_DER
-                                      : PUBLIC_RAW;
-    return *out != PUBLIC_RAW || (has_raw && strcmp(name, "raw") == 0)
-               ? ERR_OK
-               : call_fail(c, 400, "format must be pem, der or, for Ed25519 and ML-DSA, raw");
+    const char *name = word;
+    if (!given) {
+        if (has_raw) {
+            name = "raw";
+        } else {
+            name = "pem";
+        }
+    }
+    if (strcmp(name, "pem") == 0) {
+        *out = PUBLIC_PEM;
+    } else if (strcmp(name, "der") == 0) {
+        *out = PUBLIC_DER;
+    } else {
+        *out = PUBLIC_RAW;
+    }
+    if (*out != PUBLIC_RAW || (has_raw && strcmp(name, "raw") == 0)) {
+        return ERR_OK;
+    }
+    return call_fail(c, 400, "format must be pem, der or, for Ed25519 and ML-DSA, raw");
 }
 
 static enum err export_version(struct call *c,
@@ -408,7 +446,11 @@ enum err transit_export_public(struct call *c)
     const char *wanted = c->argument[1];
     const int e =
         ringkeep_named_get(c->mount->client, c->mount->keyring_id, c->argument[0], 0, &key);
-    TRY(e == ERR_NOTFOUND ? call_not_found(c) : (enum err)e);
+    if (e == ERR_NOTFOUND) {
+        TRY(call_not_found(c));
+    } else {
+        TRY((enum err)e);
+    }
     if (!((const struct named_key *)key)->pair) {
         return call_fail(c, 400, "key %s has no public key%s", key->name,
                          key->signs ? " of its own: read the key with a context" : "");

@@ -30,13 +30,20 @@ static uint32_t estimate_ns(const struct batch *b)
     size_t us = 10;
     switch (b->use == USE_HMAC ? CKK_GENERIC_SECRET : b->key->named->key_type) {
         case CKK_RSA:
-            us = b->use == USE_VERIFY || b->use == USE_ENCRYPT ? 40
-                                                               : bits * bits / 1024 * bits / 90000;
+            if (b->use == USE_VERIFY || b->use == USE_ENCRYPT) {
+                us = 40;
+            } else {
+                us = bits * bits / 1024 * bits / 90000;
+            }
             break;
         case CKK_EC:
-            us = strcmp(b->key->named->type, "ecdsa-p256") != 0 ? 200
-                 : b->use == USE_SIGN                           ? 15
-                                                                : 50;
+            if (strcmp(b->key->named->type, "ecdsa-p256") != 0) {
+                us = 200;
+            } else if (b->use == USE_SIGN) {
+                us = 15;
+            } else {
+                us = 50;
+            }
             break;
         case CKK_EC_EDWARDS: us = 100; break;
         case CKK_ML_DSA: us = 1000; break;
@@ -124,8 +131,10 @@ static void start_one(struct scheduler *s)
  * while a full group is in flight, unless `incomplete` is set. */
 static void start_groups(struct scheduler *s, bool incomplete)
 {
-    const uint64_t window_ns =
-        fair_queue_shared(s->queue) ? LIMIT_GATEWAY_SHARED_NS : LIMIT_GATEWAY_ALONE_NS;
+    uint64_t window_ns = LIMIT_GATEWAY_ALONE_NS;
+    if (fair_queue_shared(s->queue)) {
+        window_ns = LIMIT_GATEWAY_SHARED_NS;
+    }
     while (s->waiting >= (incomplete || s->in_flight < GROUP ? 1 : GROUP) &&
            (s->in_flight_ns < window_ns || s->in_flight <= GROUP) &&
            s->in_flight + GROUP <= LIMIT_GATEWAY_DEPTH) {

@@ -6,9 +6,14 @@
 
 static const char *hash_name(struct fields *f, const char *in_path, char word[FIELD_WORD])
 {
-    const enum field field =
-        fields_has(f, FIELD_HASH_ALGORITHM) ? FIELD_HASH_ALGORITHM : FIELD_ALGORITHM;
-    return in_path[0] != '\0' ? in_path : fields_word(f, field, word);
+    enum field field = FIELD_ALGORITHM;
+    if (fields_has(f, FIELD_HASH_ALGORITHM)) {
+        field = FIELD_HASH_ALGORITHM;
+    }
+    if (in_path[0] != '\0') {
+        return in_path;
+    }
+    return fields_word(f, field, word);
 }
 
 bool transit_hash_is_none(struct fields *f, const char *in_path)

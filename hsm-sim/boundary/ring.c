@@ -35,7 +35,10 @@
 
 static size_t slot_capacity(unsigned slot)
 {
-    return slot < LIMIT_RING_SMALL_SLOTS ? LIMIT_RING_SMALL : LIMIT_RING_LARGE;
+    if (slot < LIMIT_RING_SMALL_SLOTS) {
+        return LIMIT_RING_SMALL;
+    }
+    return LIMIT_RING_LARGE;
 }
 
 static uint8_t *slot_at(struct ring *r, unsigned slot)
@@ -66,7 +69,10 @@ static void ring_slot_copy_out(struct ring *r, unsigned slot, uint8_t *to, size_
 static size_t slot_size(struct ring *r, unsigned slot, size_t min_size)
 {
     uint32_t size = atomic_load_explicit(&r->shared->size[slot], memory_order_relaxed);
-    return size >= min_size && size <= slot_capacity(slot) ? size : 0;
+    if (size >= min_size && size <= slot_capacity(slot)) {
+        return size;
+    }
+    return 0;
 }
 
 /* -- queues ------------------------------------------------------------------- */
@@ -136,7 +142,10 @@ static void wake_other(struct ring *r)
 
 static _Atomic uint32_t *own_defers(struct ring *r)
 {
-    return r->worker ? &r->shared->worker_defers : &r->shared->daemon_defers;
+    if (r->worker) {
+        return &r->shared->worker_defers;
+    }
+    return &r->shared->daemon_defers;
 }
 
 /* Queues an entry for the other side, and wakes it unless wakeups are deferred. */
@@ -226,7 +235,10 @@ static void free_all_slots(struct ring *r)
 static bool memfd_is_valid(int fd)
 {
     struct stat st;
-    const int seals = fstat(fd, &st) == 0 ? fcntl(fd, F_GET_SEALS) : -1;
+    int seals = -1;
+    if (fstat(fd, &st) == 0) {
+        seals = fcntl(fd, F_GET_SEALS);
+    }
     if (seals < 0) {
         (void)syserr("inspect a worker's ring (descriptor %d)", fd);
         return false;
@@ -279,7 +291,10 @@ enum err ring_attach(const int fds[3], bool worker, struct ring **out)
         free(r);
         close(fds[1]);
         close(fds[2]);
-        return r == NULL ? ERR_NOMEM : ERR_IO;
+        if (r == NULL) {
+            return ERR_NOMEM;
+        }
+        return ERR_IO;
     }
     r->shared = shared;
     r->wake_worker = fds[1];
@@ -364,7 +379,8 @@ static enum err next_completion(struct ring *r, unsigned *slot)
             return ERR_PROTOCOL;
         }
         if (entry == entry_make(r, *slot, r->daemon_epoch)) {
-            return r->busy[*slot] ? ERR_OK : ERR_PROTOCOL;
+            REQUIRE(r->busy[*slot], ERR_PROTOCOL);
+            return ERR_OK;
         }
     }
     return ERR_PROTOCOL;
@@ -425,7 +441,10 @@ enum ring_mark ring_marked(const struct ring *r, unsigned slot)
 {
     const uint8_t mark = atomic_load_explicit(&r->shared->mark[slot], memory_order_relaxed);
     assert(!r->worker && slot < SLOTS);
-    return mark <= RING_SET_ASIDE ? (enum ring_mark)mark : RING_NOT_BEGUN;
+    if (mark > RING_SET_ASIDE) {
+        return RING_NOT_BEGUN;
+    }
+    return (enum ring_mark)mark;
 }
 
 unsigned ring_worker_multibuf(const struct ring *r)
@@ -444,7 +463,10 @@ enum ring_end ring_worker_end(const struct ring *r)
         how <= RING_END_KEYMGR_OTHERWISE) {
         return (enum ring_end)how;
     }
-    return now == r->worker_epoch ? RING_END_NONE : RING_END_UNREPORTED;
+    if (now == r->worker_epoch) {
+        return RING_END_NONE;
+    }
+    return RING_END_UNREPORTED;
 }
 
 bool ring_worker_changed(struct ring *r)

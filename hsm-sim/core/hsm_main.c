@@ -70,7 +70,9 @@ static int run_worker(const char *multibuf)
         return refuse_worker(why);
     }
     enum err e = worker_loop_open(clock_system(), ring, 3, &running);
-    e = e == ERR_OK && has_launcher ? worker_loop_use_modules(running, launcher) : e;
+    if (e == ERR_OK && has_launcher) {
+        e = worker_loop_use_modules(running, launcher);
+    }
     if (e != ERR_OK) {
         log_error("cannot start the worker: %s", syserr_text(e));
         return HSM_RESTART;
@@ -91,8 +93,14 @@ static int run_worker(const char *multibuf)
 static int parse_number(const char *text, unsigned max)
 {
     char *rest = NULL;
-    const unsigned long n = text == NULL ? ULONG_MAX : strtoul(text, &rest, 10);
-    return n <= max && rest != text && *rest == 0 ? (int)n : -1;
+    unsigned long n = ULONG_MAX;
+    if (text != NULL) {
+        n = strtoul(text, &rest, 10);
+    }
+    if (n <= max && rest != text && *rest == 0) {
+        return (int)n;
+    }
+    return -1;
 }
 
 int main(int argc, char **argv)
@@ -101,7 +109,10 @@ int main(int argc, char **argv)
     const bool control = argc > 5 && strcmp(argv[4], "--control") == 0;
     const int last = control ? 6 : 4;
     const bool isolated = argc == last + 1 && strcmp(argv[last], "--isolated") == 0;
-    int number = argc > 3 ? parse_number(argv[3], LIMIT_WORKERS) : -1;
+    int number = -1;
+    if (argc > 3) {
+        number = parse_number(argv[3], LIMIT_WORKERS);
+    }
     if (strcmp(what, "keeper") == 0 && (argc == last || isolated) && number > 0 &&
         strcmp(argv[2], "--workers") == 0) {
         return hsm_keymgr_run((unsigned)number, isolated, control ? argv[5] : NULL);

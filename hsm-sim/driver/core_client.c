@@ -68,7 +68,10 @@ static enum fair_queue_kind kind_of(const struct core_request *request, const st
     if (c->is_large) {
         return FAIR_QUEUE_LARGE;
     }
-    return c->queued.cost_ns >= MIDDLE_NS ? FAIR_QUEUE_MIDDLE : FAIR_QUEUE_SMALL;
+    if (c->queued.cost_ns >= MIDDLE_NS) {
+        return FAIR_QUEUE_MIDDLE;
+    }
+    return FAIR_QUEUE_SMALL;
 }
 
 static enum err call_make(struct core_rings *r,
@@ -91,7 +94,11 @@ static enum err call_make(struct core_rings *r,
     c->is_large = c->size > LIMIT_RING_SMALL || c->reply_size > LIMIT_RING_SMALL;
     c->in_worker = row->runs == CORE_RUNS_WORKER;
     c->class = core_costs_class(request);
-    c->queued.cost_ns = c->in_worker ? core_costs_expect(&r->costs, c->class) : CORE_COSTS_RELAY_NS;
+    if (c->in_worker) {
+        c->queued.cost_ns = core_costs_expect(&r->costs, c->class);
+    } else {
+        c->queued.cost_ns = CORE_COSTS_RELAY_NS;
+    }
     if (request->command == CORE_GENERATE_PAIR && request->mechanism == CKM_RSA_PKCS_KEY_PAIR_GEN) {
         c->queued.cost_ns = HEAVY_NS; /* RSA key generation time is unpredictable */
     }
@@ -142,10 +149,16 @@ static enum err channel_submit(struct channel *l, struct call *c)
     l->call[slot] = c;
     c->order = ++l->owner->order;
     l->in_flight++;
-    l->modules += c->queued.kind >= FAIR_QUEUE_MODULE ? 1 : 0;
-    l->large += c->is_large ? 1 : 0;
+    if (c->queued.kind >= FAIR_QUEUE_MODULE) {
+        l->modules++;
+    }
+    if (c->is_large) {
+        l->large++;
+    }
     l->load_ns += c->queued.cost_ns;
-    l->alike[c->class] += c->batchable ? 1 : 0;
+    if (c->batchable) {
+        l->alike[c->class]++;
+    }
     l->owner->working[c->queued.kind]++;
     c->interactive = fair_queue_shared(l->owner->fair_queue) &&
                      c->queued.kind == FAIR_QUEUE_SMALL && c->in_worker && !c->own &&
@@ -255,10 +268,16 @@ static struct call *channel_release(struct channel *l, unsigned slot, uint32_t c
     assert(c != NULL && l->in_flight > 0 && l->load_ns >= c->queued.cost_ns);
     l->call[slot] = NULL;
     l->in_flight--;
-    l->modules -= c->queued.kind >= FAIR_QUEUE_MODULE ? 1 : 0;
-    l->large -= c->is_large ? 1 : 0;
+    if (c->queued.kind >= FAIR_QUEUE_MODULE) {
+        l->modules--;
+    }
+    if (c->is_large) {
+        l->large--;
+    }
     l->load_ns -= c->queued.cost_ns;
-    l->alike[c->class] -= c->batchable ? 1 : 0;
+    if (c->batchable) {
+        l->alike[c->class]--;
+    }
     r->working[c->queued.kind]--;
     if (c->interactive) {
         core_reserve_end(&r->reserve, now_ns());
@@ -281,7 +300,13 @@ static bool may_be_poison(const struct call *c)
  * key generation, and 0 for a call that it only relays. */
 static unsigned suspicion(const struct call *c)
 {
-    return c->in_worker ? (c->queued.kind == FAIR_QUEUE_SLOW ? 1u : 2u) : 0;
+    if (!c->in_worker) {
+        return 0;
+    }
+    if (c->queued.kind == FAIR_QUEUE_SLOW) {
+        return 1u;
+    }
+    return 2u;
 }
 
 /* Guesses which call caused a death: the oldest unanswered one with the highest suspicion. If the
@@ -322,13 +347,22 @@ static enum core_progress progress_of(const struct call *c,
                                       enum ring_end end)
 {
     if (core_deaths_by_keymgr(end)) {
-        return c->in_worker ? CORE_NOT_BEGUN : CORE_EXECUTING;
+        if (c->in_worker) {
+            return CORE_NOT_BEGUN;
+        }
+        return CORE_EXECUTING;
     }
     if (c == suspect) { /* killing a worker does not interrupt a call that it has relayed */
-        return c->in_worker || core_deaths_by_crash(end) ? CORE_EXECUTING : CORE_IN_BACKGROUND;
+        if (c->in_worker || core_deaths_by_crash(end)) {
+            return CORE_EXECUTING;
+        }
+        return CORE_IN_BACKGROUND;
     }
     const bool in_order = suspect != NULL && suspicion(suspect) == 2;
-    return in_order && c->order > suspect->order ? CORE_NOT_BEGUN : CORE_IN_BACKGROUND;
+    if (in_order && c->order > suspect->order) {
+        return CORE_NOT_BEGUN;
+    }
+    return CORE_IN_BACKGROUND;
 }
 
 /* Puts the call back into the fair queue. */
@@ -348,7 +382,10 @@ static enum err call_apply_fate(struct core_rings *r, struct call *c, enum core_
                                          [CORE_FATE_ELSEWHERE] = ERR_UNREACHABLE,
                                          [CORE_FATE_BLAMED] = ERR_WORKER_DIED };
     const bool again = fate == CORE_FATE_AGAIN || fate == CORE_FATE_ONCE_MORE;
-    return again ? call_requeue(r, c, fate == CORE_FATE_ONCE_MORE) : reported[fate];
+    if (again) {
+        return call_requeue(r, c, fate == CORE_FATE_ONCE_MORE);
+    }
+    return reported[fate];
 }
 
 /* Blamed calls are quarantined. So is a suspect that ran past its timeout, even if the worker was
@@ -367,7 +404,10 @@ static struct call *channel_marked(const struct channel *l)
     unsigned count = 0;
     for (unsigned i = 0; i < SLOTS; i++) {
         struct call *c = l->call[i];
-        const enum ring_mark mark = c == NULL ? RING_NOT_BEGUN : ring_marked(l->ring, i);
+        enum ring_mark mark = RING_NOT_BEGUN;
+        if (c != NULL) {
+            mark = ring_marked(l->ring, i);
+        }
         if (mark == RING_EXECUTING) {
             return c;
         }
@@ -384,7 +424,12 @@ static void channel_died(struct channel *l, enum ring_end end)
 {
     struct core_rings *r = l->owner;
     const bool marked = ring_worker_multibuf(l->ring) > 0 && !core_deaths_by_keymgr(end);
-    const struct call *suspect = marked ? channel_marked(l) : channel_suspect(l, end);
+    const struct call *suspect;
+    if (marked) {
+        suspect = channel_marked(l);
+    } else {
+        suspect = channel_suspect(l, end);
+    }
     struct call *failed[SLOTS];
     enum core_fate fate[SLOTS];
     enum err error[SLOTS];
@@ -394,9 +439,12 @@ static void channel_died(struct channel *l, enum ring_end end)
         if (c == NULL) {
             continue;
         }
-        const enum core_progress progress =
-            marked ? core_deaths_progress(ring_marked(l->ring, i), c == suspect)
-                   : progress_of(c, suspect, end);
+        enum core_progress progress;
+        if (marked) {
+            progress = core_deaths_progress(ring_marked(l->ring, i), c == suspect);
+        } else {
+            progress = progress_of(c, suspect, end);
+        }
         fate[count] = core_deaths_evaluate(end, progress, c->repeats, c->tried);
         if (must_quarantine(c, suspect, fate[count])) {
             core_blamed_add(&r->blamed, request_of(c), now_ms());
@@ -617,7 +665,8 @@ static enum err channel_open(struct core_rings *r,
     l->poll.data = l;
     r->open_handles++;
     code = uv_poll_start(&l->poll, UV_READABLE, on_event);
-    return code == 0 ? ERR_OK : syserr_code(code, "poll a worker's ring (descriptor %d)", fds[2]);
+    REQUIRE(code == 0, syserr_code(code, "poll a worker's ring (descriptor %d)", fds[2]));
+    return ERR_OK;
 }
 
 /* Closes the descriptors of any rings that were not opened. */
@@ -707,7 +756,9 @@ struct core_rings_stats core_rings_stats(const struct core_rings *c)
         s.in_flight += c->channel[i].in_flight;
         s.lost_wakeups += ring_lost_wakeups(c->channel[i].ring);
         const unsigned multibuf = ring_worker_multibuf(c->channel[i].ring);
-        s.multibuf = multibuf > s.multibuf ? multibuf : s.multibuf;
+        if (multibuf > s.multibuf) {
+            s.multibuf = multibuf;
+        }
     }
     return s;
 }

@@ -38,7 +38,10 @@ unsigned core_costs_class(const struct core_request *r)
 
 uint32_t core_costs_expect(const struct core_costs *c, unsigned class)
 {
-    return c->ns[class] != 0 ? c->ns[class] : UINT32_C(1000) * LIMIT_CORE_BATCHED_US;
+    if (c->ns[class] != 0) {
+        return c->ns[class];
+    }
+    return UINT32_C(1000) * LIMIT_CORE_BATCHED_US;
 }
 
 void core_costs_learn(struct core_costs *c, unsigned class, uint32_t ns)
@@ -82,7 +85,10 @@ size_t core_costs_reply_size(const struct core_command_row *row, const struct co
         return head + (size_t)request->number;
     }
     if (request->command == CORE_MODULE_CALL) {
-        return request->number > LIMIT_MODULE_SMALL ? LIMIT_RING_LARGE : LIMIT_RING_SMALL;
+        if (request->number > LIMIT_MODULE_SMALL) {
+            return LIMIT_RING_LARGE;
+        }
+        return LIMIT_RING_SMALL;
     }
     if (row->leaves == CORE_LEAVES_SIGNATURE) {
         return head + mechanism_max_signature(request->mechanism);
@@ -94,5 +100,8 @@ size_t core_costs_reply_size(const struct core_command_row *row, const struct co
     if (objects > 0 && head + objects <= LIMIT_RING_SMALL) {
         return head + objects;
     }
-    return may_be_large[row->leaves] ? LIMIT_RING_LARGE : CORE_REPLY_HEAD;
+    if (may_be_large[row->leaves]) {
+        return LIMIT_RING_LARGE;
+    }
+    return CORE_REPLY_HEAD;
 }

@@ -14,7 +14,13 @@ bool core_deaths_by_crash(enum ring_end end)
 
 enum core_progress core_deaths_progress(enum ring_mark mark, bool suspect)
 {
-    return suspect ? CORE_EXECUTING : mark == RING_NOT_BEGUN ? CORE_NOT_BEGUN : CORE_IN_BACKGROUND;
+    if (suspect) {
+        return CORE_EXECUTING;
+    }
+    if (mark == RING_NOT_BEGUN) {
+        return CORE_NOT_BEGUN;
+    }
+    return CORE_IN_BACKGROUND;
 }
 
 enum core_fate core_deaths_evaluate(enum ring_end end,
@@ -23,10 +29,16 @@ enum core_fate core_deaths_evaluate(enum ring_end end,
                                     bool tried)
 {
     if (progress == CORE_NOT_BEGUN) {
-        return core_deaths_by_keymgr(end) ? CORE_FATE_ELSEWHERE : CORE_FATE_AGAIN;
+        if (core_deaths_by_keymgr(end)) {
+            return CORE_FATE_ELSEWHERE;
+        }
+        return CORE_FATE_AGAIN;
     }
     if (tried || (progress == CORE_EXECUTING && (core_deaths_by_crash(end) || !repeats_ok))) {
         return CORE_FATE_BLAMED;
     }
-    return repeats_ok ? CORE_FATE_ONCE_MORE : CORE_FATE_UNKNOWN;
+    if (repeats_ok) {
+        return CORE_FATE_ONCE_MORE;
+    }
+    return CORE_FATE_UNKNOWN;
 }

@@ -14,13 +14,16 @@ struct channel *core_channel_to_poll(struct core_rings *r)
     unsigned calls = 0;
     for (unsigned i = 0; i < r->channels; i++) {
         calls += r->channel[i].in_flight;
-        l = r->channel[i].in_flight > 0 ? &r->channel[i] : l;
+        if (r->channel[i].in_flight > 0) {
+            l = &r->channel[i];
+        }
     }
-    return l != NULL && calls == l->in_flight && calls <= LIMIT_RING_POLL_CALLS &&
-                   !fair_queue_shared(r->fair_queue) &&
-                   l->load_ns < UINT64_C(1000) * LIMIT_RING_POLL_US && ring_worker_awake(l->ring)
-               ? l
-               : NULL;
+    if (l != NULL && calls == l->in_flight && calls <= LIMIT_RING_POLL_CALLS &&
+        !fair_queue_shared(r->fair_queue) && l->load_ns < UINT64_C(1000) * LIMIT_RING_POLL_US &&
+        ring_worker_awake(l->ring)) {
+        return l;
+    }
+    return NULL;
 }
 
 /* Returns true if the call's client has more work outstanding than a worker accepts at once. */
@@ -39,8 +42,10 @@ static bool can_join_batch(const struct channel *l, const struct call *c)
     const unsigned multibuf = ring_worker_multibuf(l->ring);
     /* A brief call is short even in a half-empty batch. */
     const bool brief = c->queued.cost_ns < UINT32_C(1000) * LIMIT_CORE_BATCHED_US / 4;
-    const unsigned rounds =
-        multibuf > 1 && brief && !fair_queue_shared(l->owner->fair_queue) ? 2 : 1;
+    unsigned rounds = 1;
+    if (multibuf > 1 && brief && !fair_queue_shared(l->owner->fair_queue)) {
+        rounds = 2;
+    }
     return alike > 0 && alike < rounds * multibuf &&
            c->queued.cost_ns < UINT32_C(1000) * LIMIT_CORE_BATCHED_US;
 }
@@ -66,8 +71,12 @@ bool core_channel_takes(const struct channel *l, const struct call *c)
  * leave one worker free. */
 bool core_kind_is_held_back(const struct core_rings *r, enum fair_queue_kind kind)
 {
-    const unsigned max_workers =
-        r->channels > 1 && fair_queue_shared(r->fair_queue) ? r->channels - 1 : r->channels;
+    unsigned max_workers;
+    if (r->channels > 1 && fair_queue_shared(r->fair_queue)) {
+        max_workers = r->channels - 1;
+    } else {
+        max_workers = r->channels;
+    }
     return (kind == FAIR_QUEUE_SLOW && r->working[kind] > 0) ||
            (kind == FAIR_QUEUE_HEAVY && r->working[kind] >= max_workers);
 }

@@ -101,7 +101,10 @@ __attribute__((noreturn)) static void exec_child(const struct run_child *c, pid_
 pid_t run_child_start(const struct run_child *c)
 {
     pid_t parent = getpid();
-    pid_t pid = c->count <= FDS_MAX ? fork() : -1;
+    pid_t pid = -1;
+    if (c->count <= FDS_MAX) {
+        pid = fork();
+    }
     if (pid == 0) {
         exec_child(c, parent);
     }

@@ -43,7 +43,10 @@ void run_deaths_note(const char *name, pid_t pid, int status)
                    deaths.directory);
     (void)!write(deaths.log_fd, line, strlen(line));
     const int flags = O_WRONLY | O_APPEND | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
-    FD_SCOPED copy = deaths.copy != NULL ? open(deaths.copy, flags) : -1;
+    FD_SCOPED copy = -1;
+    if (deaths.copy != NULL) {
+        copy = open(deaths.copy, flags);
+    }
     if (copy >= 0) {
         (void)!write(copy, line, strlen(line));
     }

@@ -25,7 +25,10 @@ static uint32_t core_restarting;
 
 void run_health_open(bool after_crash, uint64_t now_s)
 {
-    FD_SCOPED fd = after_crash ? open(LAUNCHER_REPORT_FILE, O_RDONLY | O_NOFOLLOW | O_CLOEXEC) : -1;
+    FD_SCOPED fd = -1;
+    if (after_crash) {
+        fd = open(LAUNCHER_REPORT_FILE, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    }
     if (fd < 0 || read(fd, &health, sizeof health) != (ssize_t)sizeof health) {
         memset(&health, 0, sizeof health);
     }
@@ -88,7 +91,10 @@ static uint32_t find_restarting(uint64_t now_s)
             found = e;
         }
     }
-    return found != NULL ? found->last : core_restarting;
+    if (found == NULL) {
+        return core_restarting;
+    }
+    return found->last;
 }
 
 /* Compares the file with what it should hold, once in each second. */

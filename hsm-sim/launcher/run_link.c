@@ -134,7 +134,9 @@ enum err run_link_accept(struct run_link *l, int rings[LIMIT_WORKERS][3])
         return ERR_NOTFOUND;
     }
     enum err e = check_peer(l);
-    e = e == ERR_OK ? send_state(l, rings) : e;
+    if (e == ERR_OK) {
+        e = send_state(l, rings);
+    }
     if (e != ERR_OK) {
         run_link_disconnect(l);
     }
@@ -199,7 +201,10 @@ static enum err receive_state(struct run_link *l, int rings[LIMIT_WORKERS][3])
         return syserr_code(0, "use the core: its launcher closed the connection (see its log)");
     }
     memcpy(&head, p.control, sizeof head);
-    const size_t size = head.cmsg_type == SCM_RIGHTS ? head.cmsg_len - CMSG_LEN(0) : 0;
+    size_t size = 0;
+    if (head.cmsg_type == SCM_RIGHTS) {
+        size = head.cmsg_len - CMSG_LEN(0);
+    }
     memcpy(rings, p.control + CMSG_LEN(0), size);
     if (got != (ssize_t)sizeof p.state || p.state.version != LINK_VERSION || p.state.workers == 0 ||
         p.state.workers != (first ? size / RING_FDS_SIZE : l->state.workers)) {
@@ -213,10 +218,16 @@ static enum err receive_state(struct run_link *l, int rings[LIMIT_WORKERS][3])
 
 enum err run_link_receive(struct run_link *l, int rings[LIMIT_WORKERS][3])
 {
-    enum err e = l->peer < 0 ? connect_core(l) : ERR_OK;
+    enum err e = ERR_OK;
+    if (l->peer < 0) {
+        e = connect_core(l);
+    }
     while (e == ERR_OK) {
         e = receive_state(l, rings);
     }
     l->unsaved = l->unsaved && (e != ERR_NOTFOUND || !save_files(&l->state));
-    return e == ERR_NOTFOUND && l->state.workers != 0 ? ERR_OK : e;
+    if (e == ERR_NOTFOUND && l->state.workers != 0) {
+        return ERR_OK;
+    }
+    return e;
 }

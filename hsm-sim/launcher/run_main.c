@@ -267,7 +267,10 @@ static void stop_child(struct child *c)
         (void)usleep(5000);
     }
     run_log_drain(&c->log);
-    const int number = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
+    int number = 0;
+    if (WIFSIGNALED(status)) {
+        number = WTERMSIG(status);
+    }
     if (number != 0 && number != SIGTERM && !(killed && number == SIGKILL)) {
         run_deaths_note(c->name, c->pid, status);
         write_log("died by signal", c->name, number);
@@ -316,10 +319,14 @@ static void report_down(const struct child *c, int code)
 /* Schedules the next start. The delay doubles while the child keeps exiting early. */
 static void back_off(struct child *c)
 {
-    c->backoff_ms = now_ms() - c->started_ms >= STABLE_UPTIME_MS || c->backoff_ms == 0
-                        ? BACKOFF_MIN_MS
-                        : c->backoff_ms * 2;
-    c->backoff_ms = c->backoff_ms > BACKOFF_MAX_MS ? BACKOFF_MAX_MS : c->backoff_ms;
+    if (now_ms() - c->started_ms >= STABLE_UPTIME_MS || c->backoff_ms == 0) {
+        c->backoff_ms = BACKOFF_MIN_MS;
+    } else {
+        c->backoff_ms = c->backoff_ms * 2;
+    }
+    if (c->backoff_ms > BACKOFF_MAX_MS) {
+        c->backoff_ms = BACKOFF_MAX_MS;
+    }
     c->next_start_ms = now_ms() + c->backoff_ms;
 }
 
@@ -340,7 +347,12 @@ static void retire_rings(void)
 static bool on_exit_of(unsigned index, int status)
 {
     struct child *c = &run.child[index];
-    int code = WIFEXITED(status) ? WEXITSTATUS(status) : -WTERMSIG(status);
+    int code;
+    if (WIFEXITED(status)) {
+        code = WEXITSTATUS(status);
+    } else {
+        code = -WTERMSIG(status);
+    }
     bool daemon = index == run.count - 1;
     run_deaths_note(c->name, c->pid, status);
     c->pid = 0;
@@ -356,7 +368,10 @@ static bool on_exit_of(unsigned index, int status)
     c->down = code == HSM_CONFIG || code == HSM_NO_RESTART;
     back_off(c);
     if (!c->down) {
-        const enum launcher_process core = index == KEYMGR ? LAUNCHER_KEYMGR : LAUNCHER_WORKER;
+        enum launcher_process core = LAUNCHER_WORKER;
+        if (index == KEYMGR) {
+            core = LAUNCHER_KEYMGR;
+        }
         run_health_count(daemon ? LAUNCHER_DAEMON : core, index, status, now_s());
     }
     if (c->down) {
@@ -498,7 +513,10 @@ static void watch_swap(void)
 static void note_link(enum err e)
 {
     static char last[SYSERR_TEXT];
-    const char *text = e == ERR_OK ? "connected to the other launcher" : syserr_text(e);
+    const char *text = "connected to the other launcher";
+    if (e != ERR_OK) {
+        text = syserr_text(e);
+    }
     if (e != ERR_NOTFOUND && strcmp(text, last) != 0) {
         (void)snprintf(last, sizeof last, "%s", text);
         write_log(text, e == ERR_OK ? "- workers" : "- waiting after error",
@@ -582,7 +600,10 @@ static void reopen_logs(void)
         all = run_log_reopen(&run.setup, &run.child[i].log) && all;
     }
     const int fd = run_setup_log_try(&run.setup, "run");
-    FILE *file = fd < 0 ? NULL : fdopen(fd, "a");
+    FILE *file = NULL;
+    if (fd >= 0) {
+        file = fdopen(fd, "a");
+    }
     if (file != NULL) {
         (void)fclose(run.log_file);
         run.log_file = file;
@@ -622,7 +643,10 @@ static int next_signal(int signals)
     }
     (void)poll(waits, count, TICK_MS);
     drain_logs();
-    return read(signals, &got, sizeof got) == (ssize_t)sizeof got ? (int)got.ssi_signo : 0;
+    if (read(signals, &got, sizeof got) != (ssize_t)sizeof got) {
+        return 0;
+    }
+    return (int)got.ssi_signo;
 }
 
 /* Returns a signalfd. It takes SIGUSR1 and SIGUSR2 only so that they cannot kill the launcher. */
@@ -634,9 +658,10 @@ static int open_signal_fd(void)
     for (unsigned i = 0; i < sizeof watched / sizeof watched[0]; i++) {
         (void)sigaddset(&set, watched[i]);
     }
-    const int fd = sigprocmask(SIG_BLOCK, &set, NULL) == 0
-                       ? signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK)
-                       : -1;
+    int fd = -1;
+    if (sigprocmask(SIG_BLOCK, &set, NULL) == 0) {
+        fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+    }
     if (fd < 0) {
         run_setup_refuse("cannot watch", "signals");
     }

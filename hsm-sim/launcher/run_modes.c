@@ -25,9 +25,17 @@ static int restore(const char *path, const struct stat *st, int kind, struct FTW
     if ((kind != FTW_F && kind != FTW_D) || st->st_uid != owner || (st->st_mode & S_IWGRP) == 0) {
         return 0;
     }
-    const mode_t group = owner == 0 ? S_IRGRP | S_IXGRP : (st->st_mode & S_IRWXO) << 3;
+    mode_t group;
+    if (owner == 0) {
+        group = S_IRGRP | S_IXGRP;
+    } else {
+        group = (st->st_mode & S_IRWXO) << 3;
+    }
     const mode_t mode = st->st_mode & (S_IRWXU | group | S_IRWXO);
-    return fchmodat(AT_FDCWD, path, mode, AT_SYMLINK_NOFOLLOW) == 0 || errno == EROFS ? 0 : -1;
+    if (fchmodat(AT_FDCWD, path, mode, AT_SYMLINK_NOFOLLOW) == 0 || errno == EROFS) {
+        return 0;
+    }
+    return -1;
 }
 
 enum err run_modes_restore(const char *path)
@@ -38,9 +46,10 @@ enum err run_modes_restore(const char *path)
     }
     owner = st.st_uid;
     (void)setfsuid(owner);
-    const enum err e = nftw(path, restore, OPEN_DIRECTORIES, FTW_PHYS) == 0
-                           ? ERR_OK
-                           : syserr("remove the group's access to %s", path);
+    enum err e = ERR_OK;
+    if (nftw(path, restore, OPEN_DIRECTORIES, FTW_PHYS) != 0) {
+        e = syserr("remove the group's access to %s", path);
+    }
     (void)setfsuid(geteuid());
     return e;
 }

@@ -41,7 +41,11 @@ static socklen_t fill_address(const char *path, struct sockaddr_un *out)
 bool run_notify_open(void)
 {
     const char *path = getenv("NOTIFY_SOCKET");
-    manager_size = path == NULL ? 0 : fill_address(path, &manager);
+    if (path == NULL) {
+        manager_size = 0;
+    } else {
+        manager_size = fill_address(path, &manager);
+    }
     const char *usec = getenv("WATCHDOG_USEC"), *pid = getenv("WATCHDOG_PID");
     if (usec != NULL && (pid == NULL || decimal_prefix(pid, NULL) == (uint64_t)getpid())) {
         watchdog_ms = decimal_prefix(usec, NULL) / 1000;
@@ -73,7 +77,10 @@ static unsigned interval_ms(void)
     if (watchdog_ms == 0 || quarter > HEARTBEAT_MAX_MS) {
         return HEARTBEAT_MAX_MS;
     }
-    return quarter < HEARTBEAT_MIN_MS ? HEARTBEAT_MIN_MS : (unsigned)quarter;
+    if (quarter < HEARTBEAT_MIN_MS) {
+        return HEARTBEAT_MIN_MS;
+    }
+    return (unsigned)quarter;
 }
 
 void run_heartbeat_open(struct run_heartbeat *h, int daemon_fd)

@@ -32,8 +32,14 @@ static uint64_t read_number(int directory, const char *name, bool second)
     if (fd < 0 || read(fd, text, sizeof text - 2) <= 0) {
         return RUN_UNLIMITED;
     }
-    const char *word = second ? text + strcspn(text, " ") + 1 : text;
-    return isdigit((unsigned char)*word) != 0 ? decimal_prefix(word, NULL) : RUN_UNLIMITED;
+    const char *word = text;
+    if (second) {
+        word = text + strcspn(text, " ") + 1;
+    }
+    if (isdigit((unsigned char)*word) == 0) {
+        return RUN_UNLIMITED;
+    }
+    return decimal_prefix(word, NULL);
 }
 
 static void add_quota(struct run_resources *r, uint64_t quota, uint64_t period)
@@ -102,8 +108,14 @@ unsigned run_resources_workers(const struct run_resources *r)
 {
     const uint64_t hashes = run_resources_are_small(r) ? 1 : LIMIT_SCRYPT_THREADS;
     const uint64_t mib = r->memory >> 20, taken = BASE_MIB + hashes * HASH_MIB;
-    const uint64_t fitting = mib > taken + WORKER_MIB ? (mib - taken) / WORKER_MIB : 1;
-    const uint64_t wanted = r->processors == RUN_UNLIMITED ? DEFAULT_WORKERS : r->processors;
+    uint64_t fitting = 1;
+    if (mib > taken + WORKER_MIB) {
+        fitting = (mib - taken) / WORKER_MIB;
+    }
+    uint64_t wanted = DEFAULT_WORKERS;
+    if (r->processors != RUN_UNLIMITED) {
+        wanted = r->processors;
+    }
     return (unsigned)minimum(minimum(wanted, fitting), LIMIT_WORKERS);
 }
 

@@ -28,7 +28,10 @@
 
 void run_setup_refuse(const char *what, const char *which)
 {
-    const char *why = errno != 0 ? strerror(errno) : "not usable";
+    const char *why = "not usable";
+    if (errno != 0) {
+        why = strerror(errno);
+    }
     (void)fprintf(stderr, "ringkeep-run: %s %s: %s\n", what, which, why);
     exit(HSM_CONFIG);
 }
@@ -117,7 +120,11 @@ static void find_other_user(struct run_setup *s)
     const bool core = s->part == RUN_DAEMON;
     const char *name = core ? s->core_user : s->user;
     const struct passwd *p = getpwnam(name);
-    s->uid[core] = p != NULL ? p->pw_uid : (uid_t)decimal_or(name, UINT32_MAX - 1, 0);
+    if (p != NULL) {
+        s->uid[core] = p->pw_uid;
+    } else {
+        s->uid[core] = (uid_t)decimal_or(name, UINT32_MAX - 1, 0);
+    }
     if (geteuid() == 0) {
         refuse("--only does not run as root: start the daemon and the core as two ordinary users");
     }
@@ -231,11 +238,18 @@ static bool apply_choices(struct run_setup *s, const struct choices *c)
 {
     const struct run_resources resources = run_resources_read("");
     s->small = run_resources_are_small(&resources);
-    s->workers = strcmp(c->workers, "auto") == 0 ? run_resources_workers(&resources)
-                                                 : (unsigned)decimal_prefix(c->workers, NULL);
-    s->part = strcmp(c->only, "core") == 0     ? RUN_CORE
-              : strcmp(c->only, "daemon") == 0 ? RUN_DAEMON
-                                               : RUN_BOTH;
+    if (strcmp(c->workers, "auto") == 0) {
+        s->workers = run_resources_workers(&resources);
+    } else {
+        s->workers = (unsigned)decimal_prefix(c->workers, NULL);
+    }
+    if (strcmp(c->only, "core") == 0) {
+        s->part = RUN_CORE;
+    } else if (strcmp(c->only, "daemon") == 0) {
+        s->part = RUN_DAEMON;
+    } else {
+        s->part = RUN_BOTH;
+    }
     s->exit_on_failure = strcmp(c->on_failure, "exit") == 0;
     return s->workers >= 1 && s->workers <= LIMIT_WORKERS &&
            (s->exit_on_failure || strcmp(c->on_failure, "stay") == 0) &&
@@ -280,7 +294,12 @@ static void read_arguments(struct run_setup *s, int argc, char **argv)
             continue;
         }
         const struct target *t = &targets[which];
-        char *real = t->path ? realpath(optarg, NULL) : strdup(optarg);
+        char *real;
+        if (t->path) {
+            real = realpath(optarg, NULL);
+        } else {
+            real = strdup(optarg);
+        }
         if (real == NULL || snprintf(t->text, t->size, "%s", real) >= (int)t->size) {
             run_setup_refuse("cannot use", optarg);
         }

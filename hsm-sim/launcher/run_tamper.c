@@ -65,7 +65,12 @@ static enum err give_file(const struct run_tamper *t, const struct control *m)
     const char *path = core_file_path((enum core_file)m->tag);
     begin_as_core(t->setup);
     FD_SCOPED fd = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_NOCTTY | O_CLOEXEC, 0600);
-    const enum err e = fd < 0 ? syserr("open %s", path) : file_sync_name(path);
+    enum err e;
+    if (fd < 0) {
+        e = syserr("open %s", path);
+    } else {
+        e = file_sync_name(path);
+    }
     end_as_core();
     TRY(e);
     if (m->tag == CORE_FILE_STATE_0) {
@@ -120,7 +125,9 @@ static enum err erase_files(const struct run_setup *s)
     begin_as_core(s);
     for (size_t i = 0; paths[i] != NULL; i++) {
         const enum err e = file_erase(paths[i]);
-        result = e != ERR_OK ? e : result;
+        if (e != ERR_OK) {
+            result = e;
+        }
     }
     struct stat st;
     if (option != NULL && stat(option + 1, &st) != 0) { /* the MTK's medium was removed */
@@ -142,7 +149,8 @@ static enum err erase_mtk(const struct run_setup *s)
         TRY(tpm_erase(&index));
         remove_durably(TPM_FILE);
     }
-    return leftovers != ERR_OK ? leftovers : files;
+    TRY(leftovers);
+    return files;
 }
 
 /* Completes a decommissioning after the key manager has erased its state. */
@@ -177,7 +185,10 @@ static enum err call_new_keymgr(struct run_tamper *t, bool unaudited, struct con
 static enum err on_decommission(struct run_tamper *t, struct control *m)
 {
     if (t->hold == CONTROL_DECOMMISSION) {
-        return m->dry_run ? ERR_OK : erase_mtk(t->setup);
+        if (m->dry_run) {
+            return ERR_OK;
+        }
+        return erase_mtk(t->setup);
     }
     enum err e = call_keymgr(t, m);
     if (e == ERR_UNREACHABLE && t->hold == 0) {
@@ -188,7 +199,10 @@ static enum err on_decommission(struct run_tamper *t, struct control *m)
         e = call_new_keymgr(t, true, m);
     }
     TRY(e);
-    return m->dry_run ? ERR_OK : finish_decommission(t, m->time_s);
+    if (m->dry_run) {
+        return ERR_OK;
+    }
+    return finish_decommission(t, m->time_s);
 }
 
 /* -- tamper events ---------------------------------------------------------------------------- */
@@ -207,7 +221,10 @@ static enum err on_tamper(struct run_tamper *t, struct control *m)
     if (first) {
         t->pending = *m;
     }
-    const enum err saved = first ? control_save(CONTROL_PENDING, m) : ERR_OK;
+    enum err saved = ERR_OK;
+    if (first) {
+        saved = control_save(CONTROL_PENDING, m);
+    }
     t->hooks.end_workers();
     const enum err e = call_keymgr(t, m);
     if (e == ERR_OK && m->op == CONTROL_DECOMMISSION) {
@@ -218,7 +235,10 @@ static enum err on_tamper(struct run_tamper *t, struct control *m)
     }
     end_core(t);
     m->op = CONTROL_TAMPER;
-    return e == ERR_OK ? ERR_OK : saved;
+    if (e == ERR_OK) {
+        return ERR_OK;
+    }
+    return saved;
 }
 
 static void deliver_note(struct run_tamper *t)
@@ -254,7 +274,10 @@ static void deliver_pending(struct run_tamper *t)
 {
     deliver_note(t);
     struct control m = t->pending;
-    const enum err e = m.op != 0 ? call_keymgr(t, &m) : ERR_NOTFOUND;
+    enum err e = ERR_NOTFOUND;
+    if (m.op != 0) {
+        e = call_keymgr(t, &m);
+    }
     t->greeted = e != ERR_TIMEOUT;
     if (e == ERR_OK && m.op == CONTROL_DECOMMISSION) {
         report(t, finish_decommission(t, m.time_s));
@@ -272,7 +295,8 @@ static enum err on_transport(struct run_tamper *t, struct control *m)
     const struct control hold = { .op = CONTROL_TRANSPORT, .time_s = m->time_s };
     CONTROL_SCOPED trial = *m;
     trial.dry_run = true;
-    TRY(t->hold == CONTROL_TRANSPORT ? ERR_EXISTS : call_keymgr(t, &trial));
+    REQUIRE(t->hold != CONTROL_TRANSPORT, ERR_EXISTS);
+    TRY(call_keymgr(t, &trial));
     if (m->dry_run) {
         return ERR_OK;
     }
@@ -409,7 +433,11 @@ void run_tamper_open(struct run_tamper *t,
     }
     t->pending =
         (struct control){ .time_s = clock_wall_s(clock_system()), .text = "unreadable event" };
-    t->pending.op = control_load(CONTROL_PENDING, &t->pending) != ERR_NOTFOUND ? CONTROL_TAMPER : 0;
+    if (control_load(CONTROL_PENDING, &t->pending) != ERR_NOTFOUND) {
+        t->pending.op = CONTROL_TAMPER;
+    } else {
+        t->pending.op = 0;
+    }
     t->pending.dry_run = false;
     load_hold(t);
 }
@@ -454,7 +482,14 @@ enum err run_tamper_before_start(struct run_tamper *t, bool *transient)
     }
     t->channel = pair[0];
     t->given[0] = pair[1];
-    const char *start = t->unaudited ? "unaudited" : t->restarted ? "again" : "first";
+    const char *start = "unaudited";
+    if (!t->unaudited) {
+        if (t->restarted) {
+            start = "again";
+        } else {
+            start = "first";
+        }
+    }
     (void)snprintf(t->argument, sizeof t->argument, "%s%s",
                    t->hold == CONTROL_RECOVER ? "recover" : start, e == ERR_OK ? ",tpm" : "");
     t->restarted = true;

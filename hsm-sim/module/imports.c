@@ -35,7 +35,10 @@ static struct bytes range(struct module_run *run, const uint32_t *a, size_t max_
     } else if (a[1] > max_size) {
         module_run_fail(run, "its output, state or another argument exceeds the size limit");
     }
-    return has_failed(run) || a[1] == 0 ? bytes_of("", 0) : bytes_of(run->memory.data + a[0], a[1]);
+    if (has_failed(run) || a[1] == 0) {
+        return bytes_of("", 0);
+    }
+    return bytes_of(run->memory.data + a[0], a[1]);
 }
 
 static int64_t copy_to_module(struct module_run *run, const uint32_t *a, struct bytes value)
@@ -81,7 +84,10 @@ static int64_t request(struct module_run *run, struct module_message m, const ui
         return 0;
     }
     run->ask(&m);
-    return m.number != 0 || out == NULL ? -(int64_t)m.number : copy_to_module(run, out, m.data);
+    if (m.number != 0 || out == NULL) {
+        return -(int64_t)m.number;
+    }
+    return copy_to_module(run, out, m.data);
 }
 
 static int64_t use_key(struct module_run *run, uint8_t kind, const uint32_t *a)
@@ -206,8 +212,11 @@ bool module_import_call(struct module_run *run,
                         const uint32_t *arguments,
                         int64_t *result)
 {
-    *result = imports[import].run != NULL ? imports[import].run(run, arguments)
-                                          : use_key(run, imports[import].kind, arguments);
+    if (imports[import].run != NULL) {
+        *result = imports[import].run(run, arguments);
+    } else {
+        *result = use_key(run, imports[import].kind, arguments);
+    }
     return !has_failed(run);
 }
 

@@ -74,7 +74,12 @@ static void serve(struct bytes rest)
     bool in_time = true;
     while (in_time && module_packet_has_space(&results) && module_message_next(&rest, &m)) {
         module_run_begin(&run, &m);
-        const char *why = m.kind == MODULE_LOAD ? load(&m) : interpreter_run(fuel_limit);
+        const char *why;
+        if (m.kind == MODULE_LOAD) {
+            why = load(&m);
+        } else {
+            why = interpreter_run(fuel_limit);
+        }
         if (why != NULL) {
             module_run_fail(&run, why);
         }

@@ -46,7 +46,9 @@ static bool install_filter(void)
     for (size_t i = 0; rc == 0 && i < sizeof allowed / sizeof allowed[0]; i++) {
         rc = seccomp_rule_add_array(filter, SCMP_ACT_ALLOW, allowed[i], 0, NULL);
     }
-    rc = rc == 0 ? seccomp_load(filter) : rc;
+    if (rc == 0) {
+        rc = seccomp_load(filter);
+    }
     seccomp_release(filter);
     return rc == 0;
 }

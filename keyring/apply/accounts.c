@@ -20,9 +20,10 @@ static bool lookup_succeeded(enum err e)
 
 static enum err check_role(struct apply *a, const char *role)
 {
-    return account_role_find(role) != ACCOUNT_ROLES
-               ? ERR_OK
-               : rows_exist(a->v, STORE_ACCOUNT_ROLES, bytes_of_text(role));
+    if (account_role_find(role) != ACCOUNT_ROLES) {
+        return ERR_OK;
+    }
+    return rows_exist(a->v, STORE_ACCOUNT_ROLES, bytes_of_text(role));
 }
 
 static enum err create_account(struct apply *a, const Ringkeep__AccountPut *put)
@@ -58,7 +59,10 @@ enum err apply_account_put(struct apply *a, const struct Ringkeep__Command *c)
         return e;
     }
     if (put->create ? old != NULL : old == NULL) {
-        return put->create ? ERR_EXISTS : ERR_NOTFOUND;
+        if (put->create) {
+            return ERR_EXISTS;
+        }
+        return ERR_NOTFOUND;
     }
     TRY(check_role(a, put->role));
     if (old == NULL) {
@@ -72,8 +76,8 @@ enum err apply_account_put(struct apply *a, const struct Ringkeep__Command *c)
 enum err apply_account_delete(struct apply *a, const struct Ringkeep__Command *c)
 {
     const char *name = c->account_delete->name;
-    return account_name_valid(name) ? store_txn_delete(a->t, STORE_ACCOUNTS, bytes_of_text(name))
-                                    : ERR_MALFORMED;
+    REQUIRE(account_name_valid(name), ERR_MALFORMED);
+    return store_txn_delete(a->t, STORE_ACCOUNTS, bytes_of_text(name));
 }
 
 /* -- credentials ----------------------------------------------------------------------- */
@@ -126,9 +130,8 @@ static enum err put_keys(struct apply *a,
         keys[row.n_keys++] = add;
     }
     row.keys = keys;
-    return row.n_keys <= LIMIT_ACCOUNT_KEYS
-               ? rows_put(a->t, STORE_ACCOUNTS, bytes_of_text(name), &row)
-               : ERR_FULL;
+    REQUIRE(row.n_keys <= LIMIT_ACCOUNT_KEYS, ERR_FULL);
+    return rows_put(a->t, STORE_ACCOUNTS, bytes_of_text(name), &row);
 }
 
 enum err apply_account_key_put(struct apply *a, const struct Ringkeep__Command *c)
@@ -179,7 +182,8 @@ enum err apply_account_role_put(struct apply *a, const struct Ringkeep__Command 
     const enum err e = rows_exist(a->v, STORE_ACCOUNT_ROLES, bytes_of_text(put->name));
     if (!lookup_succeeded(e) ||
         (e == ERR_NOTFOUND && store_count(a->v, STORE_ACCOUNT_ROLES) >= LIMIT_ACCOUNT_ROLES)) {
-        return lookup_succeeded(e) ? ERR_FULL : e;
+        REQUIRE(!lookup_succeeded(e), ERR_FULL);
+        return e;
     }
     row.n_commands = put->n_commands;
     row.commands = put->commands;
@@ -190,7 +194,8 @@ static enum err check_role_unused(void *arg, struct bytes name, const Ringkeep__
 {
     const char *role = arg;
     (void)name;
-    return strcmp(row->role, role) == 0 ? ERR_REFUSED : ERR_OK;
+    REQUIRE(strcmp(row->role, role) != 0, ERR_REFUSED);
+    return ERR_OK;
 }
 
 enum err apply_account_role_delete(struct apply *a, const struct Ringkeep__Command *c)

@@ -40,7 +40,10 @@ static enum err note_change(struct apply *a, bool new_group)
 enum err apply_affinity_known(struct apply *a, uint64_t affinity)
 {
     const struct rows_key key = key_of(affinity);
-    return affinity == 0 ? ERR_OK : rows_exist(a->v, STORE_AFFINITY, rows_key_bytes(&key));
+    if (affinity == 0) {
+        return ERR_OK;
+    }
+    return rows_exist(a->v, STORE_AFFINITY, rows_key_bytes(&key));
 }
 
 /* Validates a group name. Returns ERR_EXISTS if a group other than `own` has it. */
@@ -60,7 +63,10 @@ static enum err check_name(struct apply *a, const char *name, uint64_t own)
             return ERR_EXISTS;
         }
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 /* -- groups -------------------------------------------------------------------------------- */
@@ -68,7 +74,10 @@ static enum err check_name(struct apply *a, const char *name, uint64_t own)
 enum err apply_affinity_put(struct apply *a, const struct Ringkeep__Command *c)
 {
     Ringkeep__AffinityRow row = RINGKEEP__AFFINITY_ROW__INIT;
-    const uint64_t number = a->cluster->has_next_affinity ? a->cluster->next_affinity : 1;
+    uint64_t number = 1;
+    if (a->cluster->has_next_affinity) {
+        number = a->cluster->next_affinity;
+    }
     TRY(check_name(a, c->affinity_put->name, 0));
     if (store_count(a->v, STORE_AFFINITY) >= LIMIT_AFFINITY_GROUPS) {
         return ERR_FULL;
@@ -188,7 +197,10 @@ static enum err remove_from_group(struct apply *a,
     ROW_SCOPED Ringkeep__AffinityRow *row = NULL;
     TRY(rows_unpack(STORE_AFFINITY, value, &row));
     const size_t at = find_member(row, member_id);
-    return at < row->n_members ? put_without_member(a, rows_get_be64(key.data), row, at) : ERR_OK;
+    if (at >= row->n_members) {
+        return ERR_OK;
+    }
+    return put_without_member(a, rows_get_be64(key.data), row, at);
 }
 
 enum err apply_affinity_forget(struct apply *a, struct bytes member_id)
@@ -200,7 +212,10 @@ enum err apply_affinity_forget(struct apply *a, struct bytes member_id)
     while ((e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
         TRY(remove_from_group(a, key, value, member_id));
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 /* -- clients --------------------------------------------------------------------------------- */

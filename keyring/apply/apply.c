@@ -32,7 +32,10 @@ static const struct {
 
 bool apply_text(const char *text, size_t max)
 {
-    const size_t size = text == NULL ? 0 : strnlen(text, max + 1);
+    size_t size = 0;
+    if (text != NULL) {
+        size = strnlen(text, max + 1);
+    }
     return size > 0 && size <= max && !text_has_control(bytes_of(text, size));
 }
 
@@ -53,7 +56,8 @@ static enum err check_request(const Ringkeep__Command *c)
     const bool complete = apply_sized(c->request_id, ID_SIZE) && c->has_client &&
                           apply_sized(c->client, 32) && c->has_request_hash &&
                           apply_sized(c->request_hash, 32) && c->has_base_index;
-    return complete ? ERR_OK : ERR_MALFORMED;
+    REQUIRE(complete, ERR_MALFORMED);
+    return ERR_OK;
 }
 
 static enum err copy_object_ids(const Ringkeep__OutcomeRow *row, struct outcome *out)
@@ -132,7 +136,8 @@ static enum err drop_oldest(struct apply *a)
     const struct rows_key order = rows_key_pair(key, bytes_of(NULL, 0));
     const enum err e = store_txn_delete(a->t, STORE_OUTCOMES, bytes_of(order.data + 8, ID_SIZE));
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_CORRUPT : e;
+        REQUIRE(e != ERR_NOTFOUND, ERR_CORRUPT);
+        return e;
     }
     return store_txn_delete(a->t, STORE_OUTCOME_ORDER, rows_key_bytes(&order));
 }
@@ -164,7 +169,10 @@ static enum err check_epoch_and_base(const struct apply *a, const Ringkeep__Comm
         return ERR_OK;
     }
     const bool old = c->base_index > a->index || left_window(a, c->base_index);
-    return old && !mutant(no_base) ? ERR_TOO_OLD : ERR_OK;
+    if (old && !mutant(no_base)) {
+        return ERR_TOO_OLD;
+    }
+    return ERR_OK;
 }
 
 /* Runs the command's handler and records its outcome. Returns only local failures. */
@@ -185,8 +193,10 @@ static enum err evaluate(struct apply *a, const Ringkeep__Command *c)
     if (e != ERR_OK) {
         a->out->object_count = 0;
     }
-    return c->has_request_id && e != ERR_LAGGING && !mutant(not_remembered) ? remember(a, c)
-                                                                            : ERR_OK;
+    if (c->has_request_id && e != ERR_LAGGING && !mutant(not_remembered)) {
+        return remember(a, c);
+    }
+    return ERR_OK;
 }
 
 static enum err apply_once(struct apply *a, const Ringkeep__Command *c)
@@ -200,7 +210,10 @@ static enum err apply_once(struct apply *a, const Ringkeep__Command *c)
         return ERR_OK;
     }
     const enum err e = find_remembered(a, c);
-    return e == ERR_NOTFOUND ? evaluate(a, c) : e;
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    return evaluate(a, c);
 }
 
 static enum err run(struct apply *a, const Ringkeep__Command *c)
@@ -225,7 +238,8 @@ static enum err unpack(struct bytes command,
     void *message = NULL;
     const enum err e = message_unpack(&ringkeep__command__descriptor, command, arena, &message);
     if (e != ERR_OK) {
-        return e == ERR_MALFORMED ? ERR_VERSION : e;
+        REQUIRE(e != ERR_MALFORMED, ERR_VERSION);
+        return e;
     }
     const Ringkeep__Command *c = message;
     if (c->version == 0 || c->version > max_version || handler_of(c) == NULL) {
@@ -250,8 +264,14 @@ enum err apply_command(
     TRY(store_txn_mark(t, index));
     struct apply a = { .t = t, .v = store_txn_view(t), .index = index, .out = &result };
     const bool later = c->stamp_s > store_txn_stamp(t) || mutant(stamp_goes_back);
-    a.stamp = later ? c->stamp_s : store_txn_stamp(t);
-    a.stamp = mutant(clock_in_apply) ? mutant_clock() : a.stamp;
+    if (later) {
+        a.stamp = c->stamp_s;
+    } else {
+        a.stamp = store_txn_stamp(t);
+    }
+    if (mutant(clock_in_apply)) {
+        a.stamp = mutant_clock();
+    }
     TRY(run(&a, c));
     store_txn_note_index(t, index, a.stamp);
     *out = result;

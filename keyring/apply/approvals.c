@@ -34,13 +34,22 @@ static enum err scan_requests(struct apply *a,
         ROW_SCOPED Ringkeep__ApprovalRow *row = NULL;
         TRY(rows_unpack(STORE_APPROVALS, value, &row));
         const bool ended = has_ended(a, row, crowded || census != NULL);
-        TRY(census == NULL && ended ? store_txn_delete(a->t, STORE_APPROVALS, key) : ERR_OK);
+        if (census == NULL && ended) {
+            TRY(store_txn_delete(a->t, STORE_APPROVALS, key));
+        }
         if (census != NULL && !ended && !bytes_equal(key, wire_bytes(open->subject))) {
-            census->clients += row->client.len > 0 ? 1 : 0;
-            census->own += apply_same(row->client, open->row->client) ? 1 : 0;
+            if (row->client.len > 0) {
+                census->clients++;
+            }
+            if (apply_same(row->client, open->row->client)) {
+                census->own++;
+            }
         }
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static bool is_new_row(const Ringkeep__ApprovalRow *row)
@@ -63,7 +72,9 @@ enum err apply_approval_open(struct apply *a, const struct Ringkeep__Command *c)
         return ERR_MALFORMED;
     }
     const enum err e = rows_get_approval(a->v, wire_bytes(open->subject), &old);
-    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
     if (e == ERR_OK && !apply_same(old->stamp, open->replaces)) {
         return ERR_EXISTS;
     }
@@ -88,7 +99,8 @@ static enum err find(const struct apply *a,
         return ERR_MALFORMED;
     }
     TRY(rows_get_approval(a->v, wire_bytes(subject), out));
-    return apply_same((*out)->stamp, stamp) ? ERR_OK : ERR_NOTFOUND;
+    REQUIRE(apply_same((*out)->stamp, stamp), ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 /* An approval can be withdrawn by a rejection. A rejection is final, because anyone who saw the

@@ -31,8 +31,12 @@ static void count_failure(struct attempts *t)
  * made before the timestamp was set back (keyring/apply/clock.c). */
 static bool is_expired(const struct apply *a, const Ringkeep__Reservation *r)
 {
-    const uint64_t distance_s =
-        a->stamp > r->stamp_s ? a->stamp - r->stamp_s : r->stamp_s - a->stamp;
+    uint64_t distance_s;
+    if (a->stamp > r->stamp_s) {
+        distance_s = a->stamp - r->stamp_s;
+    } else {
+        distance_s = r->stamp_s - a->stamp;
+    }
     return distance_s > LIMIT_RESERVATION_S;
 }
 
@@ -81,12 +85,16 @@ enum err apply_key_reserve(struct apply *a, const struct Ringkeep__Command *c)
     }
     const enum err member = rows_exist(a->v, STORE_MEMBERS, wire_bytes(reserve->member_id));
     if (member != ERR_OK) {
-        return member == ERR_NOTFOUND ? ERR_REFUSED : member;
+        REQUIRE(member != ERR_NOTFOUND, ERR_REFUSED);
+        return member;
     }
     TRY(load(a, reserve->keyring_id, reserve->object_id, &t));
     a->out->number = t.failed;
     if (t.pending != NULL) {
-        return is_pending(&t, reserve->attempt_id) ? ERR_EXISTS : ERR_BUSY;
+        if (is_pending(&t, reserve->attempt_id)) {
+            return ERR_EXISTS;
+        }
+        return ERR_BUSY;
     }
     r.attempt_id = reserve->attempt_id;
     r.member_id = reserve->member_id;

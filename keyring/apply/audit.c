@@ -48,7 +48,13 @@ static size_t choose_eviction(const struct audit_kept *all,
             oldest = i;
         }
     }
-    return own >= LIMIT_AUDIT_KEPT_CORE ? oldest : count >= LIMIT_AUDIT_KEPT ? 0 : count;
+    if (own >= LIMIT_AUDIT_KEPT_CORE) {
+        return oldest;
+    }
+    if (count >= LIMIT_AUDIT_KEPT) {
+        return 0;
+    }
+    return count;
 }
 
 static enum err archive_head(struct apply *a,
@@ -65,7 +71,9 @@ static enum err archive_head(struct apply *a,
     /* This command may have changed the row since a->cluster was read. */
     TRY(rows_get_cluster(a->v, bytes_of(NULL, 0), &current));
     size_t count = current->audit_kept.len / sizeof all[0];
-    count = count < LIMIT_AUDIT_KEPT ? count : LIMIT_AUDIT_KEPT;
+    if (count >= LIMIT_AUDIT_KEPT) {
+        count = LIMIT_AUDIT_KEPT;
+    }
     if (count > 0) {
         memcpy(all, current->audit_kept.data, count * sizeof all[0]);
     }

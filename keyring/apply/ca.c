@@ -27,11 +27,11 @@ enum err apply_ca_change(const struct apply *a,
 {
     const Ringkeep__CaRow *old = ca_of(a->cluster);
     struct blob_header h;
-    TRY(is_valid(m->row) ? ERR_OK : ERR_MALFORMED);
+    REQUIRE(is_valid(m->row), ERR_MALFORMED);
     row->ca = m->row;
     if (m->row->phase == CA_IDLE) {
-        return old->phase != CA_IDLE && m->row->generation == old->generation ? ERR_OK
-                                                                              : ERR_REFUSED;
+        REQUIRE(old->phase != CA_IDLE && m->row->generation == old->generation, ERR_REFUSED);
+        return ERR_OK;
     }
     TRY(blob_parse(wire_bytes(m->blob), &h));
     if (h.kind != BLOB_SYSTEM || m->blob.len > LIMIT_SYSTEM_BLOB ||
@@ -40,6 +40,6 @@ enum err apply_ca_change(const struct apply *a,
     }
     row->ca_blob = m->blob;
     row->ca_cert = m->certificate;
-    return m->row->generation == old->generation + 1 ? apply_rollover_sealed(a, h.smk_id)
-                                                     : ERR_REFUSED;
+    REQUIRE(m->row->generation == old->generation + 1, ERR_REFUSED);
+    return apply_rollover_sealed(a, h.smk_id);
 }

@@ -13,9 +13,13 @@ static enum err check_name(struct apply *a, const char *name, struct bytes spki)
     struct bytes holder;
     const enum err e = store_txn_get(a->t, STORE_NAMES, bytes_of_text(name), &holder);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
-    return bytes_equal(holder, spki) ? ERR_OK : ERR_EXISTS;
+    REQUIRE(bytes_equal(holder, spki), ERR_EXISTS);
+    return ERR_OK;
 }
 
 static enum err write_client(struct apply *a,
@@ -57,7 +61,8 @@ enum err apply_client_put(struct apply *a, const struct Ringkeep__Command *c)
     if (old != NULL && old->revoked) {
         return ERR_REFUSED; /* a revoked key can never be registered again */
     }
-    TRY(apply_affinity_known(a, put->has_affinity ? put->affinity : 0));
+    const uint64_t affinity = put->has_affinity ? put->affinity : 0;
+    TRY(apply_affinity_known(a, affinity));
     TRY(check_name(a, put->name, wire_bytes(put->spki_hash)));
     if (old == NULL && store_count(a->v, STORE_CLIENTS) >= LIMIT_CLIENTS) {
         return ERR_FULL;
@@ -74,7 +79,10 @@ static enum err unassign_all(struct apply *a, struct bytes spki)
     while ((e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
         TRY(store_txn_delete(a->t, STORE_ASSIGNMENTS, key));
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 enum err apply_client_revoke(struct apply *a, const struct Ringkeep__Command *c)
@@ -107,7 +115,10 @@ static enum err count_assignments(struct apply *a, struct bytes spki, unsigned *
     while ((e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
         (*out)++;
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 /* Loads the client's row, and checks that the client may be assigned to the keyring. */
@@ -126,7 +137,8 @@ static enum err check_assign(struct apply *a,
         return ERR_REFUSED;
     }
     TRY(count_assignments(a, spki, &count));
-    return count < LIMIT_ASSIGNMENTS_PER_CLIENT ? ERR_OK : ERR_FULL;
+    REQUIRE(count < LIMIT_ASSIGNMENTS_PER_CLIENT, ERR_FULL);
+    return ERR_OK;
 }
 
 /* Handles an assignment that already exists. If a restore brought it back, this succeeds once,
@@ -136,7 +148,8 @@ static enum err confirm_restored(struct apply *a, const Ringkeep__Assign *assign
     const struct rows_key key =
         rows_key_pair(wire_bytes(assign->keyring_id), wire_bytes(assign->spki_hash));
     const enum err e = store_txn_delete(a->t, STORE_FORMER_ASSIGNMENTS, rows_key_bytes(&key));
-    return e == ERR_NOTFOUND ? ERR_EXISTS : e;
+    REQUIRE(e != ERR_NOTFOUND, ERR_EXISTS);
+    return e;
 }
 
 enum err apply_assign(struct apply *a, const struct Ringkeep__Command *c)
@@ -151,7 +164,8 @@ enum err apply_assign(struct apply *a, const struct Ringkeep__Command *c)
     const enum err e = rows_get_assignment(a->v, rows_key_bytes(&key), &present);
     if (e != ERR_NOTFOUND) {
         a->out->number = e == ERR_OK ? present->slot : 0;
-        return e == ERR_OK ? confirm_restored(a, assign) : e;
+        TRY(e);
+        return confirm_restored(a, assign);
     }
     Ringkeep__ClientRow next = *client;
     row.slot = client->has_next_slot ? client->next_slot : 0;
@@ -185,7 +199,10 @@ enum err apply_clients_remember(struct apply *a, struct bytes spki, struct bytes
     enum err e = rows_get_assignment(a->v, rows_key_bytes(&key), &current);
     if (e == ERR_NOTFOUND) {
         e = store_txn_delete(a->t, STORE_FORMER_ASSIGNMENTS, rows_key_bytes(&former));
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     TRY(e);
     if (store_count(a->v, STORE_FORMER_ASSIGNMENTS) >= LIMIT_DESTROYED) {
@@ -209,7 +226,11 @@ static enum err reassign(struct apply *a, struct bytes spki, struct bytes keyrin
     assign.spki_hash = wire_data(spki);
     const enum err e = check_assign(a, &assign, &client);
     if (e != ERR_OK || slot >= client->next_slot) {
-        return apply_is_local(e) ? e : ERR_OK; /* skip a revoked or full client */
+        /* skip a revoked or full client */
+        if (apply_is_local(e)) {
+            return e;
+        }
+        return ERR_OK;
     }
     row.slot = slot;
     a->out->number++;
@@ -229,5 +250,8 @@ enum err apply_clients_reassign(struct apply *a, struct bytes keyring_id)
         TRY(rows_unpack(STORE_FORMER_ASSIGNMENTS, value, &row));
         TRY(reassign(a, bytes_of(key.data + ID_SIZE, APPLY_SPKI), keyring_id, row->slot));
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }

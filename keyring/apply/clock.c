@@ -24,7 +24,8 @@ static enum err login_delay(const struct apply *a,
     }
     const enum err e = rows_get_keyring(a->v, bytes_of(key.data, ID_SIZE), &keyring);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_CORRUPT : e;
+        REQUIRE(e != ERR_NOTFOUND, ERR_CORRUPT);
+        return e;
     }
     const uint32_t max_fail = keyring->max_fail;
     *out = role_delay_s(row->failed > max_fail ? row->failed - max_fail : 0);
@@ -82,7 +83,10 @@ static enum err rewind_rows(struct apply *a,
         const struct rows_key own = rows_key_pair(key, none); /* copy: LMDB may move the key */
         TRY(rewind_row(a, rows_key_bytes(&own), value));
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 enum err apply_cluster_clock(struct apply *a, const struct Ringkeep__Command *c)

@@ -19,7 +19,8 @@ static enum err check_record(ProtobufCBinaryData record,
                              struct blob_record_header *out)
 {
     TRY(blob_record_parse(wire_bytes(record), BLOB_CLUSTER_RECORD, out));
-    return apply_is_id(cluster_id, out->owner_id) && out->version == version ? ERR_OK : ERR_REFUSED;
+    REQUIRE(apply_is_id(cluster_id, out->owner_id) && out->version == version, ERR_REFUSED);
+    return ERR_OK;
 }
 
 static enum err check_ca(const Ringkeep__ClusterInit *init)
@@ -29,7 +30,8 @@ static enum err check_ca(const Ringkeep__ClusterInit *init)
     if (h.kind != BLOB_SYSTEM || !apply_is_id(init->cluster_id, h.keyring_id)) {
         return ERR_REFUSED;
     }
-    return init->ca_cert.len > 0 && init->ca_cert.len <= APPLY_CERT_MAX ? ERR_OK : ERR_MALFORMED;
+    REQUIRE(init->ca_cert.len > 0 && init->ca_cert.len <= APPLY_CERT_MAX, ERR_MALFORMED);
+    return ERR_OK;
 }
 
 static enum err check_init(struct apply *a, const Ringkeep__ClusterInit *init, uint64_t versions[2])
@@ -118,13 +120,16 @@ enum err apply_cluster_record_put(struct apply *a, const struct Ringkeep__Comman
     Ringkeep__ClusterRow row = *a->cluster;
     Ringkeep__RolloverRow rollover = *rollover_of(a->cluster);
     /* Refused while a new SMK is distributed: the rollover has sealed the next record version. */
-    TRY(rollover.begin != NULL ? ERR_ROLLOVER : apply_rollover_sealed(a, fresh.smk_id));
+    REQUIRE(rollover.begin == NULL, ERR_ROLLOVER);
+    TRY(apply_rollover_sealed(a, fresh.smk_id));
     if (put->has_rollover_every_s) {
         rollover.every_s = put->rollover_every_s;
         rollover.due_s = a->stamp + rollover.every_s;
         row.rollover = &rollover;
     }
-    TRY(put->ca != NULL ? apply_ca_change(a, put->ca, &row) : ERR_OK);
+    if (put->ca != NULL) {
+        TRY(apply_ca_change(a, put->ca, &row));
+    }
     row.cluster_record = put->record;
     row.cluster_record_version = fresh.version;
     a->out->number = fresh.version;

@@ -24,7 +24,10 @@ static enum err visit(
         (*live)++;
         return ERR_OK;
     }
-    return drop ? store_txn_delete(a->t, STORE_INVITES, key) : ERR_OK;
+    if (!drop) {
+        return ERR_OK;
+    }
+    return store_txn_delete(a->t, STORE_INVITES, key);
 }
 
 static enum err walk(struct apply *a, bool drop, unsigned *live)
@@ -37,7 +40,10 @@ static enum err walk(struct apply *a, bool drop, unsigned *live)
     while ((e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
         TRY(visit(a, key, value, drop, live));
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static enum err check_put(struct apply *a, const Ringkeep__InvitePut *put)
@@ -55,7 +61,11 @@ static enum err check_put(struct apply *a, const Ringkeep__InvitePut *put)
         return ERR_REFUSED;
     }
     const enum err e = rows_exist(a->v, STORE_INVITES, wire_bytes(put->invite_id));
-    return e == ERR_OK ? ERR_EXISTS : e == ERR_NOTFOUND ? ERR_OK : e;
+    REQUIRE(e != ERR_OK, ERR_EXISTS);
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 enum err apply_invite_put(struct apply *a, const struct Ringkeep__Command *c)
@@ -84,7 +94,8 @@ enum err apply_invite_spend(struct apply *a, const struct Ringkeep__Command *c)
     }
     const enum err e = rows_get_invite(a->v, wire_bytes(spend->invite_id), &old);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_TOKEN : e;
+        REQUIRE(e != ERR_NOTFOUND, ERR_TOKEN);
+        return e;
     }
     if (old->spent || expired(a, old->expiry)) {
         return ERR_TOKEN;

@@ -79,21 +79,26 @@ static enum err check_record(const struct apply *a, const Ringkeep__KeyringPut *
     }
     const bool same = apply_is_id(put->keyring_id, h.owner_id) && h.version == put->version &&
                       h.epoch == put->epoch;
-    return same ? ERR_OK : ERR_REFUSED;
+    REQUIRE(same, ERR_REFUSED);
+    return ERR_OK;
 }
 
 /* Returns ERR_EXISTS if the table has a row with this key. */
 static enum err check_absent(const struct apply *a, enum store_table table, struct bytes key)
 {
     const enum err e = rows_exist(a->v, table, key);
-    return e == ERR_OK ? ERR_EXISTS : e == ERR_NOTFOUND ? ERR_OK : e;
+    REQUIRE(e != ERR_OK, ERR_EXISTS);
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 enum err apply_keyrings_check_count(const struct apply *a, enum store_table table)
 {
     const bool many = a->cluster->cluster_version >= COMMAND_WITH_MANY_KEYRINGS;
-    return store_count(a->v, table) < (many ? LIMIT_KEYRINGS : LIMIT_FEW_KEYRINGS) ? ERR_OK
-                                                                                   : ERR_FULL;
+    REQUIRE(store_count(a->v, table) < (many ? LIMIT_KEYRINGS : LIMIT_FEW_KEYRINGS), ERR_FULL);
+    return ERR_OK;
 }
 
 enum err apply_keyrings_admit(const struct apply *a, const char *label)
@@ -122,7 +127,9 @@ static enum err create(struct apply *a, const Ringkeep__KeyringPut *put)
 {
     Ringkeep__KeyringRow row = RINGKEEP__KEYRING_ROW__INIT;
     TRY(check_create(a, put));
-    TRY(put->partition != NULL ? apply_partition_limit(a, put->partition, &row) : ERR_OK);
+    if (put->partition != NULL) {
+        TRY(apply_partition_limit(a, put->partition, &row));
+    }
     Ringkeep__ClusterRow cluster = *a->cluster;
     row.keyring_id = put->keyring_id;
     row.label = put->label;
@@ -156,7 +163,10 @@ static enum err create(struct apply *a, const Ringkeep__KeyringPut *put)
 static enum err delete_if_present(struct apply *a, enum store_table table, struct bytes key)
 {
     const enum err e = store_txn_delete(a->t, table, key);
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 /* Resets a role's failed login count, and drops the reservations of its attempts in progress. */
@@ -232,7 +242,8 @@ enum err apply_keyring_put(struct apply *a, const struct Ringkeep__Command *c)
     if (e == ERR_NOTFOUND) {
         return create(a, put);
     }
-    return e == ERR_OK ? change(a, put, old) : e;
+    TRY(e);
+    return change(a, put, old);
 }
 
 /* -- rename -------------------------------------------------------------------------------- */
@@ -275,10 +286,15 @@ static enum err delete_assignments(struct apply *a, struct bytes keyring_id, boo
     TRY(store_cursor_open(a->v, STORE_CLIENTS, bytes_of(NULL, 0), bytes_of(NULL, 0), &cursor));
     while ((e = store_cursor_next(cursor, &client, &value)) == ERR_OK) {
         const struct rows_key key = rows_key_pair(client, keyring_id);
-        TRY(remember ? apply_clients_remember(a, client, keyring_id) : ERR_OK);
+        if (remember) {
+            TRY(apply_clients_remember(a, client, keyring_id));
+        }
         TRY(delete_if_present(a, STORE_ASSIGNMENTS, rows_key_bytes(&key)));
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 enum err apply_keyrings_purge(struct apply *a, struct bytes keyring_id, bool keep_slots)
@@ -354,13 +370,18 @@ static enum err check_reset(const struct apply *a,
     if (strcmp(reset->label, old->label) != 0) {
         TRY(check_absent(a, STORE_LABELS, bytes_of_text(reset->label)));
     }
-    return old->object_count <= LIMIT_RESET_OBJECTS ? ERR_OK : ERR_TOO_LARGE;
+    REQUIRE(old->object_count <= LIMIT_RESET_OBJECTS, ERR_TOO_LARGE);
+    return ERR_OK;
 }
 
 static enum err delete_objects(struct apply *a, struct bytes keyring_id)
 {
     const enum err e = sweep_objects(a, keyring_id, RESET_ROWS);
-    return e == ERR_NOTFOUND ? ERR_OK : e == ERR_OK ? ERR_CORRUPT : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    TRY(e);
+    return ERR_CORRUPT;
 }
 
 enum err apply_keyring_reset(struct apply *a, const struct Ringkeep__Command *c)
@@ -432,7 +453,10 @@ enum err apply_keyrings_sweep(struct apply *a)
     TRY(changes_sweep(a->t)); /* has its own budget, because members' histories differ */
     enum err e = find_purging(a, &id);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     e = sweep_objects(a, rows_key_bytes(&id), SWEEP_ROWS);
     if (e != ERR_NOTFOUND) {

@@ -29,7 +29,10 @@ static enum err visit(struct apply *a,
         (*live)++;
         return ERR_OK;
     }
-    return drop ? store_txn_delete(a->t, STORE_LEASES, key) : ERR_OK;
+    if (!drop) {
+        return ERR_OK;
+    }
+    return store_txn_delete(a->t, STORE_LEASES, key);
 }
 
 static enum err walk(struct apply *a, struct bytes own, bool drop, unsigned *live)
@@ -42,7 +45,10 @@ static enum err walk(struct apply *a, struct bytes own, bool drop, unsigned *liv
     while ((e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
         TRY(visit(a, key, value, own, drop, live));
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static enum err release(struct apply *a, struct bytes member)
@@ -71,8 +77,11 @@ static enum err renew(struct apply *a,
     }
     out->begun_index = old->begun_index;
     out->until_index = old->until_index;
-    out->expiry_s = old->expiry_s > out->expiry_s ? old->expiry_s : out->expiry_s;
-    return a->index <= old->until_index ? ERR_OK : ERR_FULL;
+    if (old->expiry_s > out->expiry_s) {
+        out->expiry_s = old->expiry_s;
+    }
+    REQUIRE(a->index <= old->until_index, ERR_FULL);
+    return ERR_OK;
 }
 
 enum err apply_transfer_lease(struct apply *a, const struct Ringkeep__Command *c)

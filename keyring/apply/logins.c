@@ -42,7 +42,9 @@ static void count_failure(struct counters *l, uint64_t stamp)
     }
     if (l->delays && l->failed >= l->max_fail) {
         const uint64_t until = stamp + role_delay_s(l->failed - l->max_fail);
-        l->wait_until = until > l->wait_until ? until : l->wait_until;
+        if (until > l->wait_until) {
+            l->wait_until = until;
+        }
     }
 }
 
@@ -56,7 +58,10 @@ static enum err load(struct apply *a,
     l->key = rows_key_login(wire_bytes(keyring->keyring_id), query_counter_role(keyring, role));
     const enum err e = rows_get_login(a->v, rows_key_bytes(&l->key), &l->stored);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     if (l->stored->n_pending > LIMIT_RESERVATIONS) {
         return ERR_CORRUPT;
@@ -81,8 +86,10 @@ static enum err save(struct apply *a, struct counters *l)
     Ringkeep__LoginRow row = RINGKEEP__LOGIN_ROW__INIT;
     a->out->number = l->failed;
     if (l->failed == 0 && l->count == 0) {
-        return l->stored == NULL ? ERR_OK
-                                 : store_txn_delete(a->t, STORE_LOGINS, rows_key_bytes(&l->key));
+        if (l->stored == NULL) {
+            return ERR_OK;
+        }
+        return store_txn_delete(a->t, STORE_LOGINS, rows_key_bytes(&l->key));
     }
     row.failed = l->failed;
     row.has_wait_until_s = l->wait_until != 0;
@@ -133,7 +140,8 @@ static enum err max_pending(const struct counters *l, uint64_t stamp, uint32_t *
     if (!l->delays) {
         return ERR_PIN_LOCKED;
     }
-    return stamp < l->wait_until ? ERR_PIN_WAIT : ERR_OK;
+    REQUIRE(stamp >= l->wait_until, ERR_PIN_WAIT);
+    return ERR_OK;
 }
 
 /* Pending attempts never lock a role: if they use up its remaining attempts, it is busy. */
@@ -169,7 +177,8 @@ enum err apply_login_reserve(struct apply *a, const struct Ringkeep__Command *c)
     TRY(check_role(a, reserve->keyring_id, reserve->role, &keyring));
     const enum err member = rows_exist(a->v, STORE_MEMBERS, wire_bytes(reserve->member_id));
     if (member != ERR_OK) {
-        return member == ERR_NOTFOUND ? ERR_REFUSED : member;
+        REQUIRE(member != ERR_NOTFOUND, ERR_REFUSED);
+        return member;
     }
     TRY(load(a, keyring, reserve->role, &l));
     a->out->number = l.failed;

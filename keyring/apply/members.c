@@ -49,7 +49,8 @@ static enum err check_fields(const struct apply *a, const Ringkeep__MemberRow *m
         (!m->has_login_key ||
          names_member(m->login_key, LOGIN_KEY_SIZE, LOGIN_KEY_MEMBER_OFFSET, m->member_id)) &&
         (!m->has_data_uuid || apply_sized(m->data_uuid, ID_SIZE));
-    return valid ? ERR_OK : ERR_MALFORMED;
+    REQUIRE(valid, ERR_MALFORMED);
+    return ERR_OK;
 }
 
 /* Returns ERR_EXISTS if another member has the same name or Raft id. */
@@ -67,7 +68,10 @@ static enum err check_unique(struct apply *a, const Ringkeep__MemberRow *m)
             return ERR_EXISTS;
         }
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static enum err check_listed(const struct apply *a,
@@ -76,10 +80,10 @@ static enum err check_listed(const struct apply *a,
 {
     struct blob_membership_row row;
     TRY(check_fields(a, m));
-    return find_active(membership, wire_bytes(m->member_id), &row) &&
-                   bytes_equal(wire_bytes(m->spki_hash), bytes_of(row.spki_hash, APPLY_SPKI))
-               ? ERR_OK
-               : ERR_REFUSED;
+    REQUIRE(find_active(membership, wire_bytes(m->member_id), &row) &&
+                bytes_equal(wire_bytes(m->spki_hash), bytes_of(row.spki_hash, APPLY_SPKI)),
+            ERR_REFUSED);
+    return ERR_OK;
 }
 
 enum err apply_members_check(struct apply *a,
@@ -160,8 +164,10 @@ static enum err check_membership(struct apply *a, const Ringkeep__MembershipPut 
     if (put->member != NULL && (put->has_knows ? put->knows : 1) < a->cluster->cluster_version) {
         return ERR_RELEASE;
     }
-    return put->member == NULL ? ERR_OK
-                               : apply_members_check(a, put->member, wire_bytes(put->membership));
+    if (put->member == NULL) {
+        return ERR_OK;
+    }
+    return apply_members_check(a, put->member, wire_bytes(put->membership));
 }
 
 /* Deletes a member's row if the new list drops the member, or else updates its TLS key hash. */
@@ -193,7 +199,10 @@ static enum err sync_members(struct apply *a, struct bytes membership)
         TRY(rows_unpack(STORE_MEMBERS, value, &m));
         TRY(sync_member(a, m, membership));
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 enum err apply_membership_put(struct apply *a, const struct Ringkeep__Command *c)
@@ -213,7 +222,10 @@ enum err apply_membership_put(struct apply *a, const struct Ringkeep__Command *c
     a->out->number = put->version;
     TRY(rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row));
     TRY(sync_members(a, wire_bytes(put->membership)));
-    return put->member == NULL ? ERR_OK : apply_members_write(a, put->member);
+    if (put->member == NULL) {
+        return ERR_OK;
+    }
+    return apply_members_write(a, put->member);
 }
 
 /* -- restoring the SMK ----------------------------------------------------------------- */
@@ -224,7 +236,9 @@ static bool has_one_active_member(struct bytes membership, unsigned count)
     unsigned active = 0;
     for (unsigned i = 0; i < count; i++) {
         blob_membership_row(membership, i, &row);
-        active += row.state == BLOB_MEMBERSHIP_ACTIVE ? 1 : 0;
+        if (row.state == BLOB_MEMBERSHIP_ACTIVE) {
+            active++;
+        }
     }
     return active == 1;
 }
@@ -272,7 +286,8 @@ static enum err check_other_voter(struct apply *a, ProtobufCBinaryData member_id
             return ERR_OK;
         }
     }
-    return e == ERR_NOTFOUND ? ERR_LAST_VOTER : e;
+    REQUIRE(e != ERR_NOTFOUND, ERR_LAST_VOTER);
+    return e;
 }
 
 enum err apply_member_non_voting(struct apply *a, const struct Ringkeep__Command *c)
@@ -363,7 +378,9 @@ enum err apply_login_key_put(struct apply *a, const struct Ringkeep__Command *c)
         return ERR_MALFORMED;
     }
     TRY(rows_get_member(a->v, wire_bytes(put->member_id), &m));
-    TRY(put->has_identities ? add_to_history(a, put) : ERR_OK);
+    if (put->has_identities) {
+        TRY(add_to_history(a, put));
+    }
     Ringkeep__MemberRow row = *m;
     row.has_login_key = 1;
     row.login_key = put->login_key;

@@ -24,7 +24,8 @@ static enum err get_active_keyring(struct apply *a,
         return ERR_MALFORMED;
     }
     TRY(rows_get_keyring(a->v, wire_bytes(keyring_id), out));
-    return (*out)->active ? ERR_OK : ERR_WRONG_STATE;
+    REQUIRE((*out)->active, ERR_WRONG_STATE);
+    return ERR_OK;
 }
 
 /* Checks that the blob is a token or public object whose header names this keyring and object. */
@@ -40,7 +41,8 @@ static enum err check_blob(ProtobufCBinaryData blob,
     const bool stored_kind = out->kind == BLOB_TOKEN || out->kind == BLOB_PUBLIC;
     const bool ours =
         apply_is_id(keyring_id, out->keyring_id) && apply_is_id(object_id, out->object_id);
-    return stored_kind && ours ? ERR_OK : ERR_REFUSED;
+    REQUIRE(stored_kind && ours, ERR_REFUSED);
+    return ERR_OK;
 }
 
 /* Refuses a blob sealed under an outdated keyring key, which comes from an earlier login at a
@@ -51,13 +53,16 @@ static enum err check_key(const struct apply *a,
 {
     const bool other =
         keyring->has_kk_id && h->kind == BLOB_TOKEN && !apply_is_id(keyring->kk_id, h->kk_id);
-    return other && !mutant(foreign_key) ? ERR_TICKET_EXPIRED
-                                         : apply_rollover_object(a, keyring, h->smk_id);
+    if (other && !mutant(foreign_key)) {
+        return ERR_TICKET_EXPIRED;
+    }
+    return apply_rollover_object(a, keyring, h->smk_id);
 }
 
 static enum err check_tags(bool present, ProtobufCBinaryData tags)
 {
-    return !present || apply_sized(tags, SEARCH_TAGS) ? ERR_OK : ERR_MALFORMED;
+    REQUIRE(!present || apply_sized(tags, SEARCH_TAGS), ERR_MALFORMED);
+    return ERR_OK;
 }
 
 static struct rows_key object_key(ProtobufCBinaryData keyring_id, ProtobufCBinaryData object_id)
@@ -90,8 +95,11 @@ static enum err check_condition(struct apply *a,
     }
     const struct rows_key key = object_key(keyring_id, condition->object_id);
     const enum err e = rows_get_object(a->v, rows_key_bytes(&key), &row);
-    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
-    return condition->handle == (e == ERR_OK ? row->handle : 0) ? ERR_OK : ERR_CONFLICT;
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
+    REQUIRE(condition->handle == (e == ERR_OK ? row->handle : 0), ERR_CONFLICT);
+    return ERR_OK;
 }
 
 /* -- create -------------------------------------------------------------------------------- */
@@ -109,7 +117,11 @@ static enum err check_new_object(struct apply *a,
     }
     const struct rows_key key = object_key(keyring->keyring_id, object->object_id);
     const enum err e = rows_exist(a->v, STORE_OBJECTS, rows_key_bytes(&key));
-    return e == ERR_OK ? ERR_EXISTS : e == ERR_NOTFOUND ? ERR_OK : e;
+    REQUIRE(e != ERR_OK, ERR_EXISTS);
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 /* Refuses a key whose algorithm some member's core lacks (docs/internals/replication.md 26). */
@@ -120,7 +132,8 @@ static enum err check_algorithms(struct apply *a, const Ringkeep__ObjectsCreate 
         return ERR_OK;
     }
     TRY(query_abilities(a->v, &all));
-    return (create->needs & ~all) == 0 ? ERR_OK : ERR_ABILITY;
+    REQUIRE((create->needs & ~all) == 0, ERR_ABILITY);
+    return ERR_OK;
 }
 
 static enum err check_create(struct apply *a,
@@ -139,8 +152,8 @@ static enum err check_create(struct apply *a,
             }
         }
     }
-    return keyring->object_count + create->n_objects <= LIMIT_OBJECTS_PER_KEYRING ? ERR_OK
-                                                                                  : ERR_FULL;
+    REQUIRE(keyring->object_count + create->n_objects <= LIMIT_OBJECTS_PER_KEYRING, ERR_FULL);
+    return ERR_OK;
 }
 
 /* Records a change for incremental searches. generation 0 means destroyed. */
@@ -192,7 +205,11 @@ static enum err replace_object(struct apply *a,
     const Ringkeep__NewObject *object = create->objects[0];
     struct blob_header h;
     const enum err e = check_new_object(a, keyring, object);
-    TRY(e == ERR_EXISTS ? check_algorithms(a, create) : e);
+    if (e == ERR_EXISTS) {
+        TRY(check_algorithms(a, create));
+    } else {
+        TRY(e);
+    }
     const struct rows_key key = object_key(create->keyring_id, object->object_id);
     TRY(rows_get_object(a->v, rows_key_bytes(&key), &old));
     TRY(apply_partition_charge(keyring, object->blob.len, old->blob.len));
@@ -206,7 +223,9 @@ static enum err replace_object(struct apply *a,
     TRY(store_txn_delete(a->t, STORE_HANDLES, rows_key_bytes(&handle_key)));
     TRY(tags_remove(a->t, create->keyring_id.data, old->handle));
     TRY(note_change(a, create->keyring_id, object->object_id, old->handle, 0, was_private));
-    TRY(create->revokes ? apply_tombstone_revoke(a, &key, old) : ERR_OK);
+    if (create->revokes) {
+        TRY(apply_tombstone_revoke(a, &key, old));
+    }
     TRY(write_object(a, create->keyring_id, object, keyring->next_handle));
     return write_keyring(a, keyring, keyring->object_count, 1);
 }
@@ -253,7 +272,10 @@ static enum err check_inserted(struct apply *a,
     for (size_t j = 0; j < i && *is_new; j++) {
         *is_new = !apply_same(object->object_id, m->objects[j]->object_id);
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 /* The outcome's number is the first handle if every object is new, and otherwise 0. */
@@ -284,7 +306,10 @@ enum err apply_objects_insert(struct apply *a, const struct Ringkeep__Command *c
     for (size_t i = 0; i < count; i++) {
         TRY(write_object(a, m->keyring_id, added[i], keyring->next_handle + i));
     }
-    return count == 0 ? ERR_OK : write_keyring(a, keyring, keyring->object_count + count, count);
+    if (count == 0) {
+        return ERR_OK;
+    }
+    return write_keyring(a, keyring, keyring->object_count + count, count);
 }
 
 /* -- restore ------------------------------------------------------------------------------- */
@@ -310,7 +335,8 @@ enum err apply_object_restore(struct apply *a, const struct Ringkeep__Command *c
     const struct rows_key key = object_key(m->keyring_id, m->object->object_id);
     const enum err e = rows_exist(a->v, STORE_OBJECTS, rows_key_bytes(&key));
     if (e != ERR_NOTFOUND) {
-        return e == ERR_OK ? ERR_EXISTS : e;
+        TRY(e);
+        return ERR_EXISTS;
     }
     if (keyring->object_count >= LIMIT_OBJECTS_PER_KEYRING) {
         return ERR_FULL;
@@ -318,8 +344,12 @@ enum err apply_object_restore(struct apply *a, const struct Ringkeep__Command *c
     TRY(apply_partition_charge(keyring, m->object->blob.len, 0));
     a->out->number = keyring->next_handle;
     TRY(write_object(a, m->keyring_id, m->object, keyring->next_handle));
-    TRY(m->failed > 0 ? set_failed(a, &key, m->failed) : ERR_OK);
-    TRY(m->has_destroyed_s ? apply_tombstone_remove(a, &key, m->destroyed_s) : ERR_OK);
+    if (m->failed > 0) {
+        TRY(set_failed(a, &key, m->failed));
+    }
+    if (m->has_destroyed_s) {
+        TRY(apply_tombstone_remove(a, &key, m->destroyed_s));
+    }
     return write_keyring(a, keyring, keyring->object_count + 1, 1);
 }
 
@@ -331,7 +361,8 @@ static enum err load_object(struct apply *a,
                             struct blob_header *h)
 {
     TRY(rows_get_object(a->v, rows_key_bytes(key), out));
-    return blob_parse(wire_bytes((*out)->blob), h) == ERR_OK ? ERR_OK : ERR_CORRUPT;
+    REQUIRE(blob_parse(wire_bytes((*out)->blob), h) == ERR_OK, ERR_CORRUPT);
+    return ERR_OK;
 }
 
 enum err apply_object_update(struct apply *a, const struct Ringkeep__Command *c)
@@ -357,9 +388,11 @@ enum err apply_object_update(struct apply *a, const struct Ringkeep__Command *c)
     apply_rollover_forget(a, keyring, wire_bytes(old->blob));
     a->out->number = fresh.generation;
     TRY(rows_put(a->t, STORE_OBJECTS, rows_key_bytes(&key), &row));
-    TRY(update->has_tags
-            ? tags_put(a->t, update->keyring_id.data, old->handle, wire_bytes(update->tags))
-            : tags_invalidate(a->t, update->keyring_id.data, old->handle));
+    if (update->has_tags) {
+        TRY(tags_put(a->t, update->keyring_id.data, old->handle, wire_bytes(update->tags)));
+    } else {
+        TRY(tags_invalidate(a->t, update->keyring_id.data, old->handle));
+    }
     TRY(note_change(a, update->keyring_id, update->object_id, old->handle, fresh.generation,
                     fresh.kind != BLOB_PUBLIC));
     return write_keyring(a, keyring, keyring->object_count, 0);
@@ -395,10 +428,12 @@ enum err apply_object_destroy(struct apply *a, const struct Ringkeep__Command *c
     TRY(tags_remove(a->t, destroy->keyring_id.data, old->handle));
     uint8_t value[TOMBSTONE_VALUE] = { (uint8_t)destroy->destroys };
     put_u64(value + 1, old->handle);
-    TRY(destroy->destroys >= DESTROYS_CREDENTIAL
-            ? apply_tombstone_revoke(a, &key, old)
-            : apply_tombstone_add(a, &key,
-                                  bytes_of(value, destroy->has_destroys ? sizeof value : 0)));
+    if (destroy->destroys >= DESTROYS_CREDENTIAL) {
+        TRY(apply_tombstone_revoke(a, &key, old));
+    } else {
+        const size_t value_size = destroy->has_destroys ? sizeof value : 0;
+        TRY(apply_tombstone_add(a, &key, bytes_of(value, value_size)));
+    }
     TRY(note_change(a, destroy->keyring_id, destroy->object_id, old->handle, 0,
                     h.kind != BLOB_PUBLIC));
     return write_keyring(a, keyring, keyring->object_count - (mutant(count_kept) ? 0 : 1), 0);
@@ -430,15 +465,19 @@ static enum err reseal_object(struct apply *a,
     const struct rows_key key = object_key(keyring_id, object->object_id);
     const enum err e = load_object(a, &key, &row, &h);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     if (row->handle != object->handle || h.generation != object->generation) {
         return ERR_OK;
     }
     /* Keep existing tags: an SMK rollover writes newer ones without changing the generation. */
-    const enum err tagged = a->cluster->rollover != NULL
-                                ? tags_exist(a->v, keyring_id.data, row->handle)
-                                : ERR_NOTFOUND;
+    enum err tagged = ERR_NOTFOUND;
+    if (a->cluster->rollover != NULL) {
+        tagged = tags_exist(a->v, keyring_id.data, row->handle);
+    }
     if (tagged != ERR_NOTFOUND) {
         return tagged;
     }

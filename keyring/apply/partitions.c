@@ -30,11 +30,15 @@ static enum err add_object(void *arg, const uint8_t id[ID_SIZE], uint64_t handle
 enum err apply_partition_recount(const struct apply *a, Ringkeep__KeyringRow *row)
 {
     row->used = 0;
-    const enum err e = row->has_quota
-                           ? query_objects_by_handle(a->v, row->keyring_id.data, 0,
-                                                     LIMIT_OBJECTS_PER_KEYRING, add_object, row)
-                           : ERR_OK;
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    enum err e = ERR_OK;
+    if (row->has_quota) {
+        e = query_objects_by_handle(a->v, row->keyring_id.data, 0, LIMIT_OBJECTS_PER_KEYRING,
+                                    add_object, row);
+    }
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 struct allotted {
@@ -45,7 +49,9 @@ static enum err add_live(void *arg, struct bytes key, const Ringkeep__KeyringRow
 {
     struct allotted *sum = arg;
     (void)key;
-    sum->partitions += row->has_quota ? 1 : 0;
+    if (row->has_quota) {
+        sum->partitions++;
+    }
     sum->bytes += row->quota;
     return ERR_OK;
 }
@@ -69,9 +75,10 @@ static enum err check_profile(const struct apply *a,
     if (!row->has_quota && m->most_partitions != 0 && sum.partitions >= m->most_partitions) {
         return ERR_PARTITION_COUNT;
     }
-    return m->most_bytes != 0 && sum.bytes - row->quota + m->quota > m->most_bytes
-               ? ERR_PARTITION_STORAGE
-               : ERR_OK;
+    if (m->most_bytes != 0 && sum.bytes - row->quota + m->quota > m->most_bytes) {
+        return ERR_PARTITION_STORAGE;
+    }
+    return ERR_OK;
 }
 
 enum err apply_partition_limit(const struct apply *a,
@@ -88,7 +95,9 @@ enum err apply_partition_limit(const struct apply *a,
     TRY(check_profile(a, m, row));
     row->has_quota = row->has_used = 1;
     row->quota = quota;
-    row->rate = m->has_rate ? m->rate : row->rate;
+    if (m->has_rate) {
+        row->rate = m->rate;
+    }
     row->has_rate = row->rate != 0;
     return ERR_OK;
 }

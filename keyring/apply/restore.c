@@ -24,7 +24,10 @@ static enum err restore_client(struct apply *a, struct bytes key, struct bytes v
     if (write && !row->revoked) {
         TRY(store_txn_put(a->t, STORE_NAMES, bytes_of_text(row->name), key));
     }
-    return write ? store_txn_put(a->t, STORE_CLIENTS, key, value) : ERR_OK;
+    if (!write) {
+        return ERR_OK;
+    }
+    return store_txn_put(a->t, STORE_CLIENTS, key, value);
 }
 
 static enum err restore_object(struct apply *a, struct bytes key, struct bytes value, bool write)
@@ -66,7 +69,8 @@ static enum err check_keyring(const Ringkeep__KeyringRow *row)
     const bool valid = apply_sized(row->keyring_id, ID_SIZE) &&
                        apply_is_id(row->keyring_id, h.owner_id) && h.version == row->version &&
                        h.epoch == row->epoch && apply_text(row->label, LIMIT_LABEL);
-    return valid ? ERR_OK : ERR_REFUSED;
+    REQUIRE(valid, ERR_REFUSED);
+    return ERR_OK;
 }
 
 static enum err restore_keyring_row(struct apply *a,
@@ -80,7 +84,10 @@ static enum err restore_keyring_row(struct apply *a,
     if (!bytes_equal(wire_bytes(row->keyring_id), key)) {
         return ERR_REFUSED;
     }
-    return write ? write_keyring(a, row) : ERR_OK;
+    if (!write) {
+        return ERR_OK;
+    }
+    return write_keyring(a, row);
 }
 
 static enum err restore_soft_deleted(struct apply *a,
@@ -95,8 +102,13 @@ static enum err restore_soft_deleted(struct apply *a,
         return ERR_REFUSED;
     }
     row->keyring->changed_index = a->index;
-    TRY(write ? changes_invalidate(a->t, key, a->index) : ERR_OK);
-    return write ? rows_put(a->t, STORE_SOFT_DELETED, key, row) : ERR_OK;
+    if (write) {
+        TRY(changes_invalidate(a->t, key, a->index));
+    }
+    if (!write) {
+        return ERR_OK;
+    }
+    return rows_put(a->t, STORE_SOFT_DELETED, key, row);
 }
 
 static enum err restore_verbatim(
@@ -106,14 +118,16 @@ static enum err restore_verbatim(
         ROW_SCOPED ProtobufCMessage *row = NULL;
         TRY(rows_unpack(table, value, &row));
     }
-    return write ? store_txn_put(a->t, table, key, value) : ERR_OK;
+    if (!write) {
+        return ERR_OK;
+    }
+    return store_txn_put(a->t, table, key, value);
 }
 
 static enum err restore_revoked(struct apply *a, struct bytes key, struct bytes value, bool write)
 {
-    return value.size == TOMBSTONE_REVOKED_VALUE
-               ? restore_verbatim(a, STORE_REVOKED, key, value, write)
-               : ERR_MALFORMED;
+    REQUIRE(value.size == TOMBSTONE_REVOKED_VALUE, ERR_MALFORMED);
+    return restore_verbatim(a, STORE_REVOKED, key, value, write);
 }
 
 /* Restores a row of a table that needs extra validation or derived index rows. */
@@ -135,10 +149,16 @@ static enum err restore_row(struct apply *a, const Ringkeep__RestoredRow *r, boo
         key.size > kind->key_max) {
         return ERR_MALFORMED;
     }
-    const enum err e = restorers[kind->table] != NULL
-                           ? restorers[kind->table](a, key, value, write)
-                           : restore_verbatim(a, kind->table, key, value, write);
-    return !write && (e == ERR_CORRUPT || e == ERR_VERSION) ? ERR_MALFORMED : e;
+    enum err e;
+    if (restorers[kind->table] != NULL) {
+        e = restorers[kind->table](a, key, value, write);
+    } else {
+        e = restore_verbatim(a, kind->table, key, value, write);
+    }
+    if (!write && (e == ERR_CORRUPT || e == ERR_VERSION)) {
+        return ERR_MALFORMED;
+    }
+    return e;
 }
 
 static enum err restore_all(struct apply *a, Ringkeep__RestoredRow *const *rows, size_t count)
@@ -166,7 +186,9 @@ enum err apply_restore_rows(struct apply *a, const struct Ringkeep__Command *c)
     }
     Ringkeep__ClusterRow row = *a->cluster;
     row.has_restoring = 0;
-    TRY(row.cluster_version >= COMMAND_WITH_REVOKED ? apply_tombstone_index(a) : ERR_OK);
+    if (row.cluster_version >= COMMAND_WITH_REVOKED) {
+        TRY(apply_tombstone_index(a));
+    }
     return rows_put(a->t, STORE_CLUSTER, bytes_of(NULL, 0), &row);
 }
 
@@ -181,8 +203,14 @@ bool apply_restore_is_staged(const struct apply *a, struct bytes purging)
 static enum err check_absent(const struct apply *a, struct bytes keyring_id)
 {
     enum err e = rows_exist(a->v, STORE_KEYRINGS, keyring_id);
-    e = e == ERR_NOTFOUND ? rows_exist(a->v, STORE_SOFT_DELETED, keyring_id) : e;
-    return e == ERR_OK ? ERR_EXISTS : e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        e = rows_exist(a->v, STORE_SOFT_DELETED, keyring_id);
+    }
+    REQUIRE(e != ERR_OK, ERR_EXISTS);
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 /* Counts the objects that are already staged. Returns ERR_BUSY while an earlier keyring with this
@@ -216,7 +244,9 @@ static enum err check_staged(struct apply *a, const Ringkeep__KeyringStage *stag
         if (e != ERR_OK && e != ERR_NOTFOUND) {
             return e;
         }
-        *added += e == ERR_NOTFOUND ? 1 : 0;
+        if (e == ERR_NOTFOUND) {
+            (*added)++;
+        }
     }
     return ERR_OK;
 }
@@ -253,7 +283,8 @@ enum err apply_keyring_restore(struct apply *a, const struct Ringkeep__Command *
     TRY(count_staged(a, id, &staged));
     const enum err taken = rows_exist(a->v, STORE_LABELS, bytes_of_text(given->label));
     if (taken != ERR_NOTFOUND) {
-        return taken == ERR_OK ? ERR_EXISTS : taken;
+        TRY(taken);
+        return ERR_EXISTS;
     }
     TRY(check_absent(a, id));
     if (given->object_count != staged) {
@@ -266,7 +297,9 @@ enum err apply_keyring_restore(struct apply *a, const struct Ringkeep__Command *
     TRY(apply_partition_recount(a, &row)); /* destroyed objects may have been left out */
     TRY(write_keyring(a, &row));
     TRY(apply_tombstone_cancel_restored(a, id));
-    TRY(c->keyring_restore->reassign ? apply_clients_reassign(a, id) : ERR_OK);
+    if (c->keyring_restore->reassign) {
+        TRY(apply_clients_reassign(a, id));
+    }
     if (staged > 0) {
         TRY(store_txn_delete(a->t, STORE_PURGING, id));
     }

@@ -38,7 +38,8 @@ static enum err find_leased_keyring(void *arg, struct bytes key, const Ringkeep_
     bool *leased = arg;
     (void)key;
     *leased = *leased || row->strict == POLICY_STRICT_LEASE;
-    return *leased ? ERR_NOTFOUND : ERR_OK;
+    REQUIRE(!*leased, ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 bool revocation_replaces(const struct Ringkeep__ObjectsCreate *create)
@@ -84,5 +85,8 @@ bool revocation_concerns_leases(const struct store_view *v,
         return false;
     }
     const enum err e = query_uses(v, t->keyring_id, &uses);
-    return e == ERR_NOTFOUND ? absent : e != ERR_OK || uses.strict == POLICY_STRICT_LEASE;
+    if (e == ERR_NOTFOUND) {
+        return absent;
+    }
+    return e != ERR_OK || uses.strict == POLICY_STRICT_LEASE;
 }

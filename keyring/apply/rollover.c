@@ -10,17 +10,19 @@
 
 enum err apply_rollover_sealed(const struct apply *a, const uint8_t smk_id[ID_SIZE])
 {
-    return !rollover_of(a->cluster)->has_previous || id_order(smk_id, rollover_smk(a->cluster)) == 0
-               ? ERR_OK
-               : ERR_LAGGING;
+    REQUIRE(!rollover_of(a->cluster)->has_previous ||
+                id_order(smk_id, rollover_smk(a->cluster)) == 0,
+            ERR_LAGGING);
+    return ERR_OK;
 }
 
 enum err apply_rollover_opens(const struct apply *a, const uint8_t smk_id[ID_SIZE])
 {
     const Ringkeep__RolloverRow *r = rollover_of(a->cluster);
-    return r->phase == ROLLOVER_RESEAL && apply_is_id(r->previous, smk_id)
-               ? ERR_OK
-               : apply_rollover_sealed(a, smk_id);
+    if (r->phase == ROLLOVER_RESEAL && apply_is_id(r->previous, smk_id)) {
+        return ERR_OK;
+    }
+    return apply_rollover_sealed(a, smk_id);
 }
 
 void apply_rollover_abort(Ringkeep__RolloverRow *r)
@@ -83,7 +85,9 @@ enum err apply_smk_confirm(struct apply *a, const struct Ringkeep__Command *c)
     for (size_t at = 0; at < r.confirmations.len && count < LIMIT_MEMBERS; at += sizeof all[0]) {
         const uint8_t *other = r.confirmations.data + at;
         const enum err e = rows_exist(a->v, STORE_MEMBERS, bytes_of(other, ID_SIZE));
-        TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+        if (e != ERR_NOTFOUND) {
+            TRY(e);
+        }
         if (e == ERR_OK && id_order(other, all[0]) != 0) {
             memcpy(all[count++], other, sizeof all[0]);
         }
@@ -115,7 +119,8 @@ static enum err check_switch(const Ringkeep__ClusterRow *old,
                               audit_setting_generation(wire_bytes(m->audit_classes)) ==
                                   audit_setting_generation(wire_bytes(old->audit_classes));
     const bool resealed = id_order(list.smk_id, next) == 0 && id_order(ca.smk_id, next) == 0;
-    return same_list && same_ca && same_classes && resealed ? ERR_OK : ERR_REFUSED;
+    REQUIRE(same_list && same_ca && same_classes && resealed, ERR_REFUSED);
+    return ERR_OK;
 }
 
 /* Deletes all invites, because the previous SMK seals them and must no longer admit anyone. */
@@ -127,7 +132,10 @@ static enum err delete_invites(struct apply *a)
     while ((e = store_seek(a->v, STORE_INVITES, any, any, &key, &value)) == ERR_OK) {
         TRY(store_txn_delete(a->t, STORE_INVITES, key));
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 enum err apply_smk_switch(struct apply *a, const struct Ringkeep__Command *c)
@@ -147,8 +155,9 @@ enum err apply_smk_switch(struct apply *a, const struct Ringkeep__Command *c)
     row.cluster_record_version++;
     r.has_previous = 1;
     r.previous = wire_data(bytes_of(rollover_smk(a->cluster), ID_SIZE));
-    r.recovery_smk_id =
-        row.has_recovery && r.recovery_smk_id.len == 0 ? r.previous : r.recovery_smk_id;
+    if (row.has_recovery && r.recovery_smk_id.len == 0) {
+        r.recovery_smk_id = r.previous;
+    }
     r.phase = ROLLOVER_RESEAL;
     r.switched_s = a->stamp;
     r.due_s = a->stamp + r.every_s;
@@ -163,7 +172,8 @@ static enum err check_resealed(void *arg, struct bytes key, const Ringkeep__Keyr
 {
     const struct apply *a = arg;
     (void)key;
-    return rollover_is_current(a->cluster, wire_bytes(k->record)) ? ERR_OK : ERR_SMK_NEEDED;
+    REQUIRE(rollover_is_current(a->cluster, wire_bytes(k->record)), ERR_SMK_NEEDED);
+    return ERR_OK;
 }
 
 enum err apply_smk_end(struct apply *a, const struct Ringkeep__Command *c)
@@ -175,7 +185,8 @@ enum err apply_smk_end(struct apply *a, const struct Ringkeep__Command *c)
     }
     if (m->abort) {
         apply_rollover_abort(&r);
-        return r.phase == ROLLOVER_IDLE ? put(a, a->cluster, &r) : ERR_SMK_SWITCHED;
+        REQUIRE(r.phase == ROLLOVER_IDLE, ERR_SMK_SWITCHED);
+        return put(a, a->cluster, &r);
     }
     if (r.phase != ROLLOVER_RESEAL || a->cluster->restoring) {
         return ERR_SMK_NEEDED;

@@ -44,7 +44,10 @@ enum err apply_rollover_object(const struct apply *a,
 {
     const bool untouched = rollover_census(a->cluster, k) == NULL &&
                            id_order(blob_smk_id(wire_bytes(k->record)), smk_id) == 0;
-    return untouched ? ERR_OK : apply_rollover_sealed(a, smk_id);
+    if (untouched) {
+        return ERR_OK;
+    }
+    return apply_rollover_sealed(a, smk_id);
 }
 
 void apply_rollover_forget(const struct apply *a, Ringkeep__KeyringRow *k, struct bytes blob)
@@ -58,8 +61,12 @@ void apply_rollover_forget(const struct apply *a, Ringkeep__KeyringRow *k, struc
     const size_t i = counter_index(census, h.smk_id);
     if (i < census->n_counts && census->counts[i] > 0) {
         census->counts[i]--;
-        census->public_left -= h.kind == BLOB_PUBLIC ? 1 : 0;
-        census->review_s = census->counts[i] == 0 ? 0 : census->review_s;
+        if (h.kind == BLOB_PUBLIC) {
+            census->public_left--;
+        }
+        if (census->counts[i] == 0) {
+            census->review_s = 0;
+        }
     }
 }
 
@@ -91,7 +98,9 @@ static enum err count_object(void *arg, struct bytes blob)
     }
     n->counts[i]++;
     n->census.total++;
-    n->census.public_left += h.kind == BLOB_PUBLIC ? 1 : 0;
+    if (h.kind == BLOB_PUBLIC) {
+        n->census.public_left++;
+    }
     return ERR_OK;
 }
 
@@ -123,7 +132,9 @@ static enum err count_keyring(struct apply *a, struct bytes id, struct counting 
     }
     resume(n, old);
     const enum err e = rollover_each_object(a->v, id.data, n->cursor, count_object, n);
-    TRY(e == ERR_FULL ? ERR_OK : e);
+    if (e != ERR_FULL) {
+        TRY(e);
+    }
     n->census.has_cursor = e == ERR_FULL;
     n->census.smk_ids.len = n->census.n_counts * ID_SIZE;
     Ringkeep__KeyringRow row = *k.row;
@@ -146,7 +157,10 @@ enum err apply_smk_census(struct apply *a, const struct Ringkeep__Command *c)
     for (size_t at = 0; at < ids.size; at += ID_SIZE) {
         const enum err e = count_keyring(a, bytes_of(ids.data + at, ID_SIZE), &n);
         if (e != ERR_OK && e != ERR_NOTFOUND) {
-            return e == ERR_FULL ? ERR_OK : e;
+            if (e == ERR_FULL) {
+                return ERR_OK;
+            }
+            return e;
         }
         a->out->number++;
     }
@@ -185,7 +199,11 @@ enum err apply_smk_record(struct apply *a, const struct Ringkeep__Command *c)
     }
     Ringkeep__KeyringRow row = *k.row;
     row.record = m->record;
-    census->review_s = rollover_needed(census, needed) == m->needed ? m->review_s : 0;
+    if (rollover_needed(census, needed) == m->needed) {
+        census->review_s = m->review_s;
+    } else {
+        census->review_s = 0;
+    }
     return put_keyring(a, &k, &row);
 }
 
@@ -203,7 +221,8 @@ static enum err check_objects(const struct apply *a, const Ringkeep__SmkObjects 
         }
         TRY(apply_rollover_sealed(a, h.smk_id));
     }
-    return rollover_of(a->cluster)->has_previous ? ERR_OK : ERR_NO_ROLLOVER;
+    REQUIRE(rollover_of(a->cluster)->has_previous, ERR_NO_ROLLOVER);
+    return ERR_OK;
 }
 
 /* Stores a resealed object, unless it was changed, destroyed or resealed since it was read. */
@@ -219,7 +238,10 @@ static enum err replace_object(struct apply *a,
         rows_key_pair(wire_bytes(k->keyring_id), bytes_of(h.object_id, ID_SIZE));
     const enum err e = rows_get_object(a->v, rows_key_bytes(&key), &old);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     if (old->handle >= next_handle || blob_parse(wire_bytes(old->blob), &stored) != ERR_OK ||
         stored.generation != h.generation || stored.kind != h.kind ||

@@ -63,7 +63,10 @@ enum err apply_keyring_soft_delete(struct apply *a, const struct Ringkeep__Comma
 /* Returns when a recovered keyring's login delay ends, or 0. The delay restarts in full. */
 static uint64_t wait_until(const struct apply *a, const Ringkeep__KeyringRow *k, uint32_t failed)
 {
-    return k->delay && failed >= k->max_fail ? a->stamp + role_delay_s(failed - k->max_fail) : 0;
+    if (k->delay && failed >= k->max_fail) {
+        return a->stamp + role_delay_s(failed - k->max_fail);
+    }
+    return 0;
 }
 
 static enum err put_failures(struct apply *a,
@@ -76,7 +79,9 @@ static enum err put_failures(struct apply *a,
         row.failed = soft_deleted->failed[i];
         row.wait_until_s = wait_until(a, soft_deleted->keyring, row.failed);
         row.has_wait_until_s = row.wait_until_s != 0;
-        TRY(row.failed == 0 ? ERR_OK : rows_put(a->t, STORE_LOGINS, rows_key_bytes(&key), &row));
+        if (row.failed != 0) {
+            TRY(rows_put(a->t, STORE_LOGINS, rows_key_bytes(&key), &row));
+        }
     }
     return ERR_OK;
 }

@@ -25,7 +25,10 @@ static enum err is_taken(const struct apply *a,
     const struct rows_key from = rows_key_order(position, bytes_of("", 0));
     const enum err e = store_seek(a->v, table, none, rows_key_bytes(&from), &key, &value);
     *out = e == ERR_OK;
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 /* Chooses a new tombstone's position: the timestamp, or one past the last tombstone if that is
@@ -42,7 +45,9 @@ static enum err next_position(const struct apply *a, enum store_table table, uin
     for (uint64_t step = 1; step > 0; step = growing ? step * 2 : step / 2) {
         TRY(is_taken(a, table, *out + step - 1, &taken));
         taken = taken && step <= UINT64_MAX - *out;
-        *out += taken ? step : 0;
+        if (taken) {
+            *out += step;
+        }
         growing = growing && taken;
     }
     return ERR_OK;
@@ -67,7 +72,10 @@ enum err apply_tombstone_remove(struct apply *a, const struct rows_key *object, 
         TRY(store_txn_delete(a->t, STORE_DESTROYED_IDS, rows_key_bytes(object)));
     }
     const enum err e = store_txn_delete(a->t, STORE_DESTROYED, rows_key_bytes(&key));
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static enum err drop_oldest(struct apply *a)
@@ -75,7 +83,7 @@ static enum err drop_oldest(struct apply *a)
     struct bytes key, value;
     const struct bytes none = bytes_of(NULL, 0);
     TRY(store_seek(a->v, STORE_DESTROYED, none, none, &key, &value));
-    TRY(key.size == TOMBSTONE_KEY ? ERR_OK : ERR_CORRUPT);
+    REQUIRE(key.size == TOMBSTONE_KEY, ERR_CORRUPT);
     const struct rows_key object = rows_key_pair(tombstones_object(key), none);
     return apply_tombstone_remove(a, &object, rows_get_be64(key.data));
 }
@@ -90,8 +98,12 @@ enum err apply_tombstone_add(struct apply *a, const struct rows_key *object, str
     /* Choose the position first: a backup may hold the canceled one, which must not be reused. */
     TRY(next_position(a, STORE_DESTROYED, &position));
     TRY(tombstones_find(a->v, rows_key_bytes(object), &index));
-    TRY(index.returned ? apply_tombstone_remove(a, object, index.position) : ERR_OK);
-    TRY(store_count(a->v, STORE_DESTROYED) >= a->v->store->tombstones ? drop_oldest(a) : ERR_OK);
+    if (index.returned) {
+        TRY(apply_tombstone_remove(a, object, index.position));
+    }
+    if (store_count(a->v, STORE_DESTROYED) >= a->v->store->tombstones) {
+        TRY(drop_oldest(a));
+    }
     if (a->cluster->cluster_version >= COMMAND_WITH_REVOKED) {
         TRY(put_index(a, rows_key_bytes(object), position, false));
     }
@@ -117,9 +129,12 @@ enum err apply_tombstone_cancel(struct apply *a, const struct rows_key *object, 
     }
     const struct rows_key key = rows_key_order(index.position, rows_key_bytes(object));
     const enum err e = store_get(a->v, STORE_DESTROYED, rows_key_bytes(&key), &value);
-    TRY(e == ERR_NOTFOUND ? ERR_CORRUPT : e);
-    return is_return(value, generation) ? put_index(a, rows_key_bytes(object), index.position, true)
-                                        : ERR_OK;
+    REQUIRE(e != ERR_NOTFOUND, ERR_CORRUPT);
+    TRY(e);
+    if (!is_return(value, generation)) {
+        return ERR_OK;
+    }
+    return put_index(a, rows_key_bytes(object), index.position, true);
 }
 
 /* Cancels a restored object's tombstone, unless its higher handle shows that the id was reused. */
@@ -134,10 +149,14 @@ static enum err cancel_if_restored(struct apply *a, struct bytes object)
     }
     const struct rows_key key = rows_key_order(index.position, object);
     const enum err e = store_get(a->v, STORE_DESTROYED, rows_key_bytes(&key), &value);
-    TRY(e == ERR_NOTFOUND ? ERR_CORRUPT : e);
+    REQUIRE(e != ERR_NOTFOUND, ERR_CORRUPT);
+    TRY(e);
     TRY(rows_get_object(a->v, object, &row));
     const bool restored = value.size == TOMBSTONE_VALUE && row->handle <= get_u64(value.data + 1);
-    return restored ? put_index(a, object, index.position, true) : ERR_OK;
+    if (!restored) {
+        return ERR_OK;
+    }
+    return put_index(a, object, index.position, true);
 }
 
 enum err apply_tombstone_cancel_restored(struct apply *a, struct bytes keyring_id)
@@ -146,22 +165,29 @@ enum err apply_tombstone_cancel_restored(struct apply *a, struct bytes keyring_i
     const struct bytes none = bytes_of(NULL, 0);
     struct bytes key, value;
     enum err e = store_seek(a->v, STORE_DESTROYED_IDS, keyring_id, none, &key, &value);
-    e = e == ERR_OK ? store_cursor_open(a->v, STORE_OBJECTS, keyring_id, none, &cursor) : e;
+    if (e == ERR_OK) {
+        e = store_cursor_open(a->v, STORE_OBJECTS, keyring_id, none, &cursor);
+    }
     while (e == ERR_OK && (e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
         const struct rows_key object = rows_key_pair(key, none);
         TRY(cancel_if_restored(a, rows_key_bytes(&object)));
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static enum err index_one(struct apply *a, struct bytes key, struct bytes value)
 {
     ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
     struct blob_header h;
-    TRY(key.size == TOMBSTONE_KEY ? ERR_OK : ERR_CORRUPT);
+    REQUIRE(key.size == TOMBSTONE_KEY, ERR_CORRUPT);
     const struct rows_key object = rows_key_pair(tombstones_object(key), bytes_of(NULL, 0));
     const enum err e = rows_get_object(a->v, rows_key_bytes(&object), &row);
-    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
     const bool returned = e == ERR_OK && blob_parse(wire_bytes(row->blob), &h) == ERR_OK &&
                           is_return(value, h.generation);
     return put_index(a, rows_key_bytes(&object), rows_get_be64(key.data), returned);
@@ -175,10 +201,15 @@ enum err apply_tombstone_index(struct apply *a)
     uint64_t remaining = store_count(a->v, STORE_DESTROYED);
     enum err e = store_cursor_open(a->v, STORE_DESTROYED, none, none, &cursor);
     while (e == ERR_OK && (e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
-        TRY(remaining <= LIMIT_DESTROYED_INDEXED ? index_one(a, key, value) : ERR_OK);
+        if (remaining <= LIMIT_DESTROYED_INDEXED) {
+            TRY(index_one(a, key, value));
+        }
         remaining--;
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 /* -- credentials ------------------------------------------------------------------------------- */
@@ -194,9 +225,12 @@ static enum err summarize_oldest(struct apply *a)
     const enum err e =
         store_seek(a->v, STORE_REVOKED, bytes_of(NULL, 0), rows_key_bytes(&from), &key, &value);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
-    TRY(key.size == TOMBSTONE_KEY && value.size == sizeof last ? ERR_OK : ERR_CORRUPT);
+    REQUIRE(key.size == TOMBSTONE_KEY && value.size == sizeof last, ERR_CORRUPT);
     put_u32(size, get_u32(value.data + 8));
     put_u64(last, rows_get_be64(key.data));
     const struct rows_key id =
@@ -218,7 +252,9 @@ enum err apply_tombstone_revoke(struct apply *a,
         return ERR_OK;
     }
     TRY(next_position(a, STORE_REVOKED, &position));
-    TRY(store_count(a->v, STORE_REVOKED) >= a->v->store->tombstones ? summarize_oldest(a) : ERR_OK);
+    if (store_count(a->v, STORE_REVOKED) >= a->v->store->tombstones) {
+        TRY(summarize_oldest(a));
+    }
     put_u64(value, row->handle);
     put_u32(value + 8, blob_parse(wire_bytes(row->blob), &h) == ERR_OK ? h.len_a : 0);
     const struct rows_key key = rows_key_order(position, rows_key_bytes(object));

@@ -8,7 +8,10 @@
 const Ringkeep__CaRow *ca_of(const Ringkeep__ClusterRow *c)
 {
     static const Ringkeep__CaRow none = RINGKEEP__CA_ROW__INIT;
-    return c->ca != NULL ? c->ca : &none;
+    if (c->ca != NULL) {
+        return c->ca;
+    }
+    return &none;
 }
 
 uint64_t ca_stage(const Ringkeep__ClusterRow *c)
@@ -21,7 +24,12 @@ struct bytes ca_certificate(const Ringkeep__ClusterRow *c, size_t age)
     if (age > ca_of(c)->n_earlier) {
         return bytes_of(NULL, 0);
     }
-    const ProtobufCBinaryData der = age == 0 ? c->ca_cert : ca_of(c)->earlier[age - 1];
+    ProtobufCBinaryData der;
+    if (age == 0) {
+        der = c->ca_cert;
+    } else {
+        der = ca_of(c)->earlier[age - 1];
+    }
     return bytes_of(der.data, der.len);
 }
 

@@ -36,7 +36,10 @@ static enum err read_head(const struct store_view *v, struct bytes keyring_id, s
     *out = (struct head){ .since = v->env->changes_since };
     const enum err e = store_get(v, STORE_CHANGES, rows_key_bytes(&key), &value);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     if (value.size != HEAD_SIZE) {
         return ERR_CORRUPT;
@@ -65,7 +68,9 @@ static enum err drop_oldest(struct store_txn *t, struct bytes keyring_id, struct
         return ERR_CORRUPT;
     }
     const uint64_t index = rows_get_be64(key.data + ID_SIZE);
-    h->since = index > h->since ? index : h->since;
+    if (index > h->since) {
+        h->since = index;
+    }
     h->rows--;
     return store_txn_delete(t, STORE_CHANGES, key);
 }
@@ -94,7 +99,9 @@ enum err changes_invalidate(struct store_txn *t, struct bytes keyring_id, uint64
     const struct rows_key purging = rows_key_pair(bytes_of(no_keyring, ID_SIZE), keyring_id);
     const enum err e = store_txn_delete(t, STORE_CHANGES, rows_key_bytes(&purging));
     struct head h;
-    TRY(e == ERR_NOTFOUND ? ERR_OK : e);
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
     TRY(read_head(store_txn_view(t), keyring_id, &h));
     h.since = index;
     return write_head(t, keyring_id, &h);
@@ -113,7 +120,10 @@ enum err changes_sweep(struct store_txn *t)
     enum err e = store_seek(v, STORE_CHANGES, bytes_of(no_keyring, ID_SIZE), bytes_of(NULL, 0),
                             &key, &value);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     if (key.size != 2 * (size_t)ID_SIZE) {
         return ERR_CORRUPT;
@@ -127,7 +137,10 @@ enum err changes_sweep(struct store_txn *t)
             e = store_txn_delete(t, STORE_CHANGES, key);
         }
     }
-    return e == ERR_NOTFOUND ? store_txn_delete(t, STORE_CHANGES, rows_key_bytes(&purging)) : e;
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    return store_txn_delete(t, STORE_CHANGES, rows_key_bytes(&purging));
 }
 
 /* -- reading -------------------------------------------------------------------------------- */
@@ -172,5 +185,8 @@ enum err changes_each(const struct store_view *v,
             e = visit_change(key, value, cb, arg);
         }
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }

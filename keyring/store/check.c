@@ -46,12 +46,18 @@ static enum err problem_at(struct walk *w,
 static enum err need(
     struct walk *w, enum err e, enum store_table table, struct bytes key, const char *what)
 {
-    return e == ERR_NOTFOUND ? problem_at(w, table, key, what) : e;
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    return problem_at(w, table, key, what);
 }
 
 static enum err need_size(struct walk *w, enum store_table table, struct bytes key, size_t size)
 {
-    return key.size == size ? ERR_OK : problem_at(w, table, key, "the key has the wrong size");
+    if (key.size == size) {
+        return ERR_OK;
+    }
+    return problem_at(w, table, key, "the key has the wrong size");
 }
 
 /* Reports a problem unless the index row exists and has the expected value. */
@@ -62,8 +68,10 @@ static enum err need_index(struct walk *w,
 {
     struct bytes value;
     TRY(need(w, store_get(w->v, table, key, &value), table, key, "the row is missing"));
-    return bytes_equal(value, expected) ? ERR_OK
-                                        : problem_at(w, table, key, "points to another row");
+    if (bytes_equal(value, expected)) {
+        return ERR_OK;
+    }
+    return problem_at(w, table, key, "points to another row");
 }
 
 static bool same_id(ProtobufCBinaryData a, struct bytes b)
@@ -114,7 +122,13 @@ static enum err need_absent(struct walk *w,
                             const char *what)
 {
     const enum err e = rows_exist(w->v, table, key);
-    return e == ERR_OK ? problem_at(w, STORE_KEYRINGS, key, what) : e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_OK) {
+        return problem_at(w, STORE_KEYRINGS, key, what);
+    }
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 /* Checks object_count against the handles, which also covers a keyring without object rows. */
@@ -159,7 +173,10 @@ static enum err check_soft_deleted(struct walk *w, struct bytes key, struct byte
 static enum err keyring_known(const struct walk *w, struct bytes keyring_id)
 {
     const enum err e = rows_exist(w->v, STORE_KEYRINGS, keyring_id);
-    return e == ERR_NOTFOUND ? rows_exist(w->v, STORE_SOFT_DELETED, keyring_id) : e;
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    return rows_exist(w->v, STORE_SOFT_DELETED, keyring_id);
 }
 
 static enum err check_label(struct walk *w, struct bytes key, struct bytes value)
@@ -182,9 +199,10 @@ static enum err finish_count(struct walk *w)
     if (!w->counting || w->purging) {
         return ERR_OK;
     }
-    return w->expected == w->counted
-               ? ERR_OK
-               : problem_at(w, STORE_KEYRINGS, id, "the count of objects is wrong");
+    if (w->expected == w->counted) {
+        return ERR_OK;
+    }
+    return problem_at(w, STORE_KEYRINGS, id, "the count of objects is wrong");
 }
 
 /* At a keyring's first object, verifies the previous keyring's count and starts a new count. */
@@ -198,8 +216,13 @@ static enum err enter_keyring(struct walk *w, struct bytes object_key)
     }
     TRY(finish_count(w));
     enum err e = rows_get_keyring(w->v, id, &live);
-    e = e == ERR_NOTFOUND ? rows_get_soft_deleted(w->v, id, &soft_deleted) : e;
-    const Ringkeep__KeyringRow *row = soft_deleted != NULL ? soft_deleted->keyring : live;
+    if (e == ERR_NOTFOUND) {
+        e = rows_get_soft_deleted(w->v, id, &soft_deleted);
+    }
+    const Ringkeep__KeyringRow *row = live;
+    if (soft_deleted != NULL) {
+        row = soft_deleted->keyring;
+    }
     if (e == ERR_NOTFOUND) {
         TRY(need(w, rows_exist(w->v, STORE_PURGING, id), STORE_OBJECTS, object_key,
                  "there is no such keyring"));
@@ -242,10 +265,15 @@ static enum err check_object(struct walk *w, struct bytes key, struct bytes valu
     const struct rows_key handle = rows_key_number(bytes_of(key.data, ID_SIZE), row->handle);
     TRY(need_index(w, STORE_HANDLES, rows_key_bytes(&handle), object_id));
     const enum err e = tags_check_object(w->v, key.data, row->handle);
-    TRY(e == ERR_CORRUPT ? problem_at(w, STORE_OBJECTS, key, "is missing from the index") : e);
-    return row->handle < w->next_handle
-               ? ERR_OK
-               : problem_at(w, STORE_OBJECTS, key, "the handle has not been allocated");
+    if (e == ERR_CORRUPT) {
+        TRY(problem_at(w, STORE_OBJECTS, key, "is missing from the index"));
+    } else {
+        TRY(e);
+    }
+    if (row->handle < w->next_handle) {
+        return ERR_OK;
+    }
+    return problem_at(w, STORE_OBJECTS, key, "the handle has not been allocated");
 }
 
 static enum err check_handle(struct walk *w, struct bytes key, struct bytes value)
@@ -262,9 +290,10 @@ static enum err check_handle(struct walk *w, struct bytes key, struct bytes valu
     const struct rows_key object = rows_key_pair(keyring_id, value);
     TRY(need(w, rows_get_object(w->v, rows_key_bytes(&object), &row), STORE_HANDLES, key,
              "there is no such object"));
-    return row->handle == rows_get_be64(key.data + ID_SIZE)
-               ? ERR_OK
-               : problem_at(w, STORE_HANDLES, key, "the object has another handle");
+    if (row->handle == rows_get_be64(key.data + ID_SIZE)) {
+        return ERR_OK;
+    }
+    return problem_at(w, STORE_HANDLES, key, "the object has another handle");
 }
 
 static enum err check_tag(struct walk *w, struct bytes key, struct bytes value)
@@ -274,7 +303,10 @@ static enum err check_tag(struct walk *w, struct bytes key, struct bytes value)
         return ERR_OK;
     }
     const enum err e = tags_check_row(w->v, key, value);
-    return e == ERR_CORRUPT ? problem_at(w, STORE_TAGS, key, "does not match an object's tags") : e;
+    if (e != ERR_CORRUPT) {
+        return e;
+    }
+    return problem_at(w, STORE_TAGS, key, "does not match an object's tags");
 }
 
 static enum err check_client(struct walk *w, struct bytes key, struct bytes value)
@@ -288,9 +320,13 @@ static enum err check_client(struct walk *w, struct bytes key, struct bytes valu
     }
     const enum err e =
         store_seek(w->v, STORE_ASSIGNMENTS, key, bytes_of(NULL, 0), &first, &ignored);
-    return e == ERR_OK         ? problem_at(w, STORE_CLIENTS, key, "is revoked and has assignments")
-           : e == ERR_NOTFOUND ? ERR_OK
-                               : e;
+    if (e == ERR_OK) {
+        return problem_at(w, STORE_CLIENTS, key, "is revoked and has assignments");
+    }
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static enum err check_name(struct walk *w, struct bytes key, struct bytes value)
@@ -316,9 +352,10 @@ static enum err check_assignment(struct walk *w, struct bytes key, struct bytes 
     TRY(need(w, rows_get_client(w->v, bytes_of(key.data, 32), &client), STORE_ASSIGNMENTS, key,
              "there is no such client"));
     TRY(need(w, keyring_known(w, keyring_id), STORE_ASSIGNMENTS, key, "there is no such keyring"));
-    return row->slot < client->next_slot
-               ? ERR_OK
-               : problem_at(w, STORE_ASSIGNMENTS, key, "the slot has not been allocated");
+    if (row->slot < client->next_slot) {
+        return ERR_OK;
+    }
+    return problem_at(w, STORE_ASSIGNMENTS, key, "the slot has not been allocated");
 }
 
 static enum err check_affinity(struct walk *w, struct bytes key, struct bytes value)
@@ -334,9 +371,10 @@ static enum err check_affinity(struct walk *w, struct bytes key, struct bytes va
         TRY(need(w, rows_exist(w->v, STORE_MEMBERS, bytes_of(id.data, id.len)), STORE_AFFINITY, key,
                  "refers to a member that does not exist"));
     }
-    return rows_get_be64(key.data) < cluster->next_affinity
-               ? ERR_OK
-               : problem_at(w, STORE_AFFINITY, key, "the number has not been allocated");
+    if (rows_get_be64(key.data) < cluster->next_affinity) {
+        return ERR_OK;
+    }
+    return problem_at(w, STORE_AFFINITY, key, "the number has not been allocated");
 }
 
 static enum err check_account(struct walk *w, struct bytes key, struct bytes value)
@@ -350,9 +388,10 @@ static enum err check_account(struct walk *w, struct bytes key, struct bytes val
         TRY(need(w, rows_exist(w->v, STORE_ACCOUNT_ROLES, bytes_of_text(row->role)), STORE_ACCOUNTS,
                  key, "there is no such role"));
     }
-    return row->number < cluster->next_account
-               ? ERR_OK
-               : problem_at(w, STORE_ACCOUNTS, key, "the number has not been allocated");
+    if (row->number < cluster->next_account) {
+        return ERR_OK;
+    }
+    return problem_at(w, STORE_ACCOUNTS, key, "the number has not been allocated");
 }
 
 static enum err check_login(struct walk *w, struct bytes key, struct bytes value)
@@ -401,7 +440,10 @@ static enum err check_row(struct walk *w,
         return checks[table](w, key, value);
     }
     ROW_SCOPED ProtobufCMessage *row = NULL;
-    return rows_are_messages(table) ? rows_unpack(table, value, &row) : ERR_OK;
+    if (!rows_are_messages(table)) {
+        return ERR_OK;
+    }
+    return rows_unpack(table, value, &row);
 }
 
 static enum err check_table(struct walk *w, enum store_table table)
@@ -412,7 +454,10 @@ static enum err check_table(struct walk *w, enum store_table table)
     while (e == ERR_OK && (e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
         TRY(check_row(w, table, key, value));
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 /* Checks that tables which mirror each other have the same number of rows. */

@@ -41,7 +41,10 @@ static bool matches_field(unsigned field, const void *message)
 static uint32_t version_of(const Ringkeep__Command *c)
 {
     const unsigned top = message_top_field(c);
-    return top < 2 * FIELDS_PER_VERSION ? 1 : top / FIELDS_PER_VERSION;
+    if (top < 2 * FIELDS_PER_VERSION) {
+        return 1;
+    }
+    return top / FIELDS_PER_VERSION;
 }
 
 enum err command_build(struct buf *out,
@@ -72,7 +75,10 @@ static enum err unpack_error(struct bytes command)
     void *message = NULL;
     TRY(message_unpack_lenient(&ringkeep__command__descriptor, command, &arena, &message));
     const Ringkeep__Command *c = message;
-    return c->version > version_of(c) ? ERR_RELEASE : ERR_MALFORMED;
+    if (c->version > version_of(c)) {
+        return ERR_RELEASE;
+    }
+    return ERR_MALFORMED;
 }
 
 enum err command_stamp(struct buf *command, uint64_t stamp_s, uint32_t *version)
@@ -86,7 +92,10 @@ enum err command_stamp(struct buf *command, uint64_t stamp_s, uint32_t *version)
     const struct bytes given = buf_bytes(command);
     const enum err e = message_unpack(&ringkeep__command__descriptor, given, &arena, &message);
     if (e != ERR_OK) {
-        return e == ERR_MALFORMED ? unpack_error(given) : e;
+        if (e != ERR_MALFORMED) {
+            return e;
+        }
+        return unpack_error(given);
     }
     Ringkeep__Command *c = message;
     if (c->op_case == RINGKEEP__COMMAND__OP__NOT_SET) {
@@ -106,9 +115,10 @@ static Ringkeep__Command__OpCase op_of(struct bytes command)
 {
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
-    return message_unpack(&ringkeep__command__descriptor, command, &arena, &message) == ERR_OK
-               ? ((const Ringkeep__Command *)message)->op_case
-               : RINGKEEP__COMMAND__OP__NOT_SET;
+    if (message_unpack(&ringkeep__command__descriptor, command, &arena, &message) != ERR_OK) {
+        return RINGKEEP__COMMAND__OP__NOT_SET;
+    }
+    return ((const Ringkeep__Command *)message)->op_case;
 }
 
 /* RestoreRows is exempt: it fills an empty store, and the backup of a full cluster must restore. */

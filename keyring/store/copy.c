@@ -56,8 +56,12 @@ static enum err write_copy(struct store_env *v, const char *path)
                  mdb_strerror(code));
         code = copy_plain(v, fd);
     }
-    const enum err e = code == ENOSPC ? ERR_FULL : store_err(code);
-    return close(fd) == 0 ? e : syserr("write %s", path);
+    enum err e = ERR_FULL;
+    if (code != ENOSPC) {
+        e = store_err(code);
+    }
+    REQUIRE(close(fd) == 0, syserr("write %s", path));
+    return e;
 }
 
 /* Opens a file read-only, without creating a lock file. */
@@ -73,7 +77,9 @@ static enum err open_file(struct store_env *v, const char *path, bool all)
          i++) {
         code = mdb_dbi_open(txn, store_table_name(i), 0, &v->tables[i]);
         v->absent[i] = code == MDB_NOTFOUND && i != STORE_META;
-        code = v->absent[i] ? MDB_SUCCESS : code;
+        if (v->absent[i]) {
+            code = MDB_SUCCESS;
+        }
     }
     if (code != MDB_SUCCESS) {
         mdb_txn_abort(txn);
@@ -133,7 +139,10 @@ enum err store_copy_make(struct store *s, struct store_copy *out)
     }
     if (e != ERR_OK) {
         (void)unlink(c.path);
-        return e == ERR_CORRUPT ? store_suspect(s) : e;
+        if (e != ERR_CORRUPT) {
+            return e;
+        }
+        return store_suspect(s);
     }
     *out = c;
     return ERR_OK;
@@ -204,7 +213,8 @@ static enum err sync_file(const char *path)
     }
     const int result = fsync(fd);
     (void)close(fd);
-    return result == 0 ? ERR_OK : syserr("sync %s", path);
+    REQUIRE(result == 0, syserr("sync %s", path));
+    return ERR_OK;
 }
 
 enum err store_stage_check(struct store_staged *g, char *text, size_t text_size)
@@ -241,12 +251,19 @@ static enum err drop_locals(MDB_cursor *cursor)
     MDB_val key, value;
     int code = mdb_cursor_get(cursor, &key, &value, MDB_FIRST);
     while (code == MDB_SUCCESS) {
-        code = is_local(key) ? mdb_cursor_del(cursor, 0) : MDB_SUCCESS;
+        if (is_local(key)) {
+            code = mdb_cursor_del(cursor, 0);
+        } else {
+            code = MDB_SUCCESS;
+        }
         if (code == MDB_SUCCESS) {
             code = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);
         }
     }
-    return code == MDB_NOTFOUND ? ERR_OK : store_err(code);
+    if (code == MDB_NOTFOUND) {
+        return ERR_OK;
+    }
+    return store_err(code);
 }
 
 static enum err keep_locals(const struct store_view *own, MDB_txn *to, MDB_dbi meta)
@@ -264,7 +281,10 @@ static enum err keep_locals(const struct store_view *own, MDB_txn *to, MDB_dbi m
         }
     }
     mdb_cursor_close(cursor);
-    return code == MDB_NOTFOUND ? ERR_OK : store_err(code);
+    if (code == MDB_NOTFOUND) {
+        return ERR_OK;
+    }
+    return store_err(code);
 }
 
 static enum err mark_copied(struct store_staged *g, MDB_txn *txn, MDB_dbi meta)

@@ -60,7 +60,10 @@ static struct bytes value_out(MDB_val v)
 MDB_val store_key_in(struct bytes key)
 {
     assert(key.size <= STORE_KEY_MAX);
-    return key.size == 0 ? value_in(bytes_of(empty_key, sizeof(empty_key))) : value_in(key);
+    if (key.size == 0) {
+        return value_in(bytes_of(empty_key, sizeof(empty_key)));
+    }
+    return value_in(key);
 }
 
 struct bytes store_key_stored(struct bytes key)
@@ -117,13 +120,15 @@ static enum err seek(const struct store_view *v,
                      struct row *at)
 {
     *before = (struct row){ 0 };
-    TRY(move(v, cursor, from.size > 0 ? MDB_SET_RANGE : MDB_FIRST, from, at));
+    const MDB_cursor_op seek = from.size > 0 ? MDB_SET_RANGE : MDB_FIRST;
+    TRY(move(v, cursor, seek, from, at));
     REQUIRE(at->key.size == 0 || store_compare_keys(at->key, from) >= 0, store_suspect(v->store));
     if (v->fingerprints == NULL || table == STORE_META) {
         return ERR_OK;
     }
     if (from.size > 0) {
-        TRY(move(v, cursor, at->key.size > 0 ? MDB_PREV : MDB_LAST, from, before));
+        const MDB_cursor_op back = at->key.size > 0 ? MDB_PREV : MDB_LAST;
+        TRY(move(v, cursor, back, from, before));
         REQUIRE(store_compare_keys(before->key, from) < 0, store_suspect(v->store));
     }
     return fingerprint_check_gap(v, table, before->key, at->key);
@@ -255,15 +260,26 @@ enum err store_cursor_open(const struct store_view *v,
 int store_compare_keys(struct bytes a, struct bytes b)
 {
     const size_t size = a.size < b.size ? a.size : b.size;
-    const int order = size == 0 ? 0 : memcmp(a.data, b.data, size);
-    return order != 0 ? order : (a.size > b.size) - (a.size < b.size);
+    int order = 0;
+    if (size != 0) {
+        order = memcmp(a.data, b.data, size);
+    }
+    if (order != 0) {
+        return order;
+    }
+    return (a.size > b.size) - (a.size < b.size);
 }
 
 static enum err move_first(struct store_cursor *c, struct row *out)
 {
     const struct bytes prefix = bytes_of(c->prefix, c->prefix_size);
     const struct bytes from = bytes_of(c->from, c->from_size);
-    const struct bytes start = store_compare_keys(from, prefix) > 0 ? from : prefix;
+    struct bytes start;
+    if (store_compare_keys(from, prefix) > 0) {
+        start = from;
+    } else {
+        start = prefix;
+    }
     struct row before;
     return seek(c->view, c->table, c->cursor, start, &before, out);
 }
@@ -358,7 +374,8 @@ enum err store_local_get(const struct store_view *v, const char *name, struct by
 static enum err break_txn(struct store_txn *t, enum err e)
 {
     t->broken = true;
-    return e == ERR_NOTFOUND ? ERR_CORRUPT : e;
+    REQUIRE(e != ERR_NOTFOUND, ERR_CORRUPT);
+    return e;
 }
 
 static bool injected_failure(struct store *s)
@@ -496,5 +513,8 @@ enum err store_txn_local_put(struct store_txn *t, const char *name, struct bytes
 {
     char key[STORE_KEY_MAX + 1];
     const enum err e = write_row(t, STORE_META, local_key(name, key), value);
-    return e == ERR_OK ? ERR_OK : break_txn(t, e);
+    if (e == ERR_OK) {
+        return ERR_OK;
+    }
+    return break_txn(t, e);
 }

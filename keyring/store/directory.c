@@ -24,7 +24,8 @@
 static enum err path_of(char *out, const char *dir, const char *name)
 {
     const int n = snprintf(out, STORE_PATH, "%s/%s", dir, name);
-    return n > 0 && n < (int)STORE_PATH ? ERR_OK : syserr_code(ENAMETOOLONG, "use %s", dir);
+    REQUIRE(n > 0 && n < (int)STORE_PATH, syserr_code(ENAMETOOLONG, "use %s", dir));
+    return ERR_OK;
 }
 
 enum err store_directory_path(const char *dir, unsigned number, const char *name, char *out)
@@ -57,21 +58,26 @@ enum err store_directory_current(const char *dir, unsigned *out)
     TRY(path_of(path, dir, "CURRENT"));
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        return errno == ENOENT ? ERR_NOTFOUND : syserr("open %s", path);
+        if (errno == ENOENT) {
+            return ERR_NOTFOUND;
+        }
+        return syserr("open %s", path);
     }
     const ssize_t n = read(fd, text, sizeof(text) - 1);
     (void)close(fd);
     if (n < 0) {
         return syserr("read %s", path);
     }
-    return parse_number(text, "\n", out) ? ERR_OK : ERR_CORRUPT;
+    REQUIRE(parse_number(text, "\n", out), ERR_CORRUPT);
+    return ERR_OK;
 }
 
 static enum err write_durably(const char *path, const char *text)
 {
     FD_SCOPED fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     const bool ok = fd >= 0 && file_write(fd, bytes_of_text(text)) == ERR_OK && fsync(fd) == 0;
-    return ok ? ERR_OK : syserr("write %s", path);
+    REQUIRE(ok, syserr("write %s", path));
+    return ERR_OK;
 }
 
 /* A crash leaves either the old or the new CURRENT intact. */
@@ -138,7 +144,10 @@ uint64_t store_directory_marked_s(const char *dir)
     }
     const ssize_t n = read(fd, text, sizeof(text) - 1);
     (void)close(fd);
-    return n > 0 ? decimal_prefix(text, NULL) : 0;
+    if (n > 0) {
+        return decimal_prefix(text, NULL);
+    }
+    return 0;
 }
 
 /* The file is not synced: if a power failure loses it, the damage asks again. */
@@ -183,7 +192,8 @@ enum err store_directory_list(const char *dir, struct store_directories *out)
     enum err e = ERR_OK;
     *out = (struct store_directories){ 0 };
     if (d == NULL) {
-        return errno == ENOENT ? ERR_OK : syserr("read the directory %s", dir);
+        REQUIRE(errno == ENOENT, syserr("read the directory %s", dir));
+        return ERR_OK;
     }
     while (e == ERR_OK && (entry = readdir(d)) != NULL) {
         char path[STORE_PATH];
@@ -210,7 +220,8 @@ static enum err move_first_layout(const char *dir, bool *out)
     TRY(store_directory_path(dir, FIRST_NUMBER, "data.mdb", moved));
     *out = stat(old, &st) == 0;
     if (!*out) {
-        return errno == ENOENT ? ERR_OK : syserr("access %s", old);
+        REQUIRE(errno == ENOENT, syserr("access %s", old));
+        return ERR_OK;
     }
     TRY(store_directory_make(dir, FIRST_NUMBER));
     if (link(old, moved) != 0) {
@@ -218,7 +229,8 @@ static enum err move_first_layout(const char *dir, bool *out)
     }
     TRY(store_directory_set_current(dir, FIRST_NUMBER));
     (void)unlink(lock);
-    return unlink(old) == 0 ? ERR_OK : syserr("remove %s", old);
+    REQUIRE(unlink(old) == 0, syserr("remove %s", old));
+    return ERR_OK;
 }
 
 enum err store_directory_begin(const char *dir, unsigned *number, bool *named)
@@ -248,7 +260,8 @@ enum err store_directory_make(const char *dir, unsigned number)
     store_directory_remove(dir, number);
     bool created = false;
     TRY(file_make_directory(path, 0700, &created));
-    return created ? ERR_OK : syserr_code(EEXIST, "create %s", path);
+    REQUIRE(created, syserr_code(EEXIST, "create %s", path));
+    return ERR_OK;
 }
 
 /* -- removal --------------------------------------------------------------------------- */
@@ -335,8 +348,8 @@ enum err store_directory_clear(const char *dir)
     char path[STORE_PATH];
     TRY(store_directory_sweep(dir, 0)); /* no directory has number 0 */
     TRY(path_of(path, dir, "CURRENT"));
-    return unlink(path) == 0 || errno == ENOENT ? file_sync_directory(dir)
-                                                : syserr("remove %s", path);
+    REQUIRE(unlink(path) == 0 || errno == ENOENT, syserr("remove %s", path));
+    return file_sync_directory(dir);
 }
 
 enum err store_directory_free_space(const char *dir, uint64_t size)
@@ -346,5 +359,6 @@ enum err store_directory_free_space(const char *dir, uint64_t size)
         return syserr("read the free space of %s", dir);
     }
     const uint64_t have = (uint64_t)st.f_bavail * st.f_frsize;
-    return have >= LIMIT_DISK_FLOOR && have - LIMIT_DISK_FLOOR >= size ? ERR_OK : ERR_FULL;
+    REQUIRE(have >= LIMIT_DISK_FLOOR && have - LIMIT_DISK_FLOOR >= size, ERR_FULL);
+    return ERR_OK;
 }

@@ -40,7 +40,10 @@ static const struct export_kind kinds[] = {
 
 const struct export_kind *export_kind_of(unsigned number)
 {
-    return number < KINDS && kinds[number].table != STORE_META ? &kinds[number] : NULL;
+    if (number < KINDS && kinds[number].table != STORE_META) {
+        return &kinds[number];
+    }
+    return NULL;
 }
 
 /* -- filters that remove transient fields -- */
@@ -50,7 +53,10 @@ static enum err emit_login(struct walk *w, struct bytes key, const void *message
     const Ringkeep__LoginRow *old = message;
     Ringkeep__LoginRow row = *old;
     row.n_pending = 0;
-    return row.failed == 0 && !row.has_wait_until_s ? ERR_OK : emit(w, EXPORT_LOGIN, key, &row);
+    if (row.failed == 0 && !row.has_wait_until_s) {
+        return ERR_OK;
+    }
+    return emit(w, EXPORT_LOGIN, key, &row);
 }
 
 static enum err emit_affinity(struct walk *w, struct bytes key, const void *message)
@@ -70,9 +76,14 @@ static enum err find_keyring(struct walk *w, struct bytes object_key)
     }
     memcpy(w->keyring_id, id.data, ID_SIZE);
     enum err e = rows_exist(w->v, STORE_KEYRINGS, id);
-    e = e == ERR_NOTFOUND ? rows_exist(w->v, STORE_SOFT_DELETED, id) : e;
+    if (e == ERR_NOTFOUND) {
+        e = rows_exist(w->v, STORE_SOFT_DELETED, id);
+    }
     w->keyring_exists = e == ERR_OK;
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static enum err emit_object(struct walk *w, struct bytes key, const void *message)
@@ -81,7 +92,10 @@ static enum err emit_object(struct walk *w, struct bytes key, const void *messag
     Ringkeep__ObjectRow row = *old;
     row.pending = NULL;
     TRY(find_keyring(w, key));
-    return w->keyring_exists ? emit(w, EXPORT_OBJECT, key, &row) : ERR_OK;
+    if (!w->keyring_exists) {
+        return ERR_OK;
+    }
+    return emit(w, EXPORT_OBJECT, key, &row);
 }
 
 static enum err emit_soft_deleted(struct walk *w, struct bytes key, const void *message)
@@ -129,7 +143,10 @@ static enum err export_table(struct walk *w, unsigned number, struct bytes prefi
     while (e == ERR_OK && (e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
         TRY(export_row(w, number, key, value));
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 enum err export_rows(const struct store_view *v, export_cb cb, void *arg)

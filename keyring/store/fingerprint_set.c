@@ -41,7 +41,10 @@ static size_t start_of(const struct shard *h, uint64_t bits)
 
 static size_t after(const struct shard *h, size_t at)
 {
-    return at + 1 == h->size ? 0 : at + 1;
+    if (at + 1 == h->size) {
+        return 0;
+    }
+    return at + 1;
 }
 
 static uint64_t *find(const struct shard *h, uint64_t bits, uint64_t fields)
@@ -88,7 +91,10 @@ static enum err reserve(struct shard *h)
 
 static size_t distance(const struct shard *h, size_t from, size_t to)
 {
-    return to >= from ? to - from : to + h->size - from;
+    if (to >= from) {
+        return to - from;
+    }
+    return to + h->size - from;
 }
 
 /* Fills the hole with later entries that would otherwise become unreachable. */

@@ -198,12 +198,18 @@ static enum err check_value(struct walk *w,
         return check_table(w, page, n);
     }
     if (n->flags == NODE_PLAIN) {
-        return t->kind == TREE_FREE ? claim_free(w, page, n->data) : ERR_OK;
+        if (t->kind != TREE_FREE) {
+            return ERR_OK;
+        }
+        return claim_free(w, page, n->data);
     }
     REQUIRE(n->flags == NODE_OVERFLOW, problem(w, page, "has a row with unknown flags"));
     const uint64_t first = get_u64(n->data.data);
     TRY(check_overflow(w, first, n->size));
-    return t->kind == TREE_FREE ? claim_long_free(w, first, n->size) : ERR_OK;
+    if (t->kind != TREE_FREE) {
+        return ERR_OK;
+    }
+    return claim_long_free(w, first, n->size);
 }
 
 /* -- branches and leaves -- */
@@ -355,7 +361,12 @@ static enum err check_page(struct walk *w,
 
 static enum err check_tree(struct walk *w, const struct tree *t)
 {
-    const unsigned flags = t->kind == TREE_FREE ? t->flags & TREE_FLAGS : t->flags;
+    unsigned flags;
+    if (t->kind == TREE_FREE) {
+        flags = t->flags & TREE_FLAGS;
+    } else {
+        flags = t->flags;
+    }
     const struct range all = { bytes_of(NULL, 0), bytes_of(NULL, 0) };
     const uint64_t shown = t->root == NO_ROOT ? 0 : t->root;
     uint64_t rows = 0;
@@ -408,7 +419,8 @@ static enum err read_newest_meta(struct walk *w, struct meta *out)
                 out->transaction % META_PAGES == newest && out->transaction < INT64_MAX &&
                 out->last_page >= 1 && out->last_page < STORE_MAP_SIZE / w->page_size,
             problem(w, newest, "is no valid meta page"));
-    return out->version == DATA_VERSION ? ERR_OK : ERR_VERSION;
+    REQUIRE(out->version == DATA_VERSION, ERR_VERSION);
+    return ERR_OK;
 }
 
 /* A sound file may end before its last page, since LMDB does not write pages that it frees in the

@@ -103,7 +103,8 @@ static enum err take_field(struct bytes *row, uint64_t *field, uint64_t *value)
         return ERR_CORRUPT;
     }
     *field = tag >> 3;
-    return ((tag & 7) == 0 ? take_varint(row, value) : skip_bytes(row)) ? ERR_OK : ERR_CORRUPT;
+    REQUIRE((tag & 7) == 0 ? take_varint(row, value) : skip_bytes(row), ERR_CORRUPT);
+    return ERR_OK;
 }
 
 enum err query_uses(const struct store_view *v,
@@ -117,12 +118,22 @@ enum err query_uses(const struct store_view *v,
     remember_keyring(v, keyring_id);
     while (row.size > 0) {
         TRY(take_field(&row, &field, &value));
-        out->strict = field == STRICT_FIELD ? (uint32_t)value : out->strict;
-        out->max_stale_h = field == STALE_FIELD ? (uint32_t)value : out->max_stale_h;
-        out->counts = field == COUNT_FIELD ? value != 0 : out->counts;
-        out->order = field == ORDER_FIELD ? value : out->order;
+        if (field == STRICT_FIELD) {
+            out->strict = (uint32_t)value;
+        }
+        if (field == STALE_FIELD) {
+            out->max_stale_h = (uint32_t)value;
+        }
+        if (field == COUNT_FIELD) {
+            out->counts = value != 0;
+        }
+        if (field == ORDER_FIELD) {
+            out->order = value;
+        }
         out->partition = out->partition || field == QUOTA_FIELD;
-        out->rate = field == RATE_FIELD ? (uint32_t)value : out->rate;
+        if (field == RATE_FIELD) {
+            out->rate = (uint32_t)value;
+        }
     }
     return ERR_OK;
 }
@@ -146,7 +157,10 @@ enum err query_version(const struct store_view *v, uint32_t *out)
     *out = 1;
     const enum err e = store_get(v, STORE_CLUSTER, bytes_of(NULL, 0), &row);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     while (row.size > 0) {
         TRY(take_field(&row, &field, &value));
@@ -234,7 +248,10 @@ enum err query_login(const struct store_view *v,
 
 unsigned query_counter_role(const struct Ringkeep__KeyringRow *keyring, unsigned role)
 {
-    return keyring->one_counter && role == ROLE_KRSO ? ROLE_KRCO : role;
+    if (keyring->one_counter && role == ROLE_KRSO) {
+        return ROLE_KRCO;
+    }
+    return role;
 }
 
 enum err query_login_of(const struct store_view *v,
@@ -287,15 +304,16 @@ enum err query_account(const struct store_view *v,
                        const char *name,
                        struct Ringkeep__AccountRow **out)
 {
-    return account_name_valid(name) ? rows_get_account(v, bytes_of_text(name), out) : ERR_NOTFOUND;
+    REQUIRE(account_name_valid(name), ERR_NOTFOUND);
+    return rows_get_account(v, bytes_of_text(name), out);
 }
 
 enum err query_account_role(const struct store_view *v,
                             const char *name,
                             struct Ringkeep__AccountRoleRow **out)
 {
-    return account_name_valid(name) ? rows_get_account_role(v, bytes_of_text(name), out)
-                                    : ERR_NOTFOUND;
+    REQUIRE(account_name_valid(name), ERR_NOTFOUND);
+    return rows_get_account_role(v, bytes_of_text(name), out);
 }
 
 /* -- iteration -- */
@@ -333,7 +351,9 @@ static enum err next_row(struct store_cursor *c,
         while (e == ERR_OK) {                                                                      \
             ROW_SCOPED Ringkeep__##type *row = NULL;                                               \
             e = next_row(c, STORE_##id, &key, &row);                                               \
-            e = e == ERR_OK ? cb(arg, key, row) : e;                                               \
+            if (e == ERR_OK) {                                                                     \
+                e = cb(arg, key, row);                                                             \
+            }                                                                                      \
         }                                                                                          \
         return e == ERR_NOTFOUND ? ERR_OK : e;                                                     \
     }                                                                                              \
@@ -372,9 +392,14 @@ enum err query_each_partition(const struct store_view *v,
     enum err e = store_cursor_open(v, STORE_KEYRINGS, bytes_of(NULL, 0), from, &c);
     while (e == ERR_OK) {
         e = store_cursor_next(c, &key, &value);
-        e = e == ERR_OK ? visit_partition(key, value, cb, arg) : e;
+        if (e == ERR_OK) {
+            e = visit_partition(key, value, cb, arg);
+        }
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static enum err visit_object(const struct store_view *v,
@@ -391,7 +416,8 @@ static enum err visit_object(const struct store_view *v,
     const struct rows_key key = rows_key_pair(id_of(keyring_id), object_id);
     const enum err e = rows_get_object(v, rows_key_bytes(&key), &row);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_CORRUPT : e;
+        REQUIRE(e != ERR_NOTFOUND, ERR_CORRUPT);
+        return e;
     }
     return cb(arg, object_id.data, row->handle, bytes_of(row->blob.data, row->blob.len));
 }
@@ -418,7 +444,10 @@ enum err query_objects_by_handle(const struct store_view *v,
             e = visit_object(v, keyring_id, key, object_id, cb, arg);
         }
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 /* -- leases --------------------------------------------------------------------------- */
@@ -433,7 +462,8 @@ static enum err find_live_lease(void *arg, struct bytes key, const Ringkeep__Lea
     struct leased *l = arg;
     (void)key;
     l->live = l->live || (row->expiry_s > l->now_s && row->until_index >= l->next_index);
-    return l->live ? ERR_NOTFOUND : ERR_OK;
+    REQUIRE(!l->live, ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 enum err query_leased(const struct store_view *v, uint64_t now_s, uint64_t next_index, bool *out)
@@ -450,7 +480,11 @@ static enum err intersect_abilities(void *arg, struct bytes key, const Ringkeep_
 {
     unsigned *all = arg;
     (void)key;
-    *all &= row->has_abilities ? row->abilities : 0;
+    if (row->has_abilities) {
+        *all &= row->abilities;
+    } else {
+        *all &= 0;
+    }
     return ERR_OK;
 }
 

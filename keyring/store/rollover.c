@@ -10,7 +10,10 @@
 const Ringkeep__RolloverRow *rollover_of(const Ringkeep__ClusterRow *c)
 {
     static const Ringkeep__RolloverRow none = RINGKEEP__ROLLOVER_ROW__INIT;
-    return c->rollover != NULL ? c->rollover : &none;
+    if (c->rollover != NULL) {
+        return c->rollover;
+    }
+    return &none;
 }
 
 const uint8_t *rollover_smk(const Ringkeep__ClusterRow *c)
@@ -48,7 +51,8 @@ static enum err check_member(void *arg, struct bytes key, const Ringkeep__Member
 {
     const Ringkeep__RolloverRow *const *r = arg;
     (void)m;
-    return rollover_awaits(*r, key.data) ? ERR_NOT_EVERYWHERE : ERR_OK;
+    REQUIRE(!rollover_awaits(*r, key.data), ERR_NOT_EVERYWHERE);
+    return ERR_OK;
 }
 
 enum err rollover_may_switch(const struct store_view *v, const Ringkeep__RolloverRow *r)
@@ -59,8 +63,10 @@ enum err rollover_may_switch(const struct store_view *v, const Ringkeep__Rollove
 Ringkeep__KeyringCensus *rollover_census(const Ringkeep__ClusterRow *c,
                                          const Ringkeep__KeyringRow *k)
 {
-    return k->census != NULL && contains_id(k->census->smk_id, ID_SIZE, rollover_smk(c)) ? k->census
-                                                                                         : NULL;
+    if (k->census != NULL && contains_id(k->census->smk_id, ID_SIZE, rollover_smk(c))) {
+        return k->census;
+    }
+    return NULL;
 }
 
 uint64_t rollover_left(const Ringkeep__KeyringCensus *census)
@@ -111,7 +117,10 @@ enum err rollover_keyring_get(const struct store_view *v,
                               struct bytes id,
                               struct rollover_keyring *out)
 {
-    const enum err e = id.size == ID_SIZE ? rows_get_keyring(v, id, &out->row) : ERR_MALFORMED;
+    enum err e = ERR_MALFORMED;
+    if (id.size == ID_SIZE) {
+        e = rows_get_keyring(v, id, &out->row);
+    }
     if (e != ERR_NOTFOUND) {
         return e;
     }
@@ -133,9 +142,13 @@ enum err rollover_each_object(const struct store_view *v,
     enum err e = store_cursor_open(v, STORE_OBJECTS, keyring, rows_key_bytes(&from), &c);
     while (e == ERR_OK && (e = store_cursor_next(c, &key, &value)) == ERR_OK) {
         ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
-        TRY(key.size == from.size ? rows_unpack(STORE_OBJECTS, value, &row) : ERR_CORRUPT);
+        REQUIRE(key.size == from.size, ERR_CORRUPT);
+        TRY(rows_unpack(STORE_OBJECTS, value, &row));
         memcpy(cursor, key.data + ID_SIZE, ID_SIZE);
         TRY(cb(arg, bytes_of(row->blob.data, row->blob.len)));
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }

@@ -25,10 +25,10 @@ static enum err check_object(struct bytes key, const void *message)
         blob_parse(bytes_of(row->blob.data, row->blob.len), &h) != ERR_OK) {
         return ERR_CORRUPT;
     }
-    return memcmp(h.keyring_id, key.data, ID_SIZE) == 0 &&
-                   memcmp(h.object_id, key.data + ID_SIZE, ID_SIZE) == 0
-               ? ERR_OK
-               : ERR_CORRUPT;
+    REQUIRE(memcmp(h.keyring_id, key.data, ID_SIZE) == 0 &&
+                memcmp(h.object_id, key.data + ID_SIZE, ID_SIZE) == 0,
+            ERR_CORRUPT);
+    return ERR_OK;
 }
 
 static enum err check_keyring(struct bytes key, const void *message)
@@ -39,7 +39,8 @@ static enum err check_keyring(struct bytes key, const void *message)
         blob_record_parse(bytes_of(row->record.data, row->record.len), BLOB_RECORD, &h) != ERR_OK) {
         return ERR_CORRUPT;
     }
-    return memcmp(h.owner_id, key.data, ID_SIZE) == 0 ? ERR_OK : ERR_CORRUPT;
+    REQUIRE(memcmp(h.owner_id, key.data, ID_SIZE) == 0, ERR_CORRUPT);
+    return ERR_OK;
 }
 
 static enum err check_cluster(struct bytes key, const void *message)
@@ -47,9 +48,10 @@ static enum err check_cluster(struct bytes key, const void *message)
     const Ringkeep__ClusterRow *row = message;
     struct blob_membership_header h;
     (void)key;
-    return blob_membership_parse(bytes_of(row->membership.data, row->membership.len), &h) == ERR_OK
-               ? ERR_OK
-               : ERR_CORRUPT;
+    REQUIRE(blob_membership_parse(bytes_of(row->membership.data, row->membership.len), &h) ==
+                ERR_OK,
+            ERR_CORRUPT);
+    return ERR_OK;
 }
 
 /* Content checks for the tables whose rows need more validation than unpacking. */
@@ -73,7 +75,11 @@ static enum err scrub_check_row(enum store_table table, struct bytes key, struct
     if (row != NULL) {
         protobuf_c_message_free_unpacked(row, NULL);
     }
-    return e == ERR_NOMEM ? ERR_OK : e; /* lack of memory does not imply damage */
+    /* lack of memory does not imply damage */
+    if (e == ERR_NOMEM) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 void scrub_row_text(const struct scrub_row *r, char *text, size_t text_size)
@@ -158,7 +164,8 @@ static enum err check_route(const struct store_view *v, enum store_table table, 
         return ERR_OK;
     }
     const enum err e = store_get(v, table, key, &value);
-    return e == ERR_NOTFOUND ? ERR_CORRUPT : e;
+    REQUIRE(e != ERR_NOTFOUND, ERR_CORRUPT);
+    return e;
 }
 
 /* A scan ignores the keys of branch pages, so the first and last row of each page are looked up. */
@@ -229,7 +236,11 @@ static void end(struct scrub *g, const struct store_view *v, enum err e)
 {
     g->in_progress = false;
     g->passes++;
-    g->error = e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        g->error = ERR_OK;
+    } else {
+        g->error = e;
+    }
     g->differs = e == ERR_NOTFOUND && !sums_agree(g, v);
 }
 
@@ -301,7 +312,10 @@ enum err scrub_first(struct store *s, struct scrub *out)
     if (scrub_found_damage(out) || out->error != ERR_OK) {
         fingerprint_set_close(set);
         scrub_accept_damage(s);
-        return out->error == ERR_CORRUPT ? ERR_OK : out->error;
+        if (out->error == ERR_CORRUPT) {
+            return ERR_OK;
+        }
+        return out->error;
     }
     if (set != NULL) {
         atomic_store(&v->env->fingerprints, set);

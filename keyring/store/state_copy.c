@@ -91,7 +91,10 @@ static enum err add_table(struct store_view *v, enum store_table table)
     while (e == ERR_OK && (e = store_cursor_next(cursor, &key, &value)) == ERR_OK) {
         v->local_sum += fingerprint_hash_row(table, key, value);
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 enum err state_copy_begin(struct store_view *v)

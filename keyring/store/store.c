@@ -60,8 +60,10 @@ enum err store_err(int code)
         }
     }
     /* A full map or disk is a local failure too. LMDB's own codes are negative. */
-    return code > 0 ? syserr_code(code, "access the store")
-                    : syserr_code(0, "access the store: %s", mdb_strerror(code));
+    if (code > 0) {
+        return syserr_code(code, "access the store");
+    }
+    return syserr_code(0, "access the store: %s", mdb_strerror(code));
 }
 
 static enum err open_tables(struct store_env *v, MDB_txn *txn)
@@ -96,7 +98,8 @@ static enum err check_format(struct store_env *v, MDB_txn *txn)
     if (format > STORE_FORMAT) {
         return ERR_VERSION;
     }
-    return format == STORE_FORMAT ? ERR_OK : ERR_CORRUPT;
+    REQUIRE(format == STORE_FORMAT, ERR_CORRUPT);
+    return ERR_OK;
 }
 
 static enum err write_changes(const struct store_env *v, MDB_txn *txn, uint64_t index)
@@ -167,7 +170,8 @@ static enum err open_first(struct store_env *v)
     }
     if (e != ERR_OK) {
         mdb_txn_abort(txn);
-        return e == ERR_NOTFOUND ? ERR_CORRUPT : e;
+        REQUIRE(e != ERR_NOTFOUND, ERR_CORRUPT);
+        return e;
     }
     return store_err(mdb_txn_commit(txn));
 }
@@ -183,7 +187,10 @@ static enum err open_env(struct store_env *v, const char *path, const struct sto
     TRY(store_err(mdb_env_set_maxdbs(v->env, STORE_TABLES)));
     const int code = mdb_env_open(v->env, path, flags, 0600);
     const enum err e = store_err(code);
-    TRY(e == ERR_IO && code > 0 ? syserr_code(code, "open the store in %s", path) : e);
+    if (e == ERR_IO && code > 0) {
+        return syserr_code(code, "open the store in %s", path);
+    }
+    TRY(e);
     assert(mdb_env_get_maxkeysize(v->env) >= (int)STORE_KEY_MAX);
     TRY(store_err(mdb_reader_check(v->env, &dead)));
     return open_first(v);
@@ -201,7 +208,8 @@ static enum err check_version(struct store_env *v)
         e = query_version(view, &version);
     }
     (void)e;
-    return version > v->store->max_version ? ERR_VERSION : ERR_OK;
+    REQUIRE(version <= v->store->max_version, ERR_VERSION);
+    return ERR_OK;
 }
 
 enum err store_env_open(struct store *s, unsigned number, struct store_env **out)
@@ -474,7 +482,9 @@ enum err store_commit(struct store_txn **t)
     enum err e = txn->broken && !mutant(local_failure) ? ERR_IO : ERR_OK;
     if (e == ERR_OK && txn->dirty && !apart) {
         e = write_state(&txn->view);
-        e = e == ERR_OK ? write_changes(txn->view.env, txn->view.txn, txn->view.index) : e;
+        if (e == ERR_OK) {
+            e = write_changes(txn->view.env, txn->view.txn, txn->view.index);
+        }
     }
     if (e != ERR_OK) {
         store_abort(t);
@@ -549,7 +559,8 @@ enum err store_env_view(struct store_env *env, struct store_view **out)
     }
     if (e != ERR_OK) {
         store_view_close(v);
-        return e == ERR_NOTFOUND ? ERR_CORRUPT : e;
+        REQUIRE(e != ERR_NOTFOUND, ERR_CORRUPT);
+        return e;
     }
     *out = v;
     return ERR_OK;
@@ -584,7 +595,10 @@ uint64_t store_view_index(const struct store_view *v)
 
 uint64_t store_view_logged(const struct store_view *v)
 {
-    return v->index > v->env->copied || mutant(copy_is_log) ? v->index : 0;
+    if (v->index > v->env->copied || mutant(copy_is_log)) {
+        return v->index;
+    }
+    return 0;
 }
 
 uint64_t store_view_stamp(const struct store_view *v)

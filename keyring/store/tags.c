@@ -64,7 +64,8 @@ static enum err get_tags(const struct store_view *v,
 {
     const struct rows_key key = key_of(keyring_id, ROW_OBJECT, NULL, handle);
     TRY(store_get(v, STORE_TAGS, rows_key_bytes(&key), out));
-    return out->size == 0 || out->size == SEARCH_TAGS ? ERR_OK : ERR_CORRUPT;
+    REQUIRE(out->size == 0 || out->size == SEARCH_TAGS, ERR_CORRUPT);
+    return ERR_OK;
 }
 
 /* -- the cursor ------------------------------------------------------------------------------ */
@@ -76,7 +77,10 @@ enum err tags_cursor(const struct store_view *v, const uint8_t keyring_id[ID_SIZ
     *out = 0;
     const enum err e = store_get(v, STORE_TAGS, rows_key_bytes(&key), &value);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     if (value.size != 8) {
         return ERR_CORRUPT;
@@ -120,7 +124,10 @@ enum err tags_each_pending(const struct store_view *v,
             e = cb(arg, object_id.data, handle, e == ERR_OK);
         }
     }
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static enum err count_one(void *arg, const uint8_t object_id[ID_SIZE], uint64_t handle, bool tagged)
@@ -153,7 +160,10 @@ enum err tags_advance(struct store_txn *t, const uint8_t keyring_id[ID_SIZE], un
 {
     uint64_t passed = 0;
     TRY(tags_each_pending(store_txn_view(t), keyring_id, max, pass_one, &passed));
-    return passed == 0 ? ERR_OK : put_cursor(t, keyring_id, passed);
+    if (passed == 0) {
+        return ERR_OK;
+    }
+    return put_cursor(t, keyring_id, passed);
 }
 
 /* -- indexing an object -- */
@@ -170,7 +180,10 @@ enum err tags_remove(struct store_txn *t, const uint8_t keyring_id[ID_SIZE], uin
     struct bytes tags;
     enum err e = get_tags(store_txn_view(t), keyring_id, handle, &tags);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     unsigned count = entries_of(keyring_id, handle, tags, rows);
     rows[count++] = key_of(keyring_id, ROW_OBJECT, NULL, handle);
@@ -204,7 +217,10 @@ enum err tags_invalidate(struct store_txn *t, const uint8_t keyring_id[ID_SIZE],
     uint64_t cursor = 0;
     TRY(tags_remove(t, keyring_id, handle));
     TRY(tags_cursor(store_txn_view(t), keyring_id, &cursor));
-    return handle > 0 && cursor >= handle ? put_cursor(t, keyring_id, handle - 1) : ERR_OK;
+    if (handle > 0 && cursor >= handle) {
+        return put_cursor(t, keyring_id, handle - 1);
+    }
+    return ERR_OK;
 }
 
 /* -- searching ------------------------------------------------------------------------------- */
@@ -220,13 +236,18 @@ static enum err lower_to_first(const struct store_view *v,
     struct bytes key, value;
     const enum err e = store_seek(v, table, prefix, rows_key_bytes(&start), &key, &value);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     if (key.size != start.size) {
         return ERR_CORRUPT;
     }
     const uint64_t handle = rows_get_be64(key.data + prefix.size);
-    *lowest = handle < *lowest ? handle : *lowest;
+    if (handle < *lowest) {
+        *lowest = handle;
+    }
     return ERR_OK;
 }
 
@@ -281,7 +302,8 @@ static enum err leapfrog(const struct store_view *v,
         *agreed = *agreed && (first || *at == before);
         first = false;
     }
-    return first ? ERR_USAGE : ERR_OK;
+    REQUIRE(!first, ERR_USAGE);
+    return ERR_OK;
 }
 
 enum err tags_next(const struct store_view *v,
@@ -312,7 +334,8 @@ enum err tags_next(const struct store_view *v,
 
 static enum err required(enum err e)
 {
-    return e == ERR_NOTFOUND ? ERR_CORRUPT : e;
+    REQUIRE(e != ERR_NOTFOUND, ERR_CORRUPT);
+    return e;
 }
 
 static enum err require_all(const struct store_view *v, const struct rows_key *keys, unsigned count)
@@ -328,7 +351,8 @@ enum err tags_check_row(const struct store_view *v, struct bytes key, struct byt
     struct rows_key entries[SEARCH_ATTRIBUTES];
     struct bytes tags;
     if (key.size == PREFIX_SIZE && key.data[ID_SIZE] == ROW_CURSOR) {
-        return value.size == 8 ? ERR_OK : ERR_CORRUPT;
+        REQUIRE(value.size == 8, ERR_CORRUPT);
+        return ERR_OK;
     }
     if (key.size < PREFIX_SIZE + 8) {
         return ERR_CORRUPT;
@@ -357,5 +381,8 @@ enum err tags_check_object(const struct store_view *v,
     uint64_t cursor = 0;
     TRY(tags_cursor(v, keyring_id, &cursor));
     const bool passed = cursor != 0 && handle <= cursor;
-    return passed ? required(get_tags(v, keyring_id, handle, &tags)) : ERR_OK;
+    if (!passed) {
+        return ERR_OK;
+    }
+    return required(get_tags(v, keyring_id, handle, &tags));
 }

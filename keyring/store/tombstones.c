@@ -10,7 +10,10 @@ enum err tombstones_find(const struct store_view *v,
     *out = (struct tombstone_index){ 0 };
     const enum err e = store_get(v, STORE_DESTROYED_IDS, object, &value);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     if (value.size != TOMBSTONE_INDEX_VALUE) {
         return ERR_CORRUPT;

@@ -153,7 +153,10 @@ struct audit_status {
 #define AUDIT_KEY_MARK 0xffff0000u
 static inline uint32_t audit_key_mark(const uint8_t key_id[AUDIT_KEY_ID])
 {
-    return get_u64(key_id) == 0 ? 0 : (get_u32(key_id) | 1u) << 16;
+    if (get_u64(key_id) == 0) {
+        return 0;
+    }
+    return (get_u32(key_id) | 1u) << 16;
 }
 /* What a full log currently refuses. The values are those of HSM policy 59. */
 enum audit_blocks { AUDIT_BLOCKS_NOTHING, AUDIT_BLOCKS_CHANGES, AUDIT_BLOCKS_USE };

@@ -76,9 +76,10 @@ static enum err take_record(struct audit_check *c, uint64_t n, struct bytes line
     audit_leaf(line, leaf);
     memcpy(c->hash[c->waiting++], leaf, AUDIT_SHORT);
     c->records++;
-    return audit_tree_add(&c->tree, 0, leaf) == ERR_OK
-               ? ERR_OK
-               : report_corrupt(c, n, "there are too many records");
+    if (audit_tree_add(&c->tree, 0, leaf) == ERR_OK) {
+        return ERR_OK;
+    }
+    return report_corrupt(c, n, "there are too many records");
 }
 
 /* -- inclusion paths ------------------------------------------------------------------- */
@@ -109,10 +110,15 @@ static enum err take_path(struct audit_check *c, struct bytes line)
         TRY(audit_tree_add(&pair, 0, both[1]));
         audit_tree_root(&pair, c->path_hash);
         at += 3 + 2 * AUDIT_HASH;
-        at += at < end && *at == ',' ? 1 : 0;
+        if (at < end && *at == ',') {
+            at++;
+        }
     }
     c->proof = end - at == 2 && memcmp(at, "]}", 2) == 0;
-    return c->proof ? ERR_OK : report_corrupt(c, c->at, "the path cannot be read");
+    if (c->proof) {
+        return ERR_OK;
+    }
+    return report_corrupt(c, c->at, "the path cannot be read");
 }
 
 /* -- seals ------------------------------------------------------------------------------------- */
@@ -130,10 +136,11 @@ static enum err verify_by_core(struct audit_check *c, struct bytes line, const s
         return report_corrupt(c, s->count, "the core %s is unknown: give the heads of its cluster",
                               core);
     }
-    return audit_seal_by_core(line, s, id) == ERR_OK
-               ? ERR_OK
-               : report_corrupt(c, s->count, "seal %llu was not signed by the core %s",
-                                N(s->number), core);
+    if (audit_seal_by_core(line, s, id) == ERR_OK) {
+        return ERR_OK;
+    }
+    return report_corrupt(c, s->count, "seal %llu was not signed by the core %s", N(s->number),
+                          core);
 }
 
 static enum err end_proof(struct audit_check *c, const struct audit_seal *s)
@@ -212,7 +219,11 @@ static enum err take_seal(struct audit_check *c, struct bytes line)
     }
     if (!c->begun || new_log) {
         TRY(verify_by_core(c, line, &s));
-        TRY(c->proof ? end_proof(c, &s) : begin_log(c, &s));
+        if (c->proof) {
+            TRY(end_proof(c, &s));
+        } else {
+            TRY(begin_log(c, &s));
+        }
     } else if (!follows(c, &s)) {
         return report_corrupt(
             c, first_unsealed(c),
@@ -246,11 +257,12 @@ enum err audit_check_line(struct audit_check *c, struct bytes line)
     if (bytes_start_with(line, "{\"path\":[")) {
         return take_path(c, line);
     }
-    return bytes_start_with(line, "{\"seal\":")
-               ? take_seal(c, line)
-               : report_corrupt(c, c->tree.count + 1,
-                                "the line after record %llu is neither a record nor a seal",
-                                N(c->tree.count));
+    if (bytes_start_with(line, "{\"seal\":")) {
+        return take_seal(c, line);
+    }
+    return report_corrupt(c, c->tree.count + 1,
+                          "the line after record %llu is neither a record nor a seal",
+                          N(c->tree.count));
 }
 
 enum err audit_check_end(struct audit_check *c)
@@ -265,5 +277,8 @@ enum err audit_check_end(struct audit_check *c)
             "was copied while it was written",
             N(first_unsealed(c)));
     }
-    return c->proof ? ERR_OK : verify_by_core(c, bytes_of(c->line, c->line_size), &c->last);
+    if (c->proof) {
+        return ERR_OK;
+    }
+    return verify_by_core(c, bytes_of(c->line, c->line_size), &c->last);
 }

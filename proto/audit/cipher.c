@@ -78,7 +78,9 @@ enum err audit_encrypt(struct audit_cipher *c,
     if (clear == 0 || padded > AUDIT_PLAIN) {
         return ERR_MALFORMED;
     }
-    TRY(c->ready ? ERR_OK : audit_cipher_begin(c, public_key));
+    if (!c->ready) {
+        TRY(audit_cipher_begin(c, public_key));
+    }
     memcpy(box, c->share, SHARE);
     TRY(crypt_random(box + SHARE, IV));
     memset(line + *size, ' ', padded - *size);
@@ -111,7 +113,8 @@ static enum err receive(struct audit_cipher *c, const uint8_t private_key[32], c
         memcpy(c->share, share, SHARE);
         c->ready = hybrid_receive(own, share, &use, c->key) == ERR_OK;
     }
-    return c->ready ? ERR_OK : ERR_BAD_TAG;
+    REQUIRE(c->ready, ERR_BAD_TAG);
+    return ERR_OK;
 }
 
 enum err audit_decrypt(struct audit_cipher *c,
@@ -138,5 +141,6 @@ enum err audit_decrypt(struct audit_cipher *c,
     while (*size > clear && out[*size - 1] == ' ') {
         --*size;
     }
-    return text_has_control(bytes_of(out, *size)) ? ERR_BAD_TAG : ERR_OK;
+    REQUIRE(!text_has_control(bytes_of(out, *size)), ERR_BAD_TAG);
+    return ERR_OK;
 }

@@ -19,12 +19,18 @@ enum audit_setting_offset {
 /* Read a field without authenticating the setting. Both return 0 if its size is wrong. */
 static inline uint32_t audit_setting_classes(struct bytes b)
 {
-    return b.size == AUDIT_SETTING ? get_u32(b.data) : 0;
+    if (b.size != AUDIT_SETTING) {
+        return 0;
+    }
+    return get_u32(b.data);
 }
 
 static inline uint64_t audit_setting_generation(struct bytes b)
 {
-    return b.size == AUDIT_SETTING ? get_u64(b.data + AUDIT_SETTING_GENERATION) : 0;
+    if (b.size != AUDIT_SETTING) {
+        return 0;
+    }
+    return get_u64(b.data + AUDIT_SETTING_GENERATION);
 }
 
 #endif

@@ -55,7 +55,7 @@ enum err audit_time_read(const char *text, char out[24])
         if (take_part(&text, ":", &minute) && take_part(&text, ":", &second) && *text == '.') {
             text += 1 + strspn(text + 1, "0123456789"); /* ignore fractions of a second */
         }
-        TRY(take_zone(&text, &zone) ? ERR_OK : ERR_USAGE);
+        REQUIRE(take_zone(&text, &zone), ERR_USAGE);
     }
     struct tm given = { .tm_year = year - 1900,
                         .tm_mon = month - 1,

@@ -112,7 +112,11 @@ static enum err hold(struct audit_order *o,
     if (seal != NULL) {
         seal_tag(seal, p->tag);
     }
-    p->number = seal != NULL ? seal->number : audit_record_number(line);
+    if (seal != NULL) {
+        p->number = seal->number;
+    } else {
+        p->number = audit_record_number(line);
+    }
     p->is_seal = seal != NULL;
     p->position = o->position;
     p->file = o->file;
@@ -156,7 +160,10 @@ static enum fit fit_of(const struct pending *record, const struct pending *seal,
         record->position < seal->position) {
         return FIT_IN_ORDER;
     }
-    return record->file != seal->file || record->relayed ? FIT_ELSEWHERE : FIT_MOVED;
+    if (record->file != seal->file || record->relayed) {
+        return FIT_ELSEWHERE;
+    }
+    return FIT_MOVED;
 }
 
 /* Collects a seal's buffered records in out (NULL if missing) and returns how many it found. Two
@@ -185,9 +192,15 @@ static unsigned gather(const struct audit_order *o,
                 out[i] = p;
             }
         }
-        found += out[i] != NULL ? 1 : 0;
-        after = best == FIT_IN_ORDER ? out[i]->position : after;
-        *moved = *moved == 0 && out[i] != NULL && best == FIT_MOVED ? n : *moved;
+        if (out[i] != NULL) {
+            found++;
+        }
+        if (best == FIT_IN_ORDER) {
+            after = out[i]->position;
+        }
+        if (*moved == 0 && out[i] != NULL && best == FIT_MOVED) {
+            *moved = n;
+        }
     }
     return found;
 }
@@ -203,8 +216,10 @@ static bool has_line_hash(const struct buf *hashes, uint64_t index, const struct
 /* Whether the run has verified an identical line. Numbers before its start wrap and never match. */
 static bool has_line(const struct run *r, const struct pending *p)
 {
-    return p->is_seal ? has_line_hash(&r->seals, p->number - r->first_seal, p)
-                      : has_line_hash(&r->records, p->number - r->before - 1, p);
+    if (p->is_seal) {
+        return has_line_hash(&r->seals, p->number - r->first_seal, p);
+    }
+    return has_line_hash(&r->records, p->number - r->before - 1, p);
 }
 
 /* Returns the latest run of this seal's log that starts at or before the seal, or NULL. */
@@ -225,11 +240,15 @@ static struct run *run_before(const struct audit_order *o, const struct pending 
 static enum err feed(struct audit_order *o, struct run *r, struct pending *p)
 {
     const struct bytes line = line_of(p);
-    TRY(p->is_seal ? ERR_OK : o->cb(o->arg, &r->check, line));
+    if (!p->is_seal) {
+        TRY(o->cb(o->arg, &r->check, line));
+    }
     TRY(checked(o, &r->check, audit_check_line(&r->check, line)));
-    TRY(p->is_seal ? o->cb(o->arg, &r->check, line) : ERR_OK);
-    TRY(buf_append(p->is_seal ? &r->seals : &r->records, bytes_of(p->line_hash, LINE_HASH),
-                   LIMIT_AUDIT_DIGESTS));
+    if (p->is_seal) {
+        TRY(o->cb(o->arg, &r->check, line));
+    }
+    struct buf *digests = p->is_seal ? &r->seals : &r->records;
+    TRY(buf_append(digests, bytes_of(p->line_hash, LINE_HASH), LIMIT_AUDIT_DIGESTS));
     drop(o, p);
     return ERR_OK;
 }
@@ -256,8 +275,12 @@ static enum err feed_batch(struct audit_order *o,
 {
     for (unsigned i = 0; !s->mark && i < s->hash_count; i++) {
         struct pending *p = record[i];
-        p = p != NULL ? p : any_record(o, seal, s->count - s->hash_count + 1 + i);
-        TRY(p != NULL ? feed(o, r, p) : ERR_OK);
+        if (p == NULL) {
+            p = any_record(o, seal, s->count - s->hash_count + 1 + i);
+        }
+        if (p != NULL) {
+            TRY(feed(o, r, p));
+        }
     }
     return feed(o, r, seal);
 }
@@ -352,7 +375,10 @@ static enum err take_seal(struct audit_order *o, struct bytes line, bool relayed
     if (r != NULL && (s.number == r->check.last.number + 1 || (r->stalled && !s.mark))) {
         return advance(o, r, false);
     }
-    return s.mark ? begin_run(o, p, &s) : ERR_OK;
+    if (!s.mark) {
+        return ERR_OK;
+    }
+    return begin_run(o, p, &s);
 }
 
 /* -- input ------------------------------------------------------------------------------------ */
@@ -363,7 +389,10 @@ static enum err begin_proof(struct audit_order *o)
     const struct pending *record = TAILQ_FIRST(&o->waiting);
     o->result.proof = &o->proof;
     audit_check_begin(&o->proof.check, o->identity, o->arg);
-    return record == NULL ? ERR_OK : audit_proof_line(&o->proof, line_of(record));
+    if (record == NULL) {
+        return ERR_OK;
+    }
+    return audit_proof_line(&o->proof, line_of(record));
 }
 
 enum err audit_order_line(struct audit_order *o, struct bytes line, bool relayed)
@@ -414,7 +443,10 @@ static enum err settle_seal(struct audit_order *o, struct pending *seal)
             N(seal->number));
     }
     /* After a gap, the run's check names the first missing record. */
-    return seal->number <= r->check.last.number ? take_repeated_seal(o, r, seal) : feed(o, r, seal);
+    if (seal->number <= r->check.last.number) {
+        return take_repeated_seal(o, r, seal);
+    }
+    return feed(o, r, seal);
 }
 
 static enum err settle_record(struct audit_order *o, struct pending *p)
@@ -454,7 +486,9 @@ static enum err settle(struct audit_order *o)
     while ((p = TAILQ_FIRST(&seals)) != NULL) {
         TAILQ_REMOVE(&seals, p, arrival);
         TAILQ_INSERT_TAIL(&o->waiting, p, arrival);
-        e = e == ERR_OK ? settle_seal(o, p) : e;
+        if (e == ERR_OK) {
+            e = settle_seal(o, p);
+        }
     }
     while (e == ERR_OK && (p = TAILQ_FIRST(&o->waiting)) != NULL) {
         e = settle_record(o, p); // NOLINT(clang-analyzer-unix.Malloc): drop unlinks it
@@ -466,7 +500,10 @@ static int by_log_and_seal(const void *a, const void *b)
 {
     const struct run *x = *(struct run *const *)a, *y = *(struct run *const *)b;
     const int by_log = memcmp(x->tag, y->tag, sizeof x->tag);
-    return by_log != 0 ? by_log : (x->first_seal > y->first_seal) - (x->first_seal < y->first_seal);
+    if (by_log != 0) {
+        return by_log;
+    }
+    return (x->first_seal > y->first_seal) - (x->first_seal < y->first_seal);
 }
 
 /* Joins each log's runs into one span. A run's mark must be the previous run's next seal. */
@@ -482,8 +519,9 @@ static enum err join_runs(struct audit_order *o)
         TRY(checked(o, &r->check, audit_check_end(&r->check)));
         const bool joins = before != NULL && memcmp(before->tag, r->tag, sizeof r->tag) == 0;
         struct audit_check *c = joins ? &before->check : NULL;
-        TRY(joins ? checked(o, c, audit_check_line(c, buf_bytes(&r->mark))) : ERR_OK);
-        if (!joins) {
+        if (joins) {
+            TRY(checked(o, c, audit_check_line(c, buf_bytes(&r->mark))));
+        } else {
             o->spans[o->result.spans++].before = r->before;
         }
         struct audit_span *span = &o->spans[o->result.spans - 1];
@@ -508,7 +546,10 @@ enum err audit_order_end(struct audit_order *o)
         TRY(advance(o, o->run[i], true));
     }
     TRY(settle(o));
-    return o->runs == 0 ? report_corrupt(o, 0, "there is no seal") : join_runs(o);
+    if (o->runs == 0) {
+        return report_corrupt(o, 0, "there is no seal");
+    }
+    return join_runs(o);
 }
 
 /* -- opening and closing -- */

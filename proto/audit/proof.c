@@ -73,14 +73,17 @@ enum err audit_proof_line(struct audit_proof *p, struct bytes line)
     struct audit_check *c = &p->check;
     struct audit_seal seal;
     if (bytes_start_with(line, LINK_START)) {
-        return p->links < LIMIT_AUDIT_LINKS && read_link(line, &p->link[p->links++])
-                   ? ERR_OK
-                   : refuse(p, "a consistency proof cannot be read, or there are too many");
+        if (p->links < LIMIT_AUDIT_LINKS && read_link(line, &p->link[p->links++])) {
+            return ERR_OK;
+        }
+        return refuse(p, "a consistency proof cannot be read, or there are too many");
     }
     if (c->line_size > 0) {
         return refuse(p, "only consistency proofs may follow the seal of a proof");
     }
-    p->record = p->record == 0 ? audit_record_number(line) : p->record;
+    if (p->record == 0) {
+        p->record = audit_record_number(line);
+    }
     if (p->record == 0 && audit_seal_read(line, &seal) == ERR_OK) {
         c->proof = true; /* without a record, the path is empty and starts at the root */
         memcpy(c->path_hash, seal.root, AUDIT_HASH);

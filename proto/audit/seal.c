@@ -180,8 +180,15 @@ size_t audit_seal_sign(const uint8_t key[32],
                        size_t size)
 {
     size = put_signature(key, CORE_LABEL, CORE_FIELD, line, size);
-    size = size == 0 ? 0 : put_signature(chain, CHAIN_LABEL, CHAIN_FIELD, line, size);
-    return size == 0 ? 0 : put_text(line, size, "}");
+    if (size == 0) {
+        size = 0;
+    } else {
+        size = put_signature(chain, CHAIN_LABEL, CHAIN_FIELD, line, size);
+    }
+    if (size == 0) {
+        return 0;
+    }
+    return put_text(line, size, "}");
 }
 
 /* -- reading --------------------------------------------------------------------------------- */
@@ -195,7 +202,9 @@ static void skip(struct scan *s, const char *text)
 {
     const size_t size = strlen(text);
     s->bad = s->bad || (size_t)(s->end - s->at) < size || memcmp(s->at, text, size) != 0;
-    s->at += s->bad ? 0 : size;
+    if (!s->bad) {
+        s->at += size;
+    }
 }
 
 static uint64_t take_number(struct scan *s)
@@ -280,7 +289,10 @@ enum err audit_seal_read(struct bytes line, struct audit_seal *out)
     skip(&s, "\"" CHAIN_FIELD);
     take_hex(&s, out->by_chain, SIGNATURE);
     skip(&s, "\"}");
-    return s.bad || s.at != s.end ? ERR_MALFORMED : ERR_OK;
+    if (s.bad || s.at != s.end) {
+        return ERR_MALFORMED;
+    }
+    return ERR_OK;
 }
 
 static enum err check_signature(struct bytes line,

@@ -98,13 +98,15 @@ enum err audit_tree_extend(struct audit_tree *t, uint64_t count, struct bytes no
         TRY(audit_tree_add(t, level, nodes.data));
         nodes = bytes_of(nodes.data + AUDIT_HASH, nodes.size - AUDIT_HASH);
     }
-    return nodes.size == 0 && t->count == count ? ERR_OK : ERR_MALFORMED;
+    REQUIRE(nodes.size == 0 && t->count == count, ERR_MALFORMED);
+    return ERR_OK;
 }
 
 enum err audit_tree_of_peaks(uint64_t count, struct bytes peaks, struct audit_tree *out)
 {
     audit_tree_begin(out, 0);
-    return count < AUDIT_COUNT ? audit_tree_extend(out, count, peaks) : ERR_MALFORMED;
+    REQUIRE(count < AUDIT_COUNT, ERR_MALFORMED);
+    return audit_tree_extend(out, count, peaks);
 }
 
 void audit_head_hash(uint64_t count, const uint8_t root[AUDIT_HASH], uint8_t out[AUDIT_HASH])
@@ -176,7 +178,9 @@ size_t audit_path_text(const struct audit_path *p, char *out, size_t size)
                                  full_path.left[i] != 0 ? "L" : "R",
                                  hex_from(bytes_of(full_path.hash[i], AUDIT_HASH), hex));
     }
-    used += used < size ? (size_t)snprintf(out + used, size - used, "]}") : 0;
+    if (used < size) {
+        used += (size_t)snprintf(out + used, size - used, "]}");
+    }
     assert(used < size);
     return used;
 }

@@ -49,9 +49,12 @@ enum err archive_read(struct bytes file, struct archive_head *head, struct bytes
         if (archive_transfer(one, &h) != ERR_OK) {
             return ERR_BAD_TAG;
         }
-        objects += h.purpose == CONTAINER_CLONED ? h.count : 0;
+        if (h.purpose == CONTAINER_CLONED) {
+            objects += h.count;
+        }
     }
     digest_sha256(&file, 1, sum);
     const bool complete = rest.size == 0 && objects == get_u64(head->objects);
-    return complete && memcmp(sum, file.data + file.size, sizeof sum) == 0 ? ERR_OK : ERR_BAD_TAG;
+    REQUIRE(complete && memcmp(sum, file.data + file.size, sizeof sum) == 0, ERR_BAD_TAG);
+    return ERR_OK;
 }

@@ -54,7 +54,8 @@ enum err backup_head_parse(struct bytes in, struct backup_head *out)
         return ERR_MALFORMED;
     }
     h.migration = in.data[PREFIX_AT_KIND] == KIND_MIGRATION;
-    TRY(read_prefix(&r, h.migration ? KIND_MIGRATION : KIND_BACKUP, &h.hybrid));
+    const unsigned kind = h.migration ? KIND_MIGRATION : KIND_BACKUP;
+    TRY(read_prefix(&r, kind, &h.hybrid));
     read_bytes(&r, h.cluster_id, ID_SIZE);
     read_bytes(&r, h.smk_id, ID_SIZE);
     read_bytes(&r, h.backup_id, ID_SIZE);

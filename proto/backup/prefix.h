@@ -30,9 +30,9 @@ static inline enum err read_prefix(struct byte_reader *r, enum backup_kind kind,
     if (p[0] != 'R' || p[1] != 'K' || p[PREFIX_AT_KIND] != kind) {
         return ERR_MALFORMED;
     }
-    return p[2] == 1 && (p[3] == 1 || *hybrid) && bytes_all_zero(bytes_of(p + 5, 3))
-               ? ERR_OK
-               : ERR_UNSUPPORTED;
+    REQUIRE(p[2] == 1 && (p[3] == 1 || *hybrid) && bytes_all_zero(bytes_of(p + 5, 3)),
+            ERR_UNSUPPORTED);
+    return ERR_OK;
 }
 
 #endif

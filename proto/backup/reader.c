@@ -38,7 +38,10 @@ static enum err read_exactly(struct backup_reader *r, uint8_t *out, size_t size,
     if (file_read(r->fd, out, size, &got) != ERR_OK) {
         return fail_with(why, ERR_IO, "it cannot be read");
     }
-    return got == size ? ERR_OK : fail_with(why, ERR_DATA_INVALID, TRUNCATED);
+    if (got == size) {
+        return ERR_OK;
+    }
+    return fail_with(why, ERR_DATA_INVALID, TRUNCATED);
 }
 
 /* -- header, share manifest and sealed keys -- */
@@ -136,9 +139,8 @@ static enum err read_end(struct backup_reader *r, const char **why)
                          "its signature does not match the core that it names");
     }
     const bool intact = r->end.chunks == r->chunks && memory_equal(hash, r->end.hash, sizeof(hash));
-    return intact ? ERR_NOTFOUND
-                  : fail_with(why, ERR_DATA_INVALID,
-                              "it was modified after it was created, or is damaged");
+    REQUIRE(!intact, ERR_NOTFOUND);
+    return fail_with(why, ERR_DATA_INVALID, "it was modified after it was created, or is damaged");
 }
 
 enum err backup_reader_next(struct backup_reader *r,
@@ -151,8 +153,8 @@ enum err backup_reader_next(struct backup_reader *r,
         if (r->hash != NULL) {
             r->end_result = read_end(r, &r->end_why);
         }
-        return r->end_result == ERR_NOTFOUND ? ERR_NOTFOUND
-                                             : fail_with(why, r->end_result, r->end_why);
+        REQUIRE(r->end_result != ERR_NOTFOUND, ERR_NOTFOUND);
+        return fail_with(why, r->end_result, r->end_why);
     }
     TRY(read_exactly(r, head, sizeof(head), why));
     const uint32_t size = get_u32(head) & ~LAST_BIT;
@@ -173,5 +175,6 @@ enum err backup_reader_next(struct backup_reader *r,
 enum err backup_read_end(int fd, uint8_t out[BACKUP_END])
 {
     const off_t at = lseek(fd, -(off_t)BACKUP_END, SEEK_END);
-    return at >= 0 && pread(fd, out, BACKUP_END, at) == (ssize_t)BACKUP_END ? ERR_OK : ERR_IO;
+    REQUIRE(at >= 0 && pread(fd, out, BACKUP_END, at) == (ssize_t)BACKUP_END, ERR_IO);
+    return ERR_OK;
 }

@@ -76,7 +76,8 @@ static enum err collect(const char *text, char out[BACKUP_SHARE_TEXT])
             out[at++] = letters == LETTERS ? '\0' : '-';
         }
     }
-    return letters == LETTERS ? ERR_OK : ERR_MALFORMED;
+    REQUIRE(letters == LETTERS, ERR_MALFORMED);
+    return ERR_OK;
 }
 
 static enum err decode(const uint8_t in[BACKUP_SHARE], struct backup_share *out)
@@ -105,10 +106,15 @@ enum err backup_share_read(const char *text, struct backup_share *out)
     if (e == ERR_OK) {
         words[FIRST_TEXT - 1] = '\0';
         e = envelope_words_parse(words, bytes, FIRST);
-        e = e == ERR_OK
-                ? envelope_words_parse(words + FIRST_TEXT, bytes + FIRST, BACKUP_SHARE - FIRST)
-                : e;
-        e = e == ERR_OK ? decode(bytes, out) : ERR_DATA_INVALID; /* a word has an invalid letter */
+        if (e == ERR_OK) {
+            e = envelope_words_parse(words + FIRST_TEXT, bytes + FIRST, BACKUP_SHARE - FIRST);
+        }
+        /* a word has an invalid letter */
+        if (e == ERR_OK) {
+            e = decode(bytes, out);
+        } else {
+            e = ERR_DATA_INVALID;
+        }
     }
     bytes_wipe(words, sizeof(words));
     bytes_wipe(bytes, sizeof(bytes));

@@ -65,9 +65,8 @@ enum err smk_backup_read(struct bytes file, struct smk_backup *out)
     read_bytes(&r, h.id_pub, 32);
     read_bytes(&r, h.domain_id, ID_SIZE);
     h.time = read_u64(&r);
-    TRY(ed25519_verify(h.id_pub, signed_text(at, text), at + SMK_BACKUP_SIGNED_PART) == ERR_OK
-            ? ERR_OK
-            : ERR_BAD_TAG);
+    REQUIRE(ed25519_verify(h.id_pub, signed_text(at, text), at + SMK_BACKUP_SIGNED_PART) == ERR_OK,
+            ERR_BAD_TAG);
     read_label(&r, h.cluster, LIMIT_LABEL);
     read_label(&r, h.label, LIMIT_LABEL);
     if (r.bad) {

@@ -8,8 +8,10 @@
 static struct bytes list_of(struct bytes attributes)
 {
     struct bytes list;
-    return template_get(attributes, CHANGE_TIMES_ATTRIBUTE, &list) == ERR_OK ? list
-                                                                             : bytes_of("", 0);
+    if (template_get(attributes, CHANGE_TIMES_ATTRIBUTE, &list) == ERR_OK) {
+        return list;
+    }
+    return bytes_of("", 0);
 }
 
 uint64_t change_times_get(struct bytes attributes, uint32_t type)
@@ -22,6 +24,7 @@ enum err change_times_put(struct buf *attributes, uint32_t type, uint64_t now_us
     BUF_SCOPED list = { 0 };
     const uint64_t previous_us = change_times_get(buf_bytes(attributes), type);
     TRY(buf_append(&list, list_of(buf_bytes(attributes)), LIMIT_TEMPLATE));
-    TRY(template_put_u64(&list, type, now_us > previous_us ? now_us : previous_us + 1));
+    const uint64_t changed_us = now_us > previous_us ? now_us : previous_us + 1;
+    TRY(template_put_u64(&list, type, changed_us));
     return template_put(attributes, CHANGE_TIMES_ATTRIBUTE, buf_bytes(&list));
 }

@@ -45,7 +45,10 @@ enum err container_parse(struct bytes b, struct container_header *out)
 {
     uint8_t canonical[CONTAINER_HEADER];
     if (b.size < CONTAINER_HEADER || b.size > LIMIT_BLOB) {
-        return b.size > LIMIT_BLOB ? ERR_BLOB_SIZE : ERR_BLOB_INVALID;
+        if (b.size > LIMIT_BLOB) {
+            return ERR_BLOB_SIZE;
+        }
+        return ERR_BLOB_INVALID;
     }
     memcpy(out->key_id, b.data + AT_KEY_ID, ID_SIZE);
     memcpy(out->nonce, b.data + AT_NONCE, CONTAINER_NONCE);
@@ -61,7 +64,8 @@ enum err container_parse(struct bytes b, struct container_header *out)
                        (out->needed == 0) == (out->shares == 0) && out->count >= 1 &&
                        out->count <= LIMIT_CONTAINER_OBJECTS && out->body_size <= LIMIT_BLOB &&
                        container_size(out) == b.size;
-    return valid ? ERR_OK : ERR_BLOB_INVALID;
+    REQUIRE(valid, ERR_BLOB_INVALID);
+    return ERR_OK;
 }
 
 bool container_load_add(struct container_load *load, size_t len_a, size_t len_k)

@@ -149,13 +149,19 @@ bool mechanism_counter_lasts(const struct mechanism_ctr *p, uint64_t size)
 size_t mechanism_max_signature(uint64_t number)
 {
     const struct mechanism_row *row = mechanism_find(number);
-    const size_t max = row != NULL ? pqc_max_result(row->key_type[0]) : 0;
+    size_t max = 0;
+    if (row != NULL) {
+        max = pqc_max_result(row->key_type[0]);
+    }
     return max > RSA_SIGNATURE ? max : RSA_SIGNATURE;
 }
 
 size_t mechanism_max_input(uint64_t number, bool decrypts)
 {
-    const struct mechanism_row *row = decrypts ? mechanism_find(number) : NULL;
+    const struct mechanism_row *row = NULL;
+    if (decrypts) {
+        row = mechanism_find(number);
+    }
     const bool grown =
         row != NULL && (row->result == RESULT_TAGGED || row->result == RESULT_PADDED);
     return LIMIT_DATA + (grown ? LIMIT_DATA_ADDED : 0);
@@ -175,7 +181,10 @@ size_t mechanism_max_stream(uint64_t number, bool decrypts)
 unsigned mechanism_needs(uint64_t number)
 {
     const struct mechanism_row *row = mechanism_find(number);
-    return row != NULL ? pqc_needs(row->key_type[0]) : 0;
+    if (row == NULL) {
+        return 0;
+    }
+    return pqc_needs(row->key_type[0]);
 }
 
 bool mechanism_is_long(uint64_t mechanism, struct bytes public_template)

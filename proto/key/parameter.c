@@ -49,7 +49,8 @@ enum err mechanism_chunk_next(struct bytes chunks, size_t *at, struct mechanism_
     (void)read_span(&r, *at);
     take_chunk(&r, out);
     *at = chunks.size - r.left;
-    return r.bad ? ERR_MECHANISM_PARAM : ERR_OK;
+    REQUIRE(!r.bad, ERR_MECHANISM_PARAM);
+    return ERR_OK;
 }
 
 /* -- writing -------------------------------------------------------------------------- */

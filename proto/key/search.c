@@ -23,14 +23,20 @@ uint32_t search_type(unsigned attribute)
 struct bytes search_value(struct bytes list, unsigned attribute)
 {
     struct bytes value = { NULL, 0 };
-    return template_get(list, search_type(attribute), &value) == ERR_OK ? value : bytes_of(NULL, 0);
+    if (template_get(list, search_type(attribute), &value) == ERR_OK) {
+        return value;
+    }
+    return bytes_of(NULL, 0);
 }
 
 enum err search_template(struct bytes list, struct buf *out)
 {
     for (unsigned i = 0; i < SEARCH_ATTRIBUTES; i++) {
         const struct bytes value = search_value(list, i);
-        const size_t max_size = i == SEARCH_CLASS ? sizeof(uint64_t) : LIMIT_SEARCH_VALUE;
+        size_t max_size = LIMIT_SEARCH_VALUE;
+        if (i == SEARCH_CLASS) {
+            max_size = sizeof(uint64_t);
+        }
         if (value.size == 0 || value.size > max_size) {
             continue;
         }

@@ -83,7 +83,10 @@ enum err template_get_bool(struct bytes list, uint32_t type, bool *out)
 uint64_t template_u64_or_zero(struct bytes list, uint32_t type)
 {
     uint64_t value = 0;
-    return template_get_u64(list, type, &value) == ERR_OK ? value : 0;
+    if (template_get_u64(list, type, &value) == ERR_OK) {
+        return value;
+    }
+    return 0;
 }
 
 bool template_equal_in(struct bytes a, struct bytes b, uint32_t type)
@@ -161,7 +164,9 @@ enum err template_shorten(struct buf *list)
         struct template_entry entry = { 0 }, longest = { 0 };
         size_t at = 0;
         while (template_next(buf_bytes(list), &at, &entry) == ERR_OK) {
-            longest = entry.value.size >= longest.value.size ? entry : longest;
+            if (entry.value.size >= longest.value.size) {
+                longest = entry;
+            }
         }
         TRY(template_remove(list, longest.type));
     }

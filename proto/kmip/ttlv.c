@@ -10,7 +10,10 @@ static unsigned type_of(uint32_t tag)
 #define TAG(name, number, type) [number - FIRST_TAG] = TTLV_##type,
 #include "proto/kmip/tag.def"
     };
-    return tag - FIRST_TAG < sizeof types ? types[tag - FIRST_TAG] : TTLV_ANY;
+    if (tag - FIRST_TAG >= sizeof types) {
+        return TTLV_ANY;
+    }
+    return types[tag - FIRST_TAG];
 }
 
 /* Returns the size of a fixed-size type's value, or 0 for a variable-size type. */
@@ -19,7 +22,10 @@ static size_t size_of(unsigned type)
     if (type == TTLV_INTEGER || type == TTLV_ENUMERATION || type == TTLV_INTERVAL) {
         return 4;
     }
-    return type == TTLV_LONG || type == TTLV_BOOLEAN || type == TTLV_DATE ? 8 : 0;
+    if (type == TTLV_LONG || type == TTLV_BOOLEAN || type == TTLV_DATE) {
+        return 8;
+    }
+    return 0;
 }
 
 static uint64_t get_big(const uint8_t *at, size_t size)
@@ -95,7 +101,10 @@ struct ttlv ttlv_find(struct ttlv parent, uint32_t tag)
 
 uint64_t ttlv_number(struct ttlv item)
 {
-    return item.value.size == size_of(item.type) ? get_big(item.value.data, item.value.size) : 0;
+    if (item.value.size != size_of(item.type)) {
+        return 0;
+    }
+    return get_big(item.value.data, item.value.size);
 }
 
 uint64_t ttlv_number_in(struct ttlv parent, uint32_t tag)

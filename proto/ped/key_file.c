@@ -49,7 +49,8 @@ enum err ped_file_decode(const char *kind, const char *text, struct buf *out)
     out->size -= CHECKSUM;
     const struct bytes content = buf_bytes(out);
     digest_sha256(&content, 1, digest);
-    return memory_equal(digest, out->data + out->size, CHECKSUM) ? ERR_OK : ERR_MALFORMED;
+    REQUIRE(memory_equal(digest, out->data + out->size, CHECKSUM), ERR_MALFORMED);
+    return ERR_OK;
 }
 
 struct bytes ped_key_locator(const struct ped_key_file *f)
@@ -72,7 +73,8 @@ enum err ped_key_decode(struct bytes in, struct ped_key_file *out)
                        out->protection <= PED_FIDO2 && ped_name_is_valid(out->name) &&
                        out->label[sizeof out->label - 1] == '\0' &&
                        ped_key_bytes(out).size == in.size;
-    return valid ? ERR_OK : ERR_MALFORMED;
+    REQUIRE(valid, ERR_MALFORMED);
+    return ERR_OK;
 }
 
 static struct bytes clear_part(const struct ped_key_file *f)

@@ -21,8 +21,10 @@ unsigned ped_role_find(const char *name)
     if (name == NULL || role_find(name) == ROLE_PUBLIC) {
         return ROLE_COUNT;
     }
-    return strcmp(name, "domain") == 0 ? PED_DOMAIN
-                                       : role_find(strcmp(name, "so") == 0 ? "hsm-so" : name);
+    if (strcmp(name, "domain") == 0) {
+        return PED_DOMAIN;
+    }
+    return role_find(strcmp(name, "so") == 0 ? "hsm-so" : name);
 }
 
 /* -- encrypting a share under an X25519 shared secret -- */
@@ -106,7 +108,8 @@ enum err ped_quorum_take(struct bytes *in, struct ped_quorum *out)
 enum err ped_quorum_decode(struct bytes in, struct ped_quorum *out)
 {
     TRY(ped_quorum_take(&in, out));
-    return in.size == 0 ? ERR_OK : ERR_MALFORMED;
+    REQUIRE(in.size == 0, ERR_MALFORMED);
+    return ERR_OK;
 }
 
 void ped_quorum_digest(const struct ped_quorum *q, uint8_t out[DIGEST_SIZE])

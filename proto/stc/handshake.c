@@ -53,7 +53,8 @@ static enum err hybrid_respond(const uint8_t *seed,
                                struct secret *shared)
 {
     uint8_t made[HYBRID_SHARE];
-    TRY(offer.size == 32 + LIMIT_KEM_PUBLIC ? secret_alloc(shared, CRYPT_KEY) : ERR_MALFORMED);
+    REQUIRE(offer.size == 32 + LIMIT_KEM_PUBLIC, ERR_MALFORMED);
+    TRY(secret_alloc(shared, CRYPT_KEY));
     TRY(hybrid_send((struct hybrid_public){ offer.data, offer.data + 32 }, seed, &channel, made,
                     shared->data));
     return buf_append(share, bytes_of(made, sizeof made), LIMIT_STC_HELLO);
@@ -61,7 +62,8 @@ static enum err hybrid_respond(const uint8_t *seed,
 
 static enum err hybrid_finish(const uint8_t *seed, struct bytes other, struct secret *shared)
 {
-    TRY(other.size == HYBRID_SHARE ? secret_alloc(shared, CRYPT_KEY) : ERR_MALFORMED);
+    REQUIRE(other.size == HYBRID_SHARE, ERR_MALFORMED);
+    TRY(secret_alloc(shared, CRYPT_KEY));
     return hybrid_receive((struct hybrid_private){ seed, seed + 32 }, other.data, &channel,
                           shared->data);
 }
@@ -80,7 +82,8 @@ static const struct suite {
 
 static enum err check_suite(unsigned suite)
 {
-    return suite > 0 && suite < sizeof suites / sizeof suites[0] ? ERR_OK : ERR_UNSUPPORTED;
+    REQUIRE(suite > 0 && suite < sizeof suites / sizeof suites[0], ERR_UNSUPPORTED);
+    return ERR_OK;
 }
 
 /* -- fields: u16 size, then the value ------------------------------------------------------- */
@@ -212,7 +215,7 @@ enum err stc_accept_check(const struct stc_handshake *h, struct bytes accept, st
     TRY(get_field(accept, &at, &share));
     TRY(suites[h->suite].finish(h->seed, share, &shared));
     TRY(derive(h, share, secret_bytes(&shared), keys, proof));
-    return secret_equal(bytes_of(accept.data + at, accept.size - at), bytes_of(proof, PROOF))
-               ? ERR_OK
-               : ERR_BAD_TAG;
+    REQUIRE(secret_equal(bytes_of(accept.data + at, accept.size - at), bytes_of(proof, PROOF)),
+            ERR_BAD_TAG);
+    return ERR_OK;
 }

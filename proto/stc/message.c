@@ -80,7 +80,8 @@ static enum err get_sections(struct bytes in, struct stc_sections *out)
         out->value[i] = bytes_of(in.data + at, size);
         at += size;
     }
-    return at == in.size ? ERR_OK : ERR_MALFORMED;
+    REQUIRE(at == in.size, ERR_MALFORMED);
+    return ERR_OK;
 }
 
 /* -- requests, whose header is authenticated by serving as the nonce -- */
@@ -89,7 +90,7 @@ enum err stc_request_seal(struct aead *key, const struct stc_request *r, struct 
 {
     uint8_t nonce[AEAD_NONCE] = { 0 }, *at = NULL;
     for (unsigned i = 0; i < CORE_SECTIONS; i++) {
-        TRY(r->in.value[i].size <= LIMIT_FRAME_CLIENT ? ERR_OK : ERR_TOO_LARGE);
+        REQUIRE(r->in.value[i].size <= LIMIT_FRAME_CLIENT, ERR_TOO_LARGE);
     }
     const size_t size = REQUEST_FIXED + sections_size(&r->in);
     out->size = 0;

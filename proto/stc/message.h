@@ -20,7 +20,10 @@ struct stc_head {
 /* Returns a sealed request's unauthenticated operation number, or 0 if it is too short. */
 static inline unsigned stc_command_of(struct bytes sealed)
 {
-    return sealed.size >= STC_HEAD ? get_u16(sealed.data) : 0;
+    if (sealed.size < STC_HEAD) {
+        return 0;
+    }
+    return get_u16(sealed.data);
 }
 
 /* The highest sequence number seen in each slot. */

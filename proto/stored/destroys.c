@@ -10,5 +10,8 @@ enum destroys destroys_of(enum stored_kind kind)
         case STORED_DELETE_TOMBSTONE:
         case STORED_DELETE_FORGET: break;
     }
-    return stored_is_record(kind) ? DESTROYS_RECORD : DESTROYS_OBJECT;
+    if (stored_is_record(kind)) {
+        return DESTROYS_RECORD;
+    }
+    return DESTROYS_OBJECT;
 }

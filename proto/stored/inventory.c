@@ -92,8 +92,15 @@ static enum err append(struct inventory *v,
     v->item = (void *)v->storage.data;
     struct inventory_item *item = &v->item[v->count++];
     item->name = strndup((const char *)n.name.data, n.name.size);
-    item->space = n.space.size > 0 ? strndup((const char *)n.space.data, n.space.size) : NULL;
-    return item->name == NULL || (n.space.size > 0 && item->space == NULL) ? ERR_NOMEM : ERR_OK;
+    if (n.space.size > 0) {
+        item->space = strndup((const char *)n.space.data, n.space.size);
+    } else {
+        item->space = NULL;
+    }
+    if (item->name == NULL || (n.space.size > 0 && item->space == NULL)) {
+        return ERR_NOMEM;
+    }
+    return ERR_OK;
 }
 
 enum err inventory_add(struct inventory *v, const uint8_t id[ID_SIZE], struct bytes attributes)
@@ -144,9 +151,11 @@ static void index_sort(struct buf *index)
 
 static const struct entry *index_find(const struct buf *index, const uint8_t key[ID_SIZE])
 {
-    return index->size == 0 ? NULL
-                            : bsearch(key, index->data, index->size / sizeof(struct entry),
-                                      sizeof(struct entry), id_order);
+    if (index->size == 0) {
+        return NULL;
+    }
+    return bsearch(key, index->data, index->size / sizeof(struct entry), sizeof(struct entry),
+                   id_order);
 }
 
 static bool is_unique(const struct buf *index, const struct entry *e)
@@ -158,7 +167,10 @@ static bool is_unique(const struct buf *index, const struct entry *e)
 struct inventory_item *inventory_find(const struct inventory *v, const uint8_t id[ID_SIZE])
 {
     const struct entry *e = index_find(&v->by_id, id);
-    return e == NULL ? NULL : &v->item[e->item];
+    if (e == NULL) {
+        return NULL;
+    }
+    return &v->item[e->item];
 }
 
 struct inventory_item *inventory_find_named(const struct inventory *v,
@@ -170,7 +182,10 @@ struct inventory_item *inventory_find_named(const struct inventory *v,
     stored_record_id(bytes_of_text(stored_row(STORED_KEY_STATE)->space), label.name, id);
     struct inventory_item *head = inventory_find(v, id);
     *version = label.version;
-    return head != NULL && head->kind == STORED_KEY_STATE && !label.hmac ? head : NULL;
+    if (head != NULL && head->kind == STORED_KEY_STATE && !label.hmac) {
+        return head;
+    }
+    return NULL;
 }
 
 /* -- grouping -- */
@@ -206,8 +221,10 @@ static void attach_versions(const struct inventory *v, struct inventory_item *he
     }
     for (uint32_t version = k.latest + 1; version >= k.oldest; version--) {
         for (unsigned part = KEY_PARTS; part-- > 0;) {
-            struct inventory_item *item =
-                key_part_id(&k, version, part, id) ? inventory_find(v, id) : NULL;
+            struct inventory_item *item = NULL;
+            if (key_part_id(&k, version, part, id)) {
+                item = inventory_find(v, id);
+            }
             if (item != NULL && item->head == item &&
                 (part == KEY_PART_PUBLIC ? item->kind == STORED_PUBLIC_KEY : is_key(item->kind))) {
                 attach(item, head);
@@ -259,8 +276,10 @@ enum err inventory_group(struct inventory *v)
     TRY(attach_linked(v));
     for (size_t i = 0; i < v->count; i++) {
         uint8_t id[ID_SIZE];
-        const struct inventory_item *subject =
-            inventory_subject(&v->item[i], id) ? inventory_find(v, id) : NULL;
+        const struct inventory_item *subject = NULL;
+        if (inventory_subject(&v->item[i], id)) {
+            subject = inventory_find(v, id);
+        }
         if (subject != NULL && !stored_is_record(subject->kind)) {
             attach(&v->item[i], subject);
         }

@@ -28,7 +28,10 @@ void approval_aliases_of(struct bytes attributes, struct approval_aliases *out)
         memcpy(out->inherited, value.data, ID_SIZE);
     }
     if (template_get(attributes, CKA_LABEL, &value) == ERR_OK && value.size > 0) {
-        value.size -= value.data[value.size - 1] == 0 ? 1 : 0; /* drop a trailing NUL */
+        /* drop a trailing NUL */
+        if (value.data[value.size - 1] == 0) {
+            value.size--;
+        }
         const struct key_label label = key_label_parse(value);
         hash_name(label.name, 0, out->name);
         hash_name(label.name, label.version > 0 ? label.version : 1, out->version);

@@ -88,7 +88,8 @@ enum err key_state_decode(struct bytes value, struct key_state *out)
     memcpy(out->adopted, head + AT_ADOPTED, ID_SIZE);
     memcpy(out->adopted_public, head + AT_ADOPTED_PUBLIC, ID_SIZE);
     memcpy(out->type, head + AT_TYPE, sizeof out->type);
-    return get_u32(head + AT_ZERO) == 0 && is_consistent(out) ? ERR_OK : ERR_BAD_CONTENT;
+    REQUIRE(get_u32(head + AT_ZERO) == 0 && is_consistent(out), ERR_BAD_CONTENT);
+    return ERR_OK;
 }
 
 const char *key_state_problem(const struct key_state *k)
@@ -117,9 +118,10 @@ bool key_state_is_usable(const struct key_state *k)
 
 uint64_t key_state_created(const struct key_state *k, uint32_t version)
 {
-    return version >= k->oldest && version <= k->latest
-               ? get_u64(k->created.data + sizeof(uint64_t) * (version - k->oldest))
-               : 0;
+    if (version >= k->oldest && version <= k->latest) {
+        return get_u64(k->created.data + sizeof(uint64_t) * (version - k->oldest));
+    }
+    return 0;
 }
 
 void key_part_derive_id(const uint8_t instance[ID_SIZE],

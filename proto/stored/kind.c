@@ -82,7 +82,10 @@ enum err stored_record_value(const uint8_t id[ID_SIZE], struct bytes stored, str
 static struct bytes value_of(struct bytes attributes, uint32_t type)
 {
     struct bytes value;
-    return template_get(attributes, type, &value) == ERR_OK ? value : bytes_of("", 0);
+    if (template_get(attributes, type, &value) == ERR_OK) {
+        return value;
+    }
+    return bytes_of("", 0);
 }
 
 static bool is_text(struct bytes b, size_t max)
@@ -117,24 +120,34 @@ enum stored_kind stored_kind_of(const uint8_t id[ID_SIZE],
     struct bytes label = value_of(attributes, CKA_LABEL);
     const bool is_private = !bytes_all_zero(value_of(attributes, CKA_PRIVATE));
     uint64_t class = UINT64_MAX;
-    label.size -= label.size > 0 && label.data[label.size - 1] == 0 ? 1 : 0;
-    name = name != NULL ? name : &unused;
+    if (label.size > 0 && label.data[label.size - 1] == 0) {
+        label.size--;
+    }
+    if (name == NULL) {
+        name = &unused;
+    }
     *name = (struct stored_name){ bytes_of("", 0), label };
     if (module_owns_id(id)) {
-        return is_private ? STORED_MODULE_STATE : STORED_MODULE_CODE;
+        if (is_private) {
+            return STORED_MODULE_STATE;
+        }
+        return STORED_MODULE_CODE;
     }
     (void)!template_get_u64(attributes, CKA_CLASS, &class);
     switch (class) {
         case CKO_SECRET_KEY:
         case CKO_PRIVATE_KEY:
-            return value_of(attributes, CKA_RINGKEEP_MODULE).size > 0 ? STORED_BOUND_KEY
-                                                                      : STORED_KEY;
+            if (value_of(attributes, CKA_RINGKEEP_MODULE).size > 0) {
+                return STORED_BOUND_KEY;
+            }
+            return STORED_KEY;
         case CKO_PUBLIC_KEY: return STORED_PUBLIC_KEY;
         case CKO_CERTIFICATE: return STORED_CERTIFICATE;
         default:
-            return class == CKO_DATA && is_private && parse_record(id, attributes, name)
-                       ? stored_kind_of_space(name->space)
-                       : STORED_DATA;
+            if (class == CKO_DATA && is_private && parse_record(id, attributes, name)) {
+                return stored_kind_of_space(name->space);
+            }
+            return STORED_DATA;
     }
 }
 

@@ -7,9 +7,10 @@
 struct bytes kmip_state_attributes(struct bytes value)
 {
     struct ttlv all;
-    return ttlv_check(value) && ttlv_next(&value, &all) && all.type == TTLV_STRUCTURE
-               ? all.value
-               : bytes_of(NULL, 0);
+    if (ttlv_check(value) && ttlv_next(&value, &all) && all.type == TTLV_STRUCTURE) {
+        return all.value;
+    }
+    return bytes_of(NULL, 0);
 }
 
 static struct ttlv next_value(struct bytes *attributes, const char *name)
@@ -30,7 +31,12 @@ bool kmip_state_next_claim(struct bytes *attributes, char name[KMIP_STATE_CLAIM]
         const bool is_id = bytes_equal(kind, bytes_of_text(KMIP_STATE_IMPORTED_ID));
         const bool is_name = bytes_equal(kind, bytes_of_text("Name")) ||
                              bytes_equal(kind, bytes_of_text(KMIP_STATE_NEXT_NAME));
-        const struct bytes text = is_id ? value.value : ttlv_find(value, TAG_NAME_VALUE).value;
+        struct bytes text;
+        if (is_id) {
+            text = value.value;
+        } else {
+            text = ttlv_find(value, TAG_NAME_VALUE).value;
+        }
         const char *suffix = is_id ? KMIP_STATE_ID_SUFFIX : "";
         if ((is_id || is_name) && text.size > 0 && text.size + strlen(suffix) < KMIP_STATE_CLAIM) {
             bytes_copy(name, text);

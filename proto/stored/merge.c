@@ -28,7 +28,11 @@ void key_state_narrow(struct key_state *k, uint32_t first, uint32_t last)
     assert(k->oldest <= first && first <= last && last <= k->latest);
     k->created = bytes_of(k->created.data + sizeof(uint64_t) * (first - k->oldest),
                           sizeof(uint64_t) * (last - first + 1));
-    k->min_available = first > 1 ? first : MIN(k->min_available, 1);
+    if (first > 1) {
+        k->min_available = first;
+    } else {
+        k->min_available = MIN(k->min_available, 1);
+    }
     k->oldest = first;
     k->latest = last;
     fit_minimums(k);
@@ -211,9 +215,16 @@ enum err key_choices_find(struct bytes choices,
             return ERR_MALFORMED;
         }
         if (memcmp(choice.data, id, ID_SIZE) == 0) {
-            *rename = choice.size > ID_SIZE ? (const void *)(choice.data + ID_SIZE) : NULL;
+            if (choice.size > ID_SIZE) {
+                *rename = (const void *)(choice.data + ID_SIZE);
+            } else {
+                *rename = NULL;
+            }
             return ERR_OK;
         }
     }
-    return choices.size == 0 ? ERR_NOTFOUND : ERR_MALFORMED;
+    if (choices.size == 0) {
+        return ERR_NOTFOUND;
+    }
+    return ERR_MALFORMED;
 }

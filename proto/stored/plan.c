@@ -178,7 +178,9 @@ static bool has_given_up(struct copy_plan *p, const uint8_t subject[ID_SIZE], co
     struct bytes state = buf_bytes(&own->value);
     if (is_copied(p, subject) && is_copied(p, id)) {
         const struct bytes incoming = planner_value(p, inventory_find(p->source, id));
-        state = planner_takes_state(p, incoming, state) ? incoming : state;
+        if (planner_takes_state(p, incoming, state)) {
+            state = incoming;
+        }
     }
     return !kmip_state_claims(kmip_state_attributes(state), name);
 }

@@ -230,11 +230,17 @@ static void store_as(const struct named *k, struct copy_alias *a, enum copy_repo
     struct key_state result;
     const struct inventory_item *own = own_named(k->p, a->key.name);
     const enum err e = merge_state(own, &a->key.state, k->operation, &value);
-    a->refusal = e == ERR_CONFLICT ? ERR_EXISTS : e;
+    if (e == ERR_CONFLICT) {
+        a->refusal = ERR_EXISTS;
+    } else {
+        a->refusal = e;
+    }
     if (e == ERR_OK && planner_ok(k->p, key_state_decode(buf_bytes(&value), &result))) {
         rename_parts(k, a, result.min_available);
         for (const struct inventory_item *i = k->head; i != NULL; i = i->next) {
-            a->objects += copy_includes(i) ? 1 : 0;
+            if (copy_includes(i)) {
+                a->objects++;
+            }
             if (a->kind == COPY_AS_CONFLICT && travels(k, i) && i->part != KEY_PART_HMAC &&
                 i->version >= result.min_available) {
                 rename_kmip_state(k, a, i);
@@ -444,7 +450,10 @@ static const struct inventory_item *first_difference(const struct named *k)
 {
     for (const struct inventory_item *i = k->head->next; i != NULL; i = i->next) {
         if (travels(k, i) && i->part != KEY_PARTS && planner_differs(i, planner_own(k->p, i->id))) {
-            return k->own == NULL || i->version <= k->last ? i : NULL;
+            if (k->own == NULL || i->version <= k->last) {
+                return i;
+            }
+            return NULL;
         }
     }
     return NULL;

@@ -163,7 +163,10 @@ static int need_order(const void *a, const void *b)
 {
     const struct copy_need *x = a, *y = b;
     if (x->kind != y->kind) {
-        return x->kind < y->kind ? -1 : 1;
+        if (x->kind >= y->kind) {
+            return 1;
+        }
+        return -1;
     }
     return id_order(x->id, y->id);
 }
@@ -197,7 +200,10 @@ struct inventory_item *planner_own(struct copy_plan *p, const uint8_t id[ID_SIZE
     if (own == NULL && !p->target_is_listed) {
         need(p, COPY_NEED_OBJECT, id, id);
     }
-    return own == NULL || has_mark(own, INVENTORY_MISSING) ? NULL : own;
+    if (own == NULL || has_mark(own, INVENTORY_MISSING)) {
+        return NULL;
+    }
+    return own;
 }
 
 /* A restore cannot evict an object that occupies a record's id, so it treats that as damage. */

@@ -29,7 +29,10 @@ static void *heap_aligned_alloc(void *data, size_t alignment, size_t size)
 {
     (void)data;
     void *p = aligned_alloc(alignment, size);
-    return p != NULL ? memset(p, 0, size) : NULL;
+    if (p == NULL) {
+        return NULL;
+    }
+    return memset(p, 0, size);
 }
 
 static void heap_free(void *data, void *p)

@@ -38,7 +38,9 @@ void workarounds_mark_config_uncommitted(struct workarounds *f)
     for (raft_index i = libraft_log_offset(r) + 1; i <= last; i++) {
         const struct raft_entry *e = workarounds_entry(r, i);
         if (e != NULL && e->type == RAFT_CHANGE && i > f->committed_index) {
-            f->change_before = i > snapshot ? f->change_last : f->change_before;
+            if (i > snapshot) {
+                f->change_before = f->change_last;
+            }
             f->change_last = i;
         }
     }
@@ -99,7 +101,10 @@ raft_index workarounds_truncates_from(const struct raft *r, const struct raft_ap
         const raft_index index = a->prev_log_index + 1 + i;
         const struct raft_entry *e = workarounds_entry(r, index);
         if (e != NULL && e->term != a->entries[i].term) {
-            return index > libraft_commit_index(r) ? index : 0;
+            if (index > libraft_commit_index(r)) {
+                return index;
+            }
+            return 0;
         }
     }
     return 0;

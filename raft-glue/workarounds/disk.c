@@ -174,7 +174,10 @@ static size_t configuration_used(const uint8_t *data, size_t size)
     const uint64_t servers = get_u64(data + 1);
     size_t at = HEAD;
     for (uint64_t i = 0; i < servers; i++) {
-        const uint8_t *zero = at + 8 < size ? memchr(data + at + 8, 0, size - at - 8) : NULL;
+        const uint8_t *zero = NULL;
+        if (at + 8 < size) {
+            zero = memchr(data + at + 8, 0, size - at - 8);
+        }
         if (zero == NULL) {
             return 0;
         }
@@ -201,8 +204,10 @@ static void stamp_own_entries(struct workarounds *f,
         if (entries[i].type == RAFT_BARRIER && b->len == 8) {
             put_u64(b->base, f->next_index + i);
         }
-        const size_t used =
-            entries[i].type == RAFT_CHANGE ? configuration_used(b->base, b->len) : 0;
+        size_t used = 0;
+        if (entries[i].type == RAFT_CHANGE) {
+            used = configuration_used(b->base, b->len);
+        }
         if (used != 0) {
             memset((uint8_t *)b->base + used, 0, b->len - used);
         }
@@ -325,7 +330,10 @@ uint64_t workarounds_awake_ms(const struct workarounds *f)
 
 static uint64_t oldest_write_ms(const struct workarounds *f)
 {
-    return f->appends != NULL ? workarounds_awake_ms(f) - f->appends->since_ms : 0;
+    if (f->appends == NULL) {
+        return 0;
+    }
+    return workarounds_awake_ms(f) - f->appends->since_ms;
 }
 
 bool workarounds_disk_is_late(const struct workarounds *f)
@@ -339,7 +347,10 @@ void workarounds_check_disk_stall(struct workarounds *f)
 {
     f->awake_ms = workarounds_awake_ms(f);
     f->tick_ms = workarounds_now_ms(f);
-    const uint64_t put_ms = f->put_original != NULL ? f->awake_ms - f->put_since_ms : 0;
+    uint64_t put_ms = 0;
+    if (f->put_original != NULL) {
+        put_ms = f->awake_ms - f->put_since_ms;
+    }
     const uint64_t write_ms = oldest_write_ms(f);
     const uint64_t age_ms = put_ms > write_ms ? put_ms : write_ms;
     stall_report(STALL_LOG, age_ms > LIMIT_DISK_LATE_MS);

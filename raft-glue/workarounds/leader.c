@@ -22,7 +22,9 @@ static raft_time campaign_delay_ms(const struct raft *r, raft_id lost)
     raft_time before = 0;
     for (unsigned i = 0; i < libraft_server_count(r); i++) {
         const struct raft_server *s = &libraft_servers(r)[i];
-        before += s->role == RAFT_VOTER && s->id != lost && s->id < libraft_id(r) ? 1u : 0u;
+        if (s->role == RAFT_VOTER && s->id != lost && s->id < libraft_id(r)) {
+            before++;
+        }
     }
     return (1 + 2 * before) * libraft_heartbeat_ms(r);
 }

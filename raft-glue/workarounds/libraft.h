@@ -52,7 +52,10 @@ static inline size_t libraft_log_count(const struct raft_log *l)
     if (l->size == 0) {
         return 0;
     }
-    return l->front <= l->back ? l->back - l->front : l->size - l->front + l->back;
+    if (l->front <= l->back) {
+        return l->back - l->front;
+    }
+    return l->size - l->front + l->back;
 }
 
 /* Returns the entry at `index` in the in-memory log, or NULL. */
@@ -72,7 +75,10 @@ static inline raft_term libraft_term_at(const struct raft *r, raft_index index)
     if (e != NULL) {
         return e->term;
     }
-    return index == r->log.snapshot.last_index ? r->log.snapshot.last_term : 0;
+    if (index != r->log.snapshot.last_index) {
+        return 0;
+    }
+    return r->log.snapshot.last_term;
 }
 
 /* B18: whether the log, a write or a send holds this entry. */
@@ -95,7 +101,9 @@ static inline unsigned libraft_voters(const struct raft *r)
 {
     unsigned voters = 0;
     for (unsigned i = 0; i < r->configuration.n; i++) {
-        voters += r->configuration.servers[i].role == RAFT_VOTER ? 1u : 0u;
+        if (r->configuration.servers[i].role == RAFT_VOTER) {
+            voters++;
+        }
     }
     return voters;
 }
@@ -126,7 +134,10 @@ static inline bool libraft_is_probed(const struct raft *r, raft_id id)
 static inline raft_index libraft_match_index(const struct raft *r, raft_id id)
 {
     const struct raft_server *s = libraft_server(r, id);
-    return s != NULL ? r->leader_state.progress[s - r->configuration.servers].match_index : 0;
+    if (s == NULL) {
+        return 0;
+    }
+    return r->leader_state.progress[s - r->configuration.servers].match_index;
 }
 
 /* -- writes ------------------------------------------------------------------------------- */
@@ -187,8 +198,12 @@ static inline void libraft_rewind_applied(struct raft *r, raft_index index)
 /* Undoes a rewind from `index`, unless libraft has already caught up. */
 static inline void libraft_restore_applied(struct raft *r, raft_index index)
 {
-    r->last_applied = r->last_applied < index ? index : r->last_applied;
-    r->commit_index = r->commit_index < index ? index : r->commit_index;
+    if (r->last_applied < index) {
+        r->last_applied = index;
+    }
+    if (r->commit_index < index) {
+        r->commit_index = index;
+    }
 }
 
 /* Follower only. */

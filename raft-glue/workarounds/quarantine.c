@@ -13,7 +13,9 @@ static struct rollback_point last_stored(struct workarounds *f)
 {
     const struct rollback_point now = { libraft_term_at(f->raft, libraft_last_stored(f->raft)),
                                         libraft_last_stored(f->raft) };
-    f->stored = now.index != 0 && now.term != 0 ? now : f->stored;
+    if (now.index != 0 && now.term != 0) {
+        f->stored = now;
+    }
     return f->stored;
 }
 
@@ -261,11 +263,15 @@ void workarounds_note_sender(struct workarounds *f, const struct raft_message *m
             break;
         default: break;
     }
-    struct rollback_row *row = known.term != 0 ? rollback_row(&f->rollback, m->server_id) : NULL;
+    struct rollback_row *row = NULL;
+    if (known.term != 0) {
+        row = rollback_row(&f->rollback, m->server_id);
+    }
     if (row != NULL) {
         rollback_note(&f->rollback, row, &known);
-        row->last.stored =
-            rollback_before(row->last.stored, known.stored) ? known.stored : row->last.stored;
+        if (rollback_before(row->last.stored, known.stored)) {
+            row->last.stored = known.stored;
+        }
     }
 }
 
@@ -278,8 +284,12 @@ void workarounds_forget_match(struct workarounds *f, const struct raft_message *
     if (libraft_state(r) != RAFT_LEADER || a->term != libraft_term(r) || a->rejected == 0) {
         return;
     }
-    const raft_index max_match =
-        a->rejected - 1 < a->last_log_index ? a->rejected - 1 : a->last_log_index;
+    raft_index max_match;
+    if (a->rejected - 1 < a->last_log_index) {
+        max_match = a->rejected - 1;
+    } else {
+        max_match = a->last_log_index;
+    }
     if (libraft_match_index(r, m->server_id) > max_match &&
         workarounds_act(f, WORKAROUND_BACK_MATCH)) {
         libraft_set_match_index(f->raft, libraft_server(r, m->server_id), max_match);

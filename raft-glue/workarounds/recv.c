@@ -40,7 +40,12 @@ static void cut_to_log_start(struct workarounds *f, struct raft_append_entries *
         !workarounds_act(f, WORKAROUND_LOG_START)) {
         return;
     }
-    const unsigned skip = end > start ? (unsigned)(start - a->prev_log_index) : a->n_entries;
+    unsigned skip;
+    if (end > start) {
+        skip = (unsigned)(start - a->prev_log_index);
+    } else {
+        skip = a->n_entries;
+    }
     if (skip == a->n_entries) {
         workarounds_strip(a);
     } else {

@@ -44,7 +44,10 @@ bool workarounds_admit_pre_vote(struct workarounds *f, const struct raft_message
 {
     const struct raft *r = f->raft;
     const struct raft_request_vote *v = &m->request_vote;
-    const raft_id leader = libraft_state(r) == RAFT_FOLLOWER ? libraft_follower_leader(r) : 0;
+    raft_id leader = 0;
+    if (libraft_state(r) == RAFT_FOLLOWER) {
+        leader = libraft_follower_leader(r);
+    }
     const bool refuses = libraft_state(r) == RAFT_LEADER || (leader != 0 && leader != m->server_id);
     if (!v->pre_vote || v->term <= libraft_term(r) + 1 || (refuses && !v->disrupt_leader) ||
         !workarounds_act(f, WORKAROUND_PRE_VOTE)) {

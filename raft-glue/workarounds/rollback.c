@@ -66,7 +66,9 @@ bool rollback_may_vote(const struct rollback_row *row, uint64_t term)
 static bool raise_point(struct rollback_point *to, struct rollback_point from)
 {
     const bool changed = rollback_before(*to, from);
-    *to = changed ? from : *to;
+    if (changed) {
+        *to = from;
+    }
     return changed;
 }
 
@@ -131,13 +133,18 @@ enum rollback_event rollback_process_claim(struct rollback *p,
     if (rolled_back) {
         return ROLLBACK_DETECTED;
     }
-    return rollback_end_quarantine(p, row) ? ROLLBACK_OVER : ROLLBACK_NOTHING;
+    if (rollback_end_quarantine(p, row)) {
+        return ROLLBACK_OVER;
+    }
+    return ROLLBACK_NOTHING;
 }
 
 void rollback_note(struct rollback *p, struct rollback_row *row, const struct rollback_claim *known)
 {
     if (raise_all(&row->highest, known)) {
-        row->highest.run = known->run != 0 ? known->run : row->highest.run;
+        if (known->run != 0) {
+            row->highest.run = known->run;
+        }
         p->dirty = true;
     }
 }
@@ -168,7 +175,10 @@ enum rollback_event rollback_reported(struct rollback *p,
     const bool changed = !before.quarantined || rollback_before(before.until, self->until) ||
                          before.return_term < self->return_term;
     p->dirty = p->dirty || changed;
-    return changed ? ROLLBACK_DETECTED : ROLLBACK_NOTHING;
+    if (changed) {
+        return ROLLBACK_DETECTED;
+    }
+    return ROLLBACK_NOTHING;
 }
 
 void rollback_begin_asking(struct rollback *p, struct rollback_row *self)

@@ -114,7 +114,10 @@ static int send_part(struct flight *fl, const struct raft_message *m, size_t byt
  * index, it would apply a stale tail beyond the part's end. */
 static raft_index part_commit(struct workarounds *f, raft_index commit, raft_index end)
 {
-    return commit > end && workarounds_act(f, WORKAROUND_PART_COMMIT) ? end : commit;
+    if (commit > end && workarounds_act(f, WORKAROUND_PART_COMMIT)) {
+        return end;
+    }
+    return commit;
 }
 
 /* B15: libraft sends its entire tail with every heartbeat to a server that it is only probing. The
@@ -179,5 +182,8 @@ int workarounds_send_entries(struct workarounds *f,
     *fl = (struct flight){ f, peer, req, cb, 1, 0, 0 };
     peer->flights++;
     send_parts(fl, m);
-    return --fl->left == 0 ? finish_flight(fl) : 0;
+    if (--fl->left != 0) {
+        return 0;
+    }
+    return finish_flight(fl);
 }

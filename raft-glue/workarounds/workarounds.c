@@ -167,7 +167,10 @@ static int wrapped_send(struct raft_io *io,
         return send_result(f, req, m, cb);
     }
     if (m->type == RAFT_IO_APPEND_ENTRIES) {
-        return is_mute(f) ? RAFT_NOCONNECTION : workarounds_send_entries(f, req, m, cb);
+        if (is_mute(f)) {
+            return RAFT_NOCONNECTION;
+        }
+        return workarounds_send_entries(f, req, m, cb);
     }
     if (m->type == RAFT_IO_REQUEST_VOTE_RESULT) {
         return send_vote(f, req, m, cb);

@@ -88,10 +88,12 @@ enum err invite_open(struct bytes sealed,
         out->expiry = expiry;
     }
     bytes_wipe(plain, sizeof(plain));
-    return good ? ERR_OK : ERR_REFUSED;
+    REQUIRE(good, ERR_REFUSED);
+    return ERR_OK;
 }
 
 enum err invite_spend_check(bool in_own_list, bool row_spent, bool command_committed)
 {
-    return !in_own_list && !row_spent && command_committed ? ERR_OK : ERR_REFUSED;
+    REQUIRE(!in_own_list && !row_spent && command_committed, ERR_REFUSED);
+    return ERR_OK;
 }

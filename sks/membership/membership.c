@@ -126,7 +126,10 @@ const struct blob_membership_row *membership_find_active(const struct membership
 {
     for (unsigned i = 0; i < r->count; i++) {
         if (id_equal(r->row[i].member_id, member_id)) {
-            return r->row[i].state == BLOB_MEMBERSHIP_ACTIVE ? &r->row[i] : NULL;
+            if (r->row[i].state != BLOB_MEMBERSHIP_ACTIVE) {
+                return NULL;
+            }
+            return &r->row[i];
         }
     }
     return NULL;
@@ -158,7 +161,9 @@ enum err membership_identities(const struct membership *r, struct envelope_ident
     unsigned members = 0;
     for (unsigned n = 0; n < r->count; n++) {
         const bool active = r->row[n].state == BLOB_MEMBERSHIP_ACTIVE;
-        members += active ? 1 : 0;
+        if (active) {
+            members++;
+        }
         if (active || envelope_is_recovery(r->row[n].member_id)) {
             memcpy(i.row[i.count].member_id, r->row[n].member_id, ID_SIZE);
             memcpy(i.row[i.count].id_pub, r->row[n].id_pub, 32);
@@ -260,7 +265,9 @@ enum err membership_signed_heartbeat_fresh(uint64_t signed_heartbeat_time,
 {
     if (signed_heartbeat_time > now) {
         /* A heartbeat dated in the future must not stay valid indefinitely. */
-        return signed_heartbeat_time - now <= SIGNED_HEARTBEAT_AHEAD_S ? ERR_OK : ERR_REFUSED;
+        REQUIRE(signed_heartbeat_time - now <= SIGNED_HEARTBEAT_AHEAD_S, ERR_REFUSED);
+        return ERR_OK;
     }
-    return now - signed_heartbeat_time <= peer_unseal_window_s ? ERR_OK : ERR_REFUSED;
+    REQUIRE(now - signed_heartbeat_time <= peer_unseal_window_s, ERR_REFUSED);
+    return ERR_OK;
 }

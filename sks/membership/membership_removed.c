@@ -28,7 +28,9 @@ static void mark_of(const uint8_t member_id[ID_SIZE], uint8_t out[MARK])
     uint8_t hash[DIGEST_SIZE];
     digest_sha256(parts, 2, hash);
     memcpy(out, hash, MARK);
-    out[0] = bytes_all_zero(bytes_of(out, MARK)) ? 1 : out[0];
+    if (bytes_all_zero(bytes_of(out, MARK))) {
+        out[0] = 1;
+    }
 }
 
 static uint8_t *mark_at(struct blob_membership_row *tombstone, unsigned i)
@@ -71,7 +73,9 @@ bool membership_has_space(const struct membership *r)
 {
     unsigned staying = 0;
     for (unsigned i = 0; i < r->count; i++) {
-        staying += stays(&r->row[i]) ? 1 : 0;
+        if (stays(&r->row[i])) {
+            staying++;
+        }
     }
     return staying < LIMIT_MEMBERSHIP_ROWS;
 }

@@ -50,7 +50,8 @@ static enum err check_content(const struct ticket *t)
     if (!no_kk) {
         TRY(smk_kk_id(t->kk, t->keyring_id, id));
     }
-    return id_equal(id, t->kk_id) ? ERR_OK : ERR_BAD_CONTENT;
+    REQUIRE(id_equal(id, t->kk_id), ERR_BAD_CONTENT);
+    return ERR_OK;
 }
 
 static void encode(const struct ticket *t, uint8_t out[BLOB_TICKET_SEALED])

@@ -92,9 +92,9 @@ enum err smk_box_open(const uint8_t *sealed,
     memcpy(out->cuk_id, plain + RECORD_ROW, ID_SIZE);
     memcpy(out->inner, plain + RECORD_ROW + ID_SIZE, SMK_BOX_INNER);
     enum err e = record_row_decode(plain, &out->co);
-    e = e == ERR_OK && (out->co.role != RECORD_CO || (out->co.flags & RECORD_NO_WRAP) != 0)
-            ? ERR_BAD_CONTENT
-            : e;
+    if (e == ERR_OK && (out->co.role != RECORD_CO || (out->co.flags & RECORD_NO_WRAP) != 0)) {
+        e = ERR_BAD_CONTENT;
+    }
     bytes_wipe(plain, sizeof(plain));
     return e;
 }

@@ -18,7 +18,13 @@
 
 enum rollover_phase smk_set_phase(const struct smk_set *s)
 {
-    return s->count == 1 ? ROLLOVER_IDLE : s->pending ? ROLLOVER_DISTRIBUTE : ROLLOVER_RESEAL;
+    if (s->count == 1) {
+        return ROLLOVER_IDLE;
+    }
+    if (s->pending) {
+        return ROLLOVER_DISTRIBUTE;
+    }
+    return ROLLOVER_RESEAL;
 }
 
 void smk_set_settle(struct smk_set *s)
@@ -46,7 +52,8 @@ enum err smk_set_merge(const struct smk_set *own, struct smk_set *taken)
         return ERR_OK;
     }
     if (!secret_equal(bytes_of(own->primary, CRYPT_KEY), bytes_of(taken->primary, CRYPT_KEY))) {
-        return taken->generation == own->generation && !taken->pending ? ERR_OK : ERR_REFUSED;
+        REQUIRE(taken->generation == own->generation && !taken->pending, ERR_REFUSED);
+        return ERR_OK;
     }
     memcpy(taken->rollover, own->rollover, CRYPT_KEY);
     taken->count = own->count;
@@ -75,7 +82,8 @@ static enum err statement(const struct smk_set *s,
     memcpy(out, LABEL, sizeof(LABEL) - 1);
     memcpy(at, cluster_id, ID_SIZE);
     put_u32(at + ID_SIZE, s->generation);
-    return s->pending ? smk_id(s->rollover, at + ID_SIZE + 4) : ERR_WRONG_STATE;
+    REQUIRE(s->pending, ERR_WRONG_STATE);
+    return smk_id(s->rollover, at + ID_SIZE + 4);
 }
 
 enum err smk_confirmation_sign(const struct smk_set *s,
@@ -117,7 +125,8 @@ enum err smk_confirmations_check(const struct smk_set *s,
             missing++;
         }
     }
-    return missing <= s->absent ? ERR_OK : ERR_NOT_EVERYWHERE;
+    REQUIRE(missing <= s->absent, ERR_NOT_EVERYWHERE);
+    return ERR_OK;
 }
 
 /* ---- Shares ---- */
@@ -162,9 +171,15 @@ enum err smk_shares_derive(struct smk_shares *s,
 {
     struct record_share one = { .retired = retired };
     enum err e = smk_id(smk, one.smk_id);
-    e = e == ERR_OK ? smk_share(smk, keyring_id, one.ks) : e;
-    e = e == ERR_OK ? smk_public(smk, keyring_id, one.pub) : e;
-    e = e == ERR_OK ? smk_shares_add(s, &one, 1, except) : e;
+    if (e == ERR_OK) {
+        e = smk_share(smk, keyring_id, one.ks);
+    }
+    if (e == ERR_OK) {
+        e = smk_public(smk, keyring_id, one.pub);
+    }
+    if (e == ERR_OK) {
+        e = smk_shares_add(s, &one, 1, except);
+    }
     bytes_wipe(&one, sizeof one);
     return e;
 }
@@ -192,7 +207,9 @@ void smk_shares_prune(struct smk_shares *s,
     unsigned taken = 0;
     *out = (struct smk_pruned){ .review_s = ROLLOVER_NEVER };
     for (unsigned i = 0; i < s->count; i++) {
-        taken += find(needed, ID_SIZE, s->share[i].smk_id) != NULL ? 1 : 0;
+        if (find(needed, ID_SIZE, s->share[i].smk_id) != NULL) {
+            taken++;
+        }
     }
     for (unsigned i = 0; i < s->count; i++) {
         const struct record_share *one = &s->share[i];

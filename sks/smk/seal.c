@@ -195,7 +195,8 @@ static enum err open_sections(struct seal_pass *p,
         o->a = bytes_of(buffer, len_a);
     }
     if (o->a.data != NULL) {
-        TRY(seal_a_check(p->header.kind, o->a, o->has_info ? &o->info : NULL));
+        const struct key_info *info = o->has_info ? &o->info : NULL;
+        TRY(seal_a_check(p->header.kind, o->a, info));
     }
     return ERR_OK;
 }
@@ -252,7 +253,10 @@ static enum err fill_header(const struct seal_ring *ring,
                             struct blob_header *h)
 {
     memset(h, 0, sizeof(*h));
-    const size_t len_k = d->info == NULL ? 0 : seal_k_size(d->info);
+    size_t len_k = 0;
+    if (d->info != NULL) {
+        len_k = seal_k_size(d->info);
+    }
     if (d->a.size > LIMIT_BLOB || len_k > LIMIT_BLOB ||
         BLOB_OVERHEAD + d->a.size + len_k > LIMIT_BLOB) {
         return ERR_TOO_LARGE;

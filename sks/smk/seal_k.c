@@ -30,13 +30,19 @@ static const uint32_t flag_attribute[] = {
 size_t seal_curve_private_size(unsigned curve)
 {
     const struct curve_row *c = curve_find(curve);
-    return c == NULL ? 0 : c->private_size;
+    if (c == NULL) {
+        return 0;
+    }
+    return c->private_size;
 }
 
 size_t seal_curve_public_size(unsigned curve)
 {
     const struct curve_row *c = curve_find(curve);
-    return c == NULL ? 0 : c->public_size;
+    if (c == NULL) {
+        return 0;
+    }
+    return c->public_size;
 }
 
 static bool is_asymmetric(unsigned type)
@@ -62,7 +68,8 @@ static enum err asymmetric_size(const struct key_info *k, size_t *size)
         const size_t n = (k->bits + 7u) / 8u;
         const size_t half = (k->bits + 15u) / 16u;
         *size = private ? 2 * n + 8 + 5 * half : n + 8;
-        return k->bits > 0 ? ERR_OK : ERR_BAD_CONTENT;
+        REQUIRE(k->bits > 0, ERR_BAD_CONTENT);
+        return ERR_OK;
     }
     if (pqc_is_type(k->type)) {
         return pqc_size(k, size);
@@ -81,7 +88,8 @@ enum err seal_material_size(const struct key_info *k, size_t *size, bool *any)
     *size = 0;
     if (k->class == SEAL_CLASS_DATA || k->class == SEAL_CLASS_CERTIFICATE) {
         *any = true;
-        return k->type == SEAL_KEY_NONE && k->bits == 0 ? ERR_OK : ERR_BAD_CONTENT;
+        REQUIRE(k->type == SEAL_KEY_NONE && k->bits == 0, ERR_BAD_CONTENT);
+        return ERR_OK;
     }
     if (k->class == SEAL_CLASS_PUBLIC || k->class == SEAL_CLASS_PRIVATE) {
         return asymmetric_size(k, size);
@@ -90,7 +98,8 @@ enum err seal_material_size(const struct key_info *k, size_t *size, bool *any)
         return ERR_BAD_CONTENT;
     }
     *size = k->bits / 8u;
-    return k->bits > 0 && k->bits % 8u == 0 ? ERR_OK : ERR_BAD_CONTENT;
+    REQUIRE(k->bits > 0 && k->bits % 8u == 0, ERR_BAD_CONTENT);
+    return ERR_OK;
 }
 
 /* Checks that an RSA modulus has exactly `bits` bits, and that an EC point is uncompressed. */
@@ -103,7 +112,10 @@ static bool material_begins_ok(const struct key_info *k)
         return k->material.data[0] >> ((k->bits - 1u) % 8u) == 1;
     }
     if (k->type == SEAL_KEY_EC) {
-        const size_t at = k->class == SEAL_CLASS_PRIVATE ? seal_curve_private_size(k->bits) : 0;
+        size_t at = 0;
+        if (k->class == SEAL_CLASS_PRIVATE) {
+            at = seal_curve_private_size(k->bits);
+        }
         return k->material.data[at] == 4;
     }
     return true;
@@ -133,7 +145,10 @@ static enum err check_info(const struct key_info *k)
 
 static size_t pka_size(const struct key_info *k)
 {
-    return (k->flags & SEAL_PKA_ASSIGNED) != 0 ? SEAL_PKA : 0;
+    if ((k->flags & SEAL_PKA_ASSIGNED) != 0) {
+        return SEAL_PKA;
+    }
+    return 0;
 }
 
 size_t seal_k_size(const struct key_info *k)
@@ -156,7 +171,8 @@ static enum err decode_fixed(const uint8_t *at, struct key_info *k)
     k->not_before = get_u64(at + 16);
     k->not_after = get_u64(at + 24);
     k->pka_fail_limit = get_u64(at + 32);
-    return at[40] == pka_size(k) ? ERR_OK : ERR_BAD_CONTENT;
+    REQUIRE(at[40] == pka_size(k), ERR_BAD_CONTENT);
+    return ERR_OK;
 }
 
 enum err seal_k_decode(struct bytes plain, struct key_info *out)
@@ -275,7 +291,8 @@ static enum err same_as_k(struct bytes a, uint64_t class, const struct key_info 
     if (class != SEAL_CLASS_DATA && attributes_name_module(a) != ((k->flags & SEAL_MODULE) != 0)) {
         return ERR_BAD_CONTENT;
     }
-    return same_bits(a, k) ? ERR_OK : ERR_BAD_CONTENT;
+    REQUIRE(same_bits(a, k), ERR_BAD_CONTENT);
+    return ERR_OK;
 }
 
 static bool class_fits(unsigned kind, uint64_t class)
@@ -305,7 +322,10 @@ enum err seal_a_check(unsigned kind, struct bytes a, const struct key_info *k)
     if (token != (kind != BLOB_SESSION) || private == public) {
         return ERR_BAD_CONTENT;
     }
-    return k == NULL ? ERR_OK : same_as_k(a, class, k);
+    if (k == NULL) {
+        return ERR_OK;
+    }
+    return same_as_k(a, class, k);
 }
 
 /* ---- Per-key authorization ---- */
@@ -326,5 +346,6 @@ enum err seal_pka_check(struct bytes auth_data, const uint8_t pka[SEAL_PKA])
     TRY(seal_pka_make(auth_data, pka, made));
     const bool same = secret_equal(bytes_of(made, sizeof(made)), bytes_of(pka, SEAL_PKA));
     bytes_wipe(made, sizeof(made));
-    return same ? ERR_OK : ERR_PIN_INCORRECT;
+    REQUIRE(same, ERR_PIN_INCORRECT);
+    return ERR_OK;
 }

@@ -63,7 +63,10 @@ struct bytes smk_slot_of_file(struct bytes file)
         return file;
     }
     const uint64_t total = (uint64_t)SMK_SLOT_OVERHEAD + get_u32(file.data + 32);
-    return total >= SMK_SLOT_LARGE && total < file.size ? bytes_of(file.data, (size_t)total) : file;
+    if (total >= SMK_SLOT_LARGE && total < file.size) {
+        return bytes_of(file.data, (size_t)total);
+    }
+    return file;
 }
 
 static enum err check_header(struct bytes slot)
@@ -73,7 +76,8 @@ static enum err check_header(struct bytes slot)
         return ERR_MALFORMED;
     }
     const uint64_t total = (uint64_t)SMK_SLOT_OVERHEAD + get_u32(slot.data + 32);
-    return total == slot.size ? ERR_OK : ERR_MALFORMED;
+    REQUIRE(total == slot.size, ERR_MALFORMED);
+    return ERR_OK;
 }
 
 enum err smk_slot_core_id(struct bytes slot, uint8_t out[ID_SIZE])

@@ -196,12 +196,16 @@ enum err smk_set_accept(const struct smk_set *own, const struct smk_set *next)
     }
     const bool same_lk =
         secret_equal(bytes_of(own->lk_private, CRYPT_KEY), bytes_of(next->lk_private, CRYPT_KEY));
-    return next->lk_version == own->lk_version && same_lk ? ERR_OK : ERR_REFUSED;
+    REQUIRE(next->lk_version == own->lk_version && same_lk, ERR_REFUSED);
+    return ERR_OK;
 }
 
 uint64_t smk_lk_version_next(uint64_t old, uint64_t now)
 {
-    return old + 1 > now ? old + 1 : now;
+    if (old + 1 <= now) {
+        return now;
+    }
+    return old + 1;
 }
 
 /* ---- Openers ---- */

@@ -72,6 +72,7 @@ if [ -e build/dev/ringkeepd ]; then check calls tests/lint/calls.py; else echo "
 check banned-calls tests/lint/banned_calls.sh
 check terms tests/lint/terms.py
 check functions tests/lint/functions.py
+check conditions tests/lint/conditions.py
 check answers tests/lint/answers.py
 check workarounds tests/lint/workarounds.py
 check libraft-fields tests/lint/libraft_fields.py

@@ -27,7 +27,11 @@ void admin_passwords_wipe(struct admin_passwords *p)
 const char *password_name(const struct answer_login *login)
 {
     switch (login->role) {
-        case 0: return strcmp(login->purpose, "secret") == 0 ? "cloning secret" : "cluster secret";
+        case 0:
+            if (strcmp(login->purpose, "secret") == 0) {
+                return "cloning secret";
+            }
+            return "cluster secret";
         case ROLE_HSM_SO: return "HSM SO password";
         case ROLE_AUDITOR: return "Auditor password";
         case ROLE_PO: return "PO password";
@@ -188,7 +192,10 @@ enum err admin_call(struct admin_link *link, const struct admin_call *call, stru
  * none. */
 static bool last_key(const Ringkeep__AdminReply *reply, const char *name, char out[PAGE_KEY])
 {
-    const Ringkeep__AdminRow *row = reply->n_rows == 0 ? NULL : reply->rows[reply->n_rows - 1];
+    const Ringkeep__AdminRow *row = NULL;
+    if (reply->n_rows != 0) {
+        row = reply->rows[reply->n_rows - 1];
+    }
     for (size_t i = 0; row != NULL && i < row->n_fields; i++) {
         const Ringkeep__AdminField *f = row->fields[i];
         if (strcmp(f->name, name) != 0) {

@@ -26,7 +26,10 @@ static enum err copy_field(const struct cli_reply *r,
 {
     const Ringkeep__AdminField *f = admin_socket_field(r, name);
     buf_clear(out);
-    return f == NULL || !f->has_data ? ERR_OK : buf_append(out, wire_bytes(f->data), limit);
+    if (f == NULL || !f->has_data) {
+        return ERR_OK;
+    }
+    return buf_append(out, wire_bytes(f->data), limit);
 }
 
 enum err admin_challenge_get(struct admin_link *link, struct cli_challenge *out)
@@ -175,19 +178,24 @@ enum err admin_challenge_seal(struct admin_link *link,
     c->envelope_size = envelope_pin_size(hybrid);
     fill_context(c, login, keyring_id, &context);
     envelope_pin_context(&context, packed);
-    enum err e = login->set ? envelope_pin_fill(ENVELOPE_SET, none, secret, ts, &pin)
-                 : login->change
-                     ? envelope_pin_fill(ENVELOPE_CHANGE, secret, next, ts, &pin)
-                     : envelope_pin_fill(login->role >= ROLE_KRSO ? (unsigned)ENVELOPE_ENTER
-                                                                  : (unsigned)ENVELOPE_LOGIN,
-                                         secret, none, ts, &pin);
+    enum err e;
+    if (login->set) {
+        e = envelope_pin_fill(ENVELOPE_SET, none, secret, ts, &pin);
+    } else if (login->change) {
+        e = envelope_pin_fill(ENVELOPE_CHANGE, secret, next, ts, &pin);
+    } else {
+        e = envelope_pin_fill(login->role >= ROLE_KRSO ? (unsigned)ENVELOPE_ENTER
+                                                       : (unsigned)ENVELOPE_LOGIN,
+                              secret, none, ts, &pin);
+    }
     if (e == ERR_OK) {
         e = envelope_pin_seal_to((struct hybrid_public){ recipient, hybrid ? offer.kem : NULL },
                                  packed, &pin, out);
     }
     envelope_pin_wipe(&pin);
-    return e == ERR_OK
-               ? e
-               : failure_set(&link->failure, e, "%s: cannot seal it to this member's core: %s",
-                             password_name(login), err_text(e));
+    if (e == ERR_OK) {
+        return e;
+    }
+    return failure_set(&link->failure, e, "%s: cannot seal it to this member's core: %s",
+                       password_name(login), err_text(e));
 }

@@ -64,11 +64,16 @@ enum err admin_challenge_read(struct admin_link *link, struct cli_challenge *out
     BUF_SCOPED text = { 0 };
     TRY(input_read_text(&link->failure, link->challenges, CHALLENGES, &text));
     json_t *object = read_one((const char *)text.data, text.size, (*link->challenges_used)++);
-    const enum err e = object == NULL ? ERR_NOTFOUND : take_challenge(object, out);
+    enum err e = ERR_NOTFOUND;
+    if (object != NULL) {
+        e = take_challenge(object, out);
+    }
     json_decref(object);
-    return e == ERR_OK ? e
-                       : failure_set(&link->failure, ERR_USAGE,
-                                     "%s: password %u lacks its challenge: put the answers of GET "
-                                     "/api/v1/challenge there, one for each",
-                                     link->challenges, *link->challenges_used);
+    if (e == ERR_OK) {
+        return e;
+    }
+    return failure_set(&link->failure, ERR_USAGE,
+                       "%s: password %u lacks its challenge: put the answers of GET "
+                       "/api/v1/challenge there, one for each",
+                       link->challenges, *link->challenges_used);
 }

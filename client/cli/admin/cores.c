@@ -85,10 +85,11 @@ static enum err file_path(struct admin_link *link, char out[PATH_MAX], bool crea
     }
     if (link->pins != NULL) {
         const int n = snprintf(out, PATH_MAX, "%s", link->pins);
-        return n > 0 && n < PATH_MAX
-                   ? ERR_OK
-                   : failure_set(&link->failure, ERR_USAGE,
-                                 "--pins: the path is empty or too long: name a file");
+        if (n > 0 && n < PATH_MAX) {
+            return ERR_OK;
+        }
+        return failure_set(&link->failure, ERR_USAGE,
+                           "--pins: the path is empty or too long: name a file");
     }
     if (user_directory == NULL || strlen(user_directory) > PATH_MAX - 64) {
         return failure_set(&link->failure, ERR_USAGE, "no home directory: give --pins FILE");
@@ -189,8 +190,12 @@ static bool match_entry(void *arg, const struct entry *e, const char *line)
 {
     struct search *x = arg;
     (void)line;
-    const bool same = x->socket != NULL ? strcmp(x->socket, e->socket) == 0
-                                        : memcmp(x->core_id, e->core.core_id, ID_SIZE) == 0;
+    bool same;
+    if (x->socket != NULL) {
+        same = strcmp(x->socket, e->socket) == 0;
+    } else {
+        same = memcmp(x->core_id, e->core.core_id, ID_SIZE) == 0;
+    }
     if (same) {
         x->found = true;
         x->entry = *e;
@@ -256,9 +261,10 @@ enum err admin_cores_suite(struct admin_link *link,
     TRY(each_entry(link, path, match_entry, &x));
     *pinned = x.found;
     /* A read-only file must not stop commands that worked before. */
-    return pin && !x.found && !link->confined && access(path, W_OK) == 0
-               ? put_entry(link, core, name)
-               : ERR_OK;
+    if (pin && !x.found && !link->confined && access(path, W_OK) == 0) {
+        return put_entry(link, core, name);
+    }
+    return ERR_OK;
 }
 
 void format_fingerprint(const uint8_t id_pub[32], char out[FINGERPRINT_TEXT])

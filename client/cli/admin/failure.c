@@ -21,7 +21,8 @@ enum err failure_set_list(struct failure *f, enum err e, const char *format, va_
     const bool full = e == ERR_IO && syserr_is_full(errno); /* which is not an internal error */
     (void)vsnprintf(f->text, sizeof f->text, format, arguments);
     output_clean(f->text);
-    return full ? ERR_FULL : e;
+    REQUIRE(!full, ERR_FULL);
+    return e;
 }
 
 enum err failure_set(struct failure *f, enum err e, const char *format, ...)

@@ -11,7 +11,10 @@
 enum err input_read_file(struct failure *f, const char *path, size_t limit, struct buf *out)
 {
     const bool standard = strcmp(path, "-") == 0;
-    const int fd = standard ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
+    int fd = STDIN_FILENO;
+    if (!standard) {
+        fd = open(path, O_RDONLY | O_CLOEXEC);
+    }
     if (fd < 0) {
         return failure_set(f, ERR_USAGE, "%s: %s", path, strerror(errno));
     }
@@ -23,9 +26,11 @@ enum err input_read_file(struct failure *f, const char *path, size_t limit, stru
     if (e == ERR_TOO_LARGE) {
         return failure_set(f, e, "%s: larger than %zu bytes", path, limit);
     }
-    return e == ERR_OK ? e
-                       : failure_set(f, e == ERR_IO ? ERR_USAGE : e, "%s: %s", path,
-                                     e == ERR_IO ? strerror(why) : err_text(e));
+    if (e == ERR_OK) {
+        return e;
+    }
+    return failure_set(f, e == ERR_IO ? ERR_USAGE : e, "%s: %s", path,
+                       e == ERR_IO ? strerror(why) : err_text(e));
 }
 
 enum err input_read_text(struct failure *f, const char *path, size_t limit, struct buf *out)
@@ -37,7 +42,8 @@ enum err input_read_text(struct failure *f, const char *path, size_t limit, stru
         why = "contains a zero byte: save it as plain text in UTF-8";
         e = ERR_DATA_INVALID;
     }
-    return e == ERR_OK
-               ? e
-               : failure_set(f, e, "%s: %s", path, e == ERR_DATA_INVALID ? why : err_text(e));
+    if (e == ERR_OK) {
+        return e;
+    }
+    return failure_set(f, e, "%s: %s", path, e == ERR_DATA_INVALID ? why : err_text(e));
 }

@@ -53,7 +53,10 @@ const char *admin_link_path(const char *socket)
     if (socket != NULL) {
         return socket;
     }
-    return access(paths[0], F_OK) != 0 && access(paths[1], F_OK) == 0 ? paths[1] : paths[0];
+    if (access(paths[0], F_OK) != 0 && access(paths[1], F_OK) == 0) {
+        return paths[1];
+    }
+    return paths[0];
 }
 
 /* Tells the member the SSH client's address and key, as sshd reported them. These frames begin an
@@ -66,9 +69,10 @@ static enum err connect_socket(struct admin_link *link, int *out)
     const char *path = admin_link_path(link->socket);
     if (cli_stdin_is(CLIENT_STDIN_ADMIN)) {
         *out = dup(STDIN_FILENO);
-        return *out >= 0
-                   ? ERR_OK
-                   : failure_set(&link->failure, ERR_IO, "standard input: %s", strerror(errno));
+        if (*out >= 0) {
+            return ERR_OK;
+        }
+        return failure_set(&link->failure, ERR_IO, "standard input: %s", strerror(errno));
     }
     if (strlen(path) >= sizeof(address.sun_path)) {
         return failure_set(&link->failure, ERR_USAGE,
@@ -86,7 +90,10 @@ static enum err connect_socket(struct admin_link *link, int *out)
             strerror(why));
     }
     *out = fd;
-    return admin_socket_is_account() ? send_origin(link, fd) : ERR_OK;
+    if (!admin_socket_is_account()) {
+        return ERR_OK;
+    }
+    return send_origin(link, fd);
 }
 
 static enum err report_closed(struct admin_link *link)
@@ -166,7 +173,10 @@ static enum err send_origin(struct admin_link *link, int fd)
                    connection == NULL ? 0 : (int)strcspn(connection, " "),
                    connection == NULL ? "" : connection);
     TRY(send_origin_field(link, fd, address_name, from));
-    return ssh_key_of_session(key) ? send_origin_field(link, fd, key_name, key) : ERR_OK;
+    if (!ssh_key_of_session(key)) {
+        return ERR_OK;
+    }
+    return send_origin_field(link, fd, key_name, key);
 }
 
 /* Waits for more bytes. */
@@ -241,7 +251,10 @@ static enum err ask_listener(struct admin_link *link,
     const enum err e = receive_reply(link, fd, number, &in, r);
     frames_drop(&in);
     assert(e != ERR_OK || r->reply != NULL);
-    const enum err result = e == ERR_OK ? err_from_wire(r->reply->error) : e;
+    enum err result = e;
+    if (e == ERR_OK) {
+        result = err_from_wire(r->reply->error);
+    }
     client_debug("op=" LOG_OPERATION " %s: %s", number, request->command,
                  result == ERR_OK ? "done" : err_text(result));
     return e;

@@ -59,7 +59,10 @@ const struct Ringkeep__AdminField *admin_socket_field(const struct cli_reply *r,
 uint64_t admin_socket_number(const struct cli_reply *r, const char *name)
 {
     const Ringkeep__AdminField *f = admin_socket_field(r, name);
-    return f == NULL ? 0 : f->number;
+    if (f == NULL) {
+        return 0;
+    }
+    return f->number;
 }
 
 enum err admin_reply_lacks(struct failure *f, const char *name)

@@ -70,11 +70,17 @@ static enum err check_options(struct app *app)
             "key holders answer for one command at a time; list the steps with --dry-run "
             "instead of --ped, and run each with --ped");
     }
-    app->role = o->role == NULL ? ROLE_CU : role_find(o->role);
+    if (o->role == NULL) {
+        app->role = ROLE_CU;
+    } else {
+        app->role = role_find(o->role);
+    }
     if (app->role < ROLE_KRCO || app->role > ROLE_CU) {
         return cli_error(s, ERR_USAGE, "an application's role is cu, lco or krco");
     }
-    TRY(app->key == NULL && o->type == NULL ? ERR_OK : check_key(app));
+    if (app->key != NULL || o->type != NULL) {
+        TRY(check_key(app));
+    }
     TRY(policy_text_given(s, POLICY_OF_KEYRING, &app->keyring.policies.values));
     return app_lines_check(app);
 }
@@ -161,7 +167,8 @@ static enum err run(struct app *app)
     if (e != ERR_OK && s->options.json) {
         output_json_rows(s, changes);
     }
-    return e == ERR_OK ? report(app) : e;
+    TRY(e);
+    return report(app);
 }
 
 /* Two runs that both find no role would each save a password for it, and only one would be right.
@@ -217,7 +224,9 @@ enum err cli_app_add(struct cli *s)
     TRY(check_options(&app));
     FD_SCOPED lock = -1;
     /* `ringkeep-gateway setup` names a file in a directory that it has locked itself. */
-    TRY(o->dry_run || o->officer_file != NULL ? ERR_OK : lock_passwords(&app, &lock));
+    if (!o->dry_run && o->officer_file == NULL) {
+        TRY(lock_passwords(&app, &lock));
+    }
     TRY(app_directory_check(&app));
     return run(&app);
 }

@@ -33,7 +33,11 @@ static enum err each_entry(DIR *directory, entry_cb visit, const void *arg)
     }
     for (const struct dirent *f; e == ERR_OK && (f = readdir(directory)) != NULL;) {
         const bool dots = strcmp(f->d_name, ".") == 0 || strcmp(f->d_name, "..") == 0;
-        e = dots ? ERR_OK : visit(arg, dirfd(directory), f->d_name);
+        if (dots) {
+            e = ERR_OK;
+        } else {
+            e = visit(arg, dirfd(directory), f->d_name);
+        }
     }
     (void)closedir(directory);
     return e;
@@ -72,9 +76,9 @@ enum err app_check_entries(const char *directory,
 static enum err give_entry(const void *arg, int directory, const char *name)
 {
     const struct app_owner *owner = arg;
-    return fchownat(directory, name, owner->uid, owner->gid, AT_SYMLINK_NOFOLLOW) == 0
-               ? ERR_OK
-               : syserr("chown %s", name);
+    REQUIRE(fchownat(directory, name, owner->uid, owner->gid, AT_SYMLINK_NOFOLLOW) == 0,
+            syserr("chown %s", name));
+    return ERR_OK;
 }
 
 /* -- before the steps -- */
@@ -113,12 +117,12 @@ static enum err resolve(struct cli *s, const char *path, char out[APP_PATH])
                          strerror(errno));
     }
     json_auto_t *utf8 = json_string(out);
-    return size < (int)APP_PATH && utf8 != NULL && !text_has_control(bytes_of_text(out)) &&
-                   strcmp(path, "-") != 0
-               ? ERR_OK
-               : cli_error(s, ERR_USAGE,
-                           "a path must be printable text of fewer than %u bytes, and not '-'",
-                           APP_PATH);
+    REQUIRE(size < (int)APP_PATH && utf8 != NULL && !text_has_control(bytes_of_text(out)) &&
+                strcmp(path, "-") != 0,
+            cli_error(s, ERR_USAGE,
+                      "a path must be printable text of fewer than %u bytes, and not '-'",
+                      APP_PATH));
+    return ERR_OK;
 }
 
 static enum err check_outside(struct app *app, const char *path)
@@ -169,7 +173,9 @@ static enum err read_role(struct app *app, const char *path)
                          "keep that, or --role cu to change it",
                          path);
     }
-    app->role = app->has_role_line ? config.role : app->role;
+    if (app->has_role_line) {
+        app->role = config.role;
+    }
     return ERR_OK;
 }
 
@@ -189,28 +195,36 @@ static enum err refuse_others(struct app *app)
 {
     char other[NAME_MAX + 1];
     const enum err e = app_check_entries(app->directory, files, other);
-    return e != ERR_EXISTS
-               ? e
-               : cli_error(app->s, ERR_EXISTS,
-                           "%s holds other files, such as %s; give --out a new directory",
-                           app->directory, other);
+    REQUIRE(e != ERR_EXISTS,
+            cli_error(app->s, ERR_EXISTS,
+                      "%s holds other files, such as %s; give --out a new directory",
+                      app->directory, other));
+    return e;
 }
 
 static enum err check_existing(struct app *app, const struct stat *st)
 {
     char path[CLI_PATH];
     const struct cli_options *o = &app->s->options;
-    TRY(app_is_guarded(st) ? ERR_OK : refuse_shared(app, app->directory));
+    if (!app_is_guarded(st)) {
+        TRY(refuse_shared(app, app->directory));
+    }
     const bool configured = apply_client_has(app->client, "ringkeep.conf", path);
     app->handed_over = st->st_uid != geteuid();
     const bool gives = o->owner != NULL && !app->handed_over;
-    TRY(configured ? read_role(app, path) : ERR_OK);
-    TRY(configured && !gives ? ERR_OK : refuse_others(app));
+    if (configured) {
+        TRY(read_role(app, path));
+    }
+    if (!configured || gives) {
+        TRY(refuse_others(app));
+    }
     /* An interrupted handover leaves files that their new owner could not reach yet. */
     const struct app_owner self = { geteuid(), getegid() };
     const bool closed = (st->st_mode & (S_IRWXG | S_IRWXO)) == 0;
-    return gives && closed && !o->dry_run ? each_entry(opendir(app->directory), give_entry, &self)
-                                          : ERR_OK;
+    if (gives && closed && !o->dry_run) {
+        return each_entry(opendir(app->directory), give_entry, &self);
+    }
+    return ERR_OK;
 }
 
 static enum err check_officer_client(struct app *app)
@@ -218,9 +232,10 @@ static enum err check_officer_client(struct app *app)
     struct stat st;
     const char *path = app->client[1].directory;
     TRY(check_outside(app, path));
-    return lstat(path, &st) != 0 || (app_is_guarded(&st) && st.st_uid == geteuid())
-               ? ERR_OK
-               : refuse_shared(app, path);
+    if (lstat(path, &st) != 0 || (app_is_guarded(&st) && st.st_uid == geteuid())) {
+        return ERR_OK;
+    }
+    return refuse_shared(app, path);
 }
 
 enum err app_directory_check(struct app *app)
@@ -233,13 +248,22 @@ enum err app_directory_check(struct app *app)
     (void)apply_client_has(app->client, "pin", app->pin_file);
     app->user.file = app->pin_file;
     TRY(check_outside(app, app->officer.file));
-    TRY(app->client[0].public_key == NULL ? ERR_OK : check_officer_client(app));
-    TRY(o->kubernetes == NULL ? ERR_OK : check_outside(app, o->kubernetes));
-    TRY(o->owner == NULL ? ERR_OK : app_find_owner(app->s, &app->owner));
-    TRY(lstat(app->directory, &st) != 0 ? ERR_OK : check_existing(app, &st));
-    return o->kubernetes == NULL || app->handed_over
-               ? ERR_OK
-               : app_secret_check(app->s, app->name, app->directory, files);
+    if (app->client[0].public_key != NULL) {
+        TRY(check_officer_client(app));
+    }
+    if (o->kubernetes != NULL) {
+        TRY(check_outside(app, o->kubernetes));
+    }
+    if (o->owner != NULL) {
+        TRY(app_find_owner(app->s, &app->owner));
+    }
+    if (lstat(app->directory, &st) == 0) {
+        TRY(check_existing(app, &st));
+    }
+    if (o->kubernetes == NULL || app->handed_over) {
+        return ERR_OK;
+    }
+    return app_secret_check(app->s, app->name, app->directory, files);
 }
 
 /* -- after the steps -- */
@@ -293,10 +317,18 @@ enum err app_hand_over(struct cli *s, const char *directory, const struct app_ow
 enum err app_directory_finish(struct app *app)
 {
     const struct cli_options *o = &app->s->options;
-    TRY(o->program != NULL && strcmp(o->program, "java") == 0 ? write_java(app) : ERR_OK);
-    TRY(app->has_role_line ? ERR_OK : write_role(app));
+    if (o->program != NULL && strcmp(o->program, "java") == 0) {
+        TRY(write_java(app));
+    }
+    if (!app->has_role_line) {
+        TRY(write_role(app));
+    }
     app->has_role_line = true;
-    TRY(o->kubernetes == NULL ? ERR_OK
-                              : app_secret_write(app->s, app->name, app->directory, files));
-    return o->owner == NULL ? ERR_OK : app_hand_over(app->s, app->directory, &app->owner);
+    if (o->kubernetes != NULL) {
+        TRY(app_secret_write(app->s, app->name, app->directory, files));
+    }
+    if (o->owner == NULL) {
+        return ERR_OK;
+    }
+    return app_hand_over(app->s, app->directory, &app->owner);
 }

@@ -55,7 +55,14 @@ static const char *text_of(const struct cli_options *o)
 {
     const bool classic = o->type == NULL || strncasecmp(o->type, "rsa", 3) == 0 ||
                          strncasecmp(o->type, "ec:P", 4) == 0;
-    const char *name = o->program != NULL ? o->program : classic ? "openssl" : "ringkeep";
+    const char *name;
+    if (o->program != NULL) {
+        name = o->program;
+    } else if (classic) {
+        name = "openssl";
+    } else {
+        name = "ringkeep";
+    }
     for (size_t i = 0; i < sizeof programs / sizeof programs[0]; i++) {
         if (strcmp(programs[i].name, name) == 0) {
             return programs[i].text;
@@ -66,10 +73,10 @@ static const char *text_of(const struct cli_options *o)
 
 enum err app_lines_check(const struct app *app)
 {
-    return text_of(&app->s->options)[0] != '\0'
-               ? ERR_OK
-               : cli_error(app->s, ERR_USAGE,
-                           "--program takes openssl, nginx, java, openssh or ringkeep");
+    REQUIRE(
+        text_of(&app->s->options)[0] != '\0',
+        cli_error(app->s, ERR_USAGE, "--program takes openssl, nginx, java, openssh or ringkeep"));
+    return ERR_OK;
 }
 
 void app_module(const struct app *app, char out[CLI_PATH])
@@ -89,11 +96,17 @@ void app_put_word(FILE *out, const char *text)
 {
     const char *quote = "";
     for (const char *c = text; *c != '\0'; c++) {
-        quote = is_plain(*c) ? quote : "'";
+        if (!is_plain(*c)) {
+            quote = "'";
+        }
     }
     (void)fputs(quote, out);
     for (const char *c = text; *c != '\0'; c++) {
-        (void)(*c == '\'' ? fputs("'\\''", out) : fputc(*c, out));
+        if (*c == '\'') {
+            (void)fputs("'\\''", out);
+        } else {
+            (void)fputc(*c, out);
+        }
     }
     (void)fputs(quote, out);
 }
@@ -102,7 +115,11 @@ static void put_attribute(FILE *out, const char *prefix, const char *value)
 {
     (void)fputs(prefix, out);
     for (const char *c = value; *c != '\0'; c++) {
-        (void)(is_plain(*c) ? fputc(*c, out) : fprintf(out, "%%%02X", (unsigned char)*c));
+        if (is_plain(*c)) {
+            (void)fputc(*c, out);
+        } else {
+            (void)fprintf(out, "%%%02X", (unsigned char)*c);
+        }
     }
 }
 
@@ -157,7 +174,10 @@ json_t *app_lines(const struct app *app)
         return NULL;
     }
     put_lines(app, out);
-    json_t *lines = fclose(out) == 0 ? json_array() : NULL;
+    json_t *lines = NULL;
+    if (fclose(out) == 0) {
+        lines = json_array();
+    }
     for (char *rest = text; lines != NULL && rest != NULL;) {
         (void)json_array_append_new(lines, json_string(strsep(&rest, "\n")));
     }

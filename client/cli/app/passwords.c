@@ -37,14 +37,17 @@ static enum err load(struct app *app, struct app_password *p)
 {
     struct stat st;
     p->saved = lstat(p->file, &st) == 0;
-    return p->saved ? password_read_file(app->s, p->file, &p->value) : ERR_OK;
+    if (!p->saved) {
+        return ERR_OK;
+    }
+    return password_read_file(app->s, p->file, &p->value);
 }
 
 enum err app_password_save(struct app *app, struct app_password *p)
 {
-    TRY(p->saved
-            ? ERR_OK
-            : cli_file_write(app->s, p->file, bytes_of(p->value.data, p->value.size), 0600, false));
+    if (!p->saved) {
+        TRY(cli_file_write(app->s, p->file, bytes_of(p->value.data, p->value.size), 0600, false));
+    }
     p->saved = true;
     return ERR_OK;
 }
@@ -123,13 +126,12 @@ static enum err find_user(struct app *app, bool exists)
     if (!exists) {
         return generate(&p->value);
     }
-    return isatty(STDIN_FILENO) != 0
-               ? take_given(app)
-               : cli_error(
-                     app->s, ERR_USAGE,
-                     "keyring %s already has the role %s, which its applications share; give that "
-                     "password with --pin-file",
-                     app->keyring.label, role_name(app->role));
+    REQUIRE(isatty(STDIN_FILENO) != 0,
+            cli_error(app->s, ERR_USAGE,
+                      "keyring %s already has the role %s, which its applications share; give that "
+                      "password with --pin-file",
+                      app->keyring.label, role_name(app->role)));
+    return take_given(app);
 }
 
 enum err app_passwords_find(struct app *app, const json_t *roles)
@@ -140,12 +142,16 @@ enum err app_passwords_find(struct app *app, const json_t *roles)
     if (app->handed_over) {
         return ERR_OK;
     }
-    TRY(user->size > 0 ? ERR_OK : find_user(app, exists));
+    if (user->size <= 0) {
+        TRY(find_user(app, exists));
+    }
     normalize(user);
     if (app->role == ROLE_KRCO && !app->officer.saved && user->size > 0) {
         *officer = *user;
     }
-    TRY(exists ? ERR_OK : app_passwords_need_officer(app));
+    if (!exists) {
+        TRY(app_passwords_need_officer(app));
+    }
     if (app->role != ROLE_KRCO && user->size > 0 && same(user, officer)) {
         return cli_error(app->s, ERR_REFUSED,
                          "the application would hold the officer's password; move %s away and omit "

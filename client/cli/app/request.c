@@ -28,7 +28,9 @@ enum err app_request(struct cli *s)
     narrowed.command = &request;
     TRY(options_check(&narrowed));
     TRY(crypt_init());
-    TRY(s->confined ? ERR_OK : apply_public_key(s, s->argument[1], &spki));
+    if (!s->confined) {
+        TRY(apply_public_key(s, s->argument[1], &spki));
+    }
     struct cli_ask ask = { .argument_count = 1,
                            .extra = { { "spki", buf_bytes(&spki),
                                         s->confined ? s->argument[1] : NULL },

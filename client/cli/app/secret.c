@@ -36,7 +36,8 @@ static enum err append_header(const char *name, struct buf *out)
 {
     TRY(append(out, "apiVersion: v1\nkind: Secret\nmetadata:\n  name: ringkeep-"));
     for (const unsigned char *c = (const unsigned char *)name; *c != '\0'; c++) {
-        TRY(append(out, (const char[]){ (char)(isalnum(*c) ? tolower(*c) : '-'), '\0' }));
+        const char plain = (char)(isalnum(*c) ? tolower(*c) : '-');
+        TRY(append(out, (const char[]){ plain, '\0' }));
     }
     return append(out, "\ndata:\n");
 }
@@ -52,19 +53,21 @@ enum err app_secret_check(struct cli *s,
     if (lstat(path, &st) != 0) {
         return ERR_OK;
     }
-    TRY(S_ISREG(st.st_mode) ? cli_file_read(s, path, SECRET_MAX, &old) : ERR_OK);
+    if (S_ISREG(st.st_mode)) {
+        TRY(cli_file_read(s, path, SECRET_MAX, &old));
+    }
     TRY(append_header(name, &start));
     const size_t header_size = start.size;
     TRY(append_file(s, directory, files[0], &start));
-    return old.data != NULL && start.size > header_size && old.size >= start.size &&
-                   bytes_equal(bytes_of(old.data, start.size), buf_bytes(&start)) &&
-                   memmem(old.data, old.size, "\n---", 4) == NULL
-               ? ERR_OK
-               : cli_error(s, ERR_EXISTS,
-                           "%s is not a Secret with this application's name and password, or was "
-                           "edited; give --kubernetes "
-                           "a new file",
-                           path);
+    REQUIRE(old.data != NULL && start.size > header_size && old.size >= start.size &&
+                bytes_equal(bytes_of(old.data, start.size), buf_bytes(&start)) &&
+                memmem(old.data, old.size, "\n---", 4) == NULL,
+            cli_error(s, ERR_EXISTS,
+                      "%s is not a Secret with this application's name and password, or was "
+                      "edited; give --kubernetes "
+                      "a new file",
+                      path));
+    return ERR_OK;
 }
 
 enum err app_secret_write(struct cli *s,

@@ -18,11 +18,11 @@ static enum err survey(struct app *app)
     (void)snprintf(app->member_name, sizeof app->member_name, "%s",
                    step_text(a->status[0], "name"));
     a->gave_up = step_state(a, a->serving) != STATE_MEMBER_AUTHORIZED;
-    return a->gave_up ? cli_error(app->s, ERR_SEALED,
-                                  "member %s does not serve a cluster (state: %s); 'ringkeep "
-                                  "status' names the next step",
-                                  app->member_name, step_text(a->status[0], "state"))
-                      : ERR_OK;
+    REQUIRE(!a->gave_up, cli_error(app->s, ERR_SEALED,
+                                   "member %s does not serve a cluster (state: %s); 'ringkeep "
+                                   "status' names the next step",
+                                   app->member_name, step_text(a->status[0], "state")));
+    return ERR_OK;
 }
 
 /* Leaves *roles as it is if the keyring does not exist. */
@@ -82,8 +82,12 @@ static enum err set_role(struct app *app)
     const char *name = role_name(app->role), *label = app->keyring.label;
     TRY(read_roles(app, &roles));
     const json_t *row = step_row(roles, "role", name);
-    const bool changes = row != NULL ? step_is(row, "must_change", "yes")
-                                     : app->apply.hsm.value[POLICY_HSM_FORCE_CHANGE] != 0;
+    bool changes;
+    if (row != NULL) {
+        changes = step_is(row, "must_change", "yes");
+    } else {
+        changes = app->apply.hsm.value[POLICY_HSM_FORCE_CHANGE] != 0;
+    }
     step_derive_initial(&initial);
     if (row == NULL) {
         TRY(begin_as(app, &x, "role set", ROLE_KRCO, &app->officer.value));
@@ -132,13 +136,20 @@ static enum err try_login(struct app *app, bool *has_key)
     TRY(client_use_open(&x.cli, &c));
     TRY(client_use_keyring(&x.cli, c, app->keyring.label, id));
     enum err e = (enum err)ringkeep_login(c, id, app->role, p->data, p->size);
-    TRY(e == ERR_OK ? e : attempts_fail(&x.cli, c, id, app->role, e, "the application's login"));
+    if (e == ERR_OK) {
+        TRY(e);
+    } else {
+        TRY(attempts_fail(&x.cli, c, id, app->role, e, "the application's login"));
+    }
     if (app->key == NULL) {
         return ERR_OK;
     }
     TRY(template_put(&wanted, CKA_LABEL, bytes_of_text(app->key)));
     e = (enum err)ringkeep_find_matching(c, id, wanted.data, wanted.size, note_key, has_key);
-    return e == ERR_OK ? e : client_use_fail(&x.cli, e, "key list");
+    if (e == ERR_OK) {
+        return e;
+    }
+    return client_use_fail(&x.cli, e, "key list");
 }
 
 static enum err generate(struct step *x)
@@ -153,9 +164,12 @@ static enum err create_key(struct app *app, bool exists)
     if (app->key == NULL || (exists && app->s->options.type == NULL)) {
         return ERR_OK;
     }
-    TRY(exists ? ERR_OK : app_passwords_need_officer(app));
-    TRY(begin_as(app, &x, "key create", exists ? app->role : ROLE_KRCO,
-                 exists ? &app->user.value : &app->officer.value));
+    if (exists) {
+        TRY(begin_as(app, &x, "key create", app->role, &app->user.value));
+    } else {
+        TRY(app_passwords_need_officer(app));
+        TRY(begin_as(app, &x, "key create", ROLE_KRCO, &app->officer.value));
+    }
     x.cli.options.label = app->key;
     x.cli.options.type = app->s->options.type;
     x.cli.options.if_absent = true;
@@ -163,8 +177,12 @@ static enum err create_key(struct app *app, bool exists)
     if (exists) {
         return generate(&x);
     }
-    TRY(step_take(&x, "%s%s", app->key, app->apply.planning ? ", unless it exists" : ""));
-    return app->apply.planning ? ERR_OK : apply_await_members(&app->apply);
+    const char *proviso = app->apply.planning ? ", unless it exists" : "";
+    TRY(step_take(&x, "%s%s", app->key, proviso));
+    if (app->apply.planning) {
+        return ERR_OK;
+    }
+    return apply_await_members(&app->apply);
 }
 
 /* -- the sequence -- */
@@ -177,8 +195,13 @@ static enum err take_steps(struct app *app, bool planning)
     TRY(apply_members(a)); /* only reads the HSM policies */
     TRY(apply_clients(a));
     TRY(apply_keyrings(a));
-    TRY(planning ? ERR_OK : apply_await_slot(a, app->config, app->keyring.label));
-    return app->role == ROLE_KRCO ? ERR_OK : set_role(app);
+    if (!planning) {
+        TRY(apply_await_slot(a, app->config, app->keyring.label));
+    }
+    if (app->role == ROLE_KRCO) {
+        return ERR_OK;
+    }
+    return set_role(app);
 }
 
 static enum err leave_alone(struct app *app)
@@ -215,8 +238,12 @@ enum err app_converge(struct apply *a)
     const bool is_new =
         app->role != ROLE_KRCO && step_row(roles, "role", role_name(app->role)) == NULL;
     TRY(cli_file_directory(app->s, app->directory));
-    TRY(app->keyring.pin_file == NULL ? ERR_OK : app_password_save(app, &app->officer));
-    TRY(is_new ? app_password_save(app, &app->user) : ERR_OK);
+    if (app->keyring.pin_file != NULL) {
+        TRY(app_password_save(app, &app->officer));
+    }
+    if (is_new) {
+        TRY(app_password_save(app, &app->user));
+    }
     TRY(take_steps(app, false));
     TRY(try_login(app, &has_key));
     TRY(app_password_save(app, &app->user));

@@ -28,7 +28,10 @@ static const char *const files[] = { "role-id", "secret-id", "token", "header",
 
 static int send_part(const char *text, size_t size, void *fd)
 {
-    return send(*(const int *)fd, text, size, MSG_NOSIGNAL) == (ssize_t)size ? 0 : -1;
+    if (send(*(const int *)fd, text, size, MSG_NOSIGNAL) == (ssize_t)size) {
+        return 0;
+    }
+    return -1;
 }
 
 static enum err ask(struct cli *s, const json_t *request, json_t **reply)
@@ -48,33 +51,43 @@ static enum err ask(struct cli *s, const json_t *request, json_t **reply)
     const struct child_options child = { .argv = argv, .stdio = { ends[1], ends[1], -1 } };
     const int error = child_start(&child, &pid);
     (void)close(ends[1]);
-    TRY(error == 0 ? ERR_OK : syserr_code(error, "run %s", program));
+    REQUIRE(error == 0, syserr_code(error, "run %s", program));
     (void)json_dump_callback(request, send_part, &fd, JSON_COMPACT);
     (void)shutdown(fd, SHUT_WR);
     const enum err e = buf_read(&text, fd, MESSAGE_MAX);
     (void)child_wait(pid, EXIT_MS, NULL);
-    *reply = e == ERR_OK ? json_loadb((const char *)text.data, text.size, 0, NULL) : NULL;
+    if (e == ERR_OK) {
+        *reply = json_loadb((const char *)text.data, text.size, 0, NULL);
+    } else {
+        *reply = NULL;
+    }
     if (*reply == NULL) {
         return cli_error(s, ERR_CONFIG,
                          "cannot use the gateway's files; run this as root where 'ringkeep-gateway "
                          "setup' has run, or name the configuration with --gateway");
     }
     const enum err refusal = (enum err)json_integer_value(json_object_get(*reply, "error"));
-    return refusal == ERR_OK ? ERR_OK : cli_error(s, refusal, "%s", step_text(*reply, "message"));
+    if (refusal == ERR_OK) {
+        return ERR_OK;
+    }
+    return cli_error(s, refusal, "%s", step_text(*reply, "message"));
 }
 
 static enum err put_text(struct cli *s, json_t *object, const char *name, const char *text)
 {
-    return text == NULL || json_object_set_new(object, name, json_string(text)) == 0
-               ? ERR_OK
-               : cli_error(s, ERR_USAGE, "the %s is not UTF-8 text", name);
+    REQUIRE(text == NULL || json_object_set_new(object, name, json_string(text)) == 0,
+            cli_error(s, ERR_USAGE, "the %s is not UTF-8 text", name));
+    return ERR_OK;
 }
 
 /* -- the directory -- */
 
 static const char *directory_of(const struct cli *s)
 {
-    return s->options.out != NULL ? s->options.out : s->argument[0];
+    if (s->options.out != NULL) {
+        return s->options.out;
+    }
+    return s->argument[0];
 }
 
 static bool has_file(const struct cli *s, const char *name, char path[CLI_PATH])
@@ -123,11 +136,14 @@ static enum err write_directory(struct cli *s, const json_t *reply)
     for (size_t i = 0; files[i] != NULL; i++) {
         const struct bytes text = bytes_of_text(step_text(content, files[i]));
         (void)has_file(s, files[i], path);
-        TRY(text.size == 0 ? ERR_OK : file_replace(path, text, 0600));
+        if (text.size != 0) {
+            TRY(file_replace(path, text, 0600));
+        }
     }
-    return s->options.kubernetes == NULL
-               ? ERR_OK
-               : app_secret_write(s, s->argument[0], directory_of(s), files);
+    if (s->options.kubernetes == NULL) {
+        return ERR_OK;
+    }
+    return app_secret_write(s, s->argument[0], directory_of(s), files);
 }
 
 static enum err put_options(struct cli *s, json_t *request)
@@ -136,10 +152,11 @@ static enum err put_options(struct cli *s, json_t *request)
     struct ringkeep_named_params params = { 0 };
     TRY(key_named_type(s, &params));
     TRY(put_text(s, request, "type", params.type));
-    TRY(json_object_set_new(request, "key_size", json_integer(params.key_size)) == 0 ? ERR_OK
-                                                                                     : ERR_NOMEM);
+    REQUIRE(json_object_set_new(request, "key_size", json_integer(params.key_size)) == 0,
+            ERR_NOMEM);
     TRY(put_text(s, request, "keyring", o->keyring));
-    TRY(put_text(s, request, "key", o->key_count > 0 ? o->key[0] : NULL));
+    const char *key = o->key_count > 0 ? o->key[0] : NULL;
+    TRY(put_text(s, request, "key", key));
     return put_text(s, request, "directory", directory_of(s));
 }
 
@@ -150,13 +167,17 @@ static enum err add(struct cli *s, json_t *request, json_t **reply)
     struct app_owner owner = { 0 };
     bool handed_over = false, created = false;
     TRY(put_options(s, request));
-    TRY(o->owner == NULL ? ERR_OK : app_find_owner(s, &owner));
+    if (o->owner != NULL) {
+        TRY(app_find_owner(s, &owner));
+    }
     TRY(app_check_links(s, directory));
     TRY(read_directory(s, json_object_get(request, "files"), &handed_over));
-    TRY(o->kubernetes == NULL ? ERR_OK : app_secret_check(s, s->argument[0], directory, files));
+    if (o->kubernetes != NULL) {
+        TRY(app_secret_check(s, s->argument[0], directory, files));
+    }
     /* Another user could redirect what is written to or copied from their directory. */
     const bool writes = !o->dry_run && !handed_over;
-    TRY(json_object_set_new(request, "dry_run", json_boolean(!writes)) == 0 ? ERR_OK : ERR_NOMEM);
+    REQUIRE(json_object_set_new(request, "dry_run", json_boolean(!writes)) == 0, ERR_NOMEM);
     if (writes && (file_make_directory(directory, 0700, &created) != ERR_OK ||
                    access(directory, W_OK) != 0)) {
         return cli_error(s, ERR_USAGE, "cannot write in %s: %s; give another --out", directory,
@@ -172,8 +193,12 @@ static enum err add(struct cli *s, json_t *request, json_t **reply)
         return cli_error(s, ERR_EXISTS,
                          "%s belongs to another user now; give --out a new directory", directory);
     }
-    TRY(writes ? write_directory(s, *reply) : ERR_OK);
-    TRY(writes && o->owner != NULL ? app_hand_over(s, directory, &owner) : ERR_OK);
+    if (writes) {
+        TRY(write_directory(s, *reply));
+    }
+    if (writes && o->owner != NULL) {
+        TRY(app_hand_over(s, directory, &owner));
+    }
     TRY(put_text(s, *reply, "secret", o->kubernetes));
     return put_text(s, *reply, "directory", directory);
 }
@@ -245,9 +270,11 @@ static enum err print_list(struct cli *s, const json_t *rows)
         return ERR_NOMEM;
     }
     for (size_t i = 0; i < count; i++) {
-        cells[i] = i < columns
-                       ? heads[i]
-                       : step_text(json_array_get(rows, i / columns - 1), fields[i % columns]);
+        if (i < columns) {
+            cells[i] = heads[i];
+        } else {
+            cells[i] = step_text(json_array_get(rows, i / columns - 1), fields[i % columns]);
+        }
     }
     output_table(s, cells, columns, count / columns);
     free((void *)cells);
@@ -300,8 +327,13 @@ enum err cli_app_transit(struct cli *s)
     json_auto_t *reply = NULL;
     json_auto_t *request =
         json_pack("{ss sb s{}}", "command", command, "dry_run", s->options.dry_run, "files");
-    TRY(put_text(s, request, "name", s->argument_count > 0 ? s->argument[0] : NULL));
-    TRY(adds ? add(s, request, &reply) : ask(s, request, &reply));
+    const char *name = s->argument_count > 0 ? s->argument[0] : NULL;
+    TRY(put_text(s, request, "name", name));
+    if (adds) {
+        TRY(add(s, request, &reply));
+    } else {
+        TRY(ask(s, request, &reply));
+    }
     (void)json_object_del(reply, "files");
     const json_t *rows = json_object_get(reply, "rows");
     const bool reads = s->command->effect == ANSWER_READS;

@@ -33,7 +33,10 @@ static enum err converge_cluster(struct apply *a)
                          "unseal' first");
     }
     TRY(take_steps(a, true));
-    return dry_run || a->planned == 0 ? ERR_OK : take_steps(a, false);
+    if (dry_run || a->planned == 0) {
+        return ERR_OK;
+    }
+    return take_steps(a, false);
 }
 
 /* A busy member may answer too late. The next attempt sees whether the step took effect. */

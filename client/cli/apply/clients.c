@@ -35,8 +35,9 @@ static enum err spki_of(const struct keyfile_public *key, struct buf *out)
     TRY(buf_append(&pem, bytes_of("", 1), KEY_FILE_MAX));
     for (char *rest = (char *)pem.data; rest != NULL;) {
         const char *line = strsep(&rest, "\n");
-        TRY(line[0] == '-' || line[0] == '\0' ? ERR_OK
-                                              : base64_to(line, strlen(line), out, SPKI_MAX));
+        if (line[0] != '-' && line[0] != '\0') {
+            TRY(base64_to(line, strlen(line), out, SPKI_MAX));
+        }
     }
     return ERR_OK;
 }
@@ -80,25 +81,30 @@ static enum err check_directory(struct apply *a, const struct declared_client *c
     struct client_config config;
     if (a->serving == NULL || !apply_client_has(c, "ringkeep.conf", path)) {
         (void)snprintf(path, sizeof path, "%s", c->directory);
-        const char *nearest = access(path, F_OK) == 0 ? path : dirname(path);
-        return access(nearest, W_OK | X_OK) == 0
-                   ? ERR_OK
-                   : cli_error(a->s, ERR_CONFIG,
-                               "cannot write the files of client %s; create the directory %s, and "
-                               "make it writable",
-                               c->name, nearest);
+        const char *nearest;
+        if (access(path, F_OK) == 0) {
+            nearest = path;
+        } else {
+            nearest = dirname(path);
+        }
+        REQUIRE(access(nearest, W_OK | X_OK) == 0,
+                cli_error(a->s, ERR_CONFIG,
+                          "cannot write the files of client %s; create the directory %s, and "
+                          "make it writable",
+                          c->name, nearest));
+        return ERR_OK;
     }
     char where[CLIENT_PATH];
     if (client_config_find(path, where, why, sizeof why) != ERR_OK ||
         client_config_read(where, 0, &config, why, sizeof why) != ERR_OK) {
         return cli_error(a->s, ERR_CONFIG, "%s", why);
     }
-    return step_is(a->status[a->serving - a->d->members], "cluster_id",
-                   hex_from(bytes_of(config.cluster_id, ID_SIZE), id))
-               ? ERR_OK
-               : cli_error(a->s, ERR_EXISTS,
-                           "%s belongs to another cluster; give client %s another directory", path,
-                           c->name);
+    REQUIRE(step_is(a->status[a->serving - a->d->members], "cluster_id",
+                    hex_from(bytes_of(config.cluster_id, ID_SIZE), id)),
+            cli_error(a->s, ERR_EXISTS,
+                      "%s belongs to another cluster; give client %s another directory", path,
+                      c->name));
+    return ERR_OK;
 }
 
 static bool has_files(const struct declared_client *c)
@@ -138,7 +144,10 @@ static enum err check_registration(struct apply *a,
         return cli_error(a->s, ERR_EXISTS, "client %s has the key of client %s; give it its own",
                          c->name, step_text(own, "name"));
     }
-    const json_t *row = own != NULL ? own : find_name(a, list, c->name);
+    const json_t *row = own;
+    if (own == NULL) {
+        row = find_name(a, list, c->name);
+    }
     if (is_revoked(row)) {
         return cli_error(
             a->s, ERR_REFUSED,
@@ -147,11 +156,11 @@ static enum err check_registration(struct apply *a,
                 : "client %s was revoked; remove its section, or give it a new name and key",
             c->name);
     }
-    return row == own ? ERR_OK
-                      : cli_error(a->s, ERR_EXISTS,
+    REQUIRE(row == own, cli_error(a->s, ERR_EXISTS,
                                   "client %s is registered with another key; put that key back, or "
                                   "give the new one another name",
-                                  c->name);
+                                  c->name));
+    return ERR_OK;
 }
 
 static enum err send_registration(struct step *x)
@@ -170,7 +179,9 @@ static enum err register_client(struct apply *a, const struct declared_client *c
     x509_spki_hash(buf_bytes(&spki), hash);
     const json_t *own = step_row(list, "client", hex_from(bytes_of(hash, sizeof hash), id));
     TRY(check_registration(a, c, list, own));
-    TRY(c->directory == NULL ? ERR_OK : check_directory(a, c));
+    if (c->directory != NULL) {
+        TRY(check_directory(a, c));
+    }
     if (own != NULL && has_files(c)) {
         return ERR_OK;
     }
@@ -191,7 +202,9 @@ static enum err register_client(struct apply *a, const struct declared_client *c
 enum err apply_clients(struct apply *a)
 {
     json_auto_t *list = json_object();
-    TRY(a->d->client_count == 0 ? ERR_OK : apply_list(a, "client list", NULL, &list));
+    if (a->d->client_count != 0) {
+        TRY(apply_list(a, "client list", NULL, &list));
+    }
     if (json_object_get(list, "rows") == NULL) {
         (void)json_object_set_new(list, "rows", json_array());
     }

@@ -145,7 +145,10 @@ static const char *begin_section(struct reader *r, unsigned line, const char *he
     char copy[PROBLEM_SIZE], *rest = copy;
     (void)snprintf(copy, sizeof copy, "%s", header);
     const char *word = strsep(&rest, " \t");
-    const char *name = rest == NULL ? "" : text_unquote(text_trim(rest));
+    const char *name = "";
+    if (rest != NULL) {
+        name = text_unquote(text_trim(rest));
+    }
     for (r->section = CLUSTER; r->section < SECTIONS; r->section++) {
         if (strcasecmp(word, sections[r->section].word) == 0) {
             break;
@@ -175,7 +178,10 @@ static const char *begin_section(struct reader *r, unsigned line, const char *he
 
 static const char *add_policy(struct reader *r, const char *value, struct policy_changes *out)
 {
-    const enum policy_scope scope = r->section == CLUSTER ? POLICY_OF_HSM : POLICY_OF_KEYRING;
+    enum policy_scope scope = POLICY_OF_KEYRING;
+    if (r->section == CLUSTER) {
+        scope = POLICY_OF_HSM;
+    }
     struct policy_change change;
     char why[LIMIT_NAME + 64];
     if (!policy_text_one(scope, value, &change)) {
@@ -187,9 +193,10 @@ static const char *add_policy(struct reader *r, const char *value, struct policy
         policy_text_reason(scope, &verdict, why);
         return problem(r, "cannot set %s: %s", value, why);
     }
-    return policy_change_add(out, change.number, change.value) == ERR_OK
-               ? NULL
-               : "this section sets the policy twice; remove one line";
+    if (policy_change_add(out, change.number, change.value) == ERR_OK) {
+        return NULL;
+    }
+    return "this section sets the policy twice; remove one line";
 }
 
 static const char *add_assignment(struct reader *r, unsigned line, const char *keyring)
@@ -217,7 +224,10 @@ static const char *set_path(struct reader *r,
     char path[CLI_PATH];
     struct stat st;
     const char *slash = strrchr(r->path, '/');
-    const int prefix = value[0] == '/' || slash == NULL ? 0 : (int)(slash - r->path) + 1;
+    int prefix = 0;
+    if (value[0] != '/' && slash != NULL) {
+        prefix = (int)(slash - r->path) + 1;
+    }
     if (snprintf(path, sizeof path, "%.*s%s", prefix, r->path, value) >= PATH_SIZE) {
         return "the path is too long";
     }
@@ -245,10 +255,17 @@ static const char *set_value(struct reader *r,
         return set_path(r, k, value, out);
     }
     if (k->kind == AS_SWITCH) {
-        *out = strcasecmp(value, "yes") == 0 || strcasecmp(value, "true") == 0   ? "yes"
-               : strcasecmp(value, "no") == 0 || strcasecmp(value, "false") == 0 ? "no"
-                                                                                 : NULL;
-        return *out != NULL ? NULL : problem(r, "%s must be yes or no", k->key);
+        if (strcasecmp(value, "yes") == 0 || strcasecmp(value, "true") == 0) {
+            *out = "yes";
+        } else if (strcasecmp(value, "no") == 0 || strcasecmp(value, "false") == 0) {
+            *out = "no";
+        } else {
+            *out = NULL;
+        }
+        if (*out != NULL) {
+            return NULL;
+        }
+        return problem(r, "%s must be yes or no", k->key);
     }
     if (k->kind == AS_NUMBER && (!decimal_parse(value, k->max, &number) || number < k->min)) {
         return problem(r, "%s must be a number from %u to %u", k->key, k->min, k->max);
@@ -276,9 +293,13 @@ static const char *on_line(void *arg, unsigned line, const char *key, const char
         }
         void *field = (char *)r->item + k->offset;
         if (strcasecmp(k->key, key) == 0) {
-            return k->kind == AS_POLICY       ? add_policy(r, value, field)
-                   : k->kind == AS_ASSIGNMENT ? add_assignment(r, line, value)
-                                              : set_value(r, k, value, field);
+            if (k->kind == AS_POLICY) {
+                return add_policy(r, value, field);
+            }
+            if (k->kind == AS_ASSIGNMENT) {
+                return add_assignment(r, line, value);
+            }
+            return set_value(r, k, value, field);
         }
         (void)snprintf(known + used, sizeof known - used, "%s%s", used > 0 ? ", " : "", k->key);
     }
@@ -328,20 +349,24 @@ static enum err check_members(struct reader *r)
             return refuse(r, MEMBER, m->name, "a member needs either socket or via");
         }
     }
-    return d->backup_every_hours == NULL && r->count[BACKUP] > 0
-               ? refuse(r, BACKUP, "", "[backup] needs every_hours")
-               : ERR_OK;
+    if (d->backup_every_hours == NULL && r->count[BACKUP] > 0) {
+        return refuse(r, BACKUP, "", "[backup] needs every_hours");
+    }
+    return ERR_OK;
 }
 
 /* A `policy` line takes precedence over the template. */
 static enum err merge_template(struct cli *s, enum policy_scope scope, struct declared_policies *p)
 {
     struct policy_changes more = { .count = 0 };
-    TRY(p->template_file == NULL ? ERR_OK
-                                 : policy_text_template(s, p->template_file, scope, &more));
+    if (p->template_file != NULL) {
+        TRY(policy_text_template(s, p->template_file, scope, &more));
+    }
     for (unsigned i = 0; i < more.count; i++) {
         const enum err e = policy_change_add(&p->values, more.row[i].number, more.row[i].value);
-        TRY(e == ERR_EXISTS ? ERR_OK : e);
+        if (e != ERR_EXISTS) {
+            TRY(e);
+        }
     }
     return ERR_OK;
 }
@@ -373,7 +398,8 @@ enum err declaration_read(struct cli *s, const char *path, struct declaration *o
     out->keyrings = out->storage->keyrings;
     out->clients = out->storage->clients;
     out->assignments = out->storage->assignments;
-    return out->storage->strings == NULL ? ERR_NOMEM : read_file(&r);
+    REQUIRE(out->storage->strings != NULL, ERR_NOMEM);
+    return read_file(&r);
 }
 
 void declaration_drop(struct declaration *d)

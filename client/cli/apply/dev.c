@@ -62,7 +62,11 @@ static void print_exports(const struct dev *d, json_t *variables)
          i = json_object_iter_next(variables, i)) {
         (void)fprintf(out, "export %s='", json_object_iter_key(i));
         for (const char *c = json_string_value(json_object_iter_value(i)); *c != '\0'; c++) {
-            (void)(*c == '\'' ? fputs("'\\''", out) : fputc(*c, out));
+            if (*c == '\'') {
+                (void)fputs("'\\''", out);
+            } else {
+                (void)fputc(*c, out);
+            }
         }
         (void)fputs("'\n", out);
     }
@@ -148,7 +152,9 @@ static enum err run_command(struct dev *d, json_t *variables, int origin, int *s
 {
     BUF_SCOPED token = { 0 };
     sigset_t all, before;
-    TRY(d->gateway[0] == '\0' ? ERR_OK : cli_file_text(d->s, DEV_TOKEN, TOKEN_MAX, &token));
+    if (d->gateway[0] != '\0') {
+        TRY(cli_file_text(d->s, DEV_TOKEN, TOKEN_MAX, &token));
+    }
     if (origin >= 0 && fchdir(origin) != 0) {
         return syserr("return to the working directory");
     }
@@ -165,7 +171,8 @@ static enum err run_command(struct dev *d, json_t *variables, int origin, int *s
     (void)sigprocmask(SIG_SETMASK, &before, NULL);
     const bool waited = pid > 0 && waitpid(pid, status, 0) == pid;
     command_pid = -1; /* signals no longer matter */
-    return waited ? ERR_OK : syserr("run %s", d->s->words[0]);
+    REQUIRE(waited, syserr("run %s", d->s->words[0]));
+    return ERR_OK;
 }
 
 static enum err serve(struct dev *d, int origin, int *status)
@@ -210,6 +217,10 @@ enum err cli_dev(struct cli *s)
     if (WIFSIGNALED(status) && WTERMSIG(status) == SIGINT) {
         (void)raise(SIGINT); /* only then does a calling script stop too */
     }
-    s->code = WIFSIGNALED(status) ? BY_SIGNAL + WTERMSIG(status) : WEXITSTATUS(status);
+    if (WIFSIGNALED(status)) {
+        s->code = BY_SIGNAL + WTERMSIG(status);
+    } else {
+        s->code = WEXITSTATUS(status);
+    }
     return e;
 }

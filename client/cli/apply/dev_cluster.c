@@ -42,7 +42,10 @@ enum err dev_fail(struct dev *d, const char *what)
         FD_SCOPED fd = open(logs[i], O_RDONLY | O_CLOEXEC);
         const bool cut = fd >= 0 && lseek(fd, -LOG_TAIL, SEEK_END) > 0;
         if (fd >= 0 && read(fd, tail, LOG_TAIL) > 0) {
-            const char *line = cut ? strchr(tail, '\n') : NULL;
+            const char *line = NULL;
+            if (cut) {
+                line = strchr(tail, '\n');
+            }
             (void)fprintf(d->s->err, "-- %s\n%s", logs[i], line != NULL ? line + 1 : tail);
         }
     }
@@ -68,10 +71,16 @@ static enum err enter_directory(struct dev *d)
 {
     char name[CLI_PATH];
     const char *kept = d->s->options.dir, *base = secure_getenv("TMPDIR");
-    base = base != NULL && base[0] != '\0' ? base : "/tmp";
+    if (base == NULL || base[0] == '\0') {
+        base = "/tmp";
+    }
     (void)snprintf(name, sizeof name, "%s/ringkeep-dev.XXXXXX", base);
-    const bool made =
-        kept == NULL ? mkdtemp(name) != NULL : file_make_directory(kept, 0700, NULL) == ERR_OK;
+    bool made;
+    if (kept == NULL) {
+        made = mkdtemp(name) != NULL;
+    } else {
+        made = file_make_directory(kept, 0700, NULL) == ERR_OK;
+    }
     if (!made || chdir(kept != NULL ? kept : name) != 0 || getcwd(d->dir, sizeof d->dir) == NULL) {
         return cli_error(d->s, ERR_USAGE,
                          "cannot use the directory %s: %s; give another with --dir",
@@ -94,11 +103,10 @@ static enum err lock_directory(struct dev *d, int *lock)
     if (*lock < 0) {
         return cli_error(d->s, ERR_USAGE, "cannot write in %s: %s", d->dir, strerror(errno));
     }
-    return flock(*lock, LOCK_EX | LOCK_NB) == 0
-               ? ERR_OK
-               : cli_error(d->s, ERR_EXISTS,
-                           "another 'ringkeep dev' uses %s; stop it, or give another --dir",
-                           d->dir);
+    REQUIRE(flock(*lock, LOCK_EX | LOCK_NB) == 0,
+            cli_error(d->s, ERR_EXISTS,
+                      "another 'ringkeep dev' uses %s; stop it, or give another --dir", d->dir));
+    return ERR_OK;
 }
 
 enum err dev_open(struct dev *d)
@@ -136,7 +144,9 @@ enum err dev_open(struct dev *d)
                                             { gateway, "gateway.log" } };
     const bool kept = d->s->options.dir != NULL;
     TRY(enter_directory(d));
-    TRY(kept ? lock_directory(d, &lock) : ERR_OK);
+    if (kept) {
+        TRY(lock_directory(d, &lock));
+    }
     return scratch_begin(d->s, &d->scratch, kept ? NULL : d->dir, both);
 }
 
@@ -184,13 +194,18 @@ static enum err choose_ports(struct dev *d)
 {
     FD_SCOPED fd = open("ports", O_RDONLY | O_CLOEXEC);
     size_t got = 0;
-    TRY(fd < 0 ? ERR_OK : file_read(fd, d->port, sizeof d->port, &got));
+    if (fd >= 0) {
+        TRY(file_read(fd, d->port, sizeof d->port, &got));
+    }
     TRY(scratch_member(d->s, &d->scratch, "member/ringkeepd.conf", DEV_NAME, d->port));
     TRY(scratch_port(d->s, &d->scratch, &d->port[DEV_PORT_TRANSIT]));
     TRY(scratch_port(d->s, &d->scratch, &d->port[DEV_PORT_MONITORING]));
     TRY(file_save("ports", bytes_of(d->port, sizeof d->port), 0600,
                   FILE_SOLE_WRITER | FILE_NO_SYNC));
-    return exists(DEV_CLIENT) ? redirect_client(d) : ERR_OK;
+    if (!exists(DEV_CLIENT)) {
+        return ERR_OK;
+    }
+    return redirect_client(d);
 }
 
 static enum err set_up_cluster(struct dev *d)
@@ -215,7 +230,10 @@ static enum err set_up_cluster(struct dev *d)
         .assignment_count = 1,
     };
     const enum err e = apply_declaration(&s, &wanted, d->s->options.verbose ? s.err : NULL, NULL);
-    return step_is_transient(e) ? dev_fail(d, "the member does not serve") : e;
+    if (!step_is_transient(e)) {
+        return e;
+    }
+    return dev_fail(d, "the member does not serve");
 }
 
 /* -- the gateway -- */
@@ -273,7 +291,9 @@ static enum err start_gateway(struct dev *d)
     (void)snprintf(address, sizeof address, "127.0.0.1:%u", d->port[DEV_PORT_TRANSIT]);
     (void)snprintf(monitoring, sizeof monitoring, "127.0.0.1:%u", d->port[DEV_PORT_MONITORING]);
     (void)unlink("gateway.conf"); /* the ports may have changed */
-    TRY(run_gateway(setup, -1) ? ERR_OK : dev_fail(d, "the gateway was not set up"));
+    if (!run_gateway(setup, -1)) {
+        TRY(dev_fail(d, "the gateway was not set up"));
+    }
     scratch_start_next(&d->scratch);
     while (!gateway_is_ready(d) || !(exists(DEV_TOKEN) || issue_token(d))) {
         if (scratch_has_ended(&d->scratch, 0) || !step_pause(&since_ms, GATEWAY_MS)) {
@@ -296,5 +316,8 @@ enum err dev_start(struct dev *d)
         return dev_fail(d, "the member did not start");
     }
     TRY(set_up_cluster(d));
-    return d->gateway[0] == '\0' ? ERR_OK : start_gateway(d);
+    if (d->gateway[0] == '\0') {
+        return ERR_OK;
+    }
+    return start_gateway(d);
 }

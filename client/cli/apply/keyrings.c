@@ -37,10 +37,10 @@ static enum err read_password(struct keyring_work *w, const char *file, struct c
     } else {
         TRY(password_get(&x.cli, "password", "keyring password", true, out));
     }
-    return out->size >= min && out->size <= max
-               ? ERR_OK
-               : cli_error(w->a->s, ERR_PIN_LENGTH, "the password in %s must have %zu to %zu bytes",
-                           file, min, max);
+    REQUIRE(out->size >= min && out->size <= max,
+            cli_error(w->a->s, ERR_PIN_LENGTH, "the password in %s must have %zu to %zu bytes",
+                      file, min, max));
+    return ERR_OK;
 }
 
 /* Unless it is declared, the initial password is derived from the final one. *p holds it. */
@@ -50,8 +50,15 @@ static enum err give_initial(struct keyring_work *w,
                              struct cli_password *p)
 {
     const struct declared_keyring *k = w->k;
-    TRY(k->pin_file == NULL ? ERR_OK : read_password(w, k->pin_file, p));
-    const char *file = k->pin_file != NULL && !w->needs_change ? k->pin_file : k->initial_pin_file;
+    if (k->pin_file != NULL) {
+        TRY(read_password(w, k->pin_file, p));
+    }
+    const char *file;
+    if (k->pin_file != NULL && !w->needs_change) {
+        file = k->pin_file;
+    } else {
+        file = k->initial_pin_file;
+    }
     if (file != NULL) {
         step_password(x, purpose, file);
         return read_password(w, file, p);
@@ -98,19 +105,24 @@ static enum err assign(struct keyring_work *w, const struct declared_client *c, 
         (void)apply_client_has(c, "ringkeep.conf", w->config);
     }
     step_begin(&x, w->a, w->a->serving, "keyring assign", w->k->label, c->name);
-    return step_row(list, "name", c->name) != NULL
-               ? ERR_OK
-               : step_take(&x, "%s to %s", w->k->label, c->name);
+    if (step_row(list, "name", c->name) != NULL) {
+        return ERR_OK;
+    }
+    return step_take(&x, "%s to %s", w->k->label, c->name);
 }
 
 static enum err assign_all(struct keyring_work *w)
 {
     json_auto_t *list = NULL;
     const struct declaration *d = w->a->d;
-    TRY(w->existed ? apply_list(w->a, "keyring clients", w->k->label, &list) : ERR_OK);
+    if (w->existed) {
+        TRY(apply_list(w->a, "keyring clients", w->k->label, &list));
+    }
     for (size_t i = 0; i < d->assignment_count; i++) {
         const struct declared_assignment *x = &d->assignments[i];
-        TRY(strcmp(x->keyring, w->k->label) == 0 ? assign(w, x->client, list) : ERR_OK);
+        if (strcmp(x->keyring, w->k->label) == 0) {
+            TRY(assign(w, x->client, list));
+        }
     }
     return ERR_OK;
 }
@@ -139,7 +151,9 @@ enum err apply_await_members(struct apply *a)
     for (size_t i = 0; i < a->d->member_count;) {
         TRY(step_read(a, &a->d->members[i], "status", NULL, &status));
         const bool current = json_integer_value(json_object_get(status, "visible")) >= index;
-        i += current || !step_pause(&since_ms, a->wait_ms) ? 1 : 0;
+        if (current || !step_pause(&since_ms, a->wait_ms)) {
+            i++;
+        }
     }
     while (a->attended && lists_lagging_member(status, index) && step_pause(&since_ms, REPORT_MS)) {
         TRY(step_read(a, a->serving, "status", NULL, &status));
@@ -187,7 +201,9 @@ static enum err prepare_login(struct keyring_work *w, struct step *x, const char
                          "initial_pin_file and let the keyring's owner run that command",
                          command, label);
     }
-    TRY(w->existed ? step_read(a, a->serving, "keyring roles", label, &roles) : ERR_OK);
+    if (w->existed) {
+        TRY(step_read(a, a->serving, "keyring roles", label, &roles));
+    }
     if (step_is(roles, "identity", "dual")) {
         return cli_error(a->s, ERR_REFUSED, "keyring %s has its own KRSO, who must run '%s'", label,
                          command);
@@ -195,7 +211,10 @@ static enum err prepare_login(struct keyring_work *w, struct step *x, const char
     TRY(step_check_attempts(a, roles, role, label));
     x->cli.options.config = w->config;
     x->as_client = true;
-    return a->planning ? ERR_OK : apply_await_slot(a, w->config, label);
+    if (a->planning) {
+        return ERR_OK;
+    }
+    return apply_await_slot(a, w->config, label);
 }
 
 enum err apply_change_password(struct step *x)
@@ -275,18 +294,30 @@ static enum err apply_keyring(struct apply *a, const struct declared_keyring *k,
                          "with 'ringkeep keyring undelete'",
                          k->label);
     }
-    w.needs_change = w.existed ? state_keyring_of(step_text(row, "state")) == STATE_KEYRING_UNUSED
-                               : a->hsm.value[POLICY_HSM_FORCE_CHANGE] != 0;
-    TRY(w.existed ? ERR_OK : create(&w));
+    if (w.existed) {
+        w.needs_change = state_keyring_of(step_text(row, "state")) == STATE_KEYRING_UNUSED;
+    } else {
+        w.needs_change = a->hsm.value[POLICY_HSM_FORCE_CHANGE] != 0;
+    }
+    if (!w.existed) {
+        TRY(create(&w));
+    }
     TRY(assign_all(&w));
-    TRY(k->pin_file == NULL || !w.needs_change ? ERR_OK : set_password(&w));
-    return w.existed && k->policies.values.count > 0 ? set_policies(&w) : ERR_OK;
+    if (k->pin_file != NULL && w.needs_change) {
+        TRY(set_password(&w));
+    }
+    if (w.existed && k->policies.values.count > 0) {
+        return set_policies(&w);
+    }
+    return ERR_OK;
 }
 
 enum err apply_keyrings(struct apply *a)
 {
     json_auto_t *list = NULL;
-    TRY(a->d->keyring_count == 0 ? ERR_OK : apply_list(a, "keyring list", NULL, &list));
+    if (a->d->keyring_count != 0) {
+        TRY(apply_list(a, "keyring list", NULL, &list));
+    }
     for (size_t i = 0; i < a->d->keyring_count; i++) {
         TRY(apply_keyring(a, &a->d->keyrings[i], list));
     }

@@ -66,7 +66,10 @@ static unsigned rank(const struct apply *a, const struct declared_member *m)
     if (!is_in(a, m, STATE_MEMBER_AUTHORIZED)) {
         return is_in(a, m, STATE_MEMBER_SEALED) ? 2 : 1;
     }
-    return state_raft_of(step_text(status_of(a, m), "role")) == STATE_RAFT_LEADER ? 4 : 3;
+    if (state_raft_of(step_text(status_of(a, m), "role")) == STATE_RAFT_LEADER) {
+        return 4;
+    }
+    return 3;
 }
 
 static enum err survey_member(struct apply *a, const struct declared_member *m)
@@ -86,7 +89,9 @@ static enum err survey_member(struct apply *a, const struct declared_member *m)
                          "(state: %s); 'ringkeep status' on it names the next step",
                          m->name, step_text(status, "state"));
     }
-    a->serving = rank(a, m) > rank(a, a->serving) ? m : a->serving;
+    if (rank(a, m) > rank(a, a->serving)) {
+        a->serving = m;
+    }
     return ERR_OK;
 }
 
@@ -150,17 +155,20 @@ static enum err check_creation(struct apply *a)
                              path);
         }
     }
-    return is_non_voting(a->d->members)
-               ? cli_error(a->s, ERR_CONFIG,
-                           "the first member creates the cluster; list a voter first")
-               : ERR_OK;
+    REQUIRE(
+        !is_non_voting(a->d->members),
+        cli_error(a->s, ERR_CONFIG, "the first member creates the cluster; list a voter first"));
+    return ERR_OK;
 }
 
 enum err apply_survey(struct apply *a)
 {
     a->serving = NULL;
     TRY(each_member(a, survey_member));
-    return a->serving == NULL ? check_creation(a) : each_member(a, check_membership);
+    if (a->serving == NULL) {
+        return check_creation(a);
+    }
+    return each_member(a, check_membership);
 }
 
 /* -- unsealing -- */
@@ -224,18 +232,29 @@ static enum err unseal(struct apply *a, const struct declared_member *m)
     if (is_new(a, m) || is_in(a, m, STATE_MEMBER_AUTHORIZED)) {
         return ERR_OK;
     }
-    TRY(is_in(a, m, STATE_MEMBER_SEALED) ? check_tamper(a, m) : ERR_OK);
-    TRY(m == a->serving ? ERR_OK : watch_unsealing(a, m, a->wait_ms / 2));
-    TRY(m != a->serving && is_in(a, m, STATE_MEMBER_SEALED) ? check_tamper(a, m)
-                                                            : ERR_OK); /* after the wait */
+    if (is_in(a, m, STATE_MEMBER_SEALED)) {
+        TRY(check_tamper(a, m));
+    }
+    if (m != a->serving) {
+        TRY(watch_unsealing(a, m, a->wait_ms / 2));
+    }
+    /* after the wait */
+    if (m != a->serving && is_in(a, m, STATE_MEMBER_SEALED)) {
+        TRY(check_tamper(a, m));
+    }
     step_begin(&x, a, m, "cluster unseal", NULL, NULL);
-    TRY(is_in(a, m, STATE_MEMBER_SEALED) ? step_take(&x, "%s", m->name) : ERR_OK);
+    if (is_in(a, m, STATE_MEMBER_SEALED)) {
+        TRY(step_take(&x, "%s", m->name));
+    }
     return await_unsealed(a, m);
 }
 
 static enum err unseal_other(struct apply *a, const struct declared_member *m)
 {
-    return m == a->serving ? ERR_OK : unseal(a, m);
+    if (m == a->serving) {
+        return ERR_OK;
+    }
+    return unseal(a, m);
 }
 
 /* -- cores and membership -- */
@@ -269,7 +288,10 @@ enum err apply_core(struct apply *a, const struct declared_member *m)
     if (x.policies[0] != '\0') {
         return step_take(&x, "%s with %s", m->name, x.policies);
     }
-    return exists ? ERR_OK : step_take(&x, "%s", m->name);
+    if (exists) {
+        return ERR_OK;
+    }
+    return step_take(&x, "%s", m->name);
 }
 
 static enum err create_cluster(struct step *x)
@@ -325,16 +347,19 @@ static enum err join(struct apply *a, const struct declared_member *m)
 /* `vote` lags behind a demotion or promotion, but earlier releases report nothing else. */
 static bool is_set_non_voting(const json_t *row)
 {
-    return step_is(row, "may_vote", "")
-               ? state_raft_of(step_text(row, "vote")) == STATE_RAFT_NON_VOTING
-               : step_is(row, "may_vote", "no");
+    if (step_is(row, "may_vote", "")) {
+        return state_raft_of(step_text(row, "vote")) == STATE_RAFT_NON_VOTING;
+    }
+    return step_is(row, "may_vote", "no");
 }
 
 static enum err set_voting(struct apply *a, const struct declared_member *m)
 {
     json_auto_t *members = NULL;
     struct step x;
-    TRY(m->voting == NULL ? ERR_OK : apply_list(a, "member list", NULL, &members));
+    if (m->voting != NULL) {
+        TRY(apply_list(a, "member list", NULL, &members));
+    }
     const json_t *row = step_row(members, "name", m->name);
     if (row == NULL || is_set_non_voting(row) == is_non_voting(m)) {
         return ERR_OK;
@@ -353,8 +378,10 @@ static enum err set_schedule(struct apply *a, const struct declared_member *m)
         (uint64_t)json_integer_value(json_object_get(status, "backup_every_hours"));
     const uint64_t kept = (uint64_t)json_integer_value(json_object_get(status, "backup_keep"));
     const uint64_t wanted = decimal_or(d->backup_every_hours, UINT32_MAX, 0);
-    const uint64_t keep =
-        wanted == 0 || d->backup_keep == NULL ? kept : decimal_or(d->backup_keep, UINT32_MAX, 0);
+    uint64_t keep = kept;
+    if (wanted != 0 && d->backup_keep != NULL) {
+        keep = decimal_or(d->backup_keep, UINT32_MAX, 0);
+    }
     if (keep < kept) {
         return cli_error(a->s, ERR_REFUSED,
                          "%s keeps %llu backups, and keeping fewer deletes some, which apply never "
@@ -367,12 +394,17 @@ static enum err set_schedule(struct apply *a, const struct declared_member *m)
                     a->s->err);
     }
     step_begin(&x, a, m, "backup schedule", d->backup_every_hours, d->backup_keep);
-    return hours == wanted && keep == kept ? ERR_OK : step_take(&x, "%s", m->name);
+    if (hours == wanted && keep == kept) {
+        return ERR_OK;
+    }
+    return step_take(&x, "%s", m->name);
 }
 
 enum err apply_unseal(struct apply *a)
 {
-    TRY(a->serving == NULL ? ERR_OK : unseal(a, a->serving));
+    if (a->serving != NULL) {
+        TRY(unseal(a, a->serving));
+    }
     return each_member(a, unseal_other);
 }
 
@@ -384,6 +416,8 @@ enum err apply_members(struct apply *a)
         TRY(await_unsealed(a, a->d->members));
     }
     TRY(each_member(a, join));
-    TRY(a->d->backup_every_hours == NULL ? ERR_OK : each_member(a, set_schedule));
+    if (a->d->backup_every_hours != NULL) {
+        TRY(each_member(a, set_schedule));
+    }
     return each_member(a, set_voting);
 }

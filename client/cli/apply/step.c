@@ -53,7 +53,9 @@ bool step_is_transient(enum err e)
 bool step_pause(uint64_t *since_ms, uint64_t limit_ms)
 {
     const uint64_t now_ms = clock_mono_ms(clock_system());
-    *since_ms = *since_ms == 0 ? now_ms : *since_ms;
+    if (*since_ms == 0) {
+        *since_ms = now_ms;
+    }
     if (now_ms - *since_ms >= limit_ms) {
         return false;
     }
@@ -109,7 +111,9 @@ void step_begin(struct step *x,
                 const char *second)
 {
     const struct declaration *d = a->d;
-    at = at == NULL ? d->members : at;
+    if (at == NULL) {
+        at = d->members;
+    }
     *x = (struct step){ .a = a, .at = at, .cli = aimed_at(a, at) };
     x->cli.command = command_named(command);
     assert(x->cli.command != NULL);
@@ -164,7 +168,9 @@ enum err apply_list(struct apply *a, const char *command, const char *argument, 
 {
     uint64_t since_ms = 0;
     do {
-        TRY(a->serving == NULL ? ERR_OK : step_read(a, a->serving, command, argument, reply));
+        if (a->serving != NULL) {
+            TRY(step_read(a, a->serving, command, argument, reply));
+        }
         if (json_object_get(*reply, "as_of") == NULL) {
             return ERR_OK;
         }
@@ -219,15 +225,20 @@ static enum err ask_once(struct step *x, const struct answer_login *login)
     assert(login->role == ROLE_PO || login->role == ROLE_CO);
     struct cli_password *p = login->role == ROLE_PO ? &a->po : &a->co;
     step_secret(x, login->purpose, p);
-    return p->size > 0 || a->s->options.dry_run
-               ? ERR_OK
-               : password_get(a->s, login->purpose, password_name(login), false, p);
+    if (p->size > 0 || a->s->options.dry_run) {
+        return ERR_OK;
+    }
+    return password_get(a->s, login->purpose, password_name(login), false, p);
 }
 
 static enum err check_officer(struct step *x, const struct answer_login *login)
 {
     json_auto_t *roles = NULL;
-    TRY(x->a->attended ? ask_once(x, login) : check_secret(x, login));
+    if (x->a->attended) {
+        TRY(ask_once(x, login));
+    } else {
+        TRY(check_secret(x, login));
+    }
     if (x->a->planning || login->set) {
         return ERR_OK;
     }
@@ -292,7 +303,10 @@ static enum err add_verdict(struct step *x,
                             bool exists,
                             const struct policy_verdict *v)
 {
-    const enum policy_scope scope = keyring == NULL ? POLICY_OF_HSM : POLICY_OF_KEYRING;
+    enum policy_scope scope = POLICY_OF_KEYRING;
+    if (keyring == NULL) {
+        scope = POLICY_OF_HSM;
+    }
     char name[LIMIT_NAME],
         why[LIMIT_NAME + 64] =
             "that destroys keys, which apply never does; see 'ringkeep policy set --dry-run'";

@@ -17,12 +17,18 @@ static enum err mark_if_damaged(int fd, struct archive_head *head)
 {
     BUF_SCOPED file = { 0 };
     struct bytes transfers;
-    const enum err e = lseek(fd, 0, SEEK_SET) == 0 ? buf_read(&file, fd, LIMIT_ARCHIVE) : ERR_IO;
+    enum err e = ERR_IO;
+    if (lseek(fd, 0, SEEK_SET) == 0) {
+        e = buf_read(&file, fd, LIMIT_ARCHIVE);
+    }
     if (e != ERR_OK || archive_read(buf_bytes(&file), head, &transfers) != ERR_OK) {
         memset(head->magic, 0, sizeof head->magic);
         memset(head->objects, 0, sizeof head->objects);
     }
-    return e == ERR_NOMEM ? e : ERR_OK;
+    if (e == ERR_NOMEM) {
+        return e;
+    }
+    return ERR_OK;
 }
 
 static enum err add(
@@ -39,7 +45,9 @@ static enum err add(
         memcmp(slot.head.magic, ARCHIVE_MAGIC, sizeof slot.head.magic) != 0) {
         return ERR_OK;
     }
-    TRY(verify ? mark_if_damaged(fd, &slot.head) : ERR_OK);
+    if (verify) {
+        TRY(mark_if_damaged(fd, &slot.head));
+    }
     memcpy(slot.name, name, strnlen(name, sizeof slot.name));
     return buf_append(out, bytes_of(&slot, sizeof slot), LIST_MAX);
 }
@@ -48,9 +56,14 @@ static enum err list(struct cli *s, const char *directory, bool verify, struct b
 {
     struct dirent **found = NULL;
     const int n = scandir(directory, &found, NULL, alphasort);
-    enum err e = n < 0 ? cli_error(s, ERR_USAGE, "%s: %s", directory, strerror(errno)) : ERR_OK;
+    enum err e = ERR_OK;
+    if (n < 0) {
+        e = cli_error(s, ERR_USAGE, "%s: %s", directory, strerror(errno));
+    }
     for (int i = 0; i < n; i++) {
-        e = e == ERR_OK ? add(s, directory, found[i]->d_name, verify, out) : e;
+        if (e == ERR_OK) {
+            e = add(s, directory, found[i]->d_name, verify, out);
+        }
         free(found[i]);
     }
     free(found);
@@ -63,10 +76,10 @@ enum err archive_slots_check(struct cli *s,
                              struct bytes *transfers)
 {
     const enum err e = archive_read(file, head, transfers);
-    return e == ERR_OK ? e
-                       : cli_error(s, ERR_DATA_INVALID, "the file is %s; nothing was changed",
-                                   e == ERR_MALFORMED ? "not a partition archive"
-                                                      : "damaged or incomplete");
+    REQUIRE(e == ERR_OK,
+            cli_error(s, ERR_DATA_INVALID, "the file is %s; nothing was changed",
+                      e == ERR_MALFORMED ? "not a partition archive" : "damaged or incomplete"));
+    return e;
 }
 
 enum err archive_slots_do(

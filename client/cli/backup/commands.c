@@ -20,7 +20,10 @@
 
 static enum err check_written(struct cli *s, enum err e)
 {
-    return e == ERR_OK ? e : cli_error(s, e, "cannot write the backup: %s", strerror(errno));
+    if (e == ERR_OK) {
+        return e;
+    }
+    return cli_error(s, e, "cannot write the backup: %s", strerror(errno));
 }
 
 enum err backup_fetch(struct cli *s, int fd, const char *name, int file)
@@ -88,7 +91,10 @@ static enum err fetch_to_file(struct cli *s, int fd, const char *name, char path
         return cli_error(s, ERR_USAGE, "--out: the path is too long");
     }
     TRY(cli_file_target(s, path, target, &into));
-    return into >= 0 ? fetch_into(s, fd, name, into) : fetch_atomically(s, fd, name, target);
+    if (into >= 0) {
+        return fetch_into(s, fd, name, into);
+    }
+    return fetch_atomically(s, fd, name, target);
 }
 
 _Static_assert(BACKUP_OUT == PATH_MAX, "backup.h");
@@ -110,12 +116,13 @@ static enum err delete_member_copy(struct cli *s, int fd, const char *name)
                       name);
         return ERR_OK;
     }
-    return r.reply != NULL
-               ? cli_report(s, e, &link.failure)
-               : cli_error(s, e,
-                           "the file is written, but the member did not respond, so %s may remain "
-                           "in its backup directory: ringkeep backup delete %s",
-                           name, name);
+    if (r.reply != NULL) {
+        return cli_report(s, e, &link.failure);
+    }
+    return cli_error(s, e,
+                     "the file is written, but the member did not respond, so %s may remain "
+                     "in its backup directory: ringkeep backup delete %s",
+                     name, name);
 }
 
 enum err backup_move_to_output(struct cli *s, int fd, const char *name, char path[BACKUP_OUT])
@@ -143,7 +150,10 @@ static enum err create(struct cli *s, int fd)
     if (s->options.out != NULL) {
         TRY(backup_move_to_output(s, fd, name, path));
         if (path[0] == '\0') {
-            return unconfirmed ? cli_error(s, ERR_OK, BACKUP_UNCONFIRMED) : ERR_OK;
+            if (!unconfirmed) {
+                return ERR_OK;
+            }
+            return cli_error(s, ERR_OK, BACKUP_UNCONFIRMED);
         }
     }
     cli_fields_begin(&a);
@@ -184,9 +194,10 @@ static const char *signer(struct cli *s, const struct backup_head *h)
     if (!known_cores_has(s, h->core_id, id_pub)) {
         return "an unknown core: the shares will show whether it belongs to the cluster";
     }
-    return bytes_equal(bytes_of(id_pub, 32), bytes_of(h->id_pub, 32))
-               ? "a known core"
-               : "NOT the core that is pinned under this id";
+    if (bytes_equal(bytes_of(id_pub, 32), bytes_of(h->id_pub, 32))) {
+        return "a known core";
+    }
+    return "NOT the core that is pinned under this id";
 }
 
 enum err cli_backup_verify(struct cli *s)
@@ -283,8 +294,11 @@ enum err cli_backup_restore(struct cli *s)
     TRY(backup_input_open(s, s->argument[0], &in));
     TRY(backup_inspect(s, &in, &b));
     TRY(backup_shares(s, &b, &shares));
-    TRY(o.keyring != NULL ? restore_keyring(s, o, message, sizeof(message))
-                          : backup_open(s, &o, message, sizeof(message)));
+    if (o.keyring != NULL) {
+        TRY(restore_keyring(s, o, message, sizeof(message)));
+    } else {
+        TRY(backup_open(s, &o, message, sizeof(message)));
+    }
     const bool unconfirmed = backup_is_unconfirmed(&b.head);
     (void)snprintf(warning, sizeof(warning), "%s%s%s", unconfirmed ? BACKUP_UNCONFIRMED : "",
                    unconfirmed && keyring.warning[0] != '\0' ? "; " : "", keyring.warning);

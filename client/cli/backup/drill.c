@@ -126,7 +126,9 @@ static enum err run(struct cli *s, struct drill *d, struct result *x)
     s->options.via = NULL;
     TRY(initialise(s, &so));
     TRY(backup_open(s, &o, message, sizeof(message)));
-    TRY(s->options.keyring != NULL ? ask_holders(s, x) : ERR_OK);
+    if (s->options.keyring != NULL) {
+        TRY(ask_holders(s, x));
+    }
     return open_all(s, x);
 }
 
@@ -152,7 +154,11 @@ static enum err record_drill(struct cli *s, const struct result *x, bool ok)
         output_clean(why);
         (void)fprintf(s->err, "ringkeep: the member has not recorded this drill: %s\n", why);
     }
-    return e == ERR_POLICY ? ERR_OK : e; /* the drill itself is still valid */
+    /* the drill itself is still valid */
+    if (e == ERR_POLICY) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static enum err run_and_record(struct cli *s, struct drill *d, struct result *x)
@@ -163,7 +169,8 @@ static enum err run_and_record(struct cli *s, struct drill *d, struct result *x)
     s->options.socket = socket;
     s->options.via = via;
     const enum err recorded = record_drill(s, x, e == ERR_OK);
-    return e != ERR_OK ? e : recorded;
+    TRY(e);
+    return recorded;
 }
 
 static enum err ask_secrets(struct cli *s,

@@ -42,9 +42,12 @@ enum err drill_begin(struct cli *s, struct drill *d)
     (void)snprintf(path, sizeof path, "%s/start.log", d->dir);
     TRY(scratch_begin(s, &d->scratch, d->dir, member));
     (void)snprintf(path, sizeof path, "%s/ringkeepd.conf", d->dir);
-    const enum err e = chmod(d->dir, 0711) != 0
-                           ? syserr("chmod %s", d->dir)
-                           : scratch_member(s, &d->scratch, path, DRILL_MEMBER, port);
+    enum err e;
+    if (chmod(d->dir, 0711) != 0) {
+        e = syserr("chmod %s", d->dir);
+    } else {
+        e = scratch_member(s, &d->scratch, path, DRILL_MEMBER, port);
+    }
     if (e != ERR_OK) {
         drill_end(d);
     }

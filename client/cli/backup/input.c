@@ -21,8 +21,16 @@
 
 static const char *temporary_directory(const struct cli *s)
 {
-    const char *named = s->options.dir != NULL ? s->options.dir : secure_getenv("TMPDIR");
-    return named != NULL && named[0] != '\0' ? named : "/tmp";
+    const char *named;
+    if (s->options.dir != NULL) {
+        named = s->options.dir;
+    } else {
+        named = secure_getenv("TMPDIR");
+    }
+    if (named != NULL && named[0] != '\0') {
+        return named;
+    }
+    return "/tmp";
 }
 
 static enum err cannot_copy(struct cli *s, const struct backup_input *in, int why)
@@ -38,7 +46,10 @@ static enum err open_temporary(struct cli *s, struct backup_input *in)
     char path[PATH_MAX];
     (void)snprintf(path, sizeof(path), "%s/ringkeep-backup.XXXXXX", temporary_directory(s));
     in->fd = mkostemp(path, O_CLOEXEC);
-    return in->fd >= 0 && unlink(path) == 0 ? ERR_OK : cannot_copy(s, in, errno);
+    if (in->fd >= 0 && unlink(path) == 0) {
+        return ERR_OK;
+    }
+    return cannot_copy(s, in, errno);
 }
 
 /* Checks the free disk space, so that an endless stream cannot fill a disk that a member may be
@@ -105,7 +116,9 @@ static enum err copy_from_member(struct cli *s, struct backup_input *in)
         e = cli_report(s, e, &link.failure);
     } else {
         e = open_temporary(s, in);
-        e = e == ERR_OK ? backup_fetch(s, listener.fd, in->name, in->fd) : e;
+        if (e == ERR_OK) {
+            e = backup_fetch(s, listener.fd, in->name, in->fd);
+        }
     }
     admin_relay_close(&listener);
     return e;

@@ -27,7 +27,8 @@ enum err cli_request_begin(struct cli *s, struct cli_request *l, const char *com
     l->m.arguments = l->arguments;
     l->m.envelopes = l->envelopes;
     const bool works = crypt_init() == ERR_OK && crypt_random(l->ts, sizeof(l->ts)) == ERR_OK;
-    return works ? ERR_OK : cli_error(s, ERR_CRYPTO, "cannot initialize OpenSSL");
+    REQUIRE(works, cli_error(s, ERR_CRYPTO, "cannot initialize OpenSSL"));
+    return ERR_OK;
 }
 
 static Ringkeep__AdminArgument *add(struct cli_request *l, const char *name)
@@ -125,7 +126,10 @@ enum err cli_fields_show(struct cli *s, struct cli_fields *a)
 const char *backup_field(const struct cli_reply *r, const char *name)
 {
     const Ringkeep__AdminField *f = admin_socket_field(r, name);
-    return f == NULL || f->text == NULL ? "" : f->text;
+    if (f == NULL || f->text == NULL) {
+        return "";
+    }
+    return f->text;
 }
 
 /* -- waiting for a job -- */
@@ -145,7 +149,10 @@ enum err backup_follow(struct cli *s, int fd, struct cli_reply *r)
         (void)progress_show(&progress, admin_socket_number(r, "done"));
         if (over) {
             const enum err e = err_from_wire((unsigned)admin_socket_number(r, "error"));
-            return e == ERR_OK ? e : cli_error(s, e, "%s", backup_field(r, "text"));
+            if (e == ERR_OK) {
+                return e;
+            }
+            return cli_error(s, e, "%s", backup_field(r, "text"));
         }
         (void)poll(NULL, 0, POLL_MS);
     }
@@ -166,7 +173,9 @@ static enum err check_at(struct cli *s, int fd, struct backup_file_info *out, co
     while (e == ERR_OK) {
         (void)progress_show(&progress, done);
         e = backup_reader_next(file, &chunk, &last, why);
-        done += e == ERR_OK ? chunk.size : 0;
+        if (e == ERR_OK) {
+            done += chunk.size;
+        }
     }
     if (e == ERR_NOTFOUND) {
         out->head = *backup_reader_head(file);
@@ -183,20 +192,32 @@ static enum err inspect_file(struct cli *s,
                              struct backup_file_info *out)
 {
     const char *why = NULL;
-    enum err e = lseek(in->fd, 0, SEEK_SET) == 0 ? crypt_init() : ERR_IO;
-    e = e == ERR_OK ? check_at(s, in->fd, out, &why) : e;
-    why = e == ERR_IO ? strerror(errno) : why != NULL ? why : err_text(e);
-    return e == ERR_OK ? e : cli_error(s, e, "%s: %s", in->name, why);
+    enum err e = ERR_IO;
+    if (lseek(in->fd, 0, SEEK_SET) == 0) {
+        e = crypt_init();
+    }
+    if (e == ERR_OK) {
+        e = check_at(s, in->fd, out, &why);
+    }
+    if (e == ERR_IO) {
+        why = strerror(errno);
+    } else if (why == NULL) {
+        why = err_text(e);
+    }
+    if (e == ERR_OK) {
+        return e;
+    }
+    return cli_error(s, e, "%s: %s", in->name, why);
 }
 
 enum err backup_inspect(struct cli *s, const struct backup_input *in, struct backup_file_info *out)
 {
     TRY(inspect_file(s, in, out));
-    return out->head.migration
-               ? cli_error(s, ERR_USAGE,
-                           "%s is an exported keyring, not a backup: use ringkeep keyring import",
-                           in->name)
-               : ERR_OK;
+    REQUIRE(!out->head.migration,
+            cli_error(s, ERR_USAGE,
+                      "%s is an exported keyring, not a backup: use ringkeep keyring import",
+                      in->name));
+    return ERR_OK;
 }
 
 enum err backup_inspect_migration(struct cli *s,
@@ -204,11 +225,11 @@ enum err backup_inspect_migration(struct cli *s,
                                   struct backup_file_info *out)
 {
     TRY(inspect_file(s, in, out));
-    return out->head.migration
-               ? ERR_OK
-               : cli_error(s, ERR_USAGE,
-                           "%s is a backup, not an exported keyring: use ringkeep backup restore",
-                           in->name);
+    REQUIRE(out->head.migration,
+            cli_error(s, ERR_USAGE,
+                      "%s is a backup, not an exported keyring: use ringkeep backup restore",
+                      in->name));
+    return ERR_OK;
 }
 
 enum err backup_send(struct cli *s, const struct backup_input *in, int fd)
@@ -229,7 +250,8 @@ enum err backup_send(struct cli *s, const struct backup_input *in, int fd)
         offset += (uint64_t)n;
         (void)progress_show(&progress, offset);
     }
-    return n == 0 ? ERR_OK : cli_error(s, ERR_IO, "cannot read the backup: %s", strerror(errno));
+    REQUIRE(n == 0, cli_error(s, ERR_IO, "cannot read the backup: %s", strerror(errno)));
+    return ERR_OK;
 }
 
 /* -- opening a backup in a core -- */
@@ -241,7 +263,8 @@ static enum err seal_all(struct cli *s, const struct backup_opening *o, struct c
     if (o->so == NULL) {
         TRY(password_get(s, "so", "HSM SO password", false, &so));
     }
-    TRY(cli_request_seal(s, l, "so", 1, false, o->so != NULL ? o->so : &so));
+    const struct cli_password *password = o->so != NULL ? o->so : &so;
+    TRY(cli_request_seal(s, l, "so", 1, false, password));
     TRY(cli_request_seal(s, l, "shares", 0, true, o->shares));
     if (k == NULL) {
         return ERR_OK;
@@ -249,7 +272,10 @@ static enum err seal_all(struct cli *s, const struct backup_opening *o, struct c
     cli_request_text(l, "keys", k->keys);
     TRY(cli_request_seal(s, l, "co", 4, false, &k->co));
     l->keyring_id = k->id;
-    return k->krco.size > 0 ? cli_request_seal(s, l, "password", 6, false, &k->krco) : ERR_OK;
+    if (k->krco.size > 0) {
+        return cli_request_seal(s, l, "password", 6, false, &k->krco);
+    }
+    return ERR_OK;
 }
 
 /* Adds the backup's id to the request. A member holds one upload at a time, and uses the id to
@@ -274,9 +300,13 @@ enum err backup_open(struct cli *s,
     struct backup_head head;
     TRY(admin_socket_hold(s, &listener));
     enum err e = backup_send(s, o->input, listener.fd);
-    e = e == ERR_OK ? cli_request_begin(s, &l, "backup open") : e;
+    if (e == ERR_OK) {
+        e = cli_request_begin(s, &l, "backup open");
+    }
     l.new_core = o->new_core;
-    e = e == ERR_OK ? seal_all(s, o, &l) : e;
+    if (e == ERR_OK) {
+        e = seal_all(s, o, &l);
+    }
     if (e == ERR_OK) {
         name_upload(o->input, &head, &l);
         cli_request_text(&l, "kind", o->kind);
@@ -290,7 +320,9 @@ enum err backup_open(struct cli *s,
         (void)snprintf(o->keyring->warning, sizeof(o->keyring->warning), "%s",
                        backup_field(&r, "warning"));
     }
-    e = e == ERR_OK ? backup_follow(s, listener.fd, &r) : e;
+    if (e == ERR_OK) {
+        e = backup_follow(s, listener.fd, &r);
+    }
     (void)snprintf(message, message_size, "%s", e == ERR_OK ? backup_field(&r, "text") : "");
     admin_relay_close(&listener);
     return e;

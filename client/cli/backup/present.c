@@ -29,7 +29,12 @@ static enum err present(struct cli *s, struct cli_request *l)
 enum err backup_present_shares(struct cli *s, struct cli_request *l)
 {
     /* A dry run needs no shares, and the request in `l` would take effect. */
-    const enum err e = s->options.dry_run ? admin_command_run(s) : present(s, l);
+    enum err e;
+    if (s->options.dry_run) {
+        e = admin_command_run(s);
+    } else {
+        e = present(s, l);
+    }
     bytes_wipe(l, sizeof *l);
     return e;
 }

@@ -46,15 +46,21 @@ static size_t count_holders(const char *holders)
 {
     size_t count = 1;
     for (; *holders != '\0'; holders++) {
-        count += *holders == ',' ? 1 : 0;
+        if (*holders == ',') {
+            count++;
+        }
     }
-    return count < LIMIT_SHARES ? count : LIMIT_SHARES;
+    if (count < LIMIT_SHARES) {
+        return count;
+    }
+    return LIMIT_SHARES;
 }
 
 static enum err share_path(struct cli *s, size_t x, char path[PATH_MAX])
 {
     const int n = snprintf(path, PATH_MAX, "%s/share-%zu.txt", s->options.out, x);
-    return n > 0 && n < PATH_MAX ? ERR_OK : cli_error(s, ERR_USAGE, "--out: the path is too long");
+    REQUIRE(n > 0 && n < PATH_MAX, cli_error(s, ERR_USAGE, "--out: the path is too long"));
+    return ERR_OK;
 }
 
 /* The content of a placeholder file, which reserves disk space for the largest share. */
@@ -81,7 +87,10 @@ static void drop_files(struct cli *s, size_t count)
 {
     char path[PATH_MAX];
     for (size_t x = 1; x <= count && s->options.out != NULL; x++) {
-        FD_SCOPED fd = share_path(s, x, path) == ERR_OK ? open_blank(path) : -1;
+        FD_SCOPED fd = -1;
+        if (share_path(s, x, path) == ERR_OK) {
+            fd = open_blank(path);
+        }
         if (fd >= 0) {
             (void)unlink(path);
         }
@@ -131,9 +140,10 @@ static enum err open_shares(struct cli *s,
 {
     const Ringkeep__AdminField *f = admin_socket_field(r, "shares");
     TRY(admin_socket_bytes(s, r, "request", g->request, ID_SIZE));
-    const size_t size = f == NULL || f->data.len < ENVELOPE_REVEAL_OVERHEAD
-                            ? 0
-                            : f->data.len - ENVELOPE_REVEAL_OVERHEAD;
+    size_t size = 0;
+    if (f != NULL && f->data.len >= ENVELOPE_REVEAL_OVERHEAD) {
+        size = f->data.len - ENVELOPE_REVEAL_OVERHEAD;
+    }
     g->count = size / BACKUP_SHARE_SENT;
     if (size == 0 || size > sizeof(g->sent) ||
         envelope_reveal_open(wire_bytes(f->data), ts, g->request, g->sent) != ERR_OK) {
@@ -151,11 +161,14 @@ static enum err put_pin(struct cli *s,
                         struct backup_share *share)
 {
     const struct cli_password *pin = &g->pin[i];
-    const enum err e =
-        pin->size == 0 ? ERR_OK : backup_share_toggle_pin(share, bytes_of(pin->data, pin->size));
-    return e == ERR_OK
-               ? e
-               : cli_error(s, e, "share %u is issued without its PIN: %s", share->x, err_text(e));
+    enum err e = ERR_OK;
+    if (pin->size != 0) {
+        e = backup_share_toggle_pin(share, bytes_of(pin->data, pin->size));
+    }
+    if (e == ERR_OK) {
+        return e;
+    }
+    return cli_error(s, e, "share %u is issued without its PIN: %s", share->x, err_text(e));
 }
 
 static enum err fill_file(const char *path, struct bytes text)
@@ -168,7 +181,8 @@ static enum err fill_file(const char *path, struct bytes text)
         (void)unlink(path); /* leave no partial share */
         errno = why;
     }
-    return good ? ERR_OK : ERR_IO;
+    REQUIRE(good, ERR_IO);
+    return ERR_OK;
 }
 
 /* Prints a share's row of the JSON answer, with either its file or its words. The row goes out at
@@ -237,7 +251,8 @@ static enum err issue_one(
     const enum err e = put_share(s, share.x, bytes_of(holder, size), words, text);
     bytes_wipe(words, sizeof(words));
     bytes_wipe(text, sizeof(text));
-    return e != ERR_OK ? e : pin_error;
+    TRY(e);
+    return pin_error;
 }
 
 /* Issues every share, even after one has failed, and returns the last error. */
@@ -248,7 +263,9 @@ static enum err issue_all(struct cli *s, const struct issued_shares *g)
     for (size_t i = 0; i < g->count; i++) {
         const size_t size = strcspn(holder, ",");
         const enum err e = issue_one(s, g, i, holder, size);
-        last_error = e != ERR_OK ? e : last_error;
+        if (e != ERR_OK) {
+            last_error = e;
+        }
         holder += size + (holder[size] == ',' ? 1 : 0);
     }
     if (s->options.json && last_error == ERR_OK) {
@@ -332,9 +349,9 @@ static enum err read_one(struct cli *s,
     if (e == ERR_DATA_INVALID) {
         return cli_error(s, e, "%s has a typo: compare the words with the original", which);
     }
-    return e == ERR_OK ? e
-                       : cli_error(s, ERR_DATA_INVALID,
-                                   "%s: a share must have 22 words of five letters", which);
+    REQUIRE(e == ERR_OK, cli_error(s, ERR_DATA_INVALID,
+                                   "%s: a share must have 22 words of five letters", which));
+    return e;
 }
 
 static enum err take_pin(struct cli *s, size_t i, struct backup_share *share)
@@ -345,15 +362,21 @@ static enum err take_pin(struct cli *s, size_t i, struct backup_share *share)
         return ERR_OK;
     }
     (void)snprintf(name, sizeof(name), "PIN of share %u", share->x);
-    TRY(i < s->options.share_pin_count ? password_read_file(s, s->options.share_pin[i], &pin)
-                                       : password_get(s, "", name, false, &pin));
+    if (i < s->options.share_pin_count) {
+        TRY(password_read_file(s, s->options.share_pin[i], &pin));
+    } else {
+        TRY(password_get(s, "", name, false, &pin));
+    }
     password_warn_exact(s, name, &pin);
     return backup_share_toggle_pin(share, bytes_of(pin.data, pin.size));
 }
 
 static const char *holder_of(const struct backup_file_info *b, unsigned x)
 {
-    return x >= 1 && x <= b->share_manifest.count ? b->share_manifest.row[x - 1].holder : "nobody";
+    if (x >= 1 && x <= b->share_manifest.count) {
+        return b->share_manifest.row[x - 1].holder;
+    }
+    return "nobody";
 }
 
 enum err backup_shares(struct cli *s, const struct backup_file_info *b, struct cli_password *out)

@@ -30,7 +30,8 @@ enum err cli_smk_backup(struct cli *s)
     }
     TRY(admin_command_ask(s, &ask, &r));
     const Ringkeep__AdminField *f = admin_socket_field(&r, "file");
-    TRY(smk_location_put(s, &location, f == NULL ? bytes_of(NULL, 0) : wire_bytes(f->data)));
+    const struct bytes content = f == NULL ? bytes_of(NULL, 0) : wire_bytes(f->data);
+    TRY(smk_location_put(s, &location, content));
     (void)fprintf(s->err, "ringkeep: restoring it requires the cluster secret and the current CO "
                           "password: keep both, separately from the backup\n");
     if (s->options.json) {
@@ -107,7 +108,11 @@ static void show(struct cli *s, const struct buf *all)
         row[1] = x->backup.label;
         row[2] = x->backup.cluster;
         row[3] = x->time;
-        row[4] = x->intact ? "whole" : "CHANGED since it was made, or of another release";
+        if (x->intact) {
+            row[4] = "whole";
+        } else {
+            row[4] = "CHANGED since it was made, or of another release";
+        }
     }
     if (output_is_terminal(s)) {
         static const char *const head[COLUMNS] = { "SLOT", "LABEL", "CLUSTER", "TIME", "STATE" };
@@ -127,7 +132,7 @@ enum err cli_smk_list(struct cli *s)
     BUF_SCOPED all = { 0 };
     struct smk_location location;
     TRY(smk_location_parse(s, s->argument[0], true, &location));
-    TRY(crypt_init() == ERR_OK ? ERR_OK : cli_error(s, ERR_CRYPTO, "cannot initialize OpenSSL"));
+    REQUIRE(crypt_init() == ERR_OK, cli_error(s, ERR_CRYPTO, "cannot initialize OpenSSL"));
     TRY(smk_location_list(s, &location, &all));
     show(s, &all);
     return ERR_OK;

@@ -54,7 +54,14 @@ enum err smk_location_parse(struct cli *s, const char *text, bool list, struct s
         (void)snprintf(out->directory, sizeof(out->directory), "%s", text);
         return ERR_OK;
     }
-    const int directory = slash == NULL ? 1 : slash == text ? 1 : (int)(slash - text);
+    int directory = 1;
+    if (slash != NULL) {
+        if (slash == text) {
+            directory = 1;
+        } else {
+            directory = (int)(slash - text);
+        }
+    }
     (void)snprintf(out->directory, sizeof(out->directory), "%.*s", directory,
                    slash == NULL ? "." : text);
     return take_name(s, slash == NULL ? text : slash + 1, false, out);
@@ -69,7 +76,9 @@ static enum err exchange(int fd, struct bytes file, size_t max_size, struct buf 
         if (n < 0 && errno != EINTR) {
             return ERR_IO;
         }
-        file = n > 0 ? bytes_of(file.data + n, file.size - (size_t)n) : file;
+        if (n > 0) {
+            file = bytes_of(file.data + n, file.size - (size_t)n);
+        }
     }
     (void)shutdown(fd, SHUT_WR);
     return buf_read(out, fd, max_size);
@@ -87,7 +96,10 @@ static enum err ask_remote(struct cli *s,
     (void)snprintf(command, sizeof(command), "exec ssh -T %s %s %s", p->host, action, p->name);
     struct admin_link link = { .via = command };
     TRY(cli_report(s, admin_link_open(&link, &ssh), &link.failure));
-    const size_t max_size = strcmp(action, ARCHIVE_GET) == 0 ? LIMIT_ARCHIVE + OK_SIZE : SMK_ANSWER;
+    size_t max_size = SMK_ANSWER;
+    if (strcmp(action, ARCHIVE_GET) == 0) {
+        max_size = LIMIT_ARCHIVE + OK_SIZE;
+    }
     const enum err e = exchange(ssh.fd, file, max_size, &answer);
     admin_relay_close(&ssh);
     if (e != ERR_OK || answer.size < OK_SIZE || memcmp(answer.data, OK, OK_SIZE) != 0) {
@@ -102,27 +114,35 @@ static const struct bytes nothing = { NULL, 0 };
 enum err smk_location_check_free(struct cli *s, const struct smk_location *p)
 {
     BUF_SCOPED none = { 0 };
-    return p->host[0] == '\0' ? smk_slots_check_free(s, p->directory, p->name)
-                              : ask_remote(s, p, "free", nothing, &none);
+    if (p->host[0] == '\0') {
+        return smk_slots_check_free(s, p->directory, p->name);
+    }
+    return ask_remote(s, p, "free", nothing, &none);
 }
 
 enum err smk_location_put(struct cli *s, const struct smk_location *p, struct bytes file)
 {
     BUF_SCOPED none = { 0 };
-    return p->host[0] == '\0' ? smk_slots_put(s, p->directory, p->name, file)
-                              : ask_remote(s, p, "put", file, &none);
+    if (p->host[0] == '\0') {
+        return smk_slots_put(s, p->directory, p->name, file);
+    }
+    return ask_remote(s, p, "put", file, &none);
 }
 
 enum err smk_location_get(struct cli *s, const struct smk_location *p, struct buf *out)
 {
-    return p->host[0] == '\0' ? smk_slots_get(s, p->directory, p->name, out)
-                              : ask_remote(s, p, "get", nothing, out);
+    if (p->host[0] == '\0') {
+        return smk_slots_get(s, p->directory, p->name, out);
+    }
+    return ask_remote(s, p, "get", nothing, out);
 }
 
 enum err smk_location_list(struct cli *s, const struct smk_location *p, struct buf *out)
 {
-    return p->host[0] == '\0' ? smk_slots_list(s, p->directory, out)
-                              : ask_remote(s, p, "list", nothing, out);
+    if (p->host[0] == '\0') {
+        return smk_slots_list(s, p->directory, out);
+    }
+    return ask_remote(s, p, "list", nothing, out);
 }
 
 enum err smk_location_archive(struct cli *s,
@@ -132,8 +152,10 @@ enum err smk_location_archive(struct cli *s,
 {
     BUF_SCOPED none = { 0 };
     struct buf *reply = strcmp(action, ARCHIVE_PUT) == 0 ? &none : data;
-    return p->host[0] == '\0' ? archive_slots_do(s, action, p->directory, p->name, data)
-                              : ask_remote(s, p, action, buf_bytes(data), reply);
+    if (p->host[0] == '\0') {
+        return archive_slots_do(s, action, p->directory, p->name, data);
+    }
+    return ask_remote(s, p, action, buf_bytes(data), reply);
 }
 
 /* -- the remote side ---------------------------------------------------------------------- */
@@ -181,5 +203,6 @@ enum err cli_smk_serve(struct cli *s)
     if (out.size > 0) {
         (void)fwrite(out.data, 1, out.size, s->out);
     }
-    return fflush(s->out) == 0 ? ERR_OK : ERR_IO;
+    REQUIRE(fflush(s->out) == 0, ERR_IO);
+    return ERR_OK;
 }

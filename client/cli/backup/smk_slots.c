@@ -32,7 +32,8 @@ enum err smk_slots_path(struct cli *s, const char *directory, const char *name, 
             name, LIMIT_SMK_NAME);
     }
     const int n = snprintf(out, PATH_MAX, "%s/%s", directory, name);
-    return n > 0 && n < PATH_MAX ? ERR_OK : cli_error(s, ERR_USAGE, "the path is too long");
+    REQUIRE(n > 0 && n < PATH_MAX, cli_error(s, ERR_USAGE, "the path is too long"));
+    return ERR_OK;
 }
 
 /* -- one slot ----------------------------------------------------------------------------- */
@@ -53,21 +54,24 @@ enum err smk_slots_check_free(struct cli *s, const char *directory, const char *
         return cli_error(s, ERR_FULL, "%s has %u backups: delete one first (ringkeep smk delete)",
                          directory, LIMIT_SMK_SLOTS);
     }
-    return access(directory, W_OK) == 0
-               ? ERR_OK
-               : cli_error(s, ERR_USAGE, "%s: %s", directory, strerror(errno));
+    REQUIRE(access(directory, W_OK) == 0,
+            cli_error(s, ERR_USAGE, "%s: %s", directory, strerror(errno)));
+    return ERR_OK;
 }
 
 static enum err check(struct cli *s, const char *what, struct bytes file)
 {
     struct smk_backup h;
-    const enum err e = crypt_init() == ERR_OK ? smk_backup_read(file, &h) : ERR_CRYPTO;
-    return e == ERR_OK
-               ? e
-               : cli_error(s, ERR_DATA_INVALID, "%s %s", what,
-                           e == ERR_BAD_TAG       ? "was modified after it was created"
-                           : e == ERR_UNSUPPORTED ? "has the format of another release"
-                                                  : "is not an SMK backup, or is truncated");
+    enum err e = ERR_CRYPTO;
+    if (crypt_init() == ERR_OK) {
+        e = smk_backup_read(file, &h);
+    }
+    REQUIRE(e == ERR_OK,
+            cli_error(s, ERR_DATA_INVALID, "%s %s", what,
+                      e == ERR_BAD_TAG       ? "was modified after it was created"
+                      : e == ERR_UNSUPPORTED ? "has the format of another release"
+                                             : "is not an SMK backup, or is truncated"));
+    return e;
 }
 
 enum err smk_slots_put(struct cli *s, const char *directory, const char *name, struct bytes file)
@@ -120,9 +124,14 @@ static enum err add(const char *directory, const char *name, struct buf *out)
     uint8_t file[SMK_BACKUP + 1];
     char path[PATH_MAX];
     const int n = snprintf(path, sizeof(path), "%s/%s", directory, name);
-    const int fd =
-        n > 0 && n < PATH_MAX ? open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK) : -1;
-    const ssize_t size = fd < 0 ? -1 : read(fd, file, sizeof(file));
+    int fd = -1;
+    if (n > 0 && n < PATH_MAX) {
+        fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    }
+    ssize_t size = -1;
+    if (fd >= 0) {
+        size = read(fd, file, sizeof(file));
+    }
     file_close(&fd);
     if (size != (ssize_t)SMK_BACKUP || memcmp(file, "RK", 2) != 0 || out->size >= LIST_MAX) {
         return ERR_OK;
@@ -141,9 +150,14 @@ enum err smk_slots_list(struct cli *s, const char *directory, struct buf *out)
 {
     struct dirent **found = NULL;
     const int n = scandir(directory, &found, is_slot, alphasort);
-    enum err e = n < 0 ? cli_error(s, ERR_USAGE, "%s: %s", directory, strerror(errno)) : ERR_OK;
+    enum err e = ERR_OK;
+    if (n < 0) {
+        e = cli_error(s, ERR_USAGE, "%s: %s", directory, strerror(errno));
+    }
     for (int i = 0; i < n; i++) {
-        e = e == ERR_OK ? add(directory, found[i]->d_name, out) : e;
+        if (e == ERR_OK) {
+            e = add(directory, found[i]->d_name, out);
+        }
         free(found[i]);
     }
     free(found);

@@ -78,7 +78,8 @@ static enum err add_approver(struct cli *s, const char *entry, struct buf *list)
     } else if (name.size > 4 && strcmp(entry + strlen(entry) - 4, ".pub") == 0) {
         name.size -= 4;
     }
-    TRY(read_fingerprint(s, equals != NULL ? equals + 1 : entry, fingerprint));
+    const char *source = equals != NULL ? equals + 1 : entry;
+    TRY(read_fingerprint(s, source, fingerprint));
     TRY(buf_append(list, name, LIMIT_SHELL_LINE));
     TRY(buf_append(list, bytes_of_text("="), LIMIT_SHELL_LINE));
     return buf_append(list, bytes_of_text(fingerprint), LIMIT_SHELL_LINE);

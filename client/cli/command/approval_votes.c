@@ -65,18 +65,26 @@ static enum err match_file(int fd, const char *text)
             return ERR_OK;
         }
     }
-    TRY(takes_digest ? ERR_DATA_INVALID : key_hash_file(fd, DIGEST_SHA256, digest));
-    return names_data(text, digest) ? ERR_OK : ERR_DATA_INVALID;
+    REQUIRE(!takes_digest, ERR_DATA_INVALID);
+    TRY(key_hash_file(fd, DIGEST_SHA256, digest));
+    REQUIRE(names_data(text, digest), ERR_DATA_INVALID);
+    return ERR_OK;
 }
 
 static enum err check_file(struct cli *s, const char *text)
 {
     FD_SCOPED fd = open(s->options.in, O_RDONLY | O_CLOEXEC);
-    const enum err e = fd < 0 ? ERR_IO : match_file(fd, text);
+    enum err e = ERR_IO;
+    if (fd >= 0) {
+        e = match_file(fd, text);
+    }
     if (e == ERR_DATA_INVALID) {
         return cli_error(s, e, "the request is not for the content of %s", s->options.in);
     }
-    return e == ERR_OK ? e : cli_error(s, e, "cannot read %s: %s", s->options.in, strerror(errno));
+    if (e == ERR_OK) {
+        return e;
+    }
+    return cli_error(s, e, "cannot read %s: %s", s->options.in, strerror(errno));
 }
 
 /* -- the request -- */
@@ -106,7 +114,10 @@ static enum err fetch(struct cli *s, struct cli_reply *r)
                          "signing requires the complete id, which proves that the text is "
                          "unaltered: get it from the requester");
     }
-    return s->options.in != NULL ? check_file(s, text) : ERR_OK;
+    if (s->options.in == NULL) {
+        return ERR_OK;
+    }
+    return check_file(s, text);
 }
 
 enum err cli_approval_show(struct cli *s)
@@ -138,8 +149,10 @@ static int run_signer(const char *key, const char *name_space, int in, int out)
     if (child_start(&child, &pid) != 0) {
         return NOT_STARTED;
     }
-    return child_wait(pid, CHILD_NO_TIMEOUT, &status) && WIFEXITED(status) ? WEXITSTATUS(status)
-                                                                           : 1;
+    if (child_wait(pid, CHILD_NO_TIMEOUT, &status) && WIFEXITED(status)) {
+        return WEXITSTATUS(status);
+    }
+    return 1;
 }
 
 enum err cli_ssh_sign(struct cli *s,
@@ -174,12 +187,14 @@ enum err cli_approval_vote(struct cli *s)
             s, ERR_USAGE,
             "give one of --ssh-key FILE, --signature FILE and the signature as an argument");
     }
-    TRY(s->options.ssh_key != NULL || s->options.in != NULL ? fetch(s, &r) : ERR_OK);
+    if (s->options.ssh_key != NULL || s->options.in != NULL) {
+        TRY(fetch(s, &r));
+    }
     if (s->options.ssh_key != NULL) {
         const char *text = backup_field(&r, "text");
         (void)fprintf(s->err, "%s\n", text);
-        TRY(cli_ssh_sign(s, approves ? APPROVAL_APPROVE : APPROVAL_REJECT, bytes_of_text(text),
-                         &signature));
+        const char *vote = approves ? APPROVAL_APPROVE : APPROVAL_REJECT;
+        TRY(cli_ssh_sign(s, vote, bytes_of_text(text), &signature));
     } else if (s->options.signature != NULL) {
         TRY(cli_file_text(s, s->options.signature, ARMORED, &signature));
     }

@@ -34,7 +34,9 @@ static enum err gather(struct cli *s, struct buf *names)
     for (size_t i = 1; i < s->argument_count; i++) {
         TRY(add(s, names, bytes_of_text(s->argument[i])));
     }
-    TRY(s->options.clients != NULL ? add_file(s, names) : ERR_OK);
+    if (s->options.clients != NULL) {
+        TRY(add_file(s, names));
+    }
     return buf_append(names, bytes_of("", 1), NAMES + 1);
 }
 
@@ -58,9 +60,9 @@ enum err cli_assign(struct cli *s)
     TRY(admin_command_ask(s, &ask, &r));
     TRY(output_reply(s, &r));
     const uint64_t lacking = admin_socket_number(&r, "not_assigned");
-    return lacking == 0 ? ERR_OK
-                        : cli_error(s, ERR_NOTFOUND,
+    REQUIRE(lacking == 0, cli_error(s, ERR_NOTFOUND,
                                     "the keyring was not assigned to the %llu clients listed "
                                     "above; the others have it",
-                                    (unsigned long long)lacking);
+                                    (unsigned long long)lacking));
+    return ERR_OK;
 }

@@ -39,7 +39,10 @@ static enum err create_key(struct cli *s, uint8_t public_key[32])
     TRY(crypt_init());
     TRY(crypt_random(private_key, sizeof private_key));
     TRY(x25519_public(private_key, public_key));
-    return s->options.dry_run ? ERR_OK : write_key(s, private_key);
+    if (s->options.dry_run) {
+        return ERR_OK;
+    }
+    return write_key(s, private_key);
 }
 
 enum err cli_audit_encryption(struct cli *s)
@@ -58,7 +61,11 @@ enum err cli_audit_encryption(struct cli *s)
     if (o->out == NULL && o->encrypt_to == NULL) {
         return admin_command_run(s);
     }
-    TRY(o->out != NULL ? create_key(s, public_key) : audit_keys_public(s, public_key));
+    if (o->out != NULL) {
+        TRY(create_key(s, public_key));
+    } else {
+        TRY(audit_keys_public(s, public_key));
+    }
     const char *argument[] = { "on", hex_from(bytes_of(public_key, sizeof public_key), hex) };
     const struct cli_ask ask = { .command = command_admin(s->command->name),
                                  .argument = argument,

@@ -33,7 +33,8 @@ static enum err write_chunk(void *arg, struct bytes chunk)
     }
     x->in_line = chunk.data[chunk.size - 1] != '\n';
     if (x->cms == NULL) {
-        return fwrite(chunk.data, 1, chunk.size, x->out) == chunk.size ? ERR_OK : ERR_IO;
+        REQUIRE(fwrite(chunk.data, 1, chunk.size, x->out) == chunk.size, ERR_IO);
+        return ERR_OK;
     }
     if (x->size > LIMIT_AUDIT_ENCRYPTED) { /* readers of CMS hold the whole message in memory */
         return cli_error(x->from->s, ERR_TOO_LARGE,
@@ -48,7 +49,9 @@ static enum err write_chunk(void *arg, struct bytes chunk)
 static enum err copy_member(void *arg)
 {
     struct exporting *x = arg;
-    TRY(x->in_line ? write_chunk(x, bytes_of_text("\n")) : ERR_OK);
+    if (x->in_line) {
+        TRY(write_chunk(x, bytes_of_text("\n")));
+    }
     return audit_source_copy(x->from, write_chunk, x);
 }
 
@@ -57,9 +60,16 @@ static enum err copy_member(void *arg)
 static enum err write_all(struct exporting *x, const struct keyfile_objects *to, bool *usable)
 {
     const struct cli_options *o = &x->from->s->options;
-    TRY(o->encrypt_to != NULL ? cms_writer_open(to, x->out, &x->cms) : ERR_OK);
+    if (o->encrypt_to != NULL) {
+        TRY(cms_writer_open(to, x->out, &x->cms));
+    }
     x->progress = (struct progress){ .s = o->out != NULL ? x->from->s : NULL, .what = "Exporting" };
-    enum err e = o->all_members ? audit_source_members(x->from, copy_member, x) : copy_member(x);
+    enum err e;
+    if (o->all_members) {
+        e = audit_source_members(x->from, copy_member, x);
+    } else {
+        e = copy_member(x);
+    }
     progress_end(&x->progress);
     *usable = e == ERR_OK || (o->all_members && x->from->unread && x->size > 0);
     if (*usable && x->cms != NULL && cms_writer_finish(x->cms) != ERR_OK) {
@@ -110,8 +120,13 @@ enum err cli_audit_export(struct cli *s)
                          "audit export reads one source: give only one of a member's "
                          "name, --all-members and --in");
     }
-    enum err e = o->encrypt_to != NULL ? audit_keys_recipient(s, &to) : ERR_OK;
-    e = e == ERR_OK ? export_to(&from, &to) : e;
+    enum err e = ERR_OK;
+    if (o->encrypt_to != NULL) {
+        e = audit_keys_recipient(s, &to);
+    }
+    if (e == ERR_OK) {
+        e = export_to(&from, &to);
+    }
     cms_key_drop(&to);
     return e;
 }

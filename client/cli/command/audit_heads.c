@@ -60,7 +60,10 @@ static bool take_field(struct audit_known_head *h,
 static struct audit_known_head *add_head(struct audit_known_heads *out)
 {
     const size_t capacity = sizeof out->row / sizeof out->row[0];
-    return out->count < capacity ? &out->row[out->count++] : NULL;
+    if (out->count >= capacity) {
+        return NULL;
+    }
+    return &out->row[out->count++];
 }
 
 void audit_heads_drop(struct audit_known_heads **heads)
@@ -131,9 +134,9 @@ enum err audit_heads_read(struct cli *s, bool refresh, struct audit_known_heads 
     json_t *all = json_loadb((const char *)text.data, text.size, 0, NULL);
     const bool taken = take_rows(json_object_get(all, "rows"), *out);
     json_decref(all);
-    return taken ? ERR_OK
-                 : cli_error(s, ERR_DATA_INVALID,
-                             "%s is not the output of 'ringkeep audit heads --json'", path);
+    REQUIRE(taken, cli_error(s, ERR_DATA_INVALID,
+                             "%s is not the output of 'ringkeep audit heads --json'", path));
+    return ERR_OK;
 }
 
 const struct audit_known_head *audit_heads_of_core(const struct audit_known_heads *heads,

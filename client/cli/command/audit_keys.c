@@ -45,9 +45,10 @@ enum err audit_keys_public(struct cli *s, uint8_t out[32])
     const bool is_private =
         file.size > 0 && memmem(file.data, file.size, label, strlen(label)) != NULL;
     const enum err e = cms_key_load(secret_bytes(&file), is_private, key_file_password, s, &key);
-    return cms_key_x25519(&key, out, NULL)
-               ? ERR_OK
-               : report(s, e == ERR_OK ? ERR_ALGORITHM : e, s->options.encrypt_to, "public key");
+    if (cms_key_x25519(&key, out, NULL)) {
+        return ERR_OK;
+    }
+    return report(s, e == ERR_OK ? ERR_ALGORITHM : e, s->options.encrypt_to, "public key");
 }
 
 static enum err load(struct cli *s, const char *path, struct audit_keys *keys)

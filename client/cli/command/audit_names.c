@@ -111,7 +111,10 @@ enum err audit_name_learn(struct audit_name *n, const json_t *record)
     const bool creates = strcmp(what, is_keyring(n) ? "keyring create" : "client register") == 0;
     const bool names = follows_login(n, record) || note_has_argument(record, n->field, n->name) ||
                        (creates && note_has_argument(record, name_field(n), n->name));
-    return names ? add_id(n, text_of(record, n->field)) : ERR_OK;
+    if (!names) {
+        return ERR_OK;
+    }
+    return add_id(n, text_of(record, n->field));
 }
 
 bool audit_name_matches(const struct audit_name *n, const json_t *record)

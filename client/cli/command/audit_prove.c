@@ -92,7 +92,9 @@ static enum err take_record(struct proving *p,
     }
     for (unsigned i = 0; i < p->links; i++) {
         struct trail *t = &p->link[i];
-        TRY(reaches(t, run->last.log, n - 1) ? audit_path_add(&t->path, leaf, false) : ERR_OK);
+        if (reaches(t, run->last.log, n - 1)) {
+            TRY(audit_path_add(&t->path, leaf, false));
+        }
     }
     return ERR_OK;
 }
@@ -138,7 +140,9 @@ static enum err take_seal(struct proving *p, const struct audit_check *run, stru
     }
     if (is_head && !linked) {
         /* If all links are in use, the last one is overwritten. */
-        p->links += p->links < LIMIT_AUDIT_LINKS ? 1 : 0;
+        if (p->links < LIMIT_AUDIT_LINKS) {
+            p->links++;
+        }
         struct trail *t = &p->link[p->links - 1];
         t->begun = true;
         memcpy(t->log, seal->log, ID_SIZE);
@@ -151,7 +155,10 @@ static enum err take_seal(struct proving *p, const struct audit_check *run, stru
     if (!reaches(&p->record, seal->log, seal->count)) {
         return ERR_OK;
     }
-    return is_head || p->out.size == 0 ? end_at(p, seal, line) : ERR_OK;
+    if (is_head || p->out.size == 0) {
+        return end_at(p, seal, line);
+    }
+    return ERR_OK;
 }
 
 static enum err on_ordered(void *arg, const struct audit_check *run, struct bytes line)
@@ -161,7 +168,10 @@ static enum err on_ordered(void *arg, const struct audit_check *run, struct byte
     if (p->core != NULL && memcmp(p->core, run->last.core, ID_SIZE) != 0) {
         return ERR_OK;
     }
-    return n != 0 ? take_record(p, run, n, line) : take_seal(p, run, line);
+    if (n != 0) {
+        return take_record(p, run, n, line);
+    }
+    return take_seal(p, run, line);
 }
 
 static enum err on_line(void *arg, struct bytes line, bool relayed)
@@ -206,9 +216,13 @@ static enum err prove(struct cli *s, struct proving *p)
     }
     TRY(audit_order_open(NULL, on_ordered, p, &p->order));
     enum err e = audit_source_each(&from, on_line, p);
-    e = e == ERR_OK ? audit_order_end(p->order) : e;
+    if (e == ERR_OK) {
+        e = audit_order_end(p->order);
+    }
     /* Damage elsewhere in the input does not spoil a proof that is complete. */
-    TRY(e == ERR_CORRUPT && !from.unread ? ERR_OK : e);
+    if (e != ERR_CORRUPT || from.unread) {
+        TRY(e);
+    }
     const char *damage = audit_order_result(p->order)->problem;
     if (p->ambiguous) {
         return cli_error(s, ERR_USAGE,
@@ -219,13 +233,14 @@ static enum err prove(struct cli *s, struct proving *p)
     if (p->out.size > 0) {
         return ERR_OK;
     }
-    return p->wanted == 0 ? cli_error(s, ERR_NOTFOUND,
-                                      "the input has no log that contains one of these heads and "
-                                      "continues past it%s%s",
-                                      damage[0] == '\0' ? "" : "; ", damage)
-                          : cli_error(s, ERR_NOTFOUND,
-                                      "record %s is not in this log, or is not sealed yet%s%s",
-                                      s->argument[0], damage[0] == '\0' ? "" : "; ", damage);
+    if (p->wanted == 0) {
+        return cli_error(s, ERR_NOTFOUND,
+                         "the input has no log that contains one of these heads and "
+                         "continues past it%s%s",
+                         damage[0] == '\0' ? "" : "; ", damage);
+    }
+    return cli_error(s, ERR_NOTFOUND, "record %s is not in this log, or is not sealed yet%s%s",
+                     s->argument[0], damage[0] == '\0' ? "" : "; ", damage);
 }
 
 enum err cli_audit_prove(struct cli *s)

@@ -124,7 +124,10 @@ static bool matches(const struct term *t, const json_t *record, struct bytes lin
     }
     const bool is_time = t->kind == TERM_AFTER || t->kind == TERM_BEFORE;
     const json_t *value = json_object_get(record, is_time ? "time" : t->field);
-    const char *text = json_is_string(value) ? json_string_value(value) : "";
+    const char *text = "";
+    if (json_is_string(value)) {
+        text = json_string_value(value);
+    }
     if (is_time) {
         return (strcmp(text, t->time) >= 0) == (t->kind == TERM_AFTER);
     }
@@ -142,9 +145,10 @@ static bool matches(const struct term *t, const json_t *record, struct bytes lin
 
 static json_t *parse_record(struct bytes line)
 {
-    return audit_record_number(line) == 0
-               ? NULL
-               : json_loadb((const char *)line.data, line.size, JSON_ALLOW_NUL, NULL);
+    if (audit_record_number(line) == 0) {
+        return NULL;
+    }
+    return json_loadb((const char *)line.data, line.size, JSON_ALLOW_NUL, NULL);
 }
 
 /* Whether an encrypted record could match, as far as its number and time tell. */
@@ -167,9 +171,10 @@ static bool may_match(const struct searching *x, struct bytes line)
 static json_t *read_record(struct searching *x, struct bytes *line)
 {
     char id[AUDIT_KEY_TEXT];
-    const enum err e = audit_is_encrypted(*line, id)
-                           ? audit_keys_decrypt(&x->from->keys, id, line, x->plain)
-                           : ERR_OK;
+    enum err e = ERR_OK;
+    if (audit_is_encrypted(*line, id)) {
+        e = audit_keys_decrypt(&x->from->keys, id, line, x->plain);
+    }
     if (e == ERR_OK) {
         return parse_record(*line);
     }
@@ -192,12 +197,12 @@ static enum err report_unread(const struct searching *x, const char *also)
             "%llu of the encrypted records were modified or truncated: run ringkeep audit verify%s",
             (unsigned long long)x->damaged, also);
     }
-    return x->unread == 0
-               ? ERR_OK
-               : cli_error(x->s, ERR_WRONG_KEY,
-                           "%llu of the records are encrypted and were not searched: give the "
-                           "Auditor's key %s to ringkeep audit search with --decrypt-key%s",
-                           (unsigned long long)x->unread, x->missing, also);
+    REQUIRE(x->unread == 0,
+            cli_error(x->s, ERR_WRONG_KEY,
+                      "%llu of the records are encrypted and were not searched: give the "
+                      "Auditor's key %s to ringkeep audit search with --decrypt-key%s",
+                      (unsigned long long)x->unread, x->missing, also));
+    return ERR_OK;
 }
 
 /* -- names ------------------------------------------------------------------------------------ */
@@ -253,7 +258,10 @@ static enum err learn_from_log(struct searching *x)
     }
     struct failure unused; /* the search itself names members that do not answer */
     const enum err e = cli_attempt(s, learn_members, x, &unused);
-    return x->from->unread ? ERR_OK : e;
+    if (x->from->unread) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static enum err resolve_names(struct searching *x)
@@ -268,14 +276,19 @@ static enum err resolve_names(struct searching *x)
             unknown = audit_name_ask(x->s, &t->name) != ERR_OK || t->name.ids == 0 || unknown;
         }
     }
-    TRY(unknown ? learn_from_log(x) : ERR_OK);
+    if (unknown) {
+        TRY(learn_from_log(x));
+    }
     for (size_t i = 0; i < x->terms; i++) {
         struct term *t = &x->term[i];
         if (t->kind != TERM_NAME || t->name.ids > 0) {
             continue;
         }
         const bool is_hex = consists_of(t->value, HEX_DIGITS);
-        TRY(is_hex ? ERR_OK : report_unread(x, "")); /* the name may be in those records */
+        /* the name may be in those records */
+        if (!is_hex) {
+            TRY(report_unread(x, ""));
+        }
         if (!is_hex) {
             return cli_error(x->s, ERR_NOTFOUND,
                              "audit search: neither a member nor this log "
@@ -294,7 +307,9 @@ static enum err resolve_member(struct searching *x)
         needs_heads = needs_heads || x->term[i].kind == TERM_MEMBER;
     }
     x->by_seal = needs_heads && x->from->in != NULL;
-    TRY(needs_heads ? audit_heads_read(x->s, false, &x->heads) : ERR_OK);
+    if (needs_heads) {
+        TRY(audit_heads_read(x->s, false, &x->heads));
+    }
     for (size_t i = 0; i < x->terms; i++) {
         if (x->term[i].kind != TERM_MEMBER) {
             continue;
@@ -325,7 +340,12 @@ static void print(const struct searching *x, struct bytes line, const char *memb
         (void)fprintf(out, "%.*s\n", (int)line.size, (const char *)line.data);
         return;
     }
-    json_t *name = member == NULL ? json_null() : json_string(member);
+    json_t *name;
+    if (member == NULL) {
+        name = json_null();
+    } else {
+        name = json_string(member);
+    }
     (void)fprintf(out, "%.*s,\"member\":", (int)line.size - 1, (const char *)line.data);
     (void)json_dumpf(name != NULL ? name : json_null(), out, JSON_ENCODE_ANY);
     (void)fputs("}\n", out);
@@ -336,8 +356,10 @@ static void print(const struct searching *x, struct bytes line, const char *memb
  * them. */
 static void release(struct searching *x, const struct audit_seal *seal)
 {
-    const struct audit_known_head *h =
-        seal == NULL ? NULL : audit_heads_of_core(x->heads, seal->core);
+    const struct audit_known_head *h = NULL;
+    if (seal != NULL) {
+        h = audit_heads_of_core(x->heads, seal->core);
+    }
     const uint64_t first = seal == NULL ? 0 : seal->count - seal->hash_count + 1;
     bool taken[LIMIT_AUDIT_BATCH] = { false }; /* two logs can hold the same line */
     size_t kept = 0;
@@ -394,7 +416,10 @@ static enum err search_line(void *arg, struct bytes line, bool relayed)
         all = all && matches(&x->term[i], record, line);
     }
     json_decref(record);
-    return all ? found(x, line, stored) : e;
+    if (!all) {
+        return e;
+    }
+    return found(x, line, stored);
 }
 
 static enum err search_input(void *arg)
@@ -416,11 +441,16 @@ static enum err search(struct searching *x)
     TRY(resolve_names(x));
     x->unread = x->damaged = 0; /* resolving names may have read the input once already */
     x->from->member = x->member == NULL ? NULL : x->member->member;
-    const enum err e = x->from->in == NULL && x->member == NULL && s->options.all_members
-                           ? audit_source_members(x->from, search_input, x)
-                           : search_input(x);
+    enum err e;
+    if (x->from->in == NULL && x->member == NULL && s->options.all_members) {
+        e = audit_source_members(x->from, search_input, x);
+    } else {
+        e = search_input(x);
+    }
     const char *also = e == ERR_OK ? "" : "; also, not every member answered";
-    TRY(e == ERR_OK || e == ERR_UNREACHABLE ? report_unread(x, also) : ERR_OK);
+    if (e == ERR_OK || e == ERR_UNREACHABLE) {
+        TRY(report_unread(x, also));
+    }
     return e;
 }
 

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/minimum.h"
 #include "admin.pb-c.h"
 #include "base/file.h"
 #include "proto/wire.h"
@@ -37,7 +38,7 @@ static enum err pass_on(void *arg, struct bytes plain)
     const struct relay *to = arg;
     for (size_t at = 0; at < plain.size; at += CHUNK) {
         const size_t left = plain.size - at;
-        TRY(to->cb(to->arg, bytes_of(plain.data + at, left < CHUNK ? left : CHUNK)));
+        TRY(to->cb(to->arg, bytes_of(plain.data + at, (size_t)minimum(left, CHUNK))));
     }
     return ERR_OK;
 }
@@ -57,12 +58,11 @@ static enum err decrypt(
     TRY(buf_append(&message, start, max_size));
     TRY(buf_read(&message, fd, max_size));
     const enum err e = cms_decrypt(&from->keys.of_export, &message, pass_on, to);
-    return e != ERR_BAD_TAG
-               ? e
-               : cli_error(
-                     s, ERR_DATA_INVALID,
-                     "cannot decrypt %s: it is for another key, or it was modified or truncated",
-                     path);
+    REQUIRE(e != ERR_BAD_TAG,
+            cli_error(s, ERR_DATA_INVALID,
+                      "cannot decrypt %s: it is for another key, or it was modified or truncated",
+                      path));
+    return e;
 }
 
 /* -- files ------------------------------------------------------------------------------------ */
@@ -89,7 +89,10 @@ static enum err copy_open_file(struct audit_source *from,
 static enum err copy_file(struct audit_source *from, const char *path, struct relay *to)
 {
     const bool standard = strcmp(path, "-") == 0;
-    const int fd = standard ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
+    int fd = STDIN_FILENO;
+    if (!standard) {
+        fd = open(path, O_RDONLY | O_CLOEXEC);
+    }
     if (fd < 0) {
         return cli_error(from->s, ERR_USAGE, "%s: %s", path, strerror(errno));
     }
@@ -97,7 +100,8 @@ static enum err copy_file(struct audit_source *from, const char *path, struct re
     if (!standard) {
         (void)close(fd);
     }
-    return e == ERR_OK ? to->cb(to->arg, END_OF_FILE) : e;
+    TRY(e);
+    return to->cb(to->arg, END_OF_FILE);
 }
 
 /* -- directories ------------------------------------------------------------------------------ */
@@ -127,10 +131,15 @@ static void read_file_order(const char *path, struct file_order *out)
     if (fd < 0) {
         return;
     }
-    size = file_read(fd, start, sizeof start, &size) == ERR_OK ? size : 0;
+    if (file_read(fd, start, sizeof start, &size) != ERR_OK) {
+        size = 0;
+    }
     (void)close(fd);
     const uint8_t *begin = memmem(start, size, "{\"seal\":", 8);
-    const uint8_t *end = begin == NULL ? NULL : memchr(begin, '}', size - (size_t)(begin - start));
+    const uint8_t *end = NULL;
+    if (begin != NULL) {
+        end = memchr(begin, '}', size - (size_t)(begin - start));
+    }
     if (end != NULL &&
         audit_seal_read(bytes_of(begin, (size_t)(end + 1 - begin)), &seal) == ERR_OK) {
         out->seal = seal.number;
@@ -142,10 +151,16 @@ static int compare_file_order(const void *a, const void *b)
 {
     const struct file_order *x = a, *y = b;
     if (x->log_rank != y->log_rank) {
-        return x->log_rank < y->log_rank ? -1 : 1;
+        if (x->log_rank >= y->log_rank) {
+            return 1;
+        }
+        return -1;
     }
     if (x->seal != y->seal) {
-        return x->seal < y->seal ? -1 : 1;
+        if (x->seal >= y->seal) {
+            return 1;
+        }
+        return -1;
     }
     return (x->by_name > y->by_name) - (x->by_name < y->by_name);
 }
@@ -185,9 +200,12 @@ static enum err copy_directory(struct audit_source *from, struct relay *to)
 {
     struct dirent **entry = NULL;
     const int count = scandir(from->in, &entry, is_log, alphasort);
-    const enum err e = count > 0 ? copy_entries(from, entry, (size_t)count, to)
-                                 : cli_error(from->s, ERR_NOTFOUND,
-                                             "%s contains no audit log files (*.log)", from->in);
+    enum err e;
+    if (count > 0) {
+        e = copy_entries(from, entry, (size_t)count, to);
+    } else {
+        e = cli_error(from->s, ERR_NOTFOUND, "%s contains no audit log files (*.log)", from->in);
+    }
     for (int i = 0; i < count; i++) {
         free(entry[i]);
     }
@@ -235,7 +253,8 @@ static enum err copy_member(struct audit_source *from, const struct relay *to)
             return cli_error(from->s, ERR_PROTOCOL,
                              "the member's response lacks a chunk of the audit log");
         }
-        TRY(to->cb(to->arg, text->data.len > 0 ? wire_bytes(text->data) : END_OF_FILE));
+        const struct bytes chunk = text->data.len > 0 ? wire_bytes(text->data) : END_OF_FILE;
+        TRY(to->cb(to->arg, chunk));
         (void)snprintf(file, sizeof file, "%s", next->text);
         (void)snprintf(offset, sizeof offset, "%llu", (unsigned long long)at->number);
     } while (file[0] != '\0');
@@ -250,8 +269,10 @@ enum err audit_source_copy(struct audit_source *from, audit_chunk_cb cb, void *a
     if (from->in == NULL) {
         return copy_member(from, &to);
     }
-    return stat(from->in, &st) == 0 && S_ISDIR(st.st_mode) ? copy_directory(from, &to)
-                                                           : copy_file(from, from->in, &to);
+    if (stat(from->in, &st) == 0 && S_ISDIR(st.st_mode)) {
+        return copy_directory(from, &to);
+    }
+    return copy_file(from, from->in, &to);
 }
 
 enum err audit_source_members(struct audit_source *from, enum err (*cb)(void *arg), void *arg)
@@ -268,19 +289,20 @@ enum err audit_source_members(struct audit_source *from, enum err (*cb)(void *ar
         from->unread = false;
         const enum err e = cb(arg);
         from->member = NULL;
-        TRY(from->unread ? ERR_OK : e);
+        if (!from->unread) {
+            TRY(e);
+        }
         if (from->unread && used < sizeof silent) {
             used += (size_t)snprintf(silent + used, sizeof silent - used, "%s%s",
                                      used == 0 ? "" : ", ", heads->row[i].member);
         }
     }
     from->unread = used > 0;
-    return used == 0
-               ? ERR_OK
-               : cli_error(
-                     from->s, ERR_UNREACHABLE,
-                     "the result is incomplete; these members did not return their audit log: %s",
-                     silent);
+    REQUIRE(used == 0,
+            cli_error(from->s, ERR_UNREACHABLE,
+                      "the result is incomplete; these members did not return their audit log: %s",
+                      silent));
+    return ERR_OK;
 }
 
 /* -- lines ------------------------------------------------------------------------------------ */
@@ -305,7 +327,10 @@ static enum err emit_line(struct splitter *p, struct bytes line)
             "the audit log was saved as UTF-16: save it as UTF-8, or use the original file");
     }
     if (begin == NULL) {
-        return line.size == 0 ? ERR_OK : p->cb(p->arg, line, false);
+        if (line.size == 0) {
+            return ERR_OK;
+        }
+        return p->cb(p->arg, line, false);
     }
     const size_t header = (size_t)(begin - line.data);
     return p->cb(p->arg, bytes_of(begin, line.size - header), header > 0);
@@ -313,7 +338,9 @@ static enum err emit_line(struct splitter *p, struct bytes line)
 
 static enum err emit_rest(struct splitter *p)
 {
-    TRY(p->rest.size > 0 ? emit_line(p, buf_bytes(&p->rest)) : ERR_OK);
+    if (p->rest.size > 0) {
+        TRY(emit_line(p, buf_bytes(&p->rest)));
+    }
     buf_clear(&p->rest);
     return ERR_OK;
 }
@@ -321,10 +348,10 @@ static enum err emit_rest(struct splitter *p)
 static enum err keep(struct splitter *p, struct bytes part)
 {
     const enum err e = buf_append(&p->rest, part, CHUNK);
-    return e != ERR_TOO_LARGE
-               ? e
-               : cli_error(p->s, ERR_DATA_INVALID,
-                           "this is not an audit log: it has a line of more than 64 KiB");
+    REQUIRE(e != ERR_TOO_LARGE,
+            cli_error(p->s, ERR_DATA_INVALID,
+                      "this is not an audit log: it has a line of more than 64 KiB"));
+    return e;
 }
 
 static enum err take_chunk(void *arg, struct bytes chunk)
@@ -335,12 +362,18 @@ static enum err take_chunk(void *arg, struct bytes chunk)
         /* At the end of a file, a complete record may lack its newline. An incomplete one continues
          * in the next file. */
         const bool complete = p->rest.size > 0 && p->rest.data[p->rest.size - 1] == '}';
-        TRY(complete ? emit_rest(p) : ERR_OK);
+        if (complete) {
+            TRY(emit_rest(p));
+        }
         return p->cb(p->arg, END_OF_FILE, false);
     }
     while (chunk.size > 0 && (end = memchr(chunk.data, '\n', chunk.size)) != NULL) {
         const struct bytes line = bytes_of(chunk.data, (size_t)(end - chunk.data));
-        TRY(p->rest.size > 0 ? keep(p, line) : emit_line(p, line));
+        if (p->rest.size > 0) {
+            TRY(keep(p, line));
+        } else {
+            TRY(emit_line(p, line));
+        }
         TRY(emit_rest(p));
         chunk = bytes_of(end + 1, chunk.size - line.size - 1);
     }
@@ -351,7 +384,12 @@ enum err audit_source_each(struct audit_source *from, audit_line_cb cb, void *ar
 {
     struct splitter p = { from->s, cb, arg, { 0 } };
     enum err e = audit_source_copy(from, take_chunk, &p);
-    e = e == ERR_OK ? emit_rest(&p) : e;
+    if (e == ERR_OK) {
+        e = emit_rest(&p);
+    }
     buf_drop(&p.rest);
-    return e == ERR_CANCELLED && !from->unread ? ERR_OK : e;
+    if (e == ERR_CANCELLED && !from->unread) {
+        return ERR_OK;
+    }
+    return e;
 }

@@ -129,14 +129,18 @@ static enum err read_input(struct verifying *v)
     TRY(audit_order_open(identity_of, on_ordered, v, &v->order));
     const struct audit_order_result *result = audit_order_result(v->order);
     enum err e = audit_source_each(v->from, on_line, v);
-    e = e == ERR_OK ? audit_order_end(v->order) : e;
+    if (e == ERR_OK) {
+        e = audit_order_end(v->order);
+    }
     if (e == ERR_TOO_LARGE && !v->from->unread) {
         return cli_error(v->s, e,
                          "too much of the input is out of order or missing, or it is too "
                          "large for one run: verify fewer files at a time");
     }
-    return e == ERR_CORRUPT && !v->from->unread ? fail(v, result->at, result->problem, result->core)
-                                                : e;
+    if (e == ERR_CORRUPT && !v->from->unread) {
+        return fail(v, result->at, result->problem, result->core);
+    }
+    return e;
 }
 
 static enum err read_other(void *arg)
@@ -206,9 +210,12 @@ static enum err require_current(struct verifying *v)
 {
     for (size_t i = 0; i < v->heads->count; i++) {
         const struct audit_known_head *h = &v->heads->row[i];
-        const bool expected = v->from->in != NULL
-                                  ? v->s->options.all_members
-                                  : h->refreshed && strcmp(h->member, v->from->answered) == 0;
+        bool expected;
+        if (v->from->in != NULL) {
+            expected = v->s->options.all_members;
+        } else {
+            expected = h->refreshed && strcmp(h->member, v->from->answered) == 0;
+        }
         const struct audit_order_result *result = audit_order_result(v->order);
         bool present = !expected || !h->has_log || !audit_head_is_current(h);
         for (size_t k = 0; k < result->spans; k++) {
@@ -241,7 +248,10 @@ static enum err tie_by_member(struct verifying *v, const struct audit_seal *seal
     for (size_t i = 0; e == ERR_OK && inner.wanted_seen && i < v->heads->count; i++) {
         v->seen[i] = v->seen[i] || inner.seen[i];
     }
-    return e == ERR_REFUSED && inner.wanted_seen ? e : ERR_OK;
+    if (e == ERR_REFUSED && inner.wanted_seen) {
+        return e;
+    }
+    return ERR_OK;
 }
 
 static bool knows_only_other_logs(const struct verifying *v, const struct audit_seal *seal)
@@ -319,19 +329,28 @@ static enum err verify_input(struct verifying *v)
 static enum err verify_member(void *arg)
 {
     const enum err e = verify_input(arg);
-    return e == ERR_SIGNATURE_INVALID ? ERR_OK : e;
+    if (e == ERR_SIGNATURE_INVALID) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 /* -- the report ------------------------------------------------------------------------------- */
 
 static uint64_t last_of(const struct verified *f)
 {
-    return f->is_proof && f->span.before < f->span.count ? f->span.before + 1 : f->span.count;
+    if (f->is_proof && f->span.before < f->span.count) {
+        return f->span.before + 1;
+    }
+    return f->span.count;
 }
 
 static uint64_t vouched_to(const struct verified *f)
 {
-    return f->head == NULL ? 0 : f->head->count;
+    if (f->head == NULL) {
+        return 0;
+    }
+    return f->head->count;
 }
 
 /* Returns true if a head covers everything that was verified. For a log, the head must also be
@@ -348,7 +367,10 @@ static bool is_vouched(const struct verified *f)
 static const char *member_of(const struct verifying *v, const struct verified *f)
 {
     const struct audit_known_head *h = audit_heads_of_core(v->heads, f->span.core);
-    return h == NULL ? "" : h->member;
+    if (h == NULL) {
+        return "";
+    }
+    return h->member;
 }
 
 static void print_coverage(FILE *out, const struct verified *f)
@@ -488,7 +510,9 @@ static void report(struct verifying *v, const struct verified *all, size_t count
         records += last_of(&all[i]) - all[i].span.before;
         vouched = vouched && is_vouched(&all[i]);
         one_core = one_core && memcmp(all[i].span.core, all->span.core, ID_SIZE) == 0;
-        last = strcmp(all[i].span.time, last->span.time) >= 0 ? &all[i] : last;
+        if (strcmp(all[i].span.time, last->span.time) >= 0) {
+            last = &all[i];
+        }
         (void)json_array_append_new(logs, log_json(v, &all[i]));
     }
     if (!s->options.json) {
@@ -520,7 +544,10 @@ static int by_core_and_time(const void *a, const void *b)
 {
     const struct verified *x = a, *y = b;
     const int by_core = memcmp(x->span.core, y->span.core, ID_SIZE);
-    return by_core != 0 ? by_core : strcmp(x->span.time, y->span.time);
+    if (by_core != 0) {
+        return by_core;
+    }
+    return strcmp(x->span.time, y->span.time);
 }
 
 enum err cli_audit_verify(struct cli *s)
@@ -530,7 +557,12 @@ enum err cli_audit_verify(struct cli *s)
     const bool each = s->options.all_members && from.in == NULL;
     TRY(audit_heads_read(s, true, &heads));
     struct verifying v = { .s = s, .from = &from, .heads = heads };
-    enum err e = each ? audit_source_members(&from, verify_member, &v) : verify_input(&v);
+    enum err e;
+    if (each) {
+        e = audit_source_members(&from, verify_member, &v);
+    } else {
+        e = verify_input(&v);
+    }
     if (each && v.failure[0] != '\0') {
         e = cli_error(s, ERR_SIGNATURE_INVALID,
                       "not every member's log verifies; the first "

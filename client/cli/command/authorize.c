@@ -52,8 +52,8 @@ static enum err read_password(struct cli *s, struct cli_password *out)
 {
     bool given = false;
     TRY(password_is_given(s, "co", &given));
-    return given ? password_get(s, "co", "CO password", false, out)
-                 : cli_error(s, ERR_USAGE, "the secrets file has no CO password: add 'co = ...'");
+    REQUIRE(given, cli_error(s, ERR_USAGE, "the secrets file has no CO password: add 'co = ...'"));
+    return password_get(s, "co", "CO password", false, out);
 }
 
 /* Pins the core, so that a daemon which is compromised later cannot present another, and reports an
@@ -148,7 +148,10 @@ static enum err poll_member(struct cli *s, struct unsealer *u)
     }
     TRY(check_tamper(s));
     u->sealed_ms = since_ms != 0 ? since_ms : now_ms;
-    return now_ms - u->sealed_ms < PEER_WAIT_MS ? ERR_OK : unseal(s, u);
+    if (now_ms - u->sealed_ms < PEER_WAIT_MS) {
+        return ERR_OK;
+    }
+    return unseal(s, u);
 }
 
 static void on_stop(int number)

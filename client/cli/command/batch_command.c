@@ -8,6 +8,7 @@
 
 #include <jansson.h>
 
+#include "base/minimum.h"
 #include "admin.pb-c.h"
 #include "base/crypt/crypt.h"
 #include "base/file.h"
@@ -88,14 +89,16 @@ static enum err take_lines(struct batch *b, struct bytes text)
     for (size_t i = 0; i < text.size; i++) {
         const bool ends = text.data[i] == '\n';
         b->lines.data[i] = ends ? 0 : text.data[i];
-        lines += ends || i + 1 == text.size ? 1 : 0;
+        if (ends || i + 1 == text.size) {
+            lines++;
+        }
     }
     b->line = (const char *)b->lines.data;
-    return lines == b->count ? ERR_OK
-                             : cli_error(s, ERR_USAGE,
+    REQUIRE(lines == b->count, cli_error(s, ERR_USAGE,
                                          "keyring create: %s has %u lines, but needs one password "
                                          "for each of %u keyrings",
-                                         s->options.passwords, lines, b->count);
+                                         s->options.passwords, lines, b->count));
+    return ERR_OK;
 }
 
 static enum err read_lines(struct batch *b)
@@ -125,7 +128,9 @@ static enum err next_password(struct batch *b)
     size_t size = strlen(b->line);
     const char *line = b->line;
     b->line += size + 1;
-    size -= size > 0 && line[size - 1] == '\r' ? 1 : 0;
+    if (size > 0 && line[size - 1] == '\r') {
+        size--;
+    }
     if (size < LIMIT_PASSWORD_MIN || size > LIMIT_PASSWORD) {
         return cli_error(b->s, ERR_PIN_LENGTH,
                          "keyring create: every password in %s must have %u to %u bytes",
@@ -270,9 +275,10 @@ static enum err prepare(struct batch *b)
     }
     TRY(crypt_init());
     TRY(password_get(s, b->co.purpose, password_name(&b->co), false, &b->co_password));
-    return s->options.passwords != NULL
-               ? read_lines(b)
-               : password_get(s, b->set.purpose, password_name(&b->set), true, &b->password);
+    if (s->options.passwords != NULL) {
+        return read_lines(b);
+    }
+    return password_get(s, b->set.purpose, password_name(&b->set), true, &b->password);
 }
 
 static void show(const struct batch *b)
@@ -295,7 +301,7 @@ static enum err make_all(struct batch *b)
     (void)progress_show(&b->progress, 0);
     for (b->first = 1; b->first <= b->count; b->first += PART) {
         const unsigned left = b->count - b->first + 1;
-        TRY(ask_part(b, left < PART ? left : PART));
+        TRY(ask_part(b, (unsigned)minimum(left, PART)));
     }
     progress_end(&b->progress);
     show(b);

@@ -55,8 +55,10 @@ enum err cli_client_renew(struct cli *s)
     TRY(client_use_open(s, &c));
     for (struct ringkeep_client *at = c; at != NULL; at = at->more) {
         const enum err e = renew_one(s, at);
-        last_error =
-            e == ERR_OK ? last_error : e; /* still renew the other clusters' certificates */
+        /* still renew the other clusters' certificates */
+        if (e != ERR_OK) {
+            last_error = e;
+        }
     }
     if (last_error == ERR_OK && s->options.json) {
         client_use_ok(s);

@@ -31,9 +31,9 @@ static enum err in_directory(struct cli *s,
                              char out[PATH_MAX])
 {
     const int n = snprintf(out, PATH_MAX, "%s/%s", directory, name);
-    return n > 0 && n < PATH_MAX
-               ? ERR_OK
-               : cli_error(s, ERR_USAGE, "the directory path is too long: %.200s", directory);
+    REQUIRE(n > 0 && n < PATH_MAX,
+            cli_error(s, ERR_USAGE, "the directory path is too long: %.200s", directory));
+    return ERR_OK;
 }
 
 /* -- the key --------------------------------------------------------------------------- */
@@ -47,10 +47,10 @@ static enum err check_name(struct cli *s, const char *name)
         return cli_error(s, ERR_USAGE,
                          "the client name contains a control character: type it again");
     }
-    return size > 0 && size <= LIMIT_NAME
-               ? ERR_OK
-               : cli_error(s, ERR_USAGE, "a client name must have 1 to %u bytes, not %zu",
-                           LIMIT_NAME, size);
+    REQUIRE(size > 0 && size <= LIMIT_NAME,
+            cli_error(s, ERR_USAGE, "a client name must have 1 to %u bytes, not %zu", LIMIT_NAME,
+                      size));
+    return ERR_OK;
 }
 
 /* Explains why a file in the client directory cannot be read or written. */
@@ -131,7 +131,10 @@ static enum err write_certificate(struct cli *s,
         return admin_socket_lacks(s, field);
     }
     const enum err e = x509_cert_write(path, wire_bytes(f->data));
-    return e == ERR_OK ? e : cli_error(s, e, "%s: %s", path, syserr_text(e));
+    if (e == ERR_OK) {
+        return e;
+    }
+    return cli_error(s, e, "%s: %s", path, syserr_text(e));
 }
 
 static enum err write_pins(struct cli *s, const struct cli_challenge *c, const char *path)
@@ -181,10 +184,10 @@ static enum err add_members(struct cli *s,
         }
         TRY(buf_append(out, bytes_of_text(line), 16384));
     }
-    return members->count > 0 ? ERR_OK
-                              : cli_error(s, ERR_PROTOCOL,
+    REQUIRE(members->count > 0, cli_error(s, ERR_PROTOCOL,
                                           "the member reports no client address: see [member] "
-                                          "client in its ringkeepd.conf");
+                                          "client in its ringkeepd.conf"));
+    return ERR_OK;
 }
 
 /* Returns true if the path `named` refers to the file `name` in the configuration's directory. */
@@ -208,7 +211,9 @@ static bool is_of_cluster(const char *path,
 {
     char where[CLIENT_PATH];
     enum err e = client_config_find(path, where, why, 512);
-    e = e == ERR_OK ? client_config_read(where, 0, old, why, 512) : e;
+    if (e == ERR_OK) {
+        e = client_config_read(where, 0, old, why, 512);
+    }
     output_clean(why);
     if (e != ERR_OK) {
         return false;

@@ -27,8 +27,8 @@ static enum err parse_fingerprint(const char *text, uint8_t out[DIGEST_SIZE])
             digits[count++] = (char)(*text >= 'A' && *text <= 'F' ? *text - 'A' + 'a' : *text);
         }
     }
-    return *text == '\0' && count == sizeof digits - 1 ? hex_to(digits, out, DIGEST_SIZE)
-                                                       : ERR_USAGE;
+    REQUIRE(*text == '\0' && count == sizeof digits - 1, ERR_USAGE);
+    return hex_to(digits, out, DIGEST_SIZE);
 }
 
 static enum err ask(const struct client_config *f,
@@ -48,11 +48,13 @@ static enum err ask(const struct client_config *f,
     hello.has_trust = hello.trust = 1;
     TRY(tls_context_open(&options, &tls));
     enum err e = client_conn_open(tls, address, deadline_ms, &conn);
-    e = e == ERR_OK ? client_conn_exchange(conn, FRAME_HELLO, &hello, deadline_ms, arena, reply)
-                    : e;
+    if (e == ERR_OK) {
+        e = client_conn_exchange(conn, FRAME_HELLO, &hello, deadline_ms, arena, reply);
+    }
     client_conn_close(conn, true);
     tls_context_close(tls);
-    return e == ERR_OK ? err_from_wire((*reply)->error) : e;
+    TRY(e);
+    return err_from_wire((*reply)->error);
 }
 
 static enum err install_ca(const struct client_config *f, const Ringkeep__CaNews *news)
@@ -60,8 +62,12 @@ static enum err install_ca(const struct client_config *f, const Ringkeep__CaNews
     BUF_SCOPED own = { 0 };
     TRY(x509_cert_read(f->certificate, &own));
     const struct bytes ca = wire_bytes(news->ca);
-    const struct bytes fresh =
-        news->certificate.len > 0 ? wire_bytes(news->certificate) : buf_bytes(&own);
+    struct bytes fresh;
+    if (news->certificate.len > 0) {
+        fresh = wire_bytes(news->certificate);
+    } else {
+        fresh = buf_bytes(&own);
+    }
     if (!x509_cert_signed_by(fresh, ca) || !x509_cert_same_key(fresh, buf_bytes(&own))) {
         return ERR_REFUSED;
     }
@@ -79,7 +85,8 @@ static enum err install_pins(const struct client_config *f, const Ringkeep__Line
     if (e != ERR_OK) {
         client_text_set("%s is missing, damaged or unprotected: register this client again",
                         f->state);
-        return e == ERR_IO ? e : ERR_CONFIG;
+        REQUIRE(e == ERR_IO, ERR_CONFIG);
+        return e;
     }
     TRY(client_pins_first(wire_bytes(trust->login_key), wire_bytes(trust->identities), &pins));
     pins.suite = old.suite;
@@ -115,8 +122,13 @@ static enum err install(const struct client_config *f, const char *address, stru
     if (!o->wrote_pins && (!o->wrote_ca || memcmp(hash, o->fingerprint, sizeof hash) != 0)) {
         return ERR_REFUSED;
     }
-    TRY(o->wrote_ca ? install_ca(f, reply->ca) : ERR_OK);
-    return o->wrote_pins ? install_pins(f, t) : ERR_OK;
+    if (o->wrote_ca) {
+        TRY(install_ca(f, reply->ca));
+    }
+    if (!o->wrote_pins) {
+        return ERR_OK;
+    }
+    return install_pins(f, t);
 }
 
 /* Reports the installed certificate over a verified connection, so that the CA rotation stops
@@ -198,11 +210,19 @@ enum err cli_client_trust(struct cli *s)
     TRY(client_use_open(s, &c));
     for (struct ringkeep_client *at = c; at != NULL; at = at->more) {
         for (const struct client_member *m = at->members; m < at->members + at->member_end; m++) {
-            const enum err e = m->used ? install(&at->config, m->address, &o) : kept;
-            if (e == ERR_OK || e == ERR_IO || e == ERR_CONFIG) {
-                return e == ERR_OK ? finish(s, at, &o) : explain(s, e);
+            enum err e = kept;
+            if (m->used) {
+                e = install(&at->config, m->address, &o);
             }
-            kept = e == ERR_UNREACHABLE || e == ERR_TIMEOUT ? kept : e;
+            if (e == ERR_OK || e == ERR_IO || e == ERR_CONFIG) {
+                if (e == ERR_OK) {
+                    return finish(s, at, &o);
+                }
+                return explain(s, e);
+            }
+            if (e != ERR_UNREACHABLE && e != ERR_TIMEOUT) {
+                kept = e;
+            }
         }
     }
     return explain(s, kept);

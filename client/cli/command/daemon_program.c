@@ -125,7 +125,10 @@ enum err cli_cluster_recover(struct cli *s)
     /* Without the confirmation code, ringkeepd only reports the state, which serves as the dry
      * run. */
     const bool confirms = s->argument_count > 1 && !s->options.dry_run;
-    char *json = s->options.json ? argument("--json") : NULL;
+    char *json = NULL;
+    if (s->options.json) {
+        json = argument("--json");
+    }
     char *const argv[] = { argument("ringkeepd"),
                            argument("--config"),
                            argument(s->argument[0]),

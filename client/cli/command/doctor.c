@@ -290,9 +290,14 @@ static void check_login(struct doctor *d,
                                                 : "1 (X25519; this OpenSSL lacks ML-KEM)");
         return;
     }
-    const char *advice = e == ERR_IDENTITY || e == ERR_CONFIG ? REGISTER_AGAIN_ADVICE
-                         : e == ERR_SUITE                     ? "upgrade this host to OpenSSL 3.5"
-                                                              : "see the members above";
+    const char *advice = REGISTER_AGAIN_ADVICE;
+    if (e != ERR_IDENTITY && e != ERR_CONFIG) {
+        if (e == ERR_SUITE) {
+            advice = "upgrade this host to OpenSSL 3.5";
+        } else {
+            advice = "see the members above";
+        }
+    }
     doctor_add_finding(d, DOCTOR_FAIL, e, "login", advice, "applications cannot log in: %s",
                        why[0] != '\0' ? why : err_text(e));
 }

@@ -14,7 +14,10 @@ static int replace_error(const char *path)
 {
     char copy[CLIENT_PATH];
     (void)snprintf(copy, sizeof(copy), "%s", path);
-    return access(dirname(copy), W_OK | X_OK) == 0 ? 0 : errno;
+    if (access(dirname(copy), W_OK | X_OK) == 0) {
+        return 0;
+    }
+    return errno;
 }
 
 void doctor_storage(struct doctor *d)

@@ -53,11 +53,11 @@ static enum err read_secret(struct cli *s, struct cli_password *out, uint8_t id[
     const char *text = text_trim((char *)out->data);
     out->size = strlen(text);
     memmove(out->data, text, out->size);
-    return id_of(out, id) == ERR_OK
-               ? ERR_OK
-               : cli_error(s, ERR_USAGE,
-                           "domain add: the secret is mistyped or was not generated; use the file "
-                           "that ringkeep domain create wrote");
+    REQUIRE(id_of(out, id) == ERR_OK,
+            cli_error(s, ERR_USAGE,
+                      "domain add: the secret is mistyped or was not generated; use the file "
+                      "that ringkeep domain create wrote"));
+    return ERR_OK;
 }
 
 /* Callers need the id because the envelope of a keyring password is bound to it. */
@@ -72,9 +72,10 @@ enum err cli_keyring_id(struct cli *s, const char *list, uint8_t id[ID_SIZE])
     }
     TRY(admin_command_ask(s, &ask, &r));
     const Ringkeep__AdminField *field = admin_socket_field(&r, "keyring");
-    return field != NULL && field->text != NULL && hex_to(field->text, id, ID_SIZE) == ERR_OK
-               ? ERR_OK
-               : admin_socket_lacks(s, "keyring");
+    if (field != NULL && field->text != NULL && hex_to(field->text, id, ID_SIZE) == ERR_OK) {
+        return ERR_OK;
+    }
+    return admin_socket_lacks(s, "keyring");
 }
 
 enum err cli_domain_add(struct cli *s)

@@ -44,7 +44,10 @@ static void edit_drop(struct edit *x)
 
 static enum err result(struct edit *x, enum err e)
 {
-    return e == ERR_OK ? e : client_use_fail(x->s, e, x->s->command->name);
+    if (e == ERR_OK) {
+        return e;
+    }
+    return client_use_fail(x->s, e, x->s->command->name);
 }
 
 static struct ha_definition *find_group(struct edit *x, const char *label)
@@ -77,7 +80,11 @@ static enum err begin(struct cli *s, struct edit *x, bool named)
                       "600 on it\n",
                       x->path);
     }
-    x->d = named ? find_group(x, s->argument[0]) : x->file.group;
+    if (named) {
+        x->d = find_group(x, s->argument[0]);
+    } else {
+        x->d = x->file.group;
+    }
     if (x->d == NULL || (named && x->d->count == 0)) {
         (void)cli_error(s, ERR_NOTFOUND, "no HA group '%s'; see 'ringkeep hagroup list'",
                         s->argument[0]);
@@ -142,12 +149,12 @@ static enum err check_unique(struct edit *x, const char *name, unsigned matches)
             "several clusters have a keyring '%s'; add the cluster's number, as in %s@1", name,
             name);
     }
-    return matches == 1
-               ? ERR_OK
-               : cli_error(
-                     x->s, ERR_NOTFOUND,
-                     "keyring '%s' was not found; see 'ringkeep slots' and 'ringkeep hagroup list'",
-                     name);
+    REQUIRE(
+        matches == 1,
+        cli_error(x->s, ERR_NOTFOUND,
+                  "keyring '%s' was not found; see 'ringkeep slots' and 'ringkeep hagroup list'",
+                  name));
+    return ERR_OK;
 }
 
 static enum err find_member(struct edit *x, const char *name, unsigned *index)
@@ -369,7 +376,11 @@ static enum err join(struct edit *x)
     TRY(log_in(x));
     HA_EACH (&x->group, m) {
         const enum err e = check_member(x->group.member, m);
-        TRY(e == ERR_OK ? e : result(x, ha_blame(m, e, "; nothing was changed")));
+        if (e == ERR_OK) {
+            TRY(e);
+        } else {
+            TRY(result(x, ha_blame(m, e, "; nothing was changed")));
+        }
     }
     /* Mark the new members as behind first, so that they do not serve if the copying is
      * interrupted. */
@@ -441,9 +452,9 @@ enum err cli_hagroup_remove(struct cli *s)
 static enum err read_switch(struct cli *s, const char *word, bool *out)
 {
     *out = strcmp(word, "on") == 0;
-    return *out || strcmp(word, "off") == 0
-               ? ERR_OK
-               : cli_error(s, ERR_USAGE, "expected on or off, not '%s'", word);
+    REQUIRE(*out || strcmp(word, "off") == 0,
+            cli_error(s, ERR_USAGE, "expected on or off, not '%s'", word));
+    return ERR_OK;
 }
 
 enum err cli_hagroup_standby(struct cli *s)
@@ -469,9 +480,18 @@ enum err cli_hagroup_only(struct cli *s)
 static const char *state_of(const struct ringkeep_ha_member *m, bool logged_in)
 {
     if (m->error != 0) {
-        return m->error == (int)ERR_REFUSED ? "strict" : ringkeep_error_text(m->error);
+        if (m->error == (int)ERR_REFUSED) {
+            return "strict";
+        }
+        return ringkeep_error_text(m->error);
     }
-    return m->behind ? "behind" : logged_in ? "current" : "reachable";
+    if (m->behind) {
+        return "behind";
+    }
+    if (logged_in) {
+        return "current";
+    }
+    return "reachable";
 }
 
 static void on_difference(void *arg, const char *text)
@@ -497,11 +517,20 @@ static enum err list_missed(struct edit *x,
     bool lacks = false;
     for (size_t i = 0; i < ha_row_count(b); i++) {
         const struct ha_difference *r = &ha_rows(b)[i];
-        size_t *count = (r->flags & HA_DESTROYED) != 0  ? &destroyed
-                        : (r->flags & HA_CONFLICT) != 0 ? &conflicting
-                                                        : &outdated;
-        count = (r->at[HA_OBJECT] & m->bit) == 0 ? &missing : count;
-        *count += (r->behind & m->bit) != 0 ? 1 : 0;
+        size_t *count;
+        if ((r->flags & HA_DESTROYED) != 0) {
+            count = &destroyed;
+        } else if ((r->flags & HA_CONFLICT) != 0) {
+            count = &conflicting;
+        } else {
+            count = &outdated;
+        }
+        if ((r->at[HA_OBJECT] & m->bit) == 0) {
+            count = &missing;
+        }
+        if ((r->behind & m->bit) != 0) {
+            (*count)++;
+        }
     }
     if (missing + destroyed + conflicting + outdated > 0) {
         (void)snprintf(
@@ -527,9 +556,13 @@ static enum err list_differences(struct edit *x, struct ha_group *g)
 {
     HA_BASELINE_SCOPED b = { 0 };
     char text[LIMIT_ERROR_TEXT];
-    TRY(ha_is_user(g) ? ha_compare(g, ha_reachable(g), HA_EXACT, &b) : ERR_OK);
+    if (ha_is_user(g)) {
+        TRY(ha_compare(g, ha_reachable(g), HA_EXACT, &b));
+    }
     HA_EACH (g, m) {
-        TRY((b.members & m->bit) != 0 ? list_missed(x, g, m, &b) : ERR_OK);
+        if ((b.members & m->bit) != 0) {
+            TRY(list_missed(x, g, m, &b));
+        }
         if (m->error == (int)ERR_PIN_INCORRECT) {
             (void)snprintf(text, sizeof text, "%s: %s", m->name, other_password);
             on_difference(x, text);
@@ -543,8 +576,17 @@ static enum err list_group(struct edit *x, const struct ringkeep_slot *slot, boo
     struct cli *s = x->s;
     struct ringkeep_ha_state state;
     const struct ha_definition *d = &x->file.group[slot->slot % LIMIT_CLUSTER_SLOTS];
-    const char *recovery = d->manual ? "manual" : d->keep_password ? "relogin" : "automatic";
-    TRY(login ? client_use_login(s, x->client, slot->keyring_id) : ERR_OK);
+    const char *recovery = "manual";
+    if (!d->manual) {
+        if (d->keep_password) {
+            recovery = "relogin";
+        } else {
+            recovery = "automatic";
+        }
+    }
+    if (login) {
+        TRY(client_use_login(s, x->client, slot->keyring_id));
+    }
     TRY(result(x, (enum err)ringkeep_ha_state(x->client, slot->keyring_id, &state)));
     if (!s->options.json) {
         (void)fprintf(s->out, "%s: slot %d, %s recovery%s\n", slot->label, (int)slot->slot,
@@ -565,9 +607,10 @@ static enum err list_group(struct edit *x, const struct ringkeep_slot *slot, boo
                           m->label, m->cluster, state_of(m, login));
         }
     }
-    return login || s->options.check
-               ? result(x, list_differences(x, ha_find(x->client, slot->keyring_id)))
-               : ERR_OK;
+    if (login || s->options.check) {
+        return result(x, list_differences(x, ha_find(x->client, slot->keyring_id)));
+    }
+    return ERR_OK;
 }
 
 enum err cli_hagroup_list(struct cli *s)
@@ -577,9 +620,9 @@ enum err cli_hagroup_list(struct cli *s)
     TRY(begin(s, &x, named));
     const struct virtual_slots *all = x.client->groups;
     for (size_t i = 0; all != NULL && i < all->count; i++) {
-        TRY(!named || strcmp(all->slot[i].label, x.d->label) == 0
-                ? list_group(&x, &all->slot[i], named)
-                : ERR_OK);
+        if (!named || strcmp(all->slot[i].label, x.d->label) == 0) {
+            TRY(list_group(&x, &all->slot[i], named));
+        }
     }
     if (s->options.json) {
         output_json(s, json_pack("{sbsbsOsO}", "ok", 1, "only", x.file.only, "rows", x.rows,

@@ -36,18 +36,19 @@ static enum err confirm(struct cli *s,
     uint8_t known[32];
     format_fingerprint(id_pub, shown);
     if (known_cores_has(s, core_id, known)) {
-        return memcmp(known, id_pub, 32) == 0 ? ERR_OK
-                                              : cli_error(s, ERR_IDENTITY,
-                                                          "the other cluster's core is NOT the one "
-                                                          "pinned under this id; nothing was done");
+        REQUIRE(memcmp(known, id_pub, 32) == 0,
+                cli_error(s, ERR_IDENTITY,
+                          "the other cluster's core is NOT the one "
+                          "pinned under this id; nothing was done"));
+        return ERR_OK;
     }
     if (s->options.core != NULL) {
-        return fingerprint_matches(s->options.core, shown)
-                   ? ERR_OK
-                   : cli_error(s, ERR_IDENTITY,
-                               "the other cluster's core is %s, which does not match --core; "
-                               "nothing was done",
-                               shown);
+        REQUIRE(fingerprint_matches(s->options.core, shown),
+                cli_error(s, ERR_IDENTITY,
+                          "the other cluster's core is %s, which does not match --core; "
+                          "nothing was done",
+                          shown));
+        return ERR_OK;
     }
     (void)snprintf(prompt, sizeof(prompt),
                    "The keyring %s cluster %s, core\n"
@@ -60,8 +61,9 @@ static enum err confirm(struct cli *s,
                          "no terminal for confirmation: give --core WORDS, the fingerprint from "
                          "the other cluster's operator");
     }
-    return strcasecmp(answer, "yes") == 0 ? ERR_OK
-                                          : cli_error(s, ERR_REFUSED, "canceled; nothing was done");
+    REQUIRE(strcasecmp(answer, "yes") == 0,
+            cli_error(s, ERR_REFUSED, "canceled; nothing was done"));
+    return ERR_OK;
 }
 
 /* Adds the CO's password, and a proof that binds this login to the confirmed data, so that a daemon
@@ -122,15 +124,17 @@ static enum err read_request(struct cli *s, struct buf *file, struct migration_r
             "give the other cluster's request and an output file: --to FILE --out FILE");
     }
     TRY(cli_file_read(s, s->options.to, (size_t)LIMIT_TEMPLATE, file));
-    const enum err e =
-        crypt_init() == ERR_OK ? migration_request_read(buf_bytes(file), q) : ERR_CRYPTO;
-    return e == ERR_OK
-               ? e
-               : cli_error(s, ERR_DATA_INVALID, "%s: %s", s->options.to,
-                           e == ERR_BAD_TAG ? "it was modified after it was created"
-                           : e == ERR_UNSUPPORTED
-                               ? "it comes from a newer release: use that release's ringkeep"
-                               : "it is not a request from 'ringkeep keyring request'");
+    enum err e = ERR_CRYPTO;
+    if (crypt_init() == ERR_OK) {
+        e = migration_request_read(buf_bytes(file), q);
+    }
+    REQUIRE(e == ERR_OK,
+            cli_error(s, ERR_DATA_INVALID, "%s: %s", s->options.to,
+                      e == ERR_BAD_TAG ? "it was modified after it was created"
+                      : e == ERR_UNSUPPORTED
+                          ? "it comes from a newer release: use that release's ringkeep"
+                          : "it is not a request from 'ringkeep keyring request'"));
+    return e;
 }
 
 static enum err export_keyring(struct cli *s,

@@ -97,7 +97,10 @@ static enum err ask_client(struct cli *s, struct values *out)
 static enum err ask_values(struct cli *s, const char *keyring, struct values *out)
 {
     memset(out, 0, sizeof(*out));
-    return s->options.keyring != NULL ? ask_client(s, out) : ask_admin(s, keyring, out);
+    if (s->options.keyring != NULL) {
+        return ask_client(s, out);
+    }
+    return ask_admin(s, keyring, out);
 }
 
 /* Like ask_values, but --keyring also works for an administrator who is not a client. */
@@ -120,7 +123,13 @@ static const char *way_text(unsigned way)
 
 static const char *support_text(const struct policy_row *row)
 {
-    return !row->supported ? "not supported" : row->min == row->max ? "fixed" : "yes";
+    if (!row->supported) {
+        return "not supported";
+    }
+    if (row->min == row->max) {
+        return "fixed";
+    }
+    return "yes";
 }
 
 static void list_json(struct cli *s, const struct values *v)
@@ -205,7 +214,8 @@ static enum err list_table(struct cli *s, const struct values *v)
 enum err cli_policy_list(struct cli *s)
 {
     struct values v;
-    TRY(read_values(s, s->argument_count > 0 ? s->argument[0] : NULL, &v));
+    const char *keyring = s->argument_count > 0 ? s->argument[0] : NULL;
+    TRY(read_values(s, keyring, &v));
     if (s->options.json) {
         list_json(s, &v);
         return ERR_OK;
@@ -218,7 +228,8 @@ enum err cli_policy_export(struct cli *s)
     struct values v;
     BUF_SCOPED text = { 0 };
     TRY(read_values(s, NULL, &v));
-    TRY(policy_text_export(&v.core, v.has_keyring ? &v.keyring : NULL, &text));
+    const struct policy_set *keyring = v.has_keyring ? &v.keyring : NULL;
+    TRY(policy_text_export(&v.core, keyring, &text));
     TRY(cli_file_write(s, s->argument[0], buf_bytes(&text), 0644, false));
     if (s->options.json) {
         output_json(s, json_pack("{sb,ss}", "ok", 1, "file", s->argument[0]));
@@ -354,7 +365,9 @@ static enum err evaluate_core(struct cli *s, const struct setting *x, struct eva
     if (s->options.dry_run) {
         ask.extra[ask.extra_count++] = (struct cli_extra){ "dry_run", { NULL, 0 }, "yes" };
     }
-    TRY(s->options.dry_run ? ERR_OK : confirm_core(s, &x->changes));
+    if (!s->options.dry_run) {
+        TRY(confirm_core(s, &x->changes));
+    }
     TRY(admin_command_ask(s, &ask, &r));
     return take_evaluation(s, &r, out);
 }
@@ -393,7 +406,10 @@ enum err policy_commands_check_initial(struct cli *s, const struct policy_change
     }
     const enum err e =
         policy_change_evaluate(POLICY_OF_KEYRING, c, &initial, &v.core, &j.verdicts, &after);
-    return e == ERR_OK ? e : report_refusals(s, &x, &j);
+    if (e == ERR_OK) {
+        return e;
+    }
+    return report_refusals(s, &x, &j);
 }
 
 static void show_loss(struct cli *s, const struct setting *x, const struct evaluation *j)

@@ -136,7 +136,8 @@ static enum err add_chunk(struct cli *s,
                          given);
     }
     const enum err e = policy_change_add(out, number, to);
-    return e == ERR_OK ? e : cli_error(s, ERR_USAGE, "policy %s is given twice: remove one", chunk);
+    REQUIRE(e == ERR_OK, cli_error(s, ERR_USAGE, "policy %s is given twice: remove one", chunk));
+    return e;
 }
 
 /* Adds the comma-separated settings of one --policy option. */
@@ -150,9 +151,9 @@ static enum err add_list(struct cli *s,
     while (next_chunk(&at, chunk)) {
         TRY(add_chunk(s, scope, chunk, values, out));
     }
-    return *at == '\0'
-               ? ERR_OK
-               : cli_error(s, ERR_USAGE, "--policy: '%.80s' is too long: write number=value", at);
+    REQUIRE(*at == '\0',
+            cli_error(s, ERR_USAGE, "--policy: '%.80s' is too long: write number=value", at));
+    return ERR_OK;
 }
 
 enum err policy_text_options(struct cli *s, enum policy_scope scope, struct policy_changes *out)
@@ -166,9 +167,9 @@ enum err policy_text_options(struct cli *s, enum policy_scope scope, struct poli
         return cli_error(s, ERR_USAGE,
                          "no policy given: use --policy 33=10, or --policy 33,37 --value 10,0");
     }
-    return *values == '\0'
-               ? ERR_OK
-               : cli_error(s, ERR_USAGE, "--value has more values than --policy has numbers");
+    REQUIRE(*values == '\0',
+            cli_error(s, ERR_USAGE, "--value has more values than --policy has numbers"));
+    return ERR_OK;
 }
 
 /* -- templates --------------------------------------------------------------------------- */
@@ -216,9 +217,10 @@ static const char *parse_setting(const struct template_reader *t,
         return "no such policy in this section";
     }
     v->number = (uint8_t)number;
-    return parse_value(t->section, number, given, &v->to)
-               ? NULL
-               : "the value is not a number; only switches take on or off";
+    if (parse_value(t->section, number, given, &v->to)) {
+        return NULL;
+    }
+    return "the value is not a number; only switches take on or off";
 }
 
 static void take_setting(struct template_reader *t, const char *text)
@@ -254,7 +256,9 @@ static void take_line(struct template_reader *t, char *text)
         fault(t, text, "appears before [hsm] or [keyring]");
     } else if (text[0] != '\0') {
         t->settings++;
-        t->own_settings += t->section == t->scope ? 1 : 0;
+        if (t->section == t->scope) {
+            t->own_settings++;
+        }
         take_setting(t, text);
     }
 }
@@ -283,9 +287,9 @@ enum err policy_text_template(struct cli *s,
         (void)fprintf(s->err, "ringkeep: note: %s has no settings under %s: the defaults apply\n",
                       path, section);
     }
-    return t.faults == 0 ? ERR_OK
-                         : cli_error(s, ERR_POLICY, "%s: %u lines are invalid; nothing was done",
-                                     path, t.faults);
+    REQUIRE(t.faults == 0,
+            cli_error(s, ERR_POLICY, "%s: %u lines are invalid; nothing was done", path, t.faults));
+    return ERR_OK;
 }
 
 static enum err export_row(const struct policy_row *row,
@@ -308,7 +312,9 @@ static enum err export_section(enum policy_scope scope,
     const struct policy_row *rows = policy_rows(&count);
     TRY(buf_append(out, bytes_of_text(head), TEMPLATE_MAX));
     for (size_t i = 0; i < count; i++) {
-        TRY(rows[i].scope == scope ? export_row(&rows[i], set, out) : ERR_OK);
+        if (rows[i].scope == scope) {
+            TRY(export_row(&rows[i], set, out));
+        }
     }
     return ERR_OK;
 }
@@ -322,8 +328,10 @@ enum err policy_text_export(const struct policy_set *hsm,
         bytes_of_text("# Ringkeep policy template: init or keyring create --policy-template\n"),
         TEMPLATE_MAX));
     TRY(export_section(POLICY_OF_HSM, "[hsm]\n", hsm, out));
-    return keyring == NULL ? ERR_OK
-                           : export_section(POLICY_OF_KEYRING, "[keyring]\n", keyring, out);
+    if (keyring == NULL) {
+        return ERR_OK;
+    }
+    return export_section(POLICY_OF_KEYRING, "[keyring]\n", keyring, out);
 }
 
 /* Adds the partition limits of --profile. Policies that are given explicitly take precedence. */
@@ -341,9 +349,14 @@ static enum err add_profile(struct cli *s, enum policy_scope scope, struct polic
             continue;
         }
         enum err e = policy_change_add(out, POLICY_HSM_PARTITIONS, profiles[i].partitions);
-        TRY(e == ERR_EXISTS ? ERR_OK : e);
+        if (e != ERR_EXISTS) {
+            TRY(e);
+        }
         e = policy_change_add(out, POLICY_HSM_PARTITION_STORAGE, profiles[i].mib);
-        return e == ERR_EXISTS ? ERR_OK : e;
+        if (e == ERR_EXISTS) {
+            return ERR_OK;
+        }
+        return e;
     }
     return cli_error(s, ERR_USAGE,
                      "--profile must be standard, enterprise, maximum or unlimited, and applies to "
@@ -362,7 +375,12 @@ enum err policy_text_given(struct cli *s, enum policy_scope scope, struct policy
     }
     for (unsigned i = 0; i < template.count; i++) {
         const enum err e = policy_change_add(out, template.row[i].number, template.row[i].value);
-        TRY(e == ERR_EXISTS ? ERR_OK : e);
+        if (e != ERR_EXISTS) {
+            TRY(e);
+        }
     }
-    return s->options.profile != NULL ? add_profile(s, scope, out) : ERR_OK;
+    if (s->options.profile == NULL) {
+        return ERR_OK;
+    }
+    return add_profile(s, scope, out);
 }

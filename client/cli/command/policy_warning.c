@@ -20,8 +20,10 @@ bool policy_warning_applies(enum policy_scope scope, const struct policy_verdict
 
 void policy_warning_print(FILE *out, enum policy_scope scope, const struct policy_verdicts *v)
 {
-    const char *loss = scope == POLICY_OF_HSM ? "zeroizing this core, which erases its SMK"
-                                              : "destroying all keys of the keyring";
+    const char *loss = "destroying all keys of the keyring";
+    if (scope == POLICY_OF_HSM) {
+        loss = "zeroizing this core, which erases its SMK";
+    }
     for (unsigned i = 0; i < v->count; i++) {
         const struct policy_verdict *change = &v->row[i];
         char name[LIMIT_NAME];
@@ -59,7 +61,7 @@ enum err policy_warning_confirm(struct cli *s,
         errno == ENOTTY) {
         return ERR_OK; /* no controlling terminal: treat it as a script */
     }
-    return strcasecmp(answer, "yes") == 0
-               ? ERR_OK
-               : cli_error(s, ERR_REFUSED, "canceled; no policy was changed");
+    REQUIRE(strcasecmp(answer, "yes") == 0,
+            cli_error(s, ERR_REFUSED, "canceled; no policy was changed"));
+    return ERR_OK;
 }

@@ -25,7 +25,9 @@ static bool copy_chunk(int from, int to)
         if (n < 0 && errno != EINTR) {
             return false;
         }
-        done += n > 0 ? n : 0;
+        if (n > 0) {
+            done += n;
+        }
     }
     return got > 0;
 }

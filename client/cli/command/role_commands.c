@@ -16,7 +16,10 @@
 
 static unsigned flags_of(const struct cli *s)
 {
-    return s->options.end_sessions ? RINGKEEP_END_SESSIONS : 0;
+    if (s->options.end_sessions) {
+        return RINGKEEP_END_SESSIONS;
+    }
+    return 0;
 }
 
 /* Returns true if the keyring still has its initial password, and so cannot hold keys yet. */
@@ -82,7 +85,9 @@ enum err cli_keyring_passwd(struct cli *s)
     unsigned role = 0;
     TRY(client_use_role(s, ROLE_KRCO, &role));
     TRY(client_use_open(s, &c));
-    role = s->options.role != NULL ? role : client_user_role(c);
+    if (s->options.role == NULL) {
+        role = client_user_role(c);
+    }
     TRY(client_use_keyring(s, c, s->argument[0], id));
     TRY(password_get(s, "", "Current keyring password", false, &before));
     TRY(password_get(s, "new", "keyring password", true, &after));
@@ -106,17 +111,18 @@ static enum err login_above(struct cli *s,
 {
     PASSWORD_SCOPED p = { .size = 0 };
     const unsigned above = role == ROLE_KRCO ? ROLE_KRSO : ROLE_KRCO;
-    TRY(password_get(s, "", above == ROLE_KRSO ? "KRSO password" : "KRCO password", false, &p));
+    const char *prompt = above == ROLE_KRSO ? "KRSO password" : "KRCO password";
+    TRY(password_get(s, "", prompt, false, &p));
     return client_use_password(s, c, id, above, &p);
 }
 
 static enum err take_role(struct cli *s, unsigned min_role, unsigned *role)
 {
     *role = role_find(s->argument[1]);
-    return *role >= min_role && *role <= ROLE_CU
-               ? ERR_OK
-               : cli_error(s, ERR_USAGE, "invalid role '%s'; use %slco or cu", s->argument[1],
-                           min_role == ROLE_KRCO ? "krco, " : "");
+    REQUIRE(*role >= min_role && *role <= ROLE_CU,
+            cli_error(s, ERR_USAGE, "invalid role '%s'; use %slco or cu", s->argument[1],
+                      min_role == ROLE_KRCO ? "krco, " : ""));
+    return ERR_OK;
 }
 
 enum err cli_role_set(struct cli *s)
@@ -178,10 +184,16 @@ enum err cli_role_remove(struct cli *s)
 
 static const char *state_of(const struct ringkeep_role *r)
 {
-    return r->locked        ? "locked"
-           : r->wait_s > 0  ? "waits"
-           : r->must_change ? "must change its password"
-                            : "ready";
+    if (r->locked) {
+        return "locked";
+    }
+    if (r->wait_s > 0) {
+        return "waits";
+    }
+    if (r->must_change) {
+        return "must change its password";
+    }
+    return "ready";
 }
 
 static void show_text(struct cli *s, const struct ringkeep_role *r)
@@ -246,5 +258,8 @@ enum err cli_role_list(struct cli *s)
 
 enum err cli_keyring_roles(struct cli *s)
 {
-    return admin_socket_answers(s, true) ? admin_command_run(s) : cli_role_list(s);
+    if (admin_socket_answers(s, true)) {
+        return admin_command_run(s);
+    }
+    return cli_role_list(s);
 }

@@ -51,7 +51,10 @@ static const char *state_text(const Ringkeep__AdminReply *reply, const Ringkeep_
         return "serving";
     }
     const char *state = status_row_text(row, "state");
-    return state_member_of(state) == STATE_MEMBER_AUTHORIZED ? "not serving" : state;
+    if (state_member_of(state) == STATE_MEMBER_AUTHORIZED) {
+        return "not serving";
+    }
+    return state;
 }
 
 static const char *data_text(const Ringkeep__AdminRow *row)
@@ -103,7 +106,9 @@ static void show_members(struct cli *s, const Ringkeep__AdminReply *reply)
         size_t width = 0;
         for (size_t r = 0; r < rows; r++) {
             output_clean(text[r][columns]);
-            width = strlen(text[r][columns]) > width ? strlen(text[r][columns]) : width;
+            if (strlen(text[r][columns]) > width) {
+                width = strlen(text[r][columns]);
+            }
         }
         if (columns > 0 && used + width > OUTPUT_WIDTH) {
             break;
@@ -138,7 +143,10 @@ static void mark_unknown(const Ringkeep__AdminReply *reply)
 /* Removes any advice that follows "none" in a field, because the to-do list already gives it. */
 static const char *or_none(const char *value)
 {
-    return strncmp(value, "none", 4) == 0 ? "none" : value;
+    if (strncmp(value, "none", 4) == 0) {
+        return "none";
+    }
+    return value;
 }
 
 static const char *schedule_text(const Ringkeep__AdminReply *reply)
@@ -147,7 +155,10 @@ static const char *schedule_text(const Ringkeep__AdminReply *reply)
     if (schedule == STATE_SCHEDULE_ABSENT) {
         return "off";
     }
-    return schedule == STATE_SCHEDULE_ON ? "on" : "FAILING";
+    if (schedule == STATE_SCHEDULE_ON) {
+        return "on";
+    }
+    return "FAILING";
 }
 
 /* The field holds a time, the outcome, and perhaps the number of objects. */

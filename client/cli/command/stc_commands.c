@@ -26,7 +26,10 @@ static enum err log_in(struct cli *s,
     TRY(client_use_keyring(s, *c, keyring, id));
     TRY(password_get(s, "", "KRSO password", false, &p));
     const enum err e = (enum err)ringkeep_login(*c, id, ROLE_KRSO, p.data, p.size);
-    return e == ERR_OK ? e : attempts_fail(s, *c, id, ROLE_KRSO, e, "login");
+    if (e == ERR_OK) {
+        return e;
+    }
+    return attempts_fail(s, *c, id, ROLE_KRSO, e, "login");
 }
 
 /* A SubjectPublicKeyInfo begins SEQUENCE, SEQUENCE, OBJECT IDENTIFIER. */
@@ -36,7 +39,12 @@ static bool is_spki(struct bytes der)
         return false;
     }
     const size_t at = der.data[1] < 0x80 ? 2 : 2u + (der.data[1] & 3u);
-    const size_t size = at == 4 ? (size_t)der.data[2] << 8 | der.data[3] : der.data[at - 1];
+    size_t size;
+    if (at == 4) {
+        size = (size_t)der.data[2] << 8 | der.data[3];
+    } else {
+        size = der.data[at - 1];
+    }
     return at + size == der.size && der.data[at] == 0x30 && der.data[at + 2] == 0x06;
 }
 
@@ -78,7 +86,9 @@ static enum err add(struct cli *s, const char *keyring, const char *name, const 
                          "an STC identity's name must have 1 to %u bytes of printable UTF-8",
                          LIMIT_NAME);
     }
-    TRY(key != NULL ? read_fingerprint(s, key, fingerprint) : ERR_OK);
+    if (key != NULL) {
+        TRY(read_fingerprint(s, key, fingerprint));
+    }
     TRY(log_in(s, keyring, &c, id));
     const enum err e =
         client_stc_set(c, id, key != NULL ? fingerprint : client_stc_fingerprint(c, id), name);
@@ -91,12 +101,16 @@ static enum err add(struct cli *s, const char *keyring, const char *name, const 
             s, e, "keyring %s has no space for another STC identity (at most %u): revoke one",
             keyring, LIMIT_STC_IDENTITIES);
     }
-    return e == ERR_OK ? e : client_use_fail(s, e, "stc register");
+    if (e == ERR_OK) {
+        return e;
+    }
+    return client_use_fail(s, e, "stc register");
 }
 
 enum err cli_stc_register(struct cli *s)
 {
-    TRY(add(s, s->argument[0], s->argument[1], s->argument_count > 2 ? s->argument[2] : NULL));
+    const char *third = s->argument_count > 2 ? s->argument[2] : NULL;
+    TRY(add(s, s->argument[0], s->argument[1], third));
     client_use_ok(s);
     return ERR_OK;
 }
@@ -108,7 +122,10 @@ static enum err fetch(struct cli *s,
 {
     TRY(log_in(s, s->argument[0], c, id));
     const enum err e = client_stc_list(*c, id, out);
-    return e == ERR_OK ? e : client_use_fail(s, e, "stc list");
+    if (e == ERR_OK) {
+        return e;
+    }
+    return client_use_fail(s, e, "stc list");
 }
 
 enum err cli_stc_revoke(struct cli *s)
@@ -206,7 +223,10 @@ enum err cli_stc_set_up(struct cli *s, const char *directory)
     const char *keyring = s->options.keyring;
     (void)snprintf(path, sizeof path, "%s/ringkeep.conf", directory);
     TRY(check_config(s, path));
-    const enum err e = keyring != NULL ? join_keyring(s, path) : ERR_OK;
+    enum err e = ERR_OK;
+    if (keyring != NULL) {
+        e = join_keyring(s, path);
+    }
     if (keyring != NULL && e == ERR_OK) {
         (void)fprintf(s->err, "ringkeep: %s is ready, and reaches keyring %s through STC\n", path,
                       keyring);

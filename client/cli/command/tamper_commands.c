@@ -51,10 +51,9 @@ enum err machine_open(struct cli *s, int *fd)
         return cli_error(s, ERR_NOTFOUND,
                          "%s is not a member's data directory; name one with --dir", path);
     }
-    return found && st.st_uid == geteuid()
-               ? ERR_OK
-               : cli_error(s, ERR_REFUSED, "run this command as the owner of %s, usually root",
-                           path);
+    REQUIRE(found && st.st_uid == geteuid(),
+            cli_error(s, ERR_REFUSED, "run this command as the owner of %s, usually root", path));
+    return ERR_OK;
 }
 
 /* Connects to the launcher's socket, or returns -1. The path goes through /proc/self/fd, because a
@@ -80,8 +79,11 @@ static enum err ask(int directory, struct control *m)
     FD_SCOPED fd = connect_launcher(directory);
     enum err e = control_send(fd, m);
     control_set_text(m, "", 0);
-    e = e == ERR_OK ? control_receive(fd, LIMIT_CONTROL_MS, m) : e;
-    return e == ERR_OK ? m->error : e;
+    if (e == ERR_OK) {
+        e = control_receive(fd, LIMIT_CONTROL_MS, m);
+    }
+    TRY(e);
+    return m->error;
 }
 
 static enum err explain(struct cli *s, enum err e, const struct control *m)
@@ -107,11 +109,21 @@ static enum err explain(struct cli *s, enum err e, const struct control *m)
           "the core's state is not sealed for transport: it was replaced, or an 'stm' command was "
           "interrupted. This counts as a tamper event; see 'ringkeep tamper show'" },
     };
-    const char *text = m->text[0] != '\0' ? m->text : err_text(e);
-    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
-        text = texts[i].e == e ? texts[i].text : text;
+    const char *text;
+    if (m->text[0] != '\0') {
+        text = m->text;
+    } else {
+        text = err_text(e);
     }
-    return e == ERR_OK ? ERR_OK : cli_error(s, e, "%s: %s", s->command->name, text);
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        if (texts[i].e == e) {
+            text = texts[i].text;
+        }
+    }
+    if (e == ERR_OK) {
+        return ERR_OK;
+    }
+    return cli_error(s, e, "%s: %s", s->command->name, text);
 }
 
 static enum err show_state(struct cli *s, const char *state, const char *next)
@@ -141,9 +153,14 @@ enum err cli_tamper_signal(struct cli *s)
     struct control m = event;
     enum err e = ask(directory, &m);
     if (e == ERR_UNREACHABLE) {
-        e = access(machine_path(s, CONTROL_PENDING, path), F_OK) == 0 ? ERR_OK
-                                                                      : control_save(path, &event);
-        TRY(e == ERR_OK ? ERR_OK : cli_error(s, e, "%s", syserr_text(e)));
+        if (access(machine_path(s, CONTROL_PENDING, path), F_OK) == 0) {
+            e = ERR_OK;
+        } else {
+            e = control_save(path, &event);
+        }
+        if (e != ERR_OK) {
+            TRY(cli_error(s, e, "%s", syserr_text(e)));
+        }
         m = event;
         e = ask(directory, &m); /* a launcher may have started meanwhile */
     }
@@ -152,11 +169,11 @@ enum err cli_tamper_signal(struct cli *s)
                           "no launcher answers; the event takes effect when the member starts");
     }
     TRY(explain(s, e, &m));
-    return m.op == CONTROL_DECOMMISSION
-               ? show_decommissioned(s)
-               : show_state(
-                     s, "locked",
-                     "inspect the machine, then have the HSM SO use 'ringkeep tamper clear'");
+    if (m.op == CONTROL_DECOMMISSION) {
+        return show_decommissioned(s);
+    }
+    return show_state(s, "locked",
+                      "inspect the machine, then have the HSM SO use 'ringkeep tamper clear'");
 }
 
 enum err cli_hsm_decommission(struct cli *s)
@@ -166,19 +183,20 @@ enum err cli_hsm_decommission(struct cli *s)
     struct control m = { .op = CONTROL_DECOMMISSION, .dry_run = s->options.dry_run || !confirmed };
     TRY(machine_open(s, &directory));
     const enum err e = ask(directory, &m);
-    const char *loss =
-        e == ERR_ONLY_COPY
-            ? ", and with them the only copy of the SMK: every key of the cluster is lost"
-            : "";
-    TRY(explain(s, e == ERR_ONLY_COPY ? ERR_OK : e, &m));
+    const char *loss = "";
+    if (e == ERR_ONLY_COPY) {
+        loss = ", and with them the only copy of the SMK: every key of the cluster is lost";
+    }
+    const enum err failure = e == ERR_ONLY_COPY ? ERR_OK : e;
+    TRY(explain(s, failure, &m));
     if (s->options.dry_run) {
         return output_preview(s, "erase this core's keys, roles and MTK%s", loss);
     }
-    return confirmed ? show_decommissioned(s)
-                     : cli_error(s, ERR_CONFIRM,
+    REQUIRE(confirmed, cli_error(s, ERR_CONFIRM,
                                  "this erases the core's keys, roles and MTK%s. To confirm, add "
                                  "the argument: decommission",
-                                 loss);
+                                 loss));
+    return show_decommissioned(s);
 }
 
 /* -- secure transport mode -------------------------------------------------------------------- */
@@ -210,7 +228,9 @@ enum err cli_stm_transport(struct cli *s)
     CONTROL_SCOPED trial = m;
     trial.dry_run = true;
     TRY(explain(s, ask(directory, &trial), &trial));
-    TRY(file != NULL ? cli_file_write(s, file, bytes_of_text(shown.text), 0600, false) : ERR_OK);
+    if (file != NULL) {
+        TRY(cli_file_write(s, file, bytes_of_text(shown.text), 0600, false));
+    }
     const enum err e = ask(directory, &m);
     if (e != ERR_OK) {
         (void)fprintf(

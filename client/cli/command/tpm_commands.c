@@ -60,8 +60,8 @@ static enum err read_key(int fd, const char *name, struct secret *out)
 static enum err read_file(const char *path, struct secret *out)
 {
     FD_SCOPED fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-    return fd >= 0 ? read_key(fd, path, out)
-                   : syserr("open the MTK file %s (name another with --mtk)", path);
+    REQUIRE(fd >= 0, syserr("open the MTK file %s (name another with --mtk)", path));
+    return read_key(fd, path, out);
 }
 
 static enum err read_index(const struct tpm_index *t, struct secret *out)
@@ -81,7 +81,10 @@ static bool file_has_key(const struct move *x)
 static bool has_content(int directory, const char *path)
 {
     struct stat st;
-    return fstatat(directory, path, &st, 0) == 0 ? st.st_size > 0 : errno != ENOENT;
+    if (fstatat(directory, path, &st, 0) == 0) {
+        return st.st_size > 0;
+    }
+    return errno != ENOENT;
 }
 
 static bool is_default_file(const struct move *x)
@@ -99,7 +102,10 @@ static enum err obtain_key(struct move *x)
     x->enrolled = e == ERR_OK;
     TRY(crypt_init());
     if (e != ERR_NOTFOUND) {
-        return x->enrolled ? read_index(&x->old, &x->key) : e;
+        if (!x->enrolled) {
+            return e;
+        }
+        return read_index(&x->old, &x->key);
     }
     if (has_content(x->directory, "core/mtk") && !is_default_file(x)) {
         return syserr_code(
@@ -189,8 +195,12 @@ static enum err switch_to_index(struct move *x)
     if (!secret_equal(secret_bytes(&back), secret_bytes(&x->key))) {
         return syserr_code(0, "use this TPM: it returned another key than it was given");
     }
-    TRY(x->s->options.dir == NULL ? allow_device() : ERR_OK);
-    TRY(x->enrolled ? remember(x, TPM_FILE_PREVIOUS, &x->old) : ERR_OK);
+    if (x->s->options.dir == NULL) {
+        TRY(allow_device());
+    }
+    if (x->enrolled) {
+        TRY(remember(x, TPM_FILE_PREVIOUS, &x->old));
+    }
     return leave_note(x, &x->fresh);
 }
 
@@ -203,12 +213,17 @@ static enum err enroll(struct move *x, const char *pcrs)
     TRY(tpm_define(&x->fresh));
     const enum err e = switch_to_index(x);
     if (e != ERR_OK) {
-        TRY(tpm_has_leftovers(x->directory_path) ? tpm_erase_leftovers(x->directory_path)
-                                                 : tpm_erase(&x->fresh));
+        if (tpm_has_leftovers(x->directory_path)) {
+            TRY(tpm_erase_leftovers(x->directory_path));
+        } else {
+            TRY(tpm_erase(&x->fresh));
+        }
         return e;
     }
     TRY(tpm_index_save(x->record, &x->fresh));
-    TRY(file_has_key(x) ? file_erase(x->file) : ERR_OK);
+    if (file_has_key(x)) {
+        TRY(file_erase(x->file));
+    }
     return tpm_erase_leftovers(x->directory_path);
 }
 
@@ -236,10 +251,13 @@ static enum err withdraw(struct move *x)
         return ERR_OK; /* an earlier attempt has done the rest */
     }
     TRY(obtain_key(x));
-    TRY(file_has_key(x) ? ERR_OK : write_file(x));
+    if (!file_has_key(x)) {
+        TRY(write_file(x));
+    }
     TRY(leave_note(x, NULL));
     TRY(remember(x, TPM_FILE_PREVIOUS, &x->old));
-    TRY(unlink(x->record) == 0 ? file_sync_name(x->record) : syserr("remove %s", x->record));
+    REQUIRE(unlink(x->record) == 0, syserr("remove %s", x->record));
+    TRY(file_sync_name(x->record));
     return tpm_erase_leftovers(x->directory_path);
 }
 
@@ -252,10 +270,10 @@ static enum err begin(struct move *x, const char *file)
     if (file != NULL) {
         (void)snprintf(x->file, sizeof x->file, "%s", file);
     }
-    return flock(x->directory, LOCK_EX | LOCK_NB) == 0
-               ? ERR_OK
-               : cli_error(x->s, ERR_WRONG_STATE,
-                           "stop the member before moving its MTK: systemctl stop ringkeep");
+    REQUIRE(flock(x->directory, LOCK_EX | LOCK_NB) == 0,
+            cli_error(x->s, ERR_WRONG_STATE,
+                      "stop the member before moving its MTK: systemctl stop ringkeep"));
+    return ERR_OK;
 }
 
 static enum err explain(const struct move *x, enum err e)
@@ -266,7 +284,10 @@ static enum err explain(const struct move *x, enum err e)
                          "%s. The TPM may still hold a copy of the MTK: repeat this command",
                          syserr_text(e));
     }
-    return e == ERR_OK ? ERR_OK : cli_error(s, e == ERR_IO ? ERR_REFUSED : e, "%s", syserr_text(e));
+    if (e == ERR_OK) {
+        return ERR_OK;
+    }
+    return cli_error(s, e == ERR_IO ? ERR_REFUSED : e, "%s", syserr_text(e));
 }
 
 enum err machine_tpm_setup(struct cli *s)
@@ -295,7 +316,8 @@ enum err cli_hsm_tpm(struct cli *s)
     if (!enrolls && access(x.record, F_OK) != 0 && !tpm_has_leftovers(x.directory_path)) {
         return cli_error(s, ERR_NOTFOUND, "this member's MTK is not in a TPM");
     }
-    TRY(explain(&x, enrolls ? enroll(&x, pcrs) : withdraw(&x)));
+    const enum err moved = enrolls ? enroll(&x, pcrs) : withdraw(&x);
+    TRY(explain(&x, moved));
     cli_fields_begin(&a);
     cli_fields_text(&a, "mtk", enrolls ? "in the TPM" : x.file);
     if (enrolls) {

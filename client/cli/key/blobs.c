@@ -14,7 +14,10 @@
 
 static enum err result(struct cli *s, int error)
 {
-    return error == ERR_OK ? ERR_OK : client_use_fail(s, (enum err)error, s->command->name);
+    if (error == ERR_OK) {
+        return ERR_OK;
+    }
+    return client_use_fail(s, (enum err)error, s->command->name);
 }
 
 /* -- passwords -- */
@@ -40,8 +43,11 @@ static enum err read_passwords(struct cli *s, size_t prompts, struct passwords *
         PASSWORD_SCOPED given = { .size = 0 };
         char what[64];
         (void)snprintf(what, sizeof what, "blob password %zu of %zu", i + 1, p->count);
-        TRY(files > 0 ? password_read_file(s, s->options.blob_pin[i], &given)
-                      : password_get(s, "blob", what, false, &given));
+        if (files > 0) {
+            TRY(password_read_file(s, s->options.blob_pin[i], &given));
+        } else {
+            TRY(password_get(s, "blob", what, false, &given));
+        }
         p->list[i].data = p->text[i].data;
         p->list[i].size = password_text(bytes_of(given.data, given.size), p->text[i].data);
     }
@@ -50,8 +56,10 @@ static enum err read_passwords(struct cli *s, size_t prompts, struct passwords *
 
 static enum err read_needed(struct cli *s, size_t count, unsigned *out)
 {
-    const size_t needed =
-        s->options.need == NULL ? count : decimal_lenient_or(s->options.need, count, 0);
+    size_t needed = count;
+    if (s->options.need != NULL) {
+        needed = decimal_lenient_or(s->options.need, count, 0);
+    }
     if (s->options.need != NULL && needed == 0) {
         return cli_error(s, ERR_USAGE, "--need must be from 1 to the number of passwords, %zu",
                          count);
@@ -150,7 +158,9 @@ enum err cli_key_extract(struct cli *s)
     if (s->options.dry_run) {
         return ERR_OK;
     }
-    TRY(s->options.destroy ? destroy_extracted(s, &k.x.from, &v) : ERR_OK);
+    if (s->options.destroy) {
+        TRY(destroy_extracted(s, &k.x.from, &v));
+    }
     if (!key_copy_finish(
             &k, json_pack("{sbsisi}", "ok", 1, "objects", (int)k.x.objects, "bytes", (int)size))) {
         (void)fprintf(s->out, "extracted %s%zu object%s (%zu bytes)\n",
@@ -201,8 +211,14 @@ enum err cli_key_insert(struct cli *s)
 static void show_masking(struct cli *s, const struct ringkeep_masking_status *m)
 {
     char hex[2][2 * ID_SIZE + 1];
-    const char *current = m->keys > 0 ? hex_from(bytes_of(m->id[0], ID_SIZE), hex[0]) : NULL;
-    const char *previous = m->keys > 1 ? hex_from(bytes_of(m->id[1], ID_SIZE), hex[1]) : NULL;
+    const char *current = NULL;
+    if (m->keys > 0) {
+        current = hex_from(bytes_of(m->id[0], ID_SIZE), hex[0]);
+    }
+    const char *previous = NULL;
+    if (m->keys > 1) {
+        previous = hex_from(bytes_of(m->id[1], ID_SIZE), hex[1]);
+    }
     if (s->options.json) {
         output_json(
             s, json_pack("{sbss?ss?}", "ok", 1, "masking_key", current, "previous_key", previous));
@@ -231,8 +247,9 @@ enum err cli_keyring_rollover(struct cli *s)
     TRY(client_use_open(s, &c));
     TRY(client_use_keyring(s, c, s->argument[1], id));
     TRY(client_use_login(s, c, id));
-    TRY((start || end) && !s->options.dry_run ? result(s, ringkeep_masking_rollover(c, id, start))
-                                              : ERR_OK);
+    if ((start || end) && !s->options.dry_run) {
+        TRY(result(s, ringkeep_masking_rollover(c, id, start)));
+    }
     TRY(result(s, ringkeep_masking_status(c, id, &m)));
     if (!s->options.dry_run || (!start && !end)) {
         show_masking(s, &m);
@@ -260,7 +277,10 @@ static enum err open_target(struct cli *s, struct ringkeep_client **c, uint8_t i
     TRY(client_use_keyring(s, *c, s->options.to, id));
     TRY(password_get(s, "target", "target keyring's password", false, &p));
     const enum err e = (enum err)ringkeep_login(*c, id, ROLE_KRCO, p.data, p.size);
-    return e == ERR_OK ? e : attempts_fail(s, *c, id, ROLE_KRCO, e, "login to the target");
+    if (e == ERR_OK) {
+        return e;
+    }
+    return attempts_fail(s, *c, id, ROLE_KRCO, e, "login to the target");
 }
 
 /* Warns if the target lacks the source's masking key. --all-objects does not clone that key,
@@ -288,17 +308,25 @@ static enum err clone_selected(struct cli *s, struct named_copy *x, struct inven
     TRY(result(
         s, client_transfer_begin(&offer, to.client, to.id, CONTAINER_OFFER, bytes_of(NULL, 0))));
     const enum err e = client_transfer_run(&offer);
-    TRY(e == ERR_OK ? e : client_use_fail(s, e, "key clone: target keyring"));
+    if (e == ERR_OK) {
+        TRY(e);
+    } else {
+        TRY(client_use_fail(s, e, "key clone: target keyring"));
+    }
     const struct client_intent intent = { .action = APPROVAL_TO_CLONE,
                                           .ids = buf_bytes(&ids),
                                           .argument = client_transfer_result(&offer),
                                           .masking_key = s->options.masking_key };
     TRY(result(s, client_grant_begin(&grant, from.client, from.id, &intent)));
-    TRY(s->options.masking_key ? result(s, ringkeep_clone_masking_key(&from, &to)) : ERR_OK);
+    if (s->options.masking_key) {
+        TRY(result(s, ringkeep_clone_masking_key(&from, &to)));
+    }
     x->lists_target = s->options.all_objects;
     TRY(result(s, named_copy(x, v)));
-    return s->options.all_objects && !s->options.masking_key ? result(s, report_masking_key(x))
-                                                             : ERR_OK;
+    if (s->options.all_objects && !s->options.masking_key) {
+        return result(s, report_masking_key(x));
+    }
+    return ERR_OK;
 }
 
 enum err cli_key_clone(struct cli *s)
@@ -318,7 +346,9 @@ enum err cli_key_clone(struct cli *s)
     TRY(key_use_keyring(s, &source, source_id));
     key_copy_init(&k, s, STORED_CLONE);
     k.x.from = (struct record_store){ source, source_id };
-    TRY(objects ? key_select_outgoing(s, &k.x, &v) : ERR_OK);
+    if (objects) {
+        TRY(key_select_outgoing(s, &k.x, &v));
+    }
     TRY(open_target(s, &target, target_id));
     if (s->options.target_config == NULL && memcmp(source_id, target_id, ID_SIZE) == 0) {
         return cli_error(s, ERR_USAGE,

@@ -40,8 +40,10 @@ static const struct signature_algorithm algorithms[] = {
 static bool find_pqc_algorithm(uint64_t type, struct bytes list, struct signature_algorithm *out)
 {
     uint64_t set = 0;
-    const struct pqc_row *row =
-        template_get_u64(list, CKA_PARAMETER_SET, &set) == ERR_OK ? pqc_find(type, set) : NULL;
+    const struct pqc_row *row = NULL;
+    if (template_get_u64(list, CKA_PARAMETER_SET, &set) == ERR_OK) {
+        row = pqc_find(type, set);
+    }
     if (row == NULL || type == CKK_ML_KEM) {
         return false;
     }
@@ -59,8 +61,10 @@ static bool find_algorithm(struct bytes list, struct signature_algorithm *out)
     struct bytes params = { NULL, 0 };
     uint64_t type = UINT64_MAX;
     (void)!template_get_u64(list, CKA_KEY_TYPE, &type);
-    const struct curve_row *curve =
-        template_get(list, CKA_EC_PARAMS, &params) == ERR_OK ? curve_of_params(params) : NULL;
+    const struct curve_row *curve = NULL;
+    if (template_get(list, CKA_EC_PARAMS, &params) == ERR_OK) {
+        curve = curve_of_params(params);
+    }
     for (size_t i = 0; i < sizeof(algorithms) / sizeof(algorithms[0]); i++) {
         if (algorithms[i].key_type == type &&
             (curve == NULL || curve->private_size <= algorithms[i].max_key_size)) {
@@ -93,7 +97,8 @@ static enum err sign_body(struct ringkeep_client *c,
     }
     size = ecdsa_to_der(buf_bytes(out), der);
     buf_clear(out);
-    return size == 0 ? ERR_PROTOCOL : buf_append(out, bytes_of(der, size), LIMIT_SIGNATURE);
+    REQUIRE(size != 0, ERR_PROTOCOL);
+    return buf_append(out, bytes_of(der, size), LIMIT_SIGNATURE);
 }
 
 static enum err output_pem(struct cli *s, const char *field, struct bytes pem)

@@ -44,7 +44,10 @@ static int by_label(const void *a, const void *b)
 {
     const struct ringkeep_slot *one = a, *two = b;
     const int order = strverscmp(one->label, two->label);
-    return order != 0 ? order : (one->slot > two->slot) - (one->slot < two->slot);
+    if (order != 0) {
+        return order;
+    }
+    return (one->slot > two->slot) - (one->slot < two->slot);
 }
 
 static void show_slots_on_terminal(struct cli *s, struct ringkeep_slot *slots, size_t count)
@@ -54,7 +57,9 @@ static void show_slots_on_terminal(struct cli *s, struct ringkeep_slot *slots, s
     qsort(slots, count, sizeof(*slots), by_label);
     for (size_t i = 0; i < count; i++) {
         output_clean(slots[i].label);
-        width = (int)strlen(slots[i].label) > width ? (int)strlen(slots[i].label) : width;
+        if ((int)strlen(slots[i].label) > width) {
+            width = (int)strlen(slots[i].label);
+        }
     }
     (void)fprintf(s->out, "%-*s  %-8s  %-32s  STATE\n", width, "LABEL", "SLOT", "KEYRING ID");
     for (size_t i = 0; i < count; i++) {
@@ -75,12 +80,17 @@ enum err cli_slots(struct cli *s)
         return ERR_NOMEM;
     }
     const enum err e = (enum err)ringkeep_slots(c, slots, LIMIT_ASSIGNMENTS_PER_CLIENT, &count);
-    count = count < LIMIT_ASSIGNMENTS_PER_CLIENT ? count : LIMIT_ASSIGNMENTS_PER_CLIENT;
+    if (count >= LIMIT_ASSIGNMENTS_PER_CLIENT) {
+        count = LIMIT_ASSIGNMENTS_PER_CLIENT;
+    }
     if (e == ERR_OK && !s->options.json && output_is_terminal(s)) {
         show_slots_on_terminal(s, slots, count);
     } else if (e == ERR_OK) {
         show_slots(s, slots, count);
     }
     free(slots);
-    return e == ERR_OK ? e : client_use_fail(s, e, "slots");
+    if (e == ERR_OK) {
+        return e;
+    }
+    return client_use_fail(s, e, "slots");
 }

@@ -29,10 +29,14 @@ static enum err prepare(const struct record_store *store,
     TRY(named_check_deletions(store, v));
     TRY(named_check_destroyable(v));
     for (size_t i = 0; i < v->count; i++) {
-        TRY((v->item[i].tag & (NAMED_IGNORED | NAMED_CONTEXT)) == 0 ? add_row(store, &v->item[i], l)
-                                                                    : ERR_OK);
+        if ((v->item[i].tag & (NAMED_IGNORED | NAMED_CONTEXT)) == 0) {
+            TRY(add_row(store, &v->item[i], l));
+        }
     }
-    return l->s->options.dry_run ? ERR_OK : named_destroy_prepare(store, v, grant);
+    if (l->s->options.dry_run) {
+        return ERR_OK;
+    }
+    return named_destroy_prepare(store, v, grant);
 }
 
 static enum err destroy_objects(struct cli *s, const struct record_store *store, json_t *rows)
@@ -86,8 +90,9 @@ enum err cli_key_destroy(struct cli *s)
     uint8_t id[ID_SIZE];
     TRY(key_use_keyring(s, &c, id));
     TRY(key_named_find(s, c, id, s->argument[1], &m.named));
-    TRY(m.named == NULL ? find_unfinished(&(struct record_store){ c, id }, s->argument[1], &m.named)
-                        : ERR_OK);
+    if (m.named == NULL) {
+        TRY(find_unfinished(&(struct record_store){ c, id }, s->argument[1], &m.named));
+    }
     if (m.named != NULL) {
         return key_named_destroy(s, c, id, m.named);
     }

@@ -56,8 +56,11 @@ static enum err open_files(struct job *j)
         return cli_error(s, ERR_USAGE, "the output is binary; use --out FILE");
     }
     j->input_name = standard ? "standard input" : s->options.in;
-    j->input = standard ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
-                        : open(s->options.in, O_RDONLY | O_CLOEXEC);
+    if (standard) {
+        j->input = fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0);
+    } else {
+        j->input = open(s->options.in, O_RDONLY | O_CLOEXEC);
+    }
     if (j->input < 0) {
         return cli_error(s, ERR_USAGE, "%s: %s", j->input_name, strerror(errno));
     }
@@ -66,10 +69,11 @@ static enum err open_files(struct job *j)
 
 static enum err read_input(const struct job *j, uint8_t *out, size_t size, size_t *got)
 {
-    return file_read(j->input, out, size, got) == ERR_OK
-               ? ERR_OK
-               : cli_error(j->s, errno == EISDIR ? ERR_USAGE : ERR_IO, "%s: %s", j->input_name,
-                           strerror(errno));
+    if (file_read(j->input, out, size, got) == ERR_OK) {
+        return ERR_OK;
+    }
+    return cli_error(j->s, errno == EISDIR ? ERR_USAGE : ERR_IO, "%s: %s", j->input_name,
+                     strerror(errno));
 }
 
 static enum err read_header(struct job *j)
@@ -82,12 +86,12 @@ static enum err read_header(struct job *j)
         TRY(read_input(j, data + got, size - got, &more));
         e = encrypted_header_parse(bytes_of(data, got + more), &j->header, &size);
     }
-    return e == ERR_OK
-               ? e
-               : cli_error(j->s, ERR_BAD_CONTENT, "%s %s", j->input_name,
-                           e == ERR_DATA_LENGTH   ? "is truncated; get a complete copy"
-                           : e == ERR_UNSUPPORTED ? "has a newer format; upgrade ringkeep"
-                                                  : "was not written by 'ringkeep encrypt'");
+    REQUIRE(e == ERR_OK,
+            cli_error(j->s, ERR_BAD_CONTENT, "%s %s", j->input_name,
+                      e == ERR_DATA_LENGTH   ? "is truncated; get a complete copy"
+                      : e == ERR_UNSUPPORTED ? "has a newer format; upgrade ringkeep"
+                                             : "was not written by 'ringkeep encrypt'"));
+    return e;
 }
 
 /* -- the file's secret ----------------------------------------------------------------------- */
@@ -98,7 +102,9 @@ static enum err choose_method(struct job *j, const struct key_match *m)
     uint64_t type = CKK_GENERIC_SECRET;
     (void)!template_get_u64(buf_bytes(&m->attributes), CKA_KEY_TYPE, &type);
     for (unsigned i = ENCRYPTED_AES_GCM; i <= ENCRYPTED_RSA_OAEP; i++) {
-        h->method = methods[i].key_type == type ? i : h->method;
+        if (methods[i].key_type == type) {
+            h->method = i;
+        }
     }
     if (h->method == 0 || (type == CKK_RSA && !m->version.has_public)) {
         return cli_error(j->s, ERR_KEY_TYPE,
@@ -123,13 +129,21 @@ static enum err use_key(struct job *j,
     const struct bytes label = bytes_of_text(ENCRYPTED_LABEL);
     size_t size = j->encrypts ? sizeof h->wrapped : CRYPT_KEY;
     TRY(secret_alloc(&secret, CRYPT_KEY));
-    TRY(j->encrypts ? crypt_random(secret.data, secret.size) : ERR_OK);
-    int error =
-        h->method == ENCRYPTED_RSA_OAEP
-            ? ringkeep_parameter_oaep(&p, CKM_SHA256, CKG_MGF1_SHA256, label.data, label.size)
-            : ringkeep_parameter_gcm(&p, NULL, 0, label.data, label.size, 8 * CRYPT_TAG);
-    const struct bytes in =
-        j->encrypts ? secret_bytes(&secret) : bytes_of(h->wrapped, h->wrapped_size);
+    if (j->encrypts) {
+        TRY(crypt_random(secret.data, secret.size));
+    }
+    int error;
+    if (h->method == ENCRYPTED_RSA_OAEP) {
+        error = ringkeep_parameter_oaep(&p, CKM_SHA256, CKG_MGF1_SHA256, label.data, label.size);
+    } else {
+        error = ringkeep_parameter_gcm(&p, NULL, 0, label.data, label.size, 8 * CRYPT_TAG);
+    }
+    struct bytes in;
+    if (j->encrypts) {
+        in = secret_bytes(&secret);
+    } else {
+        in = bytes_of(h->wrapped, h->wrapped_size);
+    }
     const struct ringkeep_use use = { .operation =
                                           j->encrypts ? RINGKEEP_ENCRYPT : RINGKEEP_DECRYPT,
                                       .key = key,
@@ -226,14 +240,27 @@ static enum err begin_stream(struct job *j)
     struct cli *s = j->s;
     uint8_t id[ID_SIZE];
     TRY(key_use_keyring(s, &c, id));
-    TRY(s->argument_count < 2 ? key_version_take(s, c, id, j->header.key_id, &m) : ERR_OK);
+    if (s->argument_count < 2) {
+        TRY(key_version_take(s, c, id, j->header.key_id, &m));
+    }
     TRY(key_version_match(s, c, id, &m));
-    TRY(j->encrypts ? choose_method(j, &m) : ERR_OK);
+    if (j->encrypts) {
+        TRY(choose_method(j, &m));
+    }
     const bool by_public = j->encrypts && m.version.has_public;
     struct key_owned k = { .key = { .object_id = by_public ? m.version.public_id : m.found[0] } };
-    TRY(by_public ? key_version_check_public(s, c, id, &m) : key_owner_authorize(s, c, id, &k));
-    enum err e = j->encrypts && !by_public ? obtain_approval(j, c, id, &m, &grant) : ERR_OK;
-    e = e == ERR_OK ? use_key(j, c, id, k.key) : e;
+    if (by_public) {
+        TRY(key_version_check_public(s, c, id, &m));
+    } else {
+        TRY(key_owner_authorize(s, c, id, &k));
+    }
+    enum err e = ERR_OK;
+    if (j->encrypts && !by_public) {
+        e = obtain_approval(j, c, id, &m, &grant);
+    }
+    if (e == ERR_OK) {
+        e = use_key(j, c, id, k.key);
+    }
     if (!j->encrypts &&
         (e == ERR_DATA_INVALID || e == ERR_DATA_LENGTH || e == ERR_BAD_TAG || e == ERR_KEY_TYPE)) {
         e = try_other_keys((struct retry){ j, { c, id } }, &m);
@@ -253,7 +280,8 @@ static enum err copy_chunks(struct job *j)
     PROGRESS_SCOPED progress = { .s = j->s,
                                  .what = j->encrypts ? "Encrypting" : "Decrypting",
                                  .total = progress_file_size(j->input) };
-    TRY(secret_alloc(&in, j->encrypts ? ENCRYPTED_CHUNK : SEALED_CHUNK));
+    const size_t chunk_size = j->encrypts ? ENCRYPTED_CHUNK : SEALED_CHUNK;
+    TRY(secret_alloc(&in, chunk_size));
     TRY(secret_alloc(&out, SEALED_CHUNK));
     for (uint64_t done = 0; !j->stream.done; done += ENCRYPTED_CHUNK) {
         size_t size = 0;
@@ -267,8 +295,8 @@ static enum err copy_chunks(struct job *j)
                              j->output.direct ? "discard the output" : "nothing was written");
         }
         TRY(e);
-        TRY(staged_write(j->s, &j->output,
-                         bytes_of(out.data, j->encrypts ? size + CRYPT_TAG : size - CRYPT_TAG)));
+        const size_t written = j->encrypts ? size + CRYPT_TAG : size - CRYPT_TAG;
+        TRY(staged_write(j->s, &j->output, bytes_of(out.data, written)));
         (void)progress_show(&progress, done + size);
     }
     return ERR_OK;
@@ -279,7 +307,9 @@ static enum err run(struct cli *s, bool encrypts)
     JOB_SCOPED j = { .s = s, .encrypts = encrypts, .input = -1, .output.writer.fd = -1 };
     uint8_t header[ENCRYPTED_HEADER_MAX];
     TRY(open_files(&j));
-    TRY(encrypts ? ERR_OK : read_header(&j));
+    if (!encrypts) {
+        TRY(read_header(&j));
+    }
     TRY(begin_stream(&j));
     if (encrypts) {
         TRY(staged_write(s, &j.output,

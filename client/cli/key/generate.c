@@ -94,10 +94,18 @@ static enum err check_label(struct ringkeep_client *c,
     const char *label = s->options.label;
     const bool if_absent = s->options.if_absent;
     /* A linearizable read first ensures that the search sees a key from an earlier run. */
-    enum err e = if_absent ? (enum err)ringkeep_list(c, id, true, stop, NULL) : ERR_OK;
-    e = e == ERR_OK ? each_with_label(c, id, note_object, x) : e;
+    enum err e = ERR_OK;
+    if (if_absent) {
+        e = (enum err)ringkeep_list(c, id, true, stop, NULL);
+    }
+    if (e == ERR_OK) {
+        e = each_with_label(c, id, note_object, x);
+    }
     if (e != ERR_OK) { /* without --if-absent, the search only serves a warning */
-        return if_absent ? client_use_fail(s, e, s->command->name) : ERR_OK;
+        if (!if_absent) {
+            return ERR_OK;
+        }
+        return client_use_fail(s, e, s->command->name);
     }
     if (if_absent && x->differs && !x->usable) {
         return cli_error(s, ERR_EXISTS,

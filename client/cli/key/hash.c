@@ -44,7 +44,10 @@ enum err key_hash_parameter(const struct key_hash *h, bool digested, struct buf 
     if (digested && (h->raw == CKM_HASH_ML_DSA || h->raw == CKM_HASH_SLH_DSA)) {
         return mechanism_hash_signing_append(out, &over);
     }
-    return h->raw == CKM_RSA_PKCS_PSS ? mechanism_pss_append(out, &pss) : ERR_OK;
+    if (h->raw != CKM_RSA_PKCS_PSS) {
+        return ERR_OK;
+    }
+    return mechanism_pss_append(out, &pss);
 }
 
 enum err key_hash_file(int fd, enum digest_kind kind, uint8_t out[DIGEST_KIND_SIZE])
@@ -60,5 +63,8 @@ enum err key_hash_file(int fd, enum digest_kind kind, uint8_t out[DIGEST_KIND_SI
     }
     digest_run_end(run, out);
     bytes_wipe(chunk, sizeof chunk);
-    return e == ERR_OK && lseek(fd, start, SEEK_SET) != start ? ERR_IO : e;
+    if (e == ERR_OK && lseek(fd, start, SEEK_SET) != start) {
+        return ERR_IO;
+    }
+    return e;
 }

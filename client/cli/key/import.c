@@ -62,7 +62,10 @@ static void end_import(struct import *im)
 static enum err read_file(struct cli *s, const char *path, struct secret *out, struct buf *transit)
 {
     const bool standard = strcmp(path, "-") == 0;
-    const int fd = standard ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
+    int fd = STDIN_FILENO;
+    if (!standard) {
+        fd = open(path, O_RDONLY | O_CLOEXEC);
+    }
     if (fd < 0) {
         return cli_error(s, ERR_USAGE, "%s: %s", path, strerror(errno));
     }
@@ -70,7 +73,9 @@ static enum err read_file(struct cli *s, const char *path, struct secret *out, s
     enum err e = file_read(fd, out->data, KEY_FILE_MAX + 1, &out->size);
     if (e == ERR_OK && transit != NULL && transit_file_detect(secret_bytes(out))) {
         e = buf_append(transit, secret_bytes(out), LIMIT_TRANSIT_FILE);
-        e = e == ERR_OK && out->size > KEY_FILE_MAX ? buf_read(transit, fd, LIMIT_TRANSIT_FILE) : e;
+        if (e == ERR_OK && out->size > KEY_FILE_MAX) {
+            e = buf_read(transit, fd, LIMIT_TRANSIT_FILE);
+        }
         secret_drop(out);
     }
     const int why = e == ERR_TOO_LARGE ? EFBIG : errno;
@@ -80,10 +85,10 @@ static enum err read_file(struct cli *s, const char *path, struct secret *out, s
     if (e != ERR_OK) {
         return cli_error(s, e, "%s: %s", path, strerror(why));
     }
-    return out->size <= KEY_FILE_MAX
-               ? ERR_OK
-               : cli_error(s, ERR_TOO_LARGE, "cannot import %s: a key file has at most %u bytes",
-                           path, KEY_FILE_MAX);
+    REQUIRE(out->size <= KEY_FILE_MAX,
+            cli_error(s, ERR_TOO_LARGE, "cannot import %s: a key file has at most %u bytes", path,
+                      KEY_FILE_MAX));
+    return ERR_OK;
 }
 
 enum err key_file_read(struct cli *s, const char *path, struct secret *out)
@@ -137,10 +142,13 @@ static enum err put_names(const struct import *im,
     const char *path = im->s->argument[1];
     const bool named = item->name[0] != '\0' && (!primary || strcmp(path, "-") == 0);
     if (!primary || o->label == NULL) {
-        TRY(template_put(list, CKA_LABEL, named ? bytes_of_text(item->name) : file_name(path)));
+        const struct bytes label = named ? bytes_of_text(item->name) : file_name(path);
+        TRY(template_put(list, CKA_LABEL, label));
     }
-    return primary && o->id != NULL ? ERR_OK
-                                    : template_put(list, CKA_ID, bytes_of(item->id, KEYFILE_ID));
+    if (primary && o->id != NULL) {
+        return ERR_OK;
+    }
+    return template_put(list, CKA_ID, bytes_of(item->id, KEYFILE_ID));
 }
 
 static struct planned *plan(struct import *im, uint64_t class)
@@ -175,10 +183,16 @@ static enum err find_key_type(struct import *im, const struct keyfile_public *pu
         return ERR_OK;
     }
     const struct curve_row *curve = curve_of_params(buf_bytes(&pub->params));
-    *type = pub->modulus.size > 0 ? CKK_RSA : (curve == NULL ? 0 : curve->key_type);
-    return pub->modulus.size > 0 || curve != NULL
-               ? ERR_OK
-               : cli_error(im->s, ERR_CURVE, "%s: %s", im->s->argument[1], err_text(ERR_CURVE));
+    if (pub->modulus.size > 0) {
+        *type = CKK_RSA;
+    } else if (curve == NULL) {
+        *type = 0;
+    } else {
+        *type = curve->key_type;
+    }
+    REQUIRE(pub->modulus.size > 0 || curve != NULL,
+            cli_error(im->s, ERR_CURVE, "%s: %s", im->s->argument[1], err_text(ERR_CURVE)));
+    return ERR_OK;
 }
 
 static enum err plan_public(struct import *im, const struct keyfile_item *item, bool primary)
@@ -225,7 +239,9 @@ static enum err plan_certificate(struct import *im, const struct keyfile_item *i
     TRY(template_put_u64(&p->list, CKA_CERTIFICATE_TYPE, CKC_X_509));
     TRY(template_put_bool(&p->list, CKA_TOKEN, true));
     TRY(template_put_bool(&p->list, CKA_PRIVATE, false));
-    TRY(primary ? key_template_names(im->s, &p->list) : ERR_OK);
+    if (primary) {
+        TRY(key_template_names(im->s, &p->list));
+    }
     TRY(put_names(im, item, primary, &p->list));
     TRY(template_put(&p->list, CKA_SUBJECT, buf_bytes(&item->subject)));
     TRY(template_put(&p->list, CKA_ISSUER, buf_bytes(&item->issuer)));
@@ -251,8 +267,16 @@ static enum err plan_item(struct import *im,
 {
     switch (item->kind) {
         case KEYFILE_CERTIFICATE: return plan_certificate(im, item, primary);
-        case KEYFILE_PRIVATE: return keys ? plan_private(im, item, primary) : ERR_OK;
-        case KEYFILE_PUBLIC: return keys ? plan_public(im, item, primary) : ERR_OK;
+        case KEYFILE_PRIVATE:
+            if (!keys) {
+                return ERR_OK;
+            }
+            return plan_private(im, item, primary);
+        case KEYFILE_PUBLIC:
+            if (!keys) {
+                return ERR_OK;
+            }
+            return plan_public(im, item, primary);
         default: abort();
     }
 }
@@ -311,8 +335,10 @@ static enum err plan_seed(struct import *im, const struct pqc_row *set)
 {
     TRY(read_sized(im, set->private_size));
     const enum err e = x509_keyfile_seed(set->name, secret_bytes(&im->file), &im->content);
-    return e == ERR_OK ? plan_content(im, true)
-                       : cli_error(im->s, e, "%s: %s", im->s->argument[1], im->content.why);
+    if (e == ERR_OK) {
+        return plan_content(im, true);
+    }
+    return cli_error(im->s, e, "%s: %s", im->s->argument[1], im->content.why);
 }
 
 static enum err plan_secret(struct import *im)
@@ -378,7 +404,9 @@ static enum err check_present(struct import *im,
     }
     for (size_t i = 0; i < im->count; i++) {
         const struct planned *p = &im->object[i];
-        fresh += p->exists ? 0 : 1;
+        if (!p->exists) {
+            fresh++;
+        }
         if ((p->exists && p->class != CKO_PUBLIC_KEY && p->class != CKO_CERTIFICATE) ||
             (i + 1 == im->count && fresh == 0)) {
             (void)!template_get(buf_bytes(&p->list), CKA_ID, &id);
@@ -435,9 +463,15 @@ static enum err import(struct import *im)
     uint8_t keyring_id[ID_SIZE];
     struct key_listing l = { .s = im->s };
     TRY(key_use_keyring(im->s, &c, keyring_id));
-    TRY(im->pairs ? pair_certificates(im, c, keyring_id) : ERR_OK);
+    if (im->pairs) {
+        TRY(pair_certificates(im, c, keyring_id));
+    }
     TRY(check_present(im, c, keyring_id));
-    l.rows = im->s->options.json ? json_array() : NULL;
+    if (im->s->options.json) {
+        l.rows = json_array();
+    } else {
+        l.rows = NULL;
+    }
     const enum err e = create_objects(im, c, keyring_id, &l);
     key_listing_end(&l, e == ERR_OK);
     return e;
@@ -449,7 +483,9 @@ enum err cli_key_import(struct cli *s)
     const struct cli_options *o = &s->options;
     IMPORT_SCOPED im = { .s = s };
     x509_keyfile_guard();
-    TRY(o->type == NULL ? read_file(s, s->argument[1], &im.file, &transit) : ERR_OK);
+    if (o->type == NULL) {
+        TRY(read_file(s, s->argument[1], &im.file, &transit));
+    }
     if (transit.size > 0) {
         return key_transit_import(s, &transit);
     }
@@ -460,7 +496,10 @@ enum err cli_key_import(struct cli *s)
             "the options for versions, derivation and deletion require a transit backup or export, "
             "without --type; for other keys, use 'ringkeep key config'");
     }
-    const struct pqc_row *set = s->options.type == NULL ? NULL : key_type_pqc(s->options.type);
+    const struct pqc_row *set = NULL;
+    if (s->options.type != NULL) {
+        set = key_type_pqc(s->options.type);
+    }
     if (set != NULL) {
         TRY(plan_seed(&im, set));
     } else if (s->options.type != NULL) {
@@ -488,7 +527,9 @@ enum err key_public_pem(struct bytes list, struct buf *out)
 {
     struct keyfile_public key = { 0 };
     enum err e = client_public_key(list, &key);
-    e = e == ERR_OK ? x509_keyfile_public_pem(&key, out) : e;
+    if (e == ERR_OK) {
+        e = x509_keyfile_public_pem(&key, out);
+    }
     x509_keyfile_drop_public(&key);
     return e;
 }

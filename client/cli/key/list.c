@@ -74,12 +74,19 @@ static void measure(const struct key_summaries *k, const struct key_uses *uses, 
         for (size_t c = 0; c < COLUMNS; c++) {
             format_cell(&columns[c], row, cell);
             const int size = (int)strnlen(cell, WIDTH_MAX);
-            width[c] = size > width[c] ? size : width[c];
+            if (size > width[c]) {
+                width[c] = size;
+            }
         }
     }
     for (size_t c = 0; c < COLUMNS; c++) {
-        const int title = width[c] == 0 && columns[c].optional ? 0 : (int)strlen(columns[c].title);
-        width[c] = title > width[c] ? title : width[c];
+        int title = 0;
+        if (width[c] != 0 || !columns[c].optional) {
+            title = (int)strlen(columns[c].title);
+        }
+        if (title > width[c]) {
+            width[c] = title;
+        }
     }
 }
 
@@ -89,7 +96,14 @@ static void print_row(FILE *out, const json_t *row, const int width[COLUMNS])
     char cell[CELL];
     for (size_t c = 0; c < COLUMNS; c++) {
         format_cell(&columns[c], row, cell);
-        const char *text = row == NULL ? columns[c].title : cell[0] == '\0' ? "-" : cell;
+        const char *text;
+        if (row == NULL) {
+            text = columns[c].title;
+        } else if (cell[0] == '\0') {
+            text = "-";
+        } else {
+            text = cell;
+        }
         if (c + 1 == COLUMNS) {
             (void)fprintf(out, "%s\n", text);
         } else if (width[c] > 0) {
@@ -131,7 +145,11 @@ static enum err list_keys(struct key_listing *l, struct ringkeep_client *c, cons
 
 static enum err list_objects(struct key_listing *l, struct ringkeep_client *c, const uint8_t *id)
 {
-    l->rows = l->s->options.json ? json_array() : NULL;
+    if (l->s->options.json) {
+        l->rows = json_array();
+    } else {
+        l->rows = NULL;
+    }
     const enum err e =
         (enum err)ringkeep_list(c, id, l->s->options.linearizable, key_listing_object, l);
     key_listing_end(l, e == ERR_OK);
@@ -149,8 +167,18 @@ enum err cli_key_list(struct cli *s)
         return cli_error(s, ERR_USAGE, "key list takes either --keys or --objects");
     }
     TRY(key_use_keyring(s, &c, id));
-    TRY(o->verbose ? key_uses_fetch(s, c, id, &uses) : ERR_OK);
+    if (o->verbose) {
+        TRY(key_uses_fetch(s, c, id, &uses));
+    }
     const bool by_key = o->keys || (!o->objects && !o->json && output_is_terminal(s));
-    const enum err e = by_key ? list_keys(&l, c, id) : list_objects(&l, c, id);
-    return e == ERR_OK ? e : client_use_fail(s, e, "key list");
+    enum err e;
+    if (by_key) {
+        e = list_keys(&l, c, id);
+    } else {
+        e = list_objects(&l, c, id);
+    }
+    if (e == ERR_OK) {
+        return e;
+    }
+    return client_use_fail(s, e, "key list");
 }

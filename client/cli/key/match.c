@@ -272,7 +272,10 @@ static enum err by_hex(const struct lookup *l, bool *is_object_id)
         TRY((enum err)ringkeep_find_object(l->c, l->keyring_id, id, take_object, l->m));
     }
     *is_object_id = l->m->count > before;
-    return *is_object_id ? ERR_OK : by_attribute(l, CKA_ID, bytes_of(id, size));
+    if (*is_object_id) {
+        return ERR_OK;
+    }
+    return by_attribute(l, CKA_ID, bytes_of(id, size));
 }
 
 /* Also tries the label with a terminating NUL, which C applications often store. */
@@ -292,9 +295,15 @@ static enum err look_up(const struct lookup *l)
     if (size == 0 || size > (size_t)2 * LIMIT_SEARCH_VALUE) {
         return ERR_OK;
     }
-    TRY(capitals ? ERR_OK : by_hex(l, &is_object_id));
-    TRY(is_object_id || size > LIMIT_SEARCH_VALUE ? ERR_OK : by_label(l));
-    TRY(capitals && l->m->count == 0 ? by_hex(l, &is_object_id) : ERR_OK);
+    if (!capitals) {
+        TRY(by_hex(l, &is_object_id));
+    }
+    if (!is_object_id && size <= LIMIT_SEARCH_VALUE) {
+        TRY(by_label(l));
+    }
+    if (capitals && l->m->count == 0) {
+        TRY(by_hex(l, &is_object_id));
+    }
     /* `key list` shortens labels and masks control characters. Only a scan finds that form. */
     if (l->m->count == 0 && (size == 127 || strchr(name, '?') != NULL)) {
         return (enum err)ringkeep_list(l->c, l->keyring_id, false, take_if_displayed_label, l->m);
@@ -336,7 +345,9 @@ static enum err key_match_find(struct cli *s,
                                struct key_match *m)
 {
     const struct lookup l = { c, id, m };
-    m->name = m->name != NULL ? m->name : s->argument[1];
+    if (m->name == NULL) {
+        m->name = s->argument[1];
+    }
     enum err e = look_up(&l);
     if (e == ERR_OK && m->count == 0 && m->or_public) {
         m->class[0] = CKO_PUBLIC_KEY;
@@ -349,11 +360,16 @@ static enum err key_match_find(struct cli *s,
                              m->name);
         }
     }
-    e = e == ERR_OK ? m->error : e;
+    if (e == ERR_OK) {
+        e = m->error;
+    }
     if (e != ERR_OK) {
         return client_use_fail(s, e, "find");
     }
-    return m->count > 0 || take_unlisted(m) ? ERR_OK : key_match_none(s, m->name);
+    if (m->count > 0 || take_unlisted(m)) {
+        return ERR_OK;
+    }
+    return key_match_none(s, m->name);
 }
 
 int key_match_name(const json_t *row, char *out, size_t size)
@@ -382,16 +398,21 @@ enum err key_match_one(struct cli *s,
                        struct key_match *m)
 {
     char names[KEY_NAMES];
-    m->name = m->name != NULL ? m->name : s->argument[1];
+    if (m->name == NULL) {
+        m->name = s->argument[1];
+    }
     TRY(key_version_find(s, c, id, m));
     if (m->named != NULL) {
         return ERR_OK;
     }
     m->rows = json_array();
-    enum err e = m->rows == NULL ? ERR_NOMEM : key_match_find(s, c, id, m);
-    e = e == ERR_OK && m->count > 1 && m->class[0] == CKO_PUBLIC_KEY
-            ? key_version_narrow(s, c, id, m)
-            : e;
+    enum err e = ERR_NOMEM;
+    if (m->rows != NULL) {
+        e = key_match_find(s, c, id, m);
+    }
+    if (e == ERR_OK && m->count > 1 && m->class[0] == CKO_PUBLIC_KEY) {
+        e = key_version_narrow(s, c, id, m);
+    }
     if (e == ERR_OK && m->count > 1) {
         e = cli_error(s, ERR_USAGE, "'%s' names several keys; select one by its object id: %s",
                       m->name, key_match_names(m->rows, names));

@@ -60,7 +60,9 @@ static enum err find_name(struct cli *s,
     KEY_MATCH_SCOPED m = { .class = { CKO_PRIVATE_KEY, CKO_SECRET_KEY } };
     TRY(key_use_keyring(s, c, id));
     TRY(key_named_find(s, *c, id, s->argument[1], &m.named));
-    TRY(m.named == NULL ? key_match_one(s, *c, id, &m) : ERR_OK);
+    if (m.named == NULL) {
+        TRY(key_match_one(s, *c, id, &m));
+    }
     TRY(key_version_attach(s, *c, id, &m));
     if (m.named == NULL) {
         return cli_error(
@@ -124,7 +126,10 @@ enum err cli_key_create(struct cli *s)
                          "key create: --rotate-every applies only with a name, and --usage, "
                          "--extractable and --module only with --label");
     }
-    return named ? create_named(s) : cli_key_generate(s);
+    if (named) {
+        return create_named(s);
+    }
+    return cli_key_generate(s);
 }
 
 static enum err rotate_all(struct cli *s)
@@ -156,9 +161,9 @@ enum err cli_key_rotate(struct cli *s)
     uint8_t id[ID_SIZE];
     uint32_t expected = 0;
     if (s->argument_count < 2) {
-        return s->options.if_version == NULL
-                   ? rotate_all(s)
-                   : cli_error(s, ERR_USAGE, "--if-version requires a key");
+        REQUIRE(s->options.if_version == NULL,
+                cli_error(s, ERR_USAGE, "--if-version requires a key"));
+        return rotate_all(s);
     }
     TRY(parse_version(s, s->options.if_version, &expected));
     TRY(find_name(s, &c, id, &found));
@@ -209,7 +214,10 @@ enum err cli_key_config(struct cli *s)
 
 static uint32_t oldest_of(const struct ringkeep_named *key)
 {
-    return key->settings.min_available_version == 0 ? 1 : key->settings.min_available_version;
+    if (key->settings.min_available_version == 0) {
+        return 1;
+    }
+    return key->settings.min_available_version;
 }
 
 enum err cli_key_trim(struct cli *s)
@@ -227,10 +235,11 @@ enum err cli_key_trim(struct cli *s)
         return cli_error(s, ERR_USAGE, "key trim: %s; see 'ringkeep help key config'", problem);
     }
     if (s->options.dry_run) {
-        return keep <= oldest_of(&found)
-                   ? output_preview(s, "destroy no version of key '%s'", found.name)
-                   : output_preview(s, "destroy versions %u to %u of key '%s'", oldest_of(&found),
-                                    keep - 1, found.name);
+        if (keep <= oldest_of(&found)) {
+            return output_preview(s, "destroy no version of key '%s'", found.name);
+        }
+        return output_preview(s, "destroy versions %u to %u of key '%s'", oldest_of(&found),
+                              keep - 1, found.name);
     }
     const int error =
         ringkeep_named_configure(c, id, found.name, RINGKEEP_SET_MIN_AVAILABLE, &set, &key);

@@ -47,9 +47,16 @@ static enum err certified_key(struct bytes list, struct keyfile_public *out)
 /* Extracts an object's public key. Leaves *out empty if it has none of a known type. */
 static enum err public_key_of(struct bytes list, struct keyfile_public *out)
 {
-    const enum err e =
-        class_of(list) == CKO_CERTIFICATE ? certified_key(list, out) : client_public_key(list, out);
-    return e == ERR_NOMEM ? e : ERR_OK;
+    enum err e;
+    if (class_of(list) == CKO_CERTIFICATE) {
+        e = certified_key(list, out);
+    } else {
+        e = client_public_key(list, out);
+    }
+    if (e == ERR_NOMEM) {
+        return e;
+    }
+    return ERR_OK;
 }
 
 /* -- certificates -------------------------------------------------------------------------- */
@@ -73,7 +80,10 @@ static enum rank rank_of(struct bytes key, struct bytes certificate)
     if (class_of(key) == CKO_PUBLIC_KEY) {
         return RANK_PUBLIC;
     }
-    return template_equal_in(key, certificate, CKA_LABEL) ? RANK_SAME_LABEL : RANK_PRIVATE;
+    if (template_equal_in(key, certificate, CKA_LABEL)) {
+        return RANK_SAME_LABEL;
+    }
+    return RANK_PRIVATE;
 }
 
 static bool offer_key(void *arg, const struct ringkeep_object *o)
@@ -86,12 +96,17 @@ static bool offer_key(void *arg, const struct ringkeep_object *o)
     }
     x->error = public_key_of(list, &key);
     for (size_t i = 0; i < x->count && x->error == ERR_OK; i++) {
-        const enum rank rank = client_public_key_equal(&key, &x->key[i])
-                                   ? rank_of(list, buf_bytes(x->templates[i]))
-                                   : RANK_NONE;
+        enum rank rank = RANK_NONE;
+        if (client_public_key_equal(&key, &x->key[i])) {
+            rank = rank_of(list, buf_bytes(x->templates[i]));
+        }
         if (rank > x->rank[i]) {
             x->rank[i] = rank;
-            x->error = id.size > 0 ? template_put(x->templates[i], CKA_ID, id) : ERR_OK;
+            if (id.size > 0) {
+                x->error = template_put(x->templates[i], CKA_ID, id);
+            } else {
+                x->error = ERR_OK;
+            }
         }
     }
     return x->error == ERR_OK;
@@ -109,7 +124,9 @@ enum err key_pair_certificates(struct cli *s,
     for (size_t i = 0; i < count && e == ERR_OK; i++) {
         e = public_key_of(buf_bytes(templates[i]), &x.key[i]);
     }
-    e = e == ERR_OK ? (enum err)ringkeep_list(c, keyring_id, true, offer_key, &x) : e;
+    if (e == ERR_OK) {
+        e = (enum err)ringkeep_list(c, keyring_id, true, offer_key, &x);
+    }
     for (size_t i = 0; i < count; i++) {
         x509_keyfile_drop_public(&x.key[i]);
         if (x.rank[i] == RANK_WITHOUT_ID) {
@@ -117,7 +134,10 @@ enum err key_pair_certificates(struct cli *s,
                                   "them with 'ringkeep key set-id'\n");
         }
     }
-    return e == ERR_OK ? x.error : client_use_fail(s, e, "find");
+    if (e == ERR_OK) {
+        return x.error;
+    }
+    return client_use_fail(s, e, "find");
 }
 
 /* -- key set-id ---------------------------------------------------------------------------- */
@@ -152,7 +172,10 @@ static enum err add_partner(struct family *f, const uint8_t object_id[ID_SIZE], 
     }
     memcpy(f->partner[f->count].object_id, object_id, ID_SIZE);
     f->partner[f->count++].has_other_id = other;
-    return other && f->other_id.size == 0 ? template_put(&f->other_id, CKA_ID, id) : ERR_OK;
+    if (other && f->other_id.size == 0) {
+        return template_put(&f->other_id, CKA_ID, id);
+    }
+    return ERR_OK;
 }
 
 static bool note_relative(void *arg, const struct ringkeep_object *o)
@@ -183,12 +206,17 @@ static enum err find_relatives(struct cli *s,
     }
     TRY(public_key_of(own, &f->public_key));
     enum err e = (enum err)ringkeep_list(c, keyring_id, true, note_relative, f);
-    e = e == ERR_OK ? f->error : e;
+    if (e == ERR_OK) {
+        e = f->error;
+    }
     if (e == ERR_OK && f->count == 0 && class_of(own) == CKO_PRIVATE_KEY) {
         (void)fprintf(s->err, "ringkeep: no public key was found for this key; if it has one, "
                               "repeat the command with that object's id and the same --id\n");
     }
-    return e == ERR_OK ? e : client_use_fail(s, e, "key set-id");
+    if (e == ERR_OK) {
+        return e;
+    }
+    return client_use_fail(s, e, "key set-id");
 }
 
 /* Without --id, prefers an existing CKA_ID to a new one, because applications may use it. */
@@ -198,8 +226,10 @@ static enum err choose_id(const struct family *f, struct buf *change)
     if (id.size == 0 && !f->has_copy) {
         id = client_key_id(buf_bytes(&f->other_id));
     }
-    return change->size == 0 && id.size > 0 ? template_put(change, CKA_ID, id)
-                                            : client_key_id_default(change, NULL);
+    if (change->size == 0 && id.size > 0) {
+        return template_put(change, CKA_ID, id);
+    }
+    return client_key_id_default(change, NULL);
 }
 
 /* Changes the key first, so that a refusal changes nothing and a rerun can finish the rest. */
@@ -246,5 +276,8 @@ enum err cli_key_set_id(struct cli *s)
     const enum err e = change_all(c, keyring_id, &k.key, &f, buf_bytes(&change), &l);
     key_listing_end(&l, e == ERR_OK);
     key_owner_release(c, keyring_id, &k);
-    return e == ERR_OK ? e : client_use_fail(s, e, "key set-id");
+    if (e == ERR_OK) {
+        return e;
+    }
+    return client_use_fail(s, e, "key set-id");
 }

@@ -5,6 +5,7 @@
 
 #include <jansson.h>
 
+#include "base/minimum.h"
 #include "base/crypt/base64.h"
 #include "base/parse.h"
 #include "client/cli/staged_file.h"
@@ -20,7 +21,12 @@ static enum err parse(struct cli *s, unsigned *format, size_t *size)
     static const char *const names[FORMATS] = { "hex", "base64", "raw" };
     const struct cli_options *o = &s->options;
     const char *count = s->argument_count > 0 ? s->argument[0] : "32";
-    const char *name = o->format != NULL ? o->format : names[o->out != NULL ? RAW : HEX];
+    const char *name;
+    if (o->format != NULL) {
+        name = o->format;
+    } else {
+        name = names[o->out != NULL ? RAW : HEX];
+    }
     const unsigned long long number = decimal_lenient_or(count, LIMIT_CLI_RANDOM, 0);
     if (number == 0) {
         return cli_error(s, ERR_USAGE, "random: '%.64s' is not a number of bytes from 1 to %u",
@@ -55,7 +61,10 @@ static enum err fetch(struct cli *s,
     if (format != RAW) {
         *out = bytes_of_text(format == HEX ? hex_from(*out, text) : base64_from(*out, text));
     }
-    return e == ERR_OK ? e : client_use_fail(s, e, "random");
+    if (e == ERR_OK) {
+        return e;
+    }
+    return client_use_fail(s, e, "random");
 }
 
 enum err cli_random(struct cli *s)
@@ -76,11 +85,11 @@ enum err cli_random(struct cli *s)
     }
     TRY(staged_open(s, s->options.out, &file));
     for (size_t done = 0; done < size; done += CHUNK_SIZE) {
-        TRY(fetch(s, c, format, size - done < CHUNK_SIZE ? size - done : CHUNK_SIZE, work.data,
-                  &data));
+        TRY(fetch(s, c, format, (size_t)minimum(size - done, CHUNK_SIZE), work.data, &data));
         TRY(staged_write(s, &file, data));
     }
-    TRY(staged_write(s, &file, bytes_of_text(format == RAW ? "" : "\n")));
+    const char *ending = format == RAW ? "" : "\n";
+    TRY(staged_write(s, &file, bytes_of_text(ending)));
     TRY(staged_commit(s, &file));
     if (!file.direct || s->options.json) {
         client_use_ok(s);

@@ -9,7 +9,10 @@
 
 static enum err result(struct cli *s, enum err e)
 {
-    return e == ERR_OK ? e : client_use_fail(s, e, s->command->name);
+    if (e == ERR_OK) {
+        return e;
+    }
+    return client_use_fail(s, e, s->command->name);
 }
 
 static enum err select_ordinary(struct cli *s,
@@ -20,10 +23,11 @@ static enum err select_ordinary(struct cli *s,
     KEY_MATCH_SCOPED m = { .class = { UINT64_MAX, UINT64_MAX },
                            .unlisted = to_destroy,
                            .rows = json_array() };
-    const enum err e = m.rows == NULL
-                           ? ERR_NOMEM
-                           : key_match_with_related(s, store->client, store->keyring_id, &m,
-                                                    to_destroy ? "destroyed" : "done");
+    enum err e = ERR_NOMEM;
+    if (m.rows != NULL) {
+        e = key_match_with_related(s, store->client, store->keyring_id, &m,
+                                   to_destroy ? "destroyed" : "done");
+    }
     json_decref(m.rows);
     TRY(e);
     return result(s, named_gather_objects(store, bytes_of(m.found, m.count * ID_SIZE), v));
@@ -56,7 +60,10 @@ enum err key_select_outgoing(struct cli *s, struct named_copy *x, struct invento
     for (size_t i = 0; i < v->count && !s->options.all_objects; i++) {
         struct inventory_item *item = &v->item[i];
         if (named_is_selected(item) && (item->tag & NAMED_GUARDED) != 0) {
-            const enum err e = item->kind == STORED_BOUND_KEY ? ERR_KEY_BOUND : ERR_KEY_GUARDED;
+            enum err e = ERR_KEY_GUARDED;
+            if (item->kind == STORED_BOUND_KEY) {
+                e = ERR_KEY_BOUND;
+            }
             output_clean(item->name);
             return cli_error(s, e, "%s: '%s': %s", s->command->name, item->name, err_text(e));
         }
@@ -84,7 +91,9 @@ static enum err destroy_one(void *arg, const struct inventory_item *item)
         TRY(refusal);
     }
     const enum err e = (enum err)ringkeep_destroy_key(c, d->store->keyring_id, &k.key);
-    d->absent += e == ERR_NOTFOUND ? 1 : 0;
+    if (e == ERR_NOTFOUND) {
+        d->absent++;
+    }
     return e;
 }
 
@@ -98,7 +107,10 @@ enum err key_destroy_selected(struct cli *s,
     if (e == ERR_OK && d.absent == v->count && s->argument_count > 1) {
         return key_match_none(s, s->argument[1]); /* the given object id does not exist */
     }
-    return e == ERR_OK || d.reported ? e : client_use_fail(s, e, what);
+    if (e == ERR_OK || d.reported) {
+        return e;
+    }
+    return client_use_fail(s, e, what);
 }
 
 /* -- reports -- */

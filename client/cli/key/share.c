@@ -19,10 +19,10 @@ static enum err secret_template(struct cli *s, struct buf *list)
         TRY(key_template_secret(s, &type, &size));
     }
     TRY(client_key_id_default(list, NULL)); /* -- id overrides this default -- */
-    return size == 32
-               ? key_template_begin(s, list, CKO_SECRET_KEY, type)
-               : cli_error(s, ERR_USAGE,
-                           "ML-KEM produces 256-bit secrets; use --type aes:256 or hmac:256");
+    REQUIRE(
+        size == 32,
+        cli_error(s, ERR_USAGE, "ML-KEM produces 256-bit secrets; use --type aes:256 or hmac:256"));
+    return key_template_begin(s, list, CKO_SECRET_KEY, type);
 }
 
 static enum err find_one(struct cli *s,
@@ -37,7 +37,10 @@ static enum err find_one(struct cli *s,
 static enum err end_with(struct cli *s, struct key_listing *l, enum err e, const char *what)
 {
     key_listing_end(l, e == ERR_OK);
-    return e == ERR_OK ? e : client_use_fail(s, e, what);
+    if (e == ERR_OK) {
+        return e;
+    }
+    return client_use_fail(s, e, what);
 }
 
 /* The shared secret as a sealed session object, before it is stored. */
@@ -78,14 +81,20 @@ static enum err send_and_store(struct cli *s,
     struct key_listing l = { .s = s };
     enum err e =
         (enum err)ringkeep_encapsulate(c, keyring_id, with, ciphertext, &size, on_secret, &m);
-    e = e == ERR_OK ? m.error : e;
+    if (e == ERR_OK) {
+        e = m.error;
+    }
     if (e != ERR_OK) {
         buf_drop(&m.blob);
         return client_use_fail(s, e, "key encapsulate");
     }
     e = cli_file_write(s, s->options.out, bytes_of(ciphertext, size), 0644, true);
     if (e == ERR_OK) {
-        l.rows = s->options.json ? json_array() : NULL;
+        if (s->options.json) {
+            l.rows = json_array();
+        } else {
+            l.rows = NULL;
+        }
         e = end_with(s, &l, store(c, keyring_id, buf_bytes(&m.blob), &l),
                      "storing the secret, without which the file that was written is of no use");
     }
@@ -129,7 +138,11 @@ enum err cli_key_decapsulate(struct cli *s)
     TRY(find_one(s, &c, keyring_id, &m));
     struct key_owned k = { .key = { .object_id = m.found[0] } };
     TRY(key_owner_authorize(s, c, keyring_id, &k));
-    l.rows = s->options.json ? json_array() : NULL;
+    if (s->options.json) {
+        l.rows = json_array();
+    } else {
+        l.rows = NULL;
+    }
     const struct ringkeep_unwrapping with = { .by = k.key,
                                               .mechanism = CKM_ML_KEM,
                                               .wrapped = ciphertext.data,

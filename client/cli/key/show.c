@@ -159,7 +159,12 @@ static void print_field(FILE *out, const char *name, const json_t *value)
 
 void key_show(struct cli *s, const struct ringkeep_named *key, const struct key_match *m)
 {
-    json_t *all = s->options.json ? json_pack("{sb}", "ok", 1) : json_object();
+    json_t *all;
+    if (s->options.json) {
+        all = json_pack("{sb}", "ok", 1);
+    } else {
+        all = json_object();
+    }
     if (key != NULL) {
         put_settings(s, all, key);
     }
@@ -186,7 +191,9 @@ enum err cli_key_show(struct cli *s)
     uint8_t id[ID_SIZE];
     TRY(key_use_keyring(s, &c, id));
     TRY(key_match_one(s, c, id, &m));
-    TRY(m.class[0] == CKO_PUBLIC_KEY ? ERR_OK : key_version_attach(s, c, id, &m));
+    if (m.class[0] != CKO_PUBLIC_KEY) {
+        TRY(key_version_attach(s, c, id, &m));
+    }
     key_show(s, m.named, &m);
     return ERR_OK;
 }

@@ -66,7 +66,10 @@ static uint64_t default_mechanism(const struct key_match *m)
         }
     }
     const unsigned hash = hash_find(HASH_BY_KEY, type);
-    return hash != HASH_NONE ? hash_row(hash)->number[HASH_BY_HMAC] : CKM_ECDSA_SHA256;
+    if (hash == HASH_NONE) {
+        return CKM_ECDSA_SHA256;
+    }
+    return hash_row(hash)->number[HASH_BY_HMAC];
 }
 
 enum err key_mechanism_option(struct cli *s, uint64_t *out)
@@ -106,8 +109,11 @@ static enum err hash_rest(const struct key_hash *h, struct use *u)
     digest_run_end(run, digest);
     buf_clear(&u->data);
     u->mechanism = h->raw;
-    e = e == ERR_OK ? key_hash_parameter(h, true, &u->parameter) : e;
-    return e == ERR_OK ? key_hash_input(h, digest, &u->data) : e;
+    if (e == ERR_OK) {
+        e = key_hash_parameter(h, true, &u->parameter);
+    }
+    TRY(e);
+    return key_hash_input(h, digest, &u->data);
 }
 
 static enum err read_data(struct cli *s, struct use *u)
@@ -117,7 +123,9 @@ static enum err read_data(struct cli *s, struct use *u)
     size_t size = 0;
     const bool hashes = key_hash_find(u->mechanism, &h);
     u->ecdsa = u->mechanism == CKM_ECDSA || (hashes && h.raw == CKM_ECDSA);
-    TRY(hashes ? key_hash_parameter(&h, false, &u->parameter) : ERR_OK);
+    if (hashes) {
+        TRY(key_hash_parameter(&h, false, &u->parameter));
+    }
     TRY(buf_reserve(&u->data, LIMIT_DATA + 1, LIMIT_DATA + 1, &at));
     TRY(file_read(u->file, at, LIMIT_DATA + 1, &size));
     u->data.size = size;
@@ -147,16 +155,22 @@ static enum err open_input(struct cli *s, struct use *u)
         return cli_error(s, ERR_USAGE,
                          "the input file is missing; use --in FILE, or --in - for standard input");
     }
-    u->file =
-        strcmp(s->options.in, "-") == 0 ? STDIN_FILENO : open(s->options.in, O_RDONLY | O_CLOEXEC);
-    return u->file >= 0 ? ERR_OK
-                        : cli_error(s, ERR_USAGE, "%s: %s", s->options.in, strerror(errno));
+    if (strcmp(s->options.in, "-") == 0) {
+        u->file = STDIN_FILENO;
+    } else {
+        u->file = open(s->options.in, O_RDONLY | O_CLOEXEC);
+    }
+    REQUIRE(u->file >= 0, cli_error(s, ERR_USAGE, "%s: %s", s->options.in, strerror(errno)));
+    return ERR_OK;
 }
 
 static enum err read_input(struct cli *s, struct use *u)
 {
     const enum err e = read_data(s, u);
-    return e == ERR_IO ? cli_error(s, e, "%s: %s", s->options.in, strerror(errno)) : e;
+    if (e != ERR_IO) {
+        return e;
+    }
+    return cli_error(s, e, "%s: %s", s->options.in, strerror(errno));
 }
 
 /* Selects the version's HMAC secret, or else the key itself if it is an HMAC key. */
@@ -168,26 +182,28 @@ static enum err find_hmac_key(struct cli *s, struct ringkeep_client *c, struct u
         return key_version_take(s, c, u->keyring_id, m->version.hmac_id, m);
     }
     const struct mechanism_row *row = mechanism_find(default_mechanism(m));
-    return row != NULL && row->key_type[0] == CKK_GENERIC_SECRET
-               ? ERR_OK
-               : cli_error(
-                     s, ERR_KEY_TYPE,
-                     "hmac: '%s' has no HMAC secret; add one with 'ringkeep key config %s %s'",
-                     m->name, s->argument[0], m->name);
+    REQUIRE(row != NULL && row->key_type[0] == CKK_GENERIC_SECRET,
+            cli_error(s, ERR_KEY_TYPE,
+                      "hmac: '%s' has no HMAC secret; add one with 'ringkeep key config %s %s'",
+                      m->name, s->argument[0], m->name));
+    return ERR_OK;
 }
 
 static enum err find_key(struct cli *s, struct ringkeep_client **c, struct use *u)
 {
     TRY(key_use_keyring(s, c, u->keyring_id));
-    return u->hmac ? find_hmac_key(s, *c, u) : key_match_one(s, *c, u->keyring_id, &u->match);
+    if (u->hmac) {
+        return find_hmac_key(s, *c, u);
+    }
+    return key_match_one(s, *c, u->keyring_id, &u->match);
 }
 
 /* Without --mechanism the key must be known before the file is read. */
 static enum err begin_use(struct cli *s, struct ringkeep_client **c, struct use *u)
 {
-    TRY(s->options.mechanism == NULL || s->options.in == NULL
-            ? ERR_OK
-            : key_mechanism_option(s, &u->mechanism));
+    if (s->options.mechanism != NULL && s->options.in != NULL) {
+        TRY(key_mechanism_option(s, &u->mechanism));
+    }
     TRY(open_input(s, u));
     if (s->options.mechanism != NULL) {
         TRY(read_input(s, u));
@@ -227,7 +243,9 @@ static enum err operate(struct ringkeep_client *c,
                         size_t *size)
 {
     struct ringkeep_parts state = { .size = 0 };
-    TRY(!u->multipart ? ERR_OK : send_parts(c, u, operation, key, &state));
+    if (u->multipart) {
+        TRY(send_parts(c, u, operation, key, &state));
+    }
     const struct ringkeep_use use = { .operation = operation,
                                       .key = *key,
                                       .mechanism = u->mechanism,
@@ -280,7 +298,8 @@ static enum err sign_file(struct cli *s, bool hmac)
         return output_signature(s, bytes_of(raw, size));
     }
     size = ecdsa_to_der(bytes_of(raw, size), der);
-    return size == 0 ? ERR_PROTOCOL : output_signature(s, bytes_of(der, size));
+    REQUIRE(size != 0, ERR_PROTOCOL);
+    return output_signature(s, bytes_of(der, size));
 }
 
 /* -- verify ---------------------------------------------------------------------------------- */
@@ -289,11 +308,14 @@ static enum err sign_file(struct cli *s, bool hmac)
 static size_t scalar_size(const struct key_match *m)
 {
     struct bytes params = { NULL, 0 };
-    const struct curve_row *curve =
-        template_get(buf_bytes(&m->attributes), CKA_EC_PARAMS, &params) == ERR_OK
-            ? curve_of_params(params)
-            : NULL;
-    return curve == NULL ? 0 : curve->private_size;
+    const struct curve_row *curve = NULL;
+    if (template_get(buf_bytes(&m->attributes), CKA_EC_PARAMS, &params) == ERR_OK) {
+        curve = curve_of_params(params);
+    }
+    if (curve == NULL) {
+        return 0;
+    }
+    return curve->private_size;
 }
 
 /* Accepts an ECDSA signature in DER, as `openssl dgst` writes it, or as raw r and s. */
@@ -338,11 +360,14 @@ static enum err verify_versions(struct cli *s,
                                : v->key_id,
                ID_SIZE);
         e = verify(c, u, signature);
-        TRY(e == ERR_OK && !u->hmac && v->has_public
-                ? key_version_check_public(s, c, u->keyring_id, m)
-                : ERR_OK);
+        if (e == ERR_OK && !u->hmac && v->has_public) {
+            TRY(key_version_check_public(s, c, u->keyring_id, m));
+        }
     }
-    return e == ERR_OK ? e : client_use_fail(s, e, s->command->name);
+    if (e == ERR_OK) {
+        return e;
+    }
+    return client_use_fail(s, e, s->command->name);
 }
 
 static enum err verify_file(struct cli *s, bool hmac)
@@ -376,5 +401,8 @@ enum err cli_verify(struct cli *s)
 
 enum err cli_hmac(struct cli *s)
 {
-    return s->options.signature != NULL ? verify_file(s, true) : sign_file(s, true);
+    if (s->options.signature != NULL) {
+        return verify_file(s, true);
+    }
+    return sign_file(s, true);
 }

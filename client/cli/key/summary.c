@@ -67,9 +67,14 @@ static enum err read_state(struct ringkeep_client *c,
     struct bytes value;
     enum err e = (enum err)ringkeep_reveal(
         c, keyring_id, &(struct ringkeep_key){ .object_id = item->id }, stored, &size);
-    e = e == ERR_OK ? stored_record_value(item->id, bytes_of(stored, size), &value) : e;
+    if (e == ERR_OK) {
+        e = stored_record_value(item->id, bytes_of(stored, size), &value);
+    }
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND || e == ERR_BAD_CONTENT || e == ERR_TOO_LARGE ? ERR_OK : e;
+        if (e == ERR_NOTFOUND || e == ERR_BAD_CONTENT || e == ERR_TOO_LARGE) {
+            return ERR_OK;
+        }
+        return e;
     }
     return buf_append(&item->value, value, STORED_VALUE_MAX);
 }
@@ -86,7 +91,10 @@ static int by_name(const void *a, const void *b, void *arg)
     const struct inventory_item *items = arg, *one = &items[*(const size_t *)a],
                                 *two = &items[*(const size_t *)b];
     const int order = strverscmp(one->name, two->name);
-    return order != 0 ? order : memcmp(one->id, two->id, ID_SIZE);
+    if (order != 0) {
+        return order;
+    }
+    return memcmp(one->id, two->id, ID_SIZE);
 }
 
 enum err key_summaries_read(struct ringkeep_client *c,
@@ -102,7 +110,9 @@ enum err key_summaries_read(struct ringkeep_client *c,
                             &r));
     TRY(r.error);
     for (size_t i = 0; i < v->count; i++) {
-        TRY(v->item[i].kind == STORED_KEY_STATE ? read_state(c, keyring_id, &v->item[i]) : ERR_OK);
+        if (v->item[i].kind == STORED_KEY_STATE) {
+            TRY(read_state(c, keyring_id, &v->item[i]));
+        }
     }
     TRY(inventory_group(v));
     out->order = calloc(v->count + 1, sizeof *out->order);
@@ -137,8 +147,12 @@ static const struct detail *detail_of(const struct key_summaries *k,
 static void count_version(struct tally *t, const struct detail *d)
 {
     t->versions++;
-    t->assigned += d->assigned ? 1 : 0;
-    t->permanent += d->destroyable ? 0 : 1;
+    if (d->assigned) {
+        t->assigned++;
+    }
+    if (!d->destroyable) {
+        t->permanent++;
+    }
     if (d->guard.need > 0) {
         t->approved++;
         t->guard.need = d->guard.need;
@@ -162,9 +176,13 @@ static struct tally count_objects(const struct key_summaries *k,
         if (stored_is_record(item->kind)) {
             continue;
         }
-        t.certificates += item != head && item->kind == STORED_CERTIFICATE ? 1 : 0;
+        if (item != head && item->kind == STORED_CERTIFICATE) {
+            t.certificates++;
+        }
         t.use.count += use.count;
-        t.use.last_s = use.last_s > t.use.last_s ? use.last_s : t.use.last_s;
+        if (use.last_s > t.use.last_s) {
+            t.use.last_s = use.last_s;
+        }
         if (item == head || (item->part == KEY_PART_KEY && item->version <= latest)) {
             t.newest = item;
             count_version(&t, detail_of(k, item));
@@ -178,7 +196,11 @@ static void put_text(json_t *row, const char *field, const char *text)
     char clean[STORED_NAME_MAX + 1];
     (void)snprintf(clean, sizeof clean, "%s", text);
     output_clean(clean);
-    json_t *value = clean[0] == '\0' ? NULL : json_string(clean); /* NULL for invalid UTF-8 */
+    /* NULL for invalid UTF-8 */
+    json_t *value = NULL;
+    if (clean[0] != '\0') {
+        value = json_string(clean);
+    }
     (void)json_object_set_new(row, field, value == NULL ? json_null() : value);
 }
 
@@ -219,11 +241,18 @@ static const char *problem_of(const struct key_state *state, const struct tally 
         return "settings unreadable";
     }
     if (!key_state_is_usable(state)) {
-        return state->latest == 0                   ? "being created"
-               : (state->flags & KEY_DELETING) != 0 ? "being deleted"
-                                                    : "being imported";
+        if (state->latest == 0) {
+            return "being created";
+        }
+        if ((state->flags & KEY_DELETING) != 0) {
+            return "being deleted";
+        }
+        return "being imported";
     }
-    return t->versions <= state->latest - state->oldest ? "versions missing" : "";
+    if (t->versions <= state->latest - state->oldest) {
+        return "versions missing";
+    }
+    return "";
 }
 
 /* Adds the version range and rotation times. `state` is all zero unless this is a named key. */

@@ -46,9 +46,9 @@ static enum err put_head(struct cli *s, struct buf *list, uint64_t class, uint64
     }
     if (class != CKO_PUBLIC_KEY && s->options.module != NULL) {
         const struct bytes name = bytes_of_text(s->options.module);
-        TRY(module_is_name(name)
-                ? template_put(list, CKA_RINGKEEP_MODULE, name)
-                : cli_error(s, ERR_USAGE, "--module needs a name that ringkeep module list shows"));
+        REQUIRE(module_is_name(name),
+                cli_error(s, ERR_USAGE, "--module needs a name that ringkeep module list shows"));
+        TRY(template_put(list, CKA_RINGKEEP_MODULE, name));
     }
     return key_template_names(s, list);
 }
@@ -61,8 +61,13 @@ static enum err put_wrapping(struct cli *s, struct buf *list, uint64_t class, ui
             s, ERR_USAGE,
             "--usage takes only 'wrap', for an AES or RSA key that is not extractable");
     }
-    TRY(class != CKO_PRIVATE_KEY ? template_put_bool(list, CKA_WRAP, true) : ERR_OK);
-    return class != CKO_PUBLIC_KEY ? template_put_bool(list, CKA_UNWRAP, true) : ERR_OK;
+    if (class != CKO_PRIVATE_KEY) {
+        TRY(template_put_bool(list, CKA_WRAP, true));
+    }
+    if (class == CKO_PUBLIC_KEY) {
+        return ERR_OK;
+    }
+    return template_put_bool(list, CKA_UNWRAP, true);
 }
 
 enum err key_template_begin(struct cli *s, struct buf *list, uint64_t class, uint64_t type)
@@ -100,7 +105,10 @@ static enum err put_parameters(struct key_shape shape, struct buf *pub)
 
 enum err key_template_shape(struct cli *s, struct key_shape *out)
 {
-    const char *type = s->options.type == NULL ? KEY_TYPE_DEFAULT_PLAIN : s->options.type;
+    const char *type = KEY_TYPE_DEFAULT_PLAIN;
+    if (s->options.type != NULL) {
+        type = s->options.type;
+    }
     if (key_type_parse(type, out)) {
         return ERR_OK;
     }
@@ -143,11 +151,11 @@ enum err key_template_secret(struct cli *s, uint64_t *type, size_t *size)
     const bool valid = key_type_parse_secret(text, &shape);
     *type = shape.key_type;
     *size = shape.size;
-    return valid
-               ? ERR_OK
-               : cli_error(
-                     s, ERR_USAGE,
-                     "invalid --type '%.64s'; use aes:BITS or hmac:BITS for a raw secret key, or a "
-                     "parameter set such as ml-dsa:65 for a seed. Other key files need no --type",
-                     text);
+    REQUIRE(
+        valid,
+        cli_error(s, ERR_USAGE,
+                  "invalid --type '%.64s'; use aes:BITS or hmac:BITS for a raw secret key, or a "
+                  "parameter set such as ml-dsa:65 for a seed. Other key files need no --type",
+                  text));
+    return ERR_OK;
 }

@@ -103,7 +103,11 @@ static enum err quote_long_numbers(struct bytes in, struct buf *out)
             size++;
         }
         const struct bytes quote = bytes_of("\"", size >= LONG_DIGITS ? 1 : 0);
-        size = in_string && in.data[at] == '\\' && at + 1 < in.size ? 2 : MAX(size, 1);
+        if (in_string && in.data[at] == '\\' && at + 1 < in.size) {
+            size = 2;
+        } else {
+            size = MAX(size, 1);
+        }
         in_string = in_string != (in.data[at] == '"');
         TRY(buf_append(out, quote, limit));
         TRY(buf_append(out, bytes_of(in.data + at, size), limit));
@@ -126,9 +130,11 @@ static enum err parse(struct transit_file *f, struct bytes text, json_t **out)
     *out = json_loadb((const char *)quoted.data, quoted.size, JSON_REJECT_DUPLICATES, &error);
     const bool repeats = *out == NULL && json_error_code(&error) == json_error_duplicate_key;
     bytes_wipe(error.text, sizeof error.text); /* it quotes the input */
-    return *out != NULL ? ERR_OK
-                        : REFUSE(f, "its JSON %s at line %d; save it again",
-                                 repeats ? "repeats a field" : "is damaged or cut off", error.line);
+    if (*out != NULL) {
+        return ERR_OK;
+    }
+    return REFUSE(f, "its JSON %s at line %d; save it again",
+                  repeats ? "repeats a field" : "is damaged or cut off", error.line);
 }
 
 static enum err parse_base64(struct transit_file *f, struct bytes text, json_t **out)
@@ -137,7 +143,9 @@ static enum err parse_base64(struct transit_file *f, struct bytes text, json_t *
     BUF_SCOPED decoded = { 0 };
     for (size_t i = 0; i < text.size; i++) {
         const bool skipped = isspace(text.data[i]) || text.data[i] == '"';
-        TRY(skipped ? ERR_OK : buf_append(&joined, bytes_of(text.data + i, 1), text.size));
+        if (!skipped) {
+            TRY(buf_append(&joined, bytes_of(text.data + i, 1), text.size));
+        }
     }
     if (base64_to((const char *)joined.data, joined.size, &decoded, text.size) != ERR_OK) {
         return REFUSE(f, "it is neither JSON nor a complete backup in base64; save it with 'vault "
@@ -148,7 +156,10 @@ static enum err parse_base64(struct transit_file *f, struct bytes text, json_t *
 
 static const char *text_of(const json_t *value)
 {
-    return json_is_string(value) ? json_string_value(value) : "";
+    if (!json_is_string(value)) {
+        return "";
+    }
+    return json_string_value(value);
 }
 
 /* Parses the file, and removes the API's envelope and a backup's base64. */
@@ -157,12 +168,21 @@ static enum err load(struct transit_file *f, struct buf *text, json_t **out)
     json_auto_t *root = NULL;
     const char *why = "";
     const enum err e = text_clean(text, LIMIT_TRANSIT_FILE, &why);
-    TRY(e == ERR_DATA_INVALID ? REFUSE(f, "it %s", why) : e);
+    if (e == ERR_DATA_INVALID) {
+        TRY(REFUSE(f, "it %s", why));
+    } else {
+        TRY(e);
+    }
     if (text->size == 0 || memchr(text->data, '{', text->size) == NULL) {
         return parse_base64(f, buf_bytes(text), out);
     }
     TRY(parse(f, buf_bytes(text), &root));
-    json_t *data = json_object_get(root, "data") != NULL ? json_object_get(root, "data") : root;
+    json_t *data;
+    if (json_object_get(root, "data") != NULL) {
+        data = json_object_get(root, "data");
+    } else {
+        data = root;
+    }
     if (json_object_get(root, "errors") != NULL) {
         return REFUSE(f, "it contains an error of Vault instead of a key; the key needs "
                          "exportable, and for a backup allow_plaintext_backup");
@@ -181,10 +201,14 @@ static uint64_t number_of(struct transit_file *f,
                           uint64_t max)
 {
     const json_t *value = json_object_get(object, field);
-    const uint64_t n = json_is_integer(value) ? (uint64_t)json_integer_value(value)
-                       : value == NULL || json_is_null(value)
-                           ? 0
-                           : decimal_or(text_of(value), max, UINT64_MAX);
+    uint64_t n;
+    if (json_is_integer(value)) {
+        n = (uint64_t)json_integer_value(value);
+    } else if (value == NULL || json_is_null(value)) {
+        n = 0;
+    } else {
+        n = decimal_or(text_of(value), max, UINT64_MAX);
+    }
     if (n > max) {
         explain(f, "%s is not a number from 0 to %llu", field, (unsigned long long)max);
     }
@@ -283,11 +307,13 @@ static bool take_text(struct transit_file *f,
     if (!key_type_is_pair(t) || (t->key_type == CKK_EC_EDWARDS && raw)) {
         return raw;
     }
-    const enum err e =
-        t->key_type == CKK_ML_DSA && raw
-            ? x509_keyfile_seed(pqc_find(t->key_type, t->size)->name, buf_bytes(out), &file)
-            : x509_keyfile_read(decoded ? buf_bytes(out) : bytes_of_text(text_of(value)),
-                                no_password, NULL, &file);
+    enum err e;
+    if (t->key_type == CKK_ML_DSA && raw) {
+        e = x509_keyfile_seed(pqc_find(t->key_type, t->size)->name, buf_bytes(out), &file);
+    } else {
+        e = x509_keyfile_read(decoded ? buf_bytes(out) : bytes_of_text(text_of(value)), no_password,
+                              NULL, &file);
+    }
     if (e == ERR_ALGORITHM) {
         explain(f, "%s", file.why);
     }
@@ -303,15 +329,16 @@ static enum err refuse_version(struct transit_file *f, uint32_t version, const j
     if (f->why[0] != '\0') {
         return ERR_DATA_INVALID;
     }
-    return value == NULL
-               ? REFUSE(f,
-                        "version %u is missing, which leaves a gap; save the key again with all "
-                        "its versions",
-                        version)
-               : REFUSE(f,
-                        "version %u has no valid secret or private key of type %s; use the "
-                        "unedited answer of backup, export/encryption-key or export/signing-key",
-                        version, f->key.params.type);
+    if (value == NULL) {
+        return REFUSE(f,
+                      "version %u is missing, which leaves a gap; save the key again with all "
+                      "its versions",
+                      version);
+    }
+    return REFUSE(f,
+                  "version %u has no valid secret or private key of type %s; use the "
+                  "unedited answer of backup, export/encryption-key or export/signing-key",
+                  version, f->key.params.type);
 }
 
 static enum err find_type(struct transit_file *f, const char *name, const struct key_type_row **out)
@@ -343,7 +370,8 @@ static enum err begin_key(struct transit_file *f,
     }
     f->key.versions = calloc(last - first + 1, sizeof *f->key.versions);
     f->key.count = f->key.versions == NULL ? 0 : last - first + 1;
-    return f->key.versions == NULL ? ERR_NOMEM : ERR_OK;
+    REQUIRE(f->key.versions != NULL, ERR_NOMEM);
+    return ERR_OK;
 }
 
 static enum err find_range(struct transit_file *f, json_t *keys, uint32_t *first, uint32_t *last)
@@ -359,8 +387,10 @@ static enum err find_range(struct transit_file *f, json_t *keys, uint32_t *first
         *first = MIN(*first, version);
         *last = MAX(*last, version);
     }
-    return *last > 0 ? ERR_OK
-                     : REFUSE(f, "it has no key versions; expected a transit backup or export");
+    if (*last > 0) {
+        return ERR_OK;
+    }
+    return REFUSE(f, "it has no key versions; expected a transit backup or export");
 }
 
 /* -- backups -- */
@@ -418,13 +448,15 @@ static enum err read_settings(struct transit_file *f,
     }
     if (k->params.derived && number_of(f, policy, "kdf", 1) == 0 && f->why[0] == '\0') {
         k->traits |= KEY_COUNTER_KDF;
-        TRY(material_size(t) == SECRET_SIZE ? ERR_OK
-                                            : REFUSE(f, "kdf 0 cannot derive %s keys", t->name));
+        if (material_size(t) != SECRET_SIZE) {
+            TRY(REFUSE(f, "kdf 0 cannot derive %s keys", t->name));
+        }
     }
     if (prefix[0] != '\0' && strcmp(prefix, "vault:v{{version}}:") != 0) {
         return REFUSE(f, "its version_template is not supported; only vault:vN: is");
     }
-    return f->why[0] == '\0' ? ERR_OK : ERR_DATA_INVALID;
+    REQUIRE(f->why[0] == '\0', ERR_DATA_INVALID);
+    return ERR_OK;
 }
 
 /* Scheme 2 decrypts like scheme 3. Encrypting by scheme 3 would not reproduce its ciphertexts. */
@@ -435,8 +467,10 @@ static enum err read_scheme(struct transit_file *f,
                             uint32_t last)
 {
     const json_int_t own = json_integer_value(json_object_get(entry, "convergent_version"));
-    const json_int_t scheme =
-        own != 0 ? own : json_integer_value(json_object_get(policy, "convergent_version"));
+    json_int_t scheme = own;
+    if (own == 0) {
+        scheme = json_integer_value(json_object_get(policy, "convergent_version"));
+    }
     struct ringkeep_named_settings *s = &f->key.settings;
     if (scheme == 0 || scheme == 1 || scheme > CONVERGENT_SCHEME) {
         return REFUSE(f,
@@ -463,19 +497,23 @@ static enum err read_entry(struct transit_file *f,
 {
     const json_t *hmac = json_object_get(entry, "hmac_key");
     out->created_s = number_of(f, entry, "creation_time", TIME_MAX_S);
-    const bool valid =
-        t->key_type == CKK_RSA
-            ? take_rsa(json_object_get(entry, "rsa_key"), material_size(t), &out->key)
-        : t->key_type == CKK_EC ? take_ec(entry, material_size(t), &out->key)
-                                : take_text(f, t, json_object_get(entry, "key"), &out->key);
+    bool valid;
+    if (t->key_type == CKK_RSA) {
+        valid = take_rsa(json_object_get(entry, "rsa_key"), material_size(t), &out->key);
+    } else if (t->key_type == CKK_EC) {
+        valid = take_ec(entry, material_size(t), &out->key);
+    } else {
+        valid = take_text(f, t, json_object_get(entry, "key"), &out->key);
+    }
     if (!valid || f->why[0] != '\0') {
         return refuse_version(f, version, entry);
     }
     const bool absent = hmac == NULL || json_is_null(hmac); /* in versions that predate HMACs */
-    return absent || t->key_type == CKK_GENERIC_SECRET ||
-                   (take_base64(hmac, &out->hmac) && out->hmac.size == SECRET_SIZE)
-               ? ERR_OK
-               : REFUSE(f, "the hmac_key of version %u is not 32 bytes in base64", version);
+    if (absent || t->key_type == CKK_GENERIC_SECRET ||
+        (take_base64(hmac, &out->hmac) && out->hmac.size == SECRET_SIZE)) {
+        return ERR_OK;
+    }
+    return REFUSE(f, "the hmac_key of version %u is not 32 bytes in base64", version);
 }
 
 /* Versions below min_decryption_version are only in the archive, which starts at
@@ -502,8 +540,9 @@ static enum err read_backup(struct transit_file *f, const json_t *policy, const 
             entry = json_array_get(archive, version - base);
         }
         TRY(read_entry(f, t, entry, version, &f->key.versions[version - first]));
-        TRY((f->key.traits & KEY_CONVERGENT) != 0 ? read_scheme(f, policy, entry, version, last)
-                                                  : ERR_OK);
+        if ((f->key.traits & KEY_CONVERGENT) != 0) {
+            TRY(read_scheme(f, policy, entry, version, last));
+        }
     }
     return ERR_OK;
 }
@@ -518,14 +557,16 @@ static enum err read_export(struct transit_file *f, const json_t *export)
     TRY(find_range(f, keys, &first, &last));
     TRY(find_type(f, text_of(json_object_get(export, "type")), &t));
     for (uint32_t version = first; version <= last; version++) {
-        TRY(version_in(keys, version) == NULL ? refuse_version(f, version, NULL) : ERR_OK);
+        if (version_in(keys, version) == NULL) {
+            TRY(refuse_version(f, version, NULL));
+        }
     }
     TRY(begin_key(f, export, first, last));
     for (uint32_t version = first; version <= last; version++) {
         const json_t *value = version_in(keys, version);
-        TRY(take_text(f, t, value, &f->key.versions[version - first].key)
-                ? ERR_OK
-                : refuse_version(f, version, value));
+        if (!take_text(f, t, value, &f->key.versions[version - first].key)) {
+            TRY(refuse_version(f, version, value));
+        }
     }
     f->key.settings.min_decryption_version = first;
     f->key.settings.min_available_version = first > 1 ? first : 0;
@@ -538,10 +579,11 @@ enum err transit_file_read(struct buf *text, struct transit_file *f)
     TRY(load(f, text, &root));
     const json_t *policy = json_object_get(root, "policy");
     f->is_backup = policy != NULL;
-    return f->is_backup
-               ? read_backup(f, policy,
-                             json_object_get(json_object_get(root, "archived_keys"), "keys"))
-               : read_export(f, root);
+    if (f->is_backup) {
+        return read_backup(f, policy,
+                           json_object_get(json_object_get(root, "archived_keys"), "keys"));
+    }
+    return read_export(f, root);
 }
 
 enum err transit_file_add_hmac(struct buf *text, struct transit_file *f)
@@ -560,7 +602,9 @@ enum err transit_file_add_hmac(struct buf *text, struct transit_file *f)
     for (uint32_t version = first; version <= last && !is_hmac; version++) {
         struct named_material *m = &f->key.versions[version - first];
         const json_t *value = version_in(keys, version);
-        TRY(value == NULL ? refuse_version(f, version, NULL) : ERR_OK);
+        if (value == NULL) {
+            TRY(refuse_version(f, version, NULL));
+        }
         if (json_is_string(value) && json_string_length(value) == 0) {
             continue; /* the version predates HMACs */
         }

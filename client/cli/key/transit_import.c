@@ -14,16 +14,22 @@ static enum err check_read(struct cli *s,
                            const struct transit_file *f,
                            enum err e)
 {
-    return e == ERR_OK ? ERR_OK
-                       : cli_error(s, e, "cannot import %s: %s", path,
-                                   f->why[0] != '\0' ? f->why : err_text(e));
+    if (e == ERR_OK) {
+        return ERR_OK;
+    }
+    return cli_error(s, e, "cannot import %s: %s", path, f->why[0] != '\0' ? f->why : err_text(e));
 }
 
 static enum err read_hmac_keys(struct cli *s, struct transit_file *f)
 {
     BUF_SCOPED text = { 0 };
     const char *path = s->options.hmac_keys;
-    const int fd = strcmp(path, "-") == 0 ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC);
+    int fd;
+    if (strcmp(path, "-") == 0) {
+        fd = dup(STDIN_FILENO);
+    } else {
+        fd = open(path, O_RDONLY | O_CLOEXEC);
+    }
     if (fd < 0) {
         return cli_error(s, ERR_USAGE, "%s: %s", path, strerror(errno));
     }
@@ -48,7 +54,9 @@ static enum err apply_options(struct cli *s, struct transit_file *f)
     if (o->label == NULL && f->name[0] == '\0') {
         return cli_error(s, ERR_USAGE, "%s has no usable key name: add --label", s->argument[1]);
     }
-    TRY(o->hmac_keys != NULL ? read_hmac_keys(s, f) : ERR_OK);
+    if (o->hmac_keys != NULL) {
+        TRY(read_hmac_keys(s, f));
+    }
     TRY(key_named_settings(s, set));
     if (set->min_decryption_version == 0) {
         set->min_decryption_version = 1;
@@ -60,7 +68,9 @@ static enum err apply_options(struct cli *s, struct transit_file *f)
         f->key.params.rotate_period_s = set->rotate_period_s;
     }
     f->key.params.derived = f->key.params.derived || o->derived || o->convergent;
-    f->key.traits |= o->convergent ? KEY_CONVERGENT : 0;
+    if (o->convergent) {
+        f->key.traits |= KEY_CONVERGENT;
+    }
     return ERR_OK;
 }
 

@@ -45,7 +45,9 @@ static const struct curve_row *curve_named(const char *text)
     size_t count = 0;
     const struct curve_row *rows = curve_rows(&count);
     for (size_t i = 0; i < sizeof(aliases) / sizeof(aliases[0]); i++) {
-        text = spells(text, aliases[i][0]) ? aliases[i][1] : text;
+        if (spells(text, aliases[i][0])) {
+            text = aliases[i][1];
+        }
     }
     for (size_t i = 0; i < count; i++) {
         if (spells(text, rows[i].name)) {
@@ -61,7 +63,11 @@ static const struct curve_row *parse_curve(const char *text)
     const struct curve_row *curve = NULL;
     for (size_t i = 0; curve == NULL && i < sizeof(prefixes) / sizeof(prefixes[0]); i++) {
         const char *rest = skip_prefix(text, prefixes[i]);
-        curve = rest == NULL ? NULL : curve_named(rest);
+        if (rest == NULL) {
+            curve = NULL;
+        } else {
+            curve = curve_named(rest);
+        }
     }
     return curve;
 }
@@ -129,22 +135,37 @@ struct key_type key_type_of(struct bytes attributes)
         return t;
     }
     const struct pqc_row *set = pqc_find(type, template_u64_or_zero(attributes, CKA_PARAMETER_SET));
-    const struct curve_row *curve =
-        template_get(attributes, CKA_EC_PARAMS, &params) == ERR_OK ? curve_of_params(params) : NULL;
-    const char *name = curve != NULL                ? curve->name
-                       : set != NULL                ? set->name
-                       : type == CKK_RSA            ? "RSA"
-                       : type == CKK_AES            ? "AES"
-                       : type == CKK_CHACHA20       ? "ChaCha20"
-                       : type == CKK_GENERIC_SECRET ? "generic"
-                                                    : NULL;
+    const struct curve_row *curve = NULL;
+    if (template_get(attributes, CKA_EC_PARAMS, &params) == ERR_OK) {
+        curve = curve_of_params(params);
+    }
+    const char *name;
+    if (curve != NULL) {
+        name = curve->name;
+    } else if (set != NULL) {
+        name = set->name;
+    } else if (type == CKK_RSA) {
+        name = "RSA";
+    } else if (type == CKK_AES) {
+        name = "AES";
+    } else if (type == CKK_CHACHA20) {
+        name = "ChaCha20";
+    } else if (type == CKK_GENERIC_SECRET) {
+        name = "generic";
+    } else {
+        name = NULL;
+    }
     if (name != NULL) {
         (void)snprintf(t.name, sizeof(t.name), "%s", name);
     } else {
         (void)snprintf(t.name, sizeof(t.name), "CKK 0x%llx", (unsigned long long)type);
     }
-    t.bits = curve != NULL     ? curve->bits
-             : type == CKK_RSA ? template_u64_or_zero(attributes, CKA_MODULUS_BITS)
-                               : 8 * template_u64_or_zero(attributes, CKA_VALUE_LEN);
+    if (curve != NULL) {
+        t.bits = curve->bits;
+    } else if (type == CKK_RSA) {
+        t.bits = template_u64_or_zero(attributes, CKA_MODULUS_BITS);
+    } else {
+        t.bits = 8 * template_u64_or_zero(attributes, CKA_VALUE_LEN);
+    }
     return t;
 }

@@ -46,7 +46,9 @@ static void merge(struct key_uses *u)
             continue;
         }
         last->count += u->row[i].count;
-        last->last_s = u->row[i].last_s > last->last_s ? u->row[i].last_s : last->last_s;
+        if (u->row[i].last_s > last->last_s) {
+            last->last_s = u->row[i].last_s;
+        }
     }
     u->count = kept;
 }
@@ -63,7 +65,11 @@ enum err key_uses_fetch(struct cli *s,
                               "(count_uses) is off\n");
         return ERR_OK;
     }
-    TRY(e == ERR_OK ? e : client_use_fail(s, e, "use counts"));
+    if (e == ERR_OK) {
+        TRY(e);
+    } else {
+        TRY(client_use_fail(s, e, "use counts"));
+    }
     out->counted = true;
     if (silent > 0) {
         (void)fprintf(s->err,
@@ -79,7 +85,12 @@ struct ringkeep_use_count key_uses_of(const struct key_uses *u, const uint8_t ob
 {
     struct ringkeep_use_count wanted = { 0 };
     memcpy(wanted.object_id, object_id, ID_SIZE);
-    const struct ringkeep_use_count *found =
-        u->count == 0 ? NULL : bsearch(&wanted, u->row, u->count, sizeof u->row[0], by_object);
-    return found == NULL ? wanted : *found;
+    const struct ringkeep_use_count *found = NULL;
+    if (u->count != 0) {
+        found = bsearch(&wanted, u->row, u->count, sizeof u->row[0], by_object);
+    }
+    if (found == NULL) {
+        return wanted;
+    }
+    return *found;
 }

@@ -20,16 +20,23 @@ enum err key_named_find(struct cli *s,
     if (e == ERR_ROLE || e == ERR_USAGE || e == ERR_BAD_CONTENT) {
         return ERR_OK; /* no record is readable (as KRSO, or with this name); try ordinary keys */
     }
-    e = e == ERR_OK ? (enum err)ringkeep_named_get(c, id, name, 0, out) : e;
-    return e == ERR_OK || e == ERR_NOTFOUND ? ERR_OK : client_use_fail(s, e, "find");
+    if (e == ERR_OK) {
+        e = (enum err)ringkeep_named_get(c, id, name, 0, out);
+    }
+    if (e == ERR_OK || e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return client_use_fail(s, e, "find");
 }
 
 /* Cuts "@N" off the label and returns N, or 0 if there is none. */
 static uint32_t cut_version(char *label)
 {
     const size_t stem = named_label_stem(label);
-    const unsigned long long number =
-        stem == 0 ? 0 : decimal_lenient_or(label + stem + 1, UINT32_MAX, 0);
+    unsigned long long number = 0;
+    if (stem != 0) {
+        number = decimal_lenient_or(label + stem + 1, UINT32_MAX, 0);
+    }
     if (number == 0) {
         return 0;
     }
@@ -41,9 +48,11 @@ static enum err select_version(struct cli *s, struct key_match *m, uint32_t numb
 {
     const enum err e = (enum err)ringkeep_named_select(
         m->named, number, m->produces ? RINGKEEP_ENCRYPT : RINGKEEP_DECRYPT, &m->version);
-    return e == ERR_OK ? e
-                       : cli_error(s, e, "%s: %s; see 'ringkeep key show %s %s'", s->command->name,
-                                   ringkeep_last_text(), s->argument[0], m->named->name);
+    if (e == ERR_OK) {
+        return e;
+    }
+    return cli_error(s, e, "%s: %s; see 'ringkeep key show %s %s'", s->command->name,
+                     ringkeep_last_text(), s->argument[0], m->named->name);
 }
 
 enum err key_version_take(struct cli *s,
@@ -64,7 +73,10 @@ enum err key_version_take(struct cli *s,
     }
     memcpy(m->found[0], object_id, ID_SIZE);
     m->count = 1;
-    return e == ERR_OK ? e : client_use_fail(s, e, "find");
+    if (e == ERR_OK) {
+        return e;
+    }
+    return client_use_fail(s, e, "find");
 }
 
 enum err key_version_narrow(struct cli *s,
@@ -97,7 +109,10 @@ enum err key_version_check_public(struct cli *s,
                          "destroyed; rotate the key or restore it from a backup",
                          s->command->name, m->name);
     }
-    return e == ERR_OK ? e : client_use_fail(s, e, "find");
+    if (e == ERR_OK) {
+        return e;
+    }
+    return client_use_fail(s, e, "find");
 }
 
 enum err key_version_find(struct cli *s,
@@ -116,9 +131,12 @@ enum err key_version_find(struct cli *s,
         return ERR_OK;
     }
     m->any_version = number == 0;
-    TRY(select_version(s, m, number != 0 ? number : m->version.version));
+    const uint32_t wanted = number != 0 ? number : m->version.version;
+    TRY(select_version(s, m, wanted));
     const bool is_public = m->class[0] == CKO_PUBLIC_KEY && m->version.has_public;
-    TRY(is_public ? key_version_check_public(s, c, id, m) : ERR_OK);
+    if (is_public) {
+        TRY(key_version_check_public(s, c, id, m));
+    }
     return key_version_take(s, c, id, is_public ? m->version.public_id : m->version.key_id, m);
 }
 
@@ -140,7 +158,10 @@ enum err key_version_attach(struct cli *s,
     const enum err e = named_load(&store, name, 0, &k);
     if (e != ERR_OK) {
         const bool nameless = e == ERR_NOTFOUND || e == ERR_USAGE || e == ERR_BAD_CONTENT;
-        return nameless ? ERR_OK : client_use_fail(s, e, "find");
+        if (nameless) {
+            return ERR_OK;
+        }
+        return client_use_fail(s, e, "find");
     }
     const struct ringkeep_named_version v = named_version(&k, number == 0 ? 1 : number);
     /* A trimmed version that was restored from a backup is an ordinary key. */
@@ -157,7 +178,12 @@ enum err key_version_match(struct cli *s,
                            const uint8_t id[ID_SIZE],
                            struct key_match *m)
 {
-    TRY(m->count == 0 ? key_match_one(s, c, id, m) : ERR_OK);
+    if (m->count == 0) {
+        TRY(key_match_one(s, c, id, m));
+    }
     TRY(key_version_attach(s, c, id, m));
-    return m->named == NULL ? ERR_OK : select_version(s, m, m->version.version);
+    if (m->named == NULL) {
+        return ERR_OK;
+    }
+    return select_version(s, m, m->version.version);
 }

@@ -28,14 +28,23 @@ static enum err choose_mechanism(struct cli *s,
     const struct mechanism_rsa_aes hybrid = { .bits = 256 };
     const bool standard =
         number_of(key, CKA_CLASS) != CKO_SECRET_KEY || number_of(key, CKA_KEY_TYPE) == CKK_AES;
-    *mechanism = number_of(by, CKA_KEY_TYPE) == CKK_RSA ? CKM_RSA_AES_KEY_WRAP
-                 : standard                             ? CKM_AES_KEY_WRAP_KWP
-                                                        : CKM_RINGKEEP_KEY_WRAP;
-    TRY(s->options.mechanism != NULL ? key_mechanism_option(s, mechanism) : ERR_OK);
-    TRY(*mechanism == CKM_RSA_AES_KEY_WRAP ? mechanism_rsa_aes_append(parameter, &hybrid) : ERR_OK);
-    return *mechanism == CKM_RSA_AES_KEY_WRAP || *mechanism == CKM_RSA_PKCS_OAEP
-               ? mechanism_oaep_append(parameter, &oaep)
-               : ERR_OK;
+    if (number_of(by, CKA_KEY_TYPE) == CKK_RSA) {
+        *mechanism = CKM_RSA_AES_KEY_WRAP;
+    } else if (standard) {
+        *mechanism = CKM_AES_KEY_WRAP_KWP;
+    } else {
+        *mechanism = CKM_RINGKEEP_KEY_WRAP;
+    }
+    if (s->options.mechanism != NULL) {
+        TRY(key_mechanism_option(s, mechanism));
+    }
+    if (*mechanism == CKM_RSA_AES_KEY_WRAP) {
+        TRY(mechanism_rsa_aes_append(parameter, &hybrid));
+    }
+    if (*mechanism == CKM_RSA_AES_KEY_WRAP || *mechanism == CKM_RSA_PKCS_OAEP) {
+        return mechanism_oaep_append(parameter, &oaep);
+    }
+    return ERR_OK;
 }
 
 static enum err explain(struct cli *s, enum err e)
@@ -56,7 +65,10 @@ static enum err explain(struct cli *s, enum err e)
             return cli_error(s, e, "%s: %s; %s", s->command->name, err_text(e), rows[i].advice);
         }
     }
-    return e == ERR_OK ? e : client_use_fail(s, e, s->command->name);
+    if (e == ERR_OK) {
+        return e;
+    }
+    return client_use_fail(s, e, s->command->name);
 }
 
 enum err cli_key_wrap(struct cli *s)

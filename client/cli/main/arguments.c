@@ -21,11 +21,19 @@ static const char *take_value(struct cli_options *o, const char *option)
         return o->end_sessions ? "end" : NULL;
     }
     if (strcmp(option, "key") == 0) {
-        return o->key_count > 0 ? o->key[--o->key_count] : NULL;
+        if (o->key_count > 0) {
+            return o->key[--o->key_count];
+        }
+        return NULL;
     }
-    const char **field = strcmp(option, "keyring") == 0 ? &o->keyring
-                         : strcmp(option, "label") == 0 ? &o->label
-                                                        : &o->out;
+    const char **field;
+    if (strcmp(option, "keyring") == 0) {
+        field = &o->keyring;
+    } else if (strcmp(option, "label") == 0) {
+        field = &o->label;
+    } else {
+        field = &o->out;
+    }
     const char *value = *field;
     *field = NULL;
     return value;
@@ -95,7 +103,9 @@ enum err arguments_resolve(struct cli *s)
                          s->command->name);
     }
     for (size_t i = 0; i < count; i++) {
-        required += argument[i].optional ? 0 : 1;
+        if (!argument[i].optional) {
+            required++;
+        }
     }
     if (s->options.keyring != NULL && !option_is_own(s->command, "keyring")) {
         insert_keyring(s, argument, count, required);
@@ -103,7 +113,9 @@ enum err arguments_resolve(struct cli *s)
     for (const struct move *m = moves; m < moves + MOVES; m++) {
         const bool applies =
             strcmp(m->command, s->command->name) == 0 && m->position <= s->argument_count;
-        TRY(applies ? move_option(s, m) : ERR_OK);
+        if (applies) {
+            TRY(move_option(s, m));
+        }
     }
     if (s->argument_count < required) {
         return report_missing(s, argument[s->argument_count].name);

@@ -57,8 +57,10 @@ static const char *expand_tilde(const char *path, char out[CLI_PATH])
 {
     const char *directory = secure_getenv("HOME");
     const bool expands = strncmp(path, "~/", 2) == 0 && directory != NULL;
-    return expands && snprintf(out, CLI_PATH, "%s%s", directory, path + 1) < (int)CLI_PATH ? out
-                                                                                           : path;
+    if (expands && snprintf(out, CLI_PATH, "%s%s", directory, path + 1) < (int)CLI_PATH) {
+        return out;
+    }
+    return path;
 }
 
 static void take_value(struct completion *c, const char *option, const char *value)
@@ -82,7 +84,9 @@ static void take_word(struct completion *c, const char *word)
         const bool wraps =
             c->count == 0 && (strcmp(word, "help") == 0 || strcmp(word, "seal") == 0);
         c->word[c->count] = word;
-        c->count += wraps ? 0 : 1;
+        if (!wraps) {
+            c->count++;
+        }
     } else if (equals != NULL) {
         take_value(c, word, equals + 1);
     } else if (takes_value(word)) {
@@ -171,7 +175,10 @@ static void offer_option(const struct completion *c, const char *name)
 static void offer_options(const struct completion *c)
 {
     struct help_option option[HELP_OPTIONS];
-    const size_t count = c->s.command == NULL ? 0 : help_options(c->s.command, option);
+    size_t count = 0;
+    if (c->s.command != NULL) {
+        count = help_options(c->s.command, option);
+    }
     for (size_t n = 0; option_at(n) != NULL; n++) {
         if (option_at(n)->common) {
             offer_option(c, option_at(n)->name);

@@ -89,7 +89,9 @@ static void show_group(struct cli *s, const char *group)
     (void)fprintf(s->out, "Usage: ringkeep %s COMMAND [arguments] [options]\n\nCommands:\n", group);
     for (const struct cli_command *v; (v = help_next_command(group, &n)) != NULL;) {
         put_entry(s, v->name + strlen(group) + 1, TOPIC_INDENT - 2, v->help);
-        example = example[0] == '\0' ? v->example : example;
+        if (example[0] == '\0') {
+            example = v->example;
+        }
     }
     (void)fprintf(s->out,
                   "\nExample:\n  ringkeep %s\n\nFor arguments and options: ringkeep help %s "
@@ -104,7 +106,9 @@ static void put_example(struct cli *s, const char *example)
     while (column + strlen(example) > OUTPUT_WIDTH) {
         const char *end = NULL;
         for (const char *at = example; (at = strstr(at + 1, " --")) != NULL;) {
-            end = end == NULL || column + (size_t)(at - example) + 2 <= OUTPUT_WIDTH ? at : end;
+            if (end == NULL || column + (size_t)(at - example) + 2 <= OUTPUT_WIDTH) {
+                end = at;
+            }
         }
         if (end == NULL) {
             break;
@@ -128,7 +132,10 @@ static void show_command(struct cli *s, const struct cli_command *v)
                    v->help[0] == '\0' ? "Other commands send this request internally" : v->help);
     output_wrapped(s->out, 0, 0, text);
     for (unsigned passwords = 0; passwords < 2; passwords++) {
-        const char *heading = passwords ? "\nPasswords (prompted if omitted):\n" : "\nOptions:\n";
+        const char *heading = "\nOptions:\n";
+        if (passwords) {
+            heading = "\nPasswords (prompted if omitted):\n";
+        }
         for (size_t i = 0; i < count; i++) {
             if (option[i].password == (passwords == 1)) {
                 (void)fputs(heading, s->out);
@@ -203,7 +210,11 @@ enum err cli_help(struct cli *s)
                                       : command_find(s->argument, s->argument_count, &used);
     const char *word = s->argument_count == 1 ? s->argument[0] : "";
     const bool general = s->argument_count == 0 || help_is_page(word);
-    v = v == NULL ? NULL : command_named(command_current_name(v->name));
+    if (v == NULL) {
+        v = NULL;
+    } else {
+        v = command_named(command_current_name(v->name));
+    }
     if (v == NULL && !general &&
         help_group(s->argument, s->argument_count, group) != s->argument_count) {
         return options_unknown(s, s->argument, s->argument_count);

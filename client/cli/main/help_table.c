@@ -40,12 +40,18 @@ const char help_passwords[] =
 
 const struct help_topic *help_topic_at(size_t n)
 {
-    return n < COUNT(topics) ? &topics[n] : NULL;
+    if (n >= COUNT(topics)) {
+        return NULL;
+    }
+    return &topics[n];
 }
 
 const struct help_exit *help_exit_at(size_t n)
 {
-    return n < COUNT(exits) ? &exits[n] : NULL;
+    if (n >= COUNT(exits)) {
+        return NULL;
+    }
+    return &exits[n];
 }
 
 bool help_next_item(const char **list, char out[LIMIT_NAME])
@@ -115,7 +121,10 @@ static const struct meaning *find_meaning(const struct cli_command *v, const cha
 {
     char group[LIMIT_NAME];
     for (size_t i = 0; i < COUNT(meanings); i++) {
-        const char *list = strcmp(meanings[i].option, option) == 0 ? meanings[i].commands : "";
+        const char *list = "";
+        if (strcmp(meanings[i].option, option) == 0) {
+            list = meanings[i].commands;
+        }
         while (help_next_item(&list, group)) {
             if (is_in_group(v, group)) {
                 return &meanings[i];
@@ -169,7 +178,9 @@ static void add_passwords(struct listing *l)
                        login[i].set && login[i].role != 0 ? "New " : "", password_name(&login[i]));
         /* `module load` fills its role 0 envelope itself, so that has no option. */
         add(l, name, login[i].role == 0 && command_is(l->command, "module load") ? NULL : help);
-        fresh = login[i].change ? "FILE  New password" : fresh;
+        if (login[i].change) {
+            fresh = "FILE  New password";
+        }
     }
     add(l, "new-pin-file", fresh);
     for (size_t i = 0; i < COUNT(meanings); i++) {

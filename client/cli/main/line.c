@@ -71,7 +71,10 @@ static const char *name_at(size_t n, line_may_cb may, const void *arg)
             return NULL;
         }
     }
-    return v->help[0] != '\0' && may(arg, v->name) ? v->name : NULL;
+    if (v->help[0] != '\0' && may(arg, v->name)) {
+        return v->name;
+    }
+    return NULL;
 }
 
 /* Copies a command's first word (position 0) or the rest of its name (position 1). The latter fails
@@ -107,7 +110,9 @@ static size_t gather(unsigned position,
         for (size_t i = 0; i < count && !skip; i++) {
             skip = strcmp(out[i], out[count]) == 0;
         }
-        count += skip ? 0 : 1;
+        if (!skip) {
+            count++;
+        }
     }
     return count;
 }
@@ -122,7 +127,10 @@ static const char *choose(const char *word, char (*found)[LIMIT_NAME], size_t co
             return found[i];
         }
     }
-    return count == 1 ? found[0] : NULL;
+    if (count != 1) {
+        return NULL;
+    }
+    return found[0];
 }
 
 static void list(char (*found)[LIMIT_NAME], size_t count, char *text, size_t text_size)

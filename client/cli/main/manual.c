@@ -117,7 +117,9 @@ static enum err write_document(struct cli *s, cli_command_cb put_document)
         return ERR_NOMEM;
     }
     enum err e = put_document(&inner);
-    e = fclose(inner.out) == 0 ? e : ERR_NOMEM;
+    if (fclose(inner.out) != 0) {
+        e = ERR_NOMEM;
+    }
     if (e == ERR_OK) {
         output_json(s, json_pack("{sb ss}", "ok", 1, "text", text));
     }

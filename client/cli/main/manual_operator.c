@@ -14,8 +14,10 @@ static const struct {
 static bool is_denied(const struct cli_command *v)
 {
     /* A restore has no row of its own: it consists of internal requests. */
-    const char *request =
-        command_is(v, "backup restore") ? "backup open" : answer_wire_name(v->name);
+    const char *request = "backup open";
+    if (!command_is(v, "backup restore")) {
+        request = answer_wire_name(v->name);
+    }
     for (size_t i = 0; i < sizeof(permissions) / sizeof(permissions[0]); i++) {
         if (strcmp(permissions[i].command, request) == 0) {
             return strcmp(permissions[i].may, "GOVERN") == 0;

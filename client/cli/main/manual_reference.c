@@ -56,7 +56,10 @@ static bool needs_general_text(const char *name)
     struct help_option option[HELP_OPTIONS];
     size_t n = 0;
     for (const struct cli_command *v; (v = help_next_command(NULL, &n)) != NULL;) {
-        const size_t count = option_is_own(v, name) ? help_options(v, option) : 0;
+        size_t count = 0;
+        if (option_is_own(v, name)) {
+            count = help_options(v, option);
+        }
         for (size_t i = 0; i < count; i++) {
             if (!is_explained(v, &option[i]) && strcmp(option[i].name, name) == 0) {
                 return true;

@@ -189,7 +189,10 @@ static enum err check_confined(struct cli *s)
     const struct cli_options *o = &s->options;
     const bool remains = (o->keyring != NULL && !command_is(s->command, "policy list")) ||
                          o->key_count > 0 || o->label != NULL;
-    return s->confined && remains ? refuse_confined(s) : ERR_OK;
+    if (s->confined && remains) {
+        return refuse_confined(s);
+    }
+    return ERR_OK;
 }
 
 /* Suggests the closest options. `given` is the argument that getopt_long did not accept. */
@@ -244,7 +247,8 @@ static enum err take_options(struct cli *s, const struct table *t, int argc, cha
         if (s->confined && option != 'h' && is_confined(option)) {
             return refuse_confined(s);
         }
-        TRY(take_option(s, t, option == 'h' ? OPTION_help : option));
+        const int chosen = option == 'h' ? OPTION_help : option;
+        TRY(take_option(s, t, chosen));
     }
 }
 
@@ -256,7 +260,9 @@ static void accept_luna_version(int argc, char **argv)
     bool partition = false;
     for (int i = 1; i < argc && strcmp(argv[i], "--") != 0; i++) {
         partition = partition || strcmp(argv[i], "partition") == 0;
-        argv[i] = partition && strcmp(argv[i], "--version") == 0 ? option : argv[i];
+        if (partition && strcmp(argv[i], "--version") == 0) {
+            argv[i] = option;
+        }
     }
 }
 
@@ -325,8 +331,8 @@ enum err options_parse(struct cli *s, int argc, char **argv)
     }
     if (words == 0) {
         s->command = command_find((const char *const[]){ "help" }, 1, &used);
-        return s->options.help ? ERR_OK
-                               : cli_error(s, ERR_USAGE, "no command given: see 'ringkeep help'");
+        REQUIRE(s->options.help, cli_error(s, ERR_USAGE, "no command given: see 'ringkeep help'"));
+        return ERR_OK;
     }
     s->command = command_find(rest, words, &used);
     if (s->command == NULL && s->options.help) { /* treat GROUP --help as help GROUP */
@@ -350,6 +356,9 @@ enum err options_parse(struct cli *s, int argc, char **argv)
     }
     TRY(arguments_resolve(s));
     TRY(check_confined(s));
-    return command_is(s->command, "seal") ? ERR_OK
-                                          : options_check(s); /* `seal` checks them later */
+    /* `seal` checks them later */
+    if (command_is(s->command, "seal")) {
+        return ERR_OK;
+    }
+    return options_check(s);
 }

@@ -19,7 +19,10 @@ bool rights_have(const struct cli_reply *rights, const char *command)
 {
     const Ringkeep__AdminReply *reply = rights->reply;
     for (size_t i = 0; reply != NULL && i < reply->n_rows; i++) {
-        const char *name = reply->rows[i]->n_fields == 0 ? NULL : reply->rows[i]->fields[0]->text;
+        const char *name = NULL;
+        if (reply->rows[i]->n_fields != 0) {
+            name = reply->rows[i]->fields[0]->text;
+        }
         if (name != NULL && strcmp(name, answer_wire_name(command)) == 0) {
             return true;
         }
@@ -76,5 +79,8 @@ enum err rights_check(struct cli *s)
     if (s->rights == NULL && admin_call(&link, &whoami, &asked) != ERR_OK) {
         return ERR_OK; /* an older release, or an error that the command will report */
     }
-    return rights_have(rights, row->name) ? ERR_OK : probe_permission(s, row);
+    if (rights_have(rights, row->name)) {
+        return ERR_OK;
+    }
+    return probe_permission(s, row);
 }

@@ -14,7 +14,12 @@ int main(int argc, char **argv)
     (void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
 #endif
     const char *slash = strrchr(argv[0], '/'), *name = slash == NULL ? argv[0] : slash + 1;
-    name += *name == '-' ? 1 : 0; /* a login shell's name starts with '-' */
-    return strcmp(name, "ringkeep-shell") == 0 ? cli_login_shell(argc, argv, stdout, stderr)
-                                               : cli_main(argc, argv, stdout, stderr);
+    /* a login shell's name starts with '-' */
+    if (*name == '-') {
+        name++;
+    }
+    if (strcmp(name, "ringkeep-shell") == 0) {
+        return cli_login_shell(argc, argv, stdout, stderr);
+    }
+    return cli_main(argc, argv, stdout, stderr);
 }

@@ -50,7 +50,10 @@ int cli_run(struct cli *s, int argc, char **argv)
     if (e == ERR_OK && s->code != 0) {
         return s->code;
     }
-    return e == ERR_OK && s->problem ? CLI_PROBLEM : cli_exit_code(e);
+    if (e == ERR_OK && s->problem) {
+        return CLI_PROBLEM;
+    }
+    return cli_exit_code(e);
 }
 
 int cli_main(int argc, char **argv, FILE *out, FILE *err)

@@ -24,5 +24,8 @@ enum err cli_seal(struct cli *s)
     inner.seals = true;
     TRY(options_check(&inner));
     const enum err e = cli_dispatch(&inner);
-    return inner.sealed ? ERR_OK : e;
+    if (inner.sealed) {
+        return ERR_OK;
+    }
+    return e;
 }

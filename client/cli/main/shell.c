@@ -38,7 +38,10 @@ static bool may(const void *arg, const char *command)
 static const char *field(const struct shell_session *p, const char *name)
 {
     const Ringkeep__AdminField *f = admin_socket_field(&p->rights, name);
-    return f == NULL || f->text == NULL ? "" : f->text;
+    if (f == NULL || f->text == NULL) {
+        return "";
+    }
+    return f->text;
 }
 
 static enum err refresh_rights(struct shell_session *p)
@@ -70,13 +73,17 @@ static enum err try_command(struct shell_session *p, const struct line_words *w)
     Ringkeep__AdminRequest request = RINGKEEP__ADMIN_REQUEST__INIT;
     REPLY_SCOPED r = { 0 };
     const struct cli_command *v = command_find((const char *const *)w->word, w->count, &used);
-    v = v == NULL || may(p, v->name) ? NULL : command_admin(v->name);
+    if (v == NULL || may(p, v->name)) {
+        v = NULL;
+    } else {
+        v = command_admin(v->name);
+    }
     if (v == NULL) {
         return ERR_OK;
     }
     request.command = (char *)(uintptr_t)answer_wire_name(v->name);
-    const enum err e = admin_socket_ask(p->s, &request, &r);
-    return e == ERR_OK ? ERR_ROLE : e;
+    TRY(admin_socket_ask(p->s, &request, &r));
+    return ERR_ROLE;
 }
 
 /* Ends a line that failed before its command ran. Prints the JSON failure if the line has --json,
@@ -164,7 +171,10 @@ static int run_line(struct shell_session *p, const char *line)
         return cli_exit_code(cli_relay(p->s)); /* for a remote `ringkeep --member` */
     }
     const enum err e = refresh_rights(p);
-    return e == ERR_OK ? run_words(p, &w) : end_line(p, &w, e);
+    if (e == ERR_OK) {
+        return run_words(p, &w);
+    }
+    return end_line(p, &w, e);
 }
 
 /* -- at a terminal ------------------------------------------------------------------------ */
@@ -208,7 +218,10 @@ static unsigned char complete(EditLine *el, int key)
     }
     const bool new_word = size == 0 || begin[size - 1] == ' ';
     const size_t count = line_complete(&w, new_word, may, p, found, LINE_WORDS);
-    const size_t typed = new_word || w.count == 0 ? 0 : strlen(w.word[w.count - 1]);
+    size_t typed = 0;
+    if (!new_word && w.count != 0) {
+        typed = strlen(w.word[w.count - 1]);
+    }
     if (count == 0) {
         return CC_ERROR;
     }
@@ -287,8 +300,13 @@ static void read_lines(struct shell_session *p)
 enum err cli_shell(struct cli *s)
 {
     struct shell_session p = { .s = s };
-    const char *line = s->confined ? secure_getenv("SSH_ORIGINAL_COMMAND") : NULL;
-    line = s->line != NULL ? s->line : line;
+    const char *line = NULL;
+    if (s->confined) {
+        line = secure_getenv("SSH_ORIGINAL_COMMAND");
+    }
+    if (s->line != NULL) {
+        line = s->line;
+    }
     if (line != NULL) {
         p.code = run_line(&p, line);
     } else {
@@ -323,5 +341,8 @@ int cli_login_shell(int argc, char **argv, FILE *out, FILE *err)
     const enum err e = cli_shell(&s);
     admin_socket_end();
     (void)fflush(out);
-    return e == ERR_OK ? s.code : cli_exit_code(e);
+    if (e == ERR_OK) {
+        return s.code;
+    }
+    return cli_exit_code(e);
 }

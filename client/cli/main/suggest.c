@@ -45,7 +45,10 @@ unsigned suggest_distance(const char *typed, const char *name)
         return 1;
     }
     const unsigned edits = count_edits(typed, size, name, name_size);
-    return edits <= (size > 4 ? 2u : 1u) ? edits : SUGGEST_FAR;
+    if (edits <= (size > 4 ? 2u : 1u)) {
+        return edits;
+    }
+    return SUGGEST_FAR;
 }
 
 /* Returns the distance between the typed words and a command's name, also trying the reverse order,
@@ -64,7 +67,10 @@ static unsigned command_distance(const char *const *words,
     /* A correct first word stays: `key rename` must not suggest a command for a whole keyring. */
     const bool other_group =
         strcmp(words[0], first) != 0 && help_next_command(words[0], &n) != NULL;
-    const unsigned alone = other_group ? SUGGEST_FAR : suggest_distance(words[0], first);
+    unsigned alone = SUGGEST_FAR;
+    if (!other_group) {
+        alone = suggest_distance(words[0], first);
+    }
     if (blank == NULL || count < 2) {
         return alone;
     }
@@ -75,7 +81,10 @@ static unsigned command_distance(const char *const *words,
         *name_size = strlen(name);
         return both;
     }
-    return strcmp(words[0], first) == 0 ? SUGGEST_FAR : alone + SUGGEST_FAR / 2;
+    if (strcmp(words[0], first) == 0) {
+        return SUGGEST_FAR;
+    }
+    return alone + SUGGEST_FAR / 2;
 }
 
 bool suggest_command(

@@ -25,13 +25,19 @@ static enum err authorize(const struct binding *b, struct buf *attributes, struc
     bool assigned = false;
     const enum err e = record_find(&b->store, k->key.object_id, 0, attributes, &o);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : client_use_fail(b->s, e, "find");
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return client_use_fail(b->s, e, "find");
     }
     (void)!template_get_bool(buf_bytes(attributes), CKA_RINGKEEP_ASSIGNED, &assigned);
     if (assigned && b->s->options.key_secret_file == NULL && !b->s->options.dry_run) {
         return client_use_fail(b->s, ERR_KEY_AUTH, b->s->command->name);
     }
-    return assigned ? key_owner_authorize(b->s, b->store.client, b->store.keyring_id, k) : ERR_OK;
+    if (!assigned) {
+        return ERR_OK;
+    }
+    return key_owner_authorize(b->s, b->store.client, b->store.keyring_id, k);
 }
 
 /* Lists an object for binding. Foreseeable refusals are raised here, before anything is bound. */
@@ -65,7 +71,9 @@ static enum err add_versions(const struct binding *b, const struct key_match *m)
     for (uint32_t n = m->any_version ? k->shown.latest_version + 1 : first; n >= first; n--) {
         const struct ringkeep_named_version v = named_version(k, n);
         TRY(add_object(b, v.key_id));
-        TRY(memcmp(v.hmac_id, v.key_id, ID_SIZE) != 0 ? add_object(b, v.hmac_id) : ERR_OK);
+        if (memcmp(v.hmac_id, v.key_id, ID_SIZE) != 0) {
+            TRY(add_object(b, v.hmac_id));
+        }
     }
     return ERR_OK;
 }
@@ -88,13 +96,13 @@ static enum err bind_listed(const struct binding *b)
                                       list.size, NULL, NULL);
         key_owner_release(b->store.client, b->store.keyring_id, &k);
     }
-    return e == ERR_OK
-               ? e
-               : client_use_fail(
-                     b->s, e,
-                     at <= ID_SIZE
-                         ? b->s->command->name
-                         : "only some versions were bound; run the command again to resume");
+    if (e == ERR_OK) {
+        return e;
+    }
+    return client_use_fail(b->s, e,
+                           at <= ID_SIZE
+                               ? b->s->command->name
+                               : "only some versions were bound; run the command again to resume");
 }
 
 enum err cli_module_bind(struct cli *s)
@@ -113,7 +121,11 @@ enum err cli_module_bind(struct cli *s)
                                .or_public = true };
         const struct binding b = { s, { c, keyring_id }, bytes_of_text(s->argument[1]), &ids };
         TRY(key_match_one(s, c, keyring_id, &m));
-        TRY(m.named != NULL ? add_versions(&b, &m) : add_object(&b, m.found[0]));
+        if (m.named != NULL) {
+            TRY(add_versions(&b, &m));
+        } else {
+            TRY(add_object(&b, m.found[0]));
+        }
         const bool all = m.named != NULL && m.any_version;
         if (s->options.dry_run) {
             return output_preview(s, "bind key %s%s to module %s; this cannot be undone",

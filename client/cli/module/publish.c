@@ -114,10 +114,10 @@ static enum err check_publisher(struct cli *s, const struct module_entry *entry)
         }
         same = memcmp(key.id, entry->publisher, DIGEST_SIZE) == 0;
     }
-    return same ? ERR_OK
-                : cli_error(s, ERR_MODULE_INVALID,
-                            "%s was not loaded: it is signed by another key, %s", s->options.in,
-                            signer);
+    REQUIRE(same,
+            cli_error(s, ERR_MODULE_INVALID, "%s was not loaded: it is signed by another key, %s",
+                      s->options.in, signer));
+    return ERR_OK;
 }
 
 enum err module_load_signed(struct cli *s, struct bytes encoded, struct cli_reply *r)

@@ -132,7 +132,10 @@ static enum err call_module(void *arg)
 
 static const char *text_of(enum err e, const struct failure *f)
 {
-    return f->text[0] != '\0' ? f->text : syserr_text(e);
+    if (f->text[0] != '\0') {
+        return f->text;
+    }
+    return syserr_text(e);
 }
 
 static enum err run_trial(struct cli *s, struct trial *t, json_t *rows)
@@ -150,7 +153,12 @@ static enum err run_trial(struct cli *s, struct trial *t, json_t *rows)
         TRY(cli_file_read(s, s->argument[i], LIMIT_MODULE_DATA, &t->input));
         e = cli_attempt(&t->cli, call_module, t, &f);
         const bool ok = e == ERR_OK;
-        const char *text = ok ? (const char *)t->output.data : text_of(e, &f);
+        const char *text;
+        if (ok) {
+            text = (const char *)t->output.data;
+        } else {
+            text = text_of(e, &f);
+        }
         s->problem = s->problem || !ok;
         (void)json_array_append_new(rows,
                                     json_pack("{sbss}", "ok", ok, ok ? "output" : "error", text));

@@ -50,7 +50,10 @@ static enum err target_open(struct cli *s, struct target *t)
         memcpy(t->key_ids + i * ID_SIZE, m.found[0], ID_SIZE);
     }
     t->first.key.object_id = t->key_ids;
-    return count > 0 ? key_owner_authorize(s, t->client, t->keyring_id, &t->first) : ERR_OK;
+    if (count > 0) {
+        return key_owner_authorize(s, t->client, t->keyring_id, &t->first);
+    }
+    return ERR_OK;
 }
 
 /* `output` has LIMIT_MODULE_DATA bytes, of which the module fills *size. */

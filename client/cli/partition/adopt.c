@@ -49,7 +49,10 @@ static bool claim(void *arg, const struct ringkeep_object *found)
 static struct bytes value_of(const struct ringkeep_object *found, uint32_t type)
 {
     struct bytes b = { 0 };
-    return ringkeep_get(found, type, &b.data, &b.size) == ERR_OK ? b : bytes_of(NULL, 0);
+    if (ringkeep_get(found, type, &b.data, &b.size) == ERR_OK) {
+        return b;
+    }
+    return bytes_of(NULL, 0);
 }
 
 static enum err compare_value(const struct search *x, const struct ringkeep_object *found)
@@ -79,9 +82,14 @@ static bool on_candidate(void *arg, const struct ringkeep_object *found)
         x->error = compare_value(x, found);
     } else {
         /* Compare only the tail, because a source may return an EC point without its DER header. */
-        const uint32_t mark = o->class == CKO_SECRET_KEY ? CKA_CHECK_VALUE
-                              : o->type == CKK_RSA       ? CKA_MODULUS
-                                                         : CKA_EC_POINT;
+        uint32_t mark = CKA_CHECK_VALUE;
+        if (o->class != CKO_SECRET_KEY) {
+            if (o->type == CKK_RSA) {
+                mark = CKA_MODULUS;
+            } else {
+                mark = CKA_EC_POINT;
+            }
+        }
         const struct bytes has = value_of(found, mark);
         const struct bytes want =
             adopt_get(o->class == CKO_PUBLIC_KEY ? &o->template : &o->copy.attributes, mark);
@@ -90,7 +98,10 @@ static bool on_candidate(void *arg, const struct ringkeep_object *found)
     }
     o->present = o->present && (claimed->size == 0 || memmem(claimed->data, claimed->size,
                                                              found->object_id, ID_SIZE) == NULL);
-    return o->present ? claim(x, found) : x->error == ERR_OK;
+    if (o->present) {
+        return claim(x, found);
+    }
+    return x->error == ERR_OK;
 }
 
 static enum err look_up(struct search *x)
@@ -99,7 +110,9 @@ static enum err look_up(struct search *x)
     BUF_SCOPED list = { 0 };
     for (size_t i = 0; i < ADOPT_COUNT(names); i++) {
         const struct bytes value = adopt_get(&x->o->template, names[i]);
-        TRY(value.size > 0 ? template_put(&list, names[i], value) : ERR_OK);
+        if (value.size > 0) {
+            TRY(template_put(&list, names[i], value));
+        }
     }
     TRY((enum err)ringkeep_find_matching(x->a->client, x->a->id, list.data, list.size, on_candidate,
                                          x));
@@ -122,7 +135,9 @@ static enum err store(struct search *x)
         return (enum err)ringkeep_create_public(a->client, a->id, all->data, all->size, claim, x);
     }
     for (size_t at = 0; template_next(buf_bytes(all), &at, &entry) == ERR_OK;) {
-        TRY(entry.type != CKA_VALUE ? template_put(&list, entry.type, entry.value) : ERR_OK);
+        if (entry.type != CKA_VALUE) {
+            TRY(template_put(&list, entry.type, entry.value));
+        }
     }
     const struct bytes value = adopt_get(all, CKA_VALUE);
     return (enum err)ringkeep_import(a->client, a->id, list.data, list.size, value.data, value.size,
@@ -135,9 +150,13 @@ static enum err adopt_one(struct adoption *a, struct adopt_object *o)
     a->why[0] = '\0';
     TRY(adopt_describe(a, o));
     TRY(adopt_read_trust(a, o));
-    TRY(o->class == CKO_PRIVATE_KEY || o->class == CKO_SECRET_KEY ? adopt_try_key(a, o) : ERR_OK);
+    if (o->class == CKO_PRIVATE_KEY || o->class == CKO_SECRET_KEY) {
+        TRY(adopt_try_key(a, o));
+    }
     TRY(look_up(&x));
-    TRY(o->present || a->s->options.dry_run ? ERR_OK : store(&x));
+    if (!o->present && !a->s->options.dry_run) {
+        TRY(store(&x));
+    }
     return x.error;
 }
 
@@ -154,12 +173,22 @@ static void show(const struct adoption *a,
                                            "secret key" };
     const char *const results[] = { a->s->options.dry_run ? "would copy" : "copied", "present",
                                     "cannot move" };
-    const char *class = o->class < ADOPT_COUNT(classes) ? classes[o->class] : "other";
-    const char *note = result == LEFT       ? a->why
-                       : !o->narrowed       ? ""
-                       : o->type == CKK_AES ? "the copy can only encrypt or decrypt"
-                       : adopt_is_hmac(o)   ? "the copy can only sign or verify"
-                                            : "the copy cannot wrap or unwrap";
+    const char *class = "other";
+    if (o->class < ADOPT_COUNT(classes)) {
+        class = classes[o->class];
+    }
+    const char *note;
+    if (result == LEFT) {
+        note = a->why;
+    } else if (!o->narrowed) {
+        note = "";
+    } else if (o->type == CKK_AES) {
+        note = "the copy can only encrypt or decrypt";
+    } else if (adopt_is_hmac(o)) {
+        note = "the copy can only sign or verify";
+    } else {
+        note = "the copy cannot wrap or unwrap";
+    }
     const struct bytes name = adopt_get(&o->template, CKA_LABEL),
                        id = adopt_get(&o->template, CKA_ID);
     char label[256] = "", hex[129] = "";
@@ -191,7 +220,10 @@ static enum err adopt_all(struct adoption *a, json_t *rows, int count[RESULTS])
     for (size_t i = 0; i < bar.total; i++) {
         __attribute__((cleanup(object_drop))) struct adopt_object o = { 0 };
         memcpy(&o.handle, a->handles.data + i * sizeof o.handle, sizeof o.handle);
-        bar.drawn_ms = a->s->options.json ? bar.drawn_ms : 0; /* the last row erased the bar */
+        /* the last row erased the bar */
+        if (!a->s->options.json) {
+            bar.drawn_ms = 0;
+        }
         (void)progress_show(&bar, i);
         const enum err e = adopt_one(a, &o);
         if (e != ERR_OK && (e == ERR_FULL || e == ERR_ROLE || !err_is_refusal(e) ||
@@ -202,7 +234,14 @@ static enum err adopt_all(struct adoption *a, json_t *rows, int count[RESULTS])
             (void)snprintf(a->why, sizeof a->why, "the keyring refuses it: %.300s",
                            e == ERR_POLICY ? ringkeep_last_text() : err_text(e));
         }
-        const enum result result = e != ERR_OK ? LEFT : o.present ? PRESENT : COPIED;
+        enum result result = LEFT;
+        if (e == ERR_OK) {
+            if (o.present) {
+                result = PRESENT;
+            } else {
+                result = COPIED;
+            }
+        }
         count[result]++;
         show(a, &o, result, rows);
     }

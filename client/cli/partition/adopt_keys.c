@@ -84,8 +84,12 @@ static enum err wrap_carrier(struct adoption *a, const struct adopt_object *o)
     CK_OBJECT_HANDLE to = 0;
     uint8_t out[RECEIVER_BITS / 8];
     CK_ULONG size = sizeof out;
-    TRY(o->route->receiver.blob.size == 0 ? make_receiver(a, o) : ERR_OK);
-    TRY(o->route->carrier == CK_INVALID_HANDLE ? make_carrier(a, o) : ERR_OK);
+    if (o->route->receiver.blob.size == 0) {
+        TRY(make_receiver(a, o));
+    }
+    if (o->route->carrier == CK_INVALID_HANDLE) {
+        TRY(make_carrier(a, o));
+    }
     TRY(create_public_key(a, &o->route->receiver, CKK_RSA, CKA_WRAP, &to));
     CK_RV rv = a->p11->C_WrapKey(a->session, &m, to, o->route->carrier, out, &size);
     if (rv != CKR_OK) { /* SoftHSM2 supports OAEP only with SHA-1 */
@@ -107,7 +111,9 @@ static enum err wrap(struct adoption *a, struct adopt_object *o)
     CK_MECHANISM m = { CKM_AES_KEY_WRAP_KWP, NULL, 0 };
     uint8_t out[LIMIT_WRAPPED];
     CK_ULONG size = sizeof out;
-    TRY(o->route->wrapped_carrier.size == 0 ? wrap_carrier(a, o) : ERR_OK);
+    if (o->route->wrapped_carrier.size == 0) {
+        TRY(wrap_carrier(a, o));
+    }
     CK_RV rv = a->p11->C_WrapKey(a->session, &m, o->route->carrier, o->handle, out, &size);
     if (rv == CKR_MECHANISM_INVALID) { /* RFC 5649 was KEY_WRAP_PAD before PKCS#11 3.0 */
         m.mechanism = CKM_AES_KEY_WRAP_PAD;
@@ -150,13 +156,19 @@ static enum err compare_aes(struct adoption *a, const struct adopt_object *o, st
         TRY(adopt_check(
             a, "encrypt",
             a->p11->C_Encrypt(a->session, t->text, sizeof t->text, t->theirs, &t->their_size)));
-        return memcmp(t->ours, t->theirs, sizeof t->text) == 0 ? ERR_OK : adopt_refuse(a, DIFFERS);
+        if (memcmp(t->ours, t->theirs, sizeof t->text) == 0) {
+            return ERR_OK;
+        }
+        return adopt_refuse(a, DIFFERS);
     }
     if (a->p11->C_DecryptInit(a->session, &t->mechanism, o->handle) == CKR_OK) {
         TRY(adopt_check(
             a, "decrypt",
             a->p11->C_Decrypt(a->session, t->ours, t->our_size, t->theirs, &t->their_size)));
-        return memcmp(t->text, t->theirs, sizeof t->text) == 0 ? ERR_OK : adopt_refuse(a, DIFFERS);
+        if (memcmp(t->text, t->theirs, sizeof t->text) == 0) {
+            return ERR_OK;
+        }
+        return adopt_refuse(a, DIFFERS);
     }
     return ERR_OK;
 }
@@ -176,9 +188,10 @@ static enum err check_length(struct adoption *a, const struct adopt_object *o)
     const CK_ULONG theirs = adopt_number(a, o->handle, CKA_VALUE_LEN);
     uint64_t ours = 0;
     TRY(template_get_u64(buf_bytes(&o->copy.attributes), CKA_VALUE_LEN, &ours));
-    return theirs > HMAC_BLOCK && theirs < ours
-               ? adopt_refuse(a, "the source pads it when it wraps it, which changes its HMACs")
-               : ERR_OK;
+    if (theirs > HMAC_BLOCK && theirs < ours) {
+        return adopt_refuse(a, "the source pads it when it wraps it, which changes its HMACs");
+    }
+    return ERR_OK;
 }
 
 static enum err compare_hmac(struct adoption *a, const struct adopt_object *o, struct trial *t)
@@ -188,9 +201,10 @@ static enum err compare_hmac(struct adoption *a, const struct adopt_object *o, s
         TRY(adopt_check(
             a, "sign",
             a->p11->C_Sign(a->session, t->text, sizeof t->text, t->theirs, &t->their_size)));
-        return bytes_equal(bytes_of(t->ours, t->our_size), bytes_of(t->theirs, t->their_size))
-                   ? ERR_OK
-                   : adopt_refuse(a, DIFFERS);
+        if (bytes_equal(bytes_of(t->ours, t->our_size), bytes_of(t->theirs, t->their_size))) {
+            return ERR_OK;
+        }
+        return adopt_refuse(a, DIFFERS);
     }
     if (a->p11->C_VerifyInit(a->session, &t->mechanism, o->handle) == CKR_OK) {
         return adopt_check(
@@ -223,7 +237,9 @@ static enum err compare_private(struct adoption *a, const struct adopt_object *o
         e = adopt_check(
             a, "sign",
             a->p11->C_Sign(a->session, t->text, sizeof t->text, t->theirs, &t->their_size));
-        e = e == ERR_OK ? verify(a, key, t, t->theirs, t->their_size) : e;
+        if (e == ERR_OK) {
+            e = verify(a, key, t, t->theirs, t->their_size);
+        }
     }
     (void)a->p11->C_DestroyObject(a->session, key);
     return e;
@@ -238,16 +254,22 @@ static enum err test_copy(struct adoption *a, const struct adopt_object *o)
                        .our_size = SIGNATURE,
                        .their_size = SIGNATURE };
     t.mechanism.mechanism = test_mechanism(o);
-    TRY(o->type == CKK_RSA ? adopt_bytes(a, o->handle, CKA_MODULUS, &known) : ERR_OK);
+    if (o->type == CKK_RSA) {
+        TRY(adopt_bytes(a, o->handle, CKA_MODULUS, &known));
+    }
     if (!bytes_equal(adopt_get(&known, CKA_MODULUS), adopt_get(&o->copy.attributes, CKA_MODULUS))) {
         return adopt_refuse(a, DIFFERS);
     }
-    TRY((enum err)ringkeep_operate(a->client, a->id, aes ? RINGKEEP_ENCRYPT : RINGKEEP_SIGN, &key,
-                                   t.mechanism.mechanism, NULL, 0, t.text, sizeof t.text, NULL, 0,
-                                   t.ours, &t.our_size));
-    return aes                ? compare_aes(a, o, &t)
-           : adopt_is_hmac(o) ? compare_hmac(a, o, &t)
-                              : compare_private(a, o, &t);
+    const enum ringkeep_operation operation = aes ? RINGKEEP_ENCRYPT : RINGKEEP_SIGN;
+    TRY((enum err)ringkeep_operate(a->client, a->id, operation, &key, t.mechanism.mechanism, NULL,
+                                   0, t.text, sizeof t.text, NULL, 0, t.ours, &t.our_size));
+    if (aes) {
+        return compare_aes(a, o, &t);
+    }
+    if (adopt_is_hmac(o)) {
+        return compare_hmac(a, o, &t);
+    }
+    return compare_private(a, o, &t);
 }
 
 enum err adopt_try_key(struct adoption *a, struct adopt_object *o)
@@ -260,11 +282,13 @@ enum err adopt_try_key(struct adoption *a, struct adopt_object *o)
     TRY(wrap(a, o));
     TRY(template_put_u64(&list, CKA_CLASS, o->class));
     TRY(template_put_u64(&list, CKA_KEY_TYPE, o->type));
-    TRY(template_put_bool(&list, o->type == CKK_AES ? CKA_ENCRYPT : CKA_SIGN, true));
+    const uint32_t usage = o->type == CKK_AES ? CKA_ENCRYPT : CKA_SIGN;
+    TRY(template_put_bool(&list, usage, true));
     const struct ringkeep_unwrapping with = adopt_unwrapping(o, &list, false);
     const enum err e = (enum err)ringkeep_unwrap_with(a->client, a->id, &with, on_key, &o->copy);
     if (e == ERR_WRAPPED_KEY) {
         return adopt_refuse(a, "its size, curve or encoding is not supported");
     }
-    return e == ERR_OK ? test_copy(a, o) : e;
+    TRY(e);
+    return test_copy(a, o);
 }

@@ -31,7 +31,9 @@ enum err adopt_check(struct adoption *a, const char *what, CK_RV rv)
         return ERR_OK;
     }
     for (size_t i = 0; i < ADOPT_COUNT(names); i++) {
-        name = names[i].rv == rv ? names[i].name : name;
+        if (names[i].rv == rv) {
+            name = names[i].name;
+        }
     }
     (void)snprintf(a->why, sizeof a->why, "the source refuses to %s (%s, 0x%lx)", what, name, rv);
     return ERR_REFUSED;
@@ -39,10 +41,10 @@ enum err adopt_check(struct adoption *a, const char *what, CK_RV rv)
 
 static enum err must(struct adoption *a, const char *what, CK_RV rv)
 {
-    return adopt_check(a, what, rv) == ERR_OK
-               ? ERR_OK
-               : cli_error(a->s, ERR_REFUSED,
-                           "%s; check the library's configuration and --source-config", a->why);
+    REQUIRE(adopt_check(a, what, rv) == ERR_OK,
+            cli_error(a->s, ERR_REFUSED,
+                      "%s; check the library's configuration and --source-config", a->why));
+    return ERR_OK;
 }
 
 static enum err load(struct adoption *a)
@@ -57,7 +59,10 @@ static enum err load(struct adoption *a)
     CK_C_GetFunctionList get = NULL;
     CK_FUNCTION_LIST *p11 = NULL;
     void *library = dlopen(o->module, RTLD_NOW | RTLD_LOCAL);
-    void *symbol = library == NULL ? NULL : dlsym(library, "C_GetFunctionList");
+    void *symbol = NULL;
+    if (library != NULL) {
+        symbol = dlsym(library, "C_GetFunctionList");
+    }
     memcpy(&get, &symbol, sizeof get);
     if (get == NULL || get(&p11) != CKR_OK || p11 == NULL) {
         const char *cause = dlerror();
@@ -97,10 +102,10 @@ static enum err choose_slot(struct adoption *a, CK_SLOT_ID *out, CK_FLAGS *flags
         }
     }
     output_clean(all);
-    return matches == 1
-               ? ERR_OK
-               : cli_error(a->s, ERR_USAGE, "name one token with --source-token; the library has%s",
-                           all[0] != '\0' ? all : " none");
+    REQUIRE(matches == 1,
+            cli_error(a->s, ERR_USAGE, "name one token with --source-token; the library has%s",
+                      all[0] != '\0' ? all : " none"));
+    return ERR_OK;
 }
 
 static enum err log_in(struct adoption *a, CK_FLAGS flags)
@@ -157,8 +162,10 @@ static bool read_flag(const struct adoption *a,
 {
     CK_BBOOL value = CK_FALSE;
     CK_ATTRIBUTE at = { type, &value, sizeof value };
-    return a->p11->C_GetAttributeValue(a->session, object, &at, 1) == CKR_OK ? value != CK_FALSE
-                                                                             : otherwise;
+    if (a->p11->C_GetAttributeValue(a->session, object, &at, 1) != CKR_OK) {
+        return otherwise;
+    }
+    return value != CK_FALSE;
 }
 
 bool adopt_flag(const struct adoption *a, CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type)
@@ -170,9 +177,10 @@ CK_ULONG adopt_number(const struct adoption *a, CK_OBJECT_HANDLE object, CK_ATTR
 {
     CK_ULONG value = 0;
     CK_ATTRIBUTE at = { type, &value, sizeof value };
-    return a->p11->C_GetAttributeValue(a->session, object, &at, 1) == CKR_OK
-               ? value
-               : CK_UNAVAILABLE_INFORMATION;
+    if (a->p11->C_GetAttributeValue(a->session, object, &at, 1) == CKR_OK) {
+        return value;
+    }
+    return CK_UNAVAILABLE_INFORMATION;
 }
 
 enum err adopt_bytes(struct adoption *a, CK_OBJECT_HANDLE object, uint32_t type, struct buf *list)
@@ -196,13 +204,19 @@ enum err adopt_bytes(struct adoption *a, CK_OBJECT_HANDLE object, uint32_t type,
         b = bytes_of(b.data + 1, b.size - 1);
     }
     const bool no_date = (type == CKA_START_DATE || type == CKA_END_DATE) && b.data[0] <= '0';
-    return no_date ? ERR_OK : template_put(list, type, b);
+    if (no_date) {
+        return ERR_OK;
+    }
+    return template_put(list, type, b);
 }
 
 struct bytes adopt_get(const struct buf *list, uint32_t type)
 {
     struct bytes value;
-    return template_get(buf_bytes(list), type, &value) == ERR_OK ? value : bytes_of(NULL, 0);
+    if (template_get(buf_bytes(list), type, &value) == ERR_OK) {
+        return value;
+    }
+    return bytes_of(NULL, 0);
 }
 
 enum {
@@ -226,16 +240,36 @@ struct carried {
 
 static unsigned kind_of(const struct adopt_object *o)
 {
-    const unsigned pair = o->type == CKK_RSA          ? RSA
-                          : o->type == CKK_EC         ? EC
-                          : o->type == CKK_EC_EDWARDS ? EDWARDS
-                                                      : 0;
+    unsigned pair = RSA;
+    if (o->type != CKK_RSA) {
+        if (o->type == CKK_EC) {
+            pair = EC;
+        } else if (o->type == CKK_EC_EDWARDS) {
+            pair = EDWARDS;
+        } else {
+            pair = 0;
+        }
+    }
     switch (o->class) {
         case CKO_DATA: return DATA;
         case CKO_CERTIFICATE: return CERT;
-        case CKO_PUBLIC_KEY: return pair == RSA ? RSA_PUBLIC : pair != 0 ? EC_PUBLIC : 0;
+        case CKO_PUBLIC_KEY:
+            if (pair == RSA) {
+                return RSA_PUBLIC;
+            }
+            if (pair != 0) {
+                return EC_PUBLIC;
+            }
+            return 0;
         case CKO_PRIVATE_KEY: return pair;
-        case CKO_SECRET_KEY: return o->type == CKK_AES ? AES : adopt_is_hmac(o) ? HMAC : 0;
+        case CKO_SECRET_KEY:
+            if (o->type == CKK_AES) {
+                return AES;
+            }
+            if (adopt_is_hmac(o)) {
+                return HMAC;
+            }
+            return 0;
         default: return 0;
     }
 }
@@ -268,16 +302,20 @@ static enum err describe_usages(struct adoption *a, struct adopt_object *o, unsi
         TRY(template_put_bool(&o->template, CKA_ALWAYS_AUTHENTICATE, true));
     }
     TRY(template_put_u64(&o->template, CKA_KEY_TYPE, o->type));
-    return usable ? ERR_OK : adopt_refuse(a, "an unwrapped key can have none of its usages");
+    if (usable) {
+        return ERR_OK;
+    }
+    return adopt_refuse(a, "an unwrapped key can have none of its usages");
 }
 
 static enum err describe_certificate(const struct adoption *a, struct adopt_object *o)
 {
     const CK_ULONG category = adopt_number(a, o->handle, CKA_CERTIFICATE_CATEGORY);
     TRY(template_put_u64(&o->template, CKA_CERTIFICATE_TYPE, o->type));
-    return category == CK_UNAVAILABLE_INFORMATION
-               ? ERR_OK
-               : template_put_u64(&o->template, CKA_CERTIFICATE_CATEGORY, category);
+    if (category == CK_UNAVAILABLE_INFORMATION) {
+        return ERR_OK;
+    }
+    return template_put_u64(&o->template, CKA_CERTIFICATE_CATEGORY, category);
 }
 
 enum err adopt_describe(struct adoption *a, struct adopt_object *o)
@@ -313,8 +351,9 @@ enum err adopt_describe(struct adoption *a, struct adopt_object *o)
             a, "it is not an RSA, EC, Edwards, AES or HMAC key, a certificate or a data object");
     }
     for (size_t i = 0; i < ADOPT_COUNT(values); i++) {
-        TRY((values[i].kinds & kind) != 0 ? adopt_bytes(a, o->handle, values[i].type, &o->template)
-                                          : ERR_OK);
+        if ((values[i].kinds & kind) != 0) {
+            TRY(adopt_bytes(a, o->handle, values[i].type, &o->template));
+        }
     }
     for (size_t i = 0; i < ADOPT_COUNT(rights); i++) {
         TRY(template_put_bool(&o->template, rights[i], read_flag(a, o->handle, rights[i], true)));
@@ -323,6 +362,11 @@ enum err adopt_describe(struct adoption *a, struct adopt_object *o)
     TRY(template_put_bool(&o->template, CKA_PRIVATE,
                           (kind & (PRIVATE | AES | HMAC)) != 0 ||
                               read_flag(a, o->handle, CKA_PRIVATE, true)));
-    TRY(kind == CERT ? describe_certificate(a, o) : ERR_OK);
-    return (kind & KEY) != 0 ? describe_usages(a, o, kind) : ERR_OK;
+    if (kind == CERT) {
+        TRY(describe_certificate(a, o));
+    }
+    if ((kind & KEY) == 0) {
+        return ERR_OK;
+    }
+    return describe_usages(a, o, kind);
 }

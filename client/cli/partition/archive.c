@@ -61,13 +61,13 @@ static enum err pack(void *arg, const struct ringkeep_key *objects, size_t count
     CLIENT_TRANSFER_SCOPED t = { 0 };
     struct job *j = arg;
     struct container_header h;
-    TRY(client_transfer_begin(&t, j->client, j->id, count > 0 ? CONTAINER_SEND : CONTAINER_KEY_SEND,
-                              bytes_of_text(CONTAINER_ARCHIVE)));
+    const unsigned step = count > 0 ? CONTAINER_SEND : CONTAINER_KEY_SEND;
+    TRY(client_transfer_begin(&t, j->client, j->id, step, bytes_of_text(CONTAINER_ARCHIVE)));
     TRY(client_transfer_objects(&t, objects, count));
     TRY(client_transfer_run(&t));
     TRY(archive_transfer(client_transfer_result(&t), &h));
     if (count > 0) {
-        TRY(h.count > 0 && h.count <= count ? ERR_OK : ERR_PROTOCOL);
+        REQUIRE(h.count > 0 && h.count <= count, ERR_PROTOCOL);
         *sent = h.count;
         j->copy.x.objects += h.count;
         (void)progress_show(&j->bar, j->copy.x.objects);
@@ -112,7 +112,9 @@ static enum err pack_all(struct job *j)
     memcpy(head.label, j->s->argument[0], strnlen(j->s->argument[0], LIMIT_LABEL));
     put_u64(head.made_s, (uint64_t)time(NULL));
     TRY(buf_append(&j->file, bytes_of(&head, sizeof head), LIMIT_ARCHIVE));
-    TRY(with_masking_key ? pack_masking_key(j) : ERR_OK);
+    if (with_masking_key) {
+        TRY(pack_masking_key(j));
+    }
     const enum err e = named_send_unguarded(&j->copy.x, &j->objects, buf_bytes(&j->ids), pack, j);
     progress_end(&j->bar);
     TRY(e);
@@ -135,7 +137,11 @@ enum err cli_archive_backup(struct cli *s)
     if (e == ERR_NOTFOUND) {
         return cli_error(s, e, "an object was destroyed during the backup; run the command again");
     }
-    TRY(e == ERR_OK ? e : client_use_fail(s, e, s->command->name));
+    if (e == ERR_OK) {
+        TRY(e);
+    } else {
+        TRY(client_use_fail(s, e, s->command->name));
+    }
     TRY(smk_location_archive(s, &location, ARCHIVE_PUT, &j.file));
     return report(&j, "backed up", j.copy.x.objects);
 }
@@ -185,7 +191,9 @@ enum err cli_archive_restore(struct cli *s)
     j.copy.arg = &bar;
     j.copy.x.progress = on_progress;
     j.copy.x.lists_target = true;
-    e = e == ERR_OK ? named_copy_archive(&j.copy.x, transfers) : e;
+    if (e == ERR_OK) {
+        e = named_copy_archive(&j.copy.x, transfers);
+    }
     progress_end(&bar);
     if (e != ERR_OK) {
         return client_use_fail(s, e,

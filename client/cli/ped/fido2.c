@@ -12,7 +12,10 @@
 static int open_device(fido_dev_t *device, const char *path)
 {
     if (path != NULL) {
-        return fido_dev_open(device, path) == FIDO_OK ? FIDO_OK : FIDO_ERR_NOTFOUND;
+        if (fido_dev_open(device, path) == FIDO_OK) {
+            return FIDO_OK;
+        }
+        return FIDO_ERR_NOTFOUND;
     }
     size_t count = 0;
     fido_dev_info_t *list = fido_dev_info_new(2);
@@ -27,14 +30,32 @@ static int make_credential(fido_dev_t *device, const struct ped_device *d)
 {
     struct ped_key_file *f = d->file;
     fido_cred_t *c = fido_cred_new();
-    int r = c != NULL ? fido_cred_set_type(c, COSE_ES256) : FIDO_ERR_INTERNAL;
-    r = r == FIDO_OK ? fido_cred_set_clientdata_hash(c, f->salt, sizeof f->salt) : r;
-    r = r == FIDO_OK ? fido_cred_set_rp(c, RELYING_PARTY, "Ringkeep") : r;
-    r = r == FIDO_OK ? fido_cred_set_user(c, f->salt, sizeof f->salt, f->name, NULL, NULL) : r;
-    r = r == FIDO_OK ? fido_cred_set_extensions(c, FIDO_EXT_HMAC_SECRET) : r;
-    r = r == FIDO_OK ? fido_cred_set_prot(c, FIDO_CRED_PROT_UV_REQUIRED) : r;
-    r = r == FIDO_OK ? fido_dev_make_cred(device, c, d->pin) : r;
-    const size_t size = r == FIDO_OK ? fido_cred_id_len(c) : 0;
+    int r = FIDO_ERR_INTERNAL;
+    if (c != NULL) {
+        r = fido_cred_set_type(c, COSE_ES256);
+    }
+    if (r == FIDO_OK) {
+        r = fido_cred_set_clientdata_hash(c, f->salt, sizeof f->salt);
+    }
+    if (r == FIDO_OK) {
+        r = fido_cred_set_rp(c, RELYING_PARTY, "Ringkeep");
+    }
+    if (r == FIDO_OK) {
+        r = fido_cred_set_user(c, f->salt, sizeof f->salt, f->name, NULL, NULL);
+    }
+    if (r == FIDO_OK) {
+        r = fido_cred_set_extensions(c, FIDO_EXT_HMAC_SECRET);
+    }
+    if (r == FIDO_OK) {
+        r = fido_cred_set_prot(c, FIDO_CRED_PROT_UV_REQUIRED);
+    }
+    if (r == FIDO_OK) {
+        r = fido_dev_make_cred(device, c, d->pin);
+    }
+    size_t size = 0;
+    if (r == FIDO_OK) {
+        size = fido_cred_id_len(c);
+    }
     if (size > 0 && size <= sizeof f->locator) {
         memcpy(f->locator, fido_cred_id_ptr(c), size);
         put_u16(f->locator_size, (uint16_t)size);
@@ -49,12 +70,25 @@ static int get_secret(fido_dev_t *device, const struct ped_device *d, uint8_t fa
 {
     const struct ped_key_file *f = d->file;
     fido_assert_t *a = fido_assert_new();
-    int r = a != NULL ? fido_assert_set_rp(a, RELYING_PARTY) : FIDO_ERR_INTERNAL;
-    r = r == FIDO_OK ? fido_assert_set_clientdata_hash(a, f->salt, sizeof f->salt) : r;
-    r = r == FIDO_OK ? fido_assert_allow_cred(a, f->locator, ped_key_locator(f).size) : r;
-    r = r == FIDO_OK ? fido_assert_set_extensions(a, FIDO_EXT_HMAC_SECRET) : r;
-    r = r == FIDO_OK ? fido_assert_set_hmac_salt(a, f->salt, sizeof f->salt) : r;
-    r = r == FIDO_OK ? fido_dev_get_assert(device, a, d->pin) : r;
+    int r = FIDO_ERR_INTERNAL;
+    if (a != NULL) {
+        r = fido_assert_set_rp(a, RELYING_PARTY);
+    }
+    if (r == FIDO_OK) {
+        r = fido_assert_set_clientdata_hash(a, f->salt, sizeof f->salt);
+    }
+    if (r == FIDO_OK) {
+        r = fido_assert_allow_cred(a, f->locator, ped_key_locator(f).size);
+    }
+    if (r == FIDO_OK) {
+        r = fido_assert_set_extensions(a, FIDO_EXT_HMAC_SECRET);
+    }
+    if (r == FIDO_OK) {
+        r = fido_assert_set_hmac_salt(a, f->salt, sizeof f->salt);
+    }
+    if (r == FIDO_OK) {
+        r = fido_dev_get_assert(device, a, d->pin);
+    }
     if (r == FIDO_OK && fido_assert_hmac_secret_len(a, 0) == CRYPT_KEY) {
         memcpy(factor, fido_assert_hmac_secret_ptr(a, 0), CRYPT_KEY);
     } else if (r == FIDO_OK) {
@@ -92,15 +126,25 @@ enum err ped_fido2_factor(struct cli *s, const struct ped_device *d, uint8_t fac
 {
     fido_init(FIDO_DISABLE_U2F_FALLBACK);
     fido_dev_t *device = fido_dev_new();
-    int r = device != NULL ? fido_dev_set_timeout(device, LIMIT_PED_TOUCH_MS) : FIDO_ERR_INTERNAL;
-    r = r == FIDO_OK ? open_device(device, d->path) : r;
+    int r = FIDO_ERR_INTERNAL;
+    if (device != NULL) {
+        r = fido_dev_set_timeout(device, LIMIT_PED_TOUCH_MS);
+    }
+    if (r == FIDO_OK) {
+        r = open_device(device, d->path);
+    }
     if (r == FIDO_OK) {
         (void)fputs("Touch the FIDO2 device whenever it blinks.\n", s->err);
         if (ped_key_locator(d->file).size == 0) {
-            r = fido_dev_supports_cred_prot(device) ? make_credential(device, d)
-                                                    : FIDO_ERR_UNSUPPORTED_EXTENSION;
+            if (fido_dev_supports_cred_prot(device)) {
+                r = make_credential(device, d);
+            } else {
+                r = FIDO_ERR_UNSUPPORTED_EXTENSION;
+            }
         }
-        r = r == FIDO_OK ? get_secret(device, d, factor) : r;
+        if (r == FIDO_OK) {
+            r = get_secret(device, d, factor);
+        }
         (void)fido_dev_close(device);
     }
     fido_dev_free(&device);

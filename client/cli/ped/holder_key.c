@@ -54,10 +54,10 @@ enum err ped_key_read(struct cli *s, const char *path, struct ped_key_file *out)
     }
     TRY(crypt_init());
     TRY(ped_read_file(s, path, PED_KIND_KEY, &content));
-    return ped_key_decode(buf_bytes(&content), out) == ERR_OK
-               ? ERR_OK
-               : cli_error(s, ERR_MALFORMED,
-                           "%s has an unknown format: use the release that created it", path);
+    REQUIRE(ped_key_decode(buf_bytes(&content), out) == ERR_OK,
+            cli_error(s, ERR_MALFORMED, "%s has an unknown format: use the release that created it",
+                      path));
+    return ERR_OK;
 }
 
 enum err ped_key_open(struct cli *s, const struct ped_key_file *f, struct secret *private_key)
@@ -66,16 +66,19 @@ enum err ped_key_open(struct cli *s, const struct ped_key_file *f, struct secret
     struct ped_key_file copy = *f;
     TRY(get_factor(s, &copy, "", s->options.device, &factor));
     TRY(secret_alloc(private_key, 32));
-    return ped_key_unlock(f, factor.data, private_key->data) == ERR_OK
-               ? ERR_OK
-               : cli_error(s, ERR_PIN_INCORRECT, "wrong %s for the key of %s: try again",
-                           f->protection == PED_PASSPHRASE ? "passphrase" : "device", f->name);
+    REQUIRE(ped_key_unlock(f, factor.data, private_key->data) == ERR_OK,
+            cli_error(s, ERR_PIN_INCORRECT, "wrong %s for the key of %s: try again",
+                      f->protection == PED_PASSPHRASE ? "passphrase" : "device", f->name));
+    return ERR_OK;
 }
 
 /* Reads --protect into a new file's header. */
 static enum err choose_protection(struct cli *s, struct ped_key_file *f, const char **device)
 {
-    const char *how = s->options.protect != NULL ? s->options.protect : "passphrase";
+    const char *how = "passphrase";
+    if (s->options.protect != NULL) {
+        how = s->options.protect;
+    }
     f->format = PED_FORMAT;
     if (s->options.out == NULL || access(s->options.out, F_OK) == 0) {
         return cli_error(s, ERR_USAGE, "give --out with a file that does not exist yet");
@@ -115,8 +118,9 @@ static enum err report(struct cli *s, const struct ped_key_file *f, const char *
     char key[2 * ID_SIZE + 1];
     memcpy(content, f->name, PED_NAME);
     memcpy(content + PED_NAME, f->key, sizeof f->key);
-    TRY(path != NULL ? ped_write_file(s, path, PED_KIND_PUBLIC, bytes_of(content, sizeof content))
-                     : ERR_OK);
+    if (path != NULL) {
+        TRY(ped_write_file(s, path, PED_KIND_PUBLIC, bytes_of(content, sizeof content)));
+    }
     (void)hex_from(bytes_of(f->key, ID_SIZE), key);
     if (s->options.json) {
         output_json(s, json_pack("{sbssssss}", "ok", 1, "holder", f->name, "key", key, "protection",

@@ -18,12 +18,12 @@ static enum err verify(struct cli *s, struct bytes encoded, struct ped_request *
                          "the request was altered after the core signed it; no share was sent: "
                          "tell the requester");
     }
-    return strcasecmp(hex_from(bytes_of(out->head.id, ID_SIZE), id), s->argument[0]) == 0
-               ? ERR_OK
-               : cli_error(s, ERR_IDENTITY,
-                           "this is request %s, not the one that you named; no share was sent: "
-                           "check the ID with the requester",
-                           id);
+    REQUIRE(strcasecmp(hex_from(bytes_of(out->head.id, ID_SIZE), id), s->argument[0]) == 0,
+            cli_error(s, ERR_IDENTITY,
+                      "this is request %s, not the one that you named; no share was sent: "
+                      "check the ID with the requester",
+                      id));
+    return ERR_OK;
 }
 
 static enum err fetch(struct cli *s, struct cli_reply *r, struct ped_request *out)
@@ -45,10 +45,10 @@ static enum err read_saved(struct cli *s, struct ped_request *out)
     const size_t size = hex != NULL ? strlen(hex) / 2 : 0;
     const bool read = size > 0 && size <= sizeof encoded && hex_to(hex, encoded, size) == ERR_OK;
     json_decref(object);
-    return read ? verify(s, bytes_of(encoded, size), out)
-                : cli_error(s, ERR_USAGE,
-                            "%s holds no request: save the JSON reply of ped show there",
-                            s->options.in);
+    REQUIRE(read,
+            cli_error(s, ERR_USAGE, "%s holds no request: save the JSON reply of ped show there",
+                      s->options.in));
+    return verify(s, bytes_of(encoded, size), out);
 }
 
 enum err cli_ped_show(struct cli *s)
@@ -74,16 +74,16 @@ static enum err check_core(struct cli *s, const struct ped_request_head *h, cons
     if (given != NULL) {
         const bool same = strcasecmp(given, shown) == 0 ||
                           (strlen(given) == words && strncasecmp(given, shown, words) == 0);
-        return same ? ERR_OK
-                    : cli_error(s, ERR_IDENTITY,
+        REQUIRE(same, cli_error(s, ERR_IDENTITY,
                                 "the request comes from another core than --core names; no share "
-                                "was sent: tell the requester");
+                                "was sent: tell the requester"));
+        return ERR_OK;
     }
-    return known_cores_has(s, h->core_id, known) && memcmp(known, h->core_key, sizeof known) == 0
-               ? ERR_OK
-               : cli_error(s, ERR_IDENTITY,
-                           "the request comes from a core that you have not pinned: add --core "
-                           "with the fingerprint recorded at that member's setup");
+    REQUIRE(known_cores_has(s, h->core_id, known) && memcmp(known, h->core_key, sizeof known) == 0,
+            cli_error(s, ERR_IDENTITY,
+                      "the request comes from a core that you have not pinned: add --core "
+                      "with the fingerprint recorded at that member's setup"));
+    return ERR_OK;
 }
 
 static enum err confirm(struct cli *s, const struct ped_request *request)
@@ -100,8 +100,9 @@ static enum err confirm(struct cli *s, const struct ped_request *request)
         return cli_error(s, ERR_USAGE,
                          "no terminal for confirmation: read the request above, then add --yes");
     }
-    return strcasecmp(answer, "yes") == 0 ? ERR_OK
-                                          : cli_error(s, ERR_REFUSED, "canceled; nothing was done");
+    REQUIRE(strcasecmp(answer, "yes") == 0,
+            cli_error(s, ERR_REFUSED, "canceled; nothing was done"));
+    return ERR_OK;
 }
 
 static enum err make_answer(struct cli *s,
@@ -140,7 +141,11 @@ enum err cli_ped_present(struct cli *s)
                          "give your key with --holder-key FILE, on your own machine; --member "
                          "reaches the member from there");
     }
-    TRY(s->options.in != NULL ? read_saved(s, &request) : fetch(s, &r, &request));
+    if (s->options.in != NULL) {
+        TRY(read_saved(s, &request));
+    } else {
+        TRY(fetch(s, &r, &request));
+    }
     TRY(make_answer(s, &request, &answer));
     const struct cli_ask ask = { .command = command_admin("ped present"),
                                  .argument = s->argument,

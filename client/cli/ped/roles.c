@@ -116,9 +116,11 @@ static enum err get_current_password(struct cli *s, struct target *t)
     static const char *const purposes[] = { "", "so", "auditor", "po", "co" };
     const struct answer_login login = { .purpose = "password", .role = t->change.role };
     const bool named = login.role <= ROLE_CO && options_source(&s->options, "") == NULL;
-    return t->enrolled ? ped_credential_for(s, NULL, &t->change.present)
-                       : password_get(s, named ? purposes[login.role] : "", password_name(&login),
-                                      false, &t->change.present);
+    if (t->enrolled) {
+        return ped_credential_for(s, NULL, &t->change.present);
+    }
+    return password_get(s, named ? purposes[login.role] : "", password_name(&login), false,
+                        &t->change.present);
 }
 
 enum err cli_ped_enroll(struct cli *s)
@@ -168,8 +170,8 @@ enum err cli_ped_holders(struct cli *s)
     TRY(admin_command_ask(s, &ask, &r));
     const struct bytes quorum = ped_reply_data(&r, "quorum");
     if (s->options.out != NULL) {
-        TRY(quorum.size > 0 ? ped_write_file(s, s->options.out, PED_KIND_QUORUM, quorum)
-                            : ERR_PED_NOT_ENROLLED);
+        REQUIRE(quorum.size > 0, ERR_PED_NOT_ENROLLED);
+        TRY(ped_write_file(s, s->options.out, PED_KIND_QUORUM, quorum));
     }
     return ped_output(s, &r);
 }
@@ -200,7 +202,8 @@ static enum err set_password(struct cli *s, const char *role, const char *keyrin
     if (e != ERR_OK && s->options.out != NULL && !s->sealed && !cli_reply_unsure(&r, e)) {
         (void)unlink(s->options.out);
     }
-    return e == ERR_OK ? output_reply(s, &r) : e;
+    TRY(e);
+    return output_reply(s, &r);
 }
 
 enum err ped_drill_login(struct cli *s, const struct cli_password *password)

@@ -74,11 +74,11 @@ static enum err find_key(struct token *t)
     TRY(check(t, "C_FindObjects", t->p11->C_FindObjects(t->session, found, 2, &count)));
     TRY(check(t, "C_FindObjectsFinal", t->p11->C_FindObjectsFinal(t->session)));
     t->key = found[0];
-    return count == 1
-               ? ERR_OK
-               : cli_error(t->s, ERR_NOTFOUND,
-                           "the token must have exactly one RSA private key with the label '%s'",
-                           label);
+    REQUIRE(count == 1,
+            cli_error(t->s, ERR_NOTFOUND,
+                      "the token must have exactly one RSA private key with the label '%s'",
+                      label));
+    return ERR_OK;
 }
 
 static enum err make_locator(const struct token *t, uint8_t factor[CRYPT_KEY])
@@ -111,7 +111,9 @@ static enum err use_token(struct token *t, const char *pin, uint8_t factor[CRYPT
     TRY(check(t, "C_Login",
               t->p11->C_Login(t->session, CKU_USER, (CK_UTF8CHAR *)(uintptr_t)pin, strlen(pin))));
     TRY(find_key(t));
-    TRY(is_new ? make_locator(t, factor) : ERR_OK);
+    if (is_new) {
+        TRY(make_locator(t, factor));
+    }
     TRY(check(t, "C_DecryptInit", t->p11->C_DecryptInit(t->session, &mechanism, t->key)));
     TRY(check(t, "C_Decrypt",
               t->p11->C_Decrypt(t->session, t->file->locator, ped_key_locator(t->file).size,
@@ -130,7 +132,10 @@ enum err ped_token_factor(struct cli *s, const struct ped_device *d, uint8_t fac
     struct token t = { .s = s, .file = d->file };
     CK_C_GetFunctionList get = NULL;
     void *module = dlopen(d->path, RTLD_NOW | RTLD_LOCAL);
-    void *symbol = module != NULL ? dlsym(module, "C_GetFunctionList") : NULL;
+    void *symbol = NULL;
+    if (module != NULL) {
+        symbol = dlsym(module, "C_GetFunctionList");
+    }
     if (symbol == NULL) {
         return cli_error(s, ERR_USAGE, "cannot load --module: %s", dlerror());
     }

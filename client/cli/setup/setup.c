@@ -47,7 +47,8 @@ static enum err invite(struct cli *s, json_t *tokens)
         (void)fprintf(s->out, "next  on another machine: ringkeep setup NAME %s%s\n", f->text,
                       s->options.secrets != NULL ? " --secrets FILE" : "");
     }
-    return json_array_append_new(tokens, json_string(f->text)) == 0 ? ERR_OK : ERR_NOMEM;
+    REQUIRE(json_array_append_new(tokens, json_string(f->text)) == 0, ERR_NOMEM);
+    return ERR_OK;
 }
 
 static enum err invite_all(struct setup *x, json_t *tokens)
@@ -220,26 +221,27 @@ static enum err check_secrets(struct cli *s)
                          "setup: --secrets-out generates the secrets of a new cluster; it cannot "
                          "be combined with an invite token, --restore, --secrets or --domain-out");
     }
-    return lstat(o->secrets_out, &st) != 0
-               ? ERR_OK
-               : cli_error(s, ERR_EXISTS,
-                           "setup: %s already exists and is never overwritten; to use its secrets, "
-                           "replace --secrets-out with --secrets",
-                           o->secrets_out);
+    REQUIRE(lstat(o->secrets_out, &st) != 0,
+            cli_error(s, ERR_EXISTS,
+                      "setup: %s already exists and is never overwritten; to use its secrets, "
+                      "replace --secrets-out with --secrets",
+                      o->secrets_out));
+    return ERR_OK;
 }
 
 enum err cli_setup(struct cli *s)
 {
     struct setup x = { .s = s };
-    TRY(s->options.via == NULL ? ERR_OK
-                               : cli_error(s, ERR_USAGE,
-                                           "setup writes local files; run it on the member's "
-                                           "machine, without --via or --member"));
+    REQUIRE(s->options.via == NULL, cli_error(s, ERR_USAGE,
+                                              "setup writes local files; run it on the member's "
+                                              "machine, without --via or --member"));
     TRY(check_secrets(s));
     TRY(check_restore(s));
     TRY(setup_ask(&x));
     TRY(check_options(&x));
-    TRY(x.token != NULL ? setup_join_policies(&x) : ERR_OK);
+    if (x.token != NULL) {
+        TRY(setup_join_policies(&x));
+    }
     TRY(setup_install(&x));
     const enum err e = make_member(&x);
     setup_passwords_wipe(&x);

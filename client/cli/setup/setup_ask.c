@@ -38,7 +38,14 @@ static enum err ask(struct cli *s, const struct question *q, char *out, size_t s
                              q->option);
         }
     }
-    const char *answer = q->value != NULL ? q->value : line[0] != '\0' ? line : q->proposal;
+    const char *answer;
+    if (q->value != NULL) {
+        answer = q->value;
+    } else if (line[0] != '\0') {
+        answer = line;
+    } else {
+        answer = q->proposal;
+    }
     if (strlen(answer) >= size) {
         return cli_error(s, ERR_USAGE, "setup: value is longer than %zu characters: %.80s",
                          size - 1, answer);
@@ -54,10 +61,10 @@ static enum err check_text(struct cli *s, const char *what, const char *text)
     for (const char *at = text; *at != '\0' && good; at++) {
         good = (unsigned char)*at >= ' ' && *at != 0x7f && *at != '"';
     }
-    return good
-               ? ERR_OK
-               : cli_error(s, ERR_USAGE,
-                           "setup: the %s is empty or contains a quote or control character", what);
+    REQUIRE(good,
+            cli_error(s, ERR_USAGE,
+                      "setup: the %s is empty or contains a quote or control character", what));
+    return ERR_OK;
 }
 
 /* -- the address ---------------------------------------------------------------------------- */
@@ -88,7 +95,10 @@ static enum err take_address(struct setup *x, const char *text)
     const bool has_port = colon != NULL && !plain6 && (text[0] != '[' || colon[-1] == ']');
     const int size = has_port ? (int)(colon - text) : (int)strlen(text);
     char *end = NULL;
-    const unsigned long port = has_port ? decimal_prefix(colon + 1, &end) : PORT;
+    unsigned long port = PORT;
+    if (has_port) {
+        port = decimal_prefix(colon + 1, &end);
+    }
     char last[2 * LIMIT_ADDRESS]; /* the address with the member's highest port */
     (void)snprintf(x->host, sizeof(x->host), plain6 ? "[%.*s]" : "%.*s", size, text);
     (void)snprintf(last, sizeof(last), "%s:%lu", x->host, port + PORTS - 1);
@@ -128,11 +138,12 @@ static enum err ask_token(struct setup *x)
     }
     TRY(ask(x->s, &q, token, sizeof(token)));
     x->token = strcmp(token, q.proposal) == 0 ? NULL : token;
-    return x->token != NULL && x->s->options.cluster != NULL
-               ? cli_error(x->s, ERR_USAGE,
-                           "setup: --cluster creates a cluster and a token joins one; use only one "
-                           "of them")
-               : ERR_OK;
+    if (x->token != NULL && x->s->options.cluster != NULL) {
+        return cli_error(x->s, ERR_USAGE,
+                         "setup: --cluster creates a cluster and a token joins one; use only one "
+                         "of them");
+    }
+    return ERR_OK;
 }
 
 /* Asks whether forgotten passwords may be reset (HSM policy 15), which must be decided before the
@@ -209,7 +220,10 @@ enum err setup_join_policies(struct setup *x)
             x->s, ERR_TOKEN,
             "setup: the token is incomplete or mistyped; copy all of it, starting with rk1-");
     }
-    return invite_policies_get(&token, &cluster) ? adopt_policies(x->s, &cluster) : ask_policy(x);
+    if (invite_policies_get(&token, &cluster)) {
+        return adopt_policies(x->s, &cluster);
+    }
+    return ask_policy(x);
 }
 
 static enum err ask_invites(struct setup *x)
@@ -220,10 +234,10 @@ static enum err ask_invites(struct setup *x)
     char *end = NULL;
     TRY(ask(x->s, &q, text, sizeof(text)));
     x->invites = (unsigned)decimal_prefix(text, &end);
-    return text[0] >= '0' && text[0] <= '9' && *end == '\0' && x->invites < LIMIT_MEMBERS
-               ? ERR_OK
-               : cli_error(x->s, ERR_USAGE, "setup: invalid number of invites '%s'; use 0 to %u",
-                           text, LIMIT_MEMBERS - 1);
+    REQUIRE(text[0] >= '0' && text[0] <= '9' && *end == '\0' && x->invites < LIMIT_MEMBERS,
+            cli_error(x->s, ERR_USAGE, "setup: invalid number of invites '%s'; use 0 to %u", text,
+                      LIMIT_MEMBERS - 1));
+    return ERR_OK;
 }
 
 /* Validates the MTK's path. It goes into a systemd unit's command line, so special characters are
@@ -273,7 +287,9 @@ enum err setup_ask(struct setup *x)
     TRY(ask(s, &name, x->name, sizeof(x->name)));
     TRY(check_text(s, "name", x->name));
     TRY(ask_address(x));
-    TRY(s->options.restore == NULL ? ask_token(x) : ERR_OK);
+    if (s->options.restore == NULL) {
+        TRY(ask_token(x));
+    }
     if (x->token == NULL && s->options.restore == NULL) {
         if (!brief && options_source(&s->options, "po") == NULL && isatty(fileno(s->err)) == 1) {
             (void)fputs("You will choose three passwords. To have them generated into one file "
@@ -290,6 +306,11 @@ enum err setup_ask(struct setup *x)
     }
     TRY(ask(s, &mtk, x->mtk, sizeof(x->mtk)));
     TRY(check_mtk(x));
-    TRY(x->token == NULL ? ask_policy(x) : ERR_OK);
-    return x->token == NULL ? ask_invites(x) : ERR_OK;
+    if (x->token == NULL) {
+        TRY(ask_policy(x));
+    }
+    if (x->token != NULL) {
+        return ERR_OK;
+    }
+    return ask_invites(x);
 }

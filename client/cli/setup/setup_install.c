@@ -25,7 +25,10 @@
 
 static const char *directory(const struct setup *x)
 {
-    return x->s->options.dir != NULL ? x->s->options.dir : MACHINE_DIRECTORY;
+    if (x->s->options.dir == NULL) {
+        return MACHINE_DIRECTORY;
+    }
+    return x->s->options.dir;
 }
 
 /* Creates a directory with exactly this mode, regardless of the umask, because the daemon must read
@@ -33,10 +36,10 @@ static const char *directory(const struct setup *x)
 static enum err make_directory(struct cli *s, const char *path, mode_t mode)
 {
     bool created = false;
-    return file_make_directory(path, mode, &created) == ERR_OK &&
-                   (!created || chmod(path, mode) == 0)
-               ? ERR_OK
-               : cli_error(s, ERR_IO, "%s: %s", path, strerror(errno));
+    REQUIRE(file_make_directory(path, mode, &created) == ERR_OK &&
+                (!created || chmod(path, mode) == 0),
+            cli_error(s, ERR_IO, "%s: %s", path, strerror(errno)));
+    return ERR_OK;
 }
 
 /* -- the configuration ------------------------------------------------------------------------- */
@@ -75,9 +78,9 @@ static enum err install_config(struct setup *x)
         TRY(write_config(x, SERVICE_CONFIG));
     }
     (void)unlink(path); /* removes a dangling link */
-    return symlink(SERVICE_CONFIG, path) == 0
-               ? ERR_OK
-               : cli_error(x->s, ERR_IO, "%s: %s", path, strerror(errno));
+    REQUIRE(symlink(SERVICE_CONFIG, path) == 0,
+            cli_error(x->s, ERR_IO, "%s: %s", path, strerror(errno)));
+    return ERR_OK;
 }
 
 /* Returns true if the configured address can be compared with the given one as text. A configured
@@ -170,8 +173,13 @@ static enum err install_mtk_file(struct setup *x)
                          "file and run setup again",
                          x->mtk);
     }
-    TRY(x->s->options.dir == NULL ? write_drop_in(x) : ERR_OK);
-    return is_there ? ERR_OK : prepare_key(x);
+    if (x->s->options.dir == NULL) {
+        TRY(write_drop_in(x));
+    }
+    if (is_there) {
+        return ERR_OK;
+    }
+    return prepare_key(x);
 }
 
 /* -- the service -------------------------------------------------------------------------- */
@@ -224,7 +232,11 @@ static void put_word(FILE *out, const char *before, const char *word)
     const char *quote = word[strspn(word, plain)] == '\0' ? "" : "'";
     (void)fprintf(out, "%s%s", before, quote);
     for (; *word != '\0'; word++) {
-        (void)(*word == '\'' ? fputs("'\\''", out) : fputc(*word, out));
+        if (*word == '\'') {
+            (void)fputs("'\\''", out);
+        } else {
+            (void)fputc(*word, out);
+        }
     }
     (void)fputs(quote, out);
 }
@@ -274,7 +286,11 @@ enum err setup_install(struct setup *x)
                          "to run a member as your own user");
     }
     TRY(install_config(x));
-    TRY(x->tpm ? machine_tpm_setup(s) : install_mtk_file(x));
+    if (x->tpm) {
+        TRY(machine_tpm_setup(s));
+    } else {
+        TRY(install_mtk_file(x));
+    }
     choose_socket(x);
     if (is_listening(s)) {
         return ERR_OK;
@@ -284,9 +300,9 @@ enum err setup_install(struct setup *x)
         return start_by_hand(x);
     }
     (void)run_systemctl("daemon-reload", NULL, NULL);
-    return run_systemctl("enable", "--now", "ringkeep.service")
-               ? ERR_OK
-               : cli_error(s, ERR_UNREACHABLE,
-                           "setup: the service failed to start; see 'journalctl -u ringkeep', then "
-                           "run setup again");
+    REQUIRE(run_systemctl("enable", "--now", "ringkeep.service"),
+            cli_error(s, ERR_UNREACHABLE,
+                      "setup: the service failed to start; see 'journalctl -u ringkeep', then "
+                      "run setup again"));
+    return ERR_OK;
 }

@@ -53,7 +53,9 @@ static enum err generate(struct setup *x, bool new_core)
 enum err setup_passwords_take(struct setup *x, bool new_core)
 {
     struct cli *s = x->s;
-    TRY(s->options.secrets_out != NULL ? generate(x, new_core) : ERR_OK);
+    if (s->options.secrets_out != NULL) {
+        TRY(generate(x, new_core));
+    }
     TRY(take(x, "so", new_core));
     if (x->token != NULL) {
         return take(x, "domain", false);

@@ -11,7 +11,10 @@
 static enum p11_form form_of(CK_ATTRIBUTE_TYPE type)
 {
     const struct p11_rule *rule = p11_rule_find(type);
-    return rule == NULL ? P11_RAW : rule->form;
+    if (rule == NULL) {
+        return P11_RAW;
+    }
+    return rule->form;
 }
 
 const CK_ATTRIBUTE *p11_attr_find(const CK_ATTRIBUTE *attributes,
@@ -94,8 +97,10 @@ static CK_RV put_one(const CK_ATTRIBUTE *a, struct buf *out)
         return CKR_ATTRIBUTE_VALUE_INVALID;
     }
     if (form == P11_U64 || form == P11_MECHANISMS) {
-        return a->ulValueLen % sizeof(CK_ULONG) == 0 ? put_ulongs(a, out)
-                                                     : CKR_ATTRIBUTE_VALUE_INVALID;
+        if (a->ulValueLen % sizeof(CK_ULONG) != 0) {
+            return CKR_ATTRIBUTE_VALUE_INVALID;
+        }
+        return put_ulongs(a, out);
     }
     return rv_from_err(
         (int)template_put(out, (uint32_t)a->type, bytes_of(a->pValue, a->ulValueLen)));
@@ -139,8 +144,10 @@ CK_RV p11_attr_key_to_tlv(const CK_ATTRIBUTE *attributes,
 /* Returns a value's size in the caller's format, in which each u64 becomes a CK_ULONG. */
 static size_t native_size(enum p11_form form, struct bytes value)
 {
-    return form == P11_U64 || form == P11_MECHANISMS ? value.size / 8 * sizeof(CK_ULONG)
-                                                     : value.size;
+    if (form == P11_U64 || form == P11_MECHANISMS) {
+        return value.size / 8 * sizeof(CK_ULONG);
+    }
+    return value.size;
 }
 
 static void native_copy(enum p11_form form, struct bytes value, void *out)
@@ -184,9 +191,16 @@ static CK_RV copy_out_list(struct bytes list, CK_ATTRIBUTE *a)
         count++;
     }
     const size_t size = count * sizeof(CK_ATTRIBUTE), capacity = a->ulValueLen;
-    a->ulValueLen = a->pValue == NULL || capacity >= size ? size : CK_UNAVAILABLE_INFORMATION;
+    if (a->pValue == NULL || capacity >= size) {
+        a->ulValueLen = size;
+    } else {
+        a->ulValueLen = CK_UNAVAILABLE_INFORMATION;
+    }
     if (a->pValue == NULL || capacity < size) {
-        return a->pValue == NULL ? CKR_OK : CKR_BUFFER_TOO_SMALL;
+        if (a->pValue != NULL) {
+            return CKR_BUFFER_TOO_SMALL;
+        }
+        return CKR_OK;
     }
     at = 0;
     for (size_t i = 0; i < count && template_next(list, &at, &e) == ERR_OK; i++) {
@@ -195,7 +209,9 @@ static CK_RV copy_out_list(struct bytes list, CK_ATTRIBUTE *a)
         memcpy(&one, entry, sizeof(one));
         one.type = e.type;
         const CK_RV each = copy_out(form_of(e.type), e.value, &one);
-        rv = rv == CKR_OK ? each : rv;
+        if (rv == CKR_OK) {
+            rv = each;
+        }
         memcpy(entry, &one, sizeof(one));
     }
     return rv;
@@ -226,16 +242,25 @@ CK_RV p11_attr_fill(struct bytes tlv, bool is_key, CK_ATTRIBUTE *a)
     const enum err e = value_of(tlv, a->type, &computed, &value);
     if (e != ERR_OK) {
         a->ulValueLen = CK_UNAVAILABLE_INFORMATION;
-        return e == ERR_NOMEM ? CKR_HOST_MEMORY : CKR_ATTRIBUTE_TYPE_INVALID;
+        if (e == ERR_NOMEM) {
+            return CKR_HOST_MEMORY;
+        }
+        return CKR_ATTRIBUTE_TYPE_INVALID;
     }
     const enum p11_form form = form_of(a->type);
-    return form == P11_LIST ? copy_out_list(value, a) : copy_out(form, value, a);
+    if (form == P11_LIST) {
+        return copy_out_list(value, a);
+    }
+    return copy_out(form, value, a);
 }
 
 bool p11_attr_bool(struct bytes tlv, CK_ATTRIBUTE_TYPE type, bool fallback)
 {
     bool on = fallback;
-    return template_get_bool(tlv, (uint32_t)type, &on) == ERR_OK ? on : fallback;
+    if (template_get_bool(tlv, (uint32_t)type, &on) == ERR_OK) {
+        return on;
+    }
+    return fallback;
 }
 
 bool p11_attr_allows_mechanism(struct bytes tlv, CK_MECHANISM_TYPE mechanism)

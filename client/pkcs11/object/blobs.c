@@ -64,7 +64,11 @@ static CK_RV select_all(struct p11_session *s, struct selection *x)
     p11_lock();
     for (size_t i = 0; rv == CKR_OK && i < s->slot->count; i++) {
         const struct p11_object *o = &s->slot->objects[i];
-        rv = !o->gone && can_extract(o) ? select_one(x, o->handle) : CKR_OK;
+        if (!o->gone && can_extract(o)) {
+            rv = select_one(x, o->handle);
+        } else {
+            rv = CKR_OK;
+        }
     }
     p11_unlock();
     return rv;
@@ -81,11 +85,16 @@ static CK_RV load(struct p11_session *s,
                                                "with CKA_PRIVATE or CKA_TOKEN to extract it");
     }
     if (rv == CKR_OK && destroy) {
-        rv = p11_attr_bool(buf_bytes(&o->attributes), CKA_DESTROYABLE, true)
-                 ? p11_write_allowed(s, o->session == 0)
-                 : p11_refuse(CKR_ACTION_PROHIBITED, "an object has CKA_DESTROYABLE false");
+        if (p11_attr_bool(buf_bytes(&o->attributes), CKA_DESTROYABLE, true)) {
+            rv = p11_write_allowed(s, o->session == 0);
+        } else {
+            rv = p11_refuse(CKR_ACTION_PROHIBITED, "an object has CKA_DESTROYABLE false");
+        }
     }
-    return rv == CKR_OK ? p11_local_prepare(s, o, true) : rv;
+    if (rv != CKR_OK) {
+        return rv;
+    }
+    return p11_local_prepare(s, o, true);
 }
 
 /* Once an object may be gone, the blob is its only copy. The call must then succeed, because an
@@ -126,8 +135,12 @@ CK_RV p11_SIMExtract(CK_SESSION_HANDLE session,
         return CKR_ARGUMENTS_BAD;
     }
     CK_RV rv = take_passwords(form, n, sizes, secrets, passwords);
-    rv = rv == CKR_OK ? p11_write_allowed(s, false) : rv;
-    rv = rv == CKR_OK && count == 0 ? select_all(s, &x) : rv;
+    if (rv == CKR_OK) {
+        rv = p11_write_allowed(s, false);
+    }
+    if (rv == CKR_OK && count == 0) {
+        rv = select_all(s, &x);
+    }
     for (CK_ULONG i = 0; rv == CKR_OK && i < count; i++) {
         rv = select_one(&x, handles[i]);
     }
@@ -141,13 +154,22 @@ CK_RV p11_SIMExtract(CK_SESSION_HANDLE session,
     const int e = ringkeep_extract(p11_client(), s->slot->info.keyring_id, &request, blob, &made);
     if (e != ERR_OK && e != ERR_TOO_LARGE) {
         rv = p11_session_rv(s, e);
-        return e == ERR_USAGE ? CKR_ARGUMENTS_BAD : rv;
+        if (e == ERR_USAGE) {
+            return CKR_ARGUMENTS_BAD;
+        }
+        return rv;
     }
     *size = made;
     if (e == ERR_TOO_LARGE) {
-        return blob == NULL ? CKR_OK : CKR_BUFFER_TOO_SMALL;
+        if (blob != NULL) {
+            return CKR_BUFFER_TOO_SMALL;
+        }
+        return CKR_OK;
     }
-    return destroy != CK_FALSE ? destroy_all(s, &x) : CKR_OK;
+    if (destroy == CK_FALSE) {
+        return CKR_OK;
+    }
+    return destroy_all(s, &x);
 }
 
 /* -- insert -- */
@@ -186,13 +208,20 @@ CK_RV p11_SIMInsert(CK_SESSION_HANDLE session,
         return CKR_ARGUMENTS_BAD;
     }
     CK_RV rv = take_passwords(form, m, sizes, secrets, passwords);
-    rv = rv == CKR_OK ? p11_write_allowed(s, false) : rv;
-    rv = rv == CKR_OK ? rv_from_err(ringkeep_blob_info(blob, size, &info)) : rv;
+    if (rv == CKR_OK) {
+        rv = p11_write_allowed(s, false);
+    }
+    if (rv == CKR_OK) {
+        rv = rv_from_err(ringkeep_blob_info(blob, size, &info));
+    }
     P11_TRY(rv);
     const bool fits = handles != NULL && *count >= info.objects;
     *count = info.objects;
     if (!fits) {
-        return handles == NULL ? CKR_OK : CKR_BUFFER_TOO_SMALL;
+        if (handles != NULL) {
+            return CKR_BUFFER_TOO_SMALL;
+        }
+        return CKR_OK;
     }
     const bool read_only = (s->flags & CKF_RW_SESSION) == 0;
     const struct ringkeep_insertion request = { blob, size, passwords, m,
@@ -203,7 +232,10 @@ CK_RV p11_SIMInsert(CK_SESSION_HANDLE session,
     if (e == ERR_PROHIBITED && read_only) {
         return p11_write_allowed(s, true);
     }
-    return e == ERR_OK ? a.rv : p11_session_rv(s, e);
+    if (e == ERR_OK) {
+        return a.rv;
+    }
+    return p11_session_rv(s, e);
 }
 
 /* -- sign -- */
@@ -230,7 +262,10 @@ static CK_RV sign_all(struct p11_session *s,
                       const struct ringkeep_use *use,
                       const struct messages *m)
 {
-    const size_t batch_size = m->count < SIGNATURES_AT_ONCE ? m->count : SIGNATURES_AT_ONCE;
+    size_t batch_size = SIGNATURES_AT_ONCE;
+    if (m->count < SIGNATURES_AT_ONCE) {
+        batch_size = m->count;
+    }
     struct ringkeep_item *items = calloc(batch_size, sizeof *items);
     bool small = false;
     int e = items == NULL ? ERR_NOMEM : ERR_OK;
@@ -247,10 +282,15 @@ static CK_RV sign_all(struct p11_session *s,
             small = small || items[i].out_size > m->signature_sizes[at + i];
             m->signature_sizes[at + i] = items[i].out_size;
         }
-        e = small && e == ERR_TOO_LARGE ? ERR_OK : e;
+        if (small && e == ERR_TOO_LARGE) {
+            e = ERR_OK;
+        }
     }
     free(items);
-    return e == ERR_OK && small ? CKR_BUFFER_TOO_SMALL : p11_session_rv(s, e);
+    if (e == ERR_OK && small) {
+        return CKR_BUFFER_TOO_SMALL;
+    }
+    return p11_session_rv(s, e);
 }
 
 /* NOLINTNEXTLINE(readability-function-size): Luna's parameters */
@@ -281,9 +321,15 @@ CK_RV p11_SIMMultiSign(CK_SESSION_HANDLE session,
         return CKR_MECHANISM_INVALID;
     }
     CK_RV rv = take_passwords(form, m, sizes, secrets, passwords);
-    rv = rv == CKR_OK ? p11_write_allowed(s, false) : rv;
-    rv = rv == CKR_OK ? p11_param_encode(mechanism, &parameter) : rv;
-    rv = rv == CKR_OK ? rv_from_err(ringkeep_blob_info(blob, size, &info)) : rv;
+    if (rv == CKR_OK) {
+        rv = p11_write_allowed(s, false);
+    }
+    if (rv == CKR_OK) {
+        rv = p11_param_encode(mechanism, &parameter);
+    }
+    if (rv == CKR_OK) {
+        rv = rv_from_err(ringkeep_blob_info(blob, size, &info));
+    }
     struct ringkeep_use use = { .operation = RINGKEEP_SIGN,
                                 .key = { .blob = blob, .blob_size = size },
                                 .mechanism = p11_mechanism_canonical(mechanism->mechanism),
@@ -294,10 +340,15 @@ CK_RV p11_SIMMultiSign(CK_SESSION_HANDLE session,
                                                     RINGKEEP_SESSION_KEY };
         rv = p11_session_rv(s, ringkeep_insert(p11_client(), s->slot->info.keyring_id, &request,
                                                p11_on_copy, &unlocked));
-        rv = rv == CKR_OK && unlocked.blob.size == 0 ? CKR_HOST_MEMORY : rv;
+        if (rv == CKR_OK && unlocked.blob.size == 0) {
+            rv = CKR_HOST_MEMORY;
+        }
         use.key = p11_key_of(&unlocked);
     }
-    return rv == CKR_OK ? sign_all(s, &use, &messages) : rv;
+    if (rv != CKR_OK) {
+        return rv;
+    }
+    return sign_all(s, &use, &messages);
 }
 
 CK_RV p11_SMKRollover(CK_SESSION_HANDLE session, CK_ULONG start)
@@ -306,7 +357,10 @@ CK_RV p11_SMKRollover(CK_SESSION_HANDLE session, CK_ULONG start)
     P11_TRY(start > 1 ? CKR_ARGUMENTS_BAD : p11_write_allowed(s, true));
     const int e = ringkeep_masking_rollover(p11_client(), s->slot->info.keyring_id, start == 1);
     if (e == ERR_MASKING_STATE) {
-        return start == 1 ? CKR_OPERATION_ACTIVE : CKR_OPERATION_NOT_INITIALIZED;
+        if (start == 1) {
+            return CKR_OPERATION_ACTIVE;
+        }
+        return CKR_OPERATION_NOT_INITIALIZED;
     }
     return p11_session_rv(s, e);
 }
@@ -324,8 +378,13 @@ static CK_RV read_source(CK_SESSION_HANDLE session,
     *slot = s->slot->info;
     p11_unlock();
     CK_RV rv = p11_write_allowed(s, false);
-    rv = rv == CKR_OK ? p11_object_get(s, handle, o) : rv;
-    return rv == CKR_OK && p11_object_is_profile(o) ? CKR_ACTION_PROHIBITED : rv;
+    if (rv == CKR_OK) {
+        rv = p11_object_get(s, handle, o);
+    }
+    if (rv == CKR_OK && p11_object_is_profile(o)) {
+        return CKR_ACTION_PROHIBITED;
+    }
+    return rv;
 }
 
 CK_RV p11_CloneObject(CK_SESSION_HANDLE target,
@@ -339,9 +398,14 @@ CK_RV p11_CloneObject(CK_SESSION_HANDLE target,
     (void)type;
     CK_RV rv = read_source(source, handle, &slot, &o);
     P11_ENTER(s, target);
-    rv = rv == CKR_OK ? p11_write_allowed(s, o.session == 0) : rv;
+    if (rv == CKR_OK) {
+        rv = p11_write_allowed(s, o.session == 0);
+    }
     if (rv != CKR_OK || copy == NULL) {
-        return rv != CKR_OK ? rv : CKR_ARGUMENTS_BAD;
+        if (rv != CKR_OK) {
+            return rv;
+        }
+        return CKR_ARGUMENTS_BAD;
     }
     if (p11_object_is_local(&o)) {
         return p11_local_copy(s, &o, NULL, 0, copy);
@@ -351,5 +415,8 @@ CK_RV p11_CloneObject(CK_SESSION_HANDLE target,
     const struct ringkeep_key key = p11_key_of(&o);
     struct insertion a = { s, copy, CKR_OK };
     const int e = ringkeep_clone(&from, &to, &key, 1, on_inserted, &a);
-    return e == ERR_OK ? a.rv : rv_from_err(e);
+    if (e == ERR_OK) {
+        return a.rv;
+    }
+    return rv_from_err(e);
 }

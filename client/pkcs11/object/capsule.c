@@ -30,7 +30,10 @@ static CK_RV get_key(struct p11_session *s,
     const CK_RV rv = p11_object_get(s, p->key, o);
     const struct bytes a = buf_bytes(&o->attributes);
     if (rv != CKR_OK) {
-        return rv == CKR_OBJECT_HANDLE_INVALID ? CKR_KEY_HANDLE_INVALID : rv;
+        if (rv == CKR_OBJECT_HANDLE_INVALID) {
+            return CKR_KEY_HANDLE_INVALID;
+        }
+        return rv;
     }
     if (template_get_u64(a, CKA_KEY_TYPE, &type) != ERR_OK ||
         template_get_u64(a, CKA_PARAMETER_SET, &set) != ERR_OK || type != CKK_ML_KEM) {
@@ -43,8 +46,10 @@ static CK_RV get_key(struct p11_session *s,
     if (!p11_attr_allows_mechanism(a, p->mechanism->mechanism)) {
         return CKR_MECHANISM_INVALID;
     }
-    return p11_attr_bool(a, p->usage, false) ? p11_local_prepare(s, o, true)
-                                             : CKR_KEY_FUNCTION_NOT_PERMITTED;
+    if (!p11_attr_bool(a, p->usage, false)) {
+        return CKR_KEY_FUNCTION_NOT_PERMITTED;
+    }
+    return p11_local_prepare(s, o, true);
 }
 
 /* Creates the shared secret key. Encapsulates into `out`, or decapsulates `data` if out is NULL. */
@@ -62,9 +67,15 @@ static CK_RV create_secret(struct p11_session *s,
                           .token = p11_flag_of(p->attributes, p->count, CKA_TOKEN, false) };
     const uint8_t *keyring = s->slot->info.keyring_id;
     CK_RV rv = p11_write_allowed(s, m.token);
-    rv = rv == CKR_OK ? p11_param_encode(p->mechanism, &parameter) : rv;
-    rv = rv == CKR_OK ? p11_attr_key_to_tlv(p->attributes, p->count, NULL, &tlv) : rv;
-    rv = rv == CKR_OK ? rv_from_err((int)p11_rule_narrow(&tlv)) : rv;
+    if (rv == CKR_OK) {
+        rv = p11_param_encode(p->mechanism, &parameter);
+    }
+    if (rv == CKR_OK) {
+        rv = p11_attr_key_to_tlv(p->attributes, p->count, NULL, &tlv);
+    }
+    if (rv == CKR_OK) {
+        rv = rv_from_err((int)p11_rule_narrow(&tlv));
+    }
     P11_TRY(rv);
     int error = 0;
     if (out != NULL) {
@@ -81,7 +92,11 @@ static CK_RV create_secret(struct p11_session *s,
                                                   m.token };
         error = ringkeep_decapsulate(p11_client(), keyring, &with, p11_on_made, &m);
     }
-    rv = error == (int)ERR_NOTFOUND ? CKR_KEY_HANDLE_INVALID : p11_made_result(&m, error, 1);
+    if (error == (int)ERR_NOTFOUND) {
+        rv = CKR_KEY_HANDLE_INVALID;
+    } else {
+        rv = p11_made_result(&m, error, 1);
+    }
     if (rv == CKR_OK) {
         *key = m.handles[0];
     }
@@ -115,9 +130,13 @@ CK_RV p11_EncapsulateKey(CK_SESSION_HANDLE session,
         size_t size = row->result_size;
         const bool fits = out != NULL && *out_size >= size;
         *out_size = size;
-        rv = fits          ? create_secret(s, &p, &o, bytes_of(NULL, 0), out, &size, key)
-             : out == NULL ? CKR_OK
-                           : CKR_BUFFER_TOO_SMALL;
+        if (fits) {
+            rv = create_secret(s, &p, &o, bytes_of(NULL, 0), out, &size, key);
+        } else if (out == NULL) {
+            rv = CKR_OK;
+        } else {
+            rv = CKR_BUFFER_TOO_SMALL;
+        }
     }
     p11_object_clear(&o);
     return rv;
@@ -142,9 +161,11 @@ CK_RV p11_DecapsulateKey(CK_SESSION_HANDLE session,
     }
     CK_RV rv = get_key(s, &p, &o, &row);
     if (rv == CKR_OK) {
-        rv = size == row->result_size
-                 ? create_secret(s, &p, &o, bytes_of(data, size), NULL, NULL, key)
-                 : CKR_WRAPPED_KEY_LEN_RANGE;
+        if (size == row->result_size) {
+            rv = create_secret(s, &p, &o, bytes_of(data, size), NULL, NULL, key);
+        } else {
+            rv = CKR_WRAPPED_KEY_LEN_RANGE;
+        }
     }
     p11_object_clear(&o);
     return rv;

@@ -18,15 +18,19 @@ static enum err secret_template(CK_ULONG size, struct buf *tlv)
     const CK_ULONG min_size = mechanism_generator(CKK_GENERIC_SECRET)->minimum;
     TRY(template_put_bool(tlv, CKA_SENSITIVE, false));
     TRY(template_put_bool(tlv, CKA_EXTRACTABLE, true));
-    return size == ANY_SIZE
-               ? ERR_OK
-               : template_put_u64(tlv, CKA_VALUE_LEN, size < min_size ? min_size : size);
+    if (size == ANY_SIZE) {
+        return ERR_OK;
+    }
+    return template_put_u64(tlv, CKA_VALUE_LEN, size < min_size ? min_size : size);
 }
 
 /* Maps the error, and names policy readable_derived if that is the cause. The core does not. */
 static CK_RV explain(struct p11_session *s, int error)
 {
-    const CK_RV rv = error == (int)ERR_NOTFOUND ? CKR_KEY_HANDLE_INVALID : p11_session_rv(s, error);
+    CK_RV rv = CKR_KEY_HANDLE_INVALID;
+    if (error != (int)ERR_NOTFOUND) {
+        rv = p11_session_rv(s, error);
+    }
     if (error != (int)ERR_TEMPLATE && error != (int)ERR_SENSITIVE) {
         return rv;
     }
@@ -34,9 +38,11 @@ static CK_RV explain(struct p11_session *s, int error)
     s->slot->policies_known = false;
     const bool allowed = policy_on(p11_slot_bounds(s->slot).policies, POLICY_READABLE_DERIVED);
     p11_unlock();
-    return allowed ? rv
-                   : p11_refuse(CKR_ACTION_PROHIBITED,
-                                "CKM_HKDF_DATA needs keyring policy readable_derived=1");
+    if (allowed) {
+        return rv;
+    }
+    return p11_refuse(CKR_ACTION_PROHIBITED,
+                      "CKM_HKDF_DATA needs keyring policy readable_derived=1");
 }
 
 static CK_RV derive(struct p11_session *s,
@@ -53,8 +59,12 @@ static CK_RV derive(struct p11_session *s,
     size_t got = mechanism_generator(CKK_GENERIC_SECRET)->maximum;
     uint8_t *at = NULL;
     CK_RV rv = p11_param_encode(mechanism, &parameter);
-    rv = rv == CKR_OK ? rv_from_err((int)secret_template(size, &tlv)) : rv;
-    rv = rv == CKR_OK ? rv_from_err((int)buf_reserve(out, got, got, &at)) : rv;
+    if (rv == CKR_OK) {
+        rv = rv_from_err((int)secret_template(size, &tlv));
+    }
+    if (rv == CKR_OK) {
+        rv = rv_from_err((int)buf_reserve(out, got, got, &at));
+    }
     P11_TRY(rv);
     int error = ringkeep_derive(p11_client(), keyring, &from, CKM_HKDF_DERIVE, parameter.data,
                                 parameter.size, tlv.data, tlv.size, false, p11_on_copy, &secret);
@@ -67,7 +77,10 @@ static CK_RV derive(struct p11_session *s,
         return explain(s, error);
     }
     out->size = got;
-    return size == ANY_SIZE || got >= size ? CKR_OK : CKR_DEVICE_ERROR;
+    if (size == ANY_SIZE || got >= size) {
+        return CKR_OK;
+    }
+    return CKR_DEVICE_ERROR;
 }
 
 /* Creates the data object from the caller's template, with `value` replacing CKA_VALUE_LEN. */
@@ -117,13 +130,21 @@ CK_RV p11_derive_data(struct p11_session *s,
     BUF_SCOPED value = { 0 };
     const CK_ULONG size = p11_ulong_of(list, count, CKA_VALUE_LEN);
     CK_RV rv = p11_object_get(s, base_key, &base);
-    rv = rv == CKR_OBJECT_HANDLE_INVALID ? CKR_KEY_HANDLE_INVALID : rv;
+    if (rv == CKR_OBJECT_HANDLE_INVALID) {
+        rv = CKR_KEY_HANDLE_INVALID;
+    }
     if (rv == CKR_OK && !p11_attr_allows_mechanism(buf_bytes(&base.attributes), CKM_HKDF_DATA)) {
         rv = CKR_MECHANISM_INVALID;
     }
-    rv = rv == CKR_OK ? check_template(list, count) : rv;
-    rv = rv == CKR_OK ? p11_write_allowed(s, p11_flag_of(list, count, CKA_TOKEN, false)) : rv;
-    rv = rv == CKR_OK ? derive(s, mechanism, &base, size, &value) : rv;
+    if (rv == CKR_OK) {
+        rv = check_template(list, count);
+    }
+    if (rv == CKR_OK) {
+        rv = p11_write_allowed(s, p11_flag_of(list, count, CKA_TOKEN, false));
+    }
+    if (rv == CKR_OK) {
+        rv = derive(s, mechanism, &base, size, &value);
+    }
     if (rv == CKR_OK) {
         const CK_ATTRIBUTE a = { CKA_VALUE, value.data, size == ANY_SIZE ? value.size : size };
         rv = create_data(s, list, count, a, out);

@@ -14,9 +14,16 @@
 static const struct mechanism_row *generator_of(CK_MECHANISM_TYPE type)
 {
     /* GnuTLS 3.7 and Knot pass the signature mechanism to generate an EdDSA key pair. */
-    const struct mechanism_row *row =
-        type == CKM_EDDSA ? mechanism_generator(CKK_EC_EDWARDS) : mechanism_find(type);
-    return row == NULL || row->needed == 0 ? NULL : row;
+    const struct mechanism_row *row;
+    if (type == CKM_EDDSA) {
+        row = mechanism_generator(CKK_EC_EDWARDS);
+    } else {
+        row = mechanism_find(type);
+    }
+    if (row == NULL || row->needed == 0) {
+        return NULL;
+    }
+    return row;
 }
 
 /* Whether the mechanism generates secret keys, or with `pair` key pairs. */
@@ -54,10 +61,18 @@ static CK_RV generate_key(struct p11_session *s,
         return CKR_MECHANISM_INVALID;
     }
     CK_RV rv = p11_write_allowed(s, m.token);
-    rv = rv == CKR_OK ? p11_rule_create(CKO_SECRET_KEY, attributes, count) : rv;
-    rv = rv == CKR_OK ? p11_generation_check(mechanism, attributes, count) : rv;
-    rv = rv == CKR_OK ? p11_attr_key_to_tlv(attributes, count, NULL, &tlv) : rv;
-    rv = rv == CKR_OK ? rv_from_err((int)p11_rule_narrow(&tlv)) : rv;
+    if (rv == CKR_OK) {
+        rv = p11_rule_create(CKO_SECRET_KEY, attributes, count);
+    }
+    if (rv == CKR_OK) {
+        rv = p11_generation_check(mechanism, attributes, count);
+    }
+    if (rv == CKR_OK) {
+        rv = p11_attr_key_to_tlv(attributes, count, NULL, &tlv);
+    }
+    if (rv == CKR_OK) {
+        rv = rv_from_err((int)p11_rule_narrow(&tlv));
+    }
     if (rv == CKR_OK) {
         rv = p11_made_result(&m, p11_generate_secret(&m, mechanism->mechanism, buf_bytes(&tlv)), 1);
     }
@@ -74,9 +89,10 @@ CK_RV p11_GenerateKey(CK_SESSION_HANDLE session,
                       CK_OBJECT_HANDLE_PTR key)
 {
     P11_ENTER(s, session);
-    return mechanism == NULL || key == NULL || (attributes == NULL && count > 0)
-               ? CKR_ARGUMENTS_BAD
-               : generate_key(s, mechanism, attributes, count, key);
+    if (mechanism == NULL || key == NULL || (attributes == NULL && count > 0)) {
+        return CKR_ARGUMENTS_BAD;
+    }
+    return generate_key(s, mechanism, attributes, count, key);
 }
 
 /* -- pairs ----------------------------------------------------------------------------- */
@@ -104,11 +120,16 @@ static CK_RV to_lists(struct pair_template public_one,
         rv = rv_from_err(token ? (int)template_put_bool(public_tlv, CKA_TOKEN, true)
                                : (int)template_put_bool(public_tlv, CKA_PRIVATE, true));
     }
-    rv = rv == CKR_OK ? rv_from_err((int)p11_rule_narrow(public_tlv)) : rv;
-    rv = rv == CKR_OK
-             ? p11_attr_key_to_tlv(private_one.attributes, private_one.count, NULL, private_tlv)
-             : rv;
-    return rv == CKR_OK ? rv_from_err((int)p11_rule_narrow(private_tlv)) : rv;
+    if (rv == CKR_OK) {
+        rv = rv_from_err((int)p11_rule_narrow(public_tlv));
+    }
+    if (rv == CKR_OK) {
+        rv = p11_attr_key_to_tlv(private_one.attributes, private_one.count, NULL, private_tlv);
+    }
+    if (rv != CKR_OK) {
+        return rv;
+    }
+    return rv_from_err((int)p11_rule_narrow(private_tlv));
 }
 
 /* The attributes copied from the generated public key. All others come from the template. */
@@ -149,14 +170,18 @@ static CK_RV to_session(struct p11_session *s, struct pair_template t, CK_OBJECT
     BUF_SCOPED tlv = { 0 };
     struct p11_made m = { .session = s };
     CK_RV rv = p11_object_get(s, *handle, &made);
-    rv = rv == CKR_OK ? rv_from_err((int)import_list(t, &made, &tlv)) : rv;
+    if (rv == CKR_OK) {
+        rv = rv_from_err((int)import_list(t, &made, &tlv));
+    }
     if (rv == CKR_OK) {
         rv = p11_made_result(&m,
                              ringkeep_import(p11_client(), s->slot->info.keyring_id, tlv.data,
                                              tlv.size, NULL, 0, false, p11_on_made, &m),
                              1);
     }
-    rv = rv == CKR_OK ? p11_destroy(s, *handle) : rv;
+    if (rv == CKR_OK) {
+        rv = p11_destroy(s, *handle);
+    }
     if (rv == CKR_OK) {
         *handle = m.handles[0];
     }
@@ -169,10 +194,13 @@ static CK_RV check_templates(const CK_MECHANISM *mechanism,
                              struct pair_template private_one)
 {
     CK_RV rv = p11_rule_create(CKO_PUBLIC_KEY, public_one.attributes, public_one.count);
-    rv = rv == CKR_OK ? p11_rule_create(CKO_PRIVATE_KEY, private_one.attributes, private_one.count)
-                      : rv;
-    return rv == CKR_OK ? p11_generation_check(mechanism, public_one.attributes, public_one.count)
-                        : rv;
+    if (rv == CKR_OK) {
+        rv = p11_rule_create(CKO_PRIVATE_KEY, private_one.attributes, private_one.count);
+    }
+    if (rv != CKR_OK) {
+        return rv;
+    }
+    return p11_generation_check(mechanism, public_one.attributes, public_one.count);
 }
 
 static CK_RV generate_pair(struct p11_session *s,
@@ -189,11 +217,15 @@ static CK_RV generate_pair(struct p11_session *s,
         return CKR_MECHANISM_INVALID;
     }
     CK_RV rv = p11_write_allowed(s, token);
-    rv = rv == CKR_OK ? check_templates(mechanism, public_one, private_one) : rv;
+    if (rv == CKR_OK) {
+        rv = check_templates(mechanism, public_one, private_one);
+    }
     if (rv == CKR_OK && !token && is_token_object(public_one, false)) {
         rv = CKR_TEMPLATE_INCONSISTENT; /* the public key would outlive the private key */
     }
-    rv = rv == CKR_OK ? to_lists(public_one, private_one, &public_tlv, &private_tlv) : rv;
+    if (rv == CKR_OK) {
+        rv = to_lists(public_one, private_one, &public_tlv, &private_tlv);
+    }
     if (rv == CKR_OK) {
         rv = p11_made_result(&m,
                              ringkeep_generate(p11_client(), s->slot->info.keyring_id,

@@ -16,7 +16,10 @@ static CK_RV get_key(struct p11_session *s,
 {
     const CK_RV rv = p11_object_get(s, handle, o);
     if (rv != CKR_OK) {
-        return rv == CKR_OBJECT_HANDLE_INVALID ? invalid_rv : rv;
+        if (rv == CKR_OBJECT_HANDLE_INVALID) {
+            return invalid_rv;
+        }
+        return rv;
     }
     return p11_local_prepare(s, o, true);
 }
@@ -33,12 +36,13 @@ static CK_RV copy_in_core(struct p11_session *s,
     BUF_SCOPED tlv = { 0 };
     const struct ringkeep_key key = p11_key_of(o);
     const CK_RV rv = p11_attr_to_tlv(attributes, count, NULL, &tlv);
-    return rv != CKR_OK
-               ? rv
-               : p11_made_result(m,
-                                 ringkeep_copy(p11_client(), s->slot->info.keyring_id, &key,
-                                               tlv.data, tlv.size, m->token, p11_on_made, m),
-                                 1);
+    if (rv != CKR_OK) {
+        return rv;
+    }
+    return p11_made_result(m,
+                           ringkeep_copy(p11_client(), s->slot->info.keyring_id, &key, tlv.data,
+                                         tlv.size, m->token, p11_on_made, m),
+                           1);
 }
 
 /* Returns true if the copy of an unsealed object must be sealed: it is private or a session key. */
@@ -72,8 +76,11 @@ static CK_RV copy_object(struct p11_session *s,
     }
     CK_RV rv = p11_write_allowed(s, m.token);
     if (rv == CKR_OK) {
-        rv = seal ? p11_local_seal(s, o, attributes, count, &m)
-                  : copy_in_core(s, o, attributes, count, &m);
+        if (seal) {
+            rv = p11_local_seal(s, o, attributes, count, &m);
+        } else {
+            rv = copy_in_core(s, o, attributes, count, &m);
+        }
     }
     *out = m.handles[0];
     return rv;
@@ -88,7 +95,9 @@ static CK_RV copy(struct p11_session *s,
     struct p11_object o = { 0 };
     CK_OBJECT_HANDLE made = 0;
     CK_RV rv = p11_object_get(s, object, &o);
-    rv = rv == CKR_OK ? copy_object(s, &o, attributes, count, &made) : rv;
+    if (rv == CKR_OK) {
+        rv = copy_object(s, &o, attributes, count, &made);
+    }
     if (rv == CKR_OK) {
         *out = made;
     }
@@ -103,9 +112,10 @@ CK_RV p11_CopyObject(CK_SESSION_HANDLE session,
                      CK_OBJECT_HANDLE_PTR out)
 {
     P11_ENTER(s, session);
-    return out == NULL || (attributes == NULL && count > 0)
-               ? CKR_ARGUMENTS_BAD
-               : copy(s, object, attributes, count, out);
+    if (out == NULL || (attributes == NULL && count > 0)) {
+        return CKR_ARGUMENTS_BAD;
+    }
+    return copy(s, object, attributes, count, out);
 }
 
 /* -- wrap ------------------------------------------------------------------------------- */
@@ -152,7 +162,10 @@ static CK_RV wrap(struct p11_session *s,
     if (fits) {
         memcpy(out, wrapped, made);
     }
-    return fits || length_query ? CKR_OK : CKR_BUFFER_TOO_SMALL;
+    if (fits || length_query) {
+        return CKR_OK;
+    }
+    return CKR_BUFFER_TOO_SMALL;
 }
 
 CK_RV p11_WrapKey(CK_SESSION_HANDLE session,
@@ -171,8 +184,12 @@ CK_RV p11_WrapKey(CK_SESSION_HANDLE session,
         rv = CKR_MECHANISM_INVALID;
     } else {
         rv = get_key(s, wrapping_key, CKR_WRAPPING_KEY_HANDLE_INVALID, &by);
-        rv = rv == CKR_OK ? get_key(s, key, CKR_KEY_HANDLE_INVALID, &target) : rv;
-        rv = rv == CKR_OK ? wrap(s, mechanism, &by, &target, wrapped, wrapped_size) : rv;
+        if (rv == CKR_OK) {
+            rv = get_key(s, key, CKR_KEY_HANDLE_INVALID, &target);
+        }
+        if (rv == CKR_OK) {
+            rv = wrap(s, mechanism, &by, &target, wrapped, wrapped_size);
+        }
     }
     p11_object_clear(&by);
     p11_object_clear(&target);
@@ -196,9 +213,15 @@ static CK_RV from_rv(const struct from_key *f, const struct p11_made *m, int err
 {
     switch (error) {
         case (int)ERR_KEY_TYPE:
-            return f->unwrap ? CKR_UNWRAPPING_KEY_TYPE_INCONSISTENT : CKR_KEY_TYPE_INCONSISTENT;
+            if (f->unwrap) {
+                return CKR_UNWRAPPING_KEY_TYPE_INCONSISTENT;
+            }
+            return CKR_KEY_TYPE_INCONSISTENT;
         case (int)ERR_NOTFOUND:
-            return f->unwrap ? CKR_UNWRAPPING_KEY_HANDLE_INVALID : CKR_KEY_HANDLE_INVALID;
+            if (f->unwrap) {
+                return CKR_UNWRAPPING_KEY_HANDLE_INVALID;
+            }
+            return CKR_KEY_HANDLE_INVALID;
         default: return p11_made_result(m, error, 1);
     }
 }
@@ -209,9 +232,9 @@ static enum err narrow(const struct from_key *f, struct buf *tlv)
 {
     struct bytes value = { 0 };
     for (uint32_t usage = CKA_WRAP; !f->unwrap && usage <= CKA_UNWRAP; usage++) {
-        TRY(template_get(buf_bytes(tlv), usage, &value) == ERR_OK
-                ? template_put_bool(tlv, usage, false)
-                : ERR_OK);
+        if (template_get(buf_bytes(tlv), usage, &value) == ERR_OK) {
+            TRY(template_put_bool(tlv, usage, false));
+        }
     }
     return p11_rule_narrow(tlv);
 }
@@ -246,10 +269,18 @@ static CK_RV make_from(struct p11_session *s, const struct from_key *f, CK_OBJEC
     }
     CK_RV rv = get_key(s, f->key,
                        f->unwrap ? CKR_UNWRAPPING_KEY_HANDLE_INVALID : CKR_KEY_HANDLE_INVALID, &o);
-    rv = rv == CKR_OK ? p11_write_allowed(s, m.token) : rv;
-    rv = rv == CKR_OK ? p11_param_encode(f->mechanism, &parameter) : rv;
-    rv = rv == CKR_OK ? p11_attr_key_to_tlv(f->attributes, f->count, NULL, &tlv) : rv;
-    rv = rv == CKR_OK ? rv_from_err((int)narrow(f, &tlv)) : rv;
+    if (rv == CKR_OK) {
+        rv = p11_write_allowed(s, m.token);
+    }
+    if (rv == CKR_OK) {
+        rv = p11_param_encode(f->mechanism, &parameter);
+    }
+    if (rv == CKR_OK) {
+        rv = p11_attr_key_to_tlv(f->attributes, f->count, NULL, &tlv);
+    }
+    if (rv == CKR_OK) {
+        rv = rv_from_err((int)narrow(f, &tlv));
+    }
     if (rv == CKR_OK) {
         const struct ringkeep_key key = p11_key_of(&o);
         rv = from_rv(f, &m, send_request(s, f, &key, &parameter, &tlv, &m));
@@ -273,9 +304,10 @@ CK_RV p11_UnwrapKey(CK_SESSION_HANDLE session,
     const struct from_key f = { mechanism, unwrapping_key, bytes_of(wrapped, wrapped_size),
                                 true,      attributes,     count };
     P11_ENTER(s, session);
-    return mechanism == NULL || key == NULL || wrapped == NULL || (attributes == NULL && count > 0)
-               ? CKR_ARGUMENTS_BAD
-               : make_from(s, &f, key);
+    if (mechanism == NULL || key == NULL || wrapped == NULL || (attributes == NULL && count > 0)) {
+        return CKR_ARGUMENTS_BAD;
+    }
+    return make_from(s, &f, key);
 }
 
 CK_RV p11_DeriveKey(CK_SESSION_HANDLE session,
@@ -290,9 +322,10 @@ CK_RV p11_DeriveKey(CK_SESSION_HANDLE session,
     if (mechanism == NULL || key == NULL || (attributes == NULL && count > 0)) {
         return CKR_ARGUMENTS_BAD;
     }
-    return mechanism->mechanism == CKM_HKDF_DATA
-               ? p11_derive_data(s, mechanism, base_key, attributes, count, key)
-               : make_from(s, &f, key);
+    if (mechanism->mechanism == CKM_HKDF_DATA) {
+        return p11_derive_data(s, mechanism, base_key, attributes, count, key);
+    }
+    return make_from(s, &f, key);
 }
 
 /* -- revealed values -- */
@@ -349,7 +382,9 @@ static struct p11_work *awaiting_login(struct p11_session *s)
     for (size_t i = 0; i < sizeof(s->work) / sizeof(s->work[0]); i++) {
         struct p11_work *w = &s->work[i];
         const bool needs_login = w->kind != P11_NONE && (w->always_authenticate || w->assigned);
-        last = needs_login && (last == NULL || w->number > last->number) ? w : last;
+        if (needs_login && (last == NULL || w->number > last->number)) {
+            last = w;
+        }
     }
     return last;
 }
@@ -374,12 +409,19 @@ CK_RV p11_context_login(struct p11_session *s, const void *pin, CK_ULONG size)
         return CKR_OPERATION_NOT_INITIALIZED;
     }
     if (pin == NULL || size == 0 || size > LIMIT_PASSWORD) {
-        return pin == NULL ? CKR_ARGUMENTS_BAD : CKR_PIN_INCORRECT;
+        if (pin == NULL) {
+            return CKR_ARGUMENTS_BAD;
+        }
+        return CKR_PIN_INCORRECT;
     }
-    const int error = w->assigned ? ringkeep_key_authorize(p11_client(), keyring, w->object_id, pin,
-                                                           size, w->authorization)
-                                  : ringkeep_context_login(p11_client(), keyring, w->object_id, pin,
-                                                           size, w->authorization);
+    int error;
+    if (w->assigned) {
+        error = ringkeep_key_authorize(p11_client(), keyring, w->object_id, pin, size,
+                                       w->authorization);
+    } else {
+        error = ringkeep_context_login(p11_client(), keyring, w->object_id, pin, size,
+                                       w->authorization);
+    }
     if (error != 0) {
         return p11_session_rv(s, error);
     }

@@ -21,7 +21,10 @@ static struct p11_key_verdict require(bool holds, CK_RV rv, const char *rule)
 
 static struct bytes value_of(const CK_ATTRIBUTE *a)
 {
-    return a == NULL || a->pValue == NULL ? bytes_of(NULL, 0) : bytes_of(a->pValue, a->ulValueLen);
+    if (a == NULL || a->pValue == NULL) {
+        return bytes_of(NULL, 0);
+    }
+    return bytes_of(a->pValue, a->ulValueLen);
 }
 
 static CK_ULONG number_of(const struct p11_key_template *t, CK_ATTRIBUTE_TYPE type)
@@ -31,9 +34,14 @@ static CK_ULONG number_of(const struct p11_key_template *t, CK_ATTRIBUTE_TYPE ty
 
 static CK_KEY_TYPE key_type_of(const struct p11_key_template *t)
 {
-    const struct mechanism_row *row =
-        t->mechanism == NULL ? NULL : mechanism_find(t->mechanism->mechanism);
-    return row != NULL && row->needed != 0 ? row->key_type[0] : number_of(t, CKA_KEY_TYPE);
+    const struct mechanism_row *row = NULL;
+    if (t->mechanism != NULL) {
+        row = mechanism_find(t->mechanism->mechanism);
+    }
+    if (row != NULL && row->needed != 0) {
+        return row->key_type[0];
+    }
+    return number_of(t, CKA_KEY_TYPE);
 }
 
 size_t p11_number_bits(struct bytes number)
@@ -66,9 +74,10 @@ static struct p11_key_verdict check_bits(size_t bits, bool generated)
 static struct p11_key_verdict check_modulus(struct bytes n)
 {
     const struct p11_key_verdict size = check_bits(p11_number_bits(n), false);
-    return size.rv != CKR_OK
-               ? size
-               : require(is_odd(n), CKR_ATTRIBUTE_VALUE_INVALID, "the modulus must be odd");
+    if (size.rv != CKR_OK) {
+        return size;
+    }
+    return require(is_odd(n), CKR_ATTRIBUTE_VALUE_INVALID, "the modulus must be odd");
 }
 
 static struct p11_key_verdict check_exponent(const struct p11_key_template *t, struct bytes e)
@@ -121,7 +130,9 @@ static struct p11_key_verdict check_secret_size(CK_KEY_TYPE type, CK_ULONG size)
       "a key of this type must have " #min " to " #max " bytes, in steps of " #step },
 #include "proto/table/mechanism.def"
     };
-    type = hash_find(HASH_BY_KEY, type) == HASH_NONE ? type : CKK_GENERIC_SECRET;
+    if (hash_find(HASH_BY_KEY, type) != HASH_NONE) {
+        type = CKK_GENERIC_SECRET;
+    }
     for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
         if (sizes[i].type == type) {
             return require(size >= sizes[i].min && size <= sizes[i].max &&
@@ -156,15 +167,25 @@ struct p11_key_verdict p11_key_check_one(const struct p11_key_template *t, const
     const bool number = value.size == sizeof(CK_ULONG); /* a wrong size is refused elsewhere */
     switch (a->type) {
         case CKA_MODULUS_BITS:
-            return number ? check_bits(number_of(t, a->type), t->mechanism != NULL) : fine;
+            if (!number) {
+                return fine;
+            }
+            return check_bits(number_of(t, a->type), t->mechanism != NULL);
         case CKA_MODULUS: return check_modulus(value);
         case CKA_PUBLIC_EXPONENT: return check_exponent(t, value);
         case CKA_EC_PARAMS: return check_curve(t, value);
         case CKA_EC_POINT: return check_point(t, value);
         case CKA_VALUE: return check_value(t, value);
         case CKA_VALUE_LEN:
-            return number ? check_secret_size(key_type_of(t), number_of(t, a->type)) : fine;
-        case CKA_PARAMETER_SET: return number ? check_parameter_set(t) : fine;
+            if (!number) {
+                return fine;
+            }
+            return check_secret_size(key_type_of(t), number_of(t, a->type));
+        case CKA_PARAMETER_SET:
+            if (!number) {
+                return fine;
+            }
+            return check_parameter_set(t);
         default: return fine;
     }
 }
@@ -172,5 +193,8 @@ struct p11_key_verdict p11_key_check_one(const struct p11_key_template *t, const
 CK_RV p11_key_check(const struct p11_key_template *t, CK_ATTRIBUTE_TYPE type)
 {
     const CK_ATTRIBUTE *a = p11_attr_find(t->list, t->count, type);
-    return a == NULL ? CKR_OK : p11_key_check_one(t, a).rv;
+    if (a == NULL) {
+        return CKR_OK;
+    }
+    return p11_key_check_one(t, a).rv;
 }

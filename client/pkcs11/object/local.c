@@ -52,11 +52,18 @@ static CK_RV add_profile(struct p11_slot *slot, size_t i)
     struct ringkeep_object o = { .handle = P11_PROFILE_OBJECT + profiles[i].id };
     memcpy(o.object_id, slot->info.keyring_id, ID_SIZE);
     enum err e = put_all(&tlv, CKO_PROFILE, true, false, profiles[i].label);
-    e = e == ERR_OK ? template_put(&tlv, CKA_LABEL, bytes_of_text(profiles[i].label)) : e;
-    e = e == ERR_OK ? template_put_u64(&tlv, CKA_PROFILE_ID, profiles[i].id) : e;
+    if (e == ERR_OK) {
+        e = template_put(&tlv, CKA_LABEL, bytes_of_text(profiles[i].label));
+    }
+    if (e == ERR_OK) {
+        e = template_put_u64(&tlv, CKA_PROFILE_ID, profiles[i].id);
+    }
     o.attributes = tlv.data;
     o.attributes_size = tlv.size;
-    return e == ERR_OK ? p11_object_store(slot, &o, 0, NULL) : rv_from_err((int)e);
+    if (e == ERR_OK) {
+        return p11_object_store(slot, &o, 0, NULL);
+    }
+    return rv_from_err((int)e);
 }
 
 CK_RV p11_profiles_add(struct p11_slot *slot)
@@ -95,7 +102,9 @@ static CK_RV store_local(struct p11_session *s, struct buf *tlv, CK_OBJECT_HANDL
     uint64_t class_number = CKO_DATA;
     random_fill(random_system(), o.object_id, ID_SIZE);
     enum err e = template_get_u64(buf_bytes(tlv), CKA_CLASS, &class_number);
-    e = e == ERR_OK && class_number == CKO_PUBLIC_KEY ? put_origin(tlv) : e;
+    if (e == ERR_OK && class_number == CKO_PUBLIC_KEY) {
+        e = put_origin(tlv);
+    }
     if (e == ERR_OK) {
         e = put_all(tlv, class_number, false, true,
                     hex_from(bytes_of(o.object_id, ID_SIZE), unique));
@@ -136,7 +145,10 @@ CK_RV p11_local_create(struct p11_session *s,
     if (rv == CKR_OK && class_number == CKO_PUBLIC_KEY) {
         rv = p11_public_key_complete(list, count, &tlv);
     }
-    return rv == CKR_OK ? store_local(s, &tlv, out) : rv;
+    if (rv != CKR_OK) {
+        return rv;
+    }
+    return store_local(s, &tlv, out);
 }
 
 /* Writes the object's attributes to `tlv`, overridden by those of the template. */
@@ -199,7 +211,11 @@ static enum err copy_importable(struct bytes from, struct buf *out)
     size_t at = 0;
     enum err e = ERR_OK;
     while (e == ERR_OK && template_next(from, &at, &entry) == ERR_OK) {
-        e = is_importable(entry.type) ? template_put(out, entry.type, entry.value) : ERR_OK;
+        if (is_importable(entry.type)) {
+            e = template_put(out, entry.type, entry.value);
+        } else {
+            e = ERR_OK;
+        }
     }
     return e;
 }
@@ -210,8 +226,12 @@ static CK_RV copy_to_token(struct p11_session *s, struct bytes all, CK_OBJECT_HA
     BUF_SCOPED tlv = { 0 };
     struct p11_made m = { .session = s, .token = true };
     CK_RV rv = p11_write_allowed(s, true);
-    rv = rv == CKR_OK ? rv_from_err((int)copy_importable(all, &tlv)) : rv;
-    rv = rv == CKR_OK ? rv_from_err((int)template_put_bool(&tlv, CKA_TOKEN, true)) : rv;
+    if (rv == CKR_OK) {
+        rv = rv_from_err((int)copy_importable(all, &tlv));
+    }
+    if (rv == CKR_OK) {
+        rv = rv_from_err((int)template_put_bool(&tlv, CKA_TOKEN, true));
+    }
     if (rv == CKR_OK) {
         rv = p11_made_result(&m,
                              ringkeep_create_public(p11_client(), s->slot->info.keyring_id,
@@ -235,7 +255,9 @@ bool p11_object_is_unsealed_key(const struct p11_object *o)
 static enum err sealed_list(struct bytes all, bool is_public_key, bool token, struct buf *tlv)
 {
     TRY(copy_importable(all, tlv));
-    TRY(is_public_key ? ERR_OK : template_remove(tlv, CKA_VALUE));
+    if (!is_public_key) {
+        TRY(template_remove(tlv, CKA_VALUE));
+    }
     TRY(template_put_bool(tlv, CKA_TOKEN, token));
     return template_put_bool(tlv, CKA_PRIVATE, true);
 }
@@ -251,10 +273,12 @@ CK_RV p11_local_seal(struct p11_session *s,
     struct bytes value = { 0 };
     const bool is_public_key = p11_object_is_unsealed_key(o);
     CK_RV rv = p11_rule_copy(buf_bytes(&o->attributes), list, count);
-    rv = rv == CKR_OK ? merge(o, list, count, &all) : rv;
-    rv = rv == CKR_OK
-             ? rv_from_err((int)sealed_list(buf_bytes(&all), is_public_key, m->token, &tlv))
-             : rv;
+    if (rv == CKR_OK) {
+        rv = merge(o, list, count, &all);
+    }
+    if (rv == CKR_OK) {
+        rv = rv_from_err((int)sealed_list(buf_bytes(&all), is_public_key, m->token, &tlv));
+    }
     P11_TRY(rv);
     if (is_public_key || template_get(buf_bytes(&all), CKA_VALUE, &value) != ERR_OK) {
         value = bytes_of(NULL, 0);
@@ -281,16 +305,21 @@ CK_RV p11_local_prepare(struct p11_session *s, struct p11_object *copy, bool nee
         return CKR_OK;
     }
     if (!s->slot->logged_in) {
-        return needs_login ? p11_refuse(CKR_USER_NOT_LOGGED_IN,
-                                        "no login: without one a key only verifies and encrypts")
-                           : rv_from_err((int)make_inline(copy));
+        if (needs_login) {
+            return p11_refuse(CKR_USER_NOT_LOGGED_IN,
+                              "no login: without one a key only verifies and encrypts");
+        }
+        return rv_from_err((int)make_inline(copy));
     }
     int error = (int)sealed_list(buf_bytes(&copy->attributes), true, false, &tlv);
     if (error == 0) {
         error = ringkeep_import(p11_client(), s->slot->info.keyring_id, tlv.data, tlv.size, NULL, 0,
                                 false, p11_on_copy, copy);
     }
-    return error == 0 && copy->blob.size == 0 ? CKR_DEVICE_ERROR : p11_session_rv(s, error);
+    if (error == 0 && copy->blob.size == 0) {
+        return CKR_DEVICE_ERROR;
+    }
+    return p11_session_rv(s, error);
 }
 
 CK_RV p11_local_copy(struct p11_session *s,
@@ -301,8 +330,12 @@ CK_RV p11_local_copy(struct p11_session *s,
 {
     BUF_SCOPED tlv = { 0 };
     CK_RV rv = p11_rule_copy(buf_bytes(&o->attributes), list, count);
-    rv = rv == CKR_OK ? merge(o, list, count, &tlv) : rv;
+    if (rv == CKR_OK) {
+        rv = merge(o, list, count, &tlv);
+    }
     P11_TRY(rv);
-    return p11_flag_of(list, count, CKA_TOKEN, false) ? copy_to_token(s, buf_bytes(&tlv), out)
-                                                      : store_local(s, &tlv, out);
+    if (p11_flag_of(list, count, CKA_TOKEN, false)) {
+        return copy_to_token(s, buf_bytes(&tlv), out);
+    }
+    return store_local(s, &tlv, out);
 }

@@ -65,9 +65,10 @@ static size_t number_size(const CK_ATTRIBUTE *a)
  * d (JWK, RSAPrivateKeySpec), or lack the CRT values. */
 static CK_RV put_part(const CK_ATTRIBUTE *a, size_t size, struct buf *out)
 {
-    return number_size(a) > 0
-               ? put_number(a, size, out)
-               : rv_from_err((int)buf_append(out, bytes_of(zeros, size), LIMIT_IMPORT_MATERIAL));
+    if (number_size(a) > 0) {
+        return put_number(a, size, out);
+    }
+    return rv_from_err((int)buf_append(out, bytes_of(zeros, size), LIMIT_IMPORT_MATERIAL));
 }
 
 static bool has(const CK_ATTRIBUTE *attributes, CK_ULONG count, CK_ATTRIBUTE_TYPE type)
@@ -102,7 +103,14 @@ static CK_RV encode_rsa(const CK_ATTRIBUTE *attributes, CK_ULONG count, struct b
         return CKR_KEY_SIZE_RANGE;
     }
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
-        const size_t size = parts[i].size == 'k' ? k : parts[i].size == 'e' ? 8 : (k + 1) / 2;
+        size_t size = k;
+        if (parts[i].size != 'k') {
+            if (parts[i].size == 'e') {
+                size = 8;
+            } else {
+                size = (k + 1) / 2;
+            }
+        }
         P11_TRY(put_part(p11_attr_find(attributes, count, parts[i].type), size, out));
     }
     return CKR_OK;
@@ -114,10 +122,10 @@ static CK_RV encode_ec(const CK_ATTRIBUTE *attributes, CK_ULONG count, struct bu
 {
     const CK_ATTRIBUTE *params = p11_attr_find(attributes, count, CKA_EC_PARAMS);
     const CK_ATTRIBUTE *point = p11_attr_find(attributes, count, CKA_EC_POINT);
-    const struct curve_row *curve =
-        params == NULL || params->pValue == NULL
-            ? NULL
-            : curve_of_params(bytes_of(params->pValue, params->ulValueLen));
+    const struct curve_row *curve = NULL;
+    if (params != NULL && params->pValue != NULL) {
+        curve = curve_of_params(bytes_of(params->pValue, params->ulValueLen));
+    }
     if (curve == NULL) {
         return CKR_CURVE_NOT_SUPPORTED;
     }
@@ -131,9 +139,10 @@ static CK_RV encode_ec(const CK_ATTRIBUTE *attributes, CK_ULONG count, struct bu
         return CKR_ATTRIBUTE_VALUE_INVALID;
     }
     const uint8_t *start = (const uint8_t *)point->pValue + (point->ulValueLen - raw);
-    return start[0] == 4 || curve->key_type != CKK_EC
-               ? rv_from_err((int)buf_append(out, bytes_of(start, raw), LIMIT_IMPORT_MATERIAL))
-               : CKR_ATTRIBUTE_VALUE_INVALID;
+    if (start[0] == 4 || curve->key_type != CKK_EC) {
+        return rv_from_err((int)buf_append(out, bytes_of(start, raw), LIMIT_IMPORT_MATERIAL));
+    }
+    return CKR_ATTRIBUTE_VALUE_INVALID;
 }
 
 static CK_RV encode_bytes(const CK_ATTRIBUTE *attributes,
@@ -183,8 +192,9 @@ CK_RV p11_material_encode(const CK_ATTRIBUTE *attributes, CK_ULONG count, struct
         case CKK_AES_XTS:
         case CKK_GENERIC_SECRET: return encode_bytes(attributes, count, CKA_VALUE, out);
         default:
-            return hash_find(HASH_BY_KEY, type) == HASH_NONE
-                       ? CKR_ATTRIBUTE_VALUE_INVALID
-                       : encode_bytes(attributes, count, CKA_VALUE, out);
+            if (hash_find(HASH_BY_KEY, type) == HASH_NONE) {
+                return CKR_ATTRIBUTE_VALUE_INVALID;
+            }
+            return encode_bytes(attributes, count, CKA_VALUE, out);
     }
 }

@@ -20,8 +20,10 @@ bool p11_flag_of(const CK_ATTRIBUTE *attributes,
                  bool fallback)
 {
     const CK_ATTRIBUTE *a = p11_attr_find(attributes, count, type);
-    return a == NULL || a->pValue == NULL || a->ulValueLen != 1 ? fallback
-                                                                : *(const CK_BBOOL *)a->pValue != 0;
+    if (a == NULL || a->pValue == NULL || a->ulValueLen != 1) {
+        return fallback;
+    }
+    return *(const CK_BBOOL *)a->pValue != 0;
 }
 
 CK_ULONG p11_ulong_of(const CK_ATTRIBUTE *attributes, CK_ULONG count, CK_ATTRIBUTE_TYPE type)
@@ -78,7 +80,10 @@ CK_RV p11_made_result(const struct p11_made *m, int error, size_t wanted)
     if (m->rv != CKR_OK) {
         return m->rv;
     }
-    return m->count == wanted ? CKR_OK : CKR_DEVICE_ERROR;
+    if (m->count != wanted) {
+        return CKR_DEVICE_ERROR;
+    }
+    return CKR_OK;
 }
 
 /* -- create, destroy, attributes ---------------------------------------------- */
@@ -90,7 +95,9 @@ static CK_RV create_public(struct p11_session *s,
 {
     BUF_SCOPED tlv = { 0 };
     CK_RV rv = p11_attr_to_tlv(attributes, count, NULL, &tlv);
-    rv = rv == CKR_OK ? rv_from_err((int)p11_rule_narrow(&tlv)) : rv;
+    if (rv == CKR_OK) {
+        rv = rv_from_err((int)p11_rule_narrow(&tlv));
+    }
     P11_TRY(rv);
     return p11_made_result(m,
                            ringkeep_create_public(p11_client(), s->slot->info.keyring_id, tlv.data,
@@ -107,7 +114,10 @@ static CK_RV create_private(struct p11_session *s,
 {
     BUF_SCOPED tlv = { 0 };
     const bool is_public_key = class_of(attributes, count) == CKO_PUBLIC_KEY;
-    const CK_ATTRIBUTE *value = is_public_key ? NULL : p11_attr_find(attributes, count, CKA_VALUE);
+    const CK_ATTRIBUTE *value = NULL;
+    if (!is_public_key) {
+        value = p11_attr_find(attributes, count, CKA_VALUE);
+    }
     CK_RV rv =
         p11_attr_to_tlv(attributes, count, is_public_key ? NULL : p11_material_attribute, &tlv);
     if (rv == CKR_OK && value != NULL && value->pValue == NULL && value->ulValueLen > 0) {
@@ -116,7 +126,9 @@ static CK_RV create_private(struct p11_session *s,
     if (rv == CKR_OK) {
         rv = rv_from_err((int)template_put_bool(&tlv, CKA_PRIVATE, true));
     }
-    rv = rv == CKR_OK ? rv_from_err((int)p11_rule_narrow(&tlv)) : rv;
+    if (rv == CKR_OK) {
+        rv = rv_from_err((int)p11_rule_narrow(&tlv));
+    }
     P11_TRY(rv);
     return p11_made_result(m,
                            ringkeep_import(p11_client(), s->slot->info.keyring_id, tlv.data,
@@ -134,7 +146,9 @@ static CK_RV import_key(struct p11_session *s,
     BUF_SCOPED tlv = { 0 };
     BUF_SCOPED material = { 0 };
     CK_RV rv = p11_attr_key_to_tlv(attributes, count, p11_material_attribute, &tlv);
-    rv = rv == CKR_OK ? rv_from_err((int)p11_rule_narrow(&tlv)) : rv;
+    if (rv == CKR_OK) {
+        rv = rv_from_err((int)p11_rule_narrow(&tlv));
+    }
     if (rv == CKR_OK) {
         rv = p11_material_encode(attributes, count, &material);
     }
@@ -150,8 +164,13 @@ static CK_RV check_template(const CK_ATTRIBUTE *attributes, CK_ULONG count)
 {
     const struct p11_key_template t = { attributes, count, NULL };
     CK_RV rv = p11_rule_create(class_of(attributes, count), attributes, count);
-    rv = rv == CKR_OK ? p11_key_check(&t, CKA_PARAMETER_SET) : rv;
-    return rv == CKR_OK ? p11_public_key_info_check(attributes, count) : rv;
+    if (rv == CKR_OK) {
+        rv = p11_key_check(&t, CKA_PARAMETER_SET);
+    }
+    if (rv != CKR_OK) {
+        return rv;
+    }
+    return p11_public_key_info_check(attributes, count);
 }
 
 CK_RV p11_create(struct p11_session *s,
@@ -169,20 +188,28 @@ CK_RV p11_create(struct p11_session *s,
                                (class_number == CKO_PUBLIC_KEY && !s->slot->logged_in);
     const bool local =
         needs_no_core && !m.token && !p11_flag_of(attributes, count, CKA_PRIVATE, false);
-    CK_RV rv = local ? CKR_OK : p11_write_allowed(s, m.token);
+    CK_RV rv = CKR_OK;
+    if (!local) {
+        rv = p11_write_allowed(s, m.token);
+    }
     if (rv == CKR_OK && class_number <= CKO_SECRET_KEY) {
         rv = check_template(attributes, count);
     }
     if (rv != CKR_OK || local) {
-        return rv != CKR_OK ? rv : p11_local_create(s, class_number, attributes, count, object);
+        if (rv != CKR_OK) {
+            return rv;
+        }
+        return p11_local_create(s, class_number, attributes, count, object);
     }
     switch (class_number) {
         case CKO_DATA:
         case CKO_CERTIFICATE:
         case CKO_PUBLIC_KEY:
-            rv = !m.token || p11_flag_of(attributes, count, CKA_PRIVATE, wraps)
-                     ? create_private(s, attributes, count, &m)
-                     : create_public(s, attributes, count, &m);
+            if (!m.token || p11_flag_of(attributes, count, CKA_PRIVATE, wraps)) {
+                rv = create_private(s, attributes, count, &m);
+            } else {
+                rv = create_public(s, attributes, count, &m);
+            }
             break;
         case CKO_PRIVATE_KEY:
         case CKO_SECRET_KEY: rv = import_key(s, attributes, count, &m); break;
@@ -200,9 +227,10 @@ CK_RV p11_CreateObject(CK_SESSION_HANDLE session,
                        CK_OBJECT_HANDLE_PTR object)
 {
     P11_ENTER(s, session);
-    return object == NULL || (attributes == NULL && count > 0)
-               ? CKR_ARGUMENTS_BAD
-               : p11_create(s, attributes, count, object);
+    if (object == NULL || (attributes == NULL && count > 0)) {
+        return CKR_ARGUMENTS_BAD;
+    }
+    return p11_create(s, attributes, count, object);
 }
 
 CK_RV p11_destroy(struct p11_session *s, CK_OBJECT_HANDLE handle)
@@ -240,7 +268,10 @@ CK_RV p11_GetObjectSize(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_U
 {
     struct p11_object o = { 0 };
     P11_ENTER(s, session);
-    CK_RV rv = size == NULL ? CKR_ARGUMENTS_BAD : p11_object_get(s, object, &o);
+    CK_RV rv = CKR_ARGUMENTS_BAD;
+    if (size != NULL) {
+        rv = p11_object_get(s, object, &o);
+    }
     if (rv == CKR_OK) {
         *size = o.attributes.size + o.blob.size;
     }
@@ -264,14 +295,22 @@ CK_RV p11_GetAttributeValue(CK_SESSION_HANDLE session,
     struct p11_object o = { 0 };
     P11_VALUE_SCOPED value = { 0 };
     P11_ENTER(s, session);
-    CK_RV rv = attributes == NULL && count > 0 ? CKR_ARGUMENTS_BAD : p11_object_get(s, object, &o);
+    CK_RV rv = CKR_ARGUMENTS_BAD;
+    if (attributes != NULL || count <= 0) {
+        rv = p11_object_get(s, object, &o);
+    }
     const bool is_key = rv == CKR_OK && object_is_key(&o);
     const bool found = rv == CKR_OK;
     for (CK_ULONG i = 0; found && i < count; i++) {
-        CK_RV one = attributes[i].type == CKA_VALUE && p11_value_reveal(s, &o, &value)
-                        ? p11_attr_fill(buf_bytes(&value.tlv), false, &attributes[i])
-                        : p11_attr_fill(buf_bytes(&o.attributes), is_key, &attributes[i]);
-        rv = rv == CKR_OK ? one : rv;
+        CK_RV one;
+        if (attributes[i].type == CKA_VALUE && p11_value_reveal(s, &o, &value)) {
+            one = p11_attr_fill(buf_bytes(&value.tlv), false, &attributes[i]);
+        } else {
+            one = p11_attr_fill(buf_bytes(&o.attributes), is_key, &attributes[i]);
+        }
+        if (rv == CKR_OK) {
+            rv = one;
+        }
     }
     p11_object_clear(&o);
     return rv;
@@ -304,7 +343,10 @@ static CK_RV change_session_object(struct p11_session *s,
     }
     const int error = ringkeep_change(p11_client(), s->slot->info.keyring_id, &key, tlv->data,
                                       tlv->size, on_changed, &c);
-    return error != 0 ? p11_session_rv(s, error) : c.rv;
+    if (error != 0) {
+        return p11_session_rv(s, error);
+    }
+    return c.rv;
 }
 
 static CK_RV change_stored(struct p11_session *s, const struct p11_object *o, const struct buf *tlv)
@@ -327,18 +369,28 @@ static CK_RV set_attributes(struct p11_session *s,
     CK_RV rv = p11_object_get(s, handle, &o);
     const bool local = rv == CKR_OK && p11_object_is_local(&o);
     if (rv == CKR_OK) {
-        rv = p11_object_is_profile(&o) ? CKR_ACTION_PROHIBITED
-             : local                   ? CKR_OK
-                                       : p11_write_allowed(s, o.session == 0);
+        if (p11_object_is_profile(&o)) {
+            rv = CKR_ACTION_PROHIBITED;
+        } else if (local) {
+            rv = CKR_OK;
+        } else {
+            rv = p11_write_allowed(s, o.session == 0);
+        }
     }
-    rv = rv == CKR_OK ? p11_rule_change(buf_bytes(&o.attributes), attributes, count) : rv;
+    if (rv == CKR_OK) {
+        rv = p11_rule_change(buf_bytes(&o.attributes), attributes, count);
+    }
     if (rv == CKR_OK) {
         rv = p11_attr_to_tlv(attributes, count, NULL, &tlv);
     }
     if (rv == CKR_OK && local) {
         rv = p11_local_change(s, &o, attributes, count);
     } else if (rv == CKR_OK) {
-        rv = o.session != 0 ? change_session_object(s, &o, &tlv) : change_stored(s, &o, &tlv);
+        if (o.session != 0) {
+            rv = change_session_object(s, &o, &tlv);
+        } else {
+            rv = change_stored(s, &o, &tlv);
+        }
     }
     p11_object_clear(&o);
     return rv;
@@ -350,8 +402,10 @@ CK_RV p11_SetAttributeValue(CK_SESSION_HANDLE session,
                             CK_ULONG count)
 {
     P11_ENTER(s, session);
-    return attributes == NULL || count == 0 ? CKR_ARGUMENTS_BAD
-                                            : set_attributes(s, object, attributes, count);
+    if (attributes == NULL || count == 0) {
+        return CKR_ARGUMENTS_BAD;
+    }
+    return set_attributes(s, object, attributes, count);
 }
 
 /* -- search ----------------------------------------------------------------- */
@@ -393,7 +447,10 @@ static CK_RV collect(struct p11_session *s,
                      const struct client_catalogue *candidates)
 {
     const struct p11_slot *slot = s->slot;
-    const size_t first = candidates == NULL ? 0 : p11_objects_first_local(slot);
+    size_t first = 0;
+    if (candidates != NULL) {
+        first = p11_objects_first_local(slot);
+    }
     const size_t max = slot->count - first + (candidates == NULL ? 0 : candidates->count);
     q->found = calloc(max + 1, sizeof(*q->found));
     if (q->found == NULL) {
@@ -438,7 +495,9 @@ static CK_RV search(struct p11_session *s, struct search *q)
     CK_RV rv = rv_from_err((int)filter_of(q, &indexed));
     const struct ringkeep_filter filter = { .attributes = indexed.data,
                                             .attributes_size = indexed.size };
-    rv = rv == CKR_OK ? p11_objects_lookup(s, &filter, &candidates) : rv;
+    if (rv == CKR_OK) {
+        rv = p11_objects_lookup(s, &filter, &candidates);
+    }
     if (rv == CKR_OK) {
         p11_lock();
         rv = collect(s, q, candidates);
@@ -455,7 +514,10 @@ CK_RV p11_FindObjectsInit(CK_SESSION_HANDLE session, CK_ATTRIBUTE_PTR attributes
     if (attributes == NULL && count > 0) {
         return CKR_ARGUMENTS_BAD;
     }
-    return s->finding ? CKR_OPERATION_ACTIVE : search(s, &q);
+    if (s->finding) {
+        return CKR_OPERATION_ACTIVE;
+    }
+    return search(s, &q);
 }
 
 CK_RV p11_FindObjects(CK_SESSION_HANDLE session,
@@ -482,5 +544,8 @@ CK_RV p11_FindObjectsFinal(CK_SESSION_HANDLE session)
     P11_ENTER(s, session);
     const bool found = s->finding;
     s->finding = false;
-    return found ? CKR_OK : CKR_OPERATION_NOT_INITIALIZED;
+    if (!found) {
+        return CKR_OPERATION_NOT_INITIALIZED;
+    }
+    return CKR_OK;
 }

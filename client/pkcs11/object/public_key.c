@@ -18,13 +18,19 @@ enum { DER_INTEGER = 2, DER_BITS = 3, DER_OCTETS = 4, DER_OID = 6, DER_SEQUENCE 
 static struct bytes get(struct bytes tlv, uint32_t type)
 {
     struct bytes value = { 0 };
-    return template_get(tlv, type, &value) == ERR_OK ? value : bytes_of(NULL, 0);
+    if (template_get(tlv, type, &value) == ERR_OK) {
+        return value;
+    }
+    return bytes_of(NULL, 0);
 }
 
 static uint64_t get_number(struct bytes tlv, uint32_t type)
 {
     uint64_t number = 0;
-    return template_get_u64(tlv, type, &number) == ERR_OK ? number : UINT64_MAX;
+    if (template_get_u64(tlv, type, &number) == ERR_OK) {
+        return number;
+    }
+    return UINT64_MAX;
 }
 
 struct bytes p11_raw_point(const struct curve_row *curve, struct bytes value)
@@ -38,7 +44,10 @@ struct bytes p11_raw_point(const struct curve_row *curve, struct bytes value)
     }
     const bool fits =
         value.size == size && (curve->key_type != CKK_EC || value.data[0] == UNCOMPRESSED);
-    return fits ? value : bytes_of(NULL, 0);
+    if (fits) {
+        return value;
+    }
+    return bytes_of(NULL, 0);
 }
 
 /* -- SubjectPublicKeyInfo (RFC 5280, 4.1) ---------------------------------------------------- */
@@ -59,7 +68,8 @@ static enum err put_der(struct buf *out, uint8_t tag, bool zero, struct bytes co
         head[at++] = (uint8_t)(size >> 8);
     }
     head[at++] = (uint8_t)size;
-    TRY(buf_append(out, bytes_of(head, at + (zero ? 1 : 0)), LIMIT_TEMPLATE));
+    const size_t head_size = at + (zero ? 1 : 0);
+    TRY(buf_append(out, bytes_of(head, head_size), LIMIT_TEMPLATE));
     return buf_append(out, content, LIMIT_TEMPLATE);
 }
 
@@ -118,7 +128,10 @@ enum err p11_public_key_info(struct bytes tlv, struct buf *out)
         pqc_find(get_number(tlv, CKA_KEY_TYPE), get_number(tlv, CKA_PARAMETER_SET));
     if (class_number == CKO_CERTIFICATE) {
         const enum err e = x509_cert_spki(get(tlv, CKA_VALUE), out);
-        return e == ERR_MALFORMED ? ERR_OK : e;
+        if (e == ERR_MALFORMED) {
+            return ERR_OK;
+        }
+        return e;
     }
     if (curve != NULL) {
         return curve_info(curve, get(tlv, CKA_EC_POINT), out);
@@ -139,10 +152,13 @@ CK_RV p11_public_key_info_check(const CK_ATTRIBUTE *list, CK_ULONG count)
         return CKR_OK;
     }
     const bool secret = p11_ulong_of(list, count, CKA_CLASS) == CKO_PRIVATE_KEY;
-    CK_RV rv = given->pValue == NULL
-                   ? CKR_ATTRIBUTE_VALUE_INVALID
-                   : p11_attr_to_tlv(list, count, secret ? p11_material_attribute : NULL, &tlv);
-    rv = rv == CKR_OK ? rv_from_err((int)p11_public_key_info(buf_bytes(&tlv), &own)) : rv;
+    CK_RV rv = CKR_ATTRIBUTE_VALUE_INVALID;
+    if (given->pValue != NULL) {
+        rv = p11_attr_to_tlv(list, count, secret ? p11_material_attribute : NULL, &tlv);
+    }
+    if (rv == CKR_OK) {
+        rv = rv_from_err((int)p11_public_key_info(buf_bytes(&tlv), &own));
+    }
     if (rv == CKR_OK && own.size > 0 &&
         !bytes_equal(buf_bytes(&own), bytes_of(given->pValue, given->ulValueLen))) {
         return p11_refuse(CKR_TEMPLATE_INCONSISTENT, "CKA_PUBLIC_KEY_INFO is that of another key");
@@ -208,11 +224,15 @@ CK_RV p11_public_key_complete(const CK_ATTRIBUTE *list, CK_ULONG count, struct b
     const CK_KEY_TYPE type = p11_ulong_of(list, count, CKA_KEY_TYPE);
     const struct kind *kind = NULL;
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
-        kind = kinds[i].type == type ? &kinds[i] : kind;
+        if (kinds[i].type == type) {
+            kind = &kinds[i];
+        }
     }
     if (kind == NULL) {
-        return type == CK_UNAVAILABLE_INFORMATION ? CKR_TEMPLATE_INCOMPLETE
-                                                  : CKR_ATTRIBUTE_VALUE_INVALID;
+        if (type == CK_UNAVAILABLE_INFORMATION) {
+            return CKR_TEMPLATE_INCOMPLETE;
+        }
+        return CKR_ATTRIBUTE_VALUE_INVALID;
     }
     for (size_t i = 0; i < 2; i++) {
         P11_TRY(p11_attr_find(list, count, kind->parts[i]) == NULL

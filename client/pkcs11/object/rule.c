@@ -49,13 +49,19 @@ const struct p11_rule *p11_rule_find(CK_ATTRIBUTE_TYPE type)
 
 static unsigned class_bit(CK_OBJECT_CLASS class_number)
 {
-    return class_number < 32 ? 1u << class_number : 0;
+    if (class_number >= 32) {
+        return 0;
+    }
+    return 1u << class_number;
 }
 
 static unsigned class_of(struct bytes tlv)
 {
     uint64_t number = 0;
-    return template_get_u64(tlv, CKA_CLASS, &number) == ERR_OK ? class_bit(number) : 0;
+    if (template_get_u64(tlv, CKA_CLASS, &number) != ERR_OK) {
+        return 0;
+    }
+    return class_bit(number);
 }
 
 /* Returns an attribute's default: SHA-1 for CKA_NAME_HASH_ALGORITHM, otherwise zero or empty. */
@@ -152,11 +158,15 @@ static CK_RV copy_one(struct bytes tlv, const CK_ATTRIBUTE *a)
     if (!copy_may_set && p11_attr_match(tlv, a)) {
         return CKR_OK;
     }
-    const CK_RV rv = copy_may_set ? CKR_OK : p11_rule_change(tlv, a, 1);
+    CK_RV rv = CKR_OK;
+    if (!copy_may_set) {
+        rv = p11_rule_change(tlv, a, 1);
+    }
     const bool on = rule != NULL && rule->form == P11_BOOL && p11_flag_of(a, 1, a->type, false);
-    return rv == CKR_OK && on && !is_storage && !p11_attr_bool(tlv, a->type, true)
-               ? CKR_ATTRIBUTE_READ_ONLY
-               : rv;
+    if (rv == CKR_OK && on && !is_storage && !p11_attr_bool(tlv, a->type, true)) {
+        return CKR_ATTRIBUTE_READ_ONLY;
+    }
+    return rv;
 }
 
 CK_RV p11_rule_copy(struct bytes tlv, const CK_ATTRIBUTE *list, CK_ULONG count)
@@ -182,9 +192,10 @@ static const uint32_t others[] = { CKA_ENCRYPT,      CKA_DECRYPT,     CKA_SIGN,
 static enum err clear_usage(uint32_t usage, struct buf *tlv)
 {
     struct bytes value = { 0 };
-    return template_get(buf_bytes(tlv), usage, &value) == ERR_OK
-               ? template_put_bool(tlv, usage, false)
-               : ERR_OK;
+    if (template_get(buf_bytes(tlv), usage, &value) != ERR_OK) {
+        return ERR_OK;
+    }
+    return template_put_bool(tlv, usage, false);
 }
 
 enum err p11_rule_narrow(struct buf *tlv)

@@ -101,15 +101,23 @@ int p11_generate_secret(struct p11_made *m, CK_MECHANISM_TYPE mechanism, struct 
     const unsigned batch = MIN(p->calls / CALLS_PER_SPARE, LIMIT_SPARE_KEYS);
     int e = ERR_OK;
     if (p->count == 0) {
-        e = batch > 1 ? (int)client_generate_many(p11_client(), keyring, &with, batch, keep, p)
-                      : ringkeep_generate_with(p11_client(), keyring, &with, keep, p);
+        if (batch > 1) {
+            e = (int)client_generate_many(p11_client(), keyring, &with, batch, keep, p);
+        } else {
+            e = ringkeep_generate_with(p11_client(), keyring, &with, keep, p);
+        }
     }
     if (p->count == 0) {
         end_series(p);
-        return e != ERR_OK ? e : (int)ERR_NOMEM;
+        if (e != ERR_OK) {
+            return e;
+        }
+        return (int)ERR_NOMEM;
     }
     hand_out(p, m);
-    p->calls += batch < LIMIT_SPARE_KEYS ? 1 : 0;
+    if (batch < LIMIT_SPARE_KEYS) {
+        p->calls++;
+    }
     p->until_ms = clock_boot_ms(clock_system()) + LIMIT_SPARE_PAUSE_MS;
     return ERR_OK;
 }

@@ -34,7 +34,10 @@ struct p11_object *p11_object_find(struct p11_slot *slot, CK_OBJECT_HANDLE handl
 {
     const size_t at = lower_bound(slot, handle);
     struct p11_object *o = at < slot->count ? &slot->objects[at] : NULL;
-    return o != NULL && o->handle == handle && !o->gone ? o : NULL;
+    if (o != NULL && o->handle == handle && !o->gone) {
+        return o;
+    }
+    return NULL;
 }
 
 size_t p11_objects_first_local(const struct p11_slot *slot)
@@ -204,7 +207,12 @@ CK_RV p11_object_store(struct p11_slot *slot,
                        CK_OBJECT_HANDLE *handle)
 {
     static CK_OBJECT_HANDLE next_session_object = P11_SESSION_OBJECT;
-    const CK_OBJECT_HANDLE own = session != 0 ? ++next_session_object : object->handle;
+    CK_OBJECT_HANDLE own;
+    if (session != 0) {
+        own = ++next_session_object;
+    } else {
+        own = object->handle;
+    }
     if (handle != NULL) {
         *handle = own;
     }
@@ -217,7 +225,10 @@ CK_RV p11_object_refill(struct p11_slot *slot,
                         const struct ringkeep_object *object)
 {
     struct p11_object *o = p11_object_find(slot, handle);
-    return o == NULL ? CKR_OBJECT_HANDLE_INVALID : p11_object_fill(o, object);
+    if (o == NULL) {
+        return CKR_OBJECT_HANDLE_INVALID;
+    }
+    return p11_object_fill(o, object);
 }
 
 struct ringkeep_key p11_key_of(const struct p11_object *o)
@@ -256,8 +267,10 @@ static bool on_changed(void *arg, const struct ringkeep_object *object)
 static void on_gone(void *arg, uint64_t handle)
 {
     struct refresh *r = arg;
-    struct p11_object *o =
-        handle < P11_PROFILE_OBJECT ? p11_object_find(r->slot, (CK_OBJECT_HANDLE)handle) : NULL;
+    struct p11_object *o = NULL;
+    if (handle < P11_PROFILE_OBJECT) {
+        o = p11_object_find(r->slot, (CK_OBJECT_HANDLE)handle);
+    }
     if (o != NULL) {
         o->gone = r->slot->some_gone = true;
     }
@@ -313,7 +326,10 @@ CK_RV p11_objects_refresh(struct p11_session *s)
     end_refresh(s->slot);
     p11_unlock();
     ringkeep_check_end(now);
-    return error != 0 ? p11_session_rv(s, error) : r.rv;
+    if (error != 0) {
+        return p11_session_rv(s, error);
+    }
+    return r.rv;
 }
 
 /* -- look-ups ----------------------------------------------------------------- */
@@ -335,7 +351,9 @@ static void apply_lookup(struct refresh *r, const struct client_catalogue *found
     if (found->changed != slot->changed_index || found->record != slot->record_version) {
         slot->changed_index = found->changed;
         slot->record_version = found->record;
-        slot->outdated = r->number > slot->outdated ? r->number : slot->outdated;
+        if (r->number > slot->outdated) {
+            slot->outdated = r->number;
+        }
     }
     slot->some_made = true; /* no full listing has confirmed these objects */
     client_catalogue_each(found, on_found, r);
@@ -357,9 +375,12 @@ CK_RV p11_objects_lookup(struct p11_session *s,
     const bool use_index = slot->snapshot == NULL || (named && slot->count > LIMIT_SEARCH_LOCAL);
     struct refresh r = begin_refresh(slot);
     p11_unlock();
-    const int error = use_index
-                          ? ringkeep_look_up(p11_client(), slot->info.keyring_id, filter, found)
-                          : (int)ERR_UNSUPPORTED;
+    int error;
+    if (use_index) {
+        error = ringkeep_look_up(p11_client(), slot->info.keyring_id, filter, found);
+    } else {
+        error = (int)ERR_UNSUPPORTED;
+    }
     p11_lock();
     const bool partial = error == 0 && slot->snapshot == NULL && r.number > slot->refreshed;
     if (partial) {
@@ -370,7 +391,10 @@ CK_RV p11_objects_lookup(struct p11_session *s,
     if (error != 0 && error != (int)ERR_UNSUPPORTED) {
         return p11_session_rv(s, error);
     }
-    return partial ? r.rv : p11_objects_refresh(s);
+    if (partial) {
+        return r.rv;
+    }
+    return p11_objects_refresh(s);
 }
 
 static bool is_outdated(const struct p11_slot *slot, const struct p11_object *o)
@@ -412,7 +436,10 @@ CK_RV p11_object_get(struct p11_session *s, CK_OBJECT_HANDLE handle, struct p11_
     const CK_RV rv = p11_objects_lookup(s, &filter, &found);
     ringkeep_check_end(found);
     P11_TRY(rv);
-    return copy_object(s->slot, handle, true, copy) ? CKR_OK : CKR_OBJECT_HANDLE_INVALID;
+    if (!copy_object(s->slot, handle, true, copy)) {
+        return CKR_OBJECT_HANDLE_INVALID;
+    }
+    return CKR_OK;
 }
 
 bool p11_on_copy(void *arg, const struct ringkeep_object *object)

@@ -47,7 +47,12 @@ bool p11_blocks_drained(const struct p11_work *w)
 /* Consumes `processed` bytes of w->data, whose output is in w->result, and sets the next CBC IV. */
 static CK_RV advance(struct p11_work *w, size_t processed)
 {
-    const uint8_t *cipher = w->kind == P11_ENCRYPT ? w->result.data : w->data.data;
+    const uint8_t *cipher;
+    if (w->kind == P11_ENCRYPT) {
+        cipher = w->result.data;
+    } else {
+        cipher = w->data.data;
+    }
     if (w->result.size < processed) {
         return CKR_DEVICE_ERROR;
     }
@@ -92,8 +97,12 @@ CK_RV p11_blocks_update(struct p11_session *s, struct p11_work *w, struct bytes 
             return rv;
         }
         rv = send(s, w, bytes_of(w->data.data, ready));
-        rv = rv == CKR_OK ? advance(w, ready) : rv;
-        rv = rv == CKR_OK ? buffer_input(w, &data, buffered) : rv;
+        if (rv == CKR_OK) {
+            rv = advance(w, ready);
+        }
+        if (rv == CKR_OK) {
+            rv = buffer_input(w, &data, buffered);
+        }
         if (rv == CKR_OK) {
             memcpy(out, w->result.data, ready); /* omits the padding block of CBC_PAD */
             out += ready;
@@ -110,7 +119,10 @@ static CK_RV append_last(struct p11_session *s,
                          struct buf *all)
 {
     const CK_RV rv = p11_work_send(s, w, last);
-    return rv == CKR_OK ? rv_from_err((int)buf_append(all, buf_bytes(&w->result), SIZE_MAX)) : rv;
+    if (rv != CKR_OK) {
+        return rv;
+    }
+    return rv_from_err((int)buf_append(all, buf_bytes(&w->result), SIZE_MAX));
 }
 
 static void swap_result(struct p11_work *w, struct buf *other)
@@ -158,7 +170,10 @@ static CK_RV decrypt_deferred(struct p11_session *s, struct p11_work *w, struct 
         memcpy(in, data.data + all.size, step);
         const CK_RV rv = p11_work_send(s, w, bytes_of(in, LIMIT_DATA));
         if (rv != CKR_OK || w->result.size < step) {
-            return rv != CKR_OK ? rv : CKR_DEVICE_ERROR;
+            if (rv != CKR_OK) {
+                return rv;
+            }
+            return CKR_DEVICE_ERROR;
         }
         memcpy(out + all.size, w->result.data, step);
         memcpy(w->parameter.data, in + step - BLOCK, BLOCK);
@@ -178,5 +193,8 @@ CK_RV p11_blocks_process_all(struct p11_session *s, struct p11_work *w, struct b
             return rv;
         }
     }
-    return p11_blocks_deferred(w) ? decrypt_deferred(s, w, data) : update_and_finish(s, w, data);
+    if (p11_blocks_deferred(w)) {
+        return decrypt_deferred(s, w, data);
+    }
+    return update_and_finish(s, w, data);
 }

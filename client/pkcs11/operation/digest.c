@@ -45,14 +45,20 @@ static CK_RV digest_in_core(struct p11_session *s,
     const struct p11_digest *d = &s->digest;
     const int error = ringkeep_digest(p11_client(), s->slot->info.keyring_id, d->mechanism, key,
                                       data.data, data.size, d->sealed, out, size);
-    return error == (int)ERR_POLICY ? CKR_KEY_INDIGESTIBLE : p11_session_rv(s, error);
+    if (error == (int)ERR_POLICY) {
+        return CKR_KEY_INDIGESTIBLE;
+    }
+    return p11_session_rv(s, error);
 }
 
 static CK_RV update(struct p11_session *s, struct bytes chunk)
 {
     s->digest.parts = true;
     if (s->digest.sealed != NULL) {
-        return chunk.size == 0 ? CKR_OK : digest_in_core(s, NULL, chunk, NULL, NULL);
+        if (chunk.size == 0) {
+            return CKR_OK;
+        }
+        return digest_in_core(s, NULL, chunk, NULL, NULL);
     }
     add(&s->digest, chunk);
     return CKR_OK;
@@ -64,7 +70,10 @@ static CK_RV init(struct p11_session *s, const CK_MECHANISM *mechanism)
     if (mechanism == NULL) { /* cancels the operation (PKCS#11 3.0) */
         const bool active = s->digest.run != NULL;
         p11_digest_reset(&s->digest);
-        return active ? CKR_OK : CKR_ARGUMENTS_BAD;
+        if (!active) {
+            return CKR_ARGUMENTS_BAD;
+        }
+        return CKR_OK;
     }
     /* OpenSSL's pkcs11 provider 1.0 abandons the digests that it copied for a TLS handshake, and
      * reuses their sessions. */
@@ -97,7 +106,10 @@ static CK_RV end(struct p11_session *s, struct bytes data, CK_BYTE_PTR out, CK_U
     const bool fits = *out_size >= size;
     *out_size = size;
     if (out == NULL || !fits) {
-        return out == NULL ? CKR_OK : CKR_BUFFER_TOO_SMALL;
+        if (out != NULL) {
+            return CKR_BUFFER_TOO_SMALL;
+        }
+        return CKR_OK;
     }
     CK_RV rv = CKR_OK;
     if (d->sealed != NULL) {
@@ -160,7 +172,10 @@ static CK_RV digest_key_in_core(struct p11_session *s, const struct p11_object *
         before = buf_bytes(&d->seen);
         d->sealed = calloc(1, sizeof(*d->sealed));
     }
-    return d->sealed == NULL ? CKR_HOST_MEMORY : digest_in_core(s, &key, before, NULL, NULL);
+    if (d->sealed == NULL) {
+        return CKR_HOST_MEMORY;
+    }
+    return digest_in_core(s, &key, before, NULL, NULL);
 }
 
 static bool is_secret_key(const struct p11_object *o)
@@ -180,7 +195,10 @@ static CK_RV digest_key(struct p11_session *s, CK_OBJECT_HANDLE key)
     CK_RV rv = p11_object_get(s, key, &o);
     if (rv != CKR_OK || !is_secret_key(&o)) {
         p11_object_clear(&o);
-        return rv == CKR_OK || rv == CKR_OBJECT_HANDLE_INVALID ? CKR_KEY_HANDLE_INVALID : rv;
+        if (rv == CKR_OK || rv == CKR_OBJECT_HANDLE_INVALID) {
+            return CKR_KEY_HANDLE_INVALID;
+        }
+        return rv;
     }
     if (s->digest.sealed == NULL && p11_value_reveal(s, &o, &value) &&
         template_get(buf_bytes(&value.tlv), CKA_VALUE, &revealed) == ERR_OK) {
@@ -212,8 +230,10 @@ CK_RV p11_DigestKey(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key)
 CK_RV p11_DigestFinal(CK_SESSION_HANDLE session, CK_BYTE_PTR out, CK_ULONG_PTR out_size)
 {
     P11_ENTER(s, session);
-    return s->digest.run == NULL ? CKR_OPERATION_NOT_INITIALIZED
-                                 : end(s, bytes_of(NULL, 0), out, out_size);
+    if (s->digest.run == NULL) {
+        return CKR_OPERATION_NOT_INITIALIZED;
+    }
+    return end(s, bytes_of(NULL, 0), out, out_size);
 }
 
 /* -- operation state ------------------------------------------------------------------ */
@@ -228,17 +248,27 @@ static CK_RV saveable(const struct p11_session *s)
     if (other || (s->digest.run != NULL && s->digest.unsaveable)) {
         return CKR_STATE_UNSAVEABLE;
     }
-    return s->digest.run == NULL ? CKR_OPERATION_NOT_INITIALIZED : CKR_OK;
+    if (s->digest.run == NULL) {
+        return CKR_OPERATION_NOT_INITIALIZED;
+    }
+    return CKR_OK;
 }
 
 CK_RV p11_GetOperationState(CK_SESSION_HANDLE session, CK_BYTE_PTR state, CK_ULONG_PTR size)
 {
     P11_ENTER(s, session);
-    CK_RV rv = size == NULL ? CKR_ARGUMENTS_BAD : saveable(s);
+    CK_RV rv = CKR_ARGUMENTS_BAD;
+    if (size != NULL) {
+        rv = saveable(s);
+    }
     if (rv == CKR_OK) {
         struct p11_digest *d = &s->digest;
         const size_t total = STATE_HEAD + d->seen.size;
-        rv = state != NULL && *size < total ? CKR_BUFFER_TOO_SMALL : CKR_OK;
+        if (state != NULL && *size < total) {
+            rv = CKR_BUFFER_TOO_SMALL;
+        } else {
+            rv = CKR_OK;
+        }
         *size = total;
         if (state != NULL && rv == CKR_OK) {
             d->copied = true;

@@ -8,7 +8,10 @@ static CK_RV active(CK_SESSION_HANDLE session, enum p11_operation kind, bool dig
 {
     P11_ENTER(s, session);
     const bool both = s->work[kind].kind != P11_NONE && (!digest || s->digest.run != NULL);
-    return both ? CKR_OK : CKR_OPERATION_NOT_INITIALIZED;
+    if (!both) {
+        return CKR_OPERATION_NOT_INITIALIZED;
+    }
+    return CKR_OK;
 }
 
 /* Answers a length query, which consumes no input. Returns false if the call is not one. */
@@ -49,7 +52,9 @@ CK_RV p11_DigestEncryptUpdate(CK_SESSION_HANDLE session,
     }
     struct buf kept = { 0 };
     rv = encrypt(session, bytes_of(data, size), out, out_size, &kept);
-    rv = rv == CKR_OK ? p11_DigestUpdate(session, kept.data, kept.size) : rv;
+    if (rv == CKR_OK) {
+        rv = p11_DigestUpdate(session, kept.data, kept.size);
+    }
     buf_drop(&kept);
     return rv;
 }
@@ -65,7 +70,10 @@ CK_RV p11_DecryptDigestUpdate(CK_SESSION_HANDLE session,
         return rv;
     }
     rv = p11_DecryptUpdate(session, data, size, out, out_size);
-    return rv == CKR_OK ? p11_DigestUpdate(session, out, *out_size) : rv;
+    if (rv != CKR_OK) {
+        return rv;
+    }
+    return p11_DigestUpdate(session, out, *out_size);
 }
 
 CK_RV p11_SignEncryptUpdate(CK_SESSION_HANDLE session,
@@ -75,13 +83,17 @@ CK_RV p11_SignEncryptUpdate(CK_SESSION_HANDLE session,
                             CK_ULONG_PTR out_size)
 {
     CK_RV rv = active(session, P11_ENCRYPT, false);
-    rv = rv == CKR_OK ? active(session, P11_SIGN, false) : rv;
+    if (rv == CKR_OK) {
+        rv = active(session, P11_SIGN, false);
+    }
     if (rv != CKR_OK || is_query(out, size, out_size)) {
         return rv;
     }
     struct buf kept = { 0 };
     rv = encrypt(session, bytes_of(data, size), out, out_size, &kept);
-    rv = rv == CKR_OK ? p11_SignUpdate(session, kept.data, kept.size) : rv;
+    if (rv == CKR_OK) {
+        rv = p11_SignUpdate(session, kept.data, kept.size);
+    }
     buf_drop(&kept);
     return rv;
 }
@@ -93,10 +105,15 @@ CK_RV p11_DecryptVerifyUpdate(CK_SESSION_HANDLE session,
                               CK_ULONG_PTR out_size)
 {
     CK_RV rv = active(session, P11_DECRYPT, false);
-    rv = rv == CKR_OK ? active(session, P11_VERIFY, false) : rv;
+    if (rv == CKR_OK) {
+        rv = active(session, P11_VERIFY, false);
+    }
     if (rv != CKR_OK || is_query(out, size, out_size)) {
         return rv;
     }
     rv = p11_DecryptUpdate(session, data, size, out, out_size);
-    return rv == CKR_OK ? p11_VerifyUpdate(session, out, *out_size) : rv;
+    if (rv != CKR_OK) {
+        return rv;
+    }
+    return p11_VerifyUpdate(session, out, *out_size);
 }

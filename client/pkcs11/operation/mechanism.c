@@ -65,7 +65,12 @@ static const struct p11_bounds nothing = { 0, 0 }, everything = { UINT64_MAX, UI
 
 static CK_FLAGS allowed_uses(const struct mechanism_row *row, struct p11_bounds b)
 {
-    CK_FLAGS flags = policy_on(b.policies, POLICY_NON_FIPS) ? row->flags : row->approved;
+    CK_FLAGS flags;
+    if (policy_on(b.policies, POLICY_NON_FIPS)) {
+        flags = row->flags;
+    } else {
+        flags = row->approved;
+    }
     if ((mechanism_needs(row->number) & ~b.abilities) != 0) {
         return 0;
     }
@@ -90,8 +95,9 @@ bool p11_mechanism_info(CK_MECHANISM_TYPE type, struct p11_bounds bounds, CK_MEC
         const CK_FLAGS uses = allowed_uses(row, bounds);
         /* pkcs11-tool --test skips signatures of mechanisms without CKF_HW. */
         *out = (CK_MECHANISM_INFO){ row->minimum, row->maximum, uses | CKF_HW };
-        out->flags |=
-            is_curve(row->key_type[0]) ? CKF_EC_F_P | CKF_EC_NAMEDCURVE | CKF_EC_UNCOMPRESS : 0;
+        if (is_curve(row->key_type[0])) {
+            out->flags |= CKF_EC_F_P | CKF_EC_NAMEDCURVE | CKF_EC_UNCOMPRESS;
+        }
         return uses != 0;
     }
     if (type == CKM_RINGKEEP_MODULE) { /* not listed, because it works only with a bound key */
@@ -111,10 +117,16 @@ size_t p11_mechanism_list(struct p11_bounds bounds, CK_MECHANISM_TYPE out[P11_MA
     CK_MECHANISM_INFO info;
     const struct mechanism_row *row = mechanism_rows(&rows);
     for (size_t i = 0; i < rows + ALIASES + DIGESTS && count < P11_MAX_MECHANISMS; i++) {
-        out[count] = i < rows             ? row[i].number
-                     : i < rows + ALIASES ? aliases[i - rows].type
-                                          : digests[i - rows - ALIASES].type;
-        count += p11_mechanism_info(out[count], bounds, &info) ? 1 : 0;
+        if (i < rows) {
+            out[count] = row[i].number;
+        } else if (i < rows + ALIASES) {
+            out[count] = aliases[i - rows].type;
+        } else {
+            out[count] = digests[i - rows - ALIASES].type;
+        }
+        if (p11_mechanism_info(out[count], bounds, &info)) {
+            count++;
+        }
     }
     return count;
 }

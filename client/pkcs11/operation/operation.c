@@ -10,13 +10,12 @@
 #include <time.h>
 
 #include "client/base/limits.h"
+#include "client/pkcs11/operation/output_size.h"
 #include "client/ringkeep_module.h"
 #include "client/ringkeep_pkcs11.h"
-#include "proto/key/curve.h"
 #include "proto/key/inline_key.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
-#include "proto/key/pqc.h"
 #include "proto/key/template.h"
 
 #define PAUSE_MS 100u
@@ -46,42 +45,16 @@ void p11_work_reset(struct p11_work *w)
     memset(w, 0, sizeof(*w));
 }
 
-/* Returns the size of an asymmetric key's signatures or RSA results, or 0 for other keys. */
-static size_t known_output(struct bytes attributes)
-{
-    uint64_t type = 0, set = 0;
-    struct bytes value = { 0 };
-    if (template_get_u64(attributes, CKA_KEY_TYPE, &type) != ERR_OK) {
-        return 0;
-    }
-    if (template_get_u64(attributes, CKA_PARAMETER_SET, &set) == ERR_OK) {
-        const struct pqc_row *row = pqc_find(type, set);
-        return row == NULL ? 0 : row->result_size;
-    }
-    if (type == CKK_RSA && template_get(attributes, CKA_MODULUS, &value) == ERR_OK) {
-        return value.size;
-    }
-    if (type == CKK_EC_EDWARDS && template_get(attributes, CKA_EC_PARAMS, &value) == ERR_OK) {
-        const struct curve_row *curve = curve_of_params(value);
-        return curve == NULL ? 0 : 2u * (size_t)curve->public_size;
-    }
-    if (type == CKK_EC && template_get(attributes, CKA_EC_POINT, &value) == ERR_OK &&
-        value.size > 3) {
-        /* The point is 04||X||Y in an OCTET STRING, whose length takes two bytes from 128 on. */
-        return value.size - (value.data[1] < 0x80 ? 3u : 4u);
-    }
-    return 0;
-}
-
 /* Encodes the mechanism parameter. For CKM_RINGKEEP_MODULE, stores the key's module name
  * instead. */
 static CK_RV take_parameter(const CK_MECHANISM *mechanism, struct bytes attributes, struct buf *out)
 {
     struct bytes name = { 0 };
     if (mechanism->mechanism != CKM_RINGKEEP_MODULE) {
-        return p11_attr_allows_mechanism(attributes, mechanism->mechanism)
-                   ? p11_param_encode(mechanism, out)
-                   : CKR_MECHANISM_INVALID;
+        if (!p11_attr_allows_mechanism(attributes, mechanism->mechanism)) {
+            return CKR_MECHANISM_INVALID;
+        }
+        return p11_param_encode(mechanism, out);
     }
     if (mechanism->ulParameterLen != 0) {
         return CKR_MECHANISM_PARAM_INVALID;
@@ -109,7 +82,10 @@ static CK_RV begin(struct p11_session *s,
     }
     CK_RV rv = p11_object_get(s, key, &o);
     if (rv != CKR_OK) {
-        return rv == CKR_OBJECT_HANDLE_INVALID ? CKR_KEY_HANDLE_INVALID : rv;
+        if (rv == CKR_OBJECT_HANDLE_INVALID) {
+            return CKR_KEY_HANDLE_INVALID;
+        }
+        return rv;
     }
     const bool fits = template_get_u64(buf_bytes(&o.attributes), CKA_KEY_TYPE, &type) == ERR_OK &&
                       p11_mechanism_fits(mechanism->mechanism, type);
@@ -117,18 +93,27 @@ static CK_RV begin(struct p11_session *s,
         template_get_bool(buf_bytes(&o.attributes), kinds[kind].attribute, &allowed) != ERR_OK ||
         !allowed) {
         p11_object_clear(&o);
-        return fits ? CKR_KEY_FUNCTION_NOT_PERMITTED : CKR_KEY_TYPE_INCONSISTENT;
+        if (fits) {
+            return CKR_KEY_FUNCTION_NOT_PERMITTED;
+        }
+        return CKR_KEY_TYPE_INCONSISTENT;
     }
     p11_work_reset(w);
     rv = take_parameter(mechanism, buf_bytes(&o.attributes), &w->parameter);
-    rv = rv == CKR_OK && kind != P11_VERIFY_RECOVER ? p11_local_prepare(s, &o, false) : rv;
+    if (rv == CKR_OK && kind != P11_VERIFY_RECOVER) {
+        rv = p11_local_prepare(s, &o, false);
+    }
     if (rv == CKR_OK) {
         w->kind = kind;
         w->number = ++s->begun;
         w->mechanism = mechanism->mechanism;
-        w->output = known_output(buf_bytes(&o.attributes));
+        w->output = p11_key_output_size(buf_bytes(&o.attributes));
         if (w->mechanism == CKM_RINGKEEP_MODULE) {
-            w->output = w->output > LIMIT_MODULE_SMALL ? LIMIT_MODULE_DATA : LIMIT_MODULE_SMALL;
+            if (w->output > LIMIT_MODULE_SMALL) {
+                w->output = LIMIT_MODULE_DATA;
+            } else {
+                w->output = LIMIT_MODULE_SMALL;
+            }
         }
         if (w->mechanism == CKM_AES_CCM) {
             struct ck_ccm_params ccm;
@@ -166,17 +151,24 @@ CK_RV p11_work_init(CK_SESSION_HANDLE session,
 {
     P11_ENTER(s, session);
     if (mechanism == NULL) {
-        return p11_work_cancel(&s->work[kind]) ? CKR_OK : CKR_ARGUMENTS_BAD;
+        if (!p11_work_cancel(&s->work[kind])) {
+            return CKR_ARGUMENTS_BAD;
+        }
+        return CKR_OK;
     }
-    return s->work[kind].kind != P11_NONE ? CKR_OPERATION_ACTIVE : begin(s, kind, mechanism, key);
+    if (s->work[kind].kind != P11_NONE) {
+        return CKR_OPERATION_ACTIVE;
+    }
+    return begin(s, kind, mechanism, key);
 }
 
 /* Returns the result size for `size` bytes of input. For a decryption, this is an upper bound. */
 static size_t output_bound(const struct p11_work *w, size_t size)
 {
-    return w->output > 0
-               ? w->output
-               : p11_size_of_result(w->kind, w->mechanism, buf_bytes(&w->parameter), size);
+    if (w->output > 0) {
+        return w->output;
+    }
+    return p11_size_of_result(w->kind, w->mechanism, buf_bytes(&w->parameter), size);
 }
 
 static bool has_exact_size(const struct p11_work *w)
@@ -201,9 +193,15 @@ static CK_RV use_rv(struct p11_session *s, const struct p11_work *w, int error)
                                     "at the member (Debian 13)");
         case (int)ERR_TOO_LARGE: return CKR_DEVICE_ERROR; /* an impossibly long result */
         case (int)ERR_DATA_INVALID:
-            return w->kind == P11_DECRYPT ? CKR_ENCRYPTED_DATA_INVALID : CKR_DATA_INVALID;
+            if (w->kind == P11_DECRYPT) {
+                return CKR_ENCRYPTED_DATA_INVALID;
+            }
+            return CKR_DATA_INVALID;
         case (int)ERR_DATA_LENGTH:
-            return w->kind == P11_DECRYPT ? CKR_ENCRYPTED_DATA_LEN_RANGE : CKR_DATA_LEN_RANGE;
+            if (w->kind == P11_DECRYPT) {
+                return CKR_ENCRYPTED_DATA_LEN_RANGE;
+            }
+            return CKR_DATA_LEN_RANGE;
         default: return p11_session_rv(s, error);
     }
 }
@@ -248,11 +246,15 @@ static size_t max_input(const struct p11_work *w)
 static CK_RV send_part(struct p11_session *s, const struct p11_work *w, struct bytes data)
 {
     const struct ringkeep_key key = key_of(w);
-    const int error = data.size == 0 ? 0
-                                     : ringkeep_part(p11_client(), s->slot->info.keyring_id,
-                                                     kinds[w->kind].operation, &key, w->mechanism,
-                                                     data.data, data.size, w->sealed);
-    return error == 0 ? CKR_OK : use_rv(s, w, error);
+    int error = 0;
+    if (data.size != 0) {
+        error = ringkeep_part(p11_client(), s->slot->info.keyring_id, kinds[w->kind].operation,
+                              &key, w->mechanism, data.data, data.size, w->sealed);
+    }
+    if (error == 0) {
+        return CKR_OK;
+    }
+    return use_rv(s, w, error);
 }
 
 /* Sends the buffered input and then `data` to a core. */
@@ -266,7 +268,10 @@ static CK_RV flush_parts(struct p11_session *s, struct p11_work *w, struct bytes
     }
     const CK_RV rv = send_part(s, w, buf_bytes(&w->data));
     buf_clear(&w->data);
-    return rv == CKR_OK ? send_part(s, w, data) : rv;
+    if (rv != CKR_OK) {
+        return rv;
+    }
+    return send_part(s, w, data);
 }
 
 static int run_once(struct p11_session *s,
@@ -339,7 +344,10 @@ static CK_RV send(struct p11_session *s,
         return CKR_HOST_MEMORY;
     }
     const int error = run(s, w, data, signature, out, &size);
-    return error == 0 ? take_result(w, size, bound) : use_rv(s, w, error);
+    if (error == 0) {
+        return take_result(w, size, bound);
+    }
+    return use_rv(s, w, error);
 }
 
 CK_RV p11_work_send(struct p11_session *s, struct p11_work *w, struct bytes data)
@@ -388,8 +396,10 @@ static CK_RV send_directly(struct p11_session *s,
 static CK_RV check_ccm_size(const struct p11_work *w, size_t size)
 {
     const bool decrypts = w->kind == P11_DECRYPT;
-    const size_t tag =
-        decrypts ? p11_size_of_result(P11_ENCRYPT, w->mechanism, buf_bytes(&w->parameter), 0) : 0;
+    size_t tag = 0;
+    if (decrypts) {
+        tag = p11_size_of_result(P11_ENCRYPT, w->mechanism, buf_bytes(&w->parameter), 0);
+    }
     if (w->ccm_size == 0 || w->ccm_size == size || (size >= tag && size - tag == w->ccm_size)) {
         return CKR_OK;
     }
@@ -414,7 +424,10 @@ static CK_RV finish(struct p11_session *s,
         *keep = true;
         return CKR_OK;
     }
-    const CK_RV declared = w->mechanism == CKM_AES_CCM ? check_ccm_size(w, data.size) : CKR_OK;
+    CK_RV declared = CKR_OK;
+    if (w->mechanism == CKM_AES_CCM) {
+        declared = check_ccm_size(w, data.size);
+    }
     if (declared != CKR_OK) {
         return declared;
     }
@@ -475,8 +488,10 @@ static CK_RV pad_signature(const struct p11_work *w, struct bytes given, struct 
     uint8_t *at = NULL;
     if (given.size == size || !p11_is_ecdsa(w->mechanism) || given.size > size ||
         given.size % 2 != 0 || half == 0) {
-        return given.size == size ? rv_from_err((int)buf_append(out, given, LIMIT_DATA))
-                                  : CKR_SIGNATURE_LEN_RANGE;
+        if (given.size != size) {
+            return CKR_SIGNATURE_LEN_RANGE;
+        }
+        return rv_from_err((int)buf_append(out, given, LIMIT_DATA));
     }
     if (buf_reserve(out, size, LIMIT_DATA, &at) != ERR_OK) {
         return CKR_HOST_MEMORY;
@@ -506,9 +521,17 @@ static CK_RV verify_end(CK_SESSION_HANDLE session,
     struct p11_work *w = &s->work[P11_VERIFY];
     const bool begun = is_begun(w, signature == NULL);
     if (!begun || (single && w->parts)) {
-        return begun ? CKR_OPERATION_ACTIVE : CKR_OPERATION_NOT_INITIALIZED;
+        if (begun) {
+            return CKR_OPERATION_ACTIVE;
+        }
+        return CKR_OPERATION_NOT_INITIALIZED;
     }
-    const struct bytes given = signature == NULL ? buf_bytes(&w->signature) : *signature;
+    struct bytes given;
+    if (signature == NULL) {
+        given = buf_bytes(&w->signature);
+    } else {
+        given = *signature;
+    }
     if (given.data == NULL || (data.data == NULL && data.size > 0)) {
         rv = CKR_ARGUMENTS_BAD;
     } else {
@@ -532,8 +555,12 @@ static CK_RV collect(struct p11_session *s, struct p11_work *w, struct bytes dat
     if (w->data.size + data.size > LIMIT_DATA && can_continue(w)) {
         return flush_parts(s, w, data);
     }
-    const size_t limit =
-        p11_blocks_deferred(w) ? LIMIT_DATA_STREAM + LIMIT_DATA_ADDED : max_input(w);
+    size_t limit;
+    if (p11_blocks_deferred(w)) {
+        limit = LIMIT_DATA_STREAM + LIMIT_DATA_ADDED;
+    } else {
+        limit = max_input(w);
+    }
     if (buf_append(&w->data, data, limit) != ERR_OK) {
         return CKR_DATA_LEN_RANGE;
     }
@@ -568,7 +595,10 @@ static CK_RV cipher_update(struct p11_session *s,
                            CK_ULONG_PTR out_size,
                            bool *keep)
 {
-    const size_t ready = p11_blocks_incremental(w) ? p11_blocks_ready(w, data.size) : 0;
+    size_t ready = 0;
+    if (p11_blocks_incremental(w)) {
+        ready = p11_blocks_ready(w, data.size);
+    }
     if (data.data == NULL && data.size > 0) {
         return CKR_ARGUMENTS_BAD;
     }
@@ -578,7 +608,10 @@ static CK_RV cipher_update(struct p11_session *s,
         return CKR_BUFFER_TOO_SMALL;
     }
     *out_size = ready;
-    return p11_blocks_incremental(w) ? p11_blocks_update(s, w, data, out) : collect(s, w, data);
+    if (p11_blocks_incremental(w)) {
+        return p11_blocks_update(s, w, data, out);
+    }
+    return collect(s, w, data);
 }
 
 /* A length query consumes no input. It returns a sufficient size rather than 0, for which an
@@ -598,7 +631,11 @@ static CK_RV update_crypt(CK_SESSION_HANDLE session,
     } else if (out == NULL && out_size != NULL) {
         *out_size = data.size + P11_UPDATE_OVERHEAD;
     } else {
-        rv = out_size == NULL ? CKR_ARGUMENTS_BAD : cipher_update(s, w, data, out, out_size, &keep);
+        if (out_size == NULL) {
+            rv = CKR_ARGUMENTS_BAD;
+        } else {
+            rv = cipher_update(s, w, data, out, out_size, &keep);
+        }
         if (rv != CKR_OK && !keep) {
             p11_work_reset(w);
         }
@@ -689,7 +726,10 @@ static CK_RV begin_signed(struct p11_session *s,
 {
     struct p11_work *w = &s->work[P11_VERIFY];
     if (signature.data == NULL || w->kind != P11_NONE) {
-        return signature.data == NULL ? CKR_ARGUMENTS_BAD : CKR_OPERATION_ACTIVE;
+        if (signature.data == NULL) {
+            return CKR_ARGUMENTS_BAD;
+        }
+        return CKR_OPERATION_ACTIVE;
     }
     CK_RV rv = begin(s, P11_VERIFY, mechanism, key);
     if (rv == CKR_OK && buf_append(&w->signature, signature, LIMIT_DATA) != ERR_OK) {
@@ -708,7 +748,10 @@ CK_RV p11_VerifySignatureInit(CK_SESSION_HANDLE session,
 {
     P11_ENTER(s, session);
     if (mechanism == NULL) {
-        return p11_work_cancel(&s->work[P11_VERIFY]) ? CKR_OK : CKR_ARGUMENTS_BAD;
+        if (!p11_work_cancel(&s->work[P11_VERIFY])) {
+            return CKR_ARGUMENTS_BAD;
+        }
+        return CKR_OK;
     }
     return begin_signed(s, mechanism, key, bytes_of(signature, signature_size));
 }

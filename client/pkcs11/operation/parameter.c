@@ -27,13 +27,15 @@ static enum err take(const CK_MECHANISM *m, void *out, size_t size)
 static enum err take_bytes(const void *data, CK_ULONG size, CK_ULONG max, struct bytes *out)
 {
     *out = bytes_of(data, size);
-    return size <= max && (data != NULL || size == 0) ? ERR_OK : ERR_MECHANISM_PARAM;
+    REQUIRE(size <= max && (data != NULL || size == 0), ERR_MECHANISM_PARAM);
+    return ERR_OK;
 }
 
 static enum err take_number(CK_ULONG n, CK_ULONG min, CK_ULONG max, CK_ULONG step, uint32_t *out)
 {
     *out = (uint32_t)n;
-    return n >= min && n <= max && (n - min) % step == 0 ? ERR_OK : ERR_MECHANISM_PARAM;
+    REQUIRE(n >= min && n <= max && (n - min) % step == 0, ERR_MECHANISM_PARAM);
+    return ERR_OK;
 }
 
 /* -- parameters whose PKCS#11 structure has the same fields as the wire format -- */
@@ -158,8 +160,8 @@ static enum err encode_chacha(const CK_MECHANISM *m, struct buf *out)
     const struct short_gcm same = { given.pNonce,
                                     given.ulNonceLen == 96 ? CORE_IV : given.ulNonceLen, given.pAAD,
                                     given.ulAADLen, 128 };
-    return same.iv_size == 0 || same.iv_size == CORE_IV ? append_gcm(&same, out)
-                                                        : ERR_MECHANISM_PARAM;
+    REQUIRE(same.iv_size == 0 || same.iv_size == CORE_IV, ERR_MECHANISM_PARAM);
+    return append_gcm(&same, out);
 }
 
 /* An empty context without prehash is pure EdDSA: applications pass that for Ed25519, too. */
@@ -172,7 +174,10 @@ static enum err encode_eddsa(const CK_MECHANISM *m, struct buf *out)
     TRY(take(m, &given, sizeof(given)));
     struct mechanism_eddsa p = { .prehash = given.phFlag != CK_FALSE };
     TRY(take_bytes(given.pContextData, given.ulContextDataLen, 255, &p.context));
-    return p.prehash || p.context.size > 0 ? mechanism_eddsa_append(out, &p) : ERR_OK;
+    if (p.prehash || p.context.size > 0) {
+        return mechanism_eddsa_append(out, &p);
+    }
+    return ERR_OK;
 }
 
 /* The salt must be absent or given as bytes. A key as salt is not supported. */
@@ -208,7 +213,8 @@ static enum err counter_chunk(const struct ck_prf_data_param *d, struct mechanis
     TRY(take_format(d, &f, sizeof(f)));
     out->kind = MECHANISM_CHUNK_COUNTER;
     TRY(take_number(f.ulWidthInBits, 0, 64, 1, &out->bits));
-    return f.bLittleEndian == CK_FALSE ? ERR_OK : ERR_MECHANISM_PARAM;
+    REQUIRE(f.bLittleEndian == CK_FALSE, ERR_MECHANISM_PARAM);
+    return ERR_OK;
 }
 
 static enum err length_chunk(const struct ck_prf_data_param *d, struct mechanism_chunk *out)
@@ -217,9 +223,9 @@ static enum err length_chunk(const struct ck_prf_data_param *d, struct mechanism
     TRY(take_format(d, &f, sizeof(f)));
     out->kind = MECHANISM_CHUNK_LENGTH;
     TRY(take_number(f.ulWidthInBits, 0, 64, 1, &out->bits));
-    return f.bLittleEndian == CK_FALSE && f.dkmLengthMethod == CK_SP800_108_DKM_LENGTH_SUM_OF_KEYS
-               ? ERR_OK
-               : ERR_MECHANISM_PARAM;
+    REQUIRE(f.bLittleEndian == CK_FALSE && f.dkmLengthMethod == CK_SP800_108_DKM_LENGTH_SUM_OF_KEYS,
+            ERR_MECHANISM_PARAM);
+    return ERR_OK;
 }
 
 static enum err one_chunk(const struct ck_prf_data_param *d,
@@ -228,8 +234,14 @@ static enum err one_chunk(const struct ck_prf_data_param *d,
 {
     *out = (struct mechanism_chunk){ .kind = MECHANISM_CHUNK_ITERATION };
     switch (d->type) {
-        case CK_SP800_108_ITERATION_VARIABLE: return feedback ? ERR_OK : counter_chunk(d, out);
-        case CK_SP800_108_COUNTER: return feedback ? counter_chunk(d, out) : ERR_MECHANISM_PARAM;
+        case CK_SP800_108_ITERATION_VARIABLE:
+            if (feedback) {
+                return ERR_OK;
+            }
+            return counter_chunk(d, out);
+        case CK_SP800_108_COUNTER:
+            REQUIRE(feedback, ERR_MECHANISM_PARAM);
+            return counter_chunk(d, out);
         case CK_SP800_108_DKM_LENGTH: return length_chunk(d, out);
         case CK_SP800_108_BYTE_ARRAY:
             out->kind = MECHANISM_CHUNK_BYTES;
@@ -295,8 +307,10 @@ static bool is_omitted(const struct mechanism_row *row, const CK_MECHANISM *m)
 CK_RV p11_param_encode(const CK_MECHANISM *m, struct buf *out)
 {
     const struct mechanism_row *row = mechanism_find(p11_mechanism_canonical(m->mechanism));
-    const enum err e =
-        row == NULL || is_omitted(row, m) ? ERR_OK : encoders[row->parameter](m, out);
+    enum err e = ERR_OK;
+    if (row != NULL && !is_omitted(row, m)) {
+        e = encoders[row->parameter](m, out);
+    }
     if (e == ERR_MECHANISM_PARAM || (e == ERR_OK && out->size > LIMIT_PARAMETER)) {
         return CKR_MECHANISM_PARAM_INVALID; /* not rv_from_err: no libringkeep call failed */
     }
@@ -328,7 +342,10 @@ size_t p11_size_of_result(enum p11_operation kind,
         case RESULT_HASH: return hash_row(row->hash)->size;
         case RESULT_BLOCK: return BLOCK_SIZE;
         case RESULT_PARAMETER:
-            return mechanism_size_parse(parameter, &requested) == ERR_OK ? requested.size : 0;
+            if (mechanism_size_parse(parameter, &requested) != ERR_OK) {
+                return 0;
+            }
+            return requested.size;
         case RESULT_PADDED: return (data_size / BLOCK_SIZE + 1) * BLOCK_SIZE;
         case RESULT_TAGGED: return tagged_size(parameter, data_size);
         case RESULT_DATA: return data_size;

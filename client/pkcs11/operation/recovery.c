@@ -54,7 +54,10 @@ static CK_RV recover(struct p11_session *s,
             (int)crypt_rsa_recover(n, e, w->mechanism == CKM_RSA_PKCS, signature, out, size));
     }
     p11_object_clear(&o);
-    return rv == CKR_OBJECT_HANDLE_INVALID ? CKR_KEY_HANDLE_INVALID : rv;
+    if (rv == CKR_OBJECT_HANDLE_INVALID) {
+        return CKR_KEY_HANDLE_INVALID;
+    }
+    return rv;
 }
 
 static CK_RV recover_to_caller(struct p11_session *s,
@@ -71,7 +74,10 @@ static CK_RV recover_to_caller(struct p11_session *s,
     if (fits) {
         memcpy(out, block, size);
     }
-    return fits ? CKR_OK : CKR_BUFFER_TOO_SMALL;
+    if (!fits) {
+        return CKR_BUFFER_TOO_SMALL;
+    }
+    return CKR_OK;
 }
 
 CK_RV p11_VerifyRecover(CK_SESSION_HANDLE session,

@@ -224,8 +224,10 @@ static enum err refuse_escape(struct keymgr_call *call)
         return ERR_OK;
     }
     _Static_assert(CORE_IN(KEYRING_COPY, record) == CORE_IN(MIGRATION_SEAL, record), "one place");
-    TRY(find_keyring(call, masking ? SESSION : CORE_IN(KEYRING_COPY, record), id));
-    return approval_names_keyring(call->k, copy ? 0 : APPROVAL_KEY, id) ? ERR_KEY_GUARDED : ERR_OK;
+    const unsigned source = masking ? SESSION : CORE_IN(KEYRING_COPY, record);
+    TRY(find_keyring(call, source, id));
+    REQUIRE(!approval_names_keyring(call->k, copy ? 0 : APPROVAL_KEY, id), ERR_KEY_GUARDED);
+    return ERR_OK;
 }
 
 static bool is_granted(struct keymgr_call *call, const struct approval_rule *rule)
@@ -303,7 +305,8 @@ enum err keymgr_approval_check(struct keymgr_call *call, struct keymgr_out *out)
     call->act->silent = call->k->noted = true; /* the worker reports its own refusal */
     const enum err e = approval_rule_find(approval_rules(call->k), &target, &rule);
     if (e != ERR_OK || details.size == 0) {
-        return e == ERR_NOTFOUND ? ERR_OK : ERR_KEY_GUARDED;
+        REQUIRE(e == ERR_NOTFOUND, ERR_KEY_GUARDED);
+        return ERR_OK;
     }
     if (approval_grant_use(call, &rule, q->section[CORE_IN(APPROVAL_CHECK, scope)],
                            q->section[CORE_IN(APPROVAL_CHECK, ids)])) {

@@ -19,7 +19,8 @@ static enum err describe_destroy(struct bytes none, struct approval_text *t, uin
 {
     approval_text_line(t, "Operation: destroy the keys listed");
     approval_scope(CORE_DESTROY_CHECK, none, scope);
-    return none.size == 0 ? ERR_OK : ERR_MALFORMED;
+    REQUIRE(none.size == 0, ERR_MALFORMED);
+    return ERR_OK;
 }
 
 static enum err describe_clone(struct bytes offer, struct approval_text *t, uint8_t *scope)
@@ -32,8 +33,8 @@ static enum err describe_clone(struct bytes offer, struct approval_text *t, uint
 static enum err describe_bind(struct bytes module, struct approval_text *t, uint8_t *scope)
 {
     BUF_SCOPED template = { 0 };
-    TRY(module_is_name(module) ? template_put(&template, CKA_RINGKEEP_MODULE, module)
-                               : ERR_MALFORMED);
+    REQUIRE(module_is_name(module), ERR_MALFORMED);
+    TRY(template_put(&template, CKA_RINGKEEP_MODULE, module));
     approval_text_line(t, "Operation: bind the keys listed to a module, which cannot be undone");
     approval_text_quoted(t, "Module", module);
     approval_scope(CORE_SET_ATTRIBUTES, buf_bytes(&template), scope);
@@ -53,7 +54,8 @@ static enum err describe_file(struct bytes hash, struct approval_text *t, uint8_
     approval_text_line(t,
                        "Note: the client encrypts the file, so the core cannot check its content");
     approval_scope(CORE_ENCRYPT, buf_bytes(&parameter), scope);
-    return hash.size == 0 || hash.size == DIGEST_SIZE ? ERR_OK : ERR_MALFORMED;
+    REQUIRE(hash.size == 0 || hash.size == DIGEST_SIZE, ERR_MALFORMED);
+    return ERR_OK;
 }
 
 /* An action is single-use unless repeating its request gives the caller nothing new. */
@@ -104,8 +106,12 @@ static enum err allocate(struct keymgr_call *call,
     struct approval_grant *unused = NULL;
     unsigned owned = 0;
     for (struct approval_grant *g = k->approved; g < k->approved + LIMIT_APPROVAL_GRANTS; g++) {
-        unused = g->ids.size == 0 ? g : unused;
-        owned += g->ids.size > 0 && g->client == client ? 1 : 0;
+        if (g->ids.size == 0) {
+            unused = g;
+        }
+        if (g->ids.size > 0 && g->client == client) {
+            owned++;
+        }
     }
     if (unused == NULL || owned >= LIMIT_APPROVAL_GRANTS / LIMIT_CLIENT_SHARE) {
         return ERR_BUSY;
@@ -176,7 +182,8 @@ static enum err find_target(const struct keymgr *k,
     memcpy(out->keyring_id, g->keyring_id, ID_SIZE);
     memcpy(out->object_id, rule.target.object_id, ID_SIZE);
     const enum err e = approval_rule_find(approval_rules(k), out, &rule);
-    return e == ERR_OK && rule.version == g->rule ? ERR_OK : ERR_LAGGING;
+    REQUIRE(e == ERR_OK && rule.version == g->rule, ERR_LAGGING);
+    return ERR_OK;
 }
 
 static enum err append(struct approval_grant *g, struct bytes ids)
@@ -207,8 +214,10 @@ static enum err advance(struct keymgr_call *call,
         return append(g, data);
     }
     TRY(actions[head->action].describe(data, &details, g->scope));
-    const size_t masking =
-        head->action == APPROVAL_TO_CLONE && !approval_id_is_set(g->ids.data) ? ID_SIZE : 0;
+    size_t masking = 0;
+    if (head->action == APPROVAL_TO_CLONE && !approval_id_is_set(g->ids.data)) {
+        masking = ID_SIZE;
+    }
     if (masking > 0) {
         approval_text_line(&details, "Includes: the masking key, which opens all blobs");
     }
@@ -261,7 +270,8 @@ enum err keymgr_approval_grant(struct keymgr_call *call, struct keymgr_out *out)
         return ERR_ROLE;
     }
     if (g == NULL) {
-        TRY(head.step == APPROVAL_STEP_LIST ? allocate(call, session, &head, &g) : ERR_BUSY);
+        REQUIRE(head.step == APPROVAL_STEP_LIST, ERR_BUSY);
+        TRY(allocate(call, session, &head, &g));
     }
     const enum err e = advance(call, &head, g);
     if (e != ERR_OK || head.step == APPROVAL_STEP_CHECK) {

@@ -61,7 +61,9 @@ static enum err edit(struct annex *annex,
         TRY(approval_rule_next(&list, &other));
         if (approval_same_target(&other.target, &rule->target)) {
             *old = other;
-            size += rule->count > 0 ? approval_rule_encode(rule, edited + size) : 0;
+            if (rule->count > 0) {
+                size += approval_rule_encode(rule, edited + size);
+            }
         } else {
             size += approval_rule_encode(&other, edited + size);
         }
@@ -99,14 +101,13 @@ static enum err audit_change(struct keymgr_call *call,
 {
     const char *name = approval_operation_name(rule->target.operation);
     char note[LIMIT_AUDIT_TEXT], key[ACCOUNT_KEY_TEXT];
-    TRY(rule->key_name[0] != '\0'
-            ? approval_audit(call, &rule->target, "key of approval rule", rule->key_name)
-            : ERR_OK);
+    if (rule->key_name[0] != '\0') {
+        TRY(approval_audit(call, &rule->target, "key of approval rule", rule->key_name));
+    }
     if (rule->count == 0) {
-        TRY(approval_audit(call, &rule->target,
-                           by_shares ? "approval rule removed by recovery shares"
-                                     : "approval rule removed",
-                           name));
+        const char *what =
+            by_shares ? "approval rule removed by recovery shares" : "approval rule removed";
+        TRY(approval_audit(call, &rule->target, what, name));
     }
     for (unsigned i = 0; i < rule->count; i++) {
         (void)snprintf(note, sizeof note, "%.32s, %u of %u: %.32s %s", name, rule->need,
@@ -114,7 +115,10 @@ static enum err audit_change(struct keymgr_call *call,
                        account_key_text(ACCOUNT_SSH, rule->approver[i].key, key));
         TRY(approval_audit(call, &rule->target, "approver named", note));
     }
-    return call->k->acts.log != NULL ? keymgr_events_commit(call->k) : ERR_OK;
+    if (call->k->acts.log == NULL) {
+        return ERR_OK;
+    }
+    return keymgr_events_commit(call->k);
 }
 
 enum err keymgr_approval_rule(struct keymgr_call *call, struct keymgr_out *out)
@@ -137,7 +141,11 @@ enum err keymgr_approval_rule(struct keymgr_call *call, struct keymgr_out *out)
     memcpy(rule.recovery, recovery, sizeof rule.recovery);
     rule.version = edited.version + 1;
     TRY(edit(&edited.annex, &rule, &old));
-    TRY(by_shares ? check_shares(call, &old) : require_quorum(call, &rule));
+    if (by_shares) {
+        TRY(check_shares(call, &old));
+    } else {
+        TRY(require_quorum(call, &rule));
+    }
     TRY(audit_change(call, &rule, by_shares));
     return keymgr_cluster_record_reply(k, &edited, out);
 }

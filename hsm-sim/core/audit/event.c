@@ -57,21 +57,33 @@ enum audit_change audit_change_of(const struct audit_subject *before,
     struct key_state from, to;
     const bool is_key = decode_key(after, &to);
     if (before == NULL) {
-        return is_key && to.latest == 0 ? AUDIT_CHANGE_RESERVED : AUDIT_CHANGE_CREATED;
+        if (is_key && to.latest == 0) {
+            return AUDIT_CHANGE_RESERVED;
+        }
+        return AUDIT_CHANGE_CREATED;
     }
     if (!is_key || !decode_key(before, &from)) {
         return AUDIT_CHANGE_REPLACED;
     }
     if (((from.flags ^ to.flags) & KEY_DELETING) != 0) {
-        return (to.flags & KEY_DELETING) != 0 ? AUDIT_CHANGE_DELETING : AUDIT_CHANGE_KEPT;
+        if ((to.flags & KEY_DELETING) != 0) {
+            return AUDIT_CHANGE_DELETING;
+        }
+        return AUDIT_CHANGE_KEPT;
     }
     if ((from.flags & ~to.flags & KEY_IMPORTING) != 0) {
         return AUDIT_CHANGE_FIRST_VERSION;
     }
     if (to.latest > from.latest) {
-        return from.latest == 0 ? AUDIT_CHANGE_FIRST_VERSION : AUDIT_CHANGE_ROTATED;
+        if (from.latest == 0) {
+            return AUDIT_CHANGE_FIRST_VERSION;
+        }
+        return AUDIT_CHANGE_ROTATED;
     }
-    return to.oldest > from.oldest ? AUDIT_CHANGE_TRIMMED : AUDIT_CHANGE_REPLACED;
+    if (to.oldest > from.oldest) {
+        return AUDIT_CHANGE_TRIMMED;
+    }
+    return AUDIT_CHANGE_REPLACED;
 }
 
 /* The name comes last, so that it cannot pass for a setting. */
@@ -113,7 +125,10 @@ unsigned audit_event_class(const struct audit_event *event)
         stored_row(event->kind)->owner != STORED_OWNER_GATEWAY) {
         return AUDIT_KEYMANAGE;
     }
-    return is_credential(event->kind) ? AUDIT_ACCESS : AUDIT_MANAGE;
+    if (is_credential(event->kind)) {
+        return AUDIT_ACCESS;
+    }
+    return AUDIT_MANAGE;
 }
 
 static const char *text_of(const struct audit_event *event, char text[AUDIT_EVENT_TEXT])
@@ -149,8 +164,10 @@ enum err audit_event_decode(struct bytes section, struct audit_event *out)
 {
     memset(out, 0, sizeof *out);
     if (section.size != sizeof *out) {
-        return section.size == 0 ? ERR_OK : ERR_MALFORMED;
+        REQUIRE(section.size == 0, ERR_MALFORMED);
+        return ERR_OK;
     }
     memcpy(out, section.data, sizeof *out);
-    return out->kind < STORED_KINDS ? ERR_OK : ERR_MALFORMED;
+    REQUIRE(out->kind < STORED_KINDS, ERR_MALFORMED);
+    return ERR_OK;
 }

@@ -49,8 +49,12 @@ struct audit_log {
 static enum err transfer(int fd, bool writes, uint8_t *data, size_t size, uint64_t at)
 {
     while (size > 0) {
-        const ssize_t n =
-            writes ? pwrite(fd, data, size, (off_t)at) : pread(fd, data, size, (off_t)at);
+        ssize_t n;
+        if (writes) {
+            n = pwrite(fd, data, size, (off_t)at);
+        } else {
+            n = pread(fd, data, size, (off_t)at);
+        }
         if (n == 0 || (n < 0 && errno != EINTR)) {
             return syserr_code(n == 0 ? ENODATA : errno, "%s core/audit",
                                writes ? "write" : "read");
@@ -75,7 +79,8 @@ static enum err transfer_text(
 
 static enum err sync_file(const struct audit_log *l)
 {
-    return fdatasync(l->fd) == 0 ? ERR_OK : syserr("sync core/audit");
+    REQUIRE(fdatasync(l->fd) == 0, syserr("sync core/audit"));
+    return ERR_OK;
 }
 
 /* Writes the metadata over the older of the two slots. */
@@ -119,7 +124,8 @@ static enum err read_slot(const struct audit_log *l, unsigned index, struct audi
     }
     REQUIRE(!bytes_all_zero(bytes_of(sealed, sizeof sealed)), ERR_NOTFOUND);
     const enum err e = audit_slot_open(sealed, l->mtk, out);
-    return e == ERR_OK || e == ERR_NOMEM || e == ERR_CRYPTO ? e : ERR_CORRUPT;
+    REQUIRE(e == ERR_OK || e == ERR_NOMEM || e == ERR_CRYPTO, ERR_CORRUPT);
+    return e;
 }
 
 static bool has_text(const struct audit_log *l)
@@ -132,8 +138,10 @@ static bool has_text(const struct audit_log *l)
 static enum err explain_no_slot(const struct audit_log *l, const enum err e[2])
 {
     REQUIRE(e[0] != ERR_IO && e[1] != ERR_IO, ERR_IO);
-    return e[0] == ERR_NOTFOUND && e[1] == ERR_NOTFOUND && !has_text(l) ? ERR_NOTFOUND
-                                                                        : ERR_CORRUPT;
+    if (e[0] == ERR_NOTFOUND && e[1] == ERR_NOTFOUND && !has_text(l)) {
+        return ERR_NOTFOUND;
+    }
+    return ERR_CORRUPT;
 }
 
 /* Loads the newest slot that a crash has not interrupted. Damage to its last batch or to the other
@@ -168,7 +176,11 @@ static enum err examine(struct audit_log *l, size_t size)
     if (fstat(l->fd, &st) != 0) {
         return syserr("access core/audit");
     }
-    l->size = st.st_size > (off_t)AUDIT_SLOTS ? (uint64_t)st.st_size - AUDIT_SLOTS : 0;
+    if (st.st_size > (off_t)AUDIT_SLOTS) {
+        l->size = (uint64_t)st.st_size - AUDIT_SLOTS;
+    } else {
+        l->size = 0;
+    }
     if (l->size != size && (l->size < 2 * BATCH || l->size % RING_UNIT != 0)) {
         l->size = size;
         l->damaged = true;
@@ -185,7 +197,8 @@ static enum err allocate_file(struct audit_log *l, size_t size)
     if (code != 0) {
         return syserr_code(code, "allocate core/audit");
     }
-    return ftruncate(l->fd, file_size) == 0 ? ERR_OK : syserr("truncate core/audit");
+    REQUIRE(ftruncate(l->fd, file_size) == 0, syserr("truncate core/audit"));
+    return ERR_OK;
 }
 
 /* Applies a new ring size, but only if the ring holds no unreleased text. */
@@ -204,7 +217,8 @@ static enum err resize(struct audit_log *l, size_t size)
 
 static enum err clear_file(struct audit_log *l, size_t size)
 {
-    return ftruncate(l->fd, 0) == 0 ? allocate_file(l, size) : syserr("truncate core/audit");
+    REQUIRE(ftruncate(l->fd, 0) == 0, syserr("truncate core/audit"));
+    return allocate_file(l, size);
 }
 
 static enum err open_file(struct audit_log *l, size_t size)
@@ -242,7 +256,8 @@ enum err audit_log_check(int fd, const uint8_t mtk[32])
     const bool damaged = l->damaged;
     audit_log_close(l);
     TRY(e);
-    return damaged ? ERR_DAMAGED : ERR_OK;
+    REQUIRE(!damaged, ERR_DAMAGED);
+    return ERR_OK;
 }
 
 enum err audit_log_open(int fd, size_t size, const uint8_t mtk[32], struct audit_log **out)
@@ -300,10 +315,16 @@ static enum err restore_size(const struct audit_log *l)
     const off_t end = (off_t)(AUDIT_SLOTS + l->size);
     off_t at = lseek(l->fd, 0, SEEK_END);
     for (; at >= 0 && at < end; at += (off_t)sizeof zeros) {
-        const size_t size = end - at < (off_t)sizeof zeros ? (size_t)(end - at) : sizeof zeros;
+        size_t size;
+        if (end - at < (off_t)sizeof zeros) {
+            size = (size_t)(end - at);
+        } else {
+            size = sizeof zeros;
+        }
         TRY(transfer(l->fd, true, zeros, size, (uint64_t)at));
     }
-    return ftruncate(l->fd, end) == 0 ? ERR_OK : syserr("truncate core/audit");
+    REQUIRE(ftruncate(l->fd, end) == 0, syserr("truncate core/audit"));
+    return ERR_OK;
 }
 
 enum err audit_log_restore(struct audit_log *l)
@@ -392,9 +413,13 @@ static enum err sign_batch(struct audit_log *l, bool mark, uint64_t now_s)
     fill_seal(l, mark, now_s, &seal);
     memcpy(key, slot->key, sizeof key);
     enum err e = crypt_random(slot->key, sizeof slot->key);
-    e = e == ERR_OK ? ed25519_public(slot->key, seal.next) : e;
-    const size_t size =
-        e == ERR_OK ? audit_seal_sign(l->identity, key, line, audit_seal_body(&seal, line)) : 0;
+    if (e == ERR_OK) {
+        e = ed25519_public(slot->key, seal.next);
+    }
+    size_t size = 0;
+    if (e == ERR_OK) {
+        size = audit_seal_sign(l->identity, key, line, audit_seal_body(&seal, line));
+    }
     bytes_wipe(key, sizeof key);
     if (size == 0 || size + 1 > sizeof l->batch - l->used) {
         return ERR_CRYPTO;
@@ -431,7 +456,10 @@ bool audit_log_has_pending(const struct audit_log *l)
 
 enum err audit_log_commit(struct audit_log *l, uint64_t now_s)
 {
-    return l->waiting > 0 ? write_batch(l, false, now_s) : ERR_OK;
+    if (l->waiting > 0) {
+        return write_batch(l, false, now_s);
+    }
+    return ERR_OK;
 }
 
 static bool encrypts(const struct audit_log *l)
@@ -471,7 +499,10 @@ static enum audit_priority priority_of(const struct audit_record *r)
     if (r->class == AUDIT_LOGMANAGE && r->result == ERR_OK) {
         return AUDIT_RECOVERY;
     }
-    return r->class == AUDIT_ACCESS || r->class == AUDIT_LOGMANAGE ? AUDIT_ATTEMPT : AUDIT_ORDINARY;
+    if (r->class == AUDIT_ACCESS || r->class == AUDIT_LOGMANAGE) {
+        return AUDIT_ATTEMPT;
+    }
+    return AUDIT_ORDINARY;
 }
 
 enum err audit_log_add(struct audit_log *l, const struct audit_record *r)
@@ -512,7 +543,9 @@ bool audit_log_is_settled(const struct audit_log *l)
 
 enum err audit_log_settle(struct audit_log *l)
 {
-    TRY(l->settled ? ERR_OK : store_slot(l));
+    if (!l->settled) {
+        TRY(store_slot(l));
+    }
     l->settled = true;
     return ERR_OK;
 }
@@ -593,7 +626,10 @@ enum err audit_log_set_shared(struct audit_log *l, const struct audit_shared *sh
 {
     assert(l->waiting == 0);
     l->slot.shared = *shared;
-    return l->slot.stores_shared ? store_slot(l) : ERR_OK;
+    if (!l->slot.stores_shared) {
+        return ERR_OK;
+    }
+    return store_slot(l);
 }
 
 void audit_log_allow_shared(struct audit_log *l)
@@ -610,7 +646,9 @@ enum err audit_log_read(const struct audit_log *l, uint64_t offset, uint8_t *out
         return ERR_NOTFOUND;
     }
     const uint64_t available = l->slot.to - offset;
-    *size = available < *size ? (size_t)available : *size;
+    if (available < *size) {
+        *size = (size_t)available;
+    }
     return transfer_text(l, false, out, *size, offset);
 }
 

@@ -35,7 +35,10 @@ static const struct audit_act acts[CORE_COMMAND_NUMBERS] = {
 
 const struct audit_act *audit_act_of(unsigned command)
 {
-    return command < CORE_COMMAND_NUMBERS && acts[command].class != 0 ? &acts[command] : NULL;
+    if (command < CORE_COMMAND_NUMBERS && acts[command].class != 0) {
+        return &acts[command];
+    }
+    return NULL;
 }
 
 void audit_record_result(struct audit_record *r, unsigned command, enum err result)
@@ -81,11 +84,18 @@ __attribute__((format(printf, 2, 3))) static void put(struct line *l, const char
 static size_t utf8_sequence_size(struct bytes b)
 {
     const uint8_t first = b.data[0];
-    const size_t size = first < 0x80                    ? 1
-                        : first >= 0xc2 && first < 0xe0 ? 2
-                        : (first & 0xf0) == 0xe0        ? 3
-                        : first >= 0xf0 && first < 0xf5 ? 4
-                                                        : 0;
+    size_t size = 1;
+    if (first >= 0x80) {
+        if (first >= 0xc2 && first < 0xe0) {
+            size = 2;
+        } else if ((first & 0xf0) == 0xe0) {
+            size = 3;
+        } else if (first >= 0xf0 && first < 0xf5) {
+            size = 4;
+        } else {
+            size = 0;
+        }
+    }
     if (size == 0 || size > b.size) {
         return 0;
     }

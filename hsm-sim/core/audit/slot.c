@@ -123,7 +123,8 @@ static enum err decode(struct bytes b, struct audit_slot *s)
         memcpy(s->shared.auditor_key, at + 8, sizeof s->shared.auditor_key);
         at += SHARED;
     }
-    return at == end ? ERR_OK : ERR_CORRUPT;
+    REQUIRE(at == end, ERR_CORRUPT);
+    return ERR_OK;
 }
 
 enum err audit_slot_seal(const struct audit_slot *s, const uint8_t mtk[32], uint8_t out[AUDIT_SLOT])
@@ -159,5 +160,6 @@ enum err audit_slot_open(const uint8_t in[AUDIT_SLOT],
     TRY(slot_key(mtk, out->core, key));
     const enum err e = smk_slot_open(slot, key, out->core, &out->sequence, &body);
     bytes_wipe(key, sizeof key);
-    return e == ERR_OK ? decode(secret_bytes(&body), out) : e;
+    TRY(e);
+    return decode(secret_bytes(&body), out);
 }

@@ -58,7 +58,9 @@ static unsigned count_refusals(const struct audit_uses *u)
 {
     unsigned count = 0;
     for (unsigned i = 0; i < u->count; i++) {
-        count += u->row[i].result != ERR_OK ? 1 : 0;
+        if (u->row[i].result != ERR_OK) {
+            count++;
+        }
     }
     return count;
 }
@@ -131,7 +133,13 @@ bool audit_use_record(const struct audit_use *u, uint64_t now_s, struct audit_re
         return false;
     }
     memset(out, 0, sizeof *out);
-    out->class = act == NULL ? AUDIT_ACCESS : u->first != 0 ? AUDIT_FIRST : act->class;
+    if (act == NULL) {
+        out->class = AUDIT_ACCESS;
+    } else if (u->first != 0) {
+        out->class = AUDIT_FIRST;
+    } else {
+        out->class = act->class;
+    }
     out->what = act == NULL ? row->name : act->text;
     audit_record_result(out, u->command, (enum err)u->result);
     out->role = u->role;

@@ -103,8 +103,15 @@ static uint64_t old_passwords(const struct ca_rotation *r, const struct record *
     uint64_t roles = 0;
     for (const struct record_row *row = record->row; row < record->row + record->row_count; row++) {
         struct record_row saved; /* the key holders' secret, while the role is activated */
-        const struct record_row *oldest = ped_saved_row(record, row->role, &saved) ? &saved : row;
-        roles |= oldest->changed_at <= get_u64(r->started_s) ? UINT64_C(1) << row->role : 0;
+        const struct record_row *oldest;
+        if (ped_saved_row(record, row->role, &saved)) {
+            oldest = &saved;
+        } else {
+            oldest = row;
+        }
+        if (oldest->changed_at <= get_u64(r->started_s)) {
+            roles |= UINT64_C(1) << row->role;
+        }
     }
     return roles;
 }

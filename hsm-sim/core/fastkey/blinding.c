@@ -58,7 +58,9 @@ static struct entry *entry_for(struct blinding *b, struct bytes public, BN_CTX *
             x->used = ++b->uses;
             return x;
         }
-        oldest = x->used < oldest->used ? x : oldest;
+        if (x->used < oldest->used) {
+            oldest = x;
+        }
     }
     entry_drop(oldest);
     if (!entry_fill(oldest, public, ctx)) {
@@ -75,7 +77,10 @@ enum err blinding_apply(struct blinding *b, struct bytes public, uint8_t *number
     BN_CTX_SCOPED *ctx = BN_CTX_new();
     BN_SCOPED *value = BN_bin2bn(number, k, NULL);
     BN_SCOPED *factor = BN_new();
-    struct entry *x = ctx == NULL ? NULL : entry_for(b, public, ctx);
+    struct entry *x = NULL;
+    if (ctx != NULL) {
+        x = entry_for(b, public, ctx);
+    }
     if (x == NULL || value == NULL || factor == NULL) {
         return ERR_CRYPTO;
     }
@@ -86,9 +91,9 @@ enum err blinding_apply(struct blinding *b, struct bytes public, uint8_t *number
         entry_drop(x); /* the blinding state may be half updated */
         return ERR_CRYPTO;
     }
-    return BN_bn2binpad(value, number, k) == k && BN_bn2binpad(factor, inverse, k) == k
-               ? ERR_OK
-               : ERR_CRYPTO;
+    REQUIRE(BN_bn2binpad(value, number, k) == k && BN_bn2binpad(factor, inverse, k) == k,
+            ERR_CRYPTO);
+    return ERR_OK;
 }
 
 enum err blinding_remove(struct blinding *b,
@@ -100,13 +105,17 @@ enum err blinding_remove(struct blinding *b,
     BN_CTX_SCOPED *ctx = BN_CTX_new();
     BN_SCOPED *value = BN_bin2bn(number, k, NULL);
     BN_SCOPED *factor = BN_bin2bn(inverse, k, NULL);
-    const struct entry *x = ctx == NULL ? NULL : entry_for(b, public, ctx);
+    const struct entry *x = NULL;
+    if (ctx != NULL) {
+        x = entry_for(b, public, ctx);
+    }
     if (x == NULL || value == NULL || factor == NULL ||
         BN_BLINDING_invert_ex(value, factor, x->state, ctx) != 1) {
         return ERR_CRYPTO;
     }
     BN_set_flags(value, BN_FLG_CONSTTIME); /* the result's length is secret too */
-    return BN_bn2binpad(value, number, k) == k ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(BN_bn2binpad(value, number, k) == k, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 void blinding_forget(struct blinding *b)
@@ -119,7 +128,8 @@ void blinding_forget(struct blinding *b)
 enum err blinding_open(struct blinding **out)
 {
     *out = calloc(1, sizeof **out);
-    return *out != NULL ? ERR_OK : ERR_NOMEM;
+    REQUIRE(*out != NULL, ERR_NOMEM);
+    return ERR_OK;
 }
 
 void blinding_close(struct blinding *b)

@@ -147,7 +147,8 @@ static const struct row {
 enum err fastkey_digest_open(struct fastkey_digest **out)
 {
     *out = calloc(1, sizeof **out);
-    return *out != NULL ? ERR_OK : ERR_NOMEM;
+    REQUIRE(*out != NULL, ERR_NOMEM);
+    return ERR_OK;
 }
 
 void fastkey_digest_wipe(struct fastkey_digest *d)
@@ -169,7 +170,8 @@ enum err fastkey_digest_begin(struct fastkey_digest *d, size_t size)
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         if (rows[i].size == size) {
             d->row = &rows[i];
-            return rows[i].begin(d) ? ERR_OK : ERR_CRYPTO;
+            REQUIRE(rows[i].begin(d), ERR_CRYPTO);
+            return ERR_OK;
         }
     }
     return ERR_MECHANISM;
@@ -178,7 +180,8 @@ enum err fastkey_digest_begin(struct fastkey_digest *d, size_t size)
 enum err fastkey_digest_add(struct fastkey_digest *d, struct bytes data)
 {
     assert(d->row != NULL);
-    return data.size == 0 || d->row->add(d, data) ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(data.size == 0 || d->row->add(d, data), ERR_CRYPTO);
+    return ERR_OK;
 }
 
 enum err fastkey_digest_end(struct fastkey_digest *d, uint8_t *out)
@@ -186,7 +189,8 @@ enum err fastkey_digest_end(struct fastkey_digest *d, uint8_t *out)
     assert(d->row != NULL);
     const bool good = d->row->end(d, out);
     fastkey_digest_wipe(d);
-    return good ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(good, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 uint64_t fastkey_digest_length(struct fastkey_digest *d)

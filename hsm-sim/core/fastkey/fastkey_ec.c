@@ -251,5 +251,6 @@ enum err fastkey_ec_derive(
     }
     made = ECDH_compute_key(out, (size_t)n, t->point, t->sign, NULL);
     (void)EC_KEY_set_private_key(t->sign, NULL);
-    return made == n ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(made == n, ERR_CRYPTO);
+    return ERR_OK;
 }

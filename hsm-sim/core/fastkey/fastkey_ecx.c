@@ -126,9 +126,9 @@ enum err fastkey_ecx_public(struct fastkey_ecx *f,
         return ERR_KEY_SIZE;
     }
     TRY(key_from(f, k, private, bytes_of(NULL, 0), &key));
-    return EVP_PKEY_get_raw_public_key(key, out, &size) == 1 && size == kinds[k].public_size
-               ? ERR_OK
-               : ERR_CRYPTO;
+    REQUIRE(EVP_PKEY_get_raw_public_key(key, out, &size) == 1 && size == kinds[k].public_size,
+            ERR_CRYPTO);
+    return ERR_OK;
 }
 
 enum err fastkey_ecx_generate(struct fastkey_ecx *f, unsigned curve, uint8_t *out)
@@ -194,11 +194,14 @@ static enum err begin(
     }
     if ((sign ? EVP_DigestSignInit_ex : EVP_DigestVerifyInit_ex)(md, &ctx, NULL, NULL, NULL, key,
                                                                  pure ? NULL : params) != 1) {
-        return pure ? ERR_CRYPTO : ERR_MECHANISM_PARAM;
+        if (pure) {
+            return ERR_CRYPTO;
+        }
+        return ERR_MECHANISM_PARAM;
     }
-    return pure || OSSL_PARAM_locate_const(EVP_PKEY_CTX_settable_params(ctx), "instance") != NULL
-               ? ERR_OK
-               : ERR_MECHANISM_PARAM;
+    REQUIRE(pure || OSSL_PARAM_locate_const(EVP_PKEY_CTX_settable_params(ctx), "instance") != NULL,
+            ERR_MECHANISM_PARAM);
+    return ERR_OK;
 }
 
 static enum err verify_with(struct fastkey_ecx *f,
@@ -209,9 +212,9 @@ static enum err verify_with(struct fastkey_ecx *f,
 {
     MD_USED_SCOPED *md = f->md;
     TRY(begin(md, key, k, m, false));
-    return EVP_DigestVerify(md, sig.data, sig.size, m->data.data, m->data.size) == 1
-               ? ERR_OK
-               : ERR_SIGNATURE_INVALID;
+    REQUIRE(EVP_DigestVerify(md, sig.data, sig.size, m->data.data, m->data.size) == 1,
+            ERR_SIGNATURE_INVALID);
+    return ERR_OK;
 }
 
 static enum err sign_with(struct fastkey_ecx *f,
@@ -223,7 +226,8 @@ static enum err sign_with(struct fastkey_ecx *f,
 {
     MD_USED_SCOPED *md = f->md;
     TRY(begin(md, key, k, m, true));
-    return EVP_DigestSign(md, out, size, m->data.data, m->data.size) == 1 ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(EVP_DigestSign(md, out, size, m->data.data, m->data.size) == 1, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 enum err fastkey_ecx_sign(struct fastkey_ecx *f,
@@ -303,5 +307,6 @@ enum err fastkey_ecx_derive(
         bytes_wipe(out, kinds[k].private_size);
         return ERR_ATTRIBUTE;
     }
-    return size == kinds[k].private_size ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(size == kinds[k].private_size, ERR_CRYPTO);
+    return ERR_OK;
 }

@@ -16,7 +16,10 @@ void fastkey_fault_plant(unsigned signatures)
 /* Cycles through three faults: a flipped bit, an inverted byte, and a zeroed second half. */
 void fastkey_fault(uint8_t *signature, size_t size)
 {
-    const unsigned n = atomic_load(&left) > 0 ? atomic_fetch_add(&turn, 1) : 0;
+    unsigned n = 0;
+    if (atomic_load(&left) > 0) {
+        n = atomic_fetch_add(&turn, 1);
+    }
     if (atomic_load(&left) == 0) {
         return;
     }

@@ -81,13 +81,19 @@ unsigned fastkey_pqc_abilities(const struct fastkey_pqc *f)
 static EVP_PKEY_CTX *context_of(const struct fastkey_pqc *f, const struct pqc_row *row)
 {
     size_t count = 0;
-    return (f->abilities & pqc_needs(row->key_type)) != 0 ? f->from[row - pqc_rows(&count)] : NULL;
+    if ((f->abilities & pqc_needs(row->key_type)) == 0) {
+        return NULL;
+    }
+    return f->from[row - pqc_rows(&count)];
 }
 
 /* Names the OpenSSL parameter that a blob stores: the private key for SLH-DSA, else the seed. */
 static const char *private_name(const struct pqc_row *row)
 {
-    return pqc_needs(row->key_type) == PQC_SLH_DSA ? OSSL_PKEY_PARAM_PRIV_KEY : SEED;
+    if (pqc_needs(row->key_type) == PQC_SLH_DSA) {
+        return OSSL_PKEY_PARAM_PRIV_KEY;
+    }
+    return SEED;
 }
 
 /* Loads a key. Casting away const is safe, because OpenSSL only reads the data. */
@@ -108,18 +114,18 @@ static enum err key_from(const struct fastkey_pqc *f,
     params[0] =
         OSSL_PARAM_construct_octet_string(private ? private_name(row) : OSSL_PKEY_PARAM_PUB_KEY,
                                           (void *)(uintptr_t)material.data, material.size);
-    return EVP_PKEY_fromdata(ctx, out, private ? EVP_PKEY_KEYPAIR : EVP_PKEY_PUBLIC_KEY, params) ==
-                   1
-               ? ERR_OK
-               : ERR_ATTRIBUTE;
+    REQUIRE(EVP_PKEY_fromdata(ctx, out, private ? EVP_PKEY_KEYPAIR : EVP_PKEY_PUBLIC_KEY, params) ==
+                1,
+            ERR_ATTRIBUTE);
+    return ERR_OK;
 }
 
 static enum err take(const EVP_PKEY *key, const char *name, uint8_t *out, size_t size)
 {
     size_t got = 0;
-    return EVP_PKEY_get_octet_string_param(key, name, out, size, &got) == 1 && got == size
-               ? ERR_OK
-               : ERR_CRYPTO;
+    REQUIRE(EVP_PKEY_get_octet_string_param(key, name, out, size, &got) == 1 && got == size,
+            ERR_CRYPTO);
+    return ERR_OK;
 }
 
 enum err fastkey_pqc_generate(struct fastkey_pqc *f,
@@ -164,7 +170,8 @@ enum err fastkey_pqc_check_public(struct fastkey_pqc *f,
 {
     PKEY_SCOPED *key = NULL;
     const enum err e = key_from(f, row, false, public, &key);
-    return e == ERR_KEY_SIZE ? ERR_ATTRIBUTE : e;
+    REQUIRE(e != ERR_KEY_SIZE, ERR_ATTRIBUTE);
+    return e;
 }
 
 /* -- signatures ----------------------------------------------------------------------- */
@@ -200,9 +207,9 @@ static enum err verify_with(struct fastkey_pqc *f,
     if (EVP_DigestVerifyInit_ex(md, NULL, NULL, NULL, NULL, key, p.param) != 1) {
         return ERR_CRYPTO;
     }
-    return EVP_DigestVerify(md, signature.data, signature.size, t->data.data, t->data.size) == 1
-               ? ERR_OK
-               : ERR_SIGNATURE_INVALID;
+    REQUIRE(EVP_DigestVerify(md, signature.data, signature.size, t->data.data, t->data.size) == 1,
+            ERR_SIGNATURE_INVALID);
+    return ERR_OK;
 }
 
 static enum err sign_with(struct fastkey_pqc *f,
@@ -214,10 +221,10 @@ static enum err sign_with(struct fastkey_pqc *f,
     MD_USED_SCOPED *md = f->md;
     struct text_params p;
     describe(t, &p);
-    return EVP_DigestSignInit_ex(md, NULL, NULL, NULL, NULL, key, p.param) == 1 &&
-                   EVP_DigestSign(md, out, size, t->data.data, t->data.size) == 1
-               ? ERR_OK
-               : ERR_CRYPTO;
+    REQUIRE(EVP_DigestSignInit_ex(md, NULL, NULL, NULL, NULL, key, p.param) == 1 &&
+                EVP_DigestSign(md, out, size, t->data.data, t->data.size) == 1,
+            ERR_CRYPTO);
+    return ERR_OK;
 }
 
 enum err fastkey_pqc_sign(struct fastkey_pqc *f,
@@ -229,7 +236,9 @@ enum err fastkey_pqc_sign(struct fastkey_pqc *f,
     PKEY_SCOPED *key = NULL;
     size_t size = row->result_size;
     TRY(key_from(f, row, true, private, &key));
-    TRY(text->deterministic ? ERR_OK : crypt_stir(NULL, CRYPT_FOR_KEYS));
+    if (!text->deterministic) {
+        TRY(crypt_stir(NULL, CRYPT_FOR_KEYS));
+    }
     TRY(sign_with(f, key, text, out, &size));
     fastkey_fault(out, size);
     if (size != row->result_size || verify_with(f, key, text, bytes_of(out, size)) != ERR_OK) {
@@ -269,11 +278,11 @@ enum err fastkey_pqc_encapsulate(struct fastkey_pqc *f,
     TRY(crypt_stir(NULL, CRYPT_FOR_KEYS));
     TRY(crypt_stir(NULL, CRYPT_FOR_PADDING));
     ctx = EVP_PKEY_CTX_new_from_pkey(NULL, key, NULL);
-    return ctx != NULL && EVP_PKEY_encapsulate_init(ctx, NULL) == 1 &&
-                   EVP_PKEY_encapsulate(ctx, ciphertext, &ciphertext_size, secret, &size) == 1 &&
-                   ciphertext_size == row->result_size && size == PQC_SECRET
-               ? ERR_OK
-               : ERR_CRYPTO;
+    REQUIRE(ctx != NULL && EVP_PKEY_encapsulate_init(ctx, NULL) == 1 &&
+                EVP_PKEY_encapsulate(ctx, ciphertext, &ciphertext_size, secret, &size) == 1 &&
+                ciphertext_size == row->result_size && size == PQC_SECRET,
+            ERR_CRYPTO);
+    return ERR_OK;
 }
 
 enum err fastkey_pqc_decapsulate(struct fastkey_pqc *f,
@@ -290,10 +299,9 @@ enum err fastkey_pqc_decapsulate(struct fastkey_pqc *f,
     }
     TRY(key_from(f, row, true, private, &key));
     ctx = EVP_PKEY_CTX_new_from_pkey(NULL, key, NULL);
-    return ctx != NULL && EVP_PKEY_decapsulate_init(ctx, NULL) == 1 &&
-                   EVP_PKEY_decapsulate(ctx, secret, &size, ciphertext.data, ciphertext.size) ==
-                       1 &&
-                   size == PQC_SECRET
-               ? ERR_OK
-               : ERR_CRYPTO;
+    REQUIRE(ctx != NULL && EVP_PKEY_decapsulate_init(ctx, NULL) == 1 &&
+                EVP_PKEY_decapsulate(ctx, secret, &size, ciphertext.data, ciphertext.size) == 1 &&
+                size == PQC_SECRET,
+            ERR_CRYPTO);
+    return ERR_OK;
 }

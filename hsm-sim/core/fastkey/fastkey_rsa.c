@@ -105,7 +105,8 @@ enum err fastkey_rsa_open(const struct key_info *key, struct rsa_st **out)
 enum err fastkey_rsa_public(struct rsa_st *rsa, const uint8_t *in, uint8_t *out)
 {
     int k = RSA_size(rsa);
-    return RSA_public_decrypt(k, in, out, rsa, RSA_NO_PADDING) == k ? ERR_OK : ERR_DATA_INVALID;
+    REQUIRE(RSA_public_decrypt(k, in, out, rsa, RSA_NO_PADDING) == k, ERR_DATA_INVALID);
+    return ERR_OK;
 }
 
 /* The only private-key operation. OpenSSL need not blind an input that is blinded already. */
@@ -119,9 +120,10 @@ static enum err exponentiate(
     memcpy(blinded, in, (size_t)k);
     TRY(blinding_apply(b, public, blinded, inverse));
     RSA_set_flags(rsa, RSA_FLAG_NO_BLINDING);
-    const enum err e = RSA_private_encrypt(k, blinded, out, rsa, RSA_NO_PADDING) == k
-                           ? blinding_remove(b, public, out, inverse)
-                           : ERR_DATA_INVALID;
+    enum err e = ERR_DATA_INVALID;
+    if (RSA_private_encrypt(k, blinded, out, rsa, RSA_NO_PADDING) == k) {
+        e = blinding_remove(b, public, out, inverse);
+    }
     if (e != ERR_OK) {
         bytes_wipe(out, (size_t)k);
     }
@@ -163,16 +165,16 @@ enum err fastkey_rsa_decrypt(struct blinding *b,
 enum err fastkey_rsa_pad_type1(struct rsa_st *rsa, struct bytes in, uint8_t *em)
 {
     int k = RSA_size(rsa);
-    return RSA_padding_add_PKCS1_type_1(em, k, in.data, (int)in.size) == 1 ? ERR_OK
-                                                                           : ERR_DATA_LENGTH;
+    REQUIRE(RSA_padding_add_PKCS1_type_1(em, k, in.data, (int)in.size) == 1, ERR_DATA_LENGTH);
+    return ERR_OK;
 }
 
 enum err fastkey_rsa_pad_type2(struct rsa_st *rsa, struct bytes in, uint8_t *em)
 {
     int k = RSA_size(rsa);
     TRY(crypt_stir(NULL, CRYPT_FOR_PADDING));
-    return RSA_padding_add_PKCS1_type_2(em, k, in.data, (int)in.size) == 1 ? ERR_OK
-                                                                           : ERR_DATA_LENGTH;
+    REQUIRE(RSA_padding_add_PKCS1_type_2(em, k, in.data, (int)in.size) == 1, ERR_DATA_LENGTH);
+    return ERR_OK;
 }
 
 enum err fastkey_rsa_pad_pss(struct rsa_st *rsa,
@@ -180,9 +182,12 @@ enum err fastkey_rsa_pad_pss(struct rsa_st *rsa,
                              const uint8_t *digest,
                              uint8_t *em)
 {
-    TRY(p->salt_size > 0 ? crypt_stir(NULL, CRYPT_FOR_PADDING) : ERR_OK);
+    if (p->salt_size > 0) {
+        TRY(crypt_stir(NULL, CRYPT_FOR_PADDING));
+    }
     int good = RSA_padding_add_PKCS1_PSS_mgf1(rsa, em, digest, p->hash, p->mgf, (int)p->salt_size);
-    return good == 1 ? ERR_OK : ERR_MECHANISM_PARAM;
+    REQUIRE(good == 1, ERR_MECHANISM_PARAM);
+    return ERR_OK;
 }
 
 enum err fastkey_rsa_check_pss(struct rsa_st *rsa,
@@ -191,7 +196,8 @@ enum err fastkey_rsa_check_pss(struct rsa_st *rsa,
                                const uint8_t *em)
 {
     int good = RSA_verify_PKCS1_PSS_mgf1(rsa, digest, p->hash, p->mgf, em, (int)p->salt_size);
-    return good == 1 ? ERR_OK : ERR_SIGNATURE_INVALID;
+    REQUIRE(good == 1, ERR_SIGNATURE_INVALID);
+    return ERR_OK;
 }
 
 enum err fastkey_rsa_pad_oaep(struct rsa_st *rsa,
@@ -202,7 +208,8 @@ enum err fastkey_rsa_pad_oaep(struct rsa_st *rsa,
     TRY(crypt_stir(NULL, CRYPT_FOR_PADDING));
     int good = RSA_padding_add_PKCS1_OAEP_mgf1(em, RSA_size(rsa), in.data, (int)in.size,
                                                p->label.data, (int)p->label.size, p->hash, p->mgf);
-    return good == 1 ? ERR_OK : ERR_DATA_LENGTH;
+    REQUIRE(good == 1, ERR_DATA_LENGTH);
+    return ERR_OK;
 }
 
 /* OpenSSL checks the padding in constant time. Branching on the outcome is safe, because the caller
@@ -276,7 +283,10 @@ enum err fastkey_rsa_generate(unsigned bits,
     BN_GENCB_set(cb, on_candidate, &state);
     if (RSA_generate_key_ex(rsa, (int)bits, exponent, cb) != 1 ||
         !put_material(rsa, (bits + 7u) / 8u, out)) {
-        return state.ended ? ERR_TIMEOUT : ERR_CRYPTO;
+        if (state.ended) {
+            return ERR_TIMEOUT;
+        }
+        return ERR_CRYPTO;
     }
     return ERR_OK;
 }
@@ -307,7 +317,8 @@ enum err fastkey_rsa_check_public(struct bytes n)
         } while (power != 1);
         vulnerable &= inside;
     }
-    return vulnerable ? ERR_ATTRIBUTE : ERR_OK;
+    REQUIRE(!vulnerable, ERR_ATTRIBUTE);
+    return ERR_OK;
 }
 
 /* FIPS 186-5, A.1.1 and A.1.3: |p - q| > 2^(bits/2 - 100), d > 2^(bits/2). */
@@ -333,7 +344,10 @@ enum err fastkey_rsa_check(const struct key_info *key, const struct fastkey_prog
     if (load(key, true, &rsa) != ERR_OK || RSA_bits(rsa) != (int)key->bits ||
         !numbers_are_far(rsa, key->bits) ||
         RSA_check_key_ex(rsa, progress != NULL ? cb : NULL) != 1) {
-        return state.ended ? ERR_TIMEOUT : ERR_ATTRIBUTE;
+        if (state.ended) {
+            return ERR_TIMEOUT;
+        }
+        return ERR_ATTRIBUTE;
     }
     return ERR_OK;
 }

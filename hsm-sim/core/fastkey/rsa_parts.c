@@ -29,7 +29,13 @@ static void parts_drop(struct parts *x)
 
 static size_t size_of(unsigned part, size_t k)
 {
-    return part == E ? E_SIZE : part == N || part == D ? k : (k + 1) / 2;
+    if (part == E) {
+        return E_SIZE;
+    }
+    if (part == N || part == D) {
+        return k;
+    }
+    return (k + 1) / 2;
 }
 
 static enum err load(struct parts *x, const uint8_t *at, size_t k)
@@ -108,7 +114,8 @@ static enum err split(struct parts *x, BIGNUM *odd, unsigned *halvings)
     }
     for (*halvings = 0; BN_is_bit_set(odd, (int)*halvings) == 0; ++*halvings) {
     }
-    return BN_rshift(odd, odd, (int)*halvings) == 1 ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(BN_rshift(odd, odd, (int)*halvings) == 1, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 static enum err other_prime(struct parts *x, enum part known, enum part wanted)
@@ -117,7 +124,8 @@ static enum err other_prime(struct parts *x, enum part known, enum part wanted)
     if (rest == NULL || BN_div(x->part[wanted], rest, x->part[N], x->part[known], x->ctx) != 1) {
         return ERR_CRYPTO;
     }
-    return BN_is_zero(rest) ? ERR_OK : ERR_ATTRIBUTE;
+    REQUIRE(BN_is_zero(rest), ERR_ATTRIBUTE);
+    return ERR_OK;
 }
 
 static enum err find_primes(struct parts *x)
@@ -187,15 +195,21 @@ enum err mech_rsa_complete(uint8_t *material, size_t k)
         complete &= !is_missing(&x, i);
     }
     if (complete || is_missing(&x, N)) {
-        return complete ? ERR_OK : ERR_ATTRIBUTE;
+        REQUIRE(complete, ERR_ATTRIBUTE);
+        return ERR_OK;
     }
     if (is_missing(&x, E) && BN_set_word(x.part[E], E_USUAL) != 1) {
         return ERR_CRYPTO;
     }
     if (is_missing(&x, P) && is_missing(&x, Q)) {
-        TRY(is_missing(&x, D) ? ERR_ATTRIBUTE : find_primes(&x));
+        REQUIRE(!is_missing(&x, D), ERR_ATTRIBUTE);
+        TRY(find_primes(&x));
     } else if (is_missing(&x, P) || is_missing(&x, Q)) {
-        TRY(is_missing(&x, P) ? other_prime(&x, Q, P) : other_prime(&x, P, Q));
+        if (is_missing(&x, P)) {
+            TRY(other_prime(&x, Q, P));
+        } else {
+            TRY(other_prime(&x, P, Q));
+        }
     }
     TRY(find_rest(&x));
     return store(&x, material, k);

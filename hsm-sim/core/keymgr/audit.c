@@ -17,7 +17,8 @@
 static enum err log_of(const struct keymgr *k, struct audit_log **out)
 {
     *out = k->acts.log;
-    return *out != NULL ? ERR_OK : ERR_UNSUPPORTED;
+    REQUIRE(*out != NULL, ERR_UNSUPPORTED);
+    return ERR_OK;
 }
 
 enum err keymgr_audit_status(struct keymgr_call *call, struct keymgr_out *out)
@@ -26,7 +27,11 @@ enum err keymgr_audit_status(struct keymgr_call *call, struct keymgr_out *out)
     struct audit_status s;
     TRY(log_of(call->k, &log));
     audit_log_status(log, &s);
-    s.blocks = s.full != 0 ? call->k->state.policy.value[POLICY_HSM_AUDIT_FULL] : 0;
+    if (s.full != 0) {
+        s.blocks = call->k->state.policy.value[POLICY_HSM_AUDIT_FULL];
+    } else {
+        s.blocks = 0;
+    }
     audit_status_encode(&s, keymgr_out_space(out, AUDIT_STATUS));
     call->k->repairs &= ~(unsigned)call->request->number;
     out->number = call->k->repairs;
@@ -107,7 +112,8 @@ static enum err check_recipient(const uint8_t public_key[32])
     struct audit_cipher trial;
     const enum err e = audit_cipher_begin(&trial, public_key);
     bytes_wipe(&trial, sizeof trial);
-    return e == ERR_OK ? ERR_OK : ERR_DATA_INVALID;
+    REQUIRE(e == ERR_OK, ERR_DATA_INVALID);
+    return ERR_OK;
 }
 
 enum err keymgr_audit_encryption(struct keymgr_call *call, struct keymgr_out *out)
@@ -119,7 +125,9 @@ enum err keymgr_audit_encryption(struct keymgr_call *call, struct keymgr_out *ou
     uint8_t public_key[32];
     TRY(log_of(call->k, &log));
     TRY(take_id(given, public_key, sizeof public_key));
-    TRY(given.size > 0 ? check_recipient(public_key) : ERR_OK);
+    if (given.size > 0) {
+        TRY(check_recipient(public_key));
+    }
     TRY(keymgr_act_may(call->k, AUDIT_MANAGE));
     TRY(keymgr_cluster_record_edit(call->k, in[CORE_IN(AUDIT_ENCRYPTION, cluster_record)],
                                    &edited));
@@ -172,9 +180,9 @@ static enum err read_command(const struct keymgr_call *call, struct keymgr_comma
     if (r->note_size > 0) {
         memcpy(r->note, q->section[CORE_IN(AUDIT_ADMIT, arguments)].data, r->note_size);
     }
-    return strspn(c->name, allowed) == q->section[CORE_IN(AUDIT_ADMIT, command)].size
-               ? ERR_OK
-               : ERR_MALFORMED;
+    REQUIRE(strspn(c->name, allowed) == q->section[CORE_IN(AUDIT_ADMIT, command)].size,
+            ERR_MALFORMED);
+    return ERR_OK;
 }
 
 enum err keymgr_audit_admit(struct keymgr_call *call, struct keymgr_out *out)
@@ -182,7 +190,10 @@ enum err keymgr_audit_admit(struct keymgr_call *call, struct keymgr_out *out)
     struct keymgr_command c;
     (void)out;
     TRY(read_command(call, &c));
-    return call->k->acts.log == NULL ? ERR_OK : keymgr_commands_admit(call->k, &c);
+    if (call->k->acts.log == NULL) {
+        return ERR_OK;
+    }
+    return keymgr_commands_admit(call->k, &c);
 }
 
 enum err keymgr_audit_outcome(struct keymgr_call *call, struct keymgr_out *out)
@@ -196,7 +207,10 @@ enum err keymgr_audit_outcome(struct keymgr_call *call, struct keymgr_out *out)
         return ERR_MALFORMED;
     }
     c.record.result = err_from_wire((uint32_t)q->number);
-    return call->k->acts.log == NULL ? ERR_OK : keymgr_commands_finish(call->k, &c, committed);
+    if (call->k->acts.log == NULL) {
+        return ERR_OK;
+    }
+    return keymgr_commands_finish(call->k, &c, committed);
 }
 
 enum err keymgr_audit_head(struct keymgr_call *call, struct keymgr_out *out)
@@ -238,9 +252,9 @@ enum err keymgr_audit_uses(struct keymgr_call *call, struct keymgr_out *out)
     }
     struct audit_event event;
     TRY(audit_event_decode(q->section[CORE_IN(AUDIT_USES, event)], &event));
-    TRY((q->mechanism & AUDIT_REPORT_EVENTS) != 0
-            ? keymgr_act_may(call->k, audit_event_class(&event))
-            : ERR_OK);
+    if ((q->mechanism & AUDIT_REPORT_EVENTS) != 0) {
+        TRY(keymgr_act_may(call->k, audit_event_class(&event)));
+    }
     return keymgr_events_uses(call->k, q->section[CORE_IN(AUDIT_USES, rows)], &event, q->number,
                               (q->mechanism & AUDIT_REPORT_HOLDS) != 0);
 }

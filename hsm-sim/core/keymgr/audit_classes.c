@@ -43,7 +43,10 @@ static unsigned classes_to_apply(const struct keymgr *k, struct bytes setting)
     }
     const bool same_auditor = !bytes_all_zero(bytes_of(key, CRYPT_KEY)) &&
                               class_tags_has(k, setting.data, AUDIT_SETTING_AUDITOR_TAG);
-    return same_auditor ? wanted : own | (wanted & ~(unsigned)AUDIT_HOLD);
+    if (same_auditor) {
+        return wanted;
+    }
+    return own | (wanted & ~(unsigned)AUDIT_HOLD);
 }
 
 static enum err apply_classes(struct keymgr *k, struct bytes setting)

@@ -83,7 +83,9 @@ static int make_key(struct keymgr_files *f, const char *path, bool prepared)
         return keymgr_log_failure(HSM_NO_RESTART, strerror(errno), path);
     }
     enum err e = crypt_random(f->mtk.data, f->mtk.size);
-    e = e == ERR_OK ? write_key(fd, path, &f->mtk) : e;
+    if (e == ERR_OK) {
+        e = write_key(fd, path, &f->mtk);
+    }
     (void)close(fd);
     if (e != ERR_OK) {
         (void)!(prepared ? truncate(path, 0) : unlink(path));
@@ -182,7 +184,10 @@ static enum core_fault diagnose(enum err state, enum err log)
     if (log == ERR_OK || log == ERR_DAMAGED) {
         return CORE_FAULT_STATE;
     }
-    return state == ERR_CORRUPT ? CORE_FAULT_MTK_WRONG : CORE_FAULT_NONE;
+    if (state == ERR_CORRUPT) {
+        return CORE_FAULT_MTK_WRONG;
+    }
+    return CORE_FAULT_NONE;
 }
 
 int keymgr_files_open_audit(struct keymgr_files *f, bool audited)
@@ -222,7 +227,10 @@ int keymgr_files_open_audit(struct keymgr_files *f, bool audited)
 static int open_or_empty(enum core_file file)
 {
     const int fd = open(core_file_path(file), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-    return fd < 0 && errno == ENOENT ? open("/dev/null", O_RDONLY | O_CLOEXEC) : fd;
+    if (fd < 0 && errno == ENOENT) {
+        return open("/dev/null", O_RDONLY | O_CLOEXEC);
+    }
+    return fd;
 }
 
 /* Sets f->fault, or else the repairs that the next start makes. */

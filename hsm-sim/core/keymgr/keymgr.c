@@ -44,9 +44,11 @@ enum err keymgr_status(struct keymgr_call *call, struct keymgr_out *out)
     memcpy(s.smk_id, k->smk_id, ID_SIZE);
     if (keymgr_state_membership(&k->state, &membership) == ERR_OK) {
         s.membership_version = membership.version;
-        s.backup_suite = s.suite != SUITE_CLASSICAL
-                             ? keymgr_suite_of_backups(&k->state.cluster_record, &membership)
-                             : 0;
+        if (s.suite != SUITE_CLASSICAL) {
+            s.backup_suite = keymgr_suite_of_backups(&k->state.cluster_record, &membership);
+        } else {
+            s.backup_suite = 0;
+        }
     }
     tamper_put_status(k, &s);
     core_status_encode(&s, keymgr_out_space(out, CORE_STATUS_SIZE));
@@ -68,7 +70,10 @@ enum err keymgr_zeroize(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;
     const bool factory = call->request->number == KEYMGR_FACTORY_RESET;
-    const char *confirmation_code = factory ? KEYMGR_FACTORY_CONFIRM : KEYMGR_ZEROIZE_CONFIRM;
+    const char *confirmation_code = KEYMGR_ZEROIZE_CONFIRM;
+    if (factory) {
+        confirmation_code = KEYMGR_FACTORY_CONFIRM;
+    }
     (void)out;
     if (call->request->number > KEYMGR_FACTORY_RESET) {
         return ERR_MALFORMED;
@@ -102,7 +107,10 @@ static enum err check_state(const struct keymgr *k, enum core_state required)
     if (state == CORE_UNINITIALISED) {
         return ERR_UNINITIALISED;
     }
-    return state == CORE_MEMBER ? ERR_SEALED : ERR_WRONG_STATE;
+    if (state == CORE_MEMBER) {
+        return ERR_SEALED;
+    }
+    return ERR_WRONG_STATE;
 }
 
 /* A full audit log never blocks zeroize, or the HSM policy change that would lift the block. */
@@ -110,7 +118,10 @@ static enum err may_be_recorded(const struct keymgr *k, unsigned command)
 {
     const struct audit_act *act = audit_act_of(command);
     const bool stops = act != NULL && command != CORE_POLICY_CORE && command != CORE_ZEROIZE;
-    return stops ? keymgr_act_may(k, act->class) : ERR_OK;
+    if (!stops) {
+        return ERR_OK;
+    }
+    return keymgr_act_may(k, act->class);
 }
 
 static enum err check_and_dispatch(struct keymgr_call *call, bool internal, struct keymgr_out *out)
@@ -133,7 +144,9 @@ static enum err check_and_dispatch(struct keymgr_call *call, bool internal, stru
     TRY(check_state(k, row->state));
     TRY(tamper_permits(k, call->request));
     TRY(keymgr_session_may(k, row, call->request->handle));
-    TRY(internal ? ERR_OK : keymgr_stc_gate(k, call->request));
+    if (!internal) {
+        TRY(keymgr_stc_gate(k, call->request));
+    }
     TRY(may_be_recorded(k, row->command));
     TRY(approval_gate(call));
     return handler(call, out);
@@ -208,10 +221,12 @@ enum err keymgr_open(struct keymgr_options *options, struct keymgr **out)
     memcpy(k->slots.mtk, mtk.data, CRYPT_KEY);
     k->slots.repaired = options->repaired;
     enum err e = keymgr_memory_open(k);
-    e = e == ERR_OK && options->audit_fd != 0
-            ? keymgr_events_open(k, options->audit_fd, options->audit_size)
-            : e;
-    e = e == ERR_OK ? keymgr_officer_settle_full(k) : e;
+    if (e == ERR_OK && options->audit_fd != 0) {
+        e = keymgr_events_open(k, options->audit_fd, options->audit_size);
+    }
+    if (e == ERR_OK) {
+        e = keymgr_officer_settle_full(k);
+    }
     if (e != ERR_OK) {
         keymgr_close(k);
         return e;

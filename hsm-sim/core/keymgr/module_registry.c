@@ -16,9 +16,10 @@
 enum err keymgr_module_enabled(struct keymgr_call *call, struct keymgr_out *out)
 {
     (void)out;
-    return call->k->state.policy.value[POLICY_HSM_MODULES] != 0
-               ? ERR_OK
-               : keymgr_deny(call->k, POLICY_OF_HSM, POLICY_HSM_MODULES);
+    if (call->k->state.policy.value[POLICY_HSM_MODULES] != 0) {
+        return ERR_OK;
+    }
+    return keymgr_deny(call->k, POLICY_OF_HSM, POLICY_HSM_MODULES);
 }
 
 /* The command's three envelopes share a secret that the daemon does not know, and the third names
@@ -74,10 +75,10 @@ static enum err put(struct keymgr_call *call,
     describe(entry, &call->act->record);
     TRY(buf_append(&changed, entries, max_size));
     if (old == NULL) {
-        TRY(entries.size < max_size ? buf_append(&changed, bytes_of(entry, sizeof *entry), max_size)
-                                    : ERR_FULL);
+        REQUIRE(entries.size < max_size, ERR_FULL);
+        TRY(buf_append(&changed, bytes_of(entry, sizeof *entry), max_size));
     } else {
-        TRY(module_may_replace(old, entry) ? ERR_OK : ERR_MODULE_INVALID);
+        REQUIRE(module_may_replace(old, entry), ERR_MODULE_INVALID);
         memcpy(changed.data + ((const uint8_t *)old - entries.data), entry, sizeof *entry);
     }
     TRY(annex_put(&r->annex, ANNEX_MODULES, buf_bytes(&changed)));
@@ -132,7 +133,8 @@ enum err keymgr_module_find(struct keymgr_call *call, struct keymgr_out *out)
     struct bytes entries;
     call->act->silent = true; /* the worker records the refused call */
     TRY(keymgr_module_enabled(call, out));
-    TRY(h != NULL ? keymgr_annex_of(k, h, ANNEX_MODULES, &entries) : ERR_LOGIN_REQUIRED);
+    REQUIRE(h != NULL, ERR_LOGIN_REQUIRED);
+    TRY(keymgr_annex_of(k, h, ANNEX_MODULES, &entries));
     const struct module_entry *entry =
         module_find(entries, call->request->section[CORE_IN(MODULE_FIND, name)]);
     if (entry == NULL || entry->loaded == 0) {

@@ -120,7 +120,8 @@ static enum err permit(struct keymgr *k, const struct setting *s, struct bytes c
 
 static enum err check_flags(const struct core_request *q)
 {
-    return (q->number & ~(uint64_t)CORE_DRY_RUN) == 0 ? ERR_OK : ERR_MALFORMED;
+    REQUIRE((q->number & ~(uint64_t)CORE_DRY_RUN) == 0, ERR_MALFORMED);
+    return ERR_OK;
 }
 
 /* -- POLICY_CORE ------------------------------------------------------------ */

@@ -66,7 +66,10 @@ static int try_thread(void)
 {
     pthread_t thread;
     errno = pthread_create(&thread, NULL, nothing, NULL);
-    return errno == 0 ? 0 : -1;
+    if (errno == 0) {
+        return 0;
+    }
+    return -1;
 }
 
 static int try_ptrace(void)
@@ -82,13 +85,19 @@ static int try_kill(void)
 static int try_mmap_exec(void)
 {
     void *at = mmap(NULL, PAGE, PROT_READ | PROT_EXEC, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    return at == MAP_FAILED ? -1 : 0;
+    if (at != MAP_FAILED) {
+        return 0;
+    }
+    return -1;
 }
 
 static int try_mprotect_exec(void)
 {
     void *at = mmap(NULL, PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    return at == MAP_FAILED ? -1 : mprotect(at, PAGE, PROT_READ | PROT_EXEC);
+    if (at == MAP_FAILED) {
+        return -1;
+    }
+    return mprotect(at, PAGE, PROT_READ | PROT_EXEC);
 }
 
 static int try_memfd(void)
@@ -117,7 +126,10 @@ enum err keymgr_probe(struct keymgr_call *call, struct keymgr_out *out)
         abort();
     }
     for (size_t i = 0; i < sizeof attempts / sizeof attempts[0]; i++) {
-        const char *name = attempts[i].attempt() < 0 ? strerrorname_np(errno) : "OK";
+        const char *name = "OK";
+        if (attempts[i].attempt() < 0) {
+            name = strerrorname_np(errno);
+        }
         used += (size_t)snprintf(text + used, LINE, "%s=%s\n", attempts[i].name, name);
     }
     /* Random generation must still work under the seccomp filter. */

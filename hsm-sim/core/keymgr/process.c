@@ -93,12 +93,17 @@ static void serve(struct loop *l, int fd, size_t size)
     }
     memcpy(now.head, l->frame, HEAD);
     const uint32_t flags = get_u32(l->frame + 8);
-    enum err e =
-        size > LIMIT_KEYMGR_FRAME || (flags & ~CORE_FRAME_INTERNAL) != 0 ? ERR_PROTOCOL : ERR_OK;
+    enum err e = ERR_OK;
+    if (size > LIMIT_KEYMGR_FRAME || (flags & ~CORE_FRAME_INTERNAL) != 0) {
+        e = ERR_PROTOCOL;
+    }
     if (e == ERR_OK) {
         e = core_request_decode(bytes_of(l->frame + HEAD, size - HEAD), &request);
     }
-    struct answer_to *to = e == ERR_OK ? malloc(sizeof *to) : NULL;
+    struct answer_to *to = NULL;
+    if (e == ERR_OK) {
+        to = malloc(sizeof *to);
+    }
     if (to == NULL) {
         struct core_reply refusal = { .error = e != ERR_OK ? e : ERR_NOMEM };
         send_reply(&now, &refusal);
@@ -196,7 +201,10 @@ static int run_loop(struct loop *l)
         }
     }
     (void)!keymgr_scrub(l->keymgr); /* the last chance to repair from memory */
-    return keymgr_broken(l->keymgr) ? HSM_RESTART : HSM_STOP;
+    if (keymgr_broken(l->keymgr)) {
+        return HSM_RESTART;
+    }
+    return HSM_STOP;
 }
 
 static int open_signals(void)
@@ -214,7 +222,10 @@ static int open_signals(void)
 static int open_loop(struct loop *l, unsigned workers)
 {
     int signals = open_signals();
-    const unsigned threads = getenv(MEMORY_SMALL) != NULL ? 1 : LIMIT_SCRYPT_THREADS;
+    unsigned threads = LIMIT_SCRYPT_THREADS;
+    if (getenv(MEMORY_SMALL) != NULL) {
+        threads = 1;
+    }
     if (signals < 0 || keymgr_scrypt_open(threads, &l->scrypt) != ERR_OK) {
         return keymgr_log_failure(HSM_RESTART, "cannot start threads", strerror(errno));
     }
@@ -268,8 +279,10 @@ static int open_keymgr(struct loop *l, struct start *f, bool isolated)
             HSM_NO_RESTART,
             "cannot read the core's state: if a newer release wrote it, install that release", "");
     }
-    return e == ERR_OK ? HSM_STOP
-                       : keymgr_log_failure(HSM_RESTART, "cannot start the core", syserr_text(e));
+    if (e == ERR_OK) {
+        return HSM_STOP;
+    }
+    return keymgr_log_failure(HSM_RESTART, "cannot start the core", syserr_text(e));
 }
 
 /* Parses the --control argument. Returns the first descriptor that the launcher did not pass. */
@@ -300,8 +313,11 @@ static int recover_keymgr(struct loop *l, struct start *f, bool isolated)
     f->repaired = slots.repaired;
     bytes_wipe(&slots, sizeof slots);
     if (e == ERR_OK) {
-        e = open_keymgr(l, f, isolated) == HSM_STOP ? tamper_audit_recovery(l->keymgr, m.text)
-                                                    : ERR_IO;
+        if (open_keymgr(l, f, isolated) == HSM_STOP) {
+            e = tamper_audit_recovery(l->keymgr, m.text);
+        } else {
+            e = ERR_IO;
+        }
     }
     m.error = e;
     if (control_send(f->control_fd, &m) != ERR_OK || e != ERR_OK) {
@@ -322,9 +338,13 @@ static int start(struct loop *l, struct start *f, unsigned workers, bool isolate
     }
     l->files = &f->files;
     int code = keymgr_files_open(&f->files);
-    code = code == HSM_STOP ? open_loop(l, workers) : code;
+    if (code == HSM_STOP) {
+        code = open_loop(l, workers);
+    }
     l->poll[workers + 2] = (struct pollfd){ .fd = f->control_fd, .events = POLLIN };
-    code = code == HSM_STOP ? (f->recovers ? recover_keymgr : open_keymgr)(l, f, isolated) : code;
+    if (code == HSM_STOP) {
+        code = (f->recovers ? recover_keymgr : open_keymgr)(l, f, isolated);
+    }
     if (code == HSM_STOP && f->first && tamper_member_started(l->keymgr) != ERR_OK) {
         code = keymgr_log_failure(HSM_RESTART, "cannot clear the tamper event", "");
     }
@@ -343,7 +363,10 @@ static int serve_decommission(const struct loop *l, int fd)
                                   "the launcher sent no request to decommission the core", "");
     }
     tamper_answer(l->keymgr, &m);
-    return control_send(fd, &m) == ERR_OK ? HSM_STOP : HSM_RESTART;
+    if (control_send(fd, &m) == ERR_OK) {
+        return HSM_STOP;
+    }
+    return HSM_RESTART;
 }
 
 int hsm_keymgr_run(unsigned workers, bool isolated, const char *control)

@@ -107,7 +107,8 @@ static enum err post(void *impl, executor_work_cb work, executor_done_cb done, v
         pthread_cond_signal(&x->wake);
     }
     pthread_mutex_unlock(&x->lock);
-    return n != NULL ? ERR_OK : ERR_BUSY;
+    REQUIRE(n != NULL, ERR_BUSY);
+    return ERR_OK;
 }
 
 /* Never called: the key manager's jobs complete only through the callback given to post. */
@@ -162,7 +163,9 @@ static bool start_threads(struct keymgr_scrypt *x, unsigned threads)
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     while (ok && x->threads < threads && x->threads < LIMIT_SCRYPT_THREADS) {
         ok = pthread_create(&x->thread[x->threads], &attributes, run_thread, x) == 0;
-        x->threads += ok ? 1 : 0;
+        if (ok) {
+            x->threads++;
+        }
     }
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     /* Wait until the threads run, so that their startup system calls precede the seccomp filter. */

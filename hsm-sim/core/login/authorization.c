@@ -25,8 +25,8 @@ static enum err kind_of(const struct core_request *q, struct keymgr_grant_of *of
 {
     TRY(keymgr_section(q, CORE_IN(GRANT, object_id), ID_SIZE));
     of->kind = (unsigned)q->number;
-    return q->number >= KEYMGR_GRANT_KEY && q->number <= KEYMGR_GRANT_LOGIN_ONCE ? ERR_OK
-                                                                                 : ERR_MALFORMED;
+    REQUIRE(q->number >= KEYMGR_GRANT_KEY && q->number <= KEYMGR_GRANT_LOGIN_ONCE, ERR_MALFORMED);
+    return ERR_OK;
 }
 
 enum err keymgr_authorization_make(struct keymgr_call *call, struct keymgr_out *out)
@@ -96,7 +96,10 @@ static enum err open_trusted(struct keymgr *k, const struct core_request *q, str
         record_wipe(out);
         e = ERR_WRONG_KEY;
     }
-    return e == ERR_OK ? ERR_OK : keymgr_refuse(k, "key", "record of trusted keys not accepted", e);
+    if (e == ERR_OK) {
+        return ERR_OK;
+    }
+    return keymgr_refuse(k, "key", "record of trusted keys not accepted", e);
 }
 
 enum err keymgr_trust_ask(struct keymgr_call *call, struct keymgr_out *out)
@@ -104,9 +107,11 @@ enum err keymgr_trust_ask(struct keymgr_call *call, struct keymgr_out *out)
     RECORD_SCOPED record = { 0 };
     TRY(keymgr_section(call->request, CORE_IN(TRUSTED, object_id), ID_SIZE));
     TRY(open_trusted(call->k, call->request, &record));
-    out->number =
-        record_trusted_has(&record, call->request->section[CORE_IN(TRUSTED, object_id)].data) ? 1
-                                                                                              : 0;
+    if (record_trusted_has(&record, call->request->section[CORE_IN(TRUSTED, object_id)].data)) {
+        out->number = 1;
+    } else {
+        out->number = 0;
+    }
     return ERR_OK;
 }
 
@@ -142,8 +147,12 @@ enum err keymgr_trust_set(struct keymgr_call *call, struct keymgr_out *out)
     }
     enum err e =
         keymgr_session_record(k, q->handle, q->section[CORE_IN(TRUST, record)], &record, &h);
-    e = e == ERR_OK ? change_trusted(k, q, &record) : e;
-    e = e == ERR_OK ? keymgr_record_reply(k, &record, out) : e;
+    if (e == ERR_OK) {
+        e = change_trusted(k, q, &record);
+    }
+    if (e == ERR_OK) {
+        e = keymgr_record_reply(k, &record, out);
+    }
     out->number = record.version;
     return e;
 }

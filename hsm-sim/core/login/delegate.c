@@ -25,9 +25,10 @@ enum err keymgr_admin_undelegated(struct keymgr *k, uint64_t handle)
 {
     const struct keymgr_handle *h =
         keymgr_handles_find(k->handles, handle, clock_boot_ms(k->clock));
-    return h != NULL && h->delegation
-               ? refuse(k, "delegation token refused: the officer's password is required", ERR_ROLE)
-               : ERR_OK;
+    if (h != NULL && h->delegation) {
+        return refuse(k, "delegation token refused: the officer's password is required", ERR_ROLE);
+    }
+    return ERR_OK;
 }
 
 enum err keymgr_delegate(struct keymgr_call *call, struct keymgr_out *out)
@@ -37,8 +38,10 @@ enum err keymgr_delegate(struct keymgr_call *call, struct keymgr_out *out)
     struct delegation l = { .issued = keymgr_now_s(k) };
     const struct keymgr_handle *h =
         keymgr_handles_find(k->handles, q->handle, clock_boot_ms(k->clock));
-    const struct record_row *row =
-        h == NULL ? NULL : record_row_of(&k->state.cluster_record, h->role);
+    const struct record_row *row = NULL;
+    if (h != NULL) {
+        row = record_row_of(&k->state.cluster_record, h->role);
+    }
     TRY(keymgr_section(q, CORE_IN(DELEGATE, account), sizeof l.account));
     TRY(keymgr_admin_undelegated(k, q->handle));
     if (q->number == 0 || q->number > LIMIT_DELEGATE_S) {
@@ -79,8 +82,8 @@ static enum err check(struct keymgr *k, const struct delegation *l, const struct
     }
     const bool same = row != NULL && bytes_equal(bytes_of(l->salt, sizeof l->salt),
                                                  bytes_of(row->salt, sizeof row->salt));
-    return same && (row->flags & RECORD_LOCKED) == 0 && now < l->expires ? ERR_OK
-                                                                         : ERR_TICKET_EXPIRED;
+    REQUIRE(same && (row->flags & RECORD_LOCKED) == 0 && now < l->expires, ERR_TICKET_EXPIRED);
+    return ERR_OK;
 }
 
 enum err keymgr_delegation_login(struct keymgr_call *call, struct keymgr_out *out)
@@ -97,8 +100,8 @@ enum err keymgr_delegation_login(struct keymgr_call *call, struct keymgr_out *ou
     const enum err e =
         delegation_open(token, keymgr_ticket_key_of(k, token), k->state.cluster_id, &l);
     if (e != ERR_OK) {
-        return e == ERR_WRONG_KEY ? ERR_TICKET_EXPIRED
-                                  : keymgr_refuse(k, "login", "delegation token not accepted", e);
+        REQUIRE(e != ERR_WRONG_KEY, ERR_TICKET_EXPIRED);
+        return keymgr_refuse(k, "login", "delegation token not accepted", e);
     }
     TRY(check(k, &l, q));
     handle.role = l.role;

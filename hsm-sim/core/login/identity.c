@@ -85,5 +85,8 @@ enum err keymgr_identity_challenge(struct keymgr_call *call, struct keymgr_out *
         keymgr_out_put(out, i, size);
         keymgr_out_put(out, signature, sizeof signature);
     }
-    return keymgr_suite_able(k) ? put_offer(call, out) : ERR_OK;
+    if (!keymgr_suite_able(k)) {
+        return ERR_OK;
+    }
+    return put_offer(call, out);
 }

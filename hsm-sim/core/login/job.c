@@ -55,7 +55,10 @@ static void finish_job(void *arg)
     k->scrypt_waiting--;
     k->op = job->op;
     k->noted = false;
-    const enum err e = job->life == k->wipe_count ? job->finish(job, &out) : ERR_UNINITIALISED;
+    enum err e = ERR_UNINITIALISED;
+    if (job->life == k->wipe_count) {
+        e = job->finish(job, &out);
+    }
     keymgr_out_send(&out, k, &job->act, e, job->cb, job->arg);
     bytes_wipe(out.buffer, out.used);
     drop_job(job);
@@ -98,7 +101,9 @@ enum err keymgr_job_run(struct keymgr_call *call, struct keymgr_out *out, keymgr
     if (e == ERR_OK && !job->proven) {
         return post_job(call, job);
     }
-    e = e == ERR_OK ? job->finish(job, out) : e;
+    if (e == ERR_OK) {
+        e = job->finish(job, out);
+    }
     drop_job(job);
     return e;
 }
@@ -109,13 +114,19 @@ enum err keymgr_job_run(struct keymgr_call *call, struct keymgr_out *out, keymgr
 static uint64_t remaining_wait_s(struct keymgr *k, uint64_t wait_until)
 {
     const uint64_t now = keymgr_now_s(k);
-    return wait_until > now ? wait_until - now : 0;
+    if (wait_until <= now) {
+        return 0;
+    }
+    return wait_until - now;
 }
 
 /* The attempts left until the counter is full; 0 if it is full. */
 static unsigned attempts_left(const struct keymgr_counter *c)
 {
-    return *c->failures < c->max_failures ? c->max_failures - *c->failures : 0;
+    if (*c->failures >= c->max_failures) {
+        return 0;
+    }
+    return c->max_failures - *c->failures;
 }
 
 /* Decides whether another attempt is allowed although the counter is full. */
@@ -128,12 +139,19 @@ static enum err check_full(struct keymgr *k, const struct keymgr_counter *c, uin
         return ERR_PIN_LOCKED;
     }
     *wait_s = remaining_wait_s(k, *c->wait_until);
-    return *wait_s > 0 ? ERR_PIN_WAIT : ERR_OK;
+    if (*wait_s > 0) {
+        return ERR_PIN_WAIT;
+    }
+    return ERR_OK;
 }
 
 static void count_one(struct keymgr *k, const struct keymgr_counter *c)
 {
-    *c->failures = *c->failures < UINT8_MAX ? (uint8_t)(*c->failures + 1) : UINT8_MAX;
+    if (*c->failures < UINT8_MAX) {
+        *c->failures = (uint8_t)(*c->failures + 1);
+    } else {
+        *c->failures = UINT8_MAX;
+    }
     if (c->full != KEYMGR_FULL_LOCKS && *c->failures >= c->max_failures) {
         *c->wait_until = keymgr_now_s(k) + (c->full == KEYMGR_FULL_PAUSES
                                                 ? LIMIT_AUDITOR_LOCK_S
@@ -166,7 +184,9 @@ static enum err clear_count(struct keymgr *k, const struct keymgr_counter *c)
                        *c->in_flight == 0 && c->max_failures > 1;
     *c->failures = *c->in_flight;
     *c->wait_until = 0;
-    TRY(stays ? ERR_OK : keymgr_store_counts(k, c->floor));
+    if (!stays) {
+        TRY(keymgr_store_counts(k, c->floor));
+    }
     if (c->floor != NULL) {
         k->advance = (struct keymgr_advance){ .failures = c->failures,
                                               .until_ms = now_ms + LIMIT_LOGIN_AGAIN_MS,
@@ -200,7 +220,10 @@ static enum err settle_count(struct keymgr_job *job)
     assert(c.failures != NULL && *c.in_flight > 0);
     (*c.in_flight)--;
     if (job->compared) {
-        return job->matched ? clear_count(job->k, &c) : ERR_OK;
+        if (!job->matched) {
+            return ERR_OK;
+        }
+        return clear_count(job->k, &c);
     }
     undo_count(&c);
     return keymgr_store_counts(job->k, c.floor);
@@ -227,8 +250,12 @@ struct core_role keymgr_count_describe(struct keymgr *k,
 {
     const bool full = attempts_left(counter) == 0 && counter->full == KEYMGR_FULL_LOCKS;
     flags |= CORE_ROLE_EXISTS;
-    flags |= (row->flags & RECORD_MUST_CHANGE) != 0 ? CORE_ROLE_MUST_CHANGE : 0u;
-    flags |= full || (row->flags & RECORD_LOCKED) != 0 ? CORE_ROLE_LOCKED : 0u;
+    if ((row->flags & RECORD_MUST_CHANGE) != 0) {
+        flags |= CORE_ROLE_MUST_CHANGE;
+    }
+    if (full || (row->flags & RECORD_LOCKED) != 0) {
+        flags |= CORE_ROLE_LOCKED;
+    }
     return (struct core_role){
         .role = row->role,
         .flags = (uint8_t)flags,

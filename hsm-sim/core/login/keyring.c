@@ -37,8 +37,9 @@ static enum err work_create(struct keymgr_job *job)
             .max_fail = (uint8_t)job->policy.value[POLICY_MAX_FAILED],
             .changed_at = job->now_s,
         };
+        const uint8_t *wrapped_key = wrap ? job->kk : NULL;
         TRY(record_row_set(&row, job->owner_id, r->kk_id, keymgr_new_pin(&job->pin[0]),
-                           wrap ? job->kk : NULL));
+                           wrapped_key));
         TRY(record_row_put(r, &row));
     }
     r->state = forced || dual ? RECORD_CREATED : RECORD_ACTIVE;
@@ -160,7 +161,10 @@ static enum err check_new_pin(const struct keymgr_job *job, unsigned command)
 {
     struct policy_set policies;
     keymgr_policies_of(&job->record, &policies);
-    return command == ENVELOPE_CHANGE ? keymgr_new_pin_check(&job->pin[0], &policies) : ERR_OK;
+    if (command != ENVELOPE_CHANGE) {
+        return ERR_OK;
+    }
+    return keymgr_new_pin_check(&job->pin[0], &policies);
 }
 
 /* With a single identity, KRSO and KRCO share one password, so they share the KRCO's counter. */
@@ -194,7 +198,10 @@ static enum err prepare(struct keymgr_call *call,
 {
     struct keymgr *k = call->k;
     const struct core_request *q = call->request;
-    const unsigned flags = command == ENVELOPE_CHANGE ? KEYMGR_END_SESSIONS | KEYMGR_EMPTY : 0;
+    unsigned flags = 0;
+    if (command == ENVELOPE_CHANGE) {
+        flags = KEYMGR_END_SESSIONS | KEYMGR_EMPTY;
+    }
     TRY(keymgr_section(q, CORE_IN(LOGIN, client), sizeof job->client_spki));
     TRY(keymgr_section(q, CORE_IN(LOGIN, request_id), ID_SIZE));
     TRY(keymgr_section(q, CORE_IN(LOGIN, reserved_at), 8));
@@ -273,7 +280,7 @@ static enum err make_ticket(struct keymgr_job *job, struct ticket *t)
     t->expires = now + (uint64_t)3600 * policies.value[POLICY_TICKET_HOURS];
     if (job->ped_until_s != 0) {
         t->expires = t->hard_expiry = job->ped_until_s;
-        TRY(now < t->expires ? ERR_OK : ERR_PED_INACTIVE);
+        REQUIRE(now < t->expires, ERR_PED_INACTIVE);
     }
     memcpy(t->client_spki, job->client_spki, sizeof t->client_spki);
     memcpy(t->ts, job->pin[0].ts, sizeof t->ts);
@@ -496,7 +503,10 @@ static bool row_changes(const struct keymgr_job *job, unsigned role)
 {
     const bool pair = job->record.identity_mode == KEYMGR_IDENTITY_SINGLE &&
                       (job->role == RECORD_KRSO || job->role == RECORD_KRCO);
-    return pair ? role == RECORD_KRSO || role == RECORD_KRCO : role == job->role;
+    if (pair) {
+        return role == RECORD_KRSO || role == RECORD_KRCO;
+    }
+    return role == job->role;
 }
 
 /* A separate KRSO may wrap KK only if HSM policy 15 was on when the keyring was created. Without KK
@@ -542,7 +552,10 @@ static enum err settle_kk(struct keymgr_job *job, bool *has_kk)
 {
     const bool generates = generates_kk(job);
     *has_kk = generates || (job->row.flags & RECORD_NO_WRAP) == 0;
-    return generates ? keymgr_job_generate_kk(job) : ERR_OK;
+    if (!generates) {
+        return ERR_OK;
+    }
+    return keymgr_job_generate_kk(job);
 }
 
 /* Returns true if the job replaced an existing KK. The caller then raises the epoch: older tickets
@@ -568,8 +581,9 @@ enum err keymgr_keyring_work_password(struct keymgr_job *job)
         row->flags = (uint8_t)(row->flags | (wrap ? 0u : (unsigned)RECORD_NO_WRAP));
         row->log_n = scrypt_cost(RECORD_LOGN_KEYRING);
         row->changed_at = job->now_s;
+        const uint8_t *wrapped_key = wrap ? job->kk : NULL;
         TRY(record_row_set(row, job->owner_id, job->record.kk_id, keymgr_new_pin(&job->pin[0]),
-                           wrap ? job->kk : NULL));
+                           wrapped_key));
     }
     return ERR_OK;
 }
@@ -580,7 +594,9 @@ static enum err finish_password(struct keymgr_job *job, struct keymgr_out *out)
     struct record *r = &job->record;
     const bool replaced = kk_was_replaced(job);
     TRY(keymgr_keyring_settle(job, out));
-    r->epoch += replaced || (job->number & KEYMGR_END_SESSIONS) != 0 ? 1 : 0;
+    if (replaced || (job->number & KEYMGR_END_SESSIONS) != 0) {
+        r->epoch++;
+    }
     if (r->state == RECORD_CREATED && row_changes(job, RECORD_KRCO)) {
         r->state = RECORD_ACTIVE;
     }

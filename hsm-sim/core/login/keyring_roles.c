@@ -38,7 +38,7 @@ enum err keymgr_keyring_roles(struct keymgr_call *call, struct keymgr_out *out)
     struct policy_set policies;
     struct role_lockout lockout;
     TRY(keymgr_record_open(call->k, call->request->section[CORE_IN(KEYRING_ROLES, record)], &r));
-    TRY(keymgr_floor_use(&call->k->state, r.owner_id) != NULL ? ERR_OK : ERR_NOMEM);
+    REQUIRE(keymgr_floor_use(&call->k->state, r.owner_id) != NULL, ERR_NOMEM);
     uint8_t *at = keymgr_out_space(out, (size_t)r.row_count * CORE_ROLE_SIZE);
     for (unsigned i = 0; i < r.row_count; i++) {
         const struct core_role role = describe(call->k, &r, &r.row[i]);
@@ -62,7 +62,8 @@ static enum err check_permission(struct keymgr *k,
                                  unsigned role)
 {
     if (h->role == RECORD_KRCO) {
-        return role == RECORD_LCO || role == RECORD_CU ? ERR_OK : ERR_ROLE;
+        REQUIRE(role == RECORD_LCO || role == RECORD_CU, ERR_ROLE);
+        return ERR_OK;
     }
     if (role != RECORD_KRCO) {
         return ERR_ROLE;
@@ -103,9 +104,15 @@ static enum err finish_set(struct keymgr_job *job, struct keymgr_out *out)
     TRY(job->error);
     TRY(keymgr_record_check_current(job->k, r));
     TRY(record_row_put(r, &job->row));
-    r->epoch += (job->number & KEYMGR_END_SESSIONS) != 0 ? 1 : 0;
+    if ((job->number & KEYMGR_END_SESSIONS) != 0) {
+        r->epoch++;
+    }
     if (job->role == RECORD_KRCO) {
-        r->state = (job->row.flags & RECORD_MUST_CHANGE) != 0 ? RECORD_CREATED : RECORD_ACTIVE;
+        if ((job->row.flags & RECORD_MUST_CHANGE) != 0) {
+            r->state = RECORD_CREATED;
+        } else {
+            r->state = RECORD_ACTIVE;
+        }
     }
     TRY(keymgr_record_reply(job->k, r, out));
     out->number = r->state == RECORD_ACTIVE ? 1 : 0;
@@ -244,9 +251,8 @@ static enum err check_init_token(struct keymgr *k, const struct record *r)
         keymgr_note(k, "role",
                     "C_InitToken requires keyring policy 51 (token_functions) and dual identity",
                     ERR_POLICY);
-        return policies.value[POLICY_TOKEN_FUNCTIONS] == 0
-                   ? keymgr_deny(k, POLICY_OF_KEYRING, POLICY_TOKEN_FUNCTIONS)
-                   : ERR_POLICY;
+        REQUIRE(policies.value[POLICY_TOKEN_FUNCTIONS] == 0, ERR_POLICY);
+        return keymgr_deny(k, POLICY_OF_KEYRING, POLICY_TOKEN_FUNCTIONS);
     }
     return ERR_OK;
 }
@@ -261,7 +267,7 @@ static enum err prepare_init_token(struct keymgr_call *call,
     TRY(keymgr_session_record(k, q->handle, q->section[CORE_IN(KEYRING_INIT_TOKEN, record)],
                               &job->record, &h));
     TRY(check_init_token(k, &job->record));
-    TRY(ped_is_enrolled(k, &job->record, RECORD_KRSO) ? ERR_PED_REQUIRED : ERR_OK);
+    REQUIRE(!ped_is_enrolled(k, &job->record, RECORD_KRSO), ERR_PED_REQUIRED);
     ped_deactivate_all(&job->record);
     const struct record_row *row = record_row_of(&job->record, RECORD_KRSO);
     if (row == NULL) {

@@ -16,10 +16,14 @@ struct keymgr_counter keymgr_officer_counter(struct keymgr *k, unsigned role)
 {
     struct keymgr_state *s = &k->state;
     const bool luna_lockout = s->policy.value[POLICY_HSM_LUNA_LOCKOUT] != 0;
-    const struct record_row *row = role == RECORD_HSM_SO ? &s->so
-                                   : role == RECORD_AUDITOR
-                                       ? &s->auditor
-                                       : record_row_of(&s->cluster_record, role);
+    const struct record_row *row;
+    if (role == RECORD_HSM_SO) {
+        row = &s->so;
+    } else if (role == RECORD_AUDITOR) {
+        row = &s->auditor;
+    } else {
+        row = record_row_of(&s->cluster_record, role);
+    }
     return (struct keymgr_counter){
         .failures = &s->failures[role],
         .in_flight = &s->in_flight[role],
@@ -53,26 +57,43 @@ enum err keymgr_officer_settle_full(struct keymgr *k)
 enum err keymgr_officer_settle(struct keymgr_job *job, struct keymgr_out *out)
 {
     const enum err e = keymgr_count_end(job, "wrong password for a role of the core", &out->number);
-    TRY(e == ERR_PIN_INCORRECT ? keymgr_officer_settle_full(job->k) : ERR_OK);
-    TRY(e == ERR_OK ? job->error : e);
-    return ped_is_enrolled(job->k, &job->k->state.cluster_record, job->role)
-               ? keymgr_officer_check_current(job)
-               : ERR_OK;
+    if (e == ERR_PIN_INCORRECT) {
+        TRY(keymgr_officer_settle_full(job->k));
+    }
+    TRY(e);
+    TRY(job->error);
+    if (!ped_is_enrolled(job->k, &job->k->state.cluster_record, job->role)) {
+        return ERR_OK;
+    }
+    return keymgr_officer_check_current(job);
 }
 
 enum err keymgr_officer_check_current(const struct keymgr_job *job)
 {
     const struct keymgr_state *s = &job->k->state;
-    const struct record_row *own = job->role == RECORD_HSM_SO ? &s->so : &s->auditor;
-    const struct record_row *row =
-        job->role >= RECORD_PO ? record_row_of(&s->cluster_record, job->role) : own;
-    return row != NULL && keymgr_same_key(row->salt, job->compared_salt) ? ERR_OK : ERR_LAGGING;
+    const struct record_row *own;
+    if (job->role == RECORD_HSM_SO) {
+        own = &s->so;
+    } else {
+        own = &s->auditor;
+    }
+    const struct record_row *row = own;
+    if (job->role >= RECORD_PO) {
+        row = record_row_of(&s->cluster_record, job->role);
+    }
+    REQUIRE(row != NULL && keymgr_same_key(row->salt, job->compared_salt), ERR_LAGGING);
+    return ERR_OK;
 }
 
 /* Selects the role's password row, and the core or cluster id to which its hash is bound. */
 static enum err choose_row(struct keymgr *k, unsigned role, struct keymgr_job *job)
 {
-    const struct record_row *row = role == RECORD_HSM_SO ? &k->state.so : &k->state.auditor;
+    const struct record_row *row;
+    if (role == RECORD_HSM_SO) {
+        row = &k->state.so;
+    } else {
+        row = &k->state.auditor;
+    }
     const uint8_t *owner = k->state.core_id;
     if (role == RECORD_PO || role == RECORD_CO) {
         if (k->state.state < CORE_MEMBER) {
@@ -91,7 +112,8 @@ static enum err choose_row(struct keymgr *k, unsigned role, struct keymgr_job *j
     job->row = *row;
     memcpy(job->compared_salt, row->salt, sizeof row->salt);
     memcpy(job->owner_id, owner, ID_SIZE);
-    return (row->flags & RECORD_LOCKED) != 0 ? ERR_PIN_LOCKED : ERR_OK;
+    REQUIRE((row->flags & RECORD_LOCKED) == 0, ERR_PIN_LOCKED);
+    return ERR_OK;
 }
 
 enum err keymgr_officer_prepare(struct keymgr_call *call,
@@ -160,8 +182,9 @@ static enum err authorize(struct keymgr *k, const struct keymgr_job *job)
     }
     const struct bytes record = bytes_of(job->sealed, job->sealed_size);
     /* A core that missed an SMK rollover can catch up only once it is authorized. */
-    TRY(id_equal(blob_smk_id(record), k->smk_id) ? keymgr_cluster_record_see(k, record, &newer)
-                                                 : ERR_OK);
+    if (id_equal(blob_smk_id(record), k->smk_id)) {
+        TRY(keymgr_cluster_record_see(k, record, &newer));
+    }
     if (newer) {
         keymgr_note(k, "authorize", "the password used was older than the cluster's", ERR_OK);
     }
@@ -186,10 +209,10 @@ static enum err finish_login(struct keymgr_job *job, struct keymgr_out *out)
     if (job->role == RECORD_CO) {
         TRY(authorize(k, job));
         /* A sealed core learns only now that the cluster has enrolled other holders. */
-        TRY(ped_is_enrolled(k, &k->state.cluster_record, RECORD_CO) &&
-                    keymgr_officer_check_current(job) != ERR_OK
-                ? ERR_PED_REQUIRED
-                : ERR_OK);
+        if (ped_is_enrolled(k, &k->state.cluster_record, RECORD_CO) &&
+            keymgr_officer_check_current(job) != ERR_OK) {
+            return ERR_PED_REQUIRED;
+        }
     }
     if (job->role == RECORD_PO || job->role == RECORD_CO) {
         memcpy(handle.password_key, job->password_key, sizeof handle.password_key);

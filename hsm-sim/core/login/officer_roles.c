@@ -19,9 +19,21 @@
 static const struct record_row *own_row(const struct keymgr_state *s, unsigned role)
 {
     switch (role) {
-        case RECORD_HSM_SO: return s->state >= CORE_INITIALISED ? &s->so : NULL;
-        case RECORD_AUDITOR: return s->auditor.role != 0 ? &s->auditor : NULL;
-        default: return s->state >= CORE_MEMBER ? record_row_of(&s->cluster_record, role) : NULL;
+        case RECORD_HSM_SO:
+            if (s->state < CORE_INITIALISED) {
+                return NULL;
+            }
+            return &s->so;
+        case RECORD_AUDITOR:
+            if (s->auditor.role == 0) {
+                return NULL;
+            }
+            return &s->auditor;
+        default:
+            if (s->state < CORE_MEMBER) {
+                return NULL;
+            }
+            return record_row_of(&s->cluster_record, role);
     }
 }
 
@@ -41,8 +53,13 @@ static struct core_role describe(struct keymgr *k, unsigned role)
 {
     const struct record_row *row = own_row(&k->state, role);
     const struct keymgr_counter c = keymgr_officer_counter(k, role);
-    unsigned flags = role == RECORD_CO && co_resettable(&k->state) ? CORE_ROLE_RESETTABLE : 0u;
-    flags |= destroys(&c, role) ? CORE_ROLE_DESTROYS : 0u;
+    unsigned flags = 0u;
+    if (role == RECORD_CO && co_resettable(&k->state)) {
+        flags = CORE_ROLE_RESETTABLE;
+    }
+    if (destroys(&c, role)) {
+        flags |= CORE_ROLE_DESTROYS;
+    }
     return row != NULL ? keymgr_count_describe(k, &c, row, flags)
                        : (struct core_role){ .role = (uint8_t)role };
 }
@@ -188,7 +205,9 @@ static enum err output_record(struct keymgr_job *job, struct keymgr_out *out)
         return ERR_LAGGING; /* the cluster record changed while scrypt ran */
     }
     job->record.version++;
-    job->record.epoch += (job->number & KEYMGR_END_SESSIONS) != 0 ? 1 : 0;
+    if ((job->number & KEYMGR_END_SESSIONS) != 0) {
+        job->record.epoch++;
+    }
     TRY(record_row_put(&job->record, &job->row));
     TRY(record_seal(&job->record, &k->opener[SMK_CLUSTER_RECORD], job->sealed, &size));
     keymgr_out_put(out, job->sealed, size);

@@ -77,14 +77,37 @@ static enum err check_purpose(struct keymgr *k,
                         "password's purpose",
                         ERR_POLICY);
         }
-        return e->unnamed ? ERR_OK : keymgr_deny(k, POLICY_OF_KEYRING, POLICY_UNNAMED_PASSWORDS);
+        if (e->unnamed) {
+            return ERR_OK;
+        }
+        return keymgr_deny(k, POLICY_OF_KEYRING, POLICY_UNNAMED_PASSWORDS);
     }
     if (pin->command == ENVELOPE_ENTER_STC && e->command == ENVELOPE_ENTER) {
         return ERR_OK;
     }
     const bool other_key = pin->command == ENVELOPE_USE &&
                            (e->object_id == NULL || !id_equal(pin->new_pin, e->object_id));
-    return pin->command == e->command && !other_key ? ERR_OK : ERR_WRONG_STATE;
+    REQUIRE(pin->command == e->command && !other_key, ERR_WRONG_STATE);
+    return ERR_OK;
+}
+
+/* Spends the challenge, and opens the envelope if its suite, context and purpose are right. */
+static enum err open_for_purpose(struct keymgr *k,
+                                 const struct keymgr_envelope *e,
+                                 const uint8_t bound[ENVELOPE_PIN_CONTEXT],
+                                 struct envelope_pin *out)
+{
+    const bool hybrid = e->envelope.size == envelope_pin_size(true);
+    TRY(keymgr_challenge_spend(k, e->challenge.data));
+    TRY(keymgr_suite_allow(k, hybrid));
+    const uint8_t *key = e->by_lk ? k->set.lk_private : k->state.ak_private;
+    const struct hybrid_private own = { key, hybrid ? k->kem_seed : NULL };
+    const enum err opened = envelope_pin_open_as(e->envelope, own, bound, out);
+    if (opened != ERR_OK && e->by_lk && keymgr_login_key_is_new(k)) {
+        return ERR_LAGGING;
+    }
+    TRY(opened);
+    return check_purpose(k, e, out);
 }
 
 enum err keymgr_envelope_open(struct keymgr *k,
@@ -105,16 +128,7 @@ enum err keymgr_envelope_open(struct keymgr *k,
         memcpy(context.client_spki, e->client_spki, sizeof context.client_spki);
     }
     envelope_pin_context(&context, bound);
-    enum err cause = keymgr_challenge_spend(k, context.challenge);
-    const bool hybrid = e->envelope.size == envelope_pin_size(true);
-    cause = cause == ERR_OK ? keymgr_suite_allow(k, hybrid) : cause;
-    if (cause == ERR_OK) {
-        const uint8_t *key = e->by_lk ? k->set.lk_private : k->state.ak_private;
-        const struct hybrid_private own = { key, hybrid ? k->kem_seed : NULL };
-        cause = envelope_pin_open_as(e->envelope, own, bound, out);
-        cause = cause != ERR_OK && e->by_lk && keymgr_login_key_is_new(k) ? ERR_LAGGING : cause;
-    }
-    cause = cause == ERR_OK ? check_purpose(k, e, out) : cause;
+    enum err cause = open_for_purpose(k, e, bound, out);
     if (cause != ERR_OK) {
         envelope_pin_wipe(out);
     }
@@ -129,8 +143,10 @@ enum err keymgr_envelope_open(struct keymgr *k,
     if (cause == ERR_OK && sets && e->role != 0) {
         cause = normalize_new_pin(out);
     }
-    return cause == ERR_OK ? ped_envelope(k, e->role, out)
-                           : keymgr_refuse(k, "login", "envelope not accepted, not counted", cause);
+    if (cause == ERR_OK) {
+        return ped_envelope(k, e->role, out);
+    }
+    return keymgr_refuse(k, "login", "envelope not accepted, not counted", cause);
 }
 
 enum err keymgr_set_check(struct keymgr *k,
@@ -150,8 +166,14 @@ struct bytes keymgr_new_pin(const struct envelope_pin *pin)
 
 enum err keymgr_new_pin_check(const struct envelope_pin *pin, const struct policy_set *keyring)
 {
-    const uint32_t min_size = keyring == NULL ? LIMIT_PASSWORD_MIN : keyring->value[POLICY_PIN_MIN];
-    const uint32_t max_size = keyring == NULL ? LIMIT_PASSWORD : keyring->value[POLICY_PIN_MAX];
+    uint32_t min_size = LIMIT_PASSWORD_MIN;
+    if (keyring != NULL) {
+        min_size = keyring->value[POLICY_PIN_MIN];
+    }
+    uint32_t max_size = LIMIT_PASSWORD;
+    if (keyring != NULL) {
+        max_size = keyring->value[POLICY_PIN_MAX];
+    }
     if (pin->new_pin_size < min_size || pin->new_pin_size > max_size) {
         return ERR_PIN_LENGTH;
     }
@@ -161,5 +183,6 @@ enum err keymgr_new_pin_check(const struct envelope_pin *pin, const struct polic
     for (unsigned i = 0; i < before.count; i++) {
         same |= secret_equal(before.form[i], keymgr_new_pin(pin));
     }
-    return same ? ERR_REFUSED : ERR_OK;
+    REQUIRE(!same, ERR_REFUSED);
+    return ERR_OK;
 }

@@ -21,7 +21,10 @@ static unsigned paired_role(const struct keymgr_job *job)
 {
     const bool paired = (job->role == ROLE_KRSO || job->role == ROLE_KRCO) &&
                         job->record.identity_mode == KEYMGR_IDENTITY_SINGLE;
-    return paired ? ROLE_KRSO + ROLE_KRCO - job->role : job->role;
+    if (paired) {
+        return ROLE_KRSO + ROLE_KRCO - job->role;
+    }
+    return job->role;
 }
 
 static enum err quorum_of(const struct keymgr_job *job, struct ped_quorum *out)
@@ -85,7 +88,7 @@ static enum err describe(const struct keymgr_job *job, struct ped_question *q)
 static enum err describe_trial(const struct keymgr_job *job, struct ped_question *q)
 {
     q->trial = true;
-    TRY(ped_credential_parse(keymgr_new_pin(&job->pin[0]), &q->credential) ? ERR_OK : ERR_REFUSED);
+    REQUIRE(ped_credential_parse(keymgr_new_pin(&job->pin[0]), &q->credential), ERR_REFUSED);
     TRY(quorum_of(job, &q->quorum));
     return describe(job, q);
 }
@@ -96,18 +99,25 @@ static enum err settle(struct keymgr_job *job, struct keymgr_out *out)
 {
     struct keymgr *k = job->k;
     if (job->counter.failures != NULL) {
-        TRY(job->role >= ROLE_KRSO ? keymgr_keyring_settle(job, out)
-                                   : keymgr_officer_settle(job, out));
+        if (job->role >= ROLE_KRSO) {
+            TRY(keymgr_keyring_settle(job, out));
+        } else {
+            TRY(keymgr_officer_settle(job, out));
+        }
     }
     TRY(job->error);
     if (job->role >= ROLE_KRSO) {
         return keymgr_record_check_current(k, &job->record);
     }
     if (job->role >= ROLE_PO) {
-        TRY(k->authorized ? ERR_OK : ERR_SEALED);
-        return k->state.cluster_record.version == job->record.version ? ERR_OK : ERR_LAGGING;
+        REQUIRE(k->authorized, ERR_SEALED);
+        REQUIRE(k->state.cluster_record.version == job->record.version, ERR_LAGGING);
+        return ERR_OK;
     }
-    return job->role == PED_DOMAIN ? ERR_OK : keymgr_officer_check_current(job);
+    if (job->role == PED_DOMAIN) {
+        return ERR_OK;
+    }
+    return keymgr_officer_check_current(job);
 }
 
 static enum err ask_trial(struct keymgr_job *job)
@@ -126,7 +136,12 @@ static enum err finish_first_step(struct keymgr_job *job, struct keymgr_out *out
 static enum err store_core_role(struct keymgr_job *job, const struct ped_quorum *q)
 {
     struct keymgr *k = job->k;
-    struct record_row *row = job->role == ROLE_HSM_SO ? &k->state.so : &k->state.auditor;
+    struct record_row *row;
+    if (job->role == ROLE_HSM_SO) {
+        row = &k->state.so;
+    } else {
+        row = &k->state.auditor;
+    }
     const struct record_row before = *row;
     TRY(auditor_key_keep(job, true));
     *row = job->row;
@@ -143,14 +158,21 @@ static enum err store(struct keymgr_job *job, const struct ped_quorum *q, struct
 {
     struct record *r = &job->record;
     if (job->role < ROLE_PO) {
-        return job->role == PED_DOMAIN ? ERR_OK : store_core_role(job, q);
+        if (job->role == PED_DOMAIN) {
+            return ERR_OK;
+        }
+        return store_core_role(job, q);
     }
     r->epoch++;
-    TRY(job->role < ROLE_KRSO ? record_row_put(r, &job->row) : ERR_OK);
+    if (job->role < ROLE_KRSO) {
+        TRY(record_row_put(r, &job->row));
+    }
     TRY(ped_holders_put(job->k, r, job->role, q));
     TRY(ped_holders_put(job->k, r, paired_role(job), q));
-    return job->role < ROLE_KRSO ? keymgr_cluster_record_reply(job->k, r, out)
-                                 : keymgr_record_reply(job->k, r, out);
+    if (job->role < ROLE_KRSO) {
+        return keymgr_cluster_record_reply(job->k, r, out);
+    }
+    return keymgr_record_reply(job->k, r, out);
 }
 
 /* Stores the new quorum and returns it with an HMAC, which the requester checks before saving. */
@@ -198,8 +220,8 @@ static enum err finish_activate(struct keymgr_job *job, struct keymgr_out *out)
     const struct keymgr_counter c = keymgr_keyring_counter(job->k, &job->record, &job->row);
     *c.failures = *c.in_flight;
     *c.wait_until = 0;
-    TRY(ped_activate(job->k, &job->record, &job->row,
-                     job->ped_action == PED_LOGIN ? job->now_s + LIMIT_PED_LOGIN_S : 0));
+    const uint64_t until_s = job->ped_action == PED_LOGIN ? job->now_s + LIMIT_PED_LOGIN_S : 0;
+    TRY(ped_activate(job->k, &job->record, &job->row, until_s));
     return keymgr_record_reply(job->k, &job->record, out);
 }
 
@@ -213,41 +235,54 @@ static enum err check_activation(struct keymgr_job *job)
     }
     TRY(keymgr_clock_check(k));
     if (job->ped_action == PED_LOGIN) { /* must not replace an activation that applications use */
-        return ped_activation_state(k, &job->record, job->role) == PED_ACTIVATED ? ERR_EXISTS
-                                                                                 : ERR_OK;
+        REQUIRE(ped_activation_state(k, &job->record, job->role) != PED_ACTIVATED, ERR_EXISTS);
+        return ERR_OK;
     }
-    return job->policy.value[POLICY_ACTIVATION] != 0
-               ? ERR_OK
-               : keymgr_deny(k, POLICY_OF_KEYRING, POLICY_ACTIVATION);
+    if (job->policy.value[POLICY_ACTIVATION] != 0) {
+        return ERR_OK;
+    }
+    return keymgr_deny(k, POLICY_OF_KEYRING, POLICY_ACTIVATION);
 }
 
 static enum err choose_row(struct keymgr_job *job, struct bytes sealed)
 {
     struct keymgr *k = job->k;
     struct record *r = &job->record;
-    TRY(job->role >= ROLE_PO && !k->authorized ? ERR_SEALED
-                                               : ped_record_of(k, job->role, sealed, r));
-    const uint8_t *owner = job->role >= ROLE_PO ? k->state.cluster_id : k->state.core_id;
+    if (job->role >= ROLE_PO && !k->authorized) {
+        return ERR_SEALED;
+    }
+    TRY(ped_record_of(k, job->role, sealed, r));
+    const uint8_t *owner;
+    if (job->role >= ROLE_PO) {
+        owner = k->state.cluster_id;
+    } else {
+        owner = k->state.core_id;
+    }
     memcpy(job->owner_id, job->role >= ROLE_KRSO ? r->owner_id : owner, ID_SIZE);
     memcpy(job->kk_id, r->kk_id, ID_SIZE);
     if (job->role >= ROLE_KRSO) {
         keymgr_policies_of(r, &job->policy);
     }
-    TRY(job->ped_action >= PED_ACTIVATE ? check_activation(job)
-                                        : ped_deactivate(k, r, paired_role(job)));
+    if (job->ped_action >= PED_ACTIVATE) {
+        TRY(check_activation(job));
+    } else {
+        TRY(ped_deactivate(k, r, paired_role(job)));
+    }
     TRY(ped_deactivate(k, r, job->role));
     const struct record_row *row = ped_row_of(k, r, job->role);
     if (row == NULL) {
-        return job->role == PED_DOMAIN ? ERR_OK : ERR_NOTFOUND;
+        REQUIRE(job->role == PED_DOMAIN, ERR_NOTFOUND);
+        return ERR_OK;
     }
     job->row = *row;
     memcpy(job->compared_salt, row->salt, sizeof row->salt);
     if ((row->flags & RECORD_LOCKED) != 0 || r->state == RECORD_SUSPENDED) {
         return ERR_PIN_LOCKED;
     }
-    return (row->flags & RECORD_MUST_CHANGE) != 0 && job->ped_action != PED_REMOVE
-               ? ERR_PIN_MUST_CHANGE
-               : ERR_OK;
+    if ((row->flags & RECORD_MUST_CHANGE) != 0 && job->ped_action != PED_REMOVE) {
+        return ERR_PIN_MUST_CHANGE;
+    }
+    return ERR_OK;
 }
 
 /* Fills in a missing key from the current holder of the same name, and refuses duplicates. */
@@ -327,9 +362,14 @@ static enum err prepare_enroll(struct keymgr_job *job, bool by_password, struct 
     job->finish = passed ? finish_enroll : finish_first_step;
     if (!by_password) {
         job->proven = job->role == PED_DOMAIN; /* a domain has no password row to compute */
-        return passed ? ERR_OK : ask_trial(job);
+        if (passed) {
+            return ERR_OK;
+        }
+        return ask_trial(job);
     }
-    job->work = passed ? job->work : keymgr_job_compare;
+    if (!passed) {
+        job->work = keymgr_job_compare;
+    }
     return keymgr_count_begin(job,
                               job->role >= ROLE_KRSO
                                   ? keymgr_keyring_counter(k, &job->record, &job->row)
@@ -346,19 +386,25 @@ static enum err authenticate(struct keymgr_job *job, struct bytes plan, struct k
     const enum err found = ped_holders_get(job->k, &job->record, job->role, &q.quorum);
     const bool first =
         enrolls && found == ERR_PED_NOT_ENROLLED && (!credential || job->role == PED_DOMAIN);
-    TRY(first ? ERR_OK : found);
+    if (!first) {
+        TRY(found);
+    }
     if (enrolls) {
         TRY(take_plan(job, plan, &q.quorum));
     } else {
-        TRY(ped_is_credential(keymgr_new_pin(pin))
-                ? ERR_REFUSED
-                : keymgr_new_pin_check(pin, job->role >= ROLE_KRSO ? &job->policy : NULL));
+        REQUIRE(!ped_is_credential(keymgr_new_pin(pin)), ERR_REFUSED);
+        const struct policy_set *policies = job->role >= ROLE_KRSO ? &job->policy : NULL;
+        TRY(keymgr_new_pin_check(pin, policies));
     }
     if (!first) {
-        TRY(credential ? describe(job, &q) : ERR_PED_REQUIRED);
+        REQUIRE(credential, ERR_PED_REQUIRED);
+        TRY(describe(job, &q));
         TRY(ped_obtain(job->k, &q, pin->pin, &pin->pin_size));
     }
-    return enrolls ? prepare_enroll(job, first && job->role != PED_DOMAIN, out) : ERR_OK;
+    if (!enrolls) {
+        return ERR_OK;
+    }
+    return prepare_enroll(job, first && job->role != PED_DOMAIN, out);
 }
 
 static enum err prepare(struct keymgr_call *call, struct keymgr_out *out, struct keymgr_job *job)
@@ -385,8 +431,11 @@ static enum err prepare(struct keymgr_call *call, struct keymgr_out *out, struct
         job->work = work_activate;
         job->finish = finish_activate;
     } else {
-        job->work =
-            job->role >= ROLE_KRSO ? keymgr_keyring_work_password : keymgr_officer_work_password;
+        if (job->role >= ROLE_KRSO) {
+            job->work = keymgr_keyring_work_password;
+        } else {
+            job->work = keymgr_officer_work_password;
+        }
         job->finish = finish_remove;
     }
     return authenticate(job, q->section[CORE_IN(PED_CHANGE, plan)], out);

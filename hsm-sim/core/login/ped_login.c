@@ -27,8 +27,11 @@ static struct bytes take_line(struct bytes *text)
         size++;
     }
     const struct bytes line = bytes_of(text->data, size);
-    *text = size < text->size ? bytes_of(text->data + size + 1, text->size - size - 1)
-                              : bytes_of(NULL, 0);
+    if (size < text->size) {
+        *text = bytes_of(text->data + size + 1, text->size - size - 1);
+    } else {
+        *text = bytes_of(NULL, 0);
+    }
     return line;
 }
 
@@ -36,7 +39,9 @@ static enum err describe_policies(struct bytes encoded, struct approval_text *t)
 {
     struct policy_changes changes = { 0 };
     char name[LIMIT_NAME];
-    TRY(encoded.size > 0 ? policy_change_decode(encoded, &changes) : ERR_OK);
+    if (encoded.size > 0) {
+        TRY(policy_change_decode(encoded, &changes));
+    }
     for (unsigned i = 0; i < changes.count; i++) {
         const struct policy_row *row = policy_find(POLICY_OF_HSM, changes.row[i].number);
         if (row == NULL) {
@@ -89,7 +94,10 @@ enum err ped_officer_login(struct keymgr_job *job)
     const bool credential = ped_credential_parse(bytes_of(pin->pin, pin->pin_size), &q.credential);
     const enum err e = ped_holders_get(k, &k->state.cluster_record, job->role, &q.quorum);
     if (e != ERR_OK) {
-        return e == ERR_PED_NOT_ENROLLED && !credential ? ERR_OK : e;
+        if (e == ERR_PED_NOT_ENROLLED && !credential) {
+            return ERR_OK;
+        }
+        return e;
     }
     if (!credential || login->command != CORE_LOGIN_CORE) {
         return ERR_PED_REQUIRED;
@@ -139,7 +147,10 @@ enum err ped_permits(struct keymgr *k, const struct keymgr_handle *h)
         }
         const bool dry_run = q->command == CORE_POLICY_CORE && (q->number & CORE_DRY_RUN) != 0;
         /* RESTORE_OPEN may repeat: the backup is opened again after the CO's quorum. */
-        return dry_run || q->command == CORE_RESTORE_OPEN ? ERR_OK : ped_spend(k, p);
+        if (dry_run || q->command == CORE_RESTORE_OPEN) {
+            return ERR_OK;
+        }
+        return ped_spend(k, p);
     }
     return ERR_PED_EXPIRED;
 }
@@ -217,7 +228,8 @@ enum err ped_envelope(struct keymgr *k, unsigned role, struct envelope_pin *pin)
     if (operation == CORE_SMK_OPEN) {
         return use_file(k, role, pin->pin, &pin->pin_size);
     }
-    return ped_is_credential(keymgr_new_pin(pin))
-               ? keymgr_refuse(k, "login", "a quorum credential as a new password", ERR_REFUSED)
-               : ERR_OK;
+    if (!ped_is_credential(keymgr_new_pin(pin))) {
+        return ERR_OK;
+    }
+    return keymgr_refuse(k, "login", "a quorum credential as a new password", ERR_REFUSED);
 }

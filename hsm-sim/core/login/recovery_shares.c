@@ -42,7 +42,10 @@ enum err keymgr_recovery_join(struct keymgr_call *call,
         memcpy(s.share[i].y, given.data + i * BACKUP_SHARE_SENT + 1, SHAMIR_SECRET);
     }
     TRY(shamir_join(s.share, (unsigned)count, s.secret));
-    TRY(recovery_key_make(s.secret, k->state.cluster_id,
-                          in->smk_id.size == ID_SIZE ? in->smk_id.data : k->smk_id, out));
-    return keymgr_same_key(out->ak_pub, expected) ? ERR_OK : ERR_KEY_AUTH;
+    const uint8_t *smk_id = in->smk_id.size == ID_SIZE ? in->smk_id.data : k->smk_id;
+    TRY(recovery_key_make(s.secret, k->state.cluster_id, smk_id, out));
+    if (keymgr_same_key(out->ak_pub, expected)) {
+        return ERR_OK;
+    }
+    return ERR_KEY_AUTH;
 }

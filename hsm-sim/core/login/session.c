@@ -64,7 +64,8 @@ enum err keymgr_session_record(struct keymgr *k,
     if (!id_equal(record->owner_id, (*out)->ticket.keyring_id)) {
         return keymgr_refuse(k, "role", "record of another keyring", ERR_REFUSED);
     }
-    return record->state == RECORD_SUSPENDED ? ERR_REFUSED : ERR_OK;
+    REQUIRE(record->state != RECORD_SUSPENDED, ERR_REFUSED);
+    return ERR_OK;
 }
 
 /* Also rejects expired handles: a core login after ten minutes, a keyring login with its ticket. */
@@ -78,7 +79,11 @@ enum err keymgr_session_may(struct keymgr *k, const struct core_command_row *row
         return ERR_LOGIN_REQUIRED;
     }
     const unsigned role = h->role;
-    TRY(h->admin ? keymgr_admin(k, handle, role, &h) : keymgr_session(k, handle, &h));
+    if (h->admin) {
+        TRY(keymgr_admin(k, handle, role, &h));
+    } else {
+        TRY(keymgr_session(k, handle, &h));
+    }
     const enum err e = core_command_may(row, role);
     if (e != ERR_OK) {
         keymgr_note(k, "role", row->name, ERR_ROLE);
@@ -134,7 +139,10 @@ static enum err open_ticket(struct keymgr *k,
         }
         e = ticket_open(sealed, tk, record->owner_id, out);
     }
-    return e == ERR_OK ? ERR_OK : keymgr_refuse(k, "ticket", "ticket not accepted", e);
+    if (e == ERR_OK) {
+        return ERR_OK;
+    }
+    return keymgr_refuse(k, "ticket", "ticket not accepted", e);
 }
 
 static enum err check_ticket(struct keymgr *k,
@@ -155,7 +163,8 @@ static enum err check_ticket(struct keymgr *k,
         return ERR_TICKET_EXPIRED; /* issued while the clock was ahead: its holder logs in again */
     }
     TRY(e);
-    return record_row_of(record, t->role) != NULL ? ERR_OK : ERR_TICKET_EXPIRED;
+    REQUIRE(record_row_of(record, t->role) != NULL, ERR_TICKET_EXPIRED);
+    return ERR_OK;
 }
 
 static enum err open_handle(struct keymgr *k,
@@ -263,8 +272,9 @@ static enum err put_previous_keys(struct keymgr *k,
         memcpy(at + 24, s->pub, CRYPT_KEY);
         memset(at + 56, 0, CRYPT_KEY);
         TRY(continuation_key(t, s->ks, s->smk_id, at + 88));
-        TRY(h->has_bk ? smk_blob_key(t->kk, s->ks, s->smk_id, t->keyring_id, t->kk_id, at + 56)
-                      : ERR_OK);
+        if (h->has_bk) {
+            TRY(smk_blob_key(t->kk, s->ks, s->smk_id, t->keyring_id, t->kk_id, at + 56));
+        }
     }
     return ERR_OK;
 }
@@ -278,7 +288,9 @@ enum err keymgr_session_keys(struct keymgr_call *call, struct keymgr_out *out)
     struct keymgr_keys keys = { 0 };
     TRY(keymgr_session(k, call->request->handle, &h));
     TRY(keymgr_act_may(k, AUDIT_USAGE));
-    TRY(id_equal(h->smk_id, k->smk_id) ? ERR_OK : derive_keys(k, h));
+    if (!id_equal(h->smk_id, k->smk_id)) {
+        TRY(derive_keys(k, h));
+    }
     memcpy(keys.keyring_id, h->ticket.keyring_id, ID_SIZE);
     memcpy(keys.smk_id, k->smk_id, ID_SIZE);
     memcpy(keys.pub, h->pub, sizeof keys.pub);
@@ -288,7 +300,11 @@ enum err keymgr_session_keys(struct keymgr_call *call, struct keymgr_out *out)
     keys.now_s = keymgr_now_s(k);
     keys.policies = policy_bound(h->policies, &k->state.policy);
     keys.expires = h->role != 0 ? h->ticket.expires : UINT64_MAX;
-    keys.audit = k->acts.log != NULL ? audit_log_classes(k->acts.log) : 0;
+    if (k->acts.log != NULL) {
+        keys.audit = audit_log_classes(k->acts.log);
+    } else {
+        keys.audit = 0;
+    }
     memcpy(keys.client_spki, h->ticket.client_spki, sizeof keys.client_spki);
     if (h->role != 0) {
         memcpy(keys.family, h->ticket.family, ID_SIZE);
@@ -336,7 +352,9 @@ enum err keymgr_session_import_key(struct keymgr_call *call, struct keymgr_out *
         return ERR_LOGIN_REQUIRED;
     }
     enum err e = keymgr_challenge_spend(k, q->section[CORE_IN(IMPORT_KEY, challenge)].data);
-    e = e == ERR_OK ? keymgr_suite_allow(k, hybrid) : e;
+    if (e == ERR_OK) {
+        e = keymgr_suite_allow(k, hybrid);
+    }
     if (e == ERR_OK) {
         import_context(k, h, q, context);
         e = envelope_import_key_as(share.data, own, context, key);
@@ -365,9 +383,11 @@ enum err keymgr_session_sys_key(struct keymgr_call *call, struct keymgr_out *out
     TRY(keymgr_rotation(k, &rotation));
     if (call->request->number != KEYMGR_SYS_CLIENT) {
         call->act->silent = false;
-        call->act->record.what = call->request->number == KEYMGR_SYS_CA
-                                     ? "CA key generation started"
-                                     : "CA key opened for signing";
+        if (call->request->number == KEYMGR_SYS_CA) {
+            call->act->record.what = "CA key generation started";
+        } else {
+            call->act->record.what = "CA key opened for signing";
+        }
     }
     keymgr_out_put(out, k->opener[SMK_SYSTEM].key[0].key, CRYPT_KEY);
     keymgr_out_put(out, k->smk_id, ID_SIZE);

@@ -26,11 +26,15 @@ enum err keymgr_stc_admit(
     struct keymgr *k, const struct record *r, unsigned role, const uint8_t client[32], bool stc)
 {
     if (stc) {
-        return stc_identities_allow(r, role, client) ? ERR_OK : ERR_STC_IDENTITY;
+        REQUIRE(stc_identities_allow(r, role, client), ERR_STC_IDENTITY);
+        return ERR_OK;
     }
     const bool forced = policy_on(keymgr_policies_bits(r), POLICY_FORCE_STC) &&
                         !bytes_all_zero(bytes_of(client, STC_FINGERPRINT));
-    return forced ? keymgr_deny(k, POLICY_OF_KEYRING, POLICY_FORCE_STC) : ERR_OK;
+    if (!forced) {
+        return ERR_OK;
+    }
+    return keymgr_deny(k, POLICY_OF_KEYRING, POLICY_FORCE_STC);
 }
 
 static enum err respond(const struct core_request *q,
@@ -57,7 +61,10 @@ enum err keymgr_stc_open(struct keymgr *k,
 {
     const bool stc = (h->ticket.flags & TICKET_STC) != 0;
     if (stc != (q->section[CORE_IN(OPEN, hello)].size > 0)) {
-        return stc ? ERR_STC_REQUIRED : ERR_STC_CHANNEL;
+        if (stc) {
+            return ERR_STC_REQUIRED;
+        }
+        return ERR_STC_CHANNEL;
     }
     TRY(keymgr_stc_admit(k, r, h->role, h->ticket.client_spki, stc));
     if (!stc) {
@@ -70,7 +77,8 @@ enum err keymgr_stc_open(struct keymgr *k,
     if (e != ERR_OK) {
         keymgr_note(k, "stc", "handshake not accepted", e);
     }
-    return e == ERR_OK || e == ERR_UNSUPPORTED || e == ERR_NOMEM ? e : ERR_STC_CHANNEL;
+    REQUIRE(e == ERR_OK || e == ERR_UNSUPPORTED || e == ERR_NOMEM, ERR_STC_CHANNEL);
+    return e;
 }
 
 void keymgr_stc_keys(const struct keymgr_handle *h, struct keymgr_out *out)
@@ -97,7 +105,10 @@ enum err keymgr_stc_gate(struct keymgr *k, const struct core_request *q)
     const struct stc_session s = { channel_of(h) != NULL, h->policies, h->role,
                                    h->ticket.client_spki };
     const enum err e = stc_gate(&s, q);
-    return e == ERR_POLICY ? keymgr_deny(k, POLICY_OF_KEYRING, POLICY_FORCE_STC) : e;
+    if (e != ERR_POLICY) {
+        return e;
+    }
+    return keymgr_deny(k, POLICY_OF_KEYRING, POLICY_FORCE_STC);
 }
 
 enum err keymgr_stc_spend(struct keymgr_call *call, struct keymgr_out *out)
@@ -115,7 +126,8 @@ enum err keymgr_stc_spend(struct keymgr_call *call, struct keymgr_out *out)
         keymgr_note(call->k, "stc", "channel closed: a request was altered", ERR_STC_CHANNEL);
         return ERR_STC_CHANNEL;
     }
-    return stc_window_take(&c->window, q->mechanism, q->number) ? ERR_OK : ERR_STC_CHANNEL;
+    REQUIRE(stc_window_take(&c->window, q->mechanism, q->number), ERR_STC_CHANNEL);
+    return ERR_OK;
 }
 
 /* -- identities ----------------------------------------------------------------------------- */
@@ -168,5 +180,8 @@ enum err keymgr_stc_identity(struct keymgr_call *call, struct keymgr_out *out)
     if (channel_of(h) == NULL) {
         return ERR_STC_REQUIRED;
     }
-    return q->number == STC_LIST ? list(call, &record, out) : change(call, &record, out);
+    if (q->number == STC_LIST) {
+        return list(call, &record, out);
+    }
+    return change(call, &record, out);
 }

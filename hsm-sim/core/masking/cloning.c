@@ -12,9 +12,10 @@
 
 enum err keymgr_cloning_require(struct keymgr *k, const struct keymgr_handle *h, enum policy policy)
 {
-    return policy_on(policy_bound(h->policies, &k->state.policy), policy)
-               ? ERR_OK
-               : keymgr_deny(k, POLICY_OF_KEYRING, policy);
+    if (policy_on(policy_bound(h->policies, &k->state.policy), policy)) {
+        return ERR_OK;
+    }
+    return keymgr_deny(k, POLICY_OF_KEYRING, policy);
 }
 
 /* Loads the keyring's domains. Without policy 44 (extended domains), only the first is usable. */
@@ -29,7 +30,8 @@ static enum err usable_domains(struct keymgr *k, const struct keymgr_handle *h, 
     if (out->count > 1 && !policy_on(h->policies, POLICY_EXTENDED_DOMAINS)) {
         out->count = 1;
     }
-    return out->count > 0 ? ERR_OK : ERR_DOMAIN;
+    REQUIRE(out->count > 0, ERR_DOMAIN);
+    return ERR_OK;
 }
 
 enum err keymgr_cloning_offer(struct keymgr_call *call, struct keymgr_out *out)
@@ -87,8 +89,9 @@ enum err keymgr_cloning_receive(struct keymgr *k,
                        &offer));
     if (container_is_archive(bytes_of(t->head, sizeof t->head))) {
         /* An archive uses no public key, so it has no suite. */
-        TRY(domain_transfer_is_hybrid(t) ? ERR_BLOB_INVALID : ERR_OK);
-        return policy_looser(offer.policies, h->policies) == NULL ? ERR_OK : ERR_CLONE_LOOSER;
+        REQUIRE(!domain_transfer_is_hybrid(t), ERR_BLOB_INVALID);
+        REQUIRE(policy_looser(offer.policies, h->policies) == NULL, ERR_CLONE_LOOSER);
+        return ERR_OK;
     }
     TRY(keymgr_suite_allow(k, domain_transfer_is_hybrid(t)));
     if (!id_equal(offer.keyring_id, h->ticket.keyring_id) ||
@@ -99,7 +102,8 @@ enum err keymgr_cloning_receive(struct keymgr *k,
     if (!memory_equal(offer.lk_pub, k->lk_pub, sizeof offer.lk_pub)) {
         return ERR_BUSY; /* the login key was just replaced: the client starts again */
     }
-    return policy_looser(offer.policies, h->policies) == NULL ? ERR_OK : ERR_CLONE_LOOSER;
+    REQUIRE(policy_looser(offer.policies, h->policies) == NULL, ERR_CLONE_LOOSER);
+    return ERR_OK;
 }
 
 enum err keymgr_cloning_key(struct keymgr_call *call, struct keymgr_out *out)

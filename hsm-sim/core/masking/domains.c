@@ -51,8 +51,8 @@ static enum err take_secret(struct keymgr *k,
     }
     TRY(domain_secret_derive(keymgr_new_pin(&pin), out->id, out->key));
     const struct bytes stated = q->section[CORE_IN(DOMAIN_ADD, domain_id)];
-    return stated.size == 0 || bytes_equal(stated, bytes_of(out->id, ID_SIZE)) ? ERR_OK
-                                                                               : ERR_MALFORMED;
+    REQUIRE(stated.size == 0 || bytes_equal(stated, bytes_of(out->id, ID_SIZE)), ERR_MALFORMED);
+    return ERR_OK;
 }
 
 static enum err output_record(struct keymgr *k,
@@ -125,6 +125,10 @@ enum err keymgr_domain_list(struct keymgr_call *call, struct keymgr_out *out)
     for (unsigned i = 0; i < d.count; i++, at += DOMAIN_PUBLIC) {
         memcpy(at, &d.domain[i], DOMAIN_PUBLIC);
     }
-    out->number = policy_on(keymgr_policies_bits(&r), POLICY_EXTENDED_DOMAINS) ? LIMIT_DOMAINS : 1;
+    if (policy_on(keymgr_policies_bits(&r), POLICY_EXTENDED_DOMAINS)) {
+        out->number = LIMIT_DOMAINS;
+    } else {
+        out->number = 1;
+    }
     return ERR_OK;
 }

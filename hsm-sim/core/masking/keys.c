@@ -79,10 +79,10 @@ static enum err edit(struct keymgr_call *call, change_cb change, struct keymgr_o
 static enum err generate(struct keymgr *k, const struct keymgr_handle *h, struct masking_keys *keys)
 {
     TRY(keymgr_cloning_require(k, h, POLICY_PARTITION_VERSION));
-    TRY(keymgr_cloning_require(k, h,
-                               policy_on(h->policies, POLICY_SECRET_MASKING)
-                                   ? POLICY_SECRET_MASKING
-                                   : POLICY_PRIVATE_MASKING));
+    const enum policy masking = policy_on(h->policies, POLICY_SECRET_MASKING)
+                                    ? POLICY_SECRET_MASKING
+                                    : POLICY_PRIVATE_MASKING;
+    TRY(keymgr_cloning_require(k, h, masking));
     keys->key[1] = keys->key[0];
     keys->count++;
     return crypt_random(&keys->key[0], sizeof keys->key[0]);
@@ -92,14 +92,18 @@ static enum err create(struct keymgr_call *call,
                        const struct keymgr_handle *h,
                        struct masking_keys *keys)
 {
-    return keys->count == 0 ? generate(call->k, h, keys) : ERR_OK;
+    if (keys->count != 0) {
+        return ERR_OK;
+    }
+    return generate(call->k, h, keys);
 }
 
 static enum err start(struct keymgr_call *call,
                       const struct keymgr_handle *h,
                       struct masking_keys *keys)
 {
-    return keys->count == 1 ? generate(call->k, h, keys) : ERR_MASKING_STATE;
+    REQUIRE(keys->count == 1, ERR_MASKING_STATE);
+    return generate(call->k, h, keys);
 }
 
 static enum err end(struct keymgr_call *call,
@@ -145,7 +149,10 @@ static enum err check_reverse_transfer(uint64_t source, uint64_t target)
     const bool extracts =
         policy_on(target, POLICY_PRIVATE_MASKING) || policy_on(target, POLICY_SECRET_MASKING);
     const uint64_t from = target, to = source;
-    return extracts && policy_looser(from, to) != NULL ? ERR_CLONE_LOOSER : ERR_OK;
+    if (extracts && policy_looser(from, to) != NULL) {
+        return ERR_CLONE_LOOSER;
+    }
+    return ERR_OK;
 }
 
 enum err keymgr_masking_send(struct keymgr_call *call, struct keymgr_out *out)
@@ -204,7 +211,8 @@ static enum err receive(struct keymgr_call *call,
         TRY(check_reverse_transfer(domain_transfer_policies(&t), h->policies));
         *keys = sent;
     }
-    return same_key(&keys->key[0], &sent.key[0]) ? ERR_OK : ERR_EXISTS;
+    REQUIRE(same_key(&keys->key[0], &sent.key[0]), ERR_EXISTS);
+    return ERR_OK;
 }
 
 enum err keymgr_masking_receive(struct keymgr_call *call, struct keymgr_out *out)

@@ -54,7 +54,9 @@ static enum err gcm_cipher(const struct mech_call *c, enum oneshot_cipher *out)
 
 static enum err mechanism_error(enum err e)
 {
-    return e == ERR_UNSUPPORTED ? ERR_MECHANISM_PARAM : e == ERR_BAD_TAG ? ERR_DATA_INVALID : e;
+    REQUIRE(e != ERR_UNSUPPORTED, ERR_MECHANISM_PARAM);
+    REQUIRE(e != ERR_BAD_TAG, ERR_DATA_INVALID);
+    return e;
 }
 
 /* Generates an IV unless the caller supplied one. */
@@ -95,7 +97,8 @@ static enum err gcm_split(const struct mech_call *c, struct aead *a, size_t *siz
     if (a->iv_added > 0) {
         a->p.iv = bytes_of(c->data.data + c->data.size - CORE_IV, CORE_IV);
     }
-    return c->capacity < *size ? ERR_TOO_LARGE : ERR_OK;
+    REQUIRE(c->capacity >= *size, ERR_TOO_LARGE);
+    return ERR_OK;
 }
 
 static enum err decrypt_with(enum oneshot_cipher cipher, struct mech_call *c)
@@ -127,7 +130,12 @@ static enum err run_one_chunk(struct mech *m,
     if (w->decrypts && c->data.size < w->tag) {
         return ERR_DATA_LENGTH;
     }
-    const size_t size = w->decrypts ? c->data.size - w->tag : c->data.size + w->tag;
+    size_t size;
+    if (w->decrypts) {
+        size = c->data.size - w->tag;
+    } else {
+        size = c->data.size + w->tag;
+    }
     if (c->capacity < size) {
         return ERR_TOO_LARGE;
     }
@@ -136,9 +144,9 @@ static enum err run_one_chunk(struct mech *m,
     TRY(mech_gcm_stream_chunk(m, &chunk, w));
     TRY(mech_gcm_stream_tag(m, c, w, tag));
     if (w->decrypts) {
-        return secret_equal(bytes_of(tag, w->tag), bytes_of(c->data.data + size, w->tag))
-                   ? ERR_OK
-                   : ERR_DATA_INVALID;
+        REQUIRE(secret_equal(bytes_of(tag, w->tag), bytes_of(c->data.data + size, w->tag)),
+                ERR_DATA_INVALID);
+        return ERR_OK;
     }
     memcpy(c->out + c->data.size, tag, w->tag);
     return ERR_OK;
@@ -164,14 +172,20 @@ enum err mech_gcm_encrypt(struct mech *m, struct mech_call *c)
 {
     enum oneshot_cipher cipher;
     TRY(gcm_cipher(c, &cipher));
-    return has_long_iv(c) ? run_with_long_iv(m, c, false) : encrypt_with(cipher, c);
+    if (has_long_iv(c)) {
+        return run_with_long_iv(m, c, false);
+    }
+    return encrypt_with(cipher, c);
 }
 
 enum err mech_gcm_decrypt(struct mech *m, struct mech_call *c)
 {
     enum oneshot_cipher cipher;
     TRY(gcm_cipher(c, &cipher));
-    return has_long_iv(c) ? run_with_long_iv(m, c, true) : decrypt_with(cipher, c);
+    if (has_long_iv(c)) {
+        return run_with_long_iv(m, c, true);
+    }
+    return decrypt_with(cipher, c);
 }
 
 /* -- ChaCha20-Poly1305: the steps of GCM, with fixed sizes ------------------------- */

@@ -13,10 +13,16 @@
 
 enum mech_aes_size mech_aes_size(size_t bytes)
 {
-    return bytes == 32   ? MECH_AES256
-           : bytes == 16 ? MECH_AES128
-           : bytes == 24 ? MECH_AES192
-                         : MECH_AES_SIZES;
+    if (bytes == 32) {
+        return MECH_AES256;
+    }
+    if (bytes == 16) {
+        return MECH_AES128;
+    }
+    if (bytes == 24) {
+        return MECH_AES192;
+    }
+    return MECH_AES_SIZES;
 }
 
 enum err mech_aes_context(struct mech *m,
@@ -153,7 +159,8 @@ enum err mech_cbc_mac(struct mech *m,
         memcpy(chain, blocks + padded - MECH_BLOCK, MECH_BLOCK);
     }
     bytes_wipe(blocks, sizeof blocks);
-    return good ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(good, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 /* -- CTR ---------------------------------------------------------------------------- */

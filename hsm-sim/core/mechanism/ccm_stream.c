@@ -45,7 +45,10 @@ enum err mech_ccm_stream_begin(struct mech *m, const struct mech_call *c, struct
         return ERR_DATA_LENGTH;
     }
     TRY(mech_cbc_mac(m, c, bytes_of(b0, sizeof b0), w->hash));
-    return p.aad.size > 0 ? add_aad(m, c, p.aad, w->hash) : ERR_OK;
+    if (p.aad.size > 0) {
+        return add_aad(m, c, p.aad, w->hash);
+    }
+    return ERR_OK;
 }
 
 static enum err run_ctr(struct mech *m,
@@ -59,7 +62,8 @@ static enum err run_ctr(struct mech *m,
     TRY(mech_aes_context(m, c, MECH_CTR, 1, &ctx));
     const bool good = EVP_CipherInit_ex2(ctx, NULL, c->key->material.data, counter, 1, NULL) == 1 &&
                       EVP_CipherUpdate(ctx, out, &n, in.data, (int)in.size) == 1;
-    return good ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(good, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 enum err mech_ccm_stream_chunk(struct mech *m, struct mech_call *c, struct mech_stream *w)
@@ -69,7 +73,8 @@ enum err mech_ccm_stream_chunk(struct mech *m, struct mech_call *c, struct mech_
     memcpy(counter, w->first, sizeof counter);
     (void)add_to_field(counter, 1 + w->done / MECH_BLOCK); /* fits, as the byte count did */
     TRY(run_ctr(m, c, counter, c->data, c->out));
-    TRY(mech_cbc_mac(m, c, w->decrypts ? bytes_of(c->out, c->data.size) : c->data, w->hash));
+    const struct bytes plaintext = w->decrypts ? bytes_of(c->out, c->data.size) : c->data;
+    TRY(mech_cbc_mac(m, c, plaintext, w->hash));
     w->done += c->data.size;
     c->size = c->data.size;
     return ERR_OK;

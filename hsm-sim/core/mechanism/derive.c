@@ -77,7 +77,10 @@ static void wipe_z(uint8_t (*z)[FASTKEY_EC_PRIVATE])
 /* Returns the peer's point, which may be raw or wrapped in a DER OCTET STRING. */
 static struct bytes point_of(const struct key_info *k, struct bytes value)
 {
-    return value.size == seal_curve_public_size(k->bits) ? value : object_point_of(value);
+    if (value.size == seal_curve_public_size(k->bits)) {
+        return value;
+    }
+    return object_point_of(value);
 }
 
 /* The multi-buffer code does not validate the point, so it is checked before it is recorded. */
@@ -88,8 +91,11 @@ static enum err agree_in_job(struct mech *m,
 {
     const struct multibuf_request q = { MULTIBUF_AGREE, c->key, point, { 0 }, false };
     if (multibuf_job_records(c->job)) {
-        TRY(c->key->type == SEAL_KEY_EC ? fastkey_ec_check_point(m->ec, c->key->bits, point)
-                                        : fastkey_ecx_check_point(m->ecx, c->key->bits, point));
+        if (c->key->type == SEAL_KEY_EC) {
+            TRY(fastkey_ec_check_point(m->ec, c->key->bits, point));
+        } else {
+            TRY(fastkey_ecx_check_point(m->ecx, c->key->bits, point));
+        }
     }
     return multibuf_job_run(c->job, &q, z);
 }
@@ -100,10 +106,14 @@ static enum err agree(struct mech *m, const struct mech_call *c, struct bytes po
     struct bytes scalar = bytes_of(k->material.data, seal_curve_private_size(k->bits));
     enum err e = agree_in_job(m, c, point, z);
     if (e == ERR_NOTFOUND) {
-        e = k->type == SEAL_KEY_EC ? fastkey_ec_derive(m->ec, k->bits, scalar, point, z)
-                                   : fastkey_ecx_derive(m->ecx, k->bits, k->material, point, z);
+        if (k->type == SEAL_KEY_EC) {
+            e = fastkey_ec_derive(m->ec, k->bits, scalar, point, z);
+        } else {
+            e = fastkey_ecx_derive(m->ecx, k->bits, k->material, point, z);
+        }
     }
-    return e == ERR_ATTRIBUTE ? ERR_MECHANISM_PARAM : e;
+    REQUIRE(e != ERR_ATTRIBUTE, ERR_MECHANISM_PARAM);
+    return e;
 }
 
 enum err mech_x963(struct mech *m,
@@ -163,7 +173,11 @@ enum err mech_hkdf_derive(struct mech *m, struct mech_call *c)
         (!p.expand && p.info.size > 0)) {
         return ERR_MECHANISM_PARAM;
     }
-    size = c->wanted == 0 || !p.expand ? hash_row(hash)->size : c->wanted;
+    if (c->wanted == 0 || !p.expand) {
+        size = hash_row(hash)->size;
+    } else {
+        size = c->wanted;
+    }
     if (c->wanted > size) {
         return ERR_KEY_SIZE;
     }
@@ -223,9 +237,8 @@ static enum err fixed_chunk(struct fixed *f, const struct mechanism_chunk *chunk
     if (chunk->kind == MECHANISM_CHUNK_BYTES) {
         return fixed_put(f, chunk->bytes);
     }
-    return chunk->kind == MECHANISM_CHUNK_LENGTH && chunk->bytes.size == 0
-               ? fixed_put_length(f, chunk->bits, derived)
-               : ERR_MECHANISM_PARAM;
+    REQUIRE(chunk->kind == MECHANISM_CHUNK_LENGTH && chunk->bytes.size == 0, ERR_MECHANISM_PARAM);
+    return fixed_put_length(f, chunk->bits, derived);
 }
 
 static enum err expect_chunk(const struct mechanism_kbkdf *p,
@@ -235,9 +248,9 @@ static enum err expect_chunk(const struct mechanism_kbkdf *p,
 {
     struct mechanism_chunk chunk;
     enum err e = mechanism_chunk_next(p->chunks, at, &chunk);
-    return e == ERR_OK && chunk.kind == kind && chunk.bits == bits && chunk.bytes.size == 0
-               ? ERR_OK
-               : ERR_MECHANISM_PARAM;
+    REQUIRE(e == ERR_OK && chunk.kind == kind && chunk.bits == bits && chunk.bytes.size == 0,
+            ERR_MECHANISM_PARAM);
+    return ERR_OK;
 }
 
 /* Builds the fixed input data. The parameter must start with the fields that OpenSSL inserts
@@ -256,9 +269,14 @@ static enum err fixed_read(const struct mechanism_kbkdf *p,
     TRY(expect_chunk(p, &at, MECHANISM_CHUNK_COUNTER, COUNTER_BITS));
     do {
         e = mechanism_chunk_next(p->chunks, &at, &chunk);
-        e = e == ERR_OK ? fixed_chunk(f, &chunk, derived) : e;
+        if (e == ERR_OK) {
+            e = fixed_chunk(f, &chunk, derived);
+        }
     } while (e == ERR_OK);
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 /* Selects the PRF, which must be CMAC for an AES key and HMAC for a generic secret. */
@@ -346,7 +364,8 @@ enum err mech_transit_derive(struct mech *m, struct mech_call *c)
         return ERR_KEY_SIZE;
     }
     if (p.counter != 0) {
-        return c->capacity < TRANSIT_KEY ? ERR_TOO_LARGE : transit_counter(c, p.context);
+        REQUIRE(c->capacity >= TRANSIT_KEY, ERR_TOO_LARGE);
+        return transit_counter(c, p.context);
     }
     put_text(&l, OSSL_KDF_PARAM_DIGEST, hash_row(HASH_SHA256)->name);
     put_bytes(&l, OSSL_KDF_PARAM_KEY, c->key->material);

@@ -10,7 +10,10 @@
 /* Returns the public point. In a private key's material it follows the private part. */
 static struct bytes public_of(const struct key_info *k)
 {
-    size_t skip = k->class == SEAL_CLASS_PRIVATE ? seal_curve_private_size(k->bits) : 0;
+    size_t skip = 0;
+    if (k->class == SEAL_CLASS_PRIVATE) {
+        skip = seal_curve_private_size(k->bits);
+    }
     return bytes_of(k->material.data + skip, k->material.size - skip);
 }
 
@@ -38,7 +41,11 @@ enum err mech_ec_sign(struct mech *m, struct mech_call *c)
     TRY(mech_digest(m, c, RAW_MAX, buffer, &digest));
     const struct multibuf_request q = { MULTIBUF_SIGN, c->key, digest, { 0 }, c->check };
     const enum err e = multibuf_job_run(c->job, &q, c->out);
-    TRY(e == ERR_NOTFOUND ? sign_unbatched(m, c, digest) : e);
+    if (e == ERR_NOTFOUND) {
+        TRY(sign_unbatched(m, c, digest));
+    } else {
+        TRY(e);
+    }
     c->size = 2 * n;
     return ERR_OK;
 }
@@ -63,7 +70,9 @@ enum err mech_ec_verify(struct mech *m, struct mech_call *c)
 static enum err ed_message(const struct mech_call *c, struct fastkey_ed_message *out)
 {
     struct mechanism_eddsa p = { 0 };
-    TRY(c->parameter.size == 0 ? ERR_OK : mechanism_eddsa_parse(c->parameter, &p));
+    if (c->parameter.size != 0) {
+        TRY(mechanism_eddsa_parse(c->parameter, &p));
+    }
     *out = (struct fastkey_ed_message){ c->data, p.context, p.prehash };
     return ERR_OK;
 }

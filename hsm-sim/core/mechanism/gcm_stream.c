@@ -155,7 +155,12 @@ static enum err run_ctr(struct mech *m,
     TRY(mech_aes_context(m, c, MECH_CTR, 1, &ctx));
     while (in.size > 0) {
         const uint64_t left = (UINT64_C(1) << 32) - counter_of(counter);
-        const size_t size = in.size > left * MECH_BLOCK ? (size_t)(left * MECH_BLOCK) : in.size;
+        size_t size;
+        if (in.size > left * MECH_BLOCK) {
+            size = (size_t)(left * MECH_BLOCK);
+        } else {
+            size = in.size;
+        }
         int n = 0;
         if (EVP_CipherInit_ex2(ctx, NULL, c->key->material.data, counter, 1, NULL) != 1 ||
             EVP_CipherUpdate(ctx, out, &n, in.data, (int)size) != 1) {
@@ -221,9 +226,13 @@ enum err mech_gcm_stream_chunk(struct mech *m, struct mech_call *c, struct mech_
     memcpy(counter.b, w->first, sizeof counter.b);
     memcpy(hash.b, w->hash, sizeof hash.b);
     advance_counter(counter.b, (uint32_t)(1 + w->done / MECH_BLOCK));
-    TRY(w->decrypts ? ghash(m, c, c->data, &hash) : ERR_OK);
+    if (w->decrypts) {
+        TRY(ghash(m, c, c->data, &hash));
+    }
     TRY(run_ctr(m, c, counter.b, c->data, c->out));
-    TRY(w->decrypts ? ERR_OK : ghash(m, c, bytes_of(c->out, c->data.size), &hash));
+    if (!w->decrypts) {
+        TRY(ghash(m, c, bytes_of(c->out, c->data.size), &hash));
+    }
     memcpy(w->hash, hash.b, sizeof hash.b);
     w->done += c->data.size;
     c->size = c->data.size;

@@ -103,7 +103,8 @@ static enum err end_hmac(struct mech *m, const struct mech_call *c, uint8_t mac[
                       EVP_DigestUpdate(m->md_ctx, mac, hash_row(hash)->size) == 1 &&
                       EVP_DigestFinal_ex(m->md_ctx, mac, NULL) == 1;
     (void)EVP_MD_CTX_reset(m->md_ctx);
-    return good ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(good, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 static enum err hmac(struct mech *m, const struct mech_call *c, uint8_t mac[MECH_DIGEST_MAX])
@@ -152,7 +153,9 @@ enum err mech_cmac_add(struct mech *m, const struct mech_call *c)
     memcpy(head, p->bytes, p->size);
     memcpy(head + p->size, c->data.data, fill);
     enum err e = mech_cbc_mac(m, c, bytes_of(head, of_head), chain);
-    e = e == ERR_OK ? mech_cbc_mac(m, c, bytes_of(c->data.data + fill, used - fill), chain) : e;
+    if (e == ERR_OK) {
+        e = mech_cbc_mac(m, c, bytes_of(c->data.data + fill, used - fill), chain);
+    }
     bytes_wipe(p, sizeof *p);
     extend_prefix(p, bytes_of(head + of_head, sizeof head - of_head));
     extend_prefix(p, bytes_of(c->data.data + used, c->data.size - used));
@@ -176,7 +179,8 @@ static enum err size_of(const struct mech_call *c, size_t full_size, size_t *out
     }
     TRY(mechanism_size_parse(c->parameter, &p));
     *out = p.size;
-    return p.size >= MAC_MIN && p.size <= full_size ? ERR_OK : ERR_MECHANISM_PARAM;
+    REQUIRE(p.size >= MAC_MIN && p.size <= full_size, ERR_MECHANISM_PARAM);
+    return ERR_OK;
 }
 
 static enum err sign(struct mech *m, struct mech_call *c, mac_cb make, size_t full_size)
@@ -206,7 +210,8 @@ static enum err verify(struct mech *m, struct mech_call *c, mac_cb make, size_t 
     TRY(make(m, c, mac));
     same = secret_equal(bytes_of(mac, size), c->signature);
     bytes_wipe(mac, sizeof mac);
-    return same ? ERR_OK : ERR_SIGNATURE_INVALID;
+    REQUIRE(same, ERR_SIGNATURE_INVALID);
+    return ERR_OK;
 }
 
 enum err mech_hmac_sign(struct mech *m, struct mech_call *c)

@@ -62,7 +62,8 @@ static enum err open_mac(const EVP_MAC *mac, const char *key, const char *value,
     (void)snprintf(name, sizeof name, "%s", value);
     params[0] = OSSL_PARAM_construct_utf8_string(key, name, 0);
     *out = EVP_MAC_CTX_new((EVP_MAC *)(uintptr_t)mac);
-    return *out != NULL && EVP_MAC_CTX_set_params(*out, params) == 1 ? ERR_OK : ERR_CRYPTO;
+    REQUIRE(*out != NULL && EVP_MAC_CTX_set_params(*out, params) == 1, ERR_CRYPTO);
+    return ERR_OK;
 }
 
 static void free_mac(EVP_MAC **m)

@@ -39,8 +39,11 @@ typedef enum err (*do_cb)(struct mech *m, struct mech_call *c, const struct fast
 static enum err parse(struct bytes parameter, struct mechanism_signing *p)
 {
     memset(p, 0, sizeof *p);
-    TRY(parameter.size == 0 ? ERR_OK : mechanism_signing_parse(parameter, p));
-    return p->hedge <= CKH_DETERMINISTIC_REQUIRED ? ERR_OK : ERR_MECHANISM_PARAM;
+    if (parameter.size != 0) {
+        TRY(mechanism_signing_parse(parameter, p));
+    }
+    REQUIRE(p->hedge <= CKH_DETERMINISTIC_REQUIRED, ERR_MECHANISM_PARAM);
+    return ERR_OK;
 }
 
 /* -- pure ------------------------------------------------------------------------------ */
@@ -178,7 +181,9 @@ enum err mech_pqc_digest_verify(struct mech *m, struct mech_call *c)
 static enum err check_secret_size(const struct mech_call *c)
 {
     const bool fits = c->wanted == 0 || c->wanted == PQC_SECRET;
-    return !fits ? ERR_KEY_SIZE : c->capacity < PQC_SECRET ? ERR_TOO_LARGE : ERR_OK;
+    REQUIRE(fits, ERR_KEY_SIZE);
+    REQUIRE(c->capacity >= PQC_SECRET, ERR_TOO_LARGE);
+    return ERR_OK;
 }
 
 enum err mech_kem_encapsulate(struct mech *m, struct mech_call *c)

@@ -36,7 +36,10 @@ const struct mech_row *mech_find(uint64_t number)
 
 unsigned mech_key_family(unsigned key_type)
 {
-    return hash_find(HASH_BY_KEY, key_type) == HASH_NONE ? key_type : SEAL_KEY_GENERIC;
+    if (hash_find(HASH_BY_KEY, key_type) == HASH_NONE) {
+        return key_type;
+    }
+    return SEAL_KEY_GENERIC;
 }
 
 bool mech_takes(const struct mech_row *row, unsigned key_type)

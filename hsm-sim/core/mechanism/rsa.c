@@ -36,7 +36,11 @@ static enum err sign_em(struct mech *m,
     }
     const struct multibuf_request q = { MULTIBUF_SIGN, c->key, bytes_of(em->b, k), { 0 }, true };
     const enum err e = multibuf_job_run(c->job, &q, c->out);
-    TRY(e == ERR_NOTFOUND ? fastkey_rsa_private(m->blinding, c->key, em->b, c->out) : e);
+    if (e == ERR_NOTFOUND) {
+        TRY(fastkey_rsa_private(m->blinding, c->key, em->b, c->out));
+    } else {
+        TRY(e);
+    }
     c->size = k;
     return ERR_OK;
 }
@@ -170,6 +174,6 @@ enum err mech_rsa_raw_verify(struct mech *m, struct mech_call *c)
     k = fastkey_rsa_size(rsa);
     TRY(mech_rsa_number(c->data, k, expected.b));
     TRY(open_signature(rsa, c, &em));
-    return secret_equal(bytes_of(em.b, k), bytes_of(expected.b, k)) ? ERR_OK
-                                                                    : ERR_SIGNATURE_INVALID;
+    REQUIRE(secret_equal(bytes_of(em.b, k), bytes_of(expected.b, k)), ERR_SIGNATURE_INVALID);
+    return ERR_OK;
 }

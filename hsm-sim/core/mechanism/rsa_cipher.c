@@ -42,7 +42,10 @@ static enum err decrypt_em(struct mech *m,
     }
     const struct multibuf_request q = { .op = MULTIBUF_DECRYPT, .key = c->key, .input = c->data };
     const enum err e = multibuf_job_run(c->job, &q, em->b);
-    return e == ERR_NOTFOUND ? fastkey_rsa_decrypt(m->blinding, c->key, c->data.data, em->b) : e;
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    return fastkey_rsa_decrypt(m->blinding, c->key, c->data.data, em->b);
 }
 
 enum err mech_rsa_pkcs_encrypt(struct mech *m, struct mech_call *c)

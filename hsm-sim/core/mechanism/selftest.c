@@ -28,7 +28,10 @@ typedef enum err (*test_cb)(struct mech *m, struct test_output *out);
 static struct bytes hex(const char *s, uint8_t *buffer)
 {
     size_t n = strlen(s) / 2;
-    return hex_to(s, buffer, n) == ERR_OK ? bytes_of(buffer, n) : bytes_of(buffer, 0);
+    if (hex_to(s, buffer, n) == ERR_OK) {
+        return bytes_of(buffer, n);
+    }
+    return bytes_of(buffer, 0);
 }
 
 static const uint8_t counting[32] = { 0,  1,  2,  3,  4,  5,  6,  7,  8,  9,  10,
@@ -335,7 +338,8 @@ static enum err ecdh(struct mech *m, struct test_output *out)
         struct mech_call c = { .wanted = 32 };
         TRY(mechanism_ecdh_append(&p, &wire));
         c.parameter = buf_bytes(&p);
-        TRY(operate(m, CKM_ECDH1_DERIVE, MECH_DERIVE, &key, &c, i == 0 ? out : &z));
+        struct test_output *result = i == 0 ? out : &z;
+        TRY(operate(m, CKM_ECDH1_DERIVE, MECH_DERIVE, &key, &c, result));
         wire.kdf = CKD_SHA256_KDF;
         wire.shared = bytes_of_text("ringkeep");
     }
@@ -496,7 +500,9 @@ static bool row_passes(struct mech *m, unsigned i, bool spoiled)
     if (e == ERR_ALGORITHM) {
         return !spoiled;
     }
-    buffer[0] ^= spoiled ? 1 : 0;
+    if (spoiled) {
+        buffer[0] ^= 1;
+    }
     good = good && answer.size > 0 && bytes_equal(answer, bytes_of(out.bytes, out.size));
     bytes_wipe(&out, sizeof out);
     return good;
@@ -517,10 +523,15 @@ enum err selftest_alone(unsigned spoiled, unsigned *abilities)
 {
     struct mech m = { 0 };
     const char *what = "the library";
-    enum err e = crypt_init() == ERR_OK && mech_open(&m) == ERR_OK
-                     ? selftest_run(&m, spoiled, &what)
-                     : ERR_SELF_TEST;
-    *abilities = e == ERR_OK ? fastkey_pqc_abilities(m.pqc) : 0;
+    enum err e = ERR_SELF_TEST;
+    if (crypt_init() == ERR_OK && mech_open(&m) == ERR_OK) {
+        e = selftest_run(&m, spoiled, &what);
+    }
+    if (e == ERR_OK) {
+        *abilities = fastkey_pqc_abilities(m.pqc);
+    } else {
+        *abilities = 0;
+    }
     mech_close(&m);
     if (e != ERR_OK) {
         log_error("self-test %s failed; the core now accepts only status requests", what);

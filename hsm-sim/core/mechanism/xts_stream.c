@@ -51,7 +51,9 @@ enum err mech_xts_stream_chunk(struct mech *m,
     }
     moved.parameter = bytes_of(tweak, sizeof tweak);
     enum err e = tweak_at(m, c, offset / MECH_BLOCK, tweak);
-    e = e == ERR_OK ? mech_run(m, op, &moved) : e;
+    if (e == ERR_OK) {
+        e = mech_run(m, op, &moved);
+    }
     bytes_wipe(tweak, sizeof tweak);
     c->size = moved.size;
     return e;

@@ -24,8 +24,9 @@ static enum err work_create(struct keymgr_job *job)
             .max_fail = LIMIT_MAX_FAIL,
             .changed_at = job->now_s,
         };
+        const uint8_t *wrapped_key = wrap ? job->kk : NULL;
         TRY(record_row_set(&row, job->owner_id, job->record.kk_id, keymgr_new_pin(&job->pin[i]),
-                           wrap ? job->kk : NULL));
+                           wrapped_key));
         TRY(record_row_put(&job->record, &row));
     }
     return keymgr_job_domain_key(job, &job->pin[2]);

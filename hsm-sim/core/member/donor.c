@@ -41,7 +41,9 @@ static struct keymgr_donor *find_slot(struct keymgr *k, const uint8_t joiner_id[
         if (d->id != 0 && id_equal(d->params.joiner_id, joiner_id)) {
             keymgr_runs_end_donor(d);
         }
-        slot = slot == NULL && d->id == 0 ? d : slot;
+        if (slot == NULL && d->id == 0) {
+            slot = d;
+        }
     }
     return slot;
 }
@@ -78,7 +80,8 @@ static enum err check_join(struct keymgr *k,
     if (!membership_has_space(membership)) {
         return ERR_FULL;
     }
-    return membership_knows(membership, request->joiner_id) ? ERR_EXISTS : ERR_OK;
+    REQUIRE(!membership_knows(membership, request->joiner_id), ERR_EXISTS);
+    return ERR_OK;
 }
 
 static enum err check_peer_unseal(struct keymgr *k,
@@ -165,7 +168,10 @@ enum err keymgr_donor_m1(struct keymgr_call *call, struct keymgr_out *out)
     uint8_t m1[CLONE_M1 + LIMIT_KEM_PUBLIC];
     TRY(keymgr_policies_clone(k));
     enum err e = evaluate(k, call->request, &request, &fresh);
-    struct keymgr_donor *d = e == ERR_OK ? find_slot(k, request.joiner_id) : NULL;
+    struct keymgr_donor *d = NULL;
+    if (e == ERR_OK) {
+        d = find_slot(k, request.joiner_id);
+    }
     if (e == ERR_OK && d == NULL) {
         keymgr_runs_end_donor(&fresh);
         return ERR_BUSY;
@@ -215,7 +221,9 @@ static enum err count_failure(struct keymgr *k, const struct keymgr_donor *d)
     if (v == NULL) {
         return ERR_FULL;
     }
-    v->failures = v->failures < UINT8_MAX ? (uint8_t)(v->failures + 1) : v->failures;
+    if (v->failures < UINT8_MAX) {
+        v->failures = (uint8_t)(v->failures + 1);
+    }
     return keymgr_store(k);
 }
 
@@ -231,7 +239,10 @@ static enum err check_rules(struct keymgr *k, struct keymgr_donor *d)
     struct membership membership;
     TRY(keymgr_state_membership(&k->state, &membership));
     TRY(clone_donor_check_rules(&d->donor, &membership, d->signed_heartbeat_s, keymgr_now_s(k)));
-    return d->params.purpose == CLONE_JOIN ? spend_invite(k, d) : ERR_OK;
+    if (d->params.purpose != CLONE_JOIN) {
+        return ERR_OK;
+    }
+    return spend_invite(k, d);
 }
 
 enum err keymgr_donor_check(struct keymgr_call *call, struct keymgr_out *out)
@@ -242,7 +253,10 @@ enum err keymgr_donor_check(struct keymgr_call *call, struct keymgr_out *out)
     if (d == NULL || d->checked || invite_is_void(k, d)) {
         return fail(k, d, "no such handshake", ERR_NOTFOUND);
     }
-    const uint8_t *secret = d->params.purpose == CLONE_JOIN ? d->invite.secret : NULL;
+    const uint8_t *secret = NULL;
+    if (d->params.purpose == CLONE_JOIN) {
+        secret = d->invite.secret;
+    }
     enum err e = clone_donor_check_m2(&d->donor, call->request->section[CORE_IN(CLONE_CHECK, m2)],
                                       k->state.dk, secret);
     if (e != ERR_OK) {
@@ -292,7 +306,9 @@ enum err keymgr_donor_m3(struct keymgr_call *call, struct keymgr_out *out)
     }
     enum err e =
         choose_record(k, call->request->section[CORE_IN(CLONE_M3, cluster_record)], record, &size);
-    e = e == ERR_OK ? keymgr_suite_allow(k, d->params.hybrid) : e;
+    if (e == ERR_OK) {
+        e = keymgr_suite_allow(k, d->params.hybrid);
+    }
     if (e == ERR_OK) {
         const struct clone_key_set key_set = {
             .cuk = k->cuk,

@@ -160,7 +160,9 @@ static enum err list_donors(const struct keymgr *k, struct membership *out)
         struct blob_membership_row row = { .state = BLOB_MEMBERSHIP_ACTIVE };
         memcpy(row.member_id, id, ID_SIZE);
         memcpy(row.id_pub, donors->row[i].id_pub, sizeof row.id_pub);
-        TRY(removed || envelope_is_recovery(id) ? ERR_OK : membership_put(out, &row));
+        if (!removed && !envelope_is_recovery(id)) {
+            TRY(membership_put(out, &row));
+        }
     }
     return ERR_OK;
 }
@@ -197,7 +199,9 @@ enum err keymgr_joiner_m2(struct keymgr_call *call, struct keymgr_out *out)
     const bool hybrid = m1.size == CLONE_M1 + LIMIT_KEM_PUBLIC;
     uint8_t m2[CLONE_M2 + LIMIT_KEM_CIPHERTEXT];
     enum err e = keymgr_suite_allow(k, hybrid);
-    e = e == ERR_OK ? answer_m1(k, m1, m2) : e;
+    if (e == ERR_OK) {
+        e = answer_m1(k, m1, m2);
+    }
     if (e != ERR_OK) {
         return fail(k, "M1 not accepted", e);
     }
@@ -263,12 +267,14 @@ static enum err evaluate_key_set(struct keymgr *k, const struct clone_params *p,
         return ERR_WRONG_STATE; /* this core got a cluster after the join began */
     }
     if (p->purpose == CLONE_JOIN) {
-        return me == NULL ? ERR_OK : ERR_EXISTS;
+        REQUIRE(me == NULL, ERR_EXISTS);
+        return ERR_OK;
     }
     TRY(keymgr_state_membership(&k->state, &own));
     const bool known =
         me != NULL && me->state == BLOB_MEMBERSHIP_ACTIVE && keymgr_same_key(me->id_pub, k->id_pub);
-    return known && is_current_or_newer(&k->state, &own, g) ? ERR_OK : ERR_REFUSED;
+    REQUIRE(known && is_current_or_newer(&k->state, &own, g), ERR_REFUSED);
+    return ERR_OK;
 }
 
 /* Merges this core's SMK set into the received one. A sealed core opens its set with the received
@@ -276,10 +282,18 @@ static enum err evaluate_key_set(struct keymgr *k, const struct clone_params *p,
 static enum err merge_sets(const struct keymgr *k, struct key_set *g)
 {
     SMK_SET_SCOPED own = k->set;
-    const enum err e = k->authorized ? ERR_OK
-                                     : smk_set_open(bytes_of(k->state.set, sizeof k->state.set),
-                                                    g->taken.cuk, k->state.cluster_id, &own);
-    return e == ERR_OK ? smk_set_merge(&own, &g->taken.set) : e == ERR_BAD_TAG ? ERR_OK : e;
+    enum err e = ERR_OK;
+    if (!k->authorized) {
+        e = smk_set_open(bytes_of(k->state.set, sizeof k->state.set), g->taken.cuk,
+                         k->state.cluster_id, &own);
+    }
+    if (e == ERR_OK) {
+        return smk_set_merge(&own, &g->taken.set);
+    }
+    if (e == ERR_BAD_TAG) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static enum err take_key_set(struct keymgr *k,
@@ -293,7 +307,9 @@ static enum err take_key_set(struct keymgr *k,
     TRY(clone_joiner_take_m3(&j->joiner, m3, own, &g->taken));
     TRY(open_key_set(p.cluster_id, g));
     TRY(evaluate_key_set(k, &p, g));
-    TRY(p.purpose == CLONE_JOIN ? ERR_OK : merge_sets(k, g));
+    if (p.purpose != CLONE_JOIN) {
+        TRY(merge_sets(k, g));
+    }
     TRY(clone_joiner_fingerprint(&j->joiner, fingerprint));
     const struct keymgr_membership m = {
         .cluster_id = p.cluster_id,

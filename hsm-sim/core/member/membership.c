@@ -43,7 +43,9 @@ static enum err upgrade_formats(struct keymgr *k, uint64_t cluster_version)
     if (cluster_version >= AUDIT_SETTING_VERSION && k->acts.log != NULL) {
         audit_log_allow_shared(k->acts.log);
     }
-    TRY(cluster_version >= PED_CLUSTER_VERSION ? ped_keep_voided(k) : ERR_OK);
+    if (cluster_version >= PED_CLUSTER_VERSION) {
+        TRY(ped_keep_voided(k));
+    }
     if (cluster_version >= CLUSTER_MANY_FLOORS &&
         keymgr_section_get(&k->state, KEYMGR_SECTION_MANY_FLOORS).size == 0) {
         keymgr_section_set(&k->state, KEYMGR_SECTION_MANY_FLOORS, bytes_of("\1", 1));

@@ -41,7 +41,10 @@ enum err keymgr_migration_request(struct keymgr_call *call, struct keymgr_out *o
     q.hybrid = keymgr_suite(k) != SUITE_CLASSICAL;
     uint8_t *at = keymgr_out_space(out, MIGRATION_REQUEST + (q.hybrid ? LIMIT_KEM_OFFER : 0));
     TRY(migration_request_write(&q, k->state.id_private, at));
-    return q.hybrid ? keymgr_suite_offer(k, NULL, at + MIGRATION_REQUEST) : ERR_OK;
+    if (!q.hybrid) {
+        return ERR_OK;
+    }
+    return keymgr_suite_offer(k, NULL, at + MIGRATION_REQUEST);
 }
 
 /* Checks that the daemon presents the same data that the officer's client displayed. */
@@ -56,9 +59,10 @@ static enum err check_proof(struct keymgr *k,
     TRY(migration_proof(h->ticket.ts, confirmed, expected));
     const bool same = secret_equal(bytes_of(expected, sizeof expected), proof);
     bytes_wipe(expected, sizeof expected);
-    return same ? ERR_OK
-                : keymgr_refuse(k, "house", "does not match what the officer confirmed",
-                                ERR_REFUSED);
+    if (same) {
+        return ERR_OK;
+    }
+    return keymgr_refuse(k, "house", "does not match what the officer confirmed", ERR_REFUSED);
 }
 
 /* -- source: MIGRATION_SEAL -- */
@@ -72,7 +76,8 @@ static enum err check_request(struct keymgr *k, const struct migration_request *
     if (to->made > now + KEYMGR_CLOCK_BACK_S) {
         return ERR_CLOCK;
     }
-    return now < to->until ? ERR_OK : ERR_TICKET_EXPIRED;
+    REQUIRE(now < to->until, ERR_TICKET_EXPIRED);
+    return ERR_OK;
 }
 
 /* Requires both cloning policies, since the core cannot inspect the keys without a password. */
@@ -86,7 +91,8 @@ static enum err check_record(struct keymgr *k, const struct record *r)
                     ERR_POLICY);
         return ERR_POLICY;
     }
-    return r->state == RECORD_SUSPENDED ? ERR_REFUSED : ERR_OK;
+    REQUIRE(r->state != RECORD_SUSPENDED, ERR_REFUSED);
+    return ERR_OK;
 }
 
 static enum err fill_box(struct keymgr *k,
@@ -135,7 +141,7 @@ static enum err choose_suite(struct keymgr *k,
         TRY(suite_offer_read_signed(
             bytes_of(request.data + MIGRATION_REQUEST, request.size - MIGRATION_REQUEST),
             to->id_pub, offer));
-        TRY(*hybrid || offer->level != SUITE_REQUIRED ? ERR_OK : ERR_SUITE);
+        REQUIRE(*hybrid || offer->level != SUITE_REQUIRED, ERR_SUITE);
     }
     return keymgr_suite_allow(k, *hybrid);
 }
@@ -177,7 +183,7 @@ enum err keymgr_migration_seal(struct keymgr_call *call, struct keymgr_out *out)
     TRY(keymgr_policies_clone(k));
     TRY(keymgr_admin_undelegated(k, q->handle));
     TRY(keymgr_section(q, CORE_IN(MIGRATION_SEAL, rows_key), CRYPT_KEY));
-    TRY(q->section[CORE_IN(MIGRATION_SEAL, cluster_label)].size == 0 ? ERR_MALFORMED : ERR_OK);
+    REQUIRE(q->section[CORE_IN(MIGRATION_SEAL, cluster_label)].size != 0, ERR_MALFORMED);
     TRY(check_proof(k, q->handle, q->section[CORE_IN(MIGRATION_SEAL, request)],
                     q->section[CORE_IN(MIGRATION_SEAL, proof)]));
     const enum err e = seal(k, q, &record, &box, out);
@@ -201,7 +207,8 @@ static enum err check_own(struct keymgr *k, struct bytes request, struct migrati
     if (known != NULL && known->spent != 0) {
         return ERR_EXISTS;
     }
-    return keymgr_now_s(k) < own->until ? ERR_OK : ERR_TICKET_EXPIRED;
+    REQUIRE(keymgr_now_s(k) < own->until, ERR_TICKET_EXPIRED);
+    return ERR_OK;
 }
 
 /* Opens the source's keyring record, and adds the share of the source SMK that its objects need. */
@@ -217,7 +224,9 @@ static enum err take_record(struct keymgr *k,
     memcpy(once.key[0].smk_id, head->smk_id, ID_SIZE);
     memcpy(once.key[0].key, b->record_key, CRYPT_KEY);
     enum err e = blob_record_parse(sealed, BLOB_RECORD, &h);
-    e = e == ERR_OK ? record_open(sealed, BLOB_RECORD, h.owner_id, &once, r) : e;
+    if (e == ERR_OK) {
+        e = record_open(sealed, BLOB_RECORD, h.owner_id, &once, r);
+    }
     smk_opener_wipe(&once);
     TRY(e);
     for (unsigned i = r->share_count; i > 0; i--) {

@@ -64,7 +64,8 @@ enum err keymgr_rebuild_record(const struct keymgr_restore *r, const uint8_t clu
     TRY(smk_opener_make(&b->set, SMK_CLUSTER_RECORD, cluster_id, &opener));
     TRY(record_open(bytes_of(b->record, b->record_size), BLOB_CLUSTER_RECORD, cluster_id, &opener,
                     &record));
-    return id_equal(cuk_id, record.kk_id) ? ERR_OK : ERR_WRONG_KEY;
+    REQUIRE(id_equal(cuk_id, record.kk_id), ERR_WRONG_KEY);
+    return ERR_OK;
 }
 
 enum err keymgr_rebuild_begin(struct keymgr *k,

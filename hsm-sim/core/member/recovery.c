@@ -49,7 +49,9 @@ static enum err make_shares(const struct keymgr *k,
     TRY(recovery_key_make(m->secret, k->state.cluster_id, k->smk_id, &m->key));
     m->key.hybrid = keymgr_suite(k) != SUITE_CLASSICAL;
     share_manifest->hybrid = m->key.hybrid;
-    TRY(m->key.hybrid ? hybrid_kem_public(m->key.kem_seed, share_manifest->kem_pub) : ERR_OK);
+    if (m->key.hybrid) {
+        TRY(hybrid_kem_public(m->key.kem_seed, share_manifest->kem_pub));
+    }
     TRY(shamir_split(m->secret, share_manifest->needed, share_manifest->count, m->share));
     for (unsigned i = 0; i < share_manifest->count; i++) {
         uint8_t *at = m->sent + (size_t)i * BACKUP_SHARE_SENT;
@@ -160,7 +162,8 @@ static enum err check_key(const struct membership *membership,
         return ERR_NOTFOUND;
     }
     digest_sha256(&share_manifest, 1, hash);
-    return keymgr_same_key(hash, (*out)->spki_hash) ? ERR_OK : ERR_REFUSED;
+    REQUIRE(keymgr_same_key(hash, (*out)->spki_hash), ERR_REFUSED);
+    return ERR_OK;
 }
 
 enum err keymgr_backup_begin(struct keymgr_call *call, struct keymgr_out *out)
@@ -189,7 +192,7 @@ enum err keymgr_backup_begin(struct keymgr_call *call, struct keymgr_out *out)
                                                       : keymgr_suite_recovery(
                                                             &k->state.cluster_record, recovery) };
     head.hybrid = to.kem != NULL;
-    TRY(head.hybrid || keymgr_suite(k) != SUITE_REQUIRED ? ERR_OK : ERR_SUITE_RECOVERY);
+    REQUIRE(head.hybrid || keymgr_suite(k) != SUITE_REQUIRED, ERR_SUITE_RECOVERY);
     enum err e = fill_box(k, q->section[CORE_IN(BACKUP_BEGIN, rows_key)], &box);
     const size_t clear = BACKUP_HEAD + q->section[CORE_IN(BACKUP_BEGIN, share_manifest)].size;
     head.box_size = (uint32_t)recovery_box_size(&box, head.hybrid);

@@ -70,9 +70,15 @@ static enum err join_shares(struct opening *o, uint64_t *wrong)
         share[i].x = at[0];
         memcpy(share[i].y, at + 1, SHAMIR_SECRET);
         *wrong = share[i].x;
-        e = is_known(o, &share[i]) ? ERR_OK : ERR_PIN_INCORRECT;
+        if (is_known(o, &share[i])) {
+            e = ERR_OK;
+        } else {
+            e = ERR_PIN_INCORRECT;
+        }
     }
-    e = e == ERR_OK ? shamir_join(share, o->share_manifest.needed, secret) : e;
+    if (e == ERR_OK) {
+        e = shamir_join(share, o->share_manifest.needed, secret);
+    }
     if (e == ERR_OK) {
         e = recovery_key_make(secret, o->head.cluster_id, o->head.smk_id, &o->key);
     }
@@ -97,7 +103,8 @@ static enum err take_shares(struct keymgr_call *call, struct opening *o, uint64_
     TRY(keymgr_set_check(k, handle, &o->pin));
     TRY(join_shares(o, wrong));
     /* The key also depends on the header's SMK id, so a wrong id fails here. */
-    return keymgr_same_key(o->key.ak_pub, o->head.recovery_pub) ? ERR_OK : ERR_WRONG_KEY;
+    REQUIRE(keymgr_same_key(o->key.ak_pub, o->head.recovery_pub), ERR_WRONG_KEY);
+    return ERR_OK;
 }
 
 /* Checking the backup's contents */
@@ -234,7 +241,9 @@ enum err keymgr_restore(struct keymgr_call *call, struct keymgr_out *out)
         .cluster_record = &cluster_record,
         .membership = bytes_of(r->membership, r->membership_size),
     };
-    e = e == ERR_OK ? keymgr_become_member(k, &m) : e;
+    if (e == ERR_OK) {
+        e = keymgr_become_member(k, &m);
+    }
     record_wipe(&cluster_record);
     TRY(e);
     bytes_wipe(r, sizeof *r);
@@ -253,7 +262,9 @@ enum err keymgr_keyring_restore(struct keymgr_call *call, struct keymgr_out *out
     SMK_SHARES_SCOPED shares = { 0 };
     RECORD_SCOPED record = { 0 };
     enum err e = keymgr_shares_of_backup(k, sealed, &record, &shares);
-    e = e == ERR_OK ? smk_shares_store(&shares, k->smk_id, &record) : e;
+    if (e == ERR_OK) {
+        e = smk_shares_store(&shares, k->smk_id, &record);
+    }
     if (e == ERR_OK) {
         ped_deactivate_all(&record);
         annex_carry(&record.annex, ANNEX_ON_RESTORE);

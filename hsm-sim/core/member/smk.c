@@ -53,9 +53,12 @@ static enum err fill_box(struct keymgr *k, const uint8_t successor[32], uint8_t 
     memcpy(keys.successor, successor, sizeof keys.successor);
     enum err e = smk_box_lock(&keys, k->cuk, file, box.inner);
     bytes_wipe(&keys, sizeof keys);
-    e = e == ERR_OK ? smk_box_seal(&box, k->state.dk, file, file + SMK_BACKUP_HEAD) : e;
+    if (e == ERR_OK) {
+        e = smk_box_seal(&box, k->state.dk, file, file + SMK_BACKUP_HEAD);
+    }
     bytes_wipe(&box, sizeof box);
-    return e == ERR_OK ? smk_backup_sign(k->state.id_private, file) : e;
+    TRY(e);
+    return smk_backup_sign(k->state.id_private, file);
 }
 
 static enum err make_file(struct keymgr *k,
@@ -69,7 +72,9 @@ static enum err make_file(struct keymgr *k,
     smk_backup_head_write(&head, file);
     TRY(crypt_random(successor, sizeof successor));
     enum err e = ed25519_public(successor, successor_pub);
-    e = e == ERR_OK ? fill_box(k, successor, file) : e;
+    if (e == ERR_OK) {
+        e = fill_box(k, successor, file);
+    }
     bytes_wipe(successor, sizeof successor); /* only the backup file keeps this key */
     TRY(e);
     const struct bytes contents = bytes_of(file, SMK_BACKUP);
@@ -107,7 +112,9 @@ static enum err work_open(struct keymgr_job *job)
     TRY(keymgr_job_domain_key(job, &job->pin[1]));
     const enum err e = smk_box_open(job->sealed + SMK_BACKUP_HEAD, job->dk, job->sealed, &box);
     if (e != ERR_OK) {
-        return e == ERR_BAD_TAG ? ERR_KEY_AUTH : e; /* the file is signed, so the secret is wrong */
+        /* the file is signed, so the secret is wrong */
+        REQUIRE(e != ERR_BAD_TAG, ERR_KEY_AUTH);
+        return e;
     }
     job->row = box.co;
     memcpy(job->kk_id, box.cuk_id, ID_SIZE);
@@ -128,9 +135,11 @@ static enum err check_membership(const struct keymgr *k,
         return ERR_REFUSED;
     }
     if (own == NULL) {
-        return membership_knows(r, k->state.core_id) ? ERR_EXISTS : ERR_OK;
+        REQUIRE(!membership_knows(r, k->state.core_id), ERR_EXISTS);
+        return ERR_OK;
     }
-    return keymgr_same_key(own->id_pub, k->id_pub) ? ERR_OK : ERR_REFUSED;
+    REQUIRE(keymgr_same_key(own->id_pub, k->id_pub), ERR_REFUSED);
+    return ERR_OK;
 }
 
 static enum err restart(struct keymgr_job *job,
@@ -145,9 +154,15 @@ static enum err restart(struct keymgr_job *job,
     TRY(smk_opener_make(&r->box.set, SMK_MEMBERSHIP, h->cluster_id, &opener));
     enum err e = membership_open(bytes_of(r->box.membership, r->box.membership_size), h->cluster_id,
                                  &opener, &membership);
-    e = e == ERR_OK ? check_membership(k, h, &membership) : e;
-    e = e == ERR_OK ? keymgr_rebuild_record(r, h->cluster_id) : e;
-    e = e == ERR_OK ? keymgr_rebuild_membership(k, &membership, job->spki_hash, &opener, r) : e;
+    if (e == ERR_OK) {
+        e = check_membership(k, h, &membership);
+    }
+    if (e == ERR_OK) {
+        e = keymgr_rebuild_record(r, h->cluster_id);
+    }
+    if (e == ERR_OK) {
+        e = keymgr_rebuild_membership(k, &membership, job->spki_hash, &opener, r);
+    }
     smk_opener_wipe(&opener);
     TRY(e);
     TRY(keymgr_rebuild_set(k, r));
@@ -174,8 +189,12 @@ static enum err use_keys(struct keymgr_job *job, struct keymgr_out *out)
     memcpy(r->box.dk, job->dk, CRYPT_KEY);
     memcpy(r->box.domain_id, h.domain_id, ID_SIZE);
     e = smk_id(keys.set.primary, id);
-    e = e == ERR_OK && !id_equal(id, h.smk_id) ? ERR_WRONG_KEY : e;
-    e = e == ERR_OK ? restart(job, &h, keys.successor, out) : e;
+    if (e == ERR_OK && !id_equal(id, h.smk_id)) {
+        e = ERR_WRONG_KEY;
+    }
+    if (e == ERR_OK) {
+        e = restart(job, &h, keys.successor, out);
+    }
     bytes_wipe(&keys, sizeof keys);
     return e;
 }
@@ -185,7 +204,11 @@ static enum err finish_open(struct keymgr_job *job, struct keymgr_out *out)
     struct keymgr *k = job->k;
     enum err e = job->error;
     if (e == ERR_OK) {
-        e = k->state.state == CORE_INITIALISED ? use_keys(job, out) : ERR_WRONG_STATE;
+        if (k->state.state == CORE_INITIALISED) {
+            e = use_keys(job, out);
+        } else {
+            e = ERR_WRONG_STATE;
+        }
     }
     if (e != ERR_OK) {
         bytes_wipe(&k->runs.restore, sizeof k->runs.restore);

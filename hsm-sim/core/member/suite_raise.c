@@ -20,7 +20,7 @@ static enum err add_recovery(struct keymgr_call *call,
     if (recovery == NULL) {
         return ERR_NOTFOUND;
     }
-    TRY(shares.envelope.size == envelope_pin_size(true) ? ERR_OK : ERR_SUITE);
+    REQUIRE(shares.envelope.size == envelope_pin_size(true), ERR_SUITE);
     TRY(keymgr_recovery_join(call, &shares, recovery->ak_pub, &key));
     memcpy(s->recovery_pub, key.ak_pub, sizeof s->recovery_pub);
     return hybrid_kem_public(key.kem_seed, s->recovery_kem);
@@ -42,13 +42,20 @@ enum err keymgr_suite_raise(struct keymgr_call *call, struct keymgr_out *out)
     TRY(keymgr_membership_see(k, q->section[CORE_IN(SUITE_RAISE, membership)], &list));
     const struct bytes before = annex_get(&edited.annex, ANNEX_SUITE);
     const bool has_shares = q->section[CORE_IN(SUITE_RAISE, envelope)].size > 0;
-    const size_t size = has_shares || before.size == sizeof s ? sizeof s : sizeof s.level;
+    size_t size;
+    if (has_shares || before.size == sizeof s) {
+        size = sizeof s;
+    } else {
+        size = sizeof s.level;
+    }
     if (before.size == sizeof s) {
         memcpy(&s, before.data, sizeof s);
     }
     const bool required = q->number == SUITE_REQUIRED || keymgr_suite(k) == SUITE_REQUIRED;
     s.level = required ? SUITE_REQUIRED : SUITE_HYBRID;
-    TRY(has_shares ? add_recovery(call, &list, &s) : ERR_OK);
+    if (has_shares) {
+        TRY(add_recovery(call, &list, &s));
+    }
     TRY(annex_put(&edited.annex, ANNEX_SUITE, bytes_of(&s, size)));
     if (required && keymgr_suite_of_backups(&edited, &list) == 1) {
         return ERR_SUITE_RECOVERY; /* backups to a classical recovery key would fail */

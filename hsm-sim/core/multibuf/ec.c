@@ -110,8 +110,10 @@ bool job_ec_record(struct job *l, const struct multibuf_request *q)
     if (q->op == MULTIBUF_VERIFY) {
         memcpy(e->out, q->signature.data, (size_t)2 * n);
     }
-    return q->op == MULTIBUF_AGREE ? !is_next_to_order(curve_of(l), e->scalar)
-                                   : note_digest(e, n, q->input);
+    if (q->op == MULTIBUF_AGREE) {
+        return !is_next_to_order(curve_of(l), e->scalar);
+    }
+    return note_digest(e, n, q->input);
 }
 
 /* -- signatures ---------------------------------------------------------------------------- */
@@ -149,7 +151,8 @@ static enum err make_nonce(struct job *l, const uint8_t fresh[FRESH])
         found = is_scalar(c, l->of.ec.nonce);
     }
     bytes_wipe(made, sizeof made);
-    return found ? e : ERR_CRYPTO;
+    REQUIRE(found, ERR_CRYPTO);
+    return e;
 }
 
 enum err multibuf_ec_generate_nonces(struct job *const job[MULTIBUF_WIDTH])
@@ -192,7 +195,11 @@ void multibuf_ec_sign(struct multibuf *all, struct job *const job[MULTIBUF_WIDTH
     const uint32_t status =
         all->library.curve[job[0]->kind->which].sign(r, s, digest, nonce, key, all->scratch);
     for (unsigned i = 0; i < MULTIBUF_WIDTH && !multibuf_repeats(job, i); i++) {
-        job[i]->error = multibuf_status_good(status, i) ? ERR_OK : ERR_NOTFOUND;
+        if (multibuf_status_good(status, i)) {
+            job[i]->error = ERR_OK;
+        } else {
+            job[i]->error = ERR_NOTFOUND;
+        }
         fastkey_fault(job[i]->of.ec.out, (size_t)2 * n);
         checks = checks || job[i]->check;
     }
@@ -206,7 +213,11 @@ void multibuf_ec_verify(struct multibuf *all, struct job *const job[MULTIBUF_WID
 {
     const uint32_t status = verify(all, job);
     for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
-        job[i]->error = multibuf_status_good(status, i) ? ERR_OK : ERR_NOTFOUND;
+        if (multibuf_status_good(status, i)) {
+            job[i]->error = ERR_OK;
+        } else {
+            job[i]->error = ERR_NOTFOUND;
+        }
     }
 }
 
@@ -220,7 +231,11 @@ void multibuf_ec_agree(struct multibuf *all, struct job *const job[MULTIBUF_WIDT
     const uint32_t status =
         all->library.curve[job[0]->kind->which].agree(out, key, x, y, NULL, all->scratch);
     for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
-        job[i]->error = multibuf_status_good(status, i) ? ERR_OK : ERR_NOTFOUND;
+        if (multibuf_status_good(status, i)) {
+            job[i]->error = ERR_OK;
+        } else {
+            job[i]->error = ERR_NOTFOUND;
+        }
     }
 }
 
@@ -260,6 +275,10 @@ void multibuf_ec_pair(struct multibuf *all, struct job *const job[MULTIBUF_WIDTH
         made->out[n] = 4;
         multibuf_bytes(made->x, made->out + n + 1, n);
         multibuf_bytes(made->y, made->out + (size_t)2 * n + 1, n);
-        job[i]->error = multibuf_status_good(status, i) ? ERR_OK : ERR_NOTFOUND;
+        if (multibuf_status_good(status, i)) {
+            job[i]->error = ERR_OK;
+        } else {
+            job[i]->error = ERR_NOTFOUND;
+        }
     }
 }

@@ -66,7 +66,8 @@ enum err multibuf_library_open(int file, struct multibuf_library *out)
     if (!good) {
         multibuf_library_close(out);
     }
-    return good ? ERR_OK : ERR_UNSUPPORTED;
+    REQUIRE(good, ERR_UNSUPPORTED);
+    return ERR_OK;
 }
 
 void multibuf_library_close(struct multibuf_library *l)

@@ -118,7 +118,10 @@ static enum err note(struct job *l, const struct multibuf_request *q)
     l->check = q->check;
     l->error = ERR_NOTFOUND;
     l->step = l->kind != NULL && l->kind->note(l, q) ? JOB_RECORDED : JOB_ALONE;
-    return l->step == JOB_RECORDED ? ERR_BUSY : ERR_NOTFOUND;
+    if (l->step == JOB_RECORDED) {
+        return ERR_BUSY;
+    }
+    return ERR_NOTFOUND;
 }
 
 enum err multibuf_job_run(struct job *l, const struct multibuf_request *q, uint8_t *out)

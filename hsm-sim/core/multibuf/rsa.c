@@ -89,7 +89,13 @@ void multibuf_rsa_sign(struct multibuf *all, struct job *const job[MULTIBUF_WIDT
         const struct job_rsa *r = &job[i]->of.rsa;
         const bool right = multibuf_status_good(opened, i) &&
                            secret_equal(bytes_of(r->in, k), bytes_of(r->back, k));
-        job[i]->error = !multibuf_status_good(made, i) ? ERR_NOTFOUND : right ? ERR_OK : ERR_FAULT;
+        if (!multibuf_status_good(made, i)) {
+            job[i]->error = ERR_NOTFOUND;
+        } else if (right) {
+            job[i]->error = ERR_OK;
+        } else {
+            job[i]->error = ERR_FAULT;
+        }
     }
 }
 
@@ -119,6 +125,10 @@ void multibuf_rsa_recover(struct multibuf *all, struct job *const job[MULTIBUF_W
     multibuf_data_out out = MULTIBUF_EACH(job, rsa.out);
     const uint32_t status = open_all(all, in, out, job);
     for (unsigned i = 0; i < MULTIBUF_WIDTH; i++) {
-        job[i]->error = multibuf_status_good(status, i) ? ERR_OK : ERR_NOTFOUND;
+        if (multibuf_status_good(status, i)) {
+            job[i]->error = ERR_OK;
+        } else {
+            job[i]->error = ERR_NOTFOUND;
+        }
     }
 }

@@ -66,7 +66,10 @@ static bool make_rsa(unsigned which, unsigned swapped, uint8_t *material)
 
 static size_t private_size(const struct multibuf_kind *k)
 {
-    return k->type == SEAL_KEY_RSA ? 0 : seal_curve_private_size(k->bits);
+    if (k->type == SEAL_KEY_RSA) {
+        return 0;
+    }
+    return seal_curve_private_size(k->bits);
 }
 
 /* -- one kind ---------------------------------------------------------------------------------- */
@@ -78,9 +81,20 @@ static void build_request(const struct multibuf_kind *k,
                           struct multibuf_request *q)
 {
     const size_t n = private_size(k), modulus = k->bits / 8u;
-    const uint8_t *key =
-        k->type == SEAL_KEY_RSA ? r->rsa[i % 2] : r->pair[k->op == MULTIBUF_AGREE ? i % 7 : i];
-    const size_t size = k->type == SEAL_KEY_RSA ? modulus : n < DIGEST_MAX ? n : DIGEST_MAX;
+    const uint8_t *key;
+    if (k->type == SEAL_KEY_RSA) {
+        key = r->rsa[i % 2];
+    } else {
+        key = r->pair[k->op == MULTIBUF_AGREE ? i % 7 : i];
+    }
+    size_t size = modulus;
+    if (k->type != SEAL_KEY_RSA) {
+        if (n < DIGEST_MAX) {
+            size = n;
+        } else {
+            size = DIGEST_MAX;
+        }
+    }
     r->key[i] = (struct key_info){
         .class = SEAL_CLASS_PRIVATE, .type = k->type, .bits = k->bits, .material = { .data = key }
     };

@@ -97,7 +97,8 @@ enum err object_bounds_size(struct bytes a, const struct key_info *info, size_t 
 {
     const bool value = info != NULL && info->class <= SEAL_CLASS_CERTIFICATE;
     const size_t size = a.size + (value ? info->material.size : 0);
-    return size <= LIMIT_TEMPLATE || size <= before ? ERR_OK : ERR_TOO_LARGE;
+    REQUIRE(size <= LIMIT_TEMPLATE || size <= before, ERR_TOO_LARGE);
+    return ERR_OK;
 }
 
 /* -- strength --------------------------------------------------------------------------- */
@@ -176,7 +177,8 @@ static enum err merge_one(struct bytes requested,
     if (template_get(requested, entry->type, &value) != ERR_OK) {
         return template_put(out, entry->type, entry->value);
     }
-    return bytes_equal(value, entry->value) ? ERR_OK : ERR_TEMPLATE;
+    REQUIRE(bytes_equal(value, entry->value), ERR_TEMPLATE);
+    return ERR_OK;
 }
 
 enum err object_bounds_merge(struct bytes requested, struct bytes list, struct buf *out)
@@ -190,7 +192,8 @@ enum err object_bounds_merge(struct bytes requested, struct bytes list, struct b
     while (template_next(list, &at, &entry) == ERR_OK) {
         TRY(merge_one(requested, &entry, out));
     }
-    return template_check(buf_bytes(out)) == ERR_OK ? ERR_OK : ERR_TEMPLATE;
+    REQUIRE(template_check(buf_bytes(out)) == ERR_OK, ERR_TEMPLATE);
+    return ERR_OK;
 }
 
 bool object_bounds_match(struct bytes a, struct bytes list)

@@ -66,7 +66,8 @@ static enum err change_one(const struct object_rule *rule,
         struct bytes current;
         bool same = template_get(buf_bytes(a), rule->type, &current) == ERR_OK &&
                     bytes_equal(current, value);
-        return same ? ERR_OK : ERR_ATTRIBUTE_READ_ONLY;
+        REQUIRE(same, ERR_ATTRIBUTE_READ_ONLY);
+        return ERR_OK;
     }
     return change_bit(rule, value.data[0] == 1, a, info);
 }
@@ -79,10 +80,13 @@ static enum err apply_entry(const struct object_rule *rule,
                             struct key_info *info)
 {
     if (token != NULL && rule->take == OBJECT_TOKEN_IS) {
-        return (value.data[0] == 1) == *token ? ERR_OK : ERR_TEMPLATE;
+        REQUIRE((value.data[0] == 1) == *token, ERR_TEMPLATE);
+        return ERR_OK;
     }
-    return copy_may_clear(rule, token) ? change_bit(rule, value.data[0] == 1, a, info)
-                                       : change_one(rule, value, a, info);
+    if (copy_may_clear(rule, token)) {
+        return change_bit(rule, value.data[0] == 1, a, info);
+    }
+    return change_one(rule, value, a, info);
 }
 
 static enum err change_all(struct bytes template,
@@ -98,7 +102,8 @@ static enum err change_all(struct bytes template,
     for (unsigned count = 0; count <= LIMIT_ATTRIBUTES; count++) {
         const enum err e = object_next(template, &at, &entry, &rule);
         if (e == ERR_NOTFOUND) {
-            return template_check(buf_bytes(a)) == ERR_OK ? ERR_OK : ERR_TEMPLATE;
+            REQUIRE(template_check(buf_bytes(a)) == ERR_OK, ERR_TEMPLATE);
+            return ERR_OK;
         }
         TRY(e);
         if ((rule->classes & 1u << class) == 0) {
@@ -113,7 +118,8 @@ enum err object_change(struct bytes template, struct buf *a, struct key_info *in
 {
     bool modifiable = true;
     (void)attributes_find_bool(buf_bytes(a), CKA_MODIFIABLE, &modifiable);
-    return modifiable ? change_all(template, NULL, a, info) : ERR_ATTRIBUTE_READ_ONLY;
+    REQUIRE(modifiable, ERR_ATTRIBUTE_READ_ONLY);
+    return change_all(template, NULL, a, info);
 }
 
 enum err object_note_changes(struct bytes before,
@@ -134,7 +140,10 @@ enum err object_note_changes(struct bytes before,
     }
     if (e != ERR_OK || template_check(buf_bytes(&noted)) != ERR_OK ||
         object_bounds_size(buf_bytes(&noted), info, 0) != ERR_OK) {
-        return e == ERR_NOMEM ? e : ERR_OK;
+        if (e == ERR_NOMEM) {
+            return e;
+        }
+        return ERR_OK;
     }
     buf_clear(a);
     return buf_append(a, buf_bytes(&noted), LIMIT_BLOB);

@@ -122,7 +122,8 @@ static enum err take_mechanisms(struct object *o, struct bytes value)
 
 static enum err must_be(bool condition)
 {
-    return condition ? ERR_OK : ERR_TEMPLATE;
+    REQUIRE(condition, ERR_TEMPLATE);
+    return ERR_OK;
 }
 
 /* Only post-quantum keys may have CKA_PARAMETER_SET or, as public keys, CKA_VALUE. */
@@ -147,7 +148,7 @@ static enum err apply_entry(struct object *o, const struct object_rule *rule, st
             return ERR_OK;
         case OBJECT_DATES: return take_date(o, rule->type, value);
         case OBJECT_ALLOWED: return take_mechanisms(o, value);
-        case OBJECT_FALSE_ONLY: return on ? ERR_ATTRIBUTE_READ_ONLY : ERR_OK;
+        case OBJECT_FALSE_ONLY: REQUIRE(!on, ERR_ATTRIBUTE_READ_ONLY); return ERR_OK;
         case OBJECT_LIST:
             TRY(object_bounds_list(value));
             o->flags |= SEAL_HAS_TEMPLATE;
@@ -171,7 +172,8 @@ enum err object_next(struct bytes template,
         e = template_next(template, at, entry);
     }
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? e : ERR_TEMPLATE;
+        REQUIRE(e == ERR_NOTFOUND, ERR_TEMPLATE);
+        return e;
     }
     if (!first && entry->type <= before) {
         return ERR_TEMPLATE;
@@ -240,7 +242,10 @@ static enum err check_secrecy(const struct object *o)
 /* Sets the flags that no template can set: LOCAL, ALWAYS_SENSITIVE and NEVER_EXTRACTABLE. */
 static void compute_flags(struct object *o)
 {
-    const uint32_t base = o->origin == OBJECT_DERIVED ? o->base_flags : UINT32_MAX;
+    uint32_t base = UINT32_MAX;
+    if (o->origin == OBJECT_DERIVED) {
+        base = o->base_flags;
+    }
     const bool made_in_core = o->origin == OBJECT_GENERATED || o->origin == OBJECT_DERIVED;
     if (o->origin == OBJECT_GENERATED) {
         o->flags |= SEAL_LOCAL;
@@ -283,7 +288,10 @@ static enum err put_if_absent(struct object *o, uint32_t type, struct bytes valu
 /* Writes the class's usage attributes. Only ML-KEM keys get the encapsulation attributes. */
 static enum err report_usages(struct object *o)
 {
-    const uint32_t kem = o->type == SEAL_KEY_ML_KEM ? 0 : SEAL_ENCAPSULATE | SEAL_DECAPSULATE;
+    uint32_t kem = 0;
+    if (o->type != SEAL_KEY_ML_KEM) {
+        kem = SEAL_ENCAPSULATE | SEAL_DECAPSULATE;
+    }
     for (unsigned i = 0; i < ATTRIBUTES_USAGES; i++) {
         bool on = (o->usage & 1u << i) != 0;
         if ((object_class_usages(o->class) & ~kem & 1u << i) == 0) {
@@ -433,8 +441,8 @@ static enum err put_curve(struct object *o, unsigned curve)
         return ERR_CURVE;
     }
     if (template_get(o->template, CKA_EC_PARAMS, &given) == ERR_OK) {
-        return curve_of_params(given) == row ? template_put(&o->a, CKA_EC_PARAMS, given)
-                                             : ERR_TEMPLATE;
+        REQUIRE(curve_of_params(given) == row, ERR_TEMPLATE);
+        return template_put(&o->a, CKA_EC_PARAMS, given);
     }
     return template_put(&o->a, CKA_EC_PARAMS, bytes_of(params, curve_params(row, params)));
 }
@@ -478,7 +486,8 @@ enum err object_put_secret(struct object *o, size_t size, struct bytes check_val
     if (!has_given) {
         return template_put(&o->a, CKA_CHECK_VALUE, check_value);
     }
-    return given.size == 0 || bytes_equal(given, check_value) ? ERR_OK : ERR_ATTRIBUTE;
+    REQUIRE(given.size == 0 || bytes_equal(given, check_value), ERR_ATTRIBUTE);
+    return ERR_OK;
 }
 
 void object_info(const struct object *o, unsigned bits, struct key_info *out)
@@ -523,7 +532,9 @@ enum err object_info_from_public(struct bytes a, struct key_info *out)
     for (unsigned i = 0; i < ATTRIBUTES_USAGES; i++) {
         bool on = false;
         (void)attributes_find_bool(a, attributes_usage_type(i), &on);
-        out->usage |= on ? 1u << i : 0;
+        if (on) {
+            out->usage |= 1u << i;
+        }
     }
     if (template_get(a, CKA_ALLOWED_MECHANISMS, &mechanisms) == ERR_OK) {
         TRY(take_mechanisms(&o, mechanisms));
@@ -538,12 +549,14 @@ enum err object_info_from_public(struct bytes a, struct key_info *out)
 enum err object_class_of(struct bytes template, uint64_t *class)
 {
     enum err e = template_get_u64(template, CKA_CLASS, class);
-    return e == ERR_OK && *class <= SEAL_CLASS_SECRET ? ERR_OK : ERR_TEMPLATE;
+    REQUIRE(e == ERR_OK && *class <= SEAL_CLASS_SECRET, ERR_TEMPLATE);
+    return ERR_OK;
 }
 
 enum err object_type_of(struct bytes template, uint64_t *type)
 {
-    return template_get_u64(template, CKA_KEY_TYPE, type) == ERR_OK ? ERR_OK : ERR_TEMPLATE;
+    REQUIRE(template_get_u64(template, CKA_KEY_TYPE, type) == ERR_OK, ERR_TEMPLATE);
+    return ERR_OK;
 }
 
 enum err object_curve_of(struct bytes template, unsigned *curve)
@@ -568,5 +581,6 @@ enum err object_set_of(struct bytes template, uint64_t key_type, const struct pq
         return ERR_TEMPLATE;
     }
     *row = pqc_find(key_type, set);
-    return *row != NULL ? ERR_OK : ERR_ATTRIBUTE;
+    REQUIRE(*row != NULL, ERR_ATTRIBUTE);
+    return ERR_OK;
 }

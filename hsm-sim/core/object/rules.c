@@ -59,7 +59,8 @@ enum err object_rule_form(const struct object_rule *rule, struct bytes value)
     } else if (rule->form == OBJECT_DATE && value.size > 0) {
         fits = is_calendar_date(value);
     }
-    return fits ? ERR_OK : ERR_ATTRIBUTE;
+    REQUIRE(fits, ERR_ATTRIBUTE);
+    return ERR_OK;
 }
 
 static unsigned number(const uint8_t *digits, unsigned count)

@@ -164,7 +164,9 @@ static void put_usage(struct writer *w, const struct key_info *key)
     const uint8_t *end = w->at, *end_set;
     uint8_t bits[2] = { 0, 0 }; /* the number of unused bits, then the keyUsage bits */
     for (size_t i = 0; i < sizeof usages / sizeof usages[0]; i++) {
-        bits[1] |= (key->usage & usages[i].usage) != 0 ? usages[i].bit : 0;
+        if ((key->usage & usages[i].usage) != 0) {
+            bits[1] |= usages[i].bit;
+        }
     }
     while (bits[1] != 0 && (bits[1] & 1u << bits[0]) == 0) {
         bits[0]++;
@@ -250,7 +252,8 @@ static enum err take(struct bytes *in, unsigned tag, struct bytes *out)
 
 static enum err must_be(bool condition)
 {
-    return condition ? ERR_OK : ERR_WRAPPED_KEY;
+    REQUIRE(condition, ERR_WRAPPED_KEY);
+    return ERR_OK;
 }
 
 static bool is_oid(struct bytes value, const uint8_t *oid, size_t size)
@@ -400,7 +403,10 @@ static enum err take_algorithm(struct bytes in, struct wrapping_private *out)
         return find_oid(curve, true, out);
     }
     TRY(must_be(in.size == 0));
-    return find_set(oid, out) ? ERR_OK : find_oid(oid, false, out);
+    if (find_set(oid, out)) {
+        return ERR_OK;
+    }
+    return find_oid(oid, false, out);
 }
 
 /* Reads the keyUsage attribute, if present, and ignores all other attributes. */
@@ -421,11 +427,17 @@ static enum err take_usage(struct bytes in, struct wrapping_private *out)
         TRY(must_be(values.size == 0 && bits.size >= 1 && !out->has_usage));
         out->has_usage = true;
         for (size_t i = 0; bits.size > 1 && i < sizeof usages / sizeof usages[0]; i++) {
-            out->usage |= (bits.data[1] & usages[i].bit) != 0 ? usages[i].usage : 0;
+            if ((bits.data[1] & usages[i].bit) != 0) {
+                out->usage |= usages[i].usage;
+            }
         }
     }
     /* keyEncipherment means DECAPSULATE for ML-KEM keys, and DECRYPT for all others. */
-    out->usage &= out->type == SEAL_KEY_ML_KEM ? SEAL_DECAPSULATE : ~(uint32_t)SEAL_DECAPSULATE;
+    if (out->type == SEAL_KEY_ML_KEM) {
+        out->usage &= SEAL_DECAPSULATE;
+    } else {
+        out->usage &= ~(uint32_t)SEAL_DECAPSULATE;
+    }
     return ERR_OK;
 }
 
@@ -491,6 +503,6 @@ enum err wrapping_decode_native(struct bytes in, struct key_info *out)
         !bytes_all_zero(bytes_of(in.data + NATIVE_HEAD + k, in.size - NATIVE_HEAD - k))) {
         return ERR_WRAPPED_KEY;
     }
-    return seal_k_decode(bytes_of(in.data + NATIVE_HEAD, k), out) == ERR_OK ? ERR_OK
-                                                                            : ERR_WRAPPED_KEY;
+    REQUIRE(seal_k_decode(bytes_of(in.data + NATIVE_HEAD, k), out) == ERR_OK, ERR_WRAPPED_KEY);
+    return ERR_OK;
 }

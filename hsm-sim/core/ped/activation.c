@@ -74,7 +74,9 @@ enum err ped_deactivate(struct keymgr *k, struct record *r, unsigned role)
         return ERR_OK;
     }
     const uint64_t until_s = get_u64(a.until_s);
-    r->epoch += until_s == 0 || until_s > keymgr_now_s(k) ? 1 : 0;
+    if (until_s == 0 || until_s > keymgr_now_s(k)) {
+        r->epoch++;
+    }
     TRY(record_row_decode(a.saved, &saved));
     TRY(record_row_put(r, &saved));
     return put(r, role, &(struct activation){ 0 });
@@ -117,8 +119,12 @@ enum err keymgr_ped_deactivate(struct keymgr_call *call, struct keymgr_out *out)
 enum ped_role_state ped_activation_state(struct keymgr *k, const struct record *r, unsigned role)
 {
     const uint64_t policies = keymgr_policies_bits(r);
-    const uint64_t from_s =
-        policy_on(policies, POLICY_AUTO_ACTIVATION) ? k->ped.activations_from_s : k->started_s;
+    uint64_t from_s;
+    if (policy_on(policies, POLICY_AUTO_ACTIVATION)) {
+        from_s = k->ped.activations_from_s;
+    } else {
+        from_s = k->started_s;
+    }
     struct activation a;
     uint8_t tk_id[ID_SIZE];
     if (!find(r, role, &a) || keymgr_first_tk_id(k, tk_id) != ERR_OK || !id_equal(tk_id, a.tk_id) ||
@@ -126,9 +132,15 @@ enum ped_role_state ped_activation_state(struct keymgr *k, const struct record *
         return PED_INACTIVE;
     }
     if (get_u64(a.until_s) != 0) {
-        return keymgr_now_s(k) < get_u64(a.until_s) ? PED_LOGGED_IN : PED_INACTIVE;
+        if (keymgr_now_s(k) < get_u64(a.until_s)) {
+            return PED_LOGGED_IN;
+        }
+        return PED_INACTIVE;
     }
-    return policy_on(policies, POLICY_ACTIVATION) ? PED_ACTIVATED : PED_INACTIVE;
+    if (policy_on(policies, POLICY_ACTIVATION)) {
+        return PED_ACTIVATED;
+    }
+    return PED_INACTIVE;
 }
 
 /* Reports the first role whose activation has become void. An expired `ped login` does not count,

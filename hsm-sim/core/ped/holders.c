@@ -15,11 +15,13 @@ enum err ped_record_of(struct keymgr *k, unsigned role, struct bytes sealed, str
         return ERR_MALFORMED;
     }
     if (role >= ROLE_KRSO) {
-        return k->authorized ? keymgr_record_see(k, sealed, out) : ERR_SEALED;
+        REQUIRE(k->authorized, ERR_SEALED);
+        return keymgr_record_see(k, sealed, out);
     }
-    return role >= ROLE_PO
-               ? keymgr_cluster_record_edit(k, k->authorized ? sealed : bytes_of(NULL, 0), out)
-               : ERR_OK;
+    if (role < ROLE_PO) {
+        return ERR_OK;
+    }
+    return keymgr_cluster_record_edit(k, k->authorized ? sealed : bytes_of(NULL, 0), out);
 }
 
 const struct record_row *ped_row_of(const struct keymgr *k, const struct record *r, unsigned role)
@@ -27,15 +29,21 @@ const struct record_row *ped_row_of(const struct keymgr *k, const struct record 
     switch (role) {
         case PED_DOMAIN: return NULL;
         case ROLE_HSM_SO: return &k->state.so;
-        case ROLE_AUDITOR: return k->state.auditor.role != 0 ? &k->state.auditor : NULL;
+        case ROLE_AUDITOR:
+            if (k->state.auditor.role == 0) {
+                return NULL;
+            }
+            return &k->state.auditor;
         default: return record_row_of(r, role);
     }
 }
 
 static struct bytes entries_of(const struct keymgr *k, const struct record *r, unsigned role)
 {
-    return role < ROLE_PO ? keymgr_section_get(&k->state, KEYMGR_SECTION_KEY_HOLDERS)
-                          : annex_get(&r->annex, ANNEX_KEY_HOLDERS);
+    if (role < ROLE_PO) {
+        return keymgr_section_get(&k->state, KEYMGR_SECTION_KEY_HOLDERS);
+    }
+    return annex_get(&r->annex, ANNEX_KEY_HOLDERS);
 }
 
 static enum err take_entry(struct bytes *entries, struct ped_quorum *q)
@@ -53,8 +61,12 @@ enum err ped_holders_get(const struct keymgr *k,
                          struct ped_quorum *out)
 {
     struct record_row saved;
-    const struct record_row *row =
-        role >= ROLE_KRSO && ped_saved_row(r, role, &saved) ? &saved : ped_row_of(k, r, role);
+    const struct record_row *row;
+    if (role >= ROLE_KRSO && ped_saved_row(r, role, &saved)) {
+        row = &saved;
+    } else {
+        row = ped_row_of(k, r, role);
+    }
     for (struct bytes left = entries_of(k, r, role); row != NULL && left.size > 0;) {
         const uint8_t *entry = left.data;
         TRY(take_entry(&left, out));
@@ -109,7 +121,10 @@ enum err ped_may_set_role(const struct keymgr *k,
 {
     const bool guarded =
         ped_is_enrolled(k, r, h->role) || (role == ROLE_KRCO && ped_is_enrolled(k, r, role));
-    return guarded && h->ticket.hard_expiry == 0 ? ERR_PED_REQUIRED : ERR_OK;
+    if (guarded && h->ticket.hard_expiry == 0) {
+        return ERR_PED_REQUIRED;
+    }
+    return ERR_OK;
 }
 
 enum err keymgr_ped_holders(struct keymgr_call *call, struct keymgr_out *out)
@@ -125,9 +140,16 @@ enum err keymgr_ped_holders(struct keymgr_call *call, struct keymgr_out *out)
     const enum err e = ped_holders_get(k, &r, role, &q);
     if (e != ERR_OK) {
         out->number = PED_PASSWORD;
-        return e == ERR_PED_NOT_ENROLLED ? ERR_OK : e;
+        if (e == ERR_PED_NOT_ENROLLED) {
+            return ERR_OK;
+        }
+        return e;
     }
-    out->number = role >= ROLE_KRSO ? ped_activation_state(k, &r, role) : PED_INACTIVE;
+    if (role >= ROLE_KRSO) {
+        out->number = ped_activation_state(k, &r, role);
+    } else {
+        out->number = PED_INACTIVE;
+    }
     keymgr_out_put(out, &q, ped_quorum_bytes(&q).size);
     return ERR_OK;
 }

@@ -37,8 +37,11 @@ void ped_call_end(struct keymgr *k, enum err result)
 enum err ped_spend(const struct keymgr *k, struct ped_pending *p)
 {
     uint64_t *by = &p->spent_by[k->ped.running->command];
-    *by = *by == 0 ? k->ped.call : *by;
-    return *by == k->ped.call ? ERR_OK : ERR_PED_SCOPE;
+    if (*by == 0) {
+        *by = k->ped.call;
+    }
+    REQUIRE(*by == k->ped.call, ERR_PED_SCOPE);
+    return ERR_OK;
 }
 
 /* -- opening a request -- */
@@ -77,7 +80,10 @@ struct ped_pending *ped_granted(struct keymgr *k, const struct ped_question *q)
 {
     uint8_t subject[DIGEST_SIZE];
     struct ped_pending *p = find_subject(k, q, subject);
-    return p != NULL && p->summary.presented >= p->summary.need ? p : NULL;
+    if (p != NULL && p->summary.presented >= p->summary.need) {
+        return p;
+    }
+    return NULL;
 }
 
 /* Generates a secret and splits it among the holders. The core forgets it, so enrollment completes
@@ -142,7 +148,9 @@ static enum err write_request(const struct keymgr *k,
     }
     memcpy(r->text, text.data, text.size);
     r->quorum = q->quorum;
-    TRY(q->trial ? deal(&r->quorum) : ERR_OK);
+    if (q->trial) {
+        TRY(deal(&r->quorum));
+    }
     memcpy(r->head.core_id, k->state.core_id, ID_SIZE);
     memcpy(r->head.id, p->summary.id, ID_SIZE);
     TRY(crypt_random(p->answer_private, sizeof p->answer_private));

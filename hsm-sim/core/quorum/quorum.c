@@ -95,9 +95,13 @@ static enum err use_draft(struct keymgr *k,
             *out = d;
             return ERR_OK;
         }
-        oldest = d->used_ms < oldest->used_ms ? d : oldest;
+        if (d->used_ms < oldest->used_ms) {
+            oldest = d;
+        }
         if (d->number != 0 && d->owner == owner) {
-            own = owned == 0 || d->used_ms < own->used_ms ? d : own;
+            if (owned == 0 || d->used_ms < own->used_ms) {
+                own = d;
+            }
             owned++;
         }
     }
@@ -153,7 +157,8 @@ static enum err write_request(const struct keymgr *k,
     approval_text_hex(t, "Core", bytes_of(k->state.core_id, ID_SIZE));
     approval_text_line(t, "Expires: %s", expires);
     approval_text_hex(t, "Nonce", bytes_of(stamp, APPROVAL_STAMP));
-    return t->overflowed ? ERR_TOO_LARGE : ERR_OK;
+    REQUIRE(!t->overflowed, ERR_TOO_LARGE);
+    return ERR_OK;
 }
 
 /* -- checking and spending -- */
@@ -166,7 +171,8 @@ static enum err check_stamp(struct keymgr *k,
     if (created_s > now_s + KEYMGR_CLOCK_BACK_S || now_s >= created_s + d->rule.life_s) {
         return ERR_APPROVAL_EXPIRED;
     }
-    return approval_spent_has(&k->state, stamp) ? ERR_APPROVAL_USED : ERR_OK;
+    REQUIRE(!approval_spent_has(&k->state, stamp), ERR_APPROVAL_USED);
+    return ERR_OK;
 }
 
 static bool is_approved(struct keymgr *k, const struct draft *d)
@@ -186,7 +192,10 @@ enum err approval_check(struct keymgr_call *call,
     *draft = 0;
     const enum err e = approval_rule_find(approval_rules(k), target, &rule);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     struct approval_text subject = *details;
     write_subject(call, target, &rule, &subject);
@@ -233,7 +242,9 @@ enum err approval_spend(struct keymgr_call *call, uint64_t draft)
         return ERR_APPROVAL_USED;
     }
     /* A full audit log must not block HSM policy changes, because they can lift that block. */
-    TRY(d->target.operation == APPROVAL_HSM_POLICY ? ERR_OK : keymgr_act_may(k, AUDIT_MANAGE));
+    if (d->target.operation != APPROVAL_HSM_POLICY) {
+        TRY(keymgr_act_may(k, AUDIT_MANAGE));
+    }
     approval_spent_add(&k->state, d->stamp);
     TRY(keymgr_store(k));
     for (unsigned i = 0; i < d->rule.count; i++) {
@@ -241,11 +252,14 @@ enum err approval_spend(struct keymgr_call *call, uint64_t draft)
         (void)snprintf(note, sizeof note, "%.32s request %s approved by %.32s %s",
                        approval_operation_name(d->target.operation), d->id, a->name,
                        account_key_text(ACCOUNT_SSH, a->key, key));
-        TRY((d->approved_by >> i & 1u) != 0
-                ? approval_audit(call, &d->target, "approval used", note)
-                : ERR_OK);
+        if ((d->approved_by >> i & 1u) != 0) {
+            TRY(approval_audit(call, &d->target, "approval used", note));
+        }
     }
-    return k->acts.log != NULL ? keymgr_events_commit(k) : ERR_OK;
+    if (k->acts.log == NULL) {
+        return ERR_OK;
+    }
+    return keymgr_events_commit(k);
 }
 
 enum err approval_require(struct keymgr_call *call,
@@ -254,7 +268,10 @@ enum err approval_require(struct keymgr_call *call,
 {
     uint64_t draft = 0;
     TRY(approval_check(call, target, details, &draft));
-    return draft == 0 ? ERR_OK : approval_spend(call, draft);
+    if (draft == 0) {
+        return ERR_OK;
+    }
+    return approval_spend(call, draft);
 }
 
 /* -- requests from the daemon -- */
@@ -293,7 +310,9 @@ static enum err find_approvers(const struct approval_rule *rule,
         list = bytes_of(signature.data + signature.size, list.size - 2 - signature.size);
         if (sshsig_verify(signature, APPROVAL_APPROVE, text, signer) == ERR_OK) {
             const unsigned i = approval_rule_approver(rule, signer);
-            *out |= i < rule->count ? UINT32_C(1) << i : 0;
+            if (i < rule->count) {
+                *out |= UINT32_C(1) << i;
+            }
         }
     }
     return ERR_OK;

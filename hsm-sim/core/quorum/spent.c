@@ -38,8 +38,9 @@ void approval_spent_add(struct keymgr_state *s, const uint8_t stamp[APPROVAL_STA
     if (size == sizeof list) {
         size_t oldest = HEAD;
         for (size_t at = HEAD; at < size; at += APPROVAL_STAMP) {
-            oldest =
-                approval_created_s(list + at) < approval_created_s(list + oldest) ? at : oldest;
+            if (approval_created_s(list + at) < approval_created_s(list + oldest)) {
+                oldest = at;
+            }
         }
         put_u64(list, approval_created_s(list + oldest));
         size -= APPROVAL_STAMP;

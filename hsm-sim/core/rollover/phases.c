@@ -73,7 +73,8 @@ static enum err step_switch(const struct keymgr *k, struct bytes record, struct 
         TRY(smk_next_cuk(s->set.primary, k->cuk, cluster_id, s->cuk));
     }
     TRY(smk_kk_id(s->cuk, cluster_id, id));
-    return id_equal(id, s->cluster_record.kk_id) ? ERR_OK : ERR_REFUSED;
+    REQUIRE(id_equal(id, s->cluster_record.kk_id), ERR_REFUSED);
+    return ERR_OK;
 }
 
 /* -- ROLLOVER_SWITCH: resealing the data for the Raft command -- */
@@ -125,9 +126,10 @@ enum err keymgr_rollover_switch(struct keymgr_call *call, struct keymgr_out *out
     TRY(step_switch(k, in[CORE_IN(ROLLOVER_SWITCH, cluster_record)], &s));
     TRY(reply_membership(&s.set, &list, out));
     TRY(reply_system_object(k, in[CORE_IN(ROLLOVER_SWITCH, ca_blob)], out));
-    return classes.size == 0
-               ? ERR_OK
-               : class_tags_renew(k, classes, s.cuk, keymgr_out_space(out, classes.size));
+    if (classes.size == 0) {
+        return ERR_OK;
+    }
+    return class_tags_renew(k, classes, s.cuk, keymgr_out_space(out, classes.size));
 }
 
 /* -- ROLLOVER_SEEN: following the committed phase -- */
@@ -179,7 +181,9 @@ static enum err follow_start(struct keymgr *k, const uint8_t id[ID_SIZE])
     s.set.generation = d->generation;
     s.set.absent = d->absent;
     bytes_wipe(d, sizeof *d);
-    TRY(for_cause ? keymgr_login_keys_generate(k, &s.set) : ERR_OK);
+    if (for_cause) {
+        TRY(keymgr_login_keys_generate(k, &s.set));
+    }
     return step_commit(
         k, &s, for_cause ? "next SMK stored, ticket and login keys replaced" : "next SMK stored");
 }
@@ -192,7 +196,9 @@ enum err keymgr_rollover_seen(struct keymgr_call *call, struct keymgr_out *out)
     TRY(keymgr_section(q, CORE_IN(ROLLOVER_SEEN, smk_id), ID_SIZE));
     TRY(follow_switch(k, q));
     TRY(follow_end(k, q));
-    TRY(q->mechanism == ROLLOVER_DISTRIBUTE ? follow_start(k, id) : ERR_OK);
+    if (q->mechanism == ROLLOVER_DISTRIBUTE) {
+        TRY(follow_start(k, id));
+    }
     out->number = smk_set_phase(&k->set);
     keymgr_out_put(out, k->smk_id, ID_SIZE);
     if (!keymgr_is_second(k, ROLLOVER_DISTRIBUTE, id)) {

@@ -22,14 +22,16 @@ struct officers {
 static enum err find_officers(struct keymgr *k, uint64_t po, struct bytes co, struct officers *out)
 {
     TRY(keymgr_admin(k, po, RECORD_PO, &out->po));
-    return co.size == 8 ? keymgr_admin(k, get_u64(co.data), RECORD_CO, &out->co) : ERR_MALFORMED;
+    REQUIRE(co.size == 8, ERR_MALFORMED);
+    return keymgr_admin(k, get_u64(co.data), RECORD_CO, &out->co);
 }
 
 static enum err set_schedule(struct keymgr *k, struct record *record, uint32_t every_s)
 {
     const uint64_t due = keymgr_now_s(k) + every_s;
     TRY(record_policy_put(record, SCHEDULE_EVERY_S, every_s));
-    return due <= UINT32_MAX ? record_policy_put(record, SCHEDULE_DUE_S, (uint32_t)due) : ERR_CLOCK;
+    REQUIRE(due <= UINT32_MAX, ERR_CLOCK);
+    return record_policy_put(record, SCHEDULE_DUE_S, (uint32_t)due);
 }
 
 static enum err reply_cluster_record(struct record *record,
@@ -83,14 +85,19 @@ static enum err check_start(struct keymgr *k, const struct core_request *q)
     TRY(keymgr_clock_check(k));
     TRY(keymgr_state_membership(&k->state, &list));
     for (unsigned i = 0; i < list.count; i++) {
-        active += list.row[i].state == BLOB_MEMBERSHIP_ACTIVE ? 1 : 0;
+        if (list.row[i].state == BLOB_MEMBERSHIP_ACTIVE) {
+            active++;
+        }
     }
     if (q->mechanism >> ROLLOVER_ABSENT_SHIFT >= active || k->set.generation > INT32_MAX ||
         q->number > (uint64_t)k->set.generation + LIMIT_ROLLOVER_SKIPPED) {
         return ERR_MALFORMED;
     }
-    TRY(active > 1 ? keymgr_policies_clone(k) : ERR_OK);
-    return smk_set_phase(&k->set) == ROLLOVER_RESEAL ? ERR_ROLLOVER : ERR_OK;
+    if (active > 1) {
+        TRY(keymgr_policies_clone(k));
+    }
+    REQUIRE(smk_set_phase(&k->set) != ROLLOVER_RESEAL, ERR_ROLLOVER);
+    return ERR_OK;
 }
 
 /* Wraps the next CUK for the officers. The salts are kept, so delegation tokens stay valid. */
@@ -122,9 +129,12 @@ static enum err generate_next_smk(struct keymgr *k,
     uint32_t every_s = 0;
     TRY(crypt_random(next.primary, CRYPT_KEY));
     TRY(smk_opener_make(&next, SMK_CLUSTER_RECORD, k->state.cluster_id, &opener));
-    TRY(o != NULL ? replace_cuk(k, o, next.primary, &record) : ERR_OK);
-    TRY(record_policy_get(&record, SCHEDULE_EVERY_S, &every_s) ? set_schedule(k, &record, every_s)
-                                                               : ERR_OK);
+    if (o != NULL) {
+        TRY(replace_cuk(k, o, next.primary, &record));
+    }
+    if (record_policy_get(&record, SCHEDULE_EVERY_S, &every_s)) {
+        TRY(set_schedule(k, &record, every_s));
+    }
     TRY(reply_cluster_record(&record, &opener, out));
     memcpy(d->smk, next.primary, CRYPT_KEY);
     memcpy(d->smk_id, opener.key[0].smk_id, ID_SIZE);

@@ -269,7 +269,10 @@ static int add_allow_rules(scmp_filter_ctx filter)
     /* Allow SIGABRT to this process only, so that abort() and failed assertions work. */
     struct scmp_arg_cmp self[2] = { SCMP_CMP(0, SCMP_CMP_EQ, (scmp_datum_t)getpid()),
                                     SCMP_CMP(2, SCMP_CMP_EQ, SIGABRT) };
-    return rc != 0 ? rc : seccomp_rule_add_array(filter, SCMP_ACT_ALLOW, SCMP_SYS(tgkill), 2, self);
+    if (rc != 0) {
+        return rc;
+    }
+    return seccomp_rule_add_array(filter, SCMP_ACT_ALLOW, SCMP_SYS(tgkill), 2, self);
 }
 
 enum err sandbox_seal(void)
@@ -284,8 +287,13 @@ enum err sandbox_seal(void)
         return ERR_NOMEM;
     }
     int rc = seccomp_attr_set(filter, SCMP_FLTATR_CTL_TSYNC, 1);
-    rc = rc != 0 ? rc : add_allow_rules(filter);
-    rc = rc != 0 ? rc : seccomp_load(filter);
+    if (rc == 0) {
+        rc = add_allow_rules(filter);
+    }
+    if (rc == 0) {
+        rc = seccomp_load(filter);
+    }
     seccomp_release(filter);
-    return rc == 0 ? ERR_OK : ERR_CONFIG;
+    REQUIRE(rc == 0, ERR_CONFIG);
+    return ERR_OK;
 }

@@ -37,7 +37,8 @@ enum err keymgr_annex_of(struct keymgr *k,
     if (f != NULL && f->annex.size > 0) {
         *out = annex_find(secret_bytes(&f->annex), type);
     }
-    return out->size > 0 ? ERR_OK : ERR_LOGIN_REQUIRED;
+    REQUIRE(out->size > 0, ERR_LOGIN_REQUIRED);
+    return ERR_OK;
 }
 
 void keymgr_annexes_clear(struct keymgr *k)

@@ -33,7 +33,8 @@ void keymgr_out_put(struct keymgr_out *out, const void *data, size_t size)
 
 enum err keymgr_section(const struct core_request *q, unsigned i, size_t size)
 {
-    return q->section[i].size == size ? ERR_OK : ERR_MALFORMED;
+    REQUIRE(q->section[i].size == size, ERR_MALFORMED);
+    return ERR_OK;
 }
 
 void keymgr_note(struct keymgr *k, const char *class_name, const char *what, enum err code)
@@ -41,7 +42,9 @@ void keymgr_note(struct keymgr *k, const char *class_name, const char *what, enu
     char who[2 * ID_SIZE + 1];
     k->noted = true;
     k->notes++;
-    k->refusals += code != ERR_OK ? 1 : 0;
+    if (code != ERR_OK) {
+        k->refusals++;
+    }
     log_event(&(struct log_event){ .op = k->op,
                                    .class_name = class_name,
                                    .who = hex_from(bytes_of(k->state.core_id, ID_SIZE), who),
@@ -52,9 +55,9 @@ void keymgr_note(struct keymgr *k, const char *class_name, const char *what, enu
 enum err keymgr_refuse(struct keymgr *k, const char *class_name, const char *what, enum err cause)
 {
     keymgr_note(k, class_name, what, cause);
-    return cause == ERR_IO || cause == ERR_NOMEM || cause == ERR_CRYPTO || cause == ERR_SUITE
-               ? cause
-               : ERR_REFUSED;
+    REQUIRE(cause == ERR_IO || cause == ERR_NOMEM || cause == ERR_CRYPTO || cause == ERR_SUITE,
+            ERR_REFUSED);
+    return cause;
 }
 
 enum err keymgr_deny(struct keymgr *k, enum policy_scope scope, enum policy policy)

@@ -32,7 +32,10 @@ static bool is_key(const uint8_t key[32])
 static const struct setting *setting_of(const struct annex *a)
 {
     const struct bytes b = annex_get(a, ANNEX_AUDIT_ENCRYPTION);
-    return b.size == sizeof(struct setting) ? (const void *)b.data : NULL;
+    if (b.size != sizeof(struct setting)) {
+        return NULL;
+    }
+    return (const void *)b.data;
 }
 
 static struct choice choice_of(const struct keymgr *k)
@@ -90,7 +93,8 @@ static enum err announce(struct keymgr *k,
     const enum err e = keymgr_events_add(k, &r);
     audit_log_set_recipient(k->acts.log, next);
     keymgr_note(k, "audit", r.what, result);
-    return e == ERR_OK ? keymgr_events_commit(k) : e;
+    TRY(e);
+    return keymgr_events_commit(k);
 }
 
 /* The record precedes the state, so a crash can repeat it but not omit it. */
@@ -104,7 +108,10 @@ static enum err decide(struct keymgr *k, const struct setting *s)
         memcpy(c.public_key, s->public_key, sizeof c.public_key);
         c.inherited = !own && is_key(s->public_key);
     }
-    TRY(differs ? announce(k, s, accepted ? ERR_OK : ERR_REFUSED, c.public_key) : ERR_OK);
+    if (differs) {
+        const enum err result = accepted ? ERR_OK : ERR_REFUSED;
+        TRY(announce(k, s, result, c.public_key));
+    }
     set_choice(k, &c);
     return keymgr_store(k);
 }
@@ -130,7 +137,10 @@ enum err audit_encryption_follow(struct keymgr *k)
     const struct setting *s = setting_of(&k->state.cluster_record.annex);
     const struct choice c = choice_of(k);
     if (s != NULL) {
-        return id_equal(s->id, c.setting_id) ? ERR_OK : decide(k, s);
+        if (id_equal(s->id, c.setting_id)) {
+            return ERR_OK;
+        }
+        return decide(k, s);
     }
     const bool has_left = !is_key(c.public_key) && is_key(audit_log_recipient(k->acts.log));
     return has_left ? announce(k, &(struct setting){ 0 }, ERR_OK, no_key) : ERR_OK;
@@ -139,7 +149,10 @@ enum err audit_encryption_follow(struct keymgr *k)
 enum err audit_encryption_reconsider(struct keymgr *k)
 {
     const struct setting *s = setting_of(&k->state.cluster_record.annex);
-    return s != NULL && is_own(k, s) ? decide(k, s) : ERR_OK;
+    if (s != NULL && is_own(k, s)) {
+        return decide(k, s);
+    }
+    return ERR_OK;
 }
 
 /* Once the issuer has left, as after a restore, a new Auditor must be able to take over. */
@@ -151,7 +164,8 @@ static enum err may_issue(const struct keymgr *k)
         return ERR_OK;
     }
     TRY(keymgr_state_membership(&k->state, &list));
-    return membership_find_active(&list, s->issuer) == NULL ? ERR_OK : ERR_IDENTITY;
+    REQUIRE(membership_find_active(&list, s->issuer) == NULL, ERR_IDENTITY);
+    return ERR_OK;
 }
 
 enum err audit_encryption_issue(struct keymgr *k,

@@ -18,9 +18,12 @@ static enum err make_tag(const struct keymgr *k,
                          uint8_t out[TAG])
 {
     const bool of_auditor = offset == AUDIT_SETTING_AUDITOR_TAG;
-    const struct bytes salt = of_auditor
-                                  ? bytes_of(audit_log_shared(k->acts.log)->auditor_key, CRYPT_KEY)
-                                  : bytes_of(k->state.cluster_id, ID_SIZE);
+    struct bytes salt;
+    if (of_auditor) {
+        salt = bytes_of(audit_log_shared(k->acts.log)->auditor_key, CRYPT_KEY);
+    } else {
+        salt = bytes_of(k->state.cluster_id, ID_SIZE);
+    }
     return crypt_hk(bytes_of(cuk, CRYPT_KEY), salt,
                     of_auditor ? "audit-classes-auditor" : "audit-classes",
                     bytes_of(setting, offset), out, TAG);

@@ -95,7 +95,10 @@ enum err keymgr_commands_admit(struct keymgr *k, const struct keymgr_command *c)
     }
     if (!audit_log_has_space(k->acts.log, when_full == REFUSED ? AUDIT_ORDINARY : AUDIT_RECOVERY)) {
         /* The log is full, so a command that may still run gets no reservation. */
-        return when_full == FREES_SPACE ? ERR_OK : keymgr_act_may(k, AUDIT_MANAGE);
+        if (when_full == FREES_SPACE) {
+            return ERR_OK;
+        }
+        return keymgr_act_may(k, AUDIT_MANAGE);
     }
     if (all->count == LIMIT_AUDIT_COMMANDS) {
         return ERR_BUSY;
@@ -134,8 +137,12 @@ enum err keymgr_commands_finish(struct keymgr *k, const struct keymgr_command *c
     REQUIRE(!is_retention(c) || audit_log_has_space(k->acts.log, AUDIT_RECOVERY), ERR_AUDIT_FULL);
     /* Failed attempts must not use up the space that the recovery commands need. */
     const bool reserved = admitted && rule_of(c)->when_full == REFUSED;
-    TRY(record(k, c, changed || reserved ? AUDIT_RECOVERY : AUDIT_ATTEMPT));
-    return changed || admitted ? keymgr_events_commit(k) : ERR_OK;
+    const enum audit_priority priority = changed || reserved ? AUDIT_RECOVERY : AUDIT_ATTEMPT;
+    TRY(record(k, c, priority));
+    if (changed || admitted) {
+        return keymgr_events_commit(k);
+    }
+    return ERR_OK;
 }
 
 enum err keymgr_commands_expire(struct keymgr *k, uint64_t now_ms)

@@ -25,9 +25,10 @@ enum err keymgr_events_begin(struct keymgr *k)
         return ERR_OK; /* not open yet */
     }
     audit_log_set_identity(log, k->state.id_private);
-    return audit_log_belongs_to(log, k->state.core_id)
-               ? ERR_OK
-               : audit_log_begin(log, k->state.core_id, keymgr_now_s(k));
+    if (audit_log_belongs_to(log, k->state.core_id)) {
+        return ERR_OK;
+    }
+    return audit_log_begin(log, k->state.core_id, keymgr_now_s(k));
 }
 
 enum err keymgr_events_end(struct keymgr *k)
@@ -51,7 +52,8 @@ enum err keymgr_events_leave(struct keymgr *k)
 enum err keymgr_events_open(struct keymgr *k, int fd, size_t size)
 {
     const size_t own = (size_t)k->state.policy.value[POLICY_HSM_AUDIT_SIZE] << 20;
-    TRY(audit_log_open(fd, size != 0 ? size : own, k->slots.mtk, &k->acts.log));
+    const uint64_t log_size = size != 0 ? size : own;
+    TRY(audit_log_open(fd, log_size, k->slots.mtk, &k->acts.log));
     unsigned repairs = audit_log_was_damaged(k->acts.log) ? CORE_REPAIR_AUDIT : 0;
     if (!audit_log_is_begun(k->acts.log) && keymgr_state_has_log(&k->state)) {
         repairs = CORE_REPAIR_AUDIT_LOST;
@@ -86,7 +88,10 @@ static enum err mark_broken_on_error(struct keymgr *k, enum err e)
 
 enum err keymgr_events_written(struct keymgr *k, enum err e)
 {
-    return e == ERR_IO || e == ERR_CRYPTO || e == ERR_NOMEM ? mark_broken_on_error(k, e) : e;
+    if (e == ERR_IO || e == ERR_CRYPTO || e == ERR_NOMEM) {
+        return mark_broken_on_error(k, e);
+    }
+    return e;
 }
 
 enum err keymgr_events_add(struct keymgr *k, const struct audit_record *r)
@@ -103,7 +108,9 @@ static enum err add_counted(struct keymgr *k)
     struct audit_record r;
     const uint64_t now = keymgr_now_s(k);
     for (unsigned i = 0; i < u->count; i++) {
-        TRY(audit_use_record(&u->row[i], now, &r) ? keymgr_events_add(k, &r) : ERR_OK);
+        if (audit_use_record(&u->row[i], now, &r)) {
+            TRY(keymgr_events_add(k, &r));
+        }
     }
     u->count = 0;
     return ERR_OK;
@@ -154,7 +161,10 @@ unsigned keymgr_events_timeout_ms(const struct keymgr *k, unsigned max_ms)
     const struct keymgr_events *a = &k->acts;
     const bool waits = a->log != NULL && (a->counted.count > 0 || audit_log_has_pending(a->log) ||
                                           !audit_log_is_settled(a->log));
-    return waits && max_ms > LIMIT_AUDIT_MS ? LIMIT_AUDIT_MS : max_ms;
+    if (waits && max_ms > LIMIT_AUDIT_MS) {
+        return LIMIT_AUDIT_MS;
+    }
+    return max_ms;
 }
 
 /* requests */
@@ -167,7 +177,10 @@ bool keymgr_is_refusal(enum err e)
 
 static struct bytes section_of(const struct core_request *q, uint8_t number)
 {
-    return number < CORE_SECTIONS ? q->section[number] : bytes_of(NULL, 0);
+    if (number < CORE_SECTIONS) {
+        return q->section[number];
+    }
+    return bytes_of(NULL, 0);
 }
 
 /* Reads the keyring id from a section that holds either the id or a sealed record. */
@@ -234,7 +247,13 @@ void keymgr_act_begin(struct keymgr *k, const struct core_request *q, struct key
     if (q->command == CORE_POLICY_CORE || q->command == CORE_ZEROIZE) {
         r->priority = AUDIT_ATTEMPT; /* these run even when the log is full */
     }
-    r->what = act != NULL ? act->text : row != NULL ? row->name : "no such verb";
+    if (act != NULL) {
+        r->what = act->text;
+    } else if (row != NULL) {
+        r->what = row->name;
+    } else {
+        r->what = "no such verb";
+    }
     r->operation = q->origin.operation;
     memcpy(r->address, q->origin.address, sizeof r->address);
     memcpy(r->account, q->origin.account, sizeof r->account);
@@ -252,8 +271,10 @@ enum err keymgr_act_may(const struct keymgr *k, unsigned class)
     const bool uses = (class & (AUDIT_USAGE | AUDIT_FIRST)) != 0;
     const bool stopped =
         stops >= (uses ? 2u : 1u) && (class & (AUDIT_ACCESS | AUDIT_LOGMANAGE)) == 0;
-    return stopped && k->acts.log != NULL && audit_log_is_full(k->acts.log) ? ERR_AUDIT_FULL
-                                                                            : ERR_OK;
+    if (stopped && k->acts.log != NULL && audit_log_is_full(k->acts.log)) {
+        return ERR_AUDIT_FULL;
+    }
+    return ERR_OK;
 }
 
 static enum err count(struct keymgr *k, const struct audit_use *use)
@@ -309,9 +330,12 @@ enum err keymgr_act_end(struct keymgr *k, struct keymgr_act *act, enum err e)
     }
     enum err written = keymgr_events_add(k, r);
     if ((e == ERR_OK && r->class != AUDIT_EXTERNAL) || e == ERR_PIN_INCORRECT) {
-        written = written == ERR_OK ? keymgr_events_commit(k) : written;
+        if (written == ERR_OK) {
+            written = keymgr_events_commit(k);
+        }
     }
-    return written == ERR_OK ? e : ERR_IO;
+    REQUIRE(written == ERR_OK, ERR_IO);
+    return e;
 }
 
 enum err keymgr_act_own(struct keymgr *k, unsigned class, const char *what)
@@ -345,7 +369,8 @@ enum err keymgr_events_rate_limit(struct keymgr *k, const struct audit_record *r
         k->acts.note[at].second = now;
         k->acts.note[at].count = 0;
     }
-    return k->acts.note[at].count++ < LIMIT_AUDIT_NOTES ? ERR_OK : ERR_BUSY;
+    REQUIRE(k->acts.note[at].count++ < LIMIT_AUDIT_NOTES, ERR_BUSY);
+    return ERR_OK;
 }
 
 /* key uses */
@@ -354,10 +379,14 @@ static void note_worker_report(struct keymgr *k, uint64_t run, bool has_pending)
 {
     unsigned at = 0;
     for (unsigned i = LIMIT_WORKERS; i-- > 0;) {
-        at = k->acts.worker[i].run == 0 ? i : at;
+        if (k->acts.worker[i].run == 0) {
+            at = i;
+        }
     }
     for (unsigned i = 0; i < LIMIT_WORKERS; i++) {
-        at = k->acts.worker[i].run == run ? i : at;
+        if (k->acts.worker[i].run == run) {
+            at = i;
+        }
     }
     k->acts.worker[at].run = has_pending ? run : 0;
     k->acts.worker[at].heard_ms = clock_boot_ms(k->clock);

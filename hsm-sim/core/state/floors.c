@@ -53,7 +53,10 @@ static bool is_worth_keeping(const struct keymgr_floor *f)
 static bool evicts_before(const struct keymgr_floor *a, const struct keymgr_floor *b)
 {
     const bool keep_a = is_worth_keeping(a), keep_b = is_worth_keeping(b);
-    return keep_a != keep_b ? keep_b : a->used < b->used;
+    if (keep_a != keep_b) {
+        return keep_b;
+    }
+    return a->used < b->used;
 }
 
 /* Empties a floor for reuse, or returns NULL if the table should grow instead. */
@@ -62,7 +65,9 @@ static struct keymgr_floor *evict(struct keymgr_floors *t)
     struct keymgr_floor *f = NULL;
     for (unsigned i = 0; i < t->count; i++) {
         struct keymgr_floor *g = keymgr_floors_at(t, i);
-        f = !floor_is_busy(g) && (f == NULL || evicts_before(g, f)) ? g : f;
+        if (!floor_is_busy(g) && (f == NULL || evicts_before(g, f))) {
+            f = g;
+        }
     }
     assert(f != NULL); /* LIMIT_SCRYPT_QUEUE bounds the busy ones */
     if (is_worth_keeping(f) && t->count < LIMIT_KEYRING_FLOORS) {
@@ -98,8 +103,14 @@ struct keymgr_floor *keymgr_floors_get(struct keymgr_floors *t,
         return f;
     }
     assert(preferred <= LIMIT_KEYRING_FLOORS);
-    f = t->count >= preferred ? evict(t) : NULL;
-    f = f != NULL ? f : grow(t);
+    if (t->count >= preferred) {
+        f = evict(t);
+    } else {
+        f = NULL;
+    }
+    if (f == NULL) {
+        f = grow(t);
+    }
     if (f != NULL) {
         memcpy(f->keyring_id, id, ID_SIZE);
         f->next = t->bucket[bucket_of(id)];

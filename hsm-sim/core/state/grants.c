@@ -43,7 +43,8 @@ struct keymgr_grants {
 enum err keymgr_grants_open(struct keymgr_grants **out)
 {
     *out = calloc(1, sizeof **out);
-    return *out == NULL ? ERR_NOMEM : ERR_OK;
+    REQUIRE(*out != NULL, ERR_NOMEM);
+    return ERR_OK;
 }
 
 void keymgr_grants_clear(struct keymgr_grants *g)
@@ -207,8 +208,12 @@ static struct attempts *merge_attempts(struct keymgr_grants *g, uint64_t now_ms)
         *t = before;
         return NULL;
     }
-    others->count = t->count > others->count ? t->count : others->count;
-    others->last_ms = t->last_ms > others->last_ms ? t->last_ms : others->last_ms;
+    if (t->count > others->count) {
+        others->count = t->count;
+    }
+    if (t->last_ms > others->last_ms) {
+        others->last_ms = t->last_ms;
+    }
     return t;
 }
 
@@ -220,7 +225,9 @@ static struct attempts *take_attempts(struct keymgr_grants *g,
     for (unsigned i = 0; i < LIMIT_KEY_ATTEMPTS && t == NULL; i++) {
         t = is_free(&g->attempts[i], now_ms) ? &g->attempts[i] : NULL;
     }
-    t = t != NULL ? t : merge_attempts(g, now_ms);
+    if (t == NULL) {
+        t = merge_attempts(g, now_ms);
+    }
     if (t == NULL) {
         return NULL;
     }
@@ -236,7 +243,10 @@ static struct attempts *attempts_of(struct keymgr_grants *g,
                                     uint64_t now_ms)
 {
     struct attempts *t = find_attempts(g, of->keyring_id, of->object_id, now_ms);
-    return t != NULL ? t : find_attempts(g, of->keyring_id, all_others, now_ms);
+    if (t != NULL) {
+        return t;
+    }
+    return find_attempts(g, of->keyring_id, all_others, now_ms);
 }
 
 enum err keymgr_grants_try(struct keymgr_grants *g,
@@ -245,7 +255,9 @@ enum err keymgr_grants_try(struct keymgr_grants *g,
                            uint64_t now_ms)
 {
     struct attempts *t = attempts_of(g, of, now_ms);
-    t = t != NULL ? t : take_attempts(g, of, now_ms);
+    if (t == NULL) {
+        t = take_attempts(g, of, now_ms);
+    }
     if (t == NULL) {
         return ERR_BUSY; /* an attempt that cannot be counted is not made */
     }

@@ -104,7 +104,10 @@ enum err keymgr_handles_add(struct keymgr_handles *h,
 
 struct keymgr_handle *keymgr_handles_find(struct keymgr_handles *h, uint64_t id, uint64_t now_ms)
 {
-    struct keymgr_handle *x = id == 0 ? NULL : h->slot[find_slot(h, id)];
+    struct keymgr_handle *x = NULL;
+    if (id != 0) {
+        x = h->slot[find_slot(h, id)];
+    }
     if (x != NULL) {
         unlink_handle(h, x);
         link_newest(h, x);

@@ -26,7 +26,10 @@ _Static_assert(offsetof(struct keymgr, marker) + KEYMGR_MARKER == offsetof(struc
 
 enum core_state keymgr_state_now(const struct keymgr *k)
 {
-    return k->authorized ? CORE_AUTHORIZED : (enum core_state)k->state.state;
+    if (k->authorized) {
+        return CORE_AUTHORIZED;
+    }
+    return (enum core_state)k->state.state;
 }
 
 static enum err note_stored(struct keymgr *k, enum err e)
@@ -57,7 +60,8 @@ enum err keymgr_store_counts(struct keymgr *k, const struct keymgr_floor *f)
     if (f == NULL || !id_equal(f->keyring_id, k->advance.keyring_id)) {
         keymgr_advance_expire(k, UINT64_MAX);
     }
-    return k->broken ? ERR_IO : append(k, f);
+    REQUIRE(!k->broken, ERR_IO);
+    return append(k, f);
 }
 
 void keymgr_advance_expire(struct keymgr *k, uint64_t now_ms)
@@ -115,7 +119,12 @@ static enum err derive_own_keys(struct keymgr *k)
 
 enum err keymgr_reset(struct keymgr *k, bool keep_policies)
 {
-    const uint64_t now_s = keep_policies ? keymgr_now_s(k) : clock_wall_s(k->clock);
+    uint64_t now_s;
+    if (keep_policies) {
+        now_s = keymgr_now_s(k);
+    } else {
+        now_s = clock_wall_s(k->clock);
+    }
     const struct policy_set policies = k->state.policy;
     const uint8_t form = k->state.form;
     /* A failing audit log does not prevent the erasure. The next key manager begins the new log. */
@@ -136,7 +145,10 @@ enum err keymgr_reset(struct keymgr *k, bool keep_policies)
     TRY(crypt_random(k->state.ak_private, sizeof k->state.ak_private));
     TRY(derive_own_keys(k));
     TRY(keymgr_store(k));
-    return k->broken ? ERR_OK : keymgr_events_begin(k);
+    if (k->broken) {
+        return ERR_OK;
+    }
+    return keymgr_events_begin(k);
 }
 
 /* The results of comparisons in progress are discarded (login/job.c), so those attempts do not
@@ -145,10 +157,16 @@ static void drop_attempts(struct keymgr_state *s)
 {
     for (unsigned role = 1; role < sizeof s->failures; role++) {
         const bool of_cluster = role == RECORD_PO || role == RECORD_CO;
-        const uint8_t attempts =
-            s->in_flight[role] < s->failures[role] ? s->in_flight[role] : s->failures[role];
+        uint8_t attempts;
+        if (s->in_flight[role] < s->failures[role]) {
+            attempts = s->in_flight[role];
+        } else {
+            attempts = s->failures[role];
+        }
         s->failures[role] = of_cluster ? 0 : (uint8_t)(s->failures[role] - attempts);
-        s->wait_until[role] = of_cluster ? 0 : s->wait_until[role];
+        if (of_cluster) {
+            s->wait_until[role] = 0;
+        }
         s->in_flight[role] = 0;
     }
 }
@@ -195,14 +213,17 @@ static uint64_t in_flight_until(const struct keymgr *k, const struct smk_set *se
     const bool new_login_key =
         k->authorized &&
         !secret_equal(bytes_of(set->lk_private, CRYPT_KEY), bytes_of(k->set.lk_private, CRYPT_KEY));
-    return new_login_key ? clock_boot_ms(k->clock) + LIMIT_REQUEST_MS : k->rotation.in_flight_ms;
+    if (new_login_key) {
+        return clock_boot_ms(k->clock) + LIMIT_REQUEST_MS;
+    }
+    return k->rotation.in_flight_ms;
 }
 
 enum err keymgr_authorize(struct keymgr *k, const uint8_t cuk[CRYPT_KEY], const struct smk_set *set)
 {
     const uint64_t in_flight_ms = in_flight_until(k, set);
     deauthorize(k);
-    TRY(keymgr_is_tampered(k) ? ERR_TAMPERED : ERR_OK);
+    REQUIRE(!keymgr_is_tampered(k), ERR_TAMPERED);
     k->rotation.in_flight_ms = in_flight_ms;
     memcpy(k->cuk, cuk, CRYPT_KEY);
     k->set = *set;
@@ -246,7 +267,9 @@ enum err keymgr_become_member(struct keymgr *k, const struct keymgr_membership *
     if (k->authorized && !keymgr_ticket_key_continues(k, m->set)) {
         end_logins(k); /* another member has replaced the ticket key */
     }
-    TRY(k->authorized ? keymgr_shares_follow(k, m->set) : ERR_OK);
+    if (k->authorized) {
+        TRY(keymgr_shares_follow(k, m->set));
+    }
     TRY(smk_set_seal(m->set, m->cuk, m->cluster_id, sealed));
     audit_encryption_inherit(k, &m->cluster_record->annex);
     s->state = CORE_MEMBER;

@@ -16,15 +16,21 @@ void ped_sweep(struct keymgr *k, uint64_t now_ms)
 static uint64_t stored_from_s(const struct keymgr *k)
 {
     const struct bytes from = keymgr_section_get(&k->state, KEYMGR_SECTION_ACTIVATIONS);
-    return from.size == 8 ? get_u64(from.data) : 0;
+    if (from.size != 8) {
+        return 0;
+    }
+    return get_u64(from.data);
 }
 
 void ped_started(struct keymgr *k, uint64_t last_alive_s)
 {
     const bool tampered = keymgr_section_get(&k->state, KEYMGR_SECTION_TAMPER).size > 0;
     const bool lapsed = tampered || k->started_s > last_alive_s + LIMIT_PED_DOWNTIME_S;
-    k->ped.activations_from_s =
-        lapsed && k->state.state >= CORE_MEMBER ? k->started_s : stored_from_s(k);
+    if (lapsed && k->state.state >= CORE_MEMBER) {
+        k->ped.activations_from_s = k->started_s;
+    } else {
+        k->ped.activations_from_s = stored_from_s(k);
+    }
 }
 
 enum err ped_keep_voided(struct keymgr *k)

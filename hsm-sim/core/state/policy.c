@@ -95,7 +95,10 @@ enum err keymgr_changes_write(const struct keymgr_changes *c, struct record *r)
     for (unsigned i = 0; i < r->row_count; i++) {
         r->row[i].max_fail = (uint8_t)c->after.value[POLICY_MAX_FAILED];
     }
-    return c->after.value[POLICY_FORCE_STC] != 0 ? stc_identities_begin(r) : ERR_OK;
+    if (c->after.value[POLICY_FORCE_STC] == 0) {
+        return ERR_OK;
+    }
+    return stc_identities_begin(r);
 }
 
 enum err keymgr_changes_initial(const struct keymgr *k,
@@ -105,7 +108,8 @@ enum err keymgr_changes_initial(const struct keymgr *k,
     struct keymgr_changes c = { .scope = POLICY_OF_HSM, .now = k->state.policy };
     TRY(keymgr_changes_evaluate(&c, changes));
     *out = c.after;
-    return c.error == ERR_OK ? ERR_OK : ERR_POLICY;
+    REQUIRE(c.error == ERR_OK, ERR_POLICY);
+    return ERR_OK;
 }
 
 static enum err write_defaults(struct record *r)
@@ -115,7 +119,9 @@ static enum err write_defaults(struct record *r)
     for (size_t i = 0; i < count; i++) {
         const uint32_t first = policy_first(&rows[i]);
         const bool differs = rows[i].scope == POLICY_OF_KEYRING && first != rows[i].initial;
-        TRY(differs ? record_policy_put(r, rows[i].number, first) : ERR_OK);
+        if (differs) {
+            TRY(record_policy_put(r, rows[i].number, first));
+        }
     }
     return ERR_OK;
 }
@@ -130,7 +136,9 @@ static enum err write_hsm_limits(const struct keymgr_changes *c, struct record *
         const uint32_t effective = policy_effective(&rows[i], value, c->hsm);
         const bool looser =
             rows[i].scope == POLICY_OF_KEYRING && rows[i].supported && effective != value;
-        TRY(looser ? record_policy_put(r, rows[i].number, effective) : ERR_OK);
+        if (looser) {
+            TRY(record_policy_put(r, rows[i].number, effective));
+        }
     }
     return ERR_OK;
 }

@@ -77,7 +77,9 @@ static struct proof *choose_slot(struct keymgr_proofs *p, const struct keymgr_pr
         if (is_of(x, of)) {
             return x;
         }
-        first = x->until_ms < first->until_ms ? x : first;
+        if (x->until_ms < first->until_ms) {
+            first = x;
+        }
     }
     return first;
 }

@@ -144,7 +144,8 @@ enum err keymgr_record_check_current(struct keymgr *k, const struct record *r)
     }
     const struct keymgr_floor *f = keymgr_floor_find(&k->state, r->owner_id);
     const bool older = f != NULL && record_floor_check(r, f->version, f->epoch) != ERR_OK;
-    return older ? ERR_LAGGING : ERR_OK;
+    REQUIRE(!older, ERR_LAGGING);
+    return ERR_OK;
 }
 
 enum err keymgr_record_reply(struct keymgr *k, struct record *r, struct keymgr_out *out)

@@ -31,12 +31,16 @@ unsigned keymgr_share_victim(const struct keymgr_share *entry, unsigned count)
     for (unsigned i = 0; i < count; i++) {
         const unsigned first = first_of(entry, i, table);
         counts[first]++;
-        largest = counts[first] > counts[largest] ? first : largest;
+        if (counts[first] > counts[largest]) {
+            largest = first;
+        }
     }
     unsigned victim = largest;
     for (unsigned i = 0; i < count; i++) {
         const bool older = entry[i].age < entry[victim].age;
-        victim = entry[i].owner == entry[largest].owner && older ? i : victim;
+        if (entry[i].owner == entry[largest].owner && older) {
+            victim = i;
+        }
     }
     return victim;
 }

@@ -45,9 +45,10 @@ enum err keymgr_shares_of_session(struct keymgr *k,
 {
     const struct keymgr_floor *f = keymgr_floor_find(&k->state, h->ticket.keyring_id);
     const struct keymgr_backup *b = &k->runs.backup;
-    enum err e = is_restore_login(b, h)
-                     ? smk_shares_add(out, b->shares.share, b->shares.count, k->smk_id)
-                     : ERR_OK;
+    enum err e = ERR_OK;
+    if (is_restore_login(b, h)) {
+        e = smk_shares_add(out, b->shares.share, b->shares.count, k->smk_id);
+    }
     if (e == ERR_OK && k->set.count == 2) {
         e = smk_shares_derive(out, k->set.rollover, h->ticket.keyring_id, ROLLOVER_NEVER,
                               k->smk_id);
@@ -55,7 +56,11 @@ enum err keymgr_shares_of_session(struct keymgr *k,
     if (e == ERR_OK && f != NULL) {
         e = smk_shares_add(out, f->share, f->share_count, k->smk_id);
     }
-    return e == ERR_SMK_SHARES ? ERR_OK : e; /* overflows only in a restore, harmlessly */
+    /* overflows only in a restore, harmlessly */
+    if (e == ERR_SMK_SHARES) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 enum err keymgr_shares_of_backup(struct keymgr *k,
@@ -63,7 +68,12 @@ enum err keymgr_shares_of_backup(struct keymgr *k,
                                  struct record *r,
                                  struct smk_shares *out)
 {
-    const struct smk_set *set = k->runs.backup.set.count != 0 ? &k->runs.backup.set : &k->set;
+    const struct smk_set *set;
+    if (k->runs.backup.set.count != 0) {
+        set = &k->runs.backup.set;
+    } else {
+        set = &k->set;
+    }
     SMK_OPENER_SCOPED opener = { 0 };
     struct blob_record_header h;
     const uint64_t now = keymgr_now_s(k);
@@ -112,7 +122,9 @@ enum err keymgr_shares_follow(struct keymgr *k, const struct smk_set *next)
     for (unsigned i = 0; i < k->state.floors.count; i++) {
         struct keymgr_floor *f = keymgr_floors_at(&k->state.floors, i);
         const bool served = !bytes_all_zero(bytes_of(f->smk_id, ID_SIZE));
-        TRY(served && !id_equal(f->smk_id, k->smk_id) ? keep_previous(k, f) : ERR_OK);
+        if (served && !id_equal(f->smk_id, k->smk_id)) {
+            TRY(keep_previous(k, f));
+        }
     }
     return ERR_OK;
 }

@@ -48,7 +48,9 @@ static enum err read_file(int fd, struct buf *out)
         if (got < 0 && errno != EINTR) {
             return syserr("read core/state.*");
         }
-        out->size += got > 0 ? (size_t)got : 0;
+        if (got > 0) {
+            out->size += (size_t)got;
+        }
     } while (got != 0);
     return ERR_OK;
 }
@@ -100,7 +102,8 @@ static enum err open_slot(const struct keymgr_slots *slots, unsigned file, struc
     const struct bytes slot = smk_slot_of_file(buf_bytes(&out->content));
     TRY(smk_slot_core_id(slot, out->core_id));
     TRY(unseal(slots, out->core_id, slot, &out->sequence, &out->body));
-    return smk_slot_file(out->sequence) == file ? ERR_OK : ERR_CORRUPT;
+    REQUIRE(smk_slot_file(out->sequence) == file, ERR_CORRUPT);
+    return ERR_OK;
 }
 
 static enum err open_slots(const struct keymgr_slots *slots, struct slot_files *out)
@@ -118,7 +121,10 @@ static enum err find_newer(const struct slot_files *both, unsigned *out)
     const struct slot_file *f = both->file;
     if (f[0].error != ERR_OK && f[1].error != ERR_OK) {
         REQUIRE(f[0].error != ERR_IO && f[1].error != ERR_IO, ERR_IO);
-        return f[0].content.size == 0 && f[1].content.size == 0 ? ERR_NOTFOUND : ERR_CORRUPT;
+        if (f[0].content.size == 0 && f[1].content.size == 0) {
+            return ERR_NOTFOUND;
+        }
+        return ERR_CORRUPT;
     }
     *out = f[0].error != ERR_OK || (f[1].error == ERR_OK && f[1].sequence > f[0].sequence);
     return ERR_OK;
@@ -222,7 +228,11 @@ enum err keymgr_slots_load(struct keymgr_slots *slots, struct keymgr_state *out)
     const bool is_first = newer->sequence == 1 && older->content.size == 0;
     const bool is_copy =
         precedes && secret_equal(secret_bytes(&older->body), secret_bytes(&newer->body));
-    TRY(replay(slots, newer, is_copy ? older : NULL, out));
+    if (is_copy) {
+        TRY(replay(slots, newer, older, out));
+    } else {
+        TRY(replay(slots, newer, NULL, out));
+    }
     hash_journal(slots, &both.file[0], slots->chain[0]);
     hash_journal(slots, &both.file[1], slots->chain[1]);
     slots->damaged = 0;
@@ -278,10 +288,13 @@ static enum err write_file(int fd, size_t offset, struct bytes data)
         if (n < 0 && errno != EINTR) {
             return syserr("write core/state.*");
         }
-        done += n > 0 ? (size_t)n : 0;
+        if (n > 0) {
+            done += (size_t)n;
+        }
     }
     const bool good = ftruncate(fd, (off_t)(offset + data.size)) == 0 && fdatasync(fd) == 0;
-    return good ? ERR_OK : syserr("write core/state.*");
+    REQUIRE(good, syserr("write core/state.*"));
+    return ERR_OK;
 }
 
 /* Writes a slot, at offset 0, or else a journal entry. */

@@ -280,7 +280,10 @@ static uint32_t form_of(const struct keymgr_state *s)
     if (count_sections(s) != 0) {
         return KEYMGR_FORM_SECTIONS;
     }
-    return s->form != 0 ? s->form : KEYMGR_FORM_2;
+    if (s->form == 0) {
+        return KEYMGR_FORM_2;
+    }
+    return s->form;
 }
 
 static void write_member(struct byte_writer *w, const struct keymgr_state *s)
@@ -469,7 +472,8 @@ enum err keymgr_state_decode(struct bytes body, struct keymgr_state *out)
     if (form == KEYMGR_FORM_SECTIONS) {
         read_sections(&r, out);
     }
-    return ok && reader_done(&r) ? ERR_OK : ERR_CORRUPT;
+    REQUIRE(ok && reader_done(&r), ERR_CORRUPT);
+    return ERR_OK;
 }
 
 /* -- journal entries -- */
@@ -509,7 +513,8 @@ enum err keymgr_entry_apply(struct bytes entry, uint32_t index, struct keymgr_st
         return ERR_OK;
     }
     TRY(read_floor(&r, s));
-    return reader_done(&r) ? ERR_OK : ERR_CORRUPT;
+    REQUIRE(reader_done(&r), ERR_CORRUPT);
+    return ERR_OK;
 }
 
 /* -- floors and invites ----------------------------------------------------- */
@@ -573,5 +578,6 @@ enum err keymgr_state_membership(const struct keymgr_state *s, struct membership
     for (unsigned i = 0; i < h.count; i++) {
         blob_membership_row(sealed, i, &out->row[i]);
     }
-    return id_equal(h.cluster_id, s->cluster_id) ? ERR_OK : ERR_WRONG_KEY;
+    REQUIRE(id_equal(h.cluster_id, s->cluster_id), ERR_WRONG_KEY);
+    return ERR_OK;
 }

@@ -45,9 +45,10 @@ bool stc_identities_allow(const struct record *r, unsigned role, const uint8_t c
 
 enum err stc_identities_begin(struct record *r)
 {
-    return annex_get(&r->annex, ANNEX_STC).size > 0
-               ? ERR_OK
-               : annex_put(&r->annex, ANNEX_STC, bytes_of(&format, 1));
+    if (annex_get(&r->annex, ANNEX_STC).size > 0) {
+        return ERR_OK;
+    }
+    return annex_put(&r->annex, ANNEX_STC, bytes_of(&format, 1));
 }
 
 enum err stc_identities_set(struct record *r, const uint8_t client[32], struct bytes name)
@@ -56,7 +57,8 @@ enum err stc_identities_set(struct record *r, const uint8_t client[32], struct b
     uint8_t padded[LIMIT_NAME] = { 0 };
     struct bytes list;
     size_t size = 1;
-    TRY(name.size <= sizeof padded ? stc_identities_list(r, &list) : ERR_TOO_LARGE);
+    REQUIRE(name.size <= sizeof padded, ERR_TOO_LARGE);
+    TRY(stc_identities_list(r, &list));
     bytes_copy(padded, name);
     for (size_t at = 0; at < list.size; at += STC_IDENTITY_SIZE) {
         if (is_of(list.data + at, client)) {
@@ -75,5 +77,6 @@ enum err stc_identities_set(struct record *r, const uint8_t client[32], struct b
     } else if (size == 1 + list.size) {
         return ERR_NOTFOUND;
     }
-    return size > SECTION_MAX ? ERR_FULL : annex_put(&r->annex, ANNEX_STC, bytes_of(section, size));
+    REQUIRE(size <= SECTION_MAX, ERR_FULL);
+    return annex_put(&r->annex, ANNEX_STC, bytes_of(section, size));
 }

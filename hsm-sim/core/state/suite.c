@@ -12,7 +12,10 @@ enum suite_level keymgr_suite(const struct keymgr *k)
     if (section.size == 0) {
         return SUITE_CLASSICAL;
     }
-    return section.data[0] == SUITE_HYBRID ? SUITE_HYBRID : SUITE_REQUIRED;
+    if (section.data[0] == SUITE_HYBRID) {
+        return SUITE_HYBRID;
+    }
+    return SUITE_REQUIRED;
 }
 
 bool keymgr_suite_able(const struct keymgr *k)
@@ -22,7 +25,8 @@ bool keymgr_suite_able(const struct keymgr *k)
 
 enum err keymgr_suite_allow(const struct keymgr *k, bool hybrid)
 {
-    return (hybrid ? keymgr_suite_able(k) : keymgr_suite(k) != SUITE_REQUIRED) ? ERR_OK : ERR_SUITE;
+    REQUIRE(hybrid ? keymgr_suite_able(k) : keymgr_suite(k) != SUITE_REQUIRED, ERR_SUITE);
+    return ERR_OK;
 }
 
 enum err keymgr_suite_offer(const struct keymgr *k,
@@ -31,8 +35,11 @@ enum err keymgr_suite_offer(const struct keymgr *k,
 {
     struct suite_offer o = { .level = (uint8_t)keymgr_suite(k) };
     TRY(hybrid_kem_public(k->kem_seed, o.kem));
-    TRY(probe != NULL ? suite_offer_tag(&o, k->set.lk_private, probe)
-                      : suite_offer_sign(&o, k->state.id_private));
+    if (probe != NULL) {
+        TRY(suite_offer_tag(&o, k->set.lk_private, probe));
+    } else {
+        TRY(suite_offer_sign(&o, k->state.id_private));
+    }
     memcpy(out, &o, sizeof o);
     return ERR_OK;
 }
@@ -42,9 +49,10 @@ const uint8_t *keymgr_suite_recovery(const struct record *cluster_record,
 {
     const struct bytes section = annex_get(&cluster_record->annex, ANNEX_SUITE);
     const struct suite_section *s = (const void *)section.data;
-    return section.size == sizeof *s && keymgr_same_key(s->recovery_pub, recovery->ak_pub)
-               ? s->recovery_kem
-               : NULL;
+    if (section.size == sizeof *s && keymgr_same_key(s->recovery_pub, recovery->ak_pub)) {
+        return s->recovery_kem;
+    }
+    return NULL;
 }
 
 uint8_t keymgr_suite_of_backups(const struct record *cluster_record, const struct membership *list)
@@ -53,5 +61,8 @@ uint8_t keymgr_suite_of_backups(const struct record *cluster_record, const struc
     if (recovery == NULL) {
         return 0;
     }
-    return keymgr_suite_recovery(cluster_record, recovery) != NULL ? 2 : recovery->suite;
+    if (keymgr_suite_recovery(cluster_record, recovery) != NULL) {
+        return 2;
+    }
+    return recovery->suite;
 }

@@ -40,7 +40,10 @@ const uint8_t *keymgr_ticket_key(struct keymgr *k)
     const bool next =
         derive_next(k, &r) &&
         (r.phase != CA_OVERLAP || keymgr_now_s(k) >= get_u64(r.started_s) + LIMIT_CA_SPREAD_S);
-    return next ? k->rotation.tk : k->set.tk;
+    if (next) {
+        return k->rotation.tk;
+    }
+    return k->set.tk;
 }
 
 const uint8_t *keymgr_ticket_key_of(struct keymgr *k, struct bytes sealed)
@@ -52,7 +55,10 @@ const uint8_t *keymgr_ticket_key_of(struct keymgr *k, struct bytes sealed)
     }
     const bool old = r.phase == CA_OVERLAP && smk_tk_id(k->set.tk, id) == ERR_OK &&
                      id_equal(id, sealed.data + BLOB_PREFIX);
-    return old ? k->set.tk : k->rotation.tk;
+    if (old) {
+        return k->set.tk;
+    }
+    return k->rotation.tk;
 }
 
 enum err keymgr_first_tk_id(const struct keymgr *k, uint8_t out[ID_SIZE])

@@ -31,7 +31,10 @@ uint64_t keymgr_now_s(struct keymgr *k)
 uint64_t keymgr_clock_ahead_s(struct keymgr *k)
 {
     const uint64_t wall = clock_wall_s(k->clock), now = keymgr_now_s(k);
-    return wall + KEYMGR_CLOCK_BACK_S < now ? now - wall : 0;
+    if (wall + KEYMGR_CLOCK_BACK_S >= now) {
+        return 0;
+    }
+    return now - wall;
 }
 
 enum err keymgr_clock_check(struct keymgr *k)
@@ -67,8 +70,12 @@ enum err keymgr_time_accept(struct keymgr_call *call, struct keymgr_out *out)
     }
     keymgr_time_begin(k, to);
     /* Keyrings without auto-activation refuse tickets from before the start. */
-    k->started_s = k->started_s < to ? k->started_s : to;
-    k->abandoned_s = from > k->abandoned_s ? from : k->abandoned_s;
+    if (k->started_s >= to) {
+        k->started_s = to;
+    }
+    if (from > k->abandoned_s) {
+        k->abandoned_s = from;
+    }
     k->login_key_s = 0; /* its signature carries the abandoned time */
     out->number = from - to;
     keymgr_note(k, "clock", "the HSM SO accepts the present time of the host", ERR_OK);

@@ -30,5 +30,8 @@ enum err stc_gate(const struct stc_session *s, const struct core_request *r)
     if ((!s->has_channel && !policy_on(s->policies, POLICY_FORCE_STC)) || is_allowed(s, r)) {
         return ERR_OK;
     }
-    return s->has_channel ? ERR_STC_REQUIRED : ERR_POLICY;
+    if (s->has_channel) {
+        return ERR_STC_REQUIRED;
+    }
+    return ERR_POLICY;
 }

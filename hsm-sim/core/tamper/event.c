@@ -19,7 +19,10 @@ static struct bytes event_of(const struct keymgr *k)
 static uint64_t time_of(const struct keymgr *k)
 {
     const struct bytes event = event_of(k);
-    return event.size >= HEAD ? get_u64(event.data + 1) : 0;
+    if (event.size < HEAD) {
+        return 0;
+    }
+    return get_u64(event.data + 1);
 }
 
 static enum err store_event(struct keymgr *k, bool locked, uint64_t time_s, const char *reason)
@@ -64,7 +67,8 @@ enum err tamper_permits(const struct keymgr *k, const struct core_request *q)
     for (size_t i = 0; i < sizeof allowed / sizeof allowed[0]; i++) {
         permitted = permitted || q->command == allowed[i];
     }
-    return permitted ? ERR_OK : ERR_TAMPERED;
+    REQUIRE(permitted, ERR_TAMPERED);
+    return ERR_OK;
 }
 
 void tamper_put_status(const struct keymgr *k, struct core_status *s)
@@ -114,13 +118,20 @@ static enum err on_tamper(struct keymgr *k, struct control *m)
 {
     static const char note[] = "by HSM policy 40";
     enum err e = lock(k, m->time_s, m->text);
-    e = e == ERR_OK ? audit(k, "tamper event", m->text, ERR_OK) : e;
+    if (e == ERR_OK) {
+        e = audit(k, "tamper event", m->text, ERR_OK);
+    }
     if (k->state.policy.value[POLICY_HSM_DECOMMISSION] == 0) {
         return e;
     }
     if (tamper_is_only_copy(k)) {
-        e = e == ERR_OK ? audit(k, "decommission", note, ERR_ONLY_COPY) : e;
-        return e == ERR_ONLY_COPY ? ERR_OK : e;
+        if (e == ERR_OK) {
+            e = audit(k, "decommission", note, ERR_ONLY_COPY);
+        }
+        if (e == ERR_ONLY_COPY) {
+            return ERR_OK;
+        }
+        return e;
     }
     m->op = CONTROL_DECOMMISSION;
     decommission(k, note);
@@ -133,7 +144,10 @@ static enum err on_decommission(struct keymgr *k, const struct control *m)
                            k->state.policy.value[POLICY_HSM_NO_DECOMMISSION] != 0;
     const enum err verdict = forbidden ? ERR_POLICY : ERR_OK;
     if (m->dry_run) {
-        return !forbidden && tamper_is_only_copy(k) ? ERR_ONLY_COPY : verdict;
+        if (!forbidden && tamper_is_only_copy(k)) {
+            return ERR_ONLY_COPY;
+        }
+        return verdict;
     }
     if (forbidden) {
         return audit(k, "decommission", "by root", verdict);
@@ -165,7 +179,11 @@ static enum err on_transport(struct keymgr *k, struct control *m)
 static enum err carry_out(struct keymgr *k, struct control *m)
 {
     switch (m->op) {
-        case CONTROL_TAMPER: return m->dry_run ? ERR_OK : on_tamper(k, m);
+        case CONTROL_TAMPER:
+            if (m->dry_run) {
+                return ERR_OK;
+            }
+            return on_tamper(k, m);
         case CONTROL_DECOMMISSION: return on_decommission(k, m);
         case CONTROL_TRANSPORT: return on_transport(k, m);
         case CONTROL_MTK_MOVED: return audit(k, "MTK moved", m->text, ERR_OK);
@@ -176,7 +194,11 @@ static enum err carry_out(struct keymgr *k, struct control *m)
 void tamper_answer(struct keymgr *k, struct control *m)
 {
     k->op = 0;
-    m->error = k->broken ? ERR_IO : carry_out(k, m);
+    if (k->broken) {
+        m->error = ERR_IO;
+    } else {
+        m->error = carry_out(k, m);
+    }
     if (m->error != ERR_OK || m->dry_run || m->op != CONTROL_TRANSPORT) {
         control_set_text(m, "", 0);
     }
@@ -220,5 +242,8 @@ enum err keymgr_tamper_clear(struct keymgr_call *call, struct keymgr_out *out)
     struct keymgr *k = call->k;
     out->number = keymgr_is_tampered(k);
     call->act->silent = out->number == 0;
-    return out->number != 0 ? store_event(k, false, time_of(k), "") : ERR_OK;
+    if (out->number == 0) {
+        return ERR_OK;
+    }
+    return store_event(k, false, time_of(k), "");
 }

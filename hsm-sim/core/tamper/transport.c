@@ -63,7 +63,10 @@ static enum err recover(struct keymgr_slots *slots, struct control *m, struct re
     TRY(derive(slots->mtk, m->text, x->sealed.mtk));
     const enum err e = keymgr_slots_load(&x->sealed, &x->state);
     if (e == ERR_CORRUPT) {
-        return keymgr_slots_load(slots, &x->state) == ERR_OK ? ERR_WRONG_STATE : ERR_PIN_INCORRECT;
+        if (keymgr_slots_load(slots, &x->state) == ERR_OK) {
+            return ERR_WRONG_STATE;
+        }
+        return ERR_PIN_INCORRECT;
     }
     TRY(e);
     TRY(put_verification(x->sealed.mtk, &x->state, m));

@@ -145,15 +145,18 @@ static enum err check_relabel(const struct key_use *u,
     memcpy(target.keyring_id, u->keys->session_info.keyring_id, ID_SIZE);
     const enum err e = approval_rule_find(buf_bytes(&rules), &target, &before);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     approval_aliases_of(template, &relabeled);
     memcpy(relabeled.inherited, target.aliases.inherited, ID_SIZE);
     target.aliases = relabeled;
-    return approval_rule_find(buf_bytes(&rules), &target, &after) == ERR_OK &&
-                   after.version == before.version
-               ? ERR_OK
-               : ERR_KEY_GUARDED;
+    REQUIRE(approval_rule_find(buf_bytes(&rules), &target, &after) == ERR_OK &&
+                after.version == before.version,
+            ERR_KEY_GUARDED);
+    return ERR_OK;
 }
 
 /* Computes the request's scope in the same way as the actions in grant.c. */
@@ -172,7 +175,10 @@ static void set_scope(const struct core_request *r, uint8_t scope[DIGEST_SIZE])
 enum err worker_approval_key(const struct key_use *u, struct bytes blob)
 {
     const struct core_request *r = u->worker->request;
-    const struct key_use_row *row = r != NULL ? find_use(r->command) : NULL;
+    const struct key_use_row *row = NULL;
+    if (r != NULL) {
+        row = find_use(r->command);
+    }
     const bool is_private = u->info->class == SEAL_CLASS_PRIVATE;
     struct approval_query x = { .target.operation = APPROVAL_KEY,
                                 .ids = bytes_of(u->opened.header.object_id, ID_SIZE) };
@@ -229,7 +235,8 @@ enum err worker_approval_transfer(struct worker *w,
         TRY(approval_scope_of_offer(r->section[CORE_IN(DOMAIN_SEND, offer)], x.scope));
     }
     approval_text_objects(&x.details, x.ids);
-    return x.details.overflowed ? ERR_TOO_LARGE : query_keymgr(w, r->handle, &x);
+    REQUIRE(!x.details.overflowed, ERR_TOO_LARGE);
+    return query_keymgr(w, r->handle, &x);
 }
 
 enum err worker_approval_spend(struct worker *w, uint8_t *out, const struct answer *a)

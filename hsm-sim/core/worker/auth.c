@@ -19,7 +19,10 @@ static unsigned grant_of(const struct key_info *k)
 {
     const bool each = (k->flags & SEAL_ALWAYS_AUTHENTICATE) != 0;
     if ((k->flags & SEAL_PKA_ASSIGNED) != 0) {
-        return each ? KEYMGR_GRANT_KEY_ONCE : KEYMGR_GRANT_KEY;
+        if (each) {
+            return KEYMGR_GRANT_KEY_ONCE;
+        }
+        return KEYMGR_GRANT_KEY;
     }
     return each ? KEYMGR_GRANT_LOGIN_ONCE : 0;
 }
@@ -62,7 +65,10 @@ static enum err use_grant(struct key_use *u, unsigned grant, struct bytes author
 enum err worker_auth_use(struct key_use *u, struct bytes authorization)
 {
     const unsigned grant = grant_of(u->info);
-    return grant == 0 ? ERR_OK : use_grant(u, grant, authorization);
+    if (grant == 0) {
+        return ERR_OK;
+    }
+    return use_grant(u, grant, authorization);
 }
 
 enum err worker_auth_owner(struct key_use *u, struct bytes authorization)
@@ -111,7 +117,8 @@ static enum err compare(struct key_use *u, struct bytes data)
     for (unsigned i = 0; i < forms.count && e != ERR_OK; i++) {
         e = seal_pka_check(forms.form[i], u->info->pka);
     }
-    TRY(note_try(u, e == ERR_OK ? KEYMGR_TRY_RIGHT : KEYMGR_TRY_WRONG));
+    const unsigned verdict = e == ERR_OK ? KEYMGR_TRY_RIGHT : KEYMGR_TRY_WRONG;
+    TRY(note_try(u, verdict));
     return e;
 }
 
@@ -124,15 +131,18 @@ static enum err authorize(struct key_use *u, const struct core_request *r, struc
     if ((u->info->flags & SEAL_PKA_ASSIGNED) == 0) {
         return ERR_REFUSED; /* the key has no authorization data */
     }
-    if (r->mechanism >= u->info->pka_fail_limit) {
+    const uint64_t failed_attempts = r->mechanism; /* this operation has no mechanism */
+    if (failed_attempts >= u->info->pka_fail_limit) {
         return ERR_PIN_LOCKED;
     }
     TRY(open_data(u, r, ENVELOPE_KEY_USE, &data));
     TRY(compare(u, data));
     e = ask(u, &q, &reply);
-    e = e == ERR_OK && reply.section[CORE_OUT(GRANT, authorization)].size != ID_SIZE ? ERR_PROTOCOL
-                                                                                     : e;
-    return e == ERR_OK ? answer_copy(a, reply.section[CORE_OUT(GRANT, authorization)]) : e;
+    if (e == ERR_OK && reply.section[CORE_OUT(GRANT, authorization)].size != ID_SIZE) {
+        e = ERR_PROTOCOL;
+    }
+    TRY(e);
+    return answer_copy(a, reply.section[CORE_OUT(GRANT, authorization)]);
 }
 
 /* -- assigning -------------------------------------------------------------------------- */
@@ -188,7 +198,8 @@ static enum err assign(struct key_use *u, const struct core_request *r, struct a
     TRY(template_put_bool(&changed, ATTRIBUTES_ASSIGNED, data.size > 0));
     u->opened.a = buf_bytes(&changed);
     e = seal_again(&u->keys->ring, &u->opened, a->at, a->left, &size);
-    TRY(e == ERR_BAD_CONTENT ? ERR_TEMPLATE : e);
+    REQUIRE(e != ERR_BAD_CONTENT, ERR_TEMPLATE);
+    TRY(e);
     answer_add(a, size);
     return answer_copy(a, buf_bytes(&changed));
 }
@@ -202,5 +213,8 @@ enum err worker_key_auth(struct worker *w, const struct core_request *r, struct 
         return ERR_USAGE;
     }
     TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(KEY_AUTH, blob)], SEAL_A | SEAL_K));
-    return assigning ? assign(&use, r, a) : authorize(&use, r, a);
+    if (assigning) {
+        return assign(&use, r, a);
+    }
+    return authorize(&use, r, a);
 }

@@ -39,7 +39,10 @@ struct lineage {
 static enum err hash_key(const EVP_PKEY *key, uint8_t out[CA_KEY_HASH])
 {
     uint8_t *der = NULL;
-    const int size = key != NULL ? i2d_PUBKEY(key, &der) : 0;
+    int size = 0;
+    if (key != NULL) {
+        size = i2d_PUBKEY(key, &der);
+    }
     if (size <= 0) {
         return ERR_DATA_INVALID;
     }
@@ -139,7 +142,8 @@ static enum err open_ca_key(struct worker *w,
     seal_opened_wipe(&opened, w->plain.data, blob.size - BLOB_OVERHEAD);
     TRY(e);
     const bool first = bytes_all_zero(bytes_of(lineage, sizeof *lineage));
-    return first || is_among_newest(lineage, 1, *out) ? ERR_OK : ERR_LAGGING;
+    REQUIRE(first || is_among_newest(lineage, 1, *out), ERR_LAGGING);
+    return ERR_OK;
 }
 
 /* -- certificates ------------------------------------------------------------------------- */
@@ -344,16 +348,19 @@ static enum err add_alternatives(X509 *x, struct bytes list)
         TRY(add_alternative(names, bytes_of(list.data + start, at - start)));
         start = at + 1;
     }
-    return X509_add1_ext_i2d(x, NID_subject_alt_name, names, 0, X509V3_ADD_DEFAULT) == 1
-               ? ERR_OK
-               : ERR_CRYPTO;
+    REQUIRE(X509_add1_ext_i2d(x, NID_subject_alt_name, names, 0, X509V3_ADD_DEFAULT) == 1,
+            ERR_CRYPTO);
+    return ERR_OK;
 }
 
 /* Parses a public key, which must be EC, RSA or Ed25519 with at least 112 bits of security. */
 static enum err parse_spki(struct bytes der, EVP_PKEY **out)
 {
     const uint8_t *at = der.data;
-    PKEY_SCOPED *key = der.size > 0 ? d2i_PUBKEY(NULL, &at, (long)der.size) : NULL;
+    PKEY_SCOPED *key = NULL;
+    if (der.size > 0) {
+        key = d2i_PUBKEY(NULL, &at, (long)der.size);
+    }
     bool strong;
     if (key == NULL || at != der.data + der.size) {
         return ERR_DATA_INVALID;
@@ -372,7 +379,10 @@ static enum err parse_spki(struct bytes der, EVP_PKEY **out)
 static enum err parse_ca(struct bytes der, EVP_PKEY *key, X509 **out)
 {
     const uint8_t *at = der.data;
-    CERT_SCOPED *x = der.size > 0 ? d2i_X509(NULL, &at, (long)der.size) : NULL;
+    CERT_SCOPED *x = NULL;
+    if (der.size > 0) {
+        x = d2i_X509(NULL, &at, (long)der.size);
+    }
     if (x == NULL || at != der.data + der.size || EVP_PKEY_eq(X509_get0_pubkey(x), key) != 1) {
         return ERR_DATA_INVALID;
     }
@@ -407,10 +417,17 @@ static enum err parse_renewable(struct bytes der, EVP_PKEY *ca_key, uint64_t now
 static enum err find_issuer(struct bytes der, const struct lineage *lineage, EVP_PKEY **out)
 {
     const uint8_t *at = der.data;
-    CERT_SCOPED *x = der.size > 0 ? d2i_X509(NULL, &at, (long)der.size) : NULL;
-    *out = x != NULL ? X509_get_pubkey(x) : NULL;
-    return der.size == 0 || is_among_newest(lineage, 1 + LIMIT_CA_EARLIER, *out) ? ERR_OK
-                                                                                 : ERR_REFUSED;
+    CERT_SCOPED *x = NULL;
+    if (der.size > 0) {
+        x = d2i_X509(NULL, &at, (long)der.size);
+    }
+    if (x != NULL) {
+        *out = X509_get_pubkey(x);
+    } else {
+        *out = NULL;
+    }
+    REQUIRE(der.size == 0 || is_among_newest(lineage, 1 + LIMIT_CA_EARLIER, *out), ERR_REFUSED);
+    return ERR_OK;
 }
 
 /* Sets the subject and public key, from the request or from the certificate being renewed. */
@@ -423,17 +440,17 @@ static enum err set_subject(struct worker *w,
     CERT_SCOPED *old = NULL;
     if (r->section[CORE_IN(ISSUE, certificate)].size == 0) {
         TRY(parse_spki(r->section[CORE_IN(ISSUE, spki)], &key));
-        return add_name(X509_get_subject_name(x), "CN", r->section[CORE_IN(ISSUE, name)]) &&
-                       X509_set_pubkey(x, key) == 1
-                   ? ERR_OK
-                   : ERR_CRYPTO;
+        REQUIRE(add_name(X509_get_subject_name(x), "CN", r->section[CORE_IN(ISSUE, name)]) &&
+                    X509_set_pubkey(x, key) == 1,
+                ERR_CRYPTO);
+        return ERR_OK;
     }
     TRY(parse_renewable(r->section[CORE_IN(ISSUE, certificate)], ca_key, clock_wall_s(w->clock),
                         &old));
-    return X509_set_subject_name(x, X509_get_subject_name(old)) == 1 &&
-                   X509_set_pubkey(x, X509_get0_pubkey(old)) == 1
-               ? ERR_OK
-               : ERR_CRYPTO;
+    REQUIRE(X509_set_subject_name(x, X509_get_subject_name(old)) == 1 &&
+                X509_set_pubkey(x, X509_get0_pubkey(old)) == 1,
+            ERR_CRYPTO);
+    return ERR_OK;
 }
 
 /* Re-signs the CA certificate with current dates, but only if a wrong clock made it invalid. Key,
@@ -446,7 +463,10 @@ static enum err redate_ca(struct worker *w, const struct core_request *r, struct
     struct lineage lineage;
     TRY(open_ca_key(w, r, KEYMGR_SYS_SERVER, &lineage, &key));
     TRY(parse_ca(r->section[CORE_IN(ISSUE, certificate)], key, &ca));
-    time_t misdated = now < LIMIT_CERT_CA_MISDATED_S ? now : LIMIT_CERT_CA_MISDATED_S;
+    time_t misdated = LIMIT_CERT_CA_MISDATED_S;
+    if (now < LIMIT_CERT_CA_MISDATED_S) {
+        misdated = now;
+    }
     const bool wrong = X509_cmp_time(X509_get0_notBefore(ca), &now) > 0 ||
                        X509_cmp_time(X509_get0_notAfter(ca), &misdated) < 0;
     if (!wrong || X509_verify(ca, key) != 1 || X509_check_ca(ca) != 1) {
@@ -479,14 +499,15 @@ enum err worker_issue(struct worker *w, const struct core_request *r, struct ans
                 : !printable(r->section[CORE_IN(ISSUE, name)], NAME_CHARACTERS))) {
         return ERR_ATTRIBUTE;
     }
-    TRY(open_ca_key(w, r, renews ? KEYMGR_SYS_SERVER : (enum keymgr_sys)r->number, &lineage,
-                    &ca_key));
+    const enum keymgr_sys purpose = renews ? KEYMGR_SYS_SERVER : (enum keymgr_sys)r->number;
+    TRY(open_ca_key(w, r, purpose, &lineage, &ca_key));
     TRY(parse_ca(r->section[CORE_IN(ISSUE, ca_certificate)], ca_key, &ca));
     if (x == NULL) {
         return ERR_NOMEM;
     }
     TRY(find_issuer(r->section[CORE_IN(ISSUE, issuer)], &lineage, &issuer));
-    TRY(set_subject(w, r, issuer != NULL ? issuer : ca_key, x));
+    EVP_PKEY *signer = issuer != NULL ? issuer : ca_key;
+    TRY(set_subject(w, r, signer, x));
     if (!set_basics(w, x, (enum keymgr_sys)r->number) ||
         X509_set_issuer_name(x, X509_get_subject_name(ca)) != 1 ||
         !add_extension(x, ca, NID_basic_constraints, "critical,CA:FALSE") ||
@@ -540,8 +561,7 @@ enum err worker_ca_replace(struct worker *w, const struct core_request *r, struc
     if (X509_verify(old, old_key) != 1 || X509_check_ca(old) != 1) {
         return ERR_REFUSED;
     }
-    TRY(x != NULL && X509_set_subject_name(x, X509_get_subject_name(old)) == 1 ? ERR_OK
-                                                                               : ERR_NOMEM);
+    REQUIRE(x != NULL && X509_set_subject_name(x, X509_get_subject_name(old)) == 1, ERR_NOMEM);
     TRY(generate_ca_key(w, &key, a));
     TRY(make_ca(w, key, x, a));
     EVP_PKEY *const pair[] = { key, old_key };
@@ -552,5 +572,6 @@ enum err worker_ca_replace(struct worker *w, const struct core_request *r, struc
     const bool linked = set_serial(x) &&
                         add_extension(x, old, NID_authority_key_identifier, "keyid:always") &&
                         X509_sign(x, old_key, EVP_sha256()) > 0;
-    return linked ? add_der(x, a) : ERR_CRYPTO;
+    REQUIRE(linked, ERR_CRYPTO);
+    return add_der(x, a);
 }

@@ -120,11 +120,16 @@ static enum err unseal(const struct step *x, struct bytes sealed, struct state *
     memcpy(s->secret, plain + AT_SECRET, sizeof s->secret);
     memcpy(s->message, plain + AT_MESSAGE, sizeof s->message);
     s->start = get_u64(plain + AT_START);
-    s->end = x->segmented ? get_u64(plain + AT_END) : s->cipher.total;
+    if (x->segmented) {
+        s->end = get_u64(plain + AT_END);
+    } else {
+        s->end = s->cipher.total;
+    }
     const struct bytes key = bytes_of(plain + AT_KEY, ID_SIZE); /* an older core leaves zeros */
     const bool same = bytes_all_zero(key) || secret_equal(key, bytes_of(x->key, ID_SIZE));
     bytes_wipe(plain, sizeof plain);
-    return same ? ERR_OK : ERR_CONTINUATION;
+    REQUIRE(same, ERR_CONTINUATION);
+    return ERR_OK;
 }
 
 static bool commits(const struct step *x, const struct state *s)
@@ -145,7 +150,10 @@ static enum err begin(const struct step *x, struct bytes digest, struct state *s
     if (digest.size > 0) {
         memcpy(s->secret, digest.data, DIGEST_SIZE);
     }
-    return x->decrypts ? crypt_random(s->secret, sizeof s->secret) : ERR_OK;
+    if (!x->decrypts) {
+        return ERR_OK;
+    }
+    return crypt_random(s->secret, sizeof s->secret);
 }
 
 /* -- chunks -- */
@@ -211,7 +219,14 @@ static enum err run_chunk(struct step *x, struct state *s, struct answer *a)
     const uint64_t left = s->end - s->cipher.done;
     const size_t size = x->call.data.size;
     const bool last = size == left && !x->segmented;
-    const size_t head = !last ? CONTINUATION_SIZE : x->decrypts ? CRYPT_KEY : 0;
+    size_t head = CONTINUATION_SIZE;
+    if (last) {
+        if (x->decrypts) {
+            head = CRYPT_KEY;
+        } else {
+            head = 0;
+        }
+    }
     if (size == 0 || size > left || (size < left && size % CHUNK_STEP != 0)) {
         return ERR_DATA_LENGTH;
     }
@@ -220,10 +235,18 @@ static enum err run_chunk(struct step *x, struct state *s, struct answer *a)
     }
     x->call.out += head;
     x->call.capacity -= head;
-    TRY(x->decrypts ? decrypt_chunk(x, s) : encrypt_chunk(x, s));
-    TRY(!last         ? seal(x, s, a->at)
-        : x->decrypts ? end_decryption(x, s, a->at)
-                      : end_encryption(x, s));
+    if (x->decrypts) {
+        TRY(decrypt_chunk(x, s));
+    } else {
+        TRY(encrypt_chunk(x, s));
+    }
+    if (!last) {
+        TRY(seal(x, s, a->at));
+    } else if (x->decrypts) {
+        TRY(end_decryption(x, s, a->at));
+    } else {
+        TRY(end_encryption(x, s));
+    }
     answer_add(a, head + x->call.size);
     return ERR_OK;
 }
@@ -245,7 +268,8 @@ static enum err split(const struct step *x, struct state *s, struct answer *a)
     for (; s->start < total; s->start += segment_size, size += CONTINUATION_SIZE) {
         s->cipher.done = s->start;
         s->end = total - s->start < segment_size ? total : s->start + segment_size;
-        TRY(a->left < size + CONTINUATION_SIZE ? ERR_TOO_LARGE : seal(x, s, a->at + size));
+        REQUIRE(a->left >= size + CONTINUATION_SIZE, ERR_TOO_LARGE);
+        TRY(seal(x, s, a->at + size));
         bytes_wipe(s->cipher.hash, sizeof s->cipher.hash);
     }
     answer_add(a, size);
@@ -294,8 +318,14 @@ static enum err join(struct step *x, struct state *s, struct answer *a)
     if (a->left < CRYPT_KEY + TRAILER_MAX) {
         return ERR_TOO_LARGE;
     }
-    TRY(x->decrypts || commits(x, s) ? ERR_OK : may_choose_iv(x, s));
-    TRY(x->decrypts ? end_decryption(x, s, a->at) : end_encryption(x, s));
+    if (!x->decrypts && !commits(x, s)) {
+        TRY(may_choose_iv(x, s));
+    }
+    if (x->decrypts) {
+        TRY(end_decryption(x, s, a->at));
+    } else {
+        TRY(end_encryption(x, s));
+    }
     answer_add(a, x->decrypts ? CRYPT_KEY : x->call.size);
     return ERR_OK;
 }
@@ -335,7 +365,10 @@ static enum err run_aead(struct step *x, struct bytes sealed, struct answer *a)
     bind(x);
     if (sealed.size > 0) {
         TRY(unseal(x, sealed, &s));
-        return x->segmented && s.cipher.done == s.end ? join(x, &s, a) : run_chunk(x, &s, a);
+        if (x->segmented && s.cipher.done == s.end) {
+            return join(x, &s, a);
+        }
+        return run_chunk(x, &s, a);
     }
     if (x->segmented) {
         return split(x, &s, a);
@@ -383,5 +416,8 @@ enum err worker_cipher_stream(struct worker *w,
     x.call.data = r->section[CORE_IN(ENCRYPT, data)];
     x.call.out = a->at;
     x.call.capacity = a->left;
-    return r->mechanism == CKM_AES_XTS ? run_xts(&x, sealed, op, a) : run_aead(&x, sealed, a);
+    if (r->mechanism == CKM_AES_XTS) {
+        return run_xts(&x, sealed, op, a);
+    }
+    return run_aead(&x, sealed, a);
 }

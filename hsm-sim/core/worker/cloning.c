@@ -23,12 +23,15 @@ static enum err ask_key(const struct container_job *job,
     enum err e = worker_ask(job->w, &q, &reply);
     const struct bytes answer = reply.section[CORE_OUT(DOMAIN_KEY, transfer)];
     job->w->denial = e == ERR_POLICY ? reply.number : 0;
-    e = e == ERR_OK && answer.size != sizeof *t ? ERR_PROTOCOL : e;
+    if (e == ERR_OK && answer.size != sizeof *t) {
+        e = ERR_PROTOCOL;
+    }
     if (e == ERR_OK) {
         memcpy(t, answer.data, sizeof *t);
     }
     worker_scratch_wipe(job->w);
-    return e == ERR_OK ? container_key_open(t->domain_id, t->key, out) : e;
+    TRY(e);
+    return container_key_open(t->domain_id, t->key, out);
 }
 
 enum err worker_domain_send(struct worker *w, const struct core_request *r, struct answer *a)

@@ -69,7 +69,8 @@ static enum err check_wanted(const struct container_job *job, const struct blob_
     if (at + CONTAINER_WANTED > wanted.size || !id_equal(wanted.data + at, h->object_id)) {
         return ERR_STC_CHANNEL;
     }
-    return h->generation >= get_u64(wanted.data + at + ID_SIZE) ? ERR_OK : ERR_LAGGING;
+    REQUIRE(h->generation >= get_u64(wanted.data + at + ID_SIZE), ERR_LAGGING);
+    return ERR_OK;
 }
 
 static enum err pack_one(struct container_job *job, struct bytes blob, struct container_load *load)
@@ -99,8 +100,8 @@ enum err worker_container_pack(struct container_job *job, struct bytes blobs)
     }
     worker_event_object(job->w, bytes_of(job->header.object_id, ID_SIZE));
     job->header.count = job->count;
-    return blobs.size == 0 && job->count > 0 ? worker_approval_transfer(job->w, job->request, all)
-                                             : ERR_MALFORMED;
+    REQUIRE(blobs.size == 0 && job->count > 0, ERR_MALFORMED);
+    return worker_approval_transfer(job->w, job->request, all);
 }
 
 enum err worker_container_seal(struct container_job *job,
@@ -137,7 +138,10 @@ enum err worker_container_key(struct bytes body, struct seal_opened *out)
     if (keys != 1) {
         return ERR_BLOB_KEYS;
     }
-    return is_key(out) ? ERR_OK : container_next(&found, out);
+    if (is_key(out)) {
+        return ERR_OK;
+    }
+    return container_next(&found, out);
 }
 
 /* Checks whether the object may enter the keyring. Inserting a session object from a blob is just a
@@ -227,7 +231,9 @@ static enum err rename_object(struct container_job *job,
     }
     TRY(worker_policy_check(u->keys->session_info.policies, &asked, worker_now_s(job->w, u->keys),
                             &job->w->denial));
-    TRY(worker_approval_applies(u->keys) ? worker_approval_key(&use, bytes_of(NULL, 0)) : ERR_OK);
+    if (worker_approval_applies(u->keys)) {
+        TRY(worker_approval_key(&use, bytes_of(NULL, 0)));
+    }
     TRY(buf_append(attributes, o->a, LIMIT_BLOB));
     TRY(key_rename_apply(rename, attributes));
     o->a = buf_bytes(attributes);
@@ -248,7 +254,9 @@ static enum err seal_one(struct container_job *job,
         seal_a_check(o->header.kind, o->a, o->has_info ? &o->info : NULL) != ERR_OK) {
         return ERR_BLOB_INVALID;
     }
-    TRY(o->has_info ? ERR_OK : object_info_from_public(o->a, &o->info));
+    if (!o->has_info) {
+        TRY(object_info_from_public(o->a, &o->info));
+    }
     TRY(may_enter(job, u->keys, &o->info));
     if (u->a->left - u->size < 4) {
         return ERR_BLOB_SIZE;
@@ -295,7 +303,10 @@ static enum err seal_if_chosen(struct container_job *job, struct unpacked *u)
     const enum err e = key_choices_find(job->request->section[CORE_IN(BLOB_INSERT, choices)],
                                         job->object.header.object_id, &rename);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     return seal_one(job, u, rename);
 }
@@ -315,7 +326,9 @@ enum err worker_container_unpack(struct container_job *job,
     TRY(worker_may_make(keys));
     u.generation = worker_later_generation(job->w, keys);
     u.keys = keys;
-    TRY(job->key_only ? seal_key_only(job, body, &u) : ERR_OK);
+    if (job->key_only) {
+        TRY(seal_key_only(job, body, &u));
+    }
     while (!job->key_only && body.size > 0) {
         TRY(container_next(&body, &job->object));
         TRY(seal_if_chosen(job, &u));

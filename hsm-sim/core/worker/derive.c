@@ -48,7 +48,8 @@ static enum err derived_class(const struct core_request *r, uint64_t *class)
                        template_u64_or_zero(requested, CKA_KEY_TYPE) == SEAL_KEY_EDWARDS;
     uint64_t named = *class = seeds ? SEAL_CLASS_PRIVATE : SEAL_CLASS_SECRET;
     const enum err e = template_get_u64(requested, CKA_CLASS, &named);
-    return (e == ERR_OK || e == ERR_NOTFOUND) && named == *class ? ERR_OK : ERR_TEMPLATE;
+    REQUIRE((e == ERR_OK || e == ERR_NOTFOUND) && named == *class, ERR_TEMPLATE);
+    return ERR_OK;
 }
 
 /* Reads CKA_VALUE_LEN. Very short keys are refused: they could be brute-forced byte by byte. */
@@ -63,7 +64,8 @@ static enum err wanted_size(const struct object *o, size_t *out)
     TRY(e);
     TRY(worker_secret_size(o->type, size));
     *out = (size_t)size;
-    return size < MECH_DERIVE_MIN ? ERR_KEY_SIZE : ERR_OK;
+    REQUIRE(size >= MECH_DERIVE_MIN, ERR_KEY_SIZE);
+    return ERR_OK;
 }
 
 /* The ciphertext of an encapsulation. */
@@ -105,8 +107,11 @@ static enum err begin_derived(struct key_use *use,
         return ERR_ROLE;
     }
     /* A public key has no secrecy flags to inherit, so it counts as a sensitive base key. */
-    o->base_flags =
-        use->info->class == SEAL_CLASS_PUBLIC ? (uint32_t)SEAL_SENSITIVE : use->info->flags;
+    if (use->info->class == SEAL_CLASS_PUBLIC) {
+        o->base_flags = (uint32_t)SEAL_SENSITIVE;
+    } else {
+        o->base_flags = use->info->flags;
+    }
     if (op == MECH_DECAPSULATE) { /* the sender knows the secret, too */
         o->base_flags &= ~(uint32_t)(SEAL_ALWAYS_SENSITIVE | SEAL_NEVER_EXTRACTABLE);
     }
@@ -152,7 +157,10 @@ static enum err derive(struct worker *w,
     TRY(key_use_check(&use, &act));
     TRY(run_derive(&use, &act, r->section[CORE_IN(DECAPSULATE, ciphertext)], &o, &sent, &size));
     TRY(worker_make_from(w, use.keys, &o, size, a));
-    return op == MECH_ENCAPSULATE ? answer_copy(a, bytes_of(sent.bytes, sent.size)) : ERR_OK;
+    if (op != MECH_ENCAPSULATE) {
+        return ERR_OK;
+    }
+    return answer_copy(a, bytes_of(sent.bytes, sent.size));
 }
 
 enum err worker_derive(struct worker *w, const struct core_request *r, struct answer *a)
@@ -164,7 +172,8 @@ enum err worker_derive(struct worker *w, const struct core_request *r, struct an
  * would not match a secret that the first attempt had stored. */
 enum err worker_encapsulate(struct worker *w, const struct core_request *r, struct answer *a)
 {
-    return r->number == BLOB_SESSION ? derive(w, r, MECH_ENCAPSULATE, a) : ERR_USAGE;
+    REQUIRE(r->number == BLOB_SESSION, ERR_USAGE);
+    return derive(w, r, MECH_ENCAPSULATE, a);
 }
 
 enum err worker_decapsulate(struct worker *w, const struct core_request *r, struct answer *a)
@@ -197,7 +206,8 @@ static enum err seal_copy(struct key_use *use,
         memcpy(draft.bind, use->keys->session_info.family, ID_SIZE);
     }
     e = seal_make(&use->keys->ring, &draft, a->at, a->left, &size);
-    TRY(e == ERR_BAD_CONTENT ? ERR_TEMPLATE : e);
+    REQUIRE(e != ERR_BAD_CONTENT, ERR_TEMPLATE);
+    TRY(e);
     answer_add(a, size);
     return ERR_OK;
 }
@@ -231,8 +241,9 @@ enum err worker_copy(struct worker *w, const struct core_request *r, struct answ
     TRY(may_copy(&use));
     TRY(buf_append(&changed, use.opened.a, LIMIT_BLOB));
     const uint32_t usage = use.info->usage;
+    struct key_info *info = use.opened.has_info ? &use.opened.info : NULL;
     TRY(object_copy(r->section[CORE_IN(COPY, template)], id.data, kind == BLOB_TOKEN, &changed,
-                    use.opened.has_info ? &use.opened.info : NULL));
+                    info));
     TRY(secrecy_keep(&use, usage, true, &changed));
     TRY(seal_copy(&use, r, buf_bytes(&changed), a));
     return answer_copy(a, buf_bytes(&changed));
@@ -271,7 +282,10 @@ static struct bytes value_of(const struct key_use *use)
     if (use->opened.has_info) {
         return use->info->material;
     }
-    return template_get(use->opened.a, CKA_VALUE, &value) == ERR_OK ? value : bytes_of(NULL, 0);
+    if (template_get(use->opened.a, CKA_VALUE, &value) == ERR_OK) {
+        return value;
+    }
+    return bytes_of(NULL, 0);
 }
 
 enum err worker_reveal(struct worker *w, const struct core_request *r, struct answer *a)
@@ -341,7 +355,6 @@ enum err worker_destroy_check(struct worker *w, const struct core_request *r, st
     if (!limited || use.info->class < SEAL_CLASS_PRIVATE) {
         return ERR_OK;
     }
-    return (use.info->flags & SEAL_PKA_ASSIGNED) == 0
-               ? ERR_KEY_AUTH
-               : worker_auth_owner(&use, r->section[CORE_IN(DESTROY_CHECK, authorization)]);
+    REQUIRE((use.info->flags & SEAL_PKA_ASSIGNED) != 0, ERR_KEY_AUTH);
+    return worker_auth_owner(&use, r->section[CORE_IN(DESTROY_CHECK, authorization)]);
 }

@@ -65,7 +65,11 @@ static void hold(struct gather *g, unsigned slot, size_t size)
     if (h->decoded == ERR_OK && h->request.sealed.size > 0 && g->worker != NULL) {
         h->decoded = worker_stc_open(g->worker, h->frame, &h->request, &h->exchange);
     }
-    h->family = h->decoded == ERR_OK && g->max_count > 1 ? family_of(&h->request) : 0;
+    if (h->decoded == ERR_OK && g->max_count > 1) {
+        h->family = family_of(&h->request);
+    } else {
+        h->family = 0;
+    }
 }
 
 enum err gather_fill(struct gather *g, struct ring *ring)
@@ -80,7 +84,8 @@ enum err gather_fill(struct gather *g, struct ring *ring)
         TRY(e);
         hold(g, slot, size);
     }
-    return g->count > 0 ? ERR_OK : ERR_NOTFOUND;
+    REQUIRE(g->count > 0, ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 /* -- forming batches -- */

@@ -61,9 +61,12 @@ static void *run(void *arg)
             continue;
         }
         pthread_mutex_unlock(&m->lock);
-        const enum err e = m->imported > 0
-                               ? mech_rsa_validate(m->bits, m->key.data, m->imported, &progress)
-                               : fastkey_rsa_generate(m->bits, m->e, &progress, m->key.data);
+        enum err e;
+        if (m->imported > 0) {
+            e = mech_rsa_validate(m->bits, m->key.data, m->imported, &progress);
+        } else {
+            e = fastkey_rsa_generate(m->bits, m->e, &progress, m->key.data);
+        }
         ERR_clear_error();
         pthread_mutex_lock(&m->lock);
         m->error = e;
@@ -116,7 +119,10 @@ enum err worker_generator_validate(struct worker_generator *m,
 
 struct bytes worker_generator_resumed(const struct worker_generator *m)
 {
-    return m != NULL && m->claimed ? bytes_of(m->key.data, m->imported) : bytes_of(NULL, 0);
+    if (m != NULL && m->claimed) {
+        return bytes_of(m->key.data, m->imported);
+    }
+    return bytes_of(NULL, 0);
 }
 
 bool worker_generator_began(struct worker_generator *m)
@@ -174,7 +180,8 @@ static enum err start(struct worker_generator *m)
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     pthread_attr_destroy(&attributes);
     m->started = rc == 0;
-    return m->started ? ERR_OK : ERR_NOMEM;
+    REQUIRE(m->started, ERR_NOMEM);
+    return ERR_OK;
 }
 
 static enum err open_parts(struct worker_generator *m)

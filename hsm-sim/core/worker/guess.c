@@ -36,7 +36,9 @@ static struct guesses *take_guesses(const struct key_use *u, uint64_t now)
         share[i] = (struct keymgr_share){ x->owner, x->last_ms };
         g = x->last_ms == 0 || now - x->last_ms > LIMIT_GUESS_FORGET_MS ? x : NULL;
     }
-    g = g != NULL ? g : &w->guesses[keymgr_share_victim(share, WORKER_GUESSERS)];
+    if (g == NULL) {
+        g = &w->guesses[keymgr_share_victim(share, WORKER_GUESSERS)];
+    }
     memset(g, 0, sizeof *g);
     memcpy(g->family, u->keys->session_info.family, ID_SIZE);
     g->owner = get_u64(u->keys->session_info.keyring_id);
@@ -46,21 +48,28 @@ static struct guesses *take_guesses(const struct key_use *u, uint64_t now)
 static uint64_t wait_of(unsigned failures)
 {
     const unsigned doubled = (failures - LIMIT_GUESSES) / 8u;
-    return doubled > 2 ? LIMIT_GUESS_WAIT_MS : (uint64_t)LIMIT_GUESS_FIRST_MS << doubled;
+    if (doubled > 2) {
+        return LIMIT_GUESS_WAIT_MS;
+    }
+    return (uint64_t)LIMIT_GUESS_FIRST_MS << doubled;
 }
 
 static unsigned decayed_count(const struct guesses *g, uint64_t now)
 {
     const uint64_t elapsed = now - g->last_ms, forgotten = elapsed / LIMIT_GUESS_WAIT_MS;
-    return elapsed > LIMIT_GUESS_FORGET_MS || forgotten >= g->count
-               ? 0
-               : g->count - (unsigned)forgotten;
+    if (elapsed > LIMIT_GUESS_FORGET_MS || forgotten >= g->count) {
+        return 0;
+    }
+    return g->count - (unsigned)forgotten;
 }
 
 enum err worker_guess_may(const struct key_use *u)
 {
     const struct guesses *g = find_guesses(u->worker, u->keys->session_info.family);
-    return g != NULL && clock_mono_ms(u->worker->clock) < g->wait_until_ms ? ERR_THROTTLED : ERR_OK;
+    if (g != NULL && clock_mono_ms(u->worker->clock) < g->wait_until_ms) {
+        return ERR_THROTTLED;
+    }
+    return ERR_OK;
 }
 
 enum err worker_guess_failed(const struct key_use *u, enum err e)

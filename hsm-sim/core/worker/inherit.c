@@ -53,16 +53,18 @@ static enum err find_source(struct inheritance *x, const uint8_t id[ID_SIZE])
     TRY(buf_append(&x->record, value, STORED_VALUE_MAX));
     TRY(key_state_decode(buf_bytes(&x->record), &x->state));
     const bool is_key = is_part(&x->state, x->state.latest + 1, KEY_PART_KEY, id);
-    const uint32_t version =
-        !is_key && (x->state.flags & KEY_LACKS_HMAC) != 0 ? 1 : x->state.latest + 1;
+    uint32_t version = 1;
+    if (is_key || (x->state.flags & KEY_LACKS_HMAC) == 0) {
+        version = x->state.latest + 1;
+    }
     if (x->state.latest == 0 || (!is_key && !is_part(&x->state, version, KEY_PART_HMAC, id))) {
         return ERR_NOTFOUND;
     }
     memcpy(text, name.name.data, name.name.size);
     key_part_label(text, version, is_key ? KEY_PART_KEY : KEY_PART_HMAC, x->label);
-    return key_part_id(&x->state, is_key ? version - 1 : version, KEY_PART_KEY, x->source_id)
-               ? ERR_OK
-               : ERR_NOTFOUND;
+    REQUIRE(key_part_id(&x->state, is_key ? version - 1 : version, KEY_PART_KEY, x->source_id),
+            ERR_NOTFOUND);
+    return ERR_OK;
 }
 
 static enum err read_source(struct inheritance *x)
@@ -73,9 +75,8 @@ static enum err read_source(struct inheritance *x)
         return ERR_OK;
     }
     TRY(key_use_open(&use, x->w, x->r->handle, blob, SEAL_A));
-    return id_equal(use.opened.header.object_id, x->source_id)
-               ? buf_append(&x->source, use.opened.a, LIMIT_BLOB)
-               : ERR_REFUSED;
+    REQUIRE(id_equal(use.opened.header.object_id, x->source_id), ERR_REFUSED);
+    return buf_append(&x->source, use.opened.a, LIMIT_BLOB);
 }
 
 static bool is_version(const struct key_state *k, const uint8_t id[ID_SIZE])
@@ -127,9 +128,8 @@ static enum err reseal(const struct inheritance *x, struct answer *a)
     if (template_get(buf_bytes(&x->source), CKA_RINGKEEP_MODULE, &module) == ERR_OK &&
         module.size > 0) {
         (void)!template_get(use.opened.a, CKA_RINGKEEP_MODULE, &own);
-        TRY(own.size == 0 || bytes_equal(own, module)
-                ? template_put(&attributes, CKA_RINGKEEP_MODULE, module)
-                : ERR_KEY_BOUND);
+        REQUIRE(own.size == 0 || bytes_equal(own, module), ERR_KEY_BOUND);
+        TRY(template_put(&attributes, CKA_RINGKEEP_MODULE, module));
         use.opened.info.flags |= SEAL_MODULE;
     }
     if (worker_approval_applies(use.keys) &&
@@ -153,9 +153,15 @@ enum err worker_key_inherit(struct worker *w, const struct core_request *r, stru
     TRY(worker_blob_error(blob_parse(r->section[CORE_IN(KEY_INHERIT, blob)], &h)));
     const enum err e = find_source(&x, h.object_id);
     if (e != ERR_OK) {
-        return e == ERR_NOTFOUND ? ERR_OK : e;
+        if (e == ERR_NOTFOUND) {
+            return ERR_OK;
+        }
+        return e;
     }
     TRY(answer_copy(a, bytes_of(x.source_id, ID_SIZE)));
     TRY(read_source(&x));
-    return r->number == 0 ? ERR_OK : reseal(&x, a);
+    if (r->number == 0) {
+        return ERR_OK;
+    }
+    return reseal(&x, a);
 }

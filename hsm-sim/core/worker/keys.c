@@ -66,7 +66,10 @@ static enum err ask_keys(struct worker *w,
     if (e == ERR_OK) {
         e = keymgr_keys_decode(reply.section[CORE_OUT(KEYS, keys)], out);
     }
-    const size_t size = e == ERR_OK ? reply.section[CORE_OUT(KEYS, previous_keys)].size : 0;
+    size_t size = 0;
+    if (e == ERR_OK) {
+        size = reply.section[CORE_OUT(KEYS, previous_keys)].size;
+    }
     if (size > sizeof past->data || size % KEYMGR_PREVIOUS_KEYS != 0) {
         e = ERR_PROTOCOL;
     } else if (size > 0) {
@@ -123,8 +126,9 @@ static enum err add_past(struct session_keys *k,
         memcpy(k->past[k->past_count].smk_id, at, ID_SIZE);
         k->past[k->past_count++].retired = retired;
         TRY(seal_ring_add(&k->ring, SEAL_PUBLIC_KEY, at, retired, at + 24));
-        TRY(keys->has_bk != 0 ? seal_ring_add(&k->ring, SEAL_BLOB_KEY, at, retired, at + 56)
-                              : ERR_OK);
+        if (keys->has_bk != 0) {
+            TRY(seal_ring_add(&k->ring, SEAL_BLOB_KEY, at, retired, at + 56));
+        }
     }
     return ERR_OK;
 }
@@ -149,12 +153,18 @@ static struct session_keys *find(struct worker *w, uint64_t handle)
     for (unsigned i = 0; i < LIMIT_KEY_CACHE && w->cache[w->latest].handle != handle; i++) {
         w->latest = i;
     }
-    return w->cache[w->latest].handle == handle ? &w->cache[w->latest] : NULL;
+    if (w->cache[w->latest].handle != handle) {
+        return NULL;
+    }
+    return &w->cache[w->latest];
 }
 
 struct session_keys *worker_keys_known(struct worker *w, uint64_t handle)
 {
-    return handle == 0 ? NULL : find(w, handle);
+    if (handle == 0) {
+        return NULL;
+    }
+    return find(w, handle);
 }
 
 static struct session_keys *find_oldest(struct worker *w)
@@ -182,7 +192,9 @@ static enum err renew(struct worker *w, uint64_t handle, struct session_keys **e
         return e;
     }
     if (k == NULL || !same_keys(&k->session_info, &keys) || !same_past(k, &past)) {
-        k = k == NULL ? find_oldest(w) : k;
+        if (k == NULL) {
+            k = find_oldest(w);
+        }
         entry_drop(k);
         e = fill_ring(k, &keys, &past);
         if (e != ERR_OK) {
@@ -249,5 +261,6 @@ enum err worker_keys_may(struct worker *w, const struct core_command_row *row, u
 
 enum err worker_may_make(const struct session_keys *keys)
 {
-    return keys->session_info.has_bk != 0 ? ERR_OK : ERR_LOGIN_REQUIRED;
+    REQUIRE(keys->session_info.has_bk != 0, ERR_LOGIN_REQUIRED);
+    return ERR_OK;
 }

@@ -11,7 +11,9 @@
 
 void linger_count(struct lingering *l, unsigned calls, uint64_t now_ns)
 {
-    l->soon = l->calls == 0 ? now_ns - l->idle_ns < LINGER_NS : l->soon;
+    if (l->calls == 0) {
+        l->soon = now_ns - l->idle_ns < LINGER_NS;
+    }
     l->calls += calls;
 }
 
@@ -32,7 +34,10 @@ bool linger_on(struct lingering *l, uint64_t now_ns)
 {
     const uint64_t waited = now_ns - l->idle_ns, max_ns = UINT64_C(1000000) * LIMIT_RING_WAIT_MS;
     if (waited >= SLICE_NS) {
-        const uint64_t times = l->idle_ns - l->crowded_ns < QUIET_NS ? CROWDED_TIMES : 1;
+        uint64_t times = 1;
+        if (l->idle_ns - l->crowded_ns < QUIET_NS) {
+            times = CROWDED_TIMES;
+        }
         l->crowded_ns = now_ns + times * (waited < max_ns ? waited : max_ns);
     }
     return waited < LINGER_NS;

@@ -126,7 +126,11 @@ static enum err send_frame(struct worker_loop *l,
     if (n < 0) {
         bool full = errno == EAGAIN || errno == ENOBUFS || errno == EINTR;
         l->keymgr_gone = l->keymgr_gone || !full;
-        e = full ? ERR_BUSY : ERR_UNREACHABLE;
+        if (full) {
+            e = ERR_BUSY;
+        } else {
+            e = ERR_UNREACHABLE;
+        }
     }
     bytes_wipe(at, size);
     return e;
@@ -139,7 +143,10 @@ static enum err receive_frame(struct worker_loop *l, uint64_t *sequence, struct 
     if (n < 0) {
         bool later = errno == EAGAIN || errno == EINTR;
         l->keymgr_gone = l->keymgr_gone || !later;
-        return later ? ERR_NOTFOUND : ERR_UNREACHABLE;
+        if (later) {
+            return ERR_NOTFOUND;
+        }
+        return ERR_UNREACHABLE;
     }
     if (n == 0) {
         l->keymgr_gone = true;
@@ -308,11 +315,16 @@ static uint32_t lap(struct worker_loop *l)
     l->began_ns = now;
     if (now - l->cpu_read_ns >= CPU_READ_NS) {
         const uint64_t cpu = clock_thread_cpu_ns();
-        took = cpu - l->cpu_ns < took ? cpu - l->cpu_ns : took;
+        if (cpu - l->cpu_ns < took) {
+            took = cpu - l->cpu_ns;
+        }
         l->cpu_ns = cpu;
         l->cpu_read_ns = now;
     }
-    return took > UINT32_MAX ? UINT32_MAX : (uint32_t)took;
+    if (took > UINT32_MAX) {
+        return UINT32_MAX;
+    }
+    return (uint32_t)took;
 }
 
 /* Whether the request is quick enough for its reply to share a wakeup with later ones. A wakeup
@@ -335,8 +347,10 @@ static void defer(struct worker_loop *l)
 static void kick_if_due(struct worker_loop *l)
 {
     const unsigned deferred = ring_deferred(l->ring);
-    const uint64_t max_us = deferred >= LIMIT_RING_DEFERRED ? LIMIT_RING_DEFER_US
-                                                            : UINT64_C(1000) * LIMIT_RING_DEFER_MS;
+    uint64_t max_us = LIMIT_RING_DEFER_US;
+    if (deferred < LIMIT_RING_DEFERRED) {
+        max_us = UINT64_C(1000) * LIMIT_RING_DEFER_MS;
+    }
     if (deferred > 0 && l->began_ns - l->deferred_ns >= 1000 * max_us) {
         ring_kick(l->ring);
     }
@@ -396,7 +410,11 @@ static void resume_parked(struct worker_loop *l)
     assert(e == ERR_OK); /* this worker encoded it */
     l->parked.size = 0;
     worker_generator_claim(l->generator);
-    request.exchange = l->parked.exchange.head.sequence != 0 ? &l->parked.exchange : NULL;
+    if (l->parked.exchange.head.sequence != 0) {
+        request.exchange = &l->parked.exchange;
+    } else {
+        request.exchange = NULL;
+    }
     work(l, l->parked.slot, &request);
     bytes_wipe(&l->parked.exchange, sizeof l->parked.exchange);
     bytes_wipe(l->parked.request.data, frame.size);
@@ -453,7 +471,9 @@ static void handle_batch(struct worker_loop *l,
         worker_multibuf_begin(l->worker, i, &held[i]->request);
         work(l, held[i]->slot, &held[i]->request);
         waits[i] = worker_multibuf_waits(l->worker);
-        waiting += waits[i] ? 1 : 0;
+        if (waits[i]) {
+            waiting++;
+        }
     }
     compute_batch(l, waiting);
     for (unsigned i = 0; i < count; i++) {
@@ -471,8 +491,14 @@ static void handle_batch(struct worker_loop *l,
 static enum err poll_keymgr(struct worker_loop *l)
 {
     struct bytes ignored;
-    enum err e = l->pending_count > 0 ? drain_keymgr(l, 0, &ignored) : ERR_OK;
-    return e == ERR_NOTFOUND ? ERR_OK : e;
+    enum err e = ERR_OK;
+    if (l->pending_count > 0) {
+        e = drain_keymgr(l, 0, &ignored);
+    }
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
 }
 
 static void reply_of_module(void *arg,

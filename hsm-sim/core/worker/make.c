@@ -38,7 +38,8 @@ enum err worker_seal(const struct seal_ring *ring,
     draft.a = buf_bytes(&o->a);
     TRY(object_bounds_size(draft.a, info, 0));
     e = seal_make(ring, &draft, a->at, a->left, &size);
-    TRY(e == ERR_BAD_CONTENT ? ERR_TEMPLATE : e);
+    REQUIRE(e != ERR_BAD_CONTENT, ERR_TEMPLATE);
+    TRY(e);
     answer_add(a, size);
     return ERR_OK;
 }
@@ -99,7 +100,8 @@ enum err worker_finish(struct session_keys *keys,
 static enum err curve_for(const struct object *o, unsigned *curve)
 {
     TRY(object_curve_of(o->template, curve));
-    return curve_find(*curve)->key_type == o->type ? ERR_OK : ERR_CURVE;
+    REQUIRE(curve_find(*curve)->key_type == o->type, ERR_CURVE);
+    return ERR_OK;
 }
 
 /* -- secret keys -------------------------------------------------------------------- */
@@ -120,7 +122,8 @@ enum err worker_secret_size(uint64_t type, uint64_t size)
         if (type <= UINT16_MAX && secrets[i].type == mech_key_family((unsigned)type)) {
             bool fits = size >= secrets[i].min && size <= secrets[i].max &&
                         (size - secrets[i].min) % secrets[i].step == 0;
-            return fits ? ERR_OK : ERR_KEY_SIZE;
+            REQUIRE(fits, ERR_KEY_SIZE);
+            return ERR_OK;
         }
     }
     return ERR_TEMPLATE;
@@ -144,7 +147,10 @@ static uint16_t generated_type(uint16_t type, struct bytes template)
     uint64_t named = type;
     const bool special = object_type_of(template, &named) == ERR_OK && named <= UINT16_MAX &&
                          mech_key_family((unsigned)named) == type;
-    return special ? (uint16_t)named : type;
+    if (!special) {
+        return type;
+    }
+    return (uint16_t)named;
 }
 
 enum err worker_generate_key(struct worker *w, const struct core_request *r, struct answer *a)
@@ -208,7 +214,8 @@ static enum err exponent_of(struct bytes template, uint64_t *e)
         }
         *e = *e << 8 | given.data[i];
     }
-    return *e >= RSA_E_USUAL && (*e & 1) == 1 ? ERR_OK : ERR_ATTRIBUTE;
+    REQUIRE(*e >= RSA_E_USUAL && (*e & 1) == 1, ERR_ATTRIBUTE);
+    return ERR_OK;
 }
 
 struct deadline {
@@ -226,9 +233,10 @@ static enum err generate_rsa(struct worker *w, unsigned bits, uint64_t e, uint8_
 {
     struct deadline d = { w->clock, clock_mono_ms(w->clock) + LIMIT_KEYGEN_MS };
     const struct fastkey_progress progress = { is_in_time, &d };
-    return w->generator != NULL && bits > LIMIT_KEYGEN_SHORT_BITS
-               ? worker_generator_rsa(w->generator, bits, e, out)
-               : fastkey_rsa_generate(bits, e, &progress, out);
+    if (w->generator != NULL && bits > LIMIT_KEYGEN_SHORT_BITS) {
+        return worker_generator_rsa(w->generator, bits, e, out);
+    }
+    return fastkey_rsa_generate(bits, e, &progress, out);
 }
 
 /* Returns the size of an RSA private key's material for a modulus of k bytes. */
@@ -267,9 +275,13 @@ static enum err make_ec(struct worker *w, struct pair *p)
     const struct key_info kind = { .type = p->public.type, .bits = (uint16_t)p->bits };
     const struct multibuf_request q = { .op = MULTIBUF_PAIR, .key = &kind };
     const enum err e = multibuf_job_run(w->job, &q, at);
-    TRY(e != ERR_NOTFOUND               ? e
-        : p->public.type == SEAL_KEY_EC ? fastkey_ec_generate(w->mech.ec, p->bits, at)
-                                        : fastkey_ecx_generate(w->mech.ecx, p->bits, at));
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+    } else if (p->public.type == SEAL_KEY_EC) {
+        TRY(fastkey_ec_generate(w->mech.ec, p->bits, at));
+    } else {
+        TRY(fastkey_ecx_generate(w->mech.ecx, p->bits, at));
+    }
     n = seal_curve_private_size(p->bits);
     p->material = bytes_of(at, n + seal_curve_public_size(p->bits));
     p->public_material = bytes_of(at + n, p->material.size - n);
@@ -389,7 +401,10 @@ static enum err create_value(struct worker *w, struct object *o)
     if (o->class == SEAL_CLASS_CERTIFICATE && value.size == 0) {
         return ERR_TEMPLATE;
     }
-    return present ? template_put(&o->a, CKA_VALUE, value) : ERR_OK;
+    if (!present) {
+        return ERR_OK;
+    }
+    return template_put(&o->a, CKA_VALUE, value);
 }
 
 static enum err create_rsa(struct worker *w, struct object *o)
@@ -429,8 +444,11 @@ static enum err create_ec(struct worker *w, struct object *o)
     if (point.size != seal_curve_public_size(curve)) {
         point = object_point_of(point);
     }
-    TRY(o->type == SEAL_KEY_EC ? fastkey_ec_check_point(w->mech.ec, curve, point)
-                               : fastkey_ecx_check_point(w->mech.ecx, curve, point));
+    if (o->type == SEAL_KEY_EC) {
+        TRY(fastkey_ec_check_point(w->mech.ec, curve, point));
+    } else {
+        TRY(fastkey_ecx_check_point(w->mech.ecx, curve, point));
+    }
     return object_put_ec(o, curve, point);
 }
 
@@ -447,54 +465,6 @@ static enum err create_pqc(struct worker *w, struct object *o)
 }
 
 /* -- import ------------------------------------------------------------------------------- */
-
-/* Checks the reply's sizes, and that its context ends with this template's hash. */
-static bool import_reply_fits(const struct core_reply *reply, const uint8_t hash[DIGEST_SIZE])
-{
-    struct bytes context = reply->section[CORE_OUT(IMPORT_KEY, context)];
-    if (reply->section[CORE_OUT(IMPORT_KEY, key)].size != CRYPT_KEY ||
-        context.size != ENVELOPE_IMPORT_CONTEXT) {
-        return false;
-    }
-    return memory_equal(context.data + context.size - DIGEST_SIZE, hash, DIGEST_SIZE);
-}
-
-/* The envelope's key comes from the key manager; only the worker sees the material. */
-enum err worker_envelope_open(struct worker *w,
-                              uint64_t handle,
-                              struct bytes template,
-                              struct bytes challenge,
-                              struct bytes envelope,
-                              size_t *size)
-{
-    struct core_request ask = { .command = CORE_IMPORT_KEY, .handle = handle };
-    struct core_reply reply;
-    uint8_t hash[DIGEST_SIZE];
-    enum err e;
-    const size_t lead = hybrid_lead(envelope);
-    if (challenge.size != ID_SIZE || envelope.size < ENVELOPE_IMPORT_OVERHEAD + lead ||
-        envelope.size > ENVELOPE_IMPORT_MAX + lead) {
-        return ERR_DATA_LENGTH;
-    }
-    digest_sha256(&template, 1, hash);
-    ask.section[CORE_IN(IMPORT_KEY, share)] =
-        lead != 0 ? bytes_of(envelope.data + HYBRID_MARK, HYBRID_SHARE)
-                  : bytes_of(envelope.data, 32);
-    ask.section[CORE_IN(IMPORT_KEY, challenge)] = challenge;
-    ask.section[CORE_IN(IMPORT_KEY, template_hash)] = bytes_of(hash, sizeof hash);
-    e = worker_ask(w, &ask, &reply);
-    if (e == ERR_OK && !import_reply_fits(&reply, hash)) {
-        e = ERR_PROTOCOL;
-    }
-    if (e == ERR_OK) {
-        e = envelope_import_open(bytes_of(envelope.data + lead, envelope.size - lead),
-                                 reply.section[CORE_OUT(IMPORT_KEY, key)].data,
-                                 reply.section[CORE_OUT(IMPORT_KEY, context)].data,
-                                 w->material.data, size);
-    }
-    worker_scratch_wipe(w);
-    return worker_blob_error(e);
-}
 
 struct imported {
     struct object object;
@@ -527,9 +497,11 @@ static enum err import_rsa(struct worker *w, struct imported *i)
     if (i->bits < FASTKEY_RSA_MIN) {
         return ERR_KEY_SIZE;
     }
-    TRY(w->generator != NULL && i->bits > LIMIT_IMPORT_SHORT_BITS
-            ? worker_generator_validate(w->generator, i->bits, w->material.data, i->material.size)
-            : mech_rsa_validate(i->bits, w->material.data, i->material.size, NULL));
+    if (w->generator != NULL && i->bits > LIMIT_IMPORT_SHORT_BITS) {
+        TRY(worker_generator_validate(w->generator, i->bits, w->material.data, i->material.size));
+    } else {
+        TRY(mech_rsa_validate(i->bits, w->material.data, i->material.size, NULL));
+    }
     return object_put_rsa(&i->object, bytes_of(i->material.data, k),
                           bytes_of(i->material.data + k, 8));
 }
@@ -546,9 +518,11 @@ static enum err import_ec(struct worker *w, struct imported *i)
     if (i->material.size != n && i->material.size != n + m) {
         return ERR_KEY_SIZE;
     }
-    TRY(i->object.type == SEAL_KEY_EC
-            ? fastkey_ec_public(w->mech.ec, i->bits, bytes_of(at, n), point)
-            : fastkey_ecx_public(w->mech.ecx, i->bits, bytes_of(at, n), point));
+    if (i->object.type == SEAL_KEY_EC) {
+        TRY(fastkey_ec_public(w->mech.ec, i->bits, bytes_of(at, n), point));
+    } else {
+        TRY(fastkey_ecx_public(w->mech.ecx, i->bits, bytes_of(at, n), point));
+    }
     if (i->material.size == n + m && !memory_equal(at + n, point, m)) {
         return ERR_ATTRIBUTE;
     }
@@ -588,8 +562,10 @@ static enum err import_secret(struct worker *w, struct imported *i)
 static enum err import_value(struct worker *w, struct imported *i)
 {
     (void)w;
-    return i->object.class == SEAL_CLASS_CERTIFICATE && i->material.size == 0 ? ERR_TEMPLATE
-                                                                              : ERR_OK;
+    if (i->object.class == SEAL_CLASS_CERTIFICATE && i->material.size == 0) {
+        return ERR_TEMPLATE;
+    }
+    return ERR_OK;
 }
 
 /* Imports a CKA_PRIVATE public key. Its values are in the template; the envelope must be empty. */
@@ -598,7 +574,7 @@ static enum err import_public_rsa(struct worker *w, struct imported *i)
     uint8_t *at = w->material.data;
     struct bytes n, e;
     uint64_t bits = 0;
-    TRY(i->material.size == 0 ? ERR_OK : ERR_TEMPLATE);
+    REQUIRE(i->material.size == 0, ERR_TEMPLATE);
     TRY(create_rsa(w, &i->object));
     TRY(template_get(buf_bytes(&i->object.a), CKA_MODULUS, &n));
     TRY(template_get(buf_bytes(&i->object.a), CKA_PUBLIC_EXPONENT, &e));
@@ -614,7 +590,7 @@ static enum err import_public_rsa(struct worker *w, struct imported *i)
 static enum err import_public_ec(struct worker *w, struct imported *i)
 {
     struct bytes point;
-    TRY(i->material.size == 0 ? ERR_OK : ERR_TEMPLATE);
+    REQUIRE(i->material.size == 0, ERR_TEMPLATE);
     TRY(create_ec(w, &i->object));
     TRY(object_curve_of(buf_bytes(&i->object.a), &i->bits));
     TRY(template_get(buf_bytes(&i->object.a), CKA_EC_POINT, &point));
@@ -628,7 +604,7 @@ static enum err import_public_pqc(struct worker *w, struct imported *i)
 {
     const struct pqc_row *set;
     struct bytes public;
-    TRY(i->material.size == 0 ? ERR_OK : ERR_TEMPLATE);
+    REQUIRE(i->material.size == 0, ERR_TEMPLATE);
     TRY(create_pqc(w, &i->object));
     TRY(object_set_of(i->object.template, i->object.type, &set));
     TRY(template_get(buf_bytes(&i->object.a), CKA_VALUE, &public));
@@ -669,8 +645,9 @@ static const struct {
 static unsigned import_row(uint64_t class, uint64_t type)
 {
     unsigned row = 0;
-    type =
-        type <= UINT16_MAX && class == SEAL_CLASS_SECRET ? mech_key_family((unsigned)type) : type;
+    if (type <= UINT16_MAX && class == SEAL_CLASS_SECRET) {
+        type = mech_key_family((unsigned)type);
+    }
     while (row < IMPORTS && (imports[row].class != class || imports[row].type != type)) {
         row++;
     }
@@ -684,8 +661,12 @@ enum err worker_make_from(
     const unsigned row = import_row(o->class, o->type);
     enum err e = row < IMPORTS ? ERR_OK : ERR_TEMPLATE;
     i.material = bytes_of(w->material.data, size);
-    e = e == ERR_OK ? imports[row].import(w, &i) : e;
-    e = e == ERR_OK ? worker_finish(keys, &i.object, i.bits, i.material, a) : e;
+    if (e == ERR_OK) {
+        e = imports[row].import(w, &i);
+    }
+    if (e == ERR_OK) {
+        e = worker_finish(keys, &i.object, i.bits, i.material, a);
+    }
     *o = i.object; /* the attribute buffer may have been reallocated */
     return e;
 }
@@ -695,7 +676,10 @@ static enum err read_class_and_type(struct bytes template, uint64_t *class, uint
 {
     *type = SEAL_KEY_NONE;
     TRY(object_class_of(template, class));
-    return *class >= SEAL_CLASS_PUBLIC ? object_type_of(template, type) : ERR_OK;
+    if (*class < SEAL_CLASS_PUBLIC) {
+        return ERR_OK;
+    }
+    return object_type_of(template, type);
 }
 
 enum err worker_make_kind(struct object *o)
@@ -722,7 +706,7 @@ enum err worker_import(struct worker *w, const struct core_request *r, struct an
     o.template = r->section[CORE_IN(IMPORT, template)];
     TRY(worker_make_kind(&o));
     TRY(object_begin(&o, r->section[CORE_IN(IMPORT, object_id)]));
-    TRY(o.private ? ERR_OK : ERR_TEMPLATE);
+    REQUIRE(o.private, ERR_TEMPLATE);
     TRY(may_make(w, keys, &o));
     const struct bytes resumed = worker_generator_resumed(w->generator);
     if (resumed.size > 0) { /* an envelope opens only once */
@@ -775,7 +759,7 @@ enum err worker_make_public(struct worker *w,
     o->class = (uint8_t) class;
     o->type = (uint16_t)type;
     TRY(object_begin(o, id));
-    TRY(o->private ? ERR_TEMPLATE : ERR_OK); /* private objects must use IMPORT */
+    REQUIRE(!o->private, ERR_TEMPLATE); /* private objects must use IMPORT */
     TRY(may_make(w, keys, o));
     return creates[row].create(w, o);
 }

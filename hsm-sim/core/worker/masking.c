@@ -25,7 +25,9 @@ static enum err fetch(struct worker *w, struct session_keys *keys)
     MASKING_SCOPED fetched = { 0 };
     worker_masking_drop(keys);
     enum err e = worker_ask(w, &q, &reply);
-    e = e == ERR_OK ? masking_decode(reply.section[CORE_OUT(MASKING_KEYS, keys)], &fetched) : e;
+    if (e == ERR_OK) {
+        e = masking_decode(reply.section[CORE_OUT(MASKING_KEYS, keys)], &fetched);
+    }
     worker_scratch_wipe(w);
     for (unsigned i = 0; e == ERR_OK && i < fetched.count; i++) {
         e = container_key_open(fetched.key[i].id, fetched.key[i].key, &keys->masking[i]);
@@ -60,7 +62,8 @@ static enum err find_key(struct worker *w,
         TRY(fetch(w, keys));
         *out = cached(keys, h->key_id);
     }
-    return *out != NULL ? ERR_OK : ERR_BLOB_FOREIGN;
+    REQUIRE(*out != NULL, ERR_BLOB_FOREIGN);
+    return ERR_OK;
 }
 
 enum err key_use_open_masked(struct key_use *u,
@@ -79,7 +82,10 @@ enum err key_use_open_masked(struct key_use *u,
     TRY(worker_container_key(bytes_of(w->plain.data, u->size), &u->opened));
     u->opened.header.kind = BLOB_OFFBOARD;
     TRY(worker_container_gate(w, u->keys, unmasking, u->info->class));
-    return worker_approval_applies(u->keys) ? worker_approval_key(u, blob) : ERR_OK;
+    if (!worker_approval_applies(u->keys)) {
+        return ERR_OK;
+    }
+    return worker_approval_key(u, blob);
 }
 
 /* Opens the envelope with the blob's passwords, if there is one. *out points into w->material. */
@@ -136,5 +142,8 @@ enum err worker_blob_insert(struct worker *w, const struct core_request *r, stru
         TRY(open_passwords(&job, CONTAINER_PASSWORDS_OPEN, &passwords));
     }
     const enum err e = worker_container_unpack(&job, key, &passwords, blob, a);
-    return e == ERR_BLOB_PASSWORDS ? worker_guess_failed(&guess, e) : e;
+    if (e != ERR_BLOB_PASSWORDS) {
+        return e;
+    }
+    return worker_guess_failed(&guess, e);
 }

@@ -30,7 +30,8 @@ enum err module_binding_gate(const struct key_use *u)
     const bool through_module = r->module.size > 0 &&
                                 attributes_find(u->opened.a, ATTRIBUTES_MODULE, &name) &&
                                 bytes_equal(name, r->module);
-    return through_module ? ERR_OK : ERR_KEY_BOUND;
+    REQUIRE(through_module, ERR_KEY_BOUND);
+    return ERR_OK;
 }
 
 enum err module_binding_check(struct worker *w, struct bytes blob, struct bytes attributes)
@@ -42,6 +43,6 @@ enum err module_binding_check(struct worker *w, struct bytes blob, struct bytes 
         return ERR_OK;
     }
     TRY(blob_parse(blob, &h));
-    return h.kind == BLOB_TOKEN ? module_lookup(w, w->request->handle, name, &manifest)
-                                : ERR_TEMPLATE;
+    REQUIRE(h.kind == BLOB_TOKEN, ERR_TEMPLATE);
+    return module_lookup(w, w->request->handle, name, &manifest);
 }

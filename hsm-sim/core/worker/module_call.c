@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/minimum.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/worker/module_internal.h"
 #include "hsm-sim/core/multibuf/multibuf.h"
@@ -73,7 +74,11 @@ static enum err fill(struct worker *w, const struct core_request *r, struct modu
         c->exchange = *r->exchange;
         c->request.exchange = &c->exchange;
     }
-    c->request.number = r->number < LIMIT_MODULE_DATA ? r->number : LIMIT_MODULE_DATA;
+    if (r->number < LIMIT_MODULE_DATA) {
+        c->request.number = r->number;
+    } else {
+        c->request.number = LIMIT_MODULE_DATA;
+    }
     TRY(lookup_cached(w->modules, c, now_ms));
     TRY(worker_keys_get(w, r->handle, &keys));
     memcpy(c->tenant.keyring_id, keys->session_info.keyring_id, ID_SIZE);
@@ -113,8 +118,10 @@ enum err worker_module_call(struct worker *w, const struct core_request *r, stru
 
 static struct bytes key_at(const struct module_call *c, unsigned handle)
 {
-    return handle < LIMIT_MODULE_KEYS ? c->request.section[CORE_IN(MODULE_CALL, key) + handle]
-                                      : bytes_of(NULL, 0);
+    if (handle < LIMIT_MODULE_KEYS) {
+        return c->request.section[CORE_IN(MODULE_CALL, key) + handle];
+    }
+    return bytes_of(NULL, 0);
 }
 
 struct module_message module_call_message(const struct module_call *c)
@@ -135,11 +142,12 @@ struct module_message module_call_message(const struct module_call *c)
 enum err module_text_append(struct buf *out, struct bytes text)
 {
     size_t at = out->size;
-    TRY(buf_append(
-        out, bytes_of(text.data, text.size < LIMIT_MODULE_TEXT ? text.size : LIMIT_MODULE_TEXT),
-        LIMIT_AUDIT_TEXT));
+    TRY(buf_append(out, bytes_of(text.data, (size_t)minimum(text.size, LIMIT_MODULE_TEXT)),
+                   LIMIT_AUDIT_TEXT));
     for (; at < out->size; at++) {
-        out->data[at] = out->data[at] >= ' ' && out->data[at] <= '~' ? out->data[at] : '?';
+        if (out->data[at] < ' ' || out->data[at] > '~') {
+            out->data[at] = '?';
+        }
     }
     return ERR_OK;
 }
@@ -248,7 +256,9 @@ static enum err write_state(struct worker *w, const struct module_call *c, struc
                                     .number = c->exchange.head.sequence };
     struct session_keys *keys = NULL;
     struct core_reply reply;
-    TRY(c->request.exchange == NULL || c->spent ? ERR_OK : worker_ask(w, &q, &reply));
+    if (c->request.exchange != NULL && !c->spent) {
+        TRY(worker_ask(w, &q, &reply));
+    }
     TRY(worker_keys_get(w, c->request.handle, &keys));
     return module_state_seal(keys, c, a);
 }
@@ -261,16 +271,24 @@ static enum err build(struct worker *w,
                       struct answer *a)
 {
     BUF_SCOPED reason = { 0 };
-    a->reply->number = (c->result.flags & MODULE_READS) != 0 ? MODULE_READ_STATE : 0;
+    if ((c->result.flags & MODULE_READS) != 0) {
+        a->reply->number = MODULE_READ_STATE;
+    } else {
+        a->reply->number = 0;
+    }
     if (verdict == ERR_OK) {
-        TRY(output.size <= c->request.number ? ERR_OK : ERR_TOO_LARGE);
+        REQUIRE(output.size <= c->request.number, ERR_TOO_LARGE);
         a->reply->section[CORE_OUT(MODULE_CALL, output)] = output;
         a->sections = CORE_OUT(MODULE_CALL, state);
-        return (c->result.flags & MODULE_WRITES) != 0 ? write_state(w, c, a) : ERR_OK;
+        if ((c->result.flags & MODULE_WRITES) == 0) {
+            return ERR_OK;
+        }
+        return write_state(w, c, a);
     }
     const uint8_t code = (uint8_t)verdict;
     TRY(buf_append(&reason, bytes_of(&code, 1), 1));
-    TRY(describe(c, verdict == ERR_MODULE_REFUSED ? " refused: " : " failed: ", output, &reason));
+    const char *outcome = verdict == ERR_MODULE_REFUSED ? " refused: " : " failed: ";
+    TRY(describe(c, outcome, output, &reason));
     a->sections = CORE_OUT(MODULE_CALL, reason);
     return answer_copy(a, buf_bytes(&reason));
 }
@@ -280,13 +298,25 @@ static void finish(struct module_pool *pool, struct module_call *c, struct bytes
     struct worker *w = pool->worker;
     struct core_reply reply = { 0 };
     struct answer a = { .reply = &reply, .at = pool->sealed, .left = sizeof pool->sealed };
-    const enum err verdict = c->result.kind == MODULE_REFUSED  ? ERR_MODULE_REFUSED
-                             : c->result.kind == MODULE_FAILED ? ERR_MODULE_FAILED
-                                                               : ERR_OK;
+    enum err verdict = ERR_MODULE_REFUSED;
+    if (c->result.kind != MODULE_REFUSED) {
+        if (c->result.kind == MODULE_FAILED) {
+            verdict = ERR_MODULE_FAILED;
+        } else {
+            verdict = ERR_OK;
+        }
+    }
     w->origin = c->request.origin;
-    enum err e = c->error == ERR_OK ? build(w, c, verdict, output, &a) : c->error;
+    enum err e;
+    if (c->error == ERR_OK) {
+        e = build(w, c, verdict, output, &a);
+    } else {
+        e = c->error;
+    }
     const enum err noted = worker_uses_note(w, &c->request, e == ERR_OK ? verdict : e);
-    e = e == ERR_OK ? noted : e;
+    if (e == ERR_OK) {
+        e = noted;
+    }
     if (e != ERR_OK) {
         reply = (struct core_reply){ .error = e, .number = c->denial };
     }

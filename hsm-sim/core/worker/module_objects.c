@@ -46,7 +46,9 @@ static enum err state_id(const struct module_call *c, uint8_t out[ID_SIZE])
 {
     const struct bytes key = c->request.section[CORE_IN(MODULE_CALL, key)];
     struct blob_header h = { 0 };
-    TRY(key.size > 0 ? worker_blob_error(blob_parse(key, &h)) : ERR_OK);
+    if (key.size > 0) {
+        TRY(worker_blob_error(blob_parse(key, &h)));
+    }
     module_state_id(module_name(&c->tenant.manifest),
                     bytes_of(h.object_id, key.size > 0 ? ID_SIZE : 0), out);
     return ERR_OK;
@@ -97,7 +99,8 @@ enum err worker_module_seal(struct worker *w, const struct core_request *r, stru
     if (module_file_verify(r->section[CORE_IN(MODULE_SEAL, file)], &file) != NULL) {
         return ERR_MODULE_INVALID;
     }
-    TRY(w->modules != NULL ? module_pool_validate(w->modules, &file, &why) : ERR_MODULE_PROCESS);
+    REQUIRE(w->modules != NULL, ERR_MODULE_PROCESS);
+    TRY(module_pool_validate(w->modules, &file, &why));
     if (why.size > 0) {
         return answer_copy(a, buf_bytes(&why));
     }
@@ -152,7 +155,10 @@ enum err worker_module_supply(struct worker *w, const struct core_request *r, st
         TRY(buf_append(&code, chunk, LIMIT_MODULE_CODE));
     }
     if (!matches(&m, buf_bytes(&code))) { /* another version may have been loaded just now */
-        return r->number == module_code_tag(&m) ? ERR_MODULE_ABSENT : ERR_LAGGING;
+        if (r->number == module_code_tag(&m)) {
+            return ERR_MODULE_ABSENT;
+        }
+        return ERR_LAGGING;
     }
     for (unsigned i = 0; i < module_chunk_count(code.size); i++) {
         TRY(ask_cache(w, &m, i, module_chunk(buf_bytes(&code), i), &reply));
@@ -167,5 +173,6 @@ enum err module_code_fetch(struct worker *w, const struct module_manifest *m, st
         TRY(ask_cache(w, m, i, bytes_of(NULL, 0), &reply));
         TRY(buf_append(out, reply.section[CORE_RESULT], LIMIT_MODULE_CODE));
     }
-    return matches(m, buf_bytes(out)) ? ERR_OK : ERR_MODULE_RETRY;
+    REQUIRE(matches(m, buf_bytes(out)), ERR_MODULE_RETRY);
+    return ERR_OK;
 }

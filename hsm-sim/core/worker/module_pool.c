@@ -124,10 +124,11 @@ enum err module_pool_validate(struct module_pool *pool,
     enum err e = ERR_TIMEOUT;
     if (poll(&wait, 1, LIMIT_MODULE_MS) > 0 && receive_packet(pool, p, &rest)) {
         const bool answered = module_message_next(&rest, &m);
-        e = answered && m.kind == MODULE_DONE
-                ? ERR_OK
-                : module_text_append(why,
-                                     answered && m.data.size > 0 ? m.data : bytes_of_text(DIED));
+        if (answered && m.kind == MODULE_DONE) {
+            e = ERR_OK;
+        } else {
+            e = module_text_append(why, answered && m.data.size > 0 ? m.data : bytes_of_text(DIED));
+        }
     }
     module_packet_wipe(&pool->packet);
     stop(pool, p);
@@ -152,8 +153,12 @@ static struct module_process *choose(struct module_pool *pool, const struct modu
             return NULL;
         }
         if (first == NULL) {
-            own = own == NULL && p->fd >= 0 && same_tenant(&p->tenant, &c->tenant) ? p : own;
-            oldest = oldest == NULL || p->began_ms < oldest->began_ms ? p : oldest;
+            if (own == NULL && p->fd >= 0 && same_tenant(&p->tenant, &c->tenant)) {
+                own = p;
+            }
+            if (oldest == NULL || p->began_ms < oldest->began_ms) {
+                oldest = p;
+            }
         }
     }
     return own != NULL ? own : oldest;
@@ -164,11 +169,18 @@ static void start_for(struct module_pool *pool, struct module_process *p, struct
     BUF_SCOPED code = { 0 };
     const uint64_t began_ns = module_now_ns(pool);
     c->error = module_code_fetch(pool->worker, &c->tenant.manifest, &code);
-    c->denial = c->error == ERR_MODULE_RETRY ? module_code_tag(&c->tenant.manifest) : 0;
+    if (c->error == ERR_MODULE_RETRY) {
+        c->denial = module_code_tag(&c->tenant.manifest);
+    } else {
+        c->denial = 0;
+    }
     if (c->error == ERR_OK) {
         p->tenant = c->tenant;
-        c->error =
-            start(pool, p, &c->tenant.manifest, buf_bytes(&code)) ? ERR_OK : ERR_MODULE_PROCESS;
+        if (start(pool, p, &c->tenant.manifest, buf_bytes(&code))) {
+            c->error = ERR_OK;
+        } else {
+            c->error = ERR_MODULE_PROCESS;
+        }
     }
     c->cost_ns += module_now_ns(pool) - began_ns;
     move(&pool->waiting, c->error == ERR_OK ? &p->batch : &pool->ready, c);
@@ -205,8 +217,10 @@ static void dispatch(struct module_pool *pool, uint64_t now_ms)
     struct module_call *c = NULL;
     while ((c = skipped == NULL ? TAILQ_FIRST(&pool->waiting) : TAILQ_NEXT(skipped, link)) !=
            NULL) {
-        struct module_process *p =
-            skipped != NULL && skipped->client == c->client ? NULL : choose(pool, c);
+        struct module_process *p = NULL;
+        if (skipped == NULL || skipped->client != c->client) {
+            p = choose(pool, c);
+        }
         if (now_ms >= c->deadline_ms) {
             c->error = ERR_BUSY;
             move(&pool->waiting, &pool->ready, c);

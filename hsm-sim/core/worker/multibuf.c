@@ -30,7 +30,11 @@ void worker_multibuf_begin(struct worker *w, unsigned job, const struct core_req
     w->origin = r->origin;
     w->job_index = job;
     w->batched[job].request = r;
-    w->job = may_share(w, r) ? multibuf_job_at(w->multibuf, job) : NULL;
+    if (may_share(w, r)) {
+        w->job = multibuf_job_at(w->multibuf, job);
+    } else {
+        w->job = NULL;
+    }
     w->batched[job].postponed = w->job != NULL && r->command == CORE_GENERATE_KEY && is_small(r);
     if (w->job != NULL) {
         multibuf_job_begin(w->job);
@@ -129,7 +133,12 @@ bool worker_multibuf_answer(struct worker *w, const struct core_request *r, stru
     if (w->job == NULL || (!b->answered && !copy_result(w->job, r, a))) {
         return false;
     }
-    const enum err e = b->answered ? copy_reply(&b->reply, a) : worker_uses_note(w, r, ERR_OK);
+    enum err e;
+    if (b->answered) {
+        e = copy_reply(&b->reply, a);
+    } else {
+        e = worker_uses_note(w, r, ERR_OK);
+    }
     if (e != ERR_OK) {
         *a->reply = (struct core_reply){ .error = e };
     }

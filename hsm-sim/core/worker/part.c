@@ -38,8 +38,11 @@ static enum err resume(struct worker *w,
 {
     STATE_SCOPED state = { { 0 } };
     enum err e = worker_keys_resume(keys, wanted, sealed, state.bytes);
-    e = e == ERR_OK ? fastkey_digest_import(w->mech.digest, digest_size, state.bytes) : e;
-    return e == ERR_OK ? ERR_OK : ERR_CONTINUATION;
+    if (e == ERR_OK) {
+        e = fastkey_digest_import(w->mech.digest, digest_size, state.bytes);
+    }
+    REQUIRE(e == ERR_OK, ERR_CONTINUATION);
+    return ERR_OK;
 }
 
 static enum err seal_state(const struct session_keys *keys,
@@ -90,7 +93,8 @@ static enum err resume_cmac(const struct key_use *u,
         return ERR_CONTINUATION;
     }
     memcpy(prefix, state.bytes + ID_SIZE, sizeof *prefix);
-    return prefix->size <= sizeof prefix->bytes ? ERR_OK : ERR_CONTINUATION;
+    REQUIRE(prefix->size <= sizeof prefix->bytes, ERR_CONTINUATION);
+    return ERR_OK;
 }
 
 static enum err cmac_part(struct worker *w, const struct core_request *r, struct answer *a)
@@ -213,8 +217,11 @@ enum err worker_part(struct worker *w, const struct core_request *r, struct answ
     }
     TRY(worker_keys_get(w, r->handle, &keys));
     bind(keys, (unsigned)r->number, r->mechanism, &c);
-    TRY(r->section[CORE_IN(PART, continuation)].size == 0 ? begin(w, r, row, &c)
-                                                          : continue_hash(w, r, keys, row, &c));
+    if (r->section[CORE_IN(PART, continuation)].size == 0) {
+        TRY(begin(w, r, row, &c));
+    } else {
+        TRY(continue_hash(w, r, keys, row, &c));
+    }
     TRY(fastkey_digest_add(w->mech.digest, r->section[CORE_IN(PART, data)]));
     return seal(w, keys, &c, a);
 }
@@ -272,9 +279,11 @@ static enum err digest_part(struct worker *w,
     const size_t size = hash_row(hash)->size;
     struct continuation c;
     bind(keys, CONTINUATION_DIGEST, r->mechanism, &c);
-    TRY(r->section[CORE_IN(DIGEST, continuation)].size == 0
-            ? fastkey_digest_begin(d, size)
-            : resume(w, keys, &c, size, r->section[CORE_IN(DIGEST, continuation)]));
+    if (r->section[CORE_IN(DIGEST, continuation)].size == 0) {
+        TRY(fastkey_digest_begin(d, size));
+    } else {
+        TRY(resume(w, keys, &c, size, r->section[CORE_IN(DIGEST, continuation)]));
+    }
     TRY(fastkey_digest_add(d, r->section[CORE_IN(DIGEST, data)]));
     if (key != NULL) {
         TRY(secrecy_check_digest(key, hash, fastkey_digest_length(d)));
@@ -311,6 +320,6 @@ enum err worker_digest(struct worker *w, const struct core_request *r, struct an
     }
     const bool once =
         r->number == WORKER_DIGEST_END && r->section[CORE_IN(DIGEST, continuation)].size == 0;
-    return once ? digest_one_shot(w, hash, r->section[CORE_IN(DIGEST, data)], key, a)
-                : ERR_MECHANISM;
+    REQUIRE(once, ERR_MECHANISM);
+    return digest_one_shot(w, hash, r->section[CORE_IN(DIGEST, data)], key, a);
 }

@@ -54,7 +54,9 @@ static bool several_purposes(const struct worker_policy_query *a, uint64_t now_s
     unsigned count = 0;
     (void)now_s;
     for (size_t i = 0; i < sizeof purposes / sizeof purposes[0]; i++) {
-        count += is_key(a->other) && (a->other->usage & purposes[i]) != 0 ? 1 : 0;
+        if (is_key(a->other) && (a->other->usage & purposes[i]) != 0) {
+            count++;
+        }
     }
     return count > 1;
 }

@@ -24,13 +24,19 @@
 static int try_socket(void)
 {
     int fd = socket(AF_INET, SOCK_STREAM, 0);
-    return fd < 0 ? -1 : close(fd);
+    if (fd < 0) {
+        return -1;
+    }
+    return close(fd);
 }
 
 static int try_open(void)
 {
     int fd = open("/etc/passwd", O_RDONLY | O_CLOEXEC);
-    return fd < 0 ? -1 : close(fd);
+    if (fd < 0) {
+        return -1;
+    }
+    return close(fd);
 }
 
 static int try_execve(void)
@@ -43,7 +49,10 @@ static int try_execve(void)
 
 static int try_ptrace(void)
 {
-    return ptrace(PTRACE_ATTACH, getppid(), NULL, NULL) == 0 ? 0 : -1;
+    if (ptrace(PTRACE_ATTACH, getppid(), NULL, NULL) == 0) {
+        return 0;
+    }
+    return -1;
 }
 
 static int try_fork(void)
@@ -52,7 +61,13 @@ static int try_fork(void)
     if (pid == 0) {
         _exit(0);
     }
-    return pid < 0 ? -1 : (waitpid(pid, NULL, 0) == pid ? 0 : -1);
+    if (pid < 0) {
+        return -1;
+    }
+    if (waitpid(pid, NULL, 0) == pid) {
+        return 0;
+    }
+    return -1;
 }
 
 static int try_connect(void)
@@ -83,7 +98,10 @@ enum err worker_probe(struct worker *w, const struct core_request *r, struct ans
     }
     for (size_t i = 0; i < sizeof attempts / sizeof attempts[0]; i++) {
         int error = attempts[i].attempt() == 0 ? 0 : errno;
-        const char *name = error == 0 ? "OK" : strerrorname_np(error);
+        const char *name = "OK";
+        if (error != 0) {
+            name = strerrorname_np(error);
+        }
         if (a->left - used < LINE) {
             return ERR_TOO_LARGE;
         }

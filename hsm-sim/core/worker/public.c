@@ -13,7 +13,10 @@ static enum err check_crypto_user(const struct object *o)
     struct stored_name name;
     (void)stored_kind_of(o->id, buf_bytes(&o->a), &name);
     const bool reserved = o->class == SEAL_CLASS_PUBLIC && key_label_parse(name.name).version > 0;
-    return reserved || (o->flags & SEAL_DESTROYABLE) == 0 ? ERR_ROLE : ERR_OK;
+    if (reserved || (o->flags & SEAL_DESTROYABLE) == 0) {
+        return ERR_ROLE;
+    }
+    return ERR_OK;
 }
 
 enum err worker_create_public(struct worker *w, const struct core_request *r, struct answer *a)
@@ -31,7 +34,9 @@ enum err worker_create_public(struct worker *w, const struct core_request *r, st
         id = bytes_of(derived, ID_SIZE);
     }
     TRY(worker_make_public(w, keys, id, &o));
-    TRY(crypto_user ? check_crypto_user(&o) : ERR_OK);
+    if (crypto_user) {
+        TRY(check_crypto_user(&o));
+    }
     TRY(worker_seal(&keys->ring, &o, keys->session_info.family, NULL, a));
     return answer_copy(a, buf_bytes(&o.a));
 }
@@ -58,14 +63,20 @@ static enum err compare(struct worker *w, const struct core_request *r, struct b
     const enum err e =
         key_use_open(&use, w, r->handle, r->section[CORE_IN(PUBLIC_CHECK, other)], SEAL_A);
     if (e != ERR_OK) {
-        return e == ERR_REFUSED ? ERR_OK : e; /* a damaged object has no name */
+        /* a damaged object has no name */
+        if (e == ERR_REFUSED) {
+            return ERR_OK;
+        }
+        return e;
     }
     const struct bytes other = use.opened.a;
     TRY(object_class_of(other, &class));
     const bool named_alike =
         same_attribute(own, other, CKA_LABEL) || same_attribute(own, other, CKA_ID);
-    return class >= SEAL_CLASS_PRIVATE && named_alike && !is_pair(own, other) ? ERR_PROHIBITED
-                                                                              : ERR_OK;
+    if (class >= SEAL_CLASS_PRIVATE && named_alike && !is_pair(own, other)) {
+        return ERR_PROHIBITED;
+    }
+    return ERR_OK;
 }
 
 /* Reads the attributes of a stored public key. Leaves *out empty for any other object. */
@@ -73,9 +84,10 @@ static enum err read_public_key(struct worker *w, const struct core_request *r, 
 {
     KEY_USE_SCOPED use = { 0 };
     TRY(key_use_open(&use, w, r->handle, r->section[CORE_IN(PUBLIC_CHECK, blob)], SEAL_A));
-    return use.opened.header.kind == BLOB_PUBLIC && use.info->class == SEAL_CLASS_PUBLIC
-               ? buf_append(out, use.opened.a, LIMIT_BLOB)
-               : ERR_OK;
+    if (use.opened.header.kind == BLOB_PUBLIC && use.info->class == SEAL_CLASS_PUBLIC) {
+        return buf_append(out, use.opened.a, LIMIT_BLOB);
+    }
+    return ERR_OK;
 }
 
 /* Adds one section: the tags of private objects with the same value of this attribute. */
@@ -88,8 +100,9 @@ static enum err answer_tags(const struct seal_ring *ring,
     const struct bytes value = search_value(list, attribute);
     size_t count = 0;
     for (const struct seal_key *k = ring->key; k < ring->key + ring->count && value.size > 0; k++) {
-        TRY(k->role == SEAL_BLOB_KEY ? seal_tag(k, search_type(attribute), value, tags[count++])
-                                     : ERR_OK);
+        if (k->role == SEAL_BLOB_KEY) {
+            TRY(seal_tag(k, search_type(attribute), value, tags[count++]));
+        }
     }
     return answer_copy(a, bytes_of(tags, count * SEARCH_TAG));
 }

@@ -16,7 +16,10 @@ uint64_t worker_later_generation(const struct worker *w, const struct session_ke
     struct timespec t = { 0 };
     const uint64_t core_s = worker_now_s(w, keys);
     (void)clock_gettime(CLOCK_REALTIME, &t);
-    const uint64_t now_s = core_s > (uint64_t)t.tv_sec ? core_s : (uint64_t)t.tv_sec;
+    uint64_t now_s = core_s;
+    if (core_s <= (uint64_t)t.tv_sec) {
+        now_s = (uint64_t)t.tv_sec;
+    }
     return now_s * 1000000u + (uint64_t)t.tv_nsec / 1000u;
 }
 
@@ -27,7 +30,8 @@ static enum err find_copy(const struct key_use *use, uint64_t handle, struct ses
     TRY(worker_keys_get(use->worker, handle, out));
     TRY(worker_may_make(*out));
     const bool same_login = id_equal((*out)->session_info.family, use->keys->session_info.family);
-    return same_login ? ERR_OK : ERR_REFUSED;
+    REQUIRE(same_login, ERR_REFUSED);
+    return ERR_OK;
 }
 
 static enum err open_stored(struct worker *w, const struct core_request *r, struct key_use *use)
@@ -40,7 +44,8 @@ static enum err open_stored(struct worker *w, const struct core_request *r, stru
     /* Requires a login at the admin socket: an application's session does not show consent. */
     const bool consents =
         bytes_all_zero(bytes_of(session->client_spki, sizeof session->client_spki));
-    return consents && (h->kind == BLOB_TOKEN || h->kind == BLOB_PUBLIC) ? ERR_OK : ERR_REFUSED;
+    REQUIRE(consents && (h->kind == BLOB_TOKEN || h->kind == BLOB_PUBLIC), ERR_REFUSED);
+    return ERR_OK;
 }
 
 static enum stored_kind kind_of(const struct key_use *use)
@@ -56,7 +61,10 @@ static enum err reseal(const struct key_use *use,
     struct seal_opened next = use->opened;
     size_t size = 0;
     const uint64_t now = worker_later_generation(use->worker, use->keys);
-    const uint64_t later = next.header.generation > now ? next.header.generation : now;
+    uint64_t later = now;
+    if (next.header.generation > now) {
+        later = next.header.generation;
+    }
     next.header.generation = stored_is_record(kind_of(use)) ? 0 : later;
     const enum err e = seal_again(&target->ring, &next, a->at, a->left, &size);
     bytes_wipe(&next, sizeof next);
@@ -73,7 +81,9 @@ enum err worker_restore_object(struct worker *w, const struct core_request *r, s
     if (r->number == 0 && stored_row(kind_of(&use))->action[STORED_RESTORE] == STORED_DO_REPORT) {
         return ERR_PROHIBITED; /* a revoked credential must not return to a live keyring */
     }
-    TRY(r->number != 0 ? find_copy(&use, r->number, &target) : ERR_OK);
+    if (r->number != 0) {
+        TRY(find_copy(&use, r->number, &target));
+    }
     return reseal(&use, target, a);
 }
 
@@ -163,13 +173,15 @@ enum err worker_restore_settings(struct worker *w, const struct core_request *r,
     struct key_state before, after;
     struct bytes value;
     TRY(open_stored(w, r, &use));
-    TRY(kind_of(&use) == STORED_KEY_STATE ? ERR_OK : ERR_REFUSED);
+    REQUIRE(kind_of(&use) == STORED_KEY_STATE, ERR_REFUSED);
     TRY(worker_blob_error(
         stored_record_value(use.opened.header.object_id, use.opened.info.material, &value)));
     TRY(worker_blob_error(key_state_decode(value, &before)));
     TRY(worker_blob_error(key_state_decode(r->section[CORE_IN(RESTORE_SETTINGS, value)], &after)));
-    TRY(conflict.size > 0 ? rename_record(conflict, &use.opened, &before, &attributes) : ERR_OK);
-    TRY(is_same_key(&before, &after) ? ERR_OK : ERR_REFUSED);
+    if (conflict.size > 0) {
+        TRY(rename_record(conflict, &use.opened, &before, &attributes));
+    }
+    REQUIRE(is_same_key(&before, &after), ERR_REFUSED);
     TRY(buf_append(&stored, bytes_of(use.opened.header.object_id, ID_SIZE), LIMIT_BLOB));
     TRY(key_state_encode(&after, &stored));
     use.opened.info.material = buf_bytes(&stored);

@@ -17,7 +17,9 @@ static enum err reseal(struct worker *w,
     TRY(seal_open(blob, &keys->ring, &store, SEAL_A | SEAL_K, w->plain.data, w->plain.size, &o));
     o.header.generation--; /* seal_again adds one */
     enum err e = seal_again(&keys->ring, &o, out, blob.size, &size);
-    e = e == ERR_OK ? worker_tags_of(keys, bytes_of(out, blob.size), o.a, out + blob.size) : e;
+    if (e == ERR_OK) {
+        e = worker_tags_of(keys, bytes_of(out, blob.size), o.a, out + blob.size);
+    }
     seal_opened_wipe(&o, w->plain.data, blob.size - BLOB_OVERHEAD);
     return e;
 }
@@ -38,9 +40,16 @@ enum err worker_rollover_objects(struct worker *w, const struct core_request *r,
             return ERR_TOO_LARGE;
         }
         const enum err e = worker_blob_error(reseal(w, keys, blob, a->at + used));
-        TRY(e == ERR_REFUSED ? ERR_OK : e); /* a damaged object must not hold up the others */
-        used += e == ERR_OK ? blob.size + SEARCH_TAGS : 0;
-        a->reply->number += e == ERR_OK ? 1 : 0;
+        /* a damaged object must not hold up the others */
+        if (e != ERR_REFUSED) {
+            TRY(e);
+        }
+        if (e == ERR_OK) {
+            used += blob.size + SEARCH_TAGS;
+        }
+        if (e == ERR_OK) {
+            a->reply->number++;
+        }
     }
     answer_add(a, used);
     return ERR_OK;

@@ -78,7 +78,8 @@ static enum err check_object(struct bytes wanted, struct bytes blob)
         !id_equal(h.object_id, wanted.data)) {
         return ERR_STC_CHANNEL;
     }
-    return h.generation >= get_u64(wanted.data + ID_SIZE) ? ERR_OK : ERR_LAGGING;
+    REQUIRE(h.generation >= get_u64(wanted.data + ID_SIZE), ERR_LAGGING);
+    return ERR_OK;
 }
 
 static enum err check_record(const struct session_keys *k, struct bytes record)
@@ -86,7 +87,8 @@ static enum err check_record(const struct session_keys *k, struct bytes record)
     struct blob_record_header h;
     const bool own = blob_record_parse(record, BLOB_RECORD, &h) == ERR_OK &&
                      id_equal(h.owner_id, k->session_info.keyring_id);
-    return own ? ERR_OK : ERR_STC_CHANNEL;
+    REQUIRE(own, ERR_STC_CHANNEL);
+    return ERR_OK;
 }
 
 static enum err take_section(const struct session_keys *k,
@@ -96,7 +98,7 @@ static enum err take_section(const struct session_keys *k,
 {
     switch (in->kind[i]) {
         case STC_VALUE: *section = in->value[i]; return ERR_OK;
-        case STC_HASH: return stc_is_hash_of(in, i, *section) ? ERR_OK : ERR_STC_CHANNEL;
+        case STC_HASH: REQUIRE(stc_is_hash_of(in, i, *section), ERR_STC_CHANNEL); return ERR_OK;
         case STC_OBJECT: return check_object(in->value[i], *section);
         case STC_RECORD: return check_record(k, *section);
         case STC_DAEMON: return ERR_OK;
@@ -114,7 +116,9 @@ static enum err take_request(const struct session_keys *k,
     for (unsigned i = 0; i < CORE_SECTIONS; i++) {
         /* The client cannot know the replaced blob, which affects only the audit record's text. */
         const bool is_hint = r->command == CORE_IMPORT && i == CORE_IN(IMPORT, replaced);
-        TRY(is_hint ? ERR_OK : take_section(k, &inner->in, i, &r->section[i]));
+        if (!is_hint) {
+            TRY(take_section(k, &inner->in, i, &r->section[i]));
+        }
     }
     if (r->command != CORE_KEY_AUTH) { /* KEY_AUTH carries the cluster's failure count here */
         r->mechanism = inner->mechanism;
@@ -122,13 +126,15 @@ static enum err take_request(const struct session_keys *k,
     r->number = inner->number;
     memcpy(r->request_id, inner->request_id, ID_SIZE);
     r->sealed = bytes_of(NULL, 0);
-    return core_command_fits(core_command_find(r->command), r) ? ERR_OK : ERR_TOO_LARGE;
+    REQUIRE(core_command_fits(core_command_find(r->command), r), ERR_TOO_LARGE);
+    return ERR_OK;
 }
 
 /* ERR_LOGIN_REQUIRED makes the client open a session, and so a channel, with its ticket. */
 static enum err check_age(const struct worker *w, const struct session_keys *k)
 {
-    return worker_now_s(w, k) < k->channel.expires ? ERR_OK : ERR_LOGIN_REQUIRED;
+    REQUIRE(worker_now_s(w, k) < k->channel.expires, ERR_LOGIN_REQUIRED);
+    return ERR_OK;
 }
 
 enum err worker_stc_open(struct worker *w,
@@ -140,15 +146,22 @@ enum err worker_stc_open(struct worker *w,
     struct stc_request inner;
     w->origin = r->origin;
     TRY(worker_keys_get(w, r->handle, &k));
-    TRY(k->channel.expires != 0 ? check_age(w, k) : ERR_STC_CHANNEL);
-    TRY(w->stc.reply.size > 0 ? ERR_OK : secret_alloc(&w->stc.reply, LIMIT_RING_LARGE));
+    REQUIRE(k->channel.expires != 0, ERR_STC_CHANNEL);
+    TRY(check_age(w, k));
+    if (w->stc.reply.size <= 0) {
+        TRY(secret_alloc(&w->stc.reply, LIMIT_RING_LARGE));
+    }
     TRY(aead_key(w->stc.requests, k->channel.keys.request));
     if (stc_request_open(w->stc.requests, frame + (r->sealed.data - frame), r->sealed.size,
                          &inner) != ERR_OK) {
         return close_channel(w, k);
     }
     const enum err e = take_request(k, &inner, r);
-    TRY(e == ERR_STC_CHANNEL ? close_channel(w, k) : e);
+    if (e == ERR_STC_CHANNEL) {
+        TRY(close_channel(w, k));
+    } else {
+        TRY(e);
+    }
     if (inner.head.sequence > LIMIT_STC_MESSAGES) {
         return ERR_LOGIN_REQUIRED;
     }
@@ -157,7 +170,9 @@ enum err worker_stc_open(struct worker *w,
     }
     /* Approval rules count key uses, so such a keyring's requests must never be replayed. */
     const bool counted = (k->session_info.annex & ANNEX_BIT(ANNEX_APPROVAL)) != 0;
-    TRY(is_replayable(r->command) && !counted ? ERR_OK : spend(w, r->handle, inner.head));
+    if (!is_replayable(r->command) || counted) {
+        TRY(spend(w, r->handle, inner.head));
+    }
     x->head = inner.head;
     x->shown = inner.shown;
     x->objects = inner.objects;
@@ -231,7 +246,9 @@ static enum err split_reply(struct worker *w,
         if (section.size > 0 && i >= x->objects && i < 2u * x->objects) {
             struct blob_header h;
             e = blob_parse(reply->section[i - x->objects], &h);
-            e = e == ERR_OK ? add_object(w, &h, section, a) : e;
+            if (e == ERR_OK) {
+                e = add_object(w, &h, section, a);
+            }
         } else if (section.size > 0 && (x->shown >> i & 1) != 0) {
             digest_sha256(&section, 1, hash[i]);
             inner->kind[i] = STC_HASH;

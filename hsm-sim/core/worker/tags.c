@@ -33,7 +33,10 @@ enum err worker_tags_of(const struct session_keys *keys,
     const struct seal_key *key = NULL;
     TRY(blob_parse(blob, &h));
     TRY(seal_ring_find(&keys->ring, &h, &key));
-    return h.kind == BLOB_SESSION ? ERR_OK : tags_of(key, attributes, out);
+    if (h.kind == BLOB_SESSION) {
+        return ERR_OK;
+    }
+    return tags_of(key, attributes, out);
 }
 
 /* The number of objects at the start of the operation's reply: their blobs, then their

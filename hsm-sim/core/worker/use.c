@@ -50,7 +50,8 @@ enum err worker_blob_error(enum err e)
         [ERR_MALFORMED] = true, [ERR_UNSUPPORTED] = true, [ERR_WRONG_KEY] = true,
         [ERR_REFUSED] = true,   [ERR_BAD_TAG] = true,     [ERR_BAD_CONTENT] = true,
     };
-    return of_blob[e] ? ERR_REFUSED : e;
+    REQUIRE(!of_blob[e], ERR_REFUSED);
+    return e;
 }
 
 /* -- opening ------------------------------------------------------------------------- */
@@ -118,7 +119,10 @@ static enum err public_info(struct key_use *u)
     if (pqc_is_type(u->public_info.type)) {
         return public_pqc(u, a);
     }
-    return u->public_info.type == SEAL_KEY_RSA ? public_rsa(u, a) : public_ec(u, a);
+    if (u->public_info.type == SEAL_KEY_RSA) {
+        return public_rsa(u, a);
+    }
+    return public_ec(u, a);
 }
 
 static bool is_faulty(const struct worker *w, const uint8_t id[ID_SIZE])
@@ -172,9 +176,13 @@ enum err key_use_open(
     if ((sections & SEAL_K) != 0 && is_faulty(w, header.object_id)) {
         return ERR_FAULT;
     }
-    sections |=
-        worker_approval_applies(u->keys) ? (unsigned)SEAL_A : 0u; /* approvals match labels */
-    sections = header.kind == BLOB_PUBLIC ? (unsigned)SEAL_A : sections;
+    /* approvals match labels */
+    if (worker_approval_applies(u->keys)) {
+        sections |= (unsigned)SEAL_A;
+    }
+    if (header.kind == BLOB_PUBLIC) {
+        sections = (unsigned)SEAL_A;
+    }
     e = seal_open(blob, &u->keys->ring, &source, sections, w->plain.data, w->plain.size,
                   &u->opened);
     TRY(worker_blob_error(e));
@@ -185,7 +193,10 @@ enum err key_use_open(
     if (worker_approval_applies(u->keys) && (sections & SEAL_K) != 0) {
         TRY(worker_approval_key(u, blob));
     }
-    return header.kind == BLOB_PUBLIC ? public_info(u) : ERR_OK;
+    if (header.kind != BLOB_PUBLIC) {
+        return ERR_OK;
+    }
+    return public_info(u);
 }
 
 static enum err open_inline(struct key_use *u, struct worker *w, const struct core_request *r)
@@ -213,12 +224,14 @@ enum err key_use_open_for(struct key_use *u,
 {
     if (container_is(r->section[CORE_IN(VERIFY, blob)])) {
         TRY(key_use_open_masked(u, w, r->handle, r->section[CORE_IN(VERIFY, blob)]));
-        return is_faulty(w, u->opened.header.object_id) ? ERR_FAULT : ERR_OK;
+        REQUIRE(!is_faulty(w, u->opened.header.object_id), ERR_FAULT);
+        return ERR_OK;
     }
-    return (op == MECH_VERIFY || op == MECH_ENCRYPT) &&
-                   inline_key_is(r->section[CORE_IN(VERIFY, blob)])
-               ? open_inline(u, w, r)
-               : key_use_open(u, w, r->handle, r->section[CORE_IN(VERIFY, blob)], SEAL_K);
+    if ((op == MECH_VERIFY || op == MECH_ENCRYPT) &&
+        inline_key_is(r->section[CORE_IN(VERIFY, blob)])) {
+        return open_inline(u, w, r);
+    }
+    return key_use_open(u, w, r->handle, r->section[CORE_IN(VERIFY, blob)], SEAL_K);
 }
 
 /* -- one operation --------------------------------------------------------------------- */
@@ -238,7 +251,10 @@ static uint32_t usage_of(const struct key_info *k, const struct key_act *act)
 {
     const bool recovers =
         act->op == MECH_SIGN && (act->mechanism == CKM_RSA_PKCS || act->mechanism == CKM_RSA_X_509);
-    return recovers && (k->usage & SEAL_SIGN_RECOVER) != 0 ? k->usage | SEAL_SIGN : k->usage;
+    if (recovers && (k->usage & SEAL_SIGN_RECOVER) != 0) {
+        return k->usage | SEAL_SIGN;
+    }
+    return k->usage;
 }
 
 static enum err use_allowed(const struct key_info *k, const struct key_act *act)
@@ -254,7 +270,8 @@ static enum err use_allowed(const struct key_info *k, const struct key_act *act)
     if ((usage_of(k, act) & usage) != usage) {
         return ERR_KEY_USAGE;
     }
-    return key_allows_mechanism(k, act->mechanism) ? ERR_OK : ERR_MECHANISM;
+    REQUIRE(key_allows_mechanism(k, act->mechanism), ERR_MECHANISM);
+    return ERR_OK;
 }
 
 /* Operations that use only a public key, or a private key's public part, need no authorization. */
@@ -284,7 +301,10 @@ enum err key_use_rules(struct key_use *u, const struct key_act *act)
 enum err key_use_check(struct key_use *u, const struct key_act *act)
 {
     TRY(key_use_rules(u, act));
-    return wants_authorization(u->info, act->op) ? worker_auth_use(u, act->authorization) : ERR_OK;
+    if (!wants_authorization(u->info, act->op)) {
+        return ERR_OK;
+    }
+    return worker_auth_use(u, act->authorization);
 }
 
 void key_use_call(const struct key_use *u, const struct key_act *act, struct mech_call *call)
@@ -322,7 +342,9 @@ static enum err operate(struct worker *w,
     }
     TRY(key_use_open_for(&use, w, r, op));
     const bool is_padding_oracle = mech_reports_padding(act.row, act.op);
-    TRY(is_padding_oracle ? worker_guess_may(&use) : ERR_OK);
+    if (is_padding_oracle) {
+        TRY(worker_guess_may(&use));
+    }
     key_use_call(&use, &act, &call);
     TRY(worker_part_resume(&use, &act, r->section[CORE_IN(VERIFY, continuation)], &call));
     TRY(key_use_check(&use, &act));
@@ -334,7 +356,11 @@ static enum err operate(struct worker *w,
         TRY(secrecy_check_mac(&use, &call));
     }
     const enum err e = key_use_run(&use, act.op, &call);
-    TRY(is_padding_oracle && e == ERR_DATA_INVALID ? worker_guess_failed(&use, e) : e);
+    if (is_padding_oracle && e == ERR_DATA_INVALID) {
+        TRY(worker_guess_failed(&use, e));
+    } else {
+        TRY(e);
+    }
     if (act.op != MECH_VERIFY) {
         answer_add(a, call.size);
     }
@@ -413,15 +439,16 @@ enum err worker_set_attributes(struct worker *w, const struct core_request *r, s
     TRY(worker_auth_owner(&use, r->section[CORE_IN(SET_ATTRIBUTES, authorization)]));
     TRY(buf_append(&changed, use.opened.a, LIMIT_BLOB));
     const uint32_t usage = use.info->usage;
-    TRY(object_change(r->section[CORE_IN(SET_ATTRIBUTES, template)], &changed,
-                      use.opened.has_info ? &use.opened.info : NULL));
+    struct key_info *info = use.opened.has_info ? &use.opened.info : NULL;
+    TRY(object_change(r->section[CORE_IN(SET_ATTRIBUTES, template)], &changed, info));
     TRY(secrecy_keep(&use, usage, false, &changed));
     TRY(note_changes(&use, &changed));
     before = use.opened.a.size + use.opened.info.material.size;
     use.opened.a = buf_bytes(&changed);
-    TRY(object_bounds_size(use.opened.a, use.opened.has_info ? &use.opened.info : NULL, before));
+    TRY(object_bounds_size(use.opened.a, info, before));
     e = seal_again(&use.keys->ring, &use.opened, a->at, a->left, &size);
-    TRY(e == ERR_BAD_CONTENT ? ERR_TEMPLATE : e);
+    REQUIRE(e != ERR_BAD_CONTENT, ERR_TEMPLATE);
+    TRY(e);
     answer_add(a, size);
     return answer_copy(a, buf_bytes(&changed));
 }

@@ -171,14 +171,22 @@ static enum err report_event(struct worker *w, struct audit_use use, struct byte
 static enum err note(struct worker *w, const struct core_request *r, enum err e)
 {
     const struct audit_act *act = find_act(r, e);
-    const struct session_keys *keys = act == NULL ? NULL : worker_keys_known(w, r->handle);
+    const struct session_keys *keys = NULL;
+    if (act != NULL) {
+        keys = worker_keys_known(w, r->handle);
+    }
     const struct audit_event *event = &w->audit.event;
     const bool described = event->change != AUDIT_CHANGE_NONE || event->note[0] != '\0';
     struct audit_use use;
     if (keys == NULL) {
         return ERR_OK;
     }
-    const unsigned class = described ? audit_event_class(event) : act->class;
+    unsigned class;
+    if (described) {
+        class = audit_event_class(event);
+    } else {
+        class = act->class;
+    }
     if ((keys->session_info.audit & (class | AUDIT_FIRST)) == 0) {
         return ERR_OK;
     }
@@ -203,12 +211,18 @@ static enum err note(struct worker *w, const struct core_request *r, enum err e)
         TRY(audit_uses_add(w->audit.uses, &use));
     }
     w->audit.flush_needed = w->audit.flush_needed || act->class == AUDIT_KEYMANAGE;
-    return w->audit.defers ? ERR_OK : worker_uses_flush(w);
+    if (w->audit.defers) {
+        return ERR_OK;
+    }
+    return worker_uses_flush(w);
 }
 
 enum err worker_uses_note(struct worker *w, const struct core_request *r, enum err e)
 {
-    const enum err noted = w->audit.noted && e == ERR_OK ? ERR_OK : note(w, r, e);
+    enum err noted = ERR_OK;
+    if (!w->audit.noted || e != ERR_OK) {
+        noted = note(w, r, e);
+    }
     w->audit.noted = false;
     w->audit.event.change = AUDIT_CHANGE_NONE;
     w->audit.event.note[0] = '\0';
@@ -218,7 +232,10 @@ enum err worker_uses_note(struct worker *w, const struct core_request *r, enum e
 
 enum err worker_uses_flush(struct worker *w)
 {
-    const enum err e = w->audit.flush_needed ? report(w, event_flags(w)) : ERR_OK;
+    enum err e = ERR_OK;
+    if (w->audit.flush_needed) {
+        e = report(w, event_flags(w));
+    }
     w->audit.defers = w->audit.flush_needed = false;
     /* If the report failed, these operations fail too, so they must not be logged as successes. */
     for (unsigned i = 0; e != ERR_OK && i < w->audit.uses->count; i++) {

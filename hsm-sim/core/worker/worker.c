@@ -180,8 +180,10 @@ void worker_answer(struct worker *w,
                    struct core_reply *reply)
 {
     struct answer a = { .reply = reply, .at = out, .left = out_size };
-    const worker_handler handler =
-        request->command < CORE_COMMAND_NUMBERS ? handlers[request->command] : NULL;
+    worker_handler handler = NULL;
+    if (request->command < CORE_COMMAND_NUMBERS) {
+        handler = handlers[request->command];
+    }
     const struct core_command_row *row = core_command_find(request->command);
     enum err e = ERR_PROTOCOL;
     memset(reply, 0, sizeof *reply);
@@ -193,11 +195,23 @@ void worker_answer(struct worker *w,
     if (handler != NULL && row != NULL) {
         w->request = request;
         w->approval = 0;
-        e = w->unhealthy ? ERR_SELF_TEST : worker_keys_may(w, row, request->handle);
-        e = e == ERR_OK ? worker_stc_gate(w, row, request) : e;
-        e = e == ERR_OK ? handler(w, request, &a) : e;
-        e = e == ERR_OK ? worker_tags_add(w, request, &a) : e;
-        e = e == ERR_OK && w->approval != 0 ? worker_approval_spend(w, out, &a) : e;
+        if (w->unhealthy) {
+            e = ERR_SELF_TEST;
+        } else {
+            e = worker_keys_may(w, row, request->handle);
+        }
+        if (e == ERR_OK) {
+            e = worker_stc_gate(w, row, request);
+        }
+        if (e == ERR_OK) {
+            e = handler(w, request, &a);
+        }
+        if (e == ERR_OK) {
+            e = worker_tags_add(w, request, &a);
+        }
+        if (e == ERR_OK && w->approval != 0) {
+            e = worker_approval_spend(w, out, &a);
+        }
         w->request = NULL;
     }
     if (ERR_peek_error() != 0) {
@@ -210,7 +224,9 @@ void worker_answer(struct worker *w,
     }
     if (!worker_multibuf_waits(w)) {
         const enum err noted = worker_uses_note(w, request, e);
-        e = e == ERR_OK ? noted : e;
+        if (e == ERR_OK) {
+            e = noted;
+        }
     }
     if (e != ERR_OK) {
         memset(reply, 0, sizeof *reply);

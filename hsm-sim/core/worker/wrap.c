@@ -22,14 +22,19 @@
 static const struct mech_row *find_row(uint64_t mechanism, enum mech_op op)
 {
     const struct mech_row *row = mech_find(mechanism);
-    return row != NULL && row->op[op] != NULL ? row : NULL;
+    if (row != NULL && row->op[op] != NULL) {
+        return row;
+    }
+    return NULL;
 }
 
 /* Returns the default usages of a secret key of this type. */
 static uint32_t default_usage(unsigned type)
 {
-    return mech_key_family(type) == SEAL_KEY_GENERIC ? (uint32_t)(SEAL_SIGN | SEAL_VERIFY)
-                                                     : (uint32_t)(SEAL_ENCRYPT | SEAL_DECRYPT);
+    if (mech_key_family(type) == SEAL_KEY_GENERIC) {
+        return (uint32_t)(SEAL_SIGN | SEAL_VERIFY);
+    }
+    return (uint32_t)(SEAL_ENCRYPT | SEAL_DECRYPT);
 }
 
 /* A wrapped secret carries no type, so each wrapping key is limited to one key type. That is AES,
@@ -109,7 +114,8 @@ static enum err check_trusted(struct key_use *use, const struct core_request *r)
         return ERR_NOT_WRAPPABLE;
     }
     TRY(worker_ask(use->worker, &q, &reply));
-    return reply.number == 1 ? ERR_OK : ERR_NOT_WRAPPABLE;
+    REQUIRE(reply.number == 1, ERR_NOT_WRAPPABLE);
+    return ERR_OK;
 }
 
 /* Returns the wrapping strength. In RSA-AES wrapping, the temporary AES key limits it too. */
@@ -120,7 +126,10 @@ static unsigned strength_of(const struct key_info *k, const struct core_request 
     const bool has_aes_key =
         r->mechanism == CKM_RSA_AES_KEY_WRAP &&
         mechanism_rsa_aes_parse(r->section[CORE_IN(WRAP, parameter)], &p) == ERR_OK;
-    return has_aes_key && p.bits < own ? p.bits : own;
+    if (has_aes_key && p.bits < own) {
+        return p.bits;
+    }
+    return own;
 }
 
 static enum err may_wrap(struct key_use *use, const struct core_request *r, const struct leaving *l)
@@ -142,7 +151,10 @@ static enum err may_wrap(struct key_use *use, const struct core_request *r, cons
     }
     const bool trusted_only =
         k->class == SEAL_CLASS_PUBLIC || (l->info.flags & SEAL_WRAP_WITH_TRUSTED) != 0;
-    return trusted_only ? check_trusted(use, r) : ERR_OK;
+    if (!trusted_only) {
+        return ERR_OK;
+    }
+    return check_trusted(use, r);
 }
 
 enum err worker_wrap(struct worker *w, const struct core_request *r, struct answer *a)
@@ -169,7 +181,10 @@ enum err worker_wrap(struct worker *w, const struct core_request *r, struct answ
     call.out = a->at;
     call.capacity = a->left;
     const enum err e = mech_run(&w->mech, MECH_WRAP, &call);
-    TRY(e == ERR_DATA_LENGTH || e == ERR_DATA_INVALID ? ERR_KEY_SIZE : e);
+    if (e == ERR_DATA_LENGTH || e == ERR_DATA_INVALID) {
+        return ERR_KEY_SIZE;
+    }
+    TRY(e);
     answer_add(a, call.size);
     return ERR_OK;
 }
@@ -196,17 +211,21 @@ static enum err restrict_usage(struct buf *template, unsigned class, uint32_t us
     uint32_t asked = 0, named = 0;
     for (unsigned i = 0; i < ATTRIBUTES_USAGES; i++) {
         bool on = false;
-        named |=
-            attributes_find_bool(buf_bytes(template), attributes_usage_type(i), &on) ? 1u << i : 0u;
-        asked |= on ? 1u << i : 0u;
+        if (attributes_find_bool(buf_bytes(template), attributes_usage_type(i), &on)) {
+            named |= 1u << i;
+        }
+        if (on) {
+            asked |= 1u << i;
+        }
     }
     if ((asked & ~usage) != 0) {
         return ERR_TEMPLATE;
     }
     const uint32_t gets = asked == 0 ? usage & possible & ~named : 0;
     for (unsigned i = 0; i < ATTRIBUTES_USAGES; i++) {
-        TRY((gets & 1u << i) == 0 ? ERR_OK
-                                  : template_put_bool(template, attributes_usage_type(i), true));
+        if ((gets & 1u << i) != 0) {
+            TRY(template_put_bool(template, attributes_usage_type(i), true));
+        }
     }
     return ERR_OK;
 }
@@ -216,8 +235,13 @@ static enum err require_set(struct buf *template, unsigned set)
 {
     uint64_t named = set;
     const enum err e = template_get_u64(buf_bytes(template), CKA_PARAMETER_SET, &named);
-    TRY(e == ERR_NOTFOUND ? template_put_u64(template, CKA_PARAMETER_SET, set) : e);
-    return named == set ? ERR_OK : ERR_TEMPLATE;
+    if (e == ERR_NOTFOUND) {
+        TRY(template_put_u64(template, CKA_PARAMETER_SET, set));
+    } else {
+        TRY(e);
+    }
+    REQUIRE(named == set, ERR_TEMPLATE);
+    return ERR_OK;
 }
 
 static enum err require_curve(struct buf *template, unsigned type, unsigned curve)
@@ -236,7 +260,8 @@ static enum err require_curve(struct buf *template, unsigned type, unsigned curv
         return template_put(template, CKA_EC_PARAMS, bytes_of(params, curve_params(row, params)));
     }
     TRY(object_curve_of(buf_bytes(template), &named));
-    return named == curve ? ERR_OK : ERR_TEMPLATE;
+    REQUIRE(named == curve, ERR_TEMPLATE);
+    return ERR_OK;
 }
 
 /* Whether the key was generated to receive foreign keys of every type. Only an RSA key can be: it
@@ -287,7 +312,10 @@ static enum err decode_private(struct worker *w, struct bytes plain, struct arri
         return ERR_WRAPPED_KEY;
     }
     TRY(require_curve(&v->template, found.type, found.curve));
-    return found.has_usage ? restrict_usage(&v->template, v->object.class, found.usage) : ERR_OK;
+    if (!found.has_usage) {
+        return ERR_OK;
+    }
+    return restrict_usage(&v->template, v->object.class, found.usage);
 }
 
 /* Turns the key's mechanisms, dates and ALWAYS_AUTHENTICATE into a template, to preserve them. */
@@ -371,7 +399,10 @@ static enum err unwrap_bytes(struct key_use *use,
         e = decode_private(w, plain, v);
     }
     worker_scratch_wipe(w);
-    return e == ERR_WRAPPED_KEY ? worker_guess_failed(use, ERR_WRAPPED_KEY) : e;
+    if (e != ERR_WRAPPED_KEY) {
+        return e;
+    }
+    return worker_guess_failed(use, ERR_WRAPPED_KEY);
 }
 
 static enum err begin_arriving(struct key_use *use,
@@ -388,12 +419,14 @@ static enum err begin_arriving(struct key_use *use,
         (void)attributes_find(use->opened.a, ATTRIBUTES_UNWRAP_TEMPLATE, &list);
     }
     TRY(buf_append(&own, list, LIMIT_BLOB));
-    TRY(unwraps_any(use) ? template_remove(&own, CKA_KEY_TYPE) : ERR_OK);
+    if (unwraps_any(use)) {
+        TRY(template_remove(&own, CKA_KEY_TYPE));
+    }
     TRY(object_bounds_merge(r->section[CORE_IN(UNWRAP, template)], buf_bytes(&own), &v->template));
     v->object.template = buf_bytes(&v->template);
     TRY(worker_make_kind(&v->object));
-    return v->object.class >= SEAL_CLASS_PRIVATE ? worker_kind_of(r, &v->object.kind)
-                                                 : ERR_TEMPLATE;
+    REQUIRE(v->object.class >= SEAL_CLASS_PRIVATE, ERR_TEMPLATE);
+    return worker_kind_of(r, &v->object.kind);
 }
 
 /* Checks the policies again, now that the unwrapped key's final attributes are known. */
@@ -435,12 +468,18 @@ enum err worker_unwrap(struct worker *w, const struct core_request *r, struct an
     made.class = v.object.class;
     made.type = v.object.type;
     /* A resumed request has already spent its authorization. */
-    TRY(worker_generator_resumed(w->generator).size > 0 ? key_use_rules(&use, &act)
-                                                        : key_use_check(&use, &act));
+    if (worker_generator_resumed(w->generator).size > 0) {
+        TRY(key_use_rules(&use, &act));
+    } else {
+        TRY(key_use_check(&use, &act));
+    }
     TRY(unwrap_bytes(&use, &act, r->section[CORE_IN(UNWRAP, wrapped)], &v));
     v.object.template = buf_bytes(&v.template);
     TRY(object_begin(&v.object, r->section[CORE_IN(UNWRAP, object_id)]));
     TRY(may_arrive(w, &use, &v.object));
     e = worker_make_from(w, use.keys, &v.object, v.size, a);
-    return e == ERR_ATTRIBUTE || e == ERR_KEY_SIZE ? worker_guess_failed(&use, ERR_WRAPPED_KEY) : e;
+    if (e == ERR_ATTRIBUTE || e == ERR_KEY_SIZE) {
+        return worker_guess_failed(&use, ERR_WRAPPED_KEY);
+    }
+    return e;
 }
