@@ -2,8 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # `make join-scale OBJECTS=896000`: a fourth member joins a cluster with that many objects while keys are being
 # created. The objects are loaded into the three stores offline beforehand (tests/standalone/store_filler.c), and the
-# fourth member fetches them over the network. The last line gives the bytes and seconds of the join, the keys
-# created meanwhile, and the longest pause in key creation.
+# fourth member fetches them over the network. Then its store is truncated, and it repairs itself. The last line gives
+# the bytes, the seconds and the daemon's memory of the join and of the repair, the keys created meanwhile, and the
+# longest pause in key creation.
 # shellcheck source=bench/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/lib/scale.sh
@@ -53,7 +54,18 @@ caught_up() { # succeeds once m4 has reached the leader's recent commit index
 }
 wait_for 900 "m4 to have the state" serves
 wait_for 300 "m4 to catch up" caught_up
-took=$(awk -v a="$joined" -v b="$(date +%s.%N)" 'BEGIN { printf "%.1f", b - a }')
+since() { awk -v a="$1" -v b="$(date +%s.%N)" 'BEGIN { printf "%.1f", b - a }'; }
+peak_mib() { awk '/^VmHWM/ { printf "%.0f", $2 / 1024 }' "/proc/$(daemon_pid m4)/status"; }
+took=$(since "$joined") join_mib=$(peak_mib)
+
+echo "4. m4's store is truncated, and m4 repairs itself"
+end_member m4
+truncate -s $((bytes / 2)) "$DIR/m4/store/$(cat "$DIR/m4/store/CURRENT")/data.mdb"
+restarted=$(date +%s.%N)
+run_member m4
+wait_for 900 "m4 to have the state again" serves
+wait_for 300 "m4 to catch up again" caught_up
+repair_took=$(since "$restarted") repair_mib=$(peak_mib)
 sleep 3
 kill -0 "$maker" 2>/dev/null || fail "the maker of keys ended: $(tail -n 1 "$DIR/errors")"
 kill -TERM "$maker"
@@ -66,4 +78,4 @@ read -r writes gap _ <"$DIR/writes"
 agree() { [ "$(for m in m1 m2 m3 m4; do printf '%s %s\n' "$(member_field "$m" applied)" "$(member_field "$m" digest)"; done | sort -u | wc -l)" -eq 1 ]; }
 wait_for 30 "equal digests of all four" agree
 grep -h 'transfer to m4' "$DIR"/m*/log/*.log | tail -n 1 | sed 's/.*info ringkeepd */   /'
-echo "join-scale objects=$OBJECTS store_bytes=$bytes join_seconds=$took writes=$writes in_seconds=$seconds longest_write_gap_ms=$gap"
+echo "join-scale objects=$OBJECTS store_bytes=$bytes join_seconds=$took join_mib=$join_mib repair_seconds=$repair_took repair_mib=$repair_mib writes=$writes in_seconds=$seconds longest_write_gap_ms=$gap"

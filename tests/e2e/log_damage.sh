@@ -78,7 +78,7 @@ t "m1 is recovered" recover m1 "$(code_of m1)"
 t "check passes on the new log" "$BUILD/ringkeep" check "$DIR/m1"
 start_member m1
 t "m1 leads and is unsealed" authorize m1
-t "the key that was only in the damaged log survives" wait_ok 60 "the key" has_key only-two
+t "the key that was only in the damaged log survives" retry_ok 60 "the key" has_key only-two
 for m in m2 m3; do t "$m is deleted" admin m1 member delete "$m" --po-pin-file "$(pin po)"; done
 
 # -- a cluster of one --
@@ -94,5 +94,5 @@ t "m1 is stopped" stop_member m1
 t "m1 is recovered again" recover m1 "$(code_of m1)"
 start_member m1
 t "m1 leads again" authorize m1
-t "it has its keys" wait_ok 60 "the key" has_key second
+t "it has its keys" retry_ok 60 "the key" has_key second
 e2e_finish

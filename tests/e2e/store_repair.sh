@@ -19,7 +19,7 @@ spoil_keys() { flip_in "$DIR/$bad/tls/member.key" "$(text 'KEY-----
 M')" 70 && halve "$DIR/$bad/tls/server.key" && halve "$DIR/$bad/tls/ca.crt"; }
 t "damaged keys and certificates are replaced" heals 'tls: member.key is damaged' spoil_keys
 clients_at "$bad"
-t "the member serves clients with its new key" wait_ok 20 "a client" "$BUILD/ringkeep" --config "$(at "$bad")" key list demo --pin-file "$(pin demo)"
+t "the member serves clients with its new key" retry_ok 20 "a client" "$BUILD/ringkeep" --config "$(at "$bad")" key list demo --pin-file "$(pin demo)"
 t "the member stops" stop_member "$bad"
 t "the check passes, and lists the repairs" checks 0 'listener_key: tls/server.key is damaged'
 e2e_finish
