@@ -33,6 +33,10 @@ class DamagedMember(Member):
     def is_running(self):
         return self.process is not None and self.process.poll() is None
 
+    def has_given_up(self):
+        """Without its core, a member keeps its daemon running, so that `status` can name the remedy."""
+        return not self.is_running() or "not restarted" in self.log("run").rpartition(" core isolated ")[2]
+
     def check_status(self):
         self.admin("status --check", record=False)
 

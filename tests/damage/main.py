@@ -31,6 +31,8 @@ class Trial:
         def choose():
             member = self.cluster.in_role(self.role, self.random)
             member.let_a_day_pass()
+            if self.subject == "backup":
+                member.admin("backup create")
             if self.file is None or self.file.paths(member.name):
                 return member
             member.stop()
@@ -87,7 +89,7 @@ class Trial:
     def recovers(self):
         """Returns False once the member has given up."""
         def check():
-            if not self.member.is_running():
+            if self.member.has_given_up():
                 return False
             self.member.check_status()
             return True

@@ -122,7 +122,7 @@ static uint8_t segment[16 * SECTOR];
 
 static void write_three_batches(void)
 {
-    uint8_t data[DATA];
+    uint8_t data[DATA] = { 0 };
     const struct log_entry entry = { 1, RAFT_CHANGE, bytes_of(data, sizeof data) };
     struct byte_writer w = writer_of(segment, sizeof segment);
     memset(data, 0x5a, sizeof data);
