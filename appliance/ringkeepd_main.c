@@ -4,7 +4,7 @@
  * talks to the peers (cluster/outside.h). A third thread applies commands.
  *
  * With --check PATH [--json] it checks a configuration file or a stopped member's directories
- * (check.h), and exits.
+ * (check.h), and exits. With --await-space it waits for a full disk (full_disk.h).
  *
  * Exit codes: 0 orderly stop (SIGTERM, SIGINT); 2 configuration or usage error; 75 restart needed;
  * 74 the same, during a stall of the disk, which the next daemon records;
@@ -21,6 +21,7 @@
 
 #include "appliance/admin_listener/listener.h"
 #include "appliance/backup/backup.h"
+#include "appliance/full_disk.h"
 #include "appliance/heartbeat.h"
 #include "appliance/limits.h"
 #include "appliance/task/appliance.h"
@@ -58,6 +59,7 @@
 #define FDS_PER_WORKER 3u
 #define APPLIER_QUEUE 8192u
 #define LEAVE_CHECK_MS 10u
+#define EARLY_FAILURE_MS 30000u /* a failure this soon after the start would repeat */
 
 struct daemon {
     const char *config;
@@ -72,16 +74,37 @@ struct daemon {
     struct heartbeat heartbeat;
     struct stalls stalls;
     uint64_t leave_until_ms; /* 0 until the login attempts have finished */
+    uint64_t started_ms;
 };
+
+static struct daemon this_daemon;
 
 /* -- failures and shutdown -- */
 
-/* Exits so that the launcher restarts us. A local failure must never become a command's outcome. */
+/* The configuration file's base name, since the daemon runs in its directory. */
+static const char *config_name(const struct daemon *d)
+{
+    const char *slash = strrchr(d->config, '/');
+    if (slash == NULL) {
+        return d->config;
+    }
+    return slash + 1;
+}
+
+/* Exits so that the launcher restarts us. A local failure must never become a command's outcome.
+ * A restart frees what a restore or a transfer has left, so only an early failure awaits space. */
 static void fatal(void *arg, const char *reason)
 {
+    const struct daemon *d = &this_daemon;
     (void)arg;
     log_error("this member is stopping: %s", reason);
-    _exit(stall_now() != STALL_NONE ? EXIT_STALLED : EXIT_RESTART);
+    if (stall_now() != STALL_NONE) {
+        _exit(EXIT_STALLED);
+    }
+    if (clock_mono_ms(d->a.clock) - d->started_ms < EARLY_FAILURE_MS && !d->a.restoring) {
+        full_disk_exec(&d->settings, config_name(d), d->heartbeat.fd);
+    }
+    _exit(EXIT_RESTART);
 }
 
 /* Exits after a failure that a restart would not fix; the launcher leaves the member down. */
@@ -175,11 +198,10 @@ static int check_writers(const char *path)
     return fail(EXIT_CONFIG, path, ERR_CONFIG, CHECK_WRITABLE);
 }
 
-/* Reloads the configuration file by its base name, since the daemon runs in its directory. */
 static void on_hangup(uv_signal_t *handle, int number)
 {
     struct daemon *d = handle->data;
-    const char *slash = strrchr(d->config, '/'), *file = slash == NULL ? d->config : slash + 1;
+    const char *file = config_name(d);
     (void)number;
     if (d->a.stopping.begun) {
         return;
@@ -519,6 +541,7 @@ static int start(struct daemon *d, uv_loop_t *loop)
     }
     d->a.loop = loop;
     d->a.clock = clock_system();
+    d->started_ms = clock_mono_ms(d->a.clock);
     d->a.random = random_system();
     d->a.settings = &d->settings;
     d->a.find_at = cluster_override_address;
@@ -555,44 +578,65 @@ static bool wants_check(int argc, char **argv)
            strcmp(argv[1], "--check") == 0;
 }
 
+static int await_space(struct daemon *d)
+{
+    const int code = read_settings(d);
+    if (code != 0) {
+        return code;
+    }
+    (void)start_log(&d->settings);
+    const enum err e = full_disk_await(&d->settings);
+    if (e != ERR_OK) {
+        return fail(EXIT_RESTART, "waiting for disk space", e, NULL);
+    }
+    return EXIT_RESTART;
+}
+
 int main(int argc, char **argv)
 {
-    static struct daemon d;
+    struct daemon *d = &this_daemon;
     static uv_loop_t loop;
     harden();
     if (wants_check(argc, argv)) {
         return check_main(argv[2], argc == 4);
     }
     log_init("ringkeepd", LOG_LEVEL_INFO, false);
+    if (argc == 4 && strcmp(argv[1], "--config") == 0 && strcmp(argv[3], FULL_DISK_OPTION) == 0) {
+        d->config = argv[2];
+        return await_space(d);
+    }
     const bool json = argc > 1 && strcmp(argv[argc - 1], "--json") == 0;
     const int words = json ? argc - 1 : argc;
-    if (asks_for_recovery(words, argv, &d)) {
-        if (read_settings(&d) != 0) {
+    if (asks_for_recovery(words, argv, d)) {
+        if (read_settings(d) != 0) {
             return EXIT_CONFIG;
         }
-        recover_main(&d.settings, words == 5 ? argv[4] : NULL, json);
+        recover_main(&d->settings, words == 5 ? argv[4] : NULL, json);
     }
-    int code = parse_arguments(argc, argv, &d);
+    int code = parse_arguments(argc, argv, d);
     if (code == 0) {
-        code = read_settings(&d);
-    }
-    if (code == 0) {
-        code = start_log(&d.settings);
+        code = read_settings(d);
     }
     if (code == 0) {
-        code = make_directories(&d.settings);
+        code = start_log(&d->settings);
     }
     if (code == 0) {
-        code = start(&d, &loop);
+        code = make_directories(&d->settings);
+    }
+    if (code == 0) {
+        code = start(d, &loop);
+    }
+    if (code == EXIT_RESTART) {
+        full_disk_exec(&d->settings, config_name(d), d->heartbeat.fd);
     }
     if (code != 0) {
         return code;
     }
-    log_info("ringkeepd %s started as member %s", RINGKEEP_VERSION, d.settings.name);
+    log_info("ringkeepd %s started as member %s", RINGKEEP_VERSION, d->settings.name);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     /* Nothing else needs closing: the store's last commit is done, and the Raft log is crash-safe
      * (replica.h). */
-    executor_thread_close(d.applier);
+    executor_thread_close(d->applier);
     log_info("stopped");
     return 0;
 }

@@ -4,6 +4,7 @@
  * one atomic load. */
 #include <string.h>
 
+#include "cluster/log_damage.h"
 #include "cluster/outside.h"
 
 #define REST_MS 20u /* interval between routine updates of known_rest */
@@ -52,6 +53,7 @@ static void collect_rest(struct cluster *c, struct known_rest *r)
     r->count = status_members(c, r->members, LIMIT_MEMBERS);
     transfer_status(c, &r->transfer);
     scrubbing_status(c, &r->scrub, &r->last_scrub);
+    memcpy(r->log_damage, c->health->log_scrub.cause, LOG_CAUSE);
 }
 
 void known_publish(struct cluster *c, bool full)
@@ -145,14 +147,19 @@ void cluster_member_id(const struct cluster *c, uint8_t out[ID_SIZE])
     memcpy(out, known_now(c)->member_id, ID_SIZE);
 }
 
+static struct identity_dirs dirs_of(const struct cluster *c)
+{
+    return (struct identity_dirs){ store_dir(c->o.store), c->raft_dir };
+}
+
 bool cluster_needs_renewal(const struct cluster *c)
 {
-    return renew_is_due(c->raft_dir, known_now(c)->recovery_epoch);
+    return renew_is_due(dirs_of(c), known_now(c)->recovery_epoch);
 }
 
 enum err cluster_renewed(struct cluster *c)
 {
-    return renew_done(c->raft_dir);
+    return renew_done(dirs_of(c));
 }
 
 void cluster_replica_status(const struct cluster *c, struct replica_status *out)
@@ -191,6 +198,11 @@ bool cluster_is_confirmed(const struct cluster *c)
 bool cluster_is_damaged(const struct cluster *c)
 {
     return store_is_damaged(c->o.store) || atomic_load(&c->health->scrubbing.withheld);
+}
+
+const char *cluster_log_damage(const struct cluster *c)
+{
+    return known_rest(c)->log_damage;
 }
 
 bool cluster_is_diverged(const struct cluster *c)

@@ -15,8 +15,7 @@
 #define LIMIT_SCRUB_CHUNK 262144u /* store bytes verified every LIMIT_SCRUB_MS */
 #define LIMIT_SCRUB_MS 100u
 #define LIMIT_SCRUB_URGENT_MS 10000u   /* between two passes that run without pauses */
-#define LIMIT_SCRUB_PEERS_MS 10000u    /* a member that starts damaged waits for its peers */
-#define LIMIT_SCRUB_QUORUM_MS 30000u   /* and this long for a quorum without it */
+#define LIMIT_SCRUB_QUORUM_MS 30000u   /* a member that starts damaged awaits a quorum */
 #define LIMIT_SCRUB_PAUSE_S 600u       /* between two scrub passes */
 #define LIMIT_DIVERGENCE_MS 3000u      /* writes stop after this long in a diverged state */
 #define LIMIT_REPEATED_DAMAGE_S 86400u /* a member damaged twice in this time stays down */

@@ -18,6 +18,7 @@
 #include "cluster/cluster.h"
 #include "cluster/join/internal.h"
 #include "cluster/limits.h"
+#include "raft-glue/log_verdict.h"
 
 /* If the callers' loop stalls for this long, the member counts as not serving. */
 #define OUTSIDE_STALL_MS ((uint64_t)2 * LIMIT_CORE_AWAY_MS)
@@ -49,6 +50,7 @@ struct known_rest {
     struct cluster_member members[LIMIT_MEMBERS];
     struct cluster_transfer transfer;
     struct scrub scrub, last_scrub;
+    char log_damage[LOG_CAUSE];
 };
 struct known {
     pthread_mutex_t lock; /* held only while copying */

@@ -13,6 +13,7 @@
 #include "raft-glue/log_rebuild.h"
 #include "raft-glue/log_repair.h"
 #include "raft-glue/recover.h"
+#include "raft-glue/snapshot_floor.h"
 
 static void add_other(struct cluster_survivor *out,
                       const struct directory_row *row,
@@ -81,7 +82,8 @@ static enum err read_store(struct remains *r, char *text, size_t text_size)
 static enum err check_store(const struct remains *r, char *text, size_t text_size)
 {
     char problem[CLUSTER_TEXT] = "it is marked as damaged";
-    if (r->log.verdict.store_behind) {
+    if (!r->log.verdict.log_lost && !store_is_damaged(r->c.o.store) &&
+        store_is_behind_snapshot(r->applied_index, snapshot_floor(r->c.raft_dir))) {
         return fail_with(
             text, text_size, ERR_CORRUPT,
             "its store is behind its log: recover another member, or restore a backup");
@@ -212,7 +214,7 @@ enum err cluster_recover(struct store *store,
     TRY(remains_read(store, raft_dir, &r, text, text_size));
     struct local_state self = r->c.self;
     memcpy(self.recovery_epoch, recovery_epoch, ID_SIZE);
-    enum err e = renew_mark(raft_dir, recovery_epoch);
+    enum err e = renew_mark((struct identity_dirs){ store_dir(store), raft_dir }, recovery_epoch);
     if (e == ERR_OK) {
         e = local_state_save(store, &self, bytes_of(NULL, 0));
     }

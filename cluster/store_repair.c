@@ -103,8 +103,10 @@ static enum err record(
     }
     repair_note(REPAIR_STORE, "%s/%s", dir, v->cause);
     TRY(store_directory_note_damage(dir, now_s));
-    REQUIRE(v->marked || !store_damage_repeats(before_s, now_s, v->cause, text, text_size),
-            ERR_CORRUPT);
+    if (!v->marked && store_damage_is_recent(before_s, now_s)) {
+        (void)snprintf(text, text_size, "%s; " STORE_DAMAGE_REMEDY, v->cause);
+        return ERR_CORRUPT;
+    }
     return ERR_OK;
 }
 

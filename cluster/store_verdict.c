@@ -3,10 +3,8 @@
  * a few pages: only a sign of damage, or a crash of the last daemon, leads to a full check. */
 #include "cluster/store_verdict.h"
 
-#include <limits.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "cluster/join/internal.h"
 #include "cluster/link/identity_sync.h"
@@ -67,7 +65,7 @@ static bool is_borne_out(const struct trial *t,
     }
     *recovering =
         !bytes_equal(wire_bytes(cluster->recovery_epoch), bytes_of(self->recovery_epoch, ID_SIZE));
-    return !*recovering || renew_is_due(t->dirs.raft, self->recovery_epoch);
+    return !*recovering || renew_is_due(t->dirs, self->recovery_epoch);
 }
 
 /* Decides between an identity row and a file that differ, in a store that has passed the full
@@ -97,6 +95,15 @@ static enum err choose_identity(struct trial *t,
     return ERR_OK;
 }
 
+/* Whether the row differs from the file only in the epoch that a recovery's marker names. */
+static bool is_recovered_row(const struct trial *t, const struct local_state *row)
+{
+    struct local_state expected = t->v->id.self;
+    memcpy(expected.recovery_epoch, row->recovery_epoch, ID_SIZE);
+    return t->v->recovered && memcmp(row, &expected, sizeof expected) == 0 &&
+           !renew_names_other_epoch(t->dirs, row->recovery_epoch);
+}
+
 static enum err compare_identity(struct trial *t, const struct store_view *view)
 {
     struct store_verdict *v = t->v;
@@ -120,8 +127,14 @@ static enum err compare_identity(struct trial *t, const struct store_view *view)
                         identity_contradicts(t->store, &v->id.members, &stored.members));
         return ERR_OK;
     }
-    REQUIRE(!differs || !t->flawed, ERR_CORRUPT);
     if (!differs) {
+        return ERR_OK;
+    }
+    if (t->flawed) {
+        REQUIRE(loaded == ERR_OK && listed == ERR_OK && is_recovered_row(t, &stored.self),
+                ERR_CORRUPT);
+        v->id.self = stored.self;
+        v->wrong_file = true;
         return ERR_OK;
     }
     return choose_identity(t, view, &stored);
@@ -188,7 +201,7 @@ static enum err check_content(struct trial *t)
         return damaged(t, "it waits for another member's state");
     }
     TRY(check_versions(t, view));
-    if (store_view_index(view) < t->snapshot) {
+    if (store_is_behind_snapshot(store_view_index(view), t->snapshot)) {
         (void)snprintf(t->pages.problem, sizeof t->pages.problem,
                        "it ends at %llu, but the Raft snapshot needs %llu",
                        (unsigned long long)store_view_index(view), (unsigned long long)t->snapshot);
@@ -294,14 +307,6 @@ static bool is_new(const struct trial *t, enum err current)
     return v->stores.count == 0 || log_find_file(t->dirs.raft, name) == ERR_NOTFOUND;
 }
 
-/* Whether a recovery has left its marker for an epoch that the identity file does not know. */
-static bool is_recovered(const char *raft_dir, const struct local_state *self)
-{
-    char path[PATH_MAX];
-    (void)snprintf(path, sizeof path, "%s/renew", raft_dir);
-    return access(path, F_OK) == 0 && !renew_is_due(raft_dir, self->recovery_epoch);
-}
-
 enum err store_verdict(struct identity_dirs dirs, bool full, struct store_verdict *out)
 {
     struct trial t = { .v = out, .dirs = dirs, .snapshot = snapshot_floor(dirs.raft) };
@@ -313,7 +318,7 @@ enum err store_verdict(struct identity_dirs dirs, bool full, struct store_verdic
     enum err e = identity_load(dirs, &out->id, out->copies);
     REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
     out->known = out->member = e == ERR_OK;
-    out->recovered = out->known && is_recovered(dirs.raft, &out->id.self);
+    out->recovered = out->known && renew_names_other_epoch(dirs, out->id.self.recovery_epoch);
     out->floor = out->id.index > t.snapshot ? out->id.index : t.snapshot;
     e = ERR_CORRUPT;
     if (current == ERR_OK) {

@@ -296,7 +296,6 @@ static enum err check_segments(struct reading *r)
     unsigned from = 0, to = 0;
     if (r->snapshot != NULL) {
         out->facts.end = (struct rollback_point){ r->snapshot->number[0], out->snapshot };
-        out->facts.snapshot_needs = r->manifest.state_index;
     }
     r->next = out->snapshot + 1;
     select_segments(r, &from, &to);

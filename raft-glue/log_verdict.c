@@ -159,6 +159,4 @@ void log_verdict(const struct log_facts *facts,
     }
     out->log_lost = out->log_cause[0] != '\0';
     out->rejoins = repairing || out->log_lost || out->vote == LOG_VOTE_LOST;
-    out->store_behind = !out->log_lost && !witnesses->store_damaged &&
-                        witnesses->store_index < facts->snapshot_needs;
 }

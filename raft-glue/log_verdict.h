@@ -24,7 +24,6 @@ struct log_vote_file {
 struct log_facts {
     char damage[LOG_CAUSE];    /* the first fault that a crash cannot explain, or empty */
     struct rollback_point end; /* the last entry before any fault, or the snapshot's */
-    uint64_t snapshot_needs;   /* the store index that the snapshot requires */
     struct log_vote_file vote[2];
     bool repairing; /* an earlier process began a repair that has not finished */
 };
@@ -46,8 +45,7 @@ struct log_verdict {
         LOG_VOTE_LOST      /* write `value`, which is only a lower bound */
     } vote;
     struct log_vote value;
-    bool rejoins;      /* the member may have forgotten a promise: replica_options.rejoins */
-    bool store_behind; /* the store lacks what the snapshot covers, and must be replaced */
+    bool rejoins; /* the member may have forgotten a promise: replica_options.rejoins */
     char log_cause[LOG_CAUSE], vote_cause[LOG_CAUSE];
 };
 

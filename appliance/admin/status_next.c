@@ -17,9 +17,12 @@
 #include "appliance/state/tamper.h"
 #include "appliance/task/core_port.h"
 #include "base/core_damage.h"
+#include "base/disk_space.h"
 #include "base/launcher_report.h"
 #include "base/tpm.h"
+#include "cluster/log_damage.h"
 #include "keyring/store/query.h"
+#include "keyring/store/scrub.h"
 #include "proto/role.h"
 
 #include <command.pb-c.h>
@@ -205,11 +208,19 @@ static void put_next_version(struct admin_request *r, const struct status_tally 
 
 /* -- this member --------------------------------------------------------------------------- */
 
-/* Returns the only useful step if the core is not working or there is no cluster, otherwise
- * NULL. */
-static const char *step_before_cluster(const struct appliance *a)
+/* Returns the only useful step if the core is not working or is locked, or there is no cluster,
+ * otherwise NULL. */
+static const char *step_before_cluster(const struct appliance *a, uint32_t core_fault)
 {
     const enum core_state state = appliance_state(a);
+    if (!core_port_answering(a->port) && core_fault_text(core_fault) != NULL) {
+        return core_fault_text(core_fault);
+    }
+    struct tamper_state tamper;
+    tamper_state_now(a, &tamper);
+    if (tamper.next != NULL) {
+        return tamper.next;
+    }
     if (!core_port_answering(a->port)) {
         return "the core does not answer: check that ringkeep-hsm is running, and read its log";
     }
@@ -259,15 +270,50 @@ static bool put_next_without_keys(struct admin_request *r)
 
 static void put_next_data(struct admin_request *r)
 {
+    struct scrub now, last;
+    char text[512];
     if (cluster_is_diverged(r->a->cluster)) {
         admin_text(r, "next",
                    "the members' data has diverged and no majority agrees, so writes wait: start "
                    "the members that are down, or examine each member with 'ringkeep check'");
     }
+    cluster_scrub_status(r->a->cluster, &now, &last);
     if (cluster_is_damaged(r->a->cluster)) {
         admin_text(r, "next",
-                   "this member's data is damaged: it is fetching a copy from another member and "
-                   "serves no clients until then");
+                   "this member's data is damaged, and it serves no clients until it has fetched a "
+                   "copy from a healthy member: start the other members if they are down; if none "
+                   "has an intact store, restore a backup (docs/operations/damage.md)");
+    } else if (scrub_found_damage(&last)) {
+        admin_text(
+            r, "next",
+            "this member's data is damaged, and it serves what it can read until the others "
+            "can replace it: start the other members if they are down; if none has an intact "
+            "store, restore a backup (docs/operations/damage.md)");
+    }
+    const char *cause = cluster_log_damage(r->a->cluster);
+    if (cause[0] != '\0') {
+        (void)snprintf(
+            text, sizeof text,
+            "this member's Raft log is damaged (%s), and is replaced once the others are "
+            "a majority without it: start and unseal them; if they never are, take a "
+            "backup now, and use 'ringkeep cluster recover' after the next stop",
+            cause);
+        admin_text(r, "next", text);
+    }
+}
+
+/* The members' table covers the disks of the store and the log, and the audit log has its own. */
+static void put_next_disks(struct admin_request *r)
+{
+    const char *const directories[] = { r->a->settings->tls, "core" };
+    char text[SETTINGS_PATH + 64];
+    for (size_t i = 0; i < sizeof directories / sizeof directories[0]; i++) {
+        if (disk_is_full(directories[i])) {
+            (void)snprintf(text, sizeof text,
+                           "free disk space for this member's directory %s: the disk is full",
+                           directories[i]);
+            admin_text(r, "next", text);
+        }
     }
 }
 
@@ -330,20 +376,10 @@ static void put_next_tpm(struct admin_request *r, enum tpm_binding binding)
 
 void status_put_next(struct admin_request *r, const struct status_tally *t)
 {
-    struct tamper_state tamper;
     const struct launcher_report launcher = launcher_report_read();
     put_next_restarting(r, launcher.restarting);
-    if (core_fault_text(launcher.core_fault) != NULL && !core_port_answering(r->a->port)) {
-        admin_text(r, "next", core_fault_text(launcher.core_fault));
-        return;
-    }
-    tamper_state_now(r->a, &tamper);
-    const char *only;
-    if (tamper.next != NULL) {
-        only = tamper.next;
-    } else {
-        only = step_before_cluster(r->a);
-    }
+    put_next_disks(r);
+    const char *only = step_before_cluster(r->a, launcher.core_fault);
     if (only != NULL) {
         admin_text(r, "next", only);
         return;

@@ -7,6 +7,7 @@
 #include "appliance/check/report.h"
 #include "base/file.h"
 #include "base/syserr.h"
+#include "base/time_file.h"
 #include "cluster/store_verdict.h"
 #include "keyring/store/scan.h"
 
@@ -92,12 +93,10 @@ static void show_store(struct check_report *r, const char *dir, const struct sto
 
 void check_time_file(struct check_report *r, const char *dir, const char *name)
 {
-    char path[PATH_MAX], text[32] = "";
-    size_t size = 0;
+    char path[PATH_MAX];
+    uint64_t time_s = 0;
     (void)snprintf(path, sizeof path, "%s/%s", dir, name);
-    FD_SCOPED fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd >= 0 && (file_read(fd, text, sizeof text - 1, &size) != ERR_OK || size < 2 ||
-                    strspn(text, "0123456789") != size - 1)) {
+    if (time_file_read(path, &time_s) == ERR_CORRUPT) {
         check_problem(r, CHECK_CONSISTENT, "warning: %s holds no time; the member does without it",
                       path);
     }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tracks the grace periods of soft-deleted keyrings by the boot clock, and saves them to a file of
- * records: keyring id, until_s, seen_ms. */
+ * records: keyring id, until_s, seen_ms. A checksum follows them. Release 0.5.0 writes none, and
+ * ignores it because it is shorter than a record. */
 #include "appliance/periodic/grace.h"
 
 #include <errno.h>
@@ -11,30 +12,51 @@
 #include <unistd.h>
 
 #include "appliance/limits.h"
+#include "base/codec.h"
 #include "base/file.h"
 #include "base/log.h"
+#include "base/repair.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
 
 #define RECORD (ID_SIZE + 16u)
+#define FILE_MAX ((size_t)LIMIT_KEYRINGS * RECORD + REPAIR_CHECKSUM)
 #define DAY_MS 86400000u
+
+static enum err read_entries(struct grace *g, struct bytes file)
+{
+    const struct bytes records = bytes_of(file.data, file.size / RECORD * RECORD);
+    const size_t rest = file.size - records.size;
+    REQUIRE(rest == 0 || (rest == REPAIR_CHECKSUM &&
+                          get_u64(file.data + records.size) == repair_checksum(records)),
+            ERR_CORRUPT);
+    for (struct byte_reader r = reader_of(records); g->count < records.size / RECORD; g->count++) {
+        struct grace_entry *e = &g->entry[g->count];
+        read_bytes(&r, e->keyring_id, ID_SIZE);
+        e->until_s = read_u64(&r);
+        e->seen_ms = read_u64(&r);
+    }
+    return ERR_OK;
+}
 
 void grace_open(struct grace *g, const char *directory, const struct clock *clock)
 {
-    uint8_t record[RECORD];
-    size_t got = 0;
+    size_t size = 0;
     (void)snprintf(g->path, sizeof g->path, "%s/grace", directory);
     g->count = 0;
     g->counted_ms = g->saved_ms = clock_boot_ms(clock);
     FD_SCOPED fd = open(g->path, O_RDONLY | O_CLOEXEC);
-    while (fd >= 0 && g->count < LIMIT_KEYRINGS &&
-           file_read(fd, record, sizeof record, &got) == ERR_OK && got == sizeof record) {
-        struct grace_entry *e = &g->entry[g->count++];
-        memcpy(e->keyring_id, record, ID_SIZE);
-        e->until_s = get_u64(record + ID_SIZE);
-        e->seen_ms = get_u64(record + ID_SIZE + 8);
+    if (fd < 0) {
+        return;
     }
+    uint8_t *file = malloc(FILE_MAX);
+    if (file == NULL || file_read(fd, file, FILE_MAX, &size) != ERR_OK ||
+        read_entries(g, bytes_of(file, size)) != ERR_OK) {
+        log_warn("%s is damaged or unreadable, which delays the purge of deleted keyrings",
+                 g->path);
+    }
+    free(file);
 }
 
 static enum err write_entries(const struct grace *g)
@@ -45,8 +67,11 @@ static enum err write_entries(const struct grace *g)
         memcpy(record, g->entry[i].keyring_id, ID_SIZE);
         put_u64(record + ID_SIZE, g->entry[i].until_s);
         put_u64(record + ID_SIZE + 8, g->entry[i].seen_ms);
-        TRY(buf_append(&data, bytes_of(record, sizeof record), (size_t)LIMIT_KEYRINGS * RECORD));
+        TRY(buf_append(&data, bytes_of(record, sizeof record), FILE_MAX));
     }
+    uint8_t checksum[REPAIR_CHECKSUM];
+    put_u64(checksum, repair_checksum(buf_bytes(&data)));
+    TRY(buf_append(&data, bytes_of(checksum, sizeof checksum), FILE_MAX));
     return file_replace(g->path, buf_bytes(&data), 0600);
 }
 

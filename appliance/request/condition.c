@@ -71,14 +71,13 @@ struct bytes op_condition_replaced(const struct request *r, struct Ringkeep__Obj
         !bytes_equal(wire_bytes(condition.object_id), wire_bytes(m->object_id))) {
         return bytes_of(NULL, 0);
     }
-    const bool exists =
-        query_object(r->view, r->session.keyring_id, m->object_id.data, row) == ERR_OK;
-    if (!exists && condition.handle == 0) {
+    const enum err e = query_object(r->view, r->session.keyring_id, m->object_id.data, row);
+    if (e == ERR_NOTFOUND && condition.handle == 0) {
         return bytes_of(NULL, 0);
     }
     /* Both versions must fit one core request. Records do; other objects need no old blob. */
     const bool fits = m->template_.len + m->envelope.len <= LIMIT_IMPORT_MATERIAL;
-    if (exists && fits && (*row)->handle == condition.handle) {
+    if (e == ERR_OK && fits && (*row)->handle == condition.handle) {
         return wire_bytes((*row)->blob);
     }
     return bytes_of("?", 1);

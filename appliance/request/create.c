@@ -312,34 +312,43 @@ void op_create_propose(struct request *r)
     request_propose(r, &op->origin, RINGKEEP__COMMAND__OP_OBJECTS_CREATE, &m, op_create_outcome);
 }
 
-bool op_create_find(const struct request *r,
-                    const struct command_origin *origin,
-                    struct outcome *out)
+enum err op_create_find(const struct request *r,
+                        const struct command_origin *origin,
+                        struct outcome *out,
+                        bool *found)
 {
     MESSAGE_SCOPED *arena = NULL;
     struct bytes value;
     void *message = NULL;
     const struct bytes key = bytes_of(origin->request_id, ID_SIZE);
-    if (store_get(r->view, STORE_OUTCOMES, key, &value) != ERR_OK ||
-        message_unpack(&ringkeep__outcome_row__descriptor, value, &arena, &message) != ERR_OK) {
-        return false;
+    const enum err e = store_get(r->view, STORE_OUTCOMES, key, &value);
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
     }
+    TRY(e);
+    REQUIRE(message_unpack(&ringkeep__outcome_row__descriptor, value, &arena, &message) == ERR_OK,
+            ERR_CORRUPT);
     const Ringkeep__OutcomeRow *row = message;
     if (!bytes_equal(wire_bytes(row->client), bytes_of(origin->client, 32)) ||
         !bytes_equal(wire_bytes(row->request_hash), bytes_of(origin->request_hash, 32))) {
-        return false; /* a different request reused the id, which the applier will refuse */
+        return ERR_OK; /* a different request reused the id, which the applier will refuse */
     }
     *out = (struct outcome){ .error = err_from_wire(row->error),
                              .index = row->index,
                              .number = row->number };
-    return true;
+    *found = true;
+    return ERR_OK;
 }
 
 bool op_create_remembered(struct request *r)
 {
     const struct create_op *op = r->state;
     struct outcome known;
-    if (!op_create_find(r, &op->origin, &known)) {
+    bool found = false;
+    if (!request_require(r, op_create_find(r, &op->origin, &known, &found))) {
+        return true;
+    }
+    if (!found) {
         return false;
     }
     Ringkeep__ObjectCondition condition;

@@ -41,12 +41,15 @@ enum err op_create_origin(struct request *r,
                           const struct bytes *chunks,
                           unsigned count,
                           struct command_origin *out) MUST_USE;
-/* If the store has an outcome for this request id, replies from that outcome and returns true. */
+/* If the store has an outcome for this request id, replies from that outcome and returns true.
+ * So it does after failing the request, if the store cannot tell. */
 bool op_create_remembered(struct request *r);
-/* Looks up the stored outcome of an earlier attempt at the same write. False if there is none. */
-bool op_create_find(const struct request *r,
-                    const struct command_origin *origin,
-                    struct outcome *out);
+/* Looks up the stored outcome of an earlier attempt at the same write. Sets *found only if there is
+ * one. An error means that the store cannot tell. */
+enum err op_create_find(const struct request *r,
+                        const struct command_origin *origin,
+                        struct outcome *out,
+                        bool *found) MUST_USE;
 /* Returns ERR_ABILITY unless every member supports the algorithms in `needs`. */
 enum err op_create_check_abilities(struct request *r, unsigned needs) MUST_USE;
 /* Copies the objects from a core reply, which has op->count blobs followed by their attributes. */

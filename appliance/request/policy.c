@@ -38,20 +38,22 @@ static void drop_policy(void *state)
 
 /* -- list ---------------------------------------------------------------------------- */
 
-/* Returns the optional algorithms that all members support, which limit the mechanism list. */
-static unsigned abilities_now(const struct request *r)
+/* Finds the optional algorithms that all members support, which limit the mechanism list. */
+static enum err abilities_now(const struct request *r, unsigned *out)
 {
     STORE_VIEW_SCOPED *view = NULL;
-    unsigned all = 0;
-    const bool known =
-        store_view_open(r->a->store, &view) == ERR_OK && query_abilities(view, &all) == ERR_OK;
-    return known ? all : 0;
+    TRY(store_view_open(r->a->store, &view));
+    return query_abilities(view, out);
 }
 
 static void on_policies(struct request *r, enum err e, const struct core_reply *core)
 {
     Ringkeep__Reply reply = RINGKEEP__REPLY__INIT;
     BUF_SCOPED all = { 0 };
+    unsigned abilities = 0;
+    if (e == ERR_OK) {
+        e = abilities_now(r, &abilities);
+    }
     for (unsigned i = 0; e == ERR_OK && i < 3; i++) {
         e = buf_append(&all, core->section[i], 3 * POLICY_VALUES);
     }
@@ -61,7 +63,7 @@ static void on_policies(struct request *r, enum err e, const struct core_reply *
     reply.has_policies = 1;
     reply.policies = wire_data(buf_bytes(&all));
     reply.has_abilities = 1;
-    reply.abilities = abilities_now(r);
+    reply.abilities = abilities;
     request_reply(r, &reply);
 }
 
@@ -241,12 +243,16 @@ void op_policy_set(struct request *r)
     const Ringkeep__PolicySet *m = r->message;
     struct policy_op *op = request_state(r, sizeof *op, drop_policy);
     struct outcome known;
+    bool found = false;
     ROW_SCOPED Ringkeep__KeyringRow *row = NULL;
     if (op == NULL) {
         return;
     }
     enum err e = parse(r, op);
-    if (e == ERR_OK && !m->dry_run && op_create_find(r, &op->origin, &known)) {
+    if (e == ERR_OK && !m->dry_run) {
+        e = op_create_find(r, &op->origin, &known, &found);
+    }
+    if (found) {
         request_settle_remembered(r, &known, on_put);
         return;
     }

@@ -71,6 +71,7 @@ void request_record_edit(struct request *r,
 {
     struct core_request filled = *q;
     struct outcome known;
+    bool found = false;
     uint8_t what[12]; /* identifies the request; omits envelopes, which differ between retries */
     put_u32(what, q->command);
     put_u64(what + 4, q->number);
@@ -82,13 +83,16 @@ void request_record_edit(struct request *r,
     if (e == ERR_OK) {
         e = op_create_origin(r, write, &chunk, 1, &r->edit->origin);
     }
+    if (e == ERR_OK) {
+        e = op_create_find(r, &r->edit->origin, &known, &found);
+    }
     if (e != ERR_OK) {
         record_edit_free(&r->edit);
         cb(r, e, NULL);
         return;
     }
     r->edit->done = (void (*)(void))cb;
-    if (op_create_find(r, &r->edit->origin, &known)) {
+    if (found) {
         request_settle_remembered(r, &known, on_put);
         return;
     }

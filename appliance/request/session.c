@@ -116,28 +116,23 @@ static void fill_map(const struct cluster_member *members,
     }
 }
 
-/* Returns the client's affinity group, which the caller frees, or NULL if it has none. */
-static Ringkeep__AffinityRow *find_affinity(struct request *r, const struct store_view *view)
+/* Finds the client's affinity group, which the caller frees. *out stays NULL if it has none. */
+static enum err find_affinity(struct request *r, Ringkeep__AffinityRow **out)
 {
+    STORE_VIEW_SCOPED *view = NULL;
     ROW_SCOPED Ringkeep__ClientRow *client = NULL;
-    Ringkeep__AffinityRow *group = NULL;
-    if (query_client(view, r->client->spki_hash, &client) != ERR_OK || !client->has_affinity) {
-        return NULL;
+    TRY(store_view_open(r->a->store, &view));
+    enum err e = query_client(view, r->client->spki_hash, &client);
+    if (e == ERR_OK && client->has_affinity) {
+        e = query_affinity(view, client->affinity, out);
     }
-    if (query_affinity(view, client->affinity, &group) == ERR_OK) {
-        return group;
-    }
-    return NULL;
+    REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, e);
+    return ERR_OK;
 }
 
 /* Marks the client's own affinity group in the map. Listing all groups would not fit a frame. */
-static Ringkeep__AffinityRow *fill_affinity(struct request *r, Ringkeep__Map *map)
+static void fill_affinity(const Ringkeep__AffinityRow *group, Ringkeep__Map *map)
 {
-    STORE_VIEW_SCOPED *view = NULL;
-    if (store_view_open(r->a->store, &view) != ERR_OK) {
-        return NULL;
-    }
-    Ringkeep__AffinityRow *group = find_affinity(r, view);
     map->affinity = group == NULL ? NULL : group->name;
     for (size_t i = 0; group != NULL && i < map->n_members * group->n_members; i++) {
         Ringkeep__MapMember *row = map->members[i % map->n_members];
@@ -149,7 +144,6 @@ static Ringkeep__AffinityRow *fill_affinity(struct request *r, Ringkeep__Map *ma
             row->standby = m->standby;
         }
     }
-    return group;
 }
 
 /* Adds the first slots, if the hello has waited for them and a request for them would succeed. The
@@ -189,8 +183,11 @@ static void answer_hello(struct request *r, Ringkeep__CaNews *news, Ringkeep__Li
     map.n_members = count;
     map.members = pointers;
     static char software[] = RINGKEEP_VERSION;
-    ROW_SCOPED Ringkeep__AffinityRow *group = fill_affinity(r, &map); /* the map points into it */
-    (void)group;
+    ROW_SCOPED Ringkeep__AffinityRow *group = NULL; /* the map points into it */
+    if (!request_require(r, find_affinity(r, &group))) {
+        return;
+    }
+    fill_affinity(group, &map);
     reply.has_wall_s = 1;
     reply.wall_s = clock_wall_s(r->a->clock);
     reply.software = software;

@@ -54,8 +54,7 @@ struct rollover {
     /* `current` is the store's SMK id at `index`; `usable` is the next, once workers have it. */
     uint64_t index, serves_ms, changed_ms;
     uint8_t current[ID_SIZE], usable[ID_SIZE];
-    uint8_t saved[2][ID_SIZE]; /* the SMK ids last written to raft/smk-ids */
-    bool rolled;               /* the cluster has replaced an SMK */
+    bool rolled; /* the cluster has replaced an SMK */
     struct rollover_phases phases;
     struct rollover_queue census, records;
     TAILQ_HEAD(, rollover_pass) order;                   /* owns the passes; the first runs next */

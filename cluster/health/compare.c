@@ -13,6 +13,7 @@
 #include "base/syserr.h"
 #include "cluster/health/internal.h"
 #include "cluster/limits.h"
+#include "cluster/link/damage.h"
 
 #define REPAIR_CHECK_MS 500u
 
@@ -134,27 +135,18 @@ static bool others_suffice(struct cluster *c, uint64_t applied)
     return consistent > 0 && consistent * 2 >= voters;
 }
 
-bool compare_was_damaged_lately(const struct cluster *c)
-{
-    const uint64_t now_s = clock_wall_s(c->o.clock);
-    const uint64_t before_s = store_damaged_s(c->o.store);
-    return (now_s > before_s ? now_s - before_s : before_s - now_s) < LIMIT_REPEATED_DAMAGE_S;
-}
-
 void compare_give_up_state(struct cluster *c, const char *why)
 {
     char text[CLUSTER_TEXT];
-    const bool again = compare_was_damaged_lately(c);
-    const enum err e = store_mark_damaged(c->o.store, clock_wall_s(c->o.clock), why);
+    const uint64_t now_s = clock_wall_s(c->o.clock);
+    const bool again = store_damage_is_recent(store_damaged_s(c->o.store), now_s);
+    const enum err e = store_mark_damaged(c->o.store, now_s, why);
     if (e != ERR_OK) {
         log_error("cannot mark the state as damaged: %s", syserr_text(e));
     }
     repair_note(REPAIR_STORE, "%s", why);
     if (c->o.stay_down != NULL && (e != ERR_OK || again)) {
-        (void)snprintf(text, sizeof text,
-                       "%s; it was damaged before: test this machine's memory and disk, then "
-                       "start the member again",
-                       why);
+        (void)snprintf(text, sizeof text, "%s; " STORE_DAMAGE_REMEDY, why);
         c->o.stay_down(c->o.arg, text);
     }
     (void)snprintf(text, sizeof text, "%s; it will restart and fetch another member's state", why);

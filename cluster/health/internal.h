@@ -29,7 +29,6 @@ void compare_tick(struct cluster *c, uint64_t now_ms);
 bool compare_exit_damaged(struct cluster *c, uint64_t applied, const char *why);
 /* Marks the state as damaged and exits, whether or not the others can continue. */
 void compare_give_up_state(struct cluster *c, const char *why);
-bool compare_was_damaged_lately(const struct cluster *c); /* then it stays down after giving up */
 
 /* -- background store verification: scrubbing.c -- */
 
@@ -37,7 +36,7 @@ struct scrubbing {
     bool busy; /* the applier thread owns `now`, `ended` and `restart` */
     bool ended, restart;
     bool urgent;          /* the current pass follows a suspicion, and runs without pauses */
-    atomic_bool withheld; /* reads may be wrong, and another member can serve; any thread */
+    atomic_bool withheld; /* reads may be wrong, and there are other members; any thread */
     unsigned suspicions;  /* scrub_suspicions when the last urgent pass began */
     uint64_t reported;    /* the last pass whose damage was logged */
     uint64_t started_ms;

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "cluster/health/internal.h"
 #include "cluster/limits.h"
+#include "cluster/link/damage.h"
 
 static void read_chunk(void *arg, struct store_txn *open)
 {
@@ -33,26 +34,35 @@ static void log_damaged_rows(const struct scrub *g)
     }
 }
 
-/* Raft's configuration counts too, because the damage may hide the members' rows. */
-static bool has_peers(struct cluster *c)
+/* Whether no other member can have a copy of the state. Raft's configuration counts too, because
+ * the damage may hide the members' rows. After a recovery the rows of the lost members remain, but
+ * this member is the only voter, and has heard from none of them in its epoch. */
+static bool is_alone(struct cluster *c)
 {
     struct replica_server server[LIMIT_MEMBERS];
-    return c->peer_count > 0 || replica_servers(c->replica, server, LIMIT_MEMBERS) > 1;
+    struct replica_status raft;
+    const unsigned n = replica_servers(c->replica, server, LIMIT_MEMBERS);
+    if (c->peer_count == 0 && n <= 1) {
+        return true;
+    }
+    for (unsigned i = 0; i < n; i++) {
+        if (server[i].raft_id != c->self.raft_id && server[i].vote == REPLICA_VOTER) {
+            return false;
+        }
+    }
+    for (unsigned i = 0; i < c->peer_count; i++) {
+        struct rollback_claim heard;
+        if (replica_known(c->replica, c->peers[i]->row.raft_id, &heard)) {
+            return false;
+        }
+    }
+    cluster_raft_status(c, &raft);
+    return raft.role == REPLICA_LEADER;
 }
 
 static bool is_sound(const struct peer *p)
 {
     return peer_is_alive(p) && p->authorized && !p->damaged && !p->differs;
-}
-
-static bool has_sound_peer(const struct cluster *c)
-{
-    for (unsigned i = 0; i < c->peer_count; i++) {
-        if (is_sound(c->peers[i])) {
-            return true;
-        }
-    }
-    return false;
 }
 
 /* A damaged member row can keep a healthy peer out of reach forever. A member that started damaged
@@ -62,7 +72,7 @@ static bool has_waited_enough(struct cluster *c, uint64_t leader_id)
 {
     return scrub_reads_are_unchecked(c->o.store) && is_sound(peer_find(c, leader_id)) &&
            cluster_now_ms(c) - c->health->scrubbing.started_ms >= LIMIT_SCRUB_QUORUM_MS &&
-           !compare_was_damaged_lately(c);
+           !store_damage_is_recent(store_damaged_s(c->o.store), clock_wall_s(c->o.clock));
 }
 
 /* Exits if the last pass found damage. Retried at each tick until the others can continue alone. */
@@ -95,7 +105,13 @@ static void evaluate(struct cluster *c)
     if (!first) {
         return;
     }
-    if (has_peers(c)) {
+    if (!is_alone(c) && scrub_reads_are_unchecked(c->o.store)) {
+        log_error("%s; it refuses clients until it has another member's state: start the others, "
+                  "or restore a backup",
+                  why);
+        return;
+    }
+    if (!is_alone(c)) {
         log_error(
             "%s; it keeps serving until the other members have a quorum without it, but sends "
             "clients to a sound member where it may be wrong",
@@ -124,13 +140,11 @@ static void evaluate_stuck(struct cluster *c)
 }
 
 /* A store that was already damaged at startup has no fingerprints, so any answer may be wrong.
- * Clients are refused while another member serves, or may not have been heard yet. */
-static void update_withheld(struct cluster *c, uint64_t now_ms)
+ * Silence does not show that the others are down, so only a member that is alone serves. */
+static void update_withheld(struct cluster *c)
 {
-    struct scrubbing *s = &c->health->scrubbing;
-    const bool unheard = now_ms - s->started_ms < LIMIT_SCRUB_PEERS_MS || c->peer_count == 0;
-    const bool others = has_sound_peer(c) || (unheard && has_peers(c));
-    atomic_store(&s->withheld, others && scrub_reads_are_unchecked(c->o.store));
+    atomic_store(&c->health->scrubbing.withheld,
+                 scrub_reads_are_unchecked(c->o.store) && !is_alone(c));
 }
 
 static void read_next(struct cluster *c, uint64_t now_ms);
@@ -206,7 +220,7 @@ void scrubbing_tick(struct cluster *c, uint64_t now_ms)
     const bool soon = c->health->compare.divergence_since_ms != 0; /* diverged: do not pause */
     evaluate(c);
     evaluate_stuck(c);
-    update_withheld(c, now_ms);
+    update_withheld(c);
     if (store_is_damaged(c->o.store)) {
         s->suspicions = scrub_suspicions(c->o.store); /* they do not concern the next state */
         return;

@@ -5,6 +5,7 @@
 #ifndef RINGKEEP_CLUSTER_JOIN_INTERNAL_H
 #define RINGKEEP_CLUSTER_JOIN_INTERNAL_H
 
+#include "cluster/link/identity.h"
 #include "cluster/transfer/internal.h"
 #include "raft-glue/log_check.h"
 
@@ -107,9 +108,11 @@ void recover_tick(struct cluster *c, uint64_t now_ms);
 enum err recover_stored_epoch(struct store *store, uint8_t out[ID_SIZE]) MUST_USE;
 
 /* Durably records that the member must renew its ticket key in this recovery epoch. */
-enum err renew_mark(const char *raft_dir, const uint8_t recovery_epoch[ID_SIZE]) MUST_USE;
-bool renew_is_due(const char *raft_dir, const uint8_t recovery_epoch[ID_SIZE]);
-enum err renew_done(const char *raft_dir) MUST_USE;
+enum err renew_mark(struct identity_dirs dirs, const uint8_t recovery_epoch[ID_SIZE]) MUST_USE;
+bool renew_is_due(struct identity_dirs dirs, const uint8_t recovery_epoch[ID_SIZE]);
+/* Whether a recovery has run that this epoch predates. */
+bool renew_names_other_epoch(struct identity_dirs dirs, const uint8_t recovery_epoch[ID_SIZE]);
+enum err renew_done(struct identity_dirs dirs) MUST_USE;
 
 struct join_state {
     struct join *join; /* our own join in progress, or NULL */

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tracks the ticket key renewal that must follow a recovery before any client is served, so that
- * tickets from the lost part of the history are useless. A marker file beside the log holds the
- * recovery epoch. It is written before the local state names that epoch, and deleted once the core
- * has renewed the key. An unreadable marker counts as due. */
+ * tickets from the lost part of the history are useless. A marker file holds the recovery epoch. It
+ * is written before the local state names that epoch, and deleted once the core has renewed the
+ * key. There is one beside the log and one beside the store, and either makes the renewal due, as
+ * does an unreadable one. Release 0.5.0 knows only the first. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -13,36 +14,64 @@
 #include "base/syserr.h"
 #include "cluster/join/internal.h"
 
-static void path_of(const char *raft_dir, const char *name, char out[CLUSTER_PATH + 16])
+enum marker { MARKER_NONE, MARKER_UNREADABLE, MARKER_THIS_EPOCH, MARKER_OTHER_EPOCH };
+
+static const char *path_of(const char *dir, char out[PATH_MAX])
 {
-    (void)snprintf(out, CLUSTER_PATH + 16, "%s/%s", raft_dir, name);
+    (void)snprintf(out, PATH_MAX, "%s/renew", dir);
+    return out;
 }
 
-enum err renew_mark(const char *raft_dir, const uint8_t recovery_epoch[ID_SIZE])
+enum err renew_mark(struct identity_dirs dirs, const uint8_t recovery_epoch[ID_SIZE])
 {
-    char path[CLUSTER_PATH + 16];
-    path_of(raft_dir, "renew", path);
-    return file_replace(path, bytes_of(recovery_epoch, ID_SIZE), 0600);
+    char path[PATH_MAX];
+    TRY(file_replace(path_of(dirs.raft, path), bytes_of(recovery_epoch, ID_SIZE), 0600));
+    return file_replace(path_of(dirs.store, path), bytes_of(recovery_epoch, ID_SIZE), 0600);
 }
 
-bool renew_is_due(const char *raft_dir, const uint8_t recovery_epoch[ID_SIZE])
+static enum marker read_marker(const char *dir, const uint8_t recovery_epoch[ID_SIZE])
 {
-    char path[CLUSTER_PATH + 16];
+    char path[PATH_MAX];
     uint8_t found[ID_SIZE];
-    path_of(raft_dir, "renew", path);
-    const int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        return errno != ENOENT;
+    FD_SCOPED fd = open(path_of(dir, path), O_RDONLY | O_CLOEXEC);
+    if (fd < 0 && errno == ENOENT) {
+        return MARKER_NONE;
     }
-    const bool complete = read(fd, found, sizeof found) == (ssize_t)sizeof found;
-    (void)close(fd);
-    return !complete || memcmp(found, recovery_epoch, ID_SIZE) == 0;
+    if (fd < 0 || read(fd, found, sizeof found) != (ssize_t)sizeof found) {
+        return MARKER_UNREADABLE;
+    }
+    if (memcmp(found, recovery_epoch, ID_SIZE) == 0) {
+        return MARKER_THIS_EPOCH;
+    }
+    return MARKER_OTHER_EPOCH;
 }
 
-enum err renew_done(const char *raft_dir)
+static bool has_marker(struct identity_dirs dirs, const uint8_t epoch[ID_SIZE], enum marker kind)
 {
-    char path[CLUSTER_PATH + 16];
-    path_of(raft_dir, "renew", path);
-    REQUIRE(unlink(path) == 0 || errno == ENOENT, syserr("remove %s", path));
+    return read_marker(dirs.raft, epoch) == kind || read_marker(dirs.store, epoch) == kind;
+}
+
+bool renew_is_due(struct identity_dirs dirs, const uint8_t recovery_epoch[ID_SIZE])
+{
+    return has_marker(dirs, recovery_epoch, MARKER_THIS_EPOCH) ||
+           has_marker(dirs, recovery_epoch, MARKER_UNREADABLE);
+}
+
+bool renew_names_other_epoch(struct identity_dirs dirs, const uint8_t recovery_epoch[ID_SIZE])
+{
+    return has_marker(dirs, recovery_epoch, MARKER_OTHER_EPOCH) &&
+           !has_marker(dirs, recovery_epoch, MARKER_THIS_EPOCH);
+}
+
+static enum err remove_marker(const char *dir)
+{
+    char path[PATH_MAX];
+    REQUIRE(unlink(path_of(dir, path)) == 0 || errno == ENOENT, syserr("remove %s", path));
     return file_sync_name(path);
+}
+
+enum err renew_done(struct identity_dirs dirs)
+{
+    TRY(remove_marker(dirs.store));
+    return remove_marker(dirs.raft);
 }

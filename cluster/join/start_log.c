@@ -61,30 +61,14 @@ static void note_repairs(struct cluster *c, const struct log_examination *x)
     }
 }
 
-static enum err replace_store(struct cluster *c, const struct log_examination *x)
-{
-    char why[CLUSTER_TEXT];
-    (void)snprintf(why, sizeof why, "the store is behind the log, whose snapshot needs entry %llu",
-                   (unsigned long long)x->check.facts.snapshot_needs);
-    TRY(store_mark_damaged(c->o.store, clock_wall_s(c->o.clock), why));
-    repair_note(REPAIR_STORE, "%s", why);
-    return ERR_OK;
-}
-
 /* Nothing is changed on a member that has nobody to ask. */
 static enum err refuse_alone(const struct log_verdict *v, char *text, size_t text_size)
 {
     const char *cause = v->log_lost ? v->log_cause : v->vote_cause;
-    if (v->store_behind) {
-        (void)snprintf(text, text_size,
-                       "the store is behind the log, and no other member has a copy: put the "
-                       "newest store back, or restore a backup");
-    } else {
-        (void)snprintf(text, text_size,
-                       "raft: %s; no other member has a copy: run ringkeep cluster recover with "
-                       "this member's configuration file, which builds a new log from the store",
-                       cause[0] != '\0' ? cause : "a repair of the log has not finished");
-    }
+    (void)snprintf(text, text_size,
+                   "raft: %s; no other member has a copy: run ringkeep cluster recover with "
+                   "this member's configuration file, which builds a new log from the store",
+                   cause[0] != '\0' ? cause : "a repair of the log has not finished");
     return ERR_CORRUPT;
 }
 
@@ -92,10 +76,7 @@ static enum err carry_out(struct cluster *c, const struct log_examination *x)
 {
     TRY(log_repair(c->raft_dir, &x->check, &x->verdict));
     note_repairs(c, x);
-    if (!x->verdict.store_behind) {
-        return ERR_OK;
-    }
-    return replace_store(c, x);
+    return ERR_OK;
 }
 
 /* Returns the members, or none if this member is not among them. Valid until the next call. */
@@ -114,7 +95,7 @@ enum err start_log_repair(struct cluster *c, bool *rejoins, char *text, size_t t
     struct log_examination x;
     const struct directory *members = load_members(c);
     enum err e = start_log_examine(c, members, &x);
-    if (e == ERR_OK && members->count == 1 && (x.verdict.rejoins || x.verdict.store_behind)) {
+    if (e == ERR_OK && members->count == 1 && x.verdict.rejoins) {
         return refuse_alone(&x.verdict, text, text_size);
     }
     if (e == ERR_OK) {

@@ -5,12 +5,12 @@
 #define RINGKEEP_CLUSTER_LINK_DAMAGE_H
 
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
-/* Whether damage at now_s follows that at before_s too closely. If so, `text` gets the cause and
- * the remedy. */
-bool store_damage_repeats(
-    uint64_t before_s, uint64_t now_s, const char *cause, char *text, size_t text_size);
+/* Whether damage at now_s follows that at before_s too closely. */
+bool store_damage_is_recent(uint64_t before_s, uint64_t now_s);
+
+#define STORE_DAMAGE_REMEDY                                                                        \
+    "it was damaged before: test this machine's memory and disk, then start the member again"
 
 #endif

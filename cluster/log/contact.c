@@ -7,9 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/file.h"
 #include "base/log.h"
-#include "base/parse.h"
+#include "base/time_file.h"
 #include "cluster/limits.h"
 #include "cluster/log/internal.h"
 
@@ -22,10 +21,9 @@ static void path_of(const struct cluster *c, const char *name, char out[CLUSTER_
  * only make the state look older. */
 static void save_contact_time(struct cluster *c)
 {
-    char path[CLUSTER_PATH + 16], text[32];
+    char path[CLUSTER_PATH + 16];
     path_of(c, "confirmed", path);
-    (void)snprintf(text, sizeof text, "%llu\n", (unsigned long long)c->log->contact.wall_s);
-    if (file_save(path, bytes_of_text(text), 0600, FILE_SOLE_WRITER | FILE_NO_SYNC) != ERR_OK) {
+    if (time_file_save(path, c->log->contact.wall_s) != ERR_OK) {
         log_warn("cannot write %s (%s): after a restart, this member may consider its state staler "
                  "than it is",
                  path, strerror(errno));
@@ -34,14 +32,10 @@ static void save_contact_time(struct cluster *c)
 
 void contact_open(struct cluster *c)
 {
-    char path[CLUSTER_PATH + 16], text[32] = "";
+    char path[CLUSTER_PATH + 16];
     path_of(c, "confirmed", path);
-    FILE *f = fopen(path, "re");
-    if (f != NULL && fgets(text, sizeof text, f) != NULL) {
-        c->log->contact.wall_s = decimal_prefix(text, NULL);
-    }
-    if (f != NULL) {
-        (void)fclose(f);
+    if (time_file_read(path, &c->log->contact.wall_s) == ERR_CORRUPT) {
+        log_warn("%s is damaged: the state counts as stale until a majority confirms it", path);
     }
 }
 

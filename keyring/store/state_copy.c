@@ -9,16 +9,7 @@
 #include "base/repair.h"
 #include "keyring/store/fingerprint.h"
 
-#define STATE_SIZE (16u + DIGEST_SIZE)
-#define CHANGES_SIZE 16u
-#define HASHED_SIZE (STATE_SIZE + CHANGES_SIZE + 8u)
-
 static const char copy_key[] = "state.copy";
-
-struct copy {
-    uint8_t state[STATE_SIZE], changes[CHANGES_SIZE];
-    uint64_t local_sum;
-};
 
 /* Returns an empty span for a row that is missing or unreadable. */
 static struct bytes get(const struct store_env *env, MDB_txn *txn, const char *name)
@@ -39,43 +30,47 @@ static enum err put(const struct store_env *env, MDB_txn *txn, const char *name,
 
 /* Whether only an older release can have moved the state on since the copy. Damage alters a single
  * field, while a command changes the index and something else. */
-static bool is_outdated(const struct copy *c, struct bytes state, struct bytes changes)
+static bool is_outdated(const struct state_copy *c, struct bytes state, struct bytes changes)
 {
-    if (state.size != STATE_SIZE || get_u64(state.data) <= get_u64(c->state)) {
+    if (state.size != STATE_COPY_STATE || get_u64(state.data) <= get_u64(c->state)) {
         return false;
     }
-    return memcmp(state.data + 8, c->state + 8, STATE_SIZE - 8) != 0 ||
-           (changes.size == CHANGES_SIZE && get_u64(changes.data) == get_u64(state.data));
+    return memcmp(state.data + 8, c->state + 8, STATE_COPY_STATE - 8) != 0 ||
+           (changes.size == STATE_COPY_CHANGES && get_u64(changes.data) == get_u64(state.data));
 }
 
-/* Returns false unless there is an intact, current copy. */
-static bool read_copy(const struct store_env *env, MDB_txn *txn, struct copy *out)
+bool state_copy_decode(struct bytes row, struct state_copy *out)
 {
-    const struct bytes row = get(env, txn, copy_key);
     struct byte_reader r = reader_of(row);
     read_bytes(&r, out->state, sizeof out->state);
     read_bytes(&r, out->changes, sizeof out->changes);
     out->local_sum = read_u64(&r);
     const uint64_t hash = read_u64(&r);
-    return reader_done(&r) && hash == fingerprint_hash(0, bytes_of(row.data, HASHED_SIZE)) &&
+    return reader_done(&r) && hash == fingerprint_hash(0, bytes_of(row.data, STATE_COPY_HASHED));
+}
+
+/* Returns false unless there is an intact, current copy. */
+static bool read_copy(const struct store_env *env, MDB_txn *txn, struct state_copy *out)
+{
+    return state_copy_decode(get(env, txn, copy_key), out) &&
            !is_outdated(out, get(env, txn, "state"), get(env, txn, "changes"));
 }
 
-static bool rows_match(const struct store_env *env, MDB_txn *txn, const struct copy *c)
+static bool rows_match(const struct store_env *env, MDB_txn *txn, const struct state_copy *c)
 {
-    return bytes_equal(get(env, txn, "state"), bytes_of(c->state, STATE_SIZE)) &&
-           bytes_equal(get(env, txn, "changes"), bytes_of(c->changes, CHANGES_SIZE));
+    return bytes_equal(get(env, txn, "state"), bytes_of(c->state, STATE_COPY_STATE)) &&
+           bytes_equal(get(env, txn, "changes"), bytes_of(c->changes, STATE_COPY_CHANGES));
 }
 
 enum err state_copy_restore(struct store_env *env, MDB_txn *txn)
 {
-    struct copy c;
+    struct state_copy c;
     if (!read_copy(env, txn, &c) || rows_match(env, txn, &c)) {
         return ERR_OK;
     }
-    REQUIRE(get(env, txn, "state").size == STATE_SIZE, ERR_CORRUPT);
-    TRY(put(env, txn, "state", (MDB_val){ STATE_SIZE, c.state }));
-    TRY(put(env, txn, "changes", (MDB_val){ CHANGES_SIZE, c.changes }));
+    REQUIRE(get(env, txn, "state").size == STATE_COPY_STATE, ERR_CORRUPT);
+    TRY(put(env, txn, "state", (MDB_val){ STATE_COPY_STATE, c.state }));
+    TRY(put(env, txn, "changes", (MDB_val){ STATE_COPY_CHANGES, c.changes }));
     if (env->store->env == NULL) { /* in a staged store, the damage is another member's */
         repair_note(REPAIR_STORE, "the store's index, cluster time or digest was damaged, and is "
                                   "restored from its second copy");
@@ -99,7 +94,7 @@ static enum err add_table(struct store_view *v, enum store_table table)
 
 enum err state_copy_begin(struct store_view *v)
 {
-    struct copy c;
+    struct state_copy c;
     if (read_copy(v->env, v->txn, &c)) {
         v->local_sum = c.local_sum;
         return ERR_OK;
@@ -115,7 +110,7 @@ enum err state_copy_begin(struct store_view *v)
 
 enum err state_copy_write(const struct store_view *v)
 {
-    uint8_t row[HASHED_SIZE + 8];
+    uint8_t row[STATE_COPY_HASHED + 8];
     struct byte_writer w = writer_of(row, sizeof row);
     write_u64(&w, v->index);
     write_u64(&w, v->stamp);
@@ -123,13 +118,13 @@ enum err state_copy_write(const struct store_view *v)
     write_u64(&w, v->index);
     write_u64(&w, v->env->changes_since);
     write_u64(&w, v->local_sum);
-    write_u64(&w, fingerprint_hash(0, bytes_of(row, HASHED_SIZE)));
+    write_u64(&w, fingerprint_hash(0, bytes_of(row, STATE_COPY_HASHED)));
     return put(v->env, v->txn, copy_key, (MDB_val){ sizeof row, row });
 }
 
 bool state_copy_agrees(const struct store_view *v, uint64_t local_sum)
 {
-    struct copy c;
+    struct state_copy c;
     if (v->cursors != NULL) {
         return v->local_sum == local_sum;
     }

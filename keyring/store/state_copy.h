@@ -8,6 +8,17 @@
 
 #include "keyring/store/internal.h"
 
+#define STATE_COPY_STATE (16u + DIGEST_SIZE)
+#define STATE_COPY_CHANGES 16u
+#define STATE_COPY_HASHED (STATE_COPY_STATE + STATE_COPY_CHANGES + 8u) /* all but the hash */
+
+struct state_copy {
+    uint8_t state[STATE_COPY_STATE], changes[STATE_COPY_CHANGES];
+    uint64_t local_sum;
+};
+
+/* Returns false unless the row is intact. */
+bool state_copy_decode(struct bytes row, struct state_copy *out);
 /* Restores damaged values from the copy while a store is opened. ERR_CORRUPT: their row is lost. */
 enum err state_copy_restore(struct store_env *env, MDB_txn *txn) MUST_USE;
 /* Loads the writer's `local_sum`, or computes it if there is no current copy. */

@@ -37,7 +37,7 @@ t "m3 stops" stop_member m3
 t "m1 stops" stop_member m1
 t "the settings' attributes are damaged at m1" flip m1 "$settings" attributes
 start_member m1
-t "m1 finds the damage at startup" wait_ok 60 "the scrub" log_has m1 'it keeps serving until'
+t "m1 finds the damage at startup" wait_ok 60 "the scrub" log_has m1 'it refuses clients until'
 t "the retired version stays retired after the restart" refused_text 1 'version' decrypts_old m1
 t "the listing is complete after the restart" lists_all m1
 

@@ -61,7 +61,7 @@ t "digests agree after the bit rot is repaired" digests_agree
 bad=$first
 again() { stop_member "$one" && stop_member "$bad" && breaks "$bad" frame && start_member "$bad"; }
 t "a member is damaged a second time while another is down" again
-t "the damaged member keeps serving while the quorum needs it" wait_ok 60 "it says so" log_has "$bad" 'it keeps serving until the other members have a quorum'
+t "the damaged member keeps running while the quorum needs it" wait_ok 60 "it says so" log_has "$bad" 'it refuses clients until it has another'
 start_member "$one"
 t "the damaged member stops once the other member is back" wait_ok 60 "it is down" no_daemon "$bad"
 t "the twice-damaged member advises testing the machine" logs "$bad" 'will not be restarted: .*test this machine'

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Fuzzes the readers of a store's pages and of the identity file. */
+/* Fuzzes the readers of a store's pages, of its row `state.copy`, and of the identity file. */
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -7,7 +7,9 @@
 #include "base/codec.h"
 #include "base/file.h"
 #include "cluster/link/identity.h"
+#include "keyring/store/fingerprint.h"
 #include "keyring/store/pages.h"
+#include "keyring/store/state_copy.h"
 #include "tests/fuzz/fuzz.h"
 
 #define PAGE 512u
@@ -29,6 +31,24 @@ static void fuzz_identity(struct bytes content)
     }
 }
 
+static void fuzz_state_copy(struct bytes content)
+{
+    uint8_t row[STATE_COPY_HASHED + 8];
+    struct state_copy copy;
+    fuzz_must(!state_copy_decode(content, &copy) || content.size == sizeof row,
+              "a copy has one size");
+    if (content.size <= STATE_COPY_HASHED) {
+        return;
+    }
+    memcpy(row, content.data, STATE_COPY_HASHED);
+    put_u64(row + STATE_COPY_HASHED, fingerprint_hash(0, bytes_of(row, STATE_COPY_HASHED)));
+    fuzz_must(state_copy_decode(bytes_of(row, sizeof row), &copy) &&
+                  memcmp(copy.state, row, sizeof copy.state) == 0,
+              "an intact copy is read");
+    row[content.data[STATE_COPY_HASHED] % sizeof row] ^= (uint8_t)(1u << content.size % 8);
+    fuzz_must(!state_copy_decode(bytes_of(row, sizeof row), &copy), "a flipped bit is refused");
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct store_pages pages;
@@ -39,6 +59,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     fuzz_must(e != ERR_OK || store_pages_check(fd, false, &pages) == ERR_OK,
               "a partial check passes what a full one does");
     fuzz_identity(bytes_of(data, size));
+    fuzz_state_copy(bytes_of(data, size));
     return 0;
 }
 

@@ -6,6 +6,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "cluster/link/identity_sync.h"
 #include "cluster/log/internal.h"
 #include "keyring/store/query.h"
 #include "peer.pb-c.h"
@@ -66,6 +67,14 @@ void rollback_sync_fill_hello(struct cluster *c, uint64_t to_raft_id, void *hell
     (void)c;
     (void)to_raft_id;
     (void)hello;
+}
+
+/* A simulated member has no identity file, and its member rows are never damaged. */
+bool identity_follow(struct cluster *c, const struct directory *rows)
+{
+    (void)c;
+    (void)rows;
+    return true;
 }
 
 void rollback_sync_hello(struct cluster *c, const struct directory_row *from, const void *hello)

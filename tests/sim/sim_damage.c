@@ -6,6 +6,7 @@
  * Damage often follows a phase in which commits depend on the victim, and is followed by the
  * leader's death. It also strikes members that are being repaired. */
 #include "raft-glue/limits.h"
+#include "raft-glue/snapshot_floor.h"
 #include "tests/sim/sim.h"
 
 #include <stdio.h>
@@ -174,8 +175,7 @@ void sim_damage_hurt(struct sim_member *v)
 static void read_facts(const struct sim_member *m, struct log_facts *facts)
 {
     const struct sim_disk *d = &m->disk;
-    *facts =
-        (struct log_facts){ .repairing = d->repairing, .snapshot_needs = sim_snapshot_needs(m) };
+    *facts = (struct log_facts){ .repairing = d->repairing };
     memcpy(facts->vote, d->votes, sizeof d->votes);
     if (d->corrupt) {
         (void)snprintf(facts->damage, sizeof facts->damage, "a batch does not match its checksum");
@@ -203,7 +203,7 @@ static void mark_store(const struct sim_member *m)
 }
 
 /* Follows the steps of log_repair, with a possible crash between them. */
-static void repair(struct sim_member *m, const struct log_verdict *v)
+static void repair(struct sim_member *m, const struct log_verdict *v, bool store_behind)
 {
     struct sim_disk *d = &m->disk;
     d->repairing = d->repairing || v->rejoins;
@@ -221,7 +221,7 @@ static void repair(struct sim_member *m, const struct log_verdict *v)
     if (v->log_lost) {
         drop_log(d);
     }
-    if (v->store_behind) {
+    if (store_behind) {
         mark_store(m);
     }
     sim_death_point();
@@ -243,7 +243,9 @@ bool sim_damage_examine(struct sim_member *m)
     read_facts(m, &facts);
     read_store(m, &w);
     log_verdict(&facts, &w, &v);
-    if (v.rejoins || v.vote != LOG_VOTE_SOUND || v.store_behind) {
+    const bool store_behind = !v.log_lost && !w.store_damaged &&
+                              store_is_behind_snapshot(w.store_index, sim_snapshot_needs(m));
+    if (v.rejoins || v.vote != LOG_VOTE_SOUND || store_behind) {
         sim_trace("finds: %s; %s%s", v.log_cause, v.vote_cause, v.rejoins ? "; rejoins" : "");
         if (!m->harmed && !m->rollback.back) {
             sim_violation("m%u, unharmed, finds damage: %s; %s", m->slot, v.log_cause,
@@ -251,7 +253,7 @@ bool sim_damage_examine(struct sim_member *m)
         }
         m->harmed = true;
     }
-    repair(m, &v);
+    repair(m, &v, store_behind);
     return v.rejoins;
 }
 

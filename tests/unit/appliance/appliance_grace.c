@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests that a deleted keyring is purged only after its grace period, by wall and boot clock. */
 #include <criterion/criterion.h>
+#include <fcntl.h>
+#include <unistd.h>
 
 #include "appliance/periodic/grace.h"
 #include "tests/lib/keyring_fixture.h"
@@ -91,4 +93,28 @@ Test(grace, deleting_a_keyring_again_starts_a_new_grace_period)
     wall_s += 30 * DAY_S;
     cr_expect_eq(pass(&f, 6 * DAY_S), 0);
     cr_expect_eq(pass(&f, DAY_S), 1);
+}
+
+Test(grace, a_flipped_bit_does_not_shorten_the_grace_period)
+{
+    FIXTURE_SCOPED f;
+    begin(&f);
+    cr_expect_eq(pass(&f, DAY_S), 0);
+    const int fd = open(grace.path, O_WRONLY | O_CLOEXEC);
+    cr_assert(pwrite(fd, "\1", 1, ID_SIZE + 8 + 5) == 1 && close(fd) == 0);
+    wall_s += 30 * DAY_S;
+    grace_open(&grace, f.dir, &clocks);
+    cr_expect_eq(pass(&f, 0), 0);
+    cr_expect_eq(pass(&f, 7 * DAY_S - 1), 0);
+    cr_expect_eq(pass(&f, 1), 1);
+}
+
+Test(grace, a_file_without_a_checksum_is_read)
+{
+    FIXTURE_SCOPED f;
+    begin(&f);
+    cr_expect_eq(pass(&f, 4 * DAY_S), 0);
+    cr_assert_eq(truncate(grace.path, ID_SIZE + 16), 0);
+    grace_open(&grace, f.dir, &clocks);
+    cr_expect_eq(pass(&f, 3 * DAY_S), 1);
 }

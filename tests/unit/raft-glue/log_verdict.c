@@ -37,7 +37,7 @@ static struct log_verdict judge(void)
 static bool finds_nothing(void)
 {
     const struct log_verdict v = judge();
-    return !v.log_lost && !v.rejoins && !v.store_behind && v.vote == LOG_VOTE_SOUND;
+    return !v.log_lost && !v.rejoins && v.vote == LOG_VOTE_SOUND;
 }
 
 Test(log_verdict, what_a_crash_or_an_earlier_release_leaves_is_sound)
@@ -107,12 +107,6 @@ Test(log_verdict, a_restart_continues_a_repair_by_either_of_its_records)
     self.quarantined = true;
     self.until = (struct rollback_point){ 6, 41 };
     cr_expect(judge().rejoins && !judge().log_lost);
-}
-
-Test(log_verdict, a_store_behind_the_snapshot_is_replaced_and_the_log_is_kept)
-{
-    facts.snapshot_needs = 40;
-    cr_expect(judge().store_behind && !judge().rejoins);
 }
 
 /* -- the end of an open segment -- */
