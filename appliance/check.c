@@ -16,6 +16,7 @@
 #include "base/address.h"
 #include "base/file.h"
 #include "base/syserr.h"
+#include "cluster/link/damage.h"
 #include "cluster/store_verdict.h"
 
 /* The service's directory; its ringkeepd.conf is a link to the file in /etc. */
@@ -106,6 +107,21 @@ static void check_file(struct check_report *r, const char *file, const struct st
 
 /* -- a member's directory -- */
 
+/* The member stays down after this, and its next start repairs the store. */
+static void warn_of_repeated_damage(struct check_report *r)
+{
+    uint64_t before_s = 0, last_s = 0;
+    for (unsigned i = 0; i < r->history.count; i++) {
+        if (r->history.latest[i].kind == REPAIR_STORE) {
+            before_s = last_s;
+            last_s = r->history.latest[i].time_s;
+        }
+    }
+    if (r->damages > 0 && before_s != 0 && store_damage_is_recent(before_s, last_s)) {
+        check_problem(r, CHECK_CONSISTENT, "warning: store: " STORE_DAMAGE_REMEDY);
+    }
+}
+
 static void check_history(struct check_report *r, const struct settings *s)
 {
     const enum err e = repair_read(s->store, &r->history);
@@ -115,6 +131,7 @@ static void check_history(struct check_report *r, const struct settings *s)
     if (e == ERR_CORRUPT) {
         check_damage(r, CHECK_START, "store: the repair history is damaged");
     }
+    warn_of_repeated_damage(r);
     check_number(r, "repairs", r->history.total);
 }
 

@@ -39,7 +39,7 @@
 #include "appliance/state/stopping.h"
 #include "appliance/state/uses.h"
 #include "appliance/store_watch.h"
-#include "appliance/tls_files.h"
+#include "appliance/state/tls_files.h"
 #include "appliance/web/web.h"
 #include "base/crypt/crypt.h"
 #include "base/executor_thread.h"

@@ -23,6 +23,7 @@
 #include "cluster/log_damage.h"
 #include "keyring/store/query.h"
 #include "keyring/store/scrub.h"
+#include "proto/epoch.h"
 #include "proto/role.h"
 
 #include <command.pb-c.h>
@@ -36,11 +37,13 @@ static void put_next_quorum(struct admin_request *r, const struct status_tally *
 {
     if (t->alive * 2 <= t->voters) {
         admin_text(r, "next",
-                   "no majority of the voters answers: signing continues, but writes and logins "
+                   "no majority of the voters answers: unsealed members keep signing, but writes "
+                   "and logins "
                    "wait until you start more members");
     } else if ((t->alive - t->behind) * 2 <= t->voters) {
         admin_text(r, "next",
-                   "members whose disks were rolled back are in quarantine, and the others are no "
+                   "members whose disks were rolled back are in quarantine, as are any whose log "
+                   "was damaged, and the others are no "
                    "majority, so writes and logins wait: start the members that are down; if none "
                    "has the lost entries, put the newest disks back or recover from the newest "
                    "member (docs/operations/disaster-recovery.md)");
@@ -118,20 +121,34 @@ static void put_next_logins(struct admin_request *r)
     }
 }
 
+/* After a recovery, a silent member may be one that it abandoned, which must stay down. */
+static const char *away_advice(const struct admin_request *r)
+{
+    uint8_t epoch[ID_SIZE];
+    cluster_recovery_epoch(r->a->cluster, epoch);
+    if (epoch_is_recovered(epoch)) {
+        return "delete those of these members that the cluster's recovery abandoned, and never "
+               "start "
+               "them with their old data; start the others: ";
+    }
+    return "start the members that do not answer: ";
+}
+
 static void put_next_members(struct admin_request *r, const struct status_tally *t)
 {
     const bool has_quorum = (t->alive - t->behind) * 2 > t->voters;
     const struct {
         const char *names, *before, *after;
     } rows[] = {
-        { t->away, "start the members that do not answer: ",
-          has_quorum ? "; if they are running, check the network; if one is permanently lost, run: "
-                       "ringkeep "
-                       "member delete NAME"
-                     : "; if they are running, check the network; if other members have replaced "
-                       "them, this one must join again; if they are permanently lost, stop the "
-                       "remaining members, and use 'ringkeep cluster recover' on the newest "
-                       "(docs/operations/disaster-recovery.md)" },
+        { t->away, away_advice(r),
+          has_quorum
+              ? "; if they are running, check the network; if one stops again, 'ringkeep check' "
+                "there names the remedy; if one is permanently lost, run: ringkeep member delete "
+                "NAME"
+              : "; if they are running, check the network; if other members have replaced "
+                "them, this one must join again; if they are permanently lost, stop the "
+                "remaining members, and use 'ringkeep cluster recover' on the newest "
+                "(docs/operations/disaster-recovery.md)" },
         { t->faulty, "restore full service on ", ": run 'ringkeep status' there for the remedy" },
         { t->restarting, "a process keeps restarting on ", ": read the logs there" },
         { t->audit_full, "the audit log is full on ",
@@ -146,7 +163,7 @@ static void put_next_members(struct admin_request *r, const struct status_tally 
           "with 'ringkeep check'" },
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        char text[STATUS_NAMES + 384];
+        char text[STATUS_NAMES + 512];
         if (rows[i].names[0] != '\0') {
             (void)snprintf(text, sizeof text, "%s%s%s", rows[i].before, rows[i].names,
                            rows[i].after);

@@ -114,7 +114,10 @@ void check_store(struct check_report *r, const struct settings *s, struct store_
     } else if (e != ERR_OK) {
         check_problem(r, CHECK_UNREADABLE, "store: cannot be opened: %s", syserr_text(e));
     } else if (v->action == STORE_NEW) {
-        check_problem(r, CHECK_ABSENT, "store: %s contains no store", s->store);
+        check_problem(r, CHECK_ABSENT,
+                      "store: %s contains no store; if this was a member, delete it from its "
+                      "cluster and let it join again (docs/operations/damage.md)",
+                      s->store);
     } else {
         show_store(r, s->store, v);
         show_copies(r, v);

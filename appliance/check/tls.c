@@ -4,7 +4,7 @@
 
 #include "appliance/backup/backup.h"
 #include "appliance/check/report.h"
-#include "appliance/tls_files.h"
+#include "appliance/state/tls_files.h"
 #include "cluster/store_verdict.h"
 
 #define REMEDY_ALONE                                                                               \

@@ -9,7 +9,7 @@
 
 #include "appliance/periodic/ca_files.h"
 #include "appliance/client_listener/listener.h"
-#include "appliance/tls_files.h"
+#include "appliance/state/tls_files.h"
 #include "base/crypt/x509_chain.h"
 #include "base/log.h"
 #include "base/crypt/x509.h"

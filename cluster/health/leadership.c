@@ -3,6 +3,7 @@
  * (docs/internals/replication.md 20). Loop thread. */
 #include <sys/statvfs.h>
 
+#include "base/disk_space.h"
 #include "base/log.h"
 #include "base/stall.h"
 #include "base/syserr.h"
@@ -154,11 +155,12 @@ static enum err min_free_space(const struct cluster *c, uint64_t *free_bytes, co
         if (statvfs(dirs[i], &st) != 0) {
             return syserr("read the free space of %s", dirs[i]);
         }
-        const uint64_t available = (uint64_t)st.f_bavail * st.f_frsize;
-        if (available < *free_bytes) {
-            *dir = dirs[i];
+        uint64_t available = (uint64_t)st.f_bavail * st.f_frsize;
+        if (disk_is_full(dirs[i])) {
+            available = 0; /* without inodes, no segment or snapshot can be created */
         }
         if (available < *free_bytes) {
+            *dir = dirs[i];
             *free_bytes = available;
         }
     }

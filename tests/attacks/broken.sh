@@ -53,7 +53,7 @@ broken 19 hsm_attacks_wrapping '*/row_19*' hsm-sim/core/worker/wrap.c \
 broken 28 hsm_attacks_wrapping '*/row_28*' hsm-sim/core/worker/guess.c \
     'if (++g->count >= LIMIT_GUESSES) {' 'if (++g->count >= LIMIT_GUESSES * 1000u) {'
 broken 31 hsm_attacks_objects '*/row_31*' hsm-sim/core/worker/use.c \
-    'return wants_authorization(u->info, act->op) ?' 'return wants_authorization(u->info, act->op) && act->authorization.size != 0 ?'
+    'if (!wants_authorization(u->info, act->op)) {' 'if (!wants_authorization(u->info, act->op) || act->authorization.size == 0) {'
 broken 36 hsm_attacks_wrapping '*/row_36_a_padding*' hsm-sim/core/mechanism/mechanism.c \
     'row->op[op] == mech_cbc_pad_decrypt;' 'row->op[op] == mech_cbc_decrypt;'
 broken 40 hsm_mechanisms '*/gcm_parameters_are_checked' hsm-sim/core/mechanism/aead.c \

@@ -136,11 +136,13 @@ class Cluster:
         """The remedy for a file that only this member holds: docs/operations/damage.md."""
         peer = self.others(member)[0]
         member.stop()
+        peer.admin(f"cluster pair {PO}")
         peer.admin(f"member delete {member} {PO}")
         run(f"mv {member}/core {member}/store {member}/raft {member}/tls {tempfile.mkdtemp(prefix='old-', dir='.')}")
         member.start()
         member.initialize()
         self.join(member, peer)
+        peer.admin(f"cluster pair off {PO}")
         peer.admin(f"affinity add near-{member} {member} {PO}")
         self.keep_older_copies(member)
 

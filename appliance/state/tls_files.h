@@ -3,8 +3,8 @@
  * because the membership list pins it, so it has a second copy. The other files are set aside, and
  * periodic/certificate.h or the cluster then writes new ones. The files are small, so the calling
  * thread does the I/O. */
-#ifndef RINGKEEP_APPLIANCE_TLS_FILES_H
-#define RINGKEEP_APPLIANCE_TLS_FILES_H
+#ifndef RINGKEEP_APPLIANCE_STATE_TLS_FILES_H
+#define RINGKEEP_APPLIANCE_STATE_TLS_FILES_H
 
 #include "appliance/task/settings.h"
 #include "base/crypt/x509.h"

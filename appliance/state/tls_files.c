@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests each key against itself and each certificate against its key and its issuer. */
-#include "appliance/tls_files.h"
+#include "appliance/state/tls_files.h"
 
 #include <errno.h>
 #include <stdio.h>
