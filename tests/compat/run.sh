@@ -32,6 +32,7 @@ for helper in "${helpers[@]}"; do install -D "$sources/$helper" "$release/$helpe
 
 set +e
 export RINGKEEP_TEST_BUILD=$release/build/dev PATH=/usr/bin:$PATH
+# shellcheck disable=SC2034 # tests/run/one_test.sh reads it
 deadline_factor=${DEADLINE_FACTOR:-1}
 # shellcheck source=tests/run/parallel.sh
 . tests/run/parallel.sh

@@ -97,7 +97,7 @@ class Trial:
 
     def follow_remedy(self):
         require(self.file is not None and self.file.local, f"{self.member} stays down, although its peers hold what it lost")
-        for command in (self.member.admin("status", codes=None), self.verdict):
+        for command in (self.member.admin("status --check", codes=None), self.verdict):
             text = " ".join((command.stdout + command.stderr).split())
             require(command.returncode != 0 and REMEDY in text, f"'{command.args[1:]}' names no remedy: {text}")
         self.cluster.replace(self.member)
