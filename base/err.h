@@ -249,21 +249,20 @@ bool err_is_refusal(enum err e);
 enum err err_from_wire(unsigned number);
 
 /* Returns from the function if `expression` fails. Apart from the *_SCOPED cleanups, only this
- * macro and REQUIRE affect control flow. */
+ * macro and REQUIRE affect control flow. Their `if` has no braces, which clang-tidy would count as
+ * a level of nesting in the caller. */
 #define TRY(expression)                                                                            \
     do {                                                                                           \
         enum err try_err = (expression);                                                           \
-        if (try_err != ERR_OK) {                                                                   \
+        if (try_err != ERR_OK)                                                                     \
             return try_err;                                                                        \
-        }                                                                                          \
     } while (0)
 
 /* Returns `error` from the function unless `condition` holds. `error` is evaluated only then. */
 #define REQUIRE(condition, error)                                                                  \
     do {                                                                                           \
-        if (!(condition)) {                                                                        \
+        if (!(condition))                                                                          \
             return (error);                                                                        \
-        }                                                                                          \
     } while (0)
 
 #endif

@@ -290,7 +290,7 @@ static enum err ask_row(struct request *r, const struct store_view *view, unsign
 {
     struct find_op *op = r->state;
     struct find_row *row = &op->row[i];
-    struct blob_header h;
+    struct blob_header h = { 0 };
     ROW_SCOPED Ringkeep__ObjectRow *object = NULL;
     const enum err e = query_object(view, r->session.keyring_id, row->object_id, &object);
     if (e == ERR_NOTFOUND) {

@@ -157,8 +157,8 @@ static enum err read_known_now(const struct audit_heads *h, struct audit_seal *o
 static void on_status(void *arg, enum err e, const struct core_reply *reply)
 {
     struct audit_heads *h = arg;
-    struct audit_status status;
-    struct audit_seal known;
+    struct audit_status status = { 0 };
+    struct audit_seal known = { 0 };
     if (e == ERR_OK) {
         e = audit_status_decode(reply->section[CORE_OUT(AUDIT_STATUS, status)], &status);
     }

@@ -549,10 +549,8 @@ static enum err decode_pem(struct bytes text, struct secret *out)
     const bool good = EVP_DecodeUpdate(context, out->data, &got, from, (int)(to - from)) >= 0 &&
                       EVP_DecodeFinal(context, out->data + got, &end) == 1;
     EVP_ENCODE_CTX_free(context);
-    if (good) {
-        out->size = (size_t)(got + end);
-    }
     REQUIRE(good, ERR_DATA_INVALID);
+    out->size = (size_t)got + (size_t)end;
     return ERR_OK;
 }
 

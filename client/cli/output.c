@@ -316,7 +316,7 @@ static enum err show_rows(struct cli *s, const Ringkeep__AdminReply *reply)
     char(*text)[CELL] = calloc(rows * columns + 1, sizeof(*text));
     const char **cells = calloc(rows * columns + 1, sizeof(*cells));
     enum err e = text == NULL || cells == NULL ? ERR_NOMEM : ERR_OK;
-    for (size_t i = 0; e == ERR_OK && i < rows * columns; i++) {
+    for (size_t i = 0; e == ERR_OK && columns > 0 && i < rows * columns; i++) {
         fill_cell(reply, head->fields[i % columns]->name, i / columns, text[i]);
         if (i < columns) {
             cells[i] = text[i];

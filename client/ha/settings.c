@@ -60,24 +60,30 @@ static bool lacks_key_rule(const struct client_guards *own, const struct client_
     return false;
 }
 
+/* Returns the members that lack a key's rule which another member has. */
+static unsigned find_unguarded(struct ha_group *g)
+{
+    unsigned unguarded = 0;
+    HA_EACH (g, own) {
+        HA_EACH_OF (g, ~own->bit, other) {
+            if (lacks_key_rule(&own->guards, &other->guards)) {
+                unguarded |= own->bit;
+            }
+        }
+    }
+    return unguarded;
+}
+
 /* Swaps *rules with the member's approval rules, and recomputes g->unguarded if they changed. */
 static void set_rules(struct ha_group *g, struct ha_member *m, struct buf *rules)
 {
-    unsigned unguarded = 0;
     client_lock(g->root);
     const struct buf previous = m->guards.rules;
     m->guards.rules = *rules;
     *rules = previous;
     if (!m->knows_rules || !bytes_equal(buf_bytes(rules), buf_bytes(&m->guards.rules))) {
         m->knows_rules = g->rules_changed = true;
-        HA_EACH (g, own) {
-            HA_EACH_OF (g, ~own->bit, other) {
-                if (lacks_key_rule(&own->guards, &other->guards)) {
-                    unguarded |= own->bit;
-                }
-            }
-        }
-        g->unguarded = unguarded;
+        g->unguarded = find_unguarded(g);
     }
     g->guard_epoch++; /* always invalidate the cache: a key may have been relabeled */
     client_unlock(g->root);

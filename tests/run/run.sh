@@ -53,10 +53,12 @@ standalone() { # NAME: runs the program with the timeout and arguments of its .r
     # shellcheck disable=SC2086
     lines "$1" "$seconds" "${isolated[@]}" "$BUILD/tests/standalone/$1" $arguments
 }
-script() { lines "$1" 1800 "${isolated[@]}" "tests/e2e/$1.sh"; }
+# Lint and the fuzzers' build share the processors with all other tests, so they last as long as the whole suite.
+deadline_of() { if is_one_of "$1" lint fuzz_short; then echo 2400; else echo 1800; fi; }
+script() { lines "$1" "$(deadline_of "$1")" "${isolated[@]}" "tests/e2e/$1.sh"; }
 host_script() { lines "$1" 1800 "tests/e2e/$1.sh"; }
 tsan() { lines tsan 1800 tests/run/tsan.sh; }
-lint() { NODES=15000 lines lint 1800 tests/lint/lint.sh; }
+lint() { NODES=15000 lines lint "$(deadline_of lint)" tests/lint/lint.sh; }
 
 # -- selecting and ordering the tests --
 

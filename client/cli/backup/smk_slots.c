@@ -121,7 +121,7 @@ enum err smk_slots_delete(struct cli *s, const char *directory, const char *name
 static enum err add(const char *directory, const char *name, struct buf *out)
 {
     static const uint8_t zeros[LIMIT_SMK_NAME] = { 0 };
-    uint8_t file[SMK_BACKUP + 1];
+    uint8_t file[SMK_BACKUP + 1] = { 0 };
     char path[PATH_MAX];
     const int n = snprintf(path, sizeof(path), "%s/%s", directory, name);
     int fd = -1;

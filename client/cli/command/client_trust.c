@@ -214,10 +214,10 @@ enum err cli_client_trust(struct cli *s)
             if (m->used) {
                 e = install(&at->config, m->address, &o);
             }
-            if (e == ERR_OK || e == ERR_IO || e == ERR_CONFIG) {
-                if (e == ERR_OK) {
-                    return finish(s, at, &o);
-                }
+            if (e == ERR_OK) {
+                return finish(s, at, &o);
+            }
+            if (e == ERR_IO || e == ERR_CONFIG) {
                 return explain(s, e);
             }
             if (e != ERR_UNREACHABLE && e != ERR_TIMEOUT) {

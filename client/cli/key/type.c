@@ -59,13 +59,11 @@ static const struct curve_row *curve_named(const char *text)
 
 static const struct curve_row *parse_curve(const char *text)
 {
-    static const char *const prefixes[] = { "", "ec", "ecc", "ecdsa" };
-    const struct curve_row *curve = NULL;
+    static const char *const prefixes[] = { "ec", "ecc", "ecdsa" };
+    const struct curve_row *curve = curve_named(text);
     for (size_t i = 0; curve == NULL && i < sizeof(prefixes) / sizeof(prefixes[0]); i++) {
         const char *rest = skip_prefix(text, prefixes[i]);
-        if (rest == NULL) {
-            curve = NULL;
-        } else {
+        if (rest != NULL) {
             curve = curve_named(rest);
         }
     }

@@ -228,11 +228,8 @@ enum err keymgr_slots_load(struct keymgr_slots *slots, struct keymgr_state *out)
     const bool is_first = newer->sequence == 1 && older->content.size == 0;
     const bool is_copy =
         precedes && secret_equal(secret_bytes(&older->body), secret_bytes(&newer->body));
-    if (is_copy) {
-        TRY(replay(slots, newer, older, out));
-    } else {
-        TRY(replay(slots, newer, NULL, out));
-    }
+    struct slot_file *copy = is_copy ? older : NULL;
+    TRY(replay(slots, newer, copy, out));
     hash_journal(slots, &both.file[0], slots->chain[0]);
     hash_journal(slots, &both.file[1], slots->chain[1]);
     slots->damaged = 0;
