@@ -135,7 +135,7 @@ static void find_loss(const struct log_facts *facts, const struct log_witnesses 
         end == 0 && facts->vote[0].state != LOG_VOTE_READ && facts->vote[1].state != LOG_VOTE_READ;
     if (is_empty && (w->store_index != 0 || w->store_damaged)) {
         (void)snprintf(cause, LOG_CAUSE, "the log is missing");
-    } else if (end < w->store_logged && !w->store_damaged) {
+    } else if (end < w->store_logged) {
         (void)snprintf(cause, LOG_CAUSE,
                        "the log ends at %llu but the store has applied %llu: the log lost entries",
                        end, (unsigned long long)w->store_logged);

@@ -89,6 +89,9 @@ Test(log_verdict, a_log_that_ends_below_the_store_or_the_copy_is_lost)
 {
     facts.end.index = 38;
     cr_expect(judge().log_lost && judge().rejoins);
+    witnesses.store_damaged = true;
+    cr_expect(judge().log_lost && judge().rejoins, "damaged rows do not excuse a short log");
+    witnesses.store_damaged = false;
     witnesses.store_logged = 0; /* its store came from another member */
     cr_expect(finds_nothing());
     facts.end.index = 37;
