@@ -62,6 +62,15 @@ static inline uint8_t read_u8(struct byte_reader *r)
     return 0;
 }
 
+static inline uint16_t read_u16(struct byte_reader *r)
+{
+    const struct bytes span = read_span(r, 2);
+    if (span.size > 0) {
+        return get_u16(span.data);
+    }
+    return 0;
+}
+
 static inline uint32_t read_u32(struct byte_reader *r)
 {
     const struct bytes span = read_span(r, 4);
@@ -152,6 +161,12 @@ static inline void write_bytes(struct byte_writer *w, const void *data, size_t s
     memcpy(write_reserve(w, size), data, size);
 }
 
+/* An empty span may be NULL. */
+static inline void write_span(struct byte_writer *w, struct bytes span)
+{
+    bytes_copy(write_reserve(w, span.size), span);
+}
+
 static inline void write_zeros(struct byte_writer *w, size_t size)
 {
     memset(write_reserve(w, size), 0, size);
@@ -160,6 +175,11 @@ static inline void write_zeros(struct byte_writer *w, size_t size)
 static inline void write_u8(struct byte_writer *w, uint8_t v)
 {
     *write_reserve(w, 1) = v;
+}
+
+static inline void write_u16(struct byte_writer *w, uint16_t v)
+{
+    put_u16(write_reserve(w, 2), v);
 }
 
 static inline void write_u32(struct byte_writer *w, uint32_t v)
