@@ -42,9 +42,11 @@ for name in deb-systemd-helper deb-systemd-invoke invoke-rc.d update-rc.d servic
 done
 $sudo test -x "$here/no-services.sh" || { echo "error: root cannot run $here/no-services.sh; move the sources to a local disk" >&2; exit 1; }
 # The network servers among them are also masked while apt runs, in case a script calls systemctl by its full path.
+# Masking needs a running systemd. Otherwise it would create the directory by which package scripts detect one.
 while read -r kind package unit; do
     if [[ $kind = unit && " ${missing[*]} " = *" $package "* && ! -e /etc/systemd/system/$unit ]]; then masked+=("$unit"); fi
 done <"$here/packages.txt"
+[ -d /run/systemd/system ] || masked=()
 [ ${#masked[@]} -eq 0 ] || $sudo systemctl mask --runtime --quiet "${masked[@]}" 2>/dev/null || masked=()
 
 # --no-remove keeps apt from replacing a server that conflicts with one of these, and needrestart restarts none.
