@@ -28,9 +28,11 @@ if [ "$(id -u)" -ne 0 ]; then
     sudo=sudo
 fi
 work=$(mktemp -d)
-masked=()
+masked=() mask_options=(--quiet)
+# Without a running systemd, --runtime would create the directory by which package scripts detect one.
+[ ! -d /run/systemd/system ] || mask_options+=(--runtime)
 end() {
-    [ ${#masked[@]} -eq 0 ] || $sudo systemctl unmask --runtime --quiet "${masked[@]}" || true
+    [ ${#masked[@]} -eq 0 ] || $sudo systemctl unmask "${mask_options[@]}" "${masked[@]}" || true
     rm -rf "$work"
 }
 trap end EXIT
@@ -42,12 +44,10 @@ for name in deb-systemd-helper deb-systemd-invoke invoke-rc.d update-rc.d servic
 done
 $sudo test -x "$here/no-services.sh" || { echo "error: root cannot run $here/no-services.sh; move the sources to a local disk" >&2; exit 1; }
 # The network servers among them are also masked while apt runs, in case a script calls systemctl by its full path.
-# Masking needs a running systemd. Otherwise it would create the directory by which package scripts detect one.
 while read -r kind package unit; do
     if [[ $kind = unit && " ${missing[*]} " = *" $package "* && ! -e /etc/systemd/system/$unit ]]; then masked+=("$unit"); fi
 done <"$here/packages.txt"
-[ -d /run/systemd/system ] || masked=()
-[ ${#masked[@]} -eq 0 ] || $sudo systemctl mask --runtime --quiet "${masked[@]}" 2>/dev/null || masked=()
+[ ${#masked[@]} -eq 0 ] || $sudo systemctl mask "${mask_options[@]}" "${masked[@]}" 2>/dev/null || masked=()
 
 # --no-remove keeps apt from replacing a server that conflicts with one of these, and needrestart restarts none.
 install_missing() {
