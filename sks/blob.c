@@ -10,6 +10,15 @@
 #define ARRAY_BYTES(array) bytes_of((array), sizeof(array))
 #define MEMBERSHIP_TAIL (24u + BLOB_TAG) /* nonce, tag */
 
+/* Offsets in the prefix. It and an object's header are parsed for every operation with a key, and
+ * are therefore accessed directly. */
+enum { AT_MAGIC_R, AT_MAGIC_K, AT_FORMAT, AT_SUITE, AT_KIND, AT_RESERVED };
+
+static bool reserved_is_zero(const uint8_t prefix[BLOB_PREFIX])
+{
+    return bytes_all_zero(bytes_of(prefix + AT_RESERVED, BLOB_PREFIX - AT_RESERVED));
+}
+
 static bool zero(const uint8_t *at, size_t size)
 {
     return bytes_all_zero(bytes_of(at, size));
@@ -18,11 +27,11 @@ static bool zero(const uint8_t *at, size_t size)
 void blob_prefix_write(unsigned kind, uint8_t out[BLOB_PREFIX])
 {
     memset(out, 0, BLOB_PREFIX);
-    out[0] = 'R';
-    out[1] = 'K';
-    out[2] = BLOB_FORMAT;
-    out[3] = BLOB_SUITE;
-    out[4] = (uint8_t)kind;
+    out[AT_MAGIC_R] = 'R';
+    out[AT_MAGIC_K] = 'K';
+    out[AT_FORMAT] = BLOB_FORMAT;
+    out[AT_SUITE] = BLOB_SUITE;
+    out[AT_KIND] = (uint8_t)kind;
 }
 
 /* Checks the size, magic, format and suite, but not the kind. */
@@ -31,10 +40,10 @@ static enum err check_magic(struct bytes input, size_t min, size_t max)
     if (input.size < min || input.size > max || input.size < BLOB_PREFIX) {
         return ERR_MALFORMED;
     }
-    if (input.data[0] != 'R' || input.data[1] != 'K') {
+    if (input.data[AT_MAGIC_R] != 'R' || input.data[AT_MAGIC_K] != 'K') {
         return ERR_MALFORMED;
     }
-    if (input.data[2] != BLOB_FORMAT || input.data[3] != BLOB_SUITE) {
+    if (input.data[AT_FORMAT] != BLOB_FORMAT || input.data[AT_SUITE] != BLOB_SUITE) {
         return ERR_UNSUPPORTED;
     }
     return ERR_OK;
@@ -43,10 +52,10 @@ static enum err check_magic(struct bytes input, size_t min, size_t max)
 enum err blob_prefix_check(struct bytes input, size_t min, size_t max, unsigned kind)
 {
     TRY(check_magic(input, min, max));
-    if (input.data[4] != kind) {
+    if (input.data[AT_KIND] != kind) {
         return ERR_UNSUPPORTED;
     }
-    REQUIRE(zero(input.data + 5, 3), ERR_MALFORMED);
+    REQUIRE(reserved_is_zero(input.data), ERR_MALFORMED);
     return ERR_OK;
 }
 
@@ -82,13 +91,13 @@ enum err blob_parse(struct bytes blob, struct blob_header *out)
     struct blob_header h;
     const uint8_t *at = blob.data;
     TRY(check_magic(blob, BLOB_OVERHEAD, LIMIT_BLOB));
-    if (at[4] < BLOB_TOKEN || at[4] > BLOB_SYSTEM) {
+    if (at[AT_KIND] < BLOB_TOKEN || at[AT_KIND] > BLOB_SYSTEM) {
         return ERR_UNSUPPORTED;
     }
-    if (!zero(at + 5, 3) || at[BLOB_HEADER - 1] != 0) {
+    if (!reserved_is_zero(at) || at[BLOB_HEADER - 1] != 0) {
         return ERR_MALFORMED;
     }
-    h.kind = at[4];
+    h.kind = at[AT_KIND];
     memcpy(h.smk_id, at + BLOB_AT_SMK_ID, ID_SIZE);
     memcpy(h.keyring_id, at + BLOB_AT_KEYRING_ID, ID_SIZE);
     memcpy(h.kk_id, at + BLOB_AT_KK_ID, ID_SIZE);
@@ -131,12 +140,12 @@ static enum err check_record_prefix(struct bytes record, unsigned kind, bool *ha
         return ERR_MALFORMED;
     }
     memcpy(prefix, record.data, sizeof(prefix));
-    *has_annex = prefix[2] == BLOB_FORMAT_ANNEX;
+    *has_annex = prefix[AT_FORMAT] == BLOB_FORMAT_ANNEX;
     if (record.size > (*has_annex ? LIMIT_RECORD : LIMIT_RECORD - LIMIT_ANNEX)) {
         return ERR_MALFORMED;
     }
     if (*has_annex) {
-        prefix[2] = BLOB_FORMAT;
+        prefix[AT_FORMAT] = BLOB_FORMAT;
     }
     return blob_prefix_check(bytes_of(prefix, sizeof(prefix)), BLOB_PREFIX, BLOB_PREFIX, kind);
 }
@@ -167,7 +176,7 @@ void blob_record_header_write(const struct blob_record_header *h, uint8_t out[BL
 {
     memset(out, 0, BLOB_RECORD_HEADER);
     blob_prefix_write(h->kind, out);
-    out[2] = h->has_annex ? BLOB_FORMAT_ANNEX : BLOB_FORMAT;
+    out[AT_FORMAT] = h->has_annex ? BLOB_FORMAT_ANNEX : BLOB_FORMAT;
     memcpy(out + 8, h->smk_id, ID_SIZE);
     memcpy(out + 24, h->owner_id, ID_SIZE);
     put_u64(out + 40, h->version);
