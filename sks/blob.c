@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "base/codec.h"
 #include "proto/blob_offsets.h"
 
 #define ARRAY_BYTES(array) bytes_of((array), sizeof(array))
@@ -57,6 +58,14 @@ enum err blob_prefix_check(struct bytes input, size_t min, size_t max, unsigned 
     }
     REQUIRE(reserved_is_zero(input.data), ERR_MALFORMED);
     return ERR_OK;
+}
+
+/* Opens a reader on the fields that follow the prefix. */
+static struct byte_reader after_prefix(struct bytes input)
+{
+    struct byte_reader r = reader_of(input);
+    (void)read_span(&r, BLOB_PREFIX);
+    return r;
 }
 
 /* ---- Object blob ---- */
@@ -153,16 +162,18 @@ static enum err check_record_prefix(struct bytes record, unsigned kind, bool *ha
 enum err blob_record_parse(struct bytes record, unsigned kind, struct blob_record_header *out)
 {
     struct blob_record_header h;
-    const uint8_t *at = record.data;
     TRY(check_record_prefix(record, kind, &h.has_annex));
     h.kind = (uint8_t)kind;
-    memcpy(h.smk_id, at + 8, ID_SIZE);
-    memcpy(h.owner_id, at + 24, ID_SIZE);
-    h.version = get_u64(at + 40);
-    h.epoch = get_u64(at + 48);
-    h.len = get_u32(at + 56);
-    memcpy(h.nonce, at + 64, sizeof(h.nonce));
-    if (!zero(at + 60, 4) || !zero(at + 88, 8) || h.version == 0) {
+    struct byte_reader r = after_prefix(record);
+    read_bytes(&r, h.smk_id, sizeof h.smk_id);
+    read_bytes(&r, h.owner_id, sizeof h.owner_id);
+    h.version = read_u64(&r);
+    h.epoch = read_u64(&r);
+    h.len = read_u32(&r);
+    read_zeros(&r, 4);
+    read_bytes(&r, h.nonce, sizeof h.nonce);
+    read_zeros(&r, 8);
+    if (r.bad || h.version == 0) {
         return ERR_MALFORMED;
     }
     if ((uint64_t)BLOB_RECORD_HEADER + h.len + BLOB_TAG != record.size) {
@@ -174,15 +185,17 @@ enum err blob_record_parse(struct bytes record, unsigned kind, struct blob_recor
 
 void blob_record_header_write(const struct blob_record_header *h, uint8_t out[BLOB_RECORD_HEADER])
 {
-    memset(out, 0, BLOB_RECORD_HEADER);
-    blob_prefix_write(h->kind, out);
+    struct byte_writer w = writer_of(out, BLOB_RECORD_HEADER);
+    blob_prefix_write(h->kind, write_reserve(&w, BLOB_PREFIX));
     out[AT_FORMAT] = h->has_annex ? BLOB_FORMAT_ANNEX : BLOB_FORMAT;
-    memcpy(out + 8, h->smk_id, ID_SIZE);
-    memcpy(out + 24, h->owner_id, ID_SIZE);
-    put_u64(out + 40, h->version);
-    put_u64(out + 48, h->epoch);
-    put_u32(out + 56, h->len);
-    memcpy(out + 64, h->nonce, sizeof(h->nonce));
+    write_bytes(&w, h->smk_id, sizeof h->smk_id);
+    write_bytes(&w, h->owner_id, sizeof h->owner_id);
+    write_u64(&w, h->version);
+    write_u64(&w, h->epoch);
+    write_u32(&w, h->len);
+    write_zeros(&w, 4);
+    write_bytes(&w, h->nonce, sizeof h->nonce);
+    write_zeros(&w, 8);
 }
 
 bool blob_record_accepts(uint64_t stored_version,
