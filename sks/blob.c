@@ -211,9 +211,10 @@ bool blob_record_accepts(uint64_t stored_version,
 enum err blob_ticket_parse(struct bytes ticket, struct blob_ticket_header *out)
 {
     TRY(blob_prefix_check(ticket, BLOB_TICKET_SIZE, BLOB_TICKET_SIZE, BLOB_TICKET));
-    memcpy(out->tk_id, ticket.data + 8, ID_SIZE);
-    memcpy(out->keyring_id, ticket.data + 24, ID_SIZE);
-    memcpy(out->nonce, ticket.data + 40, sizeof(out->nonce));
+    struct byte_reader r = after_prefix(ticket);
+    read_bytes(&r, out->tk_id, sizeof out->tk_id);
+    read_bytes(&r, out->keyring_id, sizeof out->keyring_id);
+    read_bytes(&r, out->nonce, sizeof out->nonce);
     return ERR_OK;
 }
 

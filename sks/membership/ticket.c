@@ -5,24 +5,11 @@
 
 #include <string.h>
 
+#include "base/codec.h"
 #include "sks/record.h"
 #include "sks/smk/smk.h"
 
 #define AHEAD_S 300u
-
-/* Offsets in the sealed part. */
-enum {
-    AT_EPOCH = 8,
-    AT_ISSUED = 16,
-    AT_EXPIRES = 24,
-    AT_HARD = 32,
-    AT_FAMILY = 40,
-    AT_SPKI = 56,
-    AT_KK_ID = 88,
-    AT_KK = 104,
-    AT_TS = 136,
-    AT_TAIL = 168
-};
 
 void ticket_wipe(struct ticket *t)
 {
@@ -56,36 +43,39 @@ static enum err check_content(const struct ticket *t)
 
 static void encode(const struct ticket *t, uint8_t out[BLOB_TICKET_SEALED])
 {
-    memset(out, 0, BLOB_TICKET_SEALED);
-    out[0] = t->role;
-    out[1] = t->flags;
-    put_u64(out + AT_EPOCH, t->epoch);
-    put_u64(out + AT_ISSUED, t->issued);
-    put_u64(out + AT_EXPIRES, t->expires);
-    put_u64(out + AT_HARD, t->hard_expiry);
-    memcpy(out + AT_FAMILY, t->family, ID_SIZE);
-    memcpy(out + AT_SPKI, t->client_spki, 32);
-    memcpy(out + AT_KK_ID, t->kk_id, ID_SIZE);
-    memcpy(out + AT_KK, t->kk, CRYPT_KEY);
-    memcpy(out + AT_TS, t->ts, 32);
+    struct byte_writer w = writer_of(out, BLOB_TICKET_SEALED);
+    write_u8(&w, t->role);
+    write_u8(&w, t->flags);
+    write_zeros(&w, 6);
+    write_u64(&w, t->epoch);
+    write_u64(&w, t->issued);
+    write_u64(&w, t->expires);
+    write_u64(&w, t->hard_expiry);
+    write_bytes(&w, t->family, sizeof t->family);
+    write_bytes(&w, t->client_spki, sizeof t->client_spki);
+    write_bytes(&w, t->kk_id, sizeof t->kk_id);
+    write_bytes(&w, t->kk, sizeof t->kk);
+    write_bytes(&w, t->ts, sizeof t->ts);
+    write_zeros(&w, 16);
 }
 
 static enum err decode(const uint8_t in[BLOB_TICKET_SEALED], struct ticket *t)
 {
-    t->role = in[0];
-    t->flags = in[1];
-    t->epoch = get_u64(in + AT_EPOCH);
-    t->issued = get_u64(in + AT_ISSUED);
-    t->expires = get_u64(in + AT_EXPIRES);
-    t->hard_expiry = get_u64(in + AT_HARD);
-    memcpy(t->family, in + AT_FAMILY, ID_SIZE);
-    memcpy(t->client_spki, in + AT_SPKI, 32);
-    memcpy(t->kk_id, in + AT_KK_ID, ID_SIZE);
-    memcpy(t->kk, in + AT_KK, CRYPT_KEY);
-    memcpy(t->ts, in + AT_TS, 32);
-    if (!bytes_all_zero(bytes_of(in + 2, 6)) || !bytes_all_zero(bytes_of(in + AT_TAIL, 16))) {
-        return ERR_BAD_CONTENT;
-    }
+    struct byte_reader r = reader_of(bytes_of(in, BLOB_TICKET_SEALED));
+    t->role = read_u8(&r);
+    t->flags = read_u8(&r);
+    read_zeros(&r, 6);
+    t->epoch = read_u64(&r);
+    t->issued = read_u64(&r);
+    t->expires = read_u64(&r);
+    t->hard_expiry = read_u64(&r);
+    read_bytes(&r, t->family, sizeof t->family);
+    read_bytes(&r, t->client_spki, sizeof t->client_spki);
+    read_bytes(&r, t->kk_id, sizeof t->kk_id);
+    read_bytes(&r, t->kk, sizeof t->kk);
+    read_bytes(&r, t->ts, sizeof t->ts);
+    read_zeros(&r, 16);
+    REQUIRE(reader_done(&r), ERR_BAD_CONTENT);
     return check_content(t);
 }
 
@@ -97,10 +87,11 @@ enum err ticket_seal_with(const struct ticket *t,
     uint8_t plain[BLOB_TICKET_SEALED];
     uint8_t *sealed = out + BLOB_TICKET_HEADER;
     TRY(check_content(t));
-    blob_prefix_write(BLOB_TICKET, out);
-    TRY(smk_tk_id(tk, out + 8));
-    memcpy(out + 24, t->keyring_id, ID_SIZE);
-    memcpy(out + 40, nonce, CRYPT_NONCE);
+    struct byte_writer w = writer_of(out, BLOB_TICKET_HEADER);
+    blob_prefix_write(BLOB_TICKET, write_reserve(&w, BLOB_PREFIX));
+    TRY(smk_tk_id(tk, write_reserve(&w, ID_SIZE)));
+    write_bytes(&w, t->keyring_id, sizeof t->keyring_id);
+    write_bytes(&w, nonce, CRYPT_NONCE);
     encode(t, plain);
     const enum err e =
         xaes_seal_once(tk, nonce, bytes_of(out, BLOB_TICKET_HEADER), bytes_of(plain, sizeof(plain)),
