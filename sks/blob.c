@@ -20,11 +20,6 @@ static bool reserved_is_zero(const uint8_t prefix[BLOB_PREFIX])
     return bytes_all_zero(bytes_of(prefix + AT_RESERVED, BLOB_PREFIX - AT_RESERVED));
 }
 
-static bool zero(const uint8_t *at, size_t size)
-{
-    return bytes_all_zero(bytes_of(at, size));
-}
-
 void blob_prefix_write(unsigned kind, uint8_t out[BLOB_PREFIX])
 {
     memset(out, 0, BLOB_PREFIX);
@@ -220,18 +215,28 @@ enum err blob_ticket_parse(struct bytes ticket, struct blob_ticket_header *out)
 
 /* -- Membership list ------------------------------------------------------------------- */
 
-static enum err check_row(struct bytes membership, unsigned i)
+static void read_row(struct byte_reader *r, struct blob_membership_row *out)
 {
-    const uint8_t *at = membership.data + BLOB_MEMBERSHIP_HEADER + (size_t)i * BLOB_MEMBERSHIP_ROW;
-    const uint8_t state = at[112];
-    if (state != BLOB_MEMBERSHIP_ACTIVE && state != BLOB_MEMBERSHIP_REMOVED) {
-        return ERR_MALFORMED;
-    }
-    if (!zero(at + 114, 6)) {
-        return ERR_MALFORMED;
-    }
-    if (i > 0 && id_order(at - BLOB_MEMBERSHIP_ROW, at) >= 0) {
-        return ERR_MALFORMED;
+    read_bytes(r, out->member_id, sizeof out->member_id);
+    read_bytes(r, out->id_pub, sizeof out->id_pub);
+    read_bytes(r, out->ak_pub, sizeof out->ak_pub);
+    read_bytes(r, out->spki_hash, sizeof out->spki_hash);
+    out->state = read_u8(r);
+    out->suite = read_u8(r);
+    read_zeros(r, 6);
+}
+
+static enum err check_rows(struct byte_reader *r, unsigned count)
+{
+    uint8_t previous[ID_SIZE] = { 0 };
+    for (unsigned i = 0; i < count; i++) {
+        struct blob_membership_row row;
+        read_row(r, &row);
+        REQUIRE(!r->bad, ERR_MALFORMED);
+        REQUIRE(row.state == BLOB_MEMBERSHIP_ACTIVE || row.state == BLOB_MEMBERSHIP_REMOVED,
+                ERR_MALFORMED);
+        REQUIRE(i == 0 || id_order(previous, row.member_id) < 0, ERR_MALFORMED);
+        memcpy(previous, row.member_id, ID_SIZE);
     }
     return ERR_OK;
 }
@@ -239,37 +244,29 @@ static enum err check_row(struct bytes membership, unsigned i)
 enum err blob_membership_parse(struct bytes membership, struct blob_membership_header *out)
 {
     struct blob_membership_header h;
-    const uint8_t *at = membership.data;
     TRY(blob_prefix_check(membership, BLOB_MEMBERSHIP_HEADER + MEMBERSHIP_TAIL, LIMIT_MEMBERSHIP,
                           BLOB_MEMBERSHIP));
-    memcpy(h.smk_id, at + 8, ID_SIZE);
-    memcpy(h.cluster_id, at + 24, ID_SIZE);
-    h.version = get_u64(at + 40);
-    h.peer_unseal_window_s = get_u32(at + 48);
-    h.count = at[52];
-    if (!zero(at + 53, 3) || h.version == 0 || h.count == 0 || h.count > LIMIT_MEMBERSHIP_ROWS) {
+    struct byte_reader r = after_prefix(membership);
+    read_bytes(&r, h.smk_id, sizeof h.smk_id);
+    read_bytes(&r, h.cluster_id, sizeof h.cluster_id);
+    h.version = read_u64(&r);
+    h.peer_unseal_window_s = read_u32(&r);
+    h.count = read_u8(&r);
+    read_zeros(&r, 3);
+    if (r.bad || h.version == 0 || h.count == 0 || h.count > LIMIT_MEMBERSHIP_ROWS) {
         return ERR_MALFORMED;
     }
-    if (membership.size !=
-        BLOB_MEMBERSHIP_HEADER + (size_t)h.count * BLOB_MEMBERSHIP_ROW + MEMBERSHIP_TAIL) {
-        return ERR_MALFORMED;
-    }
-    for (unsigned i = 0; i < h.count; i++) {
-        TRY(check_row(membership, i));
-    }
+    TRY(check_rows(&r, h.count));
+    REQUIRE(r.left == MEMBERSHIP_TAIL, ERR_MALFORMED);
     *out = h;
     return ERR_OK;
 }
 
 void blob_membership_row(struct bytes membership, unsigned i, struct blob_membership_row *out)
 {
-    const uint8_t *at = membership.data + BLOB_MEMBERSHIP_HEADER + (size_t)i * BLOB_MEMBERSHIP_ROW;
-    memcpy(out->member_id, at, ID_SIZE);
-    memcpy(out->id_pub, at + 16, 32);
-    memcpy(out->ak_pub, at + 48, 32);
-    memcpy(out->spki_hash, at + 80, 32);
-    out->state = at[112];
-    out->suite = at[113];
+    struct byte_reader r = reader_of(membership);
+    (void)read_span(&r, BLOB_MEMBERSHIP_HEADER + (size_t)i * BLOB_MEMBERSHIP_ROW);
+    read_row(&r, out);
 }
 
 bool blob_membership_find(struct bytes list, struct bytes id, struct blob_membership_row *out)
@@ -291,13 +288,14 @@ bool blob_membership_find(struct bytes list, struct bytes id, struct blob_member
 void blob_membership_row_write(const struct blob_membership_row *row,
                                uint8_t out[BLOB_MEMBERSHIP_ROW])
 {
-    memset(out, 0, BLOB_MEMBERSHIP_ROW);
-    memcpy(out, row->member_id, ID_SIZE);
-    memcpy(out + 16, row->id_pub, 32);
-    memcpy(out + 48, row->ak_pub, 32);
-    memcpy(out + 80, row->spki_hash, 32);
-    out[112] = row->state;
-    out[113] = row->suite;
+    struct byte_writer w = writer_of(out, BLOB_MEMBERSHIP_ROW);
+    write_bytes(&w, row->member_id, sizeof row->member_id);
+    write_bytes(&w, row->id_pub, sizeof row->id_pub);
+    write_bytes(&w, row->ak_pub, sizeof row->ak_pub);
+    write_bytes(&w, row->spki_hash, sizeof row->spki_hash);
+    write_u8(&w, row->state);
+    write_u8(&w, row->suite);
+    write_zeros(&w, 6);
 }
 
 /* ---- Invite ---- */

@@ -6,6 +6,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/codec.h"
+
 #define SIGNED_HEARTBEAT_LABEL "ringkeep/1/beacon"
 #define SIGNED_HEARTBEAT_BODY 64u
 #define SIGNATURE 64u /* Ed25519 */
@@ -15,18 +17,18 @@
 
 static size_t encode_clear(const struct membership *r, uint8_t out[LIMIT_MEMBERSHIP])
 {
-    memset(out, 0, BLOB_MEMBERSHIP_HEADER);
-    blob_prefix_write(BLOB_MEMBERSHIP, out);
-    memcpy(out + 8, r->smk_id, ID_SIZE);
-    memcpy(out + 24, r->cluster_id, ID_SIZE);
-    put_u64(out + 40, r->version);
-    put_u32(out + 48, r->peer_unseal_window_s);
-    out[52] = r->count;
+    struct byte_writer w = writer_of(out, LIMIT_MEMBERSHIP);
+    blob_prefix_write(BLOB_MEMBERSHIP, write_reserve(&w, BLOB_PREFIX));
+    write_bytes(&w, r->smk_id, sizeof r->smk_id);
+    write_bytes(&w, r->cluster_id, sizeof r->cluster_id);
+    write_u64(&w, r->version);
+    write_u32(&w, r->peer_unseal_window_s);
+    write_u8(&w, r->count);
+    write_zeros(&w, 3);
     for (unsigned i = 0; i < r->count; i++) {
-        blob_membership_row_write(&r->row[i],
-                                  out + BLOB_MEMBERSHIP_HEADER + (size_t)i * BLOB_MEMBERSHIP_ROW);
+        blob_membership_row_write(&r->row[i], write_reserve(&w, BLOB_MEMBERSHIP_ROW));
     }
-    return BLOB_MEMBERSHIP_HEADER + (size_t)r->count * BLOB_MEMBERSHIP_ROW;
+    return LIMIT_MEMBERSHIP - w.left;
 }
 
 enum err membership_seal_with(struct membership *r,
