@@ -3,7 +3,6 @@
  * Pure functions on top of base/crypt; thread-safe. */
 #include "sks/membership/membership.h"
 
-#include <assert.h>
 #include <string.h>
 
 #include "base/codec.h"
@@ -188,12 +187,11 @@ static struct bytes signed_text(const char *label,
                                 struct bytes body,
                                 uint8_t out[SIGNED_MAX])
 {
-    const struct bytes named = bytes_of_text(label);
-    assert(named.size + ID_SIZE + body.size <= SIGNED_MAX);
-    memcpy(out, named.data, named.size);
-    memcpy(out + named.size, cluster_id, ID_SIZE);
-    memcpy(out + named.size + ID_SIZE, body.data, body.size);
-    return bytes_of(out, named.size + ID_SIZE + body.size);
+    struct byte_writer w = writer_of(out, SIGNED_MAX);
+    write_span(&w, bytes_of_text(label));
+    write_bytes(&w, cluster_id, ID_SIZE);
+    write_span(&w, body);
+    return bytes_of(out, SIGNED_MAX - w.left);
 }
 
 /* out holds the body, followed by space for its signature. */
@@ -230,10 +228,11 @@ enum err membership_signed_heartbeat_sign(const struct membership_signed_heartbe
                                           const uint8_t id_private[32],
                                           uint8_t out[MEMBERSHIP_SIGNED_HEARTBEAT])
 {
-    memcpy(out, b->member_id, ID_SIZE);
-    put_u64(out + 16, b->time);
-    put_u64(out + 24, b->membership_version);
-    memcpy(out + 32, b->audit_head, 32);
+    struct byte_writer w = writer_of(out, SIGNED_HEARTBEAT_BODY);
+    write_bytes(&w, b->member_id, sizeof b->member_id);
+    write_u64(&w, b->time);
+    write_u64(&w, b->membership_version);
+    write_bytes(&w, b->audit_head, sizeof b->audit_head);
     return sign_body(SIGNED_HEARTBEAT_LABEL, cluster_id, id_private, out, SIGNED_HEARTBEAT_BODY);
 }
 
@@ -243,10 +242,11 @@ enum err membership_signed_heartbeat_parse(struct bytes signed_heartbeat,
     if (signed_heartbeat.size != MEMBERSHIP_SIGNED_HEARTBEAT) {
         return ERR_MALFORMED;
     }
-    memcpy(out->member_id, signed_heartbeat.data, ID_SIZE);
-    out->time = get_u64(signed_heartbeat.data + 16);
-    out->membership_version = get_u64(signed_heartbeat.data + 24);
-    memcpy(out->audit_head, signed_heartbeat.data + 32, 32);
+    struct byte_reader r = reader_of(signed_heartbeat);
+    read_bytes(&r, out->member_id, sizeof out->member_id);
+    out->time = read_u64(&r);
+    out->membership_version = read_u64(&r);
+    read_bytes(&r, out->audit_head, sizeof out->audit_head);
     return ERR_OK;
 }
 
