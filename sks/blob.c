@@ -303,10 +303,11 @@ void blob_membership_row_write(const struct blob_membership_row *row,
 enum err blob_invite_parse(struct bytes invite, struct blob_invite_header *out)
 {
     TRY(blob_prefix_check(invite, BLOB_INVITE_SIZE, BLOB_INVITE_SIZE, BLOB_INVITE));
-    memcpy(out->smk_id, invite.data + 8, ID_SIZE);
-    memcpy(out->cluster_id, invite.data + 24, ID_SIZE);
-    memcpy(out->invite_id, invite.data + 40, ID_SIZE);
-    memcpy(out->nonce, invite.data + 56, sizeof(out->nonce));
+    struct byte_reader r = after_prefix(invite);
+    read_bytes(&r, out->smk_id, sizeof out->smk_id);
+    read_bytes(&r, out->cluster_id, sizeof out->cluster_id);
+    read_bytes(&r, out->invite_id, sizeof out->invite_id);
+    read_bytes(&r, out->nonce, sizeof out->nonce);
     return ERR_OK;
 }
 

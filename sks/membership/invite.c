@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "base/codec.h"
+
 void invite_wipe(struct invite *i)
 {
     bytes_wipe(i, sizeof(*i));
@@ -28,13 +30,15 @@ enum err invite_seal_with(const struct invite *i,
     if (opener->count == 0) {
         return ERR_WRONG_KEY;
     }
-    blob_prefix_write(BLOB_INVITE, out);
-    memcpy(out + 8, opener->key[0].smk_id, ID_SIZE);
-    memcpy(out + 24, cluster_id, ID_SIZE);
-    memcpy(out + 40, i->invite_id, ID_SIZE);
-    memcpy(out + 56, nonce, CRYPT_NONCE);
-    memcpy(plain, i->secret, 32);
-    put_u64(plain + 32, i->expiry);
+    struct byte_writer w = writer_of(out, BLOB_INVITE_HEADER);
+    blob_prefix_write(BLOB_INVITE, write_reserve(&w, BLOB_PREFIX));
+    write_bytes(&w, opener->key[0].smk_id, ID_SIZE);
+    write_bytes(&w, cluster_id, ID_SIZE);
+    write_bytes(&w, i->invite_id, sizeof i->invite_id);
+    write_bytes(&w, nonce, CRYPT_NONCE);
+    w = writer_of(plain, sizeof plain);
+    write_bytes(&w, i->secret, sizeof i->secret);
+    write_u64(&w, i->expiry);
     const enum err e =
         xaes_seal_once(opener->key[0].key, nonce, bytes_of(out, BLOB_INVITE_HEADER),
                        bytes_of(plain, sizeof(plain)), sealed, sealed + BLOB_INVITE_SEALED);
@@ -80,11 +84,13 @@ enum err invite_open(struct bytes sealed,
     TRY(xaes_unseal_once(key, h.nonce, bytes_of(copy, BLOB_INVITE_HEADER),
                          bytes_of(copy + BLOB_INVITE_HEADER, BLOB_INVITE_SEALED),
                          copy + BLOB_INVITE_HEADER + BLOB_INVITE_SEALED, plain));
-    const uint64_t expiry = get_u64(plain + 32);
+    struct byte_reader r = reader_of(bytes_of(plain, sizeof plain));
+    const struct bytes secret = read_span(&r, sizeof out->secret);
+    const uint64_t expiry = read_u64(&r);
     const bool good = times_fit(expiry, now);
     if (good) {
         memcpy(out->invite_id, h.invite_id, ID_SIZE);
-        memcpy(out->secret, plain, 32);
+        bytes_copy(out->secret, secret);
         out->expiry = expiry;
     }
     bytes_wipe(plain, sizeof(plain));
