@@ -4,15 +4,12 @@
 
 #include <string.h>
 
+#include "base/codec.h"
 #include "sks/record.h"
 #include "sks/smk/smk.h"
 
 _Static_assert(DELEGATION_SIZE == DELEGATION_HEADER + DELEGATION_SEALED + BLOB_TAG,
                "header, sealed part, tag");
-
-/* Offsets in the header, and then in the sealed part. */
-enum { AT_TK_ID = 8, AT_CLUSTER = 24, AT_NONCE = 40 };
-enum { AT_ISSUED = 8, AT_EXPIRES = 16, AT_ACCOUNT = 24, AT_SALT = 56 };
 
 static enum err check_content(const struct delegation *l)
 {
@@ -26,16 +23,20 @@ enum err delegation_seal_with(const struct delegation *l,
                               const uint8_t nonce[CRYPT_NONCE],
                               uint8_t out[DELEGATION_SIZE])
 {
-    uint8_t plain[DELEGATION_SEALED] = { l->role };
+    uint8_t plain[DELEGATION_SEALED];
     TRY(check_content(l));
-    blob_prefix_write(BLOB_DELEGATION, out);
-    TRY(smk_tk_id(tk, out + AT_TK_ID));
-    memcpy(out + AT_CLUSTER, l->cluster_id, ID_SIZE);
-    memcpy(out + AT_NONCE, nonce, CRYPT_NONCE);
-    put_u64(plain + AT_ISSUED, l->issued);
-    put_u64(plain + AT_EXPIRES, l->expires);
-    memcpy(plain + AT_ACCOUNT, l->account, sizeof l->account);
-    memcpy(plain + AT_SALT, l->salt, sizeof l->salt);
+    struct byte_writer w = writer_of(out, DELEGATION_HEADER);
+    blob_prefix_write(BLOB_DELEGATION, write_reserve(&w, BLOB_PREFIX));
+    TRY(smk_tk_id(tk, write_reserve(&w, ID_SIZE)));
+    write_bytes(&w, l->cluster_id, sizeof l->cluster_id);
+    write_bytes(&w, nonce, CRYPT_NONCE);
+    w = writer_of(plain, sizeof plain);
+    write_u8(&w, l->role);
+    write_zeros(&w, 7);
+    write_u64(&w, l->issued);
+    write_u64(&w, l->expires);
+    write_bytes(&w, l->account, sizeof l->account);
+    write_bytes(&w, l->salt, sizeof l->salt);
     return xaes_seal_once(tk, nonce, bytes_of(out, DELEGATION_HEADER),
                           bytes_of(plain, sizeof plain), out + DELEGATION_HEADER,
                           out + DELEGATION_HEADER + DELEGATION_SEALED);
@@ -52,12 +53,14 @@ enum err delegation_seal(const struct delegation *l,
 
 static enum err decode(const uint8_t plain[DELEGATION_SEALED], struct delegation *l)
 {
-    l->role = plain[0];
-    l->issued = get_u64(plain + AT_ISSUED);
-    l->expires = get_u64(plain + AT_EXPIRES);
-    memcpy(l->account, plain + AT_ACCOUNT, sizeof l->account);
-    memcpy(l->salt, plain + AT_SALT, sizeof l->salt);
-    REQUIRE(bytes_all_zero(bytes_of(plain + 1, 7)), ERR_BAD_CONTENT);
+    struct byte_reader r = reader_of(bytes_of(plain, DELEGATION_SEALED));
+    l->role = read_u8(&r);
+    read_zeros(&r, 7);
+    l->issued = read_u64(&r);
+    l->expires = read_u64(&r);
+    read_bytes(&r, l->account, sizeof l->account);
+    read_bytes(&r, l->salt, sizeof l->salt);
+    REQUIRE(reader_done(&r), ERR_BAD_CONTENT);
     return check_content(l);
 }
 
@@ -71,13 +74,17 @@ enum err delegation_open(struct bytes sealed,
     TRY(blob_prefix_check(sealed, DELEGATION_SIZE, DELEGATION_SIZE, BLOB_DELEGATION));
     memcpy(copy, sealed.data, sizeof copy);
     TRY(smk_tk_id(tk, tk_id));
-    if (!id_equal(copy + AT_TK_ID, tk_id) || !id_equal(copy + AT_CLUSTER, cluster_id)) {
+    struct byte_reader r = reader_of(bytes_of(copy, DELEGATION_HEADER));
+    (void)read_span(&r, BLOB_PREFIX);
+    const struct bytes sealed_under = read_span(&r, ID_SIZE);
+    read_bytes(&r, l.cluster_id, sizeof l.cluster_id);
+    const struct bytes nonce = read_span(&r, CRYPT_NONCE);
+    if (!id_equal(sealed_under.data, tk_id) || !id_equal(l.cluster_id, cluster_id)) {
         return ERR_WRONG_KEY;
     }
-    TRY(xaes_unseal_once(tk, copy + AT_NONCE, bytes_of(copy, DELEGATION_HEADER),
+    TRY(xaes_unseal_once(tk, nonce.data, bytes_of(copy, DELEGATION_HEADER),
                          bytes_of(copy + DELEGATION_HEADER, DELEGATION_SEALED),
                          copy + DELEGATION_HEADER + DELEGATION_SEALED, plain));
-    memcpy(l.cluster_id, cluster_id, ID_SIZE);
     TRY(decode(plain, &l));
     *out = l;
     return ERR_OK;
