@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/codec.h"
 #include "base/wipe.h"
 #include "sks/record.h"
 #include "sks/scrypt_cost.h"
@@ -35,35 +36,40 @@ static enum err check_row(const struct record_row *row)
 
 void record_row_encode(const struct record_row *row, uint8_t out[RECORD_ROW])
 {
-    memset(out, 0, RECORD_ROW);
-    out[0] = row->role;
-    out[1] = row->flags;
-    out[2] = row->log_n;
-    out[3] = SCRYPT_R;
-    out[4] = SCRYPT_P;
-    out[5] = row->max_fail;
-    put_u64(out + 8, row->changed_at);
-    memcpy(out + 16, row->salt, 32);
-    memcpy(out + 48, row->check, 16);
-    memcpy(out + 64, row->wrap, 48);
+    struct byte_writer w = writer_of(out, RECORD_ROW);
+    write_u8(&w, row->role);
+    write_u8(&w, row->flags);
+    write_u8(&w, row->log_n);
+    write_u8(&w, SCRYPT_R);
+    write_u8(&w, SCRYPT_P);
+    write_u8(&w, row->max_fail);
+    write_zeros(&w, 2);
+    write_u64(&w, row->changed_at);
+    write_bytes(&w, row->salt, sizeof row->salt);
+    write_bytes(&w, row->check, sizeof row->check);
+    write_bytes(&w, row->wrap, sizeof row->wrap);
 }
 
 enum err record_row_decode(const uint8_t in[RECORD_ROW], struct record_row *out)
 {
-    struct record_row r = { .role = in[0], .flags = in[1], .log_n = in[2], .max_fail = in[5] };
-    const bool no_wrap = (r.flags & RECORD_NO_WRAP) != 0;
-    TRY(check_row(&r));
-    if (in[3] != SCRYPT_R || in[4] != SCRYPT_P || in[6] != 0 || in[7] != 0) {
-        return ERR_BAD_CONTENT;
-    }
-    r.changed_at = get_u64(in + 8);
-    memcpy(r.salt, in + 16, 32);
-    memcpy(r.check, in + 48, 16);
-    memcpy(r.wrap, in + 64, 48);
-    if (bytes_all_zero(bytes_of(r.wrap, 48)) != no_wrap) {
-        return ERR_BAD_CONTENT;
-    }
-    *out = r;
+    struct record_row row = { 0 };
+    struct byte_reader r = reader_of(bytes_of(in, RECORD_ROW));
+    row.role = read_u8(&r);
+    row.flags = read_u8(&r);
+    row.log_n = read_u8(&r);
+    REQUIRE(read_u8(&r) == SCRYPT_R, ERR_BAD_CONTENT);
+    REQUIRE(read_u8(&r) == SCRYPT_P, ERR_BAD_CONTENT);
+    row.max_fail = read_u8(&r);
+    read_zeros(&r, 2);
+    row.changed_at = read_u64(&r);
+    read_bytes(&r, row.salt, sizeof row.salt);
+    read_bytes(&r, row.check, sizeof row.check);
+    read_bytes(&r, row.wrap, sizeof row.wrap);
+    REQUIRE(reader_done(&r), ERR_BAD_CONTENT);
+    TRY(check_row(&row));
+    const bool no_wrap = (row.flags & RECORD_NO_WRAP) != 0;
+    REQUIRE(bytes_all_zero(bytes_of(row.wrap, sizeof row.wrap)) == no_wrap, ERR_BAD_CONTENT);
+    *out = row;
     return ERR_OK;
 }
 
@@ -84,9 +90,10 @@ enum err record_derive(const struct record_row *row,
     if (!log_n_fits(row->log_n)) {
         return ERR_BAD_CONTENT;
     }
-    memcpy(salt, row->salt, 32);
-    memcpy(salt + 32, owner_id, ID_SIZE);
-    salt[32 + ID_SIZE] = row->role;
+    struct byte_writer w = writer_of(salt, sizeof salt);
+    write_bytes(&w, row->salt, sizeof row->salt);
+    write_bytes(&w, owner_id, ID_SIZE);
+    write_u8(&w, row->role);
     return crypt_scrypt(password, bytes_of(salt, sizeof(salt)), row->log_n, dk, RECORD_DK);
 }
 
@@ -96,10 +103,11 @@ static void wrap_context(const uint8_t owner_id[ID_SIZE],
                          const uint8_t *kk_id,
                          uint8_t out[WRAP_AAD])
 {
-    memcpy(out, owner_id, ID_SIZE);
-    out[ID_SIZE] = (uint8_t)role;
+    struct byte_writer w = writer_of(out, WRAP_AAD);
+    write_bytes(&w, owner_id, ID_SIZE);
+    write_u8(&w, (uint8_t)role);
     if (kk_id != NULL) {
-        memcpy(out + ID_SIZE + 1, kk_id, ID_SIZE);
+        write_bytes(&w, kk_id, ID_SIZE);
     }
 }
 
