@@ -5,7 +5,21 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/codec.h"
+
 _Static_assert(ANNEX_TYPES <= 32, "each type has a bit");
+
+struct section {
+    unsigned type;
+    struct bytes content;
+};
+
+static struct section read_section(struct byte_reader *r)
+{
+    const unsigned type = read_u16(r);
+    const size_t size = read_u16(r);
+    return (struct section){ type, read_span(r, size) };
+}
 
 enum err annex_decode(struct bytes encoded, struct annex *out)
 {
@@ -13,21 +27,17 @@ enum err annex_decode(struct bytes encoded, struct annex *out)
     if (encoded.size > LIMIT_ANNEX) {
         return ERR_BAD_CONTENT;
     }
-    for (size_t at = 0; at < encoded.size;) {
-        if (encoded.size - at < ANNEX_HEAD) {
+    struct byte_reader r = reader_of(encoded);
+    while (r.left > 0) {
+        const struct section s = read_section(&r);
+        if (r.bad || s.type <= last || s.content.size == 0 ||
+            s.content.size > LIMIT_ANNEX_SECTION) {
             return ERR_BAD_CONTENT;
         }
-        const unsigned type = get_u16(encoded.data + at);
-        const size_t size = get_u16(encoded.data + at + 2);
-        at += ANNEX_HEAD;
-        if (type <= last || size == 0 || size > LIMIT_ANNEX_SECTION || size > encoded.size - at) {
-            return ERR_BAD_CONTENT;
-        }
-        if (type >= ANNEX_TYPES) {
+        if (s.type >= ANNEX_TYPES) {
             return ERR_UNSUPPORTED;
         }
-        last = type;
-        at += size;
+        last = s.type;
     }
     bytes_copy(out->data, encoded);
     out->size = encoded.size;
@@ -37,20 +47,24 @@ enum err annex_decode(struct bytes encoded, struct annex *out)
 /* The offset of the first section whose type is not below this one. */
 static size_t find_offset(struct bytes encoded, enum annex_type type)
 {
+    struct byte_reader r = reader_of(encoded);
     size_t at = 0;
-    while (at < encoded.size && get_u16(encoded.data + at) < type) {
-        at += ANNEX_HEAD + get_u16(encoded.data + at + 2);
+    while (read_section(&r).type < type && !r.bad) {
+        at = encoded.size - r.left;
     }
     return at;
 }
 
 struct bytes annex_find(struct bytes encoded, enum annex_type type)
 {
-    const size_t at = find_offset(encoded, type);
-    if (at >= encoded.size || get_u16(encoded.data + at) != type) {
-        return bytes_of("", 0);
+    struct byte_reader r = reader_of(encoded);
+    while (r.left > 0 && !r.bad) {
+        const struct section s = read_section(&r);
+        if (s.type == type) {
+            return s.content;
+        }
     }
-    return bytes_of(encoded.data + at + ANNEX_HEAD, get_u16(encoded.data + at + 2));
+    return bytes_of("", 0);
 }
 
 struct bytes annex_get(const struct annex *a, enum annex_type type)
@@ -86,9 +100,10 @@ enum err annex_put(struct annex *a, enum annex_type type, struct bytes content)
     if (content.size > 0) {
         const size_t at = find_offset(annex_bytes(a), type);
         memmove(a->data + at + space, a->data + at, a->size - at);
-        put_u16(a->data + at, (uint16_t)type);
-        put_u16(a->data + at + 2, (uint16_t)content.size);
-        memcpy(a->data + at + ANNEX_HEAD, content.data, content.size);
+        struct byte_writer w = writer_of(a->data + at, space);
+        write_u16(&w, (uint16_t)type);
+        write_u16(&w, (uint16_t)content.size);
+        write_span(&w, content);
         a->size += space;
     }
     return ERR_OK;
@@ -117,8 +132,9 @@ void annex_carry(struct annex *a, enum annex_event event)
 uint32_t annex_types(const struct annex *a)
 {
     uint32_t types = 0;
-    for (size_t at = 0; at < a->size; at += ANNEX_HEAD + get_u16(a->data + at + 2)) {
-        types |= ANNEX_BIT(get_u16(a->data + at));
+    struct byte_reader r = reader_of(annex_bytes(a));
+    while (r.left > 0 && !r.bad) {
+        types |= ANNEX_BIT(read_section(&r).type);
     }
     return types;
 }
