@@ -69,20 +69,23 @@ unsigned attributes_usage_bit(uint32_t type)
     return bit;
 }
 
+/* Offsets in an entry. Every search of a list visits each entry, so they are accessed directly. */
+enum { AT_TYPE = 0, AT_SIZE = 4, AT_VALUE = 8 };
+
 inline bool attributes_next(struct bytes list, size_t *at, struct attributes_entry *out)
 {
     const size_t left = list.size - *at;
     uint32_t size;
-    if (*at > list.size || left < 8) {
+    if (*at > list.size || left < AT_VALUE) {
         return false;
     }
-    size = get_u32(list.data + *at + 4);
-    if (size > left - 8) {
+    size = get_u32(list.data + *at + AT_SIZE);
+    if (size > left - AT_VALUE) {
         return false;
     }
-    out->type = get_u32(list.data + *at);
-    out->value = bytes_of(list.data + *at + 8, size);
-    *at += 8 + (size_t)size;
+    out->type = get_u32(list.data + *at + AT_TYPE);
+    out->value = bytes_of(list.data + *at + AT_VALUE, size);
+    *at += AT_VALUE + (size_t)size;
     return true;
 }
 
