@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "base/codec.h"
 #include "base/crypt/key_box.h"
 
 #define FIXED ((size_t)4 * CRYPT_KEY)
@@ -27,11 +28,12 @@ enum err migration_box_seal(const struct migration_box *b,
 {
     SECRET_SCOPED plain = { 0 };
     TRY(secret_alloc(&plain, FIXED + b->record_size));
-    memcpy(plain.data, b->rows_key, CRYPT_KEY);
-    memcpy(plain.data + 32, b->record_key, CRYPT_KEY);
-    memcpy(plain.data + 64, b->ks, CRYPT_KEY);
-    memcpy(plain.data + 96, b->pub, CRYPT_KEY);
-    memcpy(plain.data + FIXED, b->record, b->record_size);
+    struct byte_writer w = writer_of(plain.data, plain.size);
+    write_bytes(&w, b->rows_key, sizeof b->rows_key);
+    write_bytes(&w, b->record_key, sizeof b->record_key);
+    write_bytes(&w, b->ks, sizeof b->ks);
+    write_bytes(&w, b->pub, sizeof b->pub);
+    write_bytes(&w, b->record, b->record_size);
     const struct hybrid_use use = { .label = "house" };
     return key_box_seal(&use, to, NULL, clear, secret_bytes(&plain), out);
 }
@@ -50,11 +52,12 @@ enum err migration_box_open(struct bytes sealed,
     TRY(secret_alloc(&plain, size));
     const struct hybrid_use use = { .label = "house" };
     TRY(key_box_open(&use, own, clear, sealed, plain.data));
-    memcpy(out->rows_key, plain.data, CRYPT_KEY);
-    memcpy(out->record_key, plain.data + 32, CRYPT_KEY);
-    memcpy(out->ks, plain.data + 64, CRYPT_KEY);
-    memcpy(out->pub, plain.data + 96, CRYPT_KEY);
-    out->record_size = size - FIXED;
-    memcpy(out->record, plain.data + FIXED, out->record_size);
+    struct byte_reader r = reader_of(secret_bytes(&plain));
+    read_bytes(&r, out->rows_key, sizeof out->rows_key);
+    read_bytes(&r, out->record_key, sizeof out->record_key);
+    read_bytes(&r, out->ks, sizeof out->ks);
+    read_bytes(&r, out->pub, sizeof out->pub);
+    out->record_size = r.left;
+    read_bytes(&r, out->record, out->record_size);
     return ERR_OK;
 }
