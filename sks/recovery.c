@@ -5,12 +5,12 @@
 
 #include <string.h>
 
+#include "base/codec.h"
 #include "base/crypt/key_box.h"
 #include "base/wipe.h"
 
 /* The box's fixed part: CUK, DK, domain id, chunk key, SMK set, and the list and record sizes. */
 #define FIXED (3u * CRYPT_KEY + ID_SIZE + SMK_SET_SIZE + 8u)
-#define AT_SIZES (FIXED - 8u)
 _Static_assert(HYBRID_SHARE + CRYPT_TAG + FIXED + LIMIT_MEMBERSHIP + LIMIT_RECORD <=
                    LIMIT_BACKUP_BOX,
                "it fits");
@@ -56,10 +56,13 @@ void recovery_commit(const uint8_t ak_pub[32],
 
 /* -- the recovery key's row in the membership list ------------------------------------- */
 
+/* Its id is a prefix of 0xfe bytes, followed by the version of the list. */
+enum { ID_PREFIX = 8 };
+
 /* The successor key of an SMK backup has an id with the same prefix (sks/smk/box.c). */
 static bool is_recovery(const struct blob_membership_row *row)
 {
-    return envelope_is_recovery(row->member_id) && row->member_id[8] != 0xff;
+    return envelope_is_recovery(row->member_id) && row->member_id[ID_PREFIX] != 0xff;
 }
 
 const struct blob_membership_row *membership_recovery(const struct membership *r)
@@ -92,9 +95,9 @@ enum err membership_put_recovery(struct membership *r,
     take_out_recovery(r);
     TRY(membership_make_space(r));
     r->version++;
-    memset(row.member_id, 0xfe, 8);
+    memset(row.member_id, 0xfe, ID_PREFIX);
     /* big-endian, so that ids sort by version */
-    put_u64(row.member_id + 8, __builtin_bswap64(r->version));
+    put_u64(row.member_id + ID_PREFIX, __builtin_bswap64(r->version));
     memcpy(row.id_pub, key->id_pub, 32);
     memcpy(row.ak_pub, key->ak_pub, 32);
     memcpy(row.spki_hash, share_manifest_hash, 32);
@@ -108,39 +111,45 @@ size_t recovery_box_size(const struct recovery_box *b, bool hybrid)
     return key_box_around(hybrid) + FIXED + b->membership_size + b->record_size;
 }
 
-static void encode(const struct recovery_box *b, uint8_t *out)
+static void encode(const struct recovery_box *b, struct secret *plain)
 {
     SMK_SET_SCOPED set = b->set;
     bytes_wipe(set.tk, sizeof(set.tk));
     bytes_wipe(set.lk_private, sizeof(set.lk_private));
-    memcpy(out, b->cuk, CRYPT_KEY);
-    memcpy(out + 32, b->dk, CRYPT_KEY);
-    memcpy(out + 64, b->domain_id, ID_SIZE);
-    memcpy(out + 80, b->rows_key, CRYPT_KEY);
-    smk_set_encode(&set, out + 112);
-    put_u32(out + AT_SIZES, (uint32_t)b->membership_size);
-    put_u32(out + AT_SIZES + 4, (uint32_t)b->record_size);
-    memcpy(out + FIXED, b->membership, b->membership_size);
-    memcpy(out + FIXED + b->membership_size, b->record, b->record_size);
+    struct byte_writer w = writer_of(plain->data, plain->size);
+    write_bytes(&w, b->cuk, sizeof b->cuk);
+    write_bytes(&w, b->dk, sizeof b->dk);
+    write_bytes(&w, b->domain_id, sizeof b->domain_id);
+    write_bytes(&w, b->rows_key, sizeof b->rows_key);
+    smk_set_encode(&set, write_reserve(&w, SMK_SET_SIZE));
+    write_u32(&w, (uint32_t)b->membership_size);
+    write_u32(&w, (uint32_t)b->record_size);
+    write_bytes(&w, b->membership, b->membership_size);
+    write_bytes(&w, b->record, b->record_size);
 }
 
 static enum err decode(struct bytes plain, struct recovery_box *out)
 {
-    const uint8_t *at = plain.data;
-    const size_t membership = get_u32(at + AT_SIZES), record = get_u32(at + AT_SIZES + 4);
-    if (membership > LIMIT_MEMBERSHIP || record > LIMIT_RECORD ||
-        plain.size != FIXED + membership + record) {
-        return ERR_BAD_CONTENT;
-    }
-    memcpy(out->cuk, at, CRYPT_KEY);
-    memcpy(out->dk, at + 32, CRYPT_KEY);
-    memcpy(out->domain_id, at + 64, ID_SIZE);
-    memcpy(out->rows_key, at + 80, CRYPT_KEY);
-    out->membership_size = membership;
-    out->record_size = record;
-    memcpy(out->membership, at + FIXED, membership);
-    memcpy(out->record, at + FIXED + membership, record);
-    return smk_set_decode(bytes_of(at + 112, SMK_SET_SIZE), &out->set);
+    struct byte_reader r = reader_of(plain);
+    const struct bytes cuk = read_span(&r, sizeof out->cuk);
+    const struct bytes dk = read_span(&r, sizeof out->dk);
+    const struct bytes domain_id = read_span(&r, sizeof out->domain_id);
+    const struct bytes rows_key = read_span(&r, sizeof out->rows_key);
+    const struct bytes set = read_span(&r, SMK_SET_SIZE);
+    const size_t membership_size = read_count(&r, LIMIT_MEMBERSHIP);
+    const size_t record_size = read_count(&r, LIMIT_RECORD);
+    const struct bytes membership = read_span(&r, membership_size);
+    const struct bytes record = read_span(&r, record_size);
+    REQUIRE(reader_done(&r), ERR_BAD_CONTENT);
+    bytes_copy(out->cuk, cuk);
+    bytes_copy(out->dk, dk);
+    bytes_copy(out->domain_id, domain_id);
+    bytes_copy(out->rows_key, rows_key);
+    bytes_copy(out->membership, membership);
+    bytes_copy(out->record, record);
+    out->membership_size = membership_size;
+    out->record_size = record_size;
+    return smk_set_decode(set, &out->set);
 }
 
 enum err recovery_box_seal(const struct recovery_box *b,
@@ -150,7 +159,7 @@ enum err recovery_box_seal(const struct recovery_box *b,
 {
     SECRET_SCOPED plain = { 0 };
     TRY(secret_alloc(&plain, FIXED + b->membership_size + b->record_size));
-    encode(b, plain.data);
+    encode(b, &plain);
     const struct hybrid_use use = { .label = "backup" };
     return key_box_seal(&use, to, NULL, clear, secret_bytes(&plain), out);
 }
