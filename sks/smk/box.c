@@ -5,11 +5,15 @@
 
 #include <string.h>
 
+#include "base/codec.h"
 #include "base/wipe.h"
 
 #define PLAIN (SMK_BACKUP_BOX - CRYPT_TAG)
 #define KEYS (SMK_SET_SIZE + 32u)
 _Static_assert(RECORD_ROW + ID_SIZE + SMK_BOX_INNER == PLAIN, "the box");
+
+/* Offsets in the backup's header. The SMK id follows the cluster id. */
+enum { AT_CLUSTER_ID = 8, AT_BACKUP_ID = 40 };
 
 static const uint8_t used_once[12]; /* a zero IV is safe: each key is used once */
 
@@ -19,8 +23,8 @@ static enum err key_of(const uint8_t from[CRYPT_KEY],
                        const uint8_t *head,
                        uint8_t out[CRYPT_KEY])
 {
-    return crypt_hk(bytes_of(from, CRYPT_KEY), bytes_of(head + 40, ID_SIZE), label,
-                    bytes_of(head + 8, 2 * (size_t)ID_SIZE), out, CRYPT_KEY);
+    return crypt_hk(bytes_of(from, CRYPT_KEY), bytes_of(head + AT_BACKUP_ID, ID_SIZE), label,
+                    bytes_of(head + AT_CLUSTER_ID, 2 * (size_t)ID_SIZE), out, CRYPT_KEY);
 }
 
 enum err smk_box_lock(const struct smk_box_keys *keys,
@@ -67,9 +71,10 @@ enum err smk_box_seal(const struct smk_box *box,
 {
     KEY_SCOPED(k);
     uint8_t plain[PLAIN];
-    record_row_encode(&box->co, plain);
-    memcpy(plain + RECORD_ROW, box->cuk_id, ID_SIZE);
-    memcpy(plain + RECORD_ROW + ID_SIZE, box->inner, SMK_BOX_INNER);
+    struct byte_writer w = writer_of(plain, sizeof plain);
+    record_row_encode(&box->co, write_reserve(&w, RECORD_ROW));
+    write_bytes(&w, box->cuk_id, sizeof box->cuk_id);
+    write_bytes(&w, box->inner, sizeof box->inner);
     enum err e = key_of(dk, "smk-backup", head, k);
     if (e == ERR_OK) {
         e = gcm_seal(k, used_once, bytes_of(head, SMK_BACKUP_HEAD), bytes_of(plain, sizeof(plain)),
@@ -89,9 +94,11 @@ enum err smk_box_open(const uint8_t *sealed,
     TRY(key_of(dk, "smk-backup", head, k));
     TRY(gcm_unseal(k, used_once, bytes_of(head, SMK_BACKUP_HEAD), bytes_of(sealed, PLAIN),
                    sealed + PLAIN, plain));
-    memcpy(out->cuk_id, plain + RECORD_ROW, ID_SIZE);
-    memcpy(out->inner, plain + RECORD_ROW + ID_SIZE, SMK_BOX_INNER);
-    enum err e = record_row_decode(plain, &out->co);
+    struct byte_reader r = reader_of(bytes_of(plain, sizeof plain));
+    const struct bytes row = read_span(&r, RECORD_ROW);
+    read_bytes(&r, out->cuk_id, sizeof out->cuk_id);
+    read_bytes(&r, out->inner, sizeof out->inner);
+    enum err e = record_row_decode(row.data, &out->co);
     if (e == ERR_OK && (out->co.role != RECORD_CO || (out->co.flags & RECORD_NO_WRAP) != 0)) {
         e = ERR_BAD_CONTENT;
     }
@@ -102,9 +109,11 @@ enum err smk_box_open(const uint8_t *sealed,
 /* -- the successor key's row ----------------------------------------------------------- */
 
 /* A successor key's id has the recovery key's prefix, followed by 0xff. */
+enum { ID_PREFIX = 8 };
+
 static bool is_successor(const struct blob_membership_row *row)
 {
-    return envelope_is_recovery(row->member_id) && row->member_id[8] == 0xff;
+    return envelope_is_recovery(row->member_id) && row->member_id[ID_PREFIX] == 0xff;
 }
 
 enum err membership_put_successor(struct membership *r,
@@ -122,11 +131,10 @@ enum err membership_put_successor(struct membership *r,
     r->count = (uint8_t)kept;
     TRY(membership_make_space(r));
     r->version++;
-    memset(row.member_id, 0xfe, 8);
-    row.member_id[8] = 0xff;
-    for (unsigned i = 1; i < 8; i++) { /* big-endian, so that ids sort by version */
-        row.member_id[8 + i] = (uint8_t)(r->version >> (56 - 8 * i));
-    }
+    memset(row.member_id, 0xfe, ID_PREFIX);
+    /* big-endian, so that ids sort by version; 0xff replaces the highest byte */
+    put_u64(row.member_id + ID_PREFIX, __builtin_bswap64(r->version));
+    row.member_id[ID_PREFIX] = 0xff;
     memcpy(row.id_pub, id_pub, 32);
     put_u64(row.ak_pub, time);
     memcpy(row.spki_hash, file_hash, 32);
