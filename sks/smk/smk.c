@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The key hierarchy: key and id derivations, the SMK set and the rollover rules. slot.c seals the
  * core's state. Pure functions on top of base/crypt; thread-safe. */
+#include "base/codec.h"
 #include "base/wipe.h"
 #include "sks/scrypt_cost.h"
 #include "sks/smk/smk.h"
@@ -68,9 +69,10 @@ enum err smk_blob_key(const uint8_t kk[CRYPT_KEY],
                       uint8_t out[CRYPT_KEY])
 {
     uint8_t context[3 * ID_SIZE];
-    memcpy(context, smk_id_of_ks, ID_SIZE);
-    memcpy(context + ID_SIZE, kr_id, ID_SIZE);
-    memcpy(context + 2 * (size_t)ID_SIZE, kk_id, ID_SIZE);
+    struct byte_writer w = writer_of(context, sizeof context);
+    write_bytes(&w, smk_id_of_ks, ID_SIZE);
+    write_bytes(&w, kr_id, ID_SIZE);
+    write_bytes(&w, kk_id, ID_SIZE);
     return crypt_hk(bytes_of(kk, CRYPT_KEY), bytes_of(ks, CRYPT_KEY), "blob",
                     bytes_of(context, sizeof(context)), out, CRYPT_KEY);
 }
@@ -94,42 +96,42 @@ void smk_set_wipe(struct smk_set *s)
 void smk_set_encode(const struct smk_set *s, uint8_t out[SMK_SET_SIZE])
 {
     assert(s->count == 1 || s->count == 2);
-    memset(out, 0, SMK_SET_SIZE);
-    out[0] = s->count;
-    put_u32(out + 1, s->generation);
-    out[5] = s->pending ? 1 : 0;
-    out[6] = s->absent;
-    memcpy(out + 8, s->primary, CRYPT_KEY);
+    struct byte_writer w = writer_of(out, SMK_SET_SIZE);
+    write_u8(&w, s->count);
+    write_u32(&w, s->generation);
+    write_u8(&w, s->pending);
+    write_u8(&w, s->absent);
+    write_zeros(&w, 1);
+    write_bytes(&w, s->primary, sizeof s->primary);
     if (s->count == 2) {
-        memcpy(out + 40, s->rollover, CRYPT_KEY);
+        write_bytes(&w, s->rollover, sizeof s->rollover);
+    } else {
+        write_zeros(&w, sizeof s->rollover);
     }
-    memcpy(out + 72, s->tk, CRYPT_KEY);
-    memcpy(out + 104, s->lk_private, CRYPT_KEY);
-    put_u64(out + 136, s->lk_version);
+    write_bytes(&w, s->tk, sizeof s->tk);
+    write_bytes(&w, s->lk_private, sizeof s->lk_private);
+    write_u64(&w, s->lk_version);
 }
 
 enum err smk_set_decode(struct bytes plain, struct smk_set *out)
 {
-    const uint8_t *at = plain.data;
-    if (plain.size != SMK_SET_SIZE || (at[0] != 1 && at[0] != 2)) {
-        return ERR_BAD_CONTENT;
-    }
-    const bool pending = at[5] == 1 && at[0] == 2 && get_u32(at + 1) != 0;
-    if (at[7] != 0 || (!pending && (at[5] != 0 || at[6] != 0))) {
-        return ERR_BAD_CONTENT;
-    }
-    if (bytes_all_zero(bytes_of(at + 40, CRYPT_KEY)) != (at[0] == 1)) {
-        return ERR_BAD_CONTENT;
-    }
-    out->count = at[0];
-    out->generation = get_u32(at + 1);
-    out->pending = pending;
-    out->absent = at[6];
-    memcpy(out->primary, at + 8, CRYPT_KEY);
-    memcpy(out->rollover, at + 40, CRYPT_KEY);
-    memcpy(out->tk, at + 72, CRYPT_KEY);
-    memcpy(out->lk_private, at + 104, CRYPT_KEY);
-    out->lk_version = get_u64(at + 136);
+    SMK_SET_SCOPED s = { 0 };
+    struct byte_reader r = reader_of(plain);
+    s.count = read_u8(&r);
+    s.generation = read_u32(&r);
+    const uint8_t pending = read_u8(&r);
+    s.absent = read_u8(&r);
+    read_zeros(&r, 1);
+    read_bytes(&r, s.primary, sizeof s.primary);
+    read_bytes(&r, s.rollover, sizeof s.rollover);
+    read_bytes(&r, s.tk, sizeof s.tk);
+    read_bytes(&r, s.lk_private, sizeof s.lk_private);
+    s.lk_version = read_u64(&r);
+    REQUIRE(reader_done(&r) && (s.count == 1 || s.count == 2), ERR_BAD_CONTENT);
+    s.pending = pending == 1 && s.count == 2 && s.generation != 0;
+    REQUIRE(s.pending || (pending == 0 && s.absent == 0), ERR_BAD_CONTENT);
+    REQUIRE(bytes_all_zero(bytes_of(s.rollover, CRYPT_KEY)) == (s.count == 1), ERR_BAD_CONTENT);
+    *out = s;
     return ERR_OK;
 }
 
