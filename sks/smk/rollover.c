@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/codec.h"
 #include "base/crypt/digest.h"
 #include "base/wipe.h"
 
@@ -78,12 +79,12 @@ static enum err statement(const struct smk_set *s,
                           const uint8_t *cluster_id,
                           uint8_t out[STATEMENT])
 {
-    uint8_t *at = out + sizeof(LABEL) - 1;
-    memcpy(out, LABEL, sizeof(LABEL) - 1);
-    memcpy(at, cluster_id, ID_SIZE);
-    put_u32(at + ID_SIZE, s->generation);
+    struct byte_writer w = writer_of(out, STATEMENT);
+    write_bytes(&w, LABEL, sizeof(LABEL) - 1);
+    write_bytes(&w, cluster_id, ID_SIZE);
+    write_u32(&w, s->generation);
     REQUIRE(s->pending, ERR_WRONG_STATE);
-    return smk_id(s->rollover, at + ID_SIZE + 4);
+    return smk_id(s->rollover, write_reserve(&w, ID_SIZE));
 }
 
 enum err smk_confirmation_sign(const struct smk_set *s,
