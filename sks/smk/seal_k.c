@@ -4,6 +4,7 @@
  * Thread-safe. */
 #include <string.h>
 
+#include "base/codec.h"
 #include "base/wipe.h"
 #include "proto/key/curve.h"
 #include "proto/key/pqc.h"
@@ -157,45 +158,36 @@ size_t seal_k_size(const struct key_info *k)
 }
 
 /* Decodes the key section's fixed 48-byte header. */
-static enum err decode_fixed(const uint8_t *at, struct key_info *k)
+static enum err decode_fixed(struct byte_reader *r, struct key_info *k)
 {
-    if (at[0] != K_VERSION || !bytes_all_zero(bytes_of(at + 41, 7))) {
-        return ERR_BAD_CONTENT;
-    }
-    k->class = at[1];
-    k->type = get_u16(at + 2);
-    k->bits = get_u16(at + 4);
-    k->mech_count = get_u16(at + 6);
-    k->usage = get_u32(at + 8);
-    k->flags = get_u32(at + 12);
-    k->not_before = get_u64(at + 16);
-    k->not_after = get_u64(at + 24);
-    k->pka_fail_limit = get_u64(at + 32);
-    REQUIRE(at[40] == pka_size(k), ERR_BAD_CONTENT);
+    REQUIRE(r->left >= BLOB_K_MIN, ERR_BAD_CONTENT); /* lets the compiler omit the other checks */
+    REQUIRE(read_u8(r) == K_VERSION, ERR_BAD_CONTENT);
+    k->class = read_u8(r);
+    k->type = read_u16(r);
+    k->bits = read_u16(r);
+    k->mech_count = read_u16(r);
+    k->usage = read_u32(r);
+    k->flags = read_u32(r);
+    k->not_before = read_u64(r);
+    k->not_after = read_u64(r);
+    k->pka_fail_limit = read_u64(r);
+    REQUIRE(read_u8(r) == pka_size(k), ERR_BAD_CONTENT);
+    read_zeros(r, 7);
+    REQUIRE(!r->bad && k->mech_count <= SEAL_MECHANISMS, ERR_BAD_CONTENT);
     return ERR_OK;
 }
 
 enum err seal_k_decode(struct bytes plain, struct key_info *out)
 {
     struct key_info k = { 0 };
-    const uint8_t *at = plain.data;
-    size_t left = plain.size;
-    if (left < BLOB_K_MIN) {
-        return ERR_BAD_CONTENT;
-    }
-    TRY(decode_fixed(at, &k));
-    at += BLOB_K_MIN;
-    left -= BLOB_K_MIN;
-    if (k.mech_count > SEAL_MECHANISMS || left < 4u * (size_t)k.mech_count + pka_size(&k)) {
-        return ERR_BAD_CONTENT;
-    }
+    struct byte_reader r = reader_of(plain);
+    TRY(decode_fixed(&r, &k));
     for (unsigned i = 0; i < k.mech_count; i++) {
-        k.mech[i] = get_u32(at + 4u * (size_t)i);
+        k.mech[i] = read_u32(&r);
     }
-    at += 4u * (size_t)k.mech_count;
-    left -= 4u * (size_t)k.mech_count;
-    memcpy(k.pka, at, pka_size(&k));
-    k.material = bytes_of(at + pka_size(&k), left - pka_size(&k));
+    bytes_copy(k.pka, read_span(&r, pka_size(&k)));
+    k.material = read_span(&r, r.left);
+    REQUIRE(reader_done(&r), ERR_BAD_CONTENT);
     TRY(check_info(&k));
     *out = k;
     return ERR_OK;
@@ -203,29 +195,28 @@ enum err seal_k_decode(struct bytes plain, struct key_info *out)
 
 enum err seal_k_encode(const struct key_info *k, uint8_t *out, size_t capacity, size_t *size)
 {
-    uint8_t *at = out;
     TRY(check_info(k));
     if (seal_k_size(k) > capacity) {
         return ERR_TOO_LARGE;
     }
-    memset(at, 0, BLOB_K_MIN);
-    at[0] = K_VERSION;
-    at[1] = k->class;
-    put_u16(at + 2, k->type);
-    put_u16(at + 4, k->bits);
-    put_u16(at + 6, k->mech_count);
-    put_u32(at + 8, k->usage);
-    put_u32(at + 12, k->flags);
-    put_u64(at + 16, k->not_before);
-    put_u64(at + 24, k->not_after);
-    put_u64(at + 32, k->pka_fail_limit);
-    at[40] = (uint8_t)pka_size(k);
-    at += BLOB_K_MIN;
-    for (unsigned i = 0; i < k->mech_count; i++, at += 4) {
-        put_u32(at, k->mech[i]);
+    struct byte_writer w = writer_of(out, capacity);
+    write_u8(&w, K_VERSION);
+    write_u8(&w, k->class);
+    write_u16(&w, k->type);
+    write_u16(&w, k->bits);
+    write_u16(&w, k->mech_count);
+    write_u32(&w, k->usage);
+    write_u32(&w, k->flags);
+    write_u64(&w, k->not_before);
+    write_u64(&w, k->not_after);
+    write_u64(&w, k->pka_fail_limit);
+    write_u8(&w, (uint8_t)pka_size(k));
+    write_zeros(&w, 7);
+    for (unsigned i = 0; i < k->mech_count; i++) {
+        write_u32(&w, k->mech[i]);
     }
-    memcpy(at, k->pka, pka_size(k));
-    bytes_copy(at + pka_size(k), k->material);
+    write_bytes(&w, k->pka, pka_size(k));
+    write_span(&w, k->material);
     *size = seal_k_size(k);
     return ERR_OK;
 }
@@ -335,8 +326,9 @@ enum err seal_pka_make(struct bytes auth_data, const uint8_t salt[16], uint8_t o
     KEY_SCOPED(verifier);
     TRY(crypt_hk(auth_data, bytes_of(salt, 16), "pka", bytes_of(NULL, 0), verifier,
                  sizeof(verifier)));
-    memcpy(out, salt, 16);
-    memcpy(out + 16, verifier, sizeof(verifier));
+    struct byte_writer w = writer_of(out, SEAL_PKA);
+    write_bytes(&w, salt, 16);
+    write_bytes(&w, verifier, sizeof verifier);
     return ERR_OK;
 }
 
