@@ -6,9 +6,13 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/codec.h"
 #include "base/crypt/digest.h"
 #include "base/wipe.h"
 #include "sks/smk/smk.h"
+
+/* The last byte of the IV distinguishes a blob's two sections. */
+enum { IV_SECTION = 11 };
 
 /* For each blob kind, the key that opens it, and whether it comes from a client or the store. */
 static const struct kind_rule {
@@ -93,8 +97,9 @@ enum err seal_tag(const struct seal_key *key,
                   uint8_t out[SEAL_TAG])
 {
     uint8_t message[4 + DIGEST_SIZE], mac[DIGEST_SIZE];
-    put_u32(message, type);
-    digest_sha256(&value, 1, message + 4);
+    struct byte_writer w = writer_of(message, sizeof message);
+    write_u32(&w, type);
+    digest_sha256(&value, 1, write_reserve(&w, DIGEST_SIZE));
     TRY(crypt_hmac_sha256(bytes_of(key->index_key, CRYPT_KEY), bytes_of(message, sizeof message),
                           mac));
     memcpy(out, mac, SEAL_TAG);
@@ -161,7 +166,7 @@ static enum err open_section(struct seal_pass *p, unsigned section, uint8_t *out
 {
     const size_t at = BLOB_HEADER + (section == SEAL_K ? p->header.len_a + BLOB_TAG : 0u);
     const size_t size = section == SEAL_K ? p->header.len_k : p->header.len_a;
-    p->derived.iv[11] = section == SEAL_K ? 'K' : 'A';
+    p->derived.iv[IV_SECTION] = section == SEAL_K ? 'K' : 'A';
     return gcm_unseal(p->derived.kx, p->derived.iv, bytes_of(p->blob.data, BLOB_HEADER),
                       bytes_of(p->blob.data + at, size), p->blob.data + at + size, out);
 }
@@ -289,12 +294,12 @@ static enum err seal_sections(const struct seal_key *key,
     blob_header_write(h, out);
     TRY(derive(key, h->nonce, &p.derived));
     const struct bytes aad = bytes_of(out, BLOB_HEADER);
-    p.derived.iv[11] = 'A';
+    p.derived.iv[IV_SECTION] = 'A';
     TRY(gcm_seal(p.derived.kx, p.derived.iv, aad, d->a, a, a + h->len_a));
     if (d->info != NULL) {
         TRY(seal_k_encode(d->info, plain, h->len_k, &size));
     }
-    p.derived.iv[11] = 'K';
+    p.derived.iv[IV_SECTION] = 'K';
     return gcm_seal(p.derived.kx, p.derived.iv, aad, bytes_of(plain, size), k, k + size);
 }
 
