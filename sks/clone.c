@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/codec.h"
 #include "base/crypt/digest.h"
 #include "base/wipe.h"
 
@@ -88,8 +89,9 @@ static enum err mac(const uint8_t key[32],
                     uint8_t out[MAC])
 {
     uint8_t message[32 + SIGNATURE];
-    memcpy(message, th, 32);
-    memcpy(message + 32, sig, SIGNATURE);
+    struct byte_writer w = writer_of(message, sizeof message);
+    write_bytes(&w, th, 32);
+    write_bytes(&w, sig, SIGNATURE);
     return crypt_hmac_sha256(bytes_of(key, 32), bytes_of(message, sizeof(message)), out);
 }
 
@@ -106,8 +108,10 @@ static enum err check_mac(const uint8_t key[32],
 
 static enum err ack(const struct clone_run *r, uint8_t out[CLONE_M4])
 {
-    uint8_t message[3 + 32] = { 'a', 'c', 'k' };
-    memcpy(message + 3, r->th4, 32);
+    uint8_t message[3 + sizeof r->th4];
+    struct byte_writer w = writer_of(message, sizeof message);
+    write_bytes(&w, "ack", 3);
+    write_bytes(&w, r->th4, sizeof r->th4);
     return crypt_hmac_sha256(bytes_of(r->kj, 32), bytes_of(message, sizeof(message)), out);
 }
 
@@ -159,10 +163,12 @@ static enum err derive_keys(struct clone_run *r,
 {
     PAIR_SCOPED(ikm);
     KEY_SCOPED(prk);
-    TRY(agree(r, e_other, ikm));
-    memset(ikm + 32, 0, 32);
+    struct byte_writer w = writer_of(ikm, sizeof ikm);
+    TRY(agree(r, e_other, write_reserve(&w, CRYPT_KEY)));
     if (invite_secret != NULL) {
-        memcpy(ikm + 32, invite_secret, 32);
+        write_bytes(&w, invite_secret, 32);
+    } else {
+        write_zeros(&w, 32);
     }
     const struct bytes sent[] = { bytes_of(r->m1, CLONE_M1), bytes_of(m2_clear, 64),
                                   bytes_of(r->kem_pub, LIMIT_KEM_PUBLIC),
@@ -354,14 +360,14 @@ static enum err encode_key_set(const struct clone_key_set *g, uint8_t *plain, si
     if (g->membership.size > capacity || g->cluster_record.size > capacity - g->membership.size) {
         return ERR_TOO_LARGE;
     }
-    memset(plain, 0, size);
-    memcpy(plain, g->cuk, CRYPT_KEY);
-    smk_set_encode(g->set, plain + CRYPT_KEY);
-    put_u32(plain + CRYPT_KEY + SMK_SET_SIZE, (uint32_t)g->membership.size);
-    put_u32(plain + CRYPT_KEY + SMK_SET_SIZE + 4, (uint32_t)g->cluster_record.size);
-    memcpy(plain + KEY_SET_HEAD, g->membership.data, g->membership.size);
-    memcpy(plain + KEY_SET_HEAD + g->membership.size, g->cluster_record.data,
-           g->cluster_record.size);
+    struct byte_writer w = writer_of(plain, size);
+    write_bytes(&w, g->cuk, CRYPT_KEY);
+    smk_set_encode(g->set, write_reserve(&w, SMK_SET_SIZE));
+    write_u32(&w, (uint32_t)g->membership.size);
+    write_u32(&w, (uint32_t)g->cluster_record.size);
+    write_span(&w, g->membership);
+    write_span(&w, g->cluster_record);
+    write_zeros(&w, w.left);
     return ERR_OK;
 }
 
@@ -518,24 +524,22 @@ static enum err decode_key_set(const uint8_t *plain, size_t size, struct clone_t
 {
     struct blob_membership_header membership;
     struct blob_record_header record;
-    const size_t membership_size = get_u32(plain + CRYPT_KEY + SMK_SET_SIZE);
-    const size_t record_size = get_u32(plain + CRYPT_KEY + SMK_SET_SIZE + 4);
-    if (membership_size > LIMIT_MEMBERSHIP || record_size > LIMIT_RECORD ||
-        membership_size + record_size > size - KEY_SET_HEAD) {
-        return ERR_BAD_CONTENT;
-    }
-    const size_t used = KEY_SET_HEAD + membership_size + record_size;
-    if (!bytes_all_zero(bytes_of(plain + used, size - used))) {
-        return ERR_BAD_CONTENT;
-    }
-    TRY(smk_set_decode(bytes_of(plain + CRYPT_KEY, SMK_SET_SIZE), &out->set));
-    memcpy(out->cuk, plain, CRYPT_KEY);
-    memcpy(out->membership, plain + KEY_SET_HEAD, membership_size);
-    memcpy(out->cluster_record, plain + KEY_SET_HEAD + membership_size, record_size);
+    struct byte_reader r = reader_of(bytes_of(plain, size));
+    const struct bytes cuk = read_span(&r, sizeof out->cuk);
+    const struct bytes set = read_span(&r, SMK_SET_SIZE);
+    const size_t membership_size = read_count(&r, LIMIT_MEMBERSHIP);
+    const size_t record_size = read_count(&r, LIMIT_RECORD);
+    const struct bytes list = read_span(&r, membership_size);
+    const struct bytes sealed = read_span(&r, record_size);
+    read_zeros(&r, r.left);
+    REQUIRE(reader_done(&r), ERR_BAD_CONTENT);
+    TRY(smk_set_decode(set, &out->set));
+    bytes_copy(out->cuk, cuk);
+    bytes_copy(out->membership, list);
+    bytes_copy(out->cluster_record, sealed);
     out->membership_size = membership_size;
     out->cluster_record_size = record_size;
-    const struct bytes sealed = bytes_of(out->cluster_record, record_size);
-    if (blob_membership_parse(bytes_of(out->membership, membership_size), &membership) != ERR_OK ||
+    if (blob_membership_parse(list, &membership) != ERR_OK ||
         blob_record_parse(sealed, BLOB_CLUSTER_RECORD, &record) != ERR_OK) {
         return ERR_BAD_CONTENT;
     }
