@@ -3,27 +3,11 @@
  * signed parameters P. Pure functions; thread-safe. */
 #include <string.h>
 
+#include "base/codec.h"
 #include "sks/clone.h"
 
 static const uint8_t p_label[] = { 'r', 'i', 'n', 'g', 'k', 'e', 'e', 'p',
                                    '/', '1', '/', 'c', 'l', 'o', 'n', 'e' };
-
-/* Offsets in P. */
-enum {
-    AT_PURPOSE = 16,
-    AT_SUITE = 17,
-    AT_CLUSTER = 18,
-    AT_DONOR = 34,
-    AT_JOINER = 50,
-    AT_ID_D = 66,
-    AT_ID_J = 98,
-    AT_AK_J = 130,
-    AT_SPKI_J = 162,
-    AT_MEMBERSHIP = 194,
-    AT_INVITE = 202,
-    AT_DOMAIN = 218,
-    AT_TAIL = 234
-};
 
 void clone_request_encode(const struct clone_request *r, uint8_t out[CLONE_REQUEST])
 {
@@ -59,49 +43,46 @@ enum err clone_request_decode(struct bytes in, struct clone_request *out)
 
 void clone_params_encode(const struct clone_params *p, uint8_t out[CLONE_P])
 {
-    memset(out, 0, CLONE_P);
-    memcpy(out, p_label, sizeof(p_label));
-    out[AT_PURPOSE] = p->purpose;
-    out[AT_SUITE] = p->suite;
-    memcpy(out + AT_CLUSTER, p->cluster_id, ID_SIZE);
-    memcpy(out + AT_DONOR, p->donor_id, ID_SIZE);
-    memcpy(out + AT_JOINER, p->joiner_id, ID_SIZE);
-    memcpy(out + AT_ID_D, p->donor_id_pub, 32);
-    memcpy(out + AT_ID_J, p->joiner_id_pub, 32);
-    memcpy(out + AT_AK_J, p->joiner_ak_pub, 32);
-    memcpy(out + AT_SPKI_J, p->joiner_spki, 32);
-    put_u64(out + AT_MEMBERSHIP, p->membership_version);
-    memcpy(out + AT_INVITE, p->invite_id, ID_SIZE);
-    memcpy(out + AT_DOMAIN, p->domain_id, ID_SIZE);
+    struct byte_writer w = writer_of(out, CLONE_P);
+    write_bytes(&w, p_label, sizeof p_label);
+    write_u8(&w, p->purpose);
+    write_u8(&w, p->suite);
+    write_bytes(&w, p->cluster_id, sizeof p->cluster_id);
+    write_bytes(&w, p->donor_id, sizeof p->donor_id);
+    write_bytes(&w, p->joiner_id, sizeof p->joiner_id);
+    write_bytes(&w, p->donor_id_pub, sizeof p->donor_id_pub);
+    write_bytes(&w, p->joiner_id_pub, sizeof p->joiner_id_pub);
+    write_bytes(&w, p->joiner_ak_pub, sizeof p->joiner_ak_pub);
+    write_bytes(&w, p->joiner_spki, sizeof p->joiner_spki);
+    write_u64(&w, p->membership_version);
+    write_bytes(&w, p->invite_id, sizeof p->invite_id);
+    write_bytes(&w, p->domain_id, sizeof p->domain_id);
+    write_zeros(&w, w.left);
 }
 
 enum err clone_params_decode(const uint8_t in[CLONE_P], struct clone_params *out)
 {
-    const bool join = in[AT_PURPOSE] == CLONE_JOIN;
-    if (!memory_equal(in, p_label, sizeof(p_label))) {
-        return ERR_MALFORMED;
-    }
-    if (in[AT_PURPOSE] < CLONE_JOIN || in[AT_PURPOSE] > CLONE_PUSH) {
-        return ERR_MALFORMED;
-    }
-    if (!bytes_all_zero(bytes_of(in + AT_TAIL, CLONE_P - AT_TAIL))) {
-        return ERR_MALFORMED;
-    }
-    if (bytes_all_zero(bytes_of(in + AT_INVITE, ID_SIZE)) == join) {
-        return ERR_MALFORMED;
-    }
-    out->purpose = in[AT_PURPOSE];
-    out->suite = in[AT_SUITE];
-    out->hybrid = false;
-    memcpy(out->cluster_id, in + AT_CLUSTER, ID_SIZE);
-    memcpy(out->donor_id, in + AT_DONOR, ID_SIZE);
-    memcpy(out->joiner_id, in + AT_JOINER, ID_SIZE);
-    memcpy(out->donor_id_pub, in + AT_ID_D, 32);
-    memcpy(out->joiner_id_pub, in + AT_ID_J, 32);
-    memcpy(out->joiner_ak_pub, in + AT_AK_J, 32);
-    memcpy(out->joiner_spki, in + AT_SPKI_J, 32);
-    out->membership_version = get_u64(in + AT_MEMBERSHIP);
-    memcpy(out->invite_id, in + AT_INVITE, ID_SIZE);
-    memcpy(out->domain_id, in + AT_DOMAIN, ID_SIZE);
+    struct clone_params p = { .hybrid = false };
+    struct byte_reader r = reader_of(bytes_of(in, CLONE_P));
+    const struct bytes label = read_span(&r, sizeof p_label);
+    p.purpose = read_u8(&r);
+    p.suite = read_u8(&r);
+    read_bytes(&r, p.cluster_id, sizeof p.cluster_id);
+    read_bytes(&r, p.donor_id, sizeof p.donor_id);
+    read_bytes(&r, p.joiner_id, sizeof p.joiner_id);
+    read_bytes(&r, p.donor_id_pub, sizeof p.donor_id_pub);
+    read_bytes(&r, p.joiner_id_pub, sizeof p.joiner_id_pub);
+    read_bytes(&r, p.joiner_ak_pub, sizeof p.joiner_ak_pub);
+    read_bytes(&r, p.joiner_spki, sizeof p.joiner_spki);
+    p.membership_version = read_u64(&r);
+    read_bytes(&r, p.invite_id, sizeof p.invite_id);
+    read_bytes(&r, p.domain_id, sizeof p.domain_id);
+    read_zeros(&r, r.left);
+    REQUIRE(reader_done(&r), ERR_MALFORMED);
+    REQUIRE(bytes_equal(label, bytes_of(p_label, sizeof p_label)), ERR_MALFORMED);
+    REQUIRE(p.purpose >= CLONE_JOIN && p.purpose <= CLONE_PUSH, ERR_MALFORMED);
+    const bool has_invite = !bytes_all_zero(bytes_of(p.invite_id, ID_SIZE));
+    REQUIRE(has_invite == (p.purpose == CLONE_JOIN), ERR_MALFORMED);
+    *out = p;
     return ERR_OK;
 }
