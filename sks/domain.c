@@ -4,10 +4,10 @@
 
 #include <string.h>
 
+#include "base/codec.h"
 #include "base/wipe.h"
 #include "sks/blob.h"
 
-enum { AT_CHALLENGE = 8, AT_KEYRING_ID = 24, AT_LK = 40, AT_POLICIES = 72 };
 _Static_assert(sizeof(struct domain) == DOMAIN_PUBLIC + CRYPT_KEY, "the struct is the encoding");
 _Static_assert(CONTAINER_TRANSFER_HEAD == DOMAIN_OFFER_HEAD + 32, "an offer and a public key");
 
@@ -39,19 +39,22 @@ struct bytes domains_bytes(const struct domains *d)
 
 static void write_head(const struct domain_offer *offer, uint8_t out[DOMAIN_OFFER_HEAD])
 {
-    blob_prefix_write(BLOB_DOMAIN_OFFER, out);
-    memcpy(out + AT_CHALLENGE, offer->challenge, ID_SIZE);
-    memcpy(out + AT_KEYRING_ID, offer->keyring_id, ID_SIZE);
-    memcpy(out + AT_LK, offer->lk_pub, sizeof offer->lk_pub);
-    put_u64(out + AT_POLICIES, offer->policies);
+    struct byte_writer w = writer_of(out, DOMAIN_OFFER_HEAD);
+    blob_prefix_write(BLOB_DOMAIN_OFFER, write_reserve(&w, BLOB_PREFIX));
+    write_bytes(&w, offer->challenge, sizeof offer->challenge);
+    write_bytes(&w, offer->keyring_id, sizeof offer->keyring_id);
+    write_bytes(&w, offer->lk_pub, sizeof offer->lk_pub);
+    write_u64(&w, offer->policies);
 }
 
 static void read_head(const uint8_t in[DOMAIN_OFFER_HEAD], struct domain_offer *offer)
 {
-    memcpy(offer->challenge, in + AT_CHALLENGE, ID_SIZE);
-    memcpy(offer->keyring_id, in + AT_KEYRING_ID, ID_SIZE);
-    memcpy(offer->lk_pub, in + AT_LK, sizeof offer->lk_pub);
-    offer->policies = get_u64(in + AT_POLICIES);
+    struct byte_reader r = reader_of(bytes_of(in, DOMAIN_OFFER_HEAD));
+    (void)read_span(&r, BLOB_PREFIX);
+    read_bytes(&r, offer->challenge, sizeof offer->challenge);
+    read_bytes(&r, offer->keyring_id, sizeof offer->keyring_id);
+    read_bytes(&r, offer->lk_pub, sizeof offer->lk_pub);
+    offer->policies = read_u64(&r);
     offer->kem = NULL;
 }
 
