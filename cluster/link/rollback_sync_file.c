@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/codec.h"
 #include "base/crypt/digest.h"
 #include "base/file.h"
 #include "base/log.h"
@@ -41,13 +42,25 @@ static void checksum(const uint8_t slot[ROLLBACK_SYNC_SLOT], uint8_t out[DIGEST_
     digest_sha256(&body, 1, out);
 }
 
-static void fill_head(const struct cluster *c, uint64_t sequence, uint8_t slot[HEAD])
+struct slot_head {
+    char magic[sizeof magic];
+    uint64_t sequence;
+    uint8_t cluster_id[ID_SIZE], recovery_epoch[ID_SIZE];
+    uint64_t raft_id;
+    uint64_t size; /* of the rows */
+};
+
+static struct slot_head head_of(const uint8_t slot[HEAD])
 {
-    memcpy(slot, magic, sizeof magic);
-    put_u64(slot + 8, sequence);
-    memcpy(slot + 16, c->self.cluster_id, ID_SIZE);
-    memcpy(slot + 32, c->self.recovery_epoch, ID_SIZE);
-    put_u64(slot + 48, c->self.raft_id);
+    struct slot_head h;
+    struct byte_reader r = reader_of(bytes_of(slot, HEAD));
+    read_bytes(&r, h.magic, sizeof h.magic);
+    h.sequence = read_u64(&r);
+    read_bytes(&r, h.cluster_id, sizeof h.cluster_id);
+    read_bytes(&r, h.recovery_epoch, sizeof h.recovery_epoch);
+    h.raft_id = read_u64(&r);
+    h.size = read_u64(&r);
+    return h;
 }
 
 static void fill(const struct cluster *c,
@@ -55,10 +68,15 @@ static void fill(const struct cluster *c,
                  struct bytes rollback,
                  uint8_t slot[ROLLBACK_SYNC_SLOT])
 {
-    memset(slot, 0, ROLLBACK_SYNC_SLOT);
-    fill_head(c, sequence, slot);
-    put_u64(slot + 56, rollback.size);
-    memcpy(slot + HEAD, rollback.data, rollback.size);
+    struct byte_writer w = writer_of(slot, BODY);
+    write_bytes(&w, magic, sizeof magic);
+    write_u64(&w, sequence);
+    write_bytes(&w, c->self.cluster_id, ID_SIZE);
+    write_bytes(&w, c->self.recovery_epoch, ID_SIZE);
+    write_u64(&w, c->self.raft_id);
+    write_u64(&w, rollback.size);
+    write_span(&w, rollback);
+    write_zeros(&w, w.left);
     checksum(slot, slot + BODY);
 }
 
@@ -69,11 +87,11 @@ static bool is_intact(const uint8_t slot[ROLLBACK_SYNC_SLOT])
     return memcmp(sum, slot + BODY, sizeof sum) == 0;
 }
 
-static bool is_ours(const struct cluster *c, const uint8_t slot[ROLLBACK_SYNC_SLOT])
+static bool is_ours(const struct cluster *c, const struct slot_head *h)
 {
-    uint8_t head[HEAD] = { 0 };
-    fill_head(c, get_u64(slot + 8), head);
-    return is_intact(slot) && memcmp(head, slot, 56) == 0 && get_u64(slot + 56) <= ROLLBACK_ENCODED;
+    return memory_equal(h->magic, magic, sizeof magic) &&
+           id_equal(h->cluster_id, c->self.cluster_id) &&
+           id_equal(h->recovery_epoch, c->self.recovery_epoch) && h->raft_id == c->self.raft_id;
 }
 
 /* -- reading -- */
@@ -81,9 +99,11 @@ static bool is_ours(const struct cluster *c, const uint8_t slot[ROLLBACK_SYNC_SL
 static void take_newer(struct cluster *c, const uint8_t slot[ROLLBACK_SYNC_SLOT])
 {
     struct rollback_sync *k = &c->rollback_sync;
-    if (is_ours(c, slot) && get_u64(slot + 8) > k->sequence) {
-        k->sequence = get_u64(slot + 8);
-        k->kept_size = (size_t)get_u64(slot + 56);
+    const struct slot_head h = head_of(slot);
+    if (is_intact(slot) && is_ours(c, &h) && h.size <= ROLLBACK_ENCODED &&
+        h.sequence > k->sequence) {
+        k->sequence = h.sequence;
+        k->kept_size = (size_t)h.size;
         memcpy(k->kept, slot + HEAD, k->kept_size);
     }
 }
@@ -118,11 +138,11 @@ static const char *fault_of(const uint8_t slots[2 * ROLLBACK_SYNC_SLOT], uint64_
 {
     const uint8_t *second = slots + ROLLBACK_SYNC_SLOT;
     const bool is_new =
-        bytes_all_zero(bytes_of(slots, ROLLBACK_SYNC_SLOT)) && get_u64(second + 8) == 1;
+        bytes_all_zero(bytes_of(slots, ROLLBACK_SYNC_SLOT)) && head_of(second).sequence == 1;
     if (!is_intact(second) || (!is_intact(slots) && !is_new)) {
         return "a slot does not match its checksum";
     }
-    const bool is_old = get_u64(slots + 8) < written && get_u64(second + 8) < written;
+    const bool is_old = head_of(slots).sequence < written && head_of(second).sequence < written;
     if (is_old) {
         return "the file is older than its last write";
     }
@@ -164,17 +184,22 @@ void cluster_read_past(const char *raft_dir, struct cluster_past *out)
     out->exists = true;
     out->fault = fault_of(slots, 0);
     for (const uint8_t *slot = slots; slot < slots + sizeof slots; slot += ROLLBACK_SYNC_SLOT) {
-        if (is_intact(slot) && (newest == NULL || get_u64(slot + 8) > get_u64(newest + 8))) {
+        if (is_intact(slot) &&
+            (newest == NULL || head_of(slot).sequence > head_of(newest).sequence)) {
             newest = slot;
         }
     }
-    if (newest == NULL || get_u64(newest + 56) > ROLLBACK_ENCODED ||
-        rollback_decode(bytes_of(newest + HEAD, get_u64(newest + 56)), &table) != ERR_OK) {
+    if (newest == NULL) {
         return;
     }
-    const struct rollback_row *self = rollback_find(&table, get_u64(newest + 48));
+    const struct slot_head h = head_of(newest);
+    if (h.size > ROLLBACK_ENCODED ||
+        rollback_decode(bytes_of(newest + HEAD, h.size), &table) != ERR_OK) {
+        return;
+    }
+    const struct rollback_row *self = rollback_find(&table, h.raft_id);
     if (self != NULL) {
-        memcpy(out->cluster_id, newest + 16, ID_SIZE);
+        memcpy(out->cluster_id, h.cluster_id, ID_SIZE);
         out->self = *self;
     }
 }
