@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "base/codec.h"
 #include "base/wipe.h"
 #include "sks/shamir.h"
 
@@ -172,44 +173,37 @@ enum err container_open(const struct container_key *key,
 
 /* -- the body -- */
 
-enum { AT_KIND = 16, AT_LEN_A = 20, AT_LEN_K = 24 };
-
 enum err container_put(const struct seal_opened *object, uint8_t *body, size_t *size)
 {
-    uint8_t *at = body + *size, *a = at + CONTAINER_ENTRY;
     size_t len_k = object->header.len_k;
-    *size += CONTAINER_ENTRY + object->a.size + len_k;
-    memcpy(at, object->header.object_id, ID_SIZE);
-    put_u32(at + AT_KIND, object->header.kind);
-    put_u32(at + AT_LEN_A, (uint32_t)object->a.size);
-    put_u32(at + AT_LEN_K, (uint32_t)len_k);
-    memcpy(a, object->a.data, object->a.size);
+    struct byte_writer w = writer_of(body + *size, CONTAINER_ENTRY + object->a.size + len_k);
+    *size += w.left;
+    write_bytes(&w, object->header.object_id, sizeof object->header.object_id);
+    write_u32(&w, object->header.kind);
+    write_u32(&w, (uint32_t)object->a.size);
+    write_u32(&w, (uint32_t)len_k);
+    write_span(&w, object->a);
     if (!object->has_info) {
         return ERR_OK;
     }
-    return seal_k_encode(&object->info, a + object->a.size, len_k, &len_k);
+    return seal_k_encode(&object->info, write_reserve(&w, len_k), len_k, &len_k);
 }
 
 enum err container_next(struct bytes *body, struct seal_opened *out)
 {
-    if (body->size < CONTAINER_ENTRY) {
-        return ERR_BLOB_INVALID;
-    }
-    const uint8_t *at = body->data, *a = at + CONTAINER_ENTRY;
-    const uint32_t kind = get_u32(at + AT_KIND);
-    const size_t len_a = get_u32(at + AT_LEN_A), len_k = get_u32(at + AT_LEN_K);
-    const size_t left = body->size - CONTAINER_ENTRY;
+    struct byte_reader r = reader_of(*body);
+    const struct bytes object_id = read_span(&r, ID_SIZE);
+    const uint32_t kind = read_u32(&r);
+    const size_t len_a = read_u32(&r);
+    const size_t len_k = read_u32(&r);
+    const struct bytes a = read_span(&r, len_a);
+    const struct bytes k = read_span(&r, len_k);
     const bool keyed = kind == BLOB_TOKEN || kind == BLOB_SESSION;
-    if (len_a > left || len_k > left - len_a || (!keyed && (kind != BLOB_PUBLIC || len_k != 0)) ||
-        bytes_all_zero(bytes_of(at, ID_SIZE))) {
-        return ERR_BLOB_INVALID;
-    }
-    *out = (struct seal_opened){ .header.kind = (uint8_t)kind,
-                                 .a = bytes_of(a, len_a),
-                                 .has_info = keyed };
-    memcpy(out->header.object_id, at, ID_SIZE);
-    *body = bytes_of(a + len_a + len_k, left - len_a - len_k);
-    REQUIRE(!keyed || seal_k_decode(bytes_of(a + len_a, len_k), &out->info) == ERR_OK,
-            ERR_BLOB_INVALID);
+    REQUIRE(!r.bad && !bytes_all_zero(object_id), ERR_BLOB_INVALID);
+    REQUIRE(keyed || (kind == BLOB_PUBLIC && len_k == 0), ERR_BLOB_INVALID);
+    *out = (struct seal_opened){ .header.kind = (uint8_t)kind, .a = a, .has_info = keyed };
+    bytes_copy(out->header.object_id, object_id);
+    *body = read_span(&r, r.left);
+    REQUIRE(!keyed || seal_k_decode(k, &out->info) == ERR_OK, ERR_BLOB_INVALID);
     return ERR_OK;
 }
