@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "base/codec.h"
 #include "base/file.h"
 #include "base/syserr.h"
 
@@ -41,31 +42,37 @@ void control_set_text(struct control *m, const char *text, size_t max_size)
 size_t control_encode(const struct control *m, uint8_t out[CONTROL_MAX])
 {
     const size_t size = strnlen(m->text, LIMIT_CONTROL_TEXT);
-    out[0] = FORMAT;
-    out[1] = m->op;
-    put_u16(out + 2, m->dry_run);
-    put_u32(out + 4, (uint32_t)m->error);
-    put_u32(out + 8, m->tag);
-    put_u64(out + 12, m->time_s);
-    memcpy(out + CONTROL_HEAD, m->text, size);
+    struct byte_writer w = writer_of(out, CONTROL_MAX);
+    write_u8(&w, FORMAT);
+    write_u8(&w, m->op);
+    write_u16(&w, m->dry_run);
+    write_u32(&w, (uint32_t)m->error);
+    write_u32(&w, m->tag);
+    write_u64(&w, m->time_s);
+    write_bytes(&w, m->text, size);
     return CONTROL_HEAD + size;
 }
 
 enum err control_decode(struct bytes b, struct control *out)
 {
-    if (b.size < CONTROL_HEAD || b.size > CONTROL_MAX || b.data[0] != FORMAT ||
-        b.data[1] < CONTROL_TAMPER || b.data[1] > CONTROL_FILE || get_u16(b.data + 2) > 1) {
+    struct byte_reader in = reader_of(b);
+    struct control m = { 0 };
+    REQUIRE(b.size <= CONTROL_MAX && read_u8(&in) == FORMAT, ERR_MALFORMED);
+    m.op = read_u8(&in);
+    const uint16_t dry_run = read_u16(&in);
+    m.dry_run = dry_run != 0;
+    m.error = err_from_wire(read_u32(&in));
+    m.tag = read_u32(&in);
+    m.time_s = read_u64(&in);
+    const struct bytes text = read_span(&in, in.left);
+    if (in.bad || m.op < CONTROL_TAMPER || m.op > CONTROL_FILE || dry_run > 1) {
         return ERR_MALFORMED;
     }
-    for (size_t i = CONTROL_HEAD; i < b.size; i++) {
-        REQUIRE(is_printable(b.data[i]), ERR_MALFORMED);
+    for (size_t i = 0; i < text.size; i++) {
+        REQUIRE(is_printable(text.data[i]), ERR_MALFORMED);
     }
-    *out = (struct control){ .op = b.data[1],
-                             .dry_run = b.data[2] != 0,
-                             .error = err_from_wire(get_u32(b.data + 4)),
-                             .tag = get_u32(b.data + 8),
-                             .time_s = get_u64(b.data + 12) };
-    memcpy(out->text, b.data + CONTROL_HEAD, b.size - CONTROL_HEAD);
+    *out = m;
+    bytes_copy(out->text, text);
     return ERR_OK;
 }
 
