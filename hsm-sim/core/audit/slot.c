@@ -12,6 +12,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/codec.h"
 #include "sks/smk/smk.h"
 
 #define FORM 1u
@@ -19,6 +20,7 @@
 #define SHARED 40u
 #define TREE (17u + AUDIT_NODES * (1u + AUDIT_HASH))
 #define FIXED 168u
+#define AT_BODY_SIZE 32u /* in the header that smk_slot_seal writes */
 _Static_assert(FIXED + SHARED + 17u + AUDIT_PEAKS * 33u + AUDIT_HEADS * TREE + SMK_SLOT_OVERHEAD <
                    AUDIT_SLOT,
                "a slot has room for all");
@@ -29,101 +31,88 @@ static enum err slot_key(const uint8_t mtk[32], const uint8_t core[ID_SIZE], uin
                     CRYPT_KEY);
 }
 
-static uint8_t *put_tree(uint8_t *at, const struct audit_tree *t)
+static void write_tree(struct byte_writer *w, const struct audit_tree *t)
 {
-    put_u64(at, t->from);
-    put_u64(at + 8, t->count);
-    at[16] = (uint8_t)t->used;
-    at += 17;
+    write_u64(w, t->from);
+    write_u64(w, t->count);
+    write_u8(w, (uint8_t)t->used);
     for (unsigned i = 0; i < t->used; i++) {
-        *at++ = t->level[i];
-        memcpy(at, t->node[i], AUDIT_HASH);
-        at += AUDIT_HASH;
+        write_u8(w, t->level[i]);
+        write_bytes(w, t->node[i], AUDIT_HASH);
     }
-    return at;
 }
 
-/* Decodes a tree. Returns the position after it, or NULL if the input is invalid. */
-static const uint8_t *get_tree(const uint8_t *at, const uint8_t *end, struct audit_tree *out)
+static enum err read_tree(struct byte_reader *in, struct audit_tree *out)
 {
-    if (at == NULL || end - at < 17 || at[16] > AUDIT_NODES ||
-        (size_t)(end - at) < 17 + at[16] * (size_t)33) {
-        return NULL;
+    out->from = read_u64(in);
+    out->count = read_u64(in);
+    const unsigned used = read_u8(in);
+    REQUIRE(used <= AUDIT_NODES, ERR_CORRUPT);
+    out->used = used;
+    for (unsigned i = 0; i < used; i++) {
+        out->level[i] = read_u8(in);
+        read_bytes(in, out->node[i], AUDIT_HASH);
     }
-    out->from = get_u64(at);
-    out->count = get_u64(at + 8);
-    out->used = at[16];
-    at += 17;
-    for (unsigned i = 0; i < out->used; i++) {
-        out->level[i] = *at++;
-        memcpy(out->node[i], at, AUDIT_HASH);
-        at += AUDIT_HASH;
-    }
-    return at;
+    return ERR_OK;
 }
 
 static size_t encode(const struct audit_slot *s, uint8_t *out)
 {
-    put_u32(out, s->stores_shared ? FORM_SHARED : FORM);
-    put_u32(out + 4, s->choice);
-    memcpy(out + 8, s->log, ID_SIZE);
-    memcpy(out + 24, s->key, sizeof s->key);
-    put_u64(out + 56, s->from);
-    put_u64(out + 64, s->to);
-    put_u64(out + 72, s->seals);
-    put_u64(out + 80, s->sealed);
-    put_u64(out + 88, s->lost);
-    put_u32(out + 96, s->last_size);
-    memcpy(out + 100, s->last_hash, AUDIT_HASH);
-    memcpy(out + 132, s->root, AUDIT_HASH);
-    put_u32(out + 164, s->heads);
-    uint8_t *at = put_tree(out + FIXED, &s->tree);
+    struct byte_writer w = writer_of(out, AUDIT_SLOT);
+    write_u32(&w, s->stores_shared ? FORM_SHARED : FORM);
+    write_u32(&w, s->choice);
+    write_bytes(&w, s->log, sizeof s->log);
+    write_bytes(&w, s->key, sizeof s->key);
+    write_u64(&w, s->from);
+    write_u64(&w, s->to);
+    write_u64(&w, s->seals);
+    write_u64(&w, s->sealed);
+    write_u64(&w, s->lost);
+    write_u32(&w, s->last_size);
+    write_bytes(&w, s->last_hash, sizeof s->last_hash);
+    write_bytes(&w, s->root, sizeof s->root);
+    write_u32(&w, s->heads);
+    write_tree(&w, &s->tree);
     for (unsigned i = 0; i < s->heads; i++) {
-        at = put_tree(at, &s->since[i]);
+        write_tree(&w, &s->since[i]);
     }
     if (s->stores_shared) {
-        put_u64(at, s->shared.generation);
-        memcpy(at + 8, s->shared.auditor_key, sizeof s->shared.auditor_key);
-        at += SHARED;
+        write_u64(&w, s->shared.generation);
+        write_bytes(&w, s->shared.auditor_key, sizeof s->shared.auditor_key);
     }
-    return (size_t)(at - out);
+    return AUDIT_SLOT - w.left;
 }
 
 static enum err decode(struct bytes b, struct audit_slot *s)
 {
-    const uint8_t *in = b.data, *end = b.data + b.size;
-    if (b.size < FIXED || (get_u32(in) != FORM && get_u32(in) != FORM_SHARED)) {
-        return ERR_CORRUPT;
-    }
-    s->choice = get_u32(in + 4);
-    memcpy(s->log, in + 8, ID_SIZE);
-    memcpy(s->key, in + 24, sizeof s->key);
-    s->from = get_u64(in + 56);
-    s->to = get_u64(in + 64);
-    s->seals = get_u64(in + 72);
-    s->sealed = get_u64(in + 80);
-    s->lost = get_u64(in + 88);
-    s->last_size = get_u32(in + 96);
-    memcpy(s->last_hash, in + 100, AUDIT_HASH);
-    memcpy(s->root, in + 132, AUDIT_HASH);
-    s->heads = get_u32(in + 164);
+    struct byte_reader in = reader_of(b);
+    const uint32_t form = read_u32(&in);
+    REQUIRE(form == FORM || form == FORM_SHARED, ERR_CORRUPT);
+    s->choice = read_u32(&in);
+    read_bytes(&in, s->log, sizeof s->log);
+    read_bytes(&in, s->key, sizeof s->key);
+    s->from = read_u64(&in);
+    s->to = read_u64(&in);
+    s->seals = read_u64(&in);
+    s->sealed = read_u64(&in);
+    s->lost = read_u64(&in);
+    s->last_size = read_u32(&in);
+    read_bytes(&in, s->last_hash, sizeof s->last_hash);
+    read_bytes(&in, s->root, sizeof s->root);
+    s->heads = read_u32(&in);
     if (s->heads == 0 || s->heads > AUDIT_HEADS || s->from > s->to) {
         return ERR_CORRUPT;
     }
-    const uint8_t *at = get_tree(in + FIXED, end, &s->tree);
+    TRY(read_tree(&in, &s->tree));
     for (unsigned i = 0; i < s->heads; i++) {
-        at = get_tree(at, end, &s->since[i]);
+        TRY(read_tree(&in, &s->since[i]));
     }
-    s->stores_shared = get_u32(in) == FORM_SHARED;
+    s->stores_shared = form == FORM_SHARED;
     if (s->stores_shared) {
-        if (at == NULL || end - at != SHARED) {
-            return ERR_CORRUPT;
-        }
-        s->shared.generation = get_u64(at);
-        memcpy(s->shared.auditor_key, at + 8, sizeof s->shared.auditor_key);
-        at += SHARED;
+        s->shared.generation = read_u64(&in);
+        read_bytes(&in, s->shared.auditor_key, sizeof s->shared.auditor_key);
     }
-    REQUIRE(at == end, ERR_CORRUPT);
+    REQUIRE(reader_done(&in), ERR_CORRUPT);
     return ERR_OK;
 }
 
@@ -150,7 +139,7 @@ enum err audit_slot_open(const uint8_t in[AUDIT_SLOT],
 {
     SECRET_SCOPED body = { 0 };
     uint8_t key[CRYPT_KEY];
-    const size_t size = (size_t)SMK_SLOT_OVERHEAD + get_u32(in + 32);
+    const size_t size = (size_t)SMK_SLOT_OVERHEAD + get_u32(in + AT_BODY_SIZE);
     if (size > AUDIT_SLOT) {
         return ERR_MALFORMED;
     }
