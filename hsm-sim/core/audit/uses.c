@@ -5,6 +5,8 @@
 
 #include <string.h>
 
+#include "base/codec.h"
+
 #define SESSION_NOTE "session key"
 
 _Static_assert(LIMIT_AUDIT_BATCH *AUDIT_USE + CORE_REQUEST_HEAD + CORE_FRAME_HEAD <
@@ -94,35 +96,39 @@ enum err audit_uses_add(struct audit_uses *u, const struct audit_use *use)
 
 void audit_use_encode(const struct audit_use *u, uint8_t out[AUDIT_USE])
 {
-    memset(out, 0, AUDIT_USE);
-    put_u16(out, u->command);
-    out[2] = u->role;
-    out[3] = u->first;
-    put_u32(out + 4, u->result);
-    put_u32(out + 8, u->times);
-    out[12] = u->session;
-    put_u64(out + 16, u->mechanism);
-    put_u64(out + 24, u->operation);
-    memcpy(out + 32, u->address, 16);
-    memcpy(out + 48, u->client, 32);
-    memcpy(out + 80, u->keyring, ID_SIZE);
-    memcpy(out + 96, u->object, ID_SIZE);
+    struct byte_writer w = writer_of(out, AUDIT_USE);
+    write_u16(&w, u->command);
+    write_u8(&w, u->role);
+    write_u8(&w, u->first);
+    write_u32(&w, u->result);
+    write_u32(&w, u->times);
+    write_u8(&w, u->session);
+    write_zeros(&w, 3);
+    write_u64(&w, u->mechanism);
+    write_u64(&w, u->operation);
+    write_bytes(&w, u->address, sizeof u->address);
+    write_bytes(&w, u->client, sizeof u->client);
+    write_bytes(&w, u->keyring, sizeof u->keyring);
+    write_bytes(&w, u->object, sizeof u->object);
 }
 
 void audit_use_decode(const uint8_t in[AUDIT_USE], struct audit_use *out)
 {
-    *out = (struct audit_use){ .command = get_u16(in),
-                               .role = in[2],
-                               .first = in[3],
-                               .session = in[12] != 0,
-                               .result = get_u32(in + 4),
-                               .times = get_u32(in + 8),
-                               .mechanism = get_u64(in + 16),
-                               .operation = get_u64(in + 24) };
-    memcpy(out->address, in + 32, 16);
-    memcpy(out->client, in + 48, 32);
-    memcpy(out->keyring, in + 80, ID_SIZE);
-    memcpy(out->object, in + 96, ID_SIZE);
+    struct byte_reader r = reader_of(bytes_of(in, AUDIT_USE));
+    memset(out, 0, sizeof *out);
+    out->command = read_u16(&r);
+    out->role = read_u8(&r);
+    out->first = read_u8(&r);
+    out->result = read_u32(&r);
+    out->times = read_u32(&r);
+    out->session = read_u8(&r) != 0;
+    read_span(&r, 3); /* unused */
+    out->mechanism = read_u64(&r);
+    out->operation = read_u64(&r);
+    read_bytes(&r, out->address, sizeof out->address);
+    read_bytes(&r, out->client, sizeof out->client);
+    read_bytes(&r, out->keyring, sizeof out->keyring);
+    read_bytes(&r, out->object, sizeof out->object);
 }
 
 bool audit_use_record(const struct audit_use *u, uint64_t now_s, struct audit_record *out)
