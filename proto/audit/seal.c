@@ -6,6 +6,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/codec.h"
 #include "base/crypt/crypt.h"
 #include "proto/audit/audit.h"
 
@@ -78,35 +79,37 @@ void audit_choice_text(unsigned choice, char out[AUDIT_CHOICE_TEXT])
 
 void audit_status_encode(const struct audit_status *s, uint8_t out[AUDIT_STATUS])
 {
-    memset(out, 0, AUDIT_STATUS);
-    put_u32(out, s->choice);
-    put_u32(out + 4, s->full);
-    put_u64(out + 8, s->size);
-    put_u64(out + 16, s->from);
-    put_u64(out + 24, s->to);
-    put_u64(out + 32, s->records);
-    put_u64(out + 40, s->lost);
-    memcpy(out + 48, s->log, ID_SIZE);
-    put_u32(out + 64, s->blocks);
-    memcpy(out + 68, s->key_id, AUDIT_KEY_ID);
+    struct byte_writer w = writer_of(out, AUDIT_STATUS);
+    write_u32(&w, s->choice);
+    write_u32(&w, s->full);
+    write_u64(&w, s->size);
+    write_u64(&w, s->from);
+    write_u64(&w, s->to);
+    write_u64(&w, s->records);
+    write_u64(&w, s->lost);
+    write_bytes(&w, s->log, sizeof s->log);
+    write_u32(&w, s->blocks);
+    write_bytes(&w, s->key_id, sizeof s->key_id);
+    write_zeros(&w, w.left);
 }
 
 enum err audit_status_decode(struct bytes b, struct audit_status *out)
 {
-    if (b.size != AUDIT_STATUS || get_u32(b.data + 4) > 1 ||
-        get_u64(b.data + 16) > get_u64(b.data + 24)) {
-        return ERR_PROTOCOL;
-    }
-    *out = (struct audit_status){ .choice = get_u32(b.data),
-                                  .full = get_u32(b.data + 4),
-                                  .blocks = get_u32(b.data + 64),
-                                  .size = get_u64(b.data + 8),
-                                  .from = get_u64(b.data + 16),
-                                  .to = get_u64(b.data + 24),
-                                  .records = get_u64(b.data + 32),
-                                  .lost = get_u64(b.data + 40) };
-    memcpy(out->log, b.data + 48, ID_SIZE);
-    memcpy(out->key_id, b.data + 68, AUDIT_KEY_ID);
+    struct byte_reader in = reader_of(b);
+    struct audit_status s = { 0 };
+    REQUIRE(b.size == AUDIT_STATUS, ERR_PROTOCOL);
+    s.choice = read_u32(&in);
+    s.full = read_u32(&in);
+    s.size = read_u64(&in);
+    s.from = read_u64(&in);
+    s.to = read_u64(&in);
+    s.records = read_u64(&in);
+    s.lost = read_u64(&in);
+    read_bytes(&in, s.log, sizeof s.log);
+    s.blocks = read_u32(&in);
+    read_bytes(&in, s.key_id, sizeof s.key_id);
+    REQUIRE(s.full <= 1 && s.from <= s.to, ERR_PROTOCOL);
+    *out = s;
     return ERR_OK;
 }
 
