@@ -6,6 +6,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/codec.h"
+
 #define REQUEST_SIZES 64u
 #define REQUEST_ADDRESS 96u
 #define REQUEST_ACCOUNT 112u
@@ -78,24 +80,27 @@ SAME(DELEGATION_LOGIN, LOGIN_CORE, cluster_record);
 
 void core_role_encode(const struct core_role *r, uint8_t out[CORE_ROLE_SIZE])
 {
-    memset(out, 0, CORE_ROLE_SIZE);
-    out[0] = r->role;
-    out[1] = r->flags;
-    out[2] = r->failures;
-    out[3] = r->max_failures;
-    put_u64(out + 8, r->wait_s);
+    struct byte_writer w = writer_of(out, CORE_ROLE_SIZE);
+    write_u8(&w, r->role);
+    write_u8(&w, r->flags);
+    write_u8(&w, r->failures);
+    write_u8(&w, r->max_failures);
+    write_zeros(&w, 4);
+    write_u64(&w, r->wait_s);
 }
 
 enum err core_role_decode(struct bytes b, struct core_role *out)
 {
-    if (b.size != CORE_ROLE_SIZE || get_u32(b.data + 4) != 0 || b.data[0] >= ROLE_COUNT) {
-        return ERR_PROTOCOL;
-    }
-    *out = (struct core_role){ .role = b.data[0],
-                               .flags = b.data[1],
-                               .failures = b.data[2],
-                               .max_failures = b.data[3],
-                               .wait_s = get_u64(b.data + 8) };
+    struct byte_reader in = reader_of(b);
+    struct core_role r = { 0 };
+    r.role = read_u8(&in);
+    r.flags = read_u8(&in);
+    r.failures = read_u8(&in);
+    r.max_failures = read_u8(&in);
+    read_zeros(&in, 4);
+    r.wait_s = read_u64(&in);
+    REQUIRE(reader_done(&in) && r.role < ROLE_COUNT, ERR_PROTOCOL);
+    *out = r;
     return ERR_OK;
 }
 
