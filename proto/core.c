@@ -262,82 +262,62 @@ enum err core_reply_decode(struct bytes b, struct core_reply *out)
     return ERR_OK;
 }
 
-/* Field offsets in an encoded struct core_status. The bytes from STATUS_END on must be zero. */
-enum {
-    STATUS_CORE_ID = 8,
-    STATUS_CLUSTER_ID = 24,
-    STATUS_ID_PUB = 40,
-    STATUS_AK_PUB = 72,
-    STATUS_SMK_ID = 104,
-    STATUS_NUMBERS = 120,
-    STATUS_ISOLATED = 160,
-    STATUS_LOCKED = 164,
-    STATUS_POLICIES = 168,
-    STATUS_UNHEALTHY = 176,
-    STATUS_CLOCK_AHEAD = 180,
-    STATUS_TAMPERED = 188,
-    STATUS_TAMPER_TIME = 192,
-    STATUS_SUITE = 200,
-    STATUS_BACKUP_SUITE = 201,
-    STATUS_END = 202
-};
-
 void core_status_encode(const struct core_status *s, uint8_t out[CORE_STATUS_SIZE])
 {
-    memset(out, 0, CORE_STATUS_SIZE);
-    put_u32(out, s->state);
-    put_u32(out + 4, s->mtk_in_state);
-    memcpy(out + STATUS_CORE_ID, s->core_id, sizeof s->core_id);
-    memcpy(out + STATUS_CLUSTER_ID, s->cluster_id, sizeof s->cluster_id);
-    memcpy(out + STATUS_ID_PUB, s->id_pub, sizeof s->id_pub);
-    memcpy(out + STATUS_AK_PUB, s->ak_pub, sizeof s->ak_pub);
-    memcpy(out + STATUS_SMK_ID, s->smk_id, sizeof s->smk_id);
-    put_u64(out + STATUS_NUMBERS, s->membership_version);
-    put_u64(out + STATUS_NUMBERS + 8, s->lk_version);
-    put_u64(out + STATUS_NUMBERS + 16, s->handles);
-    put_u64(out + STATUS_NUMBERS + 24, s->wall_s);
-    put_u64(out + STATUS_NUMBERS + 32, s->scrypt_waiting);
-    put_u32(out + STATUS_ISOLATED, s->isolated);
-    put_u32(out + STATUS_LOCKED, s->locked);
-    put_u64(out + STATUS_POLICIES, s->policies);
-    put_u32(out + STATUS_UNHEALTHY, s->unhealthy);
-    put_u64(out + STATUS_CLOCK_AHEAD, s->clock_ahead_s);
-    put_u32(out + STATUS_TAMPERED, s->tampered);
-    put_u64(out + STATUS_TAMPER_TIME, s->tamper_s);
-    out[STATUS_SUITE] = s->suite;
-    out[STATUS_BACKUP_SUITE] = s->backup_suite;
+    struct byte_writer w = writer_of(out, CORE_STATUS_SIZE);
+    write_u32(&w, s->state);
+    write_u32(&w, s->mtk_in_state);
+    write_bytes(&w, s->core_id, sizeof s->core_id);
+    write_bytes(&w, s->cluster_id, sizeof s->cluster_id);
+    write_bytes(&w, s->id_pub, sizeof s->id_pub);
+    write_bytes(&w, s->ak_pub, sizeof s->ak_pub);
+    write_bytes(&w, s->smk_id, sizeof s->smk_id);
+    write_u64(&w, s->membership_version);
+    write_u64(&w, s->lk_version);
+    write_u64(&w, s->handles);
+    write_u64(&w, s->wall_s);
+    write_u64(&w, s->scrypt_waiting);
+    write_u32(&w, s->isolated);
+    write_u32(&w, s->locked);
+    write_u64(&w, s->policies);
+    write_u32(&w, s->unhealthy);
+    write_u64(&w, s->clock_ahead_s);
+    write_u32(&w, s->tampered);
+    write_u64(&w, s->tamper_s);
+    write_u8(&w, s->suite);
+    write_u8(&w, s->backup_suite);
+    write_zeros(&w, w.left);
 }
 
 enum err core_status_decode(struct bytes b, struct core_status *out)
 {
+    struct byte_reader in = reader_of(b);
     struct core_status s = { 0 };
-    if (b.size != CORE_STATUS_SIZE ||
-        !bytes_all_zero(bytes_of(b.data + STATUS_END, CORE_STATUS_SIZE - STATUS_END))) {
-        return ERR_PROTOCOL;
-    }
-    s.state = get_u32(b.data);
-    s.mtk_in_state = get_u32(b.data + 4);
-    memcpy(s.core_id, b.data + STATUS_CORE_ID, sizeof s.core_id);
-    memcpy(s.cluster_id, b.data + STATUS_CLUSTER_ID, sizeof s.cluster_id);
-    memcpy(s.id_pub, b.data + STATUS_ID_PUB, sizeof s.id_pub);
-    memcpy(s.ak_pub, b.data + STATUS_AK_PUB, sizeof s.ak_pub);
-    memcpy(s.smk_id, b.data + STATUS_SMK_ID, sizeof s.smk_id);
-    s.membership_version = get_u64(b.data + STATUS_NUMBERS);
-    s.lk_version = get_u64(b.data + STATUS_NUMBERS + 8);
-    s.handles = get_u64(b.data + STATUS_NUMBERS + 16);
-    s.wall_s = get_u64(b.data + STATUS_NUMBERS + 24);
-    s.scrypt_waiting = get_u64(b.data + STATUS_NUMBERS + 32);
-    s.isolated = get_u32(b.data + STATUS_ISOLATED);
-    s.locked = get_u32(b.data + STATUS_LOCKED);
-    s.policies = get_u64(b.data + STATUS_POLICIES);
-    s.unhealthy = get_u32(b.data + STATUS_UNHEALTHY);
-    s.clock_ahead_s = get_u64(b.data + STATUS_CLOCK_AHEAD);
-    s.tampered = get_u32(b.data + STATUS_TAMPERED);
-    s.tamper_s = get_u64(b.data + STATUS_TAMPER_TIME);
-    s.suite = b.data[STATUS_SUITE];
-    s.backup_suite = b.data[STATUS_BACKUP_SUITE];
-    if (s.state > CORE_AUTHORIZED || s.mtk_in_state > 1 || s.isolated > 1 || s.locked > 1 ||
-        s.unhealthy > 1 || s.tampered > 1) {
+    REQUIRE(b.size == CORE_STATUS_SIZE, ERR_PROTOCOL);
+    s.state = read_u32(&in);
+    s.mtk_in_state = read_u32(&in);
+    read_bytes(&in, s.core_id, sizeof s.core_id);
+    read_bytes(&in, s.cluster_id, sizeof s.cluster_id);
+    read_bytes(&in, s.id_pub, sizeof s.id_pub);
+    read_bytes(&in, s.ak_pub, sizeof s.ak_pub);
+    read_bytes(&in, s.smk_id, sizeof s.smk_id);
+    s.membership_version = read_u64(&in);
+    s.lk_version = read_u64(&in);
+    s.handles = read_u64(&in);
+    s.wall_s = read_u64(&in);
+    s.scrypt_waiting = read_u64(&in);
+    s.isolated = read_u32(&in);
+    s.locked = read_u32(&in);
+    s.policies = read_u64(&in);
+    s.unhealthy = read_u32(&in);
+    s.clock_ahead_s = read_u64(&in);
+    s.tampered = read_u32(&in);
+    s.tamper_s = read_u64(&in);
+    s.suite = read_u8(&in);
+    s.backup_suite = read_u8(&in);
+    read_zeros(&in, in.left);
+    if (in.bad || s.state > CORE_AUTHORIZED || s.mtk_in_state > 1 || s.isolated > 1 ||
+        s.locked > 1 || s.unhealthy > 1 || s.tampered > 1) {
         return ERR_PROTOCOL;
     }
     *out = s;
