@@ -8,12 +8,22 @@
 
 #include "base/codec.h"
 
-#define REQUEST_SIZES 64u
-#define REQUEST_ADDRESS 96u
-#define REQUEST_ACCOUNT 112u
+/* Field offsets in the heads of requests and replies. Every signature passes through both, and
+ * fixed offsets take fewer instructions than base/codec.h. */
+enum { TOTAL_SIZE = 4, SEALED_SIZE = 56 };
+enum {
+    REQUEST_RESERVED = 2,
+    REQUEST_HANDLE = 8,
+    REQUEST_MECHANISM = 16,
+    REQUEST_NUMBER = 24,
+    REQUEST_ID = 32,
+    REQUEST_OPERATION = 48,
+    REQUEST_SIZES = 64,
+    REQUEST_ADDRESS = 96,
+    REQUEST_ACCOUNT = 112
+};
+enum { REPLY_NUMBER = 8, REPLY_RESERVED = 16, REPLY_SIZES = 24 };
 _Static_assert(REQUEST_ACCOUNT + LIMIT_ACCOUNT == CORE_REQUEST_HEAD, "the account ends the head");
-#define SEALED_SIZE 56u
-#define REPLY_SIZES 24u
 
 #define STATE_ANY CORE_UNINITIALISED
 #define STATE_INITIALISED CORE_INITIALISED
@@ -162,12 +172,12 @@ void core_request_encode(const struct core_request *r, uint8_t *out)
     assert(total <= UINT32_MAX && r->command <= UINT16_MAX);
     memset(out, 0, CORE_REQUEST_HEAD);
     put_u16(out, (uint16_t)r->command);
-    put_u32(out + 4, (uint32_t)total);
-    put_u64(out + 8, r->handle);
-    put_u64(out + 16, r->mechanism);
-    put_u64(out + 24, r->number);
-    memcpy(out + 32, r->request_id, sizeof r->request_id);
-    put_u64(out + 48, r->origin.operation);
+    put_u32(out + TOTAL_SIZE, (uint32_t)total);
+    put_u64(out + REQUEST_HANDLE, r->handle);
+    put_u64(out + REQUEST_MECHANISM, r->mechanism);
+    put_u64(out + REQUEST_NUMBER, r->number);
+    memcpy(out + REQUEST_ID, r->request_id, sizeof r->request_id);
+    put_u64(out + REQUEST_OPERATION, r->origin.operation);
     memcpy(out + REQUEST_ADDRESS, r->origin.address, sizeof r->origin.address);
     memcpy(out + REQUEST_ACCOUNT, r->origin.account, sizeof r->origin.account);
     put_sizes(r->section, out + REQUEST_SIZES);
@@ -181,8 +191,8 @@ void core_reply_encode_head(const struct core_reply *r, uint8_t out[CORE_REPLY_H
     assert(total <= UINT32_MAX);
     memset(out, 0, CORE_REPLY_HEAD);
     put_u32(out, (uint32_t)r->error);
-    put_u32(out + 4, (uint32_t)total);
-    put_u64(out + 8, r->number);
+    put_u32(out + TOTAL_SIZE, (uint32_t)total);
+    put_u64(out + REPLY_NUMBER, r->number);
     put_sizes(r->section, out + REPLY_SIZES);
     put_u64(out + SEALED_SIZE, r->sealed.size);
 }
@@ -218,7 +228,8 @@ enum err core_request_decode(struct bytes b, struct core_request *out)
 {
     struct core_request r = { 0 };
     const struct core_command_row *row;
-    if (b.size < CORE_REQUEST_HEAD || get_u32(b.data + 4) != b.size || get_u16(b.data + 2) != 0) {
+    if (b.size < CORE_REQUEST_HEAD || get_u32(b.data + TOTAL_SIZE) != b.size ||
+        get_u16(b.data + REQUEST_RESERVED) != 0) {
         return ERR_PROTOCOL;
     }
     r.command = get_u16(b.data);
@@ -226,11 +237,11 @@ enum err core_request_decode(struct bytes b, struct core_request *out)
     if (row == NULL) {
         return ERR_PROTOCOL;
     }
-    r.handle = get_u64(b.data + 8);
-    r.mechanism = get_u64(b.data + 16);
-    r.number = get_u64(b.data + 24);
-    memcpy(r.request_id, b.data + 32, sizeof r.request_id);
-    r.origin.operation = get_u64(b.data + 48);
+    r.handle = get_u64(b.data + REQUEST_HANDLE);
+    r.mechanism = get_u64(b.data + REQUEST_MECHANISM);
+    r.number = get_u64(b.data + REQUEST_NUMBER);
+    memcpy(r.request_id, b.data + REQUEST_ID, sizeof r.request_id);
+    r.origin.operation = get_u64(b.data + REQUEST_OPERATION);
     memcpy(r.origin.address, b.data + REQUEST_ADDRESS, sizeof r.origin.address);
     memcpy(r.origin.account, b.data + REQUEST_ACCOUNT, sizeof r.origin.account);
     if (!get_sections(bytes_of(b.data + CORE_REQUEST_HEAD, b.size - CORE_REQUEST_HEAD),
@@ -248,11 +259,12 @@ enum err core_request_decode(struct bytes b, struct core_request *out)
 enum err core_reply_decode(struct bytes b, struct core_reply *out)
 {
     struct core_reply r = { 0 };
-    if (b.size < CORE_REPLY_HEAD || get_u32(b.data + 4) != b.size || get_u64(b.data + 16) != 0) {
+    if (b.size < CORE_REPLY_HEAD || get_u32(b.data + TOTAL_SIZE) != b.size ||
+        get_u64(b.data + REPLY_RESERVED) != 0) {
         return ERR_PROTOCOL;
     }
     r.error = err_from_wire(get_u32(b.data));
-    r.number = get_u64(b.data + 8);
+    r.number = get_u64(b.data + REPLY_NUMBER);
     if (!get_sections(bytes_of(b.data + CORE_REPLY_HEAD, b.size - CORE_REPLY_HEAD),
                       b.data + REPLY_SIZES, r.section, &r.sealed) ||
         r.sealed.size != get_u64(b.data + SEALED_SIZE)) {
