@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "base/codec.h"
 #include "base/crypt/digest.h"
 #include "base/crypt/key_box.h"
 #include "base/wipe.h"
@@ -25,22 +26,24 @@ static const uint8_t zero_iv[12]; /* safe because each key encrypts one envelope
 
 void envelope_pin_context(const struct envelope_context *c, uint8_t out[ENVELOPE_PIN_CONTEXT])
 {
-    memcpy(out, c->cluster_id, ID_SIZE);
-    memcpy(out + 16, c->challenge, ID_SIZE);
-    memcpy(out + 32, c->kr_id, ID_SIZE);
-    out[48] = c->role;
-    memcpy(out + 49, c->client_spki, 32);
+    struct byte_writer w = writer_of(out, ENVELOPE_PIN_CONTEXT);
+    write_bytes(&w, c->cluster_id, sizeof c->cluster_id);
+    write_bytes(&w, c->challenge, sizeof c->challenge);
+    write_bytes(&w, c->kr_id, sizeof c->kr_id);
+    write_u8(&w, c->role);
+    write_bytes(&w, c->client_spki, sizeof c->client_spki);
 }
 
 void envelope_import_context(const struct envelope_context *c,
                              struct bytes template_list,
                              uint8_t out[ENVELOPE_IMPORT_CONTEXT])
 {
-    memcpy(out, c->cluster_id, ID_SIZE);
-    memcpy(out + 16, c->challenge, ID_SIZE);
-    memcpy(out + 32, c->kr_id, ID_SIZE);
-    memcpy(out + 48, c->client_spki, 32);
-    digest_sha256(&template_list, 1, out + 80);
+    struct byte_writer w = writer_of(out, ENVELOPE_IMPORT_CONTEXT);
+    write_bytes(&w, c->cluster_id, sizeof c->cluster_id);
+    write_bytes(&w, c->challenge, sizeof c->challenge);
+    write_bytes(&w, c->kr_id, sizeof c->kr_id);
+    write_bytes(&w, c->client_spki, sizeof c->client_spki);
+    digest_sha256(&template_list, 1, write_reserve(&w, DIGEST_SIZE));
 }
 
 /* Builds the envelope's additional authenticated data, label || context. */
@@ -280,10 +283,11 @@ void envelope_key_purpose(unsigned purpose,
                           const uint8_t object_id[ID_SIZE],
                           uint8_t out[ENVELOPE_KEY_PURPOSE])
 {
-    put_u32(out, KEY_PURPOSE_TYPE);
-    put_u32(out + 4, 1 + ID_SIZE);
-    out[8] = (uint8_t)purpose;
-    memcpy(out + 9, object_id, ID_SIZE);
+    struct byte_writer w = writer_of(out, ENVELOPE_KEY_PURPOSE);
+    write_u32(&w, KEY_PURPOSE_TYPE);
+    write_u32(&w, 1 + ID_SIZE);
+    write_u8(&w, (uint8_t)purpose);
+    write_bytes(&w, object_id, ID_SIZE);
 }
 
 /* ---- Revealed values ---- */

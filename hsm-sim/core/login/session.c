@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "base/codec.h"
 #include "hsm-sim/core/quorum/quorum.h"
 #include "hsm-sim/core/login/password.h"
 #include "hsm-sim/core/state/answer.h"
@@ -327,11 +328,12 @@ static void import_context(const struct keymgr *k,
                            const struct core_request *q,
                            uint8_t out[ENVELOPE_IMPORT_CONTEXT])
 {
-    memcpy(out, k->state.cluster_id, ID_SIZE);
-    memcpy(out + 16, q->section[CORE_IN(IMPORT_KEY, challenge)].data, ID_SIZE);
-    memcpy(out + 32, h->ticket.keyring_id, ID_SIZE);
-    memcpy(out + 48, h->ticket.client_spki, 32);
-    memcpy(out + 80, q->section[CORE_IN(IMPORT_KEY, template_hash)].data, 32);
+    struct byte_writer w = writer_of(out, ENVELOPE_IMPORT_CONTEXT);
+    write_bytes(&w, k->state.cluster_id, ID_SIZE);
+    write_bytes(&w, q->section[CORE_IN(IMPORT_KEY, challenge)].data, ID_SIZE);
+    write_bytes(&w, h->ticket.keyring_id, ID_SIZE);
+    write_bytes(&w, h->ticket.client_spki, DIGEST_SIZE);
+    write_bytes(&w, q->section[CORE_IN(IMPORT_KEY, template_hash)].data, DIGEST_SIZE);
 }
 
 enum err keymgr_session_import_key(struct keymgr_call *call, struct keymgr_out *out)
