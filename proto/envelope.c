@@ -227,8 +227,9 @@ enum err envelope_import_seal_with(struct hybrid_public to,
         return ERR_TOO_LARGE;
     }
     TRY(secret_alloc(&plain, material.size + 4));
-    put_u32(plain.data, (uint32_t)material.size);
-    bytes_copy(plain.data + 4, material);
+    struct byte_writer w = writer_of(plain.data, plain.size);
+    write_u32(&w, (uint32_t)material.size);
+    write_span(&w, material);
     if (to.kem != NULL) {
         hybrid_mark(out);
         out += HYBRID_MARK;
@@ -264,16 +265,20 @@ enum err envelope_import_open(struct bytes envelope,
     if (envelope.size < ENVELOPE_IMPORT_OVERHEAD || envelope.size > ENVELOPE_IMPORT_MAX) {
         return ERR_MALFORMED;
     }
-    const size_t sealed = envelope.size - 32 - CRYPT_TAG;
-    TRY(gcm_unseal(k, zero_iv, binding_aad(&b, aad), bytes_of(envelope.data + 32, sealed),
-                   envelope.data + 32 + sealed, out));
-    if (get_u32(out) != sealed - 4) {
-        bytes_wipe(out, sealed);
+    struct byte_reader in = reader_of(envelope);
+    read_span(&in, CRYPT_KEY); /* the ephemeral public key, from which k was derived */
+    const struct bytes sealed = read_span(&in, in.left - CRYPT_TAG);
+    const uint8_t *tag = in.at;
+    TRY(gcm_unseal(k, zero_iv, binding_aad(&b, aad), sealed, tag, out));
+    struct byte_reader plain = reader_of(bytes_of(out, sealed.size));
+    const struct bytes material = read_string(&plain, LIMIT_IMPORT_MATERIAL);
+    if (!reader_done(&plain)) {
+        bytes_wipe(out, sealed.size);
         return ERR_BAD_CONTENT;
     }
-    memmove(out, out + 4, sealed - 4);
-    bytes_wipe(out + sealed - 4, 4);
-    *size = sealed - 4;
+    memmove(out, material.data, material.size);
+    bytes_wipe(out + material.size, sealed.size - material.size);
+    *size = material.size;
     return ERR_OK;
 }
 
