@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/codec.h"
 #include "base/crypt/digest.h"
 #include "base/wipe.h"
 #include "proto/envelope_purpose.h"
@@ -14,7 +15,6 @@
 #define L_LABEL_SIZE (sizeof(L_LABEL) - 1)
 #define L_BODY 48u /* LKpub, lk_version, time */
 #define L_SIGNED (L_LABEL_SIZE + ID_SIZE + L_BODY)
-#define AT_MEMBER 48u
 #define AT_SIGNATURE 64u
 #define I_HEAD 16u
 #define I_ROW 48u
@@ -44,10 +44,11 @@ enum err envelope_login_key_sign(const uint8_t lk_pub[32],
                                  uint8_t out[ENVELOPE_LOGIN_KEY])
 {
     uint8_t signed_bytes[L_SIGNED];
-    memcpy(out, lk_pub, 32);
-    put_u64(out + 32, lk_version);
-    put_u64(out + 40, time);
-    memcpy(out + AT_MEMBER, member_id, ID_SIZE);
+    struct byte_writer w = writer_of(out, AT_SIGNATURE);
+    write_bytes(&w, lk_pub, CRYPT_KEY);
+    write_u64(&w, lk_version);
+    write_u64(&w, time);
+    write_bytes(&w, member_id, ID_SIZE);
     signed_text(out, cluster_id, signed_bytes);
     return ed25519_sign(id_private, bytes_of(signed_bytes, sizeof(signed_bytes)),
                         out + AT_SIGNATURE);
@@ -55,14 +56,13 @@ enum err envelope_login_key_sign(const uint8_t lk_pub[32],
 
 enum err envelope_login_key_parse(struct bytes l, struct envelope_login_key *out)
 {
-    if (l.size != ENVELOPE_LOGIN_KEY) {
-        return ERR_MALFORMED;
-    }
-    memcpy(out->lk_pub, l.data, 32);
-    out->lk_version = get_u64(l.data + 32);
-    out->time = get_u64(l.data + 40);
-    memcpy(out->member_id, l.data + AT_MEMBER, ID_SIZE);
-    memcpy(out->signature, l.data + AT_SIGNATURE, 64);
+    struct byte_reader in = reader_of(l);
+    REQUIRE(l.size == ENVELOPE_LOGIN_KEY, ERR_MALFORMED);
+    read_bytes(&in, out->lk_pub, sizeof out->lk_pub);
+    out->lk_version = read_u64(&in);
+    out->time = read_u64(&in);
+    read_bytes(&in, out->member_id, sizeof out->member_id);
+    read_bytes(&in, out->signature, sizeof out->signature);
     return ERR_OK;
 }
 
