@@ -16,8 +16,7 @@
 #define L_BODY 48u /* LKpub, lk_version, time */
 #define L_SIGNED (L_LABEL_SIZE + ID_SIZE + L_BODY)
 #define AT_SIGNATURE 64u
-#define I_HEAD 16u
-#define I_ROW 48u
+#define I_RESERVED 7u
 #define REPLY_PLAIN (ENVELOPE_LOGIN_KEY + 8u + 32u)
 #define REPLY_AAD (5u + ID_SIZE) /* "login", request id */
 #define TWO_SIGNERS_FROM 3u
@@ -84,37 +83,34 @@ enum err envelope_login_key_verify(struct bytes l,
 size_t envelope_identities_encode(const struct envelope_identities *i,
                                   uint8_t out[ENVELOPE_IDENTITIES_MAX])
 {
-    uint8_t *at = out + I_HEAD;
+    struct byte_writer w = writer_of(out, ENVELOPE_IDENTITIES_MAX);
     assert(i->count >= 1 && i->count <= LIMIT_MEMBERSHIP_ROWS);
-    memset(out, 0, I_HEAD);
-    put_u64(out, i->membership_version);
-    out[8] = i->count;
-    for (unsigned n = 0; n < i->count; n++, at += I_ROW) {
-        memcpy(at, i->row[n].member_id, ID_SIZE);
-        memcpy(at + ID_SIZE, i->row[n].id_pub, 32);
+    write_u64(&w, i->membership_version);
+    write_u8(&w, i->count);
+    write_zeros(&w, I_RESERVED);
+    for (unsigned n = 0; n < i->count; n++) {
+        write_bytes(&w, i->row[n].member_id, sizeof i->row[n].member_id);
+        write_bytes(&w, i->row[n].id_pub, sizeof i->row[n].id_pub);
     }
-    return (size_t)(at - out);
+    return ENVELOPE_IDENTITIES_MAX - w.left;
 }
 
 enum err envelope_identities_decode(struct bytes in, struct envelope_identities *out)
 {
+    struct byte_reader r = reader_of(in);
     struct envelope_identities i = { 0 };
-    if (in.size < I_HEAD + I_ROW || in.size > ENVELOPE_IDENTITIES_MAX) {
-        return ERR_MALFORMED;
-    }
-    i.membership_version = get_u64(in.data);
-    i.count = in.data[8];
-    if (!bytes_all_zero(bytes_of(in.data + 9, 7)) || in.size != I_HEAD + (size_t)i.count * I_ROW) {
-        return ERR_MALFORMED;
-    }
+    i.membership_version = read_u64(&r);
+    i.count = read_u8(&r);
+    read_zeros(&r, I_RESERVED);
+    REQUIRE(i.count >= 1 && i.count <= LIMIT_MEMBERSHIP_ROWS, ERR_MALFORMED);
     for (unsigned n = 0; n < i.count; n++) {
-        const uint8_t *at = in.data + I_HEAD + (size_t)n * I_ROW;
-        if (n > 0 && id_order(at - I_ROW, at) >= 0) {
+        read_bytes(&r, i.row[n].member_id, sizeof i.row[n].member_id);
+        read_bytes(&r, i.row[n].id_pub, sizeof i.row[n].id_pub);
+        if (n > 0 && id_order(i.row[n - 1].member_id, i.row[n].member_id) >= 0) {
             return ERR_MALFORMED;
         }
-        memcpy(i.row[n].member_id, at, ID_SIZE);
-        memcpy(i.row[n].id_pub, at + ID_SIZE, 32);
     }
+    REQUIRE(reader_done(&r), ERR_MALFORMED);
     *out = i;
     return ERR_OK;
 }
