@@ -364,9 +364,10 @@ enum err envelope_login_reply_seal_with(const uint8_t ts[ENVELOPE_TS],
     uint8_t plain[REPLY_PLAIN];
     uint8_t *sealed = out + CRYPT_NONCE;
     TRY(envelope_identities_decode(i, &list));
-    memcpy(plain, l, ENVELOPE_LOGIN_KEY);
-    put_u64(plain + ENVELOPE_LOGIN_KEY, list.membership_version);
-    digest_sha256(&i, 1, plain + ENVELOPE_LOGIN_KEY + 8);
+    struct byte_writer w = writer_of(plain, sizeof plain);
+    write_bytes(&w, l, ENVELOPE_LOGIN_KEY);
+    write_u64(&w, list.membership_version);
+    digest_sha256(&i, 1, write_reserve(&w, DIGEST_SIZE));
     TRY(reply_key(ts, request_id, k, aad));
     memcpy(out, nonce, CRYPT_NONCE);
     return xaes_seal_once(k, nonce, bytes_of(aad, sizeof(aad)), bytes_of(plain, sizeof(plain)),
@@ -404,14 +405,18 @@ enum err envelope_login_reply_open(struct bytes reply,
     const uint8_t *sealed = reply.data + CRYPT_NONCE;
     TRY(xaes_unseal_once(k, reply.data, bytes_of(aad, sizeof(aad)), bytes_of(sealed, REPLY_PLAIN),
                          sealed + REPLY_PLAIN, plain));
-    memcpy(pin.lk_pub, plain, 32);
-    pin.lk_version = get_u64(plain + 32);
+    struct byte_reader in = reader_of(bytes_of(plain, sizeof plain));
+    struct byte_reader login_key = reader_of(read_span(&in, ENVELOPE_LOGIN_KEY));
+    read_bytes(&login_key, pin.lk_pub, sizeof pin.lk_pub);
+    pin.lk_version = read_u64(&login_key);
+    const uint64_t membership_version = read_u64(&in);
+    const struct bytes identities_hash = read_span(&in, DIGEST_SIZE);
     digest_sha256(&i, 1, hash);
     if (pin.lk_version != used->lk_version || !memory_equal(pin.lk_pub, used->lk_pub, 32)) {
         return ERR_REFUSED;
     }
-    if (get_u64(plain + ENVELOPE_LOGIN_KEY) != pin.identities.membership_version ||
-        !memory_equal(plain + ENVELOPE_LOGIN_KEY + 8, hash, 32)) {
+    if (membership_version != pin.identities.membership_version ||
+        !bytes_equal(identities_hash, bytes_of(hash, sizeof hash))) {
         return ERR_REFUSED;
     }
     *out = pin;
