@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/codec.h"
 #include "proto/envelope.h"
 #include "proto/policy.h"
 
@@ -140,24 +141,23 @@ void envelope_token_offer(struct envelope_token *t, const char *address)
     }
 }
 
-/* Writes the addresses. Returns 0 if one is invalid or does not fit. */
-static size_t encode_addresses(const struct envelope_token *t, uint8_t *out)
+/* Writes the addresses. Returns false if one is invalid or does not fit. */
+static bool encode_addresses(struct byte_writer *w, const struct envelope_token *t)
 {
-    uint8_t *at = out;
+    size_t total = 0;
     for (unsigned i = 0; i < t->count; i++) {
         const size_t size = strnlen(t->address[i], LIMIT_ADDRESS);
-        if (!is_valid_address(t->address[i], size) ||
-            (size_t)(at - out) + encoded_size(size) > TOKEN_ADDRESS_BYTES) {
-            return 0;
+        total += encoded_size(size);
+        if (!is_valid_address(t->address[i], size) || total > TOKEN_ADDRESS_BYTES) {
+            return false;
         }
         if (size >= TOKEN_LONG) {
-            *at++ = TOKEN_LONG;
+            write_u8(w, TOKEN_LONG);
         }
-        *at++ = (uint8_t)(size % TOKEN_LONG);
-        memcpy(at, t->address[i], size);
-        at += size;
+        write_u8(w, (uint8_t)(size % TOKEN_LONG));
+        write_bytes(w, t->address[i], size);
     }
-    return (size_t)(at - out);
+    return true;
 }
 
 static bool are_valid_policies(const uint8_t *at, size_t size)
@@ -167,14 +167,12 @@ static bool are_valid_policies(const uint8_t *at, size_t size)
            (size == 0 || policy_change_decode(bytes_of(at, size), &changes) == ERR_OK);
 }
 
-static size_t encode_policies(const struct envelope_token *t, uint8_t *out)
+static void encode_policies(struct byte_writer *w, const struct envelope_token *t)
 {
-    if (!t->has_policies) {
-        return 0;
+    if (t->has_policies) {
+        write_u8(w, (uint8_t)(t->policies_size / POLICY_CHANGE));
+        write_bytes(w, t->policies, t->policies_size);
     }
-    out[0] = (uint8_t)(t->policies_size / POLICY_CHANGE);
-    memcpy(out + 1, t->policies, t->policies_size);
-    return 1u + t->policies_size;
 }
 
 enum err envelope_token_encode(const struct envelope_token *t, char out[ENVELOPE_TOKEN_TEXT])
@@ -184,72 +182,66 @@ enum err envelope_token_encode(const struct envelope_token *t, char out[ENVELOPE
         !are_valid_policies(t->policies, t->policies_size)) {
         return ERR_TOKEN;
     }
-    memcpy(plain, t->cluster_id, ID_SIZE);
-    memcpy(plain + 16, t->domain_id, ID_SIZE);
-    memcpy(plain + 32, t->invite_id, ID_SIZE);
-    memcpy(plain + 48, t->secret, 32);
-    plain[80] = (uint8_t)(t->count | (t->has_policies ? TOKEN_POLICIES : 0));
-    const size_t addresses = encode_addresses(t, plain + TOKEN_FIXED);
-    if (addresses > 0) {
+    struct byte_writer w = writer_of(plain, sizeof plain);
+    write_bytes(&w, t->cluster_id, sizeof t->cluster_id);
+    write_bytes(&w, t->domain_id, sizeof t->domain_id);
+    write_bytes(&w, t->invite_id, sizeof t->invite_id);
+    write_bytes(&w, t->secret, sizeof t->secret);
+    write_u8(&w, (uint8_t)(t->count | (t->has_policies ? TOKEN_POLICIES : 0)));
+    const bool valid = encode_addresses(&w, t);
+    if (valid) {
+        encode_policies(&w, t);
         memcpy(out, TOKEN_PREFIX, TOKEN_PREFIX_SIZE + 1);
-        const size_t size = TOKEN_FIXED + addresses;
-        base32_encode(plain, size + encode_policies(t, plain + size), out + TOKEN_PREFIX_SIZE);
+        base32_encode(plain, sizeof plain - w.left, out + TOKEN_PREFIX_SIZE);
     }
     bytes_wipe(plain, sizeof(plain));
-    REQUIRE(addresses > 0, ERR_TOKEN);
+    REQUIRE(valid, ERR_TOKEN);
     return ERR_OK;
 }
 
-static enum err decode_policies(const uint8_t *at, size_t left, struct envelope_token *t)
+static enum err decode_policies(struct byte_reader *in, struct envelope_token *t)
 {
-    if (!t->has_policies) {
-        REQUIRE(left == 0, ERR_TOKEN);
-        return ERR_OK;
-    }
-    if (left < 1 || left - 1 != at[0] * POLICY_CHANGE || !are_valid_policies(at + 1, left - 1)) {
-        return ERR_TOKEN;
-    }
-    t->policies_size = (uint16_t)(left - 1);
-    memcpy(t->policies, at + 1, left - 1);
+    const struct bytes policies = read_span(in, read_u8(in) * POLICY_CHANGE);
+    REQUIRE(are_valid_policies(policies.data, policies.size), ERR_TOKEN);
+    t->policies_size = (uint16_t)policies.size;
+    bytes_copy(t->policies, policies);
     return ERR_OK;
 }
 
-static enum err decode_addresses(const uint8_t *at, size_t left, struct envelope_token *t)
+static enum err decode_addresses(struct byte_reader *in, struct envelope_token *t)
 {
-    size_t used = 0;
+    size_t total = 0;
     for (unsigned i = 0; i < t->count; i++) {
-        if (left - used < 2) {
-            return ERR_TOKEN;
+        size_t size = read_u8(in);
+        if (size == TOKEN_LONG) {
+            size += read_u8(in);
         }
-        size_t size;
-        if (at[used] < TOKEN_LONG) {
-            size = at[used];
-        } else {
-            size = TOKEN_LONG + at[used + 1];
-        }
-        used += encoded_size(size);
-        if (used > left || used > TOKEN_ADDRESS_BYTES ||
-            !is_valid_address((const char *)at + used - size, size)) {
-            return ERR_TOKEN;
-        }
-        memcpy(t->address[i], at + used - size, size);
+        const struct bytes address = read_span(in, size);
+        total += encoded_size(size);
+        REQUIRE(total <= TOKEN_ADDRESS_BYTES, ERR_TOKEN);
+        REQUIRE(is_valid_address((const char *)address.data, address.size), ERR_TOKEN);
+        bytes_copy(t->address[i], address);
     }
-    return decode_policies(at + used, left - used, t);
+    return ERR_OK;
 }
 
 static enum err decode_token(const uint8_t *plain, size_t size, struct envelope_token *t)
 {
-    const unsigned count = size < TOKEN_FIXED ? 0 : plain[80] & ~TOKEN_POLICIES;
-    if (count == 0 || count > ENVELOPE_TOKEN_ADDRESSES) {
-        return ERR_TOKEN;
+    struct byte_reader in = reader_of(bytes_of(plain, size));
+    read_bytes(&in, t->cluster_id, sizeof t->cluster_id);
+    read_bytes(&in, t->domain_id, sizeof t->domain_id);
+    read_bytes(&in, t->invite_id, sizeof t->invite_id);
+    read_bytes(&in, t->secret, sizeof t->secret);
+    const unsigned count_and_flag = read_u8(&in);
+    t->count = count_and_flag & ~TOKEN_POLICIES;
+    t->has_policies = (count_and_flag & TOKEN_POLICIES) != 0;
+    REQUIRE(t->count > 0 && t->count <= ENVELOPE_TOKEN_ADDRESSES, ERR_TOKEN);
+    TRY(decode_addresses(&in, t));
+    if (t->has_policies) {
+        TRY(decode_policies(&in, t));
     }
-    memcpy(t->cluster_id, plain, ID_SIZE);
-    memcpy(t->domain_id, plain + 16, ID_SIZE);
-    memcpy(t->invite_id, plain + 32, ID_SIZE);
-    memcpy(t->secret, plain + 48, 32);
-    t->count = count;
-    t->has_policies = (plain[80] & TOKEN_POLICIES) != 0;
-    return decode_addresses(plain + TOKEN_FIXED, size - TOKEN_FIXED, t);
+    REQUIRE(reader_done(&in), ERR_TOKEN);
+    return ERR_OK;
 }
 
 enum err envelope_token_decode(const char *text, struct envelope_token *out)

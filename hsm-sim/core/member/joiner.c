@@ -5,6 +5,7 @@
  * for work_join. */
 #include <string.h>
 
+#include "base/codec.h"
 #include "hsm-sim/core/login/job.h"
 #include "hsm-sim/core/login/password.h"
 #include "hsm-sim/core/login/session.h"
@@ -77,18 +78,19 @@ static enum err prepare_join(struct keymgr_call *call,
     TRY(keymgr_envelope_open(k, &e, &job->pin[0]));
     TRY(keymgr_set_check(k, handle, &job->pin[0]));
     TRY(envelope_domain_secret_check(keymgr_new_pin(&job->pin[0])));
-    const uint8_t *token = q->section[CORE_IN(JOIN_BEGIN, invite)].data;
+    const struct bytes token = q->section[CORE_IN(JOIN_BEGIN, invite)];
+    struct byte_reader in = reader_of(token);
     describe_self(k, &job->request);
-    memcpy(job->request.cluster_id, token, ID_SIZE);
-    memcpy(job->domain_id, token + 16, ID_SIZE);
-    memcpy(job->request.invite_id, token + 32, ID_SIZE);
-    memcpy(job->invite_secret, token + 48, sizeof job->invite_secret);
+    read_bytes(&in, job->request.cluster_id, ID_SIZE);
+    read_bytes(&in, job->domain_id, ID_SIZE);
+    read_bytes(&in, job->request.invite_id, ID_SIZE);
+    read_bytes(&in, job->invite_secret, sizeof job->invite_secret);
     memcpy(job->request.spki_hash, q->section[CORE_IN(JOIN_BEGIN, spki_hash)].data,
            sizeof job->request.spki_hash);
     job->work = work_join;
     job->finish = finish_join;
     for (unsigned i = 0; i < 3; i++) {
-        if (bytes_all_zero(bytes_of(token + (size_t)ID_SIZE * i, ID_SIZE))) {
+        if (bytes_all_zero(bytes_of(token.data + (size_t)ID_SIZE * i, ID_SIZE))) {
             return ERR_TOKEN;
         }
     }
