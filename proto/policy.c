@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/codec.h"
+
 #define ACTS true
 #define NONE false
 static const struct policy_row rows[] = {
@@ -221,10 +223,10 @@ enum err policy_change_add(struct policy_changes *c, unsigned number, uint32_t v
 size_t policy_change_encode(const struct policy_changes *c,
                             uint8_t out[POLICY_CHANGE * POLICY_NUMBERS])
 {
+    struct byte_writer w = writer_of(out, POLICY_CHANGE * POLICY_NUMBERS);
     for (unsigned i = 0; i < c->count; i++) {
-        uint8_t *at = out + (size_t)POLICY_CHANGE * i;
-        at[0] = c->row[i].number;
-        put_u32(at + 1, c->row[i].value);
+        write_u8(&w, c->row[i].number);
+        write_u32(&w, c->row[i].value);
     }
     return (size_t)POLICY_CHANGE * c->count;
 }
@@ -235,12 +237,14 @@ enum err policy_change_decode(struct bytes b, struct policy_changes *out)
     if (b.size % POLICY_CHANGE != 0 || b.size > (size_t)POLICY_CHANGE * POLICY_NUMBERS) {
         return ERR_MALFORMED;
     }
-    for (size_t at = 0; at < b.size; at += POLICY_CHANGE) {
-        const unsigned number = b.data[at];
+    struct byte_reader in = reader_of(b);
+    for (size_t i = 0; i < b.size / POLICY_CHANGE; i++) {
+        const unsigned number = read_u8(&in);
+        const uint32_t value = read_u32(&in);
         if (c.count > 0 && c.row[c.count - 1].number >= number) {
             return ERR_MALFORMED;
         }
-        if (policy_change_add(&c, number, get_u32(b.data + at + 1)) != ERR_OK) {
+        if (policy_change_add(&c, number, value) != ERR_OK) {
             return ERR_MALFORMED;
         }
     }
