@@ -331,15 +331,15 @@ bool policy_change_is_one_way(enum policy_scope scope, const struct policy_verdi
 size_t policy_change_encode_verdicts(const struct policy_verdicts *v,
                                      uint8_t out[POLICY_VERDICT * POLICY_NUMBERS])
 {
+    struct byte_writer w = writer_of(out, POLICY_VERDICT * POLICY_NUMBERS);
     for (unsigned i = 0; i < v->count; i++) {
         const struct policy_verdict *row = &v->row[i];
-        uint8_t *at = out + (size_t)POLICY_VERDICT * i;
-        memset(at, 0, POLICY_VERDICT);
-        at[0] = row->number;
-        at[1] = row->destructive ? 1 : 0;
-        put_u32(at + 4, (uint32_t)row->error);
-        put_u32(at + 8, row->from);
-        put_u32(at + 12, row->to);
+        write_u8(&w, row->number);
+        write_u8(&w, row->destructive);
+        write_zeros(&w, 2);
+        write_u32(&w, (uint32_t)row->error);
+        write_u32(&w, row->from);
+        write_u32(&w, row->to);
     }
     return (size_t)POLICY_VERDICT * v->count;
 }
@@ -350,14 +350,17 @@ enum err policy_change_decode_verdicts(struct bytes b, struct policy_verdicts *o
     if (b.size % POLICY_VERDICT != 0 || b.size > (size_t)POLICY_VERDICT * POLICY_NUMBERS) {
         return ERR_MALFORMED;
     }
-    for (size_t at = 0; at < b.size; at += POLICY_VERDICT) {
+    struct byte_reader in = reader_of(b);
+    while (v.count < b.size / POLICY_VERDICT) {
         struct policy_verdict *row = &v.row[v.count++];
-        row->number = b.data[at];
-        row->destructive = b.data[at + 1] == 1;
-        row->error = err_from_wire(get_u32(b.data + at + 4));
-        row->from = get_u32(b.data + at + 8);
-        row->to = get_u32(b.data + at + 12);
-        if (row->number >= POLICY_NUMBERS || b.data[at + 1] > 1) {
+        row->number = read_u8(&in);
+        const uint8_t destructive = read_u8(&in);
+        row->destructive = destructive == 1;
+        read_span(&in, 2); /* unused */
+        row->error = err_from_wire(read_u32(&in));
+        row->from = read_u32(&in);
+        row->to = read_u32(&in);
+        if (row->number >= POLICY_NUMBERS || destructive > 1) {
             return ERR_MALFORMED;
         }
     }
