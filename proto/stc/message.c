@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/codec.h"
 #include "base/crypt/digest.h"
 
 #define REQUEST_FIXED 34u
@@ -36,9 +37,10 @@ bool stc_is_hash_of(const struct stc_sections *s, unsigned i, struct bytes value
 
 static void put_head(const struct stc_head *h, uint8_t *out)
 {
-    put_u16(out, h->command);
-    put_u16(out + 2, h->slot);
-    put_u32(out + 4, h->sequence);
+    struct byte_writer w = writer_of(out, STC_HEAD);
+    write_u16(&w, h->command);
+    write_u16(&w, h->slot);
+    write_u32(&w, h->sequence);
 }
 
 static size_t sections_size(const struct stc_sections *s)
@@ -50,37 +52,33 @@ static size_t sections_size(const struct stc_sections *s)
     return size;
 }
 
-static void put_sections(const struct stc_sections *s, uint8_t *out)
+static void write_sections(struct byte_writer *w, const struct stc_sections *s)
 {
-    uint8_t *at = out + TABLE;
     for (size_t i = 0; i < CORE_SECTIONS; i++) {
-        put_u32(out + 4 * i, (uint32_t)s->kind[i] << KIND_SHIFT | (uint32_t)s->value[i].size);
-        if (s->value[i].size > 0) {
-            memcpy(at, s->value[i].data, s->value[i].size);
-            at += s->value[i].size;
-        }
+        write_u32(w, (uint32_t)s->kind[i] << KIND_SHIFT | (uint32_t)s->value[i].size);
+    }
+    for (size_t i = 0; i < CORE_SECTIONS; i++) {
+        write_span(w, s->value[i]);
     }
 }
 
-/* Decodes the section table and the values. The caller ensures that `in` has TABLE bytes. */
-static enum err get_sections(struct bytes in, struct stc_sections *out)
+/* Reads the section table and the values, which must end the input. */
+static enum err read_sections(struct byte_reader *in, struct stc_sections *out)
 {
     static const size_t sizes[STC_DAEMON + 1] = {
         [STC_HASH] = DIGEST_SIZE, [STC_OBJECT] = STC_OBJECT_SIZE
     };
-    size_t at = TABLE;
+    struct byte_reader table = reader_of(read_span(in, TABLE));
     for (size_t i = 0; i < CORE_SECTIONS; i++) {
-        const uint32_t entry = get_u32(in.data + 4 * i), kind = entry >> KIND_SHIFT;
+        const uint32_t entry = read_u32(&table), kind = entry >> KIND_SHIFT;
         const size_t size = entry & ((1u << KIND_SHIFT) - 1);
-        if (kind > STC_DAEMON || size > in.size - at ||
-            (kind != STC_VALUE && size != sizes[kind])) {
+        if (kind > STC_DAEMON || (kind != STC_VALUE && size != sizes[kind])) {
             return ERR_MALFORMED;
         }
         out->kind[i] = (uint8_t)kind;
-        out->value[i] = bytes_of(in.data + at, size);
-        at += size;
+        out->value[i] = read_span(in, size);
     }
-    REQUIRE(at == in.size, ERR_MALFORMED);
+    REQUIRE(reader_done(in), ERR_MALFORMED);
     return ERR_OK;
 }
 
@@ -98,12 +96,13 @@ enum err stc_request_seal(struct aead *key, const struct stc_request *r, struct 
     put_head(&r->head, nonce);
     put_head(&r->head, at);
     at += STC_HEAD;
-    put_u64(at, r->mechanism);
-    put_u64(at + 8, r->number);
-    memcpy(at + 16, r->request_id, ID_SIZE);
-    at[32] = r->shown;
-    at[33] = r->objects;
-    put_sections(&r->in, at + REQUEST_FIXED);
+    struct byte_writer w = writer_of(at, size);
+    write_u64(&w, r->mechanism);
+    write_u64(&w, r->number);
+    write_bytes(&w, r->request_id, sizeof r->request_id);
+    write_u8(&w, r->shown);
+    write_u8(&w, r->objects);
+    write_sections(&w, &r->in);
     TRY(aead_seal(key, nonce, bytes_of(NULL, 0), at, size));
     out->size = STC_HEAD + size + CRYPT_TAG;
     return ERR_OK;
@@ -119,16 +118,19 @@ enum err stc_request_open(struct aead *key, uint8_t *sealed, size_t size, struct
     size -= STC_HEAD + CRYPT_TAG;
     memcpy(nonce, sealed, STC_HEAD);
     TRY(aead_unseal(key, nonce, bytes_of(NULL, 0), at, size));
-    out->head = (struct stc_head){ get_u16(sealed), get_u16(sealed + 2), get_u32(sealed + 4) };
-    out->mechanism = get_u64(at);
-    out->number = get_u64(at + 8);
-    memcpy(out->request_id, at + 16, ID_SIZE);
-    out->shown = at[32];
-    out->objects = at[33];
+    struct byte_reader in = reader_of(bytes_of(sealed, STC_HEAD + size));
+    out->head.command = read_u16(&in);
+    out->head.slot = read_u16(&in);
+    out->head.sequence = read_u32(&in);
+    out->mechanism = read_u64(&in);
+    out->number = read_u64(&in);
+    read_bytes(&in, out->request_id, sizeof out->request_id);
+    out->shown = read_u8(&in);
+    out->objects = read_u8(&in);
     if (out->objects > CORE_SECTIONS / 2) {
         return ERR_MALFORMED;
     }
-    return get_sections(bytes_of(at + REQUEST_FIXED, size - REQUEST_FIXED), &out->in);
+    return read_sections(&in, &out->in);
 }
 
 /* -- replies -------------------------------------------------------------------------------- */
@@ -145,11 +147,12 @@ enum err stc_reply_seal(struct aead *key,
 {
     uint8_t head[STC_HEAD], *at = out + AEAD_NONCE;
     put_head(to, head);
-    put_u32(at, (uint32_t)r->error);
-    put_u64(at + 4, r->number);
-    put_sections(&r->out, at + REPLY_FIXED);
-    return aead_seal(key, out, bytes_of(head, sizeof head), at,
-                     REPLY_FIXED + sections_size(&r->out));
+    const size_t size = REPLY_FIXED + sections_size(&r->out);
+    struct byte_writer w = writer_of(at, size);
+    write_u32(&w, (uint32_t)r->error);
+    write_u64(&w, r->number);
+    write_sections(&w, &r->out);
+    return aead_seal(key, out, bytes_of(head, sizeof head), at, size);
 }
 
 enum err stc_reply_open(struct aead *key,
@@ -166,9 +169,10 @@ enum err stc_reply_open(struct aead *key,
     size -= AEAD_NONCE + CRYPT_TAG;
     put_head(to, head);
     TRY(aead_unseal(key, sealed, bytes_of(head, sizeof head), at, size));
-    out->error = err_from_wire(get_u32(at));
-    out->number = get_u64(at + 4);
-    return get_sections(bytes_of(at + REPLY_FIXED, size - REPLY_FIXED), &out->out);
+    struct byte_reader in = reader_of(bytes_of(at, size));
+    out->error = err_from_wire(read_u32(&in));
+    out->number = read_u64(&in);
+    return read_sections(&in, &out->out);
 }
 
 /* -- attributes ----------------------------------------------------------------------------- */
