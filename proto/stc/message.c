@@ -183,10 +183,12 @@ enum err stc_object_seal(struct aead *key,
                          uint8_t *out)
 {
     uint8_t *at = out + AEAD_NONCE;
-    put_u64(at, o->generation);
-    at[8] = o->is_private ? 1 : 0;
-    bytes_copy(at + OBJECT_FIXED, o->attributes);
-    return aead_seal(key, out, bytes_of(id, ID_SIZE), at, OBJECT_FIXED + o->attributes.size);
+    const size_t size = OBJECT_FIXED + o->attributes.size;
+    struct byte_writer w = writer_of(at, size);
+    write_u64(&w, o->generation);
+    write_u8(&w, o->is_private);
+    write_span(&w, o->attributes);
+    return aead_seal(key, out, bytes_of(id, ID_SIZE), at, size);
 }
 
 enum err stc_object_open(struct aead *key,
@@ -199,8 +201,11 @@ enum err stc_object_open(struct aead *key,
         return ERR_MALFORMED;
     }
     uint8_t *at = sealed + AEAD_NONCE;
-    TRY(aead_unseal(key, sealed, bytes_of(id, ID_SIZE), at, size - AEAD_NONCE - CRYPT_TAG));
-    *out = (struct stc_object){ get_u64(at), at[8] != 0,
-                                bytes_of(at + OBJECT_FIXED, size - STC_OBJECT_OVERHEAD) };
+    size -= AEAD_NONCE + CRYPT_TAG;
+    TRY(aead_unseal(key, sealed, bytes_of(id, ID_SIZE), at, size));
+    struct byte_reader in = reader_of(bytes_of(at, size));
+    out->generation = read_u64(&in);
+    out->is_private = read_u8(&in) != 0;
+    out->attributes = read_span(&in, in.left);
     return ERR_OK;
 }
