@@ -75,25 +75,25 @@ unsigned approval_rule_approver(const struct approval_rule *r, const uint8_t key
 
 size_t approval_rule_encode(const struct approval_rule *r, uint8_t out[LIMIT_APPROVAL_RULE])
 {
-    size_t at = RULE_HEAD;
-    out[0] = r->target.operation;
-    out[1] = r->need;
-    out[2] = r->count;
-    out[3] = (uint8_t)strlen(r->key_name);
-    put_u32(out + 4, r->life_s);
-    put_u64(out + 8, r->version);
-    memcpy(out + 16, r->target.keyring_id, ID_SIZE);
-    memcpy(out + 32, r->target.object_id, ID_SIZE);
-    memcpy(out + 48, r->recovery, ID_SIZE);
+    const uint8_t key_name_size = (uint8_t)strlen(r->key_name);
+    struct byte_writer w = writer_of(out, LIMIT_APPROVAL_RULE);
+    write_u8(&w, r->target.operation);
+    write_u8(&w, r->need);
+    write_u8(&w, r->count);
+    write_u8(&w, key_name_size);
+    write_u32(&w, r->life_s);
+    write_u64(&w, r->version);
+    write_bytes(&w, r->target.keyring_id, sizeof r->target.keyring_id);
+    write_bytes(&w, r->target.object_id, sizeof r->target.object_id);
+    write_bytes(&w, r->recovery, sizeof r->recovery);
     for (unsigned i = 0; i < r->count; i++) {
         const struct bytes name = bytes_of_text(r->approver[i].name);
-        memcpy(out + at, r->approver[i].key, DIGEST_SIZE);
-        out[at + DIGEST_SIZE] = (uint8_t)name.size;
-        memcpy(out + at + APPROVER_HEAD, name.data, name.size);
-        at += APPROVER_HEAD + name.size;
+        write_bytes(&w, r->approver[i].key, DIGEST_SIZE);
+        write_u8(&w, (uint8_t)name.size);
+        write_span(&w, name);
     }
-    memcpy(out + at, r->key_name, out[3]);
-    return at + out[3];
+    write_bytes(&w, r->key_name, key_name_size);
+    return LIMIT_APPROVAL_RULE - w.left;
 }
 
 static bool target_valid(const struct approval_target *t)
