@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/codec.h"
 #include "base/crypt/sshsig.h"
 #include "hsm-sim/core/quorum/spent.h"
 #include "hsm-sim/limits.h"
@@ -284,8 +285,10 @@ enum err keymgr_approval_request(struct keymgr_call *call, struct keymgr_out *ou
     if (d == NULL) {
         return ERR_BUSY; /* the draft was evicted; repeating the operation creates a new one */
     }
-    TRY(crypt_random(stamp, 8));
-    put_u64(stamp + 8, keymgr_now_s(call->k));
+    struct byte_writer w = writer_of(stamp, sizeof stamp);
+    const size_t nonce_size = sizeof stamp - sizeof(uint64_t);
+    TRY(crypt_random(write_reserve(&w, nonce_size), nonce_size));
+    write_u64(&w, keymgr_now_s(call->k));
     TRY(write_request(call->k, d, stamp, &text));
     const struct bytes subject = approval_text_bytes(&d->subject);
     digest_sha256(&subject, 1, keymgr_out_space(out, DIGEST_SIZE));
@@ -301,13 +304,11 @@ static enum err find_approvers(const struct approval_rule *rule,
                                struct bytes list,
                                uint32_t *out)
 {
-    for (unsigned n = 0; list.size > 0; n++) {
+    struct byte_reader in = reader_of(list);
+    for (unsigned n = 0; in.left > 0; n++) {
         uint8_t signer[DIGEST_SIZE];
-        if (n == LIMIT_APPROVERS || list.size < 2 || get_u16(list.data) > list.size - 2) {
-            return ERR_MALFORMED;
-        }
-        const struct bytes signature = bytes_of(list.data + 2, get_u16(list.data));
-        list = bytes_of(signature.data + signature.size, list.size - 2 - signature.size);
+        const struct bytes signature = read_span(&in, read_u16(&in));
+        REQUIRE(n < LIMIT_APPROVERS && !in.bad, ERR_MALFORMED);
         if (sshsig_verify(signature, APPROVAL_APPROVE, text, signer) == ERR_OK) {
             const unsigned i = approval_rule_approver(rule, signer);
             if (i < rule->count) {
