@@ -265,16 +265,19 @@ static enum err put_previous_keys(struct keymgr *k,
     if (shares.count == 0) {
         return ERR_OK;
     }
-    uint8_t *at = keymgr_out_space(out, shares.count * (size_t)KEYMGR_PREVIOUS_KEYS);
-    for (unsigned i = 0; i < shares.count; i++, at += KEYMGR_PREVIOUS_KEYS) {
+    const size_t size = shares.count * (size_t)KEYMGR_PREVIOUS_KEYS;
+    struct byte_writer w = writer_of(keymgr_out_space(out, size), size);
+    for (unsigned i = 0; i < shares.count; i++) {
         const struct record_share *s = &shares.share[i];
-        memcpy(at, s->smk_id, ID_SIZE);
-        put_u64(at + 16, s->retired);
-        memcpy(at + 24, s->pub, CRYPT_KEY);
-        memset(at + 56, 0, CRYPT_KEY);
-        TRY(continuation_key(t, s->ks, s->smk_id, at + 88));
+        write_bytes(&w, s->smk_id, ID_SIZE);
+        write_u64(&w, s->retired);
+        write_bytes(&w, s->pub, CRYPT_KEY);
+        uint8_t *bk = write_reserve(&w, CRYPT_KEY);
+        uint8_t *ck = write_reserve(&w, CRYPT_KEY);
+        memset(bk, 0, CRYPT_KEY);
+        TRY(continuation_key(t, s->ks, s->smk_id, ck));
         if (h->has_bk) {
-            TRY(smk_blob_key(t->kk, s->ks, s->smk_id, t->keyring_id, t->kk_id, at + 56));
+            TRY(smk_blob_key(t->kk, s->ks, s->smk_id, t->keyring_id, t->kk_id, bk));
         }
     }
     return ERR_OK;

@@ -4,6 +4,7 @@
  * in contexts that are wiped when freed. */
 #include <string.h>
 
+#include "base/codec.h"
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/worker/internal.h"
 #include "sks/smk/smk.h"
@@ -91,12 +92,31 @@ static bool same_keys(const struct keymgr_keys *a, const struct keymgr_keys *b)
            id_equal(a->kk_id, b->kk_id) && a->has_bk == b->has_bk;
 }
 
+/* The keys for one older SMK. The pointers borrow from struct past_keys. */
+struct past_entry {
+    const uint8_t *smk_id, *pub, *bk, *ck;
+    uint64_t retired;
+};
+
+static struct past_entry past_entry_at(const struct past_keys *past, size_t i)
+{
+    struct byte_reader in =
+        reader_of(bytes_of(past->data + i * KEYMGR_PREVIOUS_KEYS, KEYMGR_PREVIOUS_KEYS));
+    struct past_entry entry;
+    entry.smk_id = read_span(&in, ID_SIZE).data;
+    entry.retired = read_u64(&in);
+    entry.pub = read_span(&in, CRYPT_KEY).data;
+    entry.bk = read_span(&in, CRYPT_KEY).data;
+    entry.ck = read_span(&in, CRYPT_KEY).data;
+    return entry;
+}
+
 static bool same_past(const struct session_keys *k, const struct past_keys *past)
 {
     bool same = past->size == (size_t)k->past_count * KEYMGR_PREVIOUS_KEYS;
     for (size_t i = 0; same && i < k->past_count; i++) {
-        const uint8_t *at = past->data + i * KEYMGR_PREVIOUS_KEYS;
-        same = id_equal(k->past[i].smk_id, at) && k->past[i].retired == get_u64(at + 16);
+        const struct past_entry entry = past_entry_at(past, i);
+        same = id_equal(k->past[i].smk_id, entry.smk_id) && k->past[i].retired == entry.retired;
     }
     return same;
 }
@@ -120,14 +140,14 @@ static enum err add_past(struct session_keys *k,
                          const struct keymgr_keys *keys,
                          const struct past_keys *past)
 {
-    for (const uint8_t *at = past->data; at < past->data + past->size; at += KEYMGR_PREVIOUS_KEYS) {
-        const uint64_t retired = get_u64(at + 16);
-        TRY(xaes_open(at + 88, &k->past[k->past_count].ck));
-        memcpy(k->past[k->past_count].smk_id, at, ID_SIZE);
-        k->past[k->past_count++].retired = retired;
-        TRY(seal_ring_add(&k->ring, SEAL_PUBLIC_KEY, at, retired, at + 24));
+    for (size_t i = 0; i < past->size / KEYMGR_PREVIOUS_KEYS; i++) {
+        const struct past_entry entry = past_entry_at(past, i);
+        TRY(xaes_open(entry.ck, &k->past[k->past_count].ck));
+        memcpy(k->past[k->past_count].smk_id, entry.smk_id, ID_SIZE);
+        k->past[k->past_count++].retired = entry.retired;
+        TRY(seal_ring_add(&k->ring, SEAL_PUBLIC_KEY, entry.smk_id, entry.retired, entry.pub));
         if (keys->has_bk != 0) {
-            TRY(seal_ring_add(&k->ring, SEAL_BLOB_KEY, at, retired, at + 56));
+            TRY(seal_ring_add(&k->ring, SEAL_BLOB_KEY, entry.smk_id, entry.retired, entry.bk));
         }
     }
     return ERR_OK;
