@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/codec.h"
 #include "base/crypt/crypt.h"
 #include "base/file.h"
 #include "base/log.h"
@@ -92,7 +93,9 @@ static void serve(struct loop *l, int fd, size_t size)
         return;
     }
     memcpy(now.head, l->frame, HEAD);
-    const uint32_t flags = get_u32(l->frame + 8);
+    struct byte_reader head = reader_of(bytes_of(now.head, HEAD));
+    read_u64(&head); /* the sequence number, which the reply repeats */
+    const uint32_t flags = read_u32(&head);
     enum err e = ERR_OK;
     if (size > LIMIT_KEYMGR_FRAME || (flags & ~CORE_FRAME_INTERNAL) != 0) {
         e = ERR_PROTOCOL;

@@ -14,6 +14,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/codec.h"
 #include "base/crypt/crypt.h"
 #include "hsm-sim/boundary/ring.h"
 #include "hsm-sim/exit.h"
@@ -119,8 +120,9 @@ static enum err send_frame(struct worker_loop *l,
     if (size > LIMIT_KEYMGR_FRAME) {
         return ERR_TOO_LARGE;
     }
-    put_u64(at, sequence);
-    put_u32(at + 8, flags);
+    struct byte_writer w = writer_of(at, HEAD);
+    write_u64(&w, sequence);
+    write_u32(&w, flags);
     core_request_encode(request, at + HEAD);
     n = send(l->keymgr, at, size, MSG_DONTWAIT | MSG_NOSIGNAL);
     if (n < 0) {
