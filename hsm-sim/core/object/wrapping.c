@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "base/codec.h"
 #include "proto/key/curve.h"
 #include "proto/key/pqc.h"
 
@@ -484,25 +485,25 @@ enum err wrapping_encode_native(const struct key_info *key,
     }
     TRY(seal_k_encode(key, out + NATIVE_HEAD, capacity - NATIVE_HEAD - WRAP_BLOCK, &k));
     padded_size = (NATIVE_HEAD + k + WRAP_BLOCK - 1) / WRAP_BLOCK * WRAP_BLOCK;
-    memcpy(out, magic, sizeof magic);
-    put_u32(out + 4, (uint32_t)k);
-    memset(out + NATIVE_HEAD + k, 0, padded_size - NATIVE_HEAD - k);
+    struct byte_writer w = writer_of(out, padded_size);
+    write_bytes(&w, magic, sizeof magic);
+    write_u32(&w, (uint32_t)k);
+    write_reserve(&w, k); /* already filled */
+    write_zeros(&w, w.left);
     *size = padded_size;
     return ERR_OK;
 }
 
 enum err wrapping_decode_native(struct bytes in, struct key_info *out)
 {
-    size_t k;
-    if (in.size < NATIVE_HEAD || in.size % WRAP_BLOCK != 0 ||
-        !memory_equal(in.data, magic, sizeof magic)) {
-        return ERR_WRAPPED_KEY;
-    }
-    k = get_u32(in.data + 4);
-    if (k > in.size - NATIVE_HEAD || in.size - NATIVE_HEAD - k >= WRAP_BLOCK ||
-        !bytes_all_zero(bytes_of(in.data + NATIVE_HEAD + k, in.size - NATIVE_HEAD - k))) {
-        return ERR_WRAPPED_KEY;
-    }
-    REQUIRE(seal_k_decode(bytes_of(in.data + NATIVE_HEAD, k), out) == ERR_OK, ERR_WRAPPED_KEY);
+    struct byte_reader r = reader_of(in);
+    REQUIRE(in.size % WRAP_BLOCK == 0, ERR_WRAPPED_KEY);
+    REQUIRE(bytes_equal(read_span(&r, sizeof magic), bytes_of(magic, sizeof magic)),
+            ERR_WRAPPED_KEY);
+    const struct bytes key = read_span(&r, read_u32(&r));
+    REQUIRE(r.left < WRAP_BLOCK, ERR_WRAPPED_KEY);
+    read_zeros(&r, r.left);
+    REQUIRE(reader_done(&r), ERR_WRAPPED_KEY);
+    REQUIRE(seal_k_decode(key, out) == ERR_OK, ERR_WRAPPED_KEY);
     return ERR_OK;
 }
