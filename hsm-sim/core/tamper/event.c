@@ -4,6 +4,7 @@
  * daemon needs its time to lift the member's replicated mark. */
 #include <string.h>
 
+#include "base/codec.h"
 #include "hsm-sim/core/state/answer.h"
 #include "hsm-sim/core/state/memory.h"
 #include "hsm-sim/core/state/time.h"
@@ -18,19 +19,19 @@ static struct bytes event_of(const struct keymgr *k)
 
 static uint64_t time_of(const struct keymgr *k)
 {
-    const struct bytes event = event_of(k);
-    if (event.size < HEAD) {
-        return 0;
-    }
-    return get_u64(event.data + 1);
+    struct byte_reader in = reader_of(event_of(k));
+    read_u8(&in);         /* locked */
+    return read_u64(&in); /* 0 if there is no event */
 }
 
 static enum err store_event(struct keymgr *k, bool locked, uint64_t time_s, const char *reason)
 {
-    uint8_t event[HEAD + LIMIT_TAMPER_REASON] = { locked };
+    uint8_t event[HEAD + LIMIT_TAMPER_REASON];
     const size_t size = strnlen(reason, LIMIT_TAMPER_REASON);
-    put_u64(event + 1, time_s);
-    memcpy(event + HEAD, reason, size);
+    struct byte_writer w = writer_of(event, sizeof event);
+    write_u8(&w, locked);
+    write_u64(&w, time_s);
+    write_bytes(&w, reason, size);
     keymgr_section_set(&k->state, KEYMGR_SECTION_TAMPER, bytes_of(event, HEAD + size));
     return keymgr_store(k);
 }
