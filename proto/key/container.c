@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "base/codec.h"
+
 enum {
     AT_KEY_ID = 8,
     AT_NONCE = 24,
@@ -91,11 +93,13 @@ enum err container_list_add(struct buf *list, struct bytes item)
 
 bool container_list_next(struct bytes *list, struct bytes *item)
 {
-    if (list->size < 4 || get_u32(list->data) > list->size - 4) {
+    struct byte_reader in = reader_of(*list);
+    const struct bytes next = read_span(&in, read_u32(&in));
+    if (in.bad) {
         return false;
     }
-    *item = bytes_of(list->data + 4, get_u32(list->data));
-    *list = bytes_of(item->data + item->size, list->size - 4 - item->size);
+    *item = next;
+    *list = read_span(&in, in.left);
     return true;
 }
 
@@ -117,12 +121,12 @@ enum err container_passwords_decode(struct bytes b, struct container_passwords *
     if (b.size == 0) {
         return ERR_MALFORMED;
     }
-    *out = (struct container_passwords){ .needed = b.data[0] };
-    for (size_t at = 1; at < b.size; at += 1u + b.data[at]) {
-        if (out->count == LIMIT_SHARES || b.data[at] >= b.size - at) {
-            return ERR_MALFORMED;
-        }
-        out->password[out->count++] = bytes_of(b.data + at + 1, b.data[at]);
+    struct byte_reader in = reader_of(b);
+    *out = (struct container_passwords){ .needed = read_u8(&in) };
+    while (in.left > 0) {
+        const struct bytes password = read_span(&in, read_u8(&in));
+        REQUIRE(out->count < LIMIT_SHARES && !in.bad, ERR_MALFORMED);
+        out->password[out->count++] = password;
     }
     return ERR_OK;
 }
