@@ -6,6 +6,7 @@
 
 #include "base/limits.h"
 
+#define AT_SIZE 4u /* an entry is u32 type, u32 size, value */
 #define ENTRY_HEAD 8u
 
 inline enum err template_next(struct bytes list, size_t *at, struct template_entry *out)
@@ -17,7 +18,7 @@ inline enum err template_next(struct bytes list, size_t *at, struct template_ent
         return ERR_MALFORMED;
     }
     const uint8_t *entry = list.data + *at;
-    const uint32_t size = get_u32(entry + 4);
+    const uint32_t size = get_u32(entry + AT_SIZE);
     if (size > list.size - *at - ENTRY_HEAD) {
         return ERR_MALFORMED;
     }
@@ -127,7 +128,7 @@ enum err template_put(struct buf *list, uint32_t type, struct bytes value)
     uint8_t *at = list->data + offset;
     memmove(at + new_size, at + old, list->size - offset - old);
     put_u32(at, type);
-    put_u32(at + 4, (uint32_t)value.size);
+    put_u32(at + AT_SIZE, (uint32_t)value.size);
     bytes_copy(at + ENTRY_HEAD, value);
     list->size = list->size - old + new_size;
     return ERR_OK;

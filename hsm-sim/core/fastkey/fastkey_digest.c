@@ -16,7 +16,15 @@
 /* The exported state: u8 digest size, u8 number of buffered bytes, 6 zero bytes, the bit count as
  * two u64 (low, high), eight hash words as u64 (zero if unused), and the buffered bytes, padded
  * with zeros to 128. */
-enum { AT_WAITING = 1, AT_BITS = 8, AT_WORDS = 24, AT_BLOCK = 88, AT_END = 216 };
+enum {
+    AT_WAITING = 1,
+    AT_RESERVED = 2,
+    AT_BITS = 8,
+    AT_BITS_HIGH = 16,
+    AT_WORDS = 24,
+    AT_BLOCK = 88,
+    AT_END = 216
+};
 _Static_assert(AT_END == FASTKEY_DIGEST_STATE, "the parts of a state");
 
 struct fastkey_digest {
@@ -214,7 +222,7 @@ void fastkey_digest_export(struct fastkey_digest *d, uint8_t out[FASTKEY_DIGEST_
     out[0] = (uint8_t)d->row->size;
     out[AT_WAITING] = (uint8_t)v.waiting;
     put_u64(out + AT_BITS, v.bits[0]);
-    put_u64(out + AT_BITS + 8, v.bits[1]);
+    put_u64(out + AT_BITS_HIGH, v.bits[1]);
     for (size_t i = 0; i < WORDS; i++) {
         put_u64(out + AT_WORDS + 8 * i, v.word[i]);
     }
@@ -238,7 +246,8 @@ static bool state_is_valid(const struct row *row, const struct view *v, const ui
     const bool count_matches =
         v->bits[0] % 8 == 0 && v->waiting < row->block && v->bits[0] / 8 % row->block == v->waiting;
     const bool narrow = row->block == 128 || v->bits[1] == 0;
-    return count_matches && narrow && words_fit(row, v) && bytes_all_zero(bytes_of(state + 2, 6)) &&
+    return count_matches && narrow && words_fit(row, v) &&
+           bytes_all_zero(bytes_of(state + AT_RESERVED, AT_BITS - AT_RESERVED)) &&
            bytes_all_zero(bytes_of(state + AT_BLOCK + v->waiting, 128u - v->waiting));
 }
 
@@ -247,7 +256,7 @@ enum err fastkey_digest_import(struct fastkey_digest *d,
                                const uint8_t state[FASTKEY_DIGEST_STATE])
 {
     struct view v = { .waiting = state[AT_WAITING],
-                      .bits = { get_u64(state + AT_BITS), get_u64(state + AT_BITS + 8) } };
+                      .bits = { get_u64(state + AT_BITS), get_u64(state + AT_BITS_HIGH) } };
     TRY(fastkey_digest_begin(d, size));
     for (size_t i = 0; i < WORDS; i++) {
         v.word[i] = get_u64(state + AT_WORDS + 8 * i);

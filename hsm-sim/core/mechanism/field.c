@@ -18,7 +18,7 @@ static uint64_t mask_of(uint64_t bit)
 
 void mech_field_multiply(uint8_t x[MECH_BLOCK], const uint8_t y[MECH_BLOCK])
 {
-    const uint64_t y_low = get_u64(y), y_high = get_u64(y + 8);
+    const uint64_t y_low = get_u64(y), y_high = get_u64(y + MECH_BLOCK / 2);
     uint64_t low = 0, high = 0;
     for (unsigned i = 8 * MECH_BLOCK; i > 0; i--) { /* Horner's rule over the bits of x */
         const uint64_t overflow = mask_of(high >> 63);
@@ -27,5 +27,5 @@ void mech_field_multiply(uint8_t x[MECH_BLOCK], const uint8_t y[MECH_BLOCK])
         low = low << 1 ^ (overflow & REDUCTION) ^ (add & y_low);
     }
     put_u64(x, low);
-    put_u64(x + 8, high);
+    put_u64(x + MECH_BLOCK / 2, high);
 }

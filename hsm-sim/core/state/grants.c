@@ -11,6 +11,7 @@
 #include "hsm-sim/core/state/share.h"
 #include "proto/core.h"
 
+#define CORE_PREFIX_AT 2u
 #define CORE_PREFIX 6u   /* bytes of the core's id within an authorization id */
 #define RANDOMNESS_AT 8u /* an id is u16 slot, core id prefix, 8 random bytes */
 #define GRANT_MS (UINT64_C(1000) * LIMIT_GRANT_S)
@@ -92,7 +93,7 @@ enum err keymgr_grants_make(struct keymgr_grants *g,
     struct grant *x = &g->grant[slot];
     bytes_wipe(x, sizeof *x);
     put_u16(x->id, (uint16_t)slot);
-    memcpy(x->id + 2, of->core_id, CORE_PREFIX);
+    memcpy(x->id + CORE_PREFIX_AT, of->core_id, CORE_PREFIX);
     TRY(crypt_random(x->id + RANDOMNESS_AT, KEYMGR_GRANT_ID - RANDOMNESS_AT));
     memcpy(x->keyring_id, of->keyring_id, ID_SIZE);
     memcpy(x->family, of->family, ID_SIZE);
@@ -125,7 +126,7 @@ enum err keymgr_grants_use(struct keymgr_grants *g,
                            uint64_t now_ms)
 {
     struct grant *x;
-    if (!memory_equal(id + 2, of->core_id, CORE_PREFIX)) {
+    if (!memory_equal(id + CORE_PREFIX_AT, of->core_id, CORE_PREFIX)) {
         return ERR_KEY_AUTH_ELSEWHERE;
     }
     x = find(g, of, id);
@@ -144,7 +145,7 @@ enum err keymgr_grants_end(struct keymgr_grants *g,
                            const uint8_t id[KEYMGR_GRANT_ID])
 {
     struct grant *x;
-    if (!memory_equal(id + 2, of->core_id, CORE_PREFIX)) {
+    if (!memory_equal(id + CORE_PREFIX_AT, of->core_id, CORE_PREFIX)) {
         return ERR_KEY_AUTH_ELSEWHERE;
     }
     x = find(g, of, id);
