@@ -46,6 +46,9 @@ forks=(
 ban "start programs with child_start (base/child.h)" '\b(v?fork|posix_spawnp?|popen)\(' "${product[@]}" ':!base/child.c' "${forks[@]}"
 ban "find programs with base/child.h" 'readlink\("/proc/self/exe' "${product[@]}" ':!base/child.c' ':!hsm-sim/*setup.c'
 ban "read binary fields with base/codec.h" '^static .*\b(take|read)_(u|be)(8|16|32|64)\(' "${product[@]}" ':!base/codec.h'
+mapfile -t core < <(grep -v '^#' hsm-sim/core/files.txt)
+ban "literal offset in the core: use base/codec.h, or name the offset" \
+    '\b(put|get)_u(16|32|64)\((([^(),]|\([^()]*\))*\+ \d+u?( \+|[,)])|&[^(),]*\[\d+u?\][,)])' "${core[@]}"
 ban "use base/crypt/scoped.h or base/wipe.h" '#define (BN|KEY|PKEY|PKEY_CTX|KDF)_SCOPED\b' "${product[@]}" ':!base/crypt/scoped.h' ':!base/wipe.h'
 ban "asserts stay on" '-DNDEBUG' Makefile '*.mk' deploy
 ban "nonces are drawn singly, never from a pool" '\bRAND_(bytes|pseudo_bytes)\s*\(' sks
