@@ -4,19 +4,19 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "base/disk_space.h"
 #include "base/syserr.h"
 #include "raft-glue/log_names.h"
 
 static enum err check_writable(const char *dir, uint64_t free_bytes)
 {
-    struct statvfs st;
-    if (access(dir, R_OK | W_OK | X_OK) != 0 || statvfs(dir, &st) != 0) {
+    struct disk_space disk;
+    if (access(dir, R_OK | W_OK | X_OK) != 0 || !disk_space_of(dir, &disk)) {
         return syserr("write to the directory %s as user %u", dir, (unsigned)geteuid());
     }
-    if ((uint64_t)st.f_bavail * st.f_frsize < free_bytes) {
+    if (disk.available < free_bytes) {
         return syserr_code(ENOSPC, "keep %llu bytes ([raft] disk_floor) free in %s",
                            (unsigned long long)free_bytes, dir);
     }

@@ -9,10 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "appliance/limits.h"
+#include "base/disk_space.h"
 #include "base/file.h"
 #include "base/parse.h"
 #include "base/utc.h"
@@ -187,17 +187,16 @@ size_t backup_list(const struct settings *s, struct backup_file **out)
 enum err backup_free_space(
     const char *path, uint64_t size, uint64_t floor, char *text, size_t text_size)
 {
-    struct statvfs disk;
-    if (statvfs(path, &disk) != 0) {
+    struct disk_space disk;
+    if (!disk_space_of(path, &disk)) {
         (void)snprintf(text, text_size,
                        "%s: the directory does not exist, or the daemon cannot access it", path);
         return ERR_REFUSED;
     }
-    const uint64_t free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
-    if (free_bytes < floor + size) {
+    if (disk.available < floor + size) {
         (void)snprintf(text, text_size,
                        "the disk of %s has %llu MiB free, and %llu are needed: free up space", path,
-                       (unsigned long long)(free_bytes >> 20),
+                       (unsigned long long)(disk.available >> 20),
                        (unsigned long long)((floor + size) >> 20) + 1);
         return ERR_FULL;
     }

@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/statvfs.h>
 
 #include "appliance/command/access.h"
 #include "appliance/command/ped.h"
@@ -18,6 +17,7 @@
 #include "appliance/state/sessions.h"
 #include "appliance/state/counts.h"
 #include "appliance/state/record_edit.h"
+#include "base/disk_space.h"
 #include "base/log.h"
 #include "base/syserr.h"
 #include "keyring/store/query.h"
@@ -126,8 +126,7 @@ static bool needs_no_login(const struct admin_row *row)
  * core returns ERR_IO without a cause, so its disk is examined here. */
 static const char *explain_io(enum err *e)
 {
-    struct statvfs st;
-    if (statvfs("core", &st) == 0 && st.f_bavail == 0 && syserr_classify(*e) == ERR_IO) {
+    if (disk_is_full("core") && syserr_classify(*e) == ERR_IO) {
         (void)syserr_code(ENOSPC, "write to the directory core");
     }
     *e = syserr_classify(*e);

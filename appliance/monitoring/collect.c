@@ -7,13 +7,13 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "appliance/backup/backup.h"
 #include "appliance/state/attempts.h"
 #include "appliance/monitoring/internal.h"
 #include "base/crypt/x509.h"
+#include "base/disk_space.h"
 #include "base/parse.h"
 #include "base/repair.h"
 #include "keyring/store/query.h"
@@ -238,13 +238,13 @@ static double repair_age_s(const struct appliance *a)
 void monitoring_collect(struct monitoring *w, struct monitoring_seen *out)
 {
     const struct settings *s = w->a->settings;
-    struct statvfs disk;
+    struct disk_space disk;
     *out = (struct monitoring_seen){ 0 };
     out->logins_refused = counts_logins_refused(w->a->counts);
     collect_store(w, out);
     collect_process(out);
-    if (statvfs(s->raft, &disk) == 0) {
-        out->disk_free = (uint64_t)disk.f_bavail * disk.f_frsize;
+    if (disk_space_of(s->raft, &disk)) {
+        out->disk_free = disk.available;
     }
     out->server_left_s = certificate_left(w->a, "server.crt");
     out->ca_left_s = certificate_left(w->a, "ca.crt");

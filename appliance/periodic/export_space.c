@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Measures and forecasts the space for exported audit files. */
 #include "appliance/periodic/export_space.h"
+#include "base/disk_space.h"
 
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 
 #define HOUR_S UINT64_C(3600)
 
@@ -11,31 +11,30 @@
 static bool share_space(const char *a, const char *b)
 {
     struct stat file[2];
-    struct statvfs disk[2];
-    if (stat(a, &file[0]) != 0 || stat(b, &file[1]) != 0 || statvfs(a, &disk[0]) != 0 ||
-        statvfs(b, &disk[1]) != 0) {
+    struct disk_space disk[2];
+    if (stat(a, &file[0]) != 0 || stat(b, &file[1]) != 0 || !disk_space_of(a, &disk[0]) ||
+        !disk_space_of(b, &disk[1])) {
         return true;
     }
-    return file[0].st_dev == file[1].st_dev || disk[0].f_blocks == disk[1].f_blocks;
+    return file[0].st_dev == file[1].st_dev || disk[0].total == disk[1].total;
 }
 
 /* Below twice disk_floor a member avoids leadership and receives no snapshot, so on the disk of its
  * data the export stops well before that. */
 uint64_t export_space_left(const struct settings *s)
 {
-    struct statvfs disk;
-    if (statvfs(s->audit, &disk) != 0) {
+    struct disk_space disk;
+    if (!disk_space_of(s->audit, &disk)) {
         return EXPORT_UNKNOWN;
     }
     uint64_t reserve = s->disk_floor;
     if (share_space(s->audit, s->raft) || share_space(s->audit, s->store)) {
         reserve = 2 * s->disk_floor + s->disk_floor / 2;
     }
-    const uint64_t available = (uint64_t)disk.f_bavail * disk.f_frsize;
-    if (available <= reserve) {
+    if (disk.available <= reserve) {
         return 0;
     }
-    return available - reserve;
+    return disk.available - reserve;
 }
 
 uint64_t export_days_left(struct export_growth *g, uint64_t now_s, uint64_t offset, uint64_t left)

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Decides whether this member is healthy enough to lead, and transfers leadership if not
  * (docs/internals/replication.md 20). Loop thread. */
-#include <sys/statvfs.h>
-
 #include "base/disk_space.h"
 #include "base/log.h"
 #include "base/stall.h"
@@ -151,14 +149,12 @@ static enum err min_free_space(const struct cluster *c, uint64_t *free_bytes, co
     const char *const dirs[] = { c->raft_dir, store_dir(c->o.store) };
     *free_bytes = UINT64_MAX;
     for (size_t i = 0; i < sizeof dirs / sizeof dirs[0]; i++) {
-        struct statvfs st;
-        if (statvfs(dirs[i], &st) != 0) {
+        struct disk_space disk;
+        if (!disk_space_of(dirs[i], &disk)) {
             return syserr("read the free space of %s", dirs[i]);
         }
-        uint64_t available = (uint64_t)st.f_bavail * st.f_frsize;
-        if (disk_is_full(dirs[i])) {
-            available = 0; /* without inodes, no segment or snapshot can be created */
-        }
+        /* Without inodes, no segment or snapshot can be created. */
+        const uint64_t available = disk.full ? 0 : disk.available;
         if (available < *free_bytes) {
             *dir = dirs[i];
             *free_bytes = available;

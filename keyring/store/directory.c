@@ -10,9 +10,9 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "base/disk_space.h"
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/parse.h"
@@ -354,11 +354,11 @@ enum err store_directory_clear(const char *dir)
 
 enum err store_directory_free_space(const char *dir, uint64_t size)
 {
-    struct statvfs st;
-    if (statvfs(dir, &st) != 0) {
+    struct disk_space disk;
+    if (!disk_space_of(dir, &disk)) {
         return syserr("read the free space of %s", dir);
     }
-    const uint64_t have = (uint64_t)st.f_bavail * st.f_frsize;
+    const uint64_t have = disk.full ? 0 : disk.available;
     REQUIRE(have >= LIMIT_DISK_FLOOR && have - LIMIT_DISK_FLOOR >= size, ERR_FULL);
     return ERR_OK;
 }

@@ -7,13 +7,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/file.h"
 
 #include <admin.pb-c.h>
 
+#include "base/disk_space.h"
 #include "client/cli/backup/backup.h"
 #include "client/base/limits.h"
 
@@ -56,10 +56,9 @@ static enum err open_temporary(struct cli *s, struct backup_input *in)
  * using. */
 static bool has_space(int fd)
 {
-    struct statvfs disk;
-    return fstatvfs(fd, &disk) != 0 || disk.f_blocks == 0 ||
-           (uint64_t)disk.f_bavail * disk.f_frsize > LIMIT_BACKUP_COPY_FLOOR ||
-           disk.f_bavail > disk.f_blocks / 10;
+    struct disk_space disk;
+    return !disk_space_of_fd(fd, &disk) || disk.total == 0 ||
+           disk.available > LIMIT_BACKUP_COPY_FLOOR || disk.available > disk.total / 10;
 }
 
 /* Copies a stream to a temporary file. Stops early if it lacks a backup header; the later check of

@@ -10,10 +10,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/crypt/x509.h"
+#include "base/disk_space.h"
 #include "cluster/limits.h"
 #include "cluster/link/link.h"
 #include "cluster/link/wire.h"
@@ -369,9 +369,9 @@ Test(cluster_transfer, a_stalled_target_does_not_block_log_compaction)
 
 static uint64_t free_bytes(void)
 {
-    struct statvfs st;
-    cr_assert_eq(statvfs("/tmp", &st), 0);
-    return (uint64_t)st.f_bavail * st.f_frsize;
+    struct disk_space disk;
+    cr_assert(disk_space_of("/tmp", &disk));
+    return disk.available;
 }
 
 /* Returns true once member `i` sees one member low on disk, and its peer at index `bytes` or
