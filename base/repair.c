@@ -8,6 +8,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/checksum.h"
 #include "base/codec.h"
 #include "base/file.h"
 #include "base/log.h"
@@ -15,11 +16,10 @@
 #include "base/syserr.h"
 
 #define FILE_NAME "REPAIRS"
-#define MAGIC "RKRH"
+#define MAGIC "RKHI"
+#define DRAFT_MAGIC "RKRH" /* of builds before 0.6.0; such a file is ignored, and is not damage */
 #define MAGIC_SIZE 4u
 #define KINDS_MAX 64u /* in a file of any release */
-#define FNV_OFFSET 0xcbf29ce484222325u
-#define FNV_PRIME 0x100000001b3u
 
 static struct {
     pthread_mutex_t lock;   /* guards the fields below, and is never held during I/O */
@@ -41,16 +41,6 @@ const char *repair_name(enum repair_kind kind)
 
 /* -- the format -- */
 
-/* FNV-1a. It detects accidents only, and the file grants nothing. */
-uint64_t repair_checksum(struct bytes data)
-{
-    uint64_t sum = FNV_OFFSET;
-    for (size_t i = 0; i < data.size; i++) {
-        sum = (sum ^ data.data[i]) * FNV_PRIME;
-    }
-    return sum;
-}
-
 size_t repair_encode(const struct repair_history *history, uint8_t *out)
 {
     struct byte_writer w = writer_of(out, REPAIR_FILE_MAX);
@@ -71,7 +61,7 @@ size_t repair_encode(const struct repair_history *history, uint8_t *out)
         write_u32(&w, (uint32_t)length);
         write_bytes(&w, r->cause, length);
     }
-    write_u64(&w, repair_checksum(bytes_of(out, REPAIR_FILE_MAX - w.left)));
+    write_u64(&w, checksum_of(0, bytes_of(out, REPAIR_FILE_MAX - w.left)));
     return REPAIR_FILE_MAX - w.left;
 }
 
@@ -91,9 +81,9 @@ static void decode_repair(struct byte_reader *r, struct repair_history *out)
 enum err repair_decode(struct bytes file, struct repair_history *out)
 {
     *out = (struct repair_history){ 0 };
-    REQUIRE(file.size >= REPAIR_CHECKSUM, ERR_CORRUPT);
-    const struct bytes body = bytes_of(file.data, file.size - REPAIR_CHECKSUM);
-    REQUIRE(get_u64(file.data + body.size) == repair_checksum(body), ERR_CORRUPT);
+    REQUIRE(file.size >= CHECKSUM_SIZE, ERR_CORRUPT);
+    const struct bytes body = bytes_of(file.data, file.size - CHECKSUM_SIZE);
+    REQUIRE(get_u64(file.data + body.size) == checksum_of(0, body), ERR_CORRUPT);
     struct byte_reader r = reader_of(body);
     REQUIRE(bytes_equal(read_span(&r, MAGIC_SIZE), bytes_of(MAGIC, MAGIC_SIZE)), ERR_CORRUPT);
     out->total = read_u64(&r);
@@ -125,6 +115,7 @@ enum err repair_read(const char *directory, struct repair_history *out)
     REQUIRE(fd >= 0 || errno != ENOENT, ERR_NOTFOUND);
     REQUIRE(fd >= 0, syserr("open %s", path));
     TRY(file_read(fd, data, sizeof data, &size));
+    REQUIRE(size < MAGIC_SIZE || memcmp(data, DRAFT_MAGIC, MAGIC_SIZE) != 0, ERR_NOTFOUND);
     return repair_decode(bytes_of(data, size), out);
 }
 

@@ -12,7 +12,6 @@
 #define REPAIR_CAUSE 160u /* bytes of a cause, with its terminator */
 #define REPAIR_KEPT 16u   /* the latest repairs that are kept in full; all are counted */
 #define REPAIR_FILE_MAX 4096u
-#define REPAIR_CHECKSUM 8u /* bytes at the end of the file */
 
 enum repair_kind {
 #define REPAIR(kind, name) REPAIR_##kind,
@@ -56,6 +55,5 @@ enum err repair_read(const char *directory, struct repair_history *out) MUST_USE
 /* The file's format. `out` needs REPAIR_FILE_MAX bytes; returns the size. ERR_CORRUPT. */
 size_t repair_encode(const struct repair_history *history, uint8_t *out);
 enum err repair_decode(struct bytes file, struct repair_history *out) MUST_USE;
-uint64_t repair_checksum(struct bytes data);
 
 #endif

@@ -12,24 +12,24 @@
 #include <unistd.h>
 
 #include "appliance/limits.h"
+#include "base/checksum.h"
 #include "base/codec.h"
 #include "base/file.h"
 #include "base/log.h"
-#include "base/repair.h"
 #include "keyring/store/query.h"
 
 #include <command.pb-c.h>
 
 #define RECORD (ID_SIZE + 16u)
-#define FILE_MAX ((size_t)LIMIT_KEYRINGS * RECORD + REPAIR_CHECKSUM)
+#define FILE_MAX ((size_t)LIMIT_KEYRINGS * RECORD + CHECKSUM_SIZE)
 #define DAY_MS 86400000u
 
 static enum err read_entries(struct grace *g, struct bytes file)
 {
     const struct bytes records = bytes_of(file.data, file.size / RECORD * RECORD);
     const size_t rest = file.size - records.size;
-    REQUIRE(rest == 0 || (rest == REPAIR_CHECKSUM &&
-                          get_u64(file.data + records.size) == repair_checksum(records)),
+    REQUIRE(rest == 0 || (rest == CHECKSUM_SIZE &&
+                          get_u64(file.data + records.size) == checksum_of(0, records)),
             ERR_CORRUPT);
     for (struct byte_reader r = reader_of(records); g->count < records.size / RECORD; g->count++) {
         struct grace_entry *e = &g->entry[g->count];
@@ -69,8 +69,8 @@ static enum err write_entries(const struct grace *g)
         put_u64(record + ID_SIZE + 8, g->entry[i].seen_ms);
         TRY(buf_append(&data, bytes_of(record, sizeof record), FILE_MAX));
     }
-    uint8_t checksum[REPAIR_CHECKSUM];
-    put_u64(checksum, repair_checksum(buf_bytes(&data)));
+    uint8_t checksum[CHECKSUM_SIZE];
+    put_u64(checksum, checksum_of(0, buf_bytes(&data)));
     TRY(buf_append(&data, bytes_of(checksum, sizeof checksum), FILE_MAX));
     return file_replace(g->path, buf_bytes(&data), 0600);
 }

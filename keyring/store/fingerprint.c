@@ -1,59 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Computes, checks and maintains the fingerprints of rows. cursor.c finds their neighbors. */
+#include "base/checksum.h"
 #include "keyring/store/fingerprint.h"
 
 #include <string.h>
 
-#define MULTIPLIER UINT64_C(0x9e3779b97f4a7c15) /* odd: 2^64 divided by the golden ratio */
 #define NOT_ZERO (FINGERPRINT_VALUE & ~(FINGERPRINT_VALUE << 1))
 
 /* -- hashing -- */
 
-/* A bijection in each argument, so a difference in one word survives all later steps. */
-static inline uint64_t mix(uint64_t state, uint64_t word)
-{
-    const uint64_t product = (state ^ word) * MULTIPLIER;
-    return product ^ product >> 29;
-}
-
-static inline uint64_t word_at(const uint8_t *at)
-{
-    uint64_t word;
-    _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the hash is stored");
-    memcpy(&word, at, sizeof word);
-    return word;
-}
-
-/* Four independent chains keep the processor's multiplier busy. */
-uint64_t fingerprint_hash(uint64_t seed, struct bytes data)
-{
-    uint64_t a = mix(seed, data.size), b = 1, c = 2, d = 3, tail = 0;
-    size_t at = 0;
-    for (; data.size - at >= 32; at += 32) {
-        a = mix(a, word_at(data.data + at));
-        b = mix(b, word_at(data.data + at + 8));
-        c = mix(c, word_at(data.data + at + 16));
-        d = mix(d, word_at(data.data + at + 24));
-    }
-    for (; data.size - at >= 8; at += 8) {
-        a = mix(a, word_at(data.data + at));
-    }
-    for (; at < data.size; at++) {
-        tail = tail << 8 | data.data[at];
-    }
-    return mix(mix(mix(mix(mix(a, tail), b), c), d), 0);
-}
-
 static uint64_t hash_key(enum store_table table, struct bytes key)
 {
-    return fingerprint_hash((uint64_t)table << 32, key);
+    return checksum_of((uint64_t)table << 32, key);
 }
 
 /* Tables are told apart by name, because their numbers differ between releases. */
 uint64_t fingerprint_hash_row(enum store_table table, struct bytes key, struct bytes value)
 {
-    const uint64_t name = fingerprint_hash(0, bytes_of_text(store_table_name(table)));
-    return fingerprint_hash(fingerprint_hash(name, key), value);
+    const uint64_t name = checksum_of(0, bytes_of_text(store_table_name(table)));
+    return checksum_of(checksum_of(name, key), value);
 }
 
 static struct fingerprint of_key(uint64_t key)
@@ -64,14 +29,14 @@ static struct fingerprint of_key(uint64_t key)
 static struct fingerprint of_row(uint64_t key, struct bytes value)
 {
     struct fingerprint f = of_key(key);
-    f.bits |= (fingerprint_hash(key, value) & FINGERPRINT_VALUE) | NOT_ZERO;
+    f.bits |= (checksum_of(key, value) & FINGERPRINT_VALUE) | NOT_ZERO;
     return f;
 }
 
 /* Returns f, the fingerprint of `key`, with a link to the next key. */
 static struct fingerprint linked(struct fingerprint f, uint64_t key, uint64_t next)
 {
-    f.bits |= mix(mix(key, 1), next) & FINGERPRINT_NEXT;
+    f.bits |= checksum_mix(checksum_mix(key, 1), next) & FINGERPRINT_NEXT;
     return f;
 }
 
@@ -82,7 +47,8 @@ static struct fingerprint of_gap(uint64_t before, uint64_t after)
 
 static struct fingerprint of_state(const struct store_view *v)
 {
-    return of_row(mix(mix(v->index, 1), v->stamp), bytes_of(v->digest, DIGEST_SIZE));
+    return of_row(checksum_mix(checksum_mix(v->index, 1), v->stamp),
+                  bytes_of(v->digest, DIGEST_SIZE));
 }
 
 /* -- building -- */

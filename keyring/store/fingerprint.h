@@ -15,9 +15,7 @@
 
 #include "keyring/store/internal.h"
 
-/* A fast hash that any change within one aligned group of eight bytes alters. It is stored
- * (state_copy.c), so it must never change. */
-uint64_t fingerprint_hash(uint64_t seed, struct bytes data);
+/* Sums of this hash are stored (state_copy.c), so it must never change. */
 uint64_t fingerprint_hash_row(enum store_table table, struct bytes key, struct bytes value);
 
 /* Takes the fingerprints of all rows. The caller must verify the view afterwards, and only then

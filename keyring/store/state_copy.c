@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "base/checksum.h"
 #include "base/codec.h"
 #include "base/repair.h"
 #include "keyring/store/fingerprint.h"
@@ -46,7 +47,7 @@ bool state_copy_decode(struct bytes row, struct state_copy *out)
     read_bytes(&r, out->changes, sizeof out->changes);
     out->local_sum = read_u64(&r);
     const uint64_t hash = read_u64(&r);
-    return reader_done(&r) && hash == fingerprint_hash(0, bytes_of(row.data, STATE_COPY_HASHED));
+    return reader_done(&r) && hash == checksum_of(0, bytes_of(row.data, STATE_COPY_HASHED));
 }
 
 /* Returns false unless there is an intact, current copy. */
@@ -118,7 +119,7 @@ enum err state_copy_write(const struct store_view *v)
     write_u64(&w, v->index);
     write_u64(&w, v->env->changes_since);
     write_u64(&w, v->local_sum);
-    write_u64(&w, fingerprint_hash(0, bytes_of(row, STATE_COPY_HASHED)));
+    write_u64(&w, checksum_of(0, bytes_of(row, STATE_COPY_HASHED)));
     return put(v->env, v->txn, copy_key, (MDB_val){ sizeof row, row });
 }
 

@@ -4,6 +4,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/checksum.h"
 #include "base/codec.h"
 #include "base/file.h"
 #include "cluster/link/identity.h"
@@ -41,7 +42,7 @@ static void fuzz_state_copy(struct bytes content)
         return;
     }
     memcpy(row, content.data, STATE_COPY_HASHED);
-    put_u64(row + STATE_COPY_HASHED, fingerprint_hash(0, bytes_of(row, STATE_COPY_HASHED)));
+    put_u64(row + STATE_COPY_HASHED, checksum_of(0, bytes_of(row, STATE_COPY_HASHED)));
     fuzz_must(state_copy_decode(bytes_of(row, sizeof row), &copy) &&
                   memcmp(copy.state, row, sizeof copy.state) == 0,
               "an intact copy is read");

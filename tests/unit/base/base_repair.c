@@ -84,3 +84,13 @@ Test(repair, a_damaged_history_is_a_repair)
     cr_expect_eq(history.total, 1u);
     cr_expect_eq(history.latest[0].kind, REPAIR_HISTORY);
 }
+
+Test(repair, a_history_in_the_draft_format_raises_no_alarm)
+{
+    cr_assert_eq(file_replace(path, bytes_of_text("RKRH with another checksum"), 0600), ERR_OK);
+    repair_open(directory, clock_system());
+    cr_expect_eq(repair_last_s(), 0u);
+    repair_note(REPAIR_STORE, "a page is zeroed");
+    cr_assert_eq(repair_read(directory, &history), ERR_OK);
+    cr_expect_eq(history.total, 1u);
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The checksum for accidental damage to a member's own data. It is no defense against an attacker.
+ * Any thread. */
+#ifndef RINGKEEP_BASE_CHECKSUM_H
+#define RINGKEEP_BASE_CHECKSUM_H
+
+#include "base/bytes.h"
+
+#define CHECKSUM_SIZE 8u
+
+/* Any change within one aligned group of eight bytes alters the result. Results are stored, so the
+ * function must never change. */
+uint64_t checksum_of(uint64_t seed, struct bytes data);
+
+/* One step of it. A bijection in each argument, so a difference in one word survives all later
+ * steps. The factor is odd: 2^64 divided by the golden ratio. */
+static inline uint64_t checksum_mix(uint64_t state, uint64_t word)
+{
+    const uint64_t product = (state ^ word) * UINT64_C(0x9e3779b97f4a7c15);
+    return product ^ product >> 29;
+}
+
+#endif
