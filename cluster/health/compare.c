@@ -14,6 +14,8 @@
 #include "cluster/health/internal.h"
 #include "cluster/limits.h"
 #include "cluster/link/damage.h"
+#include "keyring/store/directory.h"
+#include "keyring/store/replace.h"
 
 #define REPAIR_CHECK_MS 500u
 
@@ -115,51 +117,54 @@ static void evaluate(struct cluster *c, const struct store_mark *own, struct ver
 
 /* -- acting on the comparison -- */
 
-/* Whether at least half of the voters are live, undamaged peers that have reached `applied`. */
-static bool others_suffice(struct cluster *c, uint64_t applied)
+static void stay_down(struct cluster *c, const char *why)
 {
-    struct replica_server server[LIMIT_MEMBERS];
-    const unsigned n = replica_servers(c->replica, server, LIMIT_MEMBERS);
-    unsigned voters = 0, consistent = 0;
-    for (unsigned i = 0; i < n; i++) {
-        const struct peer *p = peer_find(c, server[i].raft_id);
-        const bool votes = server[i].vote == REPLICA_VOTER;
-        if (votes) {
-            voters++;
-        }
-        const bool healthy = peer_is_alive(p) && !p->damaged && !p->differs;
-        if (votes && healthy && p->applied_index >= applied) {
-            consistent++;
-        }
+    char text[CLUSTER_TEXT];
+    if (c->o.stay_down != NULL) {
+        (void)snprintf(text, sizeof text, "%s; " STORE_DAMAGE_REMEDY, why);
+        c->o.stay_down(c->o.arg, text);
     }
-    return consistent > 0 && consistent * 2 >= voters;
 }
 
-void compare_give_up_state(struct cluster *c, const char *why)
+/* A member that lags receives a peer's state anyway, which may arrive before it acts on the damage.
+ * The new state is verified, so only the hardware is still suspect. */
+static void record_replaced(struct cluster *c, unsigned generation, bool again, const char *why)
+{
+    struct compare *k = &c->health->compare;
+    if (k->recorded == generation) {
+        return;
+    }
+    k->recorded = generation;
+    const enum err e = store_directory_note_damage(store_dir(c->o.store), clock_wall_s(c->o.clock));
+    if (e != ERR_OK) {
+        log_warn("cannot record the time of the damage: %s", syserr_text(e));
+    }
+    repair_note(REPAIR_STORE, "%s", why);
+    log_info("another member's state has already replaced the damaged one");
+    if (again && others_suffice(c, OTHERS_REPLACE_STORE, 0)) {
+        stay_down(c, why);
+    }
+}
+
+void compare_give_up_state(struct cluster *c, unsigned generation, const char *why)
 {
     char text[CLUSTER_TEXT];
     const uint64_t now_s = clock_wall_s(c->o.clock);
     const bool again = store_damage_is_recent(store_damaged_s(c->o.store), now_s);
+    if (!store_pin(c->o.store, generation)) {
+        record_replaced(c, generation, again, why);
+        return;
+    }
     const enum err e = store_mark_damaged(c->o.store, now_s, why);
     if (e != ERR_OK) {
         log_error("cannot mark the state as damaged: %s", syserr_text(e));
     }
     repair_note(REPAIR_STORE, "%s", why);
-    if (c->o.stay_down != NULL && (e != ERR_OK || again)) {
-        (void)snprintf(text, sizeof text, "%s; " STORE_DAMAGE_REMEDY, why);
-        c->o.stay_down(c->o.arg, text);
+    if (e != ERR_OK || again) {
+        stay_down(c, why);
     }
     (void)snprintf(text, sizeof text, "%s; it will restart and fetch another member's state", why);
     c->o.fatal(c->o.arg, text);
-}
-
-bool compare_exit_damaged(struct cluster *c, uint64_t applied, const char *why)
-{
-    if (!others_suffice(c, applied)) {
-        return false;
-    }
-    compare_give_up_state(c, why);
-    return true;
 }
 
 static void update_peers(struct cluster *c, const struct verdict *v)
@@ -216,11 +221,11 @@ static void compare_all(struct cluster *c)
     }
     update_peers(c, &v);
     update_divergence(c, v.divergence_at);
-    if (v.own_at != 0) {
+    if (v.own_at != 0 && others_suffice(c, OTHERS_REPLACE_STORE, 0)) {
         char why[CLUSTER_TEXT];
         (void)snprintf(why, sizeof why, "its state at index %llu differs from the majority's",
                        (unsigned long long)v.own_at);
-        (void)compare_exit_damaged(c, 0, why);
+        compare_give_up_state(c, k->generation, why);
     }
 }
 
@@ -233,6 +238,10 @@ void compare_own(struct cluster *c, const struct store_view *v)
         k->own_count = 0; /* these digests must not count, even after the repair */
         memset(k->recent, 0, sizeof k->recent);
         return;
+    }
+    if (k->generation != store_view_generation(v)) {
+        k->generation = store_view_generation(v);
+        memset(k->recent, 0, sizeof k->recent);
     }
     struct store_mark now = { .index = store_view_index(v) };
     const unsigned last = (k->recent_at + COMPARE_RECENT - 1) % COMPARE_RECENT;

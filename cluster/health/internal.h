@@ -16,6 +16,8 @@
 struct compare {
     struct store_mark own[LIMIT_MARKS], recent[COMPARE_RECENT];
     unsigned own_count, recent_at;
+    unsigned generation;                   /* of the store that these digests describe */
+    unsigned recorded;                     /* the last damaged one that a transfer replaced */
     uint64_t divergence_since_ms, next_ms; /* divergence_since_ms is 0 while states agree */
     bool divergence;                       /* no majority agrees, so writes are refused */
     unsigned next_peer;                    /* next peer to try as the source of a repair */
@@ -23,17 +25,20 @@ struct compare {
 void compare_own(struct cluster *c, const struct store_view *v); /* before our status is sent */
 void compare_heard(struct cluster *c);                           /* after a peer's status arrives */
 void compare_tick(struct cluster *c, uint64_t now_ms);
-/* Exits the process because this member's state is damaged. Returns false instead if the other
- * members cannot continue without it. Only members that have applied the command at `applied`
- * count; 0 counts all. */
-bool compare_exit_damaged(struct cluster *c, uint64_t applied, const char *why);
-/* Marks the state as damaged and exits, whether or not the others can continue. */
-void compare_give_up_state(struct cluster *c, const char *why);
+/* Marks this generation of the store as damaged and exits, whether or not the others can continue.
+ * If a state transfer has replaced it meanwhile, this records the repair once, and returns. */
+void compare_give_up_state(struct cluster *c, unsigned generation, const char *why);
+
+/* -- the quorum for a repair: others.c -- */
+
+enum others_task { OTHERS_REPLACE_STORE, OTHERS_REPLACE_LOG };
+/* Only members that have applied the command at `applied` count; 0 counts all. */
+bool others_suffice(struct cluster *c, enum others_task task, uint64_t applied);
 
 /* -- background store verification: scrubbing.c -- */
 
 struct scrubbing {
-    bool busy; /* the applier thread owns `now`, `ended` and `restart` */
+    bool busy; /* the applier thread owns `now`, `now_generation`, `ended` and `restart` */
     bool ended, restart;
     bool urgent;          /* the current pass follows a suspicion, and runs without pauses */
     atomic_bool withheld; /* reads may be wrong, and there are other members; any thread */
@@ -42,6 +47,7 @@ struct scrubbing {
     uint64_t started_ms;
     uint64_t next_ms, urgent_ms; /* earliest times of the next chunk, and the next urgent pass */
     struct scrub now, last;      /* the current pass, and the last completed one */
+    unsigned now_generation, last_generation; /* of the stores that they read */
 };
 /* Scrubs the whole store, before Raft starts. Damage is not an error: the ticks act on it. */
 enum err scrubbing_start(struct cluster *c) MUST_USE;

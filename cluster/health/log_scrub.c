@@ -144,26 +144,6 @@ static void begin(struct cluster *c, bool finishes, uint64_t now_ms)
 
 /* -- restarting -- */
 
-/* Whether a majority of the voters can elect a leader and unseal this member afterward. */
-static bool others_suffice(struct cluster *c)
-{
-    struct replica_server server[LIMIT_MEMBERS];
-    const unsigned n = replica_servers(c->replica, server, LIMIT_MEMBERS);
-    unsigned voters = 0, sound = 0;
-    for (unsigned i = 0; i < n; i++) {
-        const struct peer *p = peer_find(c, server[i].raft_id);
-        if (server[i].vote != REPLICA_VOTER) {
-            continue;
-        }
-        voters++;
-        if (peer_is_alive(p) && p->up && p->authorized && !p->damaged &&
-            p->rollback != REPLICA_ROLLBACK_BEHIND) {
-            sound++;
-        }
-    }
-    return sound * 2 > voters;
-}
-
 /* Members that were damaged at the same moment must not restart together. So each has its own turn
  * on the wall clock, and sees before the next turn that another one has gone. */
 static bool has_turn(const struct cluster *c)
@@ -184,7 +164,7 @@ static void restart_when_safe(struct cluster *c, uint64_t now_ms)
     struct replica_status s;
     char text[CLUSTER_TEXT];
     cluster_raft_status(c, &s);
-    if (!others_suffice(c)) {
+    if (!others_suffice(c, OTHERS_REPLACE_LOG, 0)) {
         return;
     }
     if (s.role == REPLICA_LEADER && k->restart_ms == 0) {

@@ -9,6 +9,7 @@
 #include "cluster/health/internal.h"
 #include "cluster/limits.h"
 #include "cluster/link/damage.h"
+#include "keyring/store/replace.h"
 
 static void read_chunk(void *arg, struct store_txn *open)
 {
@@ -19,6 +20,7 @@ static void read_chunk(void *arg, struct store_txn *open)
         s->restart = false;
     }
     scrub_chunk(c->o.store, open, LIMIT_SCRUB_CHUNK, &s->now, &s->ended);
+    s->now_generation = store_generation(c->o.store);
 }
 
 static void log_damaged_rows(const struct scrub *g)
@@ -94,12 +96,18 @@ static void evaluate(struct cluster *c)
                    (unsigned long long)g->damaged,
                    g->differs ? ", the digest of the rows does not match the stored digest" : "",
                    g->error != ERR_OK ? ", pages cannot be read" : "");
-    cluster_raft_status(c, &raft);
-    if (raft.stuck_index != 0 || compare_exit_damaged(c, 0, why)) {
+    if (s->last_generation != store_generation(c->o.store)) {
+        compare_give_up_state(c, s->last_generation, why);
+        s->last = (struct scrub){ .passes = g->passes };
+        s->next_ms = 0;
         return;
     }
-    if (has_waited_enough(c, raft.leader_id)) {
-        compare_give_up_state(c, why);
+    cluster_raft_status(c, &raft);
+    if (raft.stuck_index != 0) {
+        return;
+    }
+    if (others_suffice(c, OTHERS_REPLACE_STORE, 0) || has_waited_enough(c, raft.leader_id)) {
+        compare_give_up_state(c, s->last_generation, why);
         return;
     }
     if (!first) {
@@ -136,7 +144,9 @@ static void evaluate_stuck(struct cluster *c)
     }
     (void)snprintf(why, sizeof why, "the command at index %llu read a damaged row of its state",
                    (unsigned long long)s.stuck_index);
-    (void)compare_exit_damaged(c, s.stuck_index, why);
+    if (others_suffice(c, OTHERS_REPLACE_STORE, s.stuck_index)) {
+        compare_give_up_state(c, store_generation(c->o.store), why);
+    }
 }
 
 /* A store that was already damaged at startup has no fingerprints, so any answer may be wrong.
@@ -157,6 +167,7 @@ static void on_read(void *arg)
     s->busy = false;
     if (s->ended) {
         s->last = s->now;
+        s->last_generation = s->now_generation;
         s->next_ms = now_ms + (uint64_t)LIMIT_SCRUB_PAUSE_S * 1000;
         if (s->urgent) {
             s->urgent_ms = now_ms + LIMIT_SCRUB_URGENT_MS;
@@ -208,6 +219,7 @@ enum err scrubbing_start(struct cluster *c)
     s->started_ms = cluster_now_ms(c);
     if (first.rows > 0 || scrub_found_damage(&first)) {
         s->last = first;
+        s->last_generation = store_generation(c->o.store);
         s->next_ms = s->started_ms + (uint64_t)LIMIT_SCRUB_PAUSE_S * 1000;
     }
     atomic_store(&s->withheld, c->has_local_state && scrub_found_damage(&first));

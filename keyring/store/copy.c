@@ -337,7 +337,7 @@ static enum err switch_store(struct store *s, struct store_staged *g)
     STORE_VIEW_SCOPED *own = NULL;
     TRY(store_view_open(s, &own));
     const uint64_t min_index = store_is_damaged(s) ? own->index : own->index + 1;
-    if (g->env == NULL || g->index < min_index) {
+    if (s->pinned || g->env == NULL || g->index < min_index) {
         return ERR_REFUSED;
     }
     const unsigned old = own->env->number;
@@ -361,7 +361,9 @@ enum err store_adopt(struct store *s, struct store_staged **g)
     struct store_staged *staged = *g;
     *g = NULL;
     assert(staged->store == s);
+    (void)pthread_mutex_lock(&s->switching);
     const enum err e = switch_store(s, staged);
+    (void)pthread_mutex_unlock(&s->switching);
     if (e != ERR_OK) {
         store_stage_drop(staged);
         return e;

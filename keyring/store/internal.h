@@ -30,6 +30,8 @@ struct store_env {
 struct store {
     pthread_mutex_t lock; /* guards env and the reference counts; held briefly */
     struct store_env *env;
+    pthread_mutex_t switching; /* held during store_adopt; taken before `lock` */
+    bool pinned; /* see store_pin; guarded by `switching` */
     char dir[STORE_DIR];
     struct store_test options;
     uint64_t window; /* indexes whose outcomes are remembered */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Creates placeholders, and saves a store whose file was deleted while it is open. */
+/* Tells a store from its replacement, creates placeholders, and saves a store whose file was
+ * deleted while it is open. */
 #include "keyring/store/replace.h"
 
 #include <errno.h>
@@ -11,6 +12,30 @@
 
 /* Not a local value, so that the state that replaces the placeholder does not inherit it. */
 static const char placeholder_key[] = "placeholder";
+
+/* -- generations -- */
+
+unsigned store_generation(struct store *s)
+{
+    struct store_env *v = store_env_use(s);
+    const unsigned number = v->number;
+    store_env_release(v);
+    return number;
+}
+
+unsigned store_view_generation(const struct store_view *v)
+{
+    return v->env->number;
+}
+
+bool store_pin(struct store *s, unsigned generation)
+{
+    (void)pthread_mutex_lock(&s->switching);
+    const bool current = store_generation(s) == generation;
+    s->pinned = s->pinned || current;
+    (void)pthread_mutex_unlock(&s->switching);
+    return current;
+}
 
 /* -- placeholders -- */
 

@@ -20,4 +20,12 @@ bool store_is_unlinked(struct store *s);
  * Any thread but the writer's. */
 enum err store_rescue(struct store *s) MUST_USE;
 
+/* A number that changes whenever store_adopt replaces the state. Never 0. Any thread. */
+unsigned store_generation(struct store *s);
+unsigned store_view_generation(const struct store_view *v);
+/* Makes store_adopt refuse until the store is closed, so that this generation can be marked as
+ * damaged. Waits for an adoption in progress, and returns false if the generation has been
+ * replaced. Any thread. */
+bool store_pin(struct store *s, unsigned generation);
+
 #endif

@@ -51,6 +51,7 @@ enum err store_open_offline(
     struct store *s = calloc(1, sizeof(*s));
     REQUIRE(s != NULL, ERR_NOMEM);
     (void)pthread_mutex_init(&s->lock, NULL);
+    (void)pthread_mutex_init(&s->switching, NULL);
     const enum err e = store_file_view(s, path, true, &view);
     if (e != ERR_OK) {
         store_close(s);

@@ -302,6 +302,7 @@ enum err store_open_test(const char *dir, const struct store_test *test, struct 
         return ERR_NOMEM;
     }
     (void)pthread_mutex_init(&s->lock, NULL);
+    (void)pthread_mutex_init(&s->switching, NULL);
     s->options = *test;
     s->window = test->window != 0 ? test->window : LIMIT_OUTCOME_WINDOW;
     s->mark_every = test->mark_every != 0 ? test->mark_every : LIMIT_MARK_EVERY;
@@ -337,6 +338,7 @@ void store_close(struct store *s)
         store_env_release(s->env);
     }
     (void)pthread_mutex_destroy(&s->lock);
+    (void)pthread_mutex_destroy(&s->switching);
     free(s);
 }
 

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "keyring/store/replace.h"
 #include "tests/lib/keyring_fixture.h"
 
 TestSuite(keyring_marks, .timeout = 60);
@@ -125,4 +126,31 @@ Test(keyring_marks, a_copy_at_the_same_index_replaces_and_repairs_a_damaged_stor
     cr_expect_eq(store_damaged_s(damaged.store), 1234);
     fixture_reopen(&damaged);
     cr_expect_not(store_is_damaged(damaged.store));
+}
+
+Test(keyring_marks, a_store_is_either_pinned_for_its_mark_or_replaced)
+{
+    F source = { 0 };
+    F target = { 0 };
+    open_marked(&source);
+    open_marked(&target);
+    run(&source, 3, 1);
+    const unsigned first = store_generation(target.store);
+    struct store_staged *g = stage(&source, &target);
+    cr_assert_eq(store_adopt(target.store, &g), ERR_OK);
+    cr_expect_not(store_pin(target.store, first));
+
+    run(&source, 3, 1);
+    g = stage(&source, &target);
+    cr_assert_eq(store_adopt(target.store, &g), ERR_OK, "a late verdict pins nothing");
+
+    run(&source, 3, 1);
+    g = stage(&source, &target);
+    cr_assert(store_pin(target.store, store_generation(target.store)));
+    cr_expect_eq(store_adopt(target.store, &g), ERR_REFUSED);
+    cr_expect_eq(store_mark_damaged(target.store, 1234, "a test"), ERR_OK);
+    fixture_reopen(&target);
+    cr_expect(store_is_damaged(target.store));
+    g = stage(&source, &target);
+    cr_expect_eq(store_adopt(target.store, &g), ERR_OK);
 }
