@@ -21,7 +21,7 @@ struct reading {
     struct replica_manifest manifest; /* the newest snapshot's; zero unless it is intact */
     const struct log_file *segment;   /* the one being read */
     uint64_t next;                    /* index of the next entry */
-    bool torn, renumbered;            /* of the segments so far */
+    bool renumbered;                  /* of the segments so far */
 };
 
 /* -- findings -- */
@@ -214,14 +214,16 @@ static void note_end(struct reading *r, const struct log_segment *s, size_t size
 {
     const struct log_file *f = r->segment;
     const bool is_closed = f->kind == LOG_CLOSED;
-    if (r->torn && (s->used != 0 || s->end != LOG_END_CLEAN)) {
+    if (r->out->excess != LOG_EXCESS_NONE && (s->used != 0 || s->end != LOG_END_CLEAN)) {
         add_damage(r->out, f->name, "follows a segment whose end is missing", 0);
     } else if (s->end == LOG_END_DAMAGED) {
         add_damage(r->out, f->name, s->what, s->used);
-    } else if (s->end == LOG_END_TORN) {
-        r->torn = true;
-        add_problem(r->out, f->name, "its last write is incomplete; truncated at the next start",
+    } else if (s->end == LOG_END_TORN && s->stray) {
+        r->out->excess = LOG_EXCESS_STRAY;
+        add_problem(r->out, f->name, "data after an empty batch; truncated at the next start",
                     s->used);
+    } else if (s->end == LOG_END_TORN) {
+        r->out->excess = LOG_EXCESS_TORN;
     } else if (is_closed && r->next != f->number[1] + 1) {
         add_damage(r->out, f->name, "does not hold the entries that its name states", r->next);
     }

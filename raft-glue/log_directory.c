@@ -68,21 +68,11 @@ static bool classify(const char *name, struct log_file *out)
 static int by_age(const void *a, const void *b)
 {
     const struct log_file *x = a, *y = b;
-    if (x->kind != y->kind) {
-        if (x->kind >= y->kind) {
-            return 1;
-        }
-        return -1;
+    int order = (x->kind > y->kind) - (x->kind < y->kind);
+    for (unsigned i = 0; i < 3 && order == 0; i++) {
+        order = (x->number[i] > y->number[i]) - (x->number[i] < y->number[i]);
     }
-    for (unsigned i = 0; i < 3; i++) {
-        if (x->number[i] != y->number[i]) {
-            if (x->number[i] >= y->number[i]) {
-                return 1;
-            }
-            return -1;
-        }
-    }
-    return 0;
+    return order;
 }
 
 static enum err collect(DIR *d, struct log_files *out)

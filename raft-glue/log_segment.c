@@ -137,6 +137,7 @@ static void judge_end(struct bytes file, size_t at, bool open, struct log_segmen
     }
     const struct batch b = batch_at(file, at);
     out->end = open && may_be_torn(file, at, &b) ? LOG_END_TORN : LOG_END_DAMAGED;
+    out->stray = bytes_all_zero(part(file, at, minimum(file.size, at + BATCH_HEAD)));
     out->what = faults[b.state];
 }
 
@@ -151,6 +152,7 @@ void log_segment_read(
     if (file.size < WORD || get_u64(file.data) != LOG_FORMAT) {
         if (open && bytes_all_zero(part(file, 0, minimum(file.size, SECTOR)))) {
             out->end = LOG_END_TORN;
+            out->stray = true;
         }
         return;
     }

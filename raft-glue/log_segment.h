@@ -28,6 +28,9 @@ enum log_end {
 struct log_segment {
     size_t used; /* the end of the last batch before the first fault, or 0 if there is none */
     enum log_end end;
+    /* With LOG_END_TORN: zeros precede the excess data. Only a power failure that reorders sectors
+     * tears a write like this, so a fault of the disk is more likely. */
+    bool stray;
     const char *what; /* describes the fault, unless the end is clean */
 };
 

@@ -11,8 +11,7 @@
 
 #define REPLACE                                                                                    \
     "start the member: it replaces its log from the others; if no majority of them is left, or "   \
-    "it "                                                                                          \
-    "is the only member, run ringkeep cluster recover with its configuration file"
+    "it is the only member, run ringkeep cluster recover with its configuration file"
 
 static void print_log(struct check_report *r, const struct log_check *c)
 {
@@ -29,6 +28,12 @@ static void print_log(struct check_report *r, const struct log_check *c)
     }
     if (c->problems > LIMIT_CHECK_PROBLEMS) {
         check_damage(r, remedy, "raft: %u problems in total", c->problems);
+    }
+    if (c->excess == LOG_EXCESS_TORN) {
+        check_problem(r, CHECK_CONSISTENT,
+                      "warning: raft: %s: its last write is incomplete, as after a crash; "
+                      "truncated at the next start",
+                      c->cut);
     }
 }
 
@@ -69,6 +74,7 @@ void check_log(struct check_report *r, const struct settings *s, const struct st
     if (v->member) {
         witnesses.store_index = v->id.index;
         witnesses.store_damaged = v->action != STORE_USE;
+        witnesses.store_logged = r->store_logged;
     }
     cluster_read_past(s->raft, &past);
     if (past.self.raft_id != 0) {

@@ -33,6 +33,7 @@ struct check_report {
     } problems[CHECK_PROBLEMS];
     unsigned problem_count;
     struct repair_history history;
+    uint64_t store_logged; /* from check_store: the index that the log must reach, or 0 */
 };
 
 void check_field(struct check_report *r, const char *name, const char *text);

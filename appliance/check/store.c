@@ -81,6 +81,7 @@ static void show_store(struct check_report *r, const char *dir, const struct sto
     static struct store_scan scan;
     const bool rows = store_scan(dir, &scan) == ERR_OK && show_rows(r, remedy_of(v), &scan);
     if (v->action == STORE_USE) {
+        r->store_logged = v->misnamed ? 0 : scan.logged;
         show_corrections(r, v);
     } else if (v->marked && v->action == STORE_REPLACE) {
         check_damage(r, CHECK_START,

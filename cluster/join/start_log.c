@@ -52,6 +52,9 @@ static void note_repairs(struct cluster *c, const struct log_examination *x)
     } else if (x->check.spare_snapshot[0] != '\0') {
         repair_note(REPAIR_SNAPSHOT, "raft: %s is damaged", x->check.spare_snapshot);
     }
+    if (!v->log_lost && x->check.excess == LOG_EXCESS_STRAY) {
+        repair_note(REPAIR_LOG, "raft: %s: stray data after its last entry", x->check.cut);
+    }
     if (v->vote != LOG_VOTE_SOUND) {
         repair_note(REPAIR_VOTE, "raft: %s", v->vote_cause);
     }

@@ -31,7 +31,7 @@ struct store {
     pthread_mutex_t lock; /* guards env and the reference counts; held briefly */
     struct store_env *env;
     pthread_mutex_t switching; /* held during store_adopt; taken before `lock` */
-    bool pinned; /* see store_pin; guarded by `switching` */
+    bool pinned;               /* see store_pin; guarded by `switching` */
     char dir[STORE_DIR];
     struct store_test options;
     uint64_t window; /* indexes whose outcomes are remembered */
@@ -59,6 +59,7 @@ enum err store_env_view(struct store_env *v, struct store_view **out) MUST_USE;
 /* Runs store_check on a view. */
 enum err store_check_view(const struct store_view *v, char *text, size_t text_size) MUST_USE;
 extern const char store_copied_key[]; /* STORE_META key that holds store_env.copied */
+enum err store_env_read_copied(struct store_env *v, MDB_txn *txn) MUST_USE;
 
 /* One LMDB transaction and the state row that was read in it. */
 struct store_view {

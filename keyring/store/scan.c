@@ -81,6 +81,9 @@ static enum err read_all(struct store *s, struct store_scan *out)
     STORE_VIEW_SCOPED *v = NULL;
     TRY(store_view_open(s, &v));
     out->index = store_view_index(v);
+    if (store_env_read_copied(v->env, v->txn) == ERR_OK) {
+        out->logged = store_view_logged(v);
+    }
     store_view_digest(v, out->digest);
     out->objects = store_count(v, STORE_OBJECTS);
     out->keyrings = store_count(v, STORE_KEYRINGS);

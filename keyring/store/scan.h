@@ -23,6 +23,7 @@ struct store_scan {
     bool in_use; /* another process has the store open, so nothing was read */
     bool marked; /* known to be damaged (store_mark_damaged) */
     uint64_t index, objects, keyrings;
+    uint64_t logged; /* store_view_logged */
     uint8_t digest[DIGEST_SIZE];
     struct scrub found;
     char relations[STORE_PROBLEM]; /* the problem that store_check found, or empty */

@@ -134,8 +134,7 @@ static enum err open_changes(struct store_env *v, MDB_txn *txn)
     return write_changes(v, txn, index);
 }
 
-/* Reads the index at which this state was copied from another member, if it was. */
-static enum err read_copied(struct store_env *v, MDB_txn *txn)
+enum err store_env_read_copied(struct store_env *v, MDB_txn *txn)
 {
     MDB_val key = store_key_in(bytes_of_text(store_copied_key));
     MDB_val value;
@@ -160,7 +159,7 @@ static enum err open_first(struct store_env *v)
         e = check_format(v, txn);
     }
     if (e == ERR_OK) {
-        e = read_copied(v, txn);
+        e = store_env_read_copied(v, txn);
     }
     if (e == ERR_OK) {
         e = state_copy_restore(v, txn);

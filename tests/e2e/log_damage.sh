@@ -13,6 +13,7 @@ votes() { [ "$(admin "$1" --json status | json "next(r['votes'] for r in d['rows
 is_repaired() { member_is "$1" authorized && votes "$1" && [ ! -e "$DIR/$1/raft/repairing" ]; }
 repairs() { wait_ok 60 "the finding" log_has "$1" "$2" && wait_ok 60 "the repair" is_repaired "$1" && digests_agree; }
 checks() { refused_text 1 "$2" "$BUILD/ringkeep" check "$DIR/$1"; }
+advises() { admin m1 --json status | tee /dev/stderr | grep -- "$1"; }
 authorize() { wait_ok 60 "a leader" leader && admin "$1" cluster authorize --co-pin-file "$(pin co)"; }
 recover() { "$BUILD/ringkeep" cluster recover "$DIR/$1/ringkeepd.conf" ${2:+"$2"}; }
 code_of() { recover "$1" | sed -n "s/.*To continue.* \([0-9a-f]\{16\}\)\$/\1/p"; }
@@ -46,6 +47,7 @@ t "a key is made after the repairs" make_key second
 t "all members have the second key" digests_agree
 for m in m1 m2 m3; do t "$m is stopped" stop_member "$m"; done
 for m in m1 m2 m3; do t "the last write of $m is torn" "$edit" tear "$DIR/$m/raft"; done
+t "check only warns of a torn write" refused_text 0 'warning: raft: open-.*last write' "$BUILD/ringkeep" check "$DIR/m1"
 before=$(cat "$DIR"/m?/store/REPAIRS | cksum)
 for m in m1 m2 m3; do start_member "$m"; done
 t "the members elect a leader by themselves" authorize m3
@@ -57,11 +59,17 @@ t "m3 is stopped" stop_member m3
 t "m1 is stopped" stop_member m1
 t "m2 is stopped" stop_member m2
 cp -a "$DIR/m1/store" "$DIR/store.before"
+t "stray data follows the entries of m2" "$edit" stray "$DIR/m2/raft"
+t "check calls it damage" checks m2 'raft: open-.*data after an empty batch'
 start_member m1
 start_member m2
 t "m1 and m2 form a majority" authorize m1
+t "m2 has recorded the repair" grep -qa 'stray data' "$DIR/m2/store/REPAIRS"
+t "before a recovery, status advises starting m3" wait_ok 60 "the advice" advises 'start the members that do not answer: m3'
 t "a key is acknowledged without m3" retry_ok 60 "a key" make_key only-two
 for m in m1 m2; do t "$m is stopped" stop_member "$m"; done
+rm "$DIR"/m2/raft/{past,open-*}
+t "check compares the log with the store, as a start does" checks m2 'but the store has applied'
 # As after a crash, the store of m1 lacks the last writes, which only its log has.
 rm -r "$DIR/m1/store" && mv "$DIR/store.before" "$DIR/m1/store"
 flip_byte "$(find "$DIR/m1/raft" -maxdepth 1 -name '0*' | sort | head -n 1)" 40
@@ -79,6 +87,8 @@ t "check passes on the new log" "$BUILD/ringkeep" check "$DIR/m1"
 start_member m1
 t "m1 leads and is unsealed" authorize m1
 t "the key that was only in the damaged log survives" retry_ok 60 "the key" has_key only-two
+t "status advises deleting the abandoned members" wait_ok 60 "the advice" advises 'recovery abandoned, and never start.*m[23]'
+t "it no longer advises starting them" prints_no 'start the members that do not answer' admin m1 --json status
 for m in m2 m3; do t "$m is deleted" admin m1 member delete "$m" --po-pin-file "$(pin po)"; done
 
 # -- a cluster of one --

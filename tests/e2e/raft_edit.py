@@ -7,7 +7,8 @@ checksums remain valid. Prints what it changed.
   snapshot DIR INDEX  sets the index that the newest snapshot requires the store to have reached
 These damage the last segment instead:
   cut DIR             shortens the file so that it ends inside its last batch
-  tear DIR            adds half a batch, as a crash during a write does"""
+  tear DIR            adds half a batch, as a crash during a write does
+  stray DIR           writes into the unused space after the last batch"""
 import pathlib
 import struct
 import sys
@@ -99,5 +100,12 @@ def tear(directory):
     print(f"{path.name}: torn after {end}")
 
 
+def stray(directory):
+    path, data, _, end = last_batch(directory)
+    at = end + 4096
+    path.write_bytes(data[:at] + b"stray" + data[at + 5:])
+    print(f"{path.name}: stray data at {at}")
+
+
 action, where, numbers = sys.argv[1], pathlib.Path(sys.argv[2]), [int(n, 0) for n in sys.argv[3:]]
-{"entry": edit_entry, "term": edit_term, "snapshot": edit_snapshot, "cut": cut, "tear": tear}[action](where, *numbers)
+{"entry": edit_entry, "term": edit_term, "snapshot": edit_snapshot, "cut": cut, "tear": tear, "stray": stray}[action](where, *numbers)
