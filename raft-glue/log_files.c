@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Faster replacements for three libraft functions that handle log files: preallocation, CRC-32 and
- * destroying an AIO context. The linker substitutes them for the originals. */
+/* Replacements for four libraft functions that handle log files: preallocation, CRC-32, submitting
+ * a write and destroying an AIO context. The linker substitutes them for the originals. */
 #include "raft-glue/log_files.h"
 
 #include <errno.h>
@@ -99,6 +99,20 @@ unsigned __wrap_byteCrc32(const void *data, size_t size, unsigned sum)
               sums[3][at[4]] ^ sums[2][at[5]] ^ sums[1][at[6]] ^ sums[0][at[7]];
     }
     return __real_byteCrc32(at, size, sum);
+}
+
+/* -- submitting a write -- */
+
+/* B26: libraft may never report a submission that fails on the loop. If it is a segment's first,
+ * libraft also frees the segment while the loop still polls it. EAGAIN makes it repeat the write in
+ * the thread pool, which does report a failure. Only the loop's writes have an event descriptor. */
+int __wrap_UvOsIoSubmit(aio_context_t context, long count, struct iocb **requests)
+{
+    const int rc = __real_UvOsIoSubmit(context, count, requests);
+    if (rc != 0 && (requests[0]->aio_flags & IOCB_FLAG_RESFD) != 0) {
+        return -EAGAIN;
+    }
+    return rc;
 }
 
 /* -- closing a file -------------------------------------------------------------------- */

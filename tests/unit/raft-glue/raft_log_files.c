@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks that the replacements for libraft's functions behave like the originals. */
+/* Checks that the replacements for libraft's functions keep its results and report failures. */
 #include <criterion/criterion.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <raft/uv.h>
+#include <seccomp.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -66,4 +69,44 @@ Test(raft_log_files, all_aio_contexts_are_destroyed_even_if_they_outnumber_the_t
         }
         cr_expect_eq(errno, EINVAL);
     }
+}
+
+/* -- B26 -- */
+
+static void fail_submissions(void)
+{
+    scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ALLOW);
+    cr_assert_eq(seccomp_attr_set(filter, SCMP_FLTATR_CTL_TSYNC, 1), 0);
+    cr_assert_eq(seccomp_rule_add(filter, SCMP_ACT_ERRNO(EIO), SCMP_SYS(io_submit), 0), 0);
+    cr_assert_eq(seccomp_load(filter), 0);
+    seccomp_release(filter);
+}
+
+static void on_appended(struct raft_io_append *request, int status)
+{
+    *(int *)request->data = status;
+}
+
+/* libraft cannot be closed (B16), so its state is static. */
+Test(raft_log_files, b26_a_first_write_that_cannot_be_submitted_is_reported)
+{
+    static struct raft_uv_transport transport;
+    static struct raft_io io;
+    char dir[] = "/tmp/ringkeep-log-XXXXXX", command[64];
+    uint64_t index = 1;
+    int status = -1;
+    const struct raft_entry entry = { 1, RAFT_BARRIER, { &index, sizeof index }, NULL };
+    struct raft_io_append request = { .data = &status };
+    cr_assert_not_null(mkdtemp(dir));
+    cr_assert_eq(raft_uv_tcp_init(&transport, uv_default_loop()), 0);
+    cr_assert_eq(raft_uv_init(&io, uv_default_loop(), dir, &transport), 0);
+    cr_assert_eq(io.init(&io, 1, "127.0.0.1:1"), 0);
+    fail_submissions();
+    cr_assert_eq(io.append(&io, &request, &entry, 1, on_appended), 0);
+    while (uv_default_loop()->active_reqs.count > 0) {
+        (void)uv_run(uv_default_loop(), UV_RUN_ONCE);
+    }
+    cr_expect_eq(status, RAFT_IOERR);
+    (void)snprintf(command, sizeof command, "rm -r %s", dir);
+    cr_expect_eq(system(command), 0);
 }
