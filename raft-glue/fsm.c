@@ -11,12 +11,9 @@
 #include "raft-glue/internal.h"
 #include "raft-glue/workarounds/payload.h"
 
-static int apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void **result)
+static void add_command(struct replica *r, uint64_t index, const struct raft_buffer *buf)
 {
-    struct replica *r = fsm->data;
-    const uint64_t index = raft_last_applied(&r->raft) + 1;
     struct bytes command;
-    *result = NULL;
     uint64_t carried;
     if (mutant_workaround(WORKAROUND_INDEX_APPLY)) {
         carried = get_u64(buf->base);
@@ -43,7 +40,32 @@ static int apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void **res
     if (applier_add(r->applier, index, command, mine) != ERR_OK) {
         replica_die(r, "raft: no memory for the applier's queue");
     }
+}
+
+static int apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void **result)
+{
+    struct replica *r = fsm->data;
+    *result = NULL;
+    add_command(r, raft_last_applied(&r->raft) + 1, buf);
     return 0;
+}
+
+/* libraft forgets its commit index at a restart. But a configuration is appended only after the
+ * previous one has committed, so the log is committed up to the last but one. That part holds every
+ * voter's key, which this member may need before any leader can be elected. */
+void fsm_replay_committed(struct replica *r)
+{
+    const uint64_t committed = r->workarounds.change_before;
+    if (applier_is_held(r->applier)) {
+        return;
+    }
+    for (uint64_t index = raft_last_applied(&r->raft) + 1; index <= committed; index++) {
+        const struct raft_entry *e = workarounds_entry(&r->raft, index);
+        if (e != NULL && e->type == RAFT_COMMAND) {
+            add_command(r, index, &e->buf);
+        }
+    }
+    applier_mark(r->applier, committed);
 }
 
 static int snapshot(struct raft_fsm *fsm, struct raft_buffer **bufs, unsigned *count)

@@ -65,5 +65,7 @@ void replica_save_rollback(void *replica);
 void replica_step_rollback(struct replica *r);
 /* Initializes the replica's raft_fsm. The applier must be open before the first apply. */
 void fsm_init(struct replica *r);
+/* Queues the commands that the log itself shows to be committed. Call once, after the start. */
+void fsm_replay_committed(struct replica *r);
 
 #endif

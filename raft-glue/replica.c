@@ -427,6 +427,7 @@ enum err replica_start(struct replica *r, char *text, size_t text_size)
     r->started = true;
     snapshots_measure(r);
     workarounds_started(&r->workarounds);
+    fsm_replay_committed(r);
     return ERR_OK;
 }
 

@@ -284,6 +284,50 @@ static bool has_stored_all(struct raft_net *n, void *arg)
     return n->nodes[i].replica->workarounds.appends == NULL;
 }
 
+static bool has_stored_index(struct raft_net *n, void *arg)
+{
+    for (unsigned i = 0; i < n->count; i++) {
+        if (libraft_last_stored(&n->nodes[i].replica->raft) < *(uint64_t *)arg) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A member's key precedes its configurations in the log, and its vote may be needed to elect a
+ * leader. The log does not show whether the command after the last change but one is committed. */
+Test(raft_membership, a_start_without_a_leader_applies_the_log_up_to_the_last_change_but_one)
+{
+    struct raft_net n;
+    struct raft_net_answer a = { 0 };
+    raft_net_open(&n, 3, false);
+    const unsigned leader = raft_net_leader(&n), slow = (leader + 1) % 3;
+    struct replica *r = n.nodes[leader].replica;
+    n.nodes[slow].hold = true;
+    raft_net_create(&n, 1, 1, &a);
+    const uint64_t created = a.outcome.index;
+    a = (struct raft_net_answer){ 0 };
+    expect_change(&n, replica_add(r, 77, "elsewhere:1", raft_net_index, &a), &a);
+    uint64_t added = raft_net_status(&n, leader).last_index;
+    raft_net_create(&n, 2, 1, &a);
+    a = (struct raft_net_answer){ 0 };
+    expect_change(&n, replica_remove(r, 77, raft_net_index, &a), &a);
+    uint64_t last = raft_net_status(&n, leader).last_index;
+    cr_assert(raft_net_until(&n, 5000, has_stored_index, &last));
+    for (unsigned i = 0; i < n.count; i++) {
+        raft_net_kill(&n, i);
+    }
+    raft_net_start(&n, slow, false);
+    cr_assert_lt(raft_net_status(&n, slow).visible_index, created);
+    cr_assert(raft_net_until(&n, 5000, all_visible, &added));
+    {
+        STORE_VIEW_SCOPED *view = NULL;
+        cr_assert_eq(store_view_open(n.nodes[slow].store, &view), ERR_OK);
+        cr_expect_eq(store_view_index(view), created);
+    }
+    raft_net_close(&n);
+}
+
 /* B12: after a restart, libraft forgets that its newest configuration may be uncommitted. */
 Test(raft_membership, b12_a_change_that_was_never_committed_is_rolled_back_after_a_restart)
 {
