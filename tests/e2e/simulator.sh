@@ -15,4 +15,8 @@ for seed in 3 8 13; do
         echo "not ok seed $seed runs the same way twice"
     fi
 done
+# With damage, these seeds reach a long outage, and a leader that a member does not know.
+for seed in 1990 8599; do
+    if "$sim" --seed=$seed --with=DAMAGE; then echo "ok seed $seed survives damage"; else echo "not ok seed $seed survives damage"; fi
+done
 "$sim" --mutants --short || echo "not ok the short search finds its injected bugs"

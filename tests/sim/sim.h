@@ -44,7 +44,7 @@ enum {
     SIM_SLOTS = 7,       /* maximum number of members at one time */
     SIM_INDEXES = 16384, /* maximum number of log entries in a run */
     SIM_TERMS = 8192,
-    SIM_OBJECTS = 8192,
+    SIM_OBJECTS = 16384, /* one per attempt: eight clients that are refused for 48 s need 11,200 */
     SIM_REQUESTS = 8192,
     SIM_JOBS = 64,
     SIM_IMAGES = 4,  /* store commits that a crash may revert to */

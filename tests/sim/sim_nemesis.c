@@ -378,7 +378,7 @@ static void on_handed_over(void *arg, enum err e, uint64_t index)
     if (e == ERR_OK && sim_raft(m)->state == RAFT_LEADER) {
         sim_violation("m%u has handed over and leads", m->slot);
     }
-    if (e == ERR_OK && sim_with_probability(300)) {
+    if (e == ERR_OK && !sim.healed && sim_with_probability(300)) {
         sim_member_crash(m); /* a hand-over usually precedes a stop */
     }
 }
@@ -392,6 +392,23 @@ static void hand_over(struct sim_member *leader, void *arg)
     for (unsigned i = 0; i < c->n && count < SIM_SLOTS; i++) {
         if (c->servers[i].id != leader->raft_id) {
             ids[count++] = c->servers[i].id;
+        }
+    }
+    (void)!replica_hand_over(leader->replica, ids, count, LIMIT_HAND_OVER_MS, on_handed_over,
+                             leader);
+}
+
+/* As in cluster/health/leadership.c, a leader whose key a returning member refuses hands over to
+ * one that this member knows. */
+static void hand_over_if_unknown(struct sim_member *leader, void *arg)
+{
+    struct sim_member *returning = arg;
+    uint64_t ids[SIM_SLOTS];
+    unsigned count = 0;
+    for (unsigned i = 0; i < SIM_SLOTS; i++) {
+        struct sim_member *x = &sim.member[i];
+        if (x != leader && x != returning && x->up && sim_cluster_admits(x, returning)) {
+            ids[count++] = x->raft_id;
         }
     }
     (void)!replica_hand_over(leader->replica, ids, count, LIMIT_HAND_OVER_MS, on_handed_over,
@@ -540,7 +557,8 @@ void sim_nemesis_start(void)
     sim_recover_start();
 }
 
-/* After healing, the operator keeps removing members that are gone or refuse to start. */
+/* After healing, the operator keeps removing members that are gone or refuse to start, and
+ * leaders make way for members that do not know them. */
 static void on_repair(struct sim_member *none, void *arg)
 {
     struct sim_member *l = sim_member_leader();
@@ -555,6 +573,12 @@ static void on_repair(struct sim_member *none, void *arg)
         if (m == NULL || m->refused) {
             sim_after(0, 'n', l, change_members, NULL);
             break;
+        }
+    }
+    for (unsigned i = 0; l != NULL && i < SIM_SLOTS; i++) {
+        struct sim_member *m = &sim.member[i];
+        if (m->up && has_row(l, m->raft_id) && !sim_cluster_knows(m, l)) {
+            sim_after(0, 'n', l, hand_over_if_unknown, m);
         }
     }
     sim_after(500 * SIM_MS, 'n', NULL, on_repair, NULL);
