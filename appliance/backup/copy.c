@@ -36,6 +36,14 @@ enum err restore_copy_next_code(struct restore *x, struct backup_row *out)
     }
 }
 
+size_t restore_copy_growth(const struct restore *x, const uint8_t id[ID_SIZE])
+{
+    if (restore_revocation_of(x, id) == REVOKED_NEVER) {
+        return 0;
+    }
+    return KMIP_REVOCATION_GROWTH;
+}
+
 static void advance(struct restore *x, enum err e);
 
 static Ringkeep__RestoredRow *current(struct restore *x)
@@ -43,7 +51,7 @@ static Ringkeep__RestoredRow *current(struct restore *x)
     return restore_batch_row(x, x->reseal.at);
 }
 
-/* Rewrites the current row in place, which works because resealing keeps a blob's size. */
+/* Rewrites the current row in place. Only a revocation changes a blob's size. */
 static enum err replace_current(struct restore *x, struct bytes blob)
 {
     ROW_SCOPED Ringkeep__ObjectRow *old = NULL;
@@ -54,7 +62,8 @@ static enum err replace_current(struct restore *x, struct bytes blob)
     row.handle = old->handle;
     row.has_failed = old->has_failed;
     row.failed = old->failed;
-    if (protobuf_c_message_get_packed_size(&row.base) > r->value.len) {
+    if (protobuf_c_message_get_packed_size(&row.base) >
+        r->value.len + restore_copy_growth(x, x->reseal.id)) {
         return ERR_TOO_LARGE;
     }
     r->value.len = protobuf_c_message_pack(&row.base, r->value.data);
@@ -106,11 +115,52 @@ static void on_attributes(void *arg, enum err e, const struct core_reply *reply)
     }
 }
 
+static void on_revoked(void *arg, enum err e, const struct core_reply *reply)
+{
+    if (e == ERR_OK) {
+        e = restore_take_blob(arg, reply->section[CORE_OUT(RESTORE_SETTINGS, blob)]);
+    }
+    if (e == ERR_OK) {
+        e = copy_current(arg);
+    }
+    if (e != ERR_OK) {
+        restore_object_failed(arg, e);
+    }
+}
+
+/* Copies the KMIP state of an object that has been revoked. */
+static enum err copy_as_revoked(struct restore *x, struct bytes state)
+{
+    struct core_request q = { .command = CORE_RESTORE_SETTINGS };
+    const enum kmip_revocation revocation = restore_revocation_of(x, x->reseal.id);
+    if (!kmip_revocation_is_missing(state, revocation)) {
+        return copy_current(x);
+    }
+    buf_clear(&x->reseal.state);
+    TRY(kmip_revocation_add(state, revocation, clock_wall_s(x->b->a->clock), &x->reseal.state));
+    x->reseal.revoked++;
+    q.section[CORE_IN(RESTORE_SETTINGS, value)] = buf_bytes(&x->reseal.state);
+    return restore_ask(x, q, on_revoked);
+}
+
+static void on_state(void *arg, enum err e, const struct core_reply *reply)
+{
+    if (e == ERR_OK) {
+        e = copy_as_revoked(arg, reply->section[CORE_OUT(RESTORE_INSPECT, value)]);
+    }
+    if (e != ERR_OK) {
+        restore_object_failed(arg, e);
+    }
+}
+
 static enum err begin_object(struct restore *x)
 {
     ROW_SCOPED Ringkeep__ObjectRow *live = NULL;
     const struct core_request q = { .command = CORE_ATTRIBUTES };
     TRY(restore_load_row(x, current(x)));
+    if (restore_revocation_of(x, x->reseal.id) != REVOKED_NEVER) {
+        return restore_ask(x, (struct core_request){ .command = CORE_RESTORE_INSPECT }, on_state);
+    }
     TRY(restore_find_live(x, current(x), &live));
     if (live != NULL && live->handle == x->reseal.handle) {
         return copy_current(x);

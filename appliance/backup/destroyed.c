@@ -9,6 +9,7 @@
 
 #include "keyring/store/tombstones.h"
 #include "proto/stored/destroys.h"
+#include "proto/stored/kmip_state.h"
 #include "proto/module.h"
 #include "sks/blob.h"
 
@@ -151,6 +152,29 @@ bool restore_is_destroyed(const struct restore *x, const uint8_t object_id[ID_SI
            (x->kind != RESTORE_MIGRATION && find(x, OF_OBJECT, all) != NULL);
 }
 
+bool restore_has_tombstone(const void *restore, const uint8_t object_id[ID_SIZE])
+{
+    return find(restore, OF_OBJECT, object_id) != NULL;
+}
+
+enum kmip_revocation restore_revocation_of(const struct restore *x, const uint8_t state_id[ID_SIZE])
+{
+    return kmip_revocation_find(state_id, restore_has_tombstone, x);
+}
+
+static enum restore_omission kmip_omission_of(const struct restore *x, const uint8_t id[ID_SIZE])
+{
+    uint8_t state_id[ID_SIZE];
+    kmip_state_id(id, state_id);
+    if (restore_revocation_of(x, state_id) != REVOKED_NEVER) {
+        return OMIT_KMIP;
+    }
+    if (restore_revocation_of(x, id) != REVOKED_NEVER) {
+        return OMIT_KMIP_STATE;
+    }
+    return OMIT_NOTHING;
+}
+
 /* Whether the object may be a revoked credential: its tombstone is unclassified (as before cluster
  * version 7), or tombstones for credentials of its size were dropped since the backup. */
 static bool may_be_revoked(const struct restore *x, const struct blob_header *h)
@@ -184,6 +208,9 @@ enum restore_omission restore_omission_of(const struct restore *x,
     }
     if (x->kind != RESTORE_COPY && may_be_revoked(x, &h)) {
         return OMIT_UNCERTAIN;
+    }
+    if (x->kind == RESTORE_KEYRING && x->destroyed_count > 0) {
+        return kmip_omission_of(x, h.object_id);
     }
     return OMIT_NOTHING;
 }

@@ -203,6 +203,14 @@ static void report_step(struct restore_report *r, const struct copy_step *s)
     }
 }
 
+static void report_revoked(struct restore_report *r, const struct copy_step *s)
+{
+    char id[STORED_NAME_MAX + 1];
+    copy_step_name(s, id);
+    restore_report_add(r, "KMIP object %s was revoked after the backup, and is %s", id,
+                       s->revocation == REVOKED_COMPROMISED ? "Compromised" : "Deactivated");
+}
+
 void restore_plan_report(const struct restore_plan *p,
                          struct restore_report *problems,
                          struct restore_report *notes)
@@ -211,13 +219,15 @@ void restore_plan_report(const struct restore_plan *p,
     COPY_EACH_STEP (&p->copy, s) {
         if (s->action == COPY_REPORT) {
             report_step(s->problem ? problems : notes, s);
+        } else if (s->revocation != REVOKED_NEVER && !copy_step_is_refused(s)) {
+            report_revoked(notes, s);
         } else if (s->item->kind == STORED_KMIP_STATE && s->own == NULL && !s->from_target) {
             has_states = has_states || !copy_step_is_refused(s);
         }
     }
-    if (has_states) { /* a later state was destroyed together with its object */
+    if (has_states) { /* those releases leave no marker (proto/stored/kmip_revocation.h) */
         restore_report_add(notes,
-                           "KMIP objects have their states of the backup: revoke again those "
-                           "that were revoked since");
+                           "if release 0.5.0 or earlier revoked a KMIP object after the backup, "
+                           "check its state");
     }
 }

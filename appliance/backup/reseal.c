@@ -19,7 +19,7 @@ static void advance(struct restore *x, enum err e);
 
 /* -- the current object ------------------------------------------------------------------------ */
 
-static enum err take_blob(struct restore *x, struct bytes blob)
+enum err restore_take_blob(struct restore *x, struct bytes blob)
 {
     buf_clear(&x->reseal.blob);
     return buf_append(&x->reseal.blob, blob, LIMIT_BLOB);
@@ -34,7 +34,7 @@ enum err restore_load_row(struct restore *x, const struct Ringkeep__RestoredRow 
     }
     x->reseal.handle = object->handle;
     x->reseal.failed = object->failed;
-    return take_blob(x, wire_bytes(object->blob));
+    return restore_take_blob(x, wire_bytes(object->blob));
 }
 
 enum err restore_find_live(const struct restore *x,
@@ -125,12 +125,6 @@ static enum err inspect_row(struct restore *x, const Ringkeep__RestoredRow *row)
     return inspect(x);
 }
 
-static bool was_destroyed(const void *arg, const uint8_t id[ID_SIZE])
-{
-    uint64_t position = 0;
-    return restore_destroyed_at(arg, id, &position);
-}
-
 /* On the job's thread: loads the next live object that the backup lacks. After the last, it makes
  * the plan. */
 static enum err find_changed(struct restore *x)
@@ -149,10 +143,11 @@ static enum err find_changed(struct restore *x)
         const struct inventory_item *item = inventory_find(&p->backup.inventory, x->reseal.id);
         if (item == NULL || item->revision != row->handle) {
             x->reseal.handle = row->handle;
-            return take_blob(x, wire_bytes(row->blob));
+            return restore_take_blob(x, wire_bytes(row->blob));
         }
     }
-    p->copy.was_destroyed = was_destroyed;
+    p->copy.was_destroyed = restore_has_tombstone;
+    p->copy.now_s = clock_wall_s(x->b->a->clock);
     p->copy.arg = x;
     TRY(restore_plan_make(p));
     x->reseal.pass = p->copy.aliases != NULL ? PASS_TRY_COPIES : PASS_OBJECTS;
@@ -267,7 +262,7 @@ static void on_resealed(void *arg, enum err e, const struct core_reply *reply)
     struct restore *x = arg;
     struct blob_header h;
     if (e == ERR_OK) {
-        e = take_blob(x, reply->section[CORE_OUT(RESTORE_OBJECT, blob)]);
+        e = restore_take_blob(x, reply->section[CORE_OUT(RESTORE_OBJECT, blob)]);
     }
     if (e == ERR_OK) {
         e = blob_parse(buf_bytes(&x->reseal.blob), &h);
@@ -329,14 +324,33 @@ static enum err reseal_settings(struct restore *x, const struct copy_step *s)
     x->reseal.handle = 0;
     if (s->own != NULL) {
         x->reseal.handle = s->own->revision;
-        TRY(take_blob(x, buf_bytes(&plan_object_of(&p->live, s->own)->blob)));
+        TRY(restore_take_blob(x, buf_bytes(&plan_object_of(&p->live, s->own)->blob)));
         return restore_ask(x, q, on_resealed);
     }
     if (s->alias != NULL) {
         q.section[CORE_IN(RESTORE_SETTINGS, conflict)] = name_conflict(x, s->alias);
     }
-    TRY(take_blob(x, buf_bytes(&plan_object_of(&p->backup, s->item)->blob)));
+    TRY(restore_take_blob(x, buf_bytes(&plan_object_of(&p->backup, s->item)->blob)));
     return restore_ask(x, q, on_resealed);
+}
+
+static const struct copy_step *step_at(const struct restore *x, size_t index)
+{
+    return (const struct copy_step *)(void *)x->plan.copy.steps.data + index;
+}
+
+static void on_revoked(void *arg, enum err e, const struct core_reply *reply)
+{
+    struct restore *x = arg;
+    if (e == ERR_OK) {
+        e = restore_take_blob(x, reply->section[CORE_OUT(RESTORE_SETTINGS, blob)]);
+    }
+    if (e == ERR_OK) {
+        e = reseal_step(x, step_at(x, x->reseal.step - 1));
+    }
+    if (e != ERR_OK) {
+        restore_object_failed(x, e);
+    }
 }
 
 static enum err reseal_record(struct restore *x, const struct copy_step *s)
@@ -351,7 +365,12 @@ static enum err reseal_record(struct restore *x, const struct copy_step *s)
     if ((s->own != NULL ? s->own : s->item)->kind == STORED_KEY_STATE) {
         return reseal_settings(x, s);
     }
-    TRY(take_blob(x, buf_bytes(&plan_object_of(side, s->item)->blob)));
+    TRY(restore_take_blob(x, buf_bytes(&plan_object_of(side, s->item)->blob)));
+    if (s->revocation != REVOKED_NEVER) {
+        struct core_request q = { .command = CORE_RESTORE_SETTINGS };
+        q.section[CORE_IN(RESTORE_SETTINGS, value)] = buf_bytes(&s->value);
+        return restore_ask(x, q, on_revoked);
+    }
     return reseal_step(x, s);
 }
 
@@ -380,8 +399,7 @@ static enum err next_record(struct restore *x)
 {
     const struct buf *steps = &x->plan.copy.steps;
     while (x->reseal.step < steps->size / sizeof(struct copy_step)) {
-        const struct copy_step *s =
-            (const struct copy_step *)(void *)steps->data + x->reseal.step++;
+        const struct copy_step *s = step_at(x, x->reseal.step++);
         if (s->action == COPY_MERGE && !copy_step_is_refused(s)) {
             return reseal_record(x, s);
         }

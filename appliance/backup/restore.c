@@ -35,6 +35,7 @@ static void drop(struct restore *x)
         }
     }
     buf_drop(&x->reseal.blob);
+    buf_drop(&x->reseal.state);
     restore_plan_drop(&x->plan);
     free(x->batch);
     free(x->destroyed);

@@ -59,6 +59,8 @@ struct restore_reseal {
     uint64_t handle; /* handle of the live object that is read or replaced, or 0 */
     uint32_t failed;
     uint64_t restored;
+    uint64_t revoked; /* KMIP states of a copy that got a revocation */
+    struct buf state; /* the current one of those */
     struct restore_conflict conflict;
 };
 
@@ -68,6 +70,8 @@ enum restore_omission {
     OMIT_DESTROYED,
     OMIT_REVOKED,
     OMIT_UNCERTAIN, /* only the KRCO's login can tell whether it is a revoked credential */
+    OMIT_KMIP,      /* a revoked KMIP object, whose state only the KRCO's login can change */
+    OMIT_KMIP_STATE,
     OMIT_KINDS
 };
 
@@ -172,10 +176,13 @@ enum err restore_find_live(const struct restore *x,
 enum err restore_load_row(struct restore *x, const struct Ringkeep__RestoredRow *row) MUST_USE;
 /* Sends the current object to the core under the KRCO's login. */
 enum err restore_ask(struct restore *x, struct core_request q, core_reply_cb cb) MUST_USE;
+enum err restore_take_blob(struct restore *x, struct bytes blob) MUST_USE; /* as the current one */
 void restore_object_failed(struct restore *x, enum err e);
 
 /* -- copy.c ------------------------------------------------------------------------------- */
 void restore_copy_batch(struct restore *x);
+/* The free bytes that must follow this object's row in a batch. */
+size_t restore_copy_growth(const struct restore *x, const uint8_t id[ID_SIZE]);
 /* A copy has the live record's modules, so it needs their live code instead of the backup's.
  * restore_copy_next_code yields that code on the job's thread, then ERR_NOTFOUND. */
 bool restore_copy_is_code(const uint8_t id[ID_SIZE], struct bytes blob);
@@ -189,6 +196,10 @@ bool restore_is_destroyed(const struct restore *x, const uint8_t object_id[ID_SI
 enum restore_omission restore_omission_of(const struct restore *x,
                                           struct bytes blob,
                                           uint64_t handle);
+bool restore_has_tombstone(const void *restore, const uint8_t object_id[ID_SIZE]);
+/* How the object of this KMIP state was revoked since the backup. */
+enum kmip_revocation restore_revocation_of(const struct restore *x,
+                                           const uint8_t state_id[ID_SIZE]);
 /* Reads the stamp of the object's newest tombstone. Returns false if it has none. */
 bool restore_destroyed_at(const struct restore *x, const uint8_t object_id[ID_SIZE], uint64_t *out);
 

@@ -10,6 +10,7 @@
 
 #include "appliance/periodic/periodic.h"
 #include "appliance/task/core_port.h"
+#include "base/log.h"
 #include "keyring/store/query.h"
 #include "proto/epoch.h"
 #include "sks/blob.h"
@@ -46,8 +47,13 @@ static bool keeps_object(struct restore *x, const struct backup_row *row)
     }
     const enum restore_omission why =
         restore_omission_of(x, wire_bytes(object->blob), object->handle);
-    if (x->omitted[why]++ < IDS_SHOWN && (why == OMIT_DESTROYED || why == OMIT_UNCERTAIN)) {
+    if (x->omitted[why]++ < IDS_SHOWN &&
+        (why == OMIT_DESTROYED || why == OMIT_UNCERTAIN || why == OMIT_KMIP)) {
         restore_report_add(&x->omitted_ids, "left out %s", hex_from(bytes_of(id, ID_SIZE), hex));
+    }
+    if (why == OMIT_KMIP) {
+        log_warn("backup: left out revoked KMIP object %s; restore it with --key",
+                 hex_from(bytes_of(id, ID_SIZE), hex));
     }
     return why == OMIT_NOTHING;
 }
@@ -113,13 +119,17 @@ static enum err fill(struct restore *x)
             b->last = true;
             return ERR_OK;
         }
-        if (e != ERR_OK || row.key.size + row.value.size > sizeof b->data - b->used) {
+        if (e != ERR_OK ||
+            row.key.size + row.value.size + KMIP_REVOCATION_GROWTH > sizeof b->data - b->used) {
             (void)snprintf(x->text, sizeof x->text, "the backup changed while it was read: %s",
                            why != NULL ? why : "");
             return ERR_DATA_INVALID;
         }
         if (x->file_ended || is_wanted(x, &row)) {
             add(b, &row);
+            if (x->kind == RESTORE_COPY) {
+                b->used += restore_copy_growth(x, row.key.data + ID_SIZE);
+            }
         }
         REQUIRE(x->error != ERR_CORRUPT, ERR_DATA_INVALID);
         TRY(x->error);
@@ -474,6 +484,16 @@ static void report_omissions(const struct restore *x, struct restore_report *r)
                 ? "objects destroyed in this cluster were not restored"
                 : "objects destroyed since the backup were not restored (see --with-destroyed)",
             (unsigned long long)x->omitted[OMIT_DESTROYED]);
+    }
+    if (x->omitted[OMIT_KMIP] > 0) {
+        restore_report_add(r,
+                           "revoked KMIP objects were not restored (to add them as revoked, repeat "
+                           "with the KRCO password and --with-destroyed or --key): %llu",
+                           (unsigned long long)x->omitted[OMIT_KMIP]);
+    }
+    if (x->reseal.revoked > 0) {
+        restore_report_add(r, "KMIP objects that were revoked after the backup, and stay so: %llu",
+                           (unsigned long long)x->reseal.revoked);
     }
     if (x->omitted[OMIT_UNCERTAIN] > 0) {
         restore_report_add(r, "objects that may be revoked credentials were not restored%s: %llu",

@@ -6,6 +6,8 @@
 
 #include "client/base/text.h"
 #include "client/link/internal.h"
+#include "proto/stored/kmip_revocation.h"
+#include "proto/stored/kmip_state.h"
 
 static bool is_target(const struct inventory_item *item)
 {
@@ -148,6 +150,50 @@ enum err named_destroy_prepare(const struct record_store *s,
     return client_grant_begin(grant, s->client, s->keyring_id, &intent);
 }
 
+enum err named_mark_revocation(const struct record_store *s,
+                               const uint8_t state_id[ID_SIZE],
+                               struct bytes attributes)
+{
+    char name[KMIP_REVOCATION_MARKER];
+    struct ringkeep_record marker = { stored_row(STORED_KMIP_STATE)->space, name, 0 };
+    const enum kmip_revocation revocation = kmip_revocation_in(attributes);
+    if (revocation == REVOKED_NEVER) {
+        return ERR_OK;
+    }
+    kmip_revocation_marker(state_id, revocation, name);
+    enum err e = (enum err)ringkeep_record_put(s->client, s->keyring_id, &marker, "", 0);
+    if (e != ERR_CONFLICT) { /* a concurrent or interrupted caller may have written it */
+        TRY(e);
+    }
+    marker.revision = 0;
+    e = (enum err)ringkeep_record_delete(s->client, s->keyring_id, &marker);
+    if (e == ERR_NOTFOUND) {
+        return ERR_OK;
+    }
+    return e;
+}
+
+/* If the keyring refuses the marker, the state of a revoked key stays in its place. */
+static enum err destroy_kmip_state(const struct record_store *s,
+                                   const struct inventory_item *item,
+                                   named_destroy_cb destroy,
+                                   void *arg)
+{
+    BUF_SCOPED value = { 0 };
+    enum err e = record_read_value(s, item->id, bytes_of(NULL, 0), &value);
+    if (e != ERR_BAD_CONTENT) {
+        TRY(e);
+    }
+    e = named_mark_revocation(s, item->id, kmip_state_attributes(buf_bytes(&value)));
+    if (e == ERR_OK) {
+        return destroy(arg, item);
+    }
+    if (err_class_of(e) == ERR_CLASS_CALLER) {
+        return ERR_OK;
+    }
+    return e;
+}
+
 /* Order of destruction. Keys without authorization data go first, as an LCO is refused those. */
 enum phase {
     PHASE_KEYS,
@@ -199,6 +245,8 @@ enum err named_destroy_items(const struct record_store *s,
             enum err e;
             if (phase == PHASE_KEY_STATES) {
                 e = delete_unchanged(s, item);
+            } else if (item->kind == STORED_KMIP_STATE && item->head != item) {
+                e = destroy_kmip_state(s, item, destroy, arg);
             } else {
                 e = destroy(arg, item);
             }

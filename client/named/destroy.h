@@ -16,6 +16,12 @@ enum err named_destroy_prepare(const struct record_store *s,
                                struct inventory *v,
                                struct client_grant *grant) MUST_USE;
 
+/* If these attributes of a KMIP state have a revocation, leaves the tombstone from which a restore
+ * learns of it (proto/stored/kmip_revocation.h). */
+enum err named_mark_revocation(const struct record_store *s,
+                               const uint8_t state_id[ID_SIZE],
+                               struct bytes attributes) MUST_USE;
+
 /* Destroys one item; never called for a key's readable record. ERR_NOTFOUND counts as success. */
 typedef enum err (*named_destroy_cb)(void *arg, const struct inventory_item *item);
 /* Destroys the selected items, keys first because a role or policy may forbid that. A key's record

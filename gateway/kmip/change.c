@@ -111,7 +111,11 @@ enum err kmip_activate(struct kmip_call *c)
 
 enum err kmip_revoke(struct kmip_call *c)
 {
-    return change(c, kmip_make_revoked);
+    KMIP_OBJECT_SCOPED o = { 0 };
+    TRY(load_own(c, &o));
+    TRY(kmip_update(c, &o, kmip_make_revoked));
+    (void)kmip_mark_revocation(c, &o); /* the revocation itself is in force */
+    return ERR_OK;
 }
 
 enum err kmip_add_attribute(struct kmip_call *c)

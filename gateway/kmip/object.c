@@ -7,7 +7,9 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/parse.h"
+#include "client/named/destroy.h"
 #include "client/named/key.h"
 #include "client/search.h"
 #include "gateway/kmip/state.h"
@@ -592,14 +594,30 @@ void kmip_release(struct kmip_call *c, const struct ttlv_writer *list)
     }
 }
 
+bool kmip_mark_revocation(struct kmip_call *c, const struct kmip_object *o)
+{
+    const struct record_store store = { c->client, c->keyring };
+    char hex[2 * ID_SIZE + 1];
+    uint8_t id[ID_SIZE];
+    kmip_state_id(o->id, id);
+    const enum err e = named_mark_revocation(&store, id, buf_bytes(&o->list.buf));
+    if (e != ERR_OK) {
+        log_warn("kmip: cannot record the revocation of object %s for restores (%s): take a backup",
+                 hex_from(bytes_of(o->id, ID_SIZE), hex), err_text(e));
+    }
+    return e == ERR_OK;
+}
+
 /* Destroys the object first. Orphaned records are ignored, so failing to delete them is
- * harmless. */
+ * harmless. A revocation is marked again, since it may have arrived with a copy of the key. */
 enum err kmip_erase(struct kmip_call *c, const struct kmip_object *o)
 {
     char hex[2 * ID_SIZE + 1];
     const struct ringkeep_record state = { SPACE, hex_from(bytes_of(o->id, ID_SIZE), hex), 0 };
     TRY((enum err)ringkeep_destroy(c->client, c->keyring, o->id));
     kmip_release(c, &o->list);
-    (void)ringkeep_record_delete(c->client, c->keyring, &state);
+    if (kmip_mark_revocation(c, o)) {
+        (void)ringkeep_record_delete(c->client, c->keyring, &state);
+    }
     return ERR_OK;
 }

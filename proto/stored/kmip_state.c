@@ -2,7 +2,14 @@
 /* Reads the names in a KMIP record, and orders two records of one object. */
 #include "proto/stored/kmip_state.h"
 
-#include "proto/kmip/ttlv.h"
+#include "proto/stored/kind.h"
+
+void kmip_state_id(const uint8_t subject[ID_SIZE], uint8_t out[ID_SIZE])
+{
+    char hex[2 * ID_SIZE + 1];
+    stored_record_id(bytes_of_text(stored_row(STORED_KMIP_STATE)->space),
+                     bytes_of_text(hex_from(bytes_of(subject, ID_SIZE), hex)), out);
+}
 
 struct bytes kmip_state_attributes(struct bytes value)
 {
@@ -13,9 +20,9 @@ struct bytes kmip_state_attributes(struct bytes value)
     return bytes_of(NULL, 0);
 }
 
-static struct ttlv next_value(struct bytes *attributes, const char *name)
+struct ttlv kmip_state_value(struct bytes attributes, const char *name)
 {
-    for (struct ttlv t; ttlv_next(attributes, &t);) {
+    for (struct ttlv t; ttlv_next(&attributes, &t);) {
         if (bytes_equal(ttlv_find(t, TAG_ATTRIBUTE_NAME).value, bytes_of_text(name))) {
             return ttlv_find(t, TAG_ATTRIBUTE_VALUE);
         }
@@ -59,8 +66,7 @@ bool kmip_state_claims(struct bytes attributes, const char *name)
 
 static struct ttlv value_of(struct bytes record, const char *name)
 {
-    struct bytes attributes = kmip_state_attributes(record);
-    return next_value(&attributes, name);
+    return kmip_state_value(kmip_state_attributes(record), name);
 }
 
 int kmip_state_compare_stages(struct bytes a, struct bytes b)

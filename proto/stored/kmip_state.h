@@ -3,7 +3,7 @@
 #ifndef RINGKEEP_PROTO_STORED_KMIP_STATE_H
 #define RINGKEEP_PROTO_STORED_KMIP_STATE_H
 
-#include "base/bytes.h"
+#include "proto/kmip/ttlv.h"
 
 /* An imported object keeps its Unique Identifier in this attribute, and claims it as a name with
  * the suffix. No client can choose a name that ends like a version. */
@@ -12,8 +12,12 @@
 #define KMIP_STATE_NEXT_NAME "y-ringkeep-next-name" /* reserves a name during a rename */
 #define KMIP_STATE_CLAIM 256u
 
+/* The object id of the record that holds this object's state. */
+void kmip_state_id(const uint8_t subject[ID_SIZE], uint8_t out[ID_SIZE]);
 /* The record's attributes; empty if it is malformed. */
 struct bytes kmip_state_attributes(struct bytes value);
+/* The value of the first attribute with this name, or an absent item. */
+struct ttlv kmip_state_value(struct bytes attributes, const char *name);
 /* Takes attributes off the list, up to and including the next that may have a claim, and copies
  * that claim's name. False at the end. */
 bool kmip_state_next_claim(struct bytes *attributes, char name[KMIP_STATE_CLAIM]);

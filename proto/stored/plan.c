@@ -72,7 +72,7 @@ static void filter_damaged(struct copy_plan *p)
     for (size_t i = 0; i < p->source->count && any; i++) {
         struct inventory_item *item = &p->source->item[i];
         uint8_t id[ID_SIZE];
-        planner_kmip_state_id(item->id, id);
+        kmip_state_id(item->id, id);
         const bool damaged = is_lost(p, item);
         if (!damaged && !is_lost(p, inventory_find(p->source, id))) {
             continue;
@@ -170,7 +170,7 @@ static bool is_copied(const struct copy_plan *p, const uint8_t id[ID_SIZE])
 static bool has_given_up(struct copy_plan *p, const uint8_t subject[ID_SIZE], const char *name)
 {
     uint8_t id[ID_SIZE];
-    planner_kmip_state_id(subject, id);
+    kmip_state_id(subject, id);
     const struct inventory_item *own = planner_own_record(p, id);
     if (own == NULL) {
         return false;
@@ -236,6 +236,23 @@ static void merge_record(struct copy_plan *p, struct inventory_item *item)
     }
 }
 
+/* Returns whether the state gets a revocation that neither side's record has. */
+static bool plan_revocation(struct copy_plan *p, struct inventory_item *state)
+{
+    struct copy_step s = { .item = state, .revocation = planner_revocation(p, state->id) };
+    if (s.revocation == REVOKED_NEVER) {
+        return false;
+    }
+    const struct bytes incoming = planner_value(p, state);
+    struct inventory_item *own = planner_own_record(p, state->id);
+    s.own = own;
+    if (own != NULL && copy_order_of(state->kind, incoming, buf_bytes(&own->value)) == COPY_OLDER) {
+        s.item = own;
+        s.from_target = true;
+    }
+    return planner_add_revoked(p, s);
+}
+
 /* Returns whether the record seeds an empty target. */
 static bool plan_record(struct copy_plan *p, struct inventory_item *item)
 {
@@ -251,6 +268,9 @@ static bool plan_record(struct copy_plan *p, struct inventory_item *item)
         return false;
     }
     p->objects++;
+    if (item->kind == STORED_KMIP_STATE && plan_revocation(p, item)) {
+        return false;
+    }
     if (own == NULL) {
         planner_add(p, (struct copy_step){ .action = COPY_STORE, .item = item });
     } else if (action != STORED_DO_COPY) {

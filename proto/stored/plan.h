@@ -13,6 +13,7 @@
 #define RINGKEEP_PROTO_STORED_PLAN_H
 
 #include "proto/stored/inventory.h"
+#include "proto/stored/kmip_revocation.h"
 #include "proto/stored/merge.h"
 
 /* Another name, and the ids that go with it, under which the target gets a named key. */
@@ -70,6 +71,7 @@ struct copy_step {
     struct copy_alias *alias;
     struct buf value;
     bool from_target; /* MERGE: `item`, from which the record is made, is the target's */
+    enum kmip_revocation revocation; /* MERGE: what `value` adds to the KMIP state of `item` */
     enum copy_report report;
     bool problem; /* the copy is incomplete */
     uint32_t number, wanted;
@@ -94,6 +96,7 @@ struct copy_plan {
     /* Optional: whether the target has destroyed this object. */
     bool (*was_destroyed)(const void *arg, const uint8_t id[ID_SIZE]);
     const void *arg;
+    uint64_t now_s; /* with was_destroyed: the date of a revocation that the plan adds */
     /* Results, which point into the inventories. With needs, the steps are not valid. */
     struct buf steps, needs; /* arrays; the needs are unique, and sorted by kind */
     struct copy_alias *aliases;

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "proto/stored/kmip_state.h"
 #include "proto/stored/planner.h"
 
 struct named {
@@ -171,7 +172,7 @@ static void rename_kmip_state(const struct named *k,
     struct key_rename rename;
     struct bytes value = { 0 };
     uint8_t id[ID_SIZE];
-    planner_kmip_state_id(part->id, id);
+    kmip_state_id(part->id, id);
     struct inventory_item *incoming = inventory_find(p->source, id), *own = NULL;
     if (!planner_differs(part, planner_own(p, part->id))) {
         own = planner_own_record(p, id);
@@ -190,8 +191,15 @@ static void rename_kmip_state(const struct named *k,
         return;
     }
     copy_step_rename(&s, &rename);
-    planner_kmip_state_id(rename.object_id, id);
+    kmip_state_id(rename.object_id, id);
     s.own = planner_own_record(p, id);
+    const enum kmip_revocation of_original = planner_revocation(p, s.item->id);
+    const enum kmip_revocation of_copy = planner_revocation(p, id);
+    struct copy_step revoked = s;
+    revoked.revocation = MAX(of_original, of_copy);
+    if (planner_add_revoked(p, revoked)) {
+        return;
+    }
     if (s.own == NULL ||
         copy_order_of(STORED_KMIP_STATE, value, buf_bytes(&s.own->value)) == COPY_NEWER) {
         planner_add_record(p, s, value);

@@ -237,12 +237,6 @@ void planner_record_id(enum stored_kind kind, const char *name, uint8_t out[ID_S
     stored_record_id(bytes_of_text(stored_row(kind)->space), bytes_of_text(name), out);
 }
 
-void planner_kmip_state_id(const uint8_t subject[ID_SIZE], uint8_t out[ID_SIZE])
-{
-    char hex[2 * ID_SIZE + 1];
-    planner_record_id(STORED_KMIP_STATE, hex_from(bytes_of(subject, ID_SIZE), hex), out);
-}
-
 static bool have_proofs(const struct inventory_item *a, const struct inventory_item *b)
 {
     return has_mark(a, INVENTORY_HAS_PROOF) && has_mark(b, INVENTORY_HAS_PROOF);
@@ -296,6 +290,33 @@ bool planner_label_taken(struct copy_plan *p,
 bool planner_was_destroyed(const struct copy_plan *p, const uint8_t id[ID_SIZE])
 {
     return p->was_destroyed != NULL && p->was_destroyed(p->arg, id);
+}
+
+/* -- revocations that only a tombstone shows -- */
+
+enum kmip_revocation planner_revocation(const struct copy_plan *p, const uint8_t state_id[ID_SIZE])
+{
+    if (p->was_destroyed == NULL) {
+        return REVOKED_NEVER;
+    }
+    return kmip_revocation_find(state_id, p->was_destroyed, p->arg);
+}
+
+bool planner_add_revoked(struct copy_plan *p, struct copy_step step)
+{
+    BUF_SCOPED value = { 0 };
+    const struct bytes state = buf_bytes(&step.item->value);
+    if (step.own != NULL &&
+        kmip_revocation_in(kmip_state_attributes(buf_bytes(&step.own->value))) >= step.revocation) {
+        return false;
+    }
+    if (!kmip_revocation_is_missing(state, step.revocation)) {
+        return false;
+    }
+    if (planner_ok(p, kmip_revocation_add(state, step.revocation, p->now_s, &value))) {
+        planner_add_record(p, step, buf_bytes(&value));
+    }
+    return true;
 }
 
 /* -- the order of records -- */

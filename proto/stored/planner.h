@@ -29,7 +29,6 @@ bool planner_holds_record(const struct copy_plan *p, const struct inventory_item
 struct inventory_item *planner_own_record(struct copy_plan *p, const uint8_t id[ID_SIZE]);
 struct bytes planner_value(struct copy_plan *p, const struct inventory_item *incoming);
 void planner_record_id(enum stored_kind kind, const char *name, uint8_t out[ID_SIZE]);
-void planner_kmip_state_id(const uint8_t subject[ID_SIZE], uint8_t out[ID_SIZE]);
 /* Whether the target has `own`, and it is another object than `item`, which gets its id. */
 bool planner_differs(const struct inventory_item *item, const struct inventory_item *own);
 /* Whether two keys with different ids are proven to have one value and the same restrictions. */
@@ -42,6 +41,11 @@ bool planner_label_taken(struct copy_plan *p,
                          const struct inventory_item *item,
                          const uint8_t but[ID_SIZE]);
 bool planner_was_destroyed(const struct copy_plan *p, const uint8_t id[ID_SIZE]);
+/* The revocation that the target's tombstones show for this KMIP state. */
+enum kmip_revocation planner_revocation(const struct copy_plan *p, const uint8_t state_id[ID_SIZE]);
+/* Adds a MERGE step that writes step.item's KMIP state with step.revocation. Returns false, and
+ * adds nothing, if that state or step.own has the revocation already. */
+bool planner_add_revoked(struct copy_plan *p, struct copy_step step);
 void planner_omit_key(struct inventory_item *head);
 /* Whether the incoming KMIP state replaces the target's. */
 bool planner_takes_state(const struct copy_plan *p, struct bytes incoming, struct bytes own);

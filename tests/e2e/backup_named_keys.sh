@@ -76,7 +76,7 @@ done
 t "an unselected version stays trimmed" refused_text 1 'too old' opens trimmed trimmed.1
 t "the restored key pair verifies its old signature" verifies pair pair.2
 t "a key that became version 1 after the backup decrypts" decrypts adopted adopted.1
-t "KMIP finds its key by name, and decrypts" kmip use
+t "KMIP finds its key by name, still revoked, and decrypts" kmip revoked
 
 t "--with-destroyed restores keys but no credentials" refused_text 0 'left out: 4' restore first --with-destroyed
 t "the live keyring keeps its revocations" stay_revoked

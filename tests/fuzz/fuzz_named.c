@@ -7,6 +7,7 @@
 #include "client/cli/key/transit_file.h"
 #include "proto/encrypted_file.h"
 #include "proto/stored/inventory.h"
+#include "proto/stored/kmip_revocation.h"
 #include "proto/stored/kmip_state.h"
 #include "proto/stored/merge.h"
 #include "tests/fuzz/fuzz.h"
@@ -15,6 +16,15 @@
 
 static const uint8_t secret[CRYPT_KEY];
 static const char plain[] = "the only plaintext";
+
+static void revoke_record(struct bytes record)
+{
+    BUF_SCOPED out = { 0 };
+    if (kmip_revocation_add(record, REVOKED_COMPROMISED, 1, &out) == ERR_OK) {
+        fuzz_must(out.size <= STORED_VALUE_MAX && kmip_state_attributes(buf_bytes(&out)).size > 0,
+                  "a revoked record stays valid");
+    }
+}
 
 static void file(struct bytes data)
 {
@@ -72,6 +82,7 @@ static void stored(struct bytes data)
     const struct bytes first = fuzz_bytes(&in, data.size / 2), second = fuzz_bytes(&in, data.size);
     struct bytes attributes = kmip_state_attributes(data);
     merge(first, second);
+    revoke_record(data);
     fuzz_must(kmip_state_compare(first, second) == -kmip_state_compare(second, first),
               "KMIP records have an order");
     for (char name[KMIP_STATE_CLAIM]; kmip_state_next_claim(&attributes, name);) {

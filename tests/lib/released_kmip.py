@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Records a release's KMIP key, or uses it later: released_kmip.py record|use GATEWAY_DIRECTORY PORT RECORDING"""
+"""Records a release's KMIP key, or uses it later: released_kmip.py record|use|revoked GATEWAY_DIRECTORY PORT RECORDING"""
 import json
 import sys
 from pathlib import Path
@@ -22,7 +22,8 @@ with ProxyKmipClient("127.0.0.1", int(port), **files) as kmip:
         uid, ciphertext, iv = json.loads(record.read_text())
         name = kmip.attribute_factory.create_attribute(enums.AttributeType.NAME, "orders")
         assert kmip.locate(attributes=[name]) == [uid]
-        assert kmip.get_attributes(uid, ["State"])[1][0].attribute_value.value == enums.State.ACTIVE
+        state = enums.State.DEACTIVATED if action == "revoked" else enums.State.ACTIVE
+        assert kmip.get_attributes(uid, ["State"])[1][0].attribute_value.value == state
         assert kmip.decrypt(bytes.fromhex(ciphertext), uid, CBC, bytes.fromhex(iv)) == plaintext
         # KMIP can revoke and destroy only a key whose KMIP record it can read.
         kmip.revoke(enums.RevocationReasonCode.CESSATION_OF_OPERATION, uid)

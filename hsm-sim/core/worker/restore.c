@@ -3,6 +3,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/codec.h"
 #include "base/crypt/digest.h"
 #include "hsm-sim/core/worker/internal.h"
 #include "proto/backup/conflict.h"
@@ -164,6 +165,24 @@ static enum err rename_record(struct bytes conflict,
     return name_record(o, STORED_KEY_STATE, copy.name, attributes);
 }
 
+/* A KMIP state is one TTLV structure. It may only gain attributes, so it keeps any revocation. */
+static enum err extend_kmip_state(struct key_use *use, struct bytes extended, struct answer *a)
+{
+    BUF_SCOPED stored = { 0 };
+    struct seal_opened *o = &use->opened;
+    struct bytes value;
+    TRY(worker_blob_error(stored_record_value(o->header.object_id, o->info.material, &value)));
+    struct byte_reader before = reader_of(value), after = reader_of(extended);
+    REQUIRE(read_be32(&before) == read_be32(&after), ERR_REFUSED); /* tag and type */
+    const struct bytes kept = read_be_string(&before), all = read_be_string(&after);
+    REQUIRE(reader_done(&before) && reader_done(&after), ERR_REFUSED);
+    REQUIRE(all.size >= kept.size && bytes_equal(kept, bytes_of(all.data, kept.size)), ERR_REFUSED);
+    TRY(buf_append(&stored, bytes_of(o->header.object_id, ID_SIZE), LIMIT_BLOB));
+    TRY(buf_append(&stored, extended, LIMIT_BLOB));
+    o->info.material = buf_bytes(&stored);
+    return reseal(use, use->keys, a);
+}
+
 enum err worker_restore_settings(struct worker *w, const struct core_request *r, struct answer *a)
 {
     KEY_USE_SCOPED use = { 0 };
@@ -173,6 +192,9 @@ enum err worker_restore_settings(struct worker *w, const struct core_request *r,
     struct key_state before, after;
     struct bytes value;
     TRY(open_stored(w, r, &use));
+    if (kind_of(&use) == STORED_KMIP_STATE && conflict.size == 0) {
+        return extend_kmip_state(&use, r->section[CORE_IN(RESTORE_SETTINGS, value)], a);
+    }
     REQUIRE(kind_of(&use) == STORED_KEY_STATE, ERR_REFUSED);
     TRY(worker_blob_error(
         stored_record_value(use.opened.header.object_id, use.opened.info.material, &value)));

@@ -4,11 +4,13 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/limits.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "proto/kmip/ttlv.h"
+#include "proto/stored/kmip_state.h"
 #include "proto/stored/plan.h"
 
 #define OK(e) cr_assert_eq((e), ERR_OK)
@@ -20,6 +22,7 @@
 struct world {
     struct inventory source, target, known;
     struct copy_plan plan;
+    uint8_t tombstone[ID_SIZE];
 };
 static void world_drop(struct world *w)
 {
@@ -181,6 +184,11 @@ struct outcome {
     int report; /* the first, apart from the advice of a restore */
 };
 
+static bool was_destroyed(const void *world, const uint8_t id[ID_SIZE])
+{
+    return id_equal(((const struct world *)world)->tombstone, id);
+}
+
 static struct outcome plan_once(struct world *w, enum stored_operation op, bool listed)
 {
     struct outcome o = { .report = NO_REPORT };
@@ -189,6 +197,10 @@ static struct outcome plan_once(struct world *w, enum stored_operation op, bool 
     w->plan = (struct copy_plan){
         .operation = op, .source = &w->source, .target = &w->known, .target_is_listed = listed
     };
+    if (op == STORED_RESTORE) {
+        w->plan.was_destroyed = was_destroyed;
+        w->plan.arg = w;
+    }
     for (size_t i = 0; i < w->source.count; i++) {
         w->source.item[i].marks &= ~(unsigned)(INVENTORY_LABEL_SEARCHED | INVENTORY_HAS_PROOF);
     }
@@ -431,6 +443,56 @@ Test(copy_plan, no_copy_moves_a_kmip_key_to_an_earlier_stage)
                                  "stages %d and %d, operation %d, conflict %u", incoming, own, op,
                                  conflict);
                 }
+            }
+        }
+    }
+}
+
+/* The marker's name is spelled out, because clusters keep its tombstone. */
+static void mark(struct world *w, const uint8_t *subject, enum stage stage)
+{
+    uint8_t id[ID_SIZE];
+    char hex[2 * ID_SIZE + 1], name[KMIP_REVOCATION_MARKER];
+    kmip_state_id(subject, id);
+    (void)snprintf(name, sizeof name, "%s/%s", hex_from(bytes_of(id, ID_SIZE), hex),
+                   stage == REVOKED ? "revoked" : "compromised");
+    if (stage == ACTIVE) {
+        memcpy(w->tombstone, id, ID_SIZE);
+    } else {
+        stored_record_id(bytes_of_text("kmip"), bytes_of_text(name), w->tombstone);
+    }
+}
+
+static void expect_restored(enum stage saved, enum stage final, enum stage own, bool conflict)
+{
+    WORLD w = { 0 };
+    NAMED(&w.source, 1, 11);
+    add_state(&w.source, id_of(1, 1), saved, "db");
+    add_state(&w.target, id_of(1, 1), own, "db");
+    if (conflict) {
+        NAMED(&w.target, 2, 21);
+    }
+    mark(&w, id_of(1, 1), final);
+    OK(inventory_group(&w.source));
+    OK(inventory_group(&w.target));
+    enum stage wanted = MAX(MAX(saved, final), own);
+    if (wanted == own && !conflict) {
+        wanted = NO_STATE;
+    }
+    for (int listed = 0; listed < 2; listed++) {
+        (void)plan_once(&w, STORED_RESTORE, listed);
+        cr_expect_eq(stage_written(&w), wanted, "stages %d, %d and %d, conflict %d", saved, final,
+                     own, conflict);
+    }
+}
+
+Test(copy_plan, a_destroyed_kmip_key_returns_at_its_final_stage)
+{
+    for (enum stage saved = ACTIVE; saved < STAGES; saved++) {
+        for (enum stage final = ACTIVE; final < STAGES; final++) {
+            for (enum stage own = NO_STATE; own < STAGES; own++) {
+                expect_restored(saved, final, own, false);
+                expect_restored(saved, final, own, true);
             }
         }
     }
