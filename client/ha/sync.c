@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "client/named/destroy.h"
 #include "client/ringkeep_blobs.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
@@ -78,6 +79,40 @@ static bool is_own_clone(const struct ha_sync *s, const struct ha_member *m, con
     return r != NULL && (r->flags & HA_DESTROYED) == 0 && (r->at[HA_OBJECT] & m->bit) == 0;
 }
 
+struct tombstone_search {
+    const struct ha_sync *sync;
+    enum err *error;
+};
+
+static bool any_has_tombstone(const void *arg, const uint8_t id[ID_SIZE])
+{
+    const struct tombstone_search *x = arg;
+    HA_EACH_OF (x->sync->group, x->sync->present, m) {
+        const enum err e = ha_tombstone_find(x->sync->group, m, id);
+        if (e == ERR_OK) {
+            return true;
+        }
+        if (e != ERR_NOTFOUND) {
+            *x->error = e;
+        }
+    }
+    return false;
+}
+
+/* A member that missed a KMIP key's destruction may have missed its revocation too. */
+static enum err mark_revocation(const struct ha_sync *s,
+                                const struct ha_member *m,
+                                const uint8_t state_id[ID_SIZE])
+{
+    const struct record_store store = { m->client, m->id };
+    enum err e = ERR_OK;
+    const struct tombstone_search search = { s, &e };
+    const enum kmip_revocation revocation =
+        kmip_revocation_find(state_id, any_has_tombstone, &search);
+    TRY(e);
+    return named_mark_revocation(&store, state_id, revocation);
+}
+
 static enum err destroy_copy(struct ha_sync *s,
                              const struct ha_member *m,
                              const struct ha_difference *r)
@@ -86,6 +121,9 @@ static enum err destroy_copy(struct ha_sync *s,
     const struct record_store store = { m->client, m->id };
     struct ringkeep_object o;
     uint64_t destroyed_s = UINT64_MAX;
+    if (r->kind == STORED_KMIP_STATE) {
+        TRY(mark_revocation(s, m, r->id));
+    }
     if (stored_is_record(r->kind)) {
         return update_record(s, m, *r);
     }

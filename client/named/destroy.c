@@ -6,7 +6,6 @@
 
 #include "client/base/text.h"
 #include "client/link/internal.h"
-#include "proto/stored/kmip_revocation.h"
 #include "proto/stored/kmip_state.h"
 
 static bool is_target(const struct inventory_item *item)
@@ -152,11 +151,10 @@ enum err named_destroy_prepare(const struct record_store *s,
 
 enum err named_mark_revocation(const struct record_store *s,
                                const uint8_t state_id[ID_SIZE],
-                               struct bytes attributes)
+                               enum kmip_revocation revocation)
 {
     char name[KMIP_REVOCATION_MARKER];
     struct ringkeep_record marker = { stored_row(STORED_KMIP_STATE)->space, name, 0 };
-    const enum kmip_revocation revocation = kmip_revocation_in(attributes);
     if (revocation == REVOKED_NEVER) {
         return ERR_OK;
     }
@@ -184,7 +182,8 @@ static enum err destroy_kmip_state(const struct record_store *s,
     if (e != ERR_BAD_CONTENT) {
         TRY(e);
     }
-    e = named_mark_revocation(s, item->id, kmip_state_attributes(buf_bytes(&value)));
+    e = named_mark_revocation(s, item->id,
+                              kmip_revocation_in(kmip_state_attributes(buf_bytes(&value))));
     if (e == ERR_OK) {
         return destroy(arg, item);
     }

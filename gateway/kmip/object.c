@@ -600,7 +600,8 @@ bool kmip_mark_revocation(struct kmip_call *c, const struct kmip_object *o)
     char hex[2 * ID_SIZE + 1];
     uint8_t id[ID_SIZE];
     kmip_state_id(o->id, id);
-    const enum err e = named_mark_revocation(&store, id, buf_bytes(&o->list.buf));
+    const enum err e =
+        named_mark_revocation(&store, id, kmip_revocation_in(buf_bytes(&o->list.buf)));
     if (e != ERR_OK) {
         log_warn("kmip: cannot record the revocation of object %s for restores (%s): take a backup",
                  hex_from(bytes_of(o->id, ID_SIZE), hex), err_text(e));

@@ -49,7 +49,7 @@ t "a named key is compromised and deleted, and its name reused" reuse_name
 t "its conflict copy is compromised" conflict_is_compromised
 
 for k in one two; do t "keyring $k joins a domain" domain_keyring $k; done
-standby() { kmip_in one {a,b,c}:create && clone one two --all-objects && backup standby; }
+standby() { kmip_in one {a,b,c,d}:create && clone one two --all-objects && backup standby; }
 t "a standby is backed up" standby
 t "keys are revoked in the primary" kmip {a,b}:compromise
 t "the standby gets the revocations by cloning" clone one two --all-objects
@@ -59,9 +59,15 @@ KEYRING=two t "they are restored" restore standby --with-destroyed
 t "a revocation that arrived by cloning stays" kmip {a,b}:COMPROMISED c:ACTIVE
 t "the keyrings form a group" as_user hagroup create both one two
 t "a key is revoked and destroyed through the group" kmip_in both c:compromise,destroy
+assignment() { admin m1 keyring "$1" two demo-client --po-pin-file "$(pin po)"; }
+t "one keyring becomes unavailable" assignment unassign
+t "another key is revoked and destroyed meanwhile" kmip_in both d:compromise,destroy
+t "the gateway stops" gateway_stop gateway
+t "the keyring returns" assignment assign
+t "the group is synchronized" as_user hagroup synchronize both
 t "the group's keyrings agree" as_user hagroup list both --check
 for k in one two; do
-    KEYRING=$k t "the key is restored in keyring $k" refused_text 0 'is Compromised' restore standby --key c
-    t "it is compromised in keyring $k" kmip_in $k c:COMPROMISED
+    KEYRING=$k t "the keys are restored in keyring $k" refused_text 0 'is Compromised' restore standby --key c --key d
+    t "they are compromised in keyring $k" kmip_in $k {c,d}:COMPROMISED
 done
 e2e_finish
