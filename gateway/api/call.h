@@ -42,7 +42,8 @@ enum route_flag {
     ROUTE_ON_LOOP = 8,   /* the handler does not block, and calls call_finish itself */
     ROUTE_BULK = 16,     /* the body may be large */
     ROUTE_CHANGES = 32,  /* invalidates the cached key, or cached tokens outside a mount */
-    ROUTE_PROBE = 64     /* a health probe: always answered, never logged */
+    ROUTE_PROBE = 64,    /* a health probe: always answered, never logged */
+    ROUTE_SUDO = 128     /* needs the capability `sudo` as well */
 };
 
 struct call;
@@ -54,8 +55,11 @@ struct route {
     enum err (*handler)(struct call *c);
     unsigned capability; /* the required ACL capability; also selects the HTTP method */
     unsigned flags;
-    unsigned variant; /* a parameter for the handler */
+    unsigned variant;                /* a parameter for the handler */
+    const struct setting *settings;  /* the fields of a sys/ or auth/ route, or NULL for none */
+    const struct field_rule *fields; /* those of a mount's route */
 };
+#define NO_FIELDS .settings = NULL
 
 struct call {
     struct cache_waiter waiter; /* must be the first member */

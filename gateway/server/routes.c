@@ -9,120 +9,133 @@
 #define ANY_METHOD (ACL_READ | ACL_UPDATE | ACL_DELETE | ACL_LIST)
 
 static const struct route below_mount[] = {
-    { "encrypt/+", "encrypt", transit_use, ACL_UPDATE, USES | ROUTE_CREATES, USE_ENCRYPT },
-    { "decrypt/+", "decrypt", transit_use, ACL_UPDATE, USES, USE_DECRYPT },
-    { "sign/+?", "sign", transit_use, ACL_UPDATE, USES, USE_SIGN },
-    { "verify/+?", "verify", transit_use, ACL_UPDATE, USES, USE_VERIFY },
-    { "hmac/+?", "hmac", transit_use, ACL_UPDATE, USES, USE_HMAC },
-    { "rewrap/+", "rewrap", transit_use, ACL_UPDATE, USES, USE_REWRAP },
-    { "datakey/plaintext/+", "datakey", transit_use, ACL_UPDATE, USES, USE_DATAKEY },
-    { "datakey/wrapped/+", "datakey-wrapped", transit_use, ACL_UPDATE, USES, USE_WRAPPED_KEY },
-    { "random/platform?", "random", transit_random, ACL_UPDATE, 0, 0 },
-    { "random?", "random", transit_random, ACL_UPDATE, 0, 0 },
-    { "hash?", "hash", transit_hash, ACL_UPDATE, ROUTE_BULK, 0 },
-    { "keys", "key-list", transit_key_list, ACL_LIST, 0, 0 },
-    { "keys/+", "key-read", transit_key_read, ACL_READ, 0, 0 },
-    { "keys/+", "key-create", transit_key_create, ACL_UPDATE, ROUTE_CREATES | ROUTE_CHANGES, 0 },
-    { "keys/+", "key-delete", transit_key_delete, ACL_DELETE, ROUTE_CHANGES, 0 },
-    { "keys/+/rotate", "key-rotate", transit_key_rotate, ACL_UPDATE, ROUTE_CHANGES, 0 },
-    { "keys/+/config", "key-config", transit_key_configure, ACL_UPDATE, ROUTE_CHANGES, 0 },
-    { "keys/+/trim", "key-trim", transit_key_trim, ACL_UPDATE, ROUTE_CHANGES, 0 },
-    { "keys/+/import", "import", transit_import, ACL_UPDATE, ROUTE_CHANGES, 0 },
+    { "encrypt/+", "encrypt", transit_use, ACL_UPDATE, USES | ROUTE_CREATES, USE_ENCRYPT,
+      NO_FIELDS },
+    { "decrypt/+", "decrypt", transit_use, ACL_UPDATE, USES, USE_DECRYPT, NO_FIELDS },
+    { "sign/+?", "sign", transit_use, ACL_UPDATE, USES, USE_SIGN, NO_FIELDS },
+    { "verify/+?", "verify", transit_use, ACL_UPDATE, USES, USE_VERIFY, NO_FIELDS },
+    { "hmac/+?", "hmac", transit_use, ACL_UPDATE, USES, USE_HMAC, NO_FIELDS },
+    { "rewrap/+", "rewrap", transit_use, ACL_UPDATE, USES, USE_REWRAP, NO_FIELDS },
+    { "datakey/plaintext/+", "datakey", transit_use, ACL_UPDATE, USES, USE_DATAKEY, NO_FIELDS },
+    { "datakey/wrapped/+", "datakey-wrapped", transit_use, ACL_UPDATE, USES, USE_WRAPPED_KEY,
+      NO_FIELDS },
+    { "random/platform?", "random", transit_random, ACL_UPDATE, 0, 0, NO_FIELDS },
+    { "random?", "random", transit_random, ACL_UPDATE, 0, 0, NO_FIELDS },
+    { "hash?", "hash", transit_hash, ACL_UPDATE, ROUTE_BULK, 0, NO_FIELDS },
+    { "keys", "key-list", transit_key_list, ACL_LIST, 0, 0, NO_FIELDS },
+    { "keys/+", "key-read", transit_key_read, ACL_READ, 0, 0, NO_FIELDS },
+    { "keys/+", "key-create", transit_key_create, ACL_UPDATE, ROUTE_CREATES | ROUTE_CHANGES, 0,
+      NO_FIELDS },
+    { "keys/+", "key-delete", transit_key_delete, ACL_DELETE, ROUTE_CHANGES, 0, NO_FIELDS },
+    { "keys/+/rotate", "key-rotate", transit_key_rotate, ACL_UPDATE, ROUTE_CHANGES, 0, NO_FIELDS },
+    { "keys/+/config", "key-config", transit_key_configure, ACL_UPDATE, ROUTE_CHANGES, 0,
+      NO_FIELDS },
+    { "keys/+/trim", "key-trim", transit_key_trim, ACL_UPDATE, ROUTE_CHANGES, 0, NO_FIELDS },
+    { "keys/+/import", "import", transit_import, ACL_UPDATE, ROUTE_CHANGES, 0, NO_FIELDS },
     { "keys/+/import_version", "import-version", transit_import_version, ACL_UPDATE, ROUTE_CHANGES,
-      0 },
-    { "wrapping_key", "wrapping-key", transit_wrapping_key, ACL_READ, ROUTE_CHANGES, 0 },
-    { "export/public-key/+?", "export-public", transit_export_public, ACL_READ, 0, 0 },
-    { "export/*", "export", transit_refuse, ANY_METHOD, 0, 0 },
-    { "byok-export/*", "export", transit_refuse, ANY_METHOD, 0, 0 },
-    { "backup/+", "backup", transit_refuse, ANY_METHOD, 0, 0 },
-    { "restore?", "restore", transit_refuse, ANY_METHOD, 0, 0 },
+      0, NO_FIELDS },
+    { "wrapping_key", "wrapping-key", transit_wrapping_key, ACL_READ, ROUTE_CHANGES, 0, NO_FIELDS },
+    { "export/public-key/+?", "export-public", transit_export_public, ACL_READ, 0, 0, NO_FIELDS },
+    { "export/*", "export", transit_refuse, ANY_METHOD, 0, 0, NO_FIELDS },
+    { "byok-export/*", "export", transit_refuse, ANY_METHOD, 0, 0, NO_FIELDS },
+    { "backup/+", "backup", transit_refuse, ANY_METHOD, 0, 0, NO_FIELDS },
+    { "restore?", "restore", transit_refuse, ANY_METHOD, 0, 0, NO_FIELDS },
     { 0 },
 };
 
 /* clang-format off */
-#define DOCUMENT(path, name, kind)                                                                 \
-    { path, name "-read", document_read, ACL_READ, 0, kind },                                      \
-    { path, name "-write", document_write, ACL_UPDATE, ROUTE_CHANGES, kind },                      \
-    { path, name "-delete", document_delete, ACL_DELETE, ROUTE_CHANGES, kind }
-#define DOCUMENTS(path, name, kind)                                                                \
-    { path, name "-list", document_list, ACL_LIST, 0, kind }, DOCUMENT(path "/+", name, kind)
+#define DOCUMENT(path, name, kind, table)                                                          \
+    { path, name "-read", document_read, ACL_READ, 0, kind, NO_FIELDS },                           \
+    { path, name "-write", document_write, ACL_UPDATE, ROUTE_CHANGES, kind, .settings = (table) }, \
+    { path, name "-delete", document_delete, ACL_DELETE, ROUTE_CHANGES, kind, NO_FIELDS }
+#define DOCUMENTS(path, name, kind, table)                                                         \
+    { path, name "-list", document_list, ACL_LIST, 0, kind, NO_FIELDS },                           \
+    DOCUMENT(path "/+", name, kind, table)
 #define MOUNT(path, name, kind)                                                                    \
-    { path "/#/tune", name "-read", mounts_read_tuning, ACL_READ, 0, kind },                       \
-    { path "/#/tune", name "-tune", mounts_tune, ACL_UPDATE, 0, kind },                            \
-    { path "/#", name "-read", mounts_read, ACL_READ, 0, kind }
+    { path "/#/tune", name "-read", mounts_read_tuning, ACL_READ, 0, kind, NO_FIELDS },            \
+    { path "/#/tune", name "-tune", mounts_tune, ACL_UPDATE, 0, kind, NO_FIELDS },                 \
+    { path "/#", name "-read", mounts_read, ACL_READ, 0, kind, NO_FIELDS }
 /* clang-format on */
 
 static const struct route below_sys[] = {
-    { "health", "health", sys_health, ACL_READ, PROBE, 0 },
-    { "seal-status", "health", sys_seal_status, ACL_READ, PROBE, 0 },
-    { "init", "health", sys_seal_status, ACL_READ, PROBE, 0 },
-    { "leader", "health", sys_leader, ACL_READ, PROBE, 0 },
+    { "health", "health", sys_health, ACL_READ, PROBE, 0, NO_FIELDS },
+    { "seal-status", "health", sys_seal_status, ACL_READ, PROBE, 0, NO_FIELDS },
+    { "init", "health", sys_seal_status, ACL_READ, PROBE, 0, NO_FIELDS },
+    { "leader", "health", sys_leader, ACL_READ, PROBE, 0, NO_FIELDS },
     MOUNT("mounts/auth", "method", MOUNT_LOGIN),
     MOUNT("mounts", "mount", MOUNT_TRANSIT),
-    { "mounts", "mount-list", mounts_list, ACL_READ, 0, MOUNT_TRANSIT },
-    { "mounts/#", "mount-enable", mounts_enable, ACL_UPDATE, 0, MOUNT_TRANSIT },
-    { "mounts/#", "mount-disable", mounts_disable, ACL_DELETE, 0, MOUNT_TRANSIT },
+    { "mounts", "mount-list", mounts_list, ACL_READ, 0, MOUNT_TRANSIT, NO_FIELDS },
+    { "mounts/#", "mount-enable", mounts_enable, ACL_UPDATE, 0, MOUNT_TRANSIT, NO_FIELDS },
+    { "mounts/#", "mount-disable", mounts_disable, ACL_DELETE, 0, MOUNT_TRANSIT, NO_FIELDS },
     MOUNT("auth", "method", MOUNT_LOGIN),
-    { "auth", "method-list", mounts_list, ACL_READ, 0, MOUNT_LOGIN },
-    { "auth/#", "method-enable", mounts_enable, ACL_UPDATE, 0, MOUNT_LOGIN },
-    { "auth/#", "method-disable", mounts_disable, ACL_DELETE, ROUTE_CHANGES, MOUNT_LOGIN },
-    { "capabilities-self", "capabilities", token_capabilities, ACL_UPDATE, ROUTE_ANY_TOKEN,
-      BY_SELF },
-    { "capabilities", "capabilities", token_capabilities, ACL_UPDATE, 0, BY_SECRET },
-    { "capabilities-accessor", "capabilities", token_capabilities, ACL_UPDATE, 0, BY_ACCESSOR },
-    DOCUMENTS("policies/acl", "policy", DOCUMENT_POLICY),
-    DOCUMENTS("policy", "policy", DOCUMENT_POLICY),
-    { "policy", "policy-list", document_list, ACL_READ, 0, DOCUMENT_POLICY },
+    { "auth", "method-list", mounts_list, ACL_READ, 0, MOUNT_LOGIN, NO_FIELDS },
+    { "auth/#", "method-enable", mounts_enable, ACL_UPDATE, 0, MOUNT_LOGIN, NO_FIELDS },
+    { "auth/#", "method-disable", mounts_disable, ACL_DELETE, ROUTE_CHANGES, MOUNT_LOGIN,
+      NO_FIELDS },
+    { "capabilities-self", "capabilities", token_capabilities, ACL_UPDATE, ROUTE_ANY_TOKEN, BY_SELF,
+      NO_FIELDS },
+    { "capabilities", "capabilities", token_capabilities, ACL_UPDATE, 0, BY_SECRET, NO_FIELDS },
+    { "capabilities-accessor", "capabilities", token_capabilities, ACL_UPDATE, 0, BY_ACCESSOR,
+      NO_FIELDS },
+    DOCUMENTS("policies/acl", "policy", DOCUMENT_POLICY, NULL),
+    DOCUMENTS("policy", "policy", DOCUMENT_POLICY, NULL),
+    { "policy", "policy-list", document_list, ACL_READ, 0, DOCUMENT_POLICY, NO_FIELDS },
     { 0 },
 };
 
 #define SELF (ROUTE_ANY_TOKEN | ROUTE_CHANGES)
 static const struct route below_auth[] = {
     { "token/lookup-self", "token-lookup", token_lookup, ACL_READ | ACL_UPDATE, ROUTE_ANY_TOKEN,
-      BY_SELF },
-    { "token/renew-self", "token-renew", token_renew, ACL_UPDATE, SELF, BY_SELF },
-    { "token/revoke-self", "token-revoke", token_revoke, ACL_UPDATE, SELF, BY_SELF },
-    { "token/lookup", "token-lookup", token_lookup, ACL_UPDATE, 0, BY_SECRET },
-    { "token/renew", "token-renew", token_renew, ACL_UPDATE, ROUTE_CHANGES, BY_SECRET },
-    { "token/revoke", "token-revoke", token_revoke, ACL_UPDATE, ROUTE_CHANGES, BY_SECRET },
-    { "token/lookup-accessor", "token-lookup", token_lookup, ACL_UPDATE, 0, BY_ACCESSOR },
-    { "token/renew-accessor", "token-renew", token_renew, ACL_UPDATE, ROUTE_CHANGES, BY_ACCESSOR },
-    { "token/revoke-accessor", "token-revoke", token_revoke, ACL_UPDATE, ROUTE_CHANGES,
-      BY_ACCESSOR },
-    { "token/accessors", "token-list", token_list, ACL_LIST, 0, 0 },
-    { "token/tidy", "token-tidy", token_tidy, ACL_UPDATE, 0, 0 },
-    { "token/create", "token-create", token_create, ACL_UPDATE, 0, false },
-    { "token/create-orphan", "token-create", token_create, ACL_UPDATE, 0, true },
+      BY_SELF, NO_FIELDS },
+    { "token/renew-self", "token-renew", token_renew, ACL_UPDATE, SELF, BY_SELF, NO_FIELDS },
+    { "token/revoke-self", "token-revoke", token_revoke, ACL_UPDATE, SELF, BY_SELF, NO_FIELDS },
+    { "token/lookup", "token-lookup", token_lookup, ACL_UPDATE, 0, BY_SECRET, NO_FIELDS },
+    { "token/renew", "token-renew", token_renew, ACL_UPDATE, ROUTE_CHANGES, BY_SECRET, NO_FIELDS },
+    { "token/revoke", "token-revoke", token_revoke, ACL_UPDATE, ROUTE_CHANGES, BY_SECRET,
+      NO_FIELDS },
+    { "token/lookup-accessor", "token-lookup", token_lookup, ACL_UPDATE, 0, BY_ACCESSOR,
+      NO_FIELDS },
+    { "token/renew-accessor", "token-renew", token_renew, ACL_UPDATE, ROUTE_CHANGES, BY_ACCESSOR,
+      NO_FIELDS },
+    { "token/revoke-accessor", "token-revoke", token_revoke, ACL_UPDATE, ROUTE_CHANGES, BY_ACCESSOR,
+      NO_FIELDS },
+    { "token/accessors", "token-list", token_list, ACL_LIST, 0, 0, NO_FIELDS },
+    { "token/tidy", "token-tidy", token_tidy, ACL_UPDATE, 0, 0, NO_FIELDS },
+    { "token/create", "token-create", token_create, ACL_UPDATE, 0, false, NO_FIELDS },
+    { "token/create-orphan", "token-create", token_create, ACL_UPDATE, 0, true, NO_FIELDS },
     { 0 },
 };
 
 /* A pattern starts with the method's type, which stands for any path of that type. A request is
  * authorized before the type is known, so rows that differ only in it must have the same flags. */
 static const struct route below_login[] = {
-    { "approle/login", "approle-login", approle_login, ACL_UPDATE, ROUTE_PUBLIC, DOCUMENT_APPROLE },
-    DOCUMENTS("approle/role", "approle", DOCUMENT_APPROLE),
-    { "approle/role/+/role-id", "approle-read", approle_role_id, ACL_READ, 0, 0 },
+    { "approle/login", "approle-login", approle_login, ACL_UPDATE, ROUTE_PUBLIC, DOCUMENT_APPROLE,
+      NO_FIELDS },
+    DOCUMENTS("approle/role", "approle", DOCUMENT_APPROLE, NULL),
+    { "approle/role/+/role-id", "approle-read", approle_role_id, ACL_READ, 0, 0, NO_FIELDS },
     { "approle/role/+/role-id", "approle-write", approle_set_role_id, ACL_UPDATE, 0,
-      DOCUMENT_APPROLE },
+      DOCUMENT_APPROLE, NO_FIELDS },
     { "approle/role/+/secret-id/lookup", "secret-id-read", approle_secret_read, ACL_UPDATE, 0,
-      BY_SECRET },
+      BY_SECRET, NO_FIELDS },
     { "approle/role/+/secret-id-accessor/lookup", "secret-id-read", approle_secret_read, ACL_UPDATE,
-      0, BY_ACCESSOR },
-    { "approle/role/+/secret-id", "secret-id-create", approle_secret_create, ACL_UPDATE, 0, 0 },
-    { "approle/role/+/secret-id", "secret-id-list", approle_secret_list, ACL_LIST, 0, 0 },
+      0, BY_ACCESSOR, NO_FIELDS },
+    { "approle/role/+/secret-id", "secret-id-create", approle_secret_create, ACL_UPDATE, 0, 0,
+      NO_FIELDS },
+    { "approle/role/+/secret-id", "secret-id-list", approle_secret_list, ACL_LIST, 0, 0,
+      NO_FIELDS },
     { "approle/role/+/secret-id/destroy", "secret-id-destroy", approle_secret_destroy, ACL_UPDATE,
-      0, BY_SECRET },
+      0, BY_SECRET, NO_FIELDS },
     { "approle/role/+/secret-id-accessor/destroy", "secret-id-destroy", approle_secret_destroy,
-      ACL_UPDATE, 0, BY_ACCESSOR },
-    { "cert/login", "cert-login", cert_login, ACL_UPDATE, ROUTE_PUBLIC, DOCUMENT_CERT },
-    DOCUMENTS("cert/certs", "cert-role", DOCUMENT_CERT),
-    { "jwt/login", "jwt-login", jwt_login, ACL_UPDATE, ROUTE_PUBLIC, DOCUMENT_JWT },
-    DOCUMENT("jwt/config", "jwt-config", DOCUMENT_JWT_CONFIG),
-    DOCUMENTS("jwt/role", "jwt-role", DOCUMENT_JWT),
+      ACL_UPDATE, 0, BY_ACCESSOR, NO_FIELDS },
+    { "cert/login", "cert-login", cert_login, ACL_UPDATE, ROUTE_PUBLIC, DOCUMENT_CERT, NO_FIELDS },
+    DOCUMENTS("cert/certs", "cert-role", DOCUMENT_CERT, NULL),
+    { "jwt/login", "jwt-login", jwt_login, ACL_UPDATE, ROUTE_PUBLIC, DOCUMENT_JWT, NO_FIELDS },
+    DOCUMENT("jwt/config", "jwt-config", DOCUMENT_JWT_CONFIG, NULL),
+    DOCUMENTS("jwt/role", "jwt-role", DOCUMENT_JWT, NULL),
     { "kubernetes/login", "kubernetes-login", kubernetes_login, ACL_UPDATE, ROUTE_PUBLIC,
-      DOCUMENT_KUBERNETES },
-    DOCUMENT("kubernetes/config", "kubernetes-config", DOCUMENT_KUBERNETES_CONFIG),
-    DOCUMENTS("kubernetes/role", "kubernetes-role", DOCUMENT_KUBERNETES),
+      DOCUMENT_KUBERNETES, NO_FIELDS },
+    DOCUMENT("kubernetes/config", "kubernetes-config", DOCUMENT_KUBERNETES_CONFIG, NULL),
+    DOCUMENTS("kubernetes/role", "kubernetes-role", DOCUMENT_KUBERNETES, NULL),
     { 0 },
 };
 
@@ -244,11 +257,11 @@ static enum err select_login_route(struct call *c, const char *type)
 static const struct route *unresolved(const struct route *route)
 {
     static const struct route rows[] = {
-        { "", "login", NULL, ACL_UPDATE, ROUTE_PUBLIC, 0 },
-        { "", "auth-write", NULL, ACL_UPDATE, 0, 0 },
-        { "", "auth-read", NULL, ACL_READ, 0, 0 },
-        { "", "auth-list", NULL, ACL_LIST, 0, 0 },
-        { "", "auth-delete", NULL, ACL_DELETE, 0, 0 },
+        { "", "login", NULL, ACL_UPDATE, ROUTE_PUBLIC, 0, NO_FIELDS },
+        { "", "auth-write", NULL, ACL_UPDATE, 0, 0, NO_FIELDS },
+        { "", "auth-read", NULL, ACL_READ, 0, 0, NO_FIELDS },
+        { "", "auth-list", NULL, ACL_LIST, 0, 0, NO_FIELDS },
+        { "", "auth-delete", NULL, ACL_DELETE, 0, 0, NO_FIELDS },
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         if (rows[i].capability == route->capability &&
