@@ -45,6 +45,7 @@
 #define LIMIT_GATEWAY_ATTEMPTS 64u /* conditional write attempts; roles tried per certificate */
 #define LIMIT_GATEWAY_POLICIES 32u /* per token */
 #define LIMIT_GATEWAY_ANCESTORS 4u
+#define LIMIT_GATEWAY_NETWORKS 256u        /* CIDR blocks in one field */
 #define LIMIT_GATEWAY_CREDENTIALS 10000u   /* tokens or secret ids of one role or parent */
 #define LIMIT_GATEWAY_TOKEN_S 3600u        /* default lease of a login */
 #define LIMIT_GATEWAY_TOKEN_MAX_S 2764800u /* default maximum lifetime: 32 days */

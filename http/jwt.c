@@ -170,21 +170,36 @@ static bool is_signed(const struct jwt_keys *keys,
 
 static bool has_begun(const json_t *time, double now)
 {
-    return time == NULL ||
-           (json_is_number(time) && json_number_value(time) <= now + LIMIT_JWT_SKEW_S);
+    return time == NULL || (json_is_number(time) && json_number_value(time) <= now);
 }
 
-static const char *claims_problem(const json_t *claims, const char *issuer, double now)
+static double later(double a, double b)
 {
-    const json_t *expiry = json_object_get(claims, "exp");
-    if (!json_is_number(expiry)) {
+    return a > b ? a : b;
+}
+
+static const char *claims_problem(const json_t *claims,
+                                  const char *issuer,
+                                  double now,
+                                  struct jwt_leeway leeway)
+{
+    const json_t *expiry = json_object_get(claims, "exp"), *begins = json_object_get(claims, "nbf"),
+                 *issued = json_object_get(claims, "iat");
+    const double skew = leeway.skew_s == 0 ? LIMIT_JWT_SKEW_S : later((double)leeway.skew_s, 0);
+    double start = later(json_number_value(begins), json_number_value(issued)),
+           end = json_number_value(expiry);
+    if (expiry == NULL && start > 0 && leeway.expiry_s != 0) {
+        end = start + later((double)leeway.expiry_s, 0);
+    } else if (!json_is_number(expiry)) {
         return "the JWT has no expiry time (exp)";
     }
-    if (json_number_value(expiry) + LIMIT_JWT_SKEW_S <= now) {
+    if (start <= 0 && leeway.start_s != 0) {
+        start = end - later((double)leeway.start_s, 0);
+    }
+    if (end + skew <= now) {
         return "the JWT has expired";
     }
-    if (!has_begun(json_object_get(claims, "nbf"), now) ||
-        !has_begun(json_object_get(claims, "iat"), now)) {
+    if (start > now + skew || !has_begun(begins, now + skew) || !has_begun(issued, now + skew)) {
         return "the JWT is not valid yet: check the clocks";
     }
     if (issuer == NULL || has(claims, "iss", issuer)) {
@@ -199,6 +214,17 @@ enum err jwt_verify(const struct jwt_keys *keys,
                     uint64_t now_s,
                     json_t **claims,
                     const char **why)
+{
+    return jwt_verify_within(keys, token, issuer, now_s, (struct jwt_leeway){ 0 }, claims, why);
+}
+
+enum err jwt_verify_within(const struct jwt_keys *keys,
+                           struct bytes token,
+                           const char *issuer,
+                           uint64_t now_s,
+                           struct jwt_leeway leeway,
+                           json_t **claims,
+                           const char **why)
 {
     BUF_SCOPED signature = { 0 };
     const char *text = (const char *)token.data;
@@ -226,7 +252,7 @@ enum err jwt_verify(const struct jwt_keys *keys,
     if (!json_is_object(payload)) {
         return ERR_MALFORMED;
     }
-    *why = claims_problem(payload, issuer, (double)now_s);
+    *why = claims_problem(payload, issuer, (double)now_s, leeway);
     if (*why != NULL) {
         return ERR_REFUSED;
     }

@@ -30,6 +30,19 @@ enum err jwt_verify(const struct jwt_keys *keys,
                     uint64_t now_s,
                     json_t **claims,
                     const char **why) MUST_USE;
+/* Tolerances in seconds. 0 selects jwt_verify's behavior, and a negative number means none. */
+struct jwt_leeway {
+    int64_t skew_s;
+    int64_t expiry_s; /* a token without `exp` expires this long after its start */
+    int64_t start_s;  /* a token without `nbf` and `iat` starts this long before its expiry */
+};
+enum err jwt_verify_within(const struct jwt_keys *keys,
+                           struct bytes token,
+                           const char *issuer,
+                           uint64_t now_s,
+                           struct jwt_leeway leeway,
+                           json_t **claims,
+                           const char **why) MUST_USE;
 enum jwt_part { JWT_HEADER, JWT_CLAIMS };
 /* Decodes a part WITHOUT verifying the token. Returns NULL if the token is malformed. */
 json_t *jwt_peek(const char *token, enum jwt_part part);

@@ -51,6 +51,17 @@ enum err call_not_found(struct call *c)
     return ERR_REFUSED;
 }
 
+bool route_is_allowed(const struct route *route, unsigned capabilities)
+{
+    const unsigned sufficient =
+        route->capability | ((route->flags & ROUTE_CREATES) != 0 ? ACL_CREATE : 0);
+    if ((capabilities & ACL_DENY) != 0 ||
+        ((route->flags & ROUTE_SUDO) != 0 && (capabilities & ACL_SUDO) == 0)) {
+        return false;
+    }
+    return (capabilities & sufficient) != 0 || (route->flags & ROUTE_ANY_TOKEN) != 0;
+}
+
 unsigned call_status_of(enum err e)
 {
     if (e == ERR_BUSY || e == ERR_THROTTLED) {
@@ -258,6 +269,7 @@ void call_free(struct call *c)
     c->api->gateway->active--;
     cached_release((struct cached *)c->token);
     json_decref(c->body);
+    json_decref(c->counted);
     json_decref(c->method);
     json_decref(c->warnings);
     buf_drop(&c->certificates);

@@ -74,6 +74,7 @@ struct call {
     uint8_t token_hash[DIGEST_SIZE];
     struct token *token;
     unsigned capabilities; /* the token's ACL capabilities at this path */
+    json_t *counted;       /* the record of a token with num_uses, after this use */
     size_t charged;
     struct fields fields;          /* the parsed body for a mount's routes */
     json_t *body;                  /* the parsed body for sys/ and auth/ routes */
@@ -90,6 +91,7 @@ struct call {
     struct writer out;
 };
 
+bool route_is_allowed(const struct route *route, unsigned capabilities);
 /* Sets the route, mount and arguments, or fails. */
 enum err route_find(struct call *c) MUST_USE;
 /* Loads the login method, if the path names one, and selects the route for its type. Blocks. */

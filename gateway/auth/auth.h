@@ -2,20 +2,21 @@
 /* Tokens, policies and login methods. They are JSON documents in private records of one keyring, so
  * all gateways share them. Functions that take a mount or a call block, and run on a pool's thread.
  *
- * Each document has `"format": 1`. Format 2 marks restrictions that 0.4.0 would overlook.
- * Another format is refused. These are the record spaces:
+ * Each document has `"format": 1`. Format 2 marks restrictions that 0.4.0 would overlook, and
+ * format 3 those that 0.5.0 would. Another format is refused. These are the record spaces:
  *
  *   `gateway/token`
  *       Name: Accessor
  *       Contents: `hash`, `policies`, `display_name`, `created`, `expires` (0: never), the
- *         renewal limits, `ancestors`, `owner`; for a login, `role_space` and `meta`
- *   `gateway/secret-id`
- *       Name: Accessor
- *       Contents: `hash`, `role`, `owner` (the role's `instance`), `expires`, `uses` (0:
- *         unlimited)
+ *         renewal limits, `ancestors`, `owner`, `bound_cidrs`, `num_uses`; for a login,
+ * `role_space` and `meta` `gateway/secret-id` Name: Accessor Contents: `hash`, `role`, `owner` (the
+ * role's `instance`), `expires`, `uses` (0: unlimited), `cidr_list`, `token_bound_cidrs`
  *   `gateway/policy`, `/approle`, `/cert`, `/jwt`, `/kubernetes`
  *       Name: Its name
  *       Contents: The fields of the API
+ *   `gateway/approle`
+ *       Name: `role-id/` and a hash of scope and role id
+ *       Contents: `role`
  *   `gateway/jwt-config`, `/kubernetes-config`
  *       Name: `config`
  *       Contents: The fields of the API
@@ -32,7 +33,7 @@
  *
  * A token or secret id is `rk.` and 32 random bytes in hex. `hash` is the SHA-256 of that text,
  * and the accessor is the first 16 bytes of the hash. `owner` selects the fair share and the
- * quota. Renewals and uses of a secret id are conditional writes, so neither can undo a
+ * quota. Renewals and counted uses are conditional writes, so neither can undo a
  * revocation. */
 #ifndef RINGKEEP_GATEWAY_AUTH_AUTH_H
 #define RINGKEEP_GATEWAY_AUTH_AUTH_H
@@ -53,23 +54,33 @@ enum setting_kind {
     SETTING_DURATION,
     SETTING_LIST,
     SETTING_MAP,
-    SETTING_CHOICE
+    SETTING_CHOICE,
+    SETTING_LEEWAY /* a duration that may be negative */
+};
+enum setting_use {
+    SETTING_REFUSED, /* unless it is empty */
+    SETTING_HONORED,
+    SETTING_IGNORED /* has no effect, but is stored for Terraform to read back */
 };
 struct setting {
     const char *name; /* NULL ends a table */
     enum setting_kind kind;
-    const char *other; /* an older name, or the choices as "|a|b|" */
+    const char *other;    /* an older name, or the choices as "|a|b|" */
+    enum setting_use use; /* in the last row: that of unknown fields */
 };
-/* Converts the fields of `given` and sets them in `out`. An unknown field fails unless it is empty,
- * because it may be a restriction. */
+/* Converts the fields of `given` and sets them in `out`. */
 enum err settings_apply(struct call *c,
                         const struct setting *table,
                         json_t *given,
                         json_t *out) MUST_USE;
+/* If the route ignores unknown fields, reduces c->body to the converted known ones. Routes on which
+ * an unknown field may be a restriction refuse it, and call settings_apply themselves. */
+enum err settings_screen(struct call *c) MUST_USE;
 /* Adds older names, and the default of each missing field: empty, or the first choice. */
 enum err settings_complete(const struct setting *table, json_t *document) MUST_USE;
 /* Whether a field has a text, list or object that is not empty. */
 bool is_set(const json_t *object, const char *name);
+struct bytes without_space(struct bytes text);
 /* Returns a JSON string without the white space around `text`. */
 json_t *trimmed(struct bytes text);
 
@@ -118,6 +129,18 @@ enum err credential_issue(struct gateway_mount *m,
                           const char *space,
                           json_t *record,
                           struct credential *out) MUST_USE;
+/* Like credential_issue, for a text that the caller chose. ERR_CONFLICT if it exists. */
+enum err credential_store(struct gateway_mount *m,
+                          const char *space,
+                          json_t *record,
+                          const char *text,
+                          char accessor[ACCESSOR_TEXT]) MUST_USE;
+/* Counts down `field` unless it is 0, and deletes the credential at its last use. Returns
+ * ERR_CONFLICT if it has changed since it was read, so no use is spent twice. */
+enum err credential_spend(struct gateway_mount *m,
+                          struct ringkeep_record *r,
+                          json_t *record,
+                          const char *field) MUST_USE;
 /* How a request names a credential. */
 enum credential_naming { BY_SELF, BY_SECRET, BY_ACCESSOR };
 /* Sets c->subject to the accessor of the credential in this field. */
@@ -190,6 +213,33 @@ enum err document_write(struct call *c);
 enum err document_delete(struct call *c);
 enum err document_list(struct call *c);
 
+/* -- roles.c: what all roles share ------------------------------------------------------ */
+
+/* Reads a role by any spelling of its name. Its field `name` has the stored one. */
+enum err role_load(struct call *c, unsigned kind, const char *name, json_t **out) MUST_USE;
+/* Gives the name in the path its stored spelling. Leaves *out NULL if there is no such role. */
+enum err role_select(struct call *c, unsigned kind, json_t **out) MUST_USE;
+/* The same, and warns of other roles with that name. */
+enum err role_select_for_change(struct call *c, unsigned kind) MUST_USE;
+enum err role_check(struct call *c, const json_t *role) MUST_USE;
+enum err role_check_networks(struct call *c, const json_t *document, const char *field) MUST_USE;
+/* Fails with `status` unless the client is within the networks in this field. */
+enum err role_check_address(struct call *c,
+                            const json_t *document,
+                            const char *field,
+                            unsigned status) MUST_USE;
+
+/* -- role_ids.c: finding AppRole roles by their id -------------------------------------- */
+
+bool role_id_matches(const json_t *role, const char *role_id);
+enum err role_id_find(struct call *c, const char *role_id, json_t **role) MUST_USE;
+/* Makes the role findable. Fails if another findable role has its id. */
+enum err role_id_claim(struct call *c, const json_t *role) MUST_USE;
+/* Call the first before a role is written, and the second with its former state after a write or
+ * deletion. */
+enum err role_id_prepare(struct call *c, const json_t *before, const json_t *after) MUST_USE;
+enum err role_id_release(struct call *c, const json_t *role) MUST_USE;
+
 /* -- token.c ---------------------------------------------------------------------------- */
 
 /* A cached token with its parsed policies. */
@@ -200,6 +250,8 @@ struct token {
     uint64_t expires_s; /* earliest expiry of the token and its ancestors, or 0 for never */
     uint64_t share;
     bool root;
+    bool counted;     /* each request must call token_spend */
+    json_t *networks; /* NULL if it works from any address */
     struct acl acl;
 };
 enum err token_load(struct gateway_mount *m, const char *accessor, struct cached **out) MUST_USE;
@@ -209,11 +261,14 @@ enum err token_expiry(struct gateway_mount *m,
                       const json_t *record,
                       unsigned flags,
                       uint64_t *out_s) MUST_USE;
+/* Spends one use of the call's token, and sets c->counted. */
+enum err token_spend(struct call *c) MUST_USE;
+/* Whether a token, or those of a role, can be neither renewed nor a parent. */
+bool token_is_batch(const json_t *document);
 enum err token_issue_root(struct gateway_mount *m, uint64_t ttl_s, struct credential *out) MUST_USE;
 /* Issues a token for a successful login. `who` is the identity that the method established, and
  * `details` is further metadata or NULL. */
-enum err token_grant(
-    struct call *c, const char *role_name, const json_t *role, const char *who, json_t *details);
+enum err token_grant(struct call *c, const json_t *role, const char *who, json_t *details);
 /* Revokes the tokens of a login method at its default path. */
 enum err token_revoke_logins(struct gateway_mount *m, const char *type) MUST_USE;
 enum err token_capabilities(struct call *c);
@@ -229,10 +284,12 @@ enum err token_tidy(struct call *c);
 enum err approle_check(struct call *c, json_t *role);
 /* Loads a secret id's role. Returns ERR_NOTFOUND if the id has expired or the role was deleted. */
 enum err approle_role_of(struct gateway_mount *m, const json_t *secret, json_t **role) MUST_USE;
+bool approle_needs_secret(const json_t *role);
 enum err approle_role_id(struct call *c);
 enum err approle_set_role_id(struct call *c);
 enum err approle_secret_read(struct call *c);
 enum err approle_secret_create(struct call *c);
+enum err approle_secret_create_custom(struct call *c);
 enum err approle_secret_list(struct call *c);
 enum err approle_secret_destroy(struct call *c);
 enum err approle_login(struct call *c);

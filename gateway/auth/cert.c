@@ -18,6 +18,7 @@ static const char *const constraints[] = {
 struct matching {
     const json_t *role;
     bool met[CONSTRAINTS];
+    bool named; /* allowed_names is met */
     char who[TOKEN_NAME];
 };
 
@@ -35,6 +36,10 @@ static void on_name(void *arg, enum public_name kind, struct bytes name)
     struct matching *m = arg;
     m->met[kind] =
         m->met[kind] || any_glob_matches(json_object_get(m->role, constraints[kind]), name);
+    if (kind != PUBLIC_UNIT && kind != PUBLIC_URI &&
+        any_glob_matches(json_object_get(m->role, "allowed_names"), name)) {
+        m->named = true;
+    }
     if (m->who[0] == '\0' && kind != PUBLIC_UNIT && name.size < sizeof(m->who)) {
         memcpy(m->who, name.data, name.size);
     }
@@ -44,7 +49,7 @@ static void on_name(void *arg, enum public_name kind, struct bytes name)
 static enum err try_role(struct call *c, const char *name)
 {
     json_auto_t *role = NULL;
-    TRY(document_get(c, DOCUMENT_CERT, name, &role));
+    TRY(role_load(c, DOCUMENT_CERT, name, &role));
     struct matching m = { .role = role };
     bool good = public_verify_client(buf_bytes(&c->certificates),
                                      bytes_of_text(text_of(role, "certificate")),
@@ -52,8 +57,8 @@ static enum err try_role(struct call *c, const char *name)
     for (size_t i = 0; i < CONSTRAINTS; i++) {
         good = good && (m.met[i] || json_array_size(json_object_get(role, constraints[i])) == 0);
     }
-    REQUIRE(good, ERR_NOTFOUND);
-    return token_grant(c, name, role, m.who, NULL);
+    REQUIRE(good && (m.named || !is_set(role, "allowed_names")), ERR_NOTFOUND);
+    return token_grant(c, role, m.who, NULL);
 }
 
 enum err cert_login(struct call *c)

@@ -2,10 +2,32 @@
 /* Decides whether a JWT or Kubernetes role accepts a JWT's claims. */
 #include "gateway/auth/claims.h"
 
+#include "base/parse.h"
 #include "gateway/auth/auth.h"
 #include "http/jwt.h"
 
 #define ACCOUNT_PREFIX "system:serviceaccount:"
+
+/* Follows one segment of a JSON pointer. */
+static const json_t *child_of(const json_t *parent, const char *segment, size_t size)
+{
+    char *key = calloc(1, size + 1);
+    if (key == NULL) {
+        return NULL;
+    }
+    for (size_t from = 0, to = 0; from < size; from++, to++) {
+        key[to] = segment[from];
+        if (segment[from] == '~' && (segment[from + 1] == '0' || segment[from + 1] == '1')) {
+            key[to] = segment[++from] == '0' ? '~' : '/';
+        }
+    }
+    const json_t *child = json_object_get(parent, key);
+    if (json_is_array(parent)) {
+        child = json_array_get(parent, decimal_or(key, UINT32_MAX, UINT32_MAX));
+    }
+    free(key);
+    return child;
+}
 
 const json_t *claims_at(const json_t *claims, const char *name)
 {
@@ -14,7 +36,7 @@ const json_t *claims_at(const json_t *claims, const char *name)
     }
     for (size_t size = 0; name[0] == '/'; name += size + 1) {
         size = strcspn(name + 1, "/");
-        claims = json_object_getn(claims, name + 1, size);
+        claims = child_of(claims, name + 1, size);
     }
     return claims;
 }
@@ -39,6 +61,16 @@ static bool claim_matches(const json_t *wanted, const json_t *given, bool glob)
     return json_equal(wanted, given) != 0;
 }
 
+static bool names_groups(const json_t *claim)
+{
+    for (size_t i = 0; i < json_array_size(claim); i++) {
+        if (json_string_value(json_array_get(claim, i)) == NULL) {
+            return false;
+        }
+    }
+    return json_is_array(claim) || json_is_string(claim);
+}
+
 const char *claims_mismatch(const json_t *role, const json_t *claims)
 {
     const json_t *audiences = json_object_get(role, "bound_audiences"),
@@ -55,6 +87,10 @@ const char *claims_mismatch(const json_t *role, const json_t *claims)
                            glob)) {
             return json_object_iter_key(at);
         }
+    }
+    const char *groups = text_of(role, "groups_claim");
+    if (groups[0] != '\0' && !names_groups(claims_at(claims, groups))) {
+        return groups;
     }
     if (subject[0] == '\0' || strcmp(subject, text_of(claims, "sub")) == 0) {
         return NULL;

@@ -5,7 +5,7 @@
 
 #include "gateway/api/json_values.h"
 
-/* Looks up a claim. A name that starts with a slash is a path through nested objects. */
+/* Looks up a claim. A name that starts with a slash is a JSON pointer (RFC 6901). */
 const json_t *claims_at(const json_t *claims, const char *name);
 /* Returns the name of a claim that the JWT role does not accept, or NULL. */
 const char *claims_mismatch(const json_t *role, const json_t *claims);

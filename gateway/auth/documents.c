@@ -1,120 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reading, writing and listing policies, roles and issuer settings. As in Vault, a write changes
  * only the fields that it names, except that an issuer's settings are replaced. */
-#include "gateway/auth/auth.h"
+#include "gateway/auth/tables.h"
 #include "gateway/limits.h"
 
-/* clang-format off */
-#define ROLE_SETTINGS                                                                              \
-    { "name", SETTING_TEXT, "role_name" },                                                         \
-    { "token_policies", SETTING_LIST, "policies" },                                                \
-    { "token_ttl", SETTING_DURATION, "ttl" },                                                      \
-    { "token_max_ttl", SETTING_DURATION, "max_ttl" },                                              \
-    { "token_explicit_max_ttl", SETTING_DURATION, NULL },                                          \
-    { "token_period", SETTING_DURATION, "period" },                                                \
-    { "token_no_default_policy", SETTING_FLAG, NULL },                                             \
-    { "token_type", SETTING_CHOICE, "|default|service|" }
-/* clang-format on */
-
-static const struct setting policy[] = {
-    { "name", SETTING_TEXT, NULL },
-    { "policy", SETTING_TEXT, "rules" },
-    { 0 },
-};
-static const struct setting approle[] = {
-    ROLE_SETTINGS,
-    { "role_id", SETTING_TEXT, NULL },
-    { "bind_secret_id", SETTING_CHOICE, "|true|" },
-    { "secret_id_ttl", SETTING_DURATION, NULL },
-    { "secret_id_num_uses", SETTING_NUMBER, NULL },
-    { 0 },
-};
-static const struct setting cert[] = {
-    ROLE_SETTINGS,
-    { "certificate", SETTING_TEXT, NULL },
-    { "display_name", SETTING_TEXT, NULL },
-    { "allowed_common_names", SETTING_LIST, NULL },
-    { "allowed_organizational_units", SETTING_LIST, NULL },
-    { "allowed_dns_sans", SETTING_LIST, NULL },
-    { "allowed_email_sans", SETTING_LIST, NULL },
-    { "allowed_uri_sans", SETTING_LIST, NULL },
-    { 0 },
-};
-static const struct setting jwt[] = {
-    ROLE_SETTINGS,
-    { "role_type", SETTING_CHOICE, "|jwt|" },
-    { "user_claim", SETTING_TEXT, NULL },
-    { "bound_audiences", SETTING_LIST, NULL },
-    { "bound_subject", SETTING_TEXT, NULL },
-    { "bound_claims", SETTING_MAP, NULL },
-    { "bound_claims_type", SETTING_CHOICE, "|string|glob|" },
-    { "claim_mappings", SETTING_MAP, NULL },
-    { "user_claim_json_pointer", SETTING_FLAG, NULL }, /* a leading slash implies it */
-    { "allowed_redirect_uris", SETTING_LIST, NULL },   /* ignored, but hvac requires it */
-    { 0 },
-};
-static const struct setting kubernetes[] = {
-    ROLE_SETTINGS,
-    { "bound_service_account_names", SETTING_LIST, NULL },
-    { "bound_service_account_namespaces", SETTING_LIST, NULL },
-    { "audience", SETTING_TEXT, NULL },
-    { "alias_name_source", SETTING_CHOICE,
-      "|serviceaccount_uid|serviceaccount_name|" }, /* unused */
-    { 0 },
-};
-static const struct setting jwt_config[] = {
-    { "jwt_validation_pubkeys", SETTING_LIST, NULL },
-    { "jwks", SETTING_TEXT, NULL },
-    { "jwks_url", SETTING_TEXT, NULL },
-    { "jwks_ca_pem", SETTING_TEXT, NULL },
-    { "oidc_discovery_url", SETTING_TEXT, NULL },
-    { "oidc_discovery_ca_pem", SETTING_TEXT, NULL },
-    { "skip_jwks_validation", SETTING_FLAG, NULL },
-    { "jwt_supported_algs", SETTING_LIST, NULL },
-    { "namespace_in_state", SETTING_FLAG, NULL }, /* unused, but true by default in Vault */
-    { "bound_issuer", SETTING_TEXT, NULL },
-    { "default_role", SETTING_TEXT, NULL },
-    { 0 },
-};
-static const struct setting kubernetes_config[] = {
-    { "pem_keys", SETTING_LIST, NULL },
-    { "jwks", SETTING_TEXT, NULL },
-    { "issuer", SETTING_TEXT, NULL },
-    { "disable_iss_validation", SETTING_FLAG, NULL },
-    { "kubernetes_host", SETTING_TEXT, NULL },
-    { "kubernetes_ca_cert", SETTING_TEXT, NULL },
-    { "token_reviewer_jwt", SETTING_TEXT, NULL },
-    { "token_reviewer_jwt_set", SETTING_FLAG, NULL },
-    { "disable_local_ca_jwt", SETTING_FLAG, NULL },
-    { 0 },
-};
-
-#define ROLE_FIXED(more) "{\"token_num_uses\":0,\"token_bound_cidrs\":[]" more "}"
 static const struct {
     const char *space, *method;
     const struct setting *settings;
     enum err (*check)(struct call *c, json_t *document);
-    const char *fixed; /* fields that Terraform reads back, with their only supported values */
 } kinds[DOCUMENT_KINDS] = {
-    [DOCUMENT_POLICY] = { SPACE_POLICY, NULL, policy, policies_check, "{}" },
-    [DOCUMENT_APPROLE] = { "gateway/approle", "approle", approle, approle_check,
-                           ROLE_FIXED(",\"bind_secret_id\":true,\"secret_id_bound_cidrs\":[],"
-                                      "\"local_secret_ids\":false") },
-    [DOCUMENT_CERT] = { "gateway/cert", "cert", cert, cert_check,
-                        ROLE_FIXED(",\"allowed_names\":[],\"required_extensions\":[]") },
-    [DOCUMENT_JWT] = { "gateway/jwt", "jwt", jwt, jwt_check_role,
-                       ROLE_FIXED(",\"groups_claim\":\"\",\"clock_skew_leeway\":0,\"expiration_"
-                                  "leeway\":0,\"not_before_leeway\":0") },
-    [DOCUMENT_KUBERNETES] = { "gateway/kubernetes", "kubernetes", kubernetes, kubernetes_check_role,
-                              ROLE_FIXED("") },
-    [DOCUMENT_JWT_CONFIG] = { "gateway/jwt-config", "jwt", jwt_config, jwt_check_config, "{}" },
-    [DOCUMENT_KUBERNETES_CONFIG] = { "gateway/kubernetes-config", "kubernetes", kubernetes_config,
-                                     kubernetes_check_config, "{}" },
+    [DOCUMENT_POLICY] = { SPACE_POLICY, NULL, policy_settings, policies_check },
+    [DOCUMENT_APPROLE] = { "gateway/approle", "approle", approle_settings, approle_check },
+    [DOCUMENT_CERT] = { "gateway/cert", "cert", cert_settings, cert_check },
+    [DOCUMENT_JWT] = { "gateway/jwt", "jwt", jwt_settings, jwt_check_role },
+    [DOCUMENT_KUBERNETES] = { "gateway/kubernetes", "kubernetes", kubernetes_settings,
+                              kubernetes_check_role },
+    [DOCUMENT_JWT_CONFIG] = { "gateway/jwt-config", "jwt", jwt_config_settings, jwt_check_config },
+    [DOCUMENT_KUBERNETES_CONFIG] = { "gateway/kubernetes-config", "kubernetes",
+                                     kubernetes_config_settings, kubernetes_check_config },
 };
 
 const char *document_space(unsigned kind)
 {
     return kinds[kind].space;
+}
+
+static bool is_role(unsigned kind)
+{
+    return kind != DOCUMENT_POLICY && kind < DOCUMENT_JWT_CONFIG;
 }
 
 static const char *name_of(const struct call *c)
@@ -149,11 +62,17 @@ enum err document_names(struct call *c, unsigned kind, json_t *names)
 
 enum err document_read(struct call *c)
 {
+    /* The role id is readable only at role-id, under its own ACL. */
+    static const char *const hidden[] = {
+        "role_id", "instance",        "application", "token_reviewer_jwt", "oidc_client_secret",
+        "status",  "bound_cidr_list", "bound_cidrs", "num_uses",           NULL
+    };
     const unsigned kind = c->route->variant;
     json_auto_t *document = NULL;
-    json_auto_t *fixed = json_loads(kinds[kind].fixed, 0, NULL);
     if (kind == DOCUMENT_POLICY) {
         TRY(policies_select(c));
+    } else if (is_role(kind)) {
+        TRY(role_select(c, kind, &document));
     }
     const enum err e = document_get(c, kind, name_of(c), &document);
     if (e == ERR_NOTFOUND) {
@@ -161,13 +80,25 @@ enum err document_read(struct call *c)
     } else {
         TRY(e);
     }
+    if (kind == DOCUMENT_APPROLE) {
+        TRY(set_value(document, "bind_secret_id", json_boolean(approle_needs_secret(document))));
+    }
     TRY(settings_complete(kinds[kind].settings, document));
-    REQUIRE(json_object_update(document, fixed) == 0, ERR_NOMEM);
-    (void)json_object_del(document, "role_id"); /* readable only at role-id, under its own ACL */
-    (void)json_object_del(document, "instance");
-    (void)json_object_del(document, "application");
-    (void)json_object_del(document, "token_reviewer_jwt");
+    for (const char *const *name = hidden; *name != NULL; name++) {
+        (void)json_object_del(document, *name);
+    }
     return call_data(c, json_incref(document));
+}
+
+/* Where a route tells the two apart, neither of `create` and `update` includes the other. */
+static enum err check_capability(struct call *c, bool exists)
+{
+    if ((c->route->flags & ROUTE_CREATES) == 0 ||
+        (c->capabilities & (exists ? ACL_UPDATE : ACL_CREATE)) != 0) {
+        return ERR_OK;
+    }
+    return call_fail(c, 403, "permission denied: %s role requires the capability %s",
+                     exists ? "an existing" : "a new", exists ? "update" : "create");
 }
 
 static enum err write_once(struct call *c)
@@ -178,31 +109,38 @@ static enum err write_once(struct call *c)
         return call_fail(c, 400, "the role's name is too long");
     }
     struct ringkeep_record record = { kinds[kind].space, name, 0 };
-    json_auto_t *resolved = NULL;
     json_auto_t *document = json_object();
     const enum err e = store_read(c->api->store, &record, RINGKEEP_LINEARIZABLE, &document);
     if (e != ERR_NOTFOUND) {
         TRY(e);
     }
+    TRY(check_capability(c, e == ERR_OK));
+    json_auto_t *before = json_copy(document);
+    REQUIRE(before != NULL, ERR_NOMEM);
     if (kind >= DOCUMENT_JWT_CONFIG) {
         (void)json_object_clear(document);
     }
-    TRY(settings_apply(c, kinds[kind].settings, c->body, document));
+    TRY(settings_apply(c, c->route->settings, c->body, document));
     if (kind < DOCUMENT_JWT_CONFIG) {
         TRY(set_value(document, "name", json_string(name_of(c))));
     }
-    const json_t *policies = json_object_get(document, "token_policies");
-    if (list_has(policies, "root")) {
-        TRY(call_fail(c, 400, "a login cannot grant the root policy"));
-    } else {
-        TRY(policies_resolve(c, policies, &resolved));
+    if (is_role(kind)) {
+        TRY(role_check(c, document));
     }
     TRY(kinds[kind].check(c, document));
-    return store_write(c->api->store, &record, document);
+    if (kind != DOCUMENT_APPROLE) {
+        return store_write(c->api->store, &record, document);
+    }
+    TRY(role_id_prepare(c, before, document));
+    TRY(store_write(c->api->store, &record, document));
+    return role_id_release(c, before);
 }
 
 enum err document_write(struct call *c)
 {
+    if (is_role(c->route->variant)) {
+        TRY(role_select_for_change(c, c->route->variant));
+    }
     return store_retry(c, write_once);
 }
 
@@ -215,12 +153,25 @@ static enum err delete_one(struct call *c, const char *space, const char *name)
     return store_delete(c->api->store, space, full);
 }
 
+static enum err delete_document(struct call *c, unsigned kind, const char *name)
+{
+    json_auto_t *role = NULL;
+    const bool has_id = kind == DOCUMENT_APPROLE && document_get(c, kind, name, &role) == ERR_OK;
+    TRY(delete_one(c, kinds[kind].space, name));
+    if (has_id) {
+        return role_id_release(c, role);
+    }
+    return ERR_OK;
+}
+
 enum err document_delete(struct call *c)
 {
     if (c->route->variant == DOCUMENT_POLICY) {
         TRY(policies_check_deletion(c));
+    } else if (is_role(c->route->variant)) {
+        TRY(role_select_for_change(c, c->route->variant));
     }
-    return delete_one(c, kinds[c->route->variant].space, name_of(c));
+    return delete_document(c, c->route->variant, name_of(c));
 }
 
 static enum err delete_kind(struct call *c, unsigned kind)
@@ -228,7 +179,7 @@ static enum err delete_kind(struct call *c, unsigned kind)
     json_auto_t *names = json_array();
     TRY(document_names(c, kind, names));
     for (size_t i = 0; i < json_array_size(names); i++) {
-        TRY(delete_one(c, kinds[kind].space, text_at(names, i)));
+        TRY(delete_document(c, kind, text_at(names, i)));
     }
     return ERR_OK;
 }

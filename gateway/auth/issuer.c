@@ -22,7 +22,7 @@ enum err issuer_config(struct call *c, unsigned kind, json_t **out)
 
 enum err issuer_role(struct call *c, const char *name, json_t **out)
 {
-    const enum err e = document_get(c, c->route->variant, name, out);
+    const enum err e = role_load(c, c->route->variant, name, out);
     if (e != ERR_NOTFOUND) {
         return e;
     }
@@ -374,21 +374,23 @@ void issuer_refresh(struct call *c, const struct issuer *from)
 /* -- verifying -------------------------------------------------------------------------- */
 
 static enum err verify(const struct jwt_keys *keys,
-                       const char *name,
+                       const struct issuer *from,
+                       const char *discovered,
                        const char *token,
                        json_t **claims,
                        const char **why)
 {
-    return jwt_verify(keys, bytes_of_text(token), name[0] == '\0' ? NULL : name,
-                      clock_wall_s(clock_system()), claims, why);
+    const char *name = from->name[0] == '\0' ? discovered : from->name;
+    return jwt_verify_within(keys, bytes_of_text(token), name[0] == '\0' ? NULL : name,
+                             clock_wall_s(clock_system()), from->leeway, claims, why);
 }
 
 static enum err verify_fetched(
-    json_t *set, const char *name, const char *token, json_t **claims, const char **why)
+    json_t *set, const struct issuer *from, const char *token, json_t **claims, const char **why)
 {
     JWT_KEYS_SCOPED keys = { .count = 0 };
     (void)open_keys(set, &keys); /* an issuer may withdraw all of its keys */
-    return verify(&keys, name[0] == '\0' ? text_of(set, "issuer") : name, token, claims, why);
+    return verify(&keys, from, text_of(set, "issuer"), token, claims, why);
 }
 
 enum err issuer_verify(struct call *c,
@@ -400,16 +402,16 @@ enum err issuer_verify(struct call *c,
     KEY_SET_SCOPED s = { .value = NULL };
     const char *why = "";
     if (given->count > 0) {
-        if (verify(given, from->name, token, claims, &why) == ERR_OK) {
+        if (verify(given, from, "", token, claims, &why) == ERR_OK) {
             return ERR_OK;
         }
         return call_fail(c, 400, "%s", why);
     }
     TRY(refresh(c, from, &s, FOR_AGE));
-    enum err e = verify_fetched(s.value, from->name, token, claims, &why);
+    enum err e = verify_fetched(s.value, from, token, claims, &why);
     if (e == ERR_SIGNATURE_INVALID && !s.requested) {
         TRY(refresh(c, from, &s, FOR_UNKNOWN_KEY));
-        e = verify_fetched(s.value, from->name, token, claims, &why);
+        e = verify_fetched(s.value, from, token, claims, &why);
     }
     if (e == ERR_SIGNATURE_INVALID && s.value == NULL) {
         return call_fail(c, 503, "cannot get the issuer's keys; the gateway's log has the cause");

@@ -14,6 +14,7 @@ struct issuer {
     const char *ca_pem, *bearer; /* may be empty */
     const char *name;            /* the required `iss`; if empty, the discovered one or any */
     bool down;                   /* use the stored keys without a request */
+    struct jwt_leeway leeway;
 };
 
 enum err issuer_config(struct call *c, unsigned kind, json_t **out) MUST_USE;

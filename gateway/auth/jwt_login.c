@@ -45,18 +45,28 @@ enum err jwt_check_role(struct call *c, json_t *role)
 {
     const size_t bounds = json_array_size(json_object_get(role, "bound_audiences")) +
                           json_object_size(json_object_get(role, "bound_claims")) +
+                          json_array_size(json_object_get(role, "token_bound_cidrs")) +
                           strlen(text_of(role, "bound_subject"));
+    if (is_set(role, "groups_claim")) {
+        call_warn(
+            c,
+            "a JWT must have the groups_claim, but its groups add no policies: use token_policies");
+    }
     if (bounds > 0 && text_of(role, "user_claim")[0] != '\0') {
         return ERR_OK;
     }
     return call_fail(c, 400,
-                     "a role needs user_claim, and bound_audiences, bound_subject or bound_claims");
+                     "a role needs user_claim, and bound_audiences, bound_subject, bound_claims or "
+                     "token_bound_cidrs");
 }
 
-static enum err verify(struct call *c, const json_t *config, json_t **claims)
+static enum err verify(struct call *c, const json_t *config, const json_t *role, json_t **claims)
 {
     JWT_KEYS_SCOPED keys = { .count = 0 };
-    const struct issuer from = issuer_of(config);
+    struct issuer from = issuer_of(config);
+    from.leeway = (struct jwt_leeway){ .skew_s = (int64_t)number_of(role, "clock_skew_leeway"),
+                                       .expiry_s = (int64_t)number_of(role, "expiration_leeway"),
+                                       .start_s = (int64_t)number_of(role, "not_before_leeway") };
     json_auto_t *token = trimmed(bytes_of_text(text_of(c->body, "jwt")));
     json_auto_t *header = jwt_peek(text_or_empty(token), JWT_HEADER);
     TRY(issuer_given_keys(c, config, "jwt_validation_pubkeys", &keys));
@@ -74,7 +84,6 @@ enum err jwt_login(struct call *c)
     json_auto_t *role = NULL;
     json_auto_t *claims = NULL;
     TRY(issuer_config(c, DOCUMENT_JWT_CONFIG, &config));
-    TRY(verify(c, config, &claims));
     const char *name;
     if (is_set(c->body, "role")) {
         name = text_of(c->body, "role");
@@ -82,6 +91,7 @@ enum err jwt_login(struct call *c)
         name = text_of(config, "default_role");
     }
     TRY(issuer_role(c, name, &role));
+    TRY(verify(c, config, role, &claims));
     const char *user_claim = text_of(role, "user_claim"), *mismatch = claims_mismatch(role, claims);
     const char *who = json_string_value(claims_at(claims, user_claim));
     if (mismatch != NULL || who == NULL) {
@@ -89,5 +99,5 @@ enum err jwt_login(struct call *c)
                          mismatch != NULL ? mismatch : user_claim);
     }
     json_auto_t *details = claims_map(role, claims);
-    return token_grant(c, name, role, who, details);
+    return token_grant(c, role, who, details);
 }

@@ -280,5 +280,5 @@ enum err kubernetes_login(struct call *c)
     TRY(check_claims(c, &l, &details));
     TRY(prepare(c, &l));
     TRY(authenticate(c, &l));
-    return token_grant(c, text_of(c->body, "role"), l.role, text_of(l.claims, "sub"), details);
+    return token_grant(c, l.role, text_of(l.claims, "sub"), details);
 }

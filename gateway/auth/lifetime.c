@@ -18,12 +18,25 @@ uint64_t lifetime_shorter(uint64_t a_s, uint64_t b_s)
     return a_s;
 }
 
-const char *lifetime_refusal(const json_t *record, bool privileged)
+static uint64_t tuned(const json_t *method, const char *name)
+{
+    return number_of(json_object_get(method, "config"), name);
+}
+
+uint64_t lifetime_maximum(const json_t *method)
+{
+    return given_or(tuned(method, "max_lease_ttl"), LIMIT_GATEWAY_TOKEN_MAX_S);
+}
+
+const char *lifetime_refusal(const json_t *record, enum creator by)
 {
     const bool no_expiry = flag_of(record, "no_expiry"),
                periodic = number_of(record, "period") != 0;
-    if (!privileged && (no_expiry || periodic || flag_of(record, "no_parent"))) {
-        return "period, no_parent and no_expiry require root or sudo";
+    if (by == CREATOR_PLAIN && (periodic || flag_of(record, "no_parent"))) {
+        return "period and no_parent require root or sudo";
+    }
+    if (by != CREATOR_ROOT && no_expiry) {
+        return "no_expiry requires root";
     }
     if (no_expiry && (periodic || number_of(record, "ttl") != 0)) {
         return "no_expiry excludes ttl and period";
@@ -31,17 +44,24 @@ const char *lifetime_refusal(const json_t *record, bool privileged)
     return NULL;
 }
 
-enum err lifetime_choose(json_t *record, bool privileged)
+enum err lifetime_choose(json_t *record, const json_t *method, enum creator by)
 {
-    const uint64_t ttl = given_or(number_of(record, "ttl"), LIMIT_GATEWAY_TOKEN_MAX_S);
+    const uint64_t wanted = number_of(record, "ttl");
+    uint64_t max_ttl = lifetime_maximum(method);
     if (flag_of(record, "no_expiry")) {
         return ERR_OK;
     }
-    TRY(set_number(record, "ttl", ttl));
-    if (privileged && ttl > LIMIT_GATEWAY_TOKEN_MAX_S) {
-        return set_number(record, "max_ttl", ttl);
+    const bool exempt = by == CREATOR_ROOT && tuned(method, "max_lease_ttl") == 0;
+    if (exempt && wanted > max_ttl) {
+        max_ttl = wanted;
     }
-    return set_number(record, "max_ttl", LIMIT_GATEWAY_TOKEN_MAX_S);
+    if (!exempt && number_of(record, "period") > max_ttl) {
+        TRY(set_number(record, "period", max_ttl));
+    }
+    TRY(set_number(
+        record, "ttl",
+        given_or(wanted, given_or(tuned(method, "default_lease_ttl"), LIMIT_GATEWAY_TOKEN_MAX_S))));
+    return set_number(record, "max_ttl", max_ttl);
 }
 
 enum err lifetime_follow_role(json_t *record,
@@ -49,15 +69,20 @@ enum err lifetime_follow_role(json_t *record,
                               const json_t *method,
                               uint64_t *lease_s)
 {
-    const json_t *tuning = json_object_get(method, "config");
-    const uint64_t max_ttl =
-        lifetime_shorter(number_of(role, "token_max_ttl"), number_of(tuning, "max_lease_ttl"));
+    uint64_t max_ttl =
+        lifetime_shorter(number_of(role, "token_max_ttl"), tuned(method, "max_lease_ttl"));
+    /* Up to 0.5.0, a role could exceed the default maximum. Tokens from then keep their lifetime.
+     */
+    if (number_of(record, "created") == 0 || flag_of(record, "capped")) {
+        TRY(set_value(record, "capped", json_true()));
+        max_ttl = lifetime_shorter(max_ttl, lifetime_maximum(method));
+    }
     uint64_t period = number_of(role, "token_period");
     if (period != 0) {
         period = lifetime_shorter(period, max_ttl);
     }
     *lease_s = given_or(number_of(role, "token_ttl"),
-                        given_or(number_of(tuning, "default_lease_ttl"), LIMIT_GATEWAY_TOKEN_S));
+                        given_or(tuned(method, "default_lease_ttl"), LIMIT_GATEWAY_TOKEN_S));
     TRY(set_number(record, "max_ttl", given_or(max_ttl, LIMIT_GATEWAY_TOKEN_MAX_S)));
     TRY(set_number(record, "period", period));
     return set_number(record, "explicit_max_ttl",

@@ -8,11 +8,14 @@
 #include "gateway/api/json_values.h"
 
 uint64_t lifetime_shorter(uint64_t a_s, uint64_t b_s);
-/* Returns why a parent may not ask for the lifetime in this new record, or NULL. `privileged` means
- * root or sudo. */
-const char *lifetime_refusal(const json_t *record, bool privileged);
-/* Gives a token that a parent creates its default lease and its maximum. */
-enum err lifetime_choose(json_t *record, bool privileged) MUST_USE;
+/* Returns the longest lifetime that a login method, or auth/token, allows. */
+uint64_t lifetime_maximum(const json_t *method);
+enum creator { CREATOR_PLAIN, CREATOR_SUDO, CREATOR_ROOT };
+/* Returns why a parent may not ask for the lifetime in this new record, or NULL. */
+const char *lifetime_refusal(const json_t *record, enum creator by);
+/* Gives a token that a parent creates its default lease and its maximum. Only root may exceed the
+ * default maximum. */
+enum err lifetime_choose(json_t *record, const json_t *method, enum creator by) MUST_USE;
 /* Gives a login's token the current limits of its role and method, and returns their default lease.
  * An explicit maximum is never raised. */
 enum err lifetime_follow_role(json_t *record,

@@ -3,33 +3,12 @@
  * record only for their settings. A login method at another path gets a random `scope`, so that
  * nothing of a disabled method works for a later one at that path. */
 #include "base/random.h"
-#include "gateway/auth/auth.h"
+#include "gateway/auth/tables.h"
 
 #define LOGIN_PREFIX "auth/"
 #define SCOPE_SIZE 8u
 
 static const char *const types[] = { "approle", "cert", "jwt", "kubernetes", "token", NULL };
-
-/* Only the lease times of a login method have an effect. The rest is kept for Terraform to read. */
-static const struct setting mount_settings[] = {
-    { "type", SETTING_TEXT, NULL },
-    { "description", SETTING_TEXT, NULL },
-    { "options", SETTING_MAP, NULL },
-    { "local", SETTING_FLAG, NULL },
-    { "seal_wrap", SETTING_FLAG, NULL },
-    { "external_entropy_access", SETTING_FLAG, NULL },
-    { 0 },
-};
-static const struct setting tuning_settings[] = {
-    { "default_lease_ttl", SETTING_DURATION, NULL },
-    { "max_lease_ttl", SETTING_DURATION, NULL },
-    { "force_no_cache", SETTING_FLAG, NULL },
-    { "token_type", SETTING_CHOICE, "|default-service|service|" },
-    { "listing_visibility", SETTING_CHOICE, "||hidden|unauth|" },
-    { "audit_non_hmac_request_keys", SETTING_LIST, NULL },
-    { "audit_non_hmac_response_keys", SETTING_LIST, NULL },
-    { 0 },
-};
 
 bool method_is_type(const char *name)
 {
@@ -224,35 +203,22 @@ enum err mounts_read_tuning(struct call *c)
 
 static enum err apply_tuning(struct call *c, json_t *given, json_t *mount)
 {
-    json_auto_t *rest = json_copy(given);
-    json_auto_t *outer =
-        json_pack("{sO* sO*}", "description", json_object_get(given, "description"), "options",
-                  json_object_get(given, "options"));
+    static const char *const outer[] = { "description", "options", NULL };
     json_t *tuning = json_object_get(mount, "config");
-    if (outer == NULL || (rest == NULL && given != NULL)) {
-        return ERR_NOMEM;
+    TRY(settings_apply(c, tune_settings, given, tuning));
+    for (const char *const *name = outer; *name != NULL; name++) {
+        json_t *value = json_object_get(tuning, *name);
+        if (value != NULL) {
+            TRY(set_value(mount, *name, json_incref(value)));
+            (void)json_object_del(tuning, *name);
+        }
     }
-    (void)json_object_del(rest, "description");
-    (void)json_object_del(rest, "options");
-    TRY(settings_apply(c, mount_settings, outer, mount));
-    TRY(settings_apply(c, tuning_settings, rest, tuning));
     const uint64_t ttl = number_of(tuning, "default_lease_ttl"),
                    max_ttl = number_of(tuning, "max_lease_ttl");
-    if (ttl + max_ttl != 0 && strcmp(text_of(mount, "type"), "token") == 0) {
-        return call_fail(c, 400, "auth/token has fixed lease times: give each token a ttl instead");
-    }
     if (max_ttl != 0 && ttl > max_ttl) {
         return call_fail(c, 400, "default_lease_ttl exceeds max_lease_ttl");
     }
     return ERR_OK;
-}
-
-static enum err require_sudo(struct call *c)
-{
-    if ((c->capabilities & ACL_SUDO) != 0) {
-        return ERR_OK;
-    }
-    return call_fail(c, 403, "permission denied: changing a login method requires sudo");
 }
 
 /* Writes only what is new or changed, so that a setup script also runs on a `cu` mount. */
@@ -262,10 +228,6 @@ static enum err update(struct call *c, const struct entry *e, json_t *settings, 
     json_auto_t *before = json_deep_copy(e->value);
     TRY(settings_apply(c, mount_settings, settings, e->value));
     TRY(apply_tuning(c, tuning, e->value));
-    if (gateway_is_within(c->request->path, API_PREFIX "sys/auth") &&
-        !json_equal(json_object_get(before, "config"), json_object_get(e->value, "config"))) {
-        TRY(require_sudo(c));
-    }
     if (json_equal(before, e->value) && (e->revision != 0 || !is_set(e->value, "scope"))) {
         return ERR_OK;
     }
@@ -291,7 +253,6 @@ static enum err new_method(struct call *c, const char *type, json_t **out)
     json_auto_t *paths = json_array();
     uint8_t scope[SCOPE_SIZE];
     char hex[2 * SCOPE_SIZE + 1];
-    TRY(require_sudo(c));
     if (!method_is_type(type) || strcmp(type, "token") == 0) {
         return call_fail(c, 400, "type must be approle, cert, jwt or kubernetes");
     }
@@ -331,13 +292,8 @@ static enum err enable_once(struct call *c)
     } else {
         TRY(e);
     }
-    /* Restrictions are in `config`, so unknown fields outside it are ignored. */
-    for (const struct setting *s = mount_settings; s->name != NULL; s++) {
-        json_t *value = json_object_get(c->body, s->name);
-        if (value != NULL) {
-            TRY(set_value(settings, s->name, json_incref(value)));
-        }
-    }
+    TRY(settings_apply(c, enable_settings, c->body, settings));
+    (void)json_object_del(settings, "config");
     return update(c, &entry, settings, json_object_get(c->body, "config"));
 }
 
@@ -365,7 +321,6 @@ static enum err release_transit(struct call *c)
 
 static enum err release_method(struct call *c, json_t *method)
 {
-    TRY(require_sudo(c));
     if (strcmp(c->argument[0], "token") == 0) {
         return call_fail(c, 400, "auth/token cannot be disabled");
     }

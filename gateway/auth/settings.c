@@ -33,7 +33,7 @@ bool is_set(const json_t *object, const char *name)
     return json_string_length(value) + json_array_size(value) + json_object_size(value) > 0;
 }
 
-json_t *trimmed(struct bytes text)
+struct bytes without_space(struct bytes text)
 {
     while (text.size > 0 && isspace(text.data[text.size - 1])) {
         text.size--;
@@ -41,6 +41,12 @@ json_t *trimmed(struct bytes text)
     while (text.size > 0 && isspace(text.data[0])) {
         text = bytes_of(text.data + 1, text.size - 1);
     }
+    return text;
+}
+
+json_t *trimmed(struct bytes text)
+{
+    text = without_space(text);
     return json_stringn(text.size == 0 ? "" : (const char *)text.data, text.size);
 }
 
@@ -99,6 +105,9 @@ static json_t *convert(const struct setting *s, json_t *value)
     bool flag = false;
     switch (s->kind) {
         case SETTING_TEXT:
+            if (json_is_integer(value)) {
+                return json_string(word);
+            }
             if (!json_is_string(value)) {
                 return NULL;
             }
@@ -118,6 +127,11 @@ static json_t *convert(const struct setting *s, json_t *value)
                 return NULL;
             }
             return json_integer((json_int_t)seconds);
+        case SETTING_LEEWAY:
+            if (!duration_parse(word + (word[0] == '-'), &seconds)) {
+                return NULL;
+            }
+            return json_integer(word[0] == '-' ? -(json_int_t)seconds : (json_int_t)seconds);
         case SETTING_LIST: return list_from(value);
         case SETTING_MAP:
             if (!json_is_object(value)) {
@@ -145,7 +159,7 @@ static enum err apply(
 {
     static const char *const expected[] = {
         "a string",          "true or false", "an integer", "seconds or a duration such as 1h",
-        "a list of strings", "an object",     "one of "
+        "a list of strings", "an object",     "one of ",    "seconds, a duration such as 1m, or -1"
     };
     char buffer[FIELD_WORD];
     json_t *value = json_object_get(given, name);
@@ -155,8 +169,8 @@ static enum err apply(
            (s->other == NULL || strcmp(s->other, name) != 0)) {
         s++;
     }
-    if (s->name == NULL) {
-        if (empty) {
+    if (s->name == NULL || s->use == SETTING_REFUSED) {
+        if (empty || s->use == SETTING_IGNORED) {
             return ERR_OK;
         }
         return call_fail(c, 400, "the field '%.64s' is not supported", name);
@@ -195,12 +209,27 @@ enum err settings_apply(struct call *c, const struct setting *table, json_t *giv
     return ERR_OK;
 }
 
+enum err settings_screen(struct call *c)
+{
+    const struct setting *last = c->route->settings;
+    while (last != NULL && last->name != NULL) {
+        last++;
+    }
+    if (last == NULL || last->use != SETTING_IGNORED) {
+        return ERR_OK;
+    }
+    json_auto_t *given = c->body;
+    c->body = json_object();
+    return settings_apply(c, c->route->settings, given, c->body);
+}
+
 static json_t *default_of(const struct setting *s)
 {
     switch (s->kind) {
         case SETTING_TEXT: return json_string("");
         case SETTING_FLAG: return json_false();
         case SETTING_NUMBER:
+        case SETTING_LEEWAY:
         case SETTING_DURATION: return json_integer(0);
         case SETTING_LIST: return json_array();
         case SETTING_MAP: return json_object();

@@ -23,7 +23,7 @@ enum err store_read(struct gateway_mount *m,
     TRY((enum err)ringkeep_record_get(m->client, m->keyring_id, r, flags, &value));
     json_auto_t *stored = json_loadb((const char *)value.data, value.size, 0, NULL);
     /* A later release's document may have restrictions that this one would overlook. */
-    if (number_of(stored, "format") != 1 && number_of(stored, "format") != 2) {
+    if (number_of(stored, "format") < 1 || number_of(stored, "format") > 3) {
         return ERR_VERSION;
     }
     (void)json_object_del(stored, "format");
@@ -32,9 +32,29 @@ enum err store_read(struct gateway_mount *m,
     return ERR_OK;
 }
 
-/* Format 2 keeps gateways of 0.4.0 from using a document whose restrictions they would overlook. */
+/* A format keeps older gateways from using a document whose restrictions they would overlook. */
 static unsigned format_of(const json_t *value)
 {
+    static const char *const marks_3[] = { "allowed_names",
+                                           "bound_cidrs",
+                                           "cidr_list",
+                                           "clock_skew_leeway",
+                                           "groups_claim",
+                                           "not_before_leeway",
+                                           "num_uses",
+                                           "secret_id_bound_cidrs",
+                                           "token_bound_cidrs",
+                                           "token_num_uses",
+                                           "token_strictly_bind_ip",
+                                           NULL };
+    for (const char *const *name = marks_3; *name != NULL; name++) {
+        if (is_set(value, *name) || number_of(value, *name) != 0 || flag_of(value, *name)) {
+            return 3;
+        }
+    }
+    if (token_is_batch(value)) {
+        return 3;
+    }
     if (is_set(value, "scope") || is_set(value, "jwt_supported_algs") ||
         is_set(value, "token_reviewer_jwt") || is_set(value, "kubernetes_ca_cert")) {
         return 2;
@@ -164,21 +184,46 @@ enum err credential_issue(struct gateway_mount *m,
                           struct credential *out)
 {
     SECRET_SCOPED secret = { 0 };
-    uint8_t hash[DIGEST_SIZE];
-    char hex[2 * DIGEST_SIZE + 1];
     TRY(secret_alloc(&secret, SECRET_SIZE));
     TRY(crypt_random(secret.data, secret.size));
     memcpy(out->text, PREFIX, sizeof(PREFIX));
     (void)hex_from(secret_bytes(&secret), out->text + strlen(PREFIX));
-    credential_hash(out->text, hash, out->accessor);
+    return credential_store(m, space, record, out->text, out->accessor);
+}
+
+enum err credential_store(struct gateway_mount *m,
+                          const char *space,
+                          json_t *record,
+                          const char *text,
+                          char accessor[ACCESSOR_TEXT])
+{
+    uint8_t hash[DIGEST_SIZE];
+    char hex[2 * DIGEST_SIZE + 1];
+    credential_hash(text, hash, accessor);
     TRY(set_value(record, "hash", json_string(hex_from(bytes_of(hash, DIGEST_SIZE), hex))));
     if (text_of(record, "owner")[0] == '\0') {
-        TRY(set_value(record, "owner", json_string(out->accessor)));
+        TRY(set_value(record, "owner", json_string(accessor)));
     }
     REQUIRE(issued[slot_of(record)] < LIMIT_GATEWAY_CREDENTIALS, ERR_FULL);
-    TRY(store_write(m, &(struct ringkeep_record){ space, out->accessor, 0 }, record));
+    TRY(store_write(m, &(struct ringkeep_record){ space, accessor, 0 }, record));
     issued[slot_of(record)]++;
     return ERR_OK;
+}
+
+enum err credential_spend(struct gateway_mount *m,
+                          struct ringkeep_record *r,
+                          json_t *record,
+                          const char *field)
+{
+    const uint64_t uses = number_of(record, field);
+    if (uses == 0) {
+        return ERR_OK;
+    }
+    TRY(set_number(record, field, uses - 1));
+    if (uses == 1) {
+        return (enum err)ringkeep_record_delete(m->client, m->keyring_id, r);
+    }
+    return store_write(m, r, record);
 }
 
 enum err credential_select(struct call *c, const char *field, enum credential_naming by)

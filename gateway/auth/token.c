@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "gateway/auth/auth.h"
 #include "gateway/auth/lifetime.h"
+#include "gateway/auth/networks.h"
 #include "gateway/limits.h"
 
 enum err token_expiry(struct gateway_mount *m,
@@ -54,6 +55,7 @@ static enum err find_valid(struct gateway_mount *m,
 static void drop_token(struct cached *value)
 {
     buf_drop(&((struct token *)value)->acl.rules);
+    json_decref(((struct token *)value)->networks);
     free(value);
 }
 
@@ -70,6 +72,8 @@ enum err token_load(struct gateway_mount *m, const char *accessor, struct cached
     TRY(hex_to(text_of(record, "hash"), t->hash, DIGEST_SIZE));
     (void)snprintf(t->accessor, sizeof(t->accessor), "%s", accessor);
     (void)snprintf(t->name, sizeof(t->name), "%s", text_of(record, "display_name"));
+    t->counted = number_of(record, "num_uses") != 0;
+    t->networks = json_incref(json_object_get(record, "bound_cidrs"));
     t->share = credential_share(text_of(record, "owner"));
     const json_t *policies = json_object_get(record, "policies");
     t->root = list_has(policies, "root");
@@ -77,6 +81,37 @@ enum err token_load(struct gateway_mount *m, const char *accessor, struct cached
         TRY(policies_load(m, text_at(policies, i), &t->acl));
     }
     return ERR_OK;
+}
+
+static enum err check_known(struct call *c, enum err e)
+{
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    return call_fail(c, 403, "permission denied: bad token");
+}
+
+static enum err spend_once(struct call *c)
+{
+    struct ringkeep_record r = { SPACE_TOKEN, c->token->accessor, 0 };
+    TRY(store_read(c->api->store, &r, RINGKEEP_LINEARIZABLE, &c->counted));
+    return credential_spend(c->api->store, &r, c->counted, "num_uses");
+}
+
+enum err token_spend(struct call *c)
+{
+    return check_known(c, store_retry(c, spend_once));
+}
+
+bool token_is_batch(const json_t *document)
+{
+    const char *type = text_of(document, "token_type");
+    return strcmp(type, "batch") == 0 || strcmp(type, "default-batch") == 0;
+}
+
+static const char *type_of(const json_t *record)
+{
+    return token_is_batch(record) ? "batch" : "service";
 }
 
 /* -- issuing ---------------------------------------------------------------------------- */
@@ -93,12 +128,12 @@ static json_t *auth_of(const struct call *c,
                        uint64_t lease_s)
 {
     json_t *policies = json_object_get(record, "policies");
-    return json_pack("{ss ss sO sO sO? sI sb sb ss ss}", "client_token", token, "accessor",
+    return json_pack("{ss ss sO sO sO? sI sb sb ss ss sI}", "client_token", token, "accessor",
                      c->subject, "policies", policies, "token_policies", policies, "metadata",
                      json_object_get(record, "meta"), "lease_duration", (json_int_t)lease_s,
                      "renewable", flag_of(record, "renewable"), "orphan",
                      json_object_get(record, "ancestors") == NULL, "entity_id", "", "token_type",
-                     "service");
+                     type_of(record), "num_uses", (json_int_t)number_of(record, "num_uses"));
 }
 
 static enum err issue_and_answer(struct call *c, json_t *record, bool with_default)
@@ -109,6 +144,7 @@ static enum err issue_and_answer(struct call *c, json_t *record, bool with_defau
         json_array_append_new(policies, json_string("default")) != 0) {
         return ERR_NOMEM;
     }
+    const uint64_t wanted = number_of(record, number_of(record, "period") != 0 ? "period" : "ttl");
     const enum err e = issue(c->api->store, record, &token);
     if (e == ERR_FULL) {
         TRY(call_fail(c, 429,
@@ -119,6 +155,12 @@ static enum err issue_and_answer(struct call *c, json_t *record, bool with_defau
     }
     memcpy(c->subject, token.accessor, ACCESSOR_TEXT);
     (void)snprintf(c->subject_name, sizeof(c->subject_name), "%s", text_of(record, "display_name"));
+    if (wanted > number_of(record, "ttl") && wanted > LIMIT_GATEWAY_TOKEN_MAX_S) {
+        call_warn(
+            c,
+            "the TTL was shortened to the maximum of %llu seconds; see the method's max_lease_ttl",
+            (unsigned long long)number_of(record, "ttl"));
+    }
     if (json_object_get(record, "ancestors") != NULL && c->token->expires_s != 0) {
         call_warn(c, "this token expires with its parent; auth/token/create-orphan issues an "
                      "independent one");
@@ -133,9 +175,34 @@ enum err token_issue_root(struct gateway_mount *m, uint64_t ttl_s, struct creden
     return issue(m, record, out);
 }
 
-enum err token_grant(
-    struct call *c, const char *role_name, const json_t *role, const char *who, json_t *details)
+static enum err make_batch(json_t *record)
 {
+    TRY(set_value(record, "token_type", json_string("batch")));
+    return set_value(record, "renewable", json_false());
+}
+
+static enum err restrict_by_role(struct call *c, json_t *record, const json_t *role)
+{
+    const bool strict = flag_of(role, "token_strictly_bind_ip");
+    /* As in Vault, only an AppRole login can get a token for another host. */
+    if (strict || c->route->variant != DOCUMENT_APPROLE) {
+        TRY(role_check_address(c, role, "token_bound_cidrs", 403));
+    }
+    if (strict) {
+        TRY(set_value(record, "bound_cidrs", networks_of_address(c->request->address)));
+    } else if (is_set(role, "token_bound_cidrs")) {
+        TRY(set_value(record, "bound_cidrs",
+                      json_incref(json_object_get(role, "token_bound_cidrs"))));
+    }
+    if (token_is_batch(role)) {
+        TRY(make_batch(record));
+    }
+    return set_number(record, "num_uses", number_of(role, "token_num_uses"));
+}
+
+enum err token_grant(struct call *c, const json_t *role, const char *who, json_t *details)
+{
+    const char *role_name = text_of(role, "name");
     json_auto_t *policies = NULL;
     uint64_t lease = 0;
     TRY(policies_resolve(c, json_object_get(role, "token_policies"), &policies));
@@ -147,6 +214,7 @@ enum err token_grant(
                   role_name, "identity", who, "policies", policies);
     (void)json_object_update_missing(json_object_get(record, "meta"), details);
     TRY(method_bind(c, record));
+    TRY(restrict_by_role(c, record, role));
     TRY(lifetime_follow_role(record, role, c->method, &lease));
     TRY(set_number(record, "ttl", lease));
     return issue_and_answer(c, record, !flag_of(role, "token_no_default_policy"));
@@ -178,43 +246,62 @@ static enum err link_to_parent(struct call *c, json_t *record, const json_t *par
     if (json_array_size(older) >= LIMIT_GATEWAY_ANCESTORS) {
         return call_fail(c, 400, "a token has at most %u ancestors", LIMIT_GATEWAY_ANCESTORS);
     }
+    if (is_set(parent, "bound_cidrs")) {
+        TRY(set_value(record, "bound_cidrs", json_incref(json_object_get(parent, "bound_cidrs"))));
+    }
     TRY(set_value(record, "ancestors", json_pack("[s]", c->token->accessor)));
     REQUIRE(older == NULL || json_array_extend(json_object_get(record, "ancestors"), older) == 0,
             ERR_NOMEM);
     return ERR_OK;
 }
 
-static enum err check_known(struct call *c, enum err e)
+static enum creator creator_of(const struct call *c)
 {
-    if (e != ERR_NOTFOUND) {
-        return e;
+    if (c->token->root) {
+        return CREATOR_ROOT;
     }
-    return call_fail(c, 403, "permission denied: bad token");
+    return (c->capabilities & ACL_SUDO) != 0 ? CREATOR_SUDO : CREATOR_PLAIN;
+}
+
+static enum err choose_lifetime(struct call *c, json_t *record)
+{
+    json_auto_t *method = NULL;
+    const char *refusal = lifetime_refusal(record, creator_of(c));
+    if (refusal != NULL) {
+        return call_fail(c, 400, "%s", refusal);
+    }
+    if (strcmp(text_of(record, "type"), "batch") == 0) {
+        if (number_of(record, "period") + number_of(record, "num_uses") +
+                    number_of(record, "explicit_max_ttl") !=
+                0 ||
+            list_has(json_object_get(record, "policies"), "root")) {
+            return call_fail(
+                c, 400,
+                "a batch token cannot have period, num_uses, explicit_max_ttl or the root policy");
+        }
+        TRY(make_batch(record));
+    }
+    TRY(method_get(c->api->store, "token", RINGKEEP_LINEARIZABLE, &method));
+    return lifetime_choose(record, method, creator_of(c));
 }
 
 enum err token_create(struct call *c)
 {
-    static const struct setting settings[] = {
-        { "policies", SETTING_LIST, NULL },      { "display_name", SETTING_TEXT, NULL },
-        { "meta", SETTING_MAP, NULL },           { "ttl", SETTING_DURATION, "lease" },
-        { "period", SETTING_DURATION, NULL },    { "explicit_max_ttl", SETTING_DURATION, NULL },
-        { "renewable", SETTING_FLAG, NULL },     { "no_parent", SETTING_FLAG, NULL },
-        { "no_expiry", SETTING_FLAG, NULL },     { "no_default_policy", SETTING_FLAG, NULL },
-        { "type", SETTING_CHOICE, "|service|" }, { 0 },
-    };
     json_auto_t *record = json_object();
     json_auto_t *parent = NULL;
     struct ringkeep_record r = { SPACE_TOKEN, c->token->accessor, 0 };
     uint64_t expires = 0;
     const bool privileged = (c->capabilities & ACL_SUDO) != 0;
-    TRY(settings_apply(c, settings, c->body, record));
-    TRY(check_known(c, read_valid(c->api->store, &r, RINGKEEP_LINEARIZABLE, &parent, &expires)));
-    TRY(choose_policies(c, record, json_object_get(parent, "policies")));
-    const char *refusal = lifetime_refusal(record, privileged);
-    if (refusal != NULL) {
-        return call_fail(c, 400, "%s", refusal);
+    TRY(settings_apply(c, c->route->settings, c->body, record));
+    if (c->token->counted) {
+        return call_fail(c, 400, "a token with num_uses cannot create tokens");
     }
-    TRY(lifetime_choose(record, privileged));
+    TRY(check_known(c, read_valid(c->api->store, &r, RINGKEEP_LINEARIZABLE, &parent, &expires)));
+    if (token_is_batch(parent)) {
+        return call_fail(c, 400, "a batch token cannot create tokens");
+    }
+    TRY(choose_policies(c, record, json_object_get(parent, "policies")));
+    TRY(choose_lifetime(c, record));
     /* The prefix keeps a chosen name from passing for a login's in the access log. */
     const char *name = text_of(record, "display_name");
     json_t *display_name = name[0] == '\0' ? json_string("token") : json_sprintf("token-%s", name);
@@ -248,6 +335,12 @@ static const char *selected_text(const struct call *c)
     return text_of(c->body, "token");
 }
 
+/* A token's last use has deleted its record before the handler runs. */
+static bool selects_counted(const struct call *c)
+{
+    return c->counted != NULL && strcmp(c->subject, c->token->accessor) == 0;
+}
+
 enum err token_lookup(struct call *c)
 {
     json_auto_t *t = NULL;
@@ -255,21 +348,27 @@ enum err token_lookup(struct call *c)
     uint64_t expires = 0;
     const uint64_t now = clock_wall_s(clock_system());
     TRY(select_token(c));
-    TRY(check_known(c, find_valid(c->api->store, c->subject, &t, &expires)));
-    return call_data(c, json_pack("{ss ss ss sO sO? sb sb sI sI sI sI sI ss ss? si ss ss}", "id",
-                                  selected_text(c), "accessor", c->subject, "display_name",
-                                  text_of(t, "display_name"), "policies",
-                                  json_object_get(t, "policies"), "meta",
-                                  json_object_get(t, "meta"), "renewable", flag_of(t, "renewable"),
-                                  "orphan", json_object_get(t, "ancestors") == NULL, "ttl",
-                                  (json_int_t)(expires > now ? expires - now : 0), "creation_ttl",
-                                  (json_int_t)number_of(t, "ttl"), "explicit_max_ttl",
-                                  (json_int_t)number_of(t, "explicit_max_ttl"), "period",
-                                  (json_int_t)number_of(t, "period"), "creation_time",
-                                  (json_int_t)number_of(t, "created"), "issue_time",
-                                  time_text(number_of(t, "created"), issued), "expire_time",
-                                  expires == 0 ? NULL : time_text(expires, expiry), "num_uses", 0,
-                                  "type", "service", "entity_id", ""));
+    if (selects_counted(c)) {
+        t = json_incref(c->counted);
+        expires = c->token->expires_s;
+    } else {
+        TRY(check_known(c, find_valid(c->api->store, c->subject, &t, &expires)));
+    }
+    return call_data(
+        c, json_pack("{ss ss ss sO sO? sb sb sI sI sI sI sI ss ss? sI ss ss sO*}", "id",
+                     selected_text(c), "accessor", c->subject, "display_name",
+                     text_of(t, "display_name"), "policies", json_object_get(t, "policies"), "meta",
+                     json_object_get(t, "meta"), "renewable", flag_of(t, "renewable"), "orphan",
+                     json_object_get(t, "ancestors") == NULL, "ttl",
+                     (json_int_t)(expires > now ? expires - now : 0), "creation_ttl",
+                     (json_int_t)number_of(t, "ttl"), "explicit_max_ttl",
+                     (json_int_t)number_of(t, "explicit_max_ttl"), "period",
+                     (json_int_t)number_of(t, "period"), "creation_time",
+                     (json_int_t)number_of(t, "created"), "issue_time",
+                     time_text(number_of(t, "created"), issued), "expire_time",
+                     expires == 0 ? NULL : time_text(expires, expiry), "num_uses",
+                     (json_int_t)number_of(t, "num_uses"), "type", type_of(t), "entity_id", "",
+                     "bound_cidrs", json_object_get(t, "bound_cidrs")));
 }
 
 static json_t *capabilities_at(const struct token *t, const char *path)
@@ -313,16 +412,13 @@ static enum err report_capabilities(struct call *c, const struct token *t, const
 
 enum err token_capabilities(struct call *c)
 {
-    static const struct setting settings[] = {
-        { "paths", SETTING_LIST, "path" },
-        { "token", SETTING_TEXT, NULL },
-        { "accessor", SETTING_TEXT, NULL },
-        { 0 },
-    };
     json_auto_t *request = json_object();
     struct cached *loaded = NULL;
-    TRY(settings_apply(c, settings, c->body, request));
+    TRY(settings_apply(c, c->route->settings, c->body, request));
     TRY(select_token(c));
+    if (selects_counted(c)) {
+        return report_capabilities(c, c->token, json_object_get(request, "paths"));
+    }
     enum err e = token_load(c->api->store, c->subject, &loaded);
     if (e == ERR_OK) {
         e = report_capabilities(c, (struct token *)loaded, json_object_get(request, "paths"));
@@ -375,17 +471,11 @@ static enum err follow_role(struct call *c, json_t *record, uint64_t *lease_s)
 
 static enum err renew_once(struct call *c)
 {
-    static const struct setting settings[] = {
-        { "increment", SETTING_DURATION, NULL },
-        { "token", SETTING_TEXT, NULL },
-        { "accessor", SETTING_TEXT, NULL },
-        { 0 },
-    };
     json_auto_t *request = json_object();
     json_auto_t *record = NULL;
     struct ringkeep_record r = { SPACE_TOKEN, c->subject, 0 };
     uint64_t expires = 0;
-    TRY(settings_apply(c, settings, c->body, request));
+    TRY(settings_apply(c, c->route->settings, c->body, request));
     TRY(check_known(c, read_valid(c->api->store, &r, RINGKEEP_LINEARIZABLE, &record, &expires)));
     if (!flag_of(record, "renewable")) {
         return call_fail(c, 400, "lease is not renewable");

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The routes of the API (docs/reference/transit-api.md). Each resource has exactly one spelling, so
  * that a policy's `deny` cannot be evaded with extra slashes. */
-#include "gateway/auth/auth.h"
+#include "gateway/auth/tables.h"
 #include "gateway/transit/transit.h"
 
 #define USES (ROUTE_ON_LOOP | ROUTE_BULK)
@@ -44,17 +44,19 @@ static const struct route below_mount[] = {
 };
 
 /* clang-format off */
-#define DOCUMENT(path, name, kind, table)                                                          \
+#define DOCUMENT(path, name, kind, table, flags)                                                   \
     { path, name "-read", document_read, ACL_READ, 0, kind, NO_FIELDS },                           \
-    { path, name "-write", document_write, ACL_UPDATE, ROUTE_CHANGES, kind, .settings = (table) }, \
+    { path, name "-write", document_write, ACL_UPDATE, ROUTE_CHANGES | (flags), kind,              \
+      .settings = (table) },                                                                       \
     { path, name "-delete", document_delete, ACL_DELETE, ROUTE_CHANGES, kind, NO_FIELDS }
-#define DOCUMENTS(path, name, kind, table)                                                         \
+#define DOCUMENTS(path, name, kind, table, flags)                                                  \
     { path, name "-list", document_list, ACL_LIST, 0, kind, NO_FIELDS },                           \
-    DOCUMENT(path "/+", name, kind, table)
-#define MOUNT(path, name, kind)                                                                    \
-    { path "/#/tune", name "-read", mounts_read_tuning, ACL_READ, 0, kind, NO_FIELDS },            \
-    { path "/#/tune", name "-tune", mounts_tune, ACL_UPDATE, 0, kind, NO_FIELDS },                 \
-    { path "/#", name "-read", mounts_read, ACL_READ, 0, kind, NO_FIELDS }
+    DOCUMENT(path "/+", name, kind, table, flags)
+#define MOUNT(path, name, kind, flags)                                                             \
+    { path "/#/tune", name "-read", mounts_read_tuning, ACL_READ, flags, kind, NO_FIELDS },        \
+    { path "/#/tune", name "-tune", mounts_tune, ACL_UPDATE, flags, kind,                          \
+      .settings = tune_settings },                                                                 \
+    { path "/#", name "-read", mounts_read, ACL_READ, flags, kind, NO_FIELDS }
 /* clang-format on */
 
 static const struct route below_sys[] = {
@@ -62,23 +64,26 @@ static const struct route below_sys[] = {
     { "seal-status", "health", sys_seal_status, ACL_READ, PROBE, 0, NO_FIELDS },
     { "init", "health", sys_seal_status, ACL_READ, PROBE, 0, NO_FIELDS },
     { "leader", "health", sys_leader, ACL_READ, PROBE, 0, NO_FIELDS },
-    MOUNT("mounts/auth", "method", MOUNT_LOGIN),
-    MOUNT("mounts", "mount", MOUNT_TRANSIT),
+    MOUNT("mounts/auth", "method", MOUNT_LOGIN, 0),
+    MOUNT("mounts", "mount", MOUNT_TRANSIT, 0),
     { "mounts", "mount-list", mounts_list, ACL_READ, 0, MOUNT_TRANSIT, NO_FIELDS },
-    { "mounts/#", "mount-enable", mounts_enable, ACL_UPDATE, 0, MOUNT_TRANSIT, NO_FIELDS },
+    { "mounts/#", "mount-enable", mounts_enable, ACL_UPDATE, 0, MOUNT_TRANSIT,
+      .settings = enable_settings },
     { "mounts/#", "mount-disable", mounts_disable, ACL_DELETE, 0, MOUNT_TRANSIT, NO_FIELDS },
-    MOUNT("auth", "method", MOUNT_LOGIN),
+    MOUNT("auth", "method", MOUNT_LOGIN, ROUTE_SUDO),
     { "auth", "method-list", mounts_list, ACL_READ, 0, MOUNT_LOGIN, NO_FIELDS },
-    { "auth/#", "method-enable", mounts_enable, ACL_UPDATE, 0, MOUNT_LOGIN, NO_FIELDS },
-    { "auth/#", "method-disable", mounts_disable, ACL_DELETE, ROUTE_CHANGES, MOUNT_LOGIN,
-      NO_FIELDS },
+    { "auth/#", "method-enable", mounts_enable, ACL_UPDATE, ROUTE_SUDO, MOUNT_LOGIN,
+      .settings = enable_settings },
+    { "auth/#", "method-disable", mounts_disable, ACL_DELETE, ROUTE_CHANGES | ROUTE_SUDO,
+      MOUNT_LOGIN, NO_FIELDS },
     { "capabilities-self", "capabilities", token_capabilities, ACL_UPDATE, ROUTE_ANY_TOKEN, BY_SELF,
-      NO_FIELDS },
-    { "capabilities", "capabilities", token_capabilities, ACL_UPDATE, 0, BY_SECRET, NO_FIELDS },
+      .settings = capabilities_settings },
+    { "capabilities", "capabilities", token_capabilities, ACL_UPDATE, 0, BY_SECRET,
+      .settings = capabilities_settings },
     { "capabilities-accessor", "capabilities", token_capabilities, ACL_UPDATE, 0, BY_ACCESSOR,
-      NO_FIELDS },
-    DOCUMENTS("policies/acl", "policy", DOCUMENT_POLICY, NULL),
-    DOCUMENTS("policy", "policy", DOCUMENT_POLICY, NULL),
+      .settings = capabilities_settings },
+    DOCUMENTS("policies/acl", "policy", DOCUMENT_POLICY, policy_settings, 0),
+    DOCUMENTS("policy", "policy", DOCUMENT_POLICY, policy_settings, 0),
     { "policy", "policy-list", document_list, ACL_READ, 0, DOCUMENT_POLICY, NO_FIELDS },
     { 0 },
 };
@@ -87,22 +92,27 @@ static const struct route below_sys[] = {
 static const struct route below_auth[] = {
     { "token/lookup-self", "token-lookup", token_lookup, ACL_READ | ACL_UPDATE, ROUTE_ANY_TOKEN,
       BY_SELF, NO_FIELDS },
-    { "token/renew-self", "token-renew", token_renew, ACL_UPDATE, SELF, BY_SELF, NO_FIELDS },
+    { "token/renew-self", "token-renew", token_renew, ACL_UPDATE, SELF, BY_SELF,
+      .settings = token_renew_settings },
     { "token/revoke-self", "token-revoke", token_revoke, ACL_UPDATE, SELF, BY_SELF, NO_FIELDS },
-    { "token/lookup", "token-lookup", token_lookup, ACL_UPDATE, 0, BY_SECRET, NO_FIELDS },
-    { "token/renew", "token-renew", token_renew, ACL_UPDATE, ROUTE_CHANGES, BY_SECRET, NO_FIELDS },
+    { "token/lookup", "token-lookup", token_lookup, ACL_UPDATE, 0, BY_SECRET,
+      .settings = token_settings },
+    { "token/renew", "token-renew", token_renew, ACL_UPDATE, ROUTE_CHANGES, BY_SECRET,
+      .settings = token_renew_settings },
     { "token/revoke", "token-revoke", token_revoke, ACL_UPDATE, ROUTE_CHANGES, BY_SECRET,
-      NO_FIELDS },
+      .settings = token_settings },
     { "token/lookup-accessor", "token-lookup", token_lookup, ACL_UPDATE, 0, BY_ACCESSOR,
-      NO_FIELDS },
+      .settings = accessor_settings },
     { "token/renew-accessor", "token-renew", token_renew, ACL_UPDATE, ROUTE_CHANGES, BY_ACCESSOR,
-      NO_FIELDS },
+      .settings = token_renew_settings },
     { "token/revoke-accessor", "token-revoke", token_revoke, ACL_UPDATE, ROUTE_CHANGES, BY_ACCESSOR,
-      NO_FIELDS },
-    { "token/accessors", "token-list", token_list, ACL_LIST, 0, 0, NO_FIELDS },
+      .settings = accessor_settings },
+    { "token/accessors", "token-list", token_list, ACL_LIST, ROUTE_SUDO, 0, NO_FIELDS },
     { "token/tidy", "token-tidy", token_tidy, ACL_UPDATE, 0, 0, NO_FIELDS },
-    { "token/create", "token-create", token_create, ACL_UPDATE, 0, false, NO_FIELDS },
-    { "token/create-orphan", "token-create", token_create, ACL_UPDATE, 0, true, NO_FIELDS },
+    { "token/create", "token-create", token_create, ACL_UPDATE, 0, false,
+      .settings = token_create_settings },
+    { "token/create-orphan", "token-create", token_create, ACL_UPDATE, 0, true,
+      .settings = token_create_settings },
     { 0 },
 };
 
@@ -110,32 +120,44 @@ static const struct route below_auth[] = {
  * authorized before the type is known, so rows that differ only in it must have the same flags. */
 static const struct route below_login[] = {
     { "approle/login", "approle-login", approle_login, ACL_UPDATE, ROUTE_PUBLIC, DOCUMENT_APPROLE,
-      NO_FIELDS },
-    DOCUMENTS("approle/role", "approle", DOCUMENT_APPROLE, NULL),
+      .settings = approle_login_settings },
+    DOCUMENTS("approle/role", "approle", DOCUMENT_APPROLE, approle_settings, ROUTE_CREATES),
     { "approle/role/+/role-id", "approle-read", approle_role_id, ACL_READ, 0, 0, NO_FIELDS },
     { "approle/role/+/role-id", "approle-write", approle_set_role_id, ACL_UPDATE, 0,
-      DOCUMENT_APPROLE, NO_FIELDS },
+      DOCUMENT_APPROLE, .settings = role_id_settings },
     { "approle/role/+/secret-id/lookup", "secret-id-read", approle_secret_read, ACL_UPDATE, 0,
-      BY_SECRET, NO_FIELDS },
+      BY_SECRET, .settings = secret_settings },
     { "approle/role/+/secret-id-accessor/lookup", "secret-id-read", approle_secret_read, ACL_UPDATE,
-      0, BY_ACCESSOR, NO_FIELDS },
+      0, BY_ACCESSOR, .settings = secret_accessor_settings },
     { "approle/role/+/secret-id", "secret-id-create", approle_secret_create, ACL_UPDATE, 0, 0,
-      NO_FIELDS },
+      .settings = secret_create_settings },
+    { "approle/role/+/custom-secret-id", "secret-id-create", approle_secret_create_custom,
+      ACL_UPDATE, 0, 0, .settings = secret_custom_settings },
     { "approle/role/+/secret-id", "secret-id-list", approle_secret_list, ACL_LIST, 0, 0,
       NO_FIELDS },
     { "approle/role/+/secret-id/destroy", "secret-id-destroy", approle_secret_destroy, ACL_UPDATE,
-      0, BY_SECRET, NO_FIELDS },
+      0, BY_SECRET, .settings = secret_settings },
     { "approle/role/+/secret-id-accessor/destroy", "secret-id-destroy", approle_secret_destroy,
-      ACL_UPDATE, 0, BY_ACCESSOR, NO_FIELDS },
-    { "cert/login", "cert-login", cert_login, ACL_UPDATE, ROUTE_PUBLIC, DOCUMENT_CERT, NO_FIELDS },
-    DOCUMENTS("cert/certs", "cert-role", DOCUMENT_CERT, NULL),
-    { "jwt/login", "jwt-login", jwt_login, ACL_UPDATE, ROUTE_PUBLIC, DOCUMENT_JWT, NO_FIELDS },
-    DOCUMENT("jwt/config", "jwt-config", DOCUMENT_JWT_CONFIG, NULL),
-    DOCUMENTS("jwt/role", "jwt-role", DOCUMENT_JWT, NULL),
+      ACL_UPDATE, 0, BY_ACCESSOR, .settings = secret_accessor_settings },
+    { "cert/login", "cert-login", cert_login, ACL_UPDATE, ROUTE_PUBLIC, DOCUMENT_CERT,
+      .settings = cert_login_settings },
+    DOCUMENTS("cert/certs", "cert-role", DOCUMENT_CERT, cert_settings, 0),
+    { "jwt/login", "jwt-login", jwt_login, ACL_UPDATE, ROUTE_PUBLIC, DOCUMENT_JWT,
+      .settings = jwt_login_settings },
+    DOCUMENT("jwt/config", "jwt-config", DOCUMENT_JWT_CONFIG, jwt_config_settings, 0),
+    DOCUMENTS("jwt/role", "jwt-role", DOCUMENT_JWT, jwt_settings, ROUTE_CREATES),
     { "kubernetes/login", "kubernetes-login", kubernetes_login, ACL_UPDATE, ROUTE_PUBLIC,
-      DOCUMENT_KUBERNETES, NO_FIELDS },
-    DOCUMENT("kubernetes/config", "kubernetes-config", DOCUMENT_KUBERNETES_CONFIG, NULL),
-    DOCUMENTS("kubernetes/role", "kubernetes-role", DOCUMENT_KUBERNETES, NULL),
+      DOCUMENT_KUBERNETES, .settings = jwt_login_settings },
+    DOCUMENT("kubernetes/config",
+             "kubernetes-config",
+             DOCUMENT_KUBERNETES_CONFIG,
+             kubernetes_config_settings,
+             0),
+    DOCUMENTS("kubernetes/role",
+              "kubernetes-role",
+              DOCUMENT_KUBERNETES,
+              kubernetes_settings,
+              ROUTE_CREATES),
     { 0 },
 };
 
@@ -259,13 +281,14 @@ static const struct route *unresolved(const struct route *route)
     static const struct route rows[] = {
         { "", "login", NULL, ACL_UPDATE, ROUTE_PUBLIC, 0, NO_FIELDS },
         { "", "auth-write", NULL, ACL_UPDATE, 0, 0, NO_FIELDS },
+        { "", "auth-write", NULL, ACL_UPDATE, ROUTE_CREATES, 0, NO_FIELDS },
         { "", "auth-read", NULL, ACL_READ, 0, 0, NO_FIELDS },
         { "", "auth-list", NULL, ACL_LIST, 0, 0, NO_FIELDS },
         { "", "auth-delete", NULL, ACL_DELETE, 0, 0, NO_FIELDS },
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         if (rows[i].capability == route->capability &&
-            rows[i].flags == (route->flags & ROUTE_PUBLIC)) {
+            rows[i].flags == (route->flags & (ROUTE_PUBLIC | ROUTE_CREATES))) {
             return &rows[i];
         }
     }

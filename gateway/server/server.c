@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/random.h"
 #include "gateway/auth/auth.h"
+#include "gateway/auth/networks.h"
 #include "gateway/limits.h"
 #include "gateway/services.h"
 #include "gateway/transit/transit.h"
@@ -32,6 +33,9 @@ static void run_handler(void *arg)
     struct call *c = arg;
     if (parse_body(c) == ERR_OK) {
         enum err e = route_resolve(c);
+        if (e == ERR_OK) {
+            e = settings_screen(c);
+        }
         if (e == ERR_OK) {
             e = c->route->handler(c);
         }
@@ -105,17 +109,15 @@ static enum err authorize(struct call *c)
 {
     const struct route *route = c->route;
     const char *path = c->request->path + strlen(API_PREFIX);
-    const unsigned sufficient =
-        route->capability | ((route->flags & ROUTE_CREATES) != 0 ? ACL_CREATE : 0);
     if (c->token->root) {
         c->capabilities = ACL_ALL;
     } else {
         c->capabilities = acl_capabilities(&c->token->acl, path, route->capability == ACL_LIST);
     }
-    if ((c->capabilities & ACL_DENY) != 0 ||
-        ((c->capabilities & sufficient) == 0 && (route->flags & ROUTE_ANY_TOKEN) == 0)) {
-        return call_fail(c, 403, "permission denied: the token's policies do not allow this at %s",
-                         path);
+    if (!route_is_allowed(route, c->capabilities)) {
+        return call_fail(c, 403,
+                         "permission denied: the token's policies do not allow this at %s%s", path,
+                         (route->flags & ROUTE_SUDO) != 0 ? ", which requires sudo" : "");
     }
     if (c->head_only) {
         return accept_body(c);
@@ -123,6 +125,37 @@ static enum err authorize(struct call *c)
     c->waiter.share = c->token->share;
     TRY(call_charge(c, LIMIT_GATEWAY_CALL));
     return dispatch(c);
+}
+
+static void spend_use(void *arg)
+{
+    struct call *c = arg;
+    call_conclude(c, token_spend(c), "");
+}
+
+static void on_spent(void *arg)
+{
+    struct call *c = arg;
+    if (number_of(c->counted, "num_uses") == 0) {
+        cache_invalidate(&c->api->tokens, c->token->accessor);
+    }
+    if (c->status >= 400) {
+        call_finish(c);
+    } else {
+        finish_if_failed(c, authorize(c));
+    }
+}
+
+/* As in Vault, a request that the policies deny counts as a use too. */
+static enum err use_token(struct call *c)
+{
+    if (c->token->networks != NULL && !networks_allow(c->token->networks, c->request->address)) {
+        return call_fail(c, 403, "permission denied: the token is bound to other source addresses");
+    }
+    if (!c->token->counted || c->head_only) {
+        return authorize(c);
+    }
+    return gateway_pool_post(c->api->gateway->work, c->token->share, spend_use, on_spent, c);
 }
 
 static void on_token(struct cache_waiter *waiter, enum err e, struct cached *value)
@@ -139,7 +172,7 @@ static void on_token(struct cache_waiter *waiter, enum err e, struct cached *val
     if (e == ERR_OK &&
         secret_equal(bytes_of(token->hash, DIGEST_SIZE), bytes_of(c->token_hash, DIGEST_SIZE))) {
         c->token = token;
-        finish_if_failed(c, authorize(c));
+        finish_if_failed(c, use_token(c));
         return;
     }
     cached_release(value);

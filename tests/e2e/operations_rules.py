@@ -122,6 +122,12 @@ def proxies():
                             ("127.0.3.1", "192.0.2.1, unknown"), ("127.0.3.1",)):
         check(f"X-Forwarded-For {values} means {client}", sees(client, s, *("X-Forwarded-For: " + v for v in values)))
     check("an unlisted peer's X-Forwarded-For is ignored", sees("127.0.0.1", connect(), "X-Forwarded-For: 192.0.2.1"))
+    send(s, "auth/approle/role/bound", b'{"role_id":"r","bind_secret_id":false,"token_bound_cidrs":"192.0.2.0/31,2001:db8::/33"}')
+    token = send(s, "auth/approle/login", b'{"role_id":"r"}')[1]["auth"]["client_token"]
+    for client, status in (("192.0.2.1", 200), ("192.0.2.2", 403), ("2001:db8:7fff::1", 200), ("2001:db8:8000::1", 403)):
+        check(f"a bound token gets {status} from {client}, and 403 through an unlisted proxy",
+              [send(way, "auth/token/lookup-self", b"", "X-Forwarded-For: " + client, token=token)[0]
+               for way in (connect("127.0.2.1", [v2(client)]), s, connect())], [status, status, 403])
     streams = [connect("127.0.2.1", [v1("192.0.2.1")]), connect("127.0.3.1"), connect("127.0.3.1")]
     check("the limit of an address follows the real client",
           [announce(s, 20 * MIB, f"X-Forwarded-For: 192.0.2.{n}", token=issue()) for s, n in zip(streams, (9, 1, 2))], [100, 503, 100])

@@ -3,7 +3,9 @@
  * base64, durations, routes, policies, JWTs, key sets, certificates and curl's output. */
 #include "base/crypt/base64.h"
 #include "base/crypt/crypt.h"
-#include "gateway/auth/auth.h"
+#include "gateway/auth/claims.h"
+#include "gateway/auth/networks.h"
+#include "gateway/auth/tables.h"
 #include "http/fetch.h"
 #include "http/jwt.h"
 #include "http/limits.h"
@@ -111,12 +113,27 @@ static void try_issuer(struct bytes input, const char *text)
     json_decref(jwt_peek(text, JWT_CLAIMS));
 }
 
+static void try_role(const char *text)
+{
+    struct call call = { .status = 0 };
+    json_auto_t *given = json_loads(text, 0, NULL);
+    json_auto_t *role = json_object();
+    (void)!settings_apply(&call, jwt_settings, given, role);
+    const json_t *networks = json_object_get(role, "token_bound_cidrs");
+    fuzz_must(!networks_are_valid(networks) || networks_cover(networks, networks),
+              "networks cover themselves");
+    (void)claims_at(given, text_of(role, "user_claim"));
+    json_decref(call.warnings);
+    buf_drop(&call.out.text);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char *text = size == 0 ? NULL : strndup((const char *)data, size);
     if (text != NULL) {
         try_request(bytes_of(data, size));
         try_path_and_policy(text);
+        try_role(text);
         try_issuer(bytes_of(data, size), text);
         try_jwt(bytes_of(data, size));
         fuzz_must(public_verify_client(bytes_of(data, size), bytes_of_text(""), 1000, NULL, NULL) !=
@@ -134,6 +151,9 @@ void fuzz_seeds(void)
         bytes_of_text("{\"batch_input\":[{\"plaintext\":\"QU\\/"
                       "D\\nRA==\"},{\"signature\":\"vault:v12:-_8\"}],"
                       "\"auto_rotate_period\":\"1h30m\",\"x\":[-1.5e3,true,null,\"\\u00e9\"]}"));
+    fuzz_seed("role",
+              bytes_of_text("{\"bound_cidrs\":[\"10.0.0.0/9\",\"::1\"],\"clock_skew_leeway\":-1,"
+                            "\"user_claim\":\"/bound_cidrs/0/~1\"}"));
     fuzz_seed("login", bytes_of_text("/v1/auth/k8s/prod/role/a"));
     fuzz_seed("tune", bytes_of_text("/v1/sys/mounts/auth/a/b/tune"));
     fuzz_seed("fetched", bytes_of_text("{\"keys\":[]}200"));

@@ -28,9 +28,10 @@ def payload(text):
 class Api:
     """One connection, for exact statuses and for requests that hvac would not send."""
 
-    def __init__(self, token=ROOT, address=FIRST, tls=TLS):
+    def __init__(self, token=ROOT, address=FIRST, tls=TLS, source=None):
         self.token = token
-        self.connection = http.client.HTTPSConnection(address.removeprefix("https://"), context=tls, timeout=120)
+        self.connection = http.client.HTTPSConnection(address.removeprefix("https://"), context=tls, timeout=120,
+                                                      source_address=source and (source, 0))
 
     def send(self, method, path, body=None, headers=None):
         data = json.dumps(body).encode() if isinstance(body, dict) else body

@@ -58,7 +58,7 @@ def check_wrong_tokens_lock_nothing(api):
 
 def check_renewal_expiry_and_revocation(api):
     api.refuses(400, "not renewable", "auth/token/renew-self")
-    api.refuses(400, "num_uses", "auth/token/create", num_uses=1)
+    api.refuses(400, "num_uses", "auth/token/create", num_uses=-1)
     brief = api.issue(allow("transit/random"), ttl=1)
     assert api.issue(allow("x"), no_expiry=True).get("auth/token/lookup-self")["expire_time"] is None
     parent = api.issue(allow("auth/token/create") + allow("transit/random"), ttl="1h", explicit_max_ttl="2h")
@@ -98,7 +98,7 @@ def check_approle(api):
     user.refuses(400, "role was deleted", "auth/token/renew-self")
     api.put("auth/approle/role/web", role_id=ids["role_id"])
     api.refuses(400, "invalid", "auth/approle/login", role_id=ids["role_id"], secret_id=kept["secret_id"])
-    for bad in ({"policies": "root"}, {"token_bound_cidrs": ["127.0.0.1/32"]}, {"bind_secret_id": False}):
+    for bad in ({"policies": "root"}, {"token_bound_cidrs": ["127.0.0.1/33"]}, {"bind_secret_id": False}):
         api.refuses(400, "", "auth/approle/role/web", **bad)
     user.put("auth/token/revoke-self")
     assert not is_valid(user)
@@ -226,6 +226,7 @@ def url64(data):
 
 def jwt(alg="RS256", **claims):
     claims = {"iss": "issuer", "aud": ["gateway"], "sub": "ci", "exp": time.time() + 3600, "git": {"ref": "main"}, **claims}
+    claims = {name: value for name, value in claims.items() if value is not ...}
     text = ".".join(url64(json.dumps(part).encode()) for part in ({"alg": alg}, claims)).encode()
     signers = {"PS256": lambda: RSA.sign(text, padding.PSS(padding.MGF1(SHA), 32), SHA), "EdDSA": lambda: ED.sign(text),
                "ES256": lambda: b"".join(n.to_bytes(32, "big") for n in utils.decode_dss_signature(EC.sign(text, ec.ECDSA(SHA))))}
@@ -259,6 +260,120 @@ def check_kubernetes(api):
     only_encrypts(hvac_client("").auth.kubernetes.login("pods", jwt(**good))["auth"])
     for bad in ({"sub": "system:serviceaccount:other:web-1"}, {"sub": "system:serviceaccount:shop:db"}, {"sub": "x"}, {"aud": "x"}):
         api.refuses(400, "does not accept", "auth/kubernetes/login", role="pods", jwt=jwt(**{**good, **bad}))
+
+
+def check_role_names_ignore_case(api):
+    pod = jwt(sub="system:serviceaccount:a:b", aud="issuer")
+    for method, fields, login in (
+            ("approle/role", {"role_id": "cased", "bind_secret_id": False, "token_bound_cidrs": "127.0.0.1"}, {"role_id": "cased"}),
+            ("cert/certs", {"certificate": certificate("ca", RSA, RSA).decode(), "allowed_names": "*.web"}, {"name": "sHop"}),
+            ("jwt/role", {"user_claim": "sub", "bound_audiences": "gateway"}, {"role": "sHop", "jwt": jwt()}),
+            ("kubernetes/role", {"bound_service_account_names": "b", "bound_service_account_namespaces": "a"}, {"role": "sHop", "jwt": pod})):
+        roles, entry, guest = f"auth/{method}/", f"auth/{method.split('/')[0]}/login", presenting(certificate("a.web", EC, RSA))
+        api.put(roles + "Shop", **fields)
+        api.put(roles + "SHOP", **{**api.get(roles + "shoP"), "token_ttl": 700})
+        assert [name for name in api.call("LIST", roles)["keys"] if name.lower() == "shop"] == ["shop"]
+        assert Api(guest.put(entry, **login, unknown=1)["client_token"]).put("auth/token/renew-self")["lease_duration"] == 700
+        for rule in ("deny", "read"):
+            api.issue(allow(roles + "*") + allow(roles + "shop", rule)).refuses(403, "permission denied", roles + "Shop")
+        api.issue(allow(roles + "Shop")).put(roles + "Shop", token_bound_cidrs="127.0.0.2")
+        assert guest.send("PUT", entry, login)[0] == (200 if "role_id" in login else 403)
+        if "name" in login:
+            presenting(certificate("a.db", EC, RSA)).refuses(400, "no role accepts", entry, **login)
+        api.call("DELETE", roles + "Shop")
+        guest.refuses(400, "role", entry, **login)
+
+
+def check_rights_are_those_of_vault(api):
+    for method, path in (("LIST", "auth/token/accessors"), ("GET", "sys/auth/team/tune")):
+        assert [api.issue(allow("*", "list", "read", *more)).send(method, path)[0] for more in ([], ["sudo"])] == [403, 200]
+    creator, editor, sudoer = (api.issue(allow("auth/*", *rights)) for rights in (["create"], ["update"], ["update", "sudo"]))
+    for path in ("auth/approle/role/year", "auth/team/role/year"):
+        assert [user.send("PUT", path, {})[0] for user in (editor, creator, creator, editor)] == [403, 204, 403, 204]
+    api.warns("max_lease_ttl", path, token_ttl="365d", token_max_ttl="365d", secret_id_ttl="365d")
+    sudoer.refuses(400, "requires root", "auth/token/create", no_expiry=True)
+    for tuned, days in (("40d", 40), (0, 32)):
+        for method in ("team", "token"):
+            api.put(f"sys/auth/{method}/tune", max_lease_ttl=tuned)
+        assert {approle_login(api, "year", "team")[0].get("auth/token/lookup-self")["creation_ttl"], api.put(path + "/secret-id")["secret_id_ttl"],
+                sudoer.warns("shortened", "auth/token/create-orphan", ttl="365d")["lease_duration"]} == {days * 86400}
+
+
+def check_counted_and_batch_tokens(api):
+    role = "auth/approle/role/counted"
+    api.put(role, token_num_uses=8, token_policies="app,parent")
+    user, _ = approle_login(api, "counted")
+    user.refuses(403, "policies", "transit/random")
+    user.refuses(400, "cannot create", "auth/token/create")
+    user.put("transit/encrypt/app", plaintext="AAAA" * 50000)
+    assert user.put("auth/token/renew-self")["num_uses"] == 4
+    with concurrent.futures.ThreadPoolExecutor(10) as pool:
+        statuses = pool.map(lambda at: Api(user.token, at).send("PUT", "transit/encrypt/app", {"plaintext": ""})[0], [FIRST, SECOND] * 5)
+    assert sorted(statuses) == [200] * 4 + [403] * 6
+    once = api.issue(allow("x"), num_uses=1)
+    assert once.get("auth/token/lookup-self")["accessor"] not in api.call("LIST", "auth/token/accessors")["keys"] and not is_valid(once)
+    api.refuses(400, "batch", role, token_type="batch")
+    api.put(role, token_type="batch", token_num_uses=0)
+    user, _ = approle_login(api, "counted")
+    user.refuses(400, "not renewable", "auth/token/renew-self")
+    user.refuses(400, "cannot create", "auth/token/create")
+
+
+def check_bound_networks(api):
+    def hosts_of(auth):
+        return [host for host in (1, 4, 5) if is_valid(Api(auth["client_token"], SECOND, source=f"127.0.0.{host}"))]
+
+    def ids(**fields):
+        return {"role_id": "bound", "secret_id": api.put(role + "/secret-id", **fields)["secret_id"]}
+
+    role, login, inside = "auth/approle/role/bound", "auth/approle/login", Api("", source="127.0.0.4")
+    api.put(role, role_id="bound", policies="parent", secret_id_bound_cidrs="127.0.0.4/30,::/0", token_bound_cidrs="127.0.0.4/31")
+    api.refuses(400, "127.0.0.1 is outside", login, **ids())
+    parent = inside.put(login, **ids())
+    assert hosts_of(parent) == hosts_of(Api(parent["client_token"], source="127.0.0.4").put("auth/token/create")) == [4, 5]
+    for field in ("cidr_list", "token_bound_cidrs"):
+        api.refuses(400, "subset", role + "/secret-id", **{field: "127.0.0.4/29"})
+        api.refuses(400, "CIDR", role + "/secret-id", **{field: "localhost"})
+    inside.refuses(400, "cidr_list", login, **ids(cidr_list="127.0.0.5/32,fd00::/8"))
+    narrow = ids(token_bound_cidrs="127.0.0.5/32")
+    assert hosts_of(inside.put(login, **narrow)) == [5]
+    api.put(role, token_bound_cidrs="127.0.0.4")
+    inside.refuses(400, "subset", login, **narrow)
+    api.put(role, bind_secret_id=False, token_bound_cidrs="", token_strictly_bind_ip=True)
+    assert hosts_of(inside.put(login, role_id="bound")) == [4]
+    api.refuses(400, "outside", login, role_id="bound")
+    inside.refuses(400, "invalid", "auth/team/login", role_id="bound")
+    api.refuses(400, "another role", role + "2", role_id="bound", **api.get(role))
+    api.put(role, bind_secret_id=True)
+    inside.refuses(400, "invalid", login, role_id="bound")
+
+
+def check_custom_secret_ids(api):
+    roles, login = "auth/approle/role/", "auth/approle/login"
+    for name in ("one", "two"):
+        api.put(roles + name, role_id=name)
+        api.put(roles + name + "/custom-secret-id", secret_id="chosen", num_uses=2, metadata="team=" + name)
+        assert Api("", SECOND).put(login, role_id=name + "\r\n", secret_id="chosen\n")["metadata"]["team"] == name
+    api.put(login, role_id="one\n", secret_id=api.put(roles + "one/secret-id")["secret_id"] + "\n")
+    api.refuses(400, "already", roles + "one/custom-secret-id", secret_id="chosen")
+    api.refuses(400, "missing", roles + "one/custom-secret-id", secret_id=" ")
+    api.put(roles + "two/secret-id/destroy", secret_id="chosen")
+    assert api.put(roles + "one/secret-id/lookup", secret_id="chosen")["secret_id_num_uses"] == 1
+    api.put(roles + "one/role-id", role_id="new")
+    api.put("auth/token/tidy")
+    api.refuses(400, "invalid", login, role_id="new", secret_id="other")
+    assert [api.send("PUT", login, {"role_id": name, "secret_id": "chosen"})[0] for name in ("one", "two", "new", "new")] == [400, 400, 200, 400]
+
+
+def check_jwt_leeways_and_groups(api):
+    now = time.time()
+    for number, (fields, good, bad) in enumerate((
+            ({"clock_skew_leeway": "1h"}, {"exp": now - 1800}, {"exp": now - 3700}), ({"clock_skew_leeway": -1}, {}, {"exp": now - 2}),
+            ({"expiration_leeway": 900}, {"exp": ..., "iat": now - 300}, {"exp": ..., "iat": now - 1000}),
+            ({"not_before_leeway": 900}, {"exp": now + 800}, {}), ({"groups_claim": "/a~1b"}, {"a/b": ["x"]}, {}))):
+        api.put(f"auth/jwt/role/{number}", user_claim="sub", bound_audiences="gateway", **fields)
+        api.put("auth/jwt/login", role=number, jwt=jwt(**good))
+        api.refuses(400, "JWT", "auth/jwt/login", role=number, jwt=jwt(**bad))
 
 
 def check_each_use_is_attributed(api):

@@ -120,6 +120,19 @@ Test(gateway_claims, only_mapped_strings_become_metadata)
     expect_equal(claims_map(role, claims), "{'email': 'a@b', 'team': 'pki'}");
 }
 
+Test(gateway_claims, a_pointer_has_escapes_and_list_indexes)
+{
+    static const char *const rows[][2] = { { "/a~1b/0", "x" }, { "/a~1b/1/~01", "y" },
+                                           { "/a~1b/2", "" },  { "/a~1b/-", "" },
+                                           { "/a~1b/", "" },   { "/a/b/0", "" },
+                                           { "/0/~", "z" },    { "/0/~0", "z" } };
+    json_auto_t *claims = json_text("{'a/b': ['x', {'~1': 'y', '/': 'n'}], '0': {'~': 'z'}}");
+    for (size_t i = 0; i < COUNT(rows); i++) {
+        cr_expect_str_eq(text_or_empty(claims_at(claims, rows[i][0])), rows[i][1], "%s",
+                         rows[i][0]);
+    }
+}
+
 Test(gateway_claims, a_service_account_must_match_in_namespace_and_name)
 {
     static const struct row rows[] = {

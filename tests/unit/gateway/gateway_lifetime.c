@@ -12,11 +12,11 @@
 
 TestSuite(gateway_lifetime, .timeout = 60);
 
-static json_t *created(const char *request, bool privileged)
+static json_t *created(const char *request, enum creator by)
 {
     json_t *token = json_text(request);
-    cr_assert_null(lifetime_refusal(token, privileged), "%s", request);
-    cr_assert_eq(lifetime_choose(token, privileged), ERR_OK);
+    cr_assert_null(lifetime_refusal(token, by), "%s", request);
+    cr_assert_eq(lifetime_choose(token, NULL, by), ERR_OK);
     cr_assert_eq(lifetime_begin(token, START), ERR_OK);
     return token;
 }
@@ -52,21 +52,23 @@ Test(gateway_lifetime, a_created_token_gets_its_request_within_the_maximum)
 {
     static const struct {
         const char *request;
-        bool privileged;
+        enum creator by;
         uint64_t lease_s;
     } rows[] = {
-        { "{}", false, LONGEST },
-        { "{}", true, LONGEST },
-        { "{'ttl': 60}", false, 60 },
-        { "{'ttl': 99999999}", false, LONGEST },
-        { "{'ttl': 99999999}", true, 99999999 },
-        { "{'ttl': 60, 'explicit_max_ttl': 20}", true, 20 },
-        { "{'ttl': 99999999, 'explicit_max_ttl': 88888888}", false, LONGEST },
-        { "{'ttl': 60, 'period': 30}", true, 30 },
-        { "{'no_expiry': true, 'explicit_max_ttl': 20}", true, 20 },
+        { "{}", CREATOR_PLAIN, LONGEST },
+        { "{}", CREATOR_ROOT, LONGEST },
+        { "{'ttl': 60}", CREATOR_PLAIN, 60 },
+        { "{'ttl': 99999999}", CREATOR_PLAIN, LONGEST },
+        { "{'ttl': 99999999}", CREATOR_ROOT, 99999999 },
+        { "{'ttl': 60, 'explicit_max_ttl': 20}", CREATOR_ROOT, 20 },
+        { "{'ttl': 99999999, 'explicit_max_ttl': 88888888}", CREATOR_PLAIN, LONGEST },
+        { "{'ttl': 99999999}", CREATOR_SUDO, LONGEST },
+        { "{'period': 99999999}", CREATOR_SUDO, LONGEST },
+        { "{'ttl': 60, 'period': 30}", CREATOR_ROOT, 30 },
+        { "{'no_expiry': true, 'explicit_max_ttl': 20}", CREATOR_ROOT, 20 },
     };
     for (size_t i = 0; i < COUNT(rows); i++) {
-        json_auto_t *token = created(rows[i].request, rows[i].privileged);
+        json_auto_t *token = created(rows[i].request, rows[i].by);
         cr_expect_eq(number_of(token, "ttl"), rows[i].lease_s, "row %zu", i);
         cr_expect_eq(number_of(token, "expires"), START + rows[i].lease_s, "row %zu", i);
     }
@@ -78,8 +80,8 @@ Test(gateway_lifetime, only_root_or_sudo_creates_a_token_that_can_outlive_the_li
                                             "{'no_parent': true}" };
     for (size_t i = 0; i < COUNT(requests); i++) {
         json_auto_t *request = json_text(requests[i]);
-        cr_expect_not_null(lifetime_refusal(request, false), "%s", requests[i]);
-        cr_expect_null(lifetime_refusal(request, true), "%s", requests[i]);
+        cr_expect_not_null(lifetime_refusal(request, CREATOR_PLAIN), "%s", requests[i]);
+        cr_expect_null(lifetime_refusal(request, CREATOR_ROOT), "%s", requests[i]);
     }
 }
 
@@ -87,17 +89,17 @@ Test(gateway_lifetime, a_token_without_expiry_has_no_lease)
 {
     json_auto_t *with_ttl = json_text("{'no_expiry': true, 'ttl': 1}");
     json_auto_t *with_period = json_text("{'no_expiry': true, 'period': 1}");
-    json_auto_t *token = created("{'no_expiry': true, 'renewable': true}", true);
-    cr_expect_not_null(lifetime_refusal(with_ttl, true));
-    cr_expect_not_null(lifetime_refusal(with_period, true));
+    json_auto_t *token = created("{'no_expiry': true, 'renewable': true}", CREATOR_ROOT);
+    cr_expect_not_null(lifetime_refusal(with_ttl, CREATOR_ROOT));
+    cr_expect_not_null(lifetime_refusal(with_period, CREATOR_ROOT));
     cr_expect_eq(number_of(token, "expires"), 0);
     cr_expect_not(flag_of(token, "renewable"));
 }
 
 Test(gateway_lifetime, a_token_is_renewable_unless_its_creator_declines)
 {
-    json_auto_t *plain = created("{'ttl': 60}", false);
-    json_auto_t *fixed = created("{'ttl': 60, 'renewable': false}", false);
+    json_auto_t *plain = created("{'ttl': 60}", CREATOR_PLAIN);
+    json_auto_t *fixed = created("{'ttl': 60, 'renewable': false}", CREATOR_PLAIN);
     cr_expect(flag_of(plain, "renewable"));
     cr_expect_not(flag_of(fixed, "renewable"));
 }
@@ -115,6 +117,9 @@ Test(gateway_lifetime, a_login_gets_the_lease_of_its_role_or_method_within_both_
         { "{'token_ttl': 90, 'token_max_ttl': 60}", "{'max_lease_ttl': 50}", 50 },
         { "{'token_ttl': 90, 'token_explicit_max_ttl': 40}", "{}", 40 },
         { "{'token_ttl': 99999999}", "{}", LONGEST },
+        { "{'token_ttl': 99999999, 'token_max_ttl': 99999999}", "{}", LONGEST },
+        { "{'token_period': 99999999}", "{}", LONGEST },
+        { "{'token_ttl': 99999999}", "{'max_lease_ttl': 88888888}", 88888888 },
         { "{'token_ttl': 90, 'token_period': 30}", "{}", 30 },
         { "{'token_period': 90, 'token_max_ttl': 50}", "{}", 50 },
     };
@@ -160,6 +165,15 @@ Test(gateway_lifetime, a_role_can_lower_an_explicit_maximum_but_never_raise_it)
     cr_expect_eq(renew(token, 10, follow(token, "{'token_explicit_max_ttl': 900}", "{}")), 90);
     cr_expect_eq(renew(token, 10, follow(token, "{}", "{}")), 90);
     cr_expect_eq(renew(token, 10, follow(token, "{'token_explicit_max_ttl': 50}", "{}")), 40);
+}
+
+Test(gateway_lifetime, only_a_token_of_an_older_release_is_renewed_beyond_the_default_maximum)
+{
+    const char *role = "{'token_ttl': 9000000, 'token_max_ttl': 9000000}";
+    json_auto_t *older = json_text("{'created': 1800000000, 'max_ttl': 9000000}");
+    json_auto_t *newer = logged_in(role, "{}");
+    cr_expect_eq(renew(older, 10, follow(older, role, "{}")), 9000000 - 10);
+    cr_expect_eq(renew(newer, 10, follow(newer, role, "{}")), LONGEST - 10);
 }
 
 Test(gateway_lifetime, an_ancestor_without_expiry_does_not_lift_a_limit)
