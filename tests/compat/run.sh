@@ -18,16 +18,20 @@ mapfile -t purposes < <(tests/run/needs.py --packages "${names[@]}")
 deploy/install.sh "${purposes[@]}"
 mapfile -t helpers < <(tests/compat/tables.py helpers "$sources" "${names[@]}")
 release_build "$LAST_RELEASE" "${helpers[@]}" >/dev/null
+# The Go clients are other projects' code, so this checkout's serve both releases.
+if (cd "$sources/tests/e2e" && grep -q build/go "${names[@]/%/.sh}"); then make -s transit-clients kms-kmip-clients; fi
 
 # A copy of the release's sources, in whose build directory this build has taken the place of the product.
 rm -rf build/compat
 mkdir -p "$out" "$release/build/dev/tests"
 tar -C "$sources" --exclude=./build -cf - . | tar -C "$release" -xf -
 cp VERSION "$release"
-for program in "$today"/{ringkeep*,libringkeep*}; do
-    [[ $program == */ringkeep-@(bench*|sim|hsm-hooks) ]] || ln -s "$program" "$release/build/dev"
+# Links would not do, because ssh-agent and `ringkeep setup` resolve them, and the scripts compare the paths.
+for program in "$today"/{ringkeep*,libringkeep*,development}; do
+    [[ $program == */ringkeep-@(bench*|sim|hsm-hooks) ]] || cp -a "$program" "$release/build/dev"
 done
-ln -s "$today/tests/quick" "$release/build/dev/tests"
+cp -a "$today/tests/quick" "$release/build/dev/tests"
+ln -s "$repo/build/go" "$release/build"
 for helper in "${helpers[@]}"; do install -D "$sources/$helper" "$release/$helper"; done
 
 set +e
