@@ -42,6 +42,15 @@ def delete_keyring(page):
     has("confirming with the right name deletes the keyring", rows("keyring list", "label")[MARKUP]["state"], "deleted")
 
 
+def key_types(page):
+    signing = [["ec:P-256", "ECDSA P-256"], ["ec:P-384", "ECDSA P-384"], ["ed25519", "Ed25519"], ["rsa:2048", "RSA 2048"],
+               ["rsa:3072", "RSA 3072"], ["rsa:4096", "RSA 4096"], ["ml-dsa:65", "ML-DSA-65"]]
+    page.press("Applications")
+    page.form("Add application")
+    same("an application's first key can have each signing type", page.choices("Key type"), signing)
+    page.dismiss()
+
+
 def one_way_policy(page):
     page.go("policies")
     page.form("Change masking")
@@ -54,4 +63,4 @@ def one_way_policy(page):
 
 
 if __name__ == "__main__":
-    run(first_view, create_keyring, delete_keyring, one_way_policy)
+    run(first_view, create_keyring, delete_keyring, key_types, one_way_policy)

@@ -118,7 +118,10 @@ def keys(page):
     page.finish({"Keyring password": FIRST, "New password": SECRET, "Repeat the password": SECRET})
     same("the initial password is changed", rows("keyring list", "label")["payments"]["state"], "active")
     page.act("Log in", {"Keyring password": SECRET})
-    page.act("Create key", {"Name": "tls"})
+    page.form("Create key")
+    same("the menu offers key pairs, then secret keys", [value for value, _ in page.choices("Type")],
+         ["ec:P-256", "ec:P-384", "ed25519", "rsa:2048", "rsa:3072", "rsa:4096", "ml-dsa:65", "aes:256", "chacha20", "hmac:256"])
+    page.finish({"Name": "tls"})
     page.act("Create key", {"Name": "orders", "Type": "AES"})
     page.act("Rotate orders")
     same("the downloaded bundle sees the rotated key", json.loads(as_web1("--json key show payments orders"))["latest_version"], 2)

@@ -86,6 +86,10 @@ class Page(Browser):
     def texts(self, selector):
         return self.value(f"probe.all({json.dumps(selector)}).map((element) => element.textContent)")
 
+    def choices(self, label):
+        """Returns the value and text of each entry of a menu."""
+        return self.value(f"[...probe.find('select', {json.dumps(label)}).options].map(({{ value, text }}) => [value, text])")
+
     def shows(self, text):
         self.until(f"probe.settled() && probe.scope().innerText.includes({json.dumps(text)})")
 
