@@ -2,6 +2,10 @@
 /* Describes why a member cannot serve every key. */
 #include "proto/service.h"
 
+/* The texts of STATE_SERVICE_STOPPED and STATE_SERVICE_LIMITED, as literals for the table below. */
+#define SERVICE_STOPPED "serves no clients: "
+#define SERVICE_LIMITED "cannot serve every key: "
+
 const char *service_fault_text(uint32_t fault)
 {
     static const char *const texts[] = {

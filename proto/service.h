@@ -25,10 +25,6 @@ enum service_fault {
     SERVICE_STOPPING,
 };
 
-/* The prefixes of a fault's text in `status`, for a complete and for a partial outage. */
-#define SERVICE_STOPPED "serves no clients: "
-#define SERVICE_LIMITED "cannot serve every key: "
-
 /* Returns "ok", or a phrase to print after the member's name. Accepts unknown numbers. */
 const char *service_fault_text(uint32_t fault);
 

@@ -6,24 +6,8 @@
 #include <string.h>
 
 #include "admin.pb-c.h"
-#include "proto/service.h"
 
 #define COUNT(table) (sizeof(table) / sizeof((table)[0]))
-
-/* Fields about the member that replied. Any value but `ok` is a problem; absence is not. */
-static const struct {
-    const char *field, *ok, *problem;
-    bool stops_service, has_detail;
-} own[] = {
-    { "tamper", "none", "tamper response keeps this member out of service", true, true },
-    { "self_test", "passed", "the core failed its self-test", true, false },
-    { "client_door", "open", "the client listener is closed", true, false },
-    { "client_tls", "ok", "clients cannot connect", true, true },
-    { "client_logins", "ok", "clients cannot log in", true, true },
-    { "restarting", "no", "a process of this member keeps restarting", false, true },
-    { "reload", "", "the last reload of the configuration did not succeed", false, true },
-    { "backup_schedule", "on", "the backup schedule does not work", false, true },
-};
 
 static const char *text_of(Ringkeep__AdminField *const *fields, size_t count, const char *name)
 {
@@ -69,6 +53,7 @@ struct member {
     enum state_copy copy;
     enum state_votes votes;
     enum state_blocks blocks;
+    enum state_service service;
 };
 
 static struct member member_of(const Ringkeep__AdminRow *row)
@@ -77,7 +62,8 @@ static struct member member_of(const Ringkeep__AdminRow *row)
                             state_disk_of(status_row_text(row, "disk")),
                             state_copy_of(status_row_text(row, "copy")),
                             state_votes_of(status_row_text(row, "votes")),
-                            state_blocks_of(status_row_text(row, "audit_blocks")) };
+                            state_blocks_of(status_row_text(row, "audit_blocks")),
+                            state_service_of(status_row_text(row, "service")) };
 }
 
 static bool is_inconsistent(struct member m)
@@ -144,30 +130,6 @@ static const char *member_problem(const Ringkeep__AdminRow *row)
     return NULL;
 }
 
-/* Whether the fields about the member that replied show that it serves nobody. */
-static bool is_stopped(const Ringkeep__AdminReply *reply)
-{
-    bool stopped = state_problem(reply) != NULL;
-    for (size_t i = 0; i < COUNT(own); i++) {
-        stopped |= own[i].stops_service && is_bad(status_text(reply, own[i].field), own[i].ok);
-    }
-    return stopped;
-}
-
-static const char *row_problem(const Ringkeep__AdminReply *reply, const Ringkeep__AdminRow *row)
-{
-    const char *problem = member_problem(row);
-    if (problem != NULL) {
-        return problem;
-    }
-    const char *service = status_row_text(row, "service");
-    const bool reported = status_is_self(reply, row) && is_stopped(reply);
-    if (is_bad(service, "ok") && !reported) {
-        return service;
-    }
-    return NULL;
-}
-
 static unsigned report(
     void *arg, status_problem_cb found, const char *what, const char *detail, bool critical)
 {
@@ -177,17 +139,78 @@ static unsigned report(
     return what != NULL ? 1 : 0;
 }
 
-unsigned status_problems(void *arg, const Ringkeep__AdminReply *reply, status_problem_cb found)
+/* Reports the problems in the fields about the member that replied. An absent field is none. */
+static unsigned own_problems(void *arg, const Ringkeep__AdminReply *reply, status_problem_cb found)
 {
-    const char *state = state_problem(reply);
-    unsigned count = report(arg, found, state, "", true);
+    const char *tamper = status_text(reply, "tamper");
+    const char *self_test = status_text(reply, "self_test");
+    const char *listener = status_text(reply, "client_door");
+    const char *tls = status_text(reply, "client_tls");
+    const char *logins = status_text(reply, "client_logins");
+    const char *restarting = status_text(reply, "restarting");
+    const char *schedule = status_text(reply, "backup_schedule");
+    const struct {
+        const char *value, *problem;
+        bool ok, stops_service, has_detail;
+    } own[] = {
+        { tamper, "tamper response keeps this member out of service",
+          state_tamper_of(tamper) == STATE_TAMPER_NONE, true, true },
+        { self_test, "the core failed its self-test",
+          state_self_test_of(self_test) == STATE_SELF_TEST_PASSED, true, false },
+        { listener, "the client listener is closed",
+          state_listener_of(listener) == STATE_LISTENER_OPEN, true, false },
+        { tls, "clients cannot connect", state_access_of(tls) == STATE_ACCESS_OK, true, true },
+        { logins, "clients cannot log in", state_access_of(logins) == STATE_ACCESS_OK, true, true },
+        { restarting, "a process of this member keeps restarting",
+          state_restarting_of(restarting) == STATE_RESTARTING_NO, false, true },
+        { status_text(reply, "reload"), "the last reload of the configuration did not succeed",
+          false, false, true },
+        { schedule, "the backup schedule does not work",
+          state_schedule_of(schedule) == STATE_SCHEDULE_ON, false, true },
+    };
+    unsigned count = report(arg, found, state_problem(reply), "", true);
     for (size_t i = 0; i < COUNT(own); i++) {
-        const char *value = status_text(reply, own[i].field);
-        if (is_bad(value, own[i].ok)) {
-            count += report(arg, found, own[i].problem, own[i].has_detail ? value : "",
+        if (!own[i].ok && own[i].value[0] != '\0') {
+            count += report(arg, found, own[i].problem, own[i].has_detail ? own[i].value : "",
                             own[i].stops_service);
         }
     }
+    return count;
+}
+
+static void note_critical(void *arg, const char *what, const char *detail, bool critical)
+{
+    (void)what;
+    (void)detail;
+    *(bool *)arg |= critical;
+}
+
+/* Whether the fields about the member that replied show that it serves nobody. */
+static bool is_stopped(const Ringkeep__AdminReply *reply)
+{
+    bool stopped = false;
+    (void)own_problems(&stopped, reply, note_critical);
+    return stopped;
+}
+
+static const char *row_problem(const Ringkeep__AdminReply *reply, const Ringkeep__AdminRow *row)
+{
+    const char *problem = member_problem(row);
+    if (problem != NULL) {
+        return problem;
+    }
+    const enum state_service service = member_of(row).service;
+    const bool reported = status_is_self(reply, row) && is_stopped(reply);
+    if (service != STATE_SERVICE_ABSENT && service != STATE_SERVICE_OK && !reported) {
+        return status_row_text(row, "service");
+    }
+    return NULL;
+}
+
+unsigned status_problems(void *arg, const Ringkeep__AdminReply *reply, status_problem_cb found)
+{
+    const char *state = state_problem(reply);
+    unsigned count = own_problems(arg, reply, found);
     if (state_scrub_of(status_text(reply, "scrub")) == STATE_SCRUB_DAMAGED) {
         count += report(arg, found, "scrubbing found damage in this member's store", "", true);
     }
@@ -203,7 +226,8 @@ unsigned status_problems(void *arg, const Ringkeep__AdminReply *reply, status_pr
                             status_row_is(row, "alive", "yes") && is_inconsistent(member_of(row)));
         }
         const char *restarting = status_row_text(row, "restarting");
-        if (is_bad(restarting, "no") && !status_is_self(reply, row)) {
+        if (state_restarting_of(restarting) == STATE_RESTARTING_OTHER &&
+            !status_is_self(reply, row)) {
             (void)snprintf(line, sizeof(line), "a process of %.64s keeps restarting",
                            status_row_text(row, "name"));
             count += report(arg, found, line, restarting, false);
@@ -222,7 +246,7 @@ static bool is_unsealed(const Ringkeep__AdminRow *row)
 bool status_serves(const Ringkeep__AdminReply *reply, const Ringkeep__AdminRow *row)
 {
     return is_unsealed(row) && member_of(row).blocks != STATE_BLOCKS_USE &&
-           !status_row_is(row, "service", SERVICE_STOPPED) &&
+           member_of(row).service != STATE_SERVICE_STOPPED &&
            !(status_is_self(reply, row) && is_stopped(reply));
 }
 

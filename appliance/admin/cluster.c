@@ -180,7 +180,9 @@ static void created(struct admin_request *r)
     admin_hex(r, "member_id", bytes_of(c->member_id, ID_SIZE));
     admin_put_fingerprint(r);
     const bool open = r->a->clients != NULL && client_listener_listening(r->a->clients);
-    admin_text(r, "client_door", open ? "open" : "not open yet: see ringkeep status");
+    admin_text(r, "client_door",
+               open ? state_listener_text(STATE_LISTENER_OPEN)
+                    : "not open yet: see ringkeep status");
     admin_core(r, &q, "reading the HSM policies", on_policies);
 }
 

@@ -11,6 +11,7 @@
 #include "command.pb-c.h"
 #include "keyring/store/query.h"
 #include "proto/envelope.h"
+#include "proto/state.h"
 #include "sks/blob.h"
 
 #define TEXT 768u
@@ -89,8 +90,10 @@ static bool login_problem(const struct appliance *a, char out[TEXT])
 void admin_access_put(struct admin_request *r)
 {
     char text[TEXT];
-    admin_text(r, "client_tls", tls_problem(r->a, text) ? text : "ok");
-    admin_text(r, "client_logins", login_problem(r->a, text) ? text : "ok");
+    admin_text(r, "client_tls",
+               tls_problem(r->a, text) ? text : state_access_text(STATE_ACCESS_OK));
+    admin_text(r, "client_logins",
+               login_problem(r->a, text) ? text : state_access_text(STATE_ACCESS_OK));
 }
 
 /* Reports a configured name that the cluster has not adopted. The member announces it

@@ -14,6 +14,7 @@
 #include <command.pb-c.h>
 
 #include "appliance/limits.h"
+#include "proto/state.h"
 #include "proto/wire.h"
 
 #define DAY_S 86400u
@@ -44,24 +45,24 @@ static void add_name(struct names *n, const char *name)
     }
 }
 
-static const char *phase_text(const struct report *x)
+static enum state_rollover phase_of(const struct report *x)
 {
     if (x->state->phase == ROLLOVER_IDLE) {
         if (x->state->aborted) {
-            return "aborted";
+            return STATE_ROLLOVER_ABORTED;
         }
         if (x->state->has_previous) {
-            return "ended";
+            return STATE_ROLLOVER_ENDED;
         }
-        return "none";
+        return STATE_ROLLOVER_NONE;
     }
     if (x->state->phase == ROLLOVER_DISTRIBUTE) {
-        return "distributing";
+        return STATE_ROLLOVER_DISTRIBUTING;
     }
     if (x->progress.records_left > 0) {
-        return "resealing";
+        return STATE_ROLLOVER_RESEALING;
     }
-    return "ready to end";
+    return STATE_ROLLOVER_READY;
 }
 
 static enum err put_keyring(void *arg, struct bytes key, const Ringkeep__KeyringRow *k)
@@ -199,7 +200,7 @@ static void put_schedule(const struct report *x)
 static void put_details(const struct report *x)
 {
     const struct rollover_progress *p = &x->progress;
-    admin_text(x->r, "phase", phase_text(x));
+    admin_text(x->r, "phase", state_rollover_text(phase_of(x)));
     admin_hex(x->r, "smk_id", bytes_of(rollover_smk(x->cluster), ID_SIZE));
     admin_number(x->r, "smk_age_days", rollover_smk_age_s(x->r->a, x->cluster) / DAY_S);
     put_schedule(x);
@@ -251,7 +252,7 @@ static enum err put(struct admin_request *r, bool lists)
     } else {
         const unsigned long long days = rollover_smk_age_s(r->a, c) / DAY_S;
         (void)snprintf(text, sizeof text, "%llu %s old; rollover: %s", days,
-                       days == 1 ? "day" : "days", phase_text(&x));
+                       days == 1 ? "day" : "days", state_rollover_text(phase_of(&x)));
         admin_text(r, "smk", text);
     }
     put_next(&x);

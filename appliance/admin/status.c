@@ -67,7 +67,9 @@ static void put_core(struct admin_request *r)
     if (!core_port_answering(r->a->port)) {
         return;
     }
-    admin_text(r, "self_test", s->unhealthy != 0 ? "FAILED" : "passed");
+    admin_text(
+        r, "self_test",
+        state_self_test_text(s->unhealthy != 0 ? STATE_SELF_TEST_FAILED : STATE_SELF_TEST_PASSED));
     admin_text(r, "isolated", s->isolated != 0 ? "yes" : "core not isolated");
     admin_put_suite(r);
     admin_text(r, "memory", s->locked != 0 ? "locked" : "not locked");
@@ -103,9 +105,9 @@ static void put_counters(struct admin_request *r)
     admin_number(r, "catalogue_bytes", catalogue_size(r->a->catalogue));
     admin_number(r, "connections",
                  r->a->clients == NULL ? 0 : client_listener_connections(r->a->clients));
+    const bool open = r->a->clients != NULL && client_listener_listening(r->a->clients);
     admin_text(r, "client_door",
-               r->a->clients != NULL && client_listener_listening(r->a->clients) ? "open"
-                                                                                 : "not open");
+               state_listener_text(open ? STATE_LISTENER_OPEN : STATE_LISTENER_CLOSED));
 }
 
 /* State transfers to and from this member. */

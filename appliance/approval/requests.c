@@ -16,6 +16,7 @@
 #include <command.pb-c.h>
 
 #include "proto/short_id.h"
+#include "proto/state.h"
 #include "proto/wire.h"
 
 /* -- showing -- */
@@ -45,14 +46,14 @@ static void put_summary(struct admin_request *r,
                         const Ringkeep__ApprovalRow *row,
                         const struct tally *t)
 {
-    static const char *const states[] = { [TALLY_PENDING] = "pending",
-                                          [TALLY_APPROVED] = "approved",
-                                          [TALLY_REJECTED] = "rejected",
-                                          [TALLY_USED] = "used",
-                                          [TALLY_EXPIRED] = "expired" };
+    static const enum state_approval states[] = { [TALLY_PENDING] = STATE_APPROVAL_PENDING,
+                                                  [TALLY_APPROVED] = STATE_APPROVAL_APPROVED,
+                                                  [TALLY_REJECTED] = STATE_APPROVAL_REJECTED,
+                                                  [TALLY_USED] = STATE_APPROVAL_USED,
+                                                  [TALLY_EXPIRED] = STATE_APPROVAL_EXPIRED };
     char value[LIMIT_NAME + 1];
     admin_text(r, "request", t->id);
-    admin_text(r, "state", states[t->state]);
+    admin_text(r, "state", state_approval_text(states[t->state]));
     admin_number(r, "approvals", t->approvals);
     admin_number(r, "need", t->rule.need);
     admin_text(r, "member", t->member);

@@ -17,6 +17,7 @@
 
 #include <command.pb-c.h>
 
+#include "proto/state.h"
 #include "proto/wire.h"
 #include "keyring/store/rollover.h"
 
@@ -261,7 +262,7 @@ static void run_complete(void *arg)
     struct make *m = arg;
     m->error = complete(m);
     if (m->error == ERR_OK && m->unconfirmed) {
-        (void)snprintf(m->text, sizeof m->text, "%s", BACKUP_UNCONFIRMED);
+        (void)snprintf(m->text, sizeof m->text, "%s", state_backup_text(STATE_BACKUP_UNCONFIRMED));
     }
     close_file(m);
 }

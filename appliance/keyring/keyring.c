@@ -325,7 +325,7 @@ size_t admin_put_keyring(struct admin_request *r,
     admin_number(r, "epoch", row->epoch);
     admin_text(r, "state", state);
     admin_text(r, "strict", strict_text(row->strict));
-    admin_text(r, "logins", locked ? lockouts : "taken");
+    admin_text(r, "logins", locked ? lockouts : state_logins_text(STATE_LOGINS_ACCEPTED));
     put_unindexed(r, view, row);
     return ROW_SIZE + strlen(row->label) + strlen(state) + strlen(lockouts);
 }
@@ -345,7 +345,8 @@ static enum err put_deleted(struct listing *l, struct bytes key, struct bytes va
     ROW_SCOPED Ringkeep__SoftDeletedRow *row = NULL;
     char left[DELETION_LEFT], state[DELETION_LEFT + 64];
     TRY(rows_unpack(STORE_SOFT_DELETED, value, &row));
-    (void)snprintf(state, sizeof state, "deleted, can be taken back for %s",
+    (void)snprintf(state, sizeof state, "%s, can be taken back for %s",
+                   state_keyring_text(STATE_KEYRING_DELETED),
                    admin_deletion_left(l->r, row->until_s, left));
     put_keyring(l, key, row->keyring, state);
     return ERR_OK;

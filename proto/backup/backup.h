@@ -38,10 +38,6 @@ enum err backup_head_parse(struct bytes in, struct backup_head *out) MUST_USE;
  * of the backup id, so it is signed and older releases still read the file. */
 void backup_mark_unconfirmed(struct backup_head *h);
 bool backup_is_unconfirmed(const struct backup_head *h);
-/* A job of `backup create` ends with exactly this text, by which the command line recognizes the
- * case. It never changes. */
-#define BACKUP_UNCONFIRMED                                                                         \
-    "this backup was made without a majority of the members: its data may be older than its time"
 
 /* The share manifest: who holds the recovery key's shares, how many are needed, and a commitment
  * that identifies each. */

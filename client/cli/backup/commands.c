@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "proto/state.h"
 #include "proto/wire.h"
 
 #include <admin.pb-c.h>
@@ -146,20 +147,20 @@ static enum err create(struct cli *s, int fd)
     TRY(admin_socket_ask_at(s, fd, &l.m, &r));
     TRY(backup_follow(s, fd, &r));
     const char *name = backup_field(&r, "backup");
-    const bool unconfirmed = strcmp(backup_field(&r, "text"), BACKUP_UNCONFIRMED) == 0;
+    const bool unconfirmed = state_backup_of(backup_field(&r, "text")) == STATE_BACKUP_UNCONFIRMED;
     if (s->options.out != NULL) {
         TRY(backup_move_to_output(s, fd, name, path));
         if (path[0] == '\0') {
             if (!unconfirmed) {
                 return ERR_OK;
             }
-            return cli_error(s, ERR_OK, BACKUP_UNCONFIRMED);
+            return cli_error(s, ERR_OK, "%s", state_backup_text(STATE_BACKUP_UNCONFIRMED));
         }
     }
     cli_fields_begin(&a);
     cli_fields_text(&a, "backup", path[0] != '\0' ? path : name);
     if (unconfirmed) {
-        cli_fields_text(&a, "warning", BACKUP_UNCONFIRMED);
+        cli_fields_text(&a, "warning", state_backup_text(STATE_BACKUP_UNCONFIRMED));
     }
     return cli_fields_show(s, &a);
 }
@@ -225,7 +226,7 @@ enum err cli_backup_verify(struct cli *s)
     cli_fields_text(&a, "opened_by", holders);
     cli_fields_text(&a, "result", message[0] != '\0' ? message : "whole and unchanged");
     if (backup_is_unconfirmed(&b.head)) {
-        cli_fields_text(&a, "warning", BACKUP_UNCONFIRMED);
+        cli_fields_text(&a, "warning", state_backup_text(STATE_BACKUP_UNCONFIRMED));
     }
     return cli_fields_show(s, &a);
 }
@@ -300,7 +301,8 @@ enum err cli_backup_restore(struct cli *s)
         TRY(backup_open(s, &o, message, sizeof(message)));
     }
     const bool unconfirmed = backup_is_unconfirmed(&b.head);
-    (void)snprintf(warning, sizeof(warning), "%s%s%s", unconfirmed ? BACKUP_UNCONFIRMED : "",
+    (void)snprintf(warning, sizeof(warning), "%s%s%s",
+                   unconfirmed ? state_backup_text(STATE_BACKUP_UNCONFIRMED) : "",
                    unconfirmed && keyring.warning[0] != '\0' ? "; " : "", keyring.warning);
     cli_fields_begin(&a);
     cli_fields_text(&a, "cluster", b.head.label);

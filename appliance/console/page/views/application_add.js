@@ -8,6 +8,7 @@ import { download, h } from "../dom.js";
 import { commandLine } from "../format.js";
 import { admitConsole, logIn } from "../keyring_login.js";
 import { ROLE } from "../seal.js";
+import { STATE } from "../states.js";
 import { button, copyable, notice } from "../widgets.js";
 import { deliver } from "./clients.js";
 import { typeChoices } from "./keys.js";
@@ -74,7 +75,7 @@ async function prepareKeyring(label, draft, seal) {
   if (!roles) {
     draft.changes = {};
     const taken = await lookUp("app show", { client: label });
-    if (taken && taken.state !== "revoked") throw new Failure("EXISTS", "A client of this name exists. Choose another name.");
+    if (taken && taken.state !== STATE.CLIENT_REVOKED) throw new Failure("EXISTS", "A client of this name exists. Choose another name.");
     const logins = await seal({ keyring }, `${CO} password:${ROLE.krco}:set`, { password_new: initial });
     await run("keyring create", { label, keyring_id: keyring, logins }).catch(blame("co"));
   } else if (draft.label !== label) {

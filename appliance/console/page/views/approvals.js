@@ -5,6 +5,7 @@ import { may, read, rowsOf } from "../api.js";
 import { Dialog } from "../dialog.js";
 import { commandLine, time } from "../format.js";
 import { REFRESH_MS } from "../live.js";
+import { STATE } from "../states.js";
 import { list } from "../table.js";
 import { badge, button, copyable, heading, properties, section, shortId } from "../widgets.js";
 
@@ -31,7 +32,7 @@ async function show(request) {
       Client: reply.client,
     }),
     copyable("The text that approvers sign", reply.text),
-    reply.state === "pending" && copyable("To approve", commandLine("approval approve", [request], { ssh_key: "KEY" })));
+    reply.state === STATE.APPROVAL_PENDING && copyable("To approve", commandLine("approval approve", [request], { ssh_key: "KEY" })));
 }
 
 /** @type {List} */

@@ -5,6 +5,7 @@ import { Failure, post, read, rowsOf, run, session, sleep } from "../api.js";
 import { fromHex } from "../bytes.js";
 import { download } from "../dom.js";
 import { commandLine, count, size, time } from "../format.js";
+import { STATE } from "../states.js";
 import { list } from "../table.js";
 import { badge, heading, replyProperties } from "../widgets.js";
 
@@ -20,8 +21,8 @@ const CREATE = {
     const { job_id: id } = await run("backup create");
     for (;;) {
       const job = await read("backup progress", { job_id: id });
-      if (job.state === "done") return job;
-      if (job.state !== "under way") throw new Failure("REFUSED", job.text || "The backup was interrupted. Create it again.");
+      if (job.state === STATE.JOB_DONE) return job;
+      if (job.state !== STATE.JOB_RUNNING) throw new Failure("REFUSED", job.text || "The backup was interrupted. Create it again.");
       if (job.total > 0) progress(`Writing: ${count(job.done)} of ${count(job.total)}`);
       await sleep(PROGRESS_MS);
     }

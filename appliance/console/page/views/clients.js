@@ -5,13 +5,14 @@ import { may, post, rowsOf } from "../api.js";
 import { generateClientKey, packBundle } from "../bundle.js";
 import { download, h } from "../dom.js";
 import { commandLine, fileName } from "../format.js";
+import { STATE } from "../states.js";
 import { list } from "../table.js";
 import { badge, button, copyable, heading, link, notice } from "../widgets.js";
 
 /** @type {Column[]} */
 export const CLIENT_COLUMNS = [
-  { title: "Name", field: "name", cell: ({ name, state }) => (state === "revoked" ? name : link("client", name)) },
-  { title: "State", field: "state", cell: ({ state }) => badge(state === "revoked" ? "neutral" : "good", state) },
+  { title: "Name", field: "name", cell: ({ name, state }) => (state === STATE.CLIENT_REVOKED ? name : link("client", name)) },
+  { title: "State", field: "state", cell: ({ state }) => badge(state === STATE.CLIENT_REVOKED ? "neutral" : "good", state) },
   { title: "Affinity group", field: "affinity" },
   { title: "Certificate expires", field: "certificate_ends" },
 ];
@@ -53,7 +54,7 @@ export const revoked = (reply) => [
 ];
 
 /** @param {Json} row */
-const actions = ({ name, state, affinity }) => state !== "revoked" && [
+const actions = ({ name, state, affinity }) => state !== STATE.CLIENT_REVOKED && [
   rowButton({ title: `Set affinity of ${name}`, label: "Set affinity", command: "client affinity", args: { client: name },
     fields: [{ ...GROUP, value: affinity }] }),
   rowButton({ title: `Revoke ${name}`, label: "Revoke", command: "client revoke", args: { client: name }, confirm: name, result: revoked }),

@@ -6,6 +6,7 @@ import { randomHex, utf8 } from "../bytes.js";
 import { h } from "../dom.js";
 import { sentence } from "../format.js";
 import { ROLE } from "../seal.js";
+import { STATE } from "../states.js";
 import { list } from "../table.js";
 import { badge, heading, link, notice, shortId } from "../widgets.js";
 
@@ -49,7 +50,7 @@ export const assign = (keyring) => ({
 });
 
 /** @param {Json} row */
-const isDeleted = (row) => row.state.startsWith("deleted");
+const isDeleted = (row) => row.state.startsWith(STATE.KEYRING_DELETED);
 
 /** @param {Json} row */
 export function keyringActions(row, deletion = "keyring delete") {
@@ -72,8 +73,8 @@ export function keyringActions(row, deletion = "keyring delete") {
 /** @param {Json} row */
 function state(row) {
   if (isDeleted(row)) return badge("neutral", row.state.replace("can be taken back", "recoverable"));
-  if (row.logins && row.logins !== "taken") return badge("critical", row.logins);
-  return badge(row.state === "active" ? "good" : "warning", row.state);
+  if (row.logins && row.logins !== STATE.LOGINS_ACCEPTED) return badge("critical", row.logins);
+  return badge(row.state === STATE.KEYRING_ACTIVE ? "good" : "warning", row.state);
 }
 
 /** @type {Column[]} */

@@ -5,13 +5,14 @@ import { get } from "../api.js";
 import { h } from "../dom.js";
 import { commandLine, duration, time } from "../format.js";
 import { REFRESH_MS, live } from "../live.js";
+import { STATE } from "../states.js";
 import { table } from "../table.js";
 import { badge, copyable, heading } from "../widgets.js";
 
 /** @param {Json} row */
 function state(row) {
   if (row.alive !== "yes") return badge("critical", "not responding");
-  return row.serving ? badge("good", "serving") : badge("warning", row.state === "authorized" ? "not serving" : row.state);
+  return row.serving ? badge("good", "serving") : badge("warning", row.state === STATE.MEMBER_AUTHORIZED ? "not serving" : row.state);
 }
 
 /** @param {Json} row */
@@ -27,7 +28,7 @@ const MEMBERS = {
   columns: [
     { title: "Member", field: "name" },
     { title: "State", cell: state },
-    { title: "Role", cell: ({ role }) => (role === "reader" ? "non-voting" : role) },
+    { title: "Role", cell: ({ role }) => (role === STATE.RAFT_NON_VOTING ? "non-voting" : role) },
     { title: "Address", field: "address" },
     { title: "Lag (entries)", cell: ({ alive, lag }) => alive === "yes" && lag, numeric: true },
     { title: "Last contact", cell: contact, numeric: true },
@@ -70,12 +71,12 @@ export const MEMBER_FORMS = [
 /** @param {Json} row */
 function actions(row) {
   const { name, role, alive } = row;
-  if (row.self && row.state === "sealed") return rowButton(UNSEAL);
+  if (row.self && row.state === STATE.MEMBER_SEALED) return rowButton(UNSEAL);
   const args = { member: name };
   const remove = { title: `Remove ${name}`, label: "Remove", args, confirm: name };
   if (alive !== "yes") return rowButton({ ...remove, command: "member delete", about: "It does not respond, so it cannot erase its keys." });
   return [
-    rowButton(role === "reader"
+    rowButton(role === STATE.RAFT_NON_VOTING
       ? { title: `Promote ${name} to a voter`, label: "Promote", command: "member promote", args }
       : { title: `Demote ${name} to a non-voting member`, label: "Demote", command: "member demote", args }),
     rowButton({ ...remove, command: "member remove",

@@ -7,11 +7,12 @@ import { chart } from "../chart.js";
 import { h } from "../dom.js";
 import { duration, rounded, sentence } from "../format.js";
 import { REFRESH_MS, live } from "../live.js";
+import { STATE } from "../states.js";
 import { badge, heading, notice, properties, section } from "../widgets.js";
 import { UNSEAL, memberTable } from "./members.js";
 
 /** @type {Record<string, Tone>} */
-const TONES = { HEALTHY: "good", DEGRADED: "warning", "NOT SET UP": "neutral" };
+const TONES = { [STATE.HEALTH_HEALTHY]: "good", [STATE.HEALTH_DEGRADED]: "warning", [STATE.HEALTH_NOT_SET_UP]: "neutral" };
 
 /** @param {Json[]} problems @param {string[]} steps */
 function problemList(problems, steps) {
@@ -36,9 +37,9 @@ function graphs(load) {
 /** @param {Json} overview */
 function render({ level, verdict, problems, steps, advice, members, status, load }) {
   return [
-    h("div", { class: `verdict ${TONES[level] || "critical"}`, role: level === "HEALTHY" ? "status" : "alert" },
+    h("div", { class: `verdict ${TONES[level] || "critical"}`, role: level === STATE.HEALTH_HEALTHY ? "status" : "alert" },
       h("div", {}, h("h2", {}, sentence(level.toLowerCase())), h("p", {}, verdict.replace(`${level}, `, ""))),
-      status.state === "sealed" && actionButton(UNSEAL, true)),
+      status.state === STATE.MEMBER_SEALED && actionButton(UNSEAL, true)),
     problems.length + steps.length > 0 && section("Problems", problemList(problems, steps)),
     section("Load of all members", graphs(load)),
     section("Members", memberTable(members)),

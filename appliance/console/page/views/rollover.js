@@ -5,10 +5,11 @@ import { read, rowsOf } from "../api.js";
 import { h } from "../dom.js";
 import { duration, plural, sentence } from "../format.js";
 import { REFRESH_MS, live } from "../live.js";
+import { STATE } from "../states.js";
 import { list } from "../table.js";
 import { heading, notice, properties, section } from "../widgets.js";
 
-const PHASES = ["distributing", "resealing", "ready to end"];
+const PHASES = [STATE.ROLLOVER_DISTRIBUTING, STATE.ROLLOVER_RESEALING, STATE.ROLLOVER_READY];
 const PROGRESS_MS = 2000;
 
 /** @type {Action} */
@@ -63,7 +64,9 @@ function render(status) {
     }),
     advice(status),
     h("div", { class: "buttons" },
-      !running && actionButton(START, true), phase === "distributing" && actionButton(ABORT), phase === "ready to end" && actionButton(END, true)));
+      !running && actionButton(START, true),
+      phase === STATE.ROLLOVER_DISTRIBUTING && actionButton(ABORT),
+      phase === STATE.ROLLOVER_READY && actionButton(END, true)));
 }
 
 export const rolloverView = () => [
