@@ -151,7 +151,7 @@ RINGKEEP_API int ringkeep_named_select(const struct ringkeep_named *key,
                                        uint32_t version,
                                        enum ringkeep_operation operation,
                                        struct ringkeep_named_version *out);
-/* Derives the key for a context of 1 to 1,024 bytes: HKDF-SHA256 without salt. *blob receives a
+/* Derives the key for a context of 1 to 32,768 bytes: HKDF-SHA256 without salt. *blob receives a
  * session key for ringkeep_key.blob, which is valid as long as the login. */
 RINGKEEP_API int ringkeep_named_derive(struct ringkeep_client *c,
                                        const struct ringkeep_named *key,

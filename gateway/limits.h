@@ -19,10 +19,6 @@
 #define LIMIT_GATEWAY_BODY_COPIES 3u /* held beside a body: decoded, the result, the response */
 #define LIMIT_GATEWAY_CALL 32768u    /* bytes charged for any request */
 #define LIMIT_GATEWAY_REQUESTS 4096u /* the default memory admits so many per token */
-/* Leaves 170 KiB of a decrypt request for other fields. */
-#define LIMIT_GATEWAY_PLAINTEXT 25034752u
-#define LIMIT_GATEWAY_ASSOCIATED (LIMIT_PARAMETER - 64u) /* leaves space for the nonce */
-#define LIMIT_GATEWAY_CONTEXT 1024u
 #define LIMIT_GATEWAY_RANDOM 131072u
 #define LIMIT_GATEWAY_BATCH 10000u
 #define LIMIT_GATEWAY_JSON_DEPTH 32u

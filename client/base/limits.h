@@ -36,7 +36,7 @@
 #define LIMIT_NAMED_PAUSE_MS 10u      /* longest pause between those attempts */
 #define LIMIT_NAMED_IMPORT_S 3600u    /* how long an unfinished import keeps its name */
 #define LIMIT_TRANSIT_FILE 134217728u /* bytes of a transit backup or export */
-#define LIMIT_NAMED_CONTEXT 1024u     /* bytes of a derived key's context */
+#define LIMIT_NAMED_CONTEXT 32768u    /* bytes of a context: the most that OpenSSL's HKDF takes */
 #define LIMIT_CLI_RANDOM 1073741824u  /* bytes of one `ringkeep random` */
 
 /* Searching and resealing */
@@ -98,5 +98,10 @@
 #define LIMIT_SMK_SLOTS 100u                /* SMK backups per Backup HSM, as in Thales Luna 7 */
 #define LIMIT_SMK_NAME 64u                  /* bytes in a slot's name */
 #define LIMIT_BACKUP_COPY_FLOOR 1073741824u /* free bytes to leave, or 10 % of the disk */
+
+/* Bytes that a named key encrypts through the transit API */
+#define LIMIT_NAMED_AES 25034752u /* leaves 170 KiB of a decrypt request for other fields */
+#define LIMIT_NAMED_CHACHA (LIMIT_DATA - 16u)          /* leaves space for the tag */
+#define LIMIT_NAMED_ASSOCIATED (LIMIT_PARAMETER - 64u) /* leaves space for the nonce */
 
 #endif

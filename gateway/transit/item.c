@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Translates between transit's formats and PKCS#11 mechanisms. No I/O; any thread. */
 #include "base/crypt/signature.h"
+#include "client/base/limits.h"
 #include "gateway/limits.h"
 #include "gateway/transit/batch.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -107,10 +108,10 @@ static enum err prepare_aead(struct item *item)
             item, "associated_data",
             "would repeat a convergent key's nonce, which allows forgeries: put it in the context");
     }
-    if (aad->size > LIMIT_GATEWAY_ASSOCIATED) {
+    if (aad->size > LIMIT_NAMED_ASSOCIATED) {
         return refuse(item, "associated_data", "is too long: the limit is just under 48 KiB");
     }
-    if (encrypts && item->data.size > (gcm ? LIMIT_GATEWAY_PLAINTEXT : LIMIT_DATA - TAG_SIZE)) {
+    if (encrypts && item->data.size > (gcm ? LIMIT_NAMED_AES : LIMIT_NAMED_CHACHA)) {
         return refuse(
             item, "plaintext",
             "is too long: its ciphertext would not fit a decrypt request; use a data key");
@@ -293,9 +294,9 @@ static enum err prepare(struct item *item)
                                                     : "is disallowed by policy (too old)");
     }
     if (key->derived && !item->is_hmac &&
-        (item->context.size == 0 || item->context.size > LIMIT_GATEWAY_CONTEXT)) {
+        (item->context.size == 0 || item->context.size > LIMIT_NAMED_CONTEXT)) {
         return refuse(item, "context",
-                      "of 1 to 1024 bytes is required, because the key is derived");
+                      "of 1 to 32768 bytes is required, because the key is derived");
     }
     item->use =
         (struct ringkeep_use){ .operation = operation, .key.object_id = item->version.key_id };

@@ -140,7 +140,7 @@ static enum err derived_public(struct call *c,
 {
     BUF_SCOPED context = { 0 };
     BUF_SCOPED blob = { 0 };
-    char text[2 * LIMIT_GATEWAY_CONTEXT];
+    char text[LIMIT_HTTP_HEAD];
     if (!http_query(c->request, "context", text, sizeof(text)) || text[0] == '\0') {
         return ERR_OK;
     }

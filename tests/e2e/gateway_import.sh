@@ -6,5 +6,5 @@
 # shellcheck source=tests/lib/gateway.sh
 . "$here/tests/lib/gateway.sh"
 MEMBERS=1 gateways_up
-checks imports.py backups known_answers retired_versions_return exports bad_input_imports_nothing public_keys
+checks imports.py backups known_answers retired_versions_return exports bad_input_imports_nothing public_keys the_named_limits_hold long_contexts
 e2e_finish

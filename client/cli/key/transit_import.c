@@ -8,6 +8,7 @@
 #include "client/cli/key/show.h"
 #include "client/cli/key/transit_file.h"
 #include "client/cli/key/version.h"
+#include "client/named/data_limits.h"
 
 static enum err check_read(struct cli *s,
                            const char *path,
@@ -77,6 +78,7 @@ static enum err apply_options(struct cli *s, struct transit_file *f)
 static void report_differences(const struct cli *s, const struct transit_file *f)
 {
     const struct named_import *k = &f->key;
+    char limits[NAMED_LIMITS_TEXT];
     const struct {
         bool applies;
         const char *text;
@@ -94,6 +96,7 @@ static void report_differences(const struct cli *s, const struct transit_file *f
                              "scheme: do not encrypt with them" },
         { k->params.rotate_period_s != 0, "the key rotates on a schedule: while Vault also serves "
                                           "it, turn that off on both sides" },
+        { true, named_data_limits(k->params.type, k->params.derived, limits) },
     };
     for (size_t i = 0; i < sizeof notes / sizeof notes[0]; i++) {
         if (notes[i].applies) {

@@ -344,11 +344,13 @@ enum err mech_feedback_derive(struct mech *m, struct mech_call *c)
 /* One block of counter mode. Vault counts from 0, which OpenSSL's KBKDF cannot. */
 static enum err transit_counter(struct mech_call *c, struct bytes context)
 {
-    struct fixed f = { .size = COUNTER_BITS / 8 };
-    TRY(fixed_put(&f, context));
-    TRY(fixed_put_length(&f, COUNTER_BITS, TRANSIT_KEY));
+    static const uint8_t counter[] = { 0, 0, 0, 0 }, key_bits[] = { 0, 0, 1, 0 };
+    BUF_SCOPED input = { 0 };
+    TRY(buf_append(&input, bytes_of(counter, sizeof counter), LIMIT_PARAMETER));
+    TRY(buf_append(&input, context, LIMIT_PARAMETER));
+    TRY(buf_append(&input, bytes_of(key_bits, sizeof key_bits), LIMIT_PARAMETER));
     c->size = TRANSIT_KEY;
-    return crypt_hmac_sha256(c->key->material, bytes_of(f.bytes, f.size), c->out);
+    return crypt_hmac_sha256(c->key->material, buf_bytes(&input), c->out);
 }
 
 /* Whole keys are skipped, so that no two results differ by a part small enough to guess. */

@@ -109,6 +109,43 @@ def check_known_answers(api):
         answers_hold(api, name)
 
 
+def check_the_named_limits_hold(api):
+    secret, nonce, associated = os.urandom(32), os.urandom(12), os.urandom(49088)
+    for kind, says in (("chacha20-poly1305", "bytes: plaintext 65520, associated data 49088, input"), ("ed25519", "bytes: signed message 65536, input")):
+        value = secret if kind != "ed25519" else base64.b64decode(backup("ed25519")["policy"]["keys"]["1"]["key"])
+        imports({"name": "limit-" + kind, "type": kind, "keys": {"1": b64(value)}}, says=says)
+    text = os.urandom(65520)
+    sealed = "vault:v1:" + b64(nonce + ChaCha20Poly1305(secret).encrypt(nonce, text, associated))
+    assert api.put("transit/decrypt/limit-chacha20-poly1305", ciphertext=sealed, associated_data=b64(associated))["plaintext"] == b64(text)
+    for path in ("transit/sign/limit-ed25519", "transit/hmac/limit-ed25519/sha3-256"):
+        api.put(path, input=b64(bytes(65536)))
+        api.refuses(400, "64 KiB", path, input=b64(bytes(65537)))
+
+
+def check_long_contexts(api):
+    """Each kind of derivation gives the result of its definition for the longest context."""
+    context, kinds = os.urandom(32768), set()
+    for name in USUAL:
+        policy, kind = backup(name)["policy"], KEYS[name]["type"]
+        if not policy["derived"]:
+            continue
+        imports(backup(name), "--label", "long-" + name, says="context 32768")
+        secret, size = base64.b64decode(policy["keys"][str(policy["latest_version"])]["key"]), 16 if "128" in kind else 32
+        stream = HKDF(hashes.SHA256(), 64, None, context).derive(secret)
+        if policy["kdf"] == 0:
+            stream = hmac.digest(secret, bytes(4) + context + (256).to_bytes(4, "big"), "sha256")
+        kinds.add((policy["kdf"], policy["convergent_encryption"], kind == "ed25519"))
+        if kind == "ed25519":
+            signature = api.put("transit/sign/long-" + name, input=DATA, context=b64(context))["signature"]
+            assert payload(signature) == ed25519.Ed25519PrivateKey.from_private_bytes(stream[:32]).sign(TEXT)
+            continue
+        sealed = payload(api.put("transit/encrypt/long-" + name, plaintext=DATA, context=b64(context))["ciphertext"])
+        assert (AESGCM if "aes" in kind else ChaCha20Poly1305)(stream[:size]).decrypt(sealed[:12], sealed[12:], None) == TEXT, name
+        assert not policy["convergent_encryption"] or sealed[:12] == hmac.digest(stream[size:size + 32], TEXT, "sha256")[:12], name
+        api.refuses(400, "32768", "transit/encrypt/long-" + name, plaintext=DATA, context=b64(context + b"x"))
+    assert len(kinds) >= 4, kinds
+
+
 def check_large_keys(api):
     for name in LARGE:
         imports(backup(name))
