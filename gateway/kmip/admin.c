@@ -88,13 +88,14 @@ static enum err begin(struct gateway *g,
 struct item {
     struct kmip_draft draft;
     bool present; /* an earlier import stored it */
+    bool shared;  /* that import was for another client */
 };
 
 struct import {
     json_t *entries, *dropped;
     json_t *ids, *names[2]; /* sets; public keys have their own names */
     struct item *items;
-    size_t count, at, added;
+    size_t count, at, added, shared;
 };
 
 static void import_drop(struct import *im)
@@ -164,15 +165,26 @@ static enum err check_same(struct kmip_call *c,
         same = secret_equal(stored->class == CKO_DATA ? value : kmip_material(value).value,
                             buf_bytes(&d->material));
     }
-    if (same && c->owner[0] != '\0' &&
-        !bytes_equal(kmip_value(&stored->list, ATTR_OWNER).value, bytes_of_text(c->owner))) {
-        return KMIP_FAIL(c, KMIP_DENIED,
-                         "it is already stored with another owner: run kmip-assign");
-    }
     if (same) {
         return ERR_OK;
     }
     return KMIP_FAIL(c, KMIP_INVALID_FIELD, "another object has this identifier");
+}
+
+/* Many servers show certificates and public keys to every client, so several exports have them. */
+static enum err add_user(struct kmip_call *c, struct kmip_object *o)
+{
+    struct kmip_attribute user = kmip_attribute_make(ATTR_OWNER, bytes_of_text(c->owner));
+    const uint64_t type = kmip_number(&o->list, ATTR_TYPE);
+    if (kmip_is_user(o, c->owner)) {
+        return ERR_OK;
+    }
+    if ((type != KMIP_CERTIFICATE && type != KMIP_PUBLIC) ||
+        kmip_value(&o->list, ATTR_OWNER).value.size == 0) {
+        return KMIP_FAIL(c, KMIP_DENIED,
+                         "it is already stored with another owner: run kmip-assign");
+    }
+    return kmip_attribute_add(c, &o->list, &user);
 }
 
 static enum err check_item(struct kmip_call *c, struct import *im, struct item *item)
@@ -197,6 +209,10 @@ static enum err check_item(struct kmip_call *c, struct import *im, struct item *
     }
     if (item->present) {
         TRY(kmip_load(c, stored.id, 0, &d->object));
+        item->shared = c->owner[0] != '\0' && !kmip_is_user(&stored, c->owner);
+    }
+    if (item->shared) {
+        TRY(add_user(c, &stored)); /* a trial: this copy is not saved */
     }
     struct bytes rest = buf_bytes(&d->object.list.buf);
     for (struct kmip_attribute a; kmip_attribute_next(&rest, &a);) {
@@ -231,6 +247,12 @@ static enum err import_items(struct kmip_call *c, struct import *im)
     for (im->at = 0; im->at < im->count; im->at++) {
         TRY(store_item(c, im, &im->items[im->at]));
     }
+    for (im->at = 0; im->at < im->count; im->at++) { /* last, because it is not undone */
+        if (im->items[im->at].shared) {
+            im->shared++;
+            TRY(kmip_update(c, &im->items[im->at].draft.object, add_user));
+        }
+    }
     return ERR_OK;
 }
 
@@ -238,7 +260,8 @@ static enum err import_items(struct kmip_call *c, struct import *im)
 static void give_up(struct kmip_call *c, struct import *im, enum err e)
 {
     const char *id = json_string_value(json_object_get(json_array_get(im->entries, im->at), "id"));
-    bool clean = err_class_of(e) == ERR_CLASS_CALLER || e == ERR_FULL || im->count == 0;
+    bool clean =
+        im->shared == 0 && (err_class_of(e) == ERR_CLASS_CALLER || e == ERR_FULL || im->count == 0);
     kmip_explain_error(c, e);
     if (im->count == 0) {
         log_error("%s", c->text);
@@ -273,6 +296,11 @@ enum err kmip_admin_import(struct gateway *g, const char *path, const char *cert
          i = json_object_iter_next(im.dropped, i)) {
         log_warn("left out the attribute '%s'", json_object_iter_key(i));
     }
+    if (im.shared > 0) {
+        log_info("%zu certificates or public keys belong to another client; this one can now use "
+                 "them, but not change them",
+                 im.shared);
+    }
     log_info("imported %zu objects; %zu were already present", im.added, im.count - im.added);
     return ERR_OK;
 }
@@ -280,7 +308,7 @@ enum err kmip_admin_import(struct gateway *g, const char *path, const char *cert
 /* -- owners -------------------------------------------------------------------------------- */
 
 struct owned {
-    struct bytes owner;
+    const char *owner;
     struct buf *ids;
 };
 
@@ -288,7 +316,7 @@ static enum err take_owned(void *arg, const struct kmip_object *o, uint64_t orde
 {
     const struct owned *s = arg;
     (void)order;
-    if (o->revision != 0 && bytes_equal(kmip_value(&o->list, ATTR_OWNER).value, s->owner)) {
+    if (o->revision != 0 && kmip_is_user(o, s->owner)) {
         return buf_append(s->ids, bytes_of(o->id, ID_SIZE), LIMIT_KMIP_INDEX);
     }
     return ERR_OK;
@@ -296,18 +324,39 @@ static enum err take_owned(void *arg, const struct kmip_object *o, uint64_t orde
 
 static enum err find_owned(struct kmip_call *c, const char *owner, struct buf *ids)
 {
-    return kmip_index_each(c, bytes_of(NULL, 0), take_owned,
-                           &(struct owned){ bytes_of_text(owner), ids });
+    return kmip_index_each(c, bytes_of(NULL, 0), take_owned, &(struct owned){ owner, ids });
 }
 
+struct assignment {
+    struct kmip_call call; /* first, so that an edit can find the rest */
+    const char *from;      /* the subject to replace; NULL for the owner of one object */
+};
+
+/* Assigning one object to a client that shares it swaps that client and the owner. */
 static enum err set_owner(struct kmip_call *c, struct kmip_object *o)
 {
-    kmip_set(&o->list, ATTR_OWNER, bytes_of_text(c->owner));
-    return ERR_OK;
+    TTLV_SCOPED before = o->list;
+    const char *subject = ((const struct assignment *)c)->from;
+    const struct bytes to = bytes_of_text(c->owner);
+    struct bytes from = kmip_value(&before, ATTR_OWNER).value, rest = buf_bytes(&before.buf);
+    if (subject != NULL) {
+        from = bytes_of_text(subject);
+    }
+    o->list = (struct ttlv_writer){ .error = before.error };
+    for (struct kmip_attribute a; kmip_attribute_next(&rest, &a);) {
+        if (a.kind == ATTR_OWNER && bytes_equal(a.value.value, from)) {
+            a.value.value = to;
+        } else if (a.kind == ATTR_OWNER && subject == NULL && bytes_equal(a.value.value, to)) {
+            a.value.value = from;
+        }
+        kmip_attribute_put(&o->list, &a);
+    }
+    return o->list.error;
 }
 
-static enum err assign(struct kmip_call *c, const char *which)
+static enum err assign(struct assignment *a, const char *which)
 {
+    struct kmip_call *c = &a->call;
     KMIP_OBJECT_SCOPED o = { 0 };
     BUF_SCOPED ids = { 0 };
     const bool unowned = strcmp(which, "unowned") == 0;
@@ -321,8 +370,8 @@ static enum err assign(struct kmip_call *c, const char *which)
         TRY(e);
     }
     if (ids.size == 0 && which[0] != '\0') {
-        const char *owner = unowned ? "" : which;
-        TRY(find_owned(c, owner, &ids));
+        a->from = unowned ? "" : which;
+        TRY(find_owned(c, a->from, &ids));
     }
     if (ids.size == 0 && !unowned) {
         return KMIP_FAIL(c, KMIP_NOT_FOUND, "no object has the identifier or owner '%s'", which);
@@ -337,14 +386,14 @@ static enum err assign(struct kmip_call *c, const char *which)
 
 enum err kmip_admin_assign(struct gateway *g, const char *which, const char *certificate)
 {
-    struct kmip_call c = { .current = c.outcomes };
-    enum err e = begin(g, certificate, true, &c);
+    struct assignment a = { .call.current = a.call.outcomes };
+    enum err e = begin(g, certificate, true, &a.call);
     if (e == ERR_OK) {
-        e = assign(&c, which);
+        e = assign(&a, which);
     }
     if (e != ERR_OK) {
-        kmip_explain_error(&c, e);
-        log_error("%s", c.text);
+        kmip_explain_error(&a.call, e);
+        log_error("%s", a.call.text);
     }
     return e;
 }

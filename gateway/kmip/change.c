@@ -8,6 +8,7 @@
 static enum err load_own(struct kmip_call *c, struct kmip_object *o)
 {
     TRY(kmip_target(c, RINGKEEP_LINEARIZABLE, o));
+    TRY(kmip_check_owner(c, o));
     if (o->revision == 0) {
         return KMIP_FAIL(c, KMIP_DENIED,
                          "the key was not created through KMIP: manage it with ringkeep key");

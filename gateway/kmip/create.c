@@ -361,6 +361,7 @@ enum err kmip_rekey(struct kmip_call *c)
     KMIP_OBJECT_SCOPED o = { 0 };
     CLIENT_GUARDS_SCOPED guards = { 0 };
     TRY(kmip_target(c, RINGKEEP_LINEARIZABLE, &old));
+    TRY(kmip_check_owner(c, &old));
     TRY(client_guards_read(c->client, c->keyring, &guards));
     if (old.revision == 0 || old.versioned ||
         client_guard_of(&guards, old.id, buf_bytes(&old.native), NULL)) {

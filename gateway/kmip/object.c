@@ -324,7 +324,13 @@ enum err kmip_load(struct kmip_call *c,
     return o->list.error;
 }
 
-static enum err check_owner(struct kmip_call *c, const struct kmip_object *o)
+bool kmip_is_user(const struct kmip_object *o, const char *subject)
+{
+    const struct kmip_attribute a = kmip_attribute_make(ATTR_OWNER, bytes_of_text(subject));
+    return kmip_contains(&o->list, &a);
+}
+
+enum err kmip_check_owner(struct kmip_call *c, const struct kmip_object *o)
 {
     const struct bytes owner = kmip_value(&o->list, ATTR_OWNER).value;
     if (!c->config->isolate_clients || bytes_equal(owner, bytes_of_text(c->owner))) {
@@ -354,8 +360,8 @@ enum err kmip_target(struct kmip_call *c, unsigned flags, struct kmip_object *o)
             e = kmip_by_uid(c, text, RINGKEEP_LINEARIZABLE, o);
         }
     }
-    if (e == ERR_OK) {
-        TRY(check_owner(c, o));
+    if (e == ERR_OK && c->config->isolate_clients && !kmip_is_user(o, c->owner)) {
+        TRY(kmip_check_owner(c, o));
     }
     if (e != ERR_NOTFOUND) {
         return e;

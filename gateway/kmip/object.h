@@ -119,6 +119,11 @@ enum err kmip_by_uid(struct kmip_call *c,
                      const char *uid,
                      unsigned flags,
                      struct kmip_object *o) MUST_USE;
+/* The first instance of ATTR_OWNER names the owner. A certificate or public key can have more, for
+ * clients that may use it but not change it. Returns whether any instance is `subject`. */
+bool kmip_is_user(const struct kmip_object *o, const char *subject);
+/* Fails unless the client may change the object. */
+enum err kmip_check_owner(struct kmip_call *c, const struct kmip_object *o) MUST_USE;
 /* Loads the object that the request names, if the client may use it. A miss is confirmed with a
  * linearizable read. */
 enum err kmip_target(struct kmip_call *c, unsigned flags, struct kmip_object *o) MUST_USE;

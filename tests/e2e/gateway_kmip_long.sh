@@ -18,7 +18,7 @@ moving() { rules kmip_moving "$1" gateway gateway2; }
 t "it accepts a second client" switch gateway2 demo
 
 rules kmip_oasis "$here/build/go/oasis" gateway gateway2
-for part in importing owners index races operations; do moving $part; done
+for part in importing owners sharing index races operations; do moving $part; done
 ovh() (cd gateway2 && timeout 300 "$here/build/go/kmip_go" "127.0.0.1:$((8212 + BASE))")
 t "OVH's client creates, replaces, registers, fetches and uses keys" ovh
 

@@ -7,6 +7,7 @@ import hmac
 import json
 import os
 import pathlib
+import ssl
 import subprocess
 import sys
 import time
@@ -41,6 +42,11 @@ def entry(uid, *texts, **more):
     return {"id": uid, "names": texts, "key": KEY.hex(), **more}
 
 
+def export_command(g):
+    return [sys.executable, pathlib.Path(__file__).parents[2] / "examples/kmip_export.py", "127.0.0.1", f"--port={g.port + 2}",
+            *(g.directory / f for f in ("ca.crt", "client.crt", "client.key"))]
+
+
 def importing():
     r = Raw(SECOND)
     good = [entry("1", "master", groups=["mysql"]), entry(UUID, state="Deactivated"), entry("ab" * 16, algorithm="hmac-sha256")]
@@ -59,8 +65,7 @@ def importing():
     check("the refusals import nothing", Raw(FIRST).locate(), before)
     with pykmip(FIRST) as p:
         ids = [p.register(objects.SecretData(b"secret", E.SecretDataType.PASSWORD, name="volume")), *p.create_key_pair(E.CryptographicAlgorithm.ECDSA, 256)]
-    script = [sys.executable, pathlib.Path(__file__).parents[2] / "examples/kmip_export.py", "127.0.0.1", f"--port={FIRST.port + 2}",
-              *(FIRST.directory / f for f in ("ca.crt", "client.crt", "client.key"))]
+    script = export_command(FIRST)
     done = subprocess.run(script, capture_output=True, check=False)
     check("the export names an unreadable key and prints nothing", (done.returncode, done.stdout, ids[2].encode() in done.stderr), (1, b"", True))
     r.ask("destroy", ids.pop())
@@ -94,6 +99,30 @@ def owners():
         expect("an object is assigned", command(SECOND, "kmip-assign", which, "--owner", SECOND.directory / "unlisted.crt"), 0, "assigned 1 ")
     check("both have changed hands", (other.locate(), own.ask("get", uid)), (["old", uid], DENIED))
     expect("all objects of a subject are assigned", command(SECOND, "kmip-assign", "CN=unlisted", *OWNER), 0, "assigned 2 ")
+
+
+def sharing():
+    own, other, second = Raw(SECOND), Raw(SECOND, "unlisted"), ("--owner", SECOND.directory / "unlisted.crt")
+    with pykmip(SECOND) as p:
+        ids = [p.register(objects.X509Certificate(ssl.PEM_cert_to_DER_cert(OWNER[1].read_text()), name="common")),
+               *p.create_key_pair(E.CryptographicAlgorithm.ECDSA, 256)]
+    *public, private = json.loads(subprocess.check_output(export_command(SECOND) + [f"--id={uid}" for uid in ids]))
+
+    def reads():
+        return [[r.ask("get", uid) != DENIED for uid in ids] for r in (own, other)]
+    expect("a private key is not shared", load(SECOND, [*public, private], *second), 1, "another owner")
+    check("that refusal shares nothing", reads(), [[True] * 3, [False] * 3])
+    expect("a second client imports a certificate and a public key", load(SECOND, [*public, entry("its")], *second), 0, "2 certificates or")
+    expect("it repeats the import", load(SECOND, [*public, entry("its")], *second), 0, "imported 0 objects; 3 were")
+    check("both clients get them", reads(), [[True] * 3, [True, True, False]])
+    check("the second finds them", (set(other.locate()), other.locate(named("common"))), ({*ids[:2], "its"}, ids[:1]))
+    changes = "add_attribute modify_attribute delete_attribute activate revoke rekey destroy".split()
+    check("it cannot change them", {(str(other.ask(op, k)), "another client" in other.last["result_message"][0])
+                                    for op in changes for k in ids[:2]}, {(DENIED, True)})
+    expect("it becomes the certificate's owner", command(SECOND, "kmip-assign", ids[0], *second), 0, "assigned 1 ")
+    check("the first client then only reads it", (own.ask("destroy", ids[0]), reads()), (DENIED, [[True] * 3, [True, True, False]]))
+    expect("a subject's shared objects are assigned too", command(SECOND, "kmip-assign", "CN=unlisted", *OWNER), 0, "assigned 3 ")
+    check("that subject has nothing left", other.locate(), [])
 
 
 def index():
