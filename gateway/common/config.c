@@ -63,6 +63,7 @@ static enum err read_keys(const char *path, struct gateway_config *c)
         PROXIES("transit", "forwarded_for_from", c->transit.forwarders),
         PROXIES("kmip", "proxy_protocol_from", c->kmip.proxies),
         TEXT("kms", "socket", c->kms.socket),
+        TEXT("kms", "group", c->kms.group),
         TEXT("kms", "mount", c->kms.mount),
         TEXT("kms", "key", c->kms.key),
         TEXT("kmip", "listen", c->kmip.listen),

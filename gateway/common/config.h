@@ -30,7 +30,7 @@ struct gateway_proxy_config {
 };
 
 struct gateway_kms_config {
-    char socket[GATEWAY_PATH], mount[GATEWAY_NAME], key[256];
+    char socket[GATEWAY_PATH], group[GATEWAY_NAME], mount[GATEWAY_NAME], key[256];
 };
 
 struct gateway_kmip_config {

@@ -4,6 +4,8 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
 #include <libgen.h>
 #include <stdio.h>
 #include <string.h>
@@ -18,7 +20,10 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/syserr.h"
+#include "base/parse.h"
 #include "gateway/gateway.h"
+
+#define NO_GROUP ((gid_t)-1)
 
 #define CLAIM_TEXT 48u
 
@@ -267,7 +272,34 @@ static bool may_create(const char *path)
     return path[strlen(path) - 1] != '/' && access(dirname(copy), W_OK | X_OK) == 0;
 }
 
-static enum err listen_local(const struct gateway *g, const char *path, int *out)
+static enum err find_group(const char *section, const char *name, gid_t *out)
+{
+    const struct group *group = getgrnam(name);
+    uint64_t number = 0;
+    if (group != NULL) {
+        *out = group->gr_gid;
+    } else if (decimal_parse(name, NO_GROUP - 1, &number)) {
+        *out = (gid_t)number;
+    } else {
+        log_error("[%s] group: there is no group '%s'; give an existing name or a number", section,
+                  name);
+        return ERR_CONFIG;
+    }
+    if (geteuid() != 0 && getegid() != *out && group_member(*out) == 0) {
+        log_error("[%s] group: add the gateway's user to the group '%s'", section, name);
+        return ERR_CONFIG;
+    }
+    return ERR_OK;
+}
+
+/* Changes the group before the mode, so that the gateway's own group never has access. */
+static bool admit_group(const char *path, gid_t group)
+{
+    return group == NO_GROUP || (lchown(path, (uid_t)-1, group) == 0 &&
+                                 fchmodat(AT_FDCWD, path, 0660, AT_SYMLINK_NOFOLLOW) == 0);
+}
+
+static enum err listen_local(const struct gateway *g, const char *path, gid_t group, int *out)
 {
     struct sockaddr_un to = { .sun_family = AF_UNIX };
     struct stat st;
@@ -293,7 +325,7 @@ static enum err listen_local(const struct gateway *g, const char *path, int *out
     }
     *out = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (*out < 0 || fchmod(*out, 0600) != 0 || bind(*out, (struct sockaddr *)&to, sizeof to) != 0 ||
-        listen(*out, SOMAXCONN) != 0) {
+        !admit_group(path, group) || listen(*out, SOMAXCONN) != 0) {
         const enum err e = syserr("listen at %s", path);
         file_close(out);
         return e;
@@ -302,13 +334,15 @@ static enum err listen_local(const struct gateway *g, const char *path, int *out
     return ERR_OK;
 }
 
-enum err gateway_listen_local(const struct gateway *g,
-                              const char *section,
-                              const char *path,
-                              int *fd)
+enum err gateway_listen_local(
+    const struct gateway *g, const char *section, const char *path, const char *group, int *fd)
 {
+    gid_t id = NO_GROUP;
     *fd = -1;
-    const enum err e = listen_local(g, path, fd);
+    if (group[0] != '\0') {
+        TRY(find_group(section, group, &id));
+    }
+    const enum err e = listen_local(g, path, id, fd);
     if (e != ERR_OK) {
         log_error("[%s] socket: %s", section, syserr_text(e));
     }

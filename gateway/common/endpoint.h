@@ -35,10 +35,12 @@ enum err gateway_listen(const struct gateway *g,
                         const char *section,
                         const char *address,
                         int *fd) MUST_USE;
-/* The same for a Unix socket with mode 0600. It replaces only a stale socket. */
+/* The same for a Unix socket with mode 0600, or 0660 if `group` has a name or number. It replaces
+ * only a stale socket. */
 enum err gateway_listen_local(const struct gateway *g,
                               const char *section,
                               const char *path,
+                              const char *group,
                               int *fd) MUST_USE;
 /* Whether a gateway with this configuration file listens. Requires g->checking. */
 bool gateway_is_running(const struct gateway *g);

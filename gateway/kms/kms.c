@@ -339,14 +339,14 @@ static enum err open_kms(struct gateway *g, void **out)
     const struct gateway_kms_config *c = &g->config->kms;
     struct gateway_mount *mount = gateway_mount_find(g, c->mount);
     int fd = -1;
-    if (c->socket[0] == '\0' && c->key[0] == '\0' && c->mount[0] == '\0') {
+    if (c->socket[0] == '\0' && c->key[0] == '\0' && c->mount[0] == '\0' && c->group[0] == '\0') {
         return ERR_OK;
     }
     if (c->socket[0] == '\0' || c->key[0] == '\0' || mount == NULL) {
         log_error("[kms] requires socket, key, and mount with the name of a [mount] section");
         return ERR_CONFIG;
     }
-    TRY(gateway_listen_local(g, "kms", c->socket, &fd));
+    TRY(gateway_listen_local(g, "kms", c->socket, c->group, &fd));
     if (g->checking) {
         return ERR_OK;
     }

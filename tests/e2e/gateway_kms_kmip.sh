@@ -21,6 +21,7 @@ broken() { # broken SED_SCRIPT: starts a gateway without transit and monitoring 
 }
 t "a gateway does not take over a KMS socket that is in use" refused_text 1 'kms.sock: Address already in use' broken ''
 t "a gateway does not replace a regular file with its KMS socket" refused_text 1 'ca.crt: Address already in use' broken 's/kms.sock/ca.crt/'
+t "an unknown group for the KMS socket is refused" refused_text 2 "no group 'no-such'" broken '/\[kms]/a group = no-such'
 t "KMIP does not start without a CA" refused_text 2 'requires .*clients' broken 's/kms.sock/other.sock/; /^clients/d'
 
 readable() {
@@ -34,7 +35,10 @@ readable() {
             gateway_start $g && gateway_write_env $g || return
     done
 }
+sed -i "/\[kms]/a group = $(id -gn)" "$DIR/gateway/gateway.conf"
+sed -i "/\[kms]/a group = $(id -g)" "$DIR/gateway2/gateway.conf"
 t "both gateways switch to a keyring that allows readable keys" readable
+t "a group, by name or number, may use the KMS socket" is "$(stat -c %a:%g "$DIR"/gateway{,2}/kms.sock | uniq)" "660:$(id -g)"
 rules kmip exporting gateway gateway2
 
 restart() { gateway_stop gateway && gateway_start gateway; }
