@@ -11,6 +11,10 @@
 
 #define POD_DIRECTORY "/var/run/secrets/kubernetes.io/serviceaccount"
 #define API_AUDIENCE "https://kubernetes.default.svc"
+#define NO_CA                                                                                      \
+    "without kubernetes_ca_cert or a pod's ca.crt, the gateway trusts only the system's CAs, "     \
+    "which rarely sign an API server's certificate"
+#define GIVE_REVIEWER "set token_reviewer_jwt, or the Helm chart's gateway.tokenReview"
 
 struct login {
     json_t *config, *role, *token;
@@ -117,7 +121,10 @@ enum err kubernetes_check_config(struct call *c, json_t *config)
             "a service account token is accepted until it expires, even if its pod is deleted");
     } else if (!is_offline(&l) && json_string_length(l.reviewer) == 0) {
         call_warn(c, "without token_reviewer_jwt, a deleted pod's token is accepted while the API "
-                     "server is down");
+                     "server is down, and a token for another audience is refused: " GIVE_REVIEWER);
+    }
+    if (!is_offline(&l) && json_string_length(l.ca) == 0) {
+        call_warn(c, NO_CA);
     }
     return set_value(config, "token_reviewer_jwt_set", json_boolean(has_reviewer));
 }
@@ -264,7 +271,9 @@ static enum err authenticate(struct call *c, const struct login *l)
                          "permission denied: the reviewer's token has expired, or lacks "
                          "the role system:auth-delegator");
     }
-    return refuse_token(c);
+    return call_fail(c, 403,
+                     "permission denied: the Kubernetes API does not accept the token; if it is "
+                     "for another audience, " GIVE_REVIEWER);
 }
 
 enum err kubernetes_login(struct call *c)

@@ -83,6 +83,8 @@ class Pod:
                 path.chmod(0o2777)
             elif "secret" in volume:
                 project(path, self.secret_files(volume["secret"]), volume["secret"].get("defaultMode", 0o644), self.group)
+            elif volume["configMap"]["name"] == "kube-root-ca.crt":  # Kubernetes puts it in every namespace
+                project(path, {"ca.crt": (WORK / "api.crt").read_bytes()}, 0o644, self.group)
             else:
                 texts = self.node.all("ConfigMap")[volume["configMap"]["name"]]["data"]
                 project(path, {key: text.encode() for key, text in texts.items()}, 0o644, self.group)

@@ -74,10 +74,17 @@ spec:
             - {name: client, mountPath: /client, readOnly: true}
             - {name: password, mountPath: /password, readOnly: true}
             - {name: tls, mountPath: /tls, readOnly: true}
+            {{- if not .Values.gateway.tokenReview }}
+            - {name: cluster-ca, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
+            {{- end }}
       volumes:
         {{- include "ringkeep.clientVolumes" (list . .Values.gateway.client .Values.gateway.keyring) | nindent 8 }}
         - name: config
           configMap: {name: {{ .Release.Name }}-gateway}
+        {{- if not .Values.gateway.tokenReview }}
+        - name: cluster-ca # Kubernetes logins need the API server's CA, even without a token
+          configMap: {name: kube-root-ca.crt, optional: true}
+        {{- end }}
         - name: tls
           secret:
             secretName: {{ .Values.gateway.tlsSecret | default (print .Release.Name "-gateway-tls") | quote }}

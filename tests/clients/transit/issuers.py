@@ -130,6 +130,19 @@ def check_kubernetes_without_a_reviewer(api):
             assert status("kubernetes/eks", bad) == 400
 
 
+def check_the_in_cluster_recipe_under_the_charts_defaults(api):
+    with Issuer(FILES) as cluster:
+        kubernetes_method(api, "chart", kubernetes_host=cluster.url)
+        api.warns("without kubernetes_ca_cert", "auth/chart/config", kubernetes_host=cluster.url)
+        token = cluster.token(**EKS)
+        assert status("chart", token) == 503
+        (POD / "ca.crt").write_text(cluster.ca)  # all that the chart mounts
+        api.warns("gateway.tokenReview", "auth/chart/config", kubernetes_host=cluster.url)
+        assert status("chart", token) == 200 and cluster.requests == [(REVIEWS, token), (KEYS, token)]
+        del cluster.live[token]
+        api.refuses(403, "gateway.tokenReview", "auth/chart/login", role="demo", jwt=token)
+
+
 def check_a_gateway_in_a_pod_uses_its_own_account(api):
     with Issuer(FILES) as cluster:
         (POD / "ca.crt").write_text(cluster.ca)
