@@ -475,7 +475,7 @@ enum err named_import(const struct record_store *s,
                         .name = name,
                         .params = &import->params,
                         .import = import,
-                        .traits = import->traits | KEY_IMPORTING };
+                        .traits = import->traits | KEY_IMPORTING | KEY_FROM_VAULT };
     return run(&x, import_step, out);
 }
 

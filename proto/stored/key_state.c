@@ -26,6 +26,7 @@ enum {
     AT_ADOPTED = 64,
     AT_ADOPTED_PUBLIC = 80,
     AT_TYPE = 96,
+    AT_FROM_VAULT = 114, /* release 0.5.0 preserves this byte as padding of `type` */
     AT_CONFIGURED = 116, /* release 0.4.0 preserves these bytes as padding of `type` */
     AT_ZERO = 124,
     HEAD = 128
@@ -50,6 +51,9 @@ enum err key_state_encode(const struct key_state *k, struct buf *out)
     memcpy(head + AT_ADOPTED, k->adopted, ID_SIZE);
     memcpy(head + AT_ADOPTED_PUBLIC, k->adopted_public, ID_SIZE);
     memcpy(head + AT_TYPE, k->type, sizeof k->type);
+    if ((k->flags & KEY_FROM_VAULT) != 0) {
+        head[AT_FROM_VAULT] = 1;
+    }
     put_u64(head + AT_CONFIGURED, k->configured);
     TRY(buf_append(out, bytes_of(head, HEAD), STORED_VALUE_MAX));
     return buf_append(out, k->created, STORED_VALUE_MAX);
@@ -88,6 +92,10 @@ enum err key_state_decode(struct bytes value, struct key_state *out)
     memcpy(out->adopted, head + AT_ADOPTED, ID_SIZE);
     memcpy(out->adopted_public, head + AT_ADOPTED_PUBLIC, ID_SIZE);
     memcpy(out->type, head + AT_TYPE, sizeof out->type);
+    if (head[AT_FROM_VAULT] == 1) {
+        out->flags |= KEY_FROM_VAULT;
+        out->type[AT_FROM_VAULT - AT_TYPE] = '\0';
+    }
     REQUIRE(get_u32(head + AT_ZERO) == 0 && is_consistent(out), ERR_BAD_CONTENT);
     return ERR_OK;
 }

@@ -16,7 +16,8 @@
  *   32      u64 rotation period, u64 start of the period
  *   48      16 random bytes, the instance
  *   64      Object ids of an existing key and its public key that became version 1, or zeros
- *   96      Type name, padded with zeros to 20 bytes
+ *   96      Type name, padded with zeros to 18 bytes
+ *   114     u8 1 if the key came from Vault, else 0; u8 zero
  *   116     u64 that rises with each change of the settings, to at least the Unix time; u32 zero
  *   128     u64 creation time of each version from the oldest on
  *
@@ -51,7 +52,10 @@ enum key_flag {
     KEY_DECRYPTS_ONLY = 1 << 12, /* convergent by an earlier scheme */
     KEY_COUNTER_KDF = 1 << 13,
     KEY_DERIVES_PAIRS = 1 << 14,
-    KEY_FLAGS_ALL = (1 << 15) - 1
+    KEY_FLAGS_ALL = (1 << 15) - 1,
+    /* Requests mean for this key what they mean in OpenBao. Stored apart from the others, where
+     * earlier releases keep it as padding. */
+    KEY_FROM_VAULT = 1 << 16
 };
 struct key_state {
     unsigned flags;
