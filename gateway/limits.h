@@ -20,6 +20,7 @@
 #define LIMIT_GATEWAY_CALL 32768u    /* bytes charged for any request */
 #define LIMIT_GATEWAY_REQUESTS 4096u /* the default memory admits so many per token */
 #define LIMIT_GATEWAY_RANDOM 131072u
+#define LIMIT_GATEWAY_UNKNOWN_FIELDS 16u /* named in a warning */
 #define LIMIT_GATEWAY_BATCH 10000u
 #define LIMIT_GATEWAY_JSON_DEPTH 32u
 #define LIMIT_GATEWAY_DEPTH 512u         /* calls in flight per mount */

@@ -3,6 +3,7 @@
  * jansson validates and decodes all others. */
 #include "gateway/api/fields.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <jansson.h>
 #include <string.h>
@@ -19,10 +20,12 @@
 
 const char fields_no_memory[] = "cannot be read for lack of memory: retry shortly";
 
-static const char *const names[FIELD_COUNT] = {
-#define FIELD(name, text) text,
+static const struct bytes names[FIELD_COUNT] = {
+#define FIELD(name, text) { (const uint8_t *)(text), sizeof(text) - 1 },
 #include "gateway/api/fields.def"
 };
+
+static const struct field_rule no_rules[] = { { 0 } };
 
 struct scanner {
     const uint8_t *at, *end;
@@ -171,11 +174,23 @@ static bool store_field(struct fields *out, struct bytes quoted, struct bytes va
 {
     BUF_SCOPED holder = { 0 };
     const struct bytes name = unquote(quoted, &holder);
-    for (size_t i = 0; i < FIELD_COUNT; i++) {
-        if (bytes_equal(name, bytes_of_text(names[i]))) {
-            out->value[i] = value.data[0] == 'n' ? bytes_of(NULL, 0) : value;
-            break;
+    const struct field_rule *rule = out->rules;
+    while (rule->kind != AS_END && !bytes_equal(name, names[rule->field])) {
+        rule++;
+    }
+    if (value.data[0] == 'n') {
+        value.size = 0;
+    }
+    if ((rule->where & out->source) != 0) {
+        if (rule->kind != AS_IGNORED) {
+            out->value[rule->field] = value;
         }
+    } else if (rule->where == IN_PATH) {
+        if (value.size > 0) {
+            out->misplaced = fields_name(rule->field);
+        }
+    } else if (out->unknown_count < LIMIT_GATEWAY_UNKNOWN_FIELDS) {
+        out->unknown[out->unknown_count++] = bytes_of(quoted.data + 1, quoted.size - 2);
     }
     return name.data != NULL;
 }
@@ -233,10 +248,35 @@ static bool take_value(struct scanner *s, unsigned depth, struct bytes *out)
     return good;
 }
 
-bool fields_parse(struct bytes text, struct fields *out)
+/* Checks a value's type, and returns whether it differs from false, 0 or the first choice. Bytes
+ * are checked when they are decoded. */
+static bool check_value(struct fields *f, const struct field_rule *rule)
+{
+    if (rule->kind == AS_FLAG) {
+        return fields_flag(f, rule->field);
+    }
+    if (rule->kind == AS_NUMBER) {
+        return fields_number(f, rule->field) != 0;
+    }
+    if (rule->kind == AS_DURATION) {
+        return fields_duration(f, rule->field) != 0;
+    }
+    return rule->kind != AS_CHOICE || fields_choice(f, rule->field) != 0;
+}
+
+static void apply_rules(struct fields *f)
+{
+    for (const struct field_rule *rule = f->rules; rule->kind != AS_END; rule++) {
+        if (fields_has(f, rule->field) && check_value(f, rule) && rule->refusal != NULL) {
+            fields_refuse(f, rule->field, rule->refusal);
+        }
+    }
+}
+
+bool fields_parse(struct bytes text, const struct field_rule *rules, struct fields *out)
 {
     struct scanner s = { text.data, text.data + text.size };
-    *out = (struct fields){ 0 };
+    *out = (struct fields){ .rules = rules == NULL ? no_rules : rules, .source = IN_BODY };
     errno = 0;
     (void)take_word(&s, "\xef\xbb\xbf");
     bool good;
@@ -248,10 +288,12 @@ bool fields_parse(struct bytes text, struct fields *out)
     skip_space(&s);
     if (!good || s.at != s.end) {
         *out =
-            (struct fields){ .subject = "the body",
+            (struct fields){ .rules = no_rules,
+                             .subject = "the body",
                              .problem = errno == ENOMEM ? fields_no_memory
                                                         : "is not a valid JSON object in UTF-8" };
     }
+    apply_rules(out);
     return out->problem == NULL;
 }
 
@@ -268,14 +310,15 @@ size_t fields_count(struct bytes array)
     return 0;
 }
 
-bool fields_next(struct bytes *array, struct fields *out)
+bool fields_next(struct bytes *array, const struct field_rule *rules, struct fields *out)
 {
     struct scanner s = { array->data, array->data + array->size };
-    *out = (struct fields){ 0 };
+    *out = (struct fields){ .rules = rules, .source = IN_ITEM };
     errno = 0;
     const bool good =
         (take_mark(&s, ',') || take(&s, '[')) && take_mark(&s, '{') && take_object(&s, 0, out);
     out->problem = !good && errno == ENOMEM ? fields_no_memory : NULL;
+    apply_rules(out);
     *array = bytes_of(s.at, (size_t)(s.end - s.at));
     return good;
 }
@@ -298,10 +341,24 @@ bool flag_parse(const char *text, bool *out)
            strcmp(text, "0") == 0;
 }
 
+const char *fields_name(enum field which)
+{
+    return (const char *)names[which].data;
+}
+
+const struct field_rule *fields_rule(const struct fields *f, enum field which)
+{
+    const struct field_rule *rule = f->rules;
+    while (rule->kind != AS_END && rule->field != which) {
+        rule++;
+    }
+    return rule;
+}
+
 void fields_refuse(struct fields *f, enum field which, const char *problem)
 {
     if (f->problem == NULL) {
-        f->subject = names[which];
+        f->subject = fields_name(which);
         f->problem = problem;
     }
 }
@@ -312,11 +369,20 @@ bool fields_has(const struct fields *f, enum field which)
     return value.size > 0 && (value.size != 2 || value.data[0] != '"');
 }
 
+bool fields_mentions(const struct fields *f, enum field which)
+{
+    return f->value[which].data != NULL;
+}
+
 const char *fields_word(struct fields *f, enum field which, char out[FIELD_WORD])
 {
     BUF_SCOPED holder = { 0 };
     struct bytes value = f->value[which];
+    const struct field_rule *rule = fields_rule(f, which);
     out[0] = '\0';
+    if (!fields_has(f, which) && rule->otherwise != NULL) {
+        value = bytes_of_text(rule->otherwise);
+    }
     if (value.size == 0) {
         return out;
     }
@@ -330,6 +396,9 @@ const char *fields_word(struct fields *f, enum field which, char out[FIELD_WORD]
     }
     memcpy(out, value.data, value.size);
     out[value.size] = '\0';
+    for (size_t i = 0; rule->kind == AS_LOWERCASE && i < value.size; i++) {
+        out[i] = (char)tolower(value.data[i]);
+    }
     return out;
 }
 
@@ -343,11 +412,11 @@ bool fields_flag(struct fields *f, enum field which)
     return flag;
 }
 
-uint32_t fields_number(struct fields *f, enum field which, uint32_t otherwise)
+uint32_t fields_number(struct fields *f, enum field which)
 {
     char word[FIELD_WORD];
-    uint32_t number = otherwise;
-    if (fields_has(f, which) && !number_parse(fields_word(f, which, word), &number)) {
+    uint32_t number = 0;
+    if (fields_word(f, which, word)[0] != '\0' && !number_parse(word, &number)) {
         fields_refuse(f, which, "must be an integer from 0 to 4294967295");
     }
     return number;
@@ -363,17 +432,20 @@ uint64_t fields_duration(struct fields *f, enum field which)
     return seconds;
 }
 
-unsigned fields_choice(struct fields *f, enum field which, const char *const *choices)
+unsigned fields_choice(struct fields *f, enum field which)
 {
     char word[FIELD_WORD];
     if (!fields_has(f, which)) {
         return 0;
     }
-    (void)fields_word(f, which, word);
-    for (unsigned i = 0; choices[i] != NULL; i++) {
-        if (strcmp(word, choices[i]) == 0) {
+    const struct bytes given = bytes_of_text(fields_word(f, which, word));
+    const char *choice = fields_rule(f, which)->choices;
+    for (unsigned i = 0; choice != NULL && *choice != '\0'; i++) {
+        const size_t size = strcspn(choice, "|");
+        if (bytes_equal(given, bytes_of(choice, size))) {
             return i;
         }
+        choice += size + (choice[size] == '|');
     }
     fields_refuse(f, which, "has an unsupported value");
     return 0;

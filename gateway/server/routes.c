@@ -1,47 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The routes of the API (docs/reference/transit-api.md). Each resource has exactly one spelling, so
- * that a policy's `deny` cannot be evaded with extra slashes. */
+/* The routes of the API (docs/reference/transit-routes.md). Each resource has exactly one spelling,
+ * so that a policy's `deny` cannot be evaded with extra slashes. */
 #include "gateway/auth/tables.h"
 #include "gateway/transit/transit.h"
 
-#define USES (ROUTE_ON_LOOP | ROUTE_BULK)
 #define PROBE (ROUTE_ON_LOOP | ROUTE_PUBLIC | ROUTE_PROBE)
-#define ANY_METHOD (ACL_READ | ACL_UPDATE | ACL_DELETE | ACL_LIST)
-
-static const struct route below_mount[] = {
-    { "encrypt/+", "encrypt", transit_use, ACL_UPDATE, USES | ROUTE_CREATES, USE_ENCRYPT,
-      NO_FIELDS },
-    { "decrypt/+", "decrypt", transit_use, ACL_UPDATE, USES, USE_DECRYPT, NO_FIELDS },
-    { "sign/+?", "sign", transit_use, ACL_UPDATE, USES, USE_SIGN, NO_FIELDS },
-    { "verify/+?", "verify", transit_use, ACL_UPDATE, USES, USE_VERIFY, NO_FIELDS },
-    { "hmac/+?", "hmac", transit_use, ACL_UPDATE, USES, USE_HMAC, NO_FIELDS },
-    { "rewrap/+", "rewrap", transit_use, ACL_UPDATE, USES, USE_REWRAP, NO_FIELDS },
-    { "datakey/plaintext/+", "datakey", transit_use, ACL_UPDATE, USES, USE_DATAKEY, NO_FIELDS },
-    { "datakey/wrapped/+", "datakey-wrapped", transit_use, ACL_UPDATE, USES, USE_WRAPPED_KEY,
-      NO_FIELDS },
-    { "random/platform?", "random", transit_random, ACL_UPDATE, 0, 0, NO_FIELDS },
-    { "random?", "random", transit_random, ACL_UPDATE, 0, 0, NO_FIELDS },
-    { "hash?", "hash", transit_hash, ACL_UPDATE, ROUTE_BULK, 0, NO_FIELDS },
-    { "keys", "key-list", transit_key_list, ACL_LIST, 0, 0, NO_FIELDS },
-    { "keys/+", "key-read", transit_key_read, ACL_READ, 0, 0, NO_FIELDS },
-    { "keys/+", "key-create", transit_key_create, ACL_UPDATE, ROUTE_CREATES | ROUTE_CHANGES, 0,
-      NO_FIELDS },
-    { "keys/+", "key-delete", transit_key_delete, ACL_DELETE, ROUTE_CHANGES, 0, NO_FIELDS },
-    { "keys/+/rotate", "key-rotate", transit_key_rotate, ACL_UPDATE, ROUTE_CHANGES, 0, NO_FIELDS },
-    { "keys/+/config", "key-config", transit_key_configure, ACL_UPDATE, ROUTE_CHANGES, 0,
-      NO_FIELDS },
-    { "keys/+/trim", "key-trim", transit_key_trim, ACL_UPDATE, ROUTE_CHANGES, 0, NO_FIELDS },
-    { "keys/+/import", "import", transit_import, ACL_UPDATE, ROUTE_CHANGES, 0, NO_FIELDS },
-    { "keys/+/import_version", "import-version", transit_import_version, ACL_UPDATE, ROUTE_CHANGES,
-      0, NO_FIELDS },
-    { "wrapping_key", "wrapping-key", transit_wrapping_key, ACL_READ, ROUTE_CHANGES, 0, NO_FIELDS },
-    { "export/public-key/+?", "export-public", transit_export_public, ACL_READ, 0, 0, NO_FIELDS },
-    { "export/*", "export", transit_refuse, ANY_METHOD, 0, 0, NO_FIELDS },
-    { "byok-export/*", "export", transit_refuse, ANY_METHOD, 0, 0, NO_FIELDS },
-    { "backup/+", "backup", transit_refuse, ANY_METHOD, 0, 0, NO_FIELDS },
-    { "restore?", "restore", transit_refuse, ANY_METHOD, 0, 0, NO_FIELDS },
-    { 0 },
-};
 
 /* clang-format off */
 #define DOCUMENT(path, name, kind, table, flags)                                                   \
@@ -244,6 +207,20 @@ static enum err refuse_method(struct call *c, unsigned allowed)
     return call_fail(c, 405, "unsupported operation: this path allows%s", methods + 1);
 }
 
+static enum err refuse_path(struct call *c, const char *path)
+{
+    char name[RINGKEEP_NAME_MAX + 1];
+    for (path += strspn(path, "/"); *path != '\0'; path += strspn(path, "/")) {
+        if (!take_name(&path, name)) {
+            return call_fail(c, 404,
+                             "unsupported path: a name has up to %u letters, digits and '_', with "
+                             "'.' and '-' between them",
+                             RINGKEEP_NAME_MAX);
+        }
+    }
+    return call_fail(c, 404, "unsupported path: the gateway does not offer this route");
+}
+
 /* `type` selects among the rows of below_login; NULL allows any row. */
 static enum err select_route(struct call *c,
                              const struct route *route,
@@ -264,9 +241,7 @@ static enum err select_route(struct call *c,
     if (allowed != 0) {
         return refuse_method(c, allowed);
     }
-    return call_fail(c, 404,
-                     "unsupported path, or a name with other characters than "
-                     "letters, digits, '_', '.' and '-'");
+    return refuse_path(c, path);
 }
 
 static enum err select_login_route(struct call *c, const char *type)
@@ -346,7 +321,7 @@ enum err route_find(struct call *c)
         if (gateway_is_within(path, name) && path[strlen(name)] == '/') {
             c->mount = &g->mounts[i];
             c->served = &c->api->mounts[i];
-            return select_route(c, below_mount, NULL, path + strlen(name) + 1);
+            return select_route(c, transit_routes, NULL, path + strlen(name) + 1);
         }
     }
     return call_fail(c, 404, "no handler for route: the gateway has no mount '%s'", first);

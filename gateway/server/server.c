@@ -12,7 +12,10 @@
 static enum err parse_body(struct call *c)
 {
     const struct http_request *r = c->request;
-    if (!fields_parse(bytes_of(r->body, r->body_size), &c->fields) || c->mount != NULL) {
+    if (c->mount != NULL) {
+        return transit_read_fields(c);
+    }
+    if (!fields_parse(bytes_of(r->body, r->body_size), NULL, &c->fields)) {
         return call_check_fields(c);
     }
     const char *object = strchr((const char *)r->body, '{');

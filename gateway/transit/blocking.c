@@ -53,16 +53,17 @@ bool batch_must_block(const struct batch *b)
 /* An encryption that creates its key may ask only for one of Vault's symmetric ciphers. */
 static void check_cipher(struct call *c)
 {
-    const char *ciphers[KEY_TYPES_MAX + 1] = { NULL };
-    size_t count = 0, used = 0;
+    char word[FIELD_WORD];
+    const char *type = fields_word(&c->fields, FIELD_TYPE, word);
+    size_t count = 0;
     const struct key_type_row *types = key_type_rows(&count);
     for (const struct key_type_row *t = types; t < types + count; t++) {
         if (t->vault_number != KEY_TYPE_NOT_IN_VAULT && key_type_encrypts(t) &&
-            !key_type_is_pair(t)) {
-            ciphers[used++] = t->name;
+            !key_type_is_pair(t) && strcmp(t->name, type) == 0) {
+            return;
         }
     }
-    (void)fields_choice(&c->fields, FIELD_TYPE, ciphers);
+    fields_refuse(&c->fields, FIELD_TYPE, "has an unsupported value");
 }
 
 static enum err update_key(struct batch *b)
@@ -71,6 +72,9 @@ static enum err update_key(struct batch *b)
     struct call *c = b->call;
     if (b->key == NULL) {
         check_cipher(c);
+        if (fields_duration(&c->fields, FIELD_ROTATE_PERIOD) != 0) {
+            (void)transit_honors(c, NULL, fields_name(FIELD_ROTATE_PERIOD));
+        }
         TRY(transit_key_ensure(c, b->items[0].context.size > 0));
     } else if (lacks_hmac(b) && b->use == USE_HMAC) {
         TRY((enum err)ringkeep_named_configure(c->mount->client, c->mount->keyring_id,

@@ -13,10 +13,10 @@ static uint32_t read_salt(struct fields *f)
     char word[FIELD_WORD];
     uint32_t size = 0;
     (void)fields_word(f, FIELD_SALT_LENGTH, word);
-    if (word[0] == '\0' || strcasecmp(word, "auto") == 0 || strcmp(word, "0") == 0) {
+    if (strcmp(word, "auto") == 0 || strcmp(word, "0") == 0) {
         return SALT_AUTO;
     }
-    if (strcasecmp(word, "hash") == 0 || strcmp(word, "-1") == 0) { /* Go's constants */
+    if (strcmp(word, "hash") == 0 || strcmp(word, "-1") == 0) { /* Go's constants */
         return SALT_HASH;
     }
     if (!number_parse(word, &size) || size >= SALT_HASH) {
@@ -25,58 +25,41 @@ static uint32_t read_salt(struct fields *f)
     return size;
 }
 
-static bool reads_pkcs1(struct fields *f, enum transit_use use)
+static uint32_t read_partial_status(struct call *c)
 {
-    char word[FIELD_WORD];
-    return use == USE_DECRYPT && fields_has(f, FIELD_PADDING) &&
-           strcmp(fields_word(f, FIELD_PADDING, word), "pkcs1v15") == 0;
-}
-
-static void check_unsupported(struct fields *f, enum transit_use use)
-{
-    static const char *const paddings[] = { "oaep", NULL };
-    if (fields_has(f, FIELD_NONCE)) {
-        fields_refuse(f, FIELD_NONCE, "is not supported: the cluster generates every nonce");
+    const uint32_t status = fields_number(&c->fields, FIELD_PARTIAL_STATUS);
+    if (status == 0 || status > 599) {
+        call_warn(c, "partial_failure_response_code was ignored, because it is no HTTP status");
+        return 400;
     }
-    if (fields_has(f, FIELD_SIGNATURE_CONTEXT)) {
-        fields_refuse(f, FIELD_SIGNATURE_CONTEXT, "is not supported");
+    if (status < 200 || status == 204 || status == 304) {
+        fields_refuse(&c->fields, FIELD_PARTIAL_STATUS,
+                      "must be a status from 200 to 599 that has a body");
     }
-    if (!reads_pkcs1(f, use)) {
-        (void)fields_choice(f, FIELD_PADDING, paddings);
-    }
-    (void)fields_choice(f, FIELD_ENCRYPT_PADDING, paddings);
-    (void)fields_choice(f, FIELD_DECRYPT_PADDING, paddings);
+    return status;
 }
 
 enum err batch_read_options(struct batch *b)
 {
-    static const char *const encodings[] = { "asn1", "jws", NULL };
     struct call *c = b->call;
     struct fields *f = &c->fields;
-    (void)fields_parse(bytes_of(c->request->body, c->request->body_size), f);
-    transit_check_unsupported(f);
-    check_unsupported(f, b->use);
-    if (b->use >= USE_SIGN) {
-        b->hash = transit_hash_of(f, c->argument[1]);
-        b->unhashed = b->hash == NULL && transit_hash_is_none(f, c->argument[1]);
+    TRY(transit_read_fields(c));
+    if (b->use == USE_SIGN || b->use == USE_VERIFY) {
         b->prehashed = fields_flag(f, FIELD_PREHASHED);
-        b->jws = b->use != USE_HMAC && fields_choice(f, FIELD_MARSHALING, encodings) == 1;
+        b->jws = fields_choice(f, FIELD_MARSHALING) == 1;
         b->salt = read_salt(f);
+    } else if (b->use == USE_ENCRYPT || b->use == USE_DECRYPT) {
+        b->partial_status = read_partial_status(c);
     } else if (b->use == USE_DATAKEY || b->use == USE_WRAPPED_KEY) {
-        const uint32_t bits = fields_number(f, FIELD_BITS, 256);
+        const uint32_t bits = fields_number(f, FIELD_BITS);
         if (bits != 128 && bits != 256 && bits != 512) {
             fields_refuse(f, FIELD_BITS, "must be 128, 256 or 512");
         }
         b->data_key_size = bits / 8;
     }
-    b->partial_status = fields_number(f, FIELD_PARTIAL_STATUS, 400);
-    if (b->partial_status < 200 || b->partial_status > 599 || b->partial_status == 204 ||
-        b->partial_status == 304) {
-        fields_refuse(f, FIELD_PARTIAL_STATUS, "must be a status from 200 to 599 that has a body");
-    }
     TRY(call_check_fields(c));
-    b->listed = b->data_key_size == 0 && fields_has(f, FIELD_BATCH_INPUT);
-    if (b->listed && b->use < USE_SIGN && fields_has(f, FIELD_ASSOCIATED_DATA)) {
+    b->listed = fields_has(f, FIELD_BATCH_INPUT);
+    if (b->listed && fields_has(f, FIELD_ASSOCIATED_DATA)) {
         return call_fail(c, 400, "associated_data belongs in each item of batch_input");
     }
     if (b->listed) {
@@ -91,6 +74,25 @@ enum err batch_read_options(struct batch *b)
     return ERR_OK;
 }
 
+/* In a batch, OpenBao takes a cipher's key_version only from the item, and a signature's or HMAC's
+ * only from the request. */
+static uint32_t read_version(const struct batch *b, struct fields *item, uint32_t outer)
+{
+    if (!fields_has(item, FIELD_KEY_VERSION)) {
+        if (outer != 0 && b->use < USE_SIGN &&
+            !transit_honors(b->call, b->key, "key_version beside batch_input")) {
+            return 0;
+        }
+        return outer;
+    }
+    const uint32_t own = fields_number(item, FIELD_KEY_VERSION);
+    if (own != outer && b->use >= USE_SIGN &&
+        !transit_honors(b->call, b->key, "key_version in an item")) {
+        return outer;
+    }
+    return own;
+}
+
 static void read_item(struct item *item, struct fields *f, uint32_t version)
 {
     const struct batch *b = item->batch;
@@ -100,14 +102,9 @@ static void read_item(struct item *item, struct fields *f, uint32_t version)
     } else {
         item->reference = bytes_of("\"\"", 2);
     }
-    if (b->use == USE_DECRYPT || b->use == USE_VERIFY) {
-        item->wanted_version = 0;
-    } else {
-        item->wanted_version = fields_number(f, FIELD_KEY_VERSION, version);
-    }
-    item->is_hmac = b->use == USE_HMAC || (b->use == USE_VERIFY && fields_has(f, FIELD_HMAC));
-    item->pkcs1 = reads_pkcs1(f, b->use);
-    check_unsupported(f, b->use);
+    item->wanted_version = read_version(b, f, version);
+    item->is_hmac = b->use == USE_HMAC || fields_has(f, FIELD_HMAC);
+    item->pkcs1 = fields_choice(f, FIELD_PADDING) == 1;
     if (b->use == USE_DECRYPT || b->use == USE_REWRAP) {
         allocate_exactly(&item->data, f->value[FIELD_CIPHERTEXT].size / 4 * 3 + DATA_MORE);
         item->given_version = fields_versioned(f, FIELD_CIPHERTEXT, false, &item->data);
@@ -144,23 +141,56 @@ static void read_item(struct item *item, struct fields *f, uint32_t version)
     }
 }
 
+/* To verify an HMAC, Vault reads `algorithm` and OpenBao does not. The HMAC's size shows which of
+ * them the application was written for. */
+static bool has_hmac_of_algorithm(const struct batch *b)
+{
+    char word[FIELD_WORD];
+    struct fields *f = &b->call->fields;
+    if (!fields_has(f, FIELD_ALGORITHM) || fields_has(f, FIELD_HASH_ALGORITHM)) {
+        return false;
+    }
+    const struct hash_row *hash = transit_hash_named(fields_word(f, FIELD_ALGORITHM, word));
+    for (size_t i = 0; hash != NULL && i < b->count; i++) {
+        if (b->items[i].is_hmac && b->items[i].signature.size == hash->size) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void read_hash(struct batch *b)
+{
+    char word[FIELD_WORD];
+    enum field proper = FIELD_HASH_ALGORITHM;
+    if (b->use == USE_HMAC || has_hmac_of_algorithm(b)) {
+        proper = FIELD_ALGORITHM;
+    }
+    const char *name = transit_hash_name(b->call, b->key, proper, word);
+    b->hash = transit_hash_named(name);
+    b->unhashed = strcasecmp(name, "none") == 0;
+}
+
 enum err batch_read_items(struct batch *b)
 {
     struct fields *outer = &b->call->fields, inner;
     struct bytes rest = outer->value[FIELD_BATCH_INPUT];
-    const uint32_t version = fields_number(outer, FIELD_KEY_VERSION, 0);
+    const uint32_t version = fields_number(outer, FIELD_KEY_VERSION);
     b->items = calloc(b->count, sizeof(*b->items));
     if (b->items == NULL) {
         return ERR_NOMEM;
     }
     for (size_t i = 0; i < b->count; i++) {
-        if (b->listed && !fields_next(&rest, &inner)) {
+        if (b->listed && !fields_next(&rest, outer->rules, &inner)) {
             REQUIRE(inner.problem != fields_no_memory, ERR_NOMEM);
             return call_fail(b->call, 400, "item %zu of batch_input is not an object", i + 1);
         }
         b->items[i].batch = b;
         read_item(&b->items[i], b->listed ? &inner : outer, version);
         REQUIRE(b->items[i].problem != fields_no_memory, ERR_NOMEM);
+    }
+    if (b->use >= USE_SIGN) {
+        read_hash(b);
     }
     return call_check_fields(b->call);
 }

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Transit's import of wrapped keys. Its format is that of CKM_RSA_AES_KEY_WRAP, so the gateway
  * passes the ciphertext to a core unchanged. Everything here blocks. */
-#include <ctype.h>
-
 #include "gateway/transit/transit.h"
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
@@ -73,14 +71,15 @@ static const struct hash_row *read_hash(struct fields *f)
     static const struct {
         const char *name;
         unsigned hash;
-    } hashes[] = {
-        { "", HASH_SHA256 },       { "SHA1", HASH_SHA1 },     { "SHA224", HASH_SHA224 },
-        { "SHA256", HASH_SHA256 }, { "SHA384", HASH_SHA384 }, { "SHA512", HASH_SHA512 }
-    };
+    } hashes[] = { { "sha1", HASH_SHA1 },
+                   { "sha224", HASH_SHA224 },
+                   { "sha256", HASH_SHA256 },
+                   { "sha384", HASH_SHA384 },
+                   { "sha512", HASH_SHA512 } };
     char word[FIELD_WORD];
     (void)fields_word(f, FIELD_HASH_FUNCTION, word);
     for (size_t i = 0; i < sizeof(hashes) / sizeof(hashes[0]); i++) {
-        if (strcasecmp(word, hashes[i].name) == 0) {
+        if (strcmp(word, hashes[i].name) == 0) {
             return hash_row(hashes[i].hash);
         }
     }
@@ -125,6 +124,7 @@ static enum err read_arrival(struct call *c, struct arrival *a)
 
 static enum err explain(struct call *c, enum err e)
 {
+    c->status = 204; /* as in OpenBao, a warning does not give the response a body */
     if (e == ERR_WRAPPED_KEY || e == ERR_TEMPLATE) {
         return call_fail(c, 400,
                          "ciphertext does not unwrap to a key of this type: check the type, "
@@ -146,21 +146,13 @@ enum err transit_import(struct call *c)
     const struct record_store store = { c->mount->client, c->mount->keyring_id };
     struct fields *f = &c->fields;
     char type[FIELD_WORD];
-    (void)fields_word(f, FIELD_TYPE, type);
-    for (char *at = type; *at != '\0'; at++) {
-        *at = (char)tolower((unsigned char)*at);
-    }
-    a.import.params.type = type[0] == '\0' ? NULL : type;
+    a.import.params.type = fields_word(f, FIELD_TYPE, type);
     a.import.params.derived = fields_flag(f, FIELD_DERIVED);
     a.import.params.rotate_period_s = fields_duration(f, FIELD_ROTATE_PERIOD);
     a.import.traits = fields_flag(f, FIELD_ALLOW_ROTATION) ? 0 : KEY_NO_ROTATION;
     if (a.import.traits != 0 && a.import.params.rotate_period_s != 0) {
         fields_refuse(f, FIELD_ROTATE_PERIOD, "requires allow_rotation");
     }
-    if (fields_flag(f, FIELD_CONVERGENT)) {
-        fields_refuse(f, FIELD_CONVERGENT, "is not supported here: use 'ringkeep key import'");
-    }
-    transit_check_unsupported(f);
     TRY(read_arrival(c, &a));
     return explain(c, named_import(&store, c->argument[0], &a.import, NULL));
 }
@@ -169,9 +161,6 @@ enum err transit_import_version(struct call *c)
 {
     ARRIVAL_SCOPED a = { .import.count = 0 };
     const struct record_store store = { c->mount->client, c->mount->keyring_id };
-    if (fields_number(&c->fields, FIELD_VERSION, 0) != 0) {
-        fields_refuse(&c->fields, FIELD_VERSION, "cannot be updated: omit it to add a version");
-    }
     TRY(read_arrival(c, &a));
     return explain(c, named_import_version(&store, c->argument[0], &a.import));
 }

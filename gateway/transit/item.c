@@ -29,7 +29,6 @@ static enum err replace(struct buf *b, struct bytes first, struct bytes second)
 
 enum err batch_check_key(struct batch *b)
 {
-    static const char *const paddings[] = { "pss", "pkcs1v15", NULL };
     const struct ringkeep_named *key = b->key->named;
     const bool signs = b->use >= USE_SIGN && !b->items[0].is_hmac;
     if ((b->use < USE_SIGN && !key->encrypts) ||
@@ -42,7 +41,7 @@ enum err batch_check_key(struct batch *b)
                          key->name);
     }
     b->pss = b->use >= USE_SIGN && key->key_type == CKK_RSA &&
-             fields_choice(&b->call->fields, FIELD_SIGNATURE_ALGORITHM, paddings) == 0;
+             fields_choice(&b->call->fields, FIELD_SIGNATURE_ALGORITHM) == 0;
     return call_check_fields(b->call);
 }
 
@@ -50,6 +49,14 @@ enum err batch_check_key(struct batch *b)
 
 static enum err prepare_oaep(struct item *item)
 {
+    if (item->associated.size > 0) {
+        if (item->batch->use != USE_DECRYPT && item->batch->use != USE_REWRAP) {
+            return refuse(item, "associated_data",
+                          "cannot be bound by an RSA key: use an AES or ChaCha20 key");
+        }
+        call_warn(item->batch->call,
+                  "associated_data was not checked, because an RSA key cannot bind it");
+    }
     if (item->use.operation == RINGKEEP_ENCRYPT) {
         if (!item->version.has_public) {
             return refuse(item, "the key", "has no public key object to encrypt with");

@@ -141,7 +141,7 @@ static enum err derived_public(struct call *c,
     BUF_SCOPED context = { 0 };
     BUF_SCOPED blob = { 0 };
     char text[LIMIT_HTTP_HEAD];
-    if (!http_query(c->request, "context", text, sizeof(text)) || text[0] == '\0') {
+    if (!transit_query(c, FIELD_CONTEXT, text, sizeof(text))) {
         return ERR_OK;
     }
     if (base64_to(text, strlen(text), &context, sizeof(text)) != ERR_OK) {
@@ -178,7 +178,7 @@ static enum err write_pair(struct call *c,
     const enum public_format format =
         parts.modulus.size > 0 || (curve != NULL && parts.point.size > 0) ? PUBLIC_PEM : PUBLIC_RAW;
     TRY(write_public(&c->out, &parts, format));
-    writer_text(&c->out, "}");
+    writer_text(&c->out, ",\"certificate_chain\":\"\"}");
     return ERR_OK;
 }
 
@@ -200,6 +200,9 @@ static void write_traits(struct writer *w, const struct ringkeep_named *key)
                       named_has(key, KEY_COUNTER_KDF) ? "hmac-sha256-counter" : "hkdf_sha256");
         write_flag(w, "convergent_encryption", named_has(key, KEY_CONVERGENT));
     }
+    if (named_has(key, KEY_CONVERGENT)) { /* -1 means that each version has its own scheme */
+        writer_text(w, "\"convergent_encryption_version\":-1,");
+    }
 }
 
 static enum err describe(struct call *c, const struct ringkeep_named *key)
@@ -217,6 +220,7 @@ static enum err describe(struct call *c, const struct ringkeep_named *key)
     writer_format(w, "\"min_available_version\":%u,\"auto_rotate_period\":%llu,",
                   s->min_available_version, (unsigned long long)s->rotate_period_s);
     write_flag(w, "derived", key->derived);
+    write_flag(w, "soft_deleted", false);
     write_flag(w, "exportable", false);
     write_flag(w, "allow_plaintext_backup", false);
     write_flag(w, "deletion_allowed", s->deletion_allowed);
@@ -269,18 +273,6 @@ enum err transit_refuse(struct call *c)
                      c->route->operation);
 }
 
-void transit_check_unsupported(struct fields *f)
-{
-    static const enum field flags[] = { FIELD_EXPORTABLE, FIELD_PLAINTEXT_BACKUP };
-    for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++) {
-        if (fields_flag(f, flags[i])) {
-            fields_refuse(f, flags[i],
-                          "is not supported, because keys never leave the cluster in clear: remove "
-                          "the setting");
-        }
-    }
-}
-
 static bool collect_key(void *names, const struct ringkeep_record *record)
 {
     return bytes_start_with(bytes_of_text(record->name), NAMED_WRAPPING_KEY) ||
@@ -316,15 +308,18 @@ enum err transit_key_ensure(struct call *c, bool derived)
     char type[FIELD_WORD];
     (void)fields_word(f, FIELD_TYPE, type);
     const struct ringkeep_named_params params = {
-        .type = type[0] == '\0' ? NULL : type,
-        .key_size = strcmp(type, "hmac") == 0 ? fields_number(f, FIELD_KEY_SIZE, 0) : 0,
+        .type = type,
+        .key_size = strcmp(type, "hmac") == 0 ? fields_number(f, FIELD_KEY_SIZE) : 0,
         .derived = derived,
         .rotate_period_s = fields_duration(f, FIELD_ROTATE_PERIOD),
     };
-    transit_check_unsupported(f);
+    if (params.key_size != fields_number(f, FIELD_KEY_SIZE)) {
+        call_warn(c, "key_size was ignored, because it applies only to the type hmac");
+    }
     TRY(call_check_fields(c));
     const enum err e = named_create(&store, c->argument[0], &params, traits);
     if (e == ERR_EXISTS) {
+        call_warn(c, "key %s already existed", c->argument[0]);
         return ERR_OK;
     }
     return e;
@@ -369,10 +364,10 @@ static enum err configure(struct call *c,
 enum err transit_key_configure(struct call *c)
 {
     struct fields *f = &c->fields;
-    const uint32_t oldest = fields_number(f, FIELD_MIN_DECRYPTION, 0);
+    const uint32_t oldest = fields_number(f, FIELD_MIN_DECRYPTION);
     const struct ringkeep_named_settings settings = {
         .min_decryption_version = oldest == 0 ? 1 : oldest,
-        .min_encryption_version = fields_number(f, FIELD_MIN_ENCRYPTION, 0),
+        .min_encryption_version = fields_number(f, FIELD_MIN_ENCRYPTION),
         .rotate_period_s = fields_duration(f, FIELD_ROTATE_PERIOD),
         .deletion_allowed = fields_flag(f, FIELD_DELETION_ALLOWED),
     };
@@ -381,16 +376,15 @@ enum err transit_key_configure(struct call *c)
         (fields_has(f, FIELD_MIN_ENCRYPTION) ? RINGKEEP_SET_MIN_ENCRYPTION : 0) |
         (fields_has(f, FIELD_ROTATE_PERIOD) ? RINGKEEP_SET_ROTATE_PERIOD : 0) |
         (fields_has(f, FIELD_DELETION_ALLOWED) ? RINGKEEP_SET_DELETION_ALLOWED : 0);
-    transit_check_unsupported(f);
-    if (fields_flag(f, FIELD_CONVERGENT)) {
-        fields_refuse(f, FIELD_CONVERGENT, "can be chosen only when the key is created");
+    if (oldest == 0 && fields_has(f, FIELD_MIN_DECRYPTION)) {
+        call_warn(c, "min_decryption_version was set to 1, the first version");
     }
     return configure(c, which, &settings);
 }
 
 enum err transit_key_trim(struct call *c)
 {
-    const uint32_t oldest = fields_number(&c->fields, FIELD_MIN_AVAILABLE, 0);
+    const uint32_t oldest = fields_number(&c->fields, FIELD_MIN_AVAILABLE);
     if (oldest == 0) {
         fields_refuse(&c->fields, FIELD_MIN_AVAILABLE, "must be at least 1");
     }
@@ -404,7 +398,7 @@ static enum err read_format(struct call *c, uint64_t type, enum public_format *o
 {
     char word[FIELD_WORD];
     const bool has_raw = type != CKK_RSA && type != CKK_EC;
-    const bool given = http_query(c->request, "format", word, sizeof(word)) && word[0] != '\0';
+    const bool given = transit_query(c, FIELD_FORMAT, word, sizeof(word));
     const char *name = word;
     if (!given) {
         if (has_raw) {

@@ -4,39 +4,6 @@
 #include "gateway/transit/transit.h"
 #include "proto/key/mechanism.h"
 
-static const char *hash_name(struct fields *f, const char *in_path, char word[FIELD_WORD])
-{
-    enum field field = FIELD_ALGORITHM;
-    if (fields_has(f, FIELD_HASH_ALGORITHM)) {
-        field = FIELD_HASH_ALGORITHM;
-    }
-    if (in_path[0] != '\0') {
-        return in_path;
-    }
-    return fields_word(f, field, word);
-}
-
-bool transit_hash_is_none(struct fields *f, const char *in_path)
-{
-    char word[FIELD_WORD];
-    return strcasecmp(hash_name(f, in_path, word), "none") == 0;
-}
-
-const struct hash_row *transit_hash_of(struct fields *f, const char *in_path)
-{
-    char word[FIELD_WORD];
-    const char *name = hash_name(f, in_path, word);
-    if (name[0] == '\0') {
-        return hash_row(HASH_SHA256);
-    }
-    for (unsigned hash = HASH_NONE + 1; hash < HASH_COUNT; hash++) {
-        if (strcasecmp(name, hash_row(hash)->name) == 0) {
-            return hash_row(hash);
-        }
-    }
-    return NULL;
-}
-
 void transit_digest(const struct hash_row *hash, struct bytes data, uint8_t *out)
 {
     if (hash->kind == DIGEST_SHA256) { /* avoids an OpenSSL algorithm lookup */
@@ -64,11 +31,10 @@ static enum err answer(struct call *c, const char *name, struct bytes value, boo
 
 enum err transit_random(struct call *c)
 {
-    static const char *const formats[] = { "base64", "hex", NULL };
     BUF_SCOPED random = { 0 };
     uint8_t *at = NULL;
-    uint32_t size = fields_number(&c->fields, FIELD_BYTES, 32);
-    const bool hex = fields_choice(&c->fields, FIELD_FORMAT, formats) == 1;
+    uint32_t size = fields_number(&c->fields, FIELD_BYTES);
+    const bool hex = fields_choice(&c->fields, FIELD_FORMAT) == 1;
     TRY(call_check_fields(c));
     if ((c->argument[0][0] != '\0' && !number_parse(c->argument[0], &size)) || size == 0 ||
         size > LIMIT_GATEWAY_RANDOM) {
@@ -81,11 +47,12 @@ enum err transit_random(struct call *c)
 
 enum err transit_hash(struct call *c)
 {
-    static const char *const formats[] = { "hex", "base64", NULL };
+    char word[FIELD_WORD];
     BUF_SCOPED input = { 0 };
     uint8_t sum[DIGEST_KIND_SIZE];
-    const struct hash_row *hash = transit_hash_of(&c->fields, c->argument[0]);
-    const bool hex = fields_choice(&c->fields, FIELD_FORMAT, formats) == 0;
+    const struct hash_row *hash =
+        transit_hash_named(transit_hash_name(c, NULL, FIELD_ALGORITHM, word));
+    const bool hex = fields_choice(&c->fields, FIELD_FORMAT) == 0;
     if (c->fields.value[FIELD_INPUT].size == 0) {
         fields_refuse(&c->fields, FIELD_INPUT, "is missing");
     }

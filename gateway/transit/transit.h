@@ -7,6 +7,8 @@
 #include "client/named/import.h"
 #include "gateway/api/call.h"
 
+extern const struct route transit_routes[];
+
 enum transit_use {
     USE_ENCRYPT,
     USE_DECRYPT,
@@ -66,12 +68,21 @@ enum err transit_derive(struct gateway_mount *m,
                         struct keyfile_public *public_key) MUST_USE;
 
 enum err transit_key_missing(struct call *c);
-/* Records a problem if the fields ask for a kind of key that Ringkeep does not offer. */
-void transit_check_unsupported(struct fields *f);
 
-/* Returns the hash named in the path or else the body, SHA-256 by default, or NULL if unknown. */
-const struct hash_row *transit_hash_of(struct fields *f, const char *in_path);
-bool transit_hash_is_none(struct fields *f, const char *in_path);
+/* Parses the body into c->fields by the route's table. */
+enum err transit_read_fields(struct call *c) MUST_USE;
+/* Gets a query parameter that the route's table lists. False if it is absent or empty. */
+bool transit_query(const struct call *c, enum field which, char *out, size_t size);
+/* Decides about a field that OpenBao ignores and release 0.5.0 honored, and warns either way. Call
+ * it only if the field changes the result. `key` may be NULL. */
+bool transit_honors(struct call *c, const struct transit_key *key, const char *what);
+/* Returns the hash named in the path or else the body. `proper` is the field that OpenBao reads.
+ * `key` is NULL if the path names none. */
+const char *transit_hash_name(struct call *c,
+                              const struct transit_key *key,
+                              enum field proper,
+                              char word[FIELD_WORD]);
+const struct hash_row *transit_hash_named(const char *name); /* NULL if unknown */
 void transit_digest(const struct hash_row *hash, struct bytes data, uint8_t *out);
 
 enum err scheduler_open(uv_loop_t *loop, struct gateway_mount *m, struct scheduler **out) MUST_USE;

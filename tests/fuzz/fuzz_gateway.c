@@ -6,6 +6,7 @@
 #include "gateway/auth/claims.h"
 #include "gateway/auth/networks.h"
 #include "gateway/auth/tables.h"
+#include "gateway/transit/transit.h"
 #include "http/fetch.h"
 #include "http/jwt.h"
 #include "http/limits.h"
@@ -18,17 +19,41 @@ static void read_every_field(struct fields *f)
         fields_base64(f, which, &out);
         (void)fields_versioned(f, which, which == FIELD_SIGNATURE, &out);
         (void)fields_flag(f, which);
-        (void)fields_number(f, which, 0);
+        (void)fields_number(f, which);
+        (void)fields_choice(f, which);
         fuzz_must(fields_duration(f, which) <= UINT32_MAX, "a duration is bounded");
+    }
+}
+
+static void try_route(const struct route *route, struct bytes input, const json_t *tree)
+{
+    struct http_request request = { .body = (uint8_t *)(uintptr_t)input.data,
+                                    .body_size = input.size };
+    struct call call = { .request = &request, .route = route };
+    const enum err e = transit_read_fields(&call);
+    struct fields outer = call.fields, inner;
+    json_decref(call.warnings);
+    buf_drop(&call.out.text);
+    if (e != ERR_OK) {
+        return;
+    }
+    struct bytes rest = outer.value[FIELD_BATCH_INPUT];
+    const size_t count = fields_count(rest);
+    fuzz_must(tree == NULL || fields_rule(&outer, FIELD_BATCH_INPUT)->kind == AS_END ||
+                  count == json_array_size(json_object_get(tree, "batch_input")),
+              "both parsers see the same batch");
+    read_every_field(&outer);
+    for (size_t i = 0; i < count && fields_next(&rest, outer.rules, &inner); i++) {
+        read_every_field(&inner);
     }
 }
 
 static void try_request(struct bytes input)
 {
-    struct fields outer, inner;
+    struct fields none;
     json_error_t error;
     json_auto_t *tree = json_loadb((const char *)input.data, input.size, JSON_ALLOW_NUL, &error);
-    if (!fields_parse(input, &outer)) {
+    if (!fields_parse(input, NULL, &none)) {
         return;
     }
     if (input.size > 0 && input.data[0] == '{') {
@@ -36,13 +61,8 @@ static void try_request(struct bytes input)
                       json_error_code(&error) == json_error_null_byte_in_key,
                   "only JSON is accepted");
     }
-    struct bytes rest = outer.value[FIELD_BATCH_INPUT];
-    const size_t count = fields_count(rest);
-    fuzz_must(tree == NULL || count == json_array_size(json_object_get(tree, "batch_input")),
-              "both parsers see the same batch");
-    read_every_field(&outer);
-    for (size_t i = 0; i < count && fields_next(&rest, &inner); i++) {
-        read_every_field(&inner);
+    for (const struct route *route = transit_routes; route->pattern != NULL; route++) {
+        try_route(route, input, tree);
     }
 }
 

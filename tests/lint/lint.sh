@@ -83,6 +83,7 @@ check paths tests/lint/paths.py
 check doc-size tests/lint/doc_size.sh
 check policy-page tests/lint/policy_page.py
 check error-page tests/lint/error_page.py
+check route-page tests/lint/route_page.py
 check monitoring-files deploy/monitoring/make.py --check
 check messages tests/lint/messages.py
 check attacks tests/attacks/catalogue.py

@@ -251,6 +251,47 @@ def check_public_keys(api):
     api.refuses(400, "hash", "transit/hmac/p256/none", input=DATA)
 
 
+def warned(api, text, path, **fields):
+    status, answer = api.send("PUT", "transit/" + path, fields)
+    assert status == 200 and text in " ".join(answer["warnings"] or []), (path, answer)
+    return answer["data"]
+
+
+def check_imported_keys_follow_openbao(api):
+    known = KEYS["p256"]["versions"][0]
+    for field in ("signature", "hmac"):
+        assert warned(api, "algorithm was ignored", "verify/p256", input=DATA, algorithm="sha2-512", **{field: known[field]})["valid"]
+    for empty in ("", None):
+        assert not api.put("transit/verify/p256", input=DATA, algorithm="sha2-512", hash_algorithm=empty, signature=known["signature"])["valid"]
+    assert warned(api, "was ignored", "hmac/p256", input=DATA, key_version=1, hash_algorithm="sha2-512")["hmac"] == known["hmac"]
+    long = api.put("transit/hmac/p256", input=DATA, algorithm="sha2-512")
+    assert len(payload(long["hmac"])) == 64 and api.put("transit/verify/p256", input=DATA, algorithm="sha2-512", **long)["valid"]
+    results = warned(api, "was ignored", "hmac/p256", key_version=1, batch_input=[{"input": DATA, "key_version": "2"}])
+    assert results["batch_results"][0]["hmac"] == known["hmac"]
+    results = warned(api, "was ignored", "encrypt/aes256", key_version=1, batch_input=[{"plaintext": DATA}])
+    assert results["batch_results"][0]["key_version"] == 3
+
+
+def check_other_keys_keep_their_results(api):
+    for name, kind in (("own-ec", "ecdsa-p256"), ("own-aes", "aes256-gcm96")):
+        api.put("transit/keys/" + name, type=kind)
+        api.put(f"transit/keys/{name}/rotate")
+    for route, field in (("sign", "algorithm"), ("hmac", "hash_algorithm")):
+        made = warned(api, field + " was honored", route + "/own-ec", input=DATA, **{field: "SHA2-512"})
+        assert api.put("transit/verify/own-ec/sha2-512", input=DATA, **made)["valid"]
+    for results in (warned(api, "was honored", "sign/own-ec", batch_input=[{"input": DATA, "key_version": 1}]),
+                    warned(api, "was honored", "encrypt/own-aes", key_version=1, batch_input=[{"plaintext": DATA}])):
+        assert results["batch_results"][0]["key_version"] == 1
+    assert api.send("PUT", "transit/sign/own-ec", {"input": DATA, "algorithm": "sha2-256"})[1]["warnings"] is None
+
+
+def check_rsa_binds_no_associated_data(api):
+    for route in ("encrypt", "datakey/wrapped"):
+        api.refuses(400, "associated_data", f"transit/{route}/rsa2048", plaintext=DATA, associated_data=DATA)
+    moved = warned(api, "not checked", "rewrap/rsa2048", ciphertext=KEYS["rsa2048"]["versions"][0]["ciphertext"], associated_data=DATA)
+    assert warned(api, "not checked", "decrypt/rsa2048", associated_data=DATA, **moved)["plaintext"] == DATA
+
+
 def check_terraform_reads_back_its_keys(api):
     """The requests of vault_transit_secret_backend_key, including its misspelled field."""
     config = {"min_decryption_version": 1, "deletion_allowed": True, "exportable": False, "allow_plaintext_backup": False}

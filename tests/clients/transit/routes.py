@@ -217,6 +217,17 @@ def check_unsupported_features_are_refused(api):
     assert api.send("PUT", "transit/random", headers={"X-Vault-Wrap-TTL": "60"})[0] == 400
 
 
+def check_a_route_reads_only_its_own_fields(api):
+    api.warns("unrecognized parameters: [bits typo]", "transit/hash", input=DATA, typo=1, bits="many")
+    api.warns("[" + "... " * 15 + "...]", "transit/random", **{"\u00e9" * n: 1 for n in range(30, 60)})
+    api.warns("only the path", "transit/keys/fields", name="other")
+    api.warns("already existed", "transit/keys/fields")
+    api.warns("left unchanged", "transit/keys/fields/config", deletion_allowed=None)
+    api.warns("octal", "transit/random", bytes="010")
+    api.refuses(404, "does not offer this route", "transit/keys/fields/csr")
+    api.refuses(404, "a name has", "transit/keys/a:b")
+
+
 def check_bad_input(api):
     for body in (b"{", b"[]", b'{"plaintext":"AA==",}', b'{"plaintext":"AA=="}x', b'{"plaintext":"","a":"\xff"}', b"{}",
                  b'{"a":' + b"[" * 50000, b'{"plaintext":"A"}', b'{"plaintext":1234}', b'{"plaintext":"","key_version":-1}'):

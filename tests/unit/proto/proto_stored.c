@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests how named records are told from other objects, and merges all pairs of small key states. */
 #include <criterion/criterion.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 
+#include "proto/key/key_type.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "proto/stored/merge.h"
@@ -63,6 +65,27 @@ static bool merges_correctly(const struct key_state *a,
     const struct key_state *settings = operation == STORED_CLONE ? b : a;
     return k.min_available <= MAX(b->min_available, 1) && k.min_available <= a->min_available &&
            k.flags == settings->flags && k.min_decryption <= settings->min_decryption;
+}
+
+Test(stored, the_mark_of_a_key_from_vault_fits_every_type_and_survives_every_merge)
+{
+    size_t count = 0;
+    const struct key_type_row *types = key_type_rows(&count);
+    for (size_t i = 0; i < count; i++) {
+        for (unsigned operation = STORED_RESTORE; operation < STORED_OPERATIONS; operation++) {
+            BUF_SCOPED value = { 0 };
+            struct key_state k, result;
+            cr_assert(candidate(0, &k));
+            k.flags = KEY_FROM_VAULT;
+            (void)snprintf(k.type, sizeof k.type, "%s", types[i].name);
+            cr_assert(merged(&k, &k, operation, &value, &result));
+            cr_expect_eq(result.flags, KEY_FROM_VAULT);
+            cr_expect_str_eq(result.type, types[i].name);
+            /* the flags and the type, as release 0.5.0 reads them */
+            cr_expect_eq(get_u16(value.data + 2), 0);
+            cr_expect_str_eq((const char *)value.data + 96, types[i].name);
+        }
+    }
 }
 
 Test(stored, a_key_state_merge_is_valid_idempotent_and_loses_no_version)
