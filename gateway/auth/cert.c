@@ -19,12 +19,15 @@ struct matching {
     const json_t *role;
     bool met[CONSTRAINTS];
     bool named; /* allowed_names is met */
-    char who[TOKEN_NAME];
+    char who[TOKEN_NAME], common_name[TOKEN_NAME];
 };
 
 enum err cert_check(struct call *c, json_t *role)
 {
     const char *pem = text_of(role, "certificate");
+    if (!is_set(role, "display_name")) {
+        TRY(set_value(role, "display_name", json_string(text_of(role, "name"))));
+    }
     if (public_has_certificate(bytes_of_text(pem)) && strstr(pem, "PRIVATE KEY") == NULL) {
         return ERR_OK;
     }
@@ -39,6 +42,10 @@ static void on_name(void *arg, enum public_name kind, struct bytes name)
     if (kind != PUBLIC_UNIT && kind != PUBLIC_URI &&
         any_glob_matches(json_object_get(m->role, "allowed_names"), name)) {
         m->named = true;
+    }
+    if (m->common_name[0] == '\0' && kind == PUBLIC_COMMON_NAME &&
+        name.size < sizeof(m->common_name)) {
+        memcpy(m->common_name, name.data, name.size);
     }
     if (m->who[0] == '\0' && kind != PUBLIC_UNIT && name.size < sizeof(m->who)) {
         memcpy(m->who, name.data, name.size);
@@ -58,7 +65,9 @@ static enum err try_role(struct call *c, const char *name)
         good = good && (m.met[i] || json_array_size(json_object_get(role, constraints[i])) == 0);
     }
     REQUIRE(good && (m.named || !is_set(role, "allowed_names")), ERR_NOTFOUND);
-    return token_grant(c, role, m.who, NULL);
+    json_auto_t *details =
+        json_pack("{ss ss}", "cert_name", text_of(role, "name"), "common_name", m.common_name);
+    return token_grant(c, role, m.who, details);
 }
 
 enum err cert_login(struct call *c)

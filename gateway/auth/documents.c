@@ -63,10 +63,18 @@ enum err document_names(struct call *c, unsigned kind, json_t *names)
 enum err document_read(struct call *c)
 {
     /* The role id is readable only at role-id, under its own ACL. */
-    static const char *const hidden[] = {
-        "role_id", "instance",        "application", "token_reviewer_jwt", "oidc_client_secret",
-        "status",  "bound_cidr_list", "bound_cidrs", "num_uses",           NULL
-    };
+    static const char *const hidden[] = { "role_id",
+                                          "instance",
+                                          "application",
+                                          "token_reviewer_jwt",
+                                          "oidc_client_secret",
+                                          "status",
+                                          "bound_cidr_list",
+                                          "bound_cidrs",
+                                          "num_uses",
+                                          "modified",
+                                          "version",
+                                          NULL };
     const unsigned kind = c->route->variant;
     json_auto_t *document = NULL;
     if (kind == DOCUMENT_POLICY) {

@@ -196,6 +196,9 @@ enum err mounts_read_tuning(struct call *c)
     TRY(complete(entry.value));
     json_t *tuning = json_object_get(entry.value, "config");
     TRY(set_value(tuning, "description", json_string(text_of(entry.value, "description"))));
+    if (is_set(entry.value, "options")) {
+        TRY(set_value(tuning, "options", json_incref(json_object_get(entry.value, "options"))));
+    }
     return call_flat_data(c, json_incref(tuning));
 }
 

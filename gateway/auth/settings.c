@@ -69,18 +69,25 @@ static bool is_among(const char *word, const char *choices)
            strstr(choices, framed) != NULL;
 }
 
-static json_t *list_from(json_t *value)
+static json_t *trimmed_list(const json_t *given)
 {
-    for (size_t i = 0; i < json_array_size(value); i++) {
-        if (text_at(value, i)[0] == '\0') {
+    json_auto_t *list = json_array();
+    for (size_t i = 0; i < json_array_size(given); i++) {
+        if (json_array_append_new(list, trimmed(bytes_of_text(text_at(given, i)))) != 0 ||
+            text_at(list, i)[0] == '\0') {
             return NULL;
         }
     }
+    return json_incref(list);
+}
+
+static json_t *list_from(json_t *value)
+{
+    if (json_is_array(value)) {
+        return trimmed_list(value);
+    }
     if (!json_is_string(value)) {
-        if (!json_is_array(value)) {
-            return NULL;
-        }
-        return json_copy(value);
+        return NULL;
     }
     json_auto_t *list = json_array();
     char *copy = strdup(text_or_empty(value)), *rest = copy;
@@ -154,6 +161,14 @@ static bool is_absent(const struct setting *s, const json_t *value)
             s->kind != SETTING_LIST);
 }
 
+/* Whether the request leaves a stored value in place. Vault would clear it for null or "". */
+static bool is_kept(const struct setting *s, const json_t *given, const json_t *stored)
+{
+    return s->use == SETTING_HONORED && is_absent(s, json_object_get(given, s->name)) &&
+           (s->other == NULL || is_absent(s, json_object_get(given, s->other))) &&
+           (is_set(stored, s->name) || flag_of(stored, s->name) || number_of(stored, s->name) != 0);
+}
+
 static enum err apply(
     struct call *c, const struct setting *s, const char *name, const json_t *given, json_t *out)
 {
@@ -176,6 +191,10 @@ static enum err apply(
         return call_fail(c, 400, "the field '%.64s' is not supported", name);
     }
     if (is_absent(s, value)) {
+        if (c->login_path[0] != '\0' && is_kept(s, given, out)) {
+            call_warn(c, "%s keeps its value; to clear it, give 0, false or an empty list or text",
+                      name);
+        }
         return ERR_OK;
     }
     json_auto_t *converted = convert(s, value);

@@ -43,6 +43,9 @@
 const struct setting policy_settings[] = {
     { "name", SETTING_TEXT, NULL, SETTING_IGNORED },
     { "policy", SETTING_TEXT, "rules", SETTING_HONORED },
+    { "modified", SETTING_TEXT, NULL, SETTING_IGNORED },
+    { "version", SETTING_NUMBER, NULL, SETTING_IGNORED },
+    { "cas_required", SETTING_FLAG, NULL, SETTING_REFUSED },
     { 0 },
 };
 
@@ -171,6 +174,13 @@ const struct setting cert_settings[] = {
     { "ocsp_servers_override", SETTING_LIST, NULL, SETTING_IGNORED },
     { "ocsp_fail_open", SETTING_FLAG, NULL, SETTING_IGNORED },
     { "ocsp_query_all_servers", SETTING_FLAG, NULL, SETTING_IGNORED },
+    { 0 },
+};
+
+const struct setting cert_config_settings[] = {
+    { "disable_binding", SETTING_FLAG, NULL, SETTING_IGNORED },
+    { "enable_identity_alias_metadata", SETTING_FLAG, NULL, SETTING_IGNORED },
+    { "ocsp_cache_size", SETTING_NUMBER, NULL, SETTING_IGNORED },
     { 0 },
 };
 

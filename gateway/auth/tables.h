@@ -23,6 +23,7 @@ extern const struct setting secret_settings[];
 extern const struct setting secret_accessor_settings[];
 extern const struct setting approle_login_settings[];
 extern const struct setting cert_settings[];
+extern const struct setting cert_config_settings[];
 extern const struct setting cert_login_settings[];
 extern const struct setting jwt_settings[];
 extern const struct setting jwt_config_settings[];

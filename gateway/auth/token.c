@@ -145,6 +145,7 @@ static enum err issue_and_answer(struct call *c, json_t *record, bool with_defau
         return ERR_NOMEM;
     }
     const uint64_t wanted = number_of(record, number_of(record, "period") != 0 ? "period" : "ttl");
+    TRY(set_value(record, "path", json_string(c->request->path + strlen(API_PREFIX))));
     const enum err e = issue(c->api->store, record, &token);
     if (e == ERR_FULL) {
         TRY(call_fail(c, 429,
@@ -225,7 +226,13 @@ static enum err choose_policies(struct call *c, json_t *record, json_t *own)
     json_t *wanted = json_object_get(record, "policies");
     json_auto_t *resolved = NULL;
     if (json_array_size(wanted) == 0) {
-        return set_value(record, "policies", json_copy(own));
+        resolved = json_copy(own);
+        for (size_t i = json_array_size(own); i-- > 0 && flag_of(record, "no_default_policy");) {
+            if (strcmp(text_at(own, i), "default") == 0) {
+                (void)json_array_remove(resolved, i);
+            }
+        }
+        return set_value(record, "policies", json_incref(resolved));
     }
     TRY(policies_resolve(c, wanted, &resolved));
     for (size_t i = 0; i < json_array_size(wanted); i++) {
@@ -354,21 +361,22 @@ enum err token_lookup(struct call *c)
     } else {
         TRY(check_known(c, find_valid(c->api->store, c->subject, &t, &expires)));
     }
-    return call_data(
-        c, json_pack("{ss ss ss sO sO? sb sb sI sI sI sI sI ss ss? sI ss ss sO*}", "id",
-                     selected_text(c), "accessor", c->subject, "display_name",
-                     text_of(t, "display_name"), "policies", json_object_get(t, "policies"), "meta",
-                     json_object_get(t, "meta"), "renewable", flag_of(t, "renewable"), "orphan",
-                     json_object_get(t, "ancestors") == NULL, "ttl",
-                     (json_int_t)(expires > now ? expires - now : 0), "creation_ttl",
-                     (json_int_t)number_of(t, "ttl"), "explicit_max_ttl",
-                     (json_int_t)number_of(t, "explicit_max_ttl"), "period",
-                     (json_int_t)number_of(t, "period"), "creation_time",
-                     (json_int_t)number_of(t, "created"), "issue_time",
-                     time_text(number_of(t, "created"), issued), "expire_time",
-                     expires == 0 ? NULL : time_text(expires, expiry), "num_uses",
-                     (json_int_t)number_of(t, "num_uses"), "type", type_of(t), "entity_id", "",
-                     "bound_cidrs", json_object_get(t, "bound_cidrs")));
+    return call_data(c, json_pack("{ss ss ss sO sO? sb sb sI sI sI sI sI ss ss? sI ss ss sO* sO*}",
+                                  "id", selected_text(c), "accessor", c->subject, "display_name",
+                                  text_of(t, "display_name"), "policies",
+                                  json_object_get(t, "policies"), "meta",
+                                  json_object_get(t, "meta"), "renewable", flag_of(t, "renewable"),
+                                  "orphan", json_object_get(t, "ancestors") == NULL, "ttl",
+                                  (json_int_t)(expires > now ? expires - now : 0), "creation_ttl",
+                                  (json_int_t)number_of(t, "ttl"), "explicit_max_ttl",
+                                  (json_int_t)number_of(t, "explicit_max_ttl"), "period",
+                                  (json_int_t)number_of(t, "period"), "creation_time",
+                                  (json_int_t)number_of(t, "created"), "issue_time",
+                                  time_text(number_of(t, "created"), issued), "expire_time",
+                                  expires == 0 ? NULL : time_text(expires, expiry), "num_uses",
+                                  (json_int_t)number_of(t, "num_uses"), "type", type_of(t),
+                                  "entity_id", "", "bound_cidrs", json_object_get(t, "bound_cidrs"),
+                                  "path", json_object_get(t, "path")));
 }
 
 static json_t *capabilities_at(const struct token *t, const char *path)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The routes of the API (docs/reference/transit-routes.md). Each resource has exactly one spelling,
  * so that a policy's `deny` cannot be evaded with extra slashes. */
+#include "gateway/auth/cert_config.h"
 #include "gateway/auth/tables.h"
 #include "gateway/transit/transit.h"
 
@@ -104,6 +105,9 @@ static const struct route below_login[] = {
       ACL_UPDATE, 0, BY_ACCESSOR, .settings = secret_accessor_settings },
     { "cert/login", "cert-login", cert_login, ACL_UPDATE, ROUTE_PUBLIC, DOCUMENT_CERT,
       .settings = cert_login_settings },
+    { "cert/config", "cert-config-read", cert_config_read, ACL_READ, 0, 0, NO_FIELDS },
+    { "cert/config", "cert-config-write", cert_config_write, ACL_UPDATE, ROUTE_CHANGES, 0,
+      .settings = cert_config_settings },
     DOCUMENTS("cert/certs", "cert-role", DOCUMENT_CERT, cert_settings, 0),
     { "jwt/login", "jwt-login", jwt_login, ACL_UPDATE, ROUTE_PUBLIC, DOCUMENT_JWT,
       .settings = jwt_login_settings },

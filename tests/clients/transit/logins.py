@@ -66,6 +66,7 @@ def check_renewal_expiry_and_revocation(api):
     assert renewed["client_token"] == parent.token and 3600 < renewed["lease_duration"] <= 7200
     for more in ({"policies": ["root"]}, {"policies": ["app"]}, {"no_parent": True}, {"period": 60}, {"no_expiry": True}):
         parent.refuses(400, "", "auth/token/create", **more)
+    assert "default" not in parent.put("auth/token/create", no_default_policy=True)["policies"]
     child = parent.put("auth/token/create")
     near, far = Api(child["client_token"]), Api(child["client_token"], SECOND)
     assert near.put("transit/random") and far.put("transit/random")
@@ -139,9 +140,10 @@ def check_reading_editing_and_writing_back(api):
     api.put(role, token_policies=["app", "admin"], token_ttl="24h")
     api.put(role, **{**api.get(role), "token_policies": ["app"], "token_ttl": 60})
     assert api.get(role).items() >= {"token_policies": ["app"], "token_ttl": 60}.items()
+    api.warns("token_policies keeps its value", role, token_policies=None)
     api.warns("policies was ignored", role, **{**api.get(role), "policies": []})
     api.put(policy, policy=allow("a"))
-    api.put(policy, **{**api.get(policy), "policy": allow("b")})
+    api.put(policy, **{**api.get(policy), "policy": allow("b"), "version": 1, "modified": "2026-01-01T00:00:00Z"})
     api.refuses(400, "line 2", policy, policy=allow("a") + allow("b", "write"))
     assert api.get(policy)["policy"] == allow("b")
 
@@ -215,7 +217,10 @@ def check_certificates(api):
     api.put("sys/auth/hosts", type="cert")
     presenting(certificate("a.web", EC, RSA)).refuses(400, "no role accepts", "auth/hosts/login")
     api.put("auth/hosts/certs/hosts", **api.get("auth/cert/certs/hosts"))
-    only_encrypts(presenting(certificate("a.web", EC, RSA)).put("auth/hosts/login"))
+    token = only_encrypts(presenting(certificate("a.web", EC, RSA)).put("auth/hosts/login")).get("auth/token/lookup-self")
+    assert (token["path"], token["meta"]["cert_name"], token["meta"]["common_name"]) == ("auth/hosts/login", "hosts", "a.web")
+    api.warns("stays true", "auth/hosts/config", disable_binding=False, ocsp_cache_size=100)
+    assert api.get("auth/hosts/config")["disable_binding"]
     api.refuses(400, "certificate is required", "auth/cert/login")
     api.refuses(400, "PEM", "auth/cert/certs/bad", certificate="text")
 
@@ -255,7 +260,7 @@ def check_jwt(api):
 def check_kubernetes(api):
     api.refuses(400, "pem_keys", "auth/kubernetes/config", issuer="issuer")
     assert "never contacted" in api.send("PUT", "auth/kubernetes/config", {"kubernetes_host": FIRST, "pem_keys": RSA_PEM})[1]["warnings"][0]
-    admin.auth.kubernetes.create_role("pods", ["web-*"], ["shop"], policies=["app"])
+    admin.auth.kubernetes.create_role("pods", ["web-*"], [" shop "], policies=["app"])
     good = {"sub": "system:serviceaccount:shop:web-1", "aud": "issuer"}
     only_encrypts(hvac_client("").auth.kubernetes.login("pods", jwt(**good))["auth"])
     for bad in ({"sub": "system:serviceaccount:other:web-1"}, {"sub": "system:serviceaccount:shop:db"}, {"sub": "x"}, {"aud": "x"}):
