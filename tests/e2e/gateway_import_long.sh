@@ -42,12 +42,12 @@ way_back() {
 }
 t "OpenBao decrypts a rewrapped ciphertext of a later version" way_back
 
-lose_keys() { for name in trimmed convergent derived-{counter,ed25519} rsa2048 hmac; do delete_key "$name" || return; done; }
+lose_keys() { for name in trimmed convergent derived-{counter,ed25519} rsa2048 p256 hmac; do delete_key "$name" || return; done; }
 t "the cluster is backed up" backup all.backup
 t "keys are deleted" lose_keys
 t "the backup is restored" restore all.backup --with-destroyed
 t "the gateway restarts" restart_gateway
-checks imports.py known_answers rotation
+checks imports.py known_answers imported_keys_follow_openbao rotation
 
 guard_first_version() {
     ssh-keygen -q -t ed25519 -N '' -f alice &&
@@ -71,6 +71,6 @@ t "a third member is synchronized" as_user hagroup add both late
 t "the second member is cloned" clone two copy --all-objects
 for k in late copy; do
     serve $k
-    checks imports.py known_answers retired_versions_return
+    checks imports.py known_answers imported_keys_follow_openbao retired_versions_return
 done
 e2e_finish
