@@ -47,6 +47,11 @@
 #define LIMIT_GATEWAY_TOKEN_S 3600u        /* default lease of a login */
 #define LIMIT_GATEWAY_TOKEN_MAX_S 2764800u /* default maximum lifetime: 32 days */
 
+/* Policies and response wrapping */
+#define LIMIT_POLICY_PARAMETERS 256u  /* fields of a request that a rule constrains */
+#define LIMIT_WRAPPED_RESPONSE 28672u /* fits into a record as base64 */
+#define LIMIT_WRAPPED_UNIT 1024u      /* stored bytes that count as one more credential */
+
 /* `setup` and applications */
 #define LIMIT_SETUP_ARGUMENTS 32u /* passed on to `ringkeep` */
 #define LIMIT_SETUP_FILE 1048576u /* bytes of a CA file, or of a request from `ringkeep app` */

@@ -170,7 +170,7 @@ enum err call_list(struct call *c, const json_t *names)
     const bool continues = http_query(c->request, "after", after, sizeof(after));
     if (!http_query(c->request, "limit", text, sizeof(text)) || !number_parse(text, &limit) ||
         limit == 0) {
-        limit = UINT32_MAX;
+        limit = c->page_limit == 0 ? UINT32_MAX : c->page_limit;
     }
     const char **sorted = calloc(json_array_size(names) + 1, sizeof(*sorted));
     if (sorted == NULL) {

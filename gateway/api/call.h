@@ -73,8 +73,11 @@ struct call {
     const char *token_text;
     uint8_t token_hash[DIGEST_SIZE];
     struct token *token;
-    unsigned capabilities; /* the token's ACL capabilities at this path */
-    json_t *counted;       /* the record of a token with num_uses, after this use */
+    unsigned capabilities;     /* the token's ACL capabilities at this path */
+    json_t *counted;           /* the record of a token with num_uses, after this use */
+    const json_t *constraints; /* of the token's rule for this path, or NULL */
+    uint32_t page_limit;       /* the most names that the rule lets a list return, or 0 */
+    uint64_t wrap_ttl_s;       /* 0 unless the response is still to be wrapped */
     size_t charged;
     struct fields fields;          /* the parsed body for a mount's routes */
     json_t *body;                  /* the parsed body for sys/ and auth/ routes */

@@ -323,6 +323,21 @@ bool fields_next(struct bytes *array, const struct field_rule *rules, struct fie
     return good;
 }
 
+bool fields_next_member(struct bytes *object, struct bytes *name, struct bytes *value)
+{
+    struct scanner s = { object->data, object->data + object->size };
+    (void)take_word(&s, "\xef\xbb\xbf");
+    if (!(take_mark(&s, ',') || take(&s, '{')) || take_mark(&s, '}')) {
+        object->size = 0;
+        return false;
+    }
+    if (!take_value(&s, 0, name) || !take_mark(&s, ':') || !take_value(&s, 0, value)) {
+        return false;
+    }
+    *object = bytes_of(s.at, (size_t)(s.end - s.at));
+    return true;
+}
+
 /* -- values ----------------------------------------------------------------------------- */
 
 bool number_parse(const char *text, uint32_t *out)

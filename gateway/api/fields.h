@@ -62,6 +62,9 @@ bool fields_parse(struct bytes text, const struct field_rule *rules, struct fiel
 size_t fields_count(struct bytes array);
 /* Parses the array's next element and advances. Call it at most fields_count times. */
 bool fields_next(struct bytes *array, const struct field_rule *rules, struct fields *out);
+/* Gets the JSON text of a parsed body's next member, and advances. At the end, and not after a
+ * failure, the body is left empty. */
+bool fields_next_member(struct bytes *object, struct bytes *name, struct bytes *value);
 
 const char *fields_name(enum field which);
 /* Returns an empty rule if the table has none. */

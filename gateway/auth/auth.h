@@ -186,6 +186,11 @@ enum err policies_check(struct call *c, json_t *document);
 enum err policies_select(struct call *c) MUST_USE;
 enum err policies_check_deletion(struct call *c) MUST_USE;
 
+/* -- enforce.c -------------------------------------------------------------------------- */
+
+/* Fails the call unless it meets c->constraints. Takes time in proportion to the body. */
+enum err enforce_constraints(struct call *c);
+
 /* -- documents.c: policies, roles and issuers ------------------------------------------- */
 
 enum document_kind {

@@ -5,6 +5,7 @@
 #include <ctype.h>
 #include <strings.h>
 
+#include "base/clock.h"
 #include "gateway/auth/auth.h"
 
 /* The stored policies whose names equal a given one if case is ignored. */
@@ -134,6 +135,9 @@ static enum err add_rules(struct gateway_mount *m,
 
 enum err policies_load(struct gateway_mount *m, const char *name, struct acl *acl)
 {
+    const bool is_default = strcmp(name, "default") == 0;
+    acl->has_default = acl->has_default || is_default;
+    acl->now_s = clock_wall_s(clock_system());
     enum err e = add_rules(m, name, false, acl);
     if (e != ERR_NOTFOUND || is_built_in(name)) {
         if (e == ERR_NOTFOUND) {
@@ -157,15 +161,40 @@ enum err policies_load(struct gateway_mount *m, const char *name, struct acl *ac
     return ERR_OK;
 }
 
+static enum err list_mounts(const struct api *api, json_t *mounts)
+{
+    json_auto_t *methods = json_array();
+    TRY(store_names_below(api->store, SPACE_MOUNT, "auth/", RINGKEEP_LINEARIZABLE, methods));
+    for (size_t i = 0; i < json_array_size(methods); i++) {
+        REQUIRE(json_array_append_new(mounts, json_sprintf("auth/%s", text_at(methods, i))) == 0,
+                ERR_NOMEM);
+    }
+    for (size_t i = 0; i < api->gateway->mount_count; i++) {
+        const char *name = api->gateway->mounts[i].config->name;
+        REQUIRE(json_array_append_new(mounts, json_string(name)) == 0, ERR_NOMEM);
+    }
+    return ERR_OK;
+}
+
+static enum err judge(struct call *c, const char *policy)
+{
+    json_auto_t *mounts = json_array();
+    json_auto_t *warnings = json_array();
+    struct acl_error error;
+    TRY(list_mounts(c->api, mounts));
+    if (acl_judge(policy, mounts, warnings, &error) != ERR_OK) {
+        return call_fail(c, 400, "invalid policy: line %u: %s", error.line, error.why);
+    }
+    for (size_t i = 0; i < json_array_size(warnings); i++) {
+        call_warn(c, "%s", text_at(warnings, i));
+    }
+    return ERR_OK;
+}
+
 enum err policies_check(struct call *c, json_t *document)
 {
     const char *name = c->argument[0];
     json_auto_t *stored = json_pack("[s]", "default");
-    struct acl acl = { 0 };
-    struct acl_error error;
-    const enum err e = acl_add(&acl, text_of(document, "policy"), &error);
-    const bool empty = acl.rules.size == 0;
-    buf_drop(&acl.rules);
     TRY(store_names(c->api->store, SPACE_POLICY, stored));
     const struct spellings s = spellings_of(stored, name);
     if (strcasecmp(name, "root") == 0 && !s.exact) {
@@ -174,16 +203,10 @@ enum err policies_check(struct call *c, json_t *document)
     if (strcasecmp(name, "default") == 0 && !s.exact) {
         return call_fail(c, 400, "write the default policy's name in lower case");
     }
-    if (e != ERR_OK) {
-        return call_fail(c, 400, "invalid policy: line %u: %s", error.line, error.why);
-    }
     if (s.others > 0) {
         warn_of_collision(c, name, s.other);
     }
-    if (!empty) {
-        return ERR_OK;
-    }
-    return call_fail(c, 400, "invalid policy: it has no rule");
+    return judge(c, text_of(document, "policy"));
 }
 
 enum err policies_select(struct call *c)
@@ -194,8 +217,9 @@ enum err policies_select(struct call *c)
                *asked = c->request->path + strlen(API_PREFIX);
     json_auto_t *path = json_sprintf("%.*s%s", (int)(strlen(asked) - strlen(name)), asked, name);
     REQUIRE(path != NULL, ERR_NOMEM);
-    if (c->token->root ||
-        (acl_capabilities(&c->token->acl, text_or_empty(path), false) & ACL_READ) != 0) {
+    const struct acl_decision d = acl_decide(&c->token->acl, text_or_empty(path), false);
+    if (c->token->root || ((d.capabilities & ACL_READ) != 0 &&
+                           (d.constraints == NULL || d.constraints == c->constraints))) {
         memmove(c->argument[0], name, strlen(name));
     }
     return ERR_OK;

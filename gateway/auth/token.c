@@ -54,7 +54,7 @@ static enum err find_valid(struct gateway_mount *m,
 
 static void drop_token(struct cached *value)
 {
-    buf_drop(&((struct token *)value)->acl.rules);
+    acl_drop(&((struct token *)value)->acl);
     json_decref(((struct token *)value)->networks);
     free(value);
 }

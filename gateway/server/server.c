@@ -108,6 +108,21 @@ static enum err accept_body(struct call *c)
     return ERR_OK;
 }
 
+static void run_constraints(void *arg)
+{
+    (void)enforce_constraints(arg);
+}
+
+static void on_constraints(void *arg)
+{
+    struct call *c = arg;
+    if (c->status != 0) {
+        call_finish(c);
+    } else {
+        finish_if_failed(c, dispatch(c));
+    }
+}
+
 static enum err authorize(struct call *c)
 {
     const struct route *route = c->route;
@@ -115,7 +130,13 @@ static enum err authorize(struct call *c)
     if (c->token->root) {
         c->capabilities = ACL_ALL;
     } else {
-        c->capabilities = acl_capabilities(&c->token->acl, path, route->capability == ACL_LIST);
+        const struct acl *acl = &c->token->acl;
+        const struct acl_decision d = acl_decide(acl, path, route->capability == ACL_LIST);
+        c->capabilities = d.capabilities;
+        /* Vault's `default` has exact rules for these routes, which override wildcards. */
+        if (!d.by_wildcard || !acl->has_default || (route->flags & ROUTE_ANY_TOKEN) == 0) {
+            c->constraints = d.constraints;
+        }
     }
     if (!route_is_allowed(route, c->capabilities)) {
         return call_fail(c, 403,
@@ -127,6 +148,13 @@ static enum err authorize(struct call *c)
     }
     c->waiter.share = c->token->share;
     TRY(call_charge(c, LIMIT_GATEWAY_CALL));
+    if (c->constraints != NULL && c->request->body_size > LIMIT_GATEWAY_SMALL_BODY) {
+        return gateway_pool_post(c->api->gateway->bulk, c->waiter.share, run_constraints,
+                                 on_constraints, c);
+    }
+    if (c->constraints != NULL) {
+        TRY(enforce_constraints(c));
+    }
     return dispatch(c);
 }
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Parses the ISO 8601 dates that auditors type into the audit log's time format. */
+#include "proto/audit/date.h"
+
 #include <string.h>
 #include <time.h>
 
@@ -44,7 +46,7 @@ static bool take_zone(const char **text, int *seconds)
     return hours < 24 && minutes < 60;
 }
 
-enum err audit_time_read(const char *text, char out[24])
+enum err date_parse(const char *text, uint64_t *out_s)
 {
     int year = 0, month = 1, day = 1, hour = 0, minute = 0, second = 0, zone = 0;
     if (!take_digits(&text, 4, &year)) {
@@ -69,6 +71,14 @@ enum err audit_time_read(const char *text, char out[24])
         return ERR_USAGE;
     }
     const int64_t latest = INT64_C(253402300799); /* the end of 9999 */
-    audit_time_text((uint64_t)(at < 0 ? 0 : at < latest ? at : latest), out);
+    *out_s = (uint64_t)(at < 0 ? 0 : at < latest ? at : latest);
+    return ERR_OK;
+}
+
+enum err audit_time_read(const char *text, char out[24])
+{
+    uint64_t at_s = 0;
+    TRY(date_parse(text, &at_s));
+    audit_time_text(at_s, out);
     return ERR_OK;
 }

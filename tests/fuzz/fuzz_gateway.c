@@ -4,6 +4,7 @@
 #include "base/crypt/base64.h"
 #include "base/crypt/crypt.h"
 #include "gateway/auth/claims.h"
+#include "gateway/auth/constraints.h"
 #include "gateway/auth/networks.h"
 #include "gateway/auth/tables.h"
 #include "gateway/transit/transit.h"
@@ -81,14 +82,40 @@ static void try_path_and_policy(const char *text)
         fuzz_must(acl_capabilities(&acl, "transit/keys/a", true) <= ACL_DENY,
                   "deny excludes the rest");
     }
-    buf_drop(&acl.rules);
+    acl_drop(&acl);
     if (acl_add_denials(&acl, text, &error) == ERR_OK) {
         fuzz_must((acl_capabilities(&acl, "transit/keys/a", true) & ACL_ALL) == 0,
                   "denials grant nothing");
     }
     (void)glob_matches(text, bytes_of_text("a.example"));
-    buf_drop(&acl.rules);
+    acl_drop(&acl);
     buf_drop(&call.out.text);
+}
+
+/* Takes the input as a policy, and then as a body under a fixed policy. */
+static void try_constraints(const char *text)
+{
+    json_auto_t *mounts = json_pack("[s]", "transit");
+    json_auto_t *warnings = json_array();
+    struct acl acl = { 0 };
+    struct acl_error error;
+    struct fields fields;
+    if (acl_judge(text, mounts, warnings, &error) == ERR_OK) {
+        fuzz_must(acl_add(&acl, text, &error) == ERR_OK, "an accepted policy loads");
+        const json_t *set = acl_decide(&acl, "transit/keys/a", false).constraints;
+        fuzz_must(constraints_unsupported(set, true) == NULL, "accepted rules are enforced");
+        (void)constraints_check_parameters(set, bytes_of_text("{\"a\":\"bc\",\"b\":[1]}"));
+    }
+    acl_drop(&acl);
+    fuzz_must(acl_add(&acl, "path a { denied_parameters { batch_input = [] x = [\"*y\"] } }",
+                      &error) == ERR_OK,
+              "a policy");
+    const json_t *denied = acl_decide(&acl, "a", false).constraints;
+    if (fields_parse(bytes_of_text(text), transit_routes[0].fields, &fields) &&
+        constraints_check_parameters(denied, bytes_of_text(text)) == NULL) {
+        fuzz_must(fields.value[FIELD_BATCH_INPUT].size == 0, "no handler sees a denied field");
+    }
+    acl_drop(&acl);
 }
 
 /* Also signs the input, so that the claims are reached. */
@@ -154,6 +181,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         try_request(bytes_of(data, size));
         try_path_and_policy(text);
         try_role(text);
+        try_constraints(text);
         try_issuer(bytes_of(data, size), text);
         try_jwt(bytes_of(data, size));
         fuzz_must(public_verify_client(bytes_of(data, size), bytes_of_text(""), 1000, NULL, NULL) !=
@@ -184,6 +212,13 @@ void fuzz_seeds(void)
         "hcl",
         bytes_of_text("# c\npath \"transit/+/a*\" { /**/ capabilities = [\"list\", \"deny\",] }"));
     fuzz_seed("policy", bytes_of_text("{\"path\":{\"*\":{\"capabilities\":[\"read\"]}}}"));
+    fuzz_seed("constraints",
+              bytes_of_text("path \"transit/*\" { allowed_parameters = { a = [\"*c\", 1] } "
+                            "required_parameters = [\"b\"] min_wrapping_ttl = \"1m\" "
+                            "pagination_limit = 2 expiration = \"2030-01-01T00:00:00Z\" }"));
+    fuzz_seed("unsupported",
+              bytes_of_text("path \"kv/{{a}}\" { comment = <<E\nc\nE\n } "
+                            "path \"kv/*\" { control_group { factor \"f\" { a = 1 } } }"));
     fuzz_seed("claims",
               bytes_of_text("{\"iss\":\"i\",\"aud\":[\"a\"],\"exp\":2000,\"nbf\":1,\"iat\":1}"));
     fuzz_seed("jwt", bytes_of_text("eyJhbGciOiJSUzI1NiJ9.e30.AAAA"));

@@ -45,7 +45,7 @@ def check_policies_limit_keys_and_operations(api):
     assert user.send("GET", "transit/keys/app")[0] == user.send("DELETE", "transit/keys/app")[0] == 403
     api.call("DELETE", "sys/policy/" + user.get("auth/token/lookup-self")["policies"][0])
     user.refuses(403, "permission denied", "transit/encrypt/app", plaintext="")
-    for bad in ("path", allow("a*b"), allow("a", "write"), 'path "a" { capabilities = ["read"] denied_parameters = {} }'):
+    for bad in ("path", allow("a*b"), allow("a", "write"), 'path "a" { capabilities = ["read"] denied_parameter = {} }'):
         api.refuses(400, "invalid policy", "sys/policy/bad", policy=bad)
 
 

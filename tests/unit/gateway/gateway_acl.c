@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "gateway/auth/acl.h"
+#include "gateway/auth/constraints.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
@@ -12,7 +13,7 @@ static struct acl acl;
 
 static void clear(void)
 {
-    buf_drop(&acl.rules);
+    acl_drop(&acl);
 }
 
 TestSuite(gateway_acl, .fini = clear, .timeout = 60);
@@ -159,22 +160,89 @@ Test(gateway_acl, json_and_hcl_grant_the_same)
     cr_expect_eq(granted("hcl/a"), ACL_READ | ACL_LIST);
 }
 
+static enum err judge(const char *policy, const char *mount, struct acl_error *error)
+{
+    json_auto_t *mounts = json_pack("[s]", mount);
+    json_auto_t *warnings = json_array();
+    const enum err e = acl_judge(policy, mounts, warnings, error);
+    cr_expect(e != ERR_OK || json_array_size(warnings) == 1, "%s", policy);
+    return e;
+}
+
 static void expect_refused(const char *policy)
 {
     struct acl_error error;
-    cr_expect_eq(acl_add(&acl, policy, &error), ERR_MALFORMED, "%s", policy);
+    cr_expect_eq(judge(policy, "a", &error), ERR_MALFORMED, "%s", policy);
     cr_expect_not_null(error.why);
     clear();
 }
 
 Test(gateway_acl, a_restriction_that_would_not_be_enforced_is_refused)
 {
-    expect_refused("path \"a\" { capabilities = [\"read\"] denied_parameters = {\"b\" = []} }");
-    expect_refused("{\"path\": {\"a\": {\"capabilities\": [\"read\"], \"max_wrapping_ttl\": 1}}}");
+    expect_refused("path \"a\" { capabilities = [\"read\"] denied_parameters = {\"b\" = 1} }");
+    expect_refused("{\"path\": {\"a\": {\"capabilities\": [\"read\"], \"max_uses\": 1}}}");
     expect_refused("path \"a/{{identity.entity.id}}\" { capabilities = [\"deny\"] }");
     expect_refused("path \"a/*/b\" { capabilities = [\"deny\"] }");
     expect_refused("path \"a\" { capabilities = [\"denied\"] }");
     expect_refused("{\"path\": {\"a\": {\"capabilities\": [7]}}}");
+}
+
+static const json_t *constraints_at(const char *path)
+{
+    return acl_decide(&acl, path, false).constraints;
+}
+
+Test(gateway_acl, an_unsupported_rule_is_accepted_elsewhere_and_closes_a_later_mount)
+{
+    static const char *const policies[] = {
+        "path \"team/a/keys/{{ identity.entity.name }}\" { capabilities = [\"read\"] }",
+        "path \"team/+/keys/*\" { mfa_methods = [\"otp\"] }",
+        "path \"te*\" { control_group = { factor \"f\" { identity { approvals = 1 } } } }",
+        "path \"team/*\" { list_scan_response_keys_filter_path = <<-E\n{{ .key }}\n  E\r\n}",
+    };
+    for (size_t i = 0; i < COUNT(policies); i++) {
+        struct acl_error error;
+        cr_expect_eq(judge(policies[i], "transit", &error), ERR_OK, "%s", error.why);
+        cr_expect_eq(judge(policies[i], "team/a", &error), ERR_MALFORMED);
+        clear();
+        add_rule("*", "update");
+        add(policies[i]);
+        cr_expect(granted("team/a/keys/k") == ACL_DENY ||
+                  constraints_unsupported(constraints_at("team/a/keys/k"), true) != NULL);
+        cr_expect_eq(granted("transit/keys/k"), ACL_UPDATE);
+    }
+}
+
+static bool admits(const char *body)
+{
+    return constraints_check_parameters(constraints_at("a"), bytes_of_text(body)) == NULL;
+}
+
+Test(gateway_acl, parameter_constraints_of_one_pattern_are_united)
+{
+    add("path \"a\" { allowed_parameters { Type = [\"rsa-*\", \"*96\", \"*dsa*\"] } }");
+    add_rule("a", "update");
+    cr_expect(admits("") && admits("{ }") && admits("{\"type\": \"rsa-2048\"}"));
+    cr_expect(admits("{\"type\": \"gcm96\"}") && admits("{\"type\": \"ecdsa-p256\"}"));
+    cr_expect_not(admits("{\"type\": \"hmac\"}") || admits("{\"b\": null}"));
+    cr_expect_not(admits("{\"type\": \"96\", \"t\\u0079pe\": \"hmac\"}"));
+    add("{\"path\": {\"a\": {\"allowed_parameters\": [{\"type\": [\"hmac\"], \"*\": []}]}}}");
+    cr_expect(admits("{\"type\": \"hmac\", \"b\": true}"));
+    cr_expect_not(admits("{\"type\": \"ed25519\"}"));
+    add("path \"a\" { denied_parameters = { b = [true], c = [] } required_parameters = [\"b\"] }");
+    cr_expect(admits("\xef\xbb\xbf {\"b\": false}"));
+    cr_expect_not(admits("{\"b\": true}") || admits("{\"b\": false, \"C\": 0}"));
+    cr_expect_not(admits("null") || admits("{\"B\": false}") || admits("{\"b\": 1e999}"));
+}
+
+Test(gateway_acl, an_expired_rule_is_absent)
+{
+    for (acl.now_s = 3599; acl.now_s <= 3600; acl.now_s++) {
+        clear();
+        add_rule("*", "read");
+        add("path \"a\" { policy = \"deny\" expiration = \"1970-01-01T02:00:00+01:00\" }");
+        cr_expect_eq(granted("a"), acl.now_s == 3600 ? ACL_READ : ACL_DENY);
+    }
 }
 
 Test(gateway_acl, every_spelling_of_a_rule_grants_the_same)
@@ -201,11 +269,11 @@ Test(gateway_acl, an_error_names_its_line)
         "/*\r\n*/ path \"a\" {\r\n capabilities = [\"read\" \"list\"]\r\n}",
         "\r\rpath \"a*b\" {\r}",
         "\npath \"a\" {\n capabilities = [\"read\"]\n\n",
-        "{\"path\": {\n\"a\": {\n\"min_wrapping_ttl\": 1\n}}}",
+        "{\"path\": {\n\"a\": {\n\"min_wrapping_ttl\": -1\n}}}",
     };
     for (size_t i = 0; i < COUNT(policies); i++) {
         struct acl_error error;
-        cr_expect_eq(acl_add(&acl, policies[i], &error), ERR_MALFORMED);
+        cr_expect_eq(judge(policies[i], "a", &error), ERR_MALFORMED);
         cr_expect_eq(error.line, 3, "%s: line %u", policies[i], error.line);
     }
 }
