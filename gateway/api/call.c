@@ -9,6 +9,8 @@
 #include "gateway/auth/auth.h"
 #include "gateway/limits.h"
 
+#define ENVELOPE "{\"request_id\":\""
+
 static void restart(struct call *c, unsigned status)
 {
     c->status = status;
@@ -102,13 +104,18 @@ enum err call_check_fields(struct call *c)
                      f->problem);
 }
 
-void call_begin_data(struct call *c)
+static void begin_envelope(struct call *c)
 {
     restart(c, 200);
-    writer_text(&c->out, "{\"request_id\":\"");
+    writer_text(&c->out, ENVELOPE);
     writer_text(&c->out, c->id);
-    writer_text(&c->out, "\",\"lease_id\":\"\",\"renewable\":false,\"lease_duration\":0,\"wrap_"
-                         "info\":null,\"data\":");
+    writer_text(&c->out, "\",\"lease_id\":\"\",\"renewable\":false,\"lease_duration\":0,");
+}
+
+void call_begin_data(struct call *c)
+{
+    begin_envelope(c);
+    writer_text(&c->out, "\"wrap_info\":null,\"data\":");
 }
 
 static void write_warnings(struct call *c)
@@ -154,6 +161,22 @@ enum err call_auth(struct call *c, json_t *auth)
     writer_json(&c->out, auth);
     writer_text(&c->out, "}\n");
     return ERR_OK;
+}
+
+enum err call_wrap_info(struct call *c, json_t *info)
+{
+    begin_envelope(c);
+    writer_text(&c->out, "\"data\":null,\"wrap_info\":");
+    writer_json(&c->out, info);
+    call_end_data(c);
+    REQUIRE(!c->out.failed, ERR_NOMEM);
+    return ERR_OK;
+}
+
+bool call_must_wrap(const struct call *c)
+{
+    return c->wrap_ttl_s != 0 && c->status != 0 &&
+           (c->status == 200 || bytes_start_with(buf_bytes(&c->out.text), ENVELOPE));
 }
 
 bool call_collect_name(void *names, const struct ringkeep_record *record)
@@ -244,8 +267,20 @@ static void log_call(const struct call *c)
     access_log_add(c->api->gateway->log, &entry);
 }
 
+static void on_wrapped(void *arg)
+{
+    call_finish(arg);
+}
+
 void call_finish(struct call *c)
 {
+    if (call_must_wrap(c)) {
+        if (gateway_pool_post(c->api->gateway->work, c->waiter.share, wrapping_apply, on_wrapped,
+                              c) == ERR_OK) {
+            return;
+        }
+        (void)call_fail(c, 429, "too many responses are waiting to be wrapped: retry shortly");
+    }
     if (c->status == 0 && c->warnings != NULL) {
         (void)call_data(c, json_null());
     }

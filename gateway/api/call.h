@@ -78,6 +78,7 @@ struct call {
     const json_t *constraints; /* of the token's rule for this path, or NULL */
     uint32_t page_limit;       /* the most names that the rule lets a list return, or 0 */
     uint64_t wrap_ttl_s;       /* 0 unless the response is still to be wrapped */
+    const char *issued_space;  /* set if the call has issued the credential `subject` */
     size_t charged;
     struct fields fields;          /* the parsed body for a mount's routes */
     json_t *body;                  /* the parsed body for sys/ and auth/ routes */
@@ -115,9 +116,13 @@ enum err call_check_fields(struct call *c) MUST_USE;
 /* The caller writes the value of `data` between these two. */
 void call_begin_data(struct call *c);
 void call_end_data(struct call *c);
-/* These reply with `data` or `auth`, and release that JSON value. */
+/* These reply with `data`, `auth` or `wrap_info`, and release that JSON value. */
 enum err call_data(struct call *c, json_t *data);
 enum err call_auth(struct call *c, json_t *auth);
+enum err call_wrap_info(struct call *c, json_t *info);
+/* Whether the response is still to be wrapped. An error is not, but a failed batch's results are.
+ */
+bool call_must_wrap(const struct call *c);
 /* Like call_data, and repeats the fields beside `data`, as Vault's oldest routes do. */
 enum err call_flat_data(struct call *c, json_t *data);
 /* Answers a LIST with the sorted names, honoring `after` and `limit`. */

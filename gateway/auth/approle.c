@@ -243,6 +243,7 @@ static enum err compose(struct call *c, const json_t *role, json_t **secret)
 
 static enum err answer_created(struct call *c, const json_t *secret, const char *text)
 {
+    c->issued_space = SPACE_SECRET_ID;
     return call_data(c, json_pack("{ss ss sO sO}", "secret_id", text, "secret_id_accessor",
                                   c->subject, "secret_id_ttl", json_object_get(secret, "ttl"),
                                   "secret_id_num_uses", json_object_get(secret, "uses")));

@@ -88,6 +88,7 @@ json_t *trimmed(struct bytes text);
 
 #define SPACE_TOKEN "gateway/token"
 #define SPACE_SECRET_ID "gateway/secret-id"
+#define WRAPPED_PREFIX "wrapped/" /* of names in SPACE_SECRET_ID; see wrapped.h */
 #define SPACE_POLICY "gateway/policy"
 #define SPACE_MOUNT "gateway/mount"
 #define SPACE_ISSUER_KEYS "gateway/issuer-keys"
@@ -129,6 +130,14 @@ enum err credential_issue(struct gateway_mount *m,
                           const char *space,
                           json_t *record,
                           struct credential *out) MUST_USE;
+/* The two steps of credential_issue. */
+enum err credential_generate(json_t *record, struct credential *out) MUST_USE;
+enum err credential_put(struct gateway_mount *m,
+                        const char *space,
+                        const char *name,
+                        json_t *record) MUST_USE;
+/* Returns a deleted credential's part of the quota, which auth_tidy would do later. */
+void credential_release(const json_t *record);
 /* Like credential_issue, for a text that the caller chose. ERR_CONFLICT if it exists. */
 enum err credential_store(struct gateway_mount *m,
                           const char *space,
@@ -184,12 +193,25 @@ enum err policies_load(struct gateway_mount *m, const char *name, struct acl *ac
 enum err policies_check(struct call *c, json_t *document);
 /* Gives the name in the path its stored spelling, if the token may read that. */
 enum err policies_select(struct call *c) MUST_USE;
+/* Describes `root` or the initial `default`, and otherwise answers 404. */
+enum err policies_built_in(struct call *c, json_t **document) MUST_USE;
 enum err policies_check_deletion(struct call *c) MUST_USE;
 
 /* -- enforce.c -------------------------------------------------------------------------- */
 
 /* Fails the call unless it meets c->constraints. Takes time in proportion to the body. */
 enum err enforce_constraints(struct call *c);
+
+/* -- wrapping.c ------------------------------------------------------------------------- */
+
+enum err wrapping_read_header(struct call *c) MUST_USE; /* does not block */
+/* Replaces a call's response with a wrapping token. If that fails, replaces it with an error, and
+ * revokes the credential that the call has issued. */
+void wrapping_apply(void *call);
+enum err wrapping_wrap(struct call *c);
+enum err wrapping_unwrap(struct call *c);
+enum err wrapping_lookup(struct call *c);
+enum err wrapping_rewrap(struct call *c);
 
 /* -- documents.c: policies, roles and issuers ------------------------------------------- */
 

@@ -83,7 +83,7 @@ static bool add_names(json_t *set, const char *name, json_t *value)
     return good;
 }
 
-static bool keep_least(json_t *set, const char *name, uint64_t number)
+static bool keep_min(json_t *set, const char *name, uint64_t number)
 {
     const uint64_t known = number_of(set, name);
     return number == 0 || (known != 0 && known < number) ||
@@ -94,7 +94,7 @@ static bool add_number(json_t *set, const char *name, json_t *value)
 {
     uint64_t number = (uint64_t)json_integer_value(value);
     return (json_is_integer(value) || decimal_parse(text_or_empty(value), UINT32_MAX, &number)) &&
-           number <= UINT32_MAX && keep_least(set, name, number);
+           number <= UINT32_MAX && keep_min(set, name, number);
 }
 
 static bool add_duration(json_t *set, const char *name, json_t *value)
@@ -104,7 +104,7 @@ static bool add_duration(json_t *set, const char *name, json_t *value)
         return add_number(set, name, value);
     }
     return json_string_length(value) == 0 ||
-           (duration_parse(text_or_empty(value), &seconds) && keep_least(set, name, seconds));
+           (duration_parse(text_or_empty(value), &seconds) && keep_min(set, name, seconds));
 }
 
 static bool add_time(json_t *set, const char *name, json_t *value)
@@ -113,7 +113,7 @@ static bool add_time(json_t *set, const char *name, json_t *value)
     const char *text = text_or_empty(value);
     return (json_is_integer(value) || decimal_parse(text, INT64_MAX, &at_s) ||
             date_parse(text, &at_s) == ERR_OK) &&
-           at_s <= INT64_MAX && keep_least(set, name, at_s == 0 ? 1 : at_s);
+           at_s <= INT64_MAX && keep_min(set, name, at_s == 0 ? 1 : at_s);
 }
 
 /* Notes only that the constraint is present. */
@@ -121,7 +121,7 @@ static bool add_mark(json_t *set, const char *name, json_t *value)
 {
     const bool empty = (json_is_array(value) && json_array_size(value) == 0) ||
                        (json_is_string(value) && json_string_length(value) == 0);
-    return empty || keep_least(set, name, 1);
+    return empty || keep_min(set, name, 1);
 }
 
 static const struct constraint {
@@ -177,7 +177,7 @@ enum err constraints_merge(json_t **by_pattern, const char *pattern, const json_
         if (json_is_object(value)) {
             REQUIRE(add_map(merged, kind->name, value), ERR_NOMEM);
         } else {
-            REQUIRE(keep_least(merged, kind->name, number_of(set, kind->name)), ERR_NOMEM);
+            REQUIRE(keep_min(merged, kind->name, number_of(set, kind->name)), ERR_NOMEM);
         }
     }
     return ERR_OK;
@@ -208,8 +208,8 @@ const char *constraints_unsupported(const json_t *set, bool lists)
 
 const char *constraints_check_wrapping(const json_t *set, uint64_t ttl_s)
 {
-    const uint64_t most = number_of(set, MAX_TTL);
-    if (ttl_s < number_of(set, MIN_TTL) || (most != 0 && (ttl_s == 0 || ttl_s > most))) {
+    const uint64_t max_s = number_of(set, MAX_TTL);
+    if (ttl_s < number_of(set, MIN_TTL) || (max_s != 0 && (ttl_s == 0 || ttl_s > max_s))) {
         return "X-Vault-Wrap-TTL must be given, within " MIN_TTL " and " MAX_TTL;
     }
     return NULL;

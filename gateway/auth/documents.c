@@ -83,7 +83,9 @@ enum err document_read(struct call *c)
         TRY(role_select(c, kind, &document));
     }
     const enum err e = document_get(c, kind, name_of(c), &document);
-    if (e == ERR_NOTFOUND) {
+    if (e == ERR_NOTFOUND && kind == DOCUMENT_POLICY) {
+        TRY(policies_built_in(c, &document));
+    } else if (e == ERR_NOTFOUND) {
         TRY(call_not_found(c));
     } else {
         TRY(e);

@@ -8,6 +8,11 @@
 #include "base/clock.h"
 #include "gateway/auth/auth.h"
 
+/* The policy `default` until one is stored. */
+#define INITIAL_DEFAULT                                                                            \
+    "path \"sys/wrapping/wrap\" { capabilities = [\"update\"] }\n"                                 \
+    "path \"sys/wrapping/unwrap\" { capabilities = [\"update\"] }\n"
+
 /* The stored policies whose names equal a given one if case is ignored. */
 struct spellings {
     bool exact;
@@ -139,6 +144,9 @@ enum err policies_load(struct gateway_mount *m, const char *name, struct acl *ac
     acl->has_default = acl->has_default || is_default;
     acl->now_s = clock_wall_s(clock_system());
     enum err e = add_rules(m, name, false, acl);
+    if (e == ERR_NOTFOUND && is_default) {
+        return acl_add(acl, INITIAL_DEFAULT, &(struct acl_error){ 0 });
+    }
     if (e != ERR_NOTFOUND || is_built_in(name)) {
         if (e == ERR_NOTFOUND) {
             return ERR_OK;
@@ -222,6 +230,19 @@ enum err policies_select(struct call *c)
                            (d.constraints == NULL || d.constraints == c->constraints))) {
         memmove(c->argument[0], name, strlen(name));
     }
+    return ERR_OK;
+}
+
+enum err policies_built_in(struct call *c, json_t **document)
+{
+    const char *name = c->argument[0];
+    /* The gateway's own commands send no token, and need to know what is stored. */
+    if (!is_built_in(name) || c->token_text == NULL) {
+        return call_not_found(c);
+    }
+    *document = json_pack("{ss ss}", "name", name, "policy",
+                          strcmp(name, "root") == 0 ? "" : INITIAL_DEFAULT);
+    REQUIRE(*document != NULL, ERR_NOMEM);
     return ERR_OK;
 }
 

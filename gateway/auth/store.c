@@ -178,24 +178,22 @@ static size_t slot_of(const json_t *record)
     return credential_share(text_of(record, "owner")) % OWNER_SLOTS;
 }
 
-enum err credential_issue(struct gateway_mount *m,
-                          const char *space,
-                          json_t *record,
-                          struct credential *out)
+/* A large wrapped response counts as several credentials. */
+static unsigned weight_of(const json_t *record)
 {
-    SECRET_SCOPED secret = { 0 };
-    TRY(secret_alloc(&secret, SECRET_SIZE));
-    TRY(crypt_random(secret.data, secret.size));
-    memcpy(out->text, PREFIX, sizeof(PREFIX));
-    (void)hex_from(secret_bytes(&secret), out->text + strlen(PREFIX));
-    return credential_store(m, space, record, out->text, out->accessor);
+    return 1 + (unsigned)(strlen(text_of(record, "response")) / LIMIT_WRAPPED_UNIT);
 }
 
-enum err credential_store(struct gateway_mount *m,
-                          const char *space,
-                          json_t *record,
-                          const char *text,
-                          char accessor[ACCESSOR_TEXT])
+void credential_release(const json_t *record)
+{
+    atomic_uint *count = &issued[slot_of(record)];
+    const unsigned weight = weight_of(record);
+    unsigned known = *count;
+    while (known >= weight && !atomic_compare_exchange_weak(count, &known, known - weight)) {
+    }
+}
+
+static enum err identify(json_t *record, const char *text, char accessor[ACCESSOR_TEXT])
 {
     uint8_t hash[DIGEST_SIZE];
     char hex[2 * DIGEST_SIZE + 1];
@@ -204,10 +202,47 @@ enum err credential_store(struct gateway_mount *m,
     if (text_of(record, "owner")[0] == '\0') {
         TRY(set_value(record, "owner", json_string(accessor)));
     }
-    REQUIRE(issued[slot_of(record)] < LIMIT_GATEWAY_CREDENTIALS, ERR_FULL);
-    TRY(store_write(m, &(struct ringkeep_record){ space, accessor, 0 }, record));
-    issued[slot_of(record)]++;
     return ERR_OK;
+}
+
+enum err credential_generate(json_t *record, struct credential *out)
+{
+    SECRET_SCOPED secret = { 0 };
+    TRY(secret_alloc(&secret, SECRET_SIZE));
+    TRY(crypt_random(secret.data, secret.size));
+    memcpy(out->text, PREFIX, sizeof(PREFIX));
+    (void)hex_from(secret_bytes(&secret), out->text + strlen(PREFIX));
+    return identify(record, out->text, out->accessor);
+}
+
+enum err credential_put(struct gateway_mount *m,
+                        const char *space,
+                        const char *name,
+                        json_t *record)
+{
+    REQUIRE(issued[slot_of(record)] < LIMIT_GATEWAY_CREDENTIALS, ERR_FULL);
+    TRY(store_write(m, &(struct ringkeep_record){ space, name, 0 }, record));
+    issued[slot_of(record)] += weight_of(record);
+    return ERR_OK;
+}
+
+enum err credential_issue(struct gateway_mount *m,
+                          const char *space,
+                          json_t *record,
+                          struct credential *out)
+{
+    TRY(credential_generate(record, out));
+    return credential_put(m, space, out->accessor, record);
+}
+
+enum err credential_store(struct gateway_mount *m,
+                          const char *space,
+                          json_t *record,
+                          const char *text,
+                          char accessor[ACCESSOR_TEXT])
+{
+    TRY(identify(record, text, accessor));
+    return credential_put(m, space, accessor, record);
 }
 
 enum err credential_spend(struct gateway_mount *m,
@@ -246,10 +281,24 @@ enum err credential_select(struct call *c, const char *field, enum credential_na
     return ERR_OK;
 }
 
+/* Unlike store_names, includes the nested names of wrapping tokens. */
+static enum err credential_names(struct gateway_mount *m, const char *space, json_t *names)
+{
+    json_auto_t *wrapped = json_array();
+    if (strcmp(space, SPACE_SECRET_ID) == 0) {
+        TRY(store_names_below(m, space, WRAPPED_PREFIX, RINGKEEP_LINEARIZABLE, wrapped));
+    }
+    for (size_t i = 0; i < json_array_size(wrapped); i++) {
+        json_t *name = json_sprintf(WRAPPED_PREFIX "%s", text_at(wrapped, i));
+        REQUIRE(json_array_append_new(names, name) == 0, ERR_NOMEM);
+    }
+    return store_names(m, space, names);
+}
+
 static enum err revoke_space(struct gateway_mount *m, const char *space, size_t *count)
 {
     json_auto_t *names = json_array();
-    TRY(store_names(m, space, names));
+    TRY(credential_names(m, space, names));
     for (size_t i = 0; i < json_array_size(names); i++) {
         TRY(store_delete(m, space, text_at(names, i)));
         (*count)++;
@@ -282,20 +331,25 @@ static enum err tidy_one(struct gateway_mount *m, struct ringkeep_record r, unsi
     enum err e;
     if (strcmp(r.space, SPACE_TOKEN) == 0) {
         e = token_expiry(m, record, RINGKEEP_LINEARIZABLE, &expires);
+    } else if (is_set(record, "response")) {
+        e = ERR_OK;
+        if (credential_has_expired(record)) {
+            e = ERR_NOTFOUND;
+        }
     } else {
         e = approle_role_of(m, record, &role);
     }
     if (e == ERR_NOTFOUND) { /* conditional, so a concurrent renewal wins */
         return (enum err)ringkeep_record_delete(m->client, m->keyring_id, &r);
     }
-    counts[slot_of(record)]++;
+    counts[slot_of(record)] += weight_of(record);
     return e;
 }
 
 static enum err tidy_space(struct gateway_mount *m, const char *space, unsigned *counts)
 {
     json_auto_t *names = json_array();
-    TRY(store_names(m, space, names));
+    TRY(credential_names(m, space, names));
     for (size_t i = 0; i < json_array_size(names); i++) {
         const enum err e =
             tidy_one(m, (struct ringkeep_record){ space, text_at(names, i), 0 }, counts);

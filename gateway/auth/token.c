@@ -5,6 +5,7 @@
 #include "gateway/auth/auth.h"
 #include "gateway/auth/lifetime.h"
 #include "gateway/auth/networks.h"
+#include "gateway/auth/wrapped.h"
 #include "gateway/limits.h"
 
 enum err token_expiry(struct gateway_mount *m,
@@ -155,6 +156,7 @@ static enum err issue_and_answer(struct call *c, json_t *record, bool with_defau
         TRY(e);
     }
     memcpy(c->subject, token.accessor, ACCESSOR_TEXT);
+    c->issued_space = SPACE_TOKEN;
     (void)snprintf(c->subject_name, sizeof(c->subject_name), "%s", text_of(record, "display_name"));
     if (wanted > number_of(record, "ttl") && wanted > LIMIT_GATEWAY_TOKEN_MAX_S) {
         call_warn(
@@ -348,6 +350,24 @@ static bool selects_counted(const struct call *c)
     return c->counted != NULL && strcmp(c->subject, c->token->accessor) == 0;
 }
 
+/* Also finds a wrapping token, and describes it as Vault does. */
+static enum err find_any(struct gateway_mount *m,
+                         const char *accessor,
+                         json_t **out,
+                         uint64_t *expires_s)
+{
+    WRAPPED_SCOPED w = { 0 };
+    const enum err e = find_valid(m, accessor, out, expires_s);
+    REQUIRE(e == ERR_NOTFOUND, e);
+    TRY(wrapped_find(m, accessor, &w));
+    json_decref(*out);
+    *out = json_incref(w.record);
+    *expires_s = number_of(*out, "expires");
+    TRY(set_number(*out, "explicit_max_ttl", number_of(*out, "ttl")));
+    TRY(set_number(*out, "num_uses", 1));
+    return set_value(*out, "policies", json_pack("[s]", "response-wrapping"));
+}
+
 enum err token_lookup(struct call *c)
 {
     json_auto_t *t = NULL;
@@ -359,7 +379,7 @@ enum err token_lookup(struct call *c)
         t = json_incref(c->counted);
         expires = c->token->expires_s;
     } else {
-        TRY(check_known(c, find_valid(c->api->store, c->subject, &t, &expires)));
+        TRY(check_known(c, find_any(c->api->store, c->subject, &t, &expires)));
     }
     return call_data(c, json_pack("{ss ss ss sO sO? sb sb sI sI sI sI sI ss ss? sI ss ss sO* sO*}",
                                   "id", selected_text(c), "accessor", c->subject, "display_name",
@@ -521,7 +541,8 @@ enum err token_renew(struct call *c)
 enum err token_revoke(struct call *c)
 {
     TRY(select_token(c));
-    return store_delete(c->api->store, SPACE_TOKEN, c->subject);
+    TRY(store_delete(c->api->store, SPACE_TOKEN, c->subject));
+    return wrapped_revoke(c->api->store, c->subject);
 }
 
 enum err token_revoke_logins(struct gateway_mount *m, const char *type)

@@ -45,6 +45,10 @@ static void run_handler(void *arg)
         /* Error details name members and policies, so unauthenticated callers do not get them. */
         call_conclude(c, e, c->token == NULL ? "" : ringkeep_last_text());
     }
+    /* call_finish wraps other responses, but a full queue must not strand a new credential. */
+    if (c->issued_space != NULL && call_must_wrap(c)) {
+        wrapping_apply(c);
+    }
 }
 
 static void on_handled(void *arg)
@@ -71,8 +75,8 @@ static enum err dispatch(struct call *c)
         (c->mount != NULL || (flags & ROUTE_ANY_TOKEN) != 0) && (flags & ROUTE_CHANGES) == 0;
     struct gateway_pool *pool = reads ? g->bulk : g->work;
     if (c->token == NULL) { /* at any other path, the method may have an issuer */
-        const bool local =
-            strcmp(c->login_path, "approle") == 0 || strcmp(c->login_path, "cert") == 0;
+        const bool local = c->login_path[0] == '\0' || strcmp(c->login_path, "approle") == 0 ||
+                           strcmp(c->login_path, "cert") == 0;
         pool = local ? g->logins : g->issuers;
     }
     return gateway_pool_post(pool, c->waiter.share, run_handler, on_handled, c);
@@ -84,11 +88,6 @@ static void finish_if_failed(struct call *c, enum err e)
         call_conclude(c, e, "");
         call_finish(c);
     }
-}
-
-static enum err refuse_token(struct call *c)
-{
-    return call_fail(c, 403, "permission denied: the token is missing, invalid or expired");
 }
 
 /* Lets the server read the body. The complete request is checked again, as a new call, since its
@@ -106,6 +105,18 @@ static enum err accept_body(struct call *c)
     call_free(c);
     http_proceed(r);
     return ERR_OK;
+}
+
+/* Only unwrapping goes on without a valid token, since the header may have a wrapping token. */
+static enum err refuse_token(struct call *c)
+{
+    if (c->route->handler == wrapping_unwrap && c->token == NULL) {
+        if (c->head_only) {
+            return accept_body(c);
+        }
+        return dispatch(c);
+    }
+    return call_fail(c, 403, "permission denied: the token is missing, invalid or expired");
 }
 
 static void run_constraints(void *arg)
@@ -249,9 +260,10 @@ static enum err admit(struct call *c)
     if ((c->route->flags & ROUTE_PROBE) != 0) {
         return dispatch(c);
     }
-    if (asks_for(r, "x-vault-wrap-ttl", "0") || asks_for(r, "x-vault-namespace", "root")) {
-        return call_fail(c, 400, "response wrapping and namespaces are not supported");
+    if (asks_for(r, "x-vault-namespace", "root")) {
+        return call_fail(c, 400, "namespaces are not supported");
     }
+    TRY(wrapping_read_header(c));
     if (!access_log_works(c->api->gateway->log)) {
         return call_fail(c, 503, "the gateway cannot write its access log");
     }
@@ -259,13 +271,13 @@ static enum err admit(struct call *c)
         return call_fail(c, 503,
                          "sealed: the gateway has not logged in to the keyring; see its log");
     }
+    c->token_text = token_of(r);
     if ((c->route->flags & ROUTE_PUBLIC) != 0) {
         if (http_tls(r) == NULL || tls_peer_chain(http_tls(r), &c->certificates) != ERR_OK) {
             buf_clear(&c->certificates);
         }
         return dispatch(c);
     }
-    c->token_text = token_of(r);
     if (c->token_text == NULL) {
         return refuse_token(c);
     }

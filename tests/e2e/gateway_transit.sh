@@ -8,7 +8,7 @@
 MEMBERS=1 gateways_up
 checks routes.py
 checks logins.py
-checks policies.py
+STORED=$BUILD/tests/standalone/stored_client checks policies.py
 
 user() { client "$@" --pin-file "$(pin demo)"; }
 transit() ( # transit PATH BODY

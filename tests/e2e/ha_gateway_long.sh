@@ -24,10 +24,12 @@ start_gateway() {
 logs() { wait_ok 10 "'$2' in the log" grep "$2" "gateway$1/gateway.log"; }
 api() { # GATEWAY PATH [BODY]
     curl -sS --fail-with-body --noproxy '*' --max-time 60 --cacert "gateway$1/ca.crt" -H "X-Vault-Token: $(<"gateway$1/token")" \
-        ${3:+-d "$3"} "https://127.0.0.1:$((BASE + 1797 + 10 * $1))/v1/transit/$2"
+        -H "X-Vault-Wrap-TTL: ${WRAP_TTL:-0}" ${3:+-d "$3"} "https://127.0.0.1:$((BASE + 1797 + 10 * $1))/v1/${MOUNT:-transit}/$2"
 }
 encrypts() { api "$1" encrypt/orders '{"plaintext": "YQ=="}' | jq -e '.data // error | {ciphertext}' >"$2"; }
 decrypts() { api "$1" decrypt/orders "@$2" | grep YQ==; }
+wraps() { WRAP_TTL=1h api "$1" random '{}' | jq -e '.wrap_info // error | {token}' >wrapped; }
+unwraps() { MOUNT=sys api "$1" wrapping/unwrap @wrapped; }
 rotates() { api "$1" keys/orders/rotate '{}'; }
 rotates_thrice() { rotates "$1" && rotates "$1" && rotates "$1"; }
 both_rotate() {
@@ -37,11 +39,14 @@ both_rotate() {
 t "a gateway mounts the group" start_gateway 0
 t "the first gateway creates a key" api 0 keys/orders '{}'
 t "the first gateway encrypts" encrypts 0 before
+t "the first gateway wraps a response in the group" wraps 0
+t "the response is unwrapped" refused_text 0 random_bytes unwraps 0
 t "the first cluster is lost" kill_cluster
 t "the second gateway starts during the outage" start_gateway 1
 t "the second gateway decrypts during the outage" decrypts 1 before
 t "the second gateway encrypts during the outage" encrypts 1 during
 t "the second gateway lists keys during the outage" refused_text 0 orders api 1 'keys?list=true'
+t "the second cluster does not know the wrapping token" refused_text 22 'not valid' unwraps 1
 t "key rotation is refused during the outage" refused_text 22 'every member' rotates 1
 t "the second gateway logs the outage" logs 1 'group member demo@0'
 t "the cluster returns" start_cluster

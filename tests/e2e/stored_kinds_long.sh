@@ -17,6 +17,8 @@ for kind in "${kinds[@]}"; do t "$kind has a sample" declare -F "make_$kind" "us
 [ "$e2e_failed" -eq 0 ] || e2e_finish
 
 unusable() { ! "use_$1"; }
+wrap() { WRAP_TTL=1h api sys/wrapping/wrap '{"a": 1}' | jq -er .wrap_info.token >"$1"; }
+unwrap() { TOKEN=$1 api sys/wrapping/unwrap '{}'; }
 # reporting CODE COMMAND...: keeps the output for `expect`.
 reporting() {
     refused_text "$1" . "${@:2}" >report || { cat report && return 1; }
@@ -30,6 +32,7 @@ is_named() { # KIND COLUMN
 expect() {
     local kind value
     t "$1: a gateway serves the keyring" serve
+    if [ -e wrapping.token ]; then t "$1: the wrapping token is invalid" refused_text 22 'not valid' unwrap wrapping.token; fi
     for kind in "${kinds[@]}"; do
         value=${cell[$kind.$2]}
         if [[ $value =~ ^($3)$ ]] || [[ $2 == deletion && ${cell[$kind.owner]} == KEYRING ]]; then
@@ -123,7 +126,9 @@ expect "rollover" rollover 'OBJECT|ANNEX'
 
 restore() { admin m1 backup restore "$DIR/all.rkbackup" --share shares/share-1.txt --so-pin-file "$(pin so-m1)" "$@"; }
 restore_keyring() { restore --keyring demo "${as_co[@]}" --pin-file "$(pin demo)" "$@"; }
+t "a response is wrapped" wrap wrapping.token
 t "a backup is created" admin m1 backup create --out "$DIR/all.rkbackup"
+t "the response is unwrapped after the backup" unwrap wrapping.token
 t "every object is destroyed" stored wipe
 t "the destroyed keys are restored" reporting 0 restore_keyring --with-destroyed
 expect "restore" restore 'COPY|MERGE'
@@ -145,4 +150,7 @@ t "the backup is restored into the empty member" restore
 t "the member is authorized" wait_ok 20 "m1 authorized" member_is m1 authorized
 t "modules are enabled on the restored member" set_policy_50 1
 expect "backup" backup COPY
+t "the restored cluster wraps a response" wrap wrapping.token
+t "all credentials are revoked" gateway gateway revoke-tokens
+t "the wrapping token is revoked too" refused_text 22 'not valid' unwrap wrapping.token
 e2e_finish

@@ -15,7 +15,7 @@ p11() { RINGKEEP_CONF=$DIR/client/ringkeep.conf PIN=$(<"$(pin demo)") foreign pk
 protocol() { /usr/bin/python3 -B -W ignore "$here/tests/lib/stored_samples.py" gateway $((BASE + 1799)) "$@"; }
 api() { # PATH [BODY]: calls the gateway with the root token, or the one in the file $TOKEN
     curl -sS --fail-with-body --noproxy '*' --max-time 60 --cacert gateway/ca.crt -H "X-Vault-Token: $(<"${TOKEN:-gateway/token}")" \
-        ${2:+-d "$2"} "https://127.0.0.1:$((BASE + 1797))/v1/$1"
+        -H "X-Vault-Wrap-TTL: ${WRAP_TTL:-0}" ${2:+-d "$2"} "https://127.0.0.1:$((BASE + 1797))/v1/$1"
 }
 # Restarts the gateway for the keyring $R, with empty caches and a new root token.
 serve() {

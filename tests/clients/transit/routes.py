@@ -214,7 +214,7 @@ def check_unsupported_features_are_refused(api):
     raises(exceptions.InvalidRequest, transit.export_key, "batch", "encryption-key")
     raises(exceptions.InvalidRequest, transit.backup_key, "batch")
     raises(exceptions.InvalidRequest, transit.restore_key, "AAAA")
-    assert api.send("PUT", "transit/random", headers={"X-Vault-Wrap-TTL": "60"})[0] == 400
+    assert api.send("PUT", "transit/random", headers={"X-Vault-Namespace": "team"})[0] == 400
 
 
 def check_a_route_reads_only_its_own_fields(api):
