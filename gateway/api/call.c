@@ -275,7 +275,7 @@ static void on_wrapped(void *arg)
 void call_finish(struct call *c)
 {
     if (call_must_wrap(c)) {
-        if (gateway_pool_post(c->api->gateway->work, c->waiter.share, wrapping_apply, on_wrapped,
+        if (gateway_pool_post(c->api->gateway->work, c->waiter.share, c->api->wrap, on_wrapped,
                               c) == ERR_OK) {
             return;
         }

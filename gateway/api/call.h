@@ -31,6 +31,7 @@ struct api {
     size_t charged[LIMIT_GATEWAY_CONNECTIONS]; /* bytes of running requests, by share */
     size_t uploads[LIMIT_GATEWAY_CONNECTIONS]; /* memory reserved for large bodies, by share */
     size_t share_limit;
+    void (*wrap)(void *call); /* wraps a response; blocks */
     uv_timer_t sweep;
     uint8_t request_id[ID_SIZE]; /* starts random, and is incremented per request */
 };

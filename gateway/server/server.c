@@ -431,6 +431,7 @@ static enum err open_api(struct gateway *g, void **out)
     }
     *out = api;
     api->gateway = g;
+    api->wrap = wrapping_apply;
     api->store = gateway_mount_find(g, g->config->transit.auth_mount);
     api->tokens = (struct cache){
         .mount = api->store, .load = token_load, .first_pool = g->logins, .refresh_pool = g->lookups
