@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/parse.h"
 #include "gateway/auth/auth.h"
+#include "gateway/copy/copy.h"
 #include "gateway/kmip/admin.h"
 #include "gateway/kmip/kmip.h"
 #include "gateway/kmip/unreadable.h"
@@ -46,6 +47,7 @@ static const char usage[] =
     "       ringkeep-gateway [--config FILE] check [--quiet]\n"
     "       ringkeep-gateway [--config FILE] root-token [--ttl DURATION]\n"
     "       ringkeep-gateway [--config FILE] revoke-tokens\n"
+    "       ringkeep-gateway [--config FILE] vault-copy URL --token-file FILE [OPTION ..]\n"
     "       ringkeep-gateway [--config FILE] kmip-import KEYS.json [--owner CERTIFICATE]\n"
     "       ringkeep-gateway [--config FILE] kmip-assign ID|SUBJECT|unowned --owner CERTIFICATE\n\n"
     "Serves Ringkeep's keyrings over the network. FILE defaults to " SERVICE_CONFIG ".\n"
@@ -56,6 +58,8 @@ static const char usage[] =
     "  root-token     Print a new transit token that may do everything. It expires after\n"
     "                 DURATION (default 1h), or never if that is 0\n"
     "  revoke-tokens  Revoke every token and secret id, for example after a restore\n"
+    "  vault-copy     Copy a transit mount with its policies and login roles from the Vault or\n"
+    "                 OpenBao at URL. Repeat it to resume, or to bring what has changed\n"
     "  kmip-import    Import another KMIP server's objects with their identifiers and names\n"
     "  kmip-assign    Give the client with CERTIFICATE one KMIP object, all those of an earlier\n"
     "                 SUBJECT, or all without an owner\n\n"
@@ -69,7 +73,20 @@ static const char usage[] =
     "  --no-start             Only write the files\n"
     "As for 'ringkeep app add': --member, --via, --socket, --pins, --secrets, --po-pin-file,\n"
     "--co-pin-file and --policy.\n\n"
-    "Example: ringkeep-gateway setup --address gateway.example.com --member admin@m1\n";
+    "Options of vault-copy:\n"
+    "  --token-file FILE      Vault's token; - reads standard input\n"
+    "  --ca-file FILE         The CAs of Vault's certificate (default: the system's)\n"
+    "  --mount NAME           The mount's name on both sides (default: transit)\n"
+    "  --dry-run              Only report what would happen, and what would not work the same\n"
+    "  --make-exportable      Make keys exportable in Vault, which cannot be undone\n"
+    "  --plain-export         Use export instead of byok-export\n"
+    "  --without-retired      Do without the versions below min_decryption_version\n"
+    "  --with-rotation        Also copy auto_rotate_period, when Vault is no longer used\n"
+    "  --overwrite            Replace policies, roles and settings that were written here\n"
+    "  --skip PATH            Leave out an item of the report; may contain * and be repeated\n\n"
+    "Example: ringkeep-gateway setup --address gateway.example.com --member admin@m1\n"
+    "         ringkeep-gateway vault-copy https://vault.example.com:8200 --token-file - "
+    "--dry-run\n";
 
 static void on_stopping(uv_timer_t *timer)
 {
@@ -239,7 +256,8 @@ static enum err open_mounts(struct process *p, const char *path)
 struct arguments {
     const char *path, *command, *operand, *ttl, *owner;
     uint64_t ttl_s;
-    bool quiet, has_setup_option;
+    bool quiet, has_setup_option, has_copy_option;
+    struct copy_options copy;
     struct setup_options setup;
 };
 
@@ -270,34 +288,66 @@ static bool take_setup_option(struct setup_options *o, int option, const char *n
     return true;
 }
 
-static bool parse(int count, char **words, struct arguments *a)
+static bool take_copy_option(struct copy_options *o, int option)
 {
+    switch (option) {
+        case 'T': o->token_file = optarg; return true;
+        case 'C': o->ca_file = optarg; return true;
+        case 'M': o->mount = optarg; return true;
+        case 'D': o->dry_run = true; return true;
+        case 'E': o->make_exportable = true; return true;
+        case 'P': o->plain_export = true; return true;
+        case 'W': o->without_retired = true; return true;
+        case 'R': o->with_rotation = true; return true;
+        case 'O': o->overwrite = true; return true;
+        default: break;
+    }
+    if (option != 'S' || o->skipped_count == LIMIT_COPY_SKIPPED) {
+        return false;
+    }
+    o->skipped[o->skipped_count++] = optarg;
+    return true;
+}
+
 #define VALUED(name, code)                                                                         \
     {                                                                                              \
         name, required_argument, NULL, code                                                        \
     }
-    static const struct option options[] = { VALUED("config", 'c'),
-                                             VALUED("ttl", 't'),
-                                             VALUED("owner", 'o'),
-                                             VALUED("address", 'a'),
-                                             VALUED("monitoring", 'm'),
-                                             VALUED("keyring", 'k'),
-                                             VALUED("pin-file", 'p'),
-                                             VALUED("name", 'n'),
-                                             VALUED("client", 'l'),
-                                             VALUED("member", 'r'),
-                                             VALUED("via", 'r'),
-                                             VALUED("socket", 'r'),
-                                             VALUED("pins", 'r'),
-                                             VALUED("secrets", 'r'),
-                                             VALUED("po-pin-file", 'r'),
-                                             VALUED("co-pin-file", 'r'),
-                                             VALUED("policy", 'r'),
-                                             { "no-start", no_argument, NULL, 's' },
-                                             { "quiet", no_argument, NULL, 'q' },
-                                             { "help", no_argument, NULL, 'h' },
-                                             { "version", no_argument, NULL, 'v' },
-                                             { 0 } };
+static const struct option options[] = { VALUED("config", 'c'),
+                                         VALUED("ttl", 't'),
+                                         VALUED("owner", 'o'),
+                                         VALUED("address", 'a'),
+                                         VALUED("monitoring", 'm'),
+                                         VALUED("keyring", 'k'),
+                                         VALUED("pin-file", 'p'),
+                                         VALUED("name", 'n'),
+                                         VALUED("client", 'l'),
+                                         VALUED("member", 'r'),
+                                         VALUED("via", 'r'),
+                                         VALUED("socket", 'r'),
+                                         VALUED("pins", 'r'),
+                                         VALUED("secrets", 'r'),
+                                         VALUED("po-pin-file", 'r'),
+                                         VALUED("co-pin-file", 'r'),
+                                         VALUED("policy", 'r'),
+                                         VALUED("token-file", 'T'),
+                                         VALUED("ca-file", 'C'),
+                                         VALUED("mount", 'M'),
+                                         VALUED("skip", 'S'),
+                                         { "dry-run", no_argument, NULL, 'D' },
+                                         { "make-exportable", no_argument, NULL, 'E' },
+                                         { "plain-export", no_argument, NULL, 'P' },
+                                         { "without-retired", no_argument, NULL, 'W' },
+                                         { "with-rotation", no_argument, NULL, 'R' },
+                                         { "overwrite", no_argument, NULL, 'O' },
+                                         { "no-start", no_argument, NULL, 's' },
+                                         { "quiet", no_argument, NULL, 'q' },
+                                         { "help", no_argument, NULL, 'h' },
+                                         { "version", no_argument, NULL, 'v' },
+                                         { 0 } };
+
+static bool parse(int count, char **words, struct arguments *a)
+{
     bool valid = true;
     for (int option, row = 0;
          valid && (option = getopt_long(count, words, "h", options, &row)) != -1;) {
@@ -309,6 +359,10 @@ static bool parse(int count, char **words, struct arguments *a)
             case 'h': exit(fputs(usage, stdout) < 0);
             case 'v': exit(puts("ringkeep-gateway " RINGKEEP_VERSION) < 0);
             default:
+                if (take_copy_option(&a->copy, option)) {
+                    a->has_copy_option = true;
+                    break;
+                }
                 valid = a->has_setup_option =
                     take_setup_option(&a->setup, option, options[row].name);
         }
@@ -317,18 +371,25 @@ static bool parse(int count, char **words, struct arguments *a)
     const bool kmip = is(a, "kmip-import") || is(a, "kmip-assign");
     const bool plain = is(a, "setup") || is(a, "check") || is(a, "root-token") ||
                        is(a, "revoke-tokens") || is(a, "app");
-    a->operand = kmip ? words[optind + 1] : NULL;
+    const bool copies = is(a, "vault-copy");
+    a->copy.url = a->operand = kmip || copies ? words[optind + 1] : NULL;
     return valid &&
-           count - optind == (kmip    ? 2
-                              : plain ? 1
-                                      : 0) &&
-           (a->owner == NULL || kmip) && (!a->has_setup_option || is(a, "setup")) &&
+           count - optind == (kmip || copies ? 2
+                              : plain        ? 1
+                                             : 0) &&
+           (a->owner == NULL || kmip) && (!a->has_copy_option || copies) &&
+           (!a->has_setup_option || is(a, "setup")) &&
            (a->ttl == NULL || (is(a, "root-token") && duration_parse(a->ttl, &a->ttl_s)));
 }
 
-static enum err run(struct process *p, const struct arguments *a)
+static enum err run(struct process *p, struct arguments *a)
 {
-    if (is(a, "check") || is(a, "root-token") || is(a, "revoke-tokens") || is(a, "app")) {
+    if (is(a, "vault-copy")) {
+        (void)prctl(PR_SET_DUMPABLE, 0);
+        TRY(copy_prepare(&a->copy));
+    }
+    if (is(a, "vault-copy") || is(a, "check") || is(a, "root-token") || is(a, "revoke-tokens") ||
+        is(a, "app")) {
         TRY(setup_become_service(a->path));
     }
     TRY(prepare_process());
@@ -343,6 +404,9 @@ static enum err run(struct process *p, const struct arguments *a)
     TRY(open_mounts(p, a->path));
     if (is(a, "root-token")) {
         return print_root_token(&p->gateway, a->ttl_s);
+    }
+    if (is(a, "vault-copy")) {
+        return copy_command(&p->gateway, &a->copy);
     }
     if (is(a, "kmip-import")) {
         return kmip_admin_import(&p->gateway, a->operand, a->owner);
@@ -365,7 +429,10 @@ static enum err run(struct process *p, const struct arguments *a)
 int main(int count, char **words)
 {
     static struct process p;
-    static struct arguments a = { .path = SERVICE_CONFIG, .ttl_s = LIMIT_GATEWAY_TOKEN_S };
+    static struct arguments a = { .path = SERVICE_CONFIG,
+                                  .command = "",
+                                  .ttl_s = LIMIT_GATEWAY_TOKEN_S,
+                                  .copy.mount = GATEWAY_USUAL_MOUNT };
     if (!parse(count, words, &a)) {
         (void)fputs(usage, stderr);
         return EXIT_USAGE;

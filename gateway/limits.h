@@ -57,6 +57,13 @@
 #define LIMIT_SETUP_FILE 1048576u /* bytes of a CA file, or of a request from `ringkeep app` */
 #define LIMIT_SETUP_START_MS 60000u
 
+/* `vault-copy` */
+#define LIMIT_COPY_SKIPPED 256u     /* --skip options */
+#define LIMIT_COPY_ANSWER 67108864u /* bytes of one answer of Vault */
+#define LIMIT_COPY_SAMPLES 16u      /* per request, to fit a line of curl's configuration */
+#define LIMIT_COPY_OUTAGES 3u       /* consecutive failures of one side that stop a copy */
+#define LIMIT_COPY_THROTTLED_S 90u  /* wait for Vault's rate limit */
+
 /* Login methods and their issuers */
 #define LIMIT_LOGIN_METHODS 256u
 #define LIMIT_ISSUER_REFRESH_MS 60000u /* a login fetches keys that are older */

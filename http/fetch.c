@@ -78,6 +78,9 @@ static enum err write_options(const struct fetch *f, struct buf *out)
     if (f->bearer[0] != '\0') {
         TRY(add_option(out, "header \"Authorization: Bearer ", bytes_of_text(f->bearer)));
     }
+    if (f->method != NULL) {
+        TRY(add_option(out, "request \"", bytes_of_text(f->method)));
+    }
     if (f->body == NULL) {
         return ERR_OK;
     }
@@ -147,11 +150,16 @@ json_t *fetch_parse(struct fetch *f, struct bytes output, bool succeeded)
     if (f->status / 100 != 2) {
         (void)snprintf(f->problem, sizeof(f->problem), "the response has status %u%s", f->status,
                        f->status / 100 == 3 ? ", and redirects are not followed" : "");
-        return NULL;
+        if (!f->any_status) {
+            return NULL;
+        }
     }
     json_auto_t *result = json_loadb((const char *)output.data, size, JSON_REJECT_DUPLICATES, NULL);
     if (json_is_object(result)) {
         return json_incref(result);
+    }
+    if (f->status / 100 != 2) {
+        return NULL;
     }
     return fail(f, "the response is not a JSON object", "");
 }
@@ -175,7 +183,7 @@ json_t *fetch_json(struct fetch *f)
     if (error != 0) {
         return fail(f, "cannot run " FETCH_PROGRAM ": ", strerror(error));
     }
-    const enum err e = buf_read(&output, from, LIMIT_FETCH_BODY);
+    const enum err e = buf_read(&output, from, f->limit != 0 ? f->limit : LIMIT_FETCH_BODY);
     (void)child_wait(pid, e == ERR_OK ? LIMIT_FETCH_S * 1000u : 0, &status);
     if (e == ERR_TOO_LARGE) {
         return fail(f, "the response is too large", "");

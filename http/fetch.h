@@ -19,6 +19,9 @@ struct fetch {
     const char *url;
     const char *ca_pem, *bearer; /* may be empty */
     const json_t *body;          /* NULL for a GET */
+    const char *method;          /* NULL for a GET or POST */
+    size_t limit;                /* bytes of the response; 0 means LIMIT_FETCH_BODY */
+    bool any_status;             /* also return the JSON object of a response that is not 2xx */
     /* The outcome */
     unsigned status; /* 0 without a complete response */
     char problem[FETCH_PROBLEM];

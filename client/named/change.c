@@ -12,6 +12,8 @@
 #include "client/base/limits.h"
 #include "client/named/destroy.h"
 #include "client/named/import.h"
+#include "proto/key/pkcs11_numbers.h"
+#include "proto/key/template.h"
 
 #define TEXT_SIZE 512u
 
@@ -25,6 +27,7 @@ struct change {
     const struct named_import *import;
     unsigned traits;         /* of a new key */
     uint32_t stored_version; /* the version whose key this call has imported */
+    uint32_t next_version;   /* the version that named_import_next adds */
     bool committed;
     uint64_t adopted_revision; /* revision of the record created for an ordinary key */
     struct client_grant grant;
@@ -514,6 +517,54 @@ enum err named_import_version(const struct record_store *s,
 {
     struct change x = { .store = *s, .name = name, .import = import };
     return run(&x, import_version_step, NULL);
+}
+
+static enum err accept_imported(const struct change *x, const struct named_key *k)
+{
+    BUF_SCOPED attributes = { 0 };
+    struct ringkeep_object o;
+    bool generated = false;
+    const struct ringkeep_named_version v = named_version(k, x->next_version);
+    TRY(record_find(&x->store, v.key_id, RINGKEEP_LINEARIZABLE, &attributes, &o));
+    if (template_get_bool(buf_bytes(&attributes), CKA_LOCAL, &generated) == ERR_OK && generated) {
+        client_text_set("a rotation here has already generated version %u", v.version);
+        return ERR_WRONG_STATE;
+    }
+    return named_accept_key(&x->store, k, v.version);
+}
+
+static enum err import_next_step(struct change *x, struct named_key *k)
+{
+    const struct named_import *im = x->import;
+    const uint32_t version = x->next_version, base = im->settings.min_available_version;
+    const uint32_t index = version - (base == 0 ? 1 : base);
+    REQUIRE(named_is_usable(k) && k->shown.revision != 0, ERR_NOTFOUND);
+    if (version <= k->shown.latest_version) {
+        return ERR_OK;
+    }
+    REQUIRE(version == k->shown.latest_version + 1 && index < im->count, ERR_KEY_VERSION);
+    const struct named_material *m = &im->versions[index];
+    const uint64_t created_s = m->created_s != 0 ? m->created_s : now_s();
+    TRY(named_add_version(k, created_s));
+    enum err e = store_key(x, k, version, m);
+    if (e == ERR_EXISTS) {
+        e = accept_imported(x, k);
+    }
+    TRY(e);
+    e = named_store_hmac(&x->store, k, version, buf_bytes(&m->hmac));
+    if (e != ERR_EXISTS) {
+        TRY(e);
+    }
+    return save(x, k);
+}
+
+enum err named_import_next(const struct record_store *s,
+                           const char *name,
+                           const struct named_import *import,
+                           uint32_t version)
+{
+    struct change x = { .store = *s, .name = name, .import = import, .next_version = version };
+    return run(&x, import_next_step, NULL);
 }
 
 /* -- settings -------------------------------------------------------------------------------- */

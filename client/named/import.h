@@ -30,6 +30,12 @@ enum err named_import(const struct record_store *s,
 enum err named_import_version(const struct record_store *s,
                               const char *name,
                               const struct named_import *import) MUST_USE;
+/* Adds this version of `import`, with its HMAC secret, if it is the key's next. It keeps what a
+ * concurrent or interrupted import stored under that number, so the caller must test the result. */
+enum err named_import_next(const struct record_store *s,
+                           const char *name,
+                           const struct named_import *import,
+                           uint32_t version) MUST_USE;
 /* Like ringkeep_named_create. */
 enum err named_create(const struct record_store *s,
                       const char *name,

@@ -89,6 +89,8 @@ struct call {
     json_t *warnings;              /* NULL if there is none */
     struct batch *batch;
     size_t items;
+    bool replaces;   /* a document's write also clears the fields that it omits */
+    bool dry_run;    /* a document or mount is validated, not stored; a document is answered */
     bool head_only;  /* only decides whether the body may be read */
     bool repeated;   /* already retried because the cached key was gone */
     unsigned status; /* HTTP status; 0 becomes 204 */

@@ -60,7 +60,7 @@ enum err document_names(struct call *c, unsigned kind, json_t *names)
                              RINGKEEP_LINEARIZABLE, names);
 }
 
-enum err document_read(struct call *c)
+static enum err show(struct call *c, json_t *document)
 {
     /* The role id is readable only at role-id, under its own ACL. */
     static const char *const hidden[] = { "role_id",
@@ -76,6 +76,19 @@ enum err document_read(struct call *c)
                                           "version",
                                           NULL };
     const unsigned kind = c->route->variant;
+    if (kind == DOCUMENT_APPROLE) {
+        TRY(set_value(document, "bind_secret_id", json_boolean(approle_needs_secret(document))));
+    }
+    TRY(settings_complete(kinds[kind].settings, document));
+    for (const char *const *name = hidden; *name != NULL; name++) {
+        (void)json_object_del(document, *name);
+    }
+    return call_data(c, json_incref(document));
+}
+
+enum err document_read(struct call *c)
+{
+    const unsigned kind = c->route->variant;
     json_auto_t *document = NULL;
     if (kind == DOCUMENT_POLICY) {
         TRY(policies_select(c));
@@ -90,14 +103,7 @@ enum err document_read(struct call *c)
     } else {
         TRY(e);
     }
-    if (kind == DOCUMENT_APPROLE) {
-        TRY(set_value(document, "bind_secret_id", json_boolean(approle_needs_secret(document))));
-    }
-    TRY(settings_complete(kinds[kind].settings, document));
-    for (const char *const *name = hidden; *name != NULL; name++) {
-        (void)json_object_del(document, *name);
-    }
-    return call_data(c, json_incref(document));
+    return show(c, document);
 }
 
 /* Where a route tells the two apart, neither of `create` and `update` includes the other. */
@@ -127,8 +133,10 @@ static enum err write_once(struct call *c)
     TRY(check_capability(c, e == ERR_OK));
     json_auto_t *before = json_copy(document);
     REQUIRE(before != NULL, ERR_NOMEM);
-    if (kind >= DOCUMENT_JWT_CONFIG) {
+    if (kind >= DOCUMENT_JWT_CONFIG || c->replaces) {
+        json_auto_t *kept = json_pack("{sO*}", "instance", json_object_get(document, "instance"));
         (void)json_object_clear(document);
+        REQUIRE(json_object_update(document, kept) == 0, ERR_NOMEM);
     }
     TRY(settings_apply(c, c->route->settings, c->body, document));
     if (kind < DOCUMENT_JWT_CONFIG) {
@@ -138,6 +146,9 @@ static enum err write_once(struct call *c)
         TRY(role_check(c, document));
     }
     TRY(kinds[kind].check(c, document));
+    if (c->dry_run) {
+        return show(c, document);
+    }
     if (kind != DOCUMENT_APPROLE) {
         return store_write(c->api->store, &record, document);
     }

@@ -354,7 +354,9 @@ enum err issuer_fetch(struct call *c, const struct issuer *from, bool required)
         e = fail(&s, "the key set has no RSA, EC or Ed25519 signing key");
     }
     if (e != ERR_UNREACHABLE) {
-        TRY(e);
+        if (e != ERR_OK || c->dry_run) {
+            return e;
+        }
         return save(c, &s, fresh);
     }
     if (required) {

@@ -231,7 +231,8 @@ static enum err update(struct call *c, const struct entry *e, json_t *settings, 
     json_auto_t *before = json_deep_copy(e->value);
     TRY(settings_apply(c, mount_settings, settings, e->value));
     TRY(apply_tuning(c, tuning, e->value));
-    if (json_equal(before, e->value) && (e->revision != 0 || !is_set(e->value, "scope"))) {
+    if (c->dry_run ||
+        (json_equal(before, e->value) && (e->revision != 0 || !is_set(e->value, "scope")))) {
         return ERR_OK;
     }
     return store_write(c->api->store,

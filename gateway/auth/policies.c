@@ -73,7 +73,9 @@ static const char *resolve(struct call *c, const json_t *stored, const char *nam
     } else if (s.others == 1) {
         return s.other;
     } else if (s.others == 0) {
-        call_warn(c, "Policy \"%s\" does not exist", name);
+        if (!c->dry_run) { /* which has not stored the policies either */
+            call_warn(c, "Policy \"%s\" does not exist", name);
+        }
     } else {
         call_warn(c,
                   "\"%s\" matches %zu policies that differ only in case, so only their deny rules "

@@ -9,9 +9,9 @@
 #define ITEM_MEMORY 1024u /* bytes charged per item, on top of the request's size */
 #define ML_DSA_MEMORY 8192u
 
-void batch_finish(struct batch *b)
+/* Returns whether an item's key was gone. */
+static bool drop_items(struct batch *b)
 {
-    struct call *c = b->call;
     bool gone = false;
     for (size_t i = 0; b->items != NULL && i < b->count; i++) {
         struct item *item = &b->items[i];
@@ -22,13 +22,20 @@ void batch_finish(struct batch *b)
         buf_drop(&item->signature);
         ringkeep_data_free(&item->parameter);
     }
+    free(b->items);
+    return gone;
+}
+
+void batch_finish(struct batch *b)
+{
+    struct call *c = b->call;
+    const bool gone = drop_items(b);
     if (gone || b->fresh.named != NULL) {
         cache_invalidate(&c->served->keys, c->argument[0]);
     }
     bytes_wipe(b->data_key, sizeof(b->data_key));
     ringkeep_named_free(b->fresh.named);
     cached_release(b->cached);
-    free(b->items);
     free(b);
     if (gone && !c->repeated) { /* another gateway has trimmed or replaced the key */
         c->repeated = true;
@@ -132,5 +139,19 @@ enum err transit_use(struct call *c)
     c->batch->use = (enum transit_use)c->route->variant;
     c->waiter.done = on_key;
     cache_get(&c->served->keys, c->argument[0], &c->waiter);
+    return ERR_OK;
+}
+
+enum err transit_use_now(struct call *c, const struct transit_key *key)
+{
+    struct batch b = { .call = c, .use = (enum transit_use)c->route->variant, .key = key };
+    read_request(&b);
+    if (c->status == 0 && batch_check_key(&b) == ERR_OK) {
+        batch_run_blocking(&b);
+    }
+    (void)drop_items(&b);
+    bytes_wipe(b.data_key, sizeof(b.data_key));
+    ringkeep_named_free(b.fresh.named);
+    REQUIRE(c->status == 200, ERR_REFUSED);
     return ERR_OK;
 }

@@ -51,18 +51,41 @@ enum err transit_wrapping_key(struct call *c)
     return call_data(c, json_pack("{ss%}", "public_key", (const char *)pem.data, pem.size));
 }
 
+void unwrapping_drop(struct unwrapping *u)
+{
+    buf_drop(&u->oaep);
+    buf_drop(&u->parameter);
+}
+
+enum err transit_unwrapping(struct call *c, const struct hash_row *hash, struct unwrapping *out)
+{
+    const struct mechanism_oaep oaep = { .hash = hash->number[HASH_BY_DIGEST],
+                                         .mgf = hash->number[HASH_BY_MGF] };
+    const enum err e = find_wrapping_key(c, &out->by);
+    if (e == ERR_NOTFOUND) {
+        TRY(call_fail(c, 400, "wrap the key for this mount's wrapping_key"));
+    } else {
+        TRY(e);
+    }
+    TRY(mechanism_oaep_append(&out->oaep, &oaep));
+    TRY(mechanism_rsa_aes_append(
+        &out->parameter, &(struct mechanism_rsa_aes){ TEMPORARY_BITS, buf_bytes(&out->oaep) }));
+    out->with = (struct ringkeep_unwrapping){ .by.object_id = out->by.key_id,
+                                              .mechanism = CKM_RSA_AES_KEY_WRAP,
+                                              .parameter = out->parameter.data,
+                                              .parameter_size = out->parameter.size };
+    return ERR_OK;
+}
+
 struct arrival {
     struct named_import import;
     struct named_material material;
-    struct ringkeep_unwrapping wrapping;
-    struct ringkeep_named_version by;
-    struct buf oaep, parameter;
+    struct unwrapping wrapping;
 };
 static void arrival_drop(struct arrival *a)
 {
     buf_drop(&a->material.key);
-    buf_drop(&a->oaep);
-    buf_drop(&a->parameter);
+    unwrapping_drop(&a->wrapping);
 }
 #define ARRIVAL_SCOPED __attribute__((cleanup(arrival_drop))) struct arrival
 
@@ -91,8 +114,6 @@ static enum err read_arrival(struct call *c, struct arrival *a)
 {
     struct fields *f = &c->fields;
     const struct hash_row *hash = read_hash(f);
-    const struct mechanism_oaep oaep = { .hash = hash->number[HASH_BY_DIGEST],
-                                         .mgf = hash->number[HASH_BY_MGF] };
     fields_base64(f, FIELD_CIPHERTEXT, &a->material.key);
     if (a->material.key.size == 0 && fields_has(f, FIELD_PUBLIC_KEY)) {
         fields_refuse(f, FIELD_PUBLIC_KEY, "is not supported: every version needs its private key");
@@ -103,20 +124,8 @@ static enum err read_arrival(struct call *c, struct arrival *a)
             "is missing or too short: expected 512 bytes of RSA-OAEP, then the key under AES-KWP");
     }
     TRY(call_check_fields(c));
-    const enum err e = find_wrapping_key(c, &a->by);
-    if (e == ERR_NOTFOUND) {
-        TRY(call_fail(c, 400, "wrap the key for this mount's wrapping_key"));
-    } else {
-        TRY(e);
-    }
-    TRY(mechanism_oaep_append(&a->oaep, &oaep));
-    TRY(mechanism_rsa_aes_append(
-        &a->parameter, &(struct mechanism_rsa_aes){ TEMPORARY_BITS, buf_bytes(&a->oaep) }));
-    a->wrapping = (struct ringkeep_unwrapping){ .by.object_id = a->by.key_id,
-                                                .mechanism = CKM_RSA_AES_KEY_WRAP,
-                                                .parameter = a->parameter.data,
-                                                .parameter_size = a->parameter.size };
-    a->import.wrapping = &a->wrapping;
+    TRY(transit_unwrapping(c, hash, &a->wrapping));
+    a->import.wrapping = &a->wrapping.with;
     a->import.versions = &a->material;
     a->import.count = 1;
     return ERR_OK;

@@ -20,6 +20,9 @@ enum transit_use {
     USE_HMAC
 };
 enum err transit_use(struct call *c);
+struct transit_key;
+/* Like transit_use with this key, but blocks, and does not finish the call. */
+enum err transit_use_now(struct call *c, const struct transit_key *key) MUST_USE;
 
 enum err transit_key_list(struct call *c);
 enum err transit_key_read(struct call *c);
@@ -66,6 +69,19 @@ enum err transit_derive(struct gateway_mount *m,
                         const struct ringkeep_named *key,
                         struct named_derivation d,
                         struct keyfile_public *public_key) MUST_USE;
+
+/* How a core unwraps what was wrapped for a mount's wrapping key. `with` points into the rest. */
+struct unwrapping {
+    struct ringkeep_unwrapping with;
+    struct ringkeep_named_version by;
+    struct buf oaep, parameter;
+};
+void unwrapping_drop(struct unwrapping *u);
+#define UNWRAPPING_SCOPED __attribute__((cleanup(unwrapping_drop))) struct unwrapping
+struct hash_row;
+enum err transit_unwrapping(struct call *c,
+                            const struct hash_row *hash,
+                            struct unwrapping *out) MUST_USE;
 
 enum err transit_key_missing(struct call *c);
 

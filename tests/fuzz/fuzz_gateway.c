@@ -7,6 +7,7 @@
 #include "gateway/auth/constraints.h"
 #include "gateway/auth/networks.h"
 #include "gateway/auth/tables.h"
+#include "gateway/copy/internal.h"
 #include "gateway/transit/transit.h"
 #include "http/fetch.h"
 #include "http/jwt.h"
@@ -87,6 +88,7 @@ static void try_path_and_policy(const char *text)
         fuzz_must((acl_capabilities(&acl, "transit/keys/a", true) & ACL_ALL) == 0,
                   "denials grant nothing");
     }
+    (void)copy_policy_concerns(text, "teams/a/transit");
     (void)glob_matches(text, bytes_of_text("a.example"));
     acl_drop(&acl);
     buf_drop(&call.out.text);

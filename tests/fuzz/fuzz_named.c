@@ -98,6 +98,17 @@ static void stored(struct bytes data)
     }
 }
 
+static void description(struct bytes data)
+{
+    TRANSIT_FILE_SCOPED f = { .is_backup = false };
+    json_auto_t *shown = json_loadb((const char *)data.data, data.size, 0, NULL);
+    if (transit_file_describe(shown, &f) == ERR_OK) {
+        fuzz_must(f.key.count > 0 && f.key.count <= KEY_VERSIONS_MAX, "the versions are bounded");
+    } else {
+        fuzz_must(f.why[0] != '\0', "a refusal names its cause");
+    }
+}
+
 static void transit(struct bytes data)
 {
     TRANSIT_FILE_SCOPED f = { .is_backup = false };
@@ -122,6 +133,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     char text[2048] = "";
     fuzz_must(crypt_init() == ERR_OK, "OpenSSL starts");
     file(bytes_of(data, size));
+    description(bytes_of(data, size));
     record(bytes_of(data, size));
     stored(bytes_of(data, size));
     transit(bytes_of(data, size));

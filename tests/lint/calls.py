@@ -76,6 +76,7 @@ gateway/common
 gateway/api
 gateway/auth gateway/transit
 gateway/kmip gateway/kms gateway/server gateway/setup
+gateway/copy
 gateway
 """
 LEVEL = {name: level for level, line in enumerate(LAYERS.split("\n")) for name in line.split()}

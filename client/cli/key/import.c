@@ -489,8 +489,9 @@ enum err cli_key_import(struct cli *s)
     if (transit.size > 0) {
         return key_transit_import(s, &transit);
     }
-    if (o->hmac_keys != NULL || o->derived || o->convergent || o->min_decryption != NULL ||
-        o->min_encryption != NULL || o->rotate_every != NULL || o->deletion != NULL) {
+    if (o->hmac_keys != NULL || o->derived || o->convergent || o->counter_kdf ||
+        o->min_decryption != NULL || o->min_encryption != NULL || o->rotate_every != NULL ||
+        o->deletion != NULL) {
         return cli_error(
             s, ERR_USAGE,
             "the options for versions, derivation and deletion require a transit backup or export, "

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
+#include <time.h>
 
 #include <jansson.h>
 
@@ -301,6 +302,9 @@ static bool take_text(struct transit_file *f,
 {
     KEYFILE_SCOPED file = { .count = 0 };
     const bool decoded = take_base64(value, out), raw = decoded && out->size == material_size(t);
+    if (f->is_wrapped) {
+        return decoded;
+    }
     if (t->key_type == CKK_GENERIC_SECRET) {
         return decoded && out->size >= SECRET_SIZE && out->size <= HMAC_SIZE_MAX;
     }
@@ -426,12 +430,23 @@ static enum err find_backup_type(struct transit_file *f,
                      out);
 }
 
-static enum err read_settings(struct transit_file *f,
-                              const json_t *policy,
-                              const struct key_type_row *t)
+enum err transit_file_use_counter(struct transit_file *f)
+{
+    f->key.params.derived = true;
+    f->key.traits |= KEY_COUNTER_KDF;
+    if ((f->key.traits & KEY_CONVERGENT) != 0) {
+        f->key.traits |= KEY_DECRYPTS_ONLY;
+    }
+    if (material_size(key_type_named(f->key.params.type)) != SECRET_SIZE) {
+        return REFUSE(f, "the counter KDF (kdf 0) cannot derive %s keys", f->key.params.type);
+    }
+    return ERR_OK;
+}
+
+/* These fields are the same in a backup and in a key's description. */
+static void read_shared_settings(struct transit_file *f, const json_t *policy)
 {
     struct named_import *k = &f->key;
-    const char *prefix = text_of(json_object_get(policy, "version_template"));
     const uint32_t oldest = (uint32_t)number_of(f, policy, "min_decryption_version", VERSION_MAX);
     k->settings.min_decryption_version = MAX(oldest, 1);
     k->settings.min_encryption_version =
@@ -439,18 +454,22 @@ static enum err read_settings(struct transit_file *f,
     k->settings.min_available_version =
         (uint32_t)number_of(f, policy, "min_available_version", VERSION_MAX);
     k->settings.deletion_allowed = flag_of(f, policy, "deletion_allowed");
-    k->params.rotate_period_s = number_of(f, policy, "auto_rotate_period", INT64_MAX) / NS_PER_S;
     k->params.derived = flag_of(f, policy, "derived");
     k->traits = flag_of(f, policy, "convergent_encryption") ? KEY_CONVERGENT : 0;
+}
+
+static enum err read_settings(struct transit_file *f, const json_t *policy)
+{
+    struct named_import *k = &f->key;
+    const char *prefix = text_of(json_object_get(policy, "version_template"));
+    read_shared_settings(f, policy);
+    k->params.rotate_period_s = number_of(f, policy, "auto_rotate_period", INT64_MAX) / NS_PER_S;
     if (flag_of(f, policy, "Imported") && !flag_of(f, policy, "AllowImportedKeyRotation")) {
         k->traits |= KEY_NO_ROTATION;
         k->params.rotate_period_s = 0;
     }
     if (k->params.derived && number_of(f, policy, "kdf", 1) == 0 && f->why[0] == '\0') {
-        k->traits |= KEY_COUNTER_KDF;
-        if (material_size(t) != SECRET_SIZE) {
-            TRY(REFUSE(f, "kdf 0 cannot derive %s keys", t->name));
-        }
+        TRY(transit_file_use_counter(f));
     }
     if (prefix[0] != '\0' && strcmp(prefix, "vault:v{{version}}:") != 0) {
         return REFUSE(f, "its version_template is not supported; only vault:vN: is");
@@ -525,7 +544,7 @@ static enum err read_backup(struct transit_file *f, const json_t *policy, const 
     uint32_t first = 0, highest = 0;
     const uint32_t last = (uint32_t)number_of(f, policy, "latest_version", VERSION_MAX);
     TRY(find_backup_type(f, policy, &t));
-    TRY(read_settings(f, policy, t));
+    TRY(read_settings(f, policy));
     TRY(find_range(f, keys, &first, &highest));
     const uint32_t base = f->key.settings.min_available_version;
     if (highest > last) {
@@ -615,6 +634,73 @@ enum err transit_file_add_hmac(struct buf *text, struct transit_file *f)
                           "export/hmac-key",
                           version);
         }
+    }
+    return ERR_OK;
+}
+
+/* -- descriptions -- */
+
+/* A secret key's version is a Unix time, and a key pair's has one in RFC 3339. 0 if unknown. */
+static uint64_t creation_of(const json_t *version)
+{
+    struct tm parts = { 0 };
+    json_int_t seconds = json_integer_value(version);
+    const char *rest =
+        strptime(text_of(json_object_get(version, "creation_time")), "%FT%T", &parts);
+    if (rest != NULL && strptime(rest + strspn(rest, ".0123456789"), "%z", &parts) != NULL) {
+        const long offset = parts.tm_gmtoff;
+        seconds = timegm(&parts) - offset;
+    }
+    return (uint64_t)seconds > TIME_MAX_S ? 0 : (uint64_t)seconds;
+}
+
+static enum err describe_derivation(struct transit_file *f, const json_t *shown)
+{
+    const char *kdf = text_of(json_object_get(shown, "kdf"));
+    const json_int_t scheme =
+        json_integer_value(json_object_get(shown, "convergent_encryption_version"));
+    /* Keys that began with scheme 3 show -1. */
+    f->needs_backup =
+        (f->key.traits & KEY_CONVERGENT) != 0 && scheme != -1 && scheme != CONVERGENT_SCHEME;
+    if (f->needs_backup && scheme == 1) {
+        return REFUSE(
+            f, "convergent scheme 1 is not supported; move its data to another key in Vault");
+    }
+    if (strcmp(kdf, "hmac-sha256-counter") == 0) {
+        return transit_file_use_counter(f);
+    }
+    if (f->key.params.derived && strcmp(kdf, "hkdf_sha256") != 0) {
+        return REFUSE(f, "its kdf is not supported");
+    }
+    return ERR_OK;
+}
+
+enum err transit_file_describe(const json_t *shown, struct transit_file *f)
+{
+    const struct key_type_row *t = NULL;
+    TRY(find_type(f, text_of(json_object_get(shown, "type")), &t));
+    if (flag_of(f, shown, "soft_deleted")) {
+        return REFUSE(f, "it is soft-deleted; restore it in Vault first");
+    }
+    read_shared_settings(f, shown);
+    f->key.params.rotate_period_s = number_of(f, shown, "auto_rotate_period", KEY_PERIOD_MAX_S);
+    if (flag_of(f, shown, "imported_key") && !flag_of(f, shown, "imported_key_allow_rotation")) {
+        f->key.traits |= KEY_NO_ROTATION;
+        f->key.params.rotate_period_s = 0;
+    }
+    const uint32_t first = f->key.settings.min_decryption_version;
+    const uint32_t last = (uint32_t)number_of(f, shown, "latest_version", VERSION_MAX);
+    REQUIRE(f->why[0] == '\0', ERR_DATA_INVALID);
+    if (f->key.settings.min_available_version > first) {
+        return REFUSE(f, "its min_available_version exceeds min_decryption_version");
+    }
+    TRY(describe_derivation(f, shown));
+    TRY(begin_key(f, shown, first, last));
+    for (uint32_t i = 0; i < f->key.count; i++) {
+        const json_t *version = version_in(json_object_get(shown, "keys"), first + i);
+        f->key.versions[i].created_s = creation_of(version);
+        f->has_certificates |=
+            json_string_length(json_object_get(version, "certificate_chain")) > 0;
     }
     return ERR_OK;
 }

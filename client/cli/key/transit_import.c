@@ -47,10 +47,10 @@ static enum err apply_options(struct cli *s, struct transit_file *f)
         return cli_error(s, ERR_USAGE,
                          "--id, --usage, --extractable and --module do not apply to a transit key");
     }
-    if (f->is_backup && (o->hmac_keys != NULL || o->derived || o->convergent)) {
+    if (f->is_backup && (o->hmac_keys != NULL || o->derived || o->convergent || o->counter_kdf)) {
         return cli_error(s, ERR_USAGE,
                          "a backup has its own HMAC keys and derivation: omit --hmac-keys, "
-                         "--derived and --convergent");
+                         "--derived, --counter-kdf and --convergent");
     }
     if (o->label == NULL && f->name[0] == '\0') {
         return cli_error(s, ERR_USAGE, "%s has no usable key name: add --label", s->argument[1]);
@@ -71,6 +71,9 @@ static enum err apply_options(struct cli *s, struct transit_file *f)
     f->key.params.derived = f->key.params.derived || o->derived || o->convergent;
     if (o->convergent) {
         f->key.traits |= KEY_CONVERGENT;
+    }
+    if (o->counter_kdf) {
+        return check_read(s, s->argument[1], f, transit_file_use_counter(f));
     }
     return ERR_OK;
 }

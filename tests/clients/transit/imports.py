@@ -177,6 +177,7 @@ def check_exports(api):
     def pem(entry):
         return encoded(entry, Encoding.PEM, PrivateFormat.TraditionalOpenSSL).decode().strip()
     for content, *options in ((export("retired"), "--min-encryption", "4"), (export("derived"), "--derived"), (export("hmac"),),
+                              (export("derived-counter"), "--counter-kdf"),
                               (export("convergent"), "--convergent"), (export("ed25519"),), (export("p521", pem),),
                               (export("derived-ed25519", lambda entry: b64(encoded(entry))), "--derived"), (export("rsa2048", pem),)):
         name = content["name"]
@@ -409,4 +410,5 @@ def check_guard_covers_an_imported_version(api):
     api.refuses(400, "approv", "transit/encrypt/SHA1", plaintext=DATA)
 
 
-run(globals())
+if __name__ == "__main__":
+    run(globals())

@@ -1,0 +1,157 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A team moves in with `ringkeep-gateway vault-copy`. The checks build on each other."""
+import json
+import os
+import re
+import subprocess
+
+from common import CA, DIR, Api, allow, eventually, ringkeep, run
+from imports import CONTEXT, DATA, KEYS, answers_hold, b64, backup
+from recorded_vault import TOKEN, WRAPPING, Vault
+
+VAULT = Vault()
+COPIED = ("aes256", "convergent", "derived-counter", "derived-ed25519", "ed25519", "hmac", "p256", "retired", "rsa2048")
+ONLY_KEYS, NO_KEYS = ("--skip", "sys/policies"), ("--skip", "transit/*")
+SHOP = "auth/approle/role/shop"
+
+
+def copy(*options, code=0, says=(), token=TOKEN, start=None):
+    """Each of `says` is a pattern for one line."""
+    VAULT.requests.clear()
+    start = (VAULT.url, "--token-file", "-", "--ca-file", CA) if start is None else start
+    result = subprocess.run([os.environ["BUILD"] + "/ringkeep-gateway", "--config", DIR / "gateway/gateway.conf", "vault-copy", *start, *options],
+                            input=(token + "\r\n").encode("utf-16"), capture_output=True, timeout=300, check=False)
+    text = re.sub(" +", " ", (result.stdout + result.stderr).decode())
+    missing = [line for line in says if not re.search(line, text)]
+    assert result.returncode == code and not missing and TOKEN not in text, f"{result.returncode} {missing}\n{text}"
+
+
+def only(*names):
+    return [*ONLY_KEYS, *(f"--skip=transit/keys/{name}" for name in (*COPIED, "trimmed", "xchacha") if name not in names)]
+
+
+def changes():
+    return [name for name in VAULT.requests if not re.match("GET |POST (sys/capabilities-self|transit/(decrypt|verify|rewrap)/)", name)]
+
+
+def check_bad_input(_):
+    VAULT.arrange("sys/mounts/transit", type="transit")
+    copy(start=("--token-file", "-"), code=2, says=["usage"])
+    copy(start=(VAULT.url,), code=2, says=["--token-file"])
+    copy(start=(VAULT.url, "--token", TOKEN), code=2, says=["cannot open"])
+    copy(start=(VAULT.url.removeprefix("https://"),), code=2, says=["must be https"])
+    copy(token="", code=2, says=["is empty"])
+    copy("--mount", "other", code=2, says=["no mount 'other'"])
+    copy(start=(VAULT.url, "--token-file", "-"), code=1, says=["certificate"])
+    copy(token="wrong", code=1, says=["permission denied"])
+
+
+def check_dry_run_changes_nothing(_):
+    for name in (*COPIED, "trimmed", "xchacha"):
+        content = backup(name, exportable=name != "aes256", allow_plaintext_backup=name == "retired")
+        VAULT.arrange("transit/restore/" + name, backup=b64(json.dumps(content).encode()))
+    for name, text in (("shop", allow("transit/+/aes256")), ("files", allow("secret/*")),
+                       ("personal", allow("transit/decrypt/{{identity.entity.name}}", "deny"))):
+        VAULT.arrange("sys/policies/acl/" + name, policy=text)
+    for path, kind in (("approle", "approle"), ("teams/ci", "jwt"), ("cert", "cert"), ("kubernetes", "kubernetes"), ("userpass", "userpass")):
+        VAULT.arrange("sys/auth/" + path, type=kind)
+    VAULT.arrange("sys/auth/teams/ci/tune", max_lease_ttl="2h")
+    VAULT.arrange(SHOP, policies="Shop", role_id="shop-id", token_bound_cidrs="127.0.0.1/32")
+    VAULT.arrange("auth/approle/role/files", token_policies="files")
+    VAULT.arrange("auth/approle/role/personal", token_policies="shop,personal")
+    VAULT.arrange("auth/teams/ci/config", jwt_validation_pubkeys=backup("p256")["policy"]["keys"]["1"]["public_key"])
+    VAULT.arrange("auth/teams/ci/role/build", role_type="jwt", user_claim="sub", bound_subject="build", token_policies="shop")
+    VAULT.arrange("auth/cert/certs/web", certificate=(DIR / "gateway/ca.crt").read_text(), token_policies="shop")
+    VAULT.arrange("auth/kubernetes/config", kubernetes_host=VAULT.url, kubernetes_ca_cert=(DIR / "gateway/ca.crt").read_text(),
+                  token_reviewer_jwt="eyJhbGciOiJSUzI1NiJ9.e30.YQ", disable_local_ca_jwt=True)
+    VAULT.arrange("auth/kubernetes/role/pod", bound_service_account_names="a", bound_service_account_namespaces="b", token_policies="shop")
+    before = ringkeep("key", "list", "demo", "--json")
+    copy("--dry-run", "--make-exportable", code=1, says=[
+        "vault transit/keys/aes256: set exportable", "new transit/keys/rsa2048.*byok-export", "FAILED transit/keys/xchacha.*not supported",
+        "FAILED transit/keys/trimmed.*--without-retired", "FAILED sys/policies/acl/personal.*line 1", "FAILED auth/userpass",
+        "FAILED auth/approle/role/personal: its policy personal", "FAILED auth/kubernetes/config.*token_reviewer_jwt",
+        "FAILED auth/kubernetes/role/pod", "skipped auth/approle/role/files", "new auth/teams/ci/role/build", " 7 failed"])
+    assert not changes() and not any("export" in name or "backup" in name for name in VAULT.requests)
+    assert ringkeep("key", "list", "demo", "--json") == before
+    assert Api().send("GET", "sys/policies/acl/shop")[0] == Api().send("GET", SHOP)[0] == 404 and "teams/ci/" not in Api().get("sys/auth")
+
+
+def check_exportable_needs_the_option_and_all_rights(_):
+    copy(*only("aes256"), code=1, says=["add --make-exportable"])
+    assert not changes()
+    VAULT.arrange("sys/policies/acl/reader", policy=allow("*", "read", "list") + allow("transit/keys/aes256/config"))
+    VAULT.arrange("auth/token/create", id="reader", policies=["reader"])
+    copy(*only("aes256"), "--make-exportable", token="reader", code=1, says=["needs 'update' on transit/verify/aes256"])
+    assert not changes()
+    VAULT.arrange("sys/policies/acl/reader", "DELETE")
+
+
+def check_an_interrupted_copy_resumes(api):
+    VAULT.fault = lambda _: "GET transit/export/hmac-key/convergent" in VAULT.requests and (503, {"errors": ["Vault is sealed"]})
+    copy("--make-exportable", code=1, says=["Vault is sealed", "repeat the command to resume"])
+    assert changes() == [f"POST transit/keys/{WRAPPING}/import", "POST transit/keys/aes256/config"]
+    VAULT.fault = lambda _: None
+    copy(*only(*COPIED), says=["same transit/keys/aes256", "retired.*versions 1 to . by plaintext backup"])
+    assert changes() == [f"POST transit/keys/{WRAPPING}/config", f"DELETE transit/keys/{WRAPPING}"]
+    copy(*only("trimmed"), "--without-retired", "--plain-export")
+    assert not changes()
+    for name in (*COPIED, "trimmed"):
+        answers_hold(api, name)
+    assert api.get("transit/keys/aes256")["keys"] == VAULT.ask("transit/keys/aes256")["keys"]
+    assert api.get("transit/keys/p256")["keys"]["1"]["creation_time"][:19] == backup("p256")["policy"]["keys"]["1"]["time"][:19]
+
+
+def check_new_versions_and_settings_follow(api):
+    for name in ("convergent", "convergent", "p256"):
+        VAULT.arrange(f"transit/keys/{name}/rotate")
+    VAULT.arrange("transit/keys/p256/config", min_decryption_version=2, min_encryption_version=3, auto_rotate_period="24h")
+    copy(*only("convergent", "p256"), says=["changed transit/keys/convergent.*versions 3 to 4", "p256.*--with-rotation"])
+    request = {"plaintext": DATA, "context": CONTEXT, "key_version": 4}
+    assert api.put("transit/encrypt/convergent", **request) == VAULT.ask("transit/encrypt/convergent", **request)
+    for route in ("sign", "hmac"):
+        assert api.put("transit/verify/p256", input=DATA, **VAULT.ask(f"transit/{route}/p256", input=DATA))["valid"]
+    assert {"min_decryption_version": 2, "auto_rotate_period": 0}.items() <= api.get("transit/keys/p256").items()
+    copy(*only("p256"), "--with-rotation")
+    assert api.get("transit/keys/p256")["auto_rotate_period"] == 86400 and not changes()
+
+
+def check_one_number_for_two_keys(api):
+    for name in ("aes256", "ed25519", "hmac"):
+        api.put(f"transit/keys/{name}/rotate")
+        VAULT.arrange(f"transit/keys/{name}/rotate")
+    VAULT.arrange("transit/keys/aes256/rotate")
+    copy(*only("aes256", "ed25519", "hmac"), "--overwrite", code=1,
+         says=["aes256: version 4 stands for two keys", "ed25519: version 3 stands for two keys", "hmac: version 3 has another"])
+    assert api.get("transit/keys/aes256")["latest_version"] == 4
+
+
+def check_roles_log_in(api):
+    config = VAULT.ask("auth/kubernetes/config")
+    api.put("auth/kubernetes/config", **{**config, "kubernetes_host": VAULT.url, "token_reviewer_jwt": "reviewer"})
+    copy(*NO_KEYS, "--skip=*/personal", "--skip=auth/userpass", "--skip=auth/kubernetes/config",
+         says=["new auth/cert/certs/web", "new auth/kubernetes/role/pod", "does not reveal secret ids"])
+    login = api.put("auth/approle/login", role_id="shop-id", secret_id=api.put(SHOP + "/secret-id")["secret_id"])
+    assert login["lease_duration"] == 32 * 86400 and api.get("sys/auth/teams/ci/tune")["max_lease_ttl"] == 7200
+    assert Api(login["client_token"]).put("transit/decrypt/aes256", ciphertext=KEYS["aes256"]["versions"][0]["ciphertext"])["plaintext"] == DATA
+    assert api.get("auth/teams/ci/role/build")["bound_subject"] == "build" and api.send("GET", "sys/policies/acl/files")[0] == 404
+
+
+def check_changes_follow_unless_made_here(api):
+    options = (*NO_KEYS, *(f"--skip={path}" for path in ("*/personal", "*/files", "auth/userpass", "auth/kubernetes", "auth/token*", "auth/teams/ci")))
+    secret, own = api.put(SHOP + "/secret-id")["secret_id"], allow("transit/*")
+    VAULT.arrange(SHOP, token_ttl=60, token_bound_cidrs=[])
+    VAULT.arrange("sys/policies/acl/shop", policy=allow("transit/hmac/hmac"))
+    copy(*options, says=["changed " + SHOP, "changed sys/policies/acl/shop", "same auth/cert/certs/web"])
+    login = api.put("auth/approle/login", role_id="shop-id", secret_id=secret)
+    assert login["lease_duration"] == 60 and not api.get(SHOP)["token_bound_cidrs"]
+    eventually(lambda: Api(login["client_token"]).send("PUT", "transit/hmac/hmac", {"input": DATA})[0] == 200)
+    api.put("sys/policies/acl/shop", policy=own)
+    VAULT.arrange("auth/cert/certs/web", "DELETE")
+    copy(*options, code=1, says=["FAILED sys/policies/acl/shop: it was written here", "FAILED auth/cert/certs/web: it was deleted in Vault"])
+    assert api.get("sys/policies/acl/shop")["policy"] == own
+    api.call("DELETE", "auth/cert/certs/web")
+    copy(*options, "--overwrite")
+    assert "hmac" in api.get("sys/policies/acl/shop")["policy"]
+
+
+run(globals())
