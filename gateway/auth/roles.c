@@ -125,6 +125,30 @@ enum err role_check_address(struct call *c,
                      text_at(source, 0), field);
 }
 
+/* Here every method takes the older name of each token_ field. OpenBao lacks these. */
+static void warn_of_older_names(struct call *c)
+{
+    static const struct {
+        unsigned kind;
+        const char *name;
+    } rows[] = {
+        { DOCUMENT_APPROLE, "token_ttl" },      { DOCUMENT_APPROLE, "token_max_ttl" },
+        { DOCUMENT_APPROLE, "token_num_uses" }, { DOCUMENT_APPROLE, "token_bound_cidrs" },
+        { DOCUMENT_CERT, "token_num_uses" },
+    };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        const char *older = rows[i].name + strlen("token_");
+        if (rows[i].kind == c->route->variant && json_object_get(c->body, rows[i].name) == NULL &&
+            (is_set(c->body, older) || number_of(c->body, older) != 0)) {
+            call_warn(c, "%s was honored, but OpenBao ignores it: write %s", older, rows[i].name);
+        }
+    }
+    if (c->route->variant == DOCUMENT_CERT && json_object_get(c->body, "lease") != NULL &&
+        json_object_get(c->body, "token_ttl") == NULL && json_object_get(c->body, "ttl") == NULL) {
+        call_warn(c, "an empty lease was ignored; to clear token_ttl, set it to 0");
+    }
+}
+
 enum err role_check(struct call *c, const json_t *role)
 {
     json_auto_t *resolved = NULL;
@@ -133,6 +157,7 @@ enum err role_check(struct call *c, const json_t *role)
     if (list_has(policies, "root")) {
         return call_fail(c, 400, "a login cannot grant the root policy");
     }
+    warn_of_older_names(c);
     TRY(policies_resolve(c, policies, &resolved));
     TRY(role_check_networks(c, role, "token_bound_cidrs"));
     if (flag_of(role, "token_strictly_bind_ip") && is_set(role, "token_bound_cidrs")) {

@@ -341,6 +341,9 @@ static const char *selected_text(const struct call *c)
     if (c->route->variant == BY_SELF) {
         return c->token_text;
     }
+    if (c->route->variant == BY_ACCESSOR) {
+        return "";
+    }
     return text_of(c->body, "token");
 }
 

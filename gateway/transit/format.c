@@ -153,6 +153,9 @@ static bool has_hmac_of_algorithm(const struct batch *b)
     const struct hash_row *hash = transit_hash_named(fields_word(f, FIELD_ALGORITHM, word));
     for (size_t i = 0; hash != NULL && i < b->count; i++) {
         if (b->items[i].is_hmac && b->items[i].signature.size == hash->size) {
+            if (strcmp(word, "sha3-256") == 0) { /* as long as the default hash */
+                call_warn(b->call, "algorithm was honored, but OpenBao reads only hash_algorithm");
+            }
             return true;
         }
     }
@@ -184,6 +187,10 @@ enum err batch_read_items(struct batch *b)
         if (b->listed && !fields_next(&rest, outer->rules, &inner)) {
             REQUIRE(inner.problem != fields_no_memory, ERR_NOMEM);
             return call_fail(b->call, 400, "item %zu of batch_input is not an object", i + 1);
+        }
+        /* Only in these items does OpenBao match names in any case. */
+        if (b->use == USE_REWRAP && b->listed && inner.unknown_count > 0) {
+            call_warn(b->call, "an item's unknown fields were ignored: names are in lower case");
         }
         b->items[i].batch = b;
         read_item(&b->items[i], b->listed ? &inner : outer, version);

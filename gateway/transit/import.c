@@ -163,7 +163,13 @@ enum err transit_import(struct call *c)
         fields_refuse(f, FIELD_ROTATE_PERIOD, "requires allow_rotation");
     }
     TRY(read_arrival(c, &a));
-    return explain(c, named_import(&store, c->argument[0], &a.import, NULL));
+    const enum err e = named_import(&store, c->argument[0], &a.import, NULL);
+    if (e == ERR_OK && a.import.params.derived) {
+        call_warn(c, "the key derives with HKDF, like one that Vault generated; a key that was "
+                     "imported into Vault uses the counter KDF, and must move with its backup");
+        return ERR_OK;
+    }
+    return explain(c, e);
 }
 
 enum err transit_import_version(struct call *c)
