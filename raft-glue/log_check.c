@@ -224,6 +224,8 @@ static void note_end(struct reading *r, const struct log_segment *s, size_t size
                     s->used);
     } else if (s->end == LOG_END_TORN) {
         r->out->excess = LOG_EXCESS_TORN;
+        add_problem(r->out, f->name, "its last write is incomplete; truncated at the next start",
+                    s->used);
     } else if (is_closed && r->next != f->number[1] + 1) {
         add_damage(r->out, f->name, "does not hold the entries that its name states", r->next);
     }

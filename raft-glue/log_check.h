@@ -29,9 +29,9 @@ struct log_check {
     uint64_t cut_at;
     enum log_excess {
         LOG_EXCESS_NONE,
-        LOG_EXCESS_TORN, /* the start of a write that a crash interrupted; not a problem */
-        LOG_EXCESS_STRAY /* other data; a problem, which the cut repairs */
-    } excess;            /* what follows `cut_at` */
+        LOG_EXCESS_TORN,                /* the start of a write that a crash interrupted */
+        LOG_EXCESS_STRAY                /* other data, whose removal counts as a repair */
+    } excess;                           /* what follows `cut_at` */
     char spare_snapshot[LOG_FILE_NAME]; /* a damaged snapshot that a newer one replaces, or empty */
 };
 

@@ -29,12 +29,6 @@ static void print_log(struct check_report *r, const struct log_check *c)
     if (c->problems > LIMIT_CHECK_PROBLEMS) {
         check_damage(r, remedy, "raft: %u problems in total", c->problems);
     }
-    if (c->excess == LOG_EXCESS_TORN) {
-        check_problem(r, CHECK_CONSISTENT,
-                      "warning: raft: %s: its last write is incomplete, as after a crash; "
-                      "truncated at the next start",
-                      c->cut);
-    }
 }
 
 /* Reports what the next start would find by comparing the files with each other. */

@@ -47,7 +47,7 @@ t "a key is made after the repairs" make_key second
 t "all members have the second key" digests_agree
 for m in m1 m2 m3; do t "$m is stopped" stop_member "$m"; done
 for m in m1 m2 m3; do t "the last write of $m is torn" "$edit" tear "$DIR/$m/raft"; done
-t "check only warns of a torn write" refused_text 0 'warning: raft: open-.*last write' "$BUILD/ringkeep" check "$DIR/m1"
+t "check reports a torn write" checks m1 'raft: open-.*last write is incomplete'
 before=$(cat "$DIR"/m?/store/REPAIRS | cksum)
 for m in m1 m2 m3; do start_member "$m"; done
 t "the members elect a leader by themselves" authorize m3

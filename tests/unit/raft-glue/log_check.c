@@ -100,8 +100,6 @@ Test(log_check, a_flipped_byte_in_any_segment_or_snapshot_is_detected)
     char path[160], file[512];
     unsigned tried = 0;
     make_log(&n, path);
-    must_check(path, &c);
-    const uint64_t last = c.last;
     DIR *d = opendir(path);
     cr_assert_not_null(d);
     for (const struct dirent *e = readdir(d); e != NULL; e = readdir(d)) {
@@ -116,9 +114,7 @@ Test(log_check, a_flipped_byte_in_any_segment_or_snapshot_is_detected)
             }
             flip(file, at);
             must_check(path, &c);
-            /* In the last header it looks torn, and log_verdict then misses the entries. */
-            const bool shortened = c.excess == LOG_EXCESS_TORN && c.last < last;
-            cr_assert(c.problems > 0 || shortened, "%s, byte %ld of %ld", e->d_name, at, used);
+            cr_assert_gt(c.problems, 0, "%s, byte %ld of %ld", e->d_name, at, used);
             flip(file, at);
         }
     }
