@@ -521,11 +521,16 @@ static void report_restored(struct restore *x, enum err e)
                    x->kind == RESTORE_MIGRATION ? "; " BACKUP_REVOCATIONS_UNKNOWN : "");
     const size_t size = strlen(text);
     (void)snprintf(text + size, sizeof text - size, "; " REPORT_LATER_VERSIONS);
-    restore_end(x, e,
-                e == ERR_OK ? text
-                : e == ERR_EXISTS
-                    ? "the keyring already exists, or another keyring has this label: give --label"
-                    : NULL);
+    if (e == ERR_EXISTS) {
+        restore_end(x, e,
+                    "the keyring already exists, or another keyring has this label: give --label");
+    } else if (e != ERR_OK) {
+        restore_end(x, e, NULL);
+    } else if (x->omitted[OMIT_KMIP] > 0) { /* stored data may still need these keys */
+        restore_end(x, ERR_CONFLICT, text);
+    } else {
+        restore_end(x, ERR_OK, text);
+    }
 }
 
 /* After ERR_EXISTS, checks whether our own attempt created the keyring and lost the reply. Each

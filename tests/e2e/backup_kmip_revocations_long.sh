@@ -31,7 +31,7 @@ t "a repeated restore changes nothing" refused_text 0 'demo: 0$' restore first -
 t "a second backup is taken" backup second
 
 t "the keyring is destroyed" destroy_keyring
-t "its restore leaves out the revoked keys" refused_text 0 'revoked KMIP objects were not restored[^;]*: 4' restore first --with-destroyed
+t "its restore leaves out the revoked keys" refused_text 1 'revoked KMIP objects were not restored[^;]*: 4' restore first --with-destroyed
 t "only the key that was never revoked is back" kmip_in demo {stolen,worse,kept,retired}:ABSENT edited:ACTIVE
 t "the command is repeated" restore first --with-destroyed
 t "the revoked keys are back as revoked" kmip_in demo "${states[@]}"
