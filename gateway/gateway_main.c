@@ -83,6 +83,7 @@ static const char usage[] =
     "  --without-retired      Do without the versions below min_decryption_version\n"
     "  --with-rotation        Also copy auto_rotate_period, when Vault is no longer used\n"
     "  --overwrite            Replace policies, roles and settings that were written here\n"
+    "  --with-role PATH       Also copy a role that has no policy for the mount; repeatable\n"
     "  --skip PATH            Leave out an item of the report; may contain * and be repeated\n\n"
     "Example: ringkeep-gateway setup --address gateway.example.com --member admin@m1\n"
     "         ringkeep-gateway vault-copy https://vault.example.com:8200 --token-file - "
@@ -302,10 +303,11 @@ static bool take_copy_option(struct copy_options *o, int option)
         case 'O': o->overwrite = true; return true;
         default: break;
     }
-    if (option != 'S' || o->skipped_count == LIMIT_COPY_SKIPPED) {
+    struct copy_patterns *list = option == 'S' ? &o->skipped : &o->roles;
+    if ((option != 'S' && option != 'L') || list->count == LIMIT_COPY_SKIPPED) {
         return false;
     }
-    o->skipped[o->skipped_count++] = optarg;
+    list->patterns[list->count++] = optarg;
     return true;
 }
 
@@ -334,6 +336,7 @@ static const struct option options[] = { VALUED("config", 'c'),
                                          VALUED("ca-file", 'C'),
                                          VALUED("mount", 'M'),
                                          VALUED("skip", 'S'),
+                                         VALUED("with-role", 'L'),
                                          { "dry-run", no_argument, NULL, 'D' },
                                          { "make-exportable", no_argument, NULL, 'E' },
                                          { "plain-export", no_argument, NULL, 'P' },

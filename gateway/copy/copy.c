@@ -46,6 +46,10 @@ enum err copy_prepare(struct copy_options *o)
         log_error("Vault's address must be https://HOST[:PORT], or http://127.0.0.1:PORT");
         return ERR_CONFIG;
     }
+    if (o->mount[0] != '\0' && o->mount[strlen(o->mount) - 1] == '/') {
+        log_error("give --mount without the final slash");
+        return ERR_CONFIG;
+    }
     if (o->token_file == NULL) {
         log_error("give Vault's token with --token-file FILE, or - for standard input");
         return ERR_CONFIG;

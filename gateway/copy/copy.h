@@ -5,10 +5,14 @@
 
 #include "gateway/gateway.h"
 
+struct copy_patterns {
+    const char *patterns[LIMIT_COPY_SKIPPED];
+    size_t count;
+};
+
 struct copy_options {
     const char *url, *mount, *token_file, *ca_file;
-    const char *skipped[LIMIT_COPY_SKIPPED];
-    size_t skipped_count;
+    struct copy_patterns skipped, roles; /* --skip and --with-role */
     bool dry_run, make_exportable, plain_export, overwrite, with_rotation, without_retired;
     struct buf token, ca; /* the texts of the two files */
 };

@@ -40,6 +40,7 @@ void copy_explain(struct copy *x, const char *format, ...) COPY_FORMAT(2);
 void copy_count(struct copy *x, enum copy_result result, const char *path, const char *detail);
 /* Reports the item as failed unless `e` is ERR_OK. Returns whether it is. */
 bool copy_check(struct copy *x, const char *path, enum err e);
+bool copy_matches(const struct copy_patterns *list, const char *path);
 /* Whether --skip names the item, which is then reported. */
 bool copy_skips(struct copy *x, const char *path);
 bool copy_has_stopped(const struct copy *x);

@@ -8,6 +8,9 @@
 #include "gateway/copy/internal.h"
 #include "proto/key/mechanism.h"
 
+/* Vault lists this directory among the keys once it has generated its own wrapping key. */
+#define VAULT_WRAPPING_DIRECTORY "import/"
+
 struct key_copy {
     const char *name, *path;
     json_t *shown; /* Vault's description, which `theirs` holds in parsed form */
@@ -289,7 +292,8 @@ enum err copy_keys(struct copy *x)
     for (size_t i = 0; i < json_array_size(names) && !copy_has_stopped(x); i++) {
         const char *name = text_at(names, i);
         (void)copy_path(path, "%s/keys/%s", x->options->mount, name);
-        if (strcmp(name, x->wrapping_name) != 0 && !copy_skips(x, path)) {
+        if (strcmp(name, x->wrapping_name) != 0 && strcmp(name, VAULT_WRAPPING_DIRECTORY) != 0 &&
+            !copy_skips(x, path)) {
             (void)copy_check(x, path, copy_key(x, name, path));
         }
     }

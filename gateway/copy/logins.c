@@ -192,13 +192,15 @@ static enum err copy_role(struct copy *x, struct method *m, const char *name, co
     if (!flag_of(role, "token_no_default_policy")) {
         REQUIRE(json_array_append_new(policies, json_string("default")) == 0, ERR_NOMEM);
     }
-    bool relevant = copied || flag_of(role, "token_policies_template_claims");
+    bool relevant = copied || copy_matches(&x->options->roles, path) ||
+                    flag_of(role, "token_policies_template_claims");
     for (size_t i = 0; i < json_array_size(policies); i++) {
         relevant =
             relevant || flag_of(json_object_get(x->policies, text_at(policies, i)), "relevant");
     }
     if (!relevant) {
-        copy_count(x, COPY_SKIPPED, path, "none of its own policies concerns the mount");
+        copy_count(x, COPY_SKIPPED, path,
+                   "none of its own policies concerns the mount; --with-role copies it anyway");
         return ERR_OK;
     }
     if (!gateway_is_name(name)) {

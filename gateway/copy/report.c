@@ -65,15 +65,23 @@ bool copy_check(struct copy *x, const char *path, enum err e)
     return e == ERR_OK;
 }
 
-bool copy_skips(struct copy *x, const char *path)
+bool copy_matches(const struct copy_patterns *list, const char *path)
 {
-    for (size_t i = 0; i < x->options->skipped_count; i++) {
-        if (glob_matches(x->options->skipped[i], bytes_of_text(path))) {
-            copy_count(x, COPY_SKIPPED, path, "");
+    for (size_t i = 0; i < list->count; i++) {
+        if (glob_matches(list->patterns[i], bytes_of_text(path))) {
             return true;
         }
     }
     return false;
+}
+
+bool copy_skips(struct copy *x, const char *path)
+{
+    if (!copy_matches(&x->options->skipped, path)) {
+        return false;
+    }
+    copy_count(x, COPY_SKIPPED, path, "");
+    return true;
 }
 
 bool copy_has_stopped(const struct copy *x)

@@ -58,15 +58,16 @@ static enum err check_rights(struct copy *x, const json_t *shown, enum copy_rout
         REQUIRE(json_array_append_new(paths, one) == 0, ERR_NOMEM);
     }
     TRY(vault_call(x, "sys/capabilities-self", body, &answer));
+    enum err e = ERR_OK;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         const json_t *granted = json_object_get(answer, text_at(paths, i));
         if (rows[i].applies && !list_has(granted, "root") &&
             !list_has(granted, rows[i].capability)) {
-            return COPY_REFUSE(x, "the token needs '%s' on %s", rows[i].capability,
-                               text_at(paths, i));
+            e = COPY_REFUSE(x, "%s%s '%s' on %s", e == ERR_OK ? "the token needs" : x->why,
+                            e == ERR_OK ? "" : ",", rows[i].capability, text_at(paths, i));
         }
     }
-    return ERR_OK;
+    return e;
 }
 
 /* Gets our public key. ERR_NOTFOUND unless Vault has it at `path`. */

@@ -41,6 +41,7 @@ def check_bad_input(_):
     copy(start=(VAULT.url, "--token", TOKEN), code=2, says=["cannot open"])
     copy(start=(VAULT.url.removeprefix("https://"),), code=2, says=["must be https"])
     copy(token="", code=2, says=["is empty"])
+    copy("--mount", "transit/", code=2, says=["without the final slash"])
     copy("--mount", "other", code=2, says=["no mount 'other'"])
     copy(start=(VAULT.url, "--token-file", "-"), code=1, says=["certificate"])
     copy(token="wrong", code=1, says=["permission denied"])
@@ -65,6 +66,7 @@ def check_dry_run_changes_nothing(_):
     VAULT.arrange("auth/kubernetes/config", kubernetes_host=VAULT.url, kubernetes_ca_cert=(DIR / "gateway/ca.crt").read_text(),
                   token_reviewer_jwt="eyJhbGciOiJSUzI1NiJ9.e30.YQ", disable_local_ca_jwt=True)
     VAULT.arrange("auth/kubernetes/role/pod", bound_service_account_names="a", bound_service_account_namespaces="b", token_policies="shop")
+    VAULT.arrange("transit/wrapping_key", "GET")  # adds "import/" to the list of keys
     before = ringkeep("key", "list", "demo", "--json")
     copy("--dry-run", "--make-exportable", code=1, says=[
         "vault transit/keys/aes256: set exportable", "new transit/keys/rsa2048.*byok-export", "FAILED transit/keys/xchacha.*not supported",
@@ -81,7 +83,8 @@ def check_exportable_needs_the_option_and_all_rights(_):
     assert not changes()
     VAULT.arrange("sys/policies/acl/reader", policy=allow("*", "read", "list") + allow("transit/keys/aes256/config"))
     VAULT.arrange("auth/token/create", id="reader", policies=["reader"])
-    copy(*only("aes256"), "--make-exportable", token="reader", code=1, says=["needs 'update' on transit/verify/aes256"])
+    copy(*only("aes256"), "--make-exportable", token="reader", code=1, says=[
+        "needs 'update' on transit/verify/aes256, 'update' on transit/decrypt/aes256, .*/import, .*/config, 'delete' on"])
     assert not changes()
     VAULT.arrange("sys/policies/acl/reader", "DELETE")
 
@@ -152,6 +155,17 @@ def check_changes_follow_unless_made_here(api):
     api.call("DELETE", "auth/cert/certs/web")
     copy(*options, "--overwrite")
     assert "hmac" in api.get("sys/policies/acl/shop")["policy"]
+
+
+def check_a_role_that_issues_secret_ids(api):
+    role = "auth/approle/role/deployer"
+    options = (*NO_KEYS, *(f"--skip={path}" for path in ("*/personal", "auth/userpass", "auth/kubernetes")))
+    VAULT.arrange("sys/policies/acl/deployer", policy=allow(SHOP + "/secret-id"))
+    VAULT.arrange(role, token_policies="deployer", role_id="deployer-id")
+    copy(*options, "--with-role", role, says=["new " + role, "skipped auth/approle/role/files.*--with-role"])
+    login = api.put("auth/approle/login", role_id="deployer-id", secret_id=api.put(role + "/secret-id")["secret_id"])
+    assert Api(login["client_token"]).put(SHOP + "/secret-id")["secret_id"]
+    copy(*options, says=["same " + role])
 
 
 run(globals())
