@@ -120,7 +120,8 @@ t "the conflict copy is compromised" one_is_compromised
 
 t "a keyring copy omits the revoked credentials" refused_text 0 'left out: 5' restore first --label copy --with-destroyed
 t "the keyring is destroyed" destroy_keyring
-t "the keyring is restored with its destroyed keys but no revoked credentials" refused_text 0 'left out: 5.*reuses their numbers' restore first --with-destroyed
+t "the keyring is restored with its destroyed keys but no revoked credentials" refused_text 1 \
+    'left out: 5.*revoked KMIP objects were not restored[^;]*: 1.*reuses their numbers' restore first --with-destroyed
 t "the restored keyring keeps the revocations" stay_revoked
 t "a secret id regains no uses" refused_text 22 'invalid role or secret' log_in used
 t "an unused secret id works" log_in unused
