@@ -283,10 +283,15 @@ static void keep_both(const struct named *k, const struct inventory_item *differ
 static bool may_be_equal(const struct named *k, const struct key_state *own)
 {
     const struct key_state *other = &k->stored;
+    unsigned may_differ = KEY_DELETION_ALLOWED;
+    /* The target keeps its own mark. In a group, an HMAC would then depend on who answers. */
+    if (k->operation != STORED_SYNCHRONIZE) {
+        may_differ |= KEY_FROM_VAULT;
+    }
     return key_state_is_usable(own) && key_state_is_usable(other) &&
-           ((own->flags ^ other->flags) & ~(unsigned)KEY_DELETION_ALLOWED) == 0 &&
-           own->key_type == other->key_type && own->key_size == other->key_size &&
-           strcmp(own->type, other->type) == 0 && bytes_all_zero(bytes_of(own->adopted, ID_SIZE)) &&
+           ((own->flags ^ other->flags) & ~may_differ) == 0 && own->key_type == other->key_type &&
+           own->key_size == other->key_size && strcmp(own->type, other->type) == 0 &&
+           bytes_all_zero(bytes_of(own->adopted, ID_SIZE)) &&
            bytes_all_zero(bytes_of(other->adopted, ID_SIZE)) &&
            (k->operation != STORED_SYNCHRONIZE ||
             MAX(own->min_available, 1) == MAX(other->min_available, 1));
