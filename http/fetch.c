@@ -16,6 +16,7 @@
 #define MAX_ARGUMENTS 16u
 #define STATUS_DIGITS 3u
 #define CA_PATH "/proc/self/fd/3" /* CHILD_EXTRA_FD */
+#define SYSTEM_CAS "/etc/ssl/certs/ca-certificates.crt"
 
 json_t *fetch_arguments(const char *ca_path, unsigned timeout_s)
 {
@@ -78,6 +79,9 @@ static enum err write_options(const struct fetch *f, struct buf *out)
     if (f->bearer[0] != '\0') {
         TRY(add_option(out, "header \"Authorization: Bearer ", bytes_of_text(f->bearer)));
     }
+    if (f->with_system_cas && f->ca_pem[0] != '\0') { /* curl keeps its directory of CAs */
+        TRY(add_option(out, "cacert \"", bytes_of_text(CA_PATH)));
+    }
     if (f->method != NULL) {
         TRY(add_option(out, "request \"", bytes_of_text(f->method)));
     }
@@ -95,10 +99,30 @@ static bool open_anonymous(struct bytes content, int *fd)
     return *fd >= 0 && file_write(*fd, content) == ERR_OK && lseek(*fd, 0, SEEK_SET) == 0;
 }
 
+static bool open_cas(const struct fetch *f, int *fd)
+{
+    BUF_SCOPED all = { 0 };
+    FD_SCOPED bundle = -1;
+    if (f->with_system_cas && f->ca_pem[0] != '\0') {
+        bundle = open(SYSTEM_CAS, O_RDONLY | O_CLOEXEC);
+    }
+    if (bundle < 0) {
+        return open_anonymous(bytes_of_text(f->ca_pem), fd);
+    }
+    if (buf_read(&all, bundle, LIMIT_FETCH_BODY) != ERR_OK ||
+        buf_append(&all, bytes_of_text("\n"), LIMIT_FETCH_BODY) != ERR_OK ||
+        buf_append(&all, bytes_of_text(f->ca_pem), LIMIT_FETCH_BODY) != ERR_OK) {
+        errno = EIO;
+        return false;
+    }
+    return open_anonymous(buf_bytes(&all), fd);
+}
+
 /* Returns 0 or an errno value. */
 static int start(const struct fetch *f, struct bytes options, int *output, pid_t *pid)
 {
-    json_auto_t *arguments = fetch_arguments(f->ca_pem[0] == '\0' ? "" : CA_PATH, LIMIT_FETCH_S);
+    const bool only_given = f->ca_pem[0] != '\0' && !f->with_system_cas;
+    json_auto_t *arguments = fetch_arguments(only_given ? CA_PATH : "", LIMIT_FETCH_S);
     const char *argv[MAX_ARGUMENTS + 2] = { FETCH_PROGRAM };
     char *const environment[] = { NULL };
     FD_SCOPED input = -1;
@@ -110,8 +134,7 @@ static int start(const struct fetch *f, struct bytes options, int *output, pid_t
     for (size_t i = 0; i < MAX_ARGUMENTS; i++) {
         argv[i + 1] = json_string_value(json_array_get(arguments, i));
     }
-    if (!open_anonymous(options, &input) || !open_anonymous(bytes_of_text(f->ca_pem), &ca) ||
-        pipe2(ends, O_CLOEXEC) != 0) {
+    if (!open_anonymous(options, &input) || !open_cas(f, &ca) || pipe2(ends, O_CLOEXEC) != 0) {
         return errno;
     }
     const struct child_options child = { .argv = argv,

@@ -22,6 +22,7 @@ struct fetch {
     const char *method;          /* NULL for a GET or POST */
     size_t limit;                /* bytes of the response; 0 means LIMIT_FETCH_BODY */
     bool any_status;             /* also return the JSON object of a response that is not 2xx */
+    bool with_system_cas;        /* ca_pem adds to the system's CAs instead of replacing them */
     /* The outcome */
     unsigned status; /* 0 without a complete response */
     char problem[FETCH_PROBLEM];

@@ -6,6 +6,8 @@
 
 #include "base/text.h"
 #include "gateway/api/json_values.h"
+#include "base/log.h"
+#include "gateway/api/remark.h"
 #include "gateway/auth/auth.h"
 #include "gateway/limits.h"
 
@@ -32,18 +34,38 @@ enum err call_fail(struct call *c, unsigned status, const char *format, ...)
     return ERR_REFUSED;
 }
 
-void call_warn(struct call *c, const char *format, ...)
+static void add_warning(struct call *c, json_t *text)
 {
-    va_list arguments;
-    va_start(arguments, format);
-    json_auto_t *text = json_vsprintf(format, arguments);
-    va_end(arguments);
     if (c->warnings == NULL) {
         c->warnings = json_array();
     }
     if (!list_has(c->warnings, text_or_empty(text))) {
         (void)json_array_append(c->warnings, text);
     }
+}
+
+void call_warn(struct call *c, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    json_auto_t *text = json_vsprintf(format, arguments);
+    va_end(arguments);
+    if (c->status == 204) { /* from call_remark */
+        c->status = 0;
+    }
+    add_warning(c, text);
+}
+
+void call_remark(struct call *c, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    json_auto_t *text = json_vsprintf(format, arguments);
+    va_end(arguments);
+    if (c->status == 0 && c->warnings == NULL) {
+        c->status = 204;
+    }
+    add_warning(c, text);
 }
 
 enum err call_not_found(struct call *c)
@@ -267,6 +289,14 @@ static void log_call(const struct call *c)
     access_log_add(c->api->gateway->log, &entry);
 }
 
+static void log_warnings(struct call *c)
+{
+    for (size_t i = 0; i < json_array_size(c->warnings); i++) {
+        log_warn("request %s: %s", c->id, text_at(c->warnings, i));
+    }
+    (void)snprintf(c->headers, sizeof(c->headers), "X-Ringkeep-Warning: %.36s\r\n", c->id);
+}
+
 static void on_wrapped(void *arg)
 {
     call_finish(arg);
@@ -289,6 +319,9 @@ void call_finish(struct call *c)
     }
     if (c->status == 0) {
         c->status = 204;
+    }
+    if (c->status == 204 && c->warnings != NULL) {
+        log_warnings(c);
     }
     if (c->route == NULL || (c->route->flags & ROUTE_PROBE) == 0) {
         log_call(c);

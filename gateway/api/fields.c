@@ -258,15 +258,15 @@ static bool check_value(struct fields *f, const struct field_rule *rule)
     if (rule->kind == AS_NUMBER) {
         return fields_number(f, rule->field) != 0;
     }
-    if (rule->kind == AS_DURATION) {
-        return fields_duration(f, rule->field) != 0;
-    }
     return rule->kind != AS_CHOICE || fields_choice(f, rule->field) != 0;
 }
 
 static void apply_rules(struct fields *f)
 {
     for (const struct field_rule *rule = f->rules; rule->kind != AS_END; rule++) {
+        if (rule->refusal == NULL && rule->kind != AS_CHOICE) {
+            continue; /* checked when it is read, so that a field without effect cannot fail */
+        }
         if (fields_has(f, rule->field) && check_value(f, rule) && rule->refusal != NULL) {
             fields_refuse(f, rule->field, rule->refusal);
         }

@@ -219,7 +219,10 @@ static enum err fail(struct key_set *s, const char *problem)
 
 static enum err get(const struct issuer *from, const char *url, struct key_set *s, json_t **out)
 {
-    struct fetch f = { .url = url, .ca_pem = from->ca_pem, .bearer = from->bearer };
+    struct fetch f = { .url = url,
+                       .ca_pem = from->ca_pem,
+                       .bearer = from->bearer,
+                       .with_system_cas = from->with_system_cas };
     *out = fetch_json(&f);
     if (*out != NULL) {
         return ERR_OK;

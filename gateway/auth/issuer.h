@@ -13,6 +13,7 @@ struct issuer {
     bool discovers;
     const char *ca_pem, *bearer; /* may be empty */
     const char *name;            /* the required `iss`; if empty, the discovered one or any */
+    bool with_system_cas;        /* as in struct fetch */
     bool down;                   /* use the stored keys without a request */
     struct jwt_leeway leeway;
 };

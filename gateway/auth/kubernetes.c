@@ -4,8 +4,10 @@
  * the cluster's keys verify it. */
 #include <errno.h>
 #include <fcntl.h>
+#include <unistd.h>
 
 #include "base/file.h"
+#include "gateway/api/remark.h"
 #include "gateway/auth/claims.h"
 #include "gateway/auth/issuer.h"
 
@@ -124,7 +126,7 @@ enum err kubernetes_check_config(struct call *c, json_t *config)
                      "server is down, and a token for another audience is refused: " GIVE_REVIEWER);
     }
     if (!is_offline(&l) && json_string_length(l.ca) == 0) {
-        call_warn(c, NO_CA);
+        call_remark(c, NO_CA);
     }
     return set_value(config, "token_reviewer_jwt_set", json_boolean(has_reviewer));
 }
@@ -230,6 +232,15 @@ static enum err check_with_keys(struct call *c, const struct login *l, const str
     return refuse_claim(c, "aud");
 }
 
+/* A pod with a CA but no token has it from the Helm chart. The chart of 0.5.0 mounted neither, so
+ * configurations from then rely on the system's CAs. */
+static bool has_ca_of_chart(const struct call *c, const struct login *l)
+{
+    return !is_set(l->config, "kubernetes_ca_cert") &&
+           c->api->gateway->config->transit.service_account[0] == '\0' &&
+           access(POD_DIRECTORY "/token", F_OK) != 0 && errno == ENOENT;
+}
+
 static enum err authenticate(struct call *c, const struct login *l)
 {
     const bool has_reviewer = json_string_length(l->reviewer) > 0;
@@ -237,6 +248,7 @@ static enum err authenticate(struct call *c, const struct login *l)
     struct issuer from = { .url = text_or_empty(keys_url),
                            .ca_pem = text_or_empty(l->ca),
                            .bearer = text_or_empty(has_reviewer ? l->reviewer : l->token),
+                           .with_system_cas = has_ca_of_chart(c, l),
                            .name = "" };
     if (is_offline(l)) {
         return check_with_keys(c, l, &from);
@@ -247,9 +259,11 @@ static enum err authenticate(struct call *c, const struct login *l)
         json_pack("{ss ss s{sO sO}}", "apiVersion", "authentication.k8s.io/v1", "kind",
                   "TokenReview", "spec", "token", l->token, "audiences", audiences);
     REQUIRE(request != NULL, ERR_NOMEM);
-    struct fetch f = {
-        .url = text_or_empty(url), .ca_pem = from.ca_pem, .bearer = from.bearer, .body = request
-    };
+    struct fetch f = { .url = text_or_empty(url),
+                       .ca_pem = from.ca_pem,
+                       .bearer = from.bearer,
+                       .body = request,
+                       .with_system_cas = from.with_system_cas };
     json_auto_t *review = issuer_request(c, &f);
     if (review != NULL) {
         TRY(check_review(c, l, audiences, json_object_get(review, "status")));

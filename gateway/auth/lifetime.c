@@ -32,11 +32,8 @@ const char *lifetime_refusal(const json_t *record, enum creator by)
 {
     const bool no_expiry = flag_of(record, "no_expiry"),
                periodic = number_of(record, "period") != 0;
-    if (by == CREATOR_PLAIN && (periodic || flag_of(record, "no_parent"))) {
-        return "period and no_parent require root or sudo";
-    }
-    if (by != CREATOR_ROOT && no_expiry) {
-        return "no_expiry requires root";
+    if (by == CREATOR_PLAIN && (no_expiry || periodic || flag_of(record, "no_parent"))) {
+        return "period, no_parent and no_expiry require root or sudo";
     }
     if (no_expiry && (periodic || number_of(record, "ttl") != 0)) {
         return "no_expiry excludes ttl and period";

@@ -6,6 +6,7 @@
 #include <ctype.h>
 #include <strings.h>
 
+#include "gateway/api/remark.h"
 #include "gateway/auth/auth.h"
 #include "gateway/auth/lifetime.h"
 #include "gateway/auth/networks.h"
@@ -97,8 +98,8 @@ enum err role_select_for_change(struct call *c, unsigned kind)
         TRY(other_spellings(c, kind, c->argument[0], others));
     }
     for (size_t i = 0; i < json_array_size(others); i++) {
-        call_warn(c, "the role \"%s\" differs only in case; it is separate, and stays as it is",
-                  text_at(others, i));
+        call_remark(c, "the role \"%s\" differs only in case; it is separate, and stays as it is",
+                    text_at(others, i));
     }
     return ERR_OK;
 }
@@ -140,12 +141,12 @@ static void warn_of_older_names(struct call *c)
         const char *older = rows[i].name + strlen("token_");
         if (rows[i].kind == c->route->variant && json_object_get(c->body, rows[i].name) == NULL &&
             (is_set(c->body, older) || number_of(c->body, older) != 0)) {
-            call_warn(c, "%s was honored, but OpenBao ignores it: write %s", older, rows[i].name);
+            call_remark(c, "%s was honored, but OpenBao ignores it: write %s", older, rows[i].name);
         }
     }
     if (c->route->variant == DOCUMENT_CERT && json_object_get(c->body, "lease") != NULL &&
         json_object_get(c->body, "token_ttl") == NULL && json_object_get(c->body, "ttl") == NULL) {
-        call_warn(c, "an empty lease was ignored; to clear token_ttl, set it to 0");
+        call_remark(c, "an empty lease was ignored; to clear token_ttl, set it to 0");
     }
 }
 
@@ -168,8 +169,8 @@ enum err role_check(struct call *c, const json_t *role)
         return call_fail(c, 400, "a batch token cannot have token_period or token_num_uses");
     }
     if (number_of(role, "token_max_ttl") > longest || number_of(role, "token_period") > longest) {
-        call_warn(c, "tokens get at most %llu seconds: raise max_lease_ttl at sys/auth/%s/tune",
-                  (unsigned long long)longest, c->login_path);
+        call_remark(c, "tokens get at most %llu seconds: raise max_lease_ttl at sys/auth/%s/tune",
+                    (unsigned long long)longest, c->login_path);
     }
     return ERR_OK;
 }

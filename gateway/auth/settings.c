@@ -4,6 +4,7 @@
 
 #include "base/parse.h"
 #include "base/text.h"
+#include "gateway/api/remark.h"
 #include "gateway/auth/auth.h"
 
 bool any_glob_matches(const json_t *patterns, struct bytes text)
@@ -169,6 +170,16 @@ static bool is_kept(const struct setting *s, const json_t *given, const json_t *
            (is_set(stored, s->name) || flag_of(stored, s->name) || number_of(stored, s->name) != 0);
 }
 
+/* Release 0.5.0 ignored an empty value of any type in these fields. */
+static bool takes_any_empty(const struct setting *s)
+{
+    return s->use == SETTING_IGNORED ||
+           is_among(s->name, "|token_bound_cidrs|token_num_uses|token_strictly_bind_ip|num_uses|"
+                             "secret_id_bound_cidrs|cidr_list|allowed_names|groups_claim|"
+                             "clock_skew_leeway|expiration_leeway|not_before_leeway|"
+                             "config|name|role|");
+}
+
 static enum err apply(
     struct call *c, const struct setting *s, const char *name, const json_t *given, json_t *out)
 {
@@ -192,12 +203,15 @@ static enum err apply(
     }
     if (is_absent(s, value)) {
         if (c->login_path[0] != '\0' && is_kept(s, given, out)) {
-            call_warn(c, "%s keeps its value; to clear it, give 0, false or an empty list or text",
-                      name);
+            call_remark(
+                c, "%s keeps its value; to clear it, give 0, false or an empty list or text", name);
         }
         return ERR_OK;
     }
     json_auto_t *converted = convert(s, value);
+    if (converted == NULL && empty && takes_any_empty(s)) {
+        return ERR_OK;
+    }
     json_t *newer = NULL;
     if (strcmp(s->name, name) != 0) {
         newer = json_object_get(given, s->name);

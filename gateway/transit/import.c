@@ -167,7 +167,6 @@ enum err transit_import(struct call *c)
     if (e == ERR_OK && a.import.params.derived) {
         call_warn(c, "the key derives with HKDF, like one that Vault generated; a key that was "
                      "imported into Vault uses the counter KDF, and must move with its backup");
-        return ERR_OK;
     }
     return explain(c, e);
 }

@@ -313,7 +313,8 @@ enum err transit_key_ensure(struct call *c, bool derived)
         .derived = derived,
         .rotate_period_s = fields_duration(f, FIELD_ROTATE_PERIOD),
     };
-    if (params.key_size != fields_number(f, FIELD_KEY_SIZE)) {
+    if (strcmp(type, "hmac") != 0 && fields_has(f, FIELD_KEY_SIZE) &&
+        !bytes_equal(f->value[FIELD_KEY_SIZE], bytes_of_text("0"))) {
         call_warn(c, "key_size was ignored, because it applies only to the type hmac");
     }
     TRY(call_check_fields(c));

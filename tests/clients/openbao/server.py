@@ -66,6 +66,8 @@ class Server(threading.local):
                 raise
             return 500, {}  # OpenBao's handler panicked
         text = response.read()
+        if response.getheader("X-Ringkeep-Warning"):
+            return response.status, {"data": None, "warnings": ["in the log"]}
         return response.status, json.loads(text) if text.startswith(b"{") else {}
 
     def must(self, line, body=None):

@@ -61,6 +61,11 @@ class Api:
         assert status == 200 and text in " ".join(answer["warnings"] or []), (path, status, answer)
         return answer["auth"]
 
+    def remarks(self, text, path, **fields):
+        assert self.send("PUT", path, fields) == (204, {}), path
+        request = self.response.getheader("X-Ringkeep-Warning")
+        eventually(lambda: any(request in line and text in line for line in (DIR / "gateway/gateway.log").read_text().splitlines()))
+
     def issue(self, policy, **fields):
         """Returns a client whose token has only this policy."""
         name = os.urandom(4).hex()

@@ -140,7 +140,7 @@ def check_reading_editing_and_writing_back(api):
     api.put(role, token_policies=["app", "admin"], token_ttl="24h")
     api.put(role, **{**api.get(role), "token_policies": ["app"], "token_ttl": 60})
     assert api.get(role).items() >= {"token_policies": ["app"], "token_ttl": 60}.items()
-    api.warns("token_policies keeps its value", role, token_policies=None)
+    api.remarks("token_policies keeps its value", role, token_policies=None)
     api.warns("policies was ignored", role, **{**api.get(role), "policies": []})
     api.put(policy, policy=allow("a"))
     api.put(policy, **{**api.get(policy), "policy": allow("b"), "version": 1, "modified": "2026-01-01T00:00:00Z"})
@@ -295,8 +295,8 @@ def check_rights_are_those_of_vault(api):
     creator, editor, sudoer = (api.issue(allow("auth/*", *rights)) for rights in (["create"], ["update"], ["update", "sudo"]))
     for path in ("auth/approle/role/year", "auth/team/role/year"):
         assert [user.send("PUT", path, {})[0] for user in (editor, creator, creator, editor)] == [403, 204, 403, 204]
-    api.warns("max_lease_ttl", path, token_ttl="365d", token_max_ttl="365d", secret_id_ttl="365d")
-    sudoer.refuses(400, "requires root", "auth/token/create", no_expiry=True)
+    api.remarks("max_lease_ttl", path, token_ttl="365d", token_max_ttl="365d", secret_id_ttl="365d")
+    assert sudoer.put("auth/token/create-orphan", no_expiry=True)["lease_duration"] == 0
     for tuned, days in (("40d", 40), (0, 32)):
         for method in ("team", "token"):
             api.put(f"sys/auth/{method}/tune", max_lease_ttl=tuned)

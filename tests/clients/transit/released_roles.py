@@ -12,9 +12,9 @@ def ids_of(api, name, secret=None, **fields):
 
 def check_roles_that_differ_only_in_case_both_work(api):
     upper, lower = ids_of(old, "Shop", token_ttl=100, bind_secret_id="true"), ids_of(old, "shop", token_ttl=200)
-    api.warns("differs only in case", ROLES + "Shop", token_ttl=300)
+    api.remarks("differs only in case", ROLES + "Shop", token_ttl=300)
     assert [api.put(LOGIN, **ids)["lease_duration"] for ids in (upper, lower)] == [300, 200]
-    assert [api.send("DELETE", ROLES + name)[0] for name in ("SHOP", "shop")] == [400, 200]
+    assert [api.send("DELETE", ROLES + name)[0] for name in ("SHOP", "shop")] == [400, 204]
     assert [api.send("PUT", LOGIN, ids)[0] for ids in (upper, lower)] == [200, 400]
     assert api.get(ROLES + "shop").items() >= {"name": "Shop", "bind_secret_id": True}.items()
     api.issue(allow(ROLES + "*") + allow(ROLES + "Shop/*", "deny")).refuses(403, "permission denied", ROLES + "shop/secret-id")
@@ -39,6 +39,21 @@ def check_the_old_gateway_refuses_only_what_it_would_overlook(api):
     old.put("auth/token/tidy")
     api.put(LOGIN, **api.get(ROLES + "0/role-id"), secret_id="chosen")
     assert old.call("LIST", ROLES) == api.call("LIST", ROLES)
+
+
+def check_requests_keep_their_status(api):
+    old.put("transit/keys/kept")
+    for path, fields, status in (
+            (ROLES + "kept", {"ttl": 60}, 204), (ROLES + "kept", {"token_ttl": None}, 204), (ROLES + "kept", {"token_max_ttl": "365d"}, 204),
+            (ROLES + "kept", {"ttl": 60, "policies": "missing"}, 200),
+            (ROLES + "empty", {"token_num_uses": False, "token_bound_cidrs": {}, "local_secret_ids": []}, 204),
+            (ROLES + "empty", {"token_policies": False}, 400), (ROLES + "empty", {"token_num_uses": "many"}, 400),
+            ("transit/keys/kept", {"key_size": "large"}, 200), ("transit/keys/mac", {"type": "hmac", "key_size": "large"}, 400),
+            ("transit/encrypt/kept", {"plaintext": "", "auto_rotate_period": "often"}, 200),
+            ("transit/encrypt/absent", {"plaintext": "", "auto_rotate_period": "often"}, 400)):
+        assert [at.send("PUT", path, fields)[0] for at in (old, api)] == [status] * 2, (path, fields)
+    accessor = old.put("auth/token/create", policies=["default"])["accessor"]
+    assert [at.put("auth/token/renew-accessor", accessor=accessor)["client_token"] for at in (old, api)] == ["", ""]
 
 
 run(globals())
