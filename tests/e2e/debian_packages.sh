@@ -65,8 +65,10 @@ for name in server dependency; do
 done
 t "the script of a package that was there is not hindered" is "$(calls_for present)" "deb-systemd-helper enable present.service;\
 update-rc.d present defaults;invoke-rc.d present start;deb-systemd-invoke restart present.service;systemctl enable --now present"
-t "a network server is masked only while apt runs" is "$(sed -n '1p;$p' "$DIR/calls" | cut -d' ' -f2,3,5 | xargs)" \
-    "mask --runtime ringkeep-test-server.service unmask --runtime ringkeep-test-server.service"
+masking=--quiet # a runtime mask would make package scripts believe that systemd runs
+[ ! -d /run/systemd/system ] || masking+=" --runtime"
+t "a network server is masked only while apt runs" is "$(sed -n '1p;$p' "$DIR/calls" | cut -d' ' -f2- | xargs)" \
+    "mask $masking ringkeep-test-server.service unmask $masking ringkeep-test-server.service"
 packages_of() { (cd "$here" && ANALYZERS=no tests/run/needs.py --packages "$@" | awk 'NR == FNR { needed[$1]; next } $1 in needed { print $2 }' - deploy/packages.txt); }
 t "make check installs no server and no analyzer" prints_no 'ssh|syslog|snmp|prometheus|tidy|cppcheck' packages_of lint smoke gateway_acl
 t "a test of SSH accounts gets the SSH server" refused_text 0 openssh-server packages_of ssh_accounts
