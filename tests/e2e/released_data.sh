@@ -161,7 +161,7 @@ last_log() { awk 'END { print $2 }' "$here/tests/vectors/$1/logs.sha256"; }
 restore_named_key() {
     as_user key config demo files --deletion allow && as_user key destroy demo files &&
         admin m1 backup restore "$made/all.rkbackup" "${shares[@]}" --so-pin-file "$(pin so-m1)" "${co[@]}" \
-            --pin-file "$(pin demo)" --keyring demo --key files --key orders && use_named_key && use_kmip
+            --pin-file "$(pin demo)" --keyring demo --key files --key orders && use_named_key && kmip_object revoked
 }
 since_55745ca() {
     t "$1: its recorded Raft logs are unchanged" same_logs "$1"
@@ -171,7 +171,7 @@ since_55745ca() {
     t "$1: a gateway serves its keyring" start_gateway
     t "$1: its gateway tokens and AppRole keep their permissions" use_tokens
     t "$1: its KMIP key is found, decrypts and is destroyed" use_kmip
-    t "$1: its backup restores the named key and the KMIP key" restore_named_key
+    t "$1: its backup restores the named key and the KMIP key, which stays revoked" restore_named_key
     gateway_stop gateway
     t "$1: its blob is inserted, and the key signs" use_blob
     t "$1: its partition archive restores a key that signs" use_archive
