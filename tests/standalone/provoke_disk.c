@@ -443,7 +443,8 @@ static bool is_installed(struct raft_net *n, void *arg)
     return tail_file[0] != '\0' && n->nodes[old].replica->raft.snapshot.put.data == NULL;
 }
 
-/* Simulates a crash after the snapshot is written, but before the old segment is removed. */
+/* Simulates a crash after the snapshot is written, but before the old segment is removed. If that
+ * segment loads, the start replays it, and the index check of the applier ends the process. */
 static enum end b6_old_tail(void)
 {
     char aside[300];
@@ -565,7 +566,7 @@ static const struct fault faults[] = {
       "b5_without_the_workaround_a_flipped_byte_loses_acknowledged_entries", WORKAROUND_LOG_END,
       LOST, REFUSED, b5_lost_end },
     { "b6_an_old_tail_behind_a_snapshot_does_not_start",
-      "b6_without_the_workaround_an_old_tail_loads_at_wrong_indexes", WORKAROUND_INDEX_LOAD, LOST,
+      "b6_without_the_workaround_an_old_tail_loads_at_wrong_indexes", WORKAROUND_INDEX_LOAD, FATAL,
       REFUSED, b6_old_tail },
     { "b7_a_failed_write_ends_the_process",
       "b7_without_the_workaround_a_leader_hangs_after_a_failed_write", WORKAROUND_APPEND_ERROR,
