@@ -185,6 +185,10 @@ static void report_step(struct restore_report *r, const struct copy_step *s)
         report_problem(r, s);
     } else if (s->report == COPY_EQUAL) {
         restore_report_add(r, "key '%s' equals the backup's, and keeps its own object ids", name);
+    } else if (s->report == COPY_READS_DIFFERENTLY) {
+        restore_report_add(
+            r, "key '%s' still %s the transit fields that Vault ignores, unlike the backup's", name,
+            s->number == 1 ? "ignores" : "honors");
     } else if (s->report == COPY_MINIMUM_KEPT) {
         restore_report_add(
             r, "key '%s' keeps its minimum decryption version %u: lower it to use older versions",

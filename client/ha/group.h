@@ -68,6 +68,8 @@ struct ha_group {
     const struct ha_definition *definition;
     unsigned count, all;
     struct ha_member member[RINGKEEP_HA_MEMBERS];
+    /* Optional. Receives what a synchronization notes about a key that it did not refuse. */
+    void (*on_warning)(void *report_arg, const char *member, const char *text);
     _Atomic unsigned role, turn;
     _Atomic uint64_t check_at_ms, sync_at_ms;
     /* From the last comparison: */

@@ -192,6 +192,7 @@ static enum err copy_once(const struct access *a, const struct ha_member *m)
 {
     BUF_SCOPED own = { 0 };
     BUF_SCOPED value = { 0 };
+    BUF_SCOPED result = { 0 };
     struct ringkeep_record target = a->record, source = a->record;
     TRY(ha_record_read(m, &target, RINGKEEP_LINEARIZABLE, &own));
     TRY(ha_record_read(a->primary, &source, RINGKEEP_LINEARIZABLE, &value));
@@ -205,7 +206,8 @@ static enum err copy_once(const struct access *a, const struct ha_member *m)
         }
         return ERR_OK;
     }
-    return (enum err)ringkeep_record_put(m->client, m->id, &target, value.data, value.size);
+    TRY(copy_overwrite_value(a->kind, buf_bytes(&value), buf_bytes(&own), &result));
+    return (enum err)ringkeep_record_put(m->client, m->id, &target, result.data, result.size);
 }
 
 static enum err put(struct access *a)

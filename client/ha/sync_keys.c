@@ -72,7 +72,8 @@ struct key_copy {
     struct ha_sync *sync;
     struct ha_member *target;
     const char *name;
-    bool joined; /* two members have equal keys with different object ids */
+    bool joined;     /* two members have equal keys with different object ids */
+    unsigned warned; /* the members whose copy of this key has had its warning */
     enum err error;
 };
 
@@ -83,6 +84,16 @@ static void on_problem(void *arg, const char *text)
     if (x->error == ERR_OK) {
         x->error = ha_refuse_key(x->sync, x->target, x->name, ERR_REFUSED);
     }
+}
+
+static void on_warning(void *arg, const char *text)
+{
+    struct key_copy *x = arg;
+    const struct ha_group *g = x->sync->group;
+    if (g->on_warning != NULL && (x->warned & x->target->bit) == 0) {
+        g->on_warning(x->sync->report->arg, x->target->name, text);
+    }
+    x->warned |= x->target->bit;
 }
 
 static bool has_tombstone(void *arg, const uint8_t id[ID_SIZE])
@@ -100,6 +111,7 @@ static enum err copy_key(struct key_copy *x, const struct ha_member *source)
                                .to = { x->target->client, x->target->id },
                                .operation = STORED_SYNCHRONIZE,
                                .report = on_problem,
+                               .warn = on_warning,
                                .excludes = has_tombstone,
                                .arg = x };
     TRY(named_gather_key(&copy.from, x->name, 0, &v));
@@ -151,6 +163,7 @@ static bool on_name(void *arg, const struct ringkeep_record *record)
     struct key_copy *x = arg;
     x->name = record->name;
     x->joined = false;
+    x->warned = 0;
     x->error = exchange_key(x);
     if (x->error == ERR_OK && x->joined) {
         x->error = exchange_key(x);

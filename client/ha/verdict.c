@@ -195,6 +195,9 @@ static void judge_settings(struct ha_group *g,
             if (copy_order_of(r->kind, copy_of(x, other->bit), own) == COPY_NEWER) {
                 set_outdated(r, m->bit, HA_DIFFERS);
             }
+            if (copy_reads_differently(&k[ha_index(m)], &k[ha_index(other)])) {
+                r->flags |= HA_DIFFERS; /* neither is behind, but every synchronization warns */
+            }
         }
     }
     /* If all are outdated, the group uses the member with the newest version. */

@@ -12,6 +12,7 @@ struct named_copy {
     enum stored_operation operation;
     bool lists_target; /* list the target once instead of looking up each item */
     /* Optional callbacks. */
+    void (*warn)(void *arg, const char *text);   /* in place of `report`, if the copy is complete */
     void (*report)(void *arg, const char *text); /* a conflict, or something that was left out */
     bool (*excludes)(void *arg, const uint8_t id[ID_SIZE]);
     ringkeep_object_cb stored;

@@ -17,7 +17,9 @@ void named_report(struct named_copy *x, bool problem, const char *format, ...)
     if (problem) {
         x->problems++;
     }
-    if (x->report != NULL) {
+    if (!problem && x->warn != NULL) {
+        x->warn(x->arg, text);
+    } else if (x->report != NULL) {
         x->report(x->arg, text);
     }
 }
@@ -105,6 +107,14 @@ void named_report_step(struct named_copy *x, const struct copy_step *s)
                      "its object id %s, or relabel one of them",
                      s->problem ? "conflict: " : "", s->item->name,
                      hex_from(bytes_of(s->item->id, ID_SIZE), id));
+    } else if (s->report == COPY_READS_DIFFERENTLY) {
+        named_report(x, s->problem,
+                     "key '%s' still %s the transit fields that Vault ignores, unlike its copy in "
+                     "the other keyring; "
+                     "HMACs and signatures that are requested with such a field differ between the "
+                     "two, so correct "
+                     "the requests that the gateway warns of before an application uses both",
+                     s->item->name, s->number == 1 ? "ignores" : "honors");
     } else if (s->report == COPY_SEEDED) {
         named_report(x, s->problem,
                      "the empty target received %u of the gateway's access records; it does not "

@@ -55,6 +55,7 @@ enum copy_report {
     /* Things that arrive. */
     COPY_CONFLICT,
     COPY_EQUAL,
+    COPY_READS_DIFFERENTLY, /* only one side has KEY_FROM_VAULT: the target if `number` is 1 */
     COPY_LABEL_SHARED,
     COPY_LABEL_HIDDEN,   /* a named key has the label */
     COPY_SEEDED,         /* `number` access records */
@@ -139,5 +140,13 @@ enum copy_order {
 enum copy_order copy_order_of(enum stored_kind kind, struct bytes incoming, struct bytes own);
 /* Whether overwriting the record, without a merge, would lose a key, a version or a revocation. */
 bool copy_overwrite_loses(enum stored_kind kind, struct bytes incoming, struct bytes own);
+/* Appends to *out the value that overwrites `own`: the incoming one, with what no copy changes. */
+enum err copy_overwrite_value(enum stored_kind kind,
+                              struct bytes incoming,
+                              struct bytes own,
+                              struct buf *out) MUST_USE;
+/* Whether some transit requests give different results with these two copies of one key. Each copy
+ * keeps its behavior, because applications have stored those results. */
+bool copy_reads_differently(const struct key_state *a, const struct key_state *b);
 
 #endif

@@ -283,11 +283,7 @@ static void keep_both(const struct named *k, const struct inventory_item *differ
 static bool may_be_equal(const struct named *k, const struct key_state *own)
 {
     const struct key_state *other = &k->stored;
-    unsigned may_differ = KEY_DELETION_ALLOWED;
-    /* The target keeps its own mark. In a group, an HMAC would then depend on who answers. */
-    if (k->operation != STORED_SYNCHRONIZE) {
-        may_differ |= KEY_FROM_VAULT;
-    }
+    const unsigned may_differ = KEY_DELETION_ALLOWED | KEY_FROM_VAULT;
     return key_state_is_usable(own) && key_state_is_usable(other) &&
            ((own->flags ^ other->flags) & ~may_differ) == 0 && own->key_type == other->key_type &&
            own->key_size == other->key_size && strcmp(own->type, other->type) == 0 &&
@@ -369,9 +365,17 @@ static void take_ids(const struct named *k, const struct key_state *own)
     }
 }
 
+static void note_behavior(const struct named *k, const struct key_state *own)
+{
+    if (copy_reads_differently(own, &k->stored)) {
+        planner_note(k->p, COPY_READS_DIFFERENTLY, k->head, (own->flags & KEY_FROM_VAULT) != 0);
+    }
+}
+
 static void join(const struct named *k, const struct key_state *own)
 {
     k->p->joins = true;
+    note_behavior(k, own);
     if (k->restores) {
         planner_note(k->p, COPY_EQUAL, k->head, 0);
         planner_omit_key(k->head);
@@ -441,6 +445,7 @@ static void plan_merged(const struct named *k, struct bytes value)
         return;
     }
     k->p->objects++;
+    note_behavior(k, &result);
     planner_add_record(k->p, (struct copy_step){ .item = k->head, .own = k->own }, value);
     if (!k->restores) {
         omit_outside(k->head, result.min_available, k->last);

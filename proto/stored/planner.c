@@ -372,3 +372,23 @@ bool copy_overwrite_loses(enum stored_kind kind, struct bytes incoming, struct b
            key_state_decode(incoming, &b) == ERR_OK && key_state_is_usable(&a) &&
            (!id_equal(a.instance, b.instance) || a.latest > b.latest);
 }
+
+bool copy_reads_differently(const struct key_state *a, const struct key_state *b)
+{
+    return ((a->flags ^ b->flags) & KEY_FROM_VAULT) != 0;
+}
+
+enum err copy_overwrite_value(enum stored_kind kind,
+                              struct bytes incoming,
+                              struct bytes own,
+                              struct buf *out)
+{
+    struct key_state kept, result;
+    if (kind == STORED_KEY_STATE && key_state_decode(own, &kept) == ERR_OK &&
+        key_state_decode(incoming, &result) == ERR_OK && id_equal(kept.instance, result.instance) &&
+        copy_reads_differently(&kept, &result)) {
+        result.flags ^= KEY_FROM_VAULT;
+        return key_state_encode(&result, out);
+    }
+    return buf_append(out, incoming, LIMIT_BLOB);
+}

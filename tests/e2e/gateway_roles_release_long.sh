@@ -32,11 +32,17 @@ import_twice() (
 hmac_length() { vault_api "$1/hmac/orders" '{"input": "aGk=", "hash_algorithm": "sha2-512"}' | jq '.data.hmac | length'; }
 keep_their_hashes() { gateway_stop gateway && gateway_start gateway && is "$(hmac_length earlier) $(hmac_length later)" "97 53"; }
 clone() { as_user key clone "$1" orders --to "$2" --target-pin-file "$(pin demo)"; }
-join_both() { as_user hagroup create both earlier later; as_user hagroup synchronize both; }
+warns() { refused_text 0 "$1key 'orders' still $2 the transit fields" "${@:3}"; } # PREFIX VERB COMMAND...
 t "both releases import one key" import_twice
 t "a repeated import is refused" refused_text 6 exists import earlier
-t "the earlier key clones as equal" clone earlier later
-t "the later key clones as equal" clone later earlier
-t "a group does not mix the two behaviors" refused_text 8 conflict join_both
+t "the earlier key clones as equal" warns '' ignores clone earlier later
+t "the later key clones as equal" warns '' honors clone later earlier
+t "a group joins the two keys" warns 'warning: at earlier.*' honors as_user hagroup create both earlier later
 t "each key keeps its hash" keep_their_hashes
+t "the group rotates the key" as_user key rotate both orders
+t "one keyring rotates it alone" as_user key rotate later orders
+t "the group is synchronized" as_user hagroup synchronize both
+t "every synchronization warns" warns 'warning: at later.*' ignores as_user hagroup synchronize both
+t "the group's keyrings agree" as_user hagroup list both --check
+t "each key still keeps its hash" keep_their_hashes
 e2e_finish

@@ -243,6 +243,15 @@ static void on_refused(void *arg,
     }
 }
 
+static void on_warning(void *arg, const char *member, const char *text)
+{
+    const struct edit *x = arg;
+    char line[RINGKEEP_NAME_MAX + 2 * LIMIT_ERROR_TEXT];
+    (void)snprintf(line, sizeof line, "%s", text);
+    output_clean(line);
+    (void)fprintf(x->s->err, "ringkeep: warning: at %s, %s\n", member, line);
+}
+
 static bool count_record(void *count, const struct ringkeep_record *record)
 {
     (void)record;
@@ -270,6 +279,7 @@ static enum err synchronize(struct edit *x)
 {
     struct cli *s = x->s;
     struct ringkeep_ha_sync r = { .prune = s->options.prune, .on_refused = on_refused, .arg = x };
+    x->group.on_warning = on_warning;
     TRY(result(x, ha_synchronize(&x->group, &r)));
     s->problem = r.refused > 0 || r.absent > 0;
     HA_EACH (&x->group, m) {

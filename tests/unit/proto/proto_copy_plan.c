@@ -406,6 +406,54 @@ Test(copy_plan, a_group_takes_the_ids_of_the_lower_instance_once_that_has_every_
     cr_expect(w.plan.joins);
 }
 
+static void set_from_vault(struct buf *value)
+{
+    struct buf marked = { 0 };
+    struct key_state k;
+    OK(key_state_decode(buf_bytes(value), &k));
+    k.flags |= KEY_FROM_VAULT;
+    OK(key_state_encode(&k, &marked));
+    buf_drop(value);
+    *value = marked;
+}
+
+static bool is_from_vault(const struct buf *value)
+{
+    struct key_state k;
+    OK(key_state_decode(buf_bytes(value), &k));
+    return (k.flags & KEY_FROM_VAULT) != 0;
+}
+
+static void expect_mark_kept(enum stored_operation op, uint8_t instance, bool marked)
+{
+    WORLD w = { 0 };
+    BUF_SCOPED written = { 0 };
+    NAMED(&w.source, instance, 11, 12);
+    NAMED(&w.target, 2, 11, op == STORED_RESTORE ? 12 : 0);
+    set_from_vault(&last(marked ? &w.target : &w.source)->value);
+    OK(inventory_group(&w.source));
+    OK(inventory_group(&w.target));
+    const struct outcome o = plan_once(&w, op, false);
+    cr_expect(o.problems == 0 && o.report == COPY_READS_DIFFERENTLY);
+    cr_expect_eq(o.merged > 0, op != STORED_RESTORE);
+    COPY_EACH_STEP (&w.plan, s) {
+        cr_expect(s->action != COPY_MERGE || is_from_vault(&s->value) == marked);
+    }
+    OK(copy_overwrite_value(STORED_KEY_STATE, buf_bytes(&last(&w.source)->value),
+                            buf_bytes(&last(&w.target)->value), &written));
+    cr_expect_eq(is_from_vault(&written) == marked, instance == 2);
+}
+
+Test(copy_plan, the_target_keeps_its_vault_mark_with_a_warning)
+{
+    EACH_OPERATION (op) {
+        for (uint8_t instance = 1; instance <= 3; instance++) {
+            expect_mark_kept(op, instance, false);
+            expect_mark_kept(op, instance, true);
+        }
+    }
+}
+
 /* -- KMIP -- */
 
 /* The stage that the plan writes, or NO_STATE. */
