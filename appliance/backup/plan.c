@@ -172,6 +172,16 @@ static void report_problem(struct restore_report *r, const struct copy_step *s)
     }
 }
 
+static void report_revoked(struct restore_report *r,
+                           const struct copy_step *s,
+                           enum kmip_revocation revocation)
+{
+    char id[STORED_NAME_MAX + 1];
+    copy_step_name(s, id);
+    restore_report_add(r, "KMIP object %s was revoked after the backup, and is %s", id,
+                       revocation == REVOKED_COMPROMISED ? "Compromised" : "Deactivated");
+}
+
 static void report_step(struct restore_report *r, const struct copy_step *s)
 {
     const char *name = s->item->name;
@@ -183,6 +193,8 @@ static void report_step(struct restore_report *r, const struct copy_step *s)
                            name, hex_from(bytes_of(s->item->id, ID_SIZE), id));
     } else if (s->problem) {
         report_problem(r, s);
+    } else if (s->report == COPY_STAYS_REVOKED) {
+        report_revoked(r, s, (enum kmip_revocation)s->number);
     } else if (s->report == COPY_EQUAL) {
         restore_report_add(r, "key '%s' equals the backup's, and keeps its own object ids", name);
     } else if (s->report == COPY_READS_DIFFERENTLY) {
@@ -207,14 +219,6 @@ static void report_step(struct restore_report *r, const struct copy_step *s)
     }
 }
 
-static void report_revoked(struct restore_report *r, const struct copy_step *s)
-{
-    char id[STORED_NAME_MAX + 1];
-    copy_step_name(s, id);
-    restore_report_add(r, "KMIP object %s was revoked after the backup, and is %s", id,
-                       s->revocation == REVOKED_COMPROMISED ? "Compromised" : "Deactivated");
-}
-
 void restore_plan_report(const struct restore_plan *p,
                          struct restore_report *problems,
                          struct restore_report *notes)
@@ -224,7 +228,7 @@ void restore_plan_report(const struct restore_plan *p,
         if (s->action == COPY_REPORT) {
             report_step(s->problem ? problems : notes, s);
         } else if (s->revocation != REVOKED_NEVER && !copy_step_is_refused(s)) {
-            report_revoked(notes, s);
+            report_revoked(notes, s, s->revocation);
         } else if (s->item->kind == STORED_KMIP_STATE && s->own == NULL && !s->from_target) {
             has_states = has_states || !copy_step_is_refused(s);
         }

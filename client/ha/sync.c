@@ -4,11 +4,12 @@
 
 #include <stdlib.h>
 
-#include "client/named/destroy.h"
+#include "client/named/revocation.h"
 #include "client/ringkeep_blobs.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 #include "proto/stored/key_state.h"
+#include "proto/stored/kmip_state.h"
 
 /* Returns the bit of the member to copy from: the first up-to-date holder, or else the first. */
 static unsigned source_of(const struct ha_sync *s, const struct ha_difference *r)
@@ -42,6 +43,11 @@ static enum err check_no_version_left(struct ha_sync *s,
     return ERR_OK;
 }
 
+static enum kmip_revocation revocation_of(const struct buf *state)
+{
+    return kmip_revocation_in(kmip_state_attributes(buf_bytes(state)));
+}
+
 /* Replaces or deletes m's outdated record. It compares again first, since a name can be reused. */
 static enum err update_record(struct ha_sync *s, const struct ha_member *m, struct ha_difference r)
 {
@@ -69,6 +75,9 @@ static enum err update_record(struct ha_sync *s, const struct ha_member *m, stru
     REQUIRE(other.revision != 0, ERR_NOTFOUND);
     TRY((enum err)ringkeep_record_put(m->client, m->id, &own, value.data, value.size));
     s->report->changed++;
+    if (r.kind == STORED_KMIP_STATE) { /* its backups may predate the revocation */
+        return named_mark_revocation(&store, r.id, revocation_of(&value));
+    }
     return ERR_OK;
 }
 
@@ -79,38 +88,24 @@ static bool is_own_clone(const struct ha_sync *s, const struct ha_member *m, con
     return r != NULL && (r->flags & HA_DESTROYED) == 0 && (r->at[HA_OBJECT] & m->bit) == 0;
 }
 
-struct tombstone_search {
-    const struct ha_sync *sync;
-    enum err *error;
-};
-
-static bool any_has_tombstone(const void *arg, const uint8_t id[ID_SIZE])
+/* A member may have destroyed a KMIP key without knowing that another had revoked it. The state's
+ * tombstones are then withdrawn, so that the revocation spreads instead. */
+static enum err keep_revocation(struct ha_sync *s, struct ha_difference *r)
 {
-    const struct tombstone_search *x = arg;
-    HA_EACH_OF (x->sync->group, x->sync->present, m) {
-        const enum err e = ha_tombstone_find(x->sync->group, m, id);
-        if (e == ERR_OK) {
-            return true;
-        }
-        if (e != ERR_NOTFOUND) {
-            *x->error = e;
-        }
+    HA_COPIES_SCOPED copies = { 0 };
+    bool revoked = false;
+    TRY(ha_copies_read(s->group, s->present, r, &copies));
+    HA_EACH_OF (s->group, copies.holders, m) {
+        revoked = revoked || revocation_of(&copies.of[ha_index(m)]) != REVOKED_NEVER;
     }
-    return false;
-}
-
-/* A member that missed a KMIP key's destruction may have missed its revocation too. */
-static enum err mark_revocation(const struct ha_sync *s,
-                                const struct ha_member *m,
-                                const uint8_t state_id[ID_SIZE])
-{
-    const struct record_store store = { m->client, m->id };
-    enum err e = ERR_OK;
-    const struct tombstone_search search = { s, &e };
-    const enum kmip_revocation revocation =
-        kmip_revocation_find(state_id, any_has_tombstone, &search);
-    TRY(e);
-    return named_mark_revocation(&store, state_id, revocation);
+    if (!revoked) {
+        return ERR_OK;
+    }
+    HA_EACH_OF (s->group, s->present & r->at[HA_TOMBSTONE], m) {
+        TRY(ha_tombstone_delete(s->group, m, r->id));
+    }
+    r->at[HA_TOMBSTONE] = 0;
+    return ha_verdict(s->group, s->present, r);
 }
 
 static enum err destroy_copy(struct ha_sync *s,
@@ -121,9 +116,6 @@ static enum err destroy_copy(struct ha_sync *s,
     const struct record_store store = { m->client, m->id };
     struct ringkeep_object o;
     uint64_t destroyed_s = UINT64_MAX;
-    if (r->kind == STORED_KMIP_STATE) {
-        TRY(mark_revocation(s, m, r->id));
-    }
     if (stored_is_record(r->kind)) {
         return update_record(s, m, *r);
     }
@@ -233,12 +225,19 @@ static enum err update_copy(struct ha_sync *s,
     return ERR_REFUSED;
 }
 
+static bool awaits_destruction(const struct ha_difference *r)
+{
+    return (r->flags & (HA_DESTROYED | HA_HANDLED)) == HA_DESTROYED;
+}
+
 static enum err apply_tombstones(struct ha_sync *s, bool key_records)
 {
     for (size_t i = 0; i < ha_row_count(&s->found); i++) {
-        const struct ha_difference *r = &ha_rows(&s->found)[i];
-        const bool pending = (r->flags & (HA_DESTROYED | HA_HANDLED)) == HA_DESTROYED;
-        if (pending && (r->kind == STORED_KEY_STATE) == key_records) {
+        struct ha_difference *r = &ha_rows(&s->found)[i];
+        if (awaits_destruction(r) && r->kind == STORED_KMIP_STATE && !key_records) {
+            TRY(keep_revocation(s, r));
+        }
+        if (awaits_destruction(r) && (r->kind == STORED_KEY_STATE) == key_records) {
             TRY(apply_tombstone(s, r));
         }
     }

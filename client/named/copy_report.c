@@ -115,6 +115,10 @@ void named_report_step(struct named_copy *x, const struct copy_step *s)
                      "two, so correct "
                      "the requests that the gateway warns of before an application uses both",
                      s->item->name, s->number == 1 ? "ignores" : "honors");
+    } else if (s->report == COPY_STAYS_REVOKED) {
+        named_report(x, s->problem, "KMIP object %s was revoked before its destruction, and is %s",
+                     s->item->name,
+                     s->number == REVOKED_COMPROMISED ? "Compromised" : "Deactivated");
     } else if (s->report == COPY_SEEDED) {
         named_report(x, s->problem,
                      "the empty target received %u of the gateway's access records; it does not "

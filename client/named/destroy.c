@@ -6,6 +6,7 @@
 
 #include "client/base/text.h"
 #include "client/link/internal.h"
+#include "client/named/revocation.h"
 #include "proto/stored/kmip_state.h"
 
 static bool is_target(const struct inventory_item *item)
@@ -149,28 +150,6 @@ enum err named_destroy_prepare(const struct record_store *s,
     return client_grant_begin(grant, s->client, s->keyring_id, &intent);
 }
 
-enum err named_mark_revocation(const struct record_store *s,
-                               const uint8_t state_id[ID_SIZE],
-                               enum kmip_revocation revocation)
-{
-    char name[KMIP_REVOCATION_MARKER];
-    struct ringkeep_record marker = { stored_row(STORED_KMIP_STATE)->space, name, 0 };
-    if (revocation == REVOKED_NEVER) {
-        return ERR_OK;
-    }
-    kmip_revocation_marker(state_id, revocation, name);
-    enum err e = (enum err)ringkeep_record_put(s->client, s->keyring_id, &marker, "", 0);
-    if (e != ERR_CONFLICT) { /* a concurrent or interrupted caller may have written it */
-        TRY(e);
-    }
-    marker.revision = 0;
-    e = (enum err)ringkeep_record_delete(s->client, s->keyring_id, &marker);
-    if (e == ERR_NOTFOUND) {
-        return ERR_OK;
-    }
-    return e;
-}
-
 /* If the keyring refuses the marker, the state of a revoked key stays in its place. */
 static enum err destroy_kmip_state(const struct record_store *s,
                                    const struct inventory_item *item,
@@ -182,9 +161,10 @@ static enum err destroy_kmip_state(const struct record_store *s,
     if (e != ERR_BAD_CONTENT) {
         TRY(e);
     }
-    e = named_mark_revocation(s, item->id,
-                              kmip_revocation_in(kmip_state_attributes(buf_bytes(&value))));
-    if (e == ERR_OK) {
+    const enum kmip_revocation revocation =
+        kmip_revocation_in(kmip_state_attributes(buf_bytes(&value)));
+    e = named_mark_revocation(s, item->id, revocation);
+    if (e == ERR_OK && !named_keeps_revocation(s, revocation)) {
         return destroy(arg, item);
     }
     if (err_class_of(e) == ERR_CLASS_CALLER) {

@@ -5,7 +5,6 @@
 
 #include "client/guard.h"
 #include "client/named/gather.h"
-#include "proto/stored/kmip_revocation.h"
 
 /* ERR_PROHIBITED for a part of a named key whose deletion is not allowed. */
 enum err named_check_deletions(const struct record_store *s, const struct inventory *v) MUST_USE;
@@ -16,11 +15,6 @@ enum err named_check_destroyable(struct inventory *v) MUST_USE;
 enum err named_destroy_prepare(const struct record_store *s,
                                struct inventory *v,
                                struct client_grant *grant) MUST_USE;
-
-/* Leaves the tombstone from which a restore learns of a KMIP state's revocation, if it has one. */
-enum err named_mark_revocation(const struct record_store *s,
-                               const uint8_t state_id[ID_SIZE],
-                               enum kmip_revocation revocation) MUST_USE;
 
 /* Destroys one item; never called for a key's readable record. ERR_NOTFOUND counts as success. */
 typedef enum err (*named_destroy_cb)(void *arg, const struct inventory_item *item);

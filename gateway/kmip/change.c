@@ -139,5 +139,5 @@ enum err kmip_destroy(struct kmip_call *c)
     KMIP_OBJECT_SCOPED o = { 0 };
     TRY(load_own(c, &o));
     TRY(kmip_may_destroy(c, &o));
-    return kmip_erase(c, &o);
+    return kmip_destroy_object(c, &o);
 }

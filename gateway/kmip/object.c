@@ -9,8 +9,8 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/parse.h"
-#include "client/named/destroy.h"
 #include "client/named/key.h"
+#include "client/named/revocation.h"
 #include "client/search.h"
 #include "gateway/kmip/state.h"
 #include "proto/key/curve.h"
@@ -617,14 +617,25 @@ bool kmip_mark_revocation(struct kmip_call *c, const struct kmip_object *o)
 
 /* Destroys the object first. Orphaned records are ignored, so failing to delete them is
  * harmless. A revocation is marked again, since it may have arrived with a copy of the key. */
-enum err kmip_erase(struct kmip_call *c, const struct kmip_object *o)
+static enum err erase(struct kmip_call *c, const struct kmip_object *o, bool keeps_state)
 {
     char hex[2 * ID_SIZE + 1];
     const struct ringkeep_record state = { SPACE, hex_from(bytes_of(o->id, ID_SIZE), hex), 0 };
     TRY((enum err)ringkeep_destroy(c->client, c->keyring, o->id));
     kmip_release(c, &o->list);
-    if (kmip_mark_revocation(c, o)) {
+    if (kmip_mark_revocation(c, o) && !keeps_state) {
         (void)ringkeep_record_delete(c->client, c->keyring, &state);
     }
     return ERR_OK;
+}
+
+enum err kmip_erase(struct kmip_call *c, const struct kmip_object *o)
+{
+    return erase(c, o, false);
+}
+
+enum err kmip_destroy_object(struct kmip_call *c, const struct kmip_object *o)
+{
+    const struct record_store store = { c->client, c->keyring };
+    return erase(c, o, named_keeps_revocation(&store, kmip_revocation_in(buf_bytes(&o->list.buf))));
 }

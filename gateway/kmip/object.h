@@ -134,6 +134,9 @@ typedef enum err kmip_edit(struct kmip_call *c, struct kmip_object *o);
 enum err kmip_update(struct kmip_call *c, struct kmip_object *o, kmip_edit *edit) MUST_USE;
 /* Keeps a restore from undoing the object's revocation, if it has one. Logs a failure. */
 bool kmip_mark_revocation(struct kmip_call *c, const struct kmip_object *o);
+/* Destroys an object. Its state stays if an older copy could otherwise undo a revocation. */
+enum err kmip_destroy_object(struct kmip_call *c, const struct kmip_object *o) MUST_USE;
+/* Undoes an object's creation. */
 enum err kmip_erase(struct kmip_call *c, const struct kmip_object *o) MUST_USE;
 
 /* Finds an object by name. Public keys have a separate namespace, so a pair can share a name. */

@@ -5,7 +5,11 @@
  * Whoever revokes an object, or destroys a revoked one, writes a marker and deletes it again. That
  * leaves a tombstone (keyring/store/tombstones.h), which takes no space in the keyring and which a
  * daemon can find without a login. The marker is an empty record in the space `kmip`. Its name is
- * the object id of the KMIP state in hex, followed by `/revoked` or `/compromised`. */
+ * the object id of the KMIP state in hex, followed by `/revoked` or `/compromised`.
+ *
+ * Tombstones exist only with a recovery key, and clients cannot read them. So where a blob, an
+ * archive or a clone can bring the object back, its revoked state also stays in the keyring, and
+ * plan.h merges the incoming state with it as with any other. */
 #ifndef RINGKEEP_PROTO_STORED_KMIP_REVOCATION_H
 #define RINGKEEP_PROTO_STORED_KMIP_REVOCATION_H
 

@@ -56,6 +56,7 @@ enum copy_report {
     COPY_CONFLICT,
     COPY_EQUAL,
     COPY_READS_DIFFERENTLY, /* only one side has KEY_FROM_VAULT: the target if `number` is 1 */
+    COPY_STAYS_REVOKED,     /* the target destroyed the object with the kmip_revocation `number` */
     COPY_LABEL_SHARED,
     COPY_LABEL_HIDDEN,   /* a named key has the label */
     COPY_SEEDED,         /* `number` access records */

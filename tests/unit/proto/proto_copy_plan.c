@@ -546,6 +546,44 @@ Test(copy_plan, a_destroyed_kmip_key_returns_at_its_final_stage)
     }
 }
 
+static void expect_returned(enum stored_operation op, enum stage saved, enum stage kept)
+{
+    WORLD w = { 0 };
+    NAMED(&w.source, 1, 11);
+    add_state(&w.source, id_of(1, 1), saved, "db");
+    add_state(&w.target, id_of(1, 1), kept, "db");
+    EXPECT(&w, op, .stored = 1, .merged = saved > kept ? 2 : 1,
+           .report = saved < kept ? COPY_STAYS_REVOKED : NO_REPORT);
+    cr_expect_eq(stage_written(&w), saved > kept ? saved : NO_STATE);
+    NAMED(&w.target, 2, 21);
+    EXPECT(&w, op, .renamed = 1, .merged = 2, .problems = 1, .report = COPY_CONFLICT);
+    cr_expect_eq(stage_written(&w), MAX(saved, kept));
+}
+
+Test(copy_plan, the_state_that_a_destroyed_key_left_outranks_an_older_copy)
+{
+    EACH_OPERATION (op) {
+        for (enum stage saved = ACTIVE; saved < STAGES; saved++) {
+            expect_returned(op, saved, REVOKED);
+            expect_returned(op, saved, COMPROMISED);
+        }
+    }
+}
+
+Test(copy_plan, only_a_revoked_state_is_copied_without_its_key)
+{
+    EACH_OPERATION (op) {
+        for (enum stage stage = ACTIVE; stage < STAGES; stage++) {
+            WORLD w = { 0 };
+            add_state(&w.source, id_of(1, 1), stage, "db");
+            EXPECT(&w, op, .stored = stage > ACTIVE, .report = NO_REPORT);
+            NAMED(&w.target, 1, 11);
+            add_state(&w.target, id_of(1, 1), ACTIVE, "db");
+            EXPECT(&w, op, .merged = stage > ACTIVE, .report = NO_REPORT);
+        }
+    }
+}
+
 Test(copy_plan, a_key_whose_kmip_state_is_damaged_is_not_restored)
 {
     WORLD w = { 0 };
