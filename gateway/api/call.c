@@ -7,15 +7,13 @@
 #include "base/text.h"
 #include "gateway/api/json_values.h"
 #include "base/log.h"
-#include "gateway/api/remark.h"
 #include "gateway/auth/auth.h"
 #include "gateway/limits.h"
-
-#define ENVELOPE "{\"request_id\":\""
 
 static void restart(struct call *c, unsigned status)
 {
     c->status = status;
+    c->enveloped = false;
     c->out.failed = false;
     buf_clear(&c->out.text);
 }
@@ -50,9 +48,7 @@ void call_warn(struct call *c, const char *format, ...)
     va_start(arguments, format);
     json_auto_t *text = json_vsprintf(format, arguments);
     va_end(arguments);
-    if (c->status == 204) { /* from call_remark */
-        c->status = 0;
-    }
+    c->warns_in_body = true;
     add_warning(c, text);
 }
 
@@ -62,9 +58,6 @@ void call_remark(struct call *c, const char *format, ...)
     va_start(arguments, format);
     json_auto_t *text = json_vsprintf(format, arguments);
     va_end(arguments);
-    if (c->status == 0 && c->warnings == NULL) {
-        c->status = 204;
-    }
     add_warning(c, text);
 }
 
@@ -129,7 +122,8 @@ enum err call_check_fields(struct call *c)
 static void begin_envelope(struct call *c)
 {
     restart(c, 200);
-    writer_text(&c->out, ENVELOPE);
+    c->enveloped = true;
+    writer_text(&c->out, "{\"request_id\":\"");
     writer_text(&c->out, c->id);
     writer_text(&c->out, "\",\"lease_id\":\"\",\"renewable\":false,\"lease_duration\":0,");
 }
@@ -197,8 +191,7 @@ enum err call_wrap_info(struct call *c, json_t *info)
 
 bool call_must_wrap(const struct call *c)
 {
-    return c->wrap_ttl_s != 0 && c->status != 0 &&
-           (c->status == 200 || bytes_start_with(buf_bytes(&c->out.text), ENVELOPE));
+    return c->wrap_ttl_s != 0 && c->status != 0 && (c->status == 200 || c->enveloped);
 }
 
 bool call_collect_name(void *names, const struct ringkeep_record *record)
@@ -311,7 +304,7 @@ void call_finish(struct call *c)
         }
         (void)call_fail(c, 429, "too many responses are waiting to be wrapped: retry shortly");
     }
-    if (c->status == 0 && c->warnings != NULL) {
+    if (c->status == 0 && c->warns_in_body) {
         (void)call_data(c, json_null());
     }
     if (c->out.failed || !http_reserve(c->request, c->out.text.size)) {

@@ -44,7 +44,8 @@ enum route_flag {
     ROUTE_BULK = 16,     /* the body may be large */
     ROUTE_CHANGES = 32,  /* invalidates the cached key, or cached tokens outside a mount */
     ROUTE_PROBE = 64,    /* a health probe: always answered, never logged */
-    ROUTE_SUDO = 128     /* needs the capability `sudo` as well */
+    ROUTE_SUDO = 128,    /* needs the capability `sudo` as well */
+    ROUTE_UNWRAPS = 256  /* the handler accepts a wrapping token in place of a valid token */
 };
 
 struct call;
@@ -89,11 +90,13 @@ struct call {
     json_t *warnings;              /* NULL if there is none */
     struct batch *batch;
     size_t items;
-    bool replaces;   /* a document's write also clears the fields that it omits */
-    bool dry_run;    /* a document or mount is validated, not stored; a document is answered */
-    bool head_only;  /* only decides whether the body may be read */
-    bool repeated;   /* already retried because the cached key was gone */
-    unsigned status; /* HTTP status; 0 becomes 204 */
+    bool replaces;      /* a document's write also clears the fields that it omits */
+    bool dry_run;       /* a document or mount is validated, not stored; a document is answered */
+    bool head_only;     /* only decides whether the body may be read */
+    bool repeated;      /* already retried because the cached key was gone */
+    bool warns_in_body; /* a warning turns a 204 into a 200 */
+    bool enveloped;     /* `out` has results, even if the status is an error */
+    unsigned status;    /* HTTP status; 0 becomes 204 */
     char headers[64];
     struct writer out;
 };
@@ -106,6 +109,9 @@ enum err route_resolve(struct call *c) MUST_USE;
 
 /* Adds a warning to a response that is not written yet. Repetitions are dropped. */
 void call_warn(struct call *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Like call_warn, but a 204 stays, because programs written for 0.5.0 expect that status. The
+ * warning then goes to the log, and a header says so. */
+void call_remark(struct call *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Replaces the response with an error. Returns ERR_REFUSED. */
 enum err call_fail(struct call *c, unsigned status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

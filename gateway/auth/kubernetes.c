@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "gateway/api/remark.h"
 #include "gateway/auth/claims.h"
 #include "gateway/auth/issuer.h"
 

@@ -6,7 +6,6 @@
 #include <ctype.h>
 #include <strings.h>
 
-#include "gateway/api/remark.h"
 #include "gateway/auth/auth.h"
 #include "gateway/auth/lifetime.h"
 #include "gateway/auth/networks.h"

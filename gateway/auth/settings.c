@@ -4,7 +4,6 @@
 
 #include "base/parse.h"
 #include "base/text.h"
-#include "gateway/api/remark.h"
 #include "gateway/auth/auth.h"
 
 bool any_glob_matches(const json_t *patterns, struct bytes text)

@@ -155,7 +155,7 @@ static enum err replace(struct call *c, const struct wrapped *w, struct bytes re
 {
     CREDENTIAL_SCOPED token = { 0 };
     json_auto_t *record = json_copy(w->record);
-    if (c->route->handler == wrapping_unwrap) {
+    if ((c->route->flags & ROUTE_UNWRAPS) != 0) {
         TRY(set_value(record, "path", json_string("sys/wrapping/unwrap")));
         TRY(set_number(record, "ttl", c->wrap_ttl_s));
     } else if (c->wrap_ttl_s != 0 && c->wrap_ttl_s < number_of(record, "ttl")) {

@@ -47,7 +47,7 @@ static const struct route below_sys[] = {
     { "capabilities-accessor", "capabilities", token_capabilities, ACL_UPDATE, 0, BY_ACCESSOR,
       .settings = capabilities_settings },
     { "wrapping/wrap", "response-wrap", wrapping_wrap, ACL_UPDATE, 0, 0, NO_FIELDS },
-    { "wrapping/unwrap", "response-unwrap", wrapping_unwrap, ACL_UPDATE, 0, 0,
+    { "wrapping/unwrap", "response-unwrap", wrapping_unwrap, ACL_UPDATE, ROUTE_UNWRAPS, 0,
       .settings = token_settings },
     { "wrapping/lookup", "response-lookup", wrapping_lookup, ACL_READ | ACL_UPDATE, ROUTE_PUBLIC, 0,
       .settings = token_settings },

@@ -107,16 +107,16 @@ static enum err accept_body(struct call *c)
     return ERR_OK;
 }
 
-/* Only unwrapping goes on without a valid token, since the header may have a wrapping token. */
-static enum err refuse_token(struct call *c)
+/* Decides on a request whose token is missing or invalid. */
+static enum err admit_without_token(struct call *c)
 {
-    if (c->route->handler == wrapping_unwrap && c->token == NULL) {
-        if (c->head_only) {
-            return accept_body(c);
-        }
-        return dispatch(c);
+    if ((c->route->flags & ROUTE_UNWRAPS) == 0) {
+        return call_fail(c, 403, "permission denied: the token is missing, invalid or expired");
     }
-    return call_fail(c, 403, "permission denied: the token is missing, invalid or expired");
+    if (c->head_only) {
+        return accept_body(c);
+    }
+    return dispatch(c);
 }
 
 static void run_constraints(void *arg)
@@ -218,7 +218,10 @@ static void on_token(struct cache_waiter *waiter, enum err e, struct cached *val
         return;
     }
     cached_release(value);
-    finish_if_failed(c, e == ERR_OK || e == ERR_NOTFOUND ? refuse_token(c) : e);
+    if (e == ERR_OK || e == ERR_NOTFOUND) {
+        e = admit_without_token(c);
+    }
+    finish_if_failed(c, e);
 }
 
 /* Returns the request's token, or NULL if it is absent, malformed or repeated with another
@@ -279,7 +282,7 @@ static enum err admit(struct call *c)
         return dispatch(c);
     }
     if (c->token_text == NULL) {
-        return refuse_token(c);
+        return admit_without_token(c);
     }
     credential_hash(c->token_text, c->token_hash, accessor);
     c->waiter.done = on_token;

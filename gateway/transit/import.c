@@ -133,7 +133,7 @@ static enum err read_arrival(struct call *c, struct arrival *a)
 
 static enum err explain(struct call *c, enum err e)
 {
-    c->status = 204; /* as in OpenBao, a warning does not give the response a body */
+    c->warns_in_body = false; /* as in OpenBao, a warning does not give the response a body */
     if (e == ERR_WRAPPED_KEY || e == ERR_TEMPLATE) {
         return call_fail(c, 400,
                          "ciphertext does not unwrap to a key of this type: check the type, "
