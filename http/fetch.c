@@ -4,8 +4,10 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/child.h"
@@ -99,9 +101,43 @@ static bool open_anonymous(struct bytes content, int *fd)
     return *fd >= 0 && file_write(*fd, content) == ERR_OK && lseek(*fd, 0, SEEK_SET) == 0;
 }
 
-static bool open_cas(const struct fetch *f, int *fd)
+/* curl takes one file of CAs, so the system's and the given ones are joined. Requests share that
+ * file until either changes. Each curl opens it by CA_PATH, and so has its own offset. */
+static struct {
+    pthread_mutex_t lock;
+    int fd;
+    struct stat bundle;
+    struct buf given;
+} joined = { .lock = PTHREAD_MUTEX_INITIALIZER, .fd = -1 };
+
+static bool is_unchanged(const struct stat *a, const struct stat *b)
+{
+    return a->st_dev == b->st_dev && a->st_ino == b->st_ino && a->st_size == b->st_size &&
+           a->st_ctim.tv_sec == b->st_ctim.tv_sec && a->st_ctim.tv_nsec == b->st_ctim.tv_nsec;
+}
+
+static enum err update_joined(int bundle, struct bytes given)
 {
     BUF_SCOPED all = { 0 };
+    struct stat now;
+    REQUIRE(fstat(bundle, &now) == 0, ERR_IO);
+    if (is_unchanged(&now, &joined.bundle) && bytes_equal(given, buf_bytes(&joined.given))) {
+        return ERR_OK;
+    }
+    TRY(buf_read(&all, bundle, LIMIT_FETCH_BODY));
+    TRY(buf_append(&all, bytes_of_text("\n"), LIMIT_FETCH_BODY));
+    TRY(buf_append(&all, given, LIMIT_FETCH_BODY));
+    buf_clear(&joined.given); /* so that nothing matches after a failure */
+    if (joined.fd >= 0) {
+        (void)close(joined.fd);
+    }
+    REQUIRE(open_anonymous(buf_bytes(&all), &joined.fd), ERR_IO);
+    joined.bundle = now;
+    return buf_append(&joined.given, given, LIMIT_FETCH_BODY);
+}
+
+static bool open_cas(const struct fetch *f, int *fd)
+{
     FD_SCOPED bundle = -1;
     if (f->with_system_cas && f->ca_pem[0] != '\0') {
         bundle = open(SYSTEM_CAS, O_RDONLY | O_CLOEXEC);
@@ -109,13 +145,14 @@ static bool open_cas(const struct fetch *f, int *fd)
     if (bundle < 0) {
         return open_anonymous(bytes_of_text(f->ca_pem), fd);
     }
-    if (buf_read(&all, bundle, LIMIT_FETCH_BODY) != ERR_OK ||
-        buf_append(&all, bytes_of_text("\n"), LIMIT_FETCH_BODY) != ERR_OK ||
-        buf_append(&all, bytes_of_text(f->ca_pem), LIMIT_FETCH_BODY) != ERR_OK) {
+    (void)pthread_mutex_lock(&joined.lock);
+    if (update_joined(bundle, bytes_of_text(f->ca_pem)) == ERR_OK) {
+        *fd = fcntl(joined.fd, F_DUPFD_CLOEXEC, 0);
+    } else {
         errno = EIO;
-        return false;
     }
-    return open_anonymous(buf_bytes(&all), fd);
+    (void)pthread_mutex_unlock(&joined.lock);
+    return *fd >= 0;
 }
 
 /* Returns 0 or an errno value. */

@@ -20,7 +20,7 @@ for name in public cluster stranger; do
         -addext subjectAltName=IP:127.0.0.1 -keyout "$DIR/$name/tls.key" -out "$DIR/$name/tls.crt"
     cp "$DIR/$name"/{tls,ca}.crt
 done
-cp "$DIR/public/ca.crt" /etc/ssl/certs/ca-certificates.crt
+cp "$DIR/public/ca.crt" /etc/ssl/certs/ca-certificates.crt && ln -s "$_" "$DIR/system.crt"
 mkdir -p /var/run/secrets/kubernetes.io/serviceaccount && ln -s "$_" "$DIR/pod"
 PYTHONPATH=$here/tests/lib checks pod_trust.py
 e2e_finish

@@ -25,6 +25,11 @@ def check_only_the_charts_ca_adds_to_the_systems(api):
     assert trusted() == ["public", "cluster"]
     assert trusted(kubernetes_ca_cert=ca) == ["cluster"]
     assert trusted(disable_local_ca_jwt=True) == ["public"]
+    (DIR / "system.crt").write_text((DIR / "stranger/ca.crt").read_text())
+    assert trusted() == ["cluster", "stranger"]
+    (DIR / "pod/ca.crt").write_text((DIR / "public/ca.crt").read_text())
+    assert trusted() == ["public", "stranger"]
+    (DIR / "pod/ca.crt").write_text(ca)
     (DIR / "pod/token").write_text("own")
     assert trusted() == ["cluster"]
 
