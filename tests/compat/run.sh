@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `make compat-test [ONLY=a,b]`: runs the last release's end-to-end scripts, and with them its tutorials, unchanged
+# `make compat-test [ONLY=a,b]`: runs the last release's end-to-end scripts, and with them its tutorials,
 # against this build's programs. The helper programs that they use are the release's own, like its users' applications.
-# private.txt lists the scripts that are left out, and differences.txt the checks that may fail. Logs are in
+# private.txt lists the scripts that are left out, and differences.txt the checks and assertions that differ. Logs are in
 # build/compat/results.
 # shellcheck source=deploy/lib.sh
 . "$(dirname "$0")/../../deploy/lib.sh"
@@ -26,6 +26,7 @@ rm -rf build/compat
 mkdir -p "$out" "$release/build/dev/tests"
 tar -C "$sources" --exclude=./build -cf - . | tar -C "$release" -xf -
 cp VERSION "$release"
+tests/compat/tables.py amend "$release"
 # Links would not do, because ssh-agent and `ringkeep setup` resolve them, and the scripts compare the paths.
 for program in "$today"/{ringkeep*,libringkeep*,development}; do
     [[ $program == */ringkeep-@(bench*|sim|hsm-hooks) ]] || cp -a "$program" "$release/build/dev"

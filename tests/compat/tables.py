@@ -4,6 +4,7 @@
 
 tables.py select SOURCES ONLY        prints the release's scripts that use only public interfaces
 tables.py helpers SOURCES NAME...    prints the make targets of the release's helper programs that these use
+tables.py amend COPY                 replaces the listed assertions in a copy of the release's sources
 tables.py judge NAME EXIT_CODE LOG   rewrites a script's log, so that exactly the listed differences pass
 """
 import fnmatch
@@ -18,6 +19,7 @@ sys.path.insert(0, str(HERE.parent / "run"))
 import needs  # noqa: E402
 
 DIFFERENCES = pathlib.Path(os.environ.get("DIFFERENCES", HERE / "differences.txt"))
+REPLACEMENT = re.compile(r"(\S+): (.+) => (.+)")
 
 
 def rows(table: pathlib.Path, columns: int) -> list[list[str]]:
@@ -53,9 +55,22 @@ def helpers(sources: str, names: list[str]) -> None:
         print(f"build/dev/{target}")
 
 
+def amend(copy: str) -> None:
+    for _, check, _ in rows(DIFFERENCES, 3):
+        if found := REPLACEMENT.fullmatch(check):
+            name, released, today = (part.replace(r"\n", "\n") for part in found.groups())
+            file = pathlib.Path(copy, name)
+            text = file.read_text() if file.is_file() else ""
+            if text.count(released) != 1:
+                sys.exit(f"error: {DIFFERENCES}: the release's {name} must contain '{released}' exactly once")
+            file.write_text(text.replace(released, today))
+
+
 def judge(name: str, code: int, log: pathlib.Path) -> None:
     listed = {check: reason for script, check, reason in rows(DIFFERENCES, 3) if script == name}
     lines = log.read_text(errors="replace").splitlines()
+    for found in filter(None, map(REPLACEMENT.fullmatch, list(listed))):
+        lines.append(f"# difference: {name}: an assertion in {found[1]}: {listed.pop(found[0])}")
     if code != 0 and (code != 1 or not any(line.startswith("not ok ") for line in lines)):
         lines.append(f"not ok the script exits with {code}")
     seen = set()
@@ -75,6 +90,8 @@ if __name__ == "__main__":
             select(sources, only)
         case ["helpers", sources, *names]:
             helpers(sources, names)
+        case ["amend", copy]:
+            amend(copy)
         case ["judge", name, code, log]:
             judge(name, int(code), pathlib.Path(log))
         case _:

@@ -17,6 +17,12 @@ t "an unlisted difference fails" is "$(failures old 1 'not ok signs' 'not ok m2 
 t "a difference is listed for one script only" is "$(failures other 1 'not ok m2 reads the key')" 'm2 reads the key'
 t "a vanished difference fails" refused_text 0 'has vanished' failures old 0 'ok m2 reads the key'
 t "a listed difference does not excuse a timeout" is "$(failures old 124 'not ok m2 reads the key')" 'the script exits with 124'
+echo 'old | checks: wraps 400 => wraps 200 | wrapping was refused' >"$DIFFERENCES"
+amended() { echo "$1" >"$DIR/checks" && tests/compat/tables.py amend "$DIR" && cat "$DIR/checks"; }
+t "only the listed assertion is replaced" is "$(amended 'wraps 400; exports 400')" 'wraps 200; exports 400'
+t "a missing assertion is refused" refused_text 1 'exactly once' amended 'exports 400'
+t "an ambiguous assertion is refused" refused_text 1 'exactly once' amended 'wraps 400; rewraps 400'
+t "a replaced assertion excuses no check" is "$(failures old 1 'not ok wraps')" wraps
 echo 'old | signs' >"$DIFFERENCES"
 t "a difference without a reason is refused" refused_text 1 'the last is the reason' failures old 1 'not ok signs'
 
