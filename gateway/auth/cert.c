@@ -25,9 +25,6 @@ struct matching {
 enum err cert_check(struct call *c, json_t *role)
 {
     const char *pem = text_of(role, "certificate");
-    if (!is_set(role, "display_name")) {
-        TRY(set_value(role, "display_name", json_string(text_of(role, "name"))));
-    }
     if (public_has_certificate(bytes_of_text(pem)) && strstr(pem, "PRIVATE KEY") == NULL) {
         return ERR_OK;
     }

@@ -32,8 +32,6 @@ enum err jwt_check_config(struct call *c, json_t *config)
                              text_at(algorithms, i));
         }
     }
-    TRY(set_value(config, "namespace_in_state",
-                  json_boolean(json_object_get(config, "namespace_in_state") != json_false())));
     TRY(issuer_check_ca(c, config, "jwks_ca_pem"));
     TRY(issuer_check_ca(c, config, "oidc_discovery_ca_pem"));
     if (keys.count > 0) {

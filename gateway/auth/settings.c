@@ -69,22 +69,15 @@ static bool is_among(const char *word, const char *choices)
            strstr(choices, framed) != NULL;
 }
 
-static json_t *trimmed_list(const json_t *given)
+static json_t *list_from(json_t *value)
 {
-    json_auto_t *list = json_array();
-    for (size_t i = 0; i < json_array_size(given); i++) {
-        if (json_array_append_new(list, trimmed(bytes_of_text(text_at(given, i)))) != 0 ||
-            text_at(list, i)[0] == '\0') {
+    for (size_t i = 0; i < json_array_size(value); i++) {
+        if (text_at(value, i)[0] == '\0') {
             return NULL;
         }
     }
-    return json_incref(list);
-}
-
-static json_t *list_from(json_t *value)
-{
     if (json_is_array(value)) {
-        return trimmed_list(value);
+        return json_copy(value);
     }
     if (!json_is_string(value)) {
         return NULL;
@@ -179,6 +172,19 @@ static bool takes_any_empty(const struct setting *s)
                              "config|name|role|");
 }
 
+/* OpenBao trims an array's elements. Doing so would make a role that was written for 0.5.0 match
+ * other names, or grant other policies. Space around PEM has no effect. */
+static void remark_on_space(struct call *c, const char *name, const json_t *list)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const struct bytes given = bytes_of_text(text_at(list, i)), bare = without_space(given);
+        if (bare.size != given.size && !bytes_start_with(bare, "-----BEGIN")) {
+            call_remark(c, "an element of %s keeps the white space around it, unlike in OpenBao",
+                        name);
+        }
+    }
+}
+
 static enum err apply(
     struct call *c, const struct setting *s, const char *name, const json_t *given, json_t *out)
 {
@@ -230,6 +236,7 @@ static enum err apply(
         return call_fail(c, 400, "%s must be %s%s", name, expected[s->kind],
                          s->kind == SETTING_CHOICE ? s->other : "");
     }
+    remark_on_space(c, name, converted);
     return set_value(out, s->name, json_incref(converted));
 }
 

@@ -260,7 +260,7 @@ def check_jwt(api):
 def check_kubernetes(api):
     api.refuses(400, "pem_keys", "auth/kubernetes/config", issuer="issuer")
     assert "never contacted" in api.send("PUT", "auth/kubernetes/config", {"kubernetes_host": FIRST, "pem_keys": RSA_PEM})[1]["warnings"][0]
-    admin.auth.kubernetes.create_role("pods", ["web-*"], [" shop "], policies=["app"])
+    admin.auth.kubernetes.create_role("pods", ["web-*"], ["shop"], policies=["app"])
     good = {"sub": "system:serviceaccount:shop:web-1", "aud": "issuer"}
     only_encrypts(hvac_client("").auth.kubernetes.login("pods", jwt(**good))["auth"])
     for bad in ({"sub": "system:serviceaccount:other:web-1"}, {"sub": "system:serviceaccount:shop:db"}, {"sub": "x"}, {"aud": "x"}):

@@ -136,6 +136,7 @@ def check_roles_log_in(api):
     login = api.put("auth/approle/login", role_id="shop-id", secret_id=api.put(SHOP + "/secret-id")["secret_id"])
     assert login["lease_duration"] == 32 * 86400 and api.get("sys/auth/teams/ci/tune")["max_lease_ttl"] == 7200
     assert Api(login["client_token"]).put("transit/decrypt/aes256", ciphertext=KEYS["aes256"]["versions"][0]["ciphertext"])["plaintext"] == DATA
+    assert api.get("auth/cert/certs/web")["display_name"] == "web" and api.get("auth/teams/ci/config")["namespace_in_state"]
     assert api.get("auth/teams/ci/role/build")["bound_subject"] == "build" and api.send("GET", "sys/policies/acl/files")[0] == 404
 
 
