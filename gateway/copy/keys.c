@@ -235,7 +235,9 @@ static void print_notes(const struct copy *x, const struct key_copy *k)
               (flag_of(k->shown, "supports_signing") || flag_of(k->shown, "convergent_encryption")),
           "encryption with associated_data is refused here" },
         { k->own != NULL && !named_has(k->own, KEY_FROM_VAULT),
-          "release 0.5.0 imported it, so it honors hash fields that Vault ignores" },
+          "release 0.5.0 imported it, so it honors hash and padding fields that OpenBao ignores" },
+        { k->own == NULL && strstr(p->type, "rsa") != NULL,
+          "only decrypt accepts the padding scheme pkcs1v15 here" },
         { k->own == NULL && flag_of(k->shown, "imported_key") &&
               flag_of(k->shown, "supports_signing"),
           "the copy needs its private key, and Vault does not show whether it has that" },

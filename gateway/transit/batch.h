@@ -21,7 +21,8 @@ struct item {
     struct buf context, associated, signature;
     uint32_t wanted_version, given_version; /* to encrypt or sign with; from the input's prefix */
     bool is_hmac, decrypted, valid;
-    bool pkcs1;                /* the ciphertext has PKCS#1 v1.5 padding */
+    bool pkcs1;                /* the request names PKCS#1 v1.5 padding */
+    bool not_oaep;             /* the ciphertext has failed to decrypt as OAEP */
     uint8_t nonce[NONCE_SIZE]; /* of a convergent encryption */
     uint8_t public_key[32];    /* of a derived Ed25519 key */
     enum err error;

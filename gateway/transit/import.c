@@ -166,7 +166,8 @@ enum err transit_import(struct call *c)
     const enum err e = named_import(&store, c->argument[0], &a.import, NULL);
     if (e == ERR_OK && a.import.params.derived) {
         call_warn(c, "the key derives with HKDF, like one that Vault generated; a key that was "
-                     "imported into Vault uses the counter KDF, and must move with its backup");
+                     "imported into Vault uses the counter KDF, and its data does not decrypt: "
+                     "move it with vault-copy or 'ringkeep key import'");
     }
     return explain(c, e);
 }

@@ -47,6 +47,14 @@ enum err batch_check_key(struct batch *b)
 
 /* -- encryption ------------------------------------------------------------------------- */
 
+/* Asked for PKCS#1 v1.5, Vault encrypts with it, but OpenBao with OAEP, and a key may have
+ * ciphertexts of both. OAEP goes first, because only it reports a wrong padding. */
+static bool tries_oaep_first(const struct item *item)
+{
+    return item->pkcs1 && !item->not_oaep && type_of(item) == CKK_RSA &&
+           named_has(item->batch->key->named, KEY_FROM_VAULT);
+}
+
 static enum err prepare_oaep(struct item *item)
 {
     if (item->associated.size > 0) {
@@ -70,9 +78,11 @@ static enum err prepare_oaep(struct item *item)
         }
         item->use.key.object_id = item->version.public_id;
     }
-    if (item->pkcs1) {
+    if (item->pkcs1 && !tries_oaep_first(item)) {
         item->use.mechanism = CKM_RSA_PKCS;
         if (item->batch->key->named->imported) {
+            call_warn(item->batch->call, "padding_scheme was honored, but OpenBao ignores it: omit "
+                                         "it for ciphertexts from OpenBao");
             return ERR_OK;
         }
         return refuse(item, "padding_scheme", "pkcs1v15 is supported only for imported keys");
@@ -367,6 +377,11 @@ bool item_complete(struct item *item, enum err e, struct bytes result)
     } else if (e == ERR_OK) {
         e = keep_result(item, result);
     } else if (operation == RINGKEEP_DECRYPT && (e == ERR_BAD_TAG || e == ERR_DATA_INVALID)) {
+        if (tries_oaep_first(item)) {
+            item->not_oaep = true;
+            ringkeep_data_free(&item->parameter);
+            return true;
+        }
         e = refuse(item, "message authentication failed:",
                    "the ciphertext, key, context or associated data is wrong; if the key was also "
                    "rotated in another keyring, clone it from there and use its conflict copy");

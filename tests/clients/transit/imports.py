@@ -258,7 +258,19 @@ def warned(api, text, path, **fields):
     return answer["data"]
 
 
+def both_paddings_decrypt(api):
+    """Asked for pkcs1v15, OpenBao encrypts with OAEP, and Vault as asked."""
+    public = private_key(backup("rsa2048")["policy"]["keys"]["1"]).public_key()
+    items = [{"ciphertext": text, "padding_scheme": "pkcs1v15"}
+             for text in (KEYS["rsa2048"]["versions"][0]["ciphertext"], "vault:v1:" + b64(public.encrypt(TEXT, padding.PKCS1v15())))]
+    results = [api.put("transit/decrypt/rsa2048", **item) for item in items] + api.put("transit/decrypt/rsa2048", batch_input=items)["batch_results"]
+    assert [result["plaintext"] for result in results] == [DATA] * 4
+    api.refuses(400, "authentication failed", "transit/decrypt/rsa2048", ciphertext=items[1]["ciphertext"])
+    api.refuses(400, "", "transit/decrypt/rsa2048", ciphertext="vault:v1:" + b64(b"\xff" * 256), padding_scheme="pkcs1v15")
+
+
 def check_imported_keys_follow_openbao(api):
+    both_paddings_decrypt(api)
     known = KEYS["p256"]["versions"][0]
     for field in ("signature", "hmac"):
         assert warned(api, "algorithm was ignored", "verify/p256", input=DATA, algorithm="sha2-512", **{field: known[field]})["valid"]
@@ -360,6 +372,9 @@ def check_wrapped_keys(api):
         for route in ("import", "import_version"):
             api.put(f"transit/keys/{digest}/{route}", ciphertext=wrapped(api, secret, digest), hash_function=digest.lower(), **fields)
             assert opened(api, digest, cipher) == TEXT
+    api.remarks("counter KDF", "transit/keys/w-derived/import", derived=True,
+                ciphertext=wrapped(api, base64.b64decode(export("derived")["keys"]["1"])))
+    assert api.put("transit/decrypt/w-derived", context=CONTEXT, **KEYS["derived"]["versions"][0])["plaintext"] == DATA
     api.put("transit/keys/w-hmac/import", type="hmac", ciphertext=wrapped(api, secret * 3))
     assert payload(api.put("transit/hmac/w-hmac", input=DATA)["hmac"]) == hmac.digest(secret * 3, TEXT, "sha256")
     assert api.get("transit/keys/w-hmac")["key_size"] == 96

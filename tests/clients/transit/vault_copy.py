@@ -6,7 +6,7 @@ import re
 import subprocess
 
 from common import CA, DIR, Api, allow, eventually, ringkeep, run
-from imports import CONTEXT, DATA, KEYS, answers_hold, b64, backup
+from imports import CONTEXT, DATA, KEYS, answers_hold, b64, backup, both_paddings_decrypt
 from recorded_vault import TOKEN, WRAPPING, Vault
 
 VAULT = Vault()
@@ -94,12 +94,15 @@ def check_an_interrupted_copy_resumes(api):
     copy("--make-exportable", code=1, says=["Vault is sealed", "repeat the command to resume"])
     assert changes() == [f"POST transit/keys/{WRAPPING}/import", "POST transit/keys/aes256/config"]
     VAULT.fault = lambda _: None
-    copy(*only(*COPIED), says=["same transit/keys/aes256", "retired.*versions 1 to . by plaintext backup"])
+    copy(*only(*COPIED), says=["same transit/keys/aes256", "retired.*versions 1 to . by plaintext backup",
+                               "derived-counter.*by byok-export", "note transit/keys/rsa2048: only decrypt accepts"])
     assert changes() == [f"POST transit/keys/{WRAPPING}/config", f"DELETE transit/keys/{WRAPPING}"]
     copy(*only("trimmed"), "--without-retired", "--plain-export")
     assert not changes()
     for name in (*COPIED, "trimmed"):
         answers_hold(api, name)
+    both_paddings_decrypt(api)
+    assert api.get("transit/keys/derived-counter")["kdf"] == "hmac-sha256-counter"
     assert api.get("transit/keys/aes256")["keys"] == VAULT.ask("transit/keys/aes256")["keys"]
     assert api.get("transit/keys/p256")["keys"]["1"]["creation_time"][:19] == backup("p256")["policy"]["keys"]["1"]["time"][:19]
 
