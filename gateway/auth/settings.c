@@ -173,7 +173,7 @@ static bool takes_any_empty(const struct setting *s)
 }
 
 /* OpenBao trims an array's elements. Doing so would make a role that was written for 0.5.0 match
- * other names, or grant other policies. Space around PEM has no effect. */
+ * other names. Space around PEM has no effect. */
 static void remark_on_space(struct call *c, const char *name, const json_t *list)
 {
     for (size_t i = 0; i < json_array_size(list); i++) {

@@ -59,13 +59,12 @@ def check_requests_keep_their_status(api):
 
 def check_lists_and_defaults_keep_their_values(api):
     public = backup("p256")["policy"]["keys"]["1"]["public_key"]
-    api.put("sys/policies/acl/random", policy=allow("transit/random"))
     for name, at in (("earlier", old), ("later", api)):
         at.put("auth/cert/certs/" + name, certificate=(DIR / "gateway/ca.crt").read_text(), allowed_common_names=[" * ", " "], allowed_dns_sans=" a, b ")
         assert at.get("auth/cert/certs/" + name).items() >= {"display_name": "", "allowed_common_names": [" * ", " "], "allowed_dns_sans": ["a", "b"]}.items()
         at.put("auth/jwt/config", jwt_validation_pubkeys=[public + "\n"])
         assert at.get("auth/jwt/config").items() >= {"namespace_in_state": False, "jwt_validation_pubkeys": [public + "\n"]}.items()
-    assert len({at.send("PUT", "auth/token/create", {"policies": [" random "]})[0] for at in (old, api)}) == 1
+        at.refuses(400, "valid names", "auth/token/create", policies=[" default "])
     api.remarks("keeps the white space", "auth/cert/certs/later", allowed_common_names=["web "])
 
 
