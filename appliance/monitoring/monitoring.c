@@ -54,10 +54,15 @@ void monitoring_close(struct monitoring *w)
     }
 }
 
-void monitoring_take_snapshot(struct monitoring *w, struct monitoring_snapshot *out)
+void monitoring_last_report(struct monitoring *w, struct monitoring_reported *out)
 {
     (void)pthread_mutex_lock(&w->lock);
-    out->reported = w->reported;
+    *out = w->reported;
     (void)pthread_mutex_unlock(&w->lock);
+}
+
+void monitoring_take_snapshot(struct monitoring *w, struct monitoring_snapshot *out)
+{
+    monitoring_last_report(w, &out->reported);
     monitoring_collect(w, &out->seen);
 }

@@ -47,6 +47,15 @@ struct web_endpoint {
     bool failure_logged;
 };
 
+/* While `running` is set, the fields after `thread` belong to that thread. */
+struct web_scrape {
+    bool running;
+    pthread_t thread;
+    struct monitoring_snapshot snapshot;
+    struct buf text;
+    enum err result;
+};
+
 struct web {
     struct appliance *a;
     struct monitoring *monitoring;
@@ -59,7 +68,8 @@ struct web {
     uv_timer_t tick;
     struct web_endpoint endpoint[WEB_SITES];
     LIST_HEAD(, web_wait) waits;
-    struct monitoring_snapshot snapshot;
+    struct monitoring_reported reported;
+    struct web_scrape scrape;
     struct web_text *metrics; /* the cached body of /metrics */
     uint64_t metrics_ms;
 };
@@ -73,6 +83,12 @@ enum err web_answer(struct web *w, const struct web_request *q, struct web_answe
 /* Reads the monitoring bearer token from its file. Returns ERR_CONFIG if the file is empty or
  * readable by others. */
 enum err web_token(const struct settings *s, struct secret *out) MUST_USE;
+
+/* -- scrape.c -- */
+/* Collects the metrics into the empty `out`. ERR_TIMEOUT if the disk does not respond. */
+enum err web_scrape(struct web *w, struct buf *out) MUST_USE;
+/* Waits for a collection that has timed out. */
+void web_scrape_close(struct web *w);
 
 /* -- listener.c --------------------------------------------------------------------------- */
 /* Returns false if the endpoint requires client certificates and their CA file is invalid. */

@@ -10,11 +10,13 @@
 #include "appliance/limits.h"
 #include "appliance/web/internal.h"
 #include "base/file.h"
+#include "base/stall.h"
 #include "base/syserr.h"
 #include "base/text.h"
 
 #define TEXT "text/plain; charset=utf-8"
 #define METRICS "text/plain; version=0.0.4; charset=utf-8"
+#define STALLED "the disk is not responding"
 #define BEARER "Bearer "
 #define MAX_TOKEN_SIZE 512u
 #define TOKEN_FILE ((size_t)4 * MAX_TOKEN_SIZE)
@@ -107,9 +109,9 @@ static bool may_read(const struct settings *s, const char *authorization)
 static enum err answer_live(struct web *w, struct web_answer *out)
 {
     char text[96];
-    monitoring_take_snapshot(w->monitoring, &w->snapshot);
-    const uint64_t since_ms = clock_mono_ms(w->a->clock) - w->snapshot.reported.reported_ms;
-    if (w->snapshot.reported.reported_ms == 0 || since_ms <= LIMIT_LIVE_MS) {
+    monitoring_last_report(w->monitoring, &w->reported);
+    const uint64_t since_ms = clock_mono_ms(w->a->clock) - w->reported.reported_ms;
+    if (w->reported.reported_ms == 0 || since_ms <= LIMIT_LIVE_MS) {
         return answer_text(out, 200, "live");
     }
     (void)snprintf(text, sizeof text, "the daemon's event loop has been stalled for %llu seconds",
@@ -119,12 +121,18 @@ static enum err answer_live(struct web *w, struct web_answer *out)
 
 static enum err answer_ready(struct web *w, struct web_answer *out)
 {
+    /* A loop that is blocked on the disk cannot report that itself. */
+    monitoring_last_report(w->monitoring, &w->reported);
+    if (stall_now() != STALL_NONE &&
+        clock_mono_ms(w->a->clock) - w->reported.reported_ms >= LIMIT_DISK_LATE_MS) {
+        return answer_text(out, 503, STALLED);
+    }
     TRY(answer_live(w, out));
     if (out->status != 200) {
         return ERR_OK;
     }
     web_text_release(out->text);
-    const struct monitoring_reported *t = &w->snapshot.reported;
+    const struct monitoring_reported *t = &w->reported;
     if (t->reported_ms == 0) {
         return answer_text(out, 503, "the daemon is starting");
     }
@@ -142,11 +150,11 @@ static enum err answer_metrics(struct web *w, struct web_answer *out)
         if (t == NULL) {
             return ERR_NOMEM;
         }
-        monitoring_take_snapshot(w->monitoring, &w->snapshot);
-        const enum err e = monitoring_text(w->monitoring, &w->snapshot, &t->data);
+        const enum err e = web_scrape(w, &t->data);
         if (e != ERR_OK) {
             web_text_release(t);
-            return e;
+            REQUIRE(e == ERR_TIMEOUT, e);
+            return answer_text(out, 503, STALLED);
         }
         web_text_release(w->metrics);
         w->metrics = t;

@@ -71,6 +71,7 @@ static void drop(struct web *w)
     uv_close((uv_handle_t *)&w->renew, NULL);
     (void)uv_run(&w->loop, UV_RUN_DEFAULT);
     (void)uv_loop_close(&w->loop);
+    web_scrape_close(w);
     monitoring_close(w->monitoring);
     console_close(w->console);
     rest_close(w->rest);
