@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "appliance/rollover/rollover.h"
+#include "appliance/state/recovered.h"
 #include "base/address.h"
 #include "base/crypt/digest.h"
 #include "base/random.h"
@@ -263,6 +264,21 @@ static void check_confirm_code(const char *confirm_code, const char *wanted)
     end(DONE);
 }
 
+/* Comes first, so that no recovery goes unrecorded. */
+static void save_for_audit(const struct settings *s,
+                           const uint8_t epoch[ID_SIZE],
+                           uint64_t last_index)
+{
+    struct recovered r;
+    memcpy(r.epoch, epoch, ID_SIZE);
+    put_u64(r.time_s, clock_wall_s(clock_system()));
+    put_u64(r.last_index, last_index);
+    const enum err e = recovered_save(s->store, &r);
+    if (e != ERR_OK) {
+        give_up(FAILED, syserr_text(e));
+    }
+}
+
 _Noreturn void recover_main(const struct settings *s, const char *confirm_code, bool json)
 {
     static struct cluster_survivor remains; /* 6 KiB, kept off the stack */
@@ -293,6 +309,7 @@ _Noreturn void recover_main(const struct settings *s, const char *confirm_code, 
     check_confirm_code(confirm_code, wanted);
     epoch_next(remains.recovery_epoch, clock_wall_s(clock_system()), random_system(),
                recovery_epoch);
+    save_for_audit(s, recovery_epoch, remains.last.index);
     if (cluster_recover(store, s->raft, recovery_epoch, text, sizeof text) != ERR_OK) {
         give_up(FAILED, text);
     }

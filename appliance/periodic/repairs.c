@@ -9,12 +9,11 @@
 #include "base/repair.h"
 #include "base/utc.h"
 
-#define COMMAND "repair"
-
 static enum err ask(struct repair_audit *r, unsigned command, core_reply_cb cb)
 {
     struct core_request q = { .command = command };
-    q.section[CORE_IN(AUDIT_ADMIT, command)] = bytes_of_text(COMMAND);
+    q.section[CORE_IN(AUDIT_ADMIT, command)] =
+        bytes_of_text(r->of_recovery ? "cluster recover" : "repair");
     q.section[CORE_IN(AUDIT_ADMIT, arguments)] = bytes_of_text(r->note);
     memcpy(q.request_id, r->id, sizeof r->id);
     return task_ask(&r->task, &q, cb, r);
@@ -30,7 +29,11 @@ static void finish(struct repair_audit *r)
 static void save(uv_work_t *work)
 {
     const struct repair_audit *r = work->data;
-    repair_audited(r->number);
+    if (r->of_recovery) {
+        recovered_remove(r->task.a->settings->store);
+    } else {
+        repair_audited(r->number);
+    }
 }
 
 static void on_saved(uv_work_t *work, int status)
@@ -43,6 +46,9 @@ static void on_recorded(void *arg, enum err e, const struct core_reply *reply)
 {
     struct repair_audit *r = arg;
     (void)reply;
+    if (e == ERR_OK && r->of_recovery) {
+        r->recovery_due = false;
+    }
     r->save.data = r;
     if (e != ERR_OK || uv_queue_work(r->task.a->loop, &r->save, save, on_saved) != 0) {
         finish(r);
@@ -83,6 +89,26 @@ static void describe(struct repair_audit *r, const struct repair_history *h)
                    (unsigned long long)r->number);
 }
 
+/* Returns false unless a recovery has taken effect and has no record. */
+static bool describe_recovery(struct repair_audit *r, const struct appliance *a)
+{
+    uint8_t epoch[ID_SIZE];
+    char ran[32], hex[2 * ID_SIZE + 1];
+    if (!r->recovery_read) {
+        r->recovery_read = true;
+        r->recovery_due = recovered_load(a->settings->store, &r->recovery);
+    }
+    if (!r->recovery_due) {
+        return false;
+    }
+    cluster_recovery_epoch(a->cluster, epoch);
+    (void)utc_format(get_u64(r->recovery.time_s), UTC_RFC3339, ran, sizeof ran);
+    (void)snprintf(r->note, sizeof r->note, "ran=%s last_entry=%llu epoch=%s", ran,
+                   (unsigned long long)get_u64(r->recovery.last_index),
+                   hex_from(bytes_of(epoch, ID_SIZE), hex));
+    return id_equal(epoch, r->recovery.epoch);
+}
+
 bool repair_audit_round(struct repair_audit *r,
                         struct appliance *a,
                         void (*done)(void *owner),
@@ -92,11 +118,14 @@ bool repair_audit_round(struct repair_audit *r,
     if (r->busy || appliance_state(a) == CORE_UNINITIALISED) {
         return false;
     }
-    repair_get(&history);
-    if (history.audited >= history.total) {
-        return false;
+    r->of_recovery = describe_recovery(r, a);
+    if (!r->of_recovery) {
+        repair_get(&history);
+        if (history.audited >= history.total) {
+            return false;
+        }
+        describe(r, &history);
     }
-    describe(r, &history);
     random_fill(a->random, r->id, sizeof r->id);
     task_begin(&r->task, a, LIMIT_REQUEST_MS, owner);
     r->done = done;
