@@ -73,6 +73,7 @@ static void check_settings(struct check_report *r,
         resolve(dir, s->store);
         resolve(dir, s->raft);
         resolve(dir, s->tls);
+        resolve(dir, s->audit);
         resolve(dir, s->monitoring_token);
         e = web_check(s, text, sizeof text);
     }
@@ -138,12 +139,13 @@ static void check_history(struct check_report *r, const struct settings *s)
 /* Checks a member's directory. The configuration is optional, since a copy may lack it. */
 static void check_directory(struct check_report *r, const char *dir)
 {
-    static struct settings s = { .store = "store", .raft = "raft", .tls = "tls" };
+    static struct settings s = { .store = "store", .raft = "raft", .tls = "tls", .audit = "audit" };
     static struct store_verdict verdict;
     char file[PATH_MAX];
     resolve(dir, s.store);
     resolve(dir, s.raft);
     resolve(dir, s.tls);
+    resolve(dir, s.audit);
     (void)snprintf(file, sizeof file, "%s/ringkeepd.conf", dir);
     if (access(file, F_OK) == 0) {
         check_settings(r, dir, file, &s);
@@ -152,6 +154,7 @@ static void check_directory(struct check_report *r, const char *dir)
     check_log(r, &s, &verdict);
     check_core(r, dir);
     check_tls(r, &s, &verdict);
+    check_audit(r, &s);
     check_history(r, &s);
 }
 

@@ -52,6 +52,7 @@ struct store_verdict;
 void check_store(struct check_report *r, const struct settings *s, struct store_verdict *out);
 void check_tls(struct check_report *r, const struct settings *s, const struct store_verdict *v);
 void check_log(struct check_report *r, const struct settings *s, const struct store_verdict *v);
+void check_audit(struct check_report *r, const struct settings *s);
 void check_core(struct check_report *r, const char *dir);
 /* Warns about a file that should hold a time, and whose loss is harmless. */
 void check_time_file(struct check_report *r, const char *dir, const char *name);

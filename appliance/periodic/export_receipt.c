@@ -15,6 +15,8 @@
 #include "base/parse.h"
 
 #define RECEIPT_MAX ((size_t)1024 * 1024)
+#define IF_DAMAGED                                                                                 \
+    "; if the archive does not verify, see 'Damaged files' in docs/operations/audit.md"
 #define BY_HAND ": archive it, and remove it yourself"
 
 /* Returns false, so that a check can end with it. */
@@ -190,14 +192,14 @@ static bool check_receipt(struct export_choice *c, json_t *receipt, const struct
     if (!json_is_true(json_object_get(receipt, "ok")) || input == NULL ||
         is_within(input, c->directory)) {
         return refuse(c, "save the output of 'ringkeep --json audit verify --in ARCHIVE', for a "
-                         "copy outside the audit directory, there as " EXPORT_RECEIPT);
+                         "copy outside the audit directory, there as " EXPORT_RECEIPT IF_DAMAGED);
     }
     for (unsigned i = 0; i < file->records->count; i++) {
         const struct audit_range *r = &file->records->range[i];
         if (r->last >= r->first && !covers(json_object_get(receipt, "logs"), r, file->sealed[i])) {
             return refuse(c,
                           EXPORT_RECEIPT " does not cover records %llu to %llu: archive them, and "
-                                         "renew it",
+                                         "renew it" IF_DAMAGED,
                           (unsigned long long)r->first, (unsigned long long)r->last);
         }
     }

@@ -96,6 +96,8 @@ static enum err copy_file(struct audit_source *from, const char *path, struct re
     if (fd < 0) {
         return cli_error(from->s, ERR_USAGE, "%s: %s", path, strerror(errno));
     }
+    const char *slash = strrchr(path, '/');
+    (void)snprintf(from->file, sizeof from->file, "%.255s", slash == NULL ? path : slash + 1);
     const enum err e = copy_open_file(from, path, fd, to);
     if (!standard) {
         (void)close(fd);
@@ -254,6 +256,9 @@ static enum err copy_member(struct audit_source *from, const struct relay *to)
                              "the member's response lacks a chunk of the audit log");
         }
         const struct bytes chunk = text->data.len > 0 ? wire_bytes(text->data) : END_OF_FILE;
+        if (chunk.size > 0) {
+            (void)snprintf(from->file, sizeof from->file, "%s", next->text);
+        }
         TRY(to->cb(to->arg, chunk));
         (void)snprintf(file, sizeof file, "%s", next->text);
         (void)snprintf(offset, sizeof offset, "%llu", (unsigned long long)at->number);

@@ -10,8 +10,9 @@ struct audit_source {
     const char *in;                /* a file or directory, or NULL to read from a member */
     const char *member;            /* NULL for the member that the command is connected to */
     char answered[LIMIT_NAME + 1]; /* the responding member's name, if it reports one */
-    bool unread;                   /* the last failure was the member's, not the callback's */
-    struct audit_keys keys;        /* loaded on first use */
+    char file[256];         /* the name of the file that is being read, without its directory */
+    bool unread;            /* the last failure was the member's, not the callback's */
+    struct audit_keys keys; /* loaded on first use */
 };
 void audit_source_drop(struct audit_source *from);
 #define AUDIT_SOURCE_SCOPED __attribute__((cleanup(audit_source_drop))) struct audit_source

@@ -32,8 +32,11 @@ struct verifying {
     bool seen[HEADS];                /* the input has the seal of this head */
     const struct audit_seal *wanted; /* a proof's seal to look for in the input, or NULL */
     bool wanted_seen;
-    struct buf verified; /* an array of struct verified */
-    struct buf deleted;  /* an array of struct audit_range */
+    struct buf verified;        /* an array of struct verified */
+    struct buf deleted;         /* an array of struct audit_range */
+    bool failed[HEADS];         /* this head's member sent a log that does not verify */
+    uint8_t last_core[ID_SIZE]; /* of the last line that was verified */
+    bool damaged;               /* a log contradicts its own seals */
     uint64_t repeated;
     char failure[512]; /* the message of the first failure */
 };
@@ -98,6 +101,7 @@ static enum err on_ordered(void *arg, const struct audit_check *run, struct byte
 {
     struct verifying *v = arg;
     const struct audit_seal *seal = &run->last, *wanted = v->wanted;
+    memcpy(v->last_core, seal->core, ID_SIZE);
     if (audit_record_number(line) != 0) {
         return audit_deleted_note(&v->deleted, line);
     }
@@ -121,6 +125,19 @@ static enum err on_line(void *arg, struct bytes line, bool relayed)
     return audit_order_line(v->order, line, relayed);
 }
 
+/* An unreadable line names no core, so its place in the input has to identify it. */
+static enum err fail_at_line(struct verifying *v, const struct audit_order_result *result)
+{
+    char what[sizeof result->problem + sizeof v->from->file + LIMIT_NAME + 32];
+    const struct audit_known_head *before = NULL;
+    if (v->from->in != NULL && audit_heads_of_core(v->heads, result->core) == NULL) {
+        before = audit_heads_of_core(v->heads, v->last_core);
+    }
+    (void)snprintf(what, sizeof what, "%s, in %s%s%s", result->problem, v->from->file,
+                   before == NULL ? "" : " after lines of ", before == NULL ? "" : before->member);
+    return fail(v, result->at, what, result->core);
+}
+
 /* Reads the input, and verifies its signatures and its roots against the heads. The caller closes
  * v->order. */
 static enum err read_input(struct verifying *v)
@@ -129,7 +146,8 @@ static enum err read_input(struct verifying *v)
     TRY(audit_order_open(identity_of, on_ordered, v, &v->order));
     const struct audit_order_result *result = audit_order_result(v->order);
     enum err e = audit_source_each(v->from, on_line, v);
-    if (e == ERR_OK) {
+    const bool read_all = e == ERR_OK;
+    if (read_all) {
         e = audit_order_end(v->order);
     }
     if (e == ERR_TOO_LARGE && !v->from->unread) {
@@ -138,6 +156,10 @@ static enum err read_input(struct verifying *v)
                          "large for one run: verify fewer files at a time");
     }
     if (e == ERR_CORRUPT && !v->from->unread) {
+        v->damaged = result->proof == NULL;
+        if (v->damaged && !read_all) {
+            return fail_at_line(v, result);
+        }
         return fail(v, result->at, result->problem, result->core);
     }
     return e;
@@ -328,11 +350,15 @@ static enum err verify_input(struct verifying *v)
  * are still checked. */
 static enum err verify_member(void *arg)
 {
-    const enum err e = verify_input(arg);
-    if (e == ERR_SIGNATURE_INVALID) {
-        return ERR_OK;
+    struct verifying *v = arg;
+    const enum err e = verify_input(v);
+    if (e != ERR_SIGNATURE_INVALID) {
+        return e;
     }
-    return e;
+    for (size_t i = 0; i < v->heads->count; i++) {
+        v->failed[i] = v->failed[i] || strcmp(v->heads->row[i].member, v->from->member) == 0;
+    }
+    return ERR_OK;
 }
 
 /* -- the report ------------------------------------------------------------------------------- */
@@ -462,11 +488,11 @@ static void list_absent(struct verifying *v,
                                                       log, "records", (json_int_t)h->count,
                                                       "deleted_to", (json_int_t)deleted_to));
         if (!v->s->options.json) {
-            (void)fprintf(v->s->out,
-                          "%s, log %.8s: NOT verified, it is not in the input (%llu "
-                          "records%s%s)\n",
-                          h->member, log, N(h->count), h->removed ? ", the member was removed" : "",
-                          deleted_to > 0 && deleted_to >= h->count ? ", deleted by retention" : "");
+            (void)fprintf(
+                v->s->out, "%s, log %.8s: NOT verified, %s (%llu records%s%s)\n", h->member, log,
+                v->failed[i] ? "the member's files fail verification" : "it is not in the input",
+                N(h->count), h->removed ? ", the member was removed" : "",
+                deleted_to > 0 && deleted_to >= h->count ? ", deleted by retention" : "");
         }
     }
 }
@@ -573,6 +599,11 @@ enum err cli_audit_verify(struct cli *s)
     if (count > 0 && (e == ERR_OK || (each && !s->options.json))) {
         qsort(v.verified.data, count, sizeof(struct verified), by_core_and_time);
         report(&v, (const struct verified *)(const void *)v.verified.data, count);
+    }
+    if (v.damaged && !s->options.json) {
+        (void)fputs("If a member's own file is damaged, stop that member: 'ringkeep check DIR' "
+                    "names the file and the remedy.\n",
+                    s->err);
     }
     buf_drop(&v.verified);
     buf_drop(&v.deleted);
