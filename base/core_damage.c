@@ -37,9 +37,9 @@ const char *core_audit_repair_text(unsigned repairs)
 }
 
 #define REJOIN                                                                                     \
-    "Otherwise run 'ringkeep member delete' on another member; stop this one, move core, store, "  \
-    "raft and tls away, empty any --mtk file, start it, and run 'ringkeep init' and 'ringkeep "    \
-    "member join'"
+    "Otherwise stop this member, and run 'ringkeep member delete' on another. Then move core, "    \
+    "store, raft and tls away, empty any --mtk file, start this member, and run 'ringkeep init' "  \
+    "and 'ringkeep member join'"
 #define PUT_BACK ". If you have a copy of the key, put it back and restart the member. " REJOIN
 
 const char *core_fault_text(uint32_t fault)

@@ -31,6 +31,21 @@ static enum state_raft raft_role(const struct cluster_member *m)
     return votes[m->vote];
 }
 
+/* The roles are in the Raft log, so a member that has set its log aside knows of no voter. */
+static const char *role_text(const struct cluster_member *m,
+                             const struct cluster_member *all,
+                             unsigned count)
+{
+    bool known = m->leader || m->from_welcome;
+    for (unsigned i = 0; i < count; i++) {
+        known = known || all[i].vote == REPLICA_VOTER;
+    }
+    if (!known) {
+        return "unknown";
+    }
+    return state_raft_text(raft_role(m));
+}
+
 /* The state of a member that does not answer is unknown. */
 static enum state_member member_state(const struct cluster_member *m, bool authorized)
 {
@@ -180,7 +195,7 @@ static void put_member(struct admin_request *r,
     static const enum state_disk disks[] = { STATE_DISK_ENOUGH, STATE_DISK_LOW, STATE_DISK_FULL };
     admin_text(r, "name", m->name);
     admin_hex(r, "id", bytes_of(m->member_id, ID_SIZE));
-    admin_text(r, "role", state_raft_text(raft_role(m)));
+    admin_text(r, "role", role_text(m, all, count));
     admin_text(r, "state", state_member_text(member_state(m, authorized)));
     admin_text(r, "alive", m->self || m->alive ? "yes" : "no");
     admin_number(r, "applied", m->applied_index);
@@ -285,7 +300,7 @@ void status_put_members(struct admin_request *r, struct status_tally *t)
         }
         if (m->self) {
             complete_self(r, m, t->service);
-            admin_text(r, "role", state_raft_text(raft_role(m)));
+            admin_text(r, "role", role_text(m, members, count));
         }
         admin_row_begin(r);
         put_member(r, members, count, i, m->authorized);

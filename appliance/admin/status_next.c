@@ -35,7 +35,11 @@
 
 static void put_next_quorum(struct admin_request *r, const struct status_tally *t)
 {
-    if (t->alive * 2 <= t->voters) {
+    if (t->voters == 0) {
+        admin_text(
+            r, "next",
+            "this member has no usable Raft log, and waits for one from a majority of the voters");
+    } else if (t->alive * 2 <= t->voters) {
         admin_text(r, "next",
                    "no majority of the voters answers: unsealed members keep signing, but writes "
                    "and logins "
@@ -142,7 +146,9 @@ static void put_next_members(struct admin_request *r, const struct status_tally 
     } rows[] = {
         { t->away, away_advice(r),
           has_quorum
-              ? "; if they are running, check the network; if one stops again, 'ringkeep check' "
+              ? "; if they are running, check the network, and whether their disks hang; if one "
+                "stops "
+                "again, 'ringkeep check' "
                 "there names the remedy; if one is permanently lost, run: ringkeep member delete "
                 "NAME"
               : "; if they are running, check the network; if other members have replaced "

@@ -73,16 +73,35 @@ void admin_member_demote(struct admin_request *r)
 
 /* -- cluster pair -- */
 
+static unsigned count_eligible(const struct admin_request *r)
+{
+    struct cluster_member members[LIMIT_MEMBERS];
+    const unsigned count = cluster_members(r->a->cluster, members, LIMIT_MEMBERS);
+    unsigned eligible = 0;
+    for (unsigned i = 0; i < count; i++) {
+        if (!members[i].non_voting) {
+            eligible++;
+        }
+    }
+    return eligible;
+}
+
 static void reply_pair(struct admin_request *r)
 {
     const bool *pair = r->state;
     log_security("cluster", "pair", *pair ? "both of two members vote" : "one of two members votes",
                  "OK");
     admin_text(r, "pair", *pair ? "on" : "off");
-    admin_text(r, "next",
-               *pair ? "with two members, writes stop when either one is down: add a third member"
-                     : "with two members, an acknowledged write may be stored on only one disk: "
-                       "add a third member");
+    if (count_eligible(r) > 2) {
+        admin_text(r, "next",
+                   "nothing changes now: the setting applies while only two members can vote");
+    } else {
+        admin_text(r, "next",
+                   *pair
+                       ? "with two members, writes stop when either one is down: add a third member"
+                       : "with two members, an acknowledged write may be stored on only one disk: "
+                         "add a third member");
+    }
     admin_done(r);
 }
 

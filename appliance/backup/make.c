@@ -92,13 +92,19 @@ static void announce_smk(struct make *m)
                      NULL);
 }
 
-static void finish(struct make *m, enum err e, const char *text)
+static const char *with_remedy(enum err e, const char *text)
 {
     if (e == ERR_CORRUPT) {
-        text = "this member's store is damaged, so nothing was written: use another member, or "
+        return "this member's store is damaged, so nothing was written: use another member, or "
                "repeat this once ringkeep status shows the member repaired; without another "
                "member, restore the latest backup";
     }
+    return text;
+}
+
+static void finish(struct make *m, enum err e, const char *text)
+{
+    text = with_remedy(e, text);
     if (e == ERR_OK && m->first_of_smk) {
         announce_smk(m);
     }
@@ -424,7 +430,7 @@ static void on_current(void *arg, enum err confirmation, uint64_t index)
         text = err_text(e);
     }
     if (m->begun != NULL) {
-        m->begun(m->begun_arg, e, text);
+        m->begun(m->begun_arg, e, with_remedy(e, text));
     }
     if (e != ERR_OK) {
         finish(m, e, text);

@@ -77,6 +77,19 @@ static bool has_waited_enough(struct cluster *c, uint64_t leader_id)
            !store_damage_is_recent(store_damaged_s(c->o.store), clock_wall_s(c->o.clock));
 }
 
+/* A pass counts only the rows that it can read and that are malformed, which may be none. */
+static void describe(const struct scrub *g, char out[CLUSTER_TEXT])
+{
+    char rows[64] = "its state is damaged";
+    if (g->damaged > 0) {
+        (void)snprintf(rows, sizeof rows, "%llu rows of its state are damaged",
+                       (unsigned long long)g->damaged);
+    }
+    (void)snprintf(out, CLUSTER_TEXT, "%s%s%s", rows,
+                   g->differs ? ", the digest of the rows does not match the stored digest" : "",
+                   g->error != ERR_OK ? ", pages cannot be read" : "");
+}
+
 /* Exits if the last pass found damage. Retried at each tick until the others can continue alone. */
 static void evaluate(struct cluster *c)
 {
@@ -92,10 +105,7 @@ static void evaluate(struct cluster *c)
     if (first) {
         log_damaged_rows(g);
     }
-    (void)snprintf(why, sizeof why, "%llu rows of its state are damaged%s%s",
-                   (unsigned long long)g->damaged,
-                   g->differs ? ", the digest of the rows does not match the stored digest" : "",
-                   g->error != ERR_OK ? ", pages cannot be read" : "");
+    describe(g, why);
     if (s->last_generation != store_generation(c->o.store)) {
         compare_give_up_state(c, s->last_generation, why);
         s->last = (struct scrub){ .passes = g->passes };

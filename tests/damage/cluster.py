@@ -3,17 +3,19 @@
 import os
 import re
 import tempfile
+import urllib.error
 import urllib.request
 from pathlib import Path
 
 import faults
 from application import Application
-from commands import BASE, eventually, fields, new_password, require, run
+from commands import BASE, REPO, eventually, fields, new_password, require, run
 from files import FILES, content
 from member import SO, Member
 from workload import PIN, Workload
 
 PO, CO, DOMAIN = "--po-pin-file secrets/po.pin", "--co-pin-file secrets/co.pin", "--domain-pin-file secrets/domain.pin"
+AUDITOR = "--auditor-pin-file secrets/auditor.pin"
 SNAPSHOT_ENTRIES = 32
 TWO_DAYS = 2 * 86400
 
@@ -21,6 +23,7 @@ TWO_DAYS = 2 * 86400
 class DamagedMember(Member):
     def __init__(self, name, host, disk):
         self.disk = disk and (name if disk == "all" else f"{name}/{disk}")
+        self.has_auditor = False
         super().__init__(name, host)
 
     def configure(self, host):
@@ -40,9 +43,16 @@ class DamagedMember(Member):
     def check_status(self):
         self.admin("status --check", record=False)
 
-    def metrics(self):
+    def create_auditor(self):
+        self.admin(f"auditor init {AUDITOR}")
+        self.has_auditor = True
+
+    def page(self, path):
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        return opener.open(f"http://{self.host}:{BASE + 1796}/metrics", timeout=10).read().decode()
+        try:
+            return opener.open(f"http://{self.host}:{BASE + 1796}/{path}", timeout=10).read().decode()
+        except urllib.error.HTTPError as error:
+            return f"{error.code} {error.read().decode().strip()}"
 
     def log(self, name):
         return Path(f"{self}/log/{name}.log").read_text(errors="replace")
@@ -63,7 +73,7 @@ class Cluster:
         self.probe = self.workload = None
 
     def set_up(self):
-        for name in ("so", "po", "co", "initial", "demo"):
+        for name in ("so", "po", "co", "auditor", "initial", "demo"):
             new_password(name)
         self.members = [DamagedMember(f"m{i}", f"127.0.1.{i}", self.disk) for i in (1, 2, 3)]
         first = self.members[0]
@@ -100,7 +110,9 @@ class Cluster:
             self.applications[member].open(f"at-{member}/ringkeep.conf", "demo", PIN)
 
     def join(self, member, peer):
-        token = fields(peer.admin(f"--json member invite {PO}"))["token"]
+        self.join_with(member, fields(peer.admin(f"--json member invite {PO}"))["token"])
+
+    def join_with(self, member, token):
         member.admin(f"member join {token} {SO} {DOMAIN}")
         member.wait_unsealed()
 
@@ -133,18 +145,43 @@ class Cluster:
         return next(m for m in self.members if m.name == name)
 
     def replace(self, member):
-        """The remedy for a file that only this member holds: docs/operations/damage.md."""
-        peer = self.others(member)[0]
-        member.stop()
-        peer.admin(f"cluster pair {PO}")
-        peer.admin(f"member delete {member} {PO}")
-        run(f"mv {member}/core {member}/store {member}/raft {member}/tls {tempfile.mkdtemp(prefix='old-', dir='.')}")
-        member.start()
-        member.initialize()
-        self.join(member, peer)
-        peer.admin(f"cluster pair off {PO}")
+        """The remedy for a file that only this member holds. Runs the manual's commands, in the manual's order."""
+        peer, replies = self.others(member)[0], {}
+        at_member = {
+            "systemctl stop ringkeep": member.stop,
+            "systemctl start ringkeep": member.start,
+            'mv core store raft tls "$(mktemp -d old.XXX)"':
+                lambda: run(f"mv {member}/core {member}/store {member}/raft {member}/tls {tempfile.mkdtemp(prefix='old-', dir='.')}"),
+            "ringkeep init m3": member.initialize,
+            "ringkeep member join TOKEN": lambda: self.join_with(member, replies["member invite"]["token"]),
+            "ringkeep auditor init": member.create_auditor,
+        }
+        recipe = re.search(r"(?s)```sh\n(.*?)```", (REPO / "docs/operations/damage.md").read_text())[1]
+        for line, place in re.findall(r"(?m)^(.*?) +# (.*)", recipe):
+            if place.startswith("at m1"):
+                command = line.removeprefix("ringkeep ").replace("m3", member.name)
+                replies[command] = fields(peer.admin(f"--json {command} {PO}"))
+            else:
+                at_member[line]()
+        require("add a third" not in str(replies["cluster pair off"]), "three members are advised to add a third")
         peer.admin(f"affinity add near-{member} {member} {PO}")
         self.keep_older_copies(member)
+
+    def set_audit_files_aside(self, member):
+        """The remedy for the damaged audit files that `check` names: docs/operations/audit.md. False if it names none."""
+        member.stop()
+        damaged = re.findall(r"audit: (\S+\.log) is damaged", run(f"ringkeep check {member}", codes=None).stdout)
+        member.start()
+        self.settle()
+        if not damaged:
+            return False
+        if not member.has_auditor:
+            member.create_auditor()
+        member.admin(f"audit rotate {AUDITOR}")
+        directory, aside = Path(f"{member}/audit"), tempfile.mkdtemp(prefix="old-", dir=".")
+        eventually("a new file starts", lambda: require(max(directory.glob("*.log")).name > max(damaged), "none does"))
+        run(f"mv {' '.join(str(path) for path in directory.glob('*.log') if path.name <= max(damaged))} {aside}")
+        return True
 
     def check_alone(self, member):
         """A new application that can reach no other member finds every key, and no destroyed one."""

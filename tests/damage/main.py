@@ -16,7 +16,7 @@ from files import FILES, unknown_files
 ROUNDS = 5  # of the application after each step: enough for a write, a login and the use of every key
 DISK_FAULT_SECONDS = 15  # longer than any wait that the promise allows
 RESTARTS = 4  # of the daemon and the key manager, besides those of the test; more are a loop
-REMEDY = "member delete"
+REMEDY = "stop this member.*member delete.*move core.*start this member.*ringkeep init.*member join"  # the manual's order
 
 
 class Trial:
@@ -82,6 +82,8 @@ class Trial:
             if self.subject in ("disk_store", "disk_raft", "disk_all"):
                 status = self.cluster.others(self.member)[0].admin("status --check", codes=None)
                 require(status.returncode != 0 and self.member.name in status.stderr, f"the other members' status says: {status.stdout}")
+            if (self.subject, self.fault) in (("disk_all", "stall"), ("disk_raft", "full")):
+                self.check_own_report()
         if not self.member.is_running():
             note("the service manager starts a launcher that has failed")
             self.member.start()
@@ -99,22 +101,34 @@ class Trial:
         require(self.file is not None and self.file.local, f"{self.member} stays down, although its peers hold what it lost")
         for command in (self.member.admin("status --check", codes=None), self.verdict):
             text = " ".join((command.stdout + command.stderr).split())
-            require(command.returncode != 0 and REMEDY in text, f"'{command.args[1:]}' names no remedy: {text}")
+            require(command.returncode != 0 and re.search(REMEDY, text), f"'{command.args[1:]}' names no remedy: {text}")
         self.cluster.replace(self.member)
         self.outcome = "the remedy worked"
+
+    def only_audit_files(self):
+        """Whether all the damage that `check` found is in exported audit files, which no member can repair."""
+        return re.search(rf"(?m)^damages +{self.verdict.stdout.count('.log is damaged')}$", self.verdict.stdout)
+
+    def check_own_report(self):
+        if self.fault == "stall" and not self.stopped:
+            for path in ("metrics", "ready"):
+                text = self.member.page(path)
+                require(text == "503 the disk is not responding", f"/{path} says: {text}")
+        elif self.fault == "full":
+            self.member.admin("status --check", codes=(8,))
 
     def check_reports(self, before):
         """A repair appears in the status, the metrics and the audit log."""
         status = self.member.query("status")
         latest = status.get("recent_repairs", [None])[0]
-        require(self.verdict is None or self.verdict.returncode != 1 or latest != before,
+        require(self.verdict is None or self.verdict.returncode != 1 or self.only_audit_files() or latest != before,
                 f"ringkeep check found damage, but no repair is reported: {self.verdict and self.verdict.stdout}")
         if latest == before or latest is None:
             return
         found, kind = re.match(r"(\S+) (\w+):", latest).groups()
         self.outcome = f"repaired: {kind}"
         require(any("test this member's disk" in step for step in status["next_steps"]), "the status asks for no test of the disk")
-        metrics = self.member.metrics()
+        metrics = self.member.page("metrics")
         require(re.search(rf'(?m)^ringkeep_repairs_total{{kind="{kind}"}} [1-9]', metrics) and re.search(r"(?m)^ringkeep_repair_age_seconds \d", metrics),
                 "the metrics lack the repair")
         eventually("the audit log records the repair", lambda: require(
@@ -136,6 +150,8 @@ class Trial:
         self.cluster.check_alone(self.member)
         if repaired:
             self.check_reports(before)
+        if self.subject in ("audit_export", "core_audit") and self.cluster.set_audit_files_aside(self.member):
+            self.outcome = "the remedy worked"
         allow_deaths(self.member)
 
 

@@ -76,6 +76,7 @@ flip_byte "$(find "$DIR/m1/raft" -maxdepth 1 -name '0*' | sort | head -n 1)" 40
 start_member m1
 start_member m3
 t "m1 waits, and says what to do" wait_ok 60 "the advice" log_has m1 'waits for a majority.*cluster recover'
+t "without a log, m1 does not know the roles" is "$(admin m1 --json status | json '{r["role"] for r in d["rows"]}')" "{'unknown'}"
 t "m1 and m3 elect nobody" no_leader
 for m in m1 m3; do t "$m is stopped" stop_member "$m"; done
 
@@ -87,6 +88,8 @@ t "check passes on the new log" "$BUILD/ringkeep" check "$DIR/m1"
 start_member m1
 t "m1 leads and is unsealed" authorize m1
 t "the key that was only in the damaged log survives" retry_ok 60 "the key" has_key only-two
+recoveries() { is "$(admin m1 audit search recover | grep -c 'command: cluster recover.*last_entry=[1-9]')" "$1"; }
+t "the recovery has an audit record" wait_ok 20 "the record" recoveries 1
 t "status advises deleting the abandoned members" wait_ok 60 "the advice" advises 'recovery abandoned, and never start.*m[23]'
 t "it no longer advises starting them" prints_no 'start the members that do not answer' admin m1 --json status
 for m in m2 m3; do t "$m is deleted" admin m1 member delete "$m" --po-pin-file "$(pin po)"; done
@@ -105,4 +108,5 @@ t "m1 is recovered again" recover m1 "$(code_of m1)"
 start_member m1
 t "m1 leads again" authorize m1
 t "it has its keys" retry_ok 60 "the key" has_key second
+t "each recovery has one record, despite restarts" wait_ok 20 "the records" recoveries 2
 e2e_finish

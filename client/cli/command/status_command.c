@@ -293,7 +293,15 @@ enum err cli_status(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };
     struct cli_ask ask = { .command = command_admin("status") };
-    TRY(admin_command_ask(s, &ask, &r));
+    const enum err e = admin_command_ask(s, &ask, &r);
+    if (e == ERR_FULL && s->options.check) { /* the member waits for disk space, and has said so */
+        if (s->options.json) {
+            output_failure(s, e);
+        }
+        s->problem = true;
+        return ERR_OK;
+    }
+    TRY(e);
     if (!s->options.json) {
         mark_unknown(r.reply);
     }
