@@ -309,5 +309,6 @@ enum err named_copy(struct named_copy *x, struct inventory *v)
     for (unsigned i = 0; i < ATTEMPTS && e == ERR_CONFLICT; i++) {
         e = attempt(x, v, i > 0);
     }
+    x->present = x->objects - MIN(x->added, x->objects);
     return e;
 }

@@ -30,6 +30,7 @@ struct named_copy {
     /* Results, which accumulate. */
     size_t objects;        /* source objects that the target now has */
     size_t added, changed; /* objects created and updated in the target */
+    size_t present;        /* those of `objects` that the target is known to have had before */
     size_t problems;       /* reported conflicts and omissions that make the copy incomplete */
     bool joined;           /* the target has an equal key with other object ids */
 };

@@ -104,7 +104,7 @@ void named_report_step(struct named_copy *x, const struct copy_step *s)
     } else if (s->report == COPY_LABEL_SHARED || s->report == COPY_LABEL_HIDDEN) {
         named_report(x, s->problem,
                      "%sthe target has another key with the label '%s'; select the incoming key by "
-                     "its object id %s, or relabel one of them",
+                     "its object id %s",
                      s->problem ? "conflict: " : "", s->item->name,
                      hex_from(bytes_of(s->item->id, ID_SIZE), id));
     } else if (s->report == COPY_READS_DIFFERENTLY) {

@@ -109,6 +109,9 @@ static void plan_label(struct copy_plan *p, struct inventory_item *key, bool is_
     uint8_t id[ID_SIZE];
     const bool taken = is_new && planner_label_taken(p, key, key->id);
     if (!taken && !restores(p)) {
+        if (is_new && planner_label_copied(p, key)) {
+            planner_note(p, COPY_LABEL_SHARED, key, 0);
+        }
         return;
     }
     planner_record_id(STORED_KEY_STATE, key->name, id);

@@ -40,15 +40,20 @@ static bool append(struct copy_plan *p, struct buf *list, const void *entry, siz
     return planner_ok(p, buf_append(list, bytes_of(entry, size), size * ENTRIES_MAX));
 }
 
-/* A key of the target that is not among the incoming ones. */
+/* A key of the target. */
 struct label {
     const char *text;
     const uint8_t *id;
+    bool in_source;
 };
 
 static int label_order(const void *a, const void *b)
 {
-    return strcmp(((const struct label *)a)->text, ((const struct label *)b)->text);
+    const struct label *x = a, *y = b;
+    if (x->in_source != y->in_source) {
+        return (int)x->in_source - (int)y->in_source;
+    }
+    return strcmp(x->text, y->text);
 }
 
 void planner_reset(struct copy_plan *p)
@@ -62,8 +67,9 @@ void planner_reset(struct copy_plan *p)
     }
     for (size_t i = 0; p->target != NULL && i < p->target->count; i++) {
         const struct inventory_item *item = &p->target->item[i];
-        if (inventory_is_key(item) && inventory_find(p->source, item->id) == NULL) {
-            (void)append(p, &p->labels, &(struct label){ item->name, item->id },
+        if (inventory_is_key(item)) {
+            const bool in_source = inventory_find(p->source, item->id) != NULL;
+            (void)append(p, &p->labels, &(struct label){ item->name, item->id, in_source },
                          sizeof(struct label));
         }
     }
@@ -269,7 +275,7 @@ bool planner_label_taken(struct copy_plan *p,
                          const struct inventory_item *item,
                          const uint8_t but[ID_SIZE])
 {
-    const struct label *first = (const void *)p->labels.data, wanted = { item->name, NULL };
+    const struct label *first = (const void *)p->labels.data, wanted = { .text = item->name };
     const size_t count = p->labels.size / sizeof wanted;
     if (item->name[0] == '\0' || strlen(item->name) > STORED_NAME_MAX) {
         return false;
@@ -285,6 +291,14 @@ bool planner_label_taken(struct copy_plan *p,
     return found != NULL &&
            (!id_equal(found->id, but) || (found > first && label_order(found - 1, found) == 0) ||
             (found + 1 < first + count && label_order(found + 1, found) == 0));
+}
+
+bool planner_label_copied(const struct copy_plan *p, const struct inventory_item *item)
+{
+    const struct label wanted = { .text = item->name, .in_source = true };
+    const size_t count = p->labels.size / sizeof wanted;
+    return item->name[0] != '\0' && count > 0 &&
+           bsearch(&wanted, p->labels.data, count, sizeof wanted, label_order) != NULL;
 }
 
 bool planner_was_destroyed(const struct copy_plan *p, const uint8_t id[ID_SIZE])

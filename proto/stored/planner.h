@@ -40,6 +40,8 @@ bool planner_is_equal(struct copy_plan *p,
 bool planner_label_taken(struct copy_plan *p,
                          const struct inventory_item *item,
                          const uint8_t but[ID_SIZE]);
+/* Whether a key that both sides have has the item's label in the target. */
+bool planner_label_copied(const struct copy_plan *p, const struct inventory_item *item);
 bool planner_was_destroyed(const struct copy_plan *p, const uint8_t id[ID_SIZE]);
 /* The revocation that the target's tombstones show for this KMIP state. */
 enum kmip_revocation planner_revocation(const struct copy_plan *p, const uint8_t state_id[ID_SIZE]);

@@ -30,6 +30,7 @@ t "it leaves no record" is "$(records demo)" 0
 t "keys are created" kmip_in one {stolen,retired,edited}:create
 t "they are extracted" as_user key extract one --all-objects --out old.blob
 t "they are archived" as_user partition archive backup one old.archive
+t "a restore counts the objects that exist" refused_text 0 'restored 9 objects: 0 added, 9 already present' from_archive
 for k in two three; do t "they are cloned to keyring $k" clone one $k --all-objects; done
 t "two of them are revoked" kmip stolen:compromise retired:retire edited:edit
 for way in blob archive clone; do

@@ -9,6 +9,7 @@
 #include "client/cli/key/transit_file.h"
 #include "client/cli/key/version.h"
 #include "client/named/data_limits.h"
+#include "client/named/transit_name.h"
 
 static enum err check_read(struct cli *s,
                            const char *path,
@@ -131,5 +132,11 @@ enum err key_transit_import(struct cli *s, struct buf *text)
     key_show(s, key, NULL);
     ringkeep_named_free(key);
     report_differences(s, &f);
+    if (!named_is_transit_name(name)) {
+        (void)fprintf(
+            s->err,
+            "ringkeep: warning: the transit API cannot reach a key of this name; import it with a "
+            "--label of letters, digits and '_', with '.' and '-' only between them\n");
+    }
     return ERR_OK;
 }

@@ -41,10 +41,16 @@ static enum err begin(struct job *j)
 
 static enum err report(struct job *j, const char *done, uint64_t objects)
 {
-    if (!key_copy_finish(&j->copy, json_pack("{sbsI}", "ok", 1, "objects", (json_int_t)objects))) {
-        (void)fprintf(j->s->out, "%s %llu object%s\n", done, (unsigned long long)objects,
-                      objects == 1 ? "" : "s");
+    const struct named_copy *x = &j->copy.x;
+    if (key_copy_finish(&j->copy, json_pack("{sbsI}", "ok", 1, "objects", (json_int_t)objects))) {
+        return ERR_OK;
     }
+    (void)fprintf(j->s->out, "%s %llu object%s", done, (unsigned long long)objects,
+                  objects == 1 ? "" : "s");
+    if (x->present > 0) {
+        (void)fprintf(j->s->out, ": %zu added, %zu already present", x->added, x->present);
+    }
+    (void)fputc('\n', j->s->out);
     return ERR_OK;
 }
 
