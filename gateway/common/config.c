@@ -11,6 +11,7 @@
 #include "base/bytes.h"
 #include "base/config.h"
 #include "base/log.h"
+#include "client/named/transit_name.h"
 #include "client/ringkeep.h"
 #include "gateway/limits.h"
 
@@ -105,19 +106,9 @@ static enum err read_keys(const char *path, struct gateway_config *c)
     return ERR_OK;
 }
 
-static bool is_word(char c)
-{
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
-}
-
 bool gateway_is_name(const char *name)
 {
-    size_t size = 0;
-    while (is_word(name[size]) || name[size] == '.' || name[size] == '-') {
-        size++;
-    }
-    return size > 0 && size <= RINGKEEP_NAME_MAX && name[size] == '\0' && is_word(name[0]) &&
-           is_word(name[size - 1]);
+    return named_is_transit_name(name);
 }
 
 bool gateway_is_path(const char *path)
