@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "keyring/store/changes.h"
 #include "keyring/store/query.h"
+#include "keyring/store/tombstones.h"
 #include "proto/key/template.h"
 #include "proto/module.h"
 #include "sks/blob.h"
@@ -494,12 +495,33 @@ static enum err scan_changes(struct request *r, const struct store_view *view)
     return e;
 }
 
+/* A look-up by id that sets with_ids also asks for the id's tombstone, which is listed as gone with
+ * the handle 0. It may be that of a private object. */
+static enum err add_tombstone(struct request *r, const struct store_view *view)
+{
+    const Ringkeep__Find *m = r->message;
+    struct find_op *op = r->state;
+    struct tombstone_index index;
+    if (op->filter.kind != FILTER_OBJECT_ID || !m->with_ids || is_hidden(r, true) ||
+        op->gone_count > 0) {
+        return ERR_OK;
+    }
+    const struct rows_key key =
+        rows_key_pair(bytes_of(r->session.keyring_id, ID_SIZE), op->filter.value);
+    TRY(tombstones_find(view, rows_key_bytes(&key), &index));
+    if (index.position != 0) {
+        add_gone(op, 0, op->filter.value.data);
+    }
+    return ERR_OK;
+}
+
 /* Scans the filter's candidates whose handles are above op->last. */
 static enum err scan_candidates(struct request *r, const struct store_view *view)
 {
     struct find_op *op = r->state;
     const uint8_t *keyring_id = r->session.keyring_id;
     struct tags_step step;
+    TRY(add_tombstone(r, view));
     while (!op->full && !op->paused) {
         TRY(find_filter_next(&op->filter, view, keyring_id, op->last, &step));
         if (step.candidate) {

@@ -34,7 +34,8 @@ static void mark_selection(const struct named_copy *x, struct inventory *v)
 static void report(struct named_copy *x, const struct copy_plan *p)
 {
     COPY_EACH_STEP (p, s) {
-        if (s->action == COPY_REPORT) {
+        if (s->action == COPY_REPORT ||
+            (s->revocation != REVOKED_NEVER && !copy_step_is_refused(s))) {
             named_report_step(x, s);
         }
     }

@@ -96,10 +96,22 @@ static void report_left_out(struct named_copy *x, const struct copy_step *s)
     }
 }
 
+static void report_revoked(struct named_copy *x,
+                           const struct copy_step *s,
+                           enum kmip_revocation revocation)
+{
+    char id[STORED_NAME_MAX + 1];
+    copy_step_name(s, id);
+    named_report(x, false, "KMIP object %s was revoked before its destruction, and is %s", id,
+                 revocation == REVOKED_COMPROMISED ? "Compromised" : "Deactivated");
+}
+
 void named_report_step(struct named_copy *x, const struct copy_step *s)
 {
     char id[2 * ID_SIZE + 1];
-    if (s->alias != NULL) {
+    if (s->revocation != REVOKED_NEVER) {
+        report_revoked(x, s, s->revocation);
+    } else if (s->alias != NULL) {
         report_alias(x, s->alias);
     } else if (s->report == COPY_LABEL_SHARED || s->report == COPY_LABEL_HIDDEN) {
         named_report(x, s->problem,
@@ -116,9 +128,7 @@ void named_report_step(struct named_copy *x, const struct copy_step *s)
                      "the requests that the gateway warns of before an application uses both",
                      s->item->name, s->number == 1 ? "ignores" : "honors");
     } else if (s->report == COPY_STAYS_REVOKED) {
-        named_report(x, s->problem, "KMIP object %s was revoked before its destruction, and is %s",
-                     s->item->name,
-                     s->number == REVOKED_COMPROMISED ? "Compromised" : "Deactivated");
+        report_revoked(x, s, (enum kmip_revocation)s->number);
     } else if (s->report == COPY_SEEDED) {
         named_report(x, s->problem,
                      "the empty target received %u of the gateway's access records; it does not "

@@ -1,11 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Writes the markers of KMIP revocations, and decides whether a revoked state stays. */
+/* Writes and finds the markers of KMIP revocations, and decides whether a revoked state stays. */
 #include "client/named/revocation.h"
 
+#include "client.pb-c.h"
+#include "client/base/limits.h"
+#include "client/link/session.h"
 #include "client/link/virtual.h"
 #include "client/ringkeep_blobs.h"
+#include "client/route.h"
 #include "client/transfer.h"
 #include "proto/policy.h"
+#include "proto/wire.h"
+
+#define MINOR_OF_TOMBSTONES 5u /* first protocol version with with_ids */
 
 enum err named_mark_revocation(const struct record_store *s,
                                const uint8_t state_id[ID_SIZE],
@@ -27,6 +34,38 @@ enum err named_mark_revocation(const struct record_store *s,
         return ERR_OK;
     }
     return e;
+}
+
+struct tombstone_query {
+    const uint8_t *keyring_id, *object_id;
+    bool found;
+};
+
+static enum err ask_tombstone(struct client_call *call, void *arg)
+{
+    struct tombstone_query *q = arg;
+    Ringkeep__Find m = RINGKEEP__FIND__INIT;
+    struct client_request r = { CLIENT_REQUEST_AT(q->keyring_id, FIND, m) };
+    if (call->first.conn->minor < MINOR_OF_TOMBSTONES) {
+        return ERR_OK;
+    }
+    m.has_with_ids = m.with_ids = m.has_object_id = true;
+    m.object_id = wire_array(q->object_id, ID_SIZE);
+    const enum err e = client_call_ask(call, &r);
+    q->found = e == ERR_OK && r.reply->n_gone > 0 && r.reply->gone[0] == 0;
+    message_drop(&r.arena);
+    return e;
+}
+
+enum err named_has_tombstone(const struct record_store *s, const uint8_t id[ID_SIZE], bool *out)
+{
+    struct tombstone_query q = { .keyring_id = s->keyring_id, .object_id = id };
+    struct client_request r = { .attempt = ask_tombstone,
+                                .arg = &q,
+                                .request_ms = LIMIT_REQUEST_MS };
+    TRY(client_call_run(client_route(s->client, s->keyring_id), &r));
+    *out = q.found;
+    return ERR_OK;
 }
 
 static bool may_clone(const struct record_store *s)

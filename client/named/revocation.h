@@ -10,6 +10,10 @@
 enum err named_mark_revocation(const struct record_store *s,
                                const uint8_t state_id[ID_SIZE],
                                enum kmip_revocation revocation) MUST_USE;
+/* Whether a real keyring has a tombstone of this id. Members before 0.6.0 report none. */
+enum err named_has_tombstone(const struct record_store *s,
+                             const uint8_t id[ID_SIZE],
+                             bool *out) MUST_USE;
 /* Whether a destroyed object's state must stay: it has a revocation, and a blob, an archive or
  * another keyring could bring the object back. If the keyring does not answer, the state stays. */
 bool named_keeps_revocation(const struct record_store *s, enum kmip_revocation revocation);

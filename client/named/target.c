@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "base/clock.h"
+#include "client/named/revocation.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
@@ -124,6 +126,38 @@ static enum err supply_all(struct named_copy *x, const struct copy_plan *p)
     return ERR_OK;
 }
 
+struct tombstones {
+    const struct record_store *store;
+    enum err *error;
+};
+
+static bool was_destroyed(const void *arg, const uint8_t id[ID_SIZE])
+{
+    const struct tombstones *t = arg;
+    bool found = false;
+    if (*t->error == ERR_OK) {
+        *t->error = named_has_tombstone(t->store, id, &found);
+    }
+    return found;
+}
+
+/* Each tombstone takes a request, so they are consulted only once the plan has no other needs. */
+static enum err make_plan(const struct named_copy *x, struct copy_plan *p)
+{
+    const struct tombstones t = { &x->to, &p->error };
+    TRY(copy_plan_make(p));
+    if (p->needs.size > 0) {
+        return ERR_OK;
+    }
+    p->was_destroyed = was_destroyed;
+    p->arg = &t;
+    p->now_s = clock_wall_s(clock_system());
+    const enum err e = copy_plan_make(p);
+    p->was_destroyed = NULL;
+    p->arg = NULL;
+    return e;
+}
+
 /* Starts with a linearizable read of the target, so that all later reads are at least as recent. */
 enum err named_plan(struct named_copy *x, struct copy_plan *p)
 {
@@ -135,7 +169,7 @@ enum err named_plan(struct named_copy *x, struct copy_plan *p)
         TRY(inventory_group(p->target));
     }
     for (unsigned round = 0; round < ROUNDS; round++) {
-        TRY(copy_plan_make(p));
+        TRY(make_plan(x, p));
         if (p->needs.size == 0) {
             return ERR_OK;
         }

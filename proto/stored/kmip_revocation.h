@@ -7,8 +7,8 @@
  * daemon can find without a login. The marker is an empty record in the space `kmip`. Its name is
  * the object id of the KMIP state in hex, followed by `/revoked` or `/compromised`.
  *
- * Tombstones exist only with a recovery key, and clients cannot read them. So where a blob, an
- * archive or a clone can bring the object back, its revoked state also stays in the keyring, and
+ * Clients also ask for these tombstones, but they exist only with a recovery key. So where a blob,
+ * an archive or a clone can bring the object back, its revoked state also stays in the keyring, and
  * plan.h merges the incoming state with it as with any other. */
 #ifndef RINGKEEP_PROTO_STORED_KMIP_REVOCATION_H
 #define RINGKEEP_PROTO_STORED_KMIP_REVOCATION_H

@@ -265,6 +265,9 @@ static void merge_record(struct copy_plan *p, struct inventory_item *item)
 /* Returns whether the state gets a revocation that neither side's record has. */
 static bool plan_revocation(struct copy_plan *p, struct inventory_item *state)
 {
+    if (!restores(p) && planner_own(p, state->id) != NULL) {
+        return false; /* the target's state has its revocations, which saves a client the request */
+    }
     struct copy_step s = { .item = state, .revocation = planner_revocation(p, state->id) };
     if (s.revocation == REVOKED_NEVER) {
         return false;

@@ -70,4 +70,21 @@ for k in one two; do
     KEYRING=$k t "the keys are restored in keyring $k" refused_text 0 'is Compromised' restore standby --key c --key d
     t "they are compromised in keyring $k" kmip_in $k {c,d}:COMPROMISED
 done
+
+for k in lost spare; do t "keyring $k joins the domain" domain_keyring $k; done
+old_copies() {
+    kmip_in lost {w,x,y}:create && as_user key extract lost --all-objects --out lost.blob && backup before-loss && kmip z:create &&
+        as_user key extract lost z --out z.blob && as_user partition archive backup lost lost.archive && clone lost spare --all-objects
+}
+from_blob() { as_user key insert lost lost.blob && as_user key insert lost z.blob; }
+from_archive() { as_user partition archive restore lost lost.archive; }
+from_clone() { clone spare lost w && clone spare lost --all-objects; }
+t "keys are copied, one of them newer than the backup" old_copies
+t "three of them are revoked" kmip w:compromise,destroy x:retire z:compromise
+for way in blob archive clone; do
+    KEYRING=lost t "the keyring is destroyed before the $way returns" destroy_keyring
+    KEYRING=lost t "its restore leaves the revoked keys to the $way" refused_text 1 'revoked KMIP objects' restore before-loss
+    t "the $way reports the revocation" refused_text 0 'is Compromised' from_$way
+    t "the $way undoes no revocation" kmip_in lost {w,z}:COMPROMISED x:DEACTIVATED y:ACTIVE {w,x,y,z}:locate
+done
 e2e_finish
