@@ -85,6 +85,10 @@ enum err transfer_fetch(struct copy *x,
 /* Removes our wrapping key from Vault. */
 enum err transfer_finish(struct copy *x) MUST_USE;
 
+/* -- support.c -- */
+/* Refuses a key type that the keyring's policies or an OpenSSL would not take by this route. */
+enum err copy_check_support(struct copy *x, const char *type, enum copy_route by) MUST_USE;
+
 /* -- proof.c -- */
 /* Has Vault accept a ciphertext or signature, and an HMAC, of each of these local versions. */
 enum err copy_prove(struct copy *x, const json_t *shown, uint32_t first, uint32_t last) MUST_USE;

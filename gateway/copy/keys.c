@@ -182,6 +182,7 @@ static enum err add_versions(struct copy *x, struct key_copy *k)
     if (k->own == NULL) {
         from = k->own_oldest = by == BY_BACKUP ? k->oldest : k->first;
     }
+    TRY(copy_check_support(x, k->theirs.key.params.type, by));
     TRY(transfer_prepare(x, k->shown, by));
     (void)snprintf(k->detail, sizeof k->detail, "%s, versions %u to %u by %s",
                    k->theirs.key.params.type, from, k->latest, routes[by]);

@@ -86,6 +86,13 @@ class Player:
         return status, answer
 
 
+def first_answers():
+    """Returns each request's first answer to an authorized token, for a check that must not advance the replay."""
+    recorded = json.loads(RECORDING.read_text())
+    del recorded["credit"]
+    return {name: next((run[1:] for run in runs if run[1] != 403), None) for name, runs in recorded.items()}
+
+
 def without_id(text):
     return re.sub("ringkeep-copy-[0-9a-f]+", WRAPPING, text)
 

@@ -7,7 +7,7 @@ import subprocess
 
 from common import CA, DIR, Api, allow, eventually, ringkeep, run
 from imports import CONTEXT, DATA, KEYS, answers_hold, b64, backup, both_paddings_decrypt
-from recorded_vault import TOKEN, WRAPPING, Vault
+from recorded_vault import TOKEN, WRAPPING, Vault, first_answers
 
 VAULT = Vault()
 COPIED = ("aes256", "convergent", "derived-counter", "derived-ed25519", "ed25519", "hmac", "p256", "retired", "rsa2048")
@@ -87,6 +87,24 @@ def check_exportable_needs_the_option_and_all_rights(_):
         "needs 'update' on transit/verify/aes256, 'update' on transit/decrypt/aes256, .*/import, .*/config, 'delete' on"])
     assert not changes()
     VAULT.arrange("sys/policies/acl/reader", "DELETE")
+
+
+def check_a_key_that_cannot_be_stored_stays_in_vault(api):
+    def is_refused(name, reason):
+        copy(*only(name), "--make-exportable", code=1, says=[f"FAILED transit/keys/{name}.*{reason}"])
+        assert not changes() and not any("export" in request for request in VAULT.requests)
+
+    answers = first_answers()
+    VAULT.fault = answers.get
+    ringkeep("policy", "set", "--keyring", "demo", "--policy", "secret_unwrap=0")
+    is_refused("aes256", "secret_unwrap=1")
+    ringkeep("policy", "set", "--keyring", "demo", "--policy", "secret_unwrap=1")
+    answers["GET transit/keys/ed25519"][1]["data"].update(type="mldsa-44", exportable=False)  # OpenBao 2.6 has no such key
+    if api.send("PUT", "transit/keys/probe", {"type": "mldsa-44"})[0] == 200:
+        copy(*only("ed25519"), code=1, says=["add --make-exportable"])
+    else:
+        is_refused("ed25519", "OpenSSL 3.5")
+    VAULT.fault = lambda _: None
 
 
 def check_an_interrupted_copy_resumes(api):
