@@ -6,6 +6,8 @@ DIR ?= run
 BUILD := build/$(MODE)
 GEN := build/gen
 SHELL := /bin/bash
+# Searching the built-in rules for every header would triple the time of a build that has nothing to do.
+MAKEFLAGS += --no-builtin-rules
 $(if $(wildcard $(SHELL)),,$(error the build needs $(SHELL); install bash))
 export MEMBERS DIR BUILD
 .DEFAULT_GOAL := help
