@@ -51,6 +51,7 @@
     RULE_CHECK(name, in_worker_##name, "move this row to guarded.def")
 #define USE(name, text, ...) WORKER_ROW(name, text)
 #define FREE WORKER_ROW
+#define FREE_IF(name, condition, text) EXPLAINED(name, text)
 #define REFUSED WORKER_ROW
 #define NO_USE WORKER_ROW
 #include "hsm-sim/core/approval/key_uses.def"

@@ -17,18 +17,15 @@
 #define EMPTY NULL
 static const struct key_use_row {
     unsigned command;
-    const char *text; /* NULL if the use needs no approval */
+    const char *text;
     const char *section[CORE_SECTIONS];
 } uses[] = {
 #define USE(command, text, ...) { CORE_##command, text, { ANY, __VA_ARGS__ } },
-#define FREE(command, reason) { CORE_##command, NULL, { ANY } },
+#define FREE(command, reason)
+#define FREE_IF(command, condition, reason)
 #define REFUSED(command, reason)
 #define NO_USE(command, reason)
 #include "hsm-sim/core/approval/key_uses.def"
-#undef REFUSED
-#undef NO_USE
-#undef USE
-#undef FREE
 };
 
 static const struct key_use_row *find_use(unsigned command)
@@ -111,13 +108,18 @@ static enum err query_keymgr(struct worker *w, uint64_t handle, const struct app
     return ERR_OK;
 }
 
-/* Presenting authorization data needs no approval. Setting it does, as that can lock the key. */
-static bool needs_no_approval(const struct key_use_row *row,
-                              const struct core_request *r,
-                              bool is_private)
+static bool needs_no_approval(const struct core_request *request, const struct key_info *key)
 {
-    return row->text == NULL || (r->command == CORE_VERIFY && is_private) ||
-           (r->command == CORE_KEY_AUTH && r->number == ENVELOPE_KEY_USE);
+#define USE(command, text, ...)
+#define FREE(name, reason) FREE_IF(name, true, reason)
+#define FREE_IF(name, condition, reason)                                                           \
+    if (request->command == CORE_##name && (condition)) {                                          \
+        return true;                                                                               \
+    }
+#define REFUSED(command, reason)
+#define NO_USE(command, reason)
+#include "hsm-sim/core/approval/key_uses.def"
+    return false;
 }
 
 enum err worker_approval_rules(struct worker *w, uint64_t handle, struct buf *out)
@@ -180,17 +182,13 @@ enum err worker_approval_key(const struct key_use *u, struct bytes blob)
     if (r != NULL) {
         row = find_use(r->command);
     }
-    const bool is_private = u->info->class == SEAL_CLASS_PRIVATE;
     struct approval_query x = { .target.operation = APPROVAL_KEY,
                                 .ids = bytes_of(u->opened.header.object_id, ID_SIZE) };
-    if (!is_private && u->info->class != SEAL_CLASS_SECRET) {
+    if (u->info->class != SEAL_CLASS_PRIVATE && u->info->class != SEAL_CLASS_SECRET) {
         return ERR_OK;
     }
-    if (row != NULL && needs_no_approval(row, r, is_private)) {
+    if (r != NULL && needs_no_approval(r, u->info)) {
         return ERR_OK;
-    }
-    if (r != NULL && r->command == CORE_PART && r->mechanism == CKM_ML_DSA_EXTERNAL_MU) {
-        return ERR_OK; /* only hashes the public key */
     }
     memcpy(x.target.object_id, x.ids.data, ID_SIZE);
     approval_aliases_of(u->opened.a, &x.target.aliases);

@@ -9,6 +9,7 @@
 #include "hsm-sim/core/quorum/spent.h"
 #include "hsm-sim/core/quorum/text.h"
 #include "hsm-sim/limits.h"
+#include "proto/key/pkcs11_numbers.h"
 #include "sks/continuation.h"
 #include "tests/lib/fixture/keymgr.h"
 #include "tests/lib/fixture/worker.h"
@@ -333,6 +334,7 @@ Test(keymgr_approval, a_guarded_key_signs_once_per_approval_and_cannot_be_export
     IS(work(CORE_REVEAL, 0, CKA_VALUE, key, none, none), ERR_KEY_GUARDED);
     IS(work(CORE_DIGEST, CKM_SHA256, WORKER_DIGEST_END, none, key, none), ERR_KEY_GUARDED);
     IS(work(CORE_PART, CKM_SHA256_HMAC, CONTINUATION_SIGN, key, data, none), ERR_KEY_GUARDED);
+    IS(work(CORE_PART, CKM_ML_DSA_EXTERNAL_MU, CONTINUATION_SIGN, key, none, none), ERR_KEY_TYPE);
     IS(work(CORE_SIGN, CKM_SHA256_HMAC, 0, key, none, data), ERR_OK);
     cr_assert_eq(result.section[0].size, 32);
     IS(work(CORE_SIGN, CKM_SHA256_HMAC, 0, key, none, data), ERR_APPROVAL);
