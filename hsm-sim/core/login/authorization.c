@@ -158,6 +158,9 @@ enum err keymgr_trust_set(struct keymgr_call *call, struct keymgr_out *out)
     enum err e =
         keymgr_session_record(k, q->handle, q->section[CORE_IN(TRUST, record)], &record, &h);
     if (e == ERR_OK) {
+        e = keymgr_session_is_current(h, &record);
+    }
+    if (e == ERR_OK) {
         e = change_trusted(k, q, &record);
     }
     if (e == ERR_OK) {

@@ -32,8 +32,8 @@ enum err keymgr_session_record(struct keymgr *k,
                                struct bytes sealed,
                                struct record *record,
                                struct keymgr_handle **out) MUST_USE;
-/* Guards changes of passwords, roles and policies. ERR_PIN_OLD: the login used the role's old
- * password. */
+/* Guards changes of passwords, roles, policies, trust and STC identities. ERR_PIN_OLD: the login
+ * used the role's old password. */
 enum err keymgr_session_is_current(const struct keymgr_handle *h, const struct record *r) MUST_USE;
 
 #endif

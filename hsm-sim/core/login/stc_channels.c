@@ -177,6 +177,9 @@ enum err keymgr_stc_identity(struct keymgr_call *call, struct keymgr_out *out)
     struct keymgr_handle *h = NULL;
     TRY(keymgr_session_record(call->k, q->handle, q->section[CORE_IN(STC_IDENTITY, record)],
                               &record, &h));
+    if (q->number != STC_LIST) {
+        TRY(keymgr_session_is_current(h, &record));
+    }
     if (channel_of(h) == NULL) {
         return ERR_STC_REQUIRED;
     }

@@ -7,6 +7,7 @@
 #include "hsm-sim/limits.h"
 #include "proto/envelope_purpose.h"
 #include "proto/policy.h"
+#include "proto/stc/message.h"
 #include "tests/lib/fixture/keymgr.h"
 
 #define FIRST "first-password"
@@ -176,6 +177,23 @@ Test(keymgr_rotation, the_old_password_and_its_logins_change_no_password)
     OK(fixture_role_set(&c, &kr, open_login(ROLE_KRCO, NEW).handle, ROLE_CU, FIRST, 0));
     OK(END(KRCO, KRCO, NEW));
     cr_expect(!works(&so));
+}
+
+static enum err grant(unsigned command, unsigned number, const char *password)
+{
+    struct fixture_reply r;
+    const struct bytes s[] = { bytes_of(kr.record, kr.size), bytes_of(kr.id, ID_SIZE) };
+    fixture_ask(&c, command, open_login(ROLE_KRSO, password).handle, number, s, 2, &r);
+    return r.error;
+}
+
+Test(keymgr_rotation, the_old_password_trusts_no_key_and_registers_no_identity)
+{
+    OK(BEGIN(KRCO, KRCO, CO, NEW));
+    IS(grant(CORE_TRUST, 1, CO), ERR_PIN_OLD);
+    OK(grant(CORE_TRUST, 1, NEW));
+    IS(grant(CORE_STC_IDENTITY, STC_REGISTER, CO), ERR_PIN_OLD);
+    IS(grant(CORE_STC_IDENTITY, STC_REGISTER, NEW), ERR_STC_REQUIRED);
 }
 
 Test(keymgr_rotation, the_old_password_buys_no_guesses_at_the_new_one)
