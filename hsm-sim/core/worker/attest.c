@@ -73,6 +73,8 @@ static enum err put_claims(struct worker *w, const struct core_request *r, struc
     REQUIRE(use.info->class == SEAL_CLASS_PRIVATE || use.info->class == SEAL_CLASS_SECRET,
             ERR_KEY_TYPE);
     REQUIRE((use.info->flags & ATTESTED_FLAGS) == ATTESTED_FLAGS, ERR_PROHIBITED);
+    /* A session key can have the id and label of a stored key, and would pass for it. */
+    REQUIRE(use.opened.header.kind == BLOB_TOKEN, ERR_PROHIBITED);
     TRY(put_attributes(&use, &attributes));
     struct attestation_claims c = { .policies = use.keys->session_info.policies,
                                     .nonce = r->section[CORE_IN(ATTEST, nonce)],

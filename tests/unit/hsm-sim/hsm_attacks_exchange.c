@@ -61,6 +61,32 @@ ATTACK(row_160_a_crypto_user_writes_no_stored_key)
     IS(as_crypto_user(BLOB_TOKEN), ERR_ROLE);
 }
 
+static enum err attest(const struct buf *key)
+{
+    worker_fixture_request(&fixture, CORE_ATTEST, FIXTURE_CRYPTO_USER);
+    fixture.request.section[CORE_IN(ATTEST, blob)] = buf_bytes(key);
+    return worker_fixture_answer(&fixture);
+}
+
+ATTACK(a_session_key_is_not_attested_in_place_of_an_imported_key)
+{
+    MADE stored = { 0 };
+    BUF_SCOPED t = { 0 };
+    struct blob_header h;
+    key_template(&t, CKO_SECRET_KEY, CKK_AES, BOOLS(CKA_EXTRACTABLE, 0));
+    IS(import(bytes_of(known, sizeof known), &t, &stored), ERR_OK);
+    IS(attest(&stored.blob), ERR_PROHIBITED);
+    cr_assert_eq(blob_parse(buf_bytes(&stored.blob), &h), ERR_OK);
+    cr_assert_eq(template_put_u64(&t, CKA_VALUE_LEN, sizeof known), ERR_OK);
+    worker_fixture_request(&fixture, CORE_GENERATE_KEY, FIXTURE_CRYPTO_USER);
+    fixture.request.mechanism = CKM_AES_KEY_GEN;
+    fixture.request.section[CORE_IN(GENERATE_KEY, template)] = buf_bytes(&t);
+    fixture.request.section[CORE_IN(GENERATE_KEY, object_id)] = bytes_of(h.object_id, ID_SIZE);
+    IS(as_crypto_user(BLOB_SESSION), ERR_OK);
+    BUF_SCOPED twin = worker_fixture_take(&fixture, CORE_OUT(GENERATE_KEY, blob));
+    IS(attest(&twin), ERR_PROHIBITED);
+}
+
 ATTACK(row_161_a_crypto_user_unwraps_only_session_keys_under_its_policy)
 {
     MADE k = { 0 }, key = { 0 }, back = { 0 };
