@@ -2,7 +2,7 @@
 /* Tests every role against every operation of proto/table/core.def, in the key manager and the
  * worker. A role that the row does not list is refused and logged in the security log, and the
  * core's state is unchanged. A listed role passes the access check; other tests cover what the
- * operations then do. Also checks docs/internals/permissions.md against the table. */
+ * operations then do. Also checks tests/vectors/permissions.md against the table. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <p11-kit/pkcs11.h>
@@ -404,7 +404,7 @@ Test(keymgr_access, key_operations_are_limited_to_user_and_generator_roles)
     }
 }
 
-/* -- docs/internals/permissions.md
+/* -- tests/vectors/permissions.md
  * ----------------------------------------------------------------- */
 
 #define GRANTS 256
@@ -513,10 +513,10 @@ static char *make_tables(void)
 
 static char *read_doc(void)
 {
-    FILE *in = fopen("docs/internals/permissions.md", "re");
+    FILE *in = fopen("tests/vectors/permissions.md", "re");
     char *text = calloc(1, 1 << 18);
     cr_assert(in != NULL && text != NULL,
-              "docs/internals/permissions.md: run this from the top of the tree");
+              "tests/vectors/permissions.md: run this from the top of the tree");
     const size_t n = fread(text, 1, (1 << 18) - 1, in);
     cr_assert_gt(n, 0);
     (void)fclose(in);
