@@ -26,7 +26,7 @@ struct pager {
     bool linearizable;
     struct client_catalogue *into; /* receives the objects of the next page */
     uint64_t last;                 /* the last handle received, or 0 */
-    uint64_t generation;           /* of that object */
+    struct client_age age;         /* of that object */
     bool more;
     uint64_t timeout_ms; /* 0 for the default */
     uint64_t serial;     /* the login and recovery epoch of the first page */
@@ -101,7 +101,7 @@ static enum err take_page(struct pager *p, const Ringkeep__Reply *reply)
         TRY(client_catalogue_object(reply->objects[i], &o));
         TRY(client_catalogue_add(p->into, &o));
         p->last = o.handle;
-        p->generation = reply->objects[i]->generation;
+        p->age = (struct client_age){ reply->objects[i]->generation, reply->objects[i]->returned };
     }
     p->more = reply->more;
     return ERR_OK;
@@ -329,7 +329,7 @@ int ringkeep_find_object(struct ringkeep_client *c,
 enum err client_generation(struct ringkeep_client *c,
                            const uint8_t keyring_id[ID_SIZE],
                            const uint8_t object_id[ID_SIZE],
-                           uint64_t *out)
+                           struct client_age *out)
 {
     const struct ringkeep_filter filter = { .object_id = object_id };
     struct pager p = { .keyring_id = keyring_id,
@@ -337,7 +337,7 @@ enum err client_generation(struct ringkeep_client *c,
                        .into = client_catalogue_make() };
     const enum err e = read_page(c, &p);
     client_catalogue_drop(p.into);
-    *out = p.generation;
+    *out = p.age;
     if (e == ERR_OK && p.last == 0) {
         return ERR_NOTFOUND;
     }

@@ -12,11 +12,16 @@ enum err client_catch_up(struct ringkeep_client *c,
                          const uint8_t keyring_id[ID_SIZE],
                          uint64_t timeout_ms) MUST_USE;
 
-/* Reads the generation of a stored object in a real keyring. It starts at 1 or, for an object that
- * was cloned or restored individually, at the core's time in microseconds. */
+struct client_age {
+    /* It starts at 1 or, for an object that was cloned, undeleted or restored individually, at the
+     * core's time in microseconds. */
+    uint64_t generation;
+    uint64_t returned; /* the handle that its undeletion used up, or 0 */
+};
+/* Reads when an object was stored in a real keyring. */
 enum err client_generation(struct ringkeep_client *c,
                            const uint8_t keyring_id[ID_SIZE],
                            const uint8_t object_id[ID_SIZE],
-                           uint64_t *out) MUST_USE;
+                           struct client_age *out) MUST_USE;
 
 #endif

@@ -11,6 +11,7 @@
 #include "appliance/periodic/periodic.h"
 #include "appliance/task/core_port.h"
 #include "base/log.h"
+#include "keyring/store/deleted.h"
 #include "keyring/store/passwords.h"
 #include "keyring/store/query.h"
 #include "proto/epoch.h"
@@ -47,7 +48,7 @@ static bool keeps_object(struct restore *x, const struct backup_row *row)
         return false;
     }
     const enum restore_omission why =
-        restore_omission_of(x, wire_bytes(object->blob), object->handle);
+        restore_omission_of(x, wire_bytes(object->blob), deleted_order_of(object));
     if (x->omitted[why]++ < IDS_SHOWN &&
         (why == OMIT_DESTROYED || why == OMIT_UNCERTAIN || why == OMIT_KMIP)) {
         restore_report_add(&x->omitted_ids, "left out %s", hex_from(bytes_of(id, ID_SIZE), hex));

@@ -38,7 +38,7 @@ static enum err add_row(void *arg, const Ringkeep__DeletedObjectRow *row)
     p->pointer[p->count++] = info;
     ringkeep__deleted_info__init(info);
     info->number = p->cursor;
-    info->handle = row->object->handle;
+    info->handle = deleted_order_of(row->object);
     info->deleted_s = row->deleted_s;
     info->until_s = row->until_s;
     return container_list_add(&p->blobs, blob);

@@ -29,10 +29,11 @@
 #include "proto/wire.h"
 
 #define RETRY_MS 20u
+#define MINOR_OF_RETURNED 6u
 
 struct find_row {
     uint8_t object_id[ID_SIZE];
-    uint64_t handle, generation, stamp;
+    uint64_t handle, generation, stamp, returned;
     uint64_t changed; /* log index of the change, when listing changes */
     bool is_private, known, gone, unreadable;
     struct buf attributes;
@@ -163,6 +164,19 @@ static void add_gone(struct find_op *op, uint64_t handle, const uint8_t object_i
     op->gone[op->gone_count++] = handle;
 }
 
+/* Withdraws the destruction of an undeleted object, because clients apply destructions last. */
+static void withdraw_gone(struct find_op *op, uint64_t handle)
+{
+    unsigned kept = 0;
+    for (unsigned i = 0; i < op->gone_count; i++) {
+        if (op->gone[i] != handle) {
+            memmove(op->gone_id[kept], op->gone_id[i], ID_SIZE);
+            op->gone[kept++] = op->gone[i];
+        }
+    }
+    op->gone_count = kept;
+}
+
 static void answer(struct request *r)
 {
     struct find_op *op = r->state;
@@ -193,6 +207,8 @@ static void answer(struct request *r)
         info[count].object_id = wire_array(row->object_id, ID_SIZE);
         info[count].handle = row->handle;
         info[count].generation = row->generation;
+        info[count].has_returned = row->returned != 0;
+        info[count].returned = row->returned;
         info[count].attributes = wire_data(buf_bytes(&row->attributes));
         info[count].is_private = row->is_private;
         info[count].has_trusted = info[count].trusted =
@@ -446,6 +462,7 @@ static enum err take_changed(struct request *r, const struct change *c)
     }
     e = blob_parse(wire_bytes(object->blob), &h);
     if (e == ERR_OK && h.generation == c->generation) {
+        withdraw_gone(op, c->handle);
         e = add_row(r, c->object_id, c->handle, &h);
     }
     return e;
@@ -515,6 +532,20 @@ static enum err add_tombstone(struct request *r, const struct store_view *view)
     return ERR_OK;
 }
 
+/* A look-up by id also reports when its object was undeleted. */
+static enum err add_returned(struct request *r, const struct store_view *view)
+{
+    ROW_SCOPED Ringkeep__ObjectRow *object = NULL;
+    struct find_op *op = r->state;
+    if (op->filter.kind != FILTER_OBJECT_ID || op->count == 0 || op->row[0].generation == 1 ||
+        r->client->minor < MINOR_OF_RETURNED) {
+        return ERR_OK;
+    }
+    TRY(query_object(view, r->session.keyring_id, op->row[0].object_id, &object));
+    op->row[0].returned = object->returned;
+    return ERR_OK;
+}
+
 /* Scans the filter's candidates whose handles are above op->last. */
 static enum err scan_candidates(struct request *r, const struct store_view *view)
 {
@@ -526,6 +557,7 @@ static enum err scan_candidates(struct request *r, const struct store_view *view
         TRY(find_filter_next(&op->filter, view, keyring_id, op->last, &step));
         if (step.candidate) {
             TRY(query_objects_by_handle(view, keyring_id, step.handle - 1, 1, take_row, r));
+            TRY(add_returned(r, view));
         }
         if (op->full || op->last >= step.handle) {
             continue; /* take_row has already handled this step */

@@ -131,8 +131,7 @@ static enum err check_replaced(struct request *r)
     }
     const enum err e = query_object(view, r->session.keyring_id, op->object[0].object_id, &row);
     if (e == ERR_NOTFOUND || (e == ERR_OK && row->handle != condition.handle)) {
-        /* Handles are not reused, so this yields a conflict or the outcome of an earlier attempt.
-         */
+        /* That handle never matches again, so this yields a conflict or an earlier outcome. */
         op_create_propose(r);
         return ERR_OK;
     }

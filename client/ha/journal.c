@@ -178,20 +178,19 @@ enum err ha_tombstone_check(const struct ha_group *g,
 /* A record's revision is its handle. A keyring's handles only grow, and a restore of the entire
  * keyring or cluster keeps them. They order nothing across members, where a later destruction may
  * have followed, so such an object is kept but not copied. Times come from different clocks, so
- * they decide only where the handles cannot. */
+ * they decide only where the handles cannot. An undeletion uses up a handle too. */
 enum err ha_tombstone_check_order(const struct ha_group *g,
                                   const struct ha_member *at,
                                   const struct ringkeep_object *o,
                                   uint64_t destroyed_s)
 {
-    uint64_t stored_us = 0;
+    struct client_age age = { 0 };
     char name[2 * HEX_ID + 1];
     struct ringkeep_record r = { HA_TOMBSTONES, tombstone_name(g, o->object_id, name), 0 };
     TRY(ha_record_read(at, &r, 0, NULL));
-    if (r.revision == 0) {
-        TRY(client_generation(at->client, at->id, o->object_id, &stored_us));
-    }
-    if (r.revision == 0 ? stored_us / 1000000u <= destroyed_s : o->handle < r.revision) {
+    TRY(client_generation(at->client, at->id, o->object_id, &age));
+    if (r.revision == 0 ? age.generation / 1000000u <= destroyed_s
+                        : o->handle < r.revision && age.returned < r.revision) {
         return ERR_OK;
     }
     client_text_set("it was brought back after its destruction, and is kept; run 'ringkeep key "

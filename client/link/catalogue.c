@@ -306,6 +306,28 @@ enum err client_catalogue_apply(const struct client_catalogue *before,
 
 /* -- reading ----------------------------------------------------------------------------------- */
 
+bool client_catalogue_find(const struct client_catalogue *k,
+                           uint64_t handle,
+                           struct ringkeep_object *out)
+{
+    size_t low = 0;
+    for (size_t high = k != NULL ? k->page_count : 0; low < high;) {
+        const size_t middle = low + (high - low) / 2;
+        if (k->pages[middle]->rows[0].handle <= handle) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    for (size_t row = 0; low > 0 && row < k->pages[low - 1]->count; row++) {
+        if (k->pages[low - 1]->rows[row].handle == handle) {
+            *out = object_of(k->pages[low - 1], row);
+            return true;
+        }
+    }
+    return false;
+}
+
 void client_catalogue_each(const struct client_catalogue *k, ringkeep_object_cb cb, void *arg)
 {
     bool going = true;

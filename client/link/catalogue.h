@@ -55,6 +55,10 @@ enum err client_catalogue_apply(const struct client_catalogue *before,
                                 struct client_changes *c,
                                 struct client_catalogue *out) MUST_USE;
 
+/* Finds an object, borrowing the catalogue's memory. A NULL catalogue counts as empty. */
+bool client_catalogue_find(const struct client_catalogue *k,
+                           uint64_t handle,
+                           struct ringkeep_object *out);
 /* Calls cb for each object in handle order, until cb returns false. */
 void client_catalogue_each(const struct client_catalogue *k, ringkeep_object_cb cb, void *arg);
 

@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 #include "client/base/text.h"
+#include "client/search.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/template.h"
 
@@ -40,6 +41,7 @@ static enum err select_versions(struct undeletion *u,
         return ERR_OK;
     }
     memcpy(u->name, label.name.data, label.name.size);
+    u->name[label.name.size] = '\0';
     const enum err e = (enum err)ringkeep_record_get(u->store.client, u->store.keyring_id, &record,
                                                      0, (struct ringkeep_data *)&u->state);
     if (e == ERR_NOTFOUND) {
@@ -69,6 +71,18 @@ static const char *shown_id(const struct inventory_item *item, char hex[2 * ID_S
     return hex_from(bytes_of(id, ID_SIZE), hex);
 }
 
+/* NAME@ means the deleted versions of the live key, whichever deleted keys had that name. */
+static enum err select_all_versions(struct undeletion *u, const char *name)
+{
+    char live[STORED_NAME_MAX + 1] = "";
+    const size_t size = strlen(name);
+    if (size == 0 || size > sizeof live || name[size - 1] != '@') {
+        return ERR_OK;
+    }
+    memcpy(live, name, size - 1);
+    return select_versions(u, live, NULL);
+}
+
 static enum err select_named(struct undeletion *u, const char *name)
 {
     struct inventory_item *found = NULL, *rival = NULL;
@@ -90,8 +104,11 @@ static enum err select_named(struct undeletion *u, const char *name)
         found = found->head;
     }
     TRY(select_versions(u, name, found));
-    if (found == NULL || u->head != NULL) {
+    if (u->head != NULL) {
         return ERR_OK;
+    }
+    if (found == NULL) {
+        return select_all_versions(u, name);
     }
     DELETED_EACH (&u->set, item) {
         if (item == found || (u->purges && item->head == item && deleted_is_same(item, found))) {
@@ -133,20 +150,27 @@ static enum err check_id(const struct undeletion *u, const struct inventory_item
 
 struct holder {
     const uint8_t *own_id;
-    uint64_t after; /* only keys with a higher handle count */
+    uint64_t after; /* only keys that were created or undeleted later count */
     bool found;
+    const struct record_store *store;
+    enum err error;
 };
 
 static bool take_holder(void *arg, const struct ringkeep_object *o)
 {
     struct holder *h = arg;
+    struct client_age age = { 0 };
     const uint64_t class =
         template_u64_or_zero(bytes_of(o->attributes, o->attributes_size), CKA_CLASS);
-    if ((class == CKO_PRIVATE_KEY || class == CKO_SECRET_KEY) && o->handle > h->after &&
-        !id_equal(o->object_id, h->own_id)) {
-        h->found = true;
+    if ((class != CKO_PRIVATE_KEY && class != CKO_SECRET_KEY) ||
+        id_equal(o->object_id, h->own_id)) {
+        return true;
     }
-    return true;
+    if (o->handle <= h->after) {
+        h->error = client_generation(h->store->client, h->store->keyring_id, o->object_id, &age);
+    }
+    h->found = h->found || MAX(o->handle, age.returned) > h->after;
+    return h->error == ERR_OK;
 }
 
 static enum err find_holder(const struct undeletion *u,
@@ -155,9 +179,11 @@ static enum err find_holder(const struct undeletion *u,
                             struct holder *h)
 {
     BUF_SCOPED list = { 0 };
+    h->store = &u->store;
     TRY(template_put(&list, type, value));
-    return (enum err)ringkeep_find_matching(u->store.client, u->store.keyring_id, list.data,
-                                            list.size, take_holder, h);
+    TRY((enum err)ringkeep_find_matching(u->store.client, u->store.keyring_id, list.data, list.size,
+                                         take_holder, h));
+    return h->error;
 }
 
 /* Applications find a key by its label, so it must not come to mean two. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Applies the commands for objects. Each is a sealed blob stored under keyring id || object id,
- * with a handle that is never reused in its keyring. Only the cleartext headers are examined. */
+ * with a handle that no other object of its keyring ever gets. Only the cleartext headers are
+ * examined. */
 #include "keyring/apply/internal.h"
 
 #include <string.h>
@@ -99,6 +100,9 @@ static enum err check_condition(struct apply *a,
     if (e != ERR_NOTFOUND) {
         TRY(e);
     }
+    /* The daemon skips the core's checks for a handle that is gone, so it must never match again.
+     */
+    REQUIRE(e != ERR_OK || !row->has_returned, ERR_CONFLICT);
     REQUIRE(condition->handle == (e == ERR_OK ? row->handle : 0), ERR_CONFLICT);
     return ERR_OK;
 }
@@ -330,12 +334,17 @@ enum err apply_objects_insert(struct apply *a, const struct Ringkeep__Command *c
 
 /* -- restore ------------------------------------------------------------------------------- */
 
-static enum err set_failed(struct apply *a, const struct rows_key *key, uint32_t failed)
+static enum err set_history(struct apply *a,
+                            const struct rows_key *key,
+                            uint32_t failed,
+                            uint64_t returned)
 {
     ROW_SCOPED Ringkeep__ObjectRow *row = NULL;
     TRY(rows_get_object(a->v, rows_key_bytes(key), &row));
-    row->has_failed = 1;
+    row->has_failed = failed > 0;
     row->failed = failed;
+    row->has_returned = returned > 0;
+    row->returned = returned;
     return rows_put(a->t, STORE_OBJECTS, rows_key_bytes(key), row);
 }
 
@@ -371,12 +380,22 @@ enum err apply_object_restore(struct apply *a, const struct Ringkeep__Command *c
     a->out->number = keyring->next_handle;
     TRY(write_object(a, m->keyring_id, m->object, keyring->next_handle));
     if (m->failed > 0) {
-        TRY(set_failed(a, &key, m->failed));
+        TRY(set_history(a, &key, m->failed, 0));
     }
     if (m->has_destroyed_s) {
         TRY(apply_tombstone_remove(a, &key, m->destroyed_s));
     }
     return write_keyring(a, keyring, keyring->object_count + 1, 1);
+}
+
+/* An object keeps its handle, which running applications hold. A record does not, because its
+ * handle is its revision. The core restarts a record's generation, and raises any other. */
+static bool keeps_handle(const Ringkeep__ObjectRow *deleted, const Ringkeep__NewObject *object)
+{
+    struct blob_header before, now;
+    return blob_parse(wire_bytes(deleted->blob), &before) == ERR_OK &&
+           blob_parse(wire_bytes(object->blob), &now) == ERR_OK &&
+           id_equal(before.object_id, now.object_id) && now.generation > before.generation;
 }
 
 enum err apply_object_undelete(struct apply *a, const struct Ringkeep__Command *c)
@@ -388,13 +407,17 @@ enum err apply_object_undelete(struct apply *a, const struct Ringkeep__Command *
     TRY(deleted_get(a->v, m->keyring_id.data, m->number, &deleted));
     TRY(check_returning(a, keyring, m->object));
     TRY(apply_partition_charge(keyring, m->object->blob.len, deleted->object->blob.len));
-    a->out->number = keyring->next_handle;
+    const bool keeps = keeps_handle(deleted->object, m->object);
+    const uint64_t handle = keeps ? deleted->object->handle : keyring->next_handle;
+    const uint64_t returned = keeps ? keyring->next_handle : 0;
+    const struct rows_key key = object_key(m->keyring_id, m->object->object_id);
+    a->out->number = handle;
     TRY(apply_deleted_remove(a, keyring, m->number, deleted->object));
-    TRY(write_object(a, m->keyring_id, m->object, keyring->next_handle));
-    if (deleted->object->failed > 0) {
-        const struct rows_key key = object_key(m->keyring_id, m->object->object_id);
-        TRY(set_failed(a, &key, deleted->object->failed));
+    TRY(write_object(a, m->keyring_id, m->object, handle));
+    if (!m->object->has_tags) {
+        TRY(tags_invalidate(a->t, m->keyring_id.data, handle));
     }
+    TRY(set_history(a, &key, deleted->object->failed, returned));
     return write_keyring(a, keyring, keyring->object_count + 1, 1);
 }
 
@@ -471,7 +494,7 @@ enum err apply_object_destroy(struct apply *a, const struct Ringkeep__Command *c
     TRY(store_txn_delete(a->t, STORE_HANDLES, rows_key_bytes(&handle_key)));
     TRY(tags_remove(a->t, destroy->keyring_id.data, old->handle));
     uint8_t value[TOMBSTONE_VALUE] = { (uint8_t)destroy->destroys };
-    put_u64(value + 1, old->handle);
+    put_u64(value + 1, deleted_order_of(old));
     if (destroy->destroys >= DESTROYS_CREDENTIAL) {
         TRY(apply_tombstone_revoke(a, &key, old));
     } else {

@@ -6,6 +6,7 @@
 #include "command.pb-c.h"
 #include "keyring/apply/internal.h"
 #include "keyring/limits.h"
+#include "keyring/store/deleted.h"
 #include "keyring/store/internal.h"
 #include "proto/stored/destroys.h"
 #include "sks/blob.h"
@@ -152,7 +153,8 @@ static enum err cancel_if_restored(struct apply *a, struct bytes object)
     REQUIRE(e != ERR_NOTFOUND, ERR_CORRUPT);
     TRY(e);
     TRY(rows_get_object(a->v, object, &row));
-    const bool restored = value.size == TOMBSTONE_VALUE && row->handle <= get_u64(value.data + 1);
+    const bool restored =
+        value.size == TOMBSTONE_VALUE && deleted_order_of(row) <= get_u64(value.data + 1);
     if (!restored) {
         return ERR_OK;
     }

@@ -9,6 +9,11 @@ uint64_t deleted_and_live(const struct Ringkeep__KeyringRow *k)
     return k->object_count + k->deleted_count;
 }
 
+uint64_t deleted_order_of(const struct Ringkeep__ObjectRow *object)
+{
+    return object->has_returned ? object->returned : object->handle;
+}
+
 enum err deleted_get(const struct store_view *v,
                      const uint8_t keyring_id[ID_SIZE],
                      uint64_t number,

@@ -10,6 +10,9 @@
 
 /* Counts the objects that the keyring's key seals: live and deleted ones. */
 uint64_t deleted_and_live(const struct Ringkeep__KeyringRow *k);
+/* When the object was created or undeleted, by the keyring's counter. Compare this and not the
+ * handle to learn what came first, because an undeleted object has its old handle. */
+uint64_t deleted_order_of(const struct Ringkeep__ObjectRow *object);
 enum err deleted_get(const struct store_view *v,
                      const uint8_t keyring_id[ID_SIZE],
                      uint64_t number,

@@ -2,8 +2,9 @@
 /* The rows that keep a restore from reviving what was destroyed (docs/internals/replication.md 19).
  * Credentials have a table of their own, so that they never displace the tombstones of keys.
  *
- * STORE_DESTROYED      position u64 || keyring id || object id: u8 enum destroys and u64 handle,
- *                      or empty if unknown. The zero id stands for every object at that time.
+ * STORE_DESTROYED      position u64 || keyring id || object id: u8 enum destroys and u64 order
+ *                      (deleted_order_of), or empty if unknown. The zero id stands for every
+ *                      object at that time.
  * STORE_DESTROYED_IDS  keyring id || object id: the position of its newest tombstone, then u8 1 if
  *                      the object has returned since, which cancels that tombstone.
  * STORE_REVOKED        position u64 || keyring id || object id: u64 handle, u32 size of section A.

@@ -15,13 +15,15 @@ t "by default, a destruction is final" refused_text 5 key_grace_days key undelet
 t "the keyring gets a grace period" grant_grace
 t "a key is imported with its certificate" import_with_certificate tls
 contents >before
-t "key delete says how to undo it" refused_text 0 'within 7 days, run: ringkeep key undelete demo tls' key delete tls
+id=$(key list --json | jq -r '.rows[] | select(.class | test("private")) | .object')
+t "key delete says how to undo it" refused_text 0 "within 7 days, run: ringkeep key undelete demo $id" key delete tls
 t "the key stops working" refused 5 signs_as demo tls tls.pub
 t "it is listed as one deleted key" deleted_are tls
-t "the key is undeleted" refused_text 0 'restart the applications' key undelete tls
+t "the key is undeleted" key undelete tls
 t "all its objects are back" contents_are before
 t "it signs as before" signs_as demo tls tls.pub
-t "key destroy says how to purge" refused_text 0 'ringkeep key purge demo tls' key destroy tls
+t "a running application keeps its handles" keeps_handles
+t "key destroy says how to purge" refused_text 0 "ringkeep key purge demo $id" key destroy tls
 t "the key is purged" key purge tls
 t "nothing is left to undelete" deleted_are
 e2e_finish

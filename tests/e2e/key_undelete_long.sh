@@ -39,10 +39,17 @@ old=$(deleted .object)
 t "its label and id are free" key generate --label tls --id 71
 t "a taken label is refused" refused_text 6 'give a free one with --label' key undelete tls
 t "a taken id is refused" refused_text 6 'give a free one with --id' key undelete tls --label old
+t "the printed command undoes a destruction although the label is ambiguous" advised undelete key destroy tls
+t "the older key stays deleted" is "$(deleted .object)" "$old"
 t "the new key is destroyed too" key destroy tls
 for verb in undelete purge; do t "key $verb refuses an ambiguous label" refused_text 2 "several.*$old" key $verb tls; done
+newer=$(deleted "select(.object != \"$old\") | .object")
+t "the old key returns" key undelete "$old"
+t "its id counts as taken, despite its older handle" refused_text 6 'give a free one with --id' key undelete "$newer" --label new
+for type in cert privkey; do t "PKCS#11 destroys its $type" p11 --delete-object --type $type --id 71; done
 t "the old key returns under other names" key undelete "$old" --label old --id 72
 t "it signs as before" signs_as demo old tls.pub
+t "its certificate has not gone to the newer key" object_id old certificate
 t "the new key returns beside it" key undelete tls
 
 # -- named keys -----------------------------------------------------------------------------------
@@ -68,6 +75,11 @@ t "they are allowed again" key config orders --min-decryption 1
 t "all versions decrypt" opens demo orders orders.{1,2,3}
 t "the key is destroyed once more" key destroy orders
 t "a new key takes its name" key create orders
+t "the new key rotates" key rotate orders
+t "its first version is retired" key config orders --min-decryption 2 --min-encryption 2
+t "the printed command undoes its destruction" advised undelete destroy_named orders
+for verb in undelete purge; do t "the printed key $verb works after a trim" advised $verb key trim orders 2; done
+t "only the older key stays deleted" is "$(deleted '.kind, .objects')" "named key 7"
 t "the taken name is refused" refused_text 6 'another key has this label' key undelete orders
 t "the key returns under another name" key undelete orders --label former
 t "transit decrypts under that name" transit_opens former orders.transit
@@ -134,6 +146,7 @@ for k in east west; do t "keyring $k has a grace period" domain_keyring $k key_g
 t "keyring north has none" domain_keyring north
 t "two keyrings form a group" as_user hagroup create group east west
 R=group
+t "an application of the group keeps its handles" keeps_handles
 t "the group gets a named key" three_versions group shared
 for round in "with a grace period everywhere" "with a member without one"; do
     t "$round: the key is destroyed" destroy_named shared
@@ -147,6 +160,10 @@ t "the third keyring has the key too" opens north shared shared.2
 t "the key is destroyed again" key destroy shared
 t "it is purged through the group" key purge shared
 t "no member has it" deleted_are
+t "the group gets an ordinary key" key generate --type aes:256 --label single
+t "that key is destroyed through the group" key destroy single
+t "one member undeletes it" as_user key undelete west single
+t "a synchronization keeps it, despite its older handle" refused_text 8 'brought back' as_user hagroup synchronize group
 
 # -- quotas and destructive policies --------------------------------------------------------------
 R=small

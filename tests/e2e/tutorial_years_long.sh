@@ -71,7 +71,7 @@ after_block() {
         must "both served during block ${1##*/}" prints_nothing cat "$1.visits"
     fi
     case $(<"$1.sh") in
-        *$'\nstart')
+        *$'\nstart' | *'key undelete'*)
             serving=yes
             must "both serve" both_serve
             [ -e first.pin ] || cp web/pin first.pin

@@ -582,7 +582,6 @@ def delete_by_mistake(w):
 @event(10, lambda w: w.state.site_key_deleted)
 def undelete_key(w):
     w.site.officer(f"key undelete site {KEY}")
-    w.site.token.forget_handles()
     w.state.site_key_deleted = False
 
 

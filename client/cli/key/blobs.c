@@ -161,7 +161,7 @@ enum err cli_key_extract(struct cli *s)
     }
     if (s->options.destroy) {
         TRY(destroy_extracted(s, &k.x.from, &v));
-        key_deleted_advise(s, c, id);
+        key_deleted_advise(s, &k.x.from, &v);
     }
     if (!key_copy_finish(
             &k, json_pack("{sbsisi}", "ok", 1, "objects", (int)k.x.objects, "bytes", (int)size))) {

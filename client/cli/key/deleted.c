@@ -26,15 +26,17 @@ static const char *word_or(const struct cli *s, unsigned i, const char *placehol
     return s->argument[i];
 }
 
-void key_deleted_advise(struct cli *s, struct ringkeep_client *c, const uint8_t id[ID_SIZE])
+static void advise(struct cli *s, const struct record_store *store, const char *key)
 {
     struct ringkeep_policies p;
-    const char *keyring = word_or(s, 0, "KEYRING"), *key = word_or(s, 1, "LABEL");
+    const char *keyring = word_or(s, 0, "KEYRING");
     const char *role = "";
-    if (ringkeep_policies(c, id, &p) != ERR_OK || p.keyring[POLICY_KEY_GRACE_DAYS] == 0) {
+    if (ringkeep_policies(store->client, store->keyring_id, &p) != ERR_OK ||
+        p.keyring[POLICY_KEY_GRACE_DAYS] == 0) {
         return;
     }
-    if (s->options.role != NULL || ringkeep_login_role(c, id) != RINGKEEP_ROLE_KRCO) {
+    if (s->options.role != NULL ||
+        ringkeep_login_role(store->client, store->keyring_id) != RINGKEEP_ROLE_KRCO) {
         role = " --role krco";
     }
     const unsigned days = p.keyring[POLICY_KEY_GRACE_DAYS];
@@ -42,6 +44,55 @@ void key_deleted_advise(struct cli *s, struct ringkeep_client *c, const uint8_t 
                   "ringkeep: to undo this within %u day%s, run: ringkeep key undelete %s %s%s\n"
                   "ringkeep: to erase it now, run: ringkeep key purge %s %s%s\n",
                   days, days == 1 ? "" : "s", keyring, key, role, keyring, key, role);
+}
+
+void key_deleted_advise_id(struct cli *s,
+                           const struct record_store *store,
+                           const uint8_t id[ID_SIZE])
+{
+    char hex[2 * ID_SIZE + 1];
+    advise(s, store, hex_from(bytes_of(id, ID_SIZE), hex));
+}
+
+void key_deleted_advise_versions(struct cli *s, const struct record_store *store)
+{
+    char name[STORED_NAME_MAX + sizeof "@"];
+    (void)snprintf(name, sizeof name, "%s@", word_or(s, 1, "LABEL"));
+    advise(s, store, name);
+}
+
+/* The destroyed objects of the highest rank bring the others back with them. */
+enum rank { RANK_KEPT, RANK_RECORD, RANK_COMPANION, RANK_KEY, RANK_NAMED_KEY };
+
+static enum rank rank_of(const struct inventory_item *item)
+{
+    if ((item->tag & (NAMED_IGNORED | NAMED_CONTEXT)) != 0) {
+        return RANK_KEPT;
+    }
+    if (stored_is_record(item->kind)) {
+        return item->kind == STORED_KEY_STATE ? RANK_NAMED_KEY : RANK_RECORD;
+    }
+    const bool is_hmac = key_label_parse(bytes_of_text(item->name)).hmac;
+    return inventory_is_key(item) && !is_hmac ? RANK_KEY : RANK_COMPANION;
+}
+
+void key_deleted_advise(struct cli *s, const struct record_store *store, const struct inventory *v)
+{
+    enum rank top = RANK_RECORD;
+    uint8_t id[ID_SIZE];
+    if (s->options.all_objects) {
+        advise(s, store, "LABEL");
+        return;
+    }
+    for (size_t i = 0; i < v->count; i++) {
+        top = MAX(top, rank_of(&v->item[i]));
+    }
+    for (size_t i = 0; i < v->count; i++) {
+        if (rank_of(&v->item[i]) == top) {
+            deleted_shown_id(&v->item[i], id);
+            key_deleted_advise_id(s, store, id);
+        }
+    }
 }
 
 /* -- rows -- */
@@ -183,11 +234,6 @@ static enum err run(struct cli *s, enum action action, struct bytes names)
         return print_table(s, rows);
     } else {
         print_names(s, purges ? "purged" : "undeleted", rows);
-        if (!purges) { /* an old handle works only until the application's next search */
-            (void)fputs(
-                "ringkeep: its PKCS#11 handles are new, so restart the applications that use it\n",
-                s->err);
-        }
         client_use_ok(s);
     }
     return ERR_OK;

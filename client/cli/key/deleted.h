@@ -3,9 +3,14 @@
 #ifndef RINGKEEP_CLIENT_CLI_KEY_DELETED_H
 #define RINGKEEP_CLIENT_CLI_KEY_DELETED_H
 
-#include "client/cli/key/match.h"
+#include "client/cli/key/selection.h"
 
-/* If the keyring has a grace period, prints how to undelete or purge what was just destroyed. */
-void key_deleted_advise(struct cli *s, struct ringkeep_client *c, const uint8_t id[ID_SIZE]);
+/* If the keyring has a grace period, these print how to undelete or purge what was just destroyed.
+ * They never give a bare label, because several deleted keys may have it, now or later. */
+void key_deleted_advise(struct cli *s, const struct record_store *store, const struct inventory *v);
+void key_deleted_advise_id(struct cli *s,
+                           const struct record_store *store,
+                           const uint8_t id[ID_SIZE]);
+void key_deleted_advise_versions(struct cli *s, const struct record_store *store);
 
 #endif

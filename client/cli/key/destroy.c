@@ -61,7 +61,7 @@ static enum err destroy_objects(struct cli *s, const struct record_store *store,
         (void)fprintf(s->err, "ringkeep: destroyed %s\n", names);
     }
     if (json_object_get(json_array_get(rows, 0), "label") != NULL) { /* or else it was damaged */
-        key_deleted_advise(s, store->client, store->keyring_id);
+        key_deleted_advise(s, store, &v);
     }
     if (s->options.json) {
         (void)json_incref(rows);

@@ -245,7 +245,7 @@ enum err cli_key_trim(struct cli *s)
     const int error =
         ringkeep_named_configure(c, id, found.name, RINGKEEP_SET_MIN_AVAILABLE, &set, &key);
     if (error == 0 && keep > oldest_of(&found)) {
-        key_deleted_advise(s, c, id);
+        key_deleted_advise_versions(s, &(struct record_store){ c, id });
     }
     return finish(s, error, key);
 }
@@ -269,7 +269,11 @@ enum err key_named_destroy(struct cli *s,
     if (e != ERR_OK) {
         return client_use_fail(s, e, "key destroy");
     }
-    key_deleted_advise(s, c, id);
+    if (key->latest_version > 0) {
+        const struct ringkeep_named_version latest =
+            named_version((const struct named_key *)key, key->latest_version);
+        key_deleted_advise_id(s, &(struct record_store){ c, id }, latest.key_id);
+    }
     client_use_ok(s);
     return ERR_OK;
 }

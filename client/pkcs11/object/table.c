@@ -59,12 +59,21 @@ static void remove_at(struct p11_slot *slot, size_t at)
     slot->count--;
 }
 
+/* Only a refresh with a higher number than `seen` can show that the object was undeleted. */
+static void mark_gone(struct p11_slot *slot, struct p11_object *o, uint64_t seen)
+{
+    o->gone = slot->some_gone = true;
+    o->authorized = false;
+    o->seen = seen;
+}
+
 void p11_object_drop(struct p11_slot *slot, CK_OBJECT_HANDLE handle)
 {
     struct p11_object *o = p11_object_find(slot, handle);
-    if (o != NULL && slot->refreshing > 0) {
-        o->gone = slot->some_gone = true; /* safe, since handles are never reused */
-        o->seen = slot->refreshes;
+    struct ringkeep_object listed;
+    if (o != NULL &&
+        (slot->refreshing > 0 || client_catalogue_find(slot->snapshot, handle, &listed))) {
+        mark_gone(slot, o, slot->refreshes);
     } else if (o != NULL) {
         remove_at(slot, (size_t)(o - slot->objects));
     }
@@ -101,12 +110,6 @@ static bool is_private(const struct p11_object *o, uint64_t ignored)
 static bool is_of_session(const struct p11_object *o, uint64_t session)
 {
     return o->session == session && session != 0;
-}
-
-static bool is_gone(const struct p11_object *o, uint64_t ignored)
-{
-    (void)ignored;
-    return o->gone;
 }
 
 /* Returns true for a token object added before this refresh that no full listing has contained,
@@ -197,6 +200,9 @@ static CK_RV store(struct p11_slot *slot,
     if (slot->objects[at].seen > seen) {
         return CKR_OK; /* the cached version is newer */
     }
+    if (slot->objects[at].seen < seen) {
+        slot->objects[at].gone = false;
+    }
     slot->objects[at].seen = seen;
     return p11_object_fill(&slot->objects[at], object);
 }
@@ -272,7 +278,19 @@ static void on_gone(void *arg, uint64_t handle)
         o = p11_object_find(r->slot, (CK_OBJECT_HANDLE)handle);
     }
     if (o != NULL) {
-        o->gone = r->slot->some_gone = true;
+        mark_gone(r->slot, o, o->seen > r->number ? o->seen : r->number);
+    }
+}
+
+/* An object that was destroyed here and then undeleted is the same in both listings. */
+static void restore_undeleted(struct refresh *r, const struct client_catalogue *now)
+{
+    const struct p11_slot *slot = r->slot;
+    struct ringkeep_object listed;
+    for (size_t i = 0; slot->some_gone && r->rv == CKR_OK && i < slot->count; i++) {
+        if (slot->objects[i].gone && client_catalogue_find(now, slot->objects[i].handle, &listed)) {
+            (void)on_changed(r, &listed);
+        }
     }
 }
 
@@ -283,7 +301,10 @@ static void apply_listing(struct refresh *r, struct client_catalogue **now)
     struct p11_slot *slot = r->slot;
     struct client_catalogue *before = slot->snapshot;
     const struct ringkeep_news news = { on_changed, on_gone, r };
-    ringkeep_compare(before, *now, &news);
+    restore_undeleted(r, *now);
+    if (r->rv == CKR_OK) {
+        ringkeep_compare(before, *now, &news);
+    }
     if (r->rv != CKR_OK) {
         slot->snapshot = NULL; /* the listing was only partly applied */
     } else {
@@ -297,6 +318,24 @@ static void apply_listing(struct refresh *r, struct client_catalogue **now)
     ringkeep_check_end(before);
 }
 
+/* Removes the destroyed objects, except those that restore_undeleted still has to check. */
+static void drop_gone(struct p11_slot *slot)
+{
+    struct ringkeep_object listed;
+    size_t kept = 0;
+    slot->some_gone = false;
+    for (size_t i = 0; i < slot->count; i++) {
+        struct p11_object *o = &slot->objects[i];
+        if (o->gone && !client_catalogue_find(slot->snapshot, o->handle, &listed)) {
+            p11_object_clear(o);
+        } else {
+            slot->some_gone = slot->some_gone || o->gone;
+            slot->objects[kept++] = *o;
+        }
+    }
+    slot->count = kept;
+}
+
 /* begin_refresh and end_refresh require the lock. */
 static struct refresh begin_refresh(struct p11_slot *slot)
 {
@@ -307,8 +346,7 @@ static struct refresh begin_refresh(struct p11_slot *slot)
 static void end_refresh(struct p11_slot *slot)
 {
     if (--slot->refreshing == 0 && slot->some_gone) {
-        drop_where(slot, 0, is_gone, 0);
-        slot->some_gone = false;
+        drop_gone(slot);
     }
 }
 

@@ -218,11 +218,11 @@ enum err fake_record_find(const struct record_store *s,
 enum err fake_generation(struct ringkeep_client *c,
                          const uint8_t keyring[ID_SIZE],
                          const uint8_t id[ID_SIZE],
-                         uint64_t *out)
+                         struct client_age *out)
 {
     struct fake_object *o = NULL;
     TRY(fake_open(c, keyring, id, &o));
-    *out = o->generation;
+    *out = (struct client_age){ .generation = o->generation };
     return ERR_OK;
 }
 

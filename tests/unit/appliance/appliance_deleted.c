@@ -111,6 +111,23 @@ Test(deleted, failures_and_an_attempt_in_progress_return_with_the_key)
     cr_expect_eq(f.last.number, 2);
 }
 
+static void if_handle_is_one(void *message)
+{
+    static Ringkeep__ObjectCondition condition = RINGKEEP__OBJECT_CONDITION__INIT;
+    Ringkeep__ObjectsCreate *m = message;
+    condition.object_id = m->objects[0]->object_id;
+    condition.handle = 1;
+    m->condition = &condition;
+}
+
+Test(deleted, a_key_returns_with_its_handle_which_satisfies_no_earlier_condition)
+{
+    DO(object_undelete, 1, 1, 3);
+    cr_expect_eq(f.last.number, 1);
+    f.sample.edit = if_handle_is_one;
+    GIVES(ERR_CONFLICT, objects_create, 1, 1, 1);
+}
+
 Test(deleted, a_credential_is_not_kept_and_a_live_object_is_not_replaced)
 {
     DO(object_destroy_as, 1, 2, DESTROYS_CREDENTIAL);
