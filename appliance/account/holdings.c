@@ -108,11 +108,27 @@ static void put(struct admin_request *r, enum kind kind, const char *name, const
     }
 }
 
+/* A mistyped name must not look like a person who holds nothing. */
+static bool check_name(struct admin_request *r, const struct holdings *h)
+{
+    if (h->row != NULL) {
+        return true;
+    }
+    if (bytes_all_zero(bytes_of(h->found, sizeof h->found))) {
+        admin_fail(r, ERR_NOTFOUND,
+                   "nothing is held under this name, and no account has it: unless it was deleted, "
+                   "see ringkeep account list");
+        return false;
+    }
+    admin_notice(r, "no account has this name: unless it was deleted, see ringkeep account list");
+    return true;
+}
+
 static void finish(struct admin_request *r, enum err e)
 {
     const struct holdings *h = r->state;
     char text[HOW_TEXT];
-    if (r->row->read_only && !admin_require(r, e)) {
+    if (r->row->read_only && (!admin_require(r, e) || !check_name(r, h))) {
         return;
     }
     for (unsigned kind = 0; kind < KINDS; kind++) {

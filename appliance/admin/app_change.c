@@ -56,7 +56,7 @@ static bool find_application(struct admin_request *r,
         return false;
     }
     /* The client's own history spares it the delays that its neighbors have caused. */
-    if (g->login.role == g->login.target && g->login.step != CORE_ROTATION_REPLACE) {
+    if (g->login.role == g->login.target) {
         g->login.exemption.client = g->holder;
     }
     return admin_require(r, query_client(view, g->holder, client));
@@ -100,7 +100,7 @@ static bool check(struct admin_request *r,
     struct registration *g = r->state;
     g->succeeds = true;
     g->keeps_previous = step == CORE_ROTATION_BEGIN;
-    if (!app_overlap_prepare(r, step, ROLE_CU)) {
+    if (!app_overlap_prepare(r, step)) {
         return false;
     }
     if (step == CORE_ROTATION_REPLACE) {

@@ -5,14 +5,6 @@
 
 #include <stdio.h>
 
-#include "appliance/command/find.h"
-#include "appliance/command/handlers.h"
-
-struct rotation {
-    struct admin_keyring_login login;
-    uint8_t client[DIGEST_SIZE]; /* whose exemption the attempt uses */
-};
-
 static void fail(struct admin_request *r, enum err e)
 {
     const struct admin_keyring_login *l = r->state;
@@ -53,8 +45,8 @@ static void show_core(struct admin_request *r)
 static void on_step(struct admin_request *r)
 {
     const struct admin_keyring_login *l = r->state;
-    r->half_done =
-        true; /* the caller must not take a failure for a refusal, and drop the password */
+    /* The caller must not take a failure for a refusal, and drop the password. */
+    r->half_done = true;
     if (l->put_index == 0) {
         l->after_step(r);
     } else {
@@ -66,23 +58,8 @@ void app_overlap_take(struct admin_request *r, admin_cb done)
 {
     struct admin_keyring_login *l = r->state;
     l->after_step = done;
+    l->retry_until_ms = clock_mono_ms(r->a->clock) + LIMIT_REQUEST_MS;
     admin_keyring_login(r, l->role, on_step);
-}
-
-static void take_step(struct admin_request *r)
-{
-    struct rotation *x = r->state;
-    STORE_VIEW_SCOPED *view = NULL;
-    if (!admin_view(r, &view, NULL) || !admin_find_keyring(r, view, x->login.keyring_id)) {
-        return;
-    }
-    if (admin_argument(r, "client") != NULL) {
-        if (!admin_find_client(r, view, x->client)) {
-            return;
-        }
-        x->login.exemption.client = x->client;
-    }
-    app_overlap_take(r, admin_done);
 }
 
 static unsigned role_or(const char *name, unsigned absent)
@@ -93,10 +70,10 @@ static unsigned role_or(const char *name, unsigned absent)
     return role_find(name);
 }
 
-bool app_overlap_prepare(struct admin_request *r, enum core_rotation step, unsigned usual_role)
+bool app_overlap_prepare(struct admin_request *r, enum core_rotation step)
 {
     struct admin_keyring_login *l = r->state;
-    const unsigned target = role_or(admin_argument(r, "role"), usual_role);
+    const unsigned target = role_or(admin_argument(r, "role"), ROLE_CU);
     const unsigned by = role_or(admin_argument(r, "by"), target);
     if (target < ROLE_KRCO || target > ROLE_CU || (by != target && by != ROLE_KRCO)) {
         admin_fail(r, ERR_USAGE,
@@ -109,27 +86,4 @@ bool app_overlap_prepare(struct admin_request *r, enum core_rotation step, unsig
     }
     *l = (struct admin_keyring_login){ .role = by, .step = step, .target = target, .fail = fail };
     return true;
-}
-
-static void begin(struct admin_request *r, enum core_rotation step)
-{
-    if (admin_state(r, sizeof(struct rotation), admin_keyring_login_drop) != NULL &&
-        app_overlap_prepare(r, step, ROLE_COUNT)) {
-        admin_act(r, "po", ROLE_PO, take_step);
-    }
-}
-
-void admin_app_overlap(struct admin_request *r)
-{
-    begin(r, CORE_ROTATION_BEGIN);
-}
-
-void admin_app_end_overlap(struct admin_request *r)
-{
-    begin(r, CORE_ROTATION_END);
-}
-
-void admin_app_supersede(struct admin_request *r)
-{
-    begin(r, CORE_ROTATION_REPLACE);
 }

@@ -7,9 +7,7 @@
 #include "appliance/command/keyring_login.h"
 
 /* Initializes the login from the arguments `role` and `by`. On error, fails the request. */
-bool app_overlap_prepare(struct admin_request *r,
-                         enum core_rotation step,
-                         unsigned usual_role) MUST_USE;
+bool app_overlap_prepare(struct admin_request *r, enum core_rotation step) MUST_USE;
 /* A tail call, after the PO's login and with the keyring's id set. */
 void app_overlap_take(struct admin_request *r, admin_cb done);
 

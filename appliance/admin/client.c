@@ -82,9 +82,34 @@ static void registered(struct admin_request *r)
     admin_finish(r, put_members(r, view));
 }
 
-static void on_put(struct admin_request *r, const struct outcome *outcome)
+static void on_saved(struct admin_request *r, const struct outcome *outcome)
 {
     admin_visible(r, outcome->index, registered);
+}
+
+/* A replacement counts as the new client's first login, so that the neighbors that have lost the
+ * password cannot delay it. Resolving an attempt that was never reserved stores only the note. */
+static void on_put(struct admin_request *r, const struct outcome *outcome)
+{
+    const struct registration *g = r->state;
+    const struct admin_keyring_login *l = &g->login;
+    Ringkeep__LoginResolve m = RINGKEEP__LOGIN_RESOLVE__INIT;
+    Ringkeep__LoginNote note = RINGKEEP__LOGIN_NOTE__INIT, *notes = &note;
+    static const uint8_t no_attempt[ID_SIZE];
+    if (l->new_mark == 0) {
+        on_saved(r, outcome);
+        return;
+    }
+    note.client = wire_array(g->spki_hash, X509_SPKI_HASH);
+    note.mark = l->new_mark;
+    note.rotation = l->record.header.rotations.count[l->target - ROLE_KRSO];
+    m.keyring_id = wire_array(l->keyring_id, ID_SIZE);
+    m.role = l->target;
+    m.attempt_id = wire_array(no_attempt, ID_SIZE);
+    m.has_not_compared = m.not_compared = true;
+    m.n_notes = 1;
+    m.notes = &notes;
+    admin_propose(r, RINGKEEP__COMMAND__OP_LOGIN_RESOLVE, &m, "saving the registration", on_saved);
 }
 
 static void assign(struct admin_request *r, const struct outcome *outcome)

@@ -24,6 +24,7 @@ static void on_listed(void *arg, enum err e, const struct core_reply *core)
         admin_text(r, "invite", all->invite[i].shown);
         admin_text(r, "creator", all->invite[i].creator);
         admin_number(r, "expires", all->invite[i].expiry);
+        admin_row_end(r);
     }
     admin_done(r);
 }

@@ -106,6 +106,7 @@ static void put_record(struct admin_request *r, const struct core_reply *core)
         return;
     }
     new_record_put(&l->record, &m);
+    l->new_mark = (uint32_t)(core->number >> KEYMGR_MARK_SHIFT);
     m.has_active = 1;
     m.active = (core->number & CORE_ACTIVE) != 0;
     m.n_clear_roles = l->step == CORE_ROTATION_REPLACE && l->target != l->role;
@@ -191,6 +192,12 @@ static void compare(void *arg, enum err e, uint64_t index)
     task_core(&r->task, &q, on_compared);
 }
 
+static void reserve_again(struct admin_request *r)
+{
+    const struct admin_keyring_login *l = r->state;
+    admin_keyring_login(r, l->role, l->next);
+}
+
 static void on_reserved(void *arg, enum err e, const struct outcome *outcome)
 {
     struct admin_request *r = arg;
@@ -199,7 +206,10 @@ static void on_reserved(void *arg, enum err e, const struct outcome *outcome)
         l->reserved.uncertain = true;
         reservations_withdraw(r->a, &l->reserved);
     }
-    if (e != ERR_OK || outcome == NULL) {
+    if (e == ERR_BUSY && outcome != NULL && clock_mono_ms(r->a->clock) < l->retry_until_ms) {
+        r->a->attempts--;
+        admin_later(r, TASK_RETRY_MS, reserve_again);
+    } else if (e != ERR_OK || outcome == NULL) {
         finish(r, e);
     } else {
         l->reserved.index = outcome->index;

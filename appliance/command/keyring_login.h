@@ -29,7 +29,9 @@ struct admin_keyring_login {
      * This needs the PO's login and admin_keyring_login_drop. */
     unsigned step;
     uint32_t target;
-    admin_cb after_step; /* for app_overlap.c */
+    admin_cb after_step;     /* for app_overlap.c */
+    uint32_t new_mark;       /* of the password that a replacement has set */
+    uint64_t retry_until_ms; /* waits until then for the role's other attempts to finish */
     struct exemption exemption;
     uint64_t put_index; /* of the command that stored `record`, or 0 */
     /* Optional hooks: `ask` adapts the core request, `take` reads its reply, `fail` reports

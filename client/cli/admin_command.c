@@ -135,6 +135,18 @@ enum err cli_paged_list(struct cli *s)
     return output_reply(s, &r);
 }
 
+/* Off a terminal, output_reply prints "ok" for an empty list, which scripts may rely on. */
+enum err cli_list_or_none(struct cli *s)
+{
+    REPLY_SCOPED r = { 0 };
+    TRY(ask_pages(s, &r));
+    if (s->options.json || r.reply->n_rows > 0 || r.reply->n_fields > 0) {
+        return output_reply(s, &r);
+    }
+    (void)fputs("(no entries)\n", s->out);
+    return ERR_OK;
+}
+
 enum err cli_cert_expiry(struct cli *s)
 {
     REPLY_SCOPED r = { 0 };

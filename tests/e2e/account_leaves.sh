@@ -57,11 +57,15 @@ withdraw() {
 }
 t "a dry run cancels no invite" refused_text 0 "would cancel invite $his" admin m1 invite cancel "$his" --dry-run
 t "the named commands work without her" withdraw
-t "she holds nothing afterward" is "$(kinds)" ""
+t "she holds nothing afterward" refused_text 5 'nothing is held under this name' admin m1 account holdings alice
+t "a mistyped name is an error" refused_text 5 'no account has it' admin m1 account holdings bbo
+t "an account is created" po m1 account create dora monitor
+t "it holds nothing" is "$(admin m1 account holdings dora)" '(no entries)'
 t "only the other invite is open" is "$(creators)" bob
 t "a cancelled invite cannot be cancelled again" refused_text 5 'no open invite' po m1 invite cancel "$hers"
 token=$(po m1 --json member invite | jq -r .token)
 t "an invite of root may be hers" is "$(kinds)" invite
+t "that invite hides no typing error" refused_text 0 'no account has this name' admin m1 account holdings bbo
 t "an invite is cancelled by its token" po m1 invite cancel "$token"
 t "the audit log names a cancelled invite" refused_text 0 "invite=$hers" admin m1 audit search class=manage
 t "the audit log has no token" prints_no rk1- admin m1 audit search
@@ -77,6 +81,7 @@ t "a cancelled invite admits nobody" refused_text 4 cancelled joins alice.invite
 t "the PO password changes" po m1 po password --new-pin-file other.pin
 cp other.pin "$(pin po)"
 t "no invite is open afterward" is "$(creators)" ""
+t "the empty list says so" is "$(admin m1 invite list)" '(no entries)'
 t "an invite ends with its password" refused_text 4 'ended when the PO password changed' joins bob.invite
 po m1 --json member invite >new.invite
 t "a new invite admits the member" joins new.invite

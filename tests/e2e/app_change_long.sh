@@ -94,6 +94,7 @@ t "the officer's file follows" cmp manager/pin web.officer.pin
 
 # -- a Secret --
 in_secret() { sed -n "s/^  $1: \"\(.*\)\"/\1/p" pod.yaml | base64 -d | cmp - "pod/$1"; }
+t "the directory names its Secret" test "$(<pod/pin.kubernetes)" -ef pod.yaml
 t "a Secret has the slots" in_secret login.state.slots
 mv pod pod1 && sed -i 's/$/\r/' pod.yaml
 t "a Secret with CRLF is rotated without its directory" rotate pod --kubernetes pod.yaml
@@ -101,6 +102,13 @@ t "it has the new password" in_secret pin
 t "it keeps its key" cmp pod/client.key pod1/client.key
 t "the old password ends" rotate pod --end-old --force
 t "its files sign" signs pod
+warned() { "$@" 2>warning && grep 'was not rewritten, and is stale' warning; }
+t "a rotation without the Secret warns" warned rotate pod
+t "the Secret's path is noted" test "$(<pod/pin.kubernetes)" -ef pod.yaml
+sed 's/.*update it with: //; s/FILE$/pod.yaml/' warning >said
+t "the printed command does not warn" prints_no stale printed kubernetes
+t "it has updated the Secret" in_secret pin
+t "that rotation ends" rotate pod --end-old --force
 rm pod/client.spki && mkdir pod/client.spki
 t "a failed write keeps the password" refused_text 70 'has the new password; keep it' rotate pod --new-key
 t "the old one is then not ended" refused_text 1 'a rotation was interrupted' rotate pod --end-old

@@ -24,7 +24,8 @@ t "the application gets a new key" rotate web --new-key
 t "the new key signs" signs web
 t "the old key can be ended" rotate web --end-old --force
 t "a neighbor is still delayed" is_delayed
-t "the application is replaced" replace web
+mv web lost && "$BUILD/ringkeep" client init web >/dev/null
+t "the application is replaced by its public key alone, as over REST" replace web web/client.spki --out web
 t "the neighbors cause a delay before it starts" cause_delay
 t "the replacement signs" signs web
 t "a neighbor is delayed again" is_delayed

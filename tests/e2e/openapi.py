@@ -29,7 +29,6 @@ ROUTE_VALUES = {"/ped/present": {"answer": "ab" * 80}, "/partition/create": {"ra
 ROUTE_VALUES |= dict.fromkeys(("/ped/enroll", "/ped/holders", "/ped/remove"), {"role": "po"})
 ROUTE_VALUES |= dict.fromkeys(("/ped/login", "/role/activate", "/role/deactivate", "/app/password"), {"role": "krco"})
 ROUTE_VALUES["/audit/encryption"] = {"encryption": "on", "public_key": "12" * 32}
-ROUTE_VALUES |= dict.fromkeys(("/app/overlap", "/app/end-overlap", "/app/supersede"), {"role": "cu", "by": "krco"})
 # Matches errors about a request's syntax, as opposed to refusals of the operation.
 FORM = re.compile(r"' (must be|needs|does not take)|has no argument|must have|is missing")
 # Routes that require a file or a token that only another cluster or command can produce.

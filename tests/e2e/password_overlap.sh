@@ -12,13 +12,13 @@ t "clients are registered" register web stale "${neighbors[@]}"
 t "a replica logs in" log_in stale demo
 stay old web demo
 
-t "app overlap refuses another role's password" refused_text 4 'the login to the keyring failed' step overlap po second
-t "app end-overlap refuses another role's password" refused 4 step end-overlap po
-t "app supersede refuses another role's password" refused 4 step supersede po second
-ROLE=krso t "the KRSO is refused" refused_text 2 'give the role krco, lco or cu' step overlap demo second
-ROLE=lco t "a missing role is named" refused_text 5 'the keyring does not have this role' step overlap demo second
-for round in begins "can be repeated"; do t "an overlap $round" step overlap demo second; done
-t "a third password is refused" refused_text 6 'the role has two passwords already' step overlap second third
+t "app rotate refuses another role's password" refused_text 4 'the login to the keyring failed' step rotate po second
+t "app end-old refuses another role's password" refused 4 step end-old po
+t "app replace refuses another role's password" refused 4 step replace po second
+ROLE=krso t "the KRSO is refused" refused_text 2 'role is cu, lco or krco' step rotate demo second
+ROLE=lco t "a missing role is named" refused_text 5 'the keyring does not have this role' step rotate demo second
+for round in begins "can be repeated"; do t "an overlap $round" step rotate demo second; done
+t "a third password is refused" refused_text 6 'the role has two passwords already' step rotate second third
 t "status warns" is "$(warnings)" 1
 t "the earlier login stays" keeps_signing old
 t "the old password logs in" log_in n1 demo
@@ -29,11 +29,12 @@ t "the new password logs in" each log_in second "${neighbors[@]}"
 t "that client is no longer listed" old_use_is n1 ''
 stay new web second
 t "an old login is listed beside a new one of the same client" wait_ok 20 "the report" old_use_is web 'open login'
-for round in ends "can be ended again"; do t "the old password $round" step end-overlap second; done
+for round in ends "can be ended again"; do t "the old password $round" step end-old second; done
 t "its login ends" is_logged_out old
 t "the new one's login stays" keeps_signing new
 t "status no longer warns" is "$(warnings)" 0
 leave old
+stay other client second
 
 t "delays begin with the first failure" as client second policy set --keyring demo --policy max_failed=1
 t "each exempt neighbor has one wrong password checked" each is_wrong demo "${neighbors[@]}"
@@ -46,8 +47,9 @@ user_pin_flags() { # COUNT_LOW, FINAL_TRY and LOCKED, as bits 0 to 2
 }
 t "only the neighbor's token reports a locked PIN" is "$(user_pin_flags web) $(user_pin_flags n1)" '0 4'
 t "its login cleared nothing" is_delayed n1 second
-FOR=web t "its password can be replaced meanwhile" step supersede second fourth
-t "that ends the role's logins" is_logged_out new
+FOR=web t "its password can be replaced meanwhile" step replace second fourth
+t "that ends the role's logins" is_logged_out other
+leave other
 leave new
 t "the client logs in with the replacement" log_in web fourth
 e2e_finish

@@ -15,7 +15,7 @@ t "a recovery key is created" admin m1 backup key 1 alice --out shares "${po[@]}
 t "delays begin with the first failure" krso --policy max_failed=1
 both_work() { log_in web demo && log_in web second && is "$(warnings)" 1; }
 stay old at-m3 demo
-t "an overlap begins" step overlap demo second
+t "an overlap begins" step rotate demo second
 stay new at-m3 second
 t "m1 lists the old login at m3" wait_ok 20 "the report" old_use_is at-m3 'open login'
 t "a backup is created" admin m1 backup create --out "$DIR/all.rkbackup"
@@ -39,7 +39,7 @@ for name in old new; do t "the $name login stays" keeps_signing "$name"; done
 leave old
 t "a closed login is no longer listed" wait_ok 20 "the report" old_use_is at-m3 ''
 stay late at-m3 demo
-FOR=web t "the old password ends" step end-overlap second
+FOR=web t "the old password ends" step end-old second
 t "its login ends at another member" is_logged_out late
 t "the new one's login stays" keeps_signing new
 leave late
@@ -58,6 +58,6 @@ t "a new core is initialized" init_core m1
 t "the cluster is restored" restore
 t "its member is authorized" wait_ok 20 "m1 authorized" member_is m1 authorized
 t "the restored cluster has both passwords" both_work
-t "the old one ends there" step end-overlap second
+t "the old one ends there" step end-old second
 t "it no longer works" is_wrong web demo
 e2e_finish

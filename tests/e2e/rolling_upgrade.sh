@@ -29,7 +29,7 @@ t "status names the members that still run the old release" wait_ok 30 "m1 and m
 t "m3 is updated" update m3
 t "status names m1 as the last member on the old release" wait_ok 30 "m1" held_back ": m1"
 t "the cluster version is unchanged while one old member remains" all_have "$was"
-overlap() { admin m2 app overlap demo krco --po-pin-file "$(pin po)" --password-pin-file "$(pin demo)" --new-pin-file "$(pin co)"; }
+overlap() { admin m2 app rotate demo-client --keyring demo --role krco --out "$DIR/rotated" --po-pin-file "$(pin po)" --pin-file "$(pin demo)"; }
 [ "$was" -ge 8 ] || t "a second password waits for the upgrade" refused_text 1 'upgrade the members' overlap
 t "m1 is updated" update m1
 t "the cluster version rises automatically" wait_ok 60 "version $newest" all_have "$newest"

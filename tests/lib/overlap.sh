@@ -20,7 +20,10 @@ each() { # each FUNCTION PASSWORD CLIENT...
     for name in "${@:3}"; do "$1" "$name" "$2" || return; done
 }
 step() { # step COMMAND PASSWORD [NEW_PASSWORD]
-    admin "${AT:-m1}" app "$1" demo "${ROLE:-krco}" ${FOR:+"$FOR"} "${po[@]}" --password-pin-file "$(pin "$2")" ${3:+--new-pin-file "$(pin "$3")"}
+    local options=(--force)
+    [ "$1" = end-old ] || options=(--new-pin-file "$(pin "$3")")
+    admin "${AT:-m1}" app "$1" "${FOR:-demo-client}" --out "${FOR:-rotated}" --role "${ROLE:-krco}" "${po[@]}" \
+        --password-pin-file "$(pin "$2")" "${options[@]}"
 }
 old_use_is() { # old_use_is CLIENT REASON
     is "$(admin "${AT:-m1}" --json app passwords demo | jq -r --arg name "$1" '.rows[]? | select(.name == $name).reason')" "$2"

@@ -69,6 +69,17 @@ const char *app_officer_file(const char *name, const char *label, char out[CLI_P
     return out;
 }
 
+static bool sets_policy(const struct app *app, unsigned number, unsigned value)
+{
+    const struct policy_changes *c = &app->keyring.policies.values;
+    for (unsigned i = 0; i < c->count; i++) {
+        if (c->row[i].number == number) {
+            return c->row[i].value == value;
+        }
+    }
+    return false;
+}
+
 static enum err check_options(struct app *app)
 {
     struct cli *s = app->s;
@@ -95,6 +106,12 @@ static enum err check_options(struct app *app)
         TRY(check_key(app));
     }
     TRY(policy_text_given(s, POLICY_OF_KEYRING, &app->keyring.policies.values));
+    if (sets_policy(app, POLICY_MAX_FAILED, 1) && sets_policy(app, POLICY_DELAY_LOCKOUT, 0) &&
+        !sets_policy(app, POLICY_IGNORE_FAILED, 1)) {
+        return cli_error(s, ERR_USAGE,
+                         "one wrong password would lock a role, and app commands never use the "
+                         "last attempt; give max_failed=2 or more, or leave delay_lockout on");
+    }
     return app_lines_check(app);
 }
 

@@ -14,6 +14,7 @@
 
 #define APP_PATH 512u /* the longest directory; its files must fit CLIENT_PATH */
 #define APP_FILE_MAX 65536u
+#define APP_SECRET_NOTE "pin.kubernetes" /* holds the path of the last Secret that was written */
 
 struct app_owner {
     uid_t uid;
@@ -82,6 +83,7 @@ enum err app_directory_configure(struct app *app, const char *directory) MUST_US
 enum err app_directory_check(struct app *app) MUST_USE;
 /* Writes the role, the program's configuration and the Secret, and then obeys --owner. */
 enum err app_directory_finish(struct app *app) MUST_USE;
+enum err app_note_secret(const struct app *app) MUST_USE;               /* writes APP_SECRET_NOTE */
 enum err app_find_owner(struct cli *s, struct app_owner *out) MUST_USE; /* of --owner */
 /* Whether this is a directory that only its owner can write. */
 bool app_is_guarded(const struct stat *st);

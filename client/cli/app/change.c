@@ -147,8 +147,7 @@ static enum err find_passwords(struct change *c)
 /* -- the request -- */
 
 struct sending {
-    const struct change *c;
-    struct cli *s;
+    struct change *c;
     const struct cli_password *present;
     struct cli_reply *reply;
 };
@@ -160,11 +159,26 @@ static void add_text(struct cli_ask *ask, bool wanted, const char *name, const c
     }
 }
 
+static enum err check_attempts(struct change *c)
+{
+    json_auto_t *roles = NULL;
+    struct app *app = &c->app;
+    char id[2 * ID_SIZE + 1];
+    if (!has_files(app->s) || app->s->options.dry_run) {
+        return ERR_OK;
+    }
+    TRY(step_read(&app->apply, NULL, "keyring roles",
+                  hex_from(bytes_of(c->keyring_id, ID_SIZE), id), &roles));
+    return step_check_attempts(&app->apply, roles, role_name(c->by_officer ? ROLE_KRCO : app->role),
+                               c->label);
+}
+
 static enum err send_request(void *arg)
 {
     const struct sending *x = arg;
-    const struct change *c = x->c;
-    struct cli s = *x->s;
+    struct change *c = x->c;
+    TRY(check_attempts(c));
+    struct cli s = *c->app.s;
     char id[2 * ID_SIZE + 1];
     struct cli_ask ask = { .command = command_admin(requests[c->kind]),
                            .argument = s.argument,
@@ -181,23 +195,48 @@ static enum err send_request(void *arg)
     options_set_source(&s.options, "password", NULL, x->present);
     options_set_source(&s.options, "new", NULL, &c->passwords.next);
     const enum err e = admin_command_ask(&s, &ask, x->reply);
-    x->s->sealed = s.sealed;
+    c->app.s->sealed = s.sealed;
     return e;
 }
 
-/* An interrupted replacement of the officer's own password may have ended the one that is given. */
-static enum err send_change(const struct change *c, struct cli_reply *r)
+static bool has_new_key(const struct change *c)
 {
-    struct cli *s = c->app.s;
-    if (c->resumes && c->kind == CHANGE_REPLACE && c->app.role == ROLE_KRCO) {
-        struct failure f;
-        const enum err e =
-            cli_attempt(s, send_request, &(struct sending){ c, s, &c->passwords.next, r }, &f);
-        if (e != ERR_PIN_INCORRECT) {
-            return cli_report(s, e, &f);
-        }
+    uint8_t hash[X509_SPKI_HASH];
+    char id[2 * X509_SPKI_HASH + 1];
+    x509_spki_hash(buf_bytes(&c->spki), hash);
+    return step_is(c->shown, "client", hex_from(bytes_of(hash, sizeof hash), id));
+}
+
+/* An interrupted replacement of the officer's own password may have ended the one that is given.
+ * The member may still be working on it, and registers the key last. The key therefore shows which
+ * password works, unless the member has failed between the two changes. */
+static enum err resume_as_officer(struct change *c, struct cli_reply *r)
+{
+    struct app *app = &c->app;
+    struct sending old = { c, &c->passwords.present, r }, next = { c, &c->passwords.next, r };
+    struct failure f;
+    uint64_t since_ms = 0;
+    while (!has_new_key(c) && step_pause(&since_ms, LIMIT_REQUEST_MS)) {
+        const enum err e = step_query(&app->apply, NULL, "app show", app->name, &c->shown, &f);
+        REQUIRE(e == ERR_OK || e == ERR_NOTFOUND, cli_report(app->s, e, &f));
     }
-    return send_request(&(struct sending){ c, s, &c->passwords.present, r });
+    const bool changed = has_new_key(c);
+    enum err e = cli_attempt(app->s, send_request, changed ? &next : &old, &f);
+    if (e == ERR_PIN_INCORRECT && !app_password_same(old.present, next.present)) {
+        since_ms = 0;
+        do { /* that failure may have begun a delay */
+            e = cli_attempt(app->s, send_request, changed ? &old : &next, &f);
+        } while (e == ERR_PIN_WAIT && step_pause(&since_ms, LIMIT_CALL_MS));
+    }
+    return cli_report(app->s, e, &f);
+}
+
+static enum err send_change(struct change *c, struct cli_reply *r)
+{
+    if (c->resumes && c->kind == CHANGE_REPLACE && c->app.role == ROLE_KRCO) {
+        return resume_as_officer(c, r);
+    }
+    return send_request(&(struct sending){ c, &c->passwords.present, r });
 }
 
 /* -- with the application's files -- */
@@ -205,10 +244,7 @@ static enum err send_change(const struct change *c, struct cli_reply *r)
 static enum err check_state(const struct change *c)
 {
     const struct app *app = &c->app;
-    uint8_t hash[X509_SPKI_HASH];
-    char id[2 * X509_SPKI_HASH + 1];
-    x509_spki_hash(buf_bytes(&c->spki), hash);
-    if (!c->resumes && step_is(c->shown, "client", hex_from(bytes_of(hash, sizeof hash), id))) {
+    if (!c->resumes && has_new_key(c)) {
         return cli_error(app->s, ERR_EXISTS,
                          "that is the present key of %s; make a new one with 'ringkeep client "
                          "init' in a new directory",

@@ -10,6 +10,35 @@ static void put_option(FILE *out, const char *name, const char *value)
     }
 }
 
+static void put_rotate(FILE *out, const struct app *app)
+{
+    const struct cli_options *o = &app->s->options;
+    (void)fputs("ringkeep app rotate ", out);
+    app_put_word(out, app->name);
+    put_option(out, "out", o->out);
+    put_option(out, "keyring", o->keyring);
+    put_option(out, "role", o->role);
+}
+
+/* The note is not read: the directory's owner could choose where the printed command writes. A
+ * rotation to the present password only writes the files. */
+static void warn_of_secret(const struct app *app)
+{
+    char note[CLI_PATH];
+    FILE *err = app->s->err;
+    if (app->s->options.kubernetes != NULL ||
+        !app_has_file(app->directory, APP_SECRET_NOTE, note)) {
+        return;
+    }
+    (void)fprintf(err,
+                  "ringkeep: warning: the Kubernetes Secret named in %s was not rewritten, and is "
+                  "stale; update it with: ",
+                  note);
+    put_rotate(err, app);
+    put_option(err, "new-pin-file", app->pin_file);
+    (void)fputs(" --kubernetes FILE\n", err);
+}
+
 static void print_sharing(const struct change *c, const char *names)
 {
     char text[LIMIT_ERROR_TEXT];
@@ -22,6 +51,7 @@ static void print_sharing(const struct change *c, const char *names)
         c->kind == CHANGE_REPLACE ? "These have lost the password too."
                                   : "These need the new password too.");
     put_option(out, "new-pin-file", c->app.pin_file);
+    put_option(out, "keyring", c->app.s->options.keyring);
     put_option(out, "role", c->app.s->options.role);
     put_option(out, "officer-file", c->kind == CHANGE_REPLACE ? c->app.officer.file : NULL);
     (void)fputc('\n', out);
@@ -29,19 +59,13 @@ static void print_sharing(const struct change *c, const char *names)
 
 static void print_ending(const struct app *app)
 {
-    const struct cli_options *o = &app->s->options;
     FILE *out = app->s->out;
     (void)fputs(
         "# Deploy the files and restart the application; a reload may keep the old password.\n"
-        "# When 'ringkeep app show' names no user of the old password, end it:\nringkeep app "
-        "rotate ",
+        "# When 'ringkeep app show' names no user of the old password, end it:\n",
         out);
-    app_put_word(out, app->name);
-    (void)fputs(" --end-old", out);
-    put_option(out, "out", o->out);
-    put_option(out, "keyring", o->keyring);
-    put_option(out, "role", o->role);
-    (void)fputc('\n', out);
+    put_rotate(out, app);
+    (void)fputs(" --end-old\n", out);
 }
 
 static void print_result(const struct change *c, const json_t *reply, const json_t *lines)
@@ -99,6 +123,7 @@ enum err change_report(const struct change *c, const json_t *reply)
             "same one, repeat this with --keyring, --officer-file and --new-pin-file %s\n",
             app->pin_file);
     }
+    warn_of_secret(app);
     if (!s->options.json) {
         print_result(c, reply, lines);
         return ERR_OK;

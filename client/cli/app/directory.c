@@ -11,6 +11,7 @@
 #include "base/file.h"
 #include "base/syserr.h"
 #include "base/text.h"
+#include "client/base/owned_file.h"
 #include "client/cli/app/app.h"
 #include "client/config.h"
 
@@ -34,9 +35,7 @@ static enum err each_entry(DIR *directory, entry_cb visit, const void *arg)
     }
     for (const struct dirent *f; e == ERR_OK && (f = readdir(directory)) != NULL;) {
         const bool dots = strcmp(f->d_name, ".") == 0 || strcmp(f->d_name, "..") == 0;
-        if (dots) {
-            e = ERR_OK;
-        } else {
+        if (!dots) {
             e = visit(arg, dirfd(directory), f->d_name);
         }
     }
@@ -381,11 +380,20 @@ enum err app_directory_configure(struct app *app, const char *directory)
     return ERR_OK;
 }
 
+enum err app_note_secret(const struct app *app)
+{
+    char secret[APP_PATH] = "", path[CLI_PATH];
+    TRY(resolve(app->s, app->s->options.kubernetes, secret));
+    (void)app_has_file(app->directory, APP_SECRET_NOTE, path);
+    return owned_file_save(path, bytes_of_text(secret), 0644, OWNED_KEEP_READERS);
+}
+
 enum err app_directory_finish(struct app *app)
 {
     const struct cli_options *o = &app->s->options;
     TRY(app_directory_configure(app, app->directory));
     if (o->kubernetes != NULL) {
+        TRY(app_note_secret(app));
         TRY(app_secret_write(app->s, app->name, app->directory, app_files));
     }
     if (o->owner == NULL) {

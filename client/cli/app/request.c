@@ -61,17 +61,3 @@ enum err cli_app_user(struct cli *s)
     TRY(cli_keyring_id(s, "keyring roles", id));
     return send_request(s, &(struct cli_ask){ .argument_count = 1, .keyring_id = id });
 }
-
-/* One step of a rotation, by the role's own password. */
-enum err cli_app_step(struct cli *s)
-{
-    uint8_t id[ID_SIZE];
-    const unsigned role = role_find(s->argument[1]);
-    if (role < ROLE_KRCO || role > ROLE_CU) {
-        return cli_error(s, ERR_USAGE, "give the role krco, lco or cu");
-    }
-    TRY(cli_keyring_id(s, "keyring roles", id));
-    return send_request(s, &(struct cli_ask){ .set_role = role,
-                                              .argument_count = s->argument_count,
-                                              .keyring_id = id });
-}

@@ -15,7 +15,6 @@
 #include "client/cli/app/change.h"
 #include "client/cli/command/client_setup.h"
 #include "client/config.h"
-#include "client/ringkeep.h"
 
 #define ROTATING "%s.rotating"
 #define REPLACING "%s.replacing"
@@ -108,8 +107,8 @@ static enum err check_secret(struct change *c)
             TRY(unpack(c, &secret, *f));
         }
     }
-    return unpack(c, &secret,
-                  "ringkeep.conf"); /* last, because it marks the directory as complete */
+    /* This comes last, because it marks the directory as complete. */
+    return unpack(c, &secret, "ringkeep.conf");
 }
 
 static bool is_file(const struct app *app, const char *configured, const char *name)
@@ -335,21 +334,6 @@ static void skip_label(void *arg, const char *label)
     (void)label;
 }
 
-/* Listing the slots saves them, for a start while the cluster is unreachable. A replacement also
- * logs in, to become exempt before the neighbors that have lost the password cause delays. */
-static enum err try_key(const struct change *c, const char *config)
-{
-    CLIENT_SCOPED *client = NULL;
-    const struct cli_password *next = &c->passwords.next;
-    const char *why = "";
-    TRY(client_use_labels(config, skip_label, NULL));
-    if (c->kind != CHANGE_REPLACE) {
-        return ERR_OK;
-    }
-    TRY((enum err)ringkeep_open(config, &client, &why));
-    return (enum err)ringkeep_login(client, c->keyring_id, c->app.role, next->data, next->size);
-}
-
 static enum err complete_stage(struct change *c, const struct cli_reply *r)
 {
     struct app *app = &c->app;
@@ -361,7 +345,9 @@ static enum err complete_stage(struct change *c, const struct cli_reply *r)
     TRY(client_setup_directory(app->s, c->stage, r));
     TRY(app_directory_configure(app, c->stage));
     TRY(apply_await_members(&app->apply));
-    if (app_has_file(c->stage, "client.key", key) && try_key(c, config) != ERR_OK) {
+    /* Listing the slots saves them, for a start while the cluster is unreachable. */
+    if (app_has_file(c->stage, "client.key", key) &&
+        client_use_labels(config, skip_label, NULL) != ERR_OK) {
         (void)fputs("ringkeep: note: the new key could not be tried from this machine; run "
                     "'ringkeep client doctor' on the application's\n",
                     app->s->err);
@@ -402,6 +388,7 @@ enum err stage_install(struct change *c, const struct cli_reply *r)
     TRY(install(c, "java.cfg", false));
     TRY(install(c, "ringkeep.conf", false));
     if (o->kubernetes != NULL) {
+        TRY(app_note_secret(app));
         TRY(app_secret_replace(app->s, app->name, app->directory, app_files));
     }
     if (o->owner != NULL && !app->handed_over) {

@@ -100,9 +100,7 @@ static enum err try_login(struct app *app, bool *has_key)
     TRY(client_use_open(&x.cli, &c));
     TRY(client_use_keyring(&x.cli, c, app->keyring.label, id));
     enum err e = (enum err)ringkeep_login(c, id, app->role, p->data, p->size);
-    if (e == ERR_OK) {
-        TRY(e);
-    } else {
+    if (e != ERR_OK) {
         TRY(attempts_fail(&x.cli, c, id, app->role, e, "the application's login"));
     }
     if (app->key == NULL) {

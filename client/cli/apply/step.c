@@ -190,13 +190,18 @@ enum err step_check_attempts(struct apply *a,
 {
     const json_t *left = json_object_get(step_row(roles, "role", role), "tries_left");
     const json_int_t count = json_integer_value(left);
+    if (a->attended && step_is(roles, "full_counter", "delays")) {
+        return ERR_OK;
+    }
     if (left == NULL || (role_find(role) == ROLE_CO ? count > CO_ATTEMPTS_SPARED : count != 1)) {
         return ERR_OK;
     }
     return cli_error(a->s, ERR_PIN_LOCKED,
                      "the role %s of %s has too few attempts remaining (%u); correct the "
-                     "password's file, and log in once with another command to reset the count",
-                     role, owner, (unsigned)count);
+                     "password's file, and log in once with another command to reset the count%s",
+                     role, owner, (unsigned)count,
+                     role_find(role) >= ROLE_KRSO ? ", or raise the policy max_failed if it is 1"
+                                                  : "");
 }
 
 static enum err check_secret(struct step *x, const struct answer_login *login)

@@ -106,6 +106,10 @@ static enum err finish(struct keymgr_job *job, struct keymgr_out *out)
         job->rotation.step == CORE_ROTATION_REPLACE && job->rotation.target == job->role;
     out->number = (clears ? 0 : exemption_reply(job)) |
                   (job->record.state == RECORD_ACTIVE ? CORE_ACTIVE : 0);
+    if (job->rotation.step == CORE_ROTATION_REPLACE) {
+        const struct record_row *row = record_row_of(&job->record, job->rotation.target);
+        out->number |= (uint64_t)exemption_mark(row) << KEYMGR_MARK_SHIFT;
+    }
     return ERR_OK;
 }
 

@@ -461,9 +461,6 @@ static bool is_tested_end_to_end(const char *command)
         { "keyring import", "tests/e2e/keyring_migration.sh" },
         { "app password", "tests/e2e/app_rest_long.sh" },
         { "app user", "tests/e2e/app_rest_long.sh" },
-        { "app overlap", "tests/e2e/password_overlap.sh" },
-        { "app end-overlap", "tests/e2e/password_overlap.sh" },
-        { "app supersede", "tests/e2e/password_overlap.sh" },
         { "console login", "tests/e2e/console_api.py" },
         { "console passwd", "tests/e2e/console_api.py" },
     };

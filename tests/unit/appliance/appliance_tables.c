@@ -63,8 +63,8 @@ Test(admin_table, commands_are_unique_and_have_help_unless_internal, .timeout = 
         "backup read",      "backup put",        "backup open",   "backup drilled",
         "audit read",       "backup try",        "ped load",      "console sign-in",
         "console sign-out", "console passwords", "console login", "console passwd",
-        "console keys",     "app password",      "app user",      "app overlap",
-        "app end-overlap",  "app supersede",     "app passwords", "app end-old",
+        "console keys",     "app password",      "app user",      "app passwords",
+        "app end-old",
     };
     size_t count = 0;
     const struct admin_row *rows = admin_listener_rows(&count);
