@@ -62,14 +62,19 @@ enum err file_write(int fd, struct bytes data)
 
 /* -- names --------------------------------------------------------------------------------- */
 
-enum err file_sync_directory(const char *directory)
+static enum err sync_directory_at(int at, const char *directory)
 {
-    FD_SCOPED fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    FD_SCOPED fd = openat(at, directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     REQUIRE(fd >= 0 && fsync(fd) == 0, syserr("sync the directory %s", directory));
     return ERR_OK;
 }
 
-enum err file_sync_name(const char *path)
+enum err file_sync_directory(const char *directory)
+{
+    return sync_directory_at(AT_FDCWD, directory);
+}
+
+static enum err sync_name_at(int at, const char *path)
 {
     char directory[PATH_MAX];
     const char *slash = strrchr(path, '/');
@@ -87,7 +92,12 @@ enum err file_sync_name(const char *path)
     }
     memcpy(directory, path, size);
     directory[size] = '\0';
-    return file_sync_directory(size == 0 ? "." : directory);
+    return sync_directory_at(at, size == 0 ? "." : directory);
+}
+
+enum err file_sync_name(const char *path)
+{
+    return sync_name_at(AT_FDCWD, path);
 }
 
 /* EINVAL means that the file system or device has no way to sync. */
@@ -97,9 +107,9 @@ static bool sync_content(int fd)
 }
 
 /* A directory without read permission cannot be opened, so its whole file system is synced. */
-static bool sync_entry(int fd, const char *path)
+static bool sync_entry(int fd, int at, const char *path)
 {
-    if (file_sync_name(path) == ERR_OK) {
+    if (sync_name_at(at, path) == ERR_OK) {
         return true;
     }
     syserr_clear();
@@ -108,7 +118,7 @@ static bool sync_entry(int fd, const char *path)
 
 enum err file_sync(int fd, const char *path)
 {
-    REQUIRE(sync_content(fd) && sync_entry(fd, path), syserr("sync %s", path));
+    REQUIRE(sync_content(fd) && sync_entry(fd, AT_FDCWD, path), syserr("sync %s", path));
     return ERR_OK;
 }
 
@@ -125,7 +135,7 @@ enum err file_make_directory(const char *path, mode_t mode, bool *created)
     }
     (void)snprintf(parent, sizeof parent, "%s/../", path); /* the path may end in a slash */
     FD_SCOPED fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0 || !sync_entry(fd, parent)) {
+    if (fd < 0 || !sync_entry(fd, AT_FDCWD, parent)) {
         const int saved_errno = errno;
         (void)rmdir(path); /* otherwise the next attempt would skip the sync */
         return syserr_code(saved_errno, "create %s", path);
@@ -155,7 +165,7 @@ static void choose_name(struct file_writer *w)
         (void)snprintf(w->temporary, sizeof w->temporary, "%s", path);
     } else if ((w->options & FILE_SOLE_WRITER) != 0) {
         (void)snprintf(w->temporary, sizeof w->temporary, "%s.new", path);
-        (void)unlink(w->temporary);
+        (void)unlinkat(w->at, w->temporary, 0);
     } else {
         (void)snprintf(w->temporary, sizeof w->temporary, "%.*s.ringkeep-%016llx",
                        directory_size(path), path, (unsigned long long)random_u64(random_system()));
@@ -169,12 +179,12 @@ static enum err fail_naming(struct file_writer *w)
     return syserr("write %s", w->path);
 }
 
-static int open_unnamed(const char *path, mode_t mode)
+static int open_unnamed(int at, const char *path, mode_t mode)
 {
     char directory[PATH_MAX];
     (void)snprintf(directory, sizeof directory, "%.*s.", directory_size(path), path);
     if (access("/proc/self/fd", X_OK) == 0) {
-        return open(directory, O_TMPFILE | O_WRONLY | O_CLOEXEC, mode);
+        return openat(at, directory, O_TMPFILE | O_WRONLY | O_CLOEXEC, mode);
     }
     return -1;
 }
@@ -184,7 +194,7 @@ static enum err link_unnamed(struct file_writer *w)
     char self[32];
     (void)snprintf(self, sizeof self, "/proc/self/fd/%d", w->fd);
     choose_name(w);
-    if (linkat(AT_FDCWD, self, AT_FDCWD, w->temporary, AT_SYMLINK_FOLLOW) == 0) {
+    if (linkat(AT_FDCWD, self, w->at, w->temporary, AT_SYMLINK_FOLLOW) == 0) {
         return ERR_OK;
     }
     return fail_naming(w);
@@ -192,23 +202,27 @@ static enum err link_unnamed(struct file_writer *w)
 
 enum err file_writer_open(struct file_writer *w, const char *path, mode_t mode, unsigned options)
 {
+    return file_writer_open_at(w, AT_FDCWD, path, mode, options);
+}
+
+enum err file_writer_open_at(
+    struct file_writer *w, int at, const char *path, mode_t mode, unsigned options)
+{
     struct stat st;
-    *w = (struct file_writer){ .fd = -1, .options = options, .path = path };
+    *w = (struct file_writer){ .fd = -1, .at = at, .options = options, .path = path };
     if (strlen(path) + TEMPORARY_SUFFIX > sizeof w->temporary) {
         errno = ENAMETOOLONG;
         return ERR_TOO_LARGE;
     }
-    if ((options & FILE_EXCLUSIVE) != 0 && lstat(path, &st) == 0) {
+    if ((options & FILE_EXCLUSIVE) != 0 && fstatat(at, path, &st, AT_SYMLINK_NOFOLLOW) == 0) {
         return syserr_code(EEXIST, "write %s", path);
     }
     if ((options & FILE_UNNAMED) != 0) {
-        w->fd = open_unnamed(path, mode);
-    } else {
-        w->fd = -1;
+        w->fd = open_unnamed(at, path, mode);
     }
     if (w->fd < 0) {
         choose_name(w);
-        w->fd = open(w->temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+        w->fd = openat(at, w->temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
     }
     if (w->fd >= 0) {
         return ERR_OK;
@@ -223,22 +237,30 @@ static bool flush_content(int fd)
     return copy >= 0 && close(copy) == 0;
 }
 
+enum err file_writer_flush(const struct file_writer *w)
+{
+    if ((w->options & FILE_NO_SYNC) != 0) {
+        REQUIRE(flush_content(w->fd), syserr("write %s", w->path));
+    } else {
+        REQUIRE(sync_content(w->fd), syserr("write %s", w->path));
+    }
+    return ERR_OK;
+}
+
 enum err file_writer_commit(struct file_writer *w)
 {
     const bool durable = (w->options & FILE_NO_SYNC) == 0;
-    if (!(durable ? sync_content(w->fd) : flush_content(w->fd))) {
-        return syserr("write %s", w->path);
-    }
+    TRY(file_writer_flush(w));
     if (w->temporary[0] == '\0') {
         TRY(link_unnamed(w));
         if (durable && !sync_content(w->fd)) { /* the link count has changed */
             return syserr("write %s", w->path);
         }
     }
-    if ((w->options & FILE_EXCLUSIVE) == 0 && rename(w->temporary, w->path) != 0) {
+    if ((w->options & FILE_EXCLUSIVE) == 0 && renameat(w->at, w->temporary, w->at, w->path) != 0) {
         return syserr("write %s", w->path);
     }
-    if (durable && !sync_entry(w->fd, w->path)) {
+    if (durable && !sync_entry(w->fd, w->at, w->path)) {
         return syserr("sync the directory of %s", w->path);
     }
     w->temporary[0] = '\0';
@@ -250,7 +272,7 @@ void file_writer_drop(struct file_writer *w)
     const int saved_errno = errno;
     file_close(&w->fd);
     if (w->temporary[0] != '\0') {
-        (void)unlink(w->temporary);
+        (void)unlinkat(w->at, w->temporary, 0);
     }
     w->fd = -1;
     w->temporary[0] = '\0';

@@ -26,6 +26,7 @@ bool file_is_private(const struct stat *st);
  * old or the new version, and always the new one once the commit has succeeded. */
 struct file_writer {
     int fd; /* initialize to -1; write the content here */
+    int at; /* the directory in which relative paths start */
     unsigned options;
     const char *path;         /* must outlive the writer */
     char temporary[PATH_MAX]; /* the name to remove unless the commit succeeds, or empty */
@@ -47,6 +48,11 @@ enum err file_writer_open(struct file_writer *w,
                           const char *path,
                           mode_t mode,
                           unsigned options) MUST_USE;
+/* The same for a path relative to the directory `at`, which must stay open until the drop. */
+enum err file_writer_open_at(
+    struct file_writer *w, int at, const char *path, mode_t mode, unsigned options) MUST_USE;
+/* The first step of a commit, which reveals delayed write errors. */
+enum err file_writer_flush(const struct file_writer *w) MUST_USE;
 /* Syncs the file, names it and syncs its directory. If only the last step fails, a replaced file
  * already has the new content. */
 enum err file_writer_commit(struct file_writer *w) MUST_USE;

@@ -12,7 +12,6 @@
 
 #include "base/crypt/x509.h"
 #include "base/file.h"
-#include "base/random.h"
 #include "base/syserr.h"
 #include "client/base/limits.h"
 
@@ -127,39 +126,17 @@ static bool set_access(const struct walk *p, int fd, mode_t mode, unsigned optio
            p->info.st_uid == made.st_uid || (mode & S_IROTH) != 0;
 }
 
-/* EINVAL means that the file system has no way to sync. */
-static bool sync_descriptor(int fd)
+static enum err replace(const struct walk *p, struct bytes data, mode_t mode, unsigned options)
 {
-    return fsync(fd) == 0 || errno == EINVAL;
-}
-
-static bool replace(const struct walk *p, struct bytes data, mode_t mode, unsigned options)
-{
-    char name[32];
-    const bool durable = (options & OWNED_NO_SYNC) == 0;
-    (void)snprintf(name, sizeof name, ".ringkeep-%016llx",
-                   (unsigned long long)random_u64(random_system()));
-    FD_SCOPED fd = openat(p->directory, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd < 0) {
-        return false;
+    FILE_WRITER_SCOPED w = { .fd = -1 };
+    const unsigned how = (options & OWNED_NO_SYNC) != 0 ? FILE_NO_SYNC : 0;
+    TRY(file_writer_open_at(&w, p->directory, p->rest, 0600, how));
+    TRY(file_write(w.fd, data));
+    REQUIRE(set_access(p, w.fd, mode, options), ERR_IO);
+    if ((options & OWNED_TRIAL) != 0) {
+        return file_writer_flush(&w);
     }
-    const bool trial = (options & OWNED_TRIAL) != 0;
-    const bool written = file_write(fd, data) == ERR_OK && set_access(p, fd, mode, options) &&
-                         (!durable || sync_descriptor(fd));
-    if (!written || trial || renameat(p->directory, name, p->directory, p->rest) != 0) {
-        const int saved_errno = errno;
-        (void)unlinkat(p->directory, name, 0);
-        errno = saved_errno;
-        return written && trial;
-    }
-    if (!durable) {
-        return true;
-    }
-    FD_SCOPED directory = openat(p->directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (directory < 0) {
-        return syncfs(fd) == 0;
-    }
-    return sync_descriptor(directory);
+    return file_writer_commit(&w);
 }
 
 enum err owned_file_save(const char *path, struct bytes data, mode_t mode, unsigned options)
@@ -177,7 +154,7 @@ enum err owned_file_save(const char *path, struct bytes data, mode_t mode, unsig
         links_are_harmless(&target) && !has_entry(&target, target.rest, S_IFCHR, &entry)) {
         p = &target;
     }
-    REQUIRE(replace(p, data, mode, options), syserr("write %s", path));
+    REQUIRE(replace(p, data, mode, options) == ERR_OK, syserr("write %s", path));
     return ERR_OK;
 }
 

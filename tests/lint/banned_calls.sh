@@ -26,7 +26,6 @@ renames=(
     ':!appliance/backup/make.c'            # holds a lock on its partial file, and learns the final name last
     ':!appliance/backup/partial_restore.c' # the name of a marker records the state of a restore
     ':!raft-glue/log_repair.c'             # moves a damaged Raft log aside
-    ':!client/base/owned_file.c'           # works on a directory's descriptor, because its owner can change the path
     ':!client/cli/app/stage.c'             # replaces a file by a link
     ':!client/cli/command/client_setup.c'  # moves an old configuration aside
 )
