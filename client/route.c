@@ -122,14 +122,13 @@ static bool knows_slots(struct ringkeep_client *c)
 }
 
 /* Loads the saved slots, unless some are known. Returns whether the cluster has any. */
-static bool recall_slots(struct ringkeep_client *c)
+static bool recall_slots(struct ringkeep_client *c, bool *has_file)
 {
     struct client_slots saved = { .slot = calloc(LIMIT_ASSIGNMENTS_PER_CLIENT, sizeof(*saved.slot)),
                                   .unconfirmed = true };
-    const bool loaded =
-        saved.slot != NULL && client_slots_load(c, &saved) == ERR_OK && saved.count > 0;
+    *has_file = saved.slot != NULL && client_slots_load(c, &saved) == ERR_OK;
     client_lock(c);
-    if (loaded && c->slots.slot == NULL) {
+    if (*has_file && saved.count > 0 && c->slots.slot == NULL) {
         c->slots = saved;
         saved.slot = NULL;
     }
@@ -147,6 +146,14 @@ void client_confirm_slots(struct ringkeep_client *c)
     if (saved) {
         (void)refresh_slots(c, LIMIT_READ_BARRIER_MS);
     }
+}
+
+bool client_slot_is_unconfirmed(struct ringkeep_client *c, uint64_t slot)
+{
+    while (c != NULL && c->index_of_cluster != slot / LIMIT_CLUSTER_SLOTS) {
+        c = c->more;
+    }
+    return c != NULL && !knows_slots(c);
 }
 
 static bool is_quiet(struct ringkeep_client *c)
@@ -189,17 +196,33 @@ static enum err refresh_promptly(struct ringkeep_client *c, uint64_t ms)
     return e;
 }
 
-/* Gets one cluster's slots for a module that is loading. ERR_OK also if the saved ones must do. */
+static bool has_given_up(struct ringkeep_client *c)
+{
+    client_lock(c);
+    const bool given_up = c->slots.quiet_until_ms != 0;
+    client_unlock(c);
+    return given_up;
+}
+
+/* Gets one cluster's slots for a module that is loading. ERR_OK also if the saved ones must do.
+ * With none saved, it waits for a cluster that may be starting: most applications list only once.
+ */
 static enum err load_slots(struct ringkeep_client *c, bool shared, uint64_t usual_ms)
 {
+    bool has_file = false;
+    enum err e;
     if (is_quiet(c)) {
         return ERR_OK;
     }
-    if (!recall_slots(c) && !shared) {
+    if (recall_slots(c, &has_file) || has_given_up(c)) {
+        e = refresh_promptly(c, LIMIT_LOAD_MS / (unsigned)__builtin_popcount(c->config.clusters));
+    } else if (!shared) {
         return refresh_slots(c, usual_ms);
+    } else if (has_file && usual_ms == 0) {
+        e = refresh_slots(c, LIMIT_LOAD_EMPTY_MS);
+    } else {
+        e = refresh_slots(c, usual_ms);
     }
-    const enum err e =
-        refresh_promptly(c, LIMIT_LOAD_MS / (unsigned)__builtin_popcount(c->config.clusters));
     const bool outage = err_class_of(e) == ERR_CLASS_RETRY && e != ERR_TLS;
     if (e == ERR_OK || (!outage && !shared)) {
         return e;

@@ -13,7 +13,8 @@ enum client_listing {
     LISTING_CURRENT, /* waits for the cluster */
     LISTING_PROMPT,  /* waits only briefly if slots are known or saved, and lists saved ones in an
                         outage */
-    LISTING_SHARED /* always waits only briefly, and never fails: the caller has other tokens too */
+    LISTING_SHARED   /* the same, but waits long only once and never fails: the caller has other
+                        tokens too */
 };
 /* ringkeep_slots, with a choice of what happens in an outage. */
 int client_list_slots(struct ringkeep_client *c,
@@ -24,6 +25,8 @@ int client_list_slots(struct ringkeep_client *c,
 /* Whether such a listing has just failed to reach the slot's cluster, or for a group all clusters.
  */
 bool client_slot_is_quiet(struct ringkeep_client *c, uint64_t slot);
+/* Whether the slot is known only from a saved list. */
+bool client_slot_is_unconfirmed(struct ringkeep_client *c, uint64_t slot);
 /* Replaces saved slots with current ones, now that this cluster has answered. A client whose
  * connections take too long for a prompt listing would otherwise never see a new keyring. */
 void client_confirm_slots(struct ringkeep_client *c);

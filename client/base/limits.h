@@ -86,6 +86,7 @@
 /* Applications that run unattended */
 #define LIMIT_RELOGINS 3u         /* automatic logins for one call */
 #define LIMIT_LOAD_MS 1400u       /* wait for the slots of all clusters when the module loads */
+#define LIMIT_LOAD_EMPTY_MS 6000u /* the same under p11-kit or NSS if the saved list is empty */
 #define LIMIT_SLOTS_FILE 1048576u /* bytes of the saved slot list */
 #define LIMIT_RENEW_AGE_DAYS 90   /* a certificate's age at which it is renewed */
 #define LIMIT_RENEW_CHECK_S 3600u /* interval between checks of that age */

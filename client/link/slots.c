@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The file is a Reply, as a member sends it: the slots, cluster_id, and the client's key hash in
- * `data`. That field is encoded last, so a truncated file is refused. */
+ * `data`. That field is encoded last, so a truncated file is refused. A slot has only its number,
+ * id and label. */
 #include "client/link/slots.h"
 
 #include <fcntl.h>
@@ -49,9 +50,9 @@ enum err client_slots_take(const struct ringkeep_client *c,
     return ERR_OK;
 }
 
-static enum err read_saved(const struct ringkeep_client *c, char path[SLOTS_PATH], struct buf *out)
+static enum err read_saved(const char *state, char path[SLOTS_PATH], struct buf *out)
 {
-    (void)snprintf(path, SLOTS_PATH, "%s" SUFFIX, c->config.state);
+    (void)snprintf(path, SLOTS_PATH, "%s" SUFFIX, state);
     FD_SCOPED fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
     REQUIRE(fd >= 0, ERR_NOTFOUND);
     return buf_read(out, fd, LIMIT_SLOTS_FILE);
@@ -63,7 +64,7 @@ enum err client_slots_load(const struct ringkeep_client *c, struct client_slots 
     BUF_SCOPED content = { 0 };
     MESSAGE_SCOPED *arena = NULL;
     void *message = NULL;
-    TRY(read_saved(c, path, &content));
+    TRY(read_saved(c->config.state, path, &content));
     TRY(message_unpack_lenient(&ringkeep__reply__descriptor, buf_bytes(&content), &arena,
                                &message));
     const Ringkeep__Reply *saved = message;
@@ -73,7 +74,8 @@ enum err client_slots_load(const struct ringkeep_client *c, struct client_slots 
     return client_slots_take(c, saved, list);
 }
 
-static enum err encode(const struct ringkeep_client *c,
+static enum err encode(const uint8_t cluster_id[ID_SIZE],
+                       const uint8_t spki_hash[X509_SPKI_HASH],
                        const struct client_slots *list,
                        struct buf *out)
 {
@@ -88,31 +90,42 @@ static enum err encode(const struct ringkeep_client *c,
         row->slot = list->slot[i].slot % LIMIT_CLUSTER_SLOTS;
         row->keyring_id = wire_array(list->slot[i].keyring_id, ID_SIZE);
         row->label = list->slot[i].label;
-        row->active = list->slot[i].active;
-        row->strict = list->slot[i].strict;
         rows->pointer[i] = row;
     }
     m.n_slots = list->count;
     m.slots = rows->pointer;
     m.has_cluster_id = m.has_data = 1;
-    m.cluster_id = wire_array(c->config.cluster_id, ID_SIZE);
-    m.data = wire_array(c->spki_hash, X509_SPKI_HASH);
+    m.cluster_id = wire_array(cluster_id, ID_SIZE);
+    m.data = wire_array(spki_hash, X509_SPKI_HASH);
     const enum err e = message_pack(out, &m, LIMIT_SLOTS_FILE);
     free(rows);
     return e;
 }
 
-void client_slots_save(const struct ringkeep_client *c, const struct client_slots *list)
+enum err client_slots_write(const char *state,
+                            const uint8_t cluster_id[ID_SIZE],
+                            const uint8_t spki_hash[X509_SPKI_HASH],
+                            const struct client_slots *list)
 {
     char path[SLOTS_PATH];
     BUF_SCOPED content = { 0 }, old = { 0 };
+    REQUIRE(strlen(state) < CLIENT_PATH, ERR_TOO_LARGE);
+    TRY(encode(cluster_id, spki_hash, list, &content));
+    if (read_saved(state, path, &old) == ERR_OK &&
+        bytes_equal(buf_bytes(&old), buf_bytes(&content))) {
+        return ERR_OK;
+    }
+    return owned_file_save(path, buf_bytes(&content), 0644, OWNED_NO_SYNC);
+}
+
+void client_slots_save(const struct ringkeep_client *c, const struct client_slots *list)
+{
     /* Unless `state` names a state file, it may point anywhere. */
-    if (c->read_only || !c->have_first_pins || encode(c, list, &content) != ERR_OK ||
-        (read_saved(c, path, &old) == ERR_OK &&
-         bytes_equal(buf_bytes(&old), buf_bytes(&content)))) {
+    if (c->read_only || !c->have_first_pins) {
         return;
     }
-    const enum err e = owned_file_save(path, buf_bytes(&content), 0644, OWNED_NO_SYNC);
+    const enum err e =
+        client_slots_write(c->config.state, c->config.cluster_id, c->spki_hash, list);
     if (e != ERR_OK) {
         client_debug("%s", syserr_text(e));
     }

@@ -14,5 +14,10 @@ enum err client_slots_take(const struct ringkeep_client *c,
 enum err client_slots_load(const struct ringkeep_client *c, struct client_slots *list) MUST_USE;
 /* Saves the list unless the file already has it. An unwritable directory is not an error. */
 void client_slots_save(const struct ringkeep_client *c, const struct client_slots *list);
+/* The same without an open client. `state` is the path of its login.state. */
+enum err client_slots_write(const char *state,
+                            const uint8_t cluster_id[ID_SIZE],
+                            const uint8_t spki_hash[X509_SPKI_HASH],
+                            const struct client_slots *list) MUST_USE;
 
 #endif

@@ -144,8 +144,9 @@ struct p11_session {
 
 /* The client; NULL before C_Initialize and in a forked child. */
 struct ringkeep_client *p11_client(void);
-/* `shared`: the caller loads other modules too, so listing the slots must neither wait nor fail. */
+/* `shared`: the caller loads other modules too, so listing the slots must not fail. */
 CK_RV p11_start(bool shared);
+bool p11_is_shared(void);
 CK_RV p11_stop(void);
 bool p11_running(void);
 

@@ -2,6 +2,7 @@
 /* Slots and tokens (PKCS#11 2.40, 5.5). Each slot is a keyring assigned to the client. */
 #include "client/base/limits.h"
 #include "client/pkcs11/p11.h"
+#include "client/route.h"
 
 #include <string.h>
 
@@ -104,8 +105,12 @@ CK_RV p11_GetTokenInfo(CK_SLOT_ID id, CK_TOKEN_INFO_PTR info)
     p11_pad(info->manufacturerID, sizeof(info->manufacturerID), P11_VENDOR);
     p11_pad(info->model, sizeof(info->model), "keyring");
     p11_pad(info->serialNumber, sizeof(info->serialNumber), serial);
-    info->flags = CKF_TOKEN_INITIALIZED | CKF_LOGIN_REQUIRED | CKF_RNG |
-                  CKF_DUAL_CRYPTO_OPERATIONS | pins.flags;
+    info->flags =
+        CKF_TOKEN_INITIALIZED | CKF_LOGIN_REQUIRED | CKF_DUAL_CRYPTO_OPERATIONS | pins.flags;
+    /* While it loads, NSS reads from every token's generator, which would wait for the cluster. */
+    if (!p11_is_shared() || !client_slot_is_quiet(p11_client(), slot->info.slot)) {
+        info->flags |= CKF_RNG;
+    }
     info->ulMinPinLen = pins.bounds.min;
     info->ulMaxPinLen = pins.bounds.max;
     info->ulMaxSessionCount = P11_SESSIONS;

@@ -108,6 +108,11 @@ static bool is_owner(void)
     return state.owner != 0 && state.owner == process_id();
 }
 
+bool p11_is_shared(void)
+{
+    return state.shared;
+}
+
 bool p11_running(void)
 {
     return is_owner() && !state.stopping;

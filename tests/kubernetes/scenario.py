@@ -123,6 +123,8 @@ def variants():
                   "tolerations": [{"operator": "Exists"}], "networkPolicy": {"scrapers": [], "memberEgress": [{"ports": [{"port": 443}]}]}}):
         node.objects = json.loads(render({"image": values["image"], **more}, release="r" * 32).stdout)
         assert all(len(o["metadata"]["name"]) <= 63 for o in node.objects if "namespace" in o["metadata"])
+        for deployment in node.all("Deployment").values():
+            assert ("login.state.slots" in json.dumps(deployment)) == ("setup" not in more)
         labels = [o["spec"]["template"]["metadata"]["labels"] for o in node.objects if "template" in o.get("spec", {})]
         for selector in re.findall(r'\{"matchLabels": \{"app.*?\}\}', json.dumps([o for o in node.objects if o["kind"] != "NetworkPolicy"])):
             assert sum(selects(json.loads(selector), own) for own in labels) == 1, selector
@@ -165,6 +167,7 @@ def applications():
     """the example signs, and so does an application with the image's PKCS#11 module"""
     pod = node.create("example", node.all("Deployment")["hsm-example"])
     example_signs()
+    assert b"example" in (pod.volumes["client"] / "login.state.slots").read_bytes()
     shutil.copy(Path(os.environ["RINGKEEP_TEST_BUILD"]) / "tests/standalone/p11_stays", pod.volumes["tmp"])
     kept["application"] = pod.spawn("example", "/tmp/p11_stays", MODULE, "example", "/password/pin")
     contains(kept["application"].stdout.readline(), "ready")

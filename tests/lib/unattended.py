@@ -13,7 +13,7 @@ from pathlib import Path
 
 from p11 import call, must, open_session
 
-NOT_LOGGED_IN, NOBODY = 0x101, 65534
+DEVICE_ERROR, NOT_LOGGED_IN, NOBODY = 0x30, 0x101, 65534
 pin = Path(sys.argv[3]).read_bytes().strip()
 slot, session, key, secret, block = 0, c_ulong(), c_ulong(), c_ulong(), b""
 
@@ -37,6 +37,12 @@ def find() -> None:
     must("FindObjects", session, byref(key), 1, byref(count))
     must("FindObjectsFinal", session)
     assert count.value == 1
+
+
+def searches_fail() -> None:
+    for _ in range(3):
+        must("FindObjectsInit", session, None, 0, rv=DEVICE_ERROR)
+    print("all failed")
 
 
 def login() -> None:

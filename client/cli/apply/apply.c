@@ -34,10 +34,14 @@ static enum err converge_cluster(struct apply *a)
                          "unseal' first");
     }
     TRY(take_steps(a, true));
-    if (dry_run || a->planned == 0) {
+    if (dry_run) {
         return ERR_OK;
     }
-    return take_steps(a, false);
+    if (a->planned > 0) {
+        TRY(take_steps(a, false));
+    }
+    apply_client_slots(a);
+    return ERR_OK;
 }
 
 /* A busy member may answer too late. The next attempt sees whether the step took effect. */

@@ -8,6 +8,7 @@
 #include "base/crypt/x509.h"
 #include "base/crypt/x509_keyfile.h"
 #include "client/cli/apply/step.h"
+#include "client/cli/command/client_setup.h"
 #include "client/cli/command/operations.h"
 #include "client/config.h"
 
@@ -213,4 +214,15 @@ enum err apply_clients(struct apply *a)
         TRY(register_client(a, &a->d->clients[i], list));
     }
     return ERR_OK;
+}
+
+void apply_client_slots(struct apply *a)
+{
+    for (size_t i = 0; i < a->d->client_count; i++) {
+        if (a->d->clients[i].directory != NULL) {
+            struct step x;
+            step_begin(&x, a, a->serving, "client show", NULL, NULL);
+            client_setup_slots(&x.cli, a->d->clients[i].directory);
+        }
+    }
 }

@@ -119,6 +119,7 @@ enum err apply_join(struct apply *a, const struct declared_member *m, const char
 enum err apply_clients(struct apply *a) MUST_USE;
 enum err apply_keyrings(struct apply *a) MUST_USE; /* with assignments, passwords and policies */
 enum err apply_client_roles(struct apply *a) MUST_USE; /* the role in each ringkeep.conf */
+void apply_client_slots(struct apply *a); /* a cache, so it does not count as a change */
 
 /* A keyring's LCO or CU, and what it takes to create it. */
 struct wanted_role {

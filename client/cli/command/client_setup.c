@@ -3,6 +3,7 @@
  * cluster receives the public key and returns the certificate, CA, login key and identities. */
 #include <errno.h>
 #include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -20,8 +21,10 @@
 #include "client/config.h"
 #include "client/link/memory.h"
 #include "client/link/pins.h"
+#include "client/link/slots.h"
 #include "client/cli/command/client_setup.h"
 #include "client/cli/command/stc_commands.h"
+#include "proto/answer_json.h"
 #include "proto/suite.h"
 
 #define SPKI_LIMIT 1024u
@@ -310,6 +313,66 @@ enum err client_setup_directory(struct cli *s, const char *directory, const stru
     return write_config(s, &c, r, path);
 }
 
+static enum err take_slots(const struct cli_reply *r, struct client_slots *list)
+{
+    json_auto_t *reply = answer_json("client show", r->reply);
+    REQUIRE(reply != NULL, ERR_NOMEM);
+    REQUIRE(json_object_get(reply, "as_of") == NULL, ERR_NO_QUORUM);
+    const json_t *rows = json_object_get(reply, "rows");
+    REQUIRE(json_array_size(rows) <= LIMIT_ASSIGNMENTS_PER_CLIENT, ERR_PROTOCOL);
+    for (; list->count < json_array_size(rows); list->count++) {
+        struct ringkeep_slot *slot = &list->slot[list->count];
+        const char *label = "", *id = "";
+        json_int_t number = 0;
+        REQUIRE(json_unpack(json_array_get(rows, list->count), "{ss,ss,sI}", "label", &label,
+                            "keyring", &id, "slot", &number) == 0,
+                ERR_PROTOCOL);
+        TRY(hex_to(id, slot->keyring_id, ID_SIZE));
+        (void)snprintf(slot->label, sizeof slot->label, "%s", label);
+        slot->slot = (uint64_t)number;
+    }
+    return ERR_OK;
+}
+
+/* The file's path does not come from the configuration, whose owner could point it anywhere. */
+static enum err write_slots(struct cli *s, const char *directory, struct client_slots *list)
+{
+    REPLY_SCOPED r = { 0 };
+    BUF_SCOPED certificate = { 0 };
+    struct client_config config;
+    struct admin_link link = cli_link(s);
+    uint8_t hash[X509_SPKI_HASH];
+    char path[PATH_MAX], where[CLIENT_PATH], why[512], hex[2 * X509_SPKI_HASH + 1];
+    REQUIRE(list->slot != NULL, ERR_NOMEM);
+    TRY(in_directory(s, directory, "ringkeep.conf", path));
+    TRY(client_config_find(path, where, why, sizeof why));
+    TRY(client_config_read(where, 0, &config, why, sizeof why));
+    TRY(in_directory(s, directory, "client.crt", path));
+    TRY(x509_cert_read(path, &certificate));
+    TRY(x509_cert_spki_hash(buf_bytes(&certificate), hash));
+    const char *client = hex_from(bytes_of(hash, sizeof hash), hex);
+    const struct admin_call call = { .command = "client show",
+                                     .argument = &client,
+                                     .argument_count = 1 };
+    TRY(admin_call_pages(&link, &call, &r));
+    TRY(take_slots(&r, list));
+    TRY(in_directory(s, directory, "login.state", path));
+    return client_slots_write(path, config.cluster_id, hash, list);
+}
+
+void client_setup_slots(struct cli *s, const char *directory)
+{
+    struct client_slots list = { .slot = calloc(LIMIT_ASSIGNMENTS_PER_CLIENT, sizeof(*list.slot)) };
+    const enum err e = write_slots(s, directory, &list);
+    free(list.slot);
+    if (e != ERR_OK) {
+        (void)fprintf(s->err,
+                      "ringkeep: warning: cannot save the slot list in %s: %s; to save it, run "
+                      "'ringkeep slots' as that client\n",
+                      directory, syserr_text(e));
+    }
+}
+
 /* Reads a DER SubjectPublicKeyInfo. `named` is either its hex encoding or a file name. */
 static enum err read_spki(struct cli *s, const char *named, struct buf *out)
 {
@@ -367,6 +430,9 @@ enum err cli_client_register(struct cli *s)
     TRY(operation_register(s, &c, &r));
     if (directory != NULL && s->options.stc) {
         TRY(cli_stc_set_up(s, directory));
+    }
+    if (directory != NULL) {
+        client_setup_slots(s, directory);
     }
     if (directory != NULL && s->options.keyring == NULL) {
         (void)fprintf(s->err,

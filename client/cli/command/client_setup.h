@@ -14,6 +14,9 @@ enum err client_setup_key(struct cli *s,
 enum err client_setup_directory(struct cli *s,
                                 const char *directory,
                                 const struct cli_reply *r) MUST_USE;
+/* Saves the client's slots in its directory, for a start during an outage. It needs neither the
+ * private key nor the client port. The directory works without them, so a failure is a warning. */
+void client_setup_slots(struct cli *s, const char *directory);
 
 /* The current client addresses of the members. */
 struct client_setup_members {

@@ -3,11 +3,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
+#include "client/base/limits.h"
 #include "client/link/catalogue.h"
 #include "client/pkcs11/object/key_check.h"
 #include "client/pkcs11/object/public_key.h"
 #include "client/pkcs11/object/rule.h"
 #include "client/pkcs11/refusal.h"
+#include "client/route.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/key/search.h"
 #include "proto/key/template.h"
@@ -488,6 +491,37 @@ static enum err filter_of(const struct search *q, struct buf *out)
     return ERR_OK;
 }
 
+#define NSS_ROOT_LIST 0xce534354UL /* CKO_NSS_BUILTIN_ROOT_LIST */
+
+/* NSS searches every token for two classes while it loads. A keyring has neither. */
+static bool needs_cluster(const struct search *q)
+{
+    const CK_ULONG class_number = class_of(q->attributes, q->count);
+    return class_number != CKO_PROFILE && class_number != NSS_ROOT_LIST;
+}
+
+/* A program may search every token many times to find another token's object. If it started in an
+ * outage, one search waits for the cluster, and those soon after it fail at once. */
+static CK_RV look_up(struct p11_session *s,
+                     const struct ringkeep_filter *filter,
+                     struct client_catalogue **found)
+{
+    static _Atomic uint64_t retry_at_ms[LIMIT_CLUSTERS];
+    if (!client_slot_is_unconfirmed(p11_client(), s->slot->info.slot)) {
+        return p11_objects_lookup(s, filter, found);
+    }
+    const size_t cluster = s->slot->info.slot / LIMIT_CLUSTER_SLOTS;
+    if (!s->slot->logged_in && clock_boot_ms(clock_system()) < retry_at_ms[cluster]) {
+        return p11_refuse(CKR_DEVICE_ERROR,
+                          "the cluster did not answer the last search; try again in a few seconds");
+    }
+    const CK_RV rv = p11_objects_lookup(s, filter, found);
+    if (rv == CKR_DEVICE_ERROR) {
+        retry_at_ms[cluster] = clock_boot_ms(clock_system()) + LIMIT_SLOT_EVENT_MS;
+    }
+    return rv;
+}
+
 static CK_RV search(struct p11_session *s, struct search *q)
 {
     BUF_SCOPED indexed = { 0 };
@@ -495,8 +529,8 @@ static CK_RV search(struct p11_session *s, struct search *q)
     CK_RV rv = rv_from_err((int)filter_of(q, &indexed));
     const struct ringkeep_filter filter = { .attributes = indexed.data,
                                             .attributes_size = indexed.size };
-    if (rv == CKR_OK) {
-        rv = p11_objects_lookup(s, &filter, &candidates);
+    if (rv == CKR_OK && needs_cluster(q)) {
+        rv = look_up(s, &filter, &candidates);
     }
     if (rv == CKR_OK) {
         p11_lock();

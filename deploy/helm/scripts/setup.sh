@@ -81,7 +81,7 @@ for name in ${CLIENTS?}; do
         save "client-$name"
     fi
     [ ! -e "client-$name/ringkeep.conf" ] || echo yes >setup/created
-    # A mounted Secret is read-only, so the client cannot renew its certificate or save its list of members itself.
+    # A mounted Secret is read-only, so the client cannot renew its certificate or save its members and slots itself.
     find "client-$name" -type f ! -name client.key -delete
 done
 
@@ -105,5 +105,8 @@ done
 [ "$code" != 3 ] || echo "if you have corrected the members' settings, delete their pods: Kubernetes does not replace unready ones"
 [ "$code" != 4 ] || echo "/passwords is the Secret $PASSWORD_SECRET, and setup/cores is the key 'cores' of the Secret $RELEASE-setup"
 [ "$code" = 0 ] || fail "ringkeep apply exited with $code; follow its message above"
-for name in $CLIENTS; do save "client-$name"; done
+for name in $CLIENTS; do
+    [ -s "client-$name/login.state.slots" ] || fail "client $name has no slot list; correct the cause in the warning above"
+    save "client-$name"
+done
 echo "the cluster is ready"

@@ -65,6 +65,9 @@ securityContext:
       {{- range list "ringkeep.conf" "client.key" "client.crt" "ca.crt" "login.state" }}
       - {key: {{ . }}, path: {{ . }}}
       {{- end }}
+      {{- if (first .).Values.setup.enabled }}{{/* Without the Job, the Secret may lack this item. */}}
+      - {key: login.state.slots, path: login.state.slots}
+      {{- end }}
 - name: password
   secret:
     secretName: {{ include "ringkeep.passwords" (first .) }}
