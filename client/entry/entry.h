@@ -32,10 +32,10 @@ enum err entry_generate(const struct entry_store *s,
                         const struct ringkeep_keygen_params *params,
                         bool if_absent) MUST_USE;
 /* Unwraps a key and adds its public key. Returns ERR_EXISTS if a key of its class has its label,
- * or its CKA_ID if the user chose that (has_id). */
+ * or its CKA_ID if the template gives one. `by` has the attributes of the stored unwrapping key. */
 enum err entry_unwrap(const struct entry_store *s,
                       const struct ringkeep_unwrapping *with,
-                      bool has_id) MUST_USE;
+                      struct bytes by) MUST_USE;
 
 struct entry_import {
     const struct keyfile *file;
@@ -72,5 +72,12 @@ enum err entry_chain_get(const struct entry_store *s,
                          struct bytes object,
                          bool leaf_only,
                          struct entry_chain *out) MUST_USE;
+
+/* Whether these objects are one key pair and its certificates, judging by their public keys, and no
+ * other key has one of their CKA_IDs. */
+enum err entry_is_one(const struct entry_store *s, struct bytes ids, bool *out) MUST_USE;
+/* Before keys are destroyed, deselects their certificates that have issued one that will remain. */
+struct inventory;
+enum err entry_spare_issuers(const struct entry_store *s, struct inventory *selected) MUST_USE;
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Entries whose key the core generates or unwraps, and the rules for duplicate keys. */
+/* Entries whose key the core generates, and the rules for duplicate keys. */
 #include "base/limits.h"
 #include "client/base/text.h"
 #include "client/entry/view.h"
@@ -116,91 +116,5 @@ enum err entry_generate(const struct entry_store *s,
     }
     entry_deliver(&v, key.made);
     entry_warn_of_label(&v, &key, ". --if-absent avoids duplicates");
-    return ERR_OK;
-}
-
-/* The public key gets its default usages, less those whose counterpart the private key lacks. */
-static enum err public_template(const struct entry_object *key, struct buf *out)
-{
-    static const uint32_t shared[] = { CKA_KEY_TYPE,        CKA_LABEL,     CKA_ID,      CKA_MODULUS,
-                                       CKA_PUBLIC_EXPONENT, CKA_EC_PARAMS, CKA_EC_POINT };
-    static const uint32_t usages[][2] = { { CKA_SIGN, CKA_VERIFY },
-                                          { CKA_SIGN_RECOVER, CKA_VERIFY_RECOVER },
-                                          { CKA_DECRYPT, CKA_ENCRYPT } };
-    for (size_t i = 0; i < sizeof shared / sizeof shared[0]; i++) {
-        if (entry_value(key, shared[i]).size > 0) {
-            TRY(template_put(out, shared[i], entry_value(key, shared[i])));
-        }
-    }
-    for (size_t i = 0; i < sizeof usages / sizeof usages[0]; i++) {
-        if (bytes_all_zero(entry_value(key, usages[i][0]))) {
-            TRY(template_put_bool(out, usages[i][1], false));
-        }
-    }
-    TRY(template_put_u64(out, CKA_CLASS, CKO_PUBLIC_KEY));
-    TRY(template_put_bool(out, CKA_TOKEN, true));
-    return template_put_bool(out, CKA_PRIVATE, false);
-}
-
-static enum err decide_public(struct entry_view *v, const struct entry_creation *c, bool *needed)
-{
-    struct entry_object *twin = entry_twin(v, c->planned, CKA_ID);
-    *needed = twin == NULL || !entry_same_key(v, twin, c->planned);
-    return ERR_OK;
-}
-
-static enum err add_public(struct entry_view *v,
-                           struct entry_object *key,
-                           struct entry_object *half)
-{
-    if (key->class != CKO_PRIVATE_KEY) {
-        return ERR_OK;
-    }
-    if (entry_public(key).size == 0) {
-        entry_note(
-            v, "warning: this key does not show its public key; import that with the same --id");
-        return ERR_OK;
-    }
-    TRY(public_template(key, &half->list));
-    return entry_create(
-        v, &(struct entry_creation){ .planned = half, .claimed = CKA_ID, .decide = decide_public });
-}
-
-/* Only the unwrapped key reveals its public key, so an interruption can leave it without one. */
-static enum err complete_twin(struct entry_view *v, struct entry_object *twin)
-{
-    ENTRY_OBJECT_SCOPED half = { .class = CKO_PUBLIC_KEY };
-    char label[KEYFILE_NAME];
-    if (twin == NULL || entry_public(twin).size == 0 || entry_value(twin, CKA_ID).size == 0 ||
-        entry_is_crypto_user(v->store)) {
-        return ERR_OK;
-    }
-    TRY(entry_search(v, twin, CKA_ID));
-    TRY(add_public(v, twin, &half));
-    if (half.made != NULL) {
-        entry_note(v, "added the missing public key of '%s'", entry_label(twin, label));
-    }
-    return ERR_OK;
-}
-
-enum err entry_unwrap(const struct entry_store *s,
-                      const struct ringkeep_unwrapping *with,
-                      bool has_id)
-{
-    ENTRY_VIEW_SCOPED v = { .store = s };
-    ENTRY_OBJECT_SCOPED key = { .class = 0 };
-    ENTRY_OBJECT_SCOPED half = { .class = CKO_PUBLIC_KEY };
-    const struct entry_creation c = { .planned = &key,
-                                      .unwrap = with,
-                                      .claimed = has_id ? CKA_ID : CKA_LABEL,
-                                      .decide = entry_decide_key };
-    TRY(plan(&v, bytes_of(with->template_tlv, with->template_size), &key));
-    TRY(entry_search(&v, &key, c.claimed));
-    TRY(complete_twin(&v, entry_twin(&v, &key, c.claimed)));
-    TRY(entry_create(&v, &c));
-    TRY(entry_undo(&v, add_public(&v, key.made, &half)));
-    entry_deliver(&v, key.made);
-    entry_deliver(&v, half.made);
-    entry_warn_of_label(&v, &key, "");
     return ERR_OK;
 }

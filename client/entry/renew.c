@@ -57,7 +57,7 @@ static bool supersedes(const struct renewal *r, struct entry_object *o)
     }
     /* It was for an earlier key of this name, unless it is an issuer. */
     const struct entry_link *issued =
-        entry_index_find(&r->plan->view.others, CKA_ISSUER, entry_value(o, CKA_SUBJECT));
+        entry_index_find(&r->plan->view.others, CKA_ISSUER, buf_bytes(&entry_item(o)->subject));
     return fresh == r->plan->leaf && (fresh->key != NULL || was_chosen(r, CKA_LABEL)) &&
            entry_same(o, fresh, CKA_LABEL) &&
            (issued == NULL || (issued->object == o && issued->next == NULL)) &&

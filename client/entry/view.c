@@ -224,6 +224,14 @@ enum err entry_search(struct entry_view *v, const struct entry_object *o, uint32
     return entry_index_add(&v->searched, type, entry_value(o, type), NULL);
 }
 
+enum err entry_fetch(struct entry_view *v, const uint8_t id[ID_SIZE], struct entry_object **out)
+{
+    TRY((enum err)ringkeep_find_object(v->store->client, v->store->keyring_id, id, take_found, v));
+    const struct entry_link *at = entry_index_find(&v->all, CKA_UNIQUE_ID, bytes_of(id, ID_SIZE));
+    *out = at != NULL ? at->object : NULL;
+    return v->error;
+}
+
 enum err entry_search_all(struct entry_view *v, const struct entry_index *wanted)
 {
     v->wanted = wanted;
@@ -279,6 +287,16 @@ enum err entry_rehearse(const struct entry_store *s,
 {
     const struct client_claim none = { NULL, take_attributes, &out->list };
     TRY((enum err)send_import(s, planned, false, none));
+    REQUIRE(out->list.size > 0, ERR_NOMEM);
+    return ERR_OK;
+}
+
+enum err entry_rehearse_unwrap(const struct entry_store *s,
+                               const struct ringkeep_unwrapping *with,
+                               struct entry_object *out)
+{
+    const struct client_claim none = { NULL, take_attributes, &out->list };
+    TRY((enum err)client_unwrap(s->client, s->keyring_id, with, none));
     REQUIRE(out->list.size > 0, ERR_NOMEM);
     return ERR_OK;
 }

@@ -67,6 +67,10 @@ bool entry_issued(struct entry_object *issuer, struct entry_object *o);
 
 /* Adds the objects that share this attribute with o, once for each value. */
 enum err entry_search(struct entry_view *v, const struct entry_object *o, uint32_t type) MUST_USE;
+/* Adds one object. *out is NULL if it does not exist. */
+enum err entry_fetch(struct entry_view *v,
+                     const uint8_t id[ID_SIZE],
+                     struct entry_object **out) MUST_USE;
 /* Adds every certificate, and the keys whose label or entry_public is in `wanted`. */
 enum err entry_search_all(struct entry_view *v, const struct entry_index *wanted) MUST_USE;
 
@@ -86,6 +90,10 @@ enum err entry_create(struct entry_view *v, const struct entry_creation *c) MUST
 enum err entry_rehearse(const struct entry_store *s,
                         const struct entry_object *planned,
                         struct entry_object *out) MUST_USE;
+/* The same for an unwrapping whose `token` is false. */
+enum err entry_rehearse_unwrap(const struct entry_store *s,
+                               const struct ringkeep_unwrapping *with,
+                               struct entry_object *out) MUST_USE;
 bool entry_is_crypto_user(const struct entry_store *s);
 /* Destroys an object, unless it is gone already. */
 enum err entry_destroy(const struct entry_view *v, const struct entry_object *o) MUST_USE;

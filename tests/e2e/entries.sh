@@ -42,6 +42,15 @@ t "cert import names the key that it leaves out" refused_text 0 "left out; 'ring
 { cat other.key && openssl genrsa 512; } >weak.pem
 t "a file whose second key is refused stores nothing" stores_nothing 1 'nothing was stored' ring key import weak.pem
 
+issue ca 9 root && issue leaf 5 ca && cat ca.key ca.crt >ca.pem
+t "an intermediate CA is imported" ring key import ca.pem
+t "a certificate that it has issued is imported" ring cert import leaf.crt
+t "destroying the CA's key keeps its certificate" refused_text 0 "stays, because the chain of 'leaf'" ring key destroy ca
+t "nothing else of the CA is left" has ca certificate
+t "the leaf has its chain" is "$(ring cert export leaf)" "$(cat leaf.crt ca.crt root.crt)"
+unused_ca() { ring key import ca.pem && ring cert delete leaf && ring key destroy ca && has ca ''; }
+t "an unused CA's certificate is destroyed with its key" unused_ca
+
 usages() { p11 --login --pin "$(cat "$(pin demo)")" -O --type privkey | grep -A2 "label: *$1\$" | sed -n 's/ *Usage: *//p'; }
 gets() { ring key create --type ec:P-256 "${@:2}" && is "$(usages "${*: -1}")" "$1"; }
 t "an imported EC key signs and derives" is "$(usages web)" 'sign, derive'

@@ -7,6 +7,8 @@
 . "$here/tests/lib/entries.sh"
 # shellcheck source=tests/lib/rollover.sh
 . "$here/tests/lib/rollover.sh"
+# shellcheck source=tests/lib/approval.sh
+. "$here/tests/lib/approval.sh"
 MEMBERS=1 t "a member is up" up
 cd "$DIR" || exit 1
 umask 077
@@ -69,6 +71,12 @@ new_keystore() {
     keystore "$1" -genkeypair -keyalg EC -alias "$2" -dname CN=one && keystore "$1" -genseckey -keyalg AES -keysize 256 -alias data &&
         keystore "$1" -genseckey -keyalg HmacSHA256 -keysize 256 -alias mac
 }
+java_renews() {
+    printf 'name = hsm\nlibrary = %s\nslotListIndex = 0\n' "$BUILD/libringkeep-pkcs11.so" >p11.cfg
+    new_entry java && ring key import java.pem && issue java 8 java-ca && cat java.crt java-ca.crt root.crt >reply.pem &&
+        RINGKEEP_CONF=$DIR/client/ringkeep.conf foreign keytool -importcert -noprompt -alias java -file reply.pem -keystore NONE \
+            -storetype PKCS11 -addprovider SunPKCS11 -providerArg p11.cfg -storepass:file "$(pin demo)"
+}
 if command -v keytool >/dev/null; then
     t "a keystore with secret keys is written" new_keystore java.p12 release
     t "another has different secret keys with the same aliases" new_keystore other.p12 upload
@@ -78,6 +86,13 @@ if command -v keytool >/dev/null; then
     t "repeating the import completes it" refused_text 0 'already had' ring key import java.p12 --file-pin-file pass
     t "each object is stored once" is "$(classes data),$(classes mac),$(classes release)" "secret key,secret key,$entry"
     t "a third import is a duplicate" stores_nothing 6 'already contains' ring key import java.p12 --file-pin-file pass
+    t "keytool renews a certificate" java_renews
+    t "the entry then has two CKA_IDs" is "$(objects | jq -r 'select(.label == "java").id' | sort -u | wc -l)" 2
+    t "a copy of the key takes the public key's CKA_ID" ring key import java.key --label borrower
+    t "the label is then ambiguous" stores_nothing 2 'matches several keys' ring key destroy java
+    t "the copy is destroyed" ring key destroy borrower
+    t "the label then selects the entry" ring key destroy java
+    t "nothing of the entry is left" has java ''
 else
     skip "keystores with secret keys" "keytool is not installed"
 fi
@@ -88,11 +103,23 @@ wraps() {
     ring key generate --type aes:256 --usage wrap --label kek && ring key generate --type ec:P-256 --extractable --label original &&
         ring key wrap original --with kek --out wrapped
 }
-unwrap=(unwrap --with kek --in wrapped --type ec:P-256 --label copy)
+unwrap=(unwrap --with kek --in wrapped --type ec:P-256)
 t "a private key is wrapped" wraps
-t "its unwrapping is killed before the public key" killed 2 "${unwrap[@]}"
-t "repeating it adds the public key" refused_text 6 'added the missing public key' ring key "${unwrap[@]}"
-t "the pair is complete" has copy 'private key,public key'
+is_pair() { has "$1" 'private key,public key' && is "$(objects | jq -r --arg l "$1" 'select(.label == $l).id' | uniq | wc -l)" 1; }
+unwrap_resumes() { # N CLASSES LABEL [OPTIONS...]
+    local command=("${unwrap[@]}" ${3:+--label "$3"} "${@:4}")
+    killed "$1" "${command[@]}" && has "$3" "$2" && ring key "${command[@]}" && is_pair "$3"
+}
+t "unwrapping resumes before the public key" unwrap_resumes 2 '' early
+t "unwrapping resumes before the private key" unwrap_resumes 3 'public key' copy
+t "it resumes with a chosen CKA_ID" unwrap_resumes 3 'public key' chosen --id 77
+t "it resumes without a label" unwrap_resumes 3 'public key' ''
+t "the key is unwrapped again without a label" ring key "${unwrap[@]}"
+t "the two copies have different CKA_IDs" is "$(objects | jq -r 'select(.label == "").id' | sort -u | wc -l)" 2
+t "a repeat under a label is a duplicate" stores_nothing 6 'already contains' ring key "${unwrap[@]}" --label copy
+t "the wrong type stores nothing" stores_nothing 1 'check --type' ring key unwrap --with kek --in wrapped --type rsa:2048
+t "one of four unwrappings succeeds" ends_with '0 6 6 6' ring key "${unwrap[@]}" --label raced
+t "they have stored one pair" is_pair raced
 
 # -- overtaken clients --
 overtaken() { # N FUNCTION VERB ARGUMENTS...: calls FUNCTION with VERB and ARGUMENTS meanwhile, and returns the slow client's exit code
@@ -109,7 +136,26 @@ renamed() { ring key "$@" --label fast; }
 new_entry slow
 t "another client takes the key under another label" refused_text 6 'is kept for it' overtaken 5 renamed import slow.pem
 t "that key keeps its public key and chain" is "$(classes slow),$(classes slow-ca)" 'certificate,public key,certificate'
+same_key() { ring key "$@"; }
+other_key() { ring key generate --type ec:P-256 --label "${*: -1}"; }
+for rival in same_key other_key; do
+    t "$rival overtakes an unwrapping" refused_text 6 'already contains' overtaken 3 $rival "${unwrap[@]}" --label $rival
+    t "only the pair of $rival is left" is_pair $rival
+done
 
+# -- an unwrapping key that needs approval --
+new_approver alice
+t "the unwrapping key gets a rule" po m1 approval rule key 1 alice.pub demo "$(object_id kek secret)"
+approve() { asks ring key "${unwrap[@]}" --label "$1" && has "$1" '' && vote approve alice; }
+t "an unwrapping is approved" approve agreed
+t "one approval is enough" ring key "${unwrap[@]}" --label agreed
+t "it has stored a pair" is_pair agreed
+t "another unwrapping is approved" approve cut
+t "it is killed before the public key" killed 2 "${unwrap[@]}" --label cut
+t "repeating it adds the public key" refused_text 6 'added the missing public key' ring key "${unwrap[@]}" --label cut
+t "the pair is complete" is_pair cut
+
+# -- rollovers --
 # The first key must stay under the old SMK. So a restart ends all logins, and the next login first reseals deleted keys.
 delete_keys() {
     krso --policy key_grace_days=1 || return

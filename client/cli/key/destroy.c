@@ -22,12 +22,25 @@ static enum err add_row(const struct record_store *store,
     return ERR_OK;
 }
 
+/* A name that selects only certificates destroys them, whatever they have issued. */
+static enum err spare_issuers(struct cli *s, const struct record_store *store, struct inventory *v)
+{
+    const struct entry_store entries = key_entry_store(s, store->client, store->keyring_id, NULL);
+    for (size_t i = 0; i < v->count; i++) {
+        if (inventory_is_key(&v->item[i]) || v->item[i].kind == STORED_PUBLIC_KEY) {
+            return entry_spare_issuers(&entries, v);
+        }
+    }
+    return ERR_OK;
+}
+
 static enum err prepare(const struct record_store *store,
                         struct inventory *v,
                         struct key_listing *l,
                         struct client_grant *grant)
 {
     TRY(named_check_deletions(store, v));
+    TRY(spare_issuers(l->s, store, v));
     TRY(named_check_destroyable(v));
     for (size_t i = 0; i < v->count; i++) {
         if ((v->item[i].tag & (NAMED_IGNORED | NAMED_CONTEXT)) == 0) {

@@ -480,7 +480,14 @@ enum err key_match_with_related(struct cli *s,
 {
     char list[KEY_NAMES];
     TRY(key_match_find(s, c, id, m));
-    if (is_one_key(m->rows)) {
+    bool is_one = is_one_key(m->rows);
+    /* keytool gives a private key and its certificate a new CKA_ID, but not the public key. */
+    if (!is_one && m->count < KEY_MATCHES) {
+        const struct entry_store store = key_entry_store(s, c, id, NULL);
+        const enum err e = entry_is_one(&store, bytes_of(m->found, m->count * ID_SIZE), &is_one);
+        REQUIRE(e == ERR_OK, client_use_fail(s, e, "find"));
+    }
+    if (is_one) {
         return ERR_OK;
     }
     return cli_error(s, ERR_USAGE,

@@ -2,7 +2,6 @@
 /* `key wrap` and `key unwrap`. The file is the mechanism's raw output, as other HSMs expect. */
 #include <ctype.h>
 
-#include "client/base/key_id.h"
 #include "client/cli/key/match.h"
 #include "client/cli/key/owner.h"
 #include "client/cli/key/template.h"
@@ -181,17 +180,6 @@ static enum err put_extractable(struct cli *s,
     return template_put_bool(list, CKA_EXTRACTABLE, true);
 }
 
-/* Adds a default CKA_ID, unless the unwrapping key's CKA_UNWRAP_TEMPLATE prescribes one. */
-static enum err put_default_id(const struct buf *by, struct buf *list)
-{
-    struct bytes prescribed = { NULL, 0 }, id = { NULL, 0 };
-    if (template_get(buf_bytes(by), CKA_UNWRAP_TEMPLATE, &prescribed) == ERR_OK &&
-        template_get(prescribed, CKA_ID, &id) == ERR_OK) {
-        return ERR_OK;
-    }
-    return client_key_id_default(list, NULL);
-}
-
 enum err cli_key_unwrap(struct cli *s)
 {
     CLIENT_SCOPED *c = NULL;
@@ -210,7 +198,6 @@ enum err cli_key_unwrap(struct cli *s)
     TRY(key_use_keyring(s, &c, id));
     TRY(put_extractable(s, c, id, &list));
     TRY(key_match_one(s, c, id, &by));
-    TRY(put_default_id(&by.attributes, &list));
     TRY(choose_mechanism(s, &by.attributes, &list, &mechanism, &parameter));
     struct key_owned k = { .key = { .object_id = by.found[0] } };
     TRY(key_owner_authorize(s, c, id, &k));
@@ -219,7 +206,7 @@ enum err cli_key_unwrap(struct cli *s)
                                               parameter.size, wrapped.data, wrapped.size,
                                               list.data,      list.size,    true };
     const struct entry_store store = key_entry_store(s, c, id, &l);
-    const enum err e = explain(s, entry_unwrap(&store, &with, s->options.id != NULL));
+    const enum err e = explain(s, entry_unwrap(&store, &with, buf_bytes(&by.attributes)));
     key_listing_end(&l, e == ERR_OK);
     key_owner_release(c, id, &k);
     return e;

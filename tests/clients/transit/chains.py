@@ -54,7 +54,10 @@ def check_each_version_has_its_chain(api):
         assert chains(api, name) == {"1": first, "2": second} and chains(api, name + "/latest") == {"2": second}
         assert api.get(path)["keys"]["1"]["certificate_chain"] == first
         assert ringkeep("cert", "export", "demo", name).decode().strip() == second
-        api.put(path + "/config", deletion_allowed=True)
+        api.put(path + "/set-certificate", certificate_chain=second.removesuffix(ROOT.strip()))
+        assert chains(api, name + "/2") == {"2": second}
+        api.put(path + "/config", deletion_allowed=True, min_encryption_version=2)
+        api.refuses(400, "version", path + "/csr", version=1)
         api.call("DELETE", path)
         assert name not in ringkeep("cert", "list", "demo").decode()
 

@@ -69,7 +69,7 @@ static void open_cluster(void)
         cr_assert_eq(template_put(list, CKA_ID, bytes_of(&objects[i].id, 1)), ERR_OK);
         f.object[i] = (struct fake_object){ .object_id = { (uint8_t)(0xa0 + i) },
                                             .handle = i + 1,
-                                            .is_private = true };
+                                            .is_private = objects[i].class != CKO_CERTIFICATE };
     }
     f.object_count = OBJECTS;
     f.twist = rewrite_reply;
