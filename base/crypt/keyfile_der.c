@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include <openssl/core_names.h>
+
 #include "base/crypt/crypt.h"
 #include "base/crypt/keyfile_reader.h"
 #include "base/crypt/ossl.h"
@@ -54,6 +56,14 @@ enum err keyfile_add(struct keyfile_reader *r, struct keyfile_item **out)
     return ERR_OK;
 }
 
+static bool has_third_prime(const EVP_PKEY *key)
+{
+    BIGNUM *prime = NULL;
+    const bool found = EVP_PKEY_get_bn_param(key, OSSL_PKEY_PARAM_RSA_FACTOR3, &prime) == 1;
+    BN_clear_free(prime);
+    return found;
+}
+
 enum err keyfile_add_key(struct keyfile_reader *r, EVP_PKEY *key, bool is_private)
 {
     struct keyfile_item *item = NULL;
@@ -66,6 +76,9 @@ enum err keyfile_add_key(struct keyfile_reader *r, EVP_PKEY *key, bool is_privat
         return ERR_OK;
     }
     REQUIRE(type != NULL, ERR_NOTFOUND);
+    REQUIRE(!has_third_prime(key), keyfile_refuse(r, ERR_DATA_INVALID,
+                                                  "has an RSA key with more than two primes, which "
+                                                  "PKCS#11 cannot hold: replace the key"));
     TRY(keyfile_add(r, &item));
     const enum err e = keyparts_key(key, is_private, item);
     if (e == ERR_DATA_INVALID && strncmp(type, "ML-", 3) == 0) {

@@ -26,6 +26,19 @@ void keyfile_reader_close(struct keyfile_reader *r)
     }
 }
 
+/* Removes what an editor adds to a password file. */
+static struct bytes trimmed(struct bytes text)
+{
+    if (bytes_start_with(text, "\xef\xbb\xbf")) {
+        text = bytes_of(text.data + 3, text.size - 3);
+    }
+    while (text.size > 0 &&
+           (text.data[text.size - 1] == '\r' || text.data[text.size - 1] == '\n')) {
+        text.size--;
+    }
+    return text;
+}
+
 static enum err try_passwords(struct keyfile_reader *r, attempt_cb attempt, void *arg)
 {
     if (r->password.data == NULL) {
@@ -40,7 +53,13 @@ static enum err try_passwords(struct keyfile_reader *r, attempt_cb attempt, void
         TRY(secret_alloc(&r->password, LIMIT_PASSWORD + 1));
         TRY(r->ask(r->arg, r->password.data, LIMIT_PASSWORD + 1, &r->password.size));
     }
-    TRY(attempt(arg, (const char *)r->password.data, (int)r->password.size));
+    /* OpenSSL keeps those bytes when it reads a password file, so both forms occur. */
+    const struct bytes text = trimmed(secret_bytes(&r->password));
+    enum err e = attempt(arg, (const char *)r->password.data, (int)r->password.size);
+    if (e == ERR_PIN_INCORRECT && text.size < r->password.size) {
+        e = attempt(arg, (const char *)text.data, (int)text.size);
+    }
+    TRY(e);
     r->password_fits = true;
     return ERR_OK;
 }

@@ -2,8 +2,11 @@
 /* The certificate profiles, and the checks of a request. */
 #include "base/crypt/x509_issue.h"
 
+#include <openssl/core_names.h>
+
 #include "base/crypt/crypt.h"
 #include "base/crypt/x509_build.h"
+#include "base/crypt/x509_facts.h"
 
 #define SERIAL_SIZE 16u
 #define BACKDATE_S 300        /* for verifiers whose clocks are slow */
@@ -49,6 +52,11 @@ static enum err take_request(struct x509_draft *d, const struct x509_order *o, X
     REQUIRE(!has_explicit_curve(X509_REQ_get_X509_PUBKEY(request)),
             x509_refuse(d, "the request's key has explicit curve parameters, which verifiers "
                            "refuse; ask for a named curve"));
+    if (EVP_PKEY_is_a(key, "EC")) { /* Go and Java cannot read a compressed point */
+        TRY(from_ossl(EVP_PKEY_set_utf8_string_param(
+            key, OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT, "uncompressed")));
+        return from_ossl(X509_set_pubkey(cert, key));
+    }
     return x509_copy_key(X509_get_X509_PUBKEY(cert), X509_REQ_get_X509_PUBKEY(request));
 }
 
@@ -99,7 +107,7 @@ static enum err set_issuer(struct x509_draft *d, const struct x509_order *o, X50
                 ASN1_TIME_cmp_time_t(X509_get0_notAfter(issuer), (time_t)o->now_s) > 0,
             x509_refuse(d, "the issuer's certificate has expired or is not valid yet; renew it, or "
                            "check this machine's clock"));
-    REQUIRE(!o->profile->is_ca || levels < 0 || o->path_length < levels,
+    REQUIRE(!o->profile->is_ca || levels < 0 || (levels > 0 && o->path_length < levels),
             x509_refuse(d, "the issuer's path length does not allow this CA below it"));
     REQUIRE(
         o->profile->is_ca ||
@@ -139,6 +147,46 @@ static enum err apply_profile(const struct x509_order *o, X509 *cert)
     return from_ossl(X509_add1_ext_i2d(cert, NID_subject_key_identifier, id, 0, 0));
 }
 
+bool x509_issue_renews(const struct x509_draft *d,
+                       const struct x509_order *o,
+                       struct bytes old,
+                       bool is_trusted)
+{
+    CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
+    if (!x509_facts_has_subject(old, buf_bytes(&o->names->subject))) {
+        return false;
+    }
+    CERT_SCOPED *cert = X509_DECODE(X509, old);
+    CSR_SCOPED *request = X509_DECODE(X509_REQ, o->request);
+    SPKI_SCOPED *signer = X509_DECODE(X509_PUBKEY, buf_bytes(&d->key));
+    BUF_SCOPED key = { 0 };
+    const X509_PUBKEY *subject = signer;
+    if (request != NULL) {
+        subject = X509_REQ_get_X509_PUBKEY(request);
+    }
+    return cert != NULL && X509_check_ca(cert) != 0 &&
+           X509_ENCODE(X509_PUBKEY, subject, &key) == ERR_OK &&
+           x509_facts_has_key(old, buf_bytes(&key)) &&
+           (is_trusted || X509_verify(cert, X509_PUBKEY_get0(signer)) == 1);
+}
+
+/* What a CA has issued refers to its key identifier, and a renewal must not lift its limits. */
+static enum err inherit(const X509 *old, X509 *cert)
+{
+    static const int kept[] = { NID_subject_key_identifier, NID_name_constraints,
+                                NID_ext_key_usage,          NID_certificate_policies,
+                                NID_policy_mappings,        NID_policy_constraints,
+                                NID_inhibit_any_policy };
+    for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++) {
+        const int at = X509_get_ext_by_NID(old, kept[i], -1);
+        if (at >= 0) {
+            X509_EXTENSION_free(X509_delete_ext(cert, X509_get_ext_by_NID(cert, kept[i], -1)));
+            TRY(from_ossl(X509_add_ext(cert, X509_get_ext(old, at), -1)));
+        }
+    }
+    return ERR_OK;
+}
+
 static enum err set_serial(X509 *cert)
 {
     uint8_t serial[SERIAL_SIZE];
@@ -163,8 +211,16 @@ enum err x509_issue_draft(struct x509_draft *d, const struct x509_order *o)
     REQUIRE(ASN1_TIME_set(X509_getm_notBefore(cert), (time_t)(o->now_s - BACKDATE_S)) != NULL &&
                 ASN1_TIME_set(X509_getm_notAfter(cert), (time_t)o->ends_s) != NULL,
             ERR_CRYPTO);
-    TRY(apply_profile(o, cert));
+    CERT_SCOPED *old = X509_DECODE(X509, o->renewed);
+    struct x509_order settled = *o;
+    if (old != NULL && o->keeps_path_length) {
+        settled.path_length = X509_get_pathlen(old);
+    }
+    TRY(apply_profile(&settled, cert));
+    if (old != NULL) {
+        TRY(inherit(old, cert));
+    }
     TRY(set_names(d, o, cert));
-    TRY(set_issuer(d, o, cert));
+    TRY(set_issuer(d, &settled, cert));
     return x509_draft_certificate(d, cert);
 }

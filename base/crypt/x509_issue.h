@@ -18,8 +18,16 @@ struct x509_order {
     struct x509_names *names; /* its empty parts are filled in from the request */
     struct bytes request;     /* empty for a self-signed certificate */
     int64_t now_s, ends_s;
-    long path_length; /* the levels of CAs allowed below a CA; -1 for no limit */
+    long path_length;       /* the levels of CAs allowed below a CA; -1 for no limit */
+    struct bytes renewed;   /* the CA's old certificate, or empty */
+    bool keeps_path_length; /* that of `renewed` overrides path_length */
 };
+/* Whether `old` is a CA's certificate with the order's key and subject. Unless it is trusted, the
+ * draft's signer must have signed it. */
+bool x509_issue_renews(const struct x509_draft *d,
+                       const struct x509_order *o,
+                       struct bytes old,
+                       bool is_trusted);
 /* Verifies the request, and takes only its key and names. */
 enum err x509_issue_draft(struct x509_draft *d, const struct x509_order *o) MUST_USE;
 

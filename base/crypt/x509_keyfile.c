@@ -165,6 +165,22 @@ static enum err read_block(struct keyfile_reader *r, const struct pem_block *b)
     return e;
 }
 
+/* Whether a file in another encoding was joined to the text, where it would pass for a comment. */
+static bool is_mixed(struct bytes text)
+{
+    static const char utf16[] = "B\0E\0G\0I\0N";
+    static const char *const marks[] = {
+        "\x02\x01", "\x06\x03", "\x06\x07", "\x06\x09", /* DER's versions and OIDs */
+        "\u2d2d\u2d2d"                                  /* hyphens that were read as UTF-16 */
+    };
+    for (size_t i = 0; i < sizeof marks / sizeof marks[0]; i++) {
+        if (has(text, marks[i])) {
+            return true;
+        }
+    }
+    return memmem(text.data, text.size, utf16, sizeof utf16 - 1) != NULL;
+}
+
 /* Returns ERR_NOTFOUND for text that describe_unsupported explains better. */
 static enum err read_pem(struct keyfile_reader *r, struct bytes text)
 {
@@ -211,6 +227,12 @@ static enum err read_all(struct keyfile_reader *r, struct bytes file)
             return keyfile_refuse(r, ERR_DATA_INVALID, "%s", why);
         }
         e = read_pem(r, file);
+        r->part[0] = '\0';
+        REQUIRE(
+            e != ERR_OK || r->file->count == 0 || !is_mixed(file),
+            keyfile_refuse(
+                r, ERR_DATA_INVALID,
+                "mixes PEM with DER or with another text encoding: import its parts separately"));
     }
     if (e == ERR_NOTFOUND || (e == ERR_OK && r->file->count == 0 && r->objects == NULL)) {
         r->part[0] = '\0';

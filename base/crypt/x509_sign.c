@@ -134,5 +134,10 @@ enum err x509_sign_verify(struct x509_draft *d, struct bytes der)
         return ERR_DATA_INVALID;
     }
     d->strict_flaw = path_flaw(cert, issuer, X509_V_FLAG_X509_STRICT);
+    const uint32_t allowed = X509_get_extended_key_usage(issuer);
+    if ((X509_get_extension_flags(cert) & EXFLAG_XKUSAGE) != 0 && (allowed & XKU_ANYEKU) == 0 &&
+        (X509_get_extended_key_usage(cert) & ~allowed) != 0) {
+        d->strict_flaw = "the issuer's extended key usage excludes this purpose";
+    }
     return ERR_OK;
 }

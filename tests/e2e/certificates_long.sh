@@ -85,6 +85,32 @@ constrained() { # a root without key usage, for one domain
 }
 t "a flawed issuer gives a warning" refused_text 0 'strict verifiers will refuse' constrained nameless.csr
 t "name constraints hold" refused_text 1 'permitted subtree violation' constrained leaf.csr
+openssl ecparam -name prime256v1 -genkey | openssl ec -conv_form compressed -out short.key 2>/dev/null
+openssl req -new -key short.key -subj /CN=a -out short.csr && issue short.csr --out short.crt >/dev/null 2>&1
+t "Java reads the certificate for a compressed point" keytool -printcert -file short.crt
+t "--from overrides a request's names" refused_text 0 'for CN=host.example' issue greedy.csr --from leaf.csr
+
+limits_of() { openssl x509 -in "$1" -noout -ext subjectKeyIdentifier,basicConstraints,nameConstraints,extendedKeyUsage | sort; }
+adopted() { # a root that another program made, and its leaf
+    printf '%s\n' basicConstraints=critical,CA:true,pathlen:2 keyUsage=keyCertSign subjectKeyIdentifier=0102 \
+        'nameConstraints=permitted;DNS:a.example' extendedKeyUsage=serverAuth >aged.ext
+    request aged /CN=Aged && openssl x509 -req -in aged.csr -key aged.key -extfile aged.ext -out aged.crt &&
+        cat aged.key aged.crt >aged.pem && key import aged.pem && cert issue aged --request nameless.csr --profile server --out child.crt
+}
+renews() {
+    refused_text 0 'keeps the key identifier' cert issue "$@" --profile ca --out renewed.crt &&
+        is "$(limits_of renewed.crt)" "$(limits_of aged.crt)" && strict renewed.crt -partial_chain child.crt
+}
+t "another program's root is imported" adopted
+t "its renewal keeps its leaves and its limits" renews aged --self-signed
+t "a renewal that repeats the subject keeps the limits" renews aged --self-signed --subject /CN=Aged
+t "a renewal under another issuer keeps the limits" renews $CA --issuer $CA.crt --request aged.csr --from aged.crt
+limited() { cert issue "${@:2}" --profile ca --out renewed.crt && limits_of renewed.crt | grep "pathlen:$1"; }
+t "--path-length overrides the old one" limited 1 aged --self-signed --path-length 1
+t "a stored certificate of another signer grants nothing" limited 0 $CA --issuer $CA.crt --request aged.csr
+t "a purpose that the issuer lacks gives a warning" refused_text 0 'excludes this purpose' cert issue aged --request nameless.csr --profile client
+t "that root's certificate is deleted" cert delete aged
+
 signed_part() { openssl asn1parse -in "$1" -strparse 4 -noout -out /dev/stdout | hex; }
 approvable() {
     issue greedy.csr --draft --out a.draft && ! strict $CA.crt a.draft && cert sign $CA --issuer $CA.crt --in a.draft --out a.crt &&

@@ -129,6 +129,20 @@ t "the HMAC of a large file matches openssl's" hmac_of mac1 big
 t "a secret key's length must match --type" refused_text 1 'requires exactly 16 bytes' import bytes --type aes:128
 
 # -- invalid input --
+head -c 32 hex >half
+t "hex of half the length gives a warning" refused_text 0 'is taken as raw bytes' import half --type aes:256
+printf '\xef\xbb\xbffile-pass-1\r\n' >windows
+for source in pass windows; do
+    fresh_ec plain.pem && openssl pkcs8 -topk8 -in plain.pem -passout file:$source -out locked.p8
+    KEY=plain.pem t "a password file from Windows opens a key that '$source' encrypted" imported locked.p8 "by-$source" --file-pin-file windows
+done
+openssl x509 -in ca.crt -outform DER -out part.der && iconv -t UTF-16 ca.crt >part.wide && { cat ca.crt && echo; } >part.longer
+for parts in ca.crt+part.der ca.crt+part.wide part.wide+ca.crt part.wide+part.longer; do
+    cat "${parts%+*}" "${parts#*+}" >joined
+    t "$parts is refused" refused_text 1 'mixes PEM with' ring cert import joined
+done
+openssl genrsa -primes 3 -out three.pem 2048 2>/dev/null
+t "a multi-prime key is named" refused_text 1 'more than two primes' import three.pem
 printf wrong >no
 t "a wrong PKCS#12 password is reported" refused_text 4 'the password is wrong' import web.p12 --file-pin-file no
 t "cert import refuses a certificate request" refused_text 1 'certificate request' client cert import demo web.csr --pin-file "$(pin demo)"

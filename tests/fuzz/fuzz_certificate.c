@@ -14,7 +14,7 @@ static void begin(struct x509_draft *d)
     static const uint8_t key[44] = { 0x30, 42, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 3, 33, 0, 1 };
     X509_NAMES_SCOPED names = { 0 };
     const struct x509_order root = {
-        x509_profile_named("ca"), &names, { 0 }, NOW_S, NOW_S + 9, -1
+        x509_profile_named("ca"), &names, { 0 }, NOW_S, NOW_S + 9, -1, { 0 }, false
     };
     bool guessed = false;
     fuzz_must(crypt_init() == ERR_OK && buf_append(&d->key, bytes_of(key, 44), 44) == ERR_OK &&
@@ -31,7 +31,7 @@ static enum err structure(void *d, struct bytes der)
     X509_FACTS_SCOPED f = { 0 };
     X509_NAMES_SCOPED names = { 0 };
     const struct x509_order leaf = {
-        x509_profile_named("server"), &names, der, NOW_S, NOW_S + 9, 0
+        x509_profile_named("server"), &names, der, NOW_S, NOW_S + 9, 0, { 0 }, false
     };
     if (x509_facts_read(der, &f) == ERR_OK) {
         fuzz_must(!text_has_control(bytes_of_text(f.subject)) &&
@@ -42,6 +42,11 @@ static enum err structure(void *d, struct bytes der)
         (void)!x509_request_draft(d, &names);
     }
     (void)!x509_issue_draft(d, &leaf);
+    const struct x509_order renewal = {
+        x509_profile_named("ca"), &names, { 0 }, NOW_S, NOW_S + 9, 0, der, true
+    };
+    (void)x509_issue_renews(d, &renewal, der, false);
+    (void)!x509_issue_draft(d, &renewal);
     (void)!x509_draft_adopt(d, der);
     return ERR_OK;
 }

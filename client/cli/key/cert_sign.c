@@ -131,18 +131,17 @@ static struct bytes leaf_of(const struct cert_set *file)
 }
 
 /* Completes the names from --from or, without a subject, from the key's stored certificate. */
-static enum err copy_names(struct cert_signing *x, struct x509_names *n)
+static enum err copy_names(struct cert_signing *x, struct x509_names *n, struct cert_set *file)
 {
-    CERT_SET_SCOPED file = { .count = 0 };
     struct cli *s = x->s;
     struct bytes own = { NULL, 0 };
     if (s->options.from != NULL) {
-        TRY(cert_set_read(s, s->options.from, &file));
-        REQUIRE(x509_names_copy(leaf_of(&file), n) == ERR_OK,
+        TRY(cert_set_read(s, s->options.from, file));
+        REQUIRE(x509_names_copy(leaf_of(file), n) == ERR_OK,
                 cli_error(s, ERR_DATA_INVALID,
                           "%s: %s must have one valid certificate or request to copy",
                           s->command->name, s->options.from));
-    } else if (n->subject.size == 0) {
+    } else if (n->subject.size == 0 && s->options.request == NULL) {
         TRY(cert_signing_own(x, bytes_of(NULL, 0), &own));
         REQUIRE(x509_names_copy(own, n) == ERR_OK, refuse_subject(s));
     }
@@ -153,9 +152,10 @@ enum err cli_cert_request(struct cli *s)
 {
     CERT_SIGNING_SCOPED x = { .s = s };
     X509_NAMES_SCOPED names = { 0 };
+    CERT_SET_SCOPED old = { .count = 0 };
     TRY(parse_names(s, &names));
     TRY(cert_signing_open(&x));
-    TRY(copy_names(&x, &names));
+    TRY(copy_names(&x, &names, &old));
     return cert_signing_finish(&x, x509_request_draft(&x.signer.draft, &names));
 }
 
@@ -181,6 +181,7 @@ static enum err parse_order(struct cli *s, struct x509_order *order)
     uint64_t days = order->profile->days;
     TRY(cert_days(s, "days", o->days, &days));
     order->path_length = o->self_signed && o->path_length == NULL ? -1 : (long)levels;
+    order->keeps_path_length = o->path_length == NULL;
     order->now_s = (int64_t)clock_wall_s(clock_system());
     order->ends_s = order->now_s + (int64_t)days * X509_DAY_S;
     return parse_names(s, order->names);
@@ -208,16 +209,46 @@ static enum err take_issuer(struct cert_signing *x, struct x509_order *order)
     return buf_append(&x->signer.draft.issuer, own, X509_SIGN_FILE);
 }
 
+/* Finds the CA's newest certificate in `old`, which holds --from, or else in the keyring. */
+static enum err find_renewed(struct cert_signing *x, struct cert_set *old, struct x509_order *order)
+{
+    X509_FACTS_SCOPED newest = { 0 };
+    const bool is_given = old->count > 0;
+    if (!is_given) {
+        TRY(cert_set_fetch(x->s, &x->signer.store, bytes_of(NULL, 0), old));
+    }
+    (void)!x509_names_copy(order->request, order->names); /* drafting reports a bad request */
+    for (size_t i = 0; i < old->count; i++) {
+        X509_FACTS_SCOPED f = { 0 };
+        const struct bytes der = buf_bytes(&cert_set_at(old, i)->der);
+        if (x509_issue_renews(&x->signer.draft, order, der, is_given) &&
+            x509_facts_read(der, &f) == ERR_OK &&
+            (newest.serial == NULL || f.starts_s >= newest.starts_s)) {
+            x509_facts_drop(&newest);
+            newest = f;
+            f = (struct x509_facts){ 0 };
+            order->renewed = der;
+        }
+    }
+    if (newest.serial != NULL) {
+        (void)fprintf(x->s->err,
+                      "ringkeep: note: the CA keeps the key identifier and constraints of its "
+                      "certificate %s\n",
+                      newest.serial);
+    }
+    return ERR_OK;
+}
+
 enum err cli_cert_issue(struct cli *s)
 {
     CERT_SIGNING_SCOPED x = { .s = s };
     CERT_SET_SCOPED file = { .count = 0 };
     X509_NAMES_SCOPED names = { 0 };
+    CERT_SET_SCOPED old = { .count = 0 };
     struct x509_order order = { .names = &names };
     TRY(parse_order(s, &order));
     if (s->options.self_signed) {
         TRY(cert_signing_open(&x));
-        TRY(copy_names(&x, &names));
     } else {
         TRY(read_one(s, s->options.request, &file, &order.request));
         REQUIRE(x509_kind_of(order.request) == X509_KIND_REQUEST,
@@ -227,6 +258,10 @@ enum err cli_cert_issue(struct cli *s)
                           s->options.request));
         TRY(cert_signing_open(&x));
         TRY(take_issuer(&x, &order));
+    }
+    TRY(copy_names(&x, &names, &old));
+    if (order.profile->is_ca) {
+        TRY(find_renewed(&x, &old, &order));
     }
     return cert_signing_finish(&x, x509_issue_draft(&x.signer.draft, &order));
 }

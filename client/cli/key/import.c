@@ -148,11 +148,27 @@ static bool from_hex(struct secret *text, size_t size)
     return hex_to((const char *)copy.data, text->data, size) == ERR_OK;
 }
 
+static bool is_hex(struct bytes text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        if (!isxdigit(text.data[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Reads a key file of exactly `size` bytes, raw or in hex. */
 static enum err read_sized(struct import *im, size_t size)
 {
     struct cli *s = im->s;
     TRY(key_file_read(s, s->argument[1], &im->file));
+    if (im->file.size == size && is_hex(secret_bytes(&im->file))) {
+        (void)fprintf(s->err,
+                      "ringkeep: warning: %s is taken as raw bytes, but looks like a %zu-bit key "
+                      "in hex; check --type\n",
+                      s->argument[1], 4 * size);
+    }
     if (im->file.size != size && !from_hex(&im->file, size)) {
         return cli_error(s, ERR_DATA_INVALID,
                          "cannot import %s: --type requires exactly %zu bytes, raw or in hex",

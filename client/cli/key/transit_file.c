@@ -396,7 +396,8 @@ static enum err find_range(struct transit_file *f, json_t *keys, uint32_t *first
     if (*last > 0) {
         return ERR_OK;
     }
-    return REFUSE(f, "it has no key versions; expected a transit backup or export");
+    return REFUSE(f, "it has no key versions; expected a transit backup or export, so extract a "
+                     "PEM key from other JSON with jq -r");
 }
 
 /* -- backups -- */
