@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/random.h"
 #include "client/base/text.h"
+#include "client/entry/entry.h"
 #include "client/base/limits.h"
 #include "client/named/destroy.h"
 #include "client/named/import.h"
@@ -129,6 +130,9 @@ static enum err prepare_destruction(struct change *x, uint32_t last, struct inve
     const enum err e = named_gather_versions(&x->store, x->name, 1, last, v);
     REQUIRE(e != ERR_NOTFOUND, ERR_CONFLICT);
     TRY(e);
+    const struct entry_store entries = { .client = x->store.client,
+                                         .keyring_id = x->store.keyring_id };
+    TRY(entry_spare_issuers(&entries, v));
     return named_destroy_prepare(&x->store, v, &x->grant);
 }
 

@@ -50,6 +50,15 @@ t "nothing else of the CA is left" has ca certificate
 t "the leaf has its chain" is "$(ring cert export leaf)" "$(cat leaf.crt ca.crt root.crt)"
 unused_ca() { ring key import ca.pem && ring cert delete leaf && ring key destroy ca && has ca ''; }
 t "an unused CA's certificate is destroyed with its key" unused_ca
+named_ca() {
+    ring key create signer --type ec:P-256 && ring key config signer --deletion allow &&
+        ring cert issue signer --self-signed --profile ca --subject /CN=signer --days 9 --out signer.crt &&
+        ring cert import signer.crt --label signer --replace && openssl req -new -key leaf.key -subj /CN=sub -out sub.csr &&
+        ring cert issue signer --request sub.csr --profile ca --days 5 --out sub.crt && ring cert import sub.crt
+}
+t "a named key issues a certificate" named_ca
+t "the named key is destroyed" ring key destroy signer
+t "that certificate has its chain" is "$(ring cert export sub)" "$(cat sub.crt signer.crt)"
 
 usages() { p11 --login --pin "$(cat "$(pin demo)")" -O --type privkey | grep -A2 "label: *$1\$" | sed -n 's/ *Usage: *//p'; }
 gets() { ring key create --type ec:P-256 "${@:2}" && is "$(usages "${*: -1}")" "$1"; }
