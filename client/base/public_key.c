@@ -30,6 +30,7 @@ static enum err copy_post_quantum(struct bytes list, struct keyfile_public *key)
     REQUIRE(row != NULL, ERR_KEY_TYPE);
     TRY(buf_append(&key->params, bytes_of(head, sizeof(head)), LIMIT_TEMPLATE));
     TRY(buf_append(&key->params, bytes_of(row->oid, PQC_OID), LIMIT_TEMPLATE));
+    TRY(copy_attribute(list, PQC_PUBLIC_ATTRIBUTE, &key->point));
     return copy_attribute(list, CKA_VALUE, &key->point);
 }
 

@@ -174,21 +174,14 @@ static enum err first_template(const struct named_key *k, struct buf *out)
 static enum err inherit(const struct record_store *s, const uint8_t *id, struct buf *out)
 {
     static const uint32_t individual[] = {
-        CKA_UNIQUE_ID,
-        CKA_VALUE,
-        CKA_CHECK_VALUE,
-        CKA_MODULUS,
-        CKA_PUBLIC_EXPONENT,
-        CKA_EC_POINT,
-        CKA_LOCAL,
-        CKA_NEVER_EXTRACTABLE,
-        CKA_ALWAYS_SENSITIVE,
-        CKA_KEY_GEN_MECHANISM,
-        CKA_TRUSTED,
-        CKA_START_DATE,
-        CKA_END_DATE,
-        CKA_RINGKEEP_ASSIGNED,
-        CHANGE_TIMES_ATTRIBUTE,
+        CKA_UNIQUE_ID,         CKA_VALUE,
+        CKA_CHECK_VALUE,       CKA_MODULUS,
+        CKA_PUBLIC_EXPONENT,   CKA_EC_POINT,
+        PQC_PUBLIC_ATTRIBUTE,  CKA_LOCAL,
+        CKA_NEVER_EXTRACTABLE, CKA_ALWAYS_SENSITIVE,
+        CKA_KEY_GEN_MECHANISM, CKA_TRUSTED,
+        CKA_START_DATE,        CKA_END_DATE,
+        CKA_RINGKEEP_ASSIGNED, CHANGE_TIMES_ATTRIBUTE,
         CKA_RINGKEEP_GUARD, /* the core applies the guard to the new version itself */
     };
     struct ringkeep_object o;

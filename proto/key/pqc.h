@@ -34,4 +34,8 @@ unsigned pqc_needs(uint64_t key_type);
 /* Returns the largest signature or ciphertext size among this key type's parameter sets. */
 size_t pqc_max_result(uint64_t key_type);
 
+/* A vendor attribute with the public value of an unwrapped private key, which the caller has no
+ * other way to learn. Templates cannot set it. */
+#define PQC_PUBLIC_ATTRIBUTE 0xd24b0072u
+
 #endif

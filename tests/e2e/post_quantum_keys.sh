@@ -107,4 +107,22 @@ t "encapsulation refuses a secret size other than 256 bits" refused_text 2 'prod
 twice() { make ml-kem:512 kem && refused_text 2 'names several keys' key encapsulate kem --out sent && make ml-dsa:44 ca && refused_text 2 'names several keys' cert ca --in ca.draft; }
 t "encapsulate and cert sign refuse an ambiguous key label" twice
 t "the module passes the PKCS#11 3.2 post-quantum conformance checks" env RINGKEEP_CONF="$DIR/client/ringkeep.conf" "$BUILD/tests/conformance/conformance" "$BUILD/libringkeep-pkcs11.so" demo "$(pin demo)" pqc
+
+# -- unwrapped keys; the policy change empties the keyring --
+allow_wrapping() {
+    krso --policy private_wrap=1 --confirm "$(krso --policy private_wrap=1 --dry-run --json | jq -r .word)" && echo the-next-password >next &&
+        client keyring passwd demo --pin-file "$(pin demo)" --new-pin-file next && cp next "$(pin demo)" &&
+        key generate --type aes:256 --usage wrap --label kek
+}
+t "private keys may be wrapped" allow_wrapping
+unwraps() { # TYPE LABEL
+    key generate --type "$1" --label original --extractable && public original && key wrap original --with kek --out wrapped &&
+        key destroy original && key unwrap --with kek --in wrapped --type "$1" --label "$2" | grep 'public key' &&
+        public "$2" && cmp original.pub "$2.pub"
+}
+t "an unwrapped ML-DSA key has its public key" unwraps ml-dsa:87 ca
+t "that pair signs and verifies" signs ca small
+t "an unwrapped SLH-DSA key has its public key" unwraps slh-dsa:sha2-128f hash
+t "an unwrapped ML-KEM key has its public key" unwraps ml-kem:768 kem
+t "that pair agrees on a secret" both
 e2e_finish

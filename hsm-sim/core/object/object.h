@@ -46,7 +46,7 @@ enum err object_begin(struct object *o, struct bytes id) MUST_USE;
 enum err object_put_rsa(struct object *o, struct bytes n, struct bytes e) MUST_USE;
 /* Adds the curve and the public point, which is 04||X||Y on a Weierstrass curve. */
 enum err object_put_ec(struct object *o, unsigned curve, struct bytes point) MUST_USE;
-/* Adds the CKP_ parameter set and, for a public key object, the public value. */
+/* Adds the CKP_ parameter set and, for a public or unwrapped key, the public value. */
 enum err object_put_pqc(struct object *o, unsigned set, struct bytes public) MUST_USE;
 /* Adds a secret key's length and check value (from mech_check_value). A different check value in
  * the template gives ERR_ATTRIBUTE, and an empty one omits the attribute. */
