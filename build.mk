@@ -142,5 +142,7 @@ ifeq ($(WITH_MODULES),no)
 	@echo "built without functionality modules, which need wabt 1.0.32 or 1.0.36 (WITH_MODULES=no)"
 endif
 client: $(LINKED)/ringkeep $(LIBRARIES)
-.SECONDARY:
+# Keeps the files that only pattern rules name. An empty list would cover all targets, and GNU make 4.3 would then
+# recompile every library that a missing program needs.
+.SECONDARY: $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/standalone/*.c tests/fuzz/*.c tests/arm64/*.c)) $(GEN_C)
 -include $(shell find $(BUILD) -name '*.d' 2>/dev/null)

@@ -30,12 +30,14 @@ release_tree() (
 release_build() (
     tree=$(release_tree "$1") && exec 9>"$tree.lock" && flock 9 || exit 1
     mapfile -t kept < <(env | grep -E '^(PATH|HOME|DEBIAN_MIRROR|https?_proxy|CCACHE_[A-Z]+)=')
-    for target in "${@:2}"; do
-        ! grep -qsxF "$target" "$tree/build/targets" || continue
-        echo "making '$target' of commit $1 in $tree, once" >&2
-        env -i "${kept[@]}" make -s -C "$tree" -j"$(nproc)" "$target" >&2 || fail "cannot make '$target' of commit $1"
-        echo "$target" >>"$tree/build/targets"
-    done
+    targets=()
+    for target in "${@:2}"; do grep -qsxF "$target" "$tree/build/targets" || targets+=("$target"); done
+    # One call makes them all, because 0.5.0 recompiles its libraries in every call that has a missing target.
+    if [ "${#targets[@]}" -gt 0 ]; then
+        echo "making '${targets[*]}' of commit $1 in $tree, once" >&2
+        env -i "${kept[@]}" make -s -C "$tree" -j"$(nproc)" "${targets[@]}" >&2 || fail "cannot make '${targets[*]}' of commit $1"
+        printf '%s\n' "${targets[@]}" >>"$tree/build/targets"
+    fi
     echo "$tree"
 )
 
