@@ -10,8 +10,8 @@ GEN_H := $(GEN_C:.c=.h)
 CLIENT_MADE := $(GEN_H) $(GEN)/command_ops.def
 MADE := $(GEN)/server.checked $(CLIENT_MADE) $(RAFT)/rows $(LLHTTP_DIR)/rows
 
-# Covers a directory and its subdirectories, except those that have their own archive.
-sources = $(wildcard $(1)/*.c) $(filter-out bench/peers/% $(addsuffix /%,$(filter $(1)/%,$(FOLDERS))),$(wildcard $(1)/*/*.c $(1)/*/*/*.c))
+# Covers a directory and its subdirectories, except those that have their own archive, and except the code for Windows.
+sources = $(wildcard $(1)/*.c) $(filter-out bench/peers/% base/os/windows% $(addsuffix /%,$(filter $(1)/%,$(FOLDERS))),$(wildcard $(1)/*/*.c $(1)/*/*/*.c))
 objects = $(patsubst %.c,$(BUILD)/%.o,$(filter-out %_main.c,$(call sources,$(1))))
 archive = $(BUILD)/lib$(subst /,-,$(1)).a
 
