@@ -196,12 +196,13 @@
 #define LIMIT_MODULE_FILE 129024u /* a module's code, signed or sealed */
 #define LIMIT_MODULE_FUEL_MAX 100000000u
 #define LIMIT_MODULE_MIB_MAX 32u
-#define LIMIT_MODULE_DATA 16384u      /* input, output, or an argument of an import */
-#define LIMIT_MODULE_SMALL 2048u      /* output that fits a small ring slot */
-#define LIMIT_MODULE_STATE_BLOB 1536u /* a module's state, with its seal and tags */
-#define LIMIT_MODULE_TEXT 200u        /* a reason or an audit note */
-#define LIMIT_MODULE_KEYS 4u          /* per call */
-#define LIMIT_MODULE_MS 3000u         /* to run a call, and to wait for a process */
+#define LIMIT_MODULE_DATA 16384u       /* input, output, or an argument of an import */
+#define LIMIT_MODULE_SMALL 2048u       /* output that fits a small ring slot */
+#define LIMIT_MODULE_STATE_BLOB 16896u /* a module's state, with its seal and tags */
+#define LIMIT_MODULE_SMALL_BLOB 1536u  /* a sealed state that fits a small ring slot */
+#define LIMIT_MODULE_TEXT 200u         /* a reason or an audit note */
+#define LIMIT_MODULE_KEYS 4u           /* per call */
+#define LIMIT_MODULE_MS 3000u          /* to run a call, and to wait for a process */
 
 /* The ring between daemon and worker */
 #define LIMIT_RING_SMALL 4096u

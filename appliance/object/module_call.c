@@ -24,7 +24,7 @@ struct call_op {
     uint8_t state_id[ID_SIZE];
     uint64_t revision; /* the state object's handle, or 0 if there is no state */
     unsigned attempts;
-    struct buf output, reason;
+    struct buf output, reason, tags;
 };
 
 static void call_drop(void *state)
@@ -32,6 +32,7 @@ static void call_drop(void *state)
     struct call_op *op = state;
     buf_drop(&op->output);
     buf_drop(&op->reason);
+    buf_drop(&op->tags);
 }
 
 static void release(struct request *r, struct bytes output, struct bytes reason)
@@ -147,7 +148,7 @@ static void on_committed(struct request *r, enum err e, const struct outcome *ou
     }
 }
 
-static void commit(struct request *r, const struct core_reply *core)
+static void commit(struct request *r, struct bytes state)
 {
     const struct call_op *op = r->state;
     Ringkeep__ObjectsCreate m = RINGKEEP__OBJECTS_CREATE__INIT;
@@ -156,9 +157,9 @@ static void commit(struct request *r, const struct core_reply *core)
     struct command_origin origin = { 0 };
     condition.object_id = object.object_id = wire_array(op->state_id, ID_SIZE);
     condition.handle = op->revision;
-    object.blob = wire_data(core->section[CORE_OUT(MODULE_CALL, state)]);
+    object.blob = wire_data(state);
     object.has_tags = 1;
-    object.tags = wire_data(core->section[CORE_OUT(MODULE_CALL, tags)]);
+    object.tags = wire_data(buf_bytes(&op->tags));
     m.keyring_id = wire_array(r->session.keyring_id, ID_SIZE);
     m.n_objects = 1;
     m.objects = &objects;
@@ -169,13 +170,44 @@ static void commit(struct request *r, const struct core_reply *core)
     request_propose(r, &origin, RINGKEEP__COMMAND__OP_OBJECTS_CREATE, &m, on_committed);
 }
 
+static void on_collected(struct request *r, enum err e, const struct core_reply *core)
+{
+    if (e == ERR_OK) {
+        commit(r, core->section[CORE_OUT(MODULE_COLLECT, state)]);
+    } else {
+        request_fail(r, e);
+    }
+}
+
+static enum err write_state(struct request *r, const struct core_reply *core)
+{
+    struct call_op *op = r->state;
+    const struct bytes state = core->section[CORE_OUT(MODULE_CALL, state)];
+    if ((core->number & MODULE_LARGE_STATE) != 0 &&
+        cluster_version(r->a->cluster) < MODULE_LARGE_STATE_SINCE) {
+        r->advice = strdup(
+            "a module state above 1024 bytes requires cluster version 8: upgrade every member");
+        return ERR_RELEASE;
+    }
+    TRY(buf_append(&op->tags, core->section[CORE_OUT(MODULE_CALL, tags)], LIMIT_MODULE_STATE_BLOB));
+    if ((core->number & MODULE_CACHED_STATE) != 0) {
+        const struct core_request q = { .command = CORE_MODULE_COLLECT,
+                                        .handle = r->session.handle,
+                                        .section = { state } };
+        request_core(r, &q, on_collected);
+    } else {
+        commit(r, state);
+    }
+    return ERR_OK;
+}
+
 static enum err settle(struct request *r, const struct core_reply *core)
 {
     struct call_op *op = r->state;
     const struct bytes output = core->section[CORE_OUT(MODULE_CALL, output)],
                        reason = core->section[CORE_OUT(MODULE_CALL, reason)];
     const bool writes = core->section[CORE_OUT(MODULE_CALL, state)].size > 0;
-    if (!writes && core->number != MODULE_READ_STATE) {
+    if (!writes && (core->number & MODULE_READ_STATE) == 0) {
         release(r, output, reason);
         return ERR_OK;
     }
@@ -183,10 +215,9 @@ static enum err settle(struct request *r, const struct core_reply *core)
     TRY(buf_append(&op->output, output, LIMIT_MODULE_DATA));
     TRY(buf_append(&op->reason, reason, LIMIT_MODULE_DATA));
     if (writes) {
-        commit(r, core);
-    } else {
-        request_await_confirmed(r, cluster_read_index, 0, on_confirmed);
+        return write_state(r, core);
     }
+    request_await_confirmed(r, cluster_read_index, 0, on_confirmed);
     return ERR_OK;
 }
 

@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 #define RK_DATA_MAX 16384 /* maximum size of the input, the output and any argument */
-#define RK_STATE_MAX 1024
+#define RK_STATE_MAX 16384
 #define RK_TEXT_MAX 200
 
 /* Any other mechanism of the core works by its PKCS#11 number. */

@@ -10,6 +10,7 @@
 #define PARTS 3u
 
 _Static_assert(MODULE_HEAD + LIMIT_MODULE_CODE <= LIMIT_MODULE_PACKET, "code fits a packet");
+_Static_assert(LIMIT_MODULE_STATE == LIMIT_MODULE_DATA, "all parts of a message have one limit");
 
 void module_packet_put(struct module_packet *p, const struct module_message *m)
 {
@@ -58,5 +59,5 @@ bool module_message_next(struct bytes *rest, struct module_message *out)
         *parts[i] = part;
     }
     *rest = read_span(&in, in.left);
-    return kind == MODULE_VERIFY || out->extra.size <= LIMIT_MODULE_STATE;
+    return true;
 }

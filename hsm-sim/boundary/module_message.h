@@ -13,7 +13,8 @@
  *    in one. It resets memory and globals after each. A request to the core ends a packet early.
  * 4. The worker computes final signatures in multi-buffer batches, and seals the new state.
  * 5. The daemon commits the state with `ObjectsCreate`, conditional on the old state's handle,
- *    and then replies.
+ *    and then replies. It first fetches a state that has outgrown the call's ring slot with
+ *    MODULE_COLLECT.
  *
  * If a process dies with several calls, each runs again alone. The launcher kills a worker's
  * module processes whenever that worker ends, which includes a tamper event. */

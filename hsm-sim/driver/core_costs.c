@@ -6,6 +6,7 @@
 #include "proto/key/mechanism.h"
 #include "proto/key/pkcs11_numbers.h"
 #include "proto/stc/message.h"
+#include "proto/module.h"
 
 /* A key's size in steps of 16 bytes tells curves and moduli apart. */
 #define KEY_STEP 16u
@@ -85,7 +86,7 @@ size_t core_costs_reply_size(const struct core_command_row *row, const struct co
         return head + (size_t)request->number;
     }
     if (request->command == CORE_MODULE_CALL) {
-        if (request->number > LIMIT_MODULE_SMALL) {
+        if (module_reply_is_large(request->number, request->section[CORE_IN(MODULE_CALL, state)])) {
             return LIMIT_RING_LARGE;
         }
         return LIMIT_RING_SMALL;

@@ -33,7 +33,7 @@ static struct bytes range(struct module_run *run, const uint32_t *a, size_t max_
     if ((uint64_t)a[0] + a[1] > run->memory.size) {
         module_run_fail(run, "it passed a buffer outside its memory");
     } else if (a[1] > max_size) {
-        module_run_fail(run, "its output, state or another argument exceeds the size limit");
+        module_run_fail(run, "its output or another argument exceeds the size limit");
     }
     if (has_failed(run) || a[1] == 0) {
         return bytes_of("", 0);
@@ -135,6 +135,10 @@ static int64_t rk_state_get(struct module_run *run, const uint32_t *a)
 
 static int64_t rk_state_set(struct module_run *run, const uint32_t *a)
 {
+    _Static_assert(LIMIT_MODULE_STATE == 16384, "the message names the limit");
+    if (a[1] > LIMIT_MODULE_STATE) {
+        module_run_fail(run, "its new state exceeds the size limit of 16384 bytes");
+    }
     run->result.flags |= MODULE_WRITES;
     keep(&run->result.extra, run->state, range(run, a, LIMIT_MODULE_STATE));
     return 0;

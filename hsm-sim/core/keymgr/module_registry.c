@@ -152,7 +152,8 @@ enum err keymgr_module_note(struct keymgr_call *call, struct keymgr_out *out)
     return keymgr_audit_note(call, out);
 }
 
-/* Fetches or stores a chunk of code, keyed by code hash and index. Evicts the oldest entry. */
+/* Fetches or stores a chunk of code or a sealed state by hash and index. Evicts the oldest entry.
+ */
 enum err keymgr_module_cache(struct keymgr_call *call, struct keymgr_out *out)
 {
     struct keymgr *k = call->k;

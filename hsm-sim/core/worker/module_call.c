@@ -9,10 +9,11 @@
 #include "hsm-sim/limits.h"
 #include "hsm-sim/core/worker/module_internal.h"
 #include "hsm-sim/core/multibuf/multibuf.h"
+#include "proto/key/search.h"
 #include "sks/annex.h"
 
-_Static_assert(CORE_REPLY_HEAD + STC_REPLY_OVERHEAD + 2 * DIGEST_SIZE + LIMIT_MODULE_STATE_BLOB +
-                       LIMIT_MODULE_SMALL <=
+_Static_assert(CORE_REPLY_HEAD + STC_REPLY_OVERHEAD + 2 * DIGEST_SIZE + LIMIT_MODULE_SMALL_BLOB +
+                       SEARCH_TAGS + LIMIT_MODULE_SMALL <=
                    LIMIT_RING_SMALL,
                "a short output fits a small slot");
 
@@ -260,7 +261,7 @@ static enum err write_state(struct worker *w, const struct module_call *c, struc
         TRY(worker_ask(w, &q, &reply));
     }
     TRY(worker_keys_get(w, c->request.handle, &keys));
-    return module_state_seal(keys, c, a);
+    return module_state_seal(w, keys, c, a);
 }
 
 /* Builds the reply. A refusal or failure goes in a section, which STC hides from the daemon. */

@@ -57,7 +57,7 @@ struct module_pool {
         struct module_manifest manifest;
     } lookup[LIMIT_MODULE_LOOKUPS];
     struct module_packet packet;
-    uint8_t output[LIMIT_MODULE_DATA], sealed[LIMIT_MODULE_STATE_BLOB];
+    uint8_t output[LIMIT_MODULE_DATA], sealed[LIMIT_MODULE_STATE_BLOB], state_hash[DIGEST_SIZE];
 };
 
 static inline uint64_t module_now_ns(const struct module_pool *pool)
@@ -90,8 +90,9 @@ enum err module_text_append(struct buf *out, struct bytes text) MUST_USE;
 enum err module_state_open(struct worker *w,
                            const struct session_keys *keys,
                            struct module_call *c) MUST_USE;
-/* Adds two sections: the blob and its search tags. */
-enum err module_state_seal(const struct session_keys *keys,
+/* Adds two sections: the blob, or its hash with MODULE_CACHED_STATE, and its search tags. */
+enum err module_state_seal(struct worker *w,
+                           const struct session_keys *keys,
                            const struct module_call *c,
                            struct answer *a) MUST_USE;
 /* ERR_MODULE_RETRY: the daemon must supply the code first. */

@@ -9,6 +9,10 @@
 #include "proto/key/search.h"
 #include "proto/key/template.h"
 
+#define STATE_INDEX MODULE_CHUNKS /* a state's index in the cache, which no chunk of code has */
+
+_Static_assert(LIMIT_MODULE_STATE_BLOB <= LIMIT_MODULE_CHUNK, "a sealed state fits the cache");
+
 /* Adds two sections: the blob and its tags. */
 static enum err seal_data(const struct session_keys *keys,
                           struct seal_draft *draft,
@@ -37,6 +41,19 @@ static enum err open_data(struct worker *w,
     u->worker = w;
     u->size = blob.size - BLOB_OVERHEAD;
     return ERR_OK;
+}
+
+/* Stores a chunk in the key manager's cache, or fetches it if `chunk` is empty. */
+static enum err ask_cache(struct worker *w,
+                          const uint8_t hash[DIGEST_SIZE],
+                          unsigned index,
+                          struct bytes chunk,
+                          struct core_reply *reply)
+{
+    const struct core_request q = { .command = CORE_MODULE_CACHE,
+                                    .number = index,
+                                    .section = { bytes_of(hash, DIGEST_SIZE), chunk } };
+    return worker_ask(w, &q, reply);
 }
 
 /* -- state -- */
@@ -72,7 +89,32 @@ enum err module_state_open(struct worker *w, const struct session_keys *keys, st
     return buf_append(&c->state, info->material, LIMIT_MODULE_STATE);
 }
 
-enum err module_state_seal(const struct session_keys *keys,
+/* Moves a sealed state that has outgrown its ring slot to the cache, and leaves its hash. Running
+ * the call again in a large slot would spend approvals and authorizations twice. */
+static enum err cache_state(struct worker *w, struct answer *a)
+{
+    struct bytes *state = &a->reply->section[CORE_OUT(MODULE_CALL, state)];
+    uint8_t *hash = w->modules->state_hash;
+    struct core_reply reply;
+    digest_sha256(state, 1, hash);
+    TRY(ask_cache(w, hash, STATE_INDEX, *state, &reply));
+    *state = bytes_of(hash, DIGEST_SIZE);
+    a->reply->number |= MODULE_CACHED_STATE;
+    return ERR_OK;
+}
+
+enum err worker_module_collect(struct worker *w, const struct core_request *r, struct answer *a)
+{
+    const struct bytes hash = r->section[CORE_IN(MODULE_COLLECT, hash)];
+    struct core_reply reply;
+    REQUIRE(hash.size == DIGEST_SIZE, ERR_MALFORMED);
+    TRY(ask_cache(w, hash.data, STATE_INDEX, bytes_of(NULL, 0), &reply));
+    REQUIRE(reply.section[CORE_RESULT].size > 0, ERR_MODULE_RETRY);
+    return answer_copy(a, reply.section[CORE_RESULT]);
+}
+
+enum err module_state_seal(struct worker *w,
+                           const struct session_keys *keys,
                            const struct module_call *c,
                            struct answer *a)
 {
@@ -83,7 +125,15 @@ enum err module_state_seal(const struct session_keys *keys,
                                    .material = c->result.extra };
     struct seal_draft draft = { .kind = BLOB_TOKEN, .info = &info };
     TRY(state_id(c, draft.object_id));
-    return seal_data(keys, &draft, &attributes, a);
+    TRY(seal_data(keys, &draft, &attributes, a));
+    if (info.material.size > LIMIT_MODULE_SMALL_STATE) {
+        a->reply->number |= MODULE_LARGE_STATE;
+    }
+    if (a->reply->section[CORE_OUT(MODULE_CALL, state)].size <= LIMIT_MODULE_SMALL_BLOB ||
+        module_reply_is_large(c->request.number, c->request.section[CORE_IN(MODULE_CALL, state)])) {
+        return ERR_OK;
+    }
+    return cache_state(w, a);
 }
 
 /* -- code -- */
@@ -124,19 +174,6 @@ static bool matches(const struct module_manifest *m, struct bytes code)
     return memory_equal(hash, m->hash, sizeof hash);
 }
 
-/* Stores a chunk in the key manager's cache, or fetches it if `chunk` is empty. */
-static enum err ask_cache(struct worker *w,
-                          const struct module_manifest *m,
-                          unsigned index,
-                          struct bytes chunk,
-                          struct core_reply *reply)
-{
-    const struct core_request q = { .command = CORE_MODULE_CACHE,
-                                    .number = index,
-                                    .section = { bytes_of(m->hash, sizeof m->hash), chunk } };
-    return worker_ask(w, &q, reply);
-}
-
 enum err worker_module_supply(struct worker *w, const struct core_request *r, struct answer *a)
 {
     BUF_SCOPED code = { 0 };
@@ -161,7 +198,7 @@ enum err worker_module_supply(struct worker *w, const struct core_request *r, st
         return ERR_LAGGING;
     }
     for (unsigned i = 0; i < module_chunk_count(code.size); i++) {
-        TRY(ask_cache(w, &m, i, module_chunk(buf_bytes(&code), i), &reply));
+        TRY(ask_cache(w, m.hash, i, module_chunk(buf_bytes(&code), i), &reply));
     }
     return ERR_OK;
 }
@@ -170,7 +207,7 @@ enum err module_code_fetch(struct worker *w, const struct module_manifest *m, st
 {
     struct core_reply reply;
     for (unsigned i = 0; i < module_chunk_count(get_u32(m->size)); i++) {
-        TRY(ask_cache(w, m, i, bytes_of(NULL, 0), &reply));
+        TRY(ask_cache(w, m->hash, i, bytes_of(NULL, 0), &reply));
         TRY(buf_append(out, reply.section[CORE_RESULT], LIMIT_MODULE_CODE));
     }
     REQUIRE(matches(m, buf_bytes(out)), ERR_MODULE_RETRY);
