@@ -12,14 +12,17 @@ static void fail(struct admin_request *r, enum err e)
     char login[LIMIT_ERROR_TEXT];
     r->half_done = l->password_ok;
     if (e == ERR_EXISTS) {
-        text = "the role has two passwords already: end the old one first";
+        text = "the role has two passwords already: first end the old one with "
+               "'ringkeep app rotate NAME --end-old'";
     } else if (e == ERR_NOTFOUND) {
         text = "the keyring does not have this role; see ringkeep keyring roles";
     } else if (e == ERR_PIN_INCORRECT || e == ERR_PIN_WAIT || e == ERR_PIN_LOCKED) {
+        const bool officer_can = l->role != ROLE_KRCO && e != ERR_PIN_LOCKED;
         (void)snprintf(
             login, sizeof login,
-            "the login to the keyring failed for the role %s, and nothing was changed: %s",
-            role_name(l->role), err_text(e));
+            "the login to the keyring failed for the role %s, and nothing was changed: %s%s",
+            role_name(l->role), err_text(e),
+            officer_can ? "; to use the KRCO's password instead, give --officer-file" : "");
         text = login;
     }
     admin_fail(r, e, text);

@@ -181,7 +181,8 @@ static void on_changed(void *arg)
                        name.size > 64 ? 64 : (int)name.size, (const char *)name.data, x->label,
                        x->plan.credentials > 0 ? ", and revoked credentials never return" : "",
                        x->keyring->deleted_count > 0
-                           ? "; for a key in its grace period, use ringkeep key undelete"
+                           ? "; for a key in its grace period, use ringkeep key undelete, "
+                             "or a backup from before its destruction"
                            : "");
         restore_end(x, ERR_NOTFOUND, NULL);
     } else {

@@ -27,7 +27,7 @@ done <<'END'
 5|name the application's directory with|rotate web --out none
 1|holds no password; give|rotate web --out blank
 2|a replacement needs the KRCO's password|replace demo-client
-4|login to the keyring failed for the role krco.*wrong password|replace web --officer-file pod.officer.pin
+4|login to the keyring failed for the role krco.*wrong password$|replace web --officer-file pod.officer.pin
 1|the new password is the officer's|replace web --new-pin-file web.officer.pin
 6|that is the present key of|replace web web/client.spki --out none
 1|this key is revoked or another client's|replace web api/client.spki --out none
@@ -53,7 +53,7 @@ says() { "$@" >said; }
 t "password and key are rotated" says rotate web --new-key
 t "the new files work" signs web
 t "the old files work" signs first web
-t "there is no third password" refused_text 6 'two passwords already' rotate web
+t "there is no third password" refused_text 6 'two passwords already.*--end-old' rotate web
 t "there is no third key" refused_text 1 'which is taken or too long' rotate web --new-key
 t "a password in use is not ended" refused_text 1 'the old password is still used by api' printed end-old
 t "the printed command updates the neighbor" printed NAME
@@ -67,6 +67,7 @@ t "nothing old is shown" shown web 'old_key // .old_password' null
 
 # -- a replacement --
 t "a thief changes the password" refused_text 0 'restart the running applications.*app rotate' as_app web keyring password web --new-pin-file "$(pin demo)"
+t "a rotation then points to the officer's password" refused_text 4 'wrong password.*password instead, give --officer-file' rotate web
 mv web stolen
 t "the application is replaced" says replace web --key tls --program java
 t "it signs" signs web
@@ -138,7 +139,9 @@ else
 fi
 
 # -- with key holders as the PO --
-[ -e /usr/lib/softhsm/libsofthsm2.so ] || { skip "key holders authorize the changes" "SoftHSM is not installed"; e2e_finish; }
+[ -e /usr/lib/softhsm/libsofthsm2.so ] || { skip "key holders authorize the changes" "SoftHSM is not installed"; t "another application is added" add spare
+t "its replacement does not offer to create a key" refused_text 0 "stands for a key's label\\.$" replace spare --program nginx
+e2e_finish; }
 # shellcheck source=tests/lib/ped.sh
 . "$here/tests/lib/ped.sh"
 t "holders have keys" token_holders alice bob carol

@@ -53,6 +53,7 @@ t "a keyring with keys is left to its clients" refused_text 22 'only its clients
 t "the refusal costs no attempt" unspent web
 for name in rotated replaced typed; do new_pin "$name.pin"; done
 with() { "$BUILD/ringkeep" --config web/ringkeep.conf --pin-file "$(pin "$1")" key list web; }
+t "sealing with a label asks for the ID" refused_text 3 "to seal without a member.*ID" change user rotated rotate web --keyring web "${po[@]}"
 t "the password is rotated" change user rotated rotate web --keyring "$id" "${po[@]}"
 t "the old one is shown" is "$(api 'app/show?client=web' | jq -r .old_password)" 'still works for cu on keyring web'
 t "the old one is ended" post app end-old web --keyring "$id" --force --password-pin-file "$(pin rotated)" "${po[@]}"

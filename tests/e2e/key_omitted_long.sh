@@ -23,12 +23,14 @@ start_member m2
 t "a second core is initialized" init_core m2
 t "it creates another cluster" admin m2 cluster create other --so-pin-file "$(pin so-m2)" --po-pin-file "$(pin po)" \
     --co-pin-file "$(pin co)" --domain-pin-file "$(pin domain)"
-t "it requests a migration" admin m2 keyring request --out request
+t "its request names no local socket for the other cluster" refused_text 0 'ringkeep keyring export' admin m2 keyring request --out request
 t "the export reports the omission" refused_text 0 'grace period are not exported: 2' \
     as_co keyring export demo --to request --out exported --core "$(member_field m2 fingerprint)"
+t "the export names no local socket either" refused_text 0 'ringkeep keyring import' \
+    as_co keyring export demo --to request --out again --core "$(member_field m2 fingerprint)"
 t "a recovery key is created" admin m1 backup key 1 alice --out shares --po-pin-file "$(pin po)"
 t "a backup is created" admin m1 backup create --out "$DIR/all"
-t "a restore of the key names the right command" refused_text 5 'use ringkeep key undelete' restore --key tls
+t "a restore of the key names the right command" refused_text 5 'use ringkeep key undelete, or a backup from before' restore --key tls
 t "the key is undeleted" key undelete tls
 t "a copy reports what it omits of the backup" refused_text 0 'in their grace period.*: 2' restore --label copy
 e2e_finish

@@ -57,6 +57,11 @@ static enum err find_keyring(struct change *c)
         return ERR_OK; /* no member need be reachable */
     }
     enum err e = step_query(&app->apply, NULL, "app show", app->name, &c->shown, &f);
+    if (e != ERR_OK && e != ERR_NOTFOUND && s->options.challenges != NULL) {
+        (void)fprintf(s->err,
+                      "ringkeep: note: to seal without a member, give --keyring the keyring's ID, "
+                      "which GET /api/v1/app/show returns\n");
+    }
     if (e != ERR_NOTFOUND || c->kind != CHANGE_REPLACE) {
         TRY(cli_report(s, e, &f));
     }

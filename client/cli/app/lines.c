@@ -162,7 +162,8 @@ static void put_lines(const struct app *app, FILE *out)
         directory = app->directory;
     }
     if (app->key == NULL) {
-        (void)fputs("# KEY stands for a key's label; --key LABEL creates one.\n", out);
+        (void)fprintf(out, "# KEY stands for a key's label%s.\n",
+                      command_is(app->s->command, "app add") ? "; --key LABEL creates one" : "");
     }
     expand(app, directory, text_of(&app->s->options), out);
 }

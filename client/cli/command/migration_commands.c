@@ -102,7 +102,7 @@ enum err cli_keyring_request(struct cli *s)
     cli_fields_text(
         &a, "next",
         "send the file to the other cluster, and give its CO this fingerprint over a trusted "
-        "channel; there, run: ringkeep keyring export KEYRING --to FILE --out FILE");
+        "channel; there, run 'ringkeep keyring export KEYRING --to FILE --out FILE'");
     return cli_fields_show(s, &a);
 }
 
@@ -157,7 +157,7 @@ static enum err export_keyring(struct cli *s,
     cli_fields_text(&a, "fingerprint", fingerprint);
     cli_fields_text(&a, "next",
                     "give the other cluster's CO this fingerprint; there, on the member that "
-                    "created the request, run: ringkeep keyring import FILE");
+                    "created the request, run 'ringkeep keyring import FILE'");
     return cli_fields_show(s, &a);
 }
 
