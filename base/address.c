@@ -2,11 +2,11 @@
 /* Splits and validates "host:port" addresses. Only the syntax is checked; no name is resolved. */
 #include "base/address.h"
 
-#include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/limits.h"
+#include "base/os/os.h"
 #include "base/parse.h"
 
 #define DIGITS "0123456789"
@@ -22,7 +22,7 @@ enum err address_split(const char *text, char *host, size_t host_size, unsigned 
     if (colon == NULL || colon == text) {
         return ERR_CONFIG;
     }
-    const unsigned long number = decimal_or(colon + 1, 65535, 0);
+    const uint64_t number = decimal_or(colon + 1, 65535, 0);
     if (number == 0) {
         return ERR_CONFIG;
     }
@@ -42,14 +42,13 @@ enum err address_split(const char *text, char *host, size_t host_size, unsigned 
 
 bool address_is_ip(const char *host)
 {
-    char six[INET6_ADDRSTRLEN];
-    unsigned char binary[16];
+    char six[OS_IP_TEXT];
     const size_t size = strcspn(host, "%");
     if (size >= sizeof six) {
         return false;
     }
     (void)snprintf(six, sizeof six, "%.*s", (int)size, host);
-    return inet_pton(AF_INET, host, binary) == 1 || inet_pton(AF_INET6, six, binary) == 1;
+    return os_ip_is_valid(host, 4) || os_ip_is_valid(six, 16);
 }
 
 bool address_is_name(const char *host)

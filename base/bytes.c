@@ -17,9 +17,9 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/os/os.h"
 #include "base/syserr.h"
 
 #define READ_CHUNK 16384u
@@ -180,12 +180,10 @@ static struct free_block *pool_free[BLOCK_CLASSES];
 /* Maps zeroed pages that are excluded from core dumps, and locks them if permitted. */
 static void *map_pages(size_t size)
 {
-    void *pages = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    if (pages == MAP_FAILED) {
-        return NULL;
+    void *pages = os_pages_map(size);
+    if (pages != NULL) {
+        (void)os_pages_lock(pages, size);
     }
-    (void)madvise(pages, size, MADV_DONTDUMP);
-    (void)mlock(pages, size);
     return pages;
 }
 
@@ -254,7 +252,7 @@ static void give_block(struct head *h, size_t written)
     const size_t total = h->total;
     bytes_wipe(h, sizeof(*h) + written);
     if (index == CLASS_MAPPED) {
-        (void)munmap(h, total);
+        os_pages_unmap(h, total);
         return;
     }
     assert(index < BLOCK_CLASSES);

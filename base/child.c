@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "base/libc.h"
+#include "base/os/linux_spawn.h"
 
 #define POLL_MS 2
 

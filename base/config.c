@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/limits.h"
+#include "base/os/os.h"
 #include "base/parse.h"
 #include "base/text.h"
 
@@ -183,10 +184,9 @@ static enum err set_key(struct reader *r, size_t index, const char *value)
 static bool names_a_file(const struct reader *r, const char *value)
 {
     char path[PATH_MAX];
-    const char *slash = strrchr(r->path, '/');
     int directory = 0;
-    if (value[0] != '/' && slash != NULL) {
-        directory = (int)(slash - r->path) + 1;
+    if (!os_path_is_absolute(value)) {
+        directory = (int)os_path_directory_size(r->path);
     }
     const int n = snprintf(path, sizeof(path), "%.*s%s", directory, r->path, value);
     return n > 0 && (size_t)n < sizeof(path) && access(path, F_OK) == 0;

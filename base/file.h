@@ -4,7 +4,7 @@
 #ifndef RINGKEEP_BASE_FILE_H
 #define RINGKEEP_BASE_FILE_H
 
-#include <linux/limits.h>
+#include <limits.h>
 #include <sys/stat.h>
 #include <sys/types.h>
 

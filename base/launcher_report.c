@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "base/libc.h"
+#include "base/os/linux_spawn.h"
 
 struct launcher_report launcher_report_read(void)
 {

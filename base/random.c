@@ -3,24 +3,12 @@
  * Stateless and thread-safe. */
 #include "base/random.h"
 
-#include <errno.h>
-#include <stdlib.h>
-#include <sys/random.h>
+#include "base/os/os.h"
 
 static void fill_system(void *impl, void *out, size_t size)
 {
-    uint8_t *at = out;
     (void)impl;
-    while (size > 0) {
-        const ssize_t got = getrandom(at, size, 0);
-        if (got < 0 && errno != EINTR) {
-            abort(); /* no getrandom: continuing would be unsafe */
-        }
-        if (got > 0) {
-            at += got;
-            size -= (size_t)got;
-        }
-    }
+    os_random(out, size);
 }
 
 uint64_t random_u64(const struct random_source *r)

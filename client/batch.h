@@ -23,6 +23,5 @@ void client_queue_forget(struct ringkeep_queue *q);
  * nothing. */
 void client_batches_close_descriptors(struct ringkeep_client *c);
 void client_queue_close_descriptors(struct ringkeep_queue *q);
-void client_close_descriptor(int *fd); /* closes *fd if it is open, and sets it to -1 */
 
 #endif

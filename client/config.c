@@ -9,16 +9,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/config.h"
+#include "base/os/os.h"
 #include "client/base/limits.h"
 #include "proto/role.h"
-
-#define SYSTEM_PATH "/etc/ringkeep/client.conf"
-
-static const char user_path[] = ".config/ringkeep/client.conf";
 
 static enum err take_path(const char *path, char out[CLIENT_PATH], char *error, size_t error_size)
 {
@@ -32,10 +28,11 @@ static enum err take_path(const char *path, char out[CLIENT_PATH], char *error, 
 
 static bool readable_in(const char *directory, const char *name, char out[CLIENT_PATH])
 {
-    if (directory == NULL || directory[0] != '/') {
+    if (directory == NULL || !os_path_is_absolute(directory)) {
         return false;
     }
-    const int n = snprintf(out, CLIENT_PATH, "%s/%s", directory[1] == '\0' ? "" : directory, name);
+    const bool separated = os_path_directory_size(directory) == strlen(directory);
+    const int n = snprintf(out, CLIENT_PATH, "%s%s%s", directory, separated ? "" : "/", name);
     return n > 0 && n < (int)CLIENT_PATH && access(out, R_OK) == 0;
 }
 
@@ -45,7 +42,7 @@ static bool readable_in(const char *directory, const char *name, char out[CLIENT
 static const char *make_absolute(const char *path, const char *start, char out[CLIENT_PATH])
 {
     char here[CLIENT_PATH];
-    if (path[0] == '/' || path[0] == '\0') {
+    if (os_path_is_absolute(path) || path[0] == '\0') {
         return path;
     }
     const char *directory;
@@ -62,11 +59,16 @@ static const char *make_absolute(const char *path, const char *start, char out[C
 
 const char *client_config_ignored(void)
 {
+    static _Thread_local char text[256];
     if (getenv("RINGKEEP_CONF") == NULL || secure_getenv("RINGKEEP_CONF") != NULL) {
         return NULL;
     }
-    return "RINGKEEP_CONF is ignored, because this program gained privileges when it started "
-           "(set-user-ID, set-group-ID or file capabilities): it reads only " SYSTEM_PATH;
+    (void)snprintf(
+        text, sizeof text,
+        "RINGKEEP_CONF is ignored, because this program gained privileges when it started "
+        "(set-user-ID, set-group-ID or file capabilities): it reads only %s",
+        os_config_name(OS_SCOPE_SYSTEM));
+    return text;
 }
 
 enum err client_config_find(const char *path, char out[CLIENT_PATH], char *error, size_t error_size)
@@ -75,7 +77,6 @@ enum err client_config_find(const char *path, char out[CLIENT_PATH], char *error
     if (path == NULL) {
         named = secure_getenv("RINGKEEP_CONF");
     }
-    const char *user_directory = secure_getenv("HOME");
     char candidate[CLIENT_PATH];
     if (named != NULL) {
         /* chdir() leaves PWD as it was in the shell that set RINGKEEP_CONF. */
@@ -85,41 +86,35 @@ enum err client_config_find(const char *path, char out[CLIENT_PATH], char *error
         }
         return take_path(make_absolute(named, start, candidate), out, error, error_size);
     }
-    if (user_directory != NULL) {
-        const int n = snprintf(candidate, sizeof(candidate), "%s/%s", user_directory, user_path);
-        if (n > 0 && (size_t)n < sizeof(candidate) && access(candidate, F_OK) == 0) {
-            return take_path(candidate, out, error, error_size);
+    for (enum os_scope scope = OS_SCOPE_USER; scope <= OS_SCOPE_SYSTEM; scope++) {
+        if (!os_config_path(scope, candidate, sizeof candidate) || access(candidate, F_OK) != 0) {
+            continue;
         }
-    }
-    if (access(SYSTEM_PATH, F_OK) == 0) {
-        return take_path(SYSTEM_PATH, out, error, error_size);
+        if (!os_config_is_trusted(candidate)) {
+            (void)snprintf(error, error_size,
+                           "%s: other users can change this configuration; let only "
+                           "administrators write it and its directory",
+                           candidate);
+            return ERR_CONFIG;
+        }
+        return take_path(candidate, out, error, error_size);
     }
     const char *ignored = client_config_ignored();
     if (ignored != NULL) {
         (void)snprintf(error, error_size, "no configuration: %s", ignored);
         return ERR_NOTFOUND;
     }
-    (void)snprintf(error, error_size, "no configuration: set RINGKEEP_CONF, or write ~/%s or %s",
-                   user_path, SYSTEM_PATH);
+    (void)snprintf(error, error_size, "no configuration: set RINGKEEP_CONF, or write %s or %s",
+                   os_config_name(OS_SCOPE_USER), os_config_name(OS_SCOPE_SYSTEM));
     return ERR_NOTFOUND;
-}
-
-/* The length of a path's directory part including its slash, or 0. */
-static size_t directory_size(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-    if (slash == NULL) {
-        return 0;
-    }
-    return (size_t)(slash - path) + 1;
 }
 
 /* Resolves *value, as read from the file, against the file's directory. */
 static enum err resolve_path(const char *config, char value[CLIENT_PATH])
 {
     char resolved[CLIENT_PATH];
-    const size_t directory = directory_size(config);
-    if (value[0] == '/' || directory == 0) {
+    const size_t directory = os_path_directory_size(config);
+    if (os_path_is_absolute(value) || directory == 0) {
         return ERR_OK;
     }
     if (directory + strlen(value) >= CLIENT_PATH) {
@@ -253,30 +248,6 @@ static enum err set_defaults(struct section *s)
     return ERR_OK;
 }
 
-/* If permissions keep this user from the file, adds the part of its path that does so. */
-static void explain_denial(const char *path, char *error, size_t error_size)
-{
-    char part[CLIENT_PATH];
-    struct stat info;
-    if (access(path, R_OK) == 0 || errno != EACCES) {
-        return;
-    }
-    (void)snprintf(part, sizeof(part), "%s", path);
-    while (stat(part, &info) != 0) {
-        char *slash = strrchr(part, '/');
-        if (slash == NULL) {
-            return;
-        }
-        *slash = '\0';
-    }
-    const size_t used = strlen(error);
-    (void)snprintf(error + used, error_size - used,
-                   "; this program runs as user %u, but %s belongs to user %u and has mode %03o: "
-                   "give the application's user access to it",
-                   (unsigned)geteuid(), part, (unsigned)info.st_uid,
-                   (unsigned)info.st_mode & 0777u);
-}
-
 static enum err read_file(const char *path, struct file *f, char *error, size_t error_size)
 {
     for (unsigned i = 0; i < LIMIT_CLUSTERS; i++) {
@@ -288,8 +259,9 @@ static enum err read_file(const char *path, struct file *f, char *error, size_t 
     if (e != ERR_OK && error[0] == '\0') {
         (void)snprintf(error, error_size, "%s: %s", path, err_text(e));
     }
-    if (e != ERR_OK) {
-        explain_denial(path, error, error_size);
+    if (e != ERR_OK && access(path, R_OK) != 0 && errno == EACCES) {
+        const size_t used = strlen(error);
+        os_path_explain_denial(path, error + used, error_size - used);
     }
     return e;
 }

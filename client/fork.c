@@ -10,7 +10,6 @@
 #include "client/batch.h"
 
 #include <pthread.h>
-#include <unistd.h>
 
 #include "base/crypt/gate.h"
 #include "client/link/virtual.h"
@@ -44,24 +43,16 @@ static void on_fork_end_in_parent(void)
     unlock_all();
 }
 
-void client_close_descriptor(int *fd)
-{
-    if (*fd >= 0) {
-        (void)close(*fd);
-    }
-    *fd = -1;
-}
-
-/* Closes the child's copies of the descriptors. It must not use shutdown() or epoll_ctl(), which
+/* Closes the child's copies of the descriptors. Shutting down a socket or changing the poller
  * would also affect the parent. */
 static void close_inherited(struct ringkeep_client *c)
 {
     for (struct client_conn *conn = c->mux.all; conn != NULL; conn = conn->next_all) {
         conn->broken = true;
         conn->watched = 0;
-        client_close_descriptor(&conn->fd);
+        os_socket_close(&conn->fd);
     }
-    client_close_descriptor(&c->mux.epoll);
+    os_poller_close(&c->mux.poller);
     client_batches_close_descriptors(c);
 }
 

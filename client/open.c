@@ -8,6 +8,7 @@
 
 #include "base/crypt/crypt.h"
 #include "base/libc.h"
+#include "base/os/os.h"
 #include "base/syserr.h"
 #include "client/base/text.h"
 #include "client/batch.h"
@@ -45,8 +46,10 @@ static enum err check_file(const struct client_config *f, const char *what, cons
         return ERR_OK;
     }
     const int number = errno;
-    (void)snprintf(open_text, sizeof(open_text), "%s: %s '%s' cannot be read by user %u: %s; %s",
-                   f->path, what, path, (unsigned)getuid(), client_text_errno(number),
+    char user[128];
+    os_user_text(user, sizeof user);
+    (void)snprintf(open_text, sizeof(open_text), "%s: %s '%s' cannot be read by user %s: %s; %s",
+                   f->path, what, path, user, client_text_errno(number),
                    number == EACCES
                        ? "make the application's user the owner of the file and its directory"
                        : "register this client");

@@ -5,9 +5,6 @@
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/epoll.h>
-#include <sys/eventfd.h>
-#include <unistd.h>
 
 #include "client.pb-c.h"
 #include "client/batch.h"
@@ -48,8 +45,7 @@ struct ringkeep_queue {
     struct ha_queue *group; /* does all the work for a virtual slot */
     uint8_t keyring_id[ID_SIZE];
     unsigned depth, pending, finished, members;
-    int epoll,
-        event; /* `epoll` is ringkeep_queue_fd; `event` signals replies read by other threads */
+    struct os_notifier notifier; /* its flag signals replies that other threads have read */
     struct client_sleeper sleeper;
     uint64_t check_at_ms;
     struct queue_entry *entries, *free;
@@ -266,21 +262,20 @@ static void advance_due(struct ringkeep_queue *q)
 
 static void enter(struct ringkeep_queue *q)
 {
-    uint64_t reported = 0;
     client_lock(q->client);
     client_update_clock(q->client);
     q->sleeper.event = -1;
     if (q->sleeper.woken) {
-        (void)!read(q->event, &reported, sizeof(reported));
+        os_notifier_lower(q->notifier.flag);
     }
 }
 
 /* Flushes the requests and releases the lock. From now on, another thread that reads one of the
- * queue's replies signals q->event. */
+ * queue's replies raises the notifier's flag. */
 static void leave(struct ringkeep_queue *q)
 {
     client_mux_flush(q->client);
-    client_sleeper_leave(&q->sleeper, q->event);
+    client_sleeper_leave(&q->sleeper, q->notifier.flag);
     client_unlock(q->client);
 }
 
@@ -340,27 +335,25 @@ int ringkeep_queue_fd(const struct ringkeep_queue *q)
 {
     if (q->group != NULL) {
         q->client->groups->queue_watch(q->group);
-        return q->epoll;
+        return q->notifier.fd;
     }
-    struct epoll_event e = { .events = EPOLLIN };
-    const int fds[] = { q->event, q->client->mux.epoll };
-    for (unsigned i = 0; i < 2; i++) {
-        (void)epoll_ctl(q->epoll, EPOLL_CTL_ADD, fds[i], &e); /* EEXIST on later calls */
-    }
-    return q->epoll;
+    os_notifier_add(q->notifier.fd, q->notifier.flag);
+    os_notifier_add(q->notifier.fd, q->client->mux.poller);
+    return q->notifier.fd;
 }
 
 /* -- open and close -- */
 
 static enum err set_up(struct ringkeep_queue *q)
 {
-    if (client_is_virtual(q->client, q->keyring_id) && q->epoll >= 0) {
-        return q->client->groups->queue_open(q->client, q->keyring_id, q->depth, q->epoll,
+    REQUIRE(os_notifier_open(&q->notifier), ERR_NOMEM);
+    if (client_is_virtual(q->client, q->keyring_id)) {
+        return q->client->groups->queue_open(q->client, q->keyring_id, q->depth, q->notifier.fd,
                                              &q->group);
     }
     struct client_request r = { .keyring_id = q->keyring_id, .timeout_ms = LIMIT_REQUEST_MS };
     q->entries = calloc(q->depth, sizeof(*q->entries));
-    if (q->entries == NULL || q->epoll < 0 || q->event < 0) {
+    if (q->entries == NULL) {
         return ERR_NOMEM;
     }
     for (unsigned i = q->depth; i > 0; i--) {
@@ -390,8 +383,6 @@ int ringkeep_queue_open(struct ringkeep_client *c,
     q->depth = depth;
     q->sleeper.one_by_one = true;
     q->members = members == 0 ? CLIENT_MEMBERS : members;
-    q->epoll = epoll_create1(EPOLL_CLOEXEC);
-    q->event = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     memcpy(q->keyring_id, keyring_id, ID_SIZE);
     const enum err e = set_up(q);
     if (e != ERR_OK) {
@@ -404,8 +395,7 @@ int ringkeep_queue_open(struct ringkeep_client *c,
 
 void client_queue_close_descriptors(struct ringkeep_queue *q)
 {
-    client_close_descriptor(&q->epoll);
-    client_close_descriptor(&q->event);
+    os_notifier_close(&q->notifier);
 }
 
 /* Frees the queue without running callbacks or touching connections, so a forked child may call

@@ -4,35 +4,26 @@
  * therefore mixes in kernel randomness and, since the kernel's state may have been cloned too, the
  * time. Stateless and thread-safe. */
 #include <assert.h>
-#include <time.h>
 
 #include <openssl/evp.h>
 #include <openssl/rand.h>
 
 #include "base/crypt/fresh.h"
 #include "base/crypt/ossl.h"
+#include "base/os/os.h"
 #include "base/random.h"
 
 struct fresh {
     uint8_t kernel[32];
-    struct timespec now, up;
+    uint64_t now_ns, up_ns;
 };
-
-static enum err generate_fresh(struct fresh *f)
-{
-    random_fill(random_system(), f->kernel, sizeof(f->kernel));
-    REQUIRE(clock_gettime(CLOCK_REALTIME, &f->now) == 0 &&
-                clock_gettime(CLOCK_BOOTTIME, &f->up) == 0,
-            ERR_IO);
-    return ERR_OK;
-}
 
 /* The additional input is mixed into the generator's state before it produces output (SP
  * 800-90A). */
 static enum err generate(EVP_RAND_CTX *from, void *out, size_t size)
 {
-    struct fresh f = { 0 };
-    TRY(generate_fresh(&f));
+    struct fresh f = { .now_ns = os_clock_ns(OS_CLOCK_WALL), .up_ns = os_clock_ns(OS_CLOCK_BOOT) };
+    random_fill(random_system(), f.kernel, sizeof(f.kernel));
     int rc = 0;
     if (from != NULL) {
         rc = EVP_RAND_generate(from, out, size, 0, 0, (const uint8_t *)&f, sizeof(f));
@@ -68,7 +59,6 @@ enum err crypt_stir(struct ossl_lib_ctx_st *library, enum crypt_use use)
 static enum err generate_nonce(uint8_t *out, size_t size)
 {
     uint8_t kernel[CRYPT_NONCE];
-    struct timespec now = { 0 };
     TRY(crypt_init());
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
     if (RAND_priv_bytes_ex(crypt_ossl_library(), out, size, 0) != 1) {
@@ -78,10 +68,7 @@ static enum err generate_nonce(uint8_t *out, size_t size)
     for (size_t i = 0; i < size; i++) {
         out[i] ^= kernel[i];
     }
-    if (clock_gettime(CLOCK_REALTIME, &now) != 0) {
-        return ERR_IO;
-    }
-    crypt_nonce_mix(out, (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec);
+    crypt_nonce_mix(out, os_clock_ns(OS_CLOCK_WALL));
     return ERR_OK;
 }
 

@@ -3,13 +3,13 @@
  * Decoding the key takes nearly all the time of OpenSSL 3.0's d2i_X509. */
 #include "base/crypt/x509_facts.h"
 
-#include <arpa/inet.h>
 #include <stdlib.h>
 #include <time.h>
 
 #include <openssl/asn1t.h>
 
 #include "base/crypt/x509_build.h"
+#include "base/os/os.h"
 #include "base/utc.h"
 
 typedef struct {
@@ -100,9 +100,9 @@ static void print_ascii(BIO *bio, const char *kind, struct bytes text)
 
 static void print_address(BIO *bio, struct bytes address)
 {
-    char text[INET6_ADDRSTRLEN] = "invalid";
+    char text[OS_IP_TEXT] = "invalid";
     if (address.size == 4 || address.size == 16) {
-        (void)inet_ntop(address.size == 4 ? AF_INET : AF_INET6, address.data, text, sizeof text);
+        os_ip_format(address, text);
     }
     (void)BIO_printf(bio, "IP:%s", text);
 }

@@ -128,6 +128,8 @@ void os_notifier_close(struct os_notifier *n);
 bool os_path_is_absolute(const char *path);
 /* The length of the path's directory part with its final separator, or 0. */
 size_t os_path_directory_size(const char *path);
+/* For a path that this user may not read: writes "; ", the cause and the remedy, if it can tell. */
+void os_path_explain_denial(const char *path, char *out, size_t capacity);
 
 enum os_scope { OS_SCOPE_USER, OS_SCOPE_SYSTEM };
 /* Writes a default path of the client's configuration. False if there is none, or it is too long.

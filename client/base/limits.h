@@ -16,7 +16,6 @@
 #define LIMIT_SPARE_PAUSE_MS 50u /* a longer pause between its calls drops the spare keys */
 #define LIMIT_SHELL_LINE 4096u
 #define LIMIT_DOCTOR_GROUPS 1024 /* root's groups that `client doctor` can restore */
-#define LIMIT_PATH_LINKS 40u     /* symbolic links in one path, as in the kernel */
 
 /* The cluster */
 #define LIMIT_CLUSTERS 10u            /* clusters per client */

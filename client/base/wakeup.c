@@ -3,11 +3,9 @@
  * reveal whether anyone is waiting and would be signaled needlessly. */
 #include "client/base/wakeup.h"
 
-#include <linux/futex.h>
 #include <stdlib.h>
-#include <sys/syscall.h>
-#include <time.h>
-#include <unistd.h>
+
+#include "base/os/os.h"
 
 struct client_wakeup *client_wakeup_take(struct client_wakeup_set *b)
 {
@@ -41,14 +39,7 @@ void client_wakeup_arm(struct client_wakeup *b)
 
 void client_wakeup_sleep(struct client_wakeup *b, uint64_t until_ms)
 {
-    const struct timespec t = { (time_t)(until_ms / 1000), (long)(until_ms % 1000) * 1000000 };
-    (void)syscall(SYS_futex, &b->sleeps, FUTEX_WAIT_BITSET_PRIVATE, 1, &t, NULL,
-                  FUTEX_BITSET_MATCH_ANY);
-}
-
-static void wake(struct client_wakeup *b)
-{
-    (void)syscall(SYS_futex, &b->sleeps, FUTEX_WAKE_PRIVATE, 1, NULL, NULL, 0);
+    os_word_wait(&b->sleeps, 1, until_ms);
 }
 
 void client_wakeup_mark(struct client_wakeup *b, struct client_wakeups *all)
@@ -57,7 +48,7 @@ void client_wakeup_mark(struct client_wakeup *b, struct client_wakeups *all)
         return; /* already awake or queued */
     }
     if (all->count == CLIENT_WAKEUPS) {
-        wake(b);
+        os_word_wake(&b->sleeps);
     } else {
         all->wakeup[all->count++] = b;
     }
@@ -71,6 +62,6 @@ bool client_wakeup_is_marked(const struct client_wakeup *b)
 void client_wakeups_signal(const struct client_wakeups *all)
 {
     for (unsigned i = 0; i < all->count; i++) {
-        wake(all->wakeup[i]);
+        os_word_wake(&all->wakeup[i]->sleeps);
     }
 }

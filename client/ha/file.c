@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/stat.h>
 
 #include "base/file.h"
+#include "base/os/os.h"
 #include "base/parse.h"
 #include "base/text.h"
 #include "client/base/text.h"
@@ -103,7 +103,7 @@ static const char *read_section(char *line, struct ha_file *f, struct ha_definit
     char *label = NULL;
     const bool closed = line[strlen(line) - 1] == ']';
     line[strlen(line) - 1] = '\0';
-    const unsigned long number = decimal_prefix(line + 1, &label);
+    const uint64_t number = decimal_prefix(line + 1, &label);
     const bool separated = text_is_blank(*label);
     label = text_trim(label);
     if (!closed || !separated || number >= LIMIT_HA_GROUPS || !ha_label_is_valid(label)) {
@@ -194,9 +194,8 @@ enum err ha_file_parse(const char *path, struct buf *text, struct ha_file *out)
 
 bool ha_file_is_exposed(const char *config, char path[HA_PATH])
 {
-    struct stat info;
     (void)snprintf(path, HA_PATH, "%s.ha", config);
-    return stat(path, &info) == 0 && (info.st_mode & (S_IROTH | S_IWOTH)) != 0;
+    return os_file_is_public(path);
 }
 
 enum err ha_file_read(const char *config, char path[HA_PATH], struct ha_file *out)

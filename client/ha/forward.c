@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Runs a call on a virtual slot at one member, and fails over to the others. */
-#include <poll.h>
+#include <unistd.h>
 
 #include "client/claim.h"
 #include "client/ha/group.h"
@@ -350,7 +350,7 @@ enum err ha_serve(struct ha_group *g, const struct virtual_call *call, struct ha
         until_ms = client_now_ms() + g->root->call_ms;
     }
     while (again && client_now_ms() < until_ms) {
-        (void)poll(NULL, 0, PAUSE_MS);
+        (void)usleep(PAUSE_MS * 1000);
         ha_maintain(g);
         e = one_round(g, call, LIMIT_REQUEST_MS, by, &again);
     }

@@ -390,7 +390,7 @@ enum err ha_call(struct ha_group *g, const struct virtual_call *call) MUST_USE;
 /* -- queue.c -- */
 enum err ha_queue_open(struct ha_group *g,
                        unsigned depth,
-                       int epoll,
+                       int notifier,
                        struct ha_queue **out) MUST_USE;
 enum err ha_queue_submit(struct ha_queue *q,
                          enum virtual_op op,

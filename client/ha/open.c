@@ -100,12 +100,15 @@ static int on_call(struct ringkeep_client *c, const uint8_t *id, const struct vi
     return (int)(g == NULL ? ERR_NOTFOUND : ha_call(g, call));
 }
 
-static enum err on_queue(
-    struct ringkeep_client *c, const uint8_t *id, unsigned depth, int epoll, struct ha_queue **out)
+static enum err on_queue(struct ringkeep_client *c,
+                         const uint8_t *id,
+                         unsigned depth,
+                         int notifier,
+                         struct ha_queue **out)
 {
     struct ha_group *g = ha_find(c, id);
     REQUIRE(g != NULL, ERR_NOTFOUND);
-    return ha_queue_open(g, depth, epoll, out);
+    return ha_queue_open(g, depth, notifier, out);
 }
 
 /* Destroys an object through a member's real slot, even if its tombstone cannot be stored. */

@@ -3,7 +3,6 @@
  * it stops answering. Creations, and operations that this member cannot serve, run synchronously
  * within the poll. */
 #include <stdlib.h>
-#include <sys/epoll.h>
 
 #include "client/ha/group.h"
 #include "client/base/limits.h"
@@ -30,7 +29,7 @@ struct ha_queue {
     struct ha_member *member;
     struct ringkeep_queue *real; /* the queue at `member`, or NULL */
     unsigned depth, pending, finished;
-    int epoll;
+    int notifier;
     bool watched, closing;
     uint64_t silent_ms, polled_ms;
     struct entry *free, *waiting, **last;
@@ -227,14 +226,13 @@ unsigned ha_queue_pending(const struct ha_queue *q)
 
 void ha_queue_watch(struct ha_queue *q)
 {
-    struct epoll_event e = { .events = EPOLLIN };
     q->watched = true;
     if (q->real != NULL) {
-        (void)epoll_ctl(q->epoll, EPOLL_CTL_ADD, ringkeep_queue_fd(q->real), &e);
+        os_notifier_add(q->notifier, ringkeep_queue_fd(q->real));
     }
 }
 
-enum err ha_queue_open(struct ha_group *g, unsigned depth, int epoll, struct ha_queue **out)
+enum err ha_queue_open(struct ha_group *g, unsigned depth, int notifier, struct ha_queue **out)
 {
     struct ha_queue *q = calloc(1, sizeof *q + depth * sizeof q->entries[0]);
     if (q == NULL) {
@@ -242,7 +240,7 @@ enum err ha_queue_open(struct ha_group *g, unsigned depth, int epoll, struct ha_
     }
     q->group = g;
     q->depth = depth;
-    q->epoll = epoll;
+    q->notifier = notifier;
     q->last = &q->waiting;
     for (unsigned i = 0; i < depth; i++) {
         q->entries[i].next = q->free;

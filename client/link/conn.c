@@ -5,16 +5,9 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/epoll.h>
-#include <sys/ioctl.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/random.h"
@@ -22,8 +15,6 @@
 #include "client/base/text.h"
 #include "client/base/limits.h"
 #include "client/stc/channel.h"
-
-_Static_assert(EAGAIN == EWOULDBLOCK, "one name is enough");
 
 #define READ_CHUNK 16384u
 #define MAX_READS 8u /* socket reads per client_conn_pull */
@@ -36,15 +27,15 @@ uint64_t client_now_ms(void)
 
 /* -- waiting ------------------------------------------------------------------ */
 
-static uint32_t wanted_events(struct client_conn *c)
+static unsigned wanted_events(struct client_conn *c)
 {
     if (c->phase == CLIENT_CONN_DIALING) {
-        return EPOLLOUT;
+        return OS_WRITABLE;
     }
     if (tls_pending(c->tls).size > 0 || c->wire.size > 0) {
-        return EPOLLIN | EPOLLOUT;
+        return OS_READABLE | OS_WRITABLE;
     }
-    return EPOLLIN;
+    return OS_READABLE;
 }
 
 static enum err wait_for(struct client_conn *c, uint64_t deadline_ms)
@@ -54,9 +45,8 @@ static enum err wait_for(struct client_conn *c, uint64_t deadline_ms)
         if (now >= deadline_ms) {
             return ERR_TIMEOUT;
         }
-        struct pollfd p = { c->fd, (short)wanted_events(c), 0 };
         const uint64_t left = deadline_ms - now;
-        const int rc = poll(&p, 1, left > 60000 ? 60000 : (int)left);
+        const int rc = os_socket_wait(c->fd, wanted_events(c), left > 60000 ? 60000 : (int)left);
         if (rc > 0) {
             return ERR_OK;
         }
@@ -68,35 +58,16 @@ static enum err wait_for(struct client_conn *c, uint64_t deadline_ms)
 
 /* -- connecting --------------------------------------------------------------- */
 
-static void set_options(int fd)
-{
-    const int on = 1, idle_s = 20, every_s = 5, count = 3;
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-    (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof(idle_s));
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &every_s, sizeof(every_s));
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof(count));
-}
-
-/* Sets TCP_USER_TIMEOUT, so that a request to a member that lost its network fails before its own
- * deadline. It is set only after connecting, because a lost SYN is retransmitted only after a
- * second. */
-static void set_user_timeout(int fd)
-{
-    const unsigned silence_ms = LIMIT_SILENCE_MS;
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &silence_ms, sizeof(silence_ms));
-}
-
 static bool has_next(const struct client_conn *c)
 {
     return c->phase != CLIENT_CONN_OPEN && c->dial_next < c->host.count;
 }
 
-/* Deregisters from epoll explicitly, since close does not while a forked child has the socket. */
+/* Leaves the poller explicitly, since close does not while a forked child has the socket. */
 static void forget_socket(struct client_conn *c)
 {
     if (c->watched != 0) {
-        (void)epoll_ctl(c->epoll, EPOLL_CTL_DEL, c->fd, NULL);
+        (void)os_poller_watch(c->poller, c->fd, c->watched, 0, c);
     }
     c->watched = 0;
 }
@@ -104,29 +75,19 @@ static void forget_socket(struct client_conn *c)
 static void close_socket(struct client_conn *c)
 {
     forget_socket(c);
-    if (c->fd >= 0) {
-        (void)close(c->fd);
-    }
-    c->fd = -1;
+    os_socket_close(&c->fd);
 }
 
 /* Starts to connect to the host's next address, skipping addresses that fail immediately. */
 static enum err dial_next(struct client_conn *c)
 {
     while (has_next(c)) {
-        const union client_address *a = &c->host.address[c->dial_next++];
-        socklen_t size;
-        if (a->any.sa_family == AF_INET) {
-            size = sizeof a->v4;
-        } else {
-            size = sizeof a->v6;
-        }
-        c->fd = socket(a->any.sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+        const struct os_address *a = &c->host.address[c->dial_next++];
+        c->fd = os_socket_open(a);
         if (c->fd < 0) {
             continue;
         }
-        set_options(c->fd);
-        if (connect(c->fd, &a->any, size) == 0 || errno == EINPROGRESS || errno == EINTR) {
+        if (os_socket_connect(c->fd, a)) {
             c->dialed_ms = client_now_ms();
             c->ready_by_ms = c->dialed_ms;
             c->ready_by_ms += has_next(c) ? LIMIT_NEXT_ADDRESS_MS : LIMIT_CONNECT_MS;
@@ -182,7 +143,7 @@ static enum err push_some(struct client_conn *c)
         if (pending.size == 0) {
             return ERR_OK;
         }
-        const ssize_t n = send(c->fd, pending.data, pending.size, MSG_NOSIGNAL);
+        const ssize_t n = os_socket_send(c->fd, pending.data, pending.size);
         if (n > 0) {
             tls_sent(c->tls, (size_t)n);
         } else if (errno == EAGAIN) {
@@ -218,7 +179,7 @@ enum err client_conn_send(struct client_conn *c)
     size_t sent = 0;
     enum err e = ERR_OK;
     while (e == ERR_OK && sent < c->wire.size) {
-        const ssize_t n = send(c->fd, c->wire.data + sent, c->wire.size - sent, MSG_NOSIGNAL);
+        const ssize_t n = os_socket_send(c->fd, c->wire.data + sent, c->wire.size - sent);
         if (n > 0) {
             sent += (size_t)n;
         } else if (errno == EAGAIN) {
@@ -242,7 +203,7 @@ void client_conn_read_ahead(const struct client_conn *c)
 {
     read_ahead.by = c != NULL && c->phase == CLIENT_CONN_OPEN ? c : NULL;
     if (read_ahead.by != NULL) {
-        read_ahead.size = recv(c->fd, read_ahead.chunk, sizeof(read_ahead.chunk), 0);
+        read_ahead.size = os_socket_receive(c->fd, read_ahead.chunk, sizeof(read_ahead.chunk));
         read_ahead.error = errno;
     }
 }
@@ -251,7 +212,7 @@ void client_conn_read_ahead(const struct client_conn *c)
 static enum err pull_once(struct client_conn *c, bool *more)
 {
     if (read_ahead.by != c) {
-        read_ahead.size = recv(c->fd, read_ahead.chunk, sizeof(read_ahead.chunk), 0);
+        read_ahead.size = os_socket_receive(c->fd, read_ahead.chunk, sizeof(read_ahead.chunk));
         read_ahead.error = errno;
     }
     read_ahead.by = NULL;
@@ -390,10 +351,11 @@ static enum err try_next(struct client_conn *c, enum err e)
 
 static enum err dialed(struct client_conn *c)
 {
-    int failure = 0;
-    socklen_t size = sizeof(failure);
-    if (getsockopt(c->fd, SOL_SOCKET, SO_ERROR, &failure, &size) == 0 && failure == 0) {
-        set_user_timeout(c->fd);
+    const int failure = os_socket_error(c->fd);
+    if (failure == 0) {
+        /* A request to a member that lost its network then fails before its own deadline. This
+         * is not set earlier, because a lost SYN is retransmitted only after a second. */
+        os_socket_limit_silence(c->fd, LIMIT_SILENCE_MS);
         c->phase = CLIENT_CONN_HANDSHAKING;
         c->ready_by_ms = c->dialed_ms + (LIMIT_CONNECT_MS << c->timeouts);
         return ERR_OK;
@@ -442,16 +404,15 @@ enum err client_conn_expire(struct client_conn *c)
     return break_on_error(c, try_next(c, ERR_TIMEOUT));
 }
 
-enum err client_conn_watch(struct client_conn *c, int epoll)
+enum err client_conn_watch(struct client_conn *c, os_poller poller)
 {
-    struct epoll_event e = { .events = wanted_events(c), .data.ptr = c };
-    if (c->watched == e.events) {
+    const unsigned before = c->watched;
+    c->watched = wanted_events(c);
+    c->poller = poller;
+    if (c->watched == before || os_poller_watch(poller, c->fd, before, c->watched, c)) {
         return ERR_OK;
     }
-    const int what = c->watched == 0 ? EPOLL_CTL_ADD : EPOLL_CTL_MOD;
-    c->epoll = epoll;
-    c->watched = e.events;
-    return break_on_error(c, epoll_ctl(epoll, what, c->fd, &e) == 0 ? ERR_OK : ERR_NOMEM);
+    return break_on_error(c, ERR_NOMEM);
 }
 
 enum err client_conn_open(struct tls_context *tls,
@@ -488,15 +449,12 @@ enum err client_conn_open(struct tls_context *tls,
 
 bool client_conn_delivered(const struct client_conn *c)
 {
-    int queued = 0;
-    return !c->sending && c->out.size == 0 && c->wire.size == 0 &&
-           (ioctl(c->fd, TIOCOUTQ, &queued) != 0 || queued == 0);
+    return !c->sending && c->out.size == 0 && c->wire.size == 0 && os_socket_delivered(c->fd);
 }
 
 bool client_conn_ended(struct client_conn *c)
 {
-    struct pollfd p = { c->fd, POLLRDHUP, 0 };
-    return poll(&p, 1, 0) > 0;
+    return os_socket_ended(c->fd);
 }
 
 /* The descriptor stays open until client_conn_close, because another thread may be using it. */
@@ -505,7 +463,7 @@ void client_conn_shutdown(struct client_conn *c)
     c->broken = true;
     forget_socket(c);
     if (c->fd >= 0) {
-        (void)shutdown(c->fd, SHUT_RDWR);
+        os_socket_shutdown(c->fd);
     }
 }
 
@@ -540,7 +498,7 @@ void client_conn_close(struct client_conn *c, bool graceful)
 
 void client_conn_abandon(struct client_conn *c)
 {
-    c->watched = 0; /* do not modify the epoll set, which the parent shares */
+    c->watched = 0; /* do not modify the poller, which the parent shares */
     close_socket(c);
     free_conn(c);
 }

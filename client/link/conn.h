@@ -54,8 +54,9 @@ struct client_slot {
 enum client_conn_phase { CLIENT_CONN_DIALING, CLIENT_CONN_HANDSHAKING, CLIENT_CONN_OPEN };
 
 struct client_conn {
-    int fd, epoll;
-    uint32_t watched; /* registered epoll events, or 0 */
+    int fd;
+    os_poller poller;
+    unsigned watched; /* registered os_ready bits, or 0 */
     enum client_conn_phase phase;
     struct client_host host;
     unsigned dial_next; /* index of the next address to try */
@@ -106,8 +107,8 @@ enum err client_conn_begin(struct tls_context *tls,
 enum err client_conn_advance(struct client_conn *c) MUST_USE;
 /* Dials the host's next address once ready_by_ms has passed. ERR_TIMEOUT if none is left. */
 enum err client_conn_expire(struct client_conn *c) MUST_USE;
-/* Registers the events that the connection now waits for. The epoll data is the connection. */
-enum err client_conn_watch(struct client_conn *c, int epoll) MUST_USE;
+/* Registers the events that the connection now waits for. Their owner is the connection. */
+enum err client_conn_watch(struct client_conn *c, os_poller poller) MUST_USE;
 
 /* -- many requests at once, without waiting; an error breaks the connection ------------ */
 /* Encrypts the frames in `out` with one TLS write, and appends the result to `wire`. */

@@ -2,8 +2,6 @@
 /* Resolves host names. The library starts no threads, so only resolver timeouts limit a lookup. */
 #include "client/link/host.h"
 
-#include <netdb.h>
-#include <resolv.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
@@ -27,58 +25,26 @@ static bool split_address(char *address, const char **host, const char **port)
     return true;
 }
 
-static bool look_up(const char *name, const char *port, int flags, struct client_host *out)
+static bool look_up(const char *name,
+                    const char *port,
+                    struct os_lookup how,
+                    struct client_host *out)
 {
-    const struct addrinfo hints = { .ai_socktype = SOCK_STREAM,
-                                    .ai_flags = AI_NUMERICSERV | flags };
-    struct addrinfo *found = NULL;
-    if (getaddrinfo(name, port, &hints, &found) != 0) {
-        return false;
+    const unsigned count = os_resolve(name, port, how, out->address, LIMIT_HOST_ADDRESSES);
+    if (count > 0) {
+        out->count = count;
     }
-    out->count = 0;
-    for (const struct addrinfo *a = found; a != NULL; a = a->ai_next) {
-        if (out->count < LIMIT_HOST_ADDRESSES && a->ai_addrlen <= sizeof out->address[0]) {
-            memcpy(&out->address[out->count++], a->ai_addr, a->ai_addrlen);
-        }
-    }
-    freeaddrinfo(found);
-    return true;
+    return count > 0;
 }
 
-static unsigned count_dots(const char *name)
-{
-    unsigned count = 0;
-    for (name = strchr(name, '.'); name != NULL; name = strchr(name + 1, '.')) {
-        count++;
-    }
-    return count;
-}
-
-/* Resolves with a short timeout. Changing _res is safe, because it is thread-local. */
 static bool look_up_briefly(enum client_lookup how,
                             const char *name,
                             const char *port,
                             struct client_host *out)
 {
-    if ((_res.options & RES_INIT) == 0 && res_init() != 0) {
-        return false;
-    }
-    const int timeout_s = _res.retrans, attempts = _res.retry, servers = _res.nscount;
-    const unsigned long options = _res.options;
-    _res.retrans = LIMIT_LOOKUP_MS / 1000;
-    _res.retry = 1;
-    if (how == LOOKUP_HURRIED && servers > 0) {
-        _res.nscount = 1;
-        if (count_dots(name) >= _res.ndots) { /* the name itself is then tried first anyway */
-            _res.options &= ~(unsigned long)(RES_DNSRCH | RES_DEFNAMES);
-        }
-    }
-    const bool found = look_up(name, port, 0, out);
-    _res.retrans = timeout_s;
-    _res.retry = attempts;
-    _res.nscount = servers;
-    _res.options = options;
-    return found;
+    const struct os_lookup brief = { .first_server = how == LOOKUP_HURRIED,
+                                     .timeout_ms = LIMIT_LOOKUP_MS };
+    return look_up(name, port, brief, out);
 }
 
 /* Each further server and search domain would add a timeout, so they need a prompt first answer. */
@@ -96,7 +62,8 @@ void client_host_resolve(const char *address, enum client_lookup how, struct cli
     char copy[LIMIT_ADDRESS];
     const char *name = NULL, *port = NULL;
     (void)snprintf(copy, sizeof(copy), "%s", address);
-    if (!split_address(copy, &name, &port) || look_up(name, port, AI_NUMERICHOST, host)) {
+    if (!split_address(copy, &name, &port) ||
+        look_up(name, port, (struct os_lookup){ .numeric = true }, host)) {
         return;
     }
     if (how == LOOKUP_HURRIED) {
@@ -104,6 +71,6 @@ void client_host_resolve(const char *address, enum client_lookup how, struct cli
     } else if (how == LOOKUP_BRIEF) {
         (void)look_up_briefly(how, name, port, host);
     } else if (how == LOOKUP_FULL) {
-        (void)look_up(name, port, 0, host);
+        (void)look_up(name, port, (struct os_lookup){ 0 }, host);
     }
 }

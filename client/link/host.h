@@ -3,19 +3,12 @@
 #ifndef RINGKEEP_CLIENT_LINK_HOST_H
 #define RINGKEEP_CLIENT_LINK_HOST_H
 
-#include <netinet/in.h>
-
+#include "base/os/os.h"
 #include "client/base/limits.h"
-
-union client_address {
-    struct sockaddr any;
-    struct sockaddr_in v4;
-    struct sockaddr_in6 v6;
-};
 
 struct client_host {
     unsigned count;
-    union client_address address[LIMIT_HOST_ADDRESSES];
+    struct os_address address[LIMIT_HOST_ADDRESSES];
 };
 
 enum client_lookup {

@@ -8,8 +8,6 @@
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/epoll.h>
-#include <unistd.h>
 
 #include "client.pb-c.h"
 #include "client/base/text.h"
@@ -19,8 +17,7 @@
 #include "client/link/resume.h"
 #include "client/link/silence.h"
 
-#define MAX_EVENTS 64
-#define MAX_POLL_MS 100u     /* longest epoll wait of the reading thread */
+#define MAX_POLL_MS 100u     /* longest wait of the reading thread */
 #define MAX_LATE_REPLIES 16u /* a silent connection that owes this many is closed */
 #define RECENT_REPLY_MS 5u   /* a reply this recent shows that the connection is alive */
 #define MAX_TIMEOUTS 2u      /* doublings of a handshake's timeout */
@@ -35,8 +32,8 @@ _Static_assert(REQUEST_SLOTS == 64, "a connection's places are one u64");
 
 enum err client_mux_init(struct ringkeep_client *c)
 {
-    c->mux.epoll = epoll_create1(EPOLL_CLOEXEC);
-    REQUIRE(c->mux.epoll >= 0, ERR_NOMEM);
+    c->mux.poller = os_poller_open();
+    REQUIRE(c->mux.poller != -1, ERR_NOMEM);
     return ERR_OK;
 }
 
@@ -52,18 +49,14 @@ void client_mux_drop(struct ringkeep_client *c)
         c->mux.resume[i].session = NULL;
     }
     client_wakeup_set_drop(&c->mux.wakeup_set);
-    if (c->mux.epoll >= 0) {
-        (void)close(c->mux.epoll);
-    }
-    c->mux.epoll = -1;
+    os_poller_close(&c->mux.poller);
 }
 
 /* -- notifying waiters -- */
 
-static void signal_eventfd(const struct client_sleeper *s)
+static void raise_flag(const struct client_sleeper *s)
 {
-    const uint64_t one = 1;
-    if (write(s->event, &one, sizeof(one)) < 0) {
+    if (!os_notifier_raise(s->event)) {
         client_debug("cannot wake a queue: %d", errno); /* the queue polls again soon anyway */
     }
 }
@@ -73,7 +66,7 @@ static void wake(struct ringkeep_client *c, struct client_sleeper *s)
     if (s->wakeup != NULL) {
         client_wakeup_mark(s->wakeup, &c->mux.wakeups);
     } else if (s->event >= 0 && !s->woken) {
-        signal_eventfd(s);
+        raise_flag(s);
     }
     s->woken = true;
 }
@@ -82,7 +75,7 @@ void client_sleeper_leave(struct client_sleeper *s, int event)
 {
     s->event = event;
     if (s->woken) {
-        signal_eventfd(s);
+        raise_flag(s);
     }
 }
 
@@ -330,7 +323,7 @@ static void push(struct ringkeep_client *c, struct client_conn *conn)
     conn->sending = false;
     if (!conn->broken) {
         if (e == ERR_OK) {
-            e = client_conn_watch(conn, c->mux.epoll);
+            e = client_conn_watch(conn, c->mux.poller);
         }
         if (e != ERR_OK) {
             end_conn(c, conn, e);
@@ -351,26 +344,26 @@ void client_mux_flush(struct ringkeep_client *c)
 }
 
 /* Whether the event signals input, a hangup or an error. */
-static bool has_input(const struct epoll_event *e)
+static bool has_input(const struct os_event *e)
 {
-    return (e->events & ~(uint32_t)EPOLLOUT) != 0;
+    return (e->ready & OS_READABLE) != 0;
 }
 
-static void serve(struct ringkeep_client *c, const struct epoll_event *event)
+static void serve(struct ringkeep_client *c, const struct os_event *event)
 {
-    struct client_conn *conn = event->data.ptr;
+    struct client_conn *conn = event->owner;
     if (!conn->broken && conn->phase != CLIENT_CONN_OPEN) {
         const enum err e = client_conn_advance(conn);
         if (e != ERR_OK) {
             fail_all(c, conn, e);
         } else if (conn->phase != CLIENT_CONN_OPEN) {
-            (void)!client_conn_watch(conn, c->mux.epoll);
+            (void)!client_conn_watch(conn, c->mux.poller);
         } else {
             push(c, conn); /* sends the queued hello */
         }
         return;
     }
-    if (!conn->broken && (event->events & EPOLLOUT) != 0) {
+    if (!conn->broken && (event->ready & OS_WRITABLE) != 0) {
         push(c, conn);
     }
     if (!conn->broken && has_input(event)) {
@@ -388,7 +381,7 @@ static void expire(struct ringkeep_client *c, struct client_conn *conn)
     }
     enum err e = client_conn_expire(conn);
     if (e == ERR_OK) {
-        e = client_conn_watch(conn, c->mux.epoll);
+        e = client_conn_watch(conn, c->mux.poller);
     }
     if (e != ERR_OK) {
         fail_all(c, conn, e);
@@ -418,16 +411,16 @@ static void sweep_connections(struct ringkeep_client *c)
     }
 }
 
-/* Runs one epoll wait on behalf of all threads, and handles its events. */
+/* Runs one wait on behalf of all threads, and handles its events. */
 static void poll_once(struct ringkeep_client *c, uint64_t until_ms)
 {
-    struct epoll_event events[MAX_EVENTS];
+    struct os_event events[OS_POLLER_EVENTS];
     const uint64_t left = until_ms > c->now_ms ? until_ms - c->now_ms : 0;
     c->mux.reading = true;
     client_unlock(c);
-    const int count = epoll_wait(c->mux.epoll, events, MAX_EVENTS,
-                                 (int)(left < MAX_POLL_MS ? left : MAX_POLL_MS));
-    client_conn_read_ahead(count > 0 && has_input(&events[0]) ? events[0].data.ptr : NULL);
+    const int count =
+        os_poller_wait(c->mux.poller, events, (int)(left < MAX_POLL_MS ? left : MAX_POLL_MS));
+    client_conn_read_ahead(count > 0 && has_input(&events[0]) ? events[0].owner : NULL);
     client_lock(c);
     client_update_clock(c);
     for (int i = 0; i < count; i++) {
@@ -674,7 +667,7 @@ static enum err dial(struct ringkeep_client *c, unsigned member, struct client_c
         client_resume_offer(c, conn);
         e = client_hello_put(c, conn);
         if (e == ERR_OK) {
-            e = client_conn_watch(conn, c->mux.epoll);
+            e = client_conn_watch(conn, c->mux.poller);
         }
     }
     if (e != ERR_OK) {

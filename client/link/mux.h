@@ -32,12 +32,12 @@ struct client_sleeper {
     struct client_waiter *notified, **notified_end; /* notified calls, oldest first */
     bool one_by_one;                                /* a queue, which is woken for each reply */
     struct client_wakeup *wakeup;                   /* where it sleeps while another thread reads */
-    int event; /* eventfd to signal while it waits elsewhere, or -1 */
+    int event; /* notifier's flag to raise while it waits elsewhere, or -1 */
     struct client_sleeper *next;
 };
 
 struct client_mux {
-    int epoll;                       /* watches all connections */
+    os_poller poller;                /* watches all connections */
     uint64_t resumed;                /* connections that resumed a TLS session */
     bool reading;                    /* a thread is reading, so nothing may be freed */
     bool unread;                     /* a connection has undelivered input */
@@ -102,7 +102,7 @@ void client_mux_flush(struct ringkeep_client *c);
 /* Sends queued requests, then waits for replies until the sleeper is woken or until_ms passes.
  * Releases the lock meanwhile. */
 void client_mux_wait(struct ringkeep_client *c, struct client_sleeper *s, uint64_t until_ms);
-/* Directs the sleeper's wakeups to an eventfd, and signals it at once if one is pending. */
+/* Directs the sleeper's wakeups to a notifier's flag, and raises it at once if one is pending. */
 void client_sleeper_leave(struct client_sleeper *s, int event);
 /* Clears the waiter's notification, before its call is advanced. */
 void client_waiter_acknowledge(struct client_waiter *w);

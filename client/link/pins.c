@@ -5,35 +5,18 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/os/os.h"
 #include "base/syserr.h"
 #include "client/base/owned_file.h"
-
-/* Trusts this user, root and the directory's owner, who could replace the file anyway. */
-static bool is_trusted(const char *path, uid_t owner)
-{
-    struct stat directory;
-    char name[1100];
-    const char *slash = strrchr(path, '/');
-    const int size = slash == NULL ? 0 : (int)(slash - path) + 1;
-    if (owner == geteuid() || owner == 0) {
-        return true;
-    }
-    const int n = snprintf(name, sizeof(name), "%.*s.", size, path);
-    return n > 0 && (size_t)n < sizeof(name) && stat(name, &directory) == 0 &&
-           directory.st_uid == owner;
-}
 
 enum err client_pins_load(const char *path, struct envelope_pinned *out)
 {
     uint8_t content[CLIENT_PINS_MAX + 1];
     size_t size = 0;
-    struct stat info;
     memset(out, 0, sizeof *out);
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
@@ -42,11 +25,7 @@ enum err client_pins_load(const char *path, struct envelope_pinned *out)
         }
         return syserr("open %s", path);
     }
-    enum err e = fstat(fd, &info) == 0 ? ERR_OK : ERR_IO;
-    if (e == ERR_OK &&
-        ((info.st_mode & (S_IWGRP | S_IWOTH)) != 0 || !is_trusted(path, info.st_uid))) {
-        e = ERR_REFUSED;
-    }
+    enum err e = os_file_check_writers(fd, path);
     if (e == ERR_OK) {
         e = file_read(fd, content, sizeof(content), &size);
     }

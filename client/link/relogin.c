@@ -2,8 +2,7 @@
 /* One call logs in for all that wait, so an outdated password costs a process one attempt. */
 #include "client/link/relogin.h"
 
-#include <sys/mman.h>
-
+#include "base/os/os.h"
 #include "base/random.h"
 #include "client.pb-c.h"
 #include "client/base/text.h"
@@ -14,7 +13,7 @@ void client_relogin_keep(struct client_relogin *r, struct bytes password)
     secret_drop(&r->password);
     /* A forked child inherits the pool of secrets without its memory locks. */
     if (secret_copy(&r->password, password) == ERR_OK &&
-        mlock(r->password.data, r->password.size) != 0) {
+        !os_pages_lock(r->password.data, r->password.size)) {
         client_debug("cannot lock the kept password in memory: raise RLIMIT_MEMLOCK");
     }
 }

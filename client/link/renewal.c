@@ -5,10 +5,10 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <sys/file.h>
 
 #include "base/crypt/x509_chain.h"
 #include "base/file.h"
+#include "base/os/os.h"
 #include "base/syserr.h"
 #include "client.pb-c.h"
 #include "client/base/owned_file.h"
@@ -80,11 +80,11 @@ static enum err renew_in_turn(struct ringkeep_client *c, uint64_t now_s)
     FD_SCOPED lock = open(c->config.key, O_RDONLY | O_CLOEXEC);
     REQUIRE(lock >= 0, syserr("open %s", c->config.key));
     /* On a file system without locks, two renewals do no harm. */
-    if (flock(lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+    if (!os_file_try_lock(lock) && errno == EAGAIN) {
         return ERR_OK;
     }
     const enum err e = renew(c, now_s);
-    (void)flock(lock, LOCK_UN); /* a child that was forked meanwhile shares the descriptor */
+    os_file_unlock(lock); /* a child that was forked meanwhile shares the descriptor */
     return e;
 }
 

@@ -6,12 +6,11 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/file.h>
-#include <sys/stat.h>
 
 #include "base/clock.h"
 #include "base/crypt/x509_chain.h"
 #include "base/file.h"
+#include "base/os/os.h"
 #include "base/syserr.h"
 #include "base/text.h"
 #include "client.pb-c.h"
@@ -21,18 +20,9 @@
 #include "client/link/hello.h"
 #include "client/link/lineage.h"
 
-static uint64_t file_stamp(const char *path)
-{
-    struct stat s;
-    if (stat(path, &s) != 0) {
-        return 0;
-    }
-    return (uint64_t)s.st_ctim.tv_sec * 1000000000u + (uint64_t)s.st_ctim.tv_nsec + s.st_ino;
-}
-
 static uint64_t stamp(const struct client_config *f)
 {
-    return file_stamp(f->ca) + file_stamp(f->certificate);
+    return os_file_stamp(f->ca) + os_file_stamp(f->certificate);
 }
 
 void client_trust_init(struct ringkeep_client *c)
@@ -161,7 +151,7 @@ static enum err store(const struct client_config *f, const Ringkeep__CaNews *new
 {
     const struct bytes ca = wire_bytes(news->ca), fresh = wire_bytes(news->certificate);
     FD_SCOPED lock = open(f->key, O_RDONLY | O_CLOEXEC);
-    if (lock < 0 || flock(lock, LOCK_EX | LOCK_NB) != 0) {
+    if (lock < 0 || !os_file_try_lock(lock)) {
         return syserr("lock %s", f->key);
     }
     TRY(store_ca(f, news));

@@ -87,7 +87,7 @@ struct virtual_slots {
     enum err (*queue_open)(struct ringkeep_client *c,
                            const uint8_t *id,
                            unsigned depth,
-                           int epoll,
+                           int notifier,
                            struct ha_queue **out);
     enum err (*queue_submit)(
         struct ha_queue *q, enum virtual_op op, const void *with, ringkeep_done_cb cb, void *arg);

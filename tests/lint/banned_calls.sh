@@ -29,8 +29,8 @@ renames=(
     ':!client/cli/app/stage.c'             # replaces a file by a link
     ':!client/cli/command/client_setup.c'  # moves an old configuration aside
 )
-ban "write files with file_save or file_writer_open (base/file.h)" '\b(rename(at2?)?|linkat|uv_fs_rename)\(' "${product[@]}" ':!base/file.c' "${renames[@]}"
-ban "a new directory's parent needs a sync: file_make_directory" '\b(mkdir(at)?|uv_fs_mkdir)\(' "${product[@]}" ':!base/file.c'
+ban "write files with file_save or file_writer_open (base/file.h)" '\b(rename(at2?)?|linkat|uv_fs_rename)\(' "${product[@]}" ':!base/os/' "${renames[@]}"
+ban "a new directory's parent needs a sync: file_make_directory" '\b(mkdir(at)?|uv_fs_mkdir)\(' "${product[@]}" ':!base/os/'
 numbers=(
     ':!*/hsm_main.c'                      # keeps the text parsers out of the core
     ':!*/sandbox.c'                       # reads hexadecimal addresses

@@ -109,7 +109,8 @@ def symbols(sources: list[str]) -> tuple[dict[str, str], list[tuple[str, str]]]:
 
 
 def directory(source: str) -> str:
-    return source.rpartition("/")[0]
+    """base/os/ implements some headers of base/, so the two are one layer."""
+    return source.replace("base/os/", "base/").rpartition("/")[0]
 
 
 def layer_problems(defined: dict[str, str], wanted: list[tuple[str, str]]) -> list[str]:
@@ -151,7 +152,7 @@ def core_problems(defined: dict[str, str], wanted: list[tuple[str, str]]) -> lis
 
 def main() -> int:
     listed = subprocess.run(["git", "ls-files", "*.c"], capture_output=True, text=True, check=True).stdout.split()
-    sources = [s for s in listed if s.split("/")[0] in ALLOWED and not s.startswith("bench/")]
+    sources = [s for s in listed if s.split("/")[0] in ALLOWED and not re.match("bench/|.*windows", s)]
     missing = [s for s in sources if not (BUILD / s).with_suffix(".o").exists()]
     if missing:
         print(f"{BUILD} has no object of {missing[0]}, nor of {len(missing) - 1} others")

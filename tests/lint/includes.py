@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Enforces the table in docs/ARCHITECTURE.md of which directory may include which."""
+"""Enforces the table in docs/ARCHITECTURE.md of which directory may include which, and keeps the client library
+portable."""
 import re
 import subprocess
 import sys
@@ -31,6 +32,11 @@ ONLY = {
 }
 # Each runs in a different process. What they share is in hsm-sim/boundary/.
 PROCESSES = ("hsm-sim/core/", "hsm-sim/driver/", "hsm-sim/launcher/", "hsm-sim/module/")
+# The client library also builds for Windows, so it may include only the system headers that MinGW-w64 has.
+LIBRARY = re.compile("base/(?!os/)|proto/|client/(?!cli/)")
+LINUX_ONLY = re.compile(r"base/(child|control|disk_space|executor\w*|launcher_report|mailbox|reject|tpm)\.|proto/audit/order\.")
+PORTABLE = re.compile(r"(assert|ctype|errno|fcntl|inttypes|limits|pthread|sched|search|std\w+|strings?|time|unistd"
+                      r"|sys/(param|stat|types)|jansson|\w+\.pb-c|(openssl|p11-kit|protobuf-c)/.*)\.h")
 INCLUDE = re.compile(r'^\s*#\s*include\s+([<"])([^>"]+)[>"]')
 
 
@@ -49,6 +55,9 @@ def problems(path):
         kind, name = match.groups()
         if path.endswith(".h") and name.endswith(".pb-c.h"):
             yield f"{path}:{number}: {name} in a header"
+        specific = name.startswith(("base/os/linux", "base/os/windows")) or (kind == "<" and not PORTABLE.fullmatch(name))
+        if specific and LIBRARY.match(path) and not LINUX_ONLY.match(path):
+            yield f"{path}:{number}: {name} is not portable; use base/os/os.h"
         for header, prefixes in ONLY.items():
             if name == header or (header.endswith("/") and name.startswith(header)):
                 if not path.startswith(prefixes):
