@@ -403,14 +403,14 @@ enum err x509_cert_peek_remaining_s(struct bytes der, uint64_t now_s, int64_t *o
     for (size_t i = 0; i < sizeof enters / sizeof enters[0]; i++) {
         long size = 0;
         int tag = 0, tag_class = 0;
-        if ((ASN1_get_object(&at, &size, &tag, &tag_class, end - at) & 0x80) != 0) {
+        if ((ASN1_get_object(&at, &size, &tag, &tag_class, (long)(end - at)) & 0x80) != 0) {
             return x509_cert_remaining_s(der, now_s, out);
         }
         if (!enters[i]) {
             at += size;
         }
     }
-    ASN1_TIME *not_after = d2i_ASN1_TIME(NULL, &at, end - at);
+    ASN1_TIME *not_after = d2i_ASN1_TIME(NULL, &at, (long)(end - at));
     const bool valid = not_after != NULL && ASN1_TIME_to_tm(not_after, &date) == 1;
     ASN1_TIME_free(not_after);
     if (!valid) {
