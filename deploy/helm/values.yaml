@@ -20,7 +20,7 @@ podAnnotations: {}
 # A Job runs `ringkeep apply` at each installation and upgrade. It never deletes anything.
 setup:
   enabled: true
-  createCluster: true # false: only use an existing or restored cluster
+  createCluster: true # false: take over an existing or restored cluster; clients without a Secret get new keys
   waitSeconds: 600 # for a member to start
   policies: [] # HSM policies, such as [so_reset=1]
   resources:

@@ -52,10 +52,29 @@ t "a known name with another key is refused" refused_text 6 'with another key' e
 rm "$DIR/client/ringkeep.conf"
 t "a client's missing files are written again" runs 'client register' apply
 t "what a declaration omitted still works" refused_text 0 first client key list demo --pin-file "$(pin demo)"
+
+# -- lost client keys --
+replace='/^directory/a replace_key = yes'
+lists_with() { "$BUILD/ringkeep" key list demo --config "$DIR/$1/ringkeep.conf" --pin-file "$(pin demo)"; }
+mv "$DIR/client" "$DIR/lost"
+t "a replacement needs a keyring's password" refused_text 2 'declare one with its pin_file' edited "/^pin_file/d; $replace"
+t "a replacement with a wrong password is refused" refused 4 edited "s/demo.pin/wrong.pin/; $replace"
+t "a dry run lists the replacement" runs 'app replace' edited "$replace" --dry-run
+t "the old key works until it is replaced" refused_text 0 first lists_with lost
+for nth in first second; do
+    rm -r "$DIR/client"
+    t "a lost key is replaced a $nth time" runs 'app replace' edited "$replace"
+done
+t "the new key works with the same password" refused_text 0 first lists_with client
+t "a registered key is not replaced" runs '' edited "$replace"
+t "the old key is revoked" refused_text 1 'was revoked' edited "s/^directory.*/directory = lost/; $replace"
+
+# -- deleted keyrings and revoked clients --
 t "a keyring is deleted" admin m1 keyring delete demo delete --co-pin-file "$(pin co)"
 t "a deleted keyring is not replaced" refused_text 6 'keyring undelete' apply
 t "a client is revoked" admin m1 client revoke web --po-pin-file "$(pin po)"
 t "a revoked client is not registered again" refused_text 1 'was revoked; remove' edited "$web"
+t "a revoked client gets no new key" refused_text 1 'was revoked; remove' edited "s/demo-client/web/; s/^directory.*/directory = new/; $replace"
 
 # -- wrong passwords --
 wrong='s/so-m1/wrong/; /^\[keyring/,$ d; /^label/a policy = 33=50'

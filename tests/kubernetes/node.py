@@ -62,7 +62,7 @@ class Pod:
         for service, content in node.all("Service").items():
             if selects({"matchLabels": content["spec"]["selector"]}, self.labels):
                 own = service == self.owner.get("serviceName") and content["spec"]["publishNotReadyAddresses"]
-                self.dns_names.append(f"{name + '.' if own else ''}{service}.{NAMESPACE}.svc.cluster.local")
+                self.dns_names.append(f"{name + '.' if own else ''}{service}.{node.store.namespace}.svc.cluster.local")
 
     def secret_files(self, source):
         def read():

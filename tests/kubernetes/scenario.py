@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from network import IPV6, WORK, run, selects
-from node import NAMESPACE, Node, wait
+from node import Node, wait
 
 REPO = Path(__file__).resolve().parents[2]
 CHART = REPO / "deploy/helm"
@@ -36,7 +36,7 @@ def contains(text, pattern):
 
 
 def render(given, chart=CHART, release="hsm", **options):
-    return run(REPO / "build/go/render", chart, release, NAMESPACE, kept["revision"], text=json.dumps(given), **options)
+    return run(REPO / "build/go/render", chart, release, node.store.namespace, kept["revision"], text=json.dumps(given), **options)
 
 
 def upgrade(**changes):
@@ -101,6 +101,10 @@ def signing():
         task.result()
     assert {sign()} == set(results) == {"0x0"}, [result for result in results if result != "0x0"]
     print(f"# {len(results)} signatures")
+
+
+def trust_gateway():
+    (pods["example"].volumes["tmp"] / "gateway.crt").write_bytes(node.store.files("hsm-gateway-tls")["tls.crt"])
 
 
 def transit(path, **body):
@@ -181,7 +185,7 @@ def gateway():
     pod.wait_ready()
     assert pod.probe("liveness")
     assert sorted(os.listdir(pod.volumes["password"] / "..data")) == ["keyring-example", "pin"]
-    (pods["example"].volumes["tmp"] / "gateway.crt").write_bytes(node.store.files("hsm-gateway-tls")["tls.crt"])
+    trust_gateway()
     kept["token"] = pod.exec("gateway", "ringkeep-gateway", "root-token").stdout
     kept["ciphertext"] = transit("encrypt/orders", plaintext="aGk=")["ciphertext"]
     gateway_decrypts()
@@ -312,7 +316,7 @@ def restart_clients():
     node.delete("example", "gateway", kill=True)
     for name in "example", "gateway":
         node.create(name, node.all("Deployment")["hsm-" + name])
-    shutil.copy(old / "gateway.crt", pods["example"].volumes["tmp"])
+    trust_gateway()
     example_signs()
     assert (old / "public.pem").read_text() == (pods["example"].volumes["tmp"] / "public.pem").read_text()
     gateway_decrypts()
@@ -340,6 +344,13 @@ def lost_majority():
     restart_clients()
 
 
+def restore(backup):
+    admin("init", "hsm-0", role="so")
+    for name, text in ("share", kept["share"]), ("so", PASSWORDS["so"]):
+        pods["hsm-0"].exec("admin", "sh", "-c", f"umask 077; cat >/tmp/{name}", text=text)
+    admin("backup", "restore", backup, "--share", "/tmp/share", "--so-pin-file", "/tmp/so", role="co")
+
+
 @step
 def lost_cluster():
     """with every data volume lost, no new cluster is created, and a backup restores the keys"""
@@ -348,15 +359,46 @@ def lost_cluster():
     del node.store.secrets["hsm-setup"]["data"]["created"]  # the clients' Secrets are evidence enough
     upgrade()
     job_ends(1, "no member belongs to a cluster")
-    admin("init", "hsm-0", role="so")
-    for name, text in ("share", kept["share"]), ("so", PASSWORDS["so"]):
-        pods["hsm-0"].exec("admin", "sh", "-c", f"umask 077; cat >/tmp/{name}", text=text)
-    admin("backup", "restore", kept["backup"], "--share", "/tmp/share", "--so-pin-file", "/tmp/so", role="co")
+    restore(kept["backup"])
     del node.store.secrets["hsm-setup"]["data"]["cores"]
     upgrade()
     job_ends()
     healthy()
     restart_clients()
+
+
+@step
+def lost_namespace():
+    """a backup and the passwords restore the keys in a new namespace, whose clients replace the old ones"""
+    def clients():
+        return {row["client"]: row for row in json.loads(admin("--json", "client", "list").stdout)["rows"]}
+    old = clients()
+    admin("backup", "create", "--out", "/tmp/backup")
+    backup = pods["hsm-0"].exec("admin", "base64", "/tmp/backup").stdout
+    node.delete(*MEMBERS, kill=True, lose=["data", "mtk", "backup"])
+    node.store.enter("recovered")
+    node.store.put("hsm-passwords", PASSWORDS)
+    kept["revision"] = 0
+    upgrade(setup={"createCluster": False})
+    start(*MEMBERS)
+    job_ends(1, "no member belongs to a cluster")
+    pods["hsm-0"].exec("admin", "sh", "-c", "base64 -d >/tmp/backup", text=backup)
+    restore("/tmp/backup")
+    upgrade()
+    job_ends()
+    healthy()
+    restart_clients()
+    now = clients()
+    assert {key for key in now if now[key]["state"] == "revoked"} == old.keys(), now
+    assert sorted(now[key]["name"] for key in now.keys() - old.keys()) == ["example", "gateway", "web"], now
+
+
+@step
+def lost_client_secret():
+    """once the restore is complete, the Job replaces no client's key"""
+    del node.store.secrets["hsm-client-web"]
+    upgrade()
+    job_ends(1, "client web is registered with another key")
 
 
 @step

@@ -30,13 +30,18 @@ class SecretStore(socketserver.TCPServer):
 
     def __init__(self, namespace):
         super().__init__((NODE, 443), Handler)
-        self.path, self.secrets, self.rules = f"/api/v1/namespaces/{namespace}/secrets", {}, {}
+        self.enter(namespace)
         run("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=mock", "-addext", f"subjectAltName=IP:{NODE}",
             "-keyout", WORK / "api.key", "-out", WORK / "api.crt")
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(WORK / "api.crt", WORK / "api.key")
         self.socket = context.wrap_socket(self.socket, server_side=True)
         threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def enter(self, namespace):
+        """Replaces the only namespace with an empty one."""
+        self.namespace, self.path = namespace, f"/api/v1/namespaces/{namespace}/secrets"
+        self.secrets, self.rules = {}, {}
 
     def account(self, rules):
         """Returns the files of a service account with these RBAC rules."""

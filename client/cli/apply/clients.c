@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The step for clients: registers them and writes their directories. */
+/* The step for clients: registers them or replaces their keys, and writes their directories. */
 #include <libgen.h>
 #include <unistd.h>
 
@@ -122,17 +122,21 @@ static bool is_revoked(const json_t *row)
 }
 
 /* A person may use a revoked client's name again. A file may not, because that would undo the
- * revocation unattended. */
+ * revocation unattended. A live client takes precedence over its replaced keys. */
 static const json_t *find_name(const struct apply *a, const json_t *list, const char *name)
 {
-    const json_t *rows = json_object_get(list, "rows");
+    const json_t *rows = json_object_get(list, "rows"), *revoked = NULL;
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
-        if (step_is(row, "name", name) && !(a->attended && is_revoked(row))) {
+        if (!step_is(row, "name", name)) {
+            continue;
+        }
+        if (!is_revoked(row)) {
             return row;
         }
+        revoked = row;
     }
-    return NULL;
+    return a->attended ? NULL : revoked;
 }
 
 /* `own` is the row with the client's key, if there is one. */
@@ -157,7 +161,7 @@ static enum err check_registration(struct apply *a,
                 : "client %s was revoked; remove its section, or give it a new name and key",
             c->name);
     }
-    REQUIRE(row == own,
+    REQUIRE(row == own || (c->replace_key != NULL && strcmp(c->replace_key, "yes") == 0),
             cli_error(a->s, ERR_EXISTS,
                       "client %s is registered with another key; put that key back, or "
                       "give the new one another name; for a lost key, run 'ringkeep app replace'",
@@ -170,6 +174,72 @@ static enum err send_registration(struct step *x)
     REPLY_SCOPED r = { 0 };
     return operation_register(&x->cli, x->arg, &r);
 }
+
+/* -- a new key for a registered name -- */
+
+/* Returns a declared keyring with a password among the rows of `client keyrings`, or NULL. */
+static const struct declared_keyring *find_assigned(const struct declaration *d, const json_t *list)
+{
+    for (size_t i = 0; i < d->keyring_count; i++) {
+        const struct declared_keyring *k = &d->keyrings[i];
+        if (k->pin_file != NULL && step_row(list, "label", k->label) != NULL) {
+            return k;
+        }
+    }
+    return NULL;
+}
+
+static enum err send_replacement(struct step *x)
+{
+    REPLY_SCOPED r = { 0 };
+    BUF_SCOPED generated = { 0 };
+    const struct client_registration *c = x->arg;
+    struct cli_ask ask = x->ask;
+    struct bytes spki = c->spki;
+    if (c->generates) {
+        TRY(client_setup_key(&x->cli, c->directory, c->name, &generated));
+        spki = buf_bytes(&generated);
+    }
+    ask.extra[ask.extra_count++] = (struct cli_extra){ .name = "spki", .data = spki };
+    TRY(admin_command_ask(&x->cli, &ask, &r));
+    if (c->directory != NULL) {
+        TRY(client_setup_directory(&x->cli, c->directory, &r));
+    }
+    return ERR_OK;
+}
+
+/* `app replace` moves the name, keyrings and slots to the new key atomically. It also sets a
+ * password, so it is given the KRCO's present one as the new one. */
+static enum err replace_key(struct apply *a, struct client_registration *c)
+{
+    json_auto_t *assigned = NULL;
+    json_auto_t *roles = NULL;
+    struct step x;
+    uint8_t id[ID_SIZE];
+    TRY(apply_list(a, "client keyrings", c->name, &assigned));
+    const struct declared_keyring *k = find_assigned(a->d, assigned);
+    REQUIRE(k != NULL,
+            cli_error(a->s, ERR_CONFIG,
+                      "replacing the key of client %s needs the password of a keyring that it "
+                      "already has; declare one with its pin_file, or give the client another name",
+                      c->name));
+    const char *keyring = step_text(step_row(assigned, "label", k->label), "keyring");
+    TRY(hex_to(keyring, id, sizeof id));
+    TRY(step_read(a, a->serving, "keyring roles", keyring, &roles));
+    TRY(step_check_attempts(a, roles, "krco", k->label));
+    step_begin(&x, a, a->serving, "app replace", c->name, NULL);
+    step_password(&x, "password", k->pin_file);
+    step_password(&x, "new", k->pin_file);
+    x.ask.extra[x.ask.extra_count++] = (struct cli_extra){ .name = "keyring", .text = keyring };
+    x.ask.extra[x.ask.extra_count++] = (struct cli_extra){ .name = "role", .text = "krco" };
+    x.ask.keyring_id = id;
+    x.ask.set_role = ROLE_KRCO;
+    x.run = send_replacement;
+    x.arg = c;
+    return step_take(&x, "%s", c->name);
+}
+
+/* -- the sequence -- */
 
 static enum err register_client(struct apply *a, const struct declared_client *c, json_t *list)
 {
@@ -187,6 +257,7 @@ static enum err register_client(struct apply *a, const struct declared_client *c
     if (own != NULL && has_files(c)) {
         return ERR_OK;
     }
+    const bool replaces = own == NULL && find_name(a, list, c->name) != NULL;
     if (spki.size > 0) { /* so that a later client with the same key is noticed */
         (void)json_array_append_new(json_object_get(list, "rows"),
                                     json_pack("{ss,ss}", "client", id, "name", c->name));
@@ -195,6 +266,9 @@ static enum err register_client(struct apply *a, const struct declared_client *c
                                                 .generates = c->public_key == NULL,
                                                 .spki = buf_bytes(&spki),
                                                 .directory = c->directory };
+    if (replaces) {
+        return replace_key(a, &registration);
+    }
     step_begin(&x, a, a->serving, "client register", c->name, NULL);
     x.run = send_registration;
     x.arg = &registration;

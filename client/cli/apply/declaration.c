@@ -76,6 +76,7 @@ static const struct setting {
     { CLIENT, AS_FILE, "public_key", OF(client, public_key), 0, 0 },
     { CLIENT, AS_ASSIGNMENT, "keyring", 0, 0, 0 },
     { CLIENT, AS_ROLE, "role", OF(client, role), 0, 0 },
+    { CLIENT, AS_SWITCH, "replace_key", OF(client, replace_key), 0, 0 },
 };
 #define SETTINGS (sizeof(settings) / sizeof(settings[0]))
 

@@ -25,7 +25,8 @@ struct declared_keyring {
 };
 struct declared_client {
     const char *name, *directory, *public_key;
-    const char *role; /* the name of the role in its ringkeep.conf */
+    const char *role;        /* the name of the role in its ringkeep.conf */
+    const char *replace_key; /* "yes" or "no" */
 };
 struct declared_assignment {
     const char *keyring;

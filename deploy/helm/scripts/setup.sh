@@ -90,6 +90,10 @@ cat /config/cluster.conf >cluster.conf
 if [ -e setup/created ]; then
     echo "this release has a cluster; no other is created while the Secrets $RELEASE-setup or $RELEASE-client-* exist"
     sed -i 's/^label = /# &/' cluster.conf
+elif ! grep -q '^label = ' cluster.conf; then
+    # The backup has the clients' names, but their private keys were in the lost namespace's Secrets.
+    echo "this release creates no cluster; once a backup is restored, its clients get the keys in $RELEASE-client-*"
+    sed -i '/^\[client /a replace_key = yes' cluster.conf
 fi
 
 # Members may be restarting for the same upgrade. Only "unreachable" and "sealed" are retried, never a wrong password.
