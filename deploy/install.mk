@@ -6,6 +6,7 @@
 ##   make install-client             the same for only the command line and the libraries
 ##   make dist [SIGNING_KEY=FILE]    source, client and server archives with checksums, in build/dist
 ##   make deb [REVISION=1]           Debian packages, in build/deb
+##   make deb SIGNING_KEY=NAME       also an apt repository in build/deb/apt, signed with this OpenPGP key
 ##   make arm64                      cross-build into build/arm64
 
 PREFIX ?= /usr/local
@@ -96,9 +97,11 @@ install-snmp:
 	install -m 644 deploy/package/ringkeep-snmp.sysusers $(DESTDIR)$(PREFIX)/lib/sysusers.d/ringkeep-snmp.conf
 	sed 's|@SBIN@|$(PREFIX)/sbin|; s|@DOC@|$(DOCS)|' deploy/package/ringkeep-snmp.service.in >$(DESTDIR)$(UNITS)/ringkeep-snmp.service
 deb:
-	@deploy/install.sh build run deb
+	@deploy/install.sh build run deb $(if $(SIGNING_KEY),repository)
+	@$(if $(SIGNING_KEY),deploy/package/repository.sh)
 	@echo "building" && $(MAKE) -s -j$$(nproc) programs
 	@deploy/package/build.sh
+	@$(if $(SIGNING_KEY),deploy/package/repository.sh build/deb)
 dist:
 	@deploy/install.sh build dist
 	@deploy/dist.sh

@@ -10,7 +10,7 @@
 to=$repo/build/deb
 version=$(cat "$repo/VERSION")-${REVISION:-1}~deb$(debian_release)
 mkdir -p "$to"
-rm -rf "$to"/{tree,*.deb,*.buildinfo,*.changes}
+rm -rf "$to"/{tree,apt,*.deb,*.buildinfo,*.changes}
 mkdir "$to/tree"
 for name in "$repo"/*; do ln -s "$name" "$to/tree/"; done
 cp -r "$repo/deploy/package/debian" "$to/tree/"

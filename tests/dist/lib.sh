@@ -8,21 +8,22 @@
 DEADLINE_S=1800
 dist=$here/build/dist
 RELEASE_ROOTS=$RELEASE_ROOTS/dist-$(basename "$0" .sh)
-root=$RELEASE_ROOTS/12
+root_release=12
+root=$RELEASE_ROOTS/$root_release
 cd "$DIR" || exit 1
 
 root_begin() {
     local why
     why=$(release_unavailable_reason)
-    [ -z "$why" ] || fail "cannot create a Debian 12 root: $why"
-    release_remove 12
-    release_make 12 && in_release 12 apt-get update -qq || fail "cannot create $root"
+    [ -z "$why" ] || fail "cannot create a Debian $root_release root: $why"
+    release_remove "$root_release"
+    release_make "$root_release" && in_release "$root_release" apt-get update -qq || fail "cannot create $root"
 }
 root_finish() {
-    [ -n "${KEEP:-}" ] || release_remove 12
+    [ -n "${KEEP:-}" ] || release_remove "$root_release"
     e2e_finish
 }
-root_install() { in_release 12 env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@"; }
+root_install() { in_release "$root_release" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@"; }
 
 # offline COMMAND...: runs it in the root, with only a loopback network, and ends whatever it leaves running.
 offline() {

@@ -23,7 +23,7 @@ for row in 'ringkeepd static libraft.a libraft-dev' 'ringkeep-gateway static lib
     'libringkeep-pkcs11.so static libprotobuf-c.a libprotobuf-c-dev' 'ringkeep-hsm system libcrypto.so.3 libssl3'; do
     t "the library list has a version for: $row" grep -E "^${row// / +} +[0-9]" "$dist/LIBRARIES.txt"
 done
-for script in mirror binaries musl source; do
+for script in mirror binaries musl source apt; do
     "$here/tests/dist/$script.sh" || e2e_failed=1
 done
 root_finish
