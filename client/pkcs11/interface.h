@@ -26,7 +26,7 @@ struct ck_interface {
     char *pInterfaceName;
     CK_VOID_PTR pFunctionList;
     CK_FLAGS flags;
-};
+} OS_PKCS11_LAYOUT;
 typedef struct ck_interface CK_INTERFACE;
 typedef CK_INTERFACE *CK_INTERFACE_PTR;
 typedef CK_INTERFACE_PTR *CK_INTERFACE_PTR_PTR;
@@ -37,6 +37,13 @@ CK_RV C_GetInterface(CK_UTF8CHAR_PTR wanted,
                      CK_INTERFACE_PTR_PTR out,
                      CK_FLAGS flags);
 #endif
+
+/* Asserts the standard's size of a structure on 64-bit Unix, 32-bit Unix and 64-bit Windows. */
+#define P11_ASSERT_SIZE(name, unix64, unix32, windows)                                             \
+    _Static_assert(sizeof(struct name) == (sizeof(long) == 8) * (unix64) +                         \
+                                              (sizeof(void *) == 4) * (unix32) +                   \
+                                              (sizeof(long) < sizeof(void *)) * (windows),         \
+                   "wrong layout of " #name)
 
 /* Types of the message-based functions. */
 typedef CK_RV p11_message_init(CK_SESSION_HANDLE, CK_MECHANISM_PTR, CK_OBJECT_HANDLE);
@@ -94,7 +101,7 @@ struct p11_functions_three {
     p11_message_begin *C_VerifyMessageBegin;
     p11_message_verify *C_VerifyMessageNext;
     p11_message_final *C_MessageVerifyFinal;
-};
+} OS_PKCS11_LAYOUT;
 
 /* CK_FUNCTION_LIST_3_2, which extends the 3.0 list. */
 struct p11_functions_three_two {
@@ -146,6 +153,6 @@ struct p11_functions_three_two {
      CK_BYTE_PTR,
      CK_ULONG,
      CK_OBJECT_HANDLE_PTR);
-};
+} OS_PKCS11_LAYOUT;
 
 #endif

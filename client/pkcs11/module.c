@@ -1,11 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The function lists of PKCS#11 2.40, 3.0, 3.1 and 3.2, and the module's exported symbols.
  * Unsupported functions have stubs, so no entry is NULL. */
+#define CRYPTOKI_EXPORTS /* otherwise p11-kit's header declares them as imported from a DLL */
 #include "client/pkcs11/refusal.h"
 
 #include <string.h>
 
 #include "client/ringkeep_pkcs11.h"
+
+P11_ASSERT_SIZE(p11_functions_three, 744, 372, 738);
+P11_ASSERT_SIZE(p11_functions_three_two, 840, 420, 834);
+P11_ASSERT_SIZE(ck_interface, 24, 12, 20);
+P11_ASSERT_SIZE(CK_HA_STATUS, 1056, 792, 792);
 
 /* Wraps each function in the application's own mutex, and reports its refusals. */
 #define FUNCTION(name, parameters, arguments, ...)                                                 \
@@ -190,12 +196,10 @@ static CK_INTERFACE interfaces[] = {
 };
 #define INTERFACES (sizeof(interfaces) / sizeof(interfaces[0]))
 
-#define EXPORTED __attribute__((visibility("default")))
-
 /* Exports every function by name, for applications that use dlsym. The assembler name avoids a
  * conflict with p11-kit's prototypes, which differ between its versions. */
 #define EXPORT(standard, function)                                                                 \
-    EXPORTED extern __typeof__(function) exported_##standard __asm__("C_" #standard)               \
+    OS_EXPORTED extern __typeof__(function) exported_##standard __asm__("C_" #standard)            \
         __attribute__((alias(#function)));
 #undef FUNCTION
 #define FUNCTION(standard, ...) EXPORT(standard, reported_##standard)
@@ -205,7 +209,7 @@ ADDED_IN_3_0(EXPORT)
 ADDED_IN_3_2(EXPORT)
 
 #define VENDOR(function, parameters, arguments, ...)                                               \
-    EXPORTED CK_RV CA_##function parameters                                                        \
+    OS_EXPORTED CK_RV CA_##function parameters                                                     \
     {                                                                                              \
         const bool taken = p11_guard_lock();                                                       \
         p11_reason_clear();                                                                        \
@@ -218,7 +222,7 @@ ADDED_IN_3_2(EXPORT)
 #include "client/pkcs11/vendor.def"
 #undef VENDOR
 
-EXPORTED CK_RV C_GetFunctionList(CK_FUNCTION_LIST_PTR_PTR list)
+OS_EXPORTED CK_RV C_GetFunctionList(CK_FUNCTION_LIST_PTR_PTR list)
 {
     if (list == NULL) {
         return CKR_ARGUMENTS_BAD;
@@ -227,7 +231,7 @@ EXPORTED CK_RV C_GetFunctionList(CK_FUNCTION_LIST_PTR_PTR list)
     return CKR_OK;
 }
 
-EXPORTED CK_RV C_GetInterfaceList(CK_INTERFACE_PTR list, CK_ULONG_PTR count)
+OS_EXPORTED CK_RV C_GetInterfaceList(CK_INTERFACE_PTR list, CK_ULONG_PTR count)
 {
     if (count == NULL) {
         return CKR_ARGUMENTS_BAD;
@@ -255,10 +259,10 @@ static bool is_wanted(const CK_INTERFACE *i,
            (flags & ~i->flags) == 0;
 }
 
-EXPORTED CK_RV C_GetInterface(CK_UTF8CHAR_PTR wanted,
-                              CK_VERSION_PTR version,
-                              CK_INTERFACE_PTR_PTR out,
-                              CK_FLAGS flags)
+OS_EXPORTED CK_RV C_GetInterface(CK_UTF8CHAR_PTR wanted,
+                                 CK_VERSION_PTR version,
+                                 CK_INTERFACE_PTR_PTR out,
+                                 CK_FLAGS flags)
 {
     for (size_t i = 0; out != NULL && i < INTERFACES; i++) {
         if (is_wanted(&interfaces[i], wanted, version, flags)) {

@@ -22,6 +22,13 @@
 #define P11_UPDATE_OVERHEAD 32u /* a block and a tag, added to an Update's length query */
 #define P11_SLOTS LIMIT_ASSIGNMENTS_PER_CLIENT
 
+/* Narrows a number for the application. Where CK_ULONG has 32 bits, a larger number becomes
+ * CK_UNAVAILABLE_INFORMATION, so that it cannot be mistaken for a small one. */
+static inline CK_ULONG p11_ulong(uint64_t number)
+{
+    return number < CK_UNAVAILABLE_INFORMATION ? (CK_ULONG)number : CK_UNAVAILABLE_INFORMATION;
+}
+
 struct p11_object {
     CK_OBJECT_HANDLE handle;
     uint8_t object_id[ID_SIZE];

@@ -66,7 +66,9 @@ static CK_RV p11_session_open(struct p11_slot *slot, CK_FLAGS flags, CK_SESSION_
     if (s == NULL) {
         return CKR_HOST_MEMORY;
     }
-    s->handle = ++sessions.next;
+    do { /* a 32-bit counter can wrap */
+        s->handle = ++sessions.next;
+    } while (s->handle == CK_INVALID_HANDLE || *find(s->handle) != NULL);
     s->slot = slot;
     s->flags = flags;
     s->next = *chain_of(s->handle);
@@ -295,7 +297,7 @@ CK_RV p11_GetSessionInfo(CK_SESSION_HANDLE session, CK_SESSION_INFO_PTR info)
         return CKR_ARGUMENTS_BAD;
     }
     p11_lock();
-    info->slotID = s->slot->info.slot;
+    info->slotID = p11_ulong(s->slot->info.slot);
     info->state = session_state(s);
     info->flags = s->flags | CKF_SERIAL_SESSION;
     info->ulDeviceError = 0;

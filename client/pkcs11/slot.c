@@ -38,7 +38,7 @@ CK_RV p11_GetSlotList(CK_BBOOL present, CK_SLOT_ID_PTR list, CK_ULONG_PTR count)
             continue;
         }
         if (list != NULL && have < *count) {
-            list[have] = slot->info.slot;
+            list[have] = p11_ulong(slot->info.slot);
         }
         have++;
     }
@@ -47,7 +47,7 @@ CK_RV p11_GetSlotList(CK_BBOOL present, CK_SLOT_ID_PTR list, CK_ULONG_PTR count)
     } else {
         rv = CKR_OK;
     }
-    *count = have;
+    *count = p11_ulong(have);
     p11_unlock();
     return rv;
 }
@@ -122,8 +122,8 @@ CK_RV p11_GetTokenInfo(CK_SLOT_ID id, CK_TOKEN_INFO_PTR info)
     info->ulTotalPrivateMemory = CK_UNAVAILABLE_INFORMATION;
     info->ulFreePrivateMemory = CK_UNAVAILABLE_INFORMATION;
     if (pins.bounds.quota != 0) {
-        info->ulTotalPublicMemory = info->ulTotalPrivateMemory = pins.bounds.quota;
-        info->ulFreePublicMemory = info->ulFreePrivateMemory = pins.bounds.free;
+        info->ulTotalPublicMemory = info->ulTotalPrivateMemory = p11_ulong(pins.bounds.quota);
+        info->ulFreePublicMemory = info->ulFreePrivateMemory = p11_ulong(pins.bounds.free);
     }
     p11_pad(info->utcTime, sizeof(info->utcTime), "");
     p11_unlock();
@@ -138,7 +138,7 @@ CK_RV p11_GetMechanismList(CK_SLOT_ID id, CK_MECHANISM_TYPE_PTR list, CK_ULONG_P
     const size_t have = p11_mechanism_list(p11_slot_bounds(slot), all);
     p11_unlock();
     const bool fits = list == NULL || *count >= have;
-    *count = have;
+    *count = p11_ulong(have);
     if (list != NULL && fits) {
         memcpy(list, all, have * sizeof(all[0]));
     }
@@ -175,7 +175,7 @@ static CK_RV poll_event(CK_SLOT_ID *slot)
         struct p11_slot *s = p11_slot_at(i);
         changed = s->changed;
         s->changed = false;
-        *slot = s->info.slot;
+        *slot = p11_ulong(s->info.slot);
     }
     if (rv == CKR_OK && !changed) {
         return CKR_NO_EVENT;

@@ -6,6 +6,7 @@
 
 #include <p11-kit/pkcs11.h>
 
+#include "base/os/abi.h"
 #include "proto/table/attribute.def"
 #include "proto/table/mechanism.def"
 
@@ -57,7 +58,7 @@ struct ck_chacha20_poly1305_params {
     CK_ULONG ulNonceLen;
     CK_BYTE_PTR pAAD;
     CK_ULONG ulAADLen;
-};
+} OS_PKCS11_LAYOUT;
 struct ck_ccm_params {
     CK_ULONG ulDataLen;
     CK_BYTE_PTR pNonce;
@@ -65,18 +66,18 @@ struct ck_ccm_params {
     CK_BYTE_PTR pAAD;
     CK_ULONG ulAADLen;
     CK_ULONG ulMACLen;
-};
+} OS_PKCS11_LAYOUT;
 
 struct ck_rsa_aes_key_wrap_params {
     CK_ULONG ulAESKeyBits;
     CK_RSA_PKCS_OAEP_PARAMS *pOAEPParams;
-};
+} OS_PKCS11_LAYOUT;
 
 struct ck_eddsa_params {
     CK_BBOOL phFlag;
     CK_ULONG ulContextDataLen;
     CK_BYTE_PTR pContextData;
-};
+} OS_PKCS11_LAYOUT;
 
 #define CKF_HKDF_SALT_NULL 1UL
 #define CKF_HKDF_SALT_DATA 2UL
@@ -91,7 +92,7 @@ struct ck_hkdf_params {
     CK_OBJECT_HANDLE hSaltKey;
     CK_BYTE_PTR pInfo;
     CK_ULONG ulInfoLen;
-};
+} OS_PKCS11_LAYOUT;
 
 #define CK_SP800_108_ITERATION_VARIABLE 1UL
 #define CK_SP800_108_COUNTER 2UL
@@ -102,23 +103,23 @@ struct ck_prf_data_param {
     CK_ULONG type;
     void *pValue;
     CK_ULONG ulValueLen;
-};
+} OS_PKCS11_LAYOUT;
 struct ck_sp800_108_counter_format {
     CK_BBOOL bLittleEndian;
     CK_ULONG ulWidthInBits;
-};
+} OS_PKCS11_LAYOUT;
 struct ck_sp800_108_dkm_length_format {
     CK_ULONG dkmLengthMethod;
     CK_BBOOL bLittleEndian;
     CK_ULONG ulWidthInBits;
-};
+} OS_PKCS11_LAYOUT;
 struct ck_sp800_108_kdf_params {
     CK_MECHANISM_TYPE prfType;
     CK_ULONG ulNumberOfDataParams;
     struct ck_prf_data_param *pDataParams;
     CK_ULONG ulAdditionalDerivedKeys;
     void *pAdditionalDerivedKeys;
-};
+} OS_PKCS11_LAYOUT;
 struct ck_sp800_108_feedback_kdf_params {
     CK_MECHANISM_TYPE prfType;
     CK_ULONG ulNumberOfDataParams;
@@ -127,6 +128,6 @@ struct ck_sp800_108_feedback_kdf_params {
     CK_BYTE_PTR pIV;
     CK_ULONG ulAdditionalDerivedKeys;
     void *pAdditionalDerivedKeys;
-};
+} OS_PKCS11_LAYOUT;
 
 #endif

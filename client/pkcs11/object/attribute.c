@@ -157,7 +157,7 @@ static void native_copy(enum p11_form form, struct bytes value, void *out)
         return;
     }
     for (size_t i = 0; i < value.size / 8; i++) {
-        const CK_ULONG number = (CK_ULONG)get_u64(value.data + i * 8);
+        const CK_ULONG number = p11_ulong(get_u64(value.data + i * 8));
         memcpy((uint8_t *)out + i * sizeof(number), &number, sizeof(number));
     }
 }
@@ -166,7 +166,7 @@ static CK_RV copy_out(enum p11_form form, struct bytes value, CK_ATTRIBUTE *a)
 {
     const size_t size = native_size(form, value);
     if (a->pValue == NULL) {
-        a->ulValueLen = size;
+        a->ulValueLen = p11_ulong(size);
         return CKR_OK;
     }
     if (a->ulValueLen < size) {
@@ -176,7 +176,7 @@ static CK_RV copy_out(enum p11_form form, struct bytes value, CK_ATTRIBUTE *a)
     if (size > 0) {
         native_copy(form, value, a->pValue);
     }
-    a->ulValueLen = size;
+    a->ulValueLen = p11_ulong(size);
     return CKR_OK;
 }
 
@@ -192,7 +192,7 @@ static CK_RV copy_out_list(struct bytes list, CK_ATTRIBUTE *a)
     }
     const size_t size = count * sizeof(CK_ATTRIBUTE), capacity = a->ulValueLen;
     if (a->pValue == NULL || capacity >= size) {
-        a->ulValueLen = size;
+        a->ulValueLen = p11_ulong(size);
     } else {
         a->ulValueLen = CK_UNAVAILABLE_INFORMATION;
     }

@@ -159,7 +159,7 @@ CK_RV p11_SIMExtract(CK_SESSION_HANDLE session,
         }
         return rv;
     }
-    *size = made;
+    *size = p11_ulong(made);
     if (e == ERR_TOO_LARGE) {
         if (blob != NULL) {
             return CKR_BUFFER_TOO_SMALL;
@@ -280,7 +280,7 @@ static CK_RV sign_all(struct p11_session *s,
         e = ringkeep_operate_many(p11_client(), s->slot->info.keyring_id, items, n);
         for (size_t i = 0; i < n && (e == ERR_OK || e == ERR_TOO_LARGE); i++) {
             small = small || items[i].out_size > m->signature_sizes[at + i];
-            m->signature_sizes[at + i] = items[i].out_size;
+            m->signature_sizes[at + i] = p11_ulong(items[i].out_size);
         }
         if (small && e == ERR_TOO_LARGE) {
             e = ERR_OK;

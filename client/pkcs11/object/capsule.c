@@ -129,7 +129,7 @@ CK_RV p11_EncapsulateKey(CK_SESSION_HANDLE session,
     if (rv == CKR_OK) {
         size_t size = row->result_size;
         const bool fits = out != NULL && *out_size >= size;
-        *out_size = size;
+        *out_size = p11_ulong(size);
         if (fits) {
             rv = create_secret(s, &p, &o, bytes_of(NULL, 0), out, &size, key);
         } else if (out == NULL) {

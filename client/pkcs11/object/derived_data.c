@@ -15,7 +15,7 @@
  * are rounded up. The caller truncates, since a shorter HKDF output is a prefix of a longer one. */
 static enum err secret_template(CK_ULONG size, struct buf *tlv)
 {
-    const CK_ULONG min_size = mechanism_generator(CKK_GENERIC_SECRET)->minimum;
+    const CK_ULONG min_size = p11_ulong(mechanism_generator(CKK_GENERIC_SECRET)->minimum);
     TRY(template_put_bool(tlv, CKA_SENSITIVE, false));
     TRY(template_put_bool(tlv, CKA_EXTRACTABLE, true));
     if (size == ANY_SIZE) {
@@ -146,7 +146,8 @@ CK_RV p11_derive_data(struct p11_session *s,
         rv = derive(s, mechanism, &base, size, &value);
     }
     if (rv == CKR_OK) {
-        const CK_ATTRIBUTE a = { CKA_VALUE, value.data, size == ANY_SIZE ? value.size : size };
+        const CK_ATTRIBUTE a = { CKA_VALUE, value.data,
+                                 size == ANY_SIZE ? p11_ulong(value.size) : size };
         rv = create_data(s, list, count, a, out);
     }
     p11_object_clear(&base);

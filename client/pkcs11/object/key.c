@@ -158,7 +158,7 @@ static CK_RV wrap(struct p11_session *s,
     P11_TRY(rv);
     const bool fits = out != NULL && *size >= made;
     const bool length_query = out == NULL;
-    *size = made;
+    *size = p11_ulong(made);
     if (fits) {
         memcpy(out, wrapped, made);
     }

@@ -147,7 +147,7 @@ static struct p11_key_verdict check_value(const struct p11_key_template *t, stru
 {
     const struct pqc_row *set = pqc_find(key_type_of(t), number_of(t, CKA_PARAMETER_SET));
     if (set == NULL || number_of(t, CKA_CLASS) != CKO_PUBLIC_KEY) {
-        return check_secret_size(key_type_of(t), value.size);
+        return check_secret_size(key_type_of(t), p11_ulong(value.size));
     }
     return require(value.size == set->public_size, CKR_ATTRIBUTE_VALUE_INVALID,
                    "the public key must have the size of its parameter set");

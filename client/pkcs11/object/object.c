@@ -64,6 +64,10 @@ bool p11_on_made(void *arg, const struct ringkeep_object *object)
         m->rv = CKR_DEVICE_ERROR;
         return false;
     }
+    if (m->token && object->handle >= P11_PROFILE_OBJECT) { /* it would name another object */
+        m->rv = CKR_DEVICE_MEMORY;
+        return false;
+    }
     p11_lock();
     m->rv = p11_object_store(m->session->slot, object, m->token ? 0 : m->session->handle,
                              &m->handles[m->count]);
@@ -276,7 +280,7 @@ CK_RV p11_GetObjectSize(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_U
         rv = p11_object_get(s, object, &o);
     }
     if (rv == CKR_OK) {
-        *size = o.attributes.size + o.blob.size;
+        *size = p11_ulong(o.attributes.size + o.blob.size);
     }
     p11_object_clear(&o);
     return rv;

@@ -61,7 +61,7 @@ static unsigned class_of(struct bytes tlv)
     if (template_get_u64(tlv, CKA_CLASS, &number) != ERR_OK) {
         return 0;
     }
-    return class_bit(number);
+    return class_bit(p11_ulong(number));
 }
 
 /* Returns an attribute's default: SHA-1 for CKA_NAME_HASH_ALGORITHM, otherwise zero or empty. */

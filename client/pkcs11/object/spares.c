@@ -4,7 +4,6 @@
  * like any session object, is handed out once, and is dropped after a pause or a new login. The
  * caller holds the session, but not the lock. */
 #include <stdlib.h>
-#include <sys/param.h>
 
 #include "base/clock.h"
 #include "client/base/limits.h"
@@ -98,7 +97,8 @@ int p11_generate_secret(struct p11_made *m, CK_MECHANISM_TYPE mechanism, struct 
         return ringkeep_generate_with(p11_client(), keyring, &with, p11_on_made, m);
     }
     struct p11_spares *p = s->spares;
-    const unsigned batch = MIN(p->calls / CALLS_PER_SPARE, LIMIT_SPARE_KEYS);
+    const unsigned earned = p->calls / CALLS_PER_SPARE;
+    const unsigned batch = earned < LIMIT_SPARE_KEYS ? earned : LIMIT_SPARE_KEYS;
     int e = ERR_OK;
     if (p->count == 0) {
         if (batch > 1) {

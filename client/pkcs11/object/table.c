@@ -207,17 +207,26 @@ static CK_RV store(struct p11_slot *slot,
     return p11_object_fill(&slot->objects[at], object);
 }
 
+/* A busy application exhausts 32-bit handles within days, so they wrap and skip those in use. */
+static CK_OBJECT_HANDLE next_session_object(struct p11_slot *slot)
+{
+    static CK_OBJECT_HANDLE last;
+    do {
+        last = (last + 1) | P11_SESSION_OBJECT;
+    } while (last == P11_SESSION_OBJECT || p11_object_find(slot, last) != NULL);
+    return last;
+}
+
 CK_RV p11_object_store(struct p11_slot *slot,
                        const struct ringkeep_object *object,
                        CK_SESSION_HANDLE session,
                        CK_OBJECT_HANDLE *handle)
 {
-    static CK_OBJECT_HANDLE next_session_object = P11_SESSION_OBJECT;
     CK_OBJECT_HANDLE own;
     if (session != 0) {
-        own = ++next_session_object;
+        own = next_session_object(slot);
     } else {
-        own = object->handle;
+        own = p11_ulong(object->handle);
     }
     if (handle != NULL) {
         *handle = own;

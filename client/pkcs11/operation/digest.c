@@ -104,7 +104,7 @@ static CK_RV end(struct p11_session *s, struct bytes data, CK_BYTE_PTR out, CK_U
         return CKR_ARGUMENTS_BAD;
     }
     const bool fits = *out_size >= size;
-    *out_size = size;
+    *out_size = p11_ulong(size);
     if (out == NULL || !fits) {
         if (out != NULL) {
             return CKR_BUFFER_TOO_SMALL;
@@ -269,7 +269,7 @@ CK_RV p11_GetOperationState(CK_SESSION_HANDLE session, CK_BYTE_PTR state, CK_ULO
         } else {
             rv = CKR_OK;
         }
-        *size = total;
+        *size = p11_ulong(total);
         if (state != NULL && rv == CKR_OK) {
             d->copied = true;
             memset(state, 0, STATE_HEAD);
@@ -287,10 +287,10 @@ static CK_RV set_state(struct p11_session *s, struct bytes state)
     enum digest_kind kind;
     if (state.size < STATE_HEAD || get_u32(state.data) != STATE_MAGIC ||
         get_u32(state.data + 4) != 0 || get_u64(state.data + 16) != state.size - STATE_HEAD ||
-        !p11_mechanism_digest(get_u64(state.data + 8), &kind)) {
+        !p11_mechanism_digest(p11_ulong(get_u64(state.data + 8)), &kind)) {
         return CKR_SAVED_STATE_INVALID;
     }
-    begin(&s->digest, get_u64(state.data + 8), kind);
+    begin(&s->digest, p11_ulong(get_u64(state.data + 8)), kind);
     add(&s->digest, bytes_of(state.data + STATE_HEAD, state.size - STATE_HEAD));
     s->digest.parts = state.size > STATE_HEAD;
     s->digest.copied = true;

@@ -37,7 +37,7 @@ static CK_RV encrypt(CK_SESSION_HANDLE session,
     if (buf_append(kept, data, SIZE_MAX) != ERR_OK) {
         return CKR_HOST_MEMORY;
     }
-    return p11_EncryptUpdate(session, kept->data, kept->size, out, out_size);
+    return p11_EncryptUpdate(session, kept->data, p11_ulong(kept->size), out, out_size);
 }
 
 CK_RV p11_DigestEncryptUpdate(CK_SESSION_HANDLE session,
@@ -53,7 +53,7 @@ CK_RV p11_DigestEncryptUpdate(CK_SESSION_HANDLE session,
     struct buf kept = { 0 };
     rv = encrypt(session, bytes_of(data, size), out, out_size, &kept);
     if (rv == CKR_OK) {
-        rv = p11_DigestUpdate(session, kept.data, kept.size);
+        rv = p11_DigestUpdate(session, kept.data, p11_ulong(kept.size));
     }
     buf_drop(&kept);
     return rv;
@@ -92,7 +92,7 @@ CK_RV p11_SignEncryptUpdate(CK_SESSION_HANDLE session,
     struct buf kept = { 0 };
     rv = encrypt(session, bytes_of(data, size), out, out_size, &kept);
     if (rv == CKR_OK) {
-        rv = p11_SignUpdate(session, kept.data, kept.size);
+        rv = p11_SignUpdate(session, kept.data, p11_ulong(kept.size));
     }
     buf_drop(&kept);
     return rv;

@@ -94,7 +94,8 @@ bool p11_mechanism_info(CK_MECHANISM_TYPE type, struct p11_bounds bounds, CK_MEC
     if (row != NULL) {
         const CK_FLAGS uses = allowed_uses(row, bounds);
         /* pkcs11-tool --test skips signatures of mechanisms without CKF_HW. */
-        *out = (CK_MECHANISM_INFO){ row->minimum, row->maximum, uses | CKF_HW };
+        *out =
+            (CK_MECHANISM_INFO){ p11_ulong(row->minimum), p11_ulong(row->maximum), uses | CKF_HW };
         if (is_curve(row->key_type[0])) {
             out->flags |= CKF_EC_F_P | CKF_EC_NAMEDCURVE | CKF_EC_UNCOMPRESS;
         }
@@ -118,7 +119,7 @@ size_t p11_mechanism_list(struct p11_bounds bounds, CK_MECHANISM_TYPE out[P11_MA
     const struct mechanism_row *row = mechanism_rows(&rows);
     for (size_t i = 0; i < rows + ALIASES + DIGESTS && count < P11_MAX_MECHANISMS; i++) {
         if (i < rows) {
-            out[count] = row[i].number;
+            out[count] = p11_ulong(row[i].number);
         } else if (i < rows + ALIASES) {
             out[count] = aliases[i - rows].type;
         } else {

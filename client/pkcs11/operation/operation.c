@@ -88,7 +88,7 @@ static CK_RV begin(struct p11_session *s,
         return rv;
     }
     const bool fits = template_get_u64(buf_bytes(&o.attributes), CKA_KEY_TYPE, &type) == ERR_OK &&
-                      p11_mechanism_fits(mechanism->mechanism, type);
+                      p11_mechanism_fits(mechanism->mechanism, p11_ulong(type));
     if (!fits ||
         template_get_bool(buf_bytes(&o.attributes), kinds[kind].attribute, &allowed) != ERR_OK ||
         !allowed) {
@@ -361,12 +361,12 @@ CK_RV p11_work_send(struct p11_session *s, struct p11_work *w, struct bytes data
 static CK_RV deliver(struct p11_work *w, CK_BYTE_PTR out, CK_ULONG_PTR out_size, bool *keep)
 {
     if (*out_size < w->result.size) {
-        *out_size = w->result.size;
+        *out_size = p11_ulong(w->result.size);
         *keep = true;
         return CKR_BUFFER_TOO_SMALL;
     }
     bytes_copy(out, buf_bytes(&w->result));
-    *out_size = w->result.size;
+    *out_size = p11_ulong(w->result.size);
     return CKR_OK;
 }
 
@@ -389,7 +389,7 @@ static CK_RV send_directly(struct p11_session *s,
     if (error != 0) {
         return use_rv(s, w, error);
     }
-    *out_size = size;
+    *out_size = p11_ulong(size);
     return CKR_OK;
 }
 
@@ -422,7 +422,7 @@ static CK_RV finish(struct p11_session *s,
     const size_t bound = output_bound(w, data.size);
     const bool exact = has_exact_size(w);
     if (out == NULL) {
-        *out_size = w->finished ? w->result.size : bound;
+        *out_size = p11_ulong(w->finished ? w->result.size : bound);
         *keep = true;
         return CKR_OK;
     }
@@ -434,7 +434,7 @@ static CK_RV finish(struct p11_session *s,
         return declared;
     }
     if (exact && !w->finished && *out_size < bound) {
-        *out_size = bound;
+        *out_size = p11_ulong(bound);
         *keep = true;
         return CKR_BUFFER_TOO_SMALL;
     }
@@ -605,11 +605,11 @@ static CK_RV cipher_update(struct p11_session *s,
         return CKR_ARGUMENTS_BAD;
     }
     if (*out_size < ready) {
-        *out_size = ready;
+        *out_size = p11_ulong(ready);
         *keep = true;
         return CKR_BUFFER_TOO_SMALL;
     }
-    *out_size = ready;
+    *out_size = p11_ulong(ready);
     if (p11_blocks_incremental(w)) {
         return p11_blocks_update(s, w, data, out);
     }
@@ -631,7 +631,7 @@ static CK_RV update_crypt(CK_SESSION_HANDLE session,
     if (w->kind == P11_NONE) {
         rv = CKR_OPERATION_NOT_INITIALIZED;
     } else if (out == NULL && out_size != NULL) {
-        *out_size = data.size + P11_UPDATE_OVERHEAD;
+        *out_size = p11_ulong(data.size + P11_UPDATE_OVERHEAD);
     } else {
         if (out_size == NULL) {
             rv = CKR_ARGUMENTS_BAD;

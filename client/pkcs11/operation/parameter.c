@@ -53,10 +53,16 @@ static enum err take_number(CK_ULONG n, CK_ULONG min, CK_ULONG max, CK_ULONG ste
 #define PARAMETER(form, fields)                                                                    \
     struct given_##form {                                                                          \
         fields                                                                                     \
-    };
+    } OS_PKCS11_LAYOUT;
 #define LAYOUT(form, fields)
 #define STRUCTURE(form)
 #include "proto/table/parameter.def"
+
+P11_ASSERT_SIZE(given_pss, 24, 12, 12);
+P11_ASSERT_SIZE(given_ctr, 24, 20, 20);
+P11_ASSERT_SIZE(given_signing, 24, 12, 16);
+P11_ASSERT_SIZE(given_hash_signing, 32, 16, 20);
+P11_ASSERT_SIZE(given_ecdh, 40, 20, 28);
 
 #define U64(field) p.field = given.field;
 #define U32(field) WITHIN(field, 0, UINT32_MAX, 1)
@@ -77,6 +83,17 @@ static enum err take_number(CK_ULONG n, CK_ULONG min, CK_ULONG max, CK_ULONG ste
 #include "proto/table/parameter.def"
 
 /* -- other structures ---------------------------------------------------------------------- */
+
+P11_ASSERT_SIZE(ck_chacha20_poly1305_params, 32, 16, 24);
+P11_ASSERT_SIZE(ck_ccm_params, 48, 24, 32);
+P11_ASSERT_SIZE(ck_rsa_aes_key_wrap_params, 16, 8, 12);
+P11_ASSERT_SIZE(ck_eddsa_params, 24, 12, 13);
+P11_ASSERT_SIZE(ck_hkdf_params, 64, 32, 38);
+P11_ASSERT_SIZE(ck_prf_data_param, 24, 12, 16);
+P11_ASSERT_SIZE(ck_sp800_108_counter_format, 16, 8, 5);
+P11_ASSERT_SIZE(ck_sp800_108_dkm_length_format, 24, 12, 9);
+P11_ASSERT_SIZE(ck_sp800_108_kdf_params, 40, 20, 28);
+P11_ASSERT_SIZE(ck_sp800_108_feedback_kdf_params, 56, 28, 40);
 
 /* Ignores any parameter. Applications pass needless ones, such as an IV with ECB. */
 static enum err encode_none(const CK_MECHANISM *m, struct buf *out)
@@ -117,7 +134,8 @@ struct short_gcm {
     CK_BYTE_PTR aad;
     CK_ULONG aad_size;
     CK_ULONG bits;
-};
+} OS_PKCS11_LAYOUT;
+P11_ASSERT_SIZE(short_gcm, 40, 20, 28);
 
 static enum err append_gcm(const struct short_gcm *given, struct buf *out)
 {

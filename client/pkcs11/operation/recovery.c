@@ -70,7 +70,7 @@ static CK_RV recover_to_caller(struct p11_session *s,
     size_t size = 0;
     P11_TRY(recover(s, w, signature, block, &size));
     const bool fits = *out_size >= size;
-    *out_size = size;
+    *out_size = p11_ulong(size);
     if (fits) {
         memcpy(out, block, size);
     }
@@ -95,7 +95,7 @@ CK_RV p11_VerifyRecover(CK_SESSION_HANDLE session,
     } else if (signature == NULL || out_size == NULL) {
         rv = CKR_ARGUMENTS_BAD;
     } else if (out == NULL) {
-        *out_size = w->output; /* an upper bound */
+        *out_size = p11_ulong(w->output); /* an upper bound */
         keep = true;
     } else {
         rv = recover_to_caller(s, w, bytes_of(signature, signature_size), out, out_size);
