@@ -87,17 +87,9 @@ enum err client_config_find(const char *path, char out[CLIENT_PATH], char *error
         return take_path(make_absolute(named, start, candidate), out, error, error_size);
     }
     for (enum os_scope scope = OS_SCOPE_USER; scope <= OS_SCOPE_SYSTEM; scope++) {
-        if (!os_config_path(scope, candidate, sizeof candidate) || access(candidate, F_OK) != 0) {
-            continue;
+        if (os_config_path(scope, candidate, sizeof candidate) && access(candidate, F_OK) == 0) {
+            return take_path(candidate, out, error, error_size);
         }
-        if (!os_config_is_trusted(candidate)) {
-            (void)snprintf(error, error_size,
-                           "%s: other users can change this configuration; let only "
-                           "administrators write it and its directory",
-                           candidate);
-            return ERR_CONFIG;
-        }
-        return take_path(candidate, out, error, error_size);
     }
     const char *ignored = client_config_ignored();
     if (ignored != NULL) {
@@ -256,6 +248,13 @@ static enum err read_file(const char *path, struct file *f, char *error, size_t 
     add_key(f, "client", "role", CONFIG_TEXT, f->role, sizeof(f->role), NULL);
     add_key(f, "client", "relogin", CONFIG_BOOL, &f->relogin, sizeof(f->relogin), NULL);
     const enum err e = config_read(path, f->keys, f->key_count, error, error_size);
+    if (e == ERR_OK && !os_config_is_trusted(path)) {
+        (void)snprintf(error, error_size,
+                       "%s: other users can change this configuration; let only the application's "
+                       "user and administrators write it and its directory",
+                       path);
+        return ERR_CONFIG;
+    }
     if (e != ERR_OK && error[0] == '\0') {
         (void)snprintf(error, error_size, "%s: %s", path, err_text(e));
     }

@@ -512,7 +512,11 @@ enum err x509_chain_write(const char *path, const struct bytes *der, size_t coun
 void x509_chain_expiry(const char *path, int64_t *first_s, int64_t *earliest_s)
 {
     CRYPT_ERRORS_SCOPED *mark = crypt_ossl_mark();
-    BIO_SCOPED *file = BIO_new_file(path, "re");
+    FD_SCOPED fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return;
+    }
+    BIO_SCOPED *file = BIO_new_fd(fd, BIO_NOCLOSE);
     for (bool first = true; file != NULL; first = false) {
         CERT_SCOPED *cert = X509_new_ex(crypt_ossl_library(), NULL);
         struct tm end;

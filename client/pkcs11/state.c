@@ -9,11 +9,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/crypt/crypt.h"
 #include "base/libc.h"
+#include "base/os/os.h"
 #include "base/process.h"
 #include "client/link/state.h"
 #include "client/open.h"
@@ -22,9 +22,9 @@
 static struct {
     pthread_mutex_t lock;
     pthread_cond_t changed;
-    pthread_cond_t ending; /* signaled only by C_Finalize */
-    _Atomic pid_t owner;   /* process that called C_Initialize, or 0 */
-    _Atomic bool stopping; /* C_Finalize waits for the calls under way */
+    _Atomic uint32_t endings; /* counts the calls of C_Finalize */
+    _Atomic pid_t owner;      /* process that called C_Initialize, or 0 */
+    _Atomic bool stopping;    /* C_Finalize waits for the calls under way */
     unsigned calls;
     unsigned waiting;
     struct ringkeep_client *client;
@@ -34,17 +34,6 @@ static struct {
     bool shared;  /* see p11_start */
     bool exiting; /* exit handlers may have cleaned up OpenSSL */
 } state = { .lock = LIBC_SPINNING_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER };
-
-/* No static initializer selects the monotonic clock. */
-static void init_ending(void)
-{
-    pthread_condattr_t attributes;
-    const bool good = pthread_condattr_init(&attributes) == 0 &&
-                      pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC) == 0 &&
-                      pthread_cond_init(&state.ending, &attributes) == 0;
-    assert(good);
-    (void)pthread_condattr_destroy(&attributes);
-}
 
 /* Runs before OpenSSL's own cleanup, since it is registered after it. */
 static void note_exit(void)
@@ -74,12 +63,15 @@ void p11_wait(void)
 
 bool p11_wait_for_end(unsigned seconds)
 {
-    struct timespec until;
-    int e = 0;
-    (void)clock_gettime(CLOCK_MONOTONIC, &until);
-    until.tv_sec += seconds;
-    while (p11_running() && e == 0) {
-        e = pthread_cond_timedwait(&state.ending, &state.lock, &until);
+    const uint64_t until_ms = client_now_ms() + (uint64_t)seconds * 1000;
+    while (p11_running() && client_now_ms() < until_ms) {
+        const uint32_t seen = state.endings;
+        p11_unlock();
+        os_word_wait(&state.endings, seen, until_ms);
+        if (state.endings != seen) {
+            os_word_wake(&state.endings); /* each thread wakes the next */
+        }
+        p11_lock();
     }
     return !p11_running();
 }
@@ -150,7 +142,6 @@ static void after_fork_in_child(void)
     static const pthread_cond_t fresh_cond = PTHREAD_COND_INITIALIZER;
     memcpy(&state.lock, &fresh, sizeof(fresh));
     memcpy(&state.changed, &fresh_cond, sizeof(fresh_cond));
-    init_ending();
     state.waiting = 0;
     state.calls = 0;
     state.stopping = false;
@@ -213,8 +204,7 @@ static CK_RV start(bool shared)
  * the lock must be free at that point. */
 CK_RV p11_start(bool shared)
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    if (pthread_once(&once, init_ending) != 0 || crypt_init_guest() != ERR_OK) {
+    if (crypt_init_guest() != ERR_OK) {
         return CKR_HOST_MEMORY;
     }
     p11_lock();
@@ -232,7 +222,8 @@ CK_RV p11_stop(void)
     }
     struct ringkeep_client *client = state.client;
     state.stopping = true;
-    (void)pthread_cond_broadcast(&state.ending);
+    state.endings++;
+    os_word_wake(&state.endings);
     p11_wake();
     while (state.calls > 0) {
         p11_wait();
@@ -303,7 +294,7 @@ static CK_RV merge_slots(const struct ringkeep_slot *slots, size_t count)
         state.slots[i]->reported = false;
     }
     for (size_t i = 0; i < count; i++) {
-        struct p11_slot *known = p11_slot_find(slots[i].slot);
+        struct p11_slot *known = p11_slot_find(p11_ulong(slots[i].slot));
         if (known != NULL) {
             update_slot(known, &slots[i]);
             continue;
