@@ -31,7 +31,7 @@ int clock_gettime(clockid_t id, struct timespec *t)
 {
     if (real == NULL) begin();
     const int rc = real(id, t);
-    if (id == CLOCK_REALTIME) t->tv_sec += *skew;
+    if (id == CLOCK_REALTIME || id == CLOCK_REALTIME_COARSE) t->tv_sec += *skew;
     return rc;
 }
 time_t time(time_t *out)
