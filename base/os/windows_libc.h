@@ -30,6 +30,7 @@
 
 #undef PATH_MAX
 #define PATH_MAX 4096
+#define NAME_MAX 255
 #define EDQUOT 200
 #define O_CLOEXEC _O_NOINHERIT
 #define O_NONBLOCK 0

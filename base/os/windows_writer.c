@@ -47,6 +47,16 @@ enum err file_sync(int fd, const char *path)
     return ERR_OK;
 }
 
+/* NTFS flushes the name of a file together with its contents. */
+enum err file_sync_name(const char *path)
+{
+    const int fd = open(path, O_WRONLY | O_CLOEXEC);
+    REQUIRE(fd >= 0, syserr("open %s", path));
+    const enum err e = file_sync(fd, path);
+    (void)close(fd);
+    return e;
+}
+
 enum err file_writer_flush(const struct file_writer *w)
 {
     if ((w->options & FILE_NO_SYNC) != 0) {
